@@ -1,23 +1,22 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"slices"
 	"time"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/sources"
 )
 
 type connectorCmd struct {
-	Apply   connectorApplyCmd   `cmd:"" help:"Create or update the connector and print the changes."`
-	Restart connectorRestartCmd `cmd:"" help:"Restart the connector and its task, or resume it if it is paused or stopped."`
+	Apply   connectorApplyCmd   `cmd:"" help:"Create, update or delete the connectors and print the changes."`
+	Restart connectorRestartCmd `cmd:"" help:"Restart a connector and its task, or resume it if it is paused or stopped."`
 }
 
 // connectFlags holds the address of Kafka Connect and the name of the connector.
@@ -38,108 +37,147 @@ func (p connectFlags) client() (*connector.Client, error) {
 	return client, nil
 }
 
-// streamFlags configure what the connector streams.
-type streamFlags struct {
-	Prefix string            `help:"Value of topic.prefix. It identifies the connector's offsets and must never change." default:"${prefix}" placeholder:"TEXT"`
-	Slot   string            `help:"Replication slot name." default:"${slot}"`
-	Outbox []string          `help:"Outbox table to add if --dsn is not set. Add it to the publication with ebb migrate first." placeholder:"SCHEMA.TABLE"`
-	Set    map[string]string `help:"Set a connector option. Options that prevent event loss cannot be overridden." mapsep:"none" placeholder:"OPTION=VALUE"`
-}
-
-func (f streamFlags) render(name string, tables []string) (map[string]string, error) {
-	tables = slices.Concat(cdc.DefaultTables(), f.Outbox, tables)
-	config, err := connector.Config{Name: name, Prefix: f.Prefix, Slot: f.Slot, Tables: tables, Set: f.Set}.Render()
-	if err != nil {
-		return nil, cmderr.Usage(err)
+// connectorOf returns the name of a source's connector, or of the main one if source is empty. slot
+// is the slot of Ebb's own database.
+func (p connectFlags) connectorOf(source, slot string) (string, error) {
+	switch {
+	case source == "":
+		return p.Name, nil
+	case p.Name != connector.DefaultName:
+		return "", cmderr.Usage(errors.New("--name cannot be combined with --source: a source's connector is named after its slot"))
 	}
-	return config, nil
+	return names.SourceStream(slot, source).Connector, nil
 }
 
 type connectorApplyCmd struct {
 	connectFlags
-	streamFlags
-	DSN     string        `help:"PostgreSQL connection string, used to read the tables of the publication." env:"EBB_DSN" placeholder:"DSN"`
-	DryRun  bool          `help:"Print the changes without applying them."`
-	Stopped bool          `help:"Leave the connector stopped, for ebb recover. A new connector is created without starting." env:"EBB_CONNECTOR_STOPPED"`
-	Wait    time.Duration `help:"Maximum time to wait for the connector to start. Use 0 to skip waiting." default:"2m"`
+	DSN       string            `help:"PostgreSQL connection string, used to read the registered sources." env:"EBB_DSN" placeholder:"DSN"`
+	Source    string            `help:"Apply only the connector of this source." placeholder:"NAME"`
+	Prefix    string            `help:"Value of the main connector's topic.prefix. It identifies the connector's offsets and must never change." default:"${prefix}" placeholder:"TEXT"`
+	Slot      string            `help:"Replication slot of Ebb's database." default:"${slot}"`
+	Set       map[string]string `help:"Set a connector option. Options that prevent event loss cannot be overridden." mapsep:"none" placeholder:"OPTION=VALUE"`
+	DryRun    bool              `help:"Print the changes without applying them."`
+	Stopped   bool              `help:"Stop the main connector, or that of --source, for ebb recover. New connectors are created without starting." env:"EBB_CONNECTOR_STOPPED"`
+	KeepGoing bool              `help:"Log the error of a source instead of failing."`
+	Wait      time.Duration     `help:"Maximum time to wait for a connector to start. Use 0 to skip waiting." default:"2m"`
 }
 
 func (connectorApplyCmd) Help() string {
-	return `Kafka Connect first validates a changed configuration, including against the database. If validation fails, nothing is
-changed. Options that Ebb does not manage are removed unless passed with --set. Exits 1 if the connector fails to start.
+	return `Applies the main connector, which streams Ebb's own outboxes, and one connector for each source with an outbox table.
+Deletes the connectors of removed sources. An error in one source does not affect the other connectors.
 
-With --dsn, every outbox of the publication is added to the connector. Tables that it already streams are never
-removed.
+Kafka Connect first validates a changed configuration, including against the database. If validation fails, that
+connector is not changed. Options that Ebb does not manage are removed unless passed with --set, which applies to all
+connectors; database.* and driver.* options apply only to those of Ebb's database. Exits 1 if a connector fails to start.
+
+For a source in another database, the worker reads the password from its own EBB_CDC_PASSWORD_NAME variable, where NAME
+is the aggregate type in uppercase.
 
 Examples:
 
   ebb connector apply --connect http://127.0.0.1:8083
   ebb connector apply --dry-run
+  ebb connector apply --source booking
   ebb connector apply --set max.batch.size=4096 --json | jq -r '.changes[].key'`
 }
 
 func (c *connectorApplyCmd) Run(e *env) error {
-	if _, err := c.render(c.Name, nil); err != nil { // report invalid flags before connecting
+	cfg := connector.Config{Name: c.Name, Prefix: c.Prefix, Slot: c.Slot, Set: c.Set}
+	if _, err := cfg.Render(); err != nil { // report invalid flags before connecting
+		return cmderr.Usage(err)
+	}
+	if _, err := c.connectorOf(c.Source, c.Slot); err != nil {
 		return err
 	}
 	client, err := c.client()
 	if err != nil {
 		return err
 	}
-	tables, err := c.tables(e, client)
+	set, err := c.sources(e)
 	if err != nil {
 		return err
 	}
-	config, err := c.render(c.Name, tables)
-	if err != nil {
-		return err
+	if c.Source != "" {
+		v := set.Get(c.Source)
+		if v.Number == 0 || !v.Removed && !v.HasStream() {
+			return &notFoundError{fmt.Errorf("no source %s with a connector of its own is registered; see `ebb source list`", c.Source)}
+		}
+		return c.applySource(e, client, cfg, v)
 	}
-	result, err := connector.Apply(e.ctx, client, c.Name, config, connector.ApplyOptions{DryRun: c.DryRun, Stopped: c.Stopped})
-	if err != nil {
-		return err
+	if !set.HasSample() {
+		cfg.Tables = []string{"ebb.outbox"}
 	}
-	if c.Stopped && !c.DryRun {
-		ctx, cancel := context.WithTimeout(e.ctx, connector.TransitionTimeout)
-		defer cancel()
-		if err := connector.TakeOver(ctx, client, c.Name); err != nil {
-			return err
+	problems := []error{c.applyMain(e, client, cfg)}
+	for _, v := range set {
+		if v == set.Get(v.Aggregate) {
+			problems = append(problems, c.applySource(e, client, cfg, v))
 		}
 	}
-	if c.Wait > 0 && !c.DryRun {
-		var status connector.Status
-		status, err = connector.AwaitRunning(e.ctx, client, c.Name, c.Wait)
-		result.State = status.OverallState()
-	}
-	return errors.Join(printOne(e, result, printApplied), err)
+	return errors.Join(problems...)
 }
 
-// tables returns the outboxes of the connector and of the publication. Debezium advances the slot
-// past the rows of tables that it does not stream, so a table stays even if it has left the
-// publication: a recovery may add it back.
-func (c *connectorApplyCmd) tables(e *env, client *connector.Client) ([]string, error) {
-	current, err := client.Config(e.ctx, c.Name)
-	if err != nil && !cmderr.Is[*connector.NotFoundError](err) {
-		return nil, err
-	}
-	tables := connector.Tables(current)
+func (c *connectorApplyCmd) sources(e *env) (sources.Set, error) {
 	if c.DSN == "" {
-		return tables, nil
+		return nil, cmderr.Usage(errors.New("missing PostgreSQL connection string: set EBB_DSN or use --dsn"))
 	}
-	published, err := c.publishedTables(e)
-	if err != nil || len(published) == 0 {
-		e.log.WarnContext(e.ctx, "failed to read the publication; newly published outboxes are not added to the connector",
-			"error", cmp.Or(err, errors.New("it is missing or empty; run `ebb migrate`")))
-	}
-	return append(tables, published...), nil
-}
-
-func (c *connectorApplyCmd) publishedTables(e *env) ([]string, error) {
 	pool, err := e.dialer(connFlags{DSN: c.DSN}).Pool(e.ctx, 1)
 	if err != nil {
 		return nil, err
 	}
 	defer pool.Close()
-	return cdc.PublishedTables(e.ctx, pool, cdc.DefaultPublication)
+	return sources.Load(e.ctx, pool)
+}
+
+func (c *connectorApplyCmd) options() connector.ApplyOptions {
+	return connector.ApplyOptions{DryRun: c.DryRun, Stopped: c.Stopped}
+}
+
+func (c *connectorApplyCmd) applyMain(e *env, client *connector.Client, cfg connector.Config) error {
+	options, err := cfg.Render()
+	if err != nil {
+		return cmderr.Usage(err)
+	}
+	result, err := connector.Apply(e.ctx, client, c.Name, options, c.options())
+	if err != nil {
+		return err
+	}
+	return c.finish(e, client, result)
+}
+
+func (c *connectorApplyCmd) applySource(e *env, client *connector.Client, cfg connector.Config, v *sources.Version) error {
+	result, err := connector.ApplySource(e.ctx, client, cfg, c.DSN, v, c.options())
+	switch {
+	case err != nil, result.Action == "":
+	case result.Action == "deleted", result.Note != "":
+		err = printOne(e, result, printApplied)
+	default:
+		err = c.finish(e, client, result)
+	}
+	switch {
+	case err == nil:
+		return nil
+	case c.KeepGoing:
+		e.log.ErrorContext(e.ctx, "failed to apply the connector of a source", "source", v.Aggregate, "error", err)
+		return nil
+	}
+	return fmt.Errorf("source %s: %w", v.Aggregate, err)
+}
+
+// finish waits until a connector is in the requested state, and prints the result.
+func (c *connectorApplyCmd) finish(e *env, client *connector.Client, result connector.Applied) (err error) {
+	if c.Stopped && !c.DryRun && result.Source == c.Source {
+		ctx, cancel := context.WithTimeout(e.ctx, connector.TransitionTimeout)
+		defer cancel()
+		if err := connector.TakeOver(ctx, client, result.Name); err != nil {
+			return err
+		}
+	}
+	if c.Wait > 0 && !c.DryRun {
+		var status connector.Status
+		status, err = connector.AwaitRunning(e.ctx, client, result, c.Wait)
+		result.State = status.OverallState()
+	}
+	return errors.Join(printOne(e, result, printApplied), err)
 }
 
 func printApplied(w io.Writer, a connector.Applied) {
@@ -160,9 +198,16 @@ func printApplied(w io.Writer, a connector.Applied) {
 	if a.State != "" {
 		summary += ", " + string(a.State)
 	}
-	fmt.Fprintf(w, "connector %s: %s\n", a.Name, summary)
+	name := a.Name
+	if a.Source != "" {
+		name += " of source " + a.Source
+	}
+	fmt.Fprintf(w, "connector %s: %s\n", name, summary)
 	if a.State == connector.Paused || a.State == connector.Stopped {
-		fmt.Fprintln(w, "run `ebb connector restart` to resume it")
+		fmt.Fprintf(w, "run %s to resume it\n", connector.Command("connector restart", a.Source))
+	}
+	if a.Note != "" {
+		fmt.Fprintln(w, a.Note)
 	}
 }
 
@@ -172,20 +217,28 @@ type connectorChange struct {
 	Action string `json:"action"`
 }
 
-type connectorRestartCmd struct{ connectFlags }
+type connectorRestartCmd struct {
+	connectFlags
+	Source string `help:"Restart the connector of this source instead of the main one." placeholder:"NAME"`
+	Slot   string `help:"Replication slot of Ebb's database, after which the connectors of sources are named." default:"${slot}"`
+}
 
 func (connectorRestartCmd) Help() string {
 	return `Unconfirmed events are resent in the same order with the same IDs, and consumers skip the duplicates. Run "ebb doctor"
 to check the connector's status and diagnose failures.
 
-Example:
+Examples:
 
-  ebb connector restart`
+  ebb connector restart
+  ebb connector restart --source booking`
 }
 
 func (c *connectorRestartCmd) Run(e *env) error {
 	client, err := c.client()
 	if err != nil {
+		return err
+	}
+	if c.Name, err = c.connectorOf(c.Source, c.Slot); err != nil {
 		return err
 	}
 	status, err := client.Status(e.ctx, c.Name)

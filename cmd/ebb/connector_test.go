@@ -3,20 +3,25 @@ package main
 import (
 	"net/http"
 	"testing"
+	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/connector/connecttest"
+	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
 func TestConnectorApply_IdempotentWithDiff(t *testing.T) {
 	t.Parallel()
 	fake := connecttest.Start(t)
-	at := []string{"--connect", fake.URL}
+	at, dsn := []string{"--connect", fake.URL}, testkit.DB(t)
 	apply := func(args ...string) (int, string, string) {
-		return ebb(t, append(append([]string{"connector", "apply"}, at...), args...)...)
+		return ebb(t, append(append([]string{"connector", "apply", "--dsn", dsn}, at...), args...)...)
 	}
 
 	status, stdout, stderr := apply("--dry-run")
@@ -64,7 +69,7 @@ func TestConnectorApply_RejectsInvalidConfig(t *testing.T) {
 	fake.Lock()
 	fake.Invalid = map[string]string{"database.hostname": "unknown host"}
 	fake.Unlock()
-	status, stdout, stderr := ebb(t, "connector", "apply", "--connect", fake.URL)
+	status, stdout, stderr := ebb(t, "connector", "apply", "--connect", fake.URL, "--dsn", testkit.DB(t))
 	require.Equal(t, exitUsage, status)
 	require.Empty(t, stdout)
 	require.Contains(t, stderr, "database.hostname: unknown host")
@@ -75,7 +80,8 @@ func TestConnectorApply_RejectsInvalidConfig(t *testing.T) {
 		"literal value (7 characters)": {"--set", "database.password=hunter2"},
 		"set EBB_CONNECT_URL":          nil,
 		"invalid Kafka Connect URL":    {"--connect", "connect:8083"},
-		"invalid table name":           {"--outbox", "outbox"},
+		"set EBB_DSN":                  {"--connect", fake.URL},
+		"cannot be combined":           {"--name", "other", "--source", "booking"},
 	} {
 		status, _, stderr := ebb(t, append([]string{"connector", "apply"}, args...)...)
 		require.Equal(t, exitUsage, status)
@@ -94,7 +100,7 @@ func TestConnector_ReportsFailureCause(t *testing.T) {
 	run := func(args ...string) (int, string, string) {
 		return ebb(t, append(append([]string{"connector"}, args...), at...)...)
 	}
-	status, stdout, stderr := run("apply", "--json")
+	status, stdout, stderr := run("apply", "--json", "--dsn", testkit.DB(t))
 	require.Equal(t, exitFailed, status)
 	require.Equal(t, "FAILED", parseJSONLines(t, stdout)[0]["state"])
 	require.Contains(t, stderr, "slot is gone; fix the cause, then run `ebb connector restart`")
@@ -114,31 +120,64 @@ func TestConnector_ReportsFailureCause(t *testing.T) {
 	require.Equal(t, exitNotFound, status)
 }
 
-func TestConnectorApply_KeepsOutboxes(t *testing.T) {
+func TestConnectorApply_FollowsSources(t *testing.T) {
 	t.Parallel()
-	fake := connecttest.Start(t)
-	apply := func(args ...string) string {
+	fake, dsn, slot := connecttest.Start(t), testkit.DB(t, sagastore.Migrate), testkit.Name(t, "slot")
+	pool, versions := testkit.Pool(t, dsn), 0
+	register := func(text string, removed bool) {
+		spec, err := sources.Parse("source.yaml", []byte(text))
+		require.NoError(t, err)
+		versions++
+		require.NoError(t, pgx.BeginFunc(t.Context(), pool, func(tx pgx.Tx) error {
+			return sources.Insert(t.Context(), tx, &sources.Version{Spec: spec, Number: versions, Removed: removed, AppliedAt: time.Now()})
+		}))
+	}
+	run := func(want int, args ...string) string {
 		t.Helper()
-		status, _, stderr := ebb(t, append([]string{"connector", "apply", "--connect", fake.URL}, args...)...)
-		require.Equal(t, exitOK, status, stderr)
+		status, stdout, stderr := ebb(t, append(append([]string{"connector"}, args...), "--connect", fake.URL, "--slot", slot)...)
+		require.Equal(t, want, status, stderr)
+		return stdout + stderr
+	}
+	apply := func(want int, args ...string) string {
+		t.Helper()
+		return run(want, append([]string{"apply", "--dsn", dsn}, args...)...)
+	}
+	tables := func(name string) string {
 		fake.Lock()
 		defer fake.Unlock()
-		return fake.Configs[connector.DefaultName]["table.include.list"]
+		return fake.Configs[name]["table.include.list"]
 	}
-	const own = `ebb\.outbox,orders\.outbox`
-	dsn := testkit.DB(t)
-	exec := func(sql string) {
-		t.Helper()
-		_, err := testkit.Pool(t, dsn).Exec(t.Context(), sql)
-		require.NoError(t, err)
-	}
-	require.Equal(t, own+`,shop\.outbox`, apply("--outbox", "shop.outbox"))
-	require.Equal(t, own+`,shop\.outbox`, apply(), "no database")
-	require.Equal(t, own+`,shop\.outbox`, apply("--dsn", "postgres://127.0.0.1:1/ebb"), "unreachable database")
-	require.Equal(t, own+`,shop\.outbox`, apply("--dsn", dsn), "no publication")
+	const booking = "aggregate: booking\noutbox: {table: hotel.outbox}\n"
+	name := names.SourceStream(slot, "booking").Connector
+	_, err := pool.Exec(t.Context(), "SELECT pg_create_logical_replication_slot($1, 'pgoutput')", name)
+	require.NoError(t, err)
+	register("aggregate: a\noutbox: {table: a.outbox, database: '${file:missing}'}", false)
+	register("aggregate: b\noutbox: {table: b.outbox}", false)
+	register(booking, false)
+	register("aggregate: theirs\ntopic: their.events", false)
 
-	exec("CREATE TABLE outbox (aggregatetype text); CREATE TABLE prices (); CREATE PUBLICATION ebb_outbox_pub FOR TABLE outbox")
-	require.Equal(t, own+`,public\.outbox,shop\.outbox`, apply("--dsn", dsn), "a table that left the publication stays")
-	exec("DROP PUBLICATION ebb_outbox_pub; CREATE PUBLICATION ebb_outbox_pub FOR ALL TABLES")
-	require.Equal(t, own+`,public\.outbox,shop\.outbox`, apply("--dsn", dsn, "--outbox", "public.outbox"))
+	out := apply(exitFailed)
+	require.Contains(t, out, "source a: outbox.database")
+	require.Contains(t, out, "`ebb recover --source b`", "Debezium must not create a missing slot")
+	require.Contains(t, out, "of source booking: created, RUNNING")
+	require.NotContains(t, out, "theirs")
+	require.Equal(t, `ebb\.outbox`, tables(connector.DefaultName))
+	require.Equal(t, `hotel\.outbox`, tables(name))
+
+	require.NoError(t, testkit.SampleSource(t.Context(), dsn))
+	require.Contains(t, apply(exitOK, "--keep-going", "--stopped"), "of source booking: unchanged, RUNNING")
+	require.Equal(t, `ebb\.outbox,orders\.outbox`, tables(connector.DefaultName))
+	require.Contains(t, apply(exitOK, "--source", "booking", "--stopped"), "`ebb connector restart --source booking`")
+	require.Contains(t, run(exitOK, "restart", "--source", "booking"), name+": resume")
+	apply(exitNotFound, "--source", "theirs")
+
+	register(booking+"fields: {key: $.id}", false)
+	require.Contains(t, apply(exitOK, "--source", "booking"), "`ebb relay --source booking --takeover`")
+	require.Equal(t, 2, fake.Called("PUT /connectors/"+name+"/stop"))
+
+	register(booking, true)
+	require.Contains(t, apply(exitOK, "--keep-going", "--dry-run"), "of source booking: would be deleted")
+	require.Contains(t, apply(exitOK, "--keep-going"), "of source booking: deleted")
+	require.Equal(t, 1, fake.Called("DELETE /connectors/"+name+"/offsets"))
+	require.Empty(t, tables(name))
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/monitor"
+	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/kafka/auth"
@@ -31,11 +32,11 @@ func (monitorCmd) Help() string {
   - The replication slot
   - Delivery of a canary event from the outbox to Kafka
   - Each registered destination's backlog, even if no consumer is running
-  - The Debezium connector, if the Kafka Connect URL is set
+  - The Debezium connectors, including those of sources, if the Kafka Connect URL is set
 
 The monitor creates the canary topic, outbox.event.canary. It restarts a connector task with backoff if the task fails
 or stalls with unread WAL. After the third failure with the same error at the same position, restarts stop and /readyz
-reports the required action.
+reports the required action. It stops the connector of a source whose database was restored or replaced.
 
 It also deletes expired data every hour, like "ebb retention", so its database role must own the tables. If
 OTEL_EXPORTER_OTLP_ENDPOINT is set, it exports traces of finished orders to that collector. Run a single instance. "ebb
@@ -88,6 +89,12 @@ func (c *monitorCmd) Run(e *env) error {
 		})
 		ops.Check(heartbeat.CheckConnector, func(context.Context) error { return w.Healthy() })
 		g.Add("connector", w.Run)
+		g.Add("source connectors", func(ctx context.Context) error {
+			return monitor.WatchSources(ctx, monitor.SourcesConfig{
+				Client: client, Load: store.Sources, Rules: connector.Rules{FrozenAfter: c.Frozen}, Ops: ops, Logger: e.log,
+				Main: relay.Config{DSN: c.DSN, Slot: c.slot(c.connFlags), Brokers: kafka.Brokers, KafkaOptions: kafka.Options},
+			})
+		})
 	}
 	if err := services.AddRetention(&g, store, c.retentionConfig(pool, c.slot(c.connFlags), e.log), e.log); err != nil {
 		return err

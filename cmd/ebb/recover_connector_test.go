@@ -37,9 +37,9 @@ func TestRecover_ReportsStalledConnect(t *testing.T) {
 
 func TestConnectorApply_StoppedNeverStartsTheConnector(t *testing.T) {
 	t.Parallel()
-	fake := connecttest.Start(t)
+	fake, dsn := connecttest.Start(t), testkit.DB(t)
 	for _, want := range []string{"created, STOPPED", "unchanged, STOPPED"} {
-		status, stdout, stderr := ebb(t, "connector", "apply", "--stopped", "--connect", fake.URL)
+		status, stdout, stderr := ebb(t, "connector", "apply", "--stopped", "--connect", fake.URL, "--dsn", dsn)
 		require.Equal(t, exitOK, status, stderr)
 		require.Contains(t, stdout, want)
 	}

@@ -42,7 +42,7 @@ func newRecoveryFixture(t *testing.T) *recoveryFixture {
 	}
 	for _, args := range [][]string{
 		{"migrate", "--dsn", dsn, "--slot", slot, "--brokers", brokers[0], "--registry", registry.URL()},
-		{"connector", "apply", "--connect", r.connect.URL},
+		{"connector", "apply", "--connect", r.connect.URL, "--dsn", dsn},
 	} {
 		status, _, stderr := ebb(t, args...)
 		require.Equal(t, exitOK, status, stderr)

@@ -18,8 +18,12 @@ type ApplyOptions struct {
 
 // Applied is the result of [Apply].
 type Applied struct {
-	Name    string   `json:"name"`
-	Action  string   `json:"action"` // created, changed or unchanged, also with --dry-run
+	Name   string `json:"name"`
+	Source string `json:"source,omitempty"` // empty for the main connector
+	// Action is created, changed or unchanged, also with --dry-run. For a source, it may also be
+	// deleted, stopped or skipped.
+	Action  string   `json:"action"`
+	Note    string   `json:"note,omitempty"` // why a source needs the relay
 	DryRun  bool     `json:"dryRun,omitempty"`
 	Changes []Change `json:"changes"`
 	State   State    `json:"state,omitempty"`
@@ -54,11 +58,12 @@ func Apply(ctx context.Context, client *Client, name string, config map[string]s
 	return result, err
 }
 
-// AwaitRunning waits until the connector and its tasks are running. It returns an error as soon as
-// a task fails. A paused task counts as running.
-func AwaitRunning(ctx context.Context, client *Client, name string, timeout time.Duration) (Status, error) {
+// AwaitRunning waits until an applied connector and its tasks are running. It returns an error as
+// soon as a task fails. A paused task counts as running.
+func AwaitRunning(ctx context.Context, client *Client, a Applied, timeout time.Duration) (Status, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	name := a.Name
 	for {
 		status, err := client.Status(ctx, name)
 		_, unknown := errors.AsType[*NotFoundError](err)
@@ -69,7 +74,7 @@ func AwaitRunning(ctx context.Context, client *Client, name string, timeout time
 		case status.IsRunning(), status.Halted():
 			return status, nil
 		case status.Failure() != "":
-			return status, &FailedError{Name: name, Cause: Cause(status.Failure())}
+			return status, &FailedError{Name: name, Source: a.Source, Cause: Cause(status.Failure())}
 		}
 		if !sleep.For(ctx, 200*time.Millisecond) {
 			return status, fmt.Errorf("connector %s is not running after %s (state: %s); see `ebb doctor`",

@@ -62,10 +62,20 @@ func (e *ValidationError) Error() string {
 
 // FailedError indicates that the connector or one of its tasks has failed.
 type FailedError struct {
-	Name  string
-	Cause string
+	Name   string
+	Source string // empty for the main connector
+	Cause  string
 }
 
 func (e *FailedError) Error() string {
-	return fmt.Sprintf("connector %s failed: %s; fix the cause, then run `ebb connector restart`", e.Name, e.Cause)
+	return fmt.Sprintf("connector %s failed: %s; fix the cause, then run %s", e.Name, e.Cause, Command("connector restart", e.Source))
+}
+
+// Command returns an ebb command, in backquotes, that applies to the connector of a source, or to
+// the main connector if source is empty.
+func Command(name, source string) string {
+	if source != "" {
+		name += " --source " + source
+	}
+	return "`ebb " + name + "`"
 }

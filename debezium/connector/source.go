@@ -143,8 +143,7 @@ func sslMode(cfg *pgconn.Config) string {
 func (c Config) columnCopier() map[string]string {
 	out := map[string]string{
 		"predicates.isOutbox.pattern": regexp.QuoteMeta(c.Prefix+".") + ".*",
-		// Write timestamps in RFC 3339 format and numerics as digits, whatever their precision.
-		"time.precision.mode": "isostring", "decimal.handling.mode": "string",
+		"decimal.handling.mode":       "string",
 		// The service may emit logical decoding messages of its own.
 		"message.prefix.exclude.list": ".*",
 	}

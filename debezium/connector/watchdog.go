@@ -57,6 +57,8 @@ type Rules struct {
 	// MaxFailures is the number of identical failures at the same position after which the watchdog
 	// returns Hold. Defaults to 3.
 	MaxFailures int
+	// Source names the connector's source in suggested commands. It is empty for the main connector.
+	Source string
 }
 
 func (r Rules) withDefaults() Rules {
@@ -105,10 +107,14 @@ func (w *Watchdog) Observe(o Observation) Decision {
 	w.trackProgress(o)
 	switch trace := o.Status.Failure(); {
 	case o.Slot.Lost || SlotGone(trace):
-		return Decision{Hold, "the slot was lost, dropped or recreated, so Kafka is missing events; stop all services and run `ebb recover`"}
+		fix := "run " + Command("recover", w.rules.Source)
+		if w.rules.Source == "" {
+			fix = "stop all services and " + fix
+		}
+		return Decision{Hold, "the slot was lost, dropped or recreated, so Kafka is missing events; " + fix}
 	case o.Status.Halted():
 		w.failing, w.advancedAt = nil, o.At
-		return Decision{NoAction, "paused or stopped by an operator; run `ebb connector restart` to resume"}
+		return Decision{NoAction, "paused or stopped by an operator; run " + w.restartCommand() + " to resume"}
 	case trace != "":
 		return w.handleFailure(o, trace)
 	case o.Slot.Known() && o.At.Sub(w.advancedAt) >= w.rules.FrozenAfter:
@@ -120,6 +126,8 @@ func (w *Watchdog) Observe(o Observation) Decision {
 	}
 	return Decision{NoAction, ""}
 }
+
+func (w *Watchdog) restartCommand() string { return Command("connector restart", w.rules.Source) }
 
 // Restarted records that the caller performed the restart requested by Observe.
 func (w *Watchdog) Restarted(at time.Time) {
@@ -156,8 +164,8 @@ func (w *Watchdog) handleFailure(o Observation, trace string) Decision {
 	w.recordFailure(o, cause)
 	if w.failing.count >= w.rules.MaxFailures {
 		return Decision{Hold, fmt.Sprintf("connector failed %d times at %s with the same error: %s; the next event cannot be published: "+
-			"fix the cause (size limits, topic settings, a changed column or table), then run `ebb connector restart`",
-			w.failing.count, LSN(o.Slot.Confirmed), cause)}
+			"fix the cause (size limits, topic settings, a changed column or table), then run %s",
+			w.failing.count, LSN(o.Slot.Confirmed), cause, w.restartCommand())}
 	}
 	return w.restartAfterBackoff(o, cause)
 }
@@ -169,7 +177,7 @@ func (w *Watchdog) handleFrozen(o Observation) Decision {
 	w.recordFailure(o, "frozen")
 	if w.failing.count >= w.rules.MaxFailures {
 		return Decision{Hold, reason + fmt.Sprintf(", after %d restarts: check the worker's log for a missing topic or rejected records, "+
-			"check that Kafka is healthy, then run `ebb connector restart`", w.failing.count-1)}
+			"check that Kafka is healthy, then run %s", w.failing.count-1, w.restartCommand())}
 	}
 	return Decision{Restart, reason} // no backoff; FrozenAfter has already elapsed
 }

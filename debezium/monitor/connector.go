@@ -31,6 +31,8 @@ type Connector struct {
 	cfg      ConnectorConfig
 	watchdog *connector.Watchdog
 	restarts prometheus.Counter
+	// guard, if set, runs before the watchdog and preempts it by returning an error.
+	guard func(context.Context, connector.Status) (connector.Action, error)
 
 	mu   sync.Mutex
 	last connector.Action
@@ -39,21 +41,26 @@ type Connector struct {
 
 // NewConnector returns a Connector and registers its metrics. It does not connect.
 func NewConnector(cfg ConnectorConfig) *Connector {
-	w := &Connector{
-		cfg: cfg, watchdog: connector.NewWatchdog(cfg.Rules), err: errors.New("connector has not been checked yet"),
-		restarts: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "ebb_connector_restarts_total", Help: "Number of Debezium connector restarts performed by ebb monitor.",
-		}),
-	}
-	cfg.Registerer.MustRegister(w.restarts)
-	return w
+	restarts := prometheus.NewCounter(prometheus.CounterOpts{
+		Name: "ebb_connector_restarts_total", Help: "Number of Debezium connector restarts performed by ebb monitor.",
+	})
+	cfg.Registerer.MustRegister(restarts)
+	return newConnector(cfg, restarts)
 }
+
+func newConnector(cfg ConnectorConfig, restarts prometheus.Counter) *Connector {
+	return &Connector{
+		cfg: cfg, watchdog: connector.NewWatchdog(cfg.Rules), restarts: restarts, err: errors.New("connector has not been checked yet"),
+	}
+}
+
+const pollInterval = 5 * time.Second
 
 // Run monitors the connector until ctx is canceled.
 func (w *Connector) Run(ctx context.Context) error {
 	for {
 		w.check(ctx)
-		if !sleep.For(ctx, 5*time.Second) {
+		if !sleep.For(ctx, pollInterval) {
 			return nil
 		}
 	}
@@ -96,6 +103,11 @@ func (w *Connector) reconcile(ctx context.Context) (connector.Action, error) {
 	status, err := w.cfg.Client.Status(ctx, w.cfg.Name)
 	if err != nil {
 		return connector.NoAction, err
+	}
+	if w.guard != nil {
+		if action, err := w.guard(ctx, status); err != nil {
+			return action, err
+		}
 	}
 	o := connector.Observation{At: time.Now(), Status: status}
 	if s, err := Read(ctx, w.cfg.Pool, w.cfg.Slot); err == nil { // Monitor reports read errors

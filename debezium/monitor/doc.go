@@ -4,7 +4,8 @@
 //
 // [Read] queries the slot, and [FindProblems] returns its problems with suggested fixes; `ebb
 // doctor` uses both. [Monitor] runs them periodically, exports metrics, and logs when a problem
-// appears or is resolved. [Connector] restarts a failed or stalled connector.
+// appears or is resolved. [Connector] restarts a failed or stalled connector, and
+// [WatchSources] does the same for the connectors of sources.
 //
 // [Canary] sends a test event from an outbox to Kafka every few seconds and measures its latency.
 // It detects failures that status checks miss, such as a running task that makes no progress,

@@ -29,7 +29,7 @@ groups:
           summary: "PostgreSQL is retaining {{ $value | humanize1024 }}B of WAL for the replication slot: run `ebb doctor` for details"
           runbook: docs/operations/alerts.md#ebbslotlag
       - alert: EbbConnectorRestarts
-        expr: increase(ebb_connector_restarts_total[30m]) > 3
+        expr: increase(ebb_connector_restarts_total[30m]) > 3 or increase(ebb_source_connector_restarts_total[30m]) > 3
         labels: { severity: ticket }
         annotations:
           summary: "The connector was restarted {{ $value | humanize }} times in 30 minutes: run `ebb doctor` for details"

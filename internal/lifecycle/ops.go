@@ -62,6 +62,13 @@ func (o *Ops) Check(name string, check func(ctx context.Context) error) {
 	o.checks[name] = check
 }
 
+// Remove removes a check.
+func (o *Ops) Remove(name string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	delete(o.checks, name)
+}
+
 // Failures returns "name: error" for each failing check, sorted by name. It shares its results with
 // /readyz.
 func (o *Ops) Failures() (failures []string) {

@@ -23,25 +23,36 @@ type Connector struct {
 }
 
 // NoConnectorError means that Kafka Connect has no connector with the name.
-type NoConnectorError struct{ Name string }
+type NoConnectorError struct {
+	Name string
+	// Source is empty for the main connector.
+	Source string
+}
 
 func (e *NoConnectorError) Error() string {
 	return fmt.Sprintf("connector %s does not exist in Kafka Connect; nothing was changed. Create it with "+
-		"`ebb connector apply --stopped` and run `ebb recover` again, or pass --connect= if you use the relay", e.Name)
+		"%s and run %s again, or pass --connect= if you use the relay",
+		e.Name, connector.Command("connector apply --stopped", e.Source), connector.Command("recover", e.Source))
 }
 
 // FindConnector reads the state and position of a connector. It returns a [*NoConnectorError] if
 // the connector does not exist.
 func FindConnector(ctx context.Context, client *connector.Client, name string) (*Connector, error) {
+	return FindSourceConnector(ctx, client, name, "")
+}
+
+// FindSourceConnector is like [FindConnector] for the connector of a source.
+func FindSourceConnector(ctx context.Context, client *connector.Client, name, source string) (*Connector, error) {
 	status, err := client.Status(ctx, name)
 	if _, ok := errors.AsType[*connector.NotFoundError](err); ok {
 		// A running connector would recreate the slot and topics, and publish ahead of the lost
 		// events.
-		return nil, &NoConnectorError{name}
+		return nil, &NoConnectorError{name, source}
 	}
 	if err != nil {
 		return nil, fmt.Errorf(
-			"%w; nothing was changed. Run `ebb recover` again when the connector is available, or pass --connect= if you use the relay", err)
+			"%w; nothing was changed. Run %s again when the connector is available, or pass --connect= if you use the relay",
+			err, connector.Command("recover", source))
 	}
 	lsn, err := client.Position(ctx, name)
 	if err != nil {
@@ -50,20 +61,31 @@ func FindConnector(ctx context.Context, client *connector.Client, name string) (
 	return &Connector{Name: name, State: status.OverallState(), client: client, lsn: lsn}, nil
 }
 
+// Offset returns the WAL position up to which the connector had published when it was found, or 0.
+func (c *Connector) Offset() uint64 {
+	if c == nil {
+		return 0
+	}
+	return c.lsn
+}
+
 // find returns what the change stream has lost, taking the connector's offsets into account.
 func (c *Connector) find(ctx context.Context, stream republish.Config) (republish.Loss, error) {
-	if c != nil {
-		stream.ConnectorLSN = c.lsn
-	}
+	stream.ConnectorLSN = c.Offset()
 	return republish.Find(ctx, stream)
 }
 
-// restore republishes the events that never reached Kafka. It first stops the connector to release
-// the slot, and afterward deletes the connector's offsets. The connector stays stopped, because
-// only the operator knows whether it or the relay should stream next.
+// restore republishes the events that never reached Kafka.
 func (c *Connector) restore(ctx context.Context, stream republish.Config, loss *republish.Loss) error {
+	return c.Restore(ctx, stream.Relay.DSN, stream.Relay.Slot, func() error { return republish.Run(ctx, stream, loss) })
+}
+
+// Restore calls repair while the connector is stopped and its slot in the database at dsn is free,
+// and then deletes the connector's offsets. The connector stays stopped, because only the operator
+// knows whether it or the relay should stream next.
+func (c *Connector) Restore(ctx context.Context, dsn, slot string, repair func() error) error {
 	if c == nil {
-		return republish.Run(ctx, stream, loss)
+		return repair()
 	}
 	stopping, cancel := context.WithTimeout(ctx, connector.TransitionTimeout)
 	defer cancel()
@@ -71,10 +93,10 @@ func (c *Connector) restore(ctx context.Context, stream republish.Config, loss *
 		return err
 	}
 	c.State = connector.Stopped
-	if err := connector.AwaitSlotFree(stopping, stream.Relay.DSN, stream.Relay.Slot); err != nil {
+	if err := connector.AwaitSlotFree(stopping, dsn, slot); err != nil {
 		return err
 	}
-	if err := republish.Run(ctx, stream, loss); err != nil {
+	if err := repair(); err != nil {
 		return err
 	}
 	deleting, cancel := context.WithTimeout(ctx, connector.TransitionTimeout)

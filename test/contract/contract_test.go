@@ -86,6 +86,7 @@ func migrate(ctx context.Context, s *stack) error {
 // source describes the outbox and scenario that Debezium and the relay both read.
 type source struct {
 	config  connector.Config
+	file    string // source file, if the table is not one of Ebb's
 	ddl     string
 	widen   bool // publish updates, deletes and truncates too
 	rekeyed int  // Debezium records for primary key changes; 0 if insert-only
@@ -137,7 +138,9 @@ func compare(t *testing.T, src source) {
 		}
 	}
 	b.onlyKnownTopics(t)
-	requireMismatch(t, debezium, relay, src.crash)
+	if src.file == "" { // the mutations need a greater variety of records
+		requireMismatch(t, debezium, relay, src.crash)
+	}
 }
 
 // fixture is a source with a running connector.
@@ -162,7 +165,7 @@ func setup(t *testing.T, src source) *fixture {
 	require.NoError(t, err)
 	b := &fixture{source: src, dsn: dsn, conn: connect(t, dsn), other: connect(t, dsn), names: map[string]string{}}
 	if src.ddl != "" {
-		b.exec(t, src.ddl+"; GRANT SELECT ON "+strings.Join(src.config.Tables, ",")+" TO "+cdcUser)
+		b.exec(t, src.ddl+"; GRANT SELECT ON "+pgx.Identifier(strings.Split(src.config.Tables[0], ".")).Sanitize()+" TO "+cdcUser)
 	}
 	slot, publication, tables := src.config.Slot, src.config.Publication, src.config.Tables
 	if slot == "" {
@@ -180,6 +183,7 @@ func setup(t *testing.T, src source) *fixture {
 	require.NoError(t, err)
 	b.spec = relaySpec{
 		DSN: reading, Slot: slot + "_relay", Publication: publication, StateTopic: stateTopic + "." + slot, Brokers: []string{containers.brokers},
+		File: src.file,
 	}
 	t.Cleanup(func() {
 		if t.Failed() {
@@ -289,7 +293,7 @@ func (b *fixture) relay(t *testing.T) Stream {
 	return Stream{"relay", b.reader.rest(t)}
 }
 
-var ownTopics = regexp.MustCompile(`^(__debezium-heartbeat\.(ebb|foreign|takeover)|` + regexp.QuoteMeta(stateTopic) + `\..*)$`)
+var ownTopics = regexp.MustCompile(`^(__debezium-heartbeat\.(ebb|foreign|takeover|source_.*)|` + regexp.QuoteMeta(stateTopic) + `\..*)$`)
 
 // onlyKnownTopics checks that, besides the event topics, Debezium and the relay created only their
 // known internal topics.

@@ -19,6 +19,7 @@ import (
 
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/failpoint"
+	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -28,6 +29,7 @@ const relayVariable = "EBB_CONTRACT_RELAY"
 type relaySpec struct {
 	DSN, Slot, Publication, StateTopic string
 	Brokers                            []string
+	File                               string // source file, if any
 }
 
 // runRelay runs a relay until SIGTERM if relayVariable is set, and does nothing otherwise.
@@ -40,9 +42,14 @@ func runRelay() {
 	defer stop()
 	var spec relaySpec
 	err := json.Unmarshal([]byte(text), &spec)
+	var source *sources.Spec
+	if err == nil && spec.File != "" {
+		source, err = sources.Parse("source.yaml", []byte(spec.File))
+	}
 	if err == nil {
 		err = relay.Run(ctx, relay.Config{
-			DSN: spec.DSN, Slot: spec.Slot, Publication: spec.Publication, StateTopic: spec.StateTopic, Brokers: spec.Brokers,
+			Source: source,
+			DSN:    spec.DSN, Slot: spec.Slot, Publication: spec.Publication, StateTopic: spec.StateTopic, Brokers: spec.Brokers,
 			StatusInterval: 100 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(os.Stderr, nil)),
 		})
 	}

@@ -1,0 +1,106 @@
+package connector
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/sources"
+)
+
+// ApplySource makes a source's connector match the latest version of the source. main is the
+// configuration of the main connector, and dsn is the connection string of Ebb's database.
+//
+// It deletes the connector of a source that was removed or has no table, and stops that of a source
+// that needs the relay. The result has no Action if the source neither has nor needs a connector.
+func ApplySource(ctx context.Context, client *Client, main Config, dsn string, v *sources.Version, opts ApplyOptions) (Applied, error) {
+	name := v.Stream(main.withDefaults().Slot).Connector
+	result := Applied{Name: name, Source: v.Aggregate, DryRun: opts.DryRun, Changes: []Change{}}
+	_, err := client.Config(ctx, name)
+	_, absent := errors.AsType[*NotFoundError](err)
+	if err != nil && !absent {
+		return result, err
+	}
+	if v.Removed || !v.HasStream() {
+		if absent {
+			return result, nil
+		}
+		result.Action = "deleted"
+		return result, unlessDryRun(ctx, opts, func(ctx context.Context) error { return remove(ctx, client, name) })
+	}
+	cfg, err := main.ForSource(v.Spec)
+	if _, ok := errors.AsType[*NeedsRelayError](err); ok {
+		result.Action, result.Note = "skipped", err.Error()
+		if absent {
+			return result, nil
+		}
+		// It would keep publishing with the previous mapping.
+		result.Action, result.Note = "stopped", strings.TrimSuffix(result.Note, "`")+" --takeover`"
+		return result, unlessDryRun(ctx, opts, func(ctx context.Context) error { return TakeOver(ctx, client, name) })
+	}
+	if err == nil && absent && !opts.Stopped {
+		err = requireSlot(ctx, v.Spec, dsn, cfg.Slot)
+	}
+	if err != nil {
+		return result, err
+	}
+	return cfg.apply(ctx, client, opts)
+}
+
+func (c Config) apply(ctx context.Context, client *Client, opts ApplyOptions) (Applied, error) {
+	options, err := c.Render()
+	if err != nil {
+		return Applied{}, err
+	}
+	result, err := Apply(ctx, client, c.Name, options, opts)
+	result.Source = c.spec.Aggregate
+	// Connect passes an unresolved reference on as the password.
+	if _, invalid := errors.AsType[*ValidationError](err); invalid && c.spec.Outbox.Database != "" {
+		err = fmt.Errorf("%w\nKafka Connect must be able to reach the database, and %s must be set to the password of user %s in the "+
+			"environment of every worker", err, PasswordVariable(c.spec.Aggregate), options["database.user"])
+	}
+	return result, err
+}
+
+func unlessDryRun(ctx context.Context, opts ApplyOptions, change func(context.Context) error) error {
+	if opts.DryRun {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, TransitionTimeout)
+	defer cancel()
+	return change(ctx)
+}
+
+// remove deletes a connector together with its offsets, which would be wrong for the slot of a
+// later source with the same name.
+func remove(ctx context.Context, client *Client, name string) error {
+	if err := ResetOffsets(ctx, client, name); err != nil {
+		return err
+	}
+	return client.Delete(ctx, name)
+}
+
+// requireSlot returns an error unless the source's slot exists. Debezium would create a missing
+// slot, and thereby hide the loss of the events written without one.
+func requireSlot(ctx context.Context, spec *sources.Spec, own, slot string) error {
+	dsn, err := spec.Outbox.DSN(own)
+	if err != nil {
+		return err
+	}
+	conn, err := pgsession.Connect(ctx, dsn, "ebb-connector")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
+	var exists bool
+	if err := conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = $1)", slot).Scan(&exists); err != nil {
+		return fmt.Errorf("check slot %s: %w", slot, err)
+	}
+	if !exists {
+		return fmt.Errorf("slot %s does not exist, so events are not being captured; run `ebb connector apply --source %s --stopped`, "+
+			"then `ebb recover --source %[2]s`", slot, spec.Aggregate)
+	}
+	return nil
+}

@@ -1,0 +1,100 @@
+package connector_test
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/debezium/connector/connecttest"
+	"github.com/ebbline/ebb/sources"
+)
+
+func parse(t *testing.T, text string) *sources.Spec {
+	t.Helper()
+	spec, err := sources.Parse("source.yaml", []byte("aggregate: room-booking\n"+text))
+	require.NoError(t, err)
+	return spec
+}
+
+// remote returns a source whose database has the DSN.
+func remote(t *testing.T, dsn string) *sources.Spec {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "dsn")
+	require.NoError(t, os.WriteFile(path, []byte(dsn), 0o600))
+	return parse(t, "outbox: {table: a.b, database: '${file:"+path+"}'}")
+}
+
+func TestCheckSource(t *testing.T) {
+	t.Parallel()
+	for fields, needsRelay := range map[string]bool{
+		`{id: $.id, type: {const: Placed}, key: "Booking:Id", payload: "body:$.data"}`: false,
+		`{key: $.id}`: true, `{key: "headers:$.id"}`: true, `{type: "a,b"}`: true, `{payload: "${env:A}x"}`: true, `{id: " id"}`: true,
+	} {
+		spec, err := sources.Parse("source.yaml", []byte("aggregate: booking\noutbox: {table: a.b}\nfields: "+fields))
+		if err != nil {
+			require.True(t, needsRelay, err)
+			continue
+		}
+		if err := connector.CheckSource(spec); needsRelay {
+			require.ErrorAs(t, err, new(*connector.NeedsRelayError), fields)
+			require.ErrorContains(t, err, "`ebb relay --source booking`")
+		} else {
+			require.NoError(t, err)
+		}
+	}
+	require.NoError(t, connector.CheckSource(parse(t, "topic: events\nfields: {key: $.id}")))
+}
+
+func TestForSource_DerivesConnectionWithoutPassword(t *testing.T) {
+	t.Parallel()
+	main := connector.Config{Set: map[string]string{"database.sslrootcert": "/ebb.pem", "max.batch.size": "7"}}
+	render := func(spec *sources.Spec) map[string]string {
+		cfg, err := main.ForSource(spec)
+		require.NoError(t, err)
+		options, err := cfg.Render()
+		require.NoError(t, err)
+		require.Equal(t, "7", options["max.batch.size"])
+		return options
+	}
+	for _, mode := range []string{"disable", "allow", "prefer", "require", "verify-ca", "verify-full"} {
+		for _, dsn := range []string{
+			"postgres://cdc:hunter2@db:6432/hotel?sslmode=", "host=db port=6432 user=cdc password=hunter2 dbname=hotel sslmode=",
+		} {
+			options := render(remote(t, dsn+mode))
+			require.NotContains(t, fmt.Sprint(options), "hunter2")
+			require.NotContains(t, options, "database.sslrootcert")
+			require.Subset(t, options, map[string]string{
+				"database.hostname": "db", "database.port": "6432", "database.dbname": "hotel", "database.user": "cdc",
+				"database.sslmode": mode, "database.password": "${env:EBB_CDC_PASSWORD_ROOM_BOOKING}",
+			})
+		}
+	}
+	require.Contains(t, render(remote(t, "postgres://u@db/d?sslrootcert=system")), "database.sslfactory")
+	require.Subset(t, render(parse(t, "outbox: {table: a.b}")), map[string]string{
+		"database.password": "${env:EBB_CDC_PASSWORD}", "database.sslrootcert": "/ebb.pem",
+	})
+
+	for dsn, want := range map[string]string{
+		"postgres://u:hunter2@a,b/d": "several hosts", "host=/tmp password=hunter2": "Unix socket", "postgres://u:hunter2@db:x/d": "not a valid",
+	} {
+		_, err := main.ForSource(remote(t, dsn))
+		require.ErrorContains(t, err, want)
+		require.NotContains(t, err.Error(), "hunter2")
+	}
+}
+
+func TestApplySource_NamesPasswordVariable(t *testing.T) {
+	t.Parallel()
+	fake := connecttest.Start(t)
+	fake.Invalid = map[string]string{"database.hostname": "password authentication failed"}
+	client, err := connector.NewClient(fake.URL, http.DefaultClient)
+	require.NoError(t, err)
+	source := &sources.Version{Spec: remote(t, "postgres://cdc@db/hotel")}
+	_, err = connector.ApplySource(t.Context(), client, connector.Config{}, "", source, connector.ApplyOptions{Stopped: true})
+	require.ErrorContains(t, err, "EBB_CDC_PASSWORD_ROOM_BOOKING must be set to the password of user cdc")
+}

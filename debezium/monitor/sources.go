@@ -1,0 +1,172 @@
+package monitor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/debezium/relay"
+	"github.com/ebbline/ebb/internal/heartbeat"
+	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/sources"
+)
+
+// SourcesConfig configures [WatchSources].
+type SourcesConfig struct {
+	Client *connector.Client
+	// Load returns the registered sources.
+	Load func(context.Context) (sources.Set, error)
+	// Main has the DSN and slot of Ebb's own database, and the Kafka settings.
+	Main  relay.Config
+	Rules connector.Rules
+	// Interval is the polling interval. Defaults to 5 seconds.
+	Interval time.Duration
+	// Ops receives the metrics, and one readiness check per connector.
+	Ops    *lifecycle.Ops
+	Logger *slog.Logger
+}
+
+// SourceCheck returns the name of the readiness check for a source's connector.
+func SourceCheck(aggregate string) string { return heartbeat.CheckConnector + " " + aggregate }
+
+// WatchSources monitors the connector of each registered source until ctx is canceled. It restarts
+// connectors as [Connector] does, and stops one whose database was restored or replaced. Each
+// source is polled independently, so an unreachable database delays no other source.
+func WatchSources(ctx context.Context, cfg SourcesConfig) error {
+	if cfg.Interval == 0 {
+		cfg.Interval = pollInterval
+	}
+	restarts := prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "ebb_source_connector_restarts_total", Help: "Number of restarts of a source's Debezium connector performed by ebb monitor.",
+	}, []string{"source"})
+	cfg.Ops.Registry.MustRegister(restarts)
+	running := map[string]*sourceWatch{}
+	var failure logonce.Failure
+	for ok := true; ok; ok = sleep.For(ctx, cfg.Interval) {
+		set, err := cfg.Load(ctx)
+		failure.Observe(ctx, cfg.Logger, err, "monitor: failed to read sources")
+		if err != nil {
+			continue
+		}
+		for name, w := range running {
+			if set.Get(name).Number != w.source.Number {
+				w.stop()
+				delete(running, name)
+			}
+		}
+		for _, v := range set.Active() {
+			if running[v.Aggregate] == nil && v.HasStream() && connector.CheckSource(v.Spec) == nil {
+				running[v.Aggregate] = watchSource(ctx, cfg, v, restarts.WithLabelValues(v.Aggregate))
+			}
+		}
+	}
+	for _, w := range running {
+		w.stop()
+	}
+	return nil
+}
+
+// sourceWatch monitors the connector of one version of a source.
+type sourceWatch struct {
+	*Connector
+	source *sources.Version
+	main   relay.Config
+	stop   func()
+
+	dsn     string // of pool
+	pool    *pgxpool.Pool
+	witness *relay.Witness
+}
+
+func watchSource(ctx context.Context, cfg SourcesConfig, v *sources.Version, restarts prometheus.Counter) *sourceWatch {
+	stream := v.Stream(cfg.Main.Slot)
+	cfg.Rules.Source = v.Aggregate
+	w := &sourceWatch{source: v, main: cfg.Main, Connector: newConnector(ConnectorConfig{
+		Client: cfg.Client, Name: stream.Connector, Slot: stream.Slot, Rules: cfg.Rules, Logger: cfg.Logger.With("source", v.Aggregate),
+	}, restarts)}
+	w.guard = w.verify
+	cfg.Ops.Check(SourceCheck(v.Aggregate), func(context.Context) error { return w.Healthy() })
+	ctx, cancel := context.WithCancel(ctx)
+	var done sync.WaitGroup
+	done.Go(func() {
+		defer w.close()
+		for ok := true; ok; ok = sleep.For(ctx, cfg.Interval) {
+			w.check(ctx)
+		}
+	})
+	w.stop = func() {
+		cancel()
+		done.Wait()
+		cfg.Ops.Remove(SourceCheck(v.Aggregate))
+	}
+	return w
+}
+
+// open opens the connections. It resolves the DSN each time, because a file may have changed.
+func (w *sourceWatch) open(ctx context.Context) error {
+	dsn, err := w.source.Outbox.DSN(w.main.DSN)
+	if err != nil || dsn == w.dsn {
+		return err
+	}
+	w.close()
+	cfg, err := pgsession.Pool(dsn, "ebb-monitor", 1)
+	if err != nil {
+		return fmt.Errorf("outbox.database: %w", err)
+	}
+	witness, err := relay.NewWitness(relay.Config{
+		Slot: w.cfg.Slot, Source: w.source.Spec, Brokers: w.main.Brokers, KafkaOptions: w.main.KafkaOptions, StateTopic: w.main.StateTopic,
+	})
+	if err != nil {
+		return err
+	}
+	if w.pool, err = pgxpool.NewWithConfig(context.WithoutCancel(ctx), cfg); err != nil {
+		witness.Close()
+		return err
+	}
+	w.dsn, w.witness, w.cfg.Pool = dsn, witness, w.pool
+	return nil
+}
+
+func (w *sourceWatch) close() {
+	if w.dsn != "" {
+		w.pool.Close()
+		w.witness.Close()
+	}
+	w.dsn = ""
+}
+
+// verify stops the connector if its database was restored or replaced. If that cannot be
+// determined, it returns an error, so that the connector is not restarted on an unknown server.
+func (w *sourceWatch) verify(ctx context.Context, status connector.Status) (connector.Action, error) {
+	if err := w.open(ctx); err != nil {
+		return connector.NoAction, err
+	}
+	// The offsets of a stopped connector are stale during a recovery or a takeover.
+	stopped := status.Connector.State == connector.Stopped
+	var offset uint64
+	if !stopped {
+		var err error
+		if offset, err = w.cfg.Client.Position(ctx, w.cfg.Name); err != nil {
+			return connector.NoAction, err
+		}
+	}
+	reason, err := w.witness.Check(ctx, w.pool, offset)
+	if reason == "" {
+		return connector.NoAction, err
+	}
+	if !stopped {
+		err = errors.Join(err, w.cfg.Client.Stop(ctx, w.cfg.Name))
+	}
+	return connector.Hold, errors.Join(fmt.Errorf("the database was restored or replaced (%s), so the connector would skip events; "+
+		"it stays stopped until you run `ebb recover --source %s`", reason, w.source.Aggregate), err)
+}

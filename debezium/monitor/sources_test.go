@@ -1,0 +1,153 @@
+package monitor_test
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/debezium/connector/connecttest"
+	"github.com/ebbline/ebb/debezium/monitor"
+	"github.com/ebbline/ebb/debezium/relay"
+	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+// sourcesFixture monitors two sources: booking, whose database can be replaced, and invoice.
+type sourcesFixture struct {
+	fake    *connecttest.Server
+	client  *connector.Client
+	cfg     monitor.SourcesConfig
+	set     atomic.Pointer[sources.Set]
+	dsnFile string
+	stop    func()
+}
+
+func newSourcesFixture(t *testing.T) *sourcesFixture {
+	t.Helper()
+	f := &sourcesFixture{fake: connecttest.Start(t), dsnFile: filepath.Join(t.TempDir(), "dsn")}
+	f.fake.LSN = 1
+	var err error
+	f.client, err = connector.NewClient(f.fake.URL, http.DefaultClient)
+	require.NoError(t, err)
+	f.cfg = monitor.SourcesConfig{
+		Client: f.client, Load: func(context.Context) (sources.Set, error) { return *f.set.Load(), nil },
+		Main:  relay.Config{DSN: testkit.DB(t), Slot: testkit.Name(t, "slot"), Brokers: testkit.Kafka(t, nil)},
+		Rules: connector.Rules{Backoff: time.Millisecond}, Interval: 20 * time.Millisecond, Logger: slog.New(slog.DiscardHandler),
+	}
+	require.NoError(t, os.WriteFile(f.dsnFile, []byte(f.cfg.Main.DSN), 0o600))
+	var set sources.Set
+	for _, text := range []string{
+		"aggregate: booking\noutbox: {table: a.b, database: '${file:" + f.dsnFile + "}'}", "aggregate: invoice\noutbox: {table: a.b}",
+	} {
+		spec, err := sources.Parse("source.yaml", []byte(text))
+		require.NoError(t, err)
+		set = append(set, &sources.Version{Spec: spec, Number: 1})
+		_, err = f.client.Put(t.Context(), spec.Stream(f.cfg.Main.Slot).Connector, map[string]string{})
+		require.NoError(t, err)
+	}
+	f.set.Store(&set)
+	f.start(t)
+	f.await(t, "")
+	return f
+}
+
+// start starts a monitor that knows only what is in Kafka, and waits for its readiness checks.
+func (f *sourcesFixture) start(t *testing.T) {
+	t.Helper()
+	f.cfg.Ops = lifecycle.NewOps()
+	ctx, cancel := context.WithCancel(t.Context())
+	var done sync.WaitGroup
+	cfg := f.cfg
+	done.Go(func() { _ = monitor.WatchSources(ctx, cfg) })
+	f.stop = func() { cancel(); done.Wait() }
+	t.Cleanup(f.stop)
+	set := *f.set.Load()
+	status := "GET /connectors/" + f.connector(set[len(set)-1].Aggregate) + "/status"
+	before := f.fake.Called(status)
+	testkit.Eventually(t, func() (bool, string) { return f.fake.Called(status) > before, "the monitor has not started" })
+}
+
+func (f *sourcesFixture) connector(source string) string {
+	return f.set.Load().Get(source).Stream(f.cfg.Main.Slot).Connector
+}
+
+// await waits until booking's check is the only one to fail and contains want, or, if want is
+// empty, until no check fails.
+func (f *sourcesFixture) await(t *testing.T, want string) {
+	t.Helper()
+	testkit.Eventually(t, func() (bool, string) {
+		failures := f.cfg.Ops.Failures()
+		if want == "" {
+			return len(failures) == 0, fmt.Sprint(failures)
+		}
+		return len(failures) == 1 && strings.HasPrefix(failures[0], "connector booking: ") && strings.Contains(failures[0], want),
+			fmt.Sprint(failures)
+	})
+}
+
+func (f *sourcesFixture) awaitState(t *testing.T, source string, want connector.State) {
+	t.Helper()
+	testkit.Eventually(t, func() (bool, string) {
+		status, err := f.client.Status(t.Context(), f.connector(source))
+		return status.OverallState() == want, fmt.Sprint(status, err)
+	})
+}
+
+const recoverBooking = "`ebb recover --source booking`"
+
+func TestWatchSources_StopsOnlyTheReplacedSource(t *testing.T) {
+	t.Parallel()
+	f := newSourcesFixture(t)
+	f.stop()
+	require.NoError(t, os.WriteFile(f.dsnFile, []byte(testkit.DB(t)), 0o600))
+	f.start(t)
+	f.await(t, recoverBooking)
+	f.awaitState(t, "booking", connector.Stopped)
+
+	f.fake.Fail(f.connector("invoice"), "a transient error")
+	f.awaitState(t, "invoice", connector.Running)
+
+	set := *f.set.Load()
+	f.set.Store(&sources.Set{set[0], {Spec: set[0].Spec, Number: 2, Removed: true}, set[1]})
+	f.await(t, "")
+}
+
+func TestWatchSources_HoldsAfterWALWentBackUntilAccepted(t *testing.T) {
+	t.Parallel()
+	f := newSourcesFixture(t)
+	booking := f.set.Load().Get("booking")
+	f.set.Store(&sources.Set{booking}) // the fake has one offset for all connectors
+	f.stop()
+	setOffset := func(lsn uint64) {
+		f.fake.Lock()
+		defer f.fake.Unlock()
+		f.fake.LSN = lsn
+	}
+	setOffset(1 << 60)
+	f.start(t)
+	f.await(t, recoverBooking)
+
+	setOffset(1) // as if the WAL had passed the offset
+	require.NoError(t, f.client.Resume(t.Context(), f.connector("booking")))
+	f.awaitState(t, "booking", connector.Stopped)
+
+	cfg, err := f.cfg.Main.ForSource(booking.Spec)
+	require.NoError(t, err)
+	exec(t, testkit.Pool(t, cfg.DSN), "SELECT pg_create_logical_replication_slot($1, 'pgoutput')", cfg.Slot)
+	require.NoError(t, relay.Accept(t.Context(), cfg))
+	f.await(t, "`ebb connector restart --source booking`")
+	require.NoError(t, f.client.Resume(t.Context(), f.connector("booking")))
+	f.await(t, "")
+}
