@@ -9,6 +9,7 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"regexp"
 	"slices"
 	"time"
 
@@ -16,8 +17,9 @@ import (
 )
 
 type healthCmd struct {
-	Ops     string        `help:"Address of the service's readiness endpoint, as set by its --ops flag." env:"EBB_OPS" placeholder:"HOST:PORT"`
-	Timeout time.Duration `help:"Maximum time to wait for a response." default:"4s"`
+	Ops           string        `help:"Address of the service's readiness endpoint, as set by its --ops flag." env:"EBB_OPS" placeholder:"HOST:PORT"`
+	Timeout       time.Duration `help:"Maximum time to wait for a response." default:"4s"`
+	IgnoreSources bool          `help:"Succeed even if the checks of individual sources fail."`
 }
 
 func (healthCmd) Help() string {
@@ -54,10 +56,22 @@ func (c *healthCmd) Run(e *env) error {
 			fmt.Fprintf(w, "%s: %s\n", name, escape(checks[name]))
 		}
 	})
-	if err == nil && resp.StatusCode != http.StatusOK {
+	if err == nil && resp.StatusCode != http.StatusOK && !(c.IgnoreSources && onlySourcesFail(checks)) {
 		err = errors.New("service is not ready")
 	}
 	return err
+}
+
+// sourceCheck matches the names of the readiness checks that concern a single source.
+var sourceCheck = regexp.MustCompile(`^(source|connector) `)
+
+func onlySourcesFail(checks map[string]string) bool {
+	for name, result := range checks {
+		if result != "ok" && !sourceCheck.MatchString(name) {
+			return false
+		}
+	}
+	return len(checks) > 0
 }
 
 // readyURL returns the local readiness URL of a service listening on addr.
