@@ -116,6 +116,28 @@ paths:
                       p99Seconds: { type: number }
                       open: { type: integer }
         default: { $ref: "#/components/responses/Problem" }
+  /api/aggregates/{type}/{id}:
+    get:
+      tags: [status]
+      summary: Retrieve the outcomes of an aggregate's events
+      description: Returns the documents that the outcome webhook sends. See docs/reference/outcomes.md.
+      x-role: viewer
+      parameters:
+        - { name: type, in: path, required: true, schema: { type: string } }
+        - { name: id, in: path, required: true, description: The percent-encoded aggregate ID, schema: { type: string } }
+      responses:
+        "200":
+          description: One outcome per saga, oldest first
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [aggregate, id, outcomes]
+                properties:
+                  aggregate: { type: string }
+                  id: { type: string }
+                  outcomes: { type: array, items: { $ref: "#/components/schemas/Outcome" } }
+        default: { $ref: "#/components/responses/Problem" }
   /api/why/{id}:
     get:
       tags: [status]
@@ -483,6 +505,34 @@ components:
     Reason: { type: string, minLength: 1, maxLength: 500 }
     Rates: { type: object, description: "Decimals from 0 to 1, by operation or destination", additionalProperties: { type: string } }
     OrderStatus: { enum: [PENDING, CONFIRMED, SHIPPED, DELIVERED, CANCELING, CANCELED, REJECTED] }
+    Outcome:
+      type: object
+      required: [aggregate, id, event_id, event_type, event_kind, saga_id, state, revision, requires_action, reason, canceled, rejected_by, results]
+      properties:
+        aggregate: { type: string }
+        id: { type: string }
+        event_id: { type: string, description: The service's own event ID }
+        event_type: { type: string }
+        event_kind: { enum: [create, change, cancel] }
+        saga_id: { type: string }
+        state: { enum: [RUNNING, FAILING, COMPENSATING, COMPLETED, COMPENSATED] }
+        revision: { type: integer }
+        requires_action: { type: boolean }
+        reason: { type: [string, "null"] }
+        canceled: { type: boolean }
+        rejected_by: { type: [string, "null"] }
+        results:
+          type: object
+          description: The result of each step, by destination
+          additionalProperties:
+            type: object
+            required: [state]
+            properties:
+              state: { type: string }
+              status: { type: integer }
+              response: { description: The masked response if it is JSON }
+              response_text: { type: string }
+              response_withheld: { type: string }
     NewOrder:
       type: object
       required: [customerId, totalAmount, currency, shippingType]

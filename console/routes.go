@@ -28,6 +28,7 @@ var routeTable = []route{
 
 	{"GET", "/api/status", signin.Viewer, query(live((*Console).status))},
 	{"GET", "/api/why/{id}", signin.Viewer, query((*Console).why)},
+	{"GET", "/api/aggregates/{type}/{id}", signin.Viewer, query((*Console).outcomes)},
 	{"GET", "/api/actions/{saga}", signin.Viewer, query((*Console).availableActions)},
 	{"POST", "/api/actions", signin.Operator, actionHandler((*Console).performAction)},
 

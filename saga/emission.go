@@ -62,6 +62,27 @@ func (a *Aggregate) emitSaga(k EmissionKind, s *Saga) {
 	a.emissions = append(a.emissions, Emission{Kind: k, Saga: s.snapshot()})
 }
 
+// Reemit publishes a saga's outcome again, under its current revision. It returns false if the saga
+// does not exist, or is in progress and will therefore publish a newer one.
+func (a *Aggregate) Reemit(id ID) bool {
+	var kind EmissionKind
+	s := a.Find(id)
+	switch {
+	case s == nil:
+		return false
+	case s.State == Completed:
+		kind = SagaCompleted
+	case s.State == Compensated:
+		kind = SagaCompensated
+	case s.Attention != "":
+		kind = SagaParked
+	default:
+		return false
+	}
+	a.emissions = append(a.emissions, Emission{Kind: kind, Saga: s.snapshot()})
+	return true
+}
+
 func (a *Aggregate) emitStep(k EmissionKind, s *Saga, t *Step, c Outcome) {
 	head := *s
 	head.Steps = nil

@@ -117,6 +117,21 @@ func (s Set) HasSample() bool {
 	return slices.ContainsFunc(s.Active(), func(v *Version) bool { return v.Sample })
 }
 
+// WebhookSince returns the time since which a source has had an outcome webhook without
+// interruption. It returns false if the source has none now.
+func (s Set) WebhookSince(aggregate string) (since time.Time, enabled bool) {
+	for _, v := range slices.Backward(s) {
+		if v.Aggregate != aggregate {
+			continue
+		}
+		if v.Removed || v.Outcomes == nil {
+			break
+		}
+		since, enabled = v.AppliedAt, true
+	}
+	return since, enabled
+}
+
 // Unchanged reports whether spec is the active version of its source.
 func (s Set) Unchanged(spec *Spec) bool {
 	v := s.Get(spec.Aggregate)

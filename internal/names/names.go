@@ -29,6 +29,9 @@ func Topic(aggregate string) string { return TopicPrefix + aggregate }
 // Group returns the consumer group of a destination or service.
 func Group(name string) string { return GroupPrefix + name }
 
+// OutcomeGroup returns the consumer group of a source's outcome webhook.
+func OutcomeGroup(aggregate string) string { return Group("outcomes." + aggregate) }
+
 // Stream names the objects that carry one source's outbox table to Kafka.
 type Stream struct {
 	Slot, Publication, Connector, ConnectorPrefix string

@@ -211,13 +211,7 @@ func (s skipError) Error() string { return string(s) }
 // redrive reprocesses one record and returns its recipients.
 func (r Redriver) redrive(ctx context.Context, id int64, record storedRecord, dryRun bool, by sagastore.Action) (to string, err error) {
 	if record.Topic == schemas.TopicSaga {
-		if dryRun {
-			return "the order service", nil
-		}
-		if err := r.Outcome(ctx, record.Record); err != nil {
-			return "", skipError(err.Error())
-		}
-		return "the order service", r.Store.CloseDeadLetter(ctx, id, "redriven", by)
+		return r.redriveOutcome(ctx, id, record.Record, dryRun, by)
 	}
 	events, err := r.events(ctx, record)
 	if err != nil {

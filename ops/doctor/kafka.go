@@ -18,11 +18,13 @@ import (
 
 	"github.com/ebbline/ebb/debezium/monitor"
 	"github.com/ebbline/ebb/internal/kafkaclient"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/kafka/topicread"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
 )
 
 func (d *Doctor) openKafka(ctx context.Context) (err error) {
@@ -128,9 +130,17 @@ func (d *Doctor) checkOffsets(ctx context.Context) ([]Finding, error) {
 	if err != nil {
 		return nil, err
 	}
+	set, err := sources.Load(ctx, d.conn)
+	if err != nil {
+		return nil, err
+	}
 	var out []Finding
 	retained := map[string]retainedRange{}
 	for _, o := range offsets {
+		aggregate, isWebhook := strings.CutPrefix(o.Reader, names.OutcomeGroup(""))
+		if _, enabled := set.WebhookSince(aggregate); isWebhook && !enabled {
+			continue // the webhook was removed
+		}
 		k, ok := retained[o.Topic]
 		if !ok {
 			if k, err = d.retainedRange(ctx, o.Topic); err != nil {

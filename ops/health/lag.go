@@ -19,6 +19,7 @@ import (
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
 )
 
 // GroupPartition is a partition as read by one consumer group.
@@ -84,7 +85,18 @@ func subscriptions(ctx context.Context, pool *pgxpool.Pool) ([]subscription, err
 	if hasOrders {
 		subs = append(subs, subscription{Group: schemas.GroupOrderService, Topic: schemas.TopicSaga})
 	}
-	return subs, nil
+	webhooks, err := webhookSubscriptions(ctx, pool)
+	return append(subs, webhooks...), err
+}
+
+func webhookSubscriptions(ctx context.Context, pool *pgxpool.Pool) (subs []subscription, err error) {
+	set, err := sources.Load(ctx, pool)
+	for _, v := range set.Active() {
+		if since, enabled := set.WebhookSince(v.Aggregate); enabled {
+			subs = append(subs, subscription{Group: names.OutcomeGroup(v.Aggregate), Topic: schemas.TopicSaga, Since: &since})
+		}
+	}
+	return subs, err
 }
 
 // position is the next offset that a group reads. topicID is zero if only Kafka has the offset.

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 )
 
@@ -70,10 +71,11 @@ func (c *Checker) checkOffsets(ctx context.Context) error {
 }
 
 // groups returns the consumer groups whose offsets belong in the database. It also derives them
-// from the destinations, because a restored database may have no offsets for them.
+// from the destinations and sources, because a restored database may have no offsets for them.
 func (c *Checker) groups(ctx context.Context) ([]string, error) {
 	rows, err := c.conn.Query(ctx, "SELECT consumer_group FROM ebb.offsets UNION SELECT 'ebb.' || name FROM "+
-		"ebb.destinations UNION VALUES ('ebb.compensator'), ($1)", EndOffsetsGroup)
+		"ebb.destinations UNION SELECT $2 || aggregate FROM ebb.sources UNION VALUES ('ebb.compensator'), ($1)",
+		EndOffsetsGroup, names.OutcomeGroup(""))
 	if err != nil {
 		return nil, fmt.Errorf("list consumer groups: %w", err)
 	}

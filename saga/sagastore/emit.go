@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strings"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -69,6 +70,12 @@ func (u *unitOfWork) nextID() uuid.UUID {
 	copy(id[:8], head[:])
 	binary.BigEndian.PutUint64(id[8:], rand.Uint64()&0x3fff_ffff_ffff_ffff|0x8000_0000_0000_0000)
 	return id
+}
+
+// EmittedAt returns the database time, to the microsecond, in the ID of one of the store's events.
+func EmittedAt(id uuid.UUID) time.Time {
+	head := binary.BigEndian.Uint64(id[:8])
+	return time.UnixMicro(int64(head>>16*1000 + (head&0xfff*1000+4095)/4096))
 }
 
 func sagaEvent(k Key, e saga.Emission) schemas.SagaEvent {

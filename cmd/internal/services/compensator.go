@@ -11,6 +11,7 @@ import (
 	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/outcomes"
 	"github.com/ebbline/ebb/ops/recovery"
 	"github.com/ebbline/ebb/saga/service"
 )
@@ -27,6 +28,12 @@ func AddCompensator(
 	}
 	ops.Check("undo calls", func(context.Context) error { return c.Err() })
 	ops.Check("destination settings", host.ResolveCheck(s.Store, lookup, ""))
+	webhooks := outcomes.NewRunner(outcomes.Config{
+		Pool: s.Pool, Store: s.Store, Decoder: s.Codec, Brokers: s.Kafka.Brokers, KafkaOptions: s.Kafka.Options, Lookup: lookup,
+		Registry: ops.Registry, Logger: log,
+	})
+	ops.Check("outcome webhooks", func(context.Context) error { return webhooks.Err() })
+	g.Add("outcome webhooks", s.Ready(webhooks.Run))
 	g.Add("lag tracking", s.Ready(TrackLag(ops, s.Pool, s.Kafka)))
 	g.Add("compensator", s.Ready(c.Run))
 	g.Add("end offsets", s.Ready(func(ctx context.Context) error {

@@ -1,0 +1,26 @@
+package console
+
+import (
+	"fmt"
+	"net/http"
+
+	"github.com/ebbline/ebb/ops/outcomes"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// aggregateOutcomes is the response of the query API for services.
+type aggregateOutcomes struct {
+	Aggregate string              `json:"aggregate"`
+	ID        string              `json:"id"`
+	Outcomes  []*outcomes.Outcome `json:"outcomes"`
+}
+
+// outcomes returns the documents that the aggregate's webhook would receive now.
+func (c *Console) outcomes(r *http.Request) (aggregateOutcomes, error) {
+	k := sagastore.Key{Type: r.PathValue("type"), ID: r.PathValue("id")}
+	list, err := outcomes.Of(r.Context(), c.Pool, c.Store, k)
+	if err == nil && len(list) == 0 {
+		err = fmt.Errorf("%w for %s: its events have not been consumed yet, have no destination, or were deleted", sagastore.ErrNoSaga, k)
+	}
+	return aggregateOutcomes{k.Type, k.ID, list}, err
+}

@@ -1,0 +1,68 @@
+package bulk
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+
+	"github.com/google/uuid"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// outcomeRef identifies the saga that a record of the saga topic describes.
+type outcomeRef struct {
+	SagaID                     uuid.UUID
+	AggregateType, AggregateID string
+}
+
+func (r Redriver) readOutcome(ctx context.Context, record *kgo.Record) (ref outcomeRef, err error) {
+	if r.Decoder == nil {
+		return ref, errors.New("no decoder is configured")
+	}
+	decoded, err := r.Decoder.Decode(ctx, record.Value)
+	if err == nil {
+		err = json.Unmarshal(decoded.JSON, &ref)
+	}
+	return ref, err
+}
+
+// redriveOutcome reprocesses a record of the saga topic and returns its recipient. For a webhook, it
+// publishes the outcome again, so it needs no credentials and the outcome stays in order.
+func (r Redriver) redriveOutcome(ctx context.Context, id int64, record *kgo.Record, dryRun bool, by sagastore.Action) (string, error) {
+	set, err := r.Store.Sources(ctx)
+	if err != nil {
+		return "", err
+	}
+	ref, unreadable := r.readOutcome(ctx, record)
+	_, hasWebhook := set.WebhookSince(ref.AggregateType)
+	switch {
+	case hasWebhook:
+		return "the webhook of source " + ref.AggregateType, r.republishOutcome(ctx, id, ref, dryRun, by)
+	case r.Outcome != nil && set.HasSample() && (ref.AggregateType == "" || set.Get(ref.AggregateType).Sample):
+		if dryRun {
+			return "the order service", nil
+		}
+		if err := r.Outcome(ctx, record); err != nil {
+			return "", skipError(err.Error())
+		}
+		return "the order service", r.Store.CloseDeadLetter(ctx, id, "redriven", by)
+	case unreadable != nil:
+		return "", skipError(unreadable.Error())
+	}
+	return "", skipError("the outcome's source has no webhook; add one, or dismiss the record")
+}
+
+func (r Redriver) republishOutcome(ctx context.Context, id int64, ref outcomeRef, dryRun bool, by sagastore.Action) (err error) {
+	if dryRun {
+		_, err = r.Store.SagaOf(ctx, saga.ID(ref.SagaID))
+	} else {
+		err = r.Store.RedriveOutcome(ctx, id, sagastore.Key{Type: ref.AggregateType, ID: ref.AggregateID}, saga.ID(ref.SagaID), by)
+	}
+	if errors.Is(err, sagastore.ErrNoSaga) {
+		return skipError("the outcome's saga was erased or purged; dismiss the record")
+	}
+	return err
+}

@@ -1,0 +1,73 @@
+package inspect
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// StepResult identifies how a do step finished.
+type StepResult struct {
+	Saga        saga.ID
+	Destination string
+	// State is SUCCEEDED or REJECTED.
+	State string
+}
+
+// FinalResponse is the masked response that finished a do step.
+type FinalResponse struct {
+	sagastore.Response
+	// Withheld is the reason Body is omitted, or "".
+	Withheld string
+}
+
+const finalResponsesSQL = `SELECT DISTINCT ON (c.saga_id, c.destination, c.settled) c.saga_id, c.destination,
+	CASE WHEN c.settled THEN 'SUCCEEDED' ELSE 'REJECTED' END, t.spec_version, c.status, c.response_body,
+	ARRAY(SELECT r.content FROM ebb.requests r WHERE r.saga_id = c.saga_id AND r.destination = c.destination AND r.direction = 'do')
+FROM ebb.calls c JOIN ebb.steps t USING (saga_id, destination, direction)
+WHERE c.saga_id = ANY ($1::uuid[]) AND c.direction = 'do' AND (c.settled OR c.outcome = 'REJECTED' AND NOT c.fenced)
+	AND (c.epoch >= t.since_epoch OR t.state <> 'SUCCEEDED') -- a redo may have been resolved without a response
+ORDER BY c.saga_id, c.destination, c.settled, c.epoch DESC, c.recorded_at DESC`
+
+// FinalResponses returns the latest success and the latest rejection of each do step of the sagas.
+// Unlike in Details, bodies are not truncated.
+func FinalResponses(ctx context.Context, db Database, versions Versions, ids []pgtype.UUID) (map[StepResult]FinalResponse, error) {
+	rows, _ := db.Query(ctx, finalResponsesSQL, ids) // CollectRows returns the error
+	calls, err := pgx.CollectRows(rows, pgx.RowToStructByPos[struct {
+		Saga        [16]byte
+		Destination string
+		State       string
+		Version     int
+		Status      int
+		Body        []byte
+		Requests    [][]byte
+	}])
+	if err != nil {
+		return nil, fmt.Errorf("read responses: %w", err)
+	}
+	m, err := loadMasks(ctx, versions)
+	if err != nil {
+		return nil, err
+	}
+	out := map[StepResult]FinalResponse{}
+	for _, c := range calls {
+		pinned, err := versions.VersionOf(ctx, c.Destination, c.Version)
+		if err != nil {
+			return nil, err
+		}
+		x := &exchange{earlier: c.Requests, responseBodies: []body{{content: c.Body}}}
+		r := FinalResponse{Response: sagastore.Response{Status: c.Status}}
+		if _, err := m.apply(x, pinned, m.latest[c.Destination]); err != nil {
+			r.Withheld = err.Error()
+		} else {
+			r.Body = x.responseBodies[0].content
+		}
+		out[StepResult{c.Saga, c.Destination, c.State}] = r
+	}
+	return out, nil
+}

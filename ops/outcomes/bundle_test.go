@@ -1,0 +1,262 @@
+package outcomes_test
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/endpoint"
+	"github.com/ebbline/ebb/ops/outcomes"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/stream"
+)
+
+func TestMain(m *testing.M) { testkit.Main(m) }
+
+var by = sagastore.Action{Who: "ada", Reason: "guest called"}
+
+// bundle is a saga store without the sample. The test plays the destinations and the relay.
+type bundle struct {
+	*testing.T
+	pool   *pgxpool.Pool
+	store  *sagastore.Store
+	stream *stream.Stream
+
+	destinations map[string]sagastore.Destination
+	events       int64
+	relayed      []uuid.UUID
+}
+
+func setup(t *testing.T) *bundle {
+	t.Helper()
+	b := &bundle{
+		T: t, pool: testkit.Pool(t, testkit.DB(t, sagastore.Migrate)), stream: stream.New(t, 1),
+		destinations: map[string]sagastore.Destination{}, relayed: []uuid.UUID{},
+	}
+	var err error
+	b.store, err = sagastore.Open(sagastore.Config{Pool: b.pool, Encoder: b.stream.Codec})
+	require.NoError(t, err)
+	return b
+}
+
+// destination registers a destination for the event type "placed".
+func (b *bundle) destination(name, aggregate, more string) {
+	b.Helper()
+	spec, err := config.Parse(name, fmt.Appendf(nil, "destination: %s\naggregate: %s\non: placed\nbase_url: https://example.com\n"+
+		"request: {url: /do}\nundo: {method: POST, url: /undo}\n%s", name, aggregate, more))
+	require.NoError(b, err)
+	b.destinations[name] = endpoint.Destination(spec)
+	var all []sagastore.Destination
+	for _, d := range b.destinations {
+		all = append(all, d)
+	}
+	_, err = b.store.Apply(b.Context(), all, sagastore.Replace)
+	require.NoError(b, err)
+}
+
+// source registers a source, with a webhook unless to is nil.
+func (b *bundle) source(aggregate string, to *receiver) {
+	b.Helper()
+	text := fmt.Sprintf("aggregate: %s\ntopic: %[1]s.events\ncreated_by: placed\n", aggregate)
+	if to != nil {
+		text += fmt.Sprintf("outcomes: {base_url: %q, url: /outcomes, auth: {bearer: '${env:TOKEN}'}, headers: {X-Tenant: t1}}\n", to.url)
+	}
+	spec, err := sources.Parse(aggregate+".yaml", []byte(text))
+	require.NoError(b, err)
+	_, err = b.store.RegisterSource(b.Context(), spec)
+	require.NoError(b, err)
+}
+
+// place ingests a create event whose published ID is "evt-" + id.
+func (b *bundle) place(aggregate, id string) saga.ID {
+	b.Helper()
+	b.events++
+	sagaID, err := saga.ParseID(stream.EventID(b.events))
+	require.NoError(b, err)
+	for name, d := range b.destinations {
+		if d.Aggregate != aggregate {
+			continue
+		}
+		_, err := b.store.Ingest(b.Context(), sagastore.Poll{
+			Reader: sagastore.Reader{Name: "ebb." + name, Destination: name},
+			Records: []sagastore.Record{{Position: sagastore.Position{Topic: aggregate + ".events", Offset: b.events}, Event: &sagastore.Event{
+				ID: sagaID, PublishedID: "evt-" + id, Type: "placed", Aggregate: sagastore.Key{Type: aggregate, ID: id}, Version: 1,
+				Payload: []byte("{}"), Body: []byte("{}"),
+			}}},
+		})
+		require.NoError(b, err)
+	}
+	return sagaID
+}
+
+// respond answers the one due call of a destination.
+func (b *bundle) respond(dest string, dir saga.Direction, outcome saga.Outcome, status int, body string) {
+	b.Helper()
+	request := []byte(`{"Method":"POST","URL":"/call"}`)
+	got, err := b.store.Claim(b.Context(), sagastore.ClaimRequest{
+		Destination: dest, Direction: dir, Worker: "w", Limit: 10, Lease: time.Minute,
+		Prepare: func(context.Context, sagastore.Claimed, map[string]sagastore.Response) sagastore.Prepared {
+			return sagastore.Prepared{Content: request}
+		},
+	})
+	require.NoError(b, err)
+	require.Len(b, got.Claimed, 1)
+	result := sagastore.AttemptResult{
+		Claimed: got.Claimed[0], Worker: "w", Result: saga.Result{Outcome: outcome, InDoubt: outcome == saga.OutcomeUnknown},
+		Exchange: sagastore.Exchange{Sent: true, Status: status, Body: []byte(body), Started: time.Now()},
+	}
+	if outcome != saga.OutcomeSucceeded {
+		result.Result.Reason = fmt.Sprint("status ", status)
+	} else if dir == saga.Do {
+		result.Result.UndoMode, result.Undo = saga.UndoPinned, request
+	}
+	failures, err := b.store.Record(b.Context(), []sagastore.AttemptResult{result})
+	require.NoError(b, err)
+	for _, err := range failures {
+		require.NoError(b, err)
+	}
+}
+
+// complete runs a saga whose only destination is dest.
+func (b *bundle) complete(dest, id string) saga.ID {
+	b.Helper()
+	sagaID := b.place(b.destinations[dest].Aggregate, id)
+	b.respond(dest, saga.Do, saga.OutcomeSucceeded, http.StatusCreated, `{"id":"pay-`+id+`"}`)
+	return sagaID
+}
+
+// compensate starts the compensation of all failing sagas.
+func (b *bundle) compensate() {
+	b.Helper()
+	_, err := b.store.Sweep(b.Context(), 0, 10)
+	require.NoError(b, err)
+}
+
+// relay publishes the new saga events in Ebb's outbox.
+func (b *bundle) relay() {
+	b.Helper()
+	rows, _ := b.pool.Query(b.Context(), `SELECT id, aggregateid, type, payload FROM ebb.outbox
+		WHERE aggregatetype = 'saga' AND id <> ALL ($1) ORDER BY id`, b.relayed)
+	var id uuid.UUID
+	var key, eventType string
+	var payload []byte
+	_, err := pgx.ForEachRow(rows, []any{&id, &key, &eventType, &payload}, func() error {
+		b.relayed = append(b.relayed, id)
+		b.stream.Write(&kgo.Record{
+			Topic: schemas.TopicSaga, Key: []byte(key), Value: slices.Clone(payload), Headers: stream.Headers(id.String(), eventType, 1),
+		})
+		return nil
+	})
+	require.NoError(b, err)
+}
+
+// run runs the webhooks until the test ends.
+func (b *bundle) run() *outcomes.Runner {
+	r := outcomes.NewRunner(outcomes.Config{
+		Pool: b.pool, Store: b.store, Decoder: b.stream.Codec, Brokers: b.stream.Brokers, Registry: prometheus.NewRegistry(),
+		Lookup: config.Lookup{Env: func(name string) (string, bool) { return map[string]string{"TOKEN": "s3cret"}[name], name == "TOKEN" }},
+		Logger: slog.New(slog.DiscardHandler),
+	})
+	var running sync.WaitGroup
+	running.Go(func() { assert.NoError(b, r.Run(b.Context())) })
+	b.Cleanup(running.Wait)
+	return r
+}
+
+// current returns the outcome of an aggregate's only saga as JSON.
+func (b *bundle) current(aggregate, id string) string {
+	b.Helper()
+	list, err := outcomes.Of(b.Context(), b.pool, b.store, sagastore.Key{Type: aggregate, ID: id})
+	require.NoError(b, err)
+	require.Len(b, list, 1)
+	data, err := json.Marshal(list[0])
+	require.NoError(b, err)
+	return string(data)
+}
+
+// receiver is a service's webhook endpoint.
+type receiver struct {
+	t   *testing.T
+	url string
+
+	mu       sync.Mutex
+	statuses []int // of the next responses; the last one repeats
+	keys     []string
+	accepted []string
+}
+
+func newReceiver(t *testing.T, statuses ...int) *receiver {
+	t.Helper()
+	r := &receiver{t: t, statuses: statuses}
+	server := httptest.NewServer(r)
+	t.Cleanup(server.Close)
+	r.url = server.URL
+	return r
+}
+
+func (r *receiver) ServeHTTP(w http.ResponseWriter, req *http.Request) {
+	body, _ := io.ReadAll(req.Body)
+	assert.Equal(r.t, []string{"POST /outcomes", "Bearer s3cret", "t1", "application/json"},
+		[]string{req.Method + " " + req.URL.Path, req.Header.Get("Authorization"), req.Header.Get("X-Tenant"), req.Header.Get("Content-Type")})
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	status := r.statuses[0]
+	if len(r.statuses) > 1 {
+		r.statuses = r.statuses[1:]
+	}
+	if r.keys = append(r.keys, req.Header.Get("Idempotency-Key")); status/100 == 2 {
+		r.accepted = append(r.accepted, string(body))
+	}
+	w.WriteHeader(status)
+}
+
+func (r *receiver) setStatus(status int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.statuses = []int{status}
+}
+
+// await waits for n accepted outcomes and returns them as "ID STATE REVISION".
+func (r *receiver) await(n int) (summaries []string) {
+	r.t.Helper()
+	testkit.Eventually(r.t, func() (bool, string) { return len(r.bodies()) >= n, fmt.Sprint(r.bodies()) })
+	for _, body := range r.bodies() {
+		var o outcomes.Outcome
+		require.NoError(r.t, json.Unmarshal([]byte(body), &o))
+		summaries = append(summaries, fmt.Sprint(o.ID, " ", o.State, " ", o.Revision))
+	}
+	return summaries
+}
+
+func (r *receiver) bodies() []string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clone(r.accepted)
+}
+
+func (r *receiver) idempotencyKeys() []string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clone(r.keys)
+}

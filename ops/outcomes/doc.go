@@ -1,0 +1,17 @@
+// Package outcomes tells services how their events ended. It builds one document for both the query
+// API and the webhooks; docs/reference/outcomes.md describes it.
+//
+// # Delivery
+//
+// Each source with an outcomes section has a consumer group on the saga topic. A document takes its
+// state from the saga event, so a backlog replays each transition in order. Responses and the
+// service's event ID come from the saga store, so nothing is sent for an erased or purged saga.
+//
+// Offsets are stored in the saga store after the calls, which makes delivery at least once. A
+// restored database therefore sends the outcomes of the lost period again.
+//
+// # Failure behavior
+//
+// A webhook is not a step. An outage delays only its source's outcomes, and never changes a saga. A
+// rejected outcome becomes a dead letter, and a redrive publishes the saga's outcome again.
+package outcomes

@@ -1,0 +1,159 @@
+package outcomes_test
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/health"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+func TestOf_ReportsResults(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.source("booking", nil)
+	b.destination("room", "booking", "")
+	b.destination("pay", "booking", "after: room")
+	id := b.place("booking", "bk/1")
+	b.respond("room", saga.Do, saga.OutcomeSucceeded, 201, `{"id":9007199254740993,"price":10.10,"door":"4711-secret"}`)
+	b.respond("pay", saga.Do, saga.OutcomeRejected, 402, "card declined")
+	b.compensate()
+	b.respond("room", saga.Undo, saga.OutcomeSucceeded, 200, "{}")
+	b.destination("room", "booking", "redact: {body: [$.door]}") // also covers stored responses
+
+	require.Equal(t, `{"aggregate":"booking","id":"bk/1","event_id":"evt-bk/1","event_type":"placed","event_kind":"create",`+
+		`"saga_id":"`+id.String()+`","state":"COMPENSATED","revision":1,"requires_action":false,"reason":"pay: status 402",`+
+		`"canceled":false,"rejected_by":"pay","results":{"pay":{"state":"REJECTED","status":402,"response_text":"card declined"},`+
+		`"room":{"state":"UNDONE","status":201,"response":{"id":9007199254740993,"price":10.10,"door":"***"}}}}`, b.current("booking", "bk/1"))
+}
+
+func TestWebhook_DeliversBacklogInOrderAfterOutage(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	down, up := newReceiver(t, 401, 403, 404, 408, 429, 503), newReceiver(t, 200)
+	b.source("booking", down)
+	b.source("ride", up)
+	b.destination("pay", "booking", "")
+	b.destination("fare", "ride", "")
+
+	id := b.place("booking", "1")
+	b.respond("pay", saga.Do, saga.OutcomeUnknown, 500, "")
+	require.NoError(t, b.store.ResolveNotHappened(t.Context(), id, "pay", saga.Do, by))
+	b.respond("pay", saga.Do, saga.OutcomeSucceeded, 201, `{"id":"pay-1"}`)
+	require.NoError(t, b.store.CompensateSaga(t.Context(), id, by))
+	b.compensate()
+	b.respond("pay", saga.Undo, saga.OutcomeSucceeded, 200, "{}")
+	b.complete("fare", "1")
+	b.relay()
+	runner := b.run()
+
+	require.Equal(t, []string{"1 COMPLETED 1"}, up.await(1))
+	testkit.Eventually(t, func() (bool, string) { return len(down.idempotencyKeys()) >= 6, "too few attempts" })
+	require.ErrorContains(t, runner.Err(), "outcomes of source booking are delayed: webhook returned status")
+	require.NotContains(t, runner.Err().Error(), "ride")
+	require.Len(t, slices.Compact(down.idempotencyKeys()), 1)
+	lag, err := health.ReadLag(t.Context(), b.pool, b.stream.Client)
+	require.NoError(t, err)
+	require.True(t, slices.ContainsFunc(lag.Lags, func(l health.Lag) bool { return l.Group == "ebb.outcomes.booking" }))
+
+	down.setStatus(http.StatusNoContent)
+	require.Equal(t, []string{"1 RUNNING 1", "1 RUNNING 2", "1 COMPLETED 3", "1 COMPENSATED 4"}, down.await(4))
+	bodies := down.bodies()
+	require.Contains(t, bodies[0], `"requires_action":true`)
+	require.Contains(t, bodies[0], `"pay":{"state":"PARKED"}`)
+	require.Contains(t, bodies[2], `"pay":{"state":"SUCCEEDED","status":201,"response":{"id":"pay-1"}}`)
+	require.Contains(t, bodies[3], `"canceled":true`)
+	require.Equal(t, b.current("booking", "1"), bodies[3])
+	require.Len(t, slices.Compact(down.idempotencyKeys()), 4)
+	testkit.Eventually(t, func() (bool, string) { return runner.Err() == nil, fmt.Sprint(runner.Err()) })
+}
+
+func TestWebhook_SendsHistoryOnlyOnRequest(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.source("booking", nil)
+	b.destination("pay", "booking", "")
+	b.run()
+	b.complete("pay", "old")
+	to := newReceiver(t, 200)
+	b.source("booking", to)
+	b.complete("pay", "new")
+	b.place("booking", "running")
+	b.relay()
+	require.Equal(t, []string{"new COMPLETED 1"}, to.await(1))
+
+	n, err := b.store.ResendOutcomes(t.Context(), "booking", time.Now().Add(time.Hour))
+	require.NoError(t, err)
+	require.Zero(t, n)
+	n, err = b.store.ResendOutcomes(t.Context(), "booking", time.Time{})
+	require.NoError(t, err)
+	require.Equal(t, 2, n)
+	b.relay()
+	require.ElementsMatch(t, []string{"new COMPLETED 1", "new COMPLETED 1", "old COMPLETED 1"}, to.await(3))
+}
+
+func TestWebhook_RedrivesRejectedOutcome(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	to := newReceiver(t, 422, 200)
+	b.source("booking", to)
+	b.destination("pay", "booking", "")
+	b.complete("pay", "1")
+	b.relay()
+	runner := b.run()
+	openLetters := func() int64 {
+		n, err := b.store.CountDeadLetters(t.Context())
+		require.NoError(t, err)
+		return n
+	}
+	testkit.Eventually(t, func() (bool, string) { return openLetters() == 1, "no dead letter" })
+	require.NoError(t, runner.Err())
+
+	r := bulk.Redriver{Pool: b.pool, Store: b.store, Decoder: b.stream.Codec}
+	plan, err := r.Preview(t.Context(), bulk.Redrive, bulk.DeadLetterFilter{Cause: "status 422"})
+	require.NoError(t, err)
+	require.Equal(t, "the webhook of source booking", plan.Results[0].Result)
+	_, err = r.Execute(t.Context(), bulk.Redrive, plan.ID, by)
+	require.NoError(t, err)
+	b.relay()
+	require.Equal(t, []string{"1 COMPLETED 1"}, to.await(1))
+	require.Zero(t, openLetters())
+}
+
+// A saga that is missing is either deleted or not yet visible.
+func TestWebhook_DropsDeletedSagaButAwaitsUncommittedOne(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	to := newReceiver(t, 200)
+	b.source("booking", to)
+	b.destination("pay", "booking", "")
+	b.complete("pay", "deleted")
+	b.complete("pay", "uncommitted")
+	b.relay()
+	_, err := b.pool.Exec(t.Context(), "CREATE TABLE saved AS SELECT * FROM ebb.sagas WHERE aggregate_id = 'uncommitted'; DELETE FROM ebb.sagas")
+	require.NoError(t, err)
+	tx, err := b.pool.Begin(t.Context())
+	require.NoError(t, err)
+	defer tx.Rollback(t.Context())
+	_, err = tx.Exec(t.Context(), "SELECT pg_advisory_xact_lock(lock_key) FROM saved; INSERT INTO ebb.sagas TABLE saved")
+	require.NoError(t, err)
+
+	b.run()
+	testkit.Eventually(t, func() (waiting bool, _ string) {
+		require.NoError(t, b.pool.QueryRow(t.Context(), `SELECT EXISTS (SELECT FROM pg_stat_activity
+			WHERE datname = current_database() AND wait_event = 'advisory')`).Scan(&waiting))
+		return waiting, "the webhook is not waiting for the commit"
+	})
+	require.NoError(t, tx.Commit(t.Context()))
+	testkit.Eventually(t, func() (bool, string) {
+		return b.stream.Committed("ebb.outcomes.booking", "outbox.event.saga", 0) == 2, "offsets are not committed"
+	})
+	require.Equal(t, []string{"uncommitted COMPLETED 1"}, to.await(1))
+}

@@ -1,0 +1,114 @@
+package outcomes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
+)
+
+// Decoder decodes Ebb's own event types, as *schemas.Codec does.
+type Decoder interface {
+	DecodeMessage(ctx context.Context, value []byte) (schemas.Event, error)
+}
+
+// Config configures a Runner. All fields except KafkaOptions and Registry are required.
+type Config struct {
+	Pool         *pgxpool.Pool
+	Store        *sagastore.Store
+	Decoder      Decoder
+	Brokers      []string
+	KafkaOptions []kgo.Opt
+	// Lookup resolves addresses and credentials, and EBB_ALLOW_PRIVATE.
+	Lookup   config.Lookup
+	Registry prometheus.Registerer
+	Logger   *slog.Logger
+}
+
+// Runner delivers the outcomes of every source that has a webhook. Create it with NewRunner.
+type Runner struct {
+	cfg        Config
+	deliveries *prometheus.CounterVec
+
+	mu       sync.Mutex
+	webhooks map[string]*webhook // by aggregate type
+}
+
+// NewRunner returns a Runner. It does not connect.
+func NewRunner(cfg Config) *Runner {
+	return &Runner{cfg: cfg, webhooks: map[string]*webhook{}, deliveries: promauto.With(cfg.Registry).NewCounterVec(prometheus.CounterOpts{
+		Name: "ebb_outcome_deliveries_total", Help: "Attempts to deliver an outcome, by result: delivered, failed, rejected or dropped.",
+	}, []string{"source", "result"})}
+}
+
+// pollInterval is how often the registered sources are checked for changes.
+const pollInterval = time.Second
+
+// Run follows the registered sources until ctx is canceled, and then returns nil.
+func (r *Runner) Run(ctx context.Context) error {
+	var running sync.WaitGroup
+	defer running.Wait()
+	var failing logonce.Failure
+	for {
+		set, err := r.cfg.Store.Sources(ctx)
+		failing.Observe(ctx, r.cfg.Logger, err, "failed to load sources")
+		if err == nil {
+			r.update(ctx, set, &running)
+		}
+		if !sleep.For(ctx, pollInterval) {
+			return nil
+		}
+	}
+}
+
+// update starts and stops webhooks to match set.
+func (r *Runner) update(ctx context.Context, set sources.Set, running *sync.WaitGroup) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for aggregate, w := range r.webhooks {
+		if set.Get(aggregate).Number != w.source.Number {
+			w.stop()
+			delete(r.webhooks, aggregate)
+		}
+	}
+	for _, v := range set.Active() {
+		since, enabled := set.WebhookSince(v.Aggregate)
+		if !enabled || r.webhooks[v.Aggregate] != nil {
+			continue
+		}
+		w := newWebhook(r.cfg, v, since, r.deliveries)
+		r.webhooks[v.Aggregate] = w
+		var webhookCtx context.Context
+		webhookCtx, w.stop = context.WithCancel(ctx)
+		running.Go(func() { w.run(webhookCtx) })
+	}
+}
+
+// Err returns an error that names each source whose outcomes cannot be delivered, or nil.
+func (r *Runner) Err() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	var problems []error
+	for _, aggregate := range slices.Sorted(maps.Keys(r.webhooks)) {
+		if err := r.webhooks[aggregate].err(); err != nil {
+			problems = append(problems, fmt.Errorf("outcomes of source %s are delayed: %w", aggregate, err))
+		}
+	}
+	return errors.Join(problems...)
+}

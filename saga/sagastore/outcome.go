@@ -1,0 +1,114 @@
+package sagastore
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/schemas"
+)
+
+// SagaStates returns the current state of an aggregate's sagas, in version order, as a saga event
+// would report it. The events have no Type. The list is empty for an unknown aggregate.
+func (s *Store) SagaStates(ctx context.Context, k Key) ([]schemas.SagaEvent, error) {
+	needs, err := s.findSagas(ctx, "aggregate_type = $1 AND aggregate_id = $2 LIMIT 1", k.Type, k.ID)
+	if err != nil || len(needs) == 0 {
+		return nil, err
+	}
+	u, _, err := s.loadSnapshot(ctx, []saga.ID{needs[0].saga})
+	if err != nil {
+		return nil, fmt.Errorf("read sagas of %s: %w", k, err)
+	}
+	l := u.aggs[k]
+	if l == nil { // erased in the meantime
+		return nil, nil
+	}
+	states := make([]schemas.SagaEvent, len(l.agg.Sagas))
+	for i, x := range l.agg.Sagas {
+		states[i] = sagaEvent(k, saga.Emission{Saga: *x})
+	}
+	return states, l.err
+}
+
+// findSagas returns a scope for each saga that matches an SQL condition.
+func (s *Store) findSagas(ctx context.Context, where string, args ...any) ([]loadScope, error) {
+	// CollectRows returns the error
+	rows, _ := s.pool.Query(ctx, "SELECT id, aggregate_type, aggregate_id FROM ebb.sagas WHERE "+where, args...)
+	needs, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (loadScope, error) {
+		var id [16]byte
+		var k Key
+		err := row.Scan(&id, &k.Type, &k.ID)
+		return loadScope{k, id, wholeHistory}, err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("find sagas: %w", err)
+	}
+	return needs, nil
+}
+
+// AwaitCommits waits for the transactions that are changing the aggregates. PostgreSQL can stream a
+// transaction before other sessions see its commit, but it releases the transaction's locks only
+// afterward. Once AwaitCommits returns, the rows written with any event already read are visible.
+func (s *Store) AwaitCommits(ctx context.Context, keys []Key) error {
+	_, locks := lockOrder(keys)
+	if _, err := s.pool.Exec(ctx, "SELECT pg_advisory_xact_lock_shared(k) FROM unnest($1::bigint[]) AS k", locks); err != nil {
+		return fmt.Errorf("wait for commits: %w", err)
+	}
+	return nil
+}
+
+// resendBatch is the number of sagas that ResendOutcomes locks at a time.
+const resendBatch = 100
+
+// ResendOutcomes publishes the current outcome of each saga of an aggregate type that has changed
+// since the given time, and returns their number. Revisions stay the same, so it is safe to repeat.
+// Sagas that are in progress are omitted, because they publish an outcome when they finish.
+func (s *Store) ResendOutcomes(ctx context.Context, aggregate string, since time.Time) (n int, err error) {
+	needs, err := s.findSagas(ctx, "aggregate_type = $1 AND updated_at >= $2 ORDER BY aggregate_id, aggregate_version, id", aggregate, since)
+	if err != nil {
+		return 0, err
+	}
+	for batch := range slices.Chunk(needs, resendBatch) {
+		var sent int
+		if err := s.transact(ctx, "resend-outcomes", batch, func(u *unitOfWork) (err error) {
+			sent, err = u.reemit(batch)
+			return err
+		}); err != nil {
+			return n, err
+		}
+		n += sent
+	}
+	return n, nil
+}
+
+// RedriveOutcome atomically closes the dead letter of an outcome and publishes the saga's current
+// outcome, as ResendOutcomes does. It returns ErrNoSaga if the saga was erased or purged.
+func (s *Store) RedriveOutcome(ctx context.Context, letter int64, k Key, id saga.ID, by Action) error {
+	needs := []loadScope{{k, id, wholeHistory}}
+	return s.transact(ctx, "redrive-outcome", needs, func(u *unitOfWork) error {
+		if _, err := u.reemit(needs); err != nil {
+			return err
+		}
+		if u.aggs[k].agg.Find(id) == nil {
+			return ErrNoSaga
+		}
+		return closeDeadLetter(ctx, u.tx, letter, "redriven", by)
+	})
+}
+
+func (u *unitOfWork) reemit(sagas []loadScope) (n int, err error) {
+	for _, s := range sagas {
+		l := u.aggs[s.key]
+		if l.err != nil {
+			return 0, l.err
+		}
+		if l.agg.Reemit(s.saga) {
+			n++
+		}
+	}
+	return n, nil
+}
