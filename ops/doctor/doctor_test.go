@@ -164,6 +164,9 @@ func TestRun_DetectsProblems(t *testing.T) {
 			}, "readers.lag", doctor.Error, "75% of the retention period"},
 		},
 		{
+			"cancel after retention": {func(b *bundle) {
+				b.exec("INSERT INTO ebb.cancel_markers VALUES ('booking', '77', 2, gen_random_uuid(), '', now() - interval '1 hour')")
+			}, "records.cancel", doctor.Warn, "latest IDs: 77"},
 			"short topic retention": {func(b *bundle) { b.alter(order, "retention.ms", "60000") }, "topics.retention", doctor.Warn, "1m0s"},
 			"unread records deleted": {func(b *bundle) {
 				b.exec(offset, order, topicID(b), 0, 0)
