@@ -129,3 +129,27 @@ func TestRebuildService_LeavesOrderWithSameIDUnchanged(t *testing.T) {
 	require.Len(t, out.lost.takeLosses(), 2)
 	require.Equal(t, []string{"c-1 DELIVERED"}, b.query("SELECT customer_id || ' ' || status FROM orders.orders"))
 }
+
+// The step events in Kafka still hold the requests and responses.
+func TestRecovery_RepeatsErasureInPlace(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	spec, err := sources.Parse("order.yaml", []byte("aggregate: order\ntopic: Orders\ncreated_by: OrderCreated"))
+	require.NoError(t, err)
+	_, err = b.store.RegisterSource(t.Context(), spec)
+	require.NoError(t, err)
+	b.run("billing")
+	backup := b.snapshot()
+	b.run("create call")
+	lost := b.snapshot().records[len(backup.records):]
+	eraser := retention.Eraser{Pool: b.pool}
+	plan, err := eraser.Plan(t.Context(), retention.Selection{Aggregate: "order/1"})
+	require.NoError(t, err)
+	require.NoError(t, eraser.Erase(t.Context(), plan, by))
+
+	require.Empty(t, b.recover(append(lost, b.restore(backup, b.snapshot())...)).Losses)
+	require.Empty(t, b.query("SELECT 'request' FROM ebb.requests UNION SELECT 'call' FROM ebb.calls "+
+		"UNION SELECT 'event' FROM ebb.events WHERE body IS NOT NULL"))
+	require.Equal(t, []string{"SUCCEEDED broken"}, b.query("SELECT state || ' ' || undo_mode FROM ebb.steps"))
+	require.ErrorIs(t, b.release((*sagastore.Store).ResendAll, "billing", saga.Do), sagastore.ErrErased)
+}
