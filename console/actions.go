@@ -51,7 +51,7 @@ func (c *Console) actionForms(ctx context.Context, o *order.Order, sagas []sagas
 		if err != nil {
 			return nil, err
 		}
-		actions, err := inspect.AvailableActions(ctx, c.Pool, c.Store, id)
+		actions, err := inspect.AvailableActions(ctx, c.StatusConfig, id)
 		if err != nil && !errors.Is(err, sagastore.ErrNoSaga) {
 			return nil, err
 		}
@@ -96,7 +96,7 @@ func (c *Console) availableActions(r *http.Request) ([]inspect.AvailableAction, 
 	if err != nil {
 		return nil, &inputError{err}
 	}
-	return inspect.AvailableActions(r.Context(), c.Pool, c.Store, id)
+	return inspect.AvailableActions(r.Context(), c.StatusConfig, id)
 }
 
 // actionInput is a saga action with the details supplied by the operator.
@@ -139,7 +139,7 @@ func (c *Console) retry(ctx context.Context, v sagastore.SagaView, in resolve.Re
 			return fmt.Errorf("%w: the parked step is %s %s", bulk.ErrBlocked, t.Destination, t.Direction)
 		}
 	}
-	plan, err := bulk.Preview(ctx, c.Pool, c.Store, bulk.Selection{Action: bulk.Retry, ID: v.ID, Destination: in.Destination}, 0, nil)
+	plan, err := bulk.Preview(ctx, c.StatusConfig, bulk.Selection{Action: bulk.Retry, ID: v.ID, Destination: in.Destination}, 0, nil)
 	if err != nil || plan.ID == "" {
 		return cmp.Or(err, plan.Blocked(), bulk.ErrEmptyPlan)
 	}

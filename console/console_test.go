@@ -51,7 +51,8 @@ func setup(t *testing.T) fixture {
 	at := httptest.NewServer(sim.Handler())
 	t.Cleanup(at.Close)
 	return fixture{t, pool, sagas, newConsole(t, console.Config{
-		StatusConfig: inspect.StatusConfig{Pool: pool, Store: sagas, Slot: "none"}, Orders: store, CurrencyScale: orders.Scale,
+		StatusConfig: inspect.StatusConfig{Pool: pool, Store: sagas, Slot: "none", Sample: postgres.Inspector{Pool: pool}},
+		Orders:       store, CurrencyScale: orders.Scale,
 		Simulator: simulator.NewClient(at.URL, at.Client()),
 	}), store, sim}
 }

@@ -101,7 +101,7 @@ func (c *Console) planOf(r *http.Request, in *selectionInput) (plan bulk.Plan, e
 	if err != nil {
 		return plan, err
 	}
-	return bulk.Preview(r.Context(), c.Pool, c.Store, s, in.Rate, c.Backfill)
+	return bulk.Preview(r.Context(), c.StatusConfig, s, in.Rate, c.Backfill)
 }
 
 // planView is the new operation form and, once the form is filled in, its plan.

@@ -36,9 +36,13 @@ func (c *Console) order(r *http.Request) (v orderView, err error) {
 		return v, err
 	}
 	ctx := r.Context()
-	sagas, err := inspect.Sagas(ctx, c.Store, v.ID)
+	ref := v.ID
+	if v.Order != nil {
+		ref = "order/" + ref
+	}
+	sagas, err := inspect.Sagas(ctx, c.StatusConfig, ref)
 	if errors.Is(err, sagastore.ErrNoSaga) && v.Order != nil { // no consumer has read its event yet
-		v.Explanation, err = c.explainOrder(r, v.ID)
+		v.Explanation, err = c.explainOrder(r, ref)
 	} else if err == nil {
 		if err = inspect.Explain(ctx, c.Pool, c.Store, sagas); err == nil {
 			v.Explanation, err = inspect.WhySagas(ctx, c.StatusConfig, sagas)
@@ -62,7 +66,7 @@ func (c *Console) order(r *http.Request) (v orderView, err error) {
 	if len(v.ActionForms) > 0 && v.ActionForms[0].First { // the form already shows the command
 		v.Explanation.Next = ""
 	}
-	v.Actions, err = inspect.OperatorActions(ctx, c.Pool, v.ID, sagas)
+	v.Actions, err = inspect.OperatorActions(ctx, c.Pool, v.Explanation.Key(), sagas)
 	return v, err
 }
 
@@ -109,7 +113,7 @@ func (c *Console) cancelPreview(r *http.Request) (v cancelView, err error) {
 	if _, _, err := v.Order.Command(order.Cancel); err != nil {
 		return v, err
 	}
-	v.Plan, err = bulk.NewPlan(r.Context(), c.Pool, c.Store, bulk.Selection{Action: bulk.Cancel, ID: v.Order.Number()}, 0)
+	v.Plan, err = bulk.NewPlan(r.Context(), c.StatusConfig, bulk.Selection{Action: bulk.Cancel, ID: "order/" + v.Order.Number()}, 0)
 	if errors.Is(err, sagastore.ErrNoSaga) { // the order is confirmed and its saga was deleted
 		err = nil
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/producer/order"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -269,7 +270,8 @@ func statusOf(err error) int {
 	switch {
 	case errors.As(err, &tooLarge):
 		return http.StatusRequestEntityTooLarge
-	case errors.As(err, &input), errors.As(err, &invalid), errors.Is(err, bulk.ErrInvalid), errors.Is(err, resolve.ErrInvalid):
+	case errors.As(err, &input), errors.As(err, &invalid), errors.Is(err, bulk.ErrInvalid), errors.Is(err, resolve.ErrInvalid),
+		errors.As(err, new(*inspect.AmbiguousError)):
 		return http.StatusBadRequest
 	case errors.As(err, &forbidden), errors.Is(err, errCrossOrigin):
 		return http.StatusForbidden

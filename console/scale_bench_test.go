@@ -18,7 +18,6 @@ import (
 	"github.com/ebbline/ebb/embedded/pgserver"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/producer/postgres"
-	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/orders"
@@ -128,7 +127,7 @@ func BenchmarkManySagas(b *testing.B) {
 	} {
 		b.Run("ebb saga list, "+name, func(b *testing.B) {
 			for b.Loop() {
-				found, err := sagas.List(b.Context(), list, saga.ID{}, 50)
+				found, err := sagas.List(b.Context(), sagastore.Page{List: list, Limit: 50})
 				require.NoError(b, err)
 				require.NotEmpty(b, found)
 				require.NoError(b, inspect.Explain(b.Context(), pool, sagas, found))

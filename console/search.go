@@ -32,7 +32,7 @@ func (c *Console) find(w http.ResponseWriter, r *http.Request) (err error) {
 		return err
 	case len(v.Matches) == 0:
 		return c.render(w, r, http.StatusOK, "message", layoutData{View: problem{Title: v.Value, Detail: v.Why + ". Next: " + v.Next}})
-	case v.Only(inspect.MatchID):
+	case v.Only(inspect.MatchID) && !v.Ambiguous():
 		http.Redirect(w, r, v.Page(v.Matches[0]), http.StatusSeeOther)
 	case v.Only(inspect.MatchCustomer):
 		http.Redirect(w, r, listPath(order.Filter{CustomerID: v.Value}, 0), http.StatusSeeOther)

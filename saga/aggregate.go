@@ -45,7 +45,7 @@ type Saga struct {
 	Attention string
 	// Reason is the reason for compensation.
 	Reason string
-	// CancelVersion is the version of the cancel that compensated the saga, zero if none did.
+	// CancelVersion is the version of the cancel that compensated the saga, OperatorCancel, or zero.
 	CancelVersion int64
 	// FailingSince is when the saga became FAILING, or zero if it has not.
 	FailingSince Instant

@@ -66,7 +66,7 @@ func (a *Aggregate) cancellationReason(s *Saga) string {
 		return "canceled before the event was consumed"
 	}
 	for _, c := range a.Sagas {
-		rejected := c.Kind == Create && c.CancelVersion == 0 && (c.State.BeingCompensated() || c.State == Compensated)
+		rejected := c.Kind == Create && c.CancelVersion <= 0 && (c.State.BeingCompensated() || c.State == Compensated)
 		if rejected && before(c, s) && a.skip != skipScope {
 			return createRejected
 		}

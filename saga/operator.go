@@ -171,6 +171,7 @@ func (a *Aggregate) Compensate(env Env, id ID, reason string) error {
 	if s.PendingDecision != "" && s.PendingDecision != createRejected {
 		s.CancelVersion = s.PendingCancelVersion
 		a.startFailing(env, s, Step{}, 0, reason)
+		a.extendOperatorCancel(env, s)
 	} else {
 		a.failFrom(env, s, &Step{}, 0, reason)
 	}

@@ -95,6 +95,9 @@ func (a *Aggregate) Restore(env Env, history PublishedHistory) []RestoredStep {
 			a.cancelOne(env, s, p.Version, p.Reason)
 		}
 	}
+	for _, s := range a.Sagas {
+		a.extendOperatorCancel(env, s)
+	}
 	for _, p := range history.Steps {
 		if p.Kind == StepFailed {
 			a.restoreRejection(env, p)

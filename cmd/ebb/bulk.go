@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -12,11 +13,13 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 // bulkFlags holds the flags shared by commands that start a bulk operation.
 type bulkFlags struct {
+	Source   string `help:"Filter by aggregate type." placeholder:"TYPE" nonempty:""`
 	Customer string `help:"Filter by customer ID." placeholder:"ID" nonempty:""`
 	connFlags
 	changeFlags
@@ -26,9 +29,9 @@ type bulkFlags struct {
 // approveSelection calls approve with the plan for s. A replay requires learn.
 func (f changeFlags) approveSelection(e *env, r *dial.Reader, s bulk.Selection, rate int, scan bulk.Backfill) (string, error) {
 	return f.approve(e, r.Pool, s.Action, s.Target(), func() (preview, error) {
-		plan, err := bulk.Preview(e.ctx, r.Pool, r.Store, s, rate, scan)
+		plan, err := bulk.Preview(e.ctx, inspectConfig(r.Pool, r.Store), s, rate, scan)
 		if blocked := plan.Blocked(); blocked != nil && !f.DryRun {
-			err = fmt.Errorf("%w; see `ebb why %s`", blocked, escape(s.ID))
+			err = fmt.Errorf("%w; see `ebb why %s`", blocked, escape(inspect.Arg(plan.Ref())))
 		}
 		return preview{plan.Header, plan, func(w io.Writer) { printPlan(w, plan) }}, err
 	})
@@ -36,7 +39,7 @@ func (f changeFlags) approveSelection(e *env, r *dial.Reader, s bulk.Selection, 
 
 // run previews an operation and starts it after confirmation.
 func (f bulkFlags) run(e *env, s bulk.Selection, scan bulk.Backfill) error {
-	s.Customer = f.Customer
+	s.Source, s.Customer = f.Source, f.Customer
 	if err := f.check(s.HasFilters() || f.Rate != 0); err != nil {
 		return err
 	}
@@ -72,10 +75,10 @@ func printPlan(w io.Writer, plan bulk.Plan) {
 	}
 	printTable(w, "steps selected", []string{"DESTINATION", "EFFECT", "STEPS", "REASON"}, rows)
 	for _, o := range plan.Undone {
-		fmt.Fprintf(w, "order %s: %s\n", escape(o.Order), escape(strings.Join(o.Calls, ", ")))
+		fmt.Fprintf(w, "%s %s: %s\n", o.Aggregate, escape(o.Order), escape(strings.Join(o.Calls, ", ")))
 	}
 	for _, x := range plan.Totals {
-		fmt.Fprintln(w, strings.TrimSpace(fmt.Sprintf("orders: %d  %s %s", x.Orders, escape(x.Amount), escape(x.Currency))))
+		fmt.Fprintf(w, "%s: %d  %s\n", plan.Noun(), x.Orders, cmp.Or(strings.TrimSpace(x.Amount+" "+x.Currency), "amount unknown"))
 	}
 	if plan.Seconds > 0 {
 		fmt.Fprintf(w, "estimated duration: at least %s due to rate limits\n", time.Duration(plan.Seconds)*time.Second)
@@ -101,7 +104,7 @@ func (p timeRangeFlags) parseInto(s *bulk.Selection) (err error) {
 }
 
 type retryCmd struct {
-	ID          string `arg:"" optional:"" help:"Order ID or saga ID." nonempty:""`
+	ID          string `arg:"" optional:"" help:"Aggregate (TYPE/ID or ID) or saga ID." nonempty:""`
 	Destination string `help:"Filter by destination." placeholder:"NAME" nonempty:""`
 	Cause       string `help:"Select parked steps whose reason contains this text." placeholder:"TEXT" nonempty:""`
 	Since       string `help:"Select steps parked at or after this time: 09:00 (today, UTC), 2h (ago) or a timestamp such as 2026-01-31T09:00:00Z." placeholder:"TIME" nonempty:""`
@@ -135,7 +138,7 @@ func (c *retryCmd) Run(e *env) error {
 
 type replayCmd struct {
 	Destination string `arg:"" help:"Destination name."`
-	ID          string `arg:"" optional:"" help:"Order ID or saga ID." nonempty:""`
+	ID          string `arg:"" optional:"" help:"Aggregate (TYPE/ID or ID) or saga ID." nonempty:""`
 	timeRangeFlags
 	Again bool `help:"Resend calls that succeeded between --from and --to with their original idempotency keys. Use after a destination loses data." xor:"how"`
 	Redo  bool `help:"Undo the calls of finished orders, then repeat them using the latest destination file. Use to correct a faulty request." xor:"how"`
@@ -187,21 +190,25 @@ func (c *replayCmd) Run(e *env) error {
 }
 
 type cancelCmd struct {
-	ID          string `arg:"" optional:"" help:"Order ID." nonempty:""`
-	Destination string `help:"Select orders with a parked step at this destination." placeholder:"NAME" nonempty:""`
-	Cause       string `help:"Select orders with a parked step whose reason contains this text." placeholder:"TEXT" nonempty:""`
+	ID          string `arg:"" optional:"" help:"Aggregate, as TYPE/ID or ID." nonempty:""`
+	Destination string `help:"Select aggregates with a parked step at this destination." placeholder:"NAME" nonempty:""`
+	Cause       string `help:"Select aggregates with a parked step whose reason contains this text." placeholder:"TEXT" nonempty:""`
 	timeRangeFlags
 	bulkFlags
 }
 
 func (cancelCmd) Help() string {
-	return `Prints the steps to undo for each order and asks for confirmation. The order service runs the operation in the
-background. It cancels one order at a time until one is compensated, then increases the batch size. If the first three
-fail, or an entire later batch fails, the operation stops and skips the rest.
+	return `Prints the steps to undo for each aggregate and asks for confirmation. The operation runs in the background. It cancels
+one aggregate at a time until one is compensated, then increases the batch size. If the first three fail, or an entire
+later batch fails, the operation stops and skips the rest.
+
+The sample's orders are canceled by the order service. For any other source, the compensator compensates the create
+event's saga and the later ones. Ebb does not change the service's rows; the outcome informs the service.
 
 Examples:
 
   ebb cancel 21 --reason "customer request"
+  ebb cancel booking/77 --reason "guest request"
   ebb cancel --customer c-1 --from 09:00 --to 11:00 --dry-run
   ebb cancel --customer c-1 --from 09:00 --to 11:00 --reason "orders placed by a bot"`
 }

@@ -14,7 +14,7 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/ops/bulk"
-	"github.com/ebbline/ebb/producer/order"
+	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 // confirmFlags are the flags of commands that print a plan and execute it after confirmation.
@@ -151,8 +151,8 @@ func checkValues(command *kong.Context) error {
 		case v.Tag.Has("nonempty") && strings.TrimSpace(v.Target.String()) == "":
 			return fmt.Errorf("%s must not be empty", v.ShortSummary())
 		case v.Name == "reason":
-			if invalid, ok := errors.AsType[*order.InvalidError](order.CheckReason(v.Target.String())); ok {
-				return errors.New("--reason " + invalid.Problems[0].Detail)
+			if err := sagastore.CheckReason(v.Target.String()); err != nil {
+				return fmt.Errorf("--reason %w", err)
 			}
 		}
 		seen[v.Name] = true

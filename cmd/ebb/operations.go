@@ -94,7 +94,7 @@ func printOperation(w io.Writer, o bulk.Progress) {
 		fmt.Fprintf(w, "  waiting %s\n", escape(o.WaitingFor))
 	}
 	for _, i := range o.Examples {
-		fmt.Fprintf(w, "  order %s: %s %s %s: %s\n", escape(i.Order), i.Destination, i.Direction, i.State, escape(i.Reason))
+		fmt.Fprintf(w, "  %s %s: %s %s %s: %s\n", i.Aggregate, escape(i.Order), i.Destination, i.Direction, i.State, escape(i.Reason))
 	}
 }
 

@@ -16,7 +16,7 @@ import (
 
 type sagaCmd struct {
 	List sagaListCmd `cmd:"" help:"List sagas and their blockers, most recent first."`
-	Show sagaShowCmd `cmd:"" help:"Show the steps, attempts and blockers of a saga, or of all sagas for an order."`
+	Show sagaShowCmd `cmd:"" help:"Show the steps, attempts and blockers of a saga, or of all sagas for an aggregate."`
 
 	Resolve    sagaResolveCmd    `cmd:"" help:"Resolve a blocked step by recording its outcome at the destination or a manual action."`
 	Compensate sagaCompensateCmd `cmd:"" help:"Compensate a running or completed saga. For a create event, also compensate the order's later sagas."`
@@ -27,6 +27,7 @@ type sagaListCmd struct {
 	connFlags
 	State     string `help:"Filter by state: RUNNING, FAILING, COMPENSATING or COMPENSATED." enum:",RUNNING,FAILING,COMPENSATING,COMPENSATED" default:""`
 	Attention bool   `help:"List only sagas that require operator action."`
+	Source    string `help:"Filter by aggregate type." placeholder:"TYPE" nonempty:""`
 	After     string `help:"ID of the last saga on the previous page." placeholder:"ID"`
 	Limit     int    `help:"Page size, 1 to 1000." default:"50"`
 }
@@ -58,7 +59,10 @@ func (c *sagaListCmd) Run(e *env) error {
 		return err
 	}
 	defer r.Close()
-	sagas, err := r.Store.List(e.ctx, filter, after, c.Limit)
+	if err := inspect.CheckSource(e.ctx, r.Store, c.Source); err != nil {
+		return err
+	}
+	sagas, err := r.Store.List(e.ctx, sagastore.Page{List: filter, Aggregate: c.Source, After: after, Limit: c.Limit})
 	if err != nil {
 		return err
 	}
@@ -69,11 +73,11 @@ func (c *sagaListCmd) Run(e *env) error {
 		rows := make([][]string, len(sagas))
 		for i, s := range sagas {
 			rows[i] = []string{
-				s.ID, s.EventType, s.AggregateID, strconv.FormatInt(s.Version, 10), s.State,
+				s.ID, s.EventType, escape(s.Key().String()), strconv.FormatInt(s.Version, 10), s.State,
 				stepProgress(s.Steps), formatTime(s.CreatedAt), orDash(s.Waits),
 			}
 		}
-		printTable(w, "sagas", []string{"ID", "EVENT", "ORDER", "VERSION", "STATE", "STEPS", "CREATED", "BLOCKER"}, rows)
+		printTable(w, "sagas", []string{"ID", "EVENT", "AGGREGATE", "VERSION", "STATE", "STEPS", "CREATED", "BLOCKER"}, rows)
 		if len(sagas) == c.Limit {
 			fmt.Fprintf(w, "more: --after %s\n", sagas[len(sagas)-1].ID)
 		}
@@ -93,7 +97,7 @@ func stepProgress(steps []sagastore.StepView) string {
 
 type sagaShowCmd struct {
 	connFlags
-	ID    string `arg:"" help:"Order ID or saga ID."`
+	ID    string `arg:"" help:"Aggregate (TYPE/ID or ID) or saga ID."`
 	Calls bool   `help:"Include requests and successful responses, with sensitive values masked. Always included with --json."`
 }
 
@@ -101,7 +105,7 @@ func (sagaShowCmd) Help() string {
 	return `Examples:
 
   ebb saga show 21
-  ebb saga show 21 --calls
+  ebb saga show booking/77 --calls
   ebb saga show 019347a0-6c5e-7c3a-9d55-0f2f4bd1a001
   ebb saga show 21 --json | jq '.steps[] | {destination, state, waits}'`
 }
@@ -112,7 +116,7 @@ func (c *sagaShowCmd) Run(e *env) error {
 		return err
 	}
 	defer r.Close()
-	sagas, err := inspect.Sagas(e.ctx, r.Store, c.ID)
+	sagas, err := inspect.Sagas(e.ctx, inspectConfig(r.Pool, r.Store), c.ID)
 	if err != nil {
 		return err
 	}

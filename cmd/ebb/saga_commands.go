@@ -17,7 +17,7 @@ import (
 // sagaArgs holds the arguments of commands that act on a whole saga.
 type sagaArgs struct {
 	connFlags
-	ID     string `arg:"" help:"Saga ID, or an order ID that matches exactly one saga."`
+	ID     string `arg:"" help:"Saga ID, or an aggregate (TYPE/ID or ID) with exactly one matching saga."`
 	Reason string `help:"Reason to record with the action." required:"" placeholder:"TEXT"`
 }
 
@@ -32,7 +32,7 @@ func (c *sagaArgs) apply(e *env, match func(sagastore.SagaView) bool, r resolve.
 		return saga.ID{}, err
 	}
 	defer s.Close()
-	id, err := findSaga(e.ctx, s.Store, c.ID, match)
+	id, err := findSaga(e.ctx, inspectConfig(s.Pool, s.Store), c.ID, match)
 	if err != nil {
 		return id, err
 	}

@@ -15,24 +15,24 @@ import (
 
 // findSaga returns the saga that a command targets. It returns an error if several match, because
 // the command is irreversible.
-func findSaga(ctx context.Context, store *sagastore.Store, name string, match func(sagastore.SagaView) bool) (saga.ID, error) {
-	views, err := inspect.Sagas(ctx, store, name)
+func findSaga(ctx context.Context, cfg inspect.StatusConfig, name string, match func(sagastore.SagaView) bool) (saga.ID, error) {
+	views, err := inspect.Sagas(ctx, cfg, name)
 	if err != nil {
 		return saga.ID{}, err
 	}
-	matches := views
+	key, matches := views[0].Key(), views
 	if len(views) > 1 {
 		matches = slices.DeleteFunc(slices.Clone(views), func(v sagastore.SagaView) bool { return !match(v) })
 	}
 	switch len(matches) {
 	case 0:
-		return saga.ID{}, fmt.Errorf("%w: not found in any of the %d sagas of order %s; see `ebb saga show %s`",
-			saga.ErrNoStep, len(views), escape(name), escape(name))
+		return saga.ID{}, fmt.Errorf("%w: not found in any of the %d sagas of %s %s; see `ebb saga show %s`",
+			saga.ErrNoStep, len(views), key.Type, escape(key.ID), escape(inspect.Arg(key.String())))
 	case 1:
 		return saga.ParseID(matches[0].ID)
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "order %s has %d sagas; nothing was changed: specify a saga ID", escape(name), len(matches))
+	fmt.Fprintf(&b, "%s %s has %d sagas; nothing was changed: specify a saga ID", key.Type, escape(key.ID), len(matches))
 	for _, v := range matches {
 		fmt.Fprintf(&b, "\n  %s  %s, version %d  %s", v.ID, v.EventType, v.Version, v.State)
 		if v.Attention != "" {

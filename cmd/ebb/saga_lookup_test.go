@@ -64,7 +64,7 @@ func TestSagaCommands_AcceptOrderID(t *testing.T) {
 	require.Contains(t, out, "saga "+created+": billing do is skipped")
 	status, out = skip("42", "shipping")
 	require.Equal(t, exitNotFound, status, out)
-	require.Contains(t, out, "not found in any of the 2 sagas of order 42; see `ebb saga show 42`")
+	require.Contains(t, out, "not found in any of the 2 sagas of order 42; see `ebb saga show order/42`")
 	status, out = skip("44", "mail")
 	require.Equal(t, exitNotFound, status, out)
 	require.Contains(t, out, "for this saga, order or aggregate ID")

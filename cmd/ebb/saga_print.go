@@ -19,7 +19,7 @@ func printSagas(w io.Writer, sagas []sagastore.SagaView) {
 		if i > 0 {
 			fmt.Fprintln(w)
 		}
-		fmt.Fprintf(w, "saga %s  %s of order %s, version %d  %s\n", s.ID, s.EventType, escape(s.AggregateID), s.Version, s.State)
+		fmt.Fprintf(w, "saga %s  %s of %s %s, version %d  %s\n", s.ID, s.EventType, s.Aggregate, escape(s.AggregateID), s.Version, s.State)
 		fmt.Fprintf(w, "  started %s, updated %s\n", formatTime(s.CreatedAt), formatTime(s.UpdatedAt))
 		// a parked step prints this itself
 		if !slices.ContainsFunc(s.Steps, func(t sagastore.StepView) bool { return t.State == saga.Parked.String() }) {

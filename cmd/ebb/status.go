@@ -10,17 +10,27 @@ import (
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/producer/postgres"
+	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 // statusFlags holds the flags that locate the pipeline to inspect.
 type statusFlags struct {
 	connFlags
 	slotFlag
+}
+
+// inspectConfig returns the configuration for a command's queries. Whoever runs a command has access
+// to the database, and so counts as an admin.
+func inspectConfig(pool *pgxpool.Pool, store *sagastore.Store) inspect.StatusConfig {
+	return inspect.StatusConfig{Pool: pool, Store: store, Sample: postgres.Inspector{Pool: pool}, Admin: true}
 }
 
 // open opens the saga store and returns the configuration for reading the pipeline's status.
@@ -32,7 +42,8 @@ func (c *statusFlags) open(e *env) (*dial.Reader, inspect.StatusConfig, error) {
 	if err != nil {
 		return nil, inspect.StatusConfig{}, err
 	}
-	cfg := inspect.StatusConfig{Pool: r.Pool, Store: r.Store, Slot: c.slot(c.connFlags)}
+	cfg := inspectConfig(r.Pool, r.Store)
+	cfg.Slot = c.slot(c.connFlags)
 	if len(c.Brokers) > 0 {
 		kafka, err := c.kafka()
 		if err == nil {
@@ -97,6 +108,9 @@ func printStatus(w io.Writer, s inspect.Status) {
 		for _, currency := range slices.Sorted(maps.Keys(p.Amounts)) {
 			what += ", " + p.Amounts[currency] + " " + currency
 		}
+		if p.UnknownAmounts > 0 {
+			what += fmt.Sprintf(", %d with unknown amount", p.UnknownAmounts)
+		}
 		fmt.Fprintf(w, "%s\n  next: %s\n", escape(what), escape(p.Next))
 	}
 	if len(s.Problems) == 0 {
@@ -118,7 +132,7 @@ func printStatus(w io.Writer, s inspect.Status) {
 			o.Open, o.Finished, formatTime(o.Since), o.PerSecond, o.Compensated, seconds(o.Median), seconds(o.P99))
 	}
 	if o.OldestSince != nil {
-		summary += fmt.Sprintf("; oldest open order is %s, since %s", escape(o.Oldest), formatTime(*o.OldestSince))
+		summary += fmt.Sprintf("; oldest open %s is %s, since %s", o.OldestAggregate, escape(o.Oldest), formatTime(*o.OldestSince))
 	}
 	fmt.Fprintf(w, "orders        %s\n", summary)
 }
@@ -134,13 +148,14 @@ func seconds(s float64) time.Duration { return roundMillis(time.Duration(s * flo
 
 type whyCmd struct {
 	statusFlags
-	ID string `arg:"" help:"Order, customer, event or call ID, a client's Idempotency-Key, or an ID from a destination request or response."`
+	ID string `arg:"" help:"Aggregate (TYPE/ID or ID), customer, search, event or call ID, a client's Idempotency-Key, or an ID from a destination request or response."`
 }
 
 func (whyCmd) Help() string {
 	return `Examples:
 
   ebb why 21
+  ebb why booking/77
   ebb why customer-7
   ebb why CHARGE-1-2`
 }
@@ -155,20 +170,24 @@ func (c *whyCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	return printOne(e, a, func(w io.Writer, a inspect.Explanation) {
+	err = printOne(e, a, func(w io.Writer, a inspect.Explanation) {
 		fmt.Fprintln(w, escape(a.Why))
 		printLine(w, "  ", "next", a.Next)
 		printLine(w, "  ", "event", a.Event)
 		if a.Order != "" {
-			printLine(w, "  ", "more", "ebb saga show "+a.Order)
+			printLine(w, "  ", "more", "ebb saga show "+inspect.Arg(a.Ref()))
 		}
 		if len(a.Matches) > 1 {
 			for _, m := range a.Matches {
-				printLine(w, "  ", "match", "order "+m.Order+", "+m.Location())
+				printLine(w, "  ", "match", m.Ref()+", "+m.Location())
 			}
 		}
 		if a.Incomplete {
-			printLine(w, "  ", "note", "the search reached its time or result limit; other orders may match too")
+			printLine(w, "  ", "note", "the search reached its time or result limit, or lacks an encryption key; others may match too")
 		}
 	})
+	if err == nil && a.Ambiguous() {
+		return cmderr.Usage(fmt.Errorf("the ID is ambiguous; specify the type, as in `ebb why %s`", escape(inspect.Arg(a.Matches[0].Ref()))))
+	}
+	return err
 }

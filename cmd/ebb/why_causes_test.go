@@ -390,7 +390,7 @@ func (c *whyFixture) id(order string) (id saga.ID) {
 func (c *whyFixture) operation(name string) {
 	c.Helper()
 	c.claim(name, saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "the event has no address"})
-	plan, err := bulk.Preview(c.Context(), c.pool, c.store, bulk.Selection{Action: bulk.Retry, Destination: name}, 0, nil)
+	plan, err := bulk.Preview(c.Context(), inspectConfig(c.pool, c.store), bulk.Selection{Action: bulk.Retry, Destination: name}, 0, nil)
 	require.NoError(c, err)
 	_, err = bulk.Start(c.Context(), c.pool, plan.ID, testOperator)
 	require.NoError(c, err)

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -69,6 +70,10 @@ func setup(t testing.TB) *bundle {
 	b.pool, b.store = open(t, b.dsn)
 	b.apply("billing")
 	return b
+}
+
+func (b *bundle) config() inspect.StatusConfig {
+	return inspect.StatusConfig{Pool: b.pool, Store: b.store, Sample: postgres.Inspector{Pool: b.pool}}
 }
 
 // apply registers destinations that subscribe to b.events.
@@ -127,7 +132,7 @@ func (b *bundle) read(dest string, first, end int) {
 			Event: &sagastore.Event{
 				ID: eventID(i), Type: schemas.EventOrderCreated,
 				Aggregate: sagastore.Key{Type: schemas.AggregateOrder, ID: strconv.Itoa(i)}, Version: 1,
-				Payload: []byte("{}"), Body: []byte("{}"),
+				Payload: []byte("{}"), Body: fmt.Appendf(nil, `{"customerId":"c-%d","totalAmount":9.90,"currency":"USD"}`, i%2),
 			},
 		})
 	}
@@ -235,7 +240,7 @@ func (b *bundle) run() (stop func()) {
 // start plans and starts an operation. Unlike Preview, it accepts a selection without filters.
 func (b *bundle) start(s Selection, rate int) (int64, error) {
 	b.Helper()
-	plan, err := NewPlan(b.Context(), b.pool, b.store, s, rate)
+	plan, err := NewPlan(b.Context(), b.config(), s, rate)
 	if err != nil || plan.Items == 0 {
 		return 0, cmp.Or(err, ErrEmptyPlan)
 	}
@@ -253,7 +258,7 @@ func (b *bundle) retry(s Selection) int64 {
 
 func (b *bundle) plan(s Selection) Plan {
 	b.Helper()
-	p, err := NewPlan(b.Context(), b.pool, b.store, s, 0)
+	p, err := NewPlan(b.Context(), b.config(), s, 0)
 	require.NoError(b, err)
 	return p
 }

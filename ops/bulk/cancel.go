@@ -2,40 +2,47 @@ package bulk
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/internal/failpoint"
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
 )
 
 const (
 	releaseCancelsSQL = `UPDATE ebb.operation_items SET state = 'RELEASED', batch = $2
 WHERE operation = $1 AND number IN (SELECT number FROM ebb.operation_items WHERE operation = $1
-	AND state = 'PENDING' ORDER BY number LIMIT $3)`
+	AND state = 'PENDING' AND sample = ANY ($4) ORDER BY number LIMIT $3)`
 
-	unsentSQL = `SELECT i.number, coalesce(s.aggregate_id, o.id::text, '') FROM ebb.operation_items i
-LEFT JOIN ebb.sagas s ON s.id = i.saga_id LEFT JOIN orders.orders o ON o.created_event = i.saga_id
-WHERE i.operation = $1 AND i.state = 'RELEASED' AND i.response = '' ORDER BY i.number`
+	unsentSQL = `SELECT number, saga_id, aggregate_type, aggregate_id, sample FROM ebb.operation_items
+WHERE operation = $1 AND state = 'RELEASED' AND response = '' AND sample = ANY ($2) ORDER BY number`
 
 	sentSQL = `UPDATE ebb.operation_items SET response = 'ACCEPTED', state = CASE WHEN $3 = '' THEN state ELSE 'SKIPPED' END, reason = $3
 WHERE operation = $1 AND number = $2 AND state = 'RELEASED' AND response = ''`
 
 	// A cancel's response is the first response to one of its undo calls. An order with nothing to
-	// undo has none.
+	// undo has none. An order that was unread and has no saga is still unread, unless retention has
+	// passed the start of the operation.
 	observeCancelsSQL = `UPDATE ebb.operation_items i SET response = x.response, state = x.state, reason = x.reason
 FROM (
 	SELECT i.number, CASE WHEN i.response = 'ACCEPTED' THEN coalesce(c.response, i.response) ELSE i.response END AS response,
-		CASE WHEN s.state = 'COMPENSATED' OR unread.id IS NOT NULL THEN 'SUCCEEDED' WHEN s.state IS NULL THEN 'SKIPPED'
-			WHEN s.pending_decision <> '' OR s.state IN ('FAILING', 'COMPENSATING') AND s.attention <> '' THEN 'FAILED' ELSE 'RELEASED' END AS state,
-		CASE WHEN s.state IS NULL AND unread.id IS NULL THEN 'its saga has been deleted'
+		CASE WHEN s.state = 'COMPENSATED' OR f.unread THEN 'SUCCEEDED' WHEN s.state IS NULL THEN 'SKIPPED'
+			WHEN f.kept OR s.pending_decision <> '' OR s.state IN ('FAILING', 'COMPENSATING') AND s.attention <> '' THEN 'FAILED'
+			ELSE 'RELEASED' END AS state,
+		CASE WHEN s.state IS NULL AND NOT f.unread THEN 'its saga has been deleted' WHEN f.kept THEN 'an operator kept the saga'
 			WHEN s.state <> 'COMPENSATED' THEN s.attention ELSE '' END AS reason
 	FROM ebb.operation_items i
 	LEFT JOIN ebb.sagas s ON s.id = i.saga_id
-	LEFT JOIN orders.orders unread ON s.id IS NULL AND unread.created_event = i.saga_id AND unread.saga_revision = 0
+	CROSS JOIN LATERAL (
+		SELECT s.id IS NULL AND i.unread AND (SELECT o.created_at > r.horizon FROM ebb.operations o, ebb.retention r WHERE o.id = $1) AS unread,
+			NOT i.sample AND s.state IN ('RUNNING', 'COMPLETED') AND s.pending_decision = '' AS kept
+	) AS f
 	LEFT JOIN LATERAL (
 		SELECT outcome || CASE WHEN status > 0 THEN ' ' || status ELSE '' END AS response FROM ebb.calls
 		WHERE saga_id = i.saga_id AND direction = 'undo' AND outcome <> 'NOT_FOUND' ORDER BY recorded_at LIMIT 1
@@ -45,11 +52,11 @@ FROM (
 WHERE i.operation = $1 AND i.number = x.number AND i.state = 'RELEASED' AND (i.response, i.state) IS DISTINCT FROM (x.response, x.state)`
 )
 
-// releaseCancels only marks items as released, so that a stop can tell which orders may have been
-// canceled. observeCancels sends the cancels.
+// releaseCancels only marks items as released, so that a stop can tell which aggregates may have
+// been canceled. observeCancels sends the cancels.
 func (r *Runner) releaseCancels(ctx context.Context, o operation) error {
 	return pgx.BeginFunc(ctx, r.cfg.Pool, func(tx pgx.Tx) error {
-		done, err := tx.Exec(ctx, releaseCancelsSQL, o.id, o.batch, o.releaseLimit())
+		done, err := tx.Exec(ctx, releaseCancelsSQL, o.id, o.batch, o.releaseLimit(), r.serves)
 		if err != nil {
 			return err
 		}
@@ -57,24 +64,28 @@ func (r *Runner) releaseCancels(ctx context.Context, o operation) error {
 	})
 }
 
-// observeCancels cancels the orders of released items and records the outcomes.
+// unsentCancel is a released item that has not been canceled yet.
+type unsentCancel struct {
+	Number int
+	Saga   [16]byte
+	sagastore.Key
+	Sample bool
+}
+
+// observeCancels cancels the aggregates of released items and records the outcomes.
 func (r *Runner) observeCancels(ctx context.Context, o operation) error {
-	rows, err := r.cfg.Pool.Query(ctx, unsentSQL, o.id)
+	rows, err := r.cfg.Pool.Query(ctx, unsentSQL, o.id, r.serves)
 	if err != nil {
 		return err
 	}
-	type unsent struct {
-		Number int
-		Order  string
-	}
-	list, err := pgx.CollectRows(rows, pgx.RowToStructByPos[unsent])
+	list, err := pgx.CollectRows(rows, pgx.RowToStructByPos[unsentCancel])
 	if err != nil {
 		return err
 	}
 	for _, i := range list {
-		rejection, err := r.cfg.Cancel(ctx, i.Order, o.by)
+		rejection, err := r.cancel(ctx, i, o.by)
 		if err != nil {
-			return fmt.Errorf("cancel order %s: %w", i.Order, err)
+			return fmt.Errorf("cancel %s: %w", i.Key, err)
 		}
 		if err := failpoint.Hit("bulk.cancel.sent"); err != nil {
 			return err
@@ -87,54 +98,95 @@ func (r *Runner) observeCancels(ctx context.Context, o operation) error {
 	return err
 }
 
-// addUnreadOrders adds the selected orders that have no saga yet to p.orders.
-func (p *planner) addUnreadOrders(ctx context.Context, steps []sagastore.SelectedStep) error {
-	var unread [][16]byte
-	for _, t := range steps {
-		if _, ok := p.orders[t.Saga]; !ok {
-			unread = append(unread, t.Saga)
+func (r *Runner) cancel(ctx context.Context, i unsentCancel, by sagastore.Action) (rejection string, err error) {
+	if i.Sample {
+		return r.cfg.Cancel(ctx, i.ID, by)
+	}
+	switch err := r.cfg.Store.CancelSaga(ctx, i.Saga, by); {
+	case errors.Is(err, saga.ErrAlreadyCompensated): // possibly by this item, before a crash
+		return "", nil
+	case IsRejected(err), IsNotFound(err):
+		return err.Error(), nil
+	default:
+		return "", err
+	}
+}
+
+// checkCancel reports a named aggregate or source that cannot be canceled at all. The selection
+// would otherwise just be empty.
+func (p *planner) checkCancel(ctx context.Context, s Selection, named inspect.Target) error {
+	if s.Source != "" && s.ID == "" {
+		if reason := sagastore.CancelRefusal(p.sources.Get(s.Source)); reason != "" {
+			return fmt.Errorf("%w: %s", ErrBlocked, reason)
 		}
 	}
-	rows, err := p.pool.Query(ctx, "SELECT created_event, id::text FROM orders.orders WHERE created_event = ANY ($1::uuid[])", unread)
-	if err != nil {
+	if s.ID == "" || named.Key.Type == p.sample {
+		return nil
+	}
+	var created bool
+	err := p.pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.sagas WHERE aggregate_type = $1 AND aggregate_id = $2 AND kind = 'create')",
+		named.Key.Type, named.Key.ID).Scan(&created)
+	if err != nil || created {
 		return err
 	}
-	var event [16]byte
-	key := sagastore.Key{Type: schemas.AggregateOrder}
-	_, err = pgx.ForEachRow(rows, []any{&event, &key.ID}, func() error { p.orders[event] = key; return nil })
+	reason, err := inspect.CancelRefusal(ctx, p.cfg, named.Key)
+	p.count(PlannedSteps{Effect: Skip, Reason: reason}, 1)
 	return err
 }
 
-// cancelChanges maps each status in which the order service accepts a cancel to whether the cancel
-// changes the order.
-var cancelChanges = map[string]bool{"PENDING": true, "CONFIRMED": true, "CANCELING": false, "CANCELED": false}
-
-// simulateCancels returns what canceling the orders would undo. It skips those that the order
-// service would not cancel.
-func (p *planner) simulateCancels(ctx context.Context, steps []sagastore.SelectedStep) ([]sagastore.Released, error) {
-	ids := make([]string, len(steps))
-	for i, t := range steps {
-		ids[i] = p.orders[t.Saga].ID
+// selectUnread returns the sample's orders that a cancel matches and that have no saga.
+func (p *planner) selectUnread(ctx context.Context, s Selection, named inspect.Target) ([]inspect.SampleOrder, error) {
+	if s.Action != Cancel || s.Destination+s.Cause != "" || !slices.Contains(p.types, p.sample) {
+		return nil, nil
 	}
-	rows, err := p.pool.Query(ctx, `SELECT coalesce(o.status::text, '') FROM unnest($1::text[]) WITH ORDINALITY AS x (id, n)
-LEFT JOIN orders.orders o ON o.id = CASE WHEN x.id ~ '^[0-9]{1,18}$' THEN x.id::bigint END AND o.deleted_at IS NULL ORDER BY x.n`, ids)
+	f := sources.SampleFilter{Customer: s.Customer, Pending: s.ID == ""}
+	if s.ID != "" {
+		f.IDs = []string{named.Key.ID}
+	}
+	orders, err := inspect.SampleOrders(ctx, p.cfg, f)
 	if err != nil {
 		return nil, err
 	}
-	statuses, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	orders, err = inspect.WithoutSaga(ctx, p.pool, orders)
+	if len(orders) == 1 && orders[0].Cancelable && !orders[0].Pending { // its effects cannot be undone without the saga
+		return nil, fmt.Errorf("%w: the history of %s has been deleted", sagastore.ErrNoSaga, orders[0].Key)
+	}
+	return slices.DeleteFunc(orders, func(o inspect.SampleOrder) bool {
+		return o.Deleted || o.CreatedAt.Before(s.From) || !s.Until.IsZero() && !o.CreatedAt.Before(s.Until)
+	}), err
+}
+
+// appendUnread identifies each order by its create event, whose ID becomes the saga ID. These
+// orders come last, because canceling them does not show whether undo calls work.
+func (p *planner) appendUnread(steps []sagastore.SelectedStep, unread []inspect.SampleOrder) []sagastore.SelectedStep {
+	for _, o := range slices.Backward(unread) {
+		if _, selected := p.orders[o.CreateEvent]; !selected {
+			p.orders[o.CreateEvent], p.unread[o.CreateEvent] = o.Key, o
+			steps = append(steps, sagastore.SelectedStep{Saga: o.CreateEvent, Dir: saga.Undo})
+		}
+	}
+	return steps
+}
+
+// simulateCancels returns what canceling the aggregates would undo. It skips those that their
+// source or the order service would not cancel.
+func (p *planner) simulateCancels(ctx context.Context, steps []sagastore.SelectedStep) ([]sagastore.Released, error) {
+	orders, err := p.sampleOrders(ctx, steps)
 	if err != nil {
 		return nil, err
 	}
 	var sagas []saga.ID
-	for i, t := range steps {
-		changed, accepted := cancelChanges[statuses[i]]
-		switch {
-		case statuses[i] == "":
-			p.count(PlannedSteps{Effect: Skip, Reason: "order not found in the order service"}, 1)
-		case !accepted:
-			p.count(PlannedSteps{Effect: Skip, Reason: "the order is " + statuses[i]}, 1)
-		case !changed:
+	for _, t := range steps {
+		key := p.orders[t.Saga]
+		reason := sagastore.CancelRefusal(p.sources.Get(key.Type))
+		if reason == "" && key.Type == p.sample {
+			reason = orders[key].CancelRefusal()
+		}
+		switch o := orders[key]; {
+		case o != nil && o.Canceled && !o.Deleted:
 			p.count(PlannedSteps{Effect: AlreadyDone}, 1)
+		case reason != "":
+			p.count(PlannedSteps{Effect: Skip, Reason: reason}, 1)
 		default:
 			sagas = append(sagas, t.Saga)
 			continue
@@ -142,4 +194,22 @@ LEFT JOIN orders.orders o ON o.id = CASE WHEN x.id ~ '^[0-9]{1,18}$' THEN x.id::
 		p.skipped[t] = true
 	}
 	return p.store.PreviewCancel(ctx, sagas)
+}
+
+func (p *planner) sampleOrders(ctx context.Context, steps []sagastore.SelectedStep) (map[sagastore.Key]*inspect.SampleOrder, error) {
+	var ids []string
+	for _, t := range steps {
+		if key := p.orders[t.Saga]; key.Type == p.sample {
+			ids = append(ids, key.ID)
+		}
+	}
+	if len(ids) == 0 {
+		return nil, nil
+	}
+	list, err := inspect.SampleOrders(ctx, p.cfg, sources.SampleFilter{IDs: ids})
+	orders := map[sagastore.Key]*inspect.SampleOrder{}
+	for _, o := range list {
+		orders[o.Key] = &o
+	}
+	return orders, err
 }

@@ -36,7 +36,7 @@ func TestCancel_ManyOrders(t *testing.T) {
 	require.Equal(t, []PlannedSteps{{Destination: "billing", Effect: Undo, Steps: 30}}, plan.Steps)
 	require.Equal(t, []Total{{Orders: 30, Currency: "USD", Amount: "297.00"}}, plan.Totals)
 	require.Len(t, plan.Undone, 30)
-	require.Equal(t, UndoneOrder{"1", []string{"refund 9.90 USD (TXN-1)"}}, plan.Undone[0])
+	require.Equal(t, UndoneOrder{"order", "1", []string{"refund 9.90 USD (TXN-1)"}}, plan.Undone[0])
 
 	id, err := b.start(customer, 0)
 	require.NoError(t, err)

@@ -13,7 +13,7 @@ import (
 // object does not exist.
 func IsNotFound(err error) bool {
 	return isAnyOf(err, sagastore.ErrNoSaga, sagastore.ErrUnknownVersion, saga.ErrNoStep, inspect.ErrNoDeadLetter, ErrNoOperation,
-		ErrNoPlan, ErrNoDestination)
+		ErrNoPlan, ErrNoDestination, inspect.ErrNoSource)
 }
 
 // IsRejected reports whether err, returned by an operator action, means that the object's state
@@ -21,7 +21,8 @@ func IsNotFound(err error) bool {
 func IsRejected(err error) bool {
 	return isAnyOf(err, saga.ErrNotParked, saga.ErrUnresolved, saga.ErrSuperseded, saga.ErrNoUndo,
 		saga.ErrInProgress, saga.ErrOutOfOrder, saga.ErrNotInDoubt,
-		saga.ErrAlreadyCompensated, saga.ErrNoPendingDecision, ErrBlocked, ErrEmptyPlan, ErrState, ErrStale)
+		saga.ErrAlreadyCompensated, saga.ErrNoPendingDecision, saga.ErrNotCreate, sagastore.ErrCancelRefused,
+		ErrBlocked, ErrEmptyPlan, ErrState, ErrStale)
 }
 
 func isAnyOf(err error, targets ...error) bool {

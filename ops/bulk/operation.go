@@ -50,7 +50,8 @@ type Operation struct {
 // Item is one step of an operation.
 type Item struct {
 	Saga        string `json:"saga"`
-	Order       string `json:"order"`
+	Aggregate   string `json:"aggregate"` // type
+	Order       string `json:"order"`     // ID
 	Destination string `json:"destination"`
 	Direction   string `json:"direction"`
 	State       string `json:"state"`
@@ -158,6 +159,9 @@ func waitReason(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store,
 		return "", err
 	}
 	v, err := store.SagaOf(ctx, id)
+	if errors.Is(err, sagastore.ErrNoSaga) { // an unread order
+		return "for " + item.Aggregate + " " + item.Order, nil
+	}
 	if err != nil {
 		return "", err
 	}
@@ -167,17 +171,15 @@ func waitReason(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store,
 	}
 	for _, t := range sagas[0].Steps {
 		if t.Waits != "" && (item.Destination == "" || t.Destination == item.Destination && t.Direction == item.Direction) {
-			return "for order " + item.Order + ": " + t.Waits, nil
+			return "for " + item.Aggregate + " " + item.Order + ": " + t.Waits, nil
 		}
 	}
-	return "for order " + item.Order, nil
+	return "for " + item.Aggregate + " " + item.Order, nil
 }
 
-const itemsSQL = `SELECT i.saga_id::text, coalesce(s.aggregate_id, (SELECT id::text
-	FROM orders.orders WHERE created_event = i.saga_id), ''),
+const itemsSQL = `SELECT i.saga_id::text, i.aggregate_type, i.aggregate_id,
 	i.destination, i.direction, i.state, i.response, i.reason
-FROM ebb.operation_items i LEFT JOIN ebb.sagas s ON s.id = i.saga_id
-WHERE i.operation = $1 AND i.state = $2 `
+FROM ebb.operation_items i WHERE i.operation = $1 AND i.state = $2 `
 
 // Items returns an operation's items in the given state, in release order.
 func Items(ctx context.Context, pool *pgxpool.Pool, id int64, state string, limit int) ([]Item, error) {

@@ -1,6 +1,7 @@
 package bulk
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,13 +11,13 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/sources"
 )
 
 // Effect describes what an operation would do to a step.
@@ -45,19 +46,14 @@ type PlannedSteps struct {
 
 // UndoneOrder is an order with steps that would be undone.
 type UndoneOrder struct {
-	Order string `json:"order"`
+	Aggregate string `json:"aggregate"` // type
+	Order     string `json:"order"`     // ID
 	// Calls describes the undo calls in execution order, such as "refund 467.48 USD (TXN-1)".
 	Calls []string `json:"what"`
 }
 
-// Total is the total value of the orders in one currency.
-type Total struct {
-	Orders int `json:"orders"`
-	// Currency and Amount are empty for aggregates that have none, such as another service's
-	// invoices. Amount has full precision.
-	Currency string `json:"currency,omitempty"`
-	Amount   string `json:"amount,omitempty"`
-}
+// Total is the total value of the aggregates in one currency.
+type Total = inspect.Total
 
 // Plan describes what an operation would do.
 type Plan struct {
@@ -71,14 +67,21 @@ type Plan struct {
 	Seconds int64 `json:"seconds,omitempty"`
 
 	items []planItem
-	named bool // the selection names one order or saga
+	named inspect.Target // zero unless the selection names one aggregate or saga
+	noun  string
 }
+
+// Noun returns what to call the plan's aggregates, such as "bookings".
+func (p Plan) Noun() string { return p.noun }
+
+// Ref returns the aggregate that the selection names, as TYPE/ID.
+func (p Plan) Ref() string { return p.named.Key.String() }
 
 // Blocked returns ErrBlocked with the reason if the plan is for one order or saga and its state
 // forbids the action. That differs from having nothing to do.
 func (p Plan) Blocked() error {
 	for _, step := range p.Steps {
-		if p.named && p.Items == 0 && step.Effect == Skip {
+		if p.named.Key.Type != "" && p.Items == 0 && step.Effect == Skip {
 			return fmt.Errorf("%w: %s", ErrBlocked, strings.TrimPrefix(step.Destination+": "+step.Reason, ": "))
 		}
 	}
@@ -90,31 +93,60 @@ var errDryRun = errors.New("dry run")
 
 // NewPlan returns the plan for the given selection and rate, which it computes by applying the
 // transitions and rolling them back. Unlike Preview, it does not save the plan.
-func NewPlan(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, s Selection, rate int) (Plan, error) {
+func NewPlan(ctx context.Context, cfg inspect.StatusConfig, s Selection, rate int) (Plan, error) {
 	if err := s.checkFilters(); err != nil {
 		return Plan{}, err
 	}
-	named, err := s.namedSagas(ctx, pool, store)
+	named, err := s.named(ctx, cfg)
 	if err != nil {
 		return Plan{}, err
 	}
 	p := planner{
-		pool: pool, store: store, action: s.Action,
-		counts: map[PlannedSteps]int{}, undone: map[string]int{}, skipped: map[sagastore.SelectedStep]bool{},
-		plan: Plan{Header: Header{Action: s.Action, Selection: s.String(), target: s.Target(), rate: rate}, named: s.ID != ""},
+		cfg: cfg, pool: cfg.Pool, store: cfg.Store, action: s.Action, unread: map[saga.ID]inspect.SampleOrder{},
+		counts: map[PlannedSteps]int{}, undone: map[sagastore.Key]int{}, skipped: map[sagastore.SelectedStep]bool{},
+		plan: Plan{Header: Header{Action: s.Action, target: s.Target(), rate: rate}, named: named},
 	}
-	if err := p.build(ctx, s.args(named)); err != nil {
+	if err := p.loadScope(ctx, cmp.Or(named.Key.Type, s.Source)); err != nil {
+		return Plan{}, err
+	}
+	customer, err := s.customerForms(ctx, cfg, slices.Equal(p.types, []string{p.sample}))
+	if err == nil && s.Action == Cancel {
+		err = p.checkCancel(ctx, s, named)
+	}
+	if err != nil {
+		return Plan{}, err
+	}
+	if err := p.build(ctx, s, named, s.args(named, customer)); err != nil {
 		return Plan{}, fmt.Errorf("plan: %w", err)
 	}
+	p.plan.noun = inspect.Noun(p.types) + "s"
+	p.plan.Selection = s.describe(p.plan.noun)
 	return p.plan, nil
 }
 
-func (p *planner) build(ctx context.Context, args pgx.NamedArgs) error {
+// loadScope loads the sources and the aggregate types that the selection can match. aggregate is
+// the only such type, or "" for all.
+func (p *planner) loadScope(ctx context.Context, aggregate string) (err error) {
+	if p.sources, err = p.store.Sources(ctx); err != nil {
+		return err
+	}
+	p.sample, p.types = inspect.SampleAggregate(p.sources), []string{aggregate}
+	if aggregate == "" {
+		p.types, err = inspect.AggregateTypes(ctx, p.store)
+	}
+	return err
+}
+
+func (p *planner) build(ctx context.Context, s Selection, named inspect.Target, args pgx.NamedArgs) error {
 	versions, err := p.store.Versions(ctx) // first, so that a change during the preview makes the plan stale
 	if err != nil {
 		return err
 	}
 	p.latest = sagastore.Latest(versions)
+	unread, err := p.selectUnread(ctx, s, named) // first, so that an order that is consumed meanwhile is not missed
+	if err != nil {
+		return err
+	}
 	rows, err := p.pool.Query(ctx, selections[p.action]+" ORDER BY number", args)
 	if err != nil {
 		return err
@@ -129,9 +161,7 @@ func (p *planner) build(ctx context.Context, args pgx.NamedArgs) error {
 	if p.orders, err = p.store.AggregatesOf(ctx, sagaIDs(steps)); err != nil {
 		return err
 	}
-	if err := p.addUnreadOrders(ctx, steps); err != nil {
-		return err
-	}
+	steps = p.appendUnread(steps, unread)
 	for _, chunk := range p.chunks(steps) {
 		if err := p.add(ctx, chunk); err != nil {
 			return err
@@ -191,27 +221,43 @@ func (p *planner) chunks(steps []sagastore.SelectedStep) (out [][]sagastore.Sele
 
 // setItems sets the steps that the plan executes, and everything derived from them.
 func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) (err error) {
-	sagas, orders := make([]pgtype.UUID, len(steps)), map[sagastore.Key]bool{}
+	var stored [][16]byte
+	var unread []inspect.SampleOrder
+	var types []string
+	orders := map[sagastore.Key]bool{}
 	p.plan.Items, p.plan.items = len(steps), make([]planItem, len(steps))
 	for i, t := range steps {
-		p.plan.items[i] = planItem{i + 1, t.Saga.String(), t.Dest, t.Dir.String(), t.Epoch, 0}
+		key := p.orders[t.Saga]
+		o, isUnread := p.unread[t.Saga]
+		p.plan.items[i] = planItem{
+			Number: i + 1, Saga: t.Saga.String(), Destination: t.Dest, Direction: t.Dir.String(), Epoch: t.Epoch,
+			AggregateType: key.Type, AggregateID: key.ID, Sample: p.action == Cancel && key.Type == p.sample, Unread: isUnread,
+		}
 		if v := p.latest[t.Dest]; v != nil {
 			p.plan.items[i].Version = v.Version
 		}
-		sagas[i], orders[p.orders[t.Saga]] = pgtype.UUID{Bytes: t.Saga, Valid: true}, true
+		if isUnread {
+			unread = append(unread, o)
+		} else {
+			stored = append(stored, t.Saga)
+		}
+		orders[key], types = true, append(types, key.Type)
+	}
+	if len(types) > 0 {
+		p.types = types
 	}
 	p.plan.Summary = map[Action]string{
 		Retry:      "Retry " + plural(len(steps), "step"),
 		Replay:     "Replay " + plural(len(steps), "event") + " to " + p.plan.target,
 		Again:      "Resend " + plural(len(steps), "call") + " to " + p.plan.target,
 		Redo:       "Undo and redo " + plural(len(steps), "call") + " to " + p.plan.target,
-		Cancel:     "Cancel " + plural(len(orders), "order"),
-		Compensate: "Release the hold and compensate " + plural(len(orders), "order"),
+		Cancel:     "Cancel " + inspect.Count(len(orders), p.types),
+		Compensate: "Release the hold and compensate " + inspect.Count(len(orders), p.types),
 	}[p.action]
 	if at, ok := p.counts[PlannedSteps{Destination: p.plan.target, Effect: Repeat}]; ok {
 		p.plan.Summary += fmt.Sprintf(" (%d cannot be undone and will take effect twice)", p.plan.Steps[at].Steps)
 	}
-	if p.plan.Totals, err = orderTotals(ctx, p.pool, sagas); err != nil {
+	if p.plan.Totals, err = inspect.Totals(ctx, p.pool, unread, "SELECT unnest($1::uuid[])", stored); err != nil {
 		return err
 	}
 	p.plan.Seconds, err = p.seconds(ctx, len(steps), p.plan.rate)
@@ -235,13 +281,18 @@ func sagaIDs(steps []sagastore.SelectedStep) []saga.ID {
 
 // planner builds a Plan.
 type planner struct {
+	cfg     inspect.StatusConfig
+	sources sources.Set
+	sample  string   // the sample's aggregate type, or ""
+	types   []string // the aggregate types that the selection can match, and later those that it did
+	unread  map[saga.ID]inspect.SampleOrder
 	pool    *pgxpool.Pool
 	store   *sagastore.Store
 	action  Action
 	plan    Plan
 	latest  map[string]*sagastore.Version
-	counts  map[PlannedSteps]int // index in plan.Steps
-	undone  map[string]int       // index in plan.Undone, by order
+	counts  map[PlannedSteps]int  // index in plan.Steps
+	undone  map[sagastore.Key]int // index in plan.Undone
 	orders  map[saga.ID]sagastore.Key
 	skipped map[sagastore.SelectedStep]bool
 }
@@ -284,11 +335,11 @@ func (p *planner) add(ctx context.Context, steps []sagastore.SelectedStep) error
 		if effect := p.effect(r); effect != Undo && effect != UndoAndDo {
 			continue
 		}
-		order := orders[r.Saga].ID
+		order := orders[r.Saga]
 		at, known := p.undone[order]
 		if !known {
 			at = len(p.plan.Undone)
-			p.undone[order], p.plan.Undone = at, append(p.plan.Undone, UndoneOrder{Order: order})
+			p.undone[order], p.plan.Undone = at, append(p.plan.Undone, UndoneOrder{Aggregate: order.Type, Order: order.ID})
 		}
 		p.plan.Undone[at].Calls = append(p.plan.Undone[at].Calls, descriptions[inspect.Call{Saga: r.Saga, Destination: r.Dest}])
 	}
@@ -361,24 +412,4 @@ func (p *planner) seconds(ctx context.Context, items, rate int) (int64, error) {
 		}
 	}
 	return int64(minimum.Round(time.Second) / time.Second), nil
-}
-
-// totalsSQL totals the orders of the given sagas, counting each order once.
-const totalsSQL = `SELECT count(*), coalesce(o.currency, ''), coalesce(sum(round(o.total_amount, o.amount_scale))::text, '')
-FROM (SELECT aggregate_type, aggregate_id FROM ebb.events WHERE id = ANY ($1::uuid[])
-	UNION SELECT 'order', id::text FROM orders.orders WHERE created_event = ANY ($1::uuid[])) AS s
-LEFT JOIN orders.orders o ON s.aggregate_type = 'order' AND o.id = CASE
-	WHEN s.aggregate_id ~ '^[0-9]{1,18}$' THEN s.aggregate_id::bigint END
-GROUP BY o.currency ORDER BY o.currency`
-
-func orderTotals(ctx context.Context, pool *pgxpool.Pool, sagas []pgtype.UUID) ([]Total, error) {
-	rows, err := pool.Query(ctx, totalsSQL, sagas)
-	if err != nil {
-		return nil, fmt.Errorf("sum order totals: %w", err)
-	}
-	list, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Total])
-	if err != nil {
-		return nil, fmt.Errorf("sum order totals: %w", err)
-	}
-	return list, nil
 }

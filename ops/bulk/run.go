@@ -29,10 +29,10 @@ type Config struct {
 	// PollInterval is the delay after a pass in which no operation made progress. Required.
 	PollInterval time.Duration
 
-	// Store, if set, enables all actions except Cancel.
+	// Store, if set, enables all actions, except canceling the sample's orders.
 	Store *sagastore.Store
-	// Cancel, if set, enables the Cancel action. It cancels an order or returns the reason for
-	// rejecting the request. It is retried after an error and must be idempotent.
+	// Cancel, if set, cancels an order of the sample or returns the reason for rejecting the
+	// request. It is retried after an error and must be idempotent.
 	Cancel func(ctx context.Context, order string, by sagastore.Action) (rejection string, err error)
 }
 
@@ -40,6 +40,7 @@ type Config struct {
 type Runner struct {
 	cfg     Config
 	actions map[Action]action
+	serves  []bool // the values of operation_items.sample that this runner can release
 }
 
 // action holds the behavior specific to one kind of operation.
@@ -53,14 +54,16 @@ type action struct {
 
 // New returns a runner.
 func New(cfg Config) *Runner {
-	r := &Runner{cfg, map[Action]action{}}
+	r := &Runner{cfg: cfg, actions: map[Action]action{}}
+	r.actions[Cancel] = action{r.observeCancels, r.releaseCancels}
 	if cfg.Store != nil {
+		r.serves = append(r.serves, false)
 		for name, transition := range transitions(cfg.Store) {
 			r.actions[name] = action{r.observeSteps, r.releaseSteps(transition)}
 		}
 	}
 	if cfg.Cancel != nil {
-		r.actions[Cancel] = action{r.observeCancels, r.releaseCancels}
+		r.serves = append(r.serves, true)
 	}
 	return r
 }
@@ -90,23 +93,26 @@ type operation struct {
 	by         sagastore.Action
 	due        bool // the rate limit allows a release now
 	pending    bool // has pending items
+	releasable bool // has pending items that this runner can release
 }
 
 // The rate delays a release by at most a second. A later release_at means that the clock was set
 // back.
 const openSQL = `SELECT id, action, state, revision, batch, unreleased, rate, who, reason,
 	release_at <= statement_timestamp() OR release_at > (SELECT clock_timestamp()) + interval '2 seconds',
-	EXISTS (SELECT FROM ebb.operation_items WHERE operation = o.id AND state = 'PENDING')
+	EXISTS (SELECT FROM ebb.operation_items WHERE operation = o.id AND state = 'PENDING'),
+	EXISTS (SELECT FROM ebb.operation_items WHERE operation = o.id AND state = 'PENDING' AND sample = ANY ($2))
 FROM ebb.operations o WHERE finished_at IS NULL AND action = ANY ($1) ORDER BY id`
 
 // runOnce advances every open operation once and reports whether any made progress.
 func (r *Runner) runOnce(ctx context.Context) (progressed bool, err error) {
-	rows, err := r.cfg.Pool.Query(ctx, openSQL, slices.Collect(maps.Keys(r.actions)))
+	rows, err := r.cfg.Pool.Query(ctx, openSQL, slices.Collect(maps.Keys(r.actions)), r.serves)
 	if err != nil {
 		return false, err
 	}
 	open, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (o operation, err error) {
-		return o, row.Scan(&o.id, &o.action, &o.state, &o.revision, &o.batch, &o.unreleased, &o.rate, &o.by.Who, &o.by.Reason, &o.due, &o.pending)
+		return o, row.Scan(&o.id, &o.action, &o.state, &o.revision, &o.batch, &o.unreleased, &o.rate, &o.by.Who, &o.by.Reason, &o.due,
+			&o.pending, &o.releasable)
 	})
 	if err != nil {
 		return false, err
@@ -134,7 +140,7 @@ func (r *Runner) advance(ctx context.Context, o operation) (progressed bool, err
 		done, err := r.cfg.Pool.Exec(ctx, finishSQL, o.id)
 		return done.RowsAffected() > 0, err
 	}
-	if o.state != Running || !o.due {
+	if o.state != Running || !o.due || !o.releasable {
 		return false, nil
 	}
 	if down, err := awaitsStream(ctx, r.cfg.Pool, o.action); down || err != nil {

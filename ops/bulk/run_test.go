@@ -14,6 +14,8 @@ import (
 
 	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
@@ -182,7 +184,7 @@ func TestPauseResumeAndStop(t *testing.T) {
 	skipped, err := Items(t.Context(), b.pool, id, "SKIPPED", 10)
 	require.NoError(t, err)
 	require.Equal(t, []Item{{
-		Saga: eventID(30).String(), Order: "30", Destination: "billing", Direction: "do",
+		Saga: eventID(30).String(), Aggregate: "order", Order: "30", Destination: "billing", Direction: "do",
 		State: "SKIPPED", Reason: sagastore.ErrStaleSelection.Error(),
 	}}, skipped)
 	require.ErrorIs(t, Stop(t.Context(), b.pool, id, by), ErrState)
@@ -246,7 +248,7 @@ func TestStart_AllowedForPipelineRole(t *testing.T) {
 	store, err := sagastore.Open(sagastore.Config{Pool: pool, Encoder: encoder{}})
 	require.NoError(t, err)
 	for _, s := range []Selection{{Action: Retry, Customer: "c-1"}, {Action: Cancel, Customer: "c-1"}} {
-		plan, err := Preview(t.Context(), pool, store, s, 0, nil)
+		plan, err := Preview(t.Context(), inspect.StatusConfig{Pool: pool, Store: store, Sample: postgres.Inspector{Pool: pool}}, s, 0, nil)
 		require.NoError(t, err)
 		_, err = Start(t.Context(), pool, plan.ID, by)
 		require.NoError(t, err)

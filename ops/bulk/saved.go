@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -44,6 +45,11 @@ type planItem struct {
 	Epoch       int64  `json:"epoch"`
 	// Version is the destination's latest version at preview time. It is stored only in the plan.
 	Version int `json:"version,omitempty"`
+
+	AggregateType string `json:"aggregate_type"`
+	AggregateID   string `json:"aggregate_id"`
+	Sample        bool   `json:"sample"`
+	Unread        bool   `json:"unread"`
 }
 
 // save stores the plan with a non-nil slice of items, and sets its ID.
@@ -102,37 +108,38 @@ func Saved(ctx context.Context, pool *pgxpool.Pool, id string, action Action, ta
 
 // Preview plans an action and saves the plan for Start or ReleaseHold, unless there is nothing to
 // do. rate is the maximum number of items per second, or 0 for no limit. Only Replay needs learn.
-// Preview may return ErrInvalid, ErrNoDestination, sagastore.ErrNoSaga or
-// sagastore.ErrUnknownVersion.
-func Preview(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, s Selection, rate int, backfill Backfill) (Plan, error) {
+// Preview may return ErrInvalid, ErrBlocked, ErrNoDestination, inspect.ErrNoSource,
+// sagastore.ErrUnknownVersion or an error from inspect.Resolve.
+func Preview(ctx context.Context, cfg inspect.StatusConfig, s Selection, rate int, backfill Backfill) (Plan, error) {
 	if err := s.Validate(); err != nil {
 		return Plan{}, err
 	}
 	if rate < 0 || rate > math.MaxInt32 {
 		return Plan{}, fmt.Errorf("%w: rate %d is out of range", ErrInvalid, rate)
 	}
-	if err := s.prepare(ctx, store, backfill); err != nil {
+	if err := s.prepare(ctx, cfg.Store, backfill); err != nil {
 		return Plan{}, err
 	}
-	plan, err := NewPlan(ctx, pool, store, s, rate)
+	plan, err := NewPlan(ctx, cfg, s, rate)
 	if err != nil || plan.Items == 0 && s.Action != Compensate {
 		return plan, err
 	}
 	if plan.Items == 0 { // an empty hold still has to be lifted
-		if backlog, err := store.BacklogOf(ctx, s.Destination); err != nil || !backlog.OnHold {
+		if backlog, err := cfg.Store.BacklogOf(ctx, s.Destination); err != nil || !backlog.OnHold {
 			return plan, err
 		}
 	}
-	err = plan.save(ctx, pool, plan.items)
+	err = plan.save(ctx, cfg.Pool, plan.items)
 	return plan, err
 }
 
 const startSQL = `WITH started AS (
 	INSERT INTO ebb.operations (plan, action, selection, rate, who, reason) VALUES ($1::text::uuid, $2, $3, $4, $5, $6)
 	ON CONFLICT (plan) DO NOTHING RETURNING id
-) INSERT INTO ebb.operation_items (operation, number, saga_id, destination, direction, epoch)
+) INSERT INTO ebb.operation_items (operation, number, saga_id, destination, direction, epoch, aggregate_type, aggregate_id, sample, unread)
 SELECT started.id, i.*
-FROM started, json_to_recordset($7::text::json) AS i (number int, saga_id uuid, destination text, direction text, epoch bigint)`
+FROM started, json_to_recordset($7::text::json) AS i (number int, saga_id uuid, destination text, direction text, epoch bigint,
+	aggregate_type text, aggregate_id text, sample boolean, unread boolean)`
 
 // checkVersions returns ErrStale if the plan has not been started and one of its destinations has
 // changed since the preview.

@@ -26,7 +26,7 @@ func noBackfill(context.Context, *sagastore.Version, time.Time, time.Time) error
 
 func (b *bundle) preview(s Selection) Plan {
 	b.Helper()
-	plan, err := Preview(b.Context(), b.pool, b.store, s, 0, noBackfill)
+	plan, err := Preview(b.Context(), b.config(), s, 0, noBackfill)
 	require.NoError(b, err)
 	return plan
 }
@@ -65,6 +65,7 @@ func TestPreview_AppliesOrRejectsEveryFilter(t *testing.T) {
 		want  map[Action]int // items out of 4
 	}{
 		"ID":          {"2", map[Action]int{Retry: 1, Cancel: 1, Replay: 1, Again: 1, Redo: 1, Compensate: rejected}},
+		"Source":      {"invoice", map[Action]int{Retry: 0, Cancel: 0, Replay: 0, Again: 0, Redo: 0, Compensate: rejected}},
 		"Customer":    {"c-1", map[Action]int{Retry: 2, Cancel: 2, Replay: 2, Again: 2, Redo: 2, Compensate: rejected}},
 		"Cause":       {"declined", map[Action]int{Retry: 0, Cancel: 0, Replay: rejected, Again: rejected, Redo: rejected, Compensate: rejected}},
 		"From":        {time.Now().Add(time.Hour), map[Action]int{Retry: 0, Cancel: 0, Replay: 0, Again: 0, Redo: 0, Compensate: rejected}},
@@ -86,6 +87,7 @@ func TestPreview_AppliesOrRejectsEveryFilter(t *testing.T) {
 				Name: "crm", Hash: "1", Source: fmt.Appendf(nil, source, "crm"), Aggregate: "invoice", EventTypes: []string{"Issued"},
 			}}, sagastore.Extend)
 			require.NoError(t, err)
+			b.addSource("{aggregate: invoice, topic: invoices, created_by: Issued}")
 			require.Equal(t, 4, b.preview(all).Items)
 			for field := range reflect.TypeFor[Selection]().Fields() {
 				if field.Name == "Action" {
@@ -95,7 +97,7 @@ func TestPreview_AppliesOrRejectsEveryFilter(t *testing.T) {
 				require.True(t, decided, "decide whether %s applies or rejects %s", action, field.Name)
 				s := all
 				reflect.ValueOf(&s).Elem().FieldByName(field.Name).Set(reflect.ValueOf(cases[field.Name].value))
-				plan, err := Preview(t.Context(), b.pool, b.store, s, 0, noBackfill)
+				plan, err := Preview(t.Context(), b.config(), s, 0, noBackfill)
 				if want == rejected {
 					require.ErrorIs(t, err, ErrInvalid, field.Name)
 					continue
@@ -142,7 +144,7 @@ func TestStart_AffectsOnlyPreviewedItems(t *testing.T) {
 			plan := b.preview(s)
 			require.Equal(t, 3, plan.Items)
 
-			b.exec("UPDATE orders.orders SET customer_id = 'c-0'")
+			b.exec("UPDATE ebb.events SET customer = 'c-0'")
 			require.Equal(t, 7, b.preview(s).Items)
 			_, err := cancelIn(b.store)(t.Context(), "6", by)
 			require.NoError(t, err)
@@ -166,7 +168,8 @@ func TestStart_AffectsOnlyPreviewedItems(t *testing.T) {
 				want[saga.Key(eventID(2), c.dest, c.dir, c.version)], want[saga.Key(eventID(4), c.dest, c.dir, c.version)] = 1, 1
 			}
 			require.Equal(t, want, p.effects())
-			history, err := inspect.OperatorActions(t.Context(), b.pool, "2", []sagastore.SagaView{{ID: eventID(2).String()}})
+			history, err := inspect.OperatorActions(t.Context(), b.pool, sagastore.Key{Type: "order", ID: "2"},
+				[]sagastore.SagaView{{ID: eventID(2).String()}})
 			require.NoError(t, err)
 			require.Len(t, history, 1)
 			require.Equal(t, by.Reason, history[0].Reason)

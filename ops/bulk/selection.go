@@ -11,13 +11,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
-	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/schemas"
-	"github.com/ebbline/ebb/sources"
 )
 
 // Action is the kind of an operation.
@@ -49,8 +46,10 @@ const (
 // everything.
 type Selection struct {
 	Action Action
-	// ID is an order ID or a saga ID.
+	// ID refers to an aggregate or a saga; see inspect.Resolve.
 	ID string
+	// Source limits the selection to one aggregate type.
+	Source string
 	// Destination is required by Replay, Again, Redo and Compensate. For Cancel, Destination and
 	// Cause select the orders that have a matching parked step.
 	Destination string
@@ -66,11 +65,11 @@ type Selection struct {
 // filters lists the fields of Selection that each action's query applies. All others are rejected,
 // including any that are added later.
 var filters = map[Action][]string{
-	Retry:      {"ID", "Destination", "Cause", "Customer", "From", "Until"},
-	Cancel:     {"ID", "Destination", "Cause", "Customer", "From", "Until"},
-	Replay:     {"ID", "Destination", "Customer", "From", "Until"},
-	Again:      {"ID", "Destination", "Customer", "From", "Until"},
-	Redo:       {"ID", "Destination", "Customer", "From", "Until"},
+	Retry:      {"ID", "Source", "Destination", "Cause", "Customer", "From", "Until"},
+	Cancel:     {"ID", "Source", "Destination", "Cause", "Customer", "From", "Until"},
+	Replay:     {"ID", "Source", "Destination", "Customer", "From", "Until"},
+	Again:      {"ID", "Source", "Destination", "Customer", "From", "Until"},
+	Redo:       {"ID", "Source", "Destination", "Customer", "From", "Until"},
 	Compensate: {"Destination"},
 }
 
@@ -122,11 +121,11 @@ func (s Selection) Validate() error {
 // store. See Topic.Learn.
 type Backfill func(ctx context.Context, destination *sagastore.Version, from, until time.Time) error
 
-// prepare checks that the destination exists, so that a typo is not reported as nothing to do.
-// Before a Replay of more than one order it calls learn.
+// prepare checks that the source and destination exist, so that a typo is not reported as nothing
+// to do. Before a Replay of more than one order it calls learn.
 func (s Selection) prepare(ctx context.Context, store *sagastore.Store, backfill Backfill) error {
-	if s.Destination == "" {
-		return nil
+	if err := inspect.CheckSource(ctx, store, s.Source); err != nil || s.Destination == "" {
+		return err
 	}
 	_, err := store.VersionOf(ctx, s.Destination, 1)
 	if errors.Is(err, sagastore.ErrUnknownVersion) {
@@ -142,30 +141,52 @@ func (s Selection) prepare(ctx context.Context, store *sagastore.Store, backfill
 	return backfill(ctx, destination, s.From, s.Until)
 }
 
-// namedSagas returns the sagas that ID names, or sagastore.ErrNoSaga. It returns none for an order
-// ID, because an order takes precedence over other aggregates with the same ID.
-func (s Selection) namedSagas(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store) (ids []string, err error) {
+// named returns the aggregate or saga that ID refers to, or the zero Target if ID is empty.
+func (s Selection) named(ctx context.Context, cfg inspect.StatusConfig) (t inspect.Target, err error) {
 	if s.ID == "" {
+		return t, nil
+	}
+	resolve := inspect.Resolve
+	if s.Action == Cancel {
+		resolve = inspect.ResolveAggregate
+	}
+	t, err = resolve(ctx, cfg, s.ID)
+	if _, ambiguous := errors.AsType[*inspect.AmbiguousError](err); ambiguous && s.Source != "" {
+		t, err = resolve(ctx, cfg, sagastore.Key{Type: s.Source, ID: s.ID}.String())
+	}
+	switch {
+	case err != nil:
+		return t, err
+	case s.Source != "" && t.Key.Type != s.Source:
+		return t, fmt.Errorf("%w: %s does not belong to source %s", ErrInvalid, t.Key, s.Source)
+	case s.Action != Cancel:
+		_, err = t.Sagas(ctx, cfg.Store) // only a cancel applies to an unread order
+	case t.Saga != saga.ID{}:
+		var isCreate bool
+		err = cfg.Pool.QueryRow(ctx, "SELECT kind = 'create' FROM ebb.sagas WHERE id = $1", [16]byte(t.Saga)).Scan(&isCreate)
+		if err == nil && !isCreate {
+			err = fmt.Errorf("%w: %q is not an aggregate or its create event; it belongs to %s", ErrInvalid, s.ID, t.Key)
+		}
+	}
+	return t, err
+}
+
+// customerForms returns the values of ebb.events.customer that match Customer, or nil if it is
+// empty. A preview would confirm a guess, so only an admin may match confidential events. The
+// sample is exempt, because it shows its customers to every user.
+func (s Selection) customerForms(ctx context.Context, cfg inspect.StatusConfig, onlySample bool) ([]string, error) {
+	if s.Customer == "" {
 		return nil, nil
 	}
-	if s.Action == Cancel {
-		var isOrder bool
-		err := pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM orders.orders o WHERE "+namedOrder+")", s.args(nil)).Scan(&isOrder)
-		if err != nil || isOrder {
-			return nil, err
-		}
+	forms, err := cfg.Store.StoredForms(ctx, s.Customer)
+	if err != nil || cfg.Admin || onlySample {
+		return forms, err
 	}
-	views, err := inspect.Sagas(ctx, store, s.ID)
-	for _, v := range views {
-		if v.Aggregate == schemas.AggregateOrder && v.AggregateID == s.ID {
-			return nil, nil
-		}
-		if s.Action == Cancel && (v.Aggregate != schemas.AggregateOrder || sagastore.EventKindOf(sources.Sample(), v.EventType) != saga.Create) {
-			return nil, fmt.Errorf("%w: %q is not an order", ErrInvalid, s.ID)
-		}
-		ids = append(ids, v.ID)
+	redacts, err := inspect.Redacts(ctx, cfg.Store)
+	if err == nil && (redacts || len(forms) > 1) {
+		err = fmt.Errorf("%w: events are confidential, so only an admin may filter by customer", ErrBlocked)
 	}
-	return ids, err
+	return forms, err
 }
 
 // ParseTime parses a UTC time of the current day (09:00), a duration before now (2h) or an RFC 3339
@@ -191,16 +212,19 @@ func ParseTime(text string, now time.Time) (time.Time, error) {
 	return at, nil
 }
 
-func (s Selection) String() string {
+func (s Selection) String() string { return s.describe("orders") }
+
+// describe describes the selection, given the plural noun for its aggregates.
+func (s Selection) describe(aggregates string) string {
 	desc := map[Action]string{
-		Retry: "parked steps", Replay: "events missed by " + s.Destination, Again: "successful calls", Redo: "completed orders", Cancel: "orders",
-		Compensate: "orders on hold",
+		Retry: "parked steps", Replay: "events missed by " + s.Destination, Again: "successful calls", Redo: "completed " + aggregates,
+		Cancel: aggregates, Compensate: aggregates + " on hold",
 	}[s.Action]
 	if s.Action == Cancel && s.Destination+s.Cause != "" {
-		desc = "parked orders"
+		desc = "parked " + aggregates
 	}
 	for _, part := range []struct{ text, value string }{
-		{" of ", s.ID}, {" of" + sagastore.CustomerLabel, s.Customer}, {" at ", s.Destination},
+		{" of ", s.ID}, {" in source ", s.Source}, {" of" + sagastore.CustomerLabel, s.Customer}, {" at ", s.Destination},
 		{" with cause ", s.Cause}, {" from ", formatTime(s.From)}, {" until ", formatTime(s.Until)},
 	} {
 		if part.value != "" && !(s.Action == Replay && part.text == " at ") {
@@ -217,8 +241,8 @@ func formatTime(t time.Time) string {
 	return t.UTC().Format(time.RFC3339)
 }
 
-// args returns the query arguments. sagas is the result of namedSagas.
-func (s Selection) args(sagas []string) pgx.NamedArgs {
+// args returns the query arguments, given the results of named and customerForms.
+func (s Selection) args(named inspect.Target, customer []string) pgx.NamedArgs {
 	from, until := pgtype.Timestamptz{Time: s.From, Valid: true}, pgtype.Timestamptz{Time: s.Until, Valid: true}
 	if s.From.IsZero() {
 		from.InfinityModifier = pgtype.NegativeInfinity
@@ -227,21 +251,18 @@ func (s Selection) args(sagas []string) pgx.NamedArgs {
 		until.InfinityModifier = pgtype.Infinity
 	}
 	return pgx.NamedArgs{
-		"id": s.ID, "sagas": sagas, "destination": s.Destination, "cause": s.Cause, "customer": s.Customer,
-		"from": from, "until": until,
+		"type": named.Key.Type, "id": named.Key.ID, "saga": pgtype.UUID{Bytes: named.Saga, Valid: named.Saga != saga.ID{}}, "source": s.Source,
+		"destination": s.Destination, "cause": s.Cause, "customer": customer, "from": from, "until": until,
 	}
 }
 
-// byOrder returns the ID and Customer filters for an alias of ebb.sagas or ebb.events.
+// byOrder returns the ID, Source and Customer filters for an alias of ebb.sagas or ebb.events.
 func byOrder(alias string) string {
-	return fmt.Sprintf(`(@id = '' OR %[1]s.aggregate_type = 'order' AND %[1]s.aggregate_id = @id OR %[1]s.id = ANY (@sagas::text[]::uuid[]))
-	AND (@customer = '' OR %[1]s.aggregate_type = 'order'
-		AND %[1]s.aggregate_id IN (SELECT id::text FROM orders.orders WHERE customer_id = @customer))`, alias)
+	return fmt.Sprintf(`(@type = '' OR %[1]s.aggregate_type = @type AND %[1]s.aggregate_id = @id) AND (@saga::uuid IS NULL OR %[1]s.id = @saga)
+	AND (@source = '' OR %[1]s.aggregate_type = @source) AND (@customer::text[] IS NULL
+		OR (%[1]s.aggregate_type, %[1]s.aggregate_id) IN (SELECT aggregate_type, aggregate_id FROM ebb.events WHERE customer = ANY (@customer)))`,
+		alias)
 }
-
-// namedOrder is the ID filter for an order o that may have no saga. It excludes confirmed orders,
-// because their effects cannot be undone without the saga.
-const namedOrder = `o.id = substring(@id::text from '^[1-9][0-9]{0,17}$')::bigint AND o.status <> 'CONFIRMED'`
 
 // parkedStep applies the Destination and Cause filters to a step t.
 const parkedStep = `t.state = 'PARKED' AND (@destination = '' OR t.destination = @destination)
@@ -292,20 +313,13 @@ FROM ebb.events e JOIN ebb.sagas s ON s.id = e.id JOIN ebb.steps t ON t.saga_id 
 WHERE t.destination = @destination AND t.direction = 'do' AND t.state = 'SUCCEEDED' AND s.state = 'COMPLETED'
 	AND e.created_at >= @from AND e.created_at < @until AND ` + byOrder("s"),
 
-	// An order that no consumer has read is identified by its create event, whose ID becomes the
-	// saga ID. Such orders come last, because canceling them does not show whether undo calls work.
-	Cancel: `SELECT row_number() OVER (ORDER BY unread, created_at, id) AS number, id AS saga_id, '', 'undo', 0 FROM (
-SELECT false AS unread, e.created_at, s.id FROM ebb.events e JOIN ebb.sagas s ON s.id = e.id
-WHERE s.aggregate_type = 'order' AND s.kind = 'create' AND s.state IN ('RUNNING', 'COMPLETED')
-	AND e.created_at >= @from AND e.created_at < @until AND ` + byOrder("s") + `
-	AND (@destination = '' AND @cause = '' OR s.aggregate_id IN (
-		SELECT p.aggregate_id FROM ebb.steps t JOIN ebb.sagas p ON p.id = t.saga_id WHERE p.aggregate_type = 'order' AND ` + parkedStep + `))
-UNION ALL
-SELECT true, o.created_at, o.created_event FROM orders.orders o
-WHERE (@id = '' AND o.status = 'PENDING' OR ` + namedOrder + `) AND (@customer = '' OR o.customer_id = @customer)
-	AND @destination = '' AND @cause = '' AND o.created_at >= @from AND o.created_at < @until AND o.deleted_at IS NULL
-	AND NOT EXISTS (SELECT FROM ebb.sagas WHERE aggregate_type = 'order' AND aggregate_id = o.id::text AND kind = 'create')
-) AS selected`,
+	// An aggregate that was created again may belong to another customer.
+	Cancel: `SELECT row_number() OVER (ORDER BY e.created_at, s.id) AS number, s.id AS saga_id, '', 'undo', 0
+FROM ebb.events e JOIN ebb.sagas s ON s.id = e.id
+WHERE s.kind = 'create' AND s.state IN ('RUNNING', 'COMPLETED') AND e.created_at >= @from AND e.created_at < @until
+	AND (@customer::text[] IS NULL OR e.customer = ANY (@customer)) AND ` + byOrder("s") + `
+	AND (@destination = '' AND @cause = '' OR (s.aggregate_type, s.aggregate_id) IN (
+		SELECT p.aggregate_type, p.aggregate_id FROM ebb.steps t JOIN ebb.sagas p ON p.id = t.saga_id WHERE ` + parkedStep + `))`,
 
 	Compensate: `SELECT row_number() OVER (ORDER BY s.failing_since, s.id) AS number, s.id AS saga_id, '', 'undo', 0
 FROM ebb.sagas s JOIN ebb.compensation_holds h ON h.destination = s.cause AND h.active

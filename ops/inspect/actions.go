@@ -5,11 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/schemas"
 )
 
 // Action is the kind of a Move.
@@ -46,8 +43,8 @@ type AvailableAction struct {
 // AvailableActions returns the actions that the saga store currently allows for a saga and its
 // steps, with the most useful first and Cancel last. It returns sagastore.ErrNoSaga if the saga
 // does not exist.
-func AvailableActions(ctx context.Context, db Database, store *sagastore.Store, id saga.ID) ([]AvailableAction, error) {
-	aggregates, env, err := store.Snapshot(ctx, []saga.ID{id})
+func AvailableActions(ctx context.Context, cfg StatusConfig, id saga.ID) ([]AvailableAction, error) {
+	aggregates, env, err := cfg.Store.Snapshot(ctx, []saga.ID{id})
 	if err != nil {
 		return nil, err
 	}
@@ -57,29 +54,45 @@ func AvailableActions(ctx context.Context, db Database, store *sagastore.Store, 
 	}
 	actions := allowedActions(a, env, id)
 	s := a.Find(id)
-	if s.Kind != saga.Create || s.State != saga.Running && s.State != saga.Completed || a.Type != schemas.AggregateOrder {
+	if s.Kind != saga.Create || s.State != saga.Running && s.State != saga.Completed {
 		return actions, nil
 	}
-	ok, err := cancelable(ctx, db, a.Key)
-	if ok {
+	key := sagastore.Key{Type: a.Type, ID: a.Key}
+	refusal, err := CancelRefusal(ctx, cfg, key)
+	if refusal == "" && err == nil {
 		actions = append(actions, AvailableAction{
-			Action: Cancel, Saga: id.String(), Title: "Cancel order",
-			Description: "Cancels the order and undoes its completed steps in reverse order.",
-			Command:     "ebb cancel " + a.Key + " --reason TEXT",
+			Action: Cancel, Saga: id.String(), Title: "Cancel " + a.Type,
+			Description: "Cancels the " + a.Type + " and undoes its completed steps in reverse order.",
+			Command:     "ebb cancel " + Arg(key.String()) + " --reason TEXT",
 		})
 	}
 	return actions, err
 }
 
-// cancelable reports whether the order service would cancel the order.
-func cancelable(ctx context.Context, db Database, id string) (bool, error) {
-	rows, err := db.Query(ctx, `SELECT EXISTS (SELECT FROM orders.orders WHERE id = CASE WHEN $1 ~ '^[0-9]{1,18}$' THEN $1::bigint END
-		AND deleted_at IS NULL AND status IN ('PENDING', 'CONFIRMED'))`, id)
+// CancelRefusal returns why an operator cannot cancel an aggregate now, or "".
+func CancelRefusal(ctx context.Context, cfg StatusConfig, key sagastore.Key) (string, error) {
+	set, err := cfg.Store.Sources(ctx)
 	if err != nil {
-		return false, ignoreMissingTables(err)
+		return "", err
 	}
-	ok, err := pgx.CollectExactlyOneRow(rows, pgx.RowTo[bool])
-	return ok, ignoreMissingTables(err)
+	source := set.Get(key.Type)
+	if reason := sagastore.CancelRefusal(source); reason != "" {
+		return reason, nil
+	}
+	if source.Sample {
+		o, err := sampleOrder(ctx, cfg, key)
+		return o.CancelRefusal(), err
+	}
+	var reason string
+	err = cfg.Pool.QueryRow(ctx, `SELECT CASE WHEN count(*) = 0 THEN 'no create event is stored for ' || $1 || '/' || $2
+		WHEN bool_or(state IN ('RUNNING', 'COMPLETED') AND pending_decision = '') THEN ''
+		WHEN bool_or(pending_decision <> '') THEN 'it is past its pivot and requires an operator decision'
+		ELSE 'it has already been canceled or rejected' END
+		FROM ebb.sagas WHERE aggregate_type = $1 AND aggregate_id = $2 AND kind = 'create'`, key.Type, key.ID).Scan(&reason)
+	if err != nil {
+		return "", fmt.Errorf("read sagas of %s: %w", key, err)
+	}
+	return reason, nil
 }
 
 // allowedActions finds the allowed actions by trying each on a copy of the aggregate.

@@ -173,6 +173,10 @@ func newHistory(t *testing.T) *history {
 	return h
 }
 
+func (h *history) config() inspect.StatusConfig {
+	return inspect.StatusConfig{Pool: h.pool, Store: h.store, Sample: postgres.Inspector{Pool: h.pool}}
+}
+
 // Cancel is listed last, and only if the order service would accept it.
 func TestAvailableActions_ListsCancelLast(t *testing.T) {
 	t.Parallel()
@@ -185,17 +189,17 @@ func TestAvailableActions_ListsCancelLast(t *testing.T) {
 			`INSERT INTO orders.orders (id, customer_id, total_amount, amount_scale, currency, shipping_type, status) OVERRIDING SYSTEM VALUE
 			VALUES (1, 'c', 1, 2, 'USD', 'domestic', $1) ON CONFLICT (id) DO UPDATE SET status = $1`, status)
 		require.NoError(t, err)
-		actions, err := inspect.AvailableActions(t.Context(), h.pool, h.store, eventID(11))
+		actions, err := inspect.AvailableActions(t.Context(), h.config(), eventID(11))
 		require.NoError(t, err)
 		last := actions[len(actions)-1]
 		require.Equal(t, offered, last.Action == inspect.Cancel, "%s: %+v", status, actions)
-		require.Equal(t, offered, last.Command == "ebb cancel 1 --reason TEXT")
+		require.Equal(t, offered, last.Command == "ebb cancel order/1 --reason TEXT")
 	}
 	_, err := h.pool.Exec(t.Context(), "INSERT INTO ebb.events (id, type, aggregate_type, aggregate_id, aggregate_version, "+
 		"schema_id, encrypted) VALUES ($1, 'Other', 'order', '1', 9, 1, false)",
 		[16]byte(eventID(19)))
 	require.NoError(t, err)
-	_, err = inspect.AvailableActions(t.Context(), h.pool, h.store, eventID(19))
+	_, err = inspect.AvailableActions(t.Context(), h.config(), eventID(19))
 	require.ErrorIs(t, err, sagastore.ErrNoSaga, "an event with no subscribers")
 }
 
@@ -235,7 +239,7 @@ func (h *history) check(v sagastore.SagaView, seen map[inspect.Action]int) {
 	h.Helper()
 	id, err := saga.ParseID(v.ID)
 	require.NoError(h, err)
-	offered, err := inspect.AvailableActions(h.Context(), h.pool, h.store, id)
+	offered, err := inspect.AvailableActions(h.Context(), h.config(), id)
 	require.NoError(h, err)
 	try := []inspect.AvailableAction{{Action: sagaActionTypes[h.IntN(len(sagaActionTypes))]}}
 	for _, t := range v.Steps {

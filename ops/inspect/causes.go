@@ -42,9 +42,12 @@ type Cause struct {
 	Destination string    `json:"destination,omitempty"`
 	Since       time.Time `json:"since,omitzero"` // by the database's clock
 	Orders      int64     `json:"orders"`
-	// Amounts holds exact totals of the order service's orders by currency. It is set only in a
-	// Status.
-	Amounts map[string]string `json:"amounts,omitempty"`
+	// Amounts holds exact totals by currency, and UnknownAmounts counts the aggregates that they
+	// omit. Both are set only in a Status.
+	Amounts        map[string]string `json:"amounts,omitempty"`
+	UnknownAmounts int               `json:"unknownAmounts,omitempty"`
+	// OldestAggregate is the aggregate type of Oldest.
+	OldestAggregate string `json:"oldestAggregate,omitempty"`
 	// Oldest is the longest-waiting order, and Reason explains why steps are parked. Both are
 	// filled in for a Status.
 	Oldest string `json:"oldest,omitempty"`

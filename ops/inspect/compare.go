@@ -28,14 +28,16 @@ type Comparison struct {
 type Difference struct {
 	What    string `json:"what"`
 	Calls   int    `json:"calls"`
-	Example string `json:"example"` // ID of an order or other aggregate
+	Example string `json:"example"` // ID of an aggregate
+	// Aggregate is the type of Example.
+	Aggregate string `json:"aggregate"`
 }
 
 const (
 	// maxComparedCalls is the maximum number of calls to compare.
 	maxComparedCalls = 1000
 
-	latestStepsSQL = `SELECT e.id, e.aggregate_id, e.type, e.created_at, t.spec_version, e.encrypted,
+	latestStepsSQL = `SELECT e.id, e.aggregate_type, e.aggregate_id, e.type, e.created_at, t.spec_version, e.encrypted,
 	(SELECT count(*) FROM ebb.requests r WHERE r.saga_id = e.id AND r.destination = $1 AND r.direction = 'do')
 FROM (SELECT * FROM ebb.events ORDER BY created_at DESC LIMIT 10 * $2::int) e
 JOIN ebb.steps t ON t.saga_id = e.id AND t.destination = $1 AND t.direction = 'do'
@@ -82,7 +84,7 @@ func Compare(ctx context.Context, db Database, store *sagastore.Store, file *con
 		if err != nil {
 			return out, err
 		}
-		out.add(what, step.Aggregate.ID)
+		out.add(what, step.Aggregate)
 	}
 	slices.SortStableFunc(out.Differences, func(a, b Difference) int { return cmp.Compare(b.Calls, a.Calls) })
 	return out, nil
@@ -101,7 +103,7 @@ func latestSteps(ctx context.Context, db Database, destination string) ([]compar
 	}
 	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (s comparedStep, err error) {
 		var requests int
-		err = row.Scan((*[16]byte)(&s.Saga), &s.Aggregate.ID, &s.EventType, &s.EventTime, &s.SpecVersion, &s.encrypted, &requests)
+		err = row.Scan((*[16]byte)(&s.Saga), &s.Aggregate.Type, &s.Aggregate.ID, &s.EventType, &s.EventTime, &s.SpecVersion, &s.encrypted, &requests)
 		s.Dest, s.Key = destination, saga.Key(s.Saga, destination, saga.Do, requests)
 		return s, err
 	})
@@ -163,7 +165,7 @@ func latestResponses(ctx context.Context, db Database, id saga.ID) (map[string]s
 	return out, err
 }
 
-func (c *Comparison) add(what, order string) {
+func (c *Comparison) add(what string, key sagastore.Key) {
 	c.Calls++
 	if what == "" {
 		return
@@ -171,7 +173,7 @@ func (c *Comparison) add(what, order string) {
 	at := slices.IndexFunc(c.Differences, func(d Difference) bool { return d.What == what })
 	if at < 0 {
 		at = len(c.Differences)
-		c.Differences = append(c.Differences, Difference{What: what, Example: order})
+		c.Differences = append(c.Differences, Difference{What: what, Example: key.ID, Aggregate: key.Type})
 	}
 	c.Differences[at].Calls++
 }

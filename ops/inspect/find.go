@@ -7,92 +7,36 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/schemas"
 )
-
-// Sagas returns the saga identified by a saga ID, an event ID or a call's Idempotency-Key, or else
-// the sagas of all aggregates with that ID, regardless of type. It returns sagastore.ErrNoSaga if
-// nothing matches.
-func Sagas(ctx context.Context, store *sagastore.Store, id string) ([]sagastore.SagaView, error) {
-	ids := []string{id}
-	versions, err := store.Versions(ctx)
-	if err != nil {
-		return nil, err
-	}
-	types := map[string]bool{schemas.AggregateOrder: true}
-	for _, v := range versions {
-		types[v.Aggregate] = true
-	}
-	var out []sagastore.SagaView
-	for kind := range types {
-		views, err := store.SagasOf(ctx, sagastore.Key{Type: kind, ID: id})
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, views...)
-		ids = append(ids, inbox.EventID(kind, id).String())
-	}
-	for _, text := range ids {
-		if id, err := saga.ParseID(text); err == nil {
-			v, err := store.SagaOf(ctx, id)
-			if !errors.Is(err, sagastore.ErrNoSaga) {
-				return []sagastore.SagaView{v}, err
-			}
-		}
-	}
-	if key, err := saga.ParseID(id); err == nil && len(out) == 0 {
-		if v, err := sagaByKey(ctx, store, key, versions); !errors.Is(err, sagastore.ErrNoSaga) {
-			return []sagastore.SagaView{v}, err
-		}
-	}
-	if len(out) == 0 {
-		err = fmt.Errorf("%w for this saga, order or aggregate ID; use `ebb why` to search by other IDs", sagastore.ErrNoSaga)
-	}
-	return out, err
-}
-
-// sagaByKey returns the saga whose call used the given Idempotency-Key. Only the first three keys
-// of each step are recognized.
-func sagaByKey(ctx context.Context, store *sagastore.Store, key saga.ID, versions []*sagastore.Version) (sagastore.SagaView, error) {
-	var ids []saga.ID
-	for name := range sagastore.Latest(versions) {
-		for n := range 3 {
-			for _, dir := range []saga.Direction{saga.Do, saga.Undo} {
-				id, err := saga.ParseID(saga.Key(key, name, dir, n+1))
-				if err != nil {
-					return sagastore.SagaView{}, err
-				}
-				ids = append(ids, id)
-			}
-		}
-	}
-	found, err := store.AggregatesOf(ctx, ids)
-	for id := range found {
-		return store.SagaOf(ctx, id)
-	}
-	return sagastore.SagaView{}, cmp.Or(err, sagastore.ErrNoSaga)
-}
 
 // Explanation explains the state of an order.
 type Explanation struct {
 	Why  string `json:"why"`
 	Next string `json:"next,omitempty"` // suggested command, if any
-	// Order is the ID of the matching order or other aggregate. It is empty for a dead letter or an
-	// ambiguous ID.
-	Order string `json:"order,omitempty"`
-	Event string `json:"event,omitempty"` // event type, commit time and read time
+	// Aggregate and Order are the type and ID of the matching aggregate. They are empty for a dead
+	// letter or an ambiguous ID.
+	Aggregate string `json:"aggregate,omitempty"`
+	Order     string `json:"order,omitempty"`
+	Event     string `json:"event,omitempty"` // event type, commit time and read time
 	// Matches lists up to 50 orders that contain the search value.
 	Matches []Match `json:"matches,omitempty"`
-	// Incomplete reports that the search reached its time or result limit.
+	// Incomplete reports that the search reached its time or result limit, or lacks an encryption key.
 	Incomplete bool `json:"incomplete,omitempty"`
 }
+
+// Key returns the matching aggregate.
+func (a Explanation) Key() sagastore.Key { return sagastore.Key{Type: a.Aggregate, ID: a.Order} }
+
+// Ref returns the matching aggregate as TYPE/ID.
+func (a Explanation) Ref() string { return a.Key().String() }
+
+// Ambiguous reports whether the value is the ID of several aggregates.
+func (a Explanation) Ambiguous() bool { return len(a.Matches) > 1 && a.Matches[1].Kind == MatchID }
 
 // Only reports whether there are matches and all are of one kind.
 func (a Explanation) Only(kind MatchKind) bool {
@@ -111,19 +55,22 @@ func Why(ctx context.Context, cfg StatusConfig, id string) (Explanation, error) 
 	if len(s.matches) == 0 {
 		return s.withoutMatch(ctx)
 	}
-	list, prefix := Explanation{Matches: s.matches, Incomplete: s.incomplete}, ""
+	list, prefix := Explanation{Matches: s.matches, Incomplete: s.incomplete || s.missingKey != nil}, ""
 	switch first := s.matches[0]; {
+	case list.Ambiguous():
+		list.Why = "found several aggregates with the ID " + id
+		return list, nil
 	case first.Kind == MatchID:
 	case list.Only(MatchCustomer):
-		prefix, id = "latest order for customer "+id+": ", first.Order
+		prefix, id = "latest "+first.Aggregate+" for customer "+id+": ", first.Ref()
 	case len(s.matches) == 1:
-		prefix, id = "matched "+first.Location()+": ", first.Order
+		prefix, id = "matched "+first.Location()+": ", first.Ref()
 	default:
-		list.Why = fmt.Sprintf("found %d orders that match %s", len(s.matches), id)
+		list.Why = fmt.Sprintf("found %s that match %s", Count(len(s.matches), s.types()), id)
 		return list, nil
 	}
 	a, err := WhyOrder(ctx, cfg, id)
-	a.Why, a.Matches, a.Incomplete = prefix+a.Why, s.matches, s.incomplete
+	a.Why, a.Matches, a.Incomplete = prefix+a.Why, s.matches, list.Incomplete
 	return a, err
 }
 
@@ -132,6 +79,8 @@ func (s *search) withoutMatch(ctx context.Context) (Explanation, error) {
 	switch {
 	case err != nil || a.Why != "":
 		return a, err
+	case s.missingKey != nil:
+		return a, fmt.Errorf("%w for this ID, but the search is incomplete: %s", sagastore.ErrNoSaga, s.missingKey.Error())
 	case s.incomplete:
 		return a, fmt.Errorf("%w in recent data: the search timed out after %s", sagastore.ErrNoSaga, searchTimeout)
 	}
@@ -139,11 +88,15 @@ func (s *search) withoutMatch(ctx context.Context) (Explanation, error) {
 		sagastore.ErrNoSaga)
 }
 
-// WhyOrder explains an existing order or saga without searching for other matches.
+// WhyOrder explains an aggregate or saga without searching for other matches; see Resolve.
 func WhyOrder(ctx context.Context, cfg StatusConfig, id string) (Explanation, error) {
-	sagas, err := Sagas(ctx, cfg.Store, id)
+	t, err := Resolve(ctx, cfg, id)
+	if err != nil {
+		return Explanation{}, err
+	}
+	sagas, err := t.Sagas(ctx, cfg.Store)
 	if errors.Is(err, sagastore.ErrNoSaga) {
-		return withoutSaga(ctx, cfg, id)
+		return withoutSaga(ctx, cfg, t.Key)
 	}
 	if err == nil {
 		err = Explain(ctx, cfg.Pool, cfg.Store, sagas)
@@ -167,7 +120,7 @@ func DecidingSaga(sagas []sagastore.SagaView) *sagastore.SagaView {
 // Explain.
 func WhySagas(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView) (a Explanation, err error) {
 	v := *DecidingSaga(sagas)
-	a = Explanation{Order: v.AggregateID, Next: v.Next, Why: v.Aggregate + " " + v.AggregateID + " " + outcome(v)}
+	a = Explanation{Aggregate: v.Aggregate, Order: v.AggregateID, Next: v.Next, Why: v.Aggregate + " " + v.AggregateID + " " + outcome(v)}
 	if slices.ContainsFunc(v.Steps, isParked) {
 		if err := a.addOperation(ctx, cfg, v.ID); err != nil {
 			return a, err
@@ -235,21 +188,22 @@ func (a *Explanation) addOperation(ctx context.Context, cfg StatusConfig, id str
 	return nil
 }
 
-// withoutSaga explains why an order has no saga.
-func withoutSaga(ctx context.Context, cfg StatusConfig, id string) (Explanation, error) {
-	a := Explanation{Order: id}
-	var created time.Time
-	var status string
-	var erased, expired, consuming bool
-	err := cfg.Pool.QueryRow(ctx, `SELECT o.created_at, o.status, o.created_at < r.horizon,
-			EXISTS (SELECT FROM ebb.cancel_markers WHERE aggregate_type = 'order' AND aggregate_id = o.id::text AND version = $2),
-			EXISTS (SELECT FROM ebb.workers WHERE worker_group LIKE 'do %' AND seen_at > statement_timestamp() - $3::interval)
-		FROM orders.orders o, ebb.retention r WHERE o.id = $1::text::bigint`,
-		id, int64(sagastore.ErasedVersion), heartbeatTimeout).Scan(&created, &status, &expired, &erased, &consuming)
-	if err != nil {
-		return a, fmt.Errorf("read order %s: %w", id, err)
+// withoutSaga explains why an order of the sample has no saga.
+func withoutSaga(ctx context.Context, cfg StatusConfig, key sagastore.Key) (Explanation, error) {
+	a := Explanation{Aggregate: key.Type, Order: key.ID}
+	o, err := sampleOrder(ctx, cfg, key)
+	if o == nil {
+		return a, cmp.Or(err, errNoTarget)
 	}
-	a.Why = fmt.Sprintf("order %s (created %s) is %s", id, formatTime(&created), status)
+	var erased, expired, consuming bool
+	err = cfg.Pool.QueryRow(ctx, `SELECT $1 < horizon,
+			EXISTS (SELECT FROM ebb.cancel_markers WHERE aggregate_type = $2 AND aggregate_id = $3 AND version = $4),
+			EXISTS (SELECT FROM ebb.workers WHERE worker_group LIKE 'do %' AND seen_at > statement_timestamp() - $5::interval)
+		FROM ebb.retention`, o.CreatedAt, key.Type, key.ID, int64(sagastore.ErasedVersion), heartbeatTimeout).Scan(&expired, &erased, &consuming)
+	if err != nil {
+		return a, fmt.Errorf("read %s: %w", key, err)
+	}
+	a.Why = fmt.Sprintf("order %s (created %s) is %s", key.ID, formatTime(&o.CreatedAt), o.Status)
 	const deleted = ", and its history was deleted: "
 	switch {
 	case erased:
@@ -260,7 +214,7 @@ func withoutSaga(ctx context.Context, cfg StatusConfig, id string) (Explanation,
 		return a, nil
 	}
 	a.Why += ", and no consumer has read its event yet"
-	letter, err := explainDeadLetter(ctx, cfg, id)
+	letter, err := explainDeadLetter(ctx, cfg, key.String())
 	if err != nil {
 		return a, err
 	}
@@ -280,12 +234,17 @@ func withoutSaga(ctx context.Context, cfg StatusConfig, id string) (Explanation,
 	return a, nil
 }
 
-// explainDeadLetter describes the latest open dead letter with the given key.
-func explainDeadLetter(ctx context.Context, cfg StatusConfig, key string) (a Explanation, err error) {
+// explainDeadLetter describes the latest open dead letter whose key is ref, or the ID in TYPE/ID.
+func explainDeadLetter(ctx context.Context, cfg StatusConfig, ref string) (a Explanation, err error) {
 	var id int64
 	var topic, reason string
-	err = cfg.Pool.QueryRow(ctx, "SELECT id, topic, reason FROM ebb.dead_letters WHERE key = $1 AND resolution "+
-		"= '' ORDER BY id DESC LIMIT 1", []byte(key)).Scan(&id, &topic, &reason)
+	set, err := cfg.Store.Sources(ctx)
+	if err != nil {
+		return a, err
+	}
+	aggregate, key, _ := strings.Cut(ref, "/")
+	err = cfg.Pool.QueryRow(ctx, `SELECT id, topic, reason FROM ebb.dead_letters WHERE (key = $1 OR key = $2 AND convert_to(topic, 'UTF8') = $3)
+		AND resolution = '' ORDER BY id DESC LIMIT 1`, []byte(ref), []byte(key), []byte(set.Get(aggregate).Topic())).Scan(&id, &topic, &reason)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		return a, nil

@@ -188,8 +188,9 @@ func unattendedCancels(ctx context.Context, cfg StatusConfig, started map[string
 		return nil, nil
 	}
 	var id int64
-	err := cfg.Pool.QueryRow(ctx, `SELECT coalesce(min(id), 0) FROM ebb.operations
-		WHERE finished_at IS NULL AND state = 'RUNNING' AND action = 'cancel'`).Scan(&id)
+	err := cfg.Pool.QueryRow(ctx, `SELECT coalesce(min(id), 0) FROM ebb.operations o
+		WHERE finished_at IS NULL AND state = 'RUNNING' AND action = 'cancel' AND EXISTS (SELECT FROM ebb.operation_items i
+			WHERE i.operation = o.id AND i.sample AND i.state IN ('PENDING', 'RELEASED') AND i.response = '')`).Scan(&id)
 	if err != nil || id == 0 {
 		return nil, err
 	}

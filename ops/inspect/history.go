@@ -25,18 +25,18 @@ type OperatorAction struct {
 	Result string `json:"result,omitempty"`
 }
 
-// The order service executes the cancels of an operation and may not write ebb.operator_actions,
+// The order service executes its cancels of an operation and may not write ebb.operator_actions,
 // so those are read from the operation's items.
 const historySQL = `SELECT at, who, action, reason, before, after FROM (
 	SELECT id, at, who, action, reason, before, after FROM ebb.operator_actions WHERE target = ANY ($1)
 	UNION ALL
 	SELECT 0, o.created_at, o.who, o.action, o.reason, NULL, NULL FROM ebb.operation_items i JOIN ebb.operations o ON o.id = i.operation
-	WHERE i.saga_id = ANY ($2::text[]::uuid[]) AND i.destination = '' AND i.response <> '' AND i.state <> 'SKIPPED'
+	WHERE i.saga_id = ANY ($2::text[]::uuid[]) AND i.destination = '' AND i.sample AND i.response <> '' AND i.state <> 'SKIPPED'
 ) AS a ORDER BY at DESC, id DESC LIMIT 50`
 
-// OperatorActions returns the last 50 operator actions on an order and its sagas, latest first.
-func OperatorActions(ctx context.Context, db Database, order string, sagas []sagastore.SagaView) ([]OperatorAction, error) {
-	targets := []string{"order " + order}
+// OperatorActions returns the last 50 operator actions on an aggregate and its sagas, latest first.
+func OperatorActions(ctx context.Context, db Database, key sagastore.Key, sagas []sagastore.SagaView) ([]OperatorAction, error) {
+	targets := []string{key.Type + " " + key.ID}
 	for _, v := range sagas {
 		targets = append(targets, v.ID)
 	}

@@ -17,8 +17,10 @@ import (
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/render"
+	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/sources"
 )
 
 // MatchKind identifies where a search found its value.
@@ -29,6 +31,8 @@ const (
 	MatchID        MatchKind = "id" // order, saga, event or call ID
 	MatchClientKey MatchKind = "clientKey"
 	MatchCustomer  MatchKind = "customer"
+	MatchSearchID  MatchKind = "searchId" // listed under search in the source file
+	MatchEventID   MatchKind = "eventId"  // also the ID of another aggregate
 	MatchEvent     MatchKind = "event"
 	MatchResponse  MatchKind = "response"
 	MatchRequest   MatchKind = "request"
@@ -36,16 +40,24 @@ const (
 
 // Match is an order or other aggregate that contains the search value.
 type Match struct {
-	Order       string    `json:"order"`
+	Aggregate   string    `json:"aggregate"` // type
+	Order       string    `json:"order"`     // ID
 	Kind        MatchKind `json:"kind"`
 	Destination string    `json:"destination,omitempty"`
 	Field       string    `json:"field,omitempty"` // a JSONPath, "header NAME", "URL" or "body"
 }
 
+// Key returns the matching aggregate.
+func (m Match) Key() sagastore.Key { return sagastore.Key{Type: m.Aggregate, ID: m.Order} }
+
+// Ref returns the matching aggregate as TYPE/ID.
+func (m Match) Ref() string { return m.Key().String() }
+
 // Location describes what matched, such as "$.id in a response from billing".
 func (m Match) Location() string {
 	return map[MatchKind]string{
 		MatchID: "ID", MatchClientKey: "client Idempotency-Key", MatchCustomer: "customer ID",
+		MatchSearchID: "search ID", MatchEventID: "event ID",
 		MatchEvent:    m.Field + " in an event",
 		MatchResponse: m.Field + " in a response from " + m.Destination,
 		MatchRequest:  m.Field + " in a request to " + m.Destination,
@@ -69,11 +81,12 @@ type search struct {
 	value      string
 	matches    []Match
 	incomplete bool
+	missingKey error // set if some IDs were hashed with a key that the process lacks
 }
 
 func (s *search) add(m Match) {
 	switch {
-	case slices.ContainsFunc(s.matches, func(other Match) bool { return other.Order == m.Order }):
+	case slices.ContainsFunc(s.matches, func(other Match) bool { return other.Key() == m.Key() }):
 	case len(s.matches) == maxMatches:
 		s.incomplete = true
 	default:
@@ -81,21 +94,29 @@ func (s *search) add(m Match) {
 	}
 }
 
-func (s *search) run(ctx context.Context) error {
-	if !utf8.ValidString(s.value) || strings.ContainsRune(s.value, 0) {
-		return nil // PostgreSQL rejects such text, so no ID can match
+func (s *search) addKey(key sagastore.Key, kind MatchKind) {
+	s.add(Match{Aggregate: key.Type, Order: key.ID, Kind: kind})
+}
+
+func (s *search) types() (types []string) {
+	for _, m := range s.matches {
+		types = append(types, m.Aggregate)
 	}
-	sagas, err := Sagas(ctx, s.Store, s.value)
-	if err == nil {
-		s.add(Match{Order: sagas[0].AggregateID, Kind: MatchID})
-		if _, err := saga.ParseID(s.value); err == nil {
-			return nil // a UUID is unambiguous
-		}
-	} else if !errors.Is(err, sagastore.ErrNoSaga) {
+	return types
+}
+
+func (s *search) run(ctx context.Context) error {
+	if s.value == "" || !storable(s.value) {
+		return nil
+	}
+	if unique, err := s.ids(ctx); unique || err != nil {
 		return err
 	}
-	if err := ignoreMissingTables(s.orders(ctx)); err != nil {
+	if err := ignoreMissingTables(s.sample(ctx)); err != nil {
 		return fmt.Errorf("search orders: %w", err)
+	}
+	if err := s.facts(ctx); err != nil {
+		return fmt.Errorf("search customer and search IDs: %w", err)
 	}
 	if len(s.value) < minScanned || len(s.value) > maxScanned || s.value == render.Mask {
 		return nil
@@ -103,22 +124,85 @@ func (s *search) run(ctx context.Context) error {
 	return s.payloads(ctx)
 }
 
-// orders matches order IDs, client keys and customers. A customer's open orders precede their other
-// orders. A client key match on another customer's order precedes both, so that maxMatches cannot
-// hide it.
-func (s *search) orders(ctx context.Context) error {
-	rows, err := s.Pool.Query(ctx, `
-		SELECT id::text, 'id' FROM orders.orders WHERE id = CASE WHEN $1 ~ '^[1-9][0-9]{0,17}$' THEN $1::bigint END
-		UNION ALL SELECT order_id::text, 'clientKey' FROM orders.request_keys WHERE key = $1 AND order_id IS NOT NULL
-			AND NOT EXISTS (SELECT FROM orders.orders WHERE id = order_id AND customer_id = $1 AND deleted_at IS NULL)
-		UNION ALL (SELECT id::text, 'customer' FROM (
-			SELECT id, status FROM orders.orders WHERE customer_id = $1 AND deleted_at IS NULL ORDER BY id DESC LIMIT 100
-		) o ORDER BY status IN ('PENDING', 'CANCELING') DESC, o.id DESC)`, s.value)
+// ids matches the references that Resolve accepts. It reports whether the value identifies its
+// target beyond doubt.
+func (s *search) ids(ctx context.Context) (unique bool, err error) {
+	t, err := Resolve(ctx, s.StatusConfig, s.value)
+	ambiguous, isAmbiguous := errors.AsType[*AmbiguousError](err)
+	switch {
+	case isAmbiguous:
+		for _, key := range ambiguous.Matches {
+			s.addKey(key, MatchID)
+		}
+	case errors.Is(err, sagastore.ErrNoSaga):
+		return false, nil
+	case err != nil:
+		return false, err
+	default:
+		s.addKey(t.Key, MatchID)
+		if _, err := saga.ParseID(s.value); err == nil || s.value == t.Key.String() {
+			return true, nil
+		}
+	}
+	events, err := byEventID(ctx, s.StatusConfig, s.value)
+	for _, e := range events {
+		s.addKey(e.Key, MatchEventID)
+	}
+	return false, err
+}
+
+// sample matches the sample's client keys, and its customers even in orders without a saga. A
+// customer's open orders precede their other orders. A client key match on another customer's order
+// precedes both, so that maxMatches cannot hide it.
+func (s *search) sample(ctx context.Context) error {
+	byKey, err := SampleOrders(ctx, s.StatusConfig, sources.SampleFilter{ClientKey: s.value})
 	if err != nil {
 		return err
 	}
+	for _, o := range byKey {
+		if o.Customer != s.value || o.Deleted {
+			s.addKey(o.Key, MatchClientKey)
+		}
+	}
+	orders, err := SampleOrders(ctx, s.StatusConfig, sources.SampleFilter{Customer: s.value, Latest: 2 * maxMatches})
+	for _, open := range []bool{true, false} {
+		for _, o := range orders {
+			if o.Open == open {
+				s.addKey(o.Key, MatchCustomer)
+			}
+		}
+	}
+	return err
+}
+
+// factsSQL lists unfinished aggregates first within each kind of match. $2 includes encrypted
+// events.
+const factsSQL = `SELECT e.aggregate_type, e.aggregate_id, e.kind FROM (
+	(SELECT id, aggregate_type, aggregate_id, created_at, 'searchId' AS kind FROM ebb.events
+		WHERE search && $1 AND ($2 OR NOT encrypted) ORDER BY created_at + interval '0' DESC LIMIT $3) -- not by scanning events_time
+	UNION ALL (SELECT id, aggregate_type, aggregate_id, created_at, 'customer' FROM ebb.events
+		WHERE customer = ANY ($1) AND ($2 OR NOT encrypted) ORDER BY created_at + interval '0' DESC LIMIT $3)
+) e JOIN ebb.sagas s USING (id) ORDER BY e.kind DESC, s.state IN ('COMPLETED', 'COMPENSATED'), e.created_at DESC, e.id DESC`
+
+// facts matches customer and search IDs. Only an admin may match those of confidential events,
+// because a match confirms a guess.
+func (s *search) facts(ctx context.Context) error {
+	forms := []string{s.value}
+	if redacts, err := Redacts(ctx, s.Store); err != nil || redacts && !s.Admin {
+		return err
+	}
+	if s.Admin {
+		var err error
+		forms, err = s.Store.StoredForms(ctx, s.value)
+		if _, missing := errors.AsType[*keyring.KeyError](err); missing {
+			s.missingKey = err
+		} else if err != nil {
+			return err
+		}
+	}
+	rows, _ := s.Pool.Query(ctx, factsSQL, forms, s.Admin, 2*maxMatches) // ForEachRow returns the error
 	var m Match
-	_, err = pgx.ForEachRow(rows, []any{&m.Order, &m.Kind}, func() error { s.add(m); return nil })
+	_, err := pgx.ForEachRow(rows, []any{&m.Aggregate, &m.Order, &m.Kind}, func() error { s.add(m); return nil })
 	return err
 }
 
@@ -177,12 +261,12 @@ func (s *search) candidates(ctx context.Context, deadline time.Time, events bool
 	delimiter := strings.ReplaceAll(fmt.Sprintf("% x", delimiters), " ", "|")
 	pattern := fmt.Sprintf("(^|%s)(%s)($|%[1]s)", delimiter, strings.Join(forms, "|"))
 	var scans []string
-	for _, source := range []string{
+	for _, table := range []string{
 		"id, coalesce(body, payload) FROM ebb.events WHERE $5::boolean AND NOT encrypted",
 		"saga_id, response_body FROM ebb.calls",
 		"saga_id, content FROM ebb.requests",
 	} {
-		scans = append(scans, `(SELECT DISTINCT id FROM (SELECT `+source+`) t (id, data) WHERE id >= $1::uuid AND id < $2::uuid
+		scans = append(scans, `(SELECT DISTINCT id FROM (SELECT `+table+`) t (id, data) WHERE id >= $1::uuid AND id < $2::uuid
 			AND CASE WHEN `+strings.Join(contains, " OR ")+` THEN encode(data, 'hex') ~ $3 END ORDER BY id DESC LIMIT $4)`)
 	}
 	rows, err := s.Pool.Query(ctx, strings.Join(scans, " UNION ")+" ORDER BY id DESC LIMIT $4",
@@ -217,20 +301,20 @@ func (s *search) verify(ctx context.Context, m masks, ids []pgtype.UUID) error {
 	if err != nil {
 		return err
 	}
-	rows, err := s.Pool.Query(ctx, `SELECT id, s.aggregate_id, CASE WHEN $2 AND NOT e.encrypted THEN coalesce(e.body, e.payload) END
+	rows, err := s.Pool.Query(ctx, `SELECT id, s.aggregate_type, s.aggregate_id, CASE WHEN $2 AND NOT e.encrypted THEN coalesce(e.body, e.payload) END
 		FROM ebb.sagas s JOIN ebb.events e USING (id) WHERE id = ANY ($1::uuid[]) ORDER BY id DESC`, ids, !m.redacts())
 	if err != nil {
 		return err
 	}
 	var id saga.ID
-	var order string
+	var key sagastore.Key
 	var event []byte
 	add := func(kind MatchKind, destination, field string) {
 		if field != "" {
-			s.add(Match{order, kind, destination, field})
+			s.add(Match{key.Type, key.ID, kind, destination, field})
 		}
 	}
-	_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&id), &order, &event}, func() error {
+	_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&id), &key.Type, &key.ID, &event}, func() error {
 		add(MatchEvent, "", fieldOfBody(event, s.value))
 		for _, step := range steps[id] {
 			for _, response := range step.responses {

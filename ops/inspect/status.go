@@ -16,6 +16,7 @@ import (
 
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/sources"
 )
 
 // Status reports current problems and order statistics.
@@ -44,9 +45,10 @@ type Orders struct {
 	Median float64 `json:"medianSeconds"`
 	P99    float64 `json:"p99Seconds"`
 	Open   int64   `json:"open"`
-	// Oldest is the ID of the oldest open order.
-	Oldest      string     `json:"oldest,omitempty"`
-	OldestSince *time.Time `json:"oldestSince,omitempty"`
+	// OldestAggregate and Oldest are the type and ID of the oldest open aggregate.
+	OldestAggregate string     `json:"oldestAggregate,omitempty"`
+	Oldest          string     `json:"oldest,omitempty"`
+	OldestSince     *time.Time `json:"oldestSince,omitempty"`
 }
 
 // StatusConfig configures a status check. Pool and Store are required.
@@ -54,6 +56,10 @@ type StatusConfig struct {
 	Pool  *pgxpool.Pool
 	Store *sagastore.Store
 	Slot  string
+	// Sample is optional. It is used only while the sample is an active source.
+	Sample Sample
+	// Admin allows searches to match the customer and search IDs of confidential events.
+	Admin bool
 	// Kafka is the broker client. If it is nil, Kafka is not checked, which ReadStatus reports as a
 	// problem.
 	Kafka *kgo.Client
@@ -100,13 +106,27 @@ func ReadStatus(ctx context.Context, cfg StatusConfig) (s Status, err error) {
 // after a minute.
 func unreadOrders(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
 	c := Cause{Kind: Stream, Next: "run `ebb doctor` to check that events reach Kafka and consumers are running"}
-	err := cfg.Pool.QueryRow(ctx,
-		`SELECT count(*), coalesce(min(created_at), 'epoch') FROM (SELECT * FROM orders.orders ORDER BY id DESC LIMIT 1000) o
-		WHERE status = 'PENDING' AND created_at < statement_timestamp() - interval '1 min'
-			AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = o.created_event)`).
-		Scan(&c.Orders, &c.Since)
-	if err != nil || c.Orders == 0 {
+	orders, err := SampleOrders(ctx, cfg, sources.SampleFilter{Pending: true, Latest: 1000})
+	if err == nil {
+		orders, err = WithoutSaga(ctx, cfg.Pool, orders)
+	}
+	if err != nil || len(orders) == 0 {
 		return nil, ignoreMissingTables(err)
+	}
+	if err := cfg.Pool.QueryRow(ctx, "SELECT statement_timestamp() - interval '1 min'").Scan(&c.Since); err != nil {
+		return nil, fmt.Errorf("read database time: %w", err)
+	}
+	late := c.Since
+	for _, o := range orders {
+		if o.CreatedAt.Before(late) {
+			c.Orders++
+		}
+		if o.CreatedAt.Before(c.Since) {
+			c.Since = o.CreatedAt
+		}
+	}
+	if c.Orders == 0 {
+		return nil, nil
 	}
 	c.describe(fmt.Sprintf("new orders have not been consumed since %s", formatTime(&c.Since)), OrdersWaiting(c.Orders))
 	return []Cause{c}, nil
@@ -183,11 +203,11 @@ func waitingOrders(ctx context.Context, cfg StatusConfig, causes []Cause) (_ []C
 		case Rejecting:
 			sagas, args = "SELECT id FROM ebb.sagas WHERE cause = $1 AND cause <> '' AND failing_since >= $2", append(args, c.Since)
 		}
-		if causes[i].Amounts, err = amounts(ctx, cfg.Pool, sagas, args...); err != nil {
+		if err := causes[i].setAmounts(ctx, cfg.Pool, sagas, args...); err != nil {
 			return nil, err
 		}
-		err := cfg.Pool.QueryRow(ctx, "SELECT aggregate_id FROM ebb.sagas WHERE id IN ("+sagas+") ORDER BY created_at, id LIMIT 1",
-			args...).Scan(&causes[i].Oldest)
+		err := cfg.Pool.QueryRow(ctx, "SELECT aggregate_type, aggregate_id FROM ebb.sagas WHERE id IN ("+sagas+") ORDER BY created_at, id LIMIT 1",
+			args...).Scan(&causes[i].OldestAggregate, &causes[i].Oldest)
 		if err != nil && !errors.Is(err, pgx.ErrNoRows) {
 			return nil, fmt.Errorf("read oldest order: %w", err)
 		}
@@ -235,7 +255,7 @@ func decisions(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause, 
 	for i := range out {
 		c, v := &out[i], examples[i]
 		what, sagas, args := "operator action required", "SELECT id FROM ebb.sagas WHERE attention = $1", []any{reasons[i]}
-		c.Next, c.Oldest, c.Reason = v.Next, v.AggregateID, reasons[i]
+		c.Next, c.OldestAggregate, c.Oldest, c.Reason = v.Next, v.Aggregate, v.AggregateID, reasons[i]
 		if c.Destination != "" {
 			what, sagas = c.Destination+" requires operator action",
 				"SELECT saga_id FROM ebb.steps WHERE state = 'PARKED' AND reason = $1 AND destination = $2"
@@ -252,29 +272,11 @@ func decisions(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause, 
 				c.Destination, strings.ReplaceAll(reasons[i], "'", `'\''`)) + afterFixHint
 		}
 		c.describe(fmt.Sprintf("%s (since %s): %s", what, formatTime(&c.Since), reasons[i]), OrdersWaiting(c.Orders))
-		if c.Amounts, err = amounts(ctx, cfg.Pool, sagas, args...); err != nil {
+		if err := c.setAmounts(ctx, cfg.Pool, sagas, args...); err != nil {
 			return nil, err
 		}
 	}
 	return out, nil
-}
-
-// amounts returns per-currency totals of the order service's orders for the sagas that a query
-// selects.
-func amounts(ctx context.Context, pool *pgxpool.Pool, sagas string, args ...any) (map[string]string, error) {
-	rows, err := pool.Query(ctx, `SELECT currency, sum(round(total_amount, amount_scale))::text FROM orders.orders WHERE id IN (
-		SELECT CASE WHEN aggregate_id ~ '^[0-9]{1,18}$' THEN aggregate_id::bigint END FROM ebb.sagas WHERE aggregate_type = 'order' AND id IN (`+
-		sagas+`)) GROUP BY currency`, args...)
-	if err != nil {
-		return nil, ignoreMissingTables(err)
-	}
-	out := map[string]string{}
-	var currency, sum string
-	_, err = pgx.ForEachRow(rows, []any{&currency, &sum}, func() error {
-		out[currency] = sum
-		return nil
-	})
-	return out, ignoreMissingTables(err)
 }
 
 // ignoreMissingTables returns err, or nil if it means that the order service's tables do not exist
@@ -364,8 +366,9 @@ func orders(ctx context.Context, pool *pgxpool.Pool) (o Orders, err error) {
 	}
 	o.Since, o.Median, o.P99 = o.Since.UTC(), latency[0], latency[1]
 	var since pgtype.Timestamptz
-	err = pool.QueryRow(ctx, `SELECT count(*), min(created_at), coalesce((array_agg(aggregate_id ORDER BY created_at))[1], '') FROM ebb.sagas
-		WHERE state IN ('RUNNING', 'FAILING', 'COMPENSATING')`).Scan(&o.Open, &since, &o.Oldest)
+	err = pool.QueryRow(ctx, `SELECT count(*), min(created_at), coalesce((array_agg(aggregate_type ORDER BY created_at, id))[1], ''),
+		coalesce((array_agg(aggregate_id ORDER BY created_at, id))[1], '') FROM ebb.sagas
+		WHERE state IN ('RUNNING', 'FAILING', 'COMPENSATING')`).Scan(&o.Open, &since, &o.OldestAggregate, &o.Oldest)
 	if err != nil {
 		return o, fmt.Errorf("read open sagas: %w", err)
 	}

@@ -172,11 +172,23 @@ func (s *Store) PreviewCancel(ctx context.Context, sagas []saga.ID) (out []Relea
 	if err != nil {
 		return nil, fmt.Errorf("plan cancellations: %w", err)
 	}
+	var canceled []*saga.Aggregate
 	for _, id := range sagas {
-		if l := u.aggs[owners[id]]; l != nil && l.err == nil {
-			l.agg.Cancel(u.env, math.MaxInt64, "planned")
-			out = append(out, u.stepsToUndo(l.agg)...)
+		l := u.aggs[owners[id]]
+		if l == nil || l.err != nil {
+			continue
 		}
+		if s.catalog.sourceSet().Get(l.agg.Type).Sample { // its service publishes a cancel event
+			l.agg.Cancel(u.env, math.MaxInt64, "planned")
+		} else if l.agg.CancelByOperator(u.env, id, "planned") != nil {
+			continue
+		}
+		if !slices.Contains(canceled, l.agg) {
+			canceled = append(canceled, l.agg)
+		}
+	}
+	for _, a := range canceled {
+		out = append(out, u.stepsToUndo(a)...)
 	}
 	return out, nil
 }

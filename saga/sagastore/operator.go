@@ -5,6 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/ebbline/ebb/saga"
 )
@@ -20,6 +23,25 @@ var ErrNoSaga = errors.New("no such saga")
 
 // ErrNoReason is returned if an Action lacks Who or Reason.
 var ErrNoReason = errors.New("operator name and reason are required")
+
+// maxReason is the maximum length of an operator's reason, in characters.
+const maxReason = 500
+
+// CheckReason validates an operator's reason. The error completes a sentence about the reason, as in
+// "must not be empty".
+func CheckReason(reason string) error {
+	switch n := utf8.RuneCountInString(reason); {
+	case strings.TrimSpace(reason) == "":
+		return errors.New("must not be empty")
+	case !utf8.ValidString(reason):
+		return errors.New("must be valid UTF-8")
+	case n > maxReason:
+		return fmt.Errorf("has %d characters, the limit is %d", n, maxReason)
+	case strings.ContainsFunc(reason, func(r rune) bool { return !unicode.IsPrint(r) }):
+		return errors.New("must contain only printable characters")
+	}
+	return nil
+}
 
 // pin moves a do step that is known to have had no effect to its destination's latest version, and
 // reports whether the version changed. Claim then re-renders the request, so a corrected file

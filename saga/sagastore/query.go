@@ -1,9 +1,9 @@
 package sagastore
 
 import (
-	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -33,6 +33,9 @@ type SagaView struct {
 	UpdatedAt time.Time  `json:"updatedAt"`
 	Steps     []StepView `json:"steps"`
 }
+
+// Key returns the saga's aggregate.
+func (v SagaView) Key() Key { return Key{v.Aggregate, v.AggregateID} }
 
 // StepView describes a step for display.
 type StepView struct {
@@ -104,24 +107,44 @@ const (
 	ListCompensated  List = "COMPENSATED"
 )
 
-// List returns a page of sagas with IDs less than before, latest first. A zero before selects the
-// first page. limit is clamped to between 1 and 1000.
-func (s *Store) List(ctx context.Context, l List, before saga.ID, limit int) ([]SagaView, error) {
+// Page selects a page of sagas.
+type Page struct {
+	List List
+	// Aggregate limits the page to one aggregate type.
+	Aggregate string
+	// After is the last saga of the previous page, or zero for the first page.
+	After saga.ID
+	// Limit is clamped to between 1 and 1000.
+	Limit int
+}
+
+// List returns a page of sagas, latest first. It returns ErrNoSaga if p.After does not exist.
+func (s *Store) List(ctx context.Context, p Page) ([]SagaView, error) {
 	// The conditions are inlined because a generic plan for a parameterized query scans all sagas.
-	where := ""
-	switch l {
-	case ListAll:
+	table, where := "ebb.sagas", ""
+	switch p.List {
+	case ListAll: // by event time, which spares ebb.sagas an index that every transition would write
+		table, where = "ebb.events", "EXISTS (SELECT FROM ebb.sagas s WHERE s.id = t.id)"
 	case ListAttention:
-		where = "attention <> '' AND "
+		where = "attention <> ''"
 	case ListRunning, ListFailing, ListCompensating, ListCompensated:
-		where = "state = '" + string(l) + "' AND "
+		where = "state = '" + string(p.List) + "'"
 	default:
-		return nil, fmt.Errorf("unknown saga list %q", l)
+		return nil, fmt.Errorf("unknown saga list %q", p.List)
 	}
-	if before == (saga.ID{}) {
-		before = saga.ID(bytes.Repeat([]byte{0xff}, len(before)))
+	before := pgtype.Timestamptz{InfinityModifier: pgtype.Infinity, Valid: true}
+	if p.After != (saga.ID{}) {
+		err := s.pool.QueryRow(ctx, "SELECT created_at FROM "+table+" WHERE id = $1", [16]byte(p.After)).Scan(&before)
+		if errors.Is(err, pgx.ErrNoRows) {
+			return nil, fmt.Errorf("%w: %s", ErrNoSaga, p.After)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("read sagas: %w", err)
+		}
 	}
-	return s.view(ctx, viewSagas+"WHERE "+where+"id < $1 ORDER BY id DESC LIMIT $2", [16]byte(before), min(max(limit, 1), 1000))
+	return s.view(ctx, viewSagas+`JOIN (SELECT id, created_at AS at FROM `+table+` t WHERE `+where+` AND $1 IN ('', aggregate_type)
+		AND (created_at, id) < ($2, $3) ORDER BY created_at DESC, id DESC LIMIT $4) page USING (id) ORDER BY at DESC, id DESC`,
+		p.Aggregate, before, [16]byte(p.After), min(max(p.Limit, 1), 1000))
 }
 
 func (s *Store) view(ctx context.Context, sql string, args ...any) ([]SagaView, error) {

@@ -23,7 +23,7 @@ CREATE TABLE ebb.sagas (
 	cause                  text        NOT NULL DEFAULT '', -- destination whose rejection triggered compensation
 	failing_since          timestamptz,
 	on_hold                boolean     NOT NULL DEFAULT false, -- stays FAILING while its cause is on hold
-	cancel_version         bigint      NOT NULL DEFAULT 0, -- version of the cancel that triggered compensation
+	cancel_version         bigint      NOT NULL DEFAULT 0, -- version of the cancel that triggered compensation; -1 for an operator
 	pending_decision       text        NOT NULL DEFAULT '', -- reason for a compensation requested after the pivot
 	pending_cancel_version bigint      NOT NULL DEFAULT 0, -- version of the latest deferred cancel
 	reopened               boolean     NOT NULL DEFAULT false, -- COMPLETED, but has an unfinished step from a replay
@@ -43,9 +43,9 @@ CREATE INDEX sagas_active ON ebb.sagas (aggregate_type, aggregate_id)
 	WHERE state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR attention <> '' OR reopened OR (kind = 'create' AND state = 'COMPENSATED');
 -- The compensator's work queue.
 CREATE INDEX sagas_failing ON ebb.sagas (failing_since) WHERE state = 'FAILING';
--- Saga lists, paginated by ID.
-CREATE INDEX sagas_attention ON ebb.sagas (id) WHERE attention <> '';
-CREATE INDEX sagas_state ON ebb.sagas (state, id) WHERE state <> 'COMPLETED';
+-- Saga lists, paginated by time.
+CREATE INDEX sagas_attention ON ebb.sagas (created_at, id) WHERE attention <> '';
+CREATE INDEX sagas_state ON ebb.sagas (state, created_at, id) WHERE state <> 'COMPLETED';
 -- Counts failures per destination for compensation holds.
 CREATE INDEX sagas_cause ON ebb.sagas (cause, failing_since) WHERE cause <> '';
 
@@ -434,6 +434,10 @@ CREATE TABLE ebb.operation_items (
 	batch       int    NOT NULL DEFAULT 0, -- batch that released the item
 	response    text   NOT NULL DEFAULT '', -- outcome and status of the first response after release
 	reason      text   NOT NULL DEFAULT '', -- why it failed or was skipped
+	aggregate_type text NOT NULL DEFAULT '', -- known even if there is no saga
+	aggregate_id   text NOT NULL DEFAULT '',
+	sample         boolean NOT NULL DEFAULT false, -- a cancel that the order service executes
+	unread         boolean NOT NULL DEFAULT false, -- the order had no saga when it was selected
 	PRIMARY KEY (operation, number)
 );
 CREATE INDEX operation_items_state ON ebb.operation_items (operation, state, number);

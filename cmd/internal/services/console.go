@@ -33,7 +33,7 @@ func AddConsole(mux *http.ServeMux, s *service.Session, orders *postgres.Store, 
 	}
 	s.OnClose(client.Close)
 	cfg := console.Config{
-		StatusConfig: inspect.StatusConfig{Pool: s.Pool, Store: s.Store, Slot: opts.Slot, Kafka: client},
+		StatusConfig: inspect.StatusConfig{Pool: s.Pool, Store: s.Store, Slot: opts.Slot, Kafka: client, Sample: postgres.Inspector{Pool: s.Pool}},
 		Orders:       orders, CurrencyScale: schemas.CurrencyScale, Backfill: TopicScanner(s, log),
 		Decoder: s.Codec, Outcome: OutcomeHandler(s, orders), Logger: log,
 	}

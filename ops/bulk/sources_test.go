@@ -1,0 +1,173 @@
+package bulk
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+const bookings = `{aggregate: booking, topic: bookings, created_by: placed, amount: $.cents, amount_unit: minor, currency: {const: eur},
+customer: $.guest`
+
+func (b *bundle) addSource(file string) {
+	b.Helper()
+	spec, err := sources.Parse("source.yaml", []byte(file))
+	require.NoError(b, err)
+	_, err = b.store.RegisterSource(b.Context(), spec)
+	require.NoError(b, err)
+}
+
+// addBookings registers the source booking, whose destination is shipping.
+func (b *bundle) addBookings() {
+	b.Helper()
+	b.addSource(bookings + "}")
+	_, err := b.store.Apply(b.Context(), []sagastore.Destination{{
+		Name: "shipping", Hash: "1", Source: fmt.Appendf(nil, source, "shipping"), Aggregate: "booking", EventTypes: []string{"placed", "moved"},
+		Rules: saga.Rules{Idempotency: saga.Idempotent, MaxAttempts: 4},
+	}}, sagastore.Extend)
+	require.NoError(b, err)
+}
+
+// book ingests event n, which must be above 100, and waits for its saga to finish.
+func (b *bundle) book(n int, eventType, id, body string) {
+	b.Helper()
+	_, err := b.store.Ingest(b.Context(), sagastore.Poll{
+		Reader: sagastore.Reader{Name: "ebb.shipping", Destination: "shipping"},
+		Records: []sagastore.Record{{Position: sagastore.Position{Topic: "bookings", Offset: int64(n)}, Event: &sagastore.Event{
+			ID: eventID(n), Type: eventType, Aggregate: sagastore.Key{Type: "booking", ID: id}, Version: int64(n), Body: []byte(body),
+		}}},
+	})
+	require.NoError(b, err)
+	testkit.Eventually(b, func() (bool, string) {
+		return b.count("SELECT count(*) FROM ebb.sagas WHERE state = 'RUNNING'") == 0, "a saga is running"
+	})
+}
+
+// states returns the states of an aggregate's sagas.
+func (b *bundle) states(ref string) (out []string) {
+	b.Helper()
+	views, err := inspect.Sagas(b.Context(), b.config(), ref)
+	require.NoError(b, err)
+	for _, v := range views {
+		out = append(out, v.State)
+	}
+	return out
+}
+
+// drive runs an operation to its end with the given runners, and starts compensations as the
+// compensator does.
+func (b *bundle) drive(s Selection, runners ...Config) Operation {
+	b.Helper()
+	id, err := b.start(s, 0)
+	require.NoError(b, err)
+	return b.await(id, func(o Operation) bool {
+		ctx := context.WithoutCancel(b.Context())
+		for _, cfg := range runners {
+			cfg.Pool, cfg.Logger = b.pool, slog.New(slog.DiscardHandler)
+			_, err := New(cfg).runOnce(ctx)
+			require.NoError(b, err)
+		}
+		_, err := b.store.Sweep(ctx, 0, 100)
+		require.NoError(b, err)
+		return finished(o)
+	})
+}
+
+func TestCancel_SameIDInTwoSources(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.addBookings()
+	b.serve(succeed)
+	b.read("billing", 1, 5)
+	for n, id := range []string{"1", "2", "4"} {
+		b.book(101+n, "placed", id, `{"cents":1250,"guest":"c-0"}`)
+	}
+	compensator, orderService := Config{Store: b.store}, Config{Cancel: cancelIn(b.store)}
+	completed, compensated := []string{"COMPLETED"}, []string{"COMPENSATED"}
+
+	for _, action := range []Action{Cancel, Retry} {
+		_, err := NewPlan(t.Context(), b.config(), Selection{Action: action, ID: "1"}, 0)
+		require.EqualError(t, err, `"1" matches 2 aggregates; specify one of: booking/1, order/1`)
+	}
+	_, err := NewPlan(t.Context(), b.config(), Selection{Action: Cancel, ID: "order/1", Source: "booking"}, 0)
+	require.ErrorIs(t, err, ErrInvalid)
+
+	b.drive(Selection{Action: Cancel, ID: "order/1"}, compensator, orderService)
+	require.Equal(t, [][]string{compensated, completed}, [][]string{b.states("order/1"), b.states("booking/1")})
+	b.drive(Selection{Action: Cancel, ID: "2", Source: "booking"}, orderService, compensator)
+	require.Equal(t, [][]string{completed, compensated}, [][]string{b.states("order/2"), b.states("booking/2")})
+
+	both := Selection{Action: Cancel, Customer: "c-0"}
+	plan := b.plan(both)
+	require.Equal(t, "Cancel 4 aggregates", plan.Summary)
+	require.Equal(t, []Total{{Orders: 2, Currency: "EUR", Amount: "25.00"}, {Orders: 2, Currency: "USD", Amount: "19.80"}}, plan.Totals)
+	require.Equal(t, 4, b.drive(both, compensator, orderService).Succeeded)
+}
+
+func TestCancel_WithoutOrderService(t *testing.T) {
+	t.Parallel()
+	b := &bundle{TB: t, dsn: testkit.DB(t, sagastore.Migrate), calls: map[string]int{}}
+	b.pool, b.store = open(t, b.dsn)
+	b.addBookings()
+	b.serve(succeed)
+	b.book(101, "placed", "eu/7", `{"cents":1250,"guest":"ada"}`)
+	b.book(102, "moved", "eu/7", `{}`)
+	b.book(103, "placed", "8", `{"cents":"n/a","guest":"ada"}`)
+	b.book(104, "placed", "9", `{"cents":1,"guest":"bob"}`)
+	b.book(105, "moved", "older", `{}`)
+
+	ada := Selection{Action: Cancel, Customer: "ada"}
+	plan := b.preview(ada)
+	require.Equal(t, "Cancel 2 bookings", plan.Summary)
+	require.Equal(t, []PlannedSteps{{Destination: "shipping", Effect: Undo, Steps: 3}}, plan.Steps)
+	require.Equal(t, []Total{{Orders: 1, Currency: "EUR", Amount: "12.50"}, {Orders: 1}}, plan.Totals)
+	require.Equal(t, 2, b.drive(ada, Config{Store: b.store}).Succeeded)
+	require.Equal(t, []string{"COMPLETED"}, b.states("9"))
+
+	b.book(106, "moved", "eu/7", `{}`)
+	require.Equal(t, []string{"COMPENSATED", "COMPENSATED", "COMPENSATED"}, b.states("booking/eu/7"))
+	require.Zero(t, b.count("SELECT count(*) FROM ebb.calls WHERE saga_id = $1", [16]byte(eventID(106))))
+	history, err := inspect.OperatorActions(t.Context(), b.pool, sagastore.Key{}, []sagastore.SagaView{{ID: eventID(101).String()}})
+	require.NoError(t, err)
+	require.Len(t, history, 1)
+	require.Equal(t, []string{"cancel", by.Reason}, []string{history[0].Action, history[0].Reason})
+
+	require.ErrorContains(t, b.preview(Selection{Action: Cancel, ID: "older"}).Blocked(), "no create event is stored for booking/older")
+	_, err = Preview(t.Context(), b.config(), Selection{Action: Cancel, Source: "bookings"}, 0, nil)
+	require.ErrorIs(t, err, inspect.ErrNoSource)
+}
+
+func TestCancel_RefusedBySource(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.addBookings()
+	b.serve(succeed)
+	b.book(101, "placed", "7", `{}`)
+	previewed := b.preview(Selection{Action: Cancel, ID: "booking/7"})
+	for file, reason := range map[string]string{
+		bookings + ", operators_cancel: false}": "operators_cancel: false",
+		"{aggregate: booking, topic: bookings}": "has no created_by",
+	} {
+		b.addSource(file)
+		require.ErrorContains(t, b.preview(Selection{Action: Cancel, ID: "booking/7"}).Blocked(), reason)
+		require.Zero(t, b.preview(Selection{Action: Cancel, From: time.Unix(1, 0)}).Items)
+		_, err := Preview(t.Context(), b.config(), Selection{Action: Cancel, Source: "booking"}, 0, nil)
+		require.ErrorContains(t, err, reason)
+		require.ErrorContains(t, b.store.CancelAggregate(t.Context(), sagastore.Key{Type: "booking", ID: "7"}, by), reason)
+	}
+	id, err := Start(t.Context(), b.pool, previewed.ID, by)
+	require.NoError(t, err)
+	b.run()
+	require.Equal(t, 1, b.await(id, finished).Skipped, "the refusal applies to an earlier plan")
+	require.Equal(t, []string{"COMPLETED"}, b.states("booking/7"))
+}

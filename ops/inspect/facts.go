@@ -1,0 +1,94 @@
+package inspect
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/ebbline/ebb/consumers/render"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// Facts holds the values from an aggregate's latest create event. Unknown values are empty.
+type Facts struct {
+	// Amount is an exact decimal in major units.
+	Amount   string `json:"amount,omitempty"`
+	Currency string `json:"currency,omitempty"`
+	Customer string `json:"customer,omitempty"`
+	// CustomerMasked reports whether Customer is a mask, because the event is confidential.
+	CustomerMasked bool `json:"customerMasked,omitempty"`
+}
+
+// FactsOf returns the facts of an aggregate.
+func FactsOf(ctx context.Context, cfg StatusConfig, key sagastore.Key) (f Facts, err error) {
+	var encrypted bool
+	err = cfg.Pool.QueryRow(ctx, `SELECT coalesce(e.amount::text, ''), coalesce(e.currency, ''), coalesce(e.customer, ''), e.encrypted
+		FROM ebb.sagas s JOIN ebb.events e USING (id) WHERE s.aggregate_type = $1 AND s.aggregate_id = $2 AND s.kind = 'create'
+		ORDER BY s.aggregate_version DESC LIMIT 1`, key.Type, key.ID).Scan(&f.Amount, &f.Currency, &f.Customer, &encrypted)
+	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
+		return Facts{}, fmt.Errorf("read facts of %s: %w", key, err)
+	}
+	redacts, err := Redacts(ctx, cfg.Store)
+	if f.Customer != "" && (encrypted || redacts) {
+		f.Customer, f.CustomerMasked = render.Mask, true
+	}
+	return f, err
+}
+
+// Total is the total value of the aggregates in one currency.
+type Total struct {
+	Orders int `json:"orders"`
+	// Currency and Amount are empty for the aggregates whose amount is unknown. Amount has full
+	// precision.
+	Currency string `json:"currency,omitempty"`
+	Amount   string `json:"amount,omitempty"`
+}
+
+// totalsSQL counts each selected create event. An aggregate with only other events counts once,
+// with the amount of the create event that precedes them. %s selects event IDs.
+const totalsSQL = `WITH selected AS MATERIALIZED (
+	SELECT id, aggregate_type, aggregate_id, aggregate_version, is_create FROM ebb.events WHERE id IN (%s)
+), creates AS (
+	SELECT id FROM selected WHERE is_create
+	UNION ALL
+	SELECT (SELECT s.id FROM ebb.sagas s WHERE s.aggregate_type = a.aggregate_type AND s.aggregate_id = a.aggregate_id
+		AND s.aggregate_version <= a.version AND s.kind = 'create' ORDER BY s.aggregate_version DESC LIMIT 1)
+	FROM (SELECT aggregate_type, aggregate_id, max(aggregate_version) AS version FROM selected
+		GROUP BY 1, 2 HAVING NOT bool_or(is_create)) a
+)
+SELECT count(*), coalesce(currency, ''), coalesce(sum(amount)::text, '') FROM (
+	SELECT e.currency, e.amount FROM creates c LEFT JOIN ebb.events e ON e.id = c.id AND e.amount IS NOT NULL
+	UNION ALL SELECT * FROM unnest($%d::text[], $%d::text[]::numeric[])
+) AS facts GROUP BY currency ORDER BY currency`
+
+// Totals sums, by currency, the aggregates of the events whose IDs a query selects and the given
+// orders, whose events are not stored. Those with an unknown amount come last.
+func Totals(ctx context.Context, db Database, unread []SampleOrder, events string, args ...any) ([]Total, error) {
+	var currencies, amounts []string
+	for _, o := range unread {
+		currencies, amounts = append(currencies, o.Currency), append(amounts, o.Amount)
+	}
+	// CollectRows returns the error
+	rows, _ := db.Query(ctx, fmt.Sprintf(totalsSQL, events, len(args)+1, len(args)+2), append(args[:len(args):len(args)], currencies, amounts)...)
+	list, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Total])
+	if err != nil {
+		return nil, fmt.Errorf("sum amounts: %w", err)
+	}
+	return list, nil
+}
+
+// setAmounts sets the totals of the sagas that a query selects.
+func (c *Cause) setAmounts(ctx context.Context, db Database, sagas string, args ...any) error {
+	totals, err := Totals(ctx, db, nil, sagas, args...)
+	c.Amounts = map[string]string{}
+	for _, t := range totals {
+		if t.Currency == "" {
+			c.UnknownAmounts = t.Orders
+		} else {
+			c.Amounts[t.Currency] = t.Amount
+		}
+	}
+	return err
+}

@@ -1,0 +1,276 @@
+package inspect
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/inbox"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// Target is the aggregate or saga that a reference identifies.
+type Target struct {
+	Key sagastore.Key
+	// Saga is zero if the reference identifies the whole aggregate.
+	Saga saga.ID
+}
+
+// AmbiguousError is returned for an ID that matches several aggregates.
+type AmbiguousError struct {
+	ID      string
+	Matches []sagastore.Key
+}
+
+func (e *AmbiguousError) Error() string {
+	refs := make([]string, len(e.Matches))
+	for i, k := range e.Matches {
+		refs[i] = Arg(k.String())
+	}
+	return fmt.Sprintf("%q matches %d aggregates; specify one of: %s", e.ID, len(refs), strings.Join(refs, ", "))
+}
+
+var shellSafe = regexp.MustCompile(`^[A-Za-z0-9_./:@+=,-]+$`)
+
+// Arg returns text as a shell argument. IDs come from other services and may contain anything.
+func Arg(text string) string {
+	if shellSafe.MatchString(text) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}
+
+var errNoTarget = fmt.Errorf("%w for this saga, order or aggregate ID; use `ebb why` to search by other IDs", sagastore.ErrNoSaga)
+
+// Resolve returns the target of a reference, which is the first of these that matches:
+//
+//   - a saga ID
+//   - an aggregate, as TYPE/ID or as a bare ID
+//   - an event ID as its service published it, or a call's Idempotency-Key
+//
+// A reference that starts with a known aggregate type and a slash is never a bare ID. Resolve may
+// return sagastore.ErrNoSaga or an *AmbiguousError.
+func Resolve(ctx context.Context, cfg StatusConfig, ref string) (Target, error) {
+	for _, find := range []finder{bySagaID, byAggregate, byEventID, byCallKey} {
+		if t, err := resolve(ctx, cfg, ref, find); !errors.Is(err, sagastore.ErrNoSaga) {
+			return t, err
+		}
+	}
+	return Target{}, errNoTarget
+}
+
+// ResolveAggregate is a stricter Resolve for actions on a whole aggregate. It ignores a service's
+// event IDs, which may look like the ID of an aggregate that has not been consumed yet, and a saga
+// ID takes no precedence.
+func ResolveAggregate(ctx context.Context, cfg StatusConfig, ref string) (Target, error) {
+	return resolve(ctx, cfg, ref, byAggregate, bySagaID)
+}
+
+// A finder returns the targets that a reference matches in one way.
+type finder func(ctx context.Context, cfg StatusConfig, ref string) ([]Target, error)
+
+// resolve returns the first target that the finders return, if all have the same aggregate.
+func resolve(ctx context.Context, cfg StatusConfig, ref string, finders ...finder) (Target, error) {
+	if !storable(ref) {
+		return Target{}, errNoTarget
+	}
+	var all []Target
+	var keys []sagastore.Key
+	for _, find := range finders {
+		found, err := find(ctx, cfg, ref)
+		if err != nil {
+			return Target{}, err
+		}
+		all = append(all, found...)
+	}
+	for _, t := range all {
+		if !slices.Contains(keys, t.Key) {
+			keys = append(keys, t.Key)
+		}
+	}
+	switch len(keys) {
+	case 0:
+		return Target{}, errNoTarget
+	case 1:
+		return all[0], nil
+	}
+	return Target{}, &AmbiguousError{ref, keys}
+}
+
+// storable reports whether PostgreSQL accepts text. Otherwise no ID can match it.
+func storable(text string) bool { return utf8.ValidString(text) && !strings.ContainsRune(text, 0) }
+
+// AggregateTypes returns the sorted aggregate types of all past and present sources and
+// destinations.
+func AggregateTypes(ctx context.Context, store *sagastore.Store) ([]string, error) {
+	versions, err := store.Versions(ctx)
+	if err != nil {
+		return nil, err
+	}
+	set, err := store.Sources(ctx)
+	var types []string
+	for _, v := range versions {
+		types = append(types, v.Aggregate)
+	}
+	for _, v := range set {
+		types = append(types, v.Aggregate)
+	}
+	slices.Sort(types)
+	return slices.Compact(types), err
+}
+
+// ErrNoSource is returned by CheckSource.
+var ErrNoSource = errors.New("no such source")
+
+// CheckSource returns ErrNoSource unless name is empty or a known aggregate type, so that a typo in
+// a filter is not reported as an empty result.
+func CheckSource(ctx context.Context, store *sagastore.Store, name string) error {
+	types, err := AggregateTypes(ctx, store)
+	if err != nil || name == "" || slices.Contains(types, name) {
+		return err
+	}
+	return fmt.Errorf("%w: %q; the aggregate types are: %s", ErrNoSource, name, strings.Join(types, ", "))
+}
+
+func byAggregate(ctx context.Context, cfg StatusConfig, ref string) (out []Target, err error) {
+	types, err := AggregateTypes(ctx, cfg.Store)
+	if err != nil {
+		return nil, err
+	}
+	if aggregate, id, ok := strings.Cut(ref, "/"); ok && slices.Contains(types, aggregate) {
+		types, ref = []string{aggregate}, id
+	}
+	// CollectRows returns the error
+	rows, _ := cfg.Pool.Query(ctx, `SELECT t FROM unnest($1::text[]) AS t
+		WHERE EXISTS (SELECT FROM ebb.sagas WHERE aggregate_type = t AND aggregate_id = $2)`, types, ref)
+	stored, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	if err != nil {
+		return nil, fmt.Errorf("find aggregate: %w", err)
+	}
+	set, err := cfg.Store.Sources(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, aggregate := range types {
+		key := sagastore.Key{Type: aggregate, ID: ref}
+		found := slices.Contains(stored, aggregate)
+		if !found && aggregate == SampleAggregate(set) {
+			o, err := sampleOrder(ctx, cfg, key)
+			if err != nil {
+				return nil, err
+			}
+			found = o != nil
+		}
+		if found {
+			out = append(out, Target{Key: key})
+		}
+	}
+	return out, nil
+}
+
+func bySagaID(ctx context.Context, cfg StatusConfig, ref string) ([]Target, error) {
+	id, err := saga.ParseID(ref)
+	if err != nil {
+		return nil, nil
+	}
+	return sagaTargets(ctx, cfg, [][16]byte{id})
+}
+
+func byEventID(ctx context.Context, cfg StatusConfig, ref string) ([]Target, error) {
+	types, err := AggregateTypes(ctx, cfg.Store)
+	if err != nil {
+		return nil, err
+	}
+	var ids [][16]byte
+	for _, aggregate := range types {
+		ids = append(ids, inbox.EventID(aggregate, ref))
+	}
+	return sagaTargets(ctx, cfg, ids)
+}
+
+// byCallKey recognizes only the first three keys of each step.
+func byCallKey(ctx context.Context, cfg StatusConfig, ref string) ([]Target, error) {
+	key, err := saga.ParseID(ref)
+	if err != nil {
+		return nil, nil
+	}
+	versions, err := cfg.Store.Versions(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var ids [][16]byte
+	for name := range sagastore.Latest(versions) {
+		for n := range 3 {
+			for _, dir := range []saga.Direction{saga.Do, saga.Undo} {
+				id, err := saga.ParseID(saga.Key(key, name, dir, n+1))
+				if err != nil {
+					return nil, err
+				}
+				ids = append(ids, id)
+			}
+		}
+	}
+	return sagaTargets(ctx, cfg, ids)
+}
+
+func sagaTargets(ctx context.Context, cfg StatusConfig, ids [][16]byte) ([]Target, error) {
+	// CollectRows returns the error
+	rows, _ := cfg.Pool.Query(ctx, "SELECT aggregate_type, aggregate_id, id FROM ebb.sagas WHERE id = ANY ($1::uuid[]) ORDER BY 1, 2", ids)
+	out, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (t Target, err error) {
+		err = row.Scan(&t.Key.Type, &t.Key.ID, (*[16]byte)(&t.Saga))
+		return t, err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("find saga: %w", err)
+	}
+	return out, nil
+}
+
+// Sagas returns the sagas that a reference identifies; see Resolve. It returns sagastore.ErrNoSaga
+// if there are none.
+func Sagas(ctx context.Context, cfg StatusConfig, ref string) ([]sagastore.SagaView, error) {
+	t, err := Resolve(ctx, cfg, ref)
+	if err != nil {
+		return nil, err
+	}
+	return t.Sagas(ctx, cfg.Store)
+}
+
+// Sagas returns the target's sagas in version order, or sagastore.ErrNoSaga.
+func (t Target) Sagas(ctx context.Context, store *sagastore.Store) ([]sagastore.SagaView, error) {
+	if t.Saga != (saga.ID{}) {
+		v, err := store.SagaOf(ctx, t.Saga)
+		return []sagastore.SagaView{v}, err
+	}
+	views, err := store.SagasOf(ctx, t.Key)
+	if err == nil && len(views) == 0 {
+		err = errNoTarget
+	}
+	return views, err
+}
+
+// regularNoun matches the aggregate types that form their plural with "s".
+var regularNoun = regexp.MustCompile(`^[a-z]*[^hsxyz]$`)
+
+// Noun returns what to call aggregates of the given types, such as "booking".
+func Noun(types []string) string {
+	if len(types) > 0 && regularNoun.MatchString(types[0]) && !slices.ContainsFunc(types, func(t string) bool { return t != types[0] }) {
+		return types[0]
+	}
+	return "aggregate"
+}
+
+// Count formats a number of aggregates of the given types, such as "2 bookings".
+func Count(n int, types []string) string {
+	if n == 1 {
+		return "1 " + Noun(types)
+	}
+	return fmt.Sprintf("%d %ss", n, Noun(types))
+}

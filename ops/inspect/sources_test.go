@@ -1,0 +1,154 @@
+package inspect_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/keyring"
+	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/inbox"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/orders"
+)
+
+// twoSources is a store without the sample. Its sources are booking and a team's own order.
+type twoSources struct {
+	*testing.T
+	inspect.StatusConfig
+}
+
+func newTwoSources(t *testing.T, key, redact string) twoSources {
+	t.Helper()
+	pool := testkit.Pool(t, testkit.DB(t, sagastore.Migrate))
+	keys, err := keyring.Parse(key)
+	require.NoError(t, err)
+	store, err := sagastore.Open(sagastore.Config{Pool: pool, Encoder: orders.Encoder{}, Keyring: keys})
+	require.NoError(t, err)
+	for _, name := range []string{"booking", "order"} {
+		spec, err := sources.Parse("source.yaml", fmt.Appendf(nil,
+			"{aggregate: %s, topic: %[1]ss, created_by: placed, amount: $.sum, currency: $.in, customer: $.guest, search: $.ref}", name))
+		require.NoError(t, err)
+		_, err = store.RegisterSource(t.Context(), spec)
+		require.NoError(t, err)
+		_, err = store.Apply(t.Context(), []sagastore.Destination{{
+			Name: name, Hash: name, Aggregate: name, EventTypes: []string{"placed", "moved"}, Rules: saga.Rules{MaxAttempts: 1},
+			Source: fmt.Appendf(nil, "destination: %s\non: placed\nbase_url: http://partner.example\nidempotent: true\nundo: none\n"+
+				"request: {method: POST, url: /calls, body: {guest: \"{event:$.guest}\"}}\n%s", name, redact),
+		}}, sagastore.Extend)
+		require.NoError(t, err)
+	}
+	return twoSources{t, inspect.StatusConfig{Pool: pool, Store: store, Slot: "none"}}
+}
+
+// ingest stores an event whose published ID and version are n.
+func (s twoSources) ingest(n int64, eventType, ref, body string) saga.ID {
+	s.Helper()
+	aggregate, id, _ := strings.Cut(ref, "/")
+	e := &sagastore.Event{
+		ID: inbox.EventID(aggregate, fmt.Sprint(n)), Type: eventType, Aggregate: sagastore.Key{Type: aggregate, ID: id}, Version: n,
+		Body: []byte(body),
+	}
+	_, err := s.Store.Ingest(s.Context(), sagastore.Poll{
+		Reader:  sagastore.Reader{Name: "ebb." + aggregate, Destination: aggregate},
+		Records: []sagastore.Record{{Position: sagastore.Position{Topic: aggregate + "s", Offset: n}, Event: e}},
+	})
+	require.NoError(s, err)
+	return e.ID
+}
+
+// matches returns what a search finds, as "TYPE/ID KIND".
+func (s twoSources) matches(value string) (out []string) {
+	s.Helper()
+	a, err := inspect.Why(s.Context(), s.StatusConfig, value)
+	if err != nil {
+		require.ErrorIs(s, err, sagastore.ErrNoSaga)
+	}
+	for _, m := range a.Matches {
+		out = append(out, m.Ref()+" "+string(m.Kind))
+	}
+	return out
+}
+
+func TestResolve_TypeAndID(t *testing.T) {
+	t.Parallel()
+	s := newTwoSources(t, "", "")
+	s.ingest(1, "placed", "booking/77", `{"guest":"ada","ref":"R1"}`)
+	s.ingest(2, "placed", "order/77", `{"guest":"ada"}`)
+	s.ingest(3, "placed", "order/booking/77", `{}`)
+	odd := s.ingest(4, "placed", "booking/it's eu/1", `{}`)
+	s.ingest(5, "placed", "order/1", `{}`)
+	for value, want := range map[string][]string{
+		"77": {"booking/77 id", "order/77 id"}, "booking/77": {"booking/77 id"}, "order/booking/77": {"order/booking/77 id"},
+		"it's eu/1": {"booking/it's eu/1 id"}, "booking/1": nil, "2": {"order/77 id"}, "1": {"order/1 id", "booking/77 eventId"},
+		"ada": {"order/77 customer", "booking/77 customer"}, "R1": {"booking/77 searchId"},
+	} {
+		require.Equal(t, want, s.matches(value), value)
+	}
+	_, err := inspect.Sagas(t.Context(), s.StatusConfig, "77")
+	require.ErrorAs(t, err, new(*inspect.AmbiguousError))
+	_, err = inspect.ResolveAggregate(t.Context(), s.StatusConfig, "2")
+	require.ErrorIs(t, err, sagastore.ErrNoSaga, "an event ID must not select an aggregate to cancel")
+
+	actions, err := inspect.AvailableActions(t.Context(), s.StatusConfig, odd)
+	require.NoError(t, err)
+	require.Equal(t, `ebb cancel 'booking/it'\''s eu/1' --reason TEXT`, actions[len(actions)-1].Command)
+}
+
+func TestList_SortsByTime(t *testing.T) {
+	t.Parallel()
+	s := newTwoSources(t, "", "")
+	for n := range int64(6) {
+		s.ingest(n+1, "placed", fmt.Sprintf("%s/%d", []string{"booking", "order"}[n%2], n), `{}`)
+	}
+	for _, list := range []sagastore.List{sagastore.ListAll, sagastore.ListRunning} {
+		var ids string
+		for page := (sagastore.Page{List: list, Aggregate: "booking", Limit: 1}); ; {
+			found, err := s.Store.List(t.Context(), page)
+			require.NoError(t, err)
+			if len(found) == 0 {
+				break
+			}
+			ids += found[0].AggregateID
+			page.After, err = saga.ParseID(found[0].ID)
+			require.NoError(t, err)
+		}
+		require.Equal(t, "420", ids)
+	}
+}
+
+func TestWhy_ConfidentialFactsRequireAdmin(t *testing.T) {
+	t.Parallel()
+	for name, cfg := range map[string][2]string{"encrypted": {strings.Repeat("A", 43), ""}, "redacted": {"", "redact: [$.guest]"}} {
+		s := newTwoSources(t, cfg[0], cfg[1])
+		s.ingest(1, "placed", "booking/7", `{"guest":"ada","ref":"R-1","sum":"5","in":"jpy"}`)
+		require.Empty(t, append(s.matches("ada"), s.matches("R-1")...), name)
+		facts, err := inspect.FactsOf(t.Context(), s.StatusConfig, sagastore.Key{Type: "booking", ID: "7"})
+		require.NoError(t, err)
+		require.Equal(t, []any{"5", "JPY", true}, []any{facts.Amount, facts.Currency, facts.CustomerMasked}, name)
+		require.NotContains(t, facts.Customer, "ada")
+		s.Admin = true
+		require.Equal(t, []string{"booking/7 customer", "booking/7 searchId"}, append(s.matches("ada"), s.matches("R-1")...), name)
+	}
+}
+
+func TestStatus_TotalsCountUnknownAmounts(t *testing.T) {
+	t.Parallel()
+	s := newTwoSources(t, "", "")
+	s.ingest(1, "placed", "booking/a", `{"sum":0.1,"in":"eur"}`)
+	s.ingest(2, "moved", "booking/a", `{"sum":99,"in":"eur"}`)
+	s.ingest(3, "placed", "booking/b", `{"sum":"0.2","in":"EUR"}`)
+	s.ingest(4, "placed", "booking/c", `{"sum":"free","in":"EUR"}`)
+	s.ingest(5, "moved", "booking/d", `{}`)
+	require.NoError(t, s.Store.Pause(t.Context(), "booking", time.Duration(0), sagastore.Action{Who: "ops", Reason: "maintenance"}))
+	status, err := inspect.ReadStatus(t.Context(), s.StatusConfig)
+	require.NoError(t, err)
+	c := status.Problems[len(status.Problems)-1]
+	require.Equal(t, []any{map[string]string{"EUR": "0.30"}, 2, "booking", "a"}, []any{c.Amounts, c.UnknownAmounts, c.OldestAggregate, c.Oldest})
+}
