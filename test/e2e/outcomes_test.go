@@ -1,0 +1,80 @@
+package e2e
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/test/testkit/orders"
+	"github.com/ebbline/ebb/test/testkit/stream"
+)
+
+func TestOutcomeWebhook_SurvivesKillOutageAndRejection(t *testing.T) {
+	t.Parallel()
+	const id, topic = "eu/bk:1", "Hotel.events"
+	var status atomic.Int64
+	status.Store(http.StatusOK)
+	service := startFakeAPI(t, func(apiRequest) apiResponse { return respondWith(int(status.Load()), "") })
+	psp := startFakeAPI(t, func(apiRequest) apiResponse { return respondWith(http.StatusCreated, `{"id":"pay_7"}`) })
+	s := psp.pipeline(t, nil)
+	s.kill()
+	s.restart("outcomes.after-send=kill")
+
+	producer, admin := s.ebb.Kafka()
+	_, err := admin.CreateTopic(t.Context(), 1, 1, nil, topic)
+	require.NoError(t, err)
+	spec, err := sources.Parse("hotel.yaml", fmt.Appendf(nil,
+		"aggregate: booking\ntopic: %s\ncreated_by: placed\noutcomes: {base_url: %q, url: /outcomes}\n", topic, service.url))
+	require.NoError(t, err)
+	store, err := sagastore.Open(sagastore.Config{Pool: s.ebb.DB(), Encoder: orders.Encoder{}})
+	require.NoError(t, err)
+	_, err = store.RegisterSource(t.Context(), spec)
+	require.NoError(t, err)
+	save(t, s.dir, "pay", destinationFile("pay", "placed", "aggregate: booking\n"+baselineFile))
+	s.until(func() (bool, string) {
+		return s.text("SELECT count(*)::text FROM ebb.destinations WHERE name = 'pay'") == "1", "pay is not registered"
+	})
+	record := &kgo.Record{Topic: topic, Key: []byte(id), Value: []byte("{}"), Headers: stream.Headers("4711", "placed", 1)}
+	require.NoError(t, producer.ProduceSync(t.Context(), record).FirstErr())
+	s.awaitKilled("outcomes.after-send")
+	first := service.calls("", "")[0]
+	require.Contains(t, first.Body, `"id":"eu/bk:1","event_id":"4711"`)
+	require.Contains(t, first.Body, `"pay":{"state":"SUCCEEDED","status":201,"response":{"id":"pay_7"}}`)
+
+	status.Store(http.StatusServiceUnavailable)
+	s.ebb.Launch()
+	s.until(func() (bool, string) {
+		out, _ := s.run("status")
+		return strings.Contains(out, "outcomes of source booking are delayed: webhook returned status 503"), out
+	})
+	again := service.calls("", "")[1]
+	require.Equal(t, []string{first.Key, first.Body}, []string{again.Key, again.Body})
+	require.Contains(t, s.metrics(), `ebb_ready{check="outcome webhooks"} 0`)
+
+	status.Store(http.StatusUnprocessableEntity)
+	s.until(func() (bool, string) {
+		return s.text("SELECT count(*)::text FROM ebb.dead_letters") == "1", "no dead letter"
+	})
+	status.Store(http.StatusOK)
+	s.exits(0, "redrive", "--topic", "outbox.event.saga", "--yes", "--reason", "the receiver is fixed")
+	s.until(func() (bool, string) {
+		return strings.Contains(s.metrics(), `ebb_outcome_deliveries_total{result="delivered",source="booking"} 1`), "not delivered"
+	})
+
+	response, err := http.Get(s.ebb.API() + "/api/aggregates/booking/" + url.PathEscape(id))
+	require.NoError(t, err)
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	require.NoError(t, err)
+	require.JSONEq(t, `{"aggregate":"booking","id":"eu/bk:1","outcomes":[`+first.Body+`]}`, string(body))
+	require.Len(t, psp.calls(id, "pay"), 1)
+}
