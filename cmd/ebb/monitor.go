@@ -14,6 +14,7 @@ import (
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/kafka/auth"
+	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -74,6 +75,7 @@ func (c *monitorCmd) Run(e *env) error {
 	ops := lifecycle.NewOps()
 	ops.Check("postgres", func(ctx context.Context) error { return auth.ExplainPostgres(pool.Ping(ctx)) })
 	services.AddMonitor(&g, ops, store, pool, kafka, c.slot(c.connFlags), e.log)
+	services.AddSourceWatcher(&g, &health.SourceWatcher{Pool: pool, Slot: c.slot(c.connFlags), Ops: ops, Logger: e.log}, &kafka)
 	g.Add("lag tracking", services.TrackLag(ops, pool, kafka))
 	if err := services.AddCanary(&g, ops, pool, kafka, e.log); err != nil {
 		return err
@@ -105,5 +107,5 @@ func (c *monitorCmd) Run(e *env) error {
 	if err := c.serveOps(e, &g, ops); err != nil {
 		return err
 	}
-	return e.runService("monitor", c.DSN, &g, ops)
+	return e.runService(heartbeat.Monitor, c.DSN, &g, ops)
 }

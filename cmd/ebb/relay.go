@@ -4,10 +4,14 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/debezium/failover"
 	"github.com/ebbline/ebb/debezium/relay"
+	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/saga/service"
 )
 
@@ -17,6 +21,7 @@ type relayCmd struct {
 	connectFlags
 	takeoverFlags
 	slotFlag
+	Source []string `help:"Stream only this source's table, and not Ebb's own database. Repeatable." placeholder:"NAME"`
 }
 
 func (c *relayCmd) Run(e *env) error {
@@ -44,13 +49,23 @@ func (c *relayCmd) Run(e *env) error {
 	}
 	defer guard.Close()
 	service.AddIdentityCheck(&g, ops, guard)
-	if err := services.AddRelay(&g, ops, c.DSN, c.Slot, kafka, guard, e.log); err != nil {
+	poolConfig, err := pgsession.Pool(c.DSN, "ebb-relay", 2)
+	if err != nil {
+		return err
+	}
+	pool, err := pgxpool.NewWithConfig(e.ctx, poolConfig)
+	if err != nil {
+		return err
+	}
+	defer pool.Close()
+	streams := services.RelayConfig{DSN: c.DSN, Slot: c.Slot, Pool: pool, Kafka: kafka, Guard: guard, Sources: c.Source}
+	if err := services.AddRelay(&g, ops, streams, e.log); err != nil {
 		return err
 	}
 	if err := c.serveOps(e, &g, ops); err != nil {
 		return err
 	}
-	return e.runService("relay", c.DSN, &g, ops)
+	return e.runService(heartbeat.Relay(c.Source), c.DSN, &g, ops)
 }
 
 // takeoverFlags holds the flags for switching between the connector and the relay.
@@ -60,13 +75,17 @@ type takeoverFlags struct {
 }
 
 func (relayCmd) Help() string {
-	return `Use --takeover to fail over to the relay when the connector or Kafka Connect is down. No events are lost, and
+	return `Streams Ebb's own outbox and the table of every registered source. A source that fails does not stop the others. Use
+--source where Debezium streams the rest.
+
+Use --takeover to fail over to the relay when the connector or Kafka Connect is down. No events are lost, and
 unconfirmed events are resent with the same IDs. Stop the relay before running --hand-back. Both operations are safe to
 interrupt and rerun.
 
 Examples:
 
   ebb relay
+  ebb relay --source booking
   ebb relay --takeover --connect http://127.0.0.1:8083
   ebb relay --hand-back --connect http://127.0.0.1:8083`
 }

@@ -30,7 +30,10 @@ func Preflight(ctx context.Context, cfg Config) error {
 			// comparable.
 			return nil
 		}
-		return validateSlot(cfg, system, slot, stored, known)
+		if err := validateSlot(cfg, system, slot, stored, known); err != nil {
+			return err
+		}
+		return checkTails(ctx, cfg, s.client, stored)
 	})
 }
 

@@ -33,6 +33,7 @@ type engine struct {
 
 	topics   map[string]bool // topics produced to; reader goroutine only
 	tracker  tracker
+	tails    tails
 	received pglogrepl.LSN // end of the last complete transaction; reader goroutine only
 
 	stored  atomic.Uint64 // position in the state topic, acknowledged by Kafka
@@ -161,6 +162,9 @@ func (e *engine) promise(tx *transaction, c commit) promiseFunc {
 			e.fail(err)
 			return
 		}
+		if e.relay.cfg.Source != nil {
+			e.tails.set(record.Partition, Tail{record.Offset, record.Timestamp.UTC()})
+		}
 		e.tracker.ack(tx)
 		if hook := e.relay.cfg.OnRecord; hook != nil {
 			hook(time.Since(c.at))
@@ -231,5 +235,7 @@ func (e *engine) storeProgress() {
 }
 
 func (e *engine) positionAt(lsn pglogrepl.LSN) Position {
-	return positionAt(e.relay.cfg, e.system, lsn)
+	p := positionAt(e.relay.cfg, e.system, lsn)
+	p.Tails = e.tails.snapshot()
+	return p
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -46,12 +47,12 @@ func columnIndex(columns []tableColumn, name string) int {
 // CheckTable returns a *TableError if the relay could not convert the rows of a source's table to
 // records. conn must be connected to the table's database. It changes nothing and needs no
 // privileges.
-func CheckTable(ctx context.Context, conn *pgx.Conn, spec *sources.Spec) error {
+func CheckTable(ctx context.Context, conn pgsession.Database, spec *sources.Spec) error {
 	_, err := checkedTable(ctx, conn, spec)
 	return err
 }
 
-func checkedTable(ctx context.Context, conn *pgx.Conn, spec *sources.Spec) (*table, error) {
+func checkedTable(ctx context.Context, conn pgsession.Database, spec *sources.Spec) (*table, error) {
 	t, err := readTable(ctx, conn, spec.Outbox.Table)
 	if err != nil {
 		return nil, err
@@ -75,7 +76,7 @@ func checkedTable(ctx context.Context, conn *pgx.Conn, spec *sources.Spec) (*tab
 	return t, nil
 }
 
-func readTable(ctx context.Context, conn *pgx.Conn, name string) (*table, error) {
+func readTable(ctx context.Context, conn pgsession.Database, name string) (*table, error) {
 	var t table
 	err := conn.QueryRow(ctx, `SELECT c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
 		WHERE n.nspname || '.' || c.relname = $1 AND c.relkind IN ('r', 'p') AND c.relpersistence = 'p'`, name).Scan(&t.oid)

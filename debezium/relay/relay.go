@@ -68,6 +68,7 @@ func (r *Relay) Run(ctx context.Context) error {
 		}
 		r.setDown(err)
 		if IsRejected(err) {
+			r.clearRowError()
 			return err
 		}
 		r.retry(ctx, &wait, start, err)
@@ -161,6 +162,13 @@ func (r *Relay) setRowError(ctx context.Context, rowErr *RowError) {
 	if !known {
 		r.cfg.Logger.ErrorContext(ctx, "relay: publishing is blocked", "slot", r.cfg.Slot, "error", rowErr)
 	}
+}
+
+// clearRowError lets Healthy report a rejection instead of the row.
+func (r *Relay) clearRowError() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.health.rowErr = nil
 }
 
 // setProgress records p. acked is the position up to which Kafka has acknowledged all records.

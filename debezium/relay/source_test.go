@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
@@ -77,8 +78,9 @@ func TestSource_StreamsAndRepublishesMappedColumns(t *testing.T) {
 
 			_, err := relay.Republish(t.Context(), b.cfg, time.Time{})
 			require.ErrorContains(t, err, "requires a selection")
-			sent, err := relay.Republish(t.Context(), b.cfg, time.Time{},
-				relay.Selection{Table: test.table, Rows: []relay.SelectedRow{{Key: []byte("1")}}})
+			var first relay.SelectedRow
+			require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT "+cdc.RowKeySQL(b.cfg.Source)+" FROM "+table+" WHERE n = 1").Scan(&first.Key))
+			sent, err := relay.Republish(t.Context(), b.cfg, time.Time{}, relay.Selection{Table: test.table, Rows: []relay.SelectedRow{first}})
 			require.NoError(t, err)
 			require.Equal(t, 1, sent)
 			require.Equal(t, append(test.want, test.want[0]), describe(b.read(t, topic, len(test.want)+1)))
@@ -149,8 +151,9 @@ func TestSource_RestoreIsRejectedUntilAccepted(t *testing.T) {
 	require.NoError(t, relay.Preflight(t.Context(), b.cfg), "a new source is not an unknown slot")
 
 	var position string
-	require.NoError(t, b.pool.QueryRow(t.Context(), `SELECT json_build_object('systemId', system_identifier::text, 'timeline', timeline_id,
-		'database', current_database(), 'lsn', 1::bigint << 60) FROM pg_control_system(), pg_control_checkpoint()`).Scan(&position))
+	require.NoError(t,
+		b.pool.QueryRow(t.Context(), `SELECT json_build_object('slot', $1::text, 'systemId', system_identifier::text, 'timeline', timeline_id,
+		'database', current_database(), 'lsn', 1::bigint << 60) FROM pg_control_system(), pg_control_checkpoint()`, b.cfg.Slot).Scan(&position))
 	b.storeState(t, b.cfg.Slot, position)
 	err := b.runToError(t)
 	requireRejection(t, err, relay.WALBehind)

@@ -41,6 +41,8 @@ type Position struct {
 	// Restored reports that the server's WAL was seen to end before LSN. It keeps the slot rejected
 	// after the WAL has grown past LSN again.
 	Restored bool `json:"restored,omitempty"`
+	// Tails holds the last record of each partition of a source's topic, if the relay wrote it.
+	Tails map[int32]Tail `json:"tails,omitempty"`
 }
 
 func positionAt(cfg Config, system System, lsn pglogrepl.LSN) Position {

@@ -15,7 +15,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
-	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/ebbline/ebb/internal/sleep"
 )
@@ -63,10 +62,8 @@ func (e *engine) stream(ctx context.Context) error {
 	}
 	s := &stream{engine: e, conn: conn, warned: map[uint32]bool{}, types: map[uint32]*pglogrepl.TypeMessage{}}
 	defer s.disconnect()
-	if e.relay.cfg.Admit != nil {
-		if err := e.relay.cfg.Admit(connectCtx); err != nil {
-			return fmt.Errorf("verify database: %w", err)
-		}
+	if err := e.verifyDatabase(connectCtx); err != nil {
+		return err
 	}
 	start, err := e.admit(connectCtx, conn)
 	if err != nil {
@@ -78,6 +75,19 @@ func (e *engine) stream(ctx context.Context) error {
 	}
 	e.relay.cfg.Logger.InfoContext(ctx, "relay: streaming", "slot", e.relay.cfg.Slot, "from", start.String())
 	return s.run(ctx)
+}
+
+// verifyDatabase calls Config.Admit.
+func (e *engine) verifyDatabase(ctx context.Context) error {
+	if e.relay.cfg.Admit == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	if err := e.relay.cfg.Admit(ctx); err != nil {
+		return fmt.Errorf("verify database: %w", err)
+	}
+	return nil
 }
 
 // admit validates the server, slot and publication against the state topic and returns the position
@@ -126,6 +136,9 @@ func (e *engine) restore(ctx context.Context, system System, slot slotState) err
 	if err := validateSlot(cfg, system, slot, stored, known); err != nil {
 		return err
 	}
+	if err := checkTails(ctx, cfg, e.state.client, stored); err != nil {
+		return err
+	}
 	e.system = system
 	if stored == nil {
 		first := e.positionAt(slot.confirmed)
@@ -134,6 +147,9 @@ func (e *engine) restore(ctx context.Context, system System, slot slotState) err
 		}
 		stored = &first
 		e.relay.cfg.Logger.InfoContext(ctx, "relay: no stored position for slot", "slot", cfg.Slot, "at", slot.confirmed.String())
+	}
+	for partition, tail := range stored.Tails {
+		e.tails.set(partition, tail)
 	}
 	e.stored.Store(uint64(stored.LSN))
 	e.tracker.start(stored.LSN)
@@ -318,7 +334,12 @@ func (s *stream) change(ctx context.Context, data []byte) error {
 		s.types[m.DataType] = m
 	case *pglogrepl.RelationMessage:
 		if e.relay.cfg.Source != nil {
-			return s.sourceRelation(ctx, m)
+			if err := s.sourceRelation(ctx, m); err != nil {
+				return err
+			}
+			// The server also sends this message when a table rejoins the publication. Its new rows
+			// must not overtake those that were missed.
+			return e.verifyDatabase(ctx)
 		}
 		return s.skipRow(ctx, m.RelationID, s.router.relation(m))
 	case *pglogrepl.UpdateMessage:
@@ -380,38 +401,6 @@ func (s *stream) skipRow(ctx context.Context, relation uint32, err error) error 
 			return bad
 		}
 	}
-}
-
-// baseTypeSQL selects the wire type of a user-defined type: the base type for a domain, and text
-// for enums and string types.
-const baseTypeSQL = `WITH RECURSIVE base AS (
-		SELECT oid, typtype, typcategory, typbasetype FROM pg_type WHERE oid = $1
-		UNION ALL
-		SELECT t.oid, t.typtype, t.typcategory, t.typbasetype FROM base b JOIN pg_type t ON t.oid = b.typbasetype WHERE b.typtype = 'd'
-	)
-	SELECT CASE WHEN typcategory IN ('E', 'S') THEN $2 ELSE oid END FROM base WHERE typtype <> 'd'`
-
-func (s *stream) baseType(oid uint32) (base uint32, err error) {
-	err = s.queryRow(baseTypeSQL, []any{oid, uint32(pgtype.TextOID)}, &base)
-	if errors.Is(err, pgx.ErrNoRows) {
-		return droppedType(s.types[oid]), nil
-	}
-	return base, err
-}
-
-// droppedType returns the wire type of a type that was dropped after the row was written, as
-// migrations that change an enum do. The message names the base type of a domain.
-func droppedType(m *pglogrepl.TypeMessage) uint32 {
-	if m == nil {
-		return 0
-	}
-	if m.Namespace != "" { // not pg_catalog; CheckTable admits only enums and string types
-		return pgtype.TextOID
-	}
-	if t, ok := pgtype.NewMap().TypeForName(m.Name); ok {
-		return t.OID
-	}
-	return 0
 }
 
 func (s *stream) queryRow(sql string, args []any, into ...any) error {

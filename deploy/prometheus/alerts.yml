@@ -22,7 +22,9 @@ groups:
           summary: "{{ $labels.service }} is not ready: {{ $labels.check }}. Run `ebb health` in its container for details"
           runbook: docs/operations/alerts.md#ebbnotready
       - alert: EbbSlotLag
-        expr: ebb_slot_lag_bytes > 1e9 or ebb_slot_lag_bytes and ebb_slot_seconds_to_loss < 3600
+        expr: >-
+          ebb_slot_lag_bytes > 1e9 or ebb_slot_lag_bytes and ebb_slot_seconds_to_loss < 3600
+          or max by (source) (ebb_source_slot_lag_bytes) > 1e9
         for: 5m
         labels: { severity: page }
         annotations:

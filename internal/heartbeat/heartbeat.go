@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -52,6 +53,23 @@ func Consumer(destination string) string {
 		return "consumer"
 	}
 	return "consumer --destination " + destination
+}
+
+// Monitor is the service name of `ebb monitor`.
+const Monitor = "monitor"
+
+const relayService, sourceFlag = "relay", " --source "
+
+// Relay returns the service name of a relay for the given sources, or for all streams if there are
+// none.
+func Relay(sources []string) string {
+	return strings.Join(append([]string{relayService}, sources...), sourceFlag)
+}
+
+// Streams reports whether a service runs the relay for a source.
+func Streams(service, source string) bool {
+	parts := strings.Split(service, sourceFlag)
+	return service == AllInOne || service == relayService || parts[0] == relayService && slices.Contains(parts[1:], source)
 }
 
 const handlerPrefix = "handler "
@@ -215,6 +233,9 @@ const (
 	CheckRelay     = "relay"
 	CheckConnector = "connector"
 )
+
+// CheckSource returns the name of a source's readiness check.
+func CheckSource(aggregate string) string { return "source " + aggregate }
 
 // Instances returns all instances, ordered by service. It omits those last seen before a recovery,
 // because their rows came from a backup.

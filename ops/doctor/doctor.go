@@ -14,6 +14,7 @@ import (
 
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
 )
 
 // Level is the severity of a finding.
@@ -138,6 +139,8 @@ type Config struct {
 	// Slot is the replication slot, and Tables lists its outbox tables as schema.table.
 	Slot   string
 	Tables []string
+	// Sources holds the registered sources.
+	Sources sources.Set
 	// CDCRole is the database role that reads the slot. It defaults to the DSN's role.
 	CDCRole string
 
@@ -175,7 +178,7 @@ func New(cfg Config) *Doctor { return &Doctor{cfg: cfg} }
 // Groups returns all checks, ordered so that root causes come first.
 func (d *Doctor) Groups() []Group {
 	postgres, kafka := address(d.cfg.DSN), "kafka "+strings.Join(d.cfg.Brokers, ",")
-	return []Group{
+	return append([]Group{
 		{"postgres", postgres, d.openPostgres, "check that PostgreSQL is running and that --dsn or EBB_DSN is correct", []Check{
 			{"postgres.settings", "logical replication and durable commits are enabled", d.checkServer},
 			{"postgres.direct", "no connection pooler detected", d.checkPooler},
@@ -206,7 +209,7 @@ func (d *Doctor) Groups() []Group {
 				{"connector.state", "the connector and its task are running", d.checkConnectorState},
 				{"connector.config", "the connector has no unsafe settings", d.checkConnectorConfig},
 			}},
-	}
+	}, d.sourceGroups()...)
 }
 
 // Close closes the connections that groups have opened.

@@ -239,7 +239,11 @@ func (d *Doctor) checkSubscriptions(ctx context.Context) ([]Finding, error) {
 	var out []Finding
 	for _, topic := range topics.Names() {
 		aggregate, isEvents := strings.CutPrefix(topic, schemas.TopicPrefix)
-		if !isEvents || slices.Contains(internalTopics, topic) {
+		// checkSource covers declared sources, whose records need not have a type header.
+		declared := slices.ContainsFunc(d.cfg.Sources, func(v *sources.Version) bool {
+			return v.Topic() == topic && !v.Sample
+		})
+		if !isEvents || declared || slices.Contains(internalTopics, topic) {
 			continue
 		}
 		eventTypes, err := d.eventTypes(ctx, topic)

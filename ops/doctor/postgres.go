@@ -37,7 +37,11 @@ func (d *Doctor) openPostgres(ctx context.Context) error {
 }
 
 func (d *Doctor) checkServer(ctx context.Context) ([]Finding, error) {
-	rows, err := d.conn.Query(ctx, `SELECT name, setting FROM pg_settings`)
+	return serverFindings(ctx, d.conn)
+}
+
+func serverFindings(ctx context.Context, conn *pgx.Conn) ([]Finding, error) {
+	rows, err := conn.Query(ctx, `SELECT name, setting FROM pg_settings`)
 	if err != nil {
 		return nil, err
 	}

@@ -77,21 +77,29 @@ func (d *Doctor) checkPartitions(ctx context.Context) ([]Finding, error) {
 }
 
 func (d *Doctor) checkRole(ctx context.Context) ([]Finding, error) {
+	return roleFindings(ctx, d.conn, d.cfg.CDCRole, d.cfg.Tables, func(role string) string {
+		return fmt.Sprintf("GRANT %s TO %s", cdc.DefaultReader, role)
+	})
+}
+
+// roleFindings checks that a role, or the connection's if it is empty, can stream and read tables.
+// grant returns the SQL that gives a quoted role read access.
+func roleFindings(ctx context.Context, conn *pgx.Conn, role string, tables []string, grant func(role string) string) ([]Finding, error) {
 	var name string
 	var replicate bool
 	var unreadable []string
-	err := d.conn.QueryRow(ctx, `
+	err := conn.QueryRow(ctx, `
 		SELECT r.rolname::text, r.rolreplication OR r.rolsuper OR
 				EXISTS (SELECT FROM pg_roles m WHERE m.rolname = 'rds_replication' AND pg_has_role(r.oid, m.oid, 'member')),
 			ARRAY(SELECT t FROM unnest($2::text[]) t WHERE `+pgsession.TableOID("t")+` IS NOT NULL AND
 				(NOT has_table_privilege(r.oid, `+pgsession.TableOID("t")+`, 'SELECT')
 					OR NOT has_schema_privilege(r.oid, split_part(t, '.', 1), 'USAGE')))
-		FROM pg_roles r WHERE r.rolname = coalesce(nullif($1, ''), current_user)`, d.cfg.CDCRole, d.cfg.Tables).Scan(&name,
+		FROM pg_roles r WHERE r.rolname = coalesce(nullif($1, ''), current_user)`, role, tables).Scan(&name,
 		&replicate, &unreadable)
 	if errors.Is(err, pgx.ErrNoRows) {
-		return []Finding{{ID: "role.missing", Level: Error, What: fmt.Sprintf("role %s does not exist", d.cfg.CDCRole),
+		return []Finding{{ID: "role.missing", Level: Error, What: fmt.Sprintf("role %s does not exist", role),
 			Fix: fmt.Sprintf("CREATE ROLE %s LOGIN REPLICATION PASSWORD '…' IN ROLE %s",
-				pgx.Identifier{d.cfg.CDCRole}.Sanitize(), cdc.DefaultReader)}}, nil
+				pgx.Identifier{role}.Sanitize(), cdc.DefaultReader)}}, nil
 	}
 	var out []Finding
 	quoted := pgx.Identifier{name}.Sanitize()
@@ -102,7 +110,7 @@ func (d *Doctor) checkRole(ctx context.Context) ([]Finding, error) {
 	if len(unreadable) > 0 {
 		out = append(out, Finding{ID: "role.select", Level: Error,
 			What: fmt.Sprintf("role %s cannot read %s", name, strings.Join(unreadable, ", ")),
-			Fix:  fmt.Sprintf("GRANT %s TO %s", cdc.DefaultReader, quoted)})
+			Fix:  grant(quoted)})
 	}
 	return out, err
 }
@@ -128,12 +136,16 @@ func (d *Doctor) checkGap(ctx context.Context) ([]Finding, error) {
 		Fix: recoverFix}}, nil
 }
 
+func (d *Doctor) relayConfig() relay.Config {
+	return relay.Config{DSN: d.cfg.DSN, Slot: d.cfg.Slot, Brokers: d.cfg.Brokers, KafkaOptions: d.cfg.KafkaOptions}
+}
+
 // checkRelay runs the relay's startup checks.
 func (d *Doctor) checkRelay(ctx context.Context) ([]Finding, error) {
 	if d.cfg.Connect != "" || len(d.cfg.Brokers) == 0 {
 		return nil, Skipped("not checked: the relay is not in use")
 	}
-	err := relay.Preflight(ctx, relay.Config{DSN: d.cfg.DSN, Slot: d.cfg.Slot, Brokers: d.cfg.Brokers, KafkaOptions: d.cfg.KafkaOptions})
+	err := relay.Preflight(ctx, d.relayConfig())
 	if relay.IsRejected(err) {
 		return []Finding{
 			{Level: Error, What: err.Error(), Fix: "follow the instructions in the message; ebb relay exits with the same error"},

@@ -4,4 +4,7 @@
 //	ebb.consumer_lag   partitions with unread records, and how long they have made no progress
 //
 // All ages are measured with the database's clock. Package inspect derives problems from this data.
+//
+// The package also checks sources. [Probe] is the one check behind `ebb status`, `ebb doctor`, and the
+// readiness checks and metrics of [SourceWatcher].
 package health

@@ -40,9 +40,11 @@ type Lag struct {
 // Snapshot compares the consumer groups' offsets with Kafka.
 type Snapshot struct {
 	Lags []Lag
-	// Missing lists topics that do not exist. Reset lists those that were recreated, or that end
-	// before an offset that has been read.
+	// Missing lists topics that do not exist, except external ones. Reset lists those that were
+	// recreated, or that end before an offset that has been read.
 	Missing, Reset []string
+	// Own lists the topics that `ebb migrate` creates.
+	Own []string
 }
 
 // subscription is a topic that a group is expected to read.
@@ -58,45 +60,39 @@ type subscription struct {
 
 // subscriptionsSQL does not use ebb.offsets, because a group that fails on its first record has no
 // row there.
-const subscriptionsSQL = `SELECT 'ebb.' || name, $1 || aggregate, name, added, watermark, until, end_watermark FROM (
+const subscriptionsSQL = `SELECT $2 || name, ebb.topic_of(aggregate, $1), name, added, watermark, until, end_watermark FROM (
 	SELECT DISTINCT ON (name) name, aggregate, min(applied_at) OVER (PARTITION BY name) AS added,
 		first_value(watermark) OVER (PARTITION BY name ORDER BY version) AS watermark,
 		CASE WHEN removed THEN applied_at END AS until, watermark AS end_watermark
 	FROM ebb.destinations ORDER BY name, version DESC
 ) latest ORDER BY name`
 
-func subscriptions(ctx context.Context, pool *pgxpool.Pool) ([]subscription, error) {
-	rows, _ := pool.Query(ctx, subscriptionsSQL, schemas.TopicPrefix) // CollectRows returns the error
+func subscriptions(ctx context.Context, pool *pgxpool.Pool, set sources.Set) ([]subscription, error) {
+	rows, _ := pool.Query(ctx, subscriptionsSQL, names.TopicPrefix, names.GroupPrefix) // CollectRows returns the error
 	subs, err := pgx.CollectRows(rows, pgx.RowToStructByPos[subscription])
 	if err != nil {
 		return nil, fmt.Errorf("read subscriptions: %w", err)
 	}
-	for _, topic := range []string{schemas.TopicOrder, schemas.TopicCompensation} {
-		subs = append(subs, subscription{Group: names.Group("compensator"), Topic: topic})
-	}
-	// An installation that only uses its own outboxes does not run the order service.
-	var hasOrders bool
-	if err = pool.QueryRow(ctx, "SELECT to_regclass('orders.orders') IS NOT NULL").Scan(&hasOrders); hasOrders {
-		err = pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM orders.orders)").Scan(&hasOrders)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("check for orders: %w", err)
-	}
-	if hasOrders {
-		subs = append(subs, subscription{Group: schemas.GroupOrderService, Topic: schemas.TopicSaga})
-	}
-	webhooks, err := webhookSubscriptions(ctx, pool)
-	return append(subs, webhooks...), err
-}
-
-func webhookSubscriptions(ctx context.Context, pool *pgxpool.Pool) (subs []subscription, err error) {
-	set, err := sources.Load(ctx, pool)
+	subs = append(subs, subscription{Group: names.Group("compensator"), Topic: schemas.TopicCompensation})
 	for _, v := range set.Active() {
 		if since, enabled := set.WebhookSince(v.Aggregate); enabled {
 			subs = append(subs, subscription{Group: names.OutcomeGroup(v.Aggregate), Topic: schemas.TopicSaga, Since: &since})
 		}
+		if !v.Sample {
+			continue
+		}
+		subs = append(subs, subscription{Group: names.Group("compensator"), Topic: v.Topic()})
+		// The sample is registered by default, but its service need not run while it has no orders.
+		var used bool
+		err := pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.events WHERE aggregate_type = $1 AND is_create)", v.Aggregate).Scan(&used)
+		if err != nil {
+			return nil, fmt.Errorf("check for orders: %w", err)
+		}
+		if used {
+			subs = append(subs, subscription{Group: schemas.GroupOrderService, Topic: schemas.TopicSaga})
+		}
 	}
-	return subs, err
+	return subs, nil
 }
 
 // position is the next offset that a group reads. topicID is zero if only Kafka has the offset.
@@ -135,19 +131,39 @@ type offsets struct {
 	starts, ends kadm.ListedOffsets
 }
 
+func ownTopics(set sources.Set) []string {
+	own := []string{schemas.TopicStep, schemas.TopicSaga, schemas.TopicCompensation, schemas.TopicJournal}
+	for _, v := range set.Active() {
+		if v.Outbox != nil {
+			own = append(own, v.Topic())
+		}
+	}
+	return own
+}
+
 // ReadLag returns the unread records of every destination, the compensator and the order service.
 // It fails if the offsets of any partition are unavailable.
 func ReadLag(ctx context.Context, pool *pgxpool.Pool, client *kgo.Client) (s Snapshot, err error) {
-	subs, err := subscriptions(ctx, pool)
+	set, err := sources.Load(ctx, pool)
+	if err != nil {
+		return s, err
+	}
+	subs, err := subscriptions(ctx, pool, set)
 	if err != nil {
 		return s, err
 	}
 	required := map[string]bool{}
-	for _, topic := range schemas.Topics() {
+	s.Own = ownTopics(set)
+	for _, topic := range s.Own {
 		required[topic] = true
 	}
 	for _, sub := range subs {
 		required[sub.Topic] = required[sub.Topic] || sub.Until == nil
+	}
+	for _, v := range set.Active() {
+		if v.Outbox == nil {
+			required[v.Topic()] = false // Probe reports it
+		}
 	}
 	names := slices.Sorted(maps.Keys(required))
 	o := offsets{admin: kadm.NewClient(client)}

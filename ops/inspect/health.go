@@ -15,6 +15,7 @@ import (
 	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/sources"
 )
 
 const runRecover = "stop all services, then run `ebb recover`"
@@ -22,7 +23,15 @@ const runRecover = "stop all services, then run `ebb recover`"
 // pipelineHealth returns the state of the infrastructure and the services. Problems that may
 // explain others come first.
 func pipelineHealth(ctx context.Context, cfg StatusConfig) ([]Component, []Cause, error) {
+	set, err := sources.Load(ctx, cfg.Pool)
+	if err != nil {
+		return nil, nil, err
+	}
 	kafka := readKafka(ctx, cfg)
+	sourceParts, sourceProblems, err := sourceHealth(ctx, cfg, set, kafka)
+	if err != nil {
+		return nil, nil, err
+	}
 	parts, streaming, err := streamHealth(ctx, cfg, kafka)
 	if err != nil {
 		return nil, nil, err
@@ -45,7 +54,7 @@ func pipelineHealth(ctx context.Context, cfg StatusConfig) ([]Component, []Cause
 	if err != nil {
 		return nil, nil, err
 	}
-	servicesPart, unhealthy, err := services(ctx, cfg)
+	servicesPart, unhealthy, err := services(ctx, cfg, set)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -55,7 +64,8 @@ func pipelineHealth(ctx context.Context, cfg StatusConfig) ([]Component, []Cause
 	}
 	kafkaPart := &parts[len(parts)-1]
 	kafkaPart.Unhealthy = kafkaPart.Unhealthy || len(lost)+len(stalled) > 0
-	return append(parts, servicesPart), slices.Concat(identity, lost, streaming, unhealthy, stalled), nil
+	return slices.Concat(parts, []Component{servicesPart}, sourceParts), slices.Concat(identity,
+		lost, streaming, sourceProblems, unhealthy, stalled), nil
 }
 
 // identityProblems reports an unfinished recovery, or a database that services would reject.
@@ -96,7 +106,7 @@ func lostRecords(ctx context.Context, cfg StatusConfig, kafka kafkaState) (probl
 
 // services reports instances that are dead, frozen or not ready, and required services without an
 // instance.
-func services(ctx context.Context, cfg StatusConfig) (part Component, problems []Cause, err error) {
+func services(ctx context.Context, cfg StatusConfig, set sources.Set) (part Component, problems []Cause, err error) {
 	instances, err := heartbeat.Instances(ctx, cfg.Pool)
 	if err != nil {
 		return part, nil, err
@@ -104,7 +114,7 @@ func services(ctx context.Context, cfg StatusConfig) (part Component, problems [
 	started := map[string]bool{}
 	for _, in := range instances {
 		started[in.Service] = true
-		if c, unhealthy := instanceProblem(in); unhealthy {
+		if c, unhealthy := instanceProblem(withoutSourceFailures(in, set)); unhealthy {
 			problems = append(problems, c)
 		}
 	}

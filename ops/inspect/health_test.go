@@ -190,8 +190,8 @@ func TestStatus_ReportsStalledPartitions(t *testing.T) {
 	f.produce(schemas.TopicSaga, 0)
 	f.elapse()
 	require.NotContains(t, f.problems(inspect.Stalled), "ebb.producer", "the order service is not in use")
-	f.exec(`INSERT INTO orders.orders (customer_id, total_amount, amount_scale, currency, shipping_type, status)
-		VALUES ('c', 1, 2, 'USD', 'domestic', 'PENDING')`)
+	f.exec(`INSERT INTO ebb.events (id, type, aggregate_type, aggregate_id, aggregate_version, schema_id, encrypted, is_create)
+		VALUES (gen_random_uuid(), 'OrderCreated', 'order', '1', 1, 0, false, true)`)
 	f.elapse()
 	require.Contains(t, f.problems(inspect.Stalled), "ebb.producer")
 }

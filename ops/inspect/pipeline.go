@@ -11,7 +11,6 @@ import (
 	"github.com/ebbline/ebb/debezium/monitor"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/ops/health"
-	"github.com/ebbline/ebb/schemas"
 )
 
 // Component is a pipeline component or a destination.
@@ -130,7 +129,7 @@ func queryKafka(ctx context.Context, cfg StatusConfig) kafkaState {
 	if err := cfg.Kafka.Ping(ctx); err != nil {
 		return kafkaState{state: "unreachable", problems: []monitor.Problem{{
 			Fatal: true, What: "events are not reaching destinations: " + err.Error(),
-			Fix: "start Kafka; new orders are still accepted in the meantime",
+			Fix: "start Kafka; events wait in their outboxes in the meantime",
 		}}}
 	}
 	snapshot, err := health.ReadLag(ctx, cfg.Pool, cfg.Kafka)
@@ -144,8 +143,9 @@ func queryKafka(ctx context.Context, cfg StatusConfig) kafkaState {
 	out := kafkaState{Snapshot: snapshot, checked: true, state: fmt.Sprintf("%d unread records", unread)}
 	for _, topic := range snapshot.Missing {
 		what, fix := "topic "+topic+" is missing: streaming will stop at the first event for this topic", "ebb migrate"
-		if !slices.Contains(schemas.Topics(), topic) {
-			fix += " --aggregate " + strings.TrimPrefix(topic, schemas.TopicPrefix)
+		if !slices.Contains(snapshot.Own, topic) {
+			what = "topic " + topic + " is missing: a destination subscribes to it, but no source writes to it"
+			fix = "correct the destination's `aggregate`, or add the source; see `ebb source add --help`"
 		}
 		out.problems = append(out.problems, monitor.Problem{Fatal: true, What: what, Fix: fix})
 	}

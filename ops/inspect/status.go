@@ -26,8 +26,8 @@ type Status struct {
 	// Problems lists pipeline problems in pipeline order, then order problems with the largest
 	// group first. It is empty if the system is healthy.
 	Problems []Cause `json:"problems"`
-	// Pipeline lists the components that carry events to the destinations: database, slot, kafka
-	// and services.
+	// Pipeline lists the components that carry events to the destinations: database, slot, kafka,
+	// services, and "source NAME" for each source.
 	Pipeline     []Component `json:"pipeline"`
 	Destinations []Component `json:"destinations"` // sorted by name
 	Orders       Orders      `json:"orders"`

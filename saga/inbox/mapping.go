@@ -44,8 +44,8 @@ func (p *parser) eventMeta(ctx context.Context) (Meta, error) {
 		return Meta{}, ErrNoEvent
 	}
 	meta, err := p.meta(ctx)
-	if _, invalid := errors.AsType[InvalidError](err); invalid && p.record.Value == nil {
-		err = ErrNoEvent
+	if _, invalid := errors.AsType[InvalidError](err); invalid && p.record.Value == nil && !p.Source.HasStream() {
+		err = ErrNoEvent // a stream writes no tombstones, so there the record is an invalid row
 	}
 	if err != nil {
 		return Meta{}, err

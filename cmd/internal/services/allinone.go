@@ -102,7 +102,8 @@ func (a AllInOne) addServices(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.
 	if err := AddConsole(mux, s, orders, ConsoleConfig{Slot: addrs.Slot, Simulator: addrs.Simulator}, log); err != nil {
 		return err
 	}
-	if err := AddRelay(g, ops, addrs.DSN, addrs.Slot, s.Kafka, s.Guard, log); err != nil {
+	streams := RelayConfig{DSN: addrs.DSN, Slot: addrs.Slot, Pool: s.Pool, Kafka: s.Kafka, Guard: s.Guard, WatchTopics: true}
+	if err := AddRelay(g, ops, streams, log); err != nil {
 		return err
 	}
 	AddMonitor(g, ops, s.Store, s.Pool, s.Kafka, addrs.Slot, log)

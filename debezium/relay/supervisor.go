@@ -1,0 +1,178 @@
+package relay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/sources"
+)
+
+// Supervisor runs a relay for each registered source that has a stream. It follows registrations,
+// changes and removals. A failure stops only its source, which is retried until it is repaired.
+type Supervisor struct {
+	// Config describes the stream from Ebb's own database, which the supervisor does not run. Each
+	// source's configuration is derived from it, including Admit.
+	Config Config
+	// DB is Ebb's database. It must be safe for concurrent use.
+	DB pgsession.Database
+	// Only limits the supervisor to these aggregate types, unless it is empty.
+	Only []string
+	// Interval is how often registrations are read. Defaults to one second.
+	Interval time.Duration
+
+	mu      sync.Mutex
+	streams map[string]*supervised // by aggregate type; written only by Run
+	workers sync.WaitGroup
+}
+
+// supervised is the stream of one version of a source.
+type supervised struct {
+	key   streamKey
+	relay *Relay // nil if err is set
+	err   error
+	stop  context.CancelFunc
+	done  chan struct{}
+}
+
+// streamKey changes whenever a stream must be restarted.
+type streamKey struct {
+	version      int
+	dsn, problem string
+}
+
+// Run supervises the streams until ctx is canceled, waits for them to drain, and returns nil.
+func (s *Supervisor) Run(ctx context.Context) error {
+	s.Config = s.Config.withDefaults()
+	if s.Interval == 0 {
+		s.Interval = time.Second
+	}
+	defer s.workers.Wait()
+	var failure logonce.Failure
+	for {
+		bounded, cancel := context.WithTimeout(ctx, 10*time.Second)
+		set, err := sources.Load(bounded, s.DB)
+		cancel()
+		failure.Observe(ctx, s.Config.Logger, err, "relay: failed to read sources")
+		if err == nil {
+			s.follow(ctx, set)
+		}
+		if !sleep.For(ctx, s.Interval) {
+			return nil
+		}
+	}
+}
+
+// Healthy returns nil if the source is streaming. See [Relay.Healthy].
+func (s *Supervisor) Healthy(aggregate string) error {
+	s.mu.Lock()
+	stream := s.streams[aggregate]
+	s.mu.Unlock()
+	switch {
+	case stream == nil:
+		return errors.New("stream has not started")
+	case stream.err != nil:
+		return stream.err
+	}
+	return stream.relay.Healthy()
+}
+
+// follow starts, replaces and stops streams to match set. It does not wait for any of them.
+func (s *Supervisor) follow(ctx context.Context, set sources.Set) {
+	next := map[string]*supervised{}
+	for _, v := range set.Active() {
+		if !v.HasStream() || len(s.Only) > 0 && !slices.Contains(s.Only, v.Aggregate) {
+			continue
+		}
+		cfg, err := s.config(set, v)
+		key := streamKey{v.Number, cfg.DSN, fmt.Sprint(err)}
+		stream := s.streams[v.Aggregate]
+		if stream == nil || stream.key != key {
+			stream = s.start(ctx, cfg, err, stream)
+			if stream.key = key; stream.err != nil {
+				s.Config.Logger.ErrorContext(ctx, "relay: source is stopped", "source", v.Aggregate, "error", stream.err)
+			}
+		}
+		next[v.Aggregate] = stream
+	}
+	for aggregate, stream := range s.streams {
+		if next[aggregate] != stream {
+			stream.stop()
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.streams = next
+}
+
+func (s *Supervisor) config(set sources.Set, v *sources.Version) (Config, error) {
+	cfg, err := s.Config.ForSource(v.Spec)
+	if err != nil {
+		return cfg, err
+	}
+	cfg.Logger = cfg.Logger.With("source", v.Aggregate)
+	for _, old := range slices.Backward(set) {
+		if old.Aggregate == v.Aggregate && old != v && old.HasStream() {
+			cfg.Earlier = append(cfg.Earlier, old.Spec)
+		}
+	}
+	dsn := cfg.DSN
+	cfg.Admit = func(ctx context.Context) error {
+		if s.Config.Admit != nil {
+			if err := s.Config.Admit(ctx); err != nil {
+				return err
+			}
+		}
+		conn, err := pgsession.Connect(ctx, dsn, "ebb-relay")
+		if err != nil {
+			return err
+		}
+		defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
+		return cdc.CheckSource(ctx, s.DB, conn, v.Spec, s.Config.Slot)
+	}
+	return cfg, nil
+}
+
+// start starts a stream once previous, which may be nil, has released the slot. If invalid is set,
+// the stream only reports that error.
+func (s *Supervisor) start(ctx context.Context, cfg Config, invalid error, previous *supervised) *supervised {
+	stream := &supervised{err: invalid, done: make(chan struct{})}
+	if invalid == nil {
+		stream.relay, stream.err = New(cfg)
+	}
+	ctx, stream.stop = context.WithCancel(ctx)
+	s.workers.Go(func() {
+		defer close(stream.done)
+		if previous != nil {
+			<-previous.done
+		}
+		if stream.err == nil {
+			s.keepRunning(ctx, stream.relay)
+		}
+	})
+	return stream
+}
+
+// keepRunning restarts a rejected relay. Each start reloads the state topic, so the relay resumes
+// once a recovery has accepted the slot.
+func (s *Supervisor) keepRunning(ctx context.Context, r *Relay) {
+	var logged string
+	for wait := s.Interval; ctx.Err() == nil; sleep.For(ctx, wait) {
+		start := time.Now()
+		err := r.Run(ctx)
+		if err == nil {
+			return
+		}
+		if wait = min(2*wait, 5*s.Interval); err.Error() != logged || time.Since(start) > time.Minute {
+			logged, wait = err.Error(), s.Interval
+			r.cfg.Logger.ErrorContext(ctx, "relay: source is stopped", "error", err)
+		}
+	}
+}

@@ -1,0 +1,65 @@
+package relay
+
+import (
+	"context"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/kafka/topics"
+)
+
+// Tail is the last acknowledged record in a partition of a source's topic.
+type Tail struct {
+	Offset int64     `json:"offset"`
+	At     time.Time `json:"at"`
+}
+
+// tails tracks the Tail of each partition. A broker that does not flush its writes can lose records
+// in a power failure and keep the position after them, while the source's database loses nothing.
+type tails struct {
+	mu   sync.Mutex
+	last map[int32]Tail
+}
+
+func (t *tails) set(partition int32, tail Tail) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.last == nil {
+		t.last = map[int32]Tail{}
+	}
+	t.last[partition] = tail
+}
+
+func (t *tails) snapshot() map[int32]Tail {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return maps.Clone(t.last)
+}
+
+// eventRetention is the retention period of the topics that Ebb creates for sources.
+const eventRetention = 7 * 24 * time.Hour
+
+// checkTails rejects a source's slot if its topic has lost records that the position covers.
+func checkTails(ctx context.Context, cfg Config, client *kgo.Client, stored *Position) error {
+	if cfg.Source == nil || stored == nil || len(stored.Tails) == 0 {
+		return nil
+	}
+	topic := cfg.Source.Topic()
+	ends, err := topics.Offsets(ctx, kadm.NewClient(client).ListEndOffsets, topic)
+	if err != nil {
+		return err
+	}
+	for partition, tail := range stored.Tails {
+		end := ends[topic][partition].Offset
+		// The embedded broker restarts a partition at offset 0 once all of its records have expired.
+		if expired := end == 0 && time.Since(tail.At) > eventRetention; end <= tail.Offset && !expired {
+			return reject(SlotAhead, "topic %s partition %d ends at offset %d, but Kafka had acknowledged offset %d: events were lost "+
+				"after slot %q had passed them; run %s to publish them", topic, partition, end, tail.Offset, cfg.Slot, cfg.recoverCommand())
+		}
+	}
+	return nil
+}

@@ -1,0 +1,41 @@
+package relay
+
+import (
+	"errors"
+
+	"github.com/jackc/pglogrepl"
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+)
+
+// baseTypeSQL selects the wire type of a user-defined type: the base type for a domain, and text
+// for enums and string types.
+const baseTypeSQL = `WITH RECURSIVE base AS (
+		SELECT oid, typtype, typcategory, typbasetype FROM pg_type WHERE oid = $1
+		UNION ALL
+		SELECT t.oid, t.typtype, t.typcategory, t.typbasetype FROM base b JOIN pg_type t ON t.oid = b.typbasetype WHERE b.typtype = 'd'
+	)
+	SELECT CASE WHEN typcategory IN ('E', 'S') THEN $2 ELSE oid END FROM base WHERE typtype <> 'd'`
+
+func (s *stream) baseType(oid uint32) (base uint32, err error) {
+	err = s.queryRow(baseTypeSQL, []any{oid, uint32(pgtype.TextOID)}, &base)
+	if errors.Is(err, pgx.ErrNoRows) {
+		return droppedType(s.types[oid]), nil
+	}
+	return base, err
+}
+
+// droppedType returns the wire type of a type that was dropped after the row was written, as
+// migrations that change an enum do. The message names the base type of a domain.
+func droppedType(m *pglogrepl.TypeMessage) uint32 {
+	if m == nil {
+		return 0
+	}
+	if m.Namespace != "" { // not pg_catalog; CheckTable admits only enums and string types
+		return pgtype.TextOID
+	}
+	if t, ok := pgtype.NewMap().TypeForName(m.Name); ok {
+		return t.OID
+	}
+	return 0
+}

@@ -1,0 +1,192 @@
+package health
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/debezium/monitor"
+	"github.com/ebbline/ebb/internal/heartbeat"
+	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/sources"
+)
+
+// SourceWatcher probes the registered sources and maintains a readiness check and metrics for each.
+type SourceWatcher struct {
+	Pool *pgxpool.Pool
+	Slot string
+	// Kafka is used to check external topics. If it is nil, they are not watched.
+	Kafka *kgo.Client
+	// Stream returns the health of a source's stream. It is nil unless this process is a relay.
+	Stream func(aggregate string) error
+	// Only limits the watcher to these aggregate types, unless it is empty. Each must have a stream.
+	Only   []string
+	Ops    *lifecycle.Ops
+	Logger *slog.Logger
+
+	mu      sync.Mutex
+	watched map[string]*watched // by aggregate type
+}
+
+// watched is the latest probe of a source. Its fields are guarded by SourceWatcher.mu.
+type watched struct {
+	version *sources.Version
+	state   Source
+	next    time.Time // when the next probe is due
+	probing bool
+}
+
+// Intervals of a SourceWatcher. A failing source is probed at every tick.
+const (
+	watchTick     = time.Second
+	probeInterval = 10 * time.Second
+)
+
+// Run watches the sources until ctx is canceled, and returns nil.
+func (w *SourceWatcher) Run(ctx context.Context) error {
+	var probes sync.WaitGroup
+	defer probes.Wait()
+	var failure logonce.Failure
+	for {
+		bounded, cancel := context.WithTimeout(ctx, writeTimeout)
+		set, err := sources.Load(bounded, w.Pool)
+		cancel()
+		failure.Observe(ctx, w.Logger, err, "failed to read sources")
+		if err == nil {
+			// Each probe has a goroutine, so that an unresponsive server does not delay the others.
+			for _, v := range w.follow(set) {
+				probes.Go(func() { w.record(ctx, v, w.probe(ctx, v)) })
+			}
+		}
+		if !sleep.For(ctx, watchTick) {
+			return nil
+		}
+	}
+}
+
+// follow adds and removes readiness checks to match set, and returns the sources to probe now.
+func (w *SourceWatcher) follow(set sources.Set) (due []*sources.Version) {
+	wanted := map[string]*sources.Version{}
+	for _, aggregate := range w.Only {
+		wanted[aggregate] = set.Get(aggregate)
+	}
+	for _, v := range set.Active() {
+		if len(w.Only) == 0 && (v.HasStream() || v.Outbox == nil && w.Kafka != nil) {
+			wanted[v.Aggregate] = v
+		}
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	previous := w.watched
+	w.watched = map[string]*watched{}
+	for aggregate, v := range wanted {
+		s := previous[aggregate]
+		if s == nil {
+			s = &watched{version: v, state: Source{Unchecked: true}}
+			s.state.fail(SourceUnchecked, "not checked yet", "wait for the first check")
+			w.Ops.Check(heartbeat.CheckSource(aggregate), func(context.Context) error { return w.healthy(aggregate) })
+		}
+		if !s.probing && (s.version.Number != v.Number || !time.Now().Before(s.next)) {
+			s.version, s.probing, due = v, true, append(due, v)
+		}
+		w.watched[aggregate] = s
+	}
+	for aggregate := range previous {
+		if wanted[aggregate] == nil {
+			w.Ops.Remove(heartbeat.CheckSource(aggregate))
+		}
+	}
+	return due
+}
+
+func (w *SourceWatcher) probe(ctx context.Context, v *sources.Version) (s Source) {
+	if len(w.Only) > 0 && (v.Removed || !v.HasStream()) {
+		s.fail(SourceUnchecked, "not a registered source with a table of its own", "correct --source, or run `ebb source apply`")
+		return s
+	}
+	p := Probe{DB: w.Pool, Slot: w.Slot}
+	switch {
+	case v.Outbox == nil:
+		p.Kafka = w.Kafka
+	case w.Stream == nil:
+		// Without heartbeats, the probe reports an unresolved database as unchecked.
+		instances, _ := heartbeat.Instances(ctx, w.Pool)
+		p.Services = slices.DeleteFunc(instances, func(in heartbeat.Instance) bool { return in.Service == heartbeat.Monitor })
+	}
+	s = p.Check(ctx, v.Spec)
+	if w.Stream != nil { // the stream itself knows why it has no reader or no database
+		s.Problems = slices.DeleteFunc(s.Problems, func(p monitor.Problem) bool { return p.ID == monitor.Inactive || s.Unchecked })
+	}
+	return s
+}
+
+func (w *SourceWatcher) record(ctx context.Context, v *sources.Version, state Source) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	s := w.watched[v.Aggregate]
+	if s == nil || ctx.Err() != nil {
+		return
+	}
+	for _, p := range state.Problems {
+		if s.next.IsZero() || !slices.ContainsFunc(s.state.Problems, func(old monitor.Problem) bool { return old.ID == p.ID }) {
+			w.Logger.WarnContext(ctx, "source problem: "+p.What, "source", v.Aggregate, "problem", p.ID, "fix", p.Fix)
+		}
+	}
+	if s.state, s.probing, s.next = state, false, time.Now(); state.Err() == nil {
+		s.next = s.next.Add(probeInterval)
+	}
+}
+
+func (w *SourceWatcher) healthy(aggregate string) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if s := w.watched[aggregate]; s != nil {
+		return w.err(s)
+	}
+	return errors.New("source was removed")
+}
+
+func (w *SourceWatcher) err(s *watched) error {
+	if err := s.state.Err(); err != nil || w.Stream == nil || !s.version.HasStream() {
+		return err
+	}
+	return w.Stream(s.version.Aggregate)
+}
+
+var (
+	sourceUpDesc = prometheus.NewDesc("ebb_source_up",
+		"Whether the source's events can reach Kafka (1) or not (0).", []string{"source"}, nil)
+	sourceLagDesc = prometheus.NewDesc("ebb_source_slot_lag_bytes",
+		"Bytes of WAL that the reader of the source's replication slot has not confirmed.", []string{"source"}, nil)
+)
+
+// Describe implements prometheus.Collector.
+func (*SourceWatcher) Describe(ch chan<- *prometheus.Desc) {
+	ch <- sourceUpDesc
+	ch <- sourceLagDesc
+}
+
+// Collect implements prometheus.Collector. It omits what this process has not checked.
+func (w *SourceWatcher) Collect(ch chan<- prometheus.Metric) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for aggregate, s := range w.watched {
+		if w.err(s) != nil {
+			ch <- prometheus.MustNewConstMetric(sourceUpDesc, prometheus.GaugeValue, 0, aggregate)
+		} else if !s.state.Unchecked {
+			ch <- prometheus.MustNewConstMetric(sourceUpDesc, prometheus.GaugeValue, 1, aggregate)
+		}
+		if slot := s.state.Slot; slot != nil && slot.Exists {
+			ch <- prometheus.MustNewConstMetric(sourceLagDesc, prometheus.GaugeValue, float64(slot.LagBytes()), aggregate)
+		}
+	}
+}
