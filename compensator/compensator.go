@@ -14,14 +14,14 @@ import (
 	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/internal/logonce"
 	"github.com/ebbline/ebb/internal/names"
-	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 )
 
-// Decoder decodes Ebb's own event types.
+// Decoder decodes the records of sources and Ebb's own event types.
 type Decoder interface {
+	inbox.Decoder
 	DecodeMessage(ctx context.Context, payload []byte) (schemas.Event, error)
 }
 
@@ -39,7 +39,7 @@ type Config struct {
 	// Brokers and KafkaOptions configure the Kafka client. Brokers is required.
 	Brokers      []string
 	KafkaOptions []kgo.Opt
-	// Group is the consumer group. The default is "ebb.compensator".
+	// Group is the consumer group of the compensation topic. The default is "ebb.compensator".
 	Group string
 	// SweepInterval is the sweep interval. The default is 1s.
 	SweepInterval time.Duration
@@ -89,10 +89,10 @@ func (c Config) validate() error {
 // Compensator undoes the steps of failed sagas. Create one with New, then call Run once.
 type Compensator struct {
 	cfg          Config
-	reader       *groupconsumer.Consumer
 	destinations *destinations.Runner
-	// polledAt is when the records being handled were first tried; zero between polls.
-	polledAt time.Time
+
+	mu      sync.Mutex
+	cancels map[string]*cancelReader // by aggregate type
 }
 
 // New validates cfg and returns a Compensator. It does not connect.
@@ -102,15 +102,7 @@ func New(cfg Config) (*Compensator, error) {
 	}
 	c := &Compensator{cfg: cfg.withDefaults()}
 	c.destinations = destinations.New(destinations.Config{Versions: cfg.Store, Run: c.undo, Logger: c.cfg.Logger})
-	reader, err := groupconsumer.New(groupconsumer.Config{
-		Brokers: c.cfg.Brokers, Options: c.cfg.KafkaOptions, Group: c.cfg.Group, Logger: c.cfg.Logger,
-		Topics: []string{schemas.TopicOrder, schemas.TopicCompensation},
-		Offsets: func(ctx context.Context) (map[groupconsumer.TopicPartition]groupconsumer.Offset, error) {
-			return inbox.Offsets(ctx, c.cfg.Store, c.cfg.Group)
-		},
-		Skip: c.canSkip, Handle: c.handleRecords,
-	})
-	c.reader = reader
+	_, err := c.newSignalReader(nil)
 	return c, err
 }
 
@@ -120,7 +112,7 @@ func (c *Compensator) Run(ctx context.Context) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	var loops sync.WaitGroup
-	loops.Go(func() { stop(c.reader.Run(ctx)) })
+	loops.Go(func() { stop(c.read(ctx)) })
 	loops.Go(func() { c.sweep(ctx) })
 	loops.Go(func() { stop(c.destinations.Run(ctx)) })
 	loops.Wait()

@@ -5,9 +5,11 @@
 // When a destination rejects a step or a customer cancels an order, the transaction that records it
 // marks the saga FAILING, which prevents new forward calls. This package drives the compensation:
 //
-//   - signals.go consumes two topics. A CompensationRequested on outbox.event.compensation moves
-//     the saga to COMPENSATING, unless compensation is on hold. A cancel on outbox.event.order
-//     marks the order's sagas FAILING and leaves a cancel marker for events not yet consumed.
+//   - signals.go consumes outbox.event.compensation. A CompensationRequested moves the saga to
+//     COMPENSATING, unless compensation is on hold.
+//   - readers.go consumes the topic of every source with canceled_by, each in its own consumer
+//     group. A cancel marks the aggregate's earlier sagas FAILING and leaves a cancel marker for
+//     events not yet consumed. The sample's topic is read in the group of the compensation topic.
 //   - undo.go makes each destination's undo calls as package saga releases them, until the saga is
 //     COMPENSATED.
 //   - A sweeper runs every second and applies the same transitions to sagas that have been FAILING

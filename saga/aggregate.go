@@ -18,6 +18,7 @@ type Aggregate struct {
 	//   - the saga that the transition applies to
 	//   - for Ingest, sagas at or above the event's version, because a later event that was already
 	//     sent supersedes it
+	//   - all creates, if one is open or compensated or CancelMarker is set
 	//   - for Record, completed sagas after an open create, because its rejection compensates them
 	//   - for Cancel and operator actions, all sagas
 	Sagas []*Saga

@@ -97,13 +97,14 @@ func (a *Aggregate) IsQueued(id ID, dest string) bool {
 }
 
 // isQueued reports whether an earlier saga of the aggregate is being compensated, or is open at the
-// destination (G8).
+// destination (G8). A create also waits for the outcome of earlier creates, so that their undo cannot
+// follow its calls.
 func (a *Aggregate) isQueued(s *Saga, t *Step) bool {
 	for _, e := range a.Sagas {
 		if !before(e, s) {
 			break
 		}
-		if e.State.BeingCompensated() {
+		if e.State.BeingCompensated() || s.Kind == Create && e.isUndecidedCreate() && a.skip != skipAwaitCreate {
 			return true
 		}
 		if d := e.Step(t.Dest, Do); d != nil && !d.State.Terminal() && !d.Superseded {
@@ -114,6 +115,10 @@ func (a *Aggregate) isQueued(s *Saga, t *Step) bool {
 		}
 	}
 	return false
+}
+
+func (s *Saga) isUndecidedCreate() bool {
+	return s.Kind == Create && (s.State == Running || s.PendingDecision != "")
 }
 
 // keyExpired reports whether a resend could duplicate the effect because the key has expired at the

@@ -36,7 +36,7 @@ func (a *Aggregate) StartCompensation(env Env, id ID) {
 }
 
 // failFrom requests compensation of s after step t is rejected. If s is a create, this extends to
-// all later sagas of the aggregate.
+// the aggregate's later sagas up to its next create.
 func (a *Aggregate) failFrom(env Env, s *Saga, t *Step, c Outcome, reason string) {
 	cause := *t
 	a.startFailing(env, s, cause, c, reason)
@@ -45,6 +45,8 @@ func (a *Aggregate) failFrom(env Env, s *Saga, t *Step, c Outcome, reason string
 	}
 	for _, x := range a.Sagas {
 		switch {
+		case x.Kind == Create && before(s, x) && a.skip != skipFreshStart:
+			return
 		case !before(s, x) || !x.isForward():
 		case a.pastPivot(x):
 			x.deferToOperator(0, createRejected)

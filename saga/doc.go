@@ -67,7 +67,8 @@
 //   - G7: Undo steps are released in reverse Seq order. A blocked undo delays only the steps it
 //     depended on.
 //   - G8: A do step is not claimed while an earlier saga of its aggregate is open at the same
-//     destination or is being compensated.
+//     destination or is being compensated. A create also waits until earlier creates have completed
+//     or been compensated, and is not affected by their rejection.
 //   - G9: COMPLETED means that every do step in the plan is done. COMPENSATED means that every do
 //     step is terminal and every effect was undone, has `undo: none`, or was left in place by
 //     SkipStep. An open saga always has a due step, a call in flight or Attention set, or waits for

@@ -24,6 +24,9 @@ const (
 	SkipUndoByKey        = skipUndoByKey
 	SkipDoubt            = skipDoubt
 	SkipLoss             = skipLoss
+	SkipFreshStart       = skipFreshStart
+	SkipAwaitCreate      = skipAwaitCreate
+	SkipStrayCancel      = skipStrayCancel
 )
 
 // Skip disables a rule in the aggregate's transitions.

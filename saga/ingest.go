@@ -26,6 +26,7 @@ type Planned struct {
 // event by expectBy. Ingest is idempotent (G11).
 //
 // A saga below CancelMarker, or after a rejected create, starts as COMPENSATED and makes no calls.
+// A new create starts afresh, unless it follows a cancel that canceled no create: then its steps park.
 func (a *Aggregate) Ingest(env Env, ev Event, plan []Planned, dest string, expectBy Instant) {
 	s := a.Find(ev.ID)
 	if s == nil {
@@ -36,6 +37,8 @@ func (a *Aggregate) Ingest(env Env, ev Event, plan []Planned, dest string, expec
 		if later := a.claimedAfter(s, t); later != nil {
 			t.park("superseded: a later event for the aggregate was sent first")
 			t.Superseded = true
+		} else if a.followsStrayCancel(s) {
+			t.park("the aggregate was canceled before it was created; retry the step if this create is meant to run, or compensate the saga")
 		}
 	}
 	a.advance(env)
@@ -65,13 +68,26 @@ func (a *Aggregate) cancellationReason(s *Saga) string {
 	if s.Version < a.CancelMarker && a.skip != skipCancelMarker {
 		return "canceled before the event was consumed"
 	}
-	for _, c := range a.Sagas {
-		rejected := c.Kind == Create && c.CancelVersion <= 0 && (c.State.BeingCompensated() || c.State == Compensated)
-		if rejected && before(c, s) && a.skip != skipScope {
+	if s.Kind == Create && a.skip != skipFreshStart || a.skip == skipScope {
+		return ""
+	}
+	for _, c := range slices.Backward(a.Sagas) {
+		if c.Kind != Create || !before(c, s) {
+			continue
+		}
+		if c.CancelVersion <= 0 && (c.State.BeingCompensated() || c.State == Compensated) {
 			return createRejected
 		}
+		break
 	}
 	return ""
+}
+
+// followsStrayCancel reports whether s is a create that was written after a cancel which canceled no
+// create. The service may have written the two in the wrong order.
+func (a *Aggregate) followsStrayCancel(s *Saga) bool {
+	return s.Kind == Create && a.CancelMarker != 0 && a.skip != skipStrayCancel &&
+		!slices.ContainsFunc(a.Sagas, func(c *Saga) bool { return c.Kind == Create && c.Version < a.CancelMarker })
 }
 
 // ErrAlreadyPlanned is returned by Join if the destination is already in the saga's plan.

@@ -145,6 +145,7 @@ func (w *world) holds(t *saga.Step) bool {
 
 // deliverDo simulates the API applying a do request.
 func (w *world) deliverDo(e, d int) {
+	w.checkCreate(e, d)
 	w.effect[e][d] = applied
 	w.did[e][d] = min(w.did[e][d]+1, 3)
 	if w.did[e][d] > 1 {
@@ -164,6 +165,22 @@ func (w *world) deliverDo(e, d int) {
 	for x := range maxDests {
 		if me, p := (undoUnit{e, d}), (undoUnit{e, x}); w.undid[e][x] > 0 && w.dependsOn(me, p) && !again {
 			w.violate("G7: %s was done after %s, which it depended on, was undone", me, p)
+		}
+	}
+}
+
+// checkCreate checks that a create takes effect only after the outcome and the undo of earlier
+// creates, and only at an operator's request if the cancel precedes all creates.
+func (w *world) checkCreate(e, d int) {
+	if !w.b.lifecycle || w.b.kinds[e] != saga.Create {
+		return
+	}
+	if w.b.cancel != 0 && w.b.cancel < version(0) && w.retries == 0 {
+		w.violate("%s was done after a cancel of no create", undoUnit{e, d})
+	}
+	for x := range e {
+		if s := w.saga(x); s.Kind == saga.Create && s.State.Open() && w.compensations == 0 && (w.b.cancel < version(e) || !w.canceled) {
+			w.violate("G8: %s was done while create e%d is %s", undoUnit{e, d}, x+1, s.State)
 		}
 	}
 }
@@ -287,6 +304,9 @@ func (w *world) checkNoEffect(s *saga.Saga, e int) {
 func (w *world) checkScope(stands func(*saga.Saga) bool) {
 	compensatedCreate := false
 	for _, s := range w.agg.Sagas {
+		if s.Kind == saga.Create {
+			compensatedCreate = false // a new create starts afresh
+		}
 		switch {
 		case w.past(s) && stands(s):
 			if w.cancels(s) && s.PendingCancelVersion != w.b.cancel {
@@ -372,7 +392,7 @@ func (w *world) canProgress(s *saga.Saga, seen uint8) bool {
 
 // blocks reports whether the earlier saga x blocks a step of s.
 func (w *world) blocks(x, s *saga.Saga) bool {
-	if x.State.BeingCompensated() {
+	if x.State.BeingCompensated() || s.Kind == saga.Create && x.Kind == saga.Create && (x.State == saga.Running || x.PendingDecision != "") {
 		return true
 	}
 	for _, t := range s.Steps {

@@ -132,6 +132,27 @@ func TestG09_FinishesOrRequiresOperator(t *testing.T) {
 	})
 }
 
+// recreated plans a create at A and then B, a second create at A, and a change at B.
+func recreated(b *bounds) {
+	plans([]saga.Rules{after(), after("A")}, []int{0, 1}, []int{0}, []int{1})(b)
+	b.kinds[1], b.lifecycle = saga.Create, true
+}
+
+func strayCancel(b *bounds) { b.cancel, b.lifecycle = 5, true }
+
+// A new create runs once a rejected or canceled one has been undone. After a cancel of no create, it
+// requires an operator.
+func TestG08_NewCreateStartsAfresh(t *testing.T) {
+	t.Parallel()
+	checkAll(t, map[string]bounds{
+		"1 fault, no cancel":             orders(recreated, faults(1), cancelAt(0)),
+		"1 fault, cancel in between":     orders(recreated, faults(1), cancelAt(15)),
+		"cancel of all":                  orders(recreated),
+		"cancel in between, past pivot":  orders(recreated, cancelAt(15), pivot(0), resolutions(1), func(b *bounds) { b.compensations = 1 }),
+		"1 fault, cancel first, retries": orders(strayCancel, faults(1), parks(0, 2)),
+	})
+}
+
 func TestG08_DeliversEventsInOrder(t *testing.T) {
 	t.Parallel()
 	checkAll(t, map[string]bounds{
@@ -386,6 +407,9 @@ func TestModel_DetectsMutations(t *testing.T) {
 		"skipRecheck":          {saga.SkipRecheck, orders(faults(2), repartitioned)},
 		"skipCancelMarker":     {saga.SkipCancelMarker, orders(faults(2), repartitioned)},
 		"skipScope":            {saga.SkipScope, orders(faults(2), repartitioned)},
+		"skipFreshStart":       {saga.SkipFreshStart, orders(recreated, cancelAt(0))},
+		"skipAwaitCreate":      {saga.SkipAwaitCreate, orders(recreated, cancelAt(0))},
+		"skipStrayCancel":      {saga.SkipStrayCancel, orders(strayCancel)},
 		"skipExpected":         {saga.SkipExpected, orders(faults(2), repartitioned)},
 		"skipReverse":          {saga.SkipReverse, orders(faults(2), independent)},
 		"skipAwait":            {saga.SkipAwait, orders(faults(2), repartitioned)},

@@ -68,8 +68,12 @@ func (w *world) ingest(e, d int) {
 		w.applied(w.agg.Join(w.env(), eventID(e), p), saga.ErrAlreadyPlanned, saga.ErrAlreadyCompensated, saga.ErrSuperseded)
 		return
 	}
-	ev := saga.Event{ID: eventID(e), Type: "Event", Kind: w.b.kinds[e], Version: version(e)}
-	w.agg.Ingest(w.env(), ev, w.plan[e][d], destNames[d], deadline)
+	for x := range e + 1 {
+		if x == e || w.b.lifecycle && w.b.kinds[x] == saga.Create {
+			ev := saga.Event{ID: eventID(x), Type: "Event", Kind: w.b.kinds[x], Version: version(x)}
+			w.agg.Ingest(w.env(), ev, w.plan[x][d], destNames[d], deadline)
+		}
+	}
 }
 
 // epoch returns the epoch at which c was claimed, which is either current or stale.

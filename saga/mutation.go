@@ -24,4 +24,7 @@ const (
 	skipDoubt                     // a lost step record is treated as no effect
 	skipLoss                      // a possibly lost success is treated as no effect
 	skipUndoByKey                 // a step to be undone by key is treated as no effect
+	skipFreshStart                // a rejected create also voids later creates
+	skipAwaitCreate               // a create does not wait for the outcome of an earlier one
+	skipStrayCancel               // a create runs after a cancel that canceled no create
 )

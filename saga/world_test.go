@@ -52,6 +52,9 @@ type bounds struct {
 	// cancel is the version of a cancel that may arrive at any time, or zero. Event e has version
 	// 10*(e+1).
 	cancel int64
+	// lifecycle makes each consumer apply earlier creates and the cancel before it reads an event, as
+	// the store does for a service that may create an aggregate again.
+	lifecycle bool
 	// messages models CompensationRequested as a message that may be delivered, duplicated or lost.
 	// Otherwise FAILING sagas start compensating at any time.
 	messages bool

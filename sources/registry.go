@@ -112,6 +112,27 @@ func (s Set) OnTopic(topic string) []*Version {
 	return active
 }
 
+// WithCancelGroup returns the active sources whose cancels are read in a names.CancelGroup. Those of
+// the sample are read together with Ebb's own records.
+func (s Set) WithCancelGroup() []*Version {
+	return slices.DeleteFunc(s.Active(), func(v *Version) bool { return v.Sample || len(v.CanceledBy) == 0 })
+}
+
+// First returns the first version of a source that matches, or nil.
+func (s Set) First(aggregate string, match func(*Spec) bool) *Version {
+	for _, v := range s {
+		if v.Aggregate == aggregate && match(v.Spec) {
+			return v
+		}
+	}
+	return nil
+}
+
+// FirstWithCancels returns the first version with canceled_by on the topic of v, or nil.
+func (s Set) FirstWithCancels(v *Version) *Version {
+	return s.First(v.Aggregate, func(x *Spec) bool { return len(x.CanceledBy) > 0 && x.Topic() == v.Topic() })
+}
+
 // HasSample reports whether the bundled order service is an active source.
 func (s Set) HasSample() bool {
 	return slices.ContainsFunc(s.Active(), func(v *Version) bool { return v.Sample })

@@ -32,6 +32,9 @@ func Group(name string) string { return GroupPrefix + name }
 // OutcomeGroup returns the consumer group of a source's outcome webhook.
 func OutcomeGroup(aggregate string) string { return Group("outcomes." + aggregate) }
 
+// CancelGroup returns the consumer group in which the compensator reads a source's cancels.
+func CancelGroup(aggregate string) string { return Group("compensator." + aggregate) }
+
 // Stream names the objects that carry one source's outbox table to Kafka.
 type Stream struct {
 	Slot, Publication, Connector, ConnectorPrefix string

@@ -213,13 +213,17 @@ func (r Redriver) redrive(ctx context.Context, id int64, record storedRecord, dr
 	if record.Topic == schemas.TopicSaga {
 		return r.redriveOutcome(ctx, id, record.Record, dryRun, by)
 	}
-	events, err := r.events(ctx, record)
+	set, err := r.Store.Sources(ctx)
+	if err != nil {
+		return "", err
+	}
+	events, err := r.events(ctx, set, record)
 	if err != nil {
 		return "", err
 	}
 	var recipients []string
 	for _, e := range events {
-		to, err := r.preview(ctx, e)
+		to, err := r.preview(ctx, set, e)
 		if err != nil {
 			return "", err
 		}
@@ -237,11 +241,7 @@ func (r Redriver) redrive(ctx context.Context, id int64, record storedRecord, dr
 }
 
 // events returns a record's event for each source that owns it. There is at least one.
-func (r Redriver) events(ctx context.Context, record storedRecord) (events []*sagastore.Event, err error) {
-	set, err := r.Store.Sources(ctx)
-	if err != nil {
-		return nil, err
-	}
+func (r Redriver) events(ctx context.Context, set sources.Set, record storedRecord) (events []*sagastore.Event, err error) {
 	for _, source := range set.OnTopic(record.Topic) {
 		e, err := inbox.Mapping{Source: source.Spec, Decoder: r.Decoder}.Event(ctx, record.Record)
 		if errors.Is(err, inbox.ErrNoEvent) {
@@ -262,15 +262,19 @@ func (r Redriver) events(ctx context.Context, record storedRecord) (events []*sa
 }
 
 // preview returns the recipients of a redriven event, or "" if there are none.
-func (r Redriver) preview(ctx context.Context, e *sagastore.Event) (string, error) {
-	if sagastore.EventKindOf(sources.Sample(), e.Type) == saga.Canceling {
-		return "", skipError("cancel events cannot be redriven; run `ebb cancel " + e.Aggregate.ID + " --reason TEXT`, then dismiss it")
-	}
+func (r Redriver) preview(ctx context.Context, set sources.Set, e *sagastore.Event) (string, error) {
 	destinations, err := r.Store.DestinationsOf(ctx, e)
-	if err != nil || len(destinations) == 0 {
+	switch {
+	case err != nil:
 		return "", err
-	}
-	if e.NoPayload != nil {
+	case r.Store.RedriveCancels(e):
+		return strings.Join(append([]string{"cancels its " + e.Aggregate.Type}, destinations...), ", "), nil
+	case len(destinations) == 0 && sagastore.EventKindOf(set.Get(e.Aggregate.Type).Spec, e.Type) == saga.Canceling:
+		return "", skipError("the cancel predates canceled_by; if it still applies, run `ebb cancel " + e.Aggregate.Type + "/" + e.Aggregate.ID +
+			" --reason TEXT`, then dismiss it")
+	case len(destinations) == 0:
+		return "", nil
+	case e.NoPayload != nil:
 		return "", skipError(e.NoPayload.Error())
 	}
 	admission, err := r.Store.PreviewRedrive(ctx, e)

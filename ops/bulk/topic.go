@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/kafka/topicread"
+	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -38,6 +39,10 @@ func (t Topic) Backfill(ctx context.Context, destination *sagastore.Version, fro
 	if err != nil {
 		return 0, err
 	}
+	canceled, err := t.ignoredCancels(ctx, mapping, mark, from)
+	if err != nil {
+		return 0, err
+	}
 	var found []*sagastore.Event
 	store := func() {
 		n, failed := t.store(ctx, found)
@@ -53,6 +58,9 @@ func (t Topic) Backfill(ctx context.Context, destination *sagastore.Version, fro
 			return
 		}
 		e.Origin.TopicID = mark.TopicID
+		if c := canceled[e.Aggregate]; c != nil && precedes(e, c) {
+			return
+		}
 		found = append(found, e)
 		if len(found) == backfillBatchSize {
 			store()
@@ -60,6 +68,38 @@ func (t Topic) Backfill(ctx context.Context, destination *sagastore.Version, fro
 	}, topic)
 	store()
 	return stored, errors.Join(readErr, err)
+}
+
+// ignoredCancels returns each aggregate's latest cancel among those that predate canceled_by. They
+// undo nothing, but the events that they canceled must not be backfilled.
+func (t Topic) ignoredCancels(ctx context.Context, m inbox.Mapping, mark *sagastore.Watermark, from time.Time,
+) (latest map[sagastore.Key]*sagastore.Event, err error) {
+	latest = map[sagastore.Key]*sagastore.Event{}
+	if len(m.Source.CanceledBy) == 0 || m.Source.Sample {
+		return latest, nil
+	}
+	readErr := topicread.Since(ctx, t.Client, from, func(r *kgo.Record) {
+		if err != nil || !m.MayCancel(r) {
+			return
+		}
+		var e *sagastore.Event
+		if e, err = readEvent(ctx, m, r); e == nil || !slices.Contains(m.Source.CanceledBy, e.Type) {
+			return
+		}
+		e.Origin.TopicID, e.Payload = mark.TopicID, nil
+		if known := latest[e.Aggregate]; t.Store.KindOf(e) != saga.Canceling && (known == nil || known.ID != e.ID && precedes(known, e)) {
+			latest[e.Aggregate] = e
+		}
+	}, m.Source.Topic())
+	return latest, errors.Join(readErr, err)
+}
+
+// precedes orders two events of one aggregate.
+func precedes(x, y *sagastore.Event) bool {
+	if x.Unversioned && x.Origin.Partition != y.Origin.Partition {
+		return !x.CreatedAt.After(y.CreatedAt)
+	}
+	return x.Version < y.Version
 }
 
 // readEvent returns nil without an error if the record is not a valid event of the source.

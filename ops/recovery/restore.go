@@ -14,6 +14,7 @@ import (
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/sources"
 )
 
 // reader is a destination's consumer group.
@@ -44,8 +45,8 @@ func (r *Recovery) restoreSagas(ctx context.Context, _ *Report, _ *dbidentity.Id
 		bySource[v.Aggregate] = append(bySource[v.Aggregate], d)
 	}
 	for aggregate, readers := range bySource {
-		mapping := inbox.Mapping{Source: set.Get(aggregate).Spec, Decoder: r.cfg.Codec}
-		topic := mapping.Source.Topic()
+		source := set.Get(aggregate)
+		topic := source.Topic()
 		topics, err := r.admin.ListTopics(ctx, topic)
 		if err != nil {
 			return err
@@ -57,7 +58,7 @@ func (r *Recovery) restoreSagas(ctx context.Context, _ *Report, _ *dbidentity.Id
 			}
 			return at(slices.MinFunc(readers, func(a, b reader) int { return int(at(a).Next - at(b).Next) }))
 		}
-		ingest := func(records []*kgo.Record) error { return r.ingest(ctx, mapping, readers, ids, records) }
+		ingest := func(records []*kgo.Record) error { return r.ingest(ctx, source, readers, ids, records) }
 		if err := r.read(ctx, topic, earliest, ingest); err != nil {
 			return err
 		}
@@ -66,14 +67,17 @@ func (r *Recovery) restoreSagas(ctx context.Context, _ *Report, _ *dbidentity.Id
 }
 
 // ingest stores records for all consumers of their source in one transaction.
-func (r *Recovery) ingest(ctx context.Context, m inbox.Mapping, readers []reader, ids map[string][16]byte, records []*kgo.Record) error {
-	list, err := m.Records(ctx, records)
+func (r *Recovery) ingest(
+	ctx context.Context, source *sources.Version, readers []reader, ids map[string][16]byte, records []*kgo.Record,
+) error {
+	list, err := inbox.Mapping{Source: source.Spec, Decoder: r.cfg.Codec}.Records(ctx, records)
 	if err != nil {
 		return err
 	}
 	polls := make([]sagastore.Poll, len(readers))
 	for i, d := range readers {
 		polls[i] = sagastore.Poll{Reader: sagastore.Reader{Name: d.group(), Destination: d.destination, TopicIDs: ids}, Records: list}
+		polls[i].Source, polls[i].DeferCancels = source, true
 	}
 	_, err = r.cfg.Store.Ingest(ctx, polls...)
 	return err

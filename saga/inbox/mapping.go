@@ -65,7 +65,7 @@ func (m Mapping) Event(ctx context.Context, r *kgo.Record) (*sagastore.Event, er
 		Version: meta.Version, Unversioned: meta.Unversioned, TraceParent: meta.TraceParent, CreatedAt: meta.Time, OccurredAt: meta.OccurredAt,
 		Origin: sagastore.Origin{Position: PositionOf(r), Timestamp: r.Timestamp},
 	}
-	_, e.Origin.Released = p.headers[schemas.HeaderRowTime]
+	e.Origin.RowTime = p.rowTime()
 	e.Payload, err = p.payload(ctx)
 	if err == nil && p.fields.Payload.Path != nil {
 		err = p.checkSelected(ctx, e.Payload)
@@ -103,10 +103,22 @@ func (m Mapping) MayCancel(r *kgo.Record) bool {
 // Records converts Kafka records to saga store records. If only an event's body cannot be decoded
 // yet, the event is returned without it, and its steps wait until decoding succeeds.
 func (m Mapping) Records(ctx context.Context, records []*kgo.Record) ([]sagastore.Record, error) {
+	return m.records(ctx, records, func(*kgo.Record) bool { return true })
+}
+
+// Cancels is like Records, but skips the records that cannot be cancels.
+func (m Mapping) Cancels(ctx context.Context, records []*kgo.Record) ([]sagastore.Record, error) {
+	return m.records(ctx, records, m.MayCancel)
+}
+
+func (m Mapping) records(ctx context.Context, records []*kgo.Record, wanted func(*kgo.Record) bool) ([]sagastore.Record, error) {
 	out := make([]sagastore.Record, len(records))
 	var events []*sagastore.Event
 	for i, r := range records {
 		out[i].Position = PositionOf(r)
+		if out[i].Skip = !wanted(r); out[i].Skip {
+			continue
+		}
 		event, err := m.Event(ctx, r)
 		switch reason, invalid := errors.AsType[InvalidError](err); {
 		case errors.Is(err, ErrNoEvent):

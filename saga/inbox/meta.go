@@ -169,10 +169,7 @@ func (p *parser) occurredAt(ctx context.Context) (time.Time, error) {
 // recordTime returns the record timestamp, or the time of its row or in its ID if that is much
 // older, which indicates a republished event.
 func (p *parser) recordTime(id saga.ID) time.Time {
-	var at time.Time
-	if v, ok := p.headers[schemas.HeaderRowTime]; ok {
-		at, _ = time.Parse(time.RFC3339Nano, v)
-	}
+	at := p.rowTime()
 	if id := uuid.UUID(id); at.IsZero() && id.Version() == 7 {
 		at = time.Unix(id.Time().UnixTime())
 	}
@@ -180,6 +177,14 @@ func (p *parser) recordTime(id saga.ID) time.Time {
 		return at.UTC()
 	}
 	return p.record.Timestamp.UTC()
+}
+
+// rowTime returns the time that `ebb recover` gave a republished row, or zero.
+func (p *parser) rowTime() (at time.Time) {
+	if v, ok := p.headers[schemas.HeaderRowTime]; ok {
+		at, _ = time.Parse(time.RFC3339Nano, v)
+	}
+	return at
 }
 
 // zoneLayouts are the UTC offsets of RFC 3339, ISO 8601 and PostgreSQL's text form.

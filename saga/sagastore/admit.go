@@ -11,43 +11,96 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
+// role is what a consumer has to do with a record. The zero value skips it.
+type role struct {
+	plan []saga.Planned
+	// starts is set if the event's saga must be created, and cancels if it is a cancel to apply.
+	starts, cancels bool
+	// reports is set if the record is a dead letter to store.
+	reports bool
+}
+
+// roles returns the role of each record.
+//
+// A service may create an aggregate again after a rejection or a cancel. Every consumer therefore
+// applies creates and cancels even if its destination does not subscribe to them, so that it knows
+// them before the events that follow. The sample never does so, and leaves cancels to the compensator.
+func (c *catalog) roles(p Poll, plans [][]saga.Planned) []role {
+	out, set := make([]role, len(p.Records)), c.sourceSet()
+	for i, rec := range p.Records {
+		topicID := p.Reader.TopicIDs[rec.Topic]
+		switch {
+		case rec.DeadLetter != nil:
+			out[i].reports = p.Source == nil || !c.predatesSource(p.Source.Aggregate,
+				Origin{Position: rec.Position, Timestamp: rec.DeadLetter.Time, TopicID: topicID})
+		case rec.Event != nil:
+			e := *rec.Event
+			e.Origin.TopicID = topicID
+			out[i] = role{plan: plans[i], starts: planned(plans[i], p.Reader.Destination)}
+			if !set.Get(e.Aggregate.Type).Sample {
+				kind := c.kindOf(&e)
+				out[i].cancels = kind == saga.Canceling
+				out[i].starts = out[i].starts || kind == saga.Create && len(plans[i]) > 0 && p.Reader.Destination != ""
+			}
+		}
+	}
+	return out
+}
+
 // priorEvents holds what is known about the IDs and aggregates of incoming events.
 type priorEvents struct {
 	byID      knownEvents
+	cancels   knownCancels
 	timelines timelines
 }
 
-// queuePriorEvents queues the statements that fill the result.
-func queuePriorEvents(b *pgx.Batch, events ...*Event) priorEvents {
-	p := priorEvents{knownEvents{}, timelines{}}
+// queuePriorEvents queues the statements that fill the result, for events and for the aggregates of
+// cancels.
+func queuePriorEvents(b *pgx.Batch, events []*Event, canceled []Key) priorEvents {
+	p := priorEvents{knownEvents{}, knownCancels{}, timelines{}}
 	p.byID.queue(b, events)
-	p.timelines.queue(b, events)
+	p.cancels.queue(b, canceled)
+	p.timelines.queue(b, events, canceled...)
 	return p
 }
 
-// admit returns a copy of a poll's records in which only the events to apply are left, with their
-// final versions. The others are skipped or become dead letters.
-func (u *unitOfWork) admit(ctx context.Context, p Poll, plans [][]saga.Planned, prior priorEvents) ([]Record, error) {
+// admit returns a copy of a poll's records in which only the events and cancels to apply are left,
+// with their final versions. The others are skipped or become dead letters.
+func (u *unitOfWork) admit(ctx context.Context, p Poll, roles []role, prior priorEvents) ([]Record, error) {
 	out, events := slices.Clone(p.Records), make([]*Event, len(p.Records))
 	for i := range out {
 		rec := &out[i]
-		if planned(plans[i], p.Reader.Destination) {
+		if roles[i].starts || roles[i].cancels {
 			e := *rec.Event
 			e.Origin.TopicID = p.Reader.TopicIDs[rec.Topic]
 			rec.Event, events[i] = &e, &e
-		} else if rec.Event != nil {
+		} else if !roles[i].reports {
+			rec.DeadLetter = nil
 			rec.skip()
 		}
 	}
 	for _, i := range mergeByTime(events) {
-		if err := u.admitEvent(ctx, &out[i], prior); err != nil {
+		if err := u.admitRecord(ctx, &out[i], roles[i], prior); err != nil {
 			return nil, err
 		}
 	}
 	return out, nil
 }
 
-func (u *unitOfWork) admitEvent(ctx context.Context, rec *Record, prior priorEvents) error {
+func (u *unitOfWork) admitRecord(ctx context.Context, rec *Record, r role, prior priorEvents) error {
+	if r.cancels {
+		if err := u.admitCancel(ctx, rec, prior); err != nil || rec.cancel == nil {
+			return err
+		}
+	}
+	if !r.starts {
+		rec.skip()
+		return nil
+	}
+	return u.admitEvent(ctx, rec, r.plan, prior)
+}
+
+func (u *unitOfWork) admitEvent(ctx context.Context, rec *Record, plan []saga.Planned, prior priorEvents) error {
 	e := rec.Event
 	if e.NoPayload != nil {
 		return rec.reject(e.NoPayload)
@@ -71,6 +124,12 @@ func (u *unitOfWork) admitEvent(ctx context.Context, rec *Record, prior priorEve
 		return rec.reject(ErrNotComparable)
 	case m == ReusedID:
 		return rec.reject(errReusedID)
+	}
+	switch old, err := u.mayBeHistory(ctx, e, plan); {
+	case err != nil:
+		return err
+	case old:
+		return rec.reject(errTooOld)
 	}
 	return u.admitNew(ctx, rec, prior)
 }

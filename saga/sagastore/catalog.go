@@ -58,11 +58,12 @@ type TopicPartition struct {
 // catalog caches the registered versions, which are immutable except that they may become proven.
 // The revision changes whenever a version is registered or proven.
 type catalog struct {
-	mu       sync.RWMutex
-	revision int64
-	names    []string              // sorted
-	versions map[string][]*Version // by name, ascending
-	sources  sources.Set
+	mu             sync.RWMutex
+	revision       int64
+	names          []string              // sorted
+	versions       map[string][]*Version // by name, ascending
+	sources        sources.Set
+	sourceVersions map[sourceTopic][]sourceVersion
 }
 
 // revisionSQL includes the latest registration time, so that a restored database does not reach a
@@ -106,6 +107,7 @@ func (c *catalog) refresh(ctx context.Context, from pgsession.Database, stale in
 	defer c.mu.Unlock()
 	if revision += latest + latestSource; revision >= c.revision || c.revision == stale {
 		c.names, c.versions, c.sources, c.revision = slices.Sorted(maps.Keys(byName)), byName, set, revision
+		c.sourceVersions = versionsByTopic(set)
 	}
 	return nil
 }
@@ -224,10 +226,14 @@ func (c *catalog) at() int64 {
 	return c.revision
 }
 
-// plan returns the event's destinations as of its planTime, sorted by name.
+// plan returns the event's destinations as of its planTime, sorted by name. An event that predates
+// its source has none.
 func (c *catalog) plan(e *Event) []saga.Planned {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
+	if !e.redriven && c.sourceAt(e.Aggregate.Type, e.Origin) == nil {
+		return nil
+	}
 	var out []saga.Planned
 	at := c.planTime(e)
 	for _, name := range c.names {

@@ -94,14 +94,7 @@ func (u *unitOfWork) signal(ctx context.Context, sig Signal, owners map[saga.ID]
 	case sig.DeadLetter != nil:
 		u.rows.deadLetter(sig.Position, [16]byte{}, sig.DeadLetter)
 	case sig.Cancel != nil:
-		c := sig.Cancel
-		l := u.aggs[c.Aggregate]
-		if l.err != nil {
-			return l.err
-		}
-		u.addScope("cancel")
-		l.agg.Cancel(u.env, c.Version, c.Reason)
-		u.saveCancelMarker(c)
+		return u.applyCancel(sig.Cancel)
 	case sig.Begin != nil:
 		key, known := owners[sig.Begin.Saga]
 		if !known && sig.Begin.Fresh {

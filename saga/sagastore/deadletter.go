@@ -111,13 +111,25 @@ func closeDeadLetter(ctx context.Context, tx pgx.Tx, id int64, action string, by
 	return nil
 }
 
-// DestinationsOf returns the destinations of an event.
+// asRedriven returns a copy of a dead letter's event.
+func (e *Event) asRedriven() *Event {
+	out := *e
+	out.redriven = true
+	return &out
+}
+
+// RedriveCancels reports whether Redrive would apply an event as a cancel.
+func (s *Store) RedriveCancels(e *Event) bool {
+	return s.catalog.kindOf(e.asRedriven()) == saga.Canceling
+}
+
+// DestinationsOf returns the destinations of a dead letter's event.
 func (s *Store) DestinationsOf(ctx context.Context, e *Event) ([]string, error) {
 	if err := s.refresh(ctx); err != nil {
 		return nil, err
 	}
 	var out []string
-	for _, d := range s.catalog.plan(e) {
+	for _, d := range s.catalog.plan(e.asRedriven()) {
 		out = append(out, d.Dest)
 	}
 	return out, nil
@@ -136,7 +148,7 @@ func (s *Store) Redrive(ctx context.Context, id int64, p Position, by Action, ev
 		u.byOperator = true
 		stored := map[saga.ID]bool{}
 		for _, e := range events {
-			if err := u.redrive(ctx, p, e, stored); err != nil {
+			if err := u.redrive(ctx, p, e.asRedriven(), stored); err != nil {
 				return err
 			}
 		}
@@ -164,7 +176,7 @@ func (s *Store) PreviewRedrive(ctx context.Context, e *Event) (Admission, error)
 // readmit returns the event to apply for a dead letter, or nil if there is none.
 func (s *Store) readmit(ctx context.Context, db eventReader, e *Event, at saga.Instant) (*Event, Admission, error) {
 	b := &pgx.Batch{}
-	prior := queuePriorEvents(b, e)
+	prior := queuePriorEvents(b, []*Event{e}, nil)
 	if err := db.SendBatch(ctx, b).Close(); err != nil {
 		return nil, Admission{}, fmt.Errorf("find events: %w", err)
 	}
@@ -182,6 +194,14 @@ func (s *Store) readmit(ctx context.Context, db eventReader, e *Event, at saga.I
 }
 
 func (u *unitOfWork) redrive(ctx context.Context, p Position, e *Event, stored map[saga.ID]bool) error {
+	if u.store.catalog.kindOf(e) == saga.Canceling {
+		if err := u.redriveCancel(ctx, e); err != nil {
+			return err
+		}
+	}
+	if e.NoPayload != nil {
+		return nil
+	}
 	e, _, err := u.store.readmit(ctx, u.tx, e, u.createdAt(e))
 	if e == nil {
 		return err

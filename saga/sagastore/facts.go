@@ -44,7 +44,7 @@ func (s *Store) factsOf(aggregate string, body []byte) (f facts) {
 // writeFacts writes the leading columns of ebb.new_event.
 func (u *unitOfWork) writeFacts(w *table, e *Event) {
 	var f facts
-	isCreate := u.store.catalog.kind(e.Aggregate.Type, e.Type) == saga.Create
+	isCreate := u.store.catalog.kindOf(e) == saga.Create
 	if isCreate {
 		f = u.store.factsOf(e.Aggregate.Type, e.Body)
 	}

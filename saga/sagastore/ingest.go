@@ -26,6 +26,9 @@ type Record struct {
 	// Reject converts the record to a dead letter. If Reject is nil, Ingest fails on an event that
 	// it cannot accept.
 	Reject func(reason string) *DeadLetter
+
+	// cancel is set on admission if the record is a cancel to apply.
+	cancel *Cancel
 }
 
 // Event is a decoded event.
@@ -57,6 +60,8 @@ type Event struct {
 
 	// reusedID is the ID that the event was published with, if a redrive gave it a new one.
 	reusedID saga.ID
+	// redriven is set for the event of a dead letter.
+	redriven bool
 }
 
 // Reader identifies a consumer group, whose offsets are kept in the saga store.
@@ -100,6 +105,9 @@ type Poll struct {
 	// Source is the version under which the records were read. If it is set and no longer the latest,
 	// Ingest returns ErrSourceChanged.
 	Source *sources.Version
+	// DeferCancels stores cancels without applying them. Restore applies them once it has marked the
+	// steps that may have been sent.
+	DeferCancels bool
 	// Claim requests claims on steps that are due immediately and depend on no other destination. A
 	// zero Limit claims nothing.
 	Claim ClaimRequest
@@ -133,12 +141,19 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error
 	plans := make([][][]saga.Planned, len(polls))
 	var needs []loadScope
 	var events []*Event
+	var canceled []Key
+	roles := make([][]role, len(polls))
 	for i, p := range polls {
 		if plans[i], err = s.planAll(ctx, conn, p); err != nil {
 			return nil, fmt.Errorf("ingest: %w", err)
 		}
+		roles[i] = s.catalog.roles(p, plans[i])
 		for j, rec := range p.Records {
-			if planned(plans[i][j], p.Reader.Destination) {
+			if roles[i][j].cancels {
+				needs = append(needs, loadScope{key: rec.Event.Aggregate, from: wholeHistory})
+				canceled = append(canceled, rec.Event.Aggregate)
+			}
+			if roles[i][j].starts {
 				needs = append(needs, loadScope{rec.Event.Aggregate, rec.Event.ID, rec.Event.Version})
 				events = append(events, rec.Event)
 			}
@@ -147,7 +162,7 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error
 	var prior priorEvents
 	u, err := s.begin(ctx, conn, needs, func(b *pgx.Batch) {
 		b.Queue("SELECT pg_advisory_xact_lock_shared($1)", int64(configLock))
-	}, func(b *pgx.Batch) { prior = queuePriorEvents(b, events...) })
+	}, func(b *pgx.Batch) { prior = queuePriorEvents(b, events, canceled) })
 	if err != nil {
 		return nil, fmt.Errorf("ingest: %w", err)
 	}
@@ -163,7 +178,7 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error
 	polls = slices.Clone(polls)
 	for i, p := range polls {
 		u.addScope(p.Reader.Destination)
-		if polls[i].Records, err = u.admit(ctx, p, plans[i], prior); err == nil {
+		if polls[i].Records, err = u.admit(ctx, p, roles[i], prior); err == nil {
 			err = u.applyRecords(ctx, polls[i], plans[i], &got[i])
 		}
 		if err != nil {
@@ -189,6 +204,11 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error
 // applyRecords applies one consumer's admitted records in order.
 func (u *unitOfWork) applyRecords(ctx context.Context, p Poll, plans [][]saga.Planned, got *IngestResult) error {
 	for i, rec := range p.Records {
+		if rec.cancel != nil && !p.DeferCancels {
+			if err := u.applyCancel(rec.cancel); err != nil {
+				return err
+			}
+		}
 		switch {
 		case rec.DeadLetter != nil:
 			got.DeadLetters++
@@ -271,7 +291,7 @@ func (u *unitOfWork) applyEvent(ctx context.Context, dest string, rec Record, pl
 		}
 		u.rows.positions[e.ID] = rec.Position
 	}
-	kind := u.store.catalog.kind(e.Aggregate.Type, e.Type)
+	kind := u.store.catalog.kindOf(e)
 	agg.Ingest(u.env, saga.Event{ID: e.ID, Type: e.Type, Kind: kind, Version: e.Version},
 		plan, dest, u.env.Now.Add(u.store.cfg.ConsumeTimeout))
 	return nil

@@ -94,7 +94,8 @@ JOIN ebb.steps t ON t.saga_id = s.id`
 	OR (s.kind = 'create' AND s.state = 'COMPENSATED'))`
 
 	// partialLoadSQL selects part of a long history: sagas that match concern, the transition's
-	// target, sagas requested by version, and sagas that follow an unfinished create. Each part is
+	// target, sagas requested by version, sagas that follow an unfinished create, and all creates of
+	// an aggregate that may have been created again. Each part is
 	// materialized separately to keep the planner from scanning entire histories.
 	partialLoadSQL = `WITH k AS MATERIALIZED (
 	SELECT * FROM unnest($1::text[], $2::text[], $3::bigint[]) AS k (t, i, v)
@@ -104,6 +105,10 @@ JOIN ebb.steps t ON t.saga_id = s.id`
 ), opened AS MATERIALIZED (
 	SELECT aggregate_type, aggregate_id, min(aggregate_version) AS v FROM concerned
 	WHERE kind = 'create' AND state <> 'COMPENSATED' GROUP BY aggregate_type, aggregate_id
+), recreated AS MATERIALIZED (
+	SELECT aggregate_type, aggregate_id FROM concerned WHERE kind = 'create'
+	UNION
+	SELECT m.aggregate_type, m.aggregate_id FROM k JOIN ebb.cancel_markers m ON m.aggregate_type = k.t AND m.aggregate_id = k.i
 ), chosen AS MATERIALIZED (
 	SELECT id FROM concerned
 	UNION
@@ -114,6 +119,9 @@ JOIN ebb.steps t ON t.saga_id = s.id`
 	UNION
 	SELECT s.id FROM opened o JOIN ebb.sagas s
 	ON s.aggregate_type = o.aggregate_type AND s.aggregate_id = o.aggregate_id AND s.aggregate_version > o.v
+	UNION
+	SELECT s.id FROM recreated r JOIN ebb.sagas s ON s.aggregate_type = r.aggregate_type AND s.aggregate_id = r.aggregate_id
+	WHERE s.kind = 'create'
 )
 SELECT ` + sagaColumns + `, ` + stepColumns + `
 FROM chosen c JOIN ebb.sagas s ON s.id = c.id JOIN ebb.steps t ON t.saga_id = s.id`

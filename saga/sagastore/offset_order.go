@@ -41,7 +41,7 @@ func (x slot) mayPrecede(y slot) bool {
 	return x.at <= y.at
 }
 
-// timeline holds an aggregate's latest unversioned events in version order.
+// timeline holds an aggregate's latest unversioned events and cancels in version order.
 type timeline []slot
 
 // place returns the version of a new event, whose slot has no base yet. If no version agrees with
@@ -77,12 +77,16 @@ type timelines map[Key]timeline
 const timelinesSQL = `SELECT k.t, k.i, e.* FROM (SELECT DISTINCT * FROM unnest($1::text[], $2::text[])) AS k (t, i)
 CROSS JOIN LATERAL (
 	SELECT aggregate_version, topic_id, partition, created_at FROM ebb.events
-	WHERE aggregate_type = k.t AND aggregate_id = k.i AND unversioned ORDER BY aggregate_version DESC LIMIT 50
+	WHERE aggregate_type = k.t AND aggregate_id = k.i AND unversioned
+	UNION ALL
+	SELECT version, topic_id, partition, created_at FROM ebb.cancels WHERE aggregate_type = k.t AND aggregate_id = k.i AND unversioned
+	ORDER BY aggregate_version DESC LIMIT 50
 ) AS e ORDER BY e.aggregate_version`
 
-// queue queues the statement that loads the timelines of the unversioned events' aggregates.
-func (t timelines) queue(b *pgx.Batch, events []*Event) {
-	var types, ids []string
+// queue queues the statement that loads the timelines of the unversioned events' aggregates and of
+// the given ones.
+func (t timelines) queue(b *pgx.Batch, events []*Event, others ...Key) {
+	types, ids := columnsOf(others)
 	for _, e := range events {
 		if e.Unversioned {
 			types, ids = append(types, e.Aggregate.Type), append(ids, e.Aggregate.ID)

@@ -171,6 +171,10 @@ var byAge = []struct{ table, old string }{
 	{"ebb.plans", "created_at < $1"},
 	{"ebb.hold_releases", "created_at < $1 AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = t.saga_id AND s.state = 'FAILING')"},
 	{
+		"ebb.cancels",
+		"created_at < $1 AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE (s.aggregate_type, s.aggregate_id) = (t.aggregate_type, t.aggregate_id))",
+	},
+	{
 		"ebb.cancel_markers",
 		"created_at < $1 AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE (s.aggregate_type, s.aggregate_id) = (t.aggregate_type, t.aggregate_id))",
 	},

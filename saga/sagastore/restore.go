@@ -74,6 +74,10 @@ func (s *Store) Restore(ctx context.Context, loss Loss, lost []*Lost) (RestoreRe
 			if at.err != nil {
 				return at.err
 			}
+			l, err := u.withDeferredCancels(ctx, l)
+			if err != nil {
+				return err
+			}
 			u.restore(loss, l, at.agg)
 			out.countInDoubt(at.agg)
 			out.verify(l, at.agg, versions)
@@ -191,11 +195,12 @@ func (r *RestoreResult) countInDoubt(a *saga.Aggregate) {
 	}
 }
 
-// OpenAggregates returns a page of aggregates that have an unfinished or reopened saga, in key
-// order, starting after the given key.
+// OpenAggregates returns a page of aggregates that have an unfinished or reopened saga or a
+// deferred cancel, in key order, starting after the given key.
 func (s *Store) OpenAggregates(ctx context.Context, after Key, limit int) ([]Key, error) {
 	rows, err := s.pool.Query(ctx, `SELECT DISTINCT aggregate_type, aggregate_id FROM ebb.sagas
 WHERE (state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR reopened) AND (aggregate_type, aggregate_id) > ($1, $2)
+UNION SELECT aggregate_type, aggregate_id FROM ebb.cancels c WHERE (aggregate_type, aggregate_id) > ($1, $2) AND `+deferredCancelSQL+`
 ORDER BY aggregate_type, aggregate_id LIMIT $3`, after.Type, after.ID, limit)
 	if err != nil {
 		return nil, fmt.Errorf("list open aggregates: %w", err)

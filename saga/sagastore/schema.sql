@@ -342,6 +342,21 @@ CREATE TABLE ebb.revoked_sessions (
 );
 COMMENT ON TABLE ebb.revoked_sessions IS 'Signed-out console and order API sessions.';
 
+-- Not journaled: a restore reads the topics again.
+CREATE TABLE ebb.cancels (
+	aggregate_type text        NOT NULL,
+	aggregate_id   text        NOT NULL,
+	version        bigint      NOT NULL,
+	event_id       uuid        NOT NULL,
+	digest         bytea       NOT NULL, -- SHA-256 of the payload
+	unversioned    boolean     NOT NULL, -- version is derived from the offset
+	topic_id       uuid        NOT NULL, -- zero if unknown
+	partition      int         NOT NULL,
+	created_at     timestamptz NOT NULL,
+	PRIMARY KEY (aggregate_type, aggregate_id, version, event_id)
+);
+COMMENT ON TABLE ebb.cancels IS 'The first position of each cancel event, which a repeated record keeps.';
+
 CREATE TABLE ebb.cancel_markers (
 	aggregate_type text        NOT NULL,
 	aggregate_id   text        NOT NULL,

@@ -46,8 +46,8 @@ type Origin struct {
 	Timestamp time.Time
 	// TopicID is zero if unknown. Ingest takes it from the Reader.
 	TopicID uuid.UUID
-	// Released is set if `ebb recover` published the record, having checked the age of its row.
-	Released bool
+	// RowTime is set if `ebb recover` published the record, having checked the age of its row.
+	RowTime time.Time
 
 	recent bool // the event is at most MaxSkew old by the database's clock
 }
@@ -83,7 +83,13 @@ func (c *catalog) planTime(e *Event) time.Time {
 	if o.Topic == "" || at.IsZero() || e.republished() {
 		return at
 	}
+	// A destination's watermark may be that of another topic if it was registered before the source.
 	var floor time.Time
+	for _, v := range c.sourceVersions[sourceTopic{e.Aggregate.Type, o.Topic}] {
+		if v.mark.Covers(o.TopicID) && v.precedes(o) {
+			floor = v.AppliedAt
+		}
+	}
 	for _, versions := range c.versions {
 		for _, v := range versions {
 			switch w := v.Watermark; {

@@ -27,6 +27,7 @@ func AddCompensator(
 		return err
 	}
 	ops.Check("undo calls", func(context.Context) error { return c.Err() })
+	ops.Check("cancels", func(context.Context) error { return c.SourcesErr() })
 	ops.Check("destination settings", host.ResolveCheck(s.Store, lookup, ""))
 	webhooks := outcomes.NewRunner(outcomes.Config{
 		Pool: s.Pool, Store: s.Store, Decoder: s.Codec, Brokers: s.Kafka.Brokers, KafkaOptions: s.Kafka.Options, Lookup: lookup,

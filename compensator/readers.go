@@ -1,0 +1,233 @@
+package compensator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/kafka/groupconsumer"
+	"github.com/ebbline/ebb/saga/inbox"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
+)
+
+const (
+	// pollInterval is the polling interval for the registered sources.
+	pollInterval = time.Second
+	// restartDelay is the delay before a source's failed reader is restarted.
+	restartDelay = 5 * time.Second
+)
+
+// readerConfig returns the settings that all of the compensator's consumer groups share.
+func (c *Compensator) readerConfig(group string, topics ...string) groupconsumer.Config {
+	return groupconsumer.Config{
+		Brokers: c.cfg.Brokers, Options: c.cfg.KafkaOptions, Group: group, Topics: topics, Logger: c.cfg.Logger,
+		Offsets: func(ctx context.Context) (map[groupconsumer.TopicPartition]groupconsumer.Offset, error) {
+			return inbox.Offsets(ctx, c.cfg.Store, group)
+		},
+	}
+}
+
+// newSignalReader returns the reader of Ebb's own stream: the compensation topic and, if sample is
+// not nil, the sample's topic.
+func (c *Compensator) newSignalReader(sample *sources.Version) (*groupconsumer.Consumer, error) {
+	cfg, s := c.readerConfig(c.cfg.Group, schemas.TopicCompensation), &signals{cfg: c.cfg, sample: sample}
+	if sample != nil {
+		cfg.Topics = append(cfg.Topics, sample.Topic())
+	}
+	cfg.Skip, cfg.Handle = s.canSkip, s.handleRecords
+	return groupconsumer.New(cfg)
+}
+
+// read runs the readers that the registered sources require. It returns when ctx is canceled or the
+// reader of the compensation topic fails.
+func (c *Compensator) read(ctx context.Context) error {
+	var readers sync.WaitGroup
+	defer readers.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	var failures logonce.Failure
+	var current *signalReader
+	defer func() { current.close() }()
+	for ctx.Err() == nil {
+		set, err := c.cfg.Store.Sources(ctx)
+		failures.Observe(ctx, c.cfg.Logger, err, "failed to load sources")
+		if err == nil {
+			c.followSources(ctx, set, &readers)
+			if sample := sampleOf(set); current == nil || !current.reads(sample) {
+				current.close()
+				current = c.startSignalReader(ctx, sample)
+			}
+		}
+		if err := current.wait(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func sampleOf(set sources.Set) *sources.Version {
+	for _, v := range set.Active() {
+		if v.Sample {
+			return v
+		}
+	}
+	return nil
+}
+
+// signalReader is a running reader of Ebb's own stream. Its methods accept nil.
+type signalReader struct {
+	sample *sources.Version
+	stop   context.CancelFunc
+	done   chan struct{}
+	err    error
+}
+
+func (c *Compensator) startSignalReader(ctx context.Context, sample *sources.Version) *signalReader {
+	r := &signalReader{sample: sample, done: make(chan struct{})}
+	ctx, r.stop = context.WithCancel(ctx)
+	go func() {
+		defer close(r.done)
+		reader, err := c.newSignalReader(sample)
+		if r.err = err; err == nil {
+			r.err = reader.Run(ctx)
+		}
+	}()
+	return r
+}
+
+func (r *signalReader) reads(sample *sources.Version) bool {
+	if r.sample == nil || sample == nil {
+		return r.sample == sample
+	}
+	return sources.Set{sample}.IsLatest(r.sample)
+}
+
+// wait waits for the polling interval, and returns the reader's error if it fails first.
+func (r *signalReader) wait(ctx context.Context) error {
+	var done chan struct{}
+	if r != nil {
+		done = r.done
+	}
+	select {
+	case <-done:
+		return r.err
+	case <-ctx.Done():
+	case <-time.After(pollInterval):
+	}
+	return nil
+}
+
+func (r *signalReader) close() {
+	if r != nil {
+		r.stop()
+		<-r.done
+	}
+}
+
+// cancelReader reads the cancels of one source. Each source has its own consumer group, so that a
+// missing or unreadable topic affects no other.
+type cancelReader struct {
+	follower *inbox.Follower
+	stop     context.CancelFunc
+	err      error // guarded by Compensator.mu
+}
+
+// followSources starts and stops the readers of the sources' cancels.
+func (c *Compensator) followSources(ctx context.Context, set sources.Set, readers *sync.WaitGroup) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	next := map[string]*cancelReader{}
+	for _, v := range set.WithCancelGroup() {
+		if next[v.Aggregate] = c.cancels[v.Aggregate]; next[v.Aggregate] != nil {
+			continue
+		}
+		own, stop := context.WithCancel(ctx)
+		r := &cancelReader{stop: stop}
+		r.follower = &inbox.Follower{
+			Store: c.cfg.Store, Aggregate: v.Aggregate, Brokers: c.cfg.Brokers, KafkaOptions: c.cfg.KafkaOptions, Logger: c.cfg.Logger,
+			Read: func(ctx context.Context, source *sources.Version) error { return c.readCancels(ctx, r, source) },
+		}
+		next[v.Aggregate] = r
+		readers.Go(func() { c.supervise(own, r) })
+	}
+	for aggregate, r := range c.cancels {
+		if next[aggregate] == nil {
+			r.stop()
+		}
+	}
+	c.cancels = next
+}
+
+func (c *Compensator) supervise(ctx context.Context, r *cancelReader) {
+	for ctx.Err() == nil {
+		if err := r.follower.Run(ctx); err != nil && ctx.Err() == nil {
+			c.setError(r, err)
+			c.cfg.Logger.ErrorContext(ctx, "failed to read cancels; restarting", "source", r.follower.Aggregate, "error", err)
+			sleep.For(ctx, restartDelay)
+		}
+	}
+}
+
+func (c *Compensator) setError(r *cancelReader, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if r.err = err; err != nil {
+		r.err = fmt.Errorf("source %s: failed to read cancels: %w", r.follower.Aggregate, err)
+	}
+}
+
+// readCancels consumes a source's topic, starting at the registration of its first canceled_by.
+func (c *Compensator) readCancels(ctx context.Context, r *cancelReader, source *sources.Version) error {
+	set, err := c.cfg.Store.Sources(ctx)
+	if err != nil {
+		return err
+	}
+	mapping := inbox.Mapping{Source: source.Spec, Decoder: c.cfg.Decoder}
+	cfg := c.readerConfig(names.CancelGroup(source.Aggregate), source.Topic())
+	if first := set.FirstWithCancels(source); first != nil {
+		cfg.Since = func(context.Context) (time.Time, error) { return first.AppliedAt, nil }
+		cfg.MaxStartOffset = func(_ context.Context, topicID [16]byte, partition int32) (int64, error) {
+			if w := sagastore.WatermarkOf(first); w.Covers(topicID) {
+				return w.Ends[partition], nil
+			}
+			return 0, nil
+		}
+	}
+	cfg.Skip = func(r *kgo.Record) bool { return !mapping.MayCancel(r) }
+	cfg.Handle = func(ctx context.Context, ids map[string][16]byte, records []*kgo.Record) error {
+		list, err := mapping.Cancels(ctx, records)
+		if err == nil {
+			_, err = c.cfg.Store.Ingest(ctx, sagastore.Poll{Reader: sagastore.Reader{Name: cfg.Group, TopicIDs: ids}, Records: list, Source: source})
+		}
+		if err = inbox.AwaitRestart(ctx, err); ctx.Err() == nil {
+			c.setError(r, err)
+		}
+		return err
+	}
+	reader, err := groupconsumer.New(cfg)
+	if err != nil {
+		return err
+	}
+	c.setError(r, nil)
+	return reader.Run(ctx)
+}
+
+// SourcesErr is a readiness check. It returns an error while the cancels of some source cannot be
+// read.
+func (c *Compensator) SourcesErr() (err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, r := range c.cancels {
+		err = errors.Join(err, r.err, r.follower.Err())
+	}
+	return err
+}

@@ -1,0 +1,202 @@
+package sagastore
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/sources"
+)
+
+// Reasons why a cancel becomes a dead letter. Applying it could undo work that it was not meant for.
+var (
+	errReusedCancel = errors.New("cancel has the ID of an earlier cancel but other content; " +
+		"dismiss it if it is a copy, or redrive it to cancel the events in between")
+	errOldCancel = errors.New("cancel is older than its source's canceled_by and was published again; " +
+		"dismiss it, or redrive it to cancel the aggregate")
+	errUnorderedCancel = errors.New("cancel has no version and is older than an event of its aggregate in another partition; " +
+		"a redrive cancels that event too")
+	errMixedCancel = errors.New("cancel has a version, but earlier events of its aggregate are ordered by offset; " +
+		"a redrive cancels the events before its record")
+)
+
+// maxCancelReason is the maximum length in bytes of a reason taken from a payload.
+const maxCancelReason = 500
+
+// knownCancel is a cancel event that is stored, or that the transaction has stored.
+type knownCancel struct {
+	event   saga.ID
+	digest  []byte
+	version int64
+}
+
+// knownCancels holds cancels by aggregate.
+type knownCancels map[Key][]knownCancel
+
+// queue queues the statement that loads the cancels of the aggregates.
+func (k knownCancels) queue(b *pgx.Batch, keys []Key) {
+	if len(keys) == 0 {
+		return
+	}
+	types, ids := columnsOf(keys)
+	b.Queue(`SELECT c.aggregate_type, c.aggregate_id, c.event_id, c.digest, c.version
+FROM (SELECT DISTINCT * FROM unnest($1::text[], $2::text[])) AS k (t, i)
+JOIN ebb.cancels c ON c.aggregate_type = k.t AND c.aggregate_id = k.i ORDER BY c.version`, types, ids).Query(func(rows pgx.Rows) error {
+		var key Key
+		var c knownCancel
+		_, err := pgx.ForEachRow(rows, []any{&key.Type, &key.ID, (*[16]byte)(&c.event), &c.digest, &c.version}, func() error {
+			k[key] = append(k[key], c)
+			return nil
+		})
+		return err
+	})
+}
+
+// placeCancel returns the version of a cancel event and reports whether it is new. A repeated cancel
+// keeps its first position. If the version is doubtful, it also returns the reason.
+func (p priorEvents) placeCancel(e *Event, at saga.Instant) (placed *Event, isNew bool, doubt error) {
+	line, out := p.timelines[e.Aggregate], *e
+	if !e.Unversioned && len(line) > 0 && e.Origin.Topic != "" {
+		out.Unversioned, out.Version, doubt = true, e.Origin.Offset+1, errMixedCancel
+	}
+	for _, known := range slices.Backward(p.cancels[e.Aggregate]) {
+		if known.event != e.ID || !out.Unversioned && known.version != e.Version {
+			continue
+		}
+		// Without later events, it makes no difference whether this is a copy.
+		if !out.Unversioned || bytes.Equal(known.digest, e.digest()) || len(line) == 0 || line[len(line)-1].version <= known.version {
+			out.Version = known.version
+			return &out, false, nil
+		}
+		doubt = errReusedCancel
+	}
+	placed, ordered := p.timelines.place(&out, at)
+	if !ordered {
+		doubt = errUnorderedCancel
+	}
+	return placed, true, doubt
+}
+
+// admitCancel sets the record's cancel, unless the record is skipped or becomes a dead letter.
+func (u *unitOfWork) admitCancel(ctx context.Context, rec *Record, prior priorEvents) error {
+	at := u.createdAt(rec.Event)
+	e, isNew, doubt := prior.placeCancel(rec.Event, at)
+	if isNew {
+		if purged, err := u.isPurged(ctx, u.aggs[e.Aggregate].agg, at); purged || err != nil {
+			rec.skip()
+			return err
+		}
+		switch rejected, err := u.wasUnordered(ctx, e); {
+		case err != nil:
+			return fmt.Errorf("find dead letter: %w", err)
+		case doubt != nil:
+			return rec.reject(doubt)
+		case rejected:
+			return rec.reject(errUnorderedCancel)
+		case u.store.catalog.isOldCancel(e):
+			return rec.reject(errOldCancel)
+		}
+		if err := u.saveCancel(ctx, e, prior); err != nil {
+			return err
+		}
+	}
+	rec.cancel = u.store.catalog.cancelOf(e)
+	return nil
+}
+
+// isOldCancel reports whether a cancel was written before its type was listed in canceled_by, even
+// though its record was published afterward.
+func (c *catalog) isOldCancel(e *Event) bool {
+	first := c.sourceSet().First(e.Aggregate.Type, func(s *sources.Spec) bool { return slices.Contains(s.CanceledBy, e.Type) })
+	if first == nil {
+		return false
+	}
+	if written := e.Origin.RowTime; !written.IsZero() {
+		return written.Before(first.AppliedAt)
+	}
+	return e.republished() && e.CreatedAt.Before(first.AppliedAt) || e.occurredBefore(first.AppliedAt)
+}
+
+func (u *unitOfWork) saveCancel(ctx context.Context, e *Event, prior priorEvents) error {
+	at := u.createdAt(e)
+	prior.cancels[e.Aggregate] = append(prior.cancels[e.Aggregate], knownCancel{e.ID, e.digest(), e.Version})
+	prior.timelines.add(e, at)
+	_, err := u.tx.Exec(ctx, `INSERT INTO ebb.cancels (aggregate_type, aggregate_id, version, event_id, digest, unversioned, topic_id,
+	partition, created_at) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9) ON CONFLICT DO NOTHING`, e.Aggregate.Type, e.Aggregate.ID, e.Version,
+		[16]byte(e.ID), e.digest(), e.Unversioned, [16]byte(e.Origin.TopicID), e.Origin.Partition, at.Time())
+	if err != nil {
+		return fmt.Errorf("save cancel: %w", err)
+	}
+	return nil
+}
+
+// cancelOf returns the cancel of a placed event. The body supplies only the reason, so it need not be
+// decoded.
+func (c *catalog) cancelOf(e *Event) *Cancel {
+	out := &Cancel{Event: e.ID, Aggregate: e.Aggregate, Version: e.Version, Reason: "canceled"}
+	body, _ := sources.ParseDocument(e.Body)
+	if reason, _ := c.sourceSet().Get(e.Aggregate.Type).CancelReason.Text(body); reason != "" {
+		out.Reason += ": " + strings.ToValidUTF8(reason[:min(len(reason), maxCancelReason)], "")
+	}
+	return out
+}
+
+// applyCancel compensates the sagas that a cancel covers, and leaves a marker for later events.
+func (u *unitOfWork) applyCancel(c *Cancel) error {
+	l := u.aggs[c.Aggregate]
+	if l.err != nil {
+		return l.err
+	}
+	u.addScope("cancel")
+	l.agg.Cancel(u.env, c.Version, c.Reason)
+	u.saveCancelMarker(c)
+	return nil
+}
+
+// redriveCancel applies a cancel that an operator has approved, even if its version is doubtful.
+func (u *unitOfWork) redriveCancel(ctx context.Context, e *Event) error {
+	b := &pgx.Batch{}
+	prior := queuePriorEvents(b, nil, []Key{e.Aggregate})
+	if err := u.tx.SendBatch(ctx, b).Close(); err != nil {
+		return fmt.Errorf("find cancels: %w", err)
+	}
+	e, isNew, _ := prior.placeCancel(e, u.createdAt(e))
+	if isNew {
+		if err := u.saveCancel(ctx, e, prior); err != nil {
+			return err
+		}
+	}
+	return u.applyCancel(u.store.catalog.cancelOf(e))
+}
+
+// deferredCancelSQL matches the rows of ebb.cancels that were stored with Poll.DeferCancels and have
+// not been applied.
+const deferredCancelSQL = `NOT EXISTS (SELECT FROM ebb.cancel_markers m
+	WHERE (m.aggregate_type, m.aggregate_id) = (c.aggregate_type, c.aggregate_id) AND m.version >= c.version)`
+
+// withDeferredCancels returns a copy of lost that includes the aggregate's deferred cancels.
+func (u *unitOfWork) withDeferredCancels(ctx context.Context, lost *Lost) (*Lost, error) {
+	out, c := *lost, Cancel{Aggregate: lost.Aggregate, Reason: "canceled"}
+	out.Cancels = slices.Clone(out.Cancels)
+	for _, p := range lost.Sagas {
+		if p.Kind == saga.CompensationRequested && strings.HasPrefix(p.Reason, "canceled: ") {
+			c.Reason = p.Reason
+		}
+	}
+	// ForEachRow returns the error
+	rows, _ := u.tx.Query(ctx, `SELECT event_id, version FROM ebb.cancels c WHERE aggregate_type = $1 AND aggregate_id = $2 AND `+
+		deferredCancelSQL+` ORDER BY version`, c.Aggregate.Type, c.Aggregate.ID)
+	if _, err := pgx.ForEachRow(rows, []any{(*[16]byte)(&c.Event), &c.Version}, func() error {
+		out.Cancels = append(out.Cancels, c)
+		return nil
+	}); err != nil {
+		return nil, fmt.Errorf("read cancels: %w", err)
+	}
+	return &out, nil
+}

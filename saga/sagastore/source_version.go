@@ -1,0 +1,131 @@
+package sagastore
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/sources"
+)
+
+// maxZoneSkew is how far a time field may be behind if it holds local time.
+const maxZoneSkew = 12*time.Hour + MaxSkew
+
+var errTooOld = errors.New("event time is much older than its record, and precedes the source, a destination or the retention horizon; " +
+	"dismiss it if it is an old event that was published again, or redrive it to send it")
+
+// WatermarkOf returns the watermark of a source version, or nil if it is unknown.
+func WatermarkOf(v *sources.Version) *Watermark {
+	var w *Watermark
+	if json.Unmarshal(v.Watermark, &w) != nil {
+		return nil
+	}
+	return w
+}
+
+// sourceVersion is a source version with its decoded watermark.
+type sourceVersion struct {
+	*sources.Version
+	mark *Watermark
+}
+
+// versionsByTopic indexes the versions whose registration determines what a record means. The sample
+// is omitted, because its topic has no history before Ebb.
+func versionsByTopic(set sources.Set) map[sourceTopic][]sourceVersion {
+	out := map[sourceTopic][]sourceVersion{}
+	for _, v := range set {
+		if k := (sourceTopic{v.Aggregate, v.Topic()}); !set.Get(v.Aggregate).Sample {
+			out[k] = append(out[k], sourceVersion{v, WatermarkOf(v)})
+		}
+	}
+	return out
+}
+
+type sourceTopic struct{ aggregate, topic string }
+
+// precedes reports whether the version was registered before a record was written.
+func (v sourceVersion) precedes(o Origin) bool {
+	if w := v.mark; w.Covers(o.TopicID) {
+		return o.Offset >= w.Ends[o.Partition] || w.MaxTimestamp > 0 && o.Timestamp.UnixMilli() > w.MaxTimestamp
+	}
+	return o.Timestamp.IsZero() || o.Timestamp.UnixMilli() >= v.AppliedAt.UnixMilli()
+}
+
+// sourceAt returns the source version that was in effect when a record was written. It returns nil
+// if the record predates the source, or was written to a team's own topic while the source was
+// removed. The caller must hold c.mu.
+func (c *catalog) sourceAt(aggregate string, o Origin) *sources.Version {
+	versions := c.sourceVersions[sourceTopic{aggregate, o.Topic}]
+	if len(versions) == 0 {
+		return c.sources.Get(aggregate)
+	}
+	for _, v := range slices.Backward(versions) {
+		if v.precedes(o) {
+			if v.Removed && v.IsExternal() {
+				return nil
+			}
+			return v.Version
+		}
+	}
+	return nil
+}
+
+// predatesSource reports whether a record is history to the aggregate type's source.
+func (c *catalog) predatesSource(aggregate string, o Origin) bool {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.sourceAt(aggregate, o) == nil
+}
+
+// kindOf returns the kind of an event under the source version in effect for its record. History and
+// redriven events follow the latest version, but are never cancels if the source had none back then.
+func (c *catalog) kindOf(e *Event) saga.EventKind {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	v := c.sourceAt(e.Aggregate.Type, e.Origin)
+	if v != nil && !e.redriven {
+		return EventKindOf(v.Spec, e.Type)
+	}
+	kind := EventKindOf(c.sources.Get(e.Aggregate.Type).Spec, e.Type)
+	if kind == saga.Canceling && (v == nil || len(v.CanceledBy) == 0) {
+		return saga.Change
+	}
+	return kind
+}
+
+// KindOf returns the kind of an event as of the latest call to Sources. Event types have the meaning
+// that the source gave them when the record was written.
+func (s *Store) KindOf(e *Event) saga.EventKind { return s.catalog.kindOf(e) }
+
+// occurredBefore reports whether the event's time field is before both its record and t, by more
+// than a time zone can explain.
+func (e *Event) occurredBefore(t time.Time) bool {
+	latest := e.OccurredAt.Add(maxZoneSkew)
+	return !e.OccurredAt.IsZero() && e.Origin.RowTime.IsZero() && latest.Before(e.CreatedAt) && latest.Before(t)
+}
+
+// mayBeHistory reports whether a new event would not run if its time field were trusted. It may come
+// from a new snapshot of an old table, or the field may be wrong, so an operator has to decide.
+func (u *unitOfWork) mayBeHistory(ctx context.Context, e *Event, plan []saga.Planned) (bool, error) {
+	if !e.occurredBefore(e.CreatedAt) {
+		return false, nil
+	}
+	c := u.store.catalog
+	if first := c.sourceSet().First(e.Aggregate.Type, (*sources.Spec).HasFile); first != nil && e.occurredBefore(first.AppliedAt) {
+		return true, nil
+	}
+	for _, p := range plan {
+		if first := c.find(p.Dest, 1); first != nil && e.occurredBefore(first.AppliedAt) {
+			return true, nil
+		}
+	}
+	var horizon time.Time
+	if err := u.tx.QueryRow(ctx, "SELECT horizon FROM ebb.retention").Scan(&horizon); err != nil {
+		return false, fmt.Errorf("read retention horizon: %w", err)
+	}
+	return e.occurredBefore(horizon), nil
+}
