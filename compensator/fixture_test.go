@@ -73,7 +73,7 @@ func (b *fixture) start(failingFor time.Duration, change ...func(*compensator.Co
 	c, err := compensator.New(cfg)
 	require.NoError(b.t, err)
 	ctx, cancel := context.WithCancel(context.Background())
-	run := &running{b.t, cancel, make(chan error, 1)}
+	run := &running{c, b.t, cancel, make(chan error, 1)}
 	go func() {
 		run.done <- c.Run(ctx)
 		close(run.done)
@@ -86,6 +86,7 @@ func (b *fixture) start(failingFor time.Duration, change ...func(*compensator.Co
 }
 
 type running struct {
+	*compensator.Compensator
 	t    *testing.T
 	stop context.CancelFunc
 	done chan error

@@ -74,8 +74,9 @@ func (c *Checker) checkOffsets(ctx context.Context) error {
 // from the destinations and sources, because a restored database may have no offsets for them.
 func (c *Checker) groups(ctx context.Context) ([]string, error) {
 	rows, err := c.conn.Query(ctx, "SELECT consumer_group FROM ebb.offsets UNION SELECT 'ebb.' || name FROM "+
-		"ebb.destinations UNION SELECT $2 || aggregate FROM ebb.sources UNION VALUES ('ebb.compensator'), ($1)",
-		EndOffsetsGroup, names.OutcomeGroup(""))
+		"ebb.destinations UNION SELECT prefix || aggregate FROM ebb.sources, unnest($2::text[]) AS prefix "+
+		"UNION VALUES ('ebb.compensator'), ($1)",
+		EndOffsetsGroup, []string{names.OutcomeGroup(""), names.CancelGroup("")})
 	if err != nil {
 		return nil, fmt.Errorf("list consumer groups: %w", err)
 	}

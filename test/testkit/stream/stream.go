@@ -1,10 +1,13 @@
 package stream
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"math/big"
+	"net/http"
 	"path/filepath"
 	"strconv"
 	"testing"
@@ -89,6 +92,24 @@ func (s *Stream) registry() string {
 	require.NoError(s.t, err)
 	s.t.Cleanup(func() { _ = registry.Close() })
 	return registry.URL()
+}
+
+// Register registers an Avro schema and returns its ID.
+func (s *Stream) Register(subject, schema string) int {
+	s.t.Helper()
+	body, err := json.Marshal(map[string]string{"schema": schema})
+	require.NoError(s.t, err)
+	req, err := http.NewRequestWithContext(s.t.Context(), http.MethodPost,
+		s.Registry()+"/subjects/"+subject+"/versions", bytes.NewReader(body))
+	require.NoError(s.t, err)
+	req.Header.Set("Content-Type", "application/vnd.schemaregistry.v1+json")
+	resp, err := http.DefaultClient.Do(req)
+	require.NoError(s.t, err)
+	defer resp.Body.Close()
+	var registered struct{ ID int }
+	require.NoError(s.t, json.NewDecoder(resp.Body).Decode(&registered))
+	require.NotZero(s.t, registered.ID, resp.Status)
+	return registered.ID
 }
 
 // NewCodec returns a codec with an empty cache that connects through the proxy, so Away affects it.

@@ -1,0 +1,292 @@
+package sagastore
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/sources"
+)
+
+const bookingLifecycle = "created_by: Placed\ncanceled_by: Canceled\ncancel_reason: $.why\n"
+
+// hotel is a store with the unversioned source booking on topic "hotel". Destination pay receives its
+// creates, and crm its changes.
+type hotel struct {
+	*testBundle
+	// log is the topic's only partition.
+	log []*Event
+}
+
+var hotelTopicID = uuid.UUID{1}
+
+func setupHotel(t *testing.T) *hotel {
+	t.Helper()
+	h := &hotel{testBundle: setup(t)}
+	h.cfg.Watermark = func(_ context.Context, topic string) (*Watermark, error) {
+		if topic != "hotel" {
+			return &Watermark{}, nil
+		}
+		return &Watermark{TopicID: hotelTopicID, Ends: map[int32]int64{0: int64(len(h.log))}}, nil
+	}
+	return h
+}
+
+func startHotel(t *testing.T) *hotel {
+	t.Helper()
+	h := setupHotel(t)
+	h.register("booking", bookingLifecycle)
+	h.addDestinations()
+	return h
+}
+
+func (h *hotel) register(aggregate, keys string) {
+	h.t.Helper()
+	spec, err := sources.Parse("source.yaml", []byte("aggregate: "+aggregate+"\ntopic: hotel\n"+keys))
+	require.NoError(h.t, err)
+	_, err = h.RegisterSource(h.t.Context(), spec)
+	require.NoError(h.t, err)
+}
+
+func (h *hotel) addDestinations() {
+	h.t.Helper()
+	pay, crm, books := dest("pay").on("Placed"), dest("crm").on("Moved"), dest("books").on("Placed")
+	pay.Aggregate, crm.Aggregate, books.Aggregate = "booking", "booking", "invoice"
+	_, err := h.Apply(h.t.Context(), []Destination{pay, crm, books}, Replace)
+	require.NoError(h.t, err)
+}
+
+// write appends event n of a booking to the topic.
+func (h *hotel) write(n int, eventType, booking string) *Event {
+	offset, now, body := int64(len(h.log)), time.Now(), []byte(`{"why":"sick"}`)
+	e := &Event{
+		ID: eventID(n), Type: eventType, Aggregate: Key{"booking", booking}, Version: offset + 1, Unversioned: true, Payload: body, Body: body,
+		CreatedAt: now, Origin: Origin{Position: Position{"hotel", 0, offset}, Timestamp: now},
+	}
+	h.log = append(h.log, e)
+	return e
+}
+
+func (h *hotel) poll(dest, aggregate string) Poll {
+	p := Poll{Reader: Reader{Name: "ebb." + dest, Destination: dest, TopicIDs: map[string][16]byte{"hotel": hotelTopicID}}}
+	for _, e := range h.log {
+		if e.Aggregate.Type == aggregate {
+			p.Records = append(p.Records, recordAt(e.Origin.Position, e))
+		}
+	}
+	return p
+}
+
+// consume reads all bookings from the start of the topic, as a destination or, for "", as the
+// compensator. It returns the number of dead letters.
+func (h *hotel) consume(dest string) int {
+	h.t.Helper()
+	got, err := h.Ingest(h.t.Context(), h.poll(dest, "booking"))
+	require.NoError(h.t, err)
+	return got[0].DeadLetters
+}
+
+func (h *hotel) states() []string {
+	return h.texts("SELECT state FROM ebb.sagas ORDER BY id")
+}
+
+func (h *hotel) charged(n int, booking string) {
+	h.t.Helper()
+	h.write(n, "Placed", booking)
+	h.consume("pay")
+	h.do("pay", succeeded)
+}
+
+func (h *hotel) startCompensation(n int) {
+	h.t.Helper()
+	require.NoError(h.t, h.Compensate(h.t.Context(), Reader{Name: "ebb.compensator"}, []Signal{{Begin: &Begin{Saga: eventID(n)}}}))
+}
+
+func TestCancel_FirstPositionCounts(t *testing.T) {
+	t.Parallel()
+	h := startHotel(t)
+	h.charged(1, "bk")
+	h.write(2, "Canceled", "bk")
+	h.write(3, "Placed", "bk")
+	h.consume("pay") // the compensator lags
+	require.Equal(t, "canceled: sick", h.saga(1).Reason)
+	require.Empty(t, h.claim("pay"), "the new create waits for the undo")
+	h.startCompensation(1)
+	require.Equal(t, saga.Undo, h.do("pay", succeeded).Dir)
+	require.Equal(t, eventID(3), h.do("pay", succeeded).Saga)
+
+	h.write(2, "Canceled", "bk")
+	require.Zero(t, h.consume("")+h.consume("pay"))
+	require.Equal(t, []string{"COMPENSATED", "COMPLETED"}, h.states())
+
+	reused := h.write(2, "Canceled", "bk")
+	reused.Payload = []byte(`{"why":"other"}`)
+	require.Equal(t, 1, h.consume(""))
+	require.Equal(t, []string{"COMPENSATED", "COMPLETED"}, h.states())
+	require.NoError(t, h.redriveOldest(reused))
+	require.Equal(t, []string{"COMPENSATED", "FAILING"}, h.states())
+}
+
+func TestCancel_FollowsAggregateToAnotherPartition(t *testing.T) {
+	t.Parallel()
+	h := startHotel(t)
+	h.write(9, "Other", "other")
+	h.charged(1, "bk")
+	e := h.write(2, "Canceled", "bk")
+	e.Version, e.Origin.Position = 1, Position{"hotel", 1, 0}
+	require.Zero(t, h.consume(""))
+	require.Equal(t, []string{"FAILING"}, h.states())
+}
+
+func TestCancel_BeforeAnyCreateParksTheCreate(t *testing.T) {
+	t.Parallel()
+	h := startHotel(t)
+	h.write(1, "Canceled", "bk")
+	h.write(2, "Placed", "bk")
+	h.consume("pay")
+	require.Contains(t, h.saga(2).Attention, "canceled before it was created")
+	require.Empty(t, h.claim("pay"))
+	require.NoError(t, h.Retry(t.Context(), eventID(2), "pay", saga.Do, Action{"anna", "test"}))
+	h.do("pay", succeeded)
+}
+
+func TestIngest_RejectedCreateVoidsEventsUntilNextCreate(t *testing.T) {
+	t.Parallel()
+	for _, whole := range []int{longHistory, 0} {
+		h := startHotel(t)
+		h.histories.whole = whole
+		h.write(1, "Placed", "bk")
+		h.consume("pay")
+		h.do("pay", saga.Result{Outcome: saga.OutcomeRejected})
+		h.startCompensation(1)
+		h.write(2, "Moved", "bk")
+		h.write(3, "Placed", "bk")
+		h.write(4, "Moved", "bk")
+		h.consume("crm") // before pay has read the new create
+		require.Equal(t, eventID(4), h.do("crm", succeeded).Saga)
+		h.consume("pay")
+		h.do("pay", succeeded)
+		h.log = []*Event{h.write(5, "Moved", "bk")}
+		h.consume("crm")
+		require.Equal(t, []string{"COMPENSATED", "COMPENSATED", "COMPLETED", "COMPLETED", "RUNNING"}, h.states())
+	}
+}
+
+func TestCancel_AppliesFromRegistration(t *testing.T) {
+	t.Parallel()
+	h := setupHotel(t)
+	h.register("booking", "created_by: Placed")
+	h.addDestinations()
+	h.charged(1, "bk")
+	old := h.write(2, "Canceled", "bk")
+	h.register("booking", bookingLifecycle)
+	require.Zero(t, h.consume("")+h.consume("pay"))
+	require.False(t, h.RedriveCancels(old))
+
+	h.write(2, "Canceled", "bk").Origin.RowTime = time.Now().Add(-time.Minute)
+	require.Equal(t, 1, h.consume(""), "a republished old cancel")
+	require.Equal(t, []string{"COMPLETED"}, h.states())
+
+	h.write(3, "Canceled", "bk")
+	h.consume("")
+	require.Equal(t, []string{"FAILING"}, h.states())
+}
+
+func TestIngest_SkipsRecordsThatPredateSource(t *testing.T) {
+	t.Parallel()
+	for _, sourceFirst := range []bool{true, false} {
+		h := setupHotel(t)
+		if !sourceFirst {
+			h.addDestinations()
+		}
+		old := h.write(1, "Placed", "old")
+		old.CreatedAt = old.CreatedAt.Add(time.Minute)
+		h.register("booking", bookingLifecycle)
+		h.addDestinations()
+		fresh := h.write(2, "Placed", "fresh")
+		fresh.CreatedAt = fresh.CreatedAt.Add(-time.Minute)
+
+		p := h.poll("pay", "booking")
+		p.Source = h.catalog.sourceSet().Get("booking")
+		p.Records = append(p.Records, Record{Position: old.Origin.Position, DeadLetter: &DeadLetter{Reason: "invalid"}})
+		got, err := h.Ingest(t.Context(), p)
+		require.NoError(t, err)
+		require.Zero(t, got[0].DeadLetters)
+		require.Equal(t, eventID(2), h.do("pay", succeeded).Saga)
+		missing, err := h.MissingEvents(t.Context(), h.log)
+		require.NoError(t, err)
+		require.Equal(t, []*Event{old}, missing, "it can be backfilled")
+
+		h.register("booking", "created_by: Other")
+		_, err = h.Ingest(t.Context(), p)
+		require.ErrorIs(t, err, ErrSourceChanged)
+	}
+}
+
+func TestIngest_DoesNotTrustTimeField(t *testing.T) {
+	t.Parallel()
+	h := startHotel(t)
+	for n, skew := range []time.Duration{-12 * time.Hour, 14 * time.Hour, -30 * 24 * time.Hour} {
+		h.write(n+1, "Placed", fmt.Sprint(n)).OccurredAt = time.Now().Add(skew)
+	}
+	require.Equal(t, 1, h.consume("pay"))
+	claimed := h.claim("pay")
+	require.Len(t, claimed, 2)
+	for _, c := range claimed {
+		require.Equal(t, saga.At(h.log[c.Saga[15]-1].OccurredAt), saga.At(c.EventTime))
+	}
+	require.NoError(t, h.redriveOldest(h.log[2]))
+	require.Len(t, h.claim("pay"), 1)
+}
+
+// Two sources share a topic, an aggregate ID and event IDs.
+func TestIngest_KeepsSourcesApart(t *testing.T) {
+	t.Parallel()
+	h := startHotel(t)
+	h.register("invoice", bookingLifecycle)
+	consumeInvoices := func() int {
+		got, err := h.Ingest(t.Context(), h.poll("books", "invoice"))
+		require.NoError(t, err)
+		return got[0].DeadLetters
+	}
+	h.charged(1, "7")
+	invoice := h.write(1, "Placed", "7")
+	invoice.Aggregate.Type = "invoice"
+	require.Equal(t, 1, consumeInvoices(), "the ID determines the idempotency keys")
+	require.NoError(t, h.redriveOldest(invoice))
+	require.NotEqual(t, eventID(1), h.do("books", succeeded).Saga)
+
+	h.write(2, "Canceled", "7").Aggregate.Type = "invoice"
+	require.Zero(t, consumeInvoices()+h.consume(""))
+	require.Equal(t, []string{"COMPLETED", "FAILING"}, h.states())
+	h.write(2, "Canceled", "7")
+	require.Zero(t, h.consume(""))
+	require.Equal(t, []string{"FAILING", "FAILING"}, h.states())
+}
+
+// A call may have been sent in the lost period, so a restored cancel must not just abandon the step.
+func TestRestore_AppliesDeferredCancels(t *testing.T) {
+	t.Parallel()
+	h := startHotel(t)
+	h.charged(1, "done")
+	h.write(2, "Canceled", "done")
+	h.write(3, "Placed", "lost")
+	h.write(4, "Canceled", "lost")
+	p := h.poll("pay", "booking")
+	p.DeferCancels = true
+	_, err := h.Ingest(t.Context(), p)
+	require.NoError(t, err)
+	open, err := h.OpenAggregates(t.Context(), Key{}, 10)
+	require.NoError(t, err)
+	require.Len(t, open, 2)
+	_, err = h.Restore(t.Context(), Loss{From: time.Now().Add(-time.Minute), Until: time.Now()},
+		[]*Lost{{Aggregate: open[0]}, {Aggregate: open[1]}})
+	require.NoError(t, err)
+	require.Equal(t, []string{"FAILING", "FAILING"}, h.states())
+	require.Equal(t, "RESOLVING", h.saga(3).state("pay", "do"))
+}
