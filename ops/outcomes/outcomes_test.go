@@ -1,17 +1,20 @@
 package outcomes_test
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -97,6 +100,24 @@ func TestWebhook_SendsHistoryOnlyOnRequest(t *testing.T) {
 	require.Equal(t, 2, n)
 	b.relay()
 	require.ElementsMatch(t, []string{"new COMPLETED 1", "new COMPLETED 1", "old COMPLETED 1"}, to.await(3))
+}
+
+func TestWebhook_ReportsNewResultOfRedo(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	to := newReceiver(t, 200)
+	b.source("booking", to)
+	b.destination("pay", "booking", "")
+	id := b.complete("pay", "1")
+	b.destination("pay", "booking", "timeout: 5s")
+	require.NoError(t, b.store.RedoAll(t.Context(), []sagastore.SelectedStep{{Saga: id, Dest: "pay", Dir: saga.Do, Epoch: 1}}, 1, by,
+		func(_ context.Context, _ pgx.Tx, released []sagastore.Released) error { return released[0].Err }))
+	b.respond("pay", saga.Undo, saga.OutcomeSucceeded, 200, "{}")
+	b.respond("pay", saga.Do, saga.OutcomeSucceeded, 201, `{"id":"pay-2"}`)
+	b.relay()
+	b.run()
+	require.Equal(t, []string{"1 COMPLETED 1", "1 COMPLETED 2"}, to.await(2))
+	require.Contains(t, to.bodies()[1], `"pay":{"state":"SUCCEEDED","status":201,"response":{"id":"pay-2"}}`)
 }
 
 func TestWebhook_RedrivesRejectedOutcome(t *testing.T) {
