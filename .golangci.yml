@@ -52,10 +52,11 @@ linters:
           files: ["!${base-path}/{cmd,test}/**", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/cmd, desc: imports go down}]
         console:
-          files: ["!${base-path}/{cmd,deploy,examples,test,console}/**", "!$test"]
+          # The sample's pages are a plug-in of the console, so the next rules exempt them too.
+          files: ["!${base-path}/{cmd,deploy,examples,test,console}/**", "!${base-path}/producer/orderpages/**", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/console, desc: imports go down}]
         ops:
-          files: ["!${base-path}/{cmd,deploy,examples,test,console,ops}/**", "!$test"]
+          files: ["!${base-path}/{cmd,deploy,examples,test,console,ops}/**", "!${base-path}/producer/orderpages/**", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/ops, desc: imports go down}]
         compensator:
           files: ["!${base-path}/{cmd,deploy,examples,test,console,ops,compensator}/**", "!$test"]
@@ -64,7 +65,7 @@ linters:
           files: ["!${base-path}/{cmd,deploy,examples,test,console,ops,compensator,consumers}/**", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/consumers, desc: imports go down}]
         saga:
-          files: ["!${base-path}/{cmd,deploy,examples,test,console,ops,compensator,consumers,saga}/**", "!$test"]
+          files: ["!${base-path}/{cmd,deploy,examples,test,console,ops,compensator,consumers,saga}/**", "!${base-path}/producer/orderpages/**", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/saga, desc: imports go down}]
         debezium:
           files: ["!${base-path}/{cmd,deploy,examples,test,console,ops,compensator,consumers,saga,debezium}/**", "!$test"]

@@ -6,18 +6,16 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
 
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
-	"github.com/ebbline/ebb/producer/order"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// actionForm is an action offered on the order page.
+// actionForm is an action offered on an aggregate's page.
 type actionForm struct {
 	inspect.AvailableAction
 	Path  string // form action URL
@@ -33,16 +31,9 @@ func (m actionForm) Response() bool {
 	return m.Direction == saga.Do.String() && (m.Action == inspect.Manual || m.Action == inspect.Happened)
 }
 
-// actionForms returns the actions currently available for an order and its sagas, with the most
+// actionForms returns the actions currently available for an aggregate and its sagas, with the most
 // helpful first and cancel last.
-func (c *Console) actionForms(ctx context.Context, o *order.Order, sagas []sagastore.SagaView) (out []actionForm, err error) {
-	allows := func(t order.Trigger) bool {
-		if o == nil {
-			return false
-		}
-		_, changed, err := o.Command(t)
-		return changed && err == nil
-	}
+func (c *Console) actionForms(ctx context.Context, a aggregateView, sagas []sagastore.SagaView, cancelable bool) (out []actionForm, err error) {
 	for i, v := range sagas {
 		if i > 0 && v.Waits == "" { // the first saga can be compensated even after it finishes
 			continue
@@ -57,34 +48,22 @@ func (c *Console) actionForms(ctx context.Context, o *order.Order, sagas []sagas
 		}
 		decision := slices.ContainsFunc(actions, func(m inspect.AvailableAction) bool { return m.Action == inspect.Keep })
 		for j, m := range actions {
-			if m.Action == inspect.Cancel || m.Action == inspect.Compensate && allows(order.Cancel) && !decision {
+			if m.Action == inspect.Cancel || m.Action == inspect.Compensate && cancelable && !decision {
 				continue
 			}
 			first := j == 0 && v.Attention != "" && (m.Action == inspect.Retry || m.Action == inspect.Keep)
 			out = append(out, actionForm{AvailableAction: m, Path: "/api/actions", First: first})
 		}
 	}
-	if o == nil {
-		return out, nil
-	}
-	page := "/orders/" + o.Number()
-	if allows(order.Ship) {
+	for _, command := range a.Commands {
 		out = append(out, actionForm{
-			AvailableAction: inspect.AvailableAction{
-				Title: "Mark as shipped", Description: "Updates the order and notifies subscribed destinations.",
-			}, Path: page + "/ship",
+			AvailableAction: inspect.AvailableAction{Title: command.Title, Description: command.Description}, Path: command.Path,
 		})
 	}
-	if allows(order.Deliver) {
+	if cancelable {
 		out = append(out, actionForm{
-			AvailableAction: inspect.AvailableAction{
-				Title: "Mark as delivered", Description: "Updates the order and notifies subscribed destinations.",
-			}, Path: page + "/deliver",
-		})
-	}
-	if allows(order.Cancel) {
-		out = append(out, actionForm{
-			AvailableAction: inspect.AvailableAction{Action: inspect.Cancel, Title: "Cancel order…"}, Path: page + "/cancel",
+			AvailableAction: inspect.AvailableAction{Action: inspect.Cancel, Title: "Cancel " + a.Type + "…"},
+			Path:            AggregatePath(a.Type, a.ID) + "/cancel",
 		})
 	}
 	return out, nil
@@ -117,7 +96,7 @@ func (c *Console) performAction(r *http.Request, in actionInput, by sagastore.Ac
 	if err != nil {
 		return d, err
 	}
-	d = actionResult{Result: in, Page: "/orders/" + url.PathEscape(v.AggregateID)}
+	d = actionResult{Result: in, Page: AggregatePath(v.Aggregate, v.AggregateID)}
 	if in.Action == inspect.Retry {
 		return d, c.retry(ctx, v, in.Request, by)
 	}

@@ -5,36 +5,26 @@ import (
 	"errors"
 	"fmt"
 	"html/template"
+	"io/fs"
 	"log/slog"
 	"net/http"
+	"slices"
+	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/producer/order"
 	"github.com/ebbline/ebb/saga/inbox"
 )
-
-// Orders is the order store. Its methods return the errors defined in package order.
-type Orders interface {
-	Create(ctx context.Context, n order.New, r order.Request) (order.Result, error)
-	UpdateStatus(ctx context.Context, id int64, to order.Status, r order.Request) (order.Result, error)
-	Cancel(ctx context.Context, id int64, reason string, r order.Request) (order.Result, error)
-	Get(ctx context.Context, id int64) (order.Order, error)
-	List(ctx context.Context, f order.Filter) (orders []order.Order, nextBefore int64, err error)
-}
 
 // Config configures a Console.
 type Config struct {
 	// StatusConfig provides access to the saga store. Required.
 	inspect.StatusConfig
-	// Orders is the order store. Required.
-	Orders Orders
-	// CurrencyScale returns the number of fraction digits of an ISO 4217 code, and false for an
-	// unknown code. Required.
-	CurrencyScale func(code string) (int, bool)
+	// Sample provides the pages of the sample order service. It may be nil.
+	Sample Sample
 	// Backfill loads the missing events for a replay. Required.
 	Backfill bulk.Backfill
 	// Decoder and Outcome are used to redrive dead letters; see bulk.Redriver. Outcome is
@@ -51,20 +41,30 @@ type Config struct {
 type Console struct {
 	Config
 	templates map[string]*template.Template
+	table     []route
 	handler   http.Handler
+	// sampleActive caches the last result of hasSample.
+	sampleActive atomic.Bool
 }
 
 // New checks the configuration and returns a Console that handles all paths.
 func New(cfg Config) (*Console, error) {
-	if cfg.Pool == nil || cfg.Store == nil || cfg.Orders == nil || cfg.CurrencyScale == nil || cfg.Backfill == nil || cfg.Outcome == nil {
-		return nil, errors.New("console: Config requires Pool, Store, Orders, CurrencyScale, Backfill and Outcome")
+	if cfg.Pool == nil || cfg.Store == nil || cfg.Backfill == nil || cfg.Outcome == nil {
+		return nil, errors.New("console: Config requires Pool, Store, Backfill and Outcome")
 	}
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	c := &Console{Config: cfg}
+	c, dirs := &Console{Config: cfg, table: slices.Clone(routeTable)}, []fs.FS{files}
+	if cfg.Sample != nil {
+		pages, dir := cfg.Sample.Pages()
+		for _, p := range pages {
+			c.table = append(c.table, p.route())
+		}
+		dirs = append(dirs, dir)
+	}
 	var err error
-	if c.templates, err = loadTemplates(); err != nil {
+	if c.templates, err = loadTemplates(dirs); err != nil {
 		return nil, fmt.Errorf("console: %w", err)
 	}
 	c.handler = c.routes()

@@ -21,6 +21,7 @@ import (
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/producer/order"
+	"github.com/ebbline/ebb/producer/orderpages"
 	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
@@ -50,9 +51,9 @@ func setup(t *testing.T) fixture {
 	t.Cleanup(func() { _ = sim.Close() })
 	at := httptest.NewServer(sim.Handler())
 	t.Cleanup(at.Close)
+	status := inspect.StatusConfig{Pool: pool, Store: sagas, Slot: "none", Sample: postgres.Inspector{Pool: pool}}
 	return fixture{t, pool, sagas, newConsole(t, console.Config{
-		StatusConfig: inspect.StatusConfig{Pool: pool, Store: sagas, Slot: "none", Sample: postgres.Inspector{Pool: pool}},
-		Orders:       store, CurrencyScale: orders.Scale,
+		StatusConfig: status, Sample: orderpages.Service{Orders: store, Ebb: status, CurrencyScale: orders.Scale},
 		Simulator: simulator.NewClient(at.URL, at.Client()),
 	}), store, sim}
 }
@@ -145,7 +146,7 @@ func (b fixture) create(values ...string) string {
 func (b fixture) applyOutcome(path string, kind order.Trigger) {
 	b.Helper()
 	var id int64
-	_, err := fmt.Sscanf(path, "/orders/%d", &id)
+	_, err := fmt.Sscanf(path, "/aggregates/order/%d", &id)
 	require.NoError(b.T, err)
 	o, err := b.orders.Get(b.Context(), id)
 	require.NoError(b.T, err)
@@ -166,6 +167,7 @@ func TestOrderForm_CreatesOrder(t *testing.T) {
 	path := b.create("key", key[1], "customerId", " customer-7 ", "totalAmount", "0012.5", "currency", "eur")
 	require.Equal(t, path, b.create("key", key[1], "customerId", "customer-7", "totalAmount", "12.50"),
 		"resubmitting the form must not create a duplicate")
+	require.Equal(t, path, b.get("/orders/1").header.Get("Location"))
 	shown := b.get(path)
 	require.Equal(t, 200, shown.status)
 	require.Contains(t, shown.text, "customer-7")

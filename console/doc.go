@@ -1,7 +1,8 @@
 // Package console serves the web UI and API for on-call operators.
 //
 //	GET /                  current problems and suggested fixes
-//	GET /orders/{id}       an order's steps, calls, waits, compensation and available actions
+//	GET /aggregates        the aggregates of all sources, latest first
+//	GET /aggregates/T/ID   an aggregate's steps, calls, waits, compensation and available actions
 //	GET /operations/new    preview of a bulk retry, replay or cancel, followed by its progress
 //	GET /destinations      each destination's backlog and file, and comparison with a draft
 //	GET /deadletters       records that could not be decoded
@@ -9,7 +10,7 @@
 //	POST /api/…            all actions, including form submissions from the pages
 //
 // The table in routes.go lists every route with its minimum role, and openapi.yaml describes the
-// API.
+// API. The sample order service adds its own pages through [Sample].
 //
 // # Model
 //
@@ -32,6 +33,6 @@
 //
 // # Failure behavior
 //
-// The console responds with 503 if the database is unavailable, and with 409 if the order's state
-// does not allow an action. Unexpected errors produce a 500, with details only in the log.
+// The console responds with 503 if the database is unavailable, and with 409 if the aggregate's
+// state does not allow an action. Unexpected errors produce a 500, with details only in the log.
 package console

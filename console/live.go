@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/console/signin"
-	"github.com/ebbline/ebb/producer/order"
 )
 
 // liveTimeout bounds the queries of a live page. It is shorter than the request timeout in
@@ -23,7 +22,7 @@ func live[T any](read func(c *Console, r *http.Request) (T, error)) func(c *Cons
 		ctx, cancel := context.WithTimeout(r.Context(), liveTimeout)
 		defer cancel()
 		if err := c.Pool.Ping(ctx); err != nil {
-			return view, &order.UnavailableError{Err: err}
+			return view, &StatusError{Status: http.StatusServiceUnavailable, Err: err}
 		}
 		return read(c, r.WithContext(ctx))
 	}

@@ -30,7 +30,8 @@ func TestPoll_FailsOnEveryPageWithoutDatabase(t *testing.T) {
 	b := setup(t)
 	b.pool.Close()
 	for _, path := range []string{
-		"/", "/orders", "/orders/1", "/operations", "/operations/1", "/deadletters", "/deadletters/1", "/destinations", "/destinations/a",
+		"/", "/orders", "/aggregates", "/aggregates/order/1",
+		"/operations", "/operations/1", "/deadletters", "/deadletters/1", "/destinations", "/destinations/a",
 		"/simulator", "/api/status",
 	} {
 		got := b.poll(path)

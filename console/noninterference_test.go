@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/console"
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -81,8 +80,8 @@ func (b fixture) observe(sagaID string, guesses []string) map[string]string {
 		record(to, b.post("/api/destinations/pay/compare", url.Values{"file": {strings.Replace(payFile, from, to, 1)}}))
 	}
 	for _, value := range append([]string{"1", "2", "3"}, guesses...) {
-		fill := strings.NewReplacer("{$}", "", "{type}", "order", "{id}", value, "{saga}", sagaID, "{name}", "pay", "{action}", "cancel")
-		for _, route := range console.Routes() {
+		fill := strings.NewReplacer("{$}", "", "{type}", "order", "{id}", value, "{saga}", sagaID, "{type}", "order", "{name}", "pay", "{action}", "cancel")
+		for _, route := range b.console.Routes() {
 			if path := fill.Replace(route[1]); route[0] == "GET" && seen[path] == "" {
 				get(path)
 			}
@@ -135,7 +134,7 @@ func TestResponses_IndependentOfRedactedValues(t *testing.T) {
 				return b.observe(sagaID, guesses)
 			}
 			want, got := observe(a), observe(other)
-			require.Contains(t, want["/orders/3"], "/refund/")
+			require.Contains(t, want["/aggregates/order/3"], "/refund/")
 			for request := range want {
 				require.Equal(t, want[request], got[request], request)
 			}

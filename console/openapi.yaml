@@ -138,11 +138,26 @@ paths:
                   id: { type: string }
                   outcomes: { type: array, items: { $ref: "#/components/schemas/Outcome" } }
         default: { $ref: "#/components/responses/Problem" }
+  /api/aggregates/{type}/{id}/cancel:
+    post:
+      tags: [status]
+      summary: Cancel an aggregate
+      description: Undoes its completed steps in reverse order. Responds with 409 and the reason if its source or state does not allow that.
+      x-role: operator
+      parameters:
+        - { name: type, in: path, required: true, schema: { type: string } }
+        - { name: id, in: path, required: true, description: The percent-encoded aggregate ID, schema: { type: string } }
+      requestBody: { $ref: "#/components/requestBodies/Reason" }
+      responses:
+        "200":
+          description: The cancel was accepted
+          content: { application/json: { schema: { type: object, required: [aggregate, id], properties: { aggregate: { type: string }, id: { type: string } } } } }
+        default: { $ref: "#/components/responses/Problem" }
   /api/why/{id}:
     get:
       tags: [status]
-      summary: Explain the state of an order
-      description: Accepts an order, customer, event or call ID, a client's idempotency key, or an ID returned by a destination.
+      summary: Explain the state of an aggregate
+      description: Accepts a percent-encoded TYPE/ID, an aggregate, customer, search, event or call ID, a client's idempotency key, or an ID returned by a destination.
       x-role: viewer
       parameters: [{ name: id, in: path, required: true, schema: { type: string } }]
       responses:
@@ -156,19 +171,21 @@ paths:
                 properties:
                   why: { type: string }
                   next: { type: string }
-                  order: { type: string, description: Absent for a dead letter or an ambiguous value }
+                  aggregate: { type: string, description: The aggregate type }
+                  order: { type: string, description: The aggregate ID; absent for a dead letter or an ambiguous value }
                   event: { type: string }
                   incomplete: { type: boolean, description: The search reached its time or result limit }
                   matches:
                     type: array
-                    description: The orders that contain the exact value. Redacted fields never match.
+                    description: The aggregates that contain the exact value. Redacted fields never match.
                     maxItems: 50
                     items:
                       type: object
-                      required: [order, kind]
+                      required: [aggregate, order, kind]
                       properties:
+                        aggregate: { type: string }
                         order: { type: string }
-                        kind: { enum: [id, clientKey, customer, event, response, request] }
+                        kind: { enum: [id, clientKey, customer, searchId, eventId, event, response, request] }
                         destination: { type: string }
                         field: { type: string }
         default: { $ref: "#/components/responses/Problem" }
@@ -221,7 +238,8 @@ paths:
       x-role: operator
       parameters:
         - { name: action, in: query, required: true, schema: { $ref: "#/components/schemas/OperationAction" } }
-        - { name: id, in: query, description: An order or saga ID, schema: { type: string } }
+        - { name: id, in: query, description: "An aggregate such as booking/77, or a saga ID", schema: { type: string } }
+        - { name: source, in: query, description: An aggregate type, schema: { type: string } }
         - { name: destination, in: query, schema: { type: string } }
         - { name: cause, in: query, description: A substring of the reason that steps are parked, schema: { type: string } }
         - { name: customer, in: query, schema: { type: string } }
@@ -311,7 +329,7 @@ paths:
               schema:
                 type: object
                 required: [calls, differences]
-                properties: { calls: { type: integer }, differences: { type: array, items: { type: object, required: [what, calls, example] } } }
+                properties: { calls: { type: integer }, differences: { type: array, items: { type: object, required: [what, calls, aggregate, example] } } }
         default: { $ref: "#/components/responses/Problem" }
   /api/destinations/{name}/compensate:
     get:
@@ -574,7 +592,10 @@ components:
         destination: { type: string }
         since: { type: string, format: date-time }
         orders: { type: integer }
-        amounts: { type: object, description: "Total order value by currency", additionalProperties: { type: string } }
+        amounts: { type: object, description: "Total value by currency", additionalProperties: { type: string } }
+        unknownAmounts: { type: integer, description: The number of aggregates that amounts omits }
+        oldestAggregate: { type: string, description: The type of the longest-waiting aggregate }
+        oldest: { type: string, description: Its ID }
         what: { type: string }
         next: { type: string, description: The suggested command or fix }
     ActionType: { enum: [retry, happened, not happened, manual, skip, keep, compensate, cancel] }
@@ -610,7 +631,7 @@ components:
         steps:
           type: [array, "null"]
           items: { type: object, required: [effect, steps], properties: { destination: { type: string }, effect: { type: string }, reason: { type: string }, steps: { type: integer } } }
-        undone: { type: array, items: { type: object, required: [order, what] } }
+        undone: { type: array, items: { type: object, required: [aggregate, order, what] } }
         totals: { type: array, items: { type: object, required: [orders], properties: { orders: { type: integer }, currency: { type: string }, amount: { type: string } } } }
         seconds: { type: integer, description: Minimum duration at the current rate limits }
     Operation:

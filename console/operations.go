@@ -6,10 +6,12 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -42,6 +44,7 @@ func parseID(text string) (int64, error) {
 type selectionInput struct {
 	Action      bulk.Action `json:"action"`
 	ID          string      `json:"id,omitempty"`
+	Source      string      `json:"source,omitempty"`
 	Destination string      `json:"destination,omitempty"`
 	Cause       string      `json:"cause,omitempty"`
 	Customer    string      `json:"customer,omitempty"`
@@ -61,13 +64,13 @@ var choices = []choice{
 	{bulk.Replay, "Backfill missed events"},
 	{bulk.Again, "Resend events that a destination lost"},
 	{bulk.Redo, "Undo and redo with the latest destination file"},
-	{bulk.Cancel, "Cancel orders"},
+	{bulk.Cancel, "Cancel aggregates"},
 }
 
 // selection converts in to a bulk.Selection. It also rewrites relative times in the receiver as
 // absolute ones.
 func (in *selectionInput) selection() (s bulk.Selection, err error) {
-	s = bulk.Selection{Action: in.Action, ID: in.ID, Destination: in.Destination, Cause: in.Cause, Customer: in.Customer}
+	s = bulk.Selection{Action: in.Action, ID: in.ID, Source: in.Source, Destination: in.Destination, Cause: in.Cause, Customer: in.Customer}
 	if !slices.ContainsFunc(choices, func(c choice) bool { return c.Action == in.Action }) {
 		return s, &inputError{errors.New("action must be retry, replay, again, redo or cancel")}
 	}
@@ -101,13 +104,14 @@ func (c *Console) planOf(r *http.Request, in *selectionInput) (plan bulk.Plan, e
 	if err != nil {
 		return plan, err
 	}
-	return bulk.Preview(r.Context(), c.StatusConfig, s, in.Rate, c.Backfill)
+	return bulk.Preview(r.Context(), c.configFor(r), s, in.Rate, c.Backfill)
 }
 
 // planView is the new operation form and, once the form is filled in, its plan.
 type planView struct {
 	selectionInput
 	Choices      []choice
+	Sources      []string
 	Destinations []string
 	Problem      string
 	Plan         *bulk.Plan
@@ -120,6 +124,11 @@ const maxUndoPreviews = 20
 // UndoPreviews returns up to maxUndoPreviews orders with steps that would be undone.
 func (v planView) UndoPreviews() []bulk.UndoneOrder {
 	return v.Plan.Undone[:min(len(v.Plan.Undone), maxUndoPreviews)]
+}
+
+// Count returns n with the noun for the plan's aggregates, such as "1 booking".
+func (v planView) Count(n int) string {
+	return inspect.Count(n, []string{strings.TrimSuffix(v.Plan.Noun(), "s")})
 }
 
 func (c *Console) newOperation(r *http.Request) (v planView, err error) {
@@ -135,6 +144,9 @@ func (c *Console) newOperation(r *http.Request) (v planView, err error) {
 		v.Destinations = append(v.Destinations, name)
 	}
 	slices.Sort(v.Destinations)
+	if v.Sources, err = inspect.AggregateTypes(r.Context(), c.Store); err != nil {
+		return v, err
+	}
 	if v.Action == "" {
 		return v, nil
 	}

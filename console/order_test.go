@@ -20,9 +20,11 @@ import (
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/producer/order"
+	"github.com/ebbline/ebb/producer/orderpages"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/testkit/orders"
 )
 
 const evil = `<script>alert(1)</script>"'>`
@@ -48,7 +50,7 @@ func (b fixture) parked(reason string) (page string) {
 			Position: sagastore.Position{Topic: schemas.TopicOrder, Offset: number},
 			Event: &sagastore.Event{
 				ID: id, Type: schemas.EventOrderCreated, Aggregate: sagastore.Key{Type: "order", ID: path.Base(page)},
-				Version: 1, Body: []byte("{}"), CreatedAt: time.Now(),
+				Version: 1, Body: []byte(`{"totalAmount":"99.90","currency":"EUR"}`), CreatedAt: time.Now(),
 			},
 		}}})
 	require.NoError(b, err)
@@ -150,13 +152,13 @@ func TestCancel(t *testing.T) {
 	require.Contains(t, b.get(page).text, `action="`+page+`/cancel"`)
 	require.Contains(t, b.get(page+"/cancel").text, "no completed steps to undo")
 	require.Contains(t, b.get(page).text, "PENDING", "the preview changes nothing")
-	require.Equal(t, 400, b.post(page+"/cancel", url.Values{"reason": {strings.Repeat("x", 501)}}).status)
-	require.Equal(t, 400, b.post(page+"/cancel", url.Values{}).status, "no reason")
-	require.Equal(t, 409, b.post(page+"/ship", url.Values{"reason": {"why"}}).status, "not confirmed yet")
+	require.Equal(t, 400, b.post("/api"+page+"/cancel", url.Values{"reason": {strings.Repeat("x", 501)}}).status)
+	require.Equal(t, 400, b.post("/api"+page+"/cancel", url.Values{}).status, "no reason")
+	require.Equal(t, 409, b.post("/orders/1/ship", url.Values{"reason": {"why"}}).status, "not confirmed yet")
 
 	reason := url.Values{"reason": {"changed my mind"}}
 	for range 2 { // duplicate submission
-		a := b.post(page+"/cancel", reason)
+		a := b.post("/api"+page+"/cancel", reason)
 		require.Equal(t, 303, a.status)
 		require.Equal(t, page, a.header.Get("Location"))
 	}
@@ -167,7 +169,7 @@ func TestCancel(t *testing.T) {
 
 	rejected := b.create()
 	b.applyOutcome(rejected, order.SagaCompensated)
-	for _, a := range []response{b.get(rejected + "/cancel"), b.post(rejected+"/cancel", reason)} {
+	for _, a := range []response{b.get(rejected + "/cancel"), b.post("/api"+rejected+"/cancel", reason)} {
 		require.Equal(t, 409, a.status)
 		require.Contains(t, a.text, "REJECTED")
 	}
@@ -229,7 +231,8 @@ func TestConsole_StoreErrors(t *testing.T) {
 			b := setup(t)
 			var log strings.Builder
 			cfg := b.console.Config
-			cfg.Orders, cfg.Logger = failingStore{tt.err}, slog.New(slog.NewTextHandler(&log, nil))
+			cfg.Sample = orderpages.Service{Orders: failingStore{tt.err}, Ebb: cfg.StatusConfig, CurrencyScale: orders.Scale}
+			cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
 			b.console = newConsole(t, cfg)
 			sent := b.post("/orders", form("key", "page-KEPT"))
 			require.Equal(t, tt.status == 503, strings.Contains(sent.text, `value="page-KEPT"`), "the form keeps its idempotency key")

@@ -11,15 +11,16 @@ import (
 	"mime"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/go-playground/form/v4"
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/ebbline/ebb/console/signin"
+	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
-	"github.com/ebbline/ebb/producer/order"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -34,9 +35,10 @@ type layoutData struct {
 	// Simulator reports whether the simulator is enabled.
 	Simulator bool
 	Path      string // request path without the /api prefix
+	sample    Sample // nil unless the sample is active
 }
 
-// tab is a top-level navigation link.
+// tab is a navigation link.
 type tab struct {
 	Path, Text string
 	Current    bool // the user is on this page or a subpage
@@ -44,9 +46,13 @@ type tab struct {
 
 // Tabs returns the top-level navigation links.
 func (f layoutData) Tabs() []tab {
-	tabs := []tab{{Path: "/", Text: "Status"}, {Path: "/orders", Text: "Orders"},
-		{Path: "/operations", Text: "Operations"}, {Path: "/destinations", Text: "Destinations"},
-		{Path: "/deadletters", Text: "Dead letters"}}
+	tabs := []tab{{Path: "/", Text: "Status"}, {Path: "/aggregates", Text: "Aggregates"}}
+	if f.sample != nil {
+		text, path := f.sample.Tab()
+		tabs = append(tabs, tab{Path: path, Text: text})
+	}
+	tabs = append(tabs, tab{Path: "/operations", Text: "Operations"}, tab{Path: "/destinations", Text: "Destinations"},
+		tab{Path: "/deadletters", Text: "Dead letters"})
 	if f.Simulator {
 		tabs = append(tabs, tab{Path: "/simulator", Text: "Simulator"})
 	}
@@ -76,6 +82,9 @@ func pageHandler[T any](template string, live bool, read func(c *Console, r *htt
 		if err != nil {
 			return err
 		}
+		ctx, cancel := context.WithTimeout(r.Context(), time.Second)
+		defer cancel()
+		_, _ = c.hasSample(ctx) // updates the navigation
 		return c.render(w, r, http.StatusOK, template, layoutData{Live: live, View: view})
 	}
 }
@@ -114,10 +123,11 @@ func actionHandler[In interface{ reason() string }](
 		if err != nil {
 			return &inputError{err}
 		}
-		if err := order.CheckReason(in.reason()); err != nil {
+		by, err := actionOf(r, in.reason())
+		if err != nil {
 			return err
 		}
-		d, err := do(c, r, in, sagastore.Action{Who: signin.UserOf(r.Context()).Name, Reason: in.reason()})
+		d, err := do(c, r, in, by)
 		if err != nil {
 			return err
 		}
@@ -127,6 +137,14 @@ func actionHandler[In interface{ reason() string }](
 		}
 		return writeJSON(w, http.StatusOK, "application/json", d.Result)
 	}
+}
+
+// actionOf validates the reason and attributes it to the request's user.
+func actionOf(r *http.Request, reason string) (sagastore.Action, error) {
+	if err := sagastore.CheckReason(reason); err != nil {
+		return sagastore.Action{}, &inputError{fmt.Errorf("reason %w", err)}
+	}
+	return sagastore.Action{Who: signin.UserOf(r.Context()).Name, Reason: reason}, nil
 }
 
 // maxInput is the maximum request body size in bytes.
@@ -182,6 +200,9 @@ func write(w http.ResponseWriter, status int, kind string, body []byte) {
 // layout.
 func (c *Console) render(w http.ResponseWriter, r *http.Request, status int, name string, f layoutData) error {
 	f.User, f.Simulator, f.Path = signin.UserOf(r.Context()), c.Simulator != nil, strings.TrimPrefix(r.URL.Path, "/api")
+	if c.sampleActive.Load() {
+		f.sample = c.Sample
+	}
 	part := "layout"
 	if isPoll(r) && f.Live {
 		part = "content"
@@ -228,7 +249,7 @@ func (c *Console) fail(w http.ResponseWriter, r *http.Request, err error) {
 	case http.StatusServiceUnavailable:
 		c.Logger.WarnContext(r.Context(), "console: database unavailable", slog.String("path", r.URL.Path), slog.Any("error", err))
 		w.Header().Set("Retry-After", "1")
-		if p.Detail = unavailable(err); isPoll(r) {
+		if p.Detail = Unavailable(err); isPoll(r) {
 			p.Detail = "The database is unreachable or not responding"
 		}
 	}
@@ -243,11 +264,10 @@ func (c *Console) fail(w http.ResponseWriter, r *http.Request, err error) {
 	}
 }
 
-// unavailable returns the message for a database outage, including whether the change may have been
+// Unavailable returns the message for a database outage, including whether the change may have been
 // stored.
-func unavailable(err error) string {
-	var down *order.UnavailableError
-	if errors.As(err, &down) && down.InDoubt {
+func Unavailable(err error) string {
+	if down, ok := errors.AsType[*StatusError](err); ok && down.InDoubt {
 		return "The database connection was lost, and your change may have been saved. You can safely resubmit the form."
 	}
 	return "The database is unavailable, so nothing was changed. Try again."
@@ -257,31 +277,30 @@ func unavailable(err error) string {
 func statusOf(err error) int {
 	var (
 		input     *inputError
-		invalid   *order.InvalidError
 		forbidden *signin.ForbiddenError
-		missing   *order.NotFoundError
-		rejected  *order.TransitionError
-		down      *order.UnavailableError
+		known     *StatusError
 		tooLarge  *http.MaxBytesError
 		simulated *simulatorError
 
 		unreachable *pgconn.ConnectError
 	)
 	switch {
+	case errors.As(err, &known):
+		return known.Status
 	case errors.As(err, &tooLarge):
 		return http.StatusRequestEntityTooLarge
-	case errors.As(err, &input), errors.As(err, &invalid), errors.Is(err, bulk.ErrInvalid), errors.Is(err, resolve.ErrInvalid),
-		errors.As(err, new(*inspect.AmbiguousError)):
+	case errors.As(err, &input), errors.Is(err, bulk.ErrInvalid), errors.Is(err, resolve.ErrInvalid),
+		errors.Is(err, inspect.ErrInvalidFilter), errors.As(err, new(*inspect.AmbiguousError)):
 		return http.StatusBadRequest
-	case errors.As(err, &forbidden), errors.Is(err, errCrossOrigin):
+	case errors.As(err, &forbidden), errors.Is(err, errCrossOrigin), errors.Is(err, inspect.ErrConfidential):
 		return http.StatusForbidden
-	case errors.Is(err, errNotFound), errors.As(err, &missing), bulk.IsNotFound(err):
+	case errors.Is(err, errNotFound), bulk.IsNotFound(err):
 		return http.StatusNotFound
 	case errors.Is(err, errMethodNotAllowed):
 		return http.StatusMethodNotAllowed
-	case errors.As(err, &rejected), errors.Is(err, order.ErrKeyReused), bulk.IsRejected(err):
+	case bulk.IsRejected(err), errors.As(err, new(*keyring.KeyError)):
 		return http.StatusConflict
-	case errors.As(err, &down), errors.As(err, &unreachable), errors.Is(err, context.DeadlineExceeded):
+	case errors.As(err, &unreachable), errors.Is(err, context.DeadlineExceeded):
 		return http.StatusServiceUnavailable
 	case errors.As(err, &simulated):
 		return http.StatusBadGateway

@@ -15,16 +15,14 @@ type route struct {
 	handle func(c *Console, w http.ResponseWriter, r *http.Request) error
 }
 
-// routeTable lists all routes.
+// routeTable lists all routes but those of the Sample.
 var routeTable = []route{
 	{"GET", "/{$}", signin.Viewer, livePage("status", (*Console).status)},
 	{"GET", "/find", signin.Viewer, (*Console).find},
-	{"GET", "/orders", signin.Viewer, livePage("orders", (*Console).orders)},
-	{"GET", "/orders/new", signin.Operator, staticPage("new", (*Console).newOrderForm)},
-	{"POST", "/orders", signin.Operator, (*Console).create},
-	{"GET", "/orders/{id}", signin.Viewer, livePage("order", (*Console).order)},
-	{"GET", "/orders/{id}/{action}", signin.Operator, staticPage("cancel", (*Console).cancelPreview)},
-	{"POST", "/orders/{id}/{action}", signin.Operator, actionHandler((*Console).changeOrder)},
+	{"GET", "/aggregates", signin.Viewer, livePage("aggregates", (*Console).list)},
+	{"GET", "/aggregates/{type}/{id}", signin.Viewer, livePage("aggregate", (*Console).aggregatePage)},
+	{"GET", "/aggregates/{type}/{id}/cancel", signin.Operator, staticPage("cancel", (*Console).cancelPreview)},
+	{"POST", "/api/aggregates/{type}/{id}/cancel", signin.Operator, actionHandler((*Console).cancel)},
 
 	{"GET", "/api/status", signin.Viewer, query(live((*Console).status))},
 	{"GET", "/api/why/{id}", signin.Viewer, query((*Console).why)},
@@ -73,7 +71,7 @@ var routeTable = []route{
 func (c *Console) routes() http.Handler {
 	mux := http.NewServeMux()
 	paths := map[string][]route{}
-	for _, t := range routeTable {
+	for _, t := range c.table {
 		paths[t.path] = append(paths[t.path], t)
 	}
 	for path, methods := range paths {

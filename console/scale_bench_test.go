@@ -17,6 +17,7 @@ import (
 	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/embedded/pgserver"
 	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/producer/orderpages"
 	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
@@ -104,14 +105,18 @@ func BenchmarkManySagas(b *testing.B) {
 	require.NoError(b, err)
 	store, err := postgres.New(postgres.Config{Pool: pool, Encoder: orders.Encoder{}})
 	require.NoError(b, err)
+	require.NoError(b, testkit.SampleSource(b.Context(), server.DSN("postgres")))
+	status := inspect.StatusConfig{Pool: pool, Store: sagas, Slot: "none", Sample: postgres.Inspector{Pool: pool}}
 	handler := newConsole(b,
-		console.Config{StatusConfig: inspect.StatusConfig{Pool: pool, Store: sagas, Slot: "none"}, Orders: store, CurrencyScale: orders.Scale})
+		console.Config{StatusConfig: status, Sample: orderpages.Service{Orders: store, Ebb: status, CurrencyScale: orders.Scale}})
 	viewer := signin.WithUser(b.Context(), signin.User{Role: signin.Viewer})
 	for name, path := range map[string]string{
 		"status page": "/", "ebb status": "/api/status", "ebb why": "/api/why/" + strconv.Itoa(n/2),
 		"ebb why by customer":           "/api/why/customer-77",
 		"ebb why by recent external ID": "/api/why/ch_" + strconv.Itoa(n-n/100),
 		"ebb why by old external ID":    "/api/why/ch_" + strconv.Itoa(n/2), "orders": "/orders",
+		"aggregates": "/aggregates", "running aggregates": "/aggregates?state=RUNNING", "attention": "/aggregates?attention=true",
+		"aggregates of a source": "/aggregates?source=order&state=COMPENSATED",
 	} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {

@@ -1,30 +1,28 @@
 package console
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/producer/order"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// searchView lists the orders that match a value.
+// searchView lists the aggregates that match a value.
 type searchView struct {
 	inspect.Explanation
 	Value string
 }
 
-// Page returns the path of a match's page.
-func (searchView) Page(m inspect.Match) string { return "/orders/" + url.PathEscape(m.Order) }
-
-// find redirects to the order or customer that a value unambiguously identifies. Otherwise it lists
-// the matches, so that an operator does not act on the wrong order.
+// find redirects to the aggregate or customer that a value unambiguously identifies. Otherwise it lists
+// the matches, so that an operator does not act on the wrong one.
 func (c *Console) find(w http.ResponseWriter, r *http.Request) (err error) {
 	v := searchView{Value: strings.TrimSpace(r.URL.Query().Get("id"))}
-	v.Explanation, err = inspect.Why(r.Context(), c.StatusConfig, v.Value)
+	v.Explanation, err = inspect.Why(r.Context(), c.configFor(r), v.Value)
 	switch {
 	case errors.Is(err, sagastore.ErrNoSaga):
 		return c.render(w, r, http.StatusNotFound, "message", layoutData{View: problem{Title: "No results for " + v.Value, Detail: err.Error()}})
@@ -33,11 +31,40 @@ func (c *Console) find(w http.ResponseWriter, r *http.Request) (err error) {
 	case len(v.Matches) == 0:
 		return c.render(w, r, http.StatusOK, "message", layoutData{View: problem{Title: v.Value, Detail: v.Why + ". Next: " + v.Next}})
 	case v.Only(inspect.MatchID) && !v.Ambiguous():
-		http.Redirect(w, r, v.Page(v.Matches[0]), http.StatusSeeOther)
+		http.Redirect(w, r, AggregatePath(v.Matches[0].Aggregate, v.Matches[0].Order), http.StatusSeeOther)
 	case v.Only(inspect.MatchCustomer):
-		http.Redirect(w, r, listPath(order.Filter{CustomerID: v.Value}, 0), http.StatusSeeOther)
+		path, err := c.customerPath(r.Context(), v)
+		if err != nil {
+			return err
+		}
+		http.Redirect(w, r, path, http.StatusSeeOther)
 	default:
 		return c.render(w, r, http.StatusOK, "search", layoutData{View: v})
 	}
 	return nil
 }
+
+// customerPath returns the list of a customer's aggregates. If all are the sample's, that is the
+// sample's own list, which includes the orders without a saga.
+func (c *Console) customerPath(ctx context.Context, v searchView) (string, error) {
+	types := v.types()
+	isSample, err := c.isSample(ctx, types[0])
+	if !isSample || len(types) > 1 {
+		return listFilter{Customer: v.Value}.path(), err
+	}
+	_, path := c.Sample.Tab()
+	return path + "?customer=" + url.QueryEscape(v.Value), err
+}
+
+// types returns the aggregate types of the matches.
+func (v searchView) types() (out []string) {
+	for _, m := range v.Matches {
+		if !slices.Contains(out, m.Aggregate) {
+			out = append(out, m.Aggregate)
+		}
+	}
+	return out
+}
+
+// Count returns the number of matches with their noun, such as "2 bookings".
+func (v searchView) Count() string { return inspect.Count(len(v.Matches), v.types()) }

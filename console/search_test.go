@@ -114,13 +114,13 @@ undo: none`)
 		require.Empty(t, page.header.Get("Location"), value)
 		for _, m := range b.search(value).Matches {
 			got = append(got, m.Order+" "+m.Location())
-			require.Contains(t, page.text, `href="/orders/`+m.Order+`"`)
+			require.Contains(t, page.text, `href="/aggregates/order/`+m.Order+`"`)
 			require.Contains(t, page.text, m.Location())
 		}
 		require.Equal(t, want, got, value)
 	}
 	require.Empty(t, b.search("b_1").Order, "an ambiguous value selects no order")
-	require.Equal(t, "/orders/103", b.get("/find?id=103").header.Get("Location"))
+	require.Equal(t, "/aggregates/order/103", b.get("/find?id=103").header.Get("Location"))
 }
 
 func TestSearch_PagesThroughCandidates(t *testing.T) {
@@ -146,5 +146,5 @@ func TestSearch_MatchesCustomerAndClientKey(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, b.search("small").Only(inspect.MatchCustomer))
 	require.Subset(t, b.search("large").Matches,
-		[]inspect.Match{{Order: "1", Kind: inspect.MatchClientKey}, {Order: "60", Kind: inspect.MatchCustomer}})
+		[]inspect.Match{{Aggregate: "order", Order: "1", Kind: inspect.MatchClientKey}, {Aggregate: "order", Order: "60", Kind: inspect.MatchCustomer}})
 }

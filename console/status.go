@@ -3,7 +3,9 @@ package console
 import (
 	"net/http"
 	"net/url"
+	"strings"
 
+	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
 )
@@ -13,7 +15,15 @@ func (c *Console) status(r *http.Request) (inspect.Status, error) {
 	return inspect.ReadStatus(r.Context(), c.StatusConfig)
 }
 
-// remedy is a button for the action that unblocks waiting orders.
+// sourceOf returns the source that a pipeline component stands for, or "".
+func sourceOf(c inspect.Component) string {
+	if name, ok := strings.CutPrefix(c.Name, "source "); ok {
+		return name
+	}
+	return ""
+}
+
+// remedy is a button for the action that unblocks waiting aggregates.
 type remedy struct {
 	Title string
 	Path  string
@@ -26,7 +36,7 @@ func remedyOf(c inspect.Cause) *remedy {
 	case c.Kind == inspect.Paused:
 		return &remedy{"Resume " + c.Destination + "…", at}
 	case c.Kind == inspect.Held:
-		return &remedy{"Compensate orders…", at + "/compensate"}
+		return &remedy{"Review held sagas…", at + "/compensate"}
 	case c.Kind == inspect.Unreadable:
 		return &remedy{Title: "View dead letters", Path: "/deadletters"}
 	case c.BulkRetry:
@@ -36,11 +46,14 @@ func remedyOf(c inspect.Cause) *remedy {
 	return nil
 }
 
-// why explains the state of the order that matches an arbitrary ID.
+// why explains the state of the aggregate that matches an arbitrary ID.
 func (c *Console) why(r *http.Request) (inspect.Explanation, error) {
-	return inspect.Why(r.Context(), c.StatusConfig, r.PathValue("id"))
+	return inspect.Why(r.Context(), c.configFor(r), r.PathValue("id"))
 }
 
-func (c *Console) explainOrder(r *http.Request, id string) (inspect.Explanation, error) {
-	return inspect.WhyOrder(r.Context(), c.StatusConfig, id)
+// configFor returns the configuration for a query that may match confidential values.
+func (c *Console) configFor(r *http.Request) inspect.StatusConfig {
+	cfg := c.StatusConfig
+	cfg.Admin = signin.UserOf(r.Context()).Role >= signin.Admin
+	return cfg
 }

@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -46,23 +48,36 @@ func serveDocument(_ *Console, w http.ResponseWriter, _ *http.Request) error {
 
 // loadTemplates parses each page together with the layout. A page is a file that defines "title"
 // and "content".
-func loadTemplates() (map[string]*template.Template, error) {
+func loadTemplates(dirs []fs.FS) (map[string]*template.Template, error) {
 	funcs := template.FuncMap{
 		"asset": asset, "lower": strings.ToLower, "utc": utc, "clock": clock, "iso": iso, "span": formatDuration, "seconds": seconds,
 		"hour": hour, "remedy": remedyOf, "marked": formatHint, "cut": splitReason, "age": age, "took": attemptDuration, "pretty": pretty,
-	}
-	pages, err := fs.Glob(files, "templates/*.html")
-	if err != nil {
-		return nil, err
+		"page": AggregatePath, "capital": capital, "source": sourceOf,
 	}
 	out := map[string]*template.Template{}
-	for _, path := range pages {
-		name := strings.TrimSuffix(strings.TrimPrefix(path, "templates/"), ".html")
-		if out[name], err = template.New(name).Funcs(funcs).ParseFS(files, "templates/layout.html", path); err != nil {
-			return nil, fmt.Errorf("template %s: %w", name, err)
+	for _, dir := range dirs {
+		pages, err := fs.Glob(dir, "templates/*.html")
+		if err != nil {
+			return nil, err
+		}
+		for _, path := range pages {
+			name := strings.TrimSuffix(strings.TrimPrefix(path, "templates/"), ".html")
+			layout, err := template.New(name).Funcs(funcs).ParseFS(files, "templates/layout.html")
+			if err == nil {
+				out[name], err = layout.ParseFS(dir, path)
+			}
+			if err != nil {
+				return nil, fmt.Errorf("template %s: %w", name, err)
+			}
 		}
 	}
 	return out, nil
+}
+
+// capital capitalizes an aggregate type for a heading.
+func capital(name string) string {
+	first, size := utf8.DecodeRuneInString(name)
+	return string(unicode.ToUpper(first)) + name[size:]
 }
 
 func utc(t time.Time) string   { return t.UTC().Format(time.DateTime) }

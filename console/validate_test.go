@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/console"
 	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/producer/httpapi"
 	"github.com/ebbline/ebb/test/testkit/orders"
@@ -26,7 +25,7 @@ var hostile = map[string]bool{
 }
 
 const (
-	selectionParameters = "action=retry&destination=inventory&id=&cause=&customer=&from=&to=&rate="
+	selectionParameters = "action=retry&destination=inventory&id=&source=&cause=&customer=&from=&to=&rate="
 	letterParameters    = "id=&topic=&cause=&since="
 	orderParameters     = "customerId=c&totalAmount=1&currency=EUR&shippingType=domestic"
 )
@@ -35,6 +34,7 @@ const (
 // an optional parameter.
 var parameters = map[string]string{
 	"GET /find":                    "id=1",
+	"GET /aggregates":              "source=&state=&attention=&customer=&after=",
 	"GET /orders":                  "customer=&status=&before=&attention=",
 	"GET /operations/new":          selectionParameters,
 	"GET /api/plan":                selectionParameters,
@@ -46,6 +46,7 @@ var parameters = map[string]string{
 	"POST /orders/{id}/{action}": "reason=r",
 	"POST /api/actions": "reason=r&action=manual&saga={saga}&destination=inventory&" +
 		"direction=do&reference=w&response={}&status=",
+	"POST /api/aggregates/{type}/{id}/cancel":  "reason=r",
 	"POST /api/operations":                     "reason=r&plan=",
 	"POST /api/operations/{id}/{action}":       "reason=r",
 	"POST /api/deadletters/redrive":            "reason=r&plan=",
@@ -94,7 +95,8 @@ func (p *prober) send(method, pattern, kind, body string, reject bool) {
 	if strings.HasPrefix(pattern, "/orders") {
 		action = "cancel"
 	}
-	fill := strings.NewReplacer("{$}", "", "{id}", "1", "{name}", "inventory", "{action}", action, "{saga}", p.saga, "%7Bsaga%7D", p.saga)
+	fill := strings.NewReplacer("{$}", "", "{id}", "1", "{type}", "order",
+		"{name}", "inventory", "{action}", action, "{saga}", p.saga, "%7Bsaga%7D", p.saga)
 	by := signin.WithUser(p.Context(), signin.User{Name: "kim", Role: signin.Admin})
 	r := httptest.NewRequestWithContext(by, method, fill.Replace(pattern), strings.NewReader(fill.Replace(body)))
 	r.Header.Set("Content-Type", kind)
@@ -156,7 +158,7 @@ func TestRoutes_HandleHostileValues(t *testing.T) {
 	p.park()
 
 	routes := maps.Clone(parameters)
-	for _, r := range console.Routes() {
+	for _, r := range b.console.Routes() {
 		route := r[0] + " " + r[1]
 		require.True(t, r[0] == "GET" || parameters[route] != "", "list the parameters of %s", route)
 		routes[route] = parameters[route]

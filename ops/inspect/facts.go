@@ -2,13 +2,9 @@ package inspect
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
-
-	"github.com/ebbline/ebb/consumers/render"
-	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 // Facts holds the values from an aggregate's latest create event. Unknown values are empty.
@@ -19,22 +15,6 @@ type Facts struct {
 	Customer string `json:"customer,omitempty"`
 	// CustomerMasked reports whether Customer is a mask, because the event is confidential.
 	CustomerMasked bool `json:"customerMasked,omitempty"`
-}
-
-// FactsOf returns the facts of an aggregate.
-func FactsOf(ctx context.Context, cfg StatusConfig, key sagastore.Key) (f Facts, err error) {
-	var encrypted bool
-	err = cfg.Pool.QueryRow(ctx, `SELECT coalesce(e.amount::text, ''), coalesce(e.currency, ''), coalesce(e.customer, ''), e.encrypted
-		FROM ebb.sagas s JOIN ebb.events e USING (id) WHERE s.aggregate_type = $1 AND s.aggregate_id = $2 AND s.kind = 'create'
-		ORDER BY s.aggregate_version DESC LIMIT 1`, key.Type, key.ID).Scan(&f.Amount, &f.Currency, &f.Customer, &encrypted)
-	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
-		return Facts{}, fmt.Errorf("read facts of %s: %w", key, err)
-	}
-	redacts, err := Redacts(ctx, cfg.Store)
-	if f.Customer != "" && (encrypted || redacts) {
-		f.Customer, f.CustomerMasked = render.Mask, true
-	}
-	return f, err
 }
 
 // Total is the total value of the aggregates in one currency.

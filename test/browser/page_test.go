@@ -27,7 +27,7 @@ func start(t *testing.T) stack {
 	return stack{harness.Start(t, harness.Options{Sim: s, Env: []string{"EBB_BY=operator-1"}}), s}
 }
 
-var orderPath = regexp.MustCompile(`/orders/([0-9]+)$`)
+var orderPath = regexp.MustCompile(`/aggregates/order/([0-9]+)$`)
 
 // create submits the new order form, as a user would, and returns the order ID.
 func (b *tab) create(customer, amount string) string {

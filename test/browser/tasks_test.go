@@ -70,7 +70,7 @@ func TestConsole_OnCallTasks(t *testing.T) {
 	b.task("see stuck orders, their cause and their value", func() {
 		b.waitText("h1", "Current problems")
 		b.waitText(".cause", "undo rejected: status 422")
-		b.waitText(".impact", "2 orders")
+		b.waitText(".impact", "2 affected")
 		b.waitText(".impact", "21.00 USD")
 		b.checkPage("first-page")
 	})

@@ -13,6 +13,7 @@ import (
 	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/producer/orderpages"
 	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/saga/service"
@@ -34,10 +35,13 @@ func AddConsole(mux *http.ServeMux, s *service.Session, orders *postgres.Store, 
 	s.OnClose(client.Close)
 	cfg := console.Config{
 		StatusConfig: inspect.StatusConfig{Pool: s.Pool, Store: s.Store, Slot: opts.Slot, Kafka: client, Sample: postgres.Inspector{Pool: s.Pool}},
-		Orders:       orders, CurrencyScale: schemas.CurrencyScale, Backfill: TopicScanner(s, log),
-		Decoder: s.Codec, Outcome: OutcomeHandler(s, orders), Logger: log,
+		Backfill:     TopicScanner(s, log),
+		Decoder:      s.Codec, Outcome: OutcomeHandler(s, orders), Logger: log,
 	}
 	cfg.Identity = func(context.Context) error { return s.Guard.Verified() }
+	if orders != nil {
+		cfg.Sample = orderpages.Service{Orders: orders, Ebb: cfg.StatusConfig, CurrencyScale: schemas.CurrencyScale}
+	}
 	if opts.Simulator != "" {
 		cfg.Simulator = simulator.NewClient(opts.Simulator, &http.Client{Timeout: 10 * time.Second})
 	}

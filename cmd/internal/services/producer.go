@@ -48,7 +48,18 @@ func orderDurationObserver(r prometheus.Registerer) func(status order.Status, du
 	}
 }
 
-// AddOrders registers the order API on mux and returns the order store.
+var errNoSample = errors.New("the sample order service is not a registered source")
+
+func checkSample(ctx context.Context, store *sagastore.Store) error {
+	set, err := store.Sources(ctx)
+	if err == nil && !set.HasSample() {
+		return errNoSample
+	}
+	return err
+}
+
+// AddOrders registers the order API on mux and returns the order store. The API responds with 404
+// until the sample is a source.
 func AddOrders(ops *lifecycle.Ops, mux *http.ServeMux, s *service.Session, log *slog.Logger) (*postgres.Store, error) {
 	orders, err := postgres.New(postgres.Config{
 		Pool: s.Pool, Encoder: s.Codec, IsPurged: sagastore.IsPurged, OnFinished: orderDurationObserver(ops.Registry), Logger: log,
@@ -63,9 +74,22 @@ func AddOrders(ops *lifecycle.Ops, mux *http.ServeMux, s *service.Session, log *
 		return nil, err
 	}
 	subscribed := latchSuccess(func(ctx context.Context) error { return checkOrderSubscriber(ctx, s.Store) })
-	ops.Check("orders", subscribed)
-	handler := requireReady(s, gateWrites(api, subscribed, problem{"no-destination", "No destination subscribes to new orders",
+	active := latchSuccess(func(ctx context.Context) error { return checkSample(ctx, s.Store) })
+	ops.Check("orders", func(ctx context.Context) error {
+		if errors.Is(active(ctx), errNoSample) {
+			return nil
+		}
+		return subscribed(ctx)
+	})
+	gated := requireReady(s, gateWrites(api, subscribed, problem{"no-destination", "No destination subscribes to new orders",
 		"a new order would never be processed; nothing was changed, so retry after a consumer has registered a destination"}))
+	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if errors.Is(active(r.Context()), errNoSample) {
+			http.Error(w, errNoSample.Error(), http.StatusNotFound)
+			return
+		}
+		gated.ServeHTTP(w, r)
+	})
 	mux.Handle("/api/orders", handler)
 	mux.Handle("/api/orders/", handler)
 	return orders, nil

@@ -1,4 +1,4 @@
-package console
+package orderpages
 
 import (
 	"errors"
@@ -7,8 +7,11 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/ebbline/ebb/console"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/producer/order"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
 )
 
 // pageSize is the number of orders per page.
@@ -32,22 +35,30 @@ type filterLink struct {
 	Current bool
 }
 
-func (c *Console) orders(r *http.Request) (v listView, err error) {
+func (s Service) list(r *http.Request) (console.Response, error) {
+	v, err := s.orders(r)
+	return console.Response{Template: "orders", View: v}, err
+}
+
+func invalid(err error) error { return &console.StatusError{Status: http.StatusBadRequest, Err: err} }
+
+func (s Service) orders(r *http.Request) (v listView, err error) {
 	query, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
-		return v, &inputError{err}
+		return v, invalid(err)
 	}
 	f, err := filterOf(query)
 	if err != nil {
 		return v, err
 	}
-	orders, next, err := c.Orders.List(r.Context(), f)
+	orders, next, err := s.Orders.List(r.Context(), f)
 	if err != nil {
 		return v, err
 	}
 	v = listView{Filters: filters(f), Customer: f.CustomerID, Orders: orders}
 	if f.CustomerID != "" && len(orders) > 0 {
-		if v.Explanation, err = c.explainOrder(r, mostUrgent(orders).Number()); err != nil {
+		urgent := sagastore.Key{Type: schemas.AggregateOrder, ID: mostUrgent(orders).Number()}
+		if v.Explanation, err = inspect.WhyOrder(r.Context(), s.Ebb, urgent.String()); err != nil {
 			return v, err
 		}
 	}
@@ -80,12 +91,12 @@ func filterOf(query url.Values) (f order.Filter, err error) {
 	f.CustomerID = query.Get("customer")
 	if s := query.Get("status"); s != "" {
 		if f.Status, err = order.ParseStatus(s); err != nil {
-			return f, &inputError{err}
+			return f, invalid(err)
 		}
 	}
 	if before := query.Get("before"); before != "" {
 		if f.Before, err = strconv.ParseInt(before, 10, 64); err != nil || f.Before < 1 {
-			return f, &inputError{errors.New(`"before" must be an order ID`)}
+			return f, invalid(errors.New(`"before" must be an order ID`))
 		}
 	}
 	return f, nil

@@ -1,4 +1,4 @@
-package console
+package orderpages
 
 import (
 	"crypto/rand"
@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/ebbline/ebb/console"
 	"github.com/ebbline/ebb/producer/order"
 )
 
@@ -30,7 +31,13 @@ type field struct {
 }
 
 // newOrderForm returns an empty form.
-func (*Console) newOrderForm(*http.Request) (orderFormView, error) { return formView(newKey()), nil }
+func newOrderForm(*http.Request) (console.Response, error) {
+	return formView(newKey()).response(http.StatusOK), nil
+}
+
+func (v orderFormView) response(status int) console.Response {
+	return console.Response{Status: status, Template: "new", View: v}
+}
 
 // newKey returns an Idempotency-Key for a form.
 func newKey() string { return "page-" + rand.Text() }
@@ -43,40 +50,41 @@ func formView(key string) orderFormView {
 }
 
 // create creates an order from the form. Programmatic clients use the order API instead.
-func (c *Console) create(w http.ResponseWriter, r *http.Request) error {
-	if err := r.ParseForm(); err != nil {
-		return &inputError{err}
+func (s Service) create(r *http.Request) (console.Response, error) {
+	var in struct {
+		Key      string `json:"key"`
+		Customer string `json:"customerId"`
+		Amount   string `json:"totalAmount"`
+		Currency string `json:"currency"`
+		Shipping string `json:"shippingType"`
 	}
-	key := r.PostForm.Get("key")
+	if err := console.ReadForm(r, &in); err != nil {
+		return console.Response{}, err
+	}
+	key := in.Key
 	if !strings.HasPrefix(key, "page-") || len(key) > 60 || strings.ContainsFunc(key, func(c rune) bool { return c <= ' ' || c > '~' }) {
 		key = newKey()
 	}
 	v := formView(key)
-	if err := checkFields(r.Form, func(name string) bool { return name == "key" || v.fields()[name] != nil }); err != nil {
-		return &inputError{err}
+	for f, value := range map[*field]string{&v.Customer: in.Customer, &v.Amount: in.Amount, &v.Currency: in.Currency, &v.Shipping: in.Shipping} {
+		f.Value = strings.TrimSpace(value)
 	}
-	for name, f := range v.fields() {
-		f.Value = strings.TrimSpace(r.PostForm.Get(name))
-	}
-	n, ok := c.newOrder(&v)
+	n, ok := s.newOrder(&v)
 	if !ok {
-		return c.render(w, r, http.StatusBadRequest, "new", layoutData{View: v})
+		return v.response(http.StatusBadRequest), nil
 	}
-	result, err := c.Orders.Create(r.Context(), n, order.Request{Key: key, Hash: hashOf(n)})
+	result, err := s.Orders.Create(r.Context(), n, order.Request{Key: key, Hash: hashOf(n)})
 	var down *order.UnavailableError
 	switch {
 	case errors.Is(err, order.ErrKeyReused):
 		v.Key, v.Problem = newKey(), "This form was already used to create an order. Submit it again to create another."
-		return c.render(w, r, http.StatusConflict, "new", layoutData{View: v})
+		return v.response(http.StatusConflict), nil
 	case errors.As(err, &down):
 		// Keep the key so that resubmitting the form cannot create a duplicate order.
-		v.Problem = unavailable(down)
-		return c.render(w, r, http.StatusServiceUnavailable, "new", layoutData{View: v})
-	case err != nil:
-		return err
+		v.Problem = console.Unavailable(withStatus(down))
+		return v.response(http.StatusServiceUnavailable), nil
 	}
-	http.Redirect(w, r, "/orders/"+result.Order.Number(), http.StatusSeeOther)
-	return nil
+	return pageOf(result.Order.Number()), err
 }
 
 // fields returns the inputs keyed by form field name. The names match the API's.
@@ -85,10 +93,10 @@ func (v *orderFormView) fields() map[string]*field {
 }
 
 // newOrder parses the form into an order and attaches each validation error to its field.
-func (c *Console) newOrder(v *orderFormView) (order.New, bool) {
+func (s Service) newOrder(v *orderFormView) (order.New, bool) {
 	v.Currency.Value = strings.ToUpper(v.Currency.Value)
 	n := order.New{CustomerID: v.Customer.Value, Currency: v.Currency.Value, ShippingType: order.ShippingType(v.Shipping.Value)}
-	scale, known := c.CurrencyScale(n.Currency)
+	scale, known := s.CurrencyScale(n.Currency)
 	if !known {
 		v.Currency.Problem = "must be an ISO 4217 code of a currency with a minor unit, such as EUR"
 		scale = order.MaxScale

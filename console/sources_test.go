@@ -1,0 +1,197 @@
+package console_test
+
+import (
+	"context"
+	"fmt"
+	"html"
+	"net/http/httptest"
+	"net/url"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/console"
+	"github.com/ebbline/ebb/console/signin"
+	"github.com/ebbline/ebb/internal/keyring"
+	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/ops/retention"
+	"github.com/ebbline/ebb/producer/orderpages"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/orders"
+)
+
+const guestFacts = "created_by: placed\namount: $.price\ncurrency: {const: CHF}\ncustomer: $.guest\nsearch: $.code\n"
+
+// withoutSample returns a console whose database has no orders schema. The sample's pages are
+// configured, as in `ebb console`, but must stay inactive.
+func withoutSample(t *testing.T, keys keyring.Keyring) fixture {
+	t.Helper()
+	pool := testkit.Pool(t, testkit.DB(t, sagastore.Migrate))
+	sagas, err := sagastore.Open(sagastore.Config{Pool: pool, Encoder: orders.Encoder{}, Keyring: keys})
+	require.NoError(t, err)
+	return fixture{T: t, pool: pool, sagas: sagas, console: newConsole(t, console.Config{
+		StatusConfig: inspect.StatusConfig{Pool: pool, Store: sagas, Slot: "none"}, Sample: orderpages.Service{},
+	})}
+}
+
+// addSource registers a source and a destination named to-NAME.
+func (b fixture) addSource(name, keys string) {
+	b.Helper()
+	spec, err := sources.Parse(name+".yaml", fmt.Appendf(nil, "aggregate: %s\ntopic: %[1]s.events\n%s", name, keys))
+	require.NoError(b, err)
+	_, err = b.sagas.RegisterSource(b.Context(), spec)
+	require.NoError(b, err)
+	file := fmt.Sprintf(`{destination: to-%s, aggregate: %[1]s, on: [placed, changed], base_url: "http://x", idempotent: true,
+  request: {url: /x}, undo: none}`, name)
+	_, err = b.pool.Exec(b.Context(), `INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules, applied_at)
+		VALUES ('to-' || $1, 1, '', $2, $1, '{placed,changed}', '{"Idempotency":"same_response"}', 'epoch')`, name, []byte(file))
+	require.NoError(b, err)
+}
+
+// consume delivers an event whose call has the given outcome, and returns the aggregate's page.
+// Version 1 is the create event.
+func (b fixture) consume(ref string, version int64, body string, outcome saga.Outcome) string {
+	b.Helper()
+	name, id, _ := strings.Cut(ref, "/")
+	e := &sagastore.Event{
+		ID: saga.ID(uuid.New()), Type: "changed", Aggregate: sagastore.Key{Type: name, ID: id}, Version: version,
+		Body: []byte(body), CreatedAt: time.Now(),
+	}
+	if version == 1 {
+		e.Type = "placed"
+	}
+	got, err := b.sagas.Ingest(b.Context(), sagastore.Poll{
+		Reader: sagastore.Reader{Name: name, Destination: "to-" + name}, Records: []sagastore.Record{{Event: e}},
+		Claim: sagastore.ClaimRequest{Destination: "to-" + name, Worker: "w", Limit: 1, Lease: time.Minute,
+			Prepare: func(context.Context, sagastore.Claimed, map[string]sagastore.Response) sagastore.Prepared {
+				return sagastore.Prepared{Content: []byte(`{"Method":"POST","URL":"/x"}`)}
+			}},
+	})
+	require.NoError(b, err)
+	_, err = b.sagas.Record(b.Context(), []sagastore.AttemptResult{{
+		Claimed: got[0].Claimed[0], Worker: "w", Result: saga.Result{Outcome: outcome, Reason: "no room", UndoMode: saga.UndoNone},
+		Exchange: sagastore.Exchange{Sent: true},
+	}})
+	require.NoError(b, err)
+	return console.AggregatePath(name, id)
+}
+
+var (
+	tableRow = regexp.MustCompile(`(?s)<tr>\n(.*?)<td><time`)
+	tag      = regexp.MustCompile(`<[^>]*>`)
+)
+
+// rows returns the text of a list's rows, without their times.
+func (b fixture) rows(path string) (out []string) {
+	b.Helper()
+	a := b.get(path)
+	require.Equal(b, 200, a.status, a.text)
+	for _, m := range tableRow.FindAllStringSubmatch(a.text, -1) {
+		out = append(out, strings.Join(strings.Fields(html.UnescapeString(tag.ReplaceAllString(m[1], " "))), " "))
+	}
+	return out
+}
+
+func TestList_ShowsEverySource(t *testing.T) {
+	t.Parallel()
+	b := withoutSample(t, keyring.Keyring{})
+	b.addSource("booking", guestFacts)
+	b.addSource("visit", "")
+	b.consume("booking/9", 1, `{"price":12.5,"guest":"ann"}`, saga.OutcomeSucceeded)
+	b.consume("visit/9", 2, `{}`, saga.OutcomeSucceeded)
+	b.consume("booking/10", 1, `{"price":3,"guest":"bob"}`, saga.OutcomeSucceeded)
+	b.consume("booking/9", 2, `{}`, saga.OutcomeParked)
+	const (
+		bob   = "booking/10 COMPLETED bob 3.00 CHF"
+		visit = "visit/9 COMPLETED unknown unknown"
+		ann   = "booking/9 RUNNING needs attention ann 12.50 CHF"
+	)
+	for query, want := range map[string][]string{
+		"": {bob, visit, ann}, "source=booking": {bob, ann}, "state=COMPLETED": {bob, visit}, "attention=true": {ann},
+		"source=visit&state=RUNNING": nil, "customer=ann": {ann},
+	} {
+		require.Equal(t, want, b.rows("/aggregates?"+query), query)
+	}
+	for query, status := range map[string]int{"state=open": 400, "after=1": 400, "sorce=visit": 400, "source=hotel": 404} {
+		require.Equal(t, status, b.get("/aggregates?"+query).status, query)
+	}
+
+	for i := range 25 {
+		b.consume(fmt.Sprint("booking/x", i), 1, `{}`, saga.OutcomeSucceeded)
+	}
+	older := regexp.MustCompile(`id="older" href="([^"]+)"`).FindStringSubmatch(b.get("/aggregates?source=booking").text)
+	require.Equal(t, []string{bob, ann}, b.rows(html.UnescapeString(older[1])))
+}
+
+func TestConsole_WorksWithoutSample(t *testing.T) {
+	t.Parallel()
+	b := withoutSample(t, keyring.Keyring{})
+	b.addSource("booking", guestFacts)
+	b.addSource("order", guestFacts+"operators_cancel: false\n") // not the sample
+	odd := b.consume("booking/a/b ?#"+evil, 1, `{"price":7,"guest":"ann","code":"XK-42"}`, saga.OutcomeParked)
+	booking := b.consume("booking/1", 1, `{"price":12.5,"guest":"bob"}`, saga.OutcomeSucceeded)
+	order := b.consume("order/1", 1, `{"guest":"bob"}`, saga.OutcomeSucceeded)
+
+	for path, want := range map[string]string{
+		"/": `href="/aggregates?source=booking"`, odd: "7.00 CHF", "/destinations": "to-booking", "/deadletters": "Dead letters",
+		"/find?id=1": `href="` + order + `"`, "/find?id=XK-42": "1 booking matches", order: "operators_cancel: false",
+		"/operations/new?action=cancel&source=booking&from=1h": "2 bookings, 19.50 CHF",
+	} {
+		a := b.get(path)
+		require.Equal(t, 200, a.status, "%s: %s", path, a.text)
+		require.Contains(t, a.text, want, path)
+		require.NotContains(t, a.text, `href="/orders`, path)
+		require.NotContains(t, a.text, "<script>alert", path)
+	}
+	for _, path := range []string{"/orders", "/orders/new", "/orders/1", "/aggregates/booking/2", "/aggregates/booking/2/cancel"} {
+		require.Equal(t, 404, b.get(path).status, path)
+	}
+	for id, want := range map[string]string{"booking/1": booking, "bob": "/aggregates?customer=bob"} {
+		require.Equal(t, want, b.get("/find?id="+url.QueryEscape(id)).header.Get("Location"))
+	}
+	require.Equal(t, odd, b.post("/api/actions", actionFields(t, b.get(odd).text, "retry")).header.Get("Location"))
+
+	reason := url.Values{"reason": {"guest called"}}
+	for _, a := range []response{b.get(order + "/cancel"), b.post("/api"+order+"/cancel", reason)} {
+		require.Equal(t, 409, a.status)
+		require.Contains(t, a.text, "operators_cancel: false")
+	}
+	require.Contains(t, b.get(booking).text, "Cancel booking…")
+	require.Contains(t, b.get(booking+"/cancel").text, `action="/api`+booking+`/cancel"`)
+	require.Equal(t, booking, b.post("/api"+booking+"/cancel", reason).header.Get("Location"))
+	require.Contains(t, b.poll(booking).text, "guest called")
+	require.Equal(t, []string{"order/1 COMPLETED bob unknown"}, b.rows("/aggregates?state=COMPLETED"))
+
+	eraser := retention.Eraser{Pool: b.pool}
+	plan, err := eraser.Plan(t.Context(), retention.Selection{Aggregate: "order/1"})
+	require.NoError(t, err)
+	require.NoError(t, eraser.Erase(t.Context(), plan, sagastore.Action{Who: "ops", Reason: "request 114"}))
+	require.Equal(t, []string{"order/1 COMPLETED erased unknown"}, b.rows("/aggregates?source=order"))
+	require.Contains(t, b.get(order).text, "were erased")
+}
+
+func TestList_MasksConfidentialCustomers(t *testing.T) {
+	t.Parallel()
+	keys, err := keyring.Parse(encryptKey)
+	require.NoError(t, err)
+	b := withoutSample(t, keys)
+	b.addSource("booking", guestFacts)
+	page := b.consume("booking/1", 1, `{"price":1,"guest":"ann-7"}`, saga.OutcomeSucceeded)
+	require.Equal(t, []string{"booking/1 COMPLETED *** 1.00 CHF"}, b.rows("/aggregates?customer=ann-7"))
+	require.Equal(t, 303, b.get("/find?id=ann-7").status)
+	require.NotRegexp(t, "ann-7|hmac", b.get(page).text)
+
+	operator := signin.WithUser(t.Context(), signin.User{Name: "kim", Role: signin.Operator})
+	for path, status := range map[string]int{"/aggregates?customer=ann-7": 403, "/aggregates?customer=bob": 403, "/find?id=ann-7": 404} {
+		w := httptest.NewRecorder()
+		b.console.ServeHTTP(w, httptest.NewRequestWithContext(operator, "GET", path, nil))
+		require.Equal(t, status, w.Code, path)
+	}
+}
