@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -62,12 +63,14 @@ func TestOutcomeWebhook_SurvivesKillOutageAndRejection(t *testing.T) {
 
 	status.Store(http.StatusUnprocessableEntity)
 	s.until(func() (bool, string) {
-		return s.text("SELECT count(*)::text FROM ebb.dead_letters") == "1", "no dead letter"
+		// The kill may have made the relay publish the outcome twice.
+		return s.text("SELECT count(*)::text FROM ebb.dead_letters") != "0", "no dead letter"
 	})
 	status.Store(http.StatusOK)
 	s.exits(0, "redrive", "--topic", "outbox.event.saga", "--yes", "--reason", "the receiver is fixed")
 	s.until(func() (bool, string) {
-		return strings.Contains(s.metrics(), `ebb_outcome_deliveries_total{result="delivered",source="booking"} 1`), "not delivered"
+		redriven := slices.ContainsFunc(service.calls("", ""), func(r apiRequest) bool { return r.Key != first.Key && r.Body == first.Body })
+		return redriven && strings.Contains(s.metrics(), `ebb_outcome_deliveries_total{result="delivered",source="booking"}`), "not delivered"
 	})
 
 	response, err := http.Get(s.ebb.API() + "/api/aggregates/booking/" + url.PathEscape(id))
