@@ -32,8 +32,8 @@ COPY --from=build /out/ebb /usr/local/bin/ebb
 # The only writable directory. It holds the simulator's ledger and the schema cache, which lets
 # services start while the registry is down.
 COPY --from=build --chown=65532:65532 /out/data /var/lib/ebb
-# Destination files are mounted at consumers and ${file:secrets/NAME} files at secrets, so relative
-# paths resolve as they do in a checkout.
+# Source files are mounted at sources, destination files at consumers and ${file:secrets/NAME} files
+# at secrets, so relative paths resolve as they do in a checkout.
 WORKDIR /etc/ebb
 USER 65532:65532
 ENTRYPOINT ["/usr/local/bin/ebb"]

@@ -55,7 +55,7 @@ compose-recover: ## Recover the stack after a restore or data loss; RECOVER_FLAG
 COMPOSE_TESTS = cd test/contract && $(GO) test -tags compose ./compose $(GO_TEST_FLAGS) -v -timeout 90m
 
 .PHONY: compose-test
-compose-test: ## Test the Docker Compose stack: crashes under load, operator commands, new destinations and a Go handler
+compose-test: ## Test the Docker Compose stack: crashes under load, operator commands, new destinations and the examples
 	$(COMPOSE_TESTS) -run TestStack $(COMPOSE_TEST_FLAGS)
 
 .PHONY: compose-recover-test

@@ -10,6 +10,14 @@ x-ebb: &ebb
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
 
+# Connection strings, passwords and webhook URLs of your own sources. The file is optional; see
+# docs/operations/compose.md.
+x-source-settings: &source-settings
+  - { path: secrets/sources.env, required: false }
+
+x-secret-files: &secret-files ./secrets:/etc/ebb/secrets:ro
+x-source-files: &source-files ./sources:/etc/ebb/sources:ro
+
 x-env: &env
   EBB_DSN: postgres://pipeline:${PIPELINE_DB_PASSWORD}@postgres:5432/ebb?sslmode=disable
   EBB_BROKERS: kafka:9092
@@ -25,6 +33,7 @@ x-env: &env
 x-job: &job
   <<: *ebb
   environment: *env
+  env_file: *source-settings
   restart: on-failure:3
 
 x-service: &service
@@ -33,7 +42,7 @@ x-service: &service
   restart: unless-stopped
   stop_grace_period: 30s
   healthcheck: &healthcheck
-    test: ["CMD", "/usr/local/bin/ebb", "health"]
+    test: ["CMD", "/usr/local/bin/ebb", "health", "--ignore-sources"]
     interval: 10s
     timeout: 5s
     retries: 6
@@ -54,6 +63,7 @@ x-caller: &caller
     NOTIFICATIONS_URL: http://simulator:8090
     CRM_URL: http://simulator:8090
     EBB_ALLOW_PRIVATE: "1" # the simulator is on the compose network
+  env_file: *source-settings
   depends_on: &set-up
     migrate: { condition: service_completed_successfully }
 
@@ -171,6 +181,7 @@ services:
       EBB_CDC_SSLMODE: disable # compose network only; use verify-full elsewhere
       CONNECT_PLUGIN_DISCOVERY: service_load # skips the classpath scan that dominates startup time
       HEAP_OPTS: -Xms256m -Xmx768m
+    env_file: *source-settings # for EBB_CDC_PASSWORD_NAME
     depends_on:
       kafka: { condition: service_healthy }
     ports: ["127.0.0.1:${CONNECT_PORT}:8083"]
@@ -184,28 +195,31 @@ services:
       start_period: 240s
       start_interval: 1s
 
-  # Setup jobs. Each is idempotent and runs once per `up`.
+  # Setup jobs. Each is idempotent and runs once per `up`. They log the error of a source and
+  # continue. To add a source, save its file in ./sources.
   migrate:
     <<: *job
     build:
       context: .
       args: { VERSION: "${VERSION:-}" }
-    command: [migrate, --partitions=12]
+    command: [migrate, --partitions=12, --keep-going]
     environment:
       <<: *env
       EBB_DSN: postgres://ebb:${EBB_DB_PASSWORD}@postgres:5432/ebb?sslmode=disable
+    volumes: [*source-files, *secret-files]
     depends_on:
       postgres: { condition: service_healthy }
       kafka: { condition: service_healthy }
       registry: { condition: service_healthy }
   connector:
     <<: *job
-    command: [connector, apply]
+    command: [connector, apply, --keep-going]
+    volumes: [*secret-files]
     depends_on:
       migrate: { condition: service_completed_successfully }
       connect: { condition: service_healthy }
 
-  # Services.
+  # Services. The producer is the sample order service, which idles without sources/orders.yaml.
   producer:
     <<: *service
     command: [producer]
@@ -214,7 +228,8 @@ services:
       EBB_HTTP: 0.0.0.0:8080
       EBB_ALLOW_ANYONE: "true" # the port is published on loopback only
       EBB_DSN: postgres://producer:${PRODUCER_DB_PASSWORD}@postgres:5432/ebb?sslmode=disable
-    depends_on: *set-up
+    depends_on: # the connector skips the sample's outbox until it has been applied
+      connector: { condition: service_completed_successfully }
     ports: ["127.0.0.1:${EBB_PORT}:8080"]
   # The web console for operators.
   console:
@@ -233,11 +248,11 @@ services:
     command: [consumer]
     volumes:
       - ./consumers:/etc/ebb/consumers:ro
-      - ./secrets:/etc/ebb/secrets:ro
+      - *secret-files
   compensator:
     <<: *caller
     command: [compensator]
-    volumes: ["./secrets:/etc/ebb/secrets:ro"]
+    volumes: [*secret-files]
   # Monitors the slot, the connector and the backlog. It also purges old data, which requires
   # connecting as the table owner.
   monitor:
@@ -247,7 +262,8 @@ services:
       <<: *env
       EBB_BY: ${USER:-} # default operator name for CLI commands; override with --by NAME
       EBB_DSN: postgres://ebb:${EBB_DB_PASSWORD}@postgres:5432/ebb?sslmode=disable
-    volumes: ["./consumers:/etc/ebb/consumers:ro"] # for `docker compose exec monitor ebb doctor`
+    env_file: *source-settings
+    volumes: ["./consumers:/etc/ebb/consumers:ro", *source-files, *secret-files] # also for `docker compose exec monitor ebb doctor`
     depends_on:
       connector: { condition: service_completed_successfully }
 

@@ -177,6 +177,7 @@ services:
     command:
       - connector
       - apply
+      - --keep-going
       - --set=database.password=$${directory:/run/ebb:cdc-password}
       - --set=database.sslrootcert=/run/ebb/ca.pem
   producer:

@@ -2,8 +2,8 @@
 // own outbox.
 //
 // An invoice and its InvoiceIssued event are committed atomically, and the service has no
-// dependency on Kafka. The payload is plain JSON, and the aggregate type "invoice" routes the event
-// to the topic outbox.event.invoice.
+// dependency on Kafka. The payload is plain JSON, and the event is published to the topic
+// outbox.event.invoice.
 package main
 
 import (
@@ -20,7 +20,7 @@ import (
 	"github.com/ebbline/ebb/producer/outbox"
 )
 
-// table is the service's outbox; `ebb migrate --outbox invoices.outbox` publishes it.
+// table is the service's outbox; sources/invoices.yaml describes it to Ebb.
 var table = outbox.Table{Schema: "invoices", Name: "outbox"}
 
 //go:embed schema.sql

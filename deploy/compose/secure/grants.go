@@ -13,6 +13,7 @@ import (
 
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/monitor"
+	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/saga/dbidentity"
@@ -77,6 +78,7 @@ var users = []user{
 	}},
 	{dirMonitor, []permission{ // canary, ebb doctor and traces
 		{topic: monitor.CanaryTopic, operations: operations(create)},
+		{topic: relay.DefaultStateTopic, operations: operations(create, read, write, describe)}, // positions of the sources' connectors
 		{topic: dbidentity.DefaultTopic, operations: operations(read, describe)},
 		{topic: schemas.TopicPrefix, prefix: true, operations: operations(read, describe, settings)},
 		{group: "ebb.", prefix: true, operations: operations(describe)},
@@ -86,7 +88,8 @@ var users = []user{
 		{topic: "ebb-connect-", prefix: true, operations: operations(create, read, write, describe, settings)},
 		{group: "ebb-connect", operations: operations(read, describe)},
 		{topic: schemas.TopicPrefix, prefix: true, operations: operations(write, describe, settings)},
-		{topic: "__debezium-heartbeat." + connector.DefaultPrefix, operations: operations(create, write, describe, settings)},
+		// The prefixes of the sources' connectors start with that of the main one.
+		{topic: "__debezium-heartbeat." + connector.DefaultPrefix, prefix: true, operations: operations(create, write, describe, settings)},
 	}},
 }
 

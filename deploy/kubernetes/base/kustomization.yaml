@@ -3,6 +3,7 @@ apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
   - ../../../consumers
+  - ../../../sources
   - serviceaccount.yaml
   - setup.yaml
   - producer.yaml
@@ -36,8 +37,11 @@ images:
   - name: ebb
     newTag: local
 patches:
-  # Settings shared by all services, and by those that call destinations.
+  # Settings shared by all services, by those that call destinations, and by those that connect to
+  # the databases of sources.
   - path: patches/common.yaml
     target: { kind: Deployment }
   - path: patches/caller.yaml
     target: { kind: Deployment, labelSelector: "ebb/service in (consumer, compensator)" }
+  - path: patches/source-access.yaml
+    target: { kind: Deployment, labelSelector: "ebb/service in (monitor, relay)" }

@@ -23,12 +23,15 @@ spec:
       initContainers:
         - name: migrate # runs as the table owner to create the publication and the slot
           image: ebb
-          args: [migrate, --partitions=12]
+          args: [migrate, --partitions=12, --keep-going]
           envFrom: &addresses
             - configMapRef: { name: ebb }
-          env:
+            - secretRef: { name: ebb-sources, optional: true }
+          env: &owner
             - name: EBB_DSN
               valueFrom: { secretKeyRef: { name: ebb-database, key: owner-dsn } }
+          volumeMounts:
+            - { name: sources, mountPath: /etc/ebb/sources, readOnly: true }
           resources: &small
             requests: { cpu: 50m, memory: 64Mi }
             limits: { memory: 256Mi }
@@ -39,7 +42,11 @@ spec:
       containers:
         - name: connector
           image: ebb
-          args: [connector, apply]
+          args: [connector, apply, --keep-going]
           envFrom: *addresses
+          env: *owner
           resources: *small
           securityContext: *container
+      volumes:
+        - name: sources
+          configMap: { name: ebb-source-files }

@@ -14,14 +14,17 @@ spec:
           $patch: delete
         - name: migrate
           image: ebb
-          args: [migrate]
+          args: [migrate, --keep-going]
           envFrom:
             - configMapRef: { name: ebb }
+            - secretRef: { name: ebb-sources, optional: true }
           env:
             - name: EBB_DSN
               valueFrom: { secretKeyRef: { name: ebb-database, key: owner-dsn } }
             - name: EBB_BROKERS # skips topic creation
               value: ""
+          volumeMounts:
+            - { name: sources, mountPath: /etc/ebb/sources, readOnly: true }
           resources:
             requests: { cpu: 50m, memory: 64Mi }
             limits: { memory: 256Mi }

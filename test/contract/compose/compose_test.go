@@ -43,6 +43,7 @@ func TestStack(t *testing.T) {
 		{"Failures", s.testFailures},
 		{"AddDestinations", s.testAddDestinations},
 		{"GoHandler", s.testGoHandler},
+		{"Bookings", s.testBookings},
 		{"Down", s.testDown},
 	} {
 		if !t.Run(test.name, test.run) {

@@ -11,6 +11,7 @@ spec:
             - configMapRef: { name: ebb }
             - configMapRef: { name: ebb-destination-urls }
             - secretRef: { name: ebb-destinations, optional: true } # for EBB_ENCRYPTION_KEY
+            - secretRef: { name: ebb-sources, optional: true } # for outcome webhooks
           env:
             - name: EBB_DSN
               valueFrom: { secretKeyRef: { name: ebb-database, key: pipeline-dsn } }

@@ -1,0 +1,19 @@
+aggregate: booking
+outbox:
+  database: "${env:BOOKINGS_DSN}"
+  table: public.outbox
+fields:
+  aggregate: aggregate_type
+  key: aggregate_id
+  type: event_type
+  payload: event_data
+  time: created_at
+created_by: booking.placed
+canceled_by: booking.canceled
+amount: $.total
+currency: $.currency
+customer: $.guest
+outcomes:
+  base_url: "${env:BOOKINGS_URL}"
+  url: /outcomes
+  auth: { bearer: "${env:BOOKINGS_TOKEN}" }
