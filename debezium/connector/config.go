@@ -221,16 +221,6 @@ func (c Config) producer() map[string]string {
 	}
 }
 
-// Tables returns the tables that a connector with the given options streams, in schema.table form.
-func Tables(options map[string]string) (tables []string) {
-	for pattern := range strings.SplitSeq(options["table.include.list"], ",") {
-		if name := strings.ReplaceAll(strings.TrimSpace(pattern), `\`, ""); tableName.MatchString(name) {
-			tables = append(tables, name)
-		}
-	}
-	return tables
-}
-
 func quoted(names []string, by string) string {
 	out := make([]string, len(names))
 	for i, n := range names {

@@ -33,6 +33,8 @@ type Connector struct {
 	restarts prometheus.Counter
 	// guard, if set, runs before the watchdog and preempts it by returning an error.
 	guard func(context.Context, connector.Status) (connector.Action, error)
+	// audit, if set, checks a connector that the watchdog considers healthy.
+	audit func(context.Context) error
 
 	mu   sync.Mutex
 	last connector.Action
@@ -122,7 +124,10 @@ func (w *Connector) reconcile(ctx context.Context) (connector.Action, error) {
 		w.restarts.Inc()
 	}
 	if d.Action == connector.NoAction && status.IsRunning() {
-		return d.Action, nil
+		if w.audit != nil {
+			err = w.audit(ctx)
+		}
+		return d.Action, err
 	}
 	return d.Action, errors.New(d.Reason)
 }

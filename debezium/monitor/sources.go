@@ -94,7 +94,7 @@ func watchSource(ctx context.Context, cfg SourcesConfig, v *sources.Version, res
 	w := &sourceWatch{source: v, main: cfg.Main, Connector: newConnector(ConnectorConfig{
 		Client: cfg.Client, Name: stream.Connector, Slot: stream.Slot, Rules: cfg.Rules, Logger: cfg.Logger.With("source", v.Aggregate),
 	}, restarts)}
-	w.guard = w.verify
+	w.guard, w.audit = w.verify, w.checkOptions
 	cfg.Ops.Check(SourceCheck(v.Aggregate), func(context.Context) error { return w.Healthy() })
 	ctx, cancel := context.WithCancel(ctx)
 	var done sync.WaitGroup
@@ -169,4 +169,21 @@ func (w *sourceWatch) verify(ctx context.Context, status connector.Status) (conn
 	}
 	return connector.Hold, errors.Join(fmt.Errorf("the database was restored or replaced (%s), so the connector would skip events; "+
 		"it stays stopped until you run `ebb recover --source %s`", reason, w.source.Aggregate), err)
+}
+
+// checkOptions returns an error if the connector does not use the registered mapping.
+func (w *sourceWatch) checkOptions(ctx context.Context) error {
+	want, err := connector.Config{Slot: w.main.Slot}.ForSource(w.source.Spec)
+	if err != nil {
+		return err
+	}
+	have, err := w.cfg.Client.Config(ctx, w.cfg.Name)
+	if err != nil {
+		return err
+	}
+	if changes := want.UnsafeOptions(have); len(changes) > 0 {
+		return fmt.Errorf("option %s does not match version %d of the source; run %s",
+			changes[0].Key, w.source.Number, connector.Command("connector apply", w.source.Aggregate))
+	}
+	return nil
 }

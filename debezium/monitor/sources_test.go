@@ -54,7 +54,11 @@ func newSourcesFixture(t *testing.T) *sourcesFixture {
 		spec, err := sources.Parse("source.yaml", []byte(text))
 		require.NoError(t, err)
 		set = append(set, &sources.Version{Spec: spec, Number: 1})
-		_, err = f.client.Put(t.Context(), spec.Stream(f.cfg.Main.Slot).Connector, map[string]string{})
+		cfg, err := connector.Config{Slot: f.cfg.Main.Slot}.ForSource(spec)
+		require.NoError(t, err)
+		options, err := cfg.Render()
+		require.NoError(t, err)
+		_, err = f.client.Put(t.Context(), cfg.Name, options)
 		require.NoError(t, err)
 	}
 	f.set.Store(&set)
@@ -122,6 +126,16 @@ func TestWatchSources_StopsOnlyTheReplacedSource(t *testing.T) {
 	set := *f.set.Load()
 	f.set.Store(&sources.Set{set[0], {Spec: set[0].Spec, Number: 2, Removed: true}, set[1]})
 	f.await(t, "")
+}
+
+func TestWatchSources_ReportsOutdatedMapping(t *testing.T) {
+	t.Parallel()
+	f := newSourcesFixture(t)
+	set := *f.set.Load()
+	changed, err := sources.Parse("source.yaml", fmt.Appendf(nil, "%s\nfields: {key: booking_id}", set[0].Text))
+	require.NoError(t, err)
+	f.set.Store(&sources.Set{set[0], {Spec: changed, Number: 2}, set[1]})
+	f.await(t, "`ebb connector apply --source booking`")
 }
 
 func TestWatchSources_HoldsAfterWALWentBackUntilAccepted(t *testing.T) {
