@@ -93,7 +93,10 @@ func (c *connectorApplyCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	set, err := c.sources(e)
+	if c.DSN == "" {
+		return cmderr.Usage(errors.New("missing PostgreSQL connection string: set EBB_DSN or use --dsn"))
+	}
+	set, err := e.registeredSources(connFlags{DSN: c.DSN})
 	if err != nil {
 		return err
 	}
@@ -116,11 +119,9 @@ func (c *connectorApplyCmd) Run(e *env) error {
 	return errors.Join(problems...)
 }
 
-func (c *connectorApplyCmd) sources(e *env) (sources.Set, error) {
-	if c.DSN == "" {
-		return nil, cmderr.Usage(errors.New("missing PostgreSQL connection string: set EBB_DSN or use --dsn"))
-	}
-	pool, err := e.dialer(connFlags{DSN: c.DSN}).Pool(e.ctx, 1)
+// registeredSources reads the sources over a connection of its own.
+func (e *env) registeredSources(w connFlags) (sources.Set, error) {
+	pool, err := e.dialer(w).Pool(e.ctx, 1)
 	if err != nil {
 		return nil, err
 	}

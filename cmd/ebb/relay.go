@@ -1,18 +1,22 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/services"
+	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/failover"
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/saga/service"
+	"github.com/ebbline/ebb/sources"
 )
 
 type relayCmd struct {
@@ -80,7 +84,7 @@ func (relayCmd) Help() string {
 
 Use --takeover to fail over to the relay when the connector or Kafka Connect is down. No events are lost, and
 unconfirmed events are resent with the same IDs. Stop the relay before running --hand-back. Both operations are safe to
-interrupt and rerun.
+interrupt and rerun, and apply to the connectors of all sources too, or only to those of --source.
 
 Examples:
 
@@ -90,26 +94,80 @@ Examples:
   ebb relay --hand-back --connect http://127.0.0.1:8083`
 }
 
-// takeOver stops the connector and prepares the relay to start at the slot's position.
+// takeOver stops the connectors and prepares the relay to start at the positions of their slots.
 func (c *relayCmd) takeOver(e *env, kafka service.Kafka) error {
-	client, err := c.client()
-	if err != nil {
-		return err
+	own := relay.Config{DSN: c.DSN, Slot: c.Slot, Brokers: kafka.Brokers, KafkaOptions: kafka.Options}
+	others, err := c.eachConnector(e, own, func(client *connector.Client, name string, cfg relay.Config) error {
+		return failover.ToRelay(e.ctx, client, name, cfg, e.log)
+	})
+	if others != nil {
+		e.log.ErrorContext(e.ctx, "failed to take over from the connector of a source", "error", others)
 	}
-	return failover.ToRelay(e.ctx, client, c.Name,
-		relay.Config{DSN: c.DSN, Slot: c.Slot, Brokers: kafka.Brokers, KafkaOptions: kafka.Options}, e.log)
+	return err
 }
 
-// handBack resumes the connector at the slot's position, where the relay stopped.
+// handBack resumes the connectors at the positions of their slots, where the relay stopped.
 func (c *relayCmd) handBack(e *env) error {
+	own := relay.Config{DSN: c.DSN, Slot: c.Slot}
+	return errors.Join(c.eachConnector(e, own, func(client *connector.Client, name string, cfg relay.Config) error {
+		if cfg.Source != nil {
+			if err := connector.CheckSource(cfg.Source); err != nil {
+				return err
+			}
+		}
+		if err := failover.ToConnector(e.ctx, client, name, cfg.DSN, cfg.Slot); err != nil {
+			return err
+		}
+		return printOne(e, connectorChange{name, "hand back"}, func(w io.Writer, m connectorChange) {
+			fmt.Fprintf(w, "connector %s resumed\n", m.Name)
+		})
+	}))
+}
+
+// eachConnector calls f for the connector of each stream that the relay covers. own configures the
+// stream of Ebb's database. Without --source, it skips sources that Debezium does not stream, and
+// returns the errors of the remaining ones in others.
+func (c *relayCmd) eachConnector(
+	e *env, own relay.Config, f func(client *connector.Client, name string, cfg relay.Config) error,
+) (others, err error) {
 	client, err := c.client()
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if err := failover.ToConnector(e.ctx, client, c.Name, c.DSN, c.Slot); err != nil {
-		return err
+	set, err := e.registeredSources(c.connFlags)
+	if err != nil {
+		return nil, err
 	}
-	return printOne(e, connectorChange{c.Name, "hand back"}, func(w io.Writer, m connectorChange) {
-		fmt.Fprintf(w, "connector %s resumed\n", m.Name)
-	})
+	forSource := func(name string, spec *sources.Spec) error {
+		if _, err := client.Config(e.ctx, name); err != nil {
+			return err
+		}
+		cfg, err := own.ForSource(spec)
+		if err != nil {
+			return err
+		}
+		return f(client, name, cfg)
+	}
+	for _, source := range c.Source {
+		name, nameErr := c.connectorOf(source, c.Slot)
+		if err = errors.Join(err, nameErr); nameErr == nil {
+			err = errors.Join(err, forSource(name, set.Get(source).Spec))
+		}
+	}
+	if len(c.Source) > 0 {
+		return nil, err
+	}
+	if err := f(client, c.Name, own); err != nil {
+		return nil, err
+	}
+	for _, v := range set.Active() {
+		if !v.HasStream() {
+			continue
+		}
+		err := forSource(v.Stream(c.Slot).Connector, v.Spec)
+		if err != nil && !cmderr.Is[*connector.NotFoundError](err) && !cmderr.Is[*connector.NeedsRelayError](err) {
+			others = errors.Join(others, fmt.Errorf("source %s: %w", v.Aggregate, err))
+		}
+	}
+	return others, nil
 }
