@@ -361,8 +361,8 @@ func TestWhy_Causes(t *testing.T) {
 	c.exec(`UPDATE ebb.events SET body = '{"copy":"GIVEN-done"}' WHERE aggregate_id = 'chain'`)
 	_, out, _ := ebb(t, "why", "GIVEN-done", "--dsn", c.dsn)
 	require.ElementsMatch(t, []string{
-		"found 2 orders that match GIVEN-done", "  match: order chain, $.copy in an event",
-		"  match: order done, $.id in a response from done", "",
+		"found 2 orders that match GIVEN-done", "  match: order/chain, $.copy in an event",
+		"  match: order/done, $.id in a response from done", "",
 	}, strings.Split(out, "\n"))
 	for _, id := range []string{"GIVEN-don", "\xff\xfe\xfd"} {
 		status, _, stderr := ebb(t, "why", id, "--dsn", c.dsn)
