@@ -239,12 +239,7 @@ func TestStart_AllowedForPipelineRole(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.parked(1)
-	cfg, err := pgxpool.ParseConfig(b.dsn)
-	require.NoError(t, err)
-	cfg.ConnConfig.RuntimeParams["role"] = "ebb_pipeline"
-	pool, err := pgxpool.NewWithConfig(t.Context(), cfg)
-	require.NoError(t, err)
-	t.Cleanup(pool.Close)
+	pool := b.poolAs("ebb_pipeline")
 	store, err := sagastore.Open(sagastore.Config{Pool: pool, Encoder: encoder{}})
 	require.NoError(t, err)
 	for _, s := range []Selection{{Action: Retry, Customer: "c-1"}, {Action: Cancel, Customer: "c-1"}} {

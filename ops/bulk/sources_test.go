@@ -1,12 +1,14 @@
 package bulk
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/ops/inspect"
@@ -53,6 +55,18 @@ func (b *bundle) book(n int, eventType, id, body string) {
 	})
 }
 
+// poolAs returns a pool with the privileges of a role.
+func (b *bundle) poolAs(role string) *pgxpool.Pool {
+	b.Helper()
+	cfg, err := pgxpool.ParseConfig(b.dsn)
+	require.NoError(b, err)
+	cfg.ConnConfig.RuntimeParams["role"] = role
+	pool, err := pgxpool.NewWithConfig(b.Context(), cfg)
+	require.NoError(b, err)
+	b.Cleanup(pool.Close)
+	return pool
+}
+
 // states returns the states of an aggregate's sagas.
 func (b *bundle) states(ref string) (out []string) {
 	b.Helper()
@@ -73,7 +87,7 @@ func (b *bundle) drive(s Selection, runners ...Config) Operation {
 	return b.await(id, func(o Operation) bool {
 		ctx := context.WithoutCancel(b.Context())
 		for _, cfg := range runners {
-			cfg.Pool, cfg.Logger = b.pool, slog.New(slog.DiscardHandler)
+			cfg.Pool, cfg.Logger = cmp.Or(cfg.Pool, b.pool), slog.New(slog.DiscardHandler)
 			_, err := New(cfg).runOnce(ctx)
 			require.NoError(b, err)
 		}
@@ -92,7 +106,7 @@ func TestCancel_SameIDInTwoSources(t *testing.T) {
 	for n, id := range []string{"1", "2", "4"} {
 		b.book(101+n, "placed", id, `{"cents":1250,"guest":"c-0"}`)
 	}
-	compensator, orderService := Config{Store: b.store}, Config{Cancel: cancelIn(b.store)}
+	compensator, orderService := Config{Store: b.store}, Config{Pool: b.poolAs("ebb_producer"), Cancel: cancelIn(b.store)}
 	completed, compensated := []string{"COMPLETED"}, []string{"COMPENSATED"}
 
 	for _, action := range []Action{Cancel, Retry} {

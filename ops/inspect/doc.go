@@ -4,6 +4,7 @@
 //	Causes      why orders wait for each destination, with start time, count and suggested command
 //	Explain     the same per saga and step, or the step, saga or operator that blocks it
 //	ReadStatus  current problems by cause, with the value of the affected orders
+//	Resolve     the aggregate or saga that a reference such as booking/77 identifies
 //	Why         the explanation for any ID
 //	Details     each step's attempts, with masked requests and responses
 //
@@ -16,7 +17,8 @@
 //   - A dead letter's key, headers and value are the exact bytes read from Kafka.
 //   - A field is masked if either the step's version or the latest version of the destination file
 //     redacts it. If neither version is known, nothing is shown (G13).
-//   - Search and Compare read only masked data and never decrypt an event.
+//   - Search and Compare read only masked data and never decrypt an event. Only an admin may
+//     match the customer and search IDs of a confidential event.
 //
 // # Failure behavior
 //

@@ -41,7 +41,9 @@ BEGIN
 		GRANT SELECT ON ALL TABLES IN SCHEMA ebb TO ebb_producer;
 		GRANT INSERT ON ebb.dead_letters, ebb.database_identities TO ebb_producer;
 		GRANT INSERT, UPDATE ON ebb.verified_topics TO ebb_producer;
-		GRANT UPDATE ON ebb.operations, ebb.operation_items TO ebb_producer;
+		-- Progress only, so that it cannot redirect an operation to other sagas.
+		GRANT UPDATE (state, note, revision, batch, unreleased, release_at, finished_at) ON ebb.operations TO ebb_producer;
+		GRANT UPDATE (state, batch, response, reason) ON ebb.operation_items TO ebb_producer;
 		GRANT INSERT, UPDATE, DELETE ON ebb.services TO ebb_producer;
 	END IF;
 	IF EXISTS (SELECT FROM pg_roles WHERE rolname = 'ebb_cdc') THEN
@@ -52,9 +54,8 @@ BEGIN
 	END IF;
 	IF to_regclass('orders.outbox') IS NOT NULL AND EXISTS (SELECT FROM pg_roles WHERE rolname = 'ebb_pipeline') THEN
 		GRANT USAGE ON SCHEMA orders TO ebb_pipeline;
-		GRANT SELECT (id) ON orders.outbox TO ebb_pipeline;
 		GRANT SELECT (key, order_id) ON orders.request_keys TO ebb_pipeline; -- for search
-		GRANT SELECT ON orders.orders TO ebb_pipeline; -- for planning bulk operations
+		GRANT SELECT ON orders.orders TO ebb_pipeline; -- for the status of orders, and those that no consumer has read
 	END IF;
 END
 $grants$;

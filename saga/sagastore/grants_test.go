@@ -68,6 +68,10 @@ func TestGrants_ProducerCannotWriteSagas(t *testing.T) {
 			require.ErrorContains(t, err, "permission denied", sql)
 		}
 	}
+	for _, sql := range []string{"UPDATE ebb.operations SET action = 'redo'", "UPDATE ebb.operation_items SET sample = false"} {
+		_, err = conn.Exec(t.Context(), sql)
+		require.ErrorContains(t, err, "permission denied", sql)
+	}
 }
 
 func TestGrants_RestrictSecurityDefinerFunctions(t *testing.T) {

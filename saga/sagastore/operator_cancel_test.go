@@ -1,0 +1,76 @@
+package sagastore
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/saga"
+)
+
+var (
+	booking  = Key{"booking", "7"}
+	canceler = Action{Who: "ada", Reason: "guest request"}
+)
+
+func TestCancelAggregate_DefersPastPivot(t *testing.T) {
+	t.Parallel()
+	b := setupBookings(t)
+	pay := dest("pay").on("placed")
+	pay.Aggregate, pay.Hash, pay.Rules.Pivot = "booking", "pivot", true
+	mail := dest("mail").on("moved")
+	mail.Aggregate = "booking"
+	_, err := b.Apply(t.Context(), []Destination{pay, mail}, Replace)
+	require.NoError(t, err)
+	b.read("pay", bookingEvent(1, "placed", "7", "{}"))
+	b.do("pay", succeeded)
+
+	require.NoError(t, b.CancelAggregate(t.Context(), booking, canceler))
+	require.Equal(t, "COMPLETED", b.saga(1).State)
+	require.NotEmpty(t, b.saga(1).Attention)
+	require.NoError(t, b.KeepPastPivot(t.Context(), eventID(1), canceler))
+	require.Empty(t, b.saga(1).Attention)
+
+	require.NoError(t, b.CancelAggregate(t.Context(), booking, canceler), "a kept saga can be canceled again")
+	b.read("mail", bookingEvent(2, "moved", "7", "{}"))
+	b.do("mail", succeeded)
+	require.NoError(t, b.CompensateSaga(t.Context(), eventID(1), canceler))
+	require.Equal(t, []string{"FAILING", "FAILING"}, []string{b.saga(1).State, b.saga(2).State})
+	require.ErrorIs(t, b.CancelAggregate(t.Context(), booking, canceler), saga.ErrAlreadyCompensated)
+}
+
+func TestCancelAggregate_RefusesSampleOrders(t *testing.T) {
+	t.Parallel()
+	b := setup(t, dest("billing"))
+	b.read("billing", event(1, "OrderCreated", "7", 1))
+	require.ErrorIs(t, b.CancelAggregate(t.Context(), Key{"order", "7"}, canceler), ErrCancelRefused)
+	require.Equal(t, "RUNNING", b.saga(1).State)
+}
+
+// A recovery ingests events before it applies the journal, including one that the lost database had
+// not consumed yet.
+func TestCancelAggregate_SurvivesRestore(t *testing.T) {
+	t.Parallel()
+	lost, restored := setupBookings(t), setupBookings(t)
+	for _, b := range []*testBundle{lost, restored} {
+		b.read("pay", bookingEvent(1, "placed", "7", bookingBody))
+		b.do("pay", succeeded)
+	}
+	require.NoError(t, lost.CancelAggregate(t.Context(), booking, canceler))
+
+	restored.read("pay", bookingEvent(2, "moved", "7", "{}"))
+	for n, kind := range []EntryKind{ActionRecorded, SagaCheckpoint} {
+		values := lost.texts("SELECT convert_from(payload, 'UTF8') FROM ebb.outbox WHERE type = '" + string(kind) + "'")
+		require.Len(t, values, 1)
+		entry, err := ParseEntry(eventID(n), string(kind), []byte(values[0]))
+		require.NoError(t, err)
+		require.NoError(t, restored.RestoreEntry(t.Context(), entry))
+	}
+	_, err := restored.Restore(t.Context(), Loss{}, []*Lost{{Aggregate: booking}})
+	require.NoError(t, err)
+	restored.read("pay", bookingEvent(3, "moved", "7", "{}"))
+
+	require.Equal(t, []string{"FAILING -1 guest request", "FAILING -1 guest request", "COMPENSATED -1 guest request"},
+		restored.texts("SELECT concat_ws(' ', state, cancel_version, reason) FROM ebb.sagas ORDER BY id"))
+	require.Equal(t, []string{"ada: cancel: guest request"}, restored.actions())
+}
