@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/internal/shell"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -32,19 +33,9 @@ type AmbiguousError struct {
 func (e *AmbiguousError) Error() string {
 	refs := make([]string, len(e.Matches))
 	for i, k := range e.Matches {
-		refs[i] = Arg(k.String())
+		refs[i] = shell.Quote(k.String())
 	}
 	return fmt.Sprintf("%q matches %d aggregates; specify one of: %s", e.ID, len(refs), strings.Join(refs, ", "))
-}
-
-var shellSafe = regexp.MustCompile(`^[A-Za-z0-9_./:@+=,-]+$`)
-
-// Arg returns text as a shell argument. IDs come from other services and may contain anything.
-func Arg(text string) string {
-	if shellSafe.MatchString(text) {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
 
 var errNoTarget = fmt.Errorf("%w for this saga, order or aggregate ID; use `ebb why` to search by other IDs", sagastore.ErrNoSaga)

@@ -14,7 +14,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/internal/keyring"
-	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/internal/shell"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -139,7 +139,7 @@ func (s sourceSet) refresh(ctx context.Context, tx pgx.Tx, a *Aggregate) (isOrde
 		a.Last = changed
 	}
 	if open && a.SkipReason == "" {
-		a.SkipReason = "has unfinished steps; see ebb saga show " + inspect.Arg(a.key().String())
+		a.SkipReason = "has unfinished steps; see ebb saga show " + shell.Quote(a.key().String())
 	}
 	return !changed.IsZero(), nil
 }
