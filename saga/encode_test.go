@@ -187,7 +187,7 @@ func (w *world) decodeJournal(in string) (sagas []*saga.Saga, cancelMarker int64
 	for e := range w.b.plans {
 		s := &saga.Saga{ID: eventID(e), Kind: w.b.kinds[e], Version: version(e), State: saga.State(in[0] & 7), OnHold: in[0]>>7 != 0}
 		if in[0]>>3&1 != 0 {
-			s.CancelVersion = w.b.cancel
+			s.CancelVersion = w.b.cancelVersion()
 		}
 		if in[0]>>4&1 != 0 {
 			s.Attention = "set"
@@ -196,7 +196,7 @@ func (w *world) decodeJournal(in string) (sagas []*saga.Saga, cancelMarker int64
 			s.PendingDecision = "set"
 		}
 		if in[0]>>6&1 != 0 {
-			s.PendingCancelVersion = w.b.cancel
+			s.PendingCancelVersion = w.b.cancelVersion()
 		}
 		if in[1]&1 != 0 {
 			s.Cause = "set"
@@ -256,4 +256,13 @@ func (w *world) decodeStep(in string, e, d int, dir saga.Direction) saga.Step {
 		t.Lease = early
 	}
 	return t
+}
+
+// cancelVersion returns the only nonzero cancel version within the bounds, which makes one bit
+// enough to encode it.
+func (b *bounds) cancelVersion() int64 {
+	if b.operatorCancels {
+		return saga.OperatorCancel
+	}
+	return b.cancel
 }

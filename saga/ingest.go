@@ -25,7 +25,8 @@ type Planned struct {
 // destinations, which only Join can extend. A step requires attention if its group has not read the
 // event by expectBy. Ingest is idempotent (G11).
 //
-// A saga below CancelMarker, or after a rejected create, starts as COMPENSATED and makes no calls.
+// A saga below CancelMarker, or after a create that was rejected or that an operator canceled,
+// starts as COMPENSATED and makes no calls.
 // A new create starts afresh, unless it follows a cancel that canceled no create: then its steps park.
 func (a *Aggregate) Ingest(env Env, ev Event, plan []Planned, dest string, expectBy Instant) {
 	s := a.Find(ev.ID)
@@ -51,11 +52,8 @@ func (a *Aggregate) createSaga(env Env, ev Event, plan []Planned, expectBy Insta
 		s.Steps = append(s.Steps, &Step{Dest: p.Dest, Dir: Do, State: Expected, ExpectBy: expectBy, SpecVersion: p.SpecVersion, Rules: p.Rules})
 	}
 	a.insert(s)
-	if reason := a.cancellationReason(s); reason != "" {
-		s.Reason = reason
-		if s.Version < a.CancelMarker {
-			s.CancelVersion = a.CancelMarker
-		}
+	if reason, cancel := a.cancellation(s); reason != "" {
+		s.Reason, s.CancelVersion = reason, cancel
 		a.fence(env, s)
 		s.State = Compensated
 		a.emitSaga(SagaCompensated, s)
@@ -63,24 +61,28 @@ func (a *Aggregate) createSaga(env Env, ev Event, plan []Planned, expectBy Insta
 	return s
 }
 
-// cancellationReason returns the reason a newly consumed event must not be executed, or "".
-func (a *Aggregate) cancellationReason(s *Saga) string {
+// cancellation returns the reason a newly consumed event must not be executed, or "", and the
+// CancelVersion that results.
+func (a *Aggregate) cancellation(s *Saga) (reason string, cancel int64) {
 	if s.Version < a.CancelMarker && a.skip != skipCancelMarker {
-		return "canceled before the event was consumed"
+		return "canceled before the event was consumed", a.CancelMarker
 	}
 	if s.Kind == Create && a.skip != skipFreshStart || a.skip == skipScope {
-		return ""
+		return "", 0
 	}
 	for _, c := range slices.Backward(a.Sagas) {
 		if c.Kind != Create || !before(c, s) {
 			continue
 		}
-		if c.CancelVersion <= 0 && (c.State.BeingCompensated() || c.State == Compensated) {
-			return createRejected
+		if c.CancelVersion == OperatorCancel {
+			return "an operator canceled the aggregate's create event", OperatorCancel
+		}
+		if c.CancelVersion == 0 && (c.State.BeingCompensated() || c.State == Compensated) {
+			return createRejected, 0
 		}
 		break
 	}
-	return ""
+	return "", 0
 }
 
 // followsStrayCancel reports whether s is a create that was written after a cancel which canceled no
@@ -118,7 +120,7 @@ func (a *Aggregate) Join(env Env, id ID, p Planned) error {
 // JoinNew is like Join, but creates the saga for an event that no destination has received.
 func (a *Aggregate) JoinNew(env Env, ev Event, p Planned) error {
 	s := &Saga{ID: ev.ID, EventType: ev.Type, Kind: ev.Kind, Version: ev.Version, State: Running}
-	if a.cancellationReason(s) != "" {
+	if reason, _ := a.cancellation(s); reason != "" {
 		return ErrAlreadyCompensated
 	}
 	a.insert(s)

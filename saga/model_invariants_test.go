@@ -321,7 +321,7 @@ func (w *world) checkScope(stands func(*saga.Saga) bool) {
 			(!w.rejected(s) || w.b.unproven && !w.proven):
 			w.violate("e%d is %s for no reason", eventIndex(s)+1, s.State)
 		}
-		if s.Kind == saga.Create && s.CancelVersion == 0 && (s.State.BeingCompensated() || s.State == saga.Compensated) {
+		if s.Kind == saga.Create && s.CancelVersion <= 0 && (s.State.BeingCompensated() || s.State == saga.Compensated) {
 			compensatedCreate = true
 		}
 	}

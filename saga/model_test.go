@@ -153,6 +153,19 @@ func TestG08_NewCreateStartsAfresh(t *testing.T) {
 	})
 }
 
+// An operator's cancel covers the events up to the next create, whenever they are consumed.
+func TestG09_OperatorCancels(t *testing.T) {
+	t.Parallel()
+	cancels := func(n int) func(*bounds) {
+		return func(b *bounds) { b.operatorCancels, b.compensations, b.cancel = true, n, 0 }
+	}
+	checkAll(t, map[string]bounds{
+		"1 fault":                  orders(faults(1), cancels(1)),
+		"created again":            orders(recreated, cancels(1)),
+		"past pivot, 1 resolution": orders(pivot(0), resolutions(1), cancels(2)),
+	})
+}
+
 func TestG08_DeliversEventsInOrder(t *testing.T) {
 	t.Parallel()
 	checkAll(t, map[string]bounds{

@@ -38,6 +38,9 @@ func (w *world) transition(m action, finished call) bool {
 	case actOperatorSkip:
 		return w.applied(a.SkipStep(env, id, dest, dir, "not needed"))
 	case actCompensate:
+		if s := a.Find(id); w.b.operatorCancels && s.Kind == saga.Create && s.PendingDecision == "" {
+			return w.applied(a.CancelByOperator(env, id, "operator request"))
+		}
 		return w.applied(a.Compensate(env, id, "operator request"))
 	case actKeep:
 		return w.applied(a.Keep(env, id))

@@ -9,10 +9,10 @@ const OperatorCancel = -1
 // ErrNotCreate is returned by CancelByOperator for a saga that a create event did not start.
 var ErrNotCreate = errors.New("saga was not started by a create event")
 
-// CancelByOperator cancels a create saga and the sagas that follow it, up to the next create. Those
-// past their pivot are deferred to an operator's decision. Once the create saga is being
-// compensated, events consumed later do not run, as after a rejected create. CancelByOperator may
-// return ErrNoStep, ErrNotCreate or ErrAlreadyCompensated.
+// CancelByOperator compensates a create saga and the sagas that follow it, up to the next create.
+// Events consumed later do not run, as after a rejected create. If the create saga is past its pivot,
+// all of this waits for an operator's decision. CancelByOperator may return ErrNoStep, ErrNotCreate
+// or ErrAlreadyCompensated.
 func (a *Aggregate) CancelByOperator(env Env, id ID, reason string) error {
 	create := a.Find(id)
 	switch {
@@ -23,52 +23,36 @@ func (a *Aggregate) CancelByOperator(env Env, id ID, reason string) error {
 	case !create.isForward():
 		return ErrAlreadyCompensated
 	}
-	for _, s := range append([]*Saga{create}, a.following(create)...) {
-		switch {
-		case !a.pastPivot(s):
-			a.failByOperator(env, s, reason)
-		case s.PendingDecision == "":
-			s.PendingDecision, s.PendingCancelVersion = reason, OperatorCancel
-		}
-	}
+	a.cancelOneByOperator(env, create, reason)
+	a.extendOperatorCancel(env, create)
 	a.advance(env)
 	return nil
 }
 
-// following returns the sagas after create, up to the next create.
-func (a *Aggregate) following(create *Saga) (out []*Saga) {
-	for _, s := range a.Sagas {
-		if !before(create, s) {
-			continue
-		}
-		if s.Kind == Create {
-			break
-		}
-		out = append(out, s)
-	}
-	return out
-}
-
-func (a *Aggregate) failByOperator(env Env, s *Saga, reason string) {
-	if s.isForward() {
+func (a *Aggregate) cancelOneByOperator(env Env, s *Saga, reason string) {
+	switch {
+	case !s.isForward():
+	case !a.pastPivot(s):
 		s.CancelVersion = OperatorCancel
 		a.startFailing(env, s, Step{}, 0, reason)
+	case s.PendingDecision == "":
+		s.PendingDecision, s.PendingCancelVersion = reason, OperatorCancel
 	}
 }
 
-// extendOperatorCancel applies an operator's cancel of create to the sagas that started while it was
-// deferred, or that a recovery ingested before it restored the cancel. A decision that an operator
-// has already made stands.
+// extendOperatorCancel cancels the sagas between a create that an operator canceled and the next
+// create. It is idempotent, and leaves a saga that an operator has since kept.
 func (a *Aggregate) extendOperatorCancel(env Env, create *Saga) {
 	if create.Kind != Create || create.CancelVersion != OperatorCancel {
 		return
 	}
-	for _, s := range a.following(create) {
+	for _, s := range a.Sagas {
 		switch {
-		case !a.pastPivot(s):
-			a.failByOperator(env, s, create.Reason)
-		case s.PendingDecision == "" && s.PendingCancelVersion == 0:
-			s.PendingDecision, s.PendingCancelVersion = create.Reason, OperatorCancel
+		case !before(create, s):
+		case s.Kind == Create:
+			return
+		case s.PendingCancelVersion != OperatorCancel:
+			a.cancelOneByOperator(env, s, create.Reason)
 		}
 	}
 }

@@ -128,7 +128,8 @@ func (w *world) checkPublished(s *saga.Saga, e int, sent *publishedKinds) {
 func (w *world) repeats() {
 	for _, s := range w.agg.Sagas {
 		for _, t := range s.Steps {
-			if t.Dir == saga.Do && t.State != saga.Expected {
+			// An operator may abandon a step whose consumer has not read an earlier create yet.
+			if t.Dir == saga.Do && t.State != saga.Expected && !(w.b.operatorCancels && w.b.lifecycle && t.State == saga.Abandoned) {
 				w.ingest(eventIndex(s), destIndex(t.Dest))
 			}
 		}

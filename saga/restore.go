@@ -96,7 +96,7 @@ func (a *Aggregate) Restore(env Env, history PublishedHistory) []RestoredStep {
 		}
 	}
 	for _, s := range a.Sagas {
-		a.extendOperatorCancel(env, s)
+		a.extendOperatorCancel(env, s) // later events were ingested before the cancel was restored
 	}
 	for _, p := range history.Steps {
 		if p.Kind == StepFailed {

@@ -55,6 +55,9 @@ type bounds struct {
 	// lifecycle makes each consumer apply earlier creates and the cancel before it reads an event, as
 	// the store does for a service that may create an aggregate again.
 	lifecycle bool
+	// operatorCancels makes an operator cancel a create instead of compensating it, unless it awaits a
+	// decision. It excludes cancel.
+	operatorCancels bool
 	// messages models CompensationRequested as a message that may be delivered, duplicated or lost.
 	// Otherwise FAILING sagas start compensating at any time.
 	messages bool

@@ -2,12 +2,15 @@ package main
 
 import (
 	"encoding/binary"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
@@ -82,4 +85,35 @@ func TestSagaCommands_AcceptOrderID(t *testing.T) {
 	status, stdout, stderr = ebb(t, "saga", "show", uuidOrder, "--dsn", dsn)
 	require.Equal(t, exitOK, status, stderr)
 	require.Contains(t, stdout, "saga "+named)
+}
+
+func TestCommands_ListAmbiguousID(t *testing.T) {
+	t.Parallel()
+	dsn := testkit.DB(t, sagastore.Migrate)
+	store, err := sagastore.Open(sagastore.Config{Pool: testkit.Pool(t, dsn), Encoder: dial.NoEncoder{}})
+	require.NoError(t, err)
+	for i, name := range []string{"booking", "invoice"} {
+		spec, err := sources.Parse("source.yaml", []byte("{aggregate: "+name+", topic: "+name+", created_by: opened}"))
+		require.NoError(t, err)
+		_, err = store.RegisterSource(t.Context(), spec)
+		require.NoError(t, err)
+		_, err = store.Apply(t.Context(), []sagastore.Destination{{
+			Name: name, Hash: name, Source: []byte(name), Aggregate: name, EventTypes: []string{"opened"}, Rules: saga.Rules{MaxAttempts: 1},
+		}}, sagastore.Extend)
+		require.NoError(t, err)
+		event := &sagastore.Event{ID: saga.ID{byte(i + 1)}, Type: "opened", Aggregate: sagastore.Key{Type: name, ID: "7"}, Version: 1}
+		_, err = store.Ingest(t.Context(), sagastore.Poll{
+			Reader:  sagastore.Reader{Name: "ebb." + name, Destination: name},
+			Records: []sagastore.Record{{Position: sagastore.Position{Topic: name}, Event: event}},
+		})
+		require.NoError(t, err)
+	}
+	for _, command := range []string{"why 7", "saga show 7", "cancel 7 --yes --reason test"} {
+		status, stdout, stderr := ebb(t, append(strings.Fields(command), "--dsn", dsn)...)
+		require.Equal(t, exitUsage, status, stderr)
+		require.Regexp(t, "(?s)booking/7.*invoice/7", stdout+stderr, command)
+	}
+	status, stdout, stderr := ebb(t, "cancel", "booking/7", "--yes", "--reason", "test", "--dsn", dsn)
+	require.Equal(t, exitOK, status, stderr)
+	require.Contains(t, stdout, "bookings: 1  amount unknown\nCancel 1 booking.\noperation 1: ")
 }

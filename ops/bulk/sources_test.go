@@ -149,7 +149,8 @@ func TestCancel_WithoutOrderService(t *testing.T) {
 	require.Equal(t, []string{"COMPLETED"}, b.states("9"))
 
 	b.book(106, "moved", "eu/7", `{}`)
-	require.Equal(t, []string{"COMPENSATED", "COMPENSATED", "COMPENSATED"}, b.states("booking/eu/7"))
+	b.book(107, "placed", "eu/7", `{}`)
+	require.Equal(t, []string{"COMPENSATED", "COMPENSATED", "COMPENSATED", "COMPLETED"}, b.states("booking/eu/7"))
 	require.Zero(t, b.count("SELECT count(*) FROM ebb.calls WHERE saga_id = $1", [16]byte(eventID(106))))
 	history, err := inspect.OperatorActions(t.Context(), b.pool, sagastore.Key{}, []sagastore.SagaView{{ID: eventID(101).String()}})
 	require.NoError(t, err)

@@ -156,7 +156,9 @@ func eventID(n int64) saga.ID {
 
 func newHistory(t *testing.T) *history {
 	t.Helper()
-	h := &history{T: t, Rand: rand.New(rand.NewPCG(7, 7)), pool: testkit.Pool(t, testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource))}
+	h := &history{
+		T: t, Rand: rand.New(rand.NewPCG(7, 7)), pool: testkit.Pool(t, testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource)),
+	}
 	var err error
 	h.store, err = sagastore.Open(sagastore.Config{Pool: h.pool, Encoder: encoder{}})
 	require.NoError(t, err)

@@ -103,7 +103,8 @@ func latestSteps(ctx context.Context, db Database, destination string) ([]compar
 	}
 	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (s comparedStep, err error) {
 		var requests int
-		err = row.Scan((*[16]byte)(&s.Saga), &s.Aggregate.Type, &s.Aggregate.ID, &s.EventType, &s.EventTime, &s.SpecVersion, &s.encrypted, &requests)
+		err = row.Scan((*[16]byte)(&s.Saga), &s.Aggregate.Type, &s.Aggregate.ID, &s.EventType,
+			&s.EventTime, &s.SpecVersion, &s.encrypted, &requests)
 		s.Dest, s.Key = destination, saga.Key(s.Saga, destination, saga.Do, requests)
 		return s, err
 	})

@@ -283,7 +283,10 @@ func (x *explainer) doWaitReason(t sagastore.StepView) (waits, next string) {
 				a.saga, a.version, state, reasonSuffix(a.attention)), "ebb why " + a.saga
 		}
 	}
-	return "queued behind earlier events", ""
+	if len(x.before) > 0 { // a create waits for the outcome of an earlier create
+		next = "ebb why " + x.before[len(x.before)-1].saga
+	}
+	return "queued behind earlier events", next
 }
 
 // unfinishedSteps returns the named forward steps that are not in a terminal state.

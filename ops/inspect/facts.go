@@ -51,7 +51,8 @@ func Totals(ctx context.Context, db Database, unread []SampleOrder, events strin
 		currencies, amounts = append(currencies, o.Currency), append(amounts, o.Amount)
 	}
 	// CollectRows returns the error
-	rows, _ := db.Query(ctx, fmt.Sprintf(totalsSQL, events, len(args)+1, len(args)+2), append(args[:len(args):len(args)], currencies, amounts)...)
+	rows, _ := db.Query(ctx, fmt.Sprintf(totalsSQL, events, len(args)+1, len(args)+2),
+		append(args[:len(args):len(args)], currencies, amounts)...)
 	list, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Total])
 	if err != nil {
 		return nil, fmt.Errorf("sum amounts: %w", err)

@@ -301,7 +301,8 @@ func (s *search) verify(ctx context.Context, m masks, ids []pgtype.UUID) error {
 	if err != nil {
 		return err
 	}
-	rows, err := s.Pool.Query(ctx, `SELECT id, s.aggregate_type, s.aggregate_id, CASE WHEN $2 AND NOT e.encrypted THEN coalesce(e.body, e.payload) END
+	rows, err := s.Pool.Query(ctx,
+		`SELECT id, s.aggregate_type, s.aggregate_id, CASE WHEN $2 AND NOT e.encrypted THEN coalesce(e.body, e.payload) END
 		FROM ebb.sagas s JOIN ebb.events e USING (id) WHERE id = ANY ($1::uuid[]) ORDER BY id DESC`, ids, !m.redacts())
 	if err != nil {
 		return err

@@ -151,5 +151,6 @@ func TestStatus_TotalsCountUnknownAmounts(t *testing.T) {
 	status, err := inspect.ReadStatus(t.Context(), s.StatusConfig)
 	require.NoError(t, err)
 	c := status.Problems[len(status.Problems)-1]
-	require.Equal(t, []any{map[string]string{"EUR": "0.30"}, 2, "booking", "a"}, []any{c.Amounts, c.UnknownAmounts, c.OldestAggregate, c.Oldest})
+	require.Equal(t, []any{map[string]string{"EUR": "0.30"}, 2, "booking", "a"},
+		[]any{c.Amounts, c.UnknownAmounts, c.OldestAggregate, c.Oldest})
 }

@@ -206,7 +206,8 @@ func waitingOrders(ctx context.Context, cfg StatusConfig, causes []Cause) (_ []C
 		if err := causes[i].setAmounts(ctx, cfg.Pool, sagas, args...); err != nil {
 			return nil, err
 		}
-		err := cfg.Pool.QueryRow(ctx, "SELECT aggregate_type, aggregate_id FROM ebb.sagas WHERE id IN ("+sagas+") ORDER BY created_at, id LIMIT 1",
+		err := cfg.Pool.QueryRow(ctx,
+			"SELECT aggregate_type, aggregate_id FROM ebb.sagas WHERE id IN ("+sagas+") ORDER BY created_at, id LIMIT 1",
 			args...).Scan(&causes[i].OldestAggregate, &causes[i].Oldest)
 		if err != nil && !errors.Is(err, pgx.ErrNoRows) {
 			return nil, fmt.Errorf("read oldest order: %w", err)
