@@ -107,6 +107,7 @@ type Client struct {
 	ids     sync.Map // *message -> int
 	// generation is incremented whenever Refresh remaps IDs.
 	generation atomic.Int64
+	sample     atomic.Bool // see RequireSample
 }
 
 // NewClient returns a client; it does not connect yet.
@@ -150,10 +151,29 @@ func (c *Client) Close() { c.http.CloseIdleConnections() }
 
 // Warm loads the schema IDs of all Ebb event types, so that they can then be encoded and decoded
 // without the registry. On failure it returns an [UnavailableError], or a joined error with one
-// [NotRegisteredError] per missing type.
+// [NotRegisteredError] per missing type. The sample's types are optional; see [Client.RequireSample].
 func (c *Client) Warm(ctx context.Context) error {
+	required, optional := c.warm(ctx, false), error(nil)
+	if _, unavailable := errors.AsType[*UnavailableError](required); !unavailable {
+		optional = c.warm(ctx, true)
+	}
+	if required == nil && !c.sample.Load() {
+		return nil
+	}
+	return errors.Join(optional, required)
+}
+
+// RequireSample makes Warm and Refresh fail without the event types of the sample order service,
+// which are registered only if it is a source.
+func (c *Client) RequireSample() { c.sample.Store(true) }
+
+// warm loads the IDs of either the sample's event types or the others.
+func (c *Client) warm(ctx context.Context, sample bool) error {
 	var errs []error
 	for _, m := range contract().messages {
+		if (m.Topic == TopicOrder) != sample {
+			continue
+		}
 		_, err := c.idOf(ctx, m)
 		var missing *NotRegisteredError
 		switch {

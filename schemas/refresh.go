@@ -13,11 +13,14 @@ import (
 func (c *Client) Refresh(ctx context.Context) error {
 	ids, changed := map[*message]int{}, false
 	for _, m := range contract().messages {
+		cached, ok := c.ids.Load(m)
+		if !ok && m.Topic == TopicOrder && !c.sample.Load() {
+			continue
+		}
 		id, err := c.lookup(ctx, m)
 		if err != nil {
 			return err
 		}
-		cached, ok := c.ids.Load(m)
 		ids[m], changed = id, changed || ok && cached != id
 	}
 	if !changed {

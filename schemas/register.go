@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/sr"
 )
@@ -21,8 +22,8 @@ type Registration struct {
 // It is idempotent, and existing schemas keep their IDs. It first checks each schema locally
 // against every registered version, regardless of the registry's compatibility setting. If any
 // conflict, it registers nothing and returns a joined error with one [IncompatibleError] per
-// conflict.
-func (c *Client) Register(ctx context.Context) ([]Registration, error) {
+// conflict. The event types of the topics in except are not registered.
+func (c *Client) Register(ctx context.Context, except ...string) ([]Registration, error) {
 	known, err := c.compare(ctx)
 	if err != nil {
 		return nil, err
@@ -30,6 +31,9 @@ func (c *Client) Register(ctx context.Context) ([]Registration, error) {
 	messages := contract().messages
 	done := make([]Registration, 0, len(messages))
 	for i, m := range messages {
+		if slices.Contains(except, m.Topic) {
+			continue
+		}
 		r, err := c.register(ctx, m, known[i])
 		if err != nil {
 			return done, err

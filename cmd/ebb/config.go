@@ -6,23 +6,27 @@ import (
 	"io"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/destinations"
+	"github.com/ebbline/ebb/ops/provision"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/sources"
 )
 
 type configCmd struct {
-	Check configCheckCmd `cmd:"" help:"Validate destination files and report all problems."`
+	Check configCheckCmd `cmd:"" help:"Validate destination and source files and report all problems."`
 	Apply configApplyCmd `cmd:"" help:"Register a directory of destination files and print the changes."`
 }
 
 type configCheckCmd struct {
+	sourceDirFlag
 	Dir string `arg:"" help:"Directory of destination files. Diagnostics use the path as given." default:"${destinations}"`
 }
 
 func (configCheckCmd) Help() string {
 	return `Each problem is prefixed with file:line:column. With --json, each problem is a document with the fields file, line,
-column, message and suggestion.
+column, message and suggestion. No server is contacted; "ebb source check" also checks tables and topics.
 
 Example:
 
@@ -30,15 +34,23 @@ Example:
 }
 
 func (c *configCheckCmd) Run(e *env) error {
-	set, err := destinations.Check(c.Dir)
+	sourceFiles, err := setup.ReadSources(c.Sources)
 	if err != nil {
+		return err
+	}
+	known := sourceFiles.Set()
+	set, err := destinations.Check(c.Dir, known)
+	if err = withSourceProblems(err, sourceFiles); err != nil {
 		return e.reportProblems(err)
 	}
 	files := make([]checkedFile, len(set))
 	for i, s := range set {
-		files[i] = checkedFile{s.File, s.Name, s.EventTypes, s.Rules.After, destinations.Warnings(s)}
+		files[i] = checkedFile{s.File, s.Name, s.EventTypes, s.Rules.After, destinations.Warnings(s, known)}
 	}
 	return printList(e, files, func(w io.Writer, files []checkedFile) {
+		for _, s := range sourceFiles.Others {
+			fmt.Fprintf(w, "%s: ok, %s from %s\n", s.File, s.Aggregate, provision.Origin(s))
+		}
 		for _, f := range files {
 			fmt.Fprintf(w, "%s: ok, on %v, after %v\n", f.File, f.On, f.After)
 			for _, p := range f.Warnings {
@@ -46,6 +58,28 @@ func (c *configCheckCmd) Run(e *env) error {
 			}
 		}
 	})
+}
+
+// withSourceProblems adds the problems of the source files to err.
+func withSourceProblems(err error, files setup.Files) error {
+	var list []config.Problem
+	var collect func(error)
+	collect = func(err error) {
+		if joined, ok := err.(interface{ Unwrap() []error }); ok {
+			for _, err := range joined.Unwrap() {
+				collect(err)
+			}
+		} else if p, ok := errors.AsType[*sources.FileError](err); ok {
+			list = append(list, config.Problem{File: p.File, Line: p.Line, Column: 1, Message: p.Message})
+		}
+	}
+	if collect(files.Invalid); len(list) == 0 {
+		return err
+	}
+	if found, ok := errors.AsType[*config.Problems](err); ok {
+		list, err = append(list, found.List...), nil
+	}
+	return errors.Join(&config.Problems{List: list}, err)
 }
 
 // checkedFile describes a destination file that passed validation.
@@ -69,7 +103,7 @@ func (e *env) reportProblems(err error) error {
 			return err
 		}
 	}
-	return cmderr.Usage(fmt.Errorf("%d problems in the destination files", len(found.List)))
+	return cmderr.Usage(fmt.Errorf("%d problems in the files", len(found.List)))
 }
 
 type configApplyCmd struct {
@@ -101,11 +135,15 @@ func (c *configApplyCmd) Run(e *env) error {
 	if err != nil {
 		return e.reportProblems(err)
 	}
+	known, err := s.Store.Sources(e.ctx)
+	if err != nil {
+		return err
+	}
 	changes, err := destinations.Apply(e.ctx, s.Store, set, c.mode())
 	if cmderr.Is[*config.Problems](err) {
 		return e.reportProblems(err)
 	}
-	printErr := printList(e, appliedChanges(changes, set), func(w io.Writer, changes []appliedChange) {
+	printErr := printList(e, appliedChanges(changes, set, known), func(w io.Writer, changes []appliedChange) {
 		for _, ch := range changes {
 			fmt.Fprintf(w, "%-20s %s, version %d", ch.Name, ch.Action, ch.Version)
 			if ch.Note != "" {
@@ -144,7 +182,7 @@ type appliedChange struct {
 	Warnings []config.Problem `json:"warnings,omitempty"`
 }
 
-func appliedChanges(changes []sagastore.Change, set []*config.Spec) []appliedChange {
+func appliedChanges(changes []sagastore.Change, set []*config.Spec, known sources.Set) []appliedChange {
 	out := make([]appliedChange, len(changes))
 	for i, ch := range changes {
 		out[i] = appliedChange{Name: ch.Name, Action: string(ch.Action), Version: ch.Version}
@@ -153,7 +191,7 @@ func appliedChanges(changes []sagastore.Change, set []*config.Spec) []appliedCha
 		}
 		for _, s := range set {
 			if s.Name == ch.Name {
-				out[i].Warnings = destinations.Warnings(s)
+				out[i].Warnings = destinations.Warnings(s, known)
 			}
 		}
 	}

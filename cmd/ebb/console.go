@@ -5,6 +5,7 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/service"
 )
 
@@ -29,9 +30,11 @@ func (c *consoleCmd) Run(e *env) error {
 	return e.runWithSession("console", c.withSchemaFile(c.connFlags), c.serverFlags,
 		10, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
 			mux := http.NewServeMux()
-			orders, err := services.AddOrders(ops, mux, s, e.log)
-			if err != nil {
-				return err
+			var orders *postgres.Store
+			if services.RequireSample(e.ctx, s) == nil {
+				if orders, err = services.AddOrders(ops, mux, s, e.log); err != nil {
+					return err
+				}
 			}
 			if err := services.AddConsole(mux, s, orders,
 				services.ConsoleConfig{Slot: c.slot(c.connFlags), Simulator: c.Simulator}, e.log); err != nil {

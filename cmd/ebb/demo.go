@@ -12,6 +12,7 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/demo"
 	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/cmd/internal/infra"
+	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/runfile"
@@ -41,6 +42,11 @@ Examples:
 }
 
 func (c *demoCmd) Run(e *env) error {
+	if c.URL == "" { // resolveURL reports an instance that is not running
+		if set, err := e.loadSources(connFlags{dataDirFlag: c.dataDirFlag}); err == nil && !set.HasSample() {
+			return setup.ErrNoSample
+		}
+	}
 	base, from, err := c.resolveURL("the order API", c.URL, "EBB_URL", func(r runfile.File) string { return r.HTTP })
 	if err != nil {
 		return err

@@ -16,6 +16,7 @@ import (
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/ops/doctor"
 	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/sources"
 )
 
 type doctorCmd struct {
@@ -97,9 +98,13 @@ func (c *doctorCmd) resolveKnownAddrs() error {
 }
 
 func (c *doctorCmd) config(e *env) (doctor.Config, error) {
+	var set sources.Set
+	if c.DSN != "" {
+		set, _ = e.loadSources(c.connFlags) // the database checks report the error
+	}
 	cfg := doctor.Config{
-		DSN: c.DSN, Slot: c.slot(c.connFlags), Tables: cdc.DefaultTables(), CDCRole: c.CDCRole, Brokers: c.Brokers, Topics: setup.Retentions(),
-		Connect: c.Connect, Connector: c.Name,
+		DSN: c.DSN, Slot: c.slot(c.connFlags), Tables: cdc.OwnTables(set), CDCRole: c.CDCRole, Brokers: c.Brokers,
+		Topics: setup.Retentions(set), Connect: c.Connect, Connector: c.Name,
 	}
 	at, err := c.kafka()
 	if err != nil {

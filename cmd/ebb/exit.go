@@ -13,6 +13,7 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/demo"
 	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/consumers/destinations"
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/failover"
 	"github.com/ebbline/ebb/debezium/relay"
@@ -20,10 +21,12 @@ import (
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/ops/provision"
 	"github.com/ebbline/ebb/ops/reconcile"
 	"github.com/ebbline/ebb/ops/recovery"
 	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/saga/dbidentity"
+	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/saga/service"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -50,7 +53,8 @@ func exitCode(err error) int {
 		cmderr.Is[*connector.ValidationError](err), cmderr.Is[*reconcile.TooManyRowsError](err), cmderr.Is[*relay.TableError](err),
 		cmderr.Is[*auth.SettingError](err), cmderr.Is[*service.ConfigError](err), cmderr.Is[*destinations.UnknownError](err),
 		cmderr.Is[*inspect.AmbiguousError](err),
-		errors.Is(err, bulk.ErrInvalid), errors.Is(err, resolve.ErrInvalid), errors.Is(err, demo.ErrInvalidURL):
+		errors.Is(err, bulk.ErrInvalid), errors.Is(err, resolve.ErrInvalid), errors.Is(err, demo.ErrInvalidURL),
+		errors.Is(err, provision.ErrNoEbb), errors.Is(err, setup.ErrNoSample):
 		return exitUsage
 	case cmderr.Is[*cmderr.UnreachableError](err), cmderr.Is[*pgconn.ConnectError](err), cmderr.Is[*schemas.UnavailableError](err),
 		cmderr.Is[*connector.UnreachableError](err), cmderr.Is[*auth.RejectedError](err), cmderr.Is[*auth.UnreachableError](err),
@@ -58,10 +62,10 @@ func exitCode(err error) int {
 		return exitUnreachable
 	case cmderr.Is[*notFoundError](err), cmderr.Is[*connector.NotFoundError](err),
 		cmderr.Is[*reconcile.NoSlotError](err), bulk.IsNotFound(err),
-		cmderr.Is[*recovery.NoConnectorError](err):
+		cmderr.Is[*recovery.NoConnectorError](err), errors.Is(err, sagastore.ErrNoSource):
 		return exitNotFound
 	case bulk.IsRejected(err), cmderr.Is[*dbidentity.RejectedError](err), cmderr.Is[*dbidentity.BusyError](err),
-		cmderr.Is[*failover.SlotInUseError](err),
+		cmderr.Is[*failover.SlotInUseError](err), errors.Is(err, provision.ErrRejected), cmderr.Is[*cdc.GapError](err),
 		errors.Is(err, recovery.ErrContradicted), errors.Is(err, setup.ErrOldData), errors.Is(err, errNotErased):
 		return exitRejected
 	}

@@ -2,9 +2,11 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/ebbline/ebb/cmd/internal/infra"
+	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/runfile"
 )
@@ -27,13 +29,24 @@ func (f infraFlags) infraConfig(e *env) infra.Config {
 	}
 }
 
-// runInfra runs only the embedded servers.
-func (c *upCmd) runInfra(e *env) error {
-	servers, err := infra.Start(e.ctx, c.infraConfig(e), c.Partitions)
+// startInfra starts and migrates the embedded servers.
+func (c *upCmd) startInfra(e *env, files setup.Files) (*infra.Servers, error) {
+	cfg := c.infraConfig(e)
+	cfg.Sources = files
+	return infra.Start(e.ctx, cfg, c.Partitions)
+}
+
+// runInfra runs only the embedded servers. It applies the source files once, like `ebb migrate`.
+func (c *upCmd) runInfra(e *env, files setup.Files) error {
+	servers, err := c.startInfra(e, files)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = servers.Stop(e.ctx) }()
+	flags := setupFlags{connFlags: embeddedConn(servers), slotFlag: slotFlag{c.Slot}, Partitions: c.Partitions}
+	if _, err := flags.applySources(e, files.Others); err != nil || files.Invalid != nil {
+		e.log.Error("source files not applied; fix them and run `ebb source apply`", "problem", errors.Join(files.Invalid, err))
+	}
 	if err := servers.RunFile.Write(c.Data); err != nil {
 		return err
 	}
@@ -42,4 +55,11 @@ func (c *upCmd) runInfra(e *env) error {
 	servers.Watch(&g)
 	g.Add("signal", func(ctx context.Context) error { <-ctx.Done(); return nil })
 	return g.Run(e.ctx)
+}
+
+// embeddedConn returns the connection flags for the embedded servers.
+func embeddedConn(servers *infra.Servers) connFlags {
+	conn := connFlags{DSN: servers.RunFile.DSN, Brokers: servers.RunFile.Brokers, Registry: servers.RunFile.Registry}
+	conn.embedded.kafka, conn.embedded.registry = true, true
+	return conn
 }

@@ -41,6 +41,7 @@ type cli struct {
 	Simulator   simulatorCmd   `cmd:"" group:"Services" help:"Run simulated destinations and inspect their rates and ledger."`
 
 	Migrate   migrateCmd   `cmd:"" group:"Setup" help:"Create or upgrade the database schema, Kafka topics and event schemas."`
+	Source    sourceCmd    `cmd:"" group:"Setup" help:"Add, check, list and remove the services whose events Ebb delivers."`
 	Config    configCmd    `cmd:"" group:"Setup" help:"Validate and apply destination files."`
 	Connector connectorCmd `cmd:"" group:"Setup" help:"Manage the Debezium connector in Kafka Connect."`
 

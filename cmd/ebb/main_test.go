@@ -54,10 +54,10 @@ func TestCLI_UsageErrorHints(t *testing.T) {
 
 func TestLoadDestinations_EmbeddedMatchesDirectory(t *testing.T) {
 	t.Parallel()
-	shipped, err := services.LoadDestinations(filepath.Join(t.TempDir(), "consumers"))
+	shipped, err := services.LoadDestinations(filepath.Join(t.TempDir(), "consumers"), true)
 	require.NoError(t, err)
 	require.Len(t, shipped, 5)
-	dir, err := services.LoadDestinations(harness.ShippedDestinations(t))
+	dir, err := services.LoadDestinations(harness.ShippedDestinations(t), true)
 	require.NoError(t, err)
 	hashes := map[string]string{}
 	for _, s := range dir {

@@ -11,36 +11,35 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/ops/republish"
+	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
 )
 
 type migrateCmd struct {
-	connFlags
-	slotFlag
-	Outbox      []string `help:"Additional outbox table to publish. It must have the columns id, aggregatetype, aggregateid and payload." placeholder:"SCHEMA.TABLE"`
-	Aggregate   []string `help:"Additional aggregate type to create a topic for. Use with a custom outbox." placeholder:"TYPE"`
-	Partitions  int32    `help:"Partition count for new topics. With 0, the count is 12, or 1 when connected to ebb up." default:"0"`
-	Replication int16    `help:"Replication factor for new topics. Use 0 for the broker default." default:"0"`
+	setupFlags
+	KeepGoing bool `help:"Report source files that cannot be applied as warnings and exit 0, so that a deployment continues without them."`
 }
 
 func (migrateCmd) Help() string {
 	return `Sets up each component whose address is provided: the tables, publication and replication slot in PostgreSQL, the topics
-in Kafka, and the schemas in the registry. The command is safe to rerun at any time. It preserves existing resources and
-reports any differences.
+in Kafka, and the schemas in the registry. It then applies the source files, like "ebb source apply". The command is safe
+to rerun at any time. It preserves existing resources and reports any differences.
 
 Examples:
 
   ebb migrate
-  ebb migrate --outbox shop.outbox --aggregate shop
+  ebb migrate --sources /etc/ebb/sources
   ebb migrate --brokers kafka:9092 --partitions 24`
 }
 
 // migrateResult is the output of `ebb migrate`. It lists the components that were set up.
 type migrateResult struct {
 	Database *cdc.Result            `json:"database,omitempty"`
-	Warnings []string               `json:"warnings,omitempty"`
 	Topics   []topicResult          `json:"topics,omitempty"`
 	Schemas  []schemas.Registration `json:"schemas,omitempty"`
+	Sources  []sourceResult         `json:"sources,omitempty"`
+	Warnings []string               `json:"warnings,omitempty"`
 }
 
 type topicResult struct {
@@ -57,39 +56,70 @@ func (c *migrateCmd) Run(e *env) error {
 			return err
 		}
 	}
-	var result migrateResult
-	var err error
-	if c.DSN != "" {
-		result.Database, err = c.database(e)
+	files, err := setup.ReadSources(c.Sources)
+	if err != nil {
+		return err
 	}
-	if err == nil && len(c.Brokers) > 0 {
-		result.Topics, err = c.topics(e)
-	}
-	if err == nil && len(c.Registry) > 0 {
-		result.Schemas, err = c.schemas(e)
+	result, err := c.migrate(e, files)
+	if err == nil {
+		err = errors.Join(invalidFiles(files), c.sources(e, files.Others, &result))
+		if err != nil && c.KeepGoing && e.ctx.Err() == nil {
+			result.Warnings, err = append(result.Warnings, err.Error()), nil
+		}
 	}
 	return errors.Join(printOne(e, result, printMigrateResult), err)
 }
 
-func (c *migrateCmd) database(e *env) (*cdc.Result, error) {
-	pool, err := e.dialer(c.connFlags).Pool(e.ctx, 1)
-	if err != nil {
-		return nil, err
+func (c *migrateCmd) sources(e *env, specs []*sources.Spec, result *migrateResult) error {
+	if len(specs) > 0 && (c.DSN == "" || len(c.Brokers) == 0) {
+		result.Warnings = append(result.Warnings, "source files were not applied: run `ebb source apply` with both --dsn and --brokers")
+		return nil
 	}
-	pool.Close()
-	result, err := setup.Migrate(e.ctx, c.DSN, c.slot(c.connFlags), c.Outbox...)
-	if err != nil {
-		return nil, err
+	applied, err := c.applySources(e, specs)
+	if cmderr.Is[*dbidentity.RejectedError](err) { // a restored database is migrated before it is recovered
+		result.Warnings = append(result.Warnings, "source files were not applied: "+err.Error())
+		return nil
 	}
-	return &result, nil
+	result.Sources = append(result.Sources, applied...)
+	return err
 }
 
-func (c *migrateCmd) topics(e *env) ([]topicResult, error) {
+// migrate sets up Ebb's own objects and the sample's, in each component that has an address.
+func (c *setupFlags) migrate(e *env, files setup.Files) (result migrateResult, err error) {
+	set := files.Set()
+	if c.DSN != "" {
+		d, err := c.database(e, files)
+		if err != nil {
+			return result, err
+		}
+		if result.Database, set = &d.Result, d.Sources; d.Sample != nil {
+			result.Sources = []sourceResult{sampleResult(d.Sample)}
+		}
+	}
+	if len(c.Brokers) > 0 {
+		result.Topics, err = c.topics(e, set)
+	}
+	if err == nil && len(c.Registry) > 0 {
+		result.Schemas, err = c.schemas(e, set)
+	}
+	return result, err
+}
+
+func (c *setupFlags) database(e *env, files setup.Files) (setup.Database, error) {
+	pool, err := e.dialer(c.connFlags).Pool(e.ctx, 1)
+	if err != nil {
+		return setup.Database{}, err
+	}
+	pool.Close()
+	return setup.Migrate(e.ctx, c.DSN, c.slot(c.connFlags), files)
+}
+
+func (c *setupFlags) topics(e *env, set sources.Set) ([]topicResult, error) {
 	kafka, err := e.checkKafka(c.connFlags)
 	if err != nil {
 		return nil, err
 	}
-	specs := setup.Topics(cmp.Or(c.Partitions, c.partitions()), c.Replication, c.Aggregate...)
+	specs := setup.OwnTopics(set, cmp.Or(c.Partitions, c.partitions()), c.Replication)
 	var results []topics.Result
 	if c.DSN != "" {
 		results, err = republish.EnsureTopics(e.ctx, c.DSN, kafka.Brokers, specs, kafka.Options...)
@@ -109,13 +139,13 @@ func (c *migrateCmd) topics(e *env) ([]topicResult, error) {
 	return out, nil
 }
 
-func (c *migrateCmd) schemas(e *env) ([]schemas.Registration, error) {
+func (c *setupFlags) schemas(e *env, set sources.Set) ([]schemas.Registration, error) {
 	registry, err := e.registryClient(c.connFlags)
 	if err != nil {
 		return nil, cmderr.Usage(err)
 	}
 	defer registry.Close()
-	found, err := registry.Register(e.ctx)
+	found, err := setup.RegisterSchemas(e.ctx, registry, set)
 	if err != nil {
 		return nil, e.dialer(c.connFlags).RegistryError(err)
 	}
@@ -126,12 +156,6 @@ func printMigrateResult(w io.Writer, m migrateResult) {
 	state := map[bool]string{true: "created", false: "exists"}
 	if d := m.Database; d != nil {
 		fmt.Fprintf(w, "database is up to date; publication %s, slot %s\n", state[d.PublicationCreated], state[d.SlotCreated])
-		for _, table := range d.TablesAdded {
-			fmt.Fprintf(w, "outbox %s added to the publication; only new events will be published\n", table)
-		}
-	}
-	for _, warning := range m.Warnings {
-		fmt.Fprintf(w, "warning: %s\n", warning)
 	}
 	for _, t := range m.Topics {
 		fmt.Fprintf(w, "topic %s %s, %d partitions\n", t.Name, state[t.Created], t.Partitions)
@@ -141,5 +165,9 @@ func printMigrateResult(w io.Writer, m migrateResult) {
 	}
 	for _, s := range m.Schemas {
 		fmt.Fprintf(w, "schema %s %s, version %d\n", s.Subject, state[s.New], s.Version)
+	}
+	printSourceResults(w, m.Sources)
+	for _, warning := range m.Warnings {
+		fmt.Fprintf(w, "warning: %s\n", warning)
 	}
 }

@@ -48,19 +48,3 @@ func TestUp_RejectsRelease01Data(t *testing.T) {
 	require.Equal(t, exitRejected, status, stderr)
 	require.Contains(t, stderr, " --fresh`")
 }
-
-func TestMigrate_RejectsUnusableOutboxBeforeAnyChange(t *testing.T) {
-	t.Parallel()
-	dsn := testkit.DB(t)
-	pool := testkit.Pool(t, dsn)
-	_, err := pool.Exec(t.Context(), "CREATE TABLE outbox (id int, aggregate_type text, aggregate_id text, payload jsonb)")
-	require.NoError(t, err)
-	status, stdout, stderr := ebb(t, "migrate", "--dsn", dsn, "--slot", testkit.Name(t, "slot"), "--outbox", "public.outbox")
-	require.Equal(t, exitUsage, status, stderr)
-	require.Contains(t, stderr, "missing columns: aggregatetype, aggregateid")
-	require.Empty(t, stdout)
-	var changed bool
-	require.NoError(t,
-		pool.QueryRow(t.Context(), "SELECT to_regnamespace('orders') IS NOT NULL OR EXISTS (SELECT FROM pg_publication)").Scan(&changed))
-	require.False(t, changed)
-}

@@ -35,6 +35,9 @@ func (c *producerCmd) Run(e *env) error {
 	w := c.withSchemaFile(c.connFlags)
 	w.lenient = true // accept orders while Kafka is unreachable
 	return e.runWithSession("producer", w, c.serverFlags, 20, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
+		if err := services.RequireSample(e.ctx, s); err != nil { // idle, so that one deployment serves both cases
+			e.log.Warn("the order API is disabled", "reason", err)
+		}
 		mux := http.NewServeMux()
 		if _, err := services.AddProducer(g, ops, mux, s, e.log); err != nil {
 			return err

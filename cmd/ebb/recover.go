@@ -22,6 +22,7 @@ import (
 	"github.com/ebbline/ebb/ops/republish"
 	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/service"
+	"github.com/ebbline/ebb/sources"
 )
 
 type recoverCmd struct {
@@ -90,7 +91,11 @@ func (c *recoverCmd) Run(e *env) error {
 		return err
 	}
 	defer s.Close()
-	out, err := c.recover(e, s, cdc, c.republishConfig(e, s, since))
+	set, err := sources.Load(e.ctx, s.Pool)
+	if err != nil {
+		return err
+	}
+	out, err := c.recover(e, s, cdc, c.republishConfig(e, s, set, since))
 	if err != nil {
 		return e.dialer(c.connFlags).KafkaError(err)
 	}
@@ -126,9 +131,9 @@ func (c *recoverCmd) startInfra(e *env) (stop func(), err error) {
 }
 
 // republishConfig returns the configuration for republishing outbox events to Kafka.
-func (c *recoverCmd) republishConfig(e *env, s *service.Session, since time.Time) republish.Config {
+func (c *recoverCmd) republishConfig(e *env, s *service.Session, set sources.Set, since time.Time) republish.Config {
 	return republish.Config{
-		Pool: s.Pool, Topics: setup.Topics(c.partitions(), 0), Since: since,
+		Pool: s.Pool, Topics: setup.OwnTopics(set, c.partitions(), 0), Since: since,
 		Decisions: republish.Decisions{Backfill: c.Backfill, Release: c.Release, SkipHeld: c.SkipHeld},
 		Relay:     relay.Config{DSN: c.DSN, Slot: c.Slot, Brokers: s.Kafka.Brokers, KafkaOptions: s.Kafka.Options, Logger: e.log},
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/alecthomas/kong"
@@ -15,6 +17,7 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/infra"
 	"github.com/ebbline/ebb/cmd/internal/services"
+	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/internal/heartbeat"
@@ -28,12 +31,13 @@ type upCmd struct {
 	retentionFlags
 	authFlags
 	hostsFlag
+	sourceDirFlag
 	Partitions    int32         `help:"Partition count for new topics, which limits the number of consumers per destination. A single process needs only one." default:"1"`
 	Infra         bool          `help:"Run only the database, broker and schema registry, for use with services in separate processes."`
 	HTTP          string        `help:"Listen address for the console and API. Defaults to 127.0.0.1:8080, or a free port if that one is in use." name:"http" env:"EBB_HTTP" placeholder:"HOST:PORT"`
 	Ops           string        `help:"Listen address for the health, readiness and metrics endpoints." default:"127.0.0.1:0" env:"EBB_OPS" placeholder:"HOST:PORT"`
 	SimulatorHTTP string        `help:"Listen address for the simulator. Defaults to 127.0.0.1:8090, or a free port if that one is in use." name:"simulator-http" placeholder:"HOST:PORT"`
-	Destinations  string        `help:"Directory of destination files. The built-in files are used if the default directory does not exist." default:"${destinations}" type:"path" env:"EBB_DESTINATIONS"`
+	Destinations  string        `help:"Directory of destination files. The sample's files are used if it is a source and the default directory does not exist." default:"${destinations}" type:"path" env:"EBB_DESTINATIONS"`
 	Ledger        string        `help:"Path to the simulator's ledger file. Defaults to simulator.ledger in the data directory." name:"simulator-ledger" env:"EBB_SIMULATOR_LEDGER" placeholder:"FILE"`
 	NoSimulator   bool          `help:"Disable the simulator and read destination addresses from the environment."`
 	Quiet         bool          `help:"Disable random failures and rejections in the simulator."`
@@ -54,7 +58,14 @@ func (c *upCmd) Run(e *env, command *kong.Context) error {
 	if c.Demo > 0 && c.Users != "" {
 		return cmderr.Usage(errors.New("--demo cannot be combined with --users"))
 	}
-	set, err := services.LoadDestinations(c.Destinations)
+	files, err := setup.ReadSources(c.Sources)
+	if err != nil {
+		return err
+	}
+	if c.Demo > 0 && files.Sample == nil {
+		return errors.Join(files.Invalid, fmt.Errorf("--demo: %w", setup.ErrNoSample))
+	}
+	set, err := services.LoadDestinations(c.Destinations, files.Sample != nil)
 	if err != nil {
 		return cmderr.Usage(err)
 	}
@@ -64,7 +75,7 @@ func (c *upCmd) Run(e *env, command *kong.Context) error {
 	}
 	defer lock.Close()
 	if c.Infra {
-		return c.runInfra(e)
+		return c.runInfra(e, files)
 	}
 	gate, err := c.newGate(e, c.HTTP)
 	if err != nil {
@@ -80,13 +91,13 @@ func (c *upCmd) Run(e *env, command *kong.Context) error {
 		fmt.Fprintf(e.stdout, "starting; logging to %s\n", log.Name())
 	}
 	// Open the listeners first, because starting the database is slow.
-	listeners, err := c.listen(e.ctx)
+	listeners, err := c.listen(e.ctx, c.simulates(files, set))
 	if err != nil {
 		listeners.Close()
 		return err
 	}
 	defer listeners.Close()
-	servers, err := infra.Start(e.ctx, c.infraConfig(e), c.Partitions)
+	servers, err := c.startInfra(e, files)
 	if err != nil {
 		return ignoreInterrupt(e.ctx, err)
 	}
@@ -95,6 +106,14 @@ func (c *upCmd) Run(e *env, command *kong.Context) error {
 			e.log.Warn("failed to stop embedded servers", "error", err)
 		}
 	}()
+	if !servers.Sources.HasSample() && files.Sample != nil { // the bundled sample does not join other sources
+		if c.Demo > 0 {
+			return fmt.Errorf("--demo: %w", setup.ErrNoSample)
+		}
+		if set, err = services.LoadDestinations(c.Destinations, false); err != nil {
+			return cmderr.Usage(err)
+		}
+	}
 	servers.RunFile.HTTP, servers.RunFile.Ops = "http://"+listeners.API.Addr().String(), "http://"+listeners.Ops.Addr().String()
 	if listeners.Simulator != nil {
 		servers.RunFile.Simulator = "http://" + listeners.Simulator.Addr().String()
@@ -120,14 +139,23 @@ func (c *upCmd) openLog() (*os.File, error) {
 	return os.OpenFile(filepath.Join(c.Data, "ebb.log"), flags, 0o600)
 }
 
-func (c *upCmd) listen(ctx context.Context) (l services.Listeners, err error) {
+// simulates reports whether to run the simulator: for the sample, on request, or if a destination
+// file refers to it.
+func (c *upCmd) simulates(files setup.Files, set []*config.Spec) bool {
+	refers := func(s *config.Spec) bool {
+		return bytes.Contains(s.Source, []byte("${env:"+services.SimulatorVariable+"}"))
+	}
+	return !c.NoSimulator && (files.Sample != nil || c.SimulatorHTTP != "" || c.Ledger != "" || slices.ContainsFunc(set, refers))
+}
+
+func (c *upCmd) listen(ctx context.Context, simulator bool) (l services.Listeners, err error) {
 	if l.API, err = listen(ctx, c.HTTP, "127.0.0.1:8080", "--http"); err != nil {
 		return l, err
 	}
 	if l.Ops, err = lifecycle.Listen(ctx, c.Ops, "--ops"); err != nil {
 		return l, err
 	}
-	if !c.NoSimulator {
+	if simulator {
 		if l.Simulator, err = listen(ctx, c.SimulatorHTTP, "127.0.0.1:8090", "--simulator-http"); err != nil {
 			return l, err
 		}
@@ -153,8 +181,7 @@ func listen(ctx context.Context, addr, fallback, flag string) (net.Listener, err
 // serve runs all services on the running infrastructure until a signal arrives, the demo finishes,
 // or a component fails.
 func (c *upCmd) serve(e *env, servers *infra.Servers, set []*config.Spec, listeners services.Listeners, gate *signin.Gate) error {
-	conn := connFlags{DSN: servers.RunFile.DSN, Brokers: servers.RunFile.Brokers, Registry: servers.RunFile.Registry}
-	conn.embedded.kafka, conn.embedded.registry = true, true
+	conn := embeddedConn(servers)
 	s, err := e.openSession(e.ctx, conn, 24)
 	if err != nil {
 		return err
@@ -163,6 +190,7 @@ func (c *upCmd) serve(e *env, servers *infra.Servers, set []*config.Spec, listen
 	all := services.AllInOne{
 		Conn: conn.serviceConfig(e.log), Servers: servers, Listeners: listeners, Gate: gate, Hosts: c.Hosts, Grace: c.Grace, Batch: c.Batch,
 		Destinations: set, Dir: c.Destinations, Retention: c.retentionFlags.retentionConfig(s.Pool, c.Slot, e.log),
+		SourceDir: c.Sources, Partitions: c.Partitions,
 		Simulator: simulatorConfig(e, cmp.Or(c.Ledger, filepath.Join(c.Data, "simulator.ledger")), c.Quiet, c.Sync),
 	}
 	return all.Run(e.ctx, s, func(g *lifecycle.Group, ops *lifecycle.Ops) error {

@@ -10,9 +10,9 @@ import (
 	"github.com/ebbline/ebb/sources"
 )
 
-// Check loads the destination files in dir and validates them as a set, including the checks that
-// depend on the environment.
-func Check(dir string) ([]*config.Spec, error) {
+// Check loads the destination files in dir and validates them as a set against the known
+// sources, including the checks that depend on the environment.
+func Check(dir string, known sources.Set) ([]*config.Spec, error) {
 	set, err := config.LoadDir(dir)
 	if err != nil {
 		return nil, err
@@ -21,7 +21,7 @@ func Check(dir string) ([]*config.Spec, error) {
 	for i, file := range set {
 		all[i] = endpoint.Destination(file)
 	}
-	if err := sagastore.CheckPlans([]*sources.Version{{Spec: sources.Sample()}}, all, nil); err != nil {
+	if err := sagastore.CheckPlans(known.Active(), all, nil); err != nil {
 		return nil, err
 	}
 	keyring, err := keyring.Load(os.LookupEnv, os.ReadFile)

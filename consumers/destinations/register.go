@@ -166,6 +166,10 @@ func (f *Dir) register(ctx context.Context, files []config.File) error {
 	if err != nil || len(list) == f.versions && slices.EqualFunc(files, f.synced, sameFile) {
 		return err
 	}
+	known, err := f.cfg.Store.Sources(ctx)
+	if err != nil {
+		return err
+	}
 	registered := historyOf(list)
 	found, problems := parse(files, f.cfg.CanEncrypt)
 	if err := f.checkOnly(found, registered); err != nil {
@@ -193,7 +197,7 @@ func (f *Dir) register(ctx context.Context, files []config.File) error {
 		f.cfg.Logger.InfoContext(ctx, "destination changed", "name", c.Name, "change", string(c.Action), "version", c.Version)
 		delete(registered, c.Name) // logDrift covers only unchanged destinations
 		if file := found.files[c.Name]; file != nil {
-			for _, w := range Warnings(file) {
+			for _, w := range Warnings(file, known) {
 				f.cfg.Logger.WarnContext(ctx, "destination file has a warning", "problem", w.String())
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/sources"
 )
 
 // Default names.
@@ -18,6 +19,18 @@ const (
 	// they have sufficient privileges.
 	DefaultReader = "ebb_cdc"
 )
+
+// OwnOutbox is the table through which Ebb publishes its own events.
+const OwnOutbox = "ebb.outbox"
+
+// OwnTables returns the tables that the main slot carries: Ebb's outbox, and the sample's if it is an
+// active source.
+func OwnTables(set sources.Set) []string {
+	if set.HasSample() {
+		return []string{sources.Sample().Outbox.Table, OwnOutbox}
+	}
+	return []string{OwnOutbox}
+}
 
 // DefaultTables returns Ebb's own outbox tables in schema.table form.
 func DefaultTables() []string {
@@ -37,6 +50,8 @@ type Config struct {
 	// Reader is the role that is granted read access to the tables. It is ignored if the role does
 	// not exist. Defaults to DefaultReader.
 	Reader string
+	// NoGrants skips the grants to Reader, for a database that is not Ebb's.
+	NoGrants bool
 	// SlotWait limits how long slot creation waits for running transactions. Defaults to one
 	// minute.
 	SlotWait time.Duration

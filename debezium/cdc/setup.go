@@ -128,6 +128,30 @@ func checkSlot(ctx context.Context, conn *pgx.Conn, name string) (bool, error) {
 	return true, nil
 }
 
+// Publish does the part of Setup that precedes the slot, for a slot that does not exist yet.
+func Publish(ctx context.Context, conn *pgx.Conn, cfg Config) error {
+	cfg = cfg.withDefaults()
+	if err := ensurePublication(ctx, conn, cfg, false, new(Result)); err != nil {
+		return err
+	}
+	return grantReader(ctx, conn, cfg, new(Result))
+}
+
+// CreatePublicationSQL returns the statement with which Setup creates a publication.
+func CreatePublicationSQL(publication string, tables ...string) string {
+	return fmt.Sprintf("CREATE PUBLICATION %s FOR TABLE %s WITH (publish = 'insert', publish_via_partition_root = true)",
+		pgx.Identifier{publication}.Sanitize(), sanitizeTables(tables))
+}
+
+// Unpublish removes a table from a publication, if the publication lists it.
+func Unpublish(ctx context.Context, conn *pgx.Conn, publication, table string) error {
+	_, err := conn.Exec(ctx, "ALTER PUBLICATION "+pgx.Identifier{publication}.Sanitize()+" DROP TABLE "+sanitizeTables([]string{table}))
+	if e, ok := errors.AsType[*pgconn.PgError](err); err == nil || ok && e.Code == "42704" { // undefined_object
+		return nil
+	}
+	return fmt.Errorf("remove %s from publication %q: %w", table, publication, err)
+}
+
 func ensurePublication(ctx context.Context, conn *pgx.Conn, cfg Config, slotExists bool, result *Result) error {
 	name := pgx.Identifier{cfg.Publication}.Sanitize()
 	var allTables, valid bool
@@ -138,9 +162,7 @@ func ensurePublication(ctx context.Context, conn *pgx.Conn, cfg Config, slotExis
 		if slotExists {
 			return &SlotPredatesPublicationError{Slot: cfg.Slot, Publication: cfg.Publication}
 		}
-		sql := fmt.Sprintf("CREATE PUBLICATION %s FOR TABLE %s WITH (publish = 'insert', publish_via_partition_root = true)",
-			name, sanitizeTables(cfg.Tables))
-		if _, err := conn.Exec(ctx, sql); err != nil {
+		if _, err := conn.Exec(ctx, CreatePublicationSQL(cfg.Publication, cfg.Tables...)); err != nil {
 			return fmt.Errorf("create publication %q: %w", cfg.Publication, err)
 		}
 		result.PublicationCreated = true
@@ -195,6 +217,9 @@ func addTables(ctx context.Context, conn *pgx.Conn, cfg Config, name string, res
 // grantReader grants the reader role access to every published table. It skips tables that the role
 // can already read, so the caller does not need to own those.
 func grantReader(ctx context.Context, conn *pgx.Conn, cfg Config, result *Result) error {
+	if cfg.NoGrants {
+		return nil
+	}
 	rows, err := conn.Query(ctx, `
 		SELECT t FROM unnest($1::text[]) AS t, pg_roles r JOIN pg_class c ON true JOIN pg_namespace n ON n.oid = c.relnamespace
 		WHERE r.rolname = $2 AND n.nspname || '.' || c.relname = t

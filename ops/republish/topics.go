@@ -128,9 +128,11 @@ func missingTopics(
 	if len(missing) == 0 {
 		return nil, listed, nil
 	}
-	rows, err := db.Query(ctx, `SELECT $2::text || t FROM unnest($1::text[]) t
-		WHERE EXISTS (SELECT FROM orders.outbox WHERE aggregatetype = t) OR EXISTS (SELECT FROM ebb.outbox WHERE aggregatetype = t)`,
-		missing, schemas.TopicPrefix)
+	sql := "SELECT $2::text || t FROM unnest($1::text[]) t WHERE EXISTS (SELECT FROM ebb.outbox WHERE aggregatetype = t)"
+	if slices.Contains(missing, schemas.AggregateOrder) {
+		sql += " OR EXISTS (SELECT FROM orders.outbox WHERE aggregatetype = t)"
+	}
+	rows, err := db.Query(ctx, sql, missing, schemas.TopicPrefix)
 	if err == nil {
 		deleted, err = pgx.CollectRows(rows, pgx.RowTo[string])
 	}

@@ -233,6 +233,14 @@ CREATE TABLE ebb.sources (
 );
 COMMENT ON TABLE ebb.sources IS 'All versions of all source files; insert only.';
 
+CREATE TABLE ebb.source_setups (
+	aggregate text NOT NULL,
+	version   int  NOT NULL,
+	PRIMARY KEY (aggregate, version)
+);
+COMMENT ON TABLE ebb.source_setups IS
+	'Source versions for which a slot was created. If the version is not in ebb.sources, the setup was interrupted.';
+
 -- The SQL counterpart of sources.Set.Get(aggregate).Topic(). prefix is names.TopicPrefix.
 CREATE FUNCTION ebb.topic_of(aggregate_type text, prefix text) RETURNS text
 LANGUAGE sql STABLE

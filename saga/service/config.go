@@ -107,8 +107,8 @@ func (k Kafka) Client() (*kgo.Client, error) {
 	return kafkaclient.New(k.Brokers, k.Options, kgo.RequestRetries(1))
 }
 
-// watermark returns the current end offsets of a topic.
-func (k Kafka) watermark(ctx context.Context, topic string) (*sagastore.Watermark, error) {
+// Watermark returns the current end offsets of a topic.
+func (k Kafka) Watermark(ctx context.Context, topic string) (*sagastore.Watermark, error) {
 	client, err := k.Client()
 	if err != nil {
 		return nil, err

@@ -107,7 +107,7 @@ func (s *Session) preflight(ctx context.Context) error {
 	if _, rejected := errors.AsType[*auth.RejectedError](err); rejected {
 		return err
 	}
-	return CheckDatabase(ctx, s.Pool, cdc.DefaultTables())
+	return CheckDatabase(ctx, s.Pool, []string{cdc.OwnOutbox})
 }
 
 // CheckDatabase verifies that the tables exist and that commits are durable. An unreachable

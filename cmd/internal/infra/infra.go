@@ -20,6 +20,7 @@ import (
 	"github.com/ebbline/ebb/ops/recovery"
 	"github.com/ebbline/ebb/ops/republish"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
 )
 
 // Database is the name of the embedded database.
@@ -29,11 +30,12 @@ const stopTimeout = 20 * time.Second
 
 // Config configures the embedded servers.
 type Config struct {
-	Dir      string // data directory
-	Postgres string // DSN of an existing server; if empty, an embedded one is started
-	Slot     string // replication slot name
-	Sync     bool   // fsync every commit
-	Fresh    bool   // delete existing data first
+	Dir      string      // data directory
+	Postgres string      // DSN of an existing server; if empty, an embedded one is started
+	Slot     string      // replication slot name
+	Sync     bool        // fsync every commit
+	Fresh    bool        // delete existing data first
+	Sources  setup.Files // Start adds or removes the sample accordingly
 	Logger   *slog.Logger
 	// OnFetch is called before PostgreSQL is downloaded.
 	OnFetch func(version string)
@@ -43,6 +45,8 @@ type Config struct {
 type Servers struct {
 	// RunFile holds the servers' addresses. The caller adds its own and writes the file.
 	RunFile runfile.File
+	// Sources holds the sources that were registered when Start returned.
+	Sources sources.Set
 
 	server   *pgserver.Server
 	broker   *kafkaserver.Broker
@@ -113,12 +117,16 @@ func (s *Servers) start(ctx context.Context, cfg Config) (err error) {
 
 // setUp creates the tables, slot, topics and schemas if they do not exist.
 func (s *Servers) setUp(ctx context.Context, cfg Config, partitions int32) error {
-	if _, err := setup.Migrate(ctx, s.RunFile.DSN, cfg.Slot); errors.Is(err, setup.ErrOldData) && s.server != nil {
+	d, err := setup.Migrate(ctx, s.RunFile.DSN, cfg.Slot, cfg.Sources)
+	if errors.Is(err, setup.ErrOldData) && s.server != nil {
 		return fmt.Errorf("%w: run `%s --fresh` to delete it", setup.ErrOldData, strings.Join(os.Args, " "))
 	} else if err != nil {
 		return err
 	}
-	if _, err := republish.EnsureTopics(ctx, s.RunFile.DSN, s.RunFile.Brokers, setup.Topics(partitions, 1)); err != nil {
+	if s.Sources = d.Sources; d.Sample != nil {
+		cfg.Logger.InfoContext(ctx, "source applied", "name", d.Sample.Name, "change", string(d.Sample.Action), "version", d.Sample.Version)
+	}
+	if _, err := republish.EnsureTopics(ctx, s.RunFile.DSN, s.RunFile.Brokers, setup.OwnTopics(d.Sources, partitions, 1)); err != nil {
 		return err
 	}
 	if err := recovery.Rewind(ctx, s.RunFile.DSN, s.RunFile.Brokers, cfg.Sync, cfg.Logger); err != nil {
@@ -129,7 +137,7 @@ func (s *Servers) setUp(ctx context.Context, cfg Config, partitions int32) error
 		return err
 	}
 	defer client.Close()
-	_, err = client.Register(ctx)
+	_, err = setup.RegisterSchemas(ctx, client, d.Sources)
 	return err
 }
 

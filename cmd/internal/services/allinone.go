@@ -14,7 +14,9 @@ import (
 	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/ops/provision"
 	"github.com/ebbline/ebb/ops/retention"
+	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/service"
 )
 
@@ -40,6 +42,8 @@ type AllInOne struct {
 	Grace     time.Duration // shutdown grace period
 	Batch     int           // maximum claims or results per transaction
 
+	SourceDir    string         // directory to watch for source files
+	Partitions   int32          // of the sources' topics
 	Destinations []*config.Spec // registered at startup
 	Dir          string         // directory to watch for destination files
 	Retention    retention.Config
@@ -52,6 +56,10 @@ func (a AllInOne) Run(ctx context.Context, s *service.Session, run func(*lifecyc
 	if err := s.Admit(ctx); err != nil {
 		return err
 	}
+	dir := &sourceDir{dir: a.SourceDir, log: a.Conn.Logger, sample: a.Servers.Sources.HasSample(), cfg: provision.Config{
+		DSN: a.Conn.DSN, Pool: s.Pool, Store: s.Store, Slot: a.Servers.RunFile.Slot, Brokers: s.Kafka.Brokers, Partitions: a.Partitions,
+	}}
+	dir.start(ctx) // first, because a destination starts at the end of its source's topic
 	if err := applyAll(ctx, s, a.Destinations, a.Conn.Logger); err != nil {
 		return err
 	}
@@ -59,6 +67,8 @@ func (a AllInOne) Run(ctx context.Context, s *service.Session, run func(*lifecyc
 	ops, mux := lifecycle.NewOps(), http.NewServeMux()
 	service.AddIdentityCheck(&g, ops, s.Guard)
 	ops.Check("postgres", s.Writable)
+	ops.Check("source files", dir.check)
+	g.Add("source files", s.Ready(dir.run))
 	a.Servers.Watch(&g)
 	if a.Listeners.Simulator != nil {
 		sim, err := simulator.Open(a.Simulator)
@@ -95,9 +105,12 @@ func (a AllInOne) Run(ctx context.Context, s *service.Session, run func(*lifecyc
 
 func (a AllInOne) addServices(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.ServeMux, s *service.Session) error {
 	addrs, log := a.Servers.RunFile, a.Conn.Logger
-	orders, err := AddProducer(g, ops, mux, s, log)
-	if err != nil {
-		return err
+	var orders *postgres.Store
+	if a.Servers.Sources.HasSample() {
+		var err error
+		if orders, err = AddProducer(g, ops, mux, s, log); err != nil {
+			return err
+		}
 	}
 	if err := AddConsole(mux, s, orders, ConsoleConfig{Slot: addrs.Slot, Simulator: addrs.Simulator}, log); err != nil {
 		return err

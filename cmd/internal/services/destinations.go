@@ -17,13 +17,20 @@ import (
 	"github.com/ebbline/ebb/saga/service"
 )
 
+// SimulatorVariable is the environment variable through which a destination file refers to the
+// simulator of `ebb up`.
+const SimulatorVariable = "SIMULATOR_URL"
+
 // LoadDestinations loads the destination files in dir. If the default directory does not exist, it
-// uses the embedded files so that the binary runs anywhere.
-func LoadDestinations(dir string) ([]*config.Spec, error) {
-	if _, err := os.Stat(dir); errors.Is(err, os.ErrNotExist) && strings.HasSuffix(filepath.ToSlash(dir), "consumers") {
+// returns the sample's embedded files, so that the binary runs anywhere, or none without the sample.
+func LoadDestinations(dir string, sample bool) ([]*config.Spec, error) {
+	if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) || !strings.HasSuffix(filepath.ToSlash(dir), "consumers") {
+		return config.LoadDir(dir)
+	}
+	if sample {
 		return bundledDestinations()
 	}
-	return config.LoadDir(dir)
+	return nil, nil
 }
 
 // bundledDestinations parses the embedded destination files.
@@ -51,8 +58,12 @@ func bundledDestinations() ([]*config.Spec, error) {
 
 // applyAll replaces the registered destinations with set.
 func applyAll(ctx context.Context, s *service.Session, set []*config.Spec, log *slog.Logger) error {
+	known, err := s.Store.Sources(ctx)
+	if err != nil || len(set) == 0 && !known.HasSample() { // a new project has no destinations yet
+		return err
+	}
 	for _, file := range set {
-		for _, w := range destinations.Warnings(file) {
+		for _, w := range destinations.Warnings(file, known) {
 			log.Warn("destination file has a warning", "warning", w.String())
 		}
 	}
@@ -79,7 +90,7 @@ func applyAll(ctx context.Context, s *service.Session, set []*config.Spec, log *
 // simulator. Other destinations get no default because the simulator responds to unknown calls with
 // 404, which would reject an order or count as a successful undo.
 func simulatorLookup(simulatorURL string) config.Lookup {
-	bundled := map[string]bool{}
+	bundled := map[string]bool{SimulatorVariable: true}
 	for _, name := range simulator.Destinations() {
 		bundled[strings.ToUpper(name)+"_URL"] = true
 	}

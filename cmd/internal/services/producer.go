@@ -15,7 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/producer/httpapi"
 	"github.com/ebbline/ebb/producer/order"
@@ -25,6 +27,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/saga/service"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
 )
 
 // orderSagas reads the saga store for the order API.
@@ -48,14 +51,39 @@ func orderDurationObserver(r prometheus.Registerer) func(status order.Status, du
 	}
 }
 
-var errNoSample = errors.New("the sample order service is not a registered source")
-
 func checkSample(ctx context.Context, store *sagastore.Store) error {
 	set, err := store.Sources(ctx)
 	if err == nil && !set.HasSample() {
-		return errNoSample
+		return setup.ErrNoSample
 	}
 	return err
+}
+
+// RequireSample returns setup.ErrNoSample if the sample order service is not a source. Otherwise, it
+// makes the session wait for the sample's schemas. An unreachable database is not an error, because
+// services wait for it.
+func RequireSample(ctx context.Context, s *service.Session) error {
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	set, err := sources.Load(ctx, s.Pool)
+	if set.HasSample() {
+		s.Registry.RequireSample()
+	} else if err == nil {
+		return setup.ErrNoSample
+	}
+	return nil
+}
+
+// withSample wraps run so that it starts once the session is ready and the sample is a source.
+func withSample(s *service.Session, run func(context.Context) error) func(context.Context) error {
+	return s.Ready(func(ctx context.Context) error {
+		for checkSample(ctx, s.Store) != nil {
+			if !sleep.For(ctx, time.Second) {
+				return nil
+			}
+		}
+		return run(ctx)
+	})
 }
 
 // AddOrders registers the order API on mux and returns the order store. The API responds with 404
@@ -76,7 +104,7 @@ func AddOrders(ops *lifecycle.Ops, mux *http.ServeMux, s *service.Session, log *
 	subscribed := latchSuccess(func(ctx context.Context) error { return checkOrderSubscriber(ctx, s.Store) })
 	active := latchSuccess(func(ctx context.Context) error { return checkSample(ctx, s.Store) })
 	ops.Check("orders", func(ctx context.Context) error {
-		if errors.Is(active(ctx), errNoSample) {
+		if errors.Is(active(ctx), setup.ErrNoSample) {
 			return nil
 		}
 		return subscribed(ctx)
@@ -84,8 +112,8 @@ func AddOrders(ops *lifecycle.Ops, mux *http.ServeMux, s *service.Session, log *
 	gated := requireReady(s, gateWrites(api, subscribed, problem{"no-destination", "No destination subscribes to new orders",
 		"a new order would never be processed; nothing was changed, so retry after a consumer has registered a destination"}))
 	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if errors.Is(active(r.Context()), errNoSample) {
-			http.Error(w, errNoSample.Error(), http.StatusNotFound)
+		if errors.Is(active(r.Context()), setup.ErrNoSample) {
+			http.Error(w, setup.ErrNoSample.Error(), http.StatusNotFound)
 			return
 		}
 		gated.ServeHTTP(w, r)
@@ -104,7 +132,7 @@ func AddProducer(
 	if err != nil {
 		return nil, err
 	}
-	g.Add("outcome", s.Ready(func(ctx context.Context) error {
+	g.Add("outcome", withSample(s, func(ctx context.Context) error {
 		return outcome.Run(ctx, outcome.Config{
 			Brokers: s.Kafka.Brokers, Options: s.Kafka.Options, Store: orders, Decoder: s.Codec, Logger: log,
 			DeadLetter: func(ctx context.Context, r *kgo.Record, cause error) error {
@@ -114,14 +142,14 @@ func AddProducer(
 	}))
 	g.Add("bulk cancellations",
 		s.Ready(bulk.New(bulk.Config{Pool: s.Pool, Logger: log, PollInterval: time.Second, Cancel: canceler(orders)}).Run))
-	g.Add("maintenance", func(ctx context.Context) error {
+	g.Add("maintenance", withSample(s, func(ctx context.Context) error {
 		every(ctx, time.Hour, func() {
 			if err := orders.Maintain(ctx); err != nil && ctx.Err() == nil {
 				log.WarnContext(ctx, "order maintenance failed", "error", err)
 			}
 		})
 		return nil
-	})
+	}))
 	return orders, nil
 }
 

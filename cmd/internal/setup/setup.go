@@ -5,16 +5,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/debezium/cdc"
-	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/kafka/topics"
+	"github.com/ebbline/ebb/ops/provision"
 	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -25,91 +24,115 @@ import (
 // ErrOldData indicates that the database was created by release 0.1.
 var ErrOldData = errors.New("data from release 0.1 cannot be upgraded")
 
-// Migrate migrates both database schemas and sets up change data capture for the default outboxes
-// and any additional ones. If one of those cannot be streamed, it returns a *relay.TableError and
-// changes nothing.
-func Migrate(ctx context.Context, dsn, slot string, outboxes ...string) (cdc.Result, error) {
+// Database is the result of Migrate.
+type Database struct {
+	cdc.Result
+	// Sample is the change to the sample's source, or nil.
+	Sample *sagastore.Change `json:"-"`
+	// Sources holds the registered sources after that change.
+	Sources sources.Set `json:"-"`
+}
+
+// Migrate migrates Ebb's database, adds or removes the sample as files requires, and sets up change
+// data capture for Ebb's own outboxes. Other sources are left to package provision.
+func Migrate(ctx context.Context, dsn, slot string, files Files) (d Database, err error) {
 	conn, err := pgsession.Connect(ctx, dsn, "ebb-migrate")
 	if err != nil {
-		return cdc.Result{}, err
+		return d, err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
 	var old bool
 	if err := conn.QueryRow(ctx, "SELECT to_regclass('public.ebb_journal_migrations') IS NOT NULL").Scan(&old); err != nil {
-		return cdc.Result{}, err
+		return d, err
 	}
 	if old {
-		return cdc.Result{}, fmt.Errorf("%w: use an empty database; with Docker Compose, run `docker compose down --volumes`", ErrOldData)
+		return d, fmt.Errorf("%w: use an empty database; with Docker Compose, run `docker compose down --volumes`", ErrOldData)
 	}
-	if err := checkOutboxes(ctx, conn, outboxes); err != nil {
-		return cdc.Result{}, err
+	if _, err := conn.Exec(ctx, "SELECT pg_advisory_lock(hashtextextended('ebb migrate', 0))"); err != nil {
+		return d, err
 	}
-	if err := postgres.Migrate(ctx, dsn); err != nil {
-		return cdc.Result{}, err
+	before, err := sources.Load(ctx, conn)
+	if err != nil {
+		return d, err
+	}
+	sample, set, err := planSample(ctx, conn, before, files)
+	if err != nil {
+		return d, err
+	}
+	if d.Sources = set; set.HasSample() {
+		if err := postgres.Migrate(ctx, dsn); err != nil {
+			return d, err
+		}
 	}
 	if err := sagastore.Migrate(ctx, dsn); err != nil {
-		return cdc.Result{}, err
+		return d, err
 	}
-	if err := registerSample(ctx, conn); err != nil {
-		return cdc.Result{}, err
+	tables := cdc.OwnTables(set)
+	if d.Result, err = cdc.Setup(ctx, conn, cdc.Config{Slot: slot, Tables: tables}); d.SlotCreated {
+		err = errors.Join(err, retention.SlotCreated(ctx, conn, slot, tables))
 	}
-	tables := append(cdc.DefaultTables(), outboxes...)
-	result, err := cdc.Setup(ctx, conn, cdc.Config{Slot: slot, Tables: tables})
-	if result.SlotCreated {
-		err = errors.Join(err, retention.SlotCreated(ctx, conn, slot, cdc.DefaultTables()))
+	if err != nil || sample == nil {
+		return d, err
 	}
-	return result, err
+	d.Sample, err = applySample(ctx, conn, sample, !before.HasSample())
+	return d, err
 }
 
-func registerSample(ctx context.Context, conn *pgx.Conn) error {
-	return pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
-		if _, err := tx.Exec(ctx, "LOCK ebb.sources IN EXCLUSIVE MODE; SET LOCAL ebb.restoring = on"); err != nil {
-			return err
+func applySample(ctx context.Context, conn *pgx.Conn, v *sources.Version, added bool) (*sagastore.Change, error) {
+	change := &sagastore.Change{Name: v.Aggregate, Action: sagastore.Changed, Version: v.Number}
+	if added {
+		change.Action = sagastore.Added
+	}
+	if v.Removed {
+		change.Action = sagastore.Removed
+		if err := cdc.Unpublish(ctx, conn, cdc.DefaultPublication, v.Outbox.Table); err != nil {
+			return nil, err
 		}
-		if set, err := sources.Load(ctx, tx); err != nil || len(set) > 0 {
-			return err
-		}
-		return sources.Insert(ctx, tx, &sources.Version{Spec: sources.Sample(), Number: 1, AppliedAt: time.Unix(0, 0)})
-	})
+	}
+	if err := registerSample(ctx, conn, v); err != nil {
+		return nil, fmt.Errorf("register the sample: %w", err)
+	}
+	return change, nil
 }
 
-// checkOutboxes checks all tables except the default ones, which may not exist yet.
-func checkOutboxes(ctx context.Context, conn *pgx.Conn, tables []string) error {
-	var problems []error
-	for _, table := range tables {
-		if !slices.Contains(cdc.DefaultTables(), table) {
-			spec, err := sources.Parse(table, []byte("aggregate: any\noutbox: {table: "+table+"}"))
-			if err == nil {
-				err = relay.CheckTable(ctx, conn, spec)
-			}
-			problems = append(problems, err)
-		}
+// RegisterSchemas registers Ebb's event schemas, including the sample's if it is in set.
+func RegisterSchemas(ctx context.Context, registry *schemas.Client, set sources.Set) ([]schemas.Registration, error) {
+	if set.HasSample() {
+		return registry.Register(ctx)
 	}
-	return errors.Join(problems...)
+	return registry.Register(ctx, schemas.TopicOrder)
 }
 
-// Topics returns the pipeline's topics. Events are retained for a week, and the records needed
-// to rebuild the saga store for a month.
-func Topics(partitions int32, replication int16, aggregates ...string) []topics.Spec {
-	const week, month = "604800000", "2592000000"
-	spec := func(name, ms string) topics.Spec {
-		return topics.Spec{Name: name, Partitions: partitions, ReplicationFactor: replication,
-			Configs: map[string]string{"retention.ms": ms, "cleanup.policy": "delete"}}
+// OwnTopics returns the topics that the main slot writes to. Events are retained for a week, and the
+// records needed to rebuild the saga store for a month.
+func OwnTopics(set sources.Set, partitions int32, replication int16) (out []topics.Spec) {
+	if set.HasSample() {
+		out = append(out, provision.TopicSpec(schemas.TopicOrder, partitions, replication))
 	}
-	out := []topics.Spec{
-		spec(schemas.TopicOrder, week), spec(schemas.TopicCompensation, week), spec(schemas.TopicSaga, month),
-		spec(schemas.TopicStep, month), spec(schemas.TopicJournal, month),
+	out = append(out, provision.TopicSpec(schemas.TopicCompensation, partitions, replication))
+	for _, name := range []string{schemas.TopicSaga, schemas.TopicStep, schemas.TopicJournal} {
+		spec := provision.TopicSpec(name, partitions, replication)
+		spec.Configs["retention.ms"] = "2592000000"
+		out = append(out, spec)
 	}
-	for _, a := range aggregates {
-		out = append(out, spec(schemas.TopicPrefix+a, week))
+	return out
+}
+
+// Topics returns all topics that Ebb creates: OwnTopics and those of the active sources' tables.
+func Topics(set sources.Set, partitions int32, replication int16) []topics.Spec {
+	out := OwnTopics(set, partitions, replication)
+	for _, s := range set.Active() {
+		if s.HasStream() {
+			out = append(out, provision.TopicSpec(s.Topic(), partitions, replication))
+		}
 	}
 	return out
 }
 
 // Retentions returns the retention period of each of the pipeline's topics.
-func Retentions() map[string]time.Duration {
+func Retentions(set sources.Set) map[string]time.Duration {
 	out := map[string]time.Duration{}
-	for _, t := range Topics(1, 0) {
+	for _, t := range Topics(set, 1, 0) {
 		ms, err := strconv.ParseInt(t.Configs["retention.ms"], 10, 64)
 		if err != nil { // the value is a constant
 			panic("ebb: retention of " + t.Name + ": " + err.Error())

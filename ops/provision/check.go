@@ -1,0 +1,216 @@
+package provision
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/debezium/relay"
+	"github.com/ebbline/ebb/internal/kafkaclient"
+	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/kafka/topics"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/sources"
+)
+
+func (j *job) check(ctx context.Context) (err error) {
+	var set sources.Set
+	if j.Pool != nil {
+		if set, err = sources.Load(ctx, j.Pool); err != nil {
+			return err
+		}
+	}
+	j.previous, j.unchanged = set.Get(j.spec.Aggregate), set.Unchanged(j.spec)
+	if j.Pool != nil {
+		if err := CheckOrigin(ctx, j.Pool, j.previous, j.spec); err != nil {
+			return err
+		}
+	}
+	if j.spec.Sample {
+		return nil
+	}
+	if j.spec.HasStream() {
+		if err := j.checkTable(ctx); err != nil {
+			return err
+		}
+	}
+	return j.checkTopic(ctx)
+}
+
+// Origin describes where a source's events come from.
+func Origin(s *sources.Spec) string {
+	switch {
+	case s.Sample:
+		return "the sample order service"
+	case s.Outbox == nil:
+		return "topic " + s.Topic()
+	}
+	return "table " + s.Outbox.Table
+}
+
+// CheckOrigin returns an error if spec cannot follow the previous version of its source, because it
+// takes its events from somewhere else. db is Ebb's database.
+func CheckOrigin(ctx context.Context, db pgsession.Database, previous *sources.Version, spec *sources.Spec) error {
+	switch {
+	case previous.Number == 0 || Origin(previous.Spec) == Origin(spec):
+		return nil
+	case !previous.Removed:
+		return moveError(previous, Origin(previous.Spec), Origin(spec))
+	case previous.Sample == spec.Sample:
+		return nil
+	}
+	var used bool
+	if err := db.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.events WHERE aggregate_type = $1)", spec.Aggregate).Scan(&used); err != nil {
+		return fmt.Errorf("look up events of %s: %w", spec.Aggregate, err)
+	}
+	if used {
+		return reject("Ebb has %s events from %s, whose IDs would be confused with those from %s; "+
+			"use another aggregate name with aggregate_value, or an empty database", spec.Aggregate, Origin(previous.Spec), Origin(spec))
+	}
+	return nil
+}
+
+func moveError(previous *sources.Version, from, to string) error {
+	if previous.Sample {
+		return reject("aggregate %s belongs to the sample order service: use another name with aggregate_value, "+
+			"or run `ebb source remove %[1]s` first", previous.Aggregate)
+	}
+	return reject("changing from %s to %s could lose or repeat events. Restore the file, or move the source: pause the service's writes, "+
+		"run `ebb source remove %s`, apply this file, and then resume writes", from, to, previous.Aggregate)
+}
+
+func (j *job) checkTable(ctx context.Context) error {
+	if err := j.connect(ctx); err != nil {
+		return err
+	}
+	if err := relay.CheckTable(ctx, j.conn, j.spec); err != nil {
+		return err
+	}
+	layout, err := cdc.ReadLayout(ctx, j.conn, j.spec)
+	if err != nil {
+		return err
+	}
+	j.warnings = layout.Limitations()
+	if err := connector.CheckSource(j.spec); err != nil {
+		j.warnings = append(j.warnings, err.Error()+" or `ebb up`, or give the key a plain column of its own")
+	}
+	if err := j.readStream(ctx); err != nil {
+		return err
+	}
+	if !j.active() {
+		return j.checkNewStream(ctx)
+	}
+	if old := j.previous.Fields.ID.Name; old != j.spec.Fields.ID.Name && layout.Columns[old] != "" {
+		return moveError(j.previous, "the event IDs in column "+old, "those in "+j.spec.Fields.ID.String())
+	}
+	return j.checkRegisteredStream(ctx)
+}
+
+// checkRegisteredStream verifies that the stream of an active source has no gap.
+func (j *job) checkRegisteredStream(ctx context.Context) error {
+	stream, problem := j.spec.Stream(j.Slot), ""
+	switch {
+	case !j.slot.ours && j.previous.Outbox.Database != j.spec.Outbox.Database:
+		return moveError(j.previous, "the registered database", "one without the source's slot")
+	case !j.slot.ours:
+		problem = "replication slot " + stream.Slot + " does not exist"
+	case j.slot.lost:
+		problem = "replication slot " + stream.Slot + " has lost its WAL"
+	case !j.publication.complete:
+		problem = "publication " + stream.Publication + " no longer publishes exactly the inserts into " + j.spec.Outbox.Table
+	default:
+		return cdc.CheckSource(ctx, j.Pool, j.conn, j.spec, j.Slot)
+	}
+	return reject("%s, so events may be missing; run `ebb recover --source %s`", problem, j.spec.Aggregate)
+}
+
+func (j *job) checkTopic(ctx context.Context) error {
+	if len(j.Brokers) == 0 {
+		if j.spec.HasStream() {
+			return nil
+		}
+		return ErrNoEbb
+	}
+	client, err := kafkaclient.New(j.Brokers, j.KafkaOptions)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(ctx, serverTimeout)
+	defer cancel()
+	admin, topic := kadm.NewClient(client), j.spec.Topic()
+	switch exists, err := topicExists(ctx, admin, topic); {
+	case err != nil:
+		return err
+	case !exists && !j.spec.HasStream():
+		return fmt.Errorf("topic %s does not exist; check its name, or create it (Ebb only reads it)", topic)
+	case !exists && j.active():
+		return reject("topic %s was deleted, so events may be missing; run `ebb recover --source %s`", topic, j.spec.Aggregate)
+	case j.previous.Topic() != topic:
+		return j.checkDrained(ctx, admin, j.previous.Topic())
+	}
+	return nil
+}
+
+func topicExists(ctx context.Context, admin *kadm.Client, topic string) (bool, error) {
+	listed, err := admin.ListTopics(ctx, topic)
+	if err == nil {
+		err = listed[topic].Err
+	}
+	if err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
+		return false, fmt.Errorf("look up topic %s: %w", topic, err)
+	}
+	return err == nil, nil
+}
+
+// checkDrained verifies that destinations have read the topic that they are about to leave.
+func (j *job) checkDrained(ctx context.Context, admin *kadm.Client, topic string) error {
+	if exists, err := topicExists(ctx, admin, topic); err != nil || !exists {
+		return err
+	}
+	ends, err := topics.Offsets(ctx, admin.ListEndOffsets, topic)
+	if err != nil {
+		return err
+	}
+	versions, err := j.Store.Versions(ctx)
+	if err != nil {
+		return err
+	}
+	for name, v := range sagastore.Latest(versions) {
+		if v.Removed || v.Aggregate != j.spec.Aggregate {
+			continue
+		}
+		next, err := j.nextOffsets(ctx, v, topic)
+		if err != nil {
+			return err
+		}
+		for partition, end := range ends[topic] {
+			if next[partition] < end.Offset {
+				return reject("destination %s has unread events in the previous topic %s; apply this file once its consumer has read them", name, topic)
+			}
+		}
+	}
+	return nil
+}
+
+// nextOffsets returns a destination's position in each partition of the topic.
+func (j *job) nextOffsets(ctx context.Context, v *sagastore.Version, topic string) (map[int32]int64, error) {
+	next := map[int32]int64{}
+	if v.Watermark != nil {
+		maps.Copy(next, v.Watermark.Ends) // for partitions that have had no records since
+	}
+	var partition int32
+	var offset int64
+	rows, _ := j.Pool.Query(ctx, "SELECT partition, next_offset FROM ebb.offsets WHERE consumer_group = $1 AND topic = $2",
+		names.Group(v.Name), topic) // ForEachRow returns the error
+	_, err := pgx.ForEachRow(rows, []any{&partition, &offset}, func() error { next[partition] = offset; return nil })
+	return next, err
+}

@@ -1,0 +1,187 @@
+package provision
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/kafka/topics"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/sources"
+)
+
+// Config describes an Ebb installation.
+type Config struct {
+	// DSN, Pool and Store connect to Ebb's database. Check works without them for a table in another
+	// database.
+	DSN   string
+	Pool  *pgxpool.Pool
+	Store *sagastore.Store
+	// Slot is the slot of Ebb's own database, from which the names of a source's objects derive.
+	Slot string
+
+	Brokers      []string
+	KafkaOptions []kgo.Opt
+	// Partitions and Replication apply to new topics. See topics.Spec.
+	Partitions  int32
+	Replication int16
+}
+
+// serverTimeout bounds each wait for a server, so that one source cannot delay the others for long.
+const serverTimeout = 15 * time.Second
+
+// ErrRejected matches errors for an action that could lose or duplicate events.
+var ErrRejected = errors.New("rejected")
+
+type rejection struct{ error }
+
+func (rejection) Is(target error) bool { return target == ErrRejected }
+
+func reject(format string, args ...any) error { return rejection{fmt.Errorf(format, args...)} }
+
+// Result is the outcome for one source.
+type Result struct {
+	sagastore.Change
+	File string
+	// Warnings lists the guarantees that the source cannot support, each with its remedy.
+	Warnings []string
+	// Err is set if nothing was registered. It names the source.
+	Err error
+}
+
+// TopicSpec returns the spec of a topic that Ebb creates for a source's events.
+func TopicSpec(name string, partitions int32, replication int16) topics.Spec {
+	const week = "604800000"
+	return topics.Spec{Name: name, Partitions: partitions, ReplicationFactor: replication,
+		Configs: map[string]string{"retention.ms": week, "cleanup.policy": "delete"}}
+}
+
+// Check runs the checks of Apply and changes nothing.
+func Check(ctx context.Context, cfg Config, spec *sources.Spec) Result {
+	return run(ctx, cfg, spec, func(j *job) (sagastore.Change, error) {
+		if err := j.check(ctx); err != nil {
+			return sagastore.Change{}, err
+		}
+		switch {
+		case j.unchanged:
+			return sagastore.Change{Action: sagastore.Unchanged, Version: j.previous.Number}, nil
+		case j.active():
+			return sagastore.Change{Action: sagastore.Changed, Version: j.previous.Number + 1}, nil
+		}
+		return sagastore.Change{Action: sagastore.Added, Version: j.previous.Number + 1}, nil
+	})
+}
+
+// Apply checks a source other than the sample, creates what it needs and registers it. It is
+// idempotent and safe to call concurrently.
+func Apply(ctx context.Context, cfg Config, spec *sources.Spec) Result {
+	return run(ctx, cfg, spec, func(j *job) (sagastore.Change, error) {
+		unlock, err := lock(ctx, cfg, spec.Aggregate)
+		if err != nil {
+			return sagastore.Change{}, err
+		}
+		defer unlock()
+		if err := j.check(ctx); err != nil {
+			return sagastore.Change{}, err
+		}
+		if spec.HasStream() && !j.active() {
+			err = j.createStream(ctx)
+		} else if spec.HasStream() && !j.unchanged {
+			_, err = cdc.StartSource(ctx, cfg.Pool, spec, j.dsn, cfg.Slot) // records the new mapping
+		}
+		if err != nil {
+			return sagastore.Change{}, err
+		}
+		return cfg.Store.RegisterSource(ctx, spec)
+	})
+}
+
+// Each calls Check or Apply for all specs concurrently, and returns the results in the same order.
+func Each(ctx context.Context, cfg Config, specs []*sources.Spec, do func(context.Context, Config, *sources.Spec) Result) []Result {
+	results := make([]Result, len(specs))
+	var all sync.WaitGroup
+	for i, spec := range specs {
+		all.Go(func() { results[i] = do(ctx, cfg, spec) })
+	}
+	all.Wait()
+	return results
+}
+
+// job holds the state of one source's check or setup.
+type job struct {
+	Config
+	spec      *sources.Spec
+	previous  *sources.Version // version zero if the source was never registered
+	unchanged bool
+	warnings  []string
+
+	// These are set for a source with a stream.
+	dsn         string
+	conn        *pgx.Conn
+	slot        slotState
+	publication publicationState
+}
+
+func run(ctx context.Context, cfg Config, spec *sources.Spec, f func(*job) (sagastore.Change, error)) Result {
+	j := &job{Config: cfg, spec: spec}
+	defer j.close(ctx)
+	change, err := f(j)
+	if change.Name = spec.Aggregate; err != nil {
+		err = fmt.Errorf("source %s (%s): %w", spec.Aggregate, spec.File, err)
+	}
+	return Result{Change: change, File: spec.File, Warnings: j.warnings, Err: err}
+}
+
+func (j *job) active() bool { return j.previous.Number > 0 && !j.previous.Removed }
+
+func (j *job) connect(ctx context.Context) (err error) {
+	j.conn, j.dsn, err = Connect(ctx, j.spec.Outbox, j.DSN)
+	return err
+}
+
+func (j *job) close(ctx context.Context) {
+	if j.conn != nil {
+		_ = j.conn.Close(context.WithoutCancel(ctx))
+	}
+}
+
+// ErrNoEbb indicates that an action needs Ebb's database or Kafka, but Config has no address.
+var ErrNoEbb = errors.New("this source can be reached only through a running Ebb: start `ebb up`, or set EBB_DSN and EBB_BROKERS")
+
+// Connect connects to the database of an outbox, and also returns its connection string. own is
+// that of Ebb's database.
+func Connect(ctx context.Context, o *sources.Outbox, own string) (*pgx.Conn, string, error) {
+	dsn, err := o.DSN(own)
+	if err != nil {
+		return nil, "", err
+	}
+	if dsn == "" {
+		return nil, "", ErrNoEbb
+	}
+	ctx, cancel := context.WithTimeout(ctx, serverTimeout)
+	defer cancel()
+	conn, err := pgsession.Connect(ctx, dsn, "ebb-source")
+	return conn, dsn, err
+}
+
+// lock serializes changes to one source. It uses its own session, which ends if the process dies.
+func lock(ctx context.Context, cfg Config, aggregate string) (unlock func(), err error) {
+	conn, err := pgsession.Connect(ctx, cfg.DSN, "ebb-source")
+	if err != nil {
+		return nil, err
+	}
+	unlock = func() { _ = conn.Close(context.WithoutCancel(ctx)) }
+	if _, err := conn.Exec(ctx, "SELECT pg_advisory_lock(hashtextextended('ebb source ' || $1, 0))", aggregate); err != nil {
+		unlock()
+		return nil, fmt.Errorf("lock source: %w", err)
+	}
+	return unlock, nil
+}
