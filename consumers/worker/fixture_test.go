@@ -103,9 +103,10 @@ func (b *fixture) consumer(ctx context.Context, s settings) (*worker.Consumer, f
 
 // running is a running consumer.
 type running struct {
-	t    *testing.T
-	stop context.CancelFunc
-	done chan error
+	consumer *worker.Consumer
+	t        *testing.T
+	stop     context.CancelFunc
+	done     chan error
 }
 
 // start runs a consumer until the test ends.
@@ -117,7 +118,7 @@ func (b *fixture) start(change ...func(*settings)) *running {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	c, flush := b.consumer(ctx, set)
-	run := &running{b.t, cancel, make(chan error, 1)}
+	run := &running{c, b.t, cancel, make(chan error, 1)}
 	go func() {
 		err := c.Run(ctx)
 		flush()

@@ -3,6 +3,7 @@ package worker_test
 import (
 	"bytes"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
@@ -241,4 +243,48 @@ func (b *fixture) register(file string) {
 	require.NoError(b.t, err)
 	_, err = b.store.RegisterSource(b.t.Context(), spec)
 	require.NoError(b.t, err)
+}
+
+// A running consumer moves to the topic of a new source, and waits until that topic exists.
+func TestConsumer_FollowsSourceToItsTopic(t *testing.T) {
+	t.Parallel()
+	b := setupOn(t, 1)
+	run := b.start()
+	b.create(1, 1)
+	b.awaitCompleted(1)
+	b.register("aggregate: order\ntopic: shop\nformat: cloudevents")
+	testkit.Eventually(t, func() (bool, string) {
+		problem := fmt.Sprint(run.consumer.IngestError())
+		return strings.Contains(problem, "topic shop does not exist"), problem
+	})
+	_, err := b.kafka.Admin.CreateTopic(t.Context(), 1, 1, nil, "shop")
+	require.NoError(t, err, "Ebb must not create the topic")
+	b.kafka.Write(&kgo.Record{Topic: "shop", Value: []byte(`{"id":"e-2","type":"OrderCreated","subject":"2","data":{}}`)})
+	b.awaitCompleted(2)
+	require.NoError(t, run.consumer.IngestError())
+}
+
+func TestConsumer_IgnoresAbortedTransactions(t *testing.T) {
+	t.Parallel()
+	b := setupOn(t, 1)
+	client, err := kgo.NewClient(kgo.SeedBrokers(b.kafka.Brokers...), kgo.TransactionalID("shop"))
+	require.NoError(t, err)
+	defer client.Close()
+	for i, end := range []kgo.TransactionEndTry{kgo.TryAbort, kgo.TryCommit} {
+		order := int64(i + 1)
+		require.NoError(t, client.BeginTransaction())
+		require.NoError(t, client.ProduceSync(t.Context(), &kgo.Record{
+			Topic: schemas.TopicOrder, Key: orderKey(order), Value: []byte("{}"),
+			Headers: stream.Headers(stream.EventID(order), schemas.EventOrderCreated, 1),
+		}).FirstErr())
+		require.NoError(t, client.EndTransaction(t.Context(), end))
+	}
+	b.start()
+	testkit.Eventually(t, func() (bool, string) {
+		next := b.count("SELECT coalesce(max(next_offset), 0) FROM ebb.offsets")
+		return next == 4, fmt.Sprint("the stored offset is ", next)
+	})
+	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.sagas"))
+	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.sagas WHERE aggregate_id = '2'"))
+	require.Zero(t, b.count("SELECT count(*) FROM ebb.dead_letters"))
 }

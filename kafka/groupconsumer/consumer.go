@@ -51,7 +51,7 @@ type Config struct {
 	// start, regardless of record timestamps. If nil, there is no limit.
 	MaxStartOffset func(ctx context.Context, topicID [16]byte, partition int32) (int64, error)
 	// Handle receives records in per-partition order and returns nil once it has stored them.
-	// Required.
+	// A transaction marker has a null key and value. Required.
 	Handle func(ctx context.Context, ids map[string][16]byte, records []*kgo.Record) error
 	// Skip reports whether the consumer ignores a record. It must be fast. Polls that contain only
 	// ignored records are passed to Handle at most twice a second, reduced to the last record of
@@ -148,6 +148,10 @@ func (c *Consumer) options() []kgo.Opt {
 		kgo.ConsumeTopics(c.cfg.Topics...),
 		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
+		// Records of aborted transactions are not events. Transaction markers are kept, so that the
+		// stored offset can reach the end of the partition.
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
+		kgo.KeepControlRecords(),
 		kgo.BlockRebalanceOnPoll(),
 		kgo.RebalanceTimeout(30 * time.Second),
 		// A dead member's partitions are reassigned after this timeout. Evicting a member that is
@@ -251,6 +255,11 @@ func (c *Consumer) poll(ctx context.Context) {
 		return
 	}
 	c.report(ctx, fetches)
+	fetches.EachRecord(func(r *kgo.Record) {
+		if r.Attrs.IsControl() {
+			r.Key, r.Value = nil, nil
+		}
+	})
 	if records := c.deferSkipped(fetches.Records(), time.Now()); len(records) > 0 {
 		c.handle(ctx, records)
 	}

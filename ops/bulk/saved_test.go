@@ -19,6 +19,7 @@ import (
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
+"github.com/ebbline/ebb/test/testkit/stream"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -286,7 +287,7 @@ func TestRedriver_AffectsOnlyPreviewedDeadLetters(t *testing.T) {
 		add := func(n int) {
 			record := &kgo.Record{
 				Topic: schemas.TopicOrder, Offset: int64(n), Key: []byte(strconv.Itoa(n)), Value: []byte("{}"), Timestamp: time.Now().Add(time.Second),
-				Headers: []kgo.RecordHeader{{Key: "id", Value: fmt.Append(nil, "e-", n)}, {Key: "eventType", Value: []byte(schemas.EventOrderCreated)}},
+				Headers: stream.Headers(fmt.Sprint("e-", n), schemas.EventOrderCreated, 1),
 			}
 			require.NoError(t, b.store.SaveDeadLetter(t.Context(), inbox.PositionOf(record), inbox.DeadLetter(record, fmt.Sprint("cause ", n))))
 		}

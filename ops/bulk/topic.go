@@ -17,7 +17,7 @@ import (
 // Topic reads events that are missing from the saga store because no destination subscribed to them
 // when they were published.
 type Topic struct {
-	// Client must keep control records and must not consume anything else.
+	// Client must read committed records, keep control records and not consume anything else.
 	Client  *kgo.Client
 	Decoder inbox.Decoder
 	Store   *sagastore.Store

@@ -10,7 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
@@ -97,4 +99,48 @@ func BenchmarkReplay(t *testing.B) {
 	_, err = b.start(Selection{Action: Replay, Destination: "billing"}, 0)
 	require.ErrorIs(t, err, ErrEmptyPlan)
 	t.Logf("%d orders after %s, %d learned, %d calls", n, t.Elapsed(), stored, len(p.effects())-n)
+}
+
+// The history of an existing topic is stored only by a backfill, without the events of other sources
+// and those that were canceled. A cancel that was a dead letter can be redriven.
+func TestBackfill_ReadsHistoryOfExistingTopic(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	kafka := stream.New(b, 1)
+	_, err := kafka.Admin.CreateTopic(t.Context(), 1, 1, nil, "shop")
+	require.NoError(t, err)
+	record := func(id int, aggregate, eventType, key string) *kgo.Record {
+		value := fmt.Appendf(nil, `{"id":%d,"of":%q,"type":%q}`, id, aggregate, eventType)
+		return &kgo.Record{Topic: "shop", Key: []byte(key), Value: value, Timestamp: time.Now().Add(-time.Minute)}
+	}
+	kafka.Write(record(1, "order", "OrderCreated", "kept"), record(2, "order", "OrderCreated", "gone"), record(3, "order", "Gone", "gone"),
+		record(4, "invoice", "OrderCreated", "other"))
+	spec, err := sources.Parse("shop.yaml", []byte(`{aggregate: order, topic: shop, created_by: OrderCreated, canceled_by: Gone,
+fields: {id: $.id, type: $.type, aggregate: $.of}}`))
+	require.NoError(t, err)
+	_, err = b.store.RegisterSource(t.Context(), spec)
+	require.NoError(t, err)
+	client, err := kgo.NewClient(kgo.SeedBrokers(kafka.Brokers...), kgo.KeepControlRecords())
+	require.NoError(t, err)
+	defer client.Close()
+	billing, err := b.store.Latest(t.Context(), "billing")
+	require.NoError(t, err)
+	n, err := Topic{Client: client, Decoder: kafka.Codec, Store: b.store}.Backfill(t.Context(), billing, time.Time{}, time.Time{})
+	require.NoError(t, err)
+	require.Equal(t, 1, n)
+	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.events WHERE aggregate_id = 'kept'"))
+
+	old, fresh := record(3, "order", "Gone", "gone"), record(5, "order", "Gone", "kept")
+	fresh.Offset, fresh.Timestamp = 4, time.Now().Add(time.Minute)
+	for _, r := range []*kgo.Record{old, fresh} {
+		require.NoError(t, b.store.SaveDeadLetter(t.Context(), inbox.PositionOf(r), inbox.DeadLetter(r, "header id is missing")))
+	}
+	r := Redriver{Pool: b.pool, Store: b.store, Decoder: kafka.Codec}
+	plan, err := r.Preview(t.Context(), Redrive, DeadLetterFilter{})
+	require.NoError(t, err)
+	require.Contains(t, plan.Results[0].Result, "run `ebb cancel order/gone --reason TEXT`")
+	require.Equal(t, "cancels its order", plan.Results[1].Result)
+	_, err = r.Execute(t.Context(), Redrive, plan.ID, by)
+	require.NoError(t, err)
+	require.Equal(t, 5, b.count("SELECT sum(version) FROM ebb.cancel_markers"))
 }

@@ -74,6 +74,12 @@ func subscriptions(ctx context.Context, pool *pgxpool.Pool, set sources.Set) ([]
 		return nil, fmt.Errorf("read subscriptions: %w", err)
 	}
 	subs = append(subs, subscription{Group: names.Group("compensator"), Topic: schemas.TopicCompensation})
+	for _, v := range set.WithCancelGroup() {
+		first := set.FirstWithCancels(v)
+		subs = append(subs, subscription{
+			Group: names.CancelGroup(v.Aggregate), Topic: v.Topic(), Since: &first.AppliedAt, Watermark: sagastore.WatermarkOf(first),
+		})
+	}
 	for _, v := range set.Active() {
 		if since, enabled := set.WebhookSince(v.Aggregate); enabled {
 			subs = append(subs, subscription{Group: names.OutcomeGroup(v.Aggregate), Topic: schemas.TopicSaga, Since: &since})

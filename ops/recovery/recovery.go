@@ -115,6 +115,7 @@ type Recovery struct {
 func Open(ctx context.Context, cfg Config) (*Recovery, error) {
 	client, err := kafkaclient.New(cfg.Identity.Brokers, cfg.Identity.Options,
 		kgo.ClientID("ebb-recover"), kgo.FetchMaxWait(500*time.Millisecond), kgo.KeepControlRecords(),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 	)
 	if err != nil {
 		return nil, fmt.Errorf("create Kafka client: %w", err)

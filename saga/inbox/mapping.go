@@ -40,7 +40,7 @@ func (m Mapping) Meta(ctx context.Context, r *kgo.Record) (Meta, error) {
 // eventMeta is like meta, but recognizes tombstones. A null value with valid metadata is an event
 // without a payload, such as a cancel, except under the event contract, which requires one.
 func (p *parser) eventMeta(ctx context.Context) (Meta, error) {
-	if p.record.Value == nil && (!p.Source.HasFile() || p.Source.Sample) {
+	if p.record.Attrs.IsControl() || p.record.Value == nil && (!p.Source.HasFile() || p.Source.Sample) {
 		return Meta{}, ErrNoEvent
 	}
 	meta, err := p.meta(ctx)

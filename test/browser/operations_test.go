@@ -19,6 +19,7 @@ import (
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
 const crmFile = `destination: crm
@@ -106,8 +107,7 @@ func TestConsole_BulkTasks(t *testing.T) {
 	require.Equal(t, 1, s.effects(id, simulator.CRM, simulator.Do), "nothing was sent")
 }
 
-// The records carry the event ID in a different header than the consumers expect. The console is
-// started with the correct header name.
+// The second record reuses the event ID of the first, so it is sent only if it is redriven.
 func TestDeadLetters_Redrive(t *testing.T) {
 	s := start(t)
 	addresses, ok := s.Addresses()
@@ -122,28 +122,29 @@ func TestDeadLetters_Redrive(t *testing.T) {
 	client, _ := s.Kafka()
 	var event string
 	require.NoError(t, s.DB().QueryRow(t.Context(), "SELECT ebb.uuid7()::text").Scan(&event))
-	require.NoError(t, client.ProduceSync(t.Context(), &kgo.Record{
-		Topic: schemas.TopicOrder, Key: []byte("901"), Value: value,
-		Headers: []kgo.RecordHeader{
-			{Key: "event_id", Value: []byte(event)}, {Key: "eventType", Value: []byte(schemas.EventOrderCreated)},
-			{Key: "aggregateVersion", Value: []byte("1")},
-		},
-	}).FirstErr())
-	console := harness.StartService(t, s.Ebb, "console", "--header-id", "event_id")
+	for _, key := range []string{"901", "902"} {
+		require.NoError(t, client.ProduceSync(t.Context(), &kgo.Record{
+			Topic: schemas.TopicOrder, Key: []byte(key), Value: value, Headers: stream.Headers(event, schemas.EventOrderCreated, 1),
+		}).FirstErr())
+		testkit.Eventually(t, func() (bool, string) {
+			return s.effects("901", simulator.Billing, simulator.Do) == 1, "the first record was not charged"
+		})
+	}
+	console := harness.StartService(t, s.Ebb, "console")
 	b := openTab(t, console.API())
 	b.task("redrive", func() {
 		b.click(`nav a[href="/deadletters"]`)
-		b.waitText("td", "id")
+		b.waitText("td", "already used")
 		b.checkPage("deadletters")
 		b.click(".redrive")
 		b.waitText("h1", "Redrive 1 of 1 record")
 		b.checkPage("redrive")
-		b.fill("input[name=reason]", "header fixed")
+		b.fill("input[name=reason]", "a new order")
 		b.click("#redrive")
 		b.waitText(".empty", "No dead letters")
 	})
 	testkit.Eventually(t, func() (bool, string) {
-		return s.effects("901", simulator.Billing, simulator.Do) == 1, "order 901 was not charged exactly once"
+		return s.effects("901", simulator.Billing, simulator.Do) == 2, "the redriven record was not charged exactly once"
 	})
 }
 

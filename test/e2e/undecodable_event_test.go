@@ -2,6 +2,8 @@ package e2e
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -10,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit/stream"
@@ -31,13 +34,13 @@ undo: none
 
 const feeDue = `{"type":"record","name":"FeeDue","namespace":"shop","fields":[{"name":"orderId","type":"long"},{"name":"amount","type":"long"}]}`
 
-// startFees starts a pipeline that includes the fees destination.
-func startFees(t *testing.T) *stack {
+// startFees starts a pipeline that includes the fees destination, with additional lines in its file.
+func startFees(t *testing.T, lines ...string) *stack {
 	t.Helper()
 	f := chain()
 	s := &stack{t: t, sim: harness.StartSim(t)}
 	files := f.texts()
-	files["fees.yaml"] = fees
+	files["fees.yaml"] = fees + strings.Join(lines, "\n")
 	s.dir = harness.WriteDestinations(t, files)
 	s.ebb = harness.Start(t,
 		harness.Options{Sim: s.sim, Destinations: s.dir, Partitions: 1, Env: []string{"EBB_LOG_LEVEL=debug", "FIELD_TOKEN=" + canary}})
@@ -117,28 +120,27 @@ func TestRetry_SendsEventsAfterSchemaRegistered(t *testing.T) {
 	require.Equal(t, "0", s.text(`SELECT count(*)::text FROM ebb.dead_letters`))
 }
 
-// A record with its ID in an unexpected header becomes a single dead letter shared by all
-// consumers. Given the header name, `ebb redrive` charges each record once, even if it is rerun or
+// A record with its ID in an unexpected header becomes a dead letter.
+// Once a source file names the header, `ebb redrive` charges each record once, even if it is rerun or
 // killed. Records that are still unreadable remain until they are dismissed.
 func TestRedrive_ProcessesDeadLettersOnce(t *testing.T) {
 	t.Parallel()
-	s := startFees(t)
+	s := startFees(t, "aggregate: fee")
+	const topic = "outbox.event.fee"
+	client, _ := s.ebb.Kafka()
+	require.NoError(t, topics.EnsureDefault(t.Context(), client, topic))
 	schema := s.register("fees", feeDue)
 	var list []*kgo.Record
 	for order := 901; order <= 903; order++ {
 		r := feeEvent(order, 1, schema)
-		r.Headers[0].Key = "event_id"
+		r.Topic, r.Headers[0].Key = topic, "event_id"
 		list = append(list, r)
 	}
 	lost := feeEvent(904, 1, schema)
-	lost.Headers[0].Key, lost.Key = "event_id", nil
+	lost.Topic, lost.Headers[0].Key, lost.Key = topic, "event_id", nil
 	s.write(append(list, lost)...)
-	s.awaitCompleted(s.create(), 1)
-	for _, group := range []string{"ebb.fees", "ebb.billing", harness.CompensatorGroup} {
-		s.awaitCaughtUp(group)
-	}
 	letters := func() string { return s.text(`SELECT count(*)::text FROM ebb.dead_letters WHERE resolution = ''`) }
-	require.Equal(t, "4", letters())
+	s.until(func() (bool, string) { return letters() == "4", letters() + " dead letters" })
 
 	out, code := s.run("dlq", "--groups")
 	require.Zero(t, code, out)
@@ -148,10 +150,14 @@ func TestRedrive_ProcessesDeadLettersOnce(t *testing.T) {
 	require.Contains(t, out, "skip")
 	require.Equal(t, "4", letters())
 
-	redrive := []string{"redrive", "--header-id", "event_id", "--yes", "--reason", "custom header name"}
-	out, code = s.run("redrive", "--header-id", "event_id", "--dry-run")
+	file := filepath.Join(t.TempDir(), "fee.yaml")
+	require.NoError(t, os.WriteFile(file, []byte("aggregate: fee\ntopic: "+topic+"\nfields: {id: event_id}\n"), 0o600))
+	out, code = s.run("source", "apply", file)
 	require.Zero(t, code, out)
-	require.Regexp(t, `outbox\.event\.order +3 +redrive +fees`, out)
+	redrive := []string{"redrive", "--yes", "--reason", "custom header name"}
+	out, code = s.run("redrive", "--dry-run")
+	require.Zero(t, code, out)
+	require.Regexp(t, `outbox\.event\.fee +3 +redrive +fees`, out)
 	require.Equal(t, "4", letters())
 	_, code = s.ebb.CLIWith([]string{"EBB_FAILPOINTS=sagastore.redrive.after-commit=kill@2"}, redrive...)
 	require.Equal(t, -1, code, "killed")

@@ -56,7 +56,8 @@ func AddConsole(mux *http.ServeMux, s *service.Session, orders *postgres.Store, 
 // TopicScanner returns a function that reads the topic for events that had no destination.
 func TopicScanner(s *service.Session, log *slog.Logger) bulk.Backfill {
 	return func(ctx context.Context, v *sagastore.Version, from, until time.Time) error {
-		client, err := kafkaclient.New(s.Kafka.Brokers, s.Kafka.Options, kgo.ClientID("ebb-replay"), kgo.KeepControlRecords())
+		client, err := kafkaclient.New(s.Kafka.Brokers, s.Kafka.Options, kgo.ClientID("ebb-replay"), kgo.KeepControlRecords(),
+			kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 		if err != nil {
 			return err
 		}
