@@ -18,6 +18,7 @@ var otherWriters = map[string]string{
 	"operation_items":     "ops/bulk",
 	"plans":               "ops/bulk",
 	"sources":             "sources",
+	"source_setups":       "ops/provision",
 	"services":            "internal/heartbeat",
 	"consumer_lag":        "ops/health",
 	"closed_partitions":   "ops/retention",
