@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/relay"
@@ -22,6 +23,9 @@ import (
 )
 
 func (j *job) check(ctx context.Context) (err error) {
+	if _, err := config.ParseWebhook(j.spec.File, j.spec.Text); err != nil {
+		return reject("%w", err)
+	}
 	var set sources.Set
 	if j.Pool != nil {
 		if set, err = sources.Load(ctx, j.Pool); err != nil {
