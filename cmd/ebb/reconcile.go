@@ -5,13 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/services"
-	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/ops/reconcile"
+	"github.com/ebbline/ebb/saga/inbox"
+	"github.com/ebbline/ebb/schemas"
 )
 
 type reconcileCmd struct {
@@ -20,20 +23,22 @@ type reconcileCmd struct {
 	slotFlag
 	Since  time.Duration `help:"Maximum age of the outbox rows to compare." default:"24h"`
 	Wait   time.Duration `help:"Maximum time to wait for the replication slot to confirm the latest rows." default:"1m"`
-	Outbox []string      `help:"Outbox table that must be compared, even if it is not published." placeholder:"SCHEMA.TABLE"`
+	Source string        `help:"Compare only this source, and exit 1 if it cannot be compared." placeholder:"NAME"`
 	Every  time.Duration `help:"Repeat at this interval and export metrics. Use 0 to run once." default:"0"`
 }
 
 func (reconcileCmd) Help() string {
 	return `Verifies that every committed outbox row has a Kafka record. Lists any missing rows and exits 1, unless Kafka retention
-explains their absence. Run "ebb recover --since TIME" to republish them with their original IDs.
+explains their absence.
 
-All outboxes of the publication are checked. Those without the columns and UUIDv7 IDs of a producer/outbox table are
-listed as not compared, which causes exit code 1 only if --outbox names them.
+Ebb's own outbox and the table of each source are checked, except for rows that predate the source. A source is listed
+as not compared if it is an external topic, deletes its rows, or has a connection string that is not set here. That
+causes exit code 1 only if --source names it.
 
 Examples:
 
   ebb reconcile
+  ebb reconcile --source booking
   ebb reconcile --since 168h --json | jq -r '.missing[].id'
   ebb reconcile --every 5m --since 1h --ops 127.0.0.1:8089`
 }
@@ -54,11 +59,20 @@ func (c *reconcileCmd) Run(e *env) error {
 		return err
 	}
 	defer pool.Close()
+	var decoder inbox.Decoder
+	if len(c.Registry) > 0 {
+		registry, err := e.registryClient(c.connFlags)
+		if err != nil {
+			return cmderr.Usage(err)
+		}
+		defer registry.Close()
+		decoder = schemas.NewCodec(registry)
+	}
 	compare := func(ctx context.Context) (*reconcile.Report, error) {
 		return reconcile.Run(ctx, reconcile.Config{
 			Pool: pool, Brokers: kafka.Brokers, KafkaOptions: kafka.Options, Slot: c.slot(c.connFlags),
-			Outboxes: append(cdc.DefaultTables(), c.Outbox...),
-			Wait:     c.Wait,
+			DSN: c.DSN, Source: c.Source, Decoder: decoder,
+			Wait: c.Wait,
 		}, time.Now().Add(-c.Since))
 	}
 	if c.Every > 0 {
@@ -71,10 +85,31 @@ func (c *reconcileCmd) Run(e *env) error {
 	if err := printOne(e, report, printReconcileReport); err != nil {
 		return err
 	}
-	if n := report.Lost(); n > 0 {
-		return fmt.Errorf("%d rows are missing from Kafka: stop all services, then run `ebb recover --since %s` to republish them", n, c.Since)
+	return c.failure(report)
+}
+
+// failure returns an error for each stream that has lost rows or should have been compared.
+func (c *reconcileCmd) failure(report *reconcile.Report) error {
+	lost := map[string]int{}
+	for _, m := range report.Missing {
+		if !m.Deleted {
+			lost[m.Source]++
+		}
 	}
-	return nil
+	var problems []error
+	for _, source := range slices.Sorted(maps.Keys(lost)) {
+		fix := fmt.Sprintf("run `ebb recover --source %s --since %s`", source, c.Since)
+		if source == "" {
+			fix = fmt.Sprintf("stop all services, then run `ebb recover --since %s`", c.Since)
+		}
+		problems = append(problems, fmt.Errorf("%d rows are missing from Kafka: %s to republish them", lost[source], fix))
+	}
+	for _, s := range report.Skipped {
+		if s.Failed || c.Source != "" {
+			problems = append(problems, fmt.Errorf("source %s was not compared", s.Source))
+		}
+	}
+	return errors.Join(problems...)
 }
 
 // maxPrintedRows is the maximum number of rows to print. It does not apply to --json.
@@ -84,7 +119,7 @@ func printReconcileReport(w io.Writer, c *reconcile.Report) {
 	fmt.Fprintf(w, "%d rows from %s to %s, %d records read\n", c.Rows, formatTime(c.From), formatTime(c.To), c.Records)
 	scope := ""
 	for _, s := range c.Skipped {
-		fmt.Fprintf(w, "outbox %s was not compared: %s\n", s.Table, s.Reason)
+		fmt.Fprintf(w, "source %s was not compared: %s\n", s.Source, s.Reason)
 		scope = " in the compared outboxes"
 	}
 	if len(c.Missing) == 0 {
@@ -97,7 +132,11 @@ func printReconcileReport(w io.Writer, c *reconcile.Report) {
 		if m.Deleted {
 			note = "past Kafka retention"
 		}
-		rows = append(rows, []string{m.ID.String(), m.Table, m.AggregateType + " " + m.AggregateID, m.Type, formatTime(m.CreatedAt), note})
+		written := "unknown"
+		if !m.CreatedAt.IsZero() {
+			written = formatTime(m.CreatedAt)
+		}
+		rows = append(rows, []string{m.ID, m.Table, m.AggregateType + "/" + m.AggregateID, m.Type, written, note})
 	}
 	printTable(w, "missing rows", []string{"ID", "OUTBOX", "AGGREGATE", "TYPE", "WRITTEN", ""}, rows)
 	if more := len(c.Missing) - maxPrintedRows; more > 0 {

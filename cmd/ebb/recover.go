@@ -29,11 +29,12 @@ type recoverCmd struct {
 	connFlags
 	connectFlags
 	slotFlag
+	Source      string        `help:"Recover only this source, while services keep running." placeholder:"NAME"`
 	DryRun      bool          `help:"Report what was lost without changing anything. Some losses are found only while applying." name:"dry-run" xor:"dry"`
 	Reason      string        `help:"Reason to record in the audit log." placeholder:"TEXT"`
 	Since       string        `help:"Republish outbox events since this time, even if no loss is detected: 72h (ago) or a timestamp such as 2026-01-31T09:00:00Z." placeholder:"TIME"`
-	Backfill    []string      `help:"Also send the rows that this outbox had before it was published. They cause calls like new events." placeholder:"SCHEMA.TABLE"`
-	Release     []string      `help:"Send held outbox rows: all of a table in the listed order, or single rows in the order given." placeholder:"SCHEMA.TABLE[:ID]"`
+	Backfill    []string      `help:"Also send the rows that the table had before this source was added. They cause calls like new events." placeholder:"SOURCE"`
+	Release     []string      `help:"Send held outbox rows: all of a source in the listed order, or single rows in the order given." placeholder:"SOURCE[:ID]"`
 	SkipHeld    bool          `help:"Never send the held outbox rows that are not released."`
 	NothingLost bool          `help:"Assert that no commits were lost, as after a planned switchover, so no step is in doubt. Rejected if Kafka shows otherwise." xor:"loss"`
 	AcceptLoss  bool          `help:"Acknowledge the listed losses and let services resume." xor:"loss,dry"`
@@ -50,7 +51,11 @@ Anything that cannot be restored is listed with the affected period, and service
 --accept-loss. Another installation's database, or a copy whose original still has running services, is rejected before
 anything is written.
 
-Outbox rows that predate their table's publication or the retention horizon are not republished. If a row's age or its
+With --source, the command repairs one source after the loss of its slot, publication or topic, or a restore of its
+database. It lists the events that the service has lost, undoes none of them, and keeps the source stopped until you pass
+--accept-loss. Without --source, it also recovers each source that requires it.
+
+Rows that predate their source or the retention horizon are not republished. If a row's age or its
 order within its aggregate is unknown, the row is listed as held, and nothing is republished until you pass --release or
 --skip-held.
 
@@ -66,6 +71,8 @@ Examples:
   ebb recover --reason "disk failure, restored to Monday 09:00"
   ebb recover --accept-loss --reason "reconciled with the payment provider"
   ebb recover --nothing-lost --reason "switchover to the standby in zone b"
+  ebb recover --source booking
+  ebb recover --source booking --release booking:7,booking:4 --skip-held
   ebb recover --connect http://127.0.0.1:8083`
 }
 
@@ -82,20 +89,31 @@ func (c *recoverCmd) Run(e *env) error {
 		return err
 	}
 	defer stop()
-	cdc, err := c.connector(e)
-	if err != nil {
-		return err
-	}
 	s, err := c.session(e)
 	if err != nil {
 		return err
 	}
 	defer s.Close()
-	set, err := sources.Load(e.ctx, s.Pool)
+	cfg, err := c.config(e, s, since)
 	if err != nil {
 		return err
 	}
-	out, err := c.recover(e, s, cdc, c.republishConfig(e, s, set, since))
+	if c.Source != "" {
+		return c.recoverSource(e, cfg)
+	}
+	return c.recoverAll(e, cfg)
+}
+
+func (c *recoverCmd) recoverAll(e *env, cfg recovery.Config) (err error) {
+	if err := cfg.Stream.Validate(cfg.Stream.SourceSpecs()); err != nil {
+		return cmderr.Usage(err)
+	}
+	if cfg.Connect != nil {
+		if cfg.Connector, err = recovery.FindConnector(e.ctx, cfg.Connect, c.Name); err != nil {
+			return err
+		}
+	}
+	out, err := recovery.Run(e.ctx, cfg)
 	if err != nil {
 		return e.dialer(c.connFlags).KafkaError(err)
 	}
@@ -105,7 +123,13 @@ func (c *recoverCmd) Run(e *env) error {
 	if c.DryRun && (out.Reason != "" || len(out.Stream.Reasons) > 0) {
 		return errors.New("recovery is required: rerun the command without --dry-run")
 	}
-	return out.Err()
+	problems := []error{out.Err()}
+	for _, s := range out.Sources {
+		if s.Err() != nil { // Ebb's database is recovered, so the cause must not determine the exit code
+			problems = append(problems, errors.New(s.Err().Error()))
+		}
+	}
+	return errors.Join(problems...)
 }
 
 // startInfra resolves the server addresses. If they belong to an `ebb up` that has exited, it
@@ -130,27 +154,6 @@ func (c *recoverCmd) startInfra(e *env) (stop func(), err error) {
 	return stop, nil
 }
 
-// republishConfig returns the configuration for republishing outbox events to Kafka.
-func (c *recoverCmd) republishConfig(e *env, s *service.Session, set sources.Set, since time.Time) republish.Config {
-	return republish.Config{
-		Pool: s.Pool, Topics: setup.OwnTopics(set, c.partitions(), 0), Since: since,
-		Decisions: republish.Decisions{Backfill: c.Backfill, Release: c.Release, SkipHeld: c.SkipHeld},
-		Relay:     relay.Config{DSN: c.DSN, Slot: c.Slot, Brokers: s.Kafka.Brokers, KafkaOptions: s.Kafka.Options, Logger: e.log},
-	}
-}
-
-// connector returns the Debezium connector, or nil if no Kafka Connect address is set.
-func (c *recoverCmd) connector(e *env) (*recovery.Connector, error) {
-	if c.Connect == "" {
-		return nil, nil
-	}
-	client, err := c.client()
-	if err != nil {
-		return nil, err
-	}
-	return recovery.FindConnector(e.ctx, client, c.Name)
-}
-
 // session opens an operator session with its own application name, so that its connections are not
 // mistaken for a running service.
 func (c *recoverCmd) session(e *env) (*service.Session, error) {
@@ -159,19 +162,31 @@ func (c *recoverCmd) session(e *env) (*service.Session, error) {
 	return e.dialer(w).Session(e.ctx, 4)
 }
 
-func (c *recoverCmd) recover(
-	e *env, s *service.Session, cdc *recovery.Connector, republishConfig republish.Config,
-) (recovery.Result, error) {
-	orders, err := services.RecoveredService(e.ctx, s, e.log)
+func (c *recoverCmd) config(e *env, s *service.Session, since time.Time) (cfg recovery.Config, err error) {
+	set, err := sources.Load(e.ctx, s.Pool)
 	if err != nil {
-		return recovery.Result{}, err
+		return cfg, err
 	}
-	return recovery.Run(e.ctx, recovery.Config{
-		Pool: s.Pool, Store: s.Store, Service: orders, Codec: s.Codec, Identity: c.serviceConfig(e.log).Identity(s.Kafka),
-		Stream: republishConfig, Connector: cdc, DryRun: c.DryRun,
-		InFlight: c.InFlight, NothingLost: c.NothingLost, AcceptLoss: c.AcceptLoss, Takeover: c.Takeover,
-		Sample: postgres.Retention{}, Who: e.operator, Reason: c.Reason, Logger: e.log,
-	})
+	cfg = recovery.Config{
+		Pool: s.Pool, Store: s.Store, Codec: s.Codec, Identity: c.serviceConfig(e.log).Identity(s.Kafka), Sample: postgres.Retention{},
+		DryRun: c.DryRun, InFlight: c.InFlight, NothingLost: c.NothingLost, AcceptLoss: c.AcceptLoss, Takeover: c.Takeover,
+		Who: e.operator, Reason: c.Reason, Logger: e.log,
+		Stream: republish.Config{
+			Pool: s.Pool, Store: s.Store, Decoder: s.Codec, Sources: set, Topics: setup.OwnTopics(set, c.partitions(), 0), Since: since,
+			Decisions: republish.Decisions{Backfill: c.Backfill, Release: c.Release, SkipHeld: c.SkipHeld},
+			Relay:     relay.Config{DSN: c.DSN, Slot: c.Slot, Brokers: s.Kafka.Brokers, KafkaOptions: s.Kafka.Options, Logger: e.log},
+		},
+	}
+	if cfg.Service, err = services.RecoveredService(e.ctx, s, e.log); err != nil {
+		return cfg, err
+	}
+	if cfg.Service != nil {
+		cfg.Stream.SagaGroups = []string{cfg.Service.Group()}
+	}
+	if c.Connect != "" {
+		cfg.Connect, err = c.client()
+	}
+	return cfg, err
 }
 
 func (c *recoverCmd) print(w io.Writer, r recovery.Result) {
@@ -191,6 +206,9 @@ func (c *recoverCmd) print(w io.Writer, r recovery.Result) {
 		fmt.Fprintf(w, "outbox events %s: %d (%s)\n", verb, r.Stream.Events, since)
 	}
 	printConnectorState(w, r)
+	for _, s := range r.Sources {
+		c.printSource(w, s)
+	}
 }
 
 func printConnectorState(w io.Writer, r recovery.Result) {

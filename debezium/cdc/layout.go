@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -65,8 +66,9 @@ func (l Layout) Limitations() (out []string) {
 			"change its type to timestamptz")
 	}
 	if !l.Versioned() {
-		out = append(out, "no version column: events are ordered by Kafka offset, so a late event or added partitions can require operator action; "+
-			"add `version bigint`, increasing per aggregate, and map it as fields.version")
+		out = append(out,
+			"no version column: events are ordered by Kafka offset, so a late event or added partitions can require operator action; "+
+				"add `version bigint`, increasing per aggregate, and map it as fields.version")
 	}
 	return out
 }
@@ -81,3 +83,6 @@ func columnOf(spec *sources.Spec, f sources.Field) string {
 func RowKeySQL(spec *sources.Spec) string {
 	return fmt.Sprintf("sha256(convert_to(concat_ws('/', %s, %s), 'UTF8'))", columnOf(spec, spec.Fields.ID), columnOf(spec, spec.Fields.Key))
 }
+
+// MaxZoneOffset bounds the error of a time that was written in an unknown time zone.
+const MaxZoneOffset = 26 * time.Hour

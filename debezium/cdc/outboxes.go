@@ -30,8 +30,7 @@ type Outbox struct {
 	// Gap is the loss that an unfinished recovery has recorded.
 	Gap Gap
 
-	recorded bool
-	current  placement
+	current placement
 }
 
 // Gap describes why a source's topic may lack rows. The zero value means that there is none.
@@ -43,6 +42,9 @@ type Gap struct {
 	Unbounded bool
 }
 
+// MovedReason describes a table whose server has changed or lost commits.
+const MovedReason = "its database was restored, failed over or replaced"
+
 // placement identifies where a table is published. OIDs are zero for missing objects.
 type placement struct {
 	server                  string
@@ -52,7 +54,8 @@ type placement struct {
 // Adding a table to a publication creates a pg_publication_rel row, so its OID identifies one
 // uninterrupted membership. A table that is published implicitly has only its own OID. The timeline
 // is taken from the WAL, because the control file lags after a promotion.
-var placementSQL = `SELECT concat_ws('/', (SELECT system_identifier FROM pg_control_system()), left(pg_walfile_name(pg_current_wal_lsn()), 8),
+var placementSQL = `SELECT concat_ws('/', (SELECT system_identifier
+	FROM pg_control_system()), left(pg_walfile_name(pg_current_wal_lsn()), 8),
 		(SELECT oid FROM pg_database WHERE datname = current_database())),
 	coalesce(p.oid, 0), coalesce((SELECT oid FROM pg_publication_rel WHERE prpubid = p.oid AND prrelid = c.oid),
 		(SELECT c.oid FROM pg_publication_tables WHERE pubname = p.pubname AND schemaname || '.' || tablename = $2), 0)
@@ -65,7 +68,8 @@ func ReadOutbox(ctx context.Context, ebb, conn pgsession.Database, spec *sources
 		return o, err
 	}
 	now := &o.current
-	err = conn.QueryRow(ctx, placementSQL, spec.Stream(slot).Publication, spec.Outbox.Table).Scan(&now.server, &now.publication, &now.membership)
+	err = conn.QueryRow(ctx, placementSQL, spec.Stream(slot).Publication, spec.Outbox.Table).Scan(&now.server,
+		&now.publication, &now.membership)
 	if err != nil {
 		return o, fmt.Errorf("read publication of %s: %w", spec.Outbox.Table, err)
 	}
@@ -75,10 +79,11 @@ func ReadOutbox(ctx context.Context, ebb, conn pgsession.Database, spec *sources
 	err = ebb.QueryRow(ctx, `SELECT name, row_key, server, publication, membership, started_at, gap, restored, unbounded
 		FROM ebb.outboxes WHERE aggregate = $1`, spec.Aggregate).
 		Scan(&table, &rowKey, &was.server, &was.publication, &was.membership, &start, &o.Gap.Reason, &o.Gap.Restored, &o.Gap.Unbounded)
-	if o.recorded = err == nil; errors.Is(err, pgx.ErrNoRows) {
-		was = *now
-	} else if err != nil {
+	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
 		return o, fmt.Errorf("read record of source %s: %w", spec.Aggregate, err)
+	}
+	if was.server == "" { // there is no record, or only a gap
+		was = *now
 	}
 	o.Interrupted = now.membership == 0 || now.membership != was.membership
 	o.Moved, o.PublicationReplaced = now.server != was.server, now.publication != was.publication
@@ -88,6 +93,9 @@ func ReadOutbox(ctx context.Context, ebb, conn pgsession.Database, spec *sources
 	return o, nil
 }
 
+// HasPublication reports whether the source's publication exists.
+func (o Outbox) HasPublication() bool { return o.current.publication != 0 }
+
 // Problem returns why the source requires a recovery, or "". It does not check the slot.
 func (o Outbox) Problem() string {
 	switch table := o.Spec.Outbox.Table; {
@@ -96,7 +104,7 @@ func (o Outbox) Problem() string {
 	case o.Gap.Reason != "":
 		return o.Gap.Reason
 	case o.Moved:
-		return "its database was restored, failed over or replaced"
+		return MovedReason
 	case o.Interrupted:
 		return "table " + table + " left its publication"
 	}
@@ -159,6 +167,24 @@ func RecordGap(ctx context.Context, ebb Writer, aggregate string, gap Gap) error
 		aggregate, gap.Reason, gap.Restored, gap.Unbounded)
 	if err != nil {
 		return fmt.Errorf("record gap of source %s: %w", aggregate, err)
+	}
+	return nil
+}
+
+// ReadGap returns the gap that RecordGap has recorded for a source, if any.
+func ReadGap(ctx context.Context, ebb pgsession.Database, aggregate string) (gap Gap, err error) {
+	err = ebb.QueryRow(ctx, "SELECT gap, restored, unbounded FROM ebb.outboxes WHERE aggregate = $1", aggregate).
+		Scan(&gap.Reason, &gap.Restored, &gap.Unbounded)
+	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
+		return gap, fmt.Errorf("read gap of source %s: %w", aggregate, err)
+	}
+	return gap, nil
+}
+
+// CloseGap clears the gap of a source that has no table.
+func CloseGap(ctx context.Context, ebb Writer, aggregate string) error {
+	if _, err := ebb.Exec(ctx, "DELETE FROM ebb.outboxes WHERE aggregate = $1", aggregate); err != nil {
+		return fmt.Errorf("close gap of source %s: %w", aggregate, err)
 	}
 	return nil
 }

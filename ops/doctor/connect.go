@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -132,11 +131,6 @@ func (d *Doctor) checkConnectorConfig(ctx context.Context) ([]Finding, error) {
 		return nil, err
 	}
 	want := connector.Config{Prefix: have["topic.prefix"], Slot: d.cfg.Slot, Tables: d.cfg.Tables}
-	if d.conn != nil {
-		if want.Tables, err = cdc.PublishedTables(ctx, d.conn, cdc.DefaultPublication); err != nil {
-			return nil, err
-		}
-	}
 	var out []Finding
 	for _, ch := range want.UnsafeOptions(have) {
 		out = append(out, Finding{Level: Error,

@@ -4,27 +4,33 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/saga/inbox"
 )
 
-// Config configures a comparison. Pool, Brokers, Slot and Outboxes are required.
+// Config configures a comparison. Pool and Brokers are required.
 type Config struct {
+	// Pool and DSN address Ebb's database. DSN is used for the sources whose table is there.
 	Pool         *pgxpool.Pool
+	DSN          string
 	Brokers      []string
 	KafkaOptions []kgo.Opt
-	// Slot is the replication slot that must have confirmed the rows.
+	// Slot is the replication slot of Ebb's own stream.
 	Slot string
-	// Outboxes lists the tables that must be compared, as schema.table. The other outboxes of the
-	// publication are compared if possible, and otherwise listed in Report.Skipped.
-	Outboxes []string
+	// Source limits the comparison to one source. By default, Ebb's outbox and all sources are compared.
+	Source string
+	// Decoder reads the fields that a source maps into its payload.
+	Decoder inbox.Decoder
 	// Wait is how long to wait for the slot to confirm the rows. It defaults to 1 minute.
 	Wait time.Duration
 	// MaxRows limits the number of rows held in memory. It defaults to 5 million.
 	MaxRows int
+
+	outboxes []string // tables of Ebb's own stream to compare
 }
 
 // validate validates the configuration and returns it with defaults applied.
@@ -38,11 +44,6 @@ func (c Config) validate() (Config, error) {
 	}
 	report(c.Pool == nil, "missing Pool")
 	report(len(c.Brokers) == 0, "missing Brokers")
-	report(len(c.Outboxes) == 0, "missing Outboxes")
-	for _, table := range c.Outboxes {
-		schema, name, ok := strings.Cut(table, ".")
-		report(!ok || schema == "" || name == "" || strings.Contains(name, "."), fmt.Sprintf("table %q is not of the form schema.table", table))
-	}
 	if len(problems) > 0 {
 		return c, fmt.Errorf("reconcile: %w", errors.Join(problems...))
 	}

@@ -13,6 +13,9 @@
 // UUIDv7 timestamp, which comes from the database's clock. Records are matched only by their "id"
 // header.
 //
+// A source's rows and records are both read through its mapping, and matched by event ID and aggregate
+// ID. Rows without a time are always compared, and rows that predate the source never are.
+//
 // # Deleted records
 //
 // Rows older than a topic's retention cannot be distinguished from lost ones, so they are reported

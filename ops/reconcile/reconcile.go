@@ -15,21 +15,26 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/internal/kafkaclient"
+	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/kafka/topicread"
 	"github.com/ebbline/ebb/kafka/topics"
+	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
 )
 
 // Missing is a committed row without a record.
 type Missing struct {
+	// Source is empty for Ebb's own outbox and the sample's.
+	Source        string    `json:"source,omitempty"`
 	Table         string    `json:"table"`
-	ID            uuid.UUID `json:"id"`
+	ID            string    `json:"id"`
 	AggregateType string    `json:"aggregateType"`
 	AggregateID   string    `json:"aggregateId"`
 	Type          string    `json:"type"`
 	Version       int64     `json:"version"`
-	CreatedAt     time.Time `json:"createdAt"`
+	CreatedAt     time.Time `json:"createdAt,omitzero"`
 	// Deleted reports whether the row predates the topic's retained records, in which case its
 	// record may have been deleted.
 	Deleted bool `json:"deleted,omitempty"`
@@ -42,13 +47,13 @@ type Report struct {
 	Rows    int       `json:"rows"`
 	Records int       `json:"records"` // records read
 	Copies  int       `json:"copies"`  // duplicate records
-	Missing []Missing `json:"missing"` // oldest first
+	Missing []Missing `json:"missing"` // oldest first within each stream
 	Skipped []Skipped `json:"skipped"`
 }
 
 // row is the in-memory state of an outbox row.
 type row struct {
-	table int16 // index in Config.Outboxes
+	table int16 // index in Config.outboxes
 	seen  bool  // its record was read
 }
 
@@ -60,37 +65,63 @@ type window struct {
 	behind   string // WAL position after all rows
 }
 
-// Run compares the rows created since from with Kafka. It may return a *SlotBehindError,
-// *NoSlotError or *TooManyRowsError.
+// Run compares the rows created since from with Kafka. It may return sagastore.ErrNoSource, or for Ebb's own
+// stream a *SlotBehindError, *NoSlotError or *TooManyRowsError. A source that cannot be compared is
+// listed in Report.Skipped.
 func Run(ctx context.Context, cfg Config, from time.Time) (*Report, error) {
 	cfg, err := cfg.validate()
 	if err != nil {
 		return nil, err
 	}
-	var skipped []Skipped
-	if cfg.Outboxes, skipped, err = cfg.tables(ctx, from); err != nil {
-		return nil, err
-	}
-	w, err := cfg.read(ctx, from)
+	set, err := sources.Load(ctx, cfg.Pool)
 	if err != nil {
 		return nil, err
 	}
-	if err := cfg.confirmed(ctx, w.behind); err != nil {
-		return nil, err
+	selected := slices.DeleteFunc(set.Active(), func(v *sources.Version) bool { return cfg.Source != "" && v.Aggregate != cfg.Source })
+	switch {
+	case cfg.Source == "":
+		cfg.outboxes = cdc.OwnTables(set)
+	case len(selected) == 0:
+		return nil, fmt.Errorf("%w: %s", sagastore.ErrNoSource, cfg.Source)
+	case selected[0].Sample:
+		cfg.outboxes = []string{selected[0].Outbox.Table}
 	}
-	report := &Report{From: w.from, To: w.to, Rows: len(w.rows), Missing: []Missing{}, Skipped: skipped}
-	kept, err := cfg.scan(ctx, w, report)
+	report := &Report{From: from.UTC(), To: time.Now().UTC(), Missing: []Missing{}, Skipped: []Skipped{}}
+	if len(cfg.outboxes) > 0 {
+		if err := cfg.compareOwn(ctx, report); err != nil {
+			return nil, err
+		}
+	}
+	for _, v := range selected {
+		if !v.Sample {
+			cfg.addSource(ctx, v.Spec, report)
+		}
+	}
+	return report, ctx.Err()
+}
+
+// compareOwn compares the outboxes of Ebb's own stream, whose IDs contain their time.
+func (c Config) compareOwn(ctx context.Context, report *Report) error {
+	w, err := c.read(ctx, report.From)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return report, cfg.describe(ctx, w, kept, report)
+	if err := c.confirmed(ctx, c.Pool, c.Slot, w.behind); err != nil {
+		return err
+	}
+	report.To, report.Rows = w.to, len(w.rows)
+	kept, err := c.scan(ctx, w, report)
+	if err != nil {
+		return err
+	}
+	return c.describe(ctx, w, kept, report)
 }
 
 // read reads the rows of all outboxes in one snapshot, and the WAL position after them.
 func (c Config) read(ctx context.Context, from time.Time) (*window, error) {
 	w := &window{from: from.UTC(), rows: map[uuid.UUID]row{}, topics: map[string]bool{}}
 	err := pgx.BeginTxFunc(ctx, c.Pool, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
-		for i, table := range c.Outboxes {
+		for i, table := range c.outboxes {
 			rows, err := tx.Query(ctx, "SELECT id, aggregatetype FROM "+quote(table)+" WHERE id >= $1", lowestID(w.from))
 			if err != nil {
 				return err
@@ -121,19 +152,19 @@ func (c Config) read(ctx context.Context, from time.Time) (*window, error) {
 }
 
 // confirmed waits until the slot has confirmed the position.
-func (c Config) confirmed(ctx context.Context, lsn string) error {
+func (c Config) confirmed(ctx context.Context, db pgsession.Database, slot, lsn string) error {
 	limit := time.NewTimer(c.Wait)
 	defer limit.Stop()
 	for pause := 10 * time.Millisecond; ; pause = min(2*pause, time.Second) {
 		var passed bool
-		err := c.Pool.QueryRow(ctx, "SELECT coalesce(confirmed_flush_lsn >= $2::text::pg_lsn, "+
+		err := db.QueryRow(ctx, "SELECT coalesce(confirmed_flush_lsn >= $2::text::pg_lsn, "+
 			"false) FROM pg_replication_slots WHERE slot_name = $1 AND database = current_database()",
-			c.Slot, lsn).Scan(&passed)
+			slot, lsn).Scan(&passed)
 		switch {
 		case errors.Is(err, pgx.ErrNoRows):
-			return &NoSlotError{c.Slot}
+			return &NoSlotError{slot}
 		case err != nil:
-			return fmt.Errorf("read slot %s: %w", c.Slot, err)
+			return fmt.Errorf("read slot %s: %w", slot, err)
 		case passed:
 			return nil
 		}
@@ -141,7 +172,7 @@ func (c Config) confirmed(ctx context.Context, lsn string) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-limit.C:
-			return &SlotBehindError{c.Slot, c.Wait}
+			return &SlotBehindError{slot, c.Wait}
 		case <-time.After(pause):
 		}
 	}
@@ -157,12 +188,9 @@ func (c Config) scan(ctx context.Context, w *window, report *Report) (map[string
 	if len(w.topics) == 0 {
 		return nil, nil
 	}
-	client, err := kafkaclient.New(c.Brokers, c.KafkaOptions,
-		kgo.ClientID("ebb-reconcile"), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(),
-		kgo.ConsumeResetOffset(kgo.NoResetOffset()),
-	)
+	client, err := c.client()
 	if err != nil {
-		return nil, fmt.Errorf("create Kafka client: %w", err)
+		return nil, err
 	}
 	defer client.Close()
 	names := slices.Collect(maps.Keys(w.topics))
@@ -211,19 +239,20 @@ func retainedSince(ctx context.Context, admin *kadm.Client, names []string) (map
 
 // describe adds the details of the missing rows to the report.
 func (c Config) describe(ctx context.Context, w *window, kept map[string]time.Time, report *Report) error {
-	lost := make([][][16]byte, len(c.Outboxes))
+	lost := make([][][16]byte, len(c.outboxes))
 	for id, row := range w.rows {
 		if !row.seen {
 			lost[row.table] = append(lost[row.table], id)
 		}
 	}
-	for i, table := range c.Outboxes {
-		rows, err := c.Pool.Query(ctx, `SELECT id, aggregatetype, aggregateid, type, version, created_at FROM `+quote(table)+` WHERE id = ANY($1)`, lost[i])
+	for i, table := range c.outboxes {
+		rows, err := c.Pool.Query(ctx,
+			`SELECT id::text, aggregatetype, aggregateid, type, version, created_at FROM `+quote(table)+` WHERE id = ANY($1)`, lost[i])
 		if err != nil {
 			return fmt.Errorf("read missing rows: %w", err)
 		}
 		m := Missing{Table: table}
-		_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&m.ID), &m.AggregateType, &m.AggregateID, &m.Type, &m.Version, &m.CreatedAt},
+		_, err = pgx.ForEachRow(rows, []any{&m.ID, &m.AggregateType, &m.AggregateID, &m.Type, &m.Version, &m.CreatedAt},
 			func() error {
 				m.Deleted = m.CreatedAt.Before(kept[schemas.TopicPrefix+m.AggregateType])
 				report.Missing = append(report.Missing, m)
@@ -233,7 +262,7 @@ func (c Config) describe(ctx context.Context, w *window, kept map[string]time.Ti
 			return fmt.Errorf("read missing rows: %w", err)
 		}
 	}
-	slices.SortFunc(report.Missing, func(a, b Missing) int { return strings.Compare(a.ID.String(), b.ID.String()) })
+	slices.SortFunc(report.Missing, func(a, b Missing) int { return strings.Compare(a.ID, b.ID) })
 	return nil
 }
 

@@ -51,7 +51,7 @@ func setup(t *testing.T) *bundle {
 	t.Cleanup(b.client.Close)
 	b.relay = relay.Config{DSN: dsn, Slot: slot, Brokers: brokers, Logger: slog.New(slog.DiscardHandler)}
 	b.cfg = reconcile.Config{
-		Pool: b.pool, Brokers: brokers, Slot: slot, Outboxes: []string{"orders.outbox", "ebb.outbox"},
+		Pool: b.pool, Brokers: brokers, Slot: slot, DSN: dsn,
 		Wait: time.Minute,
 	}
 	return b
@@ -118,7 +118,7 @@ func (b *bundle) run() *reconcile.Report {
 
 func missingIDs(missing []reconcile.Missing) (out []uuid.UUID) {
 	for _, m := range missing {
-		out = append(out, m.ID)
+		out = append(out, uuid.MustParse(m.ID))
 	}
 	return out
 }
@@ -205,8 +205,8 @@ func TestRun_RejectsOversizedWindow(t *testing.T) {
 	_, err := reconcile.Run(t.Context(), b.cfg, b.from)
 	var many *reconcile.TooManyRowsError
 	require.ErrorAs(t, err, &many)
-	_, err = reconcile.Run(t.Context(), reconcile.Config{Outboxes: []string{"x"}}, b.from)
-	for _, want := range []string{"missing Pool", "missing Brokers", `"x" is not`} {
+	_, err = reconcile.Run(t.Context(), reconcile.Config{}, b.from)
+	for _, want := range []string{"missing Pool", "missing Brokers"} {
 		require.ErrorContains(t, err, want)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/names"
@@ -38,6 +39,8 @@ type Config struct {
 	Stream republish.Config
 	// Connector is nil if only the relay streams.
 	Connector *Connector
+	// Connect is the client for the connectors of sources. It is nil if only the relay streams.
+	Connect *connector.Client
 	// DryRun makes Run report what was lost without changing anything.
 	DryRun bool
 	// InFlight is how long a request that was sent may still take effect.
@@ -243,7 +246,9 @@ func (r *Recovery) restore(ctx context.Context, out *Report, id *dbidentity.Iden
 		name string
 		run  func(ctx context.Context, out *Report, id *dbidentity.Identity) error
 	}{
-		{"stream", func(ctx context.Context, _ *Report, _ *dbidentity.Identity) error { return r.restoreStream(ctx) }},
+		{"stream", func(ctx context.Context, _ *Report, id *dbidentity.Identity) error {
+			return r.restoreStream(ctx, !id.From.IsZero())
+		}},
 		{"ids", r.advanceSequences}, {"orders", r.rebuildService}, {"destinations", r.restoreDestinations},
 		{"sagas", r.restoreSagas}, {"decisions", r.restoreDecisions},
 		{"results", r.restoreResults}, {"groups", r.resetGroups},
@@ -329,7 +334,7 @@ func (r *Recovery) advanceSequences(ctx context.Context, out *Report, id *dbiden
 			return err
 		}
 	}
-	return r.skipEventIDs(ctx, out, gap)
+	return nil
 }
 
 // resetGroups makes the consumer groups resume from the offsets in the database.

@@ -14,17 +14,20 @@ type Result struct {
 	*Report
 	Stream    *republish.Loss `json:"stream"`
 	Connector *Connector      `json:"connector,omitempty"`
+	// Sources lists the sources that required a recovery or could not be checked.
+	Sources []*SourceResult `json:"sources"`
 }
 
-// Run restores the database and the change stream, or only inspects them if cfg.DryRun is set.
-// Losses that cannot be restored are reported by the result's Err method.
+// Run restores the database, the change stream and then the sources that require it, or only inspects
+// them if cfg.DryRun is set. Losses that cannot be restored are reported by the Err methods of the
+// result and its sources.
 func Run(ctx context.Context, cfg Config) (Result, error) {
 	r, err := Open(ctx, cfg)
 	if err != nil {
 		return Result{}, err
 	}
 	defer r.Close()
-	out := Result{Stream: &r.streamLoss, Connector: cfg.Connector}
+	out := Result{Stream: &r.streamLoss, Connector: cfg.Connector, Sources: []*SourceResult{}}
 	if err := r.CheckOwner(ctx); err != nil {
 		if _, ok := errors.AsType[*dbidentity.RejectedError](err); ok {
 			err = fmt.Errorf("%w. Nothing was changed. To permanently fence off the other database, pass --takeover", err)
@@ -34,19 +37,31 @@ func Run(ctx context.Context, cfg Config) (Result, error) {
 	if r.streamLoss, err = cfg.Connector.find(ctx, cfg.Stream); err != nil {
 		return out, err
 	}
-	if cfg.DryRun {
-		if err := republish.Preview(ctx, cfg.Stream, out.Stream); err != nil {
-			return out, err
-		}
-		out.Report, err = r.Inspect(ctx)
+	if out.Report, err = r.run(ctx); err != nil || !cfg.DryRun && out.Err() != nil {
 		return out, err
 	}
-	if out.Report, err = r.Apply(ctx); err == nil && out.Reason == "" && len(out.Stream.Reasons) > 0 {
-		err = r.restoreStream(ctx) // only the stream needs recovery
+	out.Sources, err = r.recoverSources(ctx)
+	return out, err
+}
+
+func (r *Recovery) run(ctx context.Context) (*Report, error) {
+	if r.cfg.DryRun {
+		if err := republish.Preview(ctx, r.cfg.Stream, &r.streamLoss); err != nil {
+			return nil, err
+		}
+		return r.Inspect(ctx)
+	}
+	out, err := r.Apply(ctx)
+	if err == nil && out.Reason == "" && len(r.streamLoss.Reasons) > 0 {
+		err = r.restoreStream(ctx, false) // only the stream needs recovery
 	}
 	return out, err
 }
 
-func (r *Recovery) restoreStream(ctx context.Context) error {
+// restoreStream restores Ebb's own stream. restored reports whether the database has lost commits.
+func (r *Recovery) restoreStream(ctx context.Context, restored bool) error {
+	if err := republish.MarkSources(ctx, r.cfg.Stream, restored); err != nil {
+		return err
+	}
 	return r.cfg.Connector.restore(ctx, r.cfg.Stream, &r.streamLoss)
 }

@@ -10,6 +10,15 @@
 // duplicates. Per-aggregate order is preserved, because nothing streams from the slot during a run.
 // A killed run is repeated from the start.
 //
-// A service's outbox can also have rows that must not be sent, or whose order is unknown. Each such
-// table gets a [Plan], and a run sends nothing while a plan has held rows.
+// # Sources
+//
+// Each source other than the sample has its own stream, which a [Source] recovers while services run:
+//
+//	record   the gap in Ebb's database; this stops the stream and survives a killed run
+//	renew    the topic, the publication and the slot
+//	compare  the table with the stored events and the topic
+//	resend   the rows that the [Plan] selects
+//	resume   by clearing the gap
+//
+// A run stops before resending while rows are held or losses have not been accepted.
 package republish

@@ -12,7 +12,6 @@ import (
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/ops/traces"
-	"github.com/ebbline/ebb/producer/outcome"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -20,7 +19,7 @@ import (
 // resetOffsets deletes the consumer offsets of lost topics, so that they are read from the start.
 // It deletes them from Kafka first, because an offset that exists only in Kafka would look like a
 // database restore.
-func resetOffsets(ctx context.Context, cfg Config) error {
+func resetOffsets(ctx context.Context, cfg Config, include func(topic string) bool) error {
 	client, err := kafkaclient.New(cfg.Relay.Brokers, cfg.Relay.KafkaOptions)
 	if err != nil {
 		return fmt.Errorf("create Kafka client: %w", err)
@@ -43,7 +42,7 @@ func resetOffsets(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return fmt.Errorf("read stored offsets: %w", err)
 	}
-	if len(stored) == 0 {
+	if stored = slices.DeleteFunc(stored, func(o offset) bool { return !include(o.Topic) }); len(stored) == 0 {
 		return nil
 	}
 	var read, lost, groups []string
@@ -60,12 +59,15 @@ func resetOffsets(ctx context.Context, cfg Config) error {
 			lost, groups = append(lost, o.Topic), append(groups, o.Reader)
 		}
 	}
+	if len(lost) == 0 {
+		return nil
+	}
 	if slices.Contains(lost, schemas.TopicSaga) {
-		groups = append(groups, outcome.Group, traces.Group)
+		groups = append(append(groups, cfg.SagaGroups...), traces.Group)
 	}
 	slices.Sort(groups)
 	if err := groupconsumer.Delete(ctx, admin, slices.Compact(groups)...); err != nil {
-		return err
+		return fmt.Errorf("%w; stop its consumers and repeat the command", err)
 	}
 	return sagastore.DeleteOffsets(ctx, cfg.Pool, lost)
 }

@@ -24,7 +24,7 @@ type Decisions struct {
 
 // Plan describes what a recovery does with the rows of a source's table.
 type Plan struct {
-	// New counts the republished rows that Ebb has no record of. Only these can start sagas.
+	// New counts the republished rows that Ebb has no record of and that can cause calls.
 	New int `json:"new"`
 	// Prior, Expired and Skipped count the rows that are not sent because they predate the
 	// source, predate the retention horizon, or were skipped by an operator.
@@ -35,6 +35,7 @@ type Plan struct {
 	Held []HeldRow `json:"held"`
 
 	outbox  cdc.Outbox
+	horizon time.Time
 	send    []relay.SelectedRow
 	skipped [][]byte             // keys of the rows skipped by this recovery
 	latest  map[string]time.Time // time of each aggregate's last sent row
@@ -51,7 +52,7 @@ type HeldRow struct {
 // newPlan decides on a table's rows. If one new row of an aggregate is in doubt, all of them are
 // held, so that none overtakes another.
 func newPlan(o cdc.Outbox, rows []row, horizon time.Time, d Decisions) (Plan, error) {
-	p := Plan{Held: []HeldRow{}, outbox: o, latest: map[string]time.Time{}}
+	p := Plan{Held: []HeldRow{}, outbox: o, horizon: horizon, latest: map[string]time.Time{}}
 	if err := d.checkReleased(o, rows); err != nil {
 		return p, err
 	}
@@ -127,8 +128,10 @@ func (p *Plan) add(r row) {
 		selected.Time = previous
 	}
 	p.latest[r.AggregateID] = selected.Time
-	p.send = append(p.send, selected)
-	if !r.stored {
+	if !r.published {
+		p.send = append(p.send, selected)
+	}
+	if !r.stored && !r.ignored {
 		p.New++
 	}
 }
@@ -140,10 +143,13 @@ func findDoubts(o cdc.Outbox, rows []row, horizon time.Time) map[string]string {
 		name := r.AggregateID
 		prev, several := last[name]
 		if r.stored {
-			// The earlier row is being backfilled, or the table was added back before the recovery.
-			if several && (prev.Prior || o.Interrupted) && !o.Versioned() {
+			// The earlier row is being backfilled, or the stream continued after the gap.
+			if several && (prev.Prior || o.Gap.Unbounded) && !o.Versioned() {
 				doubts[name] = cmp.Or(doubts[name], "a later event of the aggregate has been processed")
 			}
+			continue
+		}
+		if r.ignored && !o.Start.IsZero() { // causes no call in any order
 			continue
 		}
 		last[name] = r

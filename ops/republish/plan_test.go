@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/ops/reconcile"
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -27,9 +28,11 @@ type testRow struct {
 
 func rowsOf(rows []testRow) (out []row) {
 	for _, r := range rows {
-		out = append(out, row{stored: r.stored, storedAt: r.storedAt, Row: cdc.Row{
-			Key: []byte(r.id), ID: r.id, AggregateID: r.aggregate, Version: r.version, Time: r.at, Prior: r.prior, Skipped: r.skipped,
-		}})
+		event := reconcile.Event{Identity: reconcile.Identity{AggregateID: r.aggregate}, ID: r.id, Version: r.version, Time: r.at}
+		out = append(out, row{
+			Row:    reconcile.Row{Event: event, Key: []byte(r.id), Prior: r.prior, Skipped: r.skipped},
+			stored: r.stored, storedAt: r.storedAt,
+		})
 	}
 	return out
 }
@@ -42,7 +45,7 @@ func TestNewPlan(t *testing.T) {
 	}
 	plain, serial, timed, zoneless := table("uuid", ""), table("int8", ""), table("uuid", "timestamptz"), table("uuid", "timestamp")
 	manual, readded := serial, serial
-	manual.Start, readded.Interrupted = time.Time{}, true
+	manual.Start, readded.Gap.Unbounded = time.Time{}, true
 	three := []testRow{{id: "1"}, {id: "2"}, {id: "3"}}
 	for name, c := range map[string]struct {
 		outbox     cdc.Outbox
@@ -56,18 +59,22 @@ func TestNewPlan(t *testing.T) {
 			outbox: timed, rows: []testRow{{id: "1", prior: true, at: day(1)}, {id: "2", skipped: true}}, horizon: day(10),
 			decisions: Decisions{Backfill: []string{"shop"}}, sent: "1",
 		},
-		"past retention":           {outbox: timed, rows: []testRow{{id: "1", at: day(9)}, {id: "2", at: day(11)}}, horizon: day(10), sent: "2"},
-		"unknown zone":             {outbox: zoneless, rows: []testRow{{id: "1", at: day(8)}, {id: "2", at: day(11)}}, horizon: day(10), held: "2"},
+		"past retention": {outbox: timed, rows: []testRow{{id: "1", at: day(9)}, {id: "2", at: day(11)}}, horizon: day(10), sent: "2"},
+		"unknown zone": {
+			outbox: zoneless, rows: []testRow{{id: "1", at: day(8)}, {id: "2", at: day(11)}}, horizon: day(10), held: "2",
+		},
 		"no time, nothing purged":  {outbox: serial, rows: three, horizon: day(4), sent: "123"},
 		"no time, possibly purged": {outbox: serial, rows: []testRow{{id: "1", stored: true}, {id: "2"}}, horizon: day(10), sent: "1", held: "2"},
 		"published manually":       {outbox: manual, rows: three, held: "123"},
 		"no order":                 {outbox: plain, rows: []testRow{{id: "1"}, {id: "2", aggregate: "b"}, {id: "3"}}, sent: "2", held: "13"},
 		"equal times":              {outbox: timed, rows: []testRow{{id: "1", at: day(6)}, {id: "2", at: day(6)}}, held: "12"},
-		"IDs contradict times":     {outbox: table("int8", "timestamptz"), rows: []testRow{{id: "2", at: day(6)}, {id: "1", at: day(7)}}, held: "21"},
-		"versions":                 {outbox: plain, rows: []testRow{{id: "2", version: 1}, {id: "1", version: 2}}, sent: "21"},
-		"overtaken":                {outbox: readded, rows: []testRow{{id: "1"}, {id: "2", stored: true}}, sent: "2", held: "1"},
-		"release table":            {outbox: plain, rows: three, decisions: Decisions{Release: []string{"shop"}}, sent: "123"},
-		"release one row":          {outbox: plain, rows: three, decisions: Decisions{Release: []string{"shop:2"}}, sent: "2", held: "13"},
+		"IDs contradict times": {
+			outbox: table("int8", "timestamptz"), rows: []testRow{{id: "2", at: day(6)}, {id: "1", at: day(7)}}, held: "21",
+		},
+		"versions":        {outbox: plain, rows: []testRow{{id: "2", version: 1}, {id: "1", version: 2}}, sent: "21"},
+		"overtaken":       {outbox: readded, rows: []testRow{{id: "1"}, {id: "2", stored: true}}, sent: "2", held: "1"},
+		"release table":   {outbox: plain, rows: three, decisions: Decisions{Release: []string{"shop"}}, sent: "123"},
+		"release one row": {outbox: plain, rows: three, decisions: Decisions{Release: []string{"shop:2"}}, sent: "2", held: "13"},
 		"backfill after a processed event": {
 			outbox: serial, rows: []testRow{{id: "1", prior: true}, {id: "2", stored: true}},
 			decisions: Decisions{Backfill: []string{"shop"}}, sent: "2", held: "1",
@@ -95,7 +102,8 @@ func TestNewPlan(t *testing.T) {
 
 func TestNewPlan_RejectsUnknownRelease(t *testing.T) {
 	t.Parallel()
-	_, err := newPlan(outbox(time.Time{}, "int8", ""), rowsOf([]testRow{{id: "1"}}), time.Time{}, Decisions{Release: []string{"shop:11"}, SkipHeld: true})
+	_, err := newPlan(outbox(time.Time{}, "int8", ""), rowsOf([]testRow{{id: "1"}}), time.Time{},
+		Decisions{Release: []string{"shop:11"}, SkipHeld: true})
 	require.ErrorContains(t, err, "shop:11")
 }
 

@@ -15,6 +15,9 @@ import (
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/ops/retention"
+	"github.com/ebbline/ebb/saga/inbox"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/sources"
 )
 
 // Config configures a recovery of the stream. Pool, Relay and Topics are required.
@@ -23,14 +26,26 @@ type Config struct {
 	// Relay holds the stream's addresses and names. It is required even if the Debezium connector
 	// reads the slot.
 	Relay relay.Config
-	// Topics lists the pipeline's topics. The topics that destinations read are checked as well.
+	// Sources holds the registered sources.
+	Sources sources.Set
+	// Topics lists the topics of Ebb's own stream. Other topics that destinations read are checked as
+	// well.
 	Topics []topics.Spec
+	// SagaGroups lists the consumer groups that read the saga topic without storing their offsets.
+	SagaGroups []string
 	// Since forces rows from this time on to be republished, regardless of what Find detects. If it
 	// is zero, Find determines the time.
 	Since time.Time
 	// ConnectorLSN is the WAL position up to which Debezium has published, or 0 if unknown.
 	ConnectorLSN uint64
+
+	// The remaining fields apply only to a [Source], which requires Store and Decoder.
+	Store   *sagastore.Store
+	Decoder inbox.Decoder
 	Decisions
+	// NothingLost asserts that the source's database has kept every commit, and AcceptLoss finishes its
+	// recovery despite the listed losses.
+	NothingLost, AcceptLoss bool
 }
 
 // Loss describes what was lost between the outboxes and Kafka.
@@ -79,7 +94,7 @@ func Find(ctx context.Context, cfg Config) (Loss, error) {
 	if len(changed) > 0 {
 		l.Reasons, l.Since = append(l.Reasons, changed...), time.Now().Add(-longestRetention(cfg.Topics))
 	}
-	ahead, err := aheadOfConnector(ctx, cfg)
+	ahead, err := aheadOfConnector(ctx, cfg.Pool, cfg.Relay.Slot, cfg.ConnectorLSN)
 	if err != nil {
 		return l, err
 	}
@@ -115,7 +130,7 @@ func Preview(ctx context.Context, cfg Config, loss *Loss) error {
 	if len(loss.Reasons) == 0 {
 		return nil
 	}
-	for _, table := range cdc.DefaultTables() {
+	for _, table := range cdc.OwnTables(cfg.Sources) {
 		var n int
 		if err := cfg.Pool.QueryRow(ctx, "SELECT count(*) FROM "+table+" WHERE created_at >= $1", loss.Since).Scan(&n); err != nil {
 			return fmt.Errorf("count rows of %s: %w", table, err)
@@ -127,14 +142,14 @@ func Preview(ctx context.Context, cfg Config, loss *Loss) error {
 
 // aheadOfConnector reports whether the slot has skipped WAL that the connector never published, as
 // happens when a dropped slot is recreated. An active slot is moving and cannot be compared.
-func aheadOfConnector(ctx context.Context, cfg Config) (ahead bool, err error) {
-	if cfg.ConnectorLSN == 0 {
+func aheadOfConnector(ctx context.Context, db pgsession.Database, slot string, lsn uint64) (ahead bool, err error) {
+	if lsn == 0 {
 		return false, nil
 	}
-	err = cfg.Pool.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_replication_slots
-		WHERE slot_name = $1 AND NOT active AND confirmed_flush_lsn - '0/0' > $2)`, cfg.Relay.Slot, cfg.ConnectorLSN).Scan(&ahead)
+	err = db.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_replication_slots
+		WHERE slot_name = $1 AND NOT active AND confirmed_flush_lsn - '0/0' > $2)`, slot, lsn).Scan(&ahead)
 	if err != nil {
-		return false, fmt.Errorf("compare slot %s with the connector's offsets: %w", cfg.Relay.Slot, err)
+		return false, fmt.Errorf("compare slot %s with the connector's offsets: %w", slot, err)
 	}
 	return ahead, nil
 }
@@ -154,12 +169,17 @@ func createTopics(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return err
 	}
+	for _, spec := range cfg.SourceSpecs() {
+		if spec.HasStream() {
+			others = append(others, cfg.eventTopic(spec.Topic()))
+		}
+	}
 	_, err = topics.Ensure(ctx, cfg.Relay.Brokers, append(others, cfg.Topics...), cfg.Relay.KafkaOptions...)
 	return err
 }
 
 // Run republishes the lost events and allows the relay to resume from the slot. Nothing may read
-// the slot until Run returns.
+// the slot until Run returns. Call [MarkSources] first.
 func Run(ctx context.Context, cfg Config, loss *Loss) error {
 	if len(loss.Reasons) > 0 {
 		if err := restore(ctx, cfg, loss); err != nil {
@@ -207,13 +227,13 @@ func restore(ctx context.Context, cfg Config, loss *Loss) (err error) {
 	if loss.Events, err = relay.Republish(ctx, cfg.Relay, loss.Since); err != nil {
 		return err
 	}
-	return resetOffsets(ctx, cfg) // last, because the offsets are the evidence of a lost topic
+	return resetOffsets(ctx, cfg, func(string) bool { return true }) // last, because the offsets are the evidence of a lost topic
 }
 
 // ensureSlot creates the slot if there is none. From then on every row is in the slot or visible to
 // relay.Republish.
 func ensureSlot(ctx context.Context, cfg Config) error {
-	tables := cdc.DefaultTables()
+	tables := cdc.OwnTables(cfg.Sources)
 	conn, err := pgsession.Connect(ctx, cfg.Relay.DSN, "ebb-recover")
 	if err != nil {
 		return err

@@ -4,59 +4,143 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgtype"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/debezium/cdc"
-	"github.com/ebbline/ebb/internal/pgsession"
-	"github.com/ebbline/ebb/saga/inbox"
+	"github.com/ebbline/ebb/ops/reconcile"
+	"github.com/ebbline/ebb/saga"
 )
 
 // row is an outbox row and what Ebb knows about it.
 type row struct {
-	cdc.Row
-	stored   bool      // Ebb has the event, so consumers deduplicate it
-	storedAt time.Time // the stored event's time
+	reconcile.Row
+	stored    bool      // Ebb or the topic has the event, so consumers deduplicate it
+	storedAt  time.Time // the stored event's time
+	published bool      // resending it is unnecessary
+	ignored   bool      // no destination or cancel rule has its type
 }
 
-// readRows returns the rows of a source's table in their most likely commit order.
-func readRows(ctx context.Context, ebb, conn pgsession.Database, o cdc.Outbox) ([]row, error) {
-	found, err := o.Rows(ctx, ebb, conn, time.Time{})
+// event is an event of a source that Ebb has stored or that is in the source's topic.
+type event struct {
+	reconcile.Event
+	at                      time.Time // record time
+	amount, currency, state string
+	inTopic                 bool
+	accepted                bool // an operator has accepted its loss
+	inTable                 bool
+}
+
+// key identifies the event in ebb.excluded_rows.
+func (e *event) key() []byte {
+	return slices.Concat(e.Event.Event[:], []byte(e.Digest), []byte(e.AggregateID))
+}
+
+// history holds a source's events. Several share an identity if a serial ID was reused.
+type history struct {
+	events []*event
+	byID   map[reconcile.Identity][]*event
+	serial bool
+}
+
+// find returns the event with the same identity and content as e, or nil. Content is compared only
+// for serial IDs, since no others are reused.
+func (h *history) find(e reconcile.Event) *event {
+	for _, known := range h.byID[e.Identity] {
+		if !h.serial || known.Digest == "" || e.Digest == "" || known.Digest == e.Digest {
+			return known
+		}
+	}
+	return nil
+}
+
+func (h *history) add(e *event) *event {
+	h.events, h.byID[e.Identity] = append(h.events, e), append(h.byID[e.Identity], e)
+	return e
+}
+
+// readHistory reads the source's stored events and its topic.
+func (s *Source) readHistory(ctx context.Context) (*history, error) {
+	h := &history{byID: map[reconcile.Identity][]*event{}, serial: s.outbox.Serial()}
+	// ForEachRow returns the error
+	rows, _ := s.cfg.Pool.Query(ctx,
+		`SELECT coalesce(e.reused_id, e.id), e.aggregate_id, coalesce(nullif(e.published_id, ''), e.id::text), e.type,
+			e.digest, e.created_at, coalesce(e.amount::text, ''), coalesce(e.currency, ''), coalesce(s.state, '')
+		FROM ebb.events e LEFT JOIN ebb.sagas s ON s.id = e.id WHERE e.aggregate_type = $1`, s.spec.Aggregate)
+	var next event
+	var id [16]byte
+	var digest []byte
+	targets := []any{&id, &next.AggregateID, &next.ID, &next.Type, &digest, &next.at, &next.amount, &next.currency, &next.state}
+	_, err := pgx.ForEachRow(rows, targets, func() error {
+		e := next
+		e.Event.Event, e.Digest = saga.ID(id), string(digest)
+		h.add(&e)
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("read stored events: %w", err)
+	}
+	err = s.reader().ReadTopic(ctx, s.outbox.Layout, time.Time{}, func(e reconcile.Event, r *kgo.Record) {
+		known := h.find(e)
+		if known == nil {
+			known = h.add(&event{Event: e, at: r.Timestamp})
+		}
+		known.inTopic, known.Time = true, e.Time
+	})
 	if err != nil {
 		return nil, err
 	}
+	return h, s.markAccepted(ctx, h)
+}
+
+func (s *Source) markAccepted(ctx context.Context, h *history) error {
+	rows, _ := s.cfg.Pool.Query(ctx, "SELECT key FROM ebb.excluded_rows WHERE aggregate = $1 AND NOT prior", s.spec.Aggregate)
+	accepted := map[string]bool{}
+	var key []byte
+	if _, err := pgx.ForEachRow(rows, []any{&key}, func() error { accepted[string(key)] = true; return nil }); err != nil {
+		return fmt.Errorf("read accepted losses: %w", err)
+	}
+	for _, e := range h.events {
+		e.accepted = accepted[string(e.key())]
+	}
+	return nil
+}
+
+// readRows returns the table's rows in their most likely commit order, and marks their events in h.
+// h must have been read first, so that each of its events was committed before the rows are read.
+func (s *Source) readRows(ctx context.Context, h *history) ([]row, error) {
+	found, err := s.reader().ReadRows(ctx, s.conn, s.outbox.Layout, time.Time{})
+	if err != nil {
+		return nil, err
+	}
+	versions, err := s.cfg.Store.Versions(ctx)
+	if err != nil {
+		return nil, err
+	}
+	used := slices.Concat(s.spec.CreatedBy, s.spec.CanceledBy)
+	for _, v := range versions {
+		if v.Aggregate == s.spec.Aggregate {
+			used = append(used, v.EventTypes...)
+		}
+	}
 	rows := make([]row, len(found))
 	for i, r := range found {
-		rows[i].Row = r
-	}
-	for batch := range slices.Chunk(rows, 10_000) {
-		if err := lookUp(ctx, ebb, o, batch); err != nil {
-			return nil, fmt.Errorf("look up stored events: %w", err)
+		rows[i] = row{Row: r, ignored: !slices.Contains(used, r.Type)}
+		if e := h.find(r.Event); e != nil {
+			e.inTable = true
+			rows[i].stored, rows[i].storedAt, rows[i].published = true, e.at, e.inTopic || !s.outbox.Gap.Unbounded
 		}
 	}
 	return rows, nil
 }
 
-// lookUp adds what Ebb's database knows about the rows.
-func lookUp(ctx context.Context, ebb pgsession.Database, o cdc.Outbox, rows []row) error {
-	ids, aggregates := make([][16]byte, len(rows)), make([]string, len(rows))
-	for i, r := range rows {
-		ids[i], aggregates[i] = inbox.EventID(o.Spec.Aggregate, r.ID), r.AggregateID
+func (s *Source) reader() reconcile.Config {
+	return reconcile.Config{
+		Pool: s.cfg.Pool, DSN: s.cfg.Relay.DSN, Slot: s.cfg.Relay.Slot, Brokers: s.cfg.Relay.Brokers, KafkaOptions: s.cfg.Relay.KafkaOptions,
+		Decoder: s.cfg.Decoder, Source: s.spec.Aggregate,
 	}
-	// A stored event of another aggregate means that the row reuses its ID.
-	found, _ := ebb.Query(ctx, `SELECT r.n - 1,
-		(SELECT max(created_at) FROM ebb.events e WHERE r.id IN (e.id, e.reused_id) AND e.aggregate_id = r.aggregate)
-		FROM unnest($1::uuid[], $2::text[]) WITH ORDINALITY AS r (id, aggregate, n)`, ids, aggregates)
-	var i int
-	var stored pgtype.Timestamptz
-	_, err := pgx.ForEachRow(found, []any{&i, &stored}, func() error {
-		rows[i].stored, rows[i].storedAt = stored.Valid, stored.Time
-		return nil
-	})
-	return err
 }
 
 // follows reports whether the table's columns show that r was written after prev, the preceding
@@ -66,15 +150,10 @@ func (r row) follows(prev row, o cdc.Outbox) bool {
 		return true
 	}
 	if o.Serial() { // false if the IDs contradict the times
-		id, _ := strconv.ParseInt(r.ID, 10, 64)
-		prevID, _ := strconv.ParseInt(prev.ID, 10, 64)
-		return id > prevID
+		return reconcile.CompareIDs(r.ID, prev.ID) > 0
 	}
 	return !prev.Time.IsZero() && r.Time.After(prev.Time)
 }
-
-// maxZoneOffset bounds the error of a timestamp that was written in an unknown time zone.
-const maxZoneOffset = 26 * time.Hour
 
 // timeBounds returns the earliest and latest time at which the row may have been written, or zero
 // times if it has none.
@@ -82,5 +161,5 @@ func (r row) timeBounds(o cdc.Outbox) (earliest, latest time.Time) {
 	if r.Time.IsZero() || !o.Zoneless() {
 		return r.Time, r.Time
 	}
-	return r.Time.Add(-maxZoneOffset), r.Time.Add(maxZoneOffset)
+	return r.Time.Add(-cdc.MaxZoneOffset), r.Time.Add(cdc.MaxZoneOffset)
 }

@@ -14,10 +14,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
 )
 
 // EnsureTopics creates missing topics, like topics.Ensure. If an outbox has events for a missing
@@ -33,7 +35,14 @@ func EnsureTopics(ctx context.Context, dsn string, brokers []string, specs []top
 		return nil, fmt.Errorf("create Kafka client: %w", err)
 	}
 	defer client.Close()
-	deleted, _, err := missingTopics(ctx, db, kadm.NewClient(client), specs)
+	set, err := sources.Load(ctx, db)
+	if err != nil {
+		return nil, err
+	}
+	deleted, _, err := missingTopics(ctx, kadm.NewClient(client), topicNames(specs))
+	if err == nil {
+		deleted, err = withEvents(ctx, db, set, deleted)
+	}
 	if err == nil && len(deleted) > 0 {
 		err = fmt.Errorf("topics are missing (%s); run `ebb recover` to recreate them and republish their events", strings.Join(deleted, ", "))
 	}
@@ -43,60 +52,79 @@ func EnsureTopics(ctx context.Context, dsn string, brokers []string, specs []top
 	return topics.Ensure(ctx, brokers, specs, opts...)
 }
 
-// querier is a connection or a pool.
-type querier interface {
-	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
+// lostTopics returns the names of deleted topics, and descriptions of recreated or truncated ones. It
+// omits the topics of sources, which are recovered separately.
+func lostTopics(ctx context.Context, cfg Config) (deleted, changed []string, err error) {
+	others, err := otherTopics(ctx, cfg)
+	if err != nil {
+		return nil, nil, err
+	}
+	missing, changed, err := inspectTopics(ctx, cfg, topicNames(slices.Concat(cfg.Topics, others))...)
+	if err != nil {
+		return nil, nil, err
+	}
+	if deleted, err = withEvents(ctx, cfg.Pool, cfg.Sources, missing); err != nil {
+		return nil, nil, err
+	}
+	for _, t := range others { // their publisher is unknown, so assume that they had events
+		if slices.Contains(missing, t.Name) && !slices.Contains(deleted, t.Name) {
+			deleted = append(deleted, t.Name)
+		}
+	}
+	return deleted, changed, nil
 }
 
-// lostTopics returns the names of deleted topics, and descriptions of recreated or truncated ones.
-func lostTopics(ctx context.Context, cfg Config) (deleted, changed []string, err error) {
+// inspectTopics returns the names of the missing topics, and descriptions of recreated or truncated ones.
+func inspectTopics(ctx context.Context, cfg Config, names ...string) (missing, changed []string, err error) {
 	client, err := kafkaclient.New(cfg.Relay.Brokers, cfg.Relay.KafkaOptions)
 	if err != nil {
 		return nil, nil, fmt.Errorf("create Kafka client: %w", err)
 	}
 	defer client.Close()
 	admin := kadm.NewClient(client)
-	others, err := otherTopics(ctx, cfg)
+	missing, listed, err := missingTopics(ctx, admin, names)
 	if err != nil {
 		return nil, nil, err
-	}
-	deleted, listed, err := missingTopics(ctx, cfg.Pool, admin, slices.Concat(cfg.Topics, others))
-	if err != nil {
-		return nil, nil, err
-	}
-	for _, t := range others { // their events may come from any outbox, so assume that there were some
-		if errors.Is(listed[t.Name].Err, kerr.UnknownTopicOrPartition) && !slices.Contains(deleted, t.Name) {
-			deleted = append(deleted, t.Name)
-		}
 	}
 	changed, err = changedTopics(ctx, cfg.Pool, admin, listed)
-	return deleted, changed, err
+	return missing, changed, err
 }
 
-// otherTopics returns the topics that destinations read and that are not in cfg.Topics. They have
-// the settings of the order topic.
+// otherTopics returns the topics that destinations read and that belong to no source file.
 func otherTopics(ctx context.Context, cfg Config) ([]topics.Spec, error) {
-	var template topics.Spec
-	known := []string{}
-	for _, t := range cfg.Topics {
-		known = append(known, t.Name)
-		if t.Name == schemas.TopicOrder {
-			template = t
-		}
-	}
 	// CollectRows returns the error
-	rows, _ := cfg.Pool.Query(ctx, `SELECT DISTINCT $1 || aggregate FROM (
+	rows, _ := cfg.Pool.Query(ctx, `SELECT DISTINCT aggregate FROM (
 			SELECT DISTINCT ON (name) aggregate, removed FROM ebb.destinations ORDER BY name, version DESC
-		) latest WHERE NOT removed AND $1 || aggregate <> ALL ($2) ORDER BY 1`, schemas.TopicPrefix, known)
-	specs, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (topics.Spec, error) {
-		spec := template
-		err := row.Scan(&spec.Name)
-		return spec, err
-	})
+		) latest WHERE NOT removed ORDER BY 1`)
+	aggregates, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
 		return nil, fmt.Errorf("list the topics of destinations: %w", err)
 	}
+	var specs []topics.Spec
+	for _, aggregate := range aggregates {
+		if v := cfg.Sources.Get(aggregate); v.Number == 0 && !slices.Contains(topicNames(cfg.Topics), v.Topic()) {
+			specs = append(specs, cfg.eventTopic(v.Topic()))
+		}
+	}
 	return specs, nil
+}
+
+// eventTopic returns the spec of a source's topic, which has the settings of the compensation topic.
+func (c Config) eventTopic(name string) (spec topics.Spec) {
+	for _, t := range c.Topics {
+		if t.Name == schemas.TopicCompensation {
+			spec = t
+		}
+	}
+	spec.Name = name
+	return spec
+}
+
+func topicNames(specs []topics.Spec) (names []string) {
+	for _, t := range specs {
+		names = append(names, t.Name)
+	}
+	return names
 }
 
 // longestRetention returns the longest topic retention. Older records would have expired anyway.
@@ -108,42 +136,39 @@ func longestRetention(specs []topics.Spec) (longest time.Duration) {
 	return longest
 }
 
-// missingTopics returns the missing topics for which an outbox has events, and the details of all
-// topics in specs.
-func missingTopics(
-	ctx context.Context, db querier, admin *kadm.Client, specs []topics.Spec,
-) (deleted []string, listed kadm.TopicDetails, err error) {
-	var names, missing []string
-	for _, t := range specs {
-		names = append(names, t.Name)
-	}
+// missingTopics returns the names of the topics that do not exist, and the details of all.
+func missingTopics(ctx context.Context, admin *kadm.Client, names []string) (missing []string, listed kadm.TopicDetails, err error) {
 	if listed, err = admin.ListTopics(ctx, names...); err != nil {
 		return nil, nil, fmt.Errorf("list topics: %w", err)
 	}
 	for _, t := range listed.Sorted() {
 		if errors.Is(t.Err, kerr.UnknownTopicOrPartition) {
-			missing = append(missing, strings.TrimPrefix(t.Topic, schemas.TopicPrefix))
+			missing = append(missing, t.Topic)
 		}
 	}
-	if len(missing) == 0 {
-		return nil, listed, nil
+	return missing, listed, nil
+}
+
+// withEvents returns the topics for which an outbox of Ebb's own stream has events.
+func withEvents(ctx context.Context, db pgsession.Database, set sources.Set, names []string) ([]string, error) {
+	if len(names) == 0 {
+		return nil, nil
 	}
-	sql := "SELECT $2::text || t FROM unnest($1::text[]) t WHERE EXISTS (SELECT FROM ebb.outbox WHERE aggregatetype = t)"
-	if slices.Contains(missing, schemas.AggregateOrder) {
-		sql += " OR EXISTS (SELECT FROM orders.outbox WHERE aggregatetype = t)"
+	var conditions []string
+	for _, table := range cdc.OwnTables(set) {
+		conditions = append(conditions, "EXISTS (SELECT FROM "+table+" WHERE aggregatetype = substr(t, length($2::text) + 1))")
 	}
-	rows, err := db.Query(ctx, sql, missing, schemas.TopicPrefix)
-	if err == nil {
-		deleted, err = pgx.CollectRows(rows, pgx.RowTo[string])
-	}
+	// CollectRows returns the error
+	rows, _ := db.Query(ctx, "SELECT t FROM unnest($1::text[]) t WHERE "+strings.Join(conditions, " OR "), names, schemas.TopicPrefix)
+	found, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
-		return nil, nil, fmt.Errorf("query events of missing topics: %w", err)
+		return nil, fmt.Errorf("query events of missing topics: %w", err)
 	}
-	return deleted, listed, nil
+	return found, nil
 }
 
 // changedTopics describes the topics that were recreated or truncated since consumers read them.
-func changedTopics(ctx context.Context, db querier, admin *kadm.Client, listed kadm.TopicDetails) ([]string, error) {
+func changedTopics(ctx context.Context, db pgsession.Database, admin *kadm.Client, listed kadm.TopicDetails) ([]string, error) {
 	ends, err := topics.Offsets(ctx, admin.ListEndOffsets, listed.Names()...)
 	if err != nil {
 		return nil, err

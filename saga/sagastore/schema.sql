@@ -528,7 +528,7 @@ COMMENT ON TABLE ebb.outboxes IS 'The outbox table of each source, as of its sta
 -- Exempt from retention, because an outbox may keep its rows forever.
 CREATE TABLE ebb.excluded_rows (
 	aggregate text    NOT NULL REFERENCES ebb.outboxes ON DELETE CASCADE,
-	key       bytea   NOT NULL, -- SHA-256 of a row's ID and key, or the ID of an event whose loss was accepted
+	key       bytea   NOT NULL, -- SHA-256 of a row's ID and key, or the ID, digest and key of an event whose loss was accepted
 	prior     boolean NOT NULL, -- the row predates the source; otherwise an operator excluded it
 	PRIMARY KEY (aggregate, key)
 );

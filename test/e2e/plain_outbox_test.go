@@ -13,7 +13,7 @@ import (
 // charge commits an event of the given aggregate.
 func (s shop) charge(key, name string) {
 	s.t.Helper()
-	s.sql(`INSERT INTO public.outbox (aggregatetype, aggregateid, type, payload)
+	s.sql(`INSERT INTO public.outbox (entity, cart, kind, body)
 		VALUES ('shop', $1, 'Due', jsonb_build_object('name', $2::text))`, key, name)
 }
 

@@ -1,11 +1,9 @@
 package e2e
 
 import (
-	"fmt"
-	"net/http"
-	"net/http/httptest"
+	"regexp"
 	"slices"
-	"sync"
+	"strings"
 	"testing"
 	"time"
 
@@ -21,63 +19,35 @@ import (
 
 func TestRecover_SerialOutboxSkipsNoCharge(t *testing.T) {
 	t.Parallel()
-	var mu sync.Mutex
-	var ledger []string
-	vendor := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		mu.Lock()
-		defer mu.Unlock()
-		ledger = append(ledger, r.URL.Path[1:])
-	}))
-	t.Cleanup(vendor.Close)
-	server := startServer(t)
-	s := startWith(t, chain(), harness.Options{DSN: server.DSN(), Partitions: 1})
-	awaitCount := func(want, from string) {
-		s.until(func() (bool, string) { return s.text("SELECT count(*)::text FROM "+from) == want, from })
-	}
-	write := func(key, charge string) {
-		s.text("INSERT INTO public.outbox VALUES (DEFAULT, 'shop', $1, 'Due', jsonb_build_object('charge', $2::text)) RETURNING type",
-			key, charge)
-	}
-	_, err := s.ebb.DB().Exec(t.Context(),
-		"CREATE TABLE public.outbox (id bigserial PRIMARY KEY, aggregatetype text, aggregateid text, type text, payload jsonb)")
-	require.NoError(t, err)
-	s.exits(0, "migrate", "--outbox", "public.outbox", "--aggregate", "shop")
-	save(t, s.dir, "psp", fmt.Sprintf("destination: psp\naggregate: shop\non: Due\nbase_url: %s\nidempotent: false\nundo: none\n"+
-		"request: { url: \"/{event:$.charge}\" }\n", vendor.URL))
-	awaitCount("1", "ebb.destinations WHERE name = 'psp'")
-	write("a", "kept")
-	awaitCount("1", "ebb.sagas WHERE state = 'COMPLETED'")
-	backup := server.Copy()
+	s, _ := startShop(t, serialID)
+	s.requireCalls("kept")
+	backup := s.server.Copy()
 	s.awaitReady()
 	s.ebb.DB().Reset()
-	for _, charge := range []string{"lost1", "lost2", "lost3"} {
-		write("a", charge)
-	}
+	s.write("lost1", "lost2")
+	s.requireCalls("kept", "lost1", "lost2", "lost3")
 	client, _ := s.ebb.Kafka()
 	s.until(func() (bool, string) {
 		return len(harness.Records(t, client, schemas.TopicSaga)) >= 4, "the results are not in Kafka"
 	})
-	awaitCount("4", "ebb.sagas WHERE state = 'COMPLETED'")
 	require.Zero(t, s.ebb.Stop())
 
-	server.Restore(backup)
+	s.server.Restore(backup)
 	s.ebb.DB().Reset()
-	write("a", "early1") // the service resumes before the recovery
-	write("b", "early2")
+	s.charge("a", "early1") // the service resumes before the recovery
+	s.charge("b", "early2")
+	var out string
 	for range 2 {
-		out := s.exits(exitFailed, "recover", "--in-flight", "1ms")
-		require.NotContains(t, out, "outbox row 1 ")
-		require.Contains(t, out, "outbox row 2 reuses")
-		require.Contains(t, out, "outbox row 3 reuses")
+		out = s.exits(exitFailed, "recover", "--in-flight", "1ms")
+		require.Equal(t, 3, strings.Count(out, "LOST"), out)
+		require.Contains(t, out, "rows 2, 3 reuse the IDs")
+		require.Contains(t, out, "`ebb recover --source shop --accept-loss`")
 	}
-	s.exits(0, "recover", "--accept-loss", "--in-flight", "1ms", "--reason", "test")
+	s.sql(regexp.MustCompile(`SELECT setval.*`).FindString(out))
+	s.recover(0, "--accept-loss")
 	s.ebb.Restart()
-	write("a", "new")
-	awaitCount("5", "ebb.sagas WHERE state = 'COMPLETED'")
-	require.Equal(t, "2", s.text("SELECT count(*)::text FROM ebb.dead_letters WHERE reason LIKE '%already used%'"))
-	mu.Lock()
-	defer mu.Unlock()
-	require.Equal(t, []string{"kept", "lost1", "lost2", "lost3", "new"}, ledger)
+	s.requireCalls("kept", "lost1", "lost2", "lost3", "new")
+	s.awaitRows(2, "ebb.dead_letters WHERE reason LIKE '%already used%'")
 }
 
 func TestRecover_DetectsRestoreThatLostOnlyAPause(t *testing.T) {

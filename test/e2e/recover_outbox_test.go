@@ -3,9 +3,13 @@ package e2e
 import (
 	"fmt"
 	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/test/harness"
@@ -14,7 +18,8 @@ import (
 // shop is a service with its own outbox. Each event causes one call, whose path is the event's name.
 type shop struct {
 	*stack
-	api *fakeAPI
+	api    *fakeAPI
+	server *databaseServer // holds the outbox
 }
 
 const (
@@ -22,29 +27,62 @@ const (
 	serialID = "id bigserial PRIMARY KEY"
 )
 
-// startShop creates an outbox with the given columns in addition to the required ones, writes the
-// prior events and publishes it. It returns the output of the migration.
+// shopOptions describes a shop's outbox.
+type shopOptions struct {
+	columns string   // in addition to the required ones; created_at is mapped as the time
+	prior   []string // events written before the source is added
+	remote  bool     // the outbox is on another server than Ebb's database
+	deleted bool     // the source declares that rows are deleted
+}
+
+// startShop starts a shop whose outbox is in Ebb's database.
 func startShop(t *testing.T, columns string, prior ...string) (shop, string) {
 	t.Helper()
-	s := shop{
-		startWith(t, chain(), harness.Options{DSN: startServer(t).DSN(), Partitions: 1}),
-		startFakeAPI(t, func(apiRequest) apiResponse { return respondWith(http.StatusOK, "{}") }),
+	return startShopWith(t, shopOptions{columns: columns, prior: prior})
+}
+
+// startShopWith also returns the output of adding the source.
+func startShopWith(t *testing.T, o shopOptions) (shop, string) {
+	t.Helper()
+	own := startServer(t)
+	s := shop{server: own, api: startFakeAPI(t, func(apiRequest) apiResponse { return respondWith(http.StatusOK, "{}") })}
+	outbox, fields := "table: public.outbox", "key: cart, type: kind, payload: body, aggregate: entity"
+	if o.remote {
+		s.server, outbox = startServer(t), outbox+`, database: "${env:SHOP_DSN}"`
 	}
-	s.sql("CREATE TABLE public.outbox (" + columns + ", aggregatetype text NOT NULL, aggregateid text, type text, payload jsonb)")
-	s.write(prior...)
-	out := s.exits(0, "migrate", "--outbox", "public.outbox", "--aggregate", "shop")
-	save(t, s.dir, "psp", fmt.Sprintf("destination: psp\naggregate: shop\non: Due\nbase_url: %s\nidempotent: false\nundo: none\n"+
+	if o.deleted {
+		outbox += ", rows: deleted"
+	}
+	if strings.Contains(o.columns, "created_at") {
+		fields += ", time: created_at"
+	}
+	s.stack = startWith(t, chain(), harness.Options{DSN: own.DSN(), Partitions: 1, Env: []string{"SHOP_DSN=" + s.server.DSN()}})
+	s.sql("CREATE TABLE public.outbox (" + o.columns + ", entity text NOT NULL, cart text, kind text, body jsonb)")
+	s.write(o.prior...)
+	file := filepath.Join(t.TempDir(), "shop.yaml")
+	require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, "aggregate: shop\noutbox: {%s}\nfields: {%s}\n"+
+		"created_by: Placed\namount: $.total\ncurrency: {const: EUR}\n", outbox, fields), 0o600))
+	out := s.exits(0, "source", "apply", file)
+	save(t, s.dir, "psp", fmt.Sprintf("destination: psp\naggregate: shop\non: [Placed, Due]\nbase_url: %s\nidempotent: false\nundo: none\n"+
 		"request: { url: \"/{event:$.name}\" }\n", s.api.url))
-	s.until(func() (bool, string) {
-		return s.text("SELECT count(*)::text FROM ebb.destinations WHERE name = 'psp'") == "1", "psp is not registered"
-	})
+	s.awaitRows(1, "ebb.destinations WHERE name = 'psp'")
 	return s, out
+}
+
+// trySQL runs a statement in the shop's database.
+func (s shop) trySQL(sql string, args ...any) error {
+	conn, err := pgx.Connect(s.t.Context(), s.server.DSN())
+	if err != nil {
+		return err
+	}
+	defer conn.Close(s.t.Context())
+	_, err = conn.Exec(s.t.Context(), sql, args...)
+	return err
 }
 
 func (s shop) sql(sql string, args ...any) {
 	s.t.Helper()
-	_, err := s.ebb.DB().Exec(s.t.Context(), sql, args...)
-	require.NoError(s.t, err)
+	require.NoError(s.t, s.trySQL(sql, args...))
 }
 
 // write commits the events in turn. They all belong to one aggregate, so a call for the last one
@@ -69,90 +107,154 @@ func (s shop) requireCalls(names ...string) {
 	require.Equal(s.t, strings.Join(names, " "), got)
 }
 
-func (s shop) stopAndDropSlot() {
+// dropSlot drops the shop's slot while Ebb is running.
+func (s shop) dropSlot() {
 	s.t.Helper()
-	require.Zero(s.t, s.ebb.Stop())
 	s.until(func() (bool, string) {
-		_, err := s.ebb.DB().Exec(s.t.Context(), "SELECT pg_drop_replication_slot($1)", s.ebb.Slot())
+		err := s.trySQL(`SELECT pg_terminate_backend(active_pid, 1000), pg_drop_replication_slot(slot_name)
+			FROM pg_replication_slots WHERE slot_name LIKE '%shop'`)
 		return err == nil, fmt.Sprint(err)
 	})
 }
 
-func TestRecover_SendsPriorRowsOnlyAsBackfill(t *testing.T) {
-	t.Parallel()
-	s, _ := startShop(t, serialID, "old1", "old2")
-	s.requireCalls("live")
-	s.stopAndDropSlot()
-	s.write("lost")
-	s.sql("UPDATE public.outbox SET type = type") // old rows now look new to PostgreSQL
-	require.Contains(t, s.exits(exitFailed, "recover", "--dry-run"), "1 new events that can cause calls; not sent: 2 from before")
-	s.exits(0, "recover")
-	s.ebb.Restart()
-	s.requireCalls("live", "lost", "next")
-
-	require.Zero(t, s.ebb.Stop())
-	require.Contains(t, s.exits(exitFailed, "recover", "--backfill", "public.outbox"), "a later event of the aggregate has been processed")
-	s.exits(0, "recover", "--backfill", "public.outbox", "--release", "public.outbox")
-	s.ebb.Restart()
-	s.requireCalls("live", "lost", "next", "old1", "old2", "last")
+func (s shop) recover(want int, args ...string) string {
+	s.t.Helper()
+	return s.exits(want, append([]string{"recover", "--source", "shop"}, args...)...)
 }
 
-func TestRecover_OmitsRowsPastRetention(t *testing.T) {
+func TestRecoverSource_SendsPriorRowsOnlyAsBackfill(t *testing.T) {
 	t.Parallel()
-	s, migrated := startShop(t, randomID+", created_at timestamptz DEFAULT clock_timestamp()")
-	require.NotContains(t, migrated, "warning")
+	s, _ := startShopWith(t, shopOptions{columns: serialID, prior: []string{"old1", "old2"}, remote: true})
 	s.requireCalls("live")
-	s.stopAndDropSlot()
+	require.Contains(t, s.exits(0, "reconcile", "--source", "shop"), "no missing rows")
+	require.Contains(t, s.recover(0), "nothing to recover")
+	s.dropSlot()
+	s.write("lost1", "lost2")
+	s.sql(`INSERT INTO public.outbox (entity, cart, kind, body) VALUES ('invoice', 'a', 'Due', '{"name": "foreign"}');
+		UPDATE public.outbox SET kind = kind`) // old rows now look new to PostgreSQL
+	require.Contains(t, s.exits(exitFailed, "reconcile"), "2 rows are missing from Kafka: run `ebb recover --source shop")
+	require.Contains(t, s.recover(exitFailed, "--dry-run"), "2 new events that can cause calls; not sent: 2 from before")
+	_, code := s.ebb.CLIWith([]string{"EBB_FAILPOINTS=relay.republished=kill@1"}, "recover", "--source", "shop")
+	require.NotZero(t, code)
+	s.write("meanwhile") // is in the new slot, and must not overtake the lost rows
+	s.recover(0)
+	s.requireCalls("live", "lost1", "lost2", "meanwhile", "next")
+
+	require.Contains(t, s.recover(exitFailed, "--backfill", "shop"), "a later event of the aggregate has been processed")
+	s.recover(0, "--backfill", "shop", "--release", "shop")
+	s.requireCalls("live", "lost1", "lost2", "meanwhile", "next", "old1", "old2", "last")
+}
+
+func TestRecoverSource_ListsEventsLostInRestore(t *testing.T) {
+	t.Parallel()
+	for name, backUp := range map[string]func(*databaseServer) (restore func()){
+		"files": func(db *databaseServer) func() { f := db.Copy(); return func() { db.Restore(f) } },
+		"dump":  func(db *databaseServer) func() { f := db.Dump(); return func() { db.Load(f) } },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s, _ := startShopWith(t, shopOptions{columns: serialID + ", created_at timestamptz DEFAULT now()", remote: true})
+			s.write("pruned")
+			s.requireCalls("pruned", "kept")
+			s.sql("DELETE FROM public.outbox WHERE id = 1")
+			restore := backUp(s.server)
+			s.sql(`INSERT INTO public.outbox (entity, cart, kind, body) VALUES ('shop', '77', 'Placed', '{"name": "forgotten", "total": 12.5}')`)
+			s.awaitCharges(3)
+			restore()
+
+			out := s.recover(exitFailed)
+			require.Equal(t, 1, strings.Count(out, "LOST"), out)
+			require.Contains(t, out, "event 3  shop/77  Placed  12.50 EUR  COMPLETED")
+			require.Contains(t, out, "highest shop ID: 77")
+			s.sql(regexp.MustCompile(`SELECT setval.*`).FindString(out))
+			s.write("waiting")
+			require.Contains(t, s.recover(exitFailed), "shop/77")
+			require.Contains(t, s.recover(0, "--accept-loss"), "outcomes resent: 3")
+			s.requireCalls("pruned", "kept", "forgotten", "waiting", "last")
+			require.Contains(t, s.recover(0), "nothing to recover")
+		})
+	}
+}
+
+func TestRecoverSource_OmitsRowsPastRetention(t *testing.T) {
+	t.Parallel()
+	s, added := startShop(t, randomID+", created_at timestamptz DEFAULT clock_timestamp()")
+	require.NotContains(t, added, "a recovery")
+	s.requireCalls("live")
+	s.dropSlot()
 	s.write("purged", "lost1", "lost2", "lost3")
-	s.sql(`UPDATE public.outbox SET created_at = now() - interval '10 days' WHERE payload ->> 'name' = 'purged';
+	s.sql(`UPDATE public.outbox SET created_at = now() - interval '10 days' WHERE body ->> 'name' = 'purged';
 		UPDATE ebb.retention SET horizon = now() - interval '7 days'`)
-	require.Contains(t, s.exits(0, "recover", "--since", "720h"), "1 past retention")
-	s.ebb.Restart()
+	require.Contains(t, s.exits(0, "recover"), "1 past retention")
 	s.requireCalls("live", "lost1", "lost2", "lost3", "last")
 }
 
-func TestRecover_HoldsRowsOfUnknownOrder(t *testing.T) {
+func TestRecoverSource_HoldsRowsOfUnknownOrder(t *testing.T) {
 	t.Parallel()
-	s, migrated := startShop(t, randomID)
-	require.Contains(t, migrated, "no column orders the rows")
+	s, added := startShop(t, randomID)
+	require.Contains(t, added, "no column orders the rows")
 	s.requireCalls("live")
-	s.stopAndDropSlot()
+	s.dropSlot()
 	s.write("e1", "e2", "e3", "e4", "e5")
-	require.Equal(t, 5, strings.Count(s.exits(exitFailed, "recover"), "HELD"))
-	s.ebb.Launch()
-	require.NotZero(t, s.ebb.Wait(), "newer events would overtake the held rows")
-	s.exits(0, "recover", "--release", "public.outbox")
-	s.ebb.Restart()
-	s.requireCalls("live", "e1", "e2", "e3", "e4", "e5", "next")
+	require.Equal(t, 5, strings.Count(s.recover(exitFailed), "HELD"))
+	s.write("e6") // must not overtake the held rows
+	s.await(s.create(), "CONFIRMED")
+	require.Contains(t, s.recover(0, "--release", "shop"), "rows republished: 5")
+	s.requireCalls("live", "e1", "e2", "e3", "e4", "e5", "e6", "next")
 
-	s.stopAndDropSlot()
+	s.dropSlot()
 	s.write("released", "skipped")
-	id := s.text("SELECT id::text FROM public.outbox WHERE payload ->> 'name' = 'released'")
-	s.exits(0, "recover", "--release", "public.outbox:"+id, "--skip-held")
-	s.ebb.Restart()
-	s.requireCalls("live", "e1", "e2", "e3", "e4", "e5", "next", "released", "last")
-	require.Contains(t, s.exits(exitFailed, "recover", "--dry-run", "--since", "1h"), "0 new events")
+	id := s.text("SELECT id::text FROM public.outbox WHERE body ->> 'name' = 'released'")
+	s.recover(0, "--release", "shop:"+id, "--skip-held")
+	s.requireCalls("live", "e1", "e2", "e3", "e4", "e5", "e6", "next", "released", "last")
+	require.Contains(t, s.recover(exitFailed, "--dry-run", "--since", "1h"), "0 new events")
 }
 
-func TestRecover_SendsGapOfRecreatedOutbox(t *testing.T) {
+func TestRecoverSource_SendsGapOfRecreatedOutbox(t *testing.T) {
 	t.Parallel()
 	s, _ := startShop(t, randomID, "old")
 	s.requireCalls("live")
 	s.sql(`CREATE TABLE public.copy (LIKE public.outbox INCLUDING ALL); INSERT INTO public.copy SELECT * FROM public.outbox;
 		DROP TABLE public.outbox; ALTER TABLE public.copy RENAME TO outbox`)
 	s.write("gap")
-	require.Contains(t, s.exits(exitFailed, "status"), "outbox public.outbox left publication")
-	require.Zero(t, s.ebb.Stop())
-	s.exits(0, "recover")
-	s.ebb.Restart()
+	s.awaitStatus(exitFailed, "ebb recover --source shop")
+	s.recover(0)
 	s.requireCalls("live", "gap", "last")
 	s.awaitStatus(0, "")
 
-	s.sql("ALTER PUBLICATION ebb_outbox_pub DROP TABLE public.outbox")
-	require.Contains(t, s.exits(0, "migrate", "--outbox", "public.outbox"), "left the publication", "adding it back must not hide the gap")
-	s.exits(exitFailed, "migrate", "--forget-outbox", "public.outbox")
+	// A restore of Ebb's database to before the source was added loses the record of its start.
+	s.sql("DELETE FROM ebb.outboxes")
+	s.dropSlot()
+	require.Regexp(t, "HELD .* may predate the source", s.recover(exitFailed))
 	s.sql("DROP TABLE public.outbox")
-	require.Contains(t, s.exits(exitFailed, "status"), "`ebb migrate --forget-outbox public.outbox`")
-	s.exits(0, "migrate", "--forget-outbox", "public.outbox")
-	s.awaitStatus(0, "")
+	require.Contains(t, s.recover(exitFailed), "`ebb source remove shop`")
+}
+
+func TestRecoverSource_RestoresLostTopicWhileRunning(t *testing.T) {
+	t.Parallel()
+	const topic = "outbox.event.shop"
+	s, _ := startShop(t, serialID, "old")
+	s.requireCalls("live")
+	_, admin := s.ebb.Kafka()
+	s.delete(admin, topic)
+	s.write("lost")
+	require.Contains(t, s.recover(0), topic)
+	s.requireCalls("live", "lost", "last")
+	s.await(s.create(), "CONFIRMED")
+}
+
+func TestRecoverSource_NamesPeriodOfDeletedRows(t *testing.T) {
+	t.Parallel()
+	s, _ := startShopWith(t, shopOptions{columns: randomID, deleted: true})
+	s.requireCalls("live")
+	s.sql("DELETE FROM public.outbox")
+	require.Contains(t, s.exits(0, "reconcile"), "source shop was not compared: its rows are deleted")
+	s.dropSlot()
+	for range 2 {
+		require.Regexp(t, `LOSS +from \d.* to .* keeps no rows`, s.recover(exitFailed))
+	}
+	s.write("republished")
+	s.sql("DELETE FROM public.outbox")
+	s.recover(0, "--accept-loss")
+	s.requireCalls("live", "republished", "last")
 }

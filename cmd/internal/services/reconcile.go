@@ -34,7 +34,7 @@ func Reconciler(
 				log.WarnContext(ctx, "failed to compare outboxes with Kafka", "error", err)
 			default:
 				for _, s := range report.Skipped {
-					log.WarnContext(ctx, "outbox was not compared with Kafka", "table", s.Table, "reason", s.Reason)
+					log.WarnContext(ctx, "source was not compared with Kafka", "source", s.Source, "reason", s.Reason)
 				}
 				n := report.Lost()
 				missing.Set(float64(n))

@@ -1,0 +1,120 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/ops/republish"
+	"github.com/ebbline/ebb/sources"
+)
+
+// SourceResult is what the recovery of one source found and restored.
+type SourceResult struct {
+	republish.SourceReport
+	Connector *Connector `json:"connector,omitempty"`
+	// Error explains why the recovery is unfinished.
+	Error string `json:"error,omitempty"`
+
+	err error
+}
+
+// Err returns an error if the source still requires a recovery or could not be checked.
+func (s *SourceResult) Err() error { return s.err }
+
+// RunSource recovers one source while services keep running, or only inspects it if cfg.DryRun is
+// set. An error means that Ebb's own database must be recovered first, or could not be checked.
+func RunSource(ctx context.Context, cfg Config, spec *sources.Spec) (*SourceResult, error) {
+	r, err := Open(ctx, cfg)
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	// A database that is behind would take delivered events for new ones.
+	state, err := r.identity.Inspect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if state.Rejected != nil {
+		return nil, state.Rejected
+	}
+	cfg.Stream.NothingLost, cfg.Stream.AcceptLoss = cfg.NothingLost, cfg.AcceptLoss
+	return recoverSource(ctx, cfg, spec, true), nil
+}
+
+// recoverSources recovers the sources that require it. A failure does not affect the others.
+func (r *Recovery) recoverSources(ctx context.Context) (out []*SourceResult, err error) {
+	cfg := r.cfg
+	if cfg.Stream.Sources, err = sources.Load(ctx, cfg.Pool); err != nil { // the journal may have restored some
+		return nil, err
+	}
+	// The operator has not yet seen a source's losses, so AcceptLoss does not apply to them. Since
+	// applies only to Ebb's own stream.
+	cfg.Stream.Since = time.Time{}
+	out = []*SourceResult{}
+	for _, spec := range cfg.Stream.SourceSpecs() {
+		cfg.Stream.NothingLost = cfg.NothingLost && spec.HasStream() && spec.Outbox.Database == ""
+		if s := recoverSource(ctx, cfg, spec, false); len(s.Reasons) > 0 || s.err != nil {
+			out = append(out, s)
+		}
+	}
+	return out, nil
+}
+
+// recoverSource compares the rows of a source that appears healthy only if verify is set.
+func recoverSource(ctx context.Context, cfg Config, spec *sources.Spec, verify bool) *SourceResult {
+	out := &SourceResult{SourceReport: republish.SourceReport{Source: spec.Aggregate}}
+	s, err := republish.OpenSource(ctx, cfg.Stream, spec)
+	if err == nil {
+		defer s.Close()
+		err = out.run(ctx, cfg, s, spec, verify)
+		out.SourceReport = s.Report
+	}
+	if err == nil {
+		return out
+	}
+	if _, pending := errors.AsType[republish.PendingError](err); !pending && !verify {
+		err = fmt.Errorf("%w; then run `ebb recover --source %s`", err, spec.Aggregate)
+	}
+	out.err, out.Error = fmt.Errorf("source %s: %w", spec.Aggregate, err), err.Error()
+	return out
+}
+
+func (out *SourceResult) run(ctx context.Context, cfg Config, s *republish.Source, spec *sources.Spec, verify bool) error {
+	var missing error // matters only if the source requires a recovery
+	if cfg.Connect != nil && spec.HasStream() && connector.CheckSource(spec) == nil {
+		out.Connector, missing = FindSourceConnector(ctx, cfg.Connect, spec.Stream(cfg.Stream.Relay.Slot).Connector, spec.Aggregate)
+	}
+	err := s.Find(ctx, out.Connector.Offset())
+	if err == nil && verify {
+		err = s.Verify(ctx)
+	}
+	switch {
+	case err != nil || len(s.Report.Reasons) == 0:
+		return err
+	case missing != nil:
+		return missing
+	case cfg.DryRun:
+		if err := s.Preview(ctx); err != nil {
+			return err
+		}
+		return republish.PendingError("recovery is required: rerun the command without --dry-run")
+	}
+	return s.Run(ctx, func() error { return out.Connector.reset(ctx) })
+}
+
+// reset stops the connector and deletes its offsets, with which it would skip rows after a restore.
+func (c *Connector) reset(ctx context.Context) error {
+	if c == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, connector.TransitionTimeout)
+	defer cancel()
+	if err := connector.ResetOffsets(ctx, c.client, c.Name); err != nil {
+		return err
+	}
+	c.State, c.OffsetsDeleted = connector.Stopped, true
+	return nil
+}

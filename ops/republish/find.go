@@ -1,0 +1,212 @@
+package republish
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/debezium/relay"
+	"github.com/ebbline/ebb/ops/reconcile"
+	"github.com/ebbline/ebb/sources"
+)
+
+// Find sets Report.Reasons from the state of the source's table, slot and topic. It reads no rows and
+// changes nothing. connectorLSN is the offset of the source's Debezium connector, or 0.
+func (s *Source) Find(ctx context.Context, connectorLSN uint64) (err error) {
+	if s.conn == nil {
+		s.outbox.Gap, err = cdc.ReadGap(ctx, s.cfg.Pool, s.spec.Aggregate)
+	} else {
+		err = s.findTable(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	s.lose(s.outbox.Gap)
+	reason, err := lostSourceTopic(ctx, s.cfg, s.spec)
+	if s.lose(cdc.Gap{Reason: reason, Unbounded: true}); err != nil || s.conn == nil {
+		return err
+	}
+	if err := s.findRestore(ctx, connectorLSN); err != nil {
+		return err
+	}
+	if err := s.findSlot(ctx, connectorLSN); err != nil {
+		return err
+	}
+	if s.backfill() {
+		s.lose(cdc.Gap{Reason: "a backfill was requested"})
+	}
+	if !s.cfg.Since.IsZero() && len(s.Report.Reasons) == 0 {
+		if !s.outbox.Start.IsZero() { // otherwise every row requires a decision
+			s.since = s.cfg.Since
+		}
+		s.lose(cdc.Gap{Reason: "republishing was requested", Unbounded: true})
+	}
+	return nil
+}
+
+// lose adds a loss to the gap, unless its reason is empty.
+func (s *Source) lose(loss cdc.Gap) {
+	if loss.Reason == "" {
+		return
+	}
+	r, gap := &s.Report, &s.outbox.Gap
+	for reason := range strings.SplitSeq(loss.Reason, "; ") {
+		if !slices.Contains(r.Reasons, reason) {
+			r.Reasons = append(r.Reasons, reason)
+		}
+	}
+	*gap = cdc.Gap{Reason: strings.Join(r.Reasons, "; "), Restored: gap.Restored || loss.Restored, Unbounded: gap.Unbounded || loss.Unbounded}
+}
+
+func (s *Source) findTable(ctx context.Context) (err error) {
+	if s.outbox, err = cdc.ReadOutbox(ctx, s.cfg.Pool, s.conn, s.spec, s.cfg.Relay.Slot); err != nil {
+		return err
+	}
+	o := s.outbox
+	if !o.Exists() {
+		return fmt.Errorf("table %s does not exist; recreate it, or run `ebb source remove %s` if it is retired",
+			s.spec.Outbox.Table, s.spec.Aggregate)
+	}
+	s.lose(o.Gap)
+	if o.Moved {
+		s.lose(cdc.Gap{Reason: cdc.MovedReason, Restored: true})
+	}
+	if o.Interrupted {
+		s.lose(cdc.Gap{Reason: "table " + s.spec.Outbox.Table + " left its publication", Unbounded: !o.Moved})
+	}
+	return relay.CheckTable(ctx, s.conn, s.spec)
+}
+
+// findRestore compares the server with the position in Kafka, which is known even without a slot.
+func (s *Source) findRestore(ctx context.Context, connectorLSN uint64) error {
+	witness, err := relay.NewWitness(s.relay)
+	if err != nil {
+		return err
+	}
+	defer witness.Close()
+	reason, err := witness.Check(ctx, s.conn, 0) // stores nothing without an offset
+	if err != nil {
+		return err
+	}
+	var behind bool
+	if err := s.conn.QueryRow(ctx, "SELECT pg_current_wal_lsn() - '0/0' < $1", connectorLSN).Scan(&behind); err != nil {
+		return fmt.Errorf("read WAL position: %w", err)
+	}
+	if reason != "" || behind {
+		s.lose(cdc.Gap{Reason: cdc.MovedReason, Restored: true})
+	}
+	return nil
+}
+
+func (s *Source) findSlot(ctx context.Context, connectorLSN uint64) error {
+	lose := func(reason string) {
+		s.slotLost = true
+		s.lose(cdc.Gap{Reason: "slot " + s.relay.Slot + " " + reason})
+	}
+	unusable, err := cdc.UnusableReason(ctx, s.relay.DSN, cdc.Config{Slot: s.relay.Slot, Publication: s.relay.Publication})
+	if err != nil {
+		return err
+	}
+	// A slot cannot decode rows from a time at which its publication did not exist.
+	if s.dropSlot = unusable != "" || s.outbox.PublicationReplaced; unusable != "" {
+		lose("is unusable: " + unusable)
+		return nil
+	}
+	ahead, err := aheadOfConnector(ctx, s.conn, s.relay.Slot, connectorLSN)
+	if err != nil {
+		return err
+	}
+	err = relay.Preflight(ctx, s.relay)
+	rejected, ok := errors.AsType[*relay.RejectedError](err)
+	switch {
+	case !ok && err != nil:
+		return err
+	case ahead, ok && rejected.Rejection == relay.SlotAhead && connectorLSN == 0:
+		lose("has skipped rows that are not in Kafka")
+	case ok && (rejected.Rejection == relay.SlotMissing || rejected.Rejection == relay.NoPublication):
+		lose("or its publication is missing")
+	}
+	return nil
+}
+
+// Verify compares the rows of a source in which Find saw nothing wrong with its events. It finds
+// losses that left no other trace, such as a restore after which the WAL has caught up.
+func (s *Source) Verify(ctx context.Context) error {
+	if s.conn == nil || s.spec.Outbox.RowsDeleted() || len(s.Report.Reasons) > 0 {
+		return nil
+	}
+	if err := s.Preview(ctx); err != nil {
+		return err
+	}
+	r := s.Report
+	s.resetReport()
+	if len(r.Lost) > 0 {
+		s.lose(cdc.Gap{Reason: "the table has lost events", Restored: true})
+	}
+	if r.Events+len(r.Held)+len(r.skipped) == 0 || len(r.Lost) > 0 {
+		return nil
+	}
+	// The rows may only be in flight, and reconcile waits for the slot to confirm them.
+	cfg := s.reader()
+	cfg.Wait = 10 * time.Second
+	report, err := reconcile.Run(ctx, cfg, r.horizon)
+	if err != nil {
+		return err
+	}
+	for _, skipped := range report.Skipped {
+		s.Report.note("its rows were not compared with its topic: %s", skipped.Reason)
+	}
+	if report.Lost() > 0 {
+		s.lose(cdc.Gap{Reason: "rows are missing from topic " + s.spec.Topic(), Unbounded: true})
+	}
+	return nil
+}
+
+// lostSourceTopic describes the loss of a source's topic, or returns "". An external topic may not
+// have been created yet, so only stored offsets prove its loss.
+func lostSourceTopic(ctx context.Context, cfg Config, spec *sources.Spec) (string, error) {
+	deleted, changed, err := inspectTopics(ctx, cfg, spec.Topic())
+	if len(deleted) > 0 && spec.HasStream() {
+		return "topic " + spec.Topic() + " is missing", err
+	}
+	return strings.Join(changed, "; "), err
+}
+
+// MarkSources records the gaps of sources before a recovery of Ebb's database removes the evidence:
+// those whose topic is lost and, if restored is set, those whose table is in that database.
+func MarkSources(ctx context.Context, cfg Config, restored bool) error {
+	for _, spec := range cfg.SourceSpecs() {
+		reason, err := lostSourceTopic(ctx, cfg, spec)
+		if err == nil && reason != "" {
+			err = cdc.RecordGap(ctx, cfg.Pool, spec.Aggregate, cdc.Gap{Reason: reason, Unbounded: true})
+		}
+		if err == nil && restored && spec.HasStream() && spec.Outbox.Database == "" {
+			err = cdc.RecordGap(ctx, cfg.Pool, spec.Aggregate, cdc.Gap{Reason: cdc.MovedReason, Restored: true})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// SourceSpecs returns the active sources that are recovered separately from Ebb's own stream.
+func (c Config) SourceSpecs() (specs []*sources.Spec) {
+	for _, v := range c.Sources.Active() {
+		if !v.Sample {
+			specs = append(specs, v.Spec)
+		}
+	}
+	return specs
+}
+
+func isDenied(err error) bool {
+	e, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && e.Code == "42501" // insufficient_privilege
+}
