@@ -69,6 +69,8 @@ func withSourceProblems(err error, files setup.Files) error {
 			for _, err := range joined.Unwrap() {
 				collect(err)
 			}
+		} else if webhook, ok := errors.AsType[*config.Problems](err); ok {
+			list = append(list, webhook.List...)
 		} else if p, ok := errors.AsType[*sources.FileError](err); ok {
 			list = append(list, config.Problem{File: p.File, Line: p.Line, Column: 1, Message: p.Message})
 		}

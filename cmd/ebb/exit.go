@@ -54,7 +54,7 @@ func exitCode(err error) int {
 		cmderr.Is[*auth.SettingError](err), cmderr.Is[*service.ConfigError](err), cmderr.Is[*destinations.UnknownError](err),
 		cmderr.Is[*inspect.AmbiguousError](err),
 		errors.Is(err, bulk.ErrInvalid), errors.Is(err, resolve.ErrInvalid), errors.Is(err, demo.ErrInvalidURL),
-		errors.Is(err, provision.ErrNoEbb), errors.Is(err, setup.ErrNoSample):
+		cmderr.Is[*provision.MappingError](err), errors.Is(err, provision.ErrNoEbb), errors.Is(err, setup.ErrNoSample):
 		return exitUsage
 	case cmderr.Is[*cmderr.UnreachableError](err), cmderr.Is[*pgconn.ConnectError](err), cmderr.Is[*schemas.UnavailableError](err),
 		cmderr.Is[*connector.UnreachableError](err), cmderr.Is[*auth.RejectedError](err), cmderr.Is[*auth.UnreachableError](err),

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 
 	"github.com/ebbline/ebb/cmd/internal/infra"
 	"github.com/ebbline/ebb/cmd/internal/setup"
@@ -32,7 +33,7 @@ func (f infraFlags) infraConfig(e *env) infra.Config {
 // startInfra starts and migrates the embedded servers.
 func (c *upCmd) startInfra(e *env, files setup.Files) (*infra.Servers, error) {
 	cfg := c.infraConfig(e)
-	cfg.Sources = files
+	cfg.Sources, cfg.DevSQL = files, filepath.Join(c.Sources, "dev.sql")
 	return infra.Start(e.ctx, cfg, c.Partitions)
 }
 

@@ -40,6 +40,7 @@ type cli struct {
 	Monitor     monitorCmd     `cmd:"" group:"Services" help:"Monitor the replication slot, connector, event delivery and destination backlogs, and delete expired data."`
 	Simulator   simulatorCmd   `cmd:"" group:"Services" help:"Run simulated destinations and inspect their rates and ledger."`
 
+	Init      initCmd      `cmd:"" group:"Setup" help:"Create a minimal project with one source and one destination."`
 	Migrate   migrateCmd   `cmd:"" group:"Setup" help:"Create or upgrade the database schema, Kafka topics and event schemas."`
 	Source    sourceCmd    `cmd:"" group:"Setup" help:"Add, check, list and remove the services whose events Ebb delivers."`
 	Config    configCmd    `cmd:"" group:"Setup" help:"Validate and apply destination files."`

@@ -44,10 +44,9 @@ func TestUp_DeliversExternalOutbox(t *testing.T) {
 	exec(`CREATE SCHEMA shop; CREATE TABLE shop.outbox (id bigserial PRIMARY KEY,
 		aggregatetype varchar(255) NOT NULL, aggregateid varchar(255) NOT NULL,
 		type varchar(255) NOT NULL, payload jsonb)`)
-	p.mustRun("migrate", "--outbox", "shop.outbox", "--slot", p.slot)
+	p.mustRun("source", "apply", writeTemp(t, "aggregate: shop\noutbox: {table: shop.outbox}"))
 	exec(insert + `'{"orderId": 9007199254740993, "total": 12.30}')`)
 	require.JSONEq(t, `{"order":9007199254740993,"total":12.30}`, testkit.Receive(t, calls, "the call for the first event"))
-	require.Contains(t, p.mustRun("reconcile", "--slot", p.slot), "outbox shop.outbox was not compared")
 
 	exec("CREATE TABLE shop.prices (id int PRIMARY KEY); ALTER PUBLICATION ebb_outbox_pub ADD TABLE shop.prices")
 	exec("INSERT INTO shop.prices VALUES (1)")
@@ -61,7 +60,6 @@ func TestUp_DeliversExternalOutbox(t *testing.T) {
 		require.NoError(t, err)
 		return resp.StatusCode == http.StatusServiceUnavailable && bytes.Contains(body, []byte(fix)), string(body)
 	})
-	require.Empty(t, calls, "later events are blocked")
+	require.JSONEq(t, `{"order":2,"total":1}`, testkit.Receive(t, calls, "a call while Ebb's own stream is blocked"))
 	exec(fix)
-	require.JSONEq(t, `{"order":2,"total":1}`, testkit.Receive(t, calls, "the call for the second event"))
 }

@@ -23,6 +23,7 @@ import (
 )
 
 type sourceCmd struct {
+	Add    sourceAddCmd    `cmd:"" help:"Inspect an outbox table and write its source file, or write one for a topic."`
 	Check  sourceCheckCmd  `cmd:"" help:"Check source files against their tables and topics without changing anything."`
 	Apply  sourceApplyCmd  `cmd:"" help:"Set up and register source files."`
 	List   sourceListCmd   `cmd:"" help:"List the registered sources."`
@@ -150,17 +151,12 @@ func (f *setupFlags) applySources(e *env, specs []*sources.Spec) ([]sourceResult
 	return sourceResults(provision.Each(e.ctx, cfg, specs, provision.Apply))
 }
 
-// loadSources reads the sources from Ebb's database.
+// loadSources is like registeredSources, but first resolves the address.
 func (e *env) loadSources(w connFlags) (sources.Set, error) {
 	if err := w.resolveAddrs(false, false); err != nil {
 		return nil, err
 	}
-	pool, err := e.dialer(w).Pool(e.ctx, 1)
-	if err != nil {
-		return nil, err
-	}
-	defer pool.Close()
-	return sources.Load(e.ctx, pool)
+	return e.registeredSources(w)
 }
 
 type sourceApplyCmd struct {
@@ -269,7 +265,7 @@ func (c *sourceListCmd) Run(e *env) error {
 	if err := c.resolveAddrs(false, false); err != nil {
 		return err
 	}
-	set, err := e.loadSources(c.connFlags)
+	set, err := e.registeredSources(c.connFlags)
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/ebbline/ebb/debezium/monitor"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/ops/health"
+	"github.com/ebbline/ebb/sources"
 )
 
 // Component is a pipeline component or a destination.
@@ -47,7 +48,11 @@ func streamHealth(ctx context.Context, cfg StatusConfig, k kafkaState) (parts []
 	if err != nil {
 		return nil, nil, err
 	}
-	problems, err := monitor.PublicationProblems(ctx, cfg.Pool, cdc.DefaultPublication, cdc.DefaultTables())
+	set, err := sources.Load(ctx, cfg.Pool)
+	if err != nil {
+		return nil, nil, err
+	}
+	problems, err := monitor.PublicationProblems(ctx, cfg.Pool, cdc.DefaultPublication, cdc.OwnTables(set))
 	if err != nil {
 		return nil, nil, err
 	}

@@ -36,6 +36,7 @@ type Config struct {
 	Sync     bool        // fsync every commit
 	Fresh    bool        // delete existing data first
 	Sources  setup.Files // Start adds or removes the sample accordingly
+	DevSQL   string      // path of an optional script to run in the embedded database
 	Logger   *slog.Logger
 	// OnFetch is called before PostgreSQL is downloaded.
 	OnFetch func(version string)
@@ -123,6 +124,9 @@ func (s *Servers) setUp(ctx context.Context, cfg Config, partitions int32) error
 	} else if err != nil {
 		return err
 	}
+	if err := s.runDevSQL(ctx, cfg); err != nil {
+		return fmt.Errorf("%s: %w", cfg.DevSQL, err)
+	}
 	if s.Sources = d.Sources; d.Sample != nil {
 		cfg.Logger.InfoContext(ctx, "source applied", "name", d.Sample.Name, "change", string(d.Sample.Action), "version", d.Sample.Version)
 	}
@@ -138,6 +142,27 @@ func (s *Servers) setUp(ctx context.Context, cfg Config, partitions int32) error
 	}
 	defer client.Close()
 	_, err = setup.RegisterSchemas(ctx, client, d.Sources)
+	return err
+}
+
+// runDevSQL runs the project's script, but never on a server that Ebb did not start.
+func (s *Servers) runDevSQL(ctx context.Context, cfg Config) error {
+	script, err := os.ReadFile(cfg.DevSQL)
+	switch {
+	case errors.Is(err, os.ErrNotExist):
+		return nil
+	case err != nil:
+		return err
+	case s.server == nil:
+		cfg.Logger.WarnContext(ctx, "skipping script, which runs only in the embedded database", "file", cfg.DevSQL)
+		return nil
+	}
+	conn, err := pgsession.Connect(ctx, s.RunFile.DSN, "ebb-infra")
+	if err != nil {
+		return err
+	}
+	defer conn.Close(context.WithoutCancel(ctx))
+	_, err = conn.Exec(ctx, string(script))
 	return err
 }
 

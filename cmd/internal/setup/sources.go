@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/ops/provision"
 	"github.com/ebbline/ebb/sources"
 )
@@ -59,7 +60,9 @@ func ReadSources(dir string, paths ...string) (Files, error) {
 		}
 	}
 	for _, s := range specs {
-		if s.Sample {
+		if _, err := config.ParseWebhook(s.File, s.Text); err != nil {
+			f.Invalid, f.complete = errors.Join(f.Invalid, err), false
+		} else if s.Sample {
 			f.Sample = s
 		} else {
 			f.Others = append(f.Others, s)

@@ -1,0 +1,105 @@
+package main
+
+import (
+	"embed"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
+)
+
+// project holds the files of a new project.
+//
+//go:embed all:project
+var project embed.FS
+
+type initCmd struct {
+	Dir string `arg:"" help:"Directory of the new project. Existing files are never overwritten."`
+}
+
+func (initCmd) Help() string {
+	return `Creates an example source with an outbox table in the embedded database, and a destination that calls the simulator. Run
+"ebb up" in the directory, then follow its README.md.
+
+Example:
+
+  ebb init shop`
+}
+
+func (c *initCmd) Run(e *env) error {
+	files := []newFile{{filepath.Join(c.Dir, "consumers", "echo.yaml"), echoDestination("echo", "example", "example.created")}}
+	err := fs.WalkDir(project, "project", func(path string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return err
+		}
+		text, err := project.ReadFile(path)
+		files = append(files, newFile{filepath.Join(c.Dir, strings.TrimPrefix(path, "project/")), text})
+		return err
+	})
+	if err == nil {
+		err = createFiles(files)
+	}
+	if err != nil {
+		return err
+	}
+	paths := make([]string, len(files))
+	for i, f := range files {
+		paths[i] = f.path
+	}
+	return printList(e, paths, func(w io.Writer, paths []string) {
+		fmt.Fprintf(w, "wrote %s\nnext: run `ebb up` in %s\n", strings.Join(paths, "\nwrote "), c.Dir)
+	})
+}
+
+// echoDestination returns a destination file that calls the simulator. on is YAML.
+func echoDestination(name, aggregate, on string) []byte {
+	return fmt.Appendf(nil, `# Sends each event to the simulator of "ebb up", which echoes it. Replace base_url, request and undo
+# with your own API; see docs/reference/destination-files.md.
+destination: %s
+aggregate: %s
+on: %s
+base_url: "${env:SIMULATOR_URL}"
+idempotent: true # the API ignores a repeated Idempotency-Key
+request:
+  method: POST
+  url: /echo
+  body: { id: "{aggregateId}", type: "{eventType}" }
+undo:
+  method: POST
+  url: /echo
+  body: { undo: "{aggregateId}" }
+`, name, aggregate, on)
+}
+
+type newFile struct {
+	path string
+	text []byte
+}
+
+// createFiles writes the files and their directories. If one exists, it writes none.
+func createFiles(files []newFile) error {
+	for _, f := range files {
+		if _, err := os.Lstat(f.path); err == nil {
+			return cmderr.Usage(fmt.Errorf("%s already exists; nothing was changed", f.path))
+		}
+	}
+	for _, f := range files {
+		if err := os.MkdirAll(filepath.Dir(f.path), 0o755); err != nil {
+			return err
+		}
+		out, err := os.OpenFile(f.path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+		if err != nil {
+			return err
+		}
+		_, err = out.Write(f.text)
+		if err := errors.Join(err, out.Close()); err != nil {
+			return err
+		}
+	}
+	return nil
+}

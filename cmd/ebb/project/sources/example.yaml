@@ -1,0 +1,15 @@
+# An outbox table in Ebb's own database; see dev.sql. `ebb source add` writes such a file for your table.
+aggregate: example
+outbox:
+  table: public.example_outbox
+fields:
+  id: id
+  key: aggregate_id
+  type: event_type
+  payload: payload
+  time: created_at
+created_by: example.created
+canceled_by: example.canceled
+amount: $.total
+currency: $.currency
+customer: $.customer

@@ -1,0 +1,206 @@
+package main
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/runfile"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+func execSQL(t *testing.T, db *pgxpool.Pool, sql string) {
+	t.Helper()
+	_, err := db.Exec(t.Context(), sql)
+	require.NoError(t, err)
+}
+
+func queryBool(t *testing.T, db *pgxpool.Pool, sql string) (result bool) {
+	t.Helper()
+	require.NoError(t, db.QueryRow(t.Context(), sql).Scan(&result))
+	return result
+}
+
+func writeTemp(t *testing.T, text string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "file.yaml")
+	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
+	return path
+}
+
+func TestSourceAdd_InfersMapping(t *testing.T) {
+	t.Parallel()
+	dsn := testkit.DB(t)
+	db, dsnFile := testkit.Pool(t, dsn), writeTemp(t, dsn)
+	execSQL(t, db, `
+		CREATE TABLE "Outbox" ("Id" uuid, "AggregateType" text, "AggregateId" int, "Type" text, "Content" bytea, "Version" int, "OccurredOn" timestamptz);
+		INSERT INTO "Outbox" VALUES (NULL, 'Acme.Trip', 1, 'Trip: booked', '{}');
+		CREATE TABLE message (id text, headers text, payload text);
+		INSERT INTO message VALUES ('1', '{"event-aggregate-id":"7","event-type":"Placed"}', '{"type":"large"}');
+		CREATE TABLE ambiguous (id int, aggregate_id text, type text, data jsonb, body jsonb);
+		CREATE TABLE shared (id int, aggregatetype text, aggregateid text, type text, payload jsonb);
+		INSERT INTO shared VALUES (1, 'a'), (2, 'b');
+		CREATE TABLE unusable (id point, aggregateid text, type text, payload jsonb)`)
+	for _, tc := range []struct {
+		args   string
+		status int
+		want   []string
+	}{
+		{"Outbox", exitOK, []string{
+			"aggregate: trip\naggregate_value: Acme.Trip", "key: AggregateId", "payload: Content", "time: OccurredOn",
+			`seen in the table: "Trip: booked"`, "# created_by:", "no version column",
+		}},
+		{"message --aggregate trip", exitOK, []string{`key: "headers:$[\"event-aggregate-id\"]"`, "seen in the table: Placed", "ebb relay"}},
+		{"ambiguous --aggregate trip", exitUsage, []string{"payload could be body or data: pass --field payload=COLUMN"}},
+		{"ambiguous --aggregate trip --field payload=body", exitOK, []string{"payload: body", "no time column"}},
+		{"shared", exitUsage, []string{"--aggregate NAME", "a, b"}},
+		{"shared --aggregate c", exitUsage, []string{"--aggregate-value"}},
+		{"unusable --aggregate trip", exitUsage, []string{"unsupported type point"}},
+	} {
+		dir := filepath.Join(t.TempDir(), "sources")
+		args := append([]string{"source", "add", "--database-file", dsnFile, "--sources", dir, "--data", t.TempDir()}, strings.Fields(tc.args)...)
+		if tc.status == exitOK {
+			args = append(args, "--dry-run")
+		}
+		status, stdout, stderr := ebb(t, args...)
+		require.Equal(t, tc.status, status, stderr)
+		for _, want := range tc.want {
+			require.Contains(t, stdout+stderr, want)
+		}
+		require.NoDirExists(t, dir)
+	}
+	require.False(t, queryBool(t, db, "SELECT EXISTS (SELECT FROM pg_publication)"))
+}
+
+// projectTest is a project created by `ebb init`, and a service with its own database.
+type projectTest struct {
+	*pipeline
+	dir     string
+	db      *pgxpool.Pool
+	service *pgxpool.Pool
+	dsn     string // of the service
+}
+
+func (p *projectTest) up() {
+	ctx, stop := context.WithCancel(context.Background())
+	ended := make(chan int, 1)
+	var log strings.Builder
+	go func() {
+		ended <- run(ctx, []string{"up", "--data", p.data, "--http", "127.0.0.1:0", "--slot", p.slot, "--log-level", "error",
+			"--sources", p.dir + "/sources", "--destinations", p.dir + "/consumers"}, &log, &log)
+	}()
+	p.t.Cleanup(func() {
+		stop()
+		require.Equal(p.t, exitOK, testkit.Receive(p.t, ended, "ebb up to exit"), log.String())
+		http.DefaultTransport.(*http.Transport).CloseIdleConnections()
+	})
+	testkit.Eventually(p.t, func() (_ bool, state string) {
+		var err error
+		p.run, err = runfile.Read(runfile.Path(p.data))
+		return err == nil || len(ended) > 0, "no run file"
+	})
+	require.Empty(p.t, ended)
+	p.db = testkit.Pool(p.t, p.run.DSN)
+}
+
+func (p *projectTest) awaitSaga(aggregate, id, state string) {
+	p.t.Helper()
+	testkit.Eventually(p.t, func() (bool, string) {
+		return queryBool(p.t, p.db, "SELECT EXISTS (SELECT FROM ebb.sagas WHERE (aggregate_type, aggregate_id, state::text) = ('"+
+			aggregate+"', '"+id+"', '"+state+"'))"), aggregate + "/" + id + " is not " + state
+	})
+}
+
+func (p *projectTest) awaitStatus(want string) {
+	p.t.Helper()
+	testkit.Eventually(p.t, func() (bool, string) { out := p.status(); return strings.Contains(out, want), out })
+}
+
+func TestInit_ProjectRunsWithoutSample(t *testing.T) {
+	t.Parallel()
+	p := &projectTest{pipeline: &pipeline{t: t, data: testkit.ServerDir(t), slot: testkit.Name(t, "s")}, dir: t.TempDir(), dsn: testkit.DB(t)}
+	p.service = testkit.Pool(t, p.dsn)
+	execSQL(t, p.service, `CREATE TABLE outbox (id bigserial, aggregate_type text, aggregate_id text, event_type text, event_data jsonb);
+		INSERT INTO outbox VALUES (DEFAULT, 'booking', 'old', 'placed', '{}')`)
+	status, _, stderr := ebb(t, "init", p.dir)
+	require.Equal(t, exitOK, status, stderr)
+	status, _, _ = ebb(t, "init", p.dir)
+	require.Equal(t, exitUsage, status)
+	add := []string{"source", "add", "outbox", "--database-file", writeTemp(t, p.dsn), "--created-by", "placed", "--echo", "--slot", p.slot,
+		"--sources", p.dir + "/sources", "--destinations", p.dir + "/consumers"}
+	require.Contains(t, p.mustRun(add...), "run `ebb up`")
+	p.requireExit(exitUsage, add...)
+	p.up()
+
+	readme, err := os.ReadFile(p.dir + "/README.md")
+	require.NoError(t, err)
+	execSQL(t, p.db, regexp.MustCompile(`(?s)INSERT .*?;`).FindString(string(readme)))
+	execSQL(t, p.service, "INSERT INTO outbox VALUES (DEFAULT, 'booking', 'new', 'placed', '{}')")
+	p.awaitSaga("example", "1", "COMPLETED")
+	p.awaitSaga("booking", "new", "COMPLETED")
+	require.True(t, queryBool(t, p.db, "SELECT to_regnamespace('orders') IS NULL AND NOT EXISTS (SELECT FROM ebb.events WHERE aggregate_id = 'old')"))
+	p.awaitStatus("no problems found")
+	_, stderr = p.requireExit(exitUsage, "demo")
+	require.Contains(t, stderr, "is not a source")
+
+	broken := p.dir + "/sources/broken.yaml"
+	require.NoError(t, os.WriteFile(broken, []byte("aggregate: broken\noutbox: {table: public.none}"), 0o600))
+	p.awaitStatus("broken.yaml")
+	require.NoError(t, os.Remove(broken))
+	p.checkOwnerSQL()
+	p.checkLifecycle()
+	require.Contains(t, p.mustRun("source", "apply", "../../sources/orders.yaml"), "source order added")
+	require.True(t, queryBool(t, p.db, "SELECT to_regclass('orders.outbox') IS NOT NULL"))
+}
+
+func (p *projectTest) checkOwnerSQL() {
+	t, role := p.t, testkit.Name(p.t, "reader")
+	execSQL(t, p.service, "CREATE ROLE "+role+" LOGIN PASSWORD 'x'; CREATE SCHEMA app; CREATE TABLE app.t (id int, aggregateid int, type text, payload json)")
+	dsn, err := url.Parse(p.dsn)
+	require.NoError(t, err)
+	dsn.User = url.UserPassword(role, "x")
+	file := writeTemp(t, "aggregate: app\noutbox: {table: app.t, database: \"${file:"+writeTemp(t, dsn.String())+"}\"}")
+	_, stderr := p.requireExit(exitFailed, "source", "apply", file)
+	require.NotContains(t, p.mustRun("source", "list"), "app.t")
+	_, sql, _ := strings.Cut(stderr, "\n\n")
+	execSQL(t, p.service, sql)
+	require.Contains(t, p.mustRun("source", "apply", file), "source app added")
+	require.Contains(t, p.mustRun("source", "apply", file), "source app unchanged")
+	_, stderr = p.requireExit(exitFailed, "source", "remove", "app")
+	require.Contains(t, stderr, "DROP PUBLICATION", "only its owner can drop it")
+	require.NotContains(t, stderr, "pg_drop_replication_slot")
+}
+
+func (p *projectTest) checkLifecycle() {
+	t, slot := p.t, p.slot+"_trip"
+	head := "aggregate: trip\noutbox:\n  database: \"${file:" + writeTemp(t, p.dsn) + "}\"\n  table: "
+	file := writeTemp(t, head+"public.a")
+	execSQL(t, p.service, "CREATE TABLE a (id int, aggregateid int, type text, payload json); CREATE TABLE b (LIKE a); "+
+		"CREATE PUBLICATION "+slot+" FOR TABLE a")
+	execSQL(t, p.service, "SELECT pg_create_logical_replication_slot('"+slot+"', 'pgoutput')")
+	execSQL(t, p.service, "INSERT INTO a VALUES (1)")
+	_, stderr := p.requireExit(exitRejected, "source", "apply", file)
+	execSQL(t, p.service, regexp.MustCompile(`SELECT pg_drop.*?;`).FindString(stderr))
+	p.mustRun("source", "apply", file)
+
+	moved := writeTemp(t, head+"public.b")
+	_, stderr = p.requireExit(exitRejected, "source", "apply", moved)
+	require.Contains(t, stderr, "`ebb source remove trip`")
+	p.mustRun("source", "remove", "trip")
+	p.mustRun("source", "apply", moved)
+
+	execSQL(t, p.service, "DROP PUBLICATION "+slot)
+	_, stderr = p.requireExit(exitRejected, "source", "apply", moved)
+	require.Contains(t, stderr, "`ebb recover --source trip`")
+	p.requireExit(exitRejected, "source", "remove", "trip")
+	p.mustRun("source", "remove", "trip", "--force")
+	require.False(t, queryBool(t, p.service, "SELECT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = '"+slot+"')"))
+}

@@ -1,0 +1,102 @@
+package provision
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/ebbline/ebb/sources"
+)
+
+// FieldNames lists the keys of a source file's fields section.
+var FieldNames = []string{"id", "key", "type", "payload", "aggregate", "version", "time", "traceparent"}
+
+// Draft holds the content of a new source file. Its fields are the file's keys, as text.
+type Draft struct {
+	Aggregate, AggregateValue string
+	Outbox                    sources.Outbox
+	Topic, Format             string
+	Fields                    map[string]string
+
+	CreatedBy, CanceledBy, Search          []string
+	Amount, AmountUnit, Currency, Customer string
+
+	seenTypes []string
+}
+
+// Text returns the source file.
+func (d *Draft) Text() []byte {
+	var b strings.Builder
+	set := func(key, value, example string) {
+		if value != "" {
+			fmt.Fprintf(&b, "%s: %s\n", key, value)
+		} else if example != "" {
+			fmt.Fprintf(&b, "# %s: %s\n", key, example)
+		}
+	}
+	b.WriteString("# See docs/reference/source-files.md. Apply changes with `ebb source apply`; `ebb up` reloads this file.\n")
+	set("aggregate", quote(d.Aggregate), "")
+	set("aggregate_value", quote(d.AggregateValue), "")
+	set("topic", quote(d.Topic), "")
+	set("format", quote(d.Format), "")
+	if d.Topic == "" {
+		b.WriteString("outbox:\n")
+		set("  database", quote(d.Outbox.Database), "")
+		set("  table", quote(d.Outbox.Table), "")
+		set("  rows", quote(d.Outbox.Rows), "")
+	}
+	if len(d.Fields) > 0 {
+		b.WriteString("fields:\n")
+	}
+	for _, name := range FieldNames {
+		set("  "+name, quoteField(d.Fields[name]), "")
+	}
+	b.WriteString("\n# The events that start and cancel an aggregate. All other events are changes.\n")
+	for _, eventType := range d.seenTypes {
+		fmt.Fprintf(&b, "#   seen in the table: %s\n", quote(eventType))
+	}
+	set("created_by", quoteList(d.CreatedBy), "EVENT_TYPE")
+	set("canceled_by", quoteList(d.CanceledBy), "EVENT_TYPE")
+	b.WriteString("\n# Values in the create event, for status, search and erasure.\n")
+	currency := d.Currency
+	if currency != "" && !strings.HasPrefix(currency, "$") && !strings.HasPrefix(currency, "{") {
+		currency = "{const: " + quote(currency) + "}"
+	}
+	set("amount", quote(d.Amount), "$.total")
+	set("amount_unit", quote(d.AmountUnit), "")
+	set("currency", quoteField(currency), "$.currency")
+	set("customer", quote(d.Customer), "$.customerId")
+	set("search", quoteList(d.Search), "[$.reference]")
+	b.WriteString("\n# Webhook for saga outcomes.\n# outcomes: { base_url: \"${env:SERVICE_URL}\", url: /outcomes }\n")
+	return []byte(b.String())
+}
+
+var plainScalar = regexp.MustCompile(`^[A-Za-z_$][A-Za-z0-9_.$-]*$`)
+
+// quote returns s as a YAML string. It returns "" for "".
+func quote(s string) string {
+	if s == "" || plainScalar.MatchString(s) && !slices.Contains([]string{"true", "false", "null"}, strings.ToLower(s)) {
+		return s
+	}
+	return strconv.Quote(s)
+}
+
+func quoteField(s string) string {
+	if strings.HasPrefix(s, "{const:") {
+		return s
+	}
+	return quote(s)
+}
+
+func quoteList(items []string) string {
+	quoted := make([]string, len(items))
+	for i, item := range items {
+		quoted[i] = quote(item)
+	}
+	if len(quoted) > 1 {
+		return "[" + strings.Join(quoted, ", ") + "]"
+	}
+	return strings.Join(quoted, "")
+}
