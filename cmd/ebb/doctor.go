@@ -104,7 +104,7 @@ func (c *doctorCmd) config(e *env) (doctor.Config, error) {
 	}
 	cfg := doctor.Config{
 		DSN: c.DSN, Slot: c.slot(c.connFlags), Tables: cdc.OwnTables(set), CDCRole: c.CDCRole, Brokers: c.Brokers,
-		Topics: setup.Retentions(set), Connect: c.Connect, Connector: c.Name,
+		Sources: set, Topics: setup.Retentions(set), Connect: c.Connect, Connector: c.Name,
 	}
 	at, err := c.kafka()
 	if err != nil {

@@ -45,7 +45,7 @@ func setup(t *testing.T) *bundle {
 	b := &bundle{t: t, pool: testkit.Pool(t, dsn), kafka: stream.New(t, 2), connect: connecttest.Start(t)}
 	slot := testkit.Name(t, "slot")
 	b.cfg = doctor.Config{
-		DSN: dsn, Slot: slot, Tables: cdc.DefaultTables(), Brokers: b.kafka.Brokers, Topics: map[string]time.Duration{},
+		DSN: dsn, Slot: slot, Tables: []string{"orders.outbox", "ebb.outbox"}, Brokers: b.kafka.Brokers, Topics: map[string]time.Duration{},
 		Registry: schemas.ClientConfig{URLs: []string{b.kafka.Registry()}}, Connect: b.connect.URL, Connector: connector.DefaultName,
 	}
 	for _, m := range schemas.Messages() {

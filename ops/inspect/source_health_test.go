@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/ops/health"
@@ -35,6 +36,7 @@ func newSourceFixture(t *testing.T, files ...string) *healthFixture {
 	var err error
 	f.Store, err = sagastore.Open(sagastore.Config{Pool: f.Pool, Encoder: orders.Encoder{}})
 	require.NoError(t, err)
+	f.exec("CREATE PUBLICATION " + cdc.DefaultPublication + " FOR TABLE ebb.outbox")
 	for _, text := range files {
 		spec, err := sources.Parse("file.yaml", []byte(text))
 		require.NoError(t, err)
@@ -55,7 +57,7 @@ func (f *healthFixture) source(aggregate string) (text string) {
 		}
 	}
 	for _, p := range s.Problems {
-		require.NotContains(f, p.What, schemas.TopicOrder)
+		require.NotContains(f, p.What, "order")
 		if strings.HasPrefix(p.What, "source "+aggregate+": ") {
 			text += p.What + " -> " + p.Next + "\n"
 		}
