@@ -168,13 +168,6 @@ func TestConsole_WorksWithoutSample(t *testing.T) {
 	require.Equal(t, booking, b.post("/api"+booking+"/cancel", reason).header.Get("Location"))
 	require.Contains(t, b.poll(booking).text, "guest called")
 	require.Equal(t, []string{"order/1 COMPLETED bob unknown"}, b.rows("/aggregates?state=COMPLETED"))
-
-	eraser := retention.Eraser{Pool: b.pool}
-	plan, err := eraser.Plan(t.Context(), retention.Selection{Aggregate: "order/1"})
-	require.NoError(t, err)
-	require.NoError(t, eraser.Erase(t.Context(), plan, sagastore.Action{Who: "ops", Reason: "request 114"}))
-	require.Equal(t, []string{"order/1 COMPLETED erased unknown"}, b.rows("/aggregates?source=order"))
-	require.Contains(t, b.get(order).text, "were erased")
 }
 
 func TestList_MasksConfidentialCustomers(t *testing.T) {
@@ -194,4 +187,29 @@ func TestList_MasksConfidentialCustomers(t *testing.T) {
 		b.console.ServeHTTP(w, httptest.NewRequestWithContext(operator, "GET", path, nil))
 		require.Equal(t, status, w.Code, path)
 	}
+}
+
+func TestCancel_ErasedStepIsUndoneManually(t *testing.T) {
+	t.Parallel()
+	b := withoutSample(t, keyring.Keyring{})
+	b.addSource("booking", guestFacts)
+	page := b.consume("booking/1", 1, `{"guest":"ann"}`, saga.OutcomeSucceeded)
+	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.steps SET undo_mode = 'pinned'")
+	require.NoError(t, err)
+	eraser := retention.Eraser{Pool: b.pool}
+	plan, err := eraser.Plan(t.Context(), retention.Selection{Customer: "ann"})
+	require.NoError(t, err)
+	require.NoError(t, eraser.Erase(t.Context(), plan, sagastore.Action{Who: "ops", Reason: "request 114"}))
+	require.Equal(t, []string{"booking/1 COMPLETED erased unknown"}, b.rows("/aggregates"))
+	require.Contains(t, b.get(page).text, "were erased")
+
+	require.Contains(t, b.get(page+"/cancel").text, `class="alert">to-booking`)
+	require.Equal(t, 303, b.post("/api"+page+"/cancel", url.Values{"reason": {"guest called"}}).status)
+	_, err = b.sagas.Sweep(t.Context(), 0, 10)
+	require.NoError(t, err)
+	manual := actionFields(t, b.get(page).text, "manual")
+	manual.Set("reference", "refund 7")
+	done := b.post("/api/actions", manual)
+	require.Equal(t, 303, done.status, done.text)
+	require.Equal(t, []string{"booking/1 COMPENSATED erased unknown"}, b.rows("/aggregates"))
 }

@@ -4,22 +4,17 @@ package browser
 
 import (
 	"fmt"
-	"math/big"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/embedded/simulator"
-	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
-	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
 const crmFile = `destination: crm
@@ -107,44 +102,28 @@ func TestConsole_BulkTasks(t *testing.T) {
 	require.Equal(t, 1, s.effects(id, simulator.CRM, simulator.Do), "nothing was sent")
 }
 
-// The second record reuses the event ID of the first, so it is sent only if it is redriven.
+// The source file names the wrong header for the event ID, and is then corrected.
 func TestDeadLetters_Redrive(t *testing.T) {
 	s := start(t)
-	addresses, ok := s.Addresses()
-	require.True(t, ok)
-	registry, err := schemas.NewClient(schemas.ClientConfig{URLs: addresses.Registry})
-	require.NoError(t, err)
-	defer registry.Close()
-	value, err := schemas.NewCodec(registry).Encode(t.Context(), schemas.OrderCreated{
-		OrderID: 901, CustomerID: "customer-9", TotalAmount: big.NewRat(21, 2), Currency: "USD", ShippingType: "domestic", CreatedAt: time.Now(),
-	})
-	require.NoError(t, err)
-	client, _ := s.Kafka()
-	var event string
-	require.NoError(t, s.DB().QueryRow(t.Context(), "SELECT ebb.uuid7()::text").Scan(&event))
-	for _, key := range []string{"901", "902"} {
-		require.NoError(t, client.ProduceSync(t.Context(), &kgo.Record{
-			Topic: schemas.TopicOrder, Key: []byte(key), Value: value, Headers: stream.Headers(event, schemas.EventOrderCreated, 1),
-		}).FirstErr())
-		testkit.Eventually(t, func() (bool, string) {
-			return s.effects("901", simulator.Billing, simulator.Do) == 1, "the first record was not charged"
-		})
-	}
-	console := harness.StartService(t, s.Ebb, "console")
-	b := openTab(t, console.API())
+	s.addBookings(t, "id")
+	s.book(t, "901", "ann")
+	b := openTab(t, harness.StartService(t, s.Ebb, "console").API())
+	b.open("/deadletters")
+	b.waitText("td", "id")
+	s.registerBookings(t, "event_id")
 	b.task("redrive", func() {
 		b.click(`nav a[href="/deadletters"]`)
-		b.waitText("td", "already used")
+		b.waitText("td", "id")
 		b.checkPage("deadletters")
 		b.click(".redrive")
 		b.waitText("h1", "Redrive 1 of 1 record")
 		b.checkPage("redrive")
-		b.fill("input[name=reason]", "a new order")
+		b.fill("input[name=reason]", "header fixed")
 		b.click("#redrive")
 		b.waitText(".empty", "No dead letters")
 	})
 	testkit.Eventually(t, func() (bool, string) {
-		return s.effects("901", simulator.Billing, simulator.Do) == 2, "the redriven record was not charged exactly once"
+		return s.effects("901", simulator.CRM, simulator.Do) == 1, "booking 901 was not delivered exactly once"
 	})
 }
 
