@@ -33,7 +33,9 @@ func (m actionForm) Response() bool {
 
 // actionForms returns the actions currently available for an aggregate and its sagas, with the most
 // helpful first and cancel last.
-func (c *Console) actionForms(ctx context.Context, a aggregateView, sagas []sagastore.SagaView, cancelable bool) (out []actionForm, err error) {
+func (c *Console) actionForms(
+	ctx context.Context, a aggregateView, sagas []sagastore.SagaView, cancelable bool,
+) (out []actionForm, err error) {
 	for i, v := range sagas {
 		if i > 0 && v.Waits == "" { // the first saga can be compensated even after it finishes
 			continue

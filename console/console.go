@@ -27,8 +27,7 @@ type Config struct {
 	Sample Sample
 	// Backfill loads the missing events for a replay. Required.
 	Backfill bulk.Backfill
-	// Decoder and Outcome are used to redrive dead letters; see bulk.Redriver. Outcome is
-	// required.
+	// Decoder and Outcome are used to redrive dead letters; see bulk.Redriver.
 	Decoder inbox.Decoder
 	Outcome func(context.Context, *kgo.Record) error
 	// Simulator is the simulator client, or nil if there is no simulator.
@@ -49,8 +48,8 @@ type Console struct {
 
 // New checks the configuration and returns a Console that handles all paths.
 func New(cfg Config) (*Console, error) {
-	if cfg.Pool == nil || cfg.Store == nil || cfg.Backfill == nil || cfg.Outcome == nil {
-		return nil, errors.New("console: Config requires Pool, Store, Backfill and Outcome")
+	if cfg.Pool == nil || cfg.Store == nil || cfg.Backfill == nil {
+		return nil, errors.New("console: Config requires Pool, Store and Backfill")
 	}
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)

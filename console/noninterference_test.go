@@ -80,7 +80,8 @@ func (b fixture) observe(sagaID string, guesses []string) map[string]string {
 		record(to, b.post("/api/destinations/pay/compare", url.Values{"file": {strings.Replace(payFile, from, to, 1)}}))
 	}
 	for _, value := range append([]string{"1", "2", "3"}, guesses...) {
-		fill := strings.NewReplacer("{$}", "", "{type}", "order", "{id}", value, "{saga}", sagaID, "{type}", "order", "{name}", "pay", "{action}", "cancel")
+		fill := strings.NewReplacer("{$}", "", "{type}", "order", "{id}", value, "{saga}", sagaID,
+			"{type}", "order", "{name}", "pay", "{action}", "cancel")
 		for _, route := range b.console.Routes() {
 			if path := fill.Replace(route[1]); route[0] == "GET" && seen[path] == "" {
 				get(path)

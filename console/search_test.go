@@ -146,5 +146,7 @@ func TestSearch_MatchesCustomerAndClientKey(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, b.search("small").Only(inspect.MatchCustomer))
 	require.Subset(t, b.search("large").Matches,
-		[]inspect.Match{{Aggregate: "order", Order: "1", Kind: inspect.MatchClientKey}, {Aggregate: "order", Order: "60", Kind: inspect.MatchCustomer}})
+		[]inspect.Match{
+			{Aggregate: "order", Order: "1", Kind: inspect.MatchClientKey}, {Aggregate: "order", Order: "60", Kind: inspect.MatchCustomer},
+		})
 }

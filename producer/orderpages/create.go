@@ -66,7 +66,9 @@ func (s Service) create(r *http.Request) (console.Response, error) {
 		key = newKey()
 	}
 	v := formView(key)
-	for f, value := range map[*field]string{&v.Customer: in.Customer, &v.Amount: in.Amount, &v.Currency: in.Currency, &v.Shipping: in.Shipping} {
+	for f, value := range map[*field]string{
+		&v.Customer: in.Customer, &v.Amount: in.Amount, &v.Currency: in.Currency, &v.Shipping: in.Shipping,
+	} {
 		f.Value = strings.TrimSpace(value)
 	}
 	n, ok := s.newOrder(&v)

@@ -36,10 +36,11 @@ func AddConsole(mux *http.ServeMux, s *service.Session, orders *postgres.Store, 
 	cfg := console.Config{
 		StatusConfig: inspect.StatusConfig{Pool: s.Pool, Store: s.Store, Slot: opts.Slot, Kafka: client, Sample: postgres.Inspector{Pool: s.Pool}},
 		Backfill:     TopicScanner(s, log),
-		Decoder:      s.Codec, Outcome: OutcomeHandler(s, orders), Logger: log,
+		Decoder:      s.Codec, Logger: log,
 	}
 	cfg.Identity = func(context.Context) error { return s.Guard.Verified() }
 	if orders != nil {
+		cfg.Outcome = OutcomeHandler(s, orders)
 		cfg.Sample = orderpages.Service{Orders: orders, Ebb: cfg.StatusConfig, CurrencyScale: schemas.CurrencyScale}
 	}
 	if opts.Simulator != "" {
