@@ -130,6 +130,9 @@ func planSample(ctx context.Context, conn *pgx.Conn, set sources.Set, files File
 	if next == nil {
 		return nil, set, nil
 	}
+	if _, err := config.ParseWebhook(next.File, next.Text); err != nil {
+		return nil, nil, err
+	}
 	if err := provision.CheckOrigin(ctx, conn, set.Get(next.Aggregate), next.Spec); err != nil {
 		return nil, nil, fmt.Errorf("%s: %w", next.File, err)
 	}
