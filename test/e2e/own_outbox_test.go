@@ -38,7 +38,7 @@ func startTenant(t *testing.T) *tenant {
 	_, err := s.ebb.DB().Exec(t.Context(),
 		"CREATE TABLE public.outbox (id bigserial PRIMARY KEY, aggregatetype text, aggregateid text, type text, payload jsonb)")
 	require.NoError(t, err)
-	s.exits(0, "migrate", "--outbox", "public.outbox", "--aggregate", "shop")
+	s.exits(0, "source", "add", "public.outbox", "--aggregate", "shop", "--sources", t.TempDir())
 	save(t, s.dir, "psp", fmt.Sprintf("destination: psp\naggregate: shop\non: Due\nbase_url: %s\nidempotent: false\nundo: none\n"+
 		"request: { url: \"/{event:$.charge}\" }\n", api.URL))
 	s.awaitRows("1", "ebb.destinations WHERE name = 'psp'")
@@ -69,12 +69,12 @@ func (s *tenant) awaitLedger(want ...string) {
 	s.awaitRows(fmt.Sprint(len(want)), "ebb.steps WHERE destination = 'psp' AND state = 'SUCCEEDED'")
 }
 
-func TestMigrate_UnusableOutboxBlocksNothing(t *testing.T) {
+func TestSourceAdd_UnusableOutboxBlocksNothing(t *testing.T) {
 	t.Parallel()
 	s := startTenant(t)
 	_, err := s.ebb.DB().Exec(t.Context(), "CREATE TABLE public.events (id int, aggregate_type text, aggregate_id text, payload jsonb)")
 	require.NoError(t, err)
-	require.Contains(t, s.exits(2, "migrate", "--outbox", "public.events"), "missing columns: aggregatetype, aggregateid")
+	require.Contains(t, s.exits(2, "source", "add", "public.events", "--aggregate", "events", "--sources", t.TempDir()), "--field type=")
 	s.text("INSERT INTO public.events VALUES (1, 'shop', 'a', '{}') RETURNING aggregate_id")
 	s.write("a", "charged", 0)
 	s.awaitLedger("charged")
