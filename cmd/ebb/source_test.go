@@ -41,7 +41,8 @@ func TestSourceAdd_InfersMapping(t *testing.T) {
 	dsn := testkit.DB(t)
 	db, dsnFile := testkit.Pool(t, dsn), writeTemp(t, dsn)
 	execSQL(t, db, `
-		CREATE TABLE "Outbox" ("Id" uuid, "AggregateType" text, "AggregateId" int, "Type" text, "Content" bytea, "Version" int, "OccurredOn" timestamptz);
+		CREATE TABLE "Outbox" ("Id" uuid, "AggregateType" text, "AggregateId" int, "Type" text,
+			"Content" bytea, "Version" int, "OccurredOn" timestamptz);
 		INSERT INTO "Outbox" VALUES (NULL, 'Acme.Trip', 1, 'Trip: booked', '{}');
 		CREATE TABLE message (id text, headers text, payload text);
 		INSERT INTO message VALUES ('1', '{"event-aggregate-id":"7","event-type":"Placed"}', '{"type":"large"}');
@@ -146,7 +147,8 @@ func TestInit_ProjectRunsWithoutSample(t *testing.T) {
 	execSQL(t, p.service, "INSERT INTO outbox VALUES (DEFAULT, 'booking', 'new', 'placed', '{}')")
 	p.awaitSaga("example", "1", "COMPLETED")
 	p.awaitSaga("booking", "new", "COMPLETED")
-	require.True(t, queryBool(t, p.db, "SELECT to_regnamespace('orders') IS NULL AND NOT EXISTS (SELECT FROM ebb.events WHERE aggregate_id = 'old')"))
+	require.True(t, queryBool(t, p.db,
+		"SELECT to_regnamespace('orders') IS NULL AND NOT EXISTS (SELECT FROM ebb.events WHERE aggregate_id = 'old')"))
 	p.awaitStatus("no problems found")
 	_, stderr = p.requireExit(exitUsage, "demo")
 	require.Contains(t, stderr, "is not a source")
@@ -163,7 +165,8 @@ func TestInit_ProjectRunsWithoutSample(t *testing.T) {
 
 func (p *projectTest) checkOwnerSQL() {
 	t, role := p.t, testkit.Name(p.t, "reader")
-	execSQL(t, p.service, "CREATE ROLE "+role+" LOGIN PASSWORD 'x'; CREATE SCHEMA app; CREATE TABLE app.t (id int, aggregateid int, type text, payload json)")
+	execSQL(t, p.service,
+		"CREATE ROLE "+role+" LOGIN PASSWORD 'x'; CREATE SCHEMA app; CREATE TABLE app.t (id int, aggregateid int, type text, payload json)")
 	dsn, err := url.Parse(p.dsn)
 	require.NoError(t, err)
 	dsn.User = url.UserPassword(role, "x")

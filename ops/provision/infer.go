@@ -107,7 +107,8 @@ func (d *Draft) inferAggregate(t *table) (problem string) {
 	if d.AggregateValue == "" && len(seen) > 0 && !slices.ContainsFunc(seen, owned) {
 		classes := slices.DeleteFunc(slices.Clone(seen), func(s string) bool { return !owned(s[strings.LastIndexAny(s, `.\:/`)+1:]) })
 		if len(classes) != 1 {
-			return fmt.Sprintf("no sampled row has the aggregate type %s (found %s): pass --aggregate-value VALUE", d.Aggregate, strings.Join(seen, ", "))
+			return fmt.Sprintf("no sampled row has the aggregate type %s (found %s): pass --aggregate-value VALUE",
+				d.Aggregate, strings.Join(seen, ", "))
 		}
 		d.AggregateValue = classes[0]
 	}
@@ -160,7 +161,8 @@ func (t *table) candidates(field string) (found []string) {
 	generic := strings.Fields("id uuid key type name aggregate entityid entitytype")
 	for _, c := range columns {
 		for _, key := range t.commonKeys(c) {
-			if name := normalize(key); slices.Contains(strings.Fields(strings.Join(commonNames[field], " ")), name) && !slices.Contains(generic, name) {
+			if name := normalize(key); slices.Contains(strings.Fields(strings.Join(commonNames[field], " ")),
+				name) && !slices.Contains(generic, name) {
 				found = append(found, c+":$"+pathStep(key))
 			}
 		}
@@ -213,8 +215,9 @@ func readTable(ctx context.Context, conn *pgx.Conn, o *sources.Outbox) (*table, 
 		return nil, err
 	}
 	t := &table{columns: layout.Columns}
-	rows, _ := conn.Query(ctx, "SELECT (SELECT json_object_agg(key, value) FROM json_each_text(to_json(sampled.*)) WHERE value IS NOT NULL) FROM "+
-		o.Identifier()+" sampled LIMIT 1000") // CollectRows returns the error
+	rows, _ := conn.Query(ctx,
+		"SELECT (SELECT json_object_agg(key, value) FROM json_each_text(to_json(sampled.*)) WHERE value IS NOT NULL) FROM "+
+			o.Identifier()+" sampled LIMIT 1000") // CollectRows returns the error
 	t.rows, err = pgx.CollectRows(rows, pgx.RowTo[map[string]string])
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == "42501" { // Check reports missing privileges
 		return t, nil

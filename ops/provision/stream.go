@@ -135,7 +135,8 @@ func (j *job) checkServer(ctx context.Context) error {
 	var slots, senders int
 	if err := j.conn.QueryRow(ctx, `SELECT current_setting('wal_level'), pg_is_in_recovery(),
 		current_setting('max_replication_slots')::int - (SELECT count(*) FROM pg_replication_slots),
-		current_setting('max_wal_senders')::int - (SELECT count(*) FROM pg_stat_replication)`).Scan(&level, &standby, &slots, &senders); err != nil {
+		current_setting('max_wal_senders')::int - (SELECT count(*) FROM pg_stat_replication)`).Scan(&level,
+		&standby, &slots, &senders); err != nil {
 		return fmt.Errorf("read server settings: %w", err)
 	}
 	var problems []error
@@ -166,7 +167,8 @@ func (j *job) checkPrivileges(ctx context.Context) error {
 	var e PrivilegeError
 	var replicates, rds, usage, reads, publishes bool
 	o := j.spec.Outbox
-	if err := j.conn.QueryRow(ctx, privilegesSQL, o.Table).Scan(&e.Role, &e.Database, &replicates, &rds, &usage, &reads, &publishes); err != nil {
+	if err := j.conn.QueryRow(ctx, privilegesSQL, o.Table).Scan(&e.Role, &e.Database,
+		&replicates, &rds, &usage, &reads, &publishes); err != nil {
 		return fmt.Errorf("read privileges: %w", err)
 	}
 	need := func(missing bool, sql string) {
