@@ -100,17 +100,24 @@ func (j *job) dropStream(ctx context.Context, err error) Removal {
 	statements := []string{dropSlotSQL(stream.Slot), "DROP PUBLICATION IF EXISTS " + stream.Publication + ";"}
 	if err == nil && j.slot.ours {
 		var released bool
-		if released, err = j.await(ctx, func() (bool, error) { return !j.slot.active, nil }); err == nil && !released {
+		if released, err = j.await(ctx, func() (bool, error) { return j.tryDropSlot(ctx) }); err == nil && !released {
 			err = errors.New("the slot is still in use; with Debezium, first run `ebb connector apply` to delete the source's connector")
 		}
 	}
-	if err == nil && !j.slot.ours {
-		statements = statements[1:]
+	if err != nil {
+		return Removal{Remaining: statements, Reason: err}
 	}
-	for err == nil && len(statements) > 0 {
-		if _, err = j.conn.Exec(ctx, statements[0]); err == nil {
-			statements = statements[1:]
-		}
+	if _, err := j.conn.Exec(ctx, statements[1]); err != nil {
+		return Removal{Remaining: statements[1:], Reason: err}
 	}
-	return Removal{Remaining: statements, Reason: err}
+	return Removal{}
+}
+
+// tryDropSlot drops the slot unless it has a reader.
+func (j *job) tryDropSlot(ctx context.Context) (bool, error) {
+	_, err := j.conn.Exec(ctx, dropSlotSQL(j.spec.Stream(j.Slot).Slot))
+	if j.slot.active = slotInUse(err); j.slot.active {
+		return false, nil
+	}
+	return err == nil, err
 }

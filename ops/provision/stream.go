@@ -90,6 +90,11 @@ func (j *job) checkNewStream(ctx context.Context) error {
 		"restored, run `ebb recover`. To skip those events, run `%s` in the service's database; %s", slot, dropSlotSQL(slot), rename)
 }
 
+func slotInUse(err error) bool {
+	e, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && e.Code == "55006" // object_in_use
+}
+
 func dropSlotSQL(slot string) string { return "SELECT pg_drop_replication_slot('" + slot + "');" }
 
 // wasInterrupted reports whether the slot was created for a version that was never registered.
@@ -120,6 +125,10 @@ func (j *job) hasBacklog(ctx context.Context) (backlog bool, err error) {
 	err = j.conn.QueryRow(ctx, `SELECT count(*) >= $3::int OR coalesce(bool_or(get_byte(data, 0) = $4), false)
 		FROM pg_logical_slot_peek_binary_changes($1, NULL, $3::int, 'proto_version', '1', 'publication_names', $2)`,
 		slot, stream.Publication, limit, insertMessage).Scan(&backlog)
+	if slotInUse(err) && !j.slot.active { // a reader has just connected
+		j.slot.active = true
+		return j.hasBacklog(ctx)
+	}
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == "42704" { // the rows predate the publication
 		return true, nil
 	}
