@@ -14,7 +14,8 @@ import (
 func TestErase_NamesWhatRemains(t *testing.T) {
 	t.Parallel()
 	dsn, brokers := testkit.DB(t, sagastore.Migrate), testkit.Kafka(t, map[string]int32{"outbox.event.booking": 1, "Tickets": 1})
-	_, err := testkit.Pool(t, dsn).Exec(t.Context(), `INSERT INTO ebb.sources (aggregate, version, file, spec, topic, removed, applied_at) VALUES
+	_, err := testkit.Pool(t, dsn).Exec(t.Context(), `INSERT INTO ebb.sources (aggregate, version, file, spec, topic, removed, applied_at)
+		VALUES
 		('booking', 1, '', '{aggregate: booking, outbox: {table: hotel.events}, created_by: placed, customer: $.guest}', '', false, 'epoch'),
 		('ticket', 1, '', '{aggregate: ticket, topic: Tickets, created_by: sold, customer: $.buyer}', '', false, 'epoch'),
 		('visit', 1, '', '{aggregate: visit, topic: Visits}', '', false, 'epoch');

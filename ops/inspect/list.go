@@ -60,7 +60,7 @@ FROM ebb.events e JOIN ebb.sagas s USING (id) CROSS JOIN LATERAL (
 ) AS f ON true
 WHERE NOT EXISTS (SELECT FROM ebb.sagas o WHERE ` + sameAggregate + ` AND (o.aggregate_version, o.id) < (s.aggregate_version, s.id))
 	%s
-ORDER BY e.created_at DESC, e.id DESC LIMIT @limit`
+ORDER BY %s DESC, e.id DESC LIMIT @limit`
 
 const sameAggregate = "o.aggregate_type = s.aggregate_type AND o.aggregate_id = s.aggregate_id"
 
@@ -91,9 +91,13 @@ func List(ctx context.Context, cfg StatusConfig, f ListFilter) ([]Summary, error
 			where.WriteString(" AND " + c.sql)
 		}
 	}
+	order := "e.created_at"
+	if state, _ := saga.ParseState(f.State); f.State != "" && state.Open() || f.Attention || f.Customer != "" {
+		order += " + interval '0'" // few rows match, and they may be old, so the planner must not walk the time index
+	}
 	// The best plan depends on the values, so the statement is not prepared. CollectRows returns the
 	// error.
-	rows, _ := cfg.Pool.Query(ctx, fmt.Sprintf(listSQL, where.String()), pgx.QueryExecModeExec, args)
+	rows, _ := cfg.Pool.Query(ctx, fmt.Sprintf(listSQL, where.String(), order), pgx.QueryExecModeExec, args)
 	list, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (s Summary, err error) {
 		var event string
 		var encrypted bool
