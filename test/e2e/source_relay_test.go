@@ -1,0 +1,59 @@
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+// A relay for one source leaves the main slot alone, and stays up while its source is broken.
+func TestRelay_OneSourceResumesAfterRecovery(t *testing.T) {
+	t.Parallel()
+	dsn := testkit.DB(t)
+	service := testkit.Pool(t, dsn)
+	exec := func(sql string) {
+		_, err := service.Exec(t.Context(), sql)
+		require.NoError(t, err)
+	}
+	exec("CREATE TABLE public.events (id serial, ref text, name text, body jsonb, at timestamptz NOT NULL DEFAULT now())")
+	const insert = "INSERT INTO public.events (ref, name, body) VALUES ('b1', 'Placed', '{}')"
+	file := filepath.Join(t.TempDir(), "booking.yaml")
+	require.NoError(t, os.WriteFile(file, []byte(`aggregate: booking
+outbox: {database: "${env:BOOKINGS_DSN}", table: public.events}
+fields: {key: ref, type: name, payload: body, time: at}`), 0o600))
+	s := &stack{t: t, dir: flat().write(t), sim: harness.StartSim(t)}
+	s.ebb = harness.StartInfra(t, harness.Options{Sim: s.sim, Destinations: s.dir, Partitions: 1, Env: []string{"BOOKINGS_DSN=" + dsn}})
+	s.exits(0, "source", "apply", file)
+	relay := harness.StartService(t, s.ebb, "relay", "--source", "booking")
+	_, admin := s.ebb.Kafka()
+	awaitRecords := func(n int64) {
+		testkit.Eventually(t, func() (bool, string) {
+			ends, err := admin.ListEndOffsets(t.Context(), "outbox.event.booking")
+			return err == nil && ends["outbox.event.booking"][0].Offset >= n, relay.Output()
+		})
+	}
+	exec(insert)
+	awaitRecords(1)
+	s.awaitStatus(1, `(?s)slot +\w+ has no reader.*source booking +table public.events, slot \w+ is active, [^\n]* last event 20`)
+
+	exec("ALTER PUBLICATION " + s.ebb.Slot() + "_booking DROP TABLE public.events")
+	exec(insert)
+	s.awaitStatus(1, "source booking: table public.events left its publication\n +next: run `ebb recover --source booking`")
+	require.Contains(t, s.exits(exitFailed, "doctor"), "source.gap")
+	s.until(func() (bool, string) {
+		out, _ := s.ebb.CLIWith([]string{"BOOKINGS_DSN="}, "status")
+		return strings.Contains(out, "not checked") && strings.Contains(out, "--source booking reports: table public.events left"), out
+	})
+
+	s.exits(0, "recover", "--source", "booking")
+	awaitRecords(2)
+	relay.AwaitReady()
+	exec(insert)
+	awaitRecords(3)
+}
