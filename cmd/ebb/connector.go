@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/sources"
@@ -107,9 +108,7 @@ func (c *connectorApplyCmd) Run(e *env) error {
 		}
 		return c.applySource(e, client, cfg, v)
 	}
-	if !set.HasSample() {
-		cfg.Tables = []string{"ebb.outbox"}
-	}
+	cfg.Tables = cdc.OwnTables(set)
 	problems := []error{c.applyMain(e, client, cfg)}
 	for _, v := range set {
 		if v == set.Get(v.Aggregate) {
