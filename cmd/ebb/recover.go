@@ -32,7 +32,7 @@ type recoverCmd struct {
 	Source      string        `help:"Recover only this source, while services keep running." placeholder:"NAME"`
 	DryRun      bool          `help:"Report what was lost without changing anything. Some losses are found only while applying." name:"dry-run" xor:"dry"`
 	Reason      string        `help:"Reason to record in the audit log." placeholder:"TEXT"`
-	Since       string        `help:"Republish outbox events since this time, even if no loss is detected: 72h (ago) or a timestamp such as 2026-01-31T09:00:00Z." placeholder:"TIME"`
+	Since       string        `help:"Republish the events of Ebb's own stream, or of --source, since this time, even if no loss is detected: 72h (ago) or a timestamp such as 2026-01-31T09:00:00Z." placeholder:"TIME"`
 	Backfill    []string      `help:"Also send the rows that the table had before this source was added. They cause calls like new events." placeholder:"SOURCE"`
 	Release     []string      `help:"Send held outbox rows: all of a source in the listed order, or single rows in the order given." placeholder:"SOURCE[:ID]"`
 	SkipHeld    bool          `help:"Never send the held outbox rows that are not released."`

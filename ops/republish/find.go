@@ -172,10 +172,17 @@ func (s *Source) Verify(ctx context.Context) error {
 // have been created yet, so only stored offsets prove its loss.
 func lostSourceTopic(ctx context.Context, cfg Config, spec *sources.Spec) (string, error) {
 	deleted, changed, err := inspectTopics(ctx, cfg, spec.Topic())
-	if len(deleted) > 0 && spec.HasStream() {
-		return "topic " + spec.Topic() + " is missing", err
+	if err != nil || len(deleted) == 0 {
+		return strings.Join(changed, "; "), err
 	}
-	return strings.Join(changed, "; "), err
+	lost := spec.HasStream()
+	if !lost {
+		err = cfg.Pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.offsets WHERE topic = $1)", spec.Topic()).Scan(&lost)
+	}
+	if err != nil || !lost {
+		return "", err
+	}
+	return "topic " + spec.Topic() + " is missing", nil
 }
 
 // MarkSources records the gaps of sources before a recovery of Ebb's database removes the evidence:

@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/schemas"
 )
 
 // charge commits an event of the given aggregate.
@@ -86,7 +88,10 @@ func TestUnversionedEvents_SurviveAddedPartitions(t *testing.T) {
 	for i := range int32(partitions) {
 		require.NoError(t, producer.ProduceSync(t.Context(), &kgo.Record{
 			Topic: topic, Partition: i, Key: fmt.Append(nil, "key", i), Value: fmt.Appendf(nil, `{"name":"after%d"}`, i),
-			Headers: []kgo.RecordHeader{{Key: "id", Value: fmt.Append(nil, 100+i)}, {Key: "eventType", Value: []byte("Due")}},
+			Headers: []kgo.RecordHeader{
+				{Key: "id", Value: fmt.Append(nil, 100+i)}, {Key: "eventType", Value: []byte("Due")},
+				{Key: schemas.HeaderAggregateType, Value: []byte("shop")},
+			},
 		}).FirstErr())
 	}
 	require.ElementsMatch(t, want, s.awaitCharges(len(want)))
