@@ -89,6 +89,10 @@ func (c *recoverCmd) Run(e *env) error {
 		return err
 	}
 	defer stop()
+	client, ownConnector, err := c.connector(e)
+	if err != nil {
+		return err
+	}
 	s, err := c.session(e)
 	if err != nil {
 		return err
@@ -98,20 +102,16 @@ func (c *recoverCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
+	cfg.Connect, cfg.Connector = client, ownConnector
 	if c.Source != "" {
 		return c.recoverSource(e, cfg)
 	}
 	return c.recoverAll(e, cfg)
 }
 
-func (c *recoverCmd) recoverAll(e *env, cfg recovery.Config) (err error) {
+func (c *recoverCmd) recoverAll(e *env, cfg recovery.Config) error {
 	if err := cfg.Stream.Validate(cfg.Stream.SourceSpecs()); err != nil {
 		return cmderr.Usage(err)
-	}
-	if cfg.Connect != nil {
-		if cfg.Connector, err = recovery.FindConnector(e.ctx, cfg.Connect, c.Name); err != nil {
-			return err
-		}
 	}
 	out, err := recovery.Run(e.ctx, cfg)
 	if err != nil {
@@ -154,6 +154,20 @@ func (c *recoverCmd) startInfra(e *env) (stop func(), err error) {
 	return stop, nil
 }
 
+// connector returns the Kafka Connect client and, without --source, the connector of Ebb's own stream.
+// Both are nil if no Kafka Connect address is set.
+func (c *recoverCmd) connector(e *env) (*connector.Client, *recovery.Connector, error) {
+	if c.Connect == "" {
+		return nil, nil, nil
+	}
+	client, err := c.client()
+	if err != nil || c.Source != "" {
+		return client, nil, err
+	}
+	own, err := recovery.FindConnector(e.ctx, client, c.Name)
+	return client, own, err
+}
+
 // session opens an operator session with its own application name, so that its connections are not
 // mistaken for a running service.
 func (c *recoverCmd) session(e *env) (*service.Session, error) {
@@ -183,10 +197,7 @@ func (c *recoverCmd) config(e *env, s *service.Session, since time.Time) (cfg re
 	if cfg.Service != nil {
 		cfg.Stream.SagaGroups = []string{cfg.Service.Group()}
 	}
-	if c.Connect != "" {
-		cfg.Connect, err = c.client()
-	}
-	return cfg, err
+	return cfg, nil
 }
 
 func (c *recoverCmd) print(w io.Writer, r recovery.Result) {
