@@ -49,14 +49,15 @@ func (a *Aggregate) failFrom(env Env, s *Saga, t *Step, c Outcome, reason string
 			return
 		case !before(s, x) || !x.isForward():
 		case a.pastPivot(x):
-			x.deferToOperator(0, createRejected)
+			x.deferToOperator(0, CreateRejected)
 		default:
-			a.startFailing(env, x, cause, c, createRejected)
+			a.startFailing(env, x, cause, c, CreateRejected)
 		}
 	}
 }
 
-const createRejected = "the aggregate's create event was rejected"
+// CreateRejected is the Reason of a saga that follows a rejected create. [Saga.Canceled] depends on it.
+const CreateRejected = "the aggregate's create event was rejected"
 
 // isOnHold reports whether compensation is waiting for an operator to release a hold.
 func (s *Saga) isOnHold() bool { return s.OnHold && s.State == Failing }

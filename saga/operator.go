@@ -168,7 +168,7 @@ func (a *Aggregate) Compensate(env Env, id ID, reason string) error {
 	case !s.isForward():
 		return ErrAlreadyCompensated
 	}
-	if s.PendingDecision != "" && s.PendingDecision != createRejected {
+	if s.PendingDecision != "" && s.PendingDecision != CreateRejected {
 		s.CancelVersion = s.PendingCancelVersion
 		a.startFailing(env, s, Step{}, 0, reason)
 		a.extendOperatorCancel(env, s)

@@ -24,6 +24,7 @@ var (
 		"a redrive cancels that event too")
 	errMixedCancel = errors.New("cancel has a version, but earlier events of its aggregate are ordered by offset; " +
 		"a redrive cancels the events before its record")
+	errUnversionedCancel = errors.New("cancel has no version, but events of its aggregate have one; a redrive cancels all of them")
 )
 
 // maxCancelReason is the maximum length in bytes of a reason taken from a payload.
@@ -60,7 +61,7 @@ JOIN ebb.cancels c ON c.aggregate_type = k.t AND c.aggregate_id = k.i ORDER BY c
 
 // placeCancel returns the version of a cancel event and reports whether it is new. A repeated cancel
 // keeps its first position. If the version is doubtful, it also returns the reason.
-func (p priorEvents) placeCancel(e *Event, at saga.Instant) (placed *Event, isNew bool, doubt error) {
+func (p priorEvents) placeCancel(e *Event, at saga.Instant, sagas []*saga.Saga) (placed *Event, isNew bool, doubt error) {
 	line, out := p.timelines[e.Aggregate], *e
 	if !e.Unversioned && len(line) > 0 && e.Origin.Topic != "" {
 		out.Unversioned, out.Version, doubt = true, e.Origin.Offset+1, errMixedCancel
@@ -80,13 +81,19 @@ func (p priorEvents) placeCancel(e *Event, at saga.Instant) (placed *Event, isNe
 	if !ordered {
 		doubt = errUnorderedCancel
 	}
+	if placed.Unversioned && len(sagas) > 0 {
+		// A saga beyond the timeline has a mapped version, which an offset cannot be compared with.
+		if last := sagas[len(sagas)-1].Version; last >= placed.Version && (len(line) == 0 || last > line[len(line)-1].version) {
+			placed.Version, doubt = (last/baseStep+1)*baseStep+out.Version, errUnversionedCancel
+		}
+	}
 	return placed, true, doubt
 }
 
 // admitCancel sets the record's cancel, unless the record is skipped or becomes a dead letter.
 func (u *unitOfWork) admitCancel(ctx context.Context, rec *Record, prior priorEvents) error {
 	at := u.createdAt(rec.Event)
-	e, isNew, doubt := prior.placeCancel(rec.Event, at)
+	e, isNew, doubt := prior.placeCancel(rec.Event, at, u.aggs[rec.Event.Aggregate].agg.Sagas)
 	if isNew {
 		if purged, err := u.isPurged(ctx, u.aggs[e.Aggregate].agg, at); purged || err != nil {
 			rec.skip()
@@ -166,7 +173,7 @@ func (u *unitOfWork) redriveCancel(ctx context.Context, e *Event) error {
 	if err := u.tx.SendBatch(ctx, b).Close(); err != nil {
 		return fmt.Errorf("find cancels: %w", err)
 	}
-	e, isNew, _ := prior.placeCancel(e, u.createdAt(e))
+	e, isNew, _ := prior.placeCancel(e, u.createdAt(e), u.aggs[e.Aggregate].agg.Sagas)
 	if isNew {
 		if err := u.saveCancel(ctx, e, prior); err != nil {
 			return err

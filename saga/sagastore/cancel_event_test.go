@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/saga"
@@ -19,6 +20,7 @@ const bookingLifecycle = "created_by: Placed\ncanceled_by: Canceled\ncancel_reas
 // creates, and crm its changes.
 type hotel struct {
 	*testBundle
+	topic string
 	// log is the topic's only partition.
 	log []*Event
 }
@@ -27,9 +29,9 @@ var hotelTopicID = uuid.UUID{1}
 
 func setupHotel(t *testing.T) *hotel {
 	t.Helper()
-	h := &hotel{testBundle: setup(t)}
+	h := &hotel{testBundle: setup(t), topic: "hotel"}
 	h.cfg.Watermark = func(_ context.Context, topic string) (*Watermark, error) {
-		if topic != "hotel" {
+		if topic != h.topic {
 			return &Watermark{}, nil
 		}
 		return &Watermark{TopicID: hotelTopicID, Ends: map[int32]int64{0: int64(len(h.log))}}, nil
@@ -47,7 +49,7 @@ func startHotel(t *testing.T) *hotel {
 
 func (h *hotel) register(aggregate, keys string) {
 	h.t.Helper()
-	spec, err := sources.Parse("source.yaml", []byte("aggregate: "+aggregate+"\ntopic: hotel\n"+keys))
+	spec, err := sources.Parse("source.yaml", []byte("aggregate: "+aggregate+"\ntopic: "+h.topic+"\n"+keys))
 	require.NoError(h.t, err)
 	_, err = h.RegisterSource(h.t.Context(), spec)
 	require.NoError(h.t, err)
@@ -66,14 +68,14 @@ func (h *hotel) write(n int, eventType, booking string) *Event {
 	offset, now, body := int64(len(h.log)), time.Now(), []byte(`{"why":"sick"}`)
 	e := &Event{
 		ID: eventID(n), Type: eventType, Aggregate: Key{"booking", booking}, Version: offset + 1, Unversioned: true, Payload: body, Body: body,
-		CreatedAt: now, Origin: Origin{Position: Position{"hotel", 0, offset}, Timestamp: now},
+		CreatedAt: now, Origin: Origin{Position: Position{h.topic, 0, offset}, Timestamp: now},
 	}
 	h.log = append(h.log, e)
 	return e
 }
 
 func (h *hotel) poll(dest, aggregate string) Poll {
-	p := Poll{Reader: Reader{Name: "ebb." + dest, Destination: dest, TopicIDs: map[string][16]byte{"hotel": hotelTopicID}}}
+	p := Poll{Reader: Reader{Name: "ebb." + dest, Destination: dest, TopicIDs: map[string][16]byte{h.topic: hotelTopicID}}}
 	for _, e := range h.log {
 		if e.Aggregate.Type == aggregate {
 			p.Records = append(p.Records, recordAt(e.Origin.Position, e))
@@ -141,6 +143,24 @@ func TestCancel_FollowsAggregateToAnotherPartition(t *testing.T) {
 	e.Version, e.Origin.Position = 1, Position{"hotel", 1, 0}
 	require.Zero(t, h.consume(""))
 	require.Equal(t, []string{"FAILING"}, h.states())
+}
+
+// The source's file no longer maps a version, or its first file never did.
+func TestCancel_WithoutVersionAfterVersionedEventsIsDeadLetter(t *testing.T) {
+	t.Parallel()
+	h := startHotel(t)
+	placed := h.write(1, "Placed", "bk")
+	placed.Unversioned, placed.Version = false, 7
+	h.consume("pay")
+	h.do("pay", succeeded)
+	cancel := h.write(2, "Canceled", "bk")
+	require.Equal(t, 1, h.consume(""))
+	require.Equal(t, []string{"COMPLETED"}, h.states())
+
+	require.NoError(t, h.redriveOldest(cancel))
+	h.write(3, "Placed", "bk")
+	require.Zero(t, h.consume("pay"))
+	require.Equal(t, []string{"FAILING", "RUNNING"}, h.states())
 }
 
 func TestCancel_BeforeAnyCreateParksTheCreate(t *testing.T) {
@@ -226,6 +246,76 @@ func TestIngest_SkipsRecordsThatPredateSource(t *testing.T) {
 		_, err = h.Ingest(t.Context(), p)
 		require.ErrorIs(t, err, ErrSourceChanged)
 	}
+}
+
+// Destinations read the default topic without a source file, so their backlog is not history.
+func TestIngest_KeepsBacklogWhenSourceGetsFirstFile(t *testing.T) {
+	t.Parallel()
+	h := setupHotel(t)
+	h.topic = "outbox.event.booking"
+	h.write(1, "Placed", "history")
+	h.addDestinations()
+	h.write(2, "Placed", "unread")
+	invalid := h.write(3, "Canceled", "unread")
+	h.register("booking", bookingLifecycle)
+	_, err := h.RemoveSource(t.Context(), "booking")
+	require.NoError(t, err)
+	h.write(4, "Placed", "while removed")
+	h.register("booking", bookingLifecycle)
+
+	p := h.poll("pay", "booking")
+	p.Source = h.catalog.sourceSet().Get("booking")
+	p.Records = append(p.Records, Record{Position: invalid.Origin.Position, DeadLetter: &DeadLetter{Reason: "invalid"}})
+	got, err := h.Ingest(t.Context(), p)
+	require.NoError(t, err)
+	require.Equal(t, []string{"unread RUNNING"}, h.texts("SELECT aggregate_id || ' ' || state FROM ebb.sagas"))
+	require.Equal(t, 1, got[0].DeadLetters)
+}
+
+// A marker's version is only meaningful together with the position of its cancel.
+func TestPurge_KeepsCancelAsLongAsItsMarker(t *testing.T) {
+	t.Parallel()
+	h := startHotel(t)
+	h.write(9, "Other", "other")
+	h.write(1, "Canceled", "bk")
+	h.consume("")
+	_, err := h.pool.Exec(t.Context(), "UPDATE ebb.cancels SET created_at = now() - interval '2 hours'") // it was applied late
+	require.NoError(t, err)
+	purge := func(since time.Time) {
+		Purger{Pool: h.pool}.DeleteExpired(t.Context(), since, func(_ string, _ int64, err error) { require.NoError(t, err) })
+	}
+	purge(time.Now().Add(-time.Hour))
+
+	moved := h.write(2, "Moved", "bk")
+	moved.Version, moved.Origin.Position = 1, Position{h.topic, 1, 0}
+	h.log = []*Event{moved}
+	h.consume("crm")
+	require.Equal(t, []string{"RUNNING"}, h.states())
+
+	h.write(3, "Canceled", "expired")
+	h.consume("")
+	purge(time.Now().Add(time.Hour))
+	require.Equal(t, []string{"bk"}, h.texts("SELECT aggregate_id FROM ebb.cancels"))
+}
+
+func TestErase_KeepsOutcomeOfRejectedCreate(t *testing.T) {
+	t.Parallel()
+	h := startHotel(t)
+	key := h.write(1, "Placed", "bk").Aggregate
+	h.consume("pay")
+	h.do("pay", saga.Result{Outcome: saga.OutcomeRejected})
+	h.startCompensation(1)
+	h.write(2, "Moved", "bk")
+	h.consume("crm")
+
+	b := &pgx.Batch{}
+	QueueErase(b, Erasure{Type: key.Type, ID: key.ID, Events: []uuid.UUID{uuid.UUID(eventID(1)), uuid.UUID(eventID(2))}, At: time.Now()})
+	require.NoError(t, h.pool.SendBatch(t.Context(), b).Close())
+	states, err := h.SagaStates(t.Context(), key)
+	require.NoError(t, err)
+	require.Len(t, states, 2)
+	require.Empty(t, states[0].Reason)
+	require.False(t, states[0].Canceled || states[1].Canceled)
 }
 
 func TestIngest_DoesNotTrustTimeField(t *testing.T) {

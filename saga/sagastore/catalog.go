@@ -231,7 +231,7 @@ func (c *catalog) at() int64 {
 func (c *catalog) plan(e *Event) []saga.Planned {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	if !e.redriven && c.sourceAt(e.Aggregate.Type, e.Origin) == nil {
+	if !e.redriven && c.isHistory(e.Aggregate.Type, e.Origin) {
 		return nil
 	}
 	var out []saga.Planned

@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/schemas"
 )
 
@@ -50,7 +51,7 @@ func LockAggregate(ctx context.Context, tx pgx.Tx, k Key) error {
 func QueueErase(b *pgx.Batch, e Erasure) {
 	b.Queue(eraseCopiesSQL, e.Type, e.ID, e.Events)
 	if !e.Final {
-		b.Queue(eraseInPlaceSQL, e.Type, e.ID, e.Events, e.At)
+		b.Queue(eraseInPlaceSQL, e.Type, e.ID, e.Events, e.At, saga.CreateRejected)
 		return
 	}
 	b.Queue(eraseFinalSQL, e.Type, e.ID, e.Events)
@@ -122,12 +123,12 @@ const (
 )`
 
 	// Unfinished sagas and steps occur only when a recovery repeats the erasure. They keep the reason
-	// why they are waiting.
+	// why they are waiting. The reason $5 holds no data, and tells a rejection from a cancel.
 	eraseInPlaceSQL = erasedEventsSQL + `, events AS (
 	UPDATE ebb.events e SET payload = NULL, body = NULL, digest = NULL, customer = NULL, search = NULL, traceparent = ''
 	FROM gone WHERE e.id = gone.id
 ), sagas AS (
-	UPDATE ebb.sagas s SET reason = '' FROM gone WHERE s.id = gone.id AND s.state IN ('COMPLETED', 'COMPENSATED')
+	UPDATE ebb.sagas s SET reason = '' FROM gone WHERE s.id = gone.id AND s.state IN ('COMPLETED', 'COMPENSATED') AND s.reason <> $5
 ), steps AS (
 	UPDATE ebb.steps t SET reason = '', reason_code = '', reason_arg = '', undo_mode = replace(undo_mode, 'pinned', 'broken')
 	FROM gone WHERE t.saga_id = gone.id AND t.state IN ('SUCCEEDED', 'SKIPPED', 'REJECTED', 'ABANDONED')

@@ -171,12 +171,13 @@ var byAge = []struct{ table, old string }{
 	{"ebb.plans", "created_at < $1"},
 	{"ebb.hold_releases", "created_at < $1 AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = t.saga_id AND s.state = 'FAILING')"},
 	{
-		"ebb.cancels",
-		"created_at < $1 AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE (s.aggregate_type, s.aggregate_id) = (t.aggregate_type, t.aggregate_id))",
-	},
-	{
 		"ebb.cancel_markers",
 		"created_at < $1 AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE (s.aggregate_type, s.aggregate_id) = (t.aggregate_type, t.aggregate_id))",
+	},
+	{ // later events are ordered against a marker by the position of its cancel
+		"ebb.cancels",
+		"created_at < $1 AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE (s.aggregate_type, s.aggregate_id) = (t.aggregate_type, t.aggregate_id))" +
+			" AND NOT EXISTS (SELECT FROM ebb.cancel_markers m WHERE (m.aggregate_type, m.aggregate_id) = (t.aggregate_type, t.aggregate_id))",
 	},
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/sources"
 )
@@ -78,7 +79,27 @@ func (c *catalog) sourceAt(aggregate string, o Origin) *sources.Version {
 func (c *catalog) predatesSource(aggregate string, o Origin) bool {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	return c.sourceAt(aggregate, o) == nil
+	return c.isHistory(aggregate, o)
+}
+
+// isHistory is predatesSource for a caller that holds c.mu.
+func (c *catalog) isHistory(aggregate string, o Origin) bool {
+	return c.sourceAt(aggregate, o) == nil && !c.wasReadWithoutFile(aggregate, o)
+}
+
+// wasReadWithoutFile reports whether a record precedes the first file of an aggregate type whose
+// destinations were already reading its topic. Their own watermarks then tell history from backlog.
+func (c *catalog) wasReadWithoutFile(aggregate string, o Origin) bool {
+	versions := c.sourceVersions[sourceTopic{aggregate, o.Topic}]
+	if o.Topic != names.Topic(aggregate) || len(versions) == 0 || versions[0].Number != 1 || versions[0].precedes(o) {
+		return false
+	}
+	for _, list := range c.versions {
+		if v := activeAt(list, versions[0].AppliedAt); v != nil && !v.Removed && v.Aggregate == aggregate {
+			return true
+		}
+	}
+	return false
 }
 
 // kindOf returns the kind of an event under the source version in effect for its record. History and
