@@ -114,7 +114,8 @@ func (c *Consumer) bounds(ctx context.Context, admin *kadm.Client) (b bounds, er
 	if err != nil {
 		return b, err
 	}
-	if b.since, err = admin.ListOffsetsAfterMilli(ctx, since.Add(-maxClockSkew).UnixMilli(), c.cfg.Topics...); err != nil {
+	from := max(0, since.Add(-maxClockSkew).UnixMilli()) // negative timestamps have special meanings
+	if b.since, err = admin.ListOffsetsAfterMilli(ctx, from, c.cfg.Topics...); err != nil {
 		return b, fmt.Errorf("list offsets for %s: %w", since.Format(time.RFC3339), err)
 	}
 	return b, nil
