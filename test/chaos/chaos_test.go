@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -41,7 +42,8 @@ const (
 	// destination's configuration is proven first.
 	warmupOrders = 20
 	// concurrency is the maximum number of orders in flight.
-	concurrency = 200
+	concurrency      = 200
+	ordersPerBooking = 4
 )
 
 //go:embed *.yaml
@@ -59,7 +61,11 @@ func TestG12_OrdersMatchLedger(t *testing.T) {
 	t.Logf("up to %d orders in %s; reproduce with -seed %d", *orderCount, *sendDuration, s)
 	sim := harness.StartSim(t)
 	a, env := startAPI(t, s, sim)
-	p := startPipeline(t, s, harness.Options{Embedded: true, Destinations: destinations(t), Env: env})
+	b := startBookings(t)
+	dir := harness.WriteDestinations(t, map[string]string{"orders": string(sources.Sample().Text), "booking": bookingSource})
+	p := startPipeline(t, s, b, harness.Options{
+		Embedded: true, Destinations: destinations(t), Env: append(env, b.env()...), Args: []string{"--sources", dir},
+	})
 	ledger := t.TempDir()
 	for range 2 {
 		p.services = append(p.services, harness.StartHandler(t, p.infra, handlerDirVariable+"="+ledger))
@@ -72,13 +78,14 @@ func TestG12_OrdersMatchLedger(t *testing.T) {
 	total := int(c.created.Load())
 	orders.AwaitAllFinished(total, p.keepAlive)
 	t.Logf("killed: %v", p.killed)
+	b.verify(p.keepAlive)
 	verify(t, p.infra, sim, a, c, fileLedger(ledger).effects(t))
 }
 
 func destinations(t *testing.T) string {
 	names, err := fs.Glob(files, "*.yaml")
 	require.NoError(t, err)
-	texts := map[string]string{}
+	texts := map[string]string{"hold": bookingDestination("hold", ""), "pay": bookingDestination("pay", "after: hold\n")}
 	for _, name := range names {
 		text, err := files.ReadFile(name)
 		require.NoError(t, err)
@@ -93,11 +100,12 @@ type pipeline struct {
 	seed     seed
 	infra    *harness.Ebb
 	services []*harness.Service
+	bookings *bookings
 	killed   map[string]int
 }
 
-func startPipeline(t *testing.T, s seed, o harness.Options) *pipeline {
-	p := &pipeline{t: t, seed: s, infra: harness.StartInfra(t, o), killed: map[string]int{}}
+func startPipeline(t *testing.T, s seed, b *bookings, o harness.Options) *pipeline {
+	p := &pipeline{t: t, seed: s, bookings: b, infra: harness.StartInfra(t, o), killed: map[string]int{}}
 	for _, name := range []string{"producer", "relay", "compensator", "consumer", "consumer"} {
 		p.services = append(p.services, harness.StartService(t, p.infra, name))
 	}
@@ -127,7 +135,7 @@ func lastLine(text string) string {
 
 // kill kills and restarts the nth victim.
 func (p *pipeline) kill(n int) {
-	victim := p.seed.draw(len(p.services)+4, "victim", n)
+	victim := p.seed.draw(len(p.services)+5, "victim", n)
 	name := "everything"
 	switch victim - len(p.services) {
 	case 0:
@@ -145,6 +153,9 @@ func (p *pipeline) kill(n int) {
 			defer r.Launch()
 		}
 		p.infra.KillWithPostgres()
+	case 4:
+		name = "the booking service's PostgreSQL (restarted)"
+		p.bookings.restart()
 	default:
 		name = p.services[victim].Name()
 		p.services[victim].Kill()
@@ -172,6 +183,7 @@ func (p *pipeline) killUntilDone(c *clients) {
 			c.allowed.Store(int64(finished + concurrency))
 			return finished != before || over(), fmt.Sprintf("no order finished after the first %d", finished)
 		})
+		p.bookings.place(finished / ordersPerBooking)
 		if finished >= next && !over() { // a kill after the last order would race with the final checks
 			p.t.Logf("%d orders finished", finished)
 			p.kill(kills)

@@ -2,7 +2,8 @@
 // with SIGKILL. The destination APIs are unreliable: they drop responses, reject duplicates, return
 // HTML instead of JSON, process requests late, and rate limit customers. At the end, each order
 // must either match the APIs' ledger or require operator action because a destination cannot report
-// the outcome of a call (G12).
+// the outcome of a call (G12). A second service, with an outbox on its own server, sends bookings
+// through the same pipeline, and must receive the correct outcome of each.
 //
 //	make chaos                                  # 10,000 orders
 //	make chaos CHAOS_FLAGS='-for 5m -seed 42'   # as many as fit into five minutes

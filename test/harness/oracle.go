@@ -96,7 +96,7 @@ const (
 FROM orders.orders o LEFT JOIN ebb.sagas s ON s.id = o.created_event`
 	oracleSteps = `SELECT s.aggregate_id, t.saga_id, t.destination, t.direction, t.state, t.undo_mode,
 	s.state, s.attention, t.seq, t.epoch
-FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id`
+FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id WHERE s.aggregate_type = 'order'`
 )
 
 func (j *checker) load() {

@@ -1,0 +1,164 @@
+package chaos
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/embedded/pgserver"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+// bookings is a second service, with an outbox on its own PostgreSQL server. It also plays its two
+// destinations and receives its outcomes. Of every five bookings, one is declined and one is
+// canceled.
+type bookings struct {
+	t      *testing.T
+	config pgserver.Config
+	server *pgserver.Server
+	db     *pgxpool.Pool
+	url    string
+	placed int
+
+	mu       sync.Mutex
+	keys     map[string]bool     // idempotency keys seen
+	effects  map[string][]string // by booking
+	outcomes map[string]bookingOutcome
+}
+
+type bookingOutcome struct {
+	ID, State string
+	Revision  int64
+}
+
+func startBookings(t *testing.T) *bookings {
+	b := &bookings{
+		t: t, config: pgserver.Config{DataDir: testkit.ServerDir(t), Port: testkit.Port(t), Logger: slog.New(slog.DiscardHandler)},
+		keys: map[string]bool{}, effects: map[string][]string{}, outcomes: map[string]bookingOutcome{},
+	}
+	b.start()
+	t.Cleanup(b.stop)
+	var err error
+	b.db, err = pgxpool.New(t.Context(), b.server.DSN("postgres"))
+	require.NoError(t, err)
+	t.Cleanup(b.db.Close)
+	_, err = b.db.Exec(t.Context(), "CREATE TABLE outbox (id bigserial PRIMARY KEY, booking bigint, kind text, data jsonb DEFAULT '{}')")
+	require.NoError(t, err)
+	api := httptest.NewServer(b)
+	t.Cleanup(api.Close)
+	b.url = api.URL
+	return b
+}
+
+func (b *bookings) start() {
+	var err error
+	b.server, err = pgserver.Start(context.WithoutCancel(b.t.Context()), b.config)
+	require.NoError(b.t, err)
+}
+
+func (b *bookings) stop() { require.NoError(b.t, b.server.Stop(context.Background())) }
+
+func (b *bookings) restart() {
+	b.stop()
+	b.start()
+	b.db.Reset()
+}
+
+func (b *bookings) env() []string {
+	return []string{"BOOKINGS_DSN=" + b.server.DSN("postgres"), "BOOKINGS_URL=" + b.url}
+}
+
+const bookingSource = `aggregate: booking
+outbox: { database: "${env:BOOKINGS_DSN}", table: public.outbox }
+fields: { key: booking, type: kind, payload: data }
+created_by: Placed
+canceled_by: Canceled
+outcomes: { base_url: "${env:BOOKINGS_URL}", url: /outcomes }
+`
+
+// bookingDestination returns a destination file whose calls go to /NAME and /unNAME.
+func bookingDestination(name, more string) string {
+	return fmt.Sprintf(`destination: %s
+aggregate: booking
+on: Placed
+base_url: "${env:BOOKINGS_URL}"
+idempotent: true
+timeout: 2s
+retry: { max_attempts: 50, base: 40ms, max: 200ms }
+classify: [ { status: 402, as: rejected } ]
+request: { url: /%[1]s }
+undo: { method: POST, url: /un%[1]s }
+%s`, name, more)
+}
+
+func declined(booking int) bool { return booking%5 == 3 }
+func canceled(booking int) bool { return booking%5 == 4 }
+
+// place commits bookings until there are n. Each cancel immediately follows its create, so that it
+// races with the calls.
+func (b *bookings) place(n int) {
+	for b.placed < n {
+		b.placed++
+		_, err := b.db.Exec(testkit.Context(b.t), `INSERT INTO outbox (booking, kind)
+			SELECT $1, kind FROM unnest('{Placed,Canceled}'::text[]) AS kind WHERE kind = 'Placed' OR $2`, b.placed, canceled(b.placed))
+		require.NoError(b.t, err)
+	}
+}
+
+func (b *bookings) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	id, key := r.Header.Get("X-Aggregate-Id"), r.Header.Get("Idempotency-Key")
+	booking, _ := strconv.Atoi(id)
+	switch {
+	case r.URL.Path == "/outcomes":
+		var o bookingOutcome
+		if json.NewDecoder(r.Body).Decode(&o) != nil { // the sender was killed
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
+		if o.Revision > b.outcomes[o.ID].Revision {
+			b.outcomes[o.ID] = o
+		}
+	case r.URL.Path == "/pay" && declined(booking):
+		response(w, http.StatusPaymentRequired, "application/json", "{}")
+		return
+	case !b.keys[key]:
+		b.keys[key], b.effects[id] = true, append(b.effects[id], r.URL.Path[1:])
+	}
+	response(w, http.StatusOK, "application/json", "{}")
+}
+
+// verify waits until the service has the final outcome of every booking, and checks the effects.
+func (b *bookings) verify(keepAlive func()) {
+	for booking := 1; booking <= b.placed; booking++ {
+		id := strconv.Itoa(booking)
+		state, valid := "COMPLETED", []string{"hold pay"}
+		switch {
+		case declined(booking):
+			state, valid = "COMPENSATED", []string{"hold unhold"}
+		case canceled(booking):
+			state, valid = "COMPENSATED", []string{"", "hold unhold", "hold pay unpay unhold"}
+		}
+		var effects string
+		testkit.Eventually(b.t, func() (bool, string) {
+			keepAlive()
+			b.mu.Lock()
+			defer b.mu.Unlock()
+			effects = strings.Join(b.effects[id], " ")
+			return b.outcomes[id].State == state, fmt.Sprintf("booking %s has outcome %+v and effects %q", id, b.outcomes[id], effects)
+		})
+		require.Contains(b.t, valid, effects, "booking %s", id)
+	}
+	b.t.Logf("%6d bookings", b.placed)
+}
