@@ -94,13 +94,10 @@ linters:
 
         # Additional rules.
         order-service:
-          # A recovery restores the orders too.
-          files: ["${base-path}/{ops,compensator,consumers,saga,debezium}/**", "!${base-path}/ops/{recovery,republish}/**", "!$test"]
-          deny:
-            - {pkg: github.com/ebbline/ebb/producer/order, desc: the pipeline knows the order service by its events}
-            - {pkg: github.com/ebbline/ebb/producer/postgres, desc: the pipeline knows the order service by its events}
-            - {pkg: github.com/ebbline/ebb/producer/httpapi, desc: the pipeline knows the order service by its events}
-            - {pkg: github.com/ebbline/ebb/producer/outcome, desc: the pipeline knows the order service by its events}
+          files: ["${base-path}/{console,ops,compensator,consumers,saga,debezium,sources}/**", "!$test"]
+          list-mode: lax
+          allow: [github.com/ebbline/ebb/producer/outbox]
+          deny: [{pkg: github.com/ebbline/ebb/producer, desc: the engine knows the sample only as a source}]
         pure:
           files: ["${base-path}/saga/*.go", "${base-path}/producer/order/*.go", "!$test"]
           list-mode: strict
