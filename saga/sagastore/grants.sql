@@ -52,7 +52,9 @@ BEGIN
 			ebb.excluded_rows TO ebb_cdc;
 		GRANT SELECT, INSERT, UPDATE, DELETE ON ebb.services TO ebb_cdc; -- the relay's heartbeat
 	END IF;
-	IF to_regclass('orders.outbox') IS NOT NULL AND EXISTS (SELECT FROM pg_roles WHERE rolname = 'ebb_pipeline') THEN
+	-- A team's own schema may also be named orders, so look for a table that is specific to the sample.
+	IF EXISTS (SELECT FROM pg_tables WHERE schemaname = 'orders' AND tablename = 'request_keys')
+		AND EXISTS (SELECT FROM pg_roles WHERE rolname = 'ebb_pipeline') THEN
 		GRANT USAGE ON SCHEMA orders TO ebb_pipeline;
 		GRANT SELECT (key, order_id) ON orders.request_keys TO ebb_pipeline; -- for search
 		GRANT SELECT ON orders.orders TO ebb_pipeline; -- for the status of orders, and those that no consumer has read

@@ -74,6 +74,14 @@ func TestGrants_ProducerCannotWriteSagas(t *testing.T) {
 	}
 }
 
+func TestGrants_IgnoreUnrelatedOrdersSchema(t *testing.T) {
+	t.Parallel()
+	dsn := testkit.DB(t, sagastore.Migrate)
+	_, err := testkit.Pool(t, dsn).Exec(t.Context(), "CREATE SCHEMA orders; CREATE TABLE orders.outbox (id int)")
+	require.NoError(t, err)
+	require.NoError(t, sagastore.Migrate(t.Context(), dsn))
+}
+
 func TestGrants_RestrictSecurityDefinerFunctions(t *testing.T) {
 	t.Parallel()
 	pool := testkit.Pool(t, testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource))
