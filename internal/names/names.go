@@ -47,8 +47,8 @@ func SourceStream(slot, aggregate string) Stream {
 	return Stream{Slot: id, Publication: id, Connector: id, ConnectorPrefix: id}
 }
 
-// identifier returns a valid slot name. If it has to alter name, it appends a hash so that distinct
-// names stay distinct.
+// identifier returns a valid slot name other than Publication. If it has to alter name, it appends a
+// hash so that distinct names stay distinct.
 func identifier(name string) string {
 	const maxLen, hashBytes = 63, 4
 	id := strings.Map(func(r rune) rune {
@@ -57,7 +57,7 @@ func identifier(name string) string {
 		}
 		return '_'
 	}, strings.ToLower(name))
-	if id == name && len(id) <= maxLen {
+	if id == name && len(id) <= maxLen && id != Publication {
 		return id
 	}
 	sum := sha256.Sum256([]byte(name))
