@@ -200,6 +200,12 @@ func (p *projectTest) checkLifecycle() {
 	p.mustRun("source", "remove", "trip")
 	p.mustRun("source", "apply", moved)
 
+	// A recovery needs a mapping that matches the table, so a gap must not block the corrected file.
+	execSQL(t, p.service, "DROP TABLE b; CREATE TABLE b (id int, aggregateid int, type text, body json)")
+	moved = writeTemp(t, head+"public.b\nfields: {payload: body}")
+	require.Contains(t, p.mustRun("source", "apply", moved), "`ebb recover --source trip`")
+	require.Contains(t, p.mustRun("recover", "--source", "trip"), "left its publication")
+
 	execSQL(t, p.service, "DROP PUBLICATION "+slot)
 	_, stderr = p.requireExit(exitRejected, "source", "apply", moved)
 	require.Contains(t, stderr, "`ebb recover --source trip`")

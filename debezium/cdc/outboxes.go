@@ -126,7 +126,7 @@ func (e *GapError) Error() string {
 func (e *GapError) Fix() string {
 	fix := fmt.Sprintf("run `ebb recover --source %s` to send the missed events", e.Source)
 	if e.NoTable {
-		return fmt.Sprintf("recreate it and %s, or run `ebb source remove %s` if it is retired", fix, e.Source)
+		return fmt.Sprintf("recreate it and %s, or run `ebb source remove %s --force` if it is retired", fix, e.Source)
 	}
 	return fix
 }

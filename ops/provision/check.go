@@ -115,7 +115,20 @@ func (j *job) checkTable(ctx context.Context) error {
 	if old := j.previous.Fields.ID.Name; old != j.spec.Fields.ID.Name && layout.Columns[old] != "" {
 		return moveError(j.previous, "the event IDs in column "+old, "those in "+j.spec.Fields.ID.String())
 	}
-	return j.checkRegisteredStream(ctx)
+	if !j.unchanged && j.previous.Outbox.Database == j.spec.Outbox.Database {
+		_, j.fixesMapping = errors.AsType[*relay.TableError](relay.CheckTable(ctx, j.conn, j.previous.Spec))
+	}
+	return j.tolerateGap(j.checkRegisteredStream(ctx))
+}
+
+// tolerateGap turns a gap into a warning if the file fixes the mapping, because a recovery cannot read
+// the table until that file is registered. The gap remains.
+func (j *job) tolerateGap(err error) error {
+	if _, gap := errors.AsType[*cdc.GapError](err); !j.fixesMapping || !gap && !errors.Is(err, ErrRejected) {
+		return err
+	}
+	j.hasGap, j.warnings = true, append(j.warnings, err.Error())
+	return nil
 }
 
 // checkRegisteredStream verifies that the stream of an active source has no gap.
@@ -157,7 +170,7 @@ func (j *job) checkTopic(ctx context.Context) error {
 	case !exists && !j.spec.HasStream():
 		return fmt.Errorf("topic %s does not exist; check its name, or create it (Ebb only reads it)", topic)
 	case !exists && j.active():
-		return reject("topic %s was deleted, so events may be missing; run `ebb recover --source %s`", topic, j.spec.Aggregate)
+		return j.tolerateGap(reject("topic %s was deleted, so events may be missing; run `ebb recover --source %s`", topic, j.spec.Aggregate))
 	case j.previous.Topic() != topic:
 		return j.checkDrained(ctx, admin, j.previous.Topic())
 	}

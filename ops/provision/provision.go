@@ -94,7 +94,7 @@ func Apply(ctx context.Context, cfg Config, spec *sources.Spec) Result {
 		}
 		if spec.HasStream() && !j.active() {
 			err = j.createStream(ctx)
-		} else if spec.HasStream() && !j.unchanged {
+		} else if spec.HasStream() && !j.unchanged && !j.hasGap {
 			_, err = cdc.StartSource(ctx, cfg.Pool, spec, j.dsn, cfg.Slot) // records the new mapping
 		}
 		if err != nil {
@@ -128,6 +128,9 @@ type job struct {
 	conn        *pgx.Conn
 	slot        slotState
 	publication publicationState
+	// fixesMapping reports whether the table matches spec but no longer its registered version.
+	fixesMapping bool
+	hasGap       bool // see tolerateGap
 }
 
 func run(ctx context.Context, cfg Config, spec *sources.Spec, f func(*job) (sagastore.Change, error)) Result {

@@ -70,7 +70,7 @@ func (s *Source) findTable(ctx context.Context) (err error) {
 	}
 	o := s.outbox
 	if !o.Exists() {
-		return fmt.Errorf("table %s does not exist; recreate it, or run `ebb source remove %s` if it is retired",
+		return fmt.Errorf("table %s does not exist; recreate it, or run `ebb source remove %s --force` if it is retired",
 			s.spec.Outbox.Table, s.spec.Aggregate)
 	}
 	s.lose(o.Gap)

@@ -147,7 +147,9 @@ func (s *Source) renew(ctx context.Context) error {
 
 func (s *Source) ensureSlot(ctx context.Context) error {
 	table := s.spec.Outbox.Table
-	_, err := cdc.Setup(ctx, s.conn, cdc.Config{Slot: s.relay.Slot, Publication: s.relay.Publication, Tables: []string{table}, NoGrants: s.spec.Outbox.Database != ""})
+	_, err := cdc.Setup(ctx, s.conn, cdc.Config{
+		Slot: s.relay.Slot, Publication: s.relay.Publication, Tables: []string{table}, NoGrants: s.spec.Outbox.Database != "",
+	})
 	if !isDenied(err) || !s.outbox.Interrupted {
 		return err
 	}

@@ -227,7 +227,7 @@ func TestRecoverSource_SendsGapOfRecreatedOutbox(t *testing.T) {
 	s.dropSlot()
 	require.Regexp(t, "HELD .* may predate the source", s.recover(exitFailed))
 	s.sql("DROP TABLE public.outbox")
-	require.Contains(t, s.recover(exitFailed), "`ebb source remove shop`")
+	require.Contains(t, s.recover(exitFailed), "`ebb source remove shop --force`")
 }
 
 func TestRecoverSource_RestoresLostTopicWhileRunning(t *testing.T) {
