@@ -2,7 +2,6 @@ package worker
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -35,15 +34,9 @@ func (m *Metrics) observeCall(r *sagastore.AttemptResult) {
 	}
 }
 
-func (m *Metrics) observeIngest(dest string, got sagastore.IngestResult, records []*kgo.Record) {
+func (m *Metrics) observeIngest(dest string, got sagastore.IngestResult, nulls int) {
 	if m == nil {
 		return
-	}
-	nulls := 0
-	for _, r := range records {
-		if r.Value == nil {
-			nulls++
-		}
 	}
 	m.records.WithLabelValues(dest, "event").Add(float64(got.Events))
 	m.records.WithLabelValues(dest, "skipped").Add(float64(got.Skipped - nulls))

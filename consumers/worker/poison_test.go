@@ -288,3 +288,14 @@ func TestConsumer_IgnoresAbortedTransactions(t *testing.T) {
 	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.sagas WHERE aggregate_id = '2'"))
 	require.Zero(t, b.count("SELECT count(*) FROM ebb.dead_letters"))
 }
+
+func TestConsumer_CountsEventWithoutPayloadAsEvent(t *testing.T) {
+	t.Parallel()
+	b := setupOn(t, 1)
+	b.register("aggregate: order\noutbox: {table: shop.outbox}")
+	metrics := worker.NewMetrics(prometheus.NewRegistry())
+	b.start(func(c *settings) { c.Metrics = metrics })
+	headers := stream.Headers(stream.EventID(1), schemas.EventOrderCreated, 1)
+	b.kafka.Write(&kgo.Record{Topic: schemas.TopicOrder, Key: orderKey(1), Headers: headers})
+	b.awaitCompleted(1)
+}

@@ -101,9 +101,20 @@ func (c *Consumer) handleRecords(ctx context.Context, source *sources.Version, i
 	reader := sagastore.Reader{Name: c.group, Destination: c.calls.dest.Name, TopicIDs: ids}
 	got, err := c.ingest(ctx, sagastore.Poll{Reader: reader, Records: list, Source: source})
 	if err == nil {
-		c.recordIntake(ctx, got, records)
+		c.recordIntake(ctx, got, countTombstones(records, list))
 	}
 	return err
+}
+
+// countTombstones counts the skipped records with a null value. Other null values are events
+// without a payload, or dead letters.
+func countTombstones(records []*kgo.Record, mapped []sagastore.Record) (n int) {
+	for i, r := range records {
+		if r.Value == nil && mapped[i].Skip {
+			n++
+		}
+	}
+	return n
 }
 
 // IngestError returns the error from the latest attempt to store records, if any. It is intended
@@ -116,10 +127,10 @@ func (c *Consumer) IngestError() error {
 }
 
 // recordIntake updates the metrics and logs dead letters.
-func (c *Consumer) recordIntake(ctx context.Context, got sagastore.IngestResult, records []*kgo.Record) {
+func (c *Consumer) recordIntake(ctx context.Context, got sagastore.IngestResult, tombstones int) {
 	c.since.events += got.Events
 	c.since.queued += got.Blocked
-	c.calls.cfg.Metrics.observeIngest(c.calls.dest.Name, got, records)
+	c.calls.cfg.Metrics.observeIngest(c.calls.dest.Name, got, tombstones)
 	if got.DeadLetters > 0 {
 		c.calls.log.WarnContext(ctx, "stored invalid records as dead letters", "count", got.DeadLetters)
 	}

@@ -3,9 +3,10 @@ package worker_test
 import (
 	"context"
 	"fmt"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"testing"
 	"time"
+
+	"github.com/ebbline/ebb/saga/sagastore"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"

@@ -3,8 +3,9 @@ package worker_test
 import (
 	"context"
 	"fmt"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"testing"
+
+	"github.com/ebbline/ebb/saga/sagastore"
 
 	"github.com/stretchr/testify/require"
 )
