@@ -138,16 +138,16 @@ func (e *env) openProvisionerIfRunning(w connFlags, slot slotFlag) (provision.Co
 }
 
 // applySources applies files other than the sample's.
-func (f *setupFlags) applySources(e *env, specs []*sources.Spec) ([]sourceResult, error) {
+func (c *setupFlags) applySources(e *env, specs []*sources.Spec) ([]sourceResult, error) {
 	if len(specs) == 0 {
 		return nil, nil
 	}
-	cfg, closeAll, err := e.openProvisioner(f.connFlags, f.slotFlag)
+	cfg, closeAll, err := e.openProvisioner(c.connFlags, c.slotFlag)
 	if err != nil {
 		return nil, err
 	}
 	defer closeAll()
-	cfg.Partitions, cfg.Replication = cmp.Or(f.Partitions, cfg.Partitions), f.Replication
+	cfg.Partitions, cfg.Replication = cmp.Or(c.Partitions, cfg.Partitions), c.Replication
 	return sourceResults(provision.Each(e.ctx, cfg, specs, provision.Apply))
 }
 
@@ -197,11 +197,11 @@ func (c *sourceApplyCmd) Run(e *env) error {
 }
 
 // applySample adds, changes or removes the sample, whose tables and schemas are part of a migration.
-func (f *setupFlags) applySample(e *env, files setup.Files) ([]sourceResult, error) {
-	if err := f.resolveAddrs(true, true); err != nil {
+func (c *setupFlags) applySample(e *env, files setup.Files) ([]sourceResult, error) {
+	if err := c.resolveAddrs(true, true); err != nil {
 		return nil, err
 	}
-	result, err := f.migrate(e, files)
+	result, err := c.migrate(e, files)
 	return result.Sources, err
 }
 

@@ -49,7 +49,8 @@ var testOperator = sagastore.Action{Who: "kim", Reason: "duplicate charges"}
 func newWhyFixture(t *testing.T) *whyFixture {
 	t.Helper()
 	c := &whyFixture{
-		T: t, dsn: testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource), kafka: stream.New(t, 1), dir: t.TempDir(), n: new(atomic.Int64),
+		T: t, dsn: testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource),
+		kafka: stream.New(t, 1), dir: t.TempDir(), n: new(atomic.Int64),
 	}
 	c.pool = testkit.Pool(t, c.dsn)
 	var err error

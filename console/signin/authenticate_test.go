@@ -42,7 +42,8 @@ func TestSignOut_RevokesSessionInEveryProcess(t *testing.T) {
 	t.Parallel()
 	s := start(t)
 	cookie, other := s.newSession(t), s.newSession(t)
-	pool := testkit.Pool(t, testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource)+"&role=ebb_producer") // the least privileged service
+	// the least privileged service
+	pool := testkit.Pool(t, testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource)+"&role=ebb_producer")
 	cfg := s.config(t)
 	cfg.Revocations = signin.PostgresRevocations{Pool: pool}
 	expect := func(want int, h http.Handler, method, path, cookie string, headers ...string) http.Header {

@@ -73,7 +73,9 @@ func TestDir_RenameKeepsOneDestinationActive(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			store, err := sagastore.Open(sagastore.Config{Pool: testkit.Pool(t, testkit.DB(t, sagastore.Migrate, testkit.SampleSource)), Encoder: noEncoder{}})
+			store, err := sagastore.Open(sagastore.Config{
+				Pool: testkit.Pool(t, testkit.DB(t, sagastore.Migrate, testkit.SampleSource)), Encoder: noEncoder{},
+			})
 			require.NoError(t, err)
 			processes := map[string]*Dir{}
 			for i, s := range append([]step{{"first", files{pay}, "pay", false}}, steps...) {
@@ -120,7 +122,8 @@ func TestApply_CarriesLineagePauseAndHold(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			ctx, pool, by := t.Context(), testkit.Pool(t, testkit.DB(t, sagastore.Migrate, testkit.SampleSource)), sagastore.Action{Who: "ops", Reason: "outage"}
+			ctx, pool, by := t.Context(), testkit.Pool(t, testkit.DB(t, sagastore.Migrate, testkit.SampleSource)),
+				sagastore.Action{Who: "ops", Reason: "outage"}
 			store, err := sagastore.Open(sagastore.Config{Pool: pool, Encoder: noEncoder{}})
 			require.NoError(t, err)
 			_, err = Apply(ctx, store, pay, sagastore.Replace)

@@ -141,7 +141,8 @@ func (o Outbox) excludeRows(ctx context.Context, tx pgx.Tx, snapshot *pgx.Conn) 
 	var key []byte
 	var keys [][]byte
 	flush := func() error {
-		_, err := tx.Exec(ctx, "INSERT INTO ebb.excluded_rows (aggregate, key, prior) SELECT $1, unnest($2::bytea[]), true ON CONFLICT DO NOTHING",
+		_, err := tx.Exec(ctx,
+			"INSERT INTO ebb.excluded_rows (aggregate, key, prior) SELECT $1, unnest($2::bytea[]), true ON CONFLICT DO NOTHING",
 			o.Spec.Aggregate, keys)
 		keys = keys[:0]
 		return err

@@ -19,8 +19,8 @@ import (
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
-"github.com/ebbline/ebb/test/testkit/stream"
 	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
 func noBackfill(context.Context, *sagastore.Version, time.Time, time.Time) error { return nil }

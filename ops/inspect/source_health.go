@@ -31,7 +31,7 @@ func sourceHealth(ctx context.Context, cfg StatusConfig, set sources.Set, kafka 
 		if err != nil {
 			return nil, nil, err
 		}
-		name, problems := "source "+v.Aggregate, append(states[i].Problems, unsubscribed...)
+		name, problems := "source "+v.Aggregate, slices.Concat(states[i].Problems, unsubscribed)
 		parts = append(parts, Component{Name: name, State: states[i].Summary, Unhealthy: len(problems) > 0})
 		for _, p := range problems {
 			c := Cause{Kind: Stream, What: name + ": " + p.What, Next: p.Fix}

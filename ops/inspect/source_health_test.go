@@ -74,7 +74,8 @@ func TestStatus_ReportsTableSource(t *testing.T) {
 	t.Parallel()
 	f := newSourceFixture(t, "aggregate: booking\noutbox: {table: public.Events}\nfields: {key: ref, type: name, payload: body}")
 	stream := f.Slot + "_booking"
-	f.exec(`CREATE TABLE public."Events" (id int, ref text, name text, body jsonb); CREATE PUBLICATION ` + stream + ` FOR TABLE public."Events"`)
+	f.exec(`CREATE TABLE public."Events" (id int, ref text, name text, body jsonb); CREATE PUBLICATION ` +
+		stream + ` FOR TABLE public."Events"`)
 	require.Regexp(t, "does not exist.*-> run `ebb recover --source booking`", f.source("booking"))
 
 	f.exec("SELECT pg_create_logical_replication_slot($1, 'pgoutput')", stream)
@@ -132,7 +133,8 @@ func TestStatus_ReportsExternalTopic(t *testing.T) {
 func TestSourceWatcher_KeepsCheckAndMetricsPerSource(t *testing.T) {
 	t.Parallel()
 	f := newSourceFixture(t, "aggregate: trip\ntopic: Trips", "aggregate: booking\noutbox: {table: public.t}")
-	f.exec("CREATE TABLE public.t (id int, aggregateid text, type text, payload text); CREATE PUBLICATION " + f.Slot + "_booking FOR TABLE public.t")
+	f.exec("CREATE TABLE public.t (id int, aggregateid text, type text, payload text); CREATE PUBLICATION " +
+		f.Slot + "_booking FOR TABLE public.t")
 	f.exec("SELECT pg_create_logical_replication_slot($1, 'pgoutput')", f.Slot+"_booking")
 	w := &health.SourceWatcher{Pool: f.Pool, Slot: f.Slot, Kafka: f.Kafka, Ops: lifecycle.NewOps(), Logger: slog.New(slog.DiscardHandler)}
 	w.Ops.Registry.MustRegister(w)

@@ -158,11 +158,12 @@ func TestWebhook_DropsDeletedSagaButAwaitsUncommittedOne(t *testing.T) {
 	b.complete("pay", "deleted")
 	b.complete("pay", "uncommitted")
 	b.relay()
-	_, err := b.pool.Exec(t.Context(), "CREATE TABLE saved AS SELECT * FROM ebb.sagas WHERE aggregate_id = 'uncommitted'; DELETE FROM ebb.sagas")
+	_, err := b.pool.Exec(t.Context(),
+		"CREATE TABLE saved AS SELECT * FROM ebb.sagas WHERE aggregate_id = 'uncommitted'; DELETE FROM ebb.sagas")
 	require.NoError(t, err)
 	tx, err := b.pool.Begin(t.Context())
 	require.NoError(t, err)
-	defer tx.Rollback(t.Context())
+	defer func() { _ = tx.Rollback(t.Context()) }()
 	_, err = tx.Exec(t.Context(), "SELECT pg_advisory_xact_lock(lock_key) FROM saved; INSERT INTO ebb.sagas TABLE saved")
 	require.NoError(t, err)
 

@@ -56,7 +56,9 @@ func (e external) clone() external {
 
 func setup(t *testing.T) *testBundle {
 	t.Helper()
-	b := &testBundle{t: t, pool: testkit.Pool(t, testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource)), codec: stream.New(t, 1).Codec}
+	b := &testBundle{
+		t: t, pool: testkit.Pool(t, testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource)), codec: stream.New(t, 1).Codec,
+	}
 	b.responses, b.results = map[string]string{}, map[string]saga.Result{}
 	b.open()
 	return b

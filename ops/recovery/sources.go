@@ -22,7 +22,7 @@ type SourceResult struct {
 }
 
 // Err returns an error if the source still requires a recovery or could not be checked.
-func (s *SourceResult) Err() error { return s.err }
+func (out *SourceResult) Err() error { return out.err }
 
 // RunSource recovers one source while services keep running, or only inspects it if cfg.DryRun is
 // set. An error means that Ebb's own database must be recovered first, or could not be checked.

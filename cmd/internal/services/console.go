@@ -34,9 +34,11 @@ func AddConsole(mux *http.ServeMux, s *service.Session, orders *postgres.Store, 
 	}
 	s.OnClose(client.Close)
 	cfg := console.Config{
-		StatusConfig: inspect.StatusConfig{Pool: s.Pool, Store: s.Store, Slot: opts.Slot, Kafka: client, Sample: postgres.Inspector{Pool: s.Pool}},
-		Backfill:     TopicScanner(s, log),
-		Decoder:      s.Codec, Logger: log,
+		StatusConfig: inspect.StatusConfig{
+			Pool: s.Pool, Store: s.Store, Slot: opts.Slot, Kafka: client, Sample: postgres.Inspector{Pool: s.Pool},
+		},
+		Backfill: TopicScanner(s, log),
+		Decoder:  s.Codec, Logger: log,
 	}
 	cfg.Identity = func(context.Context) error { return s.Guard.Verified() }
 	if orders != nil {
