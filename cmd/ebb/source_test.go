@@ -158,6 +158,7 @@ func TestInit_ProjectRunsWithoutSample(t *testing.T) {
 	p.awaitStatus("broken.yaml")
 	require.NoError(t, os.Remove(broken))
 	p.checkOwnerSQL()
+	p.checkOrdering()
 	p.checkLifecycle()
 	require.Contains(t, p.mustRun("source", "apply", "../../sources/orders.yaml"), "source order added")
 	require.True(t, queryBool(t, p.db, "SELECT to_regclass('orders.outbox') IS NOT NULL"))
@@ -180,6 +181,20 @@ func (p *projectTest) checkOwnerSQL() {
 	_, stderr = p.requireExit(exitFailed, "source", "remove", "app")
 	require.Contains(t, stderr, "DROP PUBLICATION", "only its owner can drop it")
 	require.NotContains(t, stderr, "pg_drop_replication_slot")
+}
+
+func (p *projectTest) checkOrdering() {
+	t := p.t
+	execSQL(t, p.service, "ALTER TABLE outbox ADD seq bigint")
+	outbox := "\noutbox: {table: public.outbox, database: \"${file:" + writeTemp(t, p.dsn) + "}\"}\n" +
+		"fields: {key: aggregate_id, type: event_type, payload: event_data"
+	versioned := writeTemp(t, "aggregate: booking"+outbox+", version: seq}")
+	_, stderr := p.requireExit(exitRejected, "source", "apply", versioned)
+	require.Contains(t, stderr, "fields.version cannot be added or removed")
+	p.mustRun("source", "remove", "booking")
+	p.requireExit(exitRejected, "source", "apply", versioned)
+	p.mustRun("source", "apply", writeTemp(t, "aggregate: stay"+outbox+", version: seq}"))
+	p.mustRun("source", "apply", writeTemp(t, "aggregate: stay"+outbox+"}")) // it has no events yet
 }
 
 func (p *projectTest) checkLifecycle() {

@@ -68,7 +68,7 @@ func (l Layout) Limitations() (out []string) {
 	if !l.Versioned() {
 		out = append(out,
 			"no version column: events are ordered by Kafka offset, so a late event or added partitions can require operator action; "+
-				"add `version bigint`, increasing per aggregate, and map it as fields.version")
+				"fields.version (a bigint that increases per aggregate) avoids this, but can be added only before Ebb stores the first event")
 	}
 	return out
 }

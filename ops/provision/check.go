@@ -37,6 +37,9 @@ func (j *job) check(ctx context.Context) (err error) {
 		if err := CheckOrigin(ctx, j.Pool, j.previous, j.spec); err != nil {
 			return err
 		}
+		if err := j.checkOrdering(ctx); err != nil {
+			return err
+		}
 	}
 	if j.spec.Sample {
 		return nil
@@ -80,6 +83,28 @@ func CheckOrigin(ctx context.Context, db pgsession.Database, previous *sources.V
 			"use another aggregate name with aggregate_value, or an empty database", spec.Aggregate, Origin(previous.Spec), Origin(spec))
 	}
 	return nil
+}
+
+// checkOrdering rejects a switch between versions and Kafka offsets, which cannot be compared: a new
+// event could fall below a stored cancel and be voided. Removing a source keeps its events, so it
+// does not lift the restriction.
+func (j *job) checkOrdering(ctx context.Context) error {
+	if j.previous.Number == 0 || j.previous.Sample || j.spec.Sample || j.previous.Fields.Version.IsZero() == j.spec.Fields.Version.IsZero() {
+		return nil
+	}
+	var used bool
+	err := j.Pool.QueryRow(ctx, `SELECT EXISTS (SELECT FROM ebb.cancel_markers WHERE aggregate_type = $1)
+		OR EXISTS (SELECT FROM ebb.events WHERE aggregate_type = $1)`, j.spec.Aggregate).Scan(&used)
+	if err != nil {
+		return fmt.Errorf("look up events of %s: %w", j.spec.Aggregate, err)
+	}
+	if !used {
+		return nil
+	}
+	return reject("fields.version cannot be added or removed, because new events could not be ordered among the stored ones. "+
+		"Restore the file, or start a new source once no existing %s can be canceled: pause the service's writes, "+
+		"run `ebb source remove %[1]s`, give this file and its destinations another aggregate name "+
+		"(with aggregate_value if fields.aggregate is set), apply them, and then resume writes", j.spec.Aggregate)
 }
 
 func moveError(previous *sources.Version, from, to string) error {
