@@ -94,9 +94,6 @@ func (c *connectorApplyCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	if c.DSN == "" {
-		return cmderr.Usage(errors.New("missing PostgreSQL connection string: set EBB_DSN or use --dsn"))
-	}
 	set, err := e.registeredSources(connFlags{DSN: c.DSN})
 	if err != nil {
 		return err
@@ -120,6 +117,9 @@ func (c *connectorApplyCmd) Run(e *env) error {
 
 // registeredSources reads the sources over a connection of its own.
 func (e *env) registeredSources(w connFlags) (sources.Set, error) {
+	if w.DSN == "" {
+		return nil, cmderr.Usage(errors.New("missing PostgreSQL connection string: set EBB_DSN or use --dsn"))
+	}
 	pool, err := e.dialer(w).Pool(e.ctx, 1)
 	if err != nil {
 		return nil, err
@@ -219,6 +219,7 @@ type connectorChange struct {
 
 type connectorRestartCmd struct {
 	connectFlags
+	DSN    string `help:"PostgreSQL connection string, required with --source." env:"EBB_DSN" placeholder:"DSN"`
 	Source string `help:"Restart the connector of this source instead of the main one." placeholder:"NAME"`
 	Slot   string `help:"Replication slot of Ebb's database, after which the connectors of sources are named." default:"${slot}"`
 }
@@ -233,12 +234,31 @@ Examples:
   ebb connector restart --source booking`
 }
 
+// checkSource returns an error if the connector of --source must not resume.
+func (c *connectorRestartCmd) checkSource(e *env) error {
+	if c.Source == "" {
+		return nil
+	}
+	set, err := e.registeredSources(connFlags{DSN: c.DSN})
+	if err != nil {
+		return err
+	}
+	v := set.Get(c.Source)
+	if v.Removed || !v.HasStream() {
+		return &notFoundError{fmt.Errorf("no source %s with a connector of its own is registered; see `ebb source list`", c.Source)}
+	}
+	return connector.CheckResume(e.ctx, v.Spec, c.DSN, c.Slot)
+}
+
 func (c *connectorRestartCmd) Run(e *env) error {
 	client, err := c.client()
 	if err != nil {
 		return err
 	}
 	if c.Name, err = c.connectorOf(c.Source, c.Slot); err != nil {
+		return err
+	}
+	if err := c.checkSource(e); err != nil {
 		return err
 	}
 	status, err := client.Status(e.ctx, c.Name)

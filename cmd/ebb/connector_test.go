@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/connector/connecttest"
 	"github.com/ebbline/ebb/internal/names"
@@ -149,12 +150,21 @@ func TestConnectorApply_FollowsSources(t *testing.T) {
 	}
 	const booking = "aggregate: booking\noutbox: {table: hotel.outbox}\n"
 	name := names.SourceStream(slot, "booking").Connector
+	execSQL(t, pool, "CREATE SCHEMA hotel; CREATE TABLE hotel.outbox (id int, aggregateid text, type text, payload json); "+
+		"CREATE PUBLICATION "+name+" FOR TABLE hotel.outbox")
 	_, err := pool.Exec(t.Context(), "SELECT pg_create_logical_replication_slot($1, 'pgoutput')", name)
 	require.NoError(t, err)
 	register("aggregate: a\noutbox: {table: a.outbox, database: '${file:missing}'}", false)
 	register("aggregate: b\noutbox: {table: b.outbox}", false)
 	register(booking, false)
 	register("aggregate: theirs\ntopic: their.events", false)
+
+	setGap := func() {
+		require.NoError(t, cdc.RecordGap(t.Context(), pool, "booking", cdc.Gap{Reason: "rows are held"}))
+	}
+	setGap()
+	require.Contains(t, apply(exitRejected, "--source", "booking"), "rows are held")
+	require.NoError(t, cdc.CloseGap(t.Context(), pool, "booking"))
 
 	out := apply(exitFailed)
 	require.Contains(t, out, "source a: outbox.database")
@@ -170,8 +180,12 @@ func TestConnectorApply_FollowsSources(t *testing.T) {
 		register("aggregate: "+source+"\noutbox: {table: a.outbox}", true)
 	}
 	require.Equal(t, `ebb\.outbox,orders\.outbox`, tables(connector.DefaultName))
+	setGap()
+	apply(exitRejected, "--source", "booking", "--set", "max.batch.size=7")
 	require.Contains(t, apply(exitOK, "--source", "booking", "--stopped"), "`ebb connector restart --source booking`")
-	require.Contains(t, run(exitOK, "restart", "--source", "booking"), name+": resume")
+	require.Contains(t, run(exitRejected, "restart", "--source", "booking", "--dsn", dsn), "`ebb recover --source booking`")
+	require.NoError(t, cdc.CloseGap(t.Context(), pool, "booking"))
+	require.Contains(t, run(exitOK, "restart", "--source", "booking", "--dsn", dsn), name+": resume")
 	apply(exitNotFound, "--source", "theirs")
 
 	handBack := func(args ...string) string {

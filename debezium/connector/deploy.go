@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/sources"
 )
@@ -18,7 +19,7 @@ import (
 func ApplySource(ctx context.Context, client *Client, main Config, dsn string, v *sources.Version, opts ApplyOptions) (Applied, error) {
 	name := v.Stream(main.withDefaults().Slot).Connector
 	result := Applied{Name: name, Source: v.Aggregate, DryRun: opts.DryRun, Changes: []Change{}}
-	_, err := client.Config(ctx, name)
+	current, err := client.Config(ctx, name)
 	_, absent := errors.AsType[*NotFoundError](err)
 	if err != nil && !absent {
 		return result, err
@@ -40,13 +41,31 @@ func ApplySource(ctx context.Context, client *Client, main Config, dsn string, v
 		result.Action, result.Note = "stopped", strings.TrimSuffix(result.Note, "`")+" --takeover`"
 		return result, unlessDryRun(ctx, opts, func(ctx context.Context) error { return TakeOver(ctx, client, name) })
 	}
-	if err == nil && absent && !opts.Stopped {
-		err = requireSlot(ctx, v.Spec, dsn, cfg.Slot)
-	}
 	if err != nil {
 		return result, err
 	}
+	starts := absent
+	if !absent {
+		if starts, err = cfg.restartsTask(ctx, client, current); err != nil {
+			return result, err
+		}
+	}
+	if starts && !opts.Stopped {
+		if err := CheckResume(ctx, v.Spec, dsn, main.withDefaults().Slot); err != nil {
+			return result, err
+		}
+	}
 	return cfg.apply(ctx, client, opts)
+}
+
+// restartsTask reports whether replacing the current options with c restarts the connector's task.
+func (c Config) restartsTask(ctx context.Context, client *Client, current map[string]string) (bool, error) {
+	options, err := c.Render()
+	if err != nil || len(Diff(current, options)) == 0 {
+		return false, err
+	}
+	status, err := client.Status(ctx, c.Name)
+	return !status.Halted(), err
 }
 
 func (c Config) apply(ctx context.Context, client *Client, opts ApplyOptions) (Applied, error) {
@@ -82,9 +101,12 @@ func remove(ctx context.Context, client *Client, name string) error {
 	return client.Delete(ctx, name)
 }
 
-// requireSlot returns an error unless the source's slot exists. Debezium would create a missing
-// slot, and thereby hide the loss of the events written without one.
-func requireSlot(ctx context.Context, spec *sources.Spec, own, slot string) error {
+// CheckResume returns an error if a source's connector must not start. Debezium would create a
+// missing slot, and thereby hide the loss of the events written without one. After a gap, reported as
+// a [*cdc.GapError], new rows would overtake the missed ones. own and mainSlot are the connection
+// string and the slot of Ebb's database.
+func CheckResume(ctx context.Context, spec *sources.Spec, own, mainSlot string) error {
+	slot := spec.Stream(mainSlot).Slot
 	dsn, err := spec.Outbox.DSN(own)
 	if err != nil {
 		return err
@@ -102,5 +124,10 @@ func requireSlot(ctx context.Context, spec *sources.Spec, own, slot string) erro
 		return fmt.Errorf("slot %s does not exist, so events are not being captured; run `ebb connector apply --source %s --stopped`, "+
 			"then `ebb recover --source %[2]s`", slot, spec.Aggregate)
 	}
-	return nil
+	ebb, err := pgsession.Connect(ctx, own, "ebb-connector")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = ebb.Close(context.WithoutCancel(ctx)) }()
+	return cdc.CheckSource(ctx, ebb, conn, spec, mainSlot)
 }
