@@ -159,6 +159,15 @@ func (s Set) Unchanged(spec *Spec) bool {
 	return v.Number > 0 && !v.Removed && bytes.Equal(v.Text, spec.Text)
 }
 
+// Lock waits until no other session is applying, removing or recovering the source. The lock is held
+// until conn, a connection to Ebb's database, is closed.
+func Lock(ctx context.Context, conn *pgx.Conn, aggregate string) error {
+	if _, err := conn.Exec(ctx, "SELECT pg_advisory_lock(hashtextextended('ebb source ' || $1, 0))", aggregate); err != nil {
+		return fmt.Errorf("lock source: %w", err)
+	}
+	return nil
+}
+
 // Insert stores a version without any checks. Use sagastore.Store.RegisterSource, which orders the
 // registration relative to the events being consumed.
 func Insert(ctx context.Context, tx pgx.Tx, v *Version) error {

@@ -8,12 +8,18 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/internal/runfile"
+	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -197,6 +203,27 @@ func (p *projectTest) checkOrdering() {
 	p.mustRun("source", "apply", writeTemp(t, "aggregate: stay"+outbox+"}")) // it has no events yet
 }
 
+func (p *projectTest) checkRecoveryAwaitsLock(source string) {
+	t := p.t
+	conn, err := pgx.Connect(t.Context(), p.run.DSN)
+	require.NoError(t, err)
+	require.NoError(t, sources.Lock(t.Context(), conn, source))
+	var holder sync.WaitGroup
+	defer holder.Wait()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var blocked atomic.Bool
+	holder.Go(func() {
+		defer func() { _ = conn.Close(t.Context()) }()
+		for waits := false; !waits && sleep.For(ctx, 10*time.Millisecond); blocked.Store(waits) {
+			_ = conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_locks WHERE NOT granted AND pg_backend_pid() = ANY (pg_blocking_pids(pid)))").
+				Scan(&waits)
+		}
+	})
+	require.Contains(t, p.mustRun("recover", "--source", source), "left its publication")
+	require.True(t, blocked.Load(), "a recovery must wait for a change to its source")
+}
+
 func (p *projectTest) checkLifecycle() {
 	t, slot := p.t, p.slot+"_trip"
 	head := "aggregate: trip\noutbox:\n  database: \"${file:" + writeTemp(t, p.dsn) + "}\"\n  table: "
@@ -219,7 +246,7 @@ func (p *projectTest) checkLifecycle() {
 	execSQL(t, p.service, "DROP TABLE b; CREATE TABLE b (id int, aggregateid int, type text, body json)")
 	moved = writeTemp(t, head+"public.b\nfields: {payload: body}")
 	require.Contains(t, p.mustRun("source", "apply", moved), "`ebb recover --source trip`")
-	require.Contains(t, p.mustRun("recover", "--source", "trip"), "left its publication")
+	p.checkRecoveryAwaitsLock("trip")
 
 	execSQL(t, p.service, "DROP PUBLICATION "+slot)
 	_, stderr = p.requireExit(exitRejected, "source", "apply", moved)

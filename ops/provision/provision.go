@@ -182,9 +182,9 @@ func lock(ctx context.Context, cfg Config, aggregate string) (unlock func(), err
 		return nil, err
 	}
 	unlock = func() { _ = conn.Close(context.WithoutCancel(ctx)) }
-	if _, err := conn.Exec(ctx, "SELECT pg_advisory_lock(hashtextextended('ebb source ' || $1, 0))", aggregate); err != nil {
+	if err := sources.Lock(ctx, conn, aggregate); err != nil {
 		unlock()
-		return nil, fmt.Errorf("lock source: %w", err)
+		return nil, err
 	}
 	return unlock, nil
 }

@@ -113,10 +113,26 @@ func (s *Source) lock(ctx context.Context) (unlock func(), err error) {
 	if err == nil && !locked {
 		err = errors.New("another recovery of this source is running")
 	}
+	if err == nil {
+		err = s.excludeChanges(ctx, conn)
+	}
 	if err != nil {
 		unlock()
 	}
 	return unlock, err
+}
+
+// excludeChanges blocks `ebb source apply` and `ebb source remove` until conn is closed, and verifies
+// that neither has changed the source since it was read.
+func (s *Source) excludeChanges(ctx context.Context, conn *pgx.Conn) error {
+	if err := sources.Lock(ctx, conn, s.spec.Aggregate); err != nil {
+		return err
+	}
+	set, err := sources.Load(ctx, conn)
+	if err == nil && !set.Unchanged(s.spec) {
+		return errors.New("the source was changed or removed while the recovery was starting; check `ebb source list` and try again")
+	}
+	return err
 }
 
 // renew recreates the topic, the publication and the slot as needed. From then on every row is in the
