@@ -223,10 +223,11 @@ func (s *stream) awaitTable(ctx context.Context) (t *table, err error) {
 			t, err = checkedTable(ctx, conn, spec)
 			return err
 		})
-		if _, mismatch := errors.AsType[*TableError](err); !mismatch {
+		mismatch, ok := errors.AsType[*TableError](err)
+		if !ok {
 			return t, err
 		}
-		blocked := &RowError{Table: spec.Outbox.Table, LSN: s.commit.lsn, Err: err, fix: MappingFix(spec)}
+		blocked := &RowError{Table: spec.Outbox.Table, LSN: s.commit.lsn, Err: err, fix: MappingFix(spec, mismatch)}
 		s.engine.relay.setRowError(ctx, blocked)
 		if !sleep.For(ctx, time.Second) || s.engine.failure() != nil {
 			return nil, blocked
@@ -235,6 +236,10 @@ func (s *stream) awaitTable(ctx context.Context) (t *table, err error) {
 }
 
 // MappingFix returns the advice for a table that no longer matches its source's mapping.
-func MappingFix(spec *sources.Spec) string {
+func MappingFix(spec *sources.Spec, err *TableError) string {
+	if err.Missing { // a registered source cannot be applied with another table name
+		return fmt.Sprintf("if the table was renamed, rename it back to %s; if it was dropped, recreate it and run `ebb recover --source %s`, "+
+			"or run `ebb source remove %[2]s --force` if it is retired", err.Table, spec.Aggregate)
+	}
 	return fmt.Sprintf("change the table back, or correct %s and run `ebb source apply`; no rows are lost", spec.File)
 }

@@ -18,6 +18,8 @@ import (
 type TableError struct {
 	Table    string // schema.table
 	Problems []string
+	// Missing reports whether no logged table has the name.
+	Missing bool
 }
 
 func (e *TableError) Error() string {
@@ -71,7 +73,7 @@ func checkedTable(ctx context.Context, conn pgsession.Database, spec *sources.Sp
 		}
 	}
 	if len(problems) > 0 {
-		return nil, &TableError{spec.Outbox.Table, problems}
+		return nil, &TableError{Table: spec.Outbox.Table, Problems: problems}
 	}
 	return t, nil
 }
@@ -81,7 +83,7 @@ func readTable(ctx context.Context, conn pgsession.Database, name string) (*tabl
 	err := conn.QueryRow(ctx, `SELECT c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
 		WHERE n.nspname || '.' || c.relname = $1 AND c.relkind IN ('r', 'p') AND c.relpersistence = 'p'`, name).Scan(&t.oid)
 	if errors.Is(err, pgx.ErrNoRows) {
-		return nil, &TableError{name, []string{"expected an existing, logged table (names are case-sensitive)"}}
+		return nil, &TableError{Table: name, Problems: []string{"expected an existing, logged table (names are case-sensitive)"}, Missing: true}
 	}
 	if err != nil {
 		return nil, fmt.Errorf("look up table %s: %w", name, err)

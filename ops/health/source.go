@@ -139,8 +139,8 @@ func (p Probe) checkDatabase(ctx context.Context, spec *sources.Spec, s *Source)
 
 func (p Probe) checkTable(ctx context.Context, db pgsession.Database, spec *sources.Spec, s *Source) error {
 	err := relay.CheckTable(ctx, db, spec)
-	if _, mismatch := errors.AsType[*relay.TableError](err); mismatch {
-		s.fail(SourceMapping, err.Error(), relay.MappingFix(spec))
+	if mismatch, ok := errors.AsType[*relay.TableError](err); ok {
+		s.fail(SourceMapping, err.Error(), relay.MappingFix(spec, mismatch))
 		return nil
 	}
 	if err != nil {

@@ -92,6 +92,8 @@ func TestStatus_ReportsTableSource(t *testing.T) {
 	require.Contains(t, f.source("booking"), "left its publication -> run `ebb recover --source booking`")
 	f.exec(`ALTER TABLE public."Events" DROP ref`)
 	require.Contains(t, f.source("booking"), "column ref (fields.key) does not exist -> change the table back")
+	f.exec(`ALTER TABLE public."Events" RENAME TO renamed`)
+	require.Contains(t, f.source("booking"), "rename it back to public.Events")
 }
 
 func TestStatus_ReliesOnHeartbeatsForUnresolvedDatabase(t *testing.T) {
