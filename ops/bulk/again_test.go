@@ -173,7 +173,10 @@ func TestAgain_WaitsForChangeStream(t *testing.T) {
 	t.Parallel()
 	for name, sql := range map[string]string{
 		"inactive slot": "SELECT pg_create_logical_replication_slot(current_database(), 'pgoutput')",
-		"dropped slot":  "INSERT INTO ebb.slot_state (slot, confirmed, system_id, timeline) VALUES ('dropped', '0/0', '', 1)",
+		// A temporary slot is active for as long as its session lasts.
+		"active source slot": `SELECT pg_create_logical_replication_slot(current_database(), 'pgoutput', true);
+			DO $$ BEGIN EXECUTE format('CREATE PUBLICATION %I', current_database()); END $$`,
+		"dropped slot": "INSERT INTO ebb.slot_state (slot, confirmed, system_id, timeline) VALUES ('dropped', '0/0', '', 1)",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

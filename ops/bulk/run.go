@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -165,10 +166,12 @@ func (r *Runner) advance(ctx context.Context, o operation) (progressed bool, err
 }
 
 // streamDownSQL checks the slots that the monitor has seen, which may since have been dropped. If
-// the monitor has never run, it checks all slots of the database.
+// the monitor has never run, it checks all slots of the database. A source's slot, which is named
+// like its publication, does not count as active.
 const streamDownSQL = `SELECT coalesce(
 	(SELECT NOT bool_or(active IS TRUE) FROM ebb.slot_state LEFT JOIN pg_replication_slots ON slot_name = slot),
-	(SELECT NOT bool_or(active) FROM pg_replication_slots WHERE database = current_database()), false)`
+	(SELECT NOT bool_or(active AND slot_name NOT IN (SELECT pubname FROM pg_publication WHERE pubname <> '` + names.Publication + `'))
+		FROM pg_replication_slots WHERE database = current_database()), false)`
 
 // awaitsStream reports whether an action must wait because nothing is reading the
 // replication slot. Calls for finished orders need no incoming event, so they could otherwise be
