@@ -74,6 +74,9 @@ func (a *Aggregate) compensate(env Env) bool {
 // ReasonNoUndoRequest is the Reason of an undo step that has no request to send.
 const ReasonNoUndoRequest = "failed to render the undo request when the step succeeded"
 
+// ReasonUndoErased is the Reason of an undo step whose request was erased.
+const ReasonUndoErased = "the aggregate was erased, including the undo request"
+
 // createUndos creates an undo step for every successful step that lacks one.
 func (a *Aggregate) createUndos(s *Saga) bool {
 	changed := false
@@ -88,8 +91,8 @@ func (a *Aggregate) createUndos(s *Saga) bool {
 		switch t.UndoMode {
 		case UndoNone:
 			u.finish(Skipped, "undo: none")
-		case UndoBroken:
-			u.park(ReasonNoUndoRequest)
+		case UndoBroken, UndoErased:
+			u.park(t.UndoMode.parkReason())
 		}
 		changed = true
 	}

@@ -41,7 +41,7 @@ func (a *Aggregate) Retry(env Env, id ID, dest string, dir Direction) error {
 		return ErrSuperseded
 	case t.InDoubt && !t.Rules.resolvable(dir), t.keyExpired(env) && !t.Rules.HasLookup(dir):
 		return ErrUnresolved
-	case dir == Undo && s.Step(dest, Do).UndoMode == UndoBroken:
+	case dir == Undo && s.Step(dest, Do).UndoMode.parkReason() != "":
 		return ErrNoUndo
 	}
 	t.restart(env)
@@ -124,7 +124,7 @@ func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Directio
 	case dir == Do && (t.Superseded || a.claimedAfter(s, t) != nil):
 		t.park("had no effect and is superseded by a later event")
 		t.Superseded = true
-	case dir == Undo && s.Step(dest, Do).UndoMode == UndoBroken:
+	case dir == Undo && s.Step(dest, Do).UndoMode.parkReason() != "":
 		t.park("had no effect and has no request to send")
 	default:
 		t.restart(env)

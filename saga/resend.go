@@ -49,7 +49,7 @@ func (a *Aggregate) Redo(env Env, id ID, p Planned) error {
 		return ErrNoStep
 	case s.State != Completed || t.State != Succeeded || s.undoOf(t) != nil:
 		return ErrNotSucceeded
-	case t.UndoMode == UndoBroken:
+	case t.UndoMode.parkReason() != "":
 		return ErrNoUndo
 	case a.hasDependents(undoUnit{saga: s, do: t}):
 		return ErrHasDependents

@@ -53,8 +53,8 @@ func (s *Saga) undoWillPark(env Env, t *Step) string {
 	switch {
 	case t.Dir != Do || !t.needsUndo() || s.undoOf(t) != nil || t.UndoMode == UndoNone:
 		return ""
-	case t.UndoMode == UndoBroken:
-		return ReasonNoUndoRequest
+	case t.UndoMode.parkReason() != "":
+		return t.UndoMode.parkReason()
 	}
 	undo := Step{Dir: Undo, InDoubt: s.LostUntil != 0, FirstSent: s.LostFrom, Rules: t.Rules}
 	return undo.willPark(env)

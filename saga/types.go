@@ -188,9 +188,21 @@ const (
 	UndoNone   UndoMode = iota + 1 // nothing to undo (`undo: none`)
 	UndoPinned                     // the rendered undo request is stored
 	UndoBroken                     // rendering failed; the undo parks on compensation
+	UndoErased                     // the undo request was erased with its aggregate; the undo parks on compensation
 )
 
-var undoModeNames = [...]string{"", "none", "pinned", "broken"}
+var undoModeNames = [...]string{"", "none", "pinned", "broken", "erased"}
+
+// parkReason returns why an undo has no request to send, or "".
+func (r UndoMode) parkReason() string {
+	switch r {
+	case UndoBroken:
+		return ReasonNoUndoRequest
+	case UndoErased:
+		return ReasonUndoErased
+	}
+	return ""
+}
 
 func (r UndoMode) String() string { return name(undoModeNames[:], int(r)) }
 

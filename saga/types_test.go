@@ -111,7 +111,9 @@ func TestNames(t *testing.T) {
 	})
 	names(t, saga.ParseDirection, map[string]saga.Direction{"do": saga.Do, "undo": saga.Undo})
 	names(t, saga.ParseEventKind, map[string]saga.EventKind{"create": saga.Create, "change": saga.Change, "cancel": saga.Canceling})
-	names(t, saga.ParseUndoMode, map[string]saga.UndoMode{"": 0, "none": saga.UndoNone, "pinned": saga.UndoPinned, "broken": saga.UndoBroken})
+	names(t, saga.ParseUndoMode, map[string]saga.UndoMode{
+		"": 0, "none": saga.UndoNone, "pinned": saga.UndoPinned, "broken": saga.UndoBroken, "erased": saga.UndoErased,
+	})
 	for what, parse := range map[string]func(string) error{
 		"state":      func(s string) error { _, err := saga.ParseState(s); return err },
 		"step state": func(s string) error { _, err := saga.ParseStepState(s); return err },

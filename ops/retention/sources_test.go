@@ -184,6 +184,7 @@ func TestErase_RemovesCopiesAndKeepsAggregateAlive(t *testing.T) {
 	}
 	require.Equal(t, []string{"PARKED"}, b.texts("SELECT state FROM ebb.steps WHERE direction = 'undo'"),
 		"an erased step must be undone by an operator")
+	require.Equal(t, []string{saga.ReasonUndoErased}, b.texts("SELECT reason FROM ebb.steps WHERE direction = 'undo'"))
 	require.Len(t, b.texts("SELECT attention FROM ebb.sagas WHERE attention <> ''"), 1)
 }
 

@@ -130,7 +130,7 @@ const (
 ), sagas AS (
 	UPDATE ebb.sagas s SET reason = '' FROM gone WHERE s.id = gone.id AND s.state IN ('COMPLETED', 'COMPENSATED') AND s.reason <> $5
 ), steps AS (
-	UPDATE ebb.steps t SET reason = '', reason_code = '', reason_arg = '', undo_mode = replace(undo_mode, 'pinned', 'broken')
+	UPDATE ebb.steps t SET reason = '', reason_code = '', reason_arg = '', undo_mode = replace(undo_mode, 'pinned', 'erased')
 	FROM gone WHERE t.saga_id = gone.id AND t.state IN ('SUCCEEDED', 'SKIPPED', 'REJECTED', 'ABANDONED')
 ), markers AS (
 	UPDATE ebb.cancel_markers SET reason = '' WHERE aggregate_type = $1 AND aggregate_id = $2

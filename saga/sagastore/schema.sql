@@ -69,7 +69,7 @@ CREATE TABLE ebb.steps (
 	expect_by        timestamptz, -- deadline for consuming the event of an EXPECTED step
 	since_epoch      bigint      NOT NULL DEFAULT 0, -- results from earlier epochs are ignored, even successes
 	seq              bigint      NOT NULL DEFAULT 0, -- completion order within the aggregate; undone in reverse (G7)
-	undo_mode        text        NOT NULL DEFAULT '', -- none, pinned, broken
+	undo_mode        text        NOT NULL DEFAULT '', -- none, pinned, broken, erased
 	undo_by_key      boolean     NOT NULL DEFAULT false, -- abandoned in doubt; undone by idempotency key
 	park_rejection   boolean     NOT NULL DEFAULT false, -- sent by an operator, so a rejection parks it
 	superseded       boolean     NOT NULL DEFAULT false, -- a later event was sent first; blocks no other step
