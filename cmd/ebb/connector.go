@@ -94,7 +94,7 @@ func (c *connectorApplyCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	set, err := e.registeredSources(connFlags{DSN: c.DSN})
+	set, err := e.connectorSources(c.DSN)
 	if err != nil {
 		return err
 	}
@@ -115,11 +115,16 @@ func (c *connectorApplyCmd) Run(e *env) error {
 	return errors.Join(problems...)
 }
 
-// registeredSources reads the sources over a connection of its own.
-func (e *env) registeredSources(w connFlags) (sources.Set, error) {
-	if w.DSN == "" {
+// connectorSources reads the sources for a connector command, which requires an explicit dsn.
+func (e *env) connectorSources(dsn string) (sources.Set, error) {
+	if dsn == "" {
 		return nil, cmderr.Usage(errors.New("missing PostgreSQL connection string: set EBB_DSN or use --dsn"))
 	}
+	return e.registeredSources(connFlags{DSN: dsn})
+}
+
+// registeredSources reads the sources over a connection of its own.
+func (e *env) registeredSources(w connFlags) (sources.Set, error) {
 	pool, err := e.dialer(w).Pool(e.ctx, 1)
 	if err != nil {
 		return nil, err
@@ -239,7 +244,7 @@ func (c *connectorRestartCmd) checkSource(e *env) error {
 	if c.Source == "" {
 		return nil
 	}
-	set, err := e.registeredSources(connFlags{DSN: c.DSN})
+	set, err := e.connectorSources(c.DSN)
 	if err != nil {
 		return err
 	}
