@@ -27,6 +27,8 @@ type Outbox struct {
 	Moved bool
 	// PublicationReplaced reports whether the publication was dropped, as by the restore of a dump.
 	PublicationReplaced bool
+	// Defect is what the publication currently withholds.
+	Defect Defect
 	// Gap is the loss that an unfinished recovery has recorded.
 	Gap Gap
 
@@ -73,6 +75,9 @@ func ReadOutbox(ctx context.Context, ebb, conn pgsession.Database, spec *sources
 	if err != nil {
 		return o, fmt.Errorf("read publication of %s: %w", spec.Outbox.Table, err)
 	}
+	if o.Defect, err = readDefect(ctx, conn, spec, spec.Stream(slot).Publication); err != nil {
+		return o, err
+	}
 	var was placement
 	var table, rowKey string
 	var start pgtype.Timestamptz
@@ -105,6 +110,8 @@ func (o Outbox) Problem() string {
 		return o.Gap.Reason
 	case o.Moved:
 		return MovedReason
+	case o.Defect.Reason != "":
+		return o.Defect.Reason
 	case o.Interrupted:
 		return "table " + table + " left its publication"
 	}
@@ -142,7 +149,7 @@ func (o Outbox) Err() error {
 	return nil
 }
 
-// CheckSource returns a [*GapError] if the source's table has left its publication, its database has
+// CheckSource returns a [*GapError] if the source's table is not fully published, its database has
 // changed, or its recovery is unfinished. The arguments are those of [ReadOutbox].
 func CheckSource(ctx context.Context, ebb, conn pgsession.Database, spec *sources.Spec, slot string) error {
 	o, err := ReadOutbox(ctx, ebb, conn, spec, slot)

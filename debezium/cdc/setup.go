@@ -139,8 +139,8 @@ func Publish(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 
 // CreatePublicationSQL returns the statement with which Setup creates a publication.
 func CreatePublicationSQL(publication string, tables ...string) string {
-	return fmt.Sprintf("CREATE PUBLICATION %s FOR TABLE %s WITH (publish = 'insert', publish_via_partition_root = true)",
-		pgx.Identifier{publication}.Sanitize(), sanitizeTables(tables))
+	return fmt.Sprintf("CREATE PUBLICATION %s FOR TABLE %s WITH %s",
+		pgx.Identifier{publication}.Sanitize(), sanitizeTables(tables), publicationOptions)
 }
 
 // Unpublish removes a table from a publication, if the publication lists it.
@@ -172,9 +172,9 @@ func ensurePublication(ctx context.Context, conn *pgx.Conn, cfg Config, slotExis
 		return fmt.Errorf("look up publication %q: %w", cfg.Publication, err)
 	}
 	if !valid {
-		sql := fmt.Sprintf("ALTER PUBLICATION %s SET (publish = 'insert', publish_via_partition_root = true)", name)
+		sql := "ALTER PUBLICATION " + name + " SET " + publicationOptions
 		if _, err := conn.Exec(ctx, sql); err != nil {
-			return fmt.Errorf("alter publication %q: %w", cfg.Publication, err)
+			return fmt.Errorf("run `%s`: %w", sql, err)
 		}
 		result.PublicationAltered = true
 	}

@@ -100,7 +100,7 @@ func (o Outbox) start(ctx context.Context, ebb Writer, conn *pgx.Conn, dsn, slot
 		return o.excludeRows(ctx, tx, replication)
 	})
 	if err != nil {
-		return fmt.Errorf("record the existing rows of %s: %w", o.Spec.Outbox.Table, err)
+		return fmt.Errorf("record the existing rows of %s: %w", o.Spec.Outbox.Table, ExplainDenied(ctx, conn, o.Spec.Outbox, err))
 	}
 	return nil
 }
@@ -118,6 +118,7 @@ func createSlotWithSnapshot(ctx context.Context, replication, conn *pgx.Conn, sl
 	}
 	for _, sql := range []string{
 		fmt.Sprintf("SET lock_timeout = %d; SET idle_in_transaction_session_timeout = 0", wait.Milliseconds()),
+		NoRowSecuritySQL,
 		"BEGIN READ ONLY ISOLATION LEVEL REPEATABLE READ",
 		"CREATE_REPLICATION_SLOT " + pgx.Identifier{slot}.Sanitize() + " LOGICAL pgoutput " + options,
 	} {

@@ -132,17 +132,22 @@ func ReadRecords(
 	for i, c := range columns {
 		list[i] = c.Name
 	}
-	return readRows(ctx, conn, spec.Outbox.Identifier(), list, q, func(row []cell, extra []pgtype.Text) error {
+	err = readRows(ctx, conn, spec.Outbox.Identifier(), list, q, func(row []cell, extra []pgtype.Text) error {
 		record, err := p.record(row)
 		if err != nil {
 			return err
 		}
 		return each(record, extra)
 	})
+	return cdc.ExplainDenied(ctx, conn, spec.Outbox, err)
 }
 
-// readRows calls each with the binary values of the given columns.
+// readRows calls each with the binary values of the given columns. It turns off row security for
+// the session.
 func readRows(ctx context.Context, conn *pgx.Conn, table string, columns []string, q Query, each func([]cell, []pgtype.Text) error) error {
+	if _, err := conn.Exec(ctx, cdc.NoRowSecuritySQL); err != nil {
+		return err
+	}
 	var list []string
 	for _, name := range columns {
 		list = append(list, table+"."+pgx.Identifier{name}.Sanitize())

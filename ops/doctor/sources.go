@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/monitor"
 	"github.com/ebbline/ebb/debezium/relay"
@@ -90,6 +91,14 @@ func (d *Doctor) checkSourceServer(ctx context.Context, spec *sources.Spec) (out
 			return nil, err
 		}
 		role, out = "", slices.DeleteFunc(settings, func(f Finding) bool { return !slices.Contains(sourceSettings, f.ID) })
+	}
+	bypass, err := cdc.RowSecurityFix(ctx, conn, spec.Outbox.Table)
+	if err != nil {
+		return out, err
+	}
+	if bypass != "" {
+		out = append(out, Finding{ID: "role.row_security", Level: Error, Fix: bypass,
+			What: "row-level security applies to " + spec.Outbox.Table + ", so `ebb recover` and `ebb reconcile` cannot read it with this role"})
 	}
 	privileges, err := roleFindings(ctx, conn, role, []string{spec.Outbox.Table}, func(role string) string {
 		schema, _, _ := strings.Cut(spec.Outbox.Table, ".")

@@ -156,7 +156,8 @@ func (j *job) tolerateGap(err error) error {
 	return nil
 }
 
-// checkRegisteredStream verifies that the stream of an active source has no gap.
+// checkRegisteredStream verifies that the stream of an active source has no gap, and that a
+// recovery could read its table.
 func (j *job) checkRegisteredStream(ctx context.Context) error {
 	stream, problem := j.spec.Stream(j.Slot), ""
 	switch {
@@ -166,10 +167,13 @@ func (j *job) checkRegisteredStream(ctx context.Context) error {
 		problem = "replication slot " + stream.Slot + " does not exist"
 	case j.slot.lost:
 		problem = "replication slot " + stream.Slot + " has lost its WAL"
-	case !j.publication.complete:
-		problem = "publication " + stream.Publication + " no longer publishes exactly the inserts into " + j.spec.Outbox.Table
+	case !j.publication.exists:
+		problem = "publication " + stream.Publication + " does not exist"
 	default:
-		return cdc.CheckSource(ctx, j.Pool, j.conn, j.spec, j.Slot)
+		if err := cdc.CheckSource(ctx, j.Pool, j.conn, j.spec, j.Slot); err != nil {
+			return err
+		}
+		return cdc.CheckReadable(ctx, j.conn, j.spec.Outbox)
 	}
 	return reject("%s, so events may be missing; run `ebb recover --source %s`", problem, j.spec.Aggregate)
 }

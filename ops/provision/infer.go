@@ -214,6 +214,9 @@ func readTable(ctx context.Context, conn *pgx.Conn, o *sources.Outbox) (*table, 
 	if err != nil {
 		return nil, err
 	}
+	if _, err := conn.Exec(ctx, cdc.NoRowSecuritySQL); err != nil {
+		return nil, err
+	}
 	t := &table{columns: layout.Columns}
 	rows, _ := conn.Query(ctx,
 		"SELECT (SELECT json_object_agg(key, value) FROM json_each_text(to_json(sampled.*)) WHERE value IS NOT NULL) FROM "+

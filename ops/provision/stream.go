@@ -180,6 +180,10 @@ func (j *job) checkPrivileges(ctx context.Context) error {
 		&replicates, &rds, &usage, &reads, &publishes); err != nil {
 		return fmt.Errorf("read privileges: %w", err)
 	}
+	bypass, err := cdc.RowSecurityFix(ctx, j.conn, o.Table)
+	if err != nil {
+		return err
+	}
 	need := func(missing bool, sql string) {
 		if missing {
 			e.SQL = append(e.SQL, sql+";")
@@ -191,6 +195,7 @@ func (j *job) checkPrivileges(ctx context.Context) error {
 	need(!replicates && rds, "GRANT rds_replication TO "+role)
 	need(!usage, "GRANT USAGE ON SCHEMA "+pgx.Identifier{schema}.Sanitize()+" TO "+role)
 	need(!reads, "GRANT SELECT ON "+o.Identifier()+" TO "+role)
+	need(bypass != "", bypass)
 	// Only a table's owner can publish it. Creating the publication for Ebb avoids sharing ownership.
 	if p := j.publication; !p.complete && (!publishes || p.exists && !p.owned) {
 		need(p.exists, "DROP PUBLICATION "+publication)

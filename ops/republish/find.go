@@ -64,6 +64,14 @@ func (s *Source) lose(loss cdc.Gap) {
 	*gap = cdc.Gap{Reason: strings.Join(r.Reasons, "; "), Restored: gap.Restored || loss.Restored, Unbounded: gap.Unbounded || loss.Unbounded}
 }
 
+// missedStream reports whether rows may have bypassed the slot. It uses the reasons, because they
+// outlast the repair of the slot and the publication.
+func (s *Source) missedStream() bool {
+	return slices.ContainsFunc(s.Report.Reasons, func(reason string) bool {
+		return strings.HasPrefix(reason, "slot ") || strings.HasPrefix(reason, "publication ") || strings.HasSuffix(reason, " publication")
+	})
+}
+
 func (s *Source) findTable(ctx context.Context) (err error) {
 	if s.outbox, err = cdc.ReadOutbox(ctx, s.cfg.Pool, s.conn, s.spec, s.cfg.Relay.Slot); err != nil {
 		return err
@@ -77,6 +85,7 @@ func (s *Source) findTable(ctx context.Context) (err error) {
 	if o.Moved {
 		s.lose(cdc.Gap{Reason: cdc.MovedReason, Restored: true})
 	}
+	s.lose(cdc.Gap{Reason: o.Defect.Reason, Unbounded: true})
 	if o.Interrupted {
 		s.lose(cdc.Gap{Reason: "table " + s.spec.Outbox.Table + " left its publication", Unbounded: !o.Moved})
 	}
@@ -113,8 +122,9 @@ func (s *Source) findSlot(ctx context.Context, connectorLSN uint64) error {
 	if err != nil {
 		return err
 	}
-	// A slot cannot decode rows from a time at which its publication did not exist.
-	if s.dropSlot = unusable != "" || s.outbox.PublicationReplaced; unusable != "" {
+	// A slot cannot decode rows from a time at which its publication did not exist, nor the columns
+	// that it omitted.
+	if s.dropSlot = unusable != "" || s.outbox.PublicationReplaced || s.outbox.Defect.OmitsColumns; unusable != "" {
 		lose("is unusable: " + unusable)
 		return nil
 	}

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/ebbline/ebb/ops/reconcile"
 	"github.com/ebbline/ebb/saga"
 )
@@ -32,11 +34,42 @@ type comparison struct {
 	lost []*event
 	// reused lists the IDs of rows that differ from the event with their ID.
 	reused []string
+	// updated lists the IDs of rows that differ from their event only in the payload. They count as
+	// that event unless they are also in reused.
+	updated []string
 	// anchored reports whether the table still has a row that Ebb knows. Without one, lost events
 	// cannot be told from pruned ones.
 	anchored bool
 	// intactUntil is the time of the last event before the first lost one, or zero.
 	intactUntil time.Time
+}
+
+// compareUpdated is like compare, but takes a row with the ID, aggregate and type of a missing event as
+// that event, updated in place, unless there is evidence of a restore. It marks those rows as stored.
+func (h *history) compareUpdated(rows []row, start time.Time, restored bool) comparison {
+	var ids []string
+	updated := map[*row]*event{}
+	for i, r := range rows {
+		for _, e := range slices.Backward(h.byID[r.Identity]) {
+			if !r.stored && !e.inTable && !e.accepted && (r.Type == e.Type || r.Type == "") {
+				ids, updated[&rows[i]] = append(ids, r.ID), e
+				break
+			}
+		}
+	}
+	mark := func(same bool) {
+		for r, e := range updated { // resending such a row would only make a dead letter
+			e.inTable, r.stored, r.published, r.storedAt = same, same, same, e.at
+		}
+	}
+	mark(!restored)
+	c := h.compare(rows, start, restored)
+	if !restored && len(c.lost)+len(c.reused) > 0 {
+		mark(false)
+		c = h.compare(rows, start, false)
+	}
+	c.updated = ids
+	return c
 }
 
 // compare finds the events that the table has lost. Pruning removes the oldest rows and a restore
@@ -123,10 +156,11 @@ func (s *Source) findLost(ctx context.Context, h *history, rows []row) error {
 		n, _ := strconv.ParseInt(e.ID, 10, 64)
 		return n > last && !e.inTable && !e.accepted
 	})
-	c := h.compare(rows, o.Start, rewound || !s.cfg.NothingLost && (o.Gap.Restored || o.PublicationReplaced))
-	if s.compared = c; len(c.lost) == 0 {
-		s.findPruned(h, rows)
-		return nil
+	c := h.compareUpdated(rows, o.Start, rewound || !s.cfg.NothingLost && (o.Gap.Restored || o.PublicationReplaced))
+	s.compared = c
+	r.noteChangedRows(c)
+	if err := s.findPruned(ctx, h, rows, last); err != nil || len(c.lost) == 0 {
+		return err
 	}
 	if s.cfg.NothingLost {
 		return fmt.Errorf("the table has lost %d events; run `ebb recover --source %s` without --nothing-lost", len(c.lost), r.Source)
@@ -137,10 +171,6 @@ func (s *Source) findLost(ctx context.Context, h *history, rows []row) error {
 	if !c.anchored {
 		r.note("the table has none of the rows that Ebb knows, so the list may include events that the service pruned")
 	}
-	if len(c.reused) > 0 {
-		r.note("rows %s reuse the IDs of lost events and become dead letters; `ebb redrive` sends them as new events",
-			strings.Join(c.reused, ", "))
-	}
 	r.HighestEventID, r.HighestAggregateID = h.highest()
 	if sequence != "" {
 		literal := "'" + strings.ReplaceAll(sequence, "'", "''") + "'"
@@ -149,20 +179,73 @@ func (s *Source) findLost(ctx context.Context, h *history, rows []row) error {
 	return nil
 }
 
-// findPruned reports if the service may have pruned rows that were never streamed. That requires it to
-// have pruned every row that was.
-func (s *Source) findPruned(h *history, rows []row) {
-	if s.outbox.Gap.Reason == "" || s.compared.anchored || len(h.events) == 0 {
-		return
+func (r *SourceReport) noteChangedRows(c comparison) {
+	if len(c.reused) > 0 {
+		r.note("rows %s reuse the IDs of lost events and become dead letters; `ebb redrive` sends them as new events",
+			strings.Join(c.reused, ", "))
 	}
-	what := "the service has pruned every row that was streamed before the gap"
-	if highest, _ := h.highest(); h.serial && len(rows) > 0 && s.spec.Fields.Aggregate.IsZero() {
-		first := slices.MinFunc(rows, func(a, b row) int { return reconcile.CompareIDs(a.ID, b.ID) }).ID
-		if n, _ := strconv.ParseInt(first, 10, 64); n > highest+1 {
-			s.Report.addPeriod(fmt.Sprintf("%s, and IDs %d to %d are unaccounted for", what, highest+1, n-1), h.latest(time.Time{}))
+	switch {
+	case len(c.updated) == 0:
+	case len(c.reused) == 0:
+		r.note("rows %s were updated after they were streamed, and are not sent again", abbreviate(c.updated))
+	default:
+		r.note("rows %s have the ID, aggregate and type of a known event, so each may be the same event with an updated payload; "+
+			"sending it with `ebb redrive` would repeat its calls, so dismiss its dead letter unless the service confirms that it is new",
+			strings.Join(c.updated, ", "))
+	}
+}
+
+func abbreviate(items []string) string {
+	const limit = 10
+	if len(items) <= limit {
+		return strings.Join(items, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(items[:limit], ", "), len(items)-limit)
+}
+
+// findPruned reports if the service may have pruned rows that were never streamed. last is the latest
+// value of the ID sequence, or -1.
+func (s *Source) findPruned(ctx context.Context, h *history, rows []row, last int64) error {
+	allPruned := s.outbox.Gap.Reason != "" && !s.compared.anchored && len(h.events) > 0 && len(s.compared.lost) == 0
+	if !allPruned && !s.missedStream() {
+		return nil
+	}
+	since := h.latest(s.outbox.Start)
+	advice := fmt.Sprintf("if it pruned rows written after %s, it must publish them again", since.UTC().Format(time.RFC3339))
+	if !h.serial {
+		if allPruned {
+			s.Report.note("the service has pruned every row that was streamed before the gap; %s", advice)
 		}
-		return
+		return nil
 	}
-	s.Report.note("%s; if it also pruned rows written after %s, it must publish them again",
-		what, h.latest(time.Time{}).UTC().Format(time.RFC3339))
+	known, _ := h.highest()
+	for _, r := range rows {
+		if n, _ := strconv.ParseInt(r.ID, 10, 64); r.Prior {
+			known = max(known, n)
+		}
+	}
+	holes, err := s.missingIDs(ctx, known, last)
+	if len(holes) > 0 {
+		s.Report.addPeriod("possible loss: IDs "+abbreviate(holes)+" are unaccounted for; "+
+			"the service either pruned them before they were streamed, or never committed them", since)
+	}
+	if last < 0 {
+		s.Report.note("this role cannot read a sequence for the IDs, so Ebb cannot tell whether the service pruned its latest rows; %s", advice)
+	}
+	return err
+}
+
+// missingIDs returns the ranges of IDs above known that the table lacks, up to last or its highest ID. It
+// includes the rows of all aggregate types, which share the sequence.
+func (s *Source) missingIDs(ctx context.Context, known, last int64) ([]string, error) {
+	// CollectRows returns the error
+	rows, _ := s.conn.Query(ctx, fmt.Sprintf(`SELECT concat_ws(' to ', previous + 1, nullif(id - 1, previous + 1)) FROM (
+			SELECT id, lag(id, 1, $1::int8) OVER (ORDER BY id) AS previous
+			FROM (SELECT %s::int8 FROM %s UNION ALL SELECT $2::int8 + 1) ids (id) WHERE id > $1::int8
+		) pairs WHERE id - 1 > previous ORDER BY id`, pgx.Identifier{s.spec.Fields.ID.Name}.Sanitize(), s.spec.Outbox.Identifier()), known, last)
+	holes, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	if err != nil {
+		return nil, fmt.Errorf("look for missing IDs: %w", err)
+	}
+	return holes, nil
 }

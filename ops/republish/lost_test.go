@@ -5,9 +5,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/ops/reconcile"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 func TestHistory_Compare(t *testing.T) {
@@ -42,5 +47,79 @@ func TestHistory_Compare(t *testing.T) {
 			}
 			require.Equal(t, c.lost, lost)
 		})
+	}
+}
+
+func TestHistory_CompareUpdated(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		rows     string // by event: k is kept, u has another payload, t has another type, and - is missing
+		restored bool
+		lost     int
+		note     string
+	}{
+		"updated":               {rows: "kuu", note: "rows 1, 2 were updated"},
+		"restored":              {rows: "ku", restored: true, lost: 1, note: "would repeat its calls"},
+		"oldest row, restored":  {rows: "uk", restored: true, note: "would repeat its calls"},
+		"another ID is reused":  {rows: "kut", lost: 2, note: "would repeat its calls"},
+		"a later event is lost": {rows: "ku-", lost: 2, note: "would repeat its calls"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			h := history{byID: map[reconcile.Identity][]*event{}, serial: true}
+			var rows []row
+			for i, state := range c.rows {
+				e := reconcile.Event{Identity: reconcile.Identity{Event: saga.ID{byte(i)}}, ID: strconv.Itoa(i), Type: "Placed"}
+				h.add(&event{Event: e, at: time.Unix(int64(i), 0), inTable: state == 'k'})
+				if state == 't' {
+					e.Type = "Paid"
+				}
+				if state != '-' {
+					rows = append(rows, row{Row: reconcile.Row{Event: e}, stored: state == 'k'})
+				}
+			}
+			got := h.compareUpdated(rows, time.Time{}, c.restored)
+			require.Len(t, got.lost, c.lost)
+			var r SourceReport
+			r.noteChangedRows(got)
+			require.Contains(t, r.Notes[len(r.Notes)-1], c.note)
+			require.Equal(t, name == "updated", rows[1].published)
+		})
+	}
+}
+
+func TestSource_FindPruned(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	conn, err := pgx.Connect(ctx, testkit.DB(t))
+	require.NoError(t, err)
+	defer conn.Close(ctx)
+	_, err = conn.Exec(ctx, `CREATE TABLE log ("No" int); INSERT INTO log VALUES (1), (4), (6)`)
+	require.NoError(t, err)
+	spec, err := sources.Parse("trip.yaml", []byte("aggregate: trip\noutbox: {table: public.log}\nfields: {id: No}"))
+	require.NoError(t, err)
+	const lostSlot = "slot s or its publication is missing"
+	for _, c := range []struct {
+		reason, known string
+		last          int64
+		want          string
+	}{
+		{lostSlot, "3", 6, "IDs 5 are"},
+		{lostSlot, "3", -1, "IDs 5 are"},
+		{lostSlot, "3", 9, "IDs 5, 7 to 9 are"},
+		{"table public.log left its publication", "6", 7, "IDs 7 are"},
+		{lostSlot, "5", 6, ""},
+		{"a backfill was requested", "3", 9, ""},
+	} {
+		s := Source{conn: conn, spec: spec, compared: comparison{anchored: true}}
+		s.lose(cdc.Gap{Reason: c.reason})
+		require.NoError(t, s.findPruned(ctx, &history{serial: true, events: []*event{{Event: reconcile.Event{ID: c.known}}}}, nil, c.last))
+		require.NoError(t, s.Report.pending(true))
+		if c.want == "" {
+			require.Empty(t, s.Report.Periods)
+			continue
+		}
+		require.ErrorContains(t, s.Report.pending(false), "--accept-loss")
+		require.Contains(t, s.Report.Periods[0].Reason, c.want)
 	}
 }

@@ -150,6 +150,9 @@ func (s *Source) renew(ctx context.Context) error {
 			return fmt.Errorf("drop slot %s: %w", s.relay.Slot, err)
 		}
 	}
+	if err := s.outbox.RepairPublication(ctx, s.conn); err != nil {
+		return err
+	}
 	if err := s.ensureSlot(ctx); err != nil {
 		return err
 	}
@@ -158,6 +161,9 @@ func (s *Source) renew(ctx context.Context) error {
 	var err error
 	s.outbox, err = cdc.ReadOutbox(ctx, s.cfg.Pool, s.conn, s.spec, s.cfg.Relay.Slot)
 	s.outbox.Gap, s.outbox.PublicationReplaced = gap, replaced
+	if reason := s.outbox.Defect.Reason; err == nil && reason != "" {
+		err = errors.New(reason + "; repeat the command")
+	}
 	return errors.Join(err, failpoint.Hit("republish.slot"))
 }
 

@@ -258,3 +258,20 @@ func TestRecoverSource_NamesPeriodOfDeletedRows(t *testing.T) {
 	s.recover(0, "--accept-loss")
 	s.requireCalls("live", "republished", "last")
 }
+
+func TestRecoverSource_RepairsPublicationAndReportsPrunedRows(t *testing.T) {
+	t.Parallel()
+	s, _ := startShop(t, serialID)
+	s.requireCalls("live")
+	s.sql("ALTER PUBLICATION " + s.text("SELECT pubname::text FROM pg_publication WHERE pubname LIKE '%shop'") + " SET (publish = 'update')")
+	s.write("withheld", "pruned")
+	s.sql(`UPDATE public.outbox SET body = body || '{"done": true}' WHERE id = 1; DELETE FROM public.outbox WHERE id = 3`)
+	s.awaitStatus(exitFailed, "does not publish the table's inserts")
+	for range 2 {
+		out := s.recover(exitFailed)
+		require.Regexp(t, "LOSS .* IDs 3 are unaccounted for", out)
+		require.NotContains(t, out, "LOST")
+	}
+	require.Contains(t, s.recover(0, "--accept-loss"), "rows republished: 1")
+	s.requireCalls("live", "withheld", "last")
+}

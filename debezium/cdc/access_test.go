@@ -1,0 +1,99 @@
+package cdc_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/debezium/relay"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+// guest is a source's table, with connections as its owner and as a role without privileges.
+type guest struct {
+	t           *testing.T
+	spec        *sources.Spec
+	role        string
+	owner, conn *pgx.Conn
+}
+
+func newGuest(t *testing.T) guest {
+	t.Helper()
+	dsn, g := testkit.DB(t), guest{t: t, role: testkit.Name(t, "role")}
+	connect := func() *pgx.Conn {
+		conn, err := pgx.Connect(t.Context(), dsn)
+		require.NoError(t, err)
+		t.Cleanup(func() { _ = conn.Close(context.Background()) })
+		return conn
+	}
+	g.owner, g.conn = connect(), connect()
+	g.exec("CREATE TABLE log (id int, aggregateid text, type text, payload jsonb, extra text); INSERT INTO log VALUES (1, 'a', 'T', '{}');" +
+		"CREATE ROLE " + g.role)
+	t.Cleanup(func() { g.exec("DROP OWNED BY " + g.role + "; DROP ROLE " + g.role) })
+	_, err := g.conn.Exec(t.Context(), "SET ROLE "+g.role)
+	require.NoError(t, err)
+	g.spec, err = sources.Parse("trip.yaml", []byte("aggregate: trip\noutbox: {table: public.log}"))
+	require.NoError(t, err)
+	return g
+}
+
+func (g guest) exec(sql string) {
+	g.t.Helper()
+	_, err := g.owner.Exec(context.Background(), sql)
+	require.NoError(g.t, err)
+}
+
+// fix runs the SQL that an error suggests.
+func (g guest) fix(err error) {
+	g.t.Helper()
+	require.ErrorContains(g.t, err, "repeat the command: ")
+	_, sql, _ := strings.Cut(err.Error(), "repeat the command: ")
+	g.exec(sql)
+}
+
+func TestCheckReadable_RejectsPartialReads(t *testing.T) {
+	t.Parallel()
+	ctx, g, n := t.Context(), newGuest(t), 0
+	read := func() error {
+		return relay.ReadRecords(ctx, g.conn, g.spec, relay.Query{}, func(*kgo.Record, []pgtype.Text) error { n++; return nil })
+	}
+	for _, sql := range []string{"GRANT SELECT (id, type) ON log TO " + g.role, "ALTER TABLE log ENABLE ROW LEVEL SECURITY"} {
+		g.exec(sql)
+		require.Error(t, cdc.CheckReadable(ctx, g.conn, g.spec.Outbox), sql)
+		g.fix(read())
+		require.NoError(t, cdc.CheckReadable(ctx, g.conn, g.spec.Outbox), sql)
+		require.NoError(t, read())
+	}
+	require.Equal(t, 2, n)
+}
+
+func TestOutbox_RepairPublication(t *testing.T) {
+	t.Parallel()
+	ctx, g, ebb := t.Context(), newGuest(t), testkit.Pool(t, testkit.DB(t, sagastore.Migrate))
+	publication := g.spec.Stream("ebb").Publication
+	g.exec(cdc.CreatePublicationSQL(publication, "public.log"))
+	changes := map[string]string{"SET (publish = 'update')": "does not publish"}
+	if !strings.HasPrefix(g.owner.PgConn().ParameterStatus("server_version"), "14") {
+		changes["SET TABLE log WHERE (type <> 'Canceled')"] = "has a row filter"
+		changes["SET TABLE log (id, aggregateid, type)"] = "omits column payload"
+		changes["SET TABLE log (id, aggregateid, type, payload)"] = ""
+	}
+	for change, want := range changes {
+		g.exec("ALTER PUBLICATION " + publication + " " + change)
+		o, err := cdc.ReadOutbox(ctx, ebb, g.conn, g.spec, "ebb")
+		require.NoError(t, err)
+		if want != "" {
+			require.ErrorContains(t, o.Err(), want)
+			g.fix(o.RepairPublication(ctx, g.conn))
+		}
+		require.NoError(t, cdc.CheckSource(ctx, ebb, g.conn, g.spec, "ebb"), change)
+	}
+}
