@@ -173,7 +173,8 @@ func TestInit_ProjectRunsWithoutSample(t *testing.T) {
 func (p *projectTest) checkOwnerSQL() {
 	t, role := p.t, testkit.Name(p.t, "reader")
 	execSQL(t, p.service,
-		"CREATE ROLE "+role+" LOGIN PASSWORD 'x'; CREATE SCHEMA app; CREATE TABLE app.t (id int, aggregateid int, type text, payload json)")
+		"CREATE ROLE "+role+" LOGIN PASSWORD 'x'; CREATE SCHEMA app; CREATE TABLE app.t (id int, aggregateid int, type text, payload json); "+
+			"ALTER TABLE app.t ENABLE ROW LEVEL SECURITY")
 	dsn, err := url.Parse(p.dsn)
 	require.NoError(t, err)
 	dsn.User = url.UserPassword(role, "x")
@@ -184,6 +185,11 @@ func (p *projectTest) checkOwnerSQL() {
 	execSQL(t, p.service, sql)
 	require.Contains(t, p.mustRun("source", "apply", file), "source app added")
 	require.Contains(t, p.mustRun("source", "apply", file), "source app unchanged")
+	execSQL(t, p.service, "ALTER ROLE "+role+" NOBYPASSRLS")
+	for _, args := range [][]string{{"source", "check", file}, {"recover", "--source", "app"}, {"reconcile", "--source", "app"}, {"doctor"}} {
+		stdout, stderr := p.requireExit(exitFailed, args...)
+		require.Contains(t, stdout+stderr, "ALTER ROLE "+role+" BYPASSRLS", args)
+	}
 	_, stderr = p.requireExit(exitFailed, "source", "remove", "app")
 	require.Contains(t, stderr, "DROP PUBLICATION", "only its owner can drop it")
 	require.NotContains(t, stderr, "pg_drop_replication_slot")

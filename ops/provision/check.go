@@ -143,7 +143,10 @@ func (j *job) checkTable(ctx context.Context) error {
 	if !j.unchanged && j.previous.Outbox.Database == j.spec.Outbox.Database {
 		_, j.fixesMapping = errors.AsType[*relay.TableError](relay.CheckTable(ctx, j.conn, j.previous.Spec))
 	}
-	return j.tolerateGap(j.checkRegisteredStream(ctx))
+	if err := j.tolerateGap(j.checkRegisteredStream(ctx)); err != nil {
+		return err
+	}
+	return cdc.CheckReadable(ctx, j.conn, j.spec.Outbox)
 }
 
 // tolerateGap turns a gap into a warning if the file fixes the mapping, because a recovery cannot read
@@ -156,8 +159,7 @@ func (j *job) tolerateGap(err error) error {
 	return nil
 }
 
-// checkRegisteredStream verifies that the stream of an active source has no gap, and that a
-// recovery could read its table.
+// checkRegisteredStream verifies that the stream of an active source has no gap.
 func (j *job) checkRegisteredStream(ctx context.Context) error {
 	stream, problem := j.spec.Stream(j.Slot), ""
 	switch {
@@ -170,10 +172,7 @@ func (j *job) checkRegisteredStream(ctx context.Context) error {
 	case !j.publication.exists:
 		problem = "publication " + stream.Publication + " does not exist"
 	default:
-		if err := cdc.CheckSource(ctx, j.Pool, j.conn, j.spec, j.Slot); err != nil {
-			return err
-		}
-		return cdc.CheckReadable(ctx, j.conn, j.spec.Outbox)
+		return cdc.CheckSource(ctx, j.Pool, j.conn, j.spec, j.Slot)
 	}
 	return reject("%s, so events may be missing; run `ebb recover --source %s`", problem, j.spec.Aggregate)
 }
