@@ -65,6 +65,10 @@ func (l Layout) Limitations() (out []string) {
 		out = append(out, "the time column has no time zone: a recovery will hold rows within a day of the retention horizon; "+
 			"change its type to timestamptz")
 	}
+	if f := l.Spec.Fields; !l.Spec.Outbox.RowsDeleted() && (f.ID.Path != nil || f.Key.Path != nil) {
+		out = append(out, "the ID or key is a path: if its column is updated in a row that predates the source, a recovery will send that row; "+
+			"never update the column, or map plain columns")
+	}
 	if !l.Versioned() {
 		out = append(out,
 			"no version column: events are ordered by Kafka offset, so a late event or added partitions can require operator action; "+
