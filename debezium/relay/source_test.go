@@ -94,14 +94,15 @@ func TestSource_ResumesAfterSchemaChange(t *testing.T) {
 	t.Parallel()
 	const rename, insert = "ALTER TABLE outbox RENAME payload TO body", "INSERT INTO outbox VALUES (DEFAULT, 'k', 't', 'p')"
 	const complete = "k p id=2 eventType=t"
-	for name, test := range map[string]struct{ change, row, fix, want string }{
-		"column renamed back": {rename, insert, "ALTER TABLE outbox RENAME body TO payload", complete},
+	for name, test := range map[string]struct{ change, row, fix, want, advice string }{
+		"column renamed back": {rename, insert, "ALTER TABLE outbox RENAME body TO payload", complete, "o.yaml"},
 		"table renamed back": {
 			"ALTER TABLE outbox RENAME TO x", "INSERT INTO x VALUES (DEFAULT, 'k', 't', 'p')", "ALTER TABLE x RENAME TO outbox", complete,
+			"rename it back",
 		},
 		"column dropped and added": {
 			"ALTER TABLE outbox DROP payload", "INSERT INTO outbox VALUES (DEFAULT, 'k', 't')", "ALTER TABLE outbox ADD payload text",
-			"k - id=2 eventType=t",
+			"k - id=2 eventType=t", "o.yaml",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -112,7 +113,7 @@ func TestSource_ResumesAfterSchemaChange(t *testing.T) {
 			for _, sql := range []string{insert, test.change, test.row} {
 				b.exec(t, sql)
 			}
-			r.awaitRowError(t, "table public.outbox cannot be streamed", "o.yaml")
+			r.awaitRowError(t, "table public.outbox cannot be streamed", test.advice)
 			b.exec(t, test.fix)
 			b.exec(t, insert)
 			require.Equal(t, []string{"k p id=1 eventType=t", test.want, "k p id=3 eventType=t"}, describe(b.read(t, topic, 3)))

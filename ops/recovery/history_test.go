@@ -150,6 +150,6 @@ func TestRecovery_RepeatsErasureInPlace(t *testing.T) {
 	require.Empty(t, b.recover(append(lost, b.restore(backup, b.snapshot())...)).Losses)
 	require.Empty(t, b.query("SELECT 'request' FROM ebb.requests UNION SELECT 'call' FROM ebb.calls "+
 		"UNION SELECT 'event' FROM ebb.events WHERE body IS NOT NULL"))
-	require.Equal(t, []string{"SUCCEEDED broken"}, b.query("SELECT state || ' ' || undo_mode FROM ebb.steps"))
+	require.Equal(t, []string{"SUCCEEDED erased"}, b.query("SELECT state || ' ' || undo_mode FROM ebb.steps"))
 	require.ErrorIs(t, b.release((*sagastore.Store).ResendAll, "billing", saga.Do), sagastore.ErrErased)
 }
