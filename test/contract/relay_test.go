@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -63,8 +64,26 @@ func runRelay() {
 // relayProcess is a relay running in a separate process.
 type relayProcess struct {
 	cmd  *exec.Cmd
-	out  bytes.Buffer
+	out  output
 	done chan error
+}
+
+// output is a buffer that can be read while a process writes to it.
+type output struct {
+	mu  sync.Mutex
+	buf bytes.Buffer
+}
+
+func (o *output) Write(p []byte) (int, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.buf.Write(p)
+}
+
+func (o *output) String() string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.buf.String()
 }
 
 func startRelay(t *testing.T, spec relaySpec, failpoints string) *relayProcess {
@@ -105,6 +124,8 @@ func (p *relayProcess) killed(t *testing.T) {
 // stop stops the relay and requires a clean exit.
 func (p *relayProcess) stop(t *testing.T) {
 	t.Helper()
+	// Its predecessor may have produced every record, so it may not handle signals yet.
+	testkit.Eventually(t, func() (bool, string) { return p.out.String() != "", "the relay has logged nothing" })
 	require.NoError(t, p.cmd.Process.Signal(syscall.SIGTERM))
 	p.wait(t)
 }
