@@ -62,22 +62,13 @@ func (c *Compensator) read(ctx context.Context) error {
 		failures.Observe(ctx, c.cfg.Logger, err, "failed to load sources")
 		if err == nil {
 			c.followSources(ctx, set, &readers)
-			if sample := sampleOf(set); current == nil || !current.reads(sample) {
+			if sample := set.ActiveSample(); current == nil || !current.reads(sample) {
 				current.close()
 				current = c.startSignalReader(ctx, sample)
 			}
 		}
 		if err := current.wait(ctx); err != nil {
 			return err
-		}
-	}
-	return nil
-}
-
-func sampleOf(set sources.Set) *sources.Version {
-	for _, v := range set.Active() {
-		if v.Sample {
-			return v
 		}
 	}
 	return nil

@@ -89,7 +89,7 @@ func (c *Console) addDetails(ctx context.Context, v *aggregateView) (state saga.
 		}
 	}
 	if err == nil && v.Status == "" {
-		err = fmt.Errorf("%w for %s: its events have not been consumed yet, have no destination, or were deleted", sagastore.ErrNoSaga, v.Key)
+		err = noSagaError(v.Key)
 	}
 	return state, err
 }

@@ -17,10 +17,14 @@ type aggregateOutcomes struct {
 
 // outcomes returns the documents that the aggregate's webhook would receive now.
 func (c *Console) outcomes(r *http.Request) (aggregateOutcomes, error) {
-	k := sagastore.Key{Type: r.PathValue("type"), ID: r.PathValue("id")}
+	k := keyOf(r)
 	list, err := outcomes.Of(r.Context(), c.Pool, c.Store, k)
 	if err == nil && len(list) == 0 {
-		err = fmt.Errorf("%w for %s: its events have not been consumed yet, have no destination, or were deleted", sagastore.ErrNoSaga, k)
+		err = noSagaError(k)
 	}
 	return aggregateOutcomes{k.Type, k.ID, list}, err
+}
+
+func noSagaError(k sagastore.Key) error {
+	return fmt.Errorf("%w for %s: its events have not been consumed yet, have no destination, or were deleted", sagastore.ErrNoSaga, k)
 }

@@ -63,10 +63,11 @@ const Namespace = "ebb"
 // "ebb.OrderCreated") returns "outbox.event.order-ebb.OrderCreated".
 func Subject(topic, fullName string) string { return topic + "-" + fullName }
 
-// Topics returns the topics to which Ebb publishes events.
-func Topics() []string {
-	return []string{TopicOrder, TopicStep, TopicSaga, TopicCompensation, TopicJournal}
-}
+// OwnTopics returns the topics to which Ebb publishes its own events.
+func OwnTopics() []string { return []string{TopicStep, TopicSaga, TopicCompensation, TopicJournal} }
+
+// Topics returns the sample order service's topic, followed by [OwnTopics].
+func Topics() []string { return append([]string{TopicOrder}, OwnTopics()...) }
 
 // GroupOrderService is the consumer group in which the order service reads [TopicSaga].
 const GroupOrderService = names.GroupPrefix + "producer"

@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/goccy/go-yaml"
@@ -254,11 +255,13 @@ const sampleTable = "orders.outbox"
 //go:embed orders.yaml
 var sampleFile []byte
 
-// Sample returns the source file of the bundled order service.
-func Sample() *Spec {
+// Sample returns the source file of the bundled order service. The caller must not modify it.
+func Sample() *Spec { return parsedSample() }
+
+var parsedSample = sync.OnceValue(func() *Spec {
 	s, err := Parse("orders.yaml", sampleFile)
 	if err != nil { // the file is a constant
 		panic(err)
 	}
 	return s
-}
+})

@@ -133,10 +133,19 @@ func (s Set) FirstWithCancels(v *Version) *Version {
 	return s.First(v.Aggregate, func(x *Spec) bool { return len(x.CanceledBy) > 0 && x.Topic() == v.Topic() })
 }
 
-// HasSample reports whether the bundled order service is an active source.
-func (s Set) HasSample() bool {
-	return slices.ContainsFunc(s.Active(), func(v *Version) bool { return v.Sample })
+// ActiveSample returns the latest version of the bundled order service, or nil if it is not an
+// active source.
+func (s Set) ActiveSample() *Version {
+	for _, v := range s.Active() {
+		if v.Sample {
+			return v
+		}
+	}
+	return nil
 }
+
+// HasSample reports whether the bundled order service is an active source.
+func (s Set) HasSample() bool { return s.ActiveSample() != nil }
 
 // WebhookSince returns the time since which a source has had an outcome webhook without
 // interruption. It returns false if the source has none now.

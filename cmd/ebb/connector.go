@@ -101,7 +101,7 @@ func (c *connectorApplyCmd) Run(e *env) error {
 	if c.Source != "" {
 		v := set.Get(c.Source)
 		if v.Number == 0 || !v.Removed && !v.HasStream() {
-			return &notFoundError{fmt.Errorf("no source %s with a connector of its own is registered; see `ebb source list`", c.Source)}
+			return noSourceConnectorError(c.Source)
 		}
 		return c.applySource(e, client, cfg, v)
 	}
@@ -239,6 +239,10 @@ Examples:
   ebb connector restart --source booking`
 }
 
+func noSourceConnectorError(source string) error {
+	return &notFoundError{fmt.Errorf("no source %s with a connector of its own is registered; see `ebb source list`", source)}
+}
+
 // checkSource returns an error if the connector of --source must not resume.
 func (c *connectorRestartCmd) checkSource(e *env) error {
 	if c.Source == "" {
@@ -250,7 +254,7 @@ func (c *connectorRestartCmd) checkSource(e *env) error {
 	}
 	v := set.Get(c.Source)
 	if v.Removed || !v.HasStream() {
-		return &notFoundError{fmt.Errorf("no source %s with a connector of its own is registered; see `ebb source list`", c.Source)}
+		return noSourceConnectorError(c.Source)
 	}
 	return connector.CheckResume(e.ctx, v.Spec, c.DSN, c.Slot)
 }

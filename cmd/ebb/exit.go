@@ -26,7 +26,6 @@ import (
 	"github.com/ebbline/ebb/ops/recovery"
 	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/saga/dbidentity"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/saga/service"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -62,7 +61,7 @@ func exitCode(err error) int {
 		return exitUnreachable
 	case cmderr.Is[*notFoundError](err), cmderr.Is[*connector.NotFoundError](err),
 		cmderr.Is[*reconcile.NoSlotError](err), bulk.IsNotFound(err),
-		cmderr.Is[*recovery.NoConnectorError](err), errors.Is(err, sagastore.ErrNoSource):
+		cmderr.Is[*recovery.NoConnectorError](err):
 		return exitNotFound
 	case bulk.IsRejected(err), cmderr.Is[*dbidentity.RejectedError](err), cmderr.Is[*dbidentity.BusyError](err),
 		cmderr.Is[*failover.SlotInUseError](err), errors.Is(err, provision.ErrRejected), cmderr.Is[*cdc.GapError](err),

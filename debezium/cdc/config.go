@@ -34,7 +34,7 @@ func OwnTables(set sources.Set) []string {
 
 // DefaultTables returns Ebb's own outbox tables in schema.table form.
 func DefaultTables() []string {
-	return []string{"orders.outbox", "ebb.outbox"}
+	return []string{"orders.outbox", OwnOutbox}
 }
 
 // Config configures Setup. The zero value sets up Ebb's own outboxes.

@@ -13,7 +13,7 @@ import (
 // object does not exist.
 func IsNotFound(err error) bool {
 	return isAnyOf(err, sagastore.ErrNoSaga, sagastore.ErrUnknownVersion, saga.ErrNoStep, inspect.ErrNoDeadLetter, ErrNoOperation,
-		ErrNoPlan, ErrNoDestination, inspect.ErrNoSource)
+		ErrNoPlan, ErrNoDestination, sagastore.ErrNoSource)
 }
 
 // IsRejected reports whether err, returned by an operator action, means that the object's state

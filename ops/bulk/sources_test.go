@@ -159,7 +159,7 @@ func TestCancel_WithoutOrderService(t *testing.T) {
 
 	require.ErrorContains(t, b.preview(Selection{Action: Cancel, ID: "older"}).Blocked(), "no create event is stored for booking/older")
 	_, err = Preview(t.Context(), b.config(), Selection{Action: Cancel, Source: "bookings"}, 0, nil)
-	require.ErrorIs(t, err, inspect.ErrNoSource)
+	require.ErrorIs(t, err, sagastore.ErrNoSource)
 }
 
 func TestCancel_RefusedBySource(t *testing.T) {

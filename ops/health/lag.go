@@ -138,7 +138,7 @@ type offsets struct {
 }
 
 func ownTopics(set sources.Set) []string {
-	own := []string{schemas.TopicStep, schemas.TopicSaga, schemas.TopicCompensation, schemas.TopicJournal}
+	own := schemas.OwnTopics()
 	for _, v := range set.Active() {
 		if v.Outbox != nil {
 			own = append(own, v.Topic())

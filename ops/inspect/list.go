@@ -65,7 +65,7 @@ ORDER BY %s DESC, e.id DESC LIMIT @limit`
 const sameAggregate = "o.aggregate_type = s.aggregate_type AND o.aggregate_id = s.aggregate_id"
 
 // List returns the matching aggregates that have a saga, latest first. It may return
-// ErrInvalidFilter, ErrConfidential, ErrNoSource or a *keyring.KeyError.
+// ErrInvalidFilter, ErrConfidential, sagastore.ErrNoSource or a *keyring.KeyError.
 func List(ctx context.Context, cfg StatusConfig, f ListFilter) ([]Summary, error) {
 	redacts, err := Redacts(ctx, cfg.Store)
 	if err != nil {

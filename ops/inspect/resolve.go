@@ -117,17 +117,14 @@ func AggregateTypes(ctx context.Context, store *sagastore.Store) ([]string, erro
 	return slices.Compact(types), err
 }
 
-// ErrNoSource is returned by CheckSource.
-var ErrNoSource = errors.New("no such source")
-
-// CheckSource returns ErrNoSource unless name is empty or a known aggregate type, so that a typo in
-// a filter is not reported as an empty result.
+// CheckSource returns sagastore.ErrNoSource unless name is empty or a known aggregate type, so that
+// a typo in a filter is not reported as an empty result.
 func CheckSource(ctx context.Context, store *sagastore.Store, name string) error {
 	types, err := AggregateTypes(ctx, store)
 	if err != nil || name == "" || slices.Contains(types, name) {
 		return err
 	}
-	return fmt.Errorf("%w: %q; the aggregate types are: %s", ErrNoSource, name, strings.Join(types, ", "))
+	return fmt.Errorf("%w: %q; the aggregate types are: %s", sagastore.ErrNoSource, name, strings.Join(types, ", "))
 }
 
 func byAggregate(ctx context.Context, cfg StatusConfig, ref string) (out []Target, err error) {

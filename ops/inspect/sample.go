@@ -18,10 +18,8 @@ type Sample interface {
 // SampleAggregate returns the sample's aggregate type, or "" if the sample is not an active source.
 // Another source may then use the same name.
 func SampleAggregate(set sources.Set) string {
-	for _, v := range set.Active() {
-		if v.Sample {
-			return v.Aggregate
-		}
+	if v := set.ActiveSample(); v != nil {
+		return v.Aggregate
 	}
 	return ""
 }

@@ -74,7 +74,7 @@ func (r *Recovery) lost(ctx context.Context) (*history, error) {
 	if err := r.cfg.Pool.QueryRow(ctx, "SELECT horizon FROM ebb.retention").Scan(&since); err != nil {
 		return nil, fmt.Errorf("read retention state: %w", err)
 	}
-	own := []string{schemas.TopicStep, schemas.TopicSaga, schemas.TopicCompensation, schemas.TopicJournal}
+	own := schemas.OwnTopics()
 	if r.cfg.Service != nil {
 		h.source = r.cfg.Service.Source()
 		own = slices.Insert(own, 0, h.source.Topic())

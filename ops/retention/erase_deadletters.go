@@ -125,7 +125,7 @@ func (p *Plan) addDeadLetters(ctx context.Context, tx pgx.Tx) error {
 }
 
 // ownTopics carry the events that Ebb publishes. They name their saga.
-var ownTopics = []string{schemas.TopicSaga, schemas.TopicStep, schemas.TopicCompensation, schemas.TopicJournal}
+var ownTopics = schemas.OwnTopics()
 
 func (p *Plan) ownerOf(d deadLetter) *Aggregate {
 	for _, v := range p.scope {

@@ -14,7 +14,7 @@ import (
 	"github.com/ebbline/ebb/sources"
 )
 
-// ErrNoSource is returned by RemoveSource for an aggregate type without an active source.
+// ErrNoSource indicates that an aggregate type is unknown or has no active source.
 var ErrNoSource = errors.New("no such source")
 
 // Sources returns all registered source versions. Like Versions, it is cheap to call often.
