@@ -23,10 +23,10 @@ type aggregateView struct {
 	Explanation    inspect.Explanation
 	NeedsAttention bool // requires operator action
 	ActionForms    []actionForm
-	// CancelRefusal explains why an aggregate that is not being compensated cannot be canceled.
-	CancelRefusal string
-	Sagas         []sagaView
-	Actions       []inspect.OperatorAction
+	// CancelRejection explains why an aggregate that is not being compensated cannot be canceled.
+	CancelRejection string
+	Sagas           []sagaView
+	Actions         []inspect.OperatorAction
 }
 
 func keyOf(r *http.Request) sagastore.Key {
@@ -53,14 +53,14 @@ func (c *Console) aggregatePage(r *http.Request) (v aggregateView, err error) {
 		v.Sagas = append(v.Sagas, viewOf(s))
 		v.NeedsAttention = v.NeedsAttention || s.Attention != ""
 	}
-	refusal, err := inspect.CancelRefusal(ctx, c.StatusConfig, v.Key)
+	rejection, err := inspect.CancelRejection(ctx, c.StatusConfig, v.Key)
 	if err != nil {
 		return v, err
 	}
 	if !state.BeingCompensated() && state != saga.Compensated {
-		v.CancelRefusal = refusal
+		v.CancelRejection = rejection
 	}
-	if v.ActionForms, err = c.actionForms(ctx, v, sagas, refusal == ""); err != nil {
+	if v.ActionForms, err = c.actionForms(ctx, v, sagas, rejection == ""); err != nil {
 		return v, err
 	}
 	if len(v.ActionForms) > 0 && v.ActionForms[0].First { // the form already shows the command
@@ -154,11 +154,11 @@ func (c *Console) cancelPreview(r *http.Request) (v cancelView, err error) {
 	if _, err := c.addDetails(ctx, &aggregateView{Key: v.Key}); err != nil {
 		return v, err
 	}
-	switch refusal, err := inspect.CancelRefusal(ctx, c.StatusConfig, v.Key); {
+	switch rejection, err := inspect.CancelRejection(ctx, c.StatusConfig, v.Key); {
 	case err != nil:
 		return v, err
-	case refusal != "":
-		return v, fmt.Errorf("%w: %s", sagastore.ErrCancelRefused, refusal)
+	case rejection != "":
+		return v, fmt.Errorf("%w: %s", sagastore.ErrCancelRejected, rejection)
 	}
 	v.Plan, err = bulk.NewPlan(ctx, c.StatusConfig, bulk.Selection{Action: bulk.Cancel, ID: v.Key.String()}, 0)
 	if errors.Is(err, sagastore.ErrNoSaga) { // the sample's order is confirmed and its saga was deleted

@@ -31,7 +31,7 @@ type Config struct {
 	// Source, if set, is the source whose table is streamed, with its column mapping. Otherwise
 	// tables have the fixed layout of Ebb's own outbox. See ForSource.
 	Source *sources.Spec
-	// Earlier holds earlier versions of Source, newest first. They locate the columns of rows that
+	// Earlier holds earlier versions of Source, latest first. They locate the columns of rows that
 	// were written before the table changed.
 	Earlier []*sources.Spec
 

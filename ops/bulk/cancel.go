@@ -116,7 +116,7 @@ func (r *Runner) cancel(ctx context.Context, i unsentCancel, by sagastore.Action
 // would otherwise just be empty.
 func (p *planner) checkCancel(ctx context.Context, s Selection, named inspect.Target) error {
 	if s.Source != "" && s.ID == "" {
-		if reason := sagastore.CancelRefusal(p.sources.Get(s.Source)); reason != "" {
+		if reason := sagastore.CancelRejection(p.sources.Get(s.Source)); reason != "" {
 			return fmt.Errorf("%w: %s", ErrBlocked, reason)
 		}
 	}
@@ -129,7 +129,7 @@ func (p *planner) checkCancel(ctx context.Context, s Selection, named inspect.Ta
 	if err != nil || created {
 		return err
 	}
-	reason, err := inspect.CancelRefusal(ctx, p.cfg, named.Key)
+	reason, err := inspect.CancelRejection(ctx, p.cfg, named.Key)
 	p.count(PlannedSteps{Effect: Skip, Reason: reason}, 1)
 	return err
 }
@@ -178,9 +178,9 @@ func (p *planner) simulateCancels(ctx context.Context, steps []sagastore.Selecte
 	var sagas []saga.ID
 	for _, t := range steps {
 		key := p.orders[t.Saga]
-		reason := sagastore.CancelRefusal(p.sources.Get(key.Type))
+		reason := sagastore.CancelRejection(p.sources.Get(key.Type))
 		if reason == "" && key.Type == p.sample {
-			reason = orders[key].CancelRefusal()
+			reason = orders[key].CancelRejection()
 		}
 		switch o := orders[key]; {
 		case o != nil && o.Canceled && !o.Deleted:

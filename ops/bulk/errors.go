@@ -21,7 +21,7 @@ func IsNotFound(err error) bool {
 func IsRejected(err error) bool {
 	return isAnyOf(err, saga.ErrNotParked, saga.ErrUnresolved, saga.ErrSuperseded, saga.ErrNoUndo,
 		saga.ErrInProgress, saga.ErrOutOfOrder, saga.ErrNotInDoubt,
-		saga.ErrAlreadyCompensated, saga.ErrNoPendingDecision, saga.ErrNotCreate, sagastore.ErrCancelRefused,
+		saga.ErrAlreadyCompensated, saga.ErrNoPendingDecision, saga.ErrNotCreate, sagastore.ErrCancelRejected,
 		ErrBlocked, ErrEmptyPlan, ErrState, ErrStale)
 }
 

@@ -183,6 +183,6 @@ func TestCancel_RefusedBySource(t *testing.T) {
 	id, err := Start(t.Context(), b.pool, previewed.ID, by)
 	require.NoError(t, err)
 	b.run()
-	require.Equal(t, 1, b.await(id, finished).Skipped, "the refusal applies to an earlier plan")
+	require.Equal(t, 1, b.await(id, finished).Skipped, "the rejection applies to an earlier plan")
 	require.Equal(t, []string{"COMPLETED"}, b.states("booking/7"))
 }

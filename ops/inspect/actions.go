@@ -59,8 +59,8 @@ func AvailableActions(ctx context.Context, cfg StatusConfig, id saga.ID) ([]Avai
 		return actions, nil
 	}
 	key := sagastore.Key{Type: a.Type, ID: a.Key}
-	refusal, err := CancelRefusal(ctx, cfg, key)
-	if refusal == "" && err == nil {
+	rejection, err := CancelRejection(ctx, cfg, key)
+	if rejection == "" && err == nil {
 		actions = append(actions, AvailableAction{
 			Action: Cancel, Saga: id.String(), Title: "Cancel " + a.Type,
 			Description: "Cancels the " + a.Type + " and undoes its completed steps in reverse order.",
@@ -70,19 +70,19 @@ func AvailableActions(ctx context.Context, cfg StatusConfig, id saga.ID) ([]Avai
 	return actions, err
 }
 
-// CancelRefusal returns why an operator cannot cancel an aggregate now, or "".
-func CancelRefusal(ctx context.Context, cfg StatusConfig, key sagastore.Key) (string, error) {
+// CancelRejection returns why an operator cannot cancel an aggregate now, or "".
+func CancelRejection(ctx context.Context, cfg StatusConfig, key sagastore.Key) (string, error) {
 	set, err := cfg.Store.Sources(ctx)
 	if err != nil {
 		return "", err
 	}
 	source := set.Get(key.Type)
-	if reason := sagastore.CancelRefusal(source); reason != "" {
+	if reason := sagastore.CancelRejection(source); reason != "" {
 		return reason, nil
 	}
 	if source.Sample {
 		o, err := sampleOrder(ctx, cfg, key)
-		return o.CancelRefusal(), err
+		return o.CancelRejection(), err
 	}
 	var reason string
 	err = cfg.Pool.QueryRow(ctx, `SELECT CASE WHEN count(*) = 0 THEN 'no create event is stored for ' || $1 || '/' || $2

@@ -54,9 +54,9 @@ func sampleOrder(ctx context.Context, cfg StatusConfig, key sagastore.Key) (*Sam
 	return &found[0], nil
 }
 
-// CancelRefusal returns why the order service rejects a cancel of o, or "". o is nil if the service
+// CancelRejection returns why the order service rejects a cancel of o, or "". o is nil if the service
 // does not know the order.
-func (o *SampleOrder) CancelRefusal() string {
+func (o *SampleOrder) CancelRejection() string {
 	switch {
 	case o == nil || o.Deleted:
 		return "order not found in the order service"

@@ -9,11 +9,11 @@ import (
 	"github.com/ebbline/ebb/sources"
 )
 
-// ErrCancelRefused is returned if an aggregate's source does not let the store cancel it.
-var ErrCancelRefused = errors.New("cannot cancel")
+// ErrCancelRejected is returned if an aggregate's source does not let the store cancel it.
+var ErrCancelRejected = errors.New("cannot cancel")
 
-// CancelRefusal returns why operators cannot cancel the aggregates of a source, or "".
-func CancelRefusal(source *sources.Version) string {
+// CancelRejection returns why operators cannot cancel the aggregates of a source, or "".
+func CancelRejection(source *sources.Version) string {
 	switch {
 	case source.Number == 0:
 		return source.Aggregate + " has no source file with created_by, so its create events are unknown"
@@ -29,7 +29,7 @@ func CancelRefusal(source *sources.Version) string {
 
 // CancelSaga cancels a create saga and the sagas that follow it; see
 // saga.Aggregate.CancelByOperator, whose errors it returns. It also returns ErrNoSaga, ErrNoReason
-// and ErrCancelRefused, which includes the sample's orders: their service must cancel them.
+// and ErrCancelRejected, which includes the sample's orders: their service must cancel them.
 func (s *Store) CancelSaga(ctx context.Context, id saga.ID, by Action) error {
 	set, err := s.Sources(ctx)
 	if err != nil {
@@ -74,11 +74,11 @@ func (s *Store) CancelAggregate(ctx context.Context, key Key, by Action) error {
 }
 
 func checkCancel(source *sources.Version) error {
-	if reason := CancelRefusal(source); reason != "" {
-		return fmt.Errorf("%w: %s", ErrCancelRefused, reason)
+	if reason := CancelRejection(source); reason != "" {
+		return fmt.Errorf("%w: %s", ErrCancelRejected, reason)
 	}
 	if source.Sample {
-		return fmt.Errorf("%w: the order service cancels its own orders", ErrCancelRefused)
+		return fmt.Errorf("%w: the order service cancels its own orders", ErrCancelRejected)
 	}
 	return nil
 }

@@ -43,7 +43,7 @@ func TestCancelAggregate_RefusesSampleOrders(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("billing"))
 	b.read("billing", event(1, "OrderCreated", "7", 1))
-	require.ErrorIs(t, b.CancelAggregate(t.Context(), Key{"order", "7"}, canceler), ErrCancelRefused)
+	require.ErrorIs(t, b.CancelAggregate(t.Context(), Key{"order", "7"}, canceler), ErrCancelRejected)
 	require.Equal(t, "RUNNING", b.saga(1).State)
 }
 
