@@ -86,13 +86,14 @@ canceled_by: Canceled
 outcomes: { base_url: "${env:BOOKINGS_URL}", url: /outcomes }
 `
 
-// bookingDestination returns a destination file whose calls go to /NAME and /unNAME.
+// bookingDestination returns a destination file whose calls go to /NAME and /unNAME. Without
+// same_response, a decline after a lost response would park the step.
 func bookingDestination(name, more string) string {
 	return fmt.Sprintf(`destination: %s
 aggregate: booking
 on: Placed
 base_url: "${env:BOOKINGS_URL}"
-idempotent: true
+idempotent: { same_response: true }
 timeout: 2s
 retry: { max_attempts: 50, base: 40ms, max: 200ms }
 classify: [ { status: 402, as: rejected } ]
