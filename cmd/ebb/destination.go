@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -17,38 +16,92 @@ import (
 )
 
 type destinationCmd struct {
-	Action string `arg:"" help:"pause: stop sending calls from all processes and let in-flight calls finish. resume: start sending calls again. compensate: compensate the sagas put on hold after too many failures at this destination." enum:"pause,resume,compensate"`
-	Name   string `arg:"" help:"Destination name."`
-	connFlags
-	For time.Duration `help:"Resume automatically after this duration (pause only)." placeholder:"DURATION"`
-	changeFlags
+	Add        destinationAddCmd        `cmd:"" help:"Write a ready-made destination file and its test cases."`
+	Pause      destinationPauseCmd      `cmd:"" help:"Stop sending calls from all processes, and let in-flight calls finish."`
+	Resume     destinationResumeCmd     `cmd:"" help:"Resume sending calls to a paused destination."`
+	Compensate destinationCompensateCmd `cmd:"" help:"Compensate the sagas put on hold after too many failures at a destination."`
 }
 
-func (destinationCmd) Help() string {
-	return `Before running compensate, investigate the failures and pause the destination if it is still failing. The compensate
-action shows the orders on hold and asks for confirmation. Orders that fail after the preview stay on hold.
+// destinationArg selects a registered destination.
+type destinationArg struct {
+	Name string `arg:"" help:"Destination name."`
+	connFlags
+}
 
-Examples:
+type destinationPauseCmd struct {
+	destinationArg
+	For    time.Duration `help:"Resume automatically after this duration." placeholder:"DURATION"`
+	Reason string        `help:"Reason to record in the audit log." required:"" placeholder:"TEXT"`
+}
+
+func (destinationPauseCmd) Help() string {
+	return `Examples:
 
   ebb destination pause billing --reason "duplicate charges since the last gateway release"
-  ebb destination pause billing --for 2h --reason "gateway maintenance"
-  ebb destination resume billing --reason "gateway release rolled back"
-  ebb destination compensate billing --reason "rejections are valid: card issuer shut down"`
+  ebb destination pause billing --for 2h --reason "gateway maintenance"`
 }
 
-// destinationChange is the output of `ebb destination`.
+func (c *destinationPauseCmd) Run(e *env) error {
+	if c.For < 0 {
+		return cmderr.Usage(errors.New("--for must be positive"))
+	}
+	return c.change(e, "pause", "is paused; its orders will wait until it is resumed", func(store *sagastore.Store) error {
+		return store.Pause(e.ctx, c.Name, c.For, e.auditInfo(c.Reason))
+	})
+}
+
+type destinationResumeCmd struct {
+	destinationArg
+	Reason string `help:"Reason to record in the audit log." required:"" placeholder:"TEXT"`
+}
+
+func (destinationResumeCmd) Help() string {
+	return `Example:
+
+  ebb destination resume billing --reason "gateway release rolled back"`
+}
+
+func (c *destinationResumeCmd) Run(e *env) error {
+	return c.change(e, "resume", "is resumed", func(store *sagastore.Store) error {
+		return store.Resume(e.ctx, c.Name, e.auditInfo(c.Reason))
+	})
+}
+
+// destinationChange is the output of pause and resume.
 type destinationChange struct {
 	Destination string `json:"destination"`
 	Action      string `json:"action"`
 }
 
-func (c *destinationCmd) Run(e *env) error {
-	if c.For < 0 || c.For > 0 && c.Action != "pause" {
-		return cmderr.Usage(errors.New("--for must be positive and applies only to pause"))
+func (c *destinationArg) change(e *env, action, message string, do func(*sagastore.Store) error) error {
+	r, err := e.openReader(c.connFlags)
+	if err != nil {
+		return err
 	}
-	if c.Action != "compensate" && (c.DryRun || c.Plan != "") {
-		return cmderr.Usage(errors.New("--dry-run and --plan apply only to compensate"))
+	defer r.Close()
+	if err := do(r.Store); err != nil {
+		return c.explain(e, r, err)
 	}
+	return printOne(e, destinationChange{c.Name, action}, func(w io.Writer, m destinationChange) {
+		fmt.Fprintf(w, "%s %s\n", m.Destination, message)
+	})
+}
+
+type destinationCompensateCmd struct {
+	destinationArg
+	changeFlags
+}
+
+func (destinationCompensateCmd) Help() string {
+	return `First investigate the failures, and pause the destination if it is still failing. The command shows the orders on hold
+and asks for confirmation. Orders that fail after the preview stay on hold.
+
+Example:
+
+  ebb destination compensate billing --reason "rejections are valid: card issuer shut down"`
+}
+
+func (c *destinationCompensateCmd) Run(e *env) error {
 	if err := c.check(false); err != nil {
 		return err
 	}
@@ -57,24 +110,6 @@ func (c *destinationCmd) Run(e *env) error {
 		return err
 	}
 	defer r.Close()
-	do, message := func(ctx context.Context, name string, by sagastore.Action) error {
-		return r.Store.Pause(ctx, name, c.For, by)
-	}, "is paused; its orders will wait until it is resumed"
-	switch c.Action {
-	case "resume":
-		do, message = r.Store.Resume, "is resumed"
-	case "compensate":
-		return c.releaseHold(e, r)
-	}
-	if err := do(e.ctx, c.Name, e.auditInfo(c.Reason)); err != nil {
-		return c.explain(e, r, err)
-	}
-	return printOne(e, destinationChange{c.Name, c.Action}, func(w io.Writer, m destinationChange) {
-		fmt.Fprintf(w, "%s %s\n", m.Destination, message)
-	})
-}
-
-func (c *destinationCmd) releaseHold(e *env, r *dial.Reader) error {
 	plan, err := c.approveSelection(e, r, bulk.Selection{Action: bulk.Compensate, Destination: c.Name}, 0, nil)
 	if errors.Is(err, bulk.ErrNoDestination) {
 		return c.explain(e, r, err)
@@ -98,7 +133,7 @@ func (c *destinationCmd) releaseHold(e *env, r *dial.Reader) error {
 
 // explain returns an error that distinguishes an unknown destination from one whose state does not
 // allow the command.
-func (c *destinationCmd) explain(e *env, r *dial.Reader, err error) error {
+func (c *destinationArg) explain(e *env, r *dial.Reader, err error) error {
 	versions, listErr := r.Store.Versions(e.ctx)
 	names := slices.Collect(maps.Keys(sagastore.Latest(versions)))
 	if listErr != nil || slices.Contains(names, c.Name) {

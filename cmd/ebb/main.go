@@ -43,7 +43,7 @@ type cli struct {
 	Init      initCmd      `cmd:"" group:"Setup" help:"Create a minimal project with one source and one destination."`
 	Migrate   migrateCmd   `cmd:"" group:"Setup" help:"Create or upgrade the database schema, Kafka topics and event schemas."`
 	Source    sourceCmd    `cmd:"" group:"Setup" help:"Add, check, list and remove the services whose events Ebb delivers."`
-	Config    configCmd    `cmd:"" group:"Setup" help:"Validate and apply destination files."`
+	Config    configCmd    `cmd:"" group:"Setup" help:"Validate, test and apply destination files."`
 	Connector connectorCmd `cmd:"" group:"Setup" help:"Manage the Debezium connector in Kafka Connect."`
 
 	Status      statusCmd      `cmd:"" group:"Operations" help:"Show current problems, the affected orders and their value, and suggested fixes."`
@@ -54,7 +54,7 @@ type cli struct {
 	Replay      replayCmd      `cmd:"" group:"Operations" help:"Backfill events that a destination missed."`
 	Cancel      cancelCmd      `cmd:"" group:"Operations" help:"Cancel one or more orders and compensate their sagas."`
 	Operations  operationsCmd  `cmd:"" group:"Operations" help:"Inspect, pause, resume and stop bulk operations."`
-	Destination destinationCmd `cmd:"" group:"Operations" help:"Pause or resume a destination, or compensate its held sagas."`
+	Destination destinationCmd `cmd:"" group:"Operations" help:"Add, pause or resume a destination, or compensate its held sagas."`
 	Dlq         dlqCmd         `cmd:"" group:"Operations" help:"List dead letters (unreadable records), or show one in full."`
 	Redrive     redriveCmd     `cmd:"" group:"Operations" help:"Reprocess dead letters after fixing the cause, or dismiss them."`
 	Reconcile   reconcileCmd   `cmd:"" group:"Operations" help:"List outbox events that are missing from Kafka."`

@@ -22,6 +22,17 @@ const (
 	maxProblems   = 100
 )
 
+// testScale multiplies the size limits for a test file, which is only read from the user's own disk.
+const testScale = 32
+
+// limit returns the size limit n as it applies to the file being read.
+func (r *reader) limit(n int) int {
+	if r.forTests {
+		return n * testScale
+	}
+	return n
+}
+
 // blankLines matches more than 32 consecutive blank lines. The YAML lexer copies a block scalar
 // once for each blank line at its end.
 var blankLines = regexp.MustCompile(`(\n[ \t\r]*){34}|([\r\n][ \t]*){68}`)
@@ -65,8 +76,8 @@ func (r *reader) withinLimits(tokens token.Tokens) bool {
 			}
 		}
 		switch count++; {
-		case count > maxTokens:
-			problem = fmt.Sprintf("file has more than %d YAML tokens", maxTokens)
+		case count > r.limit(maxTokens):
+			problem = fmt.Sprintf("file has more than %d YAML tokens", r.limit(maxTokens))
 		case flow+len(columns) > maxDepth:
 			problem = fmt.Sprintf("file is nested more than %d levels deep", maxDepth)
 		}

@@ -19,7 +19,8 @@ type reader struct {
 	problems []Problem
 	catalog  *catalog
 	anchors  map[string]*node
-	aliased  int // total size of expanded aliases
+	forTests bool // the file holds test cases, not a destination
+	aliased  int  // total size of expanded aliases
 }
 
 func (r *reader) add(pos Pos, message, suggestion string) {

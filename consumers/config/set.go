@@ -156,8 +156,19 @@ type File struct {
 	Data []byte
 }
 
-// ReadDir reads the *.yaml and *.yml files in dir, sorted by name. It skips dotfiles, which editors
-// often create.
+// IsYAML reports whether a file name ends in .yaml or .yml and is not that of a dotfile.
+func IsYAML(name string) bool {
+	ext := filepath.Ext(name)
+	return (ext == ".yaml" || ext == ".yml") && !strings.HasPrefix(name, ".")
+}
+
+// IsTestFile reports whether path names the test cases of a destination file.
+func IsTestFile(path string) bool {
+	return strings.HasSuffix(path, ".test.yaml") || strings.HasSuffix(path, ".test.yml")
+}
+
+// ReadDir reads the *.yaml and *.yml files in dir, sorted by name. It skips test files, and
+// dotfiles, which editors often create.
 func ReadDir(dir string) ([]File, error) {
 	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
 		return nil, fmt.Errorf("%s is not a directory: pass %s instead, because destination files are validated together", dir, filepath.Dir(dir))
@@ -169,7 +180,7 @@ func ReadDir(dir string) ([]File, error) {
 	var files []File
 	for _, entry := range entries {
 		name := entry.Name()
-		if ext := filepath.Ext(name); entry.IsDir() || strings.HasPrefix(name, ".") || (ext != ".yaml" && ext != ".yml") {
+		if entry.IsDir() || !IsYAML(name) || IsTestFile(name) {
 			continue
 		}
 		path := filepath.Join(dir, name)

@@ -54,8 +54,8 @@ func (n *node) get(key string) *node {
 // tree parses data. Unless data is a single YAML document with a top-level mapping, it reports a
 // problem and returns nil.
 func (r *reader) tree(data []byte) *node {
-	if len(data) > maxFileBytes {
-		r.add(Pos{1, 1}, fmt.Sprintf("file is %d bytes, limit is %d", len(data), maxFileBytes), "use one file per destination")
+	if len(data) > r.limit(maxFileBytes) {
+		r.add(Pos{1, 1}, fmt.Sprintf("file is %d bytes, limit is %d", len(data), r.limit(maxFileBytes)), "use one file per destination")
 		return nil
 	}
 	file := r.parseYAML(data)
@@ -73,14 +73,18 @@ func (r *reader) tree(data []byte) *node {
 			body = doc.Body
 		}
 	}
+	what, suggestion := "destination file", "add destination: NAME"
+	if r.forTests {
+		what, suggestion = "test file", "add a list under cases"
+	}
 	if body == nil {
-		r.add(Pos{1, 1}, "file is empty", "add destination: NAME")
+		r.add(Pos{1, 1}, "file is empty", suggestion)
 		return nil
 	}
 	r.anchors = map[string]*node{}
 	root := r.node(body)
 	if root != nil && root.kind != kindMap {
-		r.add(root.pos, "destination file must be a mapping, not "+root.kind.String(), "add destination: NAME")
+		r.add(root.pos, what+" must be a mapping, not "+root.kind.String(), suggestion)
 		return nil
 	}
 	return root
@@ -167,7 +171,7 @@ func (r *reader) alias(name string, pos Pos) *node {
 		r.add(pos, "alias refers to an undefined anchor", "define the anchor with &name before using it")
 		return nil
 	}
-	if r.aliased += size(val); r.aliased > maxAliased {
+	if r.aliased += size(val); r.aliased > r.limit(maxAliased) {
 		r.add(pos, "file is too large once aliases are expanded", "use fewer aliases")
 		return nil
 	}

@@ -1,0 +1,104 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/consumers/catalog"
+	"github.com/ebbline/ebb/consumers/config"
+)
+
+type destinationAddCmd struct {
+	Template  string   `arg:"" optional:"" help:"Template name. Omit it to list the templates."`
+	Dir       string   `help:"Directory of destination files." default:"${destinations}" env:"EBB_DESTINATIONS" placeholder:"DIR"`
+	Name      string   `help:"Name of the destination and its files. Defaults to the template's." placeholder:"NAME" nonempty:""`
+	Aggregate string   `help:"Aggregate type to subscribe to. Defaults to the sample order." placeholder:"NAME" nonempty:""`
+	On        []string `help:"Event type to subscribe to. Repeatable." sep:"none" placeholder:"TYPE"`
+}
+
+func (destinationAddCmd) Help() string {
+	return `Writes NAME.yaml and NAME.test.yaml, plus the files of any template that it depends on. Existing files are never
+overwritten. The templates read the fields of the sample order; edit them for your own events.
+
+A running Ebb activates a file in its directory within seconds. To edit the file first, write it elsewhere with --dir.
+
+Examples:
+
+  ebb destination add
+  ebb destination add stripe
+  ebb destination add twilio --dir drafts --name sms --aggregate booking --on booking.placed`
+}
+
+// addedDestination is the output of `ebb destination add`.
+type addedDestination struct {
+	Destination string   `json:"destination"`
+	Files       []string `json:"files"`
+	// Variables lists the environment variables that the files refer to.
+	Variables []string `json:"variables"`
+}
+
+func (c *destinationAddCmd) Run(e *env) error {
+	all, err := catalog.Load(catalog.Files)
+	if err != nil {
+		return err
+	}
+	if c.Template == "" {
+		if c.Name != "" || c.Aggregate != "" || len(c.On) > 0 {
+			return cmderr.Usage(errors.New("--name, --aggregate and --on require a template; run `ebb destination add` to list them"))
+		}
+		return printList(e, all, printTemplates)
+	}
+	selected, err := all.Select(c.Template, catalog.Options{Name: c.Name, Aggregate: c.Aggregate, EventTypes: c.On, Existing: c.existing()})
+	if errors.Is(err, catalog.ErrUnknown) {
+		var list strings.Builder
+		printTemplates(&list, all)
+		return &notFoundError{fmt.Errorf("%w; choose one of:\n%s", err, strings.TrimSpace(list.String()))}
+	}
+	if err != nil {
+		return cmderr.Usage(fmt.Errorf("nothing was written to %s: %w", c.Dir, err))
+	}
+	out := addedDestination{Destination: selected[len(selected)-1].Spec.Name, Variables: catalog.Variables(selected)}
+	var files []newFile
+	for _, t := range selected { // dependencies come first, so a watcher never sees an incomplete set
+		path := filepath.Join(c.Dir, t.Name)
+		files = append(files, newFile{path + ".yaml", t.Spec.Source}, newFile{path + ".test.yaml", t.Tests})
+		out.Files = append(out.Files, path+".yaml", path+".test.yaml")
+	}
+	if err := createFiles(files); err != nil {
+		return err
+	}
+	return printOne(e, out, c.print)
+}
+
+// existing returns the names of the valid destinations in the directory, which may not exist yet.
+func (c *destinationAddCmd) existing() (names []string) {
+	files, _ := config.ReadDir(c.Dir)
+	for _, f := range files {
+		if s, err := config.Parse(f.Path, f.Data); err == nil {
+			names = append(names, s.Name)
+		}
+	}
+	return names
+}
+
+func printTemplates(w io.Writer, templates []catalog.Template) {
+	rows := make([][]string, len(templates))
+	for i, t := range templates {
+		rows[i] = []string{t.Name, t.Summary}
+	}
+	printTable(w, "templates", []string{"TEMPLATE", "DESCRIPTION"}, rows)
+}
+
+func (c *destinationAddCmd) print(w io.Writer, d addedDestination) {
+	fmt.Fprintf(w, "wrote %s\n", strings.Join(d.Files, "\nwrote "))
+	fmt.Fprintf(w, "next: review the files, then run `ebb config test %s`\n", c.Dir)
+	if len(d.Variables) > 0 {
+		fmt.Fprintf(w, "next: set %s, then start or restart Ebb\n", strings.Join(d.Variables, ", "))
+		fmt.Fprintf(w, "warning: if Ebb is running with %s, %s is now active, and new orders wait until Ebb has these variables\n",
+			c.Dir, d.Destination)
+	}
+}
