@@ -1,10 +1,12 @@
 package config
 
 import (
+	"cmp"
 	"encoding/base64"
 	"fmt"
 	"io"
 	"net/url"
+	"slices"
 	"strings"
 
 	"golang.org/x/oauth2"
@@ -21,6 +23,9 @@ const (
 	AuthBasic  AuthKind = "basic"
 	AuthHeader AuthKind = "header"
 	AuthOAuth2 AuthKind = "oauth2"
+	AuthAWS    AuthKind = "aws"
+	// AuthWebhooks signs requests as specified at https://www.standardwebhooks.com.
+	AuthWebhooks AuthKind = "standard_webhooks"
 )
 
 // Auth configures how Ebb authenticates to a destination.
@@ -28,14 +33,14 @@ type Auth struct {
 	Kind AuthKind
 	// Header is the header name for AuthHeader.
 	Header string
-	// User is the username for AuthBasic or the client ID for AuthOAuth2.
+	// User is the username, client ID or access key ID.
 	User Secret
-	// Value is the token, password, header value or client secret.
+	// Value is the token, password, header value, client secret, secret access key or signing secrets.
 	Value Secret
 	// OAuth2 holds the remaining parameters for AuthOAuth2.
 	OAuth2 OAuth2
-	// TLS is an optional client certificate. It can be combined with any Kind.
-	TLS *ClientTLS
+	// AWS holds the remaining parameters for AuthAWS.
+	AWS AWS
 }
 
 // OAuth2 configures the client credentials grant (RFC 6749, section 4.4).
@@ -47,25 +52,24 @@ type OAuth2 struct {
 	InBody bool
 }
 
-// ClientTLS holds a client certificate, its key, and optional CA certificates for verifying the
-// destination.
-type ClientTLS struct{ Cert, Key, CA Secret }
-
 // Connection holds the resolved values of a Spec's references. It prints as "[redacted]".
 type Connection struct {
 	BaseURL *url.URL
-	// Header and Value form the authentication header. They are empty for AuthNone and AuthOAuth2.
+	// Header and Value form the authentication header. They are empty unless it is the same for every request.
 	Header, Value string
 	// OAuth2 fetches access tokens. It is nil unless the destination uses OAuth2.
 	OAuth2 *clientcredentials.Config
-	// TLS is the client certificate, or the zero value if there is none.
+	// AWS is nil unless requests are signed with AWS Signature Version 4.
+	AWS *AWSSigning
+	// WebhookKeys holds the HMAC keys of Standard Webhooks signatures, if any.
+	WebhookKeys [][]byte
+	// TLS is the zero value unless the file has a tls section.
 	TLS Certificates
+	// Proxy is the proxy's URL, including its credentials, or nil for direct connections.
+	Proxy *url.URL
 	// Secrets lists the credentials to remove from a response before it is stored.
 	Secrets []string
 }
-
-// Certificates holds the PEM data of a resolved ClientTLS. An empty CA selects the system roots.
-type Certificates struct{ Cert, Key, CA string }
 
 const redacted = "[redacted]"
 
@@ -83,23 +87,27 @@ func (s *Spec) Resolve(from Lookup) (*Connection, error) {
 	r := &resolver{Lookup: from, destination: s.Name}
 	a := s.Auth
 	c := &Connection{BaseURL: r.address(s.BaseURL, "base_url", a.Kind != AuthNone)}
-	if a.TLS != nil {
-		if r.err == nil && c.BaseURL.Scheme != "https" {
-			r.fail("base_url", s.BaseURL.text, "must start with https:// when auth.mtls is set")
-		}
-		c.TLS = Certificates{r.pem(a.TLS.Cert, "auth.mtls.cert"), r.pem(a.TLS.Key, "auth.mtls.key"), r.pem(a.TLS.CA, "auth.mtls.ca")}
-	}
+	c.TLS, c.Proxy = r.tls(s, c.BaseURL), r.proxy(s.Proxy)
 	switch a.Kind {
 	case AuthNone:
 	case AuthOAuth2:
 		c.OAuth2 = r.oauth2(a)
 		c.Secrets = []string{c.OAuth2.ClientSecret}
+	case AuthAWS:
+		c.AWS = r.aws(a)
+	case AuthWebhooks:
+		c.WebhookKeys, c.Secrets = r.webhookKeys(a.Value)
 	default:
 		user, value := r.text(a.User, "auth"), r.text(a.Value, "auth")
 		c.authenticate(a, user, value)
 	}
 	if r.err != nil {
 		return nil, r.err
+	}
+	if c.Proxy != nil && c.Proxy.User != nil {
+		password, _ := c.Proxy.User.Password()
+		_, secrets := basic(c.Proxy.User.Username(), password)
+		c.Secrets = append(c.Secrets, secrets...)
 	}
 	return c, nil
 }
@@ -110,11 +118,17 @@ func (c *Connection) authenticate(a Auth, user, value string) {
 	case AuthBearer:
 		c.Value = "Bearer " + value
 	case AuthBasic:
-		pair := base64.StdEncoding.EncodeToString([]byte(user + ":" + value))
-		c.Value, c.Secrets = "Basic "+pair, append(c.Secrets, pair)
+		c.Value, c.Secrets = basic(user, value)
 	case AuthHeader:
 		c.Header, c.Value = a.Header, value
 	}
+}
+
+// basic returns the header value for basic authentication, and the secrets in it. Without a
+// password, the user is the secret.
+func basic(user, password string) (value string, secrets []string) {
+	pair := base64.StdEncoding.EncodeToString([]byte(user + ":" + password))
+	return "Basic " + pair, []string{cmp.Or(password, user), pair}
 }
 
 func (r *resolver) oauth2(a Auth) *clientcredentials.Config {
@@ -132,13 +146,23 @@ func (r *resolver) oauth2(a Auth) *clientcredentials.Config {
 	return c
 }
 
-var authKinds = []string{"bearer", "basic", "header", "oauth2"}
+// setsHeader reports whether authentication sets the header.
+func (a Auth) setsHeader(name string) bool {
+	names := map[AuthKind][]string{
+		AuthHeader:   {a.Header},
+		AuthAWS:      {"X-Amz-Date", "X-Amz-Security-Token", "X-Amz-Content-Sha256"},
+		AuthWebhooks: {"Webhook-Id", "Webhook-Timestamp", "Webhook-Signature"},
+	}[a.Kind]
+	return slices.ContainsFunc(names, func(own string) bool { return strings.EqualFold(own, name) })
+}
+
+var authKinds = []string{"bearer", "basic", "header", "oauth2", "aws", "standard_webhooks"}
 
 func (p *fileParser) auth(n *node) Auth {
 	if n == nil {
 		return Auth{}
 	}
-	m := p.fields(n, "auth", append([]string{"mtls"}, authKinds...)...)
+	m := p.fields(n, "auth", authKinds...)
 	var a Auth
 	kinds := 0
 	for _, kind := range authKinds {
@@ -151,10 +175,7 @@ func (p *fileParser) auth(n *node) Auth {
 		}
 	}
 	if n.kind == kindMap && (kinds > 1 || len(m.pairs) == 0) {
-		p.add(n.pos, fmt.Sprintf("auth must have one method, found %d", kinds), "use bearer, basic, header or oauth2, optionally with mtls")
-	}
-	if val := m.get("mtls"); val != nil {
-		a.TLS = p.clientTLS(val)
+		p.add(n.pos, fmt.Sprintf("auth must have one method, found %d", kinds), "use one of "+strings.Join(authKinds, ", "))
 	}
 	return a
 }
@@ -164,11 +185,11 @@ func (p *fileParser) authKind(kind AuthKind, val *node) Auth {
 	case AuthBearer:
 		return Auth{Kind: AuthBearer, Value: p.credential(val, "auth.bearer")}
 	case AuthBasic:
-		b := p.fields(val, "auth.basic", "user", "password")
-		p.requireKeys(b, val.pos, "auth.basic", "user", "password")
-		return Auth{
-			Kind: AuthBasic, User: p.secret(b.get("user"), "auth.basic.user"), Value: p.credential(b.get("password"), "auth.basic.password"),
-		}
+		return p.basic(val)
+	case AuthAWS:
+		return p.aws(val)
+	case AuthWebhooks:
+		return Auth{Kind: AuthWebhooks, Value: p.credential(val, "auth.standard_webhooks")}
 	case AuthHeader:
 		h := p.fields(val, "auth.header", "name", "value")
 		p.requireKeys(h, val.pos, "auth.header", "name", "value")
@@ -180,6 +201,16 @@ func (p *fileParser) authKind(kind AuthKind, val *node) Auth {
 		return Auth{Kind: AuthHeader, Header: name, Value: p.credential(h.get("value"), "auth.header.value")}
 	}
 	return p.oauth2(val)
+}
+
+func (p *fileParser) basic(n *node) Auth {
+	m := p.fields(n, "auth.basic", "user", "password")
+	p.requireKeys(m, n.pos, "auth.basic", "user")
+	password := m.get("password")
+	if password == nil || password.kind == kindString && password.text == "" {
+		return Auth{Kind: AuthBasic, User: p.credential(m.get("user"), "auth.basic.user without a password")}
+	}
+	return Auth{Kind: AuthBasic, User: p.secret(m.get("user"), "auth.basic.user"), Value: p.credential(password, "auth.basic.password")}
 }
 
 func (p *fileParser) oauth2(n *node) Auth {
@@ -207,27 +238,6 @@ func validScope(text string) bool {
 		}
 	}
 	return strings.TrimSpace(text) == text
-}
-
-func (p *fileParser) clientTLS(n *node) *ClientTLS {
-	m := p.fields(n, "auth.mtls", "cert", "key", "ca")
-	p.requireKeys(m, n.pos, "auth.mtls", "cert", "key")
-	return &ClientTLS{
-		Cert: p.pem(m.get("cert"), "auth.mtls.cert"), Key: p.pem(m.get("key"), "auth.mtls.key"), CA: p.pem(m.get("ca"), "auth.mtls.ca"),
-	}
-}
-
-// pem parses the location of PEM data, given as a file path or a reference.
-func (p *fileParser) pem(n *node, keyPath string) Secret {
-	s := p.secret(n, keyPath)
-	switch {
-	case s.text == "" || s.hasReference():
-	case strings.Contains(s.text, "-----BEGIN"):
-		p.add(n.pos, keyPath+" must not contain inline PEM data", "use a file path, ${file:PATH} or ${env:NAME}")
-	default:
-		s.parts = []secretPart{{source: "file", name: s.text}}
-	}
-	return s
 }
 
 // credential parses a secret that must be a reference. Error messages omit the text because it may

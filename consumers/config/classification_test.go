@@ -48,13 +48,13 @@ func TestParse_Auth(t *testing.T) {
 	t.Parallel()
 	s, err := config.Parse("t.yaml", []byte(valid+`auth:
   oauth2: { token_url: "${env:TOKEN_URL}", client_id: ebb, client_secret: "${file:/run/secret}", scope: [ "a:write", b ], audience: x, send: body }
-  mtls: { cert: /etc/tls.crt, key: "${env:KEY_PEM}" }
+tls: { cert: /etc/tls.crt, key: "${env:KEY_PEM}" }
 `))
 	require.NoError(t, err)
 	require.Equal(t, config.AuthOAuth2, s.Auth.Kind)
 	require.Equal(t, []string{"a:write", "b"}, s.Auth.OAuth2.Scopes)
 	require.True(t, s.Auth.OAuth2.InBody)
-	require.Equal(t, "/etc/tls.crt", s.Auth.TLS.Cert.String())
+	require.Equal(t, "/etc/tls.crt", s.TLS.Cert.String())
 
 	env := map[string]string{"STOCK_URL": "https://h", "TOKEN_URL": "https://login/token", "KEY_PEM": "-----BEGIN\ncanary\n-----END\n"}
 	live, err := s.Resolve(config.Lookup{

@@ -17,7 +17,7 @@ func (p *fileParser) handler(root *node) {
 	choice(p.reader, root.get("handler"), "handler", "go")
 	s.Handler, s.Single = true, true
 	const httpOnly = "does not apply to a Go handler"
-	p.forbid(root, httpOnly, "base_url", "auth", "headers", "request", "undo", "routes", "otherwise", "lookup")
+	p.forbid(root, httpOnly, "base_url", "auth", "tls", "proxy", "headers", "request", "undo", "routes", "otherwise", "lookup")
 	p.forbid(root, httpOnly, classificationKeys...)
 	p.forbid(root.get("redact"), httpOnly, "headers")
 	p.forbid(root.get("retry").get("retry_after"), httpOnly, "header", "body", "format", "fallback")

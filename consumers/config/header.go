@@ -99,6 +99,8 @@ func (p *fileParser) headerName(pair pair, keyPath string) bool {
 		p.add(pair.pos, fmt.Sprintf("header %s in %s is set by Ebb", pair.key, keyPath), "remove it")
 	case slices.Contains(credentialHeaders, lower):
 		p.add(pair.pos, fmt.Sprintf("header %s in %s would store a credential in the database", pair.key, keyPath), "use auth with ${env:NAME}")
+	case p.spec.Auth.setsHeader(pair.key):
+		p.add(pair.pos, fmt.Sprintf("header %s in %s is set by auth", pair.key, keyPath), "remove it")
 	default:
 		return true
 	}

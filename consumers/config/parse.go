@@ -50,6 +50,7 @@ var topLevelKeys = []string{
 	"success_when", "failure_when", "pending_when", "classify", "lookup", "redact",
 	"pivot", "compensation_hold", "renamed_from", "distinct_from",
 	"handler", "input", "find",
+	"tls", "proxy",
 }
 
 // callKeys are the keys shared by request, route and undo mappings.
@@ -73,16 +74,14 @@ func (p *fileParser) document(root *node) {
 	p.unreachable()
 }
 
-// connection parses base_url and auth.
+// connection parses base_url, auth, tls and proxy.
 func (p *fileParser) connection(root *node) {
 	p.spec.BaseURL = p.baseURL(root)
 	p.spec.Auth = p.auth(root.get("auth"))
 	if u, reason := checkBaseURL(p.spec.BaseURL.text); reason == "" && p.spec.Auth.Kind != AuthNone && checkTLS(u) != "" {
 		p.add(keyPos(root, "base_url"), "base_url "+checkTLS(u), "single-label hostnames, such as cluster services, count as private")
 	}
-	if p.spec.Auth.TLS != nil && strings.HasPrefix(p.spec.BaseURL.text, "http://") {
-		p.add(keyPos(root.get("auth"), "mtls"), "auth.mtls requires TLS, but base_url starts with http://", "use https://")
-	}
+	p.spec.TLS, p.spec.Proxy = p.tls(root), p.proxy(root.get("proxy"))
 }
 
 func (p *fileParser) identity(root *node) {

@@ -121,7 +121,7 @@ func TestParseProblems(t *testing.T) {
 			"idempotent: true", "idempotant: true", `stock.yaml:4:1: unknown key "idempotant" (did you mean "idempotent"?)`,
 		},
 		"password as a key": {
-			"idempotent: true", "auth: { hunter2 }", `stock.yaml:4:9: unknown key in auth (allowed: mtls, bearer, basic, header, oauth2)`,
+			"idempotent: true", "auth: { hunter2 }", `stock.yaml:4:9: unknown key in auth (allowed: bearer, basic, header, oauth2, aws, standard_webhooks)`,
 		},
 		"unknown nested key": {
 			"method: POST", "metod: POST", `stock.yaml:6:3: unknown key "metod" in request (did you mean "method"?)`,
@@ -215,7 +215,7 @@ func TestParseProblems(t *testing.T) {
 		},
 		"two auth methods": {
 			"idempotent: true", `auth: { bearer: "${env:A}", basic: {} }`,
-			`stock.yaml:4:9: auth must have one method, found 2 (use bearer, basic, header or oauth2, optionally with mtls)`,
+			`stock.yaml:4:9: auth must have one method, found 2 (use one of bearer, basic, header, oauth2, aws, standard_webhooks)`,
 		},
 		"bad reference": {
 			"${env:STOCK_URL}", "${vault:X}",

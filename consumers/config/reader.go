@@ -53,7 +53,7 @@ func (r *reader) unknownKey(p pair, keyPath string, known []string) {
 		in = " in " + keyPath
 	}
 	name := fmt.Sprintf(" %q", truncate(p.key))
-	if strings.HasPrefix(keyPath, "auth") && Nearest(p.key, known) == "" {
+	if (strings.HasPrefix(keyPath, "auth") || keyPath == "tls") && Nearest(p.key, known) == "" {
 		name = "" // may be a misplaced credential
 	}
 	r.add(p.pos, "unknown key"+name+in, didYouMean(p.key, known))

@@ -24,7 +24,8 @@ const (
 var allKeyFiles = []string{`destination: a
 on: E
 base_url: http://h
-auth: { basic: {}, mtls: {} }
+auth: { basic: {} }
+tls: {}
 idempotent: { window: 24h }
 rate_limit: { per_second: 1 }
 redact: {}
@@ -45,6 +46,8 @@ base_url: http://h
 auth: { oauth2: {} }
 request: { url: /a }
 undo: none
+`, `destination: a
+auth: { aws: {} }
 `, `destination: a
 on: E
 handler: go

@@ -33,6 +33,10 @@ type Spec struct {
 	BaseURL Secret
 	// Auth supplies credentials at send time. The zero value sends none.
 	Auth Auth
+	// TLS holds a private CA and a client certificate, both optional.
+	TLS TLS
+	// Proxy is the URL of an HTTP proxy, or the zero value for direct connections.
+	Proxy Secret
 	// Routes has at least one element.
 	Routes []Route
 	// Single is true if the file uses request.url instead of routes. In that case a false condition

@@ -22,7 +22,7 @@ func ParseWebhook(name string, data []byte) (*Webhook, error) {
 	p := &fileParser{reader: &reader{file: name}, spec: &Spec{Name: key, File: name}, used: map[*Ref]bool{}}
 	root := p.tree(data)
 	section := root.get(key)
-	m := p.fields(section, key, "base_url", "url", "auth", "headers", "timeout")
+	m := p.fields(section, key, "base_url", "url", "auth", "tls", "proxy", "headers", "timeout")
 	if section == nil || section.kind != kindMap {
 		return nil, asError(p.problems)
 	}

@@ -30,12 +30,12 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// resolver returns a function that resolves a spec with the given auth against a mutable
+// resolver returns a function that resolves a spec with the given settings against a mutable
 // environment.
-func resolver(t *testing.T, auth string, env *sync.Map) func() (*config.Connection, error) {
+func resolver(t *testing.T, settings string, env *sync.Map) func() (*config.Connection, error) {
 	t.Helper()
 	s, err := config.Parse("t.yaml",
-		[]byte("destination: billing\non: E\nbase_url: \"${env:URL}\"\nidempotent: true\nauth: "+auth+"\nrequest: { url: /a }\nundo: none\n"))
+		[]byte("destination: billing\non: E\nbase_url: \"${env:URL}\"\nidempotent: true\n"+settings+"\nrequest: { url: /a }\nundo: none\n"))
 	require.NoError(t, err)
 	return func() (*config.Connection, error) {
 		return s.Resolve(config.Lookup{File: os.ReadFile, Env: func(name string) (string, bool) {
@@ -46,7 +46,7 @@ func resolver(t *testing.T, auth string, env *sync.Map) func() (*config.Connecti
 	}
 }
 
-const oauth2 = `{ oauth2: { token_url: "${env:TOKEN_URL}", client_id: "ebb:1", client_secret: "${env:SECRET}", scope: [ orders, refunds ], audience: billing%s } }`
+const oauth2 = `auth: { oauth2: { token_url: "${env:TOKEN_URL}", client_id: "ebb:1", client_secret: "${env:SECRET}", scope: [ orders, refunds ], audience: billing%s } }`
 
 // tokenServer is a token endpoint and a destination that accepts only its latest token.
 type tokenServer struct {
@@ -249,8 +249,8 @@ func TestMutualTLS(t *testing.T) {
 	write("ca.crt", theirs.pem)
 	var env sync.Map
 	env.Store("URL", server.URL)
-	auth := fmt.Sprintf(`{ mtls: { cert: %[1]s/tls.crt, key: "${file:%[1]s/tls.key}", ca: %[1]s/ca.crt } }`, dir)
-	s := newSender(t, httpcall.Config{Resolve: resolver(t, auth, &env)})
+	settings := fmt.Sprintf(`tls: { cert: %[1]s/tls.crt, key: "${file:%[1]s/tls.key}", ca: %[1]s/ca.crt }`, dir)
+	s := newSender(t, httpcall.Config{Resolve: resolver(t, settings, &env)})
 	send := func() httpcall.Exchange { return s.Send(t.Context(), attempt("POST", "/a", `{}`)) }
 
 	show(ours, "first", time.Now().Add(time.Hour))
@@ -267,7 +267,7 @@ func TestMutualTLS(t *testing.T) {
 	show(ours, "old", time.Now().Add(-time.Minute))
 	x = send()
 	require.Equal(t, saga.OutcomeMisconfigured, x.Outcome)
-	require.ErrorContains(t, x.Err, "auth.mtls.cert expired on ")
+	require.ErrorContains(t, x.Err, "tls.cert expired on ")
 
 	write("tls.key", []byte("canary"))
 	x = send()
@@ -275,7 +275,7 @@ func TestMutualTLS(t *testing.T) {
 	require.ErrorContains(t, x.Err, "not a valid PEM key pair")
 	require.NotContains(t, x.Err.Error(), "canary")
 	require.NoError(t, os.Remove(filepath.Join(dir, "tls.key")))
-	require.ErrorContains(t, send().Err, "auth.mtls.key ${file:"+dir+"/tls.key} cannot be read")
+	require.ErrorContains(t, send().Err, "tls.key ${file:"+dir+"/tls.key} cannot be read")
 
 	show(ours, "third", time.Now().Add(time.Hour))
 	write("ca.crt", other.pem)
@@ -285,5 +285,5 @@ func TestMutualTLS(t *testing.T) {
 	require.Equal(t, saga.OutcomeSucceeded, send().Outcome)
 
 	env.Store("URL", "http://127.0.0.1:1")
-	require.ErrorContains(t, send().Err, "must start with https:// when auth.mtls is set")
+	require.ErrorContains(t, send().Err, "must start with https:// when tls is set")
 }

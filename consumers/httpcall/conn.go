@@ -64,7 +64,8 @@ type countingConn struct {
 	guard atomic.Pointer[sendGuard]
 }
 
-// Write writes p through the guard, or directly if there is none, as for TLS handshakes and alerts.
+// Write writes p through the guard, or directly if there is none. A guard is set only once the
+// connection is ready, so a proxy's CONNECT and TLS handshakes are not counted.
 func (c *countingConn) Write(p []byte) (int, error) {
 	g := c.guard.Load()
 	if g == nil {

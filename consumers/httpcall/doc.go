@@ -7,6 +7,7 @@
 //	                │
 //	                ├─ resolve the base URL, credentials and certificate (on every attempt)
 //	                ├─ fetch an OAuth2 access token, if configured and not cached
+//	                ├─ sign the request, if configured
 //	                ├─ connect, or reuse an idle connection
 //	                ├─ check the deadline immediately before the first byte
 //	                ├─ write the request and read the entire response
@@ -20,9 +21,9 @@
 //     (header names are case-insensitive on the wire). Send itself retries on another connection
 //     only if no byte was written.
 //   - NOT_SENT means that no byte of the request reached the socket. This is determined by counting
-//     bytes, never from error messages. As the one exception, a handshake in which the server
-//     rejects the client certificate is MISCONFIGURED and not in doubt. With TLS 1.3 the request
-//     may be written before the rejection arrives, but the server does not read it.
+//     bytes, never from error messages. Two cases are MISCONFIGURED and not in doubt although
+//     bytes were written: a proxy responds with 407, or the server rejects the client certificate.
+//     With TLS 1.3 the request may precede the rejection, but the server does not read it.
 //   - With OAuth2, nothing is sent without an access token. The outcome is NOT_SENT if the token
 //     endpoint is unavailable, and MISCONFIGURED if it rejects the client.
 //   - A Redactor masks redacted values wherever they appear in stored or displayed data. It never
@@ -33,6 +34,8 @@
 //     unspecified or metadata address. Loopback and private addresses are allowed only if base_url
 //     contains the literal address or EBB_ALLOW_PRIVATE permits it. The check runs after name
 //     resolution, on every connection.
+//   - With a proxy, connections go only to the proxy, which may have a private address. It resolves
+//     hostnames, so only a literal address in base_url can be checked.
 //   - Redirects are not followed, and proxy environment variables are ignored.
 //   - Credentials are added at send time and never appear in an Exchange. Sensitive response
 //     headers are masked, and echoed credentials are scrubbed (G13).

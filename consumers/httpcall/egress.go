@@ -84,7 +84,10 @@ type blockedAddressError struct {
 }
 
 func (e *blockedAddressError) Error() string {
-	text := "resolved address " + e.addr.String() + " is " + e.kind
+	text := "host is " + e.kind
+	if e.addr.IsValid() {
+		text = "resolved address " + e.addr.String() + " is " + e.kind
+	}
 	if e.hint != "" {
 		text += "; " + e.hint
 	}
@@ -106,12 +109,10 @@ func (g egressPolicy) check(host, address string, cleartext bool) error {
 		return errors.New("invalid address")
 	}
 	addr := ap.Addr().WithZone("").Unmap()
+	if err := checkForbidden(addr); err != nil {
+		return err
+	}
 	for _, a := range withEmbedded(addr) {
-		for _, f := range forbidden {
-			if containsAddr(f.ranges, a) {
-				return &blockedAddressError{addr, f.kind, "check base_url"}
-			}
-		}
 		if containsAddr(internalRanges, a) && !containsAddr(g.allow, a) && !namesAddress(host, a) {
 			return &blockedAddressError{
 				addr, "in a loopback or private network", "set " + EnvAllowPrivate + " to allow it, or use the IP address in base_url",
@@ -119,6 +120,18 @@ func (g egressPolicy) check(host, address string, cleartext bool) error {
 		}
 		if cleartext && !containsAddr(internalRanges, a) {
 			return &blockedAddressError{addr, "public, so credentials require TLS", "use https:// in base_url"}
+		}
+	}
+	return nil
+}
+
+// checkForbidden returns a *blockedAddressError for an address that no configuration allows.
+func checkForbidden(addr netip.Addr) error {
+	for _, a := range withEmbedded(addr) {
+		for _, f := range forbidden {
+			if containsAddr(f.ranges, a) {
+				return &blockedAddressError{addr, f.kind, "check base_url"}
+			}
 		}
 	}
 	return nil

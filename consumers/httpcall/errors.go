@@ -7,6 +7,7 @@ import (
 	"errors"
 	"net"
 	"reflect"
+	"slices"
 )
 
 // Kind identifies the stage at which an attempt failed. Its value appears in the error message.
@@ -20,14 +21,17 @@ const (
 	KindDNS        Kind = "failed to resolve host; check base_url and DNS"
 	KindConnect    Kind = "failed to connect; check that the destination is up and base_url is correct"
 	KindTLS        Kind = "TLS handshake failed"
-	KindUntrusted  Kind = "certificate is not trusted; check base_url and the trusted roots"
+	KindUntrusted  Kind = "certificate is not trusted; check base_url and tls.ca"
 	KindTimeout    Kind = "timed out waiting for the response"
 	KindConnClosed Kind = "connection closed or malformed HTTP response"
 	KindTooLarge   Kind = "response is larger than 1 MiB"
 	KindMalformed  Kind = "malformed response" // does not match its headers
 	KindToken      Kind = "token endpoint unavailable"
-	KindClientCert Kind = "client certificate rejected; check auth.mtls"
+	KindClientCert Kind = "client certificate rejected; check tls.cert"
 	KindAddress    Kind = "address is not allowed" // blocked by the egress policy
+
+	KindProxy       Kind = "failed to connect through the proxy"
+	KindProxyDenied Kind = "proxy denied the request; check proxy"
 )
 
 // Error reports why an attempt has no complete response. Its message contains the destination, the
@@ -58,7 +62,7 @@ func (e *Error) Error() string {
 
 // isConfigError reports whether e is a configuration error.
 func (e *Error) isConfigError() bool {
-	return e.Kind == KindSetup || e.Kind == KindUntrusted || e.Kind == KindAddress || e.Kind == KindClientCert
+	return slices.Contains([]Kind{KindSetup, KindUntrusted, KindAddress, KindClientCert, KindProxyDenied}, e.Kind)
 }
 
 // Unwrap returns the underlying context or resolve error. Network and net/http errors are not
@@ -73,6 +77,10 @@ func toError(ctx context.Context, host string, err error) *Error {
 	e := &Error{Host: host}
 	if rejected, ok := errors.AsType[*blockedAddressError](err); ok {
 		e.Detail = rejected.Error()
+	}
+	if status, ok := errors.AsType[proxyStatusError](err); ok {
+		e.Kind, e.Detail = status.kind(), status.Error()
+		return e
 	}
 	e.Kind = kindOf(ctx, err)
 	switch e.Kind {
@@ -101,6 +109,8 @@ func kindOf(ctx context.Context, err error) Kind {
 	case is[*tls.CertificateVerificationError](err), is[x509.UnknownAuthorityError](err),
 		is[x509.HostnameError](err), is[x509.CertificateInvalidError](err):
 		return KindUntrusted
+	case isOperation && operation.Op == "proxyconnect":
+		return KindProxy
 	case isOperation && operation.Op == "remote error" && rejectsCertificate(operation.Err):
 		return KindClientCert
 	case is[tls.RecordHeaderError](err), isOperation && (operation.Op == "remote error" || operation.Op == "local error"):

@@ -33,33 +33,42 @@ func (s *Sender) exchange(ctx context.Context, a Attempt, x *Exchange) *Error {
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, s.cfg.Timeout, errAttemptTimeout)
 	defer cancel()
+	via, failure := s.transportsFor(live)
+	if failure != nil {
+		return failure
+	}
 	token := ""
 	if live.OAuth2 != nil {
-		var failure *Error
-		if token, failure = s.tokens.get(ctx, live.OAuth2); failure != nil {
+		if token, failure = s.tokens.get(ctx, via.token, live.OAuth2); failure != nil {
 			return failure
 		}
 		live.Header, live.Value, live.Secrets = "Authorization", "Bearer "+token, append(live.Secrets, token)
-	}
-	transport, failure := s.transportFor(live.TLS)
-	if failure != nil {
-		return failure
 	}
 	request, failure := build(a, live)
 	if failure != nil {
 		return failure
 	}
-	if live.Header != "" && request.URL.Scheme == "http" {
+	body := a.Request.Body
+	if failure := s.sign(ctx, request, body, a.Key, live); failure != nil {
+		return failure
+	}
+	if (live.Header != "" || live.AWS != nil || live.WebhookKeys != nil) && request.URL.Scheme == "http" {
 		ctx = context.WithValue(ctx, cleartextKey{}, true)
 	}
 	host := request.URL.Host
-	response, sent, err := roundTrip(ctx, transport, request, a)
+	response, sent, err := roundTrip(ctx, via.api, request, body, a.Deadline)
 	if x.Sent = sent; err != nil {
 		failure := toError(ctx, host, err)
 		// A server that aborts the handshake does not read the request, although with TLS 1.3 it
 		// may already have been written.
 		x.Sent = sent && failure.Kind != KindClientCert
 		return failure
+	}
+	if live.Proxy != nil && request.URL.Scheme == "http" && response.StatusCode == http.StatusProxyAuthRequired {
+		// Without a tunnel, the proxy receives the request itself, and does not forward it.
+		_ = response.Body.Close()
+		x.Sent = false
+		return toError(ctx, host, proxyStatusError(response.StatusCode))
 	}
 	if failure = s.receive(ctx, response, newScrubber(live.Secrets), a, x); failure != nil {
 		failure.Host = host
@@ -70,14 +79,19 @@ func (s *Sender) exchange(ctx context.Context, a Attempt, x *Exchange) *Error {
 	if token != "" && (x.Status == http.StatusUnauthorized || forbidden) {
 		s.tokens.evict(token)
 	}
+	if live.AWS != nil && x.Status == http.StatusForbidden {
+		s.aws.reset()
+	}
 	return failure
 }
 
 // roundTrip sends the request and reports whether any byte was written. If a reused connection
 // fails before the first byte, it retries on another.
-func roundTrip(ctx context.Context, transport *http.Transport, request *http.Request, a Attempt) (*http.Response, bool, error) {
+func roundTrip(
+	ctx context.Context, transport *http.Transport, request *http.Request, body []byte, deadline time.Time,
+) (*http.Response, bool, error) {
 	for try := 1; ; try++ {
-		g := &sendGuard{deadline: a.Deadline}
+		g := &sendGuard{deadline: deadline}
 		trace := &httptrace.ClientTrace{GotConn: func(info httptrace.GotConnInfo) {
 			g.reused.Store(info.Reused)
 			if conn := asCountingConn(info.Conn); conn != nil {
@@ -86,7 +100,7 @@ func roundTrip(ctx context.Context, transport *http.Transport, request *http.Req
 				g.assumeSent()
 			}
 		}}
-		response, err := transport.RoundTrip(cloneRequest(httptrace.WithClientTrace(ctx, trace), request, a.Request.Body))
+		response, err := transport.RoundTrip(cloneRequest(httptrace.WithClientTrace(ctx, trace), request, body))
 		if err == nil {
 			return response, true, nil
 		}

@@ -3,7 +3,6 @@ package httpcall
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"log/slog"
 	"net"
 	"net/http"
@@ -67,29 +66,24 @@ func FromSpec(s *config.Spec, lookup config.Lookup, logger *slog.Logger) Config 
 type Sender struct {
 	cfg    Config
 	tokens *tokenCache
+	aws    awsChain
 
-	mu           sync.Mutex
-	certificates config.Certificates
-	transport    *http.Transport // built for certificates
-	created      time.Time       // when transport was created
-	suspect      bool            // a response suggested a retired server
+	mu         sync.Mutex
+	transports transports // zero until the first attempt
+	created    time.Time  // when transports.api was created
+	suspect    bool       // a response suggested a retired server
 }
 
 // NewSender returns a Sender.
 func NewSender(cfg Config) *Sender {
-	// The token endpoint is a different host, so it does not get the client certificate.
-	forTokens := cfg.transport(cfg.TLS)
-	forTokens.DisableKeepAlives = true
-	return &Sender{
-		cfg: cfg, transport: cfg.transport(cfg.TLS), created: time.Now(), tokens: newTokenCache(forTokens, min(connectTimeout, cfg.Timeout)),
-	}
+	return &Sender{cfg: cfg, tokens: &tokenCache{timeout: min(connectTimeout, cfg.Timeout)}}
 }
 
 // Close closes idle connections without interrupting calls in flight.
 func (s *Sender) Close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.transport.CloseIdleConnections()
+	s.transports.closeIdle()
 }
 
 // Attempt is one attempt of a step.
@@ -121,7 +115,7 @@ type Attempt struct {
 type Exchange struct {
 	// Result is the outcome of the attempt. Undo, Healthy and Outage are not set.
 	saga.Result
-	// Sent is true when any byte of the request reached the socket.
+	// Sent is true when any byte of the request may have reached the destination.
 	Sent bool
 	// Status is the HTTP status code, or 0 if there was no response.
 	Status int
@@ -169,62 +163,4 @@ func (s *Sender) Send(ctx context.Context, a Attempt) Exchange {
 		slog.Duration("duration", x.Ended.Sub(x.Started)),
 		slog.Any("error", x.Err))
 	return x
-}
-
-func (c Config) transport(config *tls.Config) *http.Transport {
-	protocols := new(http.Protocols)
-	protocols.SetHTTP1(true)
-	dialTimeout := min(connectTimeout, c.Timeout)
-	return &http.Transport{
-		Proxy:                  nil, // ignore proxy environment variables
-		DialContext:            countedDial(egressPolicy{c.AllowPrivate}.dial(dialTimeout, c.Resolver)),
-		TLSClientConfig:        config,
-		TLSHandshakeTimeout:    dialTimeout,
-		MaxIdleConns:           c.Concurrency,
-		MaxIdleConnsPerHost:    c.Concurrency,
-		IdleConnTimeout:        idleTimeout,
-		MaxResponseHeaderBytes: maxHeader,
-		Protocols:              protocols,
-	}
-}
-
-// transportFor returns the transport for a client certificate, creating a new one if the
-// certificate has changed. Calls in flight finish on the old transport.
-func (s *Sender) transportFor(c config.Certificates) (*http.Transport, *Error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if c == s.certificates {
-		if age := time.Since(s.created); age > maxConnAge || s.suspect && age > minConnAge {
-			s.transport.CloseIdleConnections()
-			s.transport, s.created, s.suspect = s.transport.Clone(), time.Now(), false
-		}
-		return s.transport, nil
-	}
-	config, reason := clientTLS(c)
-	if reason != "" {
-		return nil, &Error{Kind: KindSetup, Detail: reason}
-	}
-	s.transport.CloseIdleConnections()
-	s.transport, s.certificates = s.cfg.transport(config), c
-	return s.transport, nil
-}
-
-// clientTLS returns a TLS configuration for c, or the reason c is invalid.
-func clientTLS(c config.Certificates) (*tls.Config, string) {
-	config := &tls.Config{MinVersion: tls.VersionTLS12}
-	pair, err := tls.X509KeyPair([]byte(c.Cert), []byte(c.Key))
-	if err != nil {
-		return nil, "auth.mtls.cert and auth.mtls.key are not a valid PEM key pair"
-	}
-	if leaf := pair.Leaf; leaf != nil && time.Now().After(leaf.NotAfter) {
-		return nil, "auth.mtls.cert expired on " + leaf.NotAfter.UTC().Format(time.DateOnly)
-	}
-	config.Certificates = []tls.Certificate{pair}
-	if c.CA != "" {
-		config.RootCAs = x509.NewCertPool()
-		if !config.RootCAs.AppendCertsFromPEM([]byte(c.CA)) {
-			return nil, "auth.mtls.ca contains no PEM certificate"
-		}
-	}
-	return config, ""
 }

@@ -18,7 +18,6 @@ import (
 // tokenCache fetches access tokens with the client credentials grant (RFC 6749, section 4.4) and
 // caches one until shortly before it expires.
 type tokenCache struct {
-	client  *http.Client
 	timeout time.Duration
 	flight  singleflight.Group
 
@@ -27,15 +26,8 @@ type tokenCache struct {
 	token    *oauth2.Token
 }
 
-func newTokenCache(transport *http.Transport, timeout time.Duration) *tokenCache {
-	return &tokenCache{timeout: timeout, client: &http.Client{
-		Transport:     transport,
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}}
-}
-
 // get returns a token for the credentials. Concurrent callers share one request.
-func (t *tokenCache) get(ctx context.Context, c *clientcredentials.Config) (string, *Error) {
+func (t *tokenCache) get(ctx context.Context, transport *http.Transport, c *clientcredentials.Config) (string, *Error) {
 	cacheKey := fmt.Sprintf("%q", []any{c.TokenURL, c.ClientID, c.ClientSecret, c.Scopes, c.EndpointParams})
 	if token := t.cached(cacheKey); token != "" {
 		return token, nil
@@ -47,7 +39,7 @@ func (t *tokenCache) get(ctx context.Context, c *clientcredentials.Config) (stri
 		}
 		ctx, cancel := context.WithTimeoutCause(context.WithoutCancel(ctx), t.timeout, errAttemptTimeout)
 		defer cancel()
-		token, failure := t.fetch(ctx, c)
+		token, failure := fetchToken(ctx, transport, c)
 		if failure != nil {
 			return nil, failure
 		}
@@ -89,13 +81,17 @@ func (t *tokenCache) evict(value string) {
 	}
 }
 
-// fetch requests a token. An unavailable endpoint is reported as an outage, and a rejection as a
-// configuration error.
-func (t *tokenCache) fetch(ctx context.Context, c *clientcredentials.Config) (*oauth2.Token, *Error) {
+// fetchToken requests a token. An unavailable endpoint is reported as an outage, and a rejection as
+// a configuration error.
+func fetchToken(ctx context.Context, transport *http.Transport, c *clientcredentials.Config) (*oauth2.Token, *Error) {
 	if strings.HasPrefix(c.TokenURL, "http://") {
 		ctx = context.WithValue(ctx, cleartextKey{}, true)
 	}
-	token, err := c.Token(context.WithValue(ctx, oauth2.HTTPClient, t.client))
+	client := &http.Client{
+		Transport:     transport,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+	token, err := c.Token(context.WithValue(ctx, oauth2.HTTPClient, client))
 	configErr := &Error{Host: host(c), Detail: "failed to get an access token; check auth.oauth2: "}
 	rejected, isResponse := errors.AsType[*oauth2.RetrieveError](err)
 	switch {
@@ -104,6 +100,9 @@ func (t *tokenCache) fetch(ctx context.Context, c *clientcredentials.Config) (*o
 		text := fmt.Sprintf("status %d%s", status, errorCode(rejected))
 		if status >= 500 || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout {
 			return nil, &Error{Kind: KindToken, Host: host(c), Detail: text}
+		}
+		if status == http.StatusProxyAuthRequired {
+			return nil, toError(ctx, host(c), proxyStatusError(status))
 		}
 		configErr.Detail += text
 	case is[*url.Error](err):

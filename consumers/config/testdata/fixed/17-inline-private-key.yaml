@@ -2,7 +2,7 @@ destination: billing
 on: OrderCreated
 base_url: "${env:BILLING_URL}"
 idempotent: true
-auth: { mtls: { cert: /etc/ebb/tls.crt, key: /etc/ebb/tls.key } }
+tls: { cert: /etc/ebb/tls.crt, key: /etc/ebb/tls.key }
 request:
   method: POST
   url: /charges

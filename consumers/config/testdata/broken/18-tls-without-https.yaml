@@ -1,7 +1,7 @@
 destination: billing
 on: OrderCreated
-base_url: https://api.example.com
-auth: { mtls: { cert: /c, key: /k } }
+base_url: http://api.example.com
+tls: { cert: /c, key: /k }
 idempotent: true
 timeout: 5s
 request:

@@ -1,0 +1,70 @@
+package config
+
+import (
+	"encoding/base64"
+	"regexp"
+	"strings"
+)
+
+// AWS configures AWS Signature Version 4.
+type AWS struct{ Region, Service, SessionToken Secret }
+
+// AWSSigning holds the resolved parameters of AuthAWS. An empty AccessKeyID selects the default
+// credential chain.
+type AWSSigning struct{ Region, Service, AccessKeyID, SecretAccessKey, SessionToken string }
+
+var awsName = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
+
+const invalidAWSName = "must contain only letters, digits, dots, hyphens and underscores"
+
+func (p *fileParser) aws(n *node) Auth {
+	const keyPath = "auth.aws"
+	m := p.fields(n, keyPath, "region", "service", "access_key_id", "secret_access_key", "session_token")
+	p.requireKeys(m, n.pos, keyPath, "region", "service")
+	id, secret, token := m.get("access_key_id"), m.get("secret_access_key"), m.get("session_token")
+	if id != nil || secret != nil || token != nil {
+		p.requireKeys(m, n.pos, keyPath, "access_key_id", "secret_access_key")
+	}
+	name := func(key, example string) Secret {
+		s := p.secret(m.get(key), keyPath+"."+key)
+		if !s.IsZero() && !s.hasReference() && !awsName.MatchString(s.text) {
+			p.add(m.get(key).pos, keyPath+"."+key+" "+invalidAWSName, "example: "+example)
+		}
+		return s
+	}
+	return Auth{
+		Kind: AuthAWS, User: p.secret(id, keyPath+".access_key_id"), Value: p.credential(secret, keyPath+".secret_access_key"),
+		AWS: AWS{Region: name("region", "eu-west-1"), Service: name("service", "sqs"), SessionToken: p.credential(token, keyPath+".session_token")},
+	}
+}
+
+func (r *resolver) aws(a Auth) *AWSSigning {
+	name := func(s Secret, field string) string {
+		text := r.text(s, field)
+		if !awsName.MatchString(text) {
+			r.fail(field, s.text, invalidAWSName)
+		}
+		return text
+	}
+	return &AWSSigning{
+		Region: name(a.AWS.Region, "auth.aws.region"), Service: name(a.AWS.Service, "auth.aws.service"),
+		AccessKeyID:     r.text(a.User, "auth.aws.access_key_id"),
+		SecretAccessKey: r.text(a.Value, "auth.aws.secret_access_key"),
+		SessionToken:    r.text(a.AWS.SessionToken, "auth.aws.session_token"),
+	}
+}
+
+// webhookKeys decodes space-separated Standard Webhooks secrets. As in the reference libraries, the
+// whsec_ prefix is optional.
+func (r *resolver) webhookKeys(s Secret) (keys [][]byte, secrets []string) {
+	const field = "auth.standard_webhooks"
+	for _, secret := range strings.Fields(r.text(s, field)) {
+		encoded := strings.TrimRight(strings.TrimPrefix(secret, "whsec_"), "=")
+		key, err := base64.RawStdEncoding.DecodeString(encoded)
+		if err != nil || len(key) == 0 {
+			r.fail(field, s.text, "must be whsec_ followed by a base64 key, or several such secrets separated by spaces")
+		}
+		keys, secrets = append(keys, key), append(secrets, encoded)
+	}
+	return keys, secrets
+}
