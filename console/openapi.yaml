@@ -560,6 +560,25 @@ components:
         totalAmount: { type: [number, string], description: A number or a decimal string; never rounded }
         currency: { type: string, description: ISO 4217 }
         shippingType: { enum: [domestic, international] }
+        lines: { $ref: "#/components/schemas/OrderLines" }
+        metadata: { $ref: "#/components/schemas/OrderMetadata" }
+    OrderLines:
+      type: array
+      maxItems: 100
+      items:
+        type: object
+        required: [sku, name, quantity, price]
+        additionalProperties: false
+        properties:
+          sku: { type: string, minLength: 1, maxLength: 255 }
+          name: { type: string, minLength: 1, maxLength: 255 }
+          quantity: { type: integer, minimum: 1, maximum: 1000000 }
+          price: { type: [number, string], description: Unit price; never rounded and always a number in responses }
+    OrderMetadata:
+      type: object
+      maxProperties: 20
+      propertyNames: { minLength: 1, maxLength: 40 }
+      additionalProperties: { type: string, minLength: 1, maxLength: 500 }
     Order:
       type: object
       required: [id, customerId, totalAmount, currency, shippingType, status, attention, version, createdEvent, createdAt, updatedAt]
@@ -569,6 +588,8 @@ components:
         totalAmount: { type: number }
         currency: { type: string }
         shippingType: { enum: [domestic, international] }
+        lines: { $ref: "#/components/schemas/OrderLines" }
+        metadata: { $ref: "#/components/schemas/OrderMetadata" }
         status: { $ref: "#/components/schemas/OrderStatus" }
         attention: { type: [string, "null"], description: Why the order requires operator action }
         version: { type: integer }

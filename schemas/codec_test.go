@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/hex"
 	"encoding/json"
+	"fmt"
 	"math/big"
 	"slices"
 	"strings"
@@ -76,7 +77,7 @@ func samples(t *testing.T) map[string]struct {
 	return map[string]sample{
 		"OrderCreated": {
 			orderCreated(t),
-			`{"orderId":9007199254740993,"customerId":"customer-123","totalAmount":12345678.90,"currency":"USD","shippingType":"domestic","createdAt":"2025-08-04T18:00:00.123456Z"}`,
+			`{"orderId":9007199254740993,"customerId":"customer-123","totalAmount":12345678.90,"currency":"USD","shippingType":"domestic","createdAt":"2025-08-04T18:00:00.123456Z","lines":[],"metadata":{}}`,
 		},
 		"OrderStatusUpdated": {schemas.OrderStatusUpdated{OrderID: 1, OldStatus: "PENDING", NewStatus: "CONFIRMED", At: at},
 			`{"orderId":1,"oldStatus":"PENDING","newStatus":"CONFIRMED","at":"2025-08-04T18:00:00.123456Z"}`},
@@ -127,6 +128,31 @@ func TestRoundTrip(t *testing.T) {
 	}
 }
 
+func TestOrderCreated_LinesAndMetadata(t *testing.T) {
+	t.Parallel()
+	codec, _ := newCodec(t)
+	for currency, amount := range map[string]string{"USD": "12.50", "JPY": "1250", "KWD": "1.250"} {
+		o := orderCreated(t)
+		o.Currency, o.TotalAmount = currency, rat(t, amount)
+		o.Lines = []schemas.OrderLine{{SKU: "a-1", Name: "Tea", Quantity: 2, Price: rat(t, amount)}}
+		o.Metadata = map[string]string{"phone": "+15005550006", "city": "Zürich"}
+		payload, err := codec.Encode(t.Context(), o)
+		require.NoError(t, err)
+
+		got, err := codec.Decode(t.Context(), payload)
+		require.NoError(t, err)
+		require.Contains(t, string(got.JSON), `"totalAmount":`+amount+`,`)
+		require.Contains(t, string(got.JSON),
+			`"lines":[{"sku":"a-1","name":"Tea","quantity":2,"price":`+amount+`}],"metadata":{"city":"Zürich","phone":"+15005550006"}}`)
+
+		typed, err := codec.DecodeMessage(t.Context(), payload)
+		require.NoError(t, err)
+		decoded := typed.(*schemas.OrderCreated)
+		require.Equal(t, o.Metadata, decoded.Metadata)
+		require.Equal(t, fmt.Sprint(o.Lines), fmt.Sprint(decoded.Lines))
+	}
+}
+
 func TestDecode_OtherSchemaVersions(t *testing.T) {
 	t.Parallel()
 	codec, registry := newCodec(t)
@@ -163,7 +189,7 @@ func TestGoldenBytes(t *testing.T) {
 	order.TotalAmount = rat(t, "12.34")
 	payload, err = codec.Encode(t.Context(), order)
 	require.NoError(t, err)
-	require.Equal(t, "00"+"00000001"+"02"+"0263"+"0601e208"+"06555344"+"0264"+"02", hex.EncodeToString(payload))
+	require.Equal(t, "00"+"00000001"+"02"+"0263"+"0601e208"+"06555344"+"0264"+"02"+"00"+"00", hex.EncodeToString(payload))
 }
 
 func TestEncode_RejectsInvalidValues(t *testing.T) {
@@ -175,12 +201,15 @@ func TestEncode_RejectsInvalidValues(t *testing.T) {
 		return o
 	}
 	for name, v := range map[string]schemas.Event{
-		"over-precise":    change(func(o *schemas.OrderCreated) { o.TotalAmount = big.NewRat(1, 3) }),
-		"five digits":     change(func(o *schemas.OrderCreated) { o.TotalAmount = big.NewRat(1, 100000) }),
-		"too many digits": change(func(o *schemas.OrderCreated) { o.TotalAmount = big.NewRat(1e15, 1) }),
-		"no amount":       change(func(o *schemas.OrderCreated) { o.TotalAmount = nil }),
-		"no time":         change(func(o *schemas.OrderCreated) { o.CreatedAt = time.Time{} }),
-		"bad UTF-8":       change(func(o *schemas.OrderCreated) { o.CustomerID = "a\xff" }),
+		"over-precise":       change(func(o *schemas.OrderCreated) { o.TotalAmount = big.NewRat(1, 3) }),
+		"five digits":        change(func(o *schemas.OrderCreated) { o.TotalAmount = big.NewRat(1, 100000) }),
+		"too many digits":    change(func(o *schemas.OrderCreated) { o.TotalAmount = big.NewRat(1e15, 1) }),
+		"no amount":          change(func(o *schemas.OrderCreated) { o.TotalAmount = nil }),
+		"no time":            change(func(o *schemas.OrderCreated) { o.CreatedAt = time.Time{} }),
+		"bad UTF-8":          change(func(o *schemas.OrderCreated) { o.CustomerID = "a\xff" }),
+		"bad UTF-8 key":      change(func(o *schemas.OrderCreated) { o.Metadata = map[string]string{"\xff": "a"} }),
+		"bad UTF-8 value":    change(func(o *schemas.OrderCreated) { o.Metadata = map[string]string{"a": "\xff"} }),
+		"over-precise price": change(func(o *schemas.OrderCreated) { o.Lines = []schemas.OrderLine{{Price: big.NewRat(1, 3)}} }),
 		"nested bad UTF-8": schemas.SagaEvent{
 			Type: schemas.EventSagaParked, SagaID: sagaID, Destinations: []schemas.DestinationState{{Name: "\xff"}},
 		},

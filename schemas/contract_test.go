@@ -83,7 +83,7 @@ func checkType(t *testing.T, path string, s *twmb.SchemaNode, goType reflect.Typ
 		"int": reflect.TypeFor[int32](), "bytes": reflect.TypeFor[[]byte](),
 		"bytes decimal": reflect.TypeFor[*big.Rat](), "long timestamp-micros": reflect.TypeFor[time.Time](),
 		"string uuid": reflect.TypeFor[uuid.UUID](),
-		"boolean":     reflect.TypeFor[bool](),
+		"boolean":     reflect.TypeFor[bool](), "map": reflect.TypeFor[map[string]string](),
 	}[strings.TrimSpace(s.Type+" "+s.LogicalType)]
 	switch s.Type {
 	case "array":

@@ -1,6 +1,7 @@
 package schemas
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -68,6 +69,8 @@ func toDatum(schema hamba.Schema, v reflect.Value) (any, error) {
 			}
 		}
 		return items, nil
+	case *hamba.MapSchema:
+		return toMap(schema, v)
 	case *hamba.UnionSchema: // always ["null", T], which TestContract enforces
 		if v.IsZero() {
 			return nil, nil
@@ -95,6 +98,18 @@ func toRecord(schema *hamba.RecordSchema, v reflect.Value) (map[string]any, erro
 		record[field.Name()] = datum
 	}
 	return record, nil
+}
+
+func toMap(schema *hamba.MapSchema, v reflect.Value) (map[string]any, error) {
+	entries := make(map[string]any, v.Len())
+	for key, value := range v.Seq2() {
+		datum, err := toDatum(schema.Values(), value)
+		if err = cmp.Or(err, checkScalar(nil, key.String())); err != nil {
+			return nil, err
+		}
+		entries[key.String()] = datum
+	}
+	return entries, nil
 }
 
 // checkScalar rejects values that hamba would accept but that would not survive a round trip.

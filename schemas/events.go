@@ -16,12 +16,22 @@ type Event interface {
 
 // OrderCreated is published when an order is accepted and stored.
 type OrderCreated struct {
-	OrderID      int64     `avro:"orderId"`
-	CustomerID   string    `avro:"customerId"`
-	TotalAmount  *big.Rat  `avro:"totalAmount"`
-	Currency     string    `avro:"currency"`     // ISO 4217 code
-	ShippingType string    `avro:"shippingType"` // for example domestic
-	CreatedAt    time.Time `avro:"createdAt"`
+	OrderID      int64             `avro:"orderId"`
+	CustomerID   string            `avro:"customerId"`
+	TotalAmount  *big.Rat          `avro:"totalAmount"`
+	Currency     string            `avro:"currency"`     // ISO 4217 code
+	ShippingType string            `avro:"shippingType"` // for example domestic
+	CreatedAt    time.Time         `avro:"createdAt"`
+	Lines        []OrderLine       `avro:"lines"`
+	Metadata     map[string]string `avro:"metadata"`
+}
+
+// OrderLine is a line item of an order.
+type OrderLine struct {
+	SKU      string   `avro:"sku"`
+	Name     string   `avro:"name"`
+	Quantity int64    `avro:"quantity"`
+	Price    *big.Rat `avro:"price"` // per unit
 }
 
 // EventType implements [Event].

@@ -47,6 +47,12 @@ func randomValue(t *rapid.T, s *twmb.SchemaNode, label string) any {
 			items[i] = randomValue(t, s.Items, fmt.Sprintf("%s[%d]", label, i))
 		}
 		return items
+	case "map":
+		entries := map[string]any{}
+		for _, key := range rapid.SliceOfN(rapid.String(), 0, 3).Draw(t, label+" keys") {
+			entries[key] = randomValue(t, s.Values, label+" value")
+		}
+		return entries
 	case "union":
 		branch := &s.Branches[rapid.IntRange(0, len(s.Branches)-1).Draw(t, label+" branch")]
 		if branch.Type == "null" {

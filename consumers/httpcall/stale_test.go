@@ -23,7 +23,7 @@ func TestSender_LeavesRetiredServer(t *testing.T) {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
 	}).URL)
-	s := newSender(t, httpcall.Config{Resolve: resolver(t, `{ bearer: "${env:TOKEN}" }`, &env)})
+	s := newSender(t, httpcall.Config{Resolve: resolver(t, `auth: { bearer: "${env:TOKEN}" }`, &env)})
 	testkit.Eventually(t, func() (bool, string) {
 		return s.Send(t.Context(), attempt("POST", "/a", `{}`)).Status == http.StatusOK, "still on the first connection"
 	})

@@ -165,7 +165,8 @@ func (a *API) newOrder(b *body) (order.New, error) {
 		scale = order.MaxScale // still validate the rest of the amount
 	}
 	n.Amount = b.amount("totalAmount", scale)
-	b.rejectUnknown("customerId", "totalAmount", "currency", "shippingType")
+	n.Lines, n.Metadata = b.lines(scale), b.metadata()
+	b.rejectUnknown("customerId", "totalAmount", "currency", "shippingType", "lines", "metadata")
 	b.merge(n.Validate())
 	return n, b.err(true)
 }

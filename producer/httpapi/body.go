@@ -166,6 +166,7 @@ func (b *body) text(field string) string {
 const (
 	typeString = "a string"
 	typeNumber = "a number"
+	typeArray  = "an array"
 )
 
 // jsonType returns the name of a value's JSON type.
@@ -176,7 +177,7 @@ func jsonType(raw json.RawMessage) string {
 	case '{':
 		return "an object"
 	case '[':
-		return "an array"
+		return typeArray
 	case 't', 'f':
 		return "a boolean"
 	case 'n':

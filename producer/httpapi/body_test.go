@@ -163,6 +163,9 @@ func TestProblem_IncludesJSONPointers(t *testing.T) {
 	}
 	got := pointers(call(t, api, "POST", "/api/orders", strings.Replace(validOrder, "{", `{"a/b~c d":1,"":2,`, 1)))
 	require.Equal(t, map[string]any{"a/b~c d": "#/a~1b~0c%20d", "": "#/"}, got)
+	got = pointers(call(t, api, "POST", "/api/orders",
+		strings.Replace(validOrder, "{", `{"lines":[{"sku":"a","name":"b","quantity":1},2],"metadata":{"a.b/c":1},`, 1)))
+	require.Equal(t, map[string]any{"lines[0].price": "#/lines/0/price", "lines[1]": "#/lines/1", "metadata.a.b/c": "#/metadata/a.b~1c"}, got)
 	long := strings.Repeat("x", 61)
 	got = pointers(call(t, api, "POST", "/api/orders", strings.Replace(validOrder, "{", `{"`+long+`":1,`, 1)))
 	require.Equal(t, map[string]any{long[:60] + "…": nil}, got, "a truncated name has no pointer")

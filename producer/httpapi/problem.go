@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strings"
 
 	"github.com/google/uuid"
@@ -91,9 +92,25 @@ func invalid(inBody bool, bad []order.Problem) *problem {
 	return p
 }
 
+// nestedField matches the paths lines[0], lines[0].NAME and metadata.NAME.
+var nestedField = regexp.MustCompile(`(?s)^(?:lines\[(\d+)\]|metadata)(?:\.(.*))?$`)
+
 // pointer returns the JSON pointer to a body field, in URI fragment form (RFC 6901).
 func pointer(field string) string {
-	return "#/" + url.PathEscape(strings.NewReplacer("~", "~0", "/", "~1").Replace(field))
+	tokens := []string{field}
+	if m := nestedField.FindStringSubmatch(field); m != nil {
+		if tokens = []string{"metadata"}; m[1] != "" {
+			tokens = []string{"lines", m[1]}
+		}
+		if strings.Contains(field, ".") {
+			tokens = append(tokens, m[2])
+		}
+	}
+	out := "#"
+	for _, token := range tokens {
+		out += "/" + url.PathEscape(strings.NewReplacer("~", "~0", "/", "~1").Replace(token))
+	}
+	return out
 }
 
 // truncate truncates a client-supplied name to a readable length.

@@ -17,6 +17,8 @@ type orderView struct {
 	TotalAmount      order.Amount       `json:"totalAmount"`
 	Currency         string             `json:"currency"`
 	ShippingType     order.ShippingType `json:"shippingType"`
+	Lines            []order.Line       `json:"lines,omitempty"`
+	Metadata         map[string]string  `json:"metadata,omitempty"`
 	Status           order.Status       `json:"status"`
 	Attention        *string            `json:"attention"`
 	Version          int64              `json:"version"`
@@ -39,7 +41,7 @@ func newOrderView(o order.Order) orderView {
 	v := orderView{
 		ID: o.ID, CustomerID: o.CustomerID, TotalAmount: o.Amount, Currency: o.Currency,
 		ShippingType: o.ShippingType, Status: o.Status, Version: o.Version, CreatedEvent: o.CreatedEvent,
-		CreatedAt: o.CreatedAt, UpdatedAt: o.UpdatedAt, Number: o.Number(),
+		CreatedAt: o.CreatedAt, UpdatedAt: o.UpdatedAt, Number: o.Number(), Lines: o.Lines, Metadata: o.Metadata,
 	}
 	if o.Attention != "" {
 		v.Attention = &o.Attention

@@ -2,6 +2,7 @@ package order
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -15,6 +16,8 @@ type Order struct {
 	Amount       Amount
 	Currency     string // ISO 4217 code, such as EUR
 	ShippingType ShippingType
+	Lines        []Line
+	Metadata     map[string]string
 	Status       Status
 	Attention    string // empty unless operator action is required
 	Version      int64  // version of the latest event, starting at 1
@@ -46,6 +49,8 @@ type New struct {
 	Amount       Amount // positive, at the currency's scale
 	Currency     string // three uppercase letters
 	ShippingType ShippingType
+	Lines        []Line            // optional
+	Metadata     map[string]string // optional; passed to destinations as is
 }
 
 // Problem is a validation error for a single request field.
@@ -83,7 +88,7 @@ func (n New) Validate() error {
 	if n.ShippingType != Domestic && n.ShippingType != International {
 		report("shippingType", "must be %q or %q", Domestic, International)
 	}
-	if len(problems) > 0 {
+	if problems = slices.Concat(problems, checkLines(n.Lines), checkMetadata(n.Metadata)); len(problems) > 0 {
 		return &InvalidError{Problems: problems}
 	}
 	return nil

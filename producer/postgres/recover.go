@@ -41,12 +41,17 @@ func (s *Store) restoreOrder(ctx context.Context, id uuid.UUID, version int64, o
 	if err != nil {
 		return false, false, fmt.Errorf("order %d: %w", o.OrderID, err)
 	}
+	lines, err := restoreLines(o.Lines, scale)
+	if err != nil {
+		return false, false, fmt.Errorf("order %d: %w", o.OrderID, err)
+	}
 	err = s.pool.QueryRow(ctx, `WITH inserted AS (
 			INSERT INTO orders.orders (id, customer_id, total_amount, amount_scale, currency, shipping_type, version, created_event,
-				created_at, updated_at)
-			OVERRIDING SYSTEM VALUE VALUES ($1, $2, $3::text::numeric, $4, $5, $6, $7, $8, $9, $9) ON CONFLICT DO NOTHING RETURNING id
+				created_at, updated_at, lines, metadata)
+			OVERRIDING SYSTEM VALUE VALUES ($1, $2, $3::text::numeric, $4, $5, $6, $7, $8, $9, $9, $10, $11) ON CONFLICT DO NOTHING RETURNING id
 		) SELECT EXISTS (SELECT FROM inserted), EXISTS (SELECT FROM orders.orders WHERE id = $1 AND created_event = $8)`,
-		o.OrderID, o.CustomerID, amount, scale, o.Currency, o.ShippingType, max(version, 1), [16]byte(id), o.CreatedAt).Scan(&written, &ok)
+		o.OrderID, o.CustomerID, amount, scale, o.Currency, o.ShippingType, max(version, 1), [16]byte(id), o.CreatedAt,
+		jsonOrNull(lines, len(lines)), jsonOrNull(o.Metadata, len(o.Metadata))).Scan(&written, &ok)
 	if err != nil {
 		return false, false, fmt.Errorf("restore order %d: %w", o.OrderID, err)
 	}

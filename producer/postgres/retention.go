@@ -54,10 +54,11 @@ var eraseSQL = `WITH o AS (SELECT * FROM orders.orders WHERE id = $1::text::bigi
 ), keys AS (UPDATE orders.request_keys k SET response_body = '{}' FROM o WHERE k.order_id = o.id
 ), events AS (DELETE FROM orders.outbox WHERE aggregatetype = 'order' AND aggregateid = $1
 	AND id >= (SELECT created_event FROM o) AND id < (SELECT ` + minIDSQL("updated_at + interval '1 hour'") + ` FROM o)
-) UPDATE orders.orders t SET customer_id = 'erased' FROM o WHERE t.id = o.id RETURNING coalesce(nullif(o.customer_id, 'erased'), '')`
+) UPDATE orders.orders t SET customer_id = 'erased', lines = NULL, metadata = NULL FROM o WHERE t.id = o.id
+RETURNING coalesce(nullif(o.customer_id, 'erased'), '')`
 
-// Erase removes the customer from an existing order, regardless of its status. It returns the
-// customer, or "" if the order was already erased.
+// Erase removes the customer, lines and metadata from an existing order, regardless of its status.
+// It returns the customer, or "" if the order was already erased.
 func (Retention) Erase(ctx context.Context, tx pgx.Tx, id string) (customer string, err error) {
 	err = tx.QueryRow(ctx, eraseSQL, id).Scan(&customer)
 	return customer, err

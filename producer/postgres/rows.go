@@ -16,20 +16,24 @@ import (
 // columns is the orders.orders select list that scanOrder expects. The amount is read as text,
 // never as a float.
 const columns = `id, customer_id, round(total_amount, amount_scale)::text, amount_scale, currency, shipping_type, status,
-	coalesce(attention, ''), version, created_event::text, saga_revision, created_at, updated_at, deleted_at`
+	coalesce(attention, ''), version, created_event::text, saga_revision, created_at, updated_at, deleted_at, lines, metadata`
 
 func scanOrder(row pgx.CollectableRow) (order.Order, error) {
 	var (
 		o      order.Order
 		amount string
 		scale  int
+		lines  []storedLine
 	)
 	err := row.Scan(&o.ID, &o.CustomerID, &amount, &scale, &o.Currency, &o.ShippingType, &o.Status,
-		&o.Attention, &o.Version, &o.CreatedEvent, &o.SagaRevision, &o.CreatedAt, &o.UpdatedAt, &o.DeletedAt)
+		&o.Attention, &o.Version, &o.CreatedEvent, &o.SagaRevision, &o.CreatedAt, &o.UpdatedAt, &o.DeletedAt, &lines, &o.Metadata)
 	if err != nil {
 		return o, err
 	}
 	if o.Amount, err = order.ParseAmount(amount, scale); err != nil {
+		return o, fmt.Errorf("order %d: %w", o.ID, err)
+	}
+	if o.Lines, err = parseLines(lines, scale); err != nil {
 		return o, fmt.Errorf("order %d: %w", o.ID, err)
 	}
 	o.CreatedAt, o.UpdatedAt = o.CreatedAt.UTC(), o.UpdatedAt.UTC()
@@ -46,16 +50,16 @@ type querier interface {
 
 // The insert statements return only database-generated columns.
 const (
-	intoOrders   = `INSERT INTO orders.orders (customer_id, total_amount, amount_scale, currency, shipping_type) `
+	intoOrders   = `INSERT INTO orders.orders (customer_id, total_amount, amount_scale, currency, shipping_type, lines, metadata) `
 	returningSQL = ` RETURNING id, status, version, created_event::text, created_at, updated_at`
 
-	insertOrderSQL = intoOrders + `VALUES ($1, $2::text::numeric, $3, $4, $5)` + returningSQL
+	insertOrderSQL = intoOrders + `VALUES ($1, $2::text::numeric, $3, $4, $5, $6, $7)` + returningSQL
 
 	// insertKeyedOrderSQL combines claimKeySQL with the insert. It inserts no order if the key was
 	// already used.
 	insertKeyedOrderSQL = `WITH taken AS (
-		INSERT INTO orders.request_keys (key, request_hash) VALUES ($6, $7) ON CONFLICT (key) DO NOTHING RETURNING key
-	) ` + intoOrders + `SELECT $1::text, $2::text::numeric, $3::smallint, $4::text, $5::text FROM taken` + returningSQL
+		INSERT INTO orders.request_keys (key, request_hash) VALUES ($8, $9) ON CONFLICT (key) DO NOTHING RETURNING key
+	) ` + intoOrders + `SELECT $1::text, $2::text::numeric, $3::smallint, $4::text, $5::text, $6::jsonb, $7::jsonb FROM taken` + returningSQL
 )
 
 func queueOrder(b *pgx.Batch, n order.New, o *order.Order) {
@@ -76,11 +80,16 @@ func queueKeyedOrder(b *pgx.Batch, n order.New, r order.Request, o *order.Order,
 }
 
 func newOrderArgs(n order.New) []any {
-	return []any{n.CustomerID, n.Amount.String(), n.Amount.Scale(), n.Currency, string(n.ShippingType)}
+	return []any{
+		n.CustomerID, n.Amount.String(), n.Amount.Scale(), n.Currency, string(n.ShippingType),
+		jsonOrNull(n.Lines, len(n.Lines)), jsonOrNull(n.Metadata, len(n.Metadata)),
+	}
 }
 
 func scanNew(rows pgx.Rows, n order.New, o *order.Order) (created bool, err error) {
-	*o = order.Order{CustomerID: n.CustomerID, Amount: n.Amount, Currency: n.Currency, ShippingType: n.ShippingType}
+	*o = order.Order{
+		CustomerID: n.CustomerID, Amount: n.Amount, Currency: n.Currency, ShippingType: n.ShippingType, Lines: n.Lines, Metadata: n.Metadata,
+	}
 	_, err = pgx.ForEachRow(rows, []any{&o.ID, &o.Status, &o.Version, &o.CreatedEvent, &o.CreatedAt, &o.UpdatedAt}, func() error {
 		o.CreatedAt, o.UpdatedAt = o.CreatedAt.UTC(), o.UpdatedAt.UTC()
 		created = true

@@ -38,6 +38,8 @@ CREATE TABLE orders.orders (
 	amount_scale  smallint      NOT NULL, -- decimal places of the currency; total_amount never has more
 	currency      text          NOT NULL,
 	shipping_type text          NOT NULL,
+	lines         jsonb,                  -- array of {sku, name, quantity, price}; NULL if there are none
+	metadata      jsonb,                  -- object of strings; NULL if there is none
 	status        text          NOT NULL DEFAULT 'PENDING',
 	attention     text,                   -- why operator action is required; NULL if it is not
 	version       bigint        NOT NULL DEFAULT 1, -- version of the order's latest event

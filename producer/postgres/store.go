@@ -260,7 +260,7 @@ func (s *Store) Create(ctx context.Context, n order.New, r order.Request) (order
 			}
 			return o, true, s.publish(ctx, last, o, r, id, schemas.OrderCreated{
 				OrderID: o.ID, CustomerID: o.CustomerID, TotalAmount: o.Amount.Rat(), Currency: o.Currency,
-				ShippingType: string(o.ShippingType), CreatedAt: o.CreatedAt,
+				ShippingType: string(o.ShippingType), CreatedAt: o.CreatedAt, Lines: eventLines(o.Lines), Metadata: o.Metadata,
 			})
 		}})
 }
