@@ -180,8 +180,11 @@ func (a *Aggregate) setAttention(env Env) {
 	}
 }
 
-// resolveHint returns instructions for resolving a parked step that is in doubt.
+// resolveHint returns instructions for resolving a parked step that is unmatched or in doubt.
 func (t *Step) resolveHint(id ID) string {
+	if t.Code == ReasonUnmatched {
+		return "; add a rule to `result`, then run `ebb retry " + id.String() + " --destination " + t.Dest + "`"
+	}
 	if !t.InDoubt {
 		return ""
 	}
@@ -209,6 +212,9 @@ func (s *Saga) attentionReason(env Env) string {
 			reasons = append(reasons, t.Dest+" "+t.Dir.String()+" parked: "+t.Reason+t.resolveHint(s.ID))
 		case t.State == Expected && t.ExpectBy != 0 && t.ExpectBy <= env.Now:
 			reasons = append(reasons, t.Dest+" has not consumed this event")
+		}
+		if t.Conflict == ConflictOpen {
+			reasons = append(reasons, t.Dest+" "+t.Dir.String()+": a delivered result contradicts the recorded one")
 		}
 	}
 	return strings.Join(reasons, "; ")

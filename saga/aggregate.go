@@ -109,9 +109,10 @@ type Step struct {
 	// ParkRejection marks a step sent at an operator's request. A rejection parks it instead of
 	// compensating the saga.
 	ParkRejection bool
-	// Held marks a step parked by a rejection under a destination version that has never succeeded.
-	// It should be retried once that version succeeds for another saga or a newer version exists.
-	Held bool
+	// Response refers to a pending or unmatched response. It is zero for terminal steps.
+	Response StoredResponse
+	// Conflict is set if a delivered result has contradicted the step's final result.
+	Conflict Conflict
 	// Outage indicates that the last attempt was not counted because the destination is down,
 	// misconfigured or throttling.
 	Outage bool
@@ -175,6 +176,8 @@ type Rules struct {
 	// MaxElapsed limits how long a step is retried while the destination is down or throttling,
 	// measured from the first attempt. Zero means no limit.
 	MaxElapsed time.Duration
+	// PendingTimeout, if nonzero, replaces MaxElapsed for a pending step.
+	PendingTimeout time.Duration `json:",omitempty"`
 }
 
 // Attempts returns the maximum number of attempts without a definitive response for dir.
@@ -218,9 +221,6 @@ type Env struct {
 	// OnHold reports whether compensation caused by dest is on hold because too many sagas are
 	// failing. If nil, nothing is on hold.
 	OnHold func(dest string) bool
-	// Proven reports whether a destination version has succeeded for any saga. If nil, all versions
-	// are considered proven.
-	Proven func(dest string, version int) bool
 	// Paused reports whether claims for dest are paused. If nil, nothing is paused.
 	Paused func(dest string) bool
 }
@@ -240,8 +240,6 @@ func (b HoldPolicy) OrDefault() HoldPolicy {
 }
 
 func (e Env) isOnHold(dest string) bool { return e.OnHold != nil && dest != "" && e.OnHold(dest) }
-
-func (e Env) proven(t *Step) bool { return e.Proven == nil || e.Proven(t.Dest, t.SpecVersion) }
 
 func (e Env) paused(dest string) bool { return e.Paused != nil && e.Paused(dest) }
 

@@ -27,7 +27,12 @@ func (a *Aggregate) Claim(env Env, id ID, dest string, dir Direction, worker str
 	if !a.canClaim(s, t) {
 		return 0, ErrNotClaimable
 	}
-	isLookup := t.State == Resolving && t.Rules.HasLookup(dir)
+	if t.Response.Kind == Awaited {
+		t.parkPending("no result was delivered")
+		a.advance(env)
+		return 0, ErrNotClaimable
+	}
+	isLookup := t.Pending() || t.State == Resolving && t.Rules.HasLookup(dir)
 	if !isLookup && t.keyExpired(env) {
 		t.park("in doubt, and the idempotency key has expired")
 		a.advance(env)
@@ -46,6 +51,7 @@ func (a *Aggregate) Claim(env Env, id ID, dest string, dir Direction, worker str
 	}
 	if !isLookup {
 		t.Attempt++
+		t.Response = StoredResponse{}
 		t.SentUntil = max(t.SentUntil, lease)
 		if t.FirstSent == 0 {
 			t.FirstSent = env.Now
@@ -59,9 +65,9 @@ func (a *Aggregate) Claim(env Env, id ID, dest string, dir Direction, worker str
 func (a *Aggregate) canClaim(s *Saga, t *Step) bool {
 	switch {
 	case t.State == Resolving && t.Dir == Undo:
-		return t.Rules.HasLookup(Undo) && s.State != Failing
+		return (t.Pending() || t.Rules.HasLookup(Undo)) && s.State != Failing
 	case t.State == Resolving:
-		return t.Rules.resolvable(Do)
+		return t.resolvable()
 	case t.State != Ready:
 		return false
 	case t.Dir == Undo:

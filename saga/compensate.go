@@ -83,7 +83,9 @@ func (a *Aggregate) fence(env Env, s *Saga) {
 			switch {
 			case !t.InDoubt || a.skip == skipInDoubt:
 				t.finish(Abandoned, "saga was aborted")
-			case t.Rules.resolvable(Do):
+			case t.State == Parked && (t.Response.Kind == Unmatched || t.Response.Kind == Awaited):
+				// Only a new rule or a callback can tell more.
+			case t.resolvable():
 				t.State = Resolving
 				t.Due = max(t.Due, env.Now)
 			case t.State != Parked:

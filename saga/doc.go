@@ -52,8 +52,12 @@
 // that step. When the last such step succeeds, the saga publishes another SagaCompleted. Only a
 // saga reopened by Redo has an undo step without being compensated.
 //
+// A pending step is RESOLVING until a poll or Deliver reports its result, and parks at its deadline.
+// A step whose response matched no rule is PARKED until Reclassify applies a newer rule.
+//
 // During compensation, a do step that is PARKED and in doubt becomes ABANDONED with UndoByKey set,
-// provided that Rules.UndoByKey is true. It is then undone by key as if it had been the last step
+// provided that Rules.UndoByKey is true and the step is not pending.
+// It is then undone by key as if it had been the last step
 // to succeed.
 //
 // # Invariants
@@ -75,8 +79,7 @@
 //     a saga of its aggregate that does. It waits for a later saga only during compensation.
 //   - G10: NOT_SENT, MISCONFIGURED, RETRY and 5xx responses during an outage never count as
 //     attempts and never trigger compensation on their own. During a hold, rejections do not start
-//     compensation either. A rejection that the destination file does not declare counts only after
-//     that version of the file has succeeded.
+//     compensation either. Neither does a response that matches no rule.
 //
 // Every transition finishes by calling advance, which applies all automatic transitions.
 package saga

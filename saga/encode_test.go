@@ -20,8 +20,11 @@ func (w *world) encode(out []byte) []byte {
 	if w.b.resends+w.b.redos > 0 {
 		out = append(out, w.resends|w.redos<<4)
 	}
+	if w.b.unmatched > 0 {
+		out = w.encodeUnmatched(out)
+	}
 	for e := range w.b.plans {
-		out = append(out, w.reads(e)|w.msg[e]<<4|bit(w.compensated[e], 6)|bit(w.proven, 7))
+		out = append(out, w.reads(e)|w.msg[e]<<4|bit(w.compensated[e], 6))
 		for _, d := range w.b.plans[e] {
 			out = w.encodePart(out, e, d)
 		}
@@ -72,11 +75,14 @@ func (w *world) decode(in []byte) {
 	if w.b.resends+w.b.redos > 0 {
 		w.resends, w.redos, in = in[0]&15, in[0]>>4, in[1:]
 	}
+	if w.b.unmatched > 0 {
+		in = w.decodeUnmatched(in)
+	}
 	for e := range w.b.plans {
 		for d := range w.read[e] {
 			w.read[e][d] = in[0]>>d&1 != 0
 		}
-		w.msg[e], w.compensated[e], w.proven = in[0]>>4&3, in[0]>>6&1 != 0, in[0]>>7 != 0
+		w.msg[e], w.compensated[e] = in[0]>>4&3, in[0]>>6&1 != 0
 		in = in[1:]
 		for _, d := range w.b.plans[e] {
 			w.decodePart(in, e, d)
@@ -104,7 +110,7 @@ const (
 	flagClaimed   = 1
 	flagLookingUp = 1 << 1
 	flagParks     = 1 << 2
-	flagHeld      = 1 << 3
+	flagConflict  = 1 << 3
 	flagRedo      = 1 << 4
 )
 
@@ -151,11 +157,12 @@ func (w *world) encodeStep(out []byte, t *saga.Step) []byte {
 	if t.Outage {
 		bits |= flagOutage
 	}
-	flags := bit(t.Epoch > 0, 0) | bit(t.LookingUp, 1) | bit(t.ParkRejection, 2) | bit(t.Held, 3) | bit(t.Code == saga.ReasonUndoneByRedo, 4)
+	flags := bit(t.Epoch > 0, 0) | bit(t.LookingUp, 1) | bit(t.ParkRejection, 2) | bit(t.Conflict != 0, 3) |
+		bit(t.Code == saga.ReasonUndoneByRedo, 4)
 	if w.b.losses > 0 {
 		flags |= byte((t.Since+generation-1)/generation) << 5
 	}
-	return append(out, bits, flags, w.rank(t.Seq))
+	return append(out, bits, flags, w.rank(t.Seq)|byte(t.Response.Kind)<<5)
 }
 
 // generation is the distance between canonical values of Step.Since. Rounding up to a multiple of
@@ -228,8 +235,8 @@ func (w *world) decodeStep(in string, e, d int, dir saga.Direction) saga.Step {
 	t := saga.Step{
 		Dest: destNames[d], Dir: dir, State: saga.StepState(bits & 15), InDoubt: bits&flagInDoubt != 0,
 		Superseded: bits&flagSuperseded != 0, Outage: bits&flagOutage != 0,
-		LookingUp: in[1]&flagLookingUp != 0, ParkRejection: in[1]&flagParks != 0, Held: in[1]&flagHeld != 0,
-		Seq: int64(in[2]), SpecVersion: 1, Rules: &w.rules[d],
+		LookingUp: in[1]&flagLookingUp != 0, ParkRejection: in[1]&flagParks != 0, Conflict: saga.Conflict(in[1] & flagConflict / flagConflict),
+		Seq: int64(in[2] & 31), Response: saga.StoredResponse{Kind: saga.ResponseKind(in[2] >> 5)}, SpecVersion: 1, Rules: &w.rules[d],
 	}
 	if t.State == flagUndoByKey {
 		t.State, t.UndoByKey = saga.Abandoned, true

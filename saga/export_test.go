@@ -20,7 +20,10 @@ const (
 	SkipPauseTimeout     = skipPauseTimeout
 	SkipPivot            = skipPivot
 	SkipHold             = skipHold
-	SkipProof            = skipProof
+	SkipUnmatched        = skipUnmatched
+	SkipRepeat           = skipRepeat
+	SkipPending          = skipPending
+	SkipEarly            = skipEarly
 	SkipUndoByKey        = skipUndoByKey
 	SkipDoubt            = skipDoubt
 	SkipLoss             = skipLoss

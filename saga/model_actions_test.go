@@ -39,7 +39,7 @@ const (
 	actDelayedSuccess    // a delayed request is processed
 	actDelayedRejection  //
 	actDrop              // a delayed request is lost
-	actRetryHeld         // a held step is retried after its file succeeds
+	actUnmatched         // the worker records a response that matches no rule
 	actRetry             // an operator retries a parked step
 	actHappened          // an operator confirms that a step took effect
 	actNotHappened       // or that it did not
@@ -55,8 +55,9 @@ const (
 	actResume            // and resumes them
 	actBackup            // the store is backed up
 	actRestore           // the store is restored from backup and recovered
-	actProve             // the files succeed for an event outside the model
-	actCorrect           // a held step is retried with a fixed file and a new key
+	actReclassify        // an operator adds a rule for an unmatched response
+	actDeliver           // the API reports a result by callback
+	actContradict        // or reports the opposite of a final result
 	actResend            // an operator resends a possibly lost success
 	actRedo              // an operator undoes a step and reruns it with a new key
 )
@@ -67,11 +68,11 @@ var actionNames = [...]string{
 	"crash, request in flight", "crash before send", "shutdown before send", "shutdown after send", "API throttles", "no connection",
 	"misconfigured", "lease expires", "accepted", "lookup is inconclusive", "lookup finds nothing", "lookup finds nothing, unreliably",
 	"delayed request succeeds", "delayed request rejected", "delayed request lost",
-	"held step resumes", "operator retries", "operator confirms effect", "operator confirms no effect",
+	"no rule matches", "operator retries", "operator confirms effect", "operator confirms no effect",
 	"operator completes manually", "operator skips",
 	"operator compensates", "operator keeps", "too many sagas fail", "deadline passes", "time passes", "operator releases the hold",
 	"operator pauses", "operator resumes",
-	"backup", "restore, published:", "the files succeed", "the file is corrected",
+	"backup", "restore, published:", "reclassified", "callback", "contradicting callback",
 	"resent", "redone",
 }
 
@@ -89,7 +90,7 @@ func (m action) String() string {
 		what += " (healthy)"
 	}
 	switch m.kind {
-	case actCancel, actOverdue, actWait, actHold, actReleaseHold, actPause, actResume, actBackup, actProve:
+	case actCancel, actOverdue, actWait, actHold, actReleaseHold, actPause, actResume, actBackup:
 		return what
 	case actRestore:
 		return what + [...]string{" nothing", " successes", " everything"}[m.i]
@@ -179,9 +180,6 @@ func (w *world) actions(out []action) []action {
 	if w.onHold {
 		out = append(out, action{kind: actReleaseHold})
 	}
-	if b.unproven && !w.proven {
-		out = append(out, action{kind: actProve})
-	}
 	if b.pausable {
 		out = append(out, action{kind: w.pauseAction()})
 	}
@@ -268,12 +266,7 @@ func (w *world) stepActions(out []action, t *saga.Step, m action) []action {
 			add(actExpire, false)
 		}
 	}
-	if t.Held && w.proven {
-		add(actRetryHeld, false)
-	}
-	if t.Held && int(w.retries) < w.b.retries {
-		add(actCorrect, false)
-	}
+	out = w.resultActions(out, t, m)
 	if t.State == saga.Parked && int(w.retries) < w.b.retries {
 		add(actRetry, false)
 	}
@@ -316,6 +309,7 @@ func (w *world) stepActions(out []action, t *saga.Step, m action) []action {
 			if fault && !c[i].isLookup() {
 				add(actLoseResponse, false)
 			}
+			out = w.unmatchedActions(out, c[i], m)
 		}
 	}
 	if w.net[m.e][m.d][m.dir] > 0 {
@@ -379,8 +373,11 @@ func (w *world) lookupActions(out []action, m action) []action {
 			add(actReject)
 		}
 	default:
-		if !w.canDeliver(m) || w.b.mutation == saga.SkipConsistencyDelay {
-			add(actNotFound)
+		pending := w.step(int(m.e), int(m.d), int(m.dir)).Pending()
+		if pending && !w.canDeliver(m) {
+			add(actReject) // the accepted request has failed
+		} else if pending || !w.canDeliver(m) || w.b.mutation == saga.SkipConsistencyDelay {
+			add(actNotFound) // a search need not find pending work
 		}
 	}
 	if int(w.faults) < w.b.faults {
@@ -464,7 +461,7 @@ func (w *world) faultActions(out []action, m action, current bool) []action {
 		add(actCrashUnsent)
 		add(actReleaseUnsent)
 		add(actReleaseSent)
-		if w.rules[m.d].HasLookup(directions[m.dir]) {
+		if w.canAccept(m) {
 			add(actAccepted)
 		}
 	}

@@ -31,12 +31,13 @@ func (w *world) apply(m action) {
 		w.overdue = w.now >= deadline
 	case actRetry:
 		w.retries++
-	case actProve:
-		w.proven = true
-		return
-	case actCorrect:
+	case actReclassify:
 		w.retries++
-		w.newKey(int(e), int(m.d))
+		w.applyTransition(m, w.stored[e][m.d][m.dir])
+		return
+	case actDeliver, actContradict:
+		w.callback(m)
+		return
 	case actResend:
 		w.resends++
 		w.resend(m)
@@ -90,17 +91,6 @@ func (w *world) apply(m action) {
 		return
 	}
 	w.applyTransition(m, callNone)
-}
-
-// newKey makes the API treat the step's next request as new. Requests in flight under the old key
-// are still rejected.
-func (w *world) newKey(e, d int) {
-	w.effect[e][d], w.net[e][d][do] = unseen, 0
-	for i, c := range w.calls[e][d][do] {
-		if c.phase() == callInFlight {
-			w.calls[e][d][do][i] = callRejected | c&callStale
-		}
-	}
 }
 
 // resend simulates an operator resending a successful step. If m.i is 1, the destination has
@@ -224,10 +214,12 @@ func (w *world) endCall(m action) {
 		w.faults++
 		*net++
 		return
-	case actRecord:
-		if was.isLookup() && was.phase() == callRejected && w.b.unproven {
-			w.compensated[m.e] = true // lookup rejections are always declared
+	case actUnmatched:
+		w.unmatched++
+		if w.applyTransition(m, was) {
+			w.stored[m.e][m.d][m.dir] = was.phase()
 		}
+		return
 	case actAccepted, actTimeout, actReleaseSent:
 		w.faults++
 		*net++
@@ -241,7 +233,6 @@ func (w *world) endCall(m action) {
 		w.outages++
 	}
 	w.applyTransition(m, was)
-	w.proven = w.proven || m.dir == do && m.kind == actRecord && was.phase() == callSucceeded
 }
 
 // deliver delivers a request for the move's step to the API.

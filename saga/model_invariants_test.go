@@ -255,7 +255,10 @@ func (w *world) checkJournal() {
 		w.checkReleased(s, e)
 		look := s.PendingDecision != "" || s.OnHold && s.State == saga.Failing
 		for _, t := range s.Steps {
-			look = look || t.State == saga.Parked || t.State == saga.Expected && w.overdue
+			look = look || t.State == saga.Parked || t.State == saga.Expected && w.overdue || t.Conflict == saga.ConflictOpen
+			if t.Pending() && (!t.InDoubt || t.State != saga.Resolving && t.State != saga.Parked && !t.LookingUp) {
+				w.violate("G3: %s %s is pending and %s", undoUnit{e, destIndex(t.Dest)}, t.Dir, t.State)
+			}
 		}
 		if look != (s.Attention != "") {
 			w.violate("G9: e%d has attention %q", e+1, s.Attention)
@@ -317,8 +320,7 @@ func (w *world) checkScope(stands func(*saga.Saga) bool) {
 		case compensatedCreate && stands(s):
 			w.violate("e%d is %s, its create was compensated", eventIndex(s)+1, s.State)
 		case !compensatedCreate && (s.State.BeingCompensated() || s.State == saga.Compensated) &&
-			!w.cancels(s) && !w.compensated[eventIndex(s)] &&
-			(!w.rejected(s) || w.b.unproven && !w.proven):
+			!w.cancels(s) && !w.compensated[eventIndex(s)] && !w.rejected(s):
 			w.violate("e%d is %s for no reason", eventIndex(s)+1, s.State)
 		}
 		if s.Kind == saga.Create && s.CancelVersion <= 0 && (s.State.BeingCompensated() || s.State == saga.Compensated) {

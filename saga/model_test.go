@@ -83,8 +83,6 @@ func ignoreRejections(dest int) func(*bounds) {
 	return func(b *bounds) { b.rules[dest].IgnoreRejections = true }
 }
 
-func unproven(b *bounds) { b.unproven = true }
-
 // oneAttempt sets MaxAttempts to 1.
 func oneAttempt(b *bounds) {
 	b.each(func(r *saga.Rules) { r.MaxAttempts = 1 })
@@ -257,18 +255,45 @@ func TestG09_LateSteps(t *testing.T) {
 	})
 }
 
-// A rejection that may be due to a bad destination file triggers compensation only after that file
-// has succeeded.
-func TestRecord_HoldsRejectionOfUnprovenVersion(t *testing.T) {
+func single(b *bounds) { plans([]saga.Rules{after()}, []int{0})(b) }
+
+func chain(b *bounds) { plans([]saga.Rules{after(), after("A")}, []int{0, 1})(b) }
+
+func unmatched(n, retries int) func(*bounds) {
+	return func(b *bounds) { b.unmatched, b.retries = n, retries }
+}
+
+func asynchronous(how async) func(*bounds) { return func(b *bounds) { b.async = how } }
+
+// An unmatched response decides nothing until it is reclassified, and then decides no more than a
+// live response would.
+func TestG10_UnmatchedResponses(t *testing.T) {
 	t.Parallel()
 	checkAll(t, map[string]bounds{
-		"1 fault":                             orders(faults(1), unproven),
-		"1 fault, the file is corrected":      orders(faults(1), unproven, parks(0, 1)),
-		"1 fault, rejections not replayed":    orders(faults(1), unproven, idempotency(saga.Idempotent)),
-		"1 fault, rejections are ignored":     orders(faults(1), unproven, ignoreRejections(1)),
-		"2 faults, looked up":                 orders(faults(2), unproven, lookup, idempotency(saga.NotIdempotent)),
-		"three events, the first ones reject": orders(unproven, plans([]saga.Rules{after(), after("A")}, []int{0, 1}, []int{0}, []int{0})),
+		"two events":               orders(unmatched(1, 1)),
+		"1 fault":                  orders(chain, faults(1), unmatched(2, 2)),
+		"1 fault, rejects resends": orders(chain, faults(1), unmatched(2, 2), idempotency(saga.Idempotent)),
+		"1 fault, not idempotent":  orders(chain, faults(1), unmatched(1, 1), idempotency(saga.NotIdempotent), resolutions(1)),
+		"2 faults, lookups":        orders(single, faults(2), unmatched(2, 2), idempotency(saga.Idempotent), lookup, undoLookup),
+		"1 fault, undone by key":   orders(chain, faults(1), unmatched(1, 1), idempotency(saga.NotIdempotent), undoByKey),
 	})
+}
+
+// A saga with a pending request is neither completed nor compensated, whether the result is polled
+// or delivered.
+func TestG09_PendingResults(t *testing.T) {
+	t.Parallel()
+	runs := map[string]bounds{}
+	for name, how := range map[string]async{"polls": polls, "callbacks": callbacks, "both": polls | callbacks} {
+		by := asynchronous(how)
+		runs[name+", two events"] = orders(by, faults(1))
+		runs[name+", rejects resends, retry"] = orders(by, single, faults(3), idempotency(saga.Idempotent), parks(0, 1))
+		runs[name+", not idempotent, 1 resolution"] = orders(by, chain, faults(2), idempotency(saga.NotIdempotent), resolutions(1))
+		runs[name+", lookups, deadline"] = orders(by, single, faults(2), lookup, undoLookup, maxElapsedExpires, parks(0, 1))
+		runs[name+", undone by key"] = orders(by, single, faults(2), idempotency(saga.NotIdempotent), undoByKey, maxElapsedExpires)
+		runs[name+", data loss"] = orders(by, single, faults(1), loss, idempotency(saga.NotIdempotent), parks(0, 1))
+	}
+	checkAll(t, runs)
 }
 
 // Only an operator can compensate a saga past its pivot.
@@ -429,7 +454,10 @@ func TestModel_DetectsMutations(t *testing.T) {
 		"skipConfirm":          {saga.SkipConfirm, orders(faults(2), idempotency(saga.Idempotent))},
 		"skipPauseTimeout":     {saga.SkipPauseTimeout, orders(faults(1), maxElapsedExpires, pausable)},
 		"skipPivot":            {saga.SkipPivot, orders(pivot(0))},
-		"skipProof":            {saga.SkipProof, orders(unproven)},
+		"skipUnmatched":        {saga.SkipUnmatched, orders(unmatched(1, 0))},
+		"skipRepeat":           {saga.SkipRepeat, orders(single, faults(1), unmatched(1, 1), idempotency(saga.Idempotent))},
+		"skipPending":          {saga.SkipPending, orders(single, faults(1), asynchronous(polls))},
+		"skipEarly":            {saga.SkipEarly, orders(single, faults(2), asynchronous(callbacks), idempotency(saga.Idempotent), parks(0, 1))},
 		"skipHold":             {saga.SkipHold, orders(hold)},
 		"skipDoubt":            {saga.SkipDoubt, orders(loss, plans([]saga.Rules{after()}, []int{0}), idempotency(saga.NotIdempotent))},
 		"skipUndoByKey":        {saga.SkipUndoByKey, orders(faults(1), undoByKey, idempotency(saga.NotIdempotent))},

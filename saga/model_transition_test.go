@@ -27,8 +27,11 @@ func (w *world) transition(m action, finished call) bool {
 	case actRedo:
 		p := saga.Planned{Dest: dest, SpecVersion: 1, Rules: &w.rules[m.d]}
 		return w.applied(a.Redo(env, id, p), saga.ErrNotSucceeded, saga.ErrNoUndo, saga.ErrHasDependents)
-	case actRetryHeld, actCorrect:
-		return w.applied(a.Retry(env, id, dest, dir))
+	case actReclassify:
+		epoch := w.step(int(m.e), int(m.d), int(m.dir)).Response.Epoch
+		return w.applied(a.Reclassify(env, id, dest, dir, epoch, w.result(m, finished)))
+	case actDeliver, actContradict:
+		return w.applied(w.deliverResult(m, finished), saga.ErrTooEarly)
 	case actHappened:
 		return w.applied(a.ResolveHappened(env, id, dest, dir, w.undoMode(int(m.e), int(m.d))))
 	case actNotHappened:
@@ -91,9 +94,9 @@ func (w *world) epoch(m action, c call) int64 {
 // result returns the Result that a worker would report for the finished call.
 func (w *world) result(m action, finished call) saga.Result {
 	switch m.kind {
-	case actRecord:
+	case actRecord, actReclassify, actDeliver, actContradict:
 		if finished.phase() == callRejected {
-			return saga.Result{Outcome: saga.OutcomeRejected, Reason: "no", Undeclared: w.b.unproven && !finished.isLookup()}
+			return saga.Result{Outcome: saga.OutcomeRejected, Reason: "no"}
 		}
 		r := saga.Result{Outcome: saga.OutcomeSucceeded}
 		if m.dir == do {
@@ -101,7 +104,9 @@ func (w *world) result(m action, finished call) saga.Result {
 		}
 		return r
 	case actAccepted:
-		return saga.Result{Outcome: saga.OutcomePending, Reason: "status 202"}
+		return saga.Result{Outcome: saga.OutcomePending, Reason: "status 202", Callback: w.b.async == callbacks}
+	case actUnmatched:
+		return saga.Result{Outcome: saga.OutcomeUnmatched, Reason: "no rule matches", InDoubt: m.healthy}
 	case actInconclusive:
 		return saga.Result{Outcome: saga.OutcomeUnknown, Reason: "the lookup failed"}
 	case actUnproven:

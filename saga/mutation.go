@@ -20,7 +20,10 @@ const (
 	skipPauseTimeout              // a step in doubt at a paused destination waits forever
 	skipPivot                     // a saga past its pivot is compensated like any other
 	skipHold                      // compensation ignores holds
-	skipProof                     // a rejection is trusted under an unproven version
+	skipUnmatched                 // an unmatched response is a rejection
+	skipRepeat                    // a reclassified rejection is trusted despite an in-doubt attempt
+	skipPending                   // "not found" is trusted for a pending step
+	skipEarly                     // a result is delivered while a request is in flight
 	skipDoubt                     // a lost step record is treated as no effect
 	skipLoss                      // a possibly lost success is treated as no effect
 	skipUndoByKey                 // a step to be undone by key is treated as no effect

@@ -39,7 +39,7 @@ func (a *Aggregate) Retry(env Env, id ID, dest string, dir Direction) error {
 		return ErrNotParked
 	case t.Superseded, dir == Do && !s.State.BeingCompensated() && a.claimedAfter(s, t) != nil:
 		return ErrSuperseded
-	case t.InDoubt && !t.Rules.resolvable(dir), t.keyExpired(env) && !t.Rules.HasLookup(dir):
+	case t.InDoubt && !t.resolvable(), t.keyExpired(env) && !t.Pending() && !t.Rules.HasLookup(dir):
 		return ErrUnresolved
 	case dir == Undo && s.Step(dest, Do).UndoMode.parkReason() != "":
 		return ErrNoUndo
@@ -48,6 +48,7 @@ func (a *Aggregate) Retry(env Env, id ID, dest string, dir Direction) error {
 	if dir == Do && s.State.BeingCompensated() || t.InDoubt && t.Rules.HasLookup(dir) {
 		t.State = Resolving
 	}
+	t.awaitResult(env)
 	a.advance(env)
 	return nil
 }
@@ -65,7 +66,7 @@ func (a *Aggregate) RetryAndPark(env Env, id ID, dest string, dir Direction) err
 // restart returns the step to WAITING and resets its attempt count and retry timeout.
 func (t *Step) restart(env Env) {
 	t.State = Waiting
-	t.Attempt, t.FirstAttempt, t.Outage, t.Held, t.Due = 0, 0, false, false, env.Now
+	t.Attempt, t.FirstAttempt, t.Outage, t.Due = 0, 0, false, env.Now
 	t.setReason("")
 }
 
@@ -117,7 +118,7 @@ func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Directio
 	case !t.InDoubt:
 		return ErrNotInDoubt
 	}
-	t.InDoubt = false
+	t.InDoubt, t.Response = false, StoredResponse{}
 	switch {
 	case dir == Do && s.State.BeingCompensated():
 		t.finish(Abandoned, "an operator confirmed that it had no effect")

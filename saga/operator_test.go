@@ -50,7 +50,7 @@ func TestRetry(t *testing.T) {
 			change: func(t *saga.Step) { t.InDoubt, t.Rules = true, notIdempotent }, err: saga.ErrUnresolved, want: saga.Parked},
 		"undo in doubt, not idempotent": {state: saga.Compensating, dir: saga.Undo,
 			change: func(t *saga.Step) { t.InDoubt, t.Rules = true, notIdempotent }, err: saga.ErrUnresolved, want: saga.Parked},
-		"held step": {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) { t.Held = true }, want: saga.Ready},
+		"unmatched response": {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) { t.Response.Kind = saga.Unmatched }, want: saga.Ready},
 		"idempotency key expired": {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) {
 			t.InDoubt, t.FirstSent = true, early
 			t.Rules = &saga.Rules{Idempotency: saga.SameResponse, Window: time.Microsecond}
@@ -82,7 +82,7 @@ func TestRetry(t *testing.T) {
 			} else {
 				require.Zero(t, step.FirstAttempt, "the retry timeout is reset")
 			}
-			require.False(t, step.Outage || step.Held)
+			require.False(t, step.Outage)
 			require.Equal(t, int64(5), step.Epoch, "the epoch still fences the earlier attempts")
 			require.Equal(t, overdue, step.Due)
 		})

@@ -69,7 +69,7 @@ func drawWorld(t *rapid.T) bounds {
 	}
 	b.cancel = rapid.SampledFrom([]int64{0, 15, 25, 99, 99}).Draw(t, "cancel")
 	b.repartitioned, b.messages = coin("grown"), coin("messages")
-	b.unproven = rapid.IntRange(0, 3).Draw(t, "unproven") == 0
+	b.unmatched, b.async = rapid.IntRange(0, 2).Draw(t, "unmatched"), async(rapid.IntRange(0, 3).Draw(t, "async"))
 	b.responses = responses(rapid.IntRange(0, 1).Draw(t, "answers"))
 	return b
 }

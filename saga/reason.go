@@ -17,6 +17,8 @@ const (
 	ReasonEventTooLarge ReasonCode = "event_too_large"
 	// ReasonUnauthorized means that the destination responded with status 401 or 403.
 	ReasonUnauthorized ReasonCode = "unauthorized"
+	// ReasonUnmatched means that the destination's response matched no result rule.
+	ReasonUnmatched ReasonCode = "unmatched"
 	// ReasonHTTPStatus covers all other complete but unsuccessful HTTP responses.
 	ReasonHTTPStatus ReasonCode = "http_status"
 	// ReasonInvalidEnv means that an environment variable is unset or invalid. CodeArg is its name.

@@ -14,7 +14,7 @@ func TestRecord_CodeFollowsReason(t *testing.T) {
 	t.Parallel()
 	for outcome, kept := range map[saga.Outcome]bool{
 		saga.OutcomeRetry: true, saga.OutcomeNotSent: true, saga.OutcomeUnknown: true, saga.OutcomeMisconfigured: true, saga.OutcomeParked: true,
-		saga.OutcomeSucceeded: false, saga.OutcomeSkipped: false, saga.OutcomeRejected: false, saga.OutcomePending: false,
+		saga.OutcomeSucceeded: false, saga.OutcomeSkipped: false, saga.OutcomeRejected: false, saga.OutcomePending: true,
 	} {
 		a, s, env := done(t, saga.Rules{Idempotency: saga.SameResponse, IgnoreRejections: true})
 		require.NoError(t, a.Resend(env, s.ID, "A", saga.Do))
@@ -37,10 +37,10 @@ func TestRestore_ReplacesReasonOfParkedStep(t *testing.T) {
 	t.Parallel()
 	a, s, env := done(t, saga.Rules{Idempotency: saga.NotIdempotent})
 	step := s.Step("A", saga.Do)
-	s.State, step.State, step.Seq, step.Held, step.Reason = saga.Running, saga.Parked, 0, true, "rejected: status 400"
+	s.State, step.State, step.Seq, step.Response.Kind, step.Reason = saga.Running, saga.Parked, 0, saga.Unmatched, "status 400"
 	a.Restore(env, saga.PublishedHistory{From: env.Now, Until: env.Now})
 	require.Equal(t, saga.Parked, step.State)
 	require.Contains(t, step.Reason, "in doubt")
 	require.Contains(t, s.Attention, "in doubt")
-	require.False(t, step.Held, "correcting the destination file must not resend it")
+	require.Equal(t, saga.UnmatchedRepeat, step.Response.Kind, "reclassifying it as a rejection must not clear the doubt")
 }

@@ -1,6 +1,7 @@
 package saga
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 )
@@ -20,10 +21,11 @@ const (
 	OutcomeParked                // not sent because rendering failed
 	OutcomePending               // accepted but not yet finished
 	OutcomeNotFound              // a lookup found nothing
+	OutcomeUnmatched             // the response matched no rule; no effect unless Result.InDoubt
 )
 
 var outcomeNames = [...]string{
-	"", "SUCCEEDED", "SKIPPED", "REJECTED", "RETRY", "NOT_SENT", "UNKNOWN", "MISCONFIGURED", "PARKED", "PENDING", "NOT_FOUND",
+	"", "SUCCEEDED", "SKIPPED", "REJECTED", "RETRY", "NOT_SENT", "UNKNOWN", "MISCONFIGURED", "PARKED", "PENDING", "NOT_FOUND", "UNMATCHED",
 }
 
 func (c Outcome) String() string { return name(outcomeNames[:], int(c)) }
@@ -45,13 +47,15 @@ type Result struct {
 	// Outage indicates that the destination's circuit breaker is open, so the attempt was a probe
 	// and is not counted.
 	Outage bool
-	// InDoubt indicates that a misconfigured request may still have taken effect, and is treated as
-	// an outage with an unknown outcome. For a lookup, it indicates that a "not found" or a
-	// rejection is not yet definitive.
+	// InDoubt indicates that a misconfigured or unmatched request may still have taken effect. The
+	// former is treated as an outage with an unknown outcome. For a lookup, it indicates that a "not
+	// found" or a rejection is not yet definitive.
 	InDoubt bool
-	// Undeclared marks a rejection that the destination file does not declare and may have caused.
-	// It counts only after that version of the file has succeeded. See Step.Held.
-	Undeclared bool
+	// Unmatched indicates that Outcome is the default for a response that matched no rule, so that
+	// the response can be reclassified later.
+	Unmatched bool
+	// Callback indicates that the result of a pending request cannot be polled. See [Aggregate.Deliver].
+	Callback bool
 }
 
 // Record applies the result of the attempt with the given epoch. If the epoch is stale, it changes
@@ -66,19 +70,26 @@ func (a *Aggregate) Record(env Env, id ID, dest string, dir Direction, epoch int
 	if !current && (r.Outcome != OutcomeSucceeded || epoch < t.Since) {
 		return ErrFenced
 	}
-	if r.InDoubt && r.Outcome == OutcomeMisconfigured {
-		r.Outcome, r.Outage = OutcomeUnknown, true
-	}
-	switch {
-	case r.Outcome == OutcomeSucceeded:
-		a.succeed(s, t, r)
-	case t.LookingUp:
+	if t.LookingUp && r.Outcome != OutcomeSucceeded {
 		a.handleLookupResult(env, s, t, r)
-	default:
-		a.handleCallFailure(env, s, t, r)
+	} else {
+		a.applyResponse(env, s, t, epoch, r)
 	}
 	a.advance(env)
 	return nil
+}
+
+// applyResponse applies the result of the request that was sent at epoch.
+func (a *Aggregate) applyResponse(env Env, s *Saga, t *Step, epoch int64, r Result) {
+	if r.Outcome == OutcomeSucceeded {
+		a.succeed(s, t, r)
+		return
+	}
+	if r.InDoubt && r.Outcome == OutcomeMisconfigured {
+		r.Outcome, r.Outage = OutcomeUnknown, true
+	}
+	t.keepResponse(epoch, r)
+	a.handleCallFailure(env, s, t, r)
 }
 
 // succeed marks a step SUCCEEDED, overriding any other terminal state. If the saga is already
@@ -112,7 +123,7 @@ func (a *Aggregate) succeed(s *Saga, t *Step, r Result) {
 func (t *Step) finish(st StepState, outcome string) {
 	t.State, t.Resolution = st, outcome
 	t.setReason("")
-	t.InDoubt, t.Outage, t.Superseded, t.ParkRejection, t.Held = false, false, false, false, false
+	t.InDoubt, t.Outage, t.Superseded, t.ParkRejection, t.Response = false, false, false, false, StoredResponse{}
 	t.Worker, t.Lease, t.Due, t.ExpectBy, t.LookingUp = "", 0, 0, 0, false
 }
 
@@ -121,7 +132,7 @@ func (t *Step) finish(st StepState, outcome string) {
 func (a *Aggregate) handleCallFailure(env Env, s *Saga, t *Step, r Result) {
 	t.release()
 	t.setReasonFrom(r)
-	if (r.Outcome == OutcomeUnknown || r.Outcome == OutcomePending) && a.skip != skipInDoubt {
+	if (r.Outcome == OutcomeUnknown || r.Outcome == OutcomePending || r.Outcome == OutcomeUnmatched && r.InDoubt) && a.skip != skipInDoubt {
 		t.InDoubt = true
 	}
 	switch r.Outcome {
@@ -132,18 +143,20 @@ func (a *Aggregate) handleCallFailure(env Env, s *Saga, t *Step, r Result) {
 		t.Attempt--
 		a.handleNotProcessed(env, s, t, r)
 	case OutcomePending:
-		a.handlePending(env, t, r)
+		t.handlePending(env, r)
+	case OutcomeUnmatched:
+		a.handleUnmatched(env, s, t, r)
 	case OutcomeUnknown:
 		a.handleUnknown(env, s, t, r)
 	default:
 		switch {
-		case t.Dir == Undo && a.handleRejectedResend(env, t, r):
+		case r.Outcome == OutcomeSkipped && t.Dir == Do:
+			t.finish(Skipped, "skipped: "+r.Reason)
+		case a.handleRejectedResend(env, t, r):
 		case t.Dir == Undo:
 			t.park("undo rejected: " + r.Reason)
-		case r.Outcome == OutcomeSkipped:
-			t.finish(Skipped, "skipped: "+r.Reason)
 		default:
-			a.handleRejection(env, s, t, r)
+			a.reject(env, s, t, r.Outcome, r.Reason)
 		}
 	}
 }
@@ -151,23 +164,15 @@ func (a *Aggregate) handleCallFailure(env Env, s *Saga, t *Step, r Result) {
 // release removes the claim from the step.
 func (t *Step) release() { t.Worker, t.Lease, t.Outage, t.LookingUp = "", 0, false, false }
 
-// handlePending schedules polling for a step that the destination has accepted but not yet
-// finished.
-func (a *Aggregate) handlePending(env Env, t *Step, r Result) {
-	switch {
-	case t.maxElapsedExceeded(env):
-		t.park("retry.max_elapsed exceeded: " + r.Reason)
-	case t.Rules.HasLookup(t.Dir):
-		t.resolve(env, r)
-	default:
-		t.park("in doubt, and no lookup is configured: " + r.Reason)
-	}
-}
-
-// resolve schedules an attempt to determine whether the step took effect.
+// resolve schedules an attempt to determine whether the step took effect. A step that awaits a
+// callback is due only at its deadline.
 func (t *Step) resolve(env Env, r Result) {
 	t.State = Resolving
 	t.Due = t.nextAttemptAt(env, r.RetryAfter)
+	if t.Response.Kind == Awaited {
+		t.FirstAttempt = cmp.Or(t.FirstAttempt, env.Now)
+		t.Due = t.FirstAttempt.Add(t.timeout())
+	}
 }
 
 // handleLookupResult handles a lookup that did not report success. Only a definitive result clears
@@ -177,13 +182,21 @@ func (a *Aggregate) handleLookupResult(env Env, s *Saga, t *Step, r Result) {
 	t.release()
 	t.setReasonFrom(r)
 	consistent := env.Now >= t.consistentAt() || a.skip == skipConsistencyDelay
+	if r.Outcome == OutcomePending && !t.Pending() {
+		t.keepResponse(t.Epoch, r)
+	}
 	switch {
-	case r.Outcome == OutcomeRejected && (consistent && !r.InDoubt || t.Rules.Idempotency == SameResponse):
-		a.handleLookupRejection(env, s, t, r)
+	case r.Outcome == OutcomeRejected && a.trustsRejection(env, s, t) && (!r.InDoubt || t.Rules.Idempotency == SameResponse):
+		a.handleReportedRejection(env, s, t, r)
+	case r.Outcome == OutcomeParked:
+		t.park("in doubt, and the result cannot be queried: " + r.Reason)
+	case t.Pending() && r.Outcome == OutcomeRejected && s.mayHaveResent(t):
+		t.Response = StoredResponse{}
+		a.handleRejectedResend(env, t, r)
+	case t.Pending() && a.skip != skipPending:
+		t.handlePending(env, r)
 	case r.Outcome == OutcomeNotFound && consistent && !r.InDoubt:
 		a.handleNotFound(env, s, t)
-	case r.Outcome == OutcomeParked:
-		t.park("in doubt, and the lookup cannot be sent: " + r.Reason)
 	case t.maxElapsedExceeded(env):
 		t.park("in doubt, and the lookup is inconclusive: " + r.Reason)
 	case r.Outcome == OutcomeNotFound && r.InDoubt && t.Rules.canResend(t.Dir) && (t.Dir == Undo || !s.State.BeingCompensated()):
@@ -199,8 +212,25 @@ func (a *Aggregate) handleLookupResult(env Env, s *Saga, t *Step, r Result) {
 // consistentAt returns the time after which no attempt of the step can take effect.
 func (t *Step) consistentAt() Instant { return t.SentUntil.Add(t.Rules.ConsistencyDelayFor(t.Dir)) }
 
-// handleLookupRejection handles a definitive rejection reported by a lookup.
-func (a *Aggregate) handleLookupRejection(env Env, s *Saga, t *Step, r Result) {
+// trustsRejection reports whether a rejection that a lookup, poll or callback reports is definitive,
+// because no other attempt of the step can take effect.
+func (a *Aggregate) trustsRejection(env Env, s *Saga, t *Step) bool {
+	switch {
+	case t.Rules.Idempotency == SameResponse:
+		return true
+	case t.Pending():
+		return !s.mayHaveResent(t)
+	}
+	return env.Now >= t.consistentAt() || a.skip == skipConsistencyDelay
+}
+
+// mayHaveResent reports whether the step's response predates a period of lost data, in which an
+// operator may have retried it.
+func (s *Saga) mayHaveResent(t *Step) bool { return s.LostUntil != 0 && t.SentUntil <= s.LostUntil }
+
+// handleReportedRejection handles a definitive rejection reported by a lookup, poll or callback.
+func (a *Aggregate) handleReportedRejection(env Env, s *Saga, t *Step, r Result) {
+	t.Response = StoredResponse{}
 	if t.Dir == Undo {
 		t.InDoubt = false
 		t.park("undo rejected: " + r.Reason)
@@ -211,7 +241,7 @@ func (a *Aggregate) handleLookupRejection(env Env, s *Saga, t *Step, r Result) {
 
 // handleNotFound retries or gives up on a step that is known not to have taken effect.
 func (a *Aggregate) handleNotFound(env Env, s *Saga, t *Step) {
-	t.InDoubt = false
+	t.InDoubt, t.Response = false, StoredResponse{}
 	switch {
 	case t.Dir == Do && s.State.BeingCompensated():
 		t.finish(Abandoned, "not found at the destination")
@@ -220,12 +250,7 @@ func (a *Aggregate) handleNotFound(env Env, s *Saga, t *Step) {
 	case t.Dir == Undo:
 		t.park(fmt.Sprintf("undo retries exhausted after %d attempts: not found at the destination", t.Attempt))
 	default:
-		reason := fmt.Sprintf("retries exhausted after %d attempts: not found at the destination", t.Attempt)
-		if a.isUnprovenVersion(env, s, t) {
-			t.hold(reason, "")
-			return
-		}
-		a.reject(env, s, t, OutcomeRetry, reason)
+		a.reject(env, s, t, OutcomeRetry, fmt.Sprintf("retries exhausted after %d attempts: not found at the destination", t.Attempt))
 	}
 }
 
@@ -238,30 +263,6 @@ func (a *Aggregate) parkOrAbandon(s *Saga, t *Step, r Result) {
 	}
 	t.park(r.Reason)
 	t.setReasonFrom(r)
-}
-
-// handleRejection handles a rejected do attempt.
-func (a *Aggregate) handleRejection(env Env, s *Saga, t *Step, r Result) {
-	switch {
-	case a.handleRejectedResend(env, t, r):
-	case r.Undeclared && a.isUnprovenVersion(env, s, t):
-		t.hold("rejected: "+r.Reason, "; if the rejection is expected, declare it under `classify`")
-	default:
-		a.reject(env, s, t, r.Outcome, r.Reason)
-	}
-}
-
-// isUnprovenVersion reports whether the step's version of the destination file has never succeeded.
-// If so, the file may be causing the failure, which must not trigger compensation.
-func (a *Aggregate) isUnprovenVersion(env Env, s *Saga, t *Step) bool {
-	return s.isForward() && !env.proven(t) && a.skip != skipProof
-}
-
-// hold parks a step until its destination file succeeds for another saga or is corrected.
-func (t *Step) hold(reason, hint string) {
-	t.InDoubt, t.Held = false, true
-	t.park(fmt.Sprintf("%s; version %d of the destination file has never succeeded and may be wrong. Fix the file to resend the request%s",
-		reason, t.SpecVersion, hint))
 }
 
 // handleRejectedResend handles a rejection that leaves an earlier attempt in doubt, and reports
@@ -355,9 +356,9 @@ func (a *Aggregate) scheduleRetry(env Env, s *Saga, t *Step, wait time.Duration)
 	t.Due = t.nextAttemptAt(env, wait)
 }
 
-// maxElapsedExceeded reports whether Rules.MaxElapsed has elapsed since the first attempt.
+// maxElapsedExceeded reports whether the step's timeout has elapsed since the first attempt.
 func (t *Step) maxElapsedExceeded(env Env) bool {
-	return t.Rules.MaxElapsed > 0 && t.FirstAttempt != 0 && env.Now > t.FirstAttempt.Add(t.Rules.MaxElapsed)
+	return t.timeout() > 0 && t.FirstAttempt != 0 && env.Now > t.FirstAttempt.Add(t.timeout())
 }
 
 // nextAttemptAt returns when the step is next due. The backoff doubles with every attempt, counted

@@ -276,9 +276,11 @@ func (s *Saga) markInDoubt(env Env, history PublishedHistory) {
 		switch {
 		case t.State == Parked && !t.Rules.resolvable(t.Dir) && !wasInDoubt:
 			// The old reason implies that the step had no effect and can be retried.
-			t.Held = false
 			t.park(reasonHistoryLost)
 		case t.State == Expected || t.State == Resolving || t.State == Parked:
+		case t.Pending():
+			t.release()
+			t.awaitResult(env)
 		case t.Dir == Undo || !s.State.BeingCompensated():
 			t.release()
 			t.State, t.Due = Waiting, 0
@@ -295,6 +297,9 @@ func (s *Saga) markInDoubt(env Env, history PublishedHistory) {
 // markInDoubt records that the step may have been sent in the lost period.
 func (t *Step) markInDoubt(from, until Instant) {
 	t.InDoubt = true
+	if t.Response.Kind == Unmatched {
+		t.Response.Kind = UnmatchedRepeat
+	}
 	t.SentUntil = max(t.SentUntil, until)
 	if t.FirstSent == 0 || t.FirstSent > from {
 		t.FirstSent = from

@@ -23,15 +23,17 @@ type attemptResult struct {
 	exhausted bool // the last allowed attempt
 	healthy   bool // other sagas succeed
 	waited    bool // Rules.MaxElapsed has elapsed
-	// unproven marks an undeclared rejection under a file that has never succeeded.
-	unproven bool
+	inDoubt   bool // the result's own InDoubt
 }
 
 var attemptResults = []attemptResult{
 	{name: "SUCCEEDED", outcome: saga.OutcomeSucceeded},
 	{name: "SKIPPED", outcome: saga.OutcomeSkipped},
 	{name: "REJECTED", outcome: saga.OutcomeRejected},
-	{name: "REJECTED, unproven version", outcome: saga.OutcomeRejected, unproven: true},
+	{name: "UNMATCHED 2xx", outcome: saga.OutcomeUnmatched, inDoubt: true},
+	{name: "UNMATCHED 4xx", outcome: saga.OutcomeUnmatched},
+	{name: "PENDING", outcome: saga.OutcomePending},
+	{name: "PENDING, deadline passed", outcome: saga.OutcomePending, waited: true},
 	{name: "RETRY", outcome: saga.OutcomeRetry},
 	{name: "RETRY, exhausted, healthy", outcome: saga.OutcomeRetry, exhausted: true, healthy: true},
 	{name: "RETRY, max_elapsed exceeded", outcome: saga.OutcomeRetry, waited: true},
@@ -82,7 +84,7 @@ func finishAttempt(t *testing.T, state saga.State, dir saga.Direction, r saga.Ru
 		attempts = r.Attempts(dir)
 	}
 	a, step := attempt(state, dir, &r, inDoubt, attempts)
-	env := saga.Env{Now: early, Proven: func(string, int) bool { return !end.unproven }}
+	env := saga.Env{Now: early}
 	if end.waited {
 		env.Now = early.Add(r.MaxElapsed) + 1
 	}
@@ -90,7 +92,7 @@ func finishAttempt(t *testing.T, state saga.State, dir saga.Direction, r saga.Ru
 	switch {
 	case end.outcome != 0:
 		err = a.Record(env, eventID(0), "A", dir,
-			5, saga.Result{Outcome: end.outcome, Reason: "why", Healthy: end.healthy, UndoMode: saga.UndoPinned, Undeclared: end.unproven})
+			5, saga.Result{Outcome: end.outcome, Reason: "why", Healthy: end.healthy, UndoMode: saga.UndoPinned, InDoubt: end.inDoubt})
 	case end.name == "lease expired":
 		err = a.Expire(env, eventID(0), "A", dir)
 	default:
@@ -107,8 +109,8 @@ func finishAttempt(t *testing.T, state saga.State, dir saga.Direction, r saga.Ru
 	if step.Outage {
 		out += " outage"
 	}
-	if step.Held {
-		out += " held"
+	if kind := step.Response.Kind; kind != 0 {
+		out += " " + kind.String()
 	}
 	if now := a.Sagas[0].State; now != state {
 		out += " → " + now.String()
@@ -117,8 +119,8 @@ func finishAttempt(t *testing.T, state saga.State, dir saga.Direction, r saga.Ru
 }
 
 // TestTransitions compares the effect of every attempt outcome with the golden tables. There,
-// `uncounted` means that the attempt was not counted, `outage` that it was inconclusive, `held`
-// that the file may be wrong, and an arrow that the saga changed state.
+// `uncounted` means that the attempt was not counted, `outage` that it was inconclusive, and an
+// arrow that the saga changed state.
 func TestTransitions(t *testing.T) {
 	t.Parallel()
 	columns := []struct {

@@ -81,8 +81,10 @@ type bounds struct {
 	// keysExpire lets all idempotency keys expire at any time, after which every request takes
 	// effect.
 	keysExpire bool
-	// unproven models destination files that declare no rejections and have never succeeded.
-	unproven bool
+	// unmatched limits the responses that match no rule. Reclassifying one counts as a retry.
+	unmatched int
+	// async lets the API accept requests and finish them later, which counts as a fault.
+	async async
 	// resends limits the successful steps that an operator resends after possible data loss at the
 	// destination. redos limits those that are undone and rerun with a new request.
 	resends, redos int
@@ -94,6 +96,14 @@ type bounds struct {
 	// mutation is the rule to disable.
 	mutation saga.Mutation
 }
+
+// async is how Ebb learns the result of a pending request. Lookups can always be used to poll.
+type async uint8
+
+const (
+	polls async = 1 << iota
+	callbacks
+)
 
 // responses is the set of responses that the API may return.
 type responses uint8
@@ -154,21 +164,21 @@ type environment struct {
 	// exemptions records, for each undo still in flight, the units that were blocked or not being
 	// compensated when it was claimed (bit e*maxDests+d).
 	exemptions [maxEvents][maxDests]uint16
-	// skipped marks steps skipped by an operator. reversed marks sagas compensated by an operator or
-	// by a rejection found in a lookup.
+	// skipped marks steps skipped by an operator. compensated marks sagas compensated by an operator.
 	skipped     [maxEvents][maxDests][2]bool
 	compensated [maxEvents]bool
 
+	// stored is what each step's latest unmatched response meant: callSucceeded or callRejected.
+	stored [maxEvents][maxDests][2]call
 	// backup is the ID of the backed-up store. loss records whether a backup exists or has been
 	// restored.
 	backup uint32
 	loss   uint8
 
 	canceled, overdue, onHold, paused bool
-	proven                            bool // a call has succeeded, possibly outside the model
 	now                               saga.Instant
 	// Budgets consumed so far.
-	faults, parks, retries, throttles, outages, waits, resolutions, compensations, putOnHold, resends, redos uint8
+	faults, parks, retries, throttles, outages, waits, resolutions, compensations, putOnHold, resends, redos, unmatched uint8
 }
 
 // States of a do key at the API.
@@ -254,8 +264,7 @@ func newWorld(b *bounds) *world {
 }
 
 func (w *world) env() saga.Env {
-	return saga.Env{Now: w.now, OnHold: func(string) bool { return w.onHold }, Paused: func(string) bool { return w.paused },
-		Proven: func(string, int) bool { return w.proven }}
+	return saga.Env{Now: w.now, OnHold: func(string) bool { return w.onHold }, Paused: func(string) bool { return w.paused }}
 }
 
 // past reports whether a pivot of the saga has succeeded.

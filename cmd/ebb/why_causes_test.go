@@ -274,9 +274,8 @@ func TestWhy_Causes(t *testing.T) {
 		},
 			want: "is waiting: %s requires operator action: retry.max_elapsed exceeded", next: "ebb retry %s"},
 		{name: "file", plant: func(c *whyFixture, name string) {
-			c.call(name, saga.Do, saga.Result{Outcome: saga.OutcomeRejected, Reason: "status 400", Undeclared: true})
-		}, want: "is waiting: %s requires operator action: rejected: status 400; version 1 of the destination file has never succeeded",
-			next: "ebb config apply DIR # after fixing the file"},
+			c.call(name, saga.Do, saga.Result{Outcome: saga.OutcomeUnmatched, Reason: "status 400: no rule matches", Code: saga.ReasonUnmatched})
+		}, want: "is waiting: %s requires operator action: status 400: no rule matches", next: "ebb retry %s"},
 		{name: "late", plant: func(c *whyFixture, name string) {
 			c.exec("UPDATE ebb.steps SET state = 'PARKED', superseded = true, reason = 'superseded: "+
 				"a later event for the aggregate was sent first' WHERE saga_id = $1", [16]byte(c.id(name)))

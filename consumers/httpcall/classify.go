@@ -151,7 +151,7 @@ func classifyByStatus(a Attempt, x Exchange) saga.Result {
 	case 402, 409: // understood, but declined or in conflict
 		return saga.Result{Outcome: saga.OutcomeRejected}
 	case 400, 404, 410, 422:
-		return saga.Result{Outcome: saga.OutcomeRejected, Undeclared: true}
+		return saga.Result{Outcome: saga.OutcomeUnmatched}
 	}
 	// Redirects, authentication failures and other client errors are not the customer's fault
 	// (G10).

@@ -36,7 +36,7 @@ func TestConsumer_LogsEachFailedAttempt(t *testing.T) {
 	b := setup(t)
 	no := func(outcome saga.Outcome, status int) sagastore.AttemptResult {
 		return sagastore.AttemptResult{
-			Result: saga.Result{Outcome: outcome, Reason: "status", Undeclared: true},
+			Result: saga.Result{Outcome: outcome, Reason: "status"},
 			Exchange: sagastore.Exchange{
 				Sent: true, Status: status, Header: []byte(`{"X":"` + canary + `"}`), Body: []byte(canary),
 			},

@@ -64,7 +64,7 @@ func TestDispatcher_FindsWorkFromOtherProcesses(t *testing.T) {
 			}
 			b.fakeEndpoint.on(func(context.Context, sagastore.Claimed, int) sagastore.AttemptResult {
 				return sagastore.AttemptResult{
-					Result:   saga.Result{Outcome: saga.OutcomeRejected, Reason: "status 422", Undeclared: true},
+					Result:   saga.Result{Outcome: saga.OutcomeUnmatched, Reason: "status 422"},
 					Exchange: sagastore.Exchange{Sent: true, Status: 422},
 				}
 			})

@@ -142,7 +142,14 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step) []
 			out = append(out, AvailableAction{action, s.ID.String(), t.Dest, t.Dir.String(), title, description, command + " --reason TEXT"})
 		}
 	}
-	add(Retry, "Retry "+name, retryText, "ebb retry "+s.ID.String()+" --destination "+t.Dest, a.Clone().RetryAndPark(env, s.ID, t.Dest, t.Dir))
+	err := a.Clone().RetryAndPark(env, s.ID, t.Dest, t.Dir)
+	switch {
+	case t.Pending():
+		retryText = "Resumes waiting for the result. The request is not resent."
+	case t.Reclassifiable() && t.Code == saga.ReasonUnmatched:
+		retryText, err = "Applies the latest result rules to the stored response. If none matches, retries the call where that is safe.", nil
+	}
+	add(Retry, "Retry "+name, retryText, "ebb retry "+s.ID.String()+" --destination "+t.Dest, err)
 	if t.InDoubt { // otherwise it definitely had no effect
 		add(Happened, happened+t.Dest, "Marks the step as succeeded. First confirm that "+t.Dest+" processed the call.",
 			"ebb saga resolve "+step+" --happened"+response,

@@ -64,7 +64,7 @@ func explain(ctx context.Context, db Database, store *sagastore.Store, causes []
 				x.rules = &version.Rules
 			}
 			t.Waits, t.Next = x.step(*t)
-			t.NextIsRetry = isParked(*t) && !x.isHeld(*t) && x.bestAction(*t).Action == Retry
+			t.NextIsRetry = isParked(*t) && x.bestAction(*t).Action == Retry
 		}
 		v.Waits, v.Next = x.sagaReason(v.Steps)
 	}
@@ -164,10 +164,14 @@ func (x *explainer) step(t sagastore.StepView) (waits, next string) {
 		return x.doWaitReason(t)
 	case state == saga.Calling && !t.Outage:
 		return callName(t) + " is in progress", ""
+	case x.storedStep(t).Response.Kind == saga.Awaited:
+		return callName(t) + " is pending and awaits a delivered result; it will be parked" + dueSuffix(t), ""
 	case stopped:
 		return cause.What, cause.Next
 	case state == saga.Expected:
 		return "the " + t.Destination + " consumer has not read the event yet", ""
+	case x.storedStep(t).Pending():
+		return callName(t) + " is pending and will be polled" + dueSuffix(t) + reasonSuffix(t.Reason), ""
 	case state == saga.Resolving && x.hasLookup(t):
 		return callName(t) + " is in doubt and will be looked up" + dueSuffix(t) + reasonSuffix(t.Reason), ""
 	case t.Attempt > 0 || t.Outage || state == saga.Resolving:
@@ -200,10 +204,13 @@ func (x *explainer) hasLookup(t sagastore.StepView) bool {
 	return err == nil && x.rules != nil && x.rules.HasLookup(dir)
 }
 
-// isHeld reports whether the step waits for a corrected destination file.
-func (x *explainer) isHeld(t sagastore.StepView) bool {
+// storedStep returns the step as the state machine sees it, or the zero Step.
+func (x *explainer) storedStep(t sagastore.StepView) *saga.Step {
 	dir, _ := saga.ParseDirection(t.Direction)
-	return x.stored != nil && x.stored.Step(t.Destination, dir) != nil && x.stored.Step(t.Destination, dir).Held
+	if x.stored == nil || x.stored.Step(t.Destination, dir) == nil {
+		return &saga.Step{}
+	}
+	return x.stored.Step(t.Destination, dir)
 }
 
 func (x *explainer) bestAction(t sagastore.StepView) AvailableAction {
@@ -212,14 +219,13 @@ func (x *explainer) bestAction(t sagastore.StepView) AvailableAction {
 
 // parked returns the suggested command for a parked step.
 func (x *explainer) parked(t sagastore.StepView) string {
-	if x.isHeld(t) {
-		return "ebb config apply DIR # after fixing the file; the step resumes automatically"
-	}
 	best := x.bestAction(t)
 	manual := x.first(func(m AvailableAction) bool {
 		return m.Destination == t.Destination && m.Direction == t.Direction && m.Action == Manual
 	}).Command
 	switch {
+	case best.Action == Retry && x.storedStep(t).Code == saga.ReasonUnmatched:
+		return best.Command + " # after adding a result rule for the response, or fixing the request"
 	case best.Action == Retry && t.Direction == saga.Undo.String() && manual != "":
 		return best.Command + afterFixHint + "; if it was already undone: " + manual
 	case best.Action == Retry:

@@ -40,10 +40,10 @@ func (b *testBundle) perform(action string) error {
 	case "cancel":
 		b.cancel()
 	case "rejected":
-		b.results[v1] = saga.Result{Outcome: saga.OutcomeRejected, Undeclared: true}
+		b.results[v1] = saga.Result{Outcome: saga.OutcomeUnmatched}
 		return b.perform("call")
 	case "unknown":
-		b.results[v1] = saga.Result{Outcome: saga.OutcomePending}
+		b.results[v1] = saga.Result{Outcome: saga.OutcomeUnmatched, InDoubt: true}
 		return b.perform("call")
 	default:
 		return b.operate(action, dir)

@@ -26,7 +26,9 @@ type Released struct {
 	SelectedStep
 	State   saga.StepState
 	InDoubt bool
-	Err     error
+	// Reclassified is set if the step's stored response was applied instead of retrying it.
+	Reclassified bool
+	Err          error
 }
 
 // BeforeCommitFunc is called with the results before a transaction that releases steps commits.
@@ -40,12 +42,7 @@ var ErrStaleSelection = errors.New("step has been attempted since it was selecte
 // there may be fewer results than steps. A rejected step is parked again; see
 // saga.Aggregate.RetryAndPark, whose errors are reported in the results.
 func (s *Store) RetryAll(ctx context.Context, steps []SelectedStep, limit int, by Action, beforeCommit BeforeCommitFunc) error {
-	return s.releaseAll(ctx, "retry", steps, limit, by, beforeCommit, func(u *unitOfWork, a *saga.Aggregate, p SelectedStep) error {
-		if t := step(a, p.Saga, p.Dest, p.Dir); t != nil && t.State == saga.Parked {
-			u.pin(a, a.Find(p.Saga), t) // the old version may be why it was parked
-		}
-		return a.RetryAndPark(u.env, p.Saga, p.Dest, p.Dir)
-	})
+	return s.ReclassifyAll(ctx, steps, nil, limit, by, beforeCommit)
 }
 
 // JoinAll is like RetryAll but adds steps to sagas whose plans lack them, and starts sagas for

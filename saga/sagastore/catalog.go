@@ -1,14 +1,12 @@
 package sagastore
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -41,8 +39,6 @@ type Version struct {
 	Version int
 	// Removed reports whether this version removes the destination.
 	Removed bool
-	// Proven reports whether a call using this version has succeeded.
-	Proven bool
 	// AppliedAt is when the version was registered. It applies to events from that time on.
 	AppliedAt time.Time
 	// Watermark holds the end offsets of the destination's topic at AppliedAt, or nil if unknown.
@@ -55,8 +51,8 @@ type TopicPartition struct {
 	Partition int32
 }
 
-// catalog caches the registered versions, which are immutable except that they may become proven.
-// The revision changes whenever a version is registered or proven.
+// catalog caches the registered versions, which are immutable. The revision changes whenever a
+// version is registered.
 type catalog struct {
 	mu             sync.RWMutex
 	revision       int64
@@ -69,7 +65,6 @@ type catalog struct {
 // revisionSQL includes the latest registration time, so that a restored database does not reach a
 // cached revision again with different versions.
 const revisionSQL = `(SELECT count(*) + coalesce(extract(epoch FROM max(applied_at)) * 1000000, 0)::bigint FROM ebb.destinations)
-	+ (SELECT count(*) FROM ebb.proven_versions)
 	+ (SELECT count(*) + coalesce(extract(epoch FROM max(applied_at)) * 1000000, 0)::bigint FROM ebb.sources)`
 
 func newCatalog() *catalog { return &catalog{versions: map[string][]*Version{}} }
@@ -99,9 +94,7 @@ func (c *catalog) refresh(ctx context.Context, from pgsession.Database, stale in
 	for _, v := range versions {
 		latest = max(latest, v.AppliedAt.UnixMicro())
 		byName[v.Name] = append(byName[v.Name], v)
-		if revision++; v.Proven {
-			revision++
-		}
+		revision++
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -139,7 +132,7 @@ func (s *Store) Versions(ctx context.Context) ([]*Version, error) {
 
 func readVersions(ctx context.Context, from pgsession.Database) ([]*Version, error) {
 	rows, err := from.Query(ctx, `SELECT d.name, d.version, d.hash, d.spec, d.aggregate, d.event_types, d.rules, d.removed,
-	EXISTS (SELECT FROM ebb.proven_versions p WHERE p.name = d.name AND p.version = d.version), d.applied_at, d.former_names, d.watermark
+	d.applied_at, d.former_names, d.watermark
 FROM ebb.destinations d ORDER BY d.name, d.version`)
 	if err != nil {
 		return nil, fmt.Errorf("read destinations: %w", err)
@@ -154,7 +147,7 @@ FROM ebb.destinations d ORDER BY d.name, d.version`)
 func scanVersion(row pgx.CollectableRow) (*Version, error) {
 	v := &Version{}
 	var rules []byte
-	if err := row.Scan(&v.Name, &v.Version, &v.Hash, &v.Source, &v.Aggregate, &v.EventTypes, &rules, &v.Removed, &v.Proven,
+	if err := row.Scan(&v.Name, &v.Version, &v.Hash, &v.Source, &v.Aggregate, &v.EventTypes, &rules, &v.Removed,
 		&v.AppliedAt, &v.FormerNames, &v.Watermark); err != nil {
 		return nil, err
 	}
@@ -254,28 +247,4 @@ func activeAt(versions []*Version, at time.Time) *Version {
 		}
 	}
 	return nil
-}
-
-// versionKey identifies a destination version.
-type versionKey struct {
-	name    string
-	version int
-}
-
-// isProven reports whether a call using the version has succeeded. An unregistered version counts
-// as proven because its steps cannot be modified anyway.
-func (u *unitOfWork) isProven(name string, version int) bool {
-	v := u.store.catalog.find(name, version)
-	return v == nil || v.Proven || slices.Contains(u.proven, versionKey{name, version})
-}
-
-// queueProven queues inserts for newly proven versions. It uses a consistent order because
-// concurrent transactions may insert the same rows.
-func (u *unitOfWork) queueProven(b *pgx.Batch) {
-	slices.SortFunc(u.proven, func(x, y versionKey) int {
-		return cmp.Or(strings.Compare(x.name, y.name), cmp.Compare(x.version, y.version))
-	})
-	for _, k := range u.proven {
-		b.Queue("INSERT INTO ebb.proven_versions (name, version) VALUES ($1, $2) ON CONFLICT DO NOTHING", k.name, k.version)
-	}
 }

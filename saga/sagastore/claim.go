@@ -80,6 +80,8 @@ type Claimed struct {
 	// LookingUp indicates that the step must be looked up at its destination. Its request must not
 	// be sent.
 	LookingUp bool
+	// Stored refers to the step's pending or unmatched response. See Store.StoredResponse.
+	Stored saga.StoredResponse
 	// Deadline is the monotonic time by which the first byte must be sent. It is set by the process
 	// that makes the call.
 	Deadline time.Time
@@ -94,6 +96,9 @@ type Claimed struct {
 	EventTime   time.Time
 	TraceParent string
 }
+
+// Polling reports whether the claim is for the result of a pending request.
+func (c *Claimed) Polling() bool { return c.LookingUp && c.Stored.Kind == saga.Polled }
 
 // ClaimBatch is the result of a Claim.
 type ClaimBatch struct {
@@ -361,7 +366,7 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 	claimed := Claimed{
 		Saga: c.saga, Aggregate: c.key, Dest: req.Destination, Dir: req.Direction, Epoch: epoch, Attempt: t.Attempt, InDoubt: t.InDoubt,
 		LookingUp: t.LookingUp, SinceSent: time.Duration(u.env.Now-t.SentUntil) * time.Microsecond, SpecVersion: t.SpecVersion,
-		EventType: s.EventType, EventBody: m.body, EventTime: m.at, TraceParent: m.traceparent,
+		EventType: s.EventType, EventBody: m.body, EventTime: m.at, TraceParent: m.traceparent, Stored: t.Response,
 	}
 	if stored == nil {
 		m.requests++

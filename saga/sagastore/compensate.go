@@ -158,7 +158,7 @@ func (s *Store) AggregatesOf(ctx context.Context, ids []saga.ID) (map[saga.ID]Ke
 // SweepResult counts the results of a Sweep.
 type SweepResult struct {
 	Started int // FAILING sagas whose message was late
-	Overdue int // sagas with an expired deadline or a held step
+	Overdue int // sagas with an expired deadline
 }
 
 const (
@@ -168,22 +168,19 @@ const (
 		AND NOT EXISTS (SELECT FROM ebb.hold_releases r WHERE r.saga_id = s.id))
 ORDER BY failing_since LIMIT $2`
 
-	// overdueSQL selects, in order, events that a consumer group has not read in time, in-doubt steps
-	// at a paused destination that have exceeded Patience (stored in nanoseconds), and held steps
-	// whose version has been proven or replaced.
+	// overdueSQL selects events that a consumer group has not read in time, and in-doubt steps at a
+	// paused destination that have exceeded their timeout (stored in nanoseconds).
 	overdueSQL = `(SELECT s.id FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id
 WHERE t.state = 'EXPECTED' AND t.expect_by < statement_timestamp() AND s.attention = '' LIMIT $1)
 UNION (SELECT t.saga_id FROM ebb.destinations d JOIN ebb.steps t ON t.destination = d.name AND t.spec_version = d.version
 WHERE t.state IN ('READY', 'RESOLVING') AND t.in_doubt AND t.next_attempt_at < statement_timestamp()
 	AND EXISTS (SELECT FROM ebb.paused_destinations WHERE name = d.name) AND (d.rules->>'MaxElapsed')::bigint > 0
-	AND t.first_attempt_at + make_interval(secs => (d.rules->>'MaxElapsed')::bigint / 1e9) < statement_timestamp() LIMIT $1)
-UNION (SELECT t.saga_id FROM ebb.steps t WHERE t.held AND (
-	EXISTS (SELECT FROM ebb.proven_versions p WHERE p.name = t.destination AND p.version = t.spec_version)
-	OR EXISTS (SELECT FROM ebb.destinations d WHERE d.name = t.destination AND d.version > t.spec_version)) LIMIT $1)`
+	AND t.first_attempt_at + make_interval(secs => coalesce(CASE WHEN t.response_kind IN ('polled', 'awaited')
+		THEN d.rules->>'PendingTimeout' END, d.rules->>'MaxElapsed')::bigint / 1e9) < statement_timestamp() LIMIT $1)`
 )
 
 // Sweep runs the transitions that no message or call triggers. It handles sagas that have been
-// FAILING for failingFor, expired deadlines and held steps, and resumes destinations whose pause
+// FAILING for failingFor and expired deadlines, and resumes destinations whose pause
 // has expired.
 //
 // As a result, no saga depends on a message that Kafka may delay or lose, and steps time out even
@@ -224,7 +221,6 @@ func (s *Store) Sweep(ctx context.Context, failingFor time.Duration, limit int) 
 		}
 		for _, v := range aged {
 			if l := u.aggs[owners[v]]; l != nil && l.err == nil {
-				u.retryHeld(l.agg, v)
 				l.agg.Advance(u.env)
 				got.Overdue++
 			}
@@ -232,20 +228,6 @@ func (s *Store) Sweep(ctx context.Context, failingFor time.Duration, limit int) 
 		return nil
 	})
 	return got, err
-}
-
-// retryHeld retries a saga's steps that were rejected under a destination version that has since
-// been proven or replaced.
-func (u *unitOfWork) retryHeld(a *saga.Aggregate, id saga.ID) {
-	s := a.Find(id)
-	if s == nil {
-		return
-	}
-	for _, t := range s.Steps {
-		if t.Held && (u.pin(a, s, t) || u.isProven(t.Dest, t.SpecVersion)) {
-			_ = a.Retry(u.env, id, t.Dest, t.Dir) // a held step had no effect, and later events wait for it
-		}
-	}
 }
 
 func (s *Store) sagaIDs(ctx context.Context, sql string, args ...any) ([]saga.ID, error) {

@@ -77,7 +77,7 @@ const (
 
 	stepColumns = `t.destination, t.direction, t.state, t.in_doubt, t.attempt, t.epoch, t.worker, t.lease_until, t.next_attempt_at,
 	t.first_attempt_at, t.first_sent_at, t.expect_by, t.seq, t.spec_version, t.since_epoch,
-		t.superseded, t.held, t.outage, t.undo_mode, t.resolution, t.reason,
+	t.superseded, t.response_kind, t.response_epoch, t.conflict, t.outage, t.undo_mode, t.resolution, t.reason,
 	t.reason_code, t.reason_arg, t.looking_up, t.sent_until, t.undo_by_key, t.park_rejection, t.plan_position`
 
 	// fullLoadSQL selects each aggregate's latest longHistory+1 sagas.
@@ -275,7 +275,8 @@ func readStep(r *record) *saga.Step {
 		Dest: r.text(), Dir: parseEnum(r, saga.ParseDirection), State: parseEnum(r, saga.ParseStepState),
 		InDoubt: r.bool(), Attempt: r.int32(), Epoch: r.int64(),
 		Worker: r.text(), Lease: r.time(), Due: r.time(), FirstAttempt: r.time(), FirstSent: r.time(), ExpectBy: r.time(), Seq: r.int64(),
-		SpecVersion: r.int32(), Since: r.int64(), Superseded: r.bool(), Held: r.bool(),
+		SpecVersion: r.int32(), Since: r.int64(), Superseded: r.bool(),
+		Response: saga.StoredResponse{Kind: parseEnum(r, saga.ParseResponseKind), Epoch: r.int64()}, Conflict: parseEnum(r, saga.ParseConflict),
 		Outage: r.bool(), UndoMode: parseEnum(r, saga.ParseUndoMode),
 		Resolution: r.text(), Reason: r.text(), Code: saga.ReasonCode(r.text()), CodeArg: r.text(),
 		LookingUp: r.bool(), SentUntil: r.time(), UndoByKey: r.bool(), ParkRejection: r.bool(),
@@ -285,7 +286,7 @@ func readStep(r *record) *saga.Step {
 // assemble builds aggregates from the loaded rows, attaches the rules of each step's version, and
 // keeps a snapshot for diffing.
 func (u *unitOfWork) assemble(l *load) {
-	u.env = saga.Env{Now: instant(l.now), Jitter: jitter, Paused: func(dest string) bool { return u.paused[dest] }, Proven: u.isProven}
+	u.env = saga.Env{Now: instant(l.now), Jitter: jitter, Paused: func(dest string) bool { return u.paused[dest] }}
 	u.revision = l.revision
 	for _, name := range l.paused {
 		u.paused[name] = true

@@ -47,10 +47,12 @@ type Exchange struct {
 // because every retry may return the same large page.
 const maxRepeatedResponse = 4 << 10
 
-// TruncateResponse truncates the response body of an unsuccessful retry.
+// TruncateResponse truncates the response body of an unsuccessful retry, unless the step stops at
+// that response and may read it later.
 func (m *AttemptResult) TruncateResponse() {
-	body := m.Exchange.Body
-	if m.Epoch == 1 || m.Result.Outcome == saga.OutcomeSucceeded || len(body) <= maxRepeatedResponse {
+	body, outcome := m.Exchange.Body, m.Result.Outcome
+	needed := outcome == saga.OutcomeSucceeded || outcome == saga.OutcomeUnmatched || outcome == saga.OutcomePending && !m.Polling()
+	if m.Epoch == 1 || needed || len(body) <= maxRepeatedResponse {
 		return
 	}
 	note := fmt.Sprintf("response (%d bytes, sha256 %x) truncated to %d bytes", len(body), sha256.Sum256(body), maxRepeatedResponse)
@@ -129,9 +131,6 @@ func (u *unitOfWork) saveResult(m *AttemptResult, t *saga.Step, was saga.StepSta
 	u.rows.call(u.env, m, settled, fenced)
 	if !settled || m.Dir != saga.Do {
 		return
-	}
-	if !u.isProven(m.Dest, t.SpecVersion) {
-		u.proven = append(u.proven, versionKey{m.Dest, t.SpecVersion})
 	}
 	u.settled[responseKey{m.Saga, m.Dest, t.Since}] = Response{m.Exchange.Status, m.Exchange.Body}
 	if m.Result.UndoMode == saga.UndoPinned && !t.Rules.UndoByKey { // an undo by key was stored with the first attempt

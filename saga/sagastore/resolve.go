@@ -42,9 +42,10 @@ func (s *Store) OpenStep(ctx context.Context, id saga.ID, dest string, dir saga.
 	var route *int
 	var requests, undos int
 	var isEncrypted bool
+	var responseKind string
 	err := s.pool.QueryRow(ctx, `SELECT s.aggregate_type, s.aggregate_id, s.event_type, e.body, e.encrypted,
 	coalesce(e.occurred_at, e.created_at), e.traceparent,
-	t.spec_version, t.epoch, t.attempt, t.in_doubt, r.route, r.content, count(r) OVER (),
+	t.spec_version, t.epoch, t.attempt, t.in_doubt, t.response_kind, t.response_epoch, r.route, r.content, count(r) OVER (),
 	(SELECT count(*) FROM ebb.requests WHERE saga_id = s.id AND destination = $2 AND direction = 'undo')
 FROM ebb.sagas s JOIN ebb.events e ON e.id = s.id
 JOIN ebb.steps t ON t.saga_id = s.id AND t.destination = $2 AND t.direction = $3
@@ -52,12 +53,15 @@ LEFT JOIN ebb.requests r ON r.saga_id = s.id AND r.destination = $2 AND r.direct
 WHERE s.id = $1 ORDER BY r.since_epoch DESC, r.spec_version DESC LIMIT 1`, [16]byte(id), dest, dir.String()).Scan(&out.Aggregate.Type,
 		&out.Aggregate.ID,
 		&out.EventType, &out.EventBody, &isEncrypted, &out.EventTime, &out.TraceParent,
-		&out.SpecVersion, &out.Epoch, &out.Attempt, &out.InDoubt, &route,
+		&out.SpecVersion, &out.Epoch, &out.Attempt, &out.InDoubt, &responseKind, &out.Stored.Epoch, &route,
 		&out.Content, &requests, &undos)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		return out, fmt.Errorf("saga %s: %w: %s %s", id, saga.ErrNoStep, dest, dir)
 	case err != nil:
+		return out, fmt.Errorf("saga %s: %w", id, err)
+	}
+	if out.Stored.Kind, err = saga.ParseResponseKind(responseKind); err != nil {
 		return out, fmt.Errorf("saga %s: %w", id, err)
 	}
 	out.Key, out.UndoKey = saga.Key(id, dest, dir, requests), saga.Key(id, dest, saga.Undo, undos+1)

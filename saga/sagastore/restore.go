@@ -104,13 +104,6 @@ func (u *unitOfWork) restore(loss Loss, l *Lost, a *saga.Aggregate) {
 		u.saveRestored(l.Steps[r.Index], &r.Step)
 		u.restoreRequests(a, l.Steps[r.Index], r)
 	}
-	for _, p := range l.Steps {
-		t := step(a, p.Saga, p.Dest, saga.Do)
-		if p.Kind == saga.StepSucceeded && t != nil && !u.isProven(t.Dest, t.SpecVersion) &&
-			u.store.catalog.find(t.Dest, t.SpecVersion).Hash == p.SpecHash {
-			u.proven = append(u.proven, versionKey{t.Dest, t.SpecVersion})
-		}
-	}
 }
 
 // recoveredWorker marks restored calls. They are recorded at the time of their event, because

@@ -116,7 +116,9 @@ func stepValues(w *table, sagaID saga.ID, t *saga.Step) {
 	w.time(t.FirstSent)
 	w.int64(t.Seq)
 	w.bool(t.Superseded)
-	w.bool(t.Held)
+	w.name(t.Response.Kind.String())
+	w.int64(t.Response.Epoch)
+	w.name(t.Conflict.String())
 	w.bool(t.Outage)
 	w.name(t.UndoMode.String())
 	w.text(t.Resolution)
@@ -159,14 +161,15 @@ WHERE s.id = u.id`
 
 	insertSteps = `INSERT INTO ebb.steps (saga_id, destination, direction, state, in_doubt,
 		attempt, epoch, worker, lease_until, next_attempt_at,
-	first_attempt_at, expect_by, first_sent_at, seq, superseded, held, outage, undo_mode, resolution, reason, reason_code, reason_arg,
+	first_attempt_at, expect_by, first_sent_at, seq, superseded, response_kind, response_epoch, conflict,
+	outage, undo_mode, resolution, reason, reason_code, reason_arg,
 	looking_up, sent_until, undo_by_key, park_rejection, spec_version, since_epoch, plan_position)
 SELECT * FROM unnest($1::ebb.new_step[])`
 
 	updateSteps = `UPDATE ebb.steps t SET state = u.state, in_doubt = u.in_doubt, attempt = u.attempt, epoch = u.epoch, worker = u.worker,
 	lease_until = u.lease_until, next_attempt_at = u.next_attempt_at, first_attempt_at = u.first_attempt_at, expect_by = u.expect_by,
-	first_sent_at = u.first_sent_at, seq = u.seq, superseded = u.superseded, held = u.held,
-		outage = u.outage, undo_mode = u.undo_mode, resolution = u.resolution,
+	first_sent_at = u.first_sent_at, seq = u.seq, superseded = u.superseded, response_kind = u.response_kind,
+	response_epoch = u.response_epoch, conflict = u.conflict, outage = u.outage, undo_mode = u.undo_mode, resolution = u.resolution,
 	reason = u.reason, reason_code = u.reason_code, reason_arg = u.reason_arg,
 	looking_up = u.looking_up, sent_until = u.sent_until, undo_by_key = u.undo_by_key,
 	park_rejection = u.park_rejection, spec_version = u.spec_version, since_epoch = u.since_epoch, updated_at = clock_timestamp()

@@ -73,7 +73,9 @@ CREATE TABLE ebb.steps (
 	undo_by_key      boolean     NOT NULL DEFAULT false, -- abandoned in doubt; undone by idempotency key
 	park_rejection   boolean     NOT NULL DEFAULT false, -- sent by an operator, so a rejection parks it
 	superseded       boolean     NOT NULL DEFAULT false, -- a later event was sent first; blocks no other step
-	held             boolean     NOT NULL DEFAULT false, -- rejected under an unproven destination version
+	response_kind    text        NOT NULL DEFAULT '', -- unmatched, unmatched_repeat, polled, awaited; see saga.ResponseKind
+	response_epoch   bigint      NOT NULL DEFAULT 0, -- the row of ebb.calls that holds that response
+	conflict         text        NOT NULL DEFAULT '', -- open, dismissed: a delivered result contradicts the final one
 	outage           boolean     NOT NULL DEFAULT false, -- the last attempt was inconclusive and not counted
 	resolution       text        NOT NULL DEFAULT '', -- how the step finished, for display
 	reason           text        NOT NULL DEFAULT '', -- why the step was parked, rejected or retried
@@ -89,7 +91,6 @@ CREATE INDEX steps_due ON ebb.steps (destination, direction, next_attempt_at) WH
 CREATE INDEX steps_waiting ON ebb.steps (destination) WHERE state = 'WAITING';
 CREATE INDEX steps_lease ON ebb.steps (destination, direction, lease_until) WHERE state = 'CALLING';
 CREATE INDEX steps_expected ON ebb.steps (expect_by) WHERE state = 'EXPECTED';
-CREATE INDEX steps_held ON ebb.steps (destination) WHERE held;
 CREATE INDEX steps_parked ON ebb.steps (destination, updated_at) WHERE state = 'PARKED';
 
 -- Source of steps.seq, read under the aggregate lock. The increment leaves room for several
@@ -278,15 +279,6 @@ END
 $ebb$;
 CREATE TRIGGER immutable BEFORE UPDATE OR DELETE OR TRUNCATE ON ebb.destinations
 	FOR EACH STATEMENT EXECUTE FUNCTION ebb.destinations_immutable();
-
--- An undeclared rejection is trusted only after the version has succeeded for some saga.
-CREATE TABLE ebb.proven_versions (
-	name      text        NOT NULL,
-	version   int         NOT NULL,
-	proven_at timestamptz NOT NULL DEFAULT clock_timestamp(),
-	PRIMARY KEY (name, version)
-);
-COMMENT ON TABLE ebb.proven_versions IS 'Destination versions that have succeeded at least once; insert only.';
 
 CREATE TABLE ebb.paused_destinations (
 	name      text        PRIMARY KEY,
@@ -578,13 +570,15 @@ CREATE TYPE ebb.saga_change AS (
 CREATE TYPE ebb.new_step AS (
 	saga_id uuid, destination text, direction text, state text, in_doubt boolean, attempt int, epoch bigint, worker text,
 	lease_until timestamptz, next_attempt_at timestamptz, first_attempt_at timestamptz, expect_by timestamptz, first_sent_at timestamptz,
-	seq bigint, superseded boolean, held boolean, outage boolean, undo_mode text, resolution text, reason text, reason_code text, reason_arg text,
+	seq bigint, superseded boolean, response_kind text, response_epoch bigint, conflict text,
+	outage boolean, undo_mode text, resolution text, reason text, reason_code text, reason_arg text,
 	looking_up boolean, sent_until timestamptz, undo_by_key boolean, park_rejection boolean, spec_version int, since_epoch bigint, plan_position smallint
 );
 CREATE TYPE ebb.step_change AS (
 	saga_id uuid, destination text, direction text, state text, in_doubt boolean, attempt int, epoch bigint, worker text,
 	lease_until timestamptz, next_attempt_at timestamptz, first_attempt_at timestamptz, expect_by timestamptz, first_sent_at timestamptz,
-	seq bigint, superseded boolean, held boolean, outage boolean, undo_mode text, resolution text, reason text, reason_code text, reason_arg text,
+	seq bigint, superseded boolean, response_kind text, response_epoch bigint, conflict text,
+	outage boolean, undo_mode text, resolution text, reason text, reason_code text, reason_arg text,
 	looking_up boolean, sent_until timestamptz, undo_by_key boolean, park_rejection boolean, spec_version int, since_epoch bigint
 );
 CREATE TYPE ebb.new_event AS (

@@ -35,8 +35,6 @@ type unitOfWork struct {
 	rows     *rows
 	// paused is the set of paused destinations.
 	paused map[string]bool
-	// proven lists the destination versions whose first success this transaction records.
-	proven []versionKey
 	// callData holds the call data for published step events, by step.
 	callData map[stepKey]callData
 	// byOperator marks an operator's action. checkpoints are the sagas to publish to the journal.
@@ -271,7 +269,6 @@ func (u *unitOfWork) write(ctx context.Context, name string) error {
 	}
 	b := &pgx.Batch{}
 	u.rows.queue(b)
-	u.queueProven(b)
 	u.queueCheckpoints(b)
 	if err := u.failpoint(name, ".before-commit"); err != nil {
 		return err

@@ -45,12 +45,12 @@ func lost(t *testing.T) *testBundle {
 	return inDoubtAt(t, "a")
 }
 
-// rejected returns a store in which step a was rejected and parked.
+// rejected returns a store in which step a is parked with an unmatched response.
 func rejected(t *testing.T) *testBundle {
 	t.Helper()
 	b := setup(t, dest("a"))
 	b.read("a", event(1, "OrderCreated", "7", 1))
-	b.do("a", saga.Result{Outcome: saga.OutcomeRejected, Reason: "no", Undeclared: true})
+	b.do("a", saga.Result{Outcome: saga.OutcomeUnmatched, Reason: "no"})
 	return b
 }
 

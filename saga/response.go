@@ -1,0 +1,133 @@
+package saga
+
+import (
+	"cmp"
+	"errors"
+	"time"
+)
+
+// StoredResponse refers to the response that an open step's next transition depends on.
+type StoredResponse struct {
+	Kind ResponseKind
+	// Epoch is the epoch of the attempt that received the response.
+	Epoch int64
+}
+
+// ResponseKind is the reason a step refers to a stored response.
+type ResponseKind uint8
+
+// Response kinds. The zero value means that there is no such response.
+const (
+	Unmatched       ResponseKind = iota + 1 // matched no rule, and no other attempt is in doubt
+	UnmatchedRepeat                         // matched no rule, and another attempt is in doubt
+	Polled                                  // pending; Ebb polls for the result
+	Awaited                                 // pending; the result arrives only by callback
+)
+
+var responseKindNames = [...]string{"", "unmatched", "unmatched_repeat", "polled", "awaited"}
+
+func (k ResponseKind) String() string { return name(responseKindNames[:], int(k)) }
+
+// ParseResponseKind parses a response kind's name; the empty string is the zero value.
+func ParseResponseKind(s string) (ResponseKind, error) {
+	if s == "" {
+		return 0, nil
+	}
+	n, err := parse(responseKindNames[:], s, "response kind")
+	return ResponseKind(n), err
+}
+
+// Pending reports whether the destination has accepted the step's request and not yet reported the
+// result. A pending request is never resent, undone by key or assumed to be lost.
+func (t *Step) Pending() bool { return t.Response.Kind == Polled || t.Response.Kind == Awaited }
+
+// Reclassifiable reports whether the step is parked with a response that newer rules may resolve.
+func (t *Step) Reclassifiable() bool {
+	return t.State == Parked && t.Response.Kind != 0 && t.Response.Kind != Polled
+}
+
+// resolvable reports whether the outcome of the step can be determined without an operator.
+func (t *Step) resolvable() bool { return t.Pending() || t.Rules.resolvable(t.Dir) }
+
+// timeout returns how long after FirstAttempt the step parks, or zero if there is no limit.
+func (t *Step) timeout() time.Duration {
+	if t.Pending() {
+		return cmp.Or(t.Rules.PendingTimeout, t.Rules.MaxElapsed)
+	}
+	return t.Rules.MaxElapsed
+}
+
+// keepResponse records that the step depends on the response that r classifies, if it does.
+func (t *Step) keepResponse(epoch int64, r Result) {
+	t.Response = StoredResponse{Epoch: epoch}
+	switch unmatched := r.Unmatched || r.Outcome == OutcomeUnmatched; {
+	case r.Outcome == OutcomePending && r.Callback:
+		t.Response.Kind = Awaited
+	case r.Outcome == OutcomePending:
+		t.Response.Kind = Polled
+	case unmatched && t.InDoubt:
+		t.Response.Kind = UnmatchedRepeat
+	case unmatched:
+		t.Response.Kind = Unmatched
+	default:
+		t.Response.Epoch = 0
+	}
+}
+
+// handlePending waits for the result of a pending step.
+func (t *Step) handlePending(env Env, r Result) {
+	if t.maxElapsedExceeded(env) {
+		t.parkPending(r.Reason)
+		return
+	}
+	t.resolve(env, r)
+}
+
+// awaitResult resumes waiting for the result of a pending step. It does nothing for other steps.
+func (t *Step) awaitResult(env Env) {
+	switch t.Response.Kind {
+	case Polled:
+		t.State, t.Due = Resolving, env.Now
+	case Awaited:
+		t.resolve(env, Result{})
+	}
+}
+
+func (t *Step) parkPending(reason string) {
+	t.park("still pending after " + t.timeout().String() + ": " + reason)
+}
+
+// handleUnmatched parks a step whose response matched no rule. A repeat is looked up instead if
+// possible, because destinations often respond to duplicates in ways that the file does not list.
+func (a *Aggregate) handleUnmatched(env Env, s *Saga, t *Step, r Result) {
+	switch {
+	case t.Response.Kind == UnmatchedRepeat && t.Rules.HasLookup(t.Dir):
+		t.resolve(env, r)
+	case a.skip == skipUnmatched && t.Dir == Do:
+		a.reject(env, s, t, OutcomeRejected, r.Reason)
+	default:
+		a.parkOrAbandon(s, t, r)
+	}
+}
+
+// ErrNoResponse is returned by Reclassify if the step is not parked with the given response.
+var ErrNoResponse = errors.New("step is not parked with a response to reclassify")
+
+// Reclassify applies r, a new classification of the response that was received at epoch, as if that
+// response had just arrived. Nothing is sent unless r calls for a retry.
+func (a *Aggregate) Reclassify(env Env, id ID, dest string, dir Direction, epoch int64, r Result) error {
+	s, t := a.findStep(id, dest, dir)
+	switch {
+	case t == nil:
+		return ErrNoStep
+	case !t.Reclassifiable() || t.Response.Epoch != epoch:
+		return ErrNoResponse
+	}
+	if t.Response.Kind == Unmatched || a.skip == skipRepeat {
+		t.InDoubt = false // any doubt came from this response
+	}
+	t.Attempt, t.FirstAttempt = 1, env.Now
+	a.applyResponse(env, s, t, epoch, r)
+	a.advance(env)
+	return nil
+}
