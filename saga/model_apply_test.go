@@ -203,7 +203,7 @@ func (w *world) endCall(m action) {
 		if m.kind == actReject {
 			*slot = callRejected | was&(callStale|callLookup)
 		}
-		if !was.isLookup() {
+		if !was.isLookup() || m.kind == actReject { // the API remembers a failure that it has reported
 			w.deliver(m, m.kind == actSucceed)
 		}
 		return

@@ -26,8 +26,8 @@ type Released struct {
 	SelectedStep
 	State   saga.StepState
 	InDoubt bool
-	// Reclassified is set if the step's stored response was applied instead of retrying it.
-	Reclassified bool
+	// Reclassified is the new outcome of the step's stored response, if that replaced a retry.
+	Reclassified saga.Outcome
 	Err          error
 }
 

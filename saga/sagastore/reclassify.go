@@ -42,7 +42,9 @@ func (s *Store) ReclassifyAll(
 	}
 	annotate := func(ctx context.Context, tx pgx.Tx, released []Released) error {
 		for i, r := range released {
-			released[i].Reclassified = r.Err == nil && results[r.SelectedStep] != nil
+			if m := results[r.SelectedStep]; m != nil && r.Err == nil {
+				released[i].Reclassified = m.Result.Outcome
+			}
 		}
 		return beforeCommit(ctx, tx, released)
 	}
