@@ -33,7 +33,8 @@ build: ## Build bin/ebb
 
 .PHONY: run
 run: build ## Run the whole pipeline in one process, with a demo of 20 orders
-	./bin/ebb up --demo $(DEMO) $(UP_FLAGS)
+	@set -ae; for f in secrets/destinations.env secrets/encryption.env; do [ ! -f $$f ] || . ./$$f; done; \
+	exec ./bin/ebb up --demo $(DEMO) $(UP_FLAGS)
 
 .PHONY: compose-up
 compose-up: ## Start the Docker Compose stack and wait until it is healthy

@@ -10,10 +10,10 @@ x-ebb: &ebb
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
 
-# Connection strings, passwords and webhook URLs of your own sources. The file is optional; see
-# docs/operations/compose.md.
-x-source-settings: &source-settings
-  - { path: secrets/sources.env, required: false }
+# Optional files with your own settings, which Git ignores; see docs/operations/compose.md.
+x-source-settings: &source-settings { path: secrets/sources.env, required: false }
+x-destination-settings: &destination-settings { path: secrets/destinations.env, required: false }
+x-encryption-key: &encryption-key { path: secrets/encryption.env, required: false }
 
 x-secret-files: &secret-files ./secrets:/etc/ebb/secrets:ro
 x-source-files: &source-files ./sources:/etc/ebb/sources:ro
@@ -33,12 +33,13 @@ x-env: &env
 x-job: &job
   <<: *ebb
   environment: *env
-  env_file: *source-settings
+  env_file: [*source-settings, *encryption-key]
   restart: on-failure:3
 
 x-service: &service
   <<: *ebb
   environment: *env
+  env_file: [*encryption-key]
   restart: unless-stopped
   stop_grace_period: 30s
   healthcheck: &healthcheck
@@ -49,21 +50,11 @@ x-service: &service
     start_period: 240s
     start_interval: 500ms
 
-# Settings for services that call destinations. URLs can also be set in the destination files.
-# Secrets are read from ./secrets.
+# Services that call destinations. Later files override earlier ones.
 x-caller: &caller
   <<: *service
-  environment:
-    <<: *env
-    # These default to the simulator. Override a variable to use the real API for that destination.
-    INVENTORY_URL: http://simulator:8090
-    FRAUDCHECK_URL: http://simulator:8090
-    SHIPPING_URL: http://simulator:8090
-    BILLING_URL: http://simulator:8090
-    NOTIFICATIONS_URL: http://simulator:8090
-    CRM_URL: http://simulator:8090
-    EBB_ALLOW_PRIVATE: "1" # the simulator is on the compose network
-  env_file: *source-settings
+  env_file: [deploy/compose/simulator.env, *source-settings, *destination-settings, *encryption-key]
+  extra_hosts: ["host.docker.internal:host-gateway"]
   depends_on: &set-up
     migrate: { condition: service_completed_successfully }
 
@@ -181,7 +172,7 @@ services:
       EBB_CDC_SSLMODE: disable # compose network only; use verify-full elsewhere
       CONNECT_PLUGIN_DISCOVERY: service_load # skips the classpath scan that dominates startup time
       HEAP_OPTS: -Xms256m -Xmx768m
-    env_file: *source-settings # for EBB_CDC_PASSWORD_NAME
+    env_file: [*source-settings] # for EBB_CDC_PASSWORD_NAME
     depends_on:
       kafka: { condition: service_healthy }
     ports: ["127.0.0.1:${CONNECT_PORT}:8083"]
@@ -262,7 +253,7 @@ services:
       <<: *env
       EBB_BY: ${USER:-} # default operator name for CLI commands; override with --by NAME
       EBB_DSN: postgres://ebb:${EBB_DB_PASSWORD}@postgres:5432/ebb?sslmode=disable
-    env_file: *source-settings
+    env_file: [*source-settings, *encryption-key]
     volumes: ["./consumers:/etc/ebb/consumers:ro", *source-files, *secret-files] # also for `docker compose exec monitor ebb doctor`
     depends_on:
       connector: { condition: service_completed_successfully }
@@ -271,6 +262,7 @@ services:
   simulator:
     <<: *service
     command: [simulator]
+    env_file: []
     environment:
       EBB_HTTP: 0.0.0.0:8090
       EBB_OPS: 0.0.0.0:8090 # one port serves both the API and health checks

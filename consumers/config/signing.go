@@ -34,7 +34,10 @@ func (p *fileParser) aws(n *node) Auth {
 	}
 	return Auth{
 		Kind: AuthAWS, User: p.secret(id, keyPath+".access_key_id"), Value: p.credential(secret, keyPath+".secret_access_key"),
-		AWS: AWS{Region: name("region", "eu-west-1"), Service: name("service", "sqs"), SessionToken: p.credential(token, keyPath+".session_token")},
+		AWS: AWS{
+			Region: name("region", "eu-west-1"), Service: name("service", "sqs"),
+			SessionToken: p.credential(token, keyPath+".session_token"),
+		},
 	}
 }
 

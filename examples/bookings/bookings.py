@@ -6,10 +6,12 @@
     POST /outcomes            called by Ebb
 """
 
+import base64
 import hmac
 import json
 import os
 import re
+import time
 import uuid
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
@@ -67,6 +69,16 @@ def record(db, outcome):
     return 200, {}
 
 
+def is_signed(headers, body):
+    """Verifies a Standard Webhooks signature, and rejects replays that are over five minutes old."""
+    key = base64.b64decode(os.environ["BOOKINGS_WEBHOOK_SECRET"].removeprefix("whsec_"))
+    timestamp = headers.get("webhook-timestamp", "0")
+    content = f"{headers.get('webhook-id')}.{timestamp}.".encode() + body
+    expected = b"v1," + base64.b64encode(hmac.digest(key, content, "sha256"))
+    signatures = headers.get("webhook-signature", "").encode().split()
+    return any(hmac.compare_digest(s, expected) for s in signatures) and abs(time.time() - int(timestamp)) <= 300
+
+
 class Handler(BaseHTTPRequestHandler):
     def route(self, db, request, body):
         if request == "POST /bookings":
@@ -76,8 +88,8 @@ class Handler(BaseHTTPRequestHandler):
         if match := re.fullmatch(r"GET /bookings/([\w-]+)", request):
             return show(db, match[1])
         if request == "POST /outcomes":
-            if not hmac.compare_digest(self.headers.get("Authorization", ""), "Bearer " + os.environ["BOOKINGS_TOKEN"]):
-                return 401, {"error": "invalid token"}
+            if not is_signed(self.headers, body):
+                return 401, {"error": "invalid signature"}
             return record(db, json.loads(body))
         return 404, {"error": "not found"}
 

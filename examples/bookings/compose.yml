@@ -9,7 +9,7 @@ services:
     security_opt: ["no-new-privileges:true"]
     environment:
       DATABASE_URL: postgres://bookings:bookings@bookings-db:5432/bookings
-      BOOKINGS_TOKEN: example
+      BOOKINGS_WEBHOOK_SECRET: whsec_ZXhhbXBsZS1vbmx5LXNpZ25pbmcta2V5
     ports: ["127.0.0.1:${BOOKINGS_PORT:-8000}:8000"]
     restart: unless-stopped
     healthcheck:

@@ -17,6 +17,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/prometheus/client_golang/prometheus"
+	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -33,6 +34,8 @@ import (
 )
 
 func TestMain(m *testing.M) { testkit.Main(m) }
+
+const secret = "whsec_c2lnbmluZy1rZXk="
 
 var by = sagastore.Action{Who: "ada", Reason: "guest called"}
 
@@ -80,7 +83,8 @@ func (b *bundle) source(aggregate string, to *receiver) {
 	b.Helper()
 	text := fmt.Sprintf("aggregate: %s\ntopic: %[1]s.events\ncreated_by: placed\n", aggregate)
 	if to != nil {
-		text += fmt.Sprintf("outcomes: {base_url: %q, url: /outcomes, auth: {bearer: '${env:TOKEN}'}, headers: {X-Tenant: t1}}\n", to.url)
+		text += fmt.Sprintf("outcomes: {base_url: %q, url: /outcomes, auth: {standard_webhooks: '${env:SECRET}'}, headers: {X-Tenant: t1}}\n",
+			to.url)
 	}
 	spec, err := sources.Parse(aggregate+".yaml", []byte(text))
 	require.NoError(b, err)
@@ -175,7 +179,7 @@ func (b *bundle) relay() {
 func (b *bundle) run() *outcomes.Runner {
 	r := outcomes.NewRunner(outcomes.Config{
 		Pool: b.pool, Store: b.store, Decoder: b.stream.Codec, Brokers: b.stream.Brokers, Registry: prometheus.NewRegistry(),
-		Lookup: config.Lookup{Env: func(name string) (string, bool) { return map[string]string{"TOKEN": "s3cret"}[name], name == "TOKEN" }},
+		Lookup: config.Lookup{Env: func(name string) (string, bool) { return map[string]string{"SECRET": secret}[name], name == "SECRET" }},
 		Logger: slog.New(slog.DiscardHandler),
 	})
 	var running sync.WaitGroup
@@ -217,8 +221,11 @@ func newReceiver(t *testing.T, statuses ...int) *receiver {
 
 func (r *receiver) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	body, _ := io.ReadAll(req.Body)
-	assert.Equal(r.t, []string{"POST /outcomes", "Bearer s3cret", "t1", "application/json"},
-		[]string{req.Method + " " + req.URL.Path, req.Header.Get("Authorization"), req.Header.Get("X-Tenant"), req.Header.Get("Content-Type")})
+	assert.Equal(r.t, []string{"POST /outcomes", req.Header.Get("Idempotency-Key"), "t1", "application/json"},
+		[]string{req.Method + " " + req.URL.Path, req.Header.Get("Webhook-Id"), req.Header.Get("X-Tenant"), req.Header.Get("Content-Type")})
+	if verifier, err := standardwebhooks.NewWebhook(secret); assert.NoError(r.t, err) {
+		assert.NoError(r.t, verifier.Verify(body, req.Header))
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	status := r.statuses[0]

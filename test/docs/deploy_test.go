@@ -97,7 +97,8 @@ func TestCompose_ConfiguresDestinationsAndServices(t *testing.T) {
 	require.NotEmpty(t, files)
 	compose := read(t, "docker-compose.yml")
 	for _, f := range files {
-		requireContains(t, "docker-compose.yml", compose, strings.ToUpper(strings.TrimSuffix(f, ".yaml"))+"_URL:")
+		const defaults = "deploy/compose/simulator.env"
+		requireContains(t, defaults, read(t, defaults), strings.ToUpper(strings.TrimSuffix(f, ".yaml"))+"_URL=")
 	}
 	for _, role := range []string{"producer", "console", "consumers", "compensator", "monitor"} {
 		requireContains(t, "docker-compose.yml", compose, "\n  "+role+":\n")

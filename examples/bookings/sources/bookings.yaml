@@ -16,4 +16,4 @@ customer: $.guest
 outcomes:
   base_url: "${env:BOOKINGS_URL}"
   url: /outcomes
-  auth: { bearer: "${env:BOOKINGS_TOKEN}" }
+  auth: { standard_webhooks: "${env:BOOKINGS_WEBHOOK_SECRET}" }

@@ -42,6 +42,7 @@ func TestStack(t *testing.T) {
 		{"Observability", s.testObservability},
 		{"Failures", s.testFailures},
 		{"AddDestinations", s.testAddDestinations},
+		{"HostAPI", s.testHostAPI},
 		{"GoHandler", s.testGoHandler},
 		{"Bookings", s.testBookings},
 		{"Down", s.testDown},

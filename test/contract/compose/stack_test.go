@@ -89,11 +89,12 @@ func startStack(t *testing.T, overrides ...string) *stack {
 }
 
 // copyProject copies the project to a temporary directory, so that tests can add destination files
-// and secrets without changing the working tree.
+// and secrets without changing the working tree. It omits the developer's settings, which may point
+// to real APIs.
 func (s *stack) copyProject(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
-	s.run(t, "tar -cf - --exclude ./.git --exclude ./.ebb --exclude ./bin . | tar -xf - -C "+strconv.Quote(dir))
+	s.run(t, "tar -cf - --exclude ./.git --exclude ./.ebb --exclude ./bin --exclude './secrets/*.env' . | tar -xf - -C "+strconv.Quote(dir))
 	s.run(t, "chmod -R u+w,go+rX "+strconv.Quote(dir))
 	return dir
 }

@@ -1,0 +1,76 @@
+//go:build compose
+
+package compose
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+const hostDestination = `destination: payments
+on: OrderCreated
+base_url: "${env:PAYMENTS_URL}"
+auth: { bearer: "${env:PAYMENTS_KEY}" }
+idempotent: true
+request: { method: POST, url: /charge }
+result: [ { succeeded: response.ok == true } ]
+undo:
+  method: POST
+  url: /refund
+  result: [ { succeeded: response.ok == true } ]
+`
+
+// testHostAPI connects an API on the host as described in docs/operations/compose.md.
+func (s *stack) testHostAPI(t *testing.T) {
+	var received sync.Map // Authorization header by "AGGREGATE PATH"
+	api := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		received.Store(r.Header.Get("X-Aggregate-Id")+" "+r.URL.Path, r.Header.Get("Authorization"))
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = io.WriteString(w, `{"ok":true}`)
+	}))
+	listener, err := net.Listen("tcp", ":0") // containers cannot reach the host's loopback address
+	require.NoError(t, err)
+	require.NoError(t, api.Listener.Close())
+	api.Listener = listener
+	api.Start()
+	t.Cleanup(api.Close)
+
+	_, settings, _ := strings.Cut(readFile(t, "docs/operations/compose.md"), "```ini\n")
+	settings, _, _ = strings.Cut(settings, "```")
+	require.Contains(t, settings, "PAYMENTS_URL=http://host.docker.internal:9000")
+	port := strconv.Itoa(listener.Addr().(*net.TCPAddr).Port)
+	s.writeFile(t, "secrets/destinations.env", strings.NewReplacer("9000", port, "   ", "").Replace(settings))
+	s.up(t)
+	s.writeFile(t, "consumers/payments.yaml", hostDestination)
+	s.awaitDestination(t, "payments", true)
+
+	id := s.createOrder(t)
+	awaitCall := func(path string) {
+		eventually(t, func() (bool, string) {
+			got, _ := received.Load(id + " " + path)
+			return got == "Bearer s3cret$1", fmt.Sprintf("%s of order %s has Authorization %v", path, id, got)
+		})
+	}
+	awaitCall("/charge")
+	s.awaitSQL(t, confirmed+"|COMPLETED", "SELECT o.status, s.state FROM %s WHERE o.id = %s", ordersWithSagas, id)
+	s.cancelOrder(t, id)
+	awaitCall("/refund")
+	s.awaitSQL(t, canceled+"|COMPENSATED", "SELECT o.status, s.state FROM %s WHERE o.id = %s", ordersWithSagas, id)
+
+	for _, service := range []string{"producer", "console", "monitor"} {
+		info, err := s.container(t, service).Inspect(t.Context())
+		require.NoError(t, err)
+		require.NotContains(t, strings.Join(info.Config.Env, "\n"), "PAYMENTS_KEY", service)
+	}
+	s.run(t, "rm consumers/payments.yaml")
+	s.awaitDestination(t, "payments", false)
+}
