@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/ebbline/ebb/consumers/expr"
+
 	"github.com/ebbline/ebb/saga"
 )
 
@@ -24,11 +26,11 @@ type Classification struct {
 	// Classify lists the rules in order. The first match wins.
 	Classify []Rule
 	// FailureWhen classifies a matching 2xx response as a rejection.
-	FailureWhen *Condition
+	FailureWhen *expr.Expr
 	// SuccessWhen must hold for a 2xx response to count as a success.
-	SuccessWhen *Condition
+	SuccessWhen *expr.Expr
 	// PendingWhen classifies a matching 2xx response as accepted but not yet complete.
-	PendingWhen *Condition
+	PendingWhen *expr.Expr
 }
 
 // Rule assigns an outcome to matching responses.
@@ -36,7 +38,7 @@ type Rule struct {
 	// Statuses lists the status codes that the rule matches. An empty list matches all.
 	Statuses []StatusRange
 	// When is a condition on the response. A nil condition always matches.
-	When *Condition
+	When *expr.Expr
 	As   saga.Outcome
 	Pos  Pos
 }
@@ -66,13 +68,13 @@ func (p *fileParser) classification(m *node, base Classification, hasLookup bool
 		return keyPath + "." + key
 	}
 	if n := m.get("success_when"); n != nil {
-		base.SuccessWhen = p.condition(n, position("success_when"), true)
+		base.SuccessWhen = p.condition(n, scope{position("success_when"), responseVariables})
 	}
 	if n := m.get("failure_when"); n != nil {
-		base.FailureWhen = p.condition(n, position("failure_when"), true)
+		base.FailureWhen = p.condition(n, scope{position("failure_when"), responseVariables})
 	}
 	if n := m.get("pending_when"); n != nil {
-		base.PendingWhen = p.condition(n, position("pending_when"), true)
+		base.PendingWhen = p.condition(n, scope{position("pending_when"), responseVariables})
 		p.requireLookup(keyPos(m, "pending_when"), position("pending_when"), hasLookup)
 	}
 	if n := m.get("classify"); n != nil {
@@ -167,7 +169,7 @@ func (p *fileParser) rule(n *node, keyPath, example string) (Rule, bool) {
 		r.Statuses = p.statuses(status, keyPath+".status")
 	}
 	if when := m.get("when"); when != nil {
-		r.When = p.condition(when, keyPath+".when", true)
+		r.When = p.condition(when, scope{keyPath + ".when", responseVariables})
 	}
 	as := m.get("as")
 	if as == nil {

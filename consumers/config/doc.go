@@ -15,23 +15,17 @@
 //	│   └── Undo             the call that undoes this route, or none
 //	└── Timeout, Retry, ...  limits, all with documented defaults
 //
-// A placeholder is enclosed in braces and names the source of its value:
+// Conditions, and {{ }} placeholders in templates, are CEL expressions; see package expr. Each part
+// of a file has its own set of variables. Reading from.NAME implies "after: NAME".
 //
-//	{event:$.orderId}              the event
-//	{from:inventory:$.reservation} an upstream destination's response (implies after)
-//	{request:$.amount}             the original request body   (undo only)
-//	{response:$.id}                the original response       (undo only)
-//	{transactionId}                a name listed under extract (undo only)
-//	{eventId} {eventType} {aggregateId} {createdAt} {destination}
-//
-// Double a brace to escape it. Paths are RFC 9535 JSONPath. Filters may compare with a string,
+// The paths under redact and retry_after are RFC 9535 JSONPath. Filters may compare with a string,
 // true, false or null, but not with a number, because the JSONPath library compares numbers as
 // binary floating point.
 //
 // # Invariants
 //
-//   - A Spec returned by Parse is complete: every placeholder is defined, every path and operator
-//     is valid, and every route declares an undo or "undo: none".
+//   - A Spec returned by Parse is complete: every expression is compiled, every path is
+//     valid, and every route declares an undo or "undo: none".
 //   - Unknown and duplicate keys are errors.
 //   - A Spec holds references to credentials, never their values. Resolve reads them on each use,
 //     and its result prints as "[redacted]".

@@ -26,11 +26,9 @@ func (p *fileParser) handler(root *node) {
 	p.redact(root)
 
 	route := Route{Pos: root.pos, Call: Call{Method: MethodDo}}
-	if n := root.get("when"); n != nil {
-		route.When = p.condition(n, "when", false)
-	}
-	input := cmp.Or(root.get("input"), &node{kind: kindString, text: "{event:$}", pos: root.pos})
-	route.Call.Body = p.body(input, MethodDo, scope{keyPath: "input", sources: forwardSources})
+	route.When = p.condition(root.get("when"), scope{"when", forwardVariables})
+	input := cmp.Or(root.get("input"), &node{kind: kindString, text: "{{ event }}", pos: root.pos})
+	route.Call.Body = p.body(input, MethodDo, scope{keyPath: "input", variables: forwardVariables})
 	route.Call.URL.Path = Template{Parts: []Part{{Literal: "/" + s.Name}}}
 	s.Routes = []Route{route}
 	p.after(root)

@@ -67,7 +67,7 @@ func (p *fileParser) headers(n *node, common []Header, in scope) []Header {
 	return out
 }
 
-// contentType parses the body's media type, which must be a JSON type.
+// contentType parses the body's media type.
 func (p *fileParser) contentType(n *node, headers []Header, keyPath string) string {
 	if n == nil {
 		return ""
@@ -77,9 +77,8 @@ func (p *fileParser) contentType(n *node, headers []Header, keyPath string) stri
 		return ""
 	}
 	media, _, err := mime.ParseMediaType(text)
-	if err != nil || media != "application/json" && !strings.HasSuffix(media, "+json") {
-		p.add(n.pos, fmt.Sprintf("%s cannot be %q: only JSON is supported", keyPath, truncate(text)),
-			"use application/json or a +json media type")
+	if err != nil || !strings.Contains(media, "/") || strings.ContainsFunc(text, isControl) {
+		p.add(n.pos, fmt.Sprintf("%s %q is not a media type", keyPath, truncate(text)), "example: application/json")
 		return ""
 	}
 	for _, h := range headers {
@@ -111,16 +110,16 @@ func (p *fileParser) headerValue(n *node, in scope) (Template, bool) {
 	switch n.kind {
 	case kindNumber, kindBool:
 		return Template{Parts: []Part{{Literal: n.text}}}, true
-	case kindString:
-		if strings.ContainsFunc(n.text, isControl) {
-			p.add(n.pos, in.keyPath+" contains a control character", "use a single line of text")
-			return Template{}, false
-		}
 	}
 	if _, ok := p.text(n, in.keyPath); !ok {
 		return Template{}, false
 	}
-	return p.template(n, in), true
+	t := p.template(n, in, false)
+	if strings.ContainsFunc(sample(t), isControl) {
+		p.add(n.pos, in.keyPath+" contains a control character", "use a single line of text")
+		return Template{}, false
+	}
+	return t, true
 }
 
 func isControl(c rune) bool { return c < 0x20 || c >= 0x7f && c <= 0x9f }

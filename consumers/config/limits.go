@@ -11,15 +11,16 @@ import (
 // Limits on a destination file, which the console accepts from its users. A real one has a few
 // kilobytes and a few hundred tokens.
 const (
-	maxFileBytes  = 64 << 10
-	maxTokens     = 4096
-	maxDepth      = 32
-	maxKeyBytes   = 256
-	maxAliased    = 10_000 // see size
-	maxExpression = 512    // bytes of a placeholder or a JSONPath
-	maxFilters    = 2      // per JSONPath
-	maxBranches   = 8      // wildcards, descendant segments and commas per JSONPath
-	maxProblems   = 100
+	maxFileBytes   = 64 << 10
+	maxTokens      = 4096
+	maxDepth       = 32
+	maxKeyBytes    = 256
+	maxAliased     = 10_000 // see size
+	maxExpression  = 512    // bytes of a JSONPath
+	maxExpressions = 2000   // CEL expressions, counting each use of an alias or inherited key
+	maxFilters     = 2      // per JSONPath
+	maxBranches    = 8      // wildcards, descendant segments and commas per JSONPath
+	maxProblems    = 100
 )
 
 // testScale multiplies the size limits for a test file, which is only read from the user's own disk.

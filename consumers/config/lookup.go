@@ -2,8 +2,9 @@ package config
 
 import (
 	"fmt"
-	"slices"
 	"time"
+
+	"github.com/ebbline/ebb/consumers/expr"
 )
 
 // LookupCall is a read-only call that determines whether an in-doubt call took effect.
@@ -15,16 +16,14 @@ type LookupCall struct {
 	ConsistencyDelay time.Duration
 	// The conditions are evaluated against a 2xx response in this order. If none matches, the step
 	// stays in doubt, except that a nil FoundWhen always matches. 404 and 410 mean not found.
-	RejectedWhen *Condition
-	NotFoundWhen *Condition
-	PendingWhen  *Condition
-	FoundWhen    *Condition
+	RejectedWhen *expr.Expr
+	NotFoundWhen *expr.Expr
+	PendingWhen  *expr.Expr
+	FoundWhen    *expr.Expr
 	// Map converts the lookup response into the forward call's response. If nil, the response is
 	// used as is.
 	Map *Value
 }
-
-var lookupSources = []string{"event", "request"}
 
 // lookup parses a call's lookup.
 func (p *fileParser) lookup(n *node, keyPath string, common []Header) *LookupCall {
@@ -40,7 +39,7 @@ func (p *fileParser) lookup(n *node, keyPath string, common []Header) *LookupCal
 		return nil
 	}
 	p.requireKeys(m, n.pos, keyPath, "url")
-	in := func(key string) scope { return scope{keyPath: keyPath + "." + key, sources: lookupSources} }
+	in := func(key string) scope { return scope{keyPath: keyPath + "." + key, variables: requestVariables} }
 	out := &LookupCall{ConsistencyDelay: p.duration(m.get("consistency_delay"), keyPath+".consistency_delay", 30*time.Second, 0, 24*time.Hour)}
 	if out.ConsistencyDelay < time.Second {
 		p.warn(keyPos(m, "consistency_delay"), fmt.Sprintf("%s.consistency_delay is %s: an in-flight request could be mistaken for a lost one",
@@ -54,7 +53,7 @@ func (p *fileParser) lookup(n *node, keyPath string, common []Header) *LookupCal
 	if m.get("url") != nil {
 		out.Call.URL = p.url(m.get("url"), in("url"))
 	}
-	p.query(m.get("query"), &out.Call.URL, in("query"))
+	out.Call.URL.Params = p.query(m.get("query"), in("query"))
 	out.Call.Headers = p.headers(m.get("headers"), common, in("headers"))
 	out.FoundWhen = p.conditionAt(m, keyPath, "found_when")
 	out.RejectedWhen = p.conditionAt(m, keyPath, "rejected_when")
@@ -65,9 +64,9 @@ func (p *fileParser) lookup(n *node, keyPath string, common []Header) *LookupCal
 }
 
 // conditionAt parses a condition on the lookup response. It returns nil if key is absent.
-func (p *fileParser) conditionAt(m *node, keyPath, key string) *Condition {
+func (p *fileParser) conditionAt(m *node, keyPath, key string) *expr.Expr {
 	if n := m.get(key); n != nil {
-		return p.condition(n, keyPath+"."+key, true)
+		return p.condition(n, scope{keyPath + "." + key, responseVariables})
 	}
 	return nil
 }
@@ -77,6 +76,6 @@ func (p *fileParser) responseMap(n *node, keyPath string) *Value {
 	if n == nil {
 		return nil
 	}
-	v := p.value(n, scope{keyPath: keyPath, sources: slices.Concat(lookupSources, []string{"response"})})
+	v := p.value(n, scope{keyPath: keyPath, variables: responseVariables})
 	return &v
 }

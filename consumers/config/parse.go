@@ -3,9 +3,9 @@ package config
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/ebbline/ebb/consumers/expr"
 	"github.com/ebbline/ebb/saga"
 )
 
@@ -25,7 +25,6 @@ func parse(name string, data []byte) (*Spec, []Problem) {
 	p := &fileParser{
 		reader: &reader{file: name},
 		spec:   &Spec{File: name, Source: slices.Clone(data), Hash: hashOf(data)},
-		used:   map[*Ref]bool{},
 	}
 	if root := p.tree(data); root != nil {
 		p.document(root)
@@ -36,9 +35,8 @@ func parse(name string, data []byte) (*Spec, []Problem) {
 type fileParser struct {
 	*reader
 	spec *Spec
-	used map[*Ref]bool // extracts referenced by a template
-	// readsResponse collects the response placeholders of the call being parsed.
-	readsResponse []*Ref
+	// expressions counts the expressions compiled so far.
+	expressions int
 	// invalidCondition is set if a condition failed to parse, which makes route reachability unknown.
 	invalidCondition bool
 }
@@ -52,9 +50,6 @@ var topLevelKeys = []string{
 	"handler", "input", "find",
 	"tls", "proxy",
 }
-
-// callKeys are the keys shared by request, route and undo mappings.
-var callKeys = []string{"method", "url", "query", "headers", "content_type", "body"}
 
 func (p *fileParser) document(root *node) {
 	p.fields(root, "", topLevelKeys...)
@@ -250,7 +245,7 @@ func (p *fileParser) after(root *node) {
 // routes parses either form of a file: a routes list, or request.url with a top-level undo and
 // optional when.
 func (p *fileParser) routes(root *node) {
-	common := p.headers(root.get("headers"), nil, scope{keyPath: "headers", sources: commonSources})
+	common := p.headers(root.get("headers"), nil, scope{keyPath: "headers", variables: commonVariables})
 	if p.spec.Lookup = p.lookup(root.get("lookup"), "lookup", common); p.spec.Lookup != nil {
 		p.spec.Rules.Lookup, p.spec.Rules.ConsistencyDelay = true, p.spec.Lookup.ConsistencyDelay
 	}
@@ -273,7 +268,7 @@ func (p *fileParser) routes(root *node) {
 		p.add(list.pos, "routes must be a list with at least one route", "example: - url: /path")
 		return
 	}
-	shared := p.headers(request.get("headers"), common, scope{keyPath: "request.headers", sources: forwardSources})
+	shared := p.headers(request.get("headers"), common, scope{keyPath: "request.headers", variables: forwardVariables})
 	for i, item := range list.items {
 		p.spec.Routes = append(p.spec.Routes, p.route(item, i, request, common, shared, classification))
 	}
@@ -286,15 +281,11 @@ func (p *fileParser) singleRoute(root, request *node, common []Header, classific
 		p.add(root.pos, "request is required", "add a request with a method and url, or add routes")
 		return
 	}
-	pos := requestNode.pos
 	if root.get("otherwise") != nil {
 		p.add(keyPos(root, "otherwise"), "otherwise requires routes", "without routes, the step is skipped if its condition is false")
 	}
-	route := Route{Pos: pos}
-	if n := root.get("when"); n != nil {
-		route.When = p.condition(n, "when", false)
-	}
-	route.Call = p.call(request, nil, pos, "request", common)
+	route := Route{Pos: requestNode.pos, When: p.condition(root.get("when"), scope{"when", forwardVariables})}
+	route.Call = p.call(request, nil, "POST", common, scope{"request", forwardVariables})
 	route.Call.Classification = classification
 	route.Undo = p.undo(root.get("undo"), root.pos, "undo", common)
 	p.spec.Routes = []Route{route}
@@ -305,71 +296,35 @@ func (p *fileParser) route(n *node, i int, request *node, common, shared []Heade
 	m := p.fields(n, keyPath, slices.Concat([]string{"when", "undo"}, callKeys, classificationKeys)...)
 	route := Route{Pos: n.pos}
 	if when := m.get("when"); when != nil {
-		route.When = p.condition(when, keyPath+".when", false)
+		route.When = p.condition(when, scope{keyPath + ".when", forwardVariables})
 		p.invalidCondition = p.invalidCondition || route.When == nil
 	}
-	route.Call = p.call(m, request, n.pos, keyPath, shared)
+	route.Call = p.call(m, request, "POST", shared, scope{keyPath, forwardVariables})
 	route.Call.Classification = p.classification(m, classification, p.spec.Lookup != nil, keyPath)
 	route.Undo = p.undo(m.get("undo"), n.pos, keyPath+".undo", common)
 	return route
 }
 
-// call parses a forward call. Keys missing from m are inherited from base.
-func (p *fileParser) call(m, base *node, pos Pos, keyPath string, common []Header) Call {
-	inherit := func(key string) (*node, string) {
-		if n := m.get(key); n != nil || base == nil {
-			return n, keyPath + "." + key
+// unreachable reports routes that follow one without a condition, or with the same condition.
+func (p *fileParser) unreachable() {
+	if p.invalidCondition {
+		return
+	}
+	routes := p.spec.Routes
+	for i := 1; i < len(routes); i++ {
+		for j := range i {
+			if covers(routes[j].When, routes[i].When) {
+				p.add(routes[i].Pos, fmt.Sprintf("routes[%d] is never reached: routes[%d] at line %d always matches first", i, j, routes[j].Pos.Line),
+					"put the narrower condition first, or remove one")
+				break
+			}
 		}
-		return base.get(key), "request." + key
 	}
-	var c Call
-	method, name := inherit("method")
-	c.Method = p.method(method, name, "POST")
-	if m.get("url") == nil {
-		p.add(pos, keyPath+".url is required", "example: url: /path")
-	} else {
-		c.URL = p.url(m.get("url"), scope{keyPath: keyPath + ".url", sources: forwardSources})
-	}
-	query, name := inherit("query")
-	p.query(query, &c.URL, scope{keyPath: name, sources: forwardSources})
-	c.Headers = p.headers(m.get("headers"), common, scope{keyPath: keyPath + ".headers", sources: forwardSources})
-	contentType, name := inherit("content_type")
-	c.ContentType = p.contentType(contentType, c.Headers, name)
-	body, name := inherit("body")
-	c.Body = p.body(body, c.Method, scope{keyPath: name, sources: forwardSources})
-	return c
 }
 
-var methods = []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"}
-
-func (p *fileParser) method(n *node, keyPath, fallback string) string {
-	if n == nil {
-		return fallback
-	}
-	text, ok := p.text(n, keyPath)
-	if !ok {
-		return fallback
-	}
-	if upper := strings.ToUpper(text); slices.Contains(methods, upper) {
-		return upper
-	}
-	p.add(n.pos, fmt.Sprintf("%s cannot be %q", keyPath, truncate(text)), didYouMean(text, methods))
-	return fallback
-}
-
-func (p *fileParser) body(n *node, method string, in scope) *Value {
-	switch {
-	case n == nil:
-		return nil
-	case n.kind == kindNull:
-		p.add(n.pos, in.keyPath+" is empty", "remove the key to send no body")
-		return nil
-	case method == "GET" || method == "HEAD":
-		p.add(n.pos, fmt.Sprintf("%s is not allowed with %s", in.keyPath, method), "use query parameters instead")
-		return nil
-	}
-	v := p.value(n, in)
-	return &v
+// covers reports whether earlier is known to be true whenever later is.
+func covers(earlier, later *expr.Expr) bool {
+	return earlier == nil || later != nil && earlier.String() == later.String()
 }
 
 func (n *node) entries() []pair {

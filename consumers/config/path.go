@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/ebbline/ebb/consumers/expr"
+
 	"github.com/theory/jsonpath"
 	pathspec "github.com/theory/jsonpath/spec"
 )
@@ -18,17 +20,16 @@ type Path struct {
 
 // Step is one segment of a simple path: a member name or an array index. A negative index counts
 // from the end.
-type Step struct {
-	Name    string
-	Index   int
-	IsIndex bool
-}
+type Step = expr.Step
+
+// simplePath returns the path that an expression reads. It has no Query.
+func simplePath(text string, steps []Step) Path { return Path{text: text, steps: steps, simple: true} }
 
 // String returns the path as it is written in the file.
 func (p Path) String() string { return p.text }
 
 // IsZero reports whether the path is unset.
-func (p Path) IsZero() bool { return p.query == nil }
+func (p Path) IsZero() bool { return p.text == "" }
 
 // Query returns the compiled path.
 func (p Path) Query() *jsonpath.Path { return p.query }
@@ -60,7 +61,7 @@ func parsePath(text string) (p Path, message, suggestion string) {
 	}
 	if comparesNumbers(query.String()) {
 		return Path{}, "JSONPath filter compares numbers, which would be rounded to floating point",
-			"compare with a string, true, false or null, or use a condition with op"
+			"compare with a string, true, false or null"
 	}
 	p = Path{text: text, query: query, simple: true}
 	for _, segment := range query.Query().Segments() {

@@ -10,12 +10,15 @@ import (
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/ebbline/ebb/internal/jsondoc"
 )
 
 // reader converts nodes to typed values. It accumulates problems so that a single pass reports them
 // all.
 type reader struct {
 	file     string
+	lines    []string
 	problems []Problem
 	catalog  *catalog
 	anchors  map[string]*node
@@ -160,7 +163,7 @@ func (r *reader) interval(n *node, keyPath string) time.Duration {
 	if n == nil {
 		return 0
 	}
-	perSecond, ok := ParseNumber(n.text)
+	perSecond, ok := parseNumber(n.text)
 	if n.kind != kindNumber || !ok || perSecond.Sign() <= 0 {
 		r.add(n.pos, fmt.Sprintf("%s must be a positive number, not %s", keyPath, describe(n)),
 			"use a value such as 50, or 0.5 for one call every two seconds")
@@ -173,6 +176,14 @@ func (r *reader) interval(n *node, keyPath string) time.Duration {
 		return 0
 	}
 	return time.Duration(whole.Int64())
+}
+
+// parseNumber returns the exact value of a JSON number, unless it is unreasonably long or large.
+func parseNumber(text string) (*big.Rat, bool) {
+	if i := strings.IndexAny(text, "eE"); !jsondoc.IsNumber(text) || len(text) > 1000 || i >= 0 && len(text)-i > len("e-999") {
+		return nil, false
+	}
+	return new(big.Rat).SetString(text)
 }
 
 // names parses a name or a list of distinct names.

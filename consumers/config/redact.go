@@ -31,6 +31,8 @@ func (r Redact) HasHeader(name string) bool {
 type upstreamRead struct {
 	named
 	path Path
+	// shallow is true if the value is only tested for presence, counted or iterated.
+	shallow bool
 }
 
 type eventRead struct {
@@ -62,13 +64,12 @@ func (p *fileParser) redact(root *node) {
 	}
 }
 
-// overlaps reports whether one path is a prefix of the other. It returns false unless both are
-// simple.
-func overlaps(a, b Path) bool {
-	one, ok := a.Simple()
-	two, ok2 := b.Simple()
-	n := min(len(one), len(two))
-	return ok && ok2 && slices.Equal(one[:n], two[:n])
+// needs reports whether the read depends on the value at a path. It returns false unless that path
+// is simple.
+func (r upstreamRead) needs(path Path) bool {
+	steps, simple := path.Simple()
+	n := min(len(steps), len(r.path.steps))
+	return simple && slices.Equal(steps[:n], r.path.steps[:n]) && (!r.shallow || len(steps) == n)
 }
 
 // CheckEncrypted rejects every file that uses redact. Call it when no encryption key is configured.

@@ -2,6 +2,7 @@ package config
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"reflect"
 	"regexp"
@@ -38,10 +39,13 @@ func (s *Spec) Resembles(other *Spec) bool {
 
 // Duplicates is like Resembles, but requires identical requests, conditions and credentials.
 func (s *Spec) Duplicates(other *Spec) bool {
-	request := func(s *Spec, r Route) []any {
-		return []any{s.BaseURL, s.Auth, r.When, r.Call.URL, r.Call.Headers, r.Call.Body}
+	request := func(r Route) string {
+		// Compiled expressions cannot be compared, but they encode as their source. This cannot fail.
+		text, _ := json.Marshal([]any{r.When, r.Call.URL, r.Call.Headers, r.Call.Body, r.Call.Encoding})
+		return string(text)
 	}
-	return s.matchesRoute(other, func(a, b Route) bool { return reflect.DeepEqual(request(s, a), request(other, b)) })
+	return reflect.DeepEqual([]any{s.BaseURL, s.Auth}, []any{other.BaseURL, other.Auth}) &&
+		s.matchesRoute(other, func(a, b Route) bool { return request(a) == request(b) })
 }
 
 // Overlaps reports whether two destinations receive a common event and are not declared distinct.

@@ -74,8 +74,8 @@ func (c *setChecker) redacted(s *Spec, r upstreamRead) {
 		return
 	}
 	for _, path := range other.Redact.Body {
-		if overlaps(path, r.path) {
-			c.add(s, r.pos, fmt.Sprintf("from reads %s of %q, which %s redacts before it is stored", r.path, r.name, other.File),
+		if r.needs(path) {
+			c.add(s, r.pos, fmt.Sprintf("%s reads a value that %s redacts before it is stored", r.path, other.File),
 				"use another field, or stop redacting this one")
 			return
 		}
@@ -87,7 +87,7 @@ func (s *Spec) ReadFrom(destination string) []*Ref {
 	var out []*Ref
 	for _, r := range s.reads {
 		if r.name == destination {
-			out = append(out, &Ref{Name: r.path.String() + ", which " + s.Name + " reads", Source: SourceResponse, Path: r.path})
+			out = append(out, &Ref{Name: r.path.String() + ", which " + s.Name + " reads", Path: r.path})
 		}
 	}
 	return out

@@ -5,6 +5,8 @@ import (
 	"encoding/hex"
 	"time"
 
+	"github.com/ebbline/ebb/consumers/expr"
+
 	"github.com/ebbline/ebb/saga"
 )
 
@@ -88,7 +90,7 @@ type Limits struct {
 // Route is a conditional call to the destination and its undo.
 type Route struct {
 	// When is nil for a route that always matches.
-	When *Condition
+	When *expr.Expr
 	Call Call
 	// Undo is nil for undo: none.
 	Undo *Call
@@ -107,19 +109,20 @@ type Call struct {
 	Body *Value
 	// ContentType is the body's media type. It defaults to JSON.
 	ContentType string
+	Encoding    Encoding
 	// Classification configures how responses are classified.
 	Classification Classification
 	// Lookup, if non-nil, determines whether an undo took effect. Forward calls use Spec.Lookup
 	// instead.
 	Lookup *LookupCall
-	// ReadsResponse lists the placeholders of an undo that refer to the forward call's response.
+	// ReadsResponse lists what an undo reads from the forward call's response, required values first.
 	ReadsResponse []*Ref
 	// ByKey indicates that the undo can be rendered without a response, and that the
 	// destination will not apply the forward call once it has received the undo.
 	ByKey bool
 }
 
-// Header is an HTTP header with a templated value.
+// Header is an HTTP header or a query parameter with a templated value.
 type Header struct {
 	Name  string
 	Value Template

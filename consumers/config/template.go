@@ -2,70 +2,17 @@ package config
 
 import (
 	"fmt"
-	"maps"
+	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/ebbline/ebb/consumers/expr"
 )
 
-// Source is where a placeholder's value comes from.
-type Source uint8
-
-// The sources.
-const (
-	SourceEvent    Source = iota + 1 // the event
-	SourceFrom                       // an earlier destination's response
-	SourceRequest                    // the body that was sent
-	SourceResponse                   // the response that was received
-	SourceMeta                       // a property of the event's record
-)
-
-// Ref is one placeholder.
-type Ref struct {
-	// Name is the text between the braces.
-	Name   string
-	Source Source
-	// From names the destination for SourceFrom, the property for SourceMeta.
-	From string
-	Path Path
-	// Header names a header field of the response, for SourceResponse; then there is no Path.
-	Header string
-	// As lists what is made of the value, in this order.
-	As []Form
-}
-
-// Form is what a placeholder makes of its value, written as {event:$.amount | text}.
-type Form string
-
-// The forms.
-const (
-	AsText   Form = "text"     // 99.90 becomes "99.90"
-	AsNumber Form = "number"   // "42" becomes 42
-	Basename Form = "basename" // /charges/ch-1 becomes ch-1
-)
-
-// cutForms cuts the forms off the text of a placeholder. A JSONPath has no single bar outside of
-// its quotes.
-func (p *fileParser) cutForms(text string, pos Pos, in scope) (string, []Form) {
-	var forms []Form
-	for {
-		i := strings.LastIndexByte(text, '|')
-		if i < 1 || text[i-1] == '|' || strings.ContainsAny(text[i:], `'"]`) {
-			return strings.TrimSpace(text), forms
-		}
-		form := strings.TrimSpace(text[i+1:])
-		known := []string{string(AsText), string(AsNumber), string(Basename)}
-		if !slices.Contains(known, form) {
-			p.add(pos, fmt.Sprintf("placeholder {%s} in %s: there is no form %q", truncate(text), in.keyPath, truncate(form)),
-				didYouMean(form, known))
-		}
-		text, forms = text[:i], append([]Form{Form(form)}, forms...)
-	}
-}
-
-// Part is a piece of a template: literal text, or a placeholder.
+// Part is a piece of a template: literal text, or the expression of a {{ }} placeholder.
 type Part struct {
 	Literal string
-	Ref     *Ref
+	Expr    *expr.Expr
 }
 
 // Template is text with placeholders.
@@ -73,12 +20,12 @@ type Template struct {
 	Parts []Part
 }
 
-// Whole returns the placeholder of a template that has nothing else.
-func (t Template) Whole() (*Ref, bool) {
-	if len(t.Parts) == 1 && t.Parts[0].Ref != nil {
-		return t.Parts[0].Ref, true
+// Whole returns the expression of a template that is exactly one placeholder, or nil.
+func (t Template) Whole() *expr.Expr {
+	if len(t.Parts) == 1 {
+		return t.Parts[0].Expr
 	}
-	return nil, false
+	return nil
 }
 
 // Literal returns the text of a template without placeholders.
@@ -86,193 +33,85 @@ func (t Template) Literal() (string, bool) {
 	switch {
 	case len(t.Parts) == 0:
 		return "", true
-	case len(t.Parts) == 1 && t.Parts[0].Ref == nil:
+	case len(t.Parts) == 1 && t.Parts[0].Expr == nil:
 		return t.Parts[0].Literal, true
 	}
 	return "", false
 }
 
-// Properties of an event's record that placeholders may name.
-const (
-	MetaEventID     = "eventId"
-	MetaEventType   = "eventType"
-	MetaAggregateID = "aggregateId"
-	MetaCreatedAt   = "createdAt"
-	MetaDestination = "destination"
-	// MetaIdempotencyKey is the key of the call, in a lookup that of the call that is looked up.
-	MetaIdempotencyKey = "idempotencyKey"
-)
-
-var metaNames = []string{MetaEventID, MetaEventType, MetaAggregateID, MetaCreatedAt, MetaDestination, MetaIdempotencyKey}
-
-// scope says what the placeholders in one part of the file may name.
-type scope struct {
-	keyPath string
-	sources []string
-	extract map[string]*Ref
-	// unclear is set when extract could not be read: any name may be one of its names.
-	unclear bool
+func (t Template) appendExpressions(out []*expr.Expr) []*expr.Expr {
+	for _, part := range t.Parts {
+		if part.Expr != nil {
+			out = append(out, part.Expr)
+		}
+	}
+	return out
 }
 
-var (
-	forwardSources = []string{"event", "from"}
-	undoSources    = []string{"event", "request", "response"}
-	commonSources  = []string{"event"}
-)
-
-// template parses text with placeholders and reports what is wrong at pos.
-func (p *fileParser) template(n *node, in scope) Template {
+// template parses text with placeholders. asJSON indicates that a placeholder that is the whole text
+// may have any type.
+func (p *fileParser) template(n *node, in scope, asJSON bool) Template {
 	var t Template
-	if strings.Contains(n.text, "${") {
-		p.add(n.pos, in.keyPath+" holds a ${…} reference, which would be stored with each request", "references belong in base_url and auth")
-		return t
-	}
-	var literal strings.Builder
-	for rest := n.text; rest != ""; {
-		i := strings.IndexAny(rest, "{}")
-		if i < 0 {
-			literal.WriteString(rest)
-			break
-		}
-		literal.WriteString(rest[:i])
-		if strings.HasPrefix(rest[i:], "{{") || strings.HasPrefix(rest[i:], "}}") {
-			literal.WriteString(rest[i : i+1])
-			rest = rest[i+2:]
-			continue
-		}
-		end := placeholderEnd(rest[i:])
-		if rest[i] == '}' || end < 0 {
-			p.add(n.pos, in.keyPath+" has a brace without its partner", "write {{ or }} for a literal brace")
+	for at := 0; at < len(n.text); {
+		literal, rest, found := strings.Cut(n.text[at:], "{{")
+		if i := strings.Index(literal, "${"); i >= 0 {
+			p.add(p.posIn(n, at+i), in.keyPath+" holds a ${…} reference, which would be stored with each request",
+				"references belong in base_url and auth")
 			return Template{}
 		}
-		if literal.Len() > 0 {
-			t.Parts = append(t.Parts, Part{Literal: literal.String()})
-			literal.Reset()
+		if literal != "" {
+			t.Parts = append(t.Parts, Part{Literal: literal})
 		}
-		if ref := p.ref(rest[i+1:i+end], n.pos, in); ref != nil {
-			t.Parts = append(t.Parts, Part{Ref: ref})
-			if ref.Source == SourceResponse {
-				p.readsResponse = append(p.readsResponse, ref)
-			}
+		if !found {
+			break
 		}
-		rest = rest[i+end+1:]
-	}
-	if literal.Len() > 0 {
-		t.Parts = append(t.Parts, Part{Literal: literal.String()})
+		open, length := at+len(literal), placeholderLength(rest)
+		if length < 0 {
+			p.add(p.posIn(n, open), in.keyPath+" has {{ without }}", "check the quotes and braces, or write {{ '{{' }} for literal braces")
+			return Template{}
+		}
+		at = open + len("{{") + length + len("}}")
+		e := p.compile(n, open+len("{{"), at-len("}}"), in)
+		switch whole := open == 0 && at == len(n.text); {
+		case e == nil:
+			continue
+		case e.IsOptional() && !whole:
+			p.add(p.posIn(n, open), in.keyPath+": an optional cannot be part of a longer text", "add .orValue(default)")
+		case !e.MayBeText() && (!whole || !asJSON):
+			p.add(p.posIn(n, open), in.keyPath+": the value must be a string, number or boolean", "convert it with json(), string() or join()")
+		}
+		t.Parts = append(t.Parts, Part{Expr: e})
 	}
 	return t
 }
 
-// placeholderEnd finds the closing brace; braces in quotes of a JSONPath do not count.
-func placeholderEnd(text string) int {
-	quote := byte(0)
-	for i := 1; i < len(text); i++ {
+// celString matches a CEL string literal at the start of a text.
+var celString = regexp.MustCompile(`^(?s:[rR](?:""".*?"""|'''.*?'''|"[^"]*"|'[^']*')|` +
+	`"""(?:\\.|[^\\])*?"""|'''(?:\\.|[^\\])*?'''|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*')`)
+
+// placeholderLength returns the index of the first }} that is outside strings and map literals, or -1.
+func placeholderLength(text string) int {
+	depth := 0
+	for i := 0; i < len(text); i++ {
 		switch c := text[i]; {
-		case quote != 0 && c == '\\':
-			i++
-		case quote != 0:
-			if c == quote {
-				quote = 0
-			}
-		case c == '\'' || c == '"':
-			quote = c
-		case c == '{':
-			return -1
-		case c == '}':
+		case depth == 0 && strings.HasPrefix(text[i:], "}}"):
 			return i
+		case c == '{':
+			depth++
+		case c == '}':
+			depth = max(0, depth-1)
+		case c == '"' || c == '\'':
+			if i > 0 && (text[i-1] == 'r' || text[i-1] == 'R') {
+				i--
+			}
+			literal := celString.FindString(text[i:])
+			if literal == "" {
+				return -1
+			}
+			i += len(literal) - 1
 		}
 	}
 	return -1
-}
-
-func (p *fileParser) ref(text string, pos Pos, in scope) *Ref {
-	if len(p.problems) >= maxProblems {
-		return nil // suggestions are expensive, and one token can hold thousands of placeholders
-	}
-	if len(text) > maxExpression {
-		p.add(pos, fmt.Sprintf("placeholder in %s is longer than %d bytes", in.keyPath, maxExpression), "shorten it")
-		return nil
-	}
-	text, forms := p.cutForms(text, pos, in)
-	source, path, isPath := strings.Cut(text, ":")
-	if !isPath {
-		ref := p.namedRef(text, pos, in)
-		if ref == nil || len(forms) == 0 {
-			return ref
-		}
-		formed := *ref // an extract may be used in several forms
-		formed.As = slices.Concat(ref.As, forms)
-		return &formed
-	}
-	ref := &Ref{Name: text, As: forms}
-	switch source {
-	case "event":
-		ref.Source = SourceEvent
-	case "request":
-		ref.Source = SourceRequest
-	case "response":
-		ref.Source = SourceResponse
-	case "from":
-		ref.Source = SourceFrom
-		ref.From, path, _ = strings.Cut(path, ":")
-	}
-	if !slices.Contains(in.sources, source) {
-		p.add(pos, fmt.Sprintf("placeholder {%s} in %s: there is no %q here", truncate(text), in.keyPath, truncate(source)),
-			didYouMean(source, in.sources))
-		return nil
-	}
-	if ref.Source == SourceFrom {
-		if !validName(ref.From) || path == "" {
-			p.add(pos, fmt.Sprintf("placeholder {%s} in %s is incomplete", truncate(text), in.keyPath), "write {from:DESTINATION:$.path}")
-			return nil
-		}
-		p.spec.from = append(p.spec.from, named{ref.From, pos})
-	}
-	if header, ok := strings.CutPrefix(path, "header:"); ok && ref.Source == SourceResponse {
-		if ref.Header = header; !validHeaderName(header) {
-			p.add(pos, fmt.Sprintf("placeholder {%s} in %s: %q is not a header name", truncate(text), in.keyPath, truncate(header)),
-				"write for example {response:header:Location}")
-		}
-		return ref
-	}
-	parsed, message, suggestion := parsePath(path)
-	if message != "" {
-		p.add(pos, fmt.Sprintf("placeholder {%s} in %s: %s", truncate(text), in.keyPath, message), suggestion)
-		return nil
-	}
-	ref.Path = parsed
-	switch ref.Source {
-	case SourceFrom:
-		p.spec.reads = append(p.spec.reads, upstreamRead{named{ref.From, pos}, parsed})
-	case SourceEvent:
-		p.spec.eventReads = append(p.spec.eventReads, eventRead{parsed, pos})
-	}
-	return ref
-}
-
-func (p *fileParser) namedRef(name string, pos Pos, in scope) *Ref {
-	if ref, ok := in.extract[name]; ok {
-		if ref != nil {
-			p.used[ref] = true
-		}
-		return ref
-	}
-	if slices.Contains(metaNames, name) {
-		return &Ref{Name: name, Source: SourceMeta, From: name}
-	}
-	if in.unclear {
-		return nil
-	}
-	known := slices.Sorted(maps.Keys(in.extract))
-	known = append(known, metaNames...)
-	suggestion := "write for example {event:$.path}"
-	if best := Nearest(name, known); best != "" {
-		suggestion = fmt.Sprintf("did you mean {%s}?", best)
-	} else if slices.Contains(in.sources, "response") {
-		suggestion = "list it under extract, or write {response:$.path}"
-	}
-	p.add(pos, fmt.Sprintf("placeholder {%s} in %s is not defined", truncate(name), in.keyPath), suggestion)
-	return nil
 }
 
 // ValueKind is the kind of a body value.
@@ -293,6 +132,14 @@ type Value struct {
 	Text   Template
 	Items  []Value
 	Fields []Field
+	// For is set on a list item that repeats.
+	For *Loop
+}
+
+// Loop is a "$for: Variable in List" key.
+type Loop struct {
+	Variable string
+	List     *expr.Expr
 }
 
 // Field is one member of a body object; the order is the file's.
@@ -300,6 +147,21 @@ type Field struct {
 	Name  string
 	Value Value
 }
+
+func (v Value) appendExpressions(out []*expr.Expr) []*expr.Expr {
+	if v.For != nil {
+		out = append(out, v.For.List)
+	}
+	for _, item := range v.Items {
+		out = item.appendExpressions(out)
+	}
+	for _, field := range v.Fields {
+		out = field.Value.appendExpressions(out)
+	}
+	return v.Text.appendExpressions(out)
+}
+
+const loopKey = "$for"
 
 func (p *fileParser) value(n *node, in scope) Value {
 	switch n.kind {
@@ -310,19 +172,56 @@ func (p *fileParser) value(n *node, in scope) Value {
 	case kindList:
 		v := Value{Kind: ValueList}
 		for _, item := range n.items {
-			v.Items = append(v.Items, p.value(item, in))
+			v.Items = append(v.Items, p.listItem(item, in))
 		}
 		return v
 	case kindMap:
 		v := Value{Kind: ValueObject}
 		for _, pair := range n.pairs {
-			if strings.ContainsAny(pair.key, "{}") {
-				p.add(pair.pos, fmt.Sprintf("key %q in %s has a brace", truncate(pair.key), in.keyPath), "placeholders are allowed in values only")
-				continue
+			switch {
+			case pair.key == loopKey:
+				p.add(pair.pos, loopKey+" in "+in.keyPath+" must be a key of a list item", `start the line with "- "`)
+				return v
+			case strings.Contains(pair.key, "{{"):
+				p.add(pair.pos, fmt.Sprintf("key %q in %s has a placeholder", truncate(pair.key), in.keyPath), "placeholders are allowed in values only")
+			default:
+				v.Fields = append(v.Fields, Field{Name: pair.key, Value: p.value(pair.val, in)})
 			}
-			v.Fields = append(v.Fields, Field{Name: pair.key, Value: p.value(pair.val, in)})
 		}
 		return v
 	}
-	return Value{Kind: ValueText, Text: p.template(n, in)}
+	return Value{Kind: ValueText, Text: p.template(n, in, true)}
+}
+
+var loopHeader = regexp.MustCompile(`^\s*(\S+)\s+in\s`)
+
+// listItem parses a list item, which repeats if it has a $for key.
+func (p *fileParser) listItem(n *node, in scope) Value {
+	header := n.get(loopKey)
+	if header == nil {
+		return p.value(n, in)
+	}
+	match := loopHeader.FindStringSubmatch(header.text)
+	switch {
+	case match == nil:
+		p.add(header.pos, loopKey+" in "+in.keyPath+" must be NAME in LIST", "example: $for: line in event.lines")
+		return Value{}
+	case !expr.IsLoopVariable(match[1]) || slices.Contains(in.variables, match[1]):
+		p.add(header.pos, fmt.Sprintf("%s in %s cannot use the name %q", loopKey, in.keyPath, truncate(match[1])), "choose another, such as item")
+		return Value{}
+	case len(n.pairs) == 1:
+		p.add(n.pos, loopKey+" in "+in.keyPath+" has no keys to repeat", `for a list of scalars, write "{{ event.lines.map(l, l.sku) }}"`)
+		return Value{}
+	}
+	list := p.compile(header, len(match[0]), len(header.text), in)
+	item := *n
+	item.pairs = slices.DeleteFunc(slices.Clone(n.pairs), func(p pair) bool { return p.key == loopKey })
+	v := p.value(&item, scope{in.keyPath, append(slices.Clip(in.variables), match[1])})
+	if list != nil {
+		v.For = &Loop{Variable: match[1], List: list}
+		if !list.MayBeList() {
+			p.add(p.posIn(header, len(match[0])), loopKey+" in "+in.keyPath+" requires a list", "example: $for: line in event.lines")
+		}
+	}
+	return v
 }

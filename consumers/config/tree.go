@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/ebbline/ebb/internal/jsondoc"
+
 	"github.com/goccy/go-yaml"
 	"github.com/goccy/go-yaml/ast"
 	"github.com/goccy/go-yaml/lexer"
@@ -81,6 +83,7 @@ func (r *reader) tree(data []byte) *node {
 		r.add(Pos{1, 1}, "file is empty", suggestion)
 		return nil
 	}
+	r.lines = strings.Split(string(data), "\n")
 	r.anchors = map[string]*node{}
 	root := r.node(body)
 	if root != nil && root.kind != kindMap {
@@ -242,7 +245,7 @@ func (r *reader) scalar(n ast.Node, pos Pos) *node {
 	case "~", "null", "Null", "NULL", "":
 		return &node{kind: kindNull, pos: pos}
 	}
-	if IsNumber(text) {
+	if jsondoc.IsNumber(text) {
 		return &node{kind: kindNumber, text: text, pos: pos}
 	}
 	if _, isText := n.(*ast.StringNode); !isText {

@@ -6,15 +6,21 @@ import (
 	"strings"
 )
 
-// URL is a request target relative to the base URL: a path with a leading slash and an optional
-// query. Each placeholder expands to an escaped path segment, part of a segment, or a query value.
+// URL is a request target relative to the base URL: a path that is empty or has a leading slash, and
+// an optional query. Each placeholder expands to an escaped path segment, part of a segment, or a
+// query value.
 type URL struct {
 	Path     Template
 	Query    Template
 	HasQuery bool
+	// Params holds the entries of "query", which follow Query. They are not yet escaped.
+	Params []Header
 }
 
 func (p *fileParser) url(n *node, in scope) URL {
+	if n == nil || n.kind == kindString && n.text == "" {
+		return URL{}
+	}
 	text, ok := p.text(n, in.keyPath)
 	if !ok {
 		return URL{}
@@ -23,7 +29,7 @@ func (p *fileParser) url(n *node, in scope) URL {
 		p.add(n.pos, in.keyPath+" must start with a single slash", "put the scheme, host and path prefix in base_url")
 		return URL{}
 	}
-	t := p.template(n, in)
+	t := p.template(n, in, false)
 	u, reason := splitURL(t)
 	if reason != "" {
 		p.add(n.pos, in.keyPath+" "+reason, "percent-encode special characters, and use placeholders only in path segments and query values")
@@ -31,39 +37,25 @@ func (p *fileParser) url(n *node, in scope) URL {
 	return u
 }
 
-// query parses a mapping of query parameters and appends them to u. Unlike in "url", names and
-// literals are percent-encoded automatically.
-func (p *fileParser) query(n *node, u *URL, in scope) {
+// query parses a mapping of query parameters.
+func (p *fileParser) query(n *node, in scope) []Header {
 	if n == nil {
-		return
+		return nil
 	}
 	if n.kind != kindMap || len(n.pairs) == 0 {
-		p.add(n.pos, fmt.Sprintf("%s must be a mapping, not %s", in.keyPath, n.kind), `example: name: "{event:$.path}"`)
-		return
+		p.add(n.pos, fmt.Sprintf("%s must be a mapping, not %s", in.keyPath, n.kind), `example: name: "{{ event.id }}"`)
+		return nil
 	}
-	keyPath := in.keyPath
+	var params []Header
 	for _, pair := range n.pairs {
-		in.keyPath = keyPath + "." + pair.key
-		if pair.key == "" || strings.ContainsAny(pair.key, "{}") {
-			p.add(pair.pos, fmt.Sprintf("key %q in %s is empty or has a brace", truncate(pair.key), keyPath),
+		if pair.key == "" || strings.Contains(pair.key, "{{") {
+			p.add(pair.pos, fmt.Sprintf("key %q in %s is empty or has a placeholder", truncate(pair.key), in.keyPath),
 				"placeholders are allowed in values only")
-			continue
-		}
-		value, ok := p.headerValue(pair.val, in)
-		if !ok {
-			continue
-		}
-		separator := ""
-		if u.HasQuery && len(u.Query.Parts) > 0 {
-			separator = "&"
-		}
-		u.HasQuery = true
-		u.Query.Parts = append(u.Query.Parts, Part{Literal: separator + EscapeURL(pair.key) + "="})
-		for _, part := range value.Parts {
-			part.Literal = EscapeURL(part.Literal)
-			u.Query.Parts = append(u.Query.Parts, part)
+		} else if value, ok := p.headerValue(pair.val, in.at(pair.key)); ok {
+			params = append(params, Header{pair.key, value})
 		}
 	}
+	return params
 }
 
 // EscapeURL percent-encodes everything except the unreserved characters of RFC 3986. Unlike
@@ -78,7 +70,7 @@ func splitURL(t Template) (u URL, reason string) {
 		if u.HasQuery {
 			target = &u.Query
 		}
-		if part.Ref != nil {
+		if part.Expr != nil {
 			if u.HasQuery && !inQueryValue(u.Query) {
 				return u, "has a placeholder in a query parameter name"
 			}
@@ -124,7 +116,7 @@ func checkSegments(u URL) string {
 func sample(t Template) string {
 	var b strings.Builder
 	for _, part := range t.Parts {
-		if part.Ref != nil {
+		if part.Expr != nil {
 			b.WriteByte('x')
 		} else {
 			b.WriteString(part.Literal)

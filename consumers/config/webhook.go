@@ -19,7 +19,7 @@ type Webhook struct {
 // if there is none. The error is a *Problems.
 func ParseWebhook(name string, data []byte) (*Webhook, error) {
 	const key = "outcomes"
-	p := &fileParser{reader: &reader{file: name}, spec: &Spec{Name: key, File: name}, used: map[*Ref]bool{}}
+	p := &fileParser{reader: &reader{file: name}, spec: &Spec{Name: key, File: name}}
 	root := p.tree(data)
 	section := root.get(key)
 	m := p.fields(section, key, "base_url", "url", "auth", "tls", "proxy", "headers", "timeout")
@@ -32,12 +32,12 @@ func ParseWebhook(name string, data []byte) (*Webhook, error) {
 	w := &Webhook{Spec: p.spec, Header: http.Header{"Content-Type": {"application/json"}}}
 	p.requireKeys(m, keyPos(root, key), key, "url")
 	if n := m.get("url"); n != nil {
-		u := p.url(n, scope{keyPath: key + ".url", sources: commonSources})
+		u := p.url(n, scope{keyPath: key + ".url", variables: commonVariables})
 		if w.URL = p.constant(u.Path, n.pos, key+".url"); u.HasQuery {
 			w.URL += "?" + p.constant(u.Query, n.pos, key+".url")
 		}
 	}
-	for _, h := range p.headers(m.get("headers"), nil, scope{keyPath: key + ".headers", sources: commonSources}) {
+	for _, h := range p.headers(m.get("headers"), nil, scope{keyPath: key + ".headers", variables: commonVariables}) {
 		w.Header.Set(h.Name, p.constant(h.Value, keyPos(m.get("headers"), h.Name), key+".headers."+h.Name))
 	}
 	if err := asError(p.problems); err != nil {
@@ -49,7 +49,7 @@ func ParseWebhook(name string, data []byte) (*Webhook, error) {
 // constant returns the text of a template that must not have placeholders.
 func (p *fileParser) constant(t Template, pos Pos, keyPath string) string {
 	for _, part := range t.Parts {
-		if part.Ref != nil {
+		if part.Expr != nil {
 			p.add(pos, keyPath+" cannot contain placeholders", "the request body identifies the aggregate and the event")
 		}
 	}

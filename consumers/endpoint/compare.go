@@ -46,7 +46,7 @@ func inputWith(c sagastore.Claimed, responses map[string]sagastore.Response) ren
 	in := input(c)
 	in.Responses = make(map[string]render.Response, len(responses))
 	for name, r := range responses {
-		in.Responses[name] = render.NewResponse(nil, r.Body)
+		in.Responses[name] = render.StoredResponse(r.Status, nil, r.Body, false)
 	}
 	return in
 }
@@ -68,7 +68,7 @@ func difference(oldSpec, newSpec *config.Spec, before, after render.Rendered, re
 		{"method", before.Request.Method == after.Request.Method},
 		{"address", before.Request.Base+before.Request.URL == after.Request.Base+after.Request.URL},
 		{"header", slices.Equal(before.Request.Header, after.Request.Header)},
-		{"body", bytes.Equal(before.Request.Body, after.Request.Body)},
+		{"body", bytes.Equal(before.Request.Body, after.Request.Body) && before.Request.Encoding == after.Request.Encoding},
 	} {
 		if !part.same {
 			other = append(other, part.name)
@@ -82,7 +82,7 @@ func difference(oldSpec, newSpec *config.Spec, before, after render.Rendered, re
 		return ""
 	}
 	read := func(s *config.Spec, r render.Request) saga.Outcome {
-		x := httpcall.Exchange{Sent: true, Complete: true, Status: response.Status, Response: render.NewResponse(nil, response.Body)}
+		x := httpcall.Exchange{Sent: true, Complete: true, Status: response.Status, Response: render.NewResponse(response.Status, nil, response.Body)}
 		return httpcall.Classify(httpcall.Attempt{Request: r, Classification: s.Routes[r.Route].Call.Classification}, x).Outcome
 	}
 	if a, b := read(oldSpec, before.Request), read(newSpec, after.Request); a != b {

@@ -148,7 +148,7 @@ func (h *HTTP) Prepare(ctx context.Context, c sagastore.Claimed, responses map[s
 	in := input(c)
 	in.Responses = make(map[string]render.Response, len(responses))
 	for name, r := range responses {
-		in.Responses[name] = render.NewResponse(nil, r.Body)
+		in.Responses[name] = render.StoredResponse(r.Status, nil, r.Body, false)
 	}
 	r := render.Do(s, in)
 	if r.Outcome != 0 {
@@ -310,7 +310,7 @@ func joinNotes(list ...string) string {
 func (h *HTTP) unreadable(ctx context.Context, s *config.Spec, route int, response render.Response) string {
 	if undo := s.Undo(route); undo != nil {
 		if what := response.Unreadable(undo.ReadsResponse); what != "" {
-			return "{" + what + "} in the undo"
+			return what + " in the undo"
 		}
 	}
 	if response.IsComplete() {
@@ -434,7 +434,7 @@ func (h *HTTP) Resolve(ctx context.Context, step sagastore.OpenStep, response *s
 	var full render.Response
 	if response != nil {
 		if !s.Handler || usableOutput(response.Body) {
-			full = render.NewResponse(nil, response.Body)
+			full = render.NewResponse(response.Status, nil, response.Body)
 		}
 		_, masked := redactor.Response(nil, response.Body)
 		out.Response = &sagastore.Response{Status: response.Status, Body: masked}

@@ -36,7 +36,7 @@ func (h *HTTP) attemptHandler(ctx context.Context, s *config.Spec, c sagastore.C
 		x.Err = errors.New(r.Reason)
 	}
 	if r.Outcome == saga.OutcomeSucceeded {
-		x.Status, x.Body, x.Response = http.StatusOK, r.Output, render.NewResponse(nil, r.Output)
+		x.Status, x.Body, x.Response = http.StatusOK, r.Output, render.NewResponse(http.StatusOK, nil, r.Output)
 	}
 	out := h.result(ctx, s, c, request, x)
 	out.Fault = out.Fault || r.Fault

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ebbline/ebb/consumers/expr"
+
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/httpcall"
 	"github.com/ebbline/ebb/consumers/render"
@@ -40,7 +42,7 @@ func (h *HTTP) lookup(ctx context.Context, s *config.Spec, c sagastore.Claimed, 
 	full, note := x.Body, ""
 	if result.Outcome == saga.OutcomeSucceeded && c.Dir == saga.Do {
 		full, note = h.reconstructResponse(ctx, s, c, request, x, redactor, &out)
-		if reason := h.verifyRecord(ctx, s, c, request, render.NewResponse(x.Header, full)); reason != "" {
+		if reason := h.verifyRecord(ctx, s, c, request, render.NewResponse(x.Status, x.Header, full)); reason != "" {
 			out.Undo, out.Result = nil, saga.Result{Outcome: saga.OutcomeUnknown, InDoubt: true, Reason: "lookup: " + reason}
 		}
 	}
@@ -136,7 +138,7 @@ func (h *HTTP) verifyRecord(
 	if err != nil && !errors.Is(err, saga.ErrNoStep) {
 		return "failed to verify the result: " + err.Error()
 	}
-	want := render.NewResponse(nil, known.Response).Value(id)
+	want := render.NewResponse(0, nil, known.Response).Value(id)
 	if want == "" || want == render.Mask {
 		return ""
 	}
@@ -149,7 +151,7 @@ func (h *HTTP) verifyRecord(
 		return ""
 	}
 	response, _ := h.mapResponse(s, known.Claimed, request, x)
-	if got := render.NewResponse(x.Header, response).Value(id); got != want || got == own {
+	if got := render.NewResponse(x.Status, x.Header, response).Value(id); got != want || got == own {
 		return "returned the wrong record for a known call; check its url and query"
 	}
 	return ""
@@ -179,7 +181,7 @@ func (h *HTTP) reconstructResponse(
 ) (response []byte, note string) {
 	response, note = h.mapResponse(s, c, request, x)
 	var broken string
-	out.Result.UndoMode, out.Undo, broken = h.undo(ctx, s, c, request, render.NewResponse(x.Header, response), redactor)
+	out.Result.UndoMode, out.Undo, broken = h.undo(ctx, s, c, request, render.NewResponse(x.Status, x.Header, response), redactor)
 	return response, joinNotes(note, broken)
 }
 
@@ -203,7 +205,7 @@ func unusableReason(x httpcall.Exchange) string {
 // lookupResult classifies a lookup response. An ambiguous response leaves the step in doubt.
 func lookupResult(l *config.LookupCall, x httpcall.Exchange) saga.Result {
 	gone := isGone(x.Status)
-	matches := func(c *config.Condition) bool { return c != nil && x.Response.CanEvaluate(c) && x.Response.Matches(c) }
+	matches := func(c *expr.Expr) bool { return c != nil && x.Response.CanEvaluate(c) && x.Response.Matches(c) }
 	result := func(outcome saga.Outcome, reason string) saga.Result {
 		return saga.Result{Outcome: outcome, Reason: "lookup: " + reason, RetryAfter: x.RetryAfter}
 	}

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"unicode/utf8"
 
+	"github.com/ebbline/ebb/internal/jsondoc"
+
 	"github.com/ebbline/ebb/consumers/httpcall"
 	"github.com/ebbline/ebb/consumers/render"
 	"github.com/ebbline/ebb/internal/keyring"
@@ -97,16 +99,19 @@ func keyringFor(cfg Config) (keyring.Keyring, error) {
 
 // appendStored appends the JSON of a stored request.
 func appendStored(out []byte, s stored) []byte {
-	out = render.AppendText(append(out, `{"Method":`...), s.Method)
-	out = render.AppendText(append(out, `,"Base":`...), s.Base)
-	out = render.AppendText(append(out, `,"URL":`...), s.URL)
+	out = jsondoc.AppendString(append(out, `{"Method":`...), s.Method)
+	out = jsondoc.AppendString(append(out, `,"Base":`...), s.Base)
+	out = jsondoc.AppendString(append(out, `,"URL":`...), s.URL)
 	out = appendFields(append(out, `,"Header":`...), s.Header)
 	if s.Body != nil {
 		out = append(append(out, `,"Body":`...), s.Body...) // verbatim, so retries send the same bytes (G4)
 	}
+	if s.Encoding != "" {
+		out = jsondoc.AppendString(append(out, `,"Encoding":`...), string(s.Encoding))
+	}
 	out = strconv.AppendInt(append(out, `,"Route":`...), int64(s.Route), 10)
 	if s.Encrypted != "" {
-		out = render.AppendText(append(out, `,"Encrypted":`...), s.Encrypted)
+		out = jsondoc.AppendString(append(out, `,"Encrypted":`...), s.Encrypted)
 	}
 	return append(out, '}')
 }
@@ -116,8 +121,8 @@ func appendFields(out []byte, fields []render.Header) []byte {
 		return append(out, "null"...)
 	}
 	return appendList(out, fields, func(out []byte, h render.Header) []byte {
-		out = append(render.AppendText(append(out, '['), h.Name), ',')
-		return append(render.AppendText(out, h.Value), ']')
+		out = append(jsondoc.AppendString(append(out, '['), h.Name), ',')
+		return append(jsondoc.AppendString(out, h.Value), ']')
 	})
 }
 
@@ -133,7 +138,7 @@ func appendHeader(out []byte, h http.Header) []byte {
 		if i > 0 {
 			out = append(out, ',')
 		}
-		out = appendList(append(render.AppendText(out, name), ':'), h[name], render.AppendText)
+		out = appendList(append(jsondoc.AppendString(out, name), ':'), h[name], jsondoc.AppendString)
 	}
 	return append(out, '}')
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/ebbline/ebb/consumers/expr"
+
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/saga"
 )
@@ -74,7 +76,7 @@ func classifyByBody(classification config.Classification, x Exchange) saga.Resul
 	if x.Response.IsHTML() {
 		return unknown(reasonHTMLPage)
 	}
-	for _, c := range []*config.Condition{pending, failure, success} {
+	for _, c := range []*expr.Expr{pending, failure, success} {
 		if c != nil && !x.Response.CanEvaluate(c) {
 			return unknown("cannot evaluate conditions on an unreadable response")
 		}
@@ -90,10 +92,8 @@ func classifyByBody(classification config.Classification, x Exchange) saga.Resul
 		return saga.Result{
 			Outcome: saga.OutcomePending, InDoubt: true, Reason: "field " + x.Response.PendingField() + " indicates a pending result",
 		}
-	case success != nil && x.Response.HasAnyField(success):
-		return saga.Result{Outcome: saga.OutcomeRejected, Reason: "success_when did not match"}
 	case success != nil:
-		return unknown("response has none of the fields in success_when")
+		return saga.Result{Outcome: saga.OutcomeRejected, Reason: "success_when did not match"}
 	case x.Status == http.StatusAccepted:
 		return saga.Result{Outcome: saga.OutcomePending, InDoubt: true, Reason: "accepted but not yet complete"}
 	case x.Status == http.StatusMultiStatus && failure == nil:

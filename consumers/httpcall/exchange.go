@@ -48,7 +48,7 @@ func (s *Sender) exchange(ctx context.Context, a Attempt, x *Exchange) *Error {
 	if failure != nil {
 		return failure
 	}
-	body := a.Request.Body
+	body := a.Request.Payload()
 	if failure := s.sign(ctx, request, body, a.Key, live); failure != nil {
 		return failure
 	}
@@ -125,9 +125,14 @@ func build(a Attempt, live *config.Connection) (*http.Request, *Error) {
 		return nil, &Error{Kind: KindSetup, Host: base.Host, Detail: "the deadline has no monotonic clock reading; derive it from time.Now"}
 	}
 	prefix := strings.TrimSuffix(base.EscapedPath(), "/")
+	within := prefix + "/"
+	toBase := a.Request.URL == "" || a.Request.URL[0] == '?'
+	if toBase {
+		prefix, within = base.EscapedPath(), base.EscapedPath()
+	}
 	target, err := url.Parse(base.Scheme + "://" + base.Host + prefix + a.Request.URL)
 	if err != nil || target.Scheme != base.Scheme || target.Host != base.Host || target.User != nil || target.Fragment != "" ||
-		!strings.HasPrefix(a.Request.URL, "/") || !strings.HasPrefix(target.EscapedPath(), prefix+"/") {
+		!toBase && a.Request.URL[0] != '/' || !strings.HasPrefix(target.EscapedPath(), within) {
 		return nil, &Error{Kind: KindSetup, Host: base.Host, Detail: "the stored URL is outside base_url"}
 	}
 	return &http.Request{
@@ -227,7 +232,7 @@ func (s *Sender) receive(ctx context.Context, response *http.Response, clean scr
 		// be enough.
 		x.Body = x.Body[:min(len(x.Body), MaxBody)]
 	}
-	x.Complete, x.Response = true, render.NewResponse(x.Header, x.Body)
+	x.Complete, x.Response = true, render.NewResponse(x.Status, x.Header, x.Body)
 	if x.Status < 200 || x.Status > 299 || len(a.Classification.Classify) > 0 { // other responses cannot request a retry
 		hint := readRetryHint(response.Header, x.Response, s.cfg.RetryAfter, time.Now())
 		x.HasRetryAfter, x.RetryAfter = hint.present, hint.bounded(s.cfg.RetryAfter)

@@ -1,114 +1,140 @@
 package render
 
 import (
-	"bytes"
-	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/expr"
+	"github.com/ebbline/ebb/internal/jsondoc"
 )
 
-func (s *sources) body(v config.Value) ([]byte, *renderError) {
-	out, bad := s.appendValue(make([]byte, 0, 256), v)
-	if bad != nil {
-		return nil, bad.within("body")
+var errTooLarge = fmt.Errorf("the result is larger than %d MiB", expr.MaxOutput>>20)
+
+// body renders the JSON value of a call's body, and checks that Request.Payload can encode it.
+func (r *renderer) body(call *config.Call) (_ []byte, _ config.Encoding, err error) {
+	out, present, err := r.appendValue(make([]byte, 0, 256), *call.Body)
+	key, encoding := "body", call.Encoding
+	if encoding.IsForm() {
+		key = "form"
 	}
-	if !json.Valid(out) {
-		// Unreachable by construction, but invalid JSON must never be sent.
-		return nil, &renderError{"body", "the rendered body is not JSON"}
+	switch {
+	case err != nil:
+	case !present:
+		err = emptyOptional(call.Body.Text.Whole())
+	case r.masked != nil: // stand-ins have arbitrary types
+	case encoding == config.EncodingText && out[0] != '"' && strings.Contains(call.MediaType(), "json"):
+		encoding = config.EncodingJSON
+	default:
+		_, err = encode(out, encoding)
 	}
-	return out, nil
+	return out, encoding, within(key, err)
 }
 
-func (s *sources) appendValue(out []byte, v config.Value) ([]byte, *renderError) {
-	var bad *renderError
+func emptyOptional(e *expr.Expr) error { return fmt.Errorf("%s: the optional is empty", e) }
+
+// appendValue appends v as JSON. present is false if v is an empty optional.
+func (r *renderer) appendValue(out []byte, v config.Value) (_ []byte, present bool, err error) {
+	if len(out) > expr.MaxOutput {
+		return nil, false, errTooLarge
+	}
 	switch v.Kind {
 	case config.ValueRaw:
-		return append(out, v.Raw...), nil
+		return append(out, v.Raw...), true, nil
 	case config.ValueList:
 		out = append(out, '[')
 		for i, item := range v.Items {
-			if i > 0 {
-				out = append(out, ',')
-			}
-			if out, bad = s.appendValue(out, item); bad != nil {
-				return nil, bad.within(fmt.Sprintf("[%d]", i))
+			if out, err = r.appendItem(out, item); err != nil {
+				return nil, false, within(fmt.Sprintf("[%d]", i), err)
 			}
 		}
-		return append(out, ']'), nil
+		return append(out, ']'), true, nil
 	case config.ValueObject:
 		out = append(out, '{')
-		for i, field := range v.Fields {
-			if i > 0 {
-				out = append(out, ',')
+		for _, field := range v.Fields {
+			start := len(out)
+			out = append(jsondoc.AppendString(jsondoc.AppendComma(out), field.Name), ':')
+			if out, present, err = r.appendValue(out, field.Value); err != nil {
+				return nil, false, within("."+field.Name, err)
 			}
-			out = append(AppendText(out, field.Name), ':')
-			if out, bad = s.appendValue(out, field.Value); bad != nil {
-				return nil, bad.within("." + field.Name)
+			if !present {
+				out = out[:start]
 			}
 		}
-		return append(out, '}'), nil
+		return append(out, '}'), true, nil
 	}
-	return s.appendTemplate(out, v.Text)
-}
-
-func (s *sources) appendTemplate(out []byte, t config.Template) ([]byte, *renderError) {
-	if ref, whole := t.Whole(); whole {
-		value, bad := s.value(ref)
-		if bad != "" {
-			return nil, &renderError{message: bad}
+	if e := v.Text.Whole(); e != nil {
+		result, present, err := r.AppendJSON(out, e)
+		if r.masked.hides(e, err) {
+			return append(out, r.masked.standIn(e)...), true, nil
 		}
-		return append(out, value...), nil
+		return result, present, err
 	}
-	text, bad := s.expand(t)
-	if bad != "" {
-		return nil, &renderError{message: bad}
-	}
-	return AppendText(out, text), nil
+	text, err := r.expandRequired(v.Text, nil)
+	return jsondoc.AppendString(out, text), true, err
 }
 
-// expand fills a template in one pass: inserted values are not expanded again.
-func (s *sources) expand(t config.Template) (text, bad string) {
+// appendItem appends a list item with its separator, once for each iteration if it has a loop.
+func (r *renderer) appendItem(out []byte, item config.Value) ([]byte, error) {
+	once := func() error {
+		result, present, err := r.appendValue(jsondoc.AppendComma(out), item)
+		if present {
+			out = result
+		}
+		return err
+	}
+	if item.For == nil {
+		err := once()
+		return out, err
+	}
+	err := r.Each(item.For.List, item.For.Variable, len(item.Fields), once)
+	if _, inItem := errors.AsType[*renderError](err); !inItem && r.masked.hides(item.For.List, err) {
+		out = append(jsondoc.AppendComma(out), r.masked.standIn(item.For.List)...)
+		err = r.With(item.For.Variable, expr.Unavailable("the list is hidden"), once)
+	}
+	return out, err
+}
+
+// expand fills a template in one pass: inserted values are not expanded again. filter, if not nil,
+// checks and converts each value. present is false if the template is one empty optional.
+func (r *renderer) expand(t config.Template, filter func(string) (string, error)) (text string, present bool, err error) {
 	if literal, ok := t.Literal(); ok {
-		return literal, ""
+		return literal, true, nil
 	}
 	var b strings.Builder
 	for _, part := range t.Parts {
-		if part.Ref == nil {
+		if part.Expr == nil {
 			b.WriteString(part.Literal)
 			continue
 		}
-		value, bad := s.text(part.Ref)
-		if bad != "" {
-			return "", bad
+		value, present, err := r.Evaluator.Text(part.Expr)
+		switch {
+		case r.masked.hides(part.Expr, err):
+			value = r.masked.standIn(part.Expr)
+		case err != nil:
+			return "", false, err
+		case !present && t.Whole() != nil:
+			return "", false, nil
+		case !present:
+			return "", false, emptyOptional(part.Expr)
+		case filter != nil:
+			if value, err = filter(value); err != nil {
+				return "", false, fmt.Errorf("%s: %w", part.Expr, err)
+			}
 		}
-		b.WriteString(value)
-	}
-	return b.String(), ""
-}
-
-// AppendText appends a JSON string. Unlike json.Marshal it leaves <, > and & readable.
-func AppendText(out []byte, text string) []byte {
-	if plain(text) {
-		out = append(out, '"')
-		out = append(out, text...)
-		return append(out, '"')
-	}
-	var b bytes.Buffer
-	encoder := json.NewEncoder(&b)
-	encoder.SetEscapeHTML(false)
-	// Encoding a string into a buffer cannot fail.
-	_ = encoder.Encode(text)
-	return append(out, bytes.TrimSuffix(b.Bytes(), []byte("\n"))...)
-}
-
-// plain reports whether text needs no escaping in JSON.
-func plain(text string) bool {
-	for i := range len(text) {
-		if c := text[i]; c < ' ' || c > '~' || c == '"' || c == '\\' {
-			return false
+		if b.WriteString(value); b.Len() > expr.MaxOutput {
+			return "", false, errTooLarge
 		}
 	}
-	return true
+	return b.String(), true, nil
+}
+
+// expandRequired is expand for a text that cannot be omitted.
+func (r *renderer) expandRequired(t config.Template, filter func(string) (string, error)) (string, error) {
+	text, present, err := r.expand(t, filter)
+	if err == nil && !present {
+		err = emptyOptional(t.Whole())
+	}
+	return text, err
 }

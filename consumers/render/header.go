@@ -2,6 +2,7 @@ package render
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"strings"
 	"unicode"
@@ -26,29 +27,31 @@ const (
 // maxHeaderValue is below the header size limit of common servers.
 const maxHeaderValue = 4096
 
-func (s *sources) headers(call *config.Call, hasBody bool) ([]Header, *renderError) {
+func (r *renderer) headers(call *config.Call, hasBody bool) ([]Header, error) {
 	out := make([]Header, 0, 10+len(call.Headers))
 	if hasBody && !declares(call, headerContentType) {
 		out = append(out, Header{headerContentType, cmp.Or(call.ContentType, "application/json")})
 	}
 	out = append(out,
-		Header{HeaderEventID, s.in.EventID},
-		Header{HeaderEventType, s.in.EventType},
-		Header{HeaderAggregateID, s.in.AggregateID},
-		Header{HeaderDestination, s.destination},
-		Header{HeaderCreatedAt, s.createdAt()})
-	if s.undo {
+		Header{HeaderEventID, r.Input.EventID},
+		Header{HeaderEventType, r.Input.EventType},
+		Header{HeaderAggregateID, r.Input.AggregateID},
+		Header{HeaderDestination, r.Destination},
+		Header{HeaderCreatedAt, r.createdAt()})
+	if r.Undo {
 		out = append(out,
-			Header{HeaderUndoAggregateID, s.in.AggregateID},
-			Header{HeaderUndoEventType, s.in.EventType},
-			Header{HeaderUndoDestination, s.destination})
+			Header{HeaderUndoAggregateID, r.Input.AggregateID},
+			Header{HeaderUndoEventType, r.Input.EventType},
+			Header{HeaderUndoDestination, r.Destination})
 	}
 	for _, h := range call.Headers {
-		value, reason := s.expandHeader(h.Value)
-		if reason != "" {
-			return nil, &renderError{"header " + h.Name, reason}
+		value, present, err := r.expand(h.Value, nonBlank)
+		if err != nil {
+			return nil, within("header "+h.Name, err)
 		}
-		out = append(out, Header{h.Name, value})
+		if present {
+			out = append(out, Header{h.Name, value})
+		}
 	}
 	for _, h := range out {
 		if reason := headerProblem(h.Value); reason != "" {
@@ -67,21 +70,11 @@ func declares(call *config.Call, name string) bool {
 	return false
 }
 
-// expandHeader is like expand, but rejects blank placeholder values.
-func (s *sources) expandHeader(t config.Template) (text, reason string) {
-	for _, part := range t.Parts {
-		if part.Ref == nil {
-			continue
-		}
-		value, reason := s.text(part.Ref)
-		if reason == "" && strings.TrimSpace(value) == "" {
-			reason = fmt.Sprintf("placeholder {%s}: value is blank", part.Ref.Name)
-		}
-		if reason != "" {
-			return "", reason
-		}
+func nonBlank(value string) (string, error) {
+	if strings.TrimSpace(value) == "" {
+		return "", errors.New("value is blank")
 	}
-	return s.expand(t)
+	return value, nil
 }
 
 func headerProblem(value string) string {

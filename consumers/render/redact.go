@@ -6,10 +6,12 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/expr"
+	"github.com/ebbline/ebb/internal/jsondoc"
 )
 
 // Mask replaces a redacted value.
-const Mask = "***"
+const Mask = expr.Mask
 
 // Redact returns a copy of a JSON body in which Mask replaces the values selected by paths and any
 // other value that contains one of texts. All other bytes are unchanged. It also returns the
@@ -19,15 +21,15 @@ func Redact(body []byte, paths []config.Path, texts []string) (masked []byte, fo
 	if len(body) == 0 {
 		return body, nil
 	}
-	root := parseDocument(body)
+	root := jsondoc.Parse(body)
 	if root == nil {
 		return []byte(`"` + Mask + `"`), nil
 	}
-	nodes := root.selected(paths)
+	nodes := selected(root, paths)
 	for _, n := range nodes {
-		found = n.leaves(found)
+		found = leaves(n, found)
 	}
-	nodes = root.containing(texts, nodes)
+	nodes = containing(root, texts, nodes)
 	return maskNodes(body, nodes), found
 }
 
@@ -36,79 +38,72 @@ func Selected(body []byte, paths []config.Path) (found []string) {
 	if len(paths) == 0 {
 		return nil
 	}
-	if root := parseDocument(body); root != nil {
-		for _, n := range root.selected(paths) {
-			found = n.leaves(found)
+	if root := jsondoc.Parse(body); root != nil {
+		for _, n := range selected(root, paths) {
+			found = leaves(n, found)
 		}
 	}
 	return found
 }
 
-func (n *node) selected(paths []config.Path) (out []*node) {
+func selected(n *jsondoc.Node, paths []config.Path) (out []*jsondoc.Node) {
 	for _, path := range paths {
-		out = append(out, n.all(path)...)
+		out = append(out, findAll(n, path)...)
 	}
 	return out
 }
 
 // leaves appends all strings and numbers under n.
-func (n *node) leaves(out []string) []string {
-	switch n.kind {
-	case kindNumber:
-		return append(out, string(n.raw))
-	case kindText:
-		return append(out, unquote(n.raw))
+func leaves(n *jsondoc.Node, out []string) []string {
+	switch n.Kind {
+	case jsondoc.Number, jsondoc.String:
+		return append(out, scalar(n))
 	}
-	for i := range n.members {
-		out = n.members[i].value.leaves(out)
+	for i := range n.Members {
+		out = leaves(&n.Members[i].Value, out)
 	}
-	for i := range n.items {
-		out = n.items[i].leaves(out)
+	for i := range n.Items {
+		out = leaves(&n.Items[i], out)
 	}
 	return out
 }
 
 // containing appends the string and number nodes that contain one of texts.
-func (n *node) containing(texts []string, out []*node) []*node {
-	switch n.kind {
-	case kindNumber, kindText:
-		value := string(n.raw)
-		if n.kind == kindText {
-			value = unquote(n.raw)
-		}
+func containing(n *jsondoc.Node, texts []string, out []*jsondoc.Node) []*jsondoc.Node {
+	switch n.Kind {
+	case jsondoc.Number, jsondoc.String:
+		value := scalar(n)
 		if slices.ContainsFunc(texts, func(t string) bool { return strings.Contains(value, t) }) {
 			return append(out, n)
 		}
 	}
-	for i := range n.members {
-		out = n.members[i].value.containing(texts, out)
+	for i := range n.Members {
+		out = containing(&n.Members[i].Value, texts, out)
 	}
-	for i := range n.items {
-		out = n.items[i].containing(texts, out)
+	for i := range n.Items {
+		out = containing(&n.Items[i], texts, out)
 	}
 	return out
 }
 
 // maskNodes replaces each node with Mask, skipping nested nodes.
-func maskNodes(body []byte, nodes []*node) []byte {
-	slices.SortFunc(nodes, func(a, b *node) int {
-		if a.at != b.at {
-			return a.at - b.at
+func maskNodes(body []byte, nodes []*jsondoc.Node) []byte {
+	slices.SortFunc(nodes, func(a, b *jsondoc.Node) int {
+		if a.At != b.At {
+			return a.At - b.At
 		}
-		return len(b.raw) - len(a.raw)
+		return len(b.Raw) - len(a.Raw)
 	})
 	var out bytes.Buffer
 	end := 0
 	for _, n := range nodes {
-		if n.at < end {
+		if n.At < end {
 			continue
 		}
-		out.Write(body[end:n.at])
+		out.Write(body[end:n.At])
 		out.WriteString(`"` + Mask + `"`)
-		end = n.at + len(n.raw)
+		end = n.At + len(n.Raw)
 	}
 	out.Write(body[end:])
 	return out.Bytes()
 }
-
-func isMask(n *node) bool { return n.kind == kindText && string(n.raw) == `"`+Mask+`"` }

@@ -2,9 +2,12 @@ package render
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/ebbline/ebb/consumers/expr"
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/saga"
@@ -29,17 +32,18 @@ type Request struct {
 	Method string
 	// Base is the base URL with its references unresolved.
 	Base string
-	// URL is the encoded path with the query, to be appended to the base.
+	// URL is the encoded path with the query, to be appended to the base. The path may be empty.
 	URL string
 	// Header is in sending order, without Idempotency-Key and credentials.
 	Header []Header
-	// Body is a JSON value without surrounding whitespace, or nil.
-	Body json.RawMessage `json:",omitempty"`
+	// Body is a JSON value without surrounding whitespace, or nil. Payload returns the bytes to send.
+	Body     json.RawMessage `json:",omitempty"`
+	Encoding config.Encoding `json:",omitempty"`
 	// Route is the index of the route in the file.
 	Route int
 }
 
-// Input holds the data available to placeholders and conditions.
+// Input holds the data available to expressions.
 type Input struct {
 	// Event is the event as JSON.
 	Event       []byte
@@ -49,7 +53,7 @@ type Input struct {
 	// Key is the call's idempotency key. For a lookup, it is the key of the original call.
 	Key       string
 	CreatedAt time.Time
-	// Responses holds the successful responses of upstream destinations, by name.
+	// Responses holds the successful responses of upstream destinations, by name. See StoredResponse.
 	Responses map[string]Response
 }
 
@@ -65,29 +69,39 @@ type Rendered struct {
 
 func parked(reason string) Rendered { return Rendered{Outcome: saga.OutcomeParked, Reason: reason} }
 
-// Do chooses the route and renders the call.
+// Do chooses the route and renders the call. If a condition cannot be evaluated, the step is parked.
 func Do(s *config.Spec, in Input) Rendered {
-	src := newSources(s.Name, in)
-	if src.event.node() == nil {
+	r := Scope{Destination: s.Name, Input: in}.renderer()
+	if r.eventNode() == nil {
 		return parked("event is not valid UTF-8 JSON")
 	}
-	for i := range s.Routes {
-		if src.matches(s.Routes[i].When) {
-			return src.request(s, &s.Routes[i].Call, i)
-		}
-	}
-	return src.noRoute(s)
+	return r.route(s, r.Test)
 }
 
-func (s *sources) noRoute(file *config.Spec) Rendered {
-	if file.Single {
-		return Rendered{Outcome: saga.OutcomeSkipped, Reason: "when is false: " + s.explain(file.Routes[0].When)}
+// route renders the first route whose condition is true.
+func (r *renderer) route(s *config.Spec, test func(*expr.Expr) (bool, error)) Rendered {
+	var reasons []string
+	for i := range s.Routes {
+		route, name := &s.Routes[i], "when"
+		matches, err := true, error(nil)
+		if route.When != nil {
+			matches, err = test(route.When)
+		}
+		if matches {
+			return r.request(s, &route.Call, i)
+		}
+		if !s.Single {
+			name = fmt.Sprintf("routes[%d].when", i)
+		}
+		if err != nil {
+			return parked(name + ": " + err.Error())
+		}
+		reasons = append(reasons, name+" is false: "+route.When.String())
 	}
-	reasons := make([]string, len(file.Routes))
-	for i := range file.Routes {
-		reasons[i] = fmt.Sprintf("routes[%d] %s", i, s.explain(file.Routes[i].When))
+	if s.Single {
+		return Rendered{Outcome: saga.OutcomeSkipped, Reason: reasons[0]}
 	}
-	return Rendered{Outcome: file.Otherwise, Reason: "no route matches: " + strings.Join(reasons, "; ")}
+	return Rendered{Outcome: s.Otherwise, Reason: "no route matches: " + strings.Join(reasons, "; ")}
 }
 
 // Undo renders the undo of a successful call from its event, request and response. The outcome is
@@ -97,16 +111,7 @@ func Undo(s *config.Spec, in Input, do Request, response Response) Rendered {
 	if undo == nil {
 		return Rendered{Outcome: saga.OutcomeSkipped, Reason: "undo: none"}
 	}
-	src := newSources(s.Name, in)
-	src.undo = true
-	src.setExchange(do, response)
-	return src.request(s, undo, do.Route)
-}
-
-// setExchange sets the original request and its response.
-func (s *sources) setExchange(sent Request, response Response) {
-	s.sent = document{data: sent.Body, parse: parseDocument}
-	s.response = response
+	return Scope{Destination: s.Name, Input: in, Request: do, Response: response, Undo: true}.Render(s, undo)
 }
 
 // renderError reports why a request cannot be rendered.
@@ -115,35 +120,38 @@ type renderError struct {
 	message  string
 }
 
-func (u *renderError) String() string { return u.location + ": " + u.message }
+func (e *renderError) Error() string { return e.location + ": " + e.message }
 
-// within prefixes the error's position with an outer one.
-func (u *renderError) within(outer string) *renderError {
-	return &renderError{outer + u.location, u.message}
+// within prefixes the location of err, which may be nil, with an outer one.
+func within(outer string, err error) error {
+	if err == nil {
+		return nil
+	}
+	if e, ok := errors.AsType[*renderError](err); ok {
+		return &renderError{outer + e.location, e.message}
+	}
+	return &renderError{outer, err.Error()}
 }
 
-func (s *sources) request(file *config.Spec, call *config.Call, route int) Rendered {
-	r := Request{Method: call.Method, Base: file.BaseURL.String(), Route: route}
-	var bad *renderError
-	if r.URL, bad = s.url(call.URL); bad == nil && call.Body != nil {
-		r.Body, bad = s.body(*call.Body)
+func (r *renderer) request(file *config.Spec, call *config.Call, route int) Rendered {
+	out := Request{Method: call.Method, Base: file.BaseURL.String(), Route: route}
+	var err error
+	if out.URL, err = r.url(call.URL); err == nil && call.Body != nil {
+		out.Body, out.Encoding, err = r.body(call)
 	}
-	if bad == nil {
-		r.Header, bad = s.headers(call, r.Body != nil)
+	if err == nil {
+		out.Header, err = r.headers(call, out.Body != nil)
 	}
-	if bad != nil {
-		return parked(bad.String())
+	if err != nil {
+		return parked(err.Error())
 	}
-	return Rendered{Request: r}
+	return Rendered{Request: out}
 }
 
 // Lookup renders the call that checks whether sent took effect. undo indicates that sent is an
 // undo request.
 func Lookup(s *config.Spec, lookup *config.LookupCall, in Input, sent Request, undo bool) Rendered {
-	src := newSources(s.Name, in)
-	src.undo = undo
-	src.setExchange(sent, Response{})
-	out := src.request(s, &lookup.Call, sent.Route)
+	out := Scope{Destination: s.Name, Input: in, Request: sent, Undo: undo}.Render(s, &lookup.Call)
 	if out.Outcome != 0 {
 		out.Reason = "lookup." + out.Reason
 	}
@@ -153,11 +161,9 @@ func Lookup(s *config.Spec, lookup *config.LookupCall, in Input, sent Request, u
 // LookupResponse reconstructs the forward call's response from a lookup response. On failure it
 // returns the reason.
 func LookupResponse(s *config.Spec, in Input, do Request, response Response) (body []byte, bad string) {
-	src := newSources(s.Name, in)
-	src.setExchange(do, response)
-	body, failure := src.body(*s.Lookup.Map)
-	if failure != nil {
-		return nil, "lookup.map: " + failure.String()
+	body, _, err := Scope{Destination: s.Name, Input: in, Request: do, Response: response}.renderer().body(&config.Call{Body: s.Lookup.Map})
+	if err != nil {
+		return nil, "lookup.map: " + err.Error()
 	}
 	return body, ""
 }

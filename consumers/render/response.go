@@ -5,83 +5,127 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"unicode"
 
 	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/expr"
+	"github.com/ebbline/ebb/internal/jsondoc"
 )
 
-// Response exposes an HTTP response to conditions and placeholders. It is parsed lazily and
-// leniently, so the leading fields of a truncated body are still readable. The zero value has no
-// body.
+// Response exposes an HTTP response to expressions. It is parsed lazily and leniently, so the
+// leading fields of a truncated body are still readable. The zero value stands for no response.
 type Response struct {
-	header http.Header
-	src    *sources
+	status    int
+	header    http.Header
+	body      []byte
+	stored    bool
+	truncated bool
+	parse     func() *jsondoc.Node
 }
 
-// NewResponse returns a response; header may be nil.
-func NewResponse(header http.Header, body []byte) Response {
-	return Response{header, &sources{event: document{data: body, parse: parseResponse}}}
+// NewResponse returns a response as it was received. If status is 0 or header is nil, reading that
+// variable is an evaluation error.
+func NewResponse(status int, header http.Header, body []byte) Response {
+	return Response{status: status, header: header, body: body}.parsed()
 }
+
+// StoredResponse is NewResponse for a response that was redacted, and possibly truncated, for
+// storage. An expression that depends on a value containing Mask, or on the missing part, fails with
+// an error that wraps [expr.ErrUnavailable].
+func StoredResponse(status int, header http.Header, body []byte, truncated bool) Response {
+	return Response{status: status, header: header, body: body, stored: true, truncated: truncated}.parsed()
+}
+
+func (r Response) parsed() Response {
+	body, truncated := r.body, r.truncated
+	r.parse = sync.OnceValue(func() *jsondoc.Node {
+		root := jsondoc.ParsePartial(body)
+		if root != nil && truncated {
+			root.Invalid = true
+		}
+		return root
+	})
+	return r
+}
+
+// Status returns the status code, or 0 if it is unknown.
+func (r Response) Status() int { return r.status }
 
 // Body returns the raw body.
-func (r Response) Body() []byte {
-	if r.src == nil {
-		return nil
-	}
-	return r.src.event.data
-}
+func (r Response) Body() []byte { return r.body }
 
 // IsJSON reports whether a body is one JSON document.
-func IsJSON(body []byte) bool { return parseDocument(body) != nil }
+func IsJSON(body []byte) bool { return jsondoc.Parse(body) != nil }
 
-func (r Response) root() *node {
-	if r.src == nil {
+func (r Response) root() *jsondoc.Node {
+	if r.parse == nil {
 		return nil
 	}
-	return r.src.event.node()
+	return r.parse()
+}
+
+// document returns the parsed body. name identifies the response in errors.
+func (r Response) document(name string) expr.Value {
+	switch {
+	case r.parse == nil:
+		return expr.Unavailable(name + " is not available")
+	case r.root() == nil:
+		return expr.Unavailable(name + " is not JSON")
+	}
+	return expr.Document(r.root(), r.stored)
+}
+
+// variable returns the value of status, header or body.
+func (r Response) variable(name string) expr.Value {
+	switch {
+	case name == expr.Status && r.status != 0:
+		return expr.Int(r.status)
+	case name == expr.Header && r.header != nil:
+		return expr.Headers(r.header, r.stored)
+	case name != expr.Body || r.parse == nil:
+		return expr.Unavailable("the response " + name + " is not available")
+	case r.truncated || r.stored && bytes.Contains(r.body, []byte(Mask)):
+		return expr.Unavailable("the stored body is truncated or redacted")
+	}
+	return expr.String(string(r.body))
 }
 
 // IsComplete reports whether the body is a complete JSON object or array.
 func (r Response) IsComplete() bool {
 	root := r.root()
-	return root != nil && !root.invalid && (root.kind == kindObject || root.kind == kindArray)
+	return root != nil && !root.Invalid && (root.Kind == jsondoc.Object || root.Kind == jsondoc.Array)
 }
 
 // IsHTML reports whether the body is HTML, which indicates a proxy or login page rather than
 // an API.
 func (r Response) IsHTML() bool {
-	if r.src == nil {
-		return false
-	}
-	start := bytes.ToLower(r.src.event.data[:min(len(r.src.event.data), 1024)])
+	start := bytes.ToLower(r.body[:min(len(r.body), 1024)])
 	return bytes.HasPrefix(bytes.TrimLeft(start, "\ufeff \t\r\n"), []byte("<")) &&
 		(bytes.Contains(start, []byte("<html")) || bytes.Contains(start, []byte("<!doctype html")))
 }
 
-// Matches evaluates a condition against the response. See the package documentation.
-func (r Response) Matches(c *config.Condition) bool {
-	if r.src == nil {
-		return (&sources{}).matches(c)
+// Matches reports whether a condition is nil or true for the response.
+func (r Response) Matches(c *expr.Expr) bool {
+	if c == nil {
+		return true
 	}
-	return r.src.matches(c)
+	ok, _ := Scope{Response: r}.Test(c)
+	return ok
 }
 
-// CanEvaluate reports whether a condition's result is reliable: the response is complete, or has
-// every value that the condition reads.
-func (r Response) CanEvaluate(c *config.Condition) bool {
-	return r.IsComplete() || !slices.ContainsFunc(c.Paths(), func(p config.Path) bool { return !r.has(p) })
+// CanEvaluate reports whether a condition evaluates without an error.
+func (r Response) CanEvaluate(c *expr.Expr) bool {
+	_, err := Scope{Response: r}.Test(c)
+	return err == nil
 }
 
-// HasAnyField reports whether the response has a value that the condition reads.
-func (r Response) HasAnyField(c *config.Condition) bool { return slices.ContainsFunc(c.Paths(), r.has) }
-
-func (r Response) has(p config.Path) bool { return r.root().find(p).count > 0 }
-
-// Unreadable returns the name of the first placeholder that cannot be read, or "" if there is
-// none. A field that is absent from a complete response is not unreadable.
+// Unreadable returns the name of the first value that cannot be read, or "" if there is none. A
+// field that is absent from a complete response is not unreadable.
 func (r Response) Unreadable(refs []*config.Ref) string {
 	for _, ref := range refs {
-		if ref.Header != "" && r.header.Get(ref.Header) == "" || ref.Header == "" && !r.IsComplete() && !r.has(ref.Path) {
+		if ref.Header != "" && !ref.Optional && r.header.Get(ref.Header) == "" ||
+			ref.Header == "" && !r.IsComplete() && find(r.root(), ref.Path) == nil {
 			return ref.Name
 		}
 	}
@@ -106,36 +150,36 @@ func (r Response) FailureField() string {
 	if r.root() == nil {
 		return r.failureKeyword()
 	}
-	return r.field(func(name string, value *node) bool {
+	return r.field(func(name string, value *jsondoc.Node) bool {
 		switch name {
 		case "error", "errors", "errorcode", "errcode":
-			return !value.isEmpty()
+			return !isEmpty(value)
 		case "success", "ok", "approved":
-			text := strings.ToLower(strings.Trim(string(value.raw), `"`))
+			text := strings.ToLower(strings.Trim(string(value.Raw), `"`))
 			return text == "false" || text == "0"
 		}
-		return value.hasStatus(name, failureStatuses)
+		return hasStatus(value, name, failureStatuses)
 	})
 }
 
 // PendingField returns the name of a field that indicates that the call is still pending, or ""
 // if there is none.
 func (r Response) PendingField() string {
-	return r.field(func(name string, value *node) bool { return value.hasStatus(name, pendingStatuses) })
+	return r.field(func(name string, value *jsondoc.Node) bool { return hasStatus(value, name, pendingStatuses) })
 }
 
 // field returns the first top-level field that matches. Names are lowercased and stripped of
 // underscores. An object whose only member is another object is treated as an envelope and
 // unwrapped.
-func (r Response) field(match func(name string, value *node) bool) string {
-	for n := r.root(); n != nil; n = &n.members[0].value {
-		for i := range n.members {
-			name := string(n.members[i].name)
-			if match(strings.ReplaceAll(strings.ToLower(name), "_", ""), &n.members[i].value) {
+func (r Response) field(match func(name string, value *jsondoc.Node) bool) string {
+	for n := r.root(); n != nil; n = &n.Members[0].Value {
+		for i := range n.Members {
+			name := string(n.Members[i].Name)
+			if match(strings.ReplaceAll(strings.ToLower(name), "_", ""), &n.Members[i].Value) {
 				return name
 			}
 		}
-		if len(n.members) != 1 {
+		if len(n.Members) != 1 {
 			break
 		}
 	}
@@ -143,10 +187,10 @@ func (r Response) field(match func(name string, value *node) bool) string {
 }
 
 // hasStatus reports whether name is a status field whose value is one of texts.
-func (n *node) hasStatus(name string, texts []string) bool {
+func hasStatus(n *jsondoc.Node, name string, texts []string) bool {
 	switch name {
 	case "status", "state", "result", "resultcode", "outcome":
-		text, _ := n.textValue()
+		text := scalar(n)
 		return slices.Contains(texts, strings.Join(strings.FieldsFunc(strings.ToLower(text), isNonLetter), ""))
 	}
 	return false
@@ -155,10 +199,7 @@ func (n *node) hasStatus(name string, texts []string) bool {
 func isNonLetter(c rune) bool { return !unicode.IsLetter(c) }
 
 func (r Response) failureKeyword() string {
-	if r.src == nil {
-		return ""
-	}
-	for word := range strings.FieldsFuncSeq(strings.ToLower(string(r.src.event.data)), isNonLetter) {
+	for word := range strings.FieldsFuncSeq(strings.ToLower(string(r.body)), isNonLetter) {
 		if word != "error" && slices.Contains(failureStatuses, word) || word == "fault" { // an empty <error/> is not a failure
 			return word
 		}
@@ -170,24 +211,24 @@ func (r Response) failureKeyword() string {
 // with no results.
 func (r Response) IsBlank() bool {
 	root := r.root()
-	return root.isEmpty() || !slices.ContainsFunc(root.members, func(m member) bool { return !m.value.isEmpty() }) && len(root.items) == 0
+	return isEmpty(root) || !slices.ContainsFunc(root.Members, func(m jsondoc.Member) bool { return !isEmpty(&m.Value) }) && len(root.Items) == 0
 }
 
 // isEmpty reports whether a value is null, false, zero, a blank or all-zero string, or an
 // empty object or array.
-func (n *node) isEmpty() bool {
+func isEmpty(n *jsondoc.Node) bool {
 	if n == nil {
 		return true
 	}
-	switch string(n.raw) {
+	switch string(n.Raw) {
 	case "null", "false", "0":
 		return true
 	}
-	text, isText := n.textValue()
-	return isText && strings.Trim(text, " \t\r\n0") == "" || (n.kind == kindObject || n.kind == kindArray) && len(n.members)+len(n.items) == 0
+	text, isText := scalar(n), n.Kind == jsondoc.String
+	return isText && strings.Trim(text, " \t\r\n0") == "" || (n.Kind == jsondoc.Object || n.Kind == jsondoc.Array) && len(n.Members)+len(n.Items) == 0
 }
 
-// Value returns a placeholder's value in the response, or "" if it is absent.
+// Value returns the string or number that ref selects, or "" if there is none.
 func (r Response) Value(ref *config.Ref) string {
 	if ref.Header != "" {
 		return r.header.Get(ref.Header)
@@ -198,12 +239,11 @@ func (r Response) Value(ref *config.Ref) string {
 
 // Text returns the single string or number that path selects. Numbers keep every digit.
 func (r Response) Text(path config.Path) (string, bool) {
-	found := r.root().find(path)
-	switch {
-	case found.count != 1:
-		return "", false
-	case found.one.kind == kindNumber:
-		return string(found.one.raw), true
+	switch n := find(r.root(), path); {
+	case n != nil && n.Kind == jsondoc.Number:
+		return string(n.Raw), true
+	case n != nil && n.Kind == jsondoc.String:
+		return n.Text()
 	}
-	return found.one.textValue()
+	return "", false
 }

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"unicode"
@@ -11,54 +12,54 @@ import (
 // maxURL is the request line limit of common servers.
 const maxURL = 8000
 
-// url renders the path and query. Literal parts are not escaped.
-func (s *sources) url(u config.URL) (string, *renderError) {
-	path, reason := s.encode(u.Path)
-	if reason != "" {
-		return "", &renderError{"url", reason}
+// url renders the path and query. The literal parts of the url key are not escaped.
+func (r *renderer) url(u config.URL) (string, error) {
+	target, err := r.expandRequired(u.Path, escapeURLValue)
+	if err != nil {
+		return "", within("url", err)
 	}
-	query, reason := s.encode(u.Query)
-	if reason != "" {
-		return "", &renderError{"url", reason}
+	query, err := r.expandRequired(u.Query, escapeURLValue)
+	if err != nil {
+		return "", within("url", err)
 	}
-	if len(path)+len(query) > maxURL {
+	for _, param := range u.Params {
+		value, present, err := r.expand(param.Value, checkURLValue)
+		if err != nil {
+			return "", within("query."+param.Name, err)
+		}
+		if present && query != "" {
+			query += "&"
+		}
+		if present {
+			query += config.EscapeURL(param.Name) + "=" + config.EscapeURL(value)
+		}
+	}
+	if u.HasQuery || query != "" {
+		target += "?" + query
+	}
+	if len(target) > maxURL {
 		return "", &renderError{"url", fmt.Sprintf("the rendered URL is longer than %d bytes", maxURL)}
 	}
-	if u.HasQuery {
-		return path + "?" + query, nil
-	}
-	return path, nil
+	return target, nil
 }
 
-func (s *sources) encode(t config.Template) (text, reason string) {
-	var b strings.Builder
-	for _, part := range t.Parts {
-		if part.Ref == nil {
-			b.WriteString(part.Literal)
-			continue
-		}
-		value, reason := s.text(part.Ref)
-		if reason == "" {
-			reason = urlProblem(part.Ref.Name, value)
-		}
-		if reason != "" {
-			return "", reason
-		}
-		b.WriteString(config.EscapeURL(value))
-	}
-	return b.String(), ""
+func escapeURLValue(value string) (string, error) {
+	value, err := checkURLValue(value)
+	return config.EscapeURL(value), err
 }
 
-func urlProblem(name, value string) string {
+func checkURLValue(value string) (string, error) {
 	switch {
+	case len(value) > maxURL:
+		return "", fmt.Errorf("value is longer than %d bytes", maxURL)
 	case strings.TrimSpace(value) == "":
-		return fmt.Sprintf("placeholder {%s}: value is blank", name)
+		return "", errors.New("value is blank")
 	case strings.ContainsFunc(value, unicode.IsControl):
-		return fmt.Sprintf("placeholder {%s}: value has a control character", name)
+		return "", errors.New("value has a control character")
 	case hasDotSegment(value):
-		return fmt.Sprintf("placeholder {%s}: value has a . or .. segment", name)
+		return "", errors.New("value has a . or .. segment")
 	}
-	return ""
+	return value, nil
 }
 
 // encodedSeparators decodes dots and path separators.

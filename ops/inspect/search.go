@@ -12,6 +12,8 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
+	"github.com/ebbline/ebb/internal/jsondoc"
+
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
@@ -281,7 +283,7 @@ func (s *search) candidates(ctx context.Context, deadline time.Time, events bool
 func encodings(value string) []string {
 	unquote := func(quoted []byte) string { return string(quoted[1 : len(quoted)-1]) }
 	htmlSafe, _ := json.Marshal(value) // a string always encodes
-	plain := unquote(render.AppendText(nil, value))
+	plain := unquote(jsondoc.AppendString(nil, value))
 	var ascii []byte
 	for _, unit := range utf16.Encode([]rune(plain)) {
 		if unit < utf8.RuneSelf {

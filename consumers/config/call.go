@@ -1,0 +1,170 @@
+package config
+
+import (
+	"cmp"
+	"fmt"
+	"mime"
+	"slices"
+	"strings"
+
+	"github.com/ebbline/ebb/consumers/expr"
+)
+
+// Encoding says how the JSON value of a body is sent.
+type Encoding string
+
+// The encodings.
+const (
+	EncodingJSON       Encoding = ""
+	EncodingText       Encoding = "text"        // a string is sent without quotes or escapes
+	EncodingForm       Encoding = "form"        // a[b][0]=x&a[b][1]=y
+	EncodingFormRepeat Encoding = "form-repeat" // a[b]=x&a[b]=y
+)
+
+// IsForm reports whether the body is sent as application/x-www-form-urlencoded.
+func (e Encoding) IsForm() bool { return e == EncodingForm || e == EncodingFormRepeat }
+
+const formMediaType = "application/x-www-form-urlencoded"
+
+// callKeys are the keys of a mapping that describes a request.
+var callKeys = []string{"method", "url", "query", "headers", "content_type", "body", "form", "form_lists"}
+
+// call parses the callKeys of m. Except for url and headers, those that m lacks are inherited from
+// base, the top-level request mapping, which may be nil. common holds the inherited headers.
+func (p *fileParser) call(m, base *node, defaultMethod string, common []Header, in scope) Call {
+	inherit := func(key string) (*node, scope) {
+		overridden := (key == "body" || key == "form" || key == "form_lists") && cmp.Or(m.get("body"), m.get("form")) != nil
+		if key == "form_lists" && m.get("form") != nil {
+			overridden = false
+		}
+		if n := m.get(key); n != nil || base == nil || overridden {
+			return n, in.at(key)
+		}
+		return base.get(key), scope{"request." + key, in.variables}
+	}
+	var c Call
+	method, at := inherit("method")
+	c.Method = p.method(method, at.keyPath, defaultMethod)
+	if m.get("url") == nil && method != nil && c.Method == "DELETE" {
+		p.add(m.pos, in.keyPath+".url is required with DELETE", `set url: "" to delete base_url itself`)
+	}
+	c.URL = p.url(m.get("url"), in.at("url"))
+	c.URL.Params = p.query(inherit("query"))
+	c.Headers = p.headers(m.get("headers"), common, in.at("headers"))
+	p.payload(&c, inherit)
+	return c
+}
+
+// payload parses the keys that describe the body.
+func (p *fileParser) payload(c *Call, get func(key string) (*node, scope)) {
+	contentType, typeAt := get("content_type")
+	c.ContentType = p.contentType(contentType, c.Headers, typeAt.keyPath)
+	media := c.MediaType()
+	body, bodyAt := get("body")
+	form, formAt := get("form")
+	lists, listsAt := get("form_lists")
+	repeat := choice(p.reader, lists, listsAt.keyPath, "indexed", "repeated") == "repeated"
+	switch {
+	case form != nil:
+		if body != nil {
+			p.add(form.pos, formAt.keyPath+" cannot be combined with body", "remove one of them")
+		}
+		if media != "" && media != formMediaType {
+			p.add(form.pos, formAt.keyPath+" cannot be sent as "+truncate(media), "remove the content type, or use body")
+		}
+		c.Body, c.Encoding, c.ContentType = p.body(form, c.Method, formAt), EncodingForm, cmp.Or(c.ContentType, formMediaType)
+		if repeat {
+			c.Encoding = EncodingFormRepeat
+		}
+		p.checkForm(form, c.Body, formAt.keyPath)
+		return
+	case lists != nil:
+		p.add(lists.pos, listsAt.keyPath+" requires form", "remove it")
+	}
+	c.Body = p.body(body, c.Method, bodyAt)
+	switch {
+	case c.Body == nil, media == "", media == "application/json", strings.HasSuffix(media, "+json"):
+	case c.Body.Kind == ValueText:
+		c.Encoding = EncodingText
+	case !strings.Contains(media, "json"): // such as application/x-amz-json-1.0
+		p.add(body.pos, fmt.Sprintf("%s must be a string to be sent as %s", bodyAt.keyPath, truncate(media)),
+			"write the body as text, or use form")
+	}
+}
+
+// MediaType returns the configured media type without parameters, or "".
+func (c *Call) MediaType() string {
+	text := c.ContentType
+	for _, h := range c.Headers {
+		if strings.EqualFold(h.Name, "Content-Type") {
+			text, _ = h.Value.Literal()
+		}
+	}
+	media, _, _ := mime.ParseMediaType(text)
+	return media
+}
+
+func (p *fileParser) checkForm(n *node, v *Value, keyPath string) {
+	if v != nil && v.Kind != ValueObject && v.Text.Whole() == nil && (n.kind != kindString || len(v.Text.Parts) > 0) {
+		p.add(n.pos, fmt.Sprintf("%s must be a mapping, not %s", keyPath, n.kind), "example: name: value")
+	}
+	var check func(n *node)
+	check = func(n *node) {
+		if n.kind == kindNull {
+			p.add(n.pos, keyPath+" cannot contain null", `write "" for an empty value`)
+		}
+		for _, item := range n.items {
+			check(item)
+		}
+		for _, pair := range n.pairs {
+			check(pair.val)
+		}
+	}
+	if v != nil {
+		check(n)
+	}
+}
+
+// expressions lists the expressions of the request.
+func (c *Call) expressions() []*expr.Expr {
+	out := c.URL.Query.appendExpressions(c.URL.Path.appendExpressions(nil))
+	for _, param := range slices.Concat(c.URL.Params, c.Headers) {
+		out = param.Value.appendExpressions(out)
+	}
+	if c.Body != nil {
+		out = c.Body.appendExpressions(out)
+	}
+	return out
+}
+
+var methods = []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"}
+
+func (p *fileParser) method(n *node, keyPath, fallback string) string {
+	if n == nil {
+		return fallback
+	}
+	text, ok := p.text(n, keyPath)
+	if !ok {
+		return fallback
+	}
+	if upper := strings.ToUpper(text); slices.Contains(methods, upper) {
+		return upper
+	}
+	p.add(n.pos, fmt.Sprintf("%s cannot be %q", keyPath, truncate(text)), didYouMean(text, methods))
+	return fallback
+}
+
+func (p *fileParser) body(n *node, method string, in scope) *Value {
+	switch {
+	case n == nil:
+		return nil
+	case n.kind == kindNull:
+		p.add(n.pos, in.keyPath+" is empty", "remove the key to send no body")
+		return nil
+	case method == "GET" || method == "HEAD":
+		p.add(n.pos, fmt.Sprintf("%s is not allowed with %s", in.keyPath, method), "use query parameters instead")
+		return nil
+	}
+	v := p.value(n, in)
+	return &v
+}

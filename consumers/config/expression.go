@@ -1,0 +1,151 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ebbline/ebb/consumers/expr"
+)
+
+// MetaFields lists the fields of the variable meta.
+var MetaFields = []string{"eventId", "eventType", "aggregateId", "createdAt", "destination"}
+
+// scope describes one place in the file.
+type scope struct {
+	keyPath string
+	// variables lists what the expressions there may read.
+	variables []string
+}
+
+// at returns the scope of a key of the mapping.
+func (s scope) at(key string) scope { return scope{s.keyPath + "." + key, s.variables} }
+
+// The variables of each part of a file.
+var (
+	commonVariables   = []string{expr.Event, expr.Key, expr.Meta}
+	forwardVariables  = slices.Concat(commonVariables, []string{expr.From})
+	requestVariables  = slices.Concat(commonVariables, []string{expr.Request})
+	responseVariables = slices.Concat(requestVariables, []string{expr.Response, expr.Status, expr.Header, expr.Body})
+)
+
+// Ref is a value that expressions read from a response.
+type Ref struct {
+	// Name describes the value in messages, such as "response.id".
+	Name string
+	// Path selects the value in the body, unless Header is set.
+	Path   Path
+	Header string
+	// Optional is true if the expression may succeed without the value.
+	Optional bool
+}
+
+// condition parses a boolean expression. It returns nil if n is nil or invalid.
+func (p *fileParser) condition(n *node, in scope) *expr.Expr {
+	e := p.expression(n, in)
+	if e != nil && !e.MayBeBool() {
+		suggestion := "compare the value with something"
+		if e.IsOptional() {
+			suggestion = "add .orValue(false) or .hasValue()"
+		}
+		p.add(p.posIn(n, 0), in.keyPath+" must be true or false", suggestion)
+		return nil
+	}
+	return e
+}
+
+// expression parses an expression without braces. It returns nil if n is nil or invalid.
+func (p *fileParser) expression(n *node, in scope) *expr.Expr {
+	switch {
+	case n == nil:
+		return nil
+	case n.kind != kindString && n.kind != kindBool:
+		p.add(n.pos, fmt.Sprintf("%s must be a CEL expression, not %s", in.keyPath, n.kind), `quote it if it has ": " or starts with a bracket`)
+		return nil
+	case strings.HasPrefix(n.text, "{{"):
+		p.add(n.pos, in.keyPath+" is an expression, not a template", "remove the {{ }}")
+		return nil
+	}
+	return p.compile(n, 0, len(n.text), in)
+}
+
+// compile compiles n.text[start:end] and records what it reads.
+func (p *fileParser) compile(n *node, start, end int, in scope) *expr.Expr {
+	if p.expressions++; p.expressions == maxExpressions+1 {
+		p.add(n.pos, fmt.Sprintf("file has more than %d expressions", maxExpressions), "simplify the file")
+	}
+	if p.expressions > maxExpressions || len(p.problems) >= maxProblems {
+		return nil
+	}
+	e, err := expr.Compile(n.text[start:end], in.variables)
+	if bad, ok := errors.AsType[*expr.CompileError](err); ok {
+		suggestion := bad.Suggestion
+		if bad.Unknown != "" {
+			suggestion = "variables: " + strings.Join(in.variables, ", ")
+			if best := Nearest(bad.Unknown, slices.Concat(in.variables, expr.Functions())); best != "" && best != bad.Unknown {
+				suggestion = fmt.Sprintf("did you mean %q?", best)
+			}
+		}
+		p.add(p.posIn(n, start+bad.Offset), in.keyPath+": "+bad.Message, suggestion)
+		return nil
+	}
+	if p.expressions += len(e.Paths()) / 2; p.expressions > maxExpressions { // each one is located in the file
+		p.add(n.pos, fmt.Sprintf("file has more than %d expressions", maxExpressions), "simplify the file")
+		return nil
+	}
+	for _, read := range e.Paths() {
+		p.recordRead(read, p.posIn(n, start+read.Offset), in.keyPath)
+	}
+	return e
+}
+
+func (p *fileParser) recordRead(read expr.Read, pos Pos, keyPath string) {
+	first := ""
+	if len(read.Steps) > 0 {
+		first = read.Steps[0].Name
+	}
+	switch read.Variable {
+	case expr.Event:
+		p.spec.eventReads = append(p.spec.eventReads, eventRead{simplePath(read.String(), read.Steps), pos})
+	case expr.From:
+		if !validName(first) {
+			p.add(pos, keyPath+": from must be followed by the name of a destination", `write from.inventory or from["my-name"]`)
+			return
+		}
+		p.spec.from = append(p.spec.from, named{first, pos})
+		p.spec.reads = append(p.spec.reads, upstreamRead{named{first, pos}, simplePath(read.String(), read.Steps[1:]), read.Shallow})
+	case expr.Meta:
+		if len(read.Steps) > 0 && !slices.Contains(MetaFields, first) {
+			p.add(pos, fmt.Sprintf("%s: meta has no field %q", keyPath, truncate(first)), didYouMean(first, MetaFields))
+		}
+	case expr.Header:
+		if len(read.Steps) > 0 && !validHeaderName(first) {
+			p.add(pos, fmt.Sprintf("%s: %q is not a header name", keyPath, truncate(first)), `example: header["location"]`)
+		}
+	}
+}
+
+// responseRefs lists the response fields and headers that the expressions read, required ones first.
+func responseRefs(expressions []*expr.Expr) []*Ref {
+	var required, optional []*Ref
+	for _, e := range expressions {
+		for _, read := range e.Paths() {
+			ref := &Ref{Name: read.String(), Optional: read.Optional}
+			switch {
+			case read.Variable == expr.Response:
+				ref.Path = simplePath(ref.Name, read.Steps)
+			case read.Variable == expr.Header && len(read.Steps) > 0:
+				ref.Header = read.Steps[0].Name
+			default:
+				continue
+			}
+			if read.Optional {
+				optional = append(optional, ref)
+			} else {
+				required = append(required, ref)
+			}
+		}
+	}
+	return append(required, optional...)
+}

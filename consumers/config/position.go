@@ -1,0 +1,70 @@
+package config
+
+import (
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// posIn returns the position in the file of a byte of a scalar's text. YAML changes only whitespace
+// and escapes when it reads a scalar, so the other characters can be counted off in the source.
+func (r *reader) posIn(n *node, offset int) Pos {
+	before := 0
+	for _, c := range n.text[:min(offset, len(n.text))] {
+		if !unicode.IsSpace(c) {
+			before++
+		}
+	}
+	if n.pos.Line > len(r.lines) {
+		return n.pos
+	}
+	pos, line := n.pos, r.lines[n.pos.Line-1]
+	for i := 1; i < pos.Column && line != ""; i++ {
+		_, size := utf8.DecodeRuneInString(line)
+		line = line[size:]
+	}
+	style, _ := utf8.DecodeRuneInString(line)
+	switch style {
+	case '"', '\'':
+		line, pos.Column = line[1:], pos.Column+1
+	case '|', '>':
+		line = ""
+	}
+	atEnd := strings.TrimSpace(n.text[min(offset, len(n.text)):]) == ""
+	for before > 0 || !atEnd {
+		if line == "" {
+			if pos.Line++; pos.Line > len(r.lines) {
+				return n.pos
+			}
+			line, pos.Column = r.lines[pos.Line-1], 1
+			continue
+		}
+		c, size := nextRune(line, style)
+		if !unicode.IsSpace(c) {
+			if before--; before < 0 {
+				break
+			}
+		}
+		line, pos.Column = line[size:], pos.Column+utf8.RuneCountInString(line[:size])
+	}
+	return pos
+}
+
+// nextRune decodes the first character of a line within a scalar that began with style.
+func nextRune(line string, style rune) (c rune, size int) {
+	switch {
+	case style == '\'' && strings.HasPrefix(line, "''"):
+		return '\'', 2
+	case style == '"' && line[0] == '\\':
+		if c, _, rest, err := strconv.UnquoteChar(line, '"'); err == nil {
+			return c, len(line) - len(rest)
+		}
+		if strings.TrimSpace(line) == `\` { // an escaped line break
+			return ' ', len(line)
+		}
+		c, size = utf8.DecodeRuneInString(line[1:])
+		return c, size + 1
+	}
+	return utf8.DecodeRuneInString(line)
+}

@@ -1,0 +1,230 @@
+package expr
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"cel.dev/cel-go/cel"
+	"cel.dev/cel-go/common/ast"
+	"cel.dev/cel-go/common/functions"
+	"cel.dev/cel-go/common/types"
+	"cel.dev/cel-go/ext"
+)
+
+// The predefined variables.
+const (
+	Event    = "event"
+	From     = "from"
+	Key      = "key"
+	Meta     = "meta"
+	Request  = "request"
+	Response = "response"
+	Status   = "status"
+	Header   = "header"
+	Body     = "body"
+	Accepted = "accepted"
+)
+
+var variableTypes = map[string]*cel.Type{
+	Event: cel.DynType, Request: cel.DynType, Response: cel.DynType, Accepted: cel.DynType,
+	From: cel.MapType(cel.StringType, cel.DynType), Key: cel.StringType, Status: cel.IntType, Body: cel.StringType,
+	Meta: cel.MapType(cel.StringType, cel.StringType), Header: cel.MapType(cel.StringType, cel.StringType),
+}
+
+// Limits on the source of an expression.
+const (
+	maxSource = 2048 // bytes
+	maxDepth  = 64
+)
+
+// Expr is a compiled expression. It is immutable and safe for concurrent use.
+type Expr struct {
+	source  string
+	result  *types.Type
+	program cel.Program
+	reads   []Read
+	isPath  bool
+}
+
+// String returns the source on one line.
+func (e *Expr) String() string { return lineBreak.ReplaceAllString(strings.TrimSpace(e.source), " ") }
+
+var lineBreak = regexp.MustCompile(`\s*\n\s*`)
+
+// MarshalText returns the source.
+func (e *Expr) MarshalText() ([]byte, error) { return []byte(e.String()), nil }
+
+// Reads reports whether the expression refers to a variable. It is false for a nil expression.
+func (e *Expr) Reads(variable string) bool {
+	return e != nil && slices.ContainsFunc(e.reads, func(r Read) bool { return r.Variable == variable })
+}
+
+// Paths lists the values that the expression reads, in source order. Do not modify the result.
+func (e *Expr) Paths() []Read { return e.reads }
+
+// Path returns the value that the expression reads if it does nothing else, as in event.a[0].
+func (e *Expr) Path() (Read, bool) {
+	if !e.isPath {
+		return Read{}, false
+	}
+	return e.reads[0], true
+}
+
+// IsOptional reports whether the result is known to be an optional.
+func (e *Expr) IsOptional() bool { return e.result.TypeName() == types.OptionalType.TypeName() }
+
+// MayBeBool reports whether the result can be a boolean.
+func (e *Expr) MayBeBool() bool { return mayBe(e.result, types.BoolKind) }
+
+// MayBeList reports whether the result, or the value of an optional result, can be a list.
+func (e *Expr) MayBeList() bool { return mayBe(e.unwrapped(), types.ListKind) }
+
+// MayBeText reports whether [Evaluator.Text] can succeed.
+func (e *Expr) MayBeText() bool {
+	return mayBe(e.unwrapped(), types.StringKind, types.IntKind, types.DoubleKind, types.BoolKind, types.TimestampKind)
+}
+
+func (e *Expr) unwrapped() *types.Type {
+	if e.IsOptional() {
+		return e.result.Parameters()[0]
+	}
+	return e.result
+}
+
+func mayBe(t *types.Type, kinds ...types.Kind) bool {
+	return t.Kind() == types.DynKind || slices.Contains(kinds, t.Kind())
+}
+
+// CompileError is a problem in the source of an expression.
+type CompileError struct {
+	// Offset is the position in the source, in bytes.
+	Offset     int
+	Message    string
+	Suggestion string
+	// Unknown is the undefined variable or function, if that is the problem.
+	Unknown string
+}
+
+func (e *CompileError) Error() string { return e.Message }
+
+// Compile compiles an expression that may read the given variables. A name that is not predefined
+// is a loop variable; see [Evaluator.Each]. The error is a *CompileError.
+func Compile(source string, variables []string) (*Expr, error) {
+	switch {
+	case strings.TrimSpace(source) == "":
+		return nil, &CompileError{Message: "the expression is empty"}
+	case len(source) > maxSource:
+		return nil, &CompileError{Message: fmt.Sprintf("the expression is longer than %d bytes", maxSource), Suggestion: "shorten it"}
+	}
+	env := environment()
+	parsed, issues := env.Parse(source)
+	if issues.Err() != nil {
+		return nil, firstIssue(source, issues)
+	}
+	c := newCompiler(source, variables, parsed.NativeRep())
+	root := parsed.NativeRep().Expr()
+	_, isPath := c.path(root, nil)
+	if c.prepare(root, nil, use{}); c.err != nil {
+		return nil, c.err
+	}
+	checked, issues := env.Check(parsed)
+	if issues.Err() != nil {
+		return nil, firstIssue(source, issues)
+	}
+	e := &Expr{source: source, result: checked.OutputType(), reads: c.reads, isPath: isPath}
+	root = checked.NativeRep().Expr()
+	c.lower(root)
+	// The program is planned without the checker's results: they describe the tree before it was
+	// lowered, and take every number for an int.
+	var err error
+	if e.program, err = env.PlanProgram(ast.NewAST(root, nil), cel.CustomDecoratorV2(c.decorator(root.ID()))); err != nil {
+		return nil, &CompileError{Message: err.Error()}
+	}
+	return e, nil
+}
+
+var identifier = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_]*$`)
+
+// IsLoopVariable reports whether name is an identifier that has no predefined meaning.
+func IsLoopVariable(name string) bool {
+	if !identifier.MatchString(name) || variableTypes[name] != nil || name == "optional" {
+		return false
+	}
+	parsed, issues := environment().Parse(name)
+	return issues.Err() == nil && parsed.NativeRep().Expr().Kind() == ast.IdentKind
+}
+
+var (
+	undeclared = regexp.MustCompile(`^undeclared reference to '([^']*)'`)
+	intType    = regexp.MustCompile(`\bint\b([,)])`)
+)
+
+// firstIssue converts the first error of cel-go, because later ones are usually its consequences.
+func firstIssue(source string, issues *cel.Issues) *CompileError {
+	issue := issues.Errors()[0]
+	e := &CompileError{Message: strings.TrimPrefix(issue.Message, "Syntax error: ")}
+	lines := strings.SplitAfter(source, "\n")
+	if line := issue.Location.Line(); line >= 1 && line <= len(lines) {
+		e.Offset = len(strings.Join(lines[:line-1], "")) + byteOffset(lines[line-1], issue.Location.Column())
+	}
+	switch name := undeclared.FindStringSubmatch(e.Message); {
+	case name != nil:
+		e.Message, e.Unknown = fmt.Sprintf("%q is not defined", name[1]), name[1]
+	case e.Message != issue.Message:
+		e.Message, _, _ = strings.Cut("syntax error: "+e.Message, " expecting {")
+	case strings.Contains(e.Message, "optional_type"):
+		e.Suggestion = "unwrap an optional with .orValue(default)"
+	case strings.Contains(e.Message, "(int, string)"), strings.Contains(e.Message, "(string, int)"):
+		e.Suggestion = "convert with number() or text()"
+	}
+	e.Message = strings.NewReplacer("found no matching overload for", "cannot apply", "applied to", "to").Replace(e.Message)
+	e.Message = intType.ReplaceAllString(e.Message, "number$1")
+	return e
+}
+
+// byteOffset converts an offset in code points, which cel-go uses.
+func byteOffset(text string, runes int) int {
+	for i := range text {
+		if runes <= 0 {
+			return i
+		}
+		runes--
+	}
+	return len(text)
+}
+
+// environment is shared by all expressions, because creating one takes milliseconds.
+var environment = sync.OnceValue(func() *cel.Env {
+	options := []cel.EnvOption{
+		cel.OptionalTypes(), ext.Strings(), cel.ParserRecursionLimit(maxDepth),
+		cel.ASTValidators(cel.ValidateDurationLiterals(), cel.ValidateTimestampLiterals()),
+	}
+	for name, t := range variableTypes {
+		options = append(options, cel.Variable(name, t))
+	}
+	env, err := cel.NewEnv(append(options, declarations()...)...)
+	if err != nil {
+		panic(err) // the options are constant
+	}
+	return env
+})
+
+// standard holds cel-go's implementations by function name.
+var standard = sync.OnceValue(func() map[string]*functions.Overload {
+	out := map[string]*functions.Overload{}
+	for name, function := range environment().Functions() {
+		bindings, err := function.Bindings()
+		if err != nil {
+			panic(err) // the declarations are constant
+		}
+		for _, binding := range bindings {
+			if binding.Operator == name {
+				out[name] = binding
+			}
+		}
+	}
+	return out
+})
