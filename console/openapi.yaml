@@ -619,7 +619,7 @@ components:
         oldest: { type: string, description: Its ID }
         what: { type: string }
         next: { type: string, description: The suggested command or fix }
-    ActionType: { enum: [retry, happened, not happened, manual, skip, keep, compensate, cancel] }
+    ActionType: { enum: [retry, happened, not happened, manual, skip, dismiss conflict, keep, compensate, cancel] }
     Action:
       type: object
       required: [action, saga, reason]

@@ -95,7 +95,7 @@ func laneOf(t sagastore.StepView, start time.Time, length time.Duration) lane {
 	if t.StepDetails == nil {
 		t.StepDetails = &sagastore.StepDetails{}
 	}
-	l := lane{StepView: t, Open: t.State == saga.Parked.String() || t.State == saga.Rejected.String() || t.Outage}
+	l := lane{StepView: t, Open: t.State == saga.Parked.String() || t.State == saga.Rejected.String() || t.Outage || t.HasConflict()}
 	add := func(kind string, from, to time.Time) {
 		x := min(max(0, int64(from.Sub(start))*axisWidth/int64(length)), axisWidth-minBarWidth)
 		width := min(max(minBarWidth, int64(to.Sub(from))*axisWidth/int64(length)), axisWidth-x)

@@ -109,7 +109,10 @@ func (s *Saga) createUndo(t *Step) *Step {
 	} else {
 		u.Epoch++
 	}
-	*u = Step{Dest: t.Dest, Dir: Undo, State: Waiting, Epoch: u.Epoch, Since: u.Epoch, Seq: t.Seq, SpecVersion: t.SpecVersion, Rules: t.Rules}
+	*u = Step{
+		Dest: t.Dest, Dir: Undo, State: Waiting, Epoch: u.Epoch, Since: u.Epoch, Seq: t.Seq, SpecVersion: t.SpecVersion, Rules: t.Rules,
+		Conflict: u.Conflict,
+	}
 	return u
 }
 

@@ -77,6 +77,15 @@ func (a *Aggregate) Deliver(env Env, id ID, dest string, dir Direction, r Result
 	return DeliveryApplied, nil
 }
 
+// OpenConflict alerts an operator to a contradicting result that has not been reported before, such
+// as the success of a superseded attempt. It reopens a dismissed conflict.
+func (a *Aggregate) OpenConflict(env Env, id ID, dest string, dir Direction) {
+	if _, t := a.findStep(id, dest, dir); t != nil {
+		t.Conflict = ConflictOpen
+		a.advance(env)
+	}
+}
+
 // DismissConflict records that an operator has dealt with a step's conflicting result.
 func (a *Aggregate) DismissConflict(env Env, id ID, dest string, dir Direction) error {
 	_, t := a.findStep(id, dest, dir)

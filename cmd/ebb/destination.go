@@ -111,7 +111,7 @@ func (c *destinationCompensateCmd) Run(e *env) error {
 	}
 	defer r.Close()
 	plan, err := c.approveSelection(e, r, bulk.Selection{Action: bulk.Compensate, Destination: c.Name}, 0, nil)
-	if errors.Is(err, bulk.ErrNoDestination) {
+	if errors.Is(err, sagastore.ErrNoDestination) {
 		return c.explain(e, r, err)
 	}
 	if err != nil || plan == "" {

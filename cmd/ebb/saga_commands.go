@@ -112,6 +112,8 @@ type sagaResolveCmd struct {
 	NotHappened bool   `help:"Confirm that the call had no effect and is not still in flight. The step is retried, or abandoned if the saga is being compensated." xor:"verdict" required:""`
 	Manual      string `help:"Mark the step as completed manually outside Ebb, with a reference such as a ticket or transaction ID." xor:"verdict" required:"" placeholder:"TEXT"`
 	Skip        bool   `help:"Skip the step as unnecessary, leaving the destination unchanged." xor:"verdict" required:""`
+
+	DismissConflict bool `help:"Clear the alert for a delivered result that contradicts the recorded one. The step is unchanged." xor:"verdict" required:""`
 	responseFlags
 }
 
@@ -136,6 +138,8 @@ func (c *sagaResolveCmd) Run(e *env) error {
 		r.Action, action, message = inspect.Happened, "resolve as happened", "resolved as happened"
 	case c.NotHappened:
 		r.Action, action, message = inspect.NotHappened, "resolve as not happened", "resolved as not happened"
+	case c.DismissConflict:
+		r.Action, action, message = inspect.DismissConflict, "dismiss conflict", "conflict dismissed"
 	case c.Skip:
 		r.Action, action, message = inspect.Skip, "skip", "is skipped"
 	default:

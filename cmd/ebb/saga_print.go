@@ -128,10 +128,14 @@ func printAttempt(w io.Writer, start time.Time, a sagastore.AttemptView) {
 	line := fmt.Sprintf("      attempt %d  %s  +%s  %s  %s  took %s",
 		a.Attempt, formatTime(a.StartedAt), roundMillis(a.StartedAt.Sub(start)), a.Outcome, status,
 		formatLatency(micros(a.Micros)))
-	if !a.Sent {
+	if a.Delivered {
+		line = fmt.Sprintf("      delivered  %s  +%s  %s", formatTime(a.StartedAt), roundMillis(a.StartedAt.Sub(start)), a.Outcome)
+	} else if !a.Sent {
 		line += "  not sent"
 	}
-	if a.Fenced {
+	if a.Conflict() {
+		line += "  not applied (conflict)"
+	} else if a.Fenced {
 		line += "  ignored (late result)"
 	}
 	if a.Error != "" {

@@ -168,14 +168,15 @@ func TestNewGate_RejectsInvalidUsersFile(t *testing.T) {
 	t.Parallel()
 	const user = "users: [{ name: ada, role: admin }]\n"
 	for text, want := range map[string]string{
-		"users: []":                      "users must not be empty; add at least one user",
-		"users: [{ name: ada }]":         `users[0].role: invalid role ""; use viewer, operator or admin`,
-		"users: [{ role: admin }]":       "users[0]: exactly one of name and group is required",
-		"user: []":                       `unknown field "user"`,
-		user + "proxy: { header: X-A }":  "proxy.from is required",
-		user + "proxy: { from: [10.1] }": `proxy.from: invalid network "10.1"; use CIDR notation`,
-		user + "openid: { client: ebb }": "openid.issuer is required",
-		user + "openid: { url: ebb }":    `openid.url: invalid URL "ebb"; use Ebb's public URL`,
+		"users: []":              "users must not be empty; add at least one user",
+		"users: [{ name: ada }]": `users[0].role: invalid role ""; use viewer, operator, admin or callback`,
+		"users: [{ name: hooks, role: callback }]": "users[0].token_sha256 is required for the callback role",
+		"users: [{ role: admin }]":                 "users[0]: exactly one of name and group is required",
+		"user: []":                                 `unknown field "user"`,
+		user + "proxy: { header: X-A }":            "proxy.from is required",
+		user + "proxy: { from: [10.1] }":           `proxy.from: invalid network "10.1"; use CIDR notation`,
+		user + "openid: { client: ebb }":           "openid.issuer is required",
+		user + "openid: { url: ebb }":              `openid.url: invalid URL "ebb"; use Ebb's public URL`,
 		user + "openid: { issuer: https://a.example, client: ebb, secret_file: /nowhere, url: " +
 			"https://ebb.example }": "openid.secret_file: file is unreadable",
 		"users: [{ name: ada, role: admin, " +

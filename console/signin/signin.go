@@ -9,22 +9,32 @@ import (
 	"fmt"
 )
 
-// Role is a permission level. Each role includes the permissions of all lower roles.
+// Role is a permission level. Each role includes the permissions of all lower roles, except that a
+// Viewer cannot deliver results.
 type Role int
 
 // Roles, in order of increasing privilege.
 const (
 	NoRole   Role = iota // unauthenticated, or no role assigned
+	Callback             // can only deliver results; requires a token
 	Viewer               // read-only access
 	Operator             // can also retry, resolve, cancel and pause
 	Admin                // can also run bulk operations and configure the simulator
 )
 
-func (r Role) String() string { return [...]string{"", "viewer", "operator", "admin"}[r] }
+func (r Role) String() string { return [...]string{"", "callback", "viewer", "operator", "admin"}[r] }
+
+// includes reports whether r may do what requires the other role.
+func (r Role) includes(other Role) bool {
+	if r == Callback || other == Callback {
+		return r == other || r >= Operator
+	}
+	return r >= other
+}
 
 // roleOf returns the role with the name, or NoRole.
 func roleOf(name string) Role {
-	for r := Viewer; r <= Admin; r++ {
+	for r := Callback; r <= Admin; r++ {
 		if r.String() == name {
 			return r
 		}
@@ -68,7 +78,7 @@ func (e *ForbiddenError) Error() string {
 
 // Require returns a *ForbiddenError unless the user in ctx has at least the given role.
 func Require(ctx context.Context, required Role) error {
-	if u := UserOf(ctx); u.Role < required {
+	if u := UserOf(ctx); !u.Role.includes(required) {
 		return &ForbiddenError{u, required}
 	}
 	return nil

@@ -84,10 +84,11 @@ func (e *entry) parse(field string) error {
 	}
 	return errors.Join(
 		check((e.Name == "") != (e.Group == ""), "%s: exactly one of name and group is required", field),
-		check(e.role != NoRole, "%s.role: invalid role %q; use viewer, operator or admin", field, e.Role),
+		check(e.role != NoRole, "%s.role: invalid role %q; use viewer, operator, admin or callback", field, e.Role),
 		check(err == nil, "%s.token_sha256: invalid SHA-256 hash; use the 64 hex digits that sha256sum prints for the token", field),
 		check(!e.hasToken("") && !e.hasToken("hello"),
 			"%s.token_sha256: this is the hash of an empty or example token; generate a token with `openssl rand -hex 32`", field),
+		check(e.role != Callback || e.TokenSHA256 != "", "%s.token_sha256 is required for the callback role", field),
 		check(e.Group == "" || e.TokenSHA256 == "", "%s.token_sha256: a group cannot have a token; set it on a named user", field),
 	)
 }
@@ -139,6 +140,9 @@ func (u *users) byToken(token string) (found User, ok bool) {
 func (u *users) named(name string, groups []string) User {
 	user := User{Name: name}
 	for _, e := range u.Users {
+		if e.role == Callback {
+			continue // applies only to its token
+		}
 		if e.Name != "" && lowerASCII(e.Name) == lowerASCII(name) || e.Group != "" && slices.Contains(groups, e.Group) {
 			user.Role = max(user.Role, e.role)
 		}

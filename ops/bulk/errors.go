@@ -13,16 +13,16 @@ import (
 // object does not exist.
 func IsNotFound(err error) bool {
 	return isAnyOf(err, sagastore.ErrNoSaga, sagastore.ErrUnknownVersion, saga.ErrNoStep, inspect.ErrNoDeadLetter, ErrNoOperation,
-		ErrNoPlan, ErrNoDestination, sagastore.ErrNoSource)
+		ErrNoPlan, sagastore.ErrNoDestination, sagastore.ErrUnknownKey, sagastore.ErrNoSource)
 }
 
 // IsRejected reports whether err, returned by an operator action, means that the object's state
 // does not allow the action.
 func IsRejected(err error) bool {
 	return isAnyOf(err, saga.ErrNotParked, saga.ErrUnresolved, saga.ErrSuperseded, saga.ErrNoUndo,
-		saga.ErrInProgress, saga.ErrOutOfOrder, saga.ErrNotInDoubt,
+		saga.ErrInProgress, saga.ErrOutOfOrder, saga.ErrNotInDoubt, saga.ErrNoConflict,
 		saga.ErrAlreadyCompensated, saga.ErrNoPendingDecision, saga.ErrNotCreate, sagastore.ErrCancelRejected,
-		ErrBlocked, ErrEmptyPlan, ErrState, ErrStale)
+		sagastore.ErrAmbiguousID, sagastore.ErrUnverifiable, ErrBlocked, ErrEmptyPlan, ErrState, ErrStale)
 }
 
 func isAnyOf(err error, targets ...error) bool {

@@ -70,8 +70,6 @@ var (
 	ErrStale = errors.New("the destination has changed since the preview; preview the action again")
 	// ErrNoPlan is returned for an unknown or expired plan ID.
 	ErrNoPlan = errors.New("plan not found or expired; preview the action again")
-	// ErrNoDestination is returned for a destination that was never registered.
-	ErrNoDestination = errors.New("no such destination")
 	// ErrBlocked is returned by Plan.Blocked.
 	ErrBlocked = errors.New("action not allowed")
 	// ErrState is returned when the operation's state does not allow the command.

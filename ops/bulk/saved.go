@@ -108,7 +108,7 @@ func Saved(ctx context.Context, pool *pgxpool.Pool, id string, action Action, ta
 
 // Preview plans an action and saves the plan for Start or ReleaseHold, unless there is nothing to
 // do. rate is the maximum number of items per second, or 0 for no limit. Only Replay needs learn.
-// Preview may return ErrInvalid, ErrBlocked, ErrNoDestination, sagastore.ErrNoSource,
+// Preview may return ErrInvalid, ErrBlocked, sagastore.ErrNoDestination, sagastore.ErrNoSource,
 // sagastore.ErrUnknownVersion or an error from inspect.Resolve.
 func Preview(ctx context.Context, cfg inspect.StatusConfig, s Selection, rate int, backfill Backfill) (Plan, error) {
 	if err := s.Validate(); err != nil {

@@ -129,7 +129,7 @@ func (s Selection) prepare(ctx context.Context, store *sagastore.Store, backfill
 	}
 	_, err := store.VersionOf(ctx, s.Destination, 1)
 	if errors.Is(err, sagastore.ErrUnknownVersion) {
-		return fmt.Errorf("%w: %q", ErrNoDestination, s.Destination)
+		return fmt.Errorf("%w: %q", sagastore.ErrNoDestination, s.Destination)
 	}
 	if err != nil || s.Action == Retry || s.Action == Cancel || s.Action == Compensate { // also valid for a removed destination
 		return err

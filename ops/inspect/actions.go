@@ -15,14 +15,15 @@ type Action string
 
 // Action values. Those before Keep apply to a step, and the rest to a saga.
 const (
-	Retry       Action = "retry"
-	Happened    Action = "happened"
-	NotHappened Action = "not happened"
-	Manual      Action = "manual"
-	Skip        Action = "skip"
-	Keep        Action = "keep"
-	Compensate  Action = "compensate"
-	Cancel      Action = "cancel"
+	Retry           Action = "retry"
+	Happened        Action = "happened"
+	NotHappened     Action = "not happened"
+	Manual          Action = "manual"
+	Skip            Action = "skip"
+	DismissConflict Action = "dismiss conflict"
+	Keep            Action = "keep"
+	Compensate      Action = "compensate"
+	Cancel          Action = "cancel"
 )
 
 // AvailableAction is an operator action currently available for a saga or one of its steps.
@@ -99,8 +100,11 @@ func CancelRejection(ctx context.Context, cfg StatusConfig, key sagastore.Key) (
 // allowedActions finds the allowed actions by trying each on a copy of the aggregate.
 func allowedActions(a *saga.Aggregate, env saga.Env, id saga.ID) []AvailableAction {
 	s := a.Find(id)
-	var parked, others []AvailableAction
+	var parked, conflicts, others []AvailableAction
 	for _, t := range s.Steps {
+		if t.Conflict == saga.ConflictOpen {
+			conflicts = append(conflicts, dismissAction(id.String(), t.Dest, t.Dir.String()))
+		}
 		if t.State == saga.Parked {
 			parked = append(parked, stepActions(a, env, s, t)...)
 		} else if !t.State.Terminal() {
@@ -120,9 +124,21 @@ func allowedActions(a *saga.Aggregate, env saga.Env, id saga.ID) []AvailableActi
 	undo := sagaAction(Compensate, "Compensate saga", "Undoes the completed steps in reverse order.",
 		"ebb saga compensate", a.Clone().Compensate(env, id, ""))
 	if s.PendingDecision != "" {
-		return slices.Concat(keep, undo, parked, others)
+		return slices.Concat(keep, undo, parked, conflicts, others)
 	}
-	return slices.Concat(parked, others, undo)
+	return slices.Concat(parked, conflicts, others, undo)
+}
+
+func dismissAction(id, dest, dir string) AvailableAction {
+	step := dest
+	if dir == saga.Undo.String() {
+		step += " undo"
+	}
+	return AvailableAction{
+		Action: DismissConflict, Saga: id, Destination: dest, Direction: dir, Title: "Dismiss conflict at " + step,
+		Description: "Clears the alert and keeps the recorded result. First reconcile the conflicting result with " + dest + ".",
+		Command:     "ebb saga resolve " + id + " " + step + " --dismiss-conflict --reason TEXT",
+	}
 }
 
 // stepActions returns the actions that a step allows, most useful first.

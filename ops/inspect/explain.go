@@ -128,6 +128,7 @@ func (x *explainer) sagaReason(steps []sagastore.StepView) (waits, next string) 
 	}
 	for _, match := range []func(sagastore.StepView) bool{
 		isParked,
+		sagastore.StepView.HasConflict,
 		func(t sagastore.StepView) bool { return t.State != saga.Waiting.String() && t.Waits != "" },
 		func(t sagastore.StepView) bool { return t.Waits != "" },
 	} {
@@ -149,6 +150,10 @@ func (x *explainer) sagaReason(steps []sagastore.StepView) (waits, next string) 
 
 // step returns a step's wait reason and the suggested command, if any.
 func (x *explainer) step(t sagastore.StepView) (waits, next string) {
+	if t.HasConflict() && !isParked(t) {
+		return stepName(t) + " requires operator action: a delivered result contradicts the recorded one",
+			dismissAction(x.saga.ID, t.Destination, t.Direction).Command + " # after reconciling it with " + t.Destination
+	}
 	state, err := saga.ParseStepState(t.State)
 	if err != nil || state.Terminal() {
 		return "", ""

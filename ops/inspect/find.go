@@ -147,6 +147,8 @@ func outcome(v sagastore.SagaView) string {
 	switch {
 	case v.Waits != "" && state.BeingCompensated():
 		return fmt.Sprintf("is being compensated%s and is waiting: %s", parenthesize(v.Reason), v.Waits)
+	case v.Waits != "" && !state.Open() && slices.ContainsFunc(v.Steps, sagastore.StepView.HasConflict):
+		return "is " + v.State + ", but " + v.Waits
 	case v.Waits != "":
 		return "is waiting: " + v.Waits
 	case state == saga.Compensated:

@@ -79,6 +79,8 @@ func Apply(ctx context.Context, store *sagastore.Store, id saga.ID, r Request, b
 		return store.ResolveNotHappened(ctx, id, r.Destination, dir, by)
 	case inspect.Skip:
 		return store.Skip(ctx, id, r.Destination, dir, by)
+	case inspect.DismissConflict:
+		return store.DismissConflict(ctx, id, r.Destination, dir, by)
 	case inspect.Happened, inspect.Manual:
 		return markSucceeded(ctx, store, id, dir, r, by)
 	default:

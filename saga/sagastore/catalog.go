@@ -21,6 +21,9 @@ import (
 // database was restored to a point before `ebb config apply`, or a row was edited manually.
 var ErrUnknownVersion = errors.New("destination version is not registered; run `ebb config apply`")
 
+// ErrNoDestination is returned for a destination that was never registered.
+var ErrNoDestination = errors.New("no such destination")
+
 // Destination is the registered form of a destination file.
 type Destination struct {
 	Name       string

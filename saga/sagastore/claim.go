@@ -177,6 +177,15 @@ type request struct {
 	content []byte
 }
 
+// supersededFor reports whether a do step needs a new request, because the file was corrected or
+// the request was undone.
+func (r *request) supersededFor(t *saga.Step) bool {
+	// A step adopts a version only if its old request had no effect, so doubt from a later restore
+	// is about the new request. A success that is being resent keeps its request.
+	resending := t.InDoubt && t.Seq != 0
+	return r.version != t.SpecVersion && !resending || r.since < t.Since && t.Seq == 0
+}
+
 // Claim moves a destination's due steps to CALLING, skipping locked aggregates. A step for which
 // rendering produces no request is resolved or parked immediately.
 func (s *Store) Claim(ctx context.Context, req ClaimRequest) (ClaimBatch, error) {
@@ -346,11 +355,8 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 	}
 	u.pin(l.agg, s, t)
 	stored := m.request
-	// A step adopts a version only if its old request had no effect, so doubt from a later restore
-	// is about the new request. A success that is being resent keeps its request.
-	resending := t.InDoubt && t.Seq != 0
-	if stored != nil && t.Dir == saga.Do && (stored.version != t.SpecVersion && !resending || stored.since < t.Since && t.Seq == 0) {
-		stored = nil // superseded by a corrected file, or already undone
+	if stored != nil && t.Dir == saga.Do && stored.supersededFor(t) {
+		stored = nil
 	}
 	lease := u.env.Now.Add(req.leaseFor(t))
 	epoch, err := l.agg.Claim(u.env, c.saga, req.Destination, req.Direction, req.Worker, lease)

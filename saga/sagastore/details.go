@@ -30,9 +30,11 @@ type AttemptView struct {
 	Status  int    `json:"status,omitempty"` // HTTP status, or 0 if no response
 	Sent    bool   `json:"sent"`             // bytes may have been sent
 	// Fenced reports whether the result arrived too late to be applied.
-	Fenced  bool   `json:"fenced,omitempty"`
-	Settled bool   `json:"settled,omitempty"` // this attempt resolved the step
-	Error   string `json:"error,omitempty"`
+	Fenced  bool `json:"fenced,omitempty"`
+	Settled bool `json:"settled,omitempty"` // this attempt resolved the step
+	// Delivered marks a result that was delivered by callback. If Fenced is set, it is a conflict.
+	Delivered bool   `json:"delivered,omitempty"`
+	Error     string `json:"error,omitempty"`
 	// Response is the response body, masked and truncated. It is omitted for older attempts of a step
 	// that has many.
 	Response  string    `json:"response,omitempty"`
@@ -41,3 +43,6 @@ type AttemptView struct {
 	// Micros is the duration in microseconds.
 	Micros int64 `json:"durationMicros"`
 }
+
+// Conflict reports whether the attempt is a delivered result that contradicts the step's result.
+func (a AttemptView) Conflict() bool { return a.Delivered && a.Fenced }

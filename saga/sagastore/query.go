@@ -57,6 +57,8 @@ type StepView struct {
 	// counted.
 	Outage    bool      `json:"outage,omitempty"`
 	UpdatedAt time.Time `json:"updatedAt"`
+	// Conflict is "open" or "dismissed" if a delivered result has contradicted the step's result.
+	Conflict string `json:"conflict,omitempty"`
 	// Waits explains what an unfinished step is waiting for, and Next suggests a command. Both are
 	// empty unless requested.
 	Waits string `json:"waits,omitempty"`
@@ -67,12 +69,15 @@ type StepView struct {
 	*StepDetails
 }
 
+// HasConflict reports whether the step has a conflict that requires operator action.
+func (t StepView) HasConflict() bool { return t.Conflict == saga.ConflictOpen.String() }
+
 const (
 	viewSagas = `SELECT id, event_type, aggregate_type, aggregate_id, aggregate_version, state,
 		attention, reason, cause, created_at, updated_at FROM ebb.sagas `
 	viewSteps = `SELECT saga_id, destination, direction, state, in_doubt, attempt, CASE direction
 		WHEN 'do' THEN seq ELSE 0 END, spec_version, resolution, reason,
-	next_attempt_at, outage, updated_at,
+	next_attempt_at, outage, updated_at, conflict,
 	(SELECT count(*) FROM ebb.requests r WHERE r.saga_id = t.saga_id AND r.destination = t.destination AND r.direction = t.direction)
 FROM ebb.steps t WHERE saga_id = ANY ($1::uuid[]) ORDER BY saga_id, plan_position`
 )
@@ -174,7 +179,7 @@ func (s *Store) view(ctx context.Context, sql string, args ...any) ([]SagaView, 
 	var t StepView
 	var requests int
 	_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&id), &t.Destination, &t.Direction, &t.State, &t.InDoubt, &t.Attempt, &t.Seq, &t.Version,
-		&t.Resolution, &t.Reason, &t.DueAt, &t.Outage, &t.UpdatedAt, &requests}, func() error {
+		&t.Resolution, &t.Reason, &t.DueAt, &t.Outage, &t.UpdatedAt, &t.Conflict, &requests}, func() error {
 		dir, err := saga.ParseDirection(t.Direction)
 		if err != nil {
 			return err

@@ -16,7 +16,7 @@ import (
 func (s *Store) StoredResponse(ctx context.Context, c Claimed) (Exchange, error) {
 	var x Exchange
 	err := s.pool.QueryRow(ctx, `SELECT status, response_header, response_body, error FROM ebb.calls
-WHERE saga_id = $1 AND destination = $2 AND direction = $3 AND epoch = $4 AND NOT fenced AND status <> 0
+WHERE saga_id = $1 AND destination = $2 AND direction = $3 AND epoch = $4 AND NOT fenced AND NOT delivered AND status <> 0
 ORDER BY recorded_at DESC LIMIT 1`, [16]byte(c.Saga), c.Dest, c.Dir.String(), c.Stored.Epoch).Scan(&x.Status, &x.Header, &x.Body, &x.Err)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):

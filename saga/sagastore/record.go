@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgtype"
+
 	"github.com/ebbline/ebb/saga"
 )
 
@@ -28,6 +30,10 @@ type AttemptResult struct {
 	// shutdown. The attempt is not counted (G10) and Result is ignored. If the request was sent,
 	// the step may have taken effect.
 	Released bool
+	// VendorID is the value of callback.id for the response, or "". See Store.Deliver.
+	VendorID string
+
+	delivered bool
 }
 
 // Exchange is the audit record of one attempt.
@@ -129,6 +135,9 @@ func (u *unitOfWork) record(m *AttemptResult) error {
 func (u *unitOfWork) saveResult(m *AttemptResult, t *saga.Step, was saga.StepState, fenced bool) {
 	settled := was != saga.Succeeded && t.State == saga.Succeeded
 	u.rows.call(u.env, m, settled, fenced)
+	if (m.VendorID != "" || t.Response.Kind == saga.Awaited) && !m.Polling() {
+		u.checkpoint(m.Saga) // no event has what a delivery needs after a restore
+	}
 	if !settled || m.Dir != saga.Do {
 		return
 	}
@@ -168,6 +177,8 @@ func (r *rows) call(env saga.Env, m *AttemptResult, settled, fenced bool) {
 	w.text(x.Err)
 	w.time(started)
 	w.int64(x.Duration.Microseconds())
+	w.optionalText(pgtype.Text{String: m.VendorID, Valid: validVendorID(m.VendorID)})
+	w.bool(m.delivered)
 }
 
 // Minimal returns the result stripped of anything the database could reject: bodies, free text and

@@ -172,7 +172,8 @@ SELECT * FROM unnest($1::ebb.new_step[])`
 	response_epoch = u.response_epoch, conflict = u.conflict, outage = u.outage, undo_mode = u.undo_mode, resolution = u.resolution,
 	reason = u.reason, reason_code = u.reason_code, reason_arg = u.reason_arg,
 	looking_up = u.looking_up, sent_until = u.sent_until, undo_by_key = u.undo_by_key,
-	park_rejection = u.park_rejection, spec_version = u.spec_version, since_epoch = u.since_epoch, updated_at = clock_timestamp()
+	park_rejection = u.park_rejection, spec_version = u.spec_version, since_epoch = u.since_epoch, updated_at = clock_timestamp(),
+	sent_epoch = CASE WHEN u.state = 'CALLING' AND NOT u.looking_up THEN u.epoch ELSE t.sent_epoch END
 FROM unnest($1::ebb.step_change[]) AS u
 WHERE t.saga_id = u.saga_id AND t.destination = u.destination AND t.direction = u.direction`
 
@@ -187,7 +188,7 @@ SELECT * FROM unnest($1::ebb.new_request[])
 ON CONFLICT (saga_id, destination, direction, since_epoch, spec_version) DO NOTHING`
 
 	insertCalls = `INSERT INTO ebb.calls (saga_id, destination, direction, epoch, attempt, worker, sent, settled, fenced, outcome, status,
-	response_header, response_body, error, started_at, duration_us, recorded_at)
+	response_header, response_body, error, started_at, duration_us, vendor_id, delivered, recorded_at)
 SELECT *, CASE worker WHEN '` + recoveredWorker + `' THEN started_at ELSE clock_timestamp() END FROM unnest($1::ebb.new_call[])`
 
 	upsertOffsets = `INSERT INTO ebb.offsets AS o (consumer_group, topic, topic_id, partition, next_offset)

@@ -73,6 +73,7 @@ CREATE TABLE ebb.steps (
 	undo_by_key      boolean     NOT NULL DEFAULT false, -- abandoned in doubt; undone by idempotency key
 	park_rejection   boolean     NOT NULL DEFAULT false, -- sent by an operator, so a rejection parks it
 	superseded       boolean     NOT NULL DEFAULT false, -- a later event was sent first; blocks no other step
+	sent_epoch       bigint      NOT NULL DEFAULT 0, -- latest claim that was not a lookup; vendor IDs from earlier epochs are stale
 	response_kind    text        NOT NULL DEFAULT '', -- unmatched, unmatched_repeat, polled, awaited; see saga.ResponseKind
 	response_epoch   bigint      NOT NULL DEFAULT 0, -- the row of ebb.calls that holds that response
 	conflict         text        NOT NULL DEFAULT '', -- open, dismissed: a delivered result contradicts the final one
@@ -177,15 +178,18 @@ CREATE TABLE ebb.calls (
 	error           text        NOT NULL DEFAULT '',
 	started_at      timestamptz NOT NULL,
 	duration_us     bigint      NOT NULL,
+	vendor_id       text, -- callback.id of the response; if delivered, the ID or key that named the step
+	delivered       boolean     NOT NULL DEFAULT false, -- a result delivered by callback; a conflict if fenced
 	recorded_at     timestamptz NOT NULL DEFAULT clock_timestamp()
 ) PARTITION BY RANGE (saga_id);
-COMMENT ON TABLE ebb.calls IS 'One row per finished attempt, with its response; insert only.';
+COMMENT ON TABLE ebb.calls IS 'One row per finished attempt or delivered result, with its response; insert only.';
 CREATE INDEX calls_step ON ebb.calls (saga_id, destination, direction, epoch);
 -- Counts a destination's recent successes after every rejection. A BRIN index would need a full
 -- scan.
 CREATE INDEX calls_succeeded ON ebb.calls (destination, recorded_at) WHERE direction = 'do' AND outcome = 'SUCCEEDED' AND settled;
 -- Finds a known success, which a lookup must find before its "not found" is trusted.
 CREATE INDEX calls_undone ON ebb.calls (destination, recorded_at) WHERE direction = 'undo' AND outcome = 'SUCCEEDED' AND settled;
+CREATE INDEX calls_vendor_id ON ebb.calls (vendor_id) WHERE vendor_id IS NOT NULL AND NOT delivered;
 CREATE TABLE ebb.calls_default PARTITION OF ebb.calls DEFAULT;
 
 CREATE FUNCTION ebb.calls_make_partitions(days integer DEFAULT 14) RETURNS integer
@@ -591,7 +595,8 @@ CREATE TYPE ebb.new_request AS (
 );
 CREATE TYPE ebb.new_call AS (
 	saga_id uuid, destination text, direction text, epoch bigint, attempt int, worker text, sent boolean, settled boolean, fenced boolean,
-	outcome text, status int, response_header bytea, response_body bytea, error text, started_at timestamptz, duration_us bigint
+	outcome text, status int, response_header bytea, response_body bytea, error text, started_at timestamptz, duration_us bigint,
+	vendor_id text, delivered boolean
 );
 CREATE TYPE ebb.new_offset AS (
 	consumer_group text, topic text, topic_id uuid, partition int, next_offset bigint

@@ -1,0 +1,321 @@
+package sagastore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/ebbline/ebb/saga"
+)
+
+// Errors returned by Deliver. Nothing is changed in any case.
+var (
+	// ErrUnknownKey means that Ebb has not sent the key, or has purged its saga.
+	ErrUnknownKey = errors.New("no step of this destination and direction has this idempotency key")
+	// ErrAmbiguousID means that the destination has returned the vendor ID for several sagas.
+	ErrAmbiguousID = errors.New("the ID belongs to several steps; deliver the result by idempotency key")
+	// ErrUnmatchedPayload means that the payload matched no rule.
+	ErrUnmatchedPayload = errors.New("the payload matches no rule in callback.result; add a rule and deliver it again")
+	// ErrUnverifiable is returned for the rejection of a request that was pending during a restore.
+	ErrUnverifiable = errors.New("the request may have been resent before the database was restored, so its rejection is not conclusive; " +
+		"check the destination and run `ebb saga resolve`")
+)
+
+// Callback names the request that a delivered result belongs to.
+type Callback struct {
+	// Dest may be any name that the destination has had.
+	Dest string
+	Dir  saga.Direction
+	// Either Key, the request's idempotency key, or VendorID must be set.
+	Key      saga.ID
+	VendorID string
+	// Who is the name of the caller, for the audit record.
+	Who string
+}
+
+// reference returns the key or the vendor ID.
+func (c Callback) reference() string {
+	if c.VendorID != "" {
+		return c.VendorID
+	}
+	return c.Key.String()
+}
+
+// Delivered is the result of Deliver.
+type Delivered struct {
+	Saga saga.ID
+	// Outcome is the classification of the payload.
+	Outcome saga.Outcome
+	// Effect is zero if Outcome is saga.OutcomePending, which changes nothing.
+	Effect saga.Delivery
+}
+
+// PayloadClassifier classifies a delivered payload as succeeded, rejected, pending or unmatched.
+// step.Stored refers to the response that accepted the request, even if the step has finished.
+type PayloadClassifier func(ctx context.Context, step OpenStep) (*AttemptResult, error)
+
+// Deliver applies a result that the destination reported by callback. It is idempotent. A result
+// for a superseded request never finishes the step: its rejection is a duplicate, and its success a
+// conflict unless that success was recorded.
+//
+// The error is saga.ErrTooEarly if the result must be delivered again later, which includes an
+// unknown vendor ID. Other errors are ErrNoDestination, ErrErased, those of classify and those
+// declared above.
+func (s *Store) Deliver(ctx context.Context, c Callback, classify PayloadClassifier) (Delivered, error) {
+	target, err := s.findDeliveryTarget(ctx, c)
+	if err != nil {
+		return Delivered{}, err
+	}
+	d := delivery{Callback: c, deliveryTarget: target}
+	if d.step, err = s.OpenStep(ctx, d.saga, d.dest, c.Dir); err != nil {
+		return Delivered{}, err
+	}
+	accepted, err := s.withAcceptedResponse(ctx, d.step, c.VendorID)
+	if err != nil {
+		return Delivered{}, err
+	}
+	if d.result, err = classify(ctx, accepted); err != nil {
+		return Delivered{}, err
+	}
+	out := Delivered{Saga: d.saga, Outcome: d.result.Result.Outcome}
+	if out.Outcome == saga.OutcomePending {
+		return out, nil
+	}
+	err = s.transact(ctx, "deliver", []loadScope{{d.step.Aggregate, d.saga, wholeHistory}}, func(u *unitOfWork) (err error) {
+		out.Effect, err = u.deliver(ctx, &d)
+		return err
+	})
+	if err != nil {
+		return Delivered{}, err
+	}
+	s.notifyNow(ctx)
+	return out, nil
+}
+
+// delivery is a classified result with the step as it was before the aggregate was locked.
+type delivery struct {
+	Callback
+	deliveryTarget
+	step   OpenStep
+	result *AttemptResult
+}
+
+func (u *unitOfWork) deliver(ctx context.Context, d *delivery) (saga.Delivery, error) {
+	l := u.aggs[d.step.Aggregate]
+	t := step(l.agg, d.saga, d.dest, d.Dir)
+	switch {
+	case l.err != nil:
+		return 0, l.err
+	case t == nil:
+		return 0, saga.ErrNoStep
+	case t.State == saga.Calling && !t.LookingUp:
+		return 0, saga.ErrTooEarly
+	}
+	h, err := u.loadDeliveryHistory(ctx, d, t)
+	if err != nil {
+		return 0, err
+	}
+	changed := t.Epoch != d.step.Epoch || t.Response != d.step.Stored // the classification may be outdated
+	outcome := d.result.Result.Outcome
+	switch {
+	case outcome != saga.OutcomeSucceeded && outcome != saga.OutcomeRejected && changed:
+		return 0, saga.ErrTooEarly
+	case outcome != saga.OutcomeSucceeded && outcome != saga.OutcomeRejected:
+		return 0, ErrUnmatchedPayload
+	case h.stale && (outcome == saga.OutcomeRejected || h.succeeded), h.rejectedBefore && !t.State.Terminal():
+		return saga.DeliveryDuplicate, nil
+	case h.stale:
+		u.saveConflict(l.agg, d, t, h)
+		return saga.DeliveryConflict, nil
+	}
+	was := *t
+	effect, err := l.agg.Deliver(u.env, d.saga, d.dest, d.Dir, d.result.Result)
+	switch {
+	case errors.Is(err, saga.ErrTooEarly) && was.Pending():
+		return 0, ErrUnverifiable
+	case effect == saga.DeliveryApplied && changed:
+		return 0, saga.ErrTooEarly
+	case effect == saga.DeliveryApplied:
+		m := d.record(&was)
+		u.callData[stepKey{m.Saga, m.Dest, m.Dir}] = callData{m.SpecHash, m.Exchange.Status, m.Content, m.Exchange.Body, m.Undo, m.Route}
+		u.saveResult(m, t, was.State, false)
+	case effect == saga.DeliveryConflict:
+		u.saveConflict(l.agg, d, t, h)
+	}
+	return effect, err
+}
+
+// record returns the result as it is stored.
+func (d *delivery) record(t *saga.Step) *AttemptResult {
+	m := *d.result
+	m.Claimed, m.Worker, m.VendorID, m.delivered = d.step.Claimed, "callback "+d.Who, d.reference(), true
+	m.Epoch, m.Exchange.Sent = t.Epoch, false
+	return &m
+}
+
+// saveConflict stores a contradicting result and alerts an operator, unless it is a redelivery.
+func (u *unitOfWork) saveConflict(a *saga.Aggregate, d *delivery, t *saga.Step, h deliveryHistory) {
+	if h.conflictStored {
+		return
+	}
+	u.rows.call(u.env, d.record(t), false, true)
+	a.OpenConflict(u.env, d.saga, d.dest, d.Dir)
+	u.checkpoint(d.saga)
+}
+
+// DismissConflict records that an operator has dealt with a step's conflicting result. It returns
+// ErrNoSaga, ErrNoReason, saga.ErrNoStep or saga.ErrNoConflict.
+func (s *Store) DismissConflict(ctx context.Context, id saga.ID, dest string, dir saga.Direction, by Action) error {
+	return s.operate(ctx, id, "dismiss conflict of "+dest+" "+dir.String(), by,
+		func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
+			return a.DismissConflict(u.env, id, dest, dir)
+		})
+}
+
+// MaxVendorID is the maximum length of a vendor ID in bytes. A longer ID is not indexed.
+const MaxVendorID = 1024
+
+// validVendorID reports whether the ID can be indexed. Any other must not fail the transaction that
+// records its response.
+func validVendorID(id string) bool { return id != "" && len(id) <= MaxVendorID && sanitize(id) == id }
+
+// deliveryTarget is the step that a Callback names.
+type deliveryTarget struct {
+	saga saga.ID
+	dest string // the destination's name in that saga
+	// request is the number of the step's request that has the key, or zero for a vendor ID.
+	request int
+}
+
+// maxKeyedRequests limits the requests of one step that are found by key. A step gets another
+// request only from a new version of its destination.
+const maxKeyedRequests = 100
+
+func (s *Store) findDeliveryTarget(ctx context.Context, c Callback) (deliveryTarget, error) {
+	versions, err := s.Versions(ctx)
+	if err != nil {
+		return deliveryTarget{}, err
+	}
+	latest := Latest(versions)
+	if latest[c.Dest] == nil {
+		return deliveryTarget{}, fmt.Errorf("%w: %s", ErrNoDestination, c.Dest)
+	}
+	find, missing := s.findByKey, ErrUnknownKey
+	if c.VendorID != "" {
+		find, missing = s.findByVendorID, fmt.Errorf("no response has this ID: %w", saga.ErrTooEarly)
+	}
+	found, err := find(ctx, c, Lineage(latest, c.Dest))
+	switch {
+	case err != nil:
+		return deliveryTarget{}, fmt.Errorf("find step: %w", err)
+	case len(found) == 0:
+		return deliveryTarget{}, missing
+	case len(found) > 1:
+		return deliveryTarget{}, fmt.Errorf("%w: sagas %s and %s", ErrAmbiguousID, found[0].saga, found[1].saga)
+	}
+	return found[0], nil
+}
+
+func (s *Store) findByVendorID(ctx context.Context, c Callback, names []string) ([]deliveryTarget, error) {
+	// CollectRows returns the error. The join skips calls that outlive their purged saga.
+	rows, _ := s.pool.Query(ctx, `SELECT DISTINCT saga_id, destination FROM ebb.calls JOIN ebb.steps USING (saga_id, destination, direction)
+WHERE vendor_id = $1 AND NOT delivered AND destination = ANY ($2) AND direction = $3 LIMIT 2`, c.VendorID, names, c.Dir.String())
+	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (t deliveryTarget, err error) {
+		err = row.Scan((*[16]byte)(&t.saga), &t.dest)
+		return t, err
+	})
+}
+
+// findByKey tries each name and request number, because saga.Key is its own inverse.
+func (s *Store) findByKey(ctx context.Context, c Callback, names []string) ([]deliveryTarget, error) {
+	var ids [][16]byte
+	var dests []string
+	var numbers []int
+	for _, name := range names {
+		for n := 1; n <= maxKeyedRequests; n++ {
+			id, err := saga.ParseID(saga.Key(c.Key, name, c.Dir, n))
+			if err != nil {
+				return nil, err
+			}
+			ids, dests, numbers = append(ids, id), append(dests, name), append(numbers, n)
+		}
+	}
+	// CollectRows returns the error. A restore may have lost the first request.
+	rows, _ := s.pool.Query(ctx, `SELECT saga_id, destination, n
+FROM unnest($1::uuid[], $2::text[], $3::int[]) AS k (saga_id, destination, n) JOIN ebb.steps t USING (saga_id, destination)
+WHERE t.direction = $4 AND (n = 1 OR n <= (
+	SELECT count(*) FROM ebb.requests r WHERE (r.saga_id, r.destination, r.direction) = (t.saga_id, t.destination, t.direction)))`,
+		ids, dests, numbers, c.Dir.String())
+	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (t deliveryTarget, err error) {
+		err = row.Scan((*[16]byte)(&t.saga), &t.dest, &t.request)
+		return t, err
+	})
+}
+
+const ofStep = "saga_id = $1 AND destination = $2 AND direction = $3"
+
+// withAcceptedResponse points Stored at the response that returned the vendor ID, or else at the
+// latest pending one. Rules that read it then classify a redelivery as they did the first delivery.
+func (s *Store) withAcceptedResponse(ctx context.Context, step OpenStep, vendorID string) (OpenStep, error) {
+	var epoch *int64
+	err := s.pool.QueryRow(ctx, `SELECT coalesce(min(epoch) FILTER (WHERE vendor_id = $4), nullif($5::bigint, 0),
+	min(epoch) FILTER (WHERE outcome = 'PENDING' AND epoch >= (SELECT sent_epoch FROM ebb.steps WHERE `+ofStep+`)))
+FROM ebb.calls WHERE `+ofStep+` AND NOT delivered AND NOT fenced`,
+		[16]byte(step.Saga), step.Dest, step.Dir.String(), vendorID, step.Stored.Epoch).Scan(&epoch)
+	if err != nil {
+		return step, fmt.Errorf("find pending response: %w", err)
+	}
+	if epoch != nil && *epoch != step.Stored.Epoch {
+		step.Stored = saga.StoredResponse{Kind: saga.Awaited, Epoch: *epoch}
+	}
+	return step, nil
+}
+
+// deliveryHistory is what a step's requests and calls tell about a delivered result.
+type deliveryHistory struct {
+	// stale indicates that the result belongs to a superseded attempt or key. succeeded indicates
+	// that the success of that attempt or key was recorded.
+	stale, succeeded bool
+	// rejectedBefore indicates that the same rejection was applied and the step has been retried. A
+	// key does not tell attempts apart, so only the payload shows that it is a redelivery.
+	rejectedBefore bool
+	conflictStored bool
+}
+
+const deliveryHistorySQL = `WITH c AS MATERIALIZED (SELECT * FROM ebb.calls WHERE ` + ofStep + `),
+	seen AS (SELECT epoch FROM c WHERE vendor_id = $4 AND NOT delivered)
+SELECT coalesce((SELECT max(epoch) FROM seen) < greatest(sent_epoch, since_epoch), true),
+	EXISTS (SELECT FROM c WHERE settled AND (vendor_id = $4 OR epoch IN (SELECT epoch FROM seen))),
+	EXISTS (SELECT FROM c WHERE delivered AND NOT fenced AND outcome = $5 AND NOT settled AND vendor_id = $4 AND response_body = $6),
+	EXISTS (SELECT FROM c WHERE delivered AND fenced AND outcome = $5 AND vendor_id = $4),
+	ARRAY(SELECT since_epoch FROM ebb.requests WHERE ` + ofStep + ` ORDER BY since_epoch, spec_version),
+	(SELECT max(spec_version) FROM ebb.requests WHERE ` + ofStep + `),
+	EXISTS (SELECT FROM ebb.erased_payloads WHERE id = $1)
+FROM ebb.steps WHERE ` + ofStep
+
+func (u *unitOfWork) loadDeliveryHistory(ctx context.Context, d *delivery, t *saga.Step) (h deliveryHistory, err error) {
+	var since []int64 // of each request
+	var version *int  // of the latest request
+	var erased bool
+	err = u.tx.QueryRow(ctx, deliveryHistorySQL, [16]byte(d.saga), d.dest, d.Dir.String(), d.reference(),
+		d.result.Result.Outcome.String(), d.result.Exchange.Body).
+		Scan(&h.stale, &h.succeeded, &h.rejectedBefore, &h.conflictStored, &since, &version, &erased)
+	switch {
+	case err != nil:
+		return h, fmt.Errorf("load calls: %w", err)
+	case erased:
+		return h, ErrErased
+	case d.request == 0:
+		return h, nil
+	}
+	if n := len(since); n > 0 && d.Dir == saga.Do && !t.State.Terminal() &&
+		(&request{since: since[n-1], version: *version}).supersededFor(t) {
+		since = append(since, t.Since) // the next claim renders this request
+	}
+	// Since advances only after a success.
+	h.stale = d.request < len(since)
+	h.succeeded = h.stale && since[d.request] > since[d.request-1]
+	return h, nil
+}

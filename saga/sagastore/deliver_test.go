@@ -1,0 +1,319 @@
+package sagastore
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/saga"
+)
+
+var operatorKim = Action{Who: "kim", Reason: "checked with the vendor"}
+
+// pay returns a destination that reports its results by callback.
+func pay() Destination {
+	d := dest("pay")
+	d.Rules.MaxElapsed = time.Hour
+	return d
+}
+
+// accept records a pending response with the vendor ID for the one due step of pay.
+func (b *testBundle) accept(vendorID string) Claimed {
+	b.t.Helper()
+	claims := b.claim("pay")
+	require.Len(b.t, claims, 1)
+	b.recordPending(claims[0], vendorID)
+	return claims[0]
+}
+
+func (b *testBundle) recordPending(c Claimed, vendorID string) {
+	b.t.Helper()
+	errs, err := b.Record(b.t.Context(), []AttemptResult{{
+		Claimed: c, Result: saga.Result{Outcome: saga.OutcomePending, Callback: true}, VendorID: vendorID,
+		Exchange: Exchange{Sent: true, Status: 202, Header: []byte("header"), Body: []byte("accepted")},
+	}})
+	require.NoError(b.t, err)
+	require.NoError(b.t, errs[0])
+}
+
+// pendingOrder starts saga n and leaves its step pending.
+func (b *testBundle) pendingOrder(n int, vendorID string) Claimed {
+	b.t.Helper()
+	b.read("pay", event(n, "OrderCreated", fmt.Sprint(n), 1))
+	return b.accept(vendorID)
+}
+
+func byID(id string) Callback { return Callback{Dest: "pay", Dir: saga.Do, VendorID: id, Who: "hooks"} }
+
+func byKey(c Claimed) Callback {
+	return Callback{Dest: c.Dest, Dir: c.Dir, Key: saga.ID(uuid.MustParse(c.Key)), Who: "hooks"}
+}
+
+func (b *testBundle) deliver(c Callback, outcome saga.Outcome) (Delivered, error) {
+	return b.Deliver(b.t.Context(), c, func(context.Context, OpenStep) (*AttemptResult, error) {
+		return &AttemptResult{
+			Result: saga.Result{Outcome: outcome, UndoMode: saga.UndoPinned}, Undo: []byte("refund"),
+			Exchange: Exchange{Status: 200, Body: []byte("payload " + outcome.String())},
+		}, nil
+	})
+}
+
+func (b *testBundle) requireDelivery(c Callback, outcome saga.Outcome, want saga.Delivery) {
+	b.t.Helper()
+	got, err := b.deliver(c, outcome)
+	require.NoError(b.t, err)
+	require.Equal(b.t, want.String(), got.Effect.String())
+}
+
+func (b *testBundle) requireDeliveryError(c Callback, outcome saga.Outcome, want error) {
+	b.t.Helper()
+	_, err := b.deliver(c, outcome)
+	require.ErrorIs(b.t, err, want)
+}
+
+// writes counts the rows that a delivery can add.
+func (b *testBundle) writes() []string {
+	return b.texts("SELECT count(*)::text FROM ebb.calls UNION ALL SELECT count(*)::text FROM ebb.outbox")
+}
+
+func TestDeliver_AppliesResultOnce(t *testing.T) {
+	t.Parallel()
+	b := setup(t, pay())
+	b.read("pay", event(1, "OrderCreated", "1", 1))
+	c := b.claim("pay")[0]
+	b.requireDeliveryError(byID("psp-1"), saga.OutcomeSucceeded, saga.ErrTooEarly)
+	b.requireDeliveryError(byKey(c), saga.OutcomeSucceeded, saga.ErrTooEarly)
+	b.requireDeliveryError(byKey(c), saga.OutcomeUnmatched, saga.ErrTooEarly)
+	b.recordPending(c, "psp-1")
+
+	before := b.writes()
+	b.requireDelivery(byID("psp-1"), saga.OutcomePending, 0)
+	b.requireDeliveryError(byID("psp-1"), saga.OutcomeUnmatched, ErrUnmatchedPayload)
+	require.Equal(t, before, b.writes())
+
+	b.requireDelivery(byID("psp-1"), saga.OutcomeSucceeded, saga.DeliveryApplied)
+	before = b.writes()
+	b.requireDelivery(byID("psp-1"), saga.OutcomeSucceeded, saga.DeliveryDuplicate)
+	b.requireDelivery(byKey(c), saga.OutcomeSucceeded, saga.DeliveryDuplicate)
+	require.Equal(t, before, b.writes())
+	require.Equal(t, []string{"StepSucceeded", "SagaCompleted"}, b.published())
+
+	require.NoError(t, b.CompensateSaga(t.Context(), eventID(1), operatorKim))
+	b.startCompensation()
+	undo := b.accept("psp-1") // the directions have separate IDs
+	require.Equal(t, "refund", string(undo.Content))
+	require.Equal(t, "COMPENSATING", b.saga(1).State)
+	b.requireDelivery(byKey(undo), saga.OutcomeSucceeded, saga.DeliveryApplied)
+	require.Equal(t, "COMPENSATED", b.saga(1).State)
+}
+
+// startCompensation moves saga 1 from FAILING to COMPENSATING.
+func (b *testBundle) startCompensation() {
+	b.t.Helper()
+	k := Key{"order", "1"}
+	require.NoError(b.t, b.transact(b.t.Context(), "test", []loadScope{{k, eventID(1), wholeHistory}}, func(u *unitOfWork) error {
+		u.aggs[k].agg.StartCompensation(u.env, eventID(1))
+		return nil
+	}))
+}
+
+func TestDeliver_ClassifiesRedeliveryWithAcceptedResponse(t *testing.T) {
+	t.Parallel()
+	b := setup(t, pay())
+	c := b.pendingOrder(1, "psp-1")
+	b.requireDelivery(byKey(c), saga.OutcomeSucceeded, saga.DeliveryApplied)
+	for _, callback := range []Callback{byKey(c), byID("psp-1")} {
+		_, err := b.Deliver(t.Context(), callback, func(ctx context.Context, step OpenStep) (*AttemptResult, error) {
+			x, err := b.StoredResponse(ctx, step.Claimed)
+			require.Equal(t, "accepted", string(x.Body))
+			return &AttemptResult{Result: succeeded}, err
+		})
+		require.NoError(t, err)
+	}
+}
+
+func TestDeliver_RejectsUnknownTargets(t *testing.T) {
+	t.Parallel()
+	b := setup(t, pay(), dest("ship"))
+	c := b.pendingOrder(1, "shared")
+	b.pendingOrder(2, "shared")
+	b.pendingOrder(3, "unstorable\x00"+strings.Repeat("x", MaxVendorID))
+	b.requireDeliveryError(byID("shared"), saga.OutcomeSucceeded, ErrAmbiguousID)
+	for want, changes := range map[error][]func(*Callback){
+		ErrNoDestination: {func(c *Callback) { c.Dest = "unknown" }},
+		ErrUnknownKey: {
+			func(c *Callback) { c.Dest = "ship" },
+			func(c *Callback) { c.Dir = saga.Undo },
+			func(c *Callback) { c.Key = saga.ID(uuid.MustParse(saga.Key(eventID(1), "pay", saga.Do, 2))) },
+		},
+	} {
+		for _, change := range changes {
+			callback := byKey(c)
+			change(&callback)
+			b.requireDeliveryError(callback, saga.OutcomeSucceeded, want)
+		}
+	}
+	require.Empty(t, b.published())
+}
+
+func TestDeliver_FindsStepAfterRename(t *testing.T) {
+	t.Parallel()
+	b := setup(t, pay())
+	c := b.pendingOrder(1, "psp-1")
+	renamed := pay()
+	renamed.Name, renamed.FormerNames = "adyen", []string{"pay"}
+	_, err := b.Apply(t.Context(), []Destination{renamed}, Replace)
+	require.NoError(t, err)
+	key, id := byKey(c), byID("psp-1")
+	key.Dest, id.Dest = "adyen", "adyen"
+	b.requireDelivery(key, saga.OutcomeSucceeded, saga.DeliveryApplied)
+	b.requireDelivery(id, saga.OutcomeSucceeded, saga.DeliveryDuplicate)
+}
+
+func TestDeliver_ConflictAlertsAndOverwritesNothing(t *testing.T) {
+	t.Parallel()
+	b := setup(t, pay())
+	c := b.pendingOrder(1, "psp-1")
+	require.ErrorIs(t, b.DismissConflict(t.Context(), c.Saga, "pay", saga.Do, operatorKim), saga.ErrNoConflict)
+	b.requireDelivery(byID("psp-1"), saga.OutcomeSucceeded, saga.DeliveryApplied)
+	b.requireDelivery(byID("psp-1"), saga.OutcomeRejected, saga.DeliveryConflict)
+	require.Equal(t, "COMPLETED", b.saga(1).State)
+	require.Contains(t, b.saga(1).Attention, "contradicts")
+	require.Equal(t, []string{"payload SUCCEEDED"}, b.texts("SELECT convert_from(response_body, 'UTF8') FROM ebb.calls WHERE settled"))
+	purge := func() int64 {
+		n, err := Purger{Pool: b.pool}.DeleteSagas(t.Context(), time.Now().Add(time.Hour))
+		require.NoError(t, err)
+		return n
+	}
+	require.Zero(t, purge())
+
+	require.NoError(t, b.DismissConflict(t.Context(), c.Saga, "pay", saga.Do, operatorKim))
+	before := b.writes()
+	b.requireDelivery(byID("psp-1"), saga.OutcomeRejected, saga.DeliveryConflict)
+	require.Equal(t, before, b.writes())
+	require.Empty(t, b.saga(1).Attention)
+	require.Equal(t, []string{"StepSucceeded", "SagaCompleted", "SagaParked", "SagaResumed"}, b.published())
+	require.EqualValues(t, 1, purge())
+	b.requireDeliveryError(byKey(c), saga.OutcomeRejected, ErrUnknownKey)
+}
+
+func TestDeliver_StaleResultNeverFinishesCurrentRequest(t *testing.T) {
+	t.Parallel()
+	for name, newKey := range map[string]bool{"earlier attempt": false, "earlier key": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := setup(t, pay())
+			first, stale := b.pendingOrder(1, "psp-1"), byID("psp-1")
+			require.NoError(t, b.ResolveNotHappened(t.Context(), first.Saga, "pay", saga.Do, operatorKim))
+			if newKey {
+				corrected := pay()
+				corrected.Hash, stale = "corrected", byKey(first)
+				_, err := b.Apply(t.Context(), []Destination{corrected}, Replace)
+				require.NoError(t, err)
+			}
+			require.Equal(t, newKey, b.accept("psp-2").Key != first.Key)
+
+			b.requireDelivery(stale, saga.OutcomeRejected, saga.DeliveryDuplicate)
+			require.Empty(t, b.saga(1).Attention)
+			b.requireDelivery(stale, saga.OutcomeSucceeded, saga.DeliveryConflict)
+			require.Equal(t, "RESOLVING", b.saga(1).state("pay", "do"))
+			require.Contains(t, b.saga(1).Attention, "contradicts")
+
+			require.NoError(t, b.DismissConflict(t.Context(), first.Saga, "pay", saga.Do, operatorKim))
+			b.requireDelivery(byID("psp-2"), saga.OutcomeSucceeded, saga.DeliveryApplied)
+			b.requireDelivery(stale, saga.OutcomeSucceeded, saga.DeliveryConflict)
+			require.Empty(t, b.saga(1).Attention)
+			b.requireDelivery(byID("psp-2"), saga.OutcomeRejected, saga.DeliveryConflict)
+			require.NotEmpty(t, b.saga(1).Attention, "a new contradiction reopens the conflict")
+		})
+	}
+}
+
+func TestDeliver_SuccessUndoneByRedoIsDuplicate(t *testing.T) {
+	t.Parallel()
+	b := setup(t, pay())
+	first := b.pendingOrder(1, "psp-1")
+	b.requireDelivery(byKey(first), saga.OutcomeSucceeded, saga.DeliveryApplied)
+	corrected := pay()
+	corrected.Hash = "corrected"
+	_, err := b.Apply(t.Context(), []Destination{corrected}, Replace)
+	require.NoError(t, err)
+	require.NoError(t, b.RedoAll(t.Context(), []SelectedStep{{first.Saga, "pay", saga.Do, first.Epoch}}, 1, operatorKim,
+		func(_ context.Context, _ pgx.Tx, results []Released) error { return results[0].Err }))
+	b.do("pay", succeeded) // the undo
+	b.requireDelivery(byKey(first), saga.OutcomeSucceeded, saga.DeliveryDuplicate)
+	b.accept("psp-2")
+	b.requireDelivery(byKey(first), saga.OutcomeSucceeded, saga.DeliveryDuplicate)
+	b.requireDelivery(byID("psp-1"), saga.OutcomeSucceeded, saga.DeliveryDuplicate)
+	require.Equal(t, "RESOLVING", b.saga(1).state("pay", "do"))
+}
+
+func TestDeliver_RedeliveredRejectionDoesNotFailRetry(t *testing.T) {
+	t.Parallel()
+	b := setup(t, pay())
+	b.requireDelivery(byKey(b.pendingOrder(1, "")), saga.OutcomeSucceeded, saga.DeliveryApplied)
+	require.NoError(t, b.CompensateSaga(t.Context(), eventID(1), operatorKim))
+	b.startCompensation()
+	refund := byKey(b.accept(""))
+	b.requireDelivery(refund, saga.OutcomeRejected, saga.DeliveryApplied)
+	require.NoError(t, b.Retry(t.Context(), eventID(1), "pay", saga.Undo, operatorKim))
+	b.accept("")
+	b.requireDelivery(refund, saga.OutcomeRejected, saga.DeliveryDuplicate)
+	b.requireDelivery(refund, saga.OutcomeSucceeded, saga.DeliveryApplied)
+}
+
+func TestDeliver_StoresNothingForErasedAggregate(t *testing.T) {
+	t.Parallel()
+	b := setup(t, pay())
+	c := b.pendingOrder(1, "psp-1")
+	b.requireDelivery(byKey(c), saga.OutcomeSucceeded, saga.DeliveryApplied)
+	batch := &pgx.Batch{}
+	QueueErase(batch, Erasure{Type: "order", ID: "1", Events: []uuid.UUID{uuid.UUID(c.Saga)}, At: time.Now()})
+	require.NoError(t, b.pool.SendBatch(t.Context(), batch).Close())
+	b.requireDeliveryError(byKey(c), saga.OutcomeRejected, ErrErased)
+	require.Empty(t, b.texts("SELECT outcome FROM ebb.calls"))
+}
+
+// restored returns a store whose backup predates all sagas, recovered from b's checkpoints.
+func (b *testBundle) restored(d Destination) *testBundle {
+	b.t.Helper()
+	r := setup(b.t, d)
+	for i, value := range b.texts("SELECT convert_from(payload, 'UTF8') FROM ebb.outbox WHERE type = 'SagaCheckpoint' ORDER BY id") {
+		e, err := ParseEntry(eventID(i), string(SagaCheckpoint), []byte(value))
+		require.NoError(b.t, err)
+		require.NoError(b.t, r.RestoreEntry(b.t.Context(), e))
+	}
+	_, err := r.Restore(b.t.Context(), Loss{time.Now().Add(-time.Hour), time.Now().Add(time.Hour)}, []*Lost{{Aggregate: Key{"order", "1"}}})
+	require.NoError(b.t, err)
+	return r
+}
+
+func TestDeliver_PendingStepAndConflictSurviveRestore(t *testing.T) {
+	t.Parallel()
+	d := pay()
+	d.Rules.Idempotency = saga.Idempotent
+	b := setup(t, d)
+	b.pendingOrder(1, "psp-1")
+
+	b = b.restored(d)
+	require.Empty(t, b.claim("pay"), "a pending request is not resent")
+	open, err := b.OpenStep(t.Context(), eventID(1), "pay", saga.Do)
+	require.NoError(t, err)
+	response, err := b.StoredResponse(t.Context(), open.Claimed)
+	require.NoError(t, err)
+	require.Equal(t, Exchange{Status: 202, Header: []byte("header"), Body: []byte("accepted")}, response)
+	b.requireDeliveryError(byID("psp-1"), saga.OutcomeRejected, ErrUnverifiable)
+	b.requireDelivery(byID("psp-1"), saga.OutcomeSucceeded, saga.DeliveryApplied)
+	b.requireDelivery(byID("psp-1"), saga.OutcomeRejected, saga.DeliveryConflict)
+
+	b = b.restored(d)
+	require.Contains(t, b.saga(1).Attention, "contradicts")
+	require.Equal(t, []string{"payload REJECTED"}, b.texts("SELECT convert_from(response_body, 'UTF8') FROM ebb.calls WHERE fenced"))
+	b.requireDelivery(byID("psp-1"), saga.OutcomeSucceeded, saga.DeliveryDuplicate)
+}
