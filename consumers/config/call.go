@@ -33,10 +33,7 @@ var callKeys = []string{"method", "url", "query", "headers", "content_type", "bo
 // base, the top-level request mapping, which may be nil. common holds the inherited headers.
 func (p *fileParser) call(m, base *node, defaultMethod string, common []Header, in scope) Call {
 	inherit := func(key string) (*node, scope) {
-		overridden := (key == "body" || key == "form" || key == "form_lists") && cmp.Or(m.get("body"), m.get("form")) != nil
-		if key == "form_lists" && m.get("form") != nil {
-			overridden = false
-		}
+		overridden := m.get("body") != nil && strings.HasPrefix(key, "form") || m.get("form") != nil && key == "body"
 		if n := m.get(key); n != nil || base == nil || overridden {
 			return n, in.at(key)
 		}
@@ -52,6 +49,9 @@ func (p *fileParser) call(m, base *node, defaultMethod string, common []Header, 
 	c.URL.Params = p.query(inherit("query"))
 	c.Headers = p.headers(m.get("headers"), common, in.at("headers"))
 	p.payload(&c, inherit)
+	if n := m.get("content_type"); n != nil && c.Body == nil {
+		p.add(n.pos, in.keyPath+".content_type requires body or form", "remove it")
+	}
 	return c
 }
 

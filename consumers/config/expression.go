@@ -72,10 +72,7 @@ func (p *fileParser) expression(n *node, in scope) *expr.Expr {
 
 // compile compiles n.text[start:end] and records what it reads.
 func (p *fileParser) compile(n *node, start, end int, in scope) *expr.Expr {
-	if p.expressions++; p.expressions == maxExpressions+1 {
-		p.add(n.pos, fmt.Sprintf("file has more than %d expressions", maxExpressions), "simplify the file")
-	}
-	if p.expressions > maxExpressions || len(p.problems) >= maxProblems {
+	if !p.countExpressions(n, 1) || len(p.problems) >= maxProblems {
 		return nil
 	}
 	e, err := expr.Compile(n.text[start:end], in.variables)
@@ -90,14 +87,22 @@ func (p *fileParser) compile(n *node, start, end int, in scope) *expr.Expr {
 		p.add(p.posIn(n, start+bad.Offset), in.keyPath+": "+bad.Message, suggestion)
 		return nil
 	}
-	if p.expressions += len(e.Paths()) / 2; p.expressions > maxExpressions { // each one is located in the file
-		p.add(n.pos, fmt.Sprintf("file has more than %d expressions", maxExpressions), "simplify the file")
+	if !p.countExpressions(n, len(e.Paths())/2) { // locating each path takes time too
 		return nil
 	}
 	for _, read := range e.Paths() {
 		p.recordRead(read, p.posIn(n, start+read.Offset), in.keyPath)
 	}
 	return e
+}
+
+// countExpressions reports whether the file is still within maxExpressions.
+func (p *fileParser) countExpressions(n *node, count int) bool {
+	if p.expressions <= maxExpressions && p.expressions+count > maxExpressions {
+		p.add(n.pos, "file has too many expressions", "simplify the file")
+	}
+	p.expressions += count
+	return p.expressions <= maxExpressions
 }
 
 func (p *fileParser) recordRead(read expr.Read, pos Pos, keyPath string) {

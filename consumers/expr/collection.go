@@ -44,6 +44,8 @@ func (ev *Evaluator) element(container, key ref.Val) ref.Val {
 func (ev *Evaluator) child(d document, key ref.Val) (n *jsondoc.Node, bad ref.Val) {
 	name, isName := key.(types.String)
 	switch {
+	case d.Kind == jsondoc.Array && isName:
+		return nil, fail("a list has no keys")
 	case d.Kind == jsondoc.Array:
 		i, bad := toInt(key)
 		if bad != nil {

@@ -243,7 +243,7 @@ func truncate(c *call, ev *Evaluator, args []ref.Val) ref.Val {
 
 // minor implements minor(amount, currency[, exceptions]).
 func minor(_ *call, ev *Evaluator, args []ref.Val) ref.Val {
-	d, bad := ev.scaled(args)
+	d, bad := ev.scaled(args, true)
 	if bad != nil {
 		return bad
 	}
@@ -253,7 +253,7 @@ func minor(_ *call, ev *Evaluator, args []ref.Val) ref.Val {
 
 // fixed implements fixed(amount, digits) and fixed(amount, currency[, exceptions]).
 func fixed(_ *call, ev *Evaluator, args []ref.Val) ref.Val {
-	d, bad := ev.scaled(args)
+	d, bad := ev.scaled(args, len(args) > 2)
 	if bad != nil {
 		return bad
 	}
@@ -261,7 +261,7 @@ func fixed(_ *call, ev *Evaluator, args []ref.Val) ref.Val {
 }
 
 // scaled returns the amount of a call to minor or fixed with exactly the required decimal places.
-func (ev *Evaluator) scaled(args []ref.Val) (d *apd.Decimal, bad ref.Val) {
+func (ev *Evaluator) scaled(args []ref.Val, needsCurrency bool) (d *apd.Decimal, bad ref.Val) {
 	ev.spend(decimalCost)
 	if d, bad = toDecimal(toNumber(args[0])); bad != nil {
 		return nil, bad
@@ -269,6 +269,8 @@ func (ev *Evaluator) scaled(args []ref.Val) (d *apd.Decimal, bad ref.Val) {
 	places := args[1]
 	if code, ok := places.(types.String); ok {
 		places = ev.currencyPlaces(string(code), args[2:])
+	} else if needsCurrency {
+		return nil, expected("a currency code", places)
 	}
 	n, bad := toInt(places)
 	switch {

@@ -235,6 +235,13 @@ func (c *compiler) prepareCall(e ast.Expr, bound []string, u use) {
 		if len(args) == 2 {
 			c.preparePattern(e.ID(), args[1])
 		}
+	case "or", "orValue", "hasValue", "value":
+		// The checker accepts this because JSON values have no static type.
+		if len(args) > 0 {
+			if read, ok := c.path(args[0], bound); ok && !read.Optional {
+				c.reject(e, name+" requires an optional", "select with .? instead of . as in event.?note")
+			}
+		}
 	case overloads.Size:
 		u.shallow = true
 	case operators.Conditional, operators.LogicalAnd, operators.LogicalOr:

@@ -17,16 +17,16 @@ import (
 // where it was put.
 func FuzzPlaceholder(f *testing.F) {
 	for _, seed := range []string{
-		"h-1", "", " ", "..", "%2e%2e%2f", "a/b?x=1#f", "{cid}", "${env:X}", "\r\nX: 1", "\"\\", "é\u2028", "\x00", "//h/x", "@h", "[::1]",
+		"h-1", "", " ", "..", "%2e%2e%2f", "a/b?x=1#f", "{{ event.cid }}", "${env:X}", "\r\nX: 1", "\"\\", "é\u2028", "\x00", "//h/x", "@h", "[::1]",
 	} {
 		f.Add(seed)
 	}
 	s := parse(f, `
 request:
   method: POST
-  url: /holds/{event:$.v}/items?q={event:$.v}&z=1
-  headers: { X-Value: "{event:$.v}" }
-  body: { whole: "{event:$.v}", text: "<{event:$.v}>" }
+  url: /holds/{{ event.v }}/items?q={{ event.v }}&z=1
+  headers: { X-Value: "{{ event.v }}" }
+  body: { whole: "{{ event.v }}", text: "<{{ event.v }}>" }
 undo: none
 `)
 	f.Fuzz(func(t *testing.T, value string) {
@@ -65,14 +65,14 @@ func FuzzEvent(f *testing.F) {
 request:
   method: POST
   url: /a
-  body: { v: "{event:$.v}", all: "{event:$}", w: "{from:b:$..k}" }
-when: { any: [ { path: "$.v", op: gt, value: 0.5 }, { path: "$.v[?@.k == 'x'].k", op: contains, value: x }, { path: "$.v", op: exists } ] }
+  body: { v: "{{ event.v }}", all: "{{ event }}", w: "{{ from.b.?v }}" }
+when: event.v > 0.5 || event.v.exists(i, i.k == 'x') || has(event.v)
 undo: none
 `)
 	f.Fuzz(func(t *testing.T, event, response []byte) {
 		in := input("")
 		in.Event = event
-		in.Responses = map[string]render.Response{"b": render.NewResponse(nil, response)}
+		in.Responses = map[string]render.Response{"b": render.NewResponse(200, nil, response)}
 		r := render.Do(s, in)
 		again := render.Do(s, in)
 		require.Equal(t, r, again, "the same input gives the same bytes")

@@ -2,7 +2,6 @@ package render_test
 
 import (
 	"encoding/json"
-	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -43,15 +42,14 @@ func TestNumbersKeepTheirDigits(t *testing.T) {
 	s := parse(t, `
 request:
   method: POST
-  url: /orders/{event:$.orderId}/charges?amount={event:$.amount}
-  headers: { X-Order: "{event:$.orderId}" }
-  body: { id: "{event:$.orderId}", amount: "{event:$.amount}", jpy: "{event:$.jpy}", kwd: "{event:$.kwd}", fixed: 1.10, text: "order {event:$.orderId}: {event:$.amount}" }
-when: { not: { path: "$.orderId", op: eq, value: 9007199254740992 } }
+  url: /orders/{{ event.orderId }}/charges?amount={{ event.amount }}
+  headers: { X-Order: "{{ event.orderId }}" }
+  body: { id: "{{ event.orderId }}", amount: "{{ event.amount }}", jpy: "{{ event.jpy }}", kwd: "{{ event.kwd }}", fixed: 1.10, text: "order {{ event.orderId }}: {{ event.amount }}" }
+when: event.orderId != 9007199254740992
 undo:
   method: POST
-  url: /charges/{id}/refunds
-  extract: { id: "response:$.charge.id", amount: "request:$.amount" }
-  body: { charge: "{id}", amount: "{amount}", currency: "{event:$.currency}" }
+  url: /charges/{{ response.charge.id }}/refunds
+  body: { charge: "{{ response.charge.id }}", amount: "{{ request.amount }}", currency: "{{ event.currency }}" }
 `)
 	in := input(`{"orderId":9007199254740993,"amount":12345678.90,"jpy":5800,"kwd":1.234,"currency":"USD"}`)
 	r := render.Do(s, in)
@@ -63,7 +61,7 @@ undo:
 		string(r.Request.Body))
 	require.Equal(t, "${env:URL}", r.Request.Base, "the base URL stays unresolved")
 
-	undo := render.Undo(s, in, r.Request, render.NewResponse(nil, []byte(`{"charge":{"id":634866135153775564}}`)))
+	undo := render.Undo(s, in, r.Request, render.NewResponse(200, nil, []byte(`{"charge":{"id":634866135153775564}}`)))
 	require.Zero(t, undo.Outcome, undo.Reason)
 	require.Equal(t, "/charges/634866135153775564/refunds", undo.Request.URL)
 	require.Equal(t, `{"charge":634866135153775564,"amount":12345678.90,"currency":"USD"}`, string(undo.Request.Body))
@@ -72,7 +70,7 @@ undo:
 func TestURLPlaceholders(t *testing.T) {
 	t.Parallel()
 	s := parse(t, `
-request: { method: DELETE, url: "/stock/holds/{event:$.hid}?reason={event:$.why}" }
+request: { method: DELETE, url: "/stock/holds/{{ event.hid }}?reason={{ event.why }}" }
 undo: none
 `)
 	cases := map[string]struct{ event, url, reason string }{
@@ -80,24 +78,24 @@ undo: none
 		"number":             {`{"hid":12,"why":true}`, "/stock/holds/12?reason=true", ""},
 		"special":            {`{"hid":"a/b?x=1#f","why":"a&b=c d+é%"}`, "/stock/holds/a%2Fb%3Fx%3D1%23f?reason=a%26b%3Dc%20d%2B%C3%A9%25", ""},
 		"dots inside":        {`{"hid":"a..b","why":"..."}`, "/stock/holds/a..b?reason=...", ""},
-		"absent":             {`{"why":"x"}`, "", "url: placeholder {event:$.hid}: value is absent"},
-		"null":               {`{"hid":null,"why":"x"}`, "", "url: placeholder {event:$.hid}: value is null"},
-		"empty":              {`{"hid":"","why":"x"}`, "", "url: placeholder {event:$.hid}: value is blank"},
-		"blank":              {`{"hid":"  \u00a0","why":"x"}`, "", "url: placeholder {event:$.hid}: value is blank"},
-		"object":             {`{"hid":{},"why":"x"}`, "", "url: placeholder {event:$.hid}: value is an object"},
-		"array":              {`{"hid":[1],"why":"x"}`, "", "url: placeholder {event:$.hid}: value is an array"},
-		"path traversal":     {`{"hid":"../../admin","why":"x"}`, "", "url: placeholder {event:$.hid}: value has a . or .. segment"},
-		"two dots":           {`{"hid":"..","why":"x"}`, "", "url: placeholder {event:$.hid}: value has a . or .. segment"},
-		"one dot":            {`{"hid":".","why":"x"}`, "", "url: placeholder {event:$.hid}: value has a . or .. segment"},
-		"backslash":          {`{"hid":"..\\admin","why":"x"}`, "", "url: placeholder {event:$.hid}: value has a . or .. segment"},
-		"encoded dots":       {`{"hid":"%2e%2E%2f","why":"x"}`, "", "url: placeholder {event:$.hid}: value has a . or .. segment"},
-		"encoded twice":      {`{"hid":"%252e%252e","why":"x"}`, "", "url: placeholder {event:$.hid}: value has a . or .. segment"},
-		"encoded repeatedly": {`{"hid":"%25252525252e","why":"x"}`, "", "url: placeholder {event:$.hid}: value has a . or .. segment"},
-		"line break":         {`{"hid":"h-1\n","why":"x"}`, "", "url: placeholder {event:$.hid}: value has a control character"},
-		"NUL":                {`{"hid":"h\u0000","why":"x"}`, "", "url: placeholder {event:$.hid}: value has a control character"},
-		"unpaired surrogate": {`{"hid":"h\ud800","why":"x"}`, "", "url: placeholder {event:$.hid}: value is not valid Unicode"},
-		"query null":         {`{"hid":"h","why":null}`, "", "url: placeholder {event:$.why}: value is null"},
-		"too long":           {`{"hid":"` + strings.Repeat("h", 9000) + `","why":"x"}`, "", "url: the rendered URL is longer than 8000 bytes"},
+		"absent":             {`{"why":"x"}`, "", "url: event.hid: no such key: hid"},
+		"null":               {`{"hid":null,"why":"x"}`, "", "url: event.hid: expected a string, number or boolean, got null"},
+		"empty":              {`{"hid":"","why":"x"}`, "", "url: event.hid: value is blank"},
+		"blank":              {`{"hid":"  \u00a0","why":"x"}`, "", "url: event.hid: value is blank"},
+		"object":             {`{"hid":{},"why":"x"}`, "", "url: event.hid: expected a string, number or boolean, got a map"},
+		"array":              {`{"hid":[1],"why":"x"}`, "", "url: event.hid: expected a string, number or boolean, got a list"},
+		"path traversal":     {`{"hid":"../../admin","why":"x"}`, "", "url: event.hid: value has a . or .. segment"},
+		"two dots":           {`{"hid":"..","why":"x"}`, "", "url: event.hid: value has a . or .. segment"},
+		"one dot":            {`{"hid":".","why":"x"}`, "", "url: event.hid: value has a . or .. segment"},
+		"backslash":          {`{"hid":"..\\admin","why":"x"}`, "", "url: event.hid: value has a . or .. segment"},
+		"encoded dots":       {`{"hid":"%2e%2E%2f","why":"x"}`, "", "url: event.hid: value has a . or .. segment"},
+		"encoded twice":      {`{"hid":"%252e%252e","why":"x"}`, "", "url: event.hid: value has a . or .. segment"},
+		"encoded repeatedly": {`{"hid":"%25252525252e","why":"x"}`, "", "url: event.hid: value has a . or .. segment"},
+		"line break":         {`{"hid":"h-1\n","why":"x"}`, "", "url: event.hid: value has a control character"},
+		"NUL":                {`{"hid":"h\u0000","why":"x"}`, "", "url: event.hid: value has a control character"},
+		"unpaired surrogate": {`{"hid":"h\ud800","why":"x"}`, "", "url: event.hid: the string is not valid Unicode"},
+		"query null":         {`{"hid":"h","why":null}`, "", "url: event.why: expected a string, number or boolean, got null"},
+		"too long":           {`{"hid":"` + strings.Repeat("h", 7999) + `","why":"x"}`, "", "url: the rendered URL is longer than 8000 bytes"},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -116,7 +114,7 @@ undo: none
 
 func TestURL_PartialSegments(t *testing.T) {
 	t.Parallel()
-	s := parse(t, "request: { method: GET, url: \"/a/.{event:$.x}/ORD-{event:$.y}\" }\nundo: none\n")
+	s := parse(t, "request: { method: GET, url: \"/a/.{{ event.x }}/ORD-{{ event.y }}\" }\nundo: none\n")
 	require.Equal(t, "/a/.z/ORD-7", render.Do(s, input(`{"x":"z","y":7}`)).Request.URL)
 	r := render.Do(s, input(`{"x":"%2e","y":7}`))
 	require.Equal(t, saga.OutcomeParked, r.Outcome)
@@ -128,20 +126,20 @@ func TestInjection(t *testing.T) {
 request:
   method: POST
   url: /customers
-  body: { name: "{event:$.name}", greeting: "Dear {event:$.name}!", braces: "{{x}}" }
+  body: { name: "{{ event.name }}", greeting: "Dear {{ event.name }}!", braces: "{x} {{ '{{' }} }}" }
 undo: none
 `)
-	name := "Ann \"A\" \\ \n {cid} ${TOKEN} {{.Env}} <&>"
+	name := "Ann \"A\" \\ \n {{ event.cid }} ${TOKEN} {{.Env}} <&>"
 	event, err := json.Marshal(map[string]string{"name": name, "cid": "leak"})
 	require.NoError(t, err)
 	r := render.Do(s, input(string(event)))
 	require.Zero(t, r.Outcome, r.Reason)
 	var body map[string]string
 	require.NoError(t, json.Unmarshal(r.Request.Body, &body))
-	require.Equal(t, map[string]string{"name": name, "greeting": "Dear " + name + "!", "braces": "{x}"}, body)
+	require.Equal(t, map[string]string{"name": name, "greeting": "Dear " + name + "!", "braces": "{x} {{ }}"}, body)
 
 	s = parse(t, `
-headers: { X-Customer: "{event:$.name}" }
+headers: { X-Customer: "{{ event.name }}" }
 request: { method: POST, url: /customers }
 undo: none
 `)
@@ -158,7 +156,7 @@ undo: none
 func TestBodyValues(t *testing.T) {
 	t.Parallel()
 	s := parse(t, `
-request: { method: POST, url: /a, body: { v: "{event:$.v}" } }
+request: { method: POST, url: /a, body: { v: "{{ event.v }}" } }
 undo: none
 `)
 	for event, want := range map[string]string{
@@ -168,8 +166,8 @@ undo: none
 		`{"v":1E+2}`:               `{"v":1E+2}`,
 		`{"v":"\ud800"}`:           `{"v":"\ud800"}`,
 		`{"v":1,"v":2}`:            `{"v":2}`,
-		`{"w":1}`:                  "body.v: placeholder {event:$.v}: value is absent",
-		`[]`:                       "body.v: placeholder {event:$.v}: value is absent",
+		`{"w":1}`:                  "body.v: event.v: no such key: v",
+		`[]`:                       "body.v: event.v: a list has no keys",
 		`{"v":`:                    "event is not valid UTF-8 JSON",
 		"{\"v\":\"\xff\"}":         "event is not valid UTF-8 JSON",
 		``:                         "event is not valid UTF-8 JSON",
@@ -182,18 +180,12 @@ undo: none
 			require.Equal(t, want, r.Reason, event)
 		}
 	}
-	s = parse(t, "request: { method: POST, url: /a, body: \"{event:$}\" }\nundo: none\n")
+	s = parse(t, "request: { method: POST, url: /a, body: \"{{ event }}\" }\nundo: none\n")
 	require.Equal(t, `{"z":1, "a":2}`, string(render.Do(s, input(` {"z":1, "a":2} `)).Request.Body), "a whole event keeps its key order")
 
-	s = parse(t, "request: { method: POST, url: /a, body: { l: [\"{event:$.i[-1]}\", \"no {event:$.o}\"] } }\nundo: none\n")
+	s = parse(t, "request: { method: POST, url: /a, body: { l: [\"{{ event.i.last() }}\", \"no {{ event.o }}\"] } }\nundo: none\n")
 	require.Equal(t, `{"l":[2,"no x"]}`, string(render.Do(s, input(`{"i":[1,2],"o":"x"}`)).Request.Body))
-	require.Equal(t, "body.l[1]: placeholder {event:$.o}: value is null", render.Do(s, input(`{"i":[1],"o":null}`)).Reason)
-
-	s = parse(t, "request: { method: POST, url: /a, body: { s: \"{event:$.items[?@.sku=='B'].qty}\" } }\nundo: none\n")
-	require.Equal(t, `{"s":2.50}`, string(render.Do(s, input(`{"items":[{"sku":"A","qty":1},{"sku":"B","qty":2.50}]}`)).Request.Body))
-	require.Equal(t, "body.s: placeholder {event:$.items[?@.sku=='B'].qty}: path selects 2 values",
-		render.Do(s, input(`{"items":[{"sku":"B","qty":1},{"sku":"B","qty":2}]}`)).Reason)
-	require.Equal(t, "body.s: placeholder {event:$.items[?@.sku=='B'].qty}: value is absent", render.Do(s, input(`{"items":[]}`)).Reason)
+	require.Equal(t, "body.l[1]: event.o: expected a string, number or boolean, got null", render.Do(s, input(`{"i":[1],"o":null}`)).Reason)
 }
 
 func TestStandardHeaders(t *testing.T) {
@@ -227,165 +219,82 @@ undo: { method: POST, url: /undo }
 
 func TestRouting(t *testing.T) {
 	t.Parallel()
-	routes := `
-request: { method: POST }
+	const routes = `
 routes:
-  - when: { from: fraudCheck, path: "$.riskScore", op: lt, value: 70 }
-    url: /low
-    undo: none
-  - when: { from: fraudCheck, path: "$.riskScore", op: gte, value: 70 }
-    url: /high
-    undo: { method: POST, url: /undo }
-  - when: { from: fraudCheck, path: "$.always", op: eq, value: true }
-    url: /third
-    undo: none
+  - { when: number(from.fraudCheck.riskScore) < 70, url: /low, undo: none }
+  - { when: number(from.fraudCheck.riskScore) <= 100, url: /high, undo: none }
 `
-	s := parse(t, routes)
-	for response, want := range map[string]string{
-		`{"riskScore":70}`:                 "/high",
-		`{"riskScore":7E1}`:                "/high",
-		`{"riskScore":69.999999999999999}`: "/low",
-		`{"riskScore":"70"}`:               "/high",
-		`{"riskScore":"69"}`:               "/low",
-		`{"riskScore":-1e400}`:             "/low",
-		`{"riskScore":1,"always":true}`:    "/low",
-		`{"riskScore":"a","always":true}`:  "/third",
-		`{}`:                               "value is absent",
-		`{"riskScore":null}`:               "value is null",
-		`{"riskScore":"abc"}`:              "value is a string",
-		`{"riskScore":" 70"}`:              "value is a string",
-		`{"riskScore":[]}`:                 "value is an array",
-		`{"riskScore":{}}`:                 "value is an object",
-		`{"riskScore":true}`:               "value is a boolean",
-		`not json`:                         "the response from fraudCheck is not JSON",
-		``:                                 "the response from fraudCheck is not JSON",
-	} {
+	do := func(tail, response string) render.Rendered {
 		in := input(`{}`)
-		in.Responses = map[string]render.Response{"fraudCheck": render.NewResponse(nil, []byte(response))}
-		r := render.Do(s, in)
-		if strings.HasPrefix(want, "/") {
-			require.Equal(t, want, r.Request.URL, response)
-			continue
-		}
-		require.Equal(t, saga.OutcomeParked, r.Outcome, response)
-		require.Contains(t, r.Reason, "no route matches: routes[0] from fraudCheck $.riskScore lt 70: "+want)
+		in.Responses = map[string]render.Response{"fraudCheck": render.StoredResponse(200, nil, []byte(response), false)}
+		return render.Do(parse(t, routes+tail), in)
 	}
-	require.Contains(t, render.Do(s, input(`{}`)).Reason, "no response from fraudCheck is recorded")
-	for otherwise, want := range map[string]saga.Outcome{
-		"park": saga.OutcomeParked, "skip": saga.OutcomeSkipped, "reject": saga.OutcomeRejected,
+	for score, want := range map[string]string{`70`: "/high", `7E1`: "/high", `69.999999999999999`: "/low", `"70"`: "/high", `-1e400`: "/low"} {
+		require.Equal(t, want, do("", `{"riskScore":`+score+`}`).Request.URL, score)
+	}
+	for otherwise, want := range map[string]saga.Outcome{"park": saga.OutcomeParked, "skip": saga.OutcomeSkipped, "reject": saga.OutcomeRejected} {
+		r := do("otherwise: "+otherwise, `{"riskScore":101}`)
+		require.Equal(t, want, r.Outcome)
+		require.Contains(t, r.Reason, "no route matches: routes[0].when is false: number(from.fraudCheck.riskScore) < 70; routes[1]")
+	}
+	for response, want := range map[string]string{
+		`{}`:                     "no such key: riskScore",
+		`{"riskScore":null}`:     "expected a number or a string, got null",
+		`{"riskScore":"canary"}`: "the string is not a number",
+		`{"riskScore":"***"}`:    "the value was redacted before it was stored",
+		`{"riskScore":1`:         "the JSON is truncated or invalid",
+		`not json`:               "the response from fraudCheck is not JSON",
 	} {
-		require.Equal(t, want, render.Do(parse(t, routes+"otherwise: "+otherwise+"\n"), input(`{}`)).Outcome)
-	}
-
-	single := parse(t, "when: { path: \"$.a\", op: eq, value: b }\nrequest: { method: POST, url: /a }\nundo: none\n")
-	r := render.Do(single, input(`{"a":"canary"}`))
-	require.Equal(t, saga.OutcomeSkipped, r.Outcome)
-	require.Equal(t, `when is false: event $.a eq "b": value is a string`, r.Reason)
-}
-
-// TestTruthTable checks every cell of the table in the package comment.
-func TestTruthTable(t *testing.T) {
-	t.Parallel()
-	columns := []string{"absent", "null", `"SHIPPED"`, `"5"`, "5.0", "6", "true", `{"a":1}`, `["SHIPPED",5]`, "several"}
-	rows := []struct{ condition, want string }{
-		{"op: exists", ".tttttttt" + "t"},
-		{"op: eq, value: null", ".t........"},
-		{"op: ne, value: null", "..ttttttt."},
-		{"op: eq, value: SHIPPED", "..t......."},
-		{"op: ne, value: SHIPPED", "...t......"},
-		{"op: eq, value: true", "......t..."},
-		{"op: ne, value: true", ".........."},
-		{"op: ne, value: false", "......t..."},
-		{"op: eq, value: 5", "...tt....."},
-		{"op: ne, value: 5", ".....t...."},
-		{"op: gt, value: 5", ".....t...."},
-		{"op: gte, value: 5", "...ttt...."},
-		{"op: lt, value: 6", "...tt....."},
-		{"op: lte, value: 5.00", "...tt....."},
-		{"op: contains, value: HIP", "..t......."},
-		{"op: contains, value: SHIPPED", "..t.....t."},
-		{"op: contains, value: 5", "........t."},
-		{"op: contains, value: null", ".........."},
-	}
-	for _, row := range rows {
-		require.Len(t, row.want, len(columns))
-		for i, column := range columns {
-			path, event := "$.v", `{"v":`+column+`}`
-			switch column {
-			case "absent":
-				event = `{"w":1}`
-			case "several":
-				path, event = "$.v[*]", `{"v":["SHIPPED",5,null,true]}`
-			}
-			for _, negate := range []bool{false, true} {
-				leaf := fmt.Sprintf("{ path: %q, %s }", path, row.condition)
-				want := row.want[i] == 't'
-				if negate {
-					leaf, want = "{ not: "+leaf+" }", !want
-				}
-				s := parse(t, "when: "+leaf+"\nrequest: { method: POST, url: /a }\nundo: none\n")
-				got := render.Do(s, input(event)).Outcome == 0
-				require.Equal(t, want, got, "%s on %s", leaf, column)
-			}
-		}
+		r := do("  - { url: /fallback, undo: none }\notherwise: skip", response)
+		require.Equal(t, saga.OutcomeParked, r.Outcome, "an error must not fall through")
+		require.Equal(t, "routes[0].when: number(from.fraudCheck.riskScore) < 70: "+want, r.Reason)
 	}
 }
 
-func TestGroups(t *testing.T) {
+func TestWhen_SkipsOnlyIfFalse(t *testing.T) {
 	t.Parallel()
-	yes, no := `{ path: "$.a", op: exists }`, `{ path: "$.b", op: exists }`
-	for condition, want := range map[string]string{
-		"{ all: [" + yes + ", " + yes + "] }": "",
-		"{ all: [" + yes + ", " + no + "] }":  "when is false: event $.b exists: value is absent",
-		"{ any: [" + no + ", " + yes + "] }":  "",
-		"{ any: [" + no + ", " + no + "] }":   "when is false: event $.b exists: value is absent, event $.b exists: value is absent",
-		"{ not: " + yes + " }":                "when is false: not (event $.a exists) is false",
+	s := parse(t, "when: event.gift\nrequest: { url: /a }\nundo: none\n")
+	for event, want := range map[string]saga.Outcome{
+		`{"gift":true}`: 0, `{"gift":false}`: saga.OutcomeSkipped, `{}`: saga.OutcomeParked, `{"gift":"false"}`: saga.OutcomeParked,
 	} {
-		s := parse(t, "when: "+condition+"\nrequest: { method: POST, url: /a }\nundo: none\n")
-		require.Equal(t, want, render.Do(s, input(`{"a":1}`)).Reason)
+		require.Equal(t, want, render.Do(s, input(event)).Outcome, event)
 	}
+	s = parse(t, "when: has(from.skipped)\nrequest: { url: /a }\nundo: none\n")
+	require.Equal(t, "when is false: has(from.skipped)", render.Do(s, input(`{}`)).Reason)
 }
 
 func TestUndoOutcomes(t *testing.T) {
 	t.Parallel()
 	s := parse(t, `
-request: { method: POST }
 routes:
-  - when: { path: "$.kind", op: eq, value: a }
+  - when: has(event.kind)
     url: /a
     undo: none
   - url: /b
-    body: { amount: 5 }
+    form: { amount: 5 }
     undo:
       method: DELETE
-      url: /b/{id}
-      extract: { id: "response:$.id", amount: "request:$.amount" }
-      body: { amount: "{amount}", at: "{createdAt}" }
+      url: /b/{{ response.id }}
+      body: { amount: "{{ request.amount }}", at: "{{ meta.createdAt }}" }
 `)
 	in := input(`{}`)
 	first := render.Do(s, input(`{"kind":"a"}`)).Request
-	none := render.Undo(s, in, first, render.Response{})
-	require.Equal(t, saga.OutcomeSkipped, none.Outcome)
+	require.Equal(t, saga.OutcomeSkipped, render.Undo(s, in, first, render.Response{}).Outcome)
 
 	second := render.Do(s, in).Request
-	require.Equal(t, 1, second.Route)
+	require.Equal(t, "url: response.id: the response is not available", render.Undo(s, in, second, render.Response{}).Reason)
 	for body, want := range map[string]string{
-		``:                   "url: placeholder {id}: the response is not JSON",
-		`<html>`:             "url: placeholder {id}: the response is not JSON",
-		`{}`:                 "url: placeholder {id}: value is absent",
-		`{"id":null}`:        "url: placeholder {id}: value is null",
-		`{"id":"../canary"}`: "url: placeholder {id}: value has a . or .. segment",
-		`{"id":"x"}`:         "",
+		``:                   "the response is not JSON",
+		`{}`:                 "no such key: id",
+		`{"id":"../canary"}`: "value has a . or .. segment",
 	} {
-		r := render.Undo(s, in, second, render.NewResponse(nil, []byte(body)))
-		require.Equal(t, want, r.Reason)
-		if want == "" {
-			require.Equal(t, 1, r.Request.Route)
-			require.Equal(t, `{"amount":5,"at":"2026-05-01T08:00:00.005Z"}`, string(r.Request.Body))
-		} else {
-			require.Equal(t, saga.OutcomeParked, r.Outcome)
-		}
+		r := render.Undo(s, in, second, render.NewResponse(200, nil, []byte(body)))
+		require.Equal(t, saga.OutcomeParked, r.Outcome)
+		require.Equal(t, "url: response.id: "+want, r.Reason)
 	}
+	r := render.Undo(s, in, second, render.NewResponse(200, nil, []byte(`{"id":"x"}`)))
+	require.Equal(t, 1, r.Request.Route)
+	require.Equal(t, `{"amount":5,"at":"2026-05-01T08:00:00.005Z"}`, string(r.Request.Payload()))
 }
 
 // TestShippedFiles renders the files that come with Ebb, there and back.
@@ -436,13 +345,13 @@ func TestShippedFiles(t *testing.T) {
 	for _, c := range cases {
 		s := load(c.name)
 		in := input(c.event)
-		in.Responses = map[string]render.Response{"fraudCheck": render.NewResponse(nil, []byte(c.risk))}
+		in.Responses = map[string]render.Response{"fraudCheck": render.NewResponse(200, nil, []byte(c.risk))}
 		r := render.Do(s, in)
 		require.Zero(t, r.Outcome, r.Reason)
 		require.Equal(t, "POST", r.Request.Method)
 		require.Equal(t, c.url, r.Request.URL)
 		require.Equal(t, c.body, string(r.Request.Body))
-		undo := render.Undo(s, in, r.Request, render.NewResponse(nil, []byte(c.response)))
+		undo := render.Undo(s, in, r.Request, render.NewResponse(200, nil, []byte(c.response)))
 		if c.undoURL == "" {
 			require.Equal(t, saga.OutcomeSkipped, undo.Outcome)
 			continue
@@ -461,9 +370,9 @@ func BenchmarkDo(b *testing.B) {
 	s := parse(b, `
 request:
   method: POST
-  url: "/orders/{event:$.orderId}"
-  body: { orderId: "{event:$.orderId}", amount: "{event:$.totalAmount}", currency: "{event:$.currency}" }
-when: { path: "$.shippingType", op: eq, value: domestic }
+  url: "/orders/{{ event.orderId }}"
+  body: { orderId: "{{ event.orderId }}", amount: "{{ event.totalAmount }}", currency: "{{ event.currency }}" }
+when: event.shippingType == "domestic"
 undo: none
 `)
 	in := input(

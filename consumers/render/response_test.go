@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/expr"
 	"github.com/ebbline/ebb/consumers/render"
 	"github.com/ebbline/ebb/saga"
 )
@@ -23,7 +24,7 @@ func redaction(t testing.TB, paths string) []config.Path {
 func TestResponse(t *testing.T) {
 	t.Parallel()
 	paths := redaction(t, `[ $.a, "$.b[*].id", $.none, $.null, $.n ]`)
-	r := render.NewResponse(nil, []byte(`{"a":"x","b":[{"id":1},{"id":2}],"null":null,"n":634866135153775564}`))
+	r := render.NewResponse(200, nil, []byte(`{"a":"x","b":[{"id":1},{"id":2}],"null":null,"n":634866135153775564}`))
 	require.True(t, r.IsComplete())
 	text, ok := r.Text(paths[4])
 	require.True(t, ok)
@@ -35,11 +36,11 @@ func TestResponse(t *testing.T) {
 		"": false, "OK": false, "null": false, `"a"`: false, `{"a":`: false, "\xff": false, `{"b":1,"a":"x"`: false,
 		"<html><body>": true, "\ufeff\n<!DOCTYPE HTML>": true, "<!-- 404 --><HTML>": true, `<?xml version="1.0"?><a/>`: false,
 	} {
-		r = render.NewResponse(nil, []byte(body))
+		r = render.NewResponse(200, nil, []byte(body))
 		require.False(t, r.IsComplete(), body)
 		require.Equal(t, page, r.IsHTML(), body)
 	}
-	require.True(t, render.NewResponse(nil, []byte("\ufeff{}")).IsComplete(), "a byte order mark is ignored")
+	require.True(t, render.NewResponse(200, nil, []byte("\ufeff{}")).IsComplete(), "a byte order mark is ignored")
 }
 
 func TestRedact(t *testing.T) {
@@ -80,19 +81,6 @@ func FuzzRedact(f *testing.F) {
 	})
 }
 
-// TestDo_RejectsMaskedValues: what is not kept cannot be read by a later destination.
-func TestDo_RejectsMaskedValues(t *testing.T) {
-	t.Parallel()
-	s, err := config.Parse("t.yaml", []byte(
-		"destination: x\non: E\nbase_url: http://h\nidempotent: true\nrequest: { url: /a, body: { v: \"{from:vault:$.card}\" } }\nundo: none\n"))
-	require.NoError(t, err)
-	out := render.Do(s, render.Input{
-		Event: []byte(`{}`), Responses: map[string]render.Response{"vault": render.NewResponse(nil, []byte(`{"card":"***"}`))},
-	})
-	require.Equal(t, saga.OutcomeParked, out.Outcome)
-	require.Contains(t, out.Reason, "vault redacts this value")
-}
-
 func TestQueryAndContentType(t *testing.T) {
 	t.Parallel()
 	s, err := config.Parse("t.yaml", []byte(`destination: x
@@ -101,10 +89,10 @@ base_url: http://h
 idempotent: true
 request:
   url: /a?fixed=1
-  query: { q: "{event:$.q}", "odd name": "a&b=c d", n: 5 }
+  query: { q: "{{ event.q }}", "odd name": "a&b=c d", n: 5 }
   content_type: application/vnd.api+json
   body: { a: 1 }
-undo: { method: POST, url: /undo, query: { id: "{response:$.id}" } }
+undo: { method: POST, url: /undo, query: { id: "{{ response.id }}" } }
 `))
 	require.NoError(t, err)
 	out := render.Do(s, render.Input{Event: []byte(`{"q":"x/y&z=1 é"}`)})
@@ -112,7 +100,7 @@ undo: { method: POST, url: /undo, query: { id: "{response:$.id}" } }
 	require.Equal(t, "/a?fixed=1&q=x%2Fy%26z%3D1%20%C3%A9&odd%20name=a%26b%3Dc%20d&n=5", out.Request.URL)
 	require.Equal(t, render.Header{Name: "Content-Type", Value: "application/vnd.api+json"}, out.Request.Header[0])
 
-	undo := render.Undo(s, render.Input{Event: []byte(`{}`)}, out.Request, render.NewResponse(nil, []byte(`{"id":"r 1"}`)))
+	undo := render.Undo(s, render.Input{Event: []byte(`{}`)}, out.Request, render.NewResponse(200, nil, []byte(`{"id":"r 1"}`)))
 	require.Equal(t, "/undo?id=r%201", undo.Request.URL, undo.Reason)
 
 	out = render.Do(s, render.Input{Event: []byte(`{}`)})
@@ -138,40 +126,73 @@ func TestResponse_ReadsTruncatedBody(t *testing.T) {
 		`{"charge"`:                                           "",
 		`<html>{"charge":{"id":"ch-1"}}`:                      "",
 	} {
-		got, _ := render.NewResponse(nil, []byte(body)).Text(path)
+		got, _ := render.NewResponse(200, nil, []byte(body)).Text(path)
 		require.Equal(t, want, got, body)
 	}
 }
 
-func TestPlaceholder_ConversionsAndHeaders(t *testing.T) {
-	t.Parallel()
-	s, err := config.Parse("t.yaml", []byte(`destination: billing
-on: E
-base_url: http://h
-idempotent: true
-request:
-  url: /charges
-  body: { amount: "{event:$.total | text}", order: "{event:$.ref|number}", key: "{aggregateId | number}", note: "{event:$.total} EUR", list: "{event:$['a | b']}" }
-undo:
-  method: POST
-  url: /charges/{id}/refunds
-  extract: { id: "response:header:Location | basename" }
-  body: { charge: "{id | number}", text: "{id}" }
-`))
+func compile(t *testing.T, source string) *expr.Expr {
+	t.Helper()
+	e, err := expr.Compile(source, []string{expr.Key, expr.Meta, expr.Response, expr.Status, expr.Header, expr.Body, expr.Accepted})
 	require.NoError(t, err)
-	in := render.Input{Event: []byte(`{"total":99.90,"ref":"0.50","a | b":[1]}`), AggregateID: "42"}
-	out := render.Do(s, in)
-	require.Equal(t, `{"amount":"99.90","order":0.50,"key":42,"note":"99.90 EUR","list":[1]}`, string(out.Request.Body), out.Reason)
-	for location, body := range map[string]string{
-		"/charges/7":                        `{"charge":7,"text":"7"}`,
-		"https://api.example.com/v2/7/?a=b": `{"charge":7,"text":"7"}`,
-		"/charges/ch-1":                     "",
-		"":                                  "",
-	} {
-		undo := render.Undo(s, in, out.Request, render.NewResponse(http.Header{"Location": {location}}, nil))
-		require.Equal(t, body, string(undo.Request.Body), undo.Reason)
+	return e
+}
+
+func TestScope(t *testing.T) {
+	t.Parallel()
+	scope := render.Scope{
+		Destination: "billing", Input: input(`{}`),
+		Response: render.NewResponse(201, http.Header{"Location": {"/c/7"}}, []byte(`{"id":1.0,"n":null,"card":"*** 42"}`)),
+		Accepted: render.NewResponse(202, nil, []byte(`{"id":1}`)),
 	}
-	in.Event = []byte(`{"total":99.90,"ref":"O-17"}`)
-	out = render.Do(s, in)
-	require.Equal(t, "body.order: placeholder {event:$.ref}: value is not a number", out.Reason)
+	scope.Input.Key = "k"
+	for source, want := range map[string]string{
+		"[key, status, basename(header.location), size(body), response.card, response.id == accepted.id]": `["k",201,"7",35,"*** 42",true]`,
+		"meta":       `{"eventId":"0190-e1","eventType":"OrderCreated","aggregateId":"17","createdAt":"2026-05-01T08:00:00.005Z","destination":"billing"}`,
+		"response.n": "", "response.?none": "",
+	} {
+		got, present, err := scope.JSON(compile(t, source))
+		require.NoError(t, err)
+		require.Equal(t, want, string(got))
+		require.Equal(t, want != "", present)
+	}
+	text, err := scope.Text(compile(t, "response.id"))
+	require.NoError(t, err)
+	require.Equal(t, "1.0", text)
+	_, err = scope.Text(compile(t, "response.?none"))
+	require.EqualError(t, err, "response.?none: the optional is empty")
+}
+
+func TestStoredResponse_NeverGuesses(t *testing.T) {
+	t.Parallel()
+	masked := render.StoredResponse(200, http.Header{"X-A": {"a***"}}, []byte(`{"ok":true,"a":"***"}`), false)
+	truncated := render.StoredResponse(200, nil, []byte(`{"ok":true}`), true)
+	for _, response := range []render.Response{masked, truncated} {
+		scope := render.Scope{Response: response}
+		ok, err := scope.Test(compile(t, "response.ok && status == 200"))
+		require.NoError(t, err)
+		require.True(t, ok)
+		for _, source := range []string{"has(response.a)", "body.contains('x')", "header[?'x-a'].hasValue()", "json(response) == ''"} {
+			_, err := scope.Test(compile(t, source))
+			require.ErrorIs(t, err, expr.ErrUnavailable, source)
+		}
+	}
+}
+
+func TestResponse_Unreadable(t *testing.T) {
+	t.Parallel()
+	refs := parse(t, `
+request: { url: /a }
+undo: { method: POST, url: /a, body: ["{{ header[?'x-a'] }}", "{{ response.?note }}", "{{ response.c.id }}", "{{ header.etag }}"] }
+`).Undo(0).ReadsResponse
+	etag := http.Header{"Etag": {"e"}}
+	for want, r := range map[string]render.Response{
+		"":              render.NewResponse(200, etag, []byte(`{}`)),
+		"header.etag":   render.NewResponse(200, http.Header{}, []byte(`{}`)),
+		"response.c.id": render.NewResponse(200, etag, []byte(`{"c":{"id":1`)),
+		"response.note": render.NewResponse(200, etag, []byte(`{"c":{"id":1},`)),
+	} {
+		require.Equal(t, want, r.Unreadable(refs))
+	}
+	require.Equal(t, "7", render.NewResponse(200, nil, []byte(`{"c":{"id":7}}`)).Value(refs[0]), "required values come first")
 }

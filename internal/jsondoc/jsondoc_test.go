@@ -10,8 +10,32 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// FuzzDocument: what is read is what encoding/json takes, and what it finds there.
-func FuzzDocument(f *testing.F) {
+func decoded(n *Node) any {
+	switch n.Kind {
+	case Bool:
+		return n.Raw[0] == 't'
+	case Number:
+		return json.Number(n.Raw)
+	case String:
+		return unquote(n.Raw)
+	case Object:
+		object := map[string]any{}
+		for _, m := range n.Members {
+			object[string(m.Name)] = decoded(n.Member(string(m.Name)))
+		}
+		return object
+	case Array:
+		array := []any{}
+		for i := range n.Items {
+			array = append(array, decoded(&n.Items[i]))
+		}
+		return array
+	}
+	return nil
+}
+
+// FuzzParse compares Parse with encoding/json.
+func FuzzParse(f *testing.F) {
 	for _, seed := range []string{
 		"", " ", "{}", "[]", "[ ]", "{ }", "nul", "null", " true ", "false1", "truefalse", "-",
 		"-0", "01", "1.", "1e5", "1E+", ".5", "+1", "1 2", "1,",
@@ -25,34 +49,34 @@ func FuzzDocument(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		root := parseDocument(data)
+		root := Parse(data)
 		require.Equal(t, json.Valid(data) && utf8.Valid(data), root != nil)
 		if root == nil {
 			return
 		}
-		require.Equal(t, string(bytes.Trim(data, " \t\r\n")), string(root.raw))
+		require.Equal(t, string(bytes.Trim(data, " \t\r\n")), string(root.Raw))
 		decoder := json.NewDecoder(bytes.NewReader(data))
 		decoder.UseNumber()
 		var want any
 		require.NoError(t, decoder.Decode(&want))
-		require.Equal(t, want, root.generic())
+		require.Equal(t, want, decoded(root))
 	})
 }
 
-func TestParseDocument_LimitsDepth(t *testing.T) {
+func TestParse_LimitsDepth(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ open, inner, end string }{{"[", "", "]"}, {`{"a":`, "1", "}"}} {
 		for _, depth := range []int{maxDepth, maxDepth + 1} {
 			data := []byte(strings.Repeat(c.open, depth) + c.inner + strings.Repeat(c.end, depth))
-			require.Equal(t, json.Valid(data), parseDocument(data) != nil, depth)
+			require.Equal(t, json.Valid(data), Parse(data) != nil, depth)
 		}
 	}
 	wide := []byte("[" + strings.Repeat("[],", maxDepth) + "{}]")
-	require.NotNil(t, parseDocument(wide), "siblings do not count toward depth")
+	require.NotNil(t, Parse(wide), "siblings do not count toward depth")
 }
 
-// FuzzText: the short way gives what encoding/json does.
-func FuzzText(f *testing.F) {
+// FuzzAppendString compares the fast path with encoding/json.
+func FuzzAppendString(f *testing.F) {
 	for _, seed := range []string{"", "a b~", "\"", "\\", "\x7f", "\x1f", "<&>", "é", "\u2028", "\xff"} {
 		f.Add(seed)
 	}
@@ -61,6 +85,6 @@ func FuzzText(f *testing.F) {
 		encoder := json.NewEncoder(&want)
 		encoder.SetEscapeHTML(false)
 		require.NoError(t, encoder.Encode(text))
-		require.Equal(t, want.String(), string(AppendText(nil, text))+"\n")
+		require.Equal(t, want.String(), string(AppendString(nil, text))+"\n")
 	})
 }
