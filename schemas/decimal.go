@@ -20,6 +20,8 @@ var minorUnits = map[string]int{
 	"RWF": 0, "UGX": 0, "UYI": 0, "VND": 0, "VUV": 0, "XAF": 0, "XOF": 0, "XPF": 0,
 	"BHD": 3, "IQD": 3, "JOD": 3, "KWD": 3, "LYD": 3, "OMR": 3, "TND": 3,
 	"CLF": 4, "UYW": 4,
+	// These have two, but are newer than the tables in golang.org/x/text.
+	"MRU": 2, "SLE": 2, "VED": 2, "VES": 2, "XAD": 2, "XCG": 2, "ZWG": 2,
 }
 
 // noMinorUnit lists the ISO 4217 codes that have no minor unit.

@@ -16,7 +16,6 @@ import (
 func expressionFile(name, text string) []byte {
 	for _, line := range []string{
 		"destination: " + name, "on: OrderCreated", "base_url: http://h", "idempotent: true", "request: { url: /a }", "undo: none",
-		"result: [ succeeded: true ]",
 	} {
 		if key, _, _ := strings.Cut(line, ":"); !strings.Contains("\n"+text, "\n"+key+":") {
 			text += "\n" + line
@@ -55,7 +54,7 @@ func TestParse_LocatesExpressionErrors(t *testing.T) {
 		`request: { url: "/a/^{{ event.a }" }`:                                         "{{ without }}",
 		`request: { url: "/a/^{{ event.?a }}" }`:                                       "orValue",
 		`request: { query: { a: "^{{ [1] }}" } }`:                                      "must be a string, number or boolean",
-		"request:\n  body:\n    a: ^{{ event.a }}":                                     "quote",
+		"request:\n  body:\n    a: {^{ event.a }}":                                     "quote a value that starts with {{",
 		`request: { body: { ^"{{ key }}": 1 } }`:                                       "values only",
 		`request: { body: { ^$for: l in event.l, a: 1 } }`:                             "list item",
 		`request: { body: [{ $for: ^event.l, a: 1 }] }`:                                "NAME in LIST",

@@ -119,12 +119,16 @@ func (r *reader) parseYAML(data []byte) *ast.File {
 
 func (r *reader) addSyntax(err error) {
 	pos, message := Pos{1, 1}, "invalid syntax"
+	suggestion := "check the brackets, quotes and indentation before this position"
 	var syntax yaml.Error
 	if errors.As(err, &syntax) {
 		message = syntax.GetMessage()
-		pos = position(syntax.GetToken())
+		tk := syntax.GetToken()
+		if pos = position(tk); tk != nil && tk.Type == token.MappingStartType && tk.PreviousType() == token.MappingStartType {
+			suggestion = "quote a value that starts with {{"
+		}
 	}
-	r.add(pos, "YAML: "+message, "check the brackets, quotes and indentation before this position")
+	r.add(pos, "YAML: "+message, suggestion)
 }
 
 func position(tk *token.Token) Pos {

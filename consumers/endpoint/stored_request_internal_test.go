@@ -34,6 +34,7 @@ func FuzzStored(f *testing.F) {
 		}
 		r := render.Request{Method: method, Base: base, URL: url, Body: bytes.TrimSpace(body), Route: route}
 		if fields {
+			r.Encoding = config.EncodingForm
 			r.Header = []render.Header{{Name: name, Value: value}, {Name: "X-Secret", Value: "secret"}}
 		}
 		for _, redactor := range []*httpcall.Redactor{

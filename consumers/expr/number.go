@@ -10,9 +10,9 @@ import (
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
 	"github.com/cockroachdb/apd/v3"
-	"github.com/moov-io/iso4217"
 
 	"github.com/ebbline/ebb/internal/jsondoc"
+	"github.com/ebbline/ebb/schemas"
 )
 
 // Limits on the numbers that are compared or computed. Any number can be copied.
@@ -288,12 +288,10 @@ func (ev *Evaluator) scaled(args []ref.Val, needsCurrency bool) (d *apd.Decimal,
 	return d, nil
 }
 
-// withoutMinorUnit lists the codes for which ISO 4217 gives "N.A.", and package iso4217 gives 0.
-const withoutMinorUnit = "XAG XAU XBA XBB XBC XBD XDR XPD XPT XSU XTS XUA XXX"
-
 // currencyPlaces returns the decimal places of a currency, from the map of exceptions if there is
 // one, and otherwise from ISO 4217.
 func (ev *Evaluator) currencyPlaces(code string, exceptions []ref.Val) ref.Val {
+	code = strings.ToUpper(code)
 	for _, m := range exceptions {
 		t, bad := ev.entries(m)
 		if bad != nil {
@@ -304,15 +302,14 @@ func (ev *Evaluator) currencyPlaces(code string, exceptions []ref.Val) ref.Val {
 			if !ok {
 				return expected("a currency code as a key", key)
 			}
-			if strings.EqualFold(string(name), code) {
+			if strings.ToUpper(string(name)) == code {
 				return t.values[i]
 			}
 		}
 	}
-	// Lookup also accepts numeric and padded codes, which would bypass the exceptions.
-	currency, ok := iso4217.Lookup(code)
-	if !ok || !strings.EqualFold(currency.Code, code) || strings.Contains(withoutMinorUnit, currency.Code) {
+	places, ok := schemas.CurrencyScale(code)
+	if !ok {
 		return fail("the currency is not an ISO 4217 code with a minor unit")
 	}
-	return types.Int(currency.DecimalPlaces)
+	return types.Int(places)
 }

@@ -89,6 +89,7 @@ func TestMinorAndFixed(t *testing.T) {
 		// CLDR gives these currencies no decimal places.
 		"['IQD', 'MGA', 'AFN', 'RSD', 'LAK', 'ALL'].map(c, minor(1, c))":                               "[1000,100,100,100,100,100]",
 		"[minor(500, 'ISK'), minor(500, 'isk', {'ISK': 2}), minor(5, 'USD', {'ISK': 0})]":              "[500,50000,500]",
+		"['VES', 'XCG', 'ZWG'].map(c, minor(1, c))":                                                    "[100,100,100]",
 		"minor(0.5, 'BTC', {'btc': 8})":                                                                "50000000",
 		"minor(event.big, 'USD')":                                                                      "12345678901234567890123456789000",
 		"[fixed(event.total, 1), fixed(5, 2), fixed('1.5', 'KWD'), fixed(1000.0, 'jpy'), fixed(0, 2)]": `["99.9","5.00","1.500","1000","0.00"]`,

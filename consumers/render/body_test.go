@@ -1,6 +1,8 @@
 package render_test
 
 import (
+	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -59,7 +61,7 @@ func TestLoops_AreBounded(t *testing.T) {
 	event := `{"l":[` + strings.Repeat("0,", 2000) + `0],"empty":[]}`
 	for request, want := range map[string]string{
 		`body: [{ $for: a in event.l, b: [{ $for: b in event.l, c: "` + strings.Repeat("x", 1000) + `" }] }]`: "larger than 8 MiB",
-		`body: [{ $for: a in event.l, b: [{ $for: b in event.l.filter(x, false), c: 1 }] }]`:                  "cost limit",
+		`body: [{ $for: a in event.l, b: [{ $for: "b in event.l.filter(x, false)", c: 1 }] }]`:                "cost limit",
 	} {
 		r := do(t, request, event)
 		require.Equal(t, saga.OutcomeParked, r.Outcome)
@@ -111,4 +113,16 @@ routes:
 	for event, want := range map[string]string{`{"n":1}`: "a=1", `{"n":2}`: "b=2", `{"n":3}`: `{"c":3}`} {
 		require.Equal(t, want, string(render.Do(s, input(event)).Request.Payload()))
 	}
+}
+
+func TestReferenceExample(t *testing.T) {
+	t.Parallel()
+	text, err := os.ReadFile("../../docs/reference/destination-files.md")
+	require.NoError(t, err)
+	example := regexp.MustCompile("(?s)## Expressions.*?```yaml\n(.*?)```").FindSubmatch(text)
+	require.NotNil(t, example)
+	in := input(`{"totalAmount":500,"currency":"ISK","customerId":"c-1","metadata":{},"lines":[{"sku":"A","name":"Tea"}]}`)
+	in.Responses = map[string]render.Response{"fraudCheck": render.StoredResponse(200, nil, []byte(`{"riskScore":"7"}`), false)}
+	r := render.Do(parse(t, string(example[1])+"undo: none\n"), in)
+	require.Equal(t, "amount=50000&skus%5B0%5D=A&lines%5B0%5D%5Bname%5D=Tea", string(r.Request.Payload()), r.Reason)
 }
