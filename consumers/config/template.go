@@ -89,7 +89,7 @@ func (p *fileParser) template(n *node, in scope, asJSON bool) Template {
 var celString = regexp.MustCompile(`^(?s:[rR](?:""".*?"""|'''.*?'''|"[^"]*"|'[^']*')|` +
 	`"""(?:\\.|[^\\])*?"""|'''(?:\\.|[^\\])*?'''|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*')`)
 
-// placeholderLength returns the index of the first }} that is outside strings and map literals, or -1.
+// placeholderLength returns the index of the first }} outside strings and map literals, or -1.
 func placeholderLength(text string) int {
 	depth := 0
 	for i := 0; i < len(text); i++ {
@@ -183,7 +183,8 @@ func (p *fileParser) value(n *node, in scope) Value {
 				p.add(pair.pos, loopKey+" in "+in.keyPath+" must be a key of a list item", `start the line with "- "`)
 				return v
 			case strings.Contains(pair.key, "{{"):
-				p.add(pair.pos, fmt.Sprintf("key %q in %s has a placeholder", truncate(pair.key), in.keyPath), "placeholders are allowed in values only")
+				p.add(pair.pos, fmt.Sprintf("key %q in %s has a placeholder", truncate(pair.key), in.keyPath),
+					"placeholders are allowed in values only")
 			default:
 				v.Fields = append(v.Fields, Field{Name: pair.key, Value: p.value(pair.val, in)})
 			}

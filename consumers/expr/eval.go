@@ -11,8 +11,8 @@ import (
 	"cel.dev/cel-go/interpreter"
 )
 
-// Limits of an Evaluator. A unit of cost is about one operation, one list item or bytesPerUnit bytes.
-// cel-go's cost tracker is not used because it charges for a call only after making it.
+// Limits of an Evaluator. A unit of cost is about one operation, one list item or bytesPerUnit
+// bytes. cel-go's cost tracker is not used because it charges for a call only after making it.
 const (
 	maxCost      = 2_000_000
 	bytesPerUnit = 16

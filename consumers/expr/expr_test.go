@@ -124,7 +124,8 @@ func TestStandardCEL(t *testing.T) {
 func TestMapsKeepTheirOrder(t *testing.T) {
 	t.Parallel()
 	assertResults(t, order, map[string]string{
-		"event.tags.map(k, k)": `["z","a","m"]`,
+		"event.lines.map(l, {l.sku: l.n})":                                  `[{"A":3},{"B":1}]`,
+		"event.tags.map(k, k)":                                              `["z","a","m"]`,
 		"{'q': 1, 'z': 2, 'a': 3, 'k': 4, 'b': 5, 'y': 6}.map(k, k).join()": `"qzakby"`,
 		"{'z': {}, 'a': {'y': event.total, 'b': []}}":                       `{"z":{},"a":{"y":99.90,"b":[]}}`,
 	})
@@ -264,6 +265,8 @@ func TestLimits(t *testing.T) {
 		_, err := evaluate(t, source, event)
 		require.ErrorContains(t, err, cost)
 	}
+	_, err := evaluate(t, "[1]"+strings.Repeat(".map(x, {x: x})", 50), event)
+	require.ErrorContains(t, err, "as a key", "type checking must not take exponential time")
 	assertResults(t, event, map[string]string{"sum(event.l.map(n, minor(n * 1.5 + size(event.l), 'USD')))": "2500000000"})
 }
 

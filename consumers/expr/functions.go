@@ -44,7 +44,8 @@ func declarations() []cel.EnvOption {
 
 // Functions returns the names of the functions, for suggestions.
 func Functions() []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(environment().Functions())), func(name string) bool { return !identifier.MatchString(name) })
+	names := slices.Sorted(maps.Keys(environment().Functions()))
+	return slices.DeleteFunc(names, func(name string) bool { return !identifier.MatchString(name) })
 }
 
 // builtins holds the functions that this package adds or replaces. Others go to callStandard.

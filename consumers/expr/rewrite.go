@@ -142,7 +142,7 @@ func (c *compiler) prepare(e ast.Expr, bound []string, u use) {
 		}
 	case ast.MapKind:
 		for _, entry := range e.AsMap().Entries() {
-			c.prepare(entry.AsMapEntry().Key(), bound, inner)
+			c.prepareKey(entry.AsMapEntry().Key(), bound, inner)
 			c.prepare(entry.AsMapEntry().Value(), bound, inner)
 		}
 	default:
@@ -178,6 +178,20 @@ func (c *compiler) path(e ast.Expr, bound []string) (Read, bool) {
 	read.Steps = append(read.Steps, step)
 	read.Optional = read.Optional || e.Kind() == ast.CallKind && e.AsCall().FunctionName() != operators.Index
 	return read, ok
+}
+
+// prepareKey hides the type of a computed map key from the checker. Otherwise each .map(x, {x: x})
+// would double the size of the type, and the time to check it.
+func (c *compiler) prepareKey(e ast.Expr, bound []string, u use) {
+	if c.prepare(e, bound, u); e.Kind() == ast.LiteralKind {
+		return
+	}
+	key := c.NewUnspecifiedExpr(c.id())
+	key.SetKindCase(e)
+	at, _ := c.info.GetOffsetRange(e.ID())
+	c.info.SetOffsetRange(key.ID(), at)
+	c.patterns[key.ID()], c.patterns[e.ID()] = c.patterns[e.ID()], nil
+	c.replace(e, overloads.TypeConvertDyn, key)
 }
 
 func (c *compiler) prepareIdent(e ast.Expr, bound []string) {

@@ -97,7 +97,8 @@ func (d document) hasMask() bool { return d.redacted && bytes.Contains(d.Raw, []
 
 // missesKeys reports whether the document may have had elements other than those it has.
 func (d document) missesKeys() bool {
-	return d.Invalid || d.redacted && slices.ContainsFunc(d.Members, func(m jsondoc.Member) bool { return bytes.Contains(m.Name, []byte(Mask)) })
+	isMasked := func(m jsondoc.Member) bool { return bytes.Contains(m.Name, []byte(Mask)) }
+	return d.Invalid || d.redacted && slices.ContainsFunc(d.Members, isMasked)
 }
 
 func fromJSON(n *jsondoc.Node, redacted bool) ref.Val {

@@ -17,7 +17,8 @@ import (
 // where it was put.
 func FuzzPlaceholder(f *testing.F) {
 	for _, seed := range []string{
-		"h-1", "", " ", "..", "%2e%2e%2f", "a/b?x=1#f", "{{ event.cid }}", "${env:X}", "\r\nX: 1", "\"\\", "é\u2028", "\x00", "//h/x", "@h", "[::1]",
+		"h-1", "", " ", "..", "%2e%2e%2f", "a/b?x=1#f", "{{ event.cid }}",
+		"${env:X}", "\r\nX: 1", "\"\\", "é\u2028", "\x00", "//h/x", "@h", "[::1]",
 	} {
 		f.Add(seed)
 	}

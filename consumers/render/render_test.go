@@ -232,7 +232,9 @@ routes:
 	for score, want := range map[string]string{`70`: "/high", `7E1`: "/high", `69.999999999999999`: "/low", `"70"`: "/high", `-1e400`: "/low"} {
 		require.Equal(t, want, do("", `{"riskScore":`+score+`}`).Request.URL, score)
 	}
-	for otherwise, want := range map[string]saga.Outcome{"park": saga.OutcomeParked, "skip": saga.OutcomeSkipped, "reject": saga.OutcomeRejected} {
+	for otherwise, want := range map[string]saga.Outcome{
+		"park": saga.OutcomeParked, "skip": saga.OutcomeSkipped, "reject": saga.OutcomeRejected,
+	} {
 		r := do("otherwise: "+otherwise, `{"riskScore":101}`)
 		require.Equal(t, want, r.Outcome)
 		require.Contains(t, r.Reason, "no route matches: routes[0].when is false: number(from.fraudCheck.riskScore) < 70; routes[1]")
