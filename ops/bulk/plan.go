@@ -31,6 +31,7 @@ const (
 	UndoAndDo   Effect = "undo, then call"
 	Repeat      Effect = "call, without undo" // the earlier call stays in effect
 	InDoubt     Effect = "in doubt"           // looked up, or resent under the same key
+	Reclassify Effect = "reclassify" // the latest rules apply to the stored response
 	Manual      Effect = "manual"             // the order is affected, but this part is not undone automatically
 	Skip        Effect = "skip"
 )
@@ -39,7 +40,7 @@ const (
 type PlannedSteps struct {
 	Destination string `json:"destination,omitempty"` // empty for a whole order
 	Effect      Effect `json:"effect"`
-	// Reason explains why the steps are skipped.
+	// Reason explains why the steps are skipped, or how they are reclassified.
 	Reason string `json:"reason,omitempty"`
 	Steps  int    `json:"steps"`
 }
@@ -319,6 +320,8 @@ func (p *planner) add(ctx context.Context, steps []sagastore.SelectedStep) error
 		entry := PlannedSteps{Destination: r.Dest, Effect: p.effect(r)}
 		if r.Err != nil {
 			entry.Reason = r.Err.Error()
+		} else if r.Reclassified != 0 {
+			entry.Reason = reclassifiedReason(r.Reclassified)
 		}
 		p.count(entry, 1)
 		sagas = append(sagas, r.Saga)
@@ -374,6 +377,8 @@ func (p *planner) effect(r sagastore.Released) Effect {
 		return Skip
 	case r.Err != nil:
 		return Manual
+	case r.Reclassified != 0:
+		return Reclassify
 	case r.InDoubt:
 		return InDoubt
 	case r.Dir == saga.Undo:
@@ -403,7 +408,7 @@ func (p *planner) seconds(ctx context.Context, items, rate int) (int64, error) {
 			calls[entry.Destination] += entry.Steps
 		case UndoAndDo:
 			calls[entry.Destination] += 2 * entry.Steps
-		case AlreadyDone, Manual, Skip:
+		case AlreadyDone, Reclassify, Manual, Skip:
 		}
 	}
 	for name, n := range calls {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -16,7 +17,17 @@ type transition func(
 ) error
 
 func transitions(store *sagastore.Store) map[Action]transition {
-	return map[Action]transition{Retry: store.RetryAll, Replay: store.JoinAll, Again: store.ResendAll, Redo: store.RedoAll}
+	retry := func(ctx context.Context, steps []sagastore.SelectedStep, limit int, by sagastore.Action, then sagastore.BeforeCommitFunc) error {
+		return store.ReclassifyAll(ctx, steps, endpoint.Reclassifier(store), limit, by, then)
+	}
+	return map[Action]transition{Retry: retry, Replay: store.JoinAll, Again: store.ResendAll, Redo: store.RedoAll}
+}
+
+func reclassifiedReason(outcome saga.Outcome) string {
+	if outcome == saga.OutcomeRejected {
+		return "the stored response is a rejection, which can start compensation"
+	}
+	return "the stored response is classified as " + outcome.String()
 }
 
 // collectSteps reads steps and their numbers.
@@ -59,7 +70,7 @@ FROM (
 ) AS x
 WHERE i.operation = $1 AND i.number = x.number AND i.state = 'RELEASED' AND (i.response, i.state) IS DISTINCT FROM (x.response, x.state)`
 
-	releaseSQL = `UPDATE ebb.operation_items i SET state = x.state, reason = x.reason, batch = CASE x.state WHEN 'RELEASED' THEN $2 ELSE 0 END
+	releaseSQL = `UPDATE ebb.operation_items i SET state = x.state, reason = x.reason, batch = CASE x.state WHEN 'SKIPPED' THEN 0 ELSE $2 END
 FROM unnest($3::int[], $4::text[], $5::text[]) AS x (number, state, reason) WHERE i.operation = $1 AND i.number = x.number`
 )
 
@@ -95,6 +106,9 @@ WHERE operation = $1 AND state = 'PENDING' ORDER BY number LIMIT $2`, o.id, chun
 				continue
 			}
 			states[i] = "RELEASED"
+			if result.Reclassified != 0 { // no call follows that the operation could wait for
+				states[i], reasons[i] = "SUCCEEDED", reclassifiedReason(result.Reclassified)
+			}
 			released++
 		}
 		if err := o.recordRelease(ctx, tx, released); err != nil {
