@@ -10,14 +10,13 @@ request:
   method: POST
   url: /api/fraud/check
   body:
-    orderId: "{event:$.orderId}"
-    customerId: "{event:$.customerId}"
-    totalAmount: "{event:$.totalAmount}"
-    currency: "{event:$.currency}"
+    orderId: "{{ event.orderId }}"
+    customerId: "{{ event.customerId }}"
+    totalAmount: "{{ event.totalAmount }}"
+    currency: "{{ event.currency }}"
 undo: none
-# The 409 means that a duplicate of this request is still in progress. Declaring the 422 makes it
-# count as a rejection even before any call has succeeded.
-classify:
-  - { status: 409, when: { path: $.code, op: eq, value: in_progress }, as: unknown }
-  - { status: 422, when: { path: $.code, op: eq, value: fraud_declined }, as: rejected }
+result:
+  - succeeded: has(response.riskScore)
+  - rejected: status == 422 && response.code == "fraud_declined"
+  - unknown: status == 409 && response.code == "in_progress" # a duplicate is being processed
 retry: { max_attempts: 4, max_elapsed: 15m, base: 200ms, max: 10s, retry_after: { header: Retry-After, fallback: 2s, cap: 10s } }

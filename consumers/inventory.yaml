@@ -14,26 +14,26 @@ request:
   method: POST
   url: /api/inventory/reserve
   body:
-    orderId: "{event:$.orderId}"
-    customerId: "{event:$.customerId}"
-    totalAmount: "{event:$.totalAmount}"
-    currency: "{event:$.currency}"
-    shippingType: "{event:$.shippingType}"
-    createdAt: "{event:$.createdAt}"
+    orderId: "{{ event.orderId }}"
+    customerId: "{{ event.customerId }}"
+    totalAmount: "{{ event.totalAmount }}"
+    currency: "{{ event.currency }}"
+    shippingType: "{{ event.shippingType }}"
+    createdAt: "{{ event.createdAt }}"
 undo:
   method: DELETE
-  url: /api/inventory/{reservationId}/release
-  extract:
-    reservationId: "response:$.reservationId"
+  url: /api/inventory/{{ response.reservationId }}/release
+  result:
+    - succeeded: response.status == "undone"
+result:
+  - succeeded: response.status == "reserved"
+  - rejected: status == 422 && response.code == "out_of_stock"
+  - unknown: status == 409 && response.code == "in_progress" # a duplicate is being processed
 # Resolves in-doubt calls before anything is undone.
 lookup:
-  url: /api/inventory/by-key/{idempotencyKey}
-  rejected_when: { path: $.status, op: eq, value: rejected }
-  pending_when: { path: $.status, op: eq, value: in_progress }
+  url: /api/inventory/by-key/{{ key }}
+  result:
+    - succeeded: response.status == "done"
+    - rejected: response.status == "rejected"
   consistency_delay: 10s
-# The 409 means that a duplicate of this request is still in progress. Declaring the 422 makes it
-# count as a rejection even before any call has succeeded.
-classify:
-  - { status: 409, when: { path: $.code, op: eq, value: in_progress }, as: unknown }
-  - { status: 422, when: { path: $.code, op: eq, value: out_of_stock }, as: rejected }
 retry: { max_attempts: 4, max_elapsed: 15m, base: 200ms, max: 10s, retry_after: { header: Retry-After, cap: 10s } }

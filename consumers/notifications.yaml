@@ -9,31 +9,31 @@ concurrency: 64
 request:
   method: POST
   body:
-    orderId: "{event:$.orderId}"
-    oldStatus: "{event:$.oldStatus}"
-    newStatus: "{event:$.newStatus}"
-    timestamp: "{event:$.at}"
+    orderId: "{{ event.orderId }}"
+    oldStatus: "{{ event.oldStatus }}"
+    newStatus: "{{ event.newStatus }}"
+    timestamp: "{{ event.at }}"
 routes:
-  - when: { path: "$.newStatus", op: eq, value: SHIPPED }
+  - when: event.newStatus == "SHIPPED"
     url: /api/notifications/shipping-confirmation
     undo: none
-  - when: { path: "$.newStatus", op: eq, value: DELIVERED }
+  - when: event.newStatus == "DELIVERED"
     url: /api/notifications/review-request
     undo: none
-  - when: { path: "$.newStatus", op: ne, value: "" }
+  - when: event.newStatus != ""
     url: /api/notifications/status-update
     undo: none
 otherwise: park
 on_rejected: ignore
+result:
+  - succeeded: response.status == "sent"
+  - rejected: status == 422 && response.code == "recipient_unsubscribed"
+  - unknown: status == 409 && response.code == "in_progress" # a duplicate is being processed
 # Resolves in-doubt calls before anything is undone.
 lookup:
-  url: /api/notifications/by-key/{idempotencyKey}
-  rejected_when: { path: $.status, op: eq, value: rejected }
-  pending_when: { path: $.status, op: eq, value: in_progress }
+  url: /api/notifications/by-key/{{ key }}
+  result:
+    - succeeded: response.status == "done"
+    - rejected: response.status == "rejected"
   consistency_delay: 10s
-# The 409 means that a duplicate of this request is still in progress. Declaring the 422 makes it
-# count as a rejection even before any call has succeeded.
-classify:
-  - { status: 409, when: { path: $.code, op: eq, value: in_progress }, as: unknown }
-  - { status: 422, when: { path: $.code, op: eq, value: recipient_unsubscribed }, as: rejected }
 retry: { max_attempts: 4, max_elapsed: 15m, base: 200ms, max: 10s, retry_after: { header: Retry-After, cap: 10s } }

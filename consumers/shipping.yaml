@@ -10,43 +10,42 @@ concurrency: 64
 request:
   method: POST
   body:
-    orderId: "{event:$.orderId}"
-    customerId: "{event:$.customerId}"
-    totalAmount: "{event:$.totalAmount}"
-    currency: "{event:$.currency}"
-    shippingType: "{event:$.shippingType}"
+    orderId: "{{ event.orderId }}"
+    customerId: "{{ event.customerId }}"
+    totalAmount: "{{ event.totalAmount }}"
+    currency: "{{ event.currency }}"
+    shippingType: "{{ event.shippingType }}"
 routes:
-  - when: { path: "$.shippingType", op: eq, value: domestic }
+  - when: event.shippingType == "domestic"
     url: /api/domestic-shipping
     undo:
       method: POST
-      url: /api/domestic-shipping/{shipmentId}/cancel
-      extract: &shipment
-        shipmentId: "response:$.shipmentId"
-        orderId: "request:$.orderId"
-        customerId: "request:$.customerId"
+      url: /api/domestic-shipping/{{ response.shipmentId }}/cancel
       body: &cancellation
-        shipmentId: "{shipmentId}"
-        orderId: "{orderId}"
-        customerId: "{customerId}"
+        shipmentId: "{{ response.shipmentId }}"
+        orderId: "{{ request.orderId }}"
+        customerId: "{{ request.customerId }}"
         reason: payment_failed
-  - when: { path: "$.shippingType", op: eq, value: international }
+      result:
+        - succeeded: response.status == "undone"
+  - when: event.shippingType == "international"
     url: /api/international-shipping
     undo:
       method: POST
-      url: /api/international-shipping/{shipmentId}/cancel
-      extract: *shipment
+      url: /api/international-shipping/{{ response.shipmentId }}/cancel
       body: *cancellation
+      result:
+        - succeeded: response.status == "undone"
 otherwise: park
+result:
+  - succeeded: response.status == "confirmed"
+  - rejected: status == 422 && response.code == "address_undeliverable"
+  - unknown: status == 409 && response.code == "in_progress" # a duplicate is being processed
 # Resolves in-doubt calls before anything is undone.
 lookup:
-  url: /api/shipping/by-key/{idempotencyKey}
-  rejected_when: { path: $.status, op: eq, value: rejected }
-  pending_when: { path: $.status, op: eq, value: in_progress }
+  url: /api/shipping/by-key/{{ key }}
+  result:
+    - succeeded: response.status == "done"
+    - rejected: response.status == "rejected"
   consistency_delay: 10s
-# The 409 means that a duplicate of this request is still in progress. Declaring the 422 makes it
-# count as a rejection even before any call has succeeded.
-classify:
-  - { status: 409, when: { path: $.code, op: eq, value: in_progress }, as: unknown }
-  - { status: 422, when: { path: $.code, op: eq, value: address_undeliverable }, as: rejected }
 retry: { max_attempts: 4, max_elapsed: 15m, base: 200ms, max: 10s, retry_after: { header: Retry-After, cap: 10s } }

@@ -18,7 +18,7 @@ func (p *fileParser) handler(root *node) {
 	s.Handler, s.Single = true, true
 	const httpOnly = "does not apply to a Go handler"
 	p.forbid(root, httpOnly, "base_url", "auth", "tls", "proxy", "headers", "request", "undo", "routes", "otherwise", "lookup")
-	p.forbid(root, httpOnly, classificationKeys...)
+	p.forbid(root, httpOnly, "result", "poll", "callback", "pending_timeout")
 	p.forbid(root.get("redact"), httpOnly, "headers")
 	p.forbid(root.get("retry").get("retry_after"), httpOnly, "header", "body", "format", "fallback")
 	p.find(root.get("find"))

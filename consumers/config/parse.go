@@ -45,7 +45,7 @@ var topLevelKeys = []string{
 	"destination", "aggregate", "on", "after", "base_url", "auth", "headers", "request", "when", "undo",
 	"routes", "otherwise", "idempotent", "timeout", "concurrency", "rate_limit", "breaker", "retry",
 	"on_rejected",
-	"success_when", "failure_when", "pending_when", "classify", "lookup", "redact",
+	"result", "poll", "callback", "pending_timeout", "lookup", "redact",
 	"pivot", "compensation_hold", "renamed_from", "distinct_from",
 	"handler", "input", "find",
 	"tls", "proxy",
@@ -65,6 +65,7 @@ func (p *fileParser) document(root *node) {
 	p.redact(root)
 	p.routes(root)
 	p.checkUndos()
+	p.pendingTimeout(root)
 	p.after(root)
 	p.unreachable()
 }
@@ -246,14 +247,15 @@ func (p *fileParser) after(root *node) {
 // optional when.
 func (p *fileParser) routes(root *node) {
 	common := p.headers(root.get("headers"), nil, scope{keyPath: "headers", variables: commonVariables})
-	if p.spec.Lookup = p.lookup(root.get("lookup"), "lookup", common); p.spec.Lookup != nil {
-		p.spec.Rules.Lookup, p.spec.Rules.ConsistencyDelay = true, p.spec.Lookup.ConsistencyDelay
-	}
 	request := p.fields(root.get("request"), "request", callKeys...)
-	classification := p.classification(root, Classification{}, p.spec.Lookup != nil, "")
+	results := Call{Lookup: p.lookup(root.get("lookup"), "lookup", common)}
+	if results.Lookup != nil {
+		p.spec.Rules.Lookup, p.spec.Rules.ConsistencyDelay = true, results.Lookup.ConsistencyDelay
+	}
+	p.results(&results, root, "", common)
 	list := root.get("routes")
 	if list == nil {
-		p.singleRoute(root, request, common, classification)
+		p.singleRoute(root, request, common, results)
 		return
 	}
 	for _, key := range []string{"when", "undo"} {
@@ -270,11 +272,11 @@ func (p *fileParser) routes(root *node) {
 	}
 	shared := p.headers(request.get("headers"), common, scope{keyPath: "request.headers", variables: forwardVariables})
 	for i, item := range list.items {
-		p.spec.Routes = append(p.spec.Routes, p.route(item, i, request, common, shared, classification))
+		p.spec.Routes = append(p.spec.Routes, p.route(item, i, request, common, shared, results))
 	}
 }
 
-func (p *fileParser) singleRoute(root, request *node, common []Header, classification Classification) {
+func (p *fileParser) singleRoute(root, request *node, common []Header, results Call) {
 	p.spec.Single = true
 	requestNode := root.get("request")
 	if requestNode == nil {
@@ -286,21 +288,24 @@ func (p *fileParser) singleRoute(root, request *node, common []Header, classific
 	}
 	route := Route{Pos: requestNode.pos, When: p.condition(root.get("when"), scope{"when", forwardVariables})}
 	route.Call = p.call(request, nil, "POST", common, scope{"request", forwardVariables})
-	route.Call.Classification = classification
+	route.Call.inheritResults(results)
+	p.checkResults(&route.Call, root.pos, "")
 	route.Undo = p.undo(root.get("undo"), root.pos, "undo", common)
 	p.spec.Routes = []Route{route}
 }
 
-func (p *fileParser) route(n *node, i int, request *node, common, shared []Header, classification Classification) Route {
+func (p *fileParser) route(n *node, i int, request *node, common, shared []Header, results Call) Route {
 	keyPath := fmt.Sprintf("routes[%d]", i)
-	m := p.fields(n, keyPath, slices.Concat([]string{"when", "undo"}, callKeys, classificationKeys)...)
+	m := p.fields(n, keyPath, slices.Concat([]string{"when", "undo"}, callKeys, resultKeys)...)
 	route := Route{Pos: n.pos}
 	if when := m.get("when"); when != nil {
 		route.When = p.condition(when, scope{keyPath + ".when", forwardVariables})
 		p.invalidCondition = p.invalidCondition || route.When == nil
 	}
 	route.Call = p.call(m, request, "POST", shared, scope{keyPath, forwardVariables})
-	route.Call.Classification = p.classification(m, classification, p.spec.Lookup != nil, keyPath)
+	route.Call.inheritResults(results)
+	p.results(&route.Call, m, keyPath+".", common)
+	p.checkResults(&route.Call, n.pos, keyPath+".")
 	route.Undo = p.undo(m.get("undo"), n.pos, keyPath+".undo", common)
 	return route
 }

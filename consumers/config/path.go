@@ -133,3 +133,43 @@ func literalAfter(text string) bool {
 	}
 	return false
 }
+
+// paths parses a JSONPath or a list of them.
+func (p *fileParser) paths(n *node, keyPath string) []Path {
+	items := []*node{n}
+	if n.kind == kindList {
+		items = n.items
+	}
+	var out []Path
+	for _, item := range items {
+		text, ok := p.text(item, keyPath)
+		if !ok {
+			continue
+		}
+		path, message, suggestion := parsePath(text)
+		if message != "" {
+			p.add(item.pos, keyPath+": "+message, suggestion)
+			continue
+		}
+		out = append(out, path)
+	}
+	if len(items) == 0 {
+		p.add(n.pos, keyPath+" is an empty list", "add a JSONPath, such as [ $.id ]")
+	}
+	return out
+}
+
+// path parses exactly one JSONPath.
+func (p *fileParser) path(n *node, keyPath string) Path {
+	if n == nil {
+		return Path{}
+	}
+	list := p.paths(n, keyPath)
+	if len(list) > 1 {
+		p.add(n.pos, keyPath+" must be a single JSONPath", "remove the others")
+	}
+	if len(list) == 0 {
+		return Path{}
+	}
+	return list[0]
+}

@@ -47,8 +47,6 @@ type Spec struct {
 	// Otherwise is the outcome when no route matches: OutcomeParked, OutcomeSkipped or
 	// OutcomeRejected.
 	Otherwise saga.Outcome
-	// Lookup, if non-nil, determines whether a forward call took effect.
-	Lookup *LookupCall
 	// Redact lists the fields that are encrypted at rest and masked for display.
 	Redact Redact
 	// Rules govern step transitions. Rules.After lists the destinations under "after", followed by
@@ -110,11 +108,12 @@ type Call struct {
 	// ContentType is the body's media type. It defaults to JSON.
 	ContentType string
 	Encoding    Encoding
-	// Classification configures how responses are classified.
-	Classification Classification
-	// Lookup, if non-nil, determines whether an undo took effect. Forward calls use Spec.Lookup
-	// instead.
-	Lookup *LookupCall
+	// Result classifies the call's responses. It has a succeeded rule, except for a Go handler.
+	Result Rules
+	// Poll and Callback report the result of a pending request, and Lookup that of an in-doubt one.
+	// Each may be nil.
+	Poll, Lookup *Query
+	Callback     *Callback
 	// ReadsResponse lists what an undo reads from the forward call's response, required values first.
 	ReadsResponse []*Ref
 	// ByKey indicates that the undo can be rendered without a response, and that the
@@ -165,6 +164,39 @@ func (s *Spec) Undo(route int) *Call {
 		return nil
 	}
 	return s.Routes[route].Undo
+}
+
+// Call returns a route's call in the given direction, or nil if there is none.
+func (s *Spec) Call(dir saga.Direction, route int) *Call {
+	if dir == saga.Undo || route < 0 || route >= len(s.Routes) {
+		return s.Undo(route)
+	}
+	return &s.Routes[route].Call
+}
+
+// SameRoute returns the index of the route that corresponds to a route of another version of the
+// file, or -1. That is the only route of both, the one with the same condition, or the only one with
+// the same method and path.
+func (s *Spec) SameRoute(other *Spec, route int) int {
+	if s.Handler != other.Handler || route < 0 || route >= len(other.Routes) {
+		return -1
+	}
+	if len(s.Routes) == 1 && len(other.Routes) == 1 {
+		return 0
+	}
+	old, found, n := other.Routes[route], -1, 0
+	for i, r := range s.Routes {
+		if covers(r.When, old.When) && covers(old.When, r.When) {
+			return i
+		}
+		if r.Call.Method == old.Call.Method && sample(r.Call.URL.Path) == sample(old.Call.URL.Path) {
+			found, n = i, n+1
+		}
+	}
+	if n != 1 {
+		return -1
+	}
+	return found
 }
 
 func hashOf(data []byte) string {

@@ -21,7 +21,7 @@ func (p *fileParser) undo(n *node, pos Pos, keyPath string, common []Header) *Ca
 		p.add(n.pos, fmt.Sprintf("%s cannot be %s", keyPath, describe(n)), hint)
 		return nil
 	}
-	m := p.fields(n, keyPath, slices.Concat([]string{"lookup", "by_key"}, callKeys, classificationKeys)...)
+	m := p.fields(n, keyPath, slices.Concat([]string{"lookup", "by_key"}, callKeys, resultKeys)...)
 	p.requireKeys(m, n.pos, keyPath, "method")
 	c := new(p.call(m, nil, "DELETE", common, scope{keyPath, responseVariables}))
 	c.ReadsResponse = responseRefs(c.expressions())
@@ -29,7 +29,8 @@ func (p *fileParser) undo(n *node, pos Pos, keyPath string, common []Header) *Ca
 		p.checkUndoByKey(keyPos(m, "by_key"), *c, keyPath)
 	}
 	c.Lookup = p.lookup(m.get("lookup"), keyPath+".lookup", common)
-	c.Classification = p.classification(m, Classification{}, c.Lookup != nil, keyPath)
+	p.results(c, m, keyPath+".", common)
+	p.checkResults(c, n.pos, keyPath+".")
 	return c
 }
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ebbline/ebb/consumers/classify"
 	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/consumers/httpcall"
 	"github.com/ebbline/ebb/consumers/render"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -82,8 +82,8 @@ func difference(oldSpec, newSpec *config.Spec, before, after render.Rendered, re
 		return ""
 	}
 	read := func(s *config.Spec, r render.Request) saga.Outcome {
-		x := httpcall.Exchange{Sent: true, Complete: true, Status: response.Status, Response: render.NewResponse(response.Status, nil, response.Body)}
-		return httpcall.Classify(httpcall.Attempt{Request: r, Classification: s.Routes[r.Route].Call.Classification}, x).Outcome
+		scope := render.Scope{Request: r, Response: render.NewResponse(response.Status, nil, response.Body)}
+		return classify.Response(&s.Routes[r.Route].Call, classify.Attempt{}, scope).Outcome
 	}
 	if a, b := read(oldSpec, before.Request), read(newSpec, after.Request); a != b {
 		return fmt.Sprintf("status %d is classified as %s instead of %s", response.Status, b, a)

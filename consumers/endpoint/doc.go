@@ -4,10 +4,10 @@
 //
 // # Pinned and live settings
 //
-//	pinned to the step   request, routes, conditions, undo, response classification
-//	                     (from the version stored in ebb.destinations)
+//	pinned to the step   request, routes and conditions
+//	pinned, then live    result rules and undo: the latest apply if the pinned ones fail
 //	live on each attempt base URL, credentials, timeout, Retry-After limits, allowed networks,
-//	                     lookup
+//	                     poll, lookup, callback
 //	both                 redaction, so that newly redacted fields also cover older steps
 //
 // The pinned version is loaded before the call, because it is needed to classify the response and

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ebbline/ebb/consumers/classify"
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/gocall"
 	"github.com/ebbline/ebb/consumers/httpcall"
@@ -31,6 +32,9 @@ type Store interface {
 	FindSucceededCall(
 		ctx context.Context, dest string, dir saga.Direction, period time.Duration,
 	) (step sagastore.OpenStep, later bool, err error)
+	StoredResponse(ctx context.Context, c sagastore.Claimed) (sagastore.Exchange, error)
+	// Responses returns the responses that finished a saga's do steps, by destination.
+	Responses(ctx context.Context, id saga.ID) (map[string]sagastore.Response, error)
 }
 
 // Config configures an HTTP endpoint.
@@ -145,12 +149,7 @@ func (h *HTTP) Prepare(ctx context.Context, c sagastore.Claimed, responses map[s
 	if err != nil {
 		return sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: err.Error()}
 	}
-	in := input(c)
-	in.Responses = make(map[string]render.Response, len(responses))
-	for name, r := range responses {
-		in.Responses[name] = render.StoredResponse(r.Status, nil, r.Body, false)
-	}
-	r := render.Do(s, in)
+	r := render.Do(s, inputWith(c, responses))
 	if r.Outcome != 0 {
 		return sagastore.Prepared{Outcome: r.Outcome, Reason: r.Reason}
 	}
@@ -223,18 +222,20 @@ func (h *HTTP) Attempt(ctx context.Context, c sagastore.Claimed) sagastore.Attem
 	if s.Handler || h.cfg.Live.Handler {
 		return h.attemptHandler(ctx, s, c, request)
 	}
-	if c.LookingUp {
-		return h.lookup(ctx, s, c, request)
+	t := h.target(s, c, request)
+	switch {
+	case t.pinned == nil:
+		return sagastore.AttemptResult{Result: saga.Result{Outcome: saga.OutcomeParked, Reason: "the destination file has no such call"}}
+	case c.Polling():
+		return h.poll(ctx, t)
+	case c.LookingUp:
+		return h.lookup(ctx, t)
 	}
 	x := h.sender.Send(ctx, httpcall.Attempt{
-		Request: request, Key: c.Key, Traceparent: h.traceparent(c), Direction: c.Dir, Deadline: c.Deadline,
-		InDoubt: c.InDoubt, Classification: classificationOf(s, c),
-		// A destination that replays responses returns 409 only while the first call is in
-		// progress.
-		LastAttempt:   c.Attempt >= s.Rules.MaxAttempts && s.Rules.Idempotency != saga.SameResponse,
-		RetryNotFound: c.Epoch < int64(s.Rules.Attempts(c.Dir)) && !s.Rules.UndoByKey, // with undo.by_key, the undo may arrive first
+		Request: request, Key: c.Key, Traceparent: h.traceparent(c), Deadline: c.Deadline,
+		Classify: func(x httpcall.Exchange) saga.Result { return t.classify(x.Response, x.HasRetryAfter).Result },
 	})
-	return h.result(ctx, s, c, request, x)
+	return h.result(ctx, t, x)
 }
 
 // specErrorResult returns the result of an attempt that was skipped because its spec failed to
@@ -257,44 +258,33 @@ func requestErrorResult(err error) sagastore.AttemptResult {
 	return sagastore.AttemptResult{Result: saga.Result{Outcome: saga.OutcomeParked, Reason: "failed to decode stored request: " + err.Error()}}
 }
 
-// classificationOf returns the response classification rules for c.
-func classificationOf(s *config.Spec, c sagastore.Claimed) config.Classification {
-	undo := s.Undo(c.Route)
-	switch {
-	case c.Dir == saga.Do && c.Route < len(s.Routes):
-		return s.Routes[c.Route].Call.Classification
-	case c.Dir == saga.Undo && undo != nil:
-		return undo.Classification
-	}
-	return config.Classification{}
-}
-
-// result converts an exchange into the result to store, including the undo request on success.
-func (h *HTTP) result(
-	ctx context.Context, s *config.Spec, c sagastore.Claimed, request render.Request, x httpcall.Exchange,
-) sagastore.AttemptResult {
-	redactor := h.redactor(s)
-	redactor.Learn(request)
-	done := x.Outcome == saga.OutcomeSucceeded && c.Dir == saga.Do
-	if done {
-		if what := h.unreadable(ctx, s, c.Route, x.Response); what != "" {
-			done, x.Outcome, x.InDoubt = false, saga.OutcomeUnknown, true
-			x.Code = saga.ReasonHTTPStatus
-			x.Reason = fmt.Sprintf("status %d: unreadable response, required for %s", x.Status, what)
+// result converts the exchange of a request into the result to store.
+func (h *HTTP) result(ctx context.Context, t target, x httpcall.Exchange) sagastore.AttemptResult {
+	if x.Outcome == saga.OutcomeSucceeded && t.Dir == saga.Do {
+		if what := h.unreadable(ctx, t.spec, t.Route, x.Response); what != "" {
+			x.Result = classify.Inconclusive(t.attempt(), x.Status, "unreadable response, required for "+what)
 		}
 	}
-	if x.Outcome == saga.OutcomeUnknown && x.Err == nil && x.Status < 300 && c.Attempt >= s.Rules.MaxAttempts {
-		x.Outcome = saga.OutcomePending // still inconclusive; needs a lookup or an operator
-	}
-	out := sagastore.AttemptResult{
-		SpecHash: s.Hash, Result: x.Result, Released: missedDeadline(x),
-		Fault: x.Outcome == saga.OutcomeNotSent || x.Outcome == saga.OutcomeMisconfigured || x.Status >= 500 && x.Outcome != saga.OutcomeRejected,
-	}
+	out := h.recorded(ctx, t, x)
+	out.Fault = x.Outcome == saga.OutcomeNotSent || x.Outcome == saga.OutcomeMisconfigured ||
+		x.Status >= 500 && x.Outcome != saga.OutcomeRejected && x.Outcome != saga.OutcomeSucceeded
+	return out
+}
+
+// recorded masks an exchange for storage. If the step has succeeded, it also renders the undo from
+// x.Response, which is still unmasked.
+func (h *HTTP) recorded(ctx context.Context, t target, x httpcall.Exchange) sagastore.AttemptResult {
+	return h.recordedBy(ctx, t, x, h.redactor(t.spec))
+}
+
+func (h *HTTP) recordedBy(ctx context.Context, t target, x httpcall.Exchange, redactor *httpcall.Redactor) sagastore.AttemptResult {
+	redactor.Learn(t.request)
+	out := sagastore.AttemptResult{SpecHash: t.spec.Hash, Result: x.Result, Released: missedDeadline(x), VendorID: t.vendorID(x)}
 	x.Header, x.Body = redactor.Response(x.Header, x.Body)
 	out.Exchange = exchange(x)
-	if done {
+	if x.Outcome == saga.OutcomeSucceeded && t.Dir == saga.Do {
 		var reason string
-		out.Result.UndoMode, out.Undo, reason = h.undo(ctx, s, c, request, x.Response, redactor)
+		out.Result.UndoMode, out.Undo, reason = h.undo(ctx, t.spec, t.Claimed, t.request, x.Response, redactor)
 		out.Exchange.Err = joinNotes(out.Exchange.Err, reason)
 	}
 	return out
@@ -350,7 +340,13 @@ func (h *HTTP) undo(
 ) (undo saga.UndoMode, content []byte, reason string) {
 	in := input(c)
 	in.Key = c.UndoKey
-	switch out := renderUndo(s, in, request, response); out.Outcome {
+	out := renderUndo(s, in, request, response)
+	if route := h.cfg.Live.SameRoute(s, request.Route); out.Outcome == saga.OutcomeParked && h.cfg.Live.Undo(route) != nil {
+		// A file that had no rule for the response is also likely to misread it in the undo.
+		scope := render.Scope{Destination: s.Name, Input: in, Request: request, Response: response, Undo: true}
+		out = scope.Render(h.cfg.Live, h.cfg.Live.Undo(route))
+	}
+	switch out.Outcome {
 	case saga.OutcomeSkipped:
 		return saga.UndoNone, nil, ""
 	case 0:

@@ -11,7 +11,7 @@
 //	                ├─ connect, or reuse an idle connection
 //	                ├─ check the deadline immediately before the first byte
 //	                ├─ write the request and read the entire response
-//	                └─ Classify: classify rules, then 2xx conditions, then the status
+//	                └─ classify the response; see Attempt.Classify
 //
 // # Invariants
 //

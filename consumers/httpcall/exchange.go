@@ -70,12 +70,12 @@ func (s *Sender) exchange(ctx context.Context, a Attempt, x *Exchange) *Error {
 		x.Sent = false
 		return toError(ctx, host, proxyStatusError(response.StatusCode))
 	}
-	if failure = s.receive(ctx, response, newScrubber(live.Secrets), a, x); failure != nil {
+	if failure = s.receive(ctx, response, newScrubber(live.Secrets), x); failure != nil {
 		failure.Host = host
 	}
 	// Drop the token on 403 too, because an existing token does not gain scopes that are granted
 	// later.
-	forbidden := x.Status == http.StatusForbidden && Classify(a, *x).Outcome == saga.OutcomeMisconfigured
+	forbidden := x.Status == http.StatusForbidden && resultOf(a, *x).Outcome == saga.OutcomeMisconfigured
 	if token != "" && (x.Status == http.StatusUnauthorized || forbidden) {
 		s.tokens.evict(token)
 	}
@@ -209,7 +209,7 @@ func cloneRequest(ctx context.Context, request *http.Request, body []byte) *http
 }
 
 // receive reads the entire response.
-func (s *Sender) receive(ctx context.Context, response *http.Response, clean scrubber, a Attempt, x *Exchange) *Error {
+func (s *Sender) receive(ctx context.Context, response *http.Response, clean scrubber, x *Exchange) *Error {
 	defer func() { _ = response.Body.Close() }()
 	x.Status = response.StatusCode
 	x.Header = Mask(response.Header)
@@ -233,10 +233,8 @@ func (s *Sender) receive(ctx context.Context, response *http.Response, clean scr
 		x.Body = x.Body[:min(len(x.Body), MaxBody)]
 	}
 	x.Complete, x.Response = true, render.NewResponse(x.Status, x.Header, x.Body)
-	if x.Status < 200 || x.Status > 299 || len(a.Classification.Classify) > 0 { // other responses cannot request a retry
-		hint := readRetryHint(response.Header, x.Response, s.cfg.RetryAfter, time.Now())
-		x.HasRetryAfter, x.RetryAfter = hint.present, hint.bounded(s.cfg.RetryAfter)
-	}
+	hint := readRetryHint(response.Header, x.Response, s.cfg.RetryAfter, time.Now())
+	x.HasRetryAfter, x.RetryAfter = hint.present, hint.bounded(s.cfg.RetryAfter)
 	if tooLarge {
 		return &Error{Kind: KindTooLarge}
 	}

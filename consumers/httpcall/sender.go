@@ -93,22 +93,14 @@ type Attempt struct {
 	Key string
 	// Traceparent is the step's W3C trace context, if any.
 	Traceparent string
-	Direction   saga.Direction
 	// Deadline is the time before which the first byte must be sent, or zero for no deadline. It
 	// must have a monotonic reading, so derive it from a time.Now taken before the claim. If the
 	// lease is the timeout plus a margin, a Deadline of the claim time plus that margin keeps the
 	// whole exchange within the lease.
 	Deadline time.Time
-	// InDoubt is true if an earlier attempt may have taken effect.
-	InDoubt bool
-	// LastAttempt is true if a 409 should no longer be attributed to an earlier attempt that is
-	// still in progress.
-	LastAttempt bool
-	// RetryNotFound is true for every attempt except the last. It makes a 404 retryable, because an
-	// API may read from a lagging replica, and a gateway may lack the route during a deployment.
-	RetryNotFound bool
-	// Classification configures how the response is classified.
-	Classification config.Classification
+	// Classify classifies a complete response, and may be called more than once. If nil, a 2xx
+	// succeeds and other statuses have their default meaning.
+	Classify func(Exchange) saga.Result
 }
 
 // Exchange is the record of an attempt. It contains no credentials.
@@ -145,10 +137,7 @@ func (s *Sender) Send(ctx context.Context, a Attempt) Exchange {
 		x.Err = failure
 	}
 	x.Ended = time.Now()
-	wait := x.RetryAfter
-	if x.Result = Classify(a, x); x.Outcome == saga.OutcomeRetry {
-		x.RetryAfter = wait
-	}
+	x.Result = resultOf(a, x)
 	if x.Status >= 500 || x.Status == http.StatusNotFound || x.Status == http.StatusGone || x.Outcome == saga.OutcomeMisconfigured {
 		s.mu.Lock()
 		s.suspect = true

@@ -147,23 +147,3 @@ func (r *renderer) request(file *config.Spec, call *config.Call, route int) Rend
 	}
 	return Rendered{Request: out}
 }
-
-// Lookup renders the call that checks whether sent took effect. undo indicates that sent is an
-// undo request.
-func Lookup(s *config.Spec, lookup *config.LookupCall, in Input, sent Request, undo bool) Rendered {
-	out := Scope{Destination: s.Name, Input: in, Request: sent, Undo: undo}.Render(s, &lookup.Call)
-	if out.Outcome != 0 {
-		out.Reason = "lookup." + out.Reason
-	}
-	return out
-}
-
-// LookupResponse reconstructs the forward call's response from a lookup response. On failure it
-// returns the reason.
-func LookupResponse(s *config.Spec, in Input, do Request, response Response) (body []byte, bad string) {
-	body, _, err := Scope{Destination: s.Name, Input: in, Request: do, Response: response}.renderer().body(&config.Call{Body: s.Lookup.Map})
-	if err != nil {
-		return nil, "lookup.map: " + err.Error()
-	}
-	return body, ""
-}

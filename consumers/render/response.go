@@ -3,10 +3,7 @@ package render
 import (
 	"bytes"
 	"net/http"
-	"slices"
-	"strings"
 	"sync"
-	"unicode"
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/expr"
@@ -51,6 +48,9 @@ func (r Response) parsed() Response {
 
 // Status returns the status code, or 0 if it is unknown.
 func (r Response) Status() int { return r.status }
+
+// Header returns the header, which may be nil.
+func (r Response) Header() http.Header { return r.header }
 
 // Body returns the raw body.
 func (r Response) Body() []byte { return r.body }
@@ -105,21 +105,6 @@ func (r Response) IsHTML() bool {
 		(bytes.Contains(start, []byte("<html")) || bytes.Contains(start, []byte("<!doctype html")))
 }
 
-// Matches reports whether a condition is nil or true for the response.
-func (r Response) Matches(c *expr.Expr) bool {
-	if c == nil {
-		return true
-	}
-	ok, _ := Scope{Response: r}.Test(c)
-	return ok
-}
-
-// CanEvaluate reports whether a condition evaluates without an error.
-func (r Response) CanEvaluate(c *expr.Expr) bool {
-	_, err := Scope{Response: r}.Test(c)
-	return err == nil
-}
-
 // Unreadable returns the name of the first value that cannot be read, or "" if there is none. A
 // field that is absent from a complete response is not unreadable.
 func (r Response) Unreadable(refs []*config.Ref) string {
@@ -130,102 +115,6 @@ func (r Response) Unreadable(refs []*config.Ref) string {
 		}
 	}
 	return ""
-}
-
-// Status values that indicate a failed or pending call, lowercased and reduced to letters.
-var (
-	failureStatuses = []string{
-		"error", "fail", "failed", "failure", "decline", "declined", "denied", "rejected",
-		"refused", "partial", "partiallycaptured", "partiallyrefunded",
-	}
-	pendingStatuses = []string{
-		"pending", "processing", "inprogress", "queued", "submitted", "accepted", "onhold", "authorized", "requiresaction", "requirescapture",
-	}
-)
-
-// FailureField returns the name of a field that indicates a full or partial failure, or "" if there
-// is none. Some APIs report failures with status 200. If the response is not JSON, it
-// returns the word that indicates the failure.
-func (r Response) FailureField() string {
-	if r.root() == nil {
-		return r.failureKeyword()
-	}
-	return r.field(func(name string, value *jsondoc.Node) bool {
-		switch name {
-		case "error", "errors", "errorcode", "errcode":
-			return !isEmpty(value)
-		case "success", "ok", "approved":
-			text := strings.ToLower(strings.Trim(string(value.Raw), `"`))
-			return text == "false" || text == "0"
-		}
-		return hasStatus(value, name, failureStatuses)
-	})
-}
-
-// PendingField returns the name of a field that indicates that the call is still pending, or ""
-// if there is none.
-func (r Response) PendingField() string {
-	return r.field(func(name string, value *jsondoc.Node) bool { return hasStatus(value, name, pendingStatuses) })
-}
-
-// field returns the first top-level field that matches. Names are lowercased and stripped of
-// underscores. An object whose only member is another object is treated as an envelope and
-// unwrapped.
-func (r Response) field(match func(name string, value *jsondoc.Node) bool) string {
-	for n := r.root(); n != nil; n = &n.Members[0].Value {
-		for i := range n.Members {
-			name := string(n.Members[i].Name)
-			if match(strings.ReplaceAll(strings.ToLower(name), "_", ""), &n.Members[i].Value) {
-				return name
-			}
-		}
-		if len(n.Members) != 1 {
-			break
-		}
-	}
-	return ""
-}
-
-// hasStatus reports whether name is a status field whose value is one of texts.
-func hasStatus(n *jsondoc.Node, name string, texts []string) bool {
-	switch name {
-	case "status", "state", "result", "resultcode", "outcome":
-		text := scalar(n)
-		return slices.Contains(texts, strings.Join(strings.FieldsFunc(strings.ToLower(text), isNonLetter), ""))
-	}
-	return false
-}
-
-func isNonLetter(c rune) bool { return !unicode.IsLetter(c) }
-
-func (r Response) failureKeyword() string {
-	for word := range strings.FieldsFuncSeq(strings.ToLower(string(r.body)), isNonLetter) {
-		if word != "error" && slices.Contains(failureStatuses, word) || word == "fault" { // an empty <error/> is not a failure
-			return word
-		}
-	}
-	return ""
-}
-
-// IsBlank reports whether the response is empty or has only empty values, like a search
-// with no results.
-func (r Response) IsBlank() bool {
-	root := r.root()
-	return isEmpty(root) || !slices.ContainsFunc(root.Members, func(m jsondoc.Member) bool { return !isEmpty(&m.Value) }) && len(root.Items) == 0
-}
-
-// isEmpty reports whether a value is null, false, zero, a blank or all-zero string, or an
-// empty object or array.
-func isEmpty(n *jsondoc.Node) bool {
-	if n == nil {
-		return true
-	}
-	switch string(n.Raw) {
-	case "null", "false", "0":
-		return true
-	}
-	text, isText := scalar(n), n.Kind == jsondoc.String
-	return isText && strings.Trim(text, " \t\r\n0") == "" || (n.Kind == jsondoc.Object || n.Kind == jsondoc.Array) && len(n.Members)+len(n.Items) == 0
 }
 
 // Value returns the string or number that ref selects, or "" if there is none.

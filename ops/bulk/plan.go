@@ -31,7 +31,7 @@ const (
 	UndoAndDo   Effect = "undo, then call"
 	Repeat      Effect = "call, without undo" // the earlier call stays in effect
 	InDoubt     Effect = "in doubt"           // looked up, or resent under the same key
-	Reclassify Effect = "reclassify" // the latest rules apply to the stored response
+	Reclassify  Effect = "reclassify"         // the latest rules apply to the stored response
 	Manual      Effect = "manual"             // the order is affected, but this part is not undone automatically
 	Skip        Effect = "skip"
 )

@@ -24,8 +24,11 @@ func transitions(store *sagastore.Store) map[Action]transition {
 }
 
 func reclassifiedReason(outcome saga.Outcome) string {
-	if outcome == saga.OutcomeRejected {
+	switch outcome {
+	case saga.OutcomeRejected:
 		return "the stored response is a rejection, which can start compensation"
+	case saga.OutcomeUnmatched:
+		return "the stored response lacks masked or truncated data, so the step is looked up or stays parked"
 	}
 	return "the stored response is classified as " + outcome.String()
 }
@@ -106,7 +109,8 @@ WHERE operation = $1 AND state = 'PENDING' ORDER BY number LIMIT $2`, o.id, chun
 				continue
 			}
 			states[i] = "RELEASED"
-			if result.Reclassified != 0 { // no call follows that the operation could wait for
+			switch result.Reclassified {
+			case saga.OutcomeSucceeded, saga.OutcomeRejected, saga.OutcomePending: // no response follows
 				states[i], reasons[i] = "SUCCEEDED", reclassifiedReason(result.Reclassified)
 			}
 			released++

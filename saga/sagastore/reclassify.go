@@ -1,11 +1,13 @@
 package sagastore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/ebbline/ebb/saga"
 )
@@ -28,7 +30,8 @@ ORDER BY recorded_at DESC LIMIT 1`, [16]byte(c.Saga), c.Dest, c.Dir.String(), c.
 }
 
 // Reclassifier classifies a parked step's stored response with the latest rules. It returns nil if
-// they do not resolve it.
+// none matches, and OutcomeUnmatched if the data that would tell was masked or truncated. The step is
+// then looked up, or stays parked.
 type Reclassifier func(ctx context.Context, step OpenStep, response Exchange) (*AttemptResult, error)
 
 // ReclassifyAll is like RetryAll, except that a step whose stored response reclassify resolves takes
@@ -42,25 +45,39 @@ func (s *Store) ReclassifyAll(
 	}
 	annotate := func(ctx context.Context, tx pgx.Tx, released []Released) error {
 		for i, r := range released {
-			if m := results[r.SelectedStep]; m != nil && r.Err == nil {
+			if m := results[r.SelectedStep].result; m != nil && r.Err == nil {
 				released[i].Reclassified = m.Result.Outcome
 			}
 		}
 		return beforeCommit(ctx, tx, released)
 	}
 	return s.releaseAll(ctx, "retry", steps, limit, by, annotate, func(u *unitOfWork, a *saga.Aggregate, p SelectedStep) error {
-		if m := results[p]; m != nil {
-			return u.reclassify(a, m, by)
+		r, tried := results[p]
+		switch {
+		case r.err != nil:
+			return r.err
+		case r.result != nil:
+			return u.reclassify(a, r.result, by)
 		}
 		if t := step(a, p.Saga, p.Dest, p.Dir); t != nil && t.State == saga.Parked {
 			u.pin(a, a.Find(p.Saga), t) // the old version may be why it was parked
 		}
-		return a.RetryAndPark(u.env, p.Saga, p.Dest, p.Dir)
+		err := a.RetryAndPark(u.env, p.Saga, p.Dest, p.Dir)
+		if tried && errors.Is(err, saga.ErrUnresolved) {
+			return fmt.Errorf("no result rule matches the stored response, and the %w", err)
+		}
+		return err
 	})
 }
 
-// reclassified returns the new results of those steps whose stored response reclassify resolves.
-func (s *Store) reclassified(ctx context.Context, steps []SelectedStep, reclassify Reclassifier) (map[SelectedStep]*AttemptResult, error) {
+// reclassification is what a Reclassifier returned for a step.
+type reclassification struct {
+	result *AttemptResult
+	err    error
+}
+
+// reclassified calls reclassify for the steps that have a stored response.
+func (s *Store) reclassified(ctx context.Context, steps []SelectedStep, reclassify Reclassifier) (map[SelectedStep]reclassification, error) {
 	if reclassify == nil {
 		return nil, nil
 	}
@@ -72,17 +89,24 @@ func (s *Store) reclassified(ctx context.Context, steps []SelectedStep, reclassi
 	if err != nil {
 		return nil, err
 	}
-	results := map[SelectedStep]*AttemptResult{}
+	results := map[SelectedStep]reclassification{}
 	for _, p := range steps {
 		l := u.aggs[owners[p.Saga]]
 		if l == nil || l.err != nil {
 			continue
 		}
-		if t := step(l.agg, p.Saga, p.Dest, p.Dir); t == nil || !t.Reclassifiable() {
+		t := step(l.agg, p.Saga, p.Dest, p.Dir)
+		if t == nil || !t.Reclassifiable() {
 			continue
 		}
-		if results[p], err = s.reclassifyOne(ctx, p, reclassify); err != nil {
-			return nil, err
+		m, err := s.reclassifyOne(ctx, p, reclassify)
+		switch {
+		case IsTransient(err), ctx.Err() != nil:
+			return nil, cmp.Or(ctx.Err(), err)
+		case err == nil:
+			results[p] = reclassification{result: m}
+		case t.Code == saga.ReasonUnmatched: // a step parked for another reason can simply be retried
+			results[p] = reclassification{err: fmt.Errorf("reclassify: %w", err)}
 		}
 	}
 	return results, nil
@@ -114,6 +138,20 @@ func (u *unitOfWork) reclassify(a *saga.Aggregate, m *AttemptResult, by Action) 
 	}
 	recorded := *m
 	recorded.Epoch, recorded.Worker = m.Stored.Epoch, "operator "+by.Who
-	u.saveResult(&recorded, step(a, m.Saga, m.Dest, m.Dir), saga.Parked, false)
+	t := step(a, m.Saga, m.Dest, m.Dir)
+	u.saveResult(&recorded, t, saga.Parked, false)
+	if m.Result.Outcome == saga.OutcomeUnmatched && t.State == saga.Parked && t.Rules.HasLookup(t.Dir) {
+		return a.Retry(u.env, m.Saga, m.Dest, m.Dir)
+	}
 	return nil
+}
+
+// Responses returns the responses that finished a saga's do steps, by destination.
+func (s *Store) Responses(ctx context.Context, id saga.ID) (map[string]Response, error) {
+	b, in := &pgx.Batch{}, &requestInput{responses: map[string]Response{}}
+	queueResponses(b, []pgtype.UUID{{Bytes: id, Valid: true}}, map[saga.ID]*requestInput{id: in})
+	if err := s.pool.SendBatch(ctx, b).Close(); err != nil {
+		return nil, fmt.Errorf("load responses: %w", err)
+	}
+	return in.responses, nil
 }

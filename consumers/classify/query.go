@@ -1,0 +1,95 @@
+package classify
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/expr"
+	"github.com/ebbline/ebb/consumers/render"
+	"github.com/ebbline/ebb/saga"
+)
+
+// Poll classifies scope.Response, the complete response to a poll. The outcome is OutcomeSucceeded,
+// OutcomeRejected, OutcomePending, or OutcomeUnknown if the poll tells nothing. Its status never
+// decides.
+func Poll(poll *config.Query, scope render.Scope) Verdict {
+	v := Verdict{Result: unknown(""), Record: scope.Response}
+	if scope.Response.Status()/100 == 2 {
+		v = byRecord(poll.Record, poll.Result, scope)
+	}
+	if v.Outcome == saga.OutcomeNotFound {
+		v.Outcome = saga.OutcomeUnknown
+	}
+	return v.from("poll", scope)
+}
+
+// Lookup classifies scope.Response, the complete response to a lookup. The outcomes are those of
+// Poll, and OutcomeNotFound, which the caller must confirm.
+func Lookup(lookup *config.Query, scope render.Scope) Verdict {
+	r := scope.Response
+	v := Verdict{Result: unknown(""), Record: r}
+	switch {
+	case r.Status()/100 == 2:
+		v = byRecord(lookup.Record, lookup.Result, scope)
+	case r.IsHTML():
+		v.Reason = reasonHTMLPage
+	case r.Status()/100 != 4:
+	case lookup.Result.Declares(saga.OutcomeNotFound):
+		notFound := slices.DeleteFunc(slices.Clone(lookup.Result), func(r config.Rule) bool { return r.As != saga.OutcomeNotFound })
+		v = byRecord(nil, notFound, scope)
+	case isGone(r.Status()):
+		v.Result = saga.Result{Outcome: saga.OutcomeNotFound}
+	}
+	if v.Outcome == saga.OutcomeNotFound && strings.Trim(r.Header().Get("Age"), "0") != "" {
+		v.Result = unknown("not found, but the response is from a cache")
+	}
+	return v.from("lookup", scope)
+}
+
+// Callback classifies scope.Response, a delivered payload with status 200. The outcome is
+// OutcomeSucceeded, OutcomeRejected, OutcomePending or OutcomeUnmatched.
+func Callback(callback *config.Callback, scope render.Scope) Verdict {
+	v := byRecord(callback.Record, callback.Result, scope)
+	if v.Rule == nil {
+		v.Outcome = saga.OutcomeUnmatched
+	}
+	return v
+}
+
+// byRecord selects the record from a response and applies the rules to it.
+func byRecord(record *expr.Expr, rules config.Rules, scope render.Scope) Verdict {
+	v := Verdict{Record: scope.Response}
+	if record != nil {
+		body, found, err := scope.JSON(record)
+		switch {
+		case err != nil:
+			v.Result = unknown("record failed: " + err.Error())
+			return v
+		case !found:
+			v.Result = saga.Result{Outcome: saga.OutcomeNotFound, Reason: "the response has no record"}
+			return v
+		}
+		v.Record = render.NewResponse(scope.Response.Status(), scope.Response.Header(), body)
+		scope.Response = v.Record
+	}
+	switch v.Rule, v.Err = match(rules, scope); {
+	case v.Rule == nil && v.Record.IsHTML():
+		v.Result = unknown(reasonHTMLPage)
+	case v.Rule == nil:
+		v.Result = unknown(noMatch(v.Err))
+	case v.Rule.As == saga.OutcomeUnknown, v.Rule.As == saga.OutcomeRetry, v.Rule.As == saga.OutcomeMisconfigured:
+		v.Result = unknown(resultOf(v.Rule).Reason)
+	default:
+		v.Result = resultOf(v.Rule)
+	}
+	return v
+}
+
+// from prefixes the reason with the kind of query and its status.
+func (v Verdict) from(query string, scope render.Scope) Verdict {
+	if v.Result = withStatus(v.Result, scope.Response.Status()); v.Reason != "" {
+		v.Reason = query + ": " + v.Reason
+	}
+	return v
+}

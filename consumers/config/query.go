@@ -1,0 +1,119 @@
+package config
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ebbline/ebb/consumers/expr"
+	"github.com/ebbline/ebb/saga"
+)
+
+// Query is a read-only call for the result of another call: a poll of a pending request, or a
+// lookup of one whose response was lost.
+type Query struct {
+	// Name is the key path, such as "undo.poll".
+	Name string
+	Call Call
+	// Record selects or builds the record from the response. If nil, the response is the record.
+	Record *expr.Expr
+	// Result classifies the record. It is the query's own list, or inherited from the call.
+	Result Rules
+	// ConsistencyDelay is how long a request may still take effect after its attempt's lease ends.
+	// Until then, "not found" is inconclusive. It applies only to lookups.
+	ConsistencyDelay time.Duration
+
+	pos Pos
+}
+
+// ReadsFrom reports whether the request reads the responses of upstream destinations.
+func (q *Query) ReadsFrom() bool {
+	return slices.ContainsFunc(q.Call.expressions(), func(e *expr.Expr) bool { return e.Reads(expr.From) })
+}
+
+// Callback describes the results that the user's webhook handler delivers.
+type Callback struct {
+	// ID reads the vendor's ID from the call's response. If nil, results must name the idempotency key.
+	ID *expr.Expr
+	// Record selects or builds the record from the payload. If nil, the payload is the record.
+	Record *expr.Expr
+	Result Rules
+}
+
+// A poll's status says nothing about the pending work, and a callback has none.
+var (
+	callbackVariables = slices.Concat(requestVariables, []string{expr.Response, expr.Accepted})
+	pollVariables     = slices.Concat(callbackVariables, []string{expr.Header, expr.Body})
+)
+
+var queryKeys = slices.Concat(callKeys, []string{"read_only", "record", "result"})
+
+func (p *fileParser) poll(n *node, keyPath string, common []Header) *Query {
+	m := p.fields(n, keyPath, queryKeys...)
+	q := p.queryCall(n, m, common, scope{keyPath, responseVariables})
+	q.Record = p.expression(m.get("record"), scope{keyPath + ".record", pollVariables})
+	q.Result = p.resultRules(m.get("result"), asyncResults, scope{keyPath + ".result", pollVariables})
+	return q
+}
+
+// lookup parses a call's lookup. It returns nil if n is nil.
+func (p *fileParser) lookup(n *node, keyPath string, common []Header) *Query {
+	if n == nil {
+		return nil
+	}
+	m := p.fields(n, keyPath, append(slices.Clip(queryKeys), "consistency_delay")...)
+	variables := requestVariables
+	if keyPath == "lookup" {
+		variables = append(slices.Clip(variables), expr.From)
+	}
+	q := p.queryCall(n, m, common, scope{keyPath, variables})
+	q.Record = p.expression(m.get("record"), scope{keyPath + ".record", responseVariables})
+	q.Result = p.resultRules(m.get("result"), lookupResults, scope{keyPath + ".result", responseVariables})
+	q.ConsistencyDelay = p.duration(m.get("consistency_delay"), keyPath+".consistency_delay", 30*time.Second, 0, 24*time.Hour)
+	if q.ConsistencyDelay < time.Second {
+		p.warn(keyPos(m, "consistency_delay"), fmt.Sprintf("%s.consistency_delay is %s: an in-flight request could be mistaken for a lost one",
+			keyPath, q.ConsistencyDelay), "set it to at least the destination's maximum processing time")
+	}
+	return q
+}
+
+// queryCall parses the request of a poll or lookup. m holds the fields of n.
+func (p *fileParser) queryCall(n, m *node, common []Header, in scope) *Query {
+	if n.kind == kindMap {
+		p.requireKeys(m, n.pos, in.keyPath, "url")
+	}
+	q := &Query{Name: in.keyPath, Call: p.call(m, nil, "GET", common, in), pos: n.pos}
+	switch method, readOnly := q.Call.Method, p.boolean(m.get("read_only"), in.keyPath+".read_only"); {
+	case method != "GET" && method != "POST":
+		p.add(keyPos(m, "method"), fmt.Sprintf("%s.method cannot be %s: it must only read", in.keyPath, method), "use GET or POST")
+	case method == "POST" && !readOnly:
+		p.add(keyPos(m, "method"), in.keyPath+" uses POST, and is sent any number of times", "add read_only: true if it changes nothing")
+	}
+	return q
+}
+
+func (p *fileParser) callback(n *node, keyPath string) *Callback {
+	m := p.fields(n, keyPath, "id", "record", "result")
+	if n.kind == kindMap {
+		p.requireKeys(m, n.pos, keyPath, "result")
+	}
+	return &Callback{
+		ID:     p.expression(m.get("id"), scope{keyPath + ".id", responseVariables}),
+		Record: p.expression(m.get("record"), scope{keyPath + ".record", callbackVariables}),
+		Result: p.resultRules(m.get("result"), asyncResults, scope{keyPath + ".result", callbackVariables}),
+	}
+}
+
+// inherit returns q with the call's rules that do not read status, unless it is nil or has its own.
+// The remaining rules must still tell finished work from pending work.
+func (p *fileParser) inherit(q *Query, rules Rules) *Query {
+	if q == nil || q.Result != nil {
+		return q
+	}
+	out := *q
+	out.Result = slices.DeleteFunc(slices.Clone(rules), func(r Rule) bool { return r.When.Reads(expr.Status) })
+	if !out.Result.Declares(saga.OutcomeSucceeded) || rules.Declares(saga.OutcomePending) && !out.Result.Declares(saga.OutcomePending) {
+		p.addOnce(q.pos, q.Name+".result is required: the call's succeeded or pending rules read status, which differs here", resultExample)
+	}
+	return &out
+}

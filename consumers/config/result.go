@@ -1,0 +1,159 @@
+package config
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ebbline/ebb/consumers/expr"
+	"github.com/ebbline/ebb/saga"
+)
+
+// Rule assigns an outcome to the responses for which When is true.
+type Rule struct {
+	As   saga.Outcome
+	When *expr.Expr
+	// Name identifies the rule in messages, such as "undo.result[1]".
+	Name string
+	Pos  Pos
+}
+
+// String returns the rule as it is written.
+func (r Rule) String() string {
+	i := slices.IndexFunc(lookupResults, func(name string) bool { return outcomesByName[name] == r.As })
+	return lookupResults[i] + ": " + r.When.String()
+}
+
+// Rules is an ordered result list. The first match wins.
+type Rules []Rule
+
+// Declares reports whether a rule has the outcome.
+func (r Rules) Declares(outcome saga.Outcome) bool {
+	return slices.ContainsFunc(r, func(rule Rule) bool { return rule.As == outcome })
+}
+
+var outcomesByName = map[string]saga.Outcome{
+	"succeeded":     saga.OutcomeSucceeded,
+	"rejected":      saga.OutcomeRejected,
+	"pending":       saga.OutcomePending,
+	"unknown":       saga.OutcomeUnknown,
+	"retry":         saga.OutcomeRetry,
+	"misconfigured": saga.OutcomeMisconfigured,
+	"not_found":     saga.OutcomeNotFound,
+}
+
+// The outcomes that each kind of result list may declare.
+var (
+	asyncResults  = []string{"succeeded", "rejected", "pending"}
+	callResults   = slices.Concat(asyncResults, []string{"unknown", "retry", "misconfigured"})
+	lookupResults = slices.Concat(callResults, []string{"not_found"})
+)
+
+// resultKeys are the keys that define how a call's result is determined.
+var resultKeys = []string{"result", "poll", "callback"}
+
+const resultExample = `example: result: [ { succeeded: 'response.status == "paid"' } ]`
+
+// resultRules parses a result list. It returns nil if n is nil, and a non-nil list otherwise.
+func (p *fileParser) resultRules(n *node, outcomes []string, in scope) Rules {
+	if n == nil {
+		return nil
+	}
+	if n.kind != kindList || len(n.items) == 0 {
+		p.add(n.pos, in.keyPath+" must be a list of rules", resultExample)
+		return Rules{}
+	}
+	before, rules := len(p.problems), Rules{}
+	for i, item := range n.items {
+		if rule := p.rule(item, fmt.Sprintf("%s[%d]", in.keyPath, i), outcomes, in.variables); rule.When != nil {
+			p.checkReachable(rules, rule)
+			rules = append(rules, rule)
+		}
+	}
+	if len(p.problems) == before && !rules.Declares(saga.OutcomeSucceeded) {
+		p.add(n.pos, in.keyPath+" has no succeeded rule", "add one, such as - succeeded: status == 201")
+	}
+	return rules
+}
+
+func (p *fileParser) rule(n *node, name string, outcomes, variables []string) Rule {
+	m := p.fields(n, name, outcomes...)
+	if n.kind != kindMap {
+		return Rule{}
+	}
+	if len(m.pairs) != 1 {
+		p.add(n.pos, name+" must have exactly one key", `write one rule per item, each starting with "- "`)
+		return Rule{}
+	}
+	entry := m.pairs[0]
+	if !slices.Contains(outcomes, entry.key) {
+		return Rule{}
+	}
+	return Rule{As: outcomesByName[entry.key], When: p.condition(entry.val, scope{name + "." + entry.key, variables}), Name: name, Pos: n.pos}
+}
+
+func (p *fileParser) checkReachable(earlier Rules, rule Rule) {
+	for _, e := range earlier {
+		if covers(e.When, rule.When) {
+			p.add(rule.Pos, fmt.Sprintf("%s is never reached: %s at line %d has the same condition", rule.Name, e.Name, e.Pos.Line), "remove one")
+			return
+		}
+	}
+}
+
+func (c *Call) inheritResults(from Call) {
+	c.Result, c.Poll, c.Lookup, c.Callback = from.Result, from.Poll, from.Lookup, from.Callback
+}
+
+// pendingTimeout parses the deadline of pending steps. It must run after the routes are parsed.
+func (p *fileParser) pendingTimeout(root *node) {
+	const key = "pending_timeout"
+	p.spec.Rules.PendingTimeout = p.duration(root.get(key), key, 0, time.Second, 90*24*time.Hour)
+	mayBePending := func(c *Call) bool {
+		return c != nil && (c.Result.Declares(saga.OutcomePending) || c.Lookup != nil && c.Lookup.Result.Declares(saga.OutcomePending))
+	}
+	if len(p.problems) == 0 && !slices.ContainsFunc(p.spec.Routes, func(r Route) bool { return mayBePending(&r.Call) || mayBePending(r.Undo) }) {
+		p.forbid(root, "has no effect without a pending rule", key)
+	}
+}
+
+// results parses the resultKeys of m, whose key path is prefix, into c. Missing keys keep their
+// values, so that a route inherits those of the file.
+func (p *fileParser) results(c *Call, m *node, prefix string, common []Header) {
+	if n := m.get("result"); n != nil {
+		c.Result = p.resultRules(n, callResults, scope{prefix + "result", responseVariables})
+	}
+	if n := m.get("poll"); n != nil {
+		c.Poll = p.poll(n, prefix+"poll", common)
+	}
+	if n := m.get("callback"); n != nil {
+		c.Callback = p.callback(n, prefix+"callback")
+	}
+}
+
+// checkResults checks that the result of c can be determined, and lets its queries inherit its
+// rules. pos and prefix locate the mapping that should hold the rules.
+func (p *fileParser) checkResults(c *Call, pos Pos, prefix string) {
+	if c.Result == nil {
+		p.add(pos, prefix+"result is required: Ebb does not guess what a response means", resultExample)
+	}
+	if !c.Result.Declares(saga.OutcomeSucceeded) {
+		return // already reported
+	}
+	c.Poll, c.Lookup = p.inherit(c.Poll, c.Result), p.inherit(c.Lookup, c.Result)
+	pending := slices.IndexFunc(c.Result, func(r Rule) bool { return r.As == saga.OutcomePending })
+	switch {
+	case pending >= 0 && c.Poll == nil && c.Lookup == nil && c.Callback == nil:
+		p.addOnce(c.Result[pending].Pos, c.Result[pending].Name+" is pending, but nothing reports the result later",
+			"add "+prefix+"poll, or "+prefix+"callback if the API reports it by webhook")
+	case c.Poll != nil && pending < 0 && (c.Lookup == nil || !c.Lookup.Result.Declares(saga.OutcomePending)):
+		p.addOnce(c.Poll.pos, c.Poll.Name+" is never used: no rule is pending", "add a pending rule to "+prefix+"result")
+	}
+}
+
+// addOnce reports a problem in a section that several routes may share.
+func (p *fileParser) addOnce(pos Pos, message, suggestion string) {
+	if !slices.ContainsFunc(p.problems, func(other Problem) bool { return other.Message == message }) {
+		p.add(pos, message, suggestion)
+	}
+}

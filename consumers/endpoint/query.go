@@ -1,0 +1,204 @@
+package endpoint
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/ebbline/ebb/consumers/classify"
+	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/httpcall"
+	"github.com/ebbline/ebb/consumers/render"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// answer is the outcome of a poll or lookup.
+type answer struct {
+	// Exchange is classified by the query's rules.
+	httpcall.Exchange
+	record render.Response
+	// unusable is true if the API itself gave no readable response.
+	unusable bool
+	fault    bool
+}
+
+// poll queries the result of a pending request. Without a usable poll, it looks the request up.
+func (h *HTTP) poll(ctx context.Context, t target) sagastore.AttemptResult {
+	accepted, err := h.accepted(ctx, t)
+	if err != nil {
+		return sagastore.AttemptResult{Released: true}
+	}
+	a := unsent("the destination file has no poll")
+	if q := t.poll(); q != nil {
+		scope := t.scope(accepted)
+		scope.Accepted = accepted
+		a = h.query(ctx, t, q, scope, classify.Poll)
+	}
+	if a.Outcome == saga.OutcomeParked && t.lookup() != nil {
+		return h.lookup(ctx, t)
+	}
+	return h.answered(ctx, t, a)
+}
+
+// lookup queries the result of an in-doubt request.
+func (h *HTTP) lookup(ctx context.Context, t target) sagastore.AttemptResult {
+	a := h.sendLookup(ctx, t, t)
+	early := t.SinceSent < t.spec.Rules.ConsistencyDelayFor(t.Dir) // the response may be stale when it arrives
+	switch {
+	case a.Outcome != saga.OutcomeNotFound || t.Polling():
+	case early || !h.trustsNotFound(ctx, t):
+		a.InDoubt = true
+		a.Reason += "; inconclusive until the consistency delay has passed and the lookup finds a known successful call"
+	default:
+		a = h.sendLookup(ctx, t, t) // the index may have caught up since the first query
+	}
+	switch a.Outcome {
+	case saga.OutcomeSucceeded, saga.OutcomeRejected, saga.OutcomePending:
+		a.InDoubt = a.Outcome == saga.OutcomeRejected && early && !t.Polling()
+		if reason := h.verifyRecord(ctx, t, a); reason != "" {
+			a.Result = saga.Result{Outcome: saga.OutcomeUnknown, InDoubt: true, Reason: "lookup: " + reason}
+		}
+	}
+	return h.answered(ctx, t, a)
+}
+
+func unsent(reason string) answer {
+	return answer{Exchange: httpcall.Exchange{Result: saga.Result{Outcome: saga.OutcomeParked, Reason: reason}}}
+}
+
+// query sends a poll or lookup within the deadline and trace of t. The outcome is OutcomeParked if it
+// cannot be rendered.
+func (h *HTTP) query(
+	ctx context.Context, t target, q *config.Query, scope render.Scope, verdict func(*config.Query, render.Scope) classify.Verdict,
+) answer {
+	out := scope.Render(h.cfg.Live, &q.Call)
+	if out.Outcome != 0 {
+		return unsent(q.Name + "." + out.Reason)
+	}
+	out.Request.Header = append(out.Request.Header, render.Header{Name: "Cache-Control", Value: "no-cache"})
+	// A repeated key would make some APIs replay the response to an earlier query.
+	x := h.sender.Send(ctx, httpcall.Attempt{Request: out.Request, Key: uuid.NewString(), Traceparent: h.traceparent(t.Claimed), Deadline: t.Deadline})
+	gone := x.Status == http.StatusNotFound || x.Status == http.StatusGone
+	a := answer{Exchange: x, fault: x.Outcome == saga.OutcomeNotSent || x.Outcome == saga.OutcomeMisconfigured && !gone || x.Status >= 500}
+	a.unusable = x.Err != nil || x.Response.IsHTML() || x.Status/100 != 2 && !gone
+	if x.Err != nil {
+		a.Result = saga.Result{Outcome: saga.OutcomeUnknown, Reason: q.Name + ": " + x.Reason, Code: x.Code, CodeArg: x.CodeArg}
+		return a
+	}
+	scope.Response = x.Response
+	v := verdict(q, scope)
+	a.Result, a.record, a.RetryAfter = v.Result, v.Record, x.RetryAfter
+	a.unusable = a.unusable || v.Outcome == saga.OutcomeUnknown && !x.Response.IsComplete()
+	return a
+}
+
+// sendLookup looks up the request of step during the attempt t.
+func (h *HTTP) sendLookup(ctx context.Context, t, step target) answer {
+	q := step.lookup()
+	if q == nil {
+		return unsent("the destination file has no lookup")
+	}
+	scope := step.scope(render.Response{})
+	if q.ReadsFrom() {
+		responses, err := h.cfg.Store.Responses(ctx, step.Saga)
+		if err != nil {
+			a := unsent("lookup: " + err.Error())
+			a.Outcome, a.unusable = saga.OutcomeUnknown, true
+			return a
+		}
+		scope.Input = inputWith(step.Claimed, responses)
+	}
+	return h.query(ctx, t, q, scope, classify.Lookup)
+}
+
+// answered converts an answer into the result to store.
+func (h *HTTP) answered(ctx context.Context, t target, a answer) sagastore.AttemptResult {
+	out := h.recordedWith(ctx, t, a.Exchange, a.record)
+	out.Fault = a.fault
+	return out
+}
+
+// recordedWith is like recorded, but stores the record of a final or pending result instead of the
+// whole response, because the undo, polls and later steps read it.
+func (h *HTTP) recordedWith(ctx context.Context, t target, x httpcall.Exchange, record render.Response) sagastore.AttemptResult {
+	// A redacted path may describe either the response or the record, so learn the values of both.
+	redactor := h.redactor(t.spec)
+	redactor.Response(nil, x.Body)
+	redactor.Response(nil, record.Body())
+	if x.Outcome == saga.OutcomeSucceeded || x.Outcome == saga.OutcomePending {
+		x.Response, x.Body = record, record.Body()
+	}
+	return h.recordedBy(ctx, t, x, redactor)
+}
+
+// unprovenFactor is the multiple of the consistency delay that must elapse if no later call proves
+// that the destination's index has caught up.
+const unprovenFactor = 10
+
+// trustsNotFound reports whether "not found" can be trusted. The lookup must find a call that is
+// known to have succeeded, which rules out a wrong URL or a missing gateway route. If that call was
+// made after t, it also rules out a lagging index.
+func (h *HTTP) trustsNotFound(ctx context.Context, t target) bool {
+	known, later, err := h.cfg.Store.FindSucceededCall(ctx, t.Dest, t.Dir, t.SinceSent)
+	if err != nil || !later && t.SinceSent < unprovenFactor*t.spec.Rules.ConsistencyDelayFor(t.Dir) {
+		return false
+	}
+	return h.findKnown(ctx, t, known).Outcome == saga.OutcomeSucceeded
+}
+
+// findKnown looks up a call that is known to have succeeded, with the lookup of t and within its
+// deadline.
+func (h *HTTP) findKnown(ctx context.Context, t target, known sagastore.OpenStep) answer {
+	request, err := h.decodeRequest(known.Claimed)
+	if err != nil {
+		return unsent(err.Error())
+	}
+	step := t
+	step.Claimed, step.request = known.Claimed, request
+	if other, err := h.openTarget(ctx, known); err == nil && other.Route != t.Route && other.pinned != nil && other.lookup() != nil {
+		step = other // another route's record needs that route's rules
+	}
+	return h.sendLookup(ctx, t, step)
+}
+
+// verifyRecord returns a reason to suspect that the lookup found the wrong record, or "". Some APIs
+// respond to an unrecognized query with their latest record. Looking up a known success must
+// therefore not yield another result, nor an ID other than its own.
+func (h *HTTP) verifyRecord(ctx context.Context, t target, found answer) string {
+	var id *config.Ref
+	if undo := t.spec.Undo(t.Route); t.Dir == saga.Do && undo != nil && len(undo.ReadsResponse) > 0 {
+		id = undo.ReadsResponse[0]
+	}
+	if id == nil && found.Outcome == saga.OutcomeSucceeded {
+		return ""
+	}
+	known, _, err := h.cfg.Store.FindSucceededCall(ctx, t.Dest, t.Dir, t.SinceSent)
+	switch {
+	case errors.Is(err, saga.ErrNoStep):
+		return ""
+	case err != nil:
+		return "failed to verify the result: " + err.Error()
+	}
+	want := ""
+	if id != nil {
+		want = render.NewResponse(0, nil, known.Response).Value(id)
+	}
+	hasID := want != "" && want != render.Mask
+	if !hasID && found.Outcome == saga.OutcomeSucceeded {
+		return ""
+	}
+	t.Deadline = time.Time{} // may have passed; this lookup is safe after the lease
+	control := h.findKnown(ctx, t, known)
+	wrongID := hasID && control.Outcome == saga.OutcomeSucceeded && (control.record.Value(id) != want || found.record.Value(id) == want)
+	switch {
+	case control.unusable:
+		return "failed to verify the result against a known call: " + control.Reason
+	case wrongID, control.Outcome == saga.OutcomeRejected, control.Outcome == saga.OutcomePending:
+		return "returned the wrong record for a known call; check its url and query"
+	}
+	return ""
+}

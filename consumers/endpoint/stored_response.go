@@ -1,0 +1,159 @@
+package endpoint
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/ebbline/ebb/consumers/classify"
+	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/expr"
+	"github.com/ebbline/ebb/consumers/httpcall"
+	"github.com/ebbline/ebb/consumers/render"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// storedExchange rebuilds an exchange from storage.
+func storedExchange(stored sagastore.Exchange) httpcall.Exchange {
+	x := httpcall.Exchange{Status: stored.Status, Header: http.Header{}, Body: stored.Body, Complete: true}
+	_ = json.Unmarshal(stored.Header, &x.Header) // empty if the response had none
+	x.Response = render.StoredResponse(x.Status, x.Header, x.Body, stored.Err != "")
+	return x
+}
+
+// isLossy reports whether storage has masked or truncated a part of the response.
+func isLossy(stored sagastore.Exchange) bool {
+	return stored.Err != "" || bytes.Contains(stored.Body, []byte(render.Mask)) || bytes.Contains(stored.Header, []byte(render.Mask))
+}
+
+// latestEndpoint returns an endpoint for the latest file of a destination, for use without calling it.
+func latestEndpoint(ctx context.Context, store Store, dest string) (*HTTP, error) {
+	versions, err := store.Versions(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, v := range slices.Backward(versions) {
+		if v.Name != dest || v.Removed {
+			continue
+		}
+		file, err := config.Parse(fmt.Sprintf("%s version %d", v.Name, v.Version), v.Source)
+		if err != nil {
+			return nil, err
+		}
+		return New(Config{Live: file, Store: store})
+	}
+	return nil, fmt.Errorf("%w: %s", sagastore.ErrUnknownVersion, dest)
+}
+
+// openTarget returns the target of a step that was loaded outside an attempt.
+func (h *HTTP) openTarget(ctx context.Context, step sagastore.OpenStep) (target, error) {
+	s, err := h.version(ctx, step.SpecVersion)
+	if err != nil {
+		return target{}, err
+	}
+	var request render.Request
+	if step.Sent {
+		if request, err = h.decodeRequest(step.Claimed); err != nil {
+			return target{}, err
+		}
+	}
+	return h.target(s, step.Claimed, request), nil
+}
+
+// Reclassifier returns a function that applies the latest result rules to stored responses. It reads
+// each destination's latest version once, and is not safe for concurrent use.
+func Reclassifier(store Store) sagastore.Reclassifier {
+	endpoints := map[string]*HTTP{}
+	return func(ctx context.Context, step sagastore.OpenStep, response sagastore.Exchange) (*sagastore.AttemptResult, error) {
+		if endpoints[step.Dest] == nil {
+			h, err := latestEndpoint(ctx, store, step.Dest)
+			if err != nil {
+				return nil, err
+			}
+			endpoints[step.Dest] = h
+		}
+		return endpoints[step.Dest].reclassify(ctx, step, response)
+	}
+}
+
+func (h *HTTP) reclassify(ctx context.Context, step sagastore.OpenStep, stored sagastore.Exchange) (*sagastore.AttemptResult, error) {
+	t, err := h.openTarget(ctx, step)
+	if err != nil || t.pinned == nil {
+		return nil, err
+	}
+	x := storedExchange(stored)
+	v := classify.Response(t.latest, t.attempt(), t.scope(x.Response))
+	v.Callback = v.Outcome == saga.OutcomePending && t.poll() == nil && t.lookup() == nil
+	unavailable := saga.Result{
+		Outcome: saga.OutcomeUnmatched, InDoubt: true, Code: saga.ReasonHTTPStatus,
+		Reason: fmt.Sprintf("status %d: the result rules or the undo need data that was masked or truncated in storage", x.Status),
+	}
+	switch {
+	case v.Rule != nil:
+		x.Result = v.Result
+	case errors.Is(v.Err, expr.ErrUnavailable) && isLossy(stored) && step.InDoubt:
+		x.Result = unavailable
+	default:
+		return nil, nil
+	}
+	out := h.recorded(ctx, t, x)
+	if out.Result.UndoMode == saga.UndoBroken && isLossy(stored) {
+		out.Result = unavailable
+	}
+	// The copy must stay as usable as the original, whose Err marks it as truncated.
+	out.Exchange.Header, out.Exchange.Body = stored.Header, stored.Body
+	if out.Result.Outcome != saga.OutcomeSucceeded {
+		out.Exchange.Err = stored.Err
+	}
+	return &out, nil
+}
+
+// ErrNoCallback is returned by Delivered if the step's call has no callback section.
+var ErrNoCallback = errors.New("the destination file has no callback section for this call")
+
+// Delivered classifies a result that was delivered for a step, using the latest callback rules. The
+// outcome is OutcomeSucceeded, OutcomeRejected, OutcomePending or OutcomeUnmatched. The payload is
+// masked, and the undo is rendered from it if a do step has succeeded.
+func Delivered(ctx context.Context, store Store, step sagastore.OpenStep, payload []byte) (*sagastore.AttemptResult, error) {
+	h, err := latestEndpoint(ctx, store, step.Dest)
+	if err != nil {
+		return nil, err
+	}
+	t, err := h.openTarget(ctx, step)
+	if err != nil {
+		return nil, err
+	}
+	if t.callback() == nil {
+		return nil, ErrNoCallback
+	}
+	scope := t.scope(render.NewResponse(http.StatusOK, nil, payload))
+	if scope.Accepted, err = h.accepted(ctx, t); err != nil {
+		return nil, err
+	}
+	v, now := classify.Callback(t.callback(), scope), time.Now()
+	x := httpcall.Exchange{Result: v.Result, Status: http.StatusOK, Body: payload, Started: now, Ended: now}
+	if v.Outcome == saga.OutcomeSucceeded {
+		x.Result.Reason = ""
+	}
+	out := h.recordedWith(ctx, t, x, v.Record)
+	out.Claimed = step.Claimed
+	return &out, nil
+}
+
+// accepted returns the step's pending response, or the zero Response if it has none.
+func (h *HTTP) accepted(ctx context.Context, t target) (render.Response, error) {
+	if t.Stored.Kind != saga.Polled && t.Stored.Kind != saga.Awaited {
+		return render.Response{}, nil
+	}
+	stored, err := h.cfg.Store.StoredResponse(ctx, t.Claimed)
+	if errors.Is(err, saga.ErrNoResponse) {
+		return render.Response{}, nil
+	}
+	return storedExchange(stored).Response, err
+}

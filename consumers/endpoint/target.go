@@ -1,0 +1,72 @@
+package endpoint
+
+import (
+	"cmp"
+
+	"github.com/ebbline/ebb/consumers/classify"
+	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/httpcall"
+	"github.com/ebbline/ebb/consumers/render"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// target is a step with its request, and the call that describes it in two versions of the file.
+type target struct {
+	sagastore.Claimed
+	request render.Request
+	// spec and pinned are of the step's version. pinned is nil if that version has no such call.
+	spec   *config.Spec
+	pinned *config.Call
+	// latest is the same call in the latest version, or pinned if that version has none.
+	latest *config.Call
+}
+
+func (h *HTTP) target(s *config.Spec, c sagastore.Claimed, request render.Request) target {
+	t := target{Claimed: c, request: request, spec: s, pinned: s.Call(c.Dir, c.Route)}
+	t.latest = cmp.Or(h.cfg.Live.Call(c.Dir, h.cfg.Live.SameRoute(s, c.Route)), t.pinned)
+	return t
+}
+
+func (t target) poll() *config.Query   { return cmp.Or(t.latest.Poll, t.pinned.Poll) }
+func (t target) lookup() *config.Query { return cmp.Or(t.latest.Lookup, t.pinned.Lookup) }
+
+func (t target) callback() *config.Callback {
+	if t.pinned == nil {
+		return nil
+	}
+	return cmp.Or(t.latest.Callback, t.pinned.Callback)
+}
+
+func (t target) scope(response render.Response) render.Scope {
+	return render.Scope{Destination: t.spec.Name, Input: input(t.Claimed), Request: t.request, Response: response, Undo: t.Dir == saga.Undo}
+}
+
+func (t target) attempt() classify.Attempt {
+	return classify.Attempt{Direction: t.Dir, Rules: t.spec.Rules, Number: t.Attempt, Epoch: t.Epoch, InDoubt: t.InDoubt}
+}
+
+// classify classifies the response to the request. The pinned rules were written for that request, so
+// the latest ones apply only if those have no match.
+func (t target) classify(response render.Response, hasRetryAfter bool) classify.Verdict {
+	a, scope := t.attempt(), t.scope(response)
+	a.HasRetryAfter = hasRetryAfter
+	v := classify.Response(t.pinned, a, scope)
+	if v.Rule == nil && t.latest != t.pinned {
+		if latest := classify.Response(t.latest, a, scope); latest.Rule != nil {
+			v = latest
+		}
+	}
+	v.Callback = v.Outcome == saga.OutcomePending && t.poll() == nil && t.lookup() == nil
+	return v
+}
+
+// vendorID returns the ID by which results are delivered, or "" if x has none.
+func (t target) vendorID(x httpcall.Exchange) string {
+	callback := t.callback()
+	if callback == nil || callback.ID == nil || !x.Complete || t.LookingUp && (x.Outcome == saga.OutcomeUnknown || t.Polling()) {
+		return ""
+	}
+	id, _ := t.scope(x.Response).Text(callback.ID) // error responses usually have no ID
+	return id
+}
