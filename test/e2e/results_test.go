@@ -1,0 +1,281 @@
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// payFile returns a file for the destination pay, which is not idempotent unless more says so.
+func payFile(more string) string {
+	return `destination: pay
+on: Placed
+after: hold
+base_url: "${env:WORLD_URL}"
+retry: { base: 20ms, max: 100ms }
+request: { url: /payments }
+` + more
+}
+
+const (
+	holdFile = `destination: hold
+on: Placed
+base_url: "${env:WORLD_URL}"
+idempotent: true
+request: { url: /holds }
+result: [ { succeeded: status == 200 } ]
+undo: { method: POST, url: /releases, result: [ { succeeded: status == 200 } ] }
+`
+	paidRule  = "result:\n  - succeeded: response.state == \"paid\"\n"
+	refundAll = `undo: { method: POST, url: "/payments/{{ response.id }}/refunds", result: [ { succeeded: response.state == "done" } ] }` + "\n"
+)
+
+// payments is an API whose responses a test sets per aggregate and request line.
+type payments struct {
+	*fakeAPI
+	*stack
+	mu     sync.Mutex
+	script map[string]apiResponse
+}
+
+func startPayments(t *testing.T, file string, env ...string) *payments {
+	t.Helper()
+	p := &payments{script: map[string]apiResponse{}}
+	p.fakeAPI = startFakeAPI(t, func(c apiRequest) apiResponse {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if r, ok := p.script[c.Aggregate+" "+c.Method+" "+c.Target]; ok {
+			return r
+		}
+		return respondWith(200, `{"state":"done"}`)
+	})
+	p.stack = p.pipeline(t, map[string]string{"hold": holdFile, "pay": payFile(file)}, env...)
+	return p
+}
+
+func (p *payments) on(aggregate, request string, r apiResponse) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.script[aggregate+" "+request] = r
+}
+
+// place starts a saga whose payment gets the response.
+func (p *payments) place(aggregate string, status int, body string) string {
+	p.on(aggregate, "POST /payments", respondWith(status, body))
+	return p.event(aggregate, "Placed", `{}`)
+}
+
+// update replaces the file and waits until it is registered.
+func (p *payments) update(file string) {
+	save(p.t, p.dir, "pay", payFile(file))
+	p.until(func() (bool, string) {
+		return p.text(`SELECT count(*)::text FROM ebb.destinations WHERE spec = $1`, []byte(payFile(file))) != "0", "the file is not registered"
+	})
+}
+
+func (p *payments) operate(args ...string) {
+	p.t.Helper()
+	out, code := p.run(append(args, "--reason", "test")...)
+	require.Zero(p.t, code, out)
+}
+
+// changes lists the aggregate's requests other than GET.
+func (p *payments) changes(aggregate string) string {
+	var out []string
+	for _, target := range p.targets(aggregate, "") {
+		if path, ok := strings.CutPrefix(target, "POST "); ok {
+			out = append(out, path)
+		}
+	}
+	return strings.Join(out, " ")
+}
+
+// awaitRequests waits until the API has received the request n more times.
+func (p *payments) awaitRequests(aggregate, request string, n int) {
+	p.t.Helper()
+	count := func() int { return strings.Count(strings.Join(p.targets(aggregate, ""), "\n")+"\n", request+"\n") }
+	want := count() + n
+	p.until(func() (bool, string) {
+		return count() >= want, fmt.Sprintf("%s: got %v", request, p.targets(aggregate, ""))
+	})
+}
+
+func TestUnmatched_ReclassifiedWithoutSecondCall(t *testing.T) {
+	t.Parallel()
+	p := startPayments(t, paidRule+refundAll)
+	settled := p.place("settled", 200, `{"id":"p1","state":"settled"}`)
+	declined := p.place("declined", 200, `{"id":"p2","state":"declined"}`)
+	unfunded := p.place("402", 402, `{"code":"no_funds"}`)
+	open := p.place("open", 200, `{"id":"p4","state":"open"}`)
+	for _, id := range []string{settled, declined, unfunded, open} {
+		p.awaitSagaState(id, "RUNNING", "no result rule matches", "ebb retry "+id)
+	}
+	out, _ := p.run("saga", "show", settled)
+	require.Contains(t, out, `"state":"settled"`)
+	out, code := p.run("retry", settled, "--yes", "--reason", "no rule yet")
+	require.NotZero(t, code, out)
+	require.Contains(t, out, "no result rule matches the stored response")
+
+	p.update(paidRule + `  - rejected: status == 402
+  - succeeded: response.state == "settled"
+  - rejected: response.state == "declined"
+  - pending: response.state == "open"
+poll: { url: "/payments/{{ response.id }}" }
+` + refundAll)
+	p.on("open", "GET /payments/p4", respondWith(200, `{"id":"p4","state":"paid"}`))
+	out, _ = p.run("retry", "--destination", "pay", "--dry-run")
+	require.Contains(t, out, "can start compensation")
+	p.operate("retry", "--destination", "pay", "--yes")
+	for id, state := range map[string]string{settled: "COMPLETED", open: "COMPLETED", declined: "COMPENSATED", unfunded: "COMPENSATED"} {
+		p.awaitSagaState(id, state)
+	}
+	p.operate("saga", "compensate", settled)
+	p.awaitSagaState(settled, "COMPENSATED")
+	require.Equal(t, "/holds /payments /payments/p1/refunds /releases", p.changes("settled"))
+	require.Equal(t, "/holds /payments /releases", p.changes("declined"))
+	require.Equal(t, "/holds /payments /releases", p.changes("402"))
+	require.Equal(t, "/holds /payments", p.changes("open"))
+}
+
+func TestUnmatched_RejectedRepeatStaysInDoubt(t *testing.T) {
+	t.Parallel()
+	p := startPayments(t, "idempotent: true\n"+paidRule+refundAll)
+	p.on("a", "POST /payments", apiResponse{lost: true})
+	id := p.event("a", "Placed", `{}`)
+	p.awaitRequests("a", "POST /payments", 1)
+	p.on("a", "POST /payments", respondWith(422, `{"code":"duplicate"}`))
+	p.awaitSagaState(id, "RUNNING", "status 422: no result rule matches")
+	p.update("idempotent: true\n" + paidRule + "  - rejected: status == 422\n" + refundAll)
+	p.run("retry", id, "--yes", "--reason", "test")
+	p.awaitSagaState(id, "RUNNING", "rejected, but an earlier attempt is in doubt")
+	require.NotContains(t, p.changes("a"), "/releases")
+}
+
+func TestUnmatched_MaskedDataIsLookedUpOrStaysParked(t *testing.T) {
+	t.Parallel()
+	const redact = "idempotent: true\nredact: { body: $.id }\n"
+	const settled = paidRule + "  - succeeded: response.state == \"settled\"\n" + refundAll
+	for lookup, want := range map[string]string{
+		"":                         "/holds /payments",
+		"lookup: { url: /find }\n": "/holds /payments /payments/secret-1/refunds /releases",
+	} {
+		p := startPayments(t, redact+lookup+paidRule+refundAll, "EBB_ENCRYPTION_KEY="+key('a'))
+		p.on("a", "GET /find", respondWith(200, `{"id":"secret-1","state":"settled"}`))
+		id := p.place("a", 200, `{"id":"secret-1","state":"settled"}`)
+		p.awaitSagaState(id, "RUNNING", "no result rule matches")
+		p.update(redact + lookup + settled)
+		p.run("retry", id, "--yes", "--reason", "test")
+		if lookup == "" {
+			p.awaitSagaState(id, "RUNNING", "masked or truncated", "--happened")
+		} else {
+			p.awaitSagaState(id, "COMPLETED")
+			p.operate("saga", "compensate", id)
+			p.awaitSagaState(id, "COMPENSATED")
+		}
+		require.Equal(t, want, p.changes("a"))
+	}
+}
+
+// A gateway returns 404 while the API is being deployed.
+func TestUnmatched_NotFoundNeverCompensates(t *testing.T) {
+	t.Parallel()
+	p := startPayments(t, "breaker: { probe: 20ms, probe_max: 50ms }\n"+paidRule+refundAll)
+	p.awaitSagaState(p.place("first", 200, `{"id":"p","state":"paid"}`), "COMPLETED")
+	for _, body := range []string{"", "404 page not found", `{"message":"no route"}`} {
+		aggregate := fmt.Sprint("deploy", len(body))
+		id := p.place(aggregate, 404, body)
+		p.awaitRequests(aggregate, "POST /payments", 6)
+		p.on(aggregate, "POST /payments", respondWith(200, `{"id":"p","state":"paid"}`))
+		p.awaitSagaState(id, "COMPLETED")
+	}
+}
+
+const pollingFile = paidRule + `  - pending: response.state == "open"
+  - rejected: response.state == "failed"
+  - rejected: status == 402
+poll: { url: "/payments/{{ response.id }}" }
+undo:
+  method: POST
+  url: /payments/{{ response.id }}/refunds
+  result: [ { pending: status == 202 }, { succeeded: status == 201 } ]
+  poll:
+    url: /refunds/{{ basename(header["location"]) }}
+    result: [ { succeeded: response.state == "refunded" }, { rejected: response.state == "failed" } ]
+`
+
+func TestPending_CancelWaitsForPaymentAndRefund(t *testing.T) {
+	t.Parallel()
+	p := startPayments(t, pollingFile)
+	p.on("a", "POST /payments/p1/refunds", apiResponse{status: 202, header: http.Header{"Location": {"/v1/refunds/r1"}}})
+	id := p.place("a", 200, `{"id":"p1","state":"open"}`)
+	p.awaitRequests("a", "GET /payments/p1", 1)
+	p.operate("saga", "compensate", id)
+	for _, status := range []int{402, 404} {
+		p.on("a", "GET /payments/p1", respondWith(status, `{"state":"failed"}`))
+		p.awaitRequests("a", "GET /payments/p1", 3)
+	}
+	p.kill()
+	p.restart()
+	p.awaitSagaState(id, "COMPENSATING")
+	require.Equal(t, "/holds /payments", p.changes("a"))
+
+	p.on("a", "GET /payments/p1", respondWith(200, `{"id":"p1","state":"paid"}`))
+	p.awaitRequests("a", "GET /refunds/r1", 3)
+	require.Equal(t, "COMPENSATING", p.sagaState(id))
+	p.on("a", "GET /refunds/r1", respondWith(200, `{"state":"refunded"}`))
+	p.awaitSagaState(id, "COMPENSATED")
+	require.Equal(t, "/holds /payments /payments/p1/refunds /releases", p.changes("a"))
+}
+
+func TestPending_FailsOrTimesOut(t *testing.T) {
+	t.Parallel()
+	p := startPayments(t, "pending_timeout: 1s\n"+pollingFile)
+	// A loaded machine may reach the deadline first, so each case resumes the step if necessary.
+	await := func(id, state string, attention ...string) {
+		p.until(func() (bool, string) {
+			got := p.sagaState(id)
+			if strings.Contains(got, "still pending") {
+				p.run("retry", id, "--yes", "--reason", "test")
+			}
+			return got == state || len(attention) > 0 && strings.Contains(got, attention[0]), got
+		})
+	}
+	slow := p.place("slow", 200, `{"id":"p1","state":"open"}`)
+	p.awaitSagaState(slow, "RUNNING", "still pending after 1s")
+	p.on("slow", "GET /payments/p1", respondWith(200, `{"id":"p1","state":"paid"}`))
+	await(slow, "COMPLETED")
+	require.Equal(t, "/holds /payments", p.changes("slow"))
+
+	p.on("slow", "POST /payments/p1/refunds", apiResponse{status: 202, header: http.Header{"Location": {"/v1/refunds/r1"}}})
+	p.on("slow", "GET /refunds/r1", respondWith(200, `{"state":"failed"}`))
+	p.operate("saga", "compensate", slow)
+	await(slow, "", "undo rejected")
+	require.Equal(t, "/holds /payments /payments/p1/refunds", p.changes("slow"))
+
+	p.on("failed", "GET /payments/p2", respondWith(200, `{"id":"p2","state":"failed"}`))
+	await(p.place("failed", 200, `{"id":"p2","state":"open"}`), "COMPENSATED")
+	require.Equal(t, "/holds /payments /releases", p.changes("failed"))
+}
+
+func TestLookup_ByPostReadsUpstreamResponse(t *testing.T) {
+	t.Parallel()
+	p := startPayments(t, pollingFile+`lookup:
+  method: POST
+  read_only: true
+  url: /search/{{ from.hold.state }}
+  body: { reference: "{{ key }}" }
+  record: response.hits.first()
+`)
+	p.on("a", "POST /payments", apiResponse{lost: true})
+	p.on("a", "POST /search/done", respondWith(200, `{"hits":[{"id":"p1","state":"open"}]}`))
+	p.on("a", "GET /payments/p1", respondWith(200, `{"id":"p1","state":"paid"}`))
+	p.awaitSagaState(p.event("a", "Placed", `{}`), "COMPLETED")
+	calls := p.fakeAPI.calls("a", "pay")
+	require.Equal(t, []string{"POST /payments", "POST /search/done", "GET /payments/p1"}, p.targets("a", "pay"))
+	require.JSONEq(t, `{"reference":"`+calls[0].Key+`"}`, calls[1].Body)
+	require.NotEqual(t, calls[0].Key, calls[1].Key)
+}
