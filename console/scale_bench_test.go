@@ -63,7 +63,8 @@ CREATE FUNCTION bench.at(n bigint) RETURNS timestamptz LANGUAGE sql STABLE AS $$
 CREATE FUNCTION bench.nth(n bigint) RETURNS uuid LANGUAGE sql STABLE AS
 	$$ SELECT (lpad(to_hex((extract(epoch FROM bench.at(n)) * 1000)::bigint), 12, '0') || '70008' || lpad(to_hex(n), 15, '0'))::uuid $$;
 INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules) VALUES ('billing', 1, 'x',
-	'{ destination: billing, on: OrderCreated, base_url: "http://billing", idempotent: true, request: { url: /charges }, undo: none }',
+	'{ destination: billing, on: OrderCreated, base_url: "http://billing", idempotent: true, request: { url: /charges }, undo: none,
+	  result: [{ succeeded: status == 200 }] }',
 	'order', '{OrderCreated}', '{}')`
 
 // BenchmarkManySagas measures on-call queries against ten million finished sagas. Set

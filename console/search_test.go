@@ -89,7 +89,10 @@ func TestSearch_MatchesWholeValues(t *testing.T) {
 	b := setup(t)
 	_, err := b.pool.Exec(t.Context(), "ALTER TABLE orders.orders ALTER id RESTART 101")
 	require.NoError(t, err)
-	file := b.registerFile(payHead + `request: { url: "/pay/u-{aggregateId}?q=q-{aggregateId}", headers: { X-Ref: "h-{aggregateId}" } }
+	file := b.registerFile(payHead + `request:
+  url: /pay/u-{{ meta.aggregateId }}?q=q-{{ meta.aggregateId }}
+  headers: { X-Ref: "h-{{ meta.aggregateId }}" }
+result: [{ succeeded: status == 200 }]
 undo: none`)
 	b.charge(file, `{"ref":"REF-1"}`, 200, `{"id":"ch_250","batch":"b_1","n":9007199254740993,"name":"Zo\u00eb a\/b"}`)
 	b.charge(file, `{}`, 200, `{"id":"ch_2500","items":[{"batch":"b_1"}],"charge":101,"note":"see ch_250"}`)
@@ -126,7 +129,7 @@ undo: none`)
 func TestSearch_PagesThroughCandidates(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	file := b.registerFile(payHead + "request: { url: /pay }\nundo: none")
+	file := b.registerFile(payHead + "request: { url: /pay }\nresult: [{ succeeded: status == 200 }]\nundo: none")
 	b.charge(file, `{}`, 200, `{"id":"rare"}`)
 	for i := range 101 {
 		b.charge(file, `{}`, 200, fmt.Sprintf(`{"rare":%d,"currency":"EUR"}`, i))

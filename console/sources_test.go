@@ -49,7 +49,7 @@ func (b fixture) addSource(name, keys string) {
 	_, err = b.sagas.RegisterSource(b.Context(), spec)
 	require.NoError(b, err)
 	file := fmt.Sprintf(`{destination: to-%s, aggregate: %[1]s, on: [placed, changed], base_url: "http://x", idempotent: true,
-  request: {url: /x}, undo: none}`, name)
+  request: {url: /x}, result: [{succeeded: status == 200}], undo: none}`, name)
 	_, err = b.pool.Exec(b.Context(), `INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules, applied_at)
 		VALUES ('to-' || $1, 1, '', $2, $1, '{placed,changed}', '{"Idempotency":"same_response"}', 'epoch')`, name, []byte(file))
 	require.NoError(b, err)

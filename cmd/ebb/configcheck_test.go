@@ -65,12 +65,13 @@ func TestConfigCheck_RedactRequiresKey(t *testing.T) {
 func TestConfigCheck_WarnsOnUnknownEventType(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	text := "destination: x\non: OrderCreate\nbase_url: http://h\nidempotent: true\nrequest: { url: /a }\nundo: none\n"
+	const result = "result: [{ succeeded: status == 200 }]\n"
+	text := "destination: x\non: OrderCreate\nbase_url: http://h\nidempotent: true\nrequest: { url: /a }\nundo: none\n" + result
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "x.yaml"), []byte(text), 0o600))
 	status, _, stderr := ebb(t, "config", "check", dir)
 	require.Equal(t, exitUsage, status, "`ebb up` rejects it")
 	require.Contains(t, stderr, "no destination subscribes to a create event: OrderCreated")
-	text = "destination: y\non: OrderCreated\nbase_url: http://h\nidempotent: true\nrequest: { url: /a }\nundo: none\n"
+	text = "destination: y\non: OrderCreated\nbase_url: http://h\nidempotent: true\nrequest: { url: /a }\nundo: none\n" + result
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "y.yaml"), []byte(text), 0o600))
 	status, stdout, _ := ebb(t, "config", "check", dir)
 	require.Equal(t, exitOK, status)

@@ -58,8 +58,8 @@ func (c *initCmd) Run(e *env) error {
 
 // echoDestination returns a destination file that calls the simulator. on is YAML.
 func echoDestination(name, aggregate, on string) []byte {
-	return fmt.Appendf(nil, `# Sends each event to the simulator of "ebb up", which echoes it. Replace base_url, request and undo
-# with your own API; see docs/reference/destination-files.md.
+	return fmt.Appendf(nil, `# Sends each event to the simulator of "ebb up", which echoes it. Replace base_url, request, result
+# and undo with your own API; see docs/reference/destination-files.md.
 destination: %s
 aggregate: %s
 on: %s
@@ -68,11 +68,15 @@ idempotent: true # the API ignores a repeated Idempotency-Key
 request:
   method: POST
   url: /echo
-  body: { id: "{aggregateId}", type: "{eventType}" }
+  body: { id: "{{ meta.aggregateId }}", type: "{{ meta.eventType }}" }
+result: # the first match wins; a response that matches no rule parks the step
+  - succeeded: response.id == request.id
 undo:
   method: POST
   url: /echo
-  body: { undo: "{aggregateId}" }
+  body: { undo: "{{ response.id }}" }
+  result:
+    - succeeded: has(response.undo)
 `, name, aggregate, on)
 }
 

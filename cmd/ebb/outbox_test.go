@@ -30,7 +30,8 @@ func TestUp_DeliversExternalOutbox(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata/destinations")))
 	file := fmt.Sprintf("destination: crm\naggregate: shop\non: order.created\nbase_url: %s\nidempotent: true\nundo: none\n"+
-		"request: { url: /deals, body: { order: \"{event:$.orderId}\", total: \"{event:$.total}\" } }\n", crm.URL)
+		"result: [{ succeeded: status == 200 }]\n"+
+		"request: { url: /deals, body: { order: \"{{ event.orderId }}\", total: \"{{ event.total }}\" } }\n", crm.URL)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "crm.yaml"), []byte(file), 0o600))
 	p := startPipeline(t, dir)
 

@@ -71,12 +71,12 @@ func (c *whyFixture) exec(sql string, args ...any) {
 func (c *whyFixture) apply(name, eventType, limits string, rules saga.Rules) {
 	c.Helper()
 	source := fmt.Sprintf("destination: %s\non: %s\nbase_url: http://partner.example\nidempotent: true\n"+
-		"request: { url: /calls }\nundo: none\n%s", name, eventType, limits)
+		"request: { url: /calls }\nresult: [{ succeeded: status == 200 }]\nundo: none\n%s", name, eventType, limits)
 	if rules.MaxAttempts == 0 {
 		rules.MaxAttempts = 4
 	}
 	_, err := c.store.Apply(c.Context(), []sagastore.Destination{{
-		Name: name, Hash: name, Source: []byte(source), Aggregate: schemas.AggregateOrder, EventTypes: []string{eventType}, Rules: rules,
+		Name: name, Hash: name, Source: []byte(source), Aggregate: schemas.AggregateOrder, EventTypes: []string{{ meta.eventType }}, Rules: rules,
 	}}, sagastore.Extend)
 	require.NoError(c, err)
 	c.exec("INSERT INTO ebb.workers (id, worker_group, host, pid, seen_at) SELECT d || ' ' || $1, d || ' ' || $1, "+

@@ -19,14 +19,24 @@ const (
 on: OrderCreated
 base_url: "${env:EBB_TEST_LOYALTY_URL}"
 idempotent: true
-request: { url: /deals, body: { order: "{event:$.orderId}", value: "{event:$.totalAmount}", customer: "{event:$.customerId}" } }
+request:
+  url: /deals
+  body: { order: "{{ event.orderId }}", value: "{{ event.totalAmount }}", customer: "{{ event.customerId }}" }
+result:
+  - succeeded: has(response.id)
+  - rejected: status == 422 && response.code == "customer_unknown"
 undo: none
 `
 	partnerFile = `destination: crm
 on: OrderCreated
 base_url: "${env:CRM_URL}"
 idempotent: true
-request: { url: /deals, body: { order: "{event:$.orderId}", value: "{event:$.totalAmount}", customer: "{event:$.customerId}" } }
+request:
+  url: /deals
+  body: { order: "{{ event.orderId }}", value: "{{ event.totalAmount }}", customer: "{{ event.customerId }}" }
+result:
+  - succeeded: has(response.id)
+  - rejected: status == 422 && response.code == "customer_unknown"
 undo: none
 compensation_hold: { count: 1, percent: 1 }
 `

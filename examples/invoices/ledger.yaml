@@ -5,4 +5,4 @@ on: InvoiceIssued
 handler: go
 idempotent: { same_response: true } # a retry has the same result as the first attempt
 timeout: 5s
-input: { document: "{event:$.invoiceId}", amount: "{event:$.total}", currency: "{event:$.currency}" }
+input: { document: "{{ event.invoiceId }}", amount: "{{ event.total }}", currency: "{{ event.currency }}" }

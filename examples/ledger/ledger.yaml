@@ -4,4 +4,4 @@ on: OrderCreated
 handler: go
 idempotent: { same_response: true } # a retry has the same result as the first attempt
 timeout: 5s
-input: { document: "order-{event:$.orderId}", amount: "{event:$.totalAmount}", currency: "{event:$.currency}" }
+input: { document: "order-{{ event.orderId }}", amount: "{{ event.totalAmount }}", currency: "{{ event.currency }}" }

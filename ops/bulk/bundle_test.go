@@ -96,7 +96,8 @@ const source = `destination: %s
 on: OrderCreated
 base_url: http://partner.example
 idempotent: true
-request: { method: POST, url: /calls, body: { orderId: "{event:$.orderId}" } }
+request: { method: POST, url: /calls, body: { orderId: "{{ event.orderId }}" } }
+result: [{ succeeded: status == 200 }]
 undo: none
 rate_limit: { per_second: 10 }
 `

@@ -15,7 +15,8 @@ const crmFile = `destination: crm
 on: OrderCreated
 base_url: http://crm
 idempotent: true
-request: { url: /deals, headers: { X-Card: "{event:$.card}" }, body: { card: "{event:$.card}" } }
+request: { url: /deals, headers: { X-Card: "{{ event.card }}" }, body: { card: "{{ event.card }}" } }
+result: [{ succeeded: status == 200 }]
 undo: none
 `
 

@@ -40,7 +40,7 @@ func newTwoSources(t *testing.T, key, redact string) twoSources {
 		_, err = store.Apply(t.Context(), []sagastore.Destination{{
 			Name: name, Hash: name, Aggregate: name, EventTypes: []string{"placed", "moved"}, Rules: saga.Rules{MaxAttempts: 1},
 			Source: fmt.Appendf(nil, "destination: %s\non: placed\nbase_url: http://partner.example\nidempotent: true\nundo: none\n"+
-				"request: {method: POST, url: /calls, body: {guest: \"{event:$.guest}\"}}\n%s", name, redact),
+				"result: [{succeeded: status == 200}]\nrequest: {method: POST, url: /calls, body: {guest: \"{{ event.guest }}\"}}\n%s", name, redact),
 		}}, sagastore.Extend)
 		require.NoError(t, err)
 	}

@@ -191,7 +191,10 @@ const file = `destination: %s
 on: OrderCreated
 base_url: "${env:DESTINATION_URL}"
 idempotent: true
-request: { url: /%[1]s, body: { customer: "{event:$.customerId}" } }
+request: { url: /%[1]s, body: { customer: "{{ event.customerId }}" } }
+result:
+  - succeeded: status == 200
+  - rejected: status == 422
 undo: none
 retry: { base: 100ms, max: 1s }
 breaker: { probe: 100ms, probe_max: 1s }
@@ -205,7 +208,7 @@ func start(t *testing.T) *stack {
 	files := map[string]string{}
 	for name, more := range map[string]string{
 		"late": "", "paused": "", "hasty": "",
-		"strict": "classify: [ { status: 422, as: rejected } ]\ncompensation_hold: { count: 1, percent: 1 }",
+		"strict": "compensation_hold: { count: 1, percent: 1 }",
 	} {
 		files[name] = fmt.Sprintf(file, name, more)
 	}

@@ -22,8 +22,15 @@ on: OrderCreated
 after: billing
 base_url: "${env:CRM_URL}"
 idempotent: true
-request: { method: POST, url: /deals, body: { order: "{event:$.orderId}", value: "{event:$.totalAmount}" } }
-undo: { method: DELETE, url: "/deals/{id}", extract: { id: "response:$.id" } }
+request: { method: POST, url: /deals, body: { order: "{{ event.orderId }}", value: "{{ event.totalAmount }}" } }
+result:
+  - succeeded: has(response.id)
+  - rejected: status == 422 && response.code == "customer_unknown"
+undo:
+  method: DELETE
+  url: /deals/{{ response.id }}
+  result:
+    - succeeded: response.status == "undone"
 `
 
 // effects counts an order's effects at a destination in the given direction.

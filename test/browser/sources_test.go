@@ -34,8 +34,15 @@ aggregate: booking
 on: placed
 base_url: "${env:CRM_URL}"
 idempotent: true
-request: { method: POST, url: /deals, body: { order: "{aggregateId}", value: "{event:$.price}" } }
-undo: { method: DELETE, url: "/deals/{id}", extract: { id: "response:$.id" } }
+request: { method: POST, url: /deals, body: { order: "{{ meta.aggregateId }}", value: "{{ event.price }}" } }
+result:
+  - succeeded: has(response.id)
+  - rejected: status == 422 && response.code == "customer_unknown"
+undo:
+  method: DELETE
+  url: /deals/{{ response.id }}
+  result:
+    - succeeded: response.status == "undone"
 `
 )
 

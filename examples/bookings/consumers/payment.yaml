@@ -8,10 +8,12 @@ idempotent: true
 request:
   method: POST
   url: /api/billing
-  body: { booking: "{event:$.id}", amount: "{event:$.total}", currency: "{event:$.currency}" }
+  body: { booking: "{{ event.id }}", amount: "{{ event.total }}", currency: "{{ event.currency }}" }
+result:
+  - succeeded: response.status == "success"
+  - rejected: status == 422 && response.code == "card_declined"
 undo:
   method: POST
-  url: /api/billing/{payment}/refund
-  extract: { payment: "response:$.transaction.id" }
-classify:
-  - { status: 422, when: { path: $.code, op: eq, value: card_declined }, as: rejected }
+  url: /api/billing/{{ response.transaction.id }}/refund
+  result:
+    - succeeded: response.status == "undone"

@@ -7,8 +7,12 @@ idempotent: true
 request:
   method: POST
   url: /api/inventory/reserve
-  body: { booking: "{event:$.id}", guest: "{event:$.guest}" }
+  body: { booking: "{{ event.id }}", guest: "{{ event.guest }}" }
+result:
+  - succeeded: response.status == "reserved"
+  - rejected: status == 422 && response.code == "out_of_stock"
 undo:
   method: DELETE
-  url: /api/inventory/{reservation}/release
-  extract: { reservation: "response:$.reservationId" }
+  url: /api/inventory/{{ response.reservationId }}/release
+  result:
+    - succeeded: response.status == "undone"

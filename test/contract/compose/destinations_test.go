@@ -25,7 +25,9 @@ idempotent: true
 request:
   method: POST
   url: /api/notifications/status-update
-  body: { orderId: "{event:$.orderId}", oldStatus: none, newStatus: told }
+  body: { orderId: "{{ event.orderId }}", oldStatus: none, newStatus: told }
+result:
+  - succeeded: response.status == "sent"
 undo: none
 `
 

@@ -5,9 +5,13 @@ idempotent: true
 request:
   method: POST
   url: /api/inventory/reserve
-  body: { orderId: "{event:$.orderId}", shippingType: "{event:$.shippingType}" }
+  body: { orderId: "{{ event.orderId }}", shippingType: "{{ event.shippingType }}" }
+result:
+  - succeeded: response.status == "reserved"
+  - rejected: status == 422 && response.code == "out_of_stock"
 undo:
   method: DELETE
-  url: /api/inventory/{reservationId}/release
-  extract: { reservationId: "response:$.reservationId" }
+  url: /api/inventory/{{ response.reservationId }}/release
+  result:
+    - succeeded: response.status == "undone"
 retry: { base: 50ms, max: 200ms, max_attempts: 100 }
