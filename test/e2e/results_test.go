@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"encoding/base64"
 	"fmt"
 	"net/http"
 	"strings"
@@ -34,17 +35,17 @@ undo: { method: POST, url: /releases, result: [ { succeeded: status == 200 } ] }
 	refundAll = `undo: { method: POST, url: "/payments/{{ response.id }}/refunds", result: [ { succeeded: response.state == "done" } ] }` + "\n"
 )
 
-// payments is an API whose responses a test sets per aggregate and request line.
-type payments struct {
+// scriptedAPI is an API whose responses a test sets per aggregate and request line.
+type scriptedAPI struct {
 	*fakeAPI
 	*stack
 	mu     sync.Mutex
 	script map[string]apiResponse
 }
 
-func startPayments(t *testing.T, file string, env ...string) *payments {
+func startScriptedAPI(t *testing.T, file string, env ...string) *scriptedAPI {
 	t.Helper()
-	p := &payments{script: map[string]apiResponse{}}
+	p := &scriptedAPI{script: map[string]apiResponse{}}
 	p.fakeAPI = startFakeAPI(t, func(c apiRequest) apiResponse {
 		p.mu.Lock()
 		defer p.mu.Unlock()
@@ -57,34 +58,34 @@ func startPayments(t *testing.T, file string, env ...string) *payments {
 	return p
 }
 
-func (p *payments) on(aggregate, request string, r apiResponse) {
+func (p *scriptedAPI) on(aggregate, request string, r apiResponse) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.script[aggregate+" "+request] = r
 }
 
 // place starts a saga whose payment gets the response.
-func (p *payments) place(aggregate string, status int, body string) string {
+func (p *scriptedAPI) place(aggregate string, status int, body string) string {
 	p.on(aggregate, "POST /payments", respondWith(status, body))
 	return p.event(aggregate, "Placed", `{}`)
 }
 
 // update replaces the file and waits until it is registered.
-func (p *payments) update(file string) {
+func (p *scriptedAPI) update(file string) {
 	save(p.t, p.dir, "pay", payFile(file))
 	p.until(func() (bool, string) {
 		return p.text(`SELECT count(*)::text FROM ebb.destinations WHERE spec = $1`, []byte(payFile(file))) != "0", "the file is not registered"
 	})
 }
 
-func (p *payments) operate(args ...string) {
+func (p *scriptedAPI) operate(args ...string) {
 	p.t.Helper()
 	out, code := p.run(append(args, "--reason", "test")...)
 	require.Zero(p.t, code, out)
 }
 
 // changes lists the aggregate's requests other than GET.
-func (p *payments) changes(aggregate string) string {
+func (p *scriptedAPI) changes(aggregate string) string {
 	var out []string
 	for _, target := range p.targets(aggregate, "") {
 		if path, ok := strings.CutPrefix(target, "POST "); ok {
@@ -95,7 +96,7 @@ func (p *payments) changes(aggregate string) string {
 }
 
 // awaitRequests waits until the API has received the request n more times.
-func (p *payments) awaitRequests(aggregate, request string, n int) {
+func (p *scriptedAPI) awaitRequests(aggregate, request string, n int) {
 	p.t.Helper()
 	count := func() int { return strings.Count(strings.Join(p.targets(aggregate, ""), "\n")+"\n", request+"\n") }
 	want := count() + n
@@ -106,7 +107,7 @@ func (p *payments) awaitRequests(aggregate, request string, n int) {
 
 func TestUnmatched_ReclassifiedWithoutSecondCall(t *testing.T) {
 	t.Parallel()
-	p := startPayments(t, paidRule+refundAll)
+	p := startScriptedAPI(t, paidRule+refundAll)
 	settled := p.place("settled", 200, `{"id":"p1","state":"settled"}`)
 	declined := p.place("declined", 200, `{"id":"p2","state":"declined"}`)
 	unfunded := p.place("402", 402, `{"code":"no_funds"}`)
@@ -143,7 +144,7 @@ poll: { url: "/payments/{{ response.id }}" }
 
 func TestUnmatched_RejectedRepeatStaysInDoubt(t *testing.T) {
 	t.Parallel()
-	p := startPayments(t, "idempotent: true\n"+paidRule+refundAll)
+	p := startScriptedAPI(t, "idempotent: true\n"+paidRule+refundAll)
 	p.on("a", "POST /payments", apiResponse{lost: true})
 	id := p.event("a", "Placed", `{}`)
 	p.awaitRequests("a", "POST /payments", 1)
@@ -163,7 +164,7 @@ func TestUnmatched_MaskedDataIsLookedUpOrStaysParked(t *testing.T) {
 		"":                         "/holds /payments",
 		"lookup: { url: /find }\n": "/holds /payments /payments/secret-1/refunds /releases",
 	} {
-		p := startPayments(t, redact+lookup+paidRule+refundAll, "EBB_ENCRYPTION_KEY="+key('a'))
+		p := startScriptedAPI(t, redact+lookup+paidRule+refundAll, "EBB_ENCRYPTION_KEY="+base64.StdEncoding.EncodeToString(make([]byte, 32)))
 		p.on("a", "GET /find", respondWith(200, `{"id":"secret-1","state":"settled"}`))
 		id := p.place("a", 200, `{"id":"secret-1","state":"settled"}`)
 		p.awaitSagaState(id, "RUNNING", "no result rule matches")
@@ -183,7 +184,7 @@ func TestUnmatched_MaskedDataIsLookedUpOrStaysParked(t *testing.T) {
 // A gateway returns 404 while the API is being deployed.
 func TestUnmatched_NotFoundNeverCompensates(t *testing.T) {
 	t.Parallel()
-	p := startPayments(t, "breaker: { probe: 20ms, probe_max: 50ms }\n"+paidRule+refundAll)
+	p := startScriptedAPI(t, "breaker: { probe: 20ms, probe_max: 50ms }\n"+paidRule+refundAll)
 	p.awaitSagaState(p.place("first", 200, `{"id":"p","state":"paid"}`), "COMPLETED")
 	for _, body := range []string{"", "404 page not found", `{"message":"no route"}`} {
 		aggregate := fmt.Sprint("deploy", len(body))
@@ -209,7 +210,7 @@ undo:
 
 func TestPending_CancelWaitsForPaymentAndRefund(t *testing.T) {
 	t.Parallel()
-	p := startPayments(t, pollingFile)
+	p := startScriptedAPI(t, pollingFile)
 	p.on("a", "POST /payments/p1/refunds", apiResponse{status: 202, header: http.Header{"Location": {"/v1/refunds/r1"}}})
 	id := p.place("a", 200, `{"id":"p1","state":"open"}`)
 	p.awaitRequests("a", "GET /payments/p1", 1)
@@ -233,7 +234,7 @@ func TestPending_CancelWaitsForPaymentAndRefund(t *testing.T) {
 
 func TestPending_FailsOrTimesOut(t *testing.T) {
 	t.Parallel()
-	p := startPayments(t, "pending_timeout: 1s\n"+pollingFile)
+	p := startScriptedAPI(t, "pending_timeout: 1s\n"+pollingFile)
 	// A loaded machine may reach the deadline first, so each case resumes the step if necessary.
 	await := func(id, state string, attention ...string) {
 		p.until(func() (bool, string) {
@@ -263,7 +264,7 @@ func TestPending_FailsOrTimesOut(t *testing.T) {
 
 func TestLookup_ByPostReadsUpstreamResponse(t *testing.T) {
 	t.Parallel()
-	p := startPayments(t, pollingFile+`lookup:
+	p := startScriptedAPI(t, pollingFile+`lookup:
   method: POST
   read_only: true
   url: /search/{{ from.hold.state }}
