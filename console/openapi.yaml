@@ -315,7 +315,8 @@ paths:
     post:
       tags: [destinations]
       summary: Compare a draft file with the latest 1,000 calls
-      description: Uses the draft to render the requests and classify the stored responses. No requests are sent.
+      description: Uses the draft to render the requests, including the undo, and classify the stored responses. No requests are sent.
+        `changes` lists the `old` and `new` value of each differing `field` in the example.
       x-role: operator
       parameters: [{ $ref: "#/components/parameters/Name" }]
       requestBody:
@@ -329,7 +330,7 @@ paths:
               schema:
                 type: object
                 required: [calls, differences]
-                properties: { calls: { type: integer }, differences: { type: array, items: { type: object, required: [what, calls, aggregate, example] } } }
+                properties: { calls: { type: integer }, differences: { type: array, items: { type: object, required: [what, calls, aggregate, example, changes] } } }
         default: { $ref: "#/components/responses/Problem" }
   /api/destinations/{name}/compensate:
     get:

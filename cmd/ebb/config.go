@@ -15,8 +15,10 @@ import (
 )
 
 type configCmd struct {
-	Check configCheckCmd `cmd:"" help:"Validate destination and source files and report all problems."`
-	Apply configApplyCmd `cmd:"" help:"Register a directory of destination files and print the changes."`
+	Check  configCheckCmd  `cmd:"" help:"Validate destination and source files and report all problems."`
+	Test   configTestCmd   `cmd:"" help:"Run the test cases of destination files, or try one with a sample event and responses."`
+	Schema configSchemaCmd `cmd:"" help:"Print the JSON Schema of destination, source or test files."`
+	Apply  configApplyCmd  `cmd:"" help:"Register a directory of destination files and print the changes."`
 }
 
 type configCheckCmd struct {

@@ -65,7 +65,8 @@ func (c *destinationAddCmd) Run(e *env) error {
 	var files []newFile
 	for _, t := range selected { // dependencies come first, so a watcher never sees an incomplete set
 		path := filepath.Join(c.Dir, t.Name)
-		files = append(files, newFile{path + ".yaml", t.Spec.Source}, newFile{path + ".test.yaml", t.Tests})
+		files = append(files,
+			withModeline(newFile{path + ".yaml", t.Spec.Source}, "destination"), withModeline(newFile{path + ".test.yaml", t.Tests}, "test"))
 		out.Files = append(out.Files, path+".yaml", path+".test.yaml")
 	}
 	if err := createFiles(files); err != nil {

@@ -5,12 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/schemas/jsonschema"
 )
 
 // project holds the files of a new project.
@@ -32,19 +33,17 @@ Example:
 }
 
 func (c *initCmd) Run(e *env) error {
-	files := []newFile{{filepath.Join(c.Dir, "consumers", "echo.yaml"), echoDestination("echo", "example", "example.created")}}
-	err := fs.WalkDir(project, "project", func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
-			return err
-		}
-		text, err := project.ReadFile(path)
-		files = append(files, newFile{filepath.Join(c.Dir, strings.TrimPrefix(path, "project/")), text})
-		return err
-	})
-	if err == nil {
-		err = createFiles(files)
-	}
+	files, err := embeddedFiles(project, "project", c.Dir)
 	if err != nil {
+		return err
+	}
+	schemas, err := embeddedFiles(jsonschema.Files, ".", filepath.Join(c.Dir, jsonschema.Dir))
+	if err != nil {
+		return err
+	}
+	echo := append([]byte(jsonschema.Modeline("destination")), echoDestination("echo", "example", "example.created")...)
+	files = slices.Concat([]newFile{{filepath.Join(c.Dir, "consumers", "echo.yaml"), echo}}, files, schemas)
+	if err := createFiles(files); err != nil {
 		return err
 	}
 	paths := make([]string, len(files))

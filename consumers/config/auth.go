@@ -274,6 +274,7 @@ func describeSecret(n *node) string {
 }
 
 func (p *fileParser) requireKeys(m *node, pos Pos, keyPath string, keys ...string) {
+	p.catalog.require(keyPath, keys)
 	for _, key := range keys {
 		if m.get(key) == nil {
 			p.add(pos, fmt.Sprintf("%s.%s is required", keyPath, key), "add the "+key+" key")

@@ -274,11 +274,18 @@ func validName(text string) bool {
 }
 
 // catalog records the keys of each mapping, and the type, default and range of each scalar, as the
-// parser visits them. A test checks the reference documentation against it. A nil catalog records
-// nothing.
+// parser visits them. Tests check the reference against it and generate the JSON Schemas from it.
+// A nil catalog records nothing.
 type catalog struct {
-	keys   map[string][]string // by the mapping's key path
-	values map[string]string   // by key path
+	keys     map[string][]string // by the mapping's key path
+	required map[string][]string // by the mapping's key path
+	values   map[string]string   // by key path
+}
+
+func (c *catalog) require(keyPath string, keys []string) {
+	if c != nil && c.required != nil {
+		c.required[keyPath] = keys
+	}
 }
 
 func (c *catalog) mapping(keyPath string, known []string) {

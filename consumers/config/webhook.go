@@ -15,6 +15,8 @@ type Webhook struct {
 	Header http.Header
 }
 
+var webhookKeys = []string{"base_url", "url", "auth", "tls", "proxy", "headers", "timeout"}
+
 // ParseWebhook parses the outcomes section of a source file, using name in messages. It returns nil
 // if there is none. The error is a *Problems.
 func ParseWebhook(name string, data []byte) (*Webhook, error) {
@@ -22,7 +24,7 @@ func ParseWebhook(name string, data []byte) (*Webhook, error) {
 	p := &fileParser{reader: &reader{file: name}, spec: &Spec{Name: key, File: name}}
 	root := p.tree(data)
 	section := root.get(key)
-	m := p.fields(section, key, "base_url", "url", "auth", "tls", "proxy", "headers", "timeout")
+	m := p.fields(section, key, webhookKeys...)
 	if section == nil || section.kind != kindMap {
 		return nil, asError(p.problems)
 	}

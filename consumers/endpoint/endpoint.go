@@ -149,7 +149,7 @@ func (h *HTTP) Prepare(ctx context.Context, c sagastore.Claimed, responses map[s
 	if err != nil {
 		return sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: err.Error()}
 	}
-	r := render.Do(s, inputWith(c, responses))
+	r := render.Do(s, Input(c, responses))
 	if r.Outcome != 0 {
 		return sagastore.Prepared{Outcome: r.Outcome, Reason: r.Reason}
 	}
@@ -172,6 +172,17 @@ func (h *HTTP) Prepare(ctx context.Context, c sagastore.Claimed, responses map[s
 // fields also cover older steps.
 func (h *HTTP) redactor(s *config.Spec) *httpcall.Redactor {
 	return httpcall.NewRedactor(s.Redact, h.cfg.Live.Redact)
+}
+
+// Input returns the data that a step's expressions read. responses holds the stored responses of
+// upstream destinations.
+func Input(c sagastore.Claimed, responses map[string]sagastore.Response) render.Input {
+	in := input(c)
+	in.Responses = make(map[string]render.Response, len(responses))
+	for name, r := range responses {
+		in.Responses[name] = render.StoredResponse(r.Status, nil, r.Body, false)
+	}
+	return in
 }
 
 func input(c sagastore.Claimed) render.Input {

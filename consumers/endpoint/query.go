@@ -110,7 +110,7 @@ func (h *HTTP) sendLookup(ctx context.Context, t, step target) answer {
 			a.Outcome, a.unusable = saga.OutcomeUnknown, true
 			return a
 		}
-		scope.Input = inputWith(step.Claimed, responses)
+		scope.Input = Input(step.Claimed, responses)
 	}
 	return h.query(ctx, t, q, scope, classify.Lookup)
 }

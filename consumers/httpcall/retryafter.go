@@ -37,6 +37,11 @@ func readRetryHint(h http.Header, body render.Response, rule config.RetryAfter, 
 	return w
 }
 
+// HasRetryAfter reports whether a response specifies a retry delay, even an invalid one.
+func HasRetryAfter(r render.Response, rule config.RetryAfter) bool {
+	return readRetryHint(r.Header(), r, rule, time.Time{}).present
+}
+
 func (w *retryHint) add(value string, format config.WaitFormat, now time.Time) {
 	if value = strings.TrimSpace(value); value != "" {
 		w.present = true

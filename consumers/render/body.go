@@ -67,7 +67,7 @@ func (r *renderer) appendValue(out []byte, v config.Value) (_ []byte, present bo
 	if e := v.Text.Whole(); e != nil {
 		result, present, err := r.AppendJSON(out, e)
 		if r.masked.hides(e, err) {
-			return append(out, r.masked.standIn(e)...), true, nil
+			return jsondoc.AppendString(out, r.masked.standIn(e)), true, nil
 		}
 		return result, present, err
 	}
@@ -90,7 +90,7 @@ func (r *renderer) appendItem(out []byte, item config.Value) ([]byte, error) {
 	}
 	err := r.Each(item.For.List, item.For.Variable, len(item.Fields), once)
 	if _, inItem := errors.AsType[*renderError](err); !inItem && r.masked.hides(item.For.List, err) {
-		out = append(jsondoc.AppendComma(out), r.masked.standIn(item.For.List)...)
+		out = jsondoc.AppendString(jsondoc.AppendComma(out), r.masked.standIn(item.For.List))
 		err = r.With(item.For.Variable, expr.Unavailable("the list is hidden"), once)
 	}
 	return out, err

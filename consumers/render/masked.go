@@ -3,38 +3,34 @@ package render
 import (
 	"bytes"
 	"errors"
-	"hash/fnv"
 	"slices"
-	"strconv"
+	"strings"
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/expr"
 	"github.com/ebbline/ebb/internal/jsondoc"
 )
 
-// DoMasked is Do for an event that the caller may not read. It ignores in.Event and uses only what
-// sent, the masked request that sentBy rendered, reveals about the event. A placeholder that needs
-// more is rendered as a stand-in that depends on its expression, so the result can be compared but
-// not sent.
-//
-// hidden is the path of a value that a condition needs and that sent does not reveal. If it is not
-// empty, the route is unknown.
-func DoMasked(s, sentBy *config.Spec, sent Request, in Input) (out Rendered, hidden string) {
-	if sent.Route >= len(sentBy.Routes) {
-		return parked("the stored request has an unknown route"), ""
-	}
+// Masked returns the input for an event that the caller may not read. It drops Event and uses only
+// what sent, the masked request that sentBy rendered, reveals about it. A placeholder that needs more
+// is rendered as a stand-in that names its expression, so the result can be compared but not sent.
+// sent.Route must be a route of sentBy.
+func (in Input) Masked(sentBy *config.Spec, sent Request) Input {
 	in.Event = nil
-	r := Scope{Destination: s.Name, Input: in}.renderer()
-	r.masked = &maskedEvent{root: jsondoc.Node{Kind: jsondoc.Object, Invalid: true}}
-	r.event = &r.masked.root
-	if template, body := sentBy.Routes[sent.Route].Call.Body, jsondoc.Parse(sent.Body); template != nil {
-		r.masked.learn(*template, body)
+	in.masked = &maskedEvent{root: jsondoc.Node{Kind: jsondoc.Object, Invalid: true}, tried: sentBy.Routes[:sent.Route+1]}
+	if template := sentBy.Routes[sent.Route].Call.Body; template != nil {
+		in.masked.learn(*template, jsondoc.Parse(sent.Body))
 	}
-	out = r.route(s, func(when *expr.Expr) (bool, error) {
-		// The route that was taken reveals the results of the conditions up to it.
+	return in
+}
+
+// maskedRoute is route for a masked input.
+func (r *renderer) maskedRoute(s *config.Spec) Rendered {
+	var hidden string
+	out := r.route(s, func(when *expr.Expr) (bool, error) {
 		same := func(r config.Route) bool { return r.When != nil && r.When.String() == when.String() }
-		if i := slices.IndexFunc(sentBy.Routes[:sent.Route+1], same); i >= 0 {
-			return i == sent.Route, nil
+		if i := slices.IndexFunc(r.masked.tried, same); i >= 0 {
+			return i == len(r.masked.tried)-1, nil
 		}
 		matches, err := r.Test(when)
 		if r.masked.hides(when, err) {
@@ -42,12 +38,17 @@ func DoMasked(s, sentBy *config.Spec, sent Request, in Input) (out Rendered, hid
 		}
 		return matches, err
 	})
-	return out, hidden
+	out.Hidden = hidden
+	return out
 }
 
 // maskedEvent holds the part of an event that a masked request reveals. To expressions it looks like
 // a truncated document, so reading anything else is an error.
-type maskedEvent struct{ root jsondoc.Node }
+type maskedEvent struct {
+	root jsondoc.Node
+	// tried holds the routes up to the one that was taken, whose conditions have known results.
+	tried []config.Route
+}
 
 // learn records the event values that a body template has copied unchanged to n, which may be nil.
 func (m *maskedEvent) learn(template config.Value, n *jsondoc.Node) {
@@ -94,15 +95,13 @@ func (m *maskedEvent) hides(e *expr.Expr, err error) bool {
 	return m != nil && errors.Is(err, expr.ErrUnavailable) && (e.Reads(expr.Event) || !e.Reads(expr.From))
 }
 
-// standIn returns a number, which is valid in every placeholder.
+// standIn returns text that contains Mask, so that an undo that reads it gets a stand-in too.
 func (*maskedEvent) standIn(e *expr.Expr) string {
 	text := e.String()
 	if read, ok := e.Path(); ok && !read.Optional {
 		text = read.String()
 	}
-	sum := fnv.New64a()
-	sum.Write([]byte(text))
-	return strconv.FormatUint(sum.Sum64(), 10)
+	return Mask + "(" + strings.Join(strings.Fields(text), " ") + ")"
 }
 
 // missing returns the first path of the event that e reads and that is not fully revealed.

@@ -55,6 +55,8 @@ type Input struct {
 	CreatedAt time.Time
 	// Responses holds the successful responses of upstream destinations, by name. See StoredResponse.
 	Responses map[string]Response
+
+	masked *maskedEvent // see Masked
 }
 
 // Rendered is a rendered request, or the reason there is none.
@@ -65,6 +67,9 @@ type Rendered struct {
 	Outcome saga.Outcome
 	// Reason explains Outcome. It never contains event or response values.
 	Reason string
+	// Hidden is the path of a value that a route's condition needs and that a masked input does not
+	// reveal. If it is set, the route is unknown.
+	Hidden string
 }
 
 func parked(reason string) Rendered { return Rendered{Outcome: saga.OutcomeParked, Reason: reason} }
@@ -72,6 +77,9 @@ func parked(reason string) Rendered { return Rendered{Outcome: saga.OutcomeParke
 // Do chooses the route and renders the call. If a condition cannot be evaluated, the step is parked.
 func Do(s *config.Spec, in Input) Rendered {
 	r := Scope{Destination: s.Name, Input: in}.renderer()
+	if r.masked != nil {
+		return r.maskedRoute(s)
+	}
 	if r.eventNode() == nil {
 		return parked("event is not valid UTF-8 JSON")
 	}

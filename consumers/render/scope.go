@@ -52,11 +52,14 @@ type renderer struct {
 	*expr.Evaluator
 	event  *jsondoc.Node
 	values map[string]expr.Value
-	masked *maskedEvent // set by DoMasked
+	masked *maskedEvent // Input.masked
 }
 
 func (s Scope) renderer() *renderer {
-	r := &renderer{Scope: s, values: map[string]expr.Value{}}
+	r := &renderer{Scope: s, values: map[string]expr.Value{}, masked: s.Input.masked}
+	if r.masked != nil {
+		r.event = &r.masked.root
+	}
 	r.Evaluator = expr.NewEvaluator(func(name string) expr.Value {
 		v, known := r.values[name]
 		if !known {
@@ -87,7 +90,7 @@ func (r *renderer) variable(name string) expr.Value {
 		return expr.Document(r.event, r.masked != nil)
 	case expr.Request:
 		if root := jsondoc.Parse(r.Request.Body); root != nil {
-			return expr.Document(root, false)
+			return expr.Document(root, r.masked != nil)
 		}
 		return expr.Unavailable("the request has no body")
 	case expr.Key:

@@ -68,8 +68,8 @@ type stepKey struct {
 	dest, dir string
 }
 
-const attemptsSQL = `SELECT saga_id, destination, direction, epoch, attempt, outcome, status, sent, fenced, settled, delivered, error, worker,
-	recorded_at - duration_us * interval '1 microsecond', duration_us, -- database time, like all other timestamps
+const attemptsSQL = `SELECT saga_id, destination, direction, epoch, attempt, outcome, status, sent, fenced, settled, delivered, queried,
+	error, worker, recorded_at - duration_us * interval '1 microsecond', duration_us, -- database time, like all other timestamps
 	CASE WHEN nth <= $2 AND length(response_body) <= $3 THEN response_body END,
 	CASE WHEN nth <= $2 THEN coalesce(length(response_body), 0) ELSE 0 END
 FROM (
@@ -98,7 +98,7 @@ func exchanges(ctx context.Context, db Database, ids []pgtype.UUID) (map[stepKey
 	if err == nil {
 		_, err = pgx.ForEachRow(rows,
 			[]any{(*[16]byte)(&id), &dest, &dir, &a.Epoch, &a.Attempt, &a.Outcome, &a.Status, &a.Sent, &a.Fenced, &a.Settled,
-				&a.Delivered, &a.Error, &a.Worker, &a.StartedAt, &a.Micros, &b.content, &b.size}, func() error {
+				&a.Delivered, &a.Queried, &a.Error, &a.Worker, &a.StartedAt, &a.Micros, &b.content, &b.size}, func() error {
 				a.StartedAt = a.StartedAt.UTC()
 				x := current()
 				x.attempts, x.responseBodies = append(x.attempts, a), append(x.responseBodies, b)

@@ -17,8 +17,16 @@ import (
 type maskedStep struct {
 	destination string
 	direction   saga.Direction
-	request     *render.Request      // nil if there is none, or if it is too large to mask
-	responses   []sagastore.Response // oldest first
+	request     *render.Request  // nil if there is none, or if it is too large to mask
+	responses   []maskedResponse // oldest first
+}
+
+// maskedResponse is the response of an attempt.
+type maskedResponse struct {
+	sagastore.AttemptView
+	Body []byte
+	// omitted is true if the body was not read, because it is too large or too old.
+	omitted bool
 }
 
 // steps returns the masked steps of sagas. It omits steps that cannot be masked.
@@ -61,10 +69,10 @@ func (m masks) steps(ctx context.Context, db Database, versions Versions, ids []
 	return out, nil
 }
 
-func (x *exchange) responses() (out []sagastore.Response) {
+func (x *exchange) responses() (out []maskedResponse) {
 	for i, a := range x.attempts {
-		if body := x.responseBodies[i].content; a.Status > 0 || len(body) > 0 {
-			out = append(out, sagastore.Response{Status: a.Status, Body: body})
+		if b := x.responseBodies[i]; a.Status > 0 || len(b.content) > 0 {
+			out = append(out, maskedResponse{a, b.content, b.size > maxBodySize || i < len(x.attempts)-maxResponses})
 		}
 	}
 	return out

@@ -179,6 +179,7 @@ func (r *rows) call(env saga.Env, m *AttemptResult, settled, fenced bool) {
 	w.int64(x.Duration.Microseconds())
 	w.optionalText(pgtype.Text{String: m.VendorID, Valid: validVendorID(m.VendorID)})
 	w.bool(m.delivered)
+	w.bool(m.LookingUp && !m.delivered)
 }
 
 // Minimal returns the result stripped of anything the database could reject: bodies, free text and

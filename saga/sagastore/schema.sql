@@ -180,6 +180,7 @@ CREATE TABLE ebb.calls (
 	duration_us     bigint      NOT NULL,
 	vendor_id       text, -- callback.id of the response; if delivered, the ID or key that named the step
 	delivered       boolean     NOT NULL DEFAULT false, -- a result delivered by callback; a conflict if fenced
+	queried         boolean     NOT NULL DEFAULT false, -- a poll or lookup
 	recorded_at     timestamptz NOT NULL DEFAULT clock_timestamp()
 ) PARTITION BY RANGE (saga_id);
 COMMENT ON TABLE ebb.calls IS 'One row per finished attempt or delivered result, with its response; insert only.';
@@ -596,7 +597,7 @@ CREATE TYPE ebb.new_request AS (
 CREATE TYPE ebb.new_call AS (
 	saga_id uuid, destination text, direction text, epoch bigint, attempt int, worker text, sent boolean, settled boolean, fenced boolean,
 	outcome text, status int, response_header bytea, response_body bytea, error text, started_at timestamptz, duration_us bigint,
-	vendor_id text, delivered boolean
+	vendor_id text, delivered boolean, queried boolean
 );
 CREATE TYPE ebb.new_offset AS (
 	consumer_group text, topic text, topic_id uuid, partition int, next_offset bigint

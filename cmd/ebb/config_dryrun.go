@@ -1,0 +1,171 @@
+package main
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/dryrun"
+	"github.com/ebbline/ebb/consumers/render"
+)
+
+type configTestCmd struct {
+	Path      string            `arg:"" help:"Destination file, test file or directory." default:"${destinations}"`
+	Event     string            `help:"Sample event payload: JSON, or a file that holds it. Prints the calls instead of running the test cases." placeholder:"JSON|FILE" nonempty:""`
+	EventType string            `help:"Type of the sample event. Defaults to the first that the destination subscribes to." placeholder:"TYPE" nonempty:""`
+	From      map[string]string `help:"Response of an upstream destination: JSON, or a file that holds it. Repeatable." mapsep:"none" placeholder:"NAME=JSON|FILE"`
+	Response  []string          `help:"Sample response: '[CALL] STATUS [BODY]', 'callback BODY', or '[CALL] @FILE' with the output of curl -i. CALL is request (the default), poll, lookup, undo, undo.poll or undo.lookup. BODY may be @FILE. Repeatable, in call order." sep:"none" placeholder:"SAMPLE"`
+}
+
+func (configTestCmd) Help() string {
+	return `Works offline, and resolves no secrets. Without --event, it runs the cases in NAME.test.yaml beside each NAME.yaml, prints
+the differences, and exits 1 if a case fails. With --event, it prints the request, the result of each sample response,
+and the call that would follow, such as the undo. See docs/reference/destination-tests.md.
+
+Examples:
+
+  ebb config test consumers
+  ebb config test consumers/fraudCheck.yaml --event order.json --response '200 {"riskScore": 10}'`
+}
+
+func (c *configTestCmd) Run(e *env) error {
+	if c.Event != "" {
+		return c.try(e)
+	}
+	if c.EventType != "" || len(c.From)+len(c.Response) > 0 {
+		return cmderr.Usage(errors.New("--event-type, --from and --response require --event"))
+	}
+	report, err := dryrun.Run(c.Path)
+	if err != nil {
+		return e.reportProblems(err)
+	}
+	failed := 0
+	for _, result := range report.Cases {
+		failed += min(len(result.Failures), 1)
+	}
+	err = printList(e, report.Cases, func(w io.Writer, cases []dryrun.CaseResult) {
+		printFailures(w, cases)
+		for _, path := range report.Untested {
+			fmt.Fprintf(w, "warning: %s has no test file\n", path)
+		}
+		fmt.Fprintf(w, "%d passed, %d failed\n", len(cases)-failed, failed)
+	})
+	if err == nil && failed > 0 {
+		err = fmt.Errorf("%d of %d test cases failed", failed, len(report.Cases))
+	}
+	return err
+}
+
+func printFailures(w io.Writer, cases []dryrun.CaseResult) {
+	for _, c := range cases {
+		for _, f := range c.Failures {
+			var lines []string
+			for _, change := range f.Changes {
+				lines = append(lines, change.Lines()...)
+			}
+			legend := ""
+			if len(lines) > 0 {
+				legend = " (- expected, + actual)"
+			}
+			if f.Note != "" {
+				lines = append(lines, f.Note)
+			}
+			printSection(w, fmt.Sprintf("%s:%d: FAIL %s: %s%s", c.File, f.Line, c.Name, f.Call, legend), lines)
+		}
+	}
+}
+
+func printSection(w io.Writer, title string, lines []string) {
+	fmt.Fprintln(w, escape(title))
+	for _, line := range lines {
+		fmt.Fprintln(w, trimRight("    "+escape(line)))
+	}
+}
+
+func (c *configTestCmd) try(e *env) error {
+	if info, err := os.Stat(c.Path); err == nil && info.IsDir() || config.IsTestFile(c.Path) {
+		return cmderr.Usage(fmt.Errorf("--event requires a destination file, not %s", c.Path))
+	}
+	spec, err := dryrun.ReadSpec(c.Path)
+	if err != nil {
+		return e.reportProblems(err)
+	}
+	sample, err := c.sample()
+	if err != nil {
+		return cmderr.Usage(err)
+	}
+	calls, err := dryrun.Try(spec, sample)
+	if err := printList(e, calls, printCalls); err != nil {
+		return err
+	}
+	if err != nil {
+		return cmderr.Usage(err)
+	}
+	for _, call := range calls {
+		if call.Broken() {
+			return fmt.Errorf("failed to render the %s", call.Kind)
+		}
+	}
+	return nil
+}
+
+func (c *configTestCmd) sample() (sample config.TestCase, err error) {
+	sample = config.TestCase{EventType: c.EventType, From: map[string][]byte{}}
+	if sample.Event, err = readJSON(c.Event); err != nil {
+		return sample, fmt.Errorf("--event: %w", err)
+	}
+	for name, text := range c.From {
+		if sample.From[name], err = readJSON(text); err != nil {
+			return sample, fmt.Errorf("--from %s: %w", name, err)
+		}
+	}
+	for _, text := range c.Response {
+		call, err := dryrun.ParseSample(text)
+		if err != nil {
+			return sample, fmt.Errorf("--response %q: %w", text, err)
+		}
+		sample.Calls = append(sample.Calls, call)
+	}
+	return sample, nil
+}
+
+// readJSON returns text if it starts like a JSON object or array, and reads the file that it names
+// otherwise. As in --response, the name may start with @.
+func readJSON(text string) (data []byte, err error) {
+	if data = bytes.TrimSpace([]byte(text)); !bytes.HasPrefix(data, []byte("{")) && !bytes.HasPrefix(data, []byte("[")) {
+		data, err = os.ReadFile(string(bytes.TrimPrefix(data, []byte("@"))))
+	}
+	if err == nil && !render.IsJSON(data) {
+		err = errors.New("invalid JSON")
+	}
+	return data, err
+}
+
+func printCalls(w io.Writer, calls []dryrun.Call) {
+	var previous dryrun.Call
+	for _, c := range calls {
+		title := c.Kind
+		switch {
+		case c.Request == nil && c.VendorID != "":
+			title += " for ID " + c.VendorID
+		case c.Request != nil && c.Kind != previous.Kind: // alternative responses share the request
+			printSection(w, title, c.Request.Lines())
+		}
+		if c.Status != 0 {
+			title = fmt.Sprintf("response %d", c.Status)
+		}
+		switch why := c.Explanation(); {
+		case why != "":
+			printSection(w, title+": "+c.Result, []string{why})
+		case c.Result != "":
+			printSection(w, title+": "+c.Result, nil)
+		case c.Request == nil:
+			printSection(w, title+": awaited", nil)
+		}
+		previous = c
+	}
+}

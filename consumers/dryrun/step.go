@@ -1,0 +1,269 @@
+// Package dryrun runs a destination file without calling the destination: it renders requests with
+// package render and classifies given responses with package classify, as live calls do. It backs
+// `ebb config test` and the console's comparison of a draft with past calls.
+//
+// Nothing is sent, and references to the environment are not resolved.
+package dryrun
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ebbline/ebb/consumers/classify"
+	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/httpcall"
+	"github.com/ebbline/ebb/consumers/render"
+	"github.com/ebbline/ebb/saga"
+)
+
+// Call describes one call of a step.
+type Call struct {
+	// Kind is one of config.CallKinds.
+	Kind string `json:"call"`
+	// Request is nil for a callback, and if nothing is sent.
+	Request *Request `json:"request,omitempty"`
+	// VendorID is the ID by which a callback identifies the step.
+	VendorID string `json:"id,omitempty"`
+	// Status is that of the response, or 0 if there is none.
+	Status int `json:"status,omitempty"`
+	// Result names the outcome as a test file does. It is empty for a request without a response.
+	Result string `json:"result,omitempty"`
+	// Rule is the rule that matched, with its line.
+	Rule   string `json:"rule,omitempty"`
+	Reason string `json:"reason,omitempty"`
+
+	// unsent is the outcome of a call that is not made, or zero.
+	unsent saga.Outcome
+}
+
+// Broken reports whether the request failed to render.
+func (c Call) Broken() bool { return c.unsent == saga.OutcomeParked }
+
+// Explanation returns the rule that decided the result, or else the reason for it.
+func (c Call) Explanation() string {
+	if c.Rule != "" {
+		return "matched " + c.Rule
+	}
+	return c.Reason
+}
+
+// step tracks the calls of one event to one destination.
+type step struct {
+	spec    *config.Spec
+	in      render.Input
+	undoKey string
+	request render.Rendered
+	// pending holds the latest pending response in each direction, and success the latest successful
+	// response of the forward call.
+	pending map[saga.Direction]*render.Response
+	success *render.Response
+}
+
+func newStep(s *config.Spec, in render.Input, undoKey string) *step {
+	return &step{spec: s, in: in, undoKey: undoKey, request: render.Do(s, in), pending: map[saga.Direction]*render.Response{}}
+}
+
+// sampleStep returns the step for a test case's event.
+func sampleStep(s *config.Spec, c config.TestCase) (*step, error) {
+	in := render.Input{
+		Event: c.Event, Key: "test-key", Responses: map[string]render.Response{},
+		EventID: cmp.Or(c.EventID, "00000000-0000-4000-8000-000000000001"), EventType: cmp.Or(c.EventType, s.EventTypes[0]),
+		AggregateID: cmp.Or(c.AggregateID, "test-aggregate"), CreatedAt: cmp.Or(c.CreatedAt, time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)),
+	}
+	for name, body := range c.From {
+		if !slices.Contains(s.Rules.After, name) {
+			return nil, fmt.Errorf("from has %q, but %s does not depend on it", name, s.Name)
+		}
+		in.Responses[name] = render.StoredResponse(0, nil, body, false)
+	}
+	return newStep(s, in, "test-undo-key"), nil
+}
+
+// splitKind returns the direction of a call, and "request", "poll", "lookup" or "callback".
+func splitKind(kind string) (saga.Direction, string) {
+	if rest, undo := strings.CutPrefix(kind, "undo"); undo {
+		return saga.Undo, cmp.Or(strings.TrimPrefix(rest, "."), "request")
+	}
+	return saga.Do, kind
+}
+
+// kindOf is the inverse of splitKind.
+func kindOf(dir saga.Direction, what string) string {
+	if dir == saga.Undo {
+		return strings.TrimSuffix("undo."+what, ".request")
+	}
+	return what
+}
+
+// primary returns the forward call or the undo, with its request.
+func (s *step) primary(dir saga.Direction) (*config.Call, render.Rendered, error) {
+	switch {
+	case s.request.Outcome != 0 && dir == saga.Undo:
+		return nil, s.request, errors.New("no request is sent: " + s.request.Reason)
+	case s.request.Outcome != 0:
+		return nil, s.request, nil
+	case dir == saga.Do:
+		return &s.spec.Routes[s.request.Request.Route].Call, s.request, nil
+	case s.spec.Handler:
+		return nil, render.Rendered{}, errGoHandler
+	case s.success == nil && !s.spec.Rules.UndoByKey:
+		return nil, render.Rendered{}, errors.New("there is nothing to undo: no earlier response has succeeded")
+	}
+	response := cmp.Or(s.success, &render.Response{})
+	return s.spec.Undo(s.request.Request.Route), render.Undo(s.spec, s.input(dir), s.request.Request, *response), nil
+}
+
+var errGoHandler = errors.New("only the input of a Go handler can be tested")
+
+func (s *step) input(dir saga.Direction) render.Input {
+	in := s.in
+	if dir == saga.Undo {
+		in.Key = s.undoKey
+	}
+	return in
+}
+
+func (s *step) scope(dir saga.Direction, sent render.Request) render.Scope {
+	return render.Scope{Destination: s.spec.Name, Input: s.input(dir), Request: sent, Undo: dir == saga.Undo}
+}
+
+// call renders a call, and classifies response unless it is nil. It fails if the file or the earlier
+// calls do not allow the call.
+func (s *step) call(kind string, response *render.Response) (Call, error) {
+	dir, what := splitKind(kind)
+	call, rendered, err := s.primary(dir)
+	switch {
+	case err != nil:
+		return Call{}, err
+	case s.spec.Handler && (response != nil || what != "request"):
+		return Call{}, errGoHandler
+	case rendered.Outcome != 0 && what != "request":
+		return Call{}, errors.New("no request is sent: " + rendered.Reason)
+	}
+	scope := s.scope(dir, rendered.Request)
+	out := Call{Kind: kind}
+	if what != "request" {
+		if rendered, err = s.followUp(&out, call, &scope); err != nil {
+			return Call{}, err
+		}
+	}
+	if rendered.Outcome != 0 {
+		out.Result, out.Reason, out.unsent = resultName(rendered.Outcome), rendered.Reason, rendered.Outcome
+		return out, nil
+	}
+	if what != "callback" {
+		out.Request = &Request{rendered.Request}
+	}
+	if response != nil {
+		scope.Response = *response
+		s.record(&out, s.classify(kind, call, scope), scope)
+	}
+	return out, nil
+}
+
+// followUp renders the poll or lookup of call, or reads its callback's ID. It sets scope.Accepted.
+func (s *step) followUp(out *Call, call *config.Call, scope *render.Scope) (render.Rendered, error) {
+	dir, what := splitKind(out.Kind)
+	query := map[string]*config.Query{"poll": call.Poll, "lookup": call.Lookup}[what]
+	switch {
+	case query == nil && (what != "callback" || call.Callback == nil):
+		return render.Rendered{}, fmt.Errorf("the file has no %s", out.Kind)
+	case what == "lookup" && dir == saga.Undo && s.success != nil:
+		scope.Response = *s.success
+	case what == "lookup":
+	case s.pending[dir] == nil:
+		return render.Rendered{}, fmt.Errorf("%s needs an earlier response that is pending", out.Kind)
+	default:
+		scope.Response, scope.Accepted = *s.pending[dir], *s.pending[dir]
+	}
+	if query != nil {
+		return scope.Render(s.spec, &query.Call), nil
+	}
+	if call.Callback.ID != nil {
+		out.VendorID, _ = scope.Text(call.Callback.ID) // without an ID, results are delivered by key
+	}
+	return render.Rendered{}, nil
+}
+
+func (s *step) classify(kind string, call *config.Call, scope render.Scope) classify.Verdict {
+	dir, what := splitKind(kind)
+	switch what {
+	case "poll":
+		return classify.Poll(call.Poll, scope)
+	case "lookup":
+		return classify.Lookup(call.Lookup, scope)
+	case "callback":
+		return classify.Callback(call.Callback, scope)
+	}
+	retryAfter := httpcall.HasRetryAfter(scope.Response, s.spec.RetryAfter)
+	first := classify.Attempt{Direction: dir, Rules: s.spec.Rules, Number: 1, Epoch: 1, HasRetryAfter: retryAfter}
+	v := classify.Response(call, first, scope)
+	if undo := s.spec.Undo(scope.Request.Route); v.Outcome == saga.OutcomeSucceeded && dir == saga.Do && undo != nil {
+		if what := scope.Response.Unreadable(undo.ReadsResponse); what != "" {
+			reason := "unreadable response, required for " + what + " in the undo"
+			v.Result, v.Rule = classify.Inconclusive(first, scope.Response.Status(), reason), nil
+		}
+	}
+	return v
+}
+
+// record adds the verdict to out, and keeps the response for the calls that follow.
+func (s *step) record(out *Call, v classify.Verdict, scope render.Scope) {
+	dir, what := splitKind(out.Kind)
+	out.setVerdict(v)
+	if what != "callback" {
+		out.Status = scope.Response.Status()
+	}
+	if out.Kind == "request" {
+		s.success = nil
+		clear(s.pending)
+	} else if what == "request" {
+		delete(s.pending, dir)
+	}
+	switch {
+	case v.Outcome == saga.OutcomeSucceeded && dir == saga.Do:
+		s.success = &v.Record
+	case v.Outcome == saga.OutcomePending && (what == "request" || what == "lookup"):
+		// A later poll or callback sees the response as it was stored.
+		redactor := httpcall.NewRedactor(s.spec.Redact)
+		redactor.Learn(scope.Request)
+		header, body := redactor.Response(v.Record.Header(), v.Record.Body())
+		s.pending[dir] = new(render.StoredResponse(v.Record.Status(), header, body, false))
+	}
+}
+
+func (c *Call) setVerdict(v classify.Verdict) {
+	c.Result, c.Reason = resultName(v.Outcome), v.Reason
+	if v.Rule != nil {
+		c.Rule = fmt.Sprintf("%s at line %d: %s", v.Rule.Name, v.Rule.Pos.Line, v.Rule.When)
+	}
+}
+
+func resultName(o saga.Outcome) string {
+	if o == saga.OutcomeUnmatched {
+		o = saga.OutcomeParked
+	}
+	return strings.ToLower(o.String())
+}
+
+// next returns the kind of the call that would follow c, or "" if there is none.
+func (s *step) next(c Call) string {
+	dir, _ := splitKind(c.Kind)
+	call, rendered, err := s.primary(dir)
+	switch {
+	case err != nil || rendered.Outcome != 0:
+	case c.Result == "succeeded" && dir == saga.Do:
+		return "undo"
+	case c.Result == "pending" && call.Poll != nil:
+		return kindOf(dir, "poll")
+	case (c.Result == "pending" || c.Result == "unknown") && call.Lookup != nil && !strings.HasSuffix(c.Kind, "poll"):
+		return kindOf(dir, "lookup")
+	case c.Result == "pending":
+		return kindOf(dir, "callback")
+	}
+	return ""
+}

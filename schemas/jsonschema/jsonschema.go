@@ -1,0 +1,22 @@
+// Package jsonschema holds the JSON Schemas of destination, source and test files, for editors.
+//
+// They are generated from the parsers and the reference documentation:
+//
+//	go test ./consumers/config -run Reference -update
+package jsonschema
+
+import "embed"
+
+// Files holds destination.json, source.json and test.json.
+//
+//go:embed *.json
+var Files embed.FS
+
+// Dir is the directory of the schemas in this repository, and in a project that `ebb init` creates.
+const Dir = "schemas/jsonschema"
+
+// Modeline returns the comment that selects a schema for a YAML file in a top-level directory of a
+// project. kind is "destination", "source" or "test".
+func Modeline(kind string) string {
+	return "# yaml-language-server: $schema=../" + Dir + "/" + kind + ".json\n"
+}
