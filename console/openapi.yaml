@@ -227,6 +227,41 @@ paths:
           description: The action was performed
           content: { application/json: { schema: { $ref: "#/components/schemas/Action" } } }
         default: { $ref: "#/components/responses/Problem" }
+  /api/results:
+    post:
+      tags: [destinations]
+      summary: Deliver a result that a destination reported by webhook
+      description: Idempotent, and needs no reason. Viewers cannot call it. See docs/reference/callbacks.md.
+      x-role: callback
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [destination, direction, payload]
+              oneOf: [{ required: [key] }, { required: [id] }]
+              additionalProperties: false
+              properties:
+                destination: { type: string, minLength: 1 }
+                direction: { enum: [do, undo] }
+                key: { type: string, format: uuid, description: The idempotency key of the request }
+                id: { type: string, minLength: 1, maxLength: 1024, description: The value of callback.id for the destination's response }
+                payload: { description: "The webhook's payload as JSON, or as a string in any other format" }
+      responses:
+        "200":
+          description: The result was acknowledged
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [result, saga]
+                properties:
+                  result: { enum: [applied, duplicate, conflict, not_final] }
+                  saga: { type: string, format: uuid }
+        "422": { $ref: "#/components/responses/Problem", description: No rule matched; deliver it again after adding one }
+        "503": { $ref: "#/components/responses/Problem", description: The response has not been stored yet; retry after Retry-After }
+        default: { $ref: "#/components/responses/Problem" }
 
   /api/plan:
     get:

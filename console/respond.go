@@ -156,13 +156,17 @@ var formDecoder = func() *form.Decoder {
 	return d
 }()
 
+func isJSON(r *http.Request) bool {
+	kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	return kind == "application/json"
+}
+
 // readInput reads a form or a JSON object. It rejects unknown fields.
 func readInput(r *http.Request, in any) (isForm bool, err error) {
 	if r.URL.RawQuery != "" {
 		return false, errors.New("query parameters are not supported here; send the fields in the body")
 	}
-	kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
-	if kind != "application/json" {
+	if !isJSON(r) {
 		if err := r.ParseForm(); err != nil {
 			return true, err
 		}

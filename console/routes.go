@@ -29,6 +29,7 @@ var routeTable = []route{
 	{"GET", "/api/aggregates/{type}/{id}", signin.Viewer, query((*Console).outcomes)},
 	{"GET", "/api/actions/{saga}", signin.Viewer, query((*Console).availableActions)},
 	{"POST", "/api/actions", signin.Operator, actionHandler((*Console).performAction)},
+	{"POST", "/api/results", signin.Callback, (*Console).deliverResult},
 
 	{"GET", "/operations", signin.Viewer, livePage("operations", (*Console).operations)},
 	{"GET", "/operations/new", signin.Operator, staticPage("plan", (*Console).newOperation)},

@@ -47,6 +47,7 @@ var parameters = map[string]string{
 	"POST /api/actions": "reason=r&action=manual&saga={saga}&destination=inventory&" +
 		"direction=do&reference=w&response={}&status=",
 	"POST /api/aggregates/{type}/{id}/cancel":  "reason=r",
+	"POST /api/results":                        "destination=inventory&direction=do&key={saga}&id=&payload=p",
 	"POST /api/operations":                     "reason=r&plan=",
 	"POST /api/operations/{id}/{action}":       "reason=r",
 	"POST /api/deadletters/redrive":            "reason=r&plan=",

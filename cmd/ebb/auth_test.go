@@ -33,8 +33,9 @@ func TestAuth_EnforcesRoles(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "users.yaml")
 	require.NoError(t, os.WriteFile(file,
-		fmt.Appendf(nil, "users:\n- { name: ada, role: operator, token_sha256: %x }\n- { name: bob, role: viewer, token_sha256: %x }\n",
-			sha256.Sum256([]byte("a")), sha256.Sum256([]byte("b"))), 0o600))
+		fmt.Appendf(nil, "users:\n- { name: ada, role: operator, token_sha256: %x }\n- { name: bob, role: viewer, token_sha256: %x }\n"+
+			"- { name: hooks, role: callback, token_sha256: %x }\n",
+			sha256.Sum256([]byte("a")), sha256.Sum256([]byte("b")), sha256.Sum256([]byte("c"))), 0o600))
 	p := startPipeline(t, "testdata/destinations", "--users", file)
 	const order, reason = `{"customerId":"c","totalAmount":1,"currency":"EUR","shippingType":"domestic"}`, `{"reason":"double bookings"}`
 	send := func(token, method, path, body string) int {
@@ -61,6 +62,9 @@ func TestAuth_EnforcesRoles(t *testing.T) {
 		{"b", "GET", "/api/orders", "", http.StatusOK},
 		{"b", "POST", "/api/orders", order, http.StatusForbidden},
 		{"b", "POST", "/api/destinations/billing/pause", reason, http.StatusForbidden},
+		{"c", "GET", "/api/orders", "", http.StatusForbidden},
+		{"c", "POST", "/api/orders", order, http.StatusForbidden},
+		{"c", "POST", "/api/results", "{}", http.StatusBadRequest},
 		{"a", "POST", "/api/orders", order, http.StatusCreated},
 	} {
 		require.Equal(t, c.status, send(c.token, c.method, c.path, c.body), "%q %s %s", c.token, c.method, c.path)

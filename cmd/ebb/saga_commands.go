@@ -125,7 +125,8 @@ Examples:
   ebb saga resolve 019347a0-6c5e-7c3a-9d55-0f2f4bd1a001 billing --happened --response charge.json --reason "found in the gateway dashboard"
   ebb saga resolve 21 billing --not-happened --reason "not in the daily gateway report"
   ebb saga resolve 21 billing undo --manual "refund 4711" --reason "gateway decommissioned"
-  ebb saga resolve 21 shipping undo --skip --reason "package delivered and paid for"`
+  ebb saga resolve 21 shipping undo --skip --reason "package delivered and paid for"
+  ebb saga resolve 21 billing --dismiss-conflict --reason "charged again manually"`
 }
 
 func (c *sagaResolveCmd) Run(e *env) error {

@@ -139,9 +139,10 @@ func TestTokens(t *testing.T) {
 
 func TestGate_TrustedProxyHeader(t *testing.T) {
 	t.Parallel()
-	const file = `users: [{ name: Ada@example.com, role: operator }]
+	const file = `users: [{ name: Ada@example.com, role: operator }, { name: hooks, role: callback, token_sha256: %s }]
 proxy: { header: X-Forwarded-User, from: [%s] }`
-	trusted, foreign := protected(t, write(t, file, "10.0.0.0/8, 192.0.2.1/32")), protected(t, write(t, file, "10.0.0.0/8"))
+	trusted := protected(t, write(t, file, hash("token"), "10.0.0.0/8, 192.0.2.1/32"))
+	foreign := protected(t, write(t, file, hash("token"), "10.0.0.0/8"))
 	for _, c := range []struct {
 		h       http.Handler
 		headers []string
@@ -150,6 +151,7 @@ proxy: { header: X-Forwarded-User, from: [%s] }`
 	}{
 		{trusted, []string{"X-Forwarded-User", "ada@example.com", "Authorization", "Basic YWRhOnB3"}, http.StatusOK, "ada@example.com operator"},
 		{trusted, []string{"X-Forwarded-User", "bob@example.com"}, http.StatusForbidden, `"bob@example.com" has no role`},
+		{trusted, []string{"X-Forwarded-User", "hooks"}, http.StatusForbidden, `"hooks" has no role`},
 		{
 			trusted, []string{"X-Forwarded-User", "ada@example.com", "X-Forwarded-User", "bob@example.com"},
 			http.StatusUnauthorized, "not signed in",

@@ -1,6 +1,5 @@
 # The console listens on loopback, so access requires permission to run `kubectl port-forward
-# deployment/ebb-console 8080`. To expose it, configure EBB_USERS, set EBB_HTTP to 0.0.0.0:8080, and
-# add a Service.
+# deployment/ebb-console 8080`. The component console-service exposes it.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

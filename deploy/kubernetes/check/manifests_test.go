@@ -54,7 +54,7 @@ func TestManifests_RenderAndDecode(t *testing.T) {
 	out, err := build.CombinedOutput()
 	require.NoError(t, err, string(out))
 
-	for _, dir := range []string{"overlays/example", "overlays/plain", "strimzi/connector"} {
+	for _, dir := range []string{"overlays/example", "overlays/plain", "strimzi/connector", "check/testdata/console-service"} {
 		t.Run(dir, func(t *testing.T) {
 			t.Parallel()
 			rendered, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(filesys.MakeFsOnDisk(), filepath.Join("..", dir))

@@ -1,0 +1,176 @@
+package console_test
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/console/signin"
+	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/endpoint"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
+)
+
+const callbackFile = `destination: pay
+on: OrderCreated
+base_url: https://pay.example.com
+idempotent: true
+request: { url: /payments, body: {} }
+result: [ { succeeded: 'response.status == "paid"' }, { pending: 'response.status == "received"' } ]
+callback:
+  id: response.id
+  result:
+    - succeeded: body == "status=paid"
+    - succeeded: response.event == "paid"
+    - rejected: response.event == "failed"
+    - pending: response.event == "processing"
+undo: none
+`
+
+func (b fixture) register(source string) {
+	b.Helper()
+	file, err := config.Parse("pay.yaml", []byte(source))
+	require.NoError(b, err)
+	_, err = b.sagas.Apply(b.Context(), []sagastore.Destination{endpoint.Destination(file)}, sagastore.Replace)
+	require.NoError(b, err)
+}
+
+// pendingPayment starts a saga for order 1, whose step is pending with the vendor ID psp-1.
+func (b fixture) pendingPayment() sagastore.Claimed {
+	b.Helper()
+	b.register(callbackFile)
+	b.create()
+	_, err := b.sagas.Ingest(b.Context(), sagastore.Poll{
+		Reader: sagastore.Reader{Name: "ebb.pay", Destination: "pay"},
+		Records: []sagastore.Record{{Position: sagastore.Position{Topic: schemas.TopicOrder}, Event: &sagastore.Event{
+			ID: saga.ID{1}, Type: schemas.EventOrderCreated, Aggregate: sagastore.Key{Type: "order", ID: "1"}, Version: 1, Body: []byte(`{}`),
+		}}},
+	})
+	require.NoError(b, err)
+	file, err := config.Parse("pay.yaml", []byte(callbackFile))
+	require.NoError(b, err)
+	pay, err := endpoint.New(endpoint.Config{Live: file, Store: b.sagas})
+	require.NoError(b, err)
+	defer pay.Close()
+	got, err := b.sagas.Claim(b.Context(), sagastore.ClaimRequest{
+		Destination: "pay", Direction: saga.Do, Worker: "w", Limit: 1, Lease: time.Minute, Prepare: pay.Prepare,
+	})
+	require.NoError(b, err)
+	require.Len(b, got.Claimed, 1)
+	_, err = b.sagas.Record(b.Context(), []sagastore.AttemptResult{{
+		Claimed: got.Claimed[0], Result: saga.Result{Outcome: saga.OutcomePending, Callback: true}, VendorID: "psp-1",
+		Exchange: sagastore.Exchange{Sent: true, Status: 202, Body: []byte(`{"id":"psp-1","status":"received"}`)},
+	}})
+	require.NoError(b, err)
+	return got.Claimed[0]
+}
+
+func withRole(ctx context.Context, role signin.Role) context.Context {
+	return signin.WithUser(ctx, signin.User{Name: "hooks", Role: role})
+}
+
+func (b fixture) sendAs(role signin.Role, method, path, body string) response {
+	b.Helper()
+	r := httptest.NewRequestWithContext(withRole(b.Context(), role), method, path, strings.NewReader(body))
+	r.Header.Set("Content-Type", "application/json")
+	w := httptest.NewRecorder()
+	b.console.ServeHTTP(w, r)
+	if path == "/api/results" {
+		document.Check(b.T, r, body, w)
+	}
+	return response{w.Code, w.Header(), w.Body.String()}
+}
+
+// deliver posts the members of a JSON object to /api/results.
+func (b fixture) deliver(members string, status int, want string) response {
+	b.Helper()
+	got := b.sendAs(signin.Callback, "POST", "/api/results", "{"+members+"}")
+	require.Equal(b, status, got.status, got.text)
+	require.Contains(b, got.text, want)
+	return got
+}
+
+const (
+	payDo   = `"destination":"pay","direction":"do",`
+	payment = payDo + `"id":"psp-1","payload":`
+)
+
+func TestResults_RejectsWhatCannotBeApplied(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	key := b.pendingPayment().Key
+	for _, c := range []struct {
+		members string
+		status  int
+		want    string
+	}{
+		{`"direction":"do","id":"psp-1","payload":{}`, 400, "destination is required"},
+		{`"destination":"pay","id":"psp-1","payload":{}`, 400, "direction must be"},
+		{payDo + `"payload":{}`, 400, "exactly one of key and id"},
+		{payment + `{},"key":"` + key + `"`, 400, "exactly one of key and id"},
+		{payDo + `"key":"psp-1","payload":{}`, 400, "key: not a 36-character UUID"},
+		{payment + `null`, 400, "payload is required"},
+		{payment + `{},"status":200`, 400, "unknown field"},
+		{payment + `"` + strings.Repeat("x", 64<<10) + `"`, 413, "too large"},
+		{`"destination":"other","direction":"do","id":"psp-1","payload":{}`, 404, "no such destination"},
+		{`"destination":"pay","direction":"undo","key":"` + key + `","payload":{}`, 404, "idempotency key"},
+		{payment + `{"event":"settled"}`, 422, "add a rule"},
+		{payment + `{"event":"processing"}`, 200, `"not_final"`},
+	} {
+		b.deliver(c.members, c.status, c.want)
+	}
+	early := b.deliver(payDo+`"id":"psp-2","payload":{"event":"paid"}`, 503, "no response has this ID")
+	require.NotEmpty(t, early.header.Get("Retry-After"))
+
+	b.register(strings.Replace(callbackFile, `event == "paid"`, `event == "settled"`, 1))
+	const exact = `{ "event": "settled",  "amount": 12345678901234567890.10 }`
+	b.deliver(payment+exact, 200, `"applied"`)
+	var stored []byte
+	require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT response_body FROM ebb.calls WHERE settled").Scan(&stored))
+	require.Equal(t, exact, string(stored))
+	b.deliver(payDo+`"key":"`+key+`","payload":"status=paid"`, 200, `"duplicate"`)
+}
+
+func TestResults_ConflictIsShownAndDismissed(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	id := b.pendingPayment().Saga.String()
+	b.deliver(payment+`{"event":"paid"}`, 200, `"applied"`)
+	b.deliver(payment+`{"event":"failed","reason":"account closed"}`, 200, `"conflict"`)
+
+	dismiss := "ebb saga resolve " + id + " pay --dismiss-conflict"
+	require.Contains(t, b.get("/api/why/1").text, "order 1 is COMPLETED, but pay requires operator action")
+	require.Contains(t, b.get("/api/why/1").text, dismiss)
+	require.Contains(t, b.get("/api/status").text, dismiss)
+	require.Contains(t, b.get("/aggregates?attention=true").text, "/aggregates/order/1")
+	outcome := b.get("/api/aggregates/order/1").text
+	require.Regexp(t, `"state":"COMPLETED".*"requires_action":true.*"response":{"event":"paid"}`, outcome)
+	page := b.get("/aggregates/order/1").text
+	require.Regexp(t, `(?s)not applied \(conflict\).*account closed`, page)
+
+	fields := actionFields(t, page, "dismiss conflict")
+	require.Equal(t, http.StatusSeeOther, b.post("/api/actions", fields).status)
+	require.Equal(t, http.StatusConflict, b.post("/api/actions", fields).status)
+	require.Contains(t, b.get("/api/why/1").text, "order 1 completed")
+}
+
+func TestRoutes_CallbackRoleCanOnlyDeliverResults(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	for _, route := range b.console.Routes() {
+		path := regexp.MustCompile(`{\w+}`).ReplaceAllString(strings.TrimSuffix(route[1], "{$}"), "1")
+		forbidden := b.sendAs(signin.Callback, route[0], path, "{}").status == http.StatusForbidden
+		require.Equal(t, path != "/api/results", forbidden, "%s %s", route[0], path)
+	}
+	for role, want := range map[signin.Role]int{signin.NoRole: 403, signin.Viewer: 403, signin.Operator: 400} {
+		require.Equal(t, want, b.sendAs(role, "POST", "/api/results", "{}").status, role)
+	}
+}

@@ -1,0 +1,220 @@
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+// webhookVendor is a payment API that accepts every request and decides on it later. It numbers
+// requests psp-1, psp-2 and so on.
+type webhookVendor struct {
+	*stack
+	api     *fakeAPI
+	respond chan struct{} // delays responses until it is closed
+
+	mu     sync.Mutex
+	ids    map[string]string // by idempotency key
+	ledger map[string]int    // charges minus refunds, by order
+}
+
+// callbackDocs returns the code blocks of a language in the reference.
+func callbackDocs(t *testing.T, language string) (blocks []string) {
+	t.Helper()
+	page, err := os.ReadFile("../../docs/reference/callbacks.md")
+	require.NoError(t, err)
+	for _, m := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(string(page), -1) {
+		blocks = append(blocks, m[1])
+	}
+	return blocks
+}
+
+func startWebhookVendor(t *testing.T, pendingTimeout, firstRun string) *webhookVendor {
+	t.Helper()
+	v := &webhookVendor{respond: make(chan struct{}), ids: map[string]string{}, ledger: map[string]int{}}
+	v.api = startFakeAPI(t, func(r apiRequest) apiResponse {
+		r.wait(v.respond)
+		return respondWith(http.StatusCreated, fmt.Sprintf(`{"status":"received","pspReference":%q}`, v.idOf(r)))
+	})
+	file := strings.Replace(callbackDocs(t, "yaml")[0], "24h", pendingTimeout, 1) + "timeout: 20s\n"
+	v.stack = &stack{t: t, dir: harness.WriteDestinations(t, map[string]string{"payments": file})}
+	v.ebb = harness.Start(t, harness.Options{
+		Destinations: v.dir, Partitions: 1, Env: []string{"PAYMENTS_URL=" + v.api.url}, Failpoints: firstRun,
+	})
+	v.orders = v.ebb.Orders()
+	return v
+}
+
+func (v *webhookVendor) idOf(r apiRequest) string {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.ids[r.Key] == "" {
+		v.ids[r.Key] = fmt.Sprint("psp-", len(v.ids)+1)
+	}
+	return v.ids[r.Key]
+}
+
+// request waits for the order's nth request, counting from 0.
+func (v *webhookVendor) request(order string, n int) apiRequest {
+	v.t.Helper()
+	v.until(func() (bool, string) { return len(v.api.calls(order, "")) > n, "no request for order " + order })
+	return v.api.calls(order, "")[n]
+}
+
+// decide books a request if it succeeds, and returns the delivery of its webhook.
+func (v *webhookVendor) decide(r apiRequest, success bool) string {
+	direction, event, amount := "do", "AUTHORISATION", 1
+	if strings.HasSuffix(r.Target, "/refunds") {
+		direction, event, amount = "undo", "REFUND", -1
+	}
+	if success {
+		v.ledger[r.Aggregate] += amount
+	} else if direction == "undo" {
+		event = "REFUND_FAILED"
+	}
+	return fmt.Sprintf(`{"destination":"payments","direction":%q,"id":%[2]q,"payload":{"eventCode":%q,"success":%t,"pspReference":%[2]q}}`,
+		direction, v.idOf(r), event, success)
+}
+
+// post delivers a webhook once. The status is zero if there is no response.
+func (v *webhookVendor) post(delivery string) (status int, result string) {
+	r, err := http.NewRequestWithContext(testkit.Context(v.t), http.MethodPost, v.ebb.API()+"/api/results", strings.NewReader(delivery))
+	require.NoError(v.t, err)
+	r.Header.Set("Content-Type", "application/json")
+	response, err := http.DefaultClient.Do(r)
+	if err != nil {
+		return 0, err.Error()
+	}
+	defer response.Body.Close()
+	body, _ := io.ReadAll(response.Body)
+	var out struct{ Result, Detail string }
+	_ = json.Unmarshal(body, &out)
+	return response.StatusCode, out.Result + out.Detail
+}
+
+// deliver retries a webhook while it gets 503, as a vendor does.
+func (v *webhookVendor) deliver(delivery, want string) {
+	v.t.Helper()
+	var status int
+	var got string
+	v.until(func() (bool, string) {
+		status, got = v.post(delivery)
+		return status != http.StatusServiceUnavailable, got
+	})
+	require.Equal(v.t, want, got, "status %d", status)
+}
+
+func (v *webhookVendor) awaitStep(order, step, state string) {
+	v.t.Helper()
+	v.until(func() (bool, string) { return v.states(order)[step] == state, fmt.Sprint(v.states(order)) })
+}
+
+// requireLedger waits for the order's status, and checks its balance and number of requests.
+func (v *webhookVendor) requireLedger(order, status string, balance, requests int) {
+	v.t.Helper()
+	v.await(order, status)
+	require.Equal(v.t, balance, v.ledger[order])
+	require.Len(v.t, v.api.calls(order, ""), requests)
+}
+
+// shell runs a script from the reference.
+func (v *webhookVendor) shell(script string) string {
+	v.t.Helper()
+	bin := v.t.TempDir()
+	require.NoError(v.t, os.Symlink(harness.Build(v.t), filepath.Join(bin, "ebb")))
+	cmd := exec.Command("sh", "-ec", script)
+	cmd.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "CONSOLE="+v.ebb.API(), "EBB_DATA="+v.ebb.Data(), "no_proxy=*")
+	out, err := cmd.CombinedOutput()
+	require.NoError(v.t, err, string(out))
+	return string(out)
+}
+
+func TestCallback_StatesFollowTheVendorsLedger(t *testing.T) {
+	t.Parallel()
+	v, scripts := startWebhookVendor(t, "24h", ""), callbackDocs(t, "sh")
+
+	// The webhook overtakes the response, and is then delivered twice.
+	paid := v.create()
+	webhook := v.decide(v.request(paid, 0), true)
+	status, detail := v.post(webhook)
+	require.Equal(t, http.StatusServiceUnavailable, status, detail)
+	close(v.respond)
+	v.awaitStep(paid, "payments do", "RESOLVING")
+	require.Contains(t, v.shell(scripts[0]), `"applied"`)
+	v.deliver(webhook, "duplicate")
+	v.requireLedger(paid, "CONFIRMED", 1, 1)
+
+	// A contradiction alerts an operator and changes nothing else.
+	v.deliver(v.decide(v.request(paid, 0), false), "conflict")
+	v.awaitAttention(paid, "contradicts")
+	require.Contains(t, v.metrics(), `ebb_sagas{state="attention"} 1`)
+	for _, command := range [][]string{{"status"}, {"why", paid}} {
+		out, _ := v.run(command...)
+		require.Contains(t, out, "payments --dismiss-conflict")
+	}
+	v.requireLedger(paid, "CONFIRMED", 1, 1)
+	require.Regexp(t, `not applied \(conflict\)\s+response: .*"success": ?false`, v.shell(scripts[1]))
+	v.until(func() (bool, string) { return v.order(paid).Attention == nil, "the order still requires attention" })
+
+	declined := v.create()
+	v.deliver(v.decide(v.request(declined, 0), false), "applied")
+	v.requireLedger(declined, "REJECTED", 0, 1)
+	v.deliver(v.decide(v.request(declined, 0), true), "conflict")
+	v.awaitAttention(declined, "contradicts")
+	v.requireLedger(declined, "REJECTED", 1, 1)
+
+	// A cancel waits for the payment, and then for the refund.
+	canceled := v.create()
+	payment := v.request(canceled, 0)
+	v.cancel(canceled)
+	v.awaitSagaState(v.sagaID(canceled), "COMPENSATING")
+	v.deliver(v.decide(payment, true), "applied")
+	refund := v.request(canceled, 1)
+	require.Equal(t, "/payments/"+v.idOf(payment)+"/refunds", refund.Target)
+	v.awaitStep(canceled, "payments undo", "RESOLVING")
+	require.Equal(t, "COMPENSATING", v.saga(canceled).State)
+	v.deliver(v.decide(refund, true), "applied")
+	v.requireLedger(canceled, "CANCELED", 0, 2)
+
+	// A failed refund leaves the money with the vendor.
+	v.cancel(paid)
+	v.deliver(v.decide(v.request(paid, 1), false), "applied")
+	v.awaitAttention(paid, "undo rejected")
+	v.requireLedger(paid, "CANCELING", 1, 2)
+}
+
+func TestCallback_LateResultSurvivesCrash(t *testing.T) {
+	t.Parallel()
+	const beforeCommit, afterCommit = "sagastore.deliver.before-commit", "sagastore.deliver.after-commit"
+	v := startWebhookVendor(t, "1s", beforeCommit+"=kill@1")
+	close(v.respond)
+	id := v.create()
+	v.awaitAttention(id, "still pending")
+
+	webhook := v.decide(v.request(id, 0), true)
+	v.post(webhook)
+	v.awaitKilled(beforeCommit)
+	v.restart(afterCommit + "=kill@1")
+	require.Equal(t, "PARKED", v.states(id)["payments do"])
+	v.until(func() (bool, string) {
+		status, detail := v.post(webhook)
+		return status == 0, detail
+	})
+	v.awaitKilled(afterCommit)
+	v.restart()
+	v.deliver(webhook, "duplicate")
+	v.requireLedger(id, "CONFIRMED", 1, 1)
+}
