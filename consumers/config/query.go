@@ -113,7 +113,7 @@ func (p *fileParser) inherit(q *Query, rules Rules) *Query {
 	out := *q
 	out.Result = slices.DeleteFunc(slices.Clone(rules), func(r Rule) bool { return r.When.Reads(expr.Status) })
 	if !out.Result.Declares(saga.OutcomeSucceeded) || rules.Declares(saga.OutcomePending) && !out.Result.Declares(saga.OutcomePending) {
-		p.addOnce(q.pos, q.Name+".result is required: the call's succeeded or pending rules read status, which differs here", resultExample)
+		p.addOnce(q.pos, q.Name+".result is required: the call's succeeded or pending rules are missing or read status", resultExample)
 	}
 	return &out
 }

@@ -70,7 +70,8 @@ func (p *fileParser) resultRules(n *node, outcomes []string, in scope) Rules {
 			rules = append(rules, rule)
 		}
 	}
-	if len(p.problems) == before && !rules.Declares(saga.OutcomeSucceeded) {
+	deferred := slices.Equal(outcomes, callResults) && rules.Declares(saga.OutcomePending) // a poll, lookup or callback reports the success
+	if len(p.problems) == before && !rules.Declares(saga.OutcomeSucceeded) && !deferred {
 		p.add(n.pos, in.keyPath+" has no succeeded rule", "add one, such as - succeeded: status == 201")
 	}
 	return rules
@@ -137,7 +138,7 @@ func (p *fileParser) checkResults(c *Call, pos Pos, prefix string) {
 	if c.Result == nil {
 		p.add(pos, prefix+"result is required: Ebb does not guess what a response means", resultExample)
 	}
-	if !c.Result.Declares(saga.OutcomeSucceeded) {
+	if !c.Result.Declares(saga.OutcomeSucceeded) && !c.Result.Declares(saga.OutcomePending) {
 		return // already reported
 	}
 	c.Poll, c.Lookup = p.inherit(c.Poll, c.Result), p.inherit(c.Lookup, c.Result)

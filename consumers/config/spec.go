@@ -108,7 +108,8 @@ type Call struct {
 	// ContentType is the body's media type. It defaults to JSON.
 	ContentType string
 	Encoding    Encoding
-	// Result classifies the call's responses. It has a succeeded rule, except for a Go handler.
+	// Result classifies the call's responses. It has a succeeded or pending rule,
+	// except for a Go handler.
 	Result Rules
 	// Poll and Callback report the result of a pending request, and Lookup that of an in-doubt one.
 	// Each may be nil.
