@@ -247,7 +247,7 @@ paths:
                 direction: { enum: [do, undo] }
                 key: { type: string, format: uuid, description: The idempotency key of the request }
                 id: { type: string, minLength: 1, maxLength: 1024, description: The value of callback.id for the destination's response }
-                payload: { description: "The webhook's payload as JSON, or as a string in any other format" }
+                payload: { description: "The webhook's JSON payload, or a string that contains it" }
       responses:
         "200":
           description: The result was acknowledged

@@ -28,7 +28,6 @@ result: [ { succeeded: 'response.status == "paid"' }, { pending: 'response.statu
 callback:
   id: response.id
   result:
-    - succeeded: body == "status=paid"
     - succeeded: response.event == "paid"
     - rejected: response.event == "failed"
     - pending: response.event == "processing"
@@ -136,7 +135,7 @@ func TestResults_RejectsWhatCannotBeApplied(t *testing.T) {
 	var stored []byte
 	require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT response_body FROM ebb.calls WHERE settled").Scan(&stored))
 	require.Equal(t, exact, string(stored))
-	b.deliver(payDo+`"key":"`+key+`","payload":"status=paid"`, 200, `"duplicate"`)
+	b.deliver(payDo+`"key":"`+key+`","payload":"{\"event\":\"settled\"}"`, 200, `"duplicate"`)
 }
 
 func TestResults_ConflictIsShownAndDismissed(t *testing.T) {
