@@ -32,12 +32,16 @@ func (h *HTTP) poll(ctx context.Context, t target) sagastore.AttemptResult {
 	if err != nil {
 		return sagastore.AttemptResult{Released: true}
 	}
-	a := unsent("the destination file has no poll")
-	if q := t.poll(); q != nil {
-		scope := t.scope(accepted)
-		scope.Accepted = accepted
-		a = h.query(ctx, t, q, scope, classify.Poll)
+	if t.poll() == nil && t.lookup() == nil {
+		// The step was reclassified under a version that this process has not loaded yet.
+		return sagastore.AttemptResult{Result: saga.Result{Outcome: saga.OutcomeUnknown, Reason: "the destination file has no poll"}}
 	}
+	if t.poll() == nil {
+		return h.lookup(ctx, t)
+	}
+	scope := t.scope(accepted)
+	scope.Accepted = accepted
+	a := h.query(ctx, t, t.poll(), scope, classify.Poll)
 	if a.Outcome == saga.OutcomeParked && t.lookup() != nil {
 		return h.lookup(ctx, t)
 	}

@@ -33,11 +33,13 @@ var destinationFile = regexp.MustCompile("(?s)```yaml\n(destination:.*?)```")
 
 func TestReadme_DestinationFilesAreValid(t *testing.T) {
 	t.Parallel()
-	blocks := destinationFile.FindAllStringSubmatch(read(t, "README.md"), -1)
-	require.NotEmpty(t, blocks)
-	for _, b := range blocks {
-		_, err := config.Parse("README.md", []byte(b[1]))
-		require.NoError(t, err)
+	for _, page := range []string{"README.md", "docs/reference/destination-files.md"} {
+		blocks := destinationFile.FindAllStringSubmatch(read(t, page), -1)
+		require.NotEmpty(t, blocks)
+		for _, b := range blocks {
+			_, err := config.Parse(page, []byte(b[1]))
+			require.NoError(t, err)
+		}
 	}
 }
 

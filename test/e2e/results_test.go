@@ -147,7 +147,7 @@ func TestUnmatched_RejectedRepeatStaysInDoubt(t *testing.T) {
 	p := startScriptedAPI(t, "idempotent: true\n"+paidRule+refundAll)
 	p.on("a", "POST /payments", apiResponse{lost: true})
 	id := p.event("a", "Placed", `{}`)
-	p.awaitRequests("a", "POST /payments", 1)
+	p.awaitRequests("a", "POST /payments", 2)
 	p.on("a", "POST /payments", respondWith(422, `{"code":"duplicate"}`))
 	p.awaitSagaState(id, "RUNNING", "status 422: no result rule matches")
 	p.update("idempotent: true\n" + paidRule + "  - rejected: status == 422\n" + refundAll)
