@@ -76,7 +76,7 @@ func (c *whyFixture) apply(name, eventType, limits string, rules saga.Rules) {
 		rules.MaxAttempts = 4
 	}
 	_, err := c.store.Apply(c.Context(), []sagastore.Destination{{
-		Name: name, Hash: name, Source: []byte(source), Aggregate: schemas.AggregateOrder, EventTypes: []string{{ meta.eventType }}, Rules: rules,
+		Name: name, Hash: name, Source: []byte(source), Aggregate: schemas.AggregateOrder, EventTypes: []string{eventType}, Rules: rules,
 	}}, sagastore.Extend)
 	require.NoError(c, err)
 	c.exec("INSERT INTO ebb.workers (id, worker_group, host, pid, seen_at) SELECT d || ' ' || $1, d || ' ' || $1, "+
