@@ -42,6 +42,8 @@ type Gap struct {
 	Restored bool
 	// Unbounded reports whether rows may be missing from before the last one that was streamed.
 	Unbounded bool
+	// Bypassed reports whether rows may have bypassed the slot, because it or the publication was defective.
+	Bypassed bool
 }
 
 // MovedReason describes a table whose server has changed or lost commits.
@@ -81,9 +83,10 @@ func ReadOutbox(ctx context.Context, ebb, conn pgsession.Database, spec *sources
 	var was placement
 	var table, rowKey string
 	var start pgtype.Timestamptz
-	err = ebb.QueryRow(ctx, `SELECT name, row_key, server, publication, membership, started_at, gap, restored, unbounded
+	err = ebb.QueryRow(ctx, `SELECT name, row_key, server, publication, membership, started_at, gap, restored, unbounded, bypassed
 		FROM ebb.outboxes WHERE aggregate = $1`, spec.Aggregate).
-		Scan(&table, &rowKey, &was.server, &was.publication, &was.membership, &start, &o.Gap.Reason, &o.Gap.Restored, &o.Gap.Unbounded)
+		Scan(&table, &rowKey, &was.server, &was.publication, &was.membership, &start, &o.Gap.Reason, &o.Gap.Restored,
+			&o.Gap.Unbounded, &o.Gap.Bypassed)
 	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
 		return o, fmt.Errorf("read record of source %s: %w", spec.Aggregate, err)
 	}
@@ -169,9 +172,9 @@ type Writer interface {
 // RecordGap stops the source's stream until [Outbox.Recovered] is called. It adds to an earlier gap,
 // and does not require the source's database.
 func RecordGap(ctx context.Context, ebb Writer, aggregate string, gap Gap) error {
-	_, err := ebb.Exec(ctx, `INSERT INTO ebb.outboxes AS o (aggregate, gap, restored, unbounded) VALUES ($1, $2, $3, $4)
-		ON CONFLICT (aggregate) DO UPDATE SET gap = $2, restored = o.restored OR $3, unbounded = o.unbounded OR $4`,
-		aggregate, gap.Reason, gap.Restored, gap.Unbounded)
+	_, err := ebb.Exec(ctx, `INSERT INTO ebb.outboxes AS o (aggregate, gap, restored, unbounded, bypassed) VALUES ($1, $2, $3, $4, $5)
+		ON CONFLICT (aggregate) DO UPDATE SET gap = $2, restored = o.restored OR $3, unbounded = o.unbounded OR $4, bypassed = o.bypassed OR $5`,
+		aggregate, gap.Reason, gap.Restored, gap.Unbounded, gap.Bypassed)
 	if err != nil {
 		return fmt.Errorf("record gap of source %s: %w", aggregate, err)
 	}
@@ -180,8 +183,8 @@ func RecordGap(ctx context.Context, ebb Writer, aggregate string, gap Gap) error
 
 // ReadGap returns the gap that RecordGap has recorded for a source, if any.
 func ReadGap(ctx context.Context, ebb pgsession.Database, aggregate string) (gap Gap, err error) {
-	err = ebb.QueryRow(ctx, "SELECT gap, restored, unbounded FROM ebb.outboxes WHERE aggregate = $1", aggregate).
-		Scan(&gap.Reason, &gap.Restored, &gap.Unbounded)
+	err = ebb.QueryRow(ctx, "SELECT gap, restored, unbounded, bypassed FROM ebb.outboxes WHERE aggregate = $1", aggregate).
+		Scan(&gap.Reason, &gap.Restored, &gap.Unbounded, &gap.Bypassed)
 	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
 		return gap, fmt.Errorf("read gap of source %s: %w", aggregate, err)
 	}
@@ -200,7 +203,7 @@ func CloseGap(ctx context.Context, ebb Writer, aggregate string) error {
 func (o Outbox) save(ctx context.Context, ebb Writer, start time.Time) error {
 	_, err := ebb.Exec(ctx, `INSERT INTO ebb.outboxes (aggregate, name, row_key, server, publication, membership, started_at)
 		VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT (aggregate) DO UPDATE SET name = $2, row_key = $3, server = $4, publication = $5,
-			membership = $6, started_at = $7, gap = '', restored = false, unbounded = false`,
+			membership = $6, started_at = $7, gap = '', restored = false, unbounded = false, bypassed = false`,
 		o.Spec.Aggregate, o.Spec.Outbox.Table, RowKeySQL(o.Spec), o.current.server, o.current.publication, o.current.membership,
 		pgtype.Timestamptz{Time: start, Valid: !start.IsZero()})
 	return err

@@ -121,7 +121,10 @@ func (p Probe) checkDatabase(ctx context.Context, spec *sources.Spec, s *Source)
 	for _, problem := range monitor.FindProblems(slot, monitor.Progress{}) {
 		switch problem.ID {
 		case monitor.Missing, monitor.Lost:
-			problem.Fix = strings.Replace(problem.Fix, "`ebb recover`", "`ebb recover --source "+spec.Aggregate+"`", 1)
+			problem.Fix = "run `ebb recover --source " + spec.Aggregate + "` to recreate the slot and publish the missed events"
+			if problem.ID == monitor.Lost {
+				problem.Fix += "; increase max_slot_wal_keep_size"
+			}
 		case monitor.Inactive:
 			if s.Err() != nil {
 				continue // starting a reader would not help

@@ -61,15 +61,8 @@ func (s *Source) lose(loss cdc.Gap) {
 			r.Reasons = append(r.Reasons, reason)
 		}
 	}
-	*gap = cdc.Gap{Reason: strings.Join(r.Reasons, "; "), Restored: gap.Restored || loss.Restored, Unbounded: gap.Unbounded || loss.Unbounded}
-}
-
-// missedStream reports whether rows may have bypassed the slot. It uses the reasons, because they
-// outlast the repair of the slot and the publication.
-func (s *Source) missedStream() bool {
-	return slices.ContainsFunc(s.Report.Reasons, func(reason string) bool {
-		return strings.HasPrefix(reason, "slot ") || strings.HasPrefix(reason, "publication ") || strings.HasSuffix(reason, " publication")
-	})
+	gap.Reason = strings.Join(r.Reasons, "; ")
+	gap.Restored, gap.Unbounded, gap.Bypassed = gap.Restored || loss.Restored, gap.Unbounded || loss.Unbounded, gap.Bypassed || loss.Bypassed
 }
 
 func (s *Source) findTable(ctx context.Context) (err error) {
@@ -85,9 +78,9 @@ func (s *Source) findTable(ctx context.Context) (err error) {
 	if o.Moved {
 		s.lose(cdc.Gap{Reason: cdc.MovedReason, Restored: true})
 	}
-	s.lose(cdc.Gap{Reason: o.Defect.Reason, Unbounded: true})
+	s.lose(cdc.Gap{Reason: o.Defect.Reason, Unbounded: true, Bypassed: true})
 	if o.Interrupted {
-		s.lose(cdc.Gap{Reason: "table " + s.spec.Outbox.Table + " left its publication", Unbounded: !o.Moved})
+		s.lose(cdc.Gap{Reason: "table " + s.spec.Outbox.Table + " left its publication", Unbounded: !o.Moved, Bypassed: true})
 	}
 	return relay.CheckTable(ctx, s.conn, s.spec)
 }
@@ -116,7 +109,7 @@ func (s *Source) findRestore(ctx context.Context, connectorLSN uint64) error {
 func (s *Source) findSlot(ctx context.Context, connectorLSN uint64) error {
 	lose := func(reason string) {
 		s.slotLost = true
-		s.lose(cdc.Gap{Reason: "slot " + s.relay.Slot + " " + reason})
+		s.lose(cdc.Gap{Reason: "slot " + s.relay.Slot + " " + reason, Bypassed: true})
 	}
 	unusable, err := cdc.UnusableReason(ctx, s.relay.DSN, cdc.Config{Slot: s.relay.Slot, Publication: s.relay.Publication})
 	if err != nil {

@@ -207,7 +207,7 @@ func abbreviate(items []string) string {
 // value of the ID sequence, or -1.
 func (s *Source) findPruned(ctx context.Context, h *history, rows []row, last int64) error {
 	allPruned := s.outbox.Gap.Reason != "" && !s.compared.anchored && len(h.events) > 0 && len(s.compared.lost) == 0
-	if !allPruned && !s.missedStream() {
+	if !allPruned && !s.outbox.Gap.Bypassed {
 		return nil
 	}
 	since := h.latest(s.outbox.Start)

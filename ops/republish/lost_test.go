@@ -98,21 +98,22 @@ func TestSource_FindPruned(t *testing.T) {
 	require.NoError(t, err)
 	spec, err := sources.Parse("trip.yaml", []byte("aggregate: trip\noutbox: {table: public.log}\nfields: {id: No}"))
 	require.NoError(t, err)
-	const lostSlot = "slot s or its publication is missing"
+	lostSlot := cdc.Gap{Reason: "the slot is missing", Bypassed: true}
 	for _, c := range []struct {
-		reason, known string
-		last          int64
-		want          string
+		gap   cdc.Gap
+		known string
+		last  int64
+		want  string
 	}{
 		{lostSlot, "3", 6, "IDs 5 are"},
 		{lostSlot, "3", -1, "IDs 5 are"},
 		{lostSlot, "3", 9, "IDs 5, 7 to 9 are"},
-		{"table public.log left its publication", "6", 7, "IDs 7 are"},
+		{lostSlot, "6", 7, "IDs 7 are"},
 		{lostSlot, "5", 6, ""},
-		{"a backfill was requested", "3", 9, ""},
+		{cdc.Gap{Reason: "a backfill was requested"}, "3", 9, ""},
 	} {
 		s := Source{conn: conn, spec: spec, compared: comparison{anchored: true}}
-		s.lose(cdc.Gap{Reason: c.reason})
+		s.lose(c.gap)
 		require.NoError(t, s.findPruned(ctx, &history{serial: true, events: []*event{{Event: reconcile.Event{ID: c.known}}}}, nil, c.last))
 		require.NoError(t, s.Report.pending(true))
 		if c.want == "" {

@@ -518,7 +518,8 @@ CREATE TABLE ebb.outboxes (
 	started_at  timestamptz, -- null if the rows that predate the source are unknown
 	gap         text    NOT NULL DEFAULT '', -- why the topic may lack rows; stops the stream until a recovery finishes
 	restored    boolean NOT NULL DEFAULT false, -- the table's database may have lost commits
-	unbounded   boolean NOT NULL DEFAULT false -- the gap may start before the last streamed row
+	unbounded   boolean NOT NULL DEFAULT false, -- the gap may start before the last streamed row
+	bypassed    boolean NOT NULL DEFAULT false -- rows may have bypassed the slot
 );
 COMMENT ON TABLE ebb.outboxes IS 'The outbox table of each source, as of its start or its last recovery.';
 
