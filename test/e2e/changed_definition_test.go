@@ -21,14 +21,13 @@ func TestUndo_SurvivesDefinitionChange(t *testing.T) {
 	done := s.kinds(id)
 	require.Len(t, done, 3)
 
-	// Version 2 changes the refund path and the names in extract, and removes shipping.
+	// Version 2 changes the refund paths and removes shipping.
 	require.Zero(t, s.ebb.Stop())
 	files := chain().with(simulator.Billing, func(d *file) { d.after = "[fraudCheck]" }).texts()
 	delete(files, "shipping.yaml")
-	v2 := strings.NewReplacer("/refund", "/reversal", "high-value-processing/{cid}/cancel",
-		"high-value-processing/{chargeNumber}/reversal", "cid", "chargeNumber")
+	v2 := strings.NewReplacer("/refund", "/reversal", "/cancel", "/reversal")
 	files["billing.yaml"] = v2.Replace(files["billing.yaml"])
-	require.Contains(t, files["billing.yaml"], "{chargeNumber}/reversal")
+	require.Equal(t, 2, strings.Count(files["billing.yaml"], "/reversal"))
 	harness.RewriteDestinations(t, s.dir, files)
 	s.ebb.Restart()
 	require.Equal(t, "true", s.text(`SELECT removed::text FROM ebb.destinations WHERE name = 'shipping' ORDER BY version DESC LIMIT 1`))

@@ -14,8 +14,8 @@ import (
 // extra returns the file for an additional destination that receives notifications.
 func extra(name, path string) string {
 	return "destination: " + name + "\non: OrderCreated\nafter: billing\nbase_url: ${env:NOTIFICATIONS_URL}\nidempotent: true\n" +
-		"request: { method: POST, url: " + path + `, body: { orderId: "{event:$.orderId}", oldStatus: none, newStatus: told } }` +
-		"\nundo: none\n"
+		"request: { method: POST, url: " + path + `, body: { orderId: "{{ event.orderId }}", oldStatus: none, newStatus: told } }` +
+		"\nundo: none\n" + okResult + "\n"
 }
 
 func save(t *testing.T, dir, name, text string) {

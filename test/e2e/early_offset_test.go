@@ -27,7 +27,8 @@ concurrency: 10
 request:
   method: POST
   url: /api/notifications/status-update
-  body: { orderId: "{event:$.orderId}", oldStatus: "BEFORE", newStatus: "AFTER", timestamp: "2026-01-02T03:04:05Z" }
+  body: { orderId: "{{ event.orderId }}", oldStatus: "BEFORE", newStatus: "AFTER", timestamp: "2026-01-02T03:04:05Z" }
+result: [ { succeeded: status == 200 } ]
 undo: none
 retry: { max_attempts: 4, max_elapsed: 15m, base: 40ms, max: 200ms }
 `

@@ -11,9 +11,8 @@ import (
 // wrongPlaceholder refers to a field that no response contains.
 const wrongPlaceholder = `undo:
   method: POST
-  url: /api/domestic-shipping/{shipmentId}/cancel
-  extract: { shipmentId: "response:$.shipmentNumber" }
-success_when: { path: $.status, op: eq, value: confirmed }`
+  url: /api/domestic-shipping/{{ response.shipmentNumber }}/cancel
+  ` + undoResult
 
 // TestUndo_FailsOrIsMissing checks that a saga is not reported as compensated when an undo fails or
 // is undefined. The undo is prepared when the step succeeds (G6), a stuck undo blocks only the
@@ -102,7 +101,7 @@ func TestUndo_FailsOrIsMissing(t *testing.T) {
 		t.Parallel()
 		s := start(t, chain().with(simulator.Shipping, func(d *file) { d.undo = wrongPlaceholder }), "")
 		id := s.create()
-		s.await(id, "CONFIRMED") // success_when applies even if the undo cannot be rendered
+		s.await(id, "CONFIRMED") // the step succeeds even if the undo cannot be rendered
 		s.cancel(id)
 		s.awaitAttention(id, "shipping undo parked")
 		s.until(func() (bool, string) { return s.states(id)["billing undo"] == "SUCCEEDED", "not refunded" })

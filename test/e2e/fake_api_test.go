@@ -118,12 +118,25 @@ func (w *fakeAPI) targets(aggregate, destination string) []string {
 	return out
 }
 
+// okResult holds the rules of a call that succeeds with status 200.
+const okResult = "result: [ { succeeded: status == 200 } ]"
+
+// withResult prepends default result rules to a part of a file, unless it has its own.
+func withResult(text string) string {
+	if strings.Contains("\n"+text, "\nresult:") {
+		return text
+	}
+	return "result: [ { succeeded: status == 200 || status == 201 }, { rejected: status == 422 } ]\n" + text
+}
+
+// undoAt returns an undo without a body that succeeds with status 200.
+func undoAt(method, url string) string {
+	return fmt.Sprintf("undo: { method: %s, url: %q, %s }\n", method, url, okResult)
+}
+
 // destinationFile returns a destination file consisting of common settings followed by more.
 // WORLD_URL holds the server's address.
 func destinationFile(name, on, more string) string {
-	if !strings.Contains(more, "classify:") {
-		more = "classify: [ { status: 422, as: rejected } ]\n" + more // applies even to the first order
-	}
 	return fmt.Sprintf(`destination: %s
 on: %s
 base_url: "${env:WORLD_URL}"
@@ -131,7 +144,7 @@ auth: { bearer: "${env:FIELD_TOKEN}" }
 idempotent: true
 timeout: 20s
 retry: { max_attempts: 4, base: 40ms, max: 200ms, retry_after: { cap: 10m } }
-%s`, name, on, more)
+%s`, name, on, withResult(more))
 }
 
 // maxElapsed sets retry.max_elapsed in a destination file.

@@ -82,7 +82,10 @@ func (d *file) text(name string) string {
 	line("auth: { bearer: \"${env:FIELD_TOKEN}\" }")
 	line("idempotent: %s", or(d.idempotent, "{ same_response: true }"))
 	line("timeout: %s", or(d.timeout, "20s"))
-	line("classify: [ { status: 422, as: rejected } ]") // applies even to the first order
+	line("result:")
+	line("  - succeeded: %s", successes[name])
+	line("  - rejected: status == 422")
+	line(`  - unknown: status == 409 && response.code == "in_progress"`)
 	attempts := d.attempts
 	if attempts == 0 {
 		attempts = 4
@@ -105,57 +108,63 @@ func (d *file) text(name string) string {
 	return b.String()
 }
 
+var successes = map[string]string{
+	"inventory": `response.status == "reserved"`, "fraudCheck": `has(response.riskScore)`,
+	"shipping": `response.status == "confirmed"`, "billing": `response.status == "success"`,
+}
+
 var requests = map[string]string{
 	"inventory": `request:
   method: POST
   url: /api/inventory/reserve
-  body: { orderId: "{event:$.orderId}", shippingType: "{event:$.shippingType}" }
+  body: { orderId: "{{ event.orderId }}", shippingType: "{{ event.shippingType }}" }
 `,
 	"fraudCheck": `request:
   method: POST
   url: /api/fraud/check
-  body: { orderId: "{event:$.orderId}", totalAmount: "{event:$.totalAmount}" }
+  body: { orderId: "{{ event.orderId }}", totalAmount: "{{ event.totalAmount }}" }
 `,
 	"shipping": `request:
   method: POST
   url: /api/domestic-shipping
-  body: { orderId: "{event:$.orderId}", customerId: "{event:$.customerId}" }
+  body: { orderId: "{{ event.orderId }}", customerId: "{{ event.customerId }}" }
 `,
 }
+
+// undoResult holds the rules for the simulator's responses to an undo.
+const undoResult = `result: [ { succeeded: response.status == "undone" }, { rejected: status == 422 } ]`
 
 var undos = map[string]string{
 	"inventory": `undo:
   method: DELETE
-  url: /api/inventory/{reservationId}/release
-  extract: { reservationId: "response:$.reservationId" }
-`,
+  url: /api/inventory/{{ response.reservationId }}/release
+  ` + undoResult + "\n",
 	"fraudCheck": "undo: none\n",
 	"shipping": `undo:
   method: POST
-  url: /api/domestic-shipping/{shipmentId}/cancel
-  extract: { shipmentId: "response:$.shipmentId" }
-  body: { shipmentId: "{shipmentId}" }
-`,
+  url: /api/domestic-shipping/{{ response.shipmentId }}/cancel
+  body: { shipmentId: "{{ response.shipmentId }}" }
+  ` + undoResult + "\n",
 }
 
 // billingRoutes defines the fixture's two billing routes, selected by risk score.
 const billingRoutes = `request:
   method: POST
-  body: { orderId: "{event:$.orderId}", amount: "{event:$.totalAmount}", currency: "{event:$.currency}" }
+  body: { orderId: "{{ event.orderId }}", amount: "{{ event.totalAmount }}", currency: "{{ event.currency }}" }
 routes:
-  - when: { from: fraudCheck, path: "$.riskScore", op: lt, value: 70 }
+  - when: from.fraudCheck.riskScore < 70
     url: /api/billing
     undo:
       method: POST
-      url: /api/billing/{cid}/refund
-      extract: { cid: "response:$.transaction.id", amount: "request:$.amount", currency: "request:$.currency" }
-      body: { charge: "{cid}", amount: "{amount}", currency: "{currency}" }
-  - when: { from: fraudCheck, path: "$.riskScore", op: gte, value: 70 }
+      url: /api/billing/{{ response.transaction.id }}/refund
+      body: { charge: "{{ response.transaction.id }}", amount: "{{ request.amount }}", currency: "{{ request.currency }}" }
+      ` + undoResult + `
+  - when: from.fraudCheck.riskScore >= 70
     url: /api/high-value-processing
     undo:
       method: POST
-      url: /api/high-value-processing/{cid}/cancel
-      extract: { cid: "response:$.processingId", amount: "request:$.amount", currency: "request:$.currency" }
-      body: { charge: "{cid}", amount: "{amount}", currency: "{currency}" }
+      url: /api/high-value-processing/{{ response.processingId }}/cancel
+      body: { charge: "{{ response.processingId }}", amount: "{{ request.amount }}", currency: "{{ request.currency }}" }
+      ` + undoResult + `
 otherwise: park
 `

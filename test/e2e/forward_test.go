@@ -18,7 +18,7 @@ func TestCancel_AfterPivot(t *testing.T) {
 	w := startFakeAPI(t, func(apiRequest) apiResponse { return respondWith(200, `{}`) })
 	s := w.pipeline(t, map[string]string{
 		"parcel": destinationFile("parcel", "OrderCreated",
-			"pivot: true\nrequest: { url: /parcels }\nundo: { method: POST, url: /parcels/back }\n"),
+			"pivot: true\nrequest: { url: /parcels }\n"+undoAt("POST", "/parcels/back")),
 	})
 	kept, undone := s.create(), s.create()
 	for _, id := range []string{kept, undone} {
@@ -60,7 +60,8 @@ func TestUndo_LookedUpWhenInDoubt(t *testing.T) {
 undo:
   method: POST
   url: /refunds
-  lookup: { url: "/refunds/by-key/{idempotencyKey}", consistency_delay: 0s, found_when: { path: $.status, op: eq, value: done } }
+  result: [ { succeeded: response.status == "done" } ]
+  lookup: { url: "/refunds/by-key/{{ key }}", consistency_delay: 0s }
 `), "idempotent: true", "idempotent: false", 1),
 		"last": destinationFile("last", "Charged", "after: charge\nrequest: { url: /last }\nundo: none\n"),
 	})
@@ -87,8 +88,8 @@ func TestUndo_ByKey(t *testing.T) {
 		return respondWith(200, `{}`)
 	})
 	s := w.pipeline(t, map[string]string{
-		"charge": strings.Replace(destinationFile("charge", "Charged", `request: { url: /charges, body: { ref: "{eventId}" } }
-undo: { method: DELETE, url: "/charges/{eventId}", by_key: true }
+		"charge": strings.Replace(destinationFile("charge", "Charged", `request: { url: /charges, body: { ref: "{{ meta.eventId }}" } }
+undo: { method: DELETE, url: "/charges/{{ meta.eventId }}", by_key: true, result: [ { succeeded: status == 200 } ] }
 `), "idempotent: true", "idempotent: false", 1),
 	})
 	id := s.event("a", "Charged", `{}`)
@@ -103,17 +104,16 @@ undo: { method: DELETE, url: "/charges/{eventId}", by_key: true }
 func TestCompensationHold(t *testing.T) {
 	t.Parallel()
 	w := startFakeAPI(t, func(c apiRequest) apiResponse {
-		if c.Destination == "charge" && c.Aggregate != "first" {
+		if c.Destination == "charge" {
 			return respondWith(422, `{}`)
 		}
 		return respondWith(200, `{}`)
 	})
 	s := w.pipeline(t, map[string]string{
-		"stock": destinationFile("stock", "Charged", "request: { url: /stock }\nundo: { method: DELETE, url: /stock }\n"),
+		"stock": destinationFile("stock", "Charged", stock),
 		"charge": destinationFile("charge", "Charged",
 			"after: stock\ncompensation_hold: { count: 2, window: 1h }\nrequest: { url: /charges }\nundo: none\n"),
 	})
-	s.awaitSagaState(s.event("first", "Charged", `{}`), "COMPLETED") // a version that has never succeeded would be paused
 	var ids []string
 	for n := range 6 {
 		ids = append(ids, s.event(fmt.Sprint("o", n), "Charged", `{}`))

@@ -13,12 +13,16 @@ import (
 // withLookup configures billing as a non-idempotent destination with a lookup.
 func withLookup(d *file) {
 	d.idempotent = "false"
-	d.lookup = `lookup: { url: "/api/billing/by-key/{idempotencyKey}", consistency_delay: 3s,
-  rejected_when: { path: "$.status", op: eq, value: rejected }, pending_when: { path: "$.status", op: eq, value: in_progress },
-  found_when: { path: "$.status", op: eq, value: done } }`
+	d.lookup = `lookup:
+  url: /api/billing/by-key/{{ key }}
+  consistency_delay: 3s
+  result:
+    - succeeded: response.status == "done"
+    - rejected: response.status == "rejected"
+    - pending: response.status == "in_progress"`
 }
 
-// withQuickLookup is like asked but with a short timeout, because "not found" counts only after the
+// withQuickLookup is like withLookup but with a short timeout, because "not found" counts only after the
 // timeout has elapsed.
 func withQuickLookup(d *file) {
 	withLookup(d)

@@ -14,30 +14,31 @@ import (
 	"github.com/ebbline/ebb/test/harness"
 )
 
-// payments is the ledger of an API whose responses do not match its effects. It counts charges and
-// refunds per order.
-type payments struct {
+// chargeLedger counts the charges and refunds per order of an API whose responses do not match its
+// effects.
+type chargeLedger struct {
 	mu               sync.Mutex
 	charges, refunds map[string]int
 }
 
-func newPayments() *payments { return &payments{charges: map[string]int{}, refunds: map[string]int{}} }
+func newChargeLedger() *chargeLedger {
+	return &chargeLedger{charges: map[string]int{}, refunds: map[string]int{}}
+}
 
 // do records a charge or a refund.
-func (p *payments) do(ledger map[string]int, order string) {
+func (p *chargeLedger) do(ledger map[string]int, order string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	ledger[order]++
 }
 
-func (p *payments) charged(order string) (charges, refunds int) {
+func (p *chargeLedger) charged(order string) (charges, refunds int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.charges[order], p.refunds[order]
 }
 
-// warmUp completes one event of each type, because a new file that has only had rejections is
-// treated as misconfigured.
+// warmUp completes one event of each type, so that lookups can be verified against a known call.
 func (s *stack) warmUp(aggregate string, eventTypes ...string) {
 	s.t.Helper()
 	for i, eventType := range eventTypes {
@@ -50,23 +51,26 @@ const page = "<!DOCTYPE html>\n<html><head><title>Sign in</title></head><body></
 // minimalFile returns a minimal destination file, as a new user would write it, but with short
 // retry delays.
 func minimalFile(name, on, more string) string {
-	return fmt.Sprintf("destination: %s\non: %s\nbase_url: \"${env:WORLD_URL}\"\nretry: { base: 40ms, max: 200ms }\n%s", name, on, more)
+	return fmt.Sprintf("destination: %s\non: %s\nbase_url: \"${env:WORLD_URL}\"\nretry: { base: 40ms, max: 200ms }\n%s", name, on, withResult(more))
 }
 
+// chargeAndRefund ends with its result rules, so that a test can append more.
 const chargeAndRefund = `request:
   url: /charges
-  body: { amount: "{event:$.amount | text}" }
+  body: { amount: "{{ text(event.amount) }}" }
 undo:
   method: POST
-  url: /charges/{id}/refunds
-  extract: { id: "response:$.id" }
+  url: /charges/{{ response.id }}/refunds
+  result: [ { rejected: has(response.code) }, { succeeded: status == 200 } ]
+result:
+  - succeeded: has(response.id)
 `
 
 // TestInDoubt_RejectedRetryDoesNotCompensate covers a charge whose response is lost and whose retry
 // is rejected as a duplicate. The saga must not be compensated as if there had been no charge.
 func TestInDoubt_RejectedRetryDoesNotCompensate(t *testing.T) {
 	t.Parallel()
-	p := newPayments()
+	p := newChargeLedger()
 	w := startFakeAPI(t, func(c apiRequest) apiResponse {
 		lookup, refund := c.Method == http.MethodGet, strings.HasSuffix(c.Target, "/refunds")
 		lostRefund := strings.HasPrefix(c.Aggregate, "refund")
@@ -92,22 +96,23 @@ func TestInDoubt_RejectedRetryDoesNotCompensate(t *testing.T) {
 		}
 		return respondWith(code, `{"code":"duplicate_order"}`)
 	})
-	const stock = "request: { url: /stock }\nidempotent: true\nundo: { method: DELETE, url: /stock }\n"
-	const declined = "failure_when: { path: $.code, op: exists }\n"
+	const charge = "after: stock\nidempotent: true\n" + chargeAndRefund
+	const declined, lookup = "  - rejected: has(response.code)\n", "lookup: { url: \"/charges/{{ key }}\" }\n"
 	s := w.pipeline(t, map[string]string{
-		"stock": minimalFile("stock", "[Blind, Asked, Refunded]", stock),
-		"blind": minimalFile("blind", "Blind", "after: stock\nidempotent: true\n"+declined+chargeAndRefund),
-		"asked": minimalFile("asked",
-			"Asked", "after: stock\nidempotent: true\nlookup: { url: \"/charges/{idempotencyKey}\" }\n"+declined+chargeAndRefund),
-		"paid":    minimalFile("paid", "Refunded", "after: stock\nidempotent: true\n"+chargeAndRefund),
-		"last":    minimalFile("last", "Refunded", "after: paid\nidempotent: true\nrequest: { url: /last }\nundo: none\n"),
-		"address": minimalFile("address", "Blind", "idempotent: true\nrequest: { url: /address }\nundo: none\n"),
+		"stock":      minimalFile("stock", "[Blind, Asked, Undeclared, Refunded]", "idempotent: true\n"+stock),
+		"blind":      minimalFile("blind", "Blind", charge+declined),
+		"asked":      minimalFile("asked", "Asked", charge+declined+lookup),
+		"undeclared": minimalFile("undeclared", "Undeclared", charge+lookup),
+		"paid":       minimalFile("paid", "Refunded", charge),
+		"last":       minimalFile("last", "Refunded", "after: paid\nidempotent: true\nrequest: { url: /last }\nundo: none\n"),
+		"address":    minimalFile("address", "Blind", "idempotent: true\nrequest: { url: /address }\nundo: none\n"),
 	})
-	s.warmUp("good", "Blind", "Asked", "Refunded")
+	s.warmUp("good", "Blind", "Asked", "Undeclared", "Refunded")
 	ids := map[string]string{}
 	for _, status := range []string{"400", "402", "404", "409", "410", "422", "200"} {
 		ids["blind-"+status] = s.event("blind-"+status, "Blind", `{"amount":99.90}`)
 		ids["asked-"+status] = s.event("asked-"+status, "Asked", `{"amount":99.90}`)
+		ids["undeclared-"+status] = s.event("undeclared-"+status, "Undeclared", `{"amount":99.90}`)
 		if status != "200" {
 			ids["refund-"+status] = s.event("refund-"+status, "Refunded", `{"amount":99.90}`)
 		}
@@ -117,7 +122,7 @@ func TestInDoubt_RejectedRetryDoesNotCompensate(t *testing.T) {
 		case "blind":
 			s.awaitSagaState(id, "RUNNING", "blind do parked: rejected, but an earlier attempt is in doubt: status", "ebb saga resolve "+id+" blind")
 			require.Equal(t, []string{"POST /stock"}, w.targets(order, "stock"), "%s: a paid order must keep its stock", order)
-		case "asked":
+		case "asked", "undeclared":
 			s.awaitSagaState(id, "COMPLETED")
 		case "refund":
 			s.awaitSagaState(id, "COMPENSATING", "paid undo parked: ", "in doubt", "ebb saga resolve "+id+" paid undo")
@@ -136,7 +141,7 @@ func TestInDoubt_RejectedRetryDoesNotCompensate(t *testing.T) {
 // lags.
 func TestLookup_NotFoundIsInconclusive(t *testing.T) {
 	t.Parallel()
-	p := newPayments()
+	p := newChargeLedger()
 	var indexed sync.Map // contents of the API's index
 	w := startFakeAPI(t, func(c apiRequest) apiResponse {
 		if c.Method != http.MethodGet {
@@ -156,13 +161,14 @@ func TestLookup_NotFoundIsInconclusive(t *testing.T) {
 		}
 		return respondWith(200, `{"id":"ch-`+c.Aggregate+`"}`)
 	})
+	const notFound = `, result: [ { succeeded: has(response.id) }, { not_found: response.code == "not_found" } ]`
 	lookup := func(more string) string {
-		return "timeout: 1s\nlookup: { url: \"/charges/by-key/{idempotencyKey}\", consistency_delay: 100ms" + more + " }\n" + chargeAndRefund
+		return "timeout: 1s\nlookup: { url: \"/charges/by-key/{{ key }}\", consistency_delay: 100ms" + more + " }\n" + chargeAndRefund
 	}
 	s := w.pipeline(t, map[string]string{
 		"page": maxElapsed("6s", minimalFile("page", "Page", lookup(""))),
 		"typo": maxElapsed("6s", minimalFile("typo", "Typo", lookup(""))),
-		"code": maxElapsed("6s", minimalFile("code", "Code", lookup(", not_found_when: { path: $.code, op: eq, value: not_found }"))),
+		"code": maxElapsed("6s", minimalFile("code", "Code", lookup(notFound))),
 		"lags": maxElapsed("10m", minimalFile("lags", "Lags", lookup(""))),
 	})
 	ids := map[string]string{}
@@ -190,10 +196,11 @@ func TestLookup_NotFoundIsInconclusive(t *testing.T) {
 	}
 }
 
-// An unreadable response with status 200 does not count as a payment, a refund or a rejection.
+// An undeclared 2xx response does not count as a payment, a refund or a rejection. Neither does an
+// unreadable one, even if the rule reads only the status.
 func TestResponse_UnreadableIsNotSuccess(t *testing.T) {
 	t.Parallel()
-	p := newPayments()
+	p := newChargeLedger()
 	responses := map[string]apiResponse{
 		"page": respondWith(200, page), "text": respondWith(200, "OK"), "null": respondWith(200, "null"),
 		"cut": respondWith(200, `{"id":"ch-`), "nothing": respondWith(204, ""),
@@ -201,16 +208,13 @@ func TestResponse_UnreadableIsNotSuccess(t *testing.T) {
 		"error":    respondWith(200, `{"error":{"code":"card_declined"}}`), "failed": respondWith(200, `{"id":"ch-1","status":"failed"}`),
 	}
 	w := startFakeAPI(t, func(c apiRequest) apiResponse {
-		if c.Aggregate == "good" {
-			return apiResponse{status: 201, header: http.Header{"Location": {"/charges/ch-0"}}, body: `{"id":"ch-0"}`}
-		}
 		what, order, _ := strings.Cut(c.Aggregate, "-")
 		misleading, isMisleading := responses[order]
 		refund := strings.HasSuffix(c.Target, "/refunds")
 		switch {
 		case c.Destination == "last":
 			return respondWith(422, `{"code":"closed"}`)
-		case isMisleading && (what == "charge" || refund):
+		case isMisleading && (what != "refund" || refund):
 			return misleading
 		case refund:
 			p.do(p.refunds, c.Aggregate)
@@ -220,15 +224,18 @@ func TestResponse_UnreadableIsNotSuccess(t *testing.T) {
 		if order == "location" {
 			return apiResponse{status: 201, header: http.Header{"Location": {"/charges/ch-1"}}}
 		}
-		return respondWith(200, `{"id":"ch-1","note":"cut o`)
+		return respondWith(200, `{"id":"ch-1","status":"paid","note":"cut o`)
 	})
-	located := strings.Replace(chargeAndRefund, "response:$.id", "response:header:Location | basename", 1)
+	succeedsIf := func(condition string) string {
+		return "idempotent: true\n" + strings.Replace(chargeAndRefund, "has(response.id)", condition, 1)
+	}
+	located := strings.Replace(succeedsIf("status == 201"), "response.id", `basename(header["location"])`, 1)
 	s := w.pipeline(t, map[string]string{
-		"pay":     minimalFile("pay", "[Charged, Refunded]", "idempotent: true\n"+chargeAndRefund),
-		"located": minimalFile("located", "Located", "idempotent: true\n"+located),
+		"pay":     minimalFile("pay", "[Charged, Refunded]", succeedsIf(`response.status == "paid"`)),
+		"lax":     minimalFile("lax", "Lax", succeedsIf("status in [200, 204]")),
+		"located": minimalFile("located", "Located", located),
 		"last":    minimalFile("last", "[Refunded, Located]", "after: [pay, located]\nidempotent: true\nrequest: { url: /last }\nundo: none\n"),
 	})
-	s.warmUp("good", "Charged", "Refunded", "Located")
 	// An ID in a header or in the readable part of the response is sufficient for the undo.
 	s.awaitSagaState(s.event("refund-cut off", "Refunded", `{"amount":1}`), "COMPENSATED")
 	s.awaitSagaState(s.event("refund-location", "Located", `{"amount":1}`), "COMPENSATED")
@@ -238,10 +245,14 @@ func TestResponse_UnreadableIsNotSuccess(t *testing.T) {
 	}
 	ids := map[string]string{}
 	for name := range responses {
-		ids["charge-"+name] = s.event("charge-"+name, "Charged", `{"amount":1}`)
+		ids["pay-"+name] = s.event("pay-"+name, "Charged", `{"amount":1}`)
+	}
+	for _, name := range []string{"page", "text", "null", "cut", "nothing"} {
+		ids["lax-"+name] = s.event("lax-"+name, "Lax", `{"amount":1}`)
 	}
 	for order, id := range ids {
-		s.awaitSagaState(id, "RUNNING", "pay do parked: ", "ebb saga resolve "+id+" pay")
+		destination, _, _ := strings.Cut(order, "-")
+		s.awaitSagaState(id, "RUNNING", destination+" do parked: ", "ebb saga resolve "+id+" "+destination)
 		charges, _ := p.charged(order)
 		require.Zero(t, charges, order)
 	}
@@ -274,7 +285,7 @@ func TestLookup_IgnoresAnotherOrdersCharge(t *testing.T) {
 	files, ids := map[string]string{}, map[string]string{}
 	for name := range checks {
 		files[name] = maxElapsed("6s", minimalFile(name, name,
-			"timeout: 5s\nlookup: { url: /charges, query: { reference: \"{eventId}\" }, consistency_delay: 1s }\n"+chargeAndRefund))
+			"timeout: 5s\nlookup: { url: /charges, query: { reference: \"{{ meta.eventId }}\" }, consistency_delay: 1s }\n"+chargeAndRefund))
 	}
 	s := w.pipeline(t, files)
 	for name := range checks {
@@ -308,7 +319,7 @@ func TestUndo_RetriesEarlyNotFound(t *testing.T) {
 	})
 	s := w.pipeline(t, map[string]string{
 		"hold": destinationFile("hold", "Held",
-			"request: { url: /holds }\nundo: { method: DELETE, url: \"/holds/{id}\", extract: { id: \"response:header:Location | basename\" } }\n"),
+			"request: { url: /holds }\n"+undoAt("DELETE", "/holds/{{ basename(header['location']) }}")),
 		"last": destinationFile("last", "Held", "after: hold\nrequest: { url: /last }\nundo: none\n"),
 	})
 	s.awaitSagaState(s.event("a", "Held", `{}`), "COMPENSATED")
@@ -321,11 +332,12 @@ func TestUndo_RetriesEarlyNotFound(t *testing.T) {
 // confirmed, and the other stays pending.
 func TestShippedFiles_KeepPaidOrder(t *testing.T) {
 	t.Parallel()
-	p := newPayments()
+	p := newChargeLedger()
 	w := startFakeAPI(t, func(c apiRequest) apiResponse {
 		switch {
 		case c.Destination != "billing":
-			return respondWith(200, `{"reservationId":"r-1","riskScore":10,"shipmentId":"s-1"}`)
+			status := map[string]string{"inventory": "reserved", "shipping": "confirmed", "notifications": "sent"}[c.Destination]
+			return respondWith(200, fmt.Sprintf(`{"status":%q,"reservationId":"r-1","riskScore":10,"shipmentId":"s-1"}`, status))
 		case c.Method == http.MethodGet && c.Aggregate == "1":
 			return respondWith(200, `{"status":"done","transaction":{"id":"ch-1"}}`)
 		case c.Method == http.MethodGet:

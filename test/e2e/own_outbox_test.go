@@ -40,7 +40,7 @@ func startTenant(t *testing.T) *tenant {
 	require.NoError(t, err)
 	s.exits(0, "source", "add", "public.outbox", "--aggregate", "shop", "--sources", t.TempDir())
 	save(t, s.dir, "psp", fmt.Sprintf("destination: psp\naggregate: shop\non: Due\nbase_url: %s\nidempotent: false\nundo: none\n"+
-		"request: { url: \"/{event:$.charge}\" }\n", api.URL))
+		"request: { url: \"/{{ event.charge }}\" }\n%s\n", api.URL, okResult))
 	s.awaitRows("1", "ebb.destinations WHERE name = 'psp'")
 	return s
 }

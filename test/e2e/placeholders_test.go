@@ -9,7 +9,7 @@ import (
 )
 
 // TestPlaceholder_InvalidValueParksStep checks that neither a step nor its undo is sent if a value
-// is not a valid URL path segment. The step is parked with the placeholder's name.
+// is not a valid URL path segment. The step is parked with the expression.
 func TestPlaceholder_InvalidValueParksStep(t *testing.T) {
 	t.Parallel()
 	values := map[string]string{ // JSON member, "" for none
@@ -27,22 +27,18 @@ func TestPlaceholder_InvalidValueParksStep(t *testing.T) {
 		case "hold":
 			return respondWith(200, member(strings.TrimPrefix(c.Aggregate, "undo-")))
 		case "late":
-			if c.Aggregate == "first" {
-				break // a version that has never succeeded would be paused
-			}
 			return respondWith(422, `{}`)
 		}
 		return respondWith(200, `{}`)
 	})
 	s := w.pipeline(t, map[string]string{
-		"release": destinationFile("release", "Released", "request: { method: DELETE, url: \"/stock/holds/{event:$.holdId}\" }\nundo: none\n"),
+		"release": destinationFile("release", "Released", "request: { method: DELETE, url: \"/stock/holds/{{ event.holdId }}\" }\nundo: none\n"),
 		"hold": destinationFile("hold", "Held", `request: { url: /stock/holds }
-success_when: { path: $.held, op: eq, value: true }
-undo: { method: DELETE, url: "/stock/holds/{hid}", extract: { hid: "response:$.holdId" } }
+result: [ { succeeded: response.held } ]
+undo: { method: DELETE, url: "/stock/holds/{{ response.holdId }}", result: [ { succeeded: status == 200 } ] }
 `),
 		"late": destinationFile("late", "Held", "after: hold\nrequest: { url: /late }\nundo: none\n"),
 	})
-	s.awaitSagaState(s.event("first", "Held", `{}`), "COMPLETED")
 	for name := range values {
 		forward, undo := s.event("do-"+name, "Released", member(name)), s.event("undo-"+name, "Held", `{}`)
 		if name == "odd" {
@@ -53,12 +49,12 @@ undo: { method: DELETE, url: "/stock/holds/{hid}", extract: { hid: "response:$.h
 			require.Equal(t, []string{"POST /stock/holds", one}, w.targets("undo-"+name, "hold"))
 			continue
 		}
-		s.awaitSagaState(forward, "RUNNING", "release do parked: url: placeholder {event:$.holdId}: ")
+		s.awaitSagaState(forward, "RUNNING", "release do parked: url: ", "event.holdId")
 		require.Empty(t, w.calls("do-"+name, ""), name)
 		s.awaitSagaState(undo, "COMPENSATING", "hold undo parked: failed to render the undo request")
 		require.Equal(t, []string{"POST /stock/holds"}, w.targets("undo-"+name, "hold"), name)
 		require.Contains(t, s.text(`SELECT error FROM ebb.calls WHERE saga_id = $1::uuid AND destination = 'hold'`, undo),
-			"placeholder {hid}: ", name)
+			"response.holdId", name)
 	}
 	for _, c := range w.calls("", "") {
 		require.False(t, c.Method == "DELETE" && !strings.HasSuffix(c.Target, "/a%2Fb%3Fx%3D1%23f"), c.Target)

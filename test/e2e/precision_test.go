@@ -23,27 +23,31 @@ func TestNumbers_KeepPrecision(t *testing.T) {
 		}
 		return respondWith(200, `{}`)
 	})
-	const body = `orderId: "{event:$.orderId}", amount: "{event:$.amount}", jpy: "{event:$.jpy}", kwd: "{event:$.kwd}", text: "of {event:$.amount}"`
-	const refund = `
-    undo:
-      method: POST
-      url: /charges/{cid}/refunds
-      extract: { cid: "response:$.charge.id", amount: "request:$.amount", jpy: "request:$.jpy", kwd: "request:$.kwd" }
-      body: { charge: "{cid}", amount: "{amount}", jpy: "{jpy}", kwd: "{kwd}" }
-`
-	charge := destinationFile("charge", "[OrderCreated, Charged]", "request: { body: { "+body+` } }
+	charge := destinationFile("charge", "[OrderCreated, Charged]", `request:
+  body:
+    orderId: "{{ event.orderId }}"
+    amount: "{{ event.amount }}"
+    jpy: "{{ event.jpy }}"
+    kwd: "{{ event.kwd }}"
+    text: "of {{ event.amount }}"
 routes:
-  - when: { path: $.orderId, op: eq, value: 9007199254740992 }
-    url: /wrong/{event:$.orderId}
+  - when: event.orderId == 9007199254740992
+    url: /wrong/{{ event.orderId }}
     undo: none
-  - when: { path: $.amount, op: eq, value: 12345678.9 }
-    url: /charges/{event:$.orderId}`+refund+`  - url: /charges/{event:$.orderId}
-    body: { amount: "{event:$.totalAmount}", currency: "{event:$.currency}" }
+  - when: has(event.amount) && event.amount == 12345678.9
+    url: /charges/{{ event.orderId }}
     undo:
       method: POST
-      url: /charges/{cid}/refunds
-      extract: { cid: "response:$.charge.id", amount: "request:$.amount" }
-      body: { charge: "{cid}", amount: "{amount}" }
+      url: /charges/{{ response.charge.id }}/refunds
+      body: { charge: "{{ response.charge.id }}", amount: "{{ request.amount }}", jpy: "{{ request.jpy }}", kwd: "{{ request.kwd }}" }
+      result: [ { succeeded: status == 200 } ]
+  - url: /charges/{{ event.orderId }}
+    body: { amount: "{{ event.totalAmount }}", currency: "{{ event.currency }}" }
+    undo:
+      method: POST
+      url: /charges/{{ response.charge.id }}/refunds
+      body: { charge: "{{ response.charge.id }}", amount: "{{ request.amount }}" }
+      result: [ { succeeded: status == 200 } ]
 `)
 	late := destinationFile("late", "Charged", "after: charge\nrequest: { url: /late }\nundo: none\n")
 	s := w.pipeline(t, map[string]string{"charge": charge, "late": late})
@@ -61,7 +65,7 @@ routes:
 	for _, c := range []struct{ amount, currency, sent string }{
 		{"12345678.90", "USD", "12345678.90"}, {"5800", "JPY", "5800"}, {"1.234", "KWD", "1.234"}, {"10000000", "USD", "10000000.00"},
 	} {
-		order := s.orders.Create("f34-"+c.currency+c.amount, harness.Order{Amount: c.amount, Currency: c.currency})
+		order := s.orders.Create("amount-"+c.currency+c.amount, harness.Order{Amount: c.amount, Currency: c.currency})
 		require.Len(t, order, 16, "beyond 2^53")
 		s.await(order, "CONFIRMED")
 		s.cancel(order)

@@ -64,7 +64,7 @@ func startShopWith(t *testing.T, o shopOptions) (shop, string) {
 		"created_by: Placed\namount: $.total\ncurrency: {const: EUR}\n", outbox, fields), 0o600))
 	out := s.exits(0, "source", "apply", file)
 	save(t, s.dir, "psp", fmt.Sprintf("destination: psp\naggregate: shop\non: [Placed, Due]\nbase_url: %s\nidempotent: false\nundo: none\n"+
-		"request: { url: \"/{event:$.name}\" }\n", s.api.url))
+		"request: { url: \"/{{ event.name }}\" }\n%s\n", s.api.url, okResult))
 	s.awaitRows(1, "ebb.destinations WHERE name = 'psp'")
 	return s, out
 }

@@ -24,7 +24,7 @@ func TestRecover_RestoresSourcesAfterKafkaLoss(t *testing.T) {
 	require.Contains(t, s.exits(exitFailed, "reconcile", "--source", "trip"), "it is an external topic")
 
 	save(t, s.dir, "taxi", "destination: taxi\naggregate: trip\non: Booked\nbase_url: "+s.api.url+
-		"\nidempotent: true\nundo: none\nrequest: {url: /}\n")
+		"\nidempotent: true\nundo: none\nrequest: {url: /}\n"+okResult)
 	s.awaitRows(1, "ebb.destinations WHERE name = 'taxi'")
 	require.NoError(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: "trips", Value: []byte("{}")}).FirstErr())
 	s.awaitRows(1, "ebb.dead_letters")

@@ -38,14 +38,14 @@ func TestRedact_FieldsDoNotLeak(t *testing.T) {
 	s := w.pipeline(t, map[string]string{
 		"vault": destinationFile("vault", "Paid", `request:
   url: /cards
-  query: { pan: "{event:$.card}" }
-  headers: { X-Card: "{event:$.card}" }
-  body: { card: "{event:$.card}", amount: "{event:$.amount}" }
+  query: { pan: "{{ event.card }}" }
+  headers: { X-Card: "{{ event.card }}" }
+  body: { card: "{{ event.card }}", amount: "{{ event.amount }}" }
 undo:
   method: POST
-  url: /void/{token}
-  extract: { token: "response:$.token", pan: "request:$.card" }
-  body: { pan: "{pan}", amount: "{request:$.amount}" }
+  url: /void/{{ response.token }}
+  body: { pan: "{{ request.card }}", amount: "{{ request.amount }}" }
+  result: [ { succeeded: status == 200 } ]
 redact: { headers: [X-Card], body: [ $.card, $.token, $.again ] }
 `),
 		"late": destinationFile("late", "Paid", "after: vault\nrequest: { url: /late }\nundo: none\n"),

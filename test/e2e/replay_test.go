@@ -63,8 +63,8 @@ func TestReplay_RedoAndResend(t *testing.T) {
 	w := startFakeAPI(t, api.respond)
 	file := func(amount string) string {
 		return destinationFile("charge",
-			"Charged", "headers: { X-Request-Key: \"{idempotencyKey}\" }\nrequest: { url: /charges, body: { amount: "+amount+" } }\n"+
-				"undo: { method: POST, url: \"/charges/{id}/refund\", extract: { id: \"response:$.id\" } }\n")
+			"Charged", "headers: { X-Request-Key: \"{{ key }}\" }\nrequest: { url: /charges, body: { amount: "+amount+" } }\n"+
+				undoAt("POST", "/charges/{{ response.id }}/refund"))
 	}
 	s := w.pipeline(t, map[string]string{"charge": file("100")})
 	ids, orders := []string{}, []string{}

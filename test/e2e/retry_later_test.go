@@ -11,7 +11,7 @@ import (
 )
 
 // stock is a destination whose step is undone when an order fails.
-const stock = "request: { url: /stock }\nundo: { method: DELETE, url: /stock }\n"
+const stock = "request: { url: /stock }\nundo: { method: DELETE, url: /stock, " + okResult + " }\n"
 
 // A retry-later response is not a rejection. Nothing is undone, no matter how often one customer's
 // orders get such a response while all others succeed.

@@ -7,16 +7,15 @@ import (
 )
 
 // TestRouting_EdgeCaseValues covers routing on absent, unusual and pending values. Conditions
-// follow the documented truth table and compare exact decimals. A step that matches no route is
-// parked, so nothing ships without being charged. A step waits for a value that is not yet
-// available.
+// compare exact decimals. A step whose condition fails, or that matches no route, is parked, so
+// nothing ships without being charged. A step waits for a value that is not yet available.
 func TestRouting_EdgeCaseValues(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct{ response, url, reason string }{ // by aggregate
-		"absent":  {`{}`, "", "value is absent"},
-		"void":    {`{"score":null}`, "", "value is null"},
-		"word":    {`{"score":"abc"}`, "", "value is a string"},
-		"list":    {`{"score":[]}`, "", "value is an array"},
+		"absent":  {`{}`, "", "no such key: score"},
+		"void":    {`{"score":null}`, "", "null"},
+		"word":    {`{"score":"abc"}`, "", "not a number"},
+		"list":    {`{"score":[]}`, "", "list"},
 		"numeric": {`{"score":"70"}`, "POST /reviewed-charges", ""},
 		"shorter": {`{"score":"69"}`, "POST /charges", ""}, // as text, "69" sorts after "100"
 		"even":    {`{"score":70}`, "POST /reviewed-charges", ""},
@@ -37,14 +36,13 @@ func TestRouting_EdgeCaseValues(t *testing.T) {
 	s := w.pipeline(t, map[string]string{
 		"risk": destinationFile("risk", "Scored", "request: { url: /risk }\nundo: none\n"),
 		"billing": destinationFile("billing", "Scored", `routes:
-  - { when: { from: risk, path: $.score, op: lt, value: 70 }, url: /charges, undo: none }
-  - { when: { from: risk, path: $.score, op: gte, value: 70 }, url: /reviewed-charges, undo: none }
+  - { when: number(from.risk.score) < 70, url: /charges, undo: none }
+  - { when: number(from.risk.score) >= 70, url: /reviewed-charges, undo: none }
 `),
 		"shipping": destinationFile("shipping", "Scored", "after: billing\nrequest: { url: /shipping }\nundo: none\n"),
 		"first": destinationFile("first", "Sorted", `routes:
-  - { when: { path: $.a, op: exists }, url: /first, undo: none }
-  - { when: { path: $.b, op: exists }, url: /second, undo: none }
-  - { when: { path: "$..id", op: eq, value: 1 }, url: /several, undo: none }
+  - { when: has(event.a), url: /first, undo: none }
+  - { when: has(event.b), url: /second, undo: none }
 `),
 	})
 
@@ -58,7 +56,7 @@ func TestRouting_EdgeCaseValues(t *testing.T) {
 		switch {
 		case name == "late":
 		case c.url == "":
-			s.awaitSagaState(ids[name], "RUNNING", "billing do parked: no route matches: routes[0] from risk $.score lt 70: ", c.reason)
+			s.awaitSagaState(ids[name], "RUNNING", "billing do parked: routes[0].when: ", c.reason)
 			require.Empty(t, w.calls(name, "billing"), name)
 			require.Empty(t, w.calls(name, "shipping"), "%s: an uncharged order must not ship", name)
 		default:
@@ -79,5 +77,5 @@ func TestRouting_EdgeCaseValues(t *testing.T) {
 		s.awaitSagaState(id, "COMPLETED")
 	}
 	require.Subset(t, []string{"POST /first"}, w.targets("both", "first"), "the first matching route wins")
-	s.awaitSagaState(s.event("several", "Sorted", `{"x":[{"id":1},{"id":1}]}`), "RUNNING", "no route matches", "path selects 2 values")
+	s.awaitSagaState(s.event("neither", "Sorted", `{"a":null}`), "RUNNING", "no route matches", "routes[1].when is false")
 }

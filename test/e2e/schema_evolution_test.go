@@ -27,7 +27,8 @@ timeout: 5s
 request:
   method: POST
   url: /api/fraud/check
-  body: { orderId: "{event:$.orderId}", totalAmount: "{event:$.amount}", state: "{event:$.state}" }
+  body: { orderId: "{{ event.orderId }}", totalAmount: "{{ event.amount }}", state: "{{ event.state }}" }
+result: [ { succeeded: status == 200 } ]
 undo: none
 `
 

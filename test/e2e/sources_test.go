@@ -61,8 +61,8 @@ func startSourceSuite(t *testing.T, start func(*sourceSuite) sourceCase) *source
 	s.api = startFakeAPI(t, s.respond)
 	s.sourceCase = start(s)
 	s.dir = harness.WriteDestinations(t, map[string]string{
-		"reserve": s.destination("reserve", "undo: { method: POST, url: /release }"),
-		"charge":  s.destination("charge", "after: reserve\nundo: { method: POST, url: /refund }"),
+		"reserve": s.destination("reserve", undoAt("POST", "/release")),
+		"charge":  s.destination("charge", "after: reserve\n"+undoAt("POST", "/refund")),
 	})
 	sources := harness.WriteDestinations(t, map[string]string{
 		s.aggregate: s.file + fmt.Sprintf("outcomes: { base_url: %q, url: /outcomes }\n", s.api.url),

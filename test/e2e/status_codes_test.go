@@ -16,7 +16,8 @@ func TestResponse_StatusClassification(t *testing.T) {
 	t.Parallel()
 	const (
 		again  = "again"  // retried with the same key, then completed
-		undone = "undone" // definitive rejection
+		undone = "undone" // declared rejection
+		parked = "parked" // no rule matches; nothing is undone
 		ours   = "ours"   // misconfiguration; nothing is undone (G10)
 	)
 	cases := map[string]struct { // by status and error code in the body
@@ -25,21 +26,20 @@ func TestResponse_StatusClassification(t *testing.T) {
 		"408": {"UNKNOWN", again}, "404": {"RETRY", again}, "425": {"RETRY", again}, "429": {"RETRY", again},
 		"503": {"UNKNOWN", again}, "503 later": {"RETRY", again},
 		"500": {"UNKNOWN", again}, "502": {"UNKNOWN", again}, "504": {"UNKNOWN", again}, "409 in_progress": {"UNKNOWN", again},
-		"400": {"REJECTED", undone}, "402": {"REJECTED", undone}, "409 insufficient_stock": {"REJECTED", undone},
-		"410": {"REJECTED", undone}, "422": {"REJECTED", undone}, "500 validation": {"REJECTED", undone}, "200 declined": {"REJECTED", undone},
+		"402": {"REJECTED", undone}, "500 validation": {"REJECTED", undone}, "200 declined": {"REJECTED", undone},
+		"422 declined": {"REJECTED", undone},
+		"400":          {"UNMATCHED", parked}, "422": {"UNMATCHED", parked}, "409 insufficient_stock": {"UNMATCHED", parked},
+		"200 review":       {"UNMATCHED", parked},
 		"409 already_done": {"SUCCEEDED", again},
 		"304":              {"MISCONFIGURED", ours}, "401": {"MISCONFIGURED", ours},
-		"403": {"MISCONFIGURED", ours}, "501": {"MISCONFIGURED", ours},
+		"403": {"MISCONFIGURED", ours}, "410": {"MISCONFIGURED", ours}, "501": {"MISCONFIGURED", ours},
 	}
 	w := startFakeAPI(t, func(c apiRequest) apiResponse {
 		if c.Destination != "charge" || c.Nth > 1 {
 			return respondWith(200, `{"code":"captured"}`)
 		}
 		status, code, _ := strings.Cut(c.Aggregate, " ")
-		n, err := strconv.Atoi(status)
-		if err != nil {
-			return respondWith(200, `{"code":"captured"}`)
-		}
+		n, _ := strconv.Atoi(status)
 		a := respondWith(n, fmt.Sprintf(`{"code":%q}`, code))
 		if n == http.StatusNotModified {
 			a.body = ""
@@ -50,18 +50,19 @@ func TestResponse_StatusClassification(t *testing.T) {
 		return a
 	})
 	s := w.pipeline(t, map[string]string{
-		"stock": destinationFile("stock", "Charged", "request: { url: /stock }\nundo: { method: DELETE, url: /stock }\n"),
+		"stock": destinationFile("stock", "Charged", stock),
 		"charge": destinationFile("charge", "Charged", `after: stock
 request: { url: /charges }
 undo: none
-failure_when: { path: $.code, op: eq, value: declined }
-classify:
-  - { status: 409, when: { path: $.code, op: eq, value: in_progress }, as: unknown }
-  - { status: 409, when: { path: $.code, op: eq, value: already_done }, as: succeeded }
-  - { status: 5xx, when: { path: $.code, op: eq, value: validation }, as: rejected }
+result:
+  - succeeded: response.code == "captured"
+  - rejected: response.code == "declined"
+  - rejected: status == 402
+  - unknown: status == 409 && response.code == "in_progress"
+  - succeeded: status == 409 && response.code == "already_done"
+  - rejected: status >= 500 && response.code == "validation"
 `),
 	})
-	s.awaitSagaState(s.event("first", "Charged", `{}`), "COMPLETED") // a version that has never succeeded would be paused
 	ids := map[string]string{}
 	for name := range cases {
 		ids[name] = s.event(name, "Charged", `{}`)
@@ -83,6 +84,10 @@ classify:
 			s.awaitSagaState(id, "COMPENSATED")
 			require.Equal(t, c.outcome+" "+status, s.outcomes(id, "charge"), name)
 			require.Equal(t, []string{"POST /stock", "DELETE /stock"}, w.targets(name, "stock"), name)
+		case parked:
+			s.awaitSagaState(id, "RUNNING", "charge do parked: status "+status+": no result rule matches")
+			require.Equal(t, c.outcome+" "+status, s.outcomes(id, "charge"), name)
+			require.Equal(t, []string{"POST /stock"}, w.targets(name, "stock"), name)
 		case ours:
 			s.until(func() (bool, string) {
 				got := s.outcomes(id, "charge")

@@ -28,7 +28,8 @@ timeout: 5s
 request:
   method: POST
   url: /api/fraud/check
-  body: { orderId: "{event:$.orderId}", totalAmount: "{event:$.amount}" }
+  body: { orderId: "{{ event.orderId }}", totalAmount: "{{ event.amount }}" }
+result: [ { succeeded: status == 200 } ]
 undo: none
 `
 

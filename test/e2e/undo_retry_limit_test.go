@@ -19,8 +19,9 @@ func TestUndo_RetriesAreBounded(t *testing.T) {
 		status, tries int
 		reason        string
 	}{
-		"rejection parks immediately": {400, 1, "undo rejected"},
-		"missing response is retried": {500, 8, "undo retries exhausted after 8 attempts"},
+		"rejection parks immediately":          {422, 1, "undo rejected"},
+		"unmatched response parks immediately": {400, 1, "status 400: no result rule matches"},
+		"missing response is retried":          {500, 8, "undo retries exhausted after 8 attempts"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

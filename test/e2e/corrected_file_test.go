@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -50,25 +48,33 @@ func startStrictAPI(t *testing.T, accepts func(apiRequest) bool) (*strictAPI, *f
 	})
 }
 
-// unclassifiedFile returns a destination file that does not classify any response as a rejection.
-func unclassifiedFile(name, on, more string) string {
-	return strings.Replace(destinationFile(name, on, more), "classify: [ { status: 422, as: rejected } ]\n", "", 1)
+// declinedResult holds rules that do not match the strict API's response to an invalid request.
+const declinedResult = `result: [ { succeeded: status == 200 }, { rejected: status == 422 && response.code == "declined" } ]` + "\n"
+
+// correct saves the second version of the destination charge, and retries its parked steps.
+func (s *stack) correct(file string) {
+	s.t.Helper()
+	save(s.t, s.dir, "charge", file)
+	s.until(func() (bool, string) {
+		return s.text("SELECT max(version)::text FROM ebb.destinations WHERE name = 'charge'") == "2", "the file is not registered"
+	})
+	s.exits(0, "retry", "--destination", "charge", "--yes", "--reason", "corrected the file")
 }
 
 // Orders are not compensated just because the file sends the amount in a format that the API
-// rejects. They are resent once the file is corrected.
-func TestNewFile_OrdersSurviveMisconfiguration(t *testing.T) {
+// rejects. A retry sends the corrected request under a new key.
+func TestCorrectedFile_OrdersSurviveMisconfiguration(t *testing.T) {
 	t.Parallel()
 	for name, wrong := range map[string]string{
-		"wrong format": `{ url: /charges, body: { amount: "{event:$.amount}" } }`,
-		"wrong field":  `{ url: /charges, body: { sum: "{event:$.amount} EUR" } }`,
-		"wrong path":   `{ url: /charge, body: { amount: "{event:$.amount} EUR" } }`,
+		"wrong format": `{ url: /charges, body: { amount: "{{ event.amount }}" } }`,
+		"wrong field":  `{ url: /charges, body: { sum: "{{ event.amount }} EUR" } }`,
+		"wrong path":   `{ url: /charge, body: { amount: "{{ event.amount }} EUR" } }`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			api, w := startStrictAPI(t, func(c apiRequest) bool { return c.Target == "/charges" && c.Body == `{"amount":"99.90 EUR"}` })
 			file := func(request string) string {
-				return unclassifiedFile("charge", "Charged", "after: stock\nrequest: "+request+"\nundo: none\n")
+				return destinationFile("charge", "Charged", "after: stock\nrequest: "+request+"\nundo: none\n"+declinedResult)
 			}
 			s := w.pipeline(t, map[string]string{"stock": destinationFile("stock", "Charged", stock), "charge": file(wrong)})
 			var ids []string
@@ -76,10 +82,9 @@ func TestNewFile_OrdersSurviveMisconfiguration(t *testing.T) {
 				ids = append(ids, s.event(fmt.Sprint(n), "Charged", `{"amount":99.90}`))
 			}
 			for _, id := range ids {
-				s.awaitSagaState(id, "RUNNING", "rejected: status 422", "version 1 of the destination file has never succeeded", "Fix the file")
+				s.awaitSagaState(id, "RUNNING", "status 422: no result rule matches", "ebb retry "+id)
 			}
-			right := file(`{ url: /charges, body: { amount: "{event:$.amount} EUR" } }`)
-			require.NoError(t, os.WriteFile(filepath.Join(s.dir, "charge.yaml"), []byte(right), 0o644))
+			s.correct(file(`{ url: /charges, body: { amount: "{{ event.amount }} EUR" } }`))
 			for n, id := range ids {
 				s.awaitSagaState(id, "COMPLETED")
 				require.Equal(t, 1, api.charges[fmt.Sprint(n)])
@@ -91,7 +96,7 @@ func TestNewFile_OrdersSurviveMisconfiguration(t *testing.T) {
 
 // The charge from a corrected file succeeds, but its response is lost. The lookup must query that
 // charge rather than the earlier rejected one, or the order would be compensated without a refund.
-func TestNewFile_LooksUpCorrectedRequest(t *testing.T) {
+func TestCorrectedFile_LooksUpNewRequest(t *testing.T) {
 	t.Parallel()
 	api, w := startStrictAPI(t, func(c apiRequest) bool { return c.Body == `{"amount":"99.90 EUR"}` })
 	charge := w.apiResponse
@@ -107,40 +112,19 @@ func TestNewFile_LooksUpCorrectedRequest(t *testing.T) {
 		return a
 	}
 	file := func(form string) string {
-		return minimalFile("charge", "Charged", `timeout: 1s
-lookup: { url: "/charges/{idempotencyKey}", consistency_delay: 1s, rejected_when: { path: $.status, op: eq, value: "false" } }
-request: { url: /charges, body: { amount: "{event:$.amount}`+form+`" } }
+		return minimalFile("charge", "Charged", declinedResult+`timeout: 1s
+lookup:
+  url: /charges/{{ key }}
+  consistency_delay: 1s
+  result: [ { succeeded: response.status == "true" }, { rejected: response.status == "false" } ]
+request: { url: /charges, body: { amount: "{{ event.amount }}`+form+`" } }
 undo: none
 `)
 	}
 	s := w.pipeline(t, map[string]string{"charge": file("")})
 	id := s.event("a", "Charged", `{"amount":99.90}`)
-	s.awaitSagaState(id, "RUNNING", "has never succeeded")
-	save(t, s.dir, "charge", file(" EUR"))
+	s.awaitSagaState(id, "RUNNING", "no result rule matches")
+	s.correct(file(" EUR"))
 	s.awaitSagaState(id, "COMPLETED")
 	require.Equal(t, 1, api.charges["a"])
-}
-
-// The first order may be rejected legitimately. It is compensated once the file has succeeded for
-// another order, or immediately if the file declares the rejection.
-func TestNewFile_FirstOrderRejected(t *testing.T) {
-	t.Parallel()
-	_, w := startStrictAPI(t, func(c apiRequest) bool { return !strings.HasPrefix(c.Aggregate, "broke") })
-	charge := "after: stock\nrequest: { url: /charges }\nundo: none\n"
-	s := w.pipeline(t, map[string]string{
-		"stock": destinationFile("stock", "Charged", stock), "charge": unclassifiedFile("charge", "Charged", charge),
-	})
-	id := s.event("broke", "Charged", `{}`)
-	s.awaitSagaState(id, "RUNNING", "has never succeeded")
-	s.awaitSagaState(s.event("rich", "Charged", `{}`), "COMPLETED")
-	s.awaitSagaState(id, "COMPENSATED")
-	require.Equal(t, []string{"POST /stock", "DELETE /stock"}, w.targets("broke", "stock"))
-
-	declared := unclassifiedFile("charge",
-		"Charged", charge+"classify: [ { status: 422, when: { path: $.code, op: eq, value: invalid }, as: rejected } ]\n")
-	require.NoError(t, os.WriteFile(filepath.Join(s.dir, "charge.yaml"), []byte(declared), 0o644))
-	s.until(func() (bool, string) {
-		return s.text("SELECT max(version)::text FROM ebb.destinations WHERE name = 'charge'") == "2", "the file is not registered"
-	})
-	s.awaitSagaState(s.event("broke again", "Charged", `{}`), "COMPENSATED")
 }
