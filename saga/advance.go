@@ -185,17 +185,18 @@ func (a *Aggregate) setAttention(env Env) {
 
 // resolveHint returns instructions for resolving a parked step that is unmatched or in doubt.
 func (t *Step) resolveHint(id ID) string {
+	hint, search := "", "; search"
 	if t.Code == ReasonUnmatched {
-		return "; add a rule to `result`, then run `ebb retry " + id.String() + " --destination " + t.Dest + "`"
+		hint, search = "; add a rule to `result`, then run `ebb retry "+id.String()+" --destination "+t.Dest+"`", "; or search"
 	}
 	if !t.InDoubt {
-		return ""
+		return hint
 	}
 	step, response := t.Dest, " --response FILE"
 	if t.Dir == Undo {
 		step, response = t.Dest+" undo", ""
 	}
-	return "; search the destination for the Idempotency-Key shown by `ebb saga show " + id.String() +
+	return hint + search + " the destination for the Idempotency-Key shown by `ebb saga show " + id.String() +
 		"`, then run `ebb saga resolve " + id.String() + " " + step +
 		" --reason TEXT` with --not-happened, or with --happened" + response
 }
