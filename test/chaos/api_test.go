@@ -33,12 +33,10 @@ func (s seed) draw(n int, purpose ...any) int {
 // finish.
 const faultFreeAttempt = 7
 
-func (c *call) faultFreeAttempt() bool {
-	return c.order <= warmupOrders || c.attempt >= faultFreeAttempt
-}
+func (c *call) faultFreeAttempt() bool { return c.attempt >= faultFreeAttempt }
 
 // late is the maximum delay in processing a request, and in making the effect visible to lookups.
-// The destination files use a longer settle time.
+// The destination files use a longer consistency delay.
 const late = time.Second
 
 // api is a fault-injecting gateway in front of the simulated destinations, which behave correctly
@@ -191,7 +189,7 @@ func (a *api) limited(c *call) bool {
 }
 
 // respond processes the call and responds. For half of the orders, shipping and billing reject
-// duplicates of a successful request.
+// duplicates of a successful request, with responses that match no result rule.
 func (a *api) respond(w http.ResponseWriter, c *call) {
 	done := a.process(c)
 	repeated := done.Header().Get("Idempotent-Replayed") != "" && done.Code < 300

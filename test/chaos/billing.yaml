@@ -9,21 +9,29 @@ retry: { max_attempts: 4, max_elapsed: 1h, base: 50ms, max: 1s }
 breaker: { after: 20, probe: 100ms, probe_max: 1s }
 request:
   url: /api/billing
-  body: { orderId: "{event:$.orderId}", customerId: "{event:$.customerId}", amount: "{event:$.totalAmount}", currency: "{event:$.currency}" }
-lookup:
-  url: "/api/billing/by-key/{idempotencyKey}"
+  body:
+    orderId: "{{ event.orderId }}"
+    customerId: "{{ event.customerId }}"
+    amount: "{{ event.totalAmount }}"
+    currency: "{{ event.currency }}"
+result:
+  - succeeded: response.status == "success"
+  - pending: status == 202
+  - rejected: status == 422 && response.code == "card_declined"
+  - unknown: status == 409 && response.code == "in_progress"
+lookup: &lookup
+  url: /api/billing/by-key/{{ key }}
   consistency_delay: 3s
-  found_when: { path: "$.status", op: eq, value: done }
-  rejected_when: { path: "$.status", op: eq, value: rejected }
-  pending_when: { path: "$.status", op: eq, value: in_progress }
+  result:
+    - succeeded: response.status == "done"
+    - rejected: response.status == "rejected"
+    - pending: response.status == "in_progress"
 undo:
   method: POST
-  url: /api/billing/{transactionId}/refund
-  extract: { transactionId: "response:$.transaction.id", amount: "request:$.amount", currency: "request:$.currency" }
-  body: { amount: "{amount}", currency: "{currency}" }
-  lookup:
-    url: "/api/billing/by-key/{idempotencyKey}"
-    consistency_delay: 3s
-    found_when: { path: "$.status", op: eq, value: done }
-    rejected_when: { path: "$.status", op: eq, value: rejected }
-    pending_when: { path: "$.status", op: eq, value: in_progress }
+  url: /api/billing/{{ response.transaction.id }}/refund
+  body: { amount: "{{ request.amount }}", currency: "{{ request.currency }}" }
+  result:
+    - succeeded: response.status == "undone"
+    - pending: status == 202
+    - unknown: status == 409 && response.code == "in_progress"
+  lookup: *lookup

@@ -96,9 +96,9 @@ base_url: "${env:BOOKINGS_URL}"
 idempotent: { same_response: true }
 timeout: 2s
 retry: { max_attempts: 50, base: 40ms, max: 200ms }
-classify: [ { status: 402, as: rejected } ]
 request: { url: /%[1]s }
-undo: { method: POST, url: /un%[1]s }
+result: [ { succeeded: status == 200 }, { rejected: status == 402 } ]
+undo: { method: POST, url: /un%[1]s, result: [ { succeeded: status == 200 } ] }
 %s`, name, more)
 }
 

@@ -38,12 +38,11 @@ func TestMain(m *testing.M) {
 }
 
 const (
-	// warmupOrders is the number of initial orders that run without faults or kills, so that each
-	// destination's configuration is proven first.
-	warmupOrders = 20
 	// concurrency is the maximum number of orders in flight.
 	concurrency      = 200
 	ordersPerBooking = 4
+	// maxAttempts is retry.max_attempts in the files of the HTTP destinations.
+	maxAttempts = 4
 )
 
 //go:embed *.yaml
@@ -79,7 +78,7 @@ func TestG12_OrdersMatchLedger(t *testing.T) {
 	orders.AwaitAllFinished(total, p.keepAlive)
 	t.Logf("killed: %v", p.killed)
 	b.verify(p.keepAlive)
-	verify(t, p.infra, sim, a, c, fileLedger(ledger).effects(t))
+	verify(p, sim, a, c, fileLedger(ledger))
 }
 
 func destinations(t *testing.T) string {
@@ -170,7 +169,7 @@ func (p *pipeline) kill(n int) {
 // killUntilDone kills a process after every 50 to 150 finished orders, until all orders have
 // finished.
 func (p *pipeline) killUntilDone(c *clients) {
-	finished, next := 0, warmupOrders
+	finished, next := 0, 20
 	over := func() bool { return c.running.Load() == 0 && finished >= int(c.created.Load()) }
 	for kills := 0; !over(); {
 		before := finished
@@ -202,39 +201,66 @@ func (p *pipeline) finished() (n int, err error) {
 	return n, err
 }
 
-// verify checks each order against the ledger, the customer's actions and the destinations'
-// responses.
-func verify(t *testing.T, e *harness.Ebb, sim *harness.Sim, a *api, c *clients, handlerEffects map[string]string) {
+// verify reports the problems that persist. A parked order counts as finished while its other steps,
+// its cancel and their events may still be in flight, so a problem may be transient.
+func verify(p *pipeline, sim *harness.Sim, a *api, c *clients, handler fileLedger) {
+	var problems []string
+	var ends map[string]int
+	deadline := time.Now().Add(testkit.Timeout / 2)
+	testkit.Eventually(p.t, func() (bool, string) {
+		p.keepAlive()
+		ends, problems = checkOrders(p.t, p.infra, c, handler.effects(p.t))
+		problems = append(problems, harness.Violations(p.t, p.infra, sim)...)
+		return len(problems) == 0 || time.Now().After(deadline), strings.Join(problems, "\n")
+	})
+	for _, end := range slices.Sorted(maps.Keys(ends)) {
+		p.t.Logf("%6d %s", ends[end], end)
+	}
+	report(p.t, sim, a, problems)
+}
+
+// orderStepsSQL returns each order with its parked steps, those of them that should not be parked,
+// and whether a step ran out of attempts that a lookup proved to have had no effect. A kill can use
+// up an attempt, and leave it in doubt, before the API has received it. A parked step must be in
+// doubt, and be one of:
+//   - a repeated call to shipping ($1), which has no lookup
+//   - the handler's ($2) Undo, which is not idempotent
+//   - an undo that has used all of its attempts, twice maxAttempts ($3)
+const orderStepsSQL = `SELECT o.id::text, o.status, coalesce(o.attention, ''),
+	coalesce(string_agg(t.destination || ' ' || t.direction, ', ' ORDER BY t.destination) FILTER (WHERE t.state = 'PARKED'), ''),
+	coalesce(string_agg(t.destination || ' ' || t.direction, ', ' ORDER BY t.destination) FILTER (WHERE t.state = 'PARKED' AND NOT (
+		t.in_doubt AND (t.destination = $1 AND t.epoch > 1 OR t.direction = 'undo' AND (t.destination = $2 OR t.attempt >= 2 * $3)))), ''),
+	coalesce(bool_or(t.state = 'REJECTED' AND t.destination <> $2 AND t.attempt >= $3 AND EXISTS (SELECT FROM ebb.calls c
+		WHERE (c.saga_id, c.destination, c.direction, c.epoch) = (t.saga_id, t.destination, t.direction, t.epoch)
+		AND c.outcome = 'NOT_FOUND')), false)
+FROM orders.orders o LEFT JOIN ebb.steps t ON t.saga_id = o.created_event GROUP BY o.id ORDER BY o.id`
+
+// checkOrders checks each order against the customer's actions, the destinations' responses and the
+// handler's effects. It also counts the orders by how they ended.
+func checkOrders(t *testing.T, e *harness.Ebb, c *clients, handlerEffects map[string]string) (ends map[string]int, problems []string) {
 	t.Helper()
-	problems := harness.Violations(t, e, sim)
 	rejected := map[string]bool{}
 	for n, id := range c.ids {
 		rejected[id] = c.seed.order(n).rejected
 	}
-	// A retried step is in doubt, because either a response was lost or the calling process was
-	// killed, possibly before the API received the request.
-	rows, err := e.DB().Query(testkit.Context(t), `SELECT id::text, status, coalesce(attention, ''),
-		EXISTS (SELECT FROM ebb.sagas s JOIN ebb.steps t ON t.saga_id = s.id WHERE s.aggregate_type = 'order' AND s.aggregate_id = o.id::text
-			AND t.destination = $1 AND t.state = 'PARKED' AND t.attempt > 1),
-		EXISTS (SELECT FROM ebb.sagas s JOIN ebb.steps t ON t.saga_id = s.id WHERE s.aggregate_type = 'order' AND s.aggregate_id = o.id::text
-			AND t.destination = $2 AND t.state = 'PARKED' AND t.direction = 'undo' AND t.in_doubt)
-		FROM orders.orders o ORDER BY id`, simulator.Shipping, harness.HandlerDestination)
+	rows, err := e.DB().Query(testkit.Context(t), orderStepsSQL, simulator.Shipping, harness.HandlerDestination, maxAttempts)
 	require.NoError(t, err)
-	ends := map[string]int{}
-	var id, status, attention string
-	var repeated, undoInDoubt bool
-	_, err = pgx.ForEachRow(rows, []any{&id, &status, &attention, &repeated, &undoInDoubt}, func() error {
+	ends = map[string]int{}
+	var id, status, attention, parked, unexpected string
+	var exhausted bool
+	_, err = pgx.ForEachRow(rows, []any{&id, &status, &attention, &parked, &unexpected, &exhausted}, func() error {
 		wrong := ""
 		switch {
 		case !validEffects(handlerEffects[id], status, attention != ""):
 			wrong = fmt.Sprintf("the handler's effects are %q", handlerEffects[id])
-		case undoInDoubt: // the handler was killed during Undo, which is not idempotent
-			status = "parked at the handler's Undo"
+		case unexpected != "":
+			wrong = unexpected + " must not be parked"
+		case parked != "":
+			status = "parked at " + parked
 		case attention != "":
-			if !strings.Contains(attention, simulator.Shipping) || !repeated {
-				wrong = "only shipping can leave a step in doubt"
-			}
-			status = "requires operator action"
+			wrong = "no step is parked"
+		case status == "REJECTED" && exhausted:
+			status = "REJECTED after attempts without effect"
 		case status == "REJECTED" && !rejected[id]:
 			wrong = "no destination rejects it"
 		case status == "CANCELED" && !c.canceled[id]:
@@ -244,15 +270,12 @@ func verify(t *testing.T, e *harness.Ebb, sim *harness.Sim, a *api, c *clients, 
 		}
 		ends[status]++
 		if wrong != "" {
-			problems = append(problems, fmt.Sprintf("order %s is %s (%s), but %s", id, status, attention, wrong))
+			problems = append(problems, fmt.Sprintf("order %s: it is %s (%s), but %s", id, status, attention, wrong))
 		}
 		return nil
 	})
 	require.NoError(t, err)
-	for _, end := range slices.Sorted(maps.Keys(ends)) {
-		t.Logf("%6d %s", ends[end], end)
-	}
-	report(t, sim, a, problems)
+	return ends, problems
 }
 
 // ids matches the IDs that vary between problems of the same kind.

@@ -30,12 +30,12 @@ func (s seed) order(n int) order {
 	if s.draw(2, "shipping", n) == 0 {
 		o.Shipping = "international"
 	}
-	if n > warmupOrders && s.draw(10, "rejected", n) == 0 {
+	if s.draw(10, "rejected", n) == 0 {
 		by := []string{simulator.Inventory, simulator.FraudCheck, simulator.Shipping, simulator.Billing}
 		o.Customer += "-reject-" + by[s.draw(len(by), "rejected by", n)]
 		o.rejected = true
 	}
-	if back := s.draw(30, "cancels", n); n > warmupOrders && n%10 == 0 && back < n {
+	if back := s.draw(30, "cancels", n); n%10 == 0 && back < n {
 		o.cancels = n - back
 	}
 	return o

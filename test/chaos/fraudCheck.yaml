@@ -8,12 +8,17 @@ retry: { max_attempts: 4, max_elapsed: 1h, base: 50ms, max: 1s }
 breaker: { after: 20, probe: 100ms, probe_max: 1s }
 request:
   url: /api/fraud/check
-  body: { orderId: "{event:$.orderId}", customerId: "{event:$.customerId}" }
-success_when: { path: "$.riskScore", op: exists }
+  body: { orderId: "{{ event.orderId }}", customerId: "{{ event.customerId }}" }
+result:
+  - succeeded: has(response.riskScore)
+  - pending: status == 202
+  - rejected: status == 422 && response.code == "fraud_declined"
+  - unknown: status == 409 && response.code == "in_progress"
 lookup:
-  url: "/api/fraudCheck/by-key/{idempotencyKey}"
+  url: /api/fraudCheck/by-key/{{ key }}
   consistency_delay: 3s
-  found_when: { path: "$.status", op: eq, value: done }
-  rejected_when: { path: "$.status", op: eq, value: rejected }
-  pending_when: { path: "$.status", op: eq, value: in_progress }
+  result:
+    - succeeded: response.status == "done"
+    - rejected: response.status == "rejected"
+    - pending: response.status == "in_progress"
 undo: none
