@@ -82,7 +82,7 @@ E2E_PACKAGES := ./test/e2e ./producer/outcome ./embedded/kafkaserver ./consumers
                 ./embedded/pgserver ./test/harness ./test/chaos
 # End-to-end smoke tests: compensation, kill -9 and replay.
 SMOKE_FILES  := $(patsubst %,test/e2e/%_test.go,undo_order crash replay)
-UNIT_FILES   := $(patsubst %,cmd/ebb/%_test.go,cli configcheck connector health pprof reference saga_print) \
+UNIT_FILES   := $(patsubst %,cmd/ebb/%_test.go,cli config_files configcheck connector health pprof reference saga_print) \
                 $(patsubst %,consumers/worker/%_test.go,breaker in_flight semaphore *_internal) \
                 $(patsubst %,debezium/relay/%_test.go,convert decode tracker) \
                 embedded/kafkaserver/*_internal_test.go embedded/pgserver/find_test.go

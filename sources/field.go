@@ -76,7 +76,7 @@ func (f *Field) UnmarshalYAML(n ast.Node) (err error) {
 	case *ast.StringNode:
 		*f, err = ParseField(n.Value)
 	case *ast.MappingNode:
-		if len(n.Values) == 1 && n.Values[0].Key.String() == "const" {
+		if len(n.Values) == 1 && n.Values[0].Key.GetToken().Value == "const" {
 			f.Const, _ = scalar(n.Values[0].Value)
 		}
 	}

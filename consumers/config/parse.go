@@ -102,8 +102,8 @@ func (p *fileParser) name(root *node, key string, rule nameRule, fallback string
 	if len(found) == 0 {
 		return fallback
 	}
-	if len(found) > 1 {
-		p.add(found[1].pos, key+" must be a single name", "use one file per destination")
+	if root.get(key).kind == kindList {
+		p.add(found[min(1, len(found)-1)].pos, key+" must be a single name", "use one file per destination")
 	}
 	return found[0].name
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/ebbline/ebb/consumers/render"
 )
 
-func TestDoMasked(t *testing.T) {
+func TestInput_Masked(t *testing.T) {
 	t.Parallel()
 	const file = `
 redact: { body: [$.card.no, $.pin] }
@@ -30,8 +30,9 @@ undo: none
 	old := parse(t, file)
 	sent := render.Do(old, in).Request
 	sent.Body, _ = render.Redact(sent.Body, old.Redact.Body, nil)
-	before, hidden := render.DoMasked(old, old, sent, in)
-	require.Empty(t, hidden)
+	in = in.Masked(old, sent)
+	before := render.Do(old, in)
+	require.Empty(t, before.Hidden)
 	require.Contains(t, string(before.Request.Body), `"total":9.90,"cents":990`)
 	require.NotContains(t, before.Request.URL+string(before.Request.Body), "canary")
 
@@ -50,7 +51,8 @@ undo: none
 		`event.secret != "" → size(event.sums) == 2`:      "event.sums",
 	} {
 		from, to, _ := strings.Cut(change, " → ")
-		after, got := render.DoMasked(parse(t, strings.Replace(file, from, to, 1)), old, sent, in)
+		after := render.Do(parse(t, strings.Replace(file, from, to, 1)), in)
+		got := after.Hidden
 		if got == "" {
 			got = map[bool]string{true: "same", false: "different"}[reflect.DeepEqual(before, after)]
 		}

@@ -1,0 +1,110 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/consumers"
+)
+
+func requireExit(t *testing.T, want int, args ...string) (stdout, stderr string) {
+	t.Helper()
+	status, stdout, stderr := ebb(t, args...)
+	require.Equal(t, want, status, "%v: %s%s", args, stdout, stderr)
+	return stdout, stderr
+}
+
+var shellWord = regexp.MustCompile(`'[^']*'|[^\s\\]+`)
+
+// TestConfigTest_ReferenceExamples runs the commands and the test file of the reference page.
+func TestConfigTest_ReferenceExamples(t *testing.T) {
+	page, err := os.ReadFile("../../docs/reference/destination-tests.md")
+	require.NoError(t, err)
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.CopyFS("consumers", consumers.Files))
+	tests := regexp.MustCompile("(?s)```yaml\n(event:.*?)```").FindSubmatch(page)[1]
+	require.NoError(t, os.WriteFile("consumers/billing.test.yaml", tests, 0o600))
+	var out string
+	for _, block := range regexp.MustCompile("(?s)```sh\nebb ([^>`]*)").FindAllSubmatch(page, -1) {
+		args := shellWord.FindAllString(string(block[1]), -1)
+		for i := range args {
+			args[i] = strings.Trim(args[i], "'")
+		}
+		stdout, _ := requireExit(t, exitOK, args...)
+		out += stdout
+	}
+	for _, want := range []string{
+		"request\n    POST ${env:BILLING_URL}/api/billing\n", `"amount": 99.90`, "response 200: succeeded\n    matched result[0] at line",
+		"undo\n    POST ${env:BILLING_URL}/api/billing/tx-1/refund\n", "shipping.yaml has no test file", "2 passed, 0 failed",
+		`"title": "Ebb destination file"`,
+	} {
+		require.Contains(t, out, want)
+	}
+
+	broken := strings.Replace(string(tests), "tx-1/refund", "tx-2/refund", 1)
+	require.NoError(t, os.WriteFile("consumers/billing.test.yaml", []byte(broken), 0o600))
+	stdout, _ := requireExit(t, exitFailed, "config", "test")
+	require.Contains(t, stdout, "consumers/billing.test.yaml:9: FAIL charged, then refunded: undo (- expected, + actual)\n"+
+		"    - url: /api/billing/tx-2/refund\n    + url: /api/billing/tx-1/refund\n")
+	stdout, _ = requireExit(t, exitFailed, "config", "test", "--json")
+	require.Len(t, parseJSONLines(t, stdout), 2)
+}
+
+func TestConfigTest_ExitCodes(t *testing.T) {
+	t.Parallel()
+	const file = "../../consumers/fraudCheck.yaml"
+	event := filepath.Join(t.TempDir(), "order.json")
+	require.NoError(t, os.WriteFile(event, []byte(`{"orderId":1,"customerId":"c","totalAmount":1.50,"currency":"USD"}`), 0o600))
+	stdout, _ := requireExit(t, exitOK, "config", "test", file, "--event", event, "--response", `200 {"riskScore": 10}`, "--json")
+	require.Contains(t, stdout, `\"totalAmount\":1.50`)
+	stdout, _ = requireExit(t, exitFailed, "config", "test", file, "--event", "{}")
+	require.Contains(t, stdout, "request: parked\n    body.orderId")
+	for want, args := range map[string][]string{
+		"no test cases":               {t.TempDir()},
+		"require --event":             {file, "--response", "200"},
+		"requires a destination file": {"../../consumers", "--event", "{}"},
+		"--event: invalid JSON":       {file, "--event", "{a}"},
+		"expected [CALL] STATUS":      {file, "--event", event, "--response", "{}"},
+		"the file has no poll":        {file, "--event", event, "--response", "poll 200"},
+	} {
+		_, stderr := requireExit(t, exitUsage, append([]string{"config", "test"}, args...)...)
+		require.Contains(t, stderr, want)
+	}
+}
+
+func TestDestinationAdd_WritesTestedFiles(t *testing.T) {
+	t.Chdir(t.TempDir())
+	requireExit(t, exitOK, "init", ".")
+	list, _ := requireExit(t, exitOK, "destination", "add")
+	require.Contains(t, list, "\nstripe-capture ")
+	_, stderr := requireExit(t, exitNotFound, "destination", "add", "strype")
+	require.Contains(t, stderr, strings.TrimSpace(list))
+
+	stdout, _ := requireExit(t, exitOK, "destination", "add", "stripe-capture", "--aggregate", "example", "--on", "example.created")
+	require.Contains(t, stdout, "wrote consumers/stripe-authorize.test.yaml")
+	require.Contains(t, stdout, "STRIPE_")
+	requireExit(t, exitOK, "config", "test", "consumers")
+	t.Setenv("EBB_ENCRYPTION_KEY", "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=")
+	requireExit(t, exitOK, "config", "check", "consumers")
+	for _, path := range []string{"consumers/echo.yaml", "consumers/stripe-capture.yaml", "consumers/stripe-capture.test.yaml", "sources/example.yaml"} {
+		text, err := os.ReadFile(path)
+		require.NoError(t, err)
+		modeline := regexp.MustCompile(`^# yaml-language-server: \$schema=(.*)`).FindSubmatch(text)
+		require.NotNil(t, modeline, path)
+		require.FileExists(t, filepath.Join(filepath.Dir(path), string(modeline[1])))
+	}
+
+	requireExit(t, exitUsage, "destination", "add", "stripe", "--name", "echo")
+	require.NoError(t, os.WriteFile("consumers/stripe.test.yaml", []byte("mine"), 0o600))
+	_, stderr = requireExit(t, exitUsage, "destination", "add", "stripe")
+	require.Contains(t, stderr, "stripe.test.yaml already exists")
+	require.NoFileExists(t, "consumers/stripe.yaml")
+
+	requireExit(t, exitOK, "destination", "add", "twilio", "--dir", "drafts", "--name", "sms", "--aggregate", "booking", "--on", "booking.placed")
+	requireExit(t, exitOK, "config", "test", "drafts/sms.yaml")
+}

@@ -1,0 +1,3 @@
+aggregate: purchase
+topic: purchases.events
+format: cloudevents
