@@ -2,6 +2,7 @@ package console_test
 
 import (
 	"fmt"
+	"html"
 	"net/url"
 	"os"
 	"regexp"
@@ -19,12 +20,20 @@ import (
 )
 
 const (
-	payWhen = "when: { path: $.kind, op: eq, value: card }\n"
-	payFile = payHead + payWhen + `request:
-  url: "/pay/{event:$.pan}"
-  headers: { X-Pin: "{event:$.pin}" }
-  body: { card: "{event:$.pan}", currency: "{event:$.currency}", payer: "{event:$.payer}" }
-undo: { url: "/refund/{response:$.token}", method: POST, body: { source: "{request:$.card}" } }
+	payWhen = `event.kind == "card"`
+	payFile = payHead + "when: " + payWhen + `
+request:
+  url: "/pay/{{ event.pan }}"
+  headers: { X-Pin: "{{ event.pin }}" }
+  body: { card: "{{ event.pan }}", currency: "{{ event.currency }}", payer: "{{ event.payer }}" }
+result:
+  - rejected: status == 402
+  - succeeded: has(response.id)
+undo:
+  method: POST
+  url: "/refund/{{ response.token }}"
+  body: { source: "{{ request.card }}", charge: "{{ response.id }}" }
+  result: [ { succeeded: status == 200 } ]
 `
 	payRedact = "redact: { headers: [X-Pin], body: [$.card, $.token, $.payer.pin] }\n"
 )
@@ -67,6 +76,12 @@ func withSecrets(t *testing.T, s secrets, late bool) (b fixture, sagaID string) 
 var volatile = regexp.MustCompile(`(?s)[0-9a-f]{8}-[0-9a-f-]{27}|[A-Z2-7]{26}|\d{4}-\d\d-\d\d|\d\d:\d\d(:\d\d(\.\d+)?)?|` +
 	`[\d.]+\x{a0}(ms|s|min)|<svg.*?</svg>|(?i:seconds?)":[\d.e-]+`)
 
+// compare submits payFile with one replacement as a draft.
+func (b fixture) compare(from, to string) response {
+	require.Contains(b, payFile, from)
+	return b.post("/api/destinations/pay/compare", url.Values{"file": {strings.Replace(payFile, from, to, 1)}})
+}
+
 // observe probes every read-only route with the guesses and returns the responses, keyed by
 // request.
 func (b fixture) observe(sagaID string, guesses []string) map[string]string {
@@ -77,7 +92,9 @@ func (b fixture) observe(sagaID string, guesses []string) map[string]string {
 	}
 	get := func(path string) { record(path, b.get(path)) }
 	compare := func(from, to string) {
-		record(to, b.post("/api/destinations/pay/compare", url.Values{"file": {strings.Replace(payFile, from, to, 1)}}))
+		got := b.compare(from, to)
+		require.True(b, got.status == 200 || strings.Contains(to, "${"), "invalid draft %s: %s", to, got.text)
+		record(from+to, got)
 	}
 	for _, value := range append([]string{"1", "2", "3"}, guesses...) {
 		fill := strings.NewReplacer("{$}", "", "{type}", "order", "{id}", value, "{saga}", sagaID,
@@ -95,23 +112,31 @@ func (b fixture) observe(sagaID string, guesses []string) map[string]string {
 		}
 	}
 	for _, guess := range guesses {
-		for _, path := range []string{"$.pan", "$.payer.pin", "$..cvv"} {
-			compare(payWhen, fmt.Sprintf("when: { path: %s, op: contains, value: %q }\n", path, guess))
+		for _, value := range []string{"event.pan", "event.payer.pin", "event.cvv", "json(event.payer)"} {
+			compare(payWhen, fmt.Sprintf("%s.contains(%q)", value, guess))
 		}
-		compare(payWhen, fmt.Sprintf("when: { path: \"$[?@=='%s']\", op: exists }\n", guess))
-		compare(`card: "{event:$.pan}"`, fmt.Sprintf("card: %q", guess))
-		compare("/pay/{event:$.pan}", "/pay/"+guess)
-		compare("{event:$.pin}", guess)
-		compare("{event:$.pin}", fmt.Sprintf("{event:$[?search(@,'%s')]}", guess))
-		compare("undo:",
-			fmt.Sprintf("failure_when: { any: [{ path: $.token, op: eq, value: %q }, { path: $.echo, op: eq, value: %[1]q }] }\nundo:", guess))
+		compare(payWhen, fmt.Sprintf("event.exists(name, json(event[name]).contains(%q))", guess))
+		compare(`card: "{{ event.pan }}"`, fmt.Sprintf("card: %q", guess))
+		compare("/pay/{{ event.pan }}", "/pay/"+guess)
+		compare("{{ event.pin }}", guess)
+		compare("{{ event.pin }}", fmt.Sprintf("{{ event.pin == '%s' }}", guess))
+		compare("/refund/{{ response.token }}", "/refund/"+guess)
+		compare("has(response.id)", fmt.Sprintf("response.token == %q || response.echo == %[1]q || request.card == %[1]q", guess))
+		compare("has(response.id)", fmt.Sprintf("body.contains(%q)", guess))
 	}
-	compare(payWhen, "when: { path: $.pan, op: lt, value: 5000000000000000 }\n")
-	compare("{event:$.pin}", "{event:$.pin | number}")
-	compare("{event:$.pin}", strings.Repeat("x", 4080)+"{event:$.pan}") // probes the length
+	// The diff shows rendered values.
+	for _, value := range []string{"event", "event.cvv", "event.payer", "size(event.pan)"} {
+		compare("event.currency", value)
+	}
+	for _, value := range []string{"event", "request", "response", "response.echo", "body", "header['content-length']"} {
+		compare("request.card", value)
+	}
+	compare(payWhen, "number(event.pan) < 5000000000000000")
+	compare("{{ event.pin }}", "{{ number(event.pin) }}")
+	compare("{{ event.pin }}", strings.Repeat("x", 4080)+"{{ event.pan }}") // probes the length
 	for _, reference := range []string{"${env:PAY_SETTING}", "${file:secrets/setting}"} {
 		compare("${env:PAY_URL}", reference)
-		compare("{event:$.pin}", "x"+reference)
+		compare("{{ event.pin }}", "x"+reference)
 		compare("undo:", `auth: { bearer: "`+reference+"\" }\nundo:")
 	}
 	return seen
@@ -150,15 +175,34 @@ func TestSearchAndCompare_UseVisibleValues(t *testing.T) {
 	require.Len(t, b.search("Kim").Matches, 3)
 	for _, c := range []struct{ from, to, want string }{
 		{"", "", "(3): no differences"},
-		{"{event:$.currency}", "EUR", "no differences"},
-		{"{event:$.currency}", "USD", "different body"},
-		{"{event:$.pin}", "{event:$.cvv}", "different header"},
-		{payWhen, "when: { path: $.payer.name, op: eq, value: Kim }\n", "no differences"},
-		{payWhen, "when: { path: $.currency, op: eq, value: USD }\n", "no call: when is false"},
-		{payWhen, "when: { path: $.pan, op: exists }\n", "not compared: a condition reads $.pan"},
-		{"undo:", "failure_when: { path: $.id, op: eq, value: ch_1 }\nundo:", "REJECTED instead of SUCCEEDED"},
+		{"{{ event.currency }}", "EUR", "no differences"},
+		{"{{ event.currency }}", "USD", `<del>- request body.currency: "EUR"</del><ins>+ request body.currency: "USD"</ins>`},
+		{"event.pin", "event.cvv", "+ request header X-Pin: ***(event.cvv)"},
+		{payWhen, `event.payer.name == "Kim"`, "no differences"},
+		{payWhen, `event.currency == "USD"`, "no request: when is false"},
+		{payWhen, "has(event.pan)", "not compared: a condition reads event.pan"},
+		{"status == 402", `response.id == "ch_1"`, "request status 200 is rejected instead of succeeded"},
+		{"has(response.id)", `response.token != ""`, "not compared: a result rule of the request reads a value that is redacted"},
+		{"/refund/", "/refunds/", "+ undo url: ${env:PAY_URL}/refunds/***(response.token)"},
+		{"{{ response.id }}", "{{ response.idd }}", "undo fails to render: body.charge"},
 	} {
-		got := b.post("/api/destinations/pay/compare", url.Values{"file": {strings.Replace(payFile, c.from, c.to, 1)}})
-		require.Contains(t, got.text, c.want, c.to)
+		require.Contains(t, html.UnescapeString(b.compare(c.from, c.to).text), c.want, c.to)
+	}
+}
+
+func TestCompare_ShowsResultAndUndo(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	const event = `{"kind":"card","currency":"EUR","pan":"4111","pin":"1","payer":"<b>"}`
+	b.charge(b.registerFile(payFile), event, 200, `{"id":"ch_1","token":"tok_1"}`)
+	for _, c := range []struct{ from, to, want string }{
+		{"", "", "(1): no differences"},
+		{"response.token", "response.id", "<del>- undo url: ${env:PAY_URL}/refund/tok_1</del><ins>+ undo url: ${env:PAY_URL}/refund/ch_1</ins>"},
+		{"response.token", "response.tokn", "undo fails to render: url"},
+		{"request.card", "header['content-type']", "+ undo body.source: &#34;text/plain"},
+		{"request.card", "event.payer", "+ undo body.source: &#34;&lt;b&gt;&#34;"},
+		{"has(response.id)", "has(response.uid)", "request status 200 is parked instead of succeeded"},
+	} {
+		require.Contains(t, b.compare(c.from, c.to).text, c.want, c.to)
 	}
 }

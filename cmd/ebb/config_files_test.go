@@ -80,6 +80,7 @@ func TestConfigTest_ExitCodes(t *testing.T) {
 func TestDestinationAdd_WritesTestedFiles(t *testing.T) {
 	t.Chdir(t.TempDir())
 	requireExit(t, exitOK, "init", ".")
+	requireExit(t, exitOK, "config", "test")
 	list, _ := requireExit(t, exitOK, "destination", "add")
 	require.Contains(t, list, "\nstripe-capture ")
 	_, stderr := requireExit(t, exitNotFound, "destination", "add", "strype")
@@ -91,7 +92,8 @@ func TestDestinationAdd_WritesTestedFiles(t *testing.T) {
 	requireExit(t, exitOK, "config", "test", "consumers")
 	t.Setenv("EBB_ENCRYPTION_KEY", "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=")
 	requireExit(t, exitOK, "config", "check", "consumers")
-	for _, path := range []string{"consumers/echo.yaml", "consumers/stripe-capture.yaml", "consumers/stripe-capture.test.yaml", "sources/example.yaml"} {
+	for _, name := range []string{"consumers/echo", "consumers/stripe-capture", "consumers/stripe-capture.test", "sources/example"} {
+		path := name + ".yaml"
 		text, err := os.ReadFile(path)
 		require.NoError(t, err)
 		modeline := regexp.MustCompile(`^# yaml-language-server: \$schema=(.*)`).FindSubmatch(text)

@@ -101,10 +101,12 @@ func TestConsole_BulkTasks(t *testing.T) {
 	b.expand("Edit a draft and compare")
 	// typing is slow
 	run(b, chromedp.Evaluate[string](fmt.Sprintf("document.querySelector('#file').value = %q",
-		strings.Replace(crmFile, "/deals,", "/v2/deals,", 1))))
+		strings.NewReplacer("/deals,", "/v2/deals,", "has(response.id)", "has(response.uid)", "/{{ response.id", "/{{ response.uid").
+			Replace(crmFile))))
 	b.click("#draft button")
 	b.waitText("#comparison", "differences found")
-	b.waitText("td", "different address")
+	b.waitText("td", "undo fails to render")
+	b.waitText(".diff ins", "/v2/deals")
 	b.checkPage("comparison")
 	require.Equal(t, 1, s.effects(id, simulator.CRM, simulator.Do), "nothing was sent")
 }
