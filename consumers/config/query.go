@@ -26,9 +26,9 @@ type Query struct {
 	pos Pos
 }
 
-// ReadsFrom reports whether the request reads the responses of upstream destinations.
-func (q *Query) ReadsFrom() bool {
-	return slices.ContainsFunc(q.Call.expressions(), func(e *expr.Expr) bool { return e.Reads(expr.From) })
+// Reads reports whether the request reads a variable.
+func (q *Query) Reads(variable string) bool {
+	return slices.ContainsFunc(q.Call.expressions(), func(e *expr.Expr) bool { return e.Reads(variable) })
 }
 
 // Callback describes the results that the user's webhook handler delivers.
@@ -62,11 +62,11 @@ func (p *fileParser) lookup(n *node, keyPath string, common []Header) *Query {
 		return nil
 	}
 	m := p.fields(n, keyPath, append(slices.Clip(queryKeys), "consistency_delay")...)
-	variables := requestVariables
+	earlier := expr.Response // of the call that is being undone
 	if keyPath == "lookup" {
-		variables = append(slices.Clip(variables), expr.From)
+		earlier = expr.From
 	}
-	q := p.queryCall(n, m, common, scope{keyPath, variables})
+	q := p.queryCall(n, m, common, scope{keyPath, append(slices.Clip(requestVariables), earlier)})
 	q.Record = p.expression(m.get("record"), scope{keyPath + ".record", responseVariables})
 	q.Result = p.resultRules(m.get("result"), lookupResults, scope{keyPath + ".result", responseVariables})
 	q.ConsistencyDelay = p.duration(m.get("consistency_delay"), keyPath+".consistency_delay", 30*time.Second, 0, 24*time.Hour)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ebbline/ebb/consumers/classify"
 	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/expr"
 	"github.com/ebbline/ebb/consumers/httpcall"
 	"github.com/ebbline/ebb/consumers/render"
 	"github.com/ebbline/ebb/saga"
@@ -107,7 +108,7 @@ func (h *HTTP) sendLookup(ctx context.Context, t, step target) answer {
 		return unsent("the destination file has no lookup")
 	}
 	scope := step.scope(render.Response{})
-	if q.ReadsFrom() {
+	if q.Reads(expr.From) || q.Reads(expr.Response) {
 		responses, err := h.cfg.Store.Responses(ctx, step.Saga)
 		if err != nil {
 			a := unsent("lookup: " + err.Error())
@@ -115,6 +116,7 @@ func (h *HTTP) sendLookup(ctx context.Context, t, step target) answer {
 			return a
 		}
 		scope.Input = Input(step.Claimed, responses)
+		scope.Response = scope.Input.Responses[step.Dest]
 	}
 	return h.query(ctx, t, q, scope, classify.Lookup)
 }

@@ -280,3 +280,20 @@ func TestLookup_ByPostReadsUpstreamResponse(t *testing.T) {
 	require.JSONEq(t, `{"reference":"`+calls[0].Key+`"}`, calls[1].Body)
 	require.NotEqual(t, calls[0].Key, calls[1].Key)
 }
+
+func TestUndoLookup_ReadsOriginalResponse(t *testing.T) {
+	t.Parallel()
+	p := startScriptedAPI(t, paidRule+`undo:
+  method: POST
+  url: /payments/{{ response.id }}/refunds
+  result: [ { succeeded: response.state == "refunded" } ]
+  lookup: { url: "/payments/{{ response.id }}" }
+`)
+	p.on("a", "POST /payments/p1/refunds", apiResponse{lost: true})
+	p.on("a", "GET /payments/p1", respondWith(200, `{"id":"p1","state":"refunded"}`))
+	id := p.place("a", 200, `{"id":"p1","state":"paid"}`)
+	p.awaitSagaState(id, "COMPLETED")
+	p.operate("saga", "compensate", id)
+	p.awaitSagaState(id, "COMPENSATED")
+	require.Equal(t, []string{"POST /payments", "POST /payments/p1/refunds", "GET /payments/p1"}, p.targets("a", "pay"))
+}
