@@ -19,7 +19,7 @@ import (
 
 // Files holds the templates and their test files.
 //
-//go:embed *
+//go:embed *.yaml
 var Files embed.FS
 
 // Template is a destination file with its test cases.

@@ -1,0 +1,59 @@
+# Adyen: charge a stored card, and reverse the payment on compensation
+#
+# Checked against Adyen's OpenAPI file. It has not been run against the live service.
+# ADYEN_URL is your Checkout endpoint, such as https://checkout-test.adyen.com/v71.
+#
+# Adyen reports pending payments and all reversals only by webhook. Your webhook handler verifies
+# each NotificationRequestItem and delivers it to Ebb. Its merchantReference is the idempotency key.
+destination: adyen
+on: OrderCreated
+base_url: "${env:ADYEN_URL}"
+auth: { header: { name: X-API-Key, value: "${env:ADYEN_API_KEY}" } }
+idempotent: { window: 168h, same_response: true }
+redact: { body: $..additionalData }
+when: event.totalAmount > 0
+request:
+  url: /payments
+  body:
+    merchantAccount: YourMerchantAccount # replace
+    returnUrl: https://example.com/checkout # replace
+    reference: "{{ key }}"
+    merchantOrderReference: "{{ text(event.orderId) }}"
+    amount: # Adyen departs from ISO 4217 for these currencies
+      value: "{{ minor(event.totalAmount, event.currency, {'CLP': 2, 'CVE': 0, 'IDR': 0, 'ISK': 2}) }}"
+      currency: "{{ event.currency }}"
+    paymentMethod: { type: scheme, storedPaymentMethodId: "{{ event.metadata.adyenPaymentMethod }}" }
+    shopperReference: "{{ event.customerId }}"
+    shopperInteraction: ContAuth
+    recurringProcessingModel: CardOnFile
+    lineItems:
+      - $for: line in event.?lines.orValue([])
+        id: "{{ line.sku }}"
+        description: "{{ line.name }}"
+        quantity: "{{ line.quantity }}"
+        amountIncludingTax: "{{ minor(line.price, event.currency, {'CLP': 2, 'CVE': 0, 'IDR': 0, 'ISK': 2}) }}"
+result:
+  - unknown: status in [409, 422] && response.errorCode == "704" # an earlier request with this key is in progress
+  - succeeded: response.resultCode == "Authorised"
+  - rejected: response.resultCode in ["Refused", "Cancelled", "Error"]
+  - pending: response.resultCode in ["Received", "Pending", "RedirectShopper", "IdentifyShopper", "ChallengeShopper", "PresentToShopper"]
+callback:
+  id: response.?pspReference
+  result:
+    - succeeded: response.eventCode == "AUTHORISATION" && response.success == "true"
+    - rejected: response.eventCode == "AUTHORISATION" && response.success == "false"
+    - rejected: response.eventCode == "OFFER_CLOSED" # the shopper never finished
+undo:
+  method: POST
+  url: /payments/{{ response.pspReference }}/reversals
+  body: { merchantAccount: "{{ request.merchantAccount }}", reference: "{{ key }}" }
+  result:
+    - unknown: status in [409, 422] && response.errorCode == "704"
+    - pending: response.status == "received"
+  callback:
+    id: response.pspReference
+    result:
+      - succeeded: response.eventCode == "CANCEL_OR_REFUND" && response.success == "true"
+      - rejected: response.eventCode == "CANCEL_OR_REFUND" && response.success == "false"
+      # These can arrive days after a success, and then alert an operator.
+      - rejected: response.eventCode in ["REFUND_FAILED", "REFUNDED_REVERSED"]

@@ -1,0 +1,73 @@
+event:
+  orderId: 1001
+  totalAmount: 99.90
+  currency: USD
+  metadata: { paypalVaultId: vault-1 }
+cases:
+  - name: paid by eCheck, then refunded
+    calls:
+      - request: &without-items
+          url: /v2/checkout/orders
+          headers: { PayPal-Request-Id: test-key }
+          body:
+            intent: CAPTURE
+            payment_source: { paypal: { vault_id: vault-1 } }
+            purchase_units:
+              - custom_id: "1001"
+                amount: { currency_code: USD, value: "99.90", breakdown: { item_total: { currency_code: USD, value: "99.90" } } }
+        response:
+          status: 201
+          body: { id: O1, status: COMPLETED, purchase_units: [{ payments: { captures: [{ id: C1, status: PENDING }] } }] }
+        result: pending
+      - call: poll
+        response:
+          status: 200
+          body: { id: O1, status: COMPLETED, purchase_units: [{ payments: { captures: [{ id: C1, status: DECLINED }] } }] }
+        result: rejected
+      - call: poll
+        request: { url: /v2/checkout/orders/O1 }
+        response:
+          status: 200
+          body: { id: O1, status: COMPLETED, purchase_units: [{ payments: { captures: [{ id: C1, status: COMPLETED }] } }] }
+        result: succeeded
+      - { call: undo, response: { status: 422, body: { details: [{ issue: CAPTURE_FULLY_REFUNDED }] } }, result: succeeded }
+      - { call: undo, response: { status: 422, body: { details: [{ issue: REFUND_TIME_LIMIT_EXCEEDED }] } }, result: parked }
+      - { call: undo, response: { status: 409, body: { details: [{ issue: PREVIOUS_REQUEST_IN_PROGRESS }] } }, result: unknown }
+      - call: undo
+        request: { url: /v2/payments/captures/C1/refund, headers: { PayPal-Request-Id: test-undo-key }, body: {} }
+        response: { status: 201, body: { id: R1, status: PENDING } }
+        result: pending
+      - { call: undo.poll, response: { status: 200, body: { id: R1, status: FAILED } }, result: rejected }
+      - call: undo.poll
+        request: { url: /v2/payments/refunds/R1 }
+        response: { status: 200, body: { id: R1, status: COMPLETED } }
+        result: succeeded
+
+  - name: responses
+    calls:
+      - { response: { status: 422, body: { details: [{ issue: INSTRUMENT_DECLINED }] } }, result: rejected }
+      - { response: { status: 200, body: { id: O1, status: PAYER_ACTION_REQUIRED } }, result: pending }
+      - { response: { status: 201, body: { id: O1, status: COMPLETED } }, result: parked } # no capture
+      - { response: { status: 409, body: { details: [{ issue: PREVIOUS_REQUEST_IN_PROGRESS }] } }, result: unknown }
+      - { response: { status: 422, body: { details: [{ issue: PAYEE_ACCOUNT_RESTRICTED }] } }, result: parked }
+      - { response: { status: 401, body: { name: AUTHENTICATION_FAILURE } }, result: misconfigured }
+
+  - name: line items in HUF, for which PayPal accepts no decimals
+    event: { totalAmount: 500.00, currency: HUF, lines: [{ sku: mug, name: Mug, quantity: 2, price: 250.00 }] }
+    calls:
+      - request:
+          body:
+            intent: CAPTURE
+            payment_source: { paypal: { vault_id: vault-1 } }
+            purchase_units:
+              - custom_id: "1001"
+                amount: { currency_code: HUF, value: "500", breakdown: { item_total: { currency_code: HUF, value: "500" } } }
+                items: [{ name: Mug, sku: mug, quantity: "2", unit_amount: { currency_code: HUF, value: "250" } }]
+
+  - name: line items that do not add up
+    event: { lines: [{ sku: mug, name: Mug, quantity: 2, price: 45.00 }] }
+    calls: [{ request: *without-items }]
+
+  - name: fractional forints are not rounded
+    event: { totalAmount: 500.50, currency: HUF }
+    calls: [{ result: parked, reason: amount }]

@@ -1,0 +1,64 @@
+# PayPal: charge a saved PayPal account, and refund it on compensation
+#
+# Checked against PayPal's OpenAPI files. It has not been run against the live service.
+# PAYPAL_URL is https://api-m.paypal.com, or https://api-m.sandbox.paypal.com.
+destination: paypal
+on: OrderCreated
+base_url: "${env:PAYPAL_URL}"
+auth:
+  oauth2:
+    token_url: "${env:PAYPAL_URL}/v1/oauth2/token"
+    client_id: "${env:PAYPAL_CLIENT_ID}"
+    client_secret: "${env:PAYPAL_CLIENT_SECRET}"
+# PayPal cannot search for an order, so a call that is still in doubt after this window parks.
+idempotent: { window: 6h }
+pending_timeout: 240h # an eCheck takes days to clear
+redact: { body: [$.payer, $.payment_source, $..shipping] }
+when: event.totalAmount > 0
+request:
+  url: /v2/checkout/orders
+  headers: { PayPal-Request-Id: "{{ key }}", Prefer: return=representation }
+  body:
+    intent: CAPTURE
+    payment_source: { paypal: { vault_id: "{{ event.metadata.paypalVaultId }}" } }
+    purchase_units:
+      - custom_id: "{{ text(event.orderId) }}"
+        amount: # PayPal accepts no decimals in HUF, JPY and TWD
+          currency_code: "{{ event.currency }}"
+          value: &total "{{ fixed(event.totalAmount, event.currency in ['HUF', 'JPY', 'TWD'] ? 0 : 2) }}"
+          breakdown: { item_total: { currency_code: "{{ event.currency }}", value: *total } }
+        # PayPal rejects items that do not add up to item_total, so those are omitted.
+        items: >-
+          {{ sum(event.?lines.orValue([]).map(line, line.price * line.quantity)) != event.totalAmount ? optional.none() :
+             optional.of(event.lines.map(line, {
+               "name": cut(line.name, 127), "sku": cut(line.sku, 127), "quantity": text(line.quantity),
+               "unit_amount": {
+                 "currency_code": event.currency,
+                 "value": fixed(line.price, event.currency in ['HUF', 'JPY', 'TWD'] ? 0 : 2)
+               }
+             })) }}
+result:
+  - unknown: status == 409 # an earlier request with this key is in progress
+  - rejected: >-
+      status == 422 && response.details.exists(d, d.issue in [
+        "INSTRUMENT_DECLINED", "TRANSACTION_REFUSED", "PAYER_CANNOT_PAY",
+        "PAYER_ACCOUNT_RESTRICTED", "PAYER_ACCOUNT_LOCKED_OR_CLOSED", "AGREEMENT_ALREADY_CANCELLED"])
+  - pending: response.status in ["PAYER_ACTION_REQUIRED", "APPROVED"]
+  - rejected: response.status == "VOIDED"
+  # An order is COMPLETED even if its capture is not.
+  - succeeded: response.purchase_units[0].payments.captures[0].status == "COMPLETED"
+  - pending: response.purchase_units[0].payments.captures[0].status == "PENDING"
+  - rejected: response.purchase_units[0].payments.captures[0].status in ["DECLINED", "FAILED"]
+poll: { url: "/v2/checkout/orders/{{ response.id }}" }
+undo:
+  method: POST
+  url: /v2/payments/captures/{{ response.purchase_units[0].payments.captures[0].id }}/refund
+  headers: { PayPal-Request-Id: "{{ key }}" }
+  body: {} # a full refund
+  result:
+    - unknown: status == 409
+    - succeeded: status == 422 && response.details.exists(d, d.issue == "CAPTURE_FULLY_REFUNDED")
+    - succeeded: response.status == "COMPLETED"
+    - pending: response.status == "PENDING"
+    - rejected: response.status in ["FAILED", "CANCELLED"]
+  poll: { url: "/v2/payments/refunds/{{ response.id }}" }

@@ -1,0 +1,61 @@
+# Stripe: authorize a saved card, and cancel the authorization on compensation
+#
+# Checked against stripe-mock and localstripe. It has not been run against the live service.
+# STRIPE_URL is https://api.stripe.com.
+destination: stripe-authorize
+on: OrderCreated
+base_url: "${env:STRIPE_URL}"
+auth: { bearer: "${env:STRIPE_KEY}" }
+headers: { Stripe-Version: 2026-08-26.dahlia }
+idempotent: { window: 24h, same_response: true }
+redact: { body: [$..client_secret, $..billing_details] }
+when: event.totalAmount > 0
+request:
+  url: /v1/payment_intents
+  form:
+    # Stripe departs from ISO 4217 for these currencies.
+    amount: "{{ minor(event.totalAmount, event.currency, {'ISK': 2, 'MGA': 0, 'UGX': 2}) }}"
+    currency: "{{ event.currency.lowerAscii() }}"
+    customer: "{{ event.metadata.?stripeCustomer }}"
+    payment_method: "{{ event.metadata.stripePaymentMethod }}"
+    payment_method_types: [card]
+    capture_method: manual
+    confirm: true # add off_session: true if the customer is not present for 3-D Secure
+    metadata: { order_id: "{{ event.orderId }}", ebb_key: "{{ key }}" }
+    amount_details:
+      # The lines need not add up to the amount.
+      enforce_arithmetic_validation: "{{ event.?lines.orValue([]) == [] ? optional.none() : optional.of(false) }}"
+      line_items:
+        - $for: line in event.?lines.orValue([])
+          product_name: "{{ line.name }}"
+          quantity: "{{ line.quantity }}"
+          unit_cost: "{{ minor(line.price, event.currency, {'ISK': 2, 'MGA': 0, 'UGX': 2}) }}"
+result:
+  - rejected: status == 402 && has(response.error.code)
+  # An earlier request with this key is in progress, or had other parameters.
+  - unknown: status == 409 || status == 400 && response.error.type == "idempotency_error"
+  - succeeded: response.status in ["requires_capture", "succeeded"] # a lookup may find it captured
+  - pending: response.status in ["processing", "requires_action"]
+  - rejected: response.status in ["requires_payment_method", "canceled"]
+poll: { url: "/v1/payment_intents/{{ response.id }}" }
+lookup:
+  url: /v1/payment_intents/search
+  query: { query: "metadata['ebb_key']:'{{ key }}'" }
+  record: response.data.filter(p, p.metadata.ebb_key == key).first()
+  consistency_delay: 2h # search can lag by an hour
+undo:
+  method: POST
+  url: /v1/payment_intents/{{ response.id }}/cancel
+  form: {}
+  result:
+    - unknown: status == 409
+    - pending: status == 400 # already captured or expired: the lookup decides
+    - succeeded: response.status == "canceled"
+  lookup:
+    url: /v1/payment_intents/{{ response.id }}
+    query: { "expand[]": latest_charge }
+    # stripe-capture is undone first, so a captured payment must have been refunded by now.
+    result:
+      - succeeded: response.status == "canceled" || response.latest_charge.refunded
+      - rejected: response.status == "succeeded"
+      - not_found: response.status == "requires_capture"

@@ -1,0 +1,47 @@
+event: { orderId: 1001, totalAmount: 99.90, currency: USD }
+from: { stripe-authorize: { id: pi_1, status: requires_capture } }
+cases:
+  - name: captured, then refunded
+    calls:
+      - request: { method: POST, url: /v1/payment_intents/pi_1/capture }
+        response: { status: 200, body: { id: pi_1, status: processing } }
+        result: pending
+      - call: poll
+        request: { url: /v1/payment_intents/pi_1 }
+        response: { status: 200, body: { id: pi_1, status: succeeded } }
+        result: succeeded
+      - { call: undo, response: { status: 400, body: { error: { code: charge_already_refunded } } }, result: succeeded }
+      - { call: undo, response: { status: 400, body: { error: { code: charge_disputed } } }, result: parked }
+      - call: undo
+        request: { url: /v1/refunds, form: { payment_intent: pi_1 } }
+        response: { status: 200, body: { id: re_1, status: pending } }
+        result: pending
+      - { call: undo.poll, response: { status: 200, body: { id: re_1, status: failed } }, result: rejected }
+      - call: undo.poll
+        request: { url: /v1/refunds/re_1 }
+        response: { status: 200, body: { id: re_1, status: succeeded } }
+        result: succeeded
+
+  - name: responses
+    calls:
+      - { response: { status: 402, body: { error: { type: card_error, code: card_declined } } }, result: rejected }
+      - { response: { status: 400, body: { error: { type: invalid_request_error, code: charge_expired_for_capture } } }, result: rejected }
+      - response:
+          status: 400
+          body: { error: { type: invalid_request_error, code: payment_intent_unexpected_state, payment_intent: { status: canceled } } }
+        result: rejected
+      - response: # captured elsewhere, perhaps for another amount
+          status: 400
+          body: { error: { type: invalid_request_error, code: payment_intent_unexpected_state, payment_intent: { status: succeeded } } }
+        result: parked
+      - { response: { status: 409, body: { error: { code: idempotency_key_in_use } } }, result: unknown }
+      - { response: { status: 400, body: { error: { type: idempotency_error } } }, result: unknown }
+
+  - name: lost response
+    calls:
+      - { call: lookup, response: { status: 200, body: { id: pi_1, status: requires_capture } }, result: not_found }
+      - { call: lookup, response: { status: 404, body: { error: { code: resource_missing } } }, result: unknown } # another account's key
+      - call: lookup
+        request: { url: /v1/payment_intents/pi_1 }
+        response: { status: 200, body: { id: pi_1, status: succeeded } }
+        result: succeeded

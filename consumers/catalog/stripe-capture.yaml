@@ -1,0 +1,45 @@
+# Stripe: capture the payment of stripe-authorize, and refund it on compensation
+#
+# Checked against stripe-mock and localstripe. It has not been run against the live service.
+# STRIPE_URL is https://api.stripe.com.
+destination: stripe-capture
+on: OrderCreated
+after: [stripe-authorize] # add the destinations that must succeed before the customer pays
+base_url: "${env:STRIPE_URL}"
+auth: { bearer: "${env:STRIPE_KEY}" }
+headers: { Stripe-Version: 2026-08-26.dahlia }
+idempotent: { window: 24h, same_response: true }
+redact: { body: [$..client_secret, $..billing_details] }
+when: event.totalAmount > 0
+request:
+  url: /v1/payment_intents/{{ from["stripe-authorize"].id }}/capture
+  form: {} # the full amount
+result:
+  - rejected: status == 402 && has(response.error.code)
+  # An earlier request with this key is in progress, or had other parameters.
+  - unknown: status == 409 || status == 400 && response.error.type == "idempotency_error"
+  # The authorization has expired or was canceled.
+  - rejected: status == 400 && (response.error.code == "charge_expired_for_capture" || response.error.payment_intent.status == "canceled")
+  - succeeded: response.status == "succeeded"
+  - pending: response.status == "processing"
+  - rejected: response.status in ["requires_payment_method", "canceled"]
+poll: { url: "/v1/payment_intents/{{ response.id }}" }
+lookup:
+  url: /v1/payment_intents/{{ from["stripe-authorize"].id }}
+  result:
+    - succeeded: response.status == "succeeded"
+    - pending: response.status == "processing"
+    - rejected: response.status in ["requires_payment_method", "canceled"]
+    - not_found: response.status == "requires_capture"
+  consistency_delay: 5m
+undo:
+  method: POST
+  url: /v1/refunds
+  form: { payment_intent: "{{ response.id }}" }
+  result:
+    - unknown: status == 409
+    - succeeded: status == 400 && response.error.code == "charge_already_refunded"
+    - succeeded: response.status == "succeeded"
+    - pending: response.status in ["pending", "requires_action"]
+    - rejected: response.status in ["failed", "canceled"]
+  poll: { url: "/v1/refunds/{{ response.id }}" }

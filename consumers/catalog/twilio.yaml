@@ -1,0 +1,23 @@
+# Twilio: send an SMS
+#
+# Checked against Twilio's OpenAPI file. It has not been run against the live service.
+# TWILIO_URL is https://api.twilio.com.
+destination: twilio
+on: OrderCreated
+base_url: "${env:TWILIO_URL}/2010-04-01/Accounts/${env:TWILIO_ACCOUNT_SID}"
+auth: { basic: { user: "${env:TWILIO_ACCOUNT_SID}", password: "${env:TWILIO_AUTH_TOKEN}" } }
+idempotent: false # a lost response parks the step, so that no message is sent twice
+on_rejected: ignore # an unreachable phone does not cancel the order
+redact: { body: [$.To, $.to] }
+when: event.?metadata.?phone.hasValue()
+request:
+  url: /Messages.json
+  form:
+    From: "+15005550006" # replace
+    To: "{{ event.metadata.phone }}"
+    Body: "We received your order {{ event.orderId }} for {{ fixed(event.totalAmount, event.currency) }} {{ event.currency }}."
+result:
+  - rejected: status == 400 && response.code in [21211, 21610, 21614] # no such number, opted out, not a mobile number
+  - succeeded: response.status in ["accepted", "queued", "sending", "sent", "delivered"]
+  - rejected: response.status in ["failed", "undelivered"]
+undo: none
