@@ -9,7 +9,7 @@ VCS            = $(shell git rev-parse HEAD >/dev/null 2>&1 || echo -buildvcs=fa
 LINT          := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 ACTIONLINT    := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 GOVULNCHECK   := golang.org/x/vuln/cmd/govulncheck@v1.11.0
-MODULES       := . deploy/kubernetes/check examples test/benchmark test/browser test/contract
+MODULES       := . deploy/kubernetes/check examples test/benchmark test/browser test/contract test/vendors
 DEMO          ?= 20
 ORDERS        ?= 100
 CHAOS_FLAGS   ?=
@@ -135,6 +135,11 @@ bench: ## Compare throughput, latency and cost with a plain worker pool
 .PHONY: browser
 browser: ## Test the console in Chromium, installing it if missing
 	test/browser/run
+
+.PHONY: vendors
+vendors: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
+vendors: build ## Test the ready-made destinations against third-party validators; requires Python
+	test/vendors/run
 
 .PHONY: alerts
 alerts: ## Trigger each deploy/prometheus alert, resolve it as documented and check dashboard queries

@@ -15,7 +15,7 @@ concurrency:
 jobs:
   make:
     name: make ${{ matrix.args }}
-    # The runner image includes PostgreSQL, Docker, Chrome, npm and a C compiler.
+    # The runner image includes PostgreSQL, Docker, Chrome, npm, Python and a C compiler.
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     strategy:
@@ -30,6 +30,7 @@ jobs:
           - race
           - examples kubernetes
           - chaos CHAOS_FLAGS='-for 2m'
+          - vendors
           - browser
           - alerts
           - bench BENCH_FLAGS=--quick

@@ -28,6 +28,7 @@ type Order struct {
 	Amount   string // default 10.50
 	Currency string // default USD
 	Shipping string // default domestic
+	Metadata map[string]string
 }
 
 // OrderView is an order as the API returns it.
@@ -90,6 +91,9 @@ func (e *Ebb) Orders() *Orders { return &Orders{e.t, e, e.API, client(e.t)} }
 func OrdersAt(infra *Ebb, producer *Service) *Orders {
 	return &Orders{infra.t, infra, producer.API, client(infra.t)}
 }
+
+// For returns a client that reports failures to t, for use in a subtest.
+func (o *Orders) For(t testing.TB) *Orders { return &Orders{t, o.ebb, o.base, o.http} }
 
 // Create creates an order with the given idempotency key and returns its ID.
 func (o *Orders) Create(key string, order Order) string {
@@ -183,10 +187,14 @@ func (o *Orders) retry(method, path, key string, body any) OrderView {
 }
 
 func (o Order) body() map[string]any {
-	return map[string]any{
+	body := map[string]any{
 		"customerId": cmp.Or(o.Customer, "customer-1"), "totalAmount": json.Number(cmp.Or(o.Amount, "10.50")),
 		"currency": cmp.Or(o.Currency, "USD"), "shippingType": cmp.Or(o.Shipping, "domestic"),
 	}
+	if o.Metadata != nil {
+		body["metadata"] = o.Metadata
+	}
+	return body
 }
 
 // AwaitOrder waits until the order is in one of the given states and returns it. Each state is an

@@ -54,6 +54,15 @@ func newProcess(t testing.TB, name string, args, env []string) *Process {
 	return p
 }
 
+// StartProgram starts a program other than ebb. It is killed when the test finishes.
+func StartProgram(t testing.TB, program string, args []string, env ...string) *Process {
+	t.Helper()
+	p := newProcess(t, program, args, env)
+	p.program = program
+	p.Launch()
+	return p
+}
+
 // Launch starts a run. env applies only to this run and overrides the process's environment.
 func (p *Process) Launch(env ...string) {
 	p.t.Helper()
