@@ -84,6 +84,7 @@ const causesSQL = `WITH waiting AS MATERIALIZED ( -- one branch per partial inde
 	SELECT saga_id, destination, direction, state, created_at, updated_at, first_attempt_at, next_attempt_at AS due, outage, reason,
 		reason_code, reason_arg
 	FROM ebb.steps WHERE state IN ('READY', 'RESOLVING')
+		AND (response_kind NOT IN ('polled', 'awaited') OR next_attempt_at <= statement_timestamp()) -- otherwise it waits for the API
 	UNION ALL
 	SELECT saga_id, destination, direction, state, created_at, updated_at, first_attempt_at, lease_until,
 		outage, reason, reason_code, reason_arg

@@ -248,6 +248,7 @@ type Backlog struct {
 	Calling int64
 	Parked  int64
 	// Oldest is the age of the oldest READY, RESOLVING or CALLING step, or zero if there is none.
+	// Like Ready, it excludes pending steps.
 	Oldest time.Duration
 	// Paused reports whether an operator has paused the destination. OnHold reports whether
 	// compensation is on hold because it caused too many sagas to fail.
@@ -256,7 +257,8 @@ type Backlog struct {
 
 const (
 	dueSQL = `SELECT count(*) FROM (
-	SELECT FROM ebb.steps WHERE destination = $1 AND direction = 'do' AND state IN ('READY', 'RESOLVING') LIMIT $2) AS due`
+	SELECT FROM ebb.steps WHERE destination = $1 AND direction = 'do' AND state IN ('READY', 'RESOLVING')
+		AND next_attempt_at <= statement_timestamp() LIMIT $2) AS due`
 
 	queuedSQL = `SELECT count(*) - count(DISTINCT (w.aggregate_type, w.aggregate_id)) FROM (
 	SELECT s.aggregate_type, s.aggregate_id FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id
@@ -266,7 +268,7 @@ const (
 	LIMIT 5000) AS w`
 )
 
-// CountDue counts the destination's READY and RESOLVING do steps, up to most.
+// CountDue counts the destination's do steps that can be claimed now, up to limit.
 func (s *Store) CountDue(ctx context.Context, destination string, limit int) (int, error) {
 	return s.count(ctx, destination, dueSQL, destination, limit)
 }
@@ -290,12 +292,13 @@ func (s *Store) BacklogOf(ctx context.Context, destination string) (Backlog, err
 	var b Backlog
 	var oldest *time.Time
 	var now time.Time
+	// A pending step waits for the destination, possibly for days, and not for Ebb.
+	const own = `FROM ebb.steps WHERE destination = $1 AND response_kind NOT IN ('polled', 'awaited') AND state `
 	err := s.pool.QueryRow(ctx, `SELECT
-	(SELECT count(*) FROM ebb.steps WHERE destination = $1 AND state IN ('READY', 'RESOLVING')),
+	(SELECT count(*) `+own+`IN ('READY', 'RESOLVING')),
 	(SELECT count(*) FROM ebb.steps WHERE destination = $1 AND state = 'CALLING'),
 	(SELECT count(*) FROM ebb.steps WHERE destination = $1 AND state = 'PARKED'),
-	least((SELECT min(created_at) FROM ebb.steps WHERE destination = $1 AND state IN ('READY', 'RESOLVING')), -- each part has an index
-		(SELECT min(created_at) FROM ebb.steps WHERE destination = $1 AND state = 'CALLING')),
+	least((SELECT min(created_at) `+own+`IN ('READY', 'RESOLVING')), (SELECT min(created_at) `+own+`= 'CALLING')), -- each has an index
 	clock_timestamp(), EXISTS (SELECT FROM ebb.paused_destinations WHERE name = $1),
 	EXISTS (SELECT FROM ebb.compensation_holds WHERE destination = $1 AND active)`, destination).
 		Scan(&b.Ready, &b.Calling, &b.Parked, &oldest, &now, &b.Paused, &b.OnHold)
