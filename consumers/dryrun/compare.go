@@ -81,7 +81,8 @@ func (c *comparison) add(summary string, changes ...Change) {
 func (c *comparison) request(kind string) {
 	old, _ := c.before.call(kind, nil) // zero if there is no such call
 	draft, _ := c.after.call(kind, nil)
-	changes := diff(old.fields(), draft.fields())
+	both := old.Request != nil && draft.Request != nil
+	changes := diff(old.fields(both), draft.fields(both))
 	var parts []string
 	for i, change := range changes {
 		part := change.Field[:strings.IndexAny(change.Field+".", ".[ ")]
@@ -103,8 +104,9 @@ func (c *comparison) request(kind string) {
 	}
 }
 
-// fields returns everything that is compared about a call without a response.
-func (c Call) fields() []field {
+// fields returns what is compared about a call without a response. Headers and body are included only
+// if whole is true.
+func (c Call) fields(whole bool) []field {
 	switch {
 	case c.unsent != 0:
 		return []field{{"result", c.Result}}
@@ -114,7 +116,11 @@ func (c Call) fields() []field {
 		return nil
 	}
 	r := c.Request
-	return slices.Concat([]field{{"method", r.Method}, {"url", r.Base + r.URL}}, r.headerFields(), r.bodyFields())
+	fields := []field{{"method", r.Method}, {"url", r.Base + r.URL}}
+	if whole {
+		fields = slices.Concat(fields, r.headerFields(), r.bodyFields())
+	}
+	return fields
 }
 
 // response compares the classifications of a stored response, then continues from its actual outcome.

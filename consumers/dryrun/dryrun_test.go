@@ -229,7 +229,7 @@ func TestCompare(t *testing.T) {
 		{"url: /refunds\n", "url: /v2/refunds\n", "different undo url", "+ undo url: ${env:PAY_URL}/v2/refunds"},
 		{`amount: "{{ event.total }}"`, `amount: "{{ request.amount }}"`, "different undo body", "+ undo body.amount: 9990"},
 		{`charge: "{{ response.id }}"`, `charge: "{{ response.idd }}"`, "undo fails to render: body.charge: response.idd: no such key: idd",
-			"- undo body.charge: \"ch_1\""},
+			"- undo url: ${env:PAY_URL}/refunds\n+ undo result: parked"},
 		{"/charges/{{", "/v2/charges/{{", "different poll url", "+ poll url: ${env:PAY_URL}/v2/charges/ch_1"},
 		{`== "paid"`, `== "captured"`, "poll status 200 is unknown instead of succeeded", "- poll status 200: succeeded, matched result[1]"},
 		{`== "done"`, `== "refunded"`, "undo status 200 is parked instead of succeeded", "no result rule matches"},
