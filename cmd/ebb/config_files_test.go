@@ -107,6 +107,7 @@ func TestDestinationAdd_WritesTestedFiles(t *testing.T) {
 	require.Contains(t, stderr, "stripe.test.yaml already exists")
 	require.NoFileExists(t, "consumers/stripe.yaml")
 
-	requireExit(t, exitOK, "destination", "add", "twilio", "--dir", "drafts", "--name", "sms", "--aggregate", "booking", "--on", "booking.placed")
+	requireExit(t, exitOK, "destination", "add", "twilio", "--dir", "drafts", "--name", "sms",
+		"--aggregate", "booking", "--on", "booking.placed")
 	requireExit(t, exitOK, "config", "test", "drafts/sms.yaml")
 }

@@ -100,7 +100,8 @@ func TestRun_PassesMatchingCases(t *testing.T) {
 		  { call: undo, request: { body: { key: test-undo-key, amount: 99.90, charge: ch_2 } },
 		    response: { status: 200, body: { id: re_1, state: open } }, result: pending },
 		  { call: undo.poll, request: { url: /refunds/re_1 }, response: { status: 200, body: { state: done } }, result: succeeded } ]`,
-		`calls: [ ` + open + `{ call: callback, id: ch_1, response: { body: {} }, result: succeeded }, { call: undo, request: { url: /refunds } } ]`,
+		`calls: [ ` + open + `{ call: callback, id: ch_1, response: { body: {} }, result: succeeded },
+		  { call: undo, request: { url: /refunds } } ]`,
 		`calls: [ { call: lookup, request: { url: /search/test-key }, response: { status: 200, body: { data: [] } }, result: not_found },
 		  { call: lookup, response: { status: 200, body: { data: [ { id: ch_3, state: open } ] } }, result: pending },
 		  { call: poll, request: { url: /charges/ch_3 } } ]`,
@@ -233,7 +234,8 @@ func TestCompare(t *testing.T) {
 		{"/charges/{{", "/v2/charges/{{", "different poll url", "+ poll url: ${env:PAY_URL}/v2/charges/ch_1"},
 		{`== "paid"`, `== "captured"`, "poll status 200 is unknown instead of succeeded", "- poll status 200: succeeded, matched result[1]"},
 		{`== "done"`, `== "refunded"`, "undo status 200 is parked instead of succeeded", "no result rule matches"},
-		{"data.first()", "items.first()", "not compared: lookup.record differs, and only its result is stored", "+ lookup record: response.items"},
+		{"data.first()", "items.first()", "not compared: lookup.record differs, and only its result is stored",
+			"+ lookup record: response.items"},
 	} {
 		require.Contains(t, payFile, c.from)
 		got := dryrun.Compare(parse(t, payFile), parse(t, strings.Replace(payFile, c.from, c.to, 1)), h)
