@@ -51,7 +51,8 @@ const page = "<!DOCTYPE html>\n<html><head><title>Sign in</title></head><body></
 // minimalFile returns a minimal destination file, as a new user would write it, but with short
 // retry delays.
 func minimalFile(name, on, more string) string {
-	return fmt.Sprintf("destination: %s\non: %s\nbase_url: \"${env:WORLD_URL}\"\nretry: { base: 40ms, max: 200ms }\n%s", name, on, withResult(more))
+	return fmt.Sprintf("destination: %s\non: %s\nbase_url: \"${env:WORLD_URL}\"\nretry: { base: 40ms, max: 200ms }\n%s",
+		name, on, withResult(more))
 }
 
 // chargeAndRefund ends with its result rules, so that a test can append more.
