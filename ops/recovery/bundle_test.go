@@ -208,7 +208,7 @@ func (b *testBundle) respond(c sagastore.Claimed) {
 	if !ok {
 		result = saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoPinned}
 	}
-	if result.Outcome != saga.OutcomeRejected && b.responses[c.Key] == "" {
+	if (result.Outcome == saga.OutcomeSucceeded || result.InDoubt) && b.responses[c.Key] == "" {
 		b.responses[c.Key] = fmt.Sprint("#", len(b.ledger))
 		b.ledger = append(b.ledger, fmt.Sprintf("%s: %s, route %d, key %s", c.Dest, c.Content, c.Route, c.Key))
 	}

@@ -40,6 +40,9 @@ func (b *testBundle) perform(action string) error {
 	case "cancel":
 		b.cancel()
 	case "rejected":
+		b.results[v1] = saga.Result{Outcome: saga.OutcomeRejected}
+		return b.perform("call")
+	case "unmatched":
 		b.results[v1] = saga.Result{Outcome: saga.OutcomeUnmatched}
 		return b.perform("call")
 	case "unknown":
@@ -91,6 +94,13 @@ func (b *testBundle) finish() []string {
 	}
 	b.cancel()
 	b.drain()
+	// An unmatched response to a resend proves nothing about a call that was lost in the restore, so an
+	// operator must confirm that it had no effect.
+	if b.results["billing do v1"] == (saga.Result{Outcome: saga.OutcomeUnmatched}) &&
+		len(b.query("SELECT destination FROM ebb.steps WHERE state = 'PARKED' AND in_doubt")) > 0 {
+		require.NoError(b.t, b.operate("not-happened", saga.Do))
+		b.drain()
+	}
 	return append(b.query("SELECT state || pending_decision FROM ebb.sagas"), b.ledger...)
 }
 
@@ -107,9 +117,9 @@ func TestRecovery_PreservesLedgerAcrossOperatorActions(t *testing.T) {
 		"billing create call billing redo call call billing redo call call",
 		"billing create call billing redo cancel call",
 		"billing create call cancel call again call",
-		"billing create rejected billing retry call",
-		"billing create rejected skip",
-		"billing create rejected manual",
+		"billing create unmatched billing retry call",
+		"billing create unmatched skip",
+		"billing create unmatched manual",
 		"billing create unknown happened",
 		"billing create unknown not-happened call",
 		"billing create call cancel rejected skip",
