@@ -146,7 +146,7 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 			return strings.Contains(out, says) == is, out
 		})
 	}
-	status(`crm.yaml:8:1: unknown key "retyr"`, true)
+	status(`crm.yaml:13:1: unknown key "retyr"`, true)
 	save("crm", partnerFile)
 	status("a destination file is invalid", false)
 

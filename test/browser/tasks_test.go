@@ -69,7 +69,7 @@ func TestConsole_OnCallTasks(t *testing.T) {
 
 	b.task("see stuck orders, their cause and their value", func() {
 		b.waitText("h1", "Current problems")
-		b.waitText(".cause", "undo rejected: status 422")
+		b.waitText(".cause", "status 422: no result rule matches")
 		b.waitText(".impact", "2 affected")
 		b.waitText(".impact", "21.00 USD")
 		b.checkPage("first-page")
@@ -80,7 +80,7 @@ func TestConsole_OnCallTasks(t *testing.T) {
 		b.checkPage("search")
 		b.click("#matches a")
 		b.waitText("h1", "Order "+ids[0])
-		b.waitText("#why", "undo rejected: status 422")
+		b.waitText("#why", "status 422: no result rule matches")
 	})
 	b.task("inspect a failed call", func() {
 		b.click(".cause a[data-item]")
@@ -91,7 +91,7 @@ func TestConsole_OnCallTasks(t *testing.T) {
 	b.task("look up a customer's orders", func() {
 		b.find("customer-1")
 		b.waitText("h1", "Orders for customer-1")
-		b.waitText("#why", "undo rejected: status 422")
+		b.waitText("#why", "status 422: no result rule matches")
 		b.waitText("tbody tr", "CANCELING")
 	})
 	b.task("retry one", func() {
