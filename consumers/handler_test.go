@@ -55,10 +55,11 @@ const file = "{ destination: vault, on: E, handler: go, find: true, redact: { bo
 // fixture is an endpoint with an in-memory store and locks.
 type fixture struct {
 	*endpoint.HTTP
-	step     sagastore.Claimed
-	idle     bool
-	knownErr error
-	lockErr  error
+	endpoint.Store // handlers use only the methods below
+	step           sagastore.Claimed
+	idle           bool
+	knownErr       error
+	lockErr        error
 }
 
 func (*fixture) VersionOf(context.Context, string, int) (*sagastore.Version, error) {
@@ -279,7 +280,9 @@ func TestRun_RejectsInvalidRegistrations(t *testing.T) {
 
 func TestHandlerFile_RejectsHTTPKeys(t *testing.T) {
 	t.Parallel()
-	for _, key := range []string{"base_url: x", "undo: none", "classify: []", "lookup: {}", "redact: { headers: [A] }"} {
+	for _, key := range []string{
+		"base_url: x", "undo: none", "result: []", "poll: {}", "callback: {}", "pending_timeout: 1h", "lookup: {}", "redact: { headers: [A] }",
+	} {
 		_, err := config.Parse("a.yaml", []byte("destination: a\non: E\nhandler: go\n"+key))
 		require.ErrorContains(t, err, "does not apply to a Go handler", key)
 	}

@@ -16,6 +16,7 @@ import (
 func expressionFile(name, text string) []byte {
 	for _, line := range []string{
 		"destination: " + name, "on: OrderCreated", "base_url: http://h", "idempotent: true", "request: { url: /a }", "undo: none",
+		"result: [ { succeeded: status == 200 } ]",
 	} {
 		if key, _, _ := strings.Cut(line, ":"); !strings.Contains("\n"+text, "\n"+key+":") {
 			text += "\n" + line

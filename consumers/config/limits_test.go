@@ -13,7 +13,8 @@ import (
 
 // Not parallel: it measures the allocations of the process.
 func TestParse_BoundsMemory(t *testing.T) {
-	const head = "destination: a\non: B\nbase_url: http://a\nidempotent: true\nundo: none\nrequest:\n url: /a\n body:\n  "
+	const head = "destination: a\non: B\nbase_url: http://a\nidempotent: true\nundo: none\n" +
+		"result: [ { succeeded: status == 200 } ]\nrequest:\n url: /a\n body:\n  "
 	rep := strings.Repeat
 	each := func(n int, part func(i int) string) (out string) {
 		for i := range n {
@@ -43,13 +44,13 @@ func TestParse_BoundsMemory(t *testing.T) {
 		"nested aliases": {"- &a0 x\n" + each(30, func(i int) string {
 			return fmt.Sprintf("  - &a%d [*a%d, *a%[2]d, *a%[2]d]\n", i+1, i)
 		}), "aliases"},
-		"aliased text":         {`[&a "` + rep("{eventId}", 5000) + `"` + rep(", *a", 1000) + "]", "aliases"},
-		"escaped braces":       {`"` + rep("{{", 30000) + `"`, ""},
-		"unknown placeholders": {`"` + rep("{x}", 20000) + `"`, "not defined"},
-		"placeholder forms":    {`"{eventId` + rep("|text", 12000) + `}"`, "longer"},
-		"nested filters":       {`"{event:$` + rep("[?$", 30) + rep("]", 30) + `}"`, "too complex"},
-		"unions":               {`"{event:$` + rep("[*,*,*,*]", 30) + `}"`, "too complex"},
-		"long path":            {"a\nwhen: { op: exists, path: '$" + rep("[?$", 15000) + rep("]", 15000) + "' }", "longer"},
+		"aliased text":          {`[&a "` + rep("x", 45000) + `"` + rep(", *a", 1000) + "]", "aliases"},
+		"unclosed placeholders": {`"` + rep("{{", 30000) + `"`, "without }}"},
+		"unknown variables":     {`"` + rep("{{x}}", 12000) + `"`, "not defined"},
+		"long expression":       {`"{{ event` + rep(".a", 25000) + ` }}"`, "longer"},
+		"nested filters":        {"a\nredact: { body: '$" + rep("[?$", 30) + rep("]", 30) + "' }", "too complex"},
+		"unions":                {"a\nredact: { body: '$" + rep("[*,*,*,*]", 30) + "' }", "too complex"},
+		"long path":             {"a\nredact: { body: '$" + rep("[?$", 15000) + rep("]", 15000) + "' }", "longer"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var before, after runtime.MemStats

@@ -25,11 +25,12 @@ idempotent: true
 request:
   method: POST
   url: /holds
-  body: { orderId: "{event:$.orderId}" }
+  body: { orderId: "{{ event.orderId }}" }
+result: [ { succeeded: response.held } ]
 undo:
   method: DELETE
-  url: /holds/{hid}
-  extract: { hid: "response:$.holdId" }
+  url: /holds/{{ response.holdId }}
+  result: [ { succeeded: status == 204 } ]
 `
 
 func problems(t *testing.T, err error) []config.Problem {
@@ -72,23 +73,24 @@ timeout: 1500ms
 concurrency: 3
 rate_limit: { per_second: 0.5, burst: 2 }
 breaker: { after: 7, probe: 500ms, probe_max: 10s }
-headers: { X-Tenant: "{event:$.tenant}", X-Fixed: 7 }
+headers: { X-Tenant: "{{ event.tenant }}", X-Fixed: 7 }
 on_rejected: ignore
 otherwise: reject
 retry: { max_attempts: 9, max_elapsed: 12h, base: 1s, max: 1m, retry_after: { header: X-Wait, fallback: 30s, cap: 2m } }
 request:
   method: put
   headers: { X-Tenant: request }
-  body: { a: "{from:risk:$.score}", n: 10.50, l: [1, "x{eventId}y", null, true] }
+  body: { a: "{{ from.risk.score }}", n: 10.50, l: [1, "x{{ meta.eventId }}y", null, true] }
+result: &ok [ { succeeded: status == 200 } ]
 routes:
-  - when: { any: [ { path: "$.a", op: exists }, { not: { from: fraud, path: "$.b", op: contains, value: c } } ] }
-    url: /contacts/{event:$.id}?q={event:$.q}&z=1
+  - when: has(event.a) || !from.fraud.b.contains("c")
+    url: /contacts/{{ event.id }}?q={{ event.q }}&z=1
     undo: none
   - url: /other
     method: PATCH
-    body: ["{event:$}"]
+    body: ["{{ event }}"]
     headers: { X-Other: "1" }
-    undo: { method: POST, url: /undo }
+    undo: { method: POST, url: /undo, result: *ok }
 `))
 	require.NoError(t, err)
 	require.Equal(t, []string{"stock", "fraud", "risk"}, s.Rules.After)
@@ -178,36 +180,12 @@ func TestParseProblems(t *testing.T) {
 		},
 		"undo of the wrong type": {
 			valid[strings.Index(valid, "undo:"):], "undo: nothing\n",
-			`stock.yaml:9:7: undo cannot be "nothing" (add an undo with a method and url, or set undo: none)`,
+			`stock.yaml:10:7: undo cannot be "nothing" (add an undo with a method and url, or set undo: none)`,
 		},
-		"undo without method":   {"  method: DELETE\n", "", `stock.yaml:10:3: undo.method is required (add the method key)`},
-		"undefined placeholder": {"{hid}", "{hod}", `stock.yaml:11:8: placeholder {hod} in undo.url is not defined (did you mean {hid}?)`},
-		"response in a request": {
-			"{event:$.orderId}", "{response:$.id}",
-			`stock.yaml:8:20: placeholder {response:$.id} in request.body: there is no "response" here (allowed: event, from)`,
-		},
-		"misspelled source": {
-			"{event:$.orderId}", "{evnt:$.orderId}",
-			`stock.yaml:8:20: placeholder {evnt:$.orderId} in request.body: there is no "evnt" here (did you mean "event"?)`,
-		},
-		"bad path": {
-			"$.orderId", "$.order[",
-			`stock.yaml:8:20: placeholder {event:$.order[} in request.body: JSONPath $.order[: unexpected eof at position 9 (use RFC 9535 syntax, such as $.lines[0].id)`,
-		},
-		"path without dollar": {
-			"$.orderId", "orderId", `stock.yaml:8:20: placeholder {event:orderId} in request.body: JSONPath must start with $ (use $.orderId)`,
-		},
-		"numbers in a filter": {
-			"$.orderId", "$.l[?@.n > 5].id",
-			`stock.yaml:8:20: placeholder {event:$.l[?@.n > 5].id} in request.body: JSONPath filter compares numbers, which would be rounded to floating point (compare with a string, true, false or null, or use a condition with op)`,
-		},
-		"lone brace": {
-			"{event:$.orderId}", "{event:$.orderId",
-			`stock.yaml:8:20: request.body has a brace without its partner (write {{ or }} for a literal brace)`,
-		},
+		"undo without method": {"  method: DELETE\n", "", `stock.yaml:11:3: undo.method is required (add the method key)`},
 		"secret in a body": {
-			"{event:$.orderId}", "${env:TOKEN}",
-			`stock.yaml:8:20: request.body holds a ${…} reference, which would be stored with each request (references belong in base_url and auth)`,
+			"{{ event.orderId }}", "${env:TOKEN}",
+			`stock.yaml:8:21: request.body holds a ${…} reference, which would be stored with each request (references belong in base_url and auth)`,
 		},
 		"secret in the file": {
 			"idempotent: true", "auth: { bearer: s3cr3t-canary }",
@@ -245,7 +223,7 @@ func TestParseProblems(t *testing.T) {
 			`stock.yaml:7:8: request.url contains invalid character ' ' (percent-encode special characters, and use placeholders only in path segments and query values)`,
 		},
 		"query name": {
-			"url: /holds\n", "url: \"/a?{eventId}=1\"\n",
+			"url: /holds\n", "url: \"/a?{{ key }}=1\"\n",
 			`stock.yaml:7:8: request.url has a placeholder in a query parameter name (percent-encode special characters, and use placeholders only in path segments and query values)`,
 		},
 		"reserved header": {
@@ -262,33 +240,8 @@ func TestParseProblems(t *testing.T) {
 			"method: POST", "method: GET", `stock.yaml:8:11: request.body is not allowed with GET (use query parameters instead)`,
 		},
 		"hex number": {
-			`"{event:$.orderId}"`, "0x1f",
+			`"{{ event.orderId }}"`, "0x1f",
 			`stock.yaml:8:20: "0x1f" is not a valid JSON number (use decimal notation, or quote it to make it a string)`,
-		},
-		"unknown operator": {
-			"idempotent: true", `when: { path: "$.a", op: equals, value: 1 }`,
-			`stock.yaml:4:26: unknown operator "equals" in when (allowed: eq, ne, gt, gte, lt, lte, contains, exists)`,
-		},
-		"misspelled operator": {
-			"idempotent: true", `when: { path: "$.a", op: gtt, value: 1 }`, `stock.yaml:4:26: unknown operator "gtt" in when (did you mean "gt"?)`,
-		},
-		"gt on a string": {
-			"idempotent: true", `when: { path: "$.a", op: gt, value: "5" }`,
-			`stock.yaml:4:37: when: gt compares numbers, and the value is a string (write 5 without quotes)`,
-		},
-		"missing value": {
-			"idempotent: true", `when: { path: "$.a", op: eq }`, `stock.yaml:4:26: when: eq needs a value (add value:)`,
-		},
-		"value of exists": {
-			"idempotent: true", `when: { path: "$.a", op: exists, value: 1 }`,
-			`stock.yaml:4:41: when: exists takes no value (remove value, or use not for absence)`,
-		},
-		"mixed condition": {
-			"idempotent: true", `when: { all: [], op: eq }`, `stock.yaml:4:9: when mixes all with other keys (nest them under all or any)`,
-		},
-		"empty all": {
-			"idempotent: true", `when: { all: [] }`,
-			`stock.yaml:4:14: when.all must be a list of conditions (write - { path: $.a, op: eq, value: b })`,
 		},
 		"otherwise": {
 			"idempotent: true", "otherwise: skip",
@@ -301,18 +254,6 @@ func TestParseProblems(t *testing.T) {
 		},
 		"YAML tag": {
 			"idempotent: true", "timeout: !!str 5s", `stock.yaml:4:10: YAML tags are not supported (quote the value to make it a string)`,
-		},
-		"reserved extract name": {
-			"{ hid: \"response:$.holdId\" }", "{ hid: \"response:$.holdId\", eventId: \"event:$.a\" }",
-			`stock.yaml:12:40: undo.extract: {eventId} is a reserved placeholder (choose another name)`,
-		},
-		"extract without source": {
-			"response:$.holdId", "$.holdId",
-			`stock.yaml:12:19: undo.extract.hid has no source prefix (use request:$.path, response:$.path or event:$.path)`,
-		},
-		"extract of an unknown source": {
-			"response:$.holdId", "reply:$.holdId",
-			`stock.yaml:12:19: placeholder {reply:$.holdId} in undo.extract.hid: there is no "reply" here (allowed: event, request, response)`,
 		},
 	}
 	for name, c := range cases {
@@ -333,14 +274,14 @@ func TestParseProblems(t *testing.T) {
 
 func TestParseRouteProblems(t *testing.T) {
 	t.Parallel()
-	head := "destination: d\non: E\nbase_url: http://h\nidempotent: true\nrequest: { method: POST }\nroutes:\n"
+	head := "destination: d\non: E\nbase_url: http://h\nidempotent: true\nresult: [ { succeeded: status == 200 } ]\nroutes:\n"
 	route := func(when string) string {
 		if when != "" {
 			when = "when: " + when + ", "
 		}
 		return "  - { " + when + "url: /a, undo: none }\n"
 	}
-	lt50, lt40 := `{ path: "$.a", op: lt, value: 50 }`, `{ path: "$.a", op: lt, value: 40.0 }`
+	lt50, lt40 := "event.a < 50", "event.a < 40.0"
 	cases := map[string]struct {
 		routes  string
 		reached bool
@@ -349,7 +290,7 @@ func TestParseRouteProblems(t *testing.T) {
 		"after a catch-all":   {route("") + route(lt50), false},
 		"catch-all last":      {route(lt50) + route(""), true},
 		"different value":     {route(lt40) + route(lt50), true},
-		"different path":      {route(`{ path: "$.b", op: exists }`) + route(`{ path: "$.a", op: exists }`), true},
+		"different path":      {route("has(event.b)") + route("has(event.a)"), true},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -395,20 +336,15 @@ func TestGoldenProblems(t *testing.T) {
 func TestWarnings(t *testing.T) {
 	t.Parallel()
 	text := strings.Replace(valid, "idempotent: true\n", "", 1)
-	text = strings.Replace(text, "{ hid:", "{ other: \"request:$.a\", hid:", 1)
 	s, err := config.Parse("stock.yaml", []byte(text))
 	require.NoError(t, err)
-	require.Len(t, s.Warnings, 2)
+	require.Len(t, s.Warnings, 1)
 	require.Contains(t, s.Warnings[0].Message, "a lost response requires operator action")
-	require.Contains(t, s.Warnings[1].Message, "undo.extract.other is not used")
 
 	for keys, warning := range map[string]string{ // replaces "idempotent: true"
-		"idempotent: { window: 1h }":                                     "longer than the idempotency window",
-		"idempotent: false":                                              "a lost response requires operator action",
-		"lookup: { url: /a, consistency_delay: 0s }":                     "an in-flight request could be mistaken for a lost one",
-		"idempotent: true\nclassify: [ { status: 5xx, as: rejected } ]":  "treats a server error as a rejection",
-		"idempotent: true\nclassify: [ { status: 500, as: retry } ]":     `treats a server error as retryable`,
-		"idempotent: true\nclassify: [ { status: 5xx, as: succeeded } ]": "treats a server error as a success",
+		"idempotent: { window: 1h }":                 "longer than the idempotency window",
+		"idempotent: false":                          "a lost response requires operator action",
+		"lookup: { url: /a, consistency_delay: 0s }": "an in-flight request could be mistaken for a lost one",
 	} {
 		s, err = config.Parse("stock.yaml", []byte(strings.Replace(valid, "idempotent: true", keys, 1)))
 		require.NoError(t, err, keys)
@@ -506,32 +442,6 @@ func TestResolve(t *testing.T) {
 		require.ErrorAs(t, err, &reference)
 		require.ErrorContains(t, err, want)
 		require.NotContains(t, err.Error(), "canary")
-	}
-}
-
-func TestParseNumber(t *testing.T) {
-	t.Parallel()
-	for _, c := range [][2]string{
-		{"69.999999999999999", "70"}, {"9007199254740992", "9007199254740993"},
-		{"123456789012345678901234567890", "123456789012345678901234567891"}, {"1e-999", "1e-99"},
-	} {
-		x, ok := config.ParseNumber(c[0])
-		require.True(t, ok, c[0])
-		y, ok := config.ParseNumber(c[1])
-		require.True(t, ok, c[1])
-		require.Equal(t, -1, x.Cmp(y), c)
-	}
-	for _, same := range [][2]string{{"50", "50.0"}, {"5e1", "50"}, {"0", "-0.00"}, {"0e5", "0"}, {"12.30", "1.23E+1"}, {"0.05", "5e-2"}} {
-		x, _ := config.ParseNumber(same[0])
-		y, _ := config.ParseNumber(same[1])
-		require.Zero(t, x.Cmp(y), same)
-	}
-	for _, bad := range []string{
-		"", "-", "+1", "01", ".5", "1.", "1e", "1e+", "0x1", "1_0", " 1", "1 ", "1 2", "NaN",
-		"1e1000000000", "1e+1000", strings.Repeat("9", 2000),
-	} {
-		_, ok := config.ParseNumber(bad)
-		require.False(t, ok, bad)
 	}
 }
 

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"flag"
 	"maps"
 	"os"
@@ -29,17 +30,17 @@ tls: {}
 idempotent: { window: 24h }
 rate_limit: { per_second: 1 }
 redact: {}
-classify: [ { status: 409, as: retry } ]
-success_when: { path: $.a, op: exists }
+poll: { url: /a }
+callback: {}
 lookup: { url: /a }
 compensation_hold: {}
 request: { url: /a }
-undo: { url: /a, method: POST, lookup: { url: /a } }
+undo: { url: /a, method: POST, lookup: { url: /a }, poll: { url: /a }, callback: {} }
 `, `destination: a
 on: E
 base_url: http://h
 auth: { header: {} }
-routes: [ { url: /a, undo: none } ]
+routes: [ { url: /a, undo: none, poll: { url: /a }, callback: {} } ]
 `, `destination: a
 on: E
 base_url: http://h
@@ -60,13 +61,13 @@ func parserKeys() map[string]string {
 	out := map[string]string{}
 	for _, text := range allKeyFiles {
 		c := &catalog{keys: map[string][]string{}, values: map[string]string{}}
-		p := &fileParser{reader: &reader{file: "all.yaml", catalog: c}, spec: &Spec{}, used: map[*Ref]bool{}}
+		p := &fileParser{reader: &reader{file: "all.yaml", catalog: c}, spec: &Spec{}}
 		p.document(p.tree([]byte(text)))
 		for keyPath, keys := range c.keys {
 			for _, key := range keys {
 				place := strings.TrimPrefix(keyPath+"."+key, ".")
-				value := c.values[place]
-				out[generalizeKey(keyPath, key, place)] = value
+				name := documentedAs(index.ReplaceAllString(keyPath, "[]"), key)
+				out[name] = cmp.Or(out[name], c.values[place])
 			}
 		}
 	}
@@ -76,13 +77,17 @@ func parserKeys() map[string]string {
 
 var index = regexp.MustCompile(`\[\d+\]`)
 
-// generalizeKey returns a position-independent name for a key, because conditions have the same
-// keys everywhere.
-func generalizeKey(keyPath, key, place string) string {
-	if strings.HasSuffix(keyPath, "_when") || strings.HasSuffix(keyPath, "when") && keyPath != "" {
-		return "condition." + key
+// documentedAs returns the row for a key of a mapping. Keys that several mappings share have one row.
+func documentedAs(mapping, key string) string {
+	mapping = strings.TrimPrefix(strings.TrimPrefix(mapping, "routes[]."), "undo.")
+	isCall := mapping == "routes[]" || mapping == "undo"
+	switch {
+	case (isCall || mapping == "poll" || mapping == "lookup") && slices.Contains(callKeys, key):
+		return "request." + key
+	case mapping == "", isCall && (key == "lookup" || slices.Contains(resultKeys, key)):
+		return key
 	}
-	return index.ReplaceAllString(place, "[]")
+	return mapping + "." + key
 }
 
 // row is a row of the reference table.

@@ -15,7 +15,7 @@ import (
 
 func file(name, on, extra string) string {
 	return "destination: " + name + "\non: " + on + "\nbase_url: http://h\nidempotent: true\n" + extra +
-		"\nrequest: { method: POST, url: /a }\nundo: none\n"
+		"\nrequest: { method: POST, url: /a }\nresult: [ { succeeded: status == 200 } ]\nundo: none\n"
 }
 
 func load(t *testing.T, files map[string]string) error {
@@ -43,18 +43,18 @@ func TestCheckSet(t *testing.T) {
 			[]string{`b.yaml:5:9: after refers to unknown destination "inventry" (did you mean "inventory"?)`},
 		},
 		"unknown from": {
-			map[string]string{"a.yaml": file("a", "E", `when: { from: bb, path: "$.x", op: exists }`)},
-			[]string{`a.yaml:5:15: from refers to unknown destination "bb" (allowed: a)`},
+			map[string]string{"a.yaml": file("a", "E", "when: has(from.bb.x)")},
+			[]string{`a.yaml:5:11: from refers to unknown destination "bb" (allowed: a)`},
 		},
 		"from with no shared event type": {
-			map[string]string{"a.yaml": file("a", "E", `when: { from: b, path: "$.x", op: exists }`), "b.yaml": file("b", "F", "")},
+			map[string]string{"a.yaml": file("a", "E", "when: has(from.b.x)"), "b.yaml": file("b", "F", "")},
 			[]string{
-				`a.yaml:5:15: from refers to "b", which shares no event type with "a" (subscribe both to the same event type, or remove the reference)`,
+				`a.yaml:5:11: from refers to "b", which shares no event type with "a" (subscribe both to the same event type, or remove the reference)`,
 			},
 		},
 		"cycle": {
 			map[string]string{
-				"a.yaml": file("a", "E", "after: [c]"), "b.yaml": file("b", "E", `when: { from: a, path: "$.x", op: exists }`),
+				"a.yaml": file("a", "E", "after: [c]"), "b.yaml": file("b", "E", "when: has(from.a.x)"),
 				"c.yaml": file("c", "E", "after: [b]"), "d.yaml": file("d", "E", "after: [a]"),
 			},
 			[]string{`a.yaml:5:9: dependency cycle: a after c after b after a (remove one of these dependencies)`},

@@ -72,7 +72,7 @@ func TestRedact_RequiresKey(t *testing.T) {
 	plain, err := config.Parse("plain.yaml", []byte(valid))
 	require.NoError(t, err)
 	require.EqualError(t, config.CheckEncrypted([]*config.Spec{plain, s}),
-		"stock.yaml:13:1: redact requires an encryption key to protect stored requests "+
+		"stock.yaml:14:1: redact requires an encryption key to protect stored requests "+
 			"(set EBB_ENCRYPTION_KEY to the output of `openssl rand -base64 32`)")
 	require.NoError(t, config.CheckEncrypted([]*config.Spec{plain}))
 	require.True(t, s.Redact.HasHeader("x-card"))

@@ -32,11 +32,11 @@ func TestParseWebhook(t *testing.T) {
 
 	const base = "outcomes:\n  base_url: https://example.com\n"
 	for section, want := range map[string]string{
-		"outcomes:\n":                    `b.yaml:3:\d+: outcomes must be a mapping`,
-		"outcomes: {url: /o}\n":          `b.yaml:3:\d+: base_url is required`,
-		base:                             `b.yaml:3:1: outcomes.url is required`,
-		base + "  url: /o\n  retry: 1\n": `b.yaml:6:3: unknown key "retry" in outcomes`,
-		base + "  url: /o/{event:$.a}\n": `b.yaml:5:8: outcomes.url cannot contain placeholders`,
+		"outcomes:\n":                      `b.yaml:3:\d+: outcomes must be a mapping`,
+		"outcomes: {url: /o}\n":            `b.yaml:3:\d+: base_url is required`,
+		base:                               `b.yaml:3:1: outcomes.url is required`,
+		base + "  url: /o\n  retry: 1\n":   `b.yaml:6:3: unknown key "retry" in outcomes`,
+		base + "  url: /o/{{ event.a }}\n": `b.yaml:5:8: outcomes.url cannot contain placeholders`,
 		base + "  url: /o\n  headers: {Authorization: x}\n": `b.yaml:6:\d+: header Authorization .* would store a credential`,
 	} {
 		_, err := config.ParseWebhook("b.yaml", []byte(head+section))

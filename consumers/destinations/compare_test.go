@@ -15,7 +15,7 @@ import (
 func file(t testing.TB, name string, n int, after ...string) config.File {
 	t.Helper()
 	text := fmt.Sprintf("destination: %s\non: OrderCreated\nbase_url: http://v%d\nidempotent: true\n"+
-		"request: { method: POST, url: /%[1]s }\nundo: none\n", name, n)
+		"request: { method: POST, url: /%[1]s }\nresult: [ { succeeded: status == 200 } ]\nundo: none\n", name, n)
 	for _, a := range after {
 		text += "after: " + a + "\n"
 	}

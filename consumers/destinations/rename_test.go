@@ -15,7 +15,8 @@ import (
 func TestDir_RenameKeepsOneDestinationActive(t *testing.T) {
 	t.Parallel()
 	yaml := func(name, base, path, extra string) config.File {
-		const text = "destination: %s\non: OrderCreated\nbase_url: %s\nidempotent: true\nrequest: { url: %s }\nundo: none\n%s\n"
+		const text = "destination: %s\non: OrderCreated\nbase_url: %s\nidempotent: true\nrequest: { url: %s }\n" +
+			"result: [ { succeeded: status == 200 } ]\nundo: none\n%s\n"
 		return config.File{Path: name + ".yaml", Data: fmt.Appendf(nil, text, name, base, path, extra)}
 	}
 	charge := func(name, extra string) config.File { return yaml(name, "http://psp", "/v1/charges", extra) }
@@ -103,7 +104,8 @@ func TestDir_RenameKeepsOneDestinationActive(t *testing.T) {
 func TestApply_CarriesLineagePauseAndHold(t *testing.T) {
 	t.Parallel()
 	spec := func(name, path, extra string) []*config.Spec {
-		const text = "destination: %s\non: OrderCreated\nbase_url: http://psp\nidempotent: true\nrequest: { url: %s }\nundo: none\n%s\n"
+		const text = "destination: %s\non: OrderCreated\nbase_url: http://psp\nidempotent: true\nrequest: { url: %s }\n" +
+			"result: [ { succeeded: status == 200 } ]\nundo: none\n%s\n"
 		s, err := config.Parse(name+".yaml", fmt.Appendf(nil, text, name, path, extra))
 		require.NoError(t, err)
 		return []*config.Spec{s}

@@ -1,6 +1,7 @@
 package endpoint_test
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -31,17 +32,18 @@ on: OrderCreated
 base_url: "${env:VAULT_URL}"
 idempotent: true
 request:
-  url: /cards/{event:$.orderId}
-  headers: { X-Card: "{event:$.card}" }
-  body: { card: "{event:$.card}", amount: "{event:$.amount}" }
-success_when: { path: $.ok, op: eq, value: true }
-classify: [ { status: 409, when: { path: $.code, op: eq, value: in_progress }, as: unknown } ]
+  url: /cards/{{ event.orderId }}
+  headers: { X-Card: "{{ event.card }}" }
+  body: { card: "{{ event.card }}", amount: "{{ event.amount }}" }
+result:
+  - unknown: status == 409 && response.code == "in_progress"
+  - succeeded: response.ok
+  - rejected: response.ok == false
 undo:
   method: POST
-  url: /cards/{ref}/void
-  extract: { ref: "response:$.ref", pan: "request:$.card" }
-  body: { pan: "{pan}" }
-  classify: [ { status: 410, as: succeeded } ]
+  url: /cards/{{ response.ref }}/void
+  body: { pan: "{{ request.card }}" }
+  result: [ { succeeded: status == 410 } ]
 redact: { headers: [ X-Card ], body: [ $.card ] }
 `
 
@@ -63,7 +65,10 @@ type fixture struct {
 }
 
 type versions struct {
-	text string
+	endpoint.Store // for the methods that no test reaches
+
+	// text is the pinned file. latest defaults to vault.
+	text, latest string
 	// reader is the file of a destination that reads vault's responses.
 	reader string
 	err    error
@@ -107,7 +112,7 @@ func setup(t *testing.T) *fixture {
 
 func (b *fixture) endpoint(v versions) *endpoint.HTTP {
 	b.t.Helper()
-	live, err := config.Parse("vault.yaml", []byte(vault))
+	live, err := config.Parse("vault.yaml", []byte(cmp.Or(v.latest, vault)))
 	require.NoError(b.t, err)
 	h, err := endpoint.New(endpoint.Config{Live: live, Store: v, Lookup: b.lookup()})
 	require.NoError(b.t, err)
@@ -154,7 +159,7 @@ func (b *fixture) prepareFor(h *endpoint.HTTP, aggregate string) sagastore.Prepa
 
 func attempt(dir saga.Direction, content []byte) sagastore.Claimed {
 	return sagastore.Claimed{
-		Saga: id, Key: "e:vault:" + dir.String(), Dest: "vault", Dir: dir, SpecVersion: 1, Content: content,
+		Saga: id, Key: "e:vault:" + dir.String(), Dest: "vault", Dir: dir, SpecVersion: 1, Attempt: 1, Content: content,
 		EventType: "OrderCreated", Aggregate: sagastore.Key{Type: "order", ID: "7"},
 		EventBody: []byte(`{"orderId":7}`), EventTime: time.Now(), Deadline: time.Now().Add(time.Minute),
 	}
@@ -189,7 +194,7 @@ func TestRedact_StoresEncryptedAndSendsOriginal(t *testing.T) {
 	b.respondWith(410, `{}`)
 	again := b.endpoint(versions{text: vault}) // another process
 	undo := again.Attempt(t.Context(), attempt(saga.Undo, end.Undo))
-	require.Equal(t, saga.OutcomeSucceeded, undo.Result.Outcome, "undo.classify: %s", undo.Result.Reason)
+	require.Equal(t, saga.OutcomeSucceeded, undo.Result.Outcome, "undo.result: %s", undo.Result.Reason)
 	require.Equal(t, `POST /cards/ref/1/void  {"pan":"`+card+`"}`, b.seen[1])
 
 	wrong := attempt(saga.Do, end.Undo)
@@ -227,7 +232,8 @@ func TestRedact_EncryptsUndoByKey(t *testing.T) {
 	require.True(t, ok)
 	_, tail, ok = strings.Cut(tail, "redact:")
 	require.True(t, ok)
-	text := head + `undo: { method: POST, url: /cards/void, body: { pan: "{request:$.card}" }, by_key: true }` + "\nredact:" + tail
+	text := head + `undo: { method: POST, url: /cards/void, body: { pan: "{{ request.card }}" }, by_key: true, ` +
+		"result: [ { succeeded: status == 200 } ] }\nredact:" + tail
 	h := b.endpoint(versions{text: text})
 	p := b.prepared(h)
 	require.NotEmpty(t, p.Undo)
@@ -265,7 +271,7 @@ func TestKeyring_MissingAndRotatedKeys(t *testing.T) {
 	require.ErrorContains(t, err, "EBB_ALLOW_PRIVATE")
 }
 
-// Responses are classified by success_when and classify in the step's pinned version.
+// Responses are classified by the result rules of the step's pinned version.
 func TestAttempt_ClassifiesByPinnedSpec(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -279,22 +285,35 @@ func TestAttempt_ClassifiesByPinnedSpec(t *testing.T) {
 		note    string
 	}{
 		{200, `{"ok":true,"ref":"x"}`, saga.OutcomeSucceeded, saga.UndoPinned, ""},
-		{200, `{"ok":true}`, saga.OutcomeSucceeded, saga.UndoBroken, "failed to render undo: url: placeholder {ref}: value is absent"},
+		{200, `{"ok":true}`, saga.OutcomeSucceeded, saga.UndoBroken, "failed to render undo: url: response.ref: no such key: ref"},
 		{200, `{"ok":true,"ref":"x","card":`, saga.OutcomeSucceeded, saga.UndoPinned, ""},
 		{200, `{"ok":true,"ref":`, saga.OutcomeUnknown, 0, ""},
-		{200, `{"error":"try later"}`, saga.OutcomeUnknown, 0, ""},
+		{200, `{"error":"try later"}`, saga.OutcomeUnmatched, 0, ""},
 		{200, `null`, saga.OutcomeUnknown, 0, ""},
 		{200, `{"ok":false}`, saga.OutcomeRejected, 0, ""},
 		{200, `<html>`, saga.OutcomeUnknown, 0, ""},
 		{409, `{"code":"in_progress"}`, saga.OutcomeUnknown, 0, ""},
-		{409, `{"code":"declined"}`, saga.OutcomeRejected, 0, ""},
-		{410, `{}`, saga.OutcomeRejected, 0, ""},
+		{409, `{"code":"declined"}`, saga.OutcomeUnmatched, 0, ""},
+		{410, `{}`, saga.OutcomeMisconfigured, 0, ""},
 	} {
 		b.respondWith(c.status, c.body)
 		end := h.Attempt(t.Context(), attempt(saga.Do, content))
 		require.Equal(t, c.outcome, end.Result.Outcome, c.body)
 		require.Equal(t, c.undo, end.Result.UndoMode, c.body)
 		require.Equal(t, c.note, end.Exchange.Err, c.body)
+	}
+}
+
+func TestAttempt_UsesLatestRulesOnlyIfUnmatched(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	h := b.endpoint(versions{text: vault, latest: strings.Replace(vault, "result:\n", "result:\n  - rejected: has(response.code)\n", 1)})
+	content := b.prepare(h)
+	for body, want := range map[string]saga.Outcome{
+		`{"code":1,"ok":true,"ref":"x"}`: saga.OutcomeSucceeded, `{"code":1}`: saga.OutcomeRejected, `{}`: saga.OutcomeUnmatched,
+	} {
+		b.respondWith(200, body)
+		require.Equal(t, want, h.Attempt(t.Context(), attempt(saga.Do, content)).Result.Outcome, body)
 	}
 }
 

@@ -1,70 +1,93 @@
-package endpoint
+package endpoint_test
 
 import (
-	"errors"
+	"io"
+	"net/http"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/consumers/httpcall"
-	"github.com/ebbline/ebb/consumers/render"
 	"github.com/ebbline/ebb/saga"
 )
 
-func lookupOf(t *testing.T, keys string) *config.LookupCall {
-	t.Helper()
-	s, err := config.Parse("t.yaml",
-		[]byte("destination: x\non: E\nbase_url: http://h\nrequest: { url: /a }\nundo: none\nlookup: { url: /a/b"+keys+" }\n"))
-	require.NoError(t, err)
-	return s.Lookup
+// lookUp looks up an in-doubt request of vault, with more keys in its lookup.
+func (b *fixture) lookUp(keys string) saga.Result {
+	b.t.Helper()
+	text := vault + `lookup: { url: "/cards/{{ key }}"` + keys + " }\n"
+	h := b.endpoint(versions{text: text, latest: text})
+	c := attempt(saga.Do, b.prepare(h))
+	c.LookingUp, c.InDoubt, c.SinceSent = true, true, time.Hour
+	return h.Attempt(b.t.Context(), c).Result
 }
 
-func TestLookupResult(t *testing.T) {
+func TestLookup_ClassifiesResponses(t *testing.T) {
 	t.Parallel()
-	plain := lookupOf(t, "")
-	full := lookupOf(t, `, found_when: { path: $.s, op: eq, value: done }, rejected_when: { path: $.s, op: eq, value: no },
-  not_found_when: { path: $.s, op: eq, value: none }, pending_when: { path: $.s, op: eq, value: soon }`)
+	b := setup(t)
+	const own = `, result: [ { succeeded: response.s == "done" }, { rejected: response.s == "no" },
+  { not_found: response.s == "none" }, { pending: response.s == "soon" } ]`
 	for _, c := range []struct {
-		l      *config.LookupCall
+		keys   string
 		status int
 		body   string
 		want   saga.Outcome
 	}{
-		{plain, 200, `{"id":"7","refunds":[]}`, saga.OutcomeSucceeded},
-		{plain, 200, `{}`, saga.OutcomeUnknown},
-		{plain, 200, `[]`, saga.OutcomeUnknown},
-		{plain, 200, `{"total":0,"items":[]}`, saga.OutcomeUnknown},
-		{plain, 200, `{"id":"7","status":"failed"}`, saga.OutcomeUnknown},
-		{plain, 200, `{"payment":{"id":"7","status":"IN_PROGRESS"}}`, saga.OutcomeUnknown},
-		{plain, 200, `<html>`, saga.OutcomeUnknown},
-		{plain, 200, `OK`, saga.OutcomeUnknown},
-		{plain, 200, `null`, saga.OutcomeUnknown},
-		{plain, 204, ``, saga.OutcomeUnknown},
-		{plain, 404, `{}`, saga.OutcomeNotFound},
-		{plain, 410, ``, saga.OutcomeNotFound},
-		{plain, 404, `<html><h1>404`, saga.OutcomeUnknown},
-		{plain, 401, ``, saga.OutcomeUnknown},
-		{plain, 302, ``, saga.OutcomeUnknown},
-		{plain, 500, ``, saga.OutcomeUnknown},
-		{plain, 0, ``, saga.OutcomeUnknown},
-		{full, 200, `{"s":"done"}`, saga.OutcomeSucceeded},
-		{full, 200, `{"s":"no"}`, saga.OutcomeRejected},
-		{full, 200, `{"s":"none"}`, saga.OutcomeNotFound},
-		{full, 200, `{"s":"soon"}`, saga.OutcomeUnknown},
-		{full, 200, `{"s":"what"}`, saga.OutcomeUnknown},
-		{full, 200, `not JSON`, saga.OutcomeUnknown},
-		{full, 404, `{"s":"none"}`, saga.OutcomeNotFound},
-		{full, 404, `{"s":"no route"}`, saga.OutcomeUnknown},
-		{full, 404, ``, saga.OutcomeUnknown},
+		{"", 200, `{"ok":true,"ref":"7"}`, saga.OutcomeSucceeded},
+		{"", 200, `{"ok":false}`, saga.OutcomeRejected},
+		{"", 200, `{}`, saga.OutcomeUnknown},
+		{"", 200, `[]`, saga.OutcomeUnknown},
+		{"", 200, `{"total":0,"items":[]}`, saga.OutcomeUnknown},
+		{"", 200, `<html>`, saga.OutcomeUnknown},
+		{"", 200, `OK`, saga.OutcomeUnknown},
+		{"", 200, `null`, saga.OutcomeUnknown},
+		{"", 204, ``, saga.OutcomeUnknown},
+		{"", 404, `{}`, saga.OutcomeNotFound},
+		{"", 410, ``, saga.OutcomeNotFound},
+		{"", 404, `<html><h1>404`, saga.OutcomeUnknown},
+		{"", 401, ``, saga.OutcomeUnknown},
+		{"", 302, ``, saga.OutcomeUnknown},
+		{"", 500, `{"ok":true,"ref":"7"}`, saga.OutcomeUnknown},
+		{own, 200, `{"s":"done","ref":"7"}`, saga.OutcomeSucceeded},
+		{own, 200, `{"s":"no"}`, saga.OutcomeRejected},
+		{own, 200, `{"s":"none"}`, saga.OutcomeNotFound},
+		{own, 200, `{"s":"soon"}`, saga.OutcomePending},
+		{own, 200, `{"s":"what"}`, saga.OutcomeUnknown},
+		{own, 200, `not JSON`, saga.OutcomeUnknown},
+		{own, 404, `{"s":"none"}`, saga.OutcomeNotFound},
+		{own, 404, `{"s":"no route"}`, saga.OutcomeUnknown},
+		{own, 404, ``, saga.OutcomeUnknown},
 	} {
-		got := lookupResult(c.l, httpcall.Exchange{Status: c.status, Response: render.NewResponse(nil, []byte(c.body))})
+		b.respondWith(c.status, c.body)
+		got := b.lookUp(c.keys)
 		require.Equal(t, c.want, got.Outcome, "%d %s", c.status, c.body)
-		require.Equal(t, c.want == saga.OutcomeSucceeded, got.Reason == "")
+		require.Equal(t, c.want == saga.OutcomeSucceeded, got.Reason == "", got.Reason)
+		if c.want == saga.OutcomeNotFound {
+			require.True(t, got.InDoubt, "no known call confirms that the lookup works")
+		}
 	}
-	later := httpcall.Exchange{Status: 429, Result: saga.Result{Outcome: saga.OutcomeRetry, RetryAfter: time.Minute}}
-	require.Equal(t, time.Minute, lookupResult(plain, later).RetryAfter, "a lookup honors Retry-After")
-	got := lookupResult(plain, httpcall.Exchange{Status: 200, Err: errors.New("cut"), Result: saga.Result{Reason: "cut"}})
-	require.Equal(t, saga.Result{Outcome: saga.OutcomeUnknown, Reason: "lookup: cut"}, got)
+}
+
+func TestLookup_HonorsRetryAfter(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.response = func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Retry-After", "60")
+		w.WriteHeader(http.StatusTooManyRequests)
+	}
+	got := b.lookUp("")
+	require.Equal(t, saga.OutcomeUnknown, got.Outcome)
+	require.Equal(t, time.Minute, got.RetryAfter)
+}
+
+func TestLookup_IgnoresIncompleteResponse(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.response = func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Length", "99")
+		_, _ = io.WriteString(w, `{"ok":true,"ref":"7"}`)
+	}
+	got := b.lookUp("")
+	require.Equal(t, saga.OutcomeUnknown, got.Outcome)
+	require.True(t, strings.HasPrefix(got.Reason, "lookup: "), got.Reason)
 }

@@ -15,7 +15,8 @@ import (
 func TestWarnUnresolved_WarnsOnMissingVariable(t *testing.T) {
 	t.Parallel()
 	file, err := config.Parse("files/loyalty.yaml",
-		[]byte("destination: loyalty\non: OrderCreated\nbase_url: ${env:LOYALTY_URL}\nidempotent: true\nrequest: { url: /a }\nundo: none\n"))
+		[]byte("destination: loyalty\non: OrderCreated\nbase_url: ${env:LOYALTY_URL}\nidempotent: true\nrequest: { url: /a }\nundo: none\n"+
+			"result: [ { succeeded: status == 200 } ]\n"))
 	require.NoError(t, err)
 	logs := &testkit.Log{}
 	set := map[string]string{}

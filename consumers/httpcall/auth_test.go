@@ -35,7 +35,7 @@ import (
 func resolver(t *testing.T, settings string, env *sync.Map) func() (*config.Connection, error) {
 	t.Helper()
 	s, err := config.Parse("t.yaml",
-		[]byte("destination: billing\non: E\nbase_url: \"${env:URL}\"\nidempotent: true\n"+settings+"\nrequest: { url: /a }\nundo: none\n"))
+		[]byte("destination: billing\non: E\nbase_url: \"${env:URL}\"\nidempotent: true\n"+settings+anyCall))
 	require.NoError(t, err)
 	return func() (*config.Connection, error) {
 		return s.Resolve(config.Lookup{File: os.ReadFile, Env: func(name string) (string, bool) {

@@ -14,7 +14,7 @@ import (
 func redact(t *testing.T, text string) config.Redact {
 	t.Helper()
 	s, err := config.Parse("t.yaml",
-		[]byte("destination: x\non: E\nbase_url: http://h\nidempotent: true\nrequest: { url: /a }\nundo: none\nredact: "+text+"\n"))
+		[]byte("destination: x\non: E\nbase_url: http://h\nidempotent: true\nredact: "+text+anyCall))
 	require.NoError(t, err)
 	return s.Redact
 }

@@ -16,7 +16,7 @@ func TestReadRetryHint(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 11, 30, 20, 0, 0, 0, time.UTC)
 	body, err := config.Parse("x.yaml", []byte("destination: x\non: E\nbase_url: http://h\nidempotent: true\n"+
-		"request: { url: /a }\nundo: none\nretry: { retry_after: { body: $.error.retryIn } }\n"))
+		"request: { url: /a }\nresult: [ { succeeded: status == 200 } ]\nundo: none\nretry: { retry_after: { body: $.error.retryIn } }\n"))
 	require.NoError(t, err)
 	path := body.RetryAfter.Body
 	for name, c := range map[string]struct {
@@ -79,7 +79,7 @@ func TestReadRetryHint(t *testing.T) {
 		if c.date != "" {
 			h.Set("Date", c.date)
 		}
-		got := readRetryHint(h, render.NewResponse(nil, []byte(c.body)),
+		got := readRetryHint(h, render.NewResponse(http.StatusTooManyRequests, h, []byte(c.body)),
 			config.RetryAfter{Header: "retry-AFTER", Body: path, Format: c.format}, now)
 		require.Equal(t, max(c.want, 0), max(got.wait, 0), name)
 		require.Equal(t, c.asked, got.present, name)

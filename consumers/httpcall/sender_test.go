@@ -60,8 +60,8 @@ func TestSend_Responses(t *testing.T) {
 		"too large success": {
 			"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n" + big, saga.OutcomeSucceeded, httpcall.KindTooLarge, httpcall.MaxBody,
 		},
-		"too large rejection": {
-			"HTTP/1.1 422 No\r\nConnection: close\r\n\r\n" + big, saga.OutcomeRejected, httpcall.KindTooLarge, httpcall.MaxBody,
+		"too large 4xx": {
+			"HTTP/1.1 422 No\r\nConnection: close\r\n\r\n" + big, saga.OutcomeUnmatched, httpcall.KindTooLarge, httpcall.MaxBody,
 		},
 		"gzip": {
 			"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nConnection: close\r\n\r\n" + zip("hello"), saga.OutcomeSucceeded, "", 5,
@@ -79,7 +79,7 @@ func TestSend_Responses(t *testing.T) {
 			saga.OutcomeUnknown, httpcall.KindConnClosed, -1,
 		},
 		"shorter than Content-Length": {"HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nhello", saga.OutcomeUnknown, httpcall.KindConnClosed, 5},
-		"truncated rejection":         {"HTTP/1.1 422 No\r\nContent-Length: 9\r\n\r\nhello", saga.OutcomeUnknown, httpcall.KindConnClosed, 5},
+		"truncated 4xx":               {"HTTP/1.1 422 No\r\nContent-Length: 9\r\n\r\nhello", saga.OutcomeUnknown, httpcall.KindConnClosed, 5},
 		"truncated chunks": {
 			"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n", saga.OutcomeUnknown, httpcall.KindConnClosed, 5,
 		},
@@ -116,6 +116,36 @@ func TestSend_Responses(t *testing.T) {
 			require.Len(t, w.seen(), 1)
 		})
 	}
+}
+
+func TestSend_ClassifiesOnlyCompleteResponses(t *testing.T) {
+	t.Parallel()
+	a := attempt("POST", "/a", `{}`)
+	a.Classify = func(httpcall.Exchange) saga.Result { return saga.Result{Outcome: saga.OutcomeRejected} }
+	for text, want := range map[string]saga.Outcome{
+		okResponse:                     saga.OutcomeRejected,
+		okResponse[:len(okResponse)-1]: saga.OutcomeUnknown,
+		"":                             saga.OutcomeUnknown,
+	} {
+		w := serveWire(t, func(_ int, conn net.Conn) bool { response(conn, text); return false })
+		x := newSender(t, httpcall.Config{Resolve: connectionResolver(t, w.url(), "")}).Send(t.Context(), a)
+		require.Equal(t, want, x.Outcome, text)
+		require.Equal(t, want == saga.OutcomeUnknown, x.InDoubt, text)
+	}
+	x := newSender(t, httpcall.Config{Resolve: connectionResolver(t, "http://127.0.0.1:1", "")}).Send(t.Context(), a)
+	require.Equal(t, saga.OutcomeNotSent, x.Outcome)
+}
+
+func TestSend_ReportsUnresolvedVariable(t *testing.T) {
+	t.Parallel()
+	send := func(reference string) httpcall.Exchange {
+		resolve := func() (*config.Connection, error) { return nil, &config.ResolveError{Reference: reference} }
+		return newSender(t, httpcall.Config{Resolve: resolve}).Send(t.Context(), attempt("POST", "/a", `{}`))
+	}
+	x := send("https://${env:HOST}/v1")
+	require.Equal(t, saga.ReasonInvalidEnv, x.Code)
+	require.Equal(t, "HOST", x.CodeArg)
+	require.Empty(t, send("${file:token}").Code)
 }
 
 // TestTimeouts stalls the server at each stage of the response.
@@ -246,24 +276,26 @@ func TestRetryAfter(t *testing.T) {
 		outcome saga.Outcome
 		want    time.Duration
 	}{
-		"429 seconds":          {429, []string{"2"}, rule, saga.OutcomeRetry, 2 * time.Second},
-		"503 seconds":          {503, []string{" 2 "}, rule, saga.OutcomeRetry, 2 * time.Second},
-		"503 bare":             {503, nil, rule, saga.OutcomeUnknown, 0},
-		"429 bare":             {429, nil, rule, saga.OutcomeRetry, 30 * time.Second},
-		"429 bare, no rule":    {429, nil, config.RetryAfter{}, saga.OutcomeRetry, 0},
-		"zero":                 {429, []string{"0"}, rule, saga.OutcomeRetry, 30 * time.Second},
-		"negative":             {429, []string{"-5"}, rule, saga.OutcomeRetry, 30 * time.Second},
-		"fraction":             {429, []string{"1.5"}, rule, saga.OutcomeRetry, 2 * time.Second},
-		"empty":                {503, []string{""}, rule, saga.OutcomeUnknown, 0},
-		"word":                 {503, []string{"soon"}, rule, saga.OutcomeRetry, 30 * time.Second},
-		"a day":                {429, []string{"86400"}, rule, saga.OutcomeRetry, 10 * time.Minute},
-		"a Unix time":          {429, []string{"1790000000"}, rule, saga.OutcomeRetry, 10 * time.Minute},
-		"overflow":             {429, []string{"99999999999999999999999"}, rule, saga.OutcomeRetry, 10 * time.Minute},
-		"twice":                {429, []string{"2", "5"}, rule, saga.OutcomeRetry, 5 * time.Second},
-		"ignored on success":   {200, []string{"5"}, rule, saga.OutcomeSucceeded, 0},
-		"ignored on rejection": {422, []string{"5"}, rule, saga.OutcomeRejected, 0},
-		"default cap":          {429, []string{"86400"}, config.RetryAfter{}, saga.OutcomeRetry, 10 * time.Minute},
-		"fallback under cap":   {429, nil, config.RetryAfter{Fallback: time.Hour, Cap: time.Minute}, saga.OutcomeRetry, time.Minute},
+		"429 seconds":        {429, []string{"2"}, rule, saga.OutcomeRetry, 2 * time.Second},
+		"503 seconds":        {503, []string{" 2 "}, rule, saga.OutcomeRetry, 2 * time.Second},
+		"503 bare":           {503, nil, rule, saga.OutcomeUnknown, 0},
+		"429 bare":           {429, nil, rule, saga.OutcomeRetry, 30 * time.Second},
+		"429 bare, no rule":  {429, nil, config.RetryAfter{}, saga.OutcomeRetry, 0},
+		"zero":               {429, []string{"0"}, rule, saga.OutcomeRetry, 30 * time.Second},
+		"negative":           {429, []string{"-5"}, rule, saga.OutcomeRetry, 30 * time.Second},
+		"fraction":           {429, []string{"1.5"}, rule, saga.OutcomeRetry, 2 * time.Second},
+		"empty":              {503, []string{""}, rule, saga.OutcomeUnknown, 0},
+		"word":               {503, []string{"soon"}, rule, saga.OutcomeRetry, 30 * time.Second},
+		"a day":              {429, []string{"86400"}, rule, saga.OutcomeRetry, 10 * time.Minute},
+		"a Unix time":        {429, []string{"1790000000"}, rule, saga.OutcomeRetry, 10 * time.Minute},
+		"overflow":           {429, []string{"99999999999999999999999"}, rule, saga.OutcomeRetry, 10 * time.Minute},
+		"twice":              {429, []string{"2", "5"}, rule, saga.OutcomeRetry, 5 * time.Second},
+		"202 seconds":        {202, []string{"5"}, rule, saga.OutcomeSucceeded, 5 * time.Second}, // delays a poll
+		"202 bare":           {202, nil, rule, saga.OutcomeSucceeded, 0},
+		"500 seconds":        {500, []string{"5"}, rule, saga.OutcomeUnknown, 5 * time.Second},
+		"422 seconds":        {422, []string{"5"}, rule, saga.OutcomeUnmatched, 5 * time.Second},
+		"default cap":        {429, []string{"86400"}, config.RetryAfter{}, saga.OutcomeRetry, 10 * time.Minute},
+		"fallback under cap": {429, nil, config.RetryAfter{Fallback: time.Hour, Cap: time.Minute}, saga.OutcomeRetry, time.Minute},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -330,7 +362,7 @@ func TestFromSpec(t *testing.T) {
 		_, _ = io.WriteString(w, user+" "+fmt.Sprint(len(password)))
 	})
 	s, err := config.Parse("t.yaml", []byte("destination: crm\non: E\nbase_url: \"${env:URL}\"\n"+
-		"auth: { basic: { user: ebb, password: \"${file:/p}\" } }\nrequest: { url: /a }\nundo: none\n"))
+		"auth: { basic: { user: ebb, password: \"${file:/p}\" } }"+anyCall))
 	require.NoError(t, err)
 	sender := httpcall.NewSender(httpcall.FromSpec(s, config.Lookup{
 		Env:  func(string) (string, bool) { return server.URL, true },
@@ -360,7 +392,7 @@ func TestConcurrent(t *testing.T) {
 func BenchmarkSend(b *testing.B) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "{}") }))
 	defer server.Close()
-	s, err := config.Parse("t.yaml", []byte("destination: crm\non: E\nbase_url: \""+server.URL+"\"\nrequest: { url: /a }\nundo: none\n"))
+	s, err := config.Parse("t.yaml", []byte("destination: crm\non: E\nbase_url: \""+server.URL+"\""+anyCall))
 	require.NoError(b, err)
 	sender := httpcall.NewSender(httpcall.FromSpec(s, config.OSLookup(), slog.New(slog.DiscardHandler)))
 	defer sender.Close()

@@ -24,19 +24,19 @@ import (
 
 // wire is a raw TCP server that sends scripted responses and records every request verbatim.
 type wire struct {
-	listener       net.Listener
-	classification func(n int, conn net.Conn) (keep bool)
+	listener net.Listener
+	respond  func(n int, conn net.Conn) (keep bool)
 
 	mu       sync.Mutex
 	requests []string
 	conns    sync.WaitGroup
 }
 
-func serveWire(t *testing.T, classification func(n int, conn net.Conn) bool) *wire {
+func serveWire(t *testing.T, respond func(n int, conn net.Conn) bool) *wire {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	w := &wire{listener: listener, classification: classification}
+	w := &wire{listener: listener, respond: respond}
 	w.conns.Go(func() {
 		for {
 			conn, err := listener.Accept()
@@ -68,7 +68,7 @@ func (w *wire) serve(conn net.Conn) {
 		w.requests = append(w.requests, raw.String())
 		n := len(w.requests)
 		w.mu.Unlock()
-		if !w.classification(n, conn) {
+		if !w.respond(n, conn) {
 			return
 		}
 	}
@@ -82,10 +82,13 @@ func (w *wire) seen() []string {
 
 func (w *wire) url() string { return "http://" + w.listener.Addr().String() }
 
+// anyCall completes a destination file. Senders do not use its keys.
+const anyCall = "\nrequest: { url: /a }\nresult: [ { succeeded: status == 200 } ]\nundo: none\n"
+
 // connectionResolver returns a function that resolves a spec with the given base URL and auth.
 func connectionResolver(t *testing.T, base, auth string) func() (*config.Connection, error) {
 	t.Helper()
-	text := "destination: billing\non: E\nbase_url: \"${env:URL}\"\nidempotent: true\n" + auth + "\nrequest: { url: /a }\nundo: none\n"
+	text := "destination: billing\non: E\nbase_url: \"${env:URL}\"\nidempotent: true\n" + auth + anyCall
 	s, err := config.Parse("t.yaml", []byte(text))
 	require.NoError(t, err)
 	return func() (*config.Connection, error) {
@@ -119,7 +122,7 @@ func attempt(method, url, body string) httpcall.Attempt {
 		r.Body = []byte(body)
 		r.Header = append(r.Header, render.Header{Name: "Content-Type", Value: "application/json"})
 	}
-	return httpcall.Attempt{Request: r, Key: "e1:billing:do", Direction: saga.Do}
+	return httpcall.Attempt{Request: r, Key: "e1:billing:do"}
 }
 
 func response(conn net.Conn, text string) {

@@ -16,7 +16,9 @@ import (
 
 func parse(t testing.TB, text string) *config.Spec {
 	t.Helper()
-	s, err := config.Parse("t.yaml", []byte("destination: billing\non: OrderCreated\nbase_url: \"${env:URL}\"\nidempotent: true\n"+text))
+	const head = "destination: billing\non: OrderCreated\nbase_url: \"${env:URL}\"\nidempotent: true\n" +
+		"result: &ok [ { succeeded: status == 200 } ]\n"
+	s, err := config.Parse("t.yaml", []byte(head+text))
 	require.NoError(t, err)
 	return s
 }
@@ -49,6 +51,7 @@ when: event.orderId != 9007199254740992
 undo:
   method: POST
   url: /charges/{{ response.charge.id }}/refunds
+  result: *ok
   body: { charge: "{{ response.charge.id }}", amount: "{{ request.amount }}", currency: "{{ event.currency }}" }
 `)
 	in := input(`{"orderId":9007199254740993,"amount":12345678.90,"jpy":5800,"kwd":1.234,"currency":"USD"}`)
@@ -193,7 +196,7 @@ func TestStandardHeaders(t *testing.T) {
 	s := parse(t, `
 headers: { X-Tenant: acme }
 request: { method: POST, url: /a, body: {} , headers: { content-type: application/vnd.api+json } }
-undo: { method: POST, url: /undo }
+undo: { method: POST, url: /undo, result: *ok }
 `)
 	in := input(`{}`)
 	r := render.Do(s, in)
@@ -277,6 +280,7 @@ routes:
     undo:
       method: DELETE
       url: /b/{{ response.id }}
+      result: *ok
       body: { amount: "{{ request.amount }}", at: "{{ meta.createdAt }}" }
 `)
 	in := input(`{}`)

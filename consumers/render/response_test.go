@@ -15,10 +15,7 @@ import (
 
 func redaction(t testing.TB, paths string) []config.Path {
 	t.Helper()
-	s, err := config.Parse("t.yaml",
-		[]byte("destination: x\non: E\nbase_url: http://h\nidempotent: true\nrequest: { url: /a }\nundo: none\nredact: { body: "+paths+" }\n"))
-	require.NoError(t, err)
-	return s.Redact.Body
+	return parse(t, "request: { url: /a }\nundo: none\nredact: { body: "+paths+" }\n").Redact.Body
 }
 
 func TestResponse(t *testing.T) {
@@ -83,18 +80,14 @@ func FuzzRedact(f *testing.F) {
 
 func TestQueryAndContentType(t *testing.T) {
 	t.Parallel()
-	s, err := config.Parse("t.yaml", []byte(`destination: x
-on: E
-base_url: http://h
-idempotent: true
+	s := parse(t, `
 request:
   url: /a?fixed=1
   query: { q: "{{ event.q }}", "odd name": "a&b=c d", n: 5 }
   content_type: application/vnd.api+json
   body: { a: 1 }
-undo: { method: POST, url: /undo, query: { id: "{{ response.id }}" } }
-`))
-	require.NoError(t, err)
+undo: { method: POST, url: /undo, query: { id: "{{ response.id }}" }, result: *ok }
+`)
 	out := render.Do(s, render.Input{Event: []byte(`{"q":"x/y&z=1 é"}`)})
 	require.Zero(t, out.Outcome, out.Reason)
 	require.Equal(t, "/a?fixed=1&q=x%2Fy%26z%3D1%20%C3%A9&odd%20name=a%26b%3Dc%20d&n=5", out.Request.URL)
@@ -183,7 +176,7 @@ func TestResponse_Unreadable(t *testing.T) {
 	t.Parallel()
 	refs := parse(t, `
 request: { url: /a }
-undo: { method: POST, url: /a, body: ["{{ header[?'x-a'] }}", "{{ response.?note }}", "{{ response.c.id }}", "{{ header.etag }}"] }
+undo: { method: POST, url: /a, result: *ok, body: ["{{ header[?'x-a'] }}", "{{ response.?note }}", "{{ response.c.id }}", "{{ header.etag }}"] }
 `).Undo(0).ReadsResponse
 	etag := http.Header{"Etag": {"e"}}
 	for want, r := range map[string]render.Response{

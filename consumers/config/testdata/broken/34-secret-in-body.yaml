@@ -6,8 +6,10 @@ timeout: 5s
 request:
   method: POST
   url: /charges
-  body: { orderId: "{event:$.orderId}", token: "${env:BILLING_TOKEN}" }
+  body: { orderId: "{{ event.orderId }}", token: "${env:BILLING_TOKEN}" }
+result:
+  - succeeded: response.status == "paid"
 undo:
   method: POST
-  url: /charges/{chargeId}/refunds
-  extract: { chargeId: "response:$.charge.id" }
+  url: /charges/{{ response.charge.id }}/refunds
+  result: [ { succeeded: status == 200 } ]

@@ -5,9 +5,11 @@ idempotent: true
 timeout: 5s
 request:
   method: POST
-  url: "{event:$.callbackUrl}"
-  body: { orderId: "{event:$.orderId}", amount: "{event:$.totalAmount}" }
+  url: "{{ event.callbackUrl }}"
+  body: { orderId: "{{ event.orderId }}", amount: "{{ event.totalAmount }}" }
+result:
+  - succeeded: response.status == "paid"
 undo:
   method: POST
-  url: /charges/{chargeId}/refunds
-  extract: { chargeId: "response:$.charge.id" }
+  url: /charges/{{ response.charge.id }}/refunds
+  result: [ { succeeded: status == 200 } ]

@@ -3,6 +3,8 @@ on: OrderCreated
 base_url: "${env:BILLING_URL}"
 idempotent: true
 request:
-  body: { orderId: "{event:$.orderId}" }
+  body: { orderId: "{{ event.orderId }}" }
+result:
+  - succeeded: response.status == "paid"
 routes:
   []

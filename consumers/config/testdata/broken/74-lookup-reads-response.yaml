@@ -2,12 +2,14 @@ destination: billing
 on: OrderCreated
 base_url: "${env:BILLING_URL}"
 idempotent: true
-lookup: { url: "/charges/{response:$.id}" }
+lookup: { url: "/charges/{{ response.id }}" }
 request:
   method: POST
   url: /charges
-  body: { orderId: "{event:$.orderId}", amount: "{event:$.totalAmount}" }
+  body: { orderId: "{{ event.orderId }}", amount: "{{ event.totalAmount }}" }
+result:
+  - succeeded: response.status == "paid"
 undo:
   method: POST
-  url: /charges/{chargeId}/refunds
-  extract: { chargeId: "response:$.charge.id" }
+  url: /charges/{{ response.charge.id }}/refunds
+  result: [ { succeeded: status == 200 } ]

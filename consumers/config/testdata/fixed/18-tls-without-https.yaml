@@ -7,8 +7,10 @@ timeout: 5s
 request:
   method: POST
   url: /charges
-  body: { orderId: "{event:$.orderId}", amount: "{event:$.totalAmount}" }
+  body: { orderId: "{{ event.orderId }}", amount: "{{ event.totalAmount }}" }
+result:
+  - succeeded: response.status == "paid"
 undo:
   method: POST
-  url: /charges/{chargeId}/refunds
-  extract: { chargeId: "response:$.charge.id" }
+  url: /charges/{{ response.charge.id }}/refunds
+  result: [ { succeeded: status == 200 } ]

@@ -6,5 +6,7 @@ timeout: 5s
 request:
   method: POST
   url: /charges
-  body: { orderId: "{event:$.orderId}", amount: "{event:$.totalAmount}" }
+  body: { orderId: "{{ event.orderId }}", amount: "{{ event.totalAmount }}" }
+result:
+  - succeeded: response.status == "paid"
 undo: none

@@ -6,8 +6,10 @@ timeout: 5s
 request:
   method: POST
   url: /charges
-  body: { orderId: "{event:$.orderId}", amount: 1000 }
+  body: { orderId: "{{ event.orderId }}", amount: 1000 }
+result:
+  - succeeded: response.status == "paid"
 undo:
   method: POST
-  url: /charges/{chargeId}/refunds
-  extract: { chargeId: "response:$.charge.id" }
+  url: /charges/{{ response.charge.id }}/refunds
+  result: [ { succeeded: status == 200 } ]

@@ -3,7 +3,9 @@ on: OrderCreated
 base_url: "${env:BILLING_URL}"
 idempotent: true
 request:
-  body: { orderId: "{event:$.orderId}" }
+  body: { orderId: "{{ event.orderId }}" }
+result:
+  - succeeded: response.status == "paid"
 routes:
   - url: /charges
     undo: none

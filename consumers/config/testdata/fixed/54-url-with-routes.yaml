@@ -4,11 +4,13 @@ base_url: "${env:BILLING_URL}"
 idempotent: true
 request:
   method: PUT
-  body: { orderId: "{event:$.orderId}" }
+  body: { orderId: "{{ event.orderId }}" }
+result:
+  - succeeded: response.status == "paid"
 routes:
-  - when: { path: "$.totalAmount", op: lt, value: 100 }
+  - when: event.totalAmount < 100
     url: /charges
     undo: none
-  - when: { path: "$.totalAmount", op: gte, value: 100 }
+  - when: event.totalAmount >= 100
     url: /reviewed-charges
     undo: none

@@ -13,16 +13,16 @@ request:
   method: POST
   url: /charge
   body:
-    orderId: "{event:$.orderId"
+    orderId: "{{ event.orderId"
     amount: 1_000
-    note: "{nothing}"
+    note: "{{ nothing }}"
 routes:
-  - when: { from: fraudCheck, path: "$.riskScore", op: less, value: 50 }
+  - when: from.fraudCheck.riskScore less 50
     url: "/api/billing"
     undo: &refund
-      url: "/api/billing/{txn}/refund"
-      extract: { transactionId: "response:$.transaction.id" }
-  - when: { path: "amount", op: lt, value: "50" }
+      url: "/api/billing/{{ txn }}/refund"
+      result: [ { rejected: status == 422 } ]
+  - when: amount < 50
     url: "/x/../y"
     undo: *refund
   - url: "/last"

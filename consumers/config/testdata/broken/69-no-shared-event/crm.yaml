@@ -2,12 +2,14 @@ destination: crm
 on: OrderCanceled
 base_url: "${env:BILLING_URL}"
 idempotent: true
-when: { from: billing, path: $.vip, op: eq, value: true }
+when: has(from.billing.vip)
 request:
   method: POST
   url: /charges
-  body: { orderId: "{event:$.orderId}", amount: "{event:$.totalAmount}" }
+  body: { orderId: "{{ event.orderId }}", amount: "{{ event.totalAmount }}" }
+result:
+  - succeeded: response.status == "paid"
 undo:
   method: POST
-  url: /charges/{chargeId}/refunds
-  extract: { chargeId: "response:$.charge.id" }
+  url: /charges/{{ response.charge.id }}/refunds
+  result: [ { succeeded: status == 200 } ]

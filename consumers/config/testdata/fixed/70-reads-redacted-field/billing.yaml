@@ -5,8 +5,10 @@ idempotent: true
 request:
   method: POST
   url: /charges
-  body: { orderId: "{event:$.orderId}", amount: "{from:vault:$.cardId}" }
+  body: { orderId: "{{ event.orderId }}", amount: "{{ from.vault.cardId }}" }
+result:
+  - succeeded: response.status == "paid"
 undo:
   method: POST
-  url: /charges/{chargeId}/refunds
-  extract: { chargeId: "response:$.charge.id" }
+  url: /charges/{{ response.charge.id }}/refunds
+  result: [ { succeeded: status == 200 } ]

@@ -1,0 +1,56 @@
+package config_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/consumers/config"
+)
+
+func ruleNames(rules config.Rules) (names []string) {
+	for _, r := range rules {
+		names = append(names, r.Name)
+	}
+	return names
+}
+
+func TestParse_InheritsResultRules(t *testing.T) {
+	t.Parallel()
+	s, err := config.Parse("t.yaml", []byte(`destination: billing
+on: OrderCreated
+base_url: https://api.example.com
+result:
+  - rejected: status == 402
+  - succeeded: response.ok
+  - pending: response.open
+poll: { url: "/charges/{{ response.id }}" }
+lookup: { url: "/charges/{{ key }}" }
+pending_timeout: 2h
+routes:
+  - when: has(event.a)
+    url: /a
+    undo: { method: POST, url: /a/undo, result: [ { succeeded: status == 410 } ] }
+  - url: /b
+    result: [ { pending: response.queued }, { succeeded: response.done } ]
+    undo: none
+`))
+	require.NoError(t, err)
+	require.Empty(t, s.Warnings)
+	require.Equal(t, 2*time.Hour, s.Rules.PendingTimeout)
+
+	a, b, undo := s.Routes[0].Call, s.Routes[1].Call, s.Routes[0].Undo
+	require.Equal(t, []string{"result[0]", "result[1]", "result[2]"}, ruleNames(a.Result))
+	require.Equal(t, "rejected: status == 402", a.Result[0].String())
+	require.Equal(t, []string{"result[1]", "result[2]"}, ruleNames(a.Poll.Result), "rules that read status are not inherited")
+	require.Equal(t, a.Poll.Result, a.Lookup.Result)
+
+	require.Equal(t, []string{"routes[1].result[0]", "routes[1].result[1]"}, ruleNames(b.Result), "a route replaces the list")
+	require.Equal(t, b.Result, b.Poll.Result)
+	require.Equal(t, b.Result, b.Lookup.Result)
+
+	require.Equal(t, []string{"routes[0].undo.result[0]"}, ruleNames(undo.Result), "an undo inherits nothing")
+	require.Nil(t, undo.Poll)
+	require.Nil(t, undo.Lookup)
+}

@@ -1,0 +1,16 @@
+destination: billing
+on: OrderCreated
+base_url: "${env:BILLING_URL}"
+idempotent: true
+timeout: 5s
+request:
+  method: POST
+  url: /charges
+  content_type: text/xml
+  body: { orderId: "{{ event.orderId }}", amount: "{{ event.totalAmount }}" }
+result:
+  - succeeded: response.status == "paid"
+undo:
+  method: POST
+  url: /charges/{{ response.charge.id }}/refunds
+  result: [ { succeeded: status == 200 } ]

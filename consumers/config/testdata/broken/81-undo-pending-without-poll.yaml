@@ -1,0 +1,14 @@
+destination: billing
+on: OrderCreated
+base_url: "${env:BILLING_URL}"
+idempotent: true
+request:
+  method: POST
+  url: /charges
+  body: { orderId: "{{ event.orderId }}", amount: "{{ event.totalAmount }}" }
+result:
+  - succeeded: response.status == "paid"
+undo:
+  method: POST
+  url: /charges/{{ response.charge.id }}/refunds
+  result: [ { succeeded: response.done }, { pending: response.open } ]

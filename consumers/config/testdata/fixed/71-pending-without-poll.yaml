@@ -1,0 +1,16 @@
+destination: billing
+on: OrderCreated
+base_url: "${env:BILLING_URL}"
+idempotent: true
+request:
+  method: POST
+  url: /charges
+  body: { orderId: "{{ event.orderId }}", amount: "{{ event.totalAmount }}" }
+result:
+  - succeeded: response.status == "paid"
+  - pending: response.status == "open"
+poll: { url: "/charges/{{ response.id }}" }
+undo:
+  method: POST
+  url: /charges/{{ response.charge.id }}/refunds
+  result: [ { succeeded: status == 200 } ]
