@@ -60,6 +60,9 @@ func (p *fileParser) expression(n *node, in scope) *expr.Expr {
 	switch {
 	case n == nil:
 		return nil
+	case n.kind == kindNumber && slices.Contains(in.variables, expr.Status):
+		p.add(n.pos, in.keyPath+" must be a CEL expression, not a number", "to match a status, write status == "+truncate(n.text))
+		return nil
 	case n.kind != kindString && n.kind != kindBool:
 		p.add(n.pos, fmt.Sprintf("%s must be a CEL expression, not %s", in.keyPath, n.kind), `quote it if it has ": " or starts with a bracket`)
 		return nil
