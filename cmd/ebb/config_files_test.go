@@ -88,7 +88,7 @@ func TestDestinationAdd_WritesTestedFiles(t *testing.T) {
 
 	stdout, _ := requireExit(t, exitOK, "destination", "add", "stripe-capture", "--aggregate", "example", "--on", "example.created")
 	require.Contains(t, stdout, "wrote consumers/stripe-authorize.test.yaml")
-	require.Contains(t, stdout, "STRIPE_")
+	require.Contains(t, stdout, "STRIPE_KEY, EBB_ENCRYPTION_KEY")
 	requireExit(t, exitOK, "config", "test", "consumers")
 	t.Setenv("EBB_ENCRYPTION_KEY", "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=")
 	requireExit(t, exitOK, "config", "check", "consumers")

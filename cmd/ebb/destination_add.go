@@ -37,7 +37,7 @@ Examples:
 type addedDestination struct {
 	Destination string   `json:"destination"`
 	Files       []string `json:"files"`
-	// Variables lists the environment variables that the files refer to.
+	// Variables lists the environment variables that the files need.
 	Variables []string `json:"variables"`
 }
 

@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/internal/keyring"
 )
 
 // Files holds the templates and their test files.
@@ -140,8 +141,8 @@ func quote(values ...string) []string {
 
 var envReference = regexp.MustCompile(`(?m)^\s*#.*$|\s#.*$|\$\{env:(\w+)\}`)
 
-// Variables returns the environment variables that the templates refer to outside comments, in
-// order of first use.
+// Variables returns the environment variables that the templates need: those they refer to, in
+// order, and the encryption key if they redact fields.
 func Variables(templates []Template) []string {
 	var names []string
 	for _, t := range templates {
@@ -150,6 +151,9 @@ func Variables(templates []Template) []string {
 				names = append(names, name)
 			}
 		}
+	}
+	if slices.ContainsFunc(templates, func(t Template) bool { return !t.Spec.Redact.IsZero() }) {
+		names = append(names, keyring.Env)
 	}
 	return names
 }
