@@ -51,7 +51,7 @@ func TestConsumer_LogsEachFailedAttempt(t *testing.T) {
 		case nth == 2:
 			return no(saga.OutcomeUnknown, 500)
 		}
-		return no(saga.OutcomeRejected, 422)
+		return no(saga.OutcomeUnmatched, 422)
 	})
 	b.start(func(cfg *settings) {
 		cfg.Logger = slog.New(slog.NewJSONHandler(b.logs, nil))
@@ -64,7 +64,7 @@ func TestConsumer_LogsEachFailedAttempt(t *testing.T) {
 	for i, want := range []map[string]any{
 		{"level": "WARN", "outcome": "RETRY", "status": 429., "state": "READY"},
 		{"level": "WARN", "outcome": "UNKNOWN", "status": 500., "state": "READY"},
-		{"level": "ERROR", "outcome": "REJECTED", "status": 422., "state": "PARKED", "wait": 0.},
+		{"level": "ERROR", "outcome": "UNMATCHED", "status": 422., "state": "PARKED", "wait": 0.},
 	} {
 		got := b.attemptLogs()[i]
 		if want["wait"] == nil {
