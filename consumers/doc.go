@@ -106,7 +106,7 @@
 // The input is the whole event, unless the file selects values from the event and from earlier
 // steps:
 //
-//	input: {amount: "{event:$.totalAmount}", risk: "{from:fraudCheck:$.riskScore}"}
+//	input: {amount: "{{ event.totalAmount }}", risk: "{{ from.fraudCheck.riskScore }}"}
 //
 // Input and output are stored as JSON, up to 64 KiB each, so only exported fields are kept. Numbers
 // keep every digit: use [encoding/json.Number] or a decimal type for money and int64 for IDs, never

@@ -11,7 +11,8 @@
 //	├── Routes[]             first match wins; a file without routes has one implicit route
 //	│   ├── When             condition on the event or an earlier response
 //	│   ├── Call             method, URL, header and body templates
-//	│   │   └── Classification   rules and conditions that classify responses
+//	│   │   ├── Result       ordered rules that classify responses
+//	│   │   └── Poll, ...    poll, callback and lookup, for pending and lost results
 //	│   └── Undo             the call that undoes this route, or none
 //	└── Timeout, Retry, ...  limits, all with documented defaults
 //

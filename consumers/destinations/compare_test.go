@@ -185,11 +185,11 @@ func TestDropConflicts_SkipsConflictingFiles(t *testing.T) {
 	}{
 		"new file with an unknown dependency": {
 			[]config.File{file(t, "billing", 0), file(t, "shipping", 0, "billing"), file(t, "crm", 0, "nobody"), file(t, "loyalty", 0)},
-			[]string{"loyalty"}, `crm.yaml:7:8: after refers to unknown destination "nobody"`,
+			[]string{"loyalty"}, `crm.yaml:8:8: after refers to unknown destination "nobody"`,
 		},
 		"removal of a dependency": {
 			[]config.File{file(t, "shipping", 0, "billing"), file(t, "loyalty", 0)},
-			[]string{"loyalty"}, `shipping version 1:7:8: after refers to unknown destination "billing"`,
+			[]string{"loyalty"}, `shipping version 1:8:8: after refers to unknown destination "billing"`,
 		},
 		"a circle": {
 			[]config.File{file(t, "billing", 1, "shipping"), file(t, "shipping", 0, "billing"), file(t, "loyalty", 0)},

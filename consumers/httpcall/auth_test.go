@@ -127,7 +127,7 @@ func TestOAuth2(t *testing.T) {
 
 func TestOAuth2Failures(t *testing.T) {
 	t.Parallel()
-	classification := func(status int, body string) func(http.ResponseWriter) {
+	respond := func(status int, body string) func(http.ResponseWriter) {
 		return func(rw http.ResponseWriter) {
 			rw.Header().Set("Content-Type", "application/json")
 			rw.WriteHeader(status)
@@ -141,20 +141,20 @@ func TestOAuth2Failures(t *testing.T) {
 		want     string
 	}{
 		"wrong secret": {
-			classification(401, `{"error":"invalid_client","error_description":"canary-secret"}`),
+			respond(401, `{"error":"invalid_client","error_description":"canary-secret"}`),
 			saga.OutcomeMisconfigured, httpcall.KindSetup, "status 401 invalid_client",
 		},
-		"unknown error": {classification(400, `{"error":"canary-secret"}`), saga.OutcomeMisconfigured, httpcall.KindSetup, "status 400"},
-		"redirect":      {classification(302, ""), saga.OutcomeMisconfigured, httpcall.KindSetup, "status 302"},
-		"down":          {classification(503, "canary-secret"), saga.OutcomeNotSent, httpcall.KindToken, "status 503"},
-		"rate limited":  {classification(429, ""), saga.OutcomeNotSent, httpcall.KindToken, "status 429"},
-		"not JSON":      {classification(200, "canary-secret"), saga.OutcomeMisconfigured, httpcall.KindSetup, "no usable access_token"},
-		"no token":      {classification(200, "{}"), saga.OutcomeMisconfigured, httpcall.KindSetup, "no usable access_token"},
+		"unknown error": {respond(400, `{"error":"canary-secret"}`), saga.OutcomeMisconfigured, httpcall.KindSetup, "status 400"},
+		"redirect":      {respond(302, ""), saga.OutcomeMisconfigured, httpcall.KindSetup, "status 302"},
+		"down":          {respond(503, "canary-secret"), saga.OutcomeNotSent, httpcall.KindToken, "status 503"},
+		"rate limited":  {respond(429, ""), saga.OutcomeNotSent, httpcall.KindToken, "status 429"},
+		"not JSON":      {respond(200, "canary-secret"), saga.OutcomeMisconfigured, httpcall.KindSetup, "no usable access_token"},
+		"no token":      {respond(200, "{}"), saga.OutcomeMisconfigured, httpcall.KindSetup, "no usable access_token"},
 		"token with a newline": {
-			classification(200, `{"access_token":"a\r\nX: y"}`), saga.OutcomeMisconfigured, httpcall.KindSetup, "no usable access_token",
+			respond(200, `{"access_token":"a\r\nX: y"}`), saga.OutcomeMisconfigured, httpcall.KindSetup, "no usable access_token",
 		},
 		"not a bearer": {
-			classification(200, `{"access_token":"x","token_type":"mac"}`), saga.OutcomeMisconfigured, httpcall.KindSetup, "not a bearer",
+			respond(200, `{"access_token":"x","token_type":"mac"}`), saga.OutcomeMisconfigured, httpcall.KindSetup, "not a bearer",
 		},
 		"cut": {func(http.ResponseWriter) {
 			panic(http.ErrAbortHandler)

@@ -33,19 +33,19 @@ func fakeResolver(t *testing.T, addrs ...string) *net.Resolver {
 			}
 			const typeA, end = 1, 12
 			name := end + strings.IndexByte(string(question[end:n]), 0) + 1
-			classification := append([]byte(nil), question[:name+4]...)
-			classification[2], classification[3] = 0x81, 0x80 // response, recursion available
-			copy(classification[6:12], make([]byte, 6))
+			reply := append([]byte(nil), question[:name+4]...)
+			reply[2], reply[3] = 0x81, 0x80 // response, recursion available
+			copy(reply[6:12], make([]byte, 6))
 			if binary.BigEndian.Uint16(question[name:]) == typeA && len(addrs) > 0 {
-				classification[7] = 1
-				classification = append(classification, 0xc0, 12, 0, typeA, 0, 1, 0, 0, 0, 0, 0, 4)
+				reply[7] = 1
+				reply = append(reply, 0xc0, 12, 0, typeA, 0, 1, 0, 0, 0, 0, 0, 4)
 				addr := netip.MustParseAddr(addrs[0]).As4()
-				classification = append(classification, addr[:]...)
+				reply = append(reply, addr[:]...)
 				if len(addrs) > 1 {
 					addrs = addrs[1:]
 				}
 			}
-			_, _ = conn.WriteTo(classification, from)
+			_, _ = conn.WriteTo(reply, from)
 		}
 	})
 	return &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, _, _ string) (net.Conn, error) {
