@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"net/http"
 	"slices"
 	"time"
 
@@ -67,6 +68,7 @@ func (p *fileParser) resultRules(n *node, outcomes []string, in scope) Rules {
 	for i, item := range n.items {
 		if rule := p.rule(item, fmt.Sprintf("%s[%d]", in.keyPath, i), outcomes, in.variables); rule.When != nil {
 			p.checkReachable(rules, rule)
+			p.checkServerErrors(rules, rule)
 			rules = append(rules, rule)
 		}
 	}
@@ -97,6 +99,30 @@ func (p *fileParser) checkReachable(earlier Rules, rule Rule) {
 	for _, e := range earlier {
 		if covers(e.When, rule.When) {
 			p.add(rule.Pos, fmt.Sprintf("%s is never reached: %s at line %d has the same condition", rule.Name, e.Name, e.Pos.Line), "remove one")
+			return
+		}
+	}
+}
+
+// checkServerErrors warns about a rule that decides a server error by its status alone, because such
+// a call may or may not have taken effect.
+func (p *fileParser) checkServerErrors(earlier Rules, rule Rule) {
+	if rule.As == saga.OutcomeUnknown || rule.As == saga.OutcomePending || !rule.When.Reads(expr.Status) {
+		return
+	}
+	for _, status := range []int{http.StatusInternalServerError, http.StatusBadGateway, http.StatusGatewayTimeout} {
+		matches := func(r Rule) bool {
+			ok, _ := expr.NewEvaluator(func(name string) expr.Value {
+				if name == expr.Status {
+					return expr.Int(status)
+				}
+				return expr.Unavailable(name)
+			}).Test(r.When)
+			return ok
+		}
+		if matches(rule) && !slices.ContainsFunc(earlier, matches) {
+			p.warn(rule.Pos, fmt.Sprintf("%s matches every response with status %d, although such a call may or may not have taken effect",
+				rule.Name, status), "also check the response, or exclude 5xx statuses")
 			return
 		}
 	}

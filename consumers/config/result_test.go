@@ -54,3 +54,19 @@ routes:
 	require.Nil(t, undo.Poll)
 	require.Nil(t, undo.Lookup)
 }
+
+func TestParse_WarnsAboutRulesThatDecideServerErrors(t *testing.T) {
+	t.Parallel()
+	for rules, want := range map[string]int{
+		`{ rejected: status >= 400 }`:                              1,
+		`{ retry: status == 504 }`:                                 1,
+		`{ rejected: status >= 400 && status < 500 }`:              0,
+		`{ rejected: status == 500 && response.code == "x" }`:      0,
+		`{ unknown: status >= 500 }, { rejected: status >= 400 } `: 0,
+	} {
+		s, err := config.Parse("a.yaml", []byte("destination: a\non: E\nbase_url: http://h\nidempotent: true\nrequest: { url: /a }\nundo: none\n"+
+			"result: [ { succeeded: status == 200 }, "+rules+" ]"))
+		require.NoError(t, err)
+		require.Len(t, s.Warnings, want, rules)
+	}
+}
