@@ -99,7 +99,6 @@ func (c *destinationAddCmd) print(w io.Writer, d addedDestination) {
 	fmt.Fprintf(w, "next: review the files, then run `ebb config test %s`\n", c.Dir)
 	if len(d.Variables) > 0 {
 		fmt.Fprintf(w, "next: set %s, then start or restart Ebb\n", strings.Join(d.Variables, ", "))
-		fmt.Fprintf(w, "warning: if Ebb is running with %s, %s is now active, and new orders wait until Ebb has these variables\n",
-			c.Dir, d.Destination)
+		fmt.Fprintf(w, "warning: a running Ebb that watches %s loads the files now; new orders may wait until it has these variables\n", c.Dir)
 	}
 }

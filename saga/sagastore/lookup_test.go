@@ -46,6 +46,9 @@ func TestG03_LooksUpInDoubtStep(t *testing.T) {
 	require.True(t, poll[0].LookingUp)
 	require.NoError(t, b.finish(poll[0], succeeded))
 	require.Equal(t, "COMPLETED", b.saga(1).State)
+	var queried []bool
+	require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT array_agg(queried ORDER BY epoch) FROM ebb.calls").Scan(&queried))
+	require.Equal(t, []bool{false, true, true, false, true}, queried)
 	undo, err := b.OpenStep(t.Context(), eventID(1), "a", saga.Do)
 	require.NoError(t, err)
 	require.True(t, undo.Sent)
