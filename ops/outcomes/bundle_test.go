@@ -67,7 +67,8 @@ func setup(t *testing.T) *bundle {
 func (b *bundle) destination(name, aggregate, more string) {
 	b.Helper()
 	spec, err := config.Parse(name, fmt.Appendf(nil, "destination: %s\naggregate: %s\non: placed\nbase_url: https://example.com\n"+
-		"request: {url: /do}\nresult: &ok [{succeeded: status == 200}]\nundo: {method: POST, url: /undo, result: *ok}\n%s", name, aggregate, more))
+		"request: {url: /do}\nresult: &ok [{succeeded: status == 200}]\nundo: {method: POST, url: /undo, result: *ok}\n%s",
+		name, aggregate, more))
 	require.NoError(b, err)
 	b.destinations[name] = endpoint.Destination(spec)
 	var all []sagastore.Destination
