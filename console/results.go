@@ -72,7 +72,7 @@ func (c *Console) deliverResult(w http.ResponseWriter, r *http.Request) error {
 	}
 	callback.Who = signin.UserOf(r.Context()).Name
 	d, err := c.Store.Deliver(r.Context(), callback, func(ctx context.Context, step sagastore.OpenStep) (*sagastore.AttemptResult, error) {
-		return endpoint.Delivered(ctx, c.Store, step, payload)
+		return endpoint.ClassifyPayload(ctx, c.Store, step, payload)
 	})
 	switch {
 	case errors.Is(err, saga.ErrTooEarly):

@@ -84,7 +84,7 @@ func (a *Aggregate) fence(env Env, s *Saga) {
 			case !t.InDoubt || a.skip == skipInDoubt:
 				t.finish(Abandoned, "saga was aborted")
 			case t.State == Parked && (t.Response.Kind == Unmatched || t.Response.Kind == Awaited):
-				// Only a new rule or a callback can tell more.
+				// A resend would get the same response, so it stays parked.
 			case t.resolvable():
 				t.State = Resolving
 				t.Due = max(t.Due, env.Now)

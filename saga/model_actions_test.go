@@ -56,6 +56,7 @@ const (
 	actBackup            // the store is backed up
 	actRestore           // the store is restored from backup and recovered
 	actReclassify        // an operator adds a rule for an unmatched response
+	actReclassifyAsRetry // or one that asks for a retry
 	actDeliver           // the API reports a result by callback
 	actContradict        // or reports the opposite of a final result
 	actResend            // an operator resends a possibly lost success
@@ -72,7 +73,7 @@ var actionNames = [...]string{
 	"operator completes manually", "operator skips",
 	"operator compensates", "operator keeps", "too many sagas fail", "deadline passes", "time passes", "operator releases the hold",
 	"operator pauses", "operator resumes",
-	"backup", "restore, published:", "reclassified", "callback", "contradicting callback",
+	"backup", "restore, published:", "reclassified", "reclassified as retry", "callback", "contradicting callback",
 	"resent", "redone",
 }
 

@@ -31,7 +31,7 @@ func (w *world) apply(m action) {
 		w.overdue = w.now >= deadline
 	case actRetry:
 		w.retries++
-	case actReclassify:
+	case actReclassify, actReclassifyAsRetry:
 		w.retries++
 		w.applyTransition(m, w.stored[e][m.d][m.dir])
 		return

@@ -28,8 +28,13 @@ func (w *world) resultActions(out []action, t *saga.Step, m action) []action {
 		m.kind = k
 		out = append(out, m)
 	}
-	if t.Reclassifiable() && !t.Pending() && int(w.retries) < w.b.retries {
-		add(actReclassify)
+	if t.Reclassifiable() && int(w.retries) < w.b.retries {
+		if !t.Pending() {
+			add(actReclassify)
+		}
+		if t.Pending() || w.stored[m.e][m.d][m.dir] == callRejected {
+			add(actReclassifyAsRetry)
+		}
 	}
 	if w.b.async&callbacks == 0 {
 		return out

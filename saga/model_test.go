@@ -275,6 +275,7 @@ func TestG10_UnmatchedResponses(t *testing.T) {
 		"1 fault, rejects resends": orders(chain, faults(1), unmatched(2, 2), idempotency(saga.Idempotent)),
 		"1 fault, not idempotent":  orders(chain, faults(1), unmatched(1, 1), idempotency(saga.NotIdempotent), resolutions(1)),
 		"2 faults, lookups":        orders(single, faults(2), unmatched(2, 2), idempotency(saga.Idempotent), lookup, undoLookup),
+		"data loss":                orders(single, loss, unmatched(1, 2), idempotency(saga.NotIdempotent)),
 		"1 fault, undone by key":   orders(chain, faults(1), unmatched(1, 1), idempotency(saga.NotIdempotent), undoByKey),
 	})
 }
@@ -290,7 +291,7 @@ func TestG09_PendingResults(t *testing.T) {
 		runs[name+", rejects resends, retry"] = orders(by, single, faults(3), idempotency(saga.Idempotent), parks(0, 1))
 		runs[name+", not idempotent, 1 resolution"] = orders(by, chain, faults(2), idempotency(saga.NotIdempotent), resolutions(1))
 		runs[name+", lookups, deadline"] = orders(by, single, faults(2), lookup, undoLookup, maxElapsedExpires, parks(0, 1))
-		runs[name+", undone by key"] = orders(by, single, faults(2), idempotency(saga.NotIdempotent), undoByKey, maxElapsedExpires)
+		runs[name+", undone by key"] = orders(by, single, faults(2), idempotency(saga.NotIdempotent), undoByKey, maxElapsedExpires, parks(0, 1))
 		runs[name+", data loss"] = orders(by, single, faults(1), loss, idempotency(saga.NotIdempotent), parks(0, 1))
 	}
 	checkAll(t, runs)

@@ -21,15 +21,15 @@ func (w *world) transition(m action, finished call) bool {
 	case actOverdue, actWait, actPause:
 		a.Advance(env)
 	case actRetry:
-		return w.applied(a.RetryAndPark(env, id, dest, dir), saga.ErrSuperseded, saga.ErrNoUndo, saga.ErrUnresolved)
+		return w.applied(a.RetryAndPark(env, id, dest, dir), saga.ErrSuperseded, saga.ErrNoUndo, saga.ErrUnresolved, saga.ErrOpenConflict)
 	case actResend:
 		return w.applied(a.Resend(env, id, dest, dir), saga.ErrNotSucceeded, saga.ErrUnresolved)
 	case actRedo:
 		p := saga.Planned{Dest: dest, SpecVersion: 1, Rules: &w.rules[m.d]}
 		return w.applied(a.Redo(env, id, p), saga.ErrNotSucceeded, saga.ErrNoUndo, saga.ErrHasDependents)
-	case actReclassify:
+	case actReclassify, actReclassifyAsRetry:
 		epoch := w.step(int(m.e), int(m.d), int(m.dir)).Response.Epoch
-		return w.applied(a.Reclassify(env, id, dest, dir, epoch, w.result(m, finished)))
+		return w.applied(a.Reclassify(env, id, dest, dir, epoch, w.result(m, finished)), saga.ErrSuperseded, saga.ErrOpenConflict)
 	case actDeliver, actContradict:
 		return w.applied(w.deliverResult(m, finished), saga.ErrTooEarly)
 	case actHappened:
@@ -119,7 +119,7 @@ func (w *world) result(m action, finished call) saga.Result {
 		return saga.Result{Outcome: saga.OutcomeParked, Reason: "render failed"}
 	case actSkip:
 		return saga.Result{Outcome: saga.OutcomeSkipped, Reason: "condition is false"}
-	case actThrottle:
+	case actThrottle, actReclassifyAsRetry:
 		return saga.Result{Outcome: saga.OutcomeRetry, Reason: "429", Healthy: m.healthy}
 	case actNotSent:
 		return saga.Result{Outcome: saga.OutcomeNotSent, Reason: "connection refused"}

@@ -12,6 +12,8 @@ var (
 	// ErrSuperseded is returned by Retry and Join if a later event has already been sent to the
 	// destination.
 	ErrSuperseded = errors.New("step is superseded by a later event")
+	// ErrOpenConflict is returned by Retry until a conflicting result has been dismissed.
+	ErrOpenConflict = errors.New("a delivered result says that the step took effect; resolve the step or dismiss the conflict first")
 	// ErrNoUndo is returned by Retry for an undo step that has no request to send.
 	ErrNoUndo = errors.New("undo step has no request to send")
 	// ErrInProgress is returned by ResolveHappened, ResolveManually, ResolveNotHappened and Skip for
@@ -37,8 +39,11 @@ func (a *Aggregate) Retry(env Env, id ID, dest string, dir Direction) error {
 		return ErrNoStep
 	case t.State != Parked:
 		return ErrNotParked
-	case t.Superseded, dir == Do && !s.State.BeingCompensated() && a.claimedAfter(s, t) != nil:
-		return ErrSuperseded
+	}
+	if err := a.checkResend(s, t); err != nil {
+		return err
+	}
+	switch {
 	case t.InDoubt && !t.resolvable(), t.keyExpired(env) && !t.Pending() && !t.Rules.HasLookup(dir):
 		return ErrUnresolved
 	case dir == Undo && s.Step(dest, Do).UndoMode.parkReason() != "":
@@ -50,6 +55,17 @@ func (a *Aggregate) Retry(env Env, id ID, dest string, dir Direction) error {
 	}
 	t.awaitResult(env)
 	a.advance(env)
+	return nil
+}
+
+// checkResend returns why a parked step must not be sent again even if that has no second effect.
+func (a *Aggregate) checkResend(s *Saga, t *Step) error {
+	switch {
+	case t.Superseded, t.Dir == Do && !s.State.BeingCompensated() && a.claimedAfter(s, t) != nil:
+		return ErrSuperseded
+	case t.Conflict == ConflictOpen:
+		return ErrOpenConflict
+	}
 	return nil
 }
 

@@ -51,7 +51,8 @@ func (w *world) checkAction(m action) (requested uint8) {
 				w.violate("G9: %s %s is %s and never due", undoUnit{e, destIndex(t.Dest)}, t.Dir, t.State)
 			}
 			if was.inDoubt&inDoubtBit(t) != 0 && !t.InDoubt && m.kind != actRecord && m.kind != actSkip &&
-				m.kind != actNotFound && m.kind != actReclassify && m.kind != actDeliver && !m.resolves(e, t) && !t.UndoByKey {
+				m.kind != actNotFound && m.kind != actReclassify && m.kind != actReclassifyAsRetry &&
+				m.kind != actDeliver && !m.resolves(e, t) && !t.UndoByKey {
 				w.violate("G3: %s %s was in doubt, but %q cleared the flag", undoUnit{e, destIndex(t.Dest)}, t.Dir, m)
 			}
 		}

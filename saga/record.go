@@ -308,6 +308,8 @@ func (t *Step) reasonForSaga(reason string) string { return t.Dest + ": " + reas
 // retries.
 func (a *Aggregate) handleNotProcessed(env Env, s *Saga, t *Step, r Result) {
 	switch {
+	case t.InDoubt && !t.Rules.canResend(t.Dir): // a reclassified response says nothing about other attempts
+		a.handleUnknown(env, s, t, r)
 	case r.Outcome == OutcomeMisconfigured && r.Healthy:
 		a.parkOrAbandon(s, t, Result{Reason: "misconfigured, although other sagas succeed: " + r.Reason})
 	case t.Dir == Do && s.State.BeingCompensated() && !t.InDoubt:

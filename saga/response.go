@@ -123,6 +123,13 @@ func (a *Aggregate) Reclassify(env Env, id ID, dest string, dir Direction, epoch
 	case !t.Reclassifiable() || t.Response.Epoch != epoch:
 		return ErrNoResponse
 	}
+	if r.Outcome != OutcomeSucceeded && r.Outcome != OutcomeRejected && r.Outcome != OutcomePending {
+		if t.Pending() { // only a result can end the wait
+			r = Result{Outcome: OutcomePending, Callback: true, Reason: r.Reason}
+		} else if err := a.checkResend(s, t); err != nil {
+			return err
+		}
+	}
 	if t.Response.Kind == Unmatched || a.skip == skipRepeat {
 		t.InDoubt = false // any doubt came from this response
 	}

@@ -7,6 +7,7 @@
 package classify
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 
@@ -49,6 +50,9 @@ func Response(call *config.Call, a Attempt, scope render.Scope) Verdict {
 	v := Verdict{Rule: rule, Record: scope.Response, Err: err}
 	if rule == nil {
 		v.Result = byStatus(call.Method, a, scope.Response, noMatch(err))
+		if failed, ok := errors.AsType[*ruleError](err); ok && v.Outcome == saga.OutcomeSucceeded && failed.rule.When.Reads(expr.Status) {
+			v.Result = saga.Result{Outcome: saga.OutcomeUnmatched, Reason: noMatch(err)} // the rule may be meant for this 404
+		}
 		v.Unmatched = v.Outcome != saga.OutcomeSucceeded
 	} else {
 		v.Result = resultOf(rule)
@@ -94,6 +98,15 @@ func noMatch(err error) string {
 	return "no result rule matches"
 }
 
+// ruleError reports a rule that cannot be evaluated.
+type ruleError struct {
+	rule *config.Rule
+	err  error
+}
+
+func (e *ruleError) Error() string { return e.rule.Name + " failed: " + e.err.Error() }
+func (e *ruleError) Unwrap() error { return e.err }
+
 // match returns the first rule that matches, or nil. A rule that cannot be evaluated ends the list,
 // so that a misspelled rejection cannot fall through to a success.
 func match(rules config.Rules, scope render.Scope) (*config.Rule, error) {
@@ -103,7 +116,7 @@ func match(rules config.Rules, scope render.Scope) (*config.Rule, error) {
 			continue
 		}
 		if ok, err := scope.Test(rule.When); err != nil {
-			return nil, fmt.Errorf("%s failed: %w", rule.Name, err)
+			return nil, &ruleError{rule, err}
 		} else if ok {
 			return rule, nil
 		}

@@ -124,6 +124,13 @@ func TestResponse_Unmatched(t *testing.T) {
 	}
 }
 
+func TestResponse_FailedRuleDisablesSuccessOfUndoDelete(t *testing.T) {
+	t.Parallel()
+	c := call(t, `result: [ { succeeded: status == 204 }, { rejected: status == 410 && response.eror.code == "wrong_account" } ]`)
+	c.Method = http.MethodDelete
+	require.Equal(t, "UNMATCHED", describe(classify.Response(c, classify.Attempt{Direction: saga.Undo}, scope(410, `{"error":{}}`))))
+}
+
 func TestG10_OnlyRulesSucceedOrReject(t *testing.T) {
 	t.Parallel()
 	for status := 100; status < 600; status++ {

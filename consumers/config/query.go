@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"net/http"
 	"slices"
 	"time"
 
@@ -105,15 +106,37 @@ func (p *fileParser) callback(n *node, keyPath string) *Callback {
 }
 
 // inherit returns q with the call's rules that do not read status, unless it is nil or has its own.
-// The remaining rules must still tell finished work from pending work.
-func (p *fileParser) inherit(q *Query, rules Rules) *Query {
+// Dropping the others must not let an unfinished or failed record pass for a success.
+func (p *fileParser) inherit(q *Query, rules Rules, isLookup bool) *Query {
 	if q == nil || q.Result != nil {
 		return q
 	}
 	out := *q
 	out.Result = slices.DeleteFunc(slices.Clone(rules), func(r Rule) bool { return r.When.Reads(expr.Status) })
-	if !out.Result.Declares(saga.OutcomeSucceeded) || rules.Declares(saga.OutcomePending) && !out.Result.Declares(saga.OutcomePending) {
-		p.addOnce(q.pos, q.Name+".result is required: the call's succeeded or pending rules are missing or read status", resultExample)
+	lost := func(o saga.Outcome) bool { return rules.Declares(o) && !out.Result.Declares(o) }
+	guards2xx := func(r Rule) bool {
+		return r.As != saga.OutcomeSucceeded && r.When.Reads(expr.Status) &&
+			slices.ContainsFunc([]int{http.StatusOK, http.StatusCreated, http.StatusAccepted}, func(status int) bool {
+				ok, err := r.testStatus(status)
+				return ok || err != nil
+			})
+	}
+	if !out.Result.Declares(saga.OutcomeSucceeded) || lost(saga.OutcomePending) || isLookup && lost(saga.OutcomeRejected) ||
+		slices.ContainsFunc(rules, guards2xx) {
+		p.addOnce(q.pos, q.Name+".result is required: the call's rules are incomplete without those that read status", resultExample)
 	}
 	return &out
+}
+
+// checkLookupOfPending rejects a lookup that would finish a pending request by status alone.
+func (p *fileParser) checkLookupOfPending(q *Query) {
+	if q == nil {
+		return
+	}
+	for _, r := range q.Result {
+		if (r.As == saga.OutcomeSucceeded || r.As == saga.OutcomeRejected) &&
+			!slices.ContainsFunc([]string{expr.Response, expr.Body, expr.Header}, r.When.Reads) {
+			p.addOnce(r.Pos, r.Name+" ignores the response, so it would also match a request that is still pending", "check a field of the record")
+		}
+	}
 }

@@ -25,6 +25,16 @@ func (r Rule) String() string {
 	return lookupResults[i] + ": " + r.When.String()
 }
 
+// testStatus evaluates the rule for a status. It fails if the result depends on anything else.
+func (r Rule) testStatus(status int) (bool, error) {
+	return expr.NewEvaluator(func(name string) expr.Value {
+		if name == expr.Status {
+			return expr.Int(status)
+		}
+		return expr.Unavailable(name)
+	}).Test(r.When)
+}
+
 // Rules is an ordered result list. The first match wins.
 type Rules []Rule
 
@@ -112,12 +122,7 @@ func (p *fileParser) checkServerErrors(earlier Rules, rule Rule) {
 	}
 	for _, status := range []int{http.StatusInternalServerError, http.StatusBadGateway, http.StatusGatewayTimeout} {
 		matches := func(r Rule) bool {
-			ok, _ := expr.NewEvaluator(func(name string) expr.Value {
-				if name == expr.Status {
-					return expr.Int(status)
-				}
-				return expr.Unavailable(name)
-			}).Test(r.When)
+			ok, _ := r.testStatus(status)
 			return ok
 		}
 		if matches(rule) && !slices.ContainsFunc(earlier, matches) {
@@ -167,8 +172,11 @@ func (p *fileParser) checkResults(c *Call, pos Pos, prefix string) {
 	if !c.Result.Declares(saga.OutcomeSucceeded) && !c.Result.Declares(saga.OutcomePending) {
 		return // already reported
 	}
-	c.Poll, c.Lookup = p.inherit(c.Poll, c.Result), p.inherit(c.Lookup, c.Result)
+	c.Poll, c.Lookup = p.inherit(c.Poll, c.Result, false), p.inherit(c.Lookup, c.Result, true)
 	pending := slices.IndexFunc(c.Result, func(r Rule) bool { return r.As == saga.OutcomePending })
+	if pending >= 0 {
+		p.checkLookupOfPending(c.Lookup)
+	}
 	switch {
 	case pending >= 0 && c.Poll == nil && c.Lookup == nil && c.Callback == nil:
 		p.addOnce(c.Result[pending].Pos, c.Result[pending].Name+" is pending, but nothing reports the result later",

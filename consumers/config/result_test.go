@@ -22,7 +22,7 @@ func TestParse_InheritsResultRules(t *testing.T) {
 on: OrderCreated
 base_url: https://api.example.com
 result:
-  - rejected: status == 402
+  - retry: status == 402
   - succeeded: response.ok
   - pending: response.open
 poll: { url: "/charges/{{ response.id }}" }
@@ -42,7 +42,7 @@ routes:
 
 	a, b, undo := s.Routes[0].Call, s.Routes[1].Call, s.Routes[0].Undo
 	require.Equal(t, []string{"result[0]", "result[1]", "result[2]"}, ruleNames(a.Result))
-	require.Equal(t, "rejected: status == 402", a.Result[0].String())
+	require.Equal(t, "retry: status == 402", a.Result[0].String())
 	require.Equal(t, []string{"result[1]", "result[2]"}, ruleNames(a.Poll.Result), "rules that read status are not inherited")
 	require.Equal(t, a.Poll.Result, a.Lookup.Result)
 
@@ -68,5 +68,18 @@ func TestParse_WarnsAboutRulesThatDecideServerErrors(t *testing.T) {
 			"result: [ { succeeded: status == 200 }, "+rules+" ]"))
 		require.NoError(t, err)
 		require.Len(t, s.Warnings, want, rules)
+	}
+}
+
+func TestParse_RejectsQueriesThatCouldMisreadRecords(t *testing.T) {
+	t.Parallel()
+	const paid, query = `{ succeeded: has(response.id) }`, `{ url: /a }`
+	for more, want := range map[string]string{
+		"result: [ { rejected: status == 402 }, " + paid + " ]\nlookup: " + query:                                     "lookup.result is required",
+		"result: [ { unknown: status == 200 && response.x }, { pending: response.y }, " + paid + " ]\npoll: " + query: "poll.result is required",
+		"result: [ { pending: status == 202 } ]\nlookup: { url: /a, result: [ { succeeded: status == 200 } ] }":       "still pending",
+	} {
+		_, err := config.Parse("a.yaml", []byte("destination: a\non: E\nbase_url: http://h\nrequest: { url: /a }\nundo: none\n"+more))
+		require.ErrorContains(t, err, want)
 	}
 }

@@ -30,6 +30,7 @@ result:
   - rejected: status == 402
   - succeeded: response.state == "paid"
   - pending: response.state == "open"
+  - rejected: response.state == "declined"
 poll: { url: "/charges/{{ response.id }}" }
 lookup: { url: "/search/{{ key }}", record: response.data.first() }
 callback:

@@ -276,19 +276,15 @@ func (h *HTTP) result(ctx context.Context, t target, x httpcall.Exchange) sagast
 			x.Result = classify.Inconclusive(t.attempt(), x.Status, "unreadable response, required for "+what)
 		}
 	}
-	out := h.recorded(ctx, t, x)
+	out := h.maskedResult(ctx, t, x, h.redactor(t.spec))
 	out.Fault = x.Outcome == saga.OutcomeNotSent || x.Outcome == saga.OutcomeMisconfigured ||
 		x.Status >= 500 && x.Outcome != saga.OutcomeRejected && x.Outcome != saga.OutcomeSucceeded
 	return out
 }
 
-// recorded masks an exchange for storage. If the step has succeeded, it also renders the undo from
-// x.Response, which is still unmasked.
-func (h *HTTP) recorded(ctx context.Context, t target, x httpcall.Exchange) sagastore.AttemptResult {
-	return h.recordedBy(ctx, t, x, h.redactor(t.spec))
-}
-
-func (h *HTTP) recordedBy(ctx context.Context, t target, x httpcall.Exchange, redactor *httpcall.Redactor) sagastore.AttemptResult {
+// maskedResult masks an exchange for storage. If the step has succeeded, it also renders the undo
+// from x.Response, which is still unmasked.
+func (h *HTTP) maskedResult(ctx context.Context, t target, x httpcall.Exchange, redactor *httpcall.Redactor) sagastore.AttemptResult {
 	redactor.Learn(t.request)
 	out := sagastore.AttemptResult{SpecHash: t.spec.Hash, Result: x.Result, Released: missedDeadline(x), VendorID: t.vendorID(x)}
 	x.Header, x.Body = redactor.Response(x.Header, x.Body)
@@ -352,10 +348,10 @@ func (h *HTTP) undo(
 	in := input(c)
 	in.Key = c.UndoKey
 	out := renderUndo(s, in, request, response)
-	if route := h.cfg.Live.SameRoute(s, request.Route); out.Outcome == saga.OutcomeParked && h.cfg.Live.Undo(route) != nil {
+	if fixed := h.cfg.Live.Undo(h.cfg.Live.SameRoute(s, request.Route)); out.Outcome == saga.OutcomeParked && sameRules(fixed, s.Undo(request.Route)) {
 		// A file that had no rule for the response is also likely to misread it in the undo.
 		scope := render.Scope{Destination: s.Name, Input: in, Request: request, Response: response, Undo: true}
-		out = scope.Render(h.cfg.Live, h.cfg.Live.Undo(route))
+		out = scope.Render(h.cfg.Live, fixed)
 	}
 	switch out.Outcome {
 	case saga.OutcomeSkipped:

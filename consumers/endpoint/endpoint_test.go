@@ -318,6 +318,19 @@ func TestAttempt_UsesLatestRulesOnlyIfUnmatched(t *testing.T) {
 }
 
 // The spec that classifies the response must be loaded before the call.
+func TestAttempt_UsesLatestUndoOnlyUnderSameRules(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.respondWith(200, `{"ok":true,"id":"7"}`)
+	fixed := strings.Replace(vault, "response.ref", "response.id", 1)
+	for latest, want := range map[string]saga.UndoMode{
+		vault: saga.UndoBroken, fixed: saga.UndoPinned, strings.Replace(fixed, "status == 410", "response.voided", 1): saga.UndoBroken,
+	} {
+		h := b.endpoint(versions{text: vault, latest: latest})
+		require.Equal(t, want, h.Attempt(t.Context(), attempt(saga.Do, b.prepare(h))).Result.UndoMode)
+	}
+}
+
 func TestAttempt_SendsNothingWithoutSpec(t *testing.T) {
 	t.Parallel()
 	b := setup(t)

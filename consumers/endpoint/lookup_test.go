@@ -91,3 +91,19 @@ func TestLookup_IgnoresIncompleteResponse(t *testing.T) {
 	require.Equal(t, saga.OutcomeUnknown, got.Outcome)
 	require.True(t, strings.HasPrefix(got.Reason, "lookup: "), got.Reason)
 }
+
+// A path fits either the response or its record, and a short value is not masked by its content.
+func TestLookup_MasksShortValuesInRecordAndEnvelope(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	for _, path := range []string{"$.cvc", "$.data.cvc"} {
+		for _, ok := range []string{"true", "false"} {
+			text := strings.Replace(vault, "[ $.card ]", "[ $.card, "+path+" ]", 1) + "lookup: { url: /cards, record: response.data }\n"
+			h := b.endpoint(versions{text: text, latest: text})
+			c := attempt(saga.Do, b.prepare(h))
+			c.LookingUp, c.InDoubt, c.SinceSent = true, true, time.Hour
+			b.respondWith(200, `{"data":{"ok":`+ok+`,"ref":"7","cvc":"123"}}`)
+			require.Contains(t, string(h.Attempt(t.Context(), c).Exchange.Body), `"ref":"7","cvc":"***"`, path)
+		}
+	}
+}

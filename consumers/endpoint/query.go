@@ -46,7 +46,7 @@ func (h *HTTP) poll(ctx context.Context, t target) sagastore.AttemptResult {
 	if a.Outcome == saga.OutcomeParked && t.lookup() != nil {
 		return h.lookup(ctx, t)
 	}
-	return h.answered(ctx, t, a)
+	return h.queryResult(ctx, t, a)
 }
 
 // lookup queries the result of an in-doubt request.
@@ -68,7 +68,7 @@ func (h *HTTP) lookup(ctx context.Context, t target) sagastore.AttemptResult {
 			a.Result = saga.Result{Outcome: saga.OutcomeUnknown, InDoubt: true, Reason: "lookup: " + reason}
 		}
 	}
-	return h.answered(ctx, t, a)
+	return h.queryResult(ctx, t, a)
 }
 
 func unsent(reason string) answer {
@@ -121,24 +121,22 @@ func (h *HTTP) sendLookup(ctx context.Context, t, step target) answer {
 	return h.query(ctx, t, q, scope, classify.Lookup)
 }
 
-// answered converts an answer into the result to store.
-func (h *HTTP) answered(ctx context.Context, t target, a answer) sagastore.AttemptResult {
-	out := h.recordedWith(ctx, t, a.Exchange, a.record)
+// queryResult converts an answer into the result to store.
+func (h *HTTP) queryResult(ctx context.Context, t target, a answer) sagastore.AttemptResult {
+	out := h.recordResult(ctx, t, a.Exchange, a.record)
 	out.Fault = a.fault
 	return out
 }
 
-// recordedWith is like recorded, but stores the record of a final or pending result instead of the
+// recordResult is like maskedResult, but stores the record of a final or pending result instead of the
 // whole response, because the undo, polls and later steps read it.
-func (h *HTTP) recordedWith(ctx context.Context, t target, x httpcall.Exchange, record render.Response) sagastore.AttemptResult {
-	// A redacted path may describe either the response or the record, so learn the values of both.
-	redactor := h.redactor(t.spec)
-	redactor.Response(nil, x.Body)
-	redactor.Response(nil, record.Body())
+func (h *HTTP) recordResult(ctx context.Context, t target, x httpcall.Exchange, record render.Response) sagastore.AttemptResult {
+	redactor, dropped := h.redactor(t.spec), record.Body()
 	if x.Outcome == saga.OutcomeSucceeded || x.Outcome == saga.OutcomePending {
-		x.Response, x.Body = record, record.Body()
+		x.Response, x.Body, dropped = record, record.Body(), x.Body
 	}
-	return h.recordedBy(ctx, t, x, redactor)
+	x.Body = redactor.Related(x.Body, dropped)
+	return h.maskedResult(ctx, t, x, redactor)
 }
 
 // unprovenFactor is the multiple of the consistency delay that must elapse if no later call proves

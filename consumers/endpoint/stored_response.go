@@ -94,15 +94,20 @@ func (h *HTTP) reclassify(ctx context.Context, step sagastore.OpenStep, stored s
 		Outcome: saga.OutcomeUnmatched, InDoubt: true, Code: saga.ReasonHTTPStatus,
 		Reason: fmt.Sprintf("status %d: the result rules or the undo need data that was masked or truncated in storage", x.Status),
 	}
+	unreadable := v.Outcome == saga.OutcomeSucceeded && t.Dir == saga.Do && h.unreadable(ctx, t.spec, t.Route, x.Response) != ""
 	switch {
+	case unreadable && step.InDoubt && !isLossy(stored):
+		return nil, nil // a resend or lookup may get a readable response
+	case v.Rule != nil && unreadable:
+		x.Result = unavailable
 	case v.Rule != nil:
 		x.Result = v.Result
-	case errors.Is(v.Err, expr.ErrUnavailable) && isLossy(stored) && step.InDoubt:
+	case errors.Is(v.Err, expr.ErrUnavailable) && isLossy(stored) && (v.Outcome == saga.OutcomeUnmatched || x.Status/100 == 2):
 		x.Result = unavailable
 	default:
 		return nil, nil
 	}
-	out := h.recorded(ctx, t, x)
+	out := h.maskedResult(ctx, t, x, h.redactor(t.spec))
 	if out.Result.UndoMode == saga.UndoBroken && isLossy(stored) {
 		out.Result = unavailable
 	}
@@ -114,13 +119,13 @@ func (h *HTTP) reclassify(ctx context.Context, step sagastore.OpenStep, stored s
 	return &out, nil
 }
 
-// ErrNoCallback is returned by Delivered if the step's call has no callback section.
+// ErrNoCallback is returned by ClassifyPayload if the step's call has no callback section.
 var ErrNoCallback = errors.New("the destination file has no callback section for this call")
 
-// Delivered classifies a result that was delivered for a step, using the latest callback rules. The
+// ClassifyPayload classifies a result that was delivered for a step, using the latest callback rules. The
 // outcome is OutcomeSucceeded, OutcomeRejected, OutcomePending or OutcomeUnmatched. The payload is
 // masked, and the undo is rendered from it if a do step has succeeded.
-func Delivered(ctx context.Context, store Store, step sagastore.OpenStep, payload []byte) (*sagastore.AttemptResult, error) {
+func ClassifyPayload(ctx context.Context, store Store, step sagastore.OpenStep, payload []byte) (*sagastore.AttemptResult, error) {
 	h, err := latestEndpoint(ctx, store, step.Dest)
 	if err != nil {
 		return nil, err
@@ -141,7 +146,7 @@ func Delivered(ctx context.Context, store Store, step sagastore.OpenStep, payloa
 	if v.Outcome == saga.OutcomeSucceeded {
 		x.Result.Reason = ""
 	}
-	out := h.recordedWith(ctx, t, x, v.Record)
+	out := h.recordResult(ctx, t, x, v.Record)
 	out.Claimed = step.Claimed
 	return &out, nil
 }

@@ -2,6 +2,7 @@ package endpoint
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/ebbline/ebb/consumers/classify"
 	"github.com/ebbline/ebb/consumers/config"
@@ -69,4 +70,11 @@ func (t target) vendorID(x httpcall.Exchange) string {
 	}
 	id, _ := t.scope(x.Response).Text(callback.ID) // error responses usually have no ID
 	return id
+}
+
+// sameRules reports whether the responses to two calls are classified alike, so that the rules that a
+// step is pinned to also fit the other call.
+func sameRules(a, b *config.Call) bool {
+	return a != nil && b != nil && a.Method == b.Method &&
+		slices.EqualFunc(a.Result, b.Result, func(x, y config.Rule) bool { return x.String() == y.String() })
 }

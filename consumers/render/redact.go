@@ -29,8 +29,18 @@ func Redact(body []byte, paths []config.Path, texts []string) (masked []byte, fo
 	for _, n := range nodes {
 		found = leaves(n, found)
 	}
-	nodes = containing(root, texts, nodes)
+	nodes = matching(root, texts, strings.Contains, nodes)
 	return maskNodes(body, nodes), found
+}
+
+// MaskValues returns a copy of a JSON body in which Mask replaces the strings and numbers that equal
+// one of values. Any other body is returned as it is.
+func MaskValues(body []byte, values []string) []byte {
+	root := jsondoc.Parse(body)
+	if root == nil || len(values) == 0 {
+		return body
+	}
+	return maskNodes(body, matching(root, values, func(a, b string) bool { return a == b }, nil))
 }
 
 // Selected returns the values that Redact would select, or nil if body is not JSON.
@@ -68,20 +78,20 @@ func leaves(n *jsondoc.Node, out []string) []string {
 	return out
 }
 
-// containing appends the string and number nodes that contain one of texts.
-func containing(n *jsondoc.Node, texts []string, out []*jsondoc.Node) []*jsondoc.Node {
+// matching appends the string and number nodes that match one of texts.
+func matching(n *jsondoc.Node, texts []string, match func(value, text string) bool, out []*jsondoc.Node) []*jsondoc.Node {
 	switch n.Kind {
 	case jsondoc.Number, jsondoc.String:
 		value := scalar(n)
-		if slices.ContainsFunc(texts, func(t string) bool { return strings.Contains(value, t) }) {
+		if slices.ContainsFunc(texts, func(t string) bool { return match(value, t) }) {
 			return append(out, n)
 		}
 	}
 	for i := range n.Members {
-		out = containing(&n.Members[i].Value, texts, out)
+		out = matching(&n.Members[i].Value, texts, match, out)
 	}
 	for i := range n.Items {
-		out = containing(&n.Items[i], texts, out)
+		out = matching(&n.Items[i], texts, match, out)
 	}
 	return out
 }

@@ -2,6 +2,7 @@ package bulk
 
 import (
 	"context"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
@@ -109,8 +110,9 @@ WHERE operation = $1 AND state = 'PENDING' ORDER BY number LIMIT $2`, o.id, chun
 				continue
 			}
 			states[i] = "RELEASED"
-			switch result.Reclassified {
-			case saga.OutcomeSucceeded, saga.OutcomeRejected, saga.OutcomePending: // no response follows
+			// No response follows a reclassification. A step that is parked again is observed as failed.
+			final := []saga.Outcome{saga.OutcomeSucceeded, saga.OutcomeRejected, saga.OutcomePending}
+			if slices.Contains(final, result.Reclassified) && result.State != saga.Parked {
 				states[i], reasons[i] = "SUCCEEDED", reclassifiedReason(result.Reclassified)
 			}
 			released++

@@ -136,7 +136,7 @@ func (u *unitOfWork) saveResult(m *AttemptResult, t *saga.Step, was saga.StepSta
 	settled := was != saga.Succeeded && t.State == saga.Succeeded
 	u.rows.call(u.env, m, settled, fenced)
 	if (m.VendorID != "" || t.Response.Kind == saga.Awaited) && !m.Polling() {
-		u.checkpoint(m.Saga) // no event has what a delivery needs after a restore
+		u.checkpoint(m.Saga) // so that a restore recovers the pending response and its vendor ID
 	}
 	if !settled || m.Dir != saga.Do {
 		return
