@@ -50,7 +50,7 @@ func TestRetry(t *testing.T) {
 			change: func(t *saga.Step) { t.InDoubt, t.Rules = true, notIdempotent }, err: saga.ErrUnresolved, want: saga.Parked},
 		"undo in doubt, not idempotent": {state: saga.Compensating, dir: saga.Undo,
 			change: func(t *saga.Step) { t.InDoubt, t.Rules = true, notIdempotent }, err: saga.ErrUnresolved, want: saga.Parked},
-		"unmatched response": {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) { t.Response.Kind = saga.Unmatched }, want: saga.Ready},
+		"unmatched": {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) { t.Response.Kind = saga.Unmatched }, want: saga.Ready},
 		"idempotency key expired": {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) {
 			t.InDoubt, t.FirstSent = true, early
 			t.Rules = &saga.Rules{Idempotency: saga.SameResponse, Window: time.Microsecond}

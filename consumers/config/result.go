@@ -144,7 +144,8 @@ func (p *fileParser) pendingTimeout(root *node) {
 	mayBePending := func(c *Call) bool {
 		return c != nil && (c.Result.Declares(saga.OutcomePending) || c.Lookup != nil && c.Lookup.Result.Declares(saga.OutcomePending))
 	}
-	if len(p.problems) == 0 && !slices.ContainsFunc(p.spec.Routes, func(r Route) bool { return mayBePending(&r.Call) || mayBePending(r.Undo) }) {
+	used := slices.ContainsFunc(p.spec.Routes, func(r Route) bool { return mayBePending(&r.Call) || mayBePending(r.Undo) })
+	if len(p.problems) == 0 && !used {
 		p.forbid(root, "has no effect without a pending rule", key)
 	}
 }

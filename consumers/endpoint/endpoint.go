@@ -348,7 +348,8 @@ func (h *HTTP) undo(
 	in := input(c)
 	in.Key = c.UndoKey
 	out := renderUndo(s, in, request, response)
-	if fixed := h.cfg.Live.Undo(h.cfg.Live.SameRoute(s, request.Route)); out.Outcome == saga.OutcomeParked && sameRules(fixed, s.Undo(request.Route)) {
+	fixed := h.cfg.Live.Undo(h.cfg.Live.SameRoute(s, request.Route))
+	if out.Outcome == saga.OutcomeParked && sameRules(fixed, s.Undo(request.Route)) {
 		// A file that had no rule for the response is also likely to misread it in the undo.
 		scope := render.Scope{Destination: s.Name, Input: in, Request: request, Response: response, Undo: true}
 		out = scope.Render(h.cfg.Live, fixed)

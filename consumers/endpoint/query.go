@@ -86,7 +86,9 @@ func (h *HTTP) query(
 	}
 	out.Request.Header = append(out.Request.Header, render.Header{Name: "Cache-Control", Value: "no-cache"})
 	// A repeated key would make some APIs replay the response to an earlier query.
-	x := h.sender.Send(ctx, httpcall.Attempt{Request: out.Request, Key: uuid.NewString(), Traceparent: h.traceparent(t.Claimed), Deadline: t.Deadline})
+	x := h.sender.Send(ctx, httpcall.Attempt{
+		Request: out.Request, Key: uuid.NewString(), Traceparent: h.traceparent(t.Claimed), Deadline: t.Deadline,
+	})
 	gone := x.Status == http.StatusNotFound || x.Status == http.StatusGone
 	a := answer{Exchange: x, fault: x.Outcome == saga.OutcomeNotSent || x.Outcome == saga.OutcomeMisconfigured && !gone || x.Status >= 500}
 	a.unusable = x.Err != nil || x.Response.IsHTML() || x.Status/100 != 2 && !gone

@@ -176,7 +176,8 @@ func TestResponse_Unreadable(t *testing.T) {
 	t.Parallel()
 	refs := parse(t, `
 request: { url: /a }
-undo: { method: POST, url: /a, result: *ok, body: ["{{ header[?'x-a'] }}", "{{ response.?note }}", "{{ response.c.id }}", "{{ header.etag }}"] }
+undo: { method: POST, url: /a, result: *ok,
+  body: ["{{ header[?'x-a'] }}", "{{ response.?note }}", "{{ response.c.id }}", "{{ header.etag }}"] }
 `).Undo(0).ReadsResponse
 	etag := http.Header{"Etag": {"e"}}
 	for want, r := range map[string]render.Response{

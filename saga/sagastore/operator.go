@@ -43,15 +43,15 @@ func CheckReason(reason string) error {
 	return nil
 }
 
-// pin moves a do step that is known to have had no effect to its destination's latest version, and
-// reports whether the version changed. Claim then re-renders the request, so a corrected file
-// applies to all such steps.
-func (u *unitOfWork) pin(a *saga.Aggregate, s *saga.Saga, t *saga.Step) bool {
+// pin moves a do step that is known to have had no effect to its destination's latest version. Claim
+// then re-renders the request, so a corrected file applies to all such steps.
+func (u *unitOfWork) pin(a *saga.Aggregate, s *saga.Saga, t *saga.Step) {
 	if t.Dir == saga.Undo || t.InDoubt {
-		return false
+		return
 	}
-	v := u.newerVersion(s.EventType, t)
-	return v != nil && a.Adopt(s.ID, t.Dest, v.Version, &v.Rules)
+	if v := u.newerVersion(s.EventType, t); v != nil {
+		a.Adopt(s.ID, t.Dest, v.Version, &v.Rules)
+	}
 }
 
 // newerVersion returns the version that the step would adopt, or nil if there is no newer one.

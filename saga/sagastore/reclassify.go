@@ -77,7 +77,9 @@ type reclassification struct {
 }
 
 // reclassified calls reclassify for the steps that have a stored response.
-func (s *Store) reclassified(ctx context.Context, steps []SelectedStep, reclassify Reclassifier) (map[SelectedStep]reclassification, error) {
+func (s *Store) reclassified(
+	ctx context.Context, steps []SelectedStep, reclassify Reclassifier,
+) (map[SelectedStep]reclassification, error) {
 	if reclassify == nil {
 		return nil, nil
 	}
