@@ -37,3 +37,25 @@ func (s *Saga) reaches(from []string, dest string, depth int) bool {
 		return t != nil && depth > 0 && s.reaches(t.Rules.After, dest, depth-1)
 	})
 }
+
+// CanCorrectUndo reports whether t is a parked undo of s that may get a new request and key, because
+// no attempt can have taken effect and nothing says otherwise.
+func (s *Saga) CanCorrectUndo(t *Step) bool {
+	return t.Dir == Undo && t.State == Parked && !t.InDoubt && t.Conflict != ConflictOpen && s.State.BeingCompensated() &&
+		s.Step(t.Dest, Do).UndoMode != UndoErased
+}
+
+// CorrectUndo pins an undo step to another version of its destination, from which the caller has
+// rendered a new request, and retries it. It returns ErrNotParked unless [Saga.CanCorrectUndo] is true.
+func (a *Aggregate) CorrectUndo(env Env, id ID, dest string, version int, rules *Rules) error {
+	s, t := a.findStep(id, dest, Undo)
+	switch {
+	case t == nil:
+		return ErrNoStep
+	case !s.CanCorrectUndo(t):
+		return ErrNotParked
+	}
+	t.SpecVersion, t.Rules, t.FirstSent, t.Response = version, rules, 0, StoredResponse{}
+	s.Step(dest, Do).UndoMode = UndoPinned
+	return a.Retry(env, id, dest, Undo)
+}

@@ -8,14 +8,14 @@ var (
 	ErrNotParked = errors.New("step is not parked")
 	// ErrUnresolved is returned by Retry and Again if a resend could duplicate the effect, because
 	// the step may have taken effect and its destination does not guarantee idempotency.
-	ErrUnresolved = errors.New("step is in doubt and its destination is not idempotent")
+	ErrUnresolved = errors.New("step is in doubt, and its destination is not idempotent or its idempotency window has passed")
 	// ErrSuperseded is returned by Retry and Join if a later event has already been sent to the
 	// destination.
 	ErrSuperseded = errors.New("step is superseded by a later event")
 	// ErrOpenConflict is returned by Retry until a conflicting result has been dismissed.
 	ErrOpenConflict = errors.New("a delivered result says that the step took effect; resolve the step or dismiss the conflict first")
 	// ErrNoUndo is returned by Retry for an undo step that has no request to send.
-	ErrNoUndo = errors.New("undo step has no request to send")
+	ErrNoUndo = errors.New("undo step has no request to send, and the latest destination file does not render one")
 	// ErrInProgress is returned by ResolveHappened, ResolveManually, ResolveNotHappened and Skip for
 	// a step that is terminal or needs no operator action because it is waiting for its event,
 	// other steps or an in-flight attempt.

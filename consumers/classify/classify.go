@@ -124,12 +124,17 @@ func match(rules config.Rules, scope render.Scope) (*config.Rule, error) {
 	return nil, nil
 }
 
+// isInconclusive reports whether an outcome leaves the work neither done, rejected nor accepted.
+func isInconclusive(o saga.Outcome) bool {
+	return o == saga.OutcomeUnknown || o == saga.OutcomeRetry || o == saga.OutcomeMisconfigured
+}
+
 // applies reports whether a rule may decide a response. A rule that ignores the status cannot
 // contradict it, and one that ignores the text cannot tell the API from a proxy's error page.
 func applies(rule *config.Rule, r render.Response) bool {
 	class := r.Status() / 100
 	switch {
-	case rule.As == saga.OutcomeUnknown, rule.As == saga.OutcomeRetry, rule.As == saga.OutcomeMisconfigured:
+	case isInconclusive(rule.As):
 		return true
 	case class != 3 && r.IsHTML() && !rule.When.Reads(expr.Body):
 		return false

@@ -187,6 +187,9 @@ func TestLookup(t *testing.T) {
 			{200, `{"error":"index unavailable"}`, "UNKNOWN?"},
 			{200, page, "UNKNOWN?"},
 		},
+		`{ url: /a, record: response.?data, result: [ { retry: has(response.errors) }, { succeeded: response.ok } ] }`: {
+			{200, `{"errors":["throttled"]}`, "UNKNOWN?"}, {200, `{"data":null}`, "NOT_FOUND"},
+		},
 		`{ url: /a }`: {
 			{200, `{"state":"failed"}`, "REJECTED"}, {200, `{}`, "UNKNOWN?"}, {402, `{"state":"failed"}`, "UNKNOWN?"},
 			{404, `{}`, "NOT_FOUND"}, {410, ``, "NOT_FOUND"}, {404, page, "UNKNOWN?"}, {500, `{}`, "UNKNOWN?"},

@@ -67,7 +67,7 @@ func byRecord(record *expr.Expr, rules config.Rules, scope render.Scope) Verdict
 			v.Result = unknown("record failed: " + err.Error())
 			return v
 		case !found:
-			v.Result = saga.Result{Outcome: saga.OutcomeNotFound, Reason: "the response has no record"}
+			v.Result = withoutRecord(rules, scope)
 			return v
 		}
 		v.Record = render.NewResponse(scope.Response.Status(), scope.Response.Header(), body)
@@ -78,12 +78,23 @@ func byRecord(record *expr.Expr, rules config.Rules, scope render.Scope) Verdict
 		v.Result = unknown(reasonHTMLPage)
 	case v.Rule == nil:
 		v.Result = unknown(noMatch(v.Err))
-	case v.Rule.As == saga.OutcomeUnknown, v.Rule.As == saga.OutcomeRetry, v.Rule.As == saga.OutcomeMisconfigured:
+	case isInconclusive(v.Rule.As):
 		v.Result = unknown(resultOf(v.Rule).Reason)
 	default:
 		v.Result = resultOf(v.Rule)
 	}
 	return v
+}
+
+// withoutRecord classifies a response from which no record was selected. It means "not found" unless
+// a rule identifies it as an error.
+func withoutRecord(rules config.Rules, scope render.Scope) saga.Result {
+	for i := range rules {
+		if ok, _ := scope.Test(rules[i].When); ok && isInconclusive(rules[i].As) {
+			return unknown(resultOf(&rules[i]).Reason)
+		}
+	}
+	return saga.Result{Outcome: saga.OutcomeNotFound, Reason: "the response has no record"}
 }
 
 // from prefixes the reason with the kind of query and its status.

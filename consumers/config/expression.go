@@ -41,6 +41,9 @@ type Ref struct {
 	Optional bool
 }
 
+// RecordID is the conventional ID of a record. It is used only to tell records apart.
+var RecordID = &Ref{Name: "response.id", Path: simplePath("response.id", []Step{{Name: "id"}})}
+
 // condition parses a boolean expression. It returns nil if n is nil or invalid.
 func (p *fileParser) condition(n *node, in scope) *expr.Expr {
 	e := p.expression(n, in)

@@ -250,6 +250,17 @@ func resultName(o saga.Outcome) string {
 	return strings.ToLower(o.String())
 }
 
+// brokenUndo describes why the undo of the successful call c cannot be rendered, or returns "".
+func (s *step) brokenUndo(c Call) string {
+	if s.next(c) != "undo" {
+		return ""
+	}
+	if _, undo, err := s.primary(saga.Undo); err == nil && undo.Outcome == saga.OutcomeParked {
+		return "the call succeeds, but its undo fails to render: " + undo.Reason
+	}
+	return ""
+}
+
 // next returns the kind of the call that would follow c, or "" if there is none.
 func (s *step) next(c Call) string {
 	dir, _ := splitKind(c.Kind)

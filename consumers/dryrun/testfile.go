@@ -157,7 +157,7 @@ func runCase(s *config.Spec, c config.TestCase) (failures []Failure) {
 	if err != nil {
 		return []Failure{{Line: c.Pos.Line, Call: "request", Note: err.Error()}}
 	}
-	for _, want := range c.Calls {
+	for i, want := range c.Calls {
 		f := Failure{Line: want.Pos.Line, Call: want.Kind}
 		got, err := step.call(want.Kind, responseOf(want.Response))
 		switch {
@@ -166,10 +166,11 @@ func runCase(s *config.Spec, c config.TestCase) (failures []Failure) {
 		case got.unsent != 0 && (want.Request != nil || want.Response != nil):
 			f.Note = "no request is sent: " + got.Result + ": " + got.Reason
 		default:
-			if f.Changes = check(want, got); len(f.Changes) == 0 {
-				continue
+			if f.Changes = check(want, got); len(f.Changes) > 0 {
+				f.Note = got.Explanation()
+			} else if f.Note = step.brokenUndo(got); f.Note == "" || i+1 < len(c.Calls) && c.Calls[i+1].Kind == "undo" {
+				continue // the next call may expect the failure
 			}
-			f.Note = got.Explanation()
 		}
 		failures = append(failures, f)
 	}

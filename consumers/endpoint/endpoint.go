@@ -61,6 +61,8 @@ type HTTP struct {
 	sender  *httpcall.Sender
 	keyring keyring.Keyring
 	traced  bool // tracing is enabled
+	// liveVersion is the version of cfg.Live. Only latestEndpoint sets it.
+	liveVersion int
 
 	mu    sync.Mutex
 	specs map[int]*config.Spec

@@ -55,6 +55,8 @@ func (h *HTTP) lookup(ctx context.Context, t target) sagastore.AttemptResult {
 	early := t.SinceSent < t.spec.Rules.ConsistencyDelayFor(t.Dir) // the response may be stale when it arrives
 	switch {
 	case a.Outcome != saga.OutcomeNotFound || t.Polling():
+	case h.acknowledged(ctx, t):
+		a.Result = saga.Result{Outcome: saga.OutcomeParked, Reason: "the lookup finds nothing, but the API responded to the request with a 2xx"}
 	case early || !h.trustsNotFound(ctx, t):
 		a.InDoubt = true
 		a.Reason += "; inconclusive until the consistency delay has passed and the lookup finds a known successful call"
@@ -69,6 +71,19 @@ func (h *HTTP) lookup(ctx context.Context, t target) sagastore.AttemptResult {
 		}
 	}
 	return h.queryResult(ctx, t, a)
+}
+
+// acknowledged reports whether the API may have sent the step an unmatched 2xx. Its work may then be
+// unfinished, which a search need not show.
+func (h *HTTP) acknowledged(ctx context.Context, t target) bool {
+	if t.Stored.Kind == 0 {
+		return false
+	}
+	stored, err := h.cfg.Store.StoredResponse(ctx, t.Claimed)
+	if err != nil {
+		return !errors.Is(err, saga.ErrNoResponse)
+	}
+	return stored.Status/100 == 2 && !storedExchange(stored).Response.IsHTML()
 }
 
 func unsent(reason string) answer {
@@ -173,14 +188,11 @@ func (h *HTTP) findKnown(ctx context.Context, t target, known sagastore.OpenStep
 
 // verifyRecord returns a reason to suspect that the lookup found the wrong record, or "". Some APIs
 // respond to an unrecognized query with their latest record. Looking up a known success must
-// therefore not yield another result, nor an ID other than its own.
+// therefore not yield another result, this record's ID, or an ID other than the one that its undo read.
 func (h *HTTP) verifyRecord(ctx context.Context, t target, found answer) string {
-	var id *config.Ref
+	id := config.RecordID
 	if undo := t.spec.Undo(t.Route); t.Dir == saga.Do && undo != nil && len(undo.ReadsResponse) > 0 {
 		id = undo.ReadsResponse[0]
-	}
-	if id == nil && found.Outcome == saga.OutcomeSucceeded {
-		return ""
 	}
 	known, _, err := h.cfg.Store.FindSucceededCall(ctx, t.Dest, t.Dir, t.SinceSent)
 	switch {
@@ -189,17 +201,16 @@ func (h *HTTP) verifyRecord(ctx context.Context, t target, found answer) string 
 	case err != nil:
 		return "failed to verify the result: " + err.Error()
 	}
-	want := ""
-	if id != nil {
-		want = render.NewResponse(0, nil, known.Response).Value(id)
-	}
+	want := render.NewResponse(0, nil, known.Response).Value(id)
 	hasID := want != "" && want != render.Mask
 	if !hasID && found.Outcome == saga.OutcomeSucceeded {
 		return ""
 	}
 	t.Deadline = time.Time{} // may have passed; this lookup is safe after the lease
 	control := h.findKnown(ctx, t, known)
-	wrongID := hasID && control.Outcome == saga.OutcomeSucceeded && (control.record.Value(id) != want || found.record.Value(id) == want)
+	got := control.record.Value(id)
+	wrongID := hasID && control.Outcome == saga.OutcomeSucceeded &&
+		(got != "" && got == found.record.Value(id) || got != want && id != config.RecordID)
 	switch {
 	case control.unusable:
 		return "failed to verify the result against a known call: " + control.Reason

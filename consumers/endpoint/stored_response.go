@@ -46,7 +46,11 @@ func latestEndpoint(ctx context.Context, store Store, dest string) (*HTTP, error
 		if err != nil {
 			return nil, err
 		}
-		return New(Config{Live: file, Store: store})
+		h, err := New(Config{Live: file, Store: store})
+		if err == nil {
+			h.liveVersion = v.Version
+		}
+		return h, err
 	}
 	return nil, fmt.Errorf("%w: %s", sagastore.ErrUnknownVersion, dest)
 }
@@ -66,23 +70,66 @@ func (h *HTTP) openTarget(ctx context.Context, step sagastore.OpenStep) (target,
 	return h.target(s, step.Claimed, request), nil
 }
 
-// Reclassifier returns a function that applies the latest result rules to stored responses. It reads
-// each destination's latest version once, and is not safe for concurrent use.
-func Reclassifier(store Store) sagastore.Reclassifier {
-	endpoints := map[string]*HTTP{}
-	return func(ctx context.Context, step sagastore.OpenStep, response sagastore.Exchange) (*sagastore.AttemptResult, error) {
-		if endpoints[step.Dest] == nil {
-			h, err := latestEndpoint(ctx, store, step.Dest)
-			if err != nil {
-				return nil, err
-			}
-			endpoints[step.Dest] = h
-		}
-		return endpoints[step.Dest].reclassify(ctx, step, response)
-	}
+// Reviser implements [sagastore.Reviser]. It reads each destination's latest version once, and is not
+// safe for concurrent use.
+type Reviser struct {
+	store     Store
+	endpoints map[string]*HTTP
 }
 
-func (h *HTTP) reclassify(ctx context.Context, step sagastore.OpenStep, stored sagastore.Exchange) (*sagastore.AttemptResult, error) {
+// NewReviser returns a Reviser.
+func NewReviser(store Store) *Reviser { return &Reviser{store: store, endpoints: map[string]*HTTP{}} }
+
+func (r *Reviser) endpoint(ctx context.Context, dest string) (h *HTTP, err error) {
+	if r.endpoints[dest] == nil {
+		r.endpoints[dest], err = latestEndpoint(ctx, r.store, dest)
+	}
+	return r.endpoints[dest], err
+}
+
+// CorrectUndo implements [sagastore.Reviser].
+func (r *Reviser) CorrectUndo(ctx context.Context, undo, do sagastore.OpenStep, stored sagastore.Exchange) (*sagastore.CorrectedUndo, error) {
+	h, err := r.endpoint(ctx, undo.Dest)
+	if err != nil || h.liveVersion <= undo.SpecVersion {
+		return nil, err
+	}
+	if !undo.Sent {
+		undo.Route = do.Route
+	}
+	old, err := h.openTarget(ctx, undo)
+	if err != nil {
+		return nil, err
+	}
+	forward, err := h.openTarget(ctx, do)
+	live, route := h.cfg.Live, h.cfg.Live.SameRoute(old.spec, undo.Route)
+	if err != nil || live.Undo(route) == nil {
+		return nil, err
+	}
+	scope := forward.scope(storedExchange(stored).Response)
+	scope.Undo, scope.Request.Route, scope.Input.Key = true, route, undo.Key
+	if same := scope.Render(live, live.Undo(route)); same.Outcome != 0 || undo.Sent && sameRequest(same.Request, old.request) {
+		return nil, nil
+	}
+	scope.Input.Key = undo.UndoKey
+	redactor := h.redactor(old.spec)
+	redactor.Learn(forward.request)
+	content, err := h.encodeRequest(scope.Render(live, live.Undo(route)).Request, redactor, undo.Claimed, saga.Undo)
+	if err != nil {
+		return nil, err
+	}
+	return &sagastore.CorrectedUndo{Version: h.liveVersion, Route: route, Content: content}, nil
+}
+
+func sameRequest(a, b render.Request) bool {
+	return a.Method == b.Method && a.URL == b.URL && slices.Equal(a.Header, b.Header) && bytes.Equal(a.Payload(), b.Payload())
+}
+
+// Reclassify implements [sagastore.Reviser].
+func (r *Reviser) Reclassify(ctx context.Context, step sagastore.OpenStep, stored sagastore.Exchange) (*sagastore.AttemptResult, error) {
+	h, err := r.endpoint(ctx, step.Dest)
+	if err != nil {
+		return nil, err
+	}
 	t, err := h.openTarget(ctx, step)
 	if err != nil || t.pinned == nil {
 		return nil, err

@@ -124,7 +124,7 @@ func (r *Redactor) body(body []byte) ([]byte, bool) {
 		clean := newScrubber(r.values).bytes(slices.Clone(body))
 		return clean, string(clean) != string(body)
 	}
-	masked, _ := render.Redact(body, r.rule.Body, r.values)
+	masked, _ := render.Redact(body, r.rule.Body, newScrubber(r.values).forms)
 	return masked, string(masked) != string(body)
 }
 

@@ -42,7 +42,7 @@ var ErrStaleSelection = errors.New("step has been attempted since it was selecte
 // there may be fewer results than steps. A rejected step is parked again; see
 // saga.Aggregate.RetryAndPark, whose errors are reported in the results.
 func (s *Store) RetryAll(ctx context.Context, steps []SelectedStep, limit int, by Action, beforeCommit BeforeCommitFunc) error {
-	return s.ReclassifyAll(ctx, steps, nil, limit, by, beforeCommit)
+	return s.ReviseAll(ctx, steps, nil, limit, by, beforeCommit)
 }
 
 // JoinAll is like RetryAll but adds steps to sagas whose plans lack them, and starts sagas for

@@ -29,17 +29,30 @@ ORDER BY recorded_at DESC LIMIT 1`, [16]byte(c.Saga), c.Dest, c.Dir.String(), c.
 	return x, nil
 }
 
-// Reclassifier classifies a parked step's stored response with the latest rules. It returns nil if
-// none matches, and OutcomeUnmatched if the data that would tell was masked or truncated. The step is
-// then looked up, or stays parked.
-type Reclassifier func(ctx context.Context, step OpenStep, response Exchange) (*AttemptResult, error)
+// Reviser applies a destination's latest file to a parked step.
+type Reviser interface {
+	// Reclassify classifies the step's stored response. It returns nil if no rule matches, and
+	// OutcomeUnmatched if the data that would tell was masked or truncated. The step is then looked
+	// up, or stays parked.
+	Reclassify(ctx context.Context, step OpenStep, response Exchange) (*AttemptResult, error)
+	// CorrectUndo renders the undo of do again, from the response that finished it. It returns nil
+	// if that fails or yields the request that undo already has.
+	CorrectUndo(ctx context.Context, undo, do OpenStep, response Exchange) (*CorrectedUndo, error)
+}
 
-// ReclassifyAll is like RetryAll, except that a step whose stored response reclassify resolves takes
-// that result instead of being retried. reclassify may be nil.
-func (s *Store) ReclassifyAll(
-	ctx context.Context, steps []SelectedStep, reclassify Reclassifier, limit int, by Action, beforeCommit BeforeCommitFunc,
+// CorrectedUndo is an undo request rendered from a later version of the destination.
+type CorrectedUndo struct {
+	Version, Route int
+	Content        []byte
+}
+
+// ReviseAll is like RetryAll, but first applies the latest destination files. A step whose stored
+// response they resolve takes that result instead of being retried, and an undo that had no effect is
+// retried with the corrected request. reviser may be nil.
+func (s *Store) ReviseAll(
+	ctx context.Context, steps []SelectedStep, reviser Reviser, limit int, by Action, beforeCommit BeforeCommitFunc,
 ) error {
-	results, err := s.reclassified(ctx, steps, reclassify)
+	results, err := s.revise(ctx, steps, reviser)
 	if err != nil {
 		return fmt.Errorf("retry: %w", err)
 	}
@@ -52,35 +65,38 @@ func (s *Store) ReclassifyAll(
 		return beforeCommit(ctx, tx, released)
 	}
 	return s.releaseAll(ctx, "retry", steps, limit, by, annotate, func(u *unitOfWork, a *saga.Aggregate, p SelectedStep) error {
-		r, tried := results[p]
+		r := results[p]
 		switch {
 		case r.err != nil:
 			return r.err
 		case r.result != nil:
 			return u.reclassify(a, r.result, by)
+		case r.undo != nil:
+			return u.correctUndo(a, p, r.undo)
 		}
 		if t := step(a, p.Saga, p.Dest, p.Dir); t != nil && t.State == saga.Parked {
 			u.pin(a, a.Find(p.Saga), t) // the old version may be why it was parked
 		}
 		err := a.RetryAndPark(u.env, p.Saga, p.Dest, p.Dir)
-		if tried && errors.Is(err, saga.ErrUnresolved) {
+		if r.unmatched && errors.Is(err, saga.ErrUnresolved) {
 			return fmt.Errorf("no result rule matches the stored response, and the %w", err)
 		}
 		return err
 	})
 }
 
-// reclassification is what a Reclassifier returned for a step.
-type reclassification struct {
+// revision is what a Reviser made of a step.
+type revision struct {
 	result *AttemptResult
-	err    error
+	undo   *CorrectedUndo
+	// unmatched is set if the step has a response that no rule matches.
+	unmatched bool
+	err       error
 }
 
-// reclassified calls reclassify for the steps that have a stored response.
-func (s *Store) reclassified(
-	ctx context.Context, steps []SelectedStep, reclassify Reclassifier,
-) (map[SelectedStep]reclassification, error) {
-	if reclassify == nil {
+// revise calls the reviser for the steps, before their aggregates are locked.
+func (s *Store) revise(ctx context.Context, steps []SelectedStep, reviser Reviser) (map[SelectedStep]revision, error) {
+	if reviser == nil {
 		return nil, nil
 	}
 	ids := make([]saga.ID, len(steps))
@@ -91,30 +107,31 @@ func (s *Store) reclassified(
 	if err != nil {
 		return nil, err
 	}
-	results := map[SelectedStep]reclassification{}
+	results := map[SelectedStep]revision{}
 	for _, p := range steps {
 		l := u.aggs[owners[p.Saga]]
-		if l == nil || l.err != nil {
+		if l == nil || l.err != nil || step(l.agg, p.Saga, p.Dest, p.Dir) == nil {
 			continue
 		}
 		t := step(l.agg, p.Saga, p.Dest, p.Dir)
-		if t == nil || !t.Reclassifiable() {
-			continue
+		r := revision{unmatched: t.Code == saga.ReasonUnmatched}
+		if t.Reclassifiable() {
+			r.result, r.err = s.reclassifyOne(ctx, p, reviser)
 		}
-		m, err := s.reclassifyOne(ctx, p, reclassify)
+		if r.result == nil && r.err == nil && l.agg.Find(p.Saga).CanCorrectUndo(t) {
+			r.undo, r.err = s.correctOne(ctx, p, reviser)
+		}
 		switch {
-		case IsTransient(err), ctx.Err() != nil:
-			return nil, cmp.Or(ctx.Err(), err)
-		case err == nil:
-			results[p] = reclassification{result: m}
-		case t.Code == saga.ReasonUnmatched: // a step parked for another reason can simply be retried
-			results[p] = reclassification{err: fmt.Errorf("reclassify: %w", err)}
+		case IsTransient(r.err), ctx.Err() != nil:
+			return nil, cmp.Or(ctx.Err(), r.err)
+		case r.err == nil || r.unmatched: // a step parked for another reason can simply be retried
+			results[p] = r
 		}
 	}
 	return results, nil
 }
 
-func (s *Store) reclassifyOne(ctx context.Context, p SelectedStep, reclassify Reclassifier) (*AttemptResult, error) {
+func (s *Store) reclassifyOne(ctx context.Context, p SelectedStep, reviser Reviser) (*AttemptResult, error) {
 	open, err := s.OpenStep(ctx, p.Saga, p.Dest, p.Dir)
 	if err != nil {
 		return nil, err
@@ -125,11 +142,44 @@ func (s *Store) reclassifyOne(ctx context.Context, p SelectedStep, reclassify Re
 	} else if err != nil {
 		return nil, err
 	}
-	m, err := reclassify(ctx, open, response)
+	m, err := reviser.Reclassify(ctx, open, response)
 	if m != nil {
 		m.Claimed = open.Claimed
 	}
 	return m, err
+}
+
+func (s *Store) correctOne(ctx context.Context, p SelectedStep, reviser Reviser) (*CorrectedUndo, error) {
+	undo, err := s.OpenStep(ctx, p.Saga, p.Dest, saga.Undo)
+	if err != nil {
+		return nil, err
+	}
+	do, err := s.OpenStep(ctx, p.Saga, p.Dest, saga.Do)
+	if err != nil {
+		return nil, err
+	}
+	var x Exchange
+	err = s.pool.QueryRow(ctx, `SELECT status, response_header, response_body FROM ebb.calls WHERE `+ofStep+` AND settled
+ORDER BY epoch DESC, recorded_at DESC LIMIT 1`, [16]byte(p.Saga), p.Dest, saga.Do.String()).Scan(&x.Status, &x.Header, &x.Body)
+	if err != nil && !errors.Is(err, pgx.ErrNoRows) { // the undo may not need a response
+		return nil, fmt.Errorf("load response: %w", err)
+	}
+	return reviser.CorrectUndo(ctx, undo, do, x)
+}
+
+// correctUndo stores a new undo request, which gives the step a new key, and retries the step.
+func (u *unitOfWork) correctUndo(a *saga.Aggregate, p SelectedStep, c *CorrectedUndo) error {
+	v := u.store.catalog.find(p.Dest, c.Version)
+	if v == nil {
+		return unknownVersion(p.Dest, c.Version)
+	}
+	if err := a.CorrectUndo(u.env, p.Saga, p.Dest, v.Version, &v.Rules); err != nil {
+		return err
+	}
+	do := *step(a, p.Saga, p.Dest, saga.Do) // undo requests are stored under the success that they undo
+	do.SpecVersion = v.Version
+	u.rows.request(p.Saga, &do, saga.Undo, c.Route, c.Content)
+	return nil
 }
 
 // reclassify applies a new result for a stored response, and records it as a copy of that exchange.

@@ -297,3 +297,63 @@ func TestUndoLookup_ReadsOriginalResponse(t *testing.T) {
 	p.awaitSagaState(id, "COMPENSATED")
 	require.Equal(t, []string{"POST /payments", "POST /payments/p1/refunds", "GET /payments/p1"}, p.targets("a", "pay"))
 }
+
+func TestUndo_CorrectedFileAppliesOnRetry(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ right, wrong, sent string }{
+		"fails to render": {"response.id", "response.idd", ""},
+		"wrong URL":       {"/refunds", "/refund", " /payments/p1/refund"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := startScriptedAPI(t, paidRule+strings.Replace(refundAll, c.right, c.wrong, 1))
+			p.on("a", "POST /payments/p1/refund", respondWith(400, `{}`))
+			id := p.place("a", 200, `{"id":"p1","state":"paid"}`)
+			p.awaitSagaState(id, "COMPLETED")
+			p.operate("saga", "compensate", id)
+			p.awaitSagaState(id, "COMPENSATING", "pay undo parked")
+			p.update(paidRule + refundAll)
+			p.operate("retry", id, "--yes")
+			p.awaitSagaState(id, "COMPENSATED")
+			require.Equal(t, "/holds /payments"+c.sent+" /payments/p1/refunds /releases", p.changes("a"))
+			for _, call := range p.fakeAPI.calls("a", "pay") {
+				require.Equal(t, 1, call.Nth, "each request has its own key")
+			}
+		})
+	}
+}
+
+// The search lists only settled payments, and ignores the query for refunds.
+func TestLookup_DoesNotOverrideOtherEvidence(t *testing.T) {
+	t.Parallel()
+	p := startScriptedAPI(t, paidRule+`lookup: { url: /find, consistency_delay: 0s }
+undo:
+  method: POST
+  url: /refunds
+  result: [ { succeeded: response.state == "done" } ]
+  lookup: { url: /refunds, consistency_delay: 0s }
+`)
+	for _, aggregate := range []string{"known", "refunded", "lost"} {
+		p.on(aggregate, "GET /find", respondWith(200, `{"state":"paid"}`))
+		p.on(aggregate, "GET /refunds", respondWith(200, `{"id":"r1","state":"done"}`))
+	}
+	p.on("refunded", "POST /refunds", respondWith(200, `{"id":"r1","state":"done"}`))
+	p.on("lost", "POST /refunds", respondWith(502, ``))
+	p.on("open", "GET /find", respondWith(404, `{}`))
+	var ids []string
+	for _, aggregate := range []string{"known", "refunded", "lost"} {
+		ids = append(ids, p.place(aggregate, 200, `{"state":"paid"}`))
+		p.awaitSagaState(ids[len(ids)-1], "COMPLETED")
+	}
+	open := p.place("open", 200, `{"id":"p9","state":"open"}`)
+	p.awaitSagaState(open, "RUNNING", "no result rule matches")
+	p.run("retry", open, "--yes", "--reason", "test")
+	p.awaitSagaState(open, "RUNNING", "the API responded to the request with a 2xx")
+	require.Equal(t, "/holds /payments", p.changes("open"))
+
+	p.operate("saga", "compensate", ids[1])
+	p.awaitSagaState(ids[1], "COMPENSATED")
+	p.operate("saga", "compensate", ids[2])
+	p.awaitRequests("lost", "GET /refunds", 3)
+	require.Equal(t, "COMPENSATING", p.sagaState(ids[2]))
+}
