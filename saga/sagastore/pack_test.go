@@ -30,7 +30,7 @@ func TestTable_RoundTrip(t *testing.T) {
 		Started               *time.Time
 		Duration              int64
 		VendorID              pgtype.Text
-		Delivered             bool
+		Delivered, Queried    bool
 	}
 	at := func(s string) *time.Time {
 		v, err := time.Parse(time.RFC3339Nano, s)
@@ -42,7 +42,7 @@ func TestTable_RoundTrip(t *testing.T) {
 		{
 			[16]byte{1, 15: 255}, "naïve ☂", "\\,{}\"()", math.MinInt64, math.MinInt32, "w", true,
 			false, true, "", math.MaxInt32, nil, []byte{0, 255}, " ",
-			at("1969-12-31T23:59:59.999999Z"), math.MaxInt64, pgtype.Text{String: "psp-1", Valid: true}, true,
+			at("1969-12-31T23:59:59.999999Z"), math.MaxInt64, pgtype.Text{String: "psp-1", Valid: true}, true, true,
 		},
 		{Started: at("2026-12-17T06:40:00.123456Z")},
 	}
@@ -71,6 +71,7 @@ func TestTable_RoundTrip(t *testing.T) {
 		w.int64(v.Duration)
 		w.optionalText(v.VendorID)
 		w.bool(v.Delivered)
+		w.bool(v.Queried)
 	}
 	dsn := testkit.DB(t)
 	conn, err := pgx.Connect(t.Context(), dsn)
