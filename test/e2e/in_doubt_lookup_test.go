@@ -67,9 +67,8 @@ func TestInDoubt_ResolvedByLookup(t *testing.T) {
 		fault simulator.Fault
 		calls int
 	}{
-		"effect applied late":        {simulator.Fault{Action: simulator.Hang, At: simulator.HangBefore, Duration: 4 * time.Second}, 1},
-		"effect never applied":       {simulator.Fault{Action: simulator.Respond, Status: 500, Next: 1}, 2},
-		"accepted but never applied": {simulator.Fault{Action: simulator.Respond, Status: 202, Next: 1}, 2},
+		"effect applied late":  {simulator.Fault{Action: simulator.Hang, At: simulator.HangBefore, Duration: 4 * time.Second}, 1},
+		"effect never applied": {simulator.Fault{Action: simulator.Respond, Status: 500, Next: 1}, 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

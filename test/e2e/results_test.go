@@ -316,8 +316,10 @@ func TestUndo_CorrectedFileAppliesOnRetry(t *testing.T) {
 			p.operate("retry", id, "--yes")
 			p.awaitSagaState(id, "COMPENSATED")
 			require.Equal(t, "/holds /payments"+c.sent+" /payments/p1/refunds /releases", p.changes("a"))
+			var keys []string
 			for _, call := range p.fakeAPI.calls("a", "pay") {
-				require.Equal(t, 1, call.Nth, "each request has its own key")
+				require.NotContains(t, keys, call.Key, "each request has its own key")
+				keys = append(keys, call.Key)
 			}
 		})
 	}
