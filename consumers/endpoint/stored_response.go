@@ -88,7 +88,9 @@ func (r *Reviser) endpoint(ctx context.Context, dest string) (h *HTTP, err error
 }
 
 // CorrectUndo implements [sagastore.Reviser].
-func (r *Reviser) CorrectUndo(ctx context.Context, undo, do sagastore.OpenStep, stored sagastore.Exchange) (*sagastore.CorrectedUndo, error) {
+func (r *Reviser) CorrectUndo(
+	ctx context.Context, undo, do sagastore.OpenStep, stored sagastore.Exchange,
+) (*sagastore.CorrectedUndo, error) {
 	h, err := r.endpoint(ctx, undo.Dest)
 	if err != nil || h.liveVersion <= undo.SpecVersion {
 		return nil, err
