@@ -118,11 +118,11 @@ type api struct {
 	totals ledger
 }
 
-var responses = map[string]struct{ destination, body string }{
-	"/api/inventory/reserve": {"inventory", `{"reservationId":"R-%s"}`},
-	"/api/fraud/check":       {"fraudCheck", `{"riskScore":12,"checkId":"F-%s"}`},
-	"/api/domestic-shipping": {"shipping", `{"shipmentId":"S-%s"}`},
-	"/api/billing":           {"billing", `{"transaction":{"id":"T-%s"}}`},
+var responses = map[string]struct{ destination, body, rejection string }{
+	"/api/inventory/reserve": {"inventory", `{"status":"reserved","reservationId":"R-%s"}`, "out_of_stock"},
+	"/api/fraud/check":       {"fraudCheck", `{"riskScore":12,"checkId":"F-%s"}`, "fraud_declined"},
+	"/api/domestic-shipping": {"shipping", `{"status":"confirmed","shipmentId":"S-%s"}`, "address_undeliverable"},
+	"/api/billing":           {"billing", `{"status":"success","transaction":{"id":"T-%s"}}`, "card_declined"},
 }
 
 // ServeHTTP implements http.Handler.
@@ -152,7 +152,7 @@ func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch order, _, _ := strings.Cut(key, ":"); {
 	case rejected:
 		w.WriteHeader(http.StatusUnprocessableEntity)
-		_, _ = io.WriteString(w, `{"error":"rejected"}`)
+		_, _ = fmt.Fprintf(w, `{"code":%q}`, response.rejection)
 	case undo:
 		_, _ = io.WriteString(w, `{"status":"undone"}`)
 	default:
