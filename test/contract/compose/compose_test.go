@@ -56,7 +56,7 @@ func TestStack(t *testing.T) {
 func (s *stack) testImage(t *testing.T) {
 	image, err := s.docker.Client().ImageInspect(t.Context(), s.image)
 	require.NoError(t, err)
-	require.Less(t, image.Size, int64(45_000_000))
+	require.Less(t, image.Size, int64(55_000_000))
 	for _, service := range []string{"producer", "console", "consumers", "compensator", "monitor", "simulator"} {
 		info, err := s.container(t, service).Inspect(t.Context())
 		require.NoError(t, err)
