@@ -214,7 +214,7 @@ func (s *Saga) attentionReason(env Env) string {
 		switch {
 		case t.State == Parked:
 			reasons = append(reasons, t.Dest+" "+t.Dir.String()+" parked: "+t.Reason+t.resolveHint(s.ID))
-		case t.State == Expected && t.ExpectBy != 0 && t.ExpectBy <= env.Now:
+		case t.State == Expected && t.ExpectBy != 0 && t.ExpectBy <= env.Now && !env.backlogged(t.Dest):
 			reasons = append(reasons, t.Dest+" has not consumed this event")
 		}
 		if t.Conflict == ConflictOpen {

@@ -11,15 +11,15 @@ import (
 type Aggregate struct {
 	Type string
 	Key  string
-	// Sagas is sorted by Version, then ID. To avoid loading a long history, the caller may omit
-	// sagas that the transition neither reads nor changes: those that are finished, need no
-	// attention, are not reopened and are not a compensated create. It must always include:
+	// Sagas is sorted by Version, then ID. To avoid loading a long history or queue, the caller may
+	// omit sagas that the transition neither reads nor changes. It must include:
 	//
-	//   - the saga that the transition applies to
-	//   - for Ingest, sagas at or above the event's version, because a later event that was already
-	//     sent supersedes it
+	//   - the sagas that the transition applies to
+	//   - sagas that are being compensated, and completed ones that need attention or are reopened
+	//   - for each destination, the first other saga whose step there is open and not superseded
 	//   - all creates, if one is open or compensated or CancelMarker is set
-	//   - for Record, completed sagas after an open create, because its rejection compensates them
+	//   - for a transition of a running create, all later sagas, because its rejection compensates them
+	//   - for Ingest, the latest saga that has been sent to the destination, which may supersede the event
 	//   - for Cancel and operator actions, all sagas
 	Sagas []*Saga
 	// SeqBase is greater than every Seq assigned so far. It is read from a database sequence under
@@ -223,6 +223,9 @@ type Env struct {
 	OnHold func(dest string) bool
 	// Paused reports whether claims for dest are paused. If nil, nothing is paused.
 	Paused func(dest string) bool
+	// Backlogged reports whether the consumer of dest has deliberately stopped reading, so that its
+	// EXPECTED steps are not overdue. If nil, none has.
+	Backlogged func(dest string) bool
 }
 
 // HoldPolicy puts compensation on hold when a destination fails more than Count sagas within Window
@@ -240,6 +243,8 @@ func (b HoldPolicy) OrDefault() HoldPolicy {
 }
 
 func (e Env) isOnHold(dest string) bool { return e.OnHold != nil && dest != "" && e.OnHold(dest) }
+
+func (e Env) backlogged(dest string) bool { return e.Backlogged != nil && e.Backlogged(dest) }
 
 func (e Env) paused(dest string) bool { return e.Paused != nil && e.Paused(dest) }
 

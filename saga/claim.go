@@ -96,12 +96,6 @@ func (a *Aggregate) isDoUnblocked(s *Saga, t *Step) bool {
 	return !a.isQueued(s, t)
 }
 
-// IsQueued reports whether the do step waits for earlier events of its aggregate.
-func (a *Aggregate) IsQueued(id ID, dest string) bool {
-	s, t := a.findStep(id, dest, Do)
-	return t != nil && t.State == Waiting && a.isQueued(s, t)
-}
-
 // isQueued reports whether an earlier saga of the aggregate is being compensated, or is open at the
 // destination (G8). A create also waits for the outcome of earlier creates, so that their undo cannot
 // follow its calls.

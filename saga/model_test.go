@@ -176,6 +176,20 @@ func TestG08_DeliversEventsInOrder(t *testing.T) {
 	})
 }
 
+func headsOnly(b *bounds) { b.headsOnly = true }
+
+// A transition needs only the head of each destination's queue, however long the queue is.
+func TestG08_QueueHeadsSuffice(t *testing.T) {
+	t.Parallel()
+	ab := []saga.Rules{after(), after("A")}
+	checkAll(t, map[string]bounds{
+		"four events, 1 fault":   orders(headsOnly, plans(ab, []int{0}, []int{0}, []int{0}, []int{0}), faults(1)),
+		"four events at A and B": orders(headsOnly, plans(ab, []int{0}, []int{0, 1}, []int{0, 1}, []int{1}), cancelAt(0)),
+		"four events, repartitioned, 1 park, retry": orders(headsOnly, plans(ab, []int{0}, []int{0}, []int{0}, []int{0}),
+			repartitioned, parks(1, 1), cancelAt(0)),
+	})
+}
+
 func TestG07_UndoRunsInReverse(t *testing.T) {
 	t.Parallel()
 	checkAll(t, map[string]bounds{

@@ -94,7 +94,12 @@ func (w *world) applyTransition(m action, finished call) (applied bool) {
 
 func (w *world) make(m action, finished call) transition {
 	w.before()
+	omitted := w.omitQueued(m)
 	applied := w.transition(m, finished)
+	if len(omitted) > 0 {
+		w.agg.Sagas = append(w.agg.Sagas, omitted...)
+		w.agg.Sort()
+	}
 	return transition{applied: applied, requested: w.checkAction(m)}
 }
 

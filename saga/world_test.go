@@ -90,6 +90,8 @@ type bounds struct {
 	resends, redos int
 	// losses limits how often the store is restored from a backup. It is at most 1.
 	losses int
+	// headsOnly omits from each transition the running sagas that Aggregate.Sagas does not require.
+	headsOnly bool
 	// outcomes restricts checks to externally visible behavior: the API's effects, their order and
 	// the final saga states.
 	outcomes bool

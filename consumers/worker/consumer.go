@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -14,11 +15,8 @@ import (
 	"github.com/ebbline/ebb/sources"
 )
 
-// Default backpressure limits; see ConsumerConfig.
-const (
-	DefaultMaxDue     = 10_000
-	DefaultMaxBlocked = 200
-)
+// DefaultMaxDue is the default of ConsumerConfig.MaxDue.
+const DefaultMaxDue = 10_000
 
 // ConsumerConfig configures a Consumer.
 type ConsumerConfig struct {
@@ -33,9 +31,6 @@ type ConsumerConfig struct {
 	KafkaOptions []kgo.Opt
 	// MaxDue is the number of due steps above which consumption pauses. The default is 10,000.
 	MaxDue int
-	// MaxBlocked is the number of steps, blocked by earlier steps of their aggregates, above which
-	// consumption pauses. Each waiting event makes the next one more expensive. The default is 200.
-	MaxBlocked int
 }
 
 // Consumer consumes a destination's events and makes its forward calls. Create one with
@@ -46,6 +41,8 @@ type Consumer struct {
 	calls    *caller
 	follower *inbox.Follower
 	since    intakeStats
+	// reportedAt is when backpressure was last reported. Only the consume loop uses it.
+	reportedAt time.Time
 	// failing is the error of the last attempt to store records.
 	failing atomic.Pointer[error]
 }
@@ -55,7 +52,6 @@ func NewConsumer(cfg ConsumerConfig) (*Consumer, error) {
 	calls := cfg.Process.caller(cfg.Destination, saga.Do)
 	calls.decoder = cfg.Decoder
 	cfg.MaxDue = cmp.Or(cfg.MaxDue, DefaultMaxDue)
-	cfg.MaxBlocked = cmp.Or(cfg.MaxBlocked, DefaultMaxBlocked)
 	c := &Consumer{cfg: cfg, group: names.Group(cfg.Destination.Name), calls: calls}
 	c.follower = &inbox.Follower{
 		Store: calls.cfg.Store, Aggregate: calls.dest.Aggregate, Brokers: cfg.Brokers, KafkaOptions: cfg.KafkaOptions, Logger: calls.log,

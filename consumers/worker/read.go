@@ -57,39 +57,31 @@ func (c *Consumer) readTopic(ctx context.Context, source *sources.Version) error
 // intakeStats counts what has been ingested since the last backlog check. Only the consume loop
 // uses it.
 type intakeStats struct {
-	checkedAt      time.Time
-	events, queued int
+	checkedAt time.Time
+	events    int
 }
 
 // ready blocks while the destination is overloaded, so that lag stays visible in Kafka. It checks
 // the backlog after significant intake, and only occasionally otherwise.
 func (c *Consumer) ready(ctx context.Context) error {
-	const retryInterval, checkInterval = 50 * time.Millisecond, 250 * time.Millisecond
-	since := c.since
-	if since.events <= c.cfg.MaxDue/10 && since.queued <= c.cfg.MaxBlocked/2 && time.Since(since.checkedAt) < checkInterval {
+	const retryInterval, checkInterval, reportInterval = 50 * time.Millisecond, 250 * time.Millisecond, 5 * time.Second
+	if c.since.events <= c.cfg.MaxDue/10 && time.Since(c.since.checkedAt) < checkInterval {
 		return ctx.Err()
 	}
+	store, name := c.calls.cfg.Store, c.calls.dest.Name
 	for {
-		behind, err := c.overloaded(ctx, since.queued > 0)
+		due, err := store.CountDue(ctx, name, c.cfg.MaxDue+1)
 		c.since = intakeStats{checkedAt: time.Now()}
-		if err != nil || !behind {
+		if err != nil || due <= c.cfg.MaxDue {
 			return ctx.Err() // ingestion will report a database outage
+		}
+		if time.Since(c.reportedAt) > reportInterval && store.ReportBackpressure(ctx, name) == nil {
+			c.reportedAt = time.Now()
 		}
 		if !sleep.For(ctx, retryInterval) {
 			return ctx.Err()
 		}
 	}
-}
-
-// overloaded reports whether the destination's backlog exceeds MaxDue or MaxBlocked.
-func (c *Consumer) overloaded(ctx context.Context, queueing bool) (bool, error) {
-	name := c.calls.dest.Name
-	due, err := c.calls.cfg.Store.CountDue(ctx, name, c.cfg.MaxDue+1)
-	if err != nil || due > c.cfg.MaxDue || !queueing {
-		return due > c.cfg.MaxDue, err
-	}
-	queued, err := c.calls.cfg.Store.CountBlocked(ctx, name)
-	return queued > c.cfg.MaxBlocked, err
 }
 
 // handleRecords stores the records of a poll.
@@ -129,7 +121,6 @@ func (c *Consumer) IngestError() error {
 // recordIntake updates the metrics and logs dead letters.
 func (c *Consumer) recordIntake(ctx context.Context, got sagastore.IngestResult, tombstones int) {
 	c.since.events += got.Events
-	c.since.queued += got.Blocked
 	c.calls.cfg.Metrics.observeIngest(c.calls.dest.Name, got, tombstones)
 	if got.DeadLetters > 0 {
 		c.calls.log.WarnContext(ctx, "stored invalid records as dead letters", "count", got.DeadLetters)

@@ -4,8 +4,10 @@ import (
 	"context"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/test/testkit/stream"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -139,9 +141,35 @@ func TestConsumer_AppliesBackpressure(t *testing.T) {
 		return lag >= 50, fmt.Sprintf("%d orders, lag %d", orders, lag)
 	})
 	require.Equal(t, 1, b.kafka.Members(group), "a paused consumer stays in the group")
+	b.until(func() (bool, string) {
+		return b.count("SELECT count(*) FROM ebb.backpressure WHERE until > now()") == 1, "backpressure is not reported"
+	})
 	require.Zero(t, b.sagas(saga.Completed))
 	b.fakeEndpoint.unblock()
 	b.awaitCompleted(int(orders))
 	run.end()
 	require.Equal(t, int(orders), b.fakeEndpoint.count())
+}
+
+// An aggregate with a long queue delays only itself.
+func TestConsumer_ReadsPastQueuedAggregate(t *testing.T) {
+	t.Parallel()
+	const queued, others = 300, 20
+	b := setupOn(t, 1, func(d *sagastore.Destination) { d.EventTypes = append(d.EventTypes, schemas.EventOrderStatusUpdated) })
+	b.fakeEndpoint.on(func(ctx context.Context, c sagastore.Claimed, _ int) sagastore.AttemptResult {
+		if c.Aggregate.ID == "1" {
+			_ = b.fakeEndpoint.block(ctx)
+		}
+		return b.fakeEndpoint.succeed(c)
+	})
+	run := b.start()
+	for n := range int64(queued) {
+		event := schemas.OrderStatusUpdated{OrderID: 1, OldStatus: "A", NewStatus: "B", At: time.Now()}
+		b.kafka.Event(stream.EventID(1000+n), n+1, event, 1)
+	}
+	b.create(2, others+1)
+	b.awaitCompleted(others)
+	b.fakeEndpoint.unblock()
+	b.awaitCompleted(queued + others)
+	run.end()
 }

@@ -237,8 +237,7 @@ func stalls(ctx context.Context, cfg StatusConfig, lags []health.Lag) (problems 
 }
 
 // drainingBacklog reports whether a destination's consumer is applying backpressure while its calls
-// succeed. In that state the backlog hovers around the consumer's limits, so being near a limit
-// counts.
+// succeed. In that state the backlog hovers around the consumer's limit, so being near it counts.
 func drainingBacklog(ctx context.Context, cfg StatusConfig, destination string) (bool, error) {
 	var succeeding bool
 	err := cfg.Pool.QueryRow(ctx, `SELECT EXISTS (SELECT FROM ebb.calls WHERE destination = $1 AND direction = 'do' AND outcome = 'SUCCEEDED'
@@ -247,9 +246,5 @@ func drainingBacklog(ctx context.Context, cfg StatusConfig, destination string) 
 		return false, err
 	}
 	due, err := cfg.Store.CountDue(ctx, destination, worker.DefaultMaxDue)
-	if err != nil || due > worker.DefaultMaxDue*9/10 {
-		return err == nil, err
-	}
-	blocked, err := cfg.Store.CountBlocked(ctx, destination)
-	return blocked > worker.DefaultMaxBlocked*9/10, err
+	return due > worker.DefaultMaxDue*9/10, err
 }

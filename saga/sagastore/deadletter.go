@@ -142,7 +142,7 @@ func (s *Store) DestinationsOf(ctx context.Context, e *Event) ([]string, error) 
 func (s *Store) Redrive(ctx context.Context, id int64, p Position, by Action, events ...*Event) error {
 	needs := make([]loadScope, len(events))
 	for i, e := range events {
-		needs[i] = loadScope{e.Aggregate, e.ID, wholeHistory}
+		needs[i] = loadScope{key: e.Aggregate, saga: e.ID, from: wholeHistory}
 	}
 	err := s.transact(ctx, "redrive", needs, func(u *unitOfWork) error {
 		u.byOperator = true

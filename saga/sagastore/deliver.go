@@ -83,7 +83,7 @@ func (s *Store) Deliver(ctx context.Context, c Callback, classify PayloadClassif
 	if out.Outcome == saga.OutcomePending {
 		return out, nil
 	}
-	err = s.transact(ctx, "deliver", []loadScope{{d.step.Aggregate, d.saga, wholeHistory}}, func(u *unitOfWork) (err error) {
+	err = s.transact(ctx, "deliver", []loadScope{{key: d.step.Aggregate, saga: d.saga, from: wholeHistory}}, func(u *unitOfWork) (err error) {
 		out.Effect, err = u.deliver(ctx, &d)
 		return err
 	})

@@ -117,7 +117,7 @@ func TestDeliver_AppliesResultOnce(t *testing.T) {
 func (b *testBundle) startCompensation() {
 	b.t.Helper()
 	k := Key{"order", "1"}
-	require.NoError(b.t, b.transact(b.t.Context(), "test", []loadScope{{k, eventID(1), wholeHistory}}, func(u *unitOfWork) error {
+	require.NoError(b.t, b.transact(b.t.Context(), "test", []loadScope{{key: k, saga: eventID(1)}}, func(u *unitOfWork) error {
 		u.aggs[k].agg.StartCompensation(u.env, eventID(1))
 		return nil
 	}))

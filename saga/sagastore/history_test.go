@@ -57,6 +57,11 @@ func TestG08G09_PartialLoadMatchesFullLoad(t *testing.T) {
 			t.Parallel()
 			w := newTwin(t, dest("a").on(types...), dest("b", "a").on(types...), dest("c").on("OrderStatusUpdated"))
 			r := rand.New(rand.NewPCG(seed, 1))
+			for v := 2; v <= 14 && seed%2 == 1; v++ { // start with long queues
+				for _, d := range []string{"a", "b", "c"}[:1+v%3] {
+					w.both(func(b *testBundle) { b.read(d, event(v, "OrderStatusUpdated", "o-1", int64(v))) })
+				}
+			}
 			for range 60 {
 				w.applyRandom(t, r)
 				require.Equal(t, shape(t, w.full), shape(t, w.partial))

@@ -81,8 +81,6 @@ type IngestResult struct {
 	Events      int // events for the destination, including duplicates
 	Skipped     int // null values and events not planned for the destination
 	DeadLetters int
-	// Blocked counts events queued at the destination behind earlier events of the same aggregate.
-	Blocked int
 	// Claimed lists steps that were due immediately and were claimed in the same transaction.
 	// Settled counts those that needed no call.
 	Claimed []Claimed
@@ -154,7 +152,7 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error
 				canceled = append(canceled, rec.Event.Aggregate)
 			}
 			if roles[i][j].starts {
-				needs = append(needs, loadScope{rec.Event.Aggregate, rec.Event.ID, rec.Event.Version})
+				needs = append(needs, s.scopeForEvent(rec.Event, p.Reader))
 				events = append(events, rec.Event)
 			}
 		}
@@ -201,6 +199,16 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error
 	return got, nil
 }
 
+// scopeForEvent returns the sagas that ingesting an event requires. A create needs all later ones,
+// because it may be rejected at once.
+func (s *Store) scopeForEvent(e *Event, r Reader) loadScope {
+	scope := loadScope{key: e.Aggregate, saga: e.ID, from: e.Version}
+	if s.catalog.kindOf(e) != saga.Create {
+		scope.claimedAt = r.Destination
+	}
+	return scope
+}
+
 // applyRecords applies one consumer's admitted records in order.
 func (u *unitOfWork) applyRecords(ctx context.Context, p Poll, plans [][]saga.Planned, got *IngestResult) error {
 	for i, rec := range p.Records {
@@ -218,7 +226,7 @@ func (u *unitOfWork) applyRecords(ctx context.Context, p Poll, plans [][]saga.Pl
 			if err := u.applyEvent(ctx, p.Reader.Destination, rec, plans[i]); err != nil {
 				return err
 			}
-			u.cacheWaiting(p.Reader, rec.Event, got)
+			u.cacheWaiting(p.Reader, rec.Event)
 		default:
 			got.Skipped++
 		}
@@ -227,16 +235,13 @@ func (u *unitOfWork) applyRecords(ctx context.Context, p Poll, plans [][]saga.Pl
 }
 
 // cacheWaiting caches an event whose step is waiting for a result that this process may record.
-func (u *unitOfWork) cacheWaiting(r Reader, e *Event, got *IngestResult) {
+func (u *unitOfWork) cacheWaiting(r Reader, e *Event) {
 	agg := u.aggs[e.Aggregate].agg
 	if t := step(agg, e.ID, r.Destination, saga.Do); t == nil || t.State != saga.Waiting {
 		return
 	}
 	if e.Body != nil {
 		u.waiting[e.ID] = eventData{e.Body, u.eventTime(e), e.TraceParent}
-	}
-	if agg.IsQueued(e.ID, r.Destination) {
-		got.Blocked++
 	}
 }
 

@@ -21,6 +21,8 @@ type loadScope struct {
 	saga saga.ID
 	// from requests all sagas of this version and later.
 	from int64
+	// claimedAt narrows from to the latest of those sagas that has been sent to this destination.
+	claimedAt string
 }
 
 // Sentinel values for need.from.
@@ -32,7 +34,7 @@ const (
 )
 
 // scopeForSaga returns the need for a transition that targets one saga.
-func scopeForSaga(k Key, id saga.ID) loadScope { return loadScope{k, id, noHistory} }
+func scopeForSaga(k Key, id saga.ID) loadScope { return loadScope{key: k, saga: id, from: noHistory} }
 
 // load holds the raw results of a unit of work's load statements.
 type load struct {
@@ -40,6 +42,7 @@ type load struct {
 	seq           int64
 	revision      int64
 	paused        []string
+	backlogged    []string
 	rows          []loadedRow // unordered; sorting here is cheaper than sorting 50-column rows in PostgreSQL
 	sagas         map[saga.ID]loadedRow
 	cancelMarkers []loadedCancelMarker
@@ -69,7 +72,8 @@ const (
 	// snapshotSQL is nowSQL for read-only loads of whole aggregates. It needs no sequence number
 	// because all earlier successes are loaded.
 	snapshotSQL = `SELECT clock_timestamp(), 0::bigint, ` + settingSQL
-	settingSQL  = revisionSQL + `, ARRAY(SELECT name FROM ebb.paused_destinations)`
+	settingSQL  = revisionSQL + `, ARRAY(SELECT name FROM ebb.paused_destinations),
+	ARRAY(SELECT destination FROM ebb.backpressure WHERE until > statement_timestamp())`
 
 	sagaColumns = `s.aggregate_type, s.aggregate_id, s.id, s.event_type, s.kind, s.aggregate_version, s.state, s.revision,
 	s.attention, s.reason, s.cancel_version, s.failing_since, s.cause, s.on_hold, s.pending_decision, s.pending_cancel_version,
@@ -88,23 +92,29 @@ CROSS JOIN LATERAL (
 ) AS s
 JOIN ebb.steps t ON t.saga_id = s.id`
 
-	// activeSagaCondition matches the sagas in a long history that another saga's transition may
-	// depend on or modify. See saga.Aggregate.Sagas.
-	activeSagaCondition = `(s.state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR s.attention <> '' OR s.reopened
-	OR (s.kind = 'create' AND s.state = 'COMPENSATED'))`
+	// queuedCondition matches the index steps_queue.
+	queuedCondition = `queue_type <> '' AND state IN ('EXPECTED', 'WAITING', 'READY', 'CALLING', 'RESOLVING', 'PARKED') AND NOT superseded`
 
-	// partialLoadSQL selects part of a long history: sagas that match concern, the transition's
-	// target, sagas requested by version, sagas that follow an unfinished create, and all creates of
-	// an aggregate that may have been created again. Each part is
-	// materialized separately to keep the planner from scanning entire histories.
+	// partialLoadSQL selects the part of a long history that saga.Aggregate.Sagas requires. Each
+	// part is materialized separately to keep the planner from scanning entire histories.
+	//
+	// It takes two sagas from each queue besides the targets, because a transaction that claims the
+	// step it has just unblocked may skip that step, which unblocks the next.
 	partialLoadSQL = `WITH k AS MATERIALIZED (
 	SELECT * FROM unnest($1::text[], $2::text[], $3::bigint[]) AS k (t, i, v)
 ), concerned AS MATERIALIZED (
-	SELECT s.id, s.aggregate_type, s.aggregate_id, s.aggregate_version, s.kind, s.state
-	FROM k JOIN ebb.sagas s ON s.aggregate_type = k.t AND s.aggregate_id = k.i WHERE ` + activeSagaCondition + `
+	SELECT s.id, s.aggregate_type, s.aggregate_id, s.aggregate_version, s.kind, s.state FROM k CROSS JOIN LATERAL (
+		SELECT * FROM ebb.sagas WHERE (aggregate_type, aggregate_id) = (k.t, k.i) AND state IN ('FAILING', 'COMPENSATING')
+		UNION ALL
+		SELECT * FROM ebb.sagas WHERE (aggregate_type, aggregate_id) = (k.t, k.i) AND state = 'COMPLETED' AND (attention <> '' OR reopened)
+		UNION ALL
+		SELECT * FROM ebb.sagas WHERE (aggregate_type, aggregate_id) = (k.t, k.i) AND state = 'RUNNING' AND kind = 'create'
+		UNION ALL
+		SELECT * FROM ebb.sagas WHERE (aggregate_type, aggregate_id) = (k.t, k.i) AND state = 'COMPENSATED' AND kind = 'create'
+	) AS s
 ), opened AS MATERIALIZED (
 	SELECT aggregate_type, aggregate_id, min(aggregate_version) AS v FROM concerned
-	WHERE kind = 'create' AND state <> 'COMPENSATED' GROUP BY aggregate_type, aggregate_id
+	WHERE kind = 'create' AND state = 'RUNNING' AND id = ANY ($4::uuid[]) GROUP BY aggregate_type, aggregate_id
 ), recreated AS MATERIALIZED (
 	SELECT aggregate_type, aggregate_id FROM concerned WHERE kind = 'create'
 	UNION
@@ -113,6 +123,18 @@ JOIN ebb.steps t ON t.saga_id = s.id`
 	SELECT id FROM concerned
 	UNION
 	SELECT id FROM unnest($4::uuid[]) AS id
+	UNION
+	SELECT head.saga_id FROM k JOIN (SELECT DISTINCT aggregate, name FROM ebb.destinations) AS d ON d.aggregate = k.t CROSS JOIN LATERAL (
+		SELECT saga_id FROM ebb.steps WHERE queue_id = k.i AND destination = d.name AND queue_type = k.t AND ` + queuedCondition + `
+			AND saga_id <> ALL ($4::uuid[])
+		ORDER BY queue_version, saga_id LIMIT 2
+	) AS head
+	UNION
+	SELECT later.id FROM unnest($5::text[], $6::text[], $7::bigint[], $8::text[]) AS r (t, i, v, destination) CROSS JOIN LATERAL (
+		SELECT id FROM ebb.sagas s WHERE aggregate_type = r.t AND aggregate_id = r.i AND aggregate_version >= r.v AND (
+			SELECT epoch > 0 OR state = 'SUCCEEDED' FROM ebb.steps WHERE saga_id = s.id AND destination = r.destination AND direction = 'do')
+		ORDER BY aggregate_version DESC, id DESC LIMIT 1
+	) AS later
 	UNION
 	SELECT s.id FROM k JOIN ebb.sagas s ON s.aggregate_type = k.t AND s.aggregate_id = k.i AND s.aggregate_version >= k.v
 	WHERE k.v < ` + noHistoryText + `
@@ -135,7 +157,7 @@ JOIN ebb.cancel_markers d ON d.aggregate_type = k.t AND d.aggregate_id = k.i`
 // loaded partially, and the rest in full.
 func (u *unitOfWork) queueLoad(b *pgx.Batch, now string) *load {
 	l := &load{few: map[Key]map[saga.ID]bool{}, sagas: map[saga.ID]loadedRow{}}
-	b.Queue(now).QueryRow(func(row pgx.Row) error { return row.Scan(&l.now, &l.seq, &l.revision, &l.paused) })
+	b.Queue(now).QueryRow(func(row pgx.Row) error { return row.Scan(&l.now, &l.seq, &l.revision, &l.paused, &l.backlogged) })
 	if len(u.keys) == 0 {
 		return l
 	}
@@ -170,17 +192,37 @@ func (u *unitOfWork) queuePartialLoad(b *pgx.Batch, l *load, keys []Key) {
 	}
 	types, ids := columnsOf(keys)
 	from := make([]int64, len(keys))
-	var targets []pgtype.UUID
+	targets := []pgtype.UUID{} // not null, which would match no queue head
+	var readers readerScopes
 	for i, k := range keys {
 		from[i] = noHistory
+		earliest := map[string]int64{}
 		for _, n := range u.needs[k] {
-			from[i] = min(from[i], n.from)
+			if n.claimedAt == "" {
+				from[i] = min(from[i], n.from)
+			} else if v, known := earliest[n.claimedAt]; !known || n.from < v {
+				earliest[n.claimedAt] = n.from
+			}
 			if !n.saga.IsZero() {
 				targets = append(targets, pgtype.UUID{Bytes: n.saga, Valid: true})
 			}
 		}
+		readers.add(k, earliest)
 	}
-	b.Queue(partialLoadSQL, types, ids, from, targets).Query(l.collect)
+	b.Queue(partialLoadSQL, types, ids, from, targets, readers.types, readers.ids, readers.from, readers.destinations).Query(l.collect)
+}
+
+// readerScopes holds the scopes with claimedAt as columns.
+type readerScopes struct {
+	types, ids, destinations []string
+	from                     []int64
+}
+
+func (r *readerScopes) add(k Key, earliest map[string]int64) {
+	for dest, v := range earliest {
+		r.types, r.ids = append(r.types, k.Type), append(r.ids, k.ID)
+		r.destinations, r.from = append(r.destinations, dest), append(r.from, v)
+	}
 }
 
 func columnsOf(keys []Key) (types, ids []string) {
@@ -286,7 +328,11 @@ func readStep(r *record) *saga.Step {
 // assemble builds aggregates from the loaded rows, attaches the rules of each step's version, and
 // keeps a snapshot for diffing.
 func (u *unitOfWork) assemble(l *load) {
-	u.env = saga.Env{Now: instant(l.now), Jitter: jitter, Paused: func(dest string) bool { return u.paused[dest] }}
+	u.env = saga.Env{
+		Now: instant(l.now), Jitter: jitter, Paused: func(dest string) bool { return u.paused[dest] },
+		Backlogged: func(dest string) bool { return slices.Contains(l.backlogged, dest) },
+	}
+	u.store.loadedRows.Add(int64(len(l.rows)))
 	u.revision = l.revision
 	for _, name := range l.paused {
 		u.paused[name] = true

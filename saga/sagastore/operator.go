@@ -77,7 +77,7 @@ func (s *Store) operate(
 	if !known {
 		return fmt.Errorf("%s: %w: %s", what, ErrNoSaga, id)
 	}
-	err = s.transact(ctx, "operate", []loadScope{{key, id, wholeHistory}}, func(u *unitOfWork) error {
+	err = s.transact(ctx, "operate", []loadScope{{key: key, saga: id, from: wholeHistory}}, func(u *unitOfWork) error {
 		u.byOperator = true
 		l := u.aggs[key]
 		if l.err != nil {

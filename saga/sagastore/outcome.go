@@ -42,7 +42,7 @@ func (s *Store) findSagas(ctx context.Context, where string, args ...any) ([]loa
 		var id [16]byte
 		var k Key
 		err := row.Scan(&id, &k.Type, &k.ID)
-		return loadScope{k, id, wholeHistory}, err
+		return loadScope{key: k, saga: id, from: wholeHistory}, err
 	})
 	if err != nil {
 		return nil, fmt.Errorf("find sagas: %w", err)
@@ -88,7 +88,7 @@ func (s *Store) ResendOutcomes(ctx context.Context, aggregate string, since time
 // RedriveOutcome atomically closes the dead letter of an outcome and publishes the saga's current
 // outcome, as ResendOutcomes does. It returns ErrNoSaga if the saga was erased or purged.
 func (s *Store) RedriveOutcome(ctx context.Context, letter int64, k Key, id saga.ID, by Action) error {
-	needs := []loadScope{{k, id, wholeHistory}}
+	needs := []loadScope{{key: k, saga: id, from: wholeHistory}}
 	return s.transact(ctx, "redrive-outcome", needs, func(u *unitOfWork) error {
 		if _, err := u.reemit(needs); err != nil {
 			return err

@@ -255,37 +255,32 @@ type Backlog struct {
 	Paused, OnHold bool
 }
 
-const (
-	dueSQL = `SELECT count(*) FROM (
+const dueSQL = `SELECT count(*) FROM (
 	SELECT FROM ebb.steps WHERE destination = $1 AND direction = 'do' AND state IN ('READY', 'RESOLVING')
 		AND next_attempt_at <= statement_timestamp() LIMIT $2) AS due`
 
-	queuedSQL = `SELECT count(*) - count(DISTINCT (w.aggregate_type, w.aggregate_id)) FROM (
-	SELECT s.aggregate_type, s.aggregate_id FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id
-	WHERE t.destination = $1 AND t.state = 'WAITING' AND NOT EXISTS (
-		SELECT FROM ebb.sagas p
-		WHERE p.aggregate_type = s.aggregate_type AND p.aggregate_id = s.aggregate_id AND p.attention <> '')
-	LIMIT 5000) AS w`
-)
-
 // CountDue counts the destination's do steps that can be claimed now, up to limit.
 func (s *Store) CountDue(ctx context.Context, destination string, limit int) (int, error) {
-	return s.count(ctx, destination, dueSQL, destination, limit)
-}
-
-// CountBlocked counts the destination's steps that are queued behind others of the same aggregate.
-// It excludes steps behind one that requires operator action, because consumption must not pause
-// for that long. The query is expensive when many steps are waiting.
-func (s *Store) CountBlocked(ctx context.Context, destination string) (int, error) {
-	return s.count(ctx, destination, queuedSQL, destination)
-}
-
-func (s *Store) count(ctx context.Context, destination, sql string, args ...any) (n int, err error) {
-	if err := s.pool.QueryRow(ctx, sql, args...).Scan(&n); err != nil {
+	var n int
+	if err := s.pool.QueryRow(ctx, dueSQL, destination, limit).Scan(&n); err != nil {
 		return 0, fmt.Errorf("read backlog of %s: %w", destination, err)
 	}
 	return n, nil
 }
+
+// ReportBackpressure records that the destination's consumer has stopped reading because too many
+// steps are due. Events that it has not read are then not overdue for another Config.ConsumeTimeout.
+func (s *Store) ReportBackpressure(ctx context.Context, destination string) error {
+	_, err := s.pool.Exec(ctx, `INSERT INTO ebb.backpressure VALUES ($1, clock_timestamp() + $2::interval)
+ON CONFLICT (destination) DO UPDATE SET until = excluded.until`, destination, s.cfg.ConsumeTimeout)
+	if err != nil {
+		return fmt.Errorf("report backpressure of %s: %w", destination, err)
+	}
+	return nil
+}
+
+// LoadedRows returns the number of step rows that the store has loaded for transitions.
+func (s *Store) LoadedRows() int64 { return s.loadedRows.Load() }
 
 // BacklogOf returns a destination's backlog.
 func (s *Store) BacklogOf(ctx context.Context, destination string) (Backlog, error) {

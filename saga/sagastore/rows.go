@@ -89,10 +89,16 @@ func sagaValues(w *table, s *saga.Saga) {
 	w.time(s.LostUntil)
 }
 
-func (r *rows) newStep(sagaID saga.ID, index int, t *saga.Step) {
+func (r *rows) newStep(k Key, s *saga.Saga, index int, t *saga.Step) {
 	w := r.stepInsert.row(newStep)
-	stepValues(w, sagaID, t)
+	stepValues(w, s.ID, t)
 	w.int16(int16(index))
+	if s.Kind == saga.Create || t.Dir == saga.Undo { // always loaded, so they need no index entry
+		k = Key{}
+	}
+	w.name(k.Type)
+	w.name(k.ID)
+	w.int64(s.Version)
 }
 
 func (r *rows) changedStep(sagaID saga.ID, t *saga.Step) {
@@ -163,7 +169,8 @@ WHERE s.id = u.id`
 		attempt, epoch, worker, lease_until, next_attempt_at,
 	first_attempt_at, expect_by, first_sent_at, seq, superseded, response_kind, response_epoch, conflict,
 	outage, undo_mode, resolution, reason, reason_code, reason_arg,
-	looking_up, sent_until, undo_by_key, park_rejection, spec_version, since_epoch, plan_position)
+	looking_up, sent_until, undo_by_key, park_rejection, spec_version, since_epoch, plan_position,
+	queue_type, queue_id, queue_version)
 SELECT * FROM unnest($1::ebb.new_step[])`
 
 	updateSteps = `UPDATE ebb.steps t SET state = u.state, in_doubt = u.in_doubt, attempt = u.attempt, epoch = u.epoch, worker = u.worker,

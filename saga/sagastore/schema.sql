@@ -39,7 +39,7 @@ CREATE TABLE ebb.sagas (
 COMMENT ON TABLE ebb.sagas IS 'One saga per event.';
 CREATE INDEX sagas_aggregate ON ebb.sagas (aggregate_type, aggregate_id, aggregate_version);
 -- Sagas that a transition may depend on. The rest of a long history is not loaded.
-CREATE INDEX sagas_active ON ebb.sagas (aggregate_type, aggregate_id)
+CREATE INDEX sagas_active ON ebb.sagas (aggregate_type, aggregate_id, state, kind)
 	WHERE state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR attention <> '' OR reopened OR (kind = 'create' AND state = 'COMPENSATED');
 -- The compensator's work queue.
 CREATE INDEX sagas_failing ON ebb.sagas (failing_since) WHERE state = 'FAILING';
@@ -54,6 +54,9 @@ CREATE TABLE ebb.steps (
 	destination      text        NOT NULL,
 	direction        text        NOT NULL, -- do, undo
 	plan_position    smallint    NOT NULL, -- position in the saga's plan
+	queue_type       text        NOT NULL DEFAULT '', -- the saga's aggregate and version; empty for creates and undos
+	queue_id         text        NOT NULL DEFAULT '',
+	queue_version    bigint      NOT NULL DEFAULT 0,
 	spec_version     int         NOT NULL, -- destination version
 	state            text        NOT NULL, -- EXPECTED, WAITING, READY, CALLING, RESOLVING, PARKED, SUCCEEDED, SKIPPED, REJECTED, ABANDONED
 	in_doubt         boolean     NOT NULL DEFAULT false, -- the request may have taken effect (G3)
@@ -92,6 +95,9 @@ CREATE INDEX steps_due ON ebb.steps (destination, direction, next_attempt_at) WH
 CREATE INDEX steps_waiting ON ebb.steps (destination) WHERE state = 'WAITING';
 CREATE INDEX steps_lease ON ebb.steps (destination, direction, lease_until) WHERE state = 'CALLING';
 CREATE INDEX steps_expected ON ebb.steps (expect_by) WHERE state = 'EXPECTED';
+-- Finds the head of an aggregate's queue at a destination, so that the rest need not be loaded.
+CREATE INDEX steps_queue ON ebb.steps (queue_id, destination, queue_type, queue_version, saga_id)
+	WHERE queue_type <> '' AND state IN ('EXPECTED', 'WAITING', 'READY', 'CALLING', 'RESOLVING', 'PARKED') AND NOT superseded;
 CREATE INDEX steps_parked ON ebb.steps (destination, updated_at) WHERE state = 'PARKED';
 
 -- Source of steps.seq, read under the aggregate lock. The increment leaves room for several
@@ -284,6 +290,12 @@ END
 $ebb$;
 CREATE TRIGGER immutable BEFORE UPDATE OR DELETE OR TRUNCATE ON ebb.destinations
 	FOR EACH STATEMENT EXECUTE FUNCTION ebb.destinations_immutable();
+
+CREATE TABLE ebb.backpressure (
+	destination text        PRIMARY KEY,
+	until       timestamptz NOT NULL
+);
+COMMENT ON TABLE ebb.backpressure IS 'Destinations that have deliberately stopped consuming; their unread events are not overdue until then.';
 
 CREATE TABLE ebb.paused_destinations (
 	name      text        PRIMARY KEY,
@@ -578,7 +590,8 @@ CREATE TYPE ebb.new_step AS (
 	lease_until timestamptz, next_attempt_at timestamptz, first_attempt_at timestamptz, expect_by timestamptz, first_sent_at timestamptz,
 	seq bigint, superseded boolean, response_kind text, response_epoch bigint, conflict text,
 	outage boolean, undo_mode text, resolution text, reason text, reason_code text, reason_arg text,
-	looking_up boolean, sent_until timestamptz, undo_by_key boolean, park_rejection boolean, spec_version int, since_epoch bigint, plan_position smallint
+	looking_up boolean, sent_until timestamptz, undo_by_key boolean, park_rejection boolean, spec_version int, since_epoch bigint, plan_position smallint,
+	queue_type text, queue_id text, queue_version bigint
 );
 CREATE TYPE ebb.step_change AS (
 	saga_id uuid, destination text, direction text, state text, in_doubt boolean, attempt int, epoch bigint, worker text,

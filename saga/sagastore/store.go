@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -88,6 +89,8 @@ func (c Config) validate() error {
 
 // Store runs the step protocol on PostgreSQL. It is safe for concurrent use.
 type Store struct {
+	loadedRows atomic.Int64
+
 	cfg            Config
 	pool           *pgxpool.Pool
 	log            *slog.Logger

@@ -486,28 +486,3 @@ func TestIngest_BatchesConsumers(t *testing.T) {
 	}
 	require.Equal(t, "WAITING", b.saga(1).state("b", "do"))
 }
-
-func TestBacklog_CountsDueAndBlockedSteps(t *testing.T) {
-	t.Parallel()
-	b := setup(t, dest("a").on("OrderCreated", "OrderStatusUpdated"))
-	backlog := func(most int) [2]int {
-		due, err := b.CountDue(t.Context(), "a", most)
-		require.NoError(t, err)
-		queued, err := b.CountBlocked(t.Context(), "a")
-		require.NoError(t, err)
-		return [2]int{due, queued}
-	}
-	for n := 1; n <= 4; n++ {
-		got := b.read("a", event(n, "OrderStatusUpdated", "o-1", int64(n)))
-		require.Equal(t, min(n-1, 1), got.Blocked, "the first step is not blocked")
-	}
-	require.Zero(t, b.read("a", event(5, "OrderCreated", "o-2", 1)).Blocked)
-	require.Equal(t, [2]int{2, 2}, backlog(9), "two of the aggregate's three steps are queued")
-	require.Equal(t, [2]int{1, 2}, backlog(1))
-	for _, c := range b.claim("a") {
-		require.NoError(t, b.finish(c, saga.Result{Outcome: saga.OutcomeRejected, Reason: "no"}))
-	}
-	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.sagas SET attention = 'look' WHERE id = $1", [16]byte(eventID(1)))
-	require.NoError(t, err)
-	require.Zero(t, backlog(9)[1], "steps behind a parked step are not counted")
-}

@@ -142,7 +142,7 @@ func (s *Store) loadSnapshot(ctx context.Context, sagas []saga.ID) (*unitOfWork,
 func fullScopes(owners map[saga.ID]Key) []loadScope {
 	needs := make([]loadScope, 0, len(owners))
 	for id, key := range owners {
-		needs = append(needs, loadScope{key, id, wholeHistory})
+		needs = append(needs, loadScope{key: key, saga: id, from: wholeHistory})
 	}
 	return needs
 }
@@ -318,7 +318,7 @@ func (u *unitOfWork) diff(k Key, l *loaded) {
 		for i, t := range s.Steps {
 			switch {
 			case i >= len(was.steps):
-				u.rows.newStep(s.ID, i, t)
+				u.rows.newStep(k, s, i, t)
 			case was.steps[i] != *t:
 				u.rows.changedStep(s.ID, t)
 			default:

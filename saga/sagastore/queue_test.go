@@ -1,0 +1,81 @@
+package sagastore
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/saga"
+)
+
+const updated = "OrderStatusUpdated"
+
+// enqueue makes dest read updates 2 to n of one order, one transaction each.
+func (b *testBundle) enqueue(dest string, n int) {
+	for v := 2; v <= n; v++ {
+		b.read(dest, event(v, updated, "o-1", int64(v)))
+	}
+}
+
+// Destination a runs far ahead of b, so that the queue holds sagas in every stage.
+func TestLoad_ReadsOnlyQueueHeads(t *testing.T) {
+	t.Parallel()
+	const n = 150
+	b := setup(t, dest("a").on("OrderCreated", updated), dest("b").on(updated))
+	for _, d := range []string{"a", "b"} {
+		b.enqueue(d, n)
+		for v := 2; v <= n; v++ {
+			require.Equal(t, eventID(v), b.do(d, succeeded).Saga)
+		}
+	}
+	require.Equal(t, "COMPLETED", b.saga(n).State)
+	require.Less(t, b.LoadedRows()/n, int64(100), "rows per event")
+}
+
+func TestLoad_SkipsQueueBehindParkedCreate(t *testing.T) {
+	t.Parallel()
+	const n = 150
+	b := setup(t, dest("a").on("OrderCreated", updated))
+	b.read("a", event(1, "OrderCreated", "o-1", 1))
+	b.do("a", saga.Result{Outcome: saga.OutcomeParked, Reason: "no"})
+	b.enqueue("a", n)
+	require.Less(t, b.LoadedRows()/n, int64(10), "rows per event")
+	require.Empty(t, b.claim("a"))
+
+	require.NoError(t, b.Retry(t.Context(), eventID(1), "a", saga.Do, by))
+	for v := 1; v <= n; v++ {
+		require.Equal(t, eventID(v), b.do("a", succeeded).Saga)
+	}
+}
+
+// One transaction finishes two steps of a queue, and must still unblock the third.
+func TestRecordAndClaimNext_SkippedStepUnblocksQueue(t *testing.T) {
+	t.Parallel()
+	b := partialLoadStore(t, dest("a").on("OrderCreated", updated))
+	b.enqueue("a", 6)
+	skip := &fakeReserver{slots: 1, result: Prepared{Outcome: saga.OutcomeSkipped}}
+	b.recordAndClaim(skip, success(b.claim("a")[0]))
+	require.Equal(t, "SKIPPED", b.saga(3).state("a", "do"))
+	require.Equal(t, "READY", b.saga(4).state("a", "do"))
+}
+
+func TestSweep_IgnoresEventsUnreadBecauseOfBackpressure(t *testing.T) {
+	t.Parallel()
+	b := setup(t, dest("a"), dest("b"))
+	b.read("a", event(1, "OrderCreated", "o-1", 1))
+	exec := func(sql string) {
+		_, err := b.pool.Exec(t.Context(), sql)
+		require.NoError(t, err)
+		_, err = b.Sweep(t.Context(), time.Minute, 10)
+		require.NoError(t, err)
+	}
+	require.NoError(t, b.ReportBackpressure(t.Context(), "b"))
+	exec("UPDATE ebb.steps SET expect_by = now() - interval '1h' WHERE state = 'EXPECTED'")
+	b.do("a", succeeded)
+	require.NotContains(t, b.published(), "SagaParked")
+	require.Empty(t, b.saga(1).Attention)
+
+	exec("UPDATE ebb.backpressure SET until = now()")
+	require.Contains(t, b.saga(1).Attention, "b has not consumed this event")
+}
