@@ -24,9 +24,10 @@ const (
 	// schemaWait is how long records are retried when their schema is missing from the registry,
 	// whose replica may be lagging or being restored.
 	schemaWait = 10 * time.Minute
-	// batchInterval is the minimum interval between transactions. Batching outcomes amortizes the
-	// transaction cost.
-	batchInterval = 20 * time.Millisecond
+	// After a transaction, the next poll waits delayPerOutcome for each outcome stored beyond the
+	// first, up to maxDelay. Outcomes then share transactions under load, and are not delayed otherwise.
+	delayPerOutcome = time.Millisecond
+	maxDelay        = 20 * time.Millisecond
 )
 
 // Store applies outcomes.
@@ -83,7 +84,6 @@ type consumer struct {
 
 // handle applies the records' outcomes in a single transaction.
 func (c *consumer) handle(ctx context.Context, _ map[string][16]byte, records []*kgo.Record) error {
-	c.next = time.Now().Add(batchInterval)
 	var decoded []*kgo.Record
 	var outcomes []order.Outcome
 	for _, r := range records {
@@ -99,6 +99,7 @@ func (c *consumer) handle(ctx context.Context, _ map[string][16]byte, records []
 			decoded, outcomes = append(decoded, r), append(outcomes, out)
 		}
 	}
+	c.next = time.Now().Add(min(time.Duration(len(outcomes)-1)*delayPerOutcome, maxDelay))
 	return c.apply(ctx, decoded, outcomes)
 }
 
