@@ -143,7 +143,8 @@ func New(cfg Config) (*Consumer, error) {
 
 func (c *Consumer) options() []kgo.Opt {
 	return []kgo.Opt{
-		kgo.ClientID("ebb"),
+		kgo.ClientID(clientID()),
+		kgo.Balancers(newAlignedBalancer()),
 		kgo.ConsumerGroup(c.cfg.Group),
 		kgo.ConsumeTopics(c.cfg.Topics...),
 		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()),
