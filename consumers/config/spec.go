@@ -182,8 +182,8 @@ func (s *Spec) SameRoute(other *Spec, route int) int {
 	if s.Handler != other.Handler || route < 0 || route >= len(other.Routes) {
 		return -1
 	}
-	if len(s.Routes) == 1 && len(other.Routes) == 1 {
-		return 0
+	if s.Hash == other.Hash || len(s.Routes) == 1 && len(other.Routes) == 1 {
+		return route
 	}
 	old, found, n := other.Routes[route], -1, 0
 	for i, r := range s.Routes {
