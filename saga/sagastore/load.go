@@ -124,7 +124,9 @@ JOIN ebb.steps t ON t.saga_id = s.id`
 	UNION
 	SELECT id FROM unnest($4::uuid[]) AS id
 	UNION
-	SELECT head.saga_id FROM k JOIN (SELECT DISTINCT aggregate, name FROM ebb.destinations) AS d ON d.aggregate = k.t CROSS JOIN LATERAL (
+	SELECT head.saga_id FROM k
+	CROSS JOIN LATERAL (SELECT DISTINCT name FROM ebb.destinations WHERE aggregate = k.t) AS d
+	CROSS JOIN LATERAL (
 		SELECT saga_id FROM ebb.steps WHERE queue_id = k.i AND destination = d.name AND queue_type = k.t AND ` + queuedCondition + `
 			AND saga_id <> ALL ($4::uuid[])
 		ORDER BY queue_version, saga_id LIMIT 2

@@ -277,6 +277,7 @@ CREATE TABLE ebb.destinations (
 	PRIMARY KEY (name, version)
 );
 COMMENT ON TABLE ebb.destinations IS 'All versions of all destination files.';
+CREATE INDEX destinations_aggregate ON ebb.destinations (aggregate, name);
 
 -- Versions are immutable because a step needs its version to run or be undone.
 CREATE FUNCTION ebb.destinations_immutable() RETURNS trigger

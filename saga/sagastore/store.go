@@ -57,11 +57,13 @@ func Prepare(cfg *pgxpool.Config) {
 				return err
 			}
 		}
-		_, err := conn.Exec(ctx, "SET enable_seqscan = off; SET enable_hashjoin = off; SET enable_mergejoin = off; "+
-			"SET jit = off; SET plan_cache_mode = force_generic_plan")
+		_, err := conn.Exec(ctx, plannerSettings)
 		return err
 	}
 }
+
+const plannerSettings = `SET enable_seqscan = off; SET enable_hashjoin = off; SET enable_mergejoin = off; SET jit = off;
+SET plan_cache_mode = force_generic_plan`
 
 func (c Config) withDefaults() Config {
 	if c.ConsumeTimeout == 0 {
