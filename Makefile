@@ -129,8 +129,8 @@ kubernetes: ## Check the manifests in deploy/kubernetes; needs no cluster
 	cd deploy/kubernetes/check && $(GO) test $(GO_TEST_FLAGS) ./...
 
 .PHONY: bench
-bench: ## Compare throughput, latency and cost with a plain worker pool
-	cd test/benchmark && $(GO) run . $(BENCH_FLAGS)
+bench: ## Run benchmark scenarios: SCENARIO=NAME or all; BENCH_FLAGS=--list lists them
+	cd test/benchmark && $(GO) run . $(BENCH_FLAGS) $(SCENARIO)
 
 .PHONY: browser
 browser: ## Test the console in Chromium, installing it if missing

@@ -33,7 +33,7 @@ jobs:
           - vendors
           - browser
           - alerts
-          - bench BENCH_FLAGS=--quick
+          - bench SCENARIO=all BENCH_FLAGS=--quick
           - contract
           - compose-test
           - compose-recover-test

@@ -1,13 +1,14 @@
 package main
 
 import (
-	"bytes"
 	"context"
+	"errors"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -42,7 +43,7 @@ func TestCompare_FailsOnLedgerMismatch(t *testing.T) {
 	require.ErrorContains(t, compare(t.Context(), fakeProgram{ledger: ledger{Calls: 4, Charged: 2}}, process), "do not match")
 }
 
-// fakeProgram is a stub program that implements only books.
+// fakeProgram is a stub program that implements only totals.
 type fakeProgram struct {
 	program
 	ledger ledger
@@ -53,17 +54,72 @@ func (s fakeProgram) totals(context.Context) (ledger, error) { return s.ledger, 
 func TestParseStat_IncludesExitedChildren(t *testing.T) {
 	t.Parallel()
 	parent, ticks := parseStat([]byte("42 (a) b) S 7 42 42 0 -1 0 0 0 0 0 1 20 300 4000 20 0 1 0\n"))
-	require.Equal(t, "7", parent)
+	require.Equal(t, 7, parent)
 	require.Equal(t, 4321, ticks)
 }
 
-func TestReport_PrintsRatiosOfMedians(t *testing.T) {
+func TestResult_PrintsMedianSpreadAndVerdict(t *testing.T) {
 	t.Parallel()
-	r := report{At: time.Now()}
-	for _, v := range [][2]float64{{100, 50}, {300, 100}, {200, 100}} {
-		r.Rounds = append(r.Rounds, round{Ebb: result{v[0], 1, 1, 1}, Pool: result{v[1], 1, 1, 1}})
+	var r result
+	for _, v := range []float64{1.234, 3000, 2} {
+		r.expect("fast", v, atMost, 2)
+		r.expect("small", v, under, 2)
 	}
-	var out bytes.Buffer
-	require.NoError(t, r.print(&out))
-	require.Contains(t, out.String(), "| orders per second | 200 | 100 | 2.00 | 2.00, 3.00, 2.00 |\n")
+	require.Contains(t, r.String(), "| fast | 2 | 1.23–3000 | at most 2: met |\n| small | 2 | 1.23–3000 | under 2: MISSED |\n")
+	require.NoError(t, r.unmet(), "a performance target is only reported")
+}
+
+func TestRunScenarios_FailsIfAnyRoundMissesRequirement(t *testing.T) {
+	t.Parallel()
+	values := []float64{0, 1, 0}
+	missed := scenario{name: "missed", run: func(_ context.Context, b *bench) error {
+		b.require("errors", values[0], atMost, 0)
+		values = values[1:]
+		return nil
+	}}
+	broken := scenario{name: "broken", run: func(context.Context, *bench) error { return errors.New("no database") }}
+	err := runScenarios(t.Context(), options{rounds: 3, scenarios: []scenario{broken, missed}})
+	require.EqualError(t, err, "broken: no database\nmissed: errors must be at most 0, got [0 1 0]")
+}
+
+func TestParseOptions(t *testing.T) {
+	t.Parallel()
+	o, err := parseOptions([]string{"--quick", "all"})
+	require.NoError(t, err)
+	require.Equal(t, 1, o.rounds)
+	require.Len(t, o.scenarios, len(scenarios))
+
+	o, err = parseOptions([]string{"--rounds", "3", "--quick"})
+	require.NoError(t, err)
+	require.Equal(t, 3, o.rounds)
+	require.Equal(t, "throughput", o.scenarios[0].name)
+
+	for want, args := range map[string][]string{
+		`unknown scenario "idel"`: {"idel"},
+		"must come before":        {"idle", "--quick"},
+		"at least 1":              {"--rounds", "0"},
+		"--baseline applies only": {"--baseline", os.Args[0], "idle"},
+	} {
+		_, err := parseOptions(args)
+		require.ErrorContains(t, err, want)
+	}
+}
+
+func TestReceiver_DetectsRepeatedAndReorderedEvents(t *testing.T) {
+	t.Parallel()
+	send := func(r *receiver, key string, number int) {
+		body := fmt.Sprintf(`{"aggregate":"a","number":%d}`, number)
+		req := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/d0", strings.NewReader(body))
+		req.Header.Set("Idempotency-Key", key)
+		r.ServeHTTP(httptest.NewRecorder(), req)
+	}
+	for number, valid := range map[int]bool{1: false, 2: true, 3: false} {
+		var failure error
+		r := newReceiver(func(err error) { failure = err })
+		send(r, "first", 1)
+		send(r, "first", 1)
+		send(r, "second", number)
+		require.Equal(t, 2, r.effects())
+		require.Equal(t, valid, failure == nil, "event %d after event 1", number)
+	}
 }

@@ -1,39 +1,115 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
+	"github.com/ebbline/ebb/internal/sleep"
 )
 
-// load creates one order per tick, up to the program's concurrency limit, until ctx is canceled. It
-// closes warm once warmup orders have finished, and returns when all orders have.
-func load(ctx context.Context, p program, pace <-chan time.Time, warmup int, warm chan<- struct{}) error {
-	var created, ended atomic.Int64
-	g, ctx := errgroup.WithContext(ctx)
+// program is a system under test, either Ebb or the baseline worker pool.
+type program interface {
+	// order creates an order and waits for any order to finish, not necessarily the same one.
+	order(ctx context.Context, customer string) error
+	// open returns the number of orders in flight at full load.
+	open() int
+	// table returns the name of the orders table, which has the columns status, created_at and
+	// updated_at.
+	table() string
+	// totals returns the ledger according to the program's tables.
+	totals(ctx context.Context) (ledger, error)
+}
+
+// starter starts a program that calls the API at the given URL.
+type starter func(ctx context.Context, h *host, api string) (program, error)
+
+// runProgram starts the API and a program, calls run, and compares their ledgers.
+func runProgram(ctx context.Context, h *host, start starter, run func(program) error) error {
+	api, err := startAPI()
+	if err != nil {
+		return err
+	}
+	h.cleanup(api.stop)
+	p, err := start(ctx, h, api.url)
+	if err != nil {
+		return err
+	}
+	if err := run(p); err != nil {
+		return err
+	}
+	return compare(ctx, p, api)
+}
+
+// compare returns an error if the program's tables do not match the API's ledger.
+func compare(ctx context.Context, p program, api *apiProcess) error {
+	said, err := p.totals(ctx)
+	if err != nil {
+		return fmt.Errorf("read the program's tables: %w", err)
+	}
+	did, err := api.ledger(ctx)
+	if err != nil {
+		return fmt.Errorf("read API ledger: %w", err)
+	}
+	if said != did {
+		return fmt.Errorf("the program's tables do not match the API ledger: tables %+v, API %+v", said, did)
+	}
+	return nil
+}
+
+// load creates orders in the background.
+type load struct {
+	created, finished atomic.Int64
+	stopped           atomic.Bool
+	clients           sync.WaitGroup
+}
+
+// fullLoad is the rate at which only the program's concurrency limit applies.
+const fullLoad = 0
+
+// startLoad creates rate orders per second, up to the program's concurrency limit. An error cancels
+// the run.
+func startLoad(ctx context.Context, h *host, p program, rate int) *load {
+	l := &load{}
+	ticks := make(chan struct{})
+	go func() {
+		defer close(ticks)
+		for next := time.Now(); !l.stopped.Load() && sleep.For(ctx, time.Until(next)); {
+			select {
+			case ticks <- struct{}{}:
+			case <-ctx.Done():
+			}
+			if rate != fullLoad {
+				next = next.Add(time.Second / time.Duration(rate))
+			}
+		}
+	}()
 	for range p.open() {
-		g.Go(func() error {
-			for {
-				select {
-				case <-ctx.Done():
-				case <-pace:
+		l.clients.Go(func() {
+			for range ticks {
+				if err := p.order(ctx, customer(l.created.Add(1))); err != nil {
+					h.fail(err)
 				}
-				if ctx.Err() != nil {
-					return nil
-				}
-				if err := p.order(context.WithoutCancel(ctx), customer(created.Add(1))); err != nil {
-					return err
-				}
-				if ended.Add(1) == int64(warmup) {
-					close(warm)
-				}
+				l.finished.Add(1)
 			}
 		})
 	}
-	return g.Wait()
+	return l
+}
+
+// await waits until n orders have finished.
+func (l *load) await(ctx context.Context, n int) error {
+	return await(ctx, "finished orders", n, func() int { return int(l.finished.Load()) })
+}
+
+// stop stops creating orders and waits for the open ones to finish.
+func (l *load) stop() {
+	l.stopped.Store(true)
+	l.clients.Wait()
 }
 
 // customer returns the customer name for the nth order. The API rejects every tenth order, rotating
@@ -44,4 +120,39 @@ func customer(n int64) string {
 	}
 	at := []string{"inventory", "fraudCheck", "shipping", "billing"}[n/10%4]
 	return fmt.Sprintf("customer-%d-reject-%s", n, at)
+}
+
+// window holds the measurements for one time interval.
+type window struct {
+	orders   float64 // that reached a final status
+	seconds  float64
+	cpu      cpu
+	p50, p99 float64 // milliseconds from creation to final status
+}
+
+// perOrder converts seconds in the window to milliseconds per order.
+func (w window) perOrder(seconds float64) float64 { return seconds * 1000 / w.orders }
+
+// observe puts a program under load and measures it for the given length of time, after a warm-up.
+// It returns when all orders have finished.
+func observe(ctx context.Context, h *host, p program, rate int, length time.Duration) (window, error) {
+	l := startLoad(ctx, h, p, rate)
+	defer l.stop()
+	if err := l.await(ctx, cmp.Or(rate, p.open())); err != nil { // the first orders are slow
+		return window{}, err
+	}
+	sleep.For(ctx, length/4)
+	from, before := time.Now(), h.cpu(ctx)
+	sleep.For(ctx, length)
+	to := time.Now()
+	w := window{seconds: to.Sub(from).Seconds(), cpu: h.cpu(ctx).since(before)}
+	l.stop()
+	err := h.db.QueryRow(ctx, `SELECT count(*), coalesce(percentile_cont(0.5) WITHIN GROUP (ORDER BY took), 0),
+		coalesce(percentile_cont(0.99) WITHIN GROUP (ORDER BY took), 0)
+FROM (SELECT extract(epoch FROM updated_at - created_at)::float8 * 1000 AS took FROM `+p.table()+`
+	WHERE status <> 'PENDING' AND updated_at >= $1 AND updated_at < $2) AS ended`, from, to).Scan(&w.orders, &w.p50, &w.p99)
+	if err == nil && w.orders == 0 {
+		err = errors.New("no orders finished in the measurement window")
+	}
+	return w, err
 }

@@ -1,11 +1,11 @@
-// Command benchmark compares Ebb with a plain worker pool on one machine and prints a table.
+// Command benchmark runs load scenarios against the ebb binary and prints the results next to their
+// targets. It must run in this module's root directory.
 //
-// Both receive the same orders from one load generator, with a fresh PostgreSQL server and API
-// process for each run. Because machine speed varies over time, the runs alternate, and the result
-// is the ratio of the medians rather than the absolute numbers.
+//	benchmark [flags] [SCENARIO... | all]
 //
-// After each run, the program's tables are compared with the API's counts. A mismatch fails the
-// benchmark; poor performance does not.
+// Every run gets a fresh PostgreSQL server, and ends by comparing Ebb's tables with the ledger of the
+// API that it called. A mismatch or a missed requirement fails the command; a missed performance
+// target does not.
 package main
 
 import (
@@ -15,13 +15,18 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"time"
 
 	"github.com/ebbline/ebb/embedded/pgserver"
 )
+
+// repository is the path of the enclosing repository.
+const repository = "../.."
 
 func main() {
 	pgserver.MaybeSupervise()
@@ -38,48 +43,104 @@ func main() {
 	}
 }
 
-func benchmark(ctx context.Context) (err error) {
-	rounds := flag.Int("rounds", 3, "number of runs per program")
-	file := flag.String("json", "", "also write the report to `file` as JSON")
-	quick := flag.Bool("quick", false, "run one short round as a smoke test; results are not meaningful")
-	flag.Parse()
-	if flag.NArg() > 0 || *rounds < 1 {
-		return errors.New("usage: benchmark [--rounds N] [--json FILE] [--quick]; N must be at least 1")
-	}
-	window := 8 * time.Second
-	if *quick {
-		*rounds, window = 1, 1500*time.Millisecond
-	}
+// options holds the command line.
+type options struct {
+	scenarios     []scenario
+	rounds        int
+	quick, list   bool
+	json          string
+	ebb, baseline string // absolute paths of binaries
+}
 
-	dir, err := os.MkdirTemp("", "ebb-benchmark-")
+func parseOptions(args []string) (o options, err error) {
+	flags := flag.NewFlagSet("benchmark", flag.ExitOnError)
+	flags.BoolVar(&o.list, "list", false, "list the scenarios and exit")
+	flags.BoolVar(&o.quick, "quick", false, "run scaled-down scenarios as a smoke test; performance figures are not meaningful")
+	flags.IntVar(&o.rounds, "rounds", 3, "number of runs per scenario; with --quick, the default is 1")
+	flags.StringVar(&o.json, "json", "", "also write the report to `file` as JSON")
+	flags.Func("ebb", "use the ebb binary at `path` instead of building one", binaryFlag(&o.ebb))
+	flags.Func("baseline", "also measure throughput with the ebb binary at `path`, which must have the same sample schema",
+		binaryFlag(&o.baseline))
+	_ = flags.Parse(args) // exits on error
+	if o.quick {
+		o.rounds = 1
+		_ = flags.Parse(args) // restores an explicit --rounds
+	}
+	if o.scenarios, err = selectScenarios(flags.Args()); err != nil {
+		return o, err
+	}
+	if o.rounds < 1 {
+		return o, errors.New("--rounds must be at least 1")
+	}
+	if o.baseline != "" && !slices.ContainsFunc(o.scenarios, func(s scenario) bool { return s.name == defaultScenario }) {
+		return o, fmt.Errorf("--baseline applies only to the %s scenario", defaultScenario)
+	}
+	return o, nil
+}
+
+// binaryFlag parses the name of an executable into an absolute path.
+func binaryFlag(path *string) func(string) error {
+	return func(name string) (err error) {
+		if name, err = exec.LookPath(name); err == nil {
+			*path, err = filepath.Abs(name)
+		}
+		return err
+	}
+}
+
+func benchmark(ctx context.Context) error {
+	o, err := parseOptions(os.Args[1:])
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	binary := filepath.Join(dir, "ebb")
-	if err := buildEbb(ctx, binary); err != nil {
-		return err
-	}
-	ebb := func(ctx context.Context, h host) (program, error) { return startEbb(ctx, binary, h) }
-	r := &report{At: time.Now().UTC(), Quick: *quick, WindowSeconds: window.Seconds()}
-	for n := range *rounds {
-		var next round
-		for _, p := range []struct {
-			name   string
-			start  func(context.Context, host) (program, error)
-			result *result
-		}{{"Ebb", ebb, &next.Ebb}, {"plain pool", startPool, &next.Pool}} {
-			slog.Info("measuring", "program", p.name, "round", n+1, "of", *rounds)
-			if *p.result, err = measure(ctx, p.start, window); err != nil {
-				return fmt.Errorf("%s: %w", p.name, err)
-			}
+	if o.list {
+		for _, s := range scenarios {
+			fmt.Printf("%-14s %s\n", s.name, s.summary)
 		}
-		r.Rounds = append(r.Rounds, next)
+		return nil
 	}
-	if *file != "" {
-		if err := r.save(*file); err != nil {
+	if o.ebb == "" {
+		dir, err := os.MkdirTemp("", "ebb-benchmark-")
+		if err != nil {
 			return err
 		}
+		defer func() { _ = os.RemoveAll(dir) }()
+		o.ebb = filepath.Join(dir, "ebb")
+		if out, err := exec.CommandContext(ctx, "go", "build", "-C", repository, "-buildvcs=false", "-o", o.ebb, "./cmd/ebb").
+			CombinedOutput(); err != nil {
+			return fmt.Errorf("build ebb: %w\n%s", err, out)
+		}
 	}
-	return r.print(os.Stdout)
+	return runScenarios(ctx, o)
+}
+
+// runScenarios prints each scenario's results as it finishes. A failed scenario does not stop the
+// others.
+func runScenarios(ctx context.Context, o options) error {
+	r := newReport(o)
+	fmt.Print(r)
+	var errs []error
+	for _, s := range o.scenarios {
+		b := &bench{options: o, result: &result{Scenario: s.name}}
+		started := time.Now()
+		var err error
+		for n := 0; n < o.rounds && err == nil; n++ {
+			slog.Info("measuring", "scenario", s.name, "round", n+1, "of", o.rounds)
+			err = s.run(ctx, b)
+		}
+		b.Seconds = time.Since(started).Seconds()
+		if err := errors.Join(err, b.unmet()); err != nil {
+			b.Error = err.Error()
+			errs = append(errs, fmt.Errorf("%s: %w", s.name, err))
+		}
+		r.Results = append(r.Results, b.result)
+		fmt.Print(b.result)
+		if ctx.Err() != nil {
+			break
+		}
+	}
+	if o.json != "" {
+		errs = append(errs, r.save(o.json))
+	}
+	return errors.Join(errs...)
 }

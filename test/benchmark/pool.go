@@ -63,18 +63,18 @@ CREATE TABLE calls (
 	recorded_at timestamptz NOT NULL DEFAULT clock_timestamp()
 );`
 
-func startPool(ctx context.Context, h host) (program, error) {
+func startPool(ctx context.Context, h *host, api string) (program, error) {
 	if _, err := h.db.Exec(ctx, poolSchema); err != nil {
 		return nil, fmt.Errorf("create the tables: %w", err)
 	}
-	p := &pool{db: h.db, api: h.api}
+	p := &pool{db: h.db, api: api}
 	p.client = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 2 * p.open()}} // up to two concurrent calls per order
+	h.cleanup(p.client.CloseIdleConnections)
 	return p, nil
 }
 
 func (*pool) open() int     { return 96 }
 func (*pool) table() string { return "orders" }
-func (p *pool) stop()       { p.client.CloseIdleConnections() }
 
 func (p *pool) totals(ctx context.Context) (l ledger, err error) {
 	err = p.db.QueryRow(ctx, `SELECT count(*) FILTER (WHERE status = 'REJECTED'), count(*) FILTER (WHERE status <> 'REJECTED'),

@@ -1,0 +1,223 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/ebbline/ebb/internal/sleep"
+)
+
+// This file holds the scenarios that measure the use of resources. They only report their figures.
+
+// idle measures `ebb up` after every destination has delivered one event.
+func idle(ctx context.Context, b *bench) error {
+	files, length := scaled(b, 200, 20), scaled(b, 30*time.Second, time.Second)
+	return b.withShop(ctx, shopConfig{subscribers: files}, func(ctx context.Context, s shop) error {
+		if err := s.writeOrders(ctx, 1, padding{}); err != nil {
+			return err
+		}
+		if err := s.settle(ctx, files); err != nil {
+			return err
+		}
+		sleep.For(ctx, length/2)
+		started, cpu, statements := time.Now(), s.cpu(ctx), s.statements(ctx)
+		sleep.For(ctx, length)
+		seconds, cpu, statements := time.Since(started).Seconds(), s.cpu(ctx).since(cpu), s.statements(ctx).since(statements)
+		b.expect("statements/s", statements.calls/seconds, under, 60)
+		b.expect("CPU, % of a core", 100*(cpu.ebb+cpu.postgres)/seconds, under, 10)
+		b.record("CPU in Ebb and its broker, % of a core", 100*cpu.ebb/seconds)
+		b.record("CPU in PostgreSQL, % of a core", 100*cpu.postgres/seconds)
+		return s.settle(ctx, files)
+	})
+}
+
+// catchUp measures one consumer process that starts when the events are already in Kafka.
+func catchUp(ctx context.Context, b *bench) error {
+	const destinations = 20
+	events := scaled(b, 5000, 100)
+	for _, subscribers := range []int{destinations, 1} {
+		cfg := shopConfig{subscribers: subscribers, bystanders: destinations - subscribers, split: true}
+		err := b.withShop(ctx, cfg, func(ctx context.Context, s shop) error {
+			if err := s.writeOrders(ctx, events, padding{20, 20}); err != nil {
+				return err
+			}
+			if err := s.awaitPublished(ctx); err != nil {
+				return err
+			}
+			before := s.cpu(ctx)
+			pid, err := s.start(ctx, "consumer", "--ops", "127.0.0.1:0")
+			if err != nil {
+				return err
+			}
+			if err := s.settle(ctx, events*subscribers); err != nil {
+				return err
+			}
+			if err := s.awaitConsumed(ctx, events*destinations); err != nil {
+				return err
+			}
+			name := fmt.Sprintf("%d of %d subscribed: ", subscribers, destinations)
+			b.expect(name+"peak memory of the consumer, MB", peakMemory(pid)/1e6, under, 300)
+			b.record(name+"CPU in Ebb and its broker, s", s.cpu(ctx).since(before).ebb)
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// replicas runs the sample at a fixed rate, with one process per service.
+func replicas(ctx context.Context, b *bench) error {
+	const rate = 200
+	perOrder := map[int]float64{}
+	for _, n := range []int{1, 4} {
+		err := b.withHost(ctx, withoutStatistics, func(ctx context.Context, h *host) error {
+			return runProgram(ctx, h, splitSample(n), func(p program) error {
+				w, err := observe(ctx, h, p, rate, scaled(b, 24*time.Second, time.Second))
+				if err != nil {
+					return err
+				}
+				perOrder[n] = w.perOrder(w.cpu.ebb + w.cpu.postgres)
+				name := fmt.Sprintf("%d× consumer: ", n)
+				b.record(name+"orders/s", w.orders/w.seconds)
+				b.record(name+"CPU per order in Ebb and its broker, ms", w.perOrder(w.cpu.ebb))
+				b.record(name+"CPU per order in PostgreSQL, ms", w.perOrder(w.cpu.postgres))
+				// Pools keep their idle sessions, so this is the peak.
+				sessions := h.count(ctx, "pg_stat_activity WHERE client_port IS NOT NULL AND application_name <> $1", sessionName)
+				b.record(name+"sessions of all services", float64(sessions))
+				return nil
+			})
+		})
+		if err != nil {
+			return err
+		}
+	}
+	b.expect("4× / 1× consumer: CPU per order", perOrder[4]/perOrder[1], atMost, 1.4)
+	return nil
+}
+
+// snapshot runs the sample at a fixed rate, with and without a transaction like that of pg_dump,
+// which keeps PostgreSQL from removing dead rows.
+func snapshot(ctx context.Context, b *bench) error {
+	without, err := measurePages(ctx, b, false)
+	if err != nil {
+		return err
+	}
+	with, err := measurePages(ctx, b, true)
+	if err != nil {
+		return err
+	}
+	b.record("no snapshot: pages per order", without.overall)
+	b.record("no snapshot: pages per order in the last fifth", without.late)
+	b.record("open snapshot: pages per order", with.overall)
+	b.record("open snapshot: pages per order in the last fifth", with.late)
+	b.expect("open / no snapshot: pages per order", with.overall/without.overall, atMost, 3)
+	b.record("open / no snapshot: pages per order in the last fifth", with.late/without.late)
+	return nil
+}
+
+// pages holds the number of pages read per order, in a whole run and in its last fifth.
+type pages struct{ overall, late float64 }
+
+func measurePages(ctx context.Context, b *bench, openSnapshot bool) (got pages, err error) {
+	const rate = 300
+	orders := scaled(b, 31_000, 500)
+	err = b.withHost(ctx, withStatistics, func(ctx context.Context, h *host) error {
+		return runProgram(ctx, h, startSample, func(p program) error {
+			if openSnapshot {
+				if err := h.holdSnapshot(ctx); err != nil {
+					return err
+				}
+			}
+			// run creates n orders and returns the number of pages read per order.
+			run := func(n int) (float64, error) {
+				before := h.statements(ctx)
+				l := startLoad(ctx, h, p, rate)
+				err := l.await(ctx, n)
+				l.stop()
+				return h.statements(ctx).since(before).pages / float64(l.finished.Load()), err
+			}
+			early, err := run(orders * 4 / 5)
+			if err != nil {
+				return err
+			}
+			late, err := run(orders / 5)
+			got = pages{overall: (4*early + late) / 5, late: late}
+			return err
+		})
+	})
+	return got, err
+}
+
+// holdSnapshot opens a snapshot that lasts until the run finishes.
+func (h *host) holdSnapshot(ctx context.Context) error {
+	tx, err := h.db.BeginTx(ctx, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly})
+	if err != nil {
+		return err
+	}
+	h.cleanup(func() { _ = tx.Rollback(context.WithoutCancel(ctx)) })
+	_, err = tx.Exec(ctx, "SET LOCAL idle_in_transaction_session_timeout = 0; SELECT 1")
+	return err
+}
+
+// storage measures how much Ebb's tables and their indexes grow per order. Each order is sent in
+// full to four destinations, which return small responses.
+func storage(ctx context.Context, b *bench) error {
+	const destinations = 4
+	for _, v := range []struct {
+		name    string
+		orders  int
+		padding padding
+	}{
+		{"small bodies", scaled(b, 10_000, 200), padding{}},
+		{"1–20 KB bodies", scaled(b, 2000, 100), padding{1, 20}},
+	} {
+		err := b.withShop(ctx, shopConfig{subscribers: destinations, sendPadding: true}, func(ctx context.Context, s shop) error {
+			before := s.tableSizes(ctx)
+			if err := s.writeOrders(ctx, v.orders, v.padding); err != nil {
+				return err
+			}
+			if err := s.settle(ctx, v.orders*destinations); err != nil {
+				return err
+			}
+			after := s.tableSizes(ctx)
+			perOrder := func(table string) float64 { return (after[table] - before[table]) / float64(v.orders) }
+			for _, table := range []string{"ebb.events", "ebb.sagas", "ebb.steps", "ebb.requests", "ebb.calls", "ebb.outbox", allTables} {
+				b.record(fmt.Sprintf("%s: bytes per order in %s", v.name, table), perOrder(table))
+			}
+			b.record(v.name+": share of ebb.outbox, %", 100*perOrder("ebb.outbox")/perOrder(allTables))
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// allTables is the key of the total size of Ebb's schema.
+const allTables = "all tables"
+
+// tableSizes returns the size in bytes of each of Ebb's tables, including its indexes and
+// partitions. An error cancels the run.
+func (h *host) tableSizes(ctx context.Context) map[string]float64 {
+	rows, _ := h.db.Query(ctx, `SELECT 'ebb.' || root.relname, pg_total_relation_size(t.oid)
+FROM pg_class t JOIN pg_class root ON root.oid = coalesce(pg_partition_root(t.oid), t.oid)
+WHERE t.relkind = 'r' AND t.relnamespace = 'ebb'::regnamespace`)
+	sizes := map[string]float64{}
+	var table string
+	var size float64
+	_, err := pgx.ForEachRow(rows, []any{&table, &size}, func() error {
+		sizes[table] += size
+		sizes[allTables] += size
+		return nil
+	})
+	if err != nil {
+		h.fail(fmt.Errorf("read table sizes: %w", err))
+	}
+	return sizes
+}

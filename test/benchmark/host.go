@@ -1,0 +1,243 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/ebbline/ebb/embedded/pgserver"
+	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/sleep"
+)
+
+// host is the environment of one run: a scratch directory, a PostgreSQL server and ebb processes.
+type host struct {
+	ebb  string // path of the binary
+	sync bool   // whether commits call fsync
+	dir  string // working directory of ebb, where it finds sources/, consumers/ and .ebb/
+	dsn  string
+	db   *pgxpool.Pool
+	env  []string // added to the environment of ebb
+
+	pids     []int       // of the ebb processes
+	fail     func(error) // cancels the run
+	cleanups []func()    // called in reverse order
+}
+
+// sessionName is the application_name of the benchmark's own database sessions.
+const sessionName = "benchmark"
+
+// withHost calls run with a fresh host. It cancels the context if an ebb process exits. If
+// statistics is true, the server tracks statements, which costs some CPU.
+func (b *bench) withHost(ctx context.Context, statistics bool, run func(context.Context, *host) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	h := &host{ebb: b.ebb, sync: !b.quick, fail: cancel}
+	defer func() {
+		for _, cleanup := range slices.Backward(h.cleanups) {
+			cleanup()
+		}
+	}()
+	if err := h.startPostgres(ctx, statistics); err != nil {
+		return err
+	}
+	err := run(ctx, h)
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+// Values for the statistics parameter of withHost.
+const (
+	withStatistics    = true
+	withoutStatistics = false
+)
+
+// cleanup registers a function to call when the run finishes.
+func (h *host) cleanup(f func()) { h.cleanups = append(h.cleanups, f) }
+
+func (h *host) startPostgres(ctx context.Context, statistics bool) (err error) {
+	if h.dir, err = os.MkdirTemp("", "ebb-benchmark-"); err != nil {
+		return err
+	}
+	h.cleanup(func() { _ = os.RemoveAll(h.dir) })
+	server := pgserver.Config{DataDir: filepath.Join(h.dir, "postgres"), Sync: h.sync, Ephemeral: true, Logger: slog.New(slog.DiscardHandler)}
+	if statistics {
+		server.Settings = map[string]string{"shared_preload_libraries": "pg_stat_statements"}
+	}
+	pg, err := pgserver.Start(ctx, server)
+	if err != nil {
+		return err
+	}
+	h.cleanup(func() { _ = pg.Stop(context.WithoutCancel(ctx)) })
+	h.dsn = pg.DSN("postgres")
+	cfg, err := pgsession.Pool(h.dsn, sessionName, 64)
+	if err != nil {
+		return err
+	}
+	if h.db, err = pgxpool.NewWithConfig(ctx, cfg); err != nil {
+		return err
+	}
+	h.cleanup(h.db.Close)
+	if statistics {
+		_, err = h.db.Exec(ctx, "CREATE EXTENSION pg_stat_statements")
+	}
+	return err
+}
+
+func (h *host) command(ctx context.Context, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, h.ebb, append([]string{"--log-level", "warn"}, args...)...)
+	cmd.Dir, cmd.Env = h.dir, append(os.Environ(), h.env...)
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
+	cmd.WaitDelay = 30 * time.Second
+	return cmd
+}
+
+// run runs an ebb command to completion.
+func (h *host) run(ctx context.Context, args ...string) error {
+	if out, err := h.command(ctx, args...).CombinedOutput(); err != nil {
+		return fmt.Errorf("ebb %s: %w\n%s", args[0], err, out)
+	}
+	return nil
+}
+
+// start starts an ebb service that runs until the host is cleaned up, and returns its process ID.
+func (h *host) start(ctx context.Context, args ...string) (pid int, err error) {
+	log, err := os.CreateTemp(h.dir, args[0]+"-*.log")
+	if err != nil {
+		return 0, err
+	}
+	defer func() { _ = log.Close() }()
+	// Services stop in reverse order, so that the broker outlives its clients.
+	running, stop := context.WithCancel(context.WithoutCancel(ctx))
+	cmd := h.command(running, args...)
+	cmd.Stdout, cmd.Stderr = log, log
+	if err := cmd.Start(); err != nil {
+		stop()
+		return 0, fmt.Errorf("start ebb %s: %w", args[0], err)
+	}
+	exited := make(chan struct{})
+	go func() {
+		defer close(exited)
+		_ = cmd.Wait()
+		text, _ := os.ReadFile(log.Name())
+		h.fail(fmt.Errorf("ebb %s exited; last lines of its log:\n%s", args[0], text[max(0, len(text)-2000):]))
+	}()
+	h.cleanup(func() { stop(); <-exited })
+	h.pids = append(h.pids, cmd.Process.Pid)
+	return cmd.Process.Pid, nil
+}
+
+// addresses holds the addresses that `ebb up` writes to run.json.
+type addresses struct {
+	HTTP     string   `json:"http"`
+	Brokers  []string `json:"brokers"`
+	Registry []string `json:"registry"`
+}
+
+// up starts all services in one process and waits until they are ready.
+func (h *host) up(ctx context.Context) (addresses, error) {
+	at, err := h.launch(ctx, "--no-simulator", "--http", "127.0.0.1:0")
+	if err != nil {
+		return at, err
+	}
+	return at, until(ctx, "ready processes", func() bool { return ready(ctx, at.HTTP) })
+}
+
+// upSplit starts the infrastructure and each of the services in its own process, and registers the
+// destination files.
+func (h *host) upSplit(ctx context.Context, services ...string) (addresses, error) {
+	at, err := h.launch(ctx, "--infra", "--partitions", "4")
+	if err != nil {
+		return at, err
+	}
+	if err := h.run(ctx, "config", "apply", "consumers"); err != nil {
+		return at, err
+	}
+	for _, name := range services {
+		if _, err := h.start(ctx, name, "--ops", "127.0.0.1:0"); err != nil {
+			return at, err
+		}
+	}
+	return at, nil
+}
+
+// launch starts `ebb up` and waits for its addresses.
+func (h *host) launch(ctx context.Context, flags ...string) (at addresses, err error) {
+	if _, err := h.start(ctx, append([]string{"up", "--postgres", h.dsn, fmt.Sprint("--sync=", h.sync)}, flags...)...); err != nil {
+		return at, err
+	}
+	err = until(ctx, "started processes", func() bool {
+		text, err := os.ReadFile(filepath.Join(h.dir, ".ebb", "run.json"))
+		return err == nil && json.Unmarshal(text, &at) == nil
+	})
+	return at, err
+}
+
+func ready(ctx context.Context, url string) bool {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url+"/readyz", nil)
+	if err != nil {
+		return false
+	}
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return false
+	}
+	_ = resp.Body.Close()
+	return resp.StatusCode == http.StatusOK
+}
+
+// number returns the result of a query for one number. An error cancels the run.
+func (h *host) number(ctx context.Context, sql string, args ...any) (n float64) {
+	if err := h.db.QueryRow(ctx, sql, args...).Scan(&n); err != nil {
+		h.fail(fmt.Errorf("%s: %w", sql, err))
+	}
+	return n
+}
+
+// count returns the number of rows that a FROM clause selects. An error cancels the run.
+func (h *host) count(ctx context.Context, from string, args ...any) int {
+	return int(h.number(ctx, "SELECT count(*) FROM "+from, args...))
+}
+
+// stallTimeout is how long a run may make no progress. It is generous to allow for busy machines.
+const stallTimeout = 2 * time.Minute
+
+// await waits until count reaches want, for as long as it keeps increasing.
+func await(ctx context.Context, what string, want int, count func() int) error {
+	last, progressed := 0, time.Now()
+	for {
+		switch got := count(); {
+		case got >= want:
+			return nil
+		case got > last:
+			last, progressed = got, time.Now()
+		case time.Since(progressed) > stallTimeout:
+			return fmt.Errorf("%s: stalled at %d of %d for %s", what, got, want, stallTimeout)
+		}
+		if !sleep.For(ctx, 100*time.Millisecond) {
+			return ctx.Err()
+		}
+	}
+}
+
+// until waits for a condition.
+func until(ctx context.Context, what string, done func() bool) error {
+	return await(ctx, what, 1, func() int {
+		if done() {
+			return 1
+		}
+		return 0
+	})
+}

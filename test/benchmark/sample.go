@@ -1,0 +1,142 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/producer/order"
+	"github.com/ebbline/ebb/producer/postgres"
+	"github.com/ebbline/ebb/schemas"
+)
+
+// sample is Ebb with the sample order service and its destinations. It creates orders as a service
+// would, writing the order and its event in one transaction.
+type sample struct {
+	db       *pgxpool.Pool
+	store    *postgres.Store
+	sagas    *kgo.Client   // consumes the saga topic
+	finished chan struct{} // receives one value per finished saga
+}
+
+// startSample runs the sample in one process.
+func startSample(ctx context.Context, h *host, api string) (program, error) {
+	setDestinationURLs(h, api)
+	at, err := h.up(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return connectSample(ctx, h, at)
+}
+
+// splitSample runs the sample with one process per service, and the given number of consumers.
+func splitSample(consumers int) starter {
+	return func(ctx context.Context, h *host, api string) (program, error) {
+		setDestinationURLs(h, api)
+		files, err := filepath.Abs(filepath.Join(repository, "consumers"))
+		if err != nil {
+			return nil, err
+		}
+		if err := os.Symlink(files, filepath.Join(h.dir, "consumers")); err != nil {
+			return nil, err
+		}
+		at, err := h.upSplit(ctx, append(slices.Repeat([]string{"consumer"}, consumers), "relay", "compensator")...)
+		if err != nil {
+			return nil, err
+		}
+		if _, err := h.start(ctx, "producer", "--ops", "127.0.0.1:0", "--http", "127.0.0.1:0"); err != nil {
+			return nil, err
+		}
+		return connectSample(ctx, h, at)
+	}
+}
+
+func setDestinationURLs(h *host, api string) {
+	for _, name := range []string{"INVENTORY", "FRAUDCHECK", "SHIPPING", "BILLING", "NOTIFICATIONS"} {
+		h.env = append(h.env, name+"_URL="+api)
+	}
+}
+
+func connectSample(ctx context.Context, h *host, at addresses) (program, error) {
+	registry, err := schemas.NewClient(schemas.ClientConfig{URLs: at.Registry})
+	if err != nil {
+		return nil, err
+	}
+	h.cleanup(registry.Close)
+	if err := registry.Warm(ctx); err != nil {
+		return nil, err
+	}
+	s := &sample{db: h.db, finished: make(chan struct{})}
+	if s.store, err = postgres.New(postgres.Config{Pool: h.db, Encoder: schemas.NewCodec(registry)}); err != nil {
+		return nil, err
+	}
+	// Large fetches use less CPU on the machine being measured.
+	s.sagas, err = kgo.NewClient(kgo.SeedBrokers(at.Brokers...), kgo.ConsumeTopics(schemas.TopicSaga),
+		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()), kgo.FetchMinBytes(32<<10), kgo.FetchMaxWait(20*time.Millisecond))
+	if err != nil {
+		return nil, err
+	}
+	h.cleanup(s.sagas.Close)
+	go s.watch(ctx)
+	return s, nil
+}
+
+// watch consumes terminal saga events until the client is closed.
+func (s *sample) watch(ctx context.Context) {
+	for {
+		fetches := s.sagas.PollFetches(ctx)
+		if fetches.IsClientClosed() || ctx.Err() != nil {
+			return
+		}
+		fetches.EachRecord(func(r *kgo.Record) {
+			for _, h := range r.Headers {
+				if h.Key != schemas.HeaderEventType || string(h.Value) != schemas.EventSagaCompleted &&
+					string(h.Value) != schemas.EventSagaCompensated {
+					continue
+				}
+				select {
+				case s.finished <- struct{}{}:
+				case <-ctx.Done():
+				}
+			}
+		})
+	}
+}
+
+func (s *sample) order(ctx context.Context, customer string) error {
+	amount, err := order.ParseAmount(orderAmount, 2)
+	if err != nil {
+		return err
+	}
+	n := order.New{CustomerID: customer, Amount: amount, Currency: "USD", ShippingType: order.Domestic}
+	if _, err := s.store.Create(ctx, n, order.Request{}); err != nil {
+		return err
+	}
+	late := time.NewTimer(stallTimeout)
+	defer late.Stop()
+	select {
+	case <-s.finished:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-late.C:
+		return fmt.Errorf("no saga finished within %s", stallTimeout)
+	}
+}
+
+func (*sample) open() int     { return 1000 }
+func (*sample) table() string { return "orders.orders" }
+
+func (s *sample) totals(ctx context.Context) (l ledger, err error) {
+	err = s.db.QueryRow(ctx,
+		`SELECT count(*) FILTER (WHERE s.state = 'COMPENSATED'), count(*) FILTER (WHERE s.state IS DISTINCT FROM 'COMPENSATED'),
+	(SELECT count(*) FROM ebb.calls WHERE sent), (SELECT count(*) FROM ebb.calls WHERE settled AND direction = 'undo')
+FROM orders.orders o LEFT JOIN ebb.sagas s ON s.id = o.created_event`).Scan(&l.Rejected, &l.Charged, &l.Calls, &l.Undone)
+	return l, err
+}

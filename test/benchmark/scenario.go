@@ -1,0 +1,67 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// scenario is a named workload. Its run function measures one round.
+type scenario struct {
+	name, summary string
+	run           func(context.Context, *bench) error
+}
+
+const defaultScenario = "throughput"
+
+var scenarios = []scenario{
+	{"hot-aggregate", "100 orders behind an aggregate whose calls are slow or throttled", hotAggregate},
+	{"long-queue", "rows loaded per event, with 2,000 events for one aggregate or 10,000 behind a parked one", longQueue},
+	{"pending", "13,000 orders that are accepted with 202 and polled an hour later", pending},
+	{"outage", "a destination that is down for 15 minutes with 50,000 orders waiting", outage},
+	{"idle", "statements and CPU with 200 destination files and no events", idle},
+	{"catch-up", "memory while 20 destinations catch up on 5,000 events of 20 KB", catchUp},
+	{"replicas", "CPU per order and database sessions with one and four consumer processes", replicas},
+	{"snapshot", "pages read per order during 31,000 orders, with and without an open snapshot", snapshot},
+	{"storage", "bytes per order by table, with small bodies and with bodies of 1 to 20 KB", storage},
+	{defaultScenario, "throughput, latency and CPU compared with a plain worker pool (default)", throughput},
+}
+
+// selectScenarios returns the named scenarios, or the default if there are no names.
+func selectScenarios(names []string) (selected []scenario, err error) {
+	if len(names) == 0 {
+		names = []string{defaultScenario}
+	}
+	var known []string
+	for _, s := range scenarios {
+		known = append(known, s.name)
+	}
+	for _, name := range names {
+		switch i := slices.Index(known, name); {
+		case i >= 0:
+			selected = append(selected, scenarios[i])
+		case name == "all":
+			selected = append(selected, scenarios...)
+		case strings.HasPrefix(name, "-"):
+			return nil, fmt.Errorf("flag %s must come before the scenario names", name)
+		default:
+			return nil, fmt.Errorf("unknown scenario %q; choose all, or any of %s", name, strings.Join(known, ", "))
+		}
+	}
+	return selected, nil
+}
+
+// bench gives a scenario the options and collects its figures.
+type bench struct {
+	options
+	*result
+}
+
+// scaled returns the full or the scaled-down value of a parameter.
+func scaled[T any](b *bench, full, quick T) T {
+	if b.quick {
+		return quick
+	}
+	return full
+}
