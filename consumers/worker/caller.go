@@ -32,6 +32,11 @@ type caller struct {
 	// unstored counts attempts that are claimed and have no stored result yet, including those
 	// whose call has finished.
 	unstored atomic.Int64
+	// peers holds the running callers of the process.
+	peers *callerSet
+	// expired is signaled when leases have expired. It is unbuffered, so that a signal always follows
+	// a successful check of the database.
+	expired chan struct{}
 	// Repeated failures are logged once, for example while the database is unavailable.
 	claims, leases logonce.Failure
 	// calls is the context for attempts. It is set by run.
@@ -42,6 +47,7 @@ type caller struct {
 
 func (p *Process) caller(d Destination, dir saga.Direction) *caller {
 	c := &caller{shared: p.sharedBy(d), cfg: p.cfg, dest: d, dir: dir, record: p.record, log: p.cfg.Logger.With("destination", d.Name)}
+	c.peers, c.expired = &p.callers, make(chan struct{})
 	if dir == saga.Undo {
 		c.queue = fromUndo
 	}
@@ -70,8 +76,12 @@ func (c *caller) run(ctx context.Context, read func(context.Context) error) erro
 	c.calls, c.stopping = calls, ctx.Done()
 
 	var loops sync.WaitGroup
+	defer c.peers.add(c)()
 	c.join(ctx, c.dir) // before claiming, so other processes release slots
-	loops.Go(func() { c.shareLimits(ctx, c.dir) })
+	loops.Go(func() {
+		<-ctx.Done()
+		c.leave(ctx, c.dir)
+	})
 	if c.dir == saga.Do {
 		c.record.callers.join(c)
 	}

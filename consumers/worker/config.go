@@ -43,3 +43,14 @@ type Destination struct {
 
 // lease returns the duration of a claim's lease.
 func (d Destination) lease() time.Duration { return d.Timeout + d.LeaseMargin }
+
+// leaseCheckInterval returns how often to check for expired leases.
+func (d Destination) leaseCheckInterval() time.Duration {
+	return min(max(d.lease()/8, 50*time.Millisecond), time.Second)
+}
+
+// maxStall returns how long a lease check may take. The lease margin covers the time that results
+// wait in memory, so any longer database stall must be detected.
+func (d Destination) maxStall() time.Duration {
+	return max(d.LeaseMargin-d.leaseCheckInterval(), d.LeaseMargin/2)
+}

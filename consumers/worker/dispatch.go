@@ -3,6 +3,7 @@ package worker
 import (
 	"context"
 	"errors"
+	"math"
 	"time"
 
 	"github.com/ebbline/ebb/internal/failpoint"
@@ -97,9 +98,9 @@ func (c *caller) untilDue(b sagastore.ClaimBatch) time.Duration {
 	case b.Busy > 0:
 		return 2 * time.Millisecond
 	case b.Next >= 0:
-		return min(b.Next+time.Millisecond, c.cfg.PollInterval)
+		return b.Next + time.Millisecond
 	default:
-		return c.cfg.PollInterval
+		return math.MaxInt64 // Process.pollDue makes up for a lost wakeup
 	}
 }
 
@@ -276,43 +277,4 @@ func (c *caller) onStored(ctx context.Context, m sagastore.Claimed) func(error) 
 			c.log.WarnContext(ctx, "failed to store result", "saga", m.Saga.String(), "direction", m.Dir.String(), "epoch", m.Epoch, "error", err)
 		}
 	}
-}
-
-// expire periodically releases claims with expired leases. It does nothing until the database has
-// been continuously reachable for a full lease.
-func (c *caller) expire(ctx context.Context) {
-	every := min(max(c.dest.lease()/8, 50*time.Millisecond), time.Second)
-	// The lease margin covers the time that results wait in memory, so any longer database stall
-	// must be detected.
-	within := max(c.dest.LeaseMargin-every, c.dest.LeaseMargin/2)
-	for ctx.Err() == nil {
-		if sleep.For(ctx, every); ctx.Err() != nil {
-			return
-		}
-		// When the process is idle, only a ping shows that the database is reachable.
-		c.record.db.observe(c.ping(ctx, within))
-		if c.record.db.connectedFor(time.Now()) < c.dest.lease() {
-			continue
-		}
-		lost, err := c.cfg.Store.Expire(ctx, c.dest.Name, c.dir, c.cfg.Batch, within)
-		c.record.db.observe(err)
-		c.leases.Observe(ctx, c.log, err, "failed to expire leases")
-		if len(lost) > 0 {
-			c.log.InfoContext(ctx, "leases expired", "steps", len(lost))
-		}
-		for i := range lost {
-			logLost(ctx, c.log, &lost[i], "lease expired")
-		}
-	}
-}
-
-func (c *caller) ping(ctx context.Context, within time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, within)
-	defer cancel()
-	sent := time.Now()
-	now, err := c.cfg.Store.Now(ctx)
-	if err == nil {
-		c.record.db.observeClock(now, sent, time.Now())
-	}
-	return err
 }

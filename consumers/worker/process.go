@@ -34,8 +34,9 @@ type ProcessConfig struct {
 // Process holds the state shared by all destinations in a process. It stores their results in
 // shared batches, and shares each destination's limits and health between forward and undo calls.
 type Process struct {
-	cfg    ProcessConfig
-	record *recorder
+	cfg     ProcessConfig
+	record  *recorder
+	callers callerSet
 
 	mu     sync.Mutex
 	shared map[string]*shared // by destination
@@ -49,24 +50,27 @@ func NewProcess(cfg ProcessConfig) *Process {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &Process{cfg: cfg, record: newRecorder(cfg), shared: map[string]*shared{}}
+	return &Process{cfg: cfg, record: newRecorder(cfg), callers: callerSet{added: make(chan struct{}, 1)}, shared: map[string]*shared{}}
 }
 
-// Start starts storing results. Call the returned function after all destinations have stopped, to
-// flush the remaining results and stop. Once ctx is canceled, calls have one grace period to finish
-// and results have another to be stored, so a database outage cannot block shutdown indefinitely.
+// Start starts storing results and polling the database. Call the returned function after all
+// destinations have stopped, to flush the remaining results and stop. Once ctx is canceled, calls
+// have one grace period to finish and results have another to be stored, so a database outage cannot
+// block shutdown indefinitely.
 func (p *Process) Start(ctx context.Context) (stop func()) {
 	runCtx, end := context.WithCancel(context.WithoutCancel(ctx))
 	retryCtx, abort := context.WithCancel(context.WithoutCancel(ctx))
 	context.AfterFunc(ctx, func() { time.AfterFunc(2*p.cfg.Grace, abort) })
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		p.record.run(runCtx, retryCtx)
-	}()
+	pollCtx, stopPolling := context.WithCancel(ctx)
+	var loops sync.WaitGroup
+	loops.Go(func() { p.record.run(runCtx, retryCtx) })
+	loops.Go(func() { p.pollDue(pollCtx) })
+	loops.Go(func() { p.pollLeases(pollCtx) })
+	loops.Go(func() { p.sendHeartbeats(pollCtx) })
 	return func() {
+		stopPolling()
 		end()
-		<-done
+		loops.Wait()
 		abort()
 	}
 }

@@ -11,8 +11,6 @@ import (
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/internal/logonce"
-	"github.com/ebbline/ebb/internal/pgsession"
-	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -49,7 +47,6 @@ type shared struct {
 	sharing sync.Mutex
 	running []saga.Direction
 	share   int
-	counts  logonce.Failure
 }
 
 func newShared(cfg ProcessConfig, d Destination) *shared {
@@ -69,7 +66,17 @@ func (s *shared) join(ctx context.Context, dir saga.Direction) {
 	s.sharing.Lock()
 	defer s.sharing.Unlock()
 	s.running = append(s.running, dir)
-	s.updateShare(ctx)
+	seen, err := s.store.CountCallers(ctx, s.worker, heartbeatTimeout, s.asCaller())
+	if err != nil {
+		s.log.DebugContext(ctx, "failed to register process; the next heartbeat will", "error", err)
+		return
+	}
+	s.updateShare(ctx, seen[0])
+}
+
+// asCaller returns the destination's part of a heartbeat. s.sharing must be held.
+func (s *shared) asCaller() sagastore.Caller {
+	return sagastore.Caller{Destination: s.name, Directions: s.running, MaxWork: s.limits.Concurrency}
 }
 
 // leave removes a caller and deregisters it from the store, so that other processes need not wait
@@ -83,21 +90,13 @@ func (s *shared) leave(ctx context.Context, dir saga.Direction) {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.grace)
 	defer cancel()
-	if err := s.store.DeregisterCaller(ctx,
-		sagastore.Caller{Worker: s.worker, Destination: s.name, Directions: []saga.Direction{dir}}); err != nil {
+	if err := s.store.DeregisterCaller(ctx, s.worker, s.name, dir); err != nil {
 		s.log.DebugContext(ctx, "failed to deregister process; its heartbeat will expire", "error", err)
 	}
 }
 
-// updateShare counts the processes that call the destination and recomputes this process's share of
-// its limits. The share is unchanged if the database is unavailable.
-func (s *shared) updateShare(ctx context.Context) {
-	seen, err := s.store.CountCallers(ctx, sagastore.Caller{Worker: s.worker, Destination: s.name, Directions: s.running},
-		heartbeatTimeout, s.limits.Concurrency)
-	s.counts.Observe(ctx, s.log, err, "failed to count destination workers")
-	if err != nil {
-		return
-	}
+// updateShare recomputes this process's share of the destination's limits. s.sharing must be held.
+func (s *shared) updateShare(ctx context.Context, seen sagastore.Callers) {
 	share := shareOf(s.limits.Concurrency, s.running, seen)
 	slots := min(share, s.share) // grow a heartbeat later, after others release slots
 	s.share = share
@@ -109,25 +108,6 @@ func (s *shared) updateShare(ctx context.Context) {
 		share := float64(slots) / float64(s.limits.Concurrency)
 		s.limiter.SetLimit(rate.Limit(share) * rate.Every(s.limits.RateInterval))
 		s.limiter.SetBurst(max(int(share*float64(s.limits.RateBurst)), 1))
-	}
-}
-
-// shareLimits updates the share on each heartbeat until ctx is canceled. One caller does this on
-// behalf of all.
-func (s *shared) shareLimits(ctx context.Context, dir saga.Direction) {
-	defer s.leave(ctx, dir)
-	for sleep.For(ctx, heartbeatInterval) {
-		s.sharing.Lock()
-		if s.running[0] == dir {
-			s.updateShare(ctx)
-		}
-		s.sharing.Unlock()
-		if n, err := s.store.RebaseTimers(ctx, s.name); err == nil && n > 0 {
-			s.log.WarnContext(ctx, "the database clock was set back; rescheduled steps", "steps", n)
-		}
-		if n, err := s.store.TerminateStalledSessions(ctx, pgsession.IdleInTransaction); err == nil && n > 0 {
-			s.log.WarnContext(ctx, "terminated sessions of a process frozen mid-transaction", "sessions", n)
-		}
 	}
 }
 

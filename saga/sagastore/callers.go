@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -11,12 +12,13 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// Caller is a process that calls a destination.
+// Caller describes the calls that a process makes to one destination.
 type Caller struct {
-	Worker      string
 	Destination string
 	// Directions lists the step directions that the process handles.
 	Directions []saga.Direction
+	// MaxWork caps the step counts.
+	MaxWork int
 }
 
 // Callers counts the processes that call a destination, and their work.
@@ -35,61 +37,66 @@ type CallerCount struct {
 	Work int
 }
 
-// countCallersSQL takes the process name as $1. Each process has one row per direction.
-const countCallersSQL = `WITH me AS (
+// countCallersSQL takes the process name as $1. Each process has one row per destination and
+// direction.
+const countCallersSQL = `WITH queues AS (
+	SELECT *, direction || ' ' || destination AS name
+	FROM unnest($2::text[], $3::text[], $4::bool[], $5::int[]) WITH ORDINALITY AS q (destination, direction, running, max_work, i)
+), me AS (
 	INSERT INTO ebb.workers (id, worker_group, host, pid)
-	SELECT $1 || ' ' || d || ' ' || $2, d || ' ' || $2, $4, $5 FROM (SELECT DISTINCT unnest($3::text[])) AS of(d)
+	SELECT DISTINCT $1 || ' ' || name, name, $6::text, $7::int FROM queues WHERE running
 	ON CONFLICT (id) DO UPDATE SET seen_at = clock_timestamp()
 )
-SELECT workers.before, workers.others + (d = ANY ($3))::int, work.steps, clock_timestamp()
-FROM unnest(ARRAY['do', 'undo']) WITH ORDINALITY AS of(d, i)
+SELECT workers.before, workers.others + running::int, work.steps, statement_timestamp()
+FROM queues q
 CROSS JOIN LATERAL (
 	SELECT count(*) FILTER (WHERE id < $1 || ' ' || worker_group) AS before, count(*) AS others FROM ebb.workers
-	WHERE worker_group = d || ' ' || $2 AND id <> $1 || ' ' || worker_group
-		AND seen_at > statement_timestamp() - $6::bigint * interval '1 microsecond'
+	WHERE worker_group = q.name AND id <> $1 || ' ' || worker_group
+		AND seen_at > statement_timestamp() - $8::bigint * interval '1 microsecond'
 ) workers
 CROSS JOIN LATERAL (
 	SELECT count(*) AS steps FROM (
-		SELECT FROM ebb.steps WHERE destination = $2 AND direction = d AND state = 'CALLING'
+		SELECT FROM ebb.steps WHERE destination = q.destination AND direction = q.direction AND state = 'CALLING'
 		UNION ALL
-		SELECT FROM ebb.steps WHERE destination = $2 AND direction = d AND state IN ('READY', 'RESOLVING')
+		SELECT FROM ebb.steps WHERE destination = q.destination AND direction = q.direction AND state IN ('READY', 'RESOLVING')
 			AND next_attempt_at <= statement_timestamp()
-		LIMIT $7
+		LIMIT q.max_work
 	) AS counted
 ) work
 ORDER BY i`
 
-// CountCallers records a heartbeat for c and counts the destination's callers that sent a heartbeat
-// within the given duration. Step counts are capped at maxWork.
-func (s *Store) CountCallers(ctx context.Context, c Caller, within time.Duration, maxWork int) (Callers, error) {
-	directions := make([]string, len(c.Directions))
-	for i, dir := range c.Directions {
-		directions[i] = dir.String()
+// CountCallers records a heartbeat of worker for each of callers, in one statement. For each, it
+// counts the destination's callers that sent a heartbeat within the given duration.
+func (s *Store) CountCallers(ctx context.Context, worker string, within time.Duration, callers ...Caller) ([]Callers, error) {
+	var destinations, directions []string
+	var running []bool
+	var maxWork []int
+	for _, c := range callers {
+		for _, dir := range []saga.Direction{saga.Do, saga.Undo} {
+			destinations, directions = append(destinations, c.Destination), append(directions, dir.String())
+			running, maxWork = append(running, slices.Contains(c.Directions, dir)), append(maxWork, c.MaxWork)
+		}
 	}
 	host, _ := os.Hostname()
-	var out Callers
-	rows, err := s.pool.Query(ctx, countCallersSQL, c.Worker, c.Destination, directions, host, os.Getpid(), within.Microseconds(), maxWork)
-	if err != nil {
-		return out, fmt.Errorf("count callers of %s: %w", c.Destination, err)
-	}
+	var at time.Time
+	// CollectRows returns the error
+	rows, _ := s.pool.Query(ctx, countCallersSQL, worker, destinations, directions, running, maxWork, host, os.Getpid(), within.Microseconds())
 	counts, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (n CallerCount, err error) {
-		return n, row.Scan(&n.Index, &n.Workers, &n.Work, &out.At)
+		return n, row.Scan(&n.Index, &n.Workers, &n.Work, &at)
 	})
 	if err != nil {
-		return out, fmt.Errorf("count callers of %s: %w", c.Destination, err)
+		return nil, fmt.Errorf("count callers: %w", err)
 	}
-	out.Forward, out.Undo = counts[0], counts[1]
+	out := make([]Callers, len(callers))
+	for i := range out {
+		out[i] = Callers{Forward: counts[2*i], Undo: counts[2*i+1], At: at}
+	}
 	return out, nil
 }
 
-// DeregisterCaller deregisters c as a caller of its destination in c.Directions.
-func (s *Store) DeregisterCaller(ctx context.Context, c Caller) error {
-	for _, dir := range c.Directions {
-		if err := s.Deregister(ctx, c.Worker+" "+dir.String()+" "+c.Destination); err != nil {
-			return err
-		}
-	}
-	return nil
+// DeregisterCaller deregisters worker as a caller of a destination in one direction.
+func (s *Store) DeregisterCaller(ctx context.Context, worker, destination string, dir saga.Direction) error {
+	return s.Deregister(ctx, worker+" "+dir.String()+" "+destination)
 }
 
 // Heartbeat records a heartbeat for a worker of the given service. It returns the worker's

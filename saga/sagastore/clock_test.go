@@ -72,7 +72,7 @@ func TestRebaseTimers_AfterClockSetBack(t *testing.T) {
 	require.Empty(t, b.claim("a"))
 
 	for _, want := range []int64{2, 0} {
-		n, err := b.RebaseTimers(t.Context(), "a")
+		n, err := b.RebaseTimers(t.Context(), "other", "a")
 		require.NoError(t, err)
 		require.Equal(t, want, n)
 	}

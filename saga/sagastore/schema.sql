@@ -398,6 +398,7 @@ CREATE TABLE ebb.workers (
 	started_at   timestamptz NOT NULL DEFAULT clock_timestamp(),
 	seen_at      timestamptz NOT NULL DEFAULT clock_timestamp()
 );
+CREATE INDEX workers_group ON ebb.workers (worker_group);
 
 -- There is no primary key: a heartbeat during pg_restore may insert a row that the dump also has,
 -- and that must not fail the restore.

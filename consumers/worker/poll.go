@@ -1,0 +1,185 @@
+package worker
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// The loops in this file run once per process and cover all of its destinations, so that an idle
+// destination costs no statements.
+
+// pollTimeout keeps a dead connection from stopping a loop.
+const pollTimeout = 10 * time.Second
+
+// callerSet holds the running callers of a process. Reading it takes no lock.
+type callerSet struct {
+	mu    sync.Mutex
+	list  atomic.Pointer[[]*caller]
+	added chan struct{}
+}
+
+func (s *callerSet) all() []*caller {
+	if list := s.list.Load(); list != nil {
+		return *list
+	}
+	return nil
+}
+
+func (s *callerSet) add(c *caller) (remove func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.list.Store(new(append(slices.Clone(s.all()), c)))
+	select {
+	case s.added <- struct{}{}:
+	default:
+	}
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.list.Store(new(slices.DeleteFunc(slices.Clone(s.all()), func(other *caller) bool { return other == c })))
+	}
+}
+
+// pollDue wakes the dispatchers that have missed a wakeup. It includes the steps that become due
+// before the next poll, so that their dispatchers can set a timer.
+func (p *Process) pollDue(ctx context.Context) {
+	var failure logonce.Failure
+	for sleep.For(ctx, p.cfg.PollInterval) {
+		bounded, cancel := context.WithTimeout(ctx, pollTimeout)
+		failure.Observe(ctx, p.cfg.Logger, p.cfg.Store.WakeDue(bounded, p.cfg.PollInterval), "failed to poll for due steps")
+		cancel()
+	}
+}
+
+// pollLeases signals the callers that have expired leases. When the process is idle, only this
+// statement shows that the database is reachable.
+func (p *Process) pollLeases(ctx context.Context) {
+	var failure logonce.Failure
+	for last := time.Now(); ; {
+		every, within := time.Second, time.Minute
+		for _, c := range p.callers.all() {
+			every, within = min(every, c.dest.leaseCheckInterval()), min(within, c.dest.maxStall())
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-p.callers.added: // its lease may be shorter
+		case <-time.After(time.Until(last.Add(every))):
+			failure.Observe(ctx, p.cfg.Logger, p.checkLeases(ctx, within), "failed to check leases")
+			last = time.Now()
+		}
+	}
+}
+
+func (p *Process) checkLeases(ctx context.Context, within time.Duration) error {
+	callers := p.callers.all()
+	if len(callers) == 0 {
+		return nil // the database may not have been verified yet
+	}
+	bounded, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	sent := time.Now()
+	leases, err := p.cfg.Store.CheckLeases(bounded)
+	if p.record.db.observe(err); err != nil {
+		return err
+	}
+	p.record.db.observeClock(leases.At, sent, time.Now())
+	for _, c := range callers {
+		if !leases.Expired(c.dest.Name, c.dir) {
+			c.leases.Observe(ctx, c.log, nil, msgExpireFailed)
+			continue
+		}
+		select {
+		case c.expired <- struct{}{}:
+		default: // still busy; the next check tries again
+		}
+	}
+	return nil
+}
+
+const msgExpireFailed = "failed to expire leases"
+
+// expire releases claims with expired leases when pollLeases finds any. It does nothing until the
+// database has been continuously reachable for a full lease.
+func (c *caller) expire(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-c.expired:
+		}
+		if c.record.db.connectedFor(time.Now()) < c.dest.lease() {
+			continue
+		}
+		lost, err := c.cfg.Store.Expire(ctx, c.dest.Name, c.dir, c.cfg.Batch, c.dest.maxStall())
+		c.record.db.observe(err)
+		c.leases.Observe(ctx, c.log, err, msgExpireFailed)
+		if len(lost) > 0 {
+			c.log.InfoContext(ctx, "leases expired", "steps", len(lost))
+		}
+		for i := range lost {
+			logLost(ctx, c.log, &lost[i], "lease expired")
+		}
+	}
+}
+
+// sendHeartbeats updates the process's share of each destination's limits until ctx is canceled.
+func (p *Process) sendHeartbeats(ctx context.Context) {
+	var failure logonce.Failure
+	for sleep.For(ctx, heartbeatInterval) {
+		names, err := p.updateShares(ctx)
+		failure.Observe(ctx, p.cfg.Logger, err, "failed to count destination workers")
+		if len(names) > 0 {
+			p.repair(ctx, names)
+		}
+	}
+}
+
+// repair cleans up after a clock change or a frozen process.
+func (p *Process) repair(ctx context.Context, destinations []string) {
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
+	defer cancel()
+	if n, err := p.cfg.Store.RebaseTimers(ctx, destinations...); err == nil && n > 0 {
+		p.cfg.Logger.WarnContext(ctx, "the database clock was set back; rescheduled steps", "steps", n)
+	}
+	if n, err := p.cfg.Store.TerminateStalledSessions(ctx, pgsession.IdleInTransaction); err == nil && n > 0 {
+		p.cfg.Logger.WarnContext(ctx, "terminated sessions of a process frozen mid-transaction", "sessions", n)
+	}
+}
+
+// updateShares sends one heartbeat for all running destinations and returns their names. The shares
+// are unchanged if the database is unavailable.
+func (p *Process) updateShares(ctx context.Context) (names []string, err error) {
+	var running []*shared
+	var callers []sagastore.Caller
+	locked := map[*shared]bool{}
+	for _, c := range p.callers.all() {
+		if locked[c.shared] {
+			continue
+		}
+		locked[c.shared] = true
+		c.sharing.Lock() // so that the heartbeat does not register a caller again after it has left
+		defer c.sharing.Unlock()
+		if len(c.running) > 0 {
+			running, callers, names = append(running, c.shared), append(callers, c.asCaller()), append(names, c.name)
+		}
+	}
+	if len(running) == 0 {
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
+	defer cancel()
+	seen, err := p.cfg.Store.CountCallers(ctx, p.cfg.Worker, heartbeatTimeout, callers...)
+	for i := range seen {
+		running[i].updateShare(ctx, seen[i])
+	}
+	return names, err
+}
