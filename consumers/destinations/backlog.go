@@ -64,11 +64,11 @@ func (b Backlog) Collect(ch chan<- prometheus.Metric) {
 		return
 	}
 	all := historyOf(versions)
-	for name := range all {
-		got, err := b.Store.BacklogOf(ctx, name)
-		if err != nil {
-			return
-		}
+	backlogs, err := b.Store.Backlogs(ctx, slices.Collect(maps.Keys(all))...)
+	if err != nil {
+		return
+	}
+	for name, got := range backlogs {
 		gauge(oldestDesc, got.Oldest.Seconds(), name)
 		gauge(stepsDesc, float64(got.Ready), name, "ready")
 		gauge(stepsDesc, float64(got.Calling), name, "calling")
@@ -114,8 +114,16 @@ func (b Backlog) collectUnread(ctx context.Context, all history, gauge func(desc
 	if err != nil {
 		return
 	}
+	var groups []string
+	for name := range all {
+		groups = append(groups, names.Group(name))
+	}
+	read, err := b.Store.OffsetsOf(ctx, groups...)
+	if err != nil {
+		return
+	}
 	for name, versions := range all {
-		if n, err := b.unread(ctx, admin, topicOf(set, versions), versions, ends); err == nil {
+		if n, err := unread(ctx, admin, topicOf(set, versions), versions[0].AppliedAt, read[names.Group(name)], ends); err == nil {
 			gauge(unreadDesc, float64(n), name)
 		}
 	}
@@ -136,16 +144,13 @@ func topicOf(set sources.Set, versions []*sagastore.Version) string {
 
 // unread counts the records between a destination's stored offsets and the given end offsets. A
 // partition with no stored offset is counted from the time the destination was added.
-func (b Backlog) unread(
-	ctx context.Context, admin *kadm.Client, topic string, versions []*sagastore.Version, ends kadm.ListedOffsets,
+func unread(
+	ctx context.Context, admin *kadm.Client, topic string, added time.Time, read map[sagastore.TopicPartition]sagastore.StoredOffset,
+	ends kadm.ListedOffsets,
 ) (n int64, err error) {
-	read, err := b.Store.Offsets(ctx, names.Group(versions[0].Name))
-	if err != nil {
-		return 0, err
-	}
 	var starts kadm.ListedOffsets
 	if len(read) < len(ends[topic]) {
-		if starts, err = admin.ListOffsetsAfterMilli(ctx, versions[0].AppliedAt.UnixMilli(), topic); err != nil {
+		if starts, err = admin.ListOffsetsAfterMilli(ctx, added.UnixMilli(), topic); err != nil {
 			return 0, err
 		}
 	}

@@ -1,11 +1,13 @@
 package destinations
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/endpoint"
@@ -207,7 +209,7 @@ func (h history) activeSpecs() []*config.Spec {
 	var set []*config.Spec
 	for _, versions := range h {
 		latest := versions[len(versions)-1]
-		if s, err := parseVersion(latest); err == nil && !latest.Removed {
+		if s, err := parseLatest(latest); err == nil && !latest.Removed {
 			set = append(set, s)
 		}
 	}
@@ -229,6 +231,26 @@ func Load(dir string, registered []*sagastore.Version) ([]*config.Spec, error) {
 // parseVersion parses a registered version. Problems are labeled with the destination name.
 func parseVersion(v *sagastore.Version) (*config.Spec, error) {
 	return config.Parse(fmt.Sprintf("%s version %d", v.Name, v.Version), v.Source)
+}
+
+// parsed caches one parsedVersion per destination name, because readiness checks need every file.
+var parsed sync.Map
+
+type parsedVersion struct {
+	version *sagastore.Version
+	spec    func() (*config.Spec, error)
+}
+
+// parseLatest is parseVersion for a destination's latest version. The result is shared and must not
+// be modified.
+func parseLatest(v *sagastore.Version) (*config.Spec, error) {
+	cached, _ := parsed.Load(v.Name)
+	p, ok := cached.(parsedVersion)
+	if !ok || p.version.Version != v.Version || !bytes.Equal(p.version.Source, v.Source) {
+		p = parsedVersion{v, sync.OnceValues(func() (*config.Spec, error) { return parseVersion(v) })}
+		parsed.Store(v.Name, p)
+	}
+	return p.spec()
 }
 
 // IsHandler reports whether a version declares "handler: go".

@@ -127,7 +127,7 @@ func (r *Runner) update(ctx context.Context, versions map[string]*sagastore.Vers
 
 // supervise runs a version until ctx is canceled, restarting it on failure.
 func (r *Runner) supervise(ctx context.Context, d *running, v *sagastore.Version) {
-	file, err := parseVersion(v)
+	file, err := parseLatest(v)
 	if err != nil {
 		// A newer release registered this version, so leave it to that release's replicas.
 		err = fmt.Errorf("this release cannot parse %s version %d: %w", v.Name, v.Version, err)

@@ -17,19 +17,27 @@ type StoredOffset struct {
 
 // Offsets returns the offsets up to which the consumer's records are durable, by partition.
 func (s *Store) Offsets(ctx context.Context, reader string) (map[TopicPartition]StoredOffset, error) {
-	rows, err := s.pool.Query(ctx, "SELECT topic, topic_id, partition, next_offset FROM ebb.offsets WHERE consumer_group = $1", reader)
-	if err != nil {
-		return nil, fmt.Errorf("read offsets of %s: %w", reader, err)
+	all, err := s.OffsetsOf(ctx, reader)
+	return all[reader], err
+}
+
+// OffsetsOf returns the Offsets of several consumers by name, in one statement.
+func (s *Store) OffsetsOf(ctx context.Context, readers ...string) (map[string]map[TopicPartition]StoredOffset, error) {
+	out := map[string]map[TopicPartition]StoredOffset{}
+	for _, reader := range readers {
+		out[reader] = map[TopicPartition]StoredOffset{}
 	}
-	out := map[TopicPartition]StoredOffset{}
+	// ForEachRow returns the error
+	rows, _ := s.pool.Query(ctx, `SELECT consumer_group, topic, topic_id, partition, next_offset FROM ebb.offsets
+WHERE consumer_group = ANY ($1)`, readers)
+	var reader string
 	var p TopicPartition
 	var at StoredOffset
-	_, err = pgx.ForEachRow(rows, []any{&p.Topic, &at.TopicID, &p.Partition, &at.Next}, func() error {
-		out[p] = at
+	if _, err := pgx.ForEachRow(rows, []any{&reader, &p.Topic, &at.TopicID, &p.Partition, &at.Next}, func() error {
+		out[reader][p] = at
 		return nil
-	})
-	if err != nil {
-		return nil, fmt.Errorf("read offsets of %s: %w", reader, err)
+	}); err != nil {
+		return nil, fmt.Errorf("read offsets: %w", err)
 	}
 	return out, nil
 }

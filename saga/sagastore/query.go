@@ -284,24 +284,36 @@ func (s *Store) LoadedRows() int64 { return s.loadedRows.Load() }
 
 // BacklogOf returns a destination's backlog.
 func (s *Store) BacklogOf(ctx context.Context, destination string) (Backlog, error) {
+	all, err := s.Backlogs(ctx, destination)
+	return all[destination], err
+}
+
+// Backlogs returns the backlogs of the destinations by name, in one statement.
+func (s *Store) Backlogs(ctx context.Context, destinations ...string) (map[string]Backlog, error) {
+	// A pending step waits for the destination, possibly for days, and not for Ebb.
+	const own = `FROM ebb.steps WHERE destination = d.name AND response_kind NOT IN ('polled', 'awaited') AND state `
+	// ForEachRow returns the error
+	rows, _ := s.pool.Query(ctx, `SELECT d.name,
+	(SELECT count(*) `+own+`IN ('READY', 'RESOLVING')),
+	(SELECT count(*) FROM ebb.steps WHERE destination = d.name AND state = 'CALLING'),
+	(SELECT count(*) FROM ebb.steps WHERE destination = d.name AND state = 'PARKED'),
+	least((SELECT min(created_at) `+own+`IN ('READY', 'RESOLVING')), (SELECT min(created_at) `+own+`= 'CALLING')), -- each has an index
+	clock_timestamp(), EXISTS (SELECT FROM ebb.paused_destinations WHERE name = d.name),
+	EXISTS (SELECT FROM ebb.compensation_holds WHERE destination = d.name AND active)
+FROM unnest($1::text[]) AS d (name)`, destinations)
+	out := map[string]Backlog{}
+	var name string
 	var b Backlog
 	var oldest *time.Time
 	var now time.Time
-	// A pending step waits for the destination, possibly for days, and not for Ebb.
-	const own = `FROM ebb.steps WHERE destination = $1 AND response_kind NOT IN ('polled', 'awaited') AND state `
-	err := s.pool.QueryRow(ctx, `SELECT
-	(SELECT count(*) `+own+`IN ('READY', 'RESOLVING')),
-	(SELECT count(*) FROM ebb.steps WHERE destination = $1 AND state = 'CALLING'),
-	(SELECT count(*) FROM ebb.steps WHERE destination = $1 AND state = 'PARKED'),
-	least((SELECT min(created_at) `+own+`IN ('READY', 'RESOLVING')), (SELECT min(created_at) `+own+`= 'CALLING')), -- each has an index
-	clock_timestamp(), EXISTS (SELECT FROM ebb.paused_destinations WHERE name = $1),
-	EXISTS (SELECT FROM ebb.compensation_holds WHERE destination = $1 AND active)`, destination).
-		Scan(&b.Ready, &b.Calling, &b.Parked, &oldest, &now, &b.Paused, &b.OnHold)
-	if err != nil {
-		return b, fmt.Errorf("read backlog of %s: %w", destination, err)
+	if _, err := pgx.ForEachRow(rows, []any{&name, &b.Ready, &b.Calling, &b.Parked, &oldest, &now, &b.Paused, &b.OnHold}, func() error {
+		if b.Oldest = 0; oldest != nil {
+			b.Oldest = now.Sub(*oldest)
+		}
+		out[name] = b
+		return nil
+	}); err != nil {
+		return nil, fmt.Errorf("read backlogs: %w", err)
 	}
-	if oldest != nil {
-		b.Oldest = now.Sub(*oldest)
-	}
-	return b, nil
+	return out, nil
 }
