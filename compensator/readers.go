@@ -9,7 +9,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/internal/logonce"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
@@ -19,12 +18,8 @@ import (
 	"github.com/ebbline/ebb/sources"
 )
 
-const (
-	// pollInterval is the polling interval for the registered sources.
-	pollInterval = time.Second
-	// restartDelay is the delay before a source's failed reader is restarted.
-	restartDelay = 5 * time.Second
-)
+// restartDelay is the delay before a source's failed reader is restarted.
+const restartDelay = 5 * time.Second
 
 // readerConfig returns the settings that all of the compensator's consumer groups share.
 func (c *Compensator) readerConfig(group string, topics ...string) groupconsumer.Config {
@@ -54,27 +49,20 @@ func (c *Compensator) read(ctx context.Context) error {
 	defer readers.Wait()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	var failures logonce.Failure
 	var current *signalReader
-	defer func() { current.close() }()
-	for ctx.Err() == nil {
-		set, err := c.cfg.Store.Sources(ctx)
-		failures.Observe(ctx, c.cfg.Logger, err, "failed to load sources")
-		if err == nil {
-			c.followSources(ctx, set, &readers)
-			if sample := set.ActiveSample(); current == nil || !current.reads(sample) {
-				current.close()
-				current = c.startSignalReader(ctx, sample)
+	for set := range c.cfg.Store.SourceFollower().Follow(ctx) {
+		c.followSources(ctx, set, &readers)
+		if sample := set.ActiveSample(); current == nil || !current.reads(sample) {
+			if err := current.close(); err != nil {
+				return err
 			}
-		}
-		if err := current.wait(ctx); err != nil {
-			return err
+			current = c.startSignalReader(ctx, sample, stop)
 		}
 	}
-	return nil
+	return current.close()
 }
 
-// signalReader is a running reader of Ebb's own stream. Its methods accept nil.
+// signalReader is a running reader of Ebb's own stream.
 type signalReader struct {
 	sample *sources.Version
 	stop   context.CancelFunc
@@ -82,7 +70,8 @@ type signalReader struct {
 	err    error
 }
 
-func (c *Compensator) startSignalReader(ctx context.Context, sample *sources.Version) *signalReader {
+// startSignalReader starts a reader, which calls failed if it cannot continue.
+func (c *Compensator) startSignalReader(ctx context.Context, sample *sources.Version, failed func()) *signalReader {
 	r := &signalReader{sample: sample, done: make(chan struct{})}
 	ctx, r.stop = context.WithCancel(ctx)
 	go func() {
@@ -90,6 +79,9 @@ func (c *Compensator) startSignalReader(ctx context.Context, sample *sources.Ver
 		reader, err := c.newSignalReader(sample)
 		if r.err = err; err == nil {
 			r.err = reader.Run(ctx)
+		}
+		if r.err != nil {
+			failed()
 		}
 	}()
 	return r
@@ -102,26 +94,14 @@ func (r *signalReader) reads(sample *sources.Version) bool {
 	return sources.Set{sample}.IsLatest(r.sample)
 }
 
-// wait waits for the polling interval, and returns the reader's error if it fails first.
-func (r *signalReader) wait(ctx context.Context) error {
-	var done chan struct{}
-	if r != nil {
-		done = r.done
+// close stops the reader, which may be nil, and returns its error.
+func (r *signalReader) close() error {
+	if r == nil {
+		return nil
 	}
-	select {
-	case <-done:
-		return r.err
-	case <-ctx.Done():
-	case <-time.After(pollInterval):
-	}
-	return nil
-}
-
-func (r *signalReader) close() {
-	if r != nil {
-		r.stop()
-		<-r.done
-	}
+	r.stop()
+	<-r.done
+	return r.err
 }
 
 // cancelReader reads the cancels of one source. Each source has its own consumer group, so that a

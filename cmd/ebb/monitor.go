@@ -75,7 +75,8 @@ func (c *monitorCmd) Run(e *env) error {
 	ops := lifecycle.NewOps()
 	ops.Check("postgres", func(ctx context.Context) error { return auth.ExplainPostgres(pool.Ping(ctx)) })
 	services.AddMonitor(&g, ops, store, pool, kafka, c.slot(c.connFlags), e.log)
-	services.AddSourceWatcher(&g, &health.SourceWatcher{Pool: pool, Slot: c.slot(c.connFlags), Ops: ops, Logger: e.log}, &kafka)
+	watcher := &health.SourceWatcher{Pool: pool, Sources: store.SourceFollower(), Slot: c.slot(c.connFlags), Ops: ops, Logger: e.log}
+	services.AddSourceWatcher(&g, watcher, &kafka)
 	g.Add("lag tracking", services.TrackLag(ops, pool, kafka))
 	if err := services.AddCanary(&g, ops, pool, kafka, e.log); err != nil {
 		return err

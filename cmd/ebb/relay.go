@@ -63,6 +63,7 @@ func (c *relayCmd) Run(e *env) error {
 	}
 	defer pool.Close()
 	streams := services.RelayConfig{DSN: c.DSN, Slot: c.Slot, Pool: pool, Kafka: kafka, Guard: guard, Sources: c.Source}
+	streams.Follower = sources.NewFollower(pool, sources.FollowInterval, e.log)
 	if err := services.AddRelay(&g, ops, streams, e.log); err != nil {
 		return err
 	}

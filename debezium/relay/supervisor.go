@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/debezium/cdc"
-	"github.com/ebbline/ebb/internal/logonce"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/sources"
@@ -23,9 +22,11 @@ type Supervisor struct {
 	Config Config
 	// DB is Ebb's database. It must be safe for concurrent use.
 	DB pgsession.Database
+	// Sources follows the sources that are registered in DB.
+	Sources *sources.Follower
 	// Only limits the supervisor to these aggregate types, unless it is empty.
 	Only []string
-	// Interval is how often registrations are read. Defaults to one second.
+	// Interval is the initial delay before a failed stream is restarted. Defaults to one second.
 	Interval time.Duration
 
 	mu      sync.Mutex
@@ -55,19 +56,10 @@ func (s *Supervisor) Run(ctx context.Context) error {
 		s.Interval = time.Second
 	}
 	defer s.workers.Wait()
-	var failure logonce.Failure
-	for {
-		bounded, cancel := context.WithTimeout(ctx, 10*time.Second)
-		set, err := sources.Load(bounded, s.DB)
-		cancel()
-		failure.Observe(ctx, s.Config.Logger, err, "relay: failed to read sources")
-		if err == nil {
-			s.follow(ctx, set)
-		}
-		if !sleep.For(ctx, s.Interval) {
-			return nil
-		}
+	for set := range s.Sources.Follow(ctx) {
+		s.follow(ctx, set)
 	}
+	return nil
 }
 
 // Healthy returns nil if the source is streaming. See [Relay.Healthy].

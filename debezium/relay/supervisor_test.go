@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -50,6 +51,7 @@ func TestSupervisor_FollowsAndIsolatesSources(t *testing.T) {
 
 	var admitted atomic.Bool
 	s := &relay.Supervisor{Config: b.cfg, DB: own, Interval: 20 * time.Millisecond}
+	s.Sources = sources.NewFollower(own, s.Interval, slog.New(slog.DiscardHandler))
 	s.Config.DSN, s.Config.Admit = ownDSN, func(context.Context) error {
 		if !admitted.Load() {
 			return errors.New("not admitted")

@@ -15,15 +15,14 @@ import (
 	"github.com/ebbline/ebb/debezium/monitor"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/internal/logonce"
-	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/sources"
 )
 
 // SourceWatcher probes the registered sources and maintains a readiness check and metrics for each.
 type SourceWatcher struct {
-	Pool *pgxpool.Pool
-	Slot string
+	Pool    *pgxpool.Pool
+	Sources *sources.Follower
+	Slot    string
 	// Kafka is used to check external topics. If it is nil, they are not watched.
 	Kafka *kgo.Client
 	// Stream returns the health of a source's stream. It is nil unless this process is a relay.
@@ -45,32 +44,20 @@ type watched struct {
 	probing bool
 }
 
-// Intervals of a SourceWatcher. A failing source is probed at every tick.
-const (
-	watchTick     = time.Second
-	probeInterval = 10 * time.Second
-)
+// probeInterval is how often a healthy source is probed. A failing one is probed after every poll.
+const probeInterval = 10 * time.Second
 
 // Run watches the sources until ctx is canceled, and returns nil.
 func (w *SourceWatcher) Run(ctx context.Context) error {
 	var probes sync.WaitGroup
 	defer probes.Wait()
-	var failure logonce.Failure
-	for {
-		bounded, cancel := context.WithTimeout(ctx, writeTimeout)
-		set, err := sources.Load(bounded, w.Pool)
-		cancel()
-		failure.Observe(ctx, w.Logger, err, "failed to read sources")
-		if err == nil {
-			// Each probe has a goroutine, so that an unresponsive server does not delay the others.
-			for _, v := range w.follow(set) {
-				probes.Go(func() { w.record(ctx, v, w.probe(ctx, v)) })
-			}
-		}
-		if !sleep.For(ctx, watchTick) {
-			return nil
+	for set := range w.Sources.Follow(ctx) {
+		// Each probe has a goroutine, so that an unresponsive server does not delay the others.
+		for _, v := range w.follow(set) {
+			probes.Go(func() { w.record(ctx, v, w.probe(ctx, v)) })
 		}
 	}
+	return nil
 }
 
 // follow adds and removes readiness checks to match set, and returns the sources to probe now.

@@ -139,6 +139,7 @@ func TestSourceWatcher_KeepsCheckAndMetricsPerSource(t *testing.T) {
 		f.Slot + "_booking FOR TABLE public.t")
 	f.exec("SELECT pg_create_logical_replication_slot($1, 'pgoutput')", f.Slot+"_booking")
 	w := &health.SourceWatcher{Pool: f.Pool, Slot: f.Slot, Kafka: f.Kafka, Ops: lifecycle.NewOps(), Logger: slog.New(slog.DiscardHandler)}
+	w.Sources = f.Store.SourceFollower()
 	w.Ops.Registry.MustRegister(w)
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan error, 1)

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/prometheus/client_golang/prometheus"
@@ -16,8 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/internal/logonce"
-	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
@@ -57,24 +54,14 @@ func NewRunner(cfg Config) *Runner {
 	}, []string{"source", "result"})}
 }
 
-// pollInterval is how often the registered sources are checked for changes.
-const pollInterval = time.Second
-
 // Run follows the registered sources until ctx is canceled, and then returns nil.
 func (r *Runner) Run(ctx context.Context) error {
 	var running sync.WaitGroup
 	defer running.Wait()
-	var failing logonce.Failure
-	for {
-		set, err := r.cfg.Store.Sources(ctx)
-		failing.Observe(ctx, r.cfg.Logger, err, "failed to load sources")
-		if err == nil {
-			r.update(ctx, set, &running)
-		}
-		if !sleep.For(ctx, pollInterval) {
-			return nil
-		}
+	for set := range r.cfg.Store.SourceFollower().Follow(ctx) {
+		r.update(ctx, set, &running)
 	}
+	return nil
 }
 
 // update starts and stops webhooks to match set.

@@ -15,14 +15,10 @@ import (
 
 	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/logonce"
-	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
 )
-
-// followInterval is the polling interval for source changes and missing topics.
-const followInterval = time.Second
 
 // Follower runs a reader of a source's topic, and restarts it whenever the source changes.
 type Follower struct {
@@ -53,25 +49,27 @@ func (f *Follower) Err() error {
 func (f *Follower) Run(ctx context.Context) error {
 	var failures logonce.Failure
 	for ctx.Err() == nil {
-		source, err := f.prepare(ctx)
-		f.blocked.Store(&err)
-		failures.Observe(ctx, f.Logger, err, "failed to read source", "source", f.Aggregate)
+		var source *sources.Version
+		for set := range f.Store.SourceFollower().Follow(ctx) {
+			var err error
+			source, err = f.prepare(ctx, set.Get(f.Aggregate))
+			f.blocked.Store(&err)
+			if failures.Observe(ctx, f.Logger, err, "failed to read source", "source", f.Aggregate); source != nil {
+				break
+			}
+		}
 		if source == nil {
-			sleep.For(ctx, followInterval)
-		} else if err := f.read(ctx, source); err != nil {
+			break
+		}
+		if err := f.read(ctx, source); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// prepare returns the current source, or nil if its topic cannot be read.
-func (f *Follower) prepare(ctx context.Context) (*sources.Version, error) {
-	set, err := f.Store.Sources(ctx)
-	if err != nil {
-		return nil, err
-	}
-	source := set.Get(f.Aggregate)
+// prepare returns source, or nil if its topic cannot be read.
+func (f *Follower) prepare(ctx context.Context, source *sources.Version) (*sources.Version, error) {
 	if !source.IsExternal() && (source.Removed || f.Create == nil || !f.Create(ctx)) {
 		return source, nil
 	}
@@ -109,8 +107,8 @@ func (f *Follower) read(ctx context.Context, source *sources.Version) error {
 		defer stop()
 		done <- f.Read(reading, source)
 	}()
-	for sleep.For(reading, followInterval) {
-		if set, err := f.Store.Sources(reading); err == nil && !set.IsLatest(source) {
+	for set := range f.Store.SourceFollower().Follow(reading) {
+		if !set.IsLatest(source) {
 			break
 		}
 	}

@@ -25,6 +25,9 @@ func (s *Store) Sources(ctx context.Context) (sources.Set, error) {
 	return s.catalog.sourceSet(), nil
 }
 
+// SourceFollower returns the follower that all users of the store share.
+func (s *Store) SourceFollower() *sources.Follower { return s.follower }
+
 func (c *catalog) sourceSet() sources.Set {
 	c.mu.RLock()
 	defer c.mu.RUnlock()

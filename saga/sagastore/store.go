@@ -17,6 +17,7 @@ import (
 	"github.com/ebbline/ebb/producer/outbox"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
 )
 
 // Encoder encodes the payload of a published event, which is one of the types in package schemas.
@@ -98,6 +99,7 @@ type Store struct {
 	log            *slog.Logger
 	catalog        *catalog
 	hub            *hub
+	follower       *sources.Follower
 	listenFailures logonce.Failure // Listen's connection failures
 	// histories caches which aggregates are loaded partially.
 	histories *longHistories
@@ -114,6 +116,7 @@ func Open(cfg Config) (*Store, error) {
 	cfg = cfg.withDefaults()
 	return &Store{
 		cfg: cfg, pool: cfg.Pool, log: cfg.Logger, catalog: newCatalog(), hub: newHub(), histories: newHistories(),
+		follower:  sources.NewFollower(cfg.Pool, sources.FollowInterval, cfg.Logger),
 		responses: newRecent[responseKey, Response](), texts: newRecent[saga.ID, eventData](),
 	}, nil
 }

@@ -115,7 +115,9 @@ func (a AllInOne) addServices(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.
 	if err := AddConsole(mux, s, orders, ConsoleConfig{Slot: addrs.Slot, Simulator: addrs.Simulator}, log); err != nil {
 		return err
 	}
-	streams := RelayConfig{DSN: addrs.DSN, Slot: addrs.Slot, Pool: s.Pool, Kafka: s.Kafka, Guard: s.Guard, WatchTopics: true}
+	streams := RelayConfig{
+		DSN: addrs.DSN, Slot: addrs.Slot, Pool: s.Pool, Follower: s.Store.SourceFollower(), Kafka: s.Kafka, Guard: s.Guard, WatchTopics: true,
+	}
 	if err := AddRelay(g, ops, streams, log); err != nil {
 		return err
 	}

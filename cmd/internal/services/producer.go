@@ -17,7 +17,6 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/producer/httpapi"
 	"github.com/ebbline/ebb/producer/order"
@@ -77,10 +76,14 @@ func RequireSample(ctx context.Context, s *service.Session) error {
 // withSample wraps run so that it starts once the session is ready and the sample is a source.
 func withSample(s *service.Session, run func(context.Context) error) func(context.Context) error {
 	return s.Ready(func(ctx context.Context) error {
-		for checkSample(ctx, s.Store) != nil {
-			if !sleep.For(ctx, time.Second) {
-				return nil
+		var active bool
+		for set := range s.Store.SourceFollower().Follow(ctx) {
+			if active = set.HasSample(); active {
+				break
 			}
+		}
+		if !active {
+			return nil
 		}
 		return run(ctx)
 	})

@@ -14,6 +14,7 @@ import (
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/service"
+	"github.com/ebbline/ebb/sources"
 )
 
 // RelayConfig configures AddRelay.
@@ -21,6 +22,7 @@ type RelayConfig struct {
 	// DSN and Pool connect to Ebb's database, and Slot is the slot of its stream.
 	DSN, Slot string
 	Pool      *pgxpool.Pool
+	Follower  *sources.Follower
 	Kafka     service.Kafka
 	Guard     *dbidentity.Checker
 	// Sources, if not empty, lists the only sources to stream. Slot itself is then not streamed.
@@ -50,9 +52,11 @@ func AddRelay(g *lifecycle.Group, ops *lifecycle.Ops, c RelayConfig, log *slog.L
 	// A broken source is retried often, so it uses the guard's last result instead of querying Kafka.
 	// The guard stops the process if it rejects the database later.
 	cfg.Admit = func(context.Context) error { return c.Guard.Verified() }
-	supervisor := &relay.Supervisor{Config: cfg, DB: c.Pool, Only: c.Sources}
+	supervisor := &relay.Supervisor{Config: cfg, DB: c.Pool, Sources: c.Follower, Only: c.Sources}
 	g.Add("source streams", supervisor.Run)
-	w := &health.SourceWatcher{Pool: c.Pool, Slot: c.Slot, Stream: supervisor.Healthy, Only: c.Sources, Ops: ops, Logger: log}
+	w := &health.SourceWatcher{
+		Pool: c.Pool, Sources: c.Follower, Slot: c.Slot, Stream: supervisor.Healthy, Only: c.Sources, Ops: ops, Logger: log,
+	}
 	if c.WatchTopics {
 		AddSourceWatcher(g, w, &c.Kafka)
 	} else {
