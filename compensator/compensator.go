@@ -13,7 +13,6 @@ import (
 	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/internal/logonce"
-	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
@@ -39,7 +38,8 @@ type Config struct {
 	// Brokers and KafkaOptions configure the Kafka client. Brokers is required.
 	Brokers      []string
 	KafkaOptions []kgo.Opt
-	// Group is the consumer group of the compensation topic. The default is "ebb.compensator".
+	// Group is the consumer group of the compensation topic. The default is that of the store's
+	// namespace.
 	Group string
 	// SweepInterval is the sweep interval. The default is 1s.
 	SweepInterval time.Duration
@@ -51,8 +51,8 @@ type Config struct {
 }
 
 func (c Config) withDefaults() Config {
-	if c.Group == "" {
-		c.Group = names.Group("compensator")
+	if c.Group == "" && c.Store != nil {
+		c.Group = c.Store.Namespace().CompensatorGroup()
 	}
 	if c.SweepInterval == 0 {
 		c.SweepInterval = time.Second

@@ -11,6 +11,7 @@ import (
 	"github.com/ebbline/ebb/compensator"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
@@ -146,20 +147,20 @@ func TestCompensator_PoisonRecordsDoNotBlock(t *testing.T) {
 	h := stream.Headers(stream.EventID(50), schemas.EventCompensationRequested, 1)
 	cancel := b.kafka.Record(stream.EventID(52), 2, schemas.OrderCanceled{OrderID: 9, Version: 2, At: time.Now().UTC()}, 9)
 	list := []*kgo.Record{
-		{Topic: schemas.TopicCompensation, Key: []byte("1"), Headers: h},
-		{Topic: schemas.TopicCompensation, Key: []byte("1"), Value: []byte("{"), Headers: h},
-		{Topic: schemas.TopicCompensation, Key: []byte("1"), Value: []byte{0, 0, 0, 0xff, 0xff, 1}, Headers: h},
+		{Topic: testkit.TopicCompensation, Key: []byte("1"), Headers: h},
+		{Topic: testkit.TopicCompensation, Key: []byte("1"), Value: []byte("{"), Headers: h},
+		{Topic: testkit.TopicCompensation, Key: []byte("1"), Value: []byte{0, 0, 0, 0xff, 0xff, 1}, Headers: h},
 		{
-			Topic: schemas.TopicOrder, Key: []byte("1"), Value: []byte("{"),
+			Topic: testkit.TopicOrder, Key: []byte("1"), Value: []byte("{"),
 			Headers: stream.Headers(stream.EventID(53), schemas.EventOrderCreated, 1),
 		},
 		// a cancel
 		{
-			Topic: schemas.TopicOrder, Key: []byte("8"), Value: []byte("{"),
+			Topic: testkit.TopicOrder, Key: []byte("8"), Value: []byte("{"),
 			Headers: stream.Headers(stream.EventID(54), schemas.EventOrderCanceled, 3),
 		},
 		// dead letter: no ID
-		{Topic: schemas.TopicOrder, Key: cancel.Key, Value: cancel.Value, Headers: cancel.Headers[1:]},
+		{Topic: testkit.TopicOrder, Key: cancel.Key, Value: cancel.Value, Headers: cancel.Headers[1:]},
 		b.kafka.Record(stream.EventID(55), 1, schemas.CompensationRequested{ // unknown saga: skipped
 			SagaID: uuid.MustParse(stream.EventID(4000)), AggregateID: "4000", Destination: "billing",
 			Outcome: "REJECTED", FailedAt: time.Now().UTC(),

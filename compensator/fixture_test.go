@@ -106,7 +106,7 @@ func (b *fixture) read(dest string, order int64) {
 	id, err := saga.ParseID(stream.EventID(order))
 	require.NoError(b.t, err)
 	rec := sagastore.Record{
-		Position: sagastore.Position{Topic: schemas.TopicOrder, Offset: b.offset},
+		Position: sagastore.Position{Topic: testkit.TopicOrder, Offset: b.offset},
 		Event: &sagastore.Event{
 			ID: id, Type: schemas.EventOrderCreated, Aggregate: key(order), Version: 1, Payload: []byte("{}"), Body: []byte("{}"),
 		},
@@ -195,7 +195,7 @@ func (b *fixture) relay(times int) {
 	_, err = pgx.ForEachRow(rows, []any{&id, &order, &payload, &version}, func() error {
 		for n := range times {
 			b.kafka.Write(&kgo.Record{
-				Topic: schemas.TopicCompensation, Partition: int32(n % 2), Key: []byte(order), Value: append([]byte(nil), payload...),
+				Topic: testkit.TopicCompensation, Partition: int32(n % 2), Key: []byte(order), Value: append([]byte(nil), payload...),
 				Headers: stream.Headers(id, schemas.EventCompensationRequested, version),
 			})
 		}
@@ -237,7 +237,7 @@ func (b *fixture) await(order int64, state string) {
 func (b *fixture) awaitConsumed() {
 	b.t.Helper()
 	testkit.Eventually(b.t, func() (bool, string) {
-		ends, err := b.kafka.Admin.ListEndOffsets(context.Background(), schemas.TopicOrder, schemas.TopicCompensation)
+		ends, err := b.kafka.Admin.ListEndOffsets(context.Background(), testkit.TopicOrder, testkit.TopicCompensation)
 		require.NoError(b.t, err)
 		places, err := b.store.Offsets(context.Background(), group)
 		require.NoError(b.t, err)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/saga/inbox"
@@ -34,9 +33,10 @@ func (c *Compensator) readerConfig(group string, topics ...string) groupconsumer
 // newSignalReader returns the reader of Ebb's own stream: the compensation topic and, if sample is
 // not nil, the sample's topic.
 func (c *Compensator) newSignalReader(sample *sources.Version) (*groupconsumer.Consumer, error) {
-	cfg, s := c.readerConfig(c.cfg.Group, schemas.TopicCompensation), &signals{cfg: c.cfg, sample: sample}
+	ns := c.cfg.Store.Namespace()
+	cfg, s := c.readerConfig(c.cfg.Group, ns.Topic(schemas.AggregateCompensation)), &signals{cfg: c.cfg, sample: sample}
 	if sample != nil {
-		cfg.Topics = append(cfg.Topics, sample.Topic())
+		cfg.Topics = append(cfg.Topics, sample.Topic(ns))
 	}
 	cfg.Skip, cfg.Handle = s.canSkip, s.handleRecords
 	return groupconsumer.New(cfg)
@@ -163,8 +163,9 @@ func (c *Compensator) readCancels(ctx context.Context, r *cancelReader, source *
 		return err
 	}
 	mapping := inbox.Mapping{Source: source.Spec, Decoder: c.cfg.Decoder}
-	cfg := c.readerConfig(names.CancelGroup(source.Aggregate), source.Topic())
-	if first := set.FirstWithCancels(source); first != nil {
+	ns := c.cfg.Store.Namespace()
+	cfg := c.readerConfig(ns.CancelGroup(source.Aggregate), source.Topic(ns))
+	if first := set.FirstWithCancels(ns, source); first != nil {
 		cfg.Since = func(context.Context) (time.Time, error) { return first.AppliedAt, nil }
 		cfg.MaxStartOffset = func(_ context.Context, topicID [16]byte, partition int32) (int64, error) {
 			if w := sagastore.WatermarkOf(first); w.Covers(topicID) {

@@ -22,7 +22,7 @@ func TestCompensator_ReadsCancelsOfEverySource(t *testing.T) {
 	b.rejected(1)
 	_, err := b.store.RemoveSource(t.Context(), schemas.AggregateOrder)
 	require.NoError(t, err)
-	_, err = b.kafka.Admin.DeleteTopic(t.Context(), schemas.TopicOrder)
+	_, err = b.kafka.Admin.DeleteTopic(t.Context(), testkit.TopicOrder)
 	require.NoError(t, err)
 	create := func(topic string) {
 		_, err := b.kafka.Admin.CreateTopic(t.Context(), 1, 1, nil, topic)

@@ -46,10 +46,15 @@ func (s *signals) handleRecords(ctx context.Context, ids map[string][16]byte, re
 	return err
 }
 
+// isRequest reports whether a record is from the compensation topic.
+func (s *signals) isRequest(r *kgo.Record) bool {
+	return r.Topic == s.cfg.Store.Namespace().Topic(schemas.AggregateCompensation)
+}
+
 // canSkip reports whether a record can be skipped without decoding because it is not a signal.
 // Other consumer groups handle such records.
 func (s *signals) canSkip(r *kgo.Record) bool {
-	return r.Value == nil || r.Topic != schemas.TopicCompensation && !inbox.Mapping{Source: s.sample.Spec}.MayCancel(r)
+	return r.Value == nil || !s.isRequest(r) && !inbox.Mapping{Source: s.sample.Spec}.MayCancel(r)
 }
 
 // toSignal converts a record to a signal. An undecodable body is tolerated, because the sweeper
@@ -64,7 +69,7 @@ func (s *signals) toSignal(ctx context.Context, r *kgo.Record) sagastore.Signal 
 	if err != nil {
 		s.cfg.Logger.WarnContext(ctx, "failed to decode record", "topic", r.Topic, "partition", r.Partition, "offset", r.Offset, "error", err)
 	}
-	if r.Topic == schemas.TopicCompensation {
+	if s.isRequest(r) {
 		if m, ok := message.(*schemas.CompensationRequested); ok {
 			out.Begin = &sagastore.Begin{Saga: saga.ID(m.SagaID), Fresh: time.Since(s.polledAt) < visibilityWait}
 		}

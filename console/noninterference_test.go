@@ -15,7 +15,7 @@ import (
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/orders"
 )
 
@@ -66,7 +66,7 @@ func withSecrets(t *testing.T, s secrets, late bool) (b fixture, sagaID string) 
 	require.NoError(t, b.sagas.CompensateSaga(t.Context(), b.charge(file, event, 200, response), sagastore.Action{Who: "kim", Reason: "test"}))
 	_, err = b.sagas.Sweep(t.Context(), 0, 100)
 	require.NoError(t, err)
-	record := &kgo.Record{Topic: schemas.TopicOrder, Key: []byte("9"), Value: []byte(event)}
+	record := &kgo.Record{Topic: testkit.TopicOrder, Key: []byte("9"), Value: []byte(event)}
 	require.NoError(t, b.sagas.SaveDeadLetter(t.Context(), inbox.PositionOf(record), inbox.DeadLetter(record, "no header id")))
 	b.registerFile(payFile + payRedact)
 	return b, id.String()

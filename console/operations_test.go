@@ -12,7 +12,7 @@ import (
 
 	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/saga/inbox"
-	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 func TestOperation_Lifecycle(t *testing.T) {
@@ -90,7 +90,7 @@ func TestDeadLetters_ShowAndDismiss(t *testing.T) {
 	b := setup(t)
 	for offset := range int64(2) {
 		r := &kgo.Record{
-			Topic: schemas.TopicOrder, Offset: offset, Key: []byte("<7>"), Value: []byte("\x00\x01<script>"),
+			Topic: testkit.TopicOrder, Offset: offset, Key: []byte("<7>"), Value: []byte("\x00\x01<script>"),
 			Headers: []kgo.RecordHeader{{Key: "eventType", Value: []byte("OrderCreated")}},
 		}
 		require.NoError(t, b.sagas.SaveDeadLetter(t.Context(), inbox.PositionOf(r), inbox.DeadLetter(r, "no header id")))

@@ -24,6 +24,7 @@ import (
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/orders"
 )
 
@@ -47,7 +48,7 @@ func (b fixture) parked(reason string) (page string) {
 	require.NoError(b, err)
 	_, err = b.sagas.Ingest(b.Context(),
 		sagastore.Poll{Reader: sagastore.Reader{Name: "ebb.inventory", Destination: "inventory"}, Records: []sagastore.Record{{
-			Position: sagastore.Position{Topic: schemas.TopicOrder, Offset: number},
+			Position: sagastore.Position{Topic: testkit.TopicOrder, Offset: number},
 			Event: &sagastore.Event{
 				ID: id, Type: schemas.EventOrderCreated, Aggregate: sagastore.Key{Type: "order", ID: path.Base(page)},
 				Version: 1, Body: []byte(`{"totalAmount":"99.90","currency":"EUR"}`), CreatedAt: time.Now(),

@@ -17,6 +17,7 @@ import (
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 const callbackFile = `destination: pay
@@ -49,7 +50,7 @@ func (b fixture) pendingPayment() sagastore.Claimed {
 	b.create()
 	_, err := b.sagas.Ingest(b.Context(), sagastore.Poll{
 		Reader: sagastore.Reader{Name: "ebb.pay", Destination: "pay"},
-		Records: []sagastore.Record{{Position: sagastore.Position{Topic: schemas.TopicOrder}, Event: &sagastore.Event{
+		Records: []sagastore.Record{{Position: sagastore.Position{Topic: testkit.TopicOrder}, Event: &sagastore.Event{
 			ID: saga.ID{1}, Type: schemas.EventOrderCreated, Aggregate: sagastore.Key{Type: "order", ID: "1"}, Version: 1, Body: []byte(`{}`),
 		}}},
 	})

@@ -20,6 +20,7 @@ import (
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 const (
@@ -56,7 +57,7 @@ func (b fixture) charge(file *config.Spec, event string, status int, response st
 	require.NoError(b, err)
 	require.NoError(b, b.pool.QueryRow(ctx, "SELECT created_event FROM orders.orders WHERE id = $1", number).Scan((*[16]byte)(&id)))
 	_, err = b.sagas.Ingest(ctx, sagastore.Poll{Reader: sagastore.Reader{Name: "ebb.pay", Destination: "pay"}, Records: []sagastore.Record{{
-		Position: sagastore.Position{Topic: schemas.TopicOrder, Offset: number},
+		Position: sagastore.Position{Topic: testkit.TopicOrder, Offset: number},
 		Event: &sagastore.Event{
 			ID: id, Type: schemas.EventOrderCreated, Aggregate: sagastore.Key{Type: "order", ID: order}, Version: 1,
 			Body: []byte(event), CreatedAt: time.Now(),

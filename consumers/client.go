@@ -18,6 +18,7 @@ import (
 	"github.com/ebbline/ebb/consumers/gocall"
 	"github.com/ebbline/ebb/consumers/host"
 	"github.com/ebbline/ebb/internal/heartbeat"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/runfile"
 	"github.com/ebbline/ebb/saga/service"
 )
@@ -35,6 +36,9 @@ type Config struct {
 	Brokers []string
 	// RegistryURLs are the schema registry URLs (EBB_REGISTRY_URL, comma-separated).
 	RegistryURLs []string
+	// Namespace is the namespace of the installation (EBB_NAMESPACE). Run fails if the database
+	// belongs to another one.
+	Namespace string
 	// DataDir is the data directory of a local `ebb up`, which supplies any address that is still
 	// missing (EBB_DATA). The default is .ebb in the working directory or one of its parents.
 	DataDir string
@@ -128,6 +132,9 @@ func (c Config) service() (svc service.Service, err error) {
 	if err != nil || svc.Grace <= 0 {
 		return svc, errors.New("the grace period (Config.Grace or EBB_GRACE) must be a positive duration")
 	}
+	if svc.Namespace, err = names.Parse(cmp.Or(c.Namespace, os.Getenv("EBB_NAMESPACE"))); err != nil {
+		return svc, err
+	}
 	err = discover(&svc.Config, cmp.Or(c.DataDir, os.Getenv("EBB_DATA"), ".ebb"))
 	return svc, err
 }
@@ -148,7 +155,9 @@ func discover(cfg *service.Config, dir string) error {
 	if local.DSN == "" {
 		return fmt.Errorf("%s not found: start `ebb up`, or set EBB_DSN, EBB_BROKERS and EBB_REGISTRY_URL", runfile.Path(dir))
 	}
-	cfg.DSN = cmp.Or(cfg.DSN, local.DSN)
+	if cfg.DSN == "" {
+		cfg.DSN, cfg.Namespace = local.DSN, cmp.Or(cfg.Namespace, local.Namespace)
+	}
 	if len(cfg.Brokers) == 0 {
 		cfg.Brokers, cfg.EmbeddedKafka = local.Brokers, true
 	}

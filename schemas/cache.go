@@ -14,6 +14,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/ebbline/ebb/internal/names"
 )
 
 // fileCache is an on-disk cache of registry responses that allows startup without the registry.
@@ -21,6 +23,7 @@ import (
 // other registry, so the file records the registry's URL.
 type fileCache struct {
 	path string
+	ns   names.Namespace
 	log  *slog.Logger
 
 	mu   sync.Mutex
@@ -46,9 +49,9 @@ type cachedSchema struct {
 
 // openFileCache loads the cache file. A file that is missing, corrupt or for another registry is
 // treated as empty and replaced after the first response.
-func openFileCache(ctx context.Context, path string, urls []string, log *slog.Logger) *fileCache {
+func openFileCache(ctx context.Context, path string, urls []string, ns names.Namespace, log *slog.Logger) *fileCache {
 	registry := strings.Join(slices.Sorted(slices.Values(urls)), ",")
-	k := &fileCache{path: path, log: log, data: cacheData{registry, map[string]cachedID{}, map[int]*cachedSchema{}}}
+	k := &fileCache{path: path, ns: ns, log: log, data: cacheData{registry, map[string]cachedID{}, map[int]*cachedSchema{}}}
 	if path == "" {
 		return k
 	}
@@ -68,7 +71,7 @@ func openFileCache(ctx context.Context, path string, urls []string, log *slog.Lo
 func (k *fileCache) id(m *message) (int, bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	got, ok := k.data.Subjects[m.Subject]
+	got, ok := k.data.Subjects[m.Subject(k.ns)]
 	return got.ID, ok && got.ID > 0 && got.Hash == hashOf(m.Schema)
 }
 
@@ -85,10 +88,10 @@ func (k *fileCache) source(id int) (Source, bool) {
 func (k *fileCache) storeID(ctx context.Context, m *message, id int) {
 	now := cachedID{id, hashOf(m.Schema)}
 	k.update(ctx, func(d *cacheData) bool {
-		if d.Subjects[m.Subject] == now {
+		if d.Subjects[m.Subject(k.ns)] == now {
 			return false
 		}
-		d.Subjects[m.Subject] = now
+		d.Subjects[m.Subject(k.ns)] = now
 		return true
 	})
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 	"golang.org/x/sync/singleflight"
 
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/sleep"
 )
 
@@ -27,6 +28,9 @@ type ClientConfig struct {
 	// URLs lists the registry's HTTP or HTTPS URLs, which are tried in order. At least one is
 	// required. They must not contain credentials.
 	URLs []string
+
+	// Namespace qualifies the subjects of Ebb's event types.
+	Namespace names.Namespace
 
 	// Username and Password optionally enable HTTP basic authentication. Password is called for
 	// every request so that it can be rotated.
@@ -96,6 +100,7 @@ func (c ClientConfig) validate() error {
 // IDs have changed. It is safe for concurrent use.
 type Client struct {
 	sr      *sr.Client
+	ns      names.Namespace
 	http    *http.Client
 	log     *slog.Logger
 	timeout time.Duration
@@ -140,9 +145,9 @@ func NewClient(cfg ClientConfig) (*Client, error) {
 		return nil, fmt.Errorf("schema registry client: %w", err)
 	}
 	return &Client{
-		sr: client, http: hc, log: cfg.Logger, timeout: cfg.Timeout,
+		sr: client, ns: cfg.Namespace, http: hc, log: cfg.Logger, timeout: cfg.Timeout,
 		unknown: unknownIDs{ttl: cfg.NegativeCacheTTL},
-		cache:   openFileCache(context.Background(), cfg.CacheFile, cfg.URLs, cfg.Logger),
+		cache:   openFileCache(context.Background(), cfg.CacheFile, cfg.URLs, cfg.Namespace, cfg.Logger),
 	}, nil
 }
 
@@ -171,7 +176,7 @@ func (c *Client) RequireSample() { c.sample.Store(true) }
 func (c *Client) warm(ctx context.Context, sample bool) error {
 	var errs []error
 	for _, m := range contract().messages {
-		if (m.Topic == TopicOrder) != sample {
+		if (m.AggregateType == AggregateOrder) != sample {
 			continue
 		}
 		_, err := c.idOf(ctx, m)
@@ -218,7 +223,7 @@ func (c *Client) idOf(ctx context.Context, m *message) (int, error) {
 	if id, ok := c.ids.Load(m); ok {
 		return id.(int), nil
 	}
-	v, err := c.once(ctx, "subject "+m.Subject, func(ctx context.Context) (any, error) {
+	v, err := c.once(ctx, "subject "+m.Subject(c.ns), func(ctx context.Context) (any, error) {
 		// A concurrent request may have finished since the check above.
 		if id, ok := c.ids.Load(m); ok {
 			return id, nil
@@ -247,7 +252,7 @@ func (c *Client) cachedID(ctx context.Context, m *message, unavailable error) (a
 		return nil, unavailable
 	}
 	c.log.WarnContext(ctx, "schemas: registry unavailable, using cached schema ID",
-		"subject", m.Subject, "schema_id", id, "error", unavailable)
+		"subject", m.Subject(c.ns), "schema_id", id, "error", unavailable)
 	c.cacheID(m, id)
 	return id, nil
 }

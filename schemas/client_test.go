@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -269,15 +270,15 @@ func TestRegister_ChecksCompatibilityLocally(t *testing.T) {
 	t.Parallel()
 	registry := newRegistry(t) // reports everything as compatible
 	m := message(t, "OrderCreated")
-	registry.register(t, m.Subject, sr.Schema{Schema: strings.Replace(m.Schema, `"scale": 4`, `"scale": 2`, 1)})
+	registry.register(t, m.Subject(names.Default), sr.Schema{Schema: strings.Replace(m.Schema, `"scale": 4`, `"scale": 2`, 1)})
 	_, err := newClient(t, registry.url).Register(t.Context())
 	var conflict *schemas.IncompatibleError
 	require.ErrorAs(t, err, &conflict)
-	require.Equal(t, m.Subject, conflict.Subject)
+	require.Equal(t, m.Subject(names.Default), conflict.Subject)
 	require.Equal(t, 1, conflict.Version)
 	subjects, err := registry.api(t).Subjects(t.Context())
 	require.NoError(t, err)
-	require.Equal(t, []string{m.Subject}, subjects, "nothing was registered")
+	require.Equal(t, []string{m.Subject(names.Default)}, subjects, "nothing was registered")
 }
 
 func TestClientConfig(t *testing.T) {

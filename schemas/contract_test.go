@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	twmb "github.com/twmb/avro"
 
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/schemas"
 )
 
@@ -22,8 +23,7 @@ func TestContract(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, files, len(schemas.Messages()), "one file per event type")
 	for _, m := range schemas.Messages() {
-		require.Equal(t, schemas.TopicPrefix+m.AggregateType, m.Topic)
-		require.Equal(t, m.Topic+"-"+m.FullName, m.Subject)
+		require.Equal(t, "outbox.event."+m.AggregateType+"-"+m.FullName, m.Subject(names.Default))
 		require.Equal(t, schemas.Namespace+"."+m.EventType, m.FullName)
 		require.NoError(t, schemas.Validate(schemas.Source{Text: m.Schema}))
 		root := twmb.MustParse(m.Schema).Root()

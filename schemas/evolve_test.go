@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 	"pgregory.net/rapid"
 
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/schemas"
 )
 
@@ -243,7 +244,7 @@ func TestReleased(t *testing.T) {
 	}
 	require.NoError(t, schemas.CheckReleased())
 	for _, m := range schemas.Messages() {
-		all := schemas.Releases(m.Subject)
+		all := schemas.Releases(m.Subject(names.Default))
 		require.LessOrEqual(t, len(all), schemas.Version, "a schema change requires a new version")
 		for i, later := range all {
 			for _, earlier := range all[:i] {
@@ -258,14 +259,15 @@ func TestReleased(t *testing.T) {
 func TestCheckReleases_RequiresRelease(t *testing.T) {
 	t.Parallel()
 	m := message(t, "OrderCreated")
-	released := schemas.Releases(m.Subject)
+	released := schemas.Releases(m.Subject(names.Default))
 	changed := strings.Replace(m.Schema, `"doc": "Order number`, `"doc": "The order number`, 1)
 	require.NotEqual(t, m.Schema, changed)
-	err := schemas.CheckReleases(m.Subject, released, changed)
+	err := schemas.CheckReleases(m.Subject(names.Default), released, changed)
 	require.ErrorContains(t, err, "go test ./schemas -run Released -update")
 	require.ErrorContains(t, err, "schemas/released/outbox.event.order-ebb.OrderCreated/v2.avsc")
-	require.NoError(t, schemas.CheckReleases(m.Subject, released, strings.ReplaceAll(m.Schema, "\n", "\n ")), "whitespace is not a change")
-	require.Error(t, schemas.CheckReleases(m.Subject, nil, m.Schema))
+	require.NoError(t, schemas.CheckReleases(m.Subject(names.Default), released, strings.ReplaceAll(m.Schema, "\n", "\n ")),
+		"whitespace is not a change")
+	require.Error(t, schemas.CheckReleases(m.Subject(names.Default), nil, m.Schema))
 }
 
 // Every release is checked, not only the latest, so that a removed name cannot be reused with a
@@ -290,7 +292,7 @@ func TestWriteReleases(t *testing.T) {
 	require.Empty(t, written, "the update is idempotent")
 
 	m := message(t, "OrderCreated")
-	first := filepath.Join(dir, m.Subject, "v1.avsc")
+	first := filepath.Join(dir, m.Subject(names.Default), "v1.avsc")
 	text, err := os.ReadFile(first)
 	require.NoError(t, err)
 	require.Equal(t, m.Schema, string(text))
@@ -299,17 +301,17 @@ func TestWriteReleases(t *testing.T) {
 	require.NoError(t, os.WriteFile(first, []byte(older), 0o600))
 	written, err = schemas.WriteReleases(dir)
 	require.NoError(t, err)
-	require.Equal(t, []string{filepath.Join(dir, m.Subject, "v2.avsc")}, written)
+	require.Equal(t, []string{filepath.Join(dir, m.Subject(names.Default), "v2.avsc")}, written)
 
 	other := message(t, "SagaParked")
-	require.NoError(t, os.WriteFile(filepath.Join(dir, m.Subject, "v1.avsc"), []byte(other.Schema), 0o600))
-	require.NoError(t, os.Remove(filepath.Join(dir, other.Subject, "v1.avsc")))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, m.Subject(names.Default), "v1.avsc"), []byte(other.Schema), 0o600))
+	require.NoError(t, os.Remove(filepath.Join(dir, other.Subject(names.Default), "v1.avsc")))
 	written, err = schemas.WriteReleases(dir)
 	var conflict *schemas.IncompatibleError
 	require.ErrorAs(t, err, &conflict)
 	require.Empty(t, written, "nothing is written if there is a conflict")
 
-	require.NoError(t, os.Remove(filepath.Join(dir, m.Subject, "v1.avsc")))
+	require.NoError(t, os.Remove(filepath.Join(dir, m.Subject(names.Default), "v1.avsc")))
 	_, err = schemas.WriteReleases(dir)
 	require.ErrorContains(t, err, "v1.avsc to v1.avsc", "gap in version numbers")
 	_, err = schemas.WriteReleases(filepath.Join(dir, "nowhere"))
@@ -389,10 +391,10 @@ func TestCheck_DetectsRegistryConflicts(t *testing.T) {
 
 	m := message(t, "OrderCreated")
 	other := strings.Replace(m.Schema, `"scale": 4`, `"scale": 3`, 1)
-	registry.register(t, m.Subject, sr.Schema{Schema: other})
+	registry.register(t, m.Subject(names.Default), sr.Schema{Schema: other})
 	var conflict *schemas.IncompatibleError
 	require.ErrorAs(t, c.Check(t.Context()), &conflict)
-	require.Equal(t, m.Subject, conflict.Subject)
+	require.Equal(t, m.Subject(names.Default), conflict.Subject)
 	require.Equal(t, 2, conflict.Version)
 
 	registry.failWith(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) })

@@ -8,6 +8,8 @@ import (
 
 	hamba "github.com/hamba/avro/v2"
 	twmb "github.com/twmb/avro"
+
+	"github.com/ebbline/ebb/internal/names"
 )
 
 //go:embed avsc/*.avsc
@@ -18,9 +20,14 @@ type Message struct {
 	EventType     string // value of the eventType header, for example "OrderCreated"
 	FullName      string // Avro full name, for example "ebb.OrderCreated"
 	AggregateType string // for example "order"
-	Topic         string // for example "outbox.event.order"
-	Subject       string // registry subject
 	Schema        string // Avro schema, JSON text
+}
+
+// Subject returns the event type's registry subject, such as "outbox.event.order-ebb.OrderCreated".
+// It follows TopicRecordNameStrategy, so the types in a topic evolve independently and a type may
+// differ between topics.
+func (m Message) Subject(ns names.Namespace) string {
+	return ns.Topic(m.AggregateType) + "-" + m.FullName
 }
 
 // Messages returns all Ebb event types, grouped by topic.
@@ -73,11 +80,9 @@ var contract = sync.OnceValue(func() *contractTable {
 			if err != nil {
 				panic(err)
 			}
-			full, topic := Namespace+"."+e.EventType(), TopicPrefix+aggregate
 			m := &message{
 				Message: Message{
-					EventType: e.EventType(), FullName: full, AggregateType: aggregate, Topic: topic,
-					Subject: Subject(topic, full), Schema: string(text),
+					EventType: e.EventType(), FullName: Namespace + "." + e.EventType(), AggregateType: aggregate, Schema: string(text),
 				},
 				goType:       reflect.TypeOf(e),
 				schema:       twmb.MustParse(string(text)),

@@ -2,25 +2,14 @@ package schemas
 
 import "github.com/ebbline/ebb/internal/names"
 
-// Topic names. The outbox router forms them from the prefix and the aggregate type.
-const (
-	TopicPrefix = names.TopicPrefix
-
-	TopicOrder        = TopicPrefix + AggregateOrder
-	TopicCompensation = TopicPrefix + AggregateCompensation
-	TopicSaga         = TopicPrefix + AggregateSaga
-	TopicStep         = TopicPrefix + AggregateStep
-	// TopicJournal carries operator decisions for `ebb recover`, in an internal JSON format.
-	TopicJournal = TopicPrefix + AggregateJournal
-)
-
 // Aggregate types. This outbox column determines the topic.
 const (
 	AggregateOrder        = "order"
 	AggregateCompensation = "compensation"
 	AggregateSaga         = "saga"
 	AggregateStep         = "step"
-	AggregateJournal      = "ebb-journal"
+	// AggregateJournal carries operator decisions for `ebb recover`, in an internal JSON format.
+	AggregateJournal = "ebb-journal"
 )
 
 // Record header names. Values are UTF-8 text.
@@ -57,20 +46,15 @@ const Version = 1
 // Namespace is the Avro namespace of Ebb's records.
 const Namespace = "ebb"
 
-// Subject returns the registry subject for a record type in a topic. It follows
-// TopicRecordNameStrategy, so the types in a topic evolve independently and a type may differ
-// between topics. fullName includes the Avro namespace. For example, Subject("outbox.event.order",
-// "ebb.OrderCreated") returns "outbox.event.order-ebb.OrderCreated".
-func Subject(topic, fullName string) string { return topic + "-" + fullName }
-
 // OwnTopics returns the topics to which Ebb publishes its own events.
-func OwnTopics() []string { return []string{TopicStep, TopicSaga, TopicCompensation, TopicJournal} }
+func OwnTopics(ns names.Namespace) []string {
+	return []string{ns.Topic(AggregateStep), ns.Topic(AggregateSaga), ns.Topic(AggregateCompensation), ns.Topic(AggregateJournal)}
+}
 
 // Topics returns the sample order service's topic, followed by [OwnTopics].
-func Topics() []string { return append([]string{TopicOrder}, OwnTopics()...) }
-
-// GroupOrderService is the consumer group in which the order service reads [TopicSaga].
-const GroupOrderService = names.GroupPrefix + "producer"
+func Topics(ns names.Namespace) []string {
+	return append([]string{ns.Topic(AggregateOrder)}, OwnTopics(ns)...)
+}
 
 // HeaderRowTime is the creation time of a republished outbox row, in RFC 3339 format. Only
 // `ebb recover` sets it.

@@ -14,7 +14,7 @@ func (c *Client) Refresh(ctx context.Context) error {
 	ids, changed := map[*message]int{}, false
 	for _, m := range contract().messages {
 		cached, ok := c.ids.Load(m)
-		if !ok && m.Topic == TopicOrder && !c.sample.Load() {
+		if !ok && m.AggregateType == AggregateOrder && !c.sample.Load() {
 			continue
 		}
 		id, err := c.lookup(ctx, m)
@@ -46,15 +46,15 @@ func (c *Client) Refresh(ctx context.Context) error {
 
 // lookup fetches the schema ID of an Ebb event type from the registry.
 func (c *Client) lookup(ctx context.Context, m *message) (int, error) {
-	found, err := c.sr.LookupSchema(ctx, m.Subject, sr.Schema{Schema: m.Schema})
+	found, err := c.sr.LookupSchema(ctx, m.Subject(c.ns), sr.Schema{Schema: m.Schema})
 	if notFound(err, codeSubject, codeVersion, codeSchema) {
-		return 0, &NotRegisteredError{Subject: m.Subject}
+		return 0, &NotRegisteredError{Subject: m.Subject(c.ns)}
 	}
 	if err == nil && found.ID <= 0 {
 		err = errors.New("response has no schema ID")
 	}
 	if err != nil {
-		return 0, unavailable("subject "+m.Subject, err)
+		return 0, unavailable("subject "+m.Subject(c.ns), err)
 	}
 	return found.ID, nil
 }

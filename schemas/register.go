@@ -22,7 +22,7 @@ type Registration struct {
 // It is idempotent, and existing schemas keep their IDs. It first checks each schema locally
 // against every registered version, regardless of the registry's compatibility setting. If any
 // conflict, it registers nothing and returns a joined error with one [IncompatibleError] per
-// conflict. The event types of the topics in except are not registered.
+// conflict. The events of the aggregate types in except are not registered.
 func (c *Client) Register(ctx context.Context, except ...string) ([]Registration, error) {
 	known, err := c.compare(ctx)
 	if err != nil {
@@ -31,7 +31,7 @@ func (c *Client) Register(ctx context.Context, except ...string) ([]Registration
 	messages := contract().messages
 	done := make([]Registration, 0, len(messages))
 	for i, m := range messages {
-		if slices.Contains(except, m.Topic) {
+		if slices.Contains(except, m.AggregateType) {
 			continue
 		}
 		r, err := c.register(ctx, m, known[i])
@@ -57,12 +57,12 @@ func (c *Client) compare(ctx context.Context) ([][]sr.SubjectSchema, error) {
 	known := make([][]sr.SubjectSchema, len(messages))
 	var conflicts []error
 	for i, m := range messages {
-		versions, err := c.versions(ctx, m.Subject)
+		versions, err := c.versions(ctx, m.Subject(c.ns))
 		if err != nil {
 			return nil, err
 		}
 		known[i] = versions
-		if err := conflict(m, versions); err != nil {
+		if err := c.conflict(m, versions); err != nil {
 			conflicts = append(conflicts, err)
 		}
 	}
@@ -83,30 +83,30 @@ func (c *Client) versions(ctx context.Context, subject string) ([]sr.SubjectSche
 	return versions, nil
 }
 
-func conflict(m *message, versions []sr.SubjectSchema) error {
+func (c *Client) conflict(m *message, versions []sr.SubjectSchema) error {
 	for _, v := range versions {
 		if err := Compatible(v.Schema.Schema, m.Schema); err != nil {
-			return &IncompatibleError{Subject: m.Subject, Version: v.Version, Detail: err.Error()}
+			return &IncompatibleError{Subject: m.Subject(c.ns), Version: v.Version, Detail: err.Error()}
 		}
 	}
 	return nil
 }
 
 func (c *Client) register(ctx context.Context, m *message, before []sr.SubjectSchema) (Registration, error) {
-	op := "register subject " + m.Subject
-	level := c.sr.SetCompatibility(ctx, sr.SetCompatibility{Level: sr.CompatFullTransitive}, m.Subject)
+	op := "register subject " + m.Subject(c.ns)
+	level := c.sr.SetCompatibility(ctx, sr.SetCompatibility{Level: sr.CompatFullTransitive}, m.Subject(c.ns))
 	for _, r := range level {
 		if r.Err != nil {
-			return Registration{}, registryError(ctx, op, m.Subject, r.Err)
+			return Registration{}, registryError(ctx, op, m.Subject(c.ns), r.Err)
 		}
 	}
-	created, err := c.sr.CreateSchema(ctx, m.Subject, sr.Schema{Schema: m.Schema})
+	created, err := c.sr.CreateSchema(ctx, m.Subject(c.ns), sr.Schema{Schema: m.Schema})
 	if err != nil {
-		return Registration{}, registryError(ctx, op, m.Subject, err)
+		return Registration{}, registryError(ctx, op, m.Subject(c.ns), err)
 	}
 	c.cacheID(m, created.ID)
 	c.cache.storeID(ctx, m, created.ID)
-	r := Registration{Subject: m.Subject, ID: created.ID, Version: created.Version, New: true}
+	r := Registration{Subject: m.Subject(c.ns), ID: created.ID, Version: created.Version, New: true}
 	for _, v := range before {
 		if v.ID == created.ID && v.Version == created.Version {
 			r.New = false

@@ -11,6 +11,8 @@ import (
 	"path"
 	"path/filepath"
 	"sync"
+
+	"github.com/ebbline/ebb/internal/names"
 )
 
 // releasedFiles holds the released schemas as released/SUBJECT/vN.avsc. Existing files are never
@@ -45,8 +47,8 @@ func CheckReleased() error {
 	var errs []error
 	known := map[string]bool{}
 	for _, m := range contract().messages {
-		known[m.Subject] = true
-		errs = append(errs, CheckReleases(m.Subject, Releases(m.Subject), m.Schema))
+		known[m.Subject(names.Default)] = true
+		errs = append(errs, CheckReleases(m.Subject(names.Default), Releases(m.Subject(names.Default)), m.Schema))
 	}
 	for subject := range releases() {
 		if !known[subject] {
@@ -67,11 +69,11 @@ func WriteReleases(dir string) ([]string, error) {
 	var conflicts []error
 	news := map[string]string{}
 	for _, m := range contract().messages {
-		err := CheckReleases(m.Subject, all[m.Subject], m.Schema)
+		err := CheckReleases(m.Subject(names.Default), all[m.Subject(names.Default)], m.Schema)
 		var missing *UnreleasedError
 		switch {
 		case errors.As(err, &missing):
-			news[filepath.Join(dir, m.Subject, fmt.Sprintf("v%d.avsc", missing.Version))] = m.Schema
+			news[filepath.Join(dir, m.Subject(names.Default), fmt.Sprintf("v%d.avsc", missing.Version))] = m.Schema
 		case err != nil:
 			conflicts = append(conflicts, err)
 		}

@@ -150,7 +150,7 @@ func (c *checker) checkOrigin() {
 	c.reject(c.Outbox == nil && c.ExternalTopic == "", "outbox", "or topic is required")
 	c.reject(c.Outbox != nil && c.ExternalTopic != "", "topic", "cannot be combined with outbox")
 	c.reject(c.ExternalTopic != "" && !topicName.MatchString(c.ExternalTopic), "topic", "is not a valid topic name")
-	aggregate, isEvents := strings.CutPrefix(c.ExternalTopic, names.TopicPrefix)
+	_, aggregate, isEvents := names.SplitTopic(c.ExternalTopic)
 	c.reject(isEvents && reserved(aggregate), "topic", "is one of Ebb's own topics")
 	c.reject(c.Format != "" && c.Format != CloudEvents, "format", "must be cloudevents; JSON and Avro are detected automatically")
 	c.reject(c.Format != "" && c.Outbox != nil, "format", "applies only to a topic; map a table with fields")

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -24,7 +25,7 @@ canceled_by: [Canceled, Expired]
 search: $.reference
 `))
 	require.NoError(t, err)
-	require.Equal(t, "outbox.event.booking", s.Topic())
+	require.Equal(t, "outbox.event.booking", s.Topic(names.Default))
 	require.Equal(t, []sources.Header{{Column: "headers", Name: "id"}, {Column: "created_at", Name: "eventTime"}}, s.Headers())
 	f := s.RecordFields()
 	require.Equal(t, []string{"id:$.ID", "", `{const: "Placed"}`, "$.message", "eventTime"},

@@ -63,7 +63,7 @@ func (s Set) Get(aggregate string) *Version {
 			return v
 		}
 	}
-	return &Version{Spec: &Spec{Aggregate: aggregate, AggregateValue: aggregate, ExternalTopic: names.Topic(aggregate)}}
+	return &Version{Spec: &Spec{Aggregate: aggregate, AggregateValue: aggregate}}
 }
 
 // IsLatest reports whether v is the latest version of its source. It also compares times, because a
@@ -86,7 +86,7 @@ func (s Set) Active() []*Version {
 
 // OnTopic returns the latest version of each source that reads a topic, or did under an earlier
 // version. A removed source is included only if no other one is.
-func (s Set) OnTopic(topic string) []*Version {
+func (s Set) OnTopic(ns names.Namespace, topic string) []*Version {
 	var active, removed []*Version
 	add := func(v *Version) {
 		if v.Removed {
@@ -95,14 +95,14 @@ func (s Set) OnTopic(topic string) []*Version {
 			active = append(active, v)
 		}
 	}
-	if aggregate, ok := strings.CutPrefix(topic, names.TopicPrefix); ok && !reserved(aggregate) {
+	if aggregate, ok := strings.CutPrefix(topic, ns.Topic("")); ok && !reserved(aggregate) {
 		// Without a file, an aggregate type has this topic unless a file claims it.
-		if v := s.Get(aggregate); v.Number > 0 || !slices.ContainsFunc(s, func(v *Version) bool { return v.Topic() == topic }) {
+		if v := s.Get(aggregate); v.Number > 0 || !slices.ContainsFunc(s, func(v *Version) bool { return v.Topic(ns) == topic }) {
 			add(v)
 		}
 	}
 	for _, v := range s {
-		if v.Topic() == topic {
+		if v.Topic(ns) == topic {
 			add(s.Get(v.Aggregate))
 		}
 	}
@@ -112,7 +112,7 @@ func (s Set) OnTopic(topic string) []*Version {
 	return active
 }
 
-// WithCancelGroup returns the active sources whose cancels are read in a names.CancelGroup. Those of
+// WithCancelGroup returns the active sources whose cancels are read in their own group. Those of
 // the sample are read together with Ebb's own records.
 func (s Set) WithCancelGroup() []*Version {
 	return slices.DeleteFunc(s.Active(), func(v *Version) bool { return v.Sample || len(v.CanceledBy) == 0 })
@@ -129,8 +129,8 @@ func (s Set) First(aggregate string, match func(*Spec) bool) *Version {
 }
 
 // FirstWithCancels returns the first version with canceled_by on the topic of v, or nil.
-func (s Set) FirstWithCancels(v *Version) *Version {
-	return s.First(v.Aggregate, func(x *Spec) bool { return len(x.CanceledBy) > 0 && x.Topic() == v.Topic() })
+func (s Set) FirstWithCancels(ns names.Namespace, v *Version) *Version {
+	return s.First(v.Aggregate, func(x *Spec) bool { return len(x.CanceledBy) > 0 && x.Topic(ns) == v.Topic(ns) })
 }
 
 // ActiveSample returns the latest version of the bundled order service, or nil if it is not an
@@ -179,8 +179,8 @@ func Lock(ctx context.Context, conn *pgx.Conn, aggregate string) error {
 
 // Insert stores a version without any checks. Use sagastore.Store.RegisterSource, which orders the
 // registration relative to the events being consumed.
-func Insert(ctx context.Context, tx pgx.Tx, v *Version) error {
+func Insert(ctx context.Context, tx pgx.Tx, ns names.Namespace, v *Version) error {
 	_, err := tx.Exec(ctx, `INSERT INTO ebb.sources (aggregate, version, file, spec, topic, removed, applied_at, watermark)
-		VALUES ($1, $2, $3, $4, $5, $6, $7, $8)`, v.Aggregate, v.Number, v.File, v.Text, v.Topic(), v.Removed, v.AppliedAt, v.Watermark)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8)`, v.Aggregate, v.Number, v.File, v.Text, v.Topic(ns), v.Removed, v.AppliedAt, v.Watermark)
 	return err
 }

@@ -122,12 +122,12 @@ func (o *Outbox) DSN(own string) (string, error) {
 	return dsn, nil
 }
 
-// Topic returns the topic that carries the source's events.
-func (s *Spec) Topic() string {
+// Topic returns the topic that carries the source's events. An external topic is not qualified.
+func (s *Spec) Topic(ns names.Namespace) string {
 	if s.ExternalTopic != "" {
 		return s.ExternalTopic
 	}
-	return names.Topic(s.Aggregate)
+	return ns.Topic(s.Aggregate)
 }
 
 // HasFile reports whether the source was parsed from a file. See also [Set.Get].

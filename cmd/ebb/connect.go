@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/cmd/internal/dial"
-	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/runfile"
 	"github.com/ebbline/ebb/saga/service"
 	"github.com/ebbline/ebb/schemas"
@@ -22,6 +22,7 @@ type connFlags struct {
 	Brokers  []string `help:"Kafka broker addresses." env:"EBB_BROKERS" placeholder:"HOST:PORT"`
 	Registry []string `help:"Schema registry URLs." env:"EBB_REGISTRY_URL" placeholder:"URL"`
 
+	namespaceFlag
 	dataDirFlag
 
 	runFile    runfile.File
@@ -31,6 +32,11 @@ type connFlags struct {
 	embedded struct{ postgres, kafka, registry bool }
 	app      string // application_name, if not the service's
 	lenient  bool   // start even if Kafka is unreachable
+}
+
+// namespaceFlag selects the installation among those that share servers.
+type namespaceFlag struct {
+	Namespace names.Namespace `help:"Prefix of the installation's topics, consumer groups, subjects, slots and connectors. It is fixed when the database is first migrated." env:"EBB_NAMESPACE" placeholder:"NAME"`
 }
 
 // resolveAddrs sets missing addresses from the run file.
@@ -44,7 +50,7 @@ func (w *connFlags) resolveAddrs(needBrokers, needRegistry bool) error {
 	}
 	w.runFile = r
 	if w.DSN == "" {
-		w.DSN, w.embedded.postgres = r.DSN, true
+		w.DSN, w.Namespace, w.embedded.postgres = r.DSN, cmp.Or(w.Namespace, r.Namespace), true
 	}
 	if len(w.Brokers) == 0 {
 		w.Brokers, w.embedded.kafka = r.Brokers, true
@@ -78,7 +84,12 @@ type slotFlag struct {
 }
 
 // slot returns the slot name. It must be called after resolveAddrs.
-func (f slotFlag) slot(w connFlags) string { return cmp.Or(f.Slot, w.runFile.Slot, cdc.DefaultSlot) }
+func (f slotFlag) slot(w connFlags) string {
+	if w.runFile.Namespace != w.Namespace { // the run file is that of another installation
+		return cmp.Or(f.Slot, w.Namespace.Slot())
+	}
+	return cmp.Or(f.Slot, w.runFile.Slot, w.Namespace.Slot())
+}
 
 // openSession connects and waits for the registry. It preloads the schemas so that transactions
 // never block on fetching them.
@@ -98,7 +109,8 @@ func (e *env) openSession(ctx context.Context, w connFlags, conns int32) (*servi
 func (w *connFlags) serviceConfig(log *slog.Logger) service.Config {
 	return service.Config{
 		DSN: w.DSN, DSNSource: settingSource("--dsn", "EBB_DSN", w.DSN), Brokers: w.Brokers, Registry: w.Registry, SchemaFile: w.schemaFile,
-		EmbeddedKafka: w.embedded.kafka, EmbeddedRegistry: w.embedded.registry, App: w.app, Lenient: w.lenient, Logger: log,
+		Namespace: w.Namespace, EmbeddedKafka: w.embedded.kafka, EmbeddedRegistry: w.embedded.registry,
+		App: w.app, Lenient: w.lenient, Logger: log,
 	}
 }
 

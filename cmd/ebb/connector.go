@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,7 +24,7 @@ type connectorCmd struct {
 // connectFlags holds the address of Kafka Connect and the name of the connector.
 type connectFlags struct {
 	Connect string `help:"Kafka Connect REST API URL, such as http://127.0.0.1:8083." env:"EBB_CONNECT_URL" placeholder:"URL"`
-	Name    string `help:"Connector name." default:"${connector}"`
+	Name    string `help:"Connector name. Defaults to ${connector}." placeholder:"NAME"`
 }
 
 func (p connectFlags) client() (*connector.Client, error) {
@@ -38,13 +39,16 @@ func (p connectFlags) client() (*connector.Client, error) {
 	return client, nil
 }
 
+// mainConnector returns the name of the connector for Ebb's own database.
+func (p connectFlags) mainConnector(ns names.Namespace) string { return cmp.Or(p.Name, ns.Connector()) }
+
 // connectorOf returns the name of a source's connector, or of the main one if source is empty. slot
 // is the slot of Ebb's own database.
-func (p connectFlags) connectorOf(source, slot string) (string, error) {
+func (p connectFlags) connectorOf(ns names.Namespace, source, slot string) (string, error) {
 	switch {
 	case source == "":
-		return p.Name, nil
-	case p.Name != connector.DefaultName:
+		return p.mainConnector(ns), nil
+	case p.Name != "":
 		return "", cmderr.Usage(errors.New("--name cannot be combined with --source: a source's connector is named after its slot"))
 	}
 	return names.SourceStream(slot, source).Connector, nil
@@ -52,10 +56,11 @@ func (p connectFlags) connectorOf(source, slot string) (string, error) {
 
 type connectorApplyCmd struct {
 	connectFlags
+	namespaceFlag
 	DSN       string            `help:"PostgreSQL connection string, used to read the registered sources." env:"EBB_DSN" placeholder:"DSN"`
 	Source    string            `help:"Apply only the connector of this source." placeholder:"NAME"`
-	Prefix    string            `help:"Value of the main connector's topic.prefix. It identifies the connector's offsets and must never change." default:"${prefix}" placeholder:"TEXT"`
-	Slot      string            `help:"Replication slot of Ebb's database." default:"${slot}"`
+	Prefix    string            `help:"Value of the main connector's topic.prefix. It identifies the connector's offsets and must never change. Defaults to ${prefix}." placeholder:"TEXT"`
+	Slot      string            `help:"Replication slot of Ebb's database. Defaults to ${slot}." placeholder:"NAME"`
 	Set       map[string]string `help:"Set a connector option. Options that prevent event loss cannot be overridden." mapsep:"none" placeholder:"OPTION=VALUE"`
 	DryRun    bool              `help:"Print the changes without applying them."`
 	Stopped   bool              `help:"Stop the main connector, or that of --source, for ebb recover. New connectors are created without starting." env:"EBB_CONNECTOR_STOPPED"`
@@ -72,7 +77,7 @@ connector is not changed. Options that Ebb does not manage are removed unless pa
 connectors; database.* and driver.* options apply only to those of Ebb's database. Exits 1 if a connector fails to start.
 
 For a source in another database, the worker reads the password from its own EBB_CDC_PASSWORD_NAME variable, where NAME
-is the aggregate type in uppercase.
+is the aggregate type in uppercase. With a namespace, each of the worker's EBB_CDC_ variables has the prefix NAMESPACE_.
 
 Examples:
 
@@ -83,18 +88,19 @@ Examples:
 }
 
 func (c *connectorApplyCmd) Run(e *env) error {
-	cfg := connector.Config{Name: c.Name, Prefix: c.Prefix, Slot: c.Slot, Set: c.Set}
+	c.Slot = cmp.Or(c.Slot, c.Namespace.Slot())
+	cfg := connector.Config{Namespace: c.Namespace, Name: c.Name, Prefix: c.Prefix, Slot: c.Slot, Set: c.Set}
 	if _, err := cfg.Render(); err != nil { // report invalid flags before connecting
 		return cmderr.Usage(err)
 	}
-	if _, err := c.connectorOf(c.Source, c.Slot); err != nil {
+	if _, err := c.connectorOf(c.Namespace, c.Source, c.Slot); err != nil {
 		return err
 	}
 	client, err := c.client()
 	if err != nil {
 		return err
 	}
-	set, err := e.connectorSources(c.DSN)
+	set, err := e.connectorSources(c.DSN, c.namespaceFlag)
 	if err != nil {
 		return err
 	}
@@ -116,11 +122,11 @@ func (c *connectorApplyCmd) Run(e *env) error {
 }
 
 // connectorSources reads the sources for a connector command, which requires an explicit dsn.
-func (e *env) connectorSources(dsn string) (sources.Set, error) {
+func (e *env) connectorSources(dsn string, ns namespaceFlag) (sources.Set, error) {
 	if dsn == "" {
 		return nil, cmderr.Usage(errors.New("missing PostgreSQL connection string: set EBB_DSN or use --dsn"))
 	}
-	return e.registeredSources(connFlags{DSN: dsn})
+	return e.registeredSources(connFlags{DSN: dsn, namespaceFlag: ns})
 }
 
 // registeredSources reads the sources over a connection of its own.
@@ -142,7 +148,7 @@ func (c *connectorApplyCmd) applyMain(e *env, client *connector.Client, cfg conn
 	if err != nil {
 		return cmderr.Usage(err)
 	}
-	result, err := connector.Apply(e.ctx, client, c.Name, options, c.options())
+	result, err := connector.Apply(e.ctx, client, c.mainConnector(c.Namespace), options, c.options())
 	if err != nil {
 		return err
 	}
@@ -224,9 +230,10 @@ type connectorChange struct {
 
 type connectorRestartCmd struct {
 	connectFlags
-	DSN    string `help:"PostgreSQL connection string, required with --source." env:"EBB_DSN" placeholder:"DSN"`
+	namespaceFlag
+	DSN    string `help:"PostgreSQL connection string, used to verify the namespace. Required with --source." env:"EBB_DSN" placeholder:"DSN"`
 	Source string `help:"Restart the connector of this source instead of the main one." placeholder:"NAME"`
-	Slot   string `help:"Replication slot of Ebb's database, after which the connectors of sources are named." default:"${slot}"`
+	Slot   string `help:"Replication slot of Ebb's database, after which the connectors of sources are named. Defaults to ${slot}." placeholder:"NAME"`
 }
 
 func (connectorRestartCmd) Help() string {
@@ -243,13 +250,14 @@ func noSourceConnectorError(source string) error {
 	return &notFoundError{fmt.Errorf("no source %s with a connector of its own is registered; see `ebb source list`", source)}
 }
 
-// checkSource returns an error if the connector of --source must not resume.
+// checkSource returns an error if the database belongs to another namespace, or if the connector of
+// --source must not resume.
 func (c *connectorRestartCmd) checkSource(e *env) error {
-	if c.Source == "" {
+	if c.Source == "" && c.DSN == "" {
 		return nil
 	}
-	set, err := e.connectorSources(c.DSN)
-	if err != nil {
+	set, err := e.connectorSources(c.DSN, c.namespaceFlag)
+	if err != nil || c.Source == "" {
 		return err
 	}
 	v := set.Get(c.Source)
@@ -264,7 +272,8 @@ func (c *connectorRestartCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	if c.Name, err = c.connectorOf(c.Source, c.Slot); err != nil {
+	c.Slot = cmp.Or(c.Slot, c.Namespace.Slot())
+	if c.Name, err = c.connectorOf(c.Namespace, c.Source, c.Slot); err != nil {
 		return err
 	}
 	if err := c.checkSource(e); err != nil {

@@ -113,7 +113,7 @@ func TestConnector_ReportsFailureCause(t *testing.T) {
 	require.Equal(t, "connector ebb-outbox: restart\n", stdout)
 	client, err := connector.NewClient(fake.URL, http.DefaultClient)
 	require.NoError(t, err)
-	require.NoError(t, client.Stop(t.Context(), connector.DefaultName))
+	require.NoError(t, client.Stop(t.Context(), names.Default.Connector()))
 	status, stdout, stderr = run("restart")
 	require.Equal(t, exitOK, status, stderr)
 	require.Equal(t, "connector ebb-outbox: resume\n", stdout)
@@ -130,7 +130,8 @@ func TestConnectorApply_FollowsSources(t *testing.T) {
 		require.NoError(t, err)
 		versions++
 		require.NoError(t, pgx.BeginFunc(t.Context(), pool, func(tx pgx.Tx) error {
-			return sources.Insert(t.Context(), tx, &sources.Version{Spec: spec, Number: versions, Removed: removed, AppliedAt: time.Now()})
+			v := &sources.Version{Spec: spec, Number: versions, Removed: removed, AppliedAt: time.Now()}
+			return sources.Insert(t.Context(), tx, names.Default, v)
 		}))
 	}
 	run := func(want int, args ...string) string {
@@ -171,7 +172,7 @@ func TestConnectorApply_FollowsSources(t *testing.T) {
 	require.Contains(t, out, "`ebb recover --source b`", "Debezium must not create a missing slot")
 	require.Contains(t, out, "of source booking: created, RUNNING")
 	require.NotContains(t, out, "theirs")
-	require.Equal(t, `ebb\.outbox`, tables(connector.DefaultName))
+	require.Equal(t, `ebb\.outbox`, tables(names.Default.Connector()))
 	require.Equal(t, `hotel\.outbox`, tables(name))
 
 	require.NoError(t, testkit.SampleSource(t.Context(), dsn))
@@ -179,7 +180,7 @@ func TestConnectorApply_FollowsSources(t *testing.T) {
 	for _, source := range []string{"a", "b"} {
 		register("aggregate: "+source+"\noutbox: {table: a.outbox}", true)
 	}
-	require.Equal(t, `ebb\.outbox,orders\.outbox`, tables(connector.DefaultName))
+	require.Equal(t, `ebb\.outbox,orders\.outbox`, tables(names.Default.Connector()))
 	setGap()
 	apply(exitRejected, "--source", "booking", "--set", "max.batch.size=7")
 	require.Contains(t, apply(exitOK, "--source", "booking", "--stopped"), "`ebb connector restart --source booking`")

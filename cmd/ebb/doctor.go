@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/ops/doctor"
 	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -47,7 +49,9 @@ func (c *doctorCmd) Run(e *env) error {
 		return err
 	}
 	config, err := c.config(e)
-	if err != nil {
+	if cmderr.Is[*dbidentity.RejectedError](err) { // the checks would report on another installation
+		return err
+	} else if err != nil {
 		return cmderr.Usage(err)
 	}
 	d := doctor.New(config)
@@ -83,7 +87,7 @@ func (c *doctorCmd) resolveKnownAddrs() error {
 		return err
 	}
 	if c.DSN == "" {
-		c.DSN, c.runFile = r.DSN, r
+		c.DSN, c.Namespace, c.runFile = r.DSN, cmp.Or(c.Namespace, r.Namespace), r
 	}
 	if len(c.Brokers) == 0 {
 		c.Brokers, c.embedded.kafka = r.Brokers, true
@@ -100,11 +104,15 @@ func (c *doctorCmd) resolveKnownAddrs() error {
 func (c *doctorCmd) config(e *env) (doctor.Config, error) {
 	var set sources.Set
 	if c.DSN != "" {
-		set, _ = e.loadSources(c.connFlags) // the database checks report the error
+		var err error // the database checks report any other
+		if set, err = e.loadSources(c.connFlags); cmderr.Is[*dbidentity.RejectedError](err) {
+			return doctor.Config{}, err
+		}
 	}
 	cfg := doctor.Config{
 		DSN: c.DSN, Slot: c.slot(c.connFlags), Tables: cdc.OwnTables(set), CDCRole: c.CDCRole, Brokers: c.Brokers,
-		Sources: set, Topics: setup.Retentions(set), Connect: c.Connect, Connector: c.Name,
+		Namespace: c.Namespace, Sources: set, Topics: setup.Retentions(c.Namespace, set),
+		Connect: c.Connect, Connector: c.mainConnector(c.Namespace),
 	}
 	at, err := c.kafka()
 	if err != nil {
@@ -120,6 +128,7 @@ func (c *doctorCmd) config(e *env) (doctor.Config, error) {
 		}
 	}
 	cfg.Registry.URLs, cfg.Registry.Timeout, cfg.Registry.Logger = c.Registry, 5*time.Second, e.log
+	cfg.Registry.Namespace = c.Namespace
 	return cfg, nil
 }
 

@@ -90,7 +90,7 @@ func (c *eraseCmd) Run(e *env) error {
 		return err
 	}
 	defer pool.Close()
-	eraser := retention.Eraser{Pool: pool, Keyring: keys, Sample: postgres.Retention{}}
+	eraser := retention.Eraser{Pool: pool, Namespace: c.Namespace, Keyring: keys, Sample: postgres.Retention{}}
 	out := eraseResult{dryRun: true}
 	out.Plan, err = eraser.Plan(e.ctx, retention.Selection{Customer: c.Customer, Aggregate: c.ID, Source: c.Source})
 	if errors.Is(err, sagastore.ErrNoSource) {
@@ -171,10 +171,10 @@ func (c *eraseCmd) remains(e *env, plan *retention.Plan) ([]remainder, error) {
 		if v.HasStream() && !v.Outbox.RowsDeleted() {
 			out = append(out, remainder{Table: v.Outbox.Table, Database: v.Outbox.Database})
 		}
-		names = append(names, v.Topic())
+		names = append(names, v.Topic(c.Namespace))
 	}
 	if len(names) > 0 {
-		names = append(names, schemas.TopicSaga, schemas.TopicStep, schemas.TopicCompensation, schemas.TopicJournal)
+		names = append(names, schemas.OwnTopics(c.Namespace)...)
 	}
 	for _, name := range names {
 		r := remainder{Topic: name}

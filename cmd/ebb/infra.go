@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,12 +19,14 @@ type infraFlags struct {
 	Postgres string `help:"Use an existing PostgreSQL server instead of starting one. Requires version 14 or later and wal_level=logical." placeholder:"DSN" env:"EBB_POSTGRES"`
 	Sync     bool   `help:"Call fsync on every commit so that data survives a power failure."`
 	Fresh    bool   `help:"Delete Ebb's data from the data directory before starting."`
-	Slot     string `help:"Replication slot name. Must be unique for each Ebb installation on a PostgreSQL server." default:"ebb_outbox"`
+	Slot     string `help:"Replication slot name. Defaults to ${slot}." placeholder:"NAME"`
+	namespaceFlag
 }
 
 func (f infraFlags) infraConfig(e *env) infra.Config {
 	return infra.Config{
-		Dir: f.Data, Postgres: f.Postgres, Slot: f.Slot, Sync: f.Sync, Fresh: f.Fresh, Logger: e.log,
+		Dir: f.Data, Postgres: f.Postgres, Namespace: f.Namespace, Slot: cmp.Or(f.Slot, f.Namespace.Slot()),
+		Sync: f.Sync, Fresh: f.Fresh, Logger: e.log,
 		OnFetch: func(version string) {
 			fmt.Fprintf(e.stderr, "PostgreSQL is not installed; downloading %s (first run only)\n", version)
 		},
@@ -44,7 +47,7 @@ func (c *upCmd) runInfra(e *env, files setup.Files) error {
 		return err
 	}
 	defer func() { _ = servers.Stop(e.ctx) }()
-	flags := setupFlags{connFlags: embeddedConn(servers), slotFlag: slotFlag{c.Slot}, Partitions: c.Partitions}
+	flags := setupFlags{connFlags: embeddedConn(servers), slotFlag: slotFlag{servers.RunFile.Slot}, Partitions: c.Partitions}
 	if _, err := flags.applySources(e, files.Others); err != nil || files.Invalid != nil {
 		e.log.Error("source files not applied; fix them and run `ebb source apply`", "problem", errors.Join(files.Invalid, err))
 	}
@@ -61,6 +64,7 @@ func (c *upCmd) runInfra(e *env, files setup.Files) error {
 // embeddedConn returns the connection flags for the embedded servers.
 func embeddedConn(servers *infra.Servers) connFlags {
 	conn := connFlags{DSN: servers.RunFile.DSN, Brokers: servers.RunFile.Brokers, Registry: servers.RunFile.Registry}
+	conn.Namespace = servers.RunFile.Namespace
 	conn.embedded.kafka, conn.embedded.registry = true, true
 	return conn
 }

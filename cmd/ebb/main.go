@@ -17,10 +17,9 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/console/signin"
-	"github.com/ebbline/ebb/debezium/cdc"
-	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/embedded/pgserver"
 	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/names"
 )
 
 type cli struct {
@@ -146,7 +145,8 @@ func newParser(c *cli, stdout, stderr io.Writer, exit func(status int)) (*kong.K
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}),
 		kong.Vars{
 			"version": "ebb " + version(), "destinations": "consumers",
-			"connector": connector.DefaultName, "prefix": connector.DefaultPrefix, "slot": cdc.DefaultSlot,
+			"connector": "[NAMESPACE-]" + names.Default.Connector(), "prefix": "[NAMESPACE_]" + names.Default.ConnectorPrefix(),
+			"slot": "[NAMESPACE_]" + names.Default.Slot(),
 		},
 	)
 }

@@ -111,7 +111,7 @@ func (c *setupFlags) database(e *env, files setup.Files) (setup.Database, error)
 		return setup.Database{}, err
 	}
 	pool.Close()
-	return setup.Migrate(e.ctx, c.DSN, c.slot(c.connFlags), files)
+	return setup.Migrate(e.ctx, c.DSN, c.Namespace, c.slot(c.connFlags), files)
 }
 
 func (c *setupFlags) topics(e *env, set sources.Set) ([]topicResult, error) {
@@ -119,10 +119,10 @@ func (c *setupFlags) topics(e *env, set sources.Set) ([]topicResult, error) {
 	if err != nil {
 		return nil, err
 	}
-	specs := setup.OwnTopics(set, cmp.Or(c.Partitions, c.partitions()), c.Replication)
+	specs := setup.OwnTopics(c.Namespace, set, cmp.Or(c.Partitions, c.partitions()), c.Replication)
 	var results []topics.Result
 	if c.DSN != "" {
-		results, err = republish.EnsureTopics(e.ctx, c.DSN, kafka.Brokers, specs, kafka.Options...)
+		results, err = republish.EnsureTopics(e.ctx, c.DSN, c.Namespace, kafka.Brokers, specs, kafka.Options...)
 	} else {
 		results, err = topics.Ensure(e.ctx, kafka.Brokers, specs, kafka.Options...)
 	}

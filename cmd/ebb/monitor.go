@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -10,11 +11,11 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/monitor"
-	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/ops/health"
+	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -62,12 +63,16 @@ func (c *monitorCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
+	dbidentity.GuardNamespace(cfg, c.Namespace)
 	pool, err := pgxpool.NewWithConfig(e.ctx, cfg)
 	if err != nil {
 		return err
 	}
 	defer pool.Close()
-	store, err := sagastore.Open(sagastore.Config{Pool: pool, Encoder: dial.NoEncoder{}, Logger: e.log})
+	if err := pingRejected(e.ctx, pool); err != nil {
+		return err
+	}
+	store, err := sagastore.Open(sagastore.Config{Pool: pool, Namespace: c.Namespace, Encoder: dial.NoEncoder{}, Logger: e.log})
 	if err != nil {
 		return err
 	}
@@ -75,7 +80,9 @@ func (c *monitorCmd) Run(e *env) error {
 	ops := lifecycle.NewOps()
 	ops.Check("postgres", func(ctx context.Context) error { return auth.ExplainPostgres(pool.Ping(ctx)) })
 	services.AddMonitor(&g, ops, store, pool, kafka, c.slot(c.connFlags), e.log)
-	watcher := &health.SourceWatcher{Pool: pool, Sources: store.SourceFollower(), Slot: c.slot(c.connFlags), Ops: ops, Logger: e.log}
+	watcher := &health.SourceWatcher{
+		Pool: pool, Sources: store.SourceFollower(), Namespace: c.Namespace, Slot: c.slot(c.connFlags), Ops: ops, Logger: e.log,
+	}
 	services.AddSourceWatcher(&g, watcher, &kafka)
 	g.Add("lag tracking", services.TrackLag(ops, pool, kafka))
 	if err := services.AddCanary(&g, ops, pool, kafka, e.log); err != nil {
@@ -87,15 +94,15 @@ func (c *monitorCmd) Run(e *env) error {
 			return err
 		}
 		w := monitor.NewConnector(monitor.ConnectorConfig{
-			Client: client, Pool: pool, Name: c.Name, Slot: c.slot(c.connFlags), Rules: connector.Rules{FrozenAfter: c.Frozen},
-			Registerer: ops.Registry, Logger: e.log,
+			Client: client, Pool: pool, Name: c.mainConnector(c.Namespace), Slot: c.slot(c.connFlags),
+			Rules: connector.Rules{FrozenAfter: c.Frozen}, Registerer: ops.Registry, Logger: e.log,
 		})
 		ops.Check(heartbeat.CheckConnector, func(context.Context) error { return w.Healthy() })
 		g.Add("connector", w.Run)
 		g.Add("source connectors", func(ctx context.Context) error {
 			return monitor.WatchSources(ctx, monitor.SourcesConfig{
 				Client: client, Load: store.Sources, Rules: connector.Rules{FrozenAfter: c.Frozen}, Ops: ops, Logger: e.log,
-				Main: relay.Config{DSN: c.DSN, Slot: c.slot(c.connFlags), Brokers: kafka.Brokers, KafkaOptions: kafka.Options},
+				Main: c.relayConfig(c.slot(c.connFlags), kafka),
 			})
 		})
 	}
@@ -109,4 +116,14 @@ func (c *monitorCmd) Run(e *env) error {
 		return err
 	}
 	return e.runService(heartbeat.Monitor, c.DSN, &g, ops)
+}
+
+// pingRejected returns an error only if the database is rejected. The monitor reports other failures.
+func pingRejected(ctx context.Context, pool *pgxpool.Pool) error {
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	if rejected, ok := errors.AsType[*dbidentity.RejectedError](pool.Ping(ctx)); ok {
+		return rejected
+	}
+	return nil
 }

@@ -24,7 +24,6 @@ import (
 	"github.com/ebbline/ebb/internal/runfile"
 	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -372,17 +371,17 @@ func (p *pipeline) testParkedStep(t *testing.T) {
 
 // testDeadLetters writes a record that cannot be decoded.
 func (p *pipeline) testDeadLetters(t *testing.T) {
-	require.Equal(t, "no dead letters\n", p.mustRun("dlq", "--topic", schemas.TopicOrder))
+	require.Equal(t, "no dead letters\n", p.mustRun("dlq", "--topic", testkit.TopicOrder))
 	client, err := kgo.NewClient(kgo.SeedBrokers(p.run.Brokers...))
 	require.NoError(t, err)
 	defer client.Close()
 	require.NoError(t, client.ProduceSync(t.Context(), &kgo.Record{
-		Topic: schemas.TopicOrder, Key: []byte("42"), Value: []byte{0, 0xff, 'x'},
+		Topic: testkit.TopicOrder, Key: []byte("42"), Value: []byte{0, 0xff, 'x'},
 		Headers: []kgo.RecordHeader{{Key: "ident", Value: []byte("not an id")}, {Key: "none"}},
 	}).FirstErr())
 	var letter map[string]any
 	testkit.Eventually(t, func() (bool, string) {
-		found := p.runJSON("dlq", "--topic", schemas.TopicOrder)
+		found := p.runJSON("dlq", "--topic", testkit.TopicOrder)
 		if len(found) == 1 {
 			letter = found[0]
 		}
@@ -393,13 +392,13 @@ func (p *pipeline) testDeadLetters(t *testing.T) {
 	golden(t, "dlq-show.shape", shape(full))
 	require.Equal(t, map[string]any{"base64": "AP94"}, full["value"], "binary data is only base64-encoded")
 	require.Equal(t, map[string]any{"base64": "NDI=", "utf8": "42"}, full["key"])
-	golden(t, "dlq-groups", p.mustRun("dlq", "--groups", "--topic", schemas.TopicOrder))
-	golden(t, "dlq-groups.shape", shape(p.runJSON("dlq", "--groups", "--topic", schemas.TopicOrder)...))
+	golden(t, "dlq-groups", p.mustRun("dlq", "--groups", "--topic", testkit.TopicOrder))
+	golden(t, "dlq-groups.shape", shape(p.runJSON("dlq", "--groups", "--topic", testkit.TopicOrder)...))
 	require.Equal(t, "\x00\xffx", p.mustRun("dlq", id, "--raw"))
 	text := p.mustRun("dlq", id)
 	require.Contains(t, text, "base64:AP94")
 	require.Contains(t, text, "header:   none = null")
-	require.Contains(t, text, "position: "+schemas.TopicOrder+" partition 0 offset ")
+	require.Contains(t, text, "position: "+testkit.TopicOrder+" partition 0 offset ")
 
 	p.requireExit(exitUsage, "redrive", id)
 	require.Contains(t, p.mustRun("redrive", id, "--dry-run"), "header id is missing")

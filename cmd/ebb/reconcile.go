@@ -71,7 +71,7 @@ func (c *reconcileCmd) Run(e *env) error {
 	compare := func(ctx context.Context) (*reconcile.Report, error) {
 		return reconcile.Run(ctx, reconcile.Config{
 			Pool: pool, Brokers: kafka.Brokers, KafkaOptions: kafka.Options, Slot: c.slot(c.connFlags),
-			DSN: c.DSN, Source: c.Source, Decoder: decoder,
+			DSN: c.DSN, Namespace: c.Namespace, Source: c.Source, Decoder: decoder,
 			Wait: c.Wait,
 		}, time.Now().Add(-c.Since))
 	}

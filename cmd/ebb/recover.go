@@ -16,7 +16,6 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/debezium/connector"
-	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/recovery"
 	"github.com/ebbline/ebb/ops/republish"
@@ -89,15 +88,15 @@ func (c *recoverCmd) Run(e *env) error {
 		return err
 	}
 	defer stop()
-	client, ownConnector, err := c.connector(e)
-	if err != nil {
-		return err
-	}
 	s, err := c.session(e)
 	if err != nil {
 		return err
 	}
 	defer s.Close()
+	client, ownConnector, err := c.connector(e)
+	if err != nil {
+		return err
+	}
 	cfg, err := c.config(e, s, since)
 	if err != nil {
 		return err
@@ -142,7 +141,7 @@ func (c *recoverCmd) startInfra(e *env) (stop func(), err error) {
 	if !c.embedded.kafka || !c.runFile.Exited() {
 		return func() {}, nil
 	}
-	flags := infraFlags{Data: filepath.Dir(c.runFile.Path), Slot: c.Slot, Sync: true}
+	flags := infraFlags{Data: filepath.Dir(c.runFile.Path), Slot: c.Slot, Sync: true, namespaceFlag: c.namespaceFlag}
 	if c.runFile.Postgres == "" {
 		flags.Postgres = c.runFile.DSN
 	}
@@ -164,7 +163,7 @@ func (c *recoverCmd) connector(e *env) (*connector.Client, *recovery.Connector, 
 	if err != nil || c.Source != "" {
 		return client, nil, err
 	}
-	own, err := recovery.FindConnector(e.ctx, client, c.Name)
+	own, err := recovery.FindConnector(e.ctx, client, c.mainConnector(c.Namespace))
 	return client, own, err
 }
 
@@ -186,16 +185,18 @@ func (c *recoverCmd) config(e *env, s *service.Session, since time.Time) (cfg re
 		DryRun: c.DryRun, InFlight: c.InFlight, NothingLost: c.NothingLost, AcceptLoss: c.AcceptLoss, Takeover: c.Takeover,
 		Who: e.operator, Reason: c.Reason, Logger: e.log,
 		Stream: republish.Config{
-			Pool: s.Pool, Store: s.Store, Decoder: s.Codec, Sources: set, Topics: setup.OwnTopics(set, c.partitions(), 0), Since: since,
+			Pool: s.Pool, Store: s.Store, Decoder: s.Codec, Sources: set, Since: since,
+			Topics:    setup.OwnTopics(c.Namespace, set, c.partitions(), 0),
 			Decisions: republish.Decisions{Backfill: c.Backfill, Release: c.Release, SkipHeld: c.SkipHeld},
-			Relay:     relay.Config{DSN: c.DSN, Slot: c.Slot, Brokers: s.Kafka.Brokers, KafkaOptions: s.Kafka.Options, Logger: e.log},
+			Relay:     c.relayConfig(c.Slot, s.Kafka),
 		},
 	}
+	cfg.Stream.Relay.Logger = e.log
 	if cfg.Service, err = services.RecoveredService(e.ctx, s, e.log); err != nil {
 		return cfg, err
 	}
 	if cfg.Service != nil {
-		cfg.Stream.SagaGroups = []string{cfg.Service.Group()}
+		cfg.Stream.SagaGroups = []string{cfg.Service.Group(c.Namespace)}
 	}
 	return cfg, nil
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/debezium/connector"
-	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/ops/recovery"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
@@ -24,7 +23,7 @@ func (c *recoverCmd) recoverSource(e *env, cfg recovery.Config) error {
 		return fmt.Errorf("%w: %s", sagastore.ErrNoSource, c.Source)
 	case v.Sample:
 		return cmderr.Usage(errors.New("the sample is part of Ebb's own stream: stop all services and run `ebb recover` without --source"))
-	case c.Takeover, c.Name != names.Connector:
+	case c.Takeover, c.Name != "":
 		return cmderr.Usage(errors.New("--takeover and --name apply to Ebb's database and cannot be combined with --source"))
 	case c.Since != "" && (!v.HasStream() || v.Outbox.RowsDeleted()):
 		return cmderr.Usage(fmt.Errorf("--since does not apply to source %s, because it has no rows to republish", c.Source))
@@ -38,7 +37,7 @@ func (c *recoverCmd) recoverSource(e *env, cfg recovery.Config) error {
 	}
 	if !v.HasStream() {
 		out.Notes = append(out.Notes, fmt.Sprintf("it is the external topic %s: Ebb has no slot to renew, no rows to republish and no table in "+
-			"which to find lost events; recover the topic's own publisher instead", v.Topic()))
+			"which to find lost events; recover the topic's own publisher instead", v.ExternalTopic))
 	}
 	return errors.Join(printOne(e, out, c.printSource), out.Err())
 }

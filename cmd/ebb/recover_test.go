@@ -17,6 +17,7 @@ import (
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/connector/connecttest"
 	"github.com/ebbline/ebb/embedded/kafkaserver"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/service"
 	"github.com/ebbline/ebb/schemas"
@@ -77,7 +78,7 @@ func (r *recoveryFixture) crashAt(point string) {
 func (r *recoveryFixture) state() connector.State {
 	r.connect.Lock()
 	defer r.connect.Unlock()
-	return r.connect.Statuses[connector.DefaultName].Connector.State
+	return r.connect.Statuses[names.Default.Connector()].Connector.State
 }
 
 // TestRecover_StopsConnector checks that, wherever the recovery is killed, the connector is stopped
@@ -169,7 +170,7 @@ func TestRecover_RestoresUnconsumedOrder(t *testing.T) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(flag("--brokers")))
 	require.NoError(t, err)
 	defer client.Close()
-	record := &kgo.Record{Topic: schemas.TopicOrder, Key: []byte("7"), Value: value, Headers: []kgo.RecordHeader{
+	record := &kgo.Record{Topic: testkit.TopicOrder, Key: []byte("7"), Value: value, Headers: []kgo.RecordHeader{
 		{Key: schemas.HeaderID, Value: []byte(uuid.Must(uuid.NewV7()).String())},
 		{Key: schemas.HeaderEventType, Value: []byte(schemas.EventOrderCreated)},
 		{Key: schemas.HeaderAggregateVersion, Value: []byte("1")},

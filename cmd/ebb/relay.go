@@ -73,6 +73,11 @@ func (c *relayCmd) Run(e *env) error {
 	return e.runService(heartbeat.Relay(c.Source), c.DSN, &g, ops)
 }
 
+// relayConfig returns the configuration of the stream from Ebb's own database.
+func (w *connFlags) relayConfig(slot string, kafka service.Kafka) relay.Config {
+	return relay.Config{DSN: w.DSN, Namespace: w.Namespace, Slot: slot, Brokers: kafka.Brokers, KafkaOptions: kafka.Options}
+}
+
 // takeoverFlags holds the flags for switching between the connector and the relay.
 type takeoverFlags struct {
 	Takeover bool `help:"Stop the Debezium connector and stream from its slot, preserving event IDs. Use --hand-back to switch back." xor:"takeover"`
@@ -97,7 +102,7 @@ Examples:
 
 // takeOver stops the connectors and prepares the relay to start at the positions of their slots.
 func (c *relayCmd) takeOver(e *env, kafka service.Kafka) error {
-	own := relay.Config{DSN: c.DSN, Slot: c.Slot, Brokers: kafka.Brokers, KafkaOptions: kafka.Options}
+	own := c.relayConfig(c.Slot, kafka)
 	others, err := c.eachConnector(e, own, func(client *connector.Client, name string, cfg relay.Config) error {
 		return failover.ToRelay(e.ctx, client, name, cfg, e.log)
 	})
@@ -109,7 +114,7 @@ func (c *relayCmd) takeOver(e *env, kafka service.Kafka) error {
 
 // handBack resumes the connectors at the positions of their slots, where the relay stopped.
 func (c *relayCmd) handBack(e *env) error {
-	own := relay.Config{DSN: c.DSN, Slot: c.Slot}
+	own := c.relayConfig(c.Slot, service.Kafka{})
 	return errors.Join(c.eachConnector(e, own, func(client *connector.Client, name string, cfg relay.Config) error {
 		if cfg.Source != nil {
 			if err := connector.CheckSource(cfg.Source); err != nil {
@@ -150,7 +155,7 @@ func (c *relayCmd) eachConnector(
 		return f(client, name, cfg)
 	}
 	for _, source := range c.Source {
-		name, nameErr := c.connectorOf(source, c.Slot)
+		name, nameErr := c.connectorOf(c.Namespace, source, c.Slot)
 		if err = errors.Join(err, nameErr); nameErr == nil {
 			err = errors.Join(err, forSource(name, set.Get(source).Spec))
 		}
@@ -158,7 +163,7 @@ func (c *relayCmd) eachConnector(
 	if len(c.Source) > 0 {
 		return nil, err
 	}
-	if err := f(client, c.Name, own); err != nil {
+	if err := f(client, c.mainConnector(c.Namespace), own); err != nil {
 		return nil, err
 	}
 	for _, v := range set.Active() {

@@ -15,7 +15,6 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/cmd/internal/setup"
-	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/ops/provision"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/saga/service"
@@ -109,13 +108,15 @@ func (e *env) openProvisioner(w connFlags, slot slotFlag) (cfg provision.Config,
 		return cfg, nil, err
 	}
 	cfg = provision.Config{DSN: w.DSN, Pool: pool, Slot: slot.slot(w), Brokers: kafka.Brokers, KafkaOptions: kafka.Options}
-	cfg.Partitions = w.partitions()
+	cfg.Namespace, cfg.Partitions = w.Namespace, w.partitions()
 	err = service.CheckDatabase(e.ctx, pool, []string{"ebb.sources"})
 	if err == nil {
 		err = services.IdentityCheck(w.serviceConfig(slog.New(slog.DiscardHandler)), kafka)(e.ctx)
 	}
 	if err == nil {
-		cfg.Store, err = sagastore.Open(sagastore.Config{Pool: pool, Encoder: dial.NoEncoder{}, Watermark: kafka.Watermark, Logger: e.log})
+		cfg.Store, err = sagastore.Open(sagastore.Config{
+			Pool: pool, Namespace: w.Namespace, Encoder: dial.NoEncoder{}, Watermark: kafka.Watermark, Logger: e.log,
+		})
 	}
 	if err != nil {
 		pool.Close()
@@ -132,7 +133,8 @@ func (e *env) openProvisionerIfRunning(w connFlags, slot slotFlag) (provision.Co
 		return provision.Config{}, nil, err
 	}
 	if w.DSN == "" && (r.DSN == "" || r.Exited()) {
-		return provision.Config{Slot: cmp.Or(slot.Slot, r.Slot, cdc.DefaultSlot)}, func() {}, nil
+		w.runFile, w.Namespace = r, cmp.Or(w.Namespace, r.Namespace)
+		return provision.Config{Namespace: w.Namespace, Slot: slot.slot(w)}, func() {}, nil
 	}
 	return e.openProvisioner(w, slot)
 }
@@ -271,7 +273,7 @@ func (c *sourceListCmd) Run(e *env) error {
 	}
 	var list []listedSource
 	for _, v := range set.Active() {
-		s := listedSource{Source: v.Aggregate, Version: v.Number, Topic: v.Topic(), File: v.File, AppliedAt: v.AppliedAt}
+		s := listedSource{Source: v.Aggregate, Version: v.Number, Topic: v.Topic(c.Namespace), File: v.File, AppliedAt: v.AppliedAt}
 		if v.Outbox != nil {
 			s.Table, s.Database, s.Slot = v.Outbox.Table, v.Outbox.Database, c.slot(c.connFlags)
 		}

@@ -93,7 +93,7 @@ func (c *whyFixture) ingest(name, eventType, order string, version int64) saga.I
 	id[15] = byte(version)
 	_, err := c.store.Ingest(c.Context(), sagastore.Poll{
 		Reader: sagastore.Reader{Name: "ebb." + name, Destination: name},
-		Records: []sagastore.Record{{Position: sagastore.Position{Topic: schemas.TopicOrder, Offset: c.n.Add(1)}, Event: &sagastore.Event{
+		Records: []sagastore.Record{{Position: sagastore.Position{Topic: testkit.TopicOrder, Offset: c.n.Add(1)}, Event: &sagastore.Event{
 			ID: id, Type: eventType, Aggregate: sagastore.Key{Type: schemas.AggregateOrder, ID: order},
 			Version: version, Body: []byte(`{"shopRef":"REF-` + order + `"}`),
 		}}},
@@ -127,7 +127,7 @@ func (c *whyFixture) call(name string, dir saga.Direction, r saga.Result) {
 func (c *whyFixture) cancel(order string, version int64) {
 	c.Helper()
 	require.NoError(c, c.store.Compensate(c.Context(), sagastore.Reader{Name: "ebb.compensator"}, []sagastore.Signal{{
-		Position: sagastore.Position{Topic: schemas.TopicOrder, Offset: c.n.Add(1)},
+		Position: sagastore.Position{Topic: testkit.TopicOrder, Offset: c.n.Add(1)},
 		Cancel: &sagastore.Cancel{
 			Aggregate: sagastore.Key{Type: schemas.AggregateOrder, ID: order}, Version: version, Reason: "changed my mind",
 		},

@@ -109,37 +109,37 @@ func (b Backlog) collectUnread(ctx context.Context, all history, gauge func(desc
 		return
 	}
 	defer client.Close()
-	admin := kadm.NewClient(client)
-	ends, err := admin.ListOffsetsAfterMilli(ctx, time.Now().Add(-10*time.Second).UnixMilli(), all.topics(set)...)
+	admin, ns := kadm.NewClient(client), b.Store.Namespace()
+	ends, err := admin.ListOffsetsAfterMilli(ctx, time.Now().Add(-10*time.Second).UnixMilli(), all.topics(ns, set)...)
 	if err != nil {
 		return
 	}
 	var groups []string
 	for name := range all {
-		groups = append(groups, names.Group(name))
+		groups = append(groups, ns.Group(name))
 	}
 	read, err := b.Store.OffsetsOf(ctx, groups...)
 	if err != nil {
 		return
 	}
 	for name, versions := range all {
-		if n, err := unread(ctx, admin, topicOf(set, versions), versions[0].AppliedAt, read[names.Group(name)], ends); err == nil {
+		if n, err := unread(ctx, admin, topicOf(ns, set, versions), versions[0].AppliedAt, read[ns.Group(name)], ends); err == nil {
 			gauge(unreadDesc, float64(n), name)
 		}
 	}
 }
 
 // topics returns the topics that destinations consume.
-func (h history) topics(set sources.Set) []string {
+func (h history) topics(ns names.Namespace, set sources.Set) []string {
 	topics := map[string]bool{}
 	for _, versions := range h {
-		topics[topicOf(set, versions)] = true
+		topics[topicOf(ns, set, versions)] = true
 	}
 	return slices.Sorted(maps.Keys(topics))
 }
 
-func topicOf(set sources.Set, versions []*sagastore.Version) string {
-	return set.Get(versions[len(versions)-1].Aggregate).Topic()
+func topicOf(ns names.Namespace, set sources.Set, versions []*sagastore.Version) string {
+	return set.Get(versions[len(versions)-1].Aggregate).Topic(ns)
 }
 
 // unread counts the records between a destination's stored offsets and the given end offsets. A

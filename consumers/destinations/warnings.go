@@ -23,7 +23,7 @@ func Warnings(s *config.Spec, known sources.Set) []config.Problem {
 	}
 	events := map[string][]string{}
 	for _, m := range schemas.Messages() {
-		if m.Topic == schemas.TopicOrder {
+		if m.AggregateType == schemas.AggregateOrder {
 			events[m.EventType] = m.Fields()
 		}
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/inbox"
@@ -52,7 +51,7 @@ func NewConsumer(cfg ConsumerConfig) (*Consumer, error) {
 	calls := cfg.Process.caller(cfg.Destination, saga.Do)
 	calls.decoder = cfg.Decoder
 	cfg.MaxDue = cmp.Or(cfg.MaxDue, DefaultMaxDue)
-	c := &Consumer{cfg: cfg, group: names.Group(cfg.Destination.Name), calls: calls}
+	c := &Consumer{cfg: cfg, group: calls.cfg.Store.Namespace().Group(cfg.Destination.Name), calls: calls}
 	c.follower = &inbox.Follower{
 		Store: calls.cfg.Store, Aggregate: calls.dest.Aggregate, Brokers: cfg.Brokers, KafkaOptions: cfg.KafkaOptions, Logger: calls.log,
 		Create: c.isNew, Read: c.readTopic,
@@ -63,7 +62,8 @@ func NewConsumer(cfg ConsumerConfig) (*Consumer, error) {
 
 func (c *Consumer) newReader(source *sources.Version) (*groupconsumer.Consumer, error) {
 	return groupconsumer.New(groupconsumer.Config{
-		Brokers: c.cfg.Brokers, Options: c.cfg.KafkaOptions, Group: c.group, Topics: []string{source.Topic()}, Logger: c.calls.log,
+		Brokers: c.cfg.Brokers, Options: c.cfg.KafkaOptions, Group: c.group, Logger: c.calls.log,
+		Topics:  []string{source.Topic(c.calls.cfg.Store.Namespace())},
 		Offsets: c.storedOffsets, Since: c.addedAt, MaxStartOffset: c.addedOffset, Ready: c.ready,
 		Handle: func(ctx context.Context, ids map[string][16]byte, records []*kgo.Record) error {
 			err := inbox.AwaitRestart(ctx, c.handleRecords(ctx, source, ids, records))

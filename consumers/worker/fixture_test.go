@@ -197,7 +197,7 @@ func (b *fixture) storedOffset(partition int32) int64 {
 	b.t.Helper()
 	got, err := b.store.Offsets(context.Background(), group)
 	require.NoError(b.t, err)
-	if at, ok := got[sagastore.TopicPartition{Topic: schemas.TopicOrder, Partition: partition}]; ok {
+	if at, ok := got[sagastore.TopicPartition{Topic: testkit.TopicOrder, Partition: partition}]; ok {
 		return at.Next
 	}
 	return -1
@@ -206,10 +206,10 @@ func (b *fixture) storedOffset(partition int32) int64 {
 // endOffsets returns the end offsets of the order topic.
 func (b *fixture) endOffsets() map[int32]int64 {
 	b.t.Helper()
-	got, err := b.kafka.Admin.ListEndOffsets(context.Background(), schemas.TopicOrder)
+	got, err := b.kafka.Admin.ListEndOffsets(context.Background(), testkit.TopicOrder)
 	require.NoError(b.t, err)
 	out := map[int32]int64{}
-	for p, o := range got[schemas.TopicOrder] {
+	for p, o := range got[testkit.TopicOrder] {
 		out[p] = o.Offset
 	}
 	return out

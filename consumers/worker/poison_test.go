@@ -117,7 +117,7 @@ func TestConsumer_StoresPoisonRecordsAndContinues(t *testing.T) {
 	require.Equal(t, want["event"], b.count("SELECT count(*) FROM ebb.sagas"))
 	require.Zero(t, b.count("SELECT count(*) FROM ebb.outbox WHERE type = 'CompensationRequested'"))
 	require.Equal(t, 1, b.fakeEndpoint.count())
-	require.Equal(t, int64(len(list)+1), b.kafka.Committed(group, schemas.TopicOrder, 0))
+	require.Equal(t, int64(len(list)+1), b.kafka.Committed(group, testkit.TopicOrder, 0))
 
 	// G11: consuming them again has no effect.
 	_, err := b.kafka.Admin.DeleteGroups(t.Context(), group)
@@ -136,7 +136,7 @@ func TestConsumer_StoresPoisonRecordsAndContinues(t *testing.T) {
 func (b *fixture) largeWriter() func(r *kgo.Record) {
 	b.t.Helper()
 	size := "4194304"
-	_, err := b.kafka.Admin.AlterTopicConfigs(b.t.Context(), []kadm.AlterConfig{{Name: "max.message.bytes", Value: &size}}, schemas.TopicOrder)
+	_, err := b.kafka.Admin.AlterTopicConfigs(b.t.Context(), []kadm.AlterConfig{{Name: "max.message.bytes", Value: &size}}, testkit.TopicOrder)
 	require.NoError(b.t, err)
 	client, err := kgo.NewClient(kgo.SeedBrokers(b.kafka.Brokers...), kgo.ProducerLinger(0), kgo.ProducerBatchMaxBytes(4<<20))
 	require.NoError(b.t, err)
@@ -154,7 +154,7 @@ func (b *fixture) requireStored(r *kgo.Record, p poison) {
 	var reason string
 	var key, value, headers []byte
 	err := b.pool.QueryRow(b.t.Context(), `SELECT reason, key, value, headers FROM ebb.dead_letters
-		WHERE topic = $1 AND partition = 0 AND record_offset = $2`, schemas.TopicOrder, r.Offset).Scan(&reason, &key, &value, &headers)
+		WHERE topic = $1 AND partition = 0 AND record_offset = $2`, testkit.TopicOrder, r.Offset).Scan(&reason, &key, &value, &headers)
 	if p.result != "dead_letter" {
 		require.Error(b.t, err, p.what)
 		return
@@ -201,7 +201,7 @@ func TestConsumer_ThirdPartyOutbox(t *testing.T) {
 	const made = "2100-01-02T03:04:05.678Z" // after the destination was registered
 	write := func(order int64, value string) {
 		id := stream.EventID(order)
-		b.kafka.Write(&kgo.Record{Topic: schemas.TopicOrder, Key: orderKey(order), Value: []byte(value), Headers: []kgo.RecordHeader{
+		b.kafka.Write(&kgo.Record{Topic: testkit.TopicOrder, Key: orderKey(order), Value: []byte(value), Headers: []kgo.RecordHeader{
 			{Key: "event_id", Value: []byte(`"` + id + `"`)}, {Key: "event_name", Value: []byte(schemas.EventOrderCreated)},
 			{Key: "made", Value: []byte(made)},
 		}})
@@ -274,7 +274,7 @@ func TestConsumer_IgnoresAbortedTransactions(t *testing.T) {
 		order := int64(i + 1)
 		require.NoError(t, client.BeginTransaction())
 		require.NoError(t, client.ProduceSync(t.Context(), &kgo.Record{
-			Topic: schemas.TopicOrder, Key: orderKey(order), Value: []byte("{}"),
+			Topic: testkit.TopicOrder, Key: orderKey(order), Value: []byte("{}"),
 			Headers: stream.Headers(stream.EventID(order), schemas.EventOrderCreated, 1),
 		}).FirstErr())
 		require.NoError(t, client.EndTransaction(t.Context(), end))
@@ -296,6 +296,6 @@ func TestConsumer_CountsEventWithoutPayloadAsEvent(t *testing.T) {
 	metrics := worker.NewMetrics(prometheus.NewRegistry())
 	b.start(func(c *settings) { c.Metrics = metrics })
 	headers := stream.Headers(stream.EventID(1), schemas.EventOrderCreated, 1)
-	b.kafka.Write(&kgo.Record{Topic: schemas.TopicOrder, Key: orderKey(1), Headers: headers})
+	b.kafka.Write(&kgo.Record{Topic: testkit.TopicOrder, Key: orderKey(1), Headers: headers})
 	b.awaitCompleted(1)
 }

@@ -39,7 +39,7 @@ func TestG02_CommitsOffsetAfterStore(t *testing.T) {
 	b.until(func() (bool, string) {
 		all := true
 		for p, end := range ends {
-			committed, next := b.kafka.Committed(group, schemas.TopicOrder, p), b.storedOffset(p)
+			committed, next := b.kafka.Committed(group, testkit.TopicOrder, p), b.storedOffset(p)
 			require.LessOrEqual(t, committed, next)
 			all = all && committed == end
 		}
@@ -62,7 +62,7 @@ func TestG11_IgnoresGroupOffsetChanges(t *testing.T) {
 	move := func(b *fixture, at int64) {
 		var o kadm.Offsets
 		for p := range b.endOffsets() {
-			o.Add(kadm.Offset{Topic: schemas.TopicOrder, Partition: p, At: at, LeaderEpoch: -1})
+			o.Add(kadm.Offset{Topic: testkit.TopicOrder, Partition: p, At: at, LeaderEpoch: -1})
 		}
 		require.NoError(b.t, b.kafka.Admin.CommitAllOffsets(b.t.Context(), group, o))
 	}
@@ -102,10 +102,10 @@ func TestG02_ExitsOnRecreatedOrTruncatedTopic(t *testing.T) {
 		b.create(1, 3)
 		b.awaitCompleted(3)
 		run.end()
-		_, err := b.kafka.Admin.DeleteTopics(t.Context(), schemas.TopicOrder)
+		_, err := b.kafka.Admin.DeleteTopics(t.Context(), testkit.TopicOrder)
 		require.NoError(t, err)
-		b.kafka.Client.PurgeTopicsFromClient(schemas.TopicOrder)
-		_, err = b.kafka.Admin.CreateTopic(t.Context(), 2, 1, nil, schemas.TopicOrder)
+		b.kafka.Client.PurgeTopicsFromClient(testkit.TopicOrder)
+		_, err = b.kafka.Admin.CreateTopic(t.Context(), 2, 1, nil, testkit.TopicOrder)
 		require.NoError(t, err)
 		err = testkit.Receive(t, b.start().done, "the consumer to exit")
 		require.ErrorIs(t, err, groupconsumer.ErrTopicRecreated)

@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/test/testkit"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/schemas"
 )
 
 // G5, G12: calls in flight continue during a rebalance under either protocol. A step with an
@@ -73,7 +73,7 @@ func TestG05_CallsSurviveRebalance(t *testing.T) {
 			require.Equal(t, 30, b.count("SELECT count(*) FROM ebb.outbox WHERE type = 'StepSucceeded'"))
 			for p, end := range b.endOffsets() {
 				require.Equal(t, end, b.storedOffset(p))
-				require.LessOrEqual(t, b.kafka.Committed(group, schemas.TopicOrder, p), end)
+				require.LessOrEqual(t, b.kafka.Committed(group, testkit.TopicOrder, p), end)
 			}
 		})
 	}

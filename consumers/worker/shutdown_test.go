@@ -174,7 +174,7 @@ func TestG11_ReclaimsExpiredLease(t *testing.T) {
 	run.end()
 	// The next order is claimed by a worker that never reports a result.
 	records := []sagastore.Record{{
-		Position: sagastore.Position{Topic: schemas.TopicOrder, Partition: 1, Offset: 1000},
+		Position: sagastore.Position{Topic: testkit.TopicOrder, Partition: 1, Offset: 1000},
 		Event: &sagastore.Event{
 			ID: saga.ID{15: 9}, Type: schemas.EventOrderCreated, Aggregate: sagastore.Key{Type: schemas.AggregateOrder, ID: "9"}, Version: 1,
 			Payload: []byte("{}"), Body: []byte("{}"),

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/relay"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
@@ -63,7 +64,8 @@ func TestCheckReadable_RejectsPartialReads(t *testing.T) {
 	t.Parallel()
 	ctx, g, n := t.Context(), newGuest(t), 0
 	read := func() error {
-		return relay.ReadRecords(ctx, g.conn, g.spec, relay.Query{}, func(*kgo.Record, []pgtype.Text) error { n++; return nil })
+		return relay.ReadRecords(ctx, g.conn, names.Default, g.spec, relay.Query{},
+			func(*kgo.Record, []pgtype.Text) error { n++; return nil })
 	}
 	for _, sql := range []string{"GRANT SELECT (id, type) ON log TO " + g.role, "ALTER TABLE log ENABLE ROW LEVEL SECURITY"} {
 		g.exec(sql)

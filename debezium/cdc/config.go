@@ -14,7 +14,6 @@ import (
 // Default names.
 const (
 	DefaultPublication = names.Publication
-	DefaultSlot        = names.Slot
 	// DefaultReader is the group role with read access to the outboxes. The migrations create it if
 	// they have sufficient privileges.
 	DefaultReader = "ebb_cdc"
@@ -42,7 +41,7 @@ type Config struct {
 	// Publication is the publication name. Defaults to DefaultPublication.
 	Publication string
 	// Slot is the replication slot name, which may contain lowercase letters, digits and
-	// underscores. Defaults to DefaultSlot.
+	// underscores. Defaults to the slot of the empty namespace.
 	Slot string
 	// Tables lists the tables to publish, in schema.table form. All must exist. Defaults to
 	// DefaultTables.
@@ -62,7 +61,7 @@ func (c Config) withDefaults() Config {
 		c.Publication = DefaultPublication
 	}
 	if c.Slot == "" {
-		c.Slot = DefaultSlot
+		c.Slot = names.Default.Slot()
 	}
 	if c.Reader == "" {
 		c.Reader = DefaultReader

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/connector/connecttest"
+	"github.com/ebbline/ebb/internal/names"
 )
 
 func client(t *testing.T, url string) *connector.Client {
@@ -30,7 +31,7 @@ func TestClient_ConnectorLifecycle(t *testing.T) {
 	t.Parallel()
 	fake := connecttest.Start(t)
 	c, config := client(t, fake.URL), rendered(t)
-	const name = connector.DefaultName
+	name := names.Default.Connector()
 
 	var unknown *connector.NotFoundError
 	_, err := c.Config(t.Context(), name)

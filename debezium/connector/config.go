@@ -17,24 +17,19 @@ import (
 	"github.com/ebbline/ebb/sources"
 )
 
-// Default names.
-const (
-	DefaultName   = names.Connector
-	DefaultPrefix = names.ConnectorPrefix
-	// Class is the connector plugin that must be installed on the worker.
-	Class = "io.debezium.connector.postgresql.PostgresConnector"
-)
+// Class is the connector plugin that must be installed on the worker.
+const Class = "io.debezium.connector.postgresql.PostgresConnector"
 
 // Config configures a connector. The zero value is the main connector, which streams Ebb's own
 // outboxes. See also [Config.ForSource].
 type Config struct {
-	// Name is the connector name. Defaults to DefaultName.
+	// Namespace qualifies the topics and the worker's variables, and provides the default names.
+	Namespace names.Namespace
+	// Name is the connector name.
 	Name string
 	// Prefix is the topic.prefix option. Offsets are keyed by it, so changing it loses them.
-	// Defaults to DefaultPrefix.
 	Prefix string
-	// Slot and Publication name the objects created by `ebb migrate`. The defaults come from
-	// package cdc.
+	// Slot and Publication name the objects created by `ebb migrate`.
 	Slot, Publication string
 	// Tables lists the outbox tables in schema.table form. Defaults to cdc.DefaultTables.
 	Tables []string
@@ -46,9 +41,9 @@ type Config struct {
 }
 
 func (c Config) withDefaults() Config {
-	c.Name = cmp.Or(c.Name, DefaultName)
-	c.Prefix = cmp.Or(c.Prefix, DefaultPrefix)
-	c.Slot = cmp.Or(c.Slot, cdc.DefaultSlot)
+	c.Name = cmp.Or(c.Name, c.Namespace.Connector())
+	c.Prefix = cmp.Or(c.Prefix, c.Namespace.ConnectorPrefix())
+	c.Slot = cmp.Or(c.Slot, c.Namespace.Slot())
 	c.Publication = cmp.Or(c.Publication, cdc.DefaultPublication)
 	if len(c.Tables) == 0 {
 		c.Tables = cdc.DefaultTables()
@@ -139,12 +134,18 @@ func (c Config) options() map[string]string {
 	return out
 }
 
+// variable returns a reference to a variable in the worker's environment.
+func (c Config) variable(name string) string {
+	return "${env:" + c.Namespace.WorkerVariable(name) + "}"
+}
+
 // source returns the options for reading from PostgreSQL.
 func (c Config) source() map[string]string {
 	return map[string]string{
 		"connector.class": Class, "tasks.max": "1", "topic.prefix": c.Prefix,
-		"database.hostname": "${env:EBB_CDC_HOST}", "database.port": "${env:EBB_CDC_PORT}", "database.dbname": "${env:EBB_CDC_DATABASE}",
-		"database.user": "${env:EBB_CDC_USER}", "database.password": "${env:EBB_CDC_PASSWORD}", "database.sslmode": "${env:EBB_CDC_SSLMODE}",
+		"database.hostname": c.variable("EBB_CDC_HOST"), "database.port": c.variable("EBB_CDC_PORT"),
+		"database.dbname": c.variable("EBB_CDC_DATABASE"), "database.user": c.variable("EBB_CDC_USER"),
+		"database.password": c.variable("EBB_CDC_PASSWORD"), "database.sslmode": c.variable("EBB_CDC_SSLMODE"),
 
 		// The migrations create the publication and then the slot.
 		"plugin.name": "pgoutput", "slot.name": c.Slot, "slot.drop.on.stop": "false", "slot.failover": "true",
@@ -176,7 +177,7 @@ func (c Config) router() map[string]string {
 		"transforms":                                "outbox",
 		"transforms.outbox.type":                    "io.debezium.transforms.outbox.EventRouter",
 		"transforms.outbox.predicate":               "isOutbox",
-		"transforms.outbox.route.topic.replacement": schemas.TopicPrefix + "${routedByValue}",
+		"transforms.outbox.route.topic.replacement": c.Namespace.Topic("${routedByValue}"),
 		"transforms.outbox.table.fields.additional.placement": "type:header:" + schemas.HeaderEventType +
 			",version:header:" + schemas.HeaderAggregateVersion +
 			",schema_version:header:" + schemas.HeaderSchemaVersion + ",traceparent:header",

@@ -78,7 +78,7 @@ func (c Config) apply(ctx context.Context, client *Client, opts ApplyOptions) (A
 	// Connect passes an unresolved reference on as the password.
 	if _, invalid := errors.AsType[*ValidationError](err); invalid && c.spec.Outbox.Database != "" {
 		err = fmt.Errorf("%w\nKafka Connect must be able to reach the database, and %s must be set to the password of user %s in the "+
-			"environment of every worker", err, PasswordVariable(c.spec.Aggregate), options["database.user"])
+			"environment of every worker", err, PasswordVariable(c.Namespace, c.spec.Aggregate), options["database.user"])
 	}
 	return result, err
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -47,8 +48,8 @@ var notInVariable = regexp.MustCompile(`[^A-Z0-9]`)
 
 // PasswordVariable returns the variable in the worker's environment that holds the database
 // password of a source outside Ebb's database.
-func PasswordVariable(aggregate string) string {
-	return "EBB_CDC_PASSWORD_" + notInVariable.ReplaceAllString(strings.ToUpper(aggregate), "_")
+func PasswordVariable(ns names.Namespace, aggregate string) string {
+	return ns.WorkerVariable("EBB_CDC_PASSWORD_" + notInVariable.ReplaceAllString(strings.ToUpper(aggregate), "_"))
 }
 
 // ForSource returns the configuration of a source's connector, given that of the main connector.
@@ -61,7 +62,7 @@ func (c Config) ForSource(spec *sources.Spec) (Config, error) {
 	stream := spec.Stream(c.withDefaults().Slot)
 	out := Config{
 		Name: stream.Connector, Prefix: stream.ConnectorPrefix, Slot: stream.Slot, Publication: stream.Publication,
-		Tables: []string{spec.Outbox.Table}, Set: c.Set, spec: spec,
+		Namespace: c.Namespace, Tables: []string{spec.Outbox.Table}, Set: c.Set, spec: spec,
 	}
 	if spec.Outbox.Database == "" {
 		return out, nil
@@ -73,7 +74,7 @@ func (c Config) ForSource(spec *sources.Spec) (Config, error) {
 	if out.Set, err = databaseOptions(dsn); err != nil {
 		return Config{}, fmt.Errorf("outbox.database: %s %w", spec.Outbox.Database, err)
 	}
-	out.Set["database.password"] = "${env:" + PasswordVariable(spec.Aggregate) + "}"
+	out.Set["database.password"] = "${env:" + PasswordVariable(c.Namespace, spec.Aggregate) + "}"
 	for key, value := range c.Set {
 		if !strings.HasPrefix(key, "database.") && !strings.HasPrefix(key, "driver.") {
 			out.Set[key] = value
@@ -164,7 +165,7 @@ func (c Config) columnCopier() map[string]string {
 		add(h.Name, "HeaderFrom$Value", map[string]string{"fields": h.Column, "headers": h.Name, "operation": "copy", useDefault: "false"})
 	}
 	add("payload", "ExtractField$Value", map[string]string{"field": f.Payload.Name, useDefault: "false"})
-	add("topic", "RegexRouter", map[string]string{"regex": ".+", "replacement": c.spec.Topic()})
+	add("topic", "RegexRouter", map[string]string{"regex": ".+", "replacement": c.spec.Topic(c.Namespace)})
 	out["transforms"] = strings.Join(chain, ",")
 	return out
 }

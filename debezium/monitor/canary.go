@@ -16,16 +16,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/kafkaclient"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/producer/outbox"
 	"github.com/ebbline/ebb/schemas"
 )
 
-// CanaryAggregate is the aggregate type of canary events. They are published to CanaryTopic, which
-// has no other consumers.
+// CanaryAggregate is the aggregate type of canary events. Their topic has no other consumers.
 const (
 	CanaryAggregate = "canary"
-	CanaryTopic     = schemas.TopicPrefix + CanaryAggregate
 	canaryType      = "Canary"
 )
 
@@ -38,6 +37,7 @@ type CanaryConfig struct {
 	Brokers []string
 	// KafkaOptions are additional client options, such as TLS and SASL.
 	KafkaOptions []kgo.Opt
+	Namespace    names.Namespace
 	// Interval is the interval between events. Defaults to 10 seconds.
 	Interval time.Duration
 	// MaxLatency is how long an event may be in flight before the canary is unhealthy. Defaults to 1
@@ -68,7 +68,7 @@ func NewCanary(cfg CanaryConfig) (*Canary, error) {
 	// Consume from the start of the topic, which is small. By the time the client fetched the end
 	// offset, it could already be past the first event.
 	client, err := kafkaclient.New(cfg.Brokers, cfg.KafkaOptions,
-		kgo.ConsumeTopics(CanaryTopic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
+		kgo.ConsumeTopics(cfg.Namespace.Topic(CanaryAggregate)), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 	)
 	if err != nil {
 		return nil, fmt.Errorf("canary: kafka client: %w", err)

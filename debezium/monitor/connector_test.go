@@ -13,6 +13,7 @@ import (
 
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/connector/connecttest"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -25,7 +26,7 @@ func TestConnector_HoldsAfterRepeatedFailures(t *testing.T) {
 	fake := connecttest.Start(t)
 	client, err := connector.NewClient(fake.URL, http.DefaultClient)
 	require.NoError(t, err)
-	_, err = client.Put(t.Context(), connector.DefaultName, map[string]string{})
+	_, err = client.Put(t.Context(), names.Default.Connector(), map[string]string{})
 	require.NoError(t, err)
 	fails := func(trace string) {
 		fake.Lock()
@@ -33,13 +34,13 @@ func TestConnector_HoldsAfterRepeatedFailures(t *testing.T) {
 		fake.StartupTrace = trace
 	}
 	fails("x\nCaused by: RecordTooLargeException")
-	require.NoError(t, client.Restart(t.Context(), connector.DefaultName, false))
+	require.NoError(t, client.Restart(t.Context(), names.Default.Connector(), false))
 	const restart = "POST /connectors/ebb-outbox/restart?includeTasks=true&onlyFailed=false"
 	before := fake.Called(restart)
 
 	logs := &testkit.Log{}
 	w := NewConnector(ConnectorConfig{
-		Client: client, Pool: pool, Name: connector.DefaultName, Slot: slot, Rules: connector.Rules{Backoff: time.Millisecond},
+		Client: client, Pool: pool, Name: names.Default.Connector(), Slot: slot, Rules: connector.Rules{Backoff: time.Millisecond},
 		Registerer: prometheus.NewRegistry(), Logger: slog.New(slog.NewTextHandler(logs, nil)),
 	})
 	says := func(want string) {
@@ -53,6 +54,6 @@ func TestConnector_HoldsAfterRepeatedFailures(t *testing.T) {
 	require.Equal(t, 2, fake.Called(restart)-before, "no restart after the third failure")
 	require.Contains(t, logs.String(), "automatic connector restarts suspended")
 	fails("")
-	require.NoError(t, client.Restart(t.Context(), connector.DefaultName, false))
+	require.NoError(t, client.Restart(t.Context(), names.Default.Connector(), false))
 	says("<nil>")
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/ebbline/ebb/debezium/monitor"
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/embedded/pgserver"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/producer/outbox"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -87,7 +88,7 @@ type path struct {
 func newPath(t *testing.T) path {
 	t.Helper()
 	dsn := testkit.DB(t)
-	p := path{pool: testkit.Pool(t, dsn), brokers: testkit.Kafka(t, map[string]int32{monitor.CanaryTopic: 1})}
+	p := path{pool: testkit.Pool(t, dsn), brokers: testkit.Kafka(t, map[string]int32{names.Default.Topic(monitor.CanaryAggregate): 1})}
 	exec(t, p.pool, outbox.Table{Schema: "o", Name: "outbox"}.DDL())
 	conn, err := p.pool.Acquire(t.Context())
 	require.NoError(t, err)
@@ -154,7 +155,7 @@ func TestCanary_ReceivesFirstEvent(t *testing.T) {
 		}
 		return new(net.Dialer).DialContext(ctx, network, address)
 	}))
-	client, err := kgo.NewClient(kgo.SeedBrokers(p.brokers...), kgo.ConsumeTopics(monitor.CanaryTopic))
+	client, err := kgo.NewClient(kgo.SeedBrokers(p.brokers...), kgo.ConsumeTopics(names.Default.Topic(monitor.CanaryAggregate)))
 	require.NoError(t, err)
 	defer client.Close()
 	require.NotEmpty(t, client.PollFetches(testkit.Context(t)).Records(), "the first event is in Kafka")
@@ -177,7 +178,7 @@ func TestCanary_DetectsAlteredRecords(t *testing.T) {
 			return false, err.Error()
 		}
 		require.NoError(t, client.ProduceSync(t.Context(), &kgo.Record{
-			Topic: monitor.CanaryTopic, Key: []byte(key), Value: []byte("x"),
+			Topic: names.Default.Topic(monitor.CanaryAggregate), Key: []byte(key), Value: []byte("x"),
 			Headers: []kgo.RecordHeader{{Key: "id", Value: []byte(`"` + id + `"`)}},
 		}).FirstErr())
 		err := c.Healthy()

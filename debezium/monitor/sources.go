@@ -124,7 +124,8 @@ func (w *sourceWatch) open(ctx context.Context) error {
 		return fmt.Errorf("outbox.database: %w", err)
 	}
 	witness, err := relay.NewWitness(relay.Config{
-		Slot: w.cfg.Slot, Source: w.source.Spec, Brokers: w.main.Brokers, KafkaOptions: w.main.KafkaOptions, StateTopic: w.main.StateTopic,
+		Namespace: w.main.Namespace,
+		Slot:      w.cfg.Slot, Source: w.source.Spec, Brokers: w.main.Brokers, KafkaOptions: w.main.KafkaOptions, StateTopic: w.main.StateTopic,
 	})
 	if err != nil {
 		return err
@@ -173,7 +174,7 @@ func (w *sourceWatch) verify(ctx context.Context, status connector.Status) (conn
 
 // checkOptions returns an error if the connector does not use the registered mapping.
 func (w *sourceWatch) checkOptions(ctx context.Context) error {
-	want, err := connector.Config{Slot: w.main.Slot}.ForSource(w.source.Spec)
+	want, err := connector.Config{Namespace: w.main.Namespace, Slot: w.main.Slot}.ForSource(w.source.Spec)
 	if err != nil {
 		return err
 	}

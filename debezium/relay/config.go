@@ -12,18 +12,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/sources"
 )
-
-// DefaultStateTopic is the default topic for storing slot positions.
-const DefaultStateTopic = "ebb.relay.state"
 
 // Config configures a Relay. DSN and Brokers are required.
 type Config struct {
 	// DSN is the connection string for the slot's database. The connection must be direct, because
 	// poolers do not support replication, and the role must have the REPLICATION attribute.
 	DSN string
-	// Slot is the replication slot to read. Defaults to cdc.DefaultSlot.
+	// Namespace qualifies the topics, and provides the default Slot and StateTopic.
+	Namespace names.Namespace
+	// Slot is the replication slot to read.
 	Slot string
 	// Publication is the publication to stream. All of its tables are treated as outboxes. Defaults
 	// to cdc.DefaultPublication.
@@ -42,7 +42,7 @@ type Config struct {
 	// linger, partitioner).
 	KafkaOptions []kgo.Opt
 	// StateTopic is the compacted topic that stores slot positions. It is created if it does not
-	// exist. Defaults to DefaultStateTopic.
+	// exist.
 	StateTopic string
 
 	// StatusInterval is how often progress is stored and confirmed to PostgreSQL. About one
@@ -79,7 +79,7 @@ func (c Config) ForSource(spec *sources.Spec) (_ Config, err error) {
 	if c.DSN, err = spec.Outbox.DSN(c.DSN); err != nil {
 		return Config{}, err
 	}
-	stream := spec.Stream(cmp.Or(c.Slot, cdc.DefaultSlot))
+	stream := spec.Stream(cmp.Or(c.Slot, c.Namespace.Slot()))
 	c.Source, c.Slot, c.Publication = spec, stream.Slot, stream.Publication
 	return c, nil
 }
@@ -97,9 +97,9 @@ func (c Config) recoverCommand() string {
 const stallAfter = time.Minute
 
 func (c Config) withDefaults() Config {
-	c.Slot = cmp.Or(c.Slot, cdc.DefaultSlot)
+	c.Slot = cmp.Or(c.Slot, c.Namespace.Slot())
 	c.Publication = cmp.Or(c.Publication, cdc.DefaultPublication)
-	c.StateTopic = cmp.Or(c.StateTopic, DefaultStateTopic)
+	c.StateTopic = cmp.Or(c.StateTopic, c.Namespace.RelayStateTopic())
 	c.StatusInterval = cmp.Or(c.StatusInterval, 250*time.Millisecond)
 	c.Grace = cmp.Or(c.Grace, 10*time.Second)
 	c.MaxBufferedBytes = cmp.Or(c.MaxBufferedBytes, 64<<20)

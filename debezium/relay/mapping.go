@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
@@ -109,8 +110,10 @@ func (f mappedField) find(columns []tableColumn) (column, bool) {
 
 // newPlan returns the plan for rows with the given columns, and the names of the mapped columns that
 // find did not locate. Their values are null.
-func newPlan(spec *sources.Spec, columns []tableColumn, find func(mappedField) (column, bool)) (p *plan, missing []string) {
-	p = &plan{table: spec.Outbox.Table, topic: spec.Topic(), columns: len(columns)}
+func newPlan(
+	ns names.Namespace, spec *sources.Spec, columns []tableColumn, find func(mappedField) (column, bool),
+) (p *plan, missing []string) {
+	p = &plan{table: spec.Outbox.Table, topic: spec.Topic(ns), columns: len(columns)}
 	for _, f := range mappedFields(spec) {
 		c, ok := find(f)
 		if !ok {
@@ -183,7 +186,7 @@ func (s *stream) sourceRelation(ctx context.Context, m *pglogrepl.RelationMessag
 			}
 		}
 	}
-	p, missing := newPlan(cfg.Source, columns, func(f mappedField) (column, bool) { return f.find(columns) })
+	p, missing := newPlan(cfg.Namespace, cfg.Source, columns, func(f mappedField) (column, bool) { return f.find(columns) })
 	s.router.plans[m.RelationID] = p
 	if name == cfg.Source.Outbox.Table && len(missing) == 0 {
 		return nil
@@ -205,7 +208,7 @@ func (s *stream) sourceRelation(ctx context.Context, m *pglogrepl.RelationMessag
 		s.router.plans[m.RelationID] = nil
 		return nil
 	}
-	s.router.plans[m.RelationID], missing = newPlan(cfg.Source, columns, func(f mappedField) (column, bool) {
+	s.router.plans[m.RelationID], missing = newPlan(cfg.Namespace, cfg.Source, columns, func(f mappedField) (column, bool) {
 		return f.findEarlier(columns, now.columns, cfg.Earlier)
 	})
 	if len(missing) > 0 {

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/debezium/relay"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -31,7 +32,7 @@ func (b *fixture) storeState(t *testing.T, slot, value string) {
 	require.NoError(t, err)
 	defer client.Close()
 	require.NoError(t, client.ProduceSync(context.Background(),
-		&kgo.Record{Topic: relay.DefaultStateTopic, Key: []byte(slot), Value: []byte(value)}).FirstErr())
+		&kgo.Record{Topic: names.Default.RelayStateTopic(), Key: []byte(slot), Value: []byte(value)}).FirstErr())
 }
 
 func requireRejection(t *testing.T, err error, want relay.Rejection) {
@@ -43,7 +44,7 @@ func requireRejection(t *testing.T, err error, want relay.Rejection) {
 
 func TestRun_RejectsUnsafeState(t *testing.T) {
 	t.Parallel()
-	topics := map[string]int32{"outbox.event.o": 1, relay.DefaultStateTopic: 1}
+	topics := map[string]int32{"outbox.event.o": 1, names.Default.RelayStateTopic(): 1}
 	tests := map[string]struct {
 		prepare func(t *testing.T, b *fixture)
 		want    relay.Rejection

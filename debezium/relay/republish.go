@@ -17,6 +17,7 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/internal/kafkaclient"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/schemas"
@@ -116,7 +117,7 @@ type Query struct {
 // source's table. It returns a *TableError if the table does not match the mapping. each must not
 // use conn or retain extra.
 func ReadRecords(
-	ctx context.Context, conn *pgx.Conn, spec *sources.Spec, q Query, each func(r *kgo.Record, extra []pgtype.Text) error,
+	ctx context.Context, conn *pgx.Conn, ns names.Namespace, spec *sources.Spec, q Query, each func(r *kgo.Record, extra []pgtype.Text) error,
 ) error {
 	t, err := checkedTable(ctx, conn, spec)
 	if err != nil {
@@ -127,7 +128,7 @@ func ReadRecords(
 	columns := slices.DeleteFunc(t.columns, func(c tableColumn) bool {
 		return !slices.ContainsFunc(fields, func(f mappedField) bool { return f.Name == c.Name })
 	})
-	p, _ := newPlan(spec, columns, func(f mappedField) (column, bool) { return f.find(columns) })
+	p, _ := newPlan(ns, spec, columns, func(f mappedField) (column, bool) { return f.find(columns) })
 	list := make([]string, len(columns))
 	for i, c := range columns {
 		list[i] = c.Name
@@ -208,7 +209,7 @@ func (r *republisher) sendSource(ctx context.Context, selections []Selection) (s
 	if !ok {
 		return 0, errors.New("a source requires a selection of rows")
 	}
-	err = ReadRecords(ctx, r.conn, r.cfg.Source, q, func(record *kgo.Record, extra []pgtype.Text) error {
+	err = ReadRecords(ctx, r.conn, r.cfg.Namespace, r.cfg.Source, q, func(record *kgo.Record, extra []pgtype.Text) error {
 		return r.publish(ctx, table, record, extra, &sent)
 	})
 	return sent, err
@@ -217,7 +218,7 @@ func (r *republisher) sendSource(ctx context.Context, selections []Selection) (s
 // send sends the rows of an outbox with the fixed layout that were created since the given time, oldest
 // first, or all rows if there is no created_at column.
 func (r *republisher) send(ctx context.Context, outbox *pglogrepl.RelationMessage, since time.Time) (sent int, err error) {
-	router := &router{baseType: r.baseType, plans: map[uint32]*plan{}, maxBytes: int(r.cfg.MaxRecordBytes) - batchOverhead}
+	router := newRouter(r.cfg, r.baseType)
 	if err := router.relation(outbox); err != nil {
 		return 0, err
 	}

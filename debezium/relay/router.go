@@ -29,6 +29,13 @@ type router struct {
 	plans    map[uint32]*plan // nil entry if the relation is not an outbox
 	row      []cell           // buffer for the next row
 	maxBytes int              // maximum record size in bytes
+	prefix   string           // of the topics
+}
+
+func newRouter(cfg Config, baseType func(oid uint32) (uint32, error)) *router {
+	return &router{
+		baseType: baseType, plans: map[uint32]*plan{}, maxBytes: int(cfg.MaxRecordBytes) - batchOverhead, prefix: cfg.Namespace.Topic(""),
+	}
 }
 
 // plan maps a table's columns to record fields.
@@ -38,6 +45,7 @@ type plan struct {
 	key, route, payload column
 	headers             []column
 	topic               string // set instead of route for a source
+	prefix              string // precedes the route in the topic
 }
 
 // column is a column that is written to a record.
@@ -53,7 +61,7 @@ var errNoOutbox = errors.New("not an outbox table: missing column aggregatetype"
 // relation builds a table's plan from its Relation message, which the server sends before the first
 // row and after each schema change.
 func (r *router) relation(m *pglogrepl.RelationMessage) error {
-	p := &plan{table: m.Namespace + "." + m.RelationName, columns: len(m.Columns)}
+	p := &plan{table: m.Namespace + "." + m.RelationName, columns: len(m.Columns), prefix: r.prefix}
 	r.plans[m.RelationID] = nil
 	has := func(name string) bool {
 		return slices.ContainsFunc(m.Columns, func(c *pglogrepl.RelationMessageColumn) bool { return c.Name == name })
@@ -169,14 +177,14 @@ func (p *plan) record(row []cell) (_ *kgo.Record, err error) {
 		return record, err // readers turn a source's incomplete rows into dead letters
 	}
 	route := value(p.route)
-	record.Topic = schemas.TopicPrefix + string(route)
+	record.Topic = p.prefix + string(route)
 	switch {
 	case err != nil:
 	case record.Headers[0].Value == nil:
 		err = errors.New("column id is null")
 	case len(route) == 0 || !validTopic(record.Topic):
 		err = fmt.Errorf("aggregatetype %q is not valid in a topic name: use 1 to %d characters from a-z A-Z 0-9 . _ -",
-			route, maxTopic-len(schemas.TopicPrefix))
+			route, maxTopic-len(p.prefix))
 	}
 	return record, err
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/relay"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -146,7 +147,7 @@ func TestSource_OversizedHeaderDoesNotBlock(t *testing.T) {
 
 func TestSource_RestoreIsRejectedUntilAccepted(t *testing.T) {
 	t.Parallel()
-	b := setup(t, sourceTable, map[string]int32{topic: 1, relay.DefaultStateTopic: 1})
+	b := setup(t, sourceTable, map[string]int32{topic: 1, names.Default.RelayStateTopic(): 1})
 	b.cfg.Source = source(t, "public.outbox", "")
 	b.storeState(t, "main_slot", `{}`)
 	require.NoError(t, relay.Preflight(t.Context(), b.cfg), "a new source is not an unknown slot")

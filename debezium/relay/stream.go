@@ -69,7 +69,7 @@ func (e *engine) stream(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.router = &router{baseType: s.baseType, plans: map[uint32]*plan{}, maxBytes: int(e.relay.cfg.MaxRecordBytes) - batchOverhead}
+	s.router = newRouter(e.relay.cfg, s.baseType)
 	if err := s.start(connectCtx, start); err != nil {
 		return err
 	}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/relay"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
@@ -130,7 +131,7 @@ func (b *fixture) awaitConfirmed(t *testing.T, slot string) {
 	t.Helper()
 	other := *b
 	other.cfg.Slot = slot
-	other.countAfterConfirm(t, relay.DefaultStateTopic)
+	other.countAfterConfirm(t, names.Default.RelayStateTopic())
 }
 
 func TestSource_LostTailIsRejectedUntilAccepted(t *testing.T) {

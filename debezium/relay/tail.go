@@ -48,7 +48,7 @@ func checkTails(ctx context.Context, cfg Config, client *kgo.Client, stored *Pos
 	if cfg.Source == nil || stored == nil || len(stored.Tails) == 0 {
 		return nil
 	}
-	topic := cfg.Source.Topic()
+	topic := cfg.Source.Topic(cfg.Namespace)
 	ends, err := topics.Offsets(ctx, kadm.NewClient(client).ListEndOffsets, topic)
 	if err != nil {
 		return err

@@ -8,32 +8,9 @@ import (
 	"strings"
 )
 
-// Default names of the stream from Ebb's own database.
-const (
-	Slot        = "ebb_outbox"
-	Publication = "ebb_outbox_pub"
-	Connector   = "ebb-outbox"
-	// ConnectorPrefix is Debezium's topic.prefix, by which it keys its offsets.
-	ConnectorPrefix = "ebb"
-)
-
-// TopicPrefix precedes the aggregate type in the name of an event topic.
-const TopicPrefix = "outbox.event."
-
-// GroupPrefix starts the name of every consumer group.
-const GroupPrefix = "ebb."
-
-// Topic returns the topic to which the outbox rows of an aggregate type are published.
-func Topic(aggregate string) string { return TopicPrefix + aggregate }
-
-// Group returns the consumer group of a destination or service.
-func Group(name string) string { return GroupPrefix + name }
-
-// OutcomeGroup returns the consumer group of a source's outcome webhook.
-func OutcomeGroup(aggregate string) string { return Group("outcomes." + aggregate) }
-
-// CancelGroup returns the consumer group in which the compensator reads a source's cancels.
-func CancelGroup(aggregate string) string { return Group("compensator." + aggregate) }
+// Publication is the publication of Ebb's own database. It needs no namespace, because publications
+// belong to a database and installations do not share theirs.
+const Publication = "ebb_outbox_pub"
 
 // Stream names the objects that carry one source's outbox table to Kafka.
 type Stream struct {
@@ -41,7 +18,7 @@ type Stream struct {
 }
 
 // SourceStream returns the names for a source. They derive from the slot of Ebb's own database,
-// so that installations with different slots can share a server.
+// and thus include its namespace.
 func SourceStream(slot, aggregate string) Stream {
 	id := identifier(slot + "_" + aggregate)
 	return Stream{Slot: id, Publication: id, Connector: id, ConnectorPrefix: id}

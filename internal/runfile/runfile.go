@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
+
+	"github.com/ebbline/ebb/internal/names"
 )
 
 // File is .ebb/run.json, the addresses of a running `ebb up`.
@@ -21,6 +23,8 @@ type File struct {
 	Registry  []string `json:"registry"`
 	Postgres  string   `json:"postgresDataDir,omitempty"`
 	Slot      string   `json:"slot"`
+
+	Namespace names.Namespace `json:"namespace,omitempty"`
 
 	// Path is where the file was read from.
 	Path string `json:"-"`

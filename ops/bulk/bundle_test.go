@@ -129,7 +129,7 @@ func (b *bundle) read(dest string, first, end int) {
 	var records []sagastore.Record
 	for i := first; i < end; i++ {
 		records = append(records, sagastore.Record{
-			Position: sagastore.Position{Topic: schemas.TopicOrder, Offset: int64(i)},
+			Position: sagastore.Position{Topic: testkit.TopicOrder, Offset: int64(i)},
 			Event: &sagastore.Event{
 				ID: eventID(i), Type: schemas.EventOrderCreated,
 				Aggregate: sagastore.Key{Type: schemas.AggregateOrder, ID: strconv.Itoa(i)}, Version: 1,

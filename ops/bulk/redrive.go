@@ -211,7 +211,7 @@ func (s skipError) Error() string { return string(s) }
 
 // redrive reprocesses one record and returns its recipients.
 func (r Redriver) redrive(ctx context.Context, id int64, record storedRecord, dryRun bool, by sagastore.Action) (to string, err error) {
-	if record.Topic == schemas.TopicSaga {
+	if record.Topic == r.Store.Namespace().Topic(schemas.AggregateSaga) {
 		return r.redriveOutcome(ctx, id, record.Record, dryRun, by)
 	}
 	set, err := r.Store.Sources(ctx)
@@ -243,7 +243,7 @@ func (r Redriver) redrive(ctx context.Context, id int64, record storedRecord, dr
 
 // events returns a record's event for each source that owns it. There is at least one.
 func (r Redriver) events(ctx context.Context, set sources.Set, record storedRecord) (events []*sagastore.Event, err error) {
-	for _, source := range set.OnTopic(record.Topic) {
+	for _, source := range set.OnTopic(r.Store.Namespace(), record.Topic) {
 		e, err := inbox.Mapping{Source: source.Spec, Decoder: r.Decoder}.Event(ctx, record.Record)
 		if errors.Is(err, inbox.ErrNoEvent) {
 			continue

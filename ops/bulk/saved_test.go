@@ -286,7 +286,7 @@ func TestRedriver_AffectsOnlyPreviewedDeadLetters(t *testing.T) {
 		r := Redriver{Pool: b.pool, Store: b.store}
 		add := func(n int) {
 			record := &kgo.Record{
-				Topic: schemas.TopicOrder, Offset: int64(n), Key: []byte(strconv.Itoa(n)), Value: []byte("{}"), Timestamp: time.Now().Add(time.Second),
+				Topic: testkit.TopicOrder, Offset: int64(n), Key: []byte(strconv.Itoa(n)), Value: []byte("{}"), Timestamp: time.Now().Add(time.Second),
 				Headers: stream.Headers(fmt.Sprint("e-", n), schemas.EventOrderCreated, 1),
 			}
 			require.NoError(t, b.store.SaveDeadLetter(t.Context(), inbox.PositionOf(record), inbox.DeadLetter(record, fmt.Sprint("cause ", n))))

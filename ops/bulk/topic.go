@@ -34,7 +34,7 @@ func (t Topic) Backfill(ctx context.Context, destination *sagastore.Version, fro
 		return 0, err
 	}
 	mapping := inbox.Mapping{Source: set.Get(destination.Aggregate).Spec, Decoder: t.Decoder}
-	topic := mapping.Source.Topic()
+	topic := mapping.Source.Topic(t.Store.Namespace())
 	mark, err := inbox.Watermark(ctx, t.Client, topic)
 	if err != nil {
 		return 0, err
@@ -90,7 +90,7 @@ func (t Topic) ignoredCancels(ctx context.Context, m inbox.Mapping, mark *sagast
 		if known := latest[e.Aggregate]; t.Store.KindOf(e) != saga.Canceling && (known == nil || known.ID != e.ID && precedes(known, e)) {
 			latest[e.Aggregate] = e
 		}
-	}, m.Source.Topic())
+	}, m.Source.Topic(t.Store.Namespace()))
 	return latest, errors.Join(readErr, err)
 }
 

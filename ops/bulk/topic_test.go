@@ -25,7 +25,7 @@ func (b *bundle) topic(n, updated int) Topic {
 	var records []*kgo.Record
 	write := func(id saga.ID, eventType string, version, order int) {
 		records = append(records, &kgo.Record{
-			Topic: schemas.TopicOrder, Key: []byte(strconv.Itoa(order)), Value: []byte("{}"),
+			Topic: testkit.TopicOrder, Key: []byte(strconv.Itoa(order)), Value: []byte("{}"),
 			Headers: append(stream.Headers(id.String(), eventType, int64(version)),
 				kgo.RecordHeader{Key: schemas.HeaderRowTime, Value: []byte(time.Now().Format(time.RFC3339Nano))}),
 		})

@@ -19,6 +19,7 @@ import (
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/connector/connecttest"
 	"github.com/ebbline/ebb/embedded/kafkaserver"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/ops/doctor"
 	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -46,17 +47,17 @@ func setup(t *testing.T) *bundle {
 	slot := testkit.Name(t, "slot")
 	b.cfg = doctor.Config{
 		DSN: dsn, Slot: slot, Tables: []string{"orders.outbox", "ebb.outbox"}, Brokers: b.kafka.Brokers, Topics: map[string]time.Duration{},
-		Registry: schemas.ClientConfig{URLs: []string{b.kafka.Registry()}}, Connect: b.connect.URL, Connector: connector.DefaultName,
+		Registry: schemas.ClientConfig{URLs: []string{b.kafka.Registry()}}, Connect: b.connect.URL, Connector: names.Default.Connector(),
 	}
 	for _, m := range schemas.Messages() {
-		b.cfg.Topics[m.Topic] = 24 * time.Hour
+		b.cfg.Topics[names.Default.Topic(m.AggregateType)] = 24 * time.Hour
 	}
 	b.setupCDC()
 	config, err := connector.Config{Slot: slot}.Render()
 	require.NoError(t, err)
 	client, err := connector.NewClient(b.connect.URL, http.DefaultClient)
 	require.NoError(t, err)
-	_, err = client.Put(t.Context(), connector.DefaultName, config)
+	_, err = client.Put(t.Context(), names.Default.Connector(), config)
 	require.NoError(t, err)
 	return b
 }

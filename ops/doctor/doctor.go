@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
 )
@@ -134,6 +135,8 @@ func Skipped(reason string) error { return &skipError{reason} }
 
 // Config configures the checks. Systems without an address are skipped.
 type Config struct {
+	// Namespace is the namespace of the installation.
+	Namespace names.Namespace
 	// DSN is the database connection string.
 	DSN string
 	// Slot is the replication slot, and Tables lists its outbox tables as schema.table.

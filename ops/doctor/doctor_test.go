@@ -13,10 +13,10 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/debezium/relay"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/ops/doctor"
 	"github.com/ebbline/ebb/saga/service"
-	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 // expectedWarnings lists the findings expected on a healthy test server, where the slot has no
@@ -54,7 +54,7 @@ func TestRun_HealthySetup(t *testing.T) {
 // Each check detects its problem when it is injected into an otherwise healthy, real setup.
 func TestRun_DetectsProblems(t *testing.T) {
 	t.Parallel()
-	const order = schemas.TopicOrder
+	const order = testkit.TopicOrder
 	const offset = `INSERT INTO ebb.offsets (consumer_group, topic, topic_id, partition, next_offset) VALUES ('billing', $1, $2, $3, $4)`
 	topicID := func(b *bundle) [16]byte {
 		list, err := b.kafka.Admin.ListTopics(b.t.Context(), order)
@@ -151,9 +151,9 @@ func TestRun_DetectsProblems(t *testing.T) {
 		{
 			"relay preflight fails": {func(b *bundle) {
 				b.cfg.Connect = ""
-				_, err := b.kafka.Admin.CreateTopic(b.t.Context(), 1, 1, nil, relay.DefaultStateTopic)
+				_, err := b.kafka.Admin.CreateTopic(b.t.Context(), 1, 1, nil, names.Default.RelayStateTopic())
 				require.NoError(b.t, err)
-				b.kafka.Write(&kgo.Record{Topic: relay.DefaultStateTopic, Key: []byte(b.cfg.Slot),
+				b.kafka.Write(&kgo.Record{Topic: names.Default.RelayStateTopic(), Key: []byte(b.cfg.Slot),
 					Value: []byte(`{"slot":"s","systemId":"1","timeline":1,"database":"d","lsn":64424509440,"at":"2026-01-01T00:00:00Z"}`)})
 			}, "relay", doctor.Error, "restored, failed over or replaced"},
 			"unread records near expiry": {func(b *bundle) {

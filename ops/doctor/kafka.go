@@ -18,7 +18,6 @@ import (
 
 	"github.com/ebbline/ebb/debezium/monitor"
 	"github.com/ebbline/ebb/internal/kafkaclient"
-	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/kafka/topicread"
 	"github.com/ebbline/ebb/kafka/topics"
@@ -137,7 +136,7 @@ func (d *Doctor) checkOffsets(ctx context.Context) ([]Finding, error) {
 	var out []Finding
 	retained := map[string]retainedRange{}
 	for _, o := range offsets {
-		aggregate, isWebhook := strings.CutPrefix(o.Reader, names.OutcomeGroup(""))
+		aggregate, isWebhook := strings.CutPrefix(o.Reader, d.cfg.Namespace.OutcomeGroup(""))
 		if _, enabled := set.WebhookSince(aggregate); isWebhook && !enabled {
 			continue // the webhook was removed
 		}
@@ -235,13 +234,13 @@ func (d *Doctor) checkSubscriptions(ctx context.Context) ([]Finding, error) {
 	if err != nil {
 		return nil, err
 	}
-	internalTopics := []string{schemas.TopicCompensation, schemas.TopicSaga, schemas.TopicStep, schemas.TopicJournal, monitor.CanaryTopic}
+	internalTopics := append(schemas.OwnTopics(d.cfg.Namespace), d.cfg.Namespace.Topic(monitor.CanaryAggregate))
 	var out []Finding
 	for _, topic := range topics.Names() {
-		aggregate, isEvents := strings.CutPrefix(topic, schemas.TopicPrefix)
+		aggregate, isEvents := strings.CutPrefix(topic, d.cfg.Namespace.Topic(""))
 		// checkSource covers declared sources, whose records need not have a type header.
 		declared := slices.ContainsFunc(d.cfg.Sources, func(v *sources.Version) bool {
-			return v.Topic() == topic && !v.Sample
+			return v.Topic(d.cfg.Namespace) == topic && !v.Sample
 		})
 		if !isEvents || declared || slices.Contains(internalTopics, topic) {
 			continue

@@ -137,7 +137,7 @@ func (d *Doctor) checkGap(ctx context.Context) ([]Finding, error) {
 }
 
 func (d *Doctor) relayConfig() relay.Config {
-	return relay.Config{DSN: d.cfg.DSN, Slot: d.cfg.Slot, Brokers: d.cfg.Brokers, KafkaOptions: d.cfg.KafkaOptions}
+	return relay.Config{DSN: d.cfg.DSN, Namespace: d.cfg.Namespace, Slot: d.cfg.Slot, Brokers: d.cfg.Brokers, KafkaOptions: d.cfg.KafkaOptions}
 }
 
 // checkRelay runs the relay's startup checks.

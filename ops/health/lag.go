@@ -67,27 +67,27 @@ const subscriptionsSQL = `SELECT $2 || name, ebb.topic_of(aggregate, $1), name, 
 	FROM ebb.destinations ORDER BY name, version DESC
 ) latest ORDER BY name`
 
-func subscriptions(ctx context.Context, pool *pgxpool.Pool, set sources.Set) ([]subscription, error) {
-	rows, _ := pool.Query(ctx, subscriptionsSQL, names.TopicPrefix, names.GroupPrefix) // CollectRows returns the error
+func subscriptions(ctx context.Context, pool *pgxpool.Pool, ns names.Namespace, set sources.Set) ([]subscription, error) {
+	rows, _ := pool.Query(ctx, subscriptionsSQL, ns.Topic(""), ns.Group("")) // CollectRows returns the error
 	subs, err := pgx.CollectRows(rows, pgx.RowToStructByPos[subscription])
 	if err != nil {
 		return nil, fmt.Errorf("read subscriptions: %w", err)
 	}
-	subs = append(subs, subscription{Group: names.Group("compensator"), Topic: schemas.TopicCompensation})
+	subs = append(subs, subscription{Group: ns.CompensatorGroup(), Topic: ns.Topic(schemas.AggregateCompensation)})
 	for _, v := range set.WithCancelGroup() {
-		first := set.FirstWithCancels(v)
+		first := set.FirstWithCancels(ns, v)
 		subs = append(subs, subscription{
-			Group: names.CancelGroup(v.Aggregate), Topic: v.Topic(), Since: &first.AppliedAt, Watermark: sagastore.WatermarkOf(first),
+			Group: ns.CancelGroup(v.Aggregate), Topic: v.Topic(ns), Since: &first.AppliedAt, Watermark: sagastore.WatermarkOf(first),
 		})
 	}
 	for _, v := range set.Active() {
 		if since, enabled := set.WebhookSince(v.Aggregate); enabled {
-			subs = append(subs, subscription{Group: names.OutcomeGroup(v.Aggregate), Topic: schemas.TopicSaga, Since: &since})
+			subs = append(subs, subscription{Group: ns.OutcomeGroup(v.Aggregate), Topic: ns.Topic(schemas.AggregateSaga), Since: &since})
 		}
 		if !v.Sample {
 			continue
 		}
-		subs = append(subs, subscription{Group: names.Group("compensator"), Topic: v.Topic()})
+		subs = append(subs, subscription{Group: ns.CompensatorGroup(), Topic: v.Topic(ns)})
 		// The sample is registered by default, but its service need not run while it has no orders.
 		var used bool
 		err := pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.events WHERE aggregate_type = $1 AND is_create)", v.Aggregate).Scan(&used)
@@ -95,7 +95,7 @@ func subscriptions(ctx context.Context, pool *pgxpool.Pool, set sources.Set) ([]
 			return nil, fmt.Errorf("check for orders: %w", err)
 		}
 		if used {
-			subs = append(subs, subscription{Group: schemas.GroupOrderService, Topic: schemas.TopicSaga})
+			subs = append(subs, subscription{Group: ns.OrderServiceGroup(), Topic: ns.Topic(schemas.AggregateSaga)})
 		}
 	}
 	return subs, nil
@@ -107,14 +107,14 @@ type position struct {
 	next    int64
 }
 
-func positions(ctx context.Context, pool *pgxpool.Pool, admin *kadm.Client) (map[GroupPartition]position, error) {
+func positions(ctx context.Context, pool *pgxpool.Pool, admin *kadm.Client, ns names.Namespace) (map[GroupPartition]position, error) {
 	out := map[GroupPartition]position{}
-	committed, err := admin.FetchOffsets(ctx, schemas.GroupOrderService) // the only group without stored offsets
+	committed, err := admin.FetchOffsets(ctx, ns.OrderServiceGroup()) // the only group without stored offsets
 	if err = errors.Join(err, committed.Error()); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
-		return nil, fmt.Errorf("fetch offsets of group %s: %w", schemas.GroupOrderService, err)
+		return nil, fmt.Errorf("fetch offsets of group %s: %w", ns.OrderServiceGroup(), err)
 	}
 	committed.Each(func(o kadm.OffsetResponse) {
-		out[GroupPartition{schemas.GroupOrderService, o.Topic, o.Partition}] = position{next: o.At}
+		out[GroupPartition{ns.OrderServiceGroup(), o.Topic, o.Partition}] = position{next: o.At}
 	})
 	var p GroupPartition
 	var at position
@@ -137,11 +137,11 @@ type offsets struct {
 	starts, ends kadm.ListedOffsets
 }
 
-func ownTopics(set sources.Set) []string {
-	own := schemas.OwnTopics()
+func ownTopics(ns names.Namespace, set sources.Set) []string {
+	own := schemas.OwnTopics(ns)
 	for _, v := range set.Active() {
 		if v.Outbox != nil {
-			own = append(own, v.Topic())
+			own = append(own, v.Topic(ns))
 		}
 	}
 	return own
@@ -149,17 +149,17 @@ func ownTopics(set sources.Set) []string {
 
 // ReadLag returns the unread records of every destination, the compensator and the order service.
 // It fails if the offsets of any partition are unavailable.
-func ReadLag(ctx context.Context, pool *pgxpool.Pool, client *kgo.Client) (s Snapshot, err error) {
+func ReadLag(ctx context.Context, pool *pgxpool.Pool, client *kgo.Client, ns names.Namespace) (s Snapshot, err error) {
 	set, err := sources.Load(ctx, pool)
 	if err != nil {
 		return s, err
 	}
-	subs, err := subscriptions(ctx, pool, set)
+	subs, err := subscriptions(ctx, pool, ns, set)
 	if err != nil {
 		return s, err
 	}
 	required := map[string]bool{}
-	s.Own = ownTopics(set)
+	s.Own = ownTopics(ns, set)
 	for _, topic := range s.Own {
 		required[topic] = true
 	}
@@ -168,25 +168,25 @@ func ReadLag(ctx context.Context, pool *pgxpool.Pool, client *kgo.Client) (s Sna
 	}
 	for _, v := range set.Active() {
 		if v.Outbox == nil {
-			required[v.Topic()] = false // Probe reports it
+			required[v.Topic(ns)] = false // Probe reports it
 		}
 	}
-	names := slices.Sorted(maps.Keys(required))
+	all := slices.Sorted(maps.Keys(required))
 	o := offsets{admin: kadm.NewClient(client)}
 	// Positions are read first, so that one beyond its end offset always means lost records.
-	if o.positions, err = positions(ctx, pool, o.admin); err != nil {
+	if o.positions, err = positions(ctx, pool, o.admin, ns); err != nil {
 		return s, err
 	}
-	if o.ends, err = topics.Offsets(ctx, o.admin.ListEndOffsets, names...); err != nil {
+	if o.ends, err = topics.Offsets(ctx, o.admin.ListEndOffsets, all...); err != nil {
 		return s, err
 	}
-	if o.starts, err = topics.Offsets(ctx, o.admin.ListStartOffsets, names...); err != nil {
+	if o.starts, err = topics.Offsets(ctx, o.admin.ListStartOffsets, all...); err != nil {
 		return s, err
 	}
-	if o.topics, err = o.admin.ListTopics(ctx, names...); err != nil {
+	if o.topics, err = o.admin.ListTopics(ctx, all...); err != nil {
 		return s, fmt.Errorf("list topics: %w", err)
 	}
-	s.Missing = slices.DeleteFunc(names, func(topic string) bool { return !required[topic] || len(o.ends[topic]) > 0 })
+	s.Missing = slices.DeleteFunc(all, func(topic string) bool { return !required[topic] || len(o.ends[topic]) > 0 })
 	for _, sub := range subs {
 		if err := s.add(ctx, o, sub); err != nil {
 			return s, err

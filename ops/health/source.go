@@ -17,6 +17,7 @@ import (
 	"github.com/ebbline/ebb/debezium/monitor"
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/heartbeat"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/sources"
 )
@@ -37,6 +38,8 @@ const probeTimeout = 5 * time.Second
 
 // Probe checks sources. Status, the doctor, readiness checks and metrics share it.
 type Probe struct {
+	// Namespace is the namespace of the installation.
+	Namespace names.Namespace
 	// DB is Ebb's database, and Slot is the slot of its stream.
 	DB   pgsession.Database
 	Slot string
@@ -75,7 +78,7 @@ func (s *Source) fail(id, what, fix string) {
 
 // Check returns the state of a source. It changes nothing, and takes at most about ten seconds.
 func (p Probe) Check(ctx context.Context, spec *sources.Spec) Source {
-	s := Source{Summary: "topic " + spec.Topic()}
+	s := Source{Summary: "topic " + spec.Topic(p.Namespace)}
 	if spec.Outbox != nil {
 		s.Summary = "table " + spec.Outbox.Table
 	}
@@ -201,7 +204,7 @@ func (p Probe) reports(aggregate string) (reader, monitored string, covered bool
 func (p Probe) checkTopic(ctx context.Context, spec *sources.Spec, s *Source) string {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	topic, admin := spec.Topic(), kadm.NewClient(p.Kafka)
+	topic, admin := spec.Topic(p.Namespace), kadm.NewClient(p.Kafka)
 	details, err := admin.ListTopics(ctx, topic)
 	if err == nil {
 		err = details[topic].Err

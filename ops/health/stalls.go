@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/kafkaclient"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/topicread"
 )
@@ -28,8 +29,9 @@ const (
 // LagTracker records how long each partition has had unread records at the same offset. Multiple
 // processes may run one concurrently.
 type LagTracker struct {
-	Pool  *pgxpool.Pool
-	Kafka *kgo.Client
+	Pool      *pgxpool.Pool
+	Kafka     *kgo.Client
+	Namespace names.Namespace
 
 	previous map[Lag]contents
 	err      atomic.Pointer[error]
@@ -81,7 +83,7 @@ WHERE l.next_offset <> excluded.next_offset OR l.since > excluded.since`
 func (t *LagTracker) Sample(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
-	snapshot, err := ReadLag(ctx, t.Pool, t.Kafka)
+	snapshot, err := ReadLag(ctx, t.Pool, t.Kafka, t.Namespace)
 	if err != nil {
 		return err
 	}

@@ -15,14 +15,16 @@ import (
 	"github.com/ebbline/ebb/debezium/monitor"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/sources"
 )
 
 // SourceWatcher probes the registered sources and maintains a readiness check and metrics for each.
 type SourceWatcher struct {
-	Pool    *pgxpool.Pool
-	Sources *sources.Follower
-	Slot    string
+	Pool      *pgxpool.Pool
+	Sources   *sources.Follower
+	Namespace names.Namespace
+	Slot      string
 	// Kafka is used to check external topics. If it is nil, they are not watched.
 	Kafka *kgo.Client
 	// Stream returns the health of a source's stream. It is nil unless this process is a relay.
@@ -100,7 +102,7 @@ func (w *SourceWatcher) probe(ctx context.Context, v *sources.Version) (s Source
 		s.fail(SourceUnchecked, "not a registered source with a table of its own", "correct --source, or run `ebb source apply`")
 		return s
 	}
-	p := Probe{DB: w.Pool, Slot: w.Slot}
+	p := Probe{DB: w.Pool, Namespace: w.Namespace, Slot: w.Slot}
 	switch {
 	case v.Outbox == nil:
 		p.Kafka = w.Kafka

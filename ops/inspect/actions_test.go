@@ -109,7 +109,7 @@ func (h *history) read(version int64, names ...string) {
 	if version == 1 {
 		event.Type = schemas.EventOrderCreated
 	}
-	record := sagastore.Record{Position: sagastore.Position{Topic: schemas.TopicOrder, Offset: h.offset}, Event: &event}
+	record := sagastore.Record{Position: sagastore.Position{Topic: testkit.TopicOrder, Offset: h.offset}, Event: &event}
 	for _, name := range names {
 		_, err := h.store.Ingest(h.Context(),
 			sagastore.Poll{Reader: sagastore.Reader{Name: "ebb." + name, Destination: name}, Records: []sagastore.Record{record}})
@@ -141,7 +141,7 @@ func (h *history) cancel(version int64) {
 	h.Helper()
 	h.offset++
 	require.NoError(h, h.store.Compensate(h.Context(), sagastore.Reader{Name: "ebb.compensator"}, []sagastore.Signal{{
-		Position: sagastore.Position{Topic: schemas.TopicOrder, Offset: h.offset},
+		Position: sagastore.Position{Topic: testkit.TopicOrder, Offset: h.offset},
 		Cancel:   &sagastore.Cancel{Event: eventID(0), Aggregate: h.key(), Version: version},
 	}}))
 	_, err := h.store.Sweep(h.Context(), 0, 10)

@@ -21,7 +21,6 @@ import (
 	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/orders"
 )
@@ -40,7 +39,7 @@ func newHealthFixture(t *testing.T) *healthFixture {
 	t.Helper()
 	f := &healthFixture{T: t, dsn: testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource)}
 	f.brokers = testkit.KafkaCluster(t, map[string]int32{
-		schemas.TopicOrder: 2, schemas.TopicCompensation: 1, schemas.TopicSaga: 1, schemas.TopicStep: 1, schemas.TopicJournal: 1,
+		testkit.TopicOrder: 2, testkit.TopicCompensation: 1, testkit.TopicSaga: 1, testkit.TopicStep: 1, testkit.TopicJournal: 1,
 	}).ListenAddrs()
 	f.Pool, f.Kafka, f.Slot = testkit.Pool(t, f.dsn), f.client(), "none"
 	var err error
@@ -116,12 +115,12 @@ func (f *healthFixture) produce(topic string, partition int32) {
 
 // storeOffset sets billing's offset, as if it had last read a day ago.
 func (f *healthFixture) storeOffset(partition, next int) {
-	topics, err := kadm.NewClient(f.Kafka).ListTopics(f.Context(), schemas.TopicOrder)
+	topics, err := kadm.NewClient(f.Kafka).ListTopics(f.Context(), testkit.TopicOrder)
 	require.NoError(f, err)
 	f.exec(`INSERT INTO ebb.offsets (consumer_group, topic, topic_id, partition, next_offset, updated_at)
 		VALUES ('ebb.billing', $1, $2, $3, $4, now() - interval '1 day')
 			ON CONFLICT (consumer_group, topic, partition) DO UPDATE SET next_offset = $4`,
-		schemas.TopicOrder, [16]byte(topics[schemas.TopicOrder].ID), partition, next)
+		testkit.TopicOrder, [16]byte(topics[testkit.TopicOrder].ID), partition, next)
 }
 
 // elapse simulates the stall timeout passing between two samples.
@@ -166,8 +165,8 @@ func TestStatus_ReportsStalledPartitions(t *testing.T) {
 	f := newHealthFixture(t)
 	f.storeOffset(0, 0)
 	f.elapse()
-	f.produce(schemas.TopicOrder, 0)
-	f.produce(schemas.TopicOrder, 0)
+	f.produce(testkit.TopicOrder, 0)
+	f.produce(testkit.TopicOrder, 0)
 	require.NoError(t, f.tracker.Sample(t.Context()))
 	require.Empty(t, f.problems(inspect.Stalled), "new records after an idle day")
 
@@ -177,7 +176,7 @@ func TestStatus_ReportsStalledPartitions(t *testing.T) {
 	f.storeOffset(0, 1)
 	require.NotContains(t, f.problems(inspect.Stalled), "billing", "it lags but makes progress")
 
-	f.produce(schemas.TopicOrder, 1)
+	f.produce(testkit.TopicOrder, 1)
 	f.elapse()
 	f.storeOffset(0, 2)
 	require.Regexp(t, `ebb.billing .*partition 1 offset 0`, f.problems(inspect.Stalled), "a partition that was never read")
@@ -187,7 +186,7 @@ func TestStatus_ReportsStalledPartitions(t *testing.T) {
 	f.storeOffset(1, 1)
 	require.NotContains(t, f.problems(inspect.Stalled), "billing")
 
-	f.produce(schemas.TopicSaga, 0)
+	f.produce(testkit.TopicSaga, 0)
 	f.elapse()
 	require.NotContains(t, f.problems(inspect.Stalled), "ebb.producer", "the order service is not in use")
 	f.exec(`INSERT INTO ebb.events (id, type, aggregate_type, aggregate_id, aggregate_version, schema_id, encrypted, is_create)
@@ -201,7 +200,7 @@ func TestStatus_IgnoresTransactionMarkers(t *testing.T) {
 	f := newHealthFixture(t)
 	client := f.client(kgo.TransactionalID("connector"))
 	require.NoError(t, client.BeginTransaction())
-	require.NoError(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: schemas.TopicOrder}).FirstErr())
+	require.NoError(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: testkit.TopicOrder}).FirstErr())
 	require.NoError(t, client.EndTransaction(t.Context(), kgo.TryCommit))
 	f.storeOffset(0, 1)
 	f.elapse()
@@ -211,7 +210,7 @@ func TestStatus_IgnoresTransactionMarkers(t *testing.T) {
 func TestStatus_IgnoresBackpressureWhileCallsSucceed(t *testing.T) {
 	t.Parallel()
 	f := newHealthFixture(t)
-	f.produce(schemas.TopicOrder, 0)
+	f.produce(testkit.TopicOrder, 0)
 	f.elapse()
 	f.exec(`INSERT INTO ebb.calls (saga_id, destination, direction, epoch, attempt, worker,
 		sent, settled, fenced, outcome, started_at, duration_us)
@@ -257,8 +256,8 @@ func TestStatus_ReportsIncompleteChecks(t *testing.T) {
 func TestStatus_FollowsRename(t *testing.T) {
 	t.Parallel()
 	f := newHealthFixture(t)
-	f.produce(schemas.TopicOrder, 0)
-	f.produce(schemas.TopicOrder, 0)
+	f.produce(testkit.TopicOrder, 0)
+	f.produce(testkit.TopicOrder, 0)
 	f.exec(`INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules, removed, former_names, watermark)
 		VALUES ('billing', 2, '', '', 'order', '{OrderCreated}', '{}', true, '{}', $1),
 			('payments', 1, '', '', 'order', '{OrderCreated}', '{}', false, '{billing}', $1)`, `{"ends": {"0": 1}}`)
@@ -277,9 +276,9 @@ func TestStatus_FollowsRename(t *testing.T) {
 func TestStatus_ReportsMissingJournalTopic(t *testing.T) {
 	t.Parallel()
 	f := newHealthFixture(t)
-	_, err := kadm.NewClient(f.client()).DeleteTopic(t.Context(), schemas.TopicJournal)
+	_, err := kadm.NewClient(f.client()).DeleteTopic(t.Context(), testkit.TopicJournal)
 	require.NoError(t, err)
-	require.Contains(t, f.problems(inspect.Stream), schemas.TopicJournal+" is missing")
+	require.Contains(t, f.problems(inspect.Stream), testkit.TopicJournal+" is missing")
 }
 
 func TestStatus_ReportsBulkCancelWithoutOrderService(t *testing.T) {

@@ -137,7 +137,7 @@ func queryKafka(ctx context.Context, cfg StatusConfig) kafkaState {
 			Fix: "start Kafka; events wait in their outboxes in the meantime",
 		}}}
 	}
-	snapshot, err := health.ReadLag(ctx, cfg.Pool, cfg.Kafka)
+	snapshot, err := health.ReadLag(ctx, cfg.Pool, cfg.Kafka, cfg.Store.Namespace())
 	if err != nil {
 		return kafkaUnchecked(err)
 	}

@@ -12,7 +12,7 @@ import (
 
 // sourceHealth returns a component for each active source, and their problems.
 func sourceHealth(ctx context.Context, cfg StatusConfig, set sources.Set, kafka kafkaState) (parts []Component, causes []Cause, err error) {
-	probe := health.Probe{DB: cfg.Pool, Slot: cfg.Slot}
+	probe := health.Probe{DB: cfg.Pool, Namespace: cfg.Store.Namespace(), Slot: cfg.Slot}
 	if kafka.checked {
 		probe.Kafka = cfg.Kafka
 	}

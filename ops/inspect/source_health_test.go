@@ -16,10 +16,10 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/orders"
@@ -30,7 +30,7 @@ func newSourceFixture(t *testing.T, files ...string) *healthFixture {
 	t.Helper()
 	f := &healthFixture{T: t, dsn: testkit.DB(t, sagastore.Migrate)}
 	f.brokers = testkit.KafkaCluster(t, map[string]int32{
-		"outbox.event.booking": 1, "Trips": 1, schemas.TopicCompensation: 1, schemas.TopicSaga: 1, schemas.TopicStep: 1, schemas.TopicJournal: 1,
+		"outbox.event.booking": 1, "Trips": 1, testkit.TopicCompensation: 1, testkit.TopicSaga: 1, testkit.TopicStep: 1, testkit.TopicJournal: 1,
 	}).ListenAddrs()
 	f.Pool, f.Kafka, f.Slot = testkit.Pool(t, f.dsn), f.client(), testkit.Name(t, "slot")
 	var err error
@@ -125,7 +125,7 @@ func TestStatus_ReportsExternalTopic(t *testing.T) {
 	record := &kgo.Record{Topic: "Trips", Timestamp: time.Now().Add(time.Hour)}
 	require.NoError(t, f.Kafka.ProduceSync(t.Context(), record).FirstErr())
 	require.Equal(t, "topic Trips, last event "+record.Timestamp.UTC().Format(time.DateTime)+"Z unhealthy=false\n", f.source("trip"))
-	snapshot, err := health.ReadLag(t.Context(), f.Pool, f.Kafka)
+	snapshot, err := health.ReadLag(t.Context(), f.Pool, f.Kafka, names.Default)
 	require.NoError(t, err)
 	require.Empty(t, snapshot.Missing)
 	require.Len(t, snapshot.Lags, 1)

@@ -27,7 +27,6 @@ import (
 	"github.com/ebbline/ebb/ops/outcomes"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/stream"
@@ -169,7 +168,7 @@ func (b *bundle) relay() {
 	_, err := pgx.ForEachRow(rows, []any{&id, &key, &eventType, &payload}, func() error {
 		b.relayed = append(b.relayed, id)
 		b.stream.Write(&kgo.Record{
-			Topic: schemas.TopicSaga, Key: []byte(key), Value: slices.Clone(payload), Headers: stream.Headers(id.String(), eventType, 1),
+			Topic: testkit.TopicSaga, Key: []byte(key), Value: slices.Clone(payload), Headers: stream.Headers(id.String(), eventType, 1),
 		})
 		return nil
 	})

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/saga"
@@ -62,7 +63,7 @@ func TestWebhook_DeliversBacklogInOrderAfterOutage(t *testing.T) {
 	require.ErrorContains(t, runner.Err(), "outcomes of source booking are delayed: webhook returned status")
 	require.NotContains(t, runner.Err().Error(), "ride")
 	require.Len(t, slices.Compact(down.idempotencyKeys()), 1)
-	lag, err := health.ReadLag(t.Context(), b.pool, b.stream.Client)
+	lag, err := health.ReadLag(t.Context(), b.pool, b.stream.Client, names.Default)
 	require.NoError(t, err)
 	require.True(t, slices.ContainsFunc(lag.Lags, func(l health.Lag) bool { return l.Group == "ebb.outcomes.booking" }))
 

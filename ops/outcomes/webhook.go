@@ -13,7 +13,6 @@ import (
 	"github.com/ebbline/ebb/consumers/httpcall"
 	"github.com/ebbline/ebb/consumers/render"
 	"github.com/ebbline/ebb/internal/logonce"
-	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/saga/inbox"
@@ -60,7 +59,7 @@ type webhook struct {
 
 func newWebhook(cfg Config, source *sources.Version, since time.Time, deliveries *prometheus.CounterVec) *webhook {
 	w := &webhook{
-		cfg: cfg, source: source, since: since, group: names.OutcomeGroup(source.Aggregate),
+		cfg: cfg, source: source, since: since, group: cfg.Store.Namespace().OutcomeGroup(source.Aggregate),
 		deliveries: deliveries.MustCurryWith(prometheus.Labels{"source": source.Aggregate}),
 		finished:   map[sagastore.Position]*sagastore.DeadLetter{},
 	}
@@ -103,7 +102,8 @@ func (w *webhook) run(ctx context.Context) {
 	var failing logonce.Failure
 	for {
 		group, err := groupconsumer.New(groupconsumer.Config{
-			Brokers: w.cfg.Brokers, Options: w.cfg.KafkaOptions, Group: w.group, Topics: []string{schemas.TopicSaga}, Logger: log,
+			Brokers: w.cfg.Brokers, Options: w.cfg.KafkaOptions, Group: w.group, Logger: log,
+			Topics:  []string{w.cfg.Store.Namespace().Topic(schemas.AggregateSaga)},
 			MaxPoll: maxPoll, Skip: w.predates, Handle: w.handle,
 			Since: func(context.Context) (time.Time, error) { return w.since, nil },
 			Offsets: func(ctx context.Context) (map[groupconsumer.TopicPartition]groupconsumer.Offset, error) {

@@ -15,7 +15,6 @@ import (
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/kafkaclient"
-	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -58,7 +57,7 @@ func Origin(s *sources.Spec) string {
 	case s.Sample:
 		return "the sample order service"
 	case s.Outbox == nil:
-		return "topic " + s.Topic()
+		return "topic " + s.ExternalTopic
 	}
 	return "table " + s.Outbox.Table
 }
@@ -191,7 +190,7 @@ func (j *job) checkTopic(ctx context.Context) error {
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(ctx, serverTimeout)
 	defer cancel()
-	admin, topic := kadm.NewClient(client), j.spec.Topic()
+	admin, topic := kadm.NewClient(client), j.spec.Topic(j.Namespace)
 	switch exists, err := topicExists(ctx, admin, topic); {
 	case err != nil:
 		return err
@@ -199,8 +198,8 @@ func (j *job) checkTopic(ctx context.Context) error {
 		return fmt.Errorf("topic %s does not exist; check its name, or create it (Ebb only reads it)", topic)
 	case !exists && j.active():
 		return j.tolerateGap(reject("topic %s was deleted, so events may be missing; run `ebb recover --source %s`", topic, j.spec.Aggregate))
-	case j.previous.Topic() != topic:
-		return j.checkDrained(ctx, admin, j.previous.Topic())
+	case j.previous.Topic(j.Namespace) != topic:
+		return j.checkDrained(ctx, admin, j.previous.Topic(j.Namespace))
 	}
 	return nil
 }
@@ -255,7 +254,7 @@ func (j *job) nextOffsets(ctx context.Context, v *sagastore.Version, topic strin
 	var partition int32
 	var offset int64
 	rows, _ := j.Pool.Query(ctx, "SELECT partition, next_offset FROM ebb.offsets WHERE consumer_group = $1 AND topic = $2",
-		names.Group(v.Name), topic) // ForEachRow returns the error
+		j.Namespace.Group(v.Name), topic) // ForEachRow returns the error
 	_, err := pgx.ForEachRow(rows, []any{&partition, &offset}, func() error { next[partition] = offset; return nil })
 	return next, err
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -25,6 +26,8 @@ type Config struct {
 	DSN   string
 	Pool  *pgxpool.Pool
 	Store *sagastore.Store
+	// Namespace qualifies the topics of outbox tables.
+	Namespace names.Namespace
 	// Slot is the slot of Ebb's own database, from which the names of a source's objects derive.
 	Slot string
 

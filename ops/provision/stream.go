@@ -72,7 +72,7 @@ func (j *job) checkNewStream(ctx context.Context) error {
 		return err
 	}
 	slot := j.spec.Stream(j.Slot).Slot
-	const rename = "if another Ebb installation uses it, give this one its own --slot"
+	const rename = "if another Ebb installation uses it, give this one its own EBB_NAMESPACE"
 	if !j.slot.ours {
 		return reject("replication slot %s belongs to another database on the same server: drop it there with `%s`; %s",
 			slot, dropSlotSQL(slot), rename)
@@ -211,7 +211,7 @@ func (j *job) checkPrivileges(ctx context.Context) error {
 // checkNewStream has accepted.
 func (j *job) createStream(ctx context.Context) error {
 	stream := j.spec.Stream(j.Slot)
-	topic := TopicSpec(j.spec.Topic(), j.Partitions, j.Replication)
+	topic := TopicSpec(j.spec.Topic(j.Namespace), j.Partitions, j.Replication)
 	if _, err := topics.Ensure(ctx, j.Brokers, []topics.Spec{topic}, j.KafkaOptions...); err != nil {
 		return err
 	}
@@ -241,7 +241,8 @@ func (j *job) createStream(ctx context.Context) error {
 
 // resetPosition replaces the position that the relay has stored for an earlier slot of this name.
 func (j *job) resetPosition(ctx context.Context) error {
-	cfg, err := relay.Config{DSN: j.DSN, Slot: j.Slot, Brokers: j.Brokers, KafkaOptions: j.KafkaOptions}.ForSource(j.spec)
+	own := relay.Config{DSN: j.DSN, Namespace: j.Namespace, Slot: j.Slot, Brokers: j.Brokers, KafkaOptions: j.KafkaOptions}
+	cfg, err := own.ForSource(j.spec)
 	if err == nil {
 		err = relay.Preflight(ctx, cfg)
 	}

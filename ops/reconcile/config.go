@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/saga/inbox"
 )
 
@@ -19,6 +20,7 @@ type Config struct {
 	DSN          string
 	Brokers      []string
 	KafkaOptions []kgo.Opt
+	Namespace    names.Namespace
 	// Slot is the replication slot of Ebb's own stream.
 	Slot string
 	// Source limits the comparison to one source. By default, Ebb's outbox and all sources are compared.

@@ -132,7 +132,7 @@ func (c Config) read(ctx context.Context, from time.Time) (*window, error) {
 				if len(w.rows) == c.MaxRows {
 					return &TooManyRowsError{c.MaxRows}
 				}
-				w.rows[id], w.topics[schemas.TopicPrefix+aggregate] = row{table: int16(i)}, true
+				w.rows[id], w.topics[c.Namespace.Topic(aggregate)] = row{table: int16(i)}, true
 				return nil
 			}); err != nil {
 				return err
@@ -254,7 +254,7 @@ func (c Config) describe(ctx context.Context, w *window, kept map[string]time.Ti
 		m := Missing{Table: table}
 		_, err = pgx.ForEachRow(rows, []any{&m.ID, &m.AggregateType, &m.AggregateID, &m.Type, &m.Version, &m.CreatedAt},
 			func() error {
-				m.Deleted = m.CreatedAt.Before(kept[schemas.TopicPrefix+m.AggregateType])
+				m.Deleted = m.CreatedAt.Before(kept[c.Namespace.Topic(m.AggregateType)])
 				report.Missing = append(report.Missing, m)
 				return nil
 			})

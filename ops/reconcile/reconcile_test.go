@@ -16,6 +16,7 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/relay"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/ops/reconcile"
 	"github.com/ebbline/ebb/producer/outbox"
 	"github.com/ebbline/ebb/producer/postgres"
@@ -39,7 +40,7 @@ func setup(t *testing.T) *bundle {
 	t.Helper()
 	dsn := testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource)
 	b := &bundle{t: t, pool: testkit.Pool(t, dsn), from: time.Now().Add(-time.Hour)}
-	brokers := testkit.Kafka(t, map[string]int32{"outbox.event.order": 3, "outbox.event.saga": 2, relay.DefaultStateTopic: 1})
+	brokers := testkit.Kafka(t, map[string]int32{"outbox.event.order": 3, "outbox.event.saga": 2, names.Default.RelayStateTopic(): 1})
 	slot := testkit.Name(t, "slot")
 	conn, err := pgx.Connect(t.Context(), dsn)
 	require.NoError(t, err)

@@ -82,7 +82,7 @@ func (c Config) ReadRows(ctx context.Context, conn *pgx.Conn, l cdc.Layout, sinc
 		q.Tail, q.Args = "WHERE coalesce("+pgx.Identifier{column}.Sanitize()+" >= $1, true) "+q.Tail, []any{since.UTC()}
 	}
 	var rows []Row
-	err := relay.ReadRecords(ctx, conn, l.Spec, q, func(r *kgo.Record, extra []pgtype.Text) error {
+	err := relay.ReadRecords(ctx, conn, c.Namespace, l.Spec, q, func(r *kgo.Record, extra []pgtype.Text) error {
 		e, err := eventOf(ctx, inbox.Mapping{Source: l.Spec, Decoder: c.Decoder}, r)
 		switch {
 		case errors.Is(err, inbox.ErrNoEvent), !e.Time.IsZero() && e.Time.Before(since):
@@ -171,7 +171,7 @@ func (c Config) ReadTopic(ctx context.Context, l cdc.Layout, since time.Time, ea
 		} else if !errors.Is(err, inbox.ErrNoEvent) {
 			failed = err
 		}
-	}, l.Spec.Topic())
+	}, l.Spec.Topic(c.Namespace))
 	return cmp.Or(err, failed)
 }
 

@@ -112,7 +112,7 @@ func (c Config) findRows(ctx context.Context, l cdc.Layout, rows []Row, from tim
 		return out, err
 	}
 	defer client.Close()
-	kept, err := retainedSince(ctx, kadm.NewClient(client), []string{l.Spec.Topic()})
+	kept, err := retainedSince(ctx, kadm.NewClient(client), []string{l.Spec.Topic(c.Namespace)})
 	var previous time.Time // record time of the latest row that was found
 	for _, r := range rows {
 		if at, ok := published[r.Identity]; ok {
@@ -125,7 +125,7 @@ func (c Config) findRows(ctx context.Context, l cdc.Layout, rows []Row, from tim
 		}
 		out.Missing = append(out.Missing, Missing{
 			Source: l.Spec.Aggregate, Table: l.Spec.Outbox.Table, ID: r.ID, AggregateType: l.Spec.Aggregate, AggregateID: r.AggregateID,
-			Type: r.Type, Version: r.Version, CreatedAt: r.Time, Deleted: earliest.Before(kept[l.Spec.Topic()]),
+			Type: r.Type, Version: r.Version, CreatedAt: r.Time, Deleted: earliest.Before(kept[l.Spec.Topic(c.Namespace)]),
 		})
 	}
 	return out, err

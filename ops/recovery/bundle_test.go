@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/dbidentity"
@@ -92,7 +93,7 @@ func (b *testBundle) snapshot() snapshot {
 		s.tables[table] = b.query("SELECT coalesce(jsonb_agg(t), '[]')::text FROM " + table + " t")[0]
 	}
 	rows, _ := b.pool.Query(b.t.Context(), "SELECT $1 || aggregatetype, aggregateid, payload, id::text, type FROM ebb.outbox ORDER BY id",
-		schemas.TopicPrefix)
+		testkit.TopicPrefix)
 	var err error
 	s.records, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (*kgo.Record, error) {
 		r := &kgo.Record{Headers: []kgo.RecordHeader{{Key: schemas.HeaderID}, {Key: schemas.HeaderEventType}}}
@@ -121,7 +122,7 @@ func (b *testBundle) recover(records []*kgo.Record) *Report {
 	ctx, r := b.t.Context(), &Recovery{cfg: Config{Pool: b.pool, Store: b.store, Codec: b.codec, Sample: postgres.Retention{}}}
 	id := &dbidentity.Identity{From: time.Now().Add(-time.Hour), Until: time.Now()}
 	run := func() *Report {
-		out := &Report{lost: newHistory(sources.Sample()), Changes: &Changes{}}
+		out := &Report{lost: newHistory(names.Default, sources.Sample()), Changes: &Changes{}}
 		for _, rec := range records {
 			require.NoError(b.t, r.addRecord(ctx, out.lost, rec))
 		}

@@ -39,16 +39,16 @@ func (r *Recovery) addRecord(ctx context.Context, h *history, rec *kgo.Record) e
 
 func (r *Recovery) decode(ctx context.Context, h *history, e *lostEvent, rec *kgo.Record, version int64) error {
 	switch {
-	case rec.Topic == schemas.TopicJournal:
+	case rec.Topic == r.ns.Topic(schemas.AggregateJournal):
 		return h.addEntry(e, rec.Value)
-	case h.ofService(rec) && !inContract(rec.Topic, e.eventType):
+	case h.ofService(rec) && !inContract(h.source.Aggregate, e.eventType):
 		return nil // a custom event only needs its saga, which Recovery.sagas creates
 	}
 	message, err := r.cfg.Codec.DecodeMessage(ctx, rec.Value)
 	if err != nil {
 		return err
 	}
-	if schemas.MessageOf(message).Topic != rec.Topic {
+	if r.ns.Topic(schemas.MessageOf(message).AggregateType) != rec.Topic {
 		return fmt.Errorf("%s does not belong in this topic", message.EventType())
 	}
 	switch m := message.(type) {
@@ -69,8 +69,10 @@ func (r *Recovery) decode(ctx context.Context, h *history, e *lostEvent, rec *kg
 	return nil
 }
 
-func inContract(topic, eventType string) bool {
-	return slices.ContainsFunc(schemas.Messages(), func(m schemas.Message) bool { return m.Topic == topic && m.EventType == eventType })
+func inContract(aggregate, eventType string) bool {
+	return slices.ContainsFunc(schemas.Messages(), func(m schemas.Message) bool {
+		return m.AggregateType == aggregate && m.EventType == eventType
+	})
 }
 
 func (h *history) addEntry(e *lostEvent, value []byte) error {

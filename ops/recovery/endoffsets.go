@@ -17,7 +17,6 @@ import (
 	"github.com/ebbline/ebb/internal/logonce"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
-	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -25,8 +24,8 @@ import (
 // endOffsetInterval is how often the topics' end offsets are recorded.
 const endOffsetInterval = 5 * time.Second
 
-// TrackEndOffsets records the end offsets of Ebb's topics under the group
-// [dbidentity.EndOffsetsGroup] whenever they change, first in the database and then in Kafka. It
+// TrackEndOffsets records the end offsets of Ebb's topics under the end offsets group
+// whenever they change, first in the database and then in Kafka. It
 // runs until ctx is canceled and then returns nil. Multiple processes may run it concurrently.
 func TrackEndOffsets(ctx context.Context, store *sagastore.Store, brokers []string, opts []kgo.Opt, log *slog.Logger) error {
 	client, err := kafkaclient.New(brokers, opts)
@@ -54,11 +53,12 @@ func TrackEndOffsets(ctx context.Context, store *sagastore.Store, brokers []stri
 func recordEndOffsets(
 	ctx context.Context, store *sagastore.Store, admin *kadm.Client, recorded map[sagastore.Position]bool,
 ) (map[sagastore.Position]bool, error) {
-	topics, err := admin.ListTopics(ctx, schemas.Topics()...)
+	ns := store.Namespace()
+	topics, err := admin.ListTopics(ctx, schemas.Topics(ns)...)
 	if err != nil {
 		return nil, fmt.Errorf("list topics: %w", err)
 	}
-	ends, err := admin.ListEndOffsets(ctx, schemas.Topics()...)
+	ends, err := admin.ListEndOffsets(ctx, schemas.Topics(ns)...)
 	if err != nil {
 		return nil, fmt.Errorf("list end offsets: %w", err)
 	}
@@ -83,10 +83,10 @@ func recordEndOffsets(
 		return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	if _, err := store.Ingest(ctx,
-		sagastore.Poll{Reader: sagastore.Reader{Name: dbidentity.EndOffsetsGroup, TopicIDs: ids}, Records: records}); err != nil {
+		sagastore.Poll{Reader: sagastore.Reader{Name: ns.EndOffsetsGroup(), TopicIDs: ids}, Records: records}); err != nil {
 		return nil, err
 	}
-	if err := admin.CommitAllOffsets(ctx, dbidentity.EndOffsetsGroup, commit); err != nil {
+	if err := admin.CommitAllOffsets(ctx, ns.EndOffsetsGroup(), commit); err != nil {
 		return nil, fmt.Errorf("commit end offsets: %w", err)
 	}
 	return now, nil

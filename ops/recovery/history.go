@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/kafka/topicread"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
@@ -25,6 +25,7 @@ import (
 
 // history holds the events that are in Kafka but missing from the database.
 type history struct {
+	ns      names.Namespace
 	events  map[string]int // count by topic
 	first   time.Time      // time of the earliest event
 	source  *sources.Spec  // source of Config.Service, or nil
@@ -41,9 +42,9 @@ type history struct {
 	byID    map[saga.ID]*lostEvent
 }
 
-func newHistory(source *sources.Spec) *history {
+func newHistory(ns names.Namespace, source *sources.Spec) *history {
 	return &history{
-		source: source,
+		ns: ns, source: source,
 		events: map[string]int{}, cancels: map[sagastore.Key][]sagastore.Cancel{}, steps: map[saga.ID][]sagastore.LostStep{},
 		sagas: map[saga.ID][]sagastore.LostSaga{}, erased: map[string]bool{}, byID: map[saga.ID]*lostEvent{},
 	}
@@ -56,7 +57,7 @@ func (h *history) hasOwnEvents() bool {
 }
 
 func (h *history) ofService(rec *kgo.Record) bool {
-	return h.source != nil && rec.Topic == h.source.Topic()
+	return h.source != nil && rec.Topic == h.source.Topic(h.ns)
 }
 
 // batch is the maximum number of records per transaction or query.
@@ -65,8 +66,8 @@ const batch = 250
 // lost reads Ebb's topics from the stored offsets to the end offsets and returns the events that
 // are missing from the database.
 func (r *Recovery) lost(ctx context.Context) (*history, error) {
-	h := newHistory(nil)
-	recorded, err := r.cfg.Store.Offsets(ctx, dbidentity.EndOffsetsGroup)
+	h := newHistory(r.ns, nil)
+	recorded, err := r.cfg.Store.Offsets(ctx, r.ns.EndOffsetsGroup())
 	if err != nil {
 		return nil, err
 	}
@@ -74,10 +75,10 @@ func (r *Recovery) lost(ctx context.Context) (*history, error) {
 	if err := r.cfg.Pool.QueryRow(ctx, "SELECT horizon FROM ebb.retention").Scan(&since); err != nil {
 		return nil, fmt.Errorf("read retention state: %w", err)
 	}
-	own := schemas.OwnTopics()
+	own := schemas.OwnTopics(r.ns)
 	if r.cfg.Service != nil {
 		h.source = r.cfg.Service.Source()
-		own = slices.Insert(own, 0, h.source.Topic())
+		own = slices.Insert(own, 0, h.source.Topic(r.ns))
 	}
 	for _, topic := range own {
 		err := r.read(ctx, topic, func(p int32) sagastore.StoredOffset {

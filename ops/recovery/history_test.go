@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga"
@@ -21,7 +22,8 @@ import (
 func (b *testBundle) record(event schemas.Event) *kgo.Record {
 	value, err := b.codec.Encode(b.t.Context(), event)
 	require.NoError(b.t, err)
-	return &kgo.Record{Topic: schemas.MessageOf(event).Topic, Key: []byte(orderKey.ID), Value: value, Headers: []kgo.RecordHeader{
+	topic := names.Default.Topic(schemas.MessageOf(event).AggregateType)
+	return &kgo.Record{Topic: topic, Key: []byte(orderKey.ID), Value: value, Headers: []kgo.RecordHeader{
 		{Key: schemas.HeaderID, Value: []byte(uuid.Must(uuid.NewV7()).String())},
 		{Key: schemas.HeaderEventType, Value: []byte(event.EventType())},
 	}}
@@ -29,7 +31,7 @@ func (b *testBundle) record(event schemas.Event) *kgo.Record {
 
 // compare returns the history of the records that are missing from the database.
 func (b *testBundle) compare(records ...*kgo.Record) *history {
-	h, r := newHistory(sources.Sample()), &Recovery{cfg: Config{Pool: b.pool, Codec: b.codec}}
+	h, r := newHistory(names.Default, sources.Sample()), &Recovery{cfg: Config{Pool: b.pool, Codec: b.codec}}
 	unknown, err := r.unknown(b.t.Context(), h, time.Time{}, records)
 	require.NoError(b.t, err)
 	for _, rec := range unknown {

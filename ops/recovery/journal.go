@@ -66,7 +66,7 @@ func (r *Recovery) applyEntry(ctx context.Context, out *Report, e sagastore.Entr
 	if erasure.Final && slices.Contains(out.Changes.ConflictingIDs, erasure.ID) {
 		return &sagastore.UnrestorableError{Reason: "the ID belongs to another aggregate"}
 	}
-	err := retention.Eraser{Pool: r.cfg.Pool, Sample: r.cfg.Sample}.Restore(ctx, erasure)
+	err := retention.Eraser{Pool: r.cfg.Pool, Namespace: r.ns, Sample: r.cfg.Sample}.Restore(ctx, erasure)
 	if erasure.Final && err == nil {
 		out.lost.erased[erasure.ID] = true
 	}

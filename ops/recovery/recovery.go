@@ -107,6 +107,7 @@ type Changes struct {
 // Recovery compares the database with Kafka and restores it. See [Run].
 type Recovery struct {
 	cfg      Config
+	ns       names.Namespace
 	identity *dbidentity.Recovery
 	client   *kgo.Client
 	admin    *kadm.Client
@@ -128,7 +129,7 @@ func Open(ctx context.Context, cfg Config) (*Recovery, error) {
 		client.Close()
 		return nil, err
 	}
-	return &Recovery{cfg: cfg, identity: identity, client: client, admin: kadm.NewClient(client)}, nil
+	return &Recovery{cfg: cfg, ns: cfg.Identity.Namespace, identity: identity, client: client, admin: kadm.NewClient(client)}, nil
 }
 
 // Close releases the lock on the database.
@@ -337,7 +338,7 @@ func (r *Recovery) advanceSequences(ctx context.Context, out *Report, id *dbiden
 	return nil
 }
 
-// resetGroups makes the consumer groups resume from the offsets in the database.
+// resetGroups makes the consumer groups of the namespace resume from the offsets in the database.
 func (r *Recovery) resetGroups(ctx context.Context, _ *Report, _ *dbidentity.Identity) error {
 	listed, err := r.admin.ListGroups(ctx)
 	if err != nil {
@@ -345,8 +346,8 @@ func (r *Recovery) resetGroups(ctx context.Context, _ *Report, _ *dbidentity.Ide
 	}
 	var stored []string
 	for _, g := range listed.Groups() {
-		ofService := r.cfg.Service != nil && g == r.cfg.Service.Group()
-		if strings.HasPrefix(g, names.GroupPrefix) && !ofService && g != dbidentity.PresenceGroup {
+		ofService := r.cfg.Service != nil && g == r.cfg.Service.Group(r.ns)
+		if strings.HasPrefix(g, r.ns.Group("")) && !ofService && g != r.ns.PresenceGroup() {
 			stored = append(stored, g)
 		}
 	}

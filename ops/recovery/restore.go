@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/consumers/endpoint"
-	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/inbox"
@@ -19,11 +18,9 @@ import (
 
 // reader is a destination's consumer group.
 type reader struct {
-	destination string
-	stored      map[sagastore.TopicPartition]sagastore.StoredOffset
+	destination, group string
+	stored             map[sagastore.TopicPartition]sagastore.StoredOffset
 }
-
-func (d reader) group() string { return names.Group(d.destination) }
 
 // restoreSagas ingests events up to the end offsets for every destination ever registered, without
 // claiming steps.
@@ -38,15 +35,15 @@ func (r *Recovery) restoreSagas(ctx context.Context, _ *Report, _ *dbidentity.Id
 	}
 	bySource := map[string][]reader{}
 	for name, v := range sagastore.Latest(versions) {
-		d := reader{destination: name}
-		if d.stored, err = r.cfg.Store.Offsets(ctx, d.group()); err != nil {
+		d := reader{destination: name, group: r.ns.Group(name)}
+		if d.stored, err = r.cfg.Store.Offsets(ctx, d.group); err != nil {
 			return err
 		}
 		bySource[v.Aggregate] = append(bySource[v.Aggregate], d)
 	}
 	for aggregate, readers := range bySource {
 		source := set.Get(aggregate)
-		topic := source.Topic()
+		topic := source.Topic(r.ns)
 		topics, err := r.admin.ListTopics(ctx, topic)
 		if err != nil {
 			return err
@@ -76,7 +73,7 @@ func (r *Recovery) ingest(
 	}
 	polls := make([]sagastore.Poll, len(readers))
 	for i, d := range readers {
-		polls[i] = sagastore.Poll{Reader: sagastore.Reader{Name: d.group(), Destination: d.destination, TopicIDs: ids}, Records: list}
+		polls[i] = sagastore.Poll{Reader: sagastore.Reader{Name: d.group, Destination: d.destination, TopicIDs: ids}, Records: list}
 		polls[i].Source, polls[i].DeferCancels = source, true
 	}
 	_, err = r.cfg.Store.Ingest(ctx, polls...)

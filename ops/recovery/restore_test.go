@@ -13,6 +13,7 @@ import (
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 // run performs space-separated actions. Operator actions apply to billing's forward step, or to its
@@ -159,7 +160,7 @@ func TestRecovery_RestoresReasonCodes(t *testing.T) {
 		b.run("billing create call billing redo")
 		backup := b.snapshot()
 		b.run("call")
-		b.recover(withoutTopic(b.restore(backup, b.snapshot()), schemas.TopicJournal))
+		b.recover(withoutTopic(b.restore(backup, b.snapshot()), testkit.TopicJournal))
 		require.Equal(t, []string{"billing undo undone_by_redo "}, b.query(codes))
 	})
 	t.Run("from a checkpoint", func(t *testing.T) {
@@ -202,7 +203,7 @@ func TestRecovery_ListsUnappliedEvents(t *testing.T) {
 	b.order = nil // the order event is gone
 	requireLosses(t, b.recover(lost), "StepSucceeded .*order 1, destination billing, saga "+id, "SagaCompleted .*"+id)
 
-	lost = withoutTopic(b.restore(backup, replayed), schemas.TopicJournal)
+	lost = withoutTopic(b.restore(backup, replayed), testkit.TopicJournal)
 	requireLosses(t, b.recover(lost), "StepSucceeded .*destination crm", "SagaCompleted .*crm")
 
 	lost = b.restore(charged, replayed)

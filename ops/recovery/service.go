@@ -7,6 +7,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga/dbidentity"
@@ -21,7 +22,7 @@ import (
 type Service interface {
 	Source() *sources.Spec
 	// Group returns the consumer group in which the service reads the saga topic.
-	Group() string
+	Group(ns names.Namespace) string
 	// SkipIDs advances the aggregate ID sequence by gap beyond id.
 	SkipIDs(ctx context.Context, id, gap int64) error
 	// Rebuild applies a lost event idempotently. written reports whether it inserted the aggregate.
@@ -68,11 +69,11 @@ const outcomeLag = 10_000
 // rewindService makes the Service reread the saga outcomes from before the loss. It stores no
 // offsets in the database.
 func (r *Recovery) rewindService(ctx context.Context) error {
-	recorded, err := r.cfg.Store.Offsets(ctx, dbidentity.EndOffsetsGroup)
+	recorded, err := r.cfg.Store.Offsets(ctx, r.ns.EndOffsetsGroup())
 	if err != nil {
 		return err
 	}
-	ends, err := topics.Offsets(ctx, r.admin.ListEndOffsets, schemas.TopicSaga)
+	ends, err := topics.Offsets(ctx, r.admin.ListEndOffsets, r.ns.Topic(schemas.AggregateSaga))
 	if err != nil {
 		return err
 	}
@@ -81,5 +82,5 @@ func (r *Recovery) rewindService(ctx context.Context) error {
 		at := recorded[sagastore.TopicPartition{Topic: end.Topic, Partition: end.Partition}].Next
 		from.AddOffset(end.Topic, end.Partition, max(0, min(at, end.Offset)-outcomeLag), -1)
 	})
-	return groupconsumer.RetryUntilEmpty(ctx, func() error { return r.admin.CommitAllOffsets(ctx, r.cfg.Service.Group(), from) })
+	return groupconsumer.RetryUntilEmpty(ctx, func() error { return r.admin.CommitAllOffsets(ctx, r.cfg.Service.Group(r.ns), from) })
 }

@@ -166,7 +166,7 @@ func (s *Source) Verify(ctx context.Context) error {
 		s.Report.note("its rows were not compared with its topic: %s", skipped.Reason)
 	}
 	if report.Lost() > 0 {
-		s.lose(cdc.Gap{Reason: "rows are missing from topic " + s.spec.Topic(), Unbounded: true})
+		s.lose(cdc.Gap{Reason: "rows are missing from topic " + s.spec.Topic(s.relay.Namespace), Unbounded: true})
 	}
 	return nil
 }
@@ -174,18 +174,18 @@ func (s *Source) Verify(ctx context.Context) error {
 // lostSourceTopic describes the loss of a source's topic, or returns "". An external topic may not
 // have been created yet, so only stored offsets prove its loss.
 func lostSourceTopic(ctx context.Context, cfg Config, spec *sources.Spec) (string, error) {
-	deleted, changed, err := inspectTopics(ctx, cfg, spec.Topic())
+	deleted, changed, err := inspectTopics(ctx, cfg, spec.Topic(cfg.Relay.Namespace))
 	if err != nil || len(deleted) == 0 {
 		return strings.Join(changed, "; "), err
 	}
 	lost := spec.HasStream()
 	if !lost {
-		err = cfg.Pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.offsets WHERE topic = $1)", spec.Topic()).Scan(&lost)
+		err = cfg.Pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.offsets WHERE topic = $1)", spec.Topic(cfg.Relay.Namespace)).Scan(&lost)
 	}
 	if err != nil || !lost {
 		return "", err
 	}
-	return "topic " + spec.Topic() + " is missing", nil
+	return "topic " + spec.Topic(cfg.Relay.Namespace) + " is missing", nil
 }
 
 // MarkSources records the gaps of sources before a recovery of Ebb's database removes the evidence:

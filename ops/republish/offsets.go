@@ -11,7 +11,6 @@ import (
 	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/kafka/topics"
-	"github.com/ebbline/ebb/ops/traces"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -62,8 +61,8 @@ func resetOffsets(ctx context.Context, cfg Config, include func(topic string) bo
 	if len(lost) == 0 {
 		return nil
 	}
-	if slices.Contains(lost, schemas.TopicSaga) {
-		groups = append(append(groups, cfg.SagaGroups...), traces.Group)
+	if slices.Contains(lost, cfg.Relay.Namespace.Topic(schemas.AggregateSaga)) {
+		groups = append(append(groups, cfg.SagaGroups...), cfg.Relay.Namespace.TracesGroup())
 	}
 	slices.Sort(groups)
 	if err := groupconsumer.Delete(ctx, admin, slices.Compact(groups)...); err != nil {

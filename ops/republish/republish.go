@@ -171,7 +171,7 @@ func createTopics(ctx context.Context, cfg Config) error {
 	}
 	for _, spec := range cfg.SourceSpecs() {
 		if spec.HasStream() {
-			others = append(others, cfg.eventTopic(spec.Topic()))
+			others = append(others, cfg.eventTopic(spec.Topic(cfg.Relay.Namespace)))
 		}
 	}
 	_, err = topics.Ensure(ctx, cfg.Relay.Brokers, append(others, cfg.Topics...), cfg.Relay.KafkaOptions...)

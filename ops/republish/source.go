@@ -141,7 +141,8 @@ func (s *Source) renew(ctx context.Context) error {
 	if err := s.releaseSlot(ctx); err != nil {
 		return err
 	}
-	if _, err := topics.Ensure(ctx, s.relay.Brokers, []topics.Spec{s.cfg.eventTopic(s.spec.Topic())}, s.relay.KafkaOptions...); err != nil {
+	topic := s.cfg.eventTopic(s.spec.Topic(s.relay.Namespace))
+	if _, err := topics.Ensure(ctx, s.relay.Brokers, []topics.Spec{topic}, s.relay.KafkaOptions...); err != nil {
 		return err
 	}
 	if s.dropSlot {
@@ -205,7 +206,7 @@ func (s *Source) Preview(ctx context.Context) error {
 	s.resetReport()
 	r := &s.Report
 	if s.conn == nil {
-		r.addPeriod("Ebb cannot republish the records of external topic "+s.spec.Topic(), time.Time{})
+		r.addPeriod("Ebb cannot republish the records of external topic "+s.spec.ExternalTopic, time.Time{})
 		return nil
 	}
 	h, err := s.readHistory(ctx)
@@ -310,7 +311,7 @@ func (s *Source) resume(ctx context.Context) (err error) {
 func (s *Source) backfill() bool { return slices.Contains(s.cfg.Backfill, s.spec.Aggregate) }
 
 func (s *Source) resetOffsets(ctx context.Context) error {
-	return resetOffsets(ctx, s.cfg, func(topic string) bool { return topic == s.spec.Topic() })
+	return resetOffsets(ctx, s.cfg, func(topic string) bool { return topic == s.spec.Topic(s.relay.Namespace) })
 }
 
 // Validate returns an error if a decision names a source that is not among specs or keeps no rows.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/kafkaclient"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/schemas"
@@ -24,7 +25,9 @@ import (
 
 // EnsureTopics creates missing topics, like topics.Ensure. If an outbox has events for a missing
 // topic, it creates nothing and returns an error, because recreating the topic would hide its loss.
-func EnsureTopics(ctx context.Context, dsn string, brokers []string, specs []topics.Spec, opts ...kgo.Opt) ([]topics.Result, error) {
+func EnsureTopics(
+	ctx context.Context, dsn string, ns names.Namespace, brokers []string, specs []topics.Spec, opts ...kgo.Opt,
+) ([]topics.Result, error) {
 	db, err := pgsession.Connect(ctx, dsn, "ebb-topics")
 	if err != nil {
 		return nil, err
@@ -41,7 +44,7 @@ func EnsureTopics(ctx context.Context, dsn string, brokers []string, specs []top
 	}
 	deleted, _, err := missingTopics(ctx, kadm.NewClient(client), topicNames(specs))
 	if err == nil {
-		deleted, err = withEvents(ctx, db, set, deleted)
+		deleted, err = withEvents(ctx, db, ns, set, deleted)
 	}
 	if err == nil && len(deleted) > 0 {
 		err = fmt.Errorf("topics are missing (%s); run `ebb recover` to recreate them and republish their events", strings.Join(deleted, ", "))
@@ -63,7 +66,7 @@ func lostTopics(ctx context.Context, cfg Config) (deleted, changed []string, err
 	if err != nil {
 		return nil, nil, err
 	}
-	if deleted, err = withEvents(ctx, cfg.Pool, cfg.Sources, missing); err != nil {
+	if deleted, err = withEvents(ctx, cfg.Pool, cfg.Relay.Namespace, cfg.Sources, missing); err != nil {
 		return nil, nil, err
 	}
 	for _, t := range others { // their publisher is unknown, so assume that they had events
@@ -101,9 +104,10 @@ func otherTopics(ctx context.Context, cfg Config) ([]topics.Spec, error) {
 		return nil, fmt.Errorf("list the topics of destinations: %w", err)
 	}
 	var specs []topics.Spec
+	own := topicNames(cfg.Topics)
 	for _, aggregate := range aggregates {
-		if v := cfg.Sources.Get(aggregate); v.Number == 0 && !slices.Contains(topicNames(cfg.Topics), v.Topic()) {
-			specs = append(specs, cfg.eventTopic(v.Topic()))
+		if topic := cfg.Relay.Namespace.Topic(aggregate); cfg.Sources.Get(aggregate).Number == 0 && !slices.Contains(own, topic) {
+			specs = append(specs, cfg.eventTopic(topic))
 		}
 	}
 	return specs, nil
@@ -112,7 +116,7 @@ func otherTopics(ctx context.Context, cfg Config) ([]topics.Spec, error) {
 // eventTopic returns the spec of a source's topic, which has the settings of the compensation topic.
 func (c Config) eventTopic(name string) (spec topics.Spec) {
 	for _, t := range c.Topics {
-		if t.Name == schemas.TopicCompensation {
+		if t.Name == c.Relay.Namespace.Topic(schemas.AggregateCompensation) {
 			spec = t
 		}
 	}
@@ -150,8 +154,8 @@ func missingTopics(ctx context.Context, admin *kadm.Client, names []string) (mis
 }
 
 // withEvents returns the topics for which an outbox of Ebb's own stream has events.
-func withEvents(ctx context.Context, db pgsession.Database, set sources.Set, names []string) ([]string, error) {
-	if len(names) == 0 {
+func withEvents(ctx context.Context, db pgsession.Database, ns names.Namespace, set sources.Set, missing []string) ([]string, error) {
+	if len(missing) == 0 {
 		return nil, nil
 	}
 	var conditions []string
@@ -159,7 +163,7 @@ func withEvents(ctx context.Context, db pgsession.Database, set sources.Set, nam
 		conditions = append(conditions, "EXISTS (SELECT FROM "+table+" WHERE aggregatetype = substr(t, length($2::text) + 1))")
 	}
 	// CollectRows returns the error
-	rows, _ := db.Query(ctx, "SELECT t FROM unnest($1::text[]) t WHERE "+strings.Join(conditions, " OR "), names, schemas.TopicPrefix)
+	rows, _ := db.Query(ctx, "SELECT t FROM unnest($1::text[]) t WHERE "+strings.Join(conditions, " OR "), missing, ns.Topic(""))
 	found, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
 		return nil, fmt.Errorf("query events of missing topics: %w", err)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/internal/keyring"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/shell"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -22,6 +23,8 @@ import (
 type Eraser struct {
 	// Pool connects to the database as the owner of the tables.
 	Pool *pgxpool.Pool
+	// Namespace identifies the topics of dead letters.
+	Namespace names.Namespace
 	// Keyring is needed to find customers whose events are encrypted.
 	Keyring keyring.Keyring
 	// Sample is required if the sample order service is a source.

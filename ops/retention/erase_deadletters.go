@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
@@ -62,8 +63,8 @@ func (d deadLetter) text(f sources.Field) string {
 }
 
 // belongsTo reports whether the record may be one of the source's.
-func (d deadLetter) belongsTo(v *sources.Version) bool {
-	if d.topic != v.Topic() {
+func (d deadLetter) belongsTo(ns names.Namespace, v *sources.Version) bool {
+	if d.topic != v.Topic(ns) {
 		return false
 	}
 	aggregate := d.text(v.RecordFields().Aggregate)
@@ -103,7 +104,7 @@ func (d deadLetter) contains(id string) bool {
 func (p *Plan) addDeadLetterAggregates(ctx context.Context, tx pgx.Tx) error {
 	return forEachDeadLetter(ctx, tx, func(d deadLetter) {
 		for _, v := range p.scope {
-			if d.belongsTo(v) && !v.Sample && d.customer(v) == p.customer && d.aggregate(v).ID != "" {
+			if d.belongsTo(p.ns, v) && !v.Sample && d.customer(v) == p.customer && d.aggregate(v).ID != "" {
 				p.add(v.Aggregate, d.aggregate(v).ID)
 			}
 		}
@@ -124,18 +125,20 @@ func (p *Plan) addDeadLetters(ctx context.Context, tx pgx.Tx) error {
 	})
 }
 
-// ownTopics carry the events that Ebb publishes. They name their saga.
-var ownTopics = schemas.OwnTopics()
+// isOwn reports whether the record is from a topic of Ebb's own events, which name their saga.
+func (d deadLetter) isOwn(ns names.Namespace) bool {
+	return slices.Contains(schemas.OwnTopics(ns), d.topic)
+}
 
 func (p *Plan) ownerOf(d deadLetter) *Aggregate {
 	for _, v := range p.scope {
-		if d.belongsTo(v) {
+		if d.belongsTo(p.ns, v) {
 			if a := p.find(d.aggregate(v)); a != nil {
 				return a
 			}
 		}
 	}
-	if !slices.Contains(ownTopics, d.topic) {
+	if !d.isOwn(p.ns) {
 		return nil
 	}
 	for _, a := range p.Aggregates {
@@ -150,12 +153,12 @@ func (p *Plan) ownerOf(d deadLetter) *Aggregate {
 // source as a match.
 func (p *Plan) isStray(d deadLetter) (found bool) {
 	for _, v := range p.scope {
-		if !d.belongsTo(v) {
+		if !d.belongsTo(p.ns, v) {
 			continue
 		}
 		if customer := d.customer(v); customer == p.customer || customer == "" && d.contains(p.customer) {
 			p.matched, found = append(p.matched, v.Aggregate), true
 		}
 	}
-	return found || slices.Contains(ownTopics, d.topic) && d.contains(p.customer)
+	return found || d.isOwn(p.ns) && d.contains(p.customer)
 }

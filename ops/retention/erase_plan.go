@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/ebbline/ebb/internal/keyring"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
 )
@@ -38,6 +39,7 @@ type Plan struct {
 	Unsearched []string `json:"unsearched"`
 
 	all      sourceSet
+	ns       names.Namespace
 	customer string
 	scope    []*sources.Version
 	matched  []string // aggregate types
@@ -68,7 +70,7 @@ func (x Eraser) Plan(ctx context.Context, s Selection) (_ *Plan, err error) {
 		return nil, err
 	}
 	defer func() { _ = tx.Rollback(ctx) }() // undoes countMentions
-	p := &Plan{Aggregates: []*Aggregate{}, DeadLetters: []int64{}, Unsearched: []string{}, customer: s.Customer}
+	p := &Plan{ns: x.Namespace, Aggregates: []*Aggregate{}, DeadLetters: []int64{}, Unsearched: []string{}, customer: s.Customer}
 	if p.all, err = loadSources(ctx, tx, x.Sample); err != nil {
 		return nil, err
 	}
@@ -212,10 +214,11 @@ func (p *Plan) addUnsearched(ctx context.Context, tx pgx.Tx, v *sources.Version,
 		report("the source has no `customer` key")
 	}
 	var behind bool
-	err = tx.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.consumer_lag WHERE topic = $1 AND since < now() - interval '1 minute')", v.Topic()).
+	topic := v.Topic(p.ns)
+	err = tx.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.consumer_lag WHERE topic = $1 AND since < now() - interval '1 minute')", topic).
 		Scan(&behind)
 	if behind {
-		report("%s has events that are not consumed yet; see `ebb status`", v.Topic())
+		report("%s has events that are not consumed yet; see `ebb status`", topic)
 	}
 	return err
 }

@@ -12,14 +12,12 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/kafka/topicread"
 	"github.com/ebbline/ebb/schemas"
 )
-
-// Group is the exporter's consumer group.
-const Group = "ebb-traces"
 
 const (
 	// exportInterval is the minimum interval between exports. Batching lowers the cost per saga.
@@ -37,9 +35,10 @@ type Decoder interface {
 type Config struct {
 	Collector *Collector
 	// Pool connects to the database that holds the ebb schema. It is used only for reads.
-	Pool    *pgxpool.Pool
-	Decoder Decoder
-	Brokers []string
+	Pool      *pgxpool.Pool
+	Decoder   Decoder
+	Brokers   []string
+	Namespace names.Namespace
 	// Options are additional Kafka client options, such as TLS and SASL.
 	Options []kgo.Opt
 	Logger  *slog.Logger
@@ -51,7 +50,8 @@ func Run(ctx context.Context, cfg Config) error {
 	var next time.Time
 	started := time.Now()
 	group, err := groupconsumer.New(groupconsumer.Config{
-		Brokers: cfg.Brokers, Options: cfg.Options, Group: Group, Topics: []string{schemas.TopicSaga}, Logger: cfg.Logger, Skip: isNonTerminal,
+		Brokers: cfg.Brokers, Options: cfg.Options, Logger: cfg.Logger, Skip: isNonTerminal,
+		Group: cfg.Namespace.TracesGroup(), Topics: []string{cfg.Namespace.Topic(schemas.AggregateSaga)},
 		Handle: func(ctx context.Context, _ map[string][16]byte, records []*kgo.Record) error {
 			next = time.Now().Add(exportInterval)
 			return cfg.export(ctx, records)

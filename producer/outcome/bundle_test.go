@@ -28,7 +28,7 @@ import (
 
 const (
 	topic = "outbox.event.saga"
-	group = outcome.Group
+	group = "ebb.producer"
 )
 
 func TestMain(m *testing.M) {

@@ -10,15 +10,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/kafka/topicread"
 	"github.com/ebbline/ebb/producer/order"
 	"github.com/ebbline/ebb/schemas"
 )
-
-// Group is the consumer group.
-const Group = schemas.GroupOrderService
 
 const (
 	// schemaWait is how long records are retried when their schema is missing from the registry,
@@ -46,7 +44,8 @@ type Decoder interface {
 
 // Config configures Run. All fields except Options are required.
 type Config struct {
-	Brokers []string
+	Brokers   []string
+	Namespace names.Namespace
 	// Options are additional Kafka client options, such as TLS and SASL.
 	Options []kgo.Opt
 	Store   Store
@@ -62,7 +61,8 @@ type Config struct {
 func Run(ctx context.Context, cfg Config) error {
 	c := &consumer{cfg: cfg, missing: map[int]time.Time{}}
 	group, err := groupconsumer.New(groupconsumer.Config{
-		Brokers: cfg.Brokers, Options: cfg.Options, Group: Group, Topics: []string{schemas.TopicSaga}, Logger: cfg.Logger,
+		Brokers: cfg.Brokers, Options: cfg.Options, Logger: cfg.Logger,
+		Group: cfg.Namespace.OrderServiceGroup(), Topics: []string{cfg.Namespace.Topic(schemas.AggregateSaga)},
 		Handle: c.handle, Skip: irrelevant,
 		Ready: func(ctx context.Context) error { sleep.For(ctx, time.Until(c.next)); return ctx.Err() },
 		// The group's committed offsets are sufficient, because applying an outcome is idempotent.

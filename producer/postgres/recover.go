@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/producer/order"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
@@ -84,4 +85,4 @@ func (s *Store) SkipIDs(ctx context.Context, id, gap int64) error {
 func (*Store) Source() *sources.Spec { return sources.Sample() }
 
 // Group returns the consumer group in which the order service reads saga outcomes.
-func (*Store) Group() string { return schemas.GroupOrderService }
+func (*Store) Group(ns names.Namespace) string { return ns.OrderServiceGroup() }

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/sleep"
 )
@@ -27,8 +28,8 @@ type Config struct {
 	// Brokers and Options configure the Kafka client. Brokers is required.
 	Brokers []string
 	Options []kgo.Opt
-	// Topic is the database identity topic. The default is DefaultTopic.
-	Topic string
+	// Namespace is the namespace of this process. A database of another one is rejected.
+	Namespace names.Namespace
 	// Interval is the check interval. The default is 10s.
 	Interval time.Duration
 	// StopTimeout is how long a recovery waits for running services to exit. The default is 30s.
@@ -42,9 +43,6 @@ type Config struct {
 }
 
 func (c Config) withDefaults() Config {
-	if c.Topic == "" {
-		c.Topic = DefaultTopic
-	}
 	if c.Interval == 0 {
 		c.Interval = 10 * time.Second
 	}
@@ -86,7 +84,7 @@ func New(cfg Config) (*Checker, error) {
 	if cfg.DSN == "" || len(cfg.Brokers) == 0 {
 		return nil, errors.New("dbidentity: Config.DSN and Brokers are required")
 	}
-	k, err := newKafka(cfg.Brokers, cfg.Options, cfg.Topic)
+	k, err := newKafka(cfg.Brokers, cfg.Options, cfg.Namespace.IdentityTopic())
 	if err != nil {
 		return nil, err
 	}
@@ -154,7 +152,7 @@ func (c *Checker) Start(ctx context.Context) error {
 }
 
 // Run checks the database periodically until it is rejected, or until ctx is canceled, in which
-// case it returns nil. Once the database is admitted, Run keeps this process in [PresenceGroup].
+// case it returns nil. Once the database is admitted, Run keeps this process in the presence group.
 func (c *Checker) Run(ctx context.Context) error {
 	tick := time.NewTicker(c.cfg.Interval)
 	defer tick.Stop()
@@ -272,6 +270,9 @@ func (c *Checker) compareAll(ctx context.Context) (Server, *Identity, error) {
 		c.disconnect()
 		return server, nil, err
 	}
+	if err := c.checkNamespace(ctx, server); err != nil {
+		return server, nil, err
+	}
 	id, known, topic, kafkaErr, err := c.readIdentities(ctx)
 	if err != nil {
 		var pg *pgconn.PgError
@@ -364,7 +365,7 @@ func (c *Checker) compare(server Server, id *Identity, known *identityRecord, to
 			id.Server, server)
 	case id.Kafka != topic:
 		return reject(OtherKafka, "the saga store belongs to another Kafka cluster, or topic %s was deleted; this database may be a copy",
-			c.cfg.Topic)
+			c.kafka.topic)
 	case known == nil:
 		return nil // the first service exited before publishing the identity
 	case known.Number > id.Number || known.Number == id.Number && known.Token != id.Token:

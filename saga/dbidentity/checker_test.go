@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -34,7 +35,7 @@ func setup(t *testing.T) *bundle {
 	t.Helper()
 	dsn := testkit.DB(t, sagastore.Migrate, testkit.SampleSource)
 	return &bundle{t: t, pool: testkit.Pool(t, dsn), cfg: dbidentity.Config{
-		DSN: dsn, Brokers: testkit.Kafka(t, map[string]int32{eventTopic: 2}), Topic: testkit.Name(t, "identity"),
+		DSN: dsn, Brokers: testkit.Kafka(t, map[string]int32{eventTopic: 2}),
 	}}
 }
 
@@ -152,7 +153,8 @@ func TestG12_RejectsMismatchedDatabase(t *testing.T) {
 		dbidentity.Superseded: func(b *bundle) {
 			id, err := dbidentity.ReadIdentity(b.t.Context(), b.pool)
 			require.NoError(b.t, err)
-			b.produce(b.cfg.Topic, fmt.Appendf(nil, `{"number":2,"token":%q,"installation":%q}`, uuid.New(), id.Installation), uuid.New())
+			later := fmt.Appendf(nil, `{"number":2,"token":%q,"installation":%q}`, uuid.New(), id.Installation)
+			b.produce(names.Default.IdentityTopic(), later, uuid.New())
 		},
 		dbidentity.OtherKafka:    func(b *bundle) { b.exec("UPDATE ebb.database_identities SET kafka = gen_random_uuid()") },
 		dbidentity.OtherDatabase: func(b *bundle) { b.exec("DELETE FROM ebb.database_identities") },

@@ -7,6 +7,7 @@
 //     timeline) and topic ID. It is restored with the database.
 //   - ebb.database-identity holds the number, token and server. It is a compacted topic, so it is
 //     never restored with the database.
+//   - ebb.namespace holds the namespace of the topics and groups, which never changes.
 //   - ebb.offsets holds the offsets up to which each consumer group has stored its records. They
 //     are never lower than the offsets committed to Kafka.
 //   - ebb.verified_topics holds the topic IDs and the server instance at the last check. See
@@ -34,8 +35,8 @@
 //     the earlier history.
 //   - The number in Kafka never decreases. A recovery publishes it at the start, so that services
 //     using other copies of the database exit.
-//   - Every admitted service is a member of [PresenceGroup], so a recovery can detect services that
-//     use another copy.
+//   - Every admitted service is a member of the presence group, so a recovery can detect services
+//     that use another copy.
 //
 // An outage of the database or Kafka is not a rejection. An admitted server stays admitted as long
 // as the lock is held.

@@ -24,6 +24,8 @@ const (
 	OtherKafka Code = "other kafka"
 	// OtherDatabase means that Kafka belongs to another installation.
 	OtherDatabase Code = "other database"
+	// OtherNamespace means that the database was migrated in another namespace. No recovery changes it.
+	OtherNamespace Code = "other namespace"
 	// InUse means that services are running on another copy of the database. Only a recovery
 	// reports it.
 	InUse Code = "in use"
@@ -53,7 +55,10 @@ func (e *RejectedError) Fix() string {
 	case Recovered:
 		return "restart this process"
 	case OtherDatabase:
-		return "check --dsn and --brokers, or restore a backup of that installation: each installation needs its own Kafka cluster"
+		return "check --dsn and --brokers, or restore a backup of that installation: installations that share Kafka need different values " +
+			"of EBB_NAMESPACE"
+	case OtherNamespace:
+		return "check --dsn and --namespace (EBB_NAMESPACE); a database and its copies cannot move to another namespace"
 	case InUse:
 		return "check --dsn, or stop those services if this database replaces theirs"
 	}

@@ -63,10 +63,10 @@ type verifiedTopic struct {
 }
 
 func (c *Checker) readHistory(ctx context.Context, server Server) (History, error) {
-	always := append(schemas.Topics(), c.cfg.Topic)
+	always := append(schemas.Topics(c.cfg.Namespace), c.kafka.topic)
 	rows, _ := c.conn.Query(ctx, `SELECT topic, coalesce(topic_id, $3), coalesce(instance, '')
 		FROM (SELECT unnest($1::text[]) UNION SELECT ebb.topic_of(aggregate, $2) FROM ebb.destinations) AS t (topic)
-		LEFT JOIN ebb.verified_topics USING (topic)`, always, schemas.TopicPrefix, [16]byte{})
+		LEFT JOIN ebb.verified_topics USING (topic)`, always, c.cfg.Namespace.Topic(""), [16]byte{})
 	verified := map[string]verifiedTopic{}
 	var name string
 	var row verifiedTopic
@@ -77,13 +77,13 @@ func (c *Checker) readHistory(ctx context.Context, server Server) (History, erro
 	if err != nil {
 		return History{}, err
 	}
-	h := History{Restarted: verified[c.cfg.Topic].instance != server.instance(), changed: map[string][16]byte{}}
+	h := History{Restarted: verified[c.kafka.topic].instance != server.instance(), changed: map[string][16]byte{}}
 	for _, name := range slices.Sorted(maps.Keys(ids)) {
 		was := verified[name]
 		if was != (verifiedTopic{ids[name], server.instance()}) {
 			h.changed[name] = ids[name]
 		}
-		if name == c.cfg.Topic {
+		if name == c.kafka.topic {
 			continue
 		}
 		h.Topics = append(h.Topics, name)

@@ -9,13 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 )
-
-// EndOffsetsGroup is the consumer group that records the end offsets of topics that no other group
-// reads.
-const EndOffsetsGroup = "ebb.ends"
 
 // partition identifies a topic partition within a consumer group.
 type partition struct {
@@ -73,10 +68,10 @@ func (c *Checker) checkOffsets(ctx context.Context) error {
 // groups returns the consumer groups whose offsets belong in the database. It also derives them
 // from the destinations and sources, because a restored database may have no offsets for them.
 func (c *Checker) groups(ctx context.Context) ([]string, error) {
-	rows, err := c.conn.Query(ctx, "SELECT consumer_group FROM ebb.offsets UNION SELECT 'ebb.' || name FROM "+
-		"ebb.destinations UNION SELECT prefix || aggregate FROM ebb.sources, unnest($2::text[]) AS prefix "+
-		"UNION VALUES ('ebb.compensator'), ($1)",
-		EndOffsetsGroup, []string{names.OutcomeGroup(""), names.CancelGroup("")})
+	ns := c.cfg.Namespace
+	rows, err := c.conn.Query(ctx, `SELECT consumer_group FROM ebb.offsets UNION SELECT $1 || name FROM ebb.destinations
+		UNION SELECT prefix || aggregate FROM ebb.sources, unnest($2::text[]) AS prefix UNION SELECT unnest($3::text[])`,
+		ns.Group(""), []string{ns.OutcomeGroup(""), ns.CancelGroup("")}, []string{ns.CompensatorGroup(), ns.EndOffsetsGroup()})
 	if err != nil {
 		return nil, fmt.Errorf("list consumer groups: %w", err)
 	}

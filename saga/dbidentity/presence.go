@@ -13,12 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/kafkaclient"
+	"github.com/ebbline/ebb/internal/names"
 )
-
-// PresenceGroup is the consumer group that every running service joins. It consumes nothing. Its
-// membership tells a recovery whether services are running on another copy of the database, without
-// access to that copy and without comparing clocks.
-const PresenceGroup = "ebb.identity.presence"
 
 const (
 	// presenceTimeout is how long a killed service remains a member.
@@ -28,7 +24,7 @@ const (
 	leaveTimeout = 500 * time.Millisecond
 )
 
-// presence is a process's membership in PresenceGroup.
+// presence is a process's membership in the presence group.
 type presence struct {
 	cfg    Config
 	denied chan error // receives an authorization failure
@@ -49,14 +45,14 @@ func (p *presence) join(server Server) error {
 	client, err := kafkaclient.New(p.cfg.Brokers, p.cfg.Options,
 		kgo.WithContext(ctx), kgo.WithHooks(p),
 		kgo.ClientID(fmt.Sprintf("%s_%s-%d", server.instance(), host, os.Getpid())),
-		kgo.ConsumerGroup(PresenceGroup), kgo.ConsumeTopics(p.cfg.Topic), kgo.DisableAutoCommit(),
+		kgo.ConsumerGroup(p.cfg.Namespace.PresenceGroup()), kgo.ConsumeTopics(p.cfg.Namespace.IdentityTopic()), kgo.DisableAutoCommit(),
 		kgo.SessionTimeout(presenceTimeout), kgo.RebalanceTimeout(presenceTimeout),
 	)
 	if err != nil {
 		cancel()
 		return fmt.Errorf("create Kafka client: %w", err)
 	}
-	client.PauseFetchTopics(p.cfg.Topic)
+	client.PauseFetchTopics(p.cfg.Namespace.IdentityTopic())
 	p.instance, p.client, p.cancel = server.instance(), client, cancel
 	return nil
 }
@@ -80,17 +76,18 @@ func (p *presence) OnGroupManageError(err error) {
 		return
 	}
 	select {
-	case p.denied <- fmt.Errorf("join consumer group %s: %w", PresenceGroup, err):
+	case p.denied <- fmt.Errorf("join consumer group %s: %w", p.cfg.Namespace.PresenceGroup(), err):
 	default:
 	}
 }
 
 // servicesOnOtherDatabases returns the running services that use a database other than server's.
-func (k *kafka) servicesOnOtherDatabases(ctx context.Context, server Server) ([]string, error) {
-	groups, err := kadm.NewClient(k.client).DescribeGroups(ctx, PresenceGroup)
-	group := groups[PresenceGroup]
+func (k *kafka) servicesOnOtherDatabases(ctx context.Context, ns names.Namespace, server Server) ([]string, error) {
+	name := ns.PresenceGroup()
+	groups, err := kadm.NewClient(k.client).DescribeGroups(ctx, name)
+	group := groups[name]
 	if err = errors.Join(err, group.Err); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
-		return nil, fmt.Errorf("describe consumer group %s: %w", PresenceGroup, err)
+		return nil, fmt.Errorf("describe consumer group %s: %w", name, err)
 	}
 	var services []string
 	for _, m := range group.Members {

@@ -65,13 +65,17 @@ func (s State) superseded() bool {
 // succeeds.
 type Recovery struct{ checker *Checker }
 
-// OpenRecovery connects to the database.
+// OpenRecovery connects to the database. It fails if that belongs to another namespace.
 func OpenRecovery(ctx context.Context, cfg Config) (*Recovery, error) {
 	c, err := New(cfg)
 	if err != nil {
 		return nil, err
 	}
 	if c.conn, err = pgsession.Connect(ctx, cfg.DSN, "ebb-recover"); err != nil {
+		c.Close()
+		return nil, err
+	}
+	if err := CheckNamespace(ctx, c.conn, cfg.Namespace); err != nil {
 		c.Close()
 		return nil, err
 	}
@@ -122,7 +126,7 @@ func (r *Recovery) Inspect(ctx context.Context) (s State, err error) {
 func (r *Recovery) WaitForServices(ctx context.Context, server Server) error {
 	cfg := r.checker.cfg
 	for start, first := time.Now(), true; ; first = false {
-		services, err := r.checker.kafka.servicesOnOtherDatabases(ctx, server)
+		services, err := r.checker.kafka.servicesOnOtherDatabases(ctx, cfg.Namespace, server)
 		if err != nil || len(services) == 0 {
 			return err
 		}

@@ -22,7 +22,7 @@ const tailRecords = 100
 
 // checkTail rejects a restarted database that lacks a step result or journal entry that it
 // published. Committed offsets cannot show this for records after the last commit of
-// [EndOffsetsGroup], which lags by seconds and does not advance while the compensator is down.
+// the end offsets group, which lags by seconds and stops while the compensator is down.
 func (c *Checker) checkTail(ctx context.Context, h History) error {
 	if !h.Restarted || c.cfg.ReadOnly { // read-only services cannot access these topics and make no calls
 		return nil
@@ -31,8 +31,9 @@ func (c *Checker) checkTail(ctx context.Context, h History) error {
 	if err != nil {
 		return err
 	}
+	ns := c.cfg.Namespace
 	from := func(topic string, p int32, start, end int64) int64 {
-		return max(start, end-tailRecords, recorded[partition{EndOffsetsGroup, topic, p}].next)
+		return max(start, end-tailRecords, recorded[partition{ns.EndOffsetsGroup(), topic, p}].next)
 	}
 	var ids [][16]byte
 	var keys, types []string
@@ -43,7 +44,7 @@ func (c *Checker) checkTail(ctx context.Context, h History) error {
 			ids, keys, types = append(ids, id), append(keys, meta.Key), append(types, meta.Type)
 			times = append(times, time.Unix(id.Time().UnixTime()))
 		}
-	}, schemas.TopicStep, schemas.TopicJournal)
+	}, ns.Topic(schemas.AggregateStep), ns.Topic(schemas.AggregateJournal))
 	if err != nil {
 		return err
 	}

@@ -17,9 +17,6 @@ import (
 	"github.com/ebbline/ebb/kafka/topicread"
 )
 
-// DefaultTopic is the default name of the database identity topic.
-const DefaultTopic = "ebb.database-identity"
-
 // topicKey is the only key of the topic.
 const topicKey = "database"
 

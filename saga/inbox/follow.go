@@ -80,7 +80,7 @@ func (f *Follower) prepare(ctx context.Context, source *sources.Version) (*sourc
 		return nil, err
 	}
 	defer client.Close()
-	topic := source.Topic()
+	topic := source.Topic(f.Store.Namespace())
 	if !source.IsExternal() {
 		if err := topics.EnsureDefault(ctx, client, topic); err != nil {
 			f.Logger.WarnContext(ctx, "failed to create topic", "topic", topic, "error", err)

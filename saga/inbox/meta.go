@@ -1,6 +1,7 @@
 package inbox
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -49,7 +50,8 @@ type Meta struct {
 // Read parses the key and headers of a record that follows the contract of package schemas, as Ebb's
 // own do. If they are invalid, it returns a non-empty reason, which never includes record data.
 func Read(r *kgo.Record) (Meta, string) {
-	source := sources.Set{}.Get(strings.TrimPrefix(r.Topic, names.TopicPrefix))
+	_, aggregate, _ := names.SplitTopic(r.Topic)
+	source := sources.Set{}.Get(cmp.Or(aggregate, r.Topic))
 	m, err := Mapping{Source: source.Spec}.parser(r).meta(context.Background())
 	if err != nil {
 		return Meta{}, err.Error()

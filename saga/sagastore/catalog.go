@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/sources"
@@ -57,6 +58,8 @@ type TopicPartition struct {
 // catalog caches the registered versions, which are immutable. The revision changes whenever a
 // version is registered.
 type catalog struct {
+	ns names.Namespace
+
 	mu             sync.RWMutex
 	revision       int64
 	names          []string              // sorted
@@ -70,7 +73,9 @@ type catalog struct {
 const revisionSQL = `(SELECT count(*) + coalesce(extract(epoch FROM max(applied_at)) * 1000000, 0)::bigint FROM ebb.destinations)
 	+ (SELECT count(*) + coalesce(extract(epoch FROM max(applied_at)) * 1000000, 0)::bigint FROM ebb.sources)`
 
-func newCatalog() *catalog { return &catalog{versions: map[string][]*Version{}} }
+func newCatalog(ns names.Namespace) *catalog {
+	return &catalog{ns: ns, versions: map[string][]*Version{}}
+}
 
 // refresh reloads the catalog. The store's transactions do this automatically.
 func (s *Store) refresh(ctx context.Context) error {
@@ -103,7 +108,7 @@ func (c *catalog) refresh(ctx context.Context, from pgsession.Database, stale in
 	defer c.mu.Unlock()
 	if revision += latest + latestSource; revision >= c.revision || c.revision == stale {
 		c.names, c.versions, c.sources, c.revision = slices.Sorted(maps.Keys(byName)), byName, set, revision
-		c.sourceVersions = versionsByTopic(set)
+		c.sourceVersions = versionsByTopic(c.ns, set)
 	}
 	return nil
 }

@@ -26,7 +26,7 @@ BEGIN
 		FOR t IN SELECT format('ebb.%I', relname) FROM pg_class
 			WHERE relnamespace = 'ebb'::regnamespace AND relkind IN ('r', 'p') AND NOT relispartition
 				AND relname NOT IN ('outbox', 'events', 'requests', 'calls', 'operator_actions', 'database_identities',
-					'sources', 'outboxes', 'excluded_rows')
+					'namespace', 'sources', 'outboxes', 'excluded_rows')
 		LOOP
 			EXECUTE format('GRANT UPDATE, DELETE ON %s TO ebb_pipeline', t);
 		END LOOP;
@@ -49,7 +49,7 @@ BEGIN
 	IF EXISTS (SELECT FROM pg_roles WHERE rolname = 'ebb_cdc') THEN
 		GRANT USAGE ON SCHEMA ebb TO ebb_cdc;
 		GRANT SELECT ON ebb.database_identities, ebb.verified_topics, ebb.offsets, ebb.destinations, ebb.sources, ebb.outboxes,
-			ebb.excluded_rows TO ebb_cdc;
+			ebb.excluded_rows, ebb.namespace TO ebb_cdc;
 		GRANT SELECT, INSERT, UPDATE, DELETE ON ebb.services TO ebb_cdc; -- the relay's heartbeat
 	END IF;
 	-- A team's own schema may also be named orders, so look for a table that is specific to the sample.

@@ -253,7 +253,7 @@ CREATE TABLE ebb.source_setups (
 COMMENT ON TABLE ebb.source_setups IS
 	'Source versions for which a slot was created. If the version is not in ebb.sources, the setup was interrupted.';
 
--- The SQL counterpart of sources.Set.Get(aggregate).Topic(). prefix is names.TopicPrefix.
+-- The SQL counterpart of sources.Set.Get(aggregate).Topic(ns). prefix is ns.Topic("").
 CREATE FUNCTION ebb.topic_of(aggregate_type text, prefix text) RETURNS text
 LANGUAGE sql STABLE
 AS $ebb$
@@ -565,6 +565,12 @@ CREATE TABLE ebb.database_identities (
 );
 COMMENT ON TABLE ebb.database_identities IS
 	'Server identity of this database: one row for the first start and one per recovery. The highest number is current.';
+
+CREATE TABLE ebb.namespace (
+	name text NOT NULL
+);
+CREATE UNIQUE INDEX namespace_single_row ON ebb.namespace ((true));
+COMMENT ON TABLE ebb.namespace IS 'The namespace in which the schema was created. Processes that use another one are rejected.';
 
 CREATE TABLE ebb.verified_topics (
 	topic    text PRIMARY KEY,

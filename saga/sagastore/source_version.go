@@ -36,10 +36,10 @@ type sourceVersion struct {
 
 // versionsByTopic indexes the versions whose registration determines what a record means. The sample
 // is omitted, because its topic has no history before Ebb.
-func versionsByTopic(set sources.Set) map[sourceTopic][]sourceVersion {
+func versionsByTopic(ns names.Namespace, set sources.Set) map[sourceTopic][]sourceVersion {
 	out := map[sourceTopic][]sourceVersion{}
 	for _, v := range set {
-		if k := (sourceTopic{v.Aggregate, v.Topic()}); !set.Get(v.Aggregate).Sample {
+		if k := (sourceTopic{v.Aggregate, v.Topic(ns)}); !set.Get(v.Aggregate).Sample {
 			out[k] = append(out[k], sourceVersion{v, WatermarkOf(v)})
 		}
 	}
@@ -91,7 +91,7 @@ func (c *catalog) isHistory(aggregate string, o Origin) bool {
 // destinations were already reading its topic. Their own watermarks then tell history from backlog.
 func (c *catalog) wasReadWithoutFile(aggregate string, o Origin) bool {
 	versions := c.sourceVersions[sourceTopic{aggregate, o.Topic}]
-	if o.Topic != names.Topic(aggregate) || len(versions) == 0 || versions[0].Number != 1 || versions[0].precedes(o) {
+	if o.Topic != c.ns.Topic(aggregate) || len(versions) == 0 || versions[0].Number != 1 || versions[0].precedes(o) {
 		return false
 	}
 	for _, list := range c.versions {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/producer/outbox"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/schemas"
@@ -31,6 +32,8 @@ type Config struct {
 	// Pool connects to the database that holds the ebb schema. Its configuration must have been
 	// passed to Prepare. Required.
 	Pool *pgxpool.Pool
+	// Namespace is the namespace in which the database was migrated.
+	Namespace names.Namespace
 	// Encoder encodes published events. Required.
 	Encoder Encoder
 	// Keyring is the keyring that encrypts stored events. If it is empty, events are stored
@@ -108,6 +111,9 @@ type Store struct {
 	texts     *recentCache[saga.ID, eventData]
 }
 
+// Namespace returns the namespace of the installation.
+func (s *Store) Namespace() names.Namespace { return s.cfg.Namespace }
+
 // Open returns a store for a migrated database; it does not connect.
 func Open(cfg Config) (*Store, error) {
 	if err := cfg.validate(); err != nil {
@@ -115,7 +121,7 @@ func Open(cfg Config) (*Store, error) {
 	}
 	cfg = cfg.withDefaults()
 	return &Store{
-		cfg: cfg, pool: cfg.Pool, log: cfg.Logger, catalog: newCatalog(), hub: newHub(), histories: newHistories(),
+		cfg: cfg, pool: cfg.Pool, log: cfg.Logger, catalog: newCatalog(cfg.Namespace), hub: newHub(), histories: newHistories(),
 		follower:  sources.NewFollower(cfg.Pool, sources.FollowInterval, cfg.Logger),
 		responses: newRecent[responseKey, Response](), texts: newRecent[saga.ID, eventData](),
 	}, nil

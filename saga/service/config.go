@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/kafkaclient"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/saga/dbidentity"
@@ -30,6 +31,8 @@ type Config struct {
 	DSNSource string
 	Brokers   []string
 	Registry  []string
+	// Namespace qualifies topics, groups and subjects. It must be that of the database.
+	Namespace names.Namespace
 	// EmbeddedKafka and EmbeddedRegistry mark the servers of `ebb up`, which take no credentials.
 	EmbeddedKafka, EmbeddedRegistry bool
 	// SchemaFile optionally caches schemas, so that the process can start without the registry.
@@ -65,13 +68,13 @@ func (c Config) RegistryClient() (*schemas.Client, error) {
 			return nil, &ConfigError{err}
 		}
 	}
-	cfg.CacheFile, cfg.Logger = c.SchemaFile, c.Logger
+	cfg.Namespace, cfg.CacheFile, cfg.Logger = c.Namespace, c.SchemaFile, c.Logger
 	return schemas.NewClient(cfg)
 }
 
 // Kafka returns the settings of Kafka clients.
 func (c Config) Kafka() (k Kafka, err error) {
-	k.Brokers = c.Brokers
+	k.Brokers, k.Namespace = c.Brokers, c.Namespace
 	if c.EmbeddedKafka {
 		return k, nil
 	}
@@ -93,13 +96,14 @@ func (c Config) CheckKafka(ctx context.Context) (Kafka, error) {
 
 // Identity returns the configuration of the database identity guard.
 func (c Config) Identity(k Kafka) dbidentity.Config {
-	return dbidentity.Config{DSN: c.DSN, Brokers: k.Brokers, Options: k.Options, Lenient: c.Lenient, Logger: c.Logger}
+	return dbidentity.Config{DSN: c.DSN, Brokers: k.Brokers, Options: k.Options, Namespace: c.Namespace, Lenient: c.Lenient, Logger: c.Logger}
 }
 
-// Kafka holds the brokers and options that all Kafka clients of a process share.
+// Kafka holds the brokers, options and namespace that all Kafka clients of a process share.
 type Kafka struct {
-	Brokers []string
-	Options []kgo.Opt
+	Brokers   []string
+	Options   []kgo.Opt
+	Namespace names.Namespace
 }
 
 // Client returns a client for metadata requests. It retries once, so that failures surface quickly.

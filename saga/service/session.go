@@ -72,7 +72,7 @@ func (s *Session) open(ctx context.Context, cfg Config, conns int32) error {
 	}
 	s.Codec, s.Schemas = schemas.NewCodec(s.Registry), newSchemaWaiter(s.Registry)
 	s.Store, err = sagastore.Open(sagastore.Config{
-		Pool: s.Pool, Encoder: s.Codec, Keyring: s.Keyring, Watermark: s.Kafka.Watermark, Logger: cfg.Logger,
+		Pool: s.Pool, Namespace: cfg.Namespace, Encoder: s.Codec, Keyring: s.Keyring, Watermark: s.Kafka.Watermark, Logger: cfg.Logger,
 	})
 	return err
 }

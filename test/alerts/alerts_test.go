@@ -22,7 +22,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -110,9 +109,9 @@ func (s *stack) destinationFaults() []fault {
 		}},
 		{"EbbDeadLetters", "", func() {
 			client, _ := s.infra.Kafka()
-			require.NoError(s.t, client.ProduceSync(testkit.Context(s.t), &kgo.Record{Topic: schemas.TopicOrder, Value: []byte("{}")}).FirstErr())
+			require.NoError(s.t, client.ProduceSync(testkit.Context(s.t), &kgo.Record{Topic: testkit.TopicOrder, Value: []byte("{}")}).FirstErr())
 		}, func(a alert) {
-			require.Contains(s.t, s.follow(a), schemas.TopicOrder)
+			require.Contains(s.t, s.follow(a), testkit.TopicOrder)
 			s.ebb("ebb redrive --dismiss --reason TEXT")
 		}},
 	}
@@ -132,10 +131,10 @@ func (s *stack) serviceFaults() []fault {
 		s.finished("consumers"),
 		{"EbbNotReading", "late", func() {
 			client, _ := s.infra.Kafka()
-			before := len(harness.Records(s.t, client, schemas.TopicOrder))
+			before := len(harness.Records(s.t, client, testkit.TopicOrder))
 			s.order("kim")
 			testkit.Eventually(s.t, func() (bool, string) {
-				return len(harness.Records(s.t, client, schemas.TopicOrder)) > before, "the event is not in Kafka"
+				return len(harness.Records(s.t, client, testkit.TopicOrder)) > before, "the event is not in Kafka"
 			})
 		}, func(alert) {}}, // resolved by restarting the consumers
 		{"EbbSlotLag", "", func() {

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/producer/order"
 	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/schemas"
@@ -77,7 +78,7 @@ func connectSample(ctx context.Context, h *host, at addresses) (program, error) 
 		return nil, err
 	}
 	// Large fetches use less CPU on the machine being measured.
-	s.sagas, err = kgo.NewClient(kgo.SeedBrokers(at.Brokers...), kgo.ConsumeTopics(schemas.TopicSaga),
+	s.sagas, err = kgo.NewClient(kgo.SeedBrokers(at.Brokers...), kgo.ConsumeTopics(names.Default.Topic(schemas.AggregateSaga)),
 		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()), kgo.FetchMinBytes(32<<10), kgo.FetchMaxWait(20*time.Millisecond))
 	if err != nil {
 		return nil, err

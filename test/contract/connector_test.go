@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -31,7 +31,7 @@ func (b *fixture) client(ctx context.Context) (*connector.Client, error) {
 
 func (b *fixture) connectorName() string {
 	if b.config.Name == "" {
-		return connector.DefaultName
+		return names.Default.Connector()
 	}
 	return b.config.Name
 }
@@ -89,7 +89,7 @@ func (b *fixture) awaitFree(t *testing.T) {
 	t.Helper()
 	slot := b.config.Slot
 	if slot == "" {
-		slot = cdc.DefaultSlot
+		slot = names.Default.Slot()
 	}
 	testkit.Eventually(t, func() (bool, string) {
 		var active bool

@@ -18,6 +18,7 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -169,7 +170,7 @@ func setup(t *testing.T, src source) *fixture {
 	}
 	slot, publication, tables := src.config.Slot, src.config.Publication, src.config.Tables
 	if slot == "" {
-		slot, publication, tables = cdc.DefaultSlot, cdc.DefaultPublication, cdc.DefaultTables()
+		slot, publication, tables = names.Default.Slot(), cdc.DefaultPublication, cdc.DefaultTables()
 	}
 	for _, name := range []string{slot, slot + "_relay"} {
 		_, err := cdc.Setup(ctx, b.conn, cdc.Config{Publication: publication, Slot: name, Tables: tables})

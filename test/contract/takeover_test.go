@@ -19,7 +19,7 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
-	"github.com/ebbline/ebb/saga/dbidentity"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -103,7 +103,7 @@ func TestG12_RecoveredConnectorSkipsNoEvents(t *testing.T) {
 func resetTopics(t *testing.T) {
 	t.Helper()
 	partitions := map[string]int32{}
-	for _, topic := range schemas.Topics() {
+	for _, topic := range schemas.Topics(names.Default) {
 		partitions[topic] = 1
 	}
 	t.Setenv(testkit.BrokersVariable, containers.brokers)
@@ -119,7 +119,7 @@ func (b *fixture) otherServer(t *testing.T) {
 	t.Cleanup(func() {
 		_, err := b.conn.Exec(context.Background(), "DELETE FROM ebb.database_identities")
 		require.NoError(t, err)
-		_, err = b.reader.admin.DeleteTopics(context.Background(), dbidentity.DefaultTopic)
+		_, err = b.reader.admin.DeleteTopics(context.Background(), names.Default.IdentityTopic())
 		require.NoError(t, err)
 	})
 }

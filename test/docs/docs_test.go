@@ -109,7 +109,7 @@ func TestEvents_FieldsAreDocumented(t *testing.T) {
 	t.Parallel()
 	text := read(t, "docs/reference/destination-files.md")
 	for _, m := range schemas.Messages() {
-		if m.Topic == schemas.TopicOrder {
+		if m.AggregateType == schemas.AggregateOrder {
 			requireContains(t, "docs/reference/destination-files.md", text, "| `"+m.EventType+"` | `"+strings.Join(m.Fields(), "`, `")+"` |\n")
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 // TestCancel_RacesForwardCalls checks that an order has a single outcome when a cancellation races
@@ -84,9 +85,9 @@ func TestCancel_RacesForwardCalls(t *testing.T) {
 		require.Equal(t, done, s.kinds(id))
 		s.cancel(id)
 		s.cancel(id)
-		s.duplicateRecord(schemas.TopicOrder, schemas.EventOrderCanceled, 2) // during compensation
+		s.duplicateRecord(testkit.TopicOrder, schemas.EventOrderCanceled, 2) // during compensation
 		s.await(id, "CANCELED")
-		s.duplicateRecord(schemas.TopicOrder, schemas.EventOrderCanceled, 2) // after compensation
+		s.duplicateRecord(testkit.TopicOrder, schemas.EventOrderCanceled, 2) // after compensation
 		s.cancel(id)
 		s.awaitCaughtUp("ebb.compensator")
 		after := s.create()

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/embedded/simulator"
-	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 // TestG13_CredentialsDoNotLeak uses destinations that drop connections and echo the credential in
@@ -58,8 +58,8 @@ func TestG13_CredentialsDoNotLeak(t *testing.T) {
 		require.NotContains(t, string(page), canary, path)
 	}
 	client, _ := s.ebb.Kafka()
-	records := harness.Records(t, client, schemas.TopicOrder, schemas.TopicCompensation,
-		schemas.TopicSaga, schemas.TopicStep, schemas.TopicJournal)
+	records := harness.Records(t, client, testkit.TopicOrder, testkit.TopicCompensation,
+		testkit.TopicSaga, testkit.TopicStep, testkit.TopicJournal)
 	require.NotEmpty(t, records)
 	for _, r := range records {
 		require.NotContains(t, string(r.Value), canary)

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/embedded/simulator"
-	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 // TestCompensation_RefundsOnce delivers a failure three times, across two partitions and two
@@ -26,7 +26,7 @@ func TestCompensation_RefundsOnce(t *testing.T) {
 	id := s.create()
 	s.until(func() (bool, string) { return len(s.effects(id, "", simulator.Do)) == 2, "not charged and shipped" })
 	s.removeFault("stock")
-	s.duplicateRecord(schemas.TopicCompensation, "CompensationRequested", 2)
+	s.duplicateRecord(testkit.TopicCompensation, "CompensationRequested", 2)
 	s.until(func() (bool, string) { // a process resumed too early would pause afterward
 		const paused = "ebb.compensator: pause"
 		return strings.Contains(s.ebb.Output(), paused) && strings.Contains(other.Output(), paused),

@@ -106,7 +106,7 @@ func (s *stack) statusUpdated(order int64) string {
 	id := stream.EventID(1)
 	c, _ := s.ebb.Kafka()
 	require.NoError(s.t, c.ProduceSync(testkit.Context(s.t), &kgo.Record{
-		Topic: schemas.TopicOrder, Key: fmt.Append(nil, order), Value: payload, Headers: stream.Headers(id, schemas.EventOrderStatusUpdated, 2),
+		Topic: testkit.TopicOrder, Key: fmt.Append(nil, order), Value: payload, Headers: stream.Headers(id, schemas.EventOrderStatusUpdated, 2),
 	}).FirstErr())
 	return id
 }

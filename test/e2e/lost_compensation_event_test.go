@@ -6,8 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/embedded/simulator"
-	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 // TestCompensation_EventLost covers a failure that is recorded while its compensation event is
@@ -44,7 +44,7 @@ func TestCompensation_EventLost(t *testing.T) {
 	}
 	client, _ := a.ebb.Kafka()
 	requests := func(id string) (n int) {
-		for _, r := range harness.Records(t, client, schemas.TopicCompensation) {
+		for _, r := range harness.Records(t, client, testkit.TopicCompensation) {
 			if string(r.Key) == id {
 				n++
 			}

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
@@ -71,7 +72,7 @@ func TestRegistry_LosesSchemasUnderLoad(t *testing.T) {
 func (s *stack) nextRelease(front *testkit.Proxy) string {
 	s.t.Helper()
 	for _, m := range schemas.Messages() {
-		s.register(m.Subject, strings.Replace(m.Schema, "{", `{"release": 2,`, 1))
+		s.register(m.Subject(names.Default), strings.Replace(m.Schema, "{", `{"release": 2,`, 1))
 	}
 	behind, err := url.Parse(front.URL)
 	require.NoError(s.t, err)

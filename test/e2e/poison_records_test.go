@@ -42,12 +42,12 @@ func TestTombstonesAndPoisonRecords(t *testing.T) {
 		return list
 	}
 	withoutID := &kgo.Record{
-		Topic: schemas.TopicOrder, Key: []byte("24"), Value: []byte(`{"orderId":24}`), Headers: cdcHeaders("", schemas.EventOrderCreated)[1:],
+		Topic: testkit.TopicOrder, Key: []byte("24"), Value: []byte(`{"orderId":24}`), Headers: cdcHeaders("", schemas.EventOrderCreated)[1:],
 	}
-	saga := poison(schemas.TopicSaga, schemas.EventSagaCompleted)
-	s.write(append(poison(schemas.TopicOrder, schemas.EventOrderCreated), withoutID)...)
+	saga := poison(testkit.TopicSaga, schemas.EventSagaCompleted)
+	s.write(append(poison(testkit.TopicOrder, schemas.EventOrderCreated), withoutID)...)
 	s.write(saga...)
-	s.write(poison(schemas.TopicCompensation, schemas.EventCompensationRequested)...)
+	s.write(poison(testkit.TopicCompensation, schemas.EventCompensationRequested)...)
 
 	s.awaitCompleted(s.create(), 1)
 	s.reject(simulator.Billing, "2") // the compensation topic is not blocked either
@@ -57,9 +57,9 @@ func TestTombstonesAndPoisonRecords(t *testing.T) {
 	for _, destination := range []string{simulator.Inventory, simulator.FraudCheck, simulator.Shipping, simulator.Billing} {
 		require.Contains(t, s.metrics(), fmt.Sprintf("ebb_records_total{destination=%q,result=\"null\"} 1\n", destination))
 	}
-	s.requireDeadLettersMatch(schemas.TopicOrder, withoutID)
-	s.requireDeadLettersMatch(schemas.TopicSaga, saga[1:]...)
-	s.requireDeadLettersMatch(schemas.TopicCompensation)
+	s.requireDeadLettersMatch(testkit.TopicOrder, withoutID)
+	s.requireDeadLettersMatch(testkit.TopicSaga, saga[1:]...)
+	s.requireDeadLettersMatch(testkit.TopicCompensation)
 	unread := strconv.Itoa(len(values) - 1)
 	require.Equal(t, unread, s.text(`SELECT count(*)::text FROM ebb.events WHERE aggregate_id LIKE '240_' AND body IS NULL`))
 	require.Contains(t, s.text(`SELECT attention FROM ebb.sagas WHERE aggregate_id = '2401'`),
@@ -70,7 +70,7 @@ func TestTombstonesAndPoisonRecords(t *testing.T) {
 	}
 	s.oracle()
 	s.rerun()
-	s.requireDeadLettersMatch(schemas.TopicOrder, withoutID)
+	s.requireDeadLettersMatch(testkit.TopicOrder, withoutID)
 	require.Equal(t, unread, s.text(`SELECT count(*)::text FROM ebb.events WHERE body IS NULL`), "redelivery must not add dead letters")
 }
 

@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/embedded/simulator"
-	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 // TestSync_SurvivesPowerLoss checks the guarantee of --sync. A power loss discards whatever the
@@ -62,7 +62,7 @@ func (s *stack) simulatePowerLoss(disk map[string]int64) {
 // topicFileSizes returns the file sizes of all event topics, by path.
 func topicFileSizes(t *testing.T, s *stack) map[string]int64 {
 	t.Helper()
-	paths, err := filepath.Glob(filepath.Join(s.ebb.Data(), "kafka", "log", "partitions", schemas.TopicPrefix+"*", "*"))
+	paths, err := filepath.Glob(filepath.Join(s.ebb.Data(), "kafka", "log", "partitions", testkit.TopicPrefix+"*", "*"))
 	require.NoError(t, err)
 	out := map[string]int64{}
 	for _, path := range paths {

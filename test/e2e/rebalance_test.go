@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/embedded/simulator"
-	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 // TestRebalance_WithCallsInFlight covers a rebalance that leaves a zombie worker (G12). A result is
@@ -96,6 +96,6 @@ func TestRebalance_WithCallsInFlight(t *testing.T) {
 	// offset.
 	a.awaitCaughtUp(harness.Group(simulator.Billing))
 	require.Equal(t, fmt.Sprint(a.n),
-		a.text(`SELECT next_offset::text FROM ebb.offsets WHERE consumer_group = 'ebb.billing' AND topic = $1`, schemas.TopicOrder))
+		a.text(`SELECT next_offset::text FROM ebb.offsets WHERE consumer_group = 'ebb.billing' AND topic = $1`, testkit.TopicOrder))
 	a.oracle()
 }

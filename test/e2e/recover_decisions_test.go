@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/embedded/simulator"
-	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 // Package recovery tests each action at every backup point. This test covers the path through
@@ -47,12 +47,12 @@ func TestRecover_RestoresOperatorDecisions(t *testing.T) {
 	awaitCount("0", "ebb.operations WHERE finished_at IS NULL")
 	s.exits(0, "erase", "--customer", customer, "--reason", "request 114", "--yes")
 	client, _ := s.ebb.Kafka()
-	require.NoError(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: schemas.TopicOrder, Value: []byte("x")}).FirstErr())
+	require.NoError(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: testkit.TopicOrder, Value: []byte("x")}).FirstErr())
 	awaitCount("1", "ebb.dead_letters")
 	s.exits(0, "redrive", "--dismiss", "--reason", "test", "--yes")
 	s.exits(0, "destination", "pause", simulator.FraudCheck, "--reason", "test")
 	s.until(func() (bool, string) {
-		records := harness.Records(t, client, schemas.TopicJournal)
+		records := harness.Records(t, client, testkit.TopicJournal)
 		return string(records[len(records)-2].Key) == "DestinationPaused", "the pause and its audit entry are not in Kafka"
 	})
 	require.Zero(t, s.ebb.Stop())

@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/embedded/simulator"
-	"github.com/ebbline/ebb/saga/dbidentity"
-	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 func TestRecover_SerialOutboxSkipsNoCharge(t *testing.T) {
@@ -28,7 +28,7 @@ func TestRecover_SerialOutboxSkipsNoCharge(t *testing.T) {
 	s.requireCalls("kept", "lost1", "lost2", "lost3")
 	client, _ := s.ebb.Kafka()
 	s.until(func() (bool, string) {
-		return len(harness.Records(t, client, schemas.TopicSaga)) >= 4, "the results are not in Kafka"
+		return len(harness.Records(t, client, testkit.TopicSaga)) >= 4, "the results are not in Kafka"
 	})
 	require.Zero(t, s.ebb.Stop())
 
@@ -60,11 +60,11 @@ func TestRecover_DetectsRestoreThatLostOnlyAPause(t *testing.T) {
 	client, _ := s.ebb.Kafka()
 	s.until(func() (bool, string) {
 		paused := func(r *kgo.Record) bool { return string(r.Key) == "DestinationPaused" }
-		return slices.ContainsFunc(harness.Records(t, client, schemas.TopicJournal), paused), "the pause is not in Kafka"
+		return slices.ContainsFunc(harness.Records(t, client, testkit.TopicJournal), paused), "the pause is not in Kafka"
 	})
 	require.Zero(t, s.ebb.Stop())
 	s.withKafka(func(admin *kadm.Client) { // as if the crash came before the next commit
-		_, err := admin.DeleteGroups(t.Context(), dbidentity.EndOffsetsGroup)
+		_, err := admin.DeleteGroups(t.Context(), names.Default.EndOffsetsGroup())
 		require.NoError(t, err)
 	})
 	server.Restore(backup)

@@ -9,8 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 const affectedPeriod = `between 20\d\d-.+ and 20\d\d-`
@@ -25,11 +27,11 @@ func TestRecover_ReportsMissingHistory(t *testing.T) {
 		dump, emptyBackup bool
 		damage            func(*stack)
 	}{
-		"order topic deleted":               {damage: deleteTopics(schemas.TopicOrder)},
-		"order topic deleted, empty backup": {emptyBackup: true, damage: deleteTopics(schemas.TopicOrder)},
-		"step topic deleted":                {damage: deleteTopics(schemas.TopicStep)},
-		"journal deleted":                   {damage: deleteTopics(schemas.TopicJournal)},
-		"all event topics deleted":          {damage: deleteTopics(schemas.Topics()...)},
+		"order topic deleted":               {damage: deleteTopics(testkit.TopicOrder)},
+		"order topic deleted, empty backup": {emptyBackup: true, damage: deleteTopics(testkit.TopicOrder)},
+		"step topic deleted":                {damage: deleteTopics(testkit.TopicStep)},
+		"journal deleted":                   {damage: deleteTopics(testkit.TopicJournal)},
+		"all event topics deleted":          {damage: deleteTopics(schemas.Topics(names.Default)...)},
 		"Kafka lost, files restored":        {damage: (*stack).loseKafka},
 		"Kafka lost, dump restored":         {dump: true, damage: (*stack).loseKafka},
 	} {
@@ -75,7 +77,7 @@ func TestRecover_ReportsExpiredRecords(t *testing.T) {
 	require.Zero(t, s.ebb.Stop())
 	server.Restore(backup)
 	s.withKafka(func(admin *kadm.Client) {
-		ends, err := admin.ListEndOffsets(t.Context(), schemas.TopicOrder)
+		ends, err := admin.ListEndOffsets(t.Context(), testkit.TopicOrder)
 		require.NoError(t, err)
 		_, err = admin.DeleteRecords(t.Context(), ends.Offsets())
 		require.NoError(t, err)

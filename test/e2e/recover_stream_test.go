@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/ebbline/ebb/embedded/simulator"
-	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 const publication = "CREATE PUBLICATION ebb_outbox_pub FOR TABLE orders.outbox, " +
@@ -39,10 +39,10 @@ var streamLosses = []loss{
 	{name: "slot advanced", sql: []string{"SELECT pg_replication_slot_advance('{slot}', pg_current_wal_lsn())"}},
 	{name: "publication dropped", sql: []string{"DROP PUBLICATION ebb_outbox_pub"}},
 	{name: "publication recreated manually", sql: []string{"DROP PUBLICATION ebb_outbox_pub", publication}},
-	{name: "order topic deleted", more: func(s *stack, admin *kadm.Client) { s.delete(admin, schemas.TopicOrder) }},
+	{name: "order topic deleted", more: func(s *stack, admin *kadm.Client) { s.delete(admin, testkit.TopicOrder) }},
 	{name: "saga topic deleted with an unread outcome",
 		sql:  []string{"UPDATE orders.orders SET status = 'PENDING', saga_revision = 0 WHERE id = 1"},
-		more: func(s *stack, admin *kadm.Client) { s.delete(admin, schemas.TopicSaga) }},
+		more: func(s *stack, admin *kadm.Client) { s.delete(admin, testkit.TopicSaga) }},
 	{name: "all topics deleted", more: func(s *stack, admin *kadm.Client) { s.delete(admin) }},
 	{name: "group offsets deleted", more: func(s *stack, admin *kadm.Client) {
 		_, err := admin.DeleteGroups(s.t.Context(), "ebb.billing", "ebb.compensator")

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/embedded/simulator"
-	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 // exitFailed is the exit code of a command that found a problem.
@@ -216,7 +216,7 @@ func TestRecover_IgnoresForeignRecord(t *testing.T) {
 	s.await(s.create(), "CONFIRMED")
 	client, _ := s.ebb.Kafka()
 	require.NoError(t,
-		client.ProduceSync(t.Context(), &kgo.Record{Topic: schemas.TopicOrder, Key: []byte("9"), Value: []byte("x")}).FirstErr())
+		client.ProduceSync(t.Context(), &kgo.Record{Topic: testkit.TopicOrder, Key: []byte("9"), Value: []byte("x")}).FirstErr())
 	s.until(func() (bool, string) {
 		return s.text("SELECT count(*)::text FROM ebb.dead_letters") != "0", "the record is not a dead letter"
 	})

@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 // TestRedact_FieldsDoNotLeak checks that redacted fields are encrypted or masked in everything that
@@ -78,7 +78,7 @@ redact: { headers: [X-Card], body: [ $.card, $.token, $.again ] }
 	require.NotContains(t, s.ebb.Output(), card)
 	require.NotContains(t, s.metrics(), card)
 	client, _ := s.ebb.Kafka()
-	for _, r := range harness.Records(t, client, schemas.TopicCompensation, schemas.TopicSaga, schemas.TopicStep, schemas.TopicJournal) {
+	for _, r := range harness.Records(t, client, testkit.TopicCompensation, testkit.TopicSaga, testkit.TopicStep, testkit.TopicJournal) {
 		require.NotContains(t, string(r.Value), card)
 		require.NotContains(t, string(r.Value), token)
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/embedded/simulator"
-	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/stream"
@@ -56,7 +55,7 @@ func TestRegistryOutage(t *testing.T) {
 			id := s.register("someone", `{"type":"record","name":"Noted","namespace":"someone","fields":[{"name":"note","type":"string"}]}`)
 			for i, schema := range []int{id, 65535} {
 				s.write(&kgo.Record{
-					Topic: schemas.TopicOrder, Key: []byte("0"), Value: framed(schema, []byte("\x04hi")),
+					Topic: testkit.TopicOrder, Key: []byte("0"), Value: framed(schema, []byte("\x04hi")),
 					Headers: cdcHeaders(stream.EventID(int64(47+i)), "Noted"),
 				})
 			}

@@ -16,8 +16,8 @@ import (
 
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/internal/pgsession"
-	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
@@ -94,7 +94,7 @@ func TestClockSkew_NewDestinationGetsOnlyLaterEvents(t *testing.T) {
 	publish := func(key string, skew time.Duration) string {
 		id := uuid.NewString()
 		require.NoError(t, client.ProduceSync(t.Context(), &kgo.Record{
-			Topic: schemas.TopicOrder, Key: []byte(key), Value: []byte("{}"),
+			Topic: testkit.TopicOrder, Key: []byte(key), Value: []byte("{}"),
 			Headers: stream.Headers(id, "OrderCreated", 1), Timestamp: time.Now().Add(skew),
 		}).FirstErr())
 		return id

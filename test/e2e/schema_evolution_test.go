@@ -95,12 +95,12 @@ func TestSchemaEvolution(t *testing.T) {
 	cancel, _ := s.encodeAvro("other-cancels", canceledInMillis, 1, 2, 0, 1) // no reason
 	parked, parkedID := s.encodeAvro("other-sagas", parkedWithText, s.sagaID(id), "9")
 	s.write(
-		&kgo.Record{Topic: schemas.TopicOrder, Key: []byte("4601"), Value: v1, Headers: cdcHeaders(stream.EventID(4601), "Priced")},
-		&kgo.Record{Topic: schemas.TopicOrder, Key: []byte("4602"), Value: v2, Headers: cdcHeaders(stream.EventID(4602), "Priced")},
+		&kgo.Record{Topic: testkit.TopicOrder, Key: []byte("4601"), Value: v1, Headers: cdcHeaders(stream.EventID(4601), "Priced")},
+		&kgo.Record{Topic: testkit.TopicOrder, Key: []byte("4602"), Value: v2, Headers: cdcHeaders(stream.EventID(4602), "Priced")},
 		&kgo.Record{
-			Topic: schemas.TopicOrder, Key: []byte(id), Value: cancel, Headers: cdcHeaders(stream.EventID(4603), schemas.EventOrderCanceled),
+			Topic: testkit.TopicOrder, Key: []byte(id), Value: cancel, Headers: cdcHeaders(stream.EventID(4603), schemas.EventOrderCanceled),
 		},
-		&kgo.Record{Topic: schemas.TopicSaga, Key: []byte(id), Value: parked, Headers: cdcHeaders(stream.EventID(4604), schemas.EventSagaParked)},
+		&kgo.Record{Topic: testkit.TopicSaga, Key: []byte(id), Value: parked, Headers: cdcHeaders(stream.EventID(4604), schemas.EventSagaParked)},
 	)
 	s.awaitCompleted(s.create(), 1)
 	for _, group := range []string{"ebb.pricing", harness.CompensatorGroup} {
@@ -118,12 +118,12 @@ func TestSchemaEvolution(t *testing.T) {
 	require.Equal(t, "canceled", s.text(`SELECT reason FROM ebb.cancel_markers WHERE aggregate_id = $1 AND version = 1`, id),
 		"a cancel needs only its headers, and version 1 has no predecessor")
 	s.until(func() (bool, string) {
-		got := s.text(`SELECT coalesce((SELECT reason FROM ebb.dead_letters WHERE topic = $1), '')`, schemas.TopicSaga)
+		got := s.text(`SELECT coalesce((SELECT reason FROM ebb.dead_letters WHERE topic = $1), '')`, testkit.TopicSaga)
 		return contains(got, fmt.Sprintf("schema ID %d", parkedID)), got
 	})
 	require.Equal(t, "CONFIRMED", s.order(id).Status, "an undecodable outcome must not affect the order")
 	require.Nil(t, s.order(id).Attention)
-	require.Equal(t, "0", s.deadLetters(schemas.TopicOrder))
+	require.Equal(t, "0", s.deadLetters(testkit.TopicOrder))
 	s.orders.AwaitAllFinished(s.n)
 	for _, found := range harness.Violations(t, s.ebb, s.sim) { // a pricing request has no external effect
 		require.Contains(t, found, "pricing do succeeded without an effect")

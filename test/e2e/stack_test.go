@@ -326,9 +326,9 @@ func (s *stack) admin() *kadm.Client {
 
 // lag returns the group's total lag across its topics, in records.
 func (s *stack) lag(admin *kadm.Client, group string) (int64, error) {
-	topics := []string{schemas.TopicOrder}
+	topics := []string{testkit.TopicOrder}
 	if group == "ebb.compensator" {
-		topics = append(topics, schemas.TopicCompensation)
+		topics = append(topics, testkit.TopicCompensation)
 	}
 	ends, err := admin.ListEndOffsets(testkit.Context(s.t), topics...)
 	if err != nil {

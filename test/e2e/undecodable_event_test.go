@@ -13,8 +13,8 @@ import (
 
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/kafka/topics"
-	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
@@ -54,7 +54,7 @@ func feeEvent(order, n int, schema int) *kgo.Record {
 	headers := cdcHeaders(stream.EventID(int64(10*order+n)), "FeeDue")
 	headers[2].Value = strconv.AppendInt(nil, int64(n), 10)
 	return &kgo.Record{
-		Topic: schemas.TopicOrder, Key: []byte(strconv.Itoa(order)), Headers: headers, Value: framed(schema, varints(order, n)),
+		Topic: testkit.TopicOrder, Key: []byte(strconv.Itoa(order)), Headers: headers, Value: framed(schema, varints(order, n)),
 	}
 }
 

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/kafka/topicread"
-	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -68,8 +68,8 @@ func (j *checker) offsets(e *Ebb) {
 	var topics, keys, ids, types, all []string
 	var partitions []int32
 	var offsets []int64
-	for _, r := range Records(j.t, client, schemas.TopicOrder, schemas.TopicCompensation,
-		schemas.TopicSaga, schemas.TopicStep, schemas.TopicJournal) {
+	for _, r := range Records(j.t, client, testkit.TopicOrder, testkit.TopicCompensation,
+		testkit.TopicSaga, testkit.TopicStep, testkit.TopicJournal) {
 		h := headers(r)
 		all = append(all, h[schemas.HeaderID])
 		if r.Value != nil {
@@ -137,7 +137,7 @@ func deleteOffsets(t testing.TB, e *Ebb) {
 		}
 		left := ""
 		for _, group := range groups.Groups() {
-			if group == dbidentity.PresenceGroup {
+			if group == names.Default.PresenceGroup() {
 				continue // it has no offsets
 			}
 			if got, err := admin.DeleteGroup(testkit.Context(t), group); err != nil || got.Err != nil {

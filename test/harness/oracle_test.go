@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/ebbline/ebb/embedded/simulator"
-	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -36,7 +35,7 @@ func TestOracle_ReportsViolations(t *testing.T) {
 	}
 	_, admin := e.Kafka()
 	ahead := kadm.Offsets{} // for an unused group; services stop if their offsets are lost
-	ahead.AddOffset(schemas.TopicOrder, 0, 1, -1)
+	ahead.AddOffset(testkit.TopicOrder, 0, 1, -1)
 	const ofOrder = ` WHERE saga_id = (SELECT created_event FROM orders.orders WHERE id = $1::bigint)`
 	step := func(set, id, destination, direction string) func() {
 		return func() {

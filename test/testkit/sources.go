@@ -6,6 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -21,6 +22,6 @@ func SampleSource(ctx context.Context, dsn string) error {
 		if _, err := tx.Exec(ctx, "SET LOCAL ebb.restoring = on"); err != nil {
 			return err
 		}
-		return sources.Insert(ctx, tx, &sources.Version{Spec: sources.Sample(), Number: 1, AppliedAt: time.Unix(0, 0)})
+		return sources.Insert(ctx, tx, names.Default, &sources.Version{Spec: sources.Sample(), Number: 1, AppliedAt: time.Unix(0, 0)})
 	})
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/kafka/auth"
+	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/saga/service"
 	"github.com/ebbline/ebb/schemas"
@@ -53,7 +54,9 @@ func (d Dialer) Reader(ctx context.Context) (*Reader, error) {
 		pool.Close()
 		return nil, cmderr.Usage(err)
 	}
-	store, err := sagastore.Open(sagastore.Config{Pool: pool, Encoder: NoEncoder{}, Keyring: keyring, Logger: d.Logger})
+	store, err := sagastore.Open(sagastore.Config{
+		Pool: pool, Namespace: d.Namespace, Encoder: NoEncoder{}, Keyring: keyring, Logger: d.Logger,
+	})
 	if err != nil {
 		pool.Close()
 		return nil, err
@@ -69,7 +72,7 @@ func (r *Reader) Close() {
 	}
 }
 
-// Pool opens a pool and checks the connection.
+// Pool opens a pool and checks the connection and the namespace of the database.
 func (d Dialer) Pool(ctx context.Context, conns int32) (*pgxpool.Pool, error) {
 	cfg, err := d.PoolConfig(conns)
 	if err != nil {
@@ -80,9 +83,15 @@ func (d Dialer) Pool(ctx context.Context, conns int32) (*pgxpool.Pool, error) {
 	pool, err := pgxpool.NewWithConfig(bounded, cfg)
 	if err == nil {
 		if err = pool.Ping(bounded); err == nil {
+			err = dbidentity.CheckNamespace(bounded, pool, d.Namespace)
+		}
+		if err == nil {
 			return pool, nil
 		}
 		pool.Close()
+	}
+	if cmderr.Is[*dbidentity.RejectedError](err) {
+		return nil, err
 	}
 	if ctx.Err() != nil {
 		return nil, ctx.Err()

@@ -15,6 +15,7 @@ import (
 	"github.com/ebbline/ebb/embedded/kafkaserver"
 	"github.com/ebbline/ebb/embedded/pgserver"
 	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/runfile"
 	"github.com/ebbline/ebb/ops/recovery"
@@ -30,14 +31,15 @@ const stopTimeout = 20 * time.Second
 
 // Config configures the embedded servers.
 type Config struct {
-	Dir      string      // data directory
-	Postgres string      // DSN of an existing server; if empty, an embedded one is started
-	Slot     string      // replication slot name
-	Sync     bool        // fsync every commit
-	Fresh    bool        // delete existing data first
-	Sources  setup.Files // Start adds or removes the sample accordingly
-	DevSQL   string      // path of an optional script to run in the embedded database
-	Logger   *slog.Logger
+	Dir       string      // data directory
+	Postgres  string      // DSN of an existing server; if empty, an embedded one is started
+	Slot      string      // replication slot name
+	Sync      bool        // fsync every commit
+	Fresh     bool        // delete existing data first
+	Sources   setup.Files // Start adds or removes the sample accordingly
+	DevSQL    string      // path of an optional script to run in the embedded database
+	Namespace names.Namespace
+	Logger    *slog.Logger
 	// OnFetch is called before PostgreSQL is downloaded.
 	OnFetch func(version string)
 }
@@ -101,7 +103,7 @@ func (s *Servers) start(ctx context.Context, cfg Config) (err error) {
 	}
 	if s.broker, err = kafkaserver.StartBroker(kafkaserver.BrokerConfig{
 		DataDir: filepath.Join(cfg.Dir, "kafka"), Sync: cfg.Sync, Logger: cfg.Logger,
-		Republishable: func(topic string) bool { return strings.HasPrefix(topic, schemas.TopicPrefix) }, // the relay resends these
+		Republishable: func(topic string) bool { return strings.HasPrefix(topic, cfg.Namespace.Topic("")) }, // the relay resends these
 	}); err != nil {
 		return err
 	}
@@ -111,14 +113,14 @@ func (s *Servers) start(ctx context.Context, cfg Config) (err error) {
 	if err != nil {
 		return err
 	}
-	s.RunFile.PID, s.RunFile.Brokers, s.RunFile.Registry, s.RunFile.Slot = os.Getpid(),
-		[]string{s.broker.Addr()}, []string{s.registry.URL()}, cfg.Slot
+	s.RunFile.PID, s.RunFile.Brokers, s.RunFile.Registry = os.Getpid(), []string{s.broker.Addr()}, []string{s.registry.URL()}
+	s.RunFile.Namespace, s.RunFile.Slot = cfg.Namespace, cfg.Slot
 	return nil
 }
 
 // setUp creates the tables, slot, topics and schemas if they do not exist.
 func (s *Servers) setUp(ctx context.Context, cfg Config, partitions int32) error {
-	d, err := setup.Migrate(ctx, s.RunFile.DSN, cfg.Slot, cfg.Sources)
+	d, err := setup.Migrate(ctx, s.RunFile.DSN, cfg.Namespace, cfg.Slot, cfg.Sources)
 	if errors.Is(err, setup.ErrOldData) && s.server != nil {
 		return fmt.Errorf("%w: run `%s --fresh` to delete it", setup.ErrOldData, strings.Join(os.Args, " "))
 	} else if err != nil {
@@ -130,13 +132,14 @@ func (s *Servers) setUp(ctx context.Context, cfg Config, partitions int32) error
 	if s.Sources = d.Sources; d.Sample != nil {
 		cfg.Logger.InfoContext(ctx, "source applied", "name", d.Sample.Name, "change", string(d.Sample.Action), "version", d.Sample.Version)
 	}
-	if _, err := republish.EnsureTopics(ctx, s.RunFile.DSN, s.RunFile.Brokers, setup.OwnTopics(d.Sources, partitions, 1)); err != nil {
+	topics := setup.OwnTopics(cfg.Namespace, d.Sources, partitions, 1)
+	if _, err := republish.EnsureTopics(ctx, s.RunFile.DSN, cfg.Namespace, s.RunFile.Brokers, topics); err != nil {
 		return err
 	}
 	if err := recovery.Rewind(ctx, s.RunFile.DSN, s.RunFile.Brokers, cfg.Sync, cfg.Logger); err != nil {
 		return err
 	}
-	client, err := schemas.NewClient(schemas.ClientConfig{URLs: s.RunFile.Registry, Logger: cfg.Logger})
+	client, err := schemas.NewClient(schemas.ClientConfig{URLs: s.RunFile.Registry, Namespace: cfg.Namespace, Logger: cfg.Logger})
 	if err != nil {
 		return err
 	}

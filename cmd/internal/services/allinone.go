@@ -57,7 +57,8 @@ func (a AllInOne) Run(ctx context.Context, s *service.Session, run func(*lifecyc
 		return err
 	}
 	dir := &sourceDir{dir: a.SourceDir, log: a.Conn.Logger, sample: a.Servers.Sources.HasSample(), cfg: provision.Config{
-		DSN: a.Conn.DSN, Pool: s.Pool, Store: s.Store, Slot: a.Servers.RunFile.Slot, Brokers: s.Kafka.Brokers, Partitions: a.Partitions,
+		DSN: a.Conn.DSN, Pool: s.Pool, Store: s.Store, Slot: a.Servers.RunFile.Slot, Brokers: s.Kafka.Brokers,
+		Namespace: s.Kafka.Namespace, Partitions: a.Partitions,
 	}}
 	dir.start(ctx) // first, because a destination starts at the end of its source's topic
 	if err := applyAll(ctx, s, a.Destinations, a.Conn.Logger); err != nil {

@@ -38,14 +38,16 @@ func AddMonitor(
 // AddCanary adds the canary, which checks that events travel from the outbox to Kafka.
 func AddCanary(g *lifecycle.Group, ops *lifecycle.Ops, pool *pgxpool.Pool, kafka service.Kafka, log *slog.Logger) error {
 	canary, err := monitor.NewCanary(monitor.CanaryConfig{
-		Pool: pool, Table: sagastore.Outbox, Brokers: kafka.Brokers, KafkaOptions: kafka.Options, Registerer: ops.Registry, Logger: log,
+		Pool: pool, Table: sagastore.Outbox, Brokers: kafka.Brokers, KafkaOptions: kafka.Options, Namespace: kafka.Namespace,
+		Registerer: ops.Registry, Logger: log,
 	})
 	if err != nil {
 		return err
 	}
 	ops.Check("canary", func(context.Context) error { return canary.Healthy() })
 	topic := topics.Spec{
-		Name: monitor.CanaryTopic, Partitions: 1, Configs: map[string]string{"retention.ms": "86400000", "cleanup.policy": "delete"},
+		Name: kafka.Namespace.Topic(monitor.CanaryAggregate), Partitions: 1,
+		Configs: map[string]string{"retention.ms": "86400000", "cleanup.policy": "delete"},
 	}
 	g.Add("canary", func(ctx context.Context) error {
 		var failure logonce.Failure
@@ -66,7 +68,7 @@ func AddCanary(g *lifecycle.Group, ops *lifecycle.Ops, pool *pgxpool.Pool, kafka
 // TrackLag returns an actor that records consumer lag for `ebb status`. A tracker that fails makes
 // the service not ready, because stalls would go unreported.
 func TrackLag(ops *lifecycle.Ops, pool *pgxpool.Pool, kafka service.Kafka) func(ctx context.Context) error {
-	tracker := &health.LagTracker{Pool: pool}
+	tracker := &health.LagTracker{Pool: pool, Namespace: kafka.Namespace}
 	ops.Check("lag tracking", func(context.Context) error { return tracker.Err() })
 	return func(ctx context.Context) (err error) {
 		if tracker.Kafka, err = kafka.Client(); err != nil {
@@ -118,7 +120,7 @@ func AddTraces(g *lifecycle.Group, conn service.Config, pool *pgxpool.Pool, kafk
 		defer registry.Close()
 		return traces.Run(ctx, traces.Config{
 			Collector: collector, Pool: pool, Decoder: schemas.NewCodec(registry), Brokers: kafka.Brokers,
-			Options: kafka.Options, Logger: conn.Logger,
+			Options: kafka.Options, Namespace: kafka.Namespace, Logger: conn.Logger,
 		})
 	})
 	return nil

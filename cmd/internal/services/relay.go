@@ -37,7 +37,7 @@ func AddRelay(g *lifecycle.Group, ops *lifecycle.Ops, c RelayConfig, log *slog.L
 	latency := prometheus.NewHistogram(prometheus.HistogramOpts{Name: "ebb_commit_to_kafka_seconds",
 		Help: "Latency from an event's database commit to its write to Kafka.", Buckets: prometheus.ExponentialBuckets(0.001, 2, 15)})
 	cfg := relay.Config{
-		DSN: c.DSN, Slot: c.Slot, Brokers: c.Kafka.Brokers, KafkaOptions: c.Kafka.Options, Logger: log,
+		DSN: c.DSN, Slot: c.Slot, Brokers: c.Kafka.Brokers, KafkaOptions: c.Kafka.Options, Namespace: c.Kafka.Namespace, Logger: log,
 		Admit: c.Guard.Verify, OnRecord: func(d time.Duration) { latency.Observe(d.Seconds()) },
 	}
 	r, err := relay.New(cfg)
@@ -55,7 +55,8 @@ func AddRelay(g *lifecycle.Group, ops *lifecycle.Ops, c RelayConfig, log *slog.L
 	supervisor := &relay.Supervisor{Config: cfg, DB: c.Pool, Sources: c.Follower, Only: c.Sources}
 	g.Add("source streams", supervisor.Run)
 	w := &health.SourceWatcher{
-		Pool: c.Pool, Sources: c.Follower, Slot: c.Slot, Stream: supervisor.Healthy, Only: c.Sources, Ops: ops, Logger: log,
+		Pool: c.Pool, Sources: c.Follower, Namespace: c.Kafka.Namespace, Slot: c.Slot,
+		Stream: supervisor.Healthy, Only: c.Sources, Ops: ops, Logger: log,
 	}
 	if c.WatchTopics {
 		AddSourceWatcher(g, w, &c.Kafka)

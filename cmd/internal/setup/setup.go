@@ -11,11 +11,13 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/ops/provision"
 	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/producer/postgres"
+	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
@@ -35,7 +37,7 @@ type Database struct {
 
 // Migrate migrates Ebb's database, adds or removes the sample as files requires, and sets up change
 // data capture for Ebb's own outboxes. Other sources are left to package provision.
-func Migrate(ctx context.Context, dsn, slot string, files Files) (d Database, err error) {
+func Migrate(ctx context.Context, dsn string, ns names.Namespace, slot string, files Files) (d Database, err error) {
 	conn, err := pgsession.Connect(ctx, dsn, "ebb-migrate")
 	if err != nil {
 		return d, err
@@ -51,6 +53,9 @@ func Migrate(ctx context.Context, dsn, slot string, files Files) (d Database, er
 	if _, err := conn.Exec(ctx, "SELECT pg_advisory_lock(hashtextextended('ebb migrate', 0))"); err != nil {
 		return d, err
 	}
+	if err := dbidentity.CheckNamespace(ctx, conn, ns); err != nil {
+		return d, err
+	}
 	before, err := sources.Load(ctx, conn)
 	if err != nil {
 		return d, err
@@ -64,7 +69,7 @@ func Migrate(ctx context.Context, dsn, slot string, files Files) (d Database, er
 			return d, err
 		}
 	}
-	if err := sagastore.Migrate(ctx, dsn); err != nil {
+	if err := sagastore.MigrateIn(ctx, dsn, ns); err != nil {
 		return d, err
 	}
 	tables := cdc.OwnTables(set)
@@ -74,11 +79,11 @@ func Migrate(ctx context.Context, dsn, slot string, files Files) (d Database, er
 	if err != nil || sample == nil {
 		return d, err
 	}
-	d.Sample, err = applySample(ctx, conn, sample, !before.HasSample())
+	d.Sample, err = applySample(ctx, conn, ns, sample, !before.HasSample())
 	return d, err
 }
 
-func applySample(ctx context.Context, conn *pgx.Conn, v *sources.Version, added bool) (*sagastore.Change, error) {
+func applySample(ctx context.Context, conn *pgx.Conn, ns names.Namespace, v *sources.Version, added bool) (*sagastore.Change, error) {
 	change := &sagastore.Change{Name: v.Aggregate, Action: sagastore.Changed, Version: v.Number}
 	if added {
 		change.Action = sagastore.Added
@@ -89,7 +94,7 @@ func applySample(ctx context.Context, conn *pgx.Conn, v *sources.Version, added 
 			return nil, err
 		}
 	}
-	if err := registerSample(ctx, conn, v); err != nil {
+	if err := registerSample(ctx, conn, ns, v); err != nil {
 		return nil, fmt.Errorf("register the sample: %w", err)
 	}
 	return change, nil
@@ -100,18 +105,18 @@ func RegisterSchemas(ctx context.Context, registry *schemas.Client, set sources.
 	if set.HasSample() {
 		return registry.Register(ctx)
 	}
-	return registry.Register(ctx, schemas.TopicOrder)
+	return registry.Register(ctx, schemas.AggregateOrder)
 }
 
 // OwnTopics returns the topics that the main slot writes to. Events are retained for a week, and the
 // records needed to rebuild the saga store for a month.
-func OwnTopics(set sources.Set, partitions int32, replication int16) (out []topics.Spec) {
+func OwnTopics(ns names.Namespace, set sources.Set, partitions int32, replication int16) (out []topics.Spec) {
 	if set.HasSample() {
-		out = append(out, provision.TopicSpec(schemas.TopicOrder, partitions, replication))
+		out = append(out, provision.TopicSpec(ns.Topic(schemas.AggregateOrder), partitions, replication))
 	}
-	out = append(out, provision.TopicSpec(schemas.TopicCompensation, partitions, replication))
-	for _, name := range []string{schemas.TopicSaga, schemas.TopicStep, schemas.TopicJournal} {
-		spec := provision.TopicSpec(name, partitions, replication)
+	out = append(out, provision.TopicSpec(ns.Topic(schemas.AggregateCompensation), partitions, replication))
+	for _, aggregate := range []string{schemas.AggregateSaga, schemas.AggregateStep, schemas.AggregateJournal} {
+		spec := provision.TopicSpec(ns.Topic(aggregate), partitions, replication)
 		spec.Configs["retention.ms"] = "2592000000"
 		out = append(out, spec)
 	}
@@ -119,20 +124,20 @@ func OwnTopics(set sources.Set, partitions int32, replication int16) (out []topi
 }
 
 // Topics returns all topics that Ebb creates: OwnTopics and those of the active sources' tables.
-func Topics(set sources.Set, partitions int32, replication int16) []topics.Spec {
-	out := OwnTopics(set, partitions, replication)
+func Topics(ns names.Namespace, set sources.Set, partitions int32, replication int16) []topics.Spec {
+	out := OwnTopics(ns, set, partitions, replication)
 	for _, s := range set.Active() {
 		if s.HasStream() {
-			out = append(out, provision.TopicSpec(s.Topic(), partitions, replication))
+			out = append(out, provision.TopicSpec(s.Topic(ns), partitions, replication))
 		}
 	}
 	return out
 }
 
 // Retentions returns the retention period of each of the pipeline's topics.
-func Retentions(set sources.Set) map[string]time.Duration {
+func Retentions(ns names.Namespace, set sources.Set) map[string]time.Duration {
 	out := map[string]time.Duration{}
-	for _, t := range Topics(set, 1, 0) {
+	for _, t := range Topics(ns, set, 1, 0) {
 		ms, err := strconv.ParseInt(t.Configs["retention.ms"], 10, 64)
 		if err != nil { // the value is a constant
 			panic("ebb: retention of " + t.Name + ": " + err.Error())

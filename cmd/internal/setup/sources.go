@@ -12,6 +12,7 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/ops/provision"
 	"github.com/ebbline/ebb/sources"
 )
@@ -107,7 +108,7 @@ func (f Files) SampleChange(set sources.Set) *sources.Version {
 
 // registerSample stores a version of the sample. Unlike other sources it needs no Kafka, because it
 // has no history to skip: its first version covers all of its events.
-func registerSample(ctx context.Context, conn *pgx.Conn, v *sources.Version) error {
+func registerSample(ctx context.Context, conn *pgx.Conn, ns names.Namespace, v *sources.Version) error {
 	return pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
 		if v.AppliedAt = time.Unix(0, 0); v.Number > 1 {
 			if err := tx.QueryRow(ctx, "SELECT clock_timestamp()").Scan(&v.AppliedAt); err != nil {
@@ -120,7 +121,7 @@ func registerSample(ctx context.Context, conn *pgx.Conn, v *sources.Version) err
 			"SELECT set_config('ebb.restoring', 'on', true) WHERE NOT EXISTS (SELECT FROM ebb.database_identities)"); err != nil {
 			return err
 		}
-		return sources.Insert(ctx, tx, v)
+		return sources.Insert(ctx, tx, ns, v)
 	})
 }
 

@@ -11,13 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/monitor"
-	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/kafkaclient"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/kafka/auth"
-	"github.com/ebbline/ebb/saga/dbidentity"
-	"github.com/ebbline/ebb/schemas"
 )
 
 // user is a Kafka user and its permissions. Anything not listed is denied.
@@ -44,57 +41,58 @@ const (
 
 func operations(list ...kmsg.ACLOperation) []kmsg.ACLOperation { return list }
 
-// identity lets a service verify its database against the identity stored in Kafka, and record that
-// identity on first start.
-var identity = permission{topic: dbidentity.DefaultTopic, operations: operations(create, read, write, describe)}
-
-// presence lets a service announce that it is running.
-var presence = permission{group: dbidentity.PresenceGroup, operations: operations(read)}
-
-// users lists the Kafka users for the services. Each is named after its secrets directory.
-var users = []user{
-	{dirSetup, []permission{ // ebb migrate; ebb recover reads and republishes events and resets offsets
-		{topic: schemas.TopicPrefix, prefix: true, operations: operations(create, read, write, describe, settings)},
-		// The database identity and the slot's streamed position.
-		{topic: "ebb.", prefix: true, operations: operations(create, read, write, describe)},
-		{group: "ebb.", prefix: true, operations: operations(read, describe, remove)},
-		{group: "ebb-traces", operations: operations(describe, remove)},
-	}},
-	{dirProducer, []permission{ // consumes saga outcomes; ebb reconcile reads all events
-		{topic: schemas.TopicPrefix, prefix: true, operations: operations(read, describe)},
-		identity, presence,
-		{group: "ebb.producer", operations: operations(read)},
-		{group: "ebb.", prefix: true, operations: operations(describe)}, // to check their offsets against the database
-	}},
-	{dirPipeline, []permission{ // consumers and compensator
-		{topic: schemas.TopicPrefix, prefix: true, operations: operations(read, describe)},
-		identity,
-		{group: "ebb.", prefix: true, operations: operations(read, describe)},
-	}},
-	{dirConsole, []permission{ // reports consumer lag; reads events for replays
-		{topic: schemas.TopicPrefix, prefix: true, operations: operations(read, describe)},
-		identity, presence,
-		{group: "ebb.", prefix: true, operations: operations(describe)},
-	}},
-	{dirMonitor, []permission{ // canary, ebb doctor and traces
-		{topic: monitor.CanaryTopic, operations: operations(create)},
-		{topic: relay.DefaultStateTopic, operations: operations(create, read, write, describe)}, // positions of the sources' connectors
-		{topic: dbidentity.DefaultTopic, operations: operations(read, describe)},
-		{topic: schemas.TopicPrefix, prefix: true, operations: operations(read, describe, settings)},
-		{group: "ebb.", prefix: true, operations: operations(describe)},
-		{group: "ebb-traces", operations: operations(read)},
-	}},
-	{dirConnect, []permission{ // internal Connect topics, events and heartbeats
-		{topic: "ebb-connect-", prefix: true, operations: operations(create, read, write, describe, settings)},
-		{group: "ebb-connect", operations: operations(read, describe)},
-		{topic: schemas.TopicPrefix, prefix: true, operations: operations(write, describe, settings)},
-		// The prefixes of the sources' connectors start with that of the main one.
-		{topic: "__debezium-heartbeat." + connector.DefaultPrefix, prefix: true, operations: operations(create, write, describe, settings)},
-	}},
+// users returns the Kafka users for the services. Each is named after its secrets directory.
+func users(ns names.Namespace) []user {
+	// identity lets a service verify its database against the identity stored in Kafka, and record that
+	// identity on first start.
+	identity := permission{topic: ns.IdentityTopic(), operations: operations(create, read, write, describe)}
+	// presence lets a service announce that it is running.
+	presence := permission{group: ns.PresenceGroup(), operations: operations(read)}
+	events, groups := ns.Topic(""), ns.Group("")
+	return []user{
+		{dirSetup, []permission{ // ebb migrate; ebb recover reads and republishes events and resets offsets
+			{topic: events, prefix: true, operations: operations(create, read, write, describe, settings)},
+			// The database identity and the slot's streamed position.
+			{topic: ns.Qualify("ebb."), prefix: true, operations: operations(create, read, write, describe)},
+			{group: groups, prefix: true, operations: operations(read, describe, remove)},
+			{group: ns.TracesGroup(), operations: operations(describe, remove)},
+		}},
+		{dirProducer, []permission{ // consumes saga outcomes; ebb reconcile reads all events
+			{topic: events, prefix: true, operations: operations(read, describe)},
+			identity, presence,
+			{group: ns.OrderServiceGroup(), operations: operations(read)},
+			{group: groups, prefix: true, operations: operations(describe)}, // to check their offsets against the database
+		}},
+		{dirPipeline, []permission{ // consumers and compensator
+			{topic: events, prefix: true, operations: operations(read, describe)},
+			identity,
+			{group: groups, prefix: true, operations: operations(read, describe)},
+		}},
+		{dirConsole, []permission{ // reports consumer lag; reads events for replays
+			{topic: events, prefix: true, operations: operations(read, describe)},
+			identity, presence,
+			{group: groups, prefix: true, operations: operations(describe)},
+		}},
+		{dirMonitor, []permission{ // canary, ebb doctor and traces
+			{topic: ns.Topic(monitor.CanaryAggregate), operations: operations(create)},
+			{topic: ns.RelayStateTopic(), operations: operations(create, read, write, describe)}, // positions of the sources' connectors
+			{topic: ns.IdentityTopic(), operations: operations(read, describe)},
+			{topic: events, prefix: true, operations: operations(read, describe, settings)},
+			{group: groups, prefix: true, operations: operations(describe)},
+			{group: ns.TracesGroup(), operations: operations(read)},
+		}},
+		{dirConnect, []permission{ // internal Connect topics, events and heartbeats
+			{topic: "ebb-connect-", prefix: true, operations: operations(create, read, write, describe, settings)},
+			{group: "ebb-connect", operations: operations(read, describe)},
+			{topic: events, prefix: true, operations: operations(write, describe, settings)},
+			// The prefixes of the sources' connectors start with that of the main one.
+			{topic: "__debezium-heartbeat." + ns.ConnectorPrefix(), prefix: true, operations: operations(create, write, describe, settings)},
+		}},
+	}
 }
 
 // grant creates the users and their ACLs, authenticating with the administrator certificate in dir.
-func grant(ctx context.Context, brokers, dir string) error {
+func grant(ctx context.Context, ns names.Namespace, brokers, dir string) error {
 	opts, err := auth.Kafka{
 		CAFile: filepath.Join(dir, "ca.pem"), CertFile: filepath.Join(dir, "admin.crt"), KeyFile: filepath.Join(dir, "admin.key"),
 	}.Options()
@@ -107,7 +105,7 @@ func grant(ctx context.Context, brokers, dir string) error {
 	}
 	defer client.Close()
 	admin := kadm.NewClient(client)
-	for _, u := range users {
+	for _, u := range users(ns) {
 		if err := u.apply(ctx, admin, dir); err != nil {
 			return fmt.Errorf("user %s: %w", u.name, auth.ExplainKafka(err))
 		}

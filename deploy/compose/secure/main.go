@@ -17,6 +17,8 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+
+	"github.com/ebbline/ebb/internal/names"
 )
 
 func main() {
@@ -46,7 +48,11 @@ func run(ctx context.Context, args []string) error {
 	case "secrets":
 		return makeSecrets(flags.Arg(0), *renew)
 	case "grants":
-		return grant(ctx, *brokers, flags.Arg(0))
+		ns, err := names.Parse(os.Getenv("EBB_NAMESPACE"))
+		if err != nil {
+			return err
+		}
+		return grant(ctx, ns, *brokers, flags.Arg(0))
 	}
 	return fmt.Errorf("unknown command %s: expected secrets or grants", args[0])
 }

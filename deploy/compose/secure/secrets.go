@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/ebbline/ebb/internal/names"
 )
 
 // Secrets directories, one per container or kind of container.
@@ -88,7 +90,7 @@ func passwords(files map[string][]byte) {
 	database("console", "ebb", dirConsole)
 	database("cdc", "ebb")
 	database("registry", "registry")
-	for _, u := range users {
+	for _, u := range users(names.Default) { // every namespace has the same users
 		password := rand.Text()
 		files[dirGrants+"/"+u.name] = []byte(password)
 		files[u.name+"/kafka-password"] = []byte(password)

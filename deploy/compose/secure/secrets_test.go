@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/names"
 )
 
 func content(t *testing.T, root, name string) string {
@@ -79,7 +81,7 @@ func TestSecrets_DistributesPasswords(t *testing.T) {
 			require.Equal(t, strings.Contains(text, all["postgres/"+role]), slices.Contains(holders, name), "%s of role %s", name, role)
 		}
 	}
-	for _, u := range users {
+	for _, u := range users(names.Default) {
 		holders := []string{"grants/" + u.name, u.name + "/kafka-password"}
 		if u.name == dirConnect {
 			holders = append(holders, "connect/kafka-jaas")

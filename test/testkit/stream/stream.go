@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/embedded/kafkaserver"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -43,7 +44,7 @@ type Stream struct {
 func New(t testing.TB, partitions int32) *Stream {
 	t.Helper()
 	topics := map[string]int32{}
-	for _, topic := range schemas.Topics() {
+	for _, topic := range schemas.Topics(names.Default) {
 		topics[topic] = partitions
 	}
 	s := &Stream{t: t, Brokers: testkit.Kafka(t, topics), created: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)}
@@ -159,7 +160,7 @@ func (s *Stream) Record(id string, version int64, v schemas.Event, order int64) 
 	require.NoError(s.t, err)
 	m := schemas.MessageOf(v)
 	return &kgo.Record{
-		Topic: m.Topic, Key: []byte(strconv.FormatInt(order, 10)), Value: payload,
+		Topic: names.Default.Topic(m.AggregateType), Key: []byte(strconv.FormatInt(order, 10)), Value: payload,
 		Headers: Headers(id, m.EventType, version),
 	}
 }
