@@ -1,7 +1,6 @@
 package schemas
 
 import (
-	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -17,9 +16,6 @@ import (
 // headerLen is the length of the Confluent wire header, a zero byte followed by the schema ID.
 const headerLen = 5
 
-// encoder omits the optional byte size of array blocks, which not all Avro readers support.
-var encoder = hamba.Config{DisableBlockSizeHeader: true}.Freeze()
-
 // Encode encodes an event in the Confluent wire format. The schema ID is fetched from the registry
 // on first use and then cached. Call [Client.Warm] at startup so that encoding inside a transaction
 // never waits for the registry.
@@ -34,82 +30,83 @@ func (c *Codec) Encode(ctx context.Context, e Event) ([]byte, error) {
 	if value.Type() != m.goType {
 		return nil, &EncodeError{Type: m.EventType, Detail: fmt.Sprintf("expected %s, got %T", m.goType, e)}
 	}
-	datum, err := toDatum(m.encodeSchema, value)
-	if err != nil {
+	w := hamba.NewWriter(nil, 1024)
+	if err := write(w, m.encodeSchema, value); err != nil {
 		return nil, &EncodeError{Type: m.EventType, Detail: err.Error()}
 	}
 	id, err := c.client.idOf(ctx, m)
 	if err != nil {
 		return nil, err
 	}
-	body, err := encoder.Marshal(m.encodeSchema, datum)
-	if err != nil {
-		return nil, &EncodeError{Type: m.EventType, Detail: err.Error()}
-	}
-	size := headerLen + len(body)
+	size := headerLen + w.Buffered()
 	if size > MaxPayload {
 		return nil, &EncodeError{Type: m.EventType, Detail: fmt.Sprintf("payload of %d bytes exceeds the limit of %d", size, MaxPayload)}
 	}
 	header := binary.BigEndian.AppendUint32(make([]byte, 1, size), uint32(id))
-	return append(header, body...), nil
+	return append(header, w.Buffer()...), nil
 }
 
-// toDatum validates v and converts it to hamba's generic representation. Event structs are not
-// marshaled directly because hamba ignores omitzero and would write "" instead of null.
-func toDatum(schema hamba.Schema, v reflect.Value) (any, error) {
+// write validates and writes v. Event structs are not marshaled directly because hamba ignores
+// omitzero and would write "" instead of null.
+func write(w *hamba.Writer, schema hamba.Schema, v reflect.Value) error {
 	switch schema := schema.(type) {
 	case *hamba.RecordSchema:
-		return toRecord(schema, v)
+		return writeRecord(w, schema, v)
 	case *hamba.ArraySchema:
-		items := make([]any, v.Len())
-		for i := range items {
-			var err error
-			if items[i], err = toDatum(schema.Items(), v.Index(i)); err != nil {
-				return nil, err
-			}
-		}
-		return items, nil
+		return writeItems(w, schema.Items(), v)
 	case *hamba.MapSchema:
-		return toMap(schema, v)
+		return writeItems(w, schema.Values(), v)
 	case *hamba.UnionSchema: // always ["null", T], which TestContract enforces
 		if v.IsZero() {
-			return nil, nil
+			w.WriteLong(0)
+			return nil
 		}
-		return toDatum(schema.Types()[1], v)
+		w.WriteLong(1)
+		return write(w, schema.Types()[1], v)
 	default:
 		datum := v.Interface()
-		return datum, checkScalar(schema, datum)
+		if err := checkScalar(schema, datum); err != nil {
+			return err
+		}
+		w.WriteVal(schema, datum)
+		return w.Error
 	}
 }
 
-// toRecord converts a struct whose fields, except those tagged "-", are in schema order.
-func toRecord(schema *hamba.RecordSchema, v reflect.Value) (map[string]any, error) {
+// writeRecord writes a struct whose fields, except those tagged "-", are in schema order.
+func writeRecord(w *hamba.Writer, schema *hamba.RecordSchema, v reflect.Value) error {
 	fields := schema.Fields()
-	record := make(map[string]any, len(fields))
 	for i := range v.NumField() {
 		if v.Type().Field(i).Tag.Get("avro") == "-" {
 			continue
 		}
-		field := fields[len(record)]
-		datum, err := toDatum(field.Type(), v.Field(i))
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", field.Name(), err)
+		if err := write(w, fields[0].Type(), v.Field(i)); err != nil {
+			return fmt.Errorf("%s: %w", fields[0].Name(), err)
 		}
-		record[field.Name()] = datum
+		fields = fields[1:]
 	}
-	return record, nil
+	return nil
 }
 
-func toMap(schema *hamba.MapSchema, v reflect.Value) (map[string]any, error) {
-	entries := make(map[string]any, v.Len())
-	for key, value := range v.Seq2() {
-		datum, err := toDatum(schema.Values(), value)
-		if err = cmp.Or(err, checkScalar(nil, key.String())); err != nil {
-			return nil, err
-		}
-		entries[key.String()] = datum
+// writeItems writes a slice or a map as one block. It omits the optional byte size of the block, which
+// not all Avro readers support.
+func writeItems(w *hamba.Writer, item hamba.Schema, v reflect.Value) error {
+	if v.Len() > 0 {
+		w.WriteLong(int64(v.Len()))
 	}
-	return entries, nil
+	for key, value := range v.Seq2() {
+		if v.Kind() == reflect.Map {
+			if err := checkScalar(nil, key.String()); err != nil {
+				return err
+			}
+			w.WriteString(key.String())
+		}
+		if err := write(w, item, value); err != nil {
+			return err
+		}
+	}
+	w.WriteLong(0)
+	return nil
 }
 
 // checkScalar rejects values that hamba would accept but that would not survive a round trip.
