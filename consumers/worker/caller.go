@@ -39,6 +39,7 @@ type caller struct {
 	expired chan struct{}
 	// Repeated failures are logged once, for example while the database is unavailable.
 	claims, leases logonce.Failure
+	attempts       goroutines
 	// calls is the context for attempts. It is set by run.
 	calls context.Context
 	// stopping is closed when shutdown starts. It is set by run.
@@ -48,6 +49,7 @@ type caller struct {
 func (p *Process) caller(d Destination, dir saga.Direction) *caller {
 	c := &caller{shared: p.sharedBy(d), cfg: p.cfg, dest: d, dir: dir, record: p.record, log: p.cfg.Logger.With("destination", d.Name)}
 	c.peers, c.expired = &p.callers, make(chan struct{})
+	c.attempts = make(goroutines)
 	if dir == saga.Undo {
 		c.queue = fromUndo
 	}

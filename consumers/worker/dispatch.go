@@ -145,7 +145,7 @@ func (c *caller) start(from claimSource, claimed []sagastore.Claimed, started ti
 	deadline := started.Add(c.dest.LeaseMargin)
 	for _, m := range claimed {
 		m.Deadline = deadline
-		go c.attempt(c.calls, m, from)
+		c.attempts.Go(c.stopping, func() { c.attempt(c.calls, m, from) })
 	}
 }
 
