@@ -187,20 +187,30 @@ func (r *resolver) read(p secretPart) (value, reason string) {
 // checkBaseURL returns the parsed URL, or the reason it is invalid. The reason never contains the
 // URL.
 func checkBaseURL(text string) (*url.URL, string) {
-	u, err := url.Parse(text)
+	u, reason := parseHTTPURL(text)
 	switch {
-	case err != nil:
-		return nil, "is not a valid URL"
-	case u.Scheme != "http" && u.Scheme != "https":
-		return nil, "must start with http:// or https://"
-	case u.Host == "" || u.Hostname() == "" || u.Opaque != "":
-		return nil, "has no host"
+	case reason != "":
+		return nil, reason
 	case u.User != nil:
 		return nil, "contains credentials; move them to auth"
 	case u.RawQuery != "" || u.ForceQuery || u.Fragment != "" || strings.Contains(text, "#"):
 		return nil, "has a query or fragment; only scheme, host and path are allowed"
 	case hasDotSegment(u.Path):
 		return nil, "has a . or .. segment in its path"
+	}
+	return u, ""
+}
+
+// parseHTTPURL parses an absolute HTTP URL, or returns the reason it is invalid.
+func parseHTTPURL(text string) (*url.URL, string) {
+	u, err := url.Parse(text)
+	switch {
+	case err != nil:
+		return nil, "is not a valid URL"
+	case u.Scheme != "http" && u.Scheme != "https":
+		return nil, "must start with http:// or https://"
+	case u.Hostname() == "":
+		return nil, "has no host"
 	}
 	return u, ""
 }

@@ -111,14 +111,10 @@ func (r *resolver) proxy(s Secret) *url.URL {
 // checkProxyURL returns the parsed URL, or the reason it is invalid. The reason never contains the
 // URL.
 func checkProxyURL(text string) (*url.URL, string) {
-	u, err := url.Parse(text)
+	u, reason := parseHTTPURL(text)
 	switch {
-	case err != nil:
-		return nil, "is not a valid URL"
-	case u.Scheme != "http" && u.Scheme != "https":
-		return nil, "must start with http:// or https://"
-	case u.Hostname() == "":
-		return nil, "has no host"
+	case reason != "":
+		return nil, reason
 	case u.Path != "" && u.Path != "/" || strings.ContainsAny(text, "?#"):
 		return nil, "has a path, query or fragment; only scheme, credentials, host and port are allowed"
 	}
