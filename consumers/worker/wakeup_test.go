@@ -84,7 +84,7 @@ func TestDispatcher_FindsWorkFromOtherProcesses(t *testing.T) {
 			id, err := saga.ParseID(stream.EventID(1))
 			require.NoError(t, err)
 			parked := []sagastore.SelectedStep{{Saga: id, Dest: destination, Dir: saga.Do, Epoch: 1}}
-			require.NoError(t, other.RetryAll(t.Context(), parked, 1, sagastore.Action{Who: "ops", Reason: "fixed"},
+			require.NoError(t, other.RetryAll(t.Context(), parked, nil, 1, sagastore.Action{Who: "ops", Reason: "fixed"},
 				func(_ context.Context, _ pgx.Tx, results []sagastore.Released) error { return results[0].Err }))
 			b.awaitCompleted(1)
 			run.end()

@@ -43,7 +43,7 @@ func performAction(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Sto
 		if err != nil {
 			return err
 		}
-		return store.RetryAll(ctx, []sagastore.SelectedStep{step}, 1, by, func(_ context.Context, _ pgx.Tx, r []sagastore.Released) error {
+		return store.RetryAll(ctx, []sagastore.SelectedStep{step}, nil, 1, by, func(_ context.Context, _ pgx.Tx, r []sagastore.Released) error {
 			return r[0].Err
 		})
 	case inspect.Happened:

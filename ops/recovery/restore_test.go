@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
@@ -68,7 +69,12 @@ func (b *testBundle) operate(action string, dir saga.Direction) error {
 	case "redo":
 		return b.release((*sagastore.Store).RedoAll, "billing", dir)
 	case "retry":
-		return b.release((*sagastore.Store).RetryAll, "billing", dir)
+		retry := func(s *sagastore.Store, _ context.Context, steps []sagastore.SelectedStep, limit int, by sagastore.Action,
+			f sagastore.BeforeCommitFunc,
+		) error {
+			return s.RetryAll(ctx, steps, nil, limit, by, f)
+		}
+		return b.release(retry, "billing", dir)
 	case "happened":
 		return b.store.ResolveHappened(ctx, id, "billing", dir, resolution, by)
 	case "not-happened":

@@ -38,13 +38,6 @@ type BeforeCommitFunc func(context.Context, pgx.Tx, []Released) error
 // ErrStaleSelection is the result for a step that has been attempted since it was selected.
 var ErrStaleSelection = errors.New("step has been attempted since it was selected")
 
-// RetryAll retries parked steps in order, in one transaction. It stops once limit have resumed, so
-// there may be fewer results than steps. A rejected step is parked again; see
-// saga.Aggregate.RetryAndPark, whose errors are reported in the results.
-func (s *Store) RetryAll(ctx context.Context, steps []SelectedStep, limit int, by Action, beforeCommit BeforeCommitFunc) error {
-	return s.ReviseAll(ctx, steps, nil, limit, by, beforeCommit)
-}
-
 // JoinAll is like RetryAll but adds steps to sagas whose plans lack them, and starts sagas for
 // events stored by Learn. Errors from saga.Aggregate.Join are reported in the results.
 func (s *Store) JoinAll(ctx context.Context, steps []SelectedStep, limit int, by Action, beforeCommit BeforeCommitFunc) error {

@@ -185,7 +185,7 @@ func (b *testBundle) Retry(ctx context.Context, id saga.ID, dest string, dir sag
 	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
 		return err
 	}
-	return b.RetryAll(ctx, []SelectedStep{selected}, 1, by, func(_ context.Context, _ pgx.Tx, results []Released) error {
+	return b.RetryAll(ctx, []SelectedStep{selected}, nil, 1, by, func(_ context.Context, _ pgx.Tx, results []Released) error {
 		return results[0].Err
 	})
 }

@@ -279,9 +279,6 @@ ON CONFLICT (destination) DO UPDATE SET until = excluded.until`, destination, s.
 	return nil
 }
 
-// LoadedRows returns the number of step rows that the store has loaded for transitions.
-func (s *Store) LoadedRows() int64 { return s.loadedRows.Load() }
-
 // BacklogOf returns a destination's backlog.
 func (s *Store) BacklogOf(ctx context.Context, destination string) (Backlog, error) {
 	all, err := s.Backlogs(ctx, destination)

@@ -30,7 +30,7 @@ func TestLoad_ReadsOnlyQueueHeads(t *testing.T) {
 		}
 	}
 	require.Equal(t, "COMPLETED", b.saga(n).State)
-	require.Less(t, b.LoadedRows()/n, int64(100), "rows per event")
+	require.Less(t, b.loadedRows.Load()/n, int64(100), "rows per event")
 }
 
 func TestLoad_SkipsQueueBehindParkedCreate(t *testing.T) {
@@ -40,7 +40,7 @@ func TestLoad_SkipsQueueBehindParkedCreate(t *testing.T) {
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
 	b.do("a", saga.Result{Outcome: saga.OutcomeParked, Reason: "no"})
 	b.enqueue("a", n)
-	require.Less(t, b.LoadedRows()/n, int64(10), "rows per event")
+	require.Less(t, b.loadedRows.Load()/n, int64(10), "rows per event")
 	require.Empty(t, b.claim("a"))
 
 	require.NoError(t, b.Retry(t.Context(), eventID(1), "a", saga.Do, by))

@@ -46,10 +46,14 @@ type CorrectedUndo struct {
 	Content        []byte
 }
 
-// ReviseAll is like RetryAll, but first applies the latest destination files. A step whose stored
-// response they resolve takes that result instead of being retried, and an undo that had no effect is
-// retried with the corrected request. reviser may be nil.
-func (s *Store) ReviseAll(
+// RetryAll retries parked steps in order, in one transaction. It stops once limit have resumed, so
+// there may be fewer results than steps. A rejected step is parked again; see
+// saga.Aggregate.RetryAndPark, whose errors are reported in the results.
+//
+// If reviser is not nil, the latest destination files apply first. A step whose stored response they
+// resolve takes that result instead of being retried, and an undo that had no effect is retried with
+// the corrected request.
+func (s *Store) RetryAll(
 	ctx context.Context, steps []SelectedStep, reviser Reviser, limit int, by Action, beforeCommit BeforeCommitFunc,
 ) error {
 	results, err := s.revise(ctx, steps, reviser)

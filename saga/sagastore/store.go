@@ -95,7 +95,7 @@ func (c Config) validate() error {
 
 // Store runs the step protocol on PostgreSQL. It is safe for concurrent use.
 type Store struct {
-	loadedRows atomic.Int64
+	loadedRows atomic.Int64 // step rows loaded for transitions
 
 	cfg            Config
 	pool           *pgxpool.Pool
