@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -32,6 +33,9 @@ import (
 type Config struct {
 	// DSN is the connection string of Ebb's PostgreSQL database (EBB_DSN).
 	DSN string
+	// PoolSize is the maximum number of pooled connections to that database (EBB_POOL_SIZE). The
+	// default is 8 and the minimum is 2.
+	PoolSize int32
 	// Brokers are the Kafka addresses, as host:port (EBB_BROKERS, comma-separated).
 	Brokers []string
 	// RegistryURLs are the schema registry URLs (EBB_REGISTRY_URL, comma-separated).
@@ -135,6 +139,11 @@ func (c Config) service() (svc service.Service, err error) {
 	if svc.Namespace, err = names.Parse(cmp.Or(c.Namespace, os.Getenv("EBB_NAMESPACE"))); err != nil {
 		return svc, err
 	}
+	size, err := strconv.ParseInt(cmp.Or(os.Getenv("EBB_POOL_SIZE"), "0"), 10, 32)
+	if err != nil {
+		return svc, errors.New("EBB_POOL_SIZE must be an integer")
+	}
+	svc.PoolSize = cmp.Or(c.PoolSize, int32(size))
 	err = discover(&svc.Config, cmp.Or(c.DataDir, os.Getenv("EBB_DATA"), ".ebb"))
 	return svc, err
 }

@@ -27,6 +27,7 @@ type connFlags struct {
 
 	runFile    runfile.File
 	schemaFile string
+	poolSize   int32
 	// embedded records which addresses came from the run file. Those servers require no
 	// authentication.
 	embedded struct{ postgres, kafka, registry bool }
@@ -110,7 +111,7 @@ func (w *connFlags) serviceConfig(log *slog.Logger) service.Config {
 	return service.Config{
 		DSN: w.DSN, DSNSource: settingSource("--dsn", "EBB_DSN", w.DSN), Brokers: w.Brokers, Registry: w.Registry, SchemaFile: w.schemaFile,
 		Namespace: w.Namespace, EmbeddedKafka: w.embedded.kafka, EmbeddedRegistry: w.embedded.registry,
-		App: w.app, Lenient: w.lenient, Logger: log,
+		App: w.app, PoolSize: w.poolSize, Lenient: w.lenient, Logger: log,
 	}
 }
 

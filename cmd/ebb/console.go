@@ -28,7 +28,7 @@ func (c *consoleCmd) Run(e *env) error {
 		return err
 	}
 	return e.runWithSession("console", c.withSchemaFile(c.connFlags), c.serverFlags,
-		10, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
+		8, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
 			mux := http.NewServeMux()
 			var orders *postgres.Store
 			if services.RequireSample(e.ctx, s) == nil {

@@ -59,7 +59,8 @@ func (c *monitorCmd) Run(e *env) error {
 		return err
 	}
 	lowerGCPercent()
-	cfg, err := c.serviceConfig(e.log).PoolConfig(4)
+	w := c.withPool(c.connFlags)
+	cfg, err := w.serviceConfig(e.log).PoolConfig(4)
 	if err != nil {
 		return err
 	}
@@ -106,7 +107,7 @@ func (c *monitorCmd) Run(e *env) error {
 			})
 		})
 	}
-	if err := services.AddRetention(&g, store, c.retentionConfig(pool, c.slot(c.connFlags), e.log), e.log); err != nil {
+	if err := services.AddRetention(&g, store, kafka, c.retentionConfig(pool, c.slot(c.connFlags), e.log), e.log); err != nil {
 		return err
 	}
 	if err := services.AddTraces(&g, c.serviceConfig(e.log), pool, kafka); err != nil {

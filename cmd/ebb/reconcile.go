@@ -54,7 +54,7 @@ func (c *reconcileCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	pool, err := e.dialer(c.connFlags).Pool(e.ctx, 2)
+	pool, err := e.dialer(c.withPool(c.connFlags)).Pool(e.ctx, 2)
 	if err != nil {
 		return err
 	}

@@ -216,6 +216,10 @@ func (c *recoverCmd) print(w io.Writer, r recovery.Result) {
 			verb = "to republish"
 		}
 		fmt.Fprintf(w, "outbox events %s: %d (%s)\n", verb, r.Stream.Events, since)
+		if !r.Stream.ExpiredBefore.IsZero() {
+			fmt.Fprintf(w, "Ebb's own events before %s were published and have expired from ebb.outbox; they cannot be republished\n",
+				formatTime(r.Stream.ExpiredBefore))
+		}
 	}
 	printConnectorState(w, r)
 	for _, s := range r.Sources {

@@ -14,7 +14,6 @@ import (
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/saga/service"
 	"github.com/ebbline/ebb/sources"
 )
@@ -53,7 +52,9 @@ func (c *relayCmd) Run(e *env) error {
 	}
 	defer guard.Close()
 	service.AddIdentityCheck(&g, ops, guard)
-	poolConfig, err := pgsession.Pool(c.DSN, "ebb-relay", 2)
+	w := c.withPool(c.connFlags)
+	w.app = "ebb-relay"
+	poolConfig, err := w.serviceConfig(e.log).PoolConfig(2)
 	if err != nil {
 		return err
 	}

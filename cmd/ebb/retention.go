@@ -35,6 +35,9 @@ func (retentionCmd) Help() string {
 the replication slot has not confirmed are retained. "ebb up" and "ebb monitor" do this automatically every hour. The
 database role must own the tables.
 
+Rows of ebb.outbox are deleted sooner if Ebb's topics have a shorter retention. Without broker addresses, only --keep
+applies.
+
 Examples:
 
   ebb retention
@@ -50,7 +53,18 @@ func (c *retentionCmd) Run(e *env) error {
 		return err
 	}
 	defer pool.Close()
-	cleaner, err := retention.New(c.retentionConfig(pool, c.slot(c.connFlags), e.log))
+	cfg := c.retentionConfig(pool, c.slot(c.connFlags), e.log)
+	if len(c.Brokers) > 0 {
+		kafka, err := c.kafka()
+		if err != nil {
+			return err
+		}
+		if cfg.Kafka, err = kafka.Client(); err != nil {
+			return err
+		}
+		defer cfg.Kafka.Close()
+	}
+	cleaner, err := retention.New(cfg)
 	if err != nil {
 		return cmderr.Usage(err)
 	}

@@ -18,12 +18,24 @@ const shutdownTimeout = 10 * time.Second
 type serverFlags struct {
 	Ops string `help:"Listen address for the health, readiness and metrics endpoints." default:"127.0.0.1:0" env:"EBB_OPS" placeholder:"HOST:PORT"`
 	hostsFlag
+	poolFlag
 	Grace time.Duration `help:"Shutdown grace period for in-flight requests and calls." default:"10s" env:"EBB_GRACE"`
 }
 
 // hostsFlag lists the host names that a server accepts.
 type hostsFlag struct {
 	Hosts []string `help:"Allowed hostnames for this server, such as orders.example.com. IP addresses, single-label names and names under .internal or .svc are always allowed." env:"EBB_HOSTS" placeholder:"NAME"`
+}
+
+// poolFlag sizes a service's connection pool.
+type poolFlag struct {
+	PoolSize int32 `help:"Maximum number of pooled PostgreSQL connections, at least 2. The default depends on the service." env:"EBB_POOL_SIZE" placeholder:"N"`
+}
+
+// withPool returns w with the pool size applied.
+func (f poolFlag) withPool(w connFlags) connFlags {
+	w.poolSize = f.PoolSize
+	return w
 }
 
 // serveOps adds the service's health and metrics server to g.
@@ -48,6 +60,7 @@ func (e *env) service(name string, w connFlags, v serverFlags) service.Service {
 		}
 		return nil
 	}
+	w = v.withPool(w)
 	return service.Service{Config: w.serviceConfig(e.log), Name: name, Ops: v.Ops, Hosts: v.Hosts, Grace: v.Grace, Problems: problems}
 }
 

@@ -31,6 +31,7 @@ type upCmd struct {
 	retentionFlags
 	authFlags
 	hostsFlag
+	poolFlag
 	sourceDirFlag
 	Partitions    int32         `help:"Partition count for new topics, which limits the number of consumers per destination. A single process needs only one." default:"1"`
 	Infra         bool          `help:"Run only the database, broker and schema registry, for use with services in separate processes."`
@@ -182,7 +183,7 @@ func listen(ctx context.Context, addr, fallback, flag string) (net.Listener, err
 // or a component fails.
 func (c *upCmd) serve(e *env, servers *infra.Servers, set []*config.Spec, listeners services.Listeners, gate *signin.Gate) error {
 	conn := embeddedConn(servers)
-	s, err := e.openSession(e.ctx, conn, 24)
+	s, err := e.openSession(e.ctx, c.withPool(conn), 24)
 	if err != nil {
 		return err
 	}

@@ -42,7 +42,7 @@ type Config struct {
 // Run runs the consumer service until ctx is canceled or the service fails.
 func Run(ctx context.Context, svc service.Service, cfg Config) error {
 	cfg.grace = svc.Grace
-	return svc.Run(ctx, 16, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
+	return svc.Run(ctx, 8, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
 		p := NewProcess(g, s, worker.ProcessConfig{
 			Worker: cfg.Worker, Batch: cfg.Batch, Grace: svc.Grace, Metrics: worker.NewMetrics(ops.Registry), Logger: svc.Logger,
 		})

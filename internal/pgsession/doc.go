@@ -17,4 +17,6 @@
 // ?idle_in_transaction_session_timeout=30s. Only the isolation level is fixed, regardless of role
 // or database defaults, because Ebb's transactions lock an aggregate and must then see what the
 // previous lock holder committed.
+//
+// A connection pooler must be in session mode; see [ErrSharedSession].
 package pgsession

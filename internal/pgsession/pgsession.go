@@ -34,11 +34,19 @@ const (
 // password.
 var ErrInvalidDSN = errors.New("not a valid PostgreSQL connection string")
 
+// idleTimeout is how long a pool keeps a session that it does not use.
+const idleTimeout = 30 * time.Second
+
 // Parse parses a connection string. app is the session's application_name.
 func Parse(dsn, app string) (*pgx.ConnConfig, error) {
 	cfg, err := pgx.ParseConfig(dsn)
 	if err != nil {
 		return nil, ErrInvalidDSN
+	}
+	for name := range cfg.RuntimeParams {
+		if strings.HasPrefix(name, "pool_") { // pgxpool's parameters, which the server would reject
+			return nil, fmt.Errorf("%w: %s is not supported (EBB_POOL_SIZE sets the pool size)", ErrInvalidDSN, name)
+		}
 	}
 	setTimeouts(cfg, app)
 	return cfg, nil
@@ -50,8 +58,10 @@ func Pool(dsn, app string, conns int32) (*pgxpool.Config, error) {
 	if err != nil {
 		return nil, ErrInvalidDSN
 	}
-	setTimeouts(cfg.ConnConfig, app)
-	cfg.MaxConns = conns
+	if cfg.ConnConfig, err = Parse(dsn, app); err != nil {
+		return nil, err
+	}
+	cfg.MaxConns, cfg.MaxConnIdleTime, cfg.HealthCheckPeriod = conns, idleTimeout, idleTimeout
 	reloadCredentials(cfg, dsn)
 	discardStale(cfg)
 	return cfg, nil
@@ -82,17 +92,24 @@ func DB(dsn, app string) (*sql.DB, error) {
 // setTimeouts sets the timeouts that let the client and server detect a dead peer.
 func setTimeouts(cfg *pgx.ConnConfig, app string) {
 	cfg.RuntimeParams["application_name"] = app
-	// Use SET because connection poolers reject unknown startup parameters, and `ebb doctor` must
-	// be able to connect in order to report the pooler.
-	cfg.AfterConnect = func(ctx context.Context, conn *pgconn.PgConn) error {
-		_, err := conn.Exec(ctx, settings(cfg.RuntimeParams)).ReadAll()
-		return err
-	}
+	cfg.AfterConnect = afterConnect(cfg)
 	dialer := &net.Dialer{
 		KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: keepaliveIdle, Interval: keepaliveInterval, Count: keepaliveCount},
 		Control:         control,
 	}
 	cfg.DialFunc = dialer.DialContext
+}
+
+// afterConnect returns the hook that checks and configures a session opened with cfg.
+func afterConnect(cfg *pgx.ConnConfig) pgconn.AfterConnectFunc {
+	return func(ctx context.Context, conn *pgconn.PgConn) error {
+		if err := checkPooler(ctx, cfg.Config, conn); err != nil {
+			return err
+		}
+		// Use SET because connection poolers reject unknown startup parameters.
+		_, err := conn.Exec(ctx, settings(cfg.RuntimeParams)).ReadAll()
+		return err
+	}
 }
 
 // settings returns SET statements for the settings that the connection string omits, and for those

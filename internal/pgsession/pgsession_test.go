@@ -94,3 +94,11 @@ func TestErrors_OmitDSN(t *testing.T) {
 	require.ErrorIs(t, err, pgsession.ErrInvalidDSN)
 	require.NotContains(t, err.Error(), "hunter2")
 }
+
+func TestParse_RejectsPoolParameters(t *testing.T) {
+	t.Parallel()
+	_, err := pgsession.Parse("postgres://u@h/d?pool_max_conns=3", "ebb")
+	require.ErrorContains(t, err, "pool_max_conns is not supported")
+	_, err = pgsession.Pool("host=h pool_min_conns=3", "ebb", 4)
+	require.ErrorContains(t, err, "pool_min_conns is not supported")
+}

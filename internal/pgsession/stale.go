@@ -66,6 +66,7 @@ func reloadCredentials(cfg *pgxpool.Config, dsn string) {
 		if latest, err := pgx.ParseConfig(dsn); err == nil {
 			conn.Host, conn.Port, conn.Fallbacks = latest.Host, latest.Port, latest.Fallbacks
 			conn.Password, conn.TLSConfig = latest.Password, latest.TLSConfig
+			conn.AfterConnect = afterConnect(conn) // it may open a second session
 		}
 		return nil
 	}

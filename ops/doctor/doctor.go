@@ -185,6 +185,7 @@ func (d *Doctor) Groups() []Group {
 		{"postgres", postgres, d.openPostgres, "check that PostgreSQL is running and that --dsn or EBB_DSN is correct", []Check{
 			{"postgres.settings", "logical replication and durable commits are enabled", d.checkServer},
 			{"postgres.direct", "no connection pooler detected", d.checkPooler},
+			{"postgres.horizon", "no old snapshot holds back VACUUM", d.checkHorizon},
 			{"postgres.migrated", "all tables exist", d.checkTables},
 			{"publication", "the publication includes all outboxes and publishes only inserts", d.checkPublication},
 			{"outbox.columns", "published tables have the required columns", d.checkColumns},

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"strconv"
@@ -10,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/kafka/auth"
 )
 
 // address returns the address in a connection string, without secrets.
@@ -29,10 +31,10 @@ func (d *Doctor) openPostgres(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("--dsn is %w", err)
 	}
-	// Avoid prepared statements, which a pooler in transaction mode breaks, so that the checks can
-	// report the pooler instead of failing.
-	cfg.DefaultQueryExecMode = pgx.QueryExecModeExec
 	d.conn, err = pgx.ConnectConfig(ctx, cfg)
+	if errors.Is(err, pgsession.ErrSharedSession) {
+		return auth.ExplainPostgres(err)
+	}
 	return err
 }
 
@@ -87,16 +89,13 @@ func checkSettings(has map[string]string) []Finding {
 	return out
 }
 
-// checkPooler detects connection poolers. A pooler sends its own process ID at session startup,
-// because cancel requests refer to that ID.
+// checkPooler reports a connection pooler. It is in session mode, or the connection would have failed.
 func (d *Doctor) checkPooler(ctx context.Context) ([]Finding, error) {
-	var pid uint32
-	if err := d.conn.QueryRow(ctx, "SELECT pg_backend_pid()").Scan(&pid); err != nil || pid == d.conn.PgConn().PID() {
+	if pooled, err := pgsession.Pooled(ctx, d.conn.PgConn()); !pooled {
 		return nil, err
 	}
-	return []Finding{{Level: Error,
-		What: "this address is a connection pooler, which breaks replication and, in transaction mode, notifications and session settings",
-		Fix:  "connect Ebb and the connector directly to the server (--dsn, EBB_DSN, EBB_CDC_HOST)"}}, nil
+	return []Finding{{Level: OK,
+		What: "this address is a connection pooler in session mode; the relay and the connector require a direct connection"}}, nil
 }
 
 func (d *Doctor) checkTables(ctx context.Context) ([]Finding, error) {

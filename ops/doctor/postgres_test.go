@@ -1,17 +1,17 @@
 package doctor
 
 import (
-	"context"
-	"io"
+	"fmt"
 	"maps"
-	"net"
+	"math"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -38,68 +38,37 @@ func TestSettings(t *testing.T) {
 	}
 }
 
-func TestDirect_DetectsPooler(t *testing.T) {
+func TestHorizon_NamesSession(t *testing.T) {
 	t.Parallel()
 	dsn := testkit.DB(t)
-	for _, pooled := range []bool{false, true} {
-		cfg, err := pgx.ParseConfig(dsn)
+	connect := func(app string, statements ...string) *pgx.Conn {
+		conn, err := pgsession.Connect(t.Context(), dsn, app)
 		require.NoError(t, err)
-		if pooled {
-			addr := pooler(t, cfg.Config)
-			cfg.DialFunc = func(ctx context.Context, _, _ string) (net.Conn, error) {
-				return (&net.Dialer{}).DialContext(ctx, "tcp", addr)
-			}
+		t.Cleanup(func() { _ = conn.Close(t.Context()) })
+		for _, sql := range statements {
+			_, err := conn.Exec(t.Context(), sql)
+			require.NoError(t, err)
 		}
-		conn, err := pgx.ConnectConfig(t.Context(), cfg)
-		require.NoError(t, err)
-		found, err := (&Doctor{conn: conn}).checkPooler(t.Context())
-		require.NoError(t, err)
-		require.Len(t, found, map[bool]int{true: 1, false: 0}[pooled])
-		require.NoError(t, conn.Close(t.Context()))
+		return conn
 	}
-}
+	dump := connect("pg_dump", "SET idle_in_transaction_session_timeout = 0", "BEGIN ISOLATION LEVEL REPEATABLE READ", "SELECT 1")
+	admin := connect("ebb-doctor", "SELECT pg_current_xact_id()")
+	who := fmt.Sprintf(`session %d (user %s, application "pg_dump", `, dump.PgConn().PID(), dump.Config().User)
+	find := func(conn *pgx.Conn, minLag int) (f Finding) {
+		found, err := horizonFindings(t.Context(), conn, minLag)
+		require.NoError(t, err)
+		if i := slices.IndexFunc(found, func(f Finding) bool { return strings.HasPrefix(f.What, who) }); i >= 0 {
+			return found[i]
+		}
+		return f
+	}
+	require.Zero(t, find(admin, math.MaxInt32), "a recent snapshot is not reported")
+	require.Contains(t, find(connect("ebb-doctor", "SET ROLE pg_signal_backend"), 1).What, "not visible without pg_read_all_stats")
 
-// pooler starts a proxy that rewrites the backend process ID, as connection poolers do.
-func pooler(t *testing.T, to pgconn.Config) string {
-	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	found := find(admin, 1)
+	require.Contains(t, found.What, who+"open for ")
+	_, command, _ := strings.Cut(found.Fix, ": ")
+	_, err := admin.Exec(t.Context(), command)
 	require.NoError(t, err)
-	network, address := pgconn.NetworkAddress(to.Host, to.Port)
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		client, err := ln.Accept()
-		if err != nil {
-			return
-		}
-		defer client.Close()
-		server, err := net.Dial(network, address)
-		if err != nil {
-			return
-		}
-		defer server.Close()
-		go func() { _, _ = io.Copy(server, client); _ = server.Close() }()
-		from := pgproto3.NewFrontend(server, server)
-		for {
-			msg, err := from.Receive()
-			if err != nil {
-				return
-			}
-			if key, ok := msg.(*pgproto3.BackendKeyData); ok {
-				key.ProcessID++
-			}
-			raw, err := msg.Encode(nil)
-			if err != nil {
-				return
-			}
-			if _, err := client.Write(raw); err != nil {
-				return
-			}
-		}
-	}()
-	t.Cleanup(func() {
-		_ = ln.Close()
-		testkit.Receive(t, done, "the pooler to exit")
-	})
-	return ln.Addr().String()
+	testkit.Eventually(t, func() (bool, string) { return find(admin, 1) == Finding{}, "the session is still reported" })
 }

@@ -71,8 +71,9 @@ func (r *Recovery) lost(ctx context.Context) (*history, error) {
 	if err != nil {
 		return nil, err
 	}
-	var since time.Time // the database retains all events from this time
-	if err := r.cfg.Pool.QueryRow(ctx, "SELECT horizon FROM ebb.retention").Scan(&since); err != nil {
+	var horizon, ownHorizon time.Time // the service's outbox and Ebb's retain all events from these times
+	err = r.cfg.Pool.QueryRow(ctx, "SELECT horizon, greatest(horizon, outbox_horizon) FROM ebb.retention").Scan(&horizon, &ownHorizon)
+	if err != nil {
 		return nil, fmt.Errorf("read retention state: %w", err)
 	}
 	own := schemas.OwnTopics(r.ns)
@@ -81,6 +82,10 @@ func (r *Recovery) lost(ctx context.Context) (*history, error) {
 		own = slices.Insert(own, 0, h.source.Topic(r.ns))
 	}
 	for _, topic := range own {
+		since := ownHorizon
+		if h.source != nil && topic == h.source.Topic() {
+			since = horizon
+		}
 		err := r.read(ctx, topic, func(p int32) sagastore.StoredOffset {
 			return recorded[sagastore.TopicPartition{Topic: topic, Partition: p}]
 		},

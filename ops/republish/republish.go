@@ -54,6 +54,9 @@ type Loss struct {
 	Reasons []string `json:"lost"`
 	// Since is the time from which rows are republished. The zero time selects all rows.
 	Since time.Time `json:"since"`
+	// ExpiredBefore is set if Since predates the oldest rows that retention has kept in ebb.outbox.
+	// Earlier events of Ebb were published once, and cannot be republished.
+	ExpiredBefore time.Time `json:"expired_before,omitzero"`
 	// Events is the number of events republished.
 	Events int `json:"events"`
 
@@ -122,7 +125,19 @@ func Find(ctx context.Context, cfg Config) (Loss, error) {
 		}
 		l.Reasons = append(l.Reasons, "republishing was requested")
 	}
-	return l, nil
+	err = l.findExpired(ctx, cfg.Pool)
+	return l, err
+}
+
+func (l *Loss) findExpired(ctx context.Context, db pgsession.Database) error {
+	var horizon time.Time
+	if err := db.QueryRow(ctx, "SELECT outbox_horizon FROM ebb.retention").Scan(&horizon); err != nil {
+		return fmt.Errorf("read retention state: %w", err)
+	}
+	if len(l.Reasons) > 0 && horizon.Unix() > 0 && l.Since.Before(horizon) {
+		l.ExpiredBefore = horizon.UTC()
+	}
+	return nil
 }
 
 // Preview counts the rows that Run would republish. It changes nothing.

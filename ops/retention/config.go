@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -22,6 +23,9 @@ type Config struct {
 	// Keep is the minimum time that data is retained. It must be at least sagastore.MinRetention
 	// and defaults to DefaultKeep.
 	Keep time.Duration
+	// Kafka supplies the retention of Ebb's topics. Rows of ebb.outbox expire with the last of those,
+	// or after Keep if that is sooner. If it is nil, only Keep applies.
+	Kafka *kgo.Client
 	// Logger is optional. If it is nil, nothing is logged.
 	Logger *slog.Logger
 }

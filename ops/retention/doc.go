@@ -27,6 +27,10 @@
 // Every row in the partition was thus committed before that position, even if its transaction was
 // open for days or its writer generated its own IDs.
 //
+// Rows of ebb.outbox expire sooner if all of Ebb's topics have a shorter retention. Dropping one of
+// its partitions advances ebb.retention.outbox_horizon, so that a record without a row is not
+// mistaken for evidence of a restore.
+//
 // A lost, dropped or recreated slot has skipped rows that it never delivered. Cleaner tracks the
 // slot's state in ebb.slot_state. After such a gap, it drops no outbox partition until `ebb
 // recover` has republished the rows ([CloseGap]). It also drops none while the slot does not exist.

@@ -9,9 +9,12 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
 )
 
 // Cleaner drops old partitions. Create it with New.
@@ -77,13 +80,35 @@ func (c *Cleaner) cleanOutboxes(ctx context.Context, all sourceSet, add func(Out
 		add(Outcome{Table: "ebb.slot_state"}, err)
 		return
 	}
-	tables := []string{"ebb.outbox"}
+	keep, err := c.outboxKeep(ctx)
+	if err != nil {
+		add(Outcome{Table: ownOutbox, Action: Held, Reason: fmt.Sprintf("kept for %s: %v", keep, err)}, nil)
+	}
+	expire := func(p partition) (Action, string, error) { return c.expireOutbox(ctx, s, p) }
+	c.forEachExpired(ctx, ownOutbox, keep, add, expire)
 	if all.sample != nil && !all.sample.Removed {
-		tables = append(tables, all.sample.Outbox.Table)
+		c.forEachExpired(ctx, all.sample.Outbox.Table, c.cfg.Keep, add, expire)
 	}
-	for _, table := range tables {
-		c.forEachExpired(ctx, table, add, func(p partition) (Action, string, error) { return c.expireOutbox(ctx, s, p) })
+}
+
+const ownOutbox = "ebb.outbox"
+
+// outboxKeep returns how long rows of ebb.outbox are kept. They exist to refill a lost topic, so
+// they are of no use once the topic would have deleted their records. It returns Keep with any
+// error, in particular if a topic is missing and may need them.
+func (c *Cleaner) outboxKeep(ctx context.Context) (time.Duration, error) {
+	if c.cfg.Kafka == nil {
+		return c.cfg.Keep, nil
 	}
+	longest := sagastore.MinRetention
+	for _, topic := range schemas.OwnTopics() {
+		keep, err := topics.Retention(ctx, kadm.NewClient(c.cfg.Kafka), topic)
+		if err != nil || keep == 0 {
+			return c.cfg.Keep, err
+		}
+		longest = max(longest, keep)
+	}
+	return min(longest, c.cfg.Keep), nil
 }
 
 // cleanSagas deletes expired sagas, their related rows and other expired rows.
@@ -96,15 +121,15 @@ func (c *Cleaner) cleanSagas(ctx context.Context, all sourceSet, add func(Outcom
 	}
 	n, err := purger.DeleteSagas(ctx, since)
 	add(Outcome{Table: "ebb.sagas", Action: Deleted, Rows: n}, err)
-	c.forEachExpired(ctx, "ebb.calls", add, func(p partition) (Action, string, error) { return c.expireCalls(ctx, p) })
+	c.forEachExpired(ctx, "ebb.calls", c.cfg.Keep, add, func(p partition) (Action, string, error) { return c.expireCalls(ctx, p) })
 	purger.DeleteExpired(ctx, since, func(table string, n int64, err error) { add(Outcome{Table: table, Action: Deleted, Rows: n}, err) })
 }
 
-// forEachExpired calls settle for each expired partition of the table.
+// forEachExpired calls expire for each partition of the table that is older than keep.
 func (c *Cleaner) forEachExpired(
-	ctx context.Context, table string, add func(Outcome, error), expire func(partition) (Action, string, error),
+	ctx context.Context, table string, keep time.Duration, add func(Outcome, error), expire func(partition) (Action, string, error),
 ) {
-	expiredPartitions, err := c.expiredPartitions(ctx, table)
+	expiredPartitions, err := c.expiredPartitions(ctx, table, keep)
 	if err != nil {
 		add(Outcome{Table: table}, err)
 	}
@@ -116,13 +141,14 @@ func (c *Cleaner) forEachExpired(
 
 // partition is a table partition older than the retention period.
 type partition struct {
-	name      string // schema.table
-	low, high string // UUID bounds
+	name, parent string    // schema.table
+	low, high    string    // UUID bounds
+	end          time.Time // the time in high
 }
 
 // expiredPartitions returns the table's partitions whose upper bound has expired, oldest first. It
 // excludes the default partition, which has no bounds.
-func (c *Cleaner) expiredPartitions(ctx context.Context, table string) ([]partition, error) {
+func (c *Cleaner) expiredPartitions(ctx context.Context, table string, keep time.Duration) ([]partition, error) {
 	rows, err := c.cfg.Pool.Query(ctx, `
 		WITH part AS (
 			SELECT n.nspname || '.' || c.relname AS name, pg_get_expr(c.relpartbound, c.oid) AS bound
@@ -132,14 +158,14 @@ func (c *Cleaner) expiredPartitions(ctx context.Context, table string) ([]partit
 			SELECT name, substring(bound FROM $$FROM \('([0-9a-f-]{36})'\)$$) AS low, substring(bound
 				FROM $$TO \('([0-9a-f-]{36})'\)$$) AS high FROM part
 		)
-		SELECT name, low, high FROM bounds WHERE low IS NOT NULL
-			AND to_timestamp(('x' || substr(replace(high, '-', ''), 1, 12))::bit(48)::bigint / 1000.0) <= statement_timestamp() - $2::interval
-		ORDER BY high`, table, c.cfg.Keep)
+		SELECT name, $1, low, high, until
+		FROM bounds, to_timestamp(('x' || substr(replace(high, '-', ''), 1, 12))::bit(48)::bigint / 1000.0) AS until
+		WHERE low IS NOT NULL AND until <= statement_timestamp() - $2::interval ORDER BY high`, table, keep)
 	if err != nil {
 		return nil, fmt.Errorf("list partitions: %w", err)
 	}
 	expiredPartitions, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (p partition, err error) {
-		return p, row.Scan(&p.name, &p.low, &p.high)
+		return p, row.Scan(&p.name, &p.parent, &p.low, &p.high, &p.end)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("list partitions: %w", err)
@@ -237,6 +263,11 @@ func (c *Cleaner) drop(ctx context.Context, p partition, check func(Database) er
 		}
 		if _, err := tx.Exec(ctx, "DELETE FROM ebb.closed_partitions WHERE name = $1", p.name); err != nil {
 			return err
+		}
+		if p.parent == ownOutbox {
+			if _, err := tx.Exec(ctx, "UPDATE ebb.retention SET outbox_horizon = greatest(outbox_horizon, $1)", p.end); err != nil {
+				return err
+			}
 		}
 		_, err := tx.Exec(ctx, "DROP TABLE "+quote(p.name))
 		return err

@@ -52,7 +52,8 @@ func (c *Checker) checkTail(ctx context.Context, h History) error {
 	// Retention and erasure delete outbox rows on purpose.
 	err = c.conn.QueryRow(ctx, `SELECT format('%s event %s', e.type, e.id)
 		FROM unnest($1::uuid[], $2::text[], $3::text[], $4::timestamptz[]) AS e (id, key, type, at)
-		WHERE e.at >= (SELECT horizon FROM ebb.retention) AND NOT EXISTS (SELECT FROM ebb.outbox o WHERE o.id = e.id)
+		WHERE e.at >= (SELECT greatest(horizon, outbox_horizon) FROM ebb.retention)
+			AND NOT EXISTS (SELECT FROM ebb.outbox o WHERE o.id = e.id)
 			AND NOT EXISTS (SELECT FROM ebb.erased_events x WHERE x.id = e.id)
 			AND NOT EXISTS (SELECT FROM ebb.cancel_markers WHERE aggregate_id = e.key AND version = $5) LIMIT 1`,
 		ids, keys, types, times, int64(sagastore.ErasedVersion)).Scan(&event)

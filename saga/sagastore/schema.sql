@@ -141,10 +141,11 @@ CREATE INDEX events_unversioned ON ebb.events (aggregate_type, aggregate_id, agg
 
 -- Retention advances the horizon before it deletes anything.
 CREATE TABLE ebb.retention (
-	singleton  boolean     PRIMARY KEY DEFAULT true CHECK (singleton),
-	horizon    timestamptz NOT NULL DEFAULT 'epoch', -- unknown events older than this are ignored
-	ignored    bigint      NOT NULL DEFAULT 0, -- ignored records, counted once per consumer group
-	ignored_at timestamptz -- when the latest record was ignored
+	singleton      boolean     PRIMARY KEY DEFAULT true CHECK (singleton),
+	horizon        timestamptz NOT NULL DEFAULT 'epoch', -- unknown events older than this are ignored
+	outbox_horizon timestamptz NOT NULL DEFAULT 'epoch', -- older rows of ebb.outbox were published and may be deleted
+	ignored        bigint      NOT NULL DEFAULT 0, -- ignored records, counted once per consumer group
+	ignored_at     timestamptz -- when the latest record was ignored
 );
 COMMENT ON TABLE ebb.retention IS 'The retention horizon: no saga of a later event has been purged.';
 INSERT INTO ebb.retention DEFAULT VALUES;

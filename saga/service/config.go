@@ -39,6 +39,9 @@ type Config struct {
 	SchemaFile string
 	// App is the PostgreSQL application_name. The default is "ebb".
 	App string
+	// PoolSize is the maximum number of pooled connections, at least MinPoolSize. Zero selects the
+	// service's default.
+	PoolSize int32
 	// Lenient allows the process to start while Kafka is unreachable.
 	Lenient bool
 	Logger  *slog.Logger
@@ -49,9 +52,17 @@ type ConfigError struct{ error }
 
 func (e *ConfigError) Unwrap() error { return e.error }
 
-// PoolConfig returns the configuration of a pool with at most conns connections.
+// MinPoolSize is the smallest valid PoolSize. No transaction needs a second connection, so one
+// cannot deadlock, but a slow statement would then block heartbeats and readiness checks.
+const MinPoolSize = 2
+
+// PoolConfig returns the configuration of a pool with at most conns connections, unless PoolSize is
+// set.
 func (c Config) PoolConfig(conns int32) (*pgxpool.Config, error) {
-	cfg, err := pgsession.Pool(c.DSN, cmp.Or(c.App, "ebb"), conns)
+	if c.PoolSize != 0 && c.PoolSize < MinPoolSize {
+		return nil, &ConfigError{fmt.Errorf("the pool size (EBB_POOL_SIZE) must be at least %d, got %d", MinPoolSize, c.PoolSize)}
+	}
+	cfg, err := pgsession.Pool(c.DSN, cmp.Or(c.App, "ebb"), cmp.Or(c.PoolSize, conns))
 	if err != nil {
 		return nil, &ConfigError{fmt.Errorf("%s is %w; expected postgres://ROLE@HOST:5432/DATABASE", c.DSNSource, err)}
 	}

@@ -123,7 +123,7 @@ func (a AllInOne) addServices(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.
 		return err
 	}
 	AddMonitor(g, ops, s.Store, s.Pool, s.Kafka, addrs.Slot, log)
-	if err := AddRetention(g, s.Store, a.Retention, log); err != nil {
+	if err := AddRetention(g, s.Store, s.Kafka, a.Retention, log); err != nil {
 		return err
 	}
 	p := host.NewProcess(g, s,

@@ -81,12 +81,17 @@ func TrackLag(ops *lifecycle.Ops, pool *pgxpool.Pool, kafka service.Kafka) func(
 
 // AddRetention adds an hourly task that creates partitions for the upcoming days and deletes
 // expired data.
-func AddRetention(g *lifecycle.Group, store *sagastore.Store, cfg retention.Config, log *slog.Logger) error {
+func AddRetention(g *lifecycle.Group, store *sagastore.Store, kafka service.Kafka, cfg retention.Config, log *slog.Logger) (err error) {
+	if cfg.Kafka, err = kafka.Client(); err != nil {
+		return err
+	}
 	cleaner, err := retention.New(cfg)
 	if err != nil {
+		cfg.Kafka.Close()
 		return cmderr.Usage(err)
 	}
 	g.Add("retention", func(ctx context.Context) error {
+		defer cfg.Kafka.Close()
 		every(ctx, time.Hour, func() {
 			if err := store.Maintain(ctx); err != nil && ctx.Err() == nil {
 				log.WarnContext(ctx, "failed to create upcoming partitions", "error", err)

@@ -1,0 +1,71 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// maxHorizonAge is the number of transactions by which the xmin horizon may lag. An order takes
+// between one and ten, depending on batching.
+const maxHorizonAge = 10_000
+
+// holdersSQL lists what keeps VACUUM from removing dead rows in this database, oldest first. Sessions
+// in other databases and plain VACUUM do not. A slot's catalog_xmin affects only system catalogs.
+// Without pg_read_all_stats, the times and types of other roles' sessions are null.
+const holdersSQL = `SELECT kind, name, coalesce(role, ''), app, coalesce(extract(epoch FROM statement_timestamp() - since)::bigint, -1), lag
+FROM (
+	SELECT CASE WHEN datid IS NULL THEN 'standby' ELSE 'session' END, pid::text, usename::text, coalesce(application_name, ''), xact_start,
+		greatest(age(backend_xid), age(backend_xmin))
+	FROM pg_stat_activity WHERE (datname = current_database() OR datid IS NULL) AND usesysid IS NOT NULL AND pid <> pg_backend_pid()
+		AND pid NOT IN (SELECT pid FROM pg_stat_progress_vacuum)
+	UNION ALL SELECT 'prepared', gid, owner::text, '', prepared, age(transaction) FROM pg_prepared_xacts WHERE database = current_database()
+	UNION ALL SELECT 'slot', slot_name::text, '', '', NULL, age(xmin) FROM pg_replication_slots
+) AS h (kind, name, role, app, since, lag) WHERE lag >= $1 ORDER BY lag DESC, name LIMIT 5`
+
+// holder is something that holds back the xmin horizon.
+type holder struct {
+	Kind, Name, Role, App string
+	Seconds               int64 // age of the transaction, or -1 if unknown
+	Lag                   int64 // in transactions
+}
+
+func (d *Doctor) checkHorizon(ctx context.Context) ([]Finding, error) {
+	return horizonFindings(ctx, d.conn, maxHorizonAge)
+}
+
+func horizonFindings(ctx context.Context, conn *pgx.Conn, minLag int) ([]Finding, error) {
+	rows, _ := conn.Query(ctx, holdersSQL, minLag) // CollectRows returns the error
+	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (Finding, error) {
+		h, err := pgx.RowToStructByPos[holder](row)
+		return h.finding(), err
+	})
+}
+
+func (h holder) finding() Finding {
+	const feedback = "end the long query on the standby, or run there: ALTER SYSTEM SET hot_standby_feedback = off; SELECT pg_reload_conf()"
+	age := "open for " + (time.Duration(h.Seconds) * time.Second).String()
+	if h.Seconds < 0 {
+		age = "age not visible without pg_read_all_stats"
+	}
+	literal := "'" + strings.ReplaceAll(h.Name, "'", "''") + "'"
+	var who, fix string
+	switch h.Kind {
+	case "session":
+		who = fmt.Sprintf("session %s (user %s, application %q, %s)", h.Name, h.Role, h.App, age)
+		fix = fmt.Sprintf("let it finish, or run as %s or a superuser: SELECT pg_terminate_backend(%s)", h.Role, h.Name)
+	case "prepared":
+		who = fmt.Sprintf("prepared transaction %s (user %s, %s)", literal, h.Role, age)
+		fix = fmt.Sprintf("have its coordinator finish it, or run as %s or a superuser: ROLLBACK PREPARED %s", h.Role, literal)
+	case "standby":
+		who, fix = fmt.Sprintf("feedback from standby %q (session %s, user %s)", h.App, h.Name, h.Role), feedback
+	case "slot":
+		who = "replication slot " + h.Name
+		fix = fmt.Sprintf("%s; if the standby no longer exists, run here: SELECT pg_drop_replication_slot(%s)", feedback, literal)
+	}
+	return Finding{Level: Warn, Fix: fix, What: fmt.Sprintf(
+		"%s holds back the xmin horizon by %d transactions, so dead rows accumulate and slow down queries", who, h.Lag)}
+}

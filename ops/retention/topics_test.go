@@ -1,0 +1,56 @@
+package retention_test
+
+import (
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/ops/retention"
+	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+func TestCleaner_OwnOutboxExpiresWithItsTopics(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	client, err := kgo.NewClient(kgo.SeedBrokers(testkit.KafkaCluster(t, nil).ListenAddrs()...))
+	require.NoError(t, err)
+	t.Cleanup(client.Close)
+	b.cfg.Kafka, b.cfg.Keep = client, retention.DefaultKeep
+	admin, own := kadm.NewClient(client), schemas.OwnTopics()
+	retain := func(days int64, names ...string) {
+		ms := strconv.FormatInt(max(days*24*time.Hour.Milliseconds(), -1), 10)
+		_, err := admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "retention.ms", Value: &ms}}, names...)
+		require.NoError(t, err)
+	}
+	create := func(names ...string) {
+		_, err := admin.CreateTopics(t.Context(), 1, 1, map[string]*string{"segment.ms": new("3600000")}, names...)
+		require.NoError(t, err)
+		retain(10, names...)
+	}
+	old, recent, sample := b.day("ebb.outbox", 20), b.day("ebb.outbox", 9), b.day("orders.outbox", 20)
+	require.NoError(t, b.insert(sagas, 20))
+
+	create(own[1:]...)
+	require.Equal(t, map[string]retention.Action{"ebb.outbox": retention.Held}, actions(b.run()), "a missing topic may need the rows")
+	create(own[0])
+	for _, days := range []int64{-1, 25} {
+		retain(days, own[2])
+		require.Empty(t, b.run(), "one topic retains its records for %d days", days)
+	}
+
+	retain(10, own[2])
+	require.Equal(t, map[string]retention.Action{old: retention.Closed}, actions(b.run()))
+	require.Equal(t, map[string]retention.Action{old: retention.Held}, actions(b.run()), "the row is unpublished")
+	const horizon = "SELECT (outbox_horizon AT TIME ZONE 'UTC')::date::text FROM ebb.retention"
+	require.Equal(t, []string{"1970-01-01"}, b.texts(horizon))
+	b.confirm()
+	require.Equal(t, map[string]retention.Action{old: retention.Dropped}, actions(b.run()))
+	require.Equal(t, []string{today().AddDate(0, 0, -19).Format(time.DateOnly)}, b.texts(horizon))
+	require.True(t, b.exists(recent))
+	require.True(t, b.exists(sample))
+}

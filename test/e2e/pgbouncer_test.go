@@ -1,0 +1,44 @@
+package e2e
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+// The services run with the smallest pools, so this also fails if a transaction waits for a second
+// connection.
+func TestPgBouncer(t *testing.T) {
+	t.Parallel()
+	s := &splitStack{stack: &stack{t: t, dir: chain().write(t), sim: harness.StartSim(t)}}
+	s.ebb = harness.StartInfra(t, harness.Options{Sim: s.sim, Destinations: s.dir, Partitions: 1})
+	session, transaction := testkit.PgBouncer(t, s.ebb.DSN()), testkit.PgBouncer(t, s.ebb.DSN(), "pool_mode = transaction")
+
+	services := []*harness.Service{s.service("relay")}
+	for _, name := range []string{"producer", "consumer", "compensator"} {
+		services = append(services, s.service(name, "--dsn", session, "--pool-size", "2"))
+	}
+	for _, r := range services {
+		r.AwaitReady()
+	}
+	s.orders = harness.OrdersAt(s.ebb, services[1])
+	id := s.create()
+	s.await(id, "CONFIRMED")
+	s.cancel(id)
+	s.await(id, "CANCELED")
+	out, code := s.run("why", id, "--dsn", session)
+	require.Zero(t, code, out)
+
+	for _, test := range []struct{ command, dsn, message string }{
+		{"consumer", transaction, "set pool_mode = session"},
+		{"status", transaction, "set pool_mode = session"},
+		{"doctor", transaction, "transaction or statement mode"},
+		{"doctor", session, "pooler in session mode"},
+	} {
+		out, _ := s.run(test.command, "--dsn", test.dsn)
+		require.Contains(t, out, test.message, test.command)
+	}
+}
