@@ -147,11 +147,12 @@ func (p *Process) sendHeartbeats(ctx context.Context) {
 func (p *Process) repair(ctx context.Context, destinations []string) {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
-	if n, err := p.cfg.Store.RebaseTimers(ctx, destinations...); err == nil && n > 0 {
-		p.cfg.Logger.WarnContext(ctx, "the database clock was set back; rescheduled steps", "steps", n)
-	}
+	// First, because it is the only statement that runs while the pool is exhausted.
 	if n, err := p.cfg.Store.TerminateStalledSessions(ctx, pgsession.IdleInTransaction); err == nil && n > 0 {
 		p.cfg.Logger.WarnContext(ctx, "terminated sessions of a process frozen mid-transaction", "sessions", n)
+	}
+	if n, err := p.cfg.Store.RebaseTimers(ctx, destinations...); err == nil && n > 0 {
+		p.cfg.Logger.WarnContext(ctx, "the database clock was set back; rescheduled steps", "steps", n)
 	}
 }
 

@@ -268,3 +268,23 @@ func TestG12_ServiceExitsAfterRecovery(t *testing.T) {
 	rejectedWith(t, testkit.Receive(t, ran, "service exit"), dbidentity.Recovered)
 	require.NoError(t, context.Cause(t.Context()))
 }
+
+func TestG12_RecordWithoutRowIsRejectedUnlessExpired(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	require.NoError(t, b.guard().Verify(t.Context()))
+	client, err := kgo.NewClient(kgo.SeedBrokers(b.cfg.Brokers...))
+	require.NoError(t, err)
+	defer client.Close()
+	require.NoError(t, client.ProduceSync(t.Context(), &kgo.Record{
+		Topic: eventTopic, Key: []byte("1"), Value: []byte("x"), Headers: []kgo.RecordHeader{
+			{Key: "id", Value: []byte(uuid.Must(uuid.NewV7()).String())}, {Key: "eventType", Value: []byte("StepSucceeded")},
+			{Key: "aggregateVersion", Value: []byte("1")}, {Key: "schemaVersion", Value: []byte("1")},
+		},
+	}).FirstErr())
+	b.exec("UPDATE ebb.verified_topics SET instance = 'before a restart'")
+	b.exec("UPDATE ebb.retention SET outbox_horizon = now() - interval '1 day'")
+	b.rejected(dbidentity.RolledBack)
+	b.exec("UPDATE ebb.retention SET outbox_horizon = now() + interval '1 minute'")
+	require.NoError(t, b.guard().Verify(t.Context()))
+}

@@ -140,7 +140,12 @@ func (s *Store) Deregister(ctx context.Context, worker string) error {
 // locks for as long as the connection stays open, because the idle transaction timeout (see package
 // pgsession) applies only between statements.
 func (s *Store) TerminateStalledSessions(ctx context.Context, after time.Duration) (n int, err error) {
-	err = s.pool.QueryRow(ctx, `SELECT count(*) FROM (SELECT pg_terminate_backend(pid) FROM pg_stat_activity
+	conn, release, err := s.acquireOrConnect(ctx)
+	if err != nil {
+		return 0, fmt.Errorf("terminate stalled sessions: %w", err)
+	}
+	defer release()
+	err = conn.QueryRow(ctx, `SELECT count(*) FROM (SELECT pg_terminate_backend(pid) FROM pg_stat_activity
 	WHERE datname = current_database() AND usename = current_user AND application_name LIKE 'ebb%' AND backend_type = 'client backend'
 		AND state = 'active' AND wait_event = 'ClientRead' AND xact_start IS NOT NULL
 		AND state_change < statement_timestamp() - $1::bigint * interval '1 microsecond') AS ended`, after.Microseconds()).Scan(&n)
@@ -148,4 +153,22 @@ func (s *Store) TerminateStalledSessions(ctx context.Context, after time.Duratio
 		return 0, fmt.Errorf("terminate stalled sessions: %w", err)
 	}
 	return n, nil
+}
+
+// acquireOrConnect returns a pooled connection, or a new one if none becomes free, because all may
+// be waiting for the locks of a stalled session.
+func (s *Store) acquireOrConnect(ctx context.Context) (conn *pgx.Conn, release func(), err error) {
+	brief, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
+	defer cancel()
+	if pooled, err := s.pool.Acquire(brief); err == nil {
+		return pooled.Conn(), pooled.Release, nil
+	}
+	cfg := s.pool.Config()
+	if cfg.BeforeConnect != nil {
+		if err := cfg.BeforeConnect(ctx, cfg.ConnConfig); err != nil {
+			return nil, nil, err
+		}
+	}
+	conn, err = pgx.ConnectConfig(ctx, cfg.ConnConfig)
+	return conn, func() { _ = conn.Close(ctx) }, err
 }

@@ -35,8 +35,12 @@ func TestEndFrozen_TerminatesStalledSessions(t *testing.T) {
 	n, err := b.TerminateStalledSessions(t.Context(), time.Hour)
 	require.NoError(t, err)
 	require.Zero(t, n)
+	exhausted := b.newSingleConnStore().Store
+	busy, err := exhausted.pool.Acquire(t.Context())
+	require.NoError(t, err)
+	defer busy.Release()
 	testkit.Eventually(t, func() (bool, string) {
-		n, err := b.TerminateStalledSessions(t.Context(), 20*time.Millisecond)
+		n, err := exhausted.TerminateStalledSessions(t.Context(), 20*time.Millisecond)
 		return free(), fmt.Sprint(n, " sessions terminated, ", err)
 	})
 }

@@ -14,7 +14,7 @@ import (
 func TestPgBouncer(t *testing.T) {
 	t.Parallel()
 	s := &splitStack{stack: &stack{t: t, dir: chain().write(t), sim: harness.StartSim(t)}}
-	s.ebb = harness.StartInfra(t, harness.Options{Sim: s.sim, Destinations: s.dir, Partitions: 1})
+	s.ebb = harness.StartInfra(t, harness.Options{Sim: s.sim, Destinations: s.dir, Partitions: 1, Env: []string{"FIELD_TOKEN=" + canary}})
 	session, transaction := testkit.PgBouncer(t, s.ebb.DSN()), testkit.PgBouncer(t, s.ebb.DSN(), "pool_mode = transaction")
 
 	services := []*harness.Service{s.service("relay")}
