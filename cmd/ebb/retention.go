@@ -63,6 +63,7 @@ func (c *retentionCmd) Run(e *env) error {
 			return err
 		}
 		defer cfg.Kafka.Close()
+		cfg.Namespace = kafka.Namespace
 	}
 	cleaner, err := retention.New(cfg)
 	if err != nil {

@@ -83,7 +83,7 @@ func (r *Recovery) lost(ctx context.Context) (*history, error) {
 	}
 	for _, topic := range own {
 		since := ownHorizon
-		if h.source != nil && topic == h.source.Topic() {
+		if h.source != nil && topic == h.source.Topic(r.ns) {
 			since = horizon
 		}
 		err := r.read(ctx, topic, func(p int32) sagastore.StoredOffset {

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -26,6 +27,8 @@ type Config struct {
 	// Kafka supplies the retention of Ebb's topics. Rows of ebb.outbox expire with the last of those,
 	// or after Keep if that is sooner. If it is nil, only Keep applies.
 	Kafka *kgo.Client
+	// Namespace identifies those topics.
+	Namespace names.Namespace
 	// Logger is optional. If it is nil, nothing is logged.
 	Logger *slog.Logger
 }

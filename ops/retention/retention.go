@@ -101,7 +101,7 @@ func (c *Cleaner) outboxKeep(ctx context.Context) (time.Duration, error) {
 		return c.cfg.Keep, nil
 	}
 	longest := sagastore.MinRetention
-	for _, topic := range schemas.OwnTopics() {
+	for _, topic := range schemas.OwnTopics(c.cfg.Namespace) {
 		keep, err := topics.Retention(ctx, kadm.NewClient(c.cfg.Kafka), topic)
 		if err != nil || keep == 0 {
 			return c.cfg.Keep, err

@@ -20,8 +20,8 @@ func TestCleaner_OwnOutboxExpiresWithItsTopics(t *testing.T) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(testkit.KafkaCluster(t, nil).ListenAddrs()...))
 	require.NoError(t, err)
 	t.Cleanup(client.Close)
-	b.cfg.Kafka, b.cfg.Keep = client, retention.DefaultKeep
-	admin, own := kadm.NewClient(client), schemas.OwnTopics()
+	b.cfg.Kafka, b.cfg.Namespace, b.cfg.Keep = client, "staging", retention.DefaultKeep
+	admin, own := kadm.NewClient(client), schemas.OwnTopics(b.cfg.Namespace)
 	retain := func(days int64, names ...string) {
 		ms := strconv.FormatInt(max(days*24*time.Hour.Milliseconds(), -1), 10)
 		_, err := admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "retention.ms", Value: &ms}}, names...)

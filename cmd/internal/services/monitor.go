@@ -82,6 +82,7 @@ func TrackLag(ops *lifecycle.Ops, pool *pgxpool.Pool, kafka service.Kafka) func(
 // AddRetention adds an hourly task that creates partitions for the upcoming days and deletes
 // expired data.
 func AddRetention(g *lifecycle.Group, store *sagastore.Store, kafka service.Kafka, cfg retention.Config, log *slog.Logger) (err error) {
+	cfg.Namespace = kafka.Namespace
 	if cfg.Kafka, err = kafka.Client(); err != nil {
 		return err
 	}
