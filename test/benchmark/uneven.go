@@ -70,24 +70,15 @@ func longQueue(ctx context.Context, b *bench) error {
 	for _, v := range []struct {
 		name   string
 		events int
-		write  func(shop, context.Context, int) error
+		run    func(shop, context.Context, int) error
 	}{
-		{"one aggregate", scaled(b, 2000, 300), shop.writeQueue},
-		{"behind a parked event", scaled(b, 10_000, 300), shop.writeParkedQueue},
+		{"one aggregate", scaled(b, 2000, 300), shop.runQueue},
+		{"behind a parked event", scaled(b, 10_000, 300), shop.runParkedQueue},
 	} {
 		err := b.withShop(ctx, shopConfig{subscribers: destinations}, func(ctx context.Context, s shop) error {
 			cpu, statements := s.cpu(ctx), s.statements(ctx)
-			if err := v.write(s, ctx, v.events); err != nil {
+			if err := v.run(s, ctx, v.events); err != nil {
 				return err
-			}
-			if err := s.finishOthers(ctx); err != nil {
-				return err
-			}
-			if s.count(ctx, parkedSteps) > 0 {
-				s.api.heal()
-				if err := s.run(ctx, "retry", "purchase/"+hotID, "--yes", "--reason", "the API is fixed"); err != nil {
-					return err
-				}
 			}
 			events := v.events + otherOrders
 			if err := s.settle(ctx, events*destinations); err != nil {
@@ -106,20 +97,31 @@ func longQueue(ctx context.Context, b *bench) error {
 	return nil
 }
 
-const parkedSteps = "ebb.steps WHERE state = 'PARKED'"
+// runQueue writes n events of one aggregate, and finishes the unrelated orders that follow them.
+func (s shop) runQueue(ctx context.Context, n int) error {
+	if err := s.writeQueue(ctx, n); err != nil {
+		return err
+	}
+	return s.finishOthers(ctx)
+}
 
-// writeParkedQueue is like writeQueue, but the first event parks at one destination.
-func (s shop) writeParkedQueue(ctx context.Context, n int) error {
+// runParkedQueue is like runQueue, but the first event parks at d0. It is retried after d1 has
+// received the whole queue.
+func (s shop) runParkedQueue(ctx context.Context, n int) error {
 	s.api.respondWith(func(d delivery) response {
 		if d.queue == (queue{"d0", hotID}) {
 			return response{status: http.StatusBadRequest} // matches no result rule
 		}
 		return response{}
 	})
-	if err := s.writeQueue(ctx, n); err != nil {
+	if err := s.runQueue(ctx, n); err != nil {
 		return err
 	}
-	return s.awaitRows(ctx, 1, parkedSteps)
+	if err := s.settle(ctx, n+2*otherOrders); err != nil {
+		return err
+	}
+	s.api.heal()
+	return s.run(ctx, "retry", "purchase/"+hotID, "--yes", "--reason", "the API is fixed")
 }
 
 // pending checks that steps that wait for a poll do not count as a backlog. A consumer stops reading
