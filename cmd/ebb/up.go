@@ -190,7 +190,7 @@ func (c *upCmd) serve(e *env, servers *infra.Servers, set []*config.Spec, listen
 	defer s.Close()
 	all := services.AllInOne{
 		Conn: conn.serviceConfig(e.log), Servers: servers, Listeners: listeners, Gate: gate, Hosts: c.Hosts, Grace: c.Grace, Batch: c.Batch,
-		Destinations: set, Dir: c.Destinations, Retention: c.retentionFlags.retentionConfig(s.Pool, c.Slot, e.log),
+		Destinations: set, Dir: c.Destinations, Retention: c.retentionFlags.retentionConfig(s.Pool, servers.RunFile.Slot, e.log),
 		SourceDir: c.Sources, Partitions: c.Partitions,
 		Simulator: simulatorConfig(e, cmp.Or(c.Ledger, filepath.Join(c.Data, "simulator.ledger")), c.Quiet, c.Sync),
 	}
