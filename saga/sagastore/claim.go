@@ -121,13 +121,14 @@ const (
 	candidatesSQL = `WITH due AS MATERIALIZED (
 	SELECT saga_id, next_attempt_at FROM ebb.steps
 	WHERE destination = $1 AND direction = $2 AND state IN ('READY', 'RESOLVING') AND next_attempt_at <= statement_timestamp()
+		AND next_attempt_at >= least($4, statement_timestamp()) - ` + scanMarginSQL + `
 		AND NOT EXISTS (SELECT FROM ebb.paused_destinations WHERE name = $1)
 	ORDER BY next_attempt_at LIMIT $3
 ), named AS MATERIALIZED (
 	SELECT d.saga_id, s.aggregate_type, s.aggregate_id, s.lock_key, d.next_attempt_at
 	FROM due d JOIN ebb.sagas s ON s.id = d.saga_id ORDER BY d.next_attempt_at
 )
-SELECT saga_id, aggregate_type, aggregate_id, pg_try_advisory_xact_lock(lock_key) FROM named`
+SELECT saga_id, aggregate_type, aggregate_id, pg_try_advisory_xact_lock(lock_key), next_attempt_at FROM named`
 
 	nextDueSQL = `SELECT next_attempt_at, statement_timestamp() FROM ebb.steps
 WHERE destination = $1 AND direction = $2 AND state IN ('READY', 'RESOLVING') AND next_attempt_at > statement_timestamp()
@@ -200,7 +201,7 @@ func (s *Store) Claim(ctx context.Context, req ClaimRequest) (ClaimBatch, error)
 	b.BeginTx(pgx.TxOptions{})
 	out := ClaimBatch{Next: -1}
 	var found []candidate
-	queueCandidates(b, req, &found, &out)
+	s.queueCandidates(b, req, &found, &out)
 	results := conn.SendBatch(ctx, b)
 	u.tx = results.Tx()
 	if err := results.Close(); err != nil {
@@ -229,7 +230,7 @@ func (s *Store) Claim(ctx context.Context, req ClaimRequest) (ClaimBatch, error)
 	return out, nil
 }
 
-func queueCandidates(b *pgx.Batch, req ClaimRequest, found *[]candidate, out *ClaimBatch) {
+func (s *Store) queueCandidates(b *pgx.Batch, req ClaimRequest, found *[]candidate, out *ClaimBatch) {
 	// Query the next due time first. In this order, a step that becomes due between the two queries
 	// is seen by both; in the reverse order, both would miss it.
 	b.Queue(nextDueSQL, req.Destination, req.Direction.String()).QueryRow(func(row pgx.Row) error {
@@ -243,10 +244,16 @@ func queueCandidates(b *pgx.Batch, req ClaimRequest, found *[]candidate, out *Cl
 		out.Next = at.Sub(now)
 		return nil
 	})
-	b.Queue(candidatesSQL, req.Destination, req.Direction.String(), max(req.Limit, req.MaxCandidates)).Query(func(rows pgx.Rows) error {
+	q := queue{req.Destination, req.Direction}
+	start := s.starts.get(q)
+	b.Queue(candidatesSQL, req.Destination, req.Direction.String(), max(req.Limit, req.MaxCandidates), start).Query(func(rows pgx.Rows) error {
 		var c candidate
 		var locked bool
-		_, err := pgx.ForEachRow(rows, []any{(*[16]byte)(&c.saga), &c.key.Type, &c.key.ID, &locked}, func() error {
+		var due time.Time
+		_, err := pgx.ForEachRow(rows, []any{(*[16]byte)(&c.saga), &c.key.Type, &c.key.ID, &locked, &due}, func() error {
+			if len(*found)+out.Busy == 0 {
+				s.starts.advance(q, start, due)
+			}
 			if locked {
 				*found = append(*found, c)
 			} else {

@@ -13,13 +13,14 @@ import (
 // These statements check the queues in $1 and $2 and return one-based positions. Each reads at most
 // one step per queue.
 const (
-	dueQueuesSQL = `SELECT q.i FROM unnest($1::text[], $2::text[]) WITH ORDINALITY AS q (destination, direction, i)
-CROSS JOIN LATERAL (
-	SELECT FROM ebb.steps WHERE destination = q.destination AND direction = q.direction AND state IN ('READY', 'RESOLVING')
+	dueQueuesSQL = `SELECT q.i, least(due.next_attempt_at, statement_timestamp()),
+	due.next_attempt_at IS NOT NULL AND NOT EXISTS (SELECT FROM ebb.paused_destinations WHERE name = q.destination)
+FROM unnest($1::text[], $2::text[]) WITH ORDINALITY AS q (destination, direction, i)
+LEFT JOIN LATERAL (
+	SELECT next_attempt_at FROM ebb.steps WHERE destination = q.destination AND direction = q.direction AND state IN ('READY', 'RESOLVING')
 		AND next_attempt_at <= statement_timestamp() + $3::bigint * interval '1 microsecond'
 	ORDER BY next_attempt_at LIMIT 1
-) due
-WHERE NOT EXISTS (SELECT FROM ebb.paused_destinations WHERE name = q.destination)`
+) due ON true`
 
 	expiredQueuesSQL = `SELECT clock_timestamp(), ARRAY(
 	SELECT q.i FROM unnest($1::text[], $2::text[]) WITH ORDINALITY AS q (destination, direction, i)
@@ -49,15 +50,26 @@ func (s *Store) WakeDue(ctx context.Context, within time.Duration) error {
 	if len(queues) == 0 {
 		return nil
 	}
-	rows, _ := s.pool.Query(ctx, dueQueuesSQL, destinations, directions, within.Microseconds()) // CollectRows returns the error
-	due, err := pgx.CollectRows(rows, pgx.RowTo[int])
+	var due []queue
+	var i int
+	var head time.Time
+	var isDue bool
+	heads := make(map[queue]time.Time, len(queues))
+	rows, _ := s.pool.Query(ctx, dueQueuesSQL, destinations, directions, within.Microseconds()) // ForEachRow returns the error
+	_, err := pgx.ForEachRow(rows, []any{&i, &head, &isDue}, func() error {
+		if heads[queues[i-1]] = head; isDue {
+			due = append(due, queues[i-1])
+		}
+		return nil
+	})
+	s.starts.reset(heads) // a queue that was not checked is scanned in full
 	if err != nil {
 		return fmt.Errorf("find due steps: %w", err)
 	}
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
-	for _, i := range due {
-		s.hub.wake(queues[i-1])
+	for _, q := range due {
+		s.hub.wake(q)
 	}
 	return nil
 }

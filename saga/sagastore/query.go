@@ -257,12 +257,12 @@ type Backlog struct {
 
 const dueSQL = `SELECT count(*) FROM (
 	SELECT FROM ebb.steps WHERE destination = $1 AND direction = 'do' AND state IN ('READY', 'RESOLVING')
-		AND next_attempt_at <= statement_timestamp() LIMIT $2) AS due`
+		AND next_attempt_at BETWEEN least($3, statement_timestamp()) - ` + scanMarginSQL + ` AND statement_timestamp() LIMIT $2) AS due`
 
 // CountDue counts the destination's do steps that can be claimed now, up to limit.
 func (s *Store) CountDue(ctx context.Context, destination string, limit int) (int, error) {
 	var n int
-	if err := s.pool.QueryRow(ctx, dueSQL, destination, limit).Scan(&n); err != nil {
+	if err := s.pool.QueryRow(ctx, dueSQL, destination, limit, s.starts.get(queue{destination, saga.Do})).Scan(&n); err != nil {
 		return 0, fmt.Errorf("read backlog of %s: %w", destination, err)
 	}
 	return n, nil

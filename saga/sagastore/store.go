@@ -102,6 +102,7 @@ type Store struct {
 	log            *slog.Logger
 	catalog        *catalog
 	hub            *hub
+	starts         scanStarts
 	follower       *sources.Follower
 	listenFailures logonce.Failure // Listen's connection failures
 	// histories caches which aggregates are loaded partially.
