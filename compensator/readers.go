@@ -24,6 +24,7 @@ const restartDelay = 5 * time.Second
 func (c *Compensator) readerConfig(group string, topics ...string) groupconsumer.Config {
 	return groupconsumer.Config{
 		Brokers: c.cfg.Brokers, Options: c.cfg.KafkaOptions, Group: group, Topics: topics, Logger: c.cfg.Logger,
+		Budget: c.cfg.Process.Budget(),
 		Offsets: func(ctx context.Context) (map[groupconsumer.TopicPartition]groupconsumer.Offset, error) {
 			return inbox.Offsets(ctx, c.cfg.Store, group)
 		},

@@ -56,15 +56,16 @@ type Decoded struct {
 // Callers must skip null payloads, which are not events. The result is shared and must not be
 // modified.
 func (c *Codec) Decode(ctx context.Context, payload []byte) (Decoded, error) {
+	// The result may refer to the payload, which is copied to avoid retaining the whole fetch buffer.
 	if len(payload) > maxRecent {
-		return c.decode(ctx, payload, 0)
+		return c.decode(ctx, bytes.Clone(payload), 0)
 	}
 	at := &c.recent[maphash.Bytes(c.seed, payload)%uint64(len(c.recent))]
 	generation := c.client.generation.Load()
 	if r := at.Load(); r != nil && r.generation == generation && bytes.Equal(r.payload, payload) {
 		return r.decoded, nil
 	}
-	payload = bytes.Clone(payload) // avoid retaining the whole fetch buffer
+	payload = bytes.Clone(payload)
 	out, err := c.decode(ctx, payload, 0)
 	if err == nil && len(out.JSON) <= maxRecent {
 		at.Store(&recentPayload{payload, out, generation})

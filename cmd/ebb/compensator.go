@@ -14,6 +14,7 @@ type compensatorCmd struct {
 	connFlags
 	serverFlags
 	schemaCacheFlag
+	memoryFlag
 }
 
 func (compensatorCmd) Help() string {
@@ -30,6 +31,7 @@ func (c *compensatorCmd) Run(e *env) error {
 		8, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
 			p := host.NewProcess(g, s, worker.ProcessConfig{
 				Worker: host.ProcessName(), Grace: c.Grace, Metrics: worker.NewMetrics(ops.Registry), Logger: e.log,
+				MemoryBudget: c.MemoryBudget.bytes(),
 			})
 			return services.AddCompensator(g, ops, s, p, config.OSLookup(), e.log)
 		})

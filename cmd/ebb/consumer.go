@@ -10,6 +10,7 @@ type consumerCmd struct {
 	connFlags
 	serverFlags
 	schemaCacheFlag
+	memoryFlag
 	Destination  string `help:"Run only this destination's consumer, to scale it independently." env:"EBB_DESTINATION" placeholder:"NAME"`
 	Destinations string `help:"Directory of destination files. Changes are reloaded automatically." default:"${destinations}" type:"path" env:"EBB_DESTINATIONS"`
 	Batch        int    `help:"Maximum number of step claims or results per transaction." default:"256"`
@@ -33,5 +34,6 @@ func (c *consumerCmd) Run(e *env) error {
 	lowerGCPercent()
 	return host.Run(e.ctx, e.service(heartbeat.Consumer(c.Destination), c.withSchemaFile(c.connFlags), c.serverFlags), host.Config{
 		Dir: c.Destinations, Only: c.Destination, Batch: c.Batch, Worker: host.ProcessName(), Lookup: config.OSLookup(),
+		MemoryBudget: c.MemoryBudget.bytes(),
 	})
 }

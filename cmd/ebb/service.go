@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"net/http"
 	"os"
 	"runtime/debug"
@@ -37,6 +38,23 @@ func (f poolFlag) withPool(w connFlags) connFlags {
 	w.poolSize = f.PoolSize
 	return w
 }
+
+type memoryFlag struct {
+	MemoryBudget mebibytes `help:"Memory in MiB for fetched events and claimed steps, shared by all destinations. The process needs about four times as much." default:"64" env:"EBB_MEMORY_BUDGET" placeholder:"MIB"`
+}
+
+// mebibytes is a positive size.
+type mebibytes int32
+
+// Validate is called by the flag parser.
+func (m mebibytes) Validate() error {
+	if m < 1 {
+		return errors.New("must be at least 1")
+	}
+	return nil
+}
+
+func (m mebibytes) bytes() int64 { return int64(m) << 20 }
 
 // serveOps adds the service's health and metrics server to g.
 func (v serverFlags) serveOps(e *env, g *lifecycle.Group, ops *lifecycle.Ops) error {

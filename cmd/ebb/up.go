@@ -33,6 +33,7 @@ type upCmd struct {
 	hostsFlag
 	poolFlag
 	sourceDirFlag
+	memoryFlag
 	Partitions    int32         `help:"Partition count for new topics, which limits the number of consumers per destination. A single process needs only one." default:"1"`
 	Infra         bool          `help:"Run only the database, broker and schema registry, for use with services in separate processes."`
 	HTTP          string        `help:"Listen address for the console and API. Defaults to 127.0.0.1:8080, or a free port if that one is in use." name:"http" env:"EBB_HTTP" placeholder:"HOST:PORT"`
@@ -191,7 +192,7 @@ func (c *upCmd) serve(e *env, servers *infra.Servers, set []*config.Spec, listen
 	all := services.AllInOne{
 		Conn: conn.serviceConfig(e.log), Servers: servers, Listeners: listeners, Gate: gate, Hosts: c.Hosts, Grace: c.Grace, Batch: c.Batch,
 		Destinations: set, Dir: c.Destinations, Retention: c.retentionFlags.retentionConfig(s.Pool, servers.RunFile.Slot, e.log),
-		SourceDir: c.Sources, Partitions: c.Partitions,
+		SourceDir: c.Sources, Partitions: c.Partitions, MemoryBudget: c.MemoryBudget.bytes(),
 		Simulator: simulatorConfig(e, cmp.Or(c.Ledger, filepath.Join(c.Data, "simulator.ledger")), c.Quiet, c.Sync),
 	}
 	return all.Run(e.ctx, s, func(g *lifecycle.Group, ops *lifecycle.Ops) error {

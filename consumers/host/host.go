@@ -32,6 +32,8 @@ type Config struct {
 	Handlers map[string]gocall.Handler
 	// Batch is the maximum batch size per transaction. Zero selects the default.
 	Batch int
+	// MemoryBudget is worker.ProcessConfig.MemoryBudget. Zero selects the default.
+	MemoryBudget int64
 	// Worker identifies this process in claims.
 	Worker string
 	Lookup config.Lookup
@@ -45,6 +47,7 @@ func Run(ctx context.Context, svc service.Service, cfg Config) error {
 	return svc.Run(ctx, 8, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
 		p := NewProcess(g, s, worker.ProcessConfig{
 			Worker: cfg.Worker, Batch: cfg.Batch, Grace: svc.Grace, Metrics: worker.NewMetrics(ops.Registry), Logger: svc.Logger,
+			MemoryBudget: cfg.MemoryBudget,
 		})
 		Add(g, ops, s, p, cfg, svc.Logger)
 		return nil

@@ -34,6 +34,9 @@ type caller struct {
 	unstored atomic.Int64
 	// peers holds the running callers of the process.
 	peers *callerSet
+	// budget limits the bytes of all peers' unstored attempts, and size estimates those of one.
+	budget int64
+	size   claimSize
 	// expired is signaled when leases have expired. It is unbuffered, so that a signal always follows
 	// a successful check of the database.
 	expired chan struct{}
@@ -48,7 +51,7 @@ type caller struct {
 
 func (p *Process) caller(d Destination, dir saga.Direction) *caller {
 	c := &caller{shared: p.sharedBy(d), cfg: p.cfg, dest: d, dir: dir, record: p.record, log: p.cfg.Logger.With("destination", d.Name)}
-	c.peers, c.expired = &p.callers, make(chan struct{})
+	c.peers, c.budget, c.expired = &p.callers, p.claims, make(chan struct{})
 	c.attempts = make(goroutines)
 	if dir == saga.Undo {
 		c.queue = fromUndo

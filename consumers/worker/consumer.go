@@ -64,7 +64,7 @@ func (c *Consumer) newReader(source *sources.Version) (*groupconsumer.Consumer, 
 	return groupconsumer.New(groupconsumer.Config{
 		Brokers: c.cfg.Brokers, Options: c.cfg.KafkaOptions, Group: c.group, Logger: c.calls.log,
 		Topics:  []string{source.Topic(c.calls.cfg.Store.Namespace())},
-		Offsets: c.storedOffsets, Since: c.addedAt, MaxStartOffset: c.addedOffset, Ready: c.ready,
+		Offsets: c.storedOffsets, Since: c.addedAt, MaxStartOffset: c.addedOffset, Ready: c.ready, Budget: c.cfg.Process.Budget(),
 		Handle: func(ctx context.Context, ids map[string][16]byte, records []*kgo.Record) error {
 			err := inbox.AwaitRestart(ctx, c.handleRecords(ctx, source, ids, records))
 			if ctx.Err() == nil {

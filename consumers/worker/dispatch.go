@@ -88,8 +88,8 @@ func (c *caller) reserve(by claimSource, limit int) (int, time.Duration) {
 
 // unreserve releases slots that were not used.
 func (c *caller) unreserve(by claimSource, n int) {
-	c.inFlight.add(by, -n)
 	c.unstored.Add(int64(-n))
+	c.inFlight.add(by, -n)
 }
 
 // untilDue returns how long to wait before the next claim, based on the last batch.
@@ -116,7 +116,7 @@ func (c *caller) freeSlots(by claimSource, limit int) (int, time.Duration) {
 	slots := c.inFlight.slots()
 	ahead := c.latency.within(c.dest.ClaimAhead, slots, 2*c.cfg.Batch)
 	unstored := slots + ahead + c.cfg.Batch - int(c.unstored.Load()) // allow one batch of unstored results
-	return c.inFlight.free(now, by, min(limit, c.cfg.Batch, unstored), ahead, allowed), wait
+	return c.inFlight.free(now, by, min(limit, c.cfg.Batch, unstored, c.affordable()), ahead, allowed), wait
 }
 
 // sleep waits up to d for a wakeup or, if wakes is nil, for a free slot.
@@ -142,6 +142,7 @@ func (c *caller) start(from claimSource, claimed []sagastore.Claimed, started ti
 		// delaying later calls.
 		c.limiter.ReserveN(time.Now(), len(claimed))
 	}
+	c.size.observeClaims(claimed)
 	deadline := started.Add(c.dest.LeaseMargin)
 	for _, m := range claimed {
 		m.Deadline = deadline

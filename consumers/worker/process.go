@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -23,6 +24,9 @@ type ProcessConfig struct {
 	// PollInterval is how often to poll for due steps in the absence of wakeups. The default is 5
 	// seconds.
 	PollInterval time.Duration
+	// MemoryBudget limits the bytes held for fetched records, records being stored and claimed steps,
+	// across all destinations. The default is DefaultMemoryBudget.
+	MemoryBudget int64
 	// Grace is how long calls may continue after shutdown starts. The default is 10 seconds.
 	Grace time.Duration
 	// Metrics receives call and record metrics. Nil disables them.
@@ -37,6 +41,9 @@ type Process struct {
 	cfg     ProcessConfig
 	record  *recorder
 	callers callerSet
+	// records and claims are the parts of the memory budget.
+	records *groupconsumer.Budget
+	claims  int64
 
 	mu     sync.Mutex
 	shared map[string]*shared // by destination
@@ -50,7 +57,9 @@ func NewProcess(cfg ProcessConfig) *Process {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &Process{cfg: cfg, record: newRecorder(cfg), callers: callerSet{added: make(chan struct{}, 1)}, shared: map[string]*shared{}}
+	p := &Process{cfg: cfg, record: newRecorder(cfg), callers: callerSet{added: make(chan struct{}, 1)}, shared: map[string]*shared{}}
+	p.records, p.claims = splitBudget(cmp.Or(cfg.MemoryBudget, DefaultMemoryBudget))
+	return p
 }
 
 // Start starts storing results and polling the database. Call the returned function after all

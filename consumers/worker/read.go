@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -84,12 +85,24 @@ func (c *Consumer) ready(ctx context.Context) error {
 	}
 }
 
-// handleRecords stores the records of a poll.
+// handleRecords stores the records of a poll. It decodes only the events that the destination needs.
 func (c *Consumer) handleRecords(ctx context.Context, source *sources.Version, ids map[string][16]byte, records []*kgo.Record) error {
-	list, err := inbox.Mapping{Source: source.Spec, Decoder: c.cfg.Decoder}.Records(ctx, records)
+	needsBody := func(e *sagastore.Event) bool { return c.calls.cfg.Store.NeedsBody(c.calls.dest.Name, e) }
+	err := c.storeRecords(ctx, source, ids, records, needsBody)
+	if errors.Is(err, sagastore.ErrBodyOmitted) { // the subscriptions have just changed
+		return c.storeRecords(ctx, source, ids, records, nil)
+	}
+	return err
+}
+
+func (c *Consumer) storeRecords(
+	ctx context.Context, source *sources.Version, ids map[string][16]byte, records []*kgo.Record, needsBody func(*sagastore.Event) bool,
+) error {
+	list, err := inbox.Mapping{Source: source.Spec, Decoder: c.cfg.Decoder, NeedsBody: needsBody}.Records(ctx, records)
 	if err != nil {
 		return err
 	}
+	c.calls.size.observeEvents(list)
 	reader := sagastore.Reader{Name: c.group, Destination: c.calls.dest.Name, TopicIDs: ids}
 	got, err := c.ingest(ctx, sagastore.Poll{Reader: reader, Records: list, Source: source})
 	if err == nil {

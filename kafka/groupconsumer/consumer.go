@@ -42,6 +42,9 @@ type Config struct {
 	Topics []string
 	// MaxPoll is the maximum number of records per poll. Defaults to 500.
 	MaxPoll int
+	// Budget is shared with the process's other consumers. Handle holds part of it, so it must not
+	// wait for a slow external system. If nil, only MaxPoll and the client's defaults apply.
+	Budget *Budget
 	// Offsets returns the stored offsets. Required.
 	Offsets func(ctx context.Context) (map[TopicPartition]Offset, error)
 	// Since returns the timestamp at which to start consuming partitions that have no stored
@@ -112,6 +115,9 @@ type Consumer struct {
 	cfg    Config
 	client *kgo.Client
 	stop   context.CancelCauseFunc
+	buffer *fetchBuffer // nil without a budget
+	// marked is signaled when records have been marked for the group commit.
+	marked chan struct{}
 
 	mu      sync.Mutex
 	admin   *kadm.Client
@@ -125,6 +131,10 @@ type Consumer struct {
 // to an earlier state.
 const commitInterval = 200 * time.Millisecond
 
+// commitRetryInterval is how often the client commits on its own, which repeats a failed commit. Its
+// timer also runs while the consumer is idle.
+const commitRetryInterval = 5 * time.Second
+
 // maxWait is the maximum backoff between attempts to store records.
 const maxWait = 5 * time.Second
 
@@ -133,7 +143,7 @@ func New(cfg Config) (*Consumer, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	r := &Consumer{cfg: cfg.withDefaults(), ids: map[string][16]byte{},
+	r := &Consumer{cfg: cfg.withDefaults(), ids: map[string][16]byte{}, marked: make(chan struct{}, 1),
 		skipped: skippedRecords{latest: map[TopicPartition]*kgo.Record{}}}
 	if err := kgo.ValidateOpts(append(append(r.options(), kgo.SeedBrokers(cfg.Brokers...)), cfg.Options...)...); err != nil {
 		return nil, fmt.Errorf("create Kafka client for %s: %w", r.cfg.Group, err)
@@ -144,6 +154,7 @@ func New(cfg Config) (*Consumer, error) {
 func (c *Consumer) options() []kgo.Opt {
 	return []kgo.Opt{
 		kgo.ClientID(clientID()),
+		kgo.DisableClientMetrics(), // KIP-714 telemetry costs a compressor of almost 1 MB per client
 		kgo.Balancers(newAlignedBalancer()),
 		kgo.ConsumerGroup(c.cfg.Group),
 		kgo.ConsumeTopics(c.cfg.Topics...),
@@ -161,9 +172,11 @@ func (c *Consumer) options() []kgo.Opt {
 		kgo.HeartbeatInterval(2 * time.Second),
 		kgo.AutoCommitMarks(),
 		kgo.WithContext(kgo.PreCommitFnContext(context.Background(), c.markCommit)),
-		kgo.AutoCommitInterval(commitInterval),
+		kgo.AutoCommitInterval(commitRetryInterval),
 		kgo.AdjustFetchOffsetsFn(c.adjustOffsets),
-		kgo.FetchMaxWait(500 * time.Millisecond),
+		// A fetch returns as soon as there are records. This only bounds how long a partition that is
+		// assigned during a fetch waits for the next one.
+		kgo.FetchMaxWait(2 * time.Second),
 		kgo.MetadataMaxAge(10 * time.Second), // bounds how long new partitions go unread
 		kgo.MetadataMinAge(250 * time.Millisecond),
 	}
@@ -201,6 +214,13 @@ func (c *Consumer) runMember(ctx context.Context) error {
 		return err
 	}
 	defer c.client.CloseAllowingRebalance()
+	if b := c.cfg.Budget; b != nil {
+		b.members.Add(1)
+		defer b.members.Add(-1)
+	}
+	committing, stopCommitting := context.WithCancel(ctx)
+	var committer sync.WaitGroup
+	committer.Go(func() { c.commitMarked(committing) })
 	for ctx.Err() == nil {
 		if err := c.cfg.Ready(ctx); err != nil {
 			break
@@ -208,6 +228,8 @@ func (c *Consumer) runMember(ctx context.Context) error {
 		c.poll(ctx)
 		c.client.AllowRebalance()
 	}
+	stopCommitting()
+	committer.Wait()
 	c.commit(ctx)
 	if cause := context.Cause(ctx); !errors.Is(cause, context.Canceled) {
 		return cause
@@ -231,13 +253,35 @@ func (c *Consumer) handleOnce(ctx context.Context, records []*kgo.Record) error 
 func (c *Consumer) join() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	client, err := kafkaclient.New(c.cfg.Brokers, c.cfg.Options, c.options()...)
+	options := c.options()
+	if c.cfg.Budget != nil {
+		c.buffer = &fetchBuffer{budget: c.cfg.Budget}
+		options = append(options, c.buffer.options()...)
+	}
+	client, err := kafkaclient.New(c.cfg.Brokers, c.cfg.Options, options...)
 	if err != nil {
 		return fmt.Errorf("create Kafka client for %s: %w", c.cfg.Group, err)
 	}
 	c.client, c.admin = client, kadm.NewClient(client)
 	clear(c.skipped.latest)
 	return nil
+}
+
+// commitMarked commits the group's offsets shortly after records are marked, until ctx is canceled.
+func (c *Consumer) commitMarked(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-c.marked:
+		}
+		if !sleep.For(ctx, commitInterval) {
+			return
+		}
+		if err := c.client.CommitMarkedOffsets(kgo.PreCommitFnContext(ctx, c.markCommit)); err != nil {
+			c.cfg.Logger.DebugContext(ctx, "failed to commit group offsets", "group", c.cfg.Group, "error", err)
+		}
+	}
 }
 
 // commit commits the group's offsets on a best-effort basis, since the saga store also has them.
@@ -251,7 +295,8 @@ func (c *Consumer) commit(ctx context.Context) {
 
 // poll polls once and stores the records.
 func (c *Consumer) poll(ctx context.Context) {
-	fetches := c.fetch(ctx)
+	fetches, release := c.take(ctx)
+	defer release()
 	if fetches.IsClientClosed() || ctx.Err() != nil {
 		return
 	}
@@ -262,7 +307,7 @@ func (c *Consumer) poll(ctx context.Context) {
 		}
 	})
 	if records := c.deferSkipped(fetches.Records(), time.Now()); len(records) > 0 {
-		c.handle(ctx, records)
+		c.handle(ctx, records, release)
 	}
 }
 
@@ -270,6 +315,9 @@ func (c *Consumer) poll(ctx context.Context) {
 func (c *Consumer) report(ctx context.Context, fetches kgo.Fetches) {
 	failed := false
 	fetches.EachError(func(topic string, partition int32, err error) {
+		if errors.Is(err, errBufferFull) {
+			return
+		}
 		failed = true
 		c.cfg.Logger.WarnContext(ctx, "fetch failed", "group", c.cfg.Group, "topic", topic, "partition", partition, "error", err)
 		if errors.Is(err, kerr.UnknownTopicID) {
@@ -283,14 +331,20 @@ func (c *Consumer) report(ctx context.Context, fetches kgo.Fetches) {
 
 const msgHandleFailed = "failed to process records"
 
-// handle retries Handle until the records are stored or the consumer stops.
-func (c *Consumer) handle(ctx context.Context, records []*kgo.Record) {
+// handle retries Handle until the records are stored or the consumer stops. It releases the budget
+// between attempts, so that a failing consumer does not block the others.
+func (c *Consumer) handle(ctx context.Context, records []*kgo.Record, release func()) {
 	wait, start := c.cfg.RetryBackoff, time.Now()
 	for {
 		err := c.handleOnce(ctx, records)
+		release()
 		c.handleFailures.Observe(ctx, c.cfg.Logger, err, msgHandleFailed, "group", c.cfg.Group)
 		if err == nil {
 			c.client.MarkCommitRecords(records...)
+			select {
+			case c.marked <- struct{}{}:
+			default:
+			}
 			return
 		}
 		if ctx.Err() != nil {
@@ -301,6 +355,9 @@ func (c *Consumer) handle(ctx context.Context, records []*kgo.Record) {
 		}
 		sleep.For(ctx, wait)
 		wait = min(2*wait, maxWait)
+		if release, err = c.cfg.Budget.acquire(ctx, sizeOf(records)); err != nil {
+			return
+		}
 	}
 }
 

@@ -60,14 +60,14 @@ func (c *Consumer) clearSkipped(assigned map[string]map[int32]kgo.Offset) {
 }
 
 // fetch polls until records arrive or the buffered records are due to be flushed.
-func (c *Consumer) fetch(ctx context.Context) kgo.Fetches {
+func (c *Consumer) fetch(ctx context.Context, limit int) kgo.Fetches {
 	next, waits := c.nextDue()
 	if !waits {
-		return c.client.PollRecords(ctx, c.cfg.MaxPoll)
+		return c.client.PollRecords(ctx, limit)
 	}
 	until, cancel := context.WithDeadline(ctx, next)
 	defer cancel()
-	fetches := c.client.PollRecords(until, c.cfg.MaxPoll)
+	fetches := c.client.PollRecords(until, limit)
 	if until.Err() != nil && len(fetches.Records()) == 0 && !fetches.IsClientClosed() {
 		return nil // nothing was fetched, and a flush is due
 	}

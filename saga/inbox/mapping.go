@@ -30,6 +30,8 @@ type Mapping struct {
 	Source *sources.Spec
 	// Decoder may be nil if no field is in the record value.
 	Decoder Decoder
+	// NeedsBody selects the events whose bodies Records decodes. If nil, it decodes all.
+	NeedsBody func(*sagastore.Event) bool
 }
 
 // Meta returns the metadata of a record's event.
@@ -130,7 +132,9 @@ func (m Mapping) records(ctx context.Context, records []*kgo.Record, wanted func
 		default:
 			out[i].Event = event
 			out[i].Reject = func(reason string) *sagastore.DeadLetter { return DeadLetter(r, reason) }
-			events = append(events, event)
+			if event.BodyOmitted = m.NeedsBody != nil && !m.NeedsBody(event); !event.BodyOmitted {
+				events = append(events, event)
+			}
 		}
 	}
 	DecodeBodies(ctx, m.Decoder, events)

@@ -47,6 +47,13 @@ func (c *catalog) roles(p Poll, plans [][]saga.Planned) []role {
 	return out
 }
 
+// NeedsBody reports whether a destination's consumer may have a role for an event. Otherwise Ingest
+// skips the event, and its body need not be decoded. It uses the cached versions.
+func (s *Store) NeedsBody(destination string, e *Event) bool {
+	c := s.catalog
+	return c.everSubscribed(destination, e.Type) || !c.sourceSet().Get(e.Aggregate.Type).Sample && c.kindOf(e) != saga.Change
+}
+
 // priorEvents holds what is known about the IDs and aggregates of incoming events.
 type priorEvents struct {
 	byID      knownEvents
@@ -71,6 +78,9 @@ func (u *unitOfWork) admit(ctx context.Context, p Poll, roles []role, prior prio
 	for i := range out {
 		rec := &out[i]
 		if roles[i].starts || roles[i].cancels {
+			if rec.Event.BodyOmitted {
+				return nil, ErrBodyOmitted
+			}
 			e := *rec.Event
 			e.Origin.TopicID = p.Reader.TopicIDs[rec.Topic]
 			rec.Event, events[i] = &e, &e

@@ -55,6 +55,8 @@ type Event struct {
 	// NoPayload is the reason why the record has no payload where its source expects one. The record
 	// becomes a dead letter if the event has a destination.
 	NoPayload error
+	// BodyOmitted is set if the payload was not decoded because of Store.NeedsBody.
+	BodyOmitted bool
 	// Origin is zero for an event that was not read from Kafka.
 	Origin Origin
 
@@ -92,6 +94,10 @@ var errStale = errors.New("destinations have changed")
 
 // ErrSourceChanged is returned for records that must be read again under a newer source version.
 var ErrSourceChanged = errors.New("source has changed")
+
+// ErrBodyOmitted is returned if a registration has made an omitted body necessary. The records must
+// be decoded and ingested again.
+var ErrBodyOmitted = errors.New("event body is needed but was not decoded")
 
 // maxIDRaces limits how often one Ingest starts over after losing a race for an event ID.
 const maxIDRaces = 3

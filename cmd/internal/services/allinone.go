@@ -34,13 +34,14 @@ func (l Listeners) Close() {
 
 // AllInOne runs every service in one process on the embedded servers.
 type AllInOne struct {
-	Conn      service.Config
-	Servers   *infra.Servers
-	Listeners Listeners
-	Gate      *signin.Gate
-	Hosts     []string      // additional hostnames that the HTTP servers accept
-	Grace     time.Duration // shutdown grace period
-	Batch     int           // maximum claims or results per transaction
+	Conn         service.Config
+	Servers      *infra.Servers
+	Listeners    Listeners
+	Gate         *signin.Gate
+	Hosts        []string      // additional hostnames that the HTTP servers accept
+	Grace        time.Duration // shutdown grace period
+	Batch        int           // maximum claims or results per transaction
+	MemoryBudget int64         // see worker.ProcessConfig
 
 	SourceDir    string         // directory to watch for source files
 	Partitions   int32          // of the sources' topics
@@ -126,8 +127,9 @@ func (a AllInOne) addServices(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.
 	if err := AddRetention(g, s.Store, s.Kafka, a.Retention, log); err != nil {
 		return err
 	}
-	p := host.NewProcess(g, s,
-		worker.ProcessConfig{Worker: "up", Batch: a.Batch, Grace: a.Grace, Metrics: worker.NewMetrics(ops.Registry), Logger: log})
+	p := host.NewProcess(g, s, worker.ProcessConfig{
+		Worker: "up", Batch: a.Batch, MemoryBudget: a.MemoryBudget, Grace: a.Grace, Metrics: worker.NewMetrics(ops.Registry), Logger: log,
+	})
 	addresses := simulatorLookup(addrs.Simulator)
 	if err := AddCompensator(g, ops, s, p, addresses, log); err != nil {
 		return err

@@ -1,0 +1,70 @@
+package worker_test
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/saga/inbox"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/testkit/stream"
+)
+
+func TestConsumer_ProgressesWhenEveryEventExceedsBudget(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.create(1, 12)
+	var claimed atomic.Int64
+	b.fakeEndpoint.on(func(_ context.Context, c sagastore.Claimed, _ int) sagastore.AttemptResult {
+		claimed.Add(int64(b.count("SELECT count(*) FROM ebb.steps WHERE state = 'CALLING'")))
+		return b.fakeEndpoint.succeed(c)
+	})
+	run := b.start(func(s *settings) { s.MemoryBudget = 1 })
+	b.awaitCompleted(12)
+	run.end()
+	require.EqualValues(t, 12, claimed.Load(), "each call must be the only claim")
+}
+
+type countingDecoder struct {
+	inbox.Decoder
+	calls atomic.Int64
+}
+
+func (d *countingDecoder) Decode(ctx context.Context, payload []byte) (schemas.Decoded, error) {
+	d.calls.Add(1)
+	return d.Decoder.Decode(ctx, payload)
+}
+
+func TestConsumer_DecodesOnlySubscribedEvents(t *testing.T) {
+	t.Parallel()
+	b := setupOn(t, 1)
+	decoder := &countingDecoder{Decoder: b.kafka.Codec}
+	for n := range int64(10) {
+		b.kafka.Canceled(stream.EventID(100+n), 100+n, 2)
+	}
+	b.create(1, 1)
+	run := b.start(func(s *settings) { s.Decoder = decoder })
+	b.awaitCompleted(1)
+	require.EqualValues(t, 11, b.storedOffset(0))
+	require.EqualValues(t, 1, decoder.calls.Load())
+
+	// Another process subscribes the destination, so the consumer's cached versions are stale.
+	other, err := sagastore.Open(sagastore.Config{Pool: b.pool, Encoder: b.kafka.Codec})
+	require.NoError(t, err)
+	first, err := other.VersionOf(t.Context(), destination, 1)
+	require.NoError(t, err)
+	next := first.Destination
+	next.Hash, next.EventTypes = "v2", []string{schemas.EventOrderCreated, schemas.EventOrderStatusUpdated}
+	_, err = other.Apply(t.Context(), []sagastore.Destination{next}, sagastore.Replace)
+	require.NoError(t, err)
+	shipped := schemas.OrderStatusUpdated{OrderID: 1, OldStatus: "CONFIRMED", NewStatus: "SHIPPED", At: time.Now()}
+	b.kafka.Event(stream.EventID(2), 2, shipped, 1)
+	b.awaitCompleted(2)
+	run.end()
+	require.EqualValues(t, 2, decoder.calls.Load())
+	require.Zero(t, b.logged("failed to process records"))
+}
