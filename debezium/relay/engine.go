@@ -13,16 +13,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/failpoint"
-	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/topics"
 )
 
-// engine owns the Kafka side: the two clients, the tracker and the stored position. It outlives
+// engine owns the Kafka side: the clients, the tracker and the stored position. It outlives
 // connections to PostgreSQL, so that unacknowledged records survive a restart of the server.
 type engine struct {
 	relay  *Relay
-	events *kgo.Client
+	events *producer
 	state  *state
 
 	// ctx is canceled Config.Grace after Run's context, so that shutdown can wait for
@@ -54,7 +53,7 @@ func newEngine(ctx context.Context, r *Relay) (*engine, error) {
 		time.AfterFunc(r.cfg.Grace, e.cancel)
 	})
 	var err error
-	if e.events, err = kafkaclient.New(r.cfg.Brokers, eventOptions(r.cfg)); err != nil {
+	if e.events, err = newProducer(r.cfg); err != nil {
 		e.close()
 		return nil, fmt.Errorf("kafka client: %w", err)
 	}
@@ -69,7 +68,7 @@ func newEngine(ctx context.Context, r *Relay) (*engine, error) {
 // delivery require idempotence, acks from all in-sync replicas, unlimited retries and a single
 // in-flight request. The last is the client's default with idempotence; a higher limit permanently
 // blocks new partitions on some broker versions.
-func eventOptions(cfg Config) []kgo.Opt {
+func eventOptions(cfg Config, batchBytes int32) []kgo.Opt {
 	opts := append([]kgo.Opt{
 		kgo.ClientID("ebb-relay"),
 		kgo.ProducerBatchCompression(kgo.Lz4Compression(), kgo.NoCompression()),
@@ -79,7 +78,7 @@ func eventOptions(cfg Config) []kgo.Opt {
 		kgo.MaxProduceRequestsInflightPerBroker(1),
 		kgo.ProducerLinger(0),
 		kgo.RecordPartitioner(kgo.StickyKeyPartitioner(nil)), // murmur2 of the key, like the Java client
-		kgo.ProducerBatchMaxBytes(cfg.MaxRecordBytes),
+		kgo.ProducerBatchMaxBytes(batchBytes),
 		kgo.MaxBufferedBytes(cfg.MaxBufferedBytes),
 		kgo.MaxBufferedRecords(1<<20), // the limit is in bytes
 		kgo.UnknownTopicRetries(-1),   // preserve order if a topic is created late
@@ -124,7 +123,7 @@ func (e *engine) publish(table string, record *kgo.Record, tx *transaction, prom
 		go e.createTopic(record.Topic)
 	}
 	e.tracker.add(tx)
-	produce(e.ctx, e.events, table, record, promise)
+	e.events.produce(e.ctx, table, record, promise)
 	return failpoint.Hit("relay.produced")
 }
 
@@ -132,7 +131,7 @@ func (e *engine) publish(table string, record *kgo.Record, tx *transaction, prom
 // topic are buffered in the meantime.
 func (e *engine) createTopic(name string) {
 	for {
-		err := topics.EnsureDefault(e.ctx, e.events, name)
+		err := topics.EnsureDefault(e.ctx, e.events.Client, name)
 		if err == nil || e.ctx.Err() != nil {
 			return
 		}

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/producer/outbox"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -46,29 +47,59 @@ func recordID(record *kgo.Record) string {
 	return ""
 }
 
+// maxBatchBytes limits a batch of several records. A topic's max.message.bytes applies to whole
+// batches, and every consumer group has to buffer at least one.
+const maxBatchBytes = 256 << 10
+
+// producer publishes events. A client has one size limit for both batches and records, so a second
+// client sends the records that do not fit in a batch.
+type producer struct {
+	*kgo.Client
+	large *kgo.Client
+}
+
+func newProducer(cfg Config) (*producer, error) {
+	batched, err := kafkaclient.New(cfg.Brokers, eventOptions(cfg, min(maxBatchBytes, cfg.MaxRecordBytes)))
+	if err != nil {
+		return nil, err
+	}
+	large, err := kafkaclient.New(cfg.Brokers, eventOptions(cfg, cfg.MaxRecordBytes))
+	if err != nil {
+		batched.Close()
+		return nil, err
+	}
+	return &producer{batched, large}, nil
+}
+
+// Close closes both clients.
+func (p *producer) Close() {
+	p.Client.Close()
+	p.large.Close()
+}
+
 // produce sends the record for a row of table and calls promise once. If the payload is too large
 // for Kafka, it sends a placeholder instead, so that only the row's aggregate waits.
-func produce(ctx context.Context, client *kgo.Client, table string, record *kgo.Record, promise promiseFunc) {
-	if !mayOmit(record) {
-		client.Produce(ctx, record, promise)
+func (p *producer) produce(ctx context.Context, table string, record *kgo.Record, promise promiseFunc) {
+	if size(record)+batchOverhead*(1+len(record.Headers)) <= maxBatchBytes {
+		p.Produce(ctx, record, promise)
 		return
 	}
-	err := produceAlone(ctx, client, record)
-	if errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge) {
-		client.Produce(ctx, placeholder(table, record), promise)
-		return
+	err := p.produceAlone(ctx, record)
+	if mayOmit(record) && (errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge)) {
+		record = placeholder(table, record)
+		err = p.produceAlone(ctx, record)
 	}
 	promise(record, err)
 }
 
-// produceAlone sends a record while no other is in flight, because a rejection fails all buffered
-// records of the partition. Unlike ProduceSync, it returns as soon as ctx is canceled.
-func produceAlone(ctx context.Context, client *kgo.Client, record *kgo.Record) error {
-	if err := client.Flush(ctx); err != nil {
+// produceAlone sends a record while no other is in flight, which keeps the order across the two
+// clients. Unlike ProduceSync, it returns as soon as ctx is canceled.
+func (p *producer) produceAlone(ctx context.Context, record *kgo.Record) error {
+	if err := p.Flush(ctx); err != nil {
 		return err
 	}
 	done := make(chan error, 1)
-	client.Produce(ctx, record, func(_ *kgo.Record, err error) { done <- err })
+	p.large.Produce(ctx, record, func(_ *kgo.Record, err error) { done <- err })
 	select {
 	case err := <-done:
 		return err

@@ -37,3 +37,19 @@ func TestRun_OmitsOnlyPayloadsThatKafkaRejects(t *testing.T) {
 		}
 	}
 }
+
+// Kafka's size limit applies to a batch, so small rows must not be combined into one that exceeds it.
+func TestRun_PublishesBurstLargerThanTopicLimit(t *testing.T) {
+	t.Parallel()
+	b := setup(t, "CREATE TABLE outbox (id int, aggregatetype text, aggregateid text, payload bytea)", map[string]int32{topic: 1})
+	b.topicConfig(t, topic, "max.message.bytes", "600000")
+	const rows = 100
+	b.exec(t, `INSERT INTO outbox SELECT i, 'o', 'k',
+		(SELECT string_agg(uuid_send(gen_random_uuid()), '') FROM generate_series(1, CASE i WHEN 90 THEN 20000 ELSE 1250 END))
+		FROM generate_series(0, $1::int - 1) AS i`, rows)
+	b.start(t)
+	require.EqualValues(t, rows, b.countAfterConfirm(t, topic))
+	for i, r := range b.read(t, topic, rows) {
+		require.Equal(t, fmt.Sprint(i), string(r.Headers[0].Value))
+	}
+}

@@ -16,7 +16,6 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/failpoint"
-	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/kafka/topics"
@@ -67,12 +66,12 @@ func Republish(ctx context.Context, cfg Config, since time.Time, selections ...S
 	if !errors.Is(err, pgx.ErrNoRows) {
 		return 0, fmt.Errorf("read slot %q: %w", cfg.Slot, err)
 	}
-	client, err := kafkaclient.New(cfg.Brokers, eventOptions(cfg))
+	client, err := newProducer(cfg)
 	if err != nil {
 		return 0, fmt.Errorf("kafka client: %w", err)
 	}
 	defer client.Close()
-	r := &republisher{cfg, conn, client, kgo.AbortingFirstErrPromise(client), map[string]bool{}}
+	r := &republisher{cfg, conn, client, kgo.AbortingFirstErrPromise(client.Client), map[string]bool{}}
 	if cfg.Source != nil {
 		n, err := r.sendSource(ctx, selections)
 		if err = errors.Join(err, r.acked.Err()); err != nil {
@@ -99,7 +98,7 @@ func Republish(ctx context.Context, cfg Config, since time.Time, selections ...S
 type republisher struct {
 	cfg    Config
 	conn   *pgx.Conn
-	client *kgo.Client
+	client *producer
 	acked  *kgo.FirstErrPromise // shared by all records
 	topics map[string]bool      // topics known to exist
 }
@@ -248,12 +247,12 @@ func (r *republisher) publish(ctx context.Context, table string, record *kgo.Rec
 		record.Headers = append(record.Headers, kgo.RecordHeader{Key: schemas.HeaderRowTime, Value: []byte(rowTime[0].String)})
 	}
 	if !r.topics[record.Topic] {
-		if err := topics.EnsureDefault(ctx, r.client, record.Topic); err != nil {
+		if err := topics.EnsureDefault(ctx, r.client.Client, record.Topic); err != nil {
 			return err
 		}
 		r.topics[record.Topic] = true
 	}
-	produce(ctx, r.client, table, record, r.acked.Promise())
+	r.client.produce(ctx, table, record, r.acked.Promise())
 	*sent++
 	return failpoint.Hit("relay.republished")
 }
