@@ -92,11 +92,17 @@ CROSS JOIN LATERAL (
 ) AS s
 JOIN ebb.steps t ON t.saga_id = s.id`
 
+	// activeCondition matches the index sagas_active.
+	activeCondition = `(state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR attention <> '' OR reopened
+	OR (kind = 'create' AND state = 'COMPENSATED'))`
+
 	// queuedCondition matches the index steps_queue.
 	queuedCondition = `queue_type <> '' AND state IN ('EXPECTED', 'WAITING', 'READY', 'CALLING', 'RESOLVING', 'PARKED') AND NOT superseded`
 
 	// partialLoadSQL selects the part of a long history that saga.Aggregate.Sagas requires. Each
-	// part is materialized separately to keep the planner from scanning entire histories.
+	// part is materialized separately to keep the planner from scanning entire histories. RUNNING
+	// sorts after all other states, so a range selects those without reading the queue, which a list
+	// of states does not ensure. OFFSET 0 forces one lookup per aggregate.
 	//
 	// It takes two sagas from each queue besides the targets, because a transaction that claims the
 	// step it has just unblocked may skip that step, which unblocks the next.
@@ -104,13 +110,9 @@ JOIN ebb.steps t ON t.saga_id = s.id`
 	SELECT * FROM unnest($1::text[], $2::text[], $3::bigint[]) AS k (t, i, v)
 ), concerned AS MATERIALIZED (
 	SELECT s.id, s.aggregate_type, s.aggregate_id, s.aggregate_version, s.kind, s.state FROM k CROSS JOIN LATERAL (
-		SELECT * FROM ebb.sagas WHERE (aggregate_type, aggregate_id) = (k.t, k.i) AND state IN ('FAILING', 'COMPENSATING')
-		UNION ALL
-		SELECT * FROM ebb.sagas WHERE (aggregate_type, aggregate_id) = (k.t, k.i) AND state = 'COMPLETED' AND (attention <> '' OR reopened)
+		SELECT * FROM ebb.sagas WHERE (aggregate_type, aggregate_id) = (k.t, k.i) AND state < 'RUNNING' AND ` + activeCondition + `
 		UNION ALL
 		SELECT * FROM ebb.sagas WHERE (aggregate_type, aggregate_id) = (k.t, k.i) AND state = 'RUNNING' AND kind = 'create'
-		UNION ALL
-		SELECT * FROM ebb.sagas WHERE (aggregate_type, aggregate_id) = (k.t, k.i) AND state = 'COMPENSATED' AND kind = 'create'
 	) AS s
 ), opened AS MATERIALIZED (
 	SELECT aggregate_type, aggregate_id, min(aggregate_version) AS v FROM concerned
@@ -144,8 +146,10 @@ JOIN ebb.steps t ON t.saga_id = s.id`
 	SELECT s.id FROM opened o JOIN ebb.sagas s
 	ON s.aggregate_type = o.aggregate_type AND s.aggregate_id = o.aggregate_id AND s.aggregate_version > o.v
 	UNION
-	SELECT s.id FROM recreated r JOIN ebb.sagas s ON s.aggregate_type = r.aggregate_type AND s.aggregate_id = r.aggregate_id
-	WHERE s.kind = 'create'
+	SELECT s.id FROM recreated r CROSS JOIN LATERAL (
+		SELECT id FROM ebb.sagas WHERE (aggregate_type, aggregate_id) = (r.aggregate_type, r.aggregate_id)
+			AND state = 'COMPLETED' AND kind = 'create' OFFSET 0
+	) AS s
 )
 SELECT ` + sagaColumns + `, ` + stepColumns + `
 FROM chosen c JOIN ebb.sagas s ON s.id = c.id JOIN ebb.steps t ON t.saga_id = s.id`

@@ -1,6 +1,7 @@
 package sagastore
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -47,6 +48,34 @@ func TestLoad_SkipsQueueBehindParkedCreate(t *testing.T) {
 	for v := 1; v <= n; v++ {
 		require.Equal(t, eventID(v), b.do("a", succeeded).Saga)
 	}
+}
+
+// A load that returns few rows could still scan many: the queue, or the creates of other aggregates.
+func TestLoad_ScansOnlyRequiredSagas(t *testing.T) {
+	t.Parallel()
+	const n = 30
+	b := setup(t, dest("a").on("OrderCreated", updated))
+	for i := n + 1; i <= 2*n; i++ {
+		b.read("a", event(i, "OrderCreated", fmt.Sprint("o-", i), 1))
+		b.do("a", succeeded)
+	}
+	b.read("a", event(1, "OrderCreated", "o-1", 1))
+	b.enqueue("a", n)
+
+	tx, err := b.pool.Begin(t.Context())
+	require.NoError(t, err)
+	defer func() { _ = tx.Rollback(t.Context()) }()
+	fetched := func() (rows int) {
+		require.NoError(t, tx.QueryRow(t.Context(),
+			"SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_xact_user_tables WHERE relid = 'ebb.sagas'::regclass").Scan(&rows))
+		return rows
+	}
+	_, err = tx.Exec(t.Context(), plannerSettings+"; DISCARD PLANS")
+	require.NoError(t, err)
+	before := fetched()
+	_, err = tx.Exec(t.Context(), partialLoadSQL, []string{"order"}, []string{"o-1"}, []int64{noHistory}, []string{}, nil, nil, nil, nil)
+	require.NoError(t, err)
+	require.Less(t, fetched()-before, n/2)
 }
 
 // One transaction finishes two steps of a queue, and must still unblock the third.

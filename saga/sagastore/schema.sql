@@ -41,6 +41,8 @@ CREATE INDEX sagas_aggregate ON ebb.sagas (aggregate_type, aggregate_id, aggrega
 -- Sagas that a transition may depend on. The rest of a long history is not loaded.
 CREATE INDEX sagas_active ON ebb.sagas (aggregate_type, aggregate_id, state, kind)
 	WHERE state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR attention <> '' OR reopened OR (kind = 'create' AND state = 'COMPENSATED');
+-- The creates that sagas_active omits.
+CREATE INDEX sagas_created ON ebb.sagas (aggregate_type, aggregate_id) WHERE kind = 'create' AND state = 'COMPLETED';
 -- The compensator's work queue.
 CREATE INDEX sagas_failing ON ebb.sagas (failing_since) WHERE state = 'FAILING';
 -- Saga lists, paginated by time.
