@@ -32,6 +32,9 @@ func connect(ctx context.Context, dsn string) (*pgx.Conn, error) {
 	}
 	cfg.BuildFrontend = buildFrontend
 	conn, err := pgx.ConnectConfig(ctx, cfg)
+	if pgsession.NeedsDirect(err) {
+		return nil, fmt.Errorf("replication requires a direct connection: %w", err)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("connect to PostgreSQL: %w", err)
 	}

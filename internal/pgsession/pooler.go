@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -25,6 +26,13 @@ var sessionMode = struct {
 func Pooled(ctx context.Context, conn *pgconn.PgConn) (bool, error) {
 	pid, err := backendPID(ctx, conn)
 	return err == nil && pid != fmt.Sprint(conn.PID()), err
+}
+
+// NeedsDirect reports whether a pooler rejected a startup parameter, as it does for replication.
+func NeedsDirect(err error) bool {
+	pgErr, ok := errors.AsType[*pgconn.PgError](err)
+	// PgBouncer uses protocol_violation for all of its errors.
+	return ok && pgErr.Code == "08P01" && strings.Contains(pgErr.Message, "unsupported startup parameter")
 }
 
 // checkPooler returns ErrSharedSession unless conn has a server session of its own.

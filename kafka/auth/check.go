@@ -130,6 +130,8 @@ func postgresFix(err error) string {
 		return ""
 	case errors.Is(err, pgsession.ErrSharedSession):
 		return "set pool_mode = session for this database, or connect directly to PostgreSQL"
+	case pgsession.NeedsDirect(err):
+		return "connect directly to PostgreSQL, not through a connection pooler"
 	case errors.As(err, &rejected):
 		return serverFix(rejected)
 	case strings.Contains(err.Error(), "server refused TLS connection"):
@@ -150,10 +152,6 @@ func serverFix(rejected *pgconn.PgError) string {
 			return "the server requires TLS: set sslmode=verify-full&sslrootcert=FILE in EBB_DSN"
 		}
 		return "the role is not allowed to connect from this host: check pg_hba.conf and the role in EBB_DSN"
-	case "08P01": // PgBouncer has no other code
-		if strings.Contains(rejected.Message, "unsupported startup parameter") {
-			return "this address is a connection pooler: connect directly to PostgreSQL for replication or with that parameter"
-		}
 	case "3D000":
 		return "the database does not exist: check EBB_DSN"
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
 )
@@ -110,6 +111,9 @@ func (c Check) run(ctx context.Context, where string) []Finding {
 func errorFinding(err error) Finding {
 	if skipped, ok := errors.AsType[*skipError](err); ok {
 		return Finding{Level: Skip, What: skipped.reason}
+	}
+	if pgsession.NeedsDirect(err) {
+		return Finding{Level: Skip, What: "not checked: " + err.Error(), Fix: "run ebb doctor with a direct connection to PostgreSQL"}
 	}
 	if pgErr, ok := errors.AsType[*pgconn.PgError](err); ok {
 		switch pgErr.Code {

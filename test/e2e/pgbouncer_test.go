@@ -32,11 +32,16 @@ func TestPgBouncer(t *testing.T) {
 	out, code := s.run("why", id, "--dsn", session)
 	require.Zero(t, code, out)
 
+	out, code = s.run("consumer", "--pool-size", "1")
+	require.Equal(t, 2, code, out)
+	require.Contains(t, out, "must be at least 2")
+
 	for _, test := range []struct{ command, dsn, message string }{
 		{"consumer", transaction, "set pool_mode = session"},
 		{"status", transaction, "set pool_mode = session"},
 		{"doctor", transaction, "transaction or statement mode"},
 		{"doctor", session, "pooler in session mode"},
+		{"doctor", session, "not checked: replication requires a direct connection"},
 	} {
 		out, _ := s.run(test.command, "--dsn", test.dsn)
 		require.Contains(t, out, test.message, test.command)
