@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,8 +24,7 @@ type infraFlags struct {
 
 func (f infraFlags) infraConfig(e *env) infra.Config {
 	return infra.Config{
-		Dir: f.Data, Postgres: f.Postgres, Namespace: f.Namespace, Slot: cmp.Or(f.Slot, f.Namespace.Slot()),
-		Sync: f.Sync, Fresh: f.Fresh, Logger: e.log,
+		Dir: f.Data, Postgres: f.Postgres, Namespace: f.Namespace, Slot: f.Slot, Sync: f.Sync, Fresh: f.Fresh, Logger: e.log,
 		OnFetch: func(version string) {
 			fmt.Fprintf(e.stderr, "PostgreSQL is not installed; downloading %s (first run only)\n", version)
 		},
@@ -47,7 +45,7 @@ func (c *upCmd) runInfra(e *env, files setup.Files) error {
 		return err
 	}
 	defer func() { _ = servers.Stop(e.ctx) }()
-	flags := setupFlags{connFlags: embeddedConn(servers), slotFlag: slotFlag{servers.RunFile.Slot}, Partitions: c.Partitions}
+	flags := setupFlags{connFlags: embeddedConn(servers), slotFlag: slotFlag{c.Slot}, Partitions: c.Partitions}
 	if _, err := flags.applySources(e, files.Others); err != nil || files.Invalid != nil {
 		e.log.Error("source files not applied; fix them and run `ebb source apply`", "problem", errors.Join(files.Invalid, err))
 	}

@@ -60,6 +60,7 @@ func (c *upCmd) Run(e *env, command *kong.Context) error {
 	if c.Demo > 0 && c.Users != "" {
 		return cmderr.Usage(errors.New("--demo cannot be combined with --users"))
 	}
+	c.Slot = cmp.Or(c.Slot, c.Namespace.Slot())
 	files, err := setup.ReadSources(c.Sources)
 	if err != nil {
 		return err

@@ -132,10 +132,20 @@ func (s *stack) startConnect(ctx context.Context, images images) (testcontainers
 			"CONNECT_OFFSET_FLUSH_INTERVAL_MS": "1000", "OFFSET_FLUSH_INTERVAL_MS": "1000", "CONNECT_PLUGIN_DISCOVERY": "service_load",
 			"CONNECT_CONFIG_PROVIDERS":           "env",
 			"CONNECT_CONFIG_PROVIDERS_ENV_CLASS": "org.apache.kafka.common.config.provider.EnvVarConfigProvider",
-			"EBB_CDC_HOST":                       "postgres", "EBB_CDC_PORT": "5432", "EBB_CDC_DATABASE": database,
-			"EBB_CDC_USER": cdcUser, "EBB_CDC_PASSWORD": password, "EBB_CDC_SSLMODE": "disable",
 		}),
+		databaseVariables("", database), databaseVariables(namespaces[0]+"_", namespaces[0]), databaseVariables(namespaces[1]+"_", namespaces[1]),
 		testcontainers.WithWaitStrategyAndDeadline(waitTimeout, wait.ForHTTP("/connectors").WithPort("8083/tcp").WithStartupTimeout(waitTimeout)))
+}
+
+// namespaces lists the installations that share the worker with the empty namespace.
+var namespaces = [2]string{"eu", "eu_1"}
+
+// databaseVariables sets the worker's variables for one installation.
+func databaseVariables(prefix, database string) testcontainers.CustomizeRequestOption {
+	return testcontainers.WithEnv(map[string]string{
+		prefix + "EBB_CDC_HOST": "postgres", prefix + "EBB_CDC_PORT": "5432", prefix + "EBB_CDC_DATABASE": database,
+		prefix + "EBB_CDC_USER": cdcUser, prefix + "EBB_CDC_PASSWORD": password, prefix + "EBB_CDC_SSLMODE": "disable",
+	})
 }
 
 func (s *stack) startRegistry(ctx context.Context, images images) (testcontainers.Container, error) {

@@ -1,0 +1,182 @@
+//go:build containers
+
+package contract
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+// TestG12_RecoveryLeavesOtherNamespaceUntouched restores one of two installations that share Kafka,
+// Kafka Connect, the registry and the PostgreSQL server.
+func TestG12_RecoveryLeavesOtherNamespaceUntouched(t *testing.T) {
+	path, err := program()
+	require.NoError(t, err)
+	t.Setenv(harness.BinaryVariable, path)
+	restored, other := install(t, namespaces[0]), install(t, namespaces[1])
+	restored.start()
+	other.start()
+	restored.confirm("before the backup")
+	inPostgres(t, "pg_dump -U postgres -f /tmp/backup.sql "+restored.namespace)
+	lost := restored.confirm("after the backup")
+	other.confirm("before the restore")
+
+	restored.Stop()
+	restored.awaitPublished(t)
+	restored.Run(0, "connector", "apply", "--stopped")
+	restored.restore(t, "/tmp/backup.sql")
+	restored.Run(exitRejected, "compensator")
+	require.Contains(t, restored.Run(exitRejected, "recover", "--takeover", "--namespace", other.namespace), "belongs to namespace")
+	other.confirm("during the outage")
+
+	// Kafka protects groups that have members, so the recovery runs while the other services are down.
+	other.Stop()
+	other.awaitPublished(t)
+	before, effects := other.snapshot(t), restored.Sim.Stats().Effects
+	require.Contains(t, before, "group eu_1.ebb.billing eu_1.outbox.event.order/0")
+	require.Contains(t, restored.Run(0, "recover", "--reason", "restored", "--in-flight", "1ms"), "orders lost 1\n")
+	require.Equal(t, before, other.snapshot(t))
+
+	restored.Run(0, "connector", "restart")
+	restored.start()
+	other.start()
+	other.confirm("after the recovery")
+	require.Len(t, other.Sim.Calls(simulator.Filter{Destination: simulator.Billing}), 3)
+	restored.orders.AwaitOrder(lost, "CONFIRMED")
+	require.Equal(t, effects, restored.Sim.Stats().Effects, "no effect is repeated")
+	restored.confirm("after the recovery")
+}
+
+const exitRejected = 5
+
+// installation is a namespace whose database has the same name and is streamed by Debezium.
+type installation struct {
+	*harness.Installation
+	namespace, dsn string
+	orders         *harness.Orders
+	admin          *kadm.Client
+	connect        *connector.Client
+}
+
+func install(t *testing.T, namespace string) *installation {
+	t.Helper()
+	ctx := t.Context()
+	inPostgres(t, "createdb -U postgres "+namespace)
+	dsn, err := containers.dsn(ctx, admin)
+	require.NoError(t, err)
+	connectURL, err := containers.connect.PortEndpoint(ctx, "8083/tcp", "http")
+	require.NoError(t, err)
+	registry, err := containers.registry.PortEndpoint(ctx, "8080/tcp", "http")
+	require.NoError(t, err)
+	kafka, err := kgo.NewClient(kgo.SeedBrokers(containers.brokers))
+	require.NoError(t, err)
+	t.Cleanup(kafka.Close)
+
+	i := &installation{namespace: namespace, dsn: strings.Replace(dsn, "/"+database+"?", "/"+namespace+"?", 1), admin: kadm.NewClient(kafka)}
+	i.connect, err = connector.NewClient(connectURL, http.DefaultClient)
+	require.NoError(t, err)
+	i.Installation = harness.NewInstallation(t, "EBB_NAMESPACE="+namespace, "EBB_DSN="+i.dsn, "EBB_BROKERS="+containers.brokers,
+		"EBB_REGISTRY_URL="+registry+"/apis/ccompat/v7", "EBB_CONNECT_URL="+connectURL)
+	i.Run(0, "connector", "apply")
+	t.Cleanup(func() {
+		require.NoError(t, i.connect.Delete(context.Background(), names.Namespace(namespace).Connector()))
+	})
+	return i
+}
+
+func (i *installation) start() { i.orders = i.Start() }
+
+// confirm creates an order, waits for its saga and returns its ID.
+func (i *installation) confirm(what string) string {
+	id := i.orders.Create(strings.ReplaceAll(what, " ", "-"), harness.Order{})
+	i.orders.AwaitOrder(id, "CONFIRMED")
+	return id
+}
+
+// awaitPublished waits until every outbox row is in Kafka.
+func (i *installation) awaitPublished(t *testing.T) {
+	t.Helper()
+	rows, _ := connect(t, i.dsn).Query(t.Context(), `SELECT aggregatetype, count(*)
+		FROM (SELECT aggregatetype FROM ebb.outbox UNION ALL SELECT aggregatetype FROM orders.outbox) o GROUP BY 1`)
+	var aggregate string
+	var want int64
+	_, err := pgx.ForEachRow(rows, []any{&aggregate, &want}, func() error {
+		topic := names.Namespace(i.namespace).Topic(aggregate)
+		testkit.Eventually(t, func() (bool, string) {
+			ends, err := i.admin.ListEndOffsets(t.Context(), topic)
+			end, _ := ends.Lookup(topic, 0)
+			return end.Offset >= want, fmt.Sprintf("%s has %d of %d records: %v", topic, end.Offset, want, err)
+		})
+		return nil
+	})
+	require.NoError(t, err)
+}
+
+// restore replaces the database and its slots with a dump.
+func (i *installation) restore(t *testing.T, dump string) {
+	t.Helper()
+	dsn, err := containers.dsn(t.Context(), admin)
+	require.NoError(t, err)
+	conn := connect(t, dsn)
+	testkit.Eventually(t, func() (bool, string) { // the stopped connector releases its slot asynchronously
+		_, err := conn.Exec(t.Context(), "DROP DATABASE "+i.namespace+" WITH (FORCE)")
+		return err == nil, fmt.Sprint(err)
+	})
+	inPostgres(t, fmt.Sprintf("createdb -U postgres %s && psql -q -U postgres -v ON_ERROR_STOP=1 -f %s %[1]s", i.namespace, dump))
+}
+
+// snapshot describes the installation's topics, groups, slot, connector and calls.
+func (i *installation) snapshot(t *testing.T) map[string]any {
+	t.Helper()
+	ctx, ns := t.Context(), names.Namespace(i.namespace)
+	out := map[string]any{"calls": i.Sim.Calls(simulator.Filter{}), "effects": i.Sim.Effects(simulator.Filter{})}
+	topics, err := i.admin.ListTopics(ctx)
+	require.NoError(t, err)
+	for name, topic := range topics {
+		if strings.HasPrefix(name, ns.Qualify("")) {
+			ends, err := i.admin.ListEndOffsets(ctx, name)
+			require.NoError(t, err)
+			ends.Each(func(o kadm.ListedOffset) { out[fmt.Sprintf("topic %s %s/%d", topic.ID, name, o.Partition)] = o.Offset })
+		}
+	}
+	groups, err := i.admin.ListGroups(ctx)
+	require.NoError(t, err)
+	for name := range groups {
+		if strings.HasPrefix(name, ns.Qualify("")) {
+			offsets, err := i.admin.FetchOffsets(ctx, name)
+			require.NoError(t, err)
+			offsets.Each(func(o kadm.OffsetResponse) { out[fmt.Sprintf("group %s %s/%d", name, o.Topic, o.Partition)] = o.At })
+		}
+	}
+	var reader int // changes if the slot is recreated or the connector restarts
+	err = connect(t, i.dsn).QueryRow(ctx, "SELECT active_pid FROM pg_replication_slots WHERE slot_name = $1", ns.Slot()).Scan(&reader)
+	require.NoError(t, err)
+	status, err := i.connect.Status(ctx, ns.Connector())
+	require.NoError(t, err)
+	out["slot reader"], out["connector"] = reader, status.OverallState()
+	return out
+}
+
+// inPostgres runs a shell command in the PostgreSQL container.
+func inPostgres(t *testing.T, command string) {
+	t.Helper()
+	code, output, err := containers.postgres.Exec(t.Context(), []string{"sh", "-c", command})
+	require.NoError(t, err)
+	text, _ := io.ReadAll(output)
+	require.Zero(t, code, "%s: %s", command, text)
+}

@@ -1,0 +1,128 @@
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+// TestNamespaces_ShareServers runs `ebb up` and a second installation of separate services on the
+// same broker, registry and PostgreSQL server. One namespace is a prefix of the other.
+func TestNamespaces_ShareServers(t *testing.T) {
+	t.Parallel()
+	sink := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	t.Cleanup(sink.Close)
+	traces := "OTEL_EXPORTER_OTLP_ENDPOINT=" + sink.URL
+	first := testkit.Name(t, "eu") // other tests share the PostgreSQL server
+	second, dsn := first+"_1", testkit.DB(t)
+
+	sim := harness.StartSim(t)
+	up := harness.Start(t, harness.Options{
+		Sim: sim, DSN: testkit.DB(t), Args: []string{"--namespace", first, "--slot="}, Env: []string{traces},
+	})
+	at, _ := up.Addresses()
+	other := harness.NewInstallation(t, traces, "EBB_NAMESPACE="+second, "EBB_DSN="+dsn,
+		"EBB_BROKERS="+at.Brokers[0], "EBB_REGISTRY_URL="+at.Registry[0])
+	db := testkit.Pool(t, dsn)
+	addTripSource(t, other, db, sink.URL)
+	otherOrders := other.Start("relay", "monitor")
+
+	for _, orders := range []*harness.Orders{up.Orders(), otherOrders} {
+		id := orders.Create("create", harness.Order{})
+		orders.AwaitOrder(id, "CONFIRMED")
+		orders.Cancel("cancel", id)
+		orders.AwaitOrder(id, "CANCELED")
+	}
+	for _, s := range []*harness.Sim{sim, other.Sim} {
+		require.Len(t, s.Calls(simulator.Filter{Destination: simulator.Billing}), 2, "one charge and its refund")
+	}
+
+	t.Run("every name is qualified", func(t *testing.T) {
+		topics := []string{"ebb.database-identity", "ebb.relay.state", "outbox.event.compensation", "outbox.event.ebb-journal",
+			"outbox.event.order", "outbox.event.saga", "outbox.event.step"}
+		groups := []string{"ebb-traces", "ebb.compensator", "ebb.ends", "ebb.identity.presence", "ebb.producer"}
+		for _, d := range simulator.Destinations() {
+			groups = append(groups, "ebb."+d)
+		}
+		var subjects []string
+		for _, m := range schemas.Messages() {
+			subjects = append(subjects, "outbox.event."+m.AggregateType+"-"+m.FullName)
+		}
+		qualified := func(ofBoth []string, ofSecond ...string) (out []string) {
+			for _, name := range ofBoth {
+				out = append(out, first+"."+name)
+			}
+			for _, name := range slices.Concat(ofBoth, ofSecond) {
+				out = append(out, second+"."+name)
+			}
+			return slices.Sorted(slices.Values(out))
+		}
+		_, admin := up.Kafka()
+		testkit.Eventually(t, func() (bool, string) {
+			listed, err := admin.ListGroups(t.Context())
+			want := qualified(groups, "ebb.compensator.trip", "ebb.outcomes.trip")
+			return slices.Equal(want, listed.Groups()), fmt.Sprint(listed.Groups(), err)
+		})
+		testkit.Eventually(t, func() (bool, string) {
+			listed, err := admin.ListTopics(t.Context())
+			return slices.Equal(qualified(topics, "outbox.event.canary", "outbox.event.trip"), listed.Names()), fmt.Sprint(listed.Names(), err)
+		})
+		registry, err := sr.NewClient(sr.URLs(at.Registry...), sr.HTTPClient(sink.Client()))
+		require.NoError(t, err)
+		registered, err := registry.Subjects(t.Context())
+		require.NoError(t, err)
+		require.ElementsMatch(t, qualified(subjects), registered)
+
+		rows, _ := db.Query(t.Context(), "SELECT slot_name::text FROM pg_replication_slots WHERE starts_with(slot_name, $1)", first)
+		slots, err := pgx.CollectRows(rows, pgx.RowTo[string])
+		require.NoError(t, err)
+		require.ElementsMatch(t, []string{first + "_ebb_outbox", second + "_ebb_outbox", second + "_ebb_outbox_trip"}, slots)
+	})
+
+	t.Run("commands find their own objects", func(t *testing.T) {
+		out, code := up.CLI("doctor") // takes the namespace from the run file
+		require.Zero(t, code, out)
+		require.NotContains(t, out, second)
+		require.NotContains(t, other.Run(0, "doctor"), first+".")
+		other.Run(0, "reconcile")
+		require.Contains(t, other.Run(0, "source", "list", "--json"), `"topic":"`+second+`.outbox.event.trip"`)
+	})
+
+	t.Run("another namespace is rejected", func(t *testing.T) {
+		for _, command := range []string{
+			"migrate", "consumer", "relay", "monitor", "status", "doctor", "retention", "source apply", "recover --takeover",
+			"connector apply --connect " + sink.URL, "connector restart --connect " + sink.URL,
+		} {
+			out := other.Run(exitRejected, append(strings.Fields(command), "--namespace", first)...)
+			require.Contains(t, out, fmt.Sprintf("belongs to namespace %q, but this process uses namespace %q", second, first), command)
+		}
+		require.Contains(t, other.Run(exitRejected, "compensator", "--namespace="), "this process uses the empty namespace")
+	})
+}
+
+// addTripSource adds a source that has its own topic, slot, cancel group and outcome group, and writes
+// one event.
+func addTripSource(t *testing.T, i *harness.Installation, db *pgxpool.Pool, webhook string) {
+	t.Helper()
+	_, err := db.Exec(t.Context(), "CREATE TABLE public.trips (id uuid PRIMARY KEY, aggregateid text, type text, payload jsonb)")
+	require.NoError(t, err)
+	dir := harness.WriteDestinations(t, map[string]string{"trip": fmt.Sprintf(`{aggregate: trip, outbox: {table: public.trips},
+  created_by: booked, canceled_by: canceled, outcomes: {base_url: %q, url: /o}}`, webhook)})
+	i.Run(0, "source", "apply", "--partitions", "1", filepath.Join(dir, "trip.yaml"))
+	_, err = db.Exec(t.Context(), "INSERT INTO public.trips VALUES (gen_random_uuid(), '1', 'booked', '{}')")
+	require.NoError(t, err)
+}

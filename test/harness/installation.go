@@ -1,0 +1,72 @@
+package harness
+
+import (
+	"errors"
+	"os"
+	"os/exec"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+// Installation runs services in separate processes on existing servers, which it may share with
+// other installations. It calls its own simulated destinations.
+type Installation struct {
+	Sim *Sim
+
+	t        testing.TB
+	env      []string
+	services []*Service
+}
+
+// NewInstallation migrates an installation and registers the shipped destinations. env holds its
+// addresses and its namespace.
+func NewInstallation(t testing.TB, env ...string) *Installation {
+	t.Helper()
+	i := &Installation{t: t, Sim: StartSim(t)}
+	destinations := ShippedDestinations(t)
+	i.env = slices.Concat(env, i.Sim.URLs(), []string{"EBB_DESTINATIONS=" + destinations, "EBB_HTTP=127.0.0.1:0"})
+	i.Run(0, "migrate", "--partitions", "1")
+	i.Run(0, "config", "apply", destinations)
+	return i
+}
+
+// Run runs a command, requires its exit code and returns its output.
+func (i *Installation) Run(code int, args ...string) string {
+	i.t.Helper()
+	cmd := exec.CommandContext(testkit.Context(i.t), Build(i.t), args...)
+	cmd.Env = slices.Concat(os.Environ(), i.env)
+	out, err := cmd.CombinedOutput()
+	if _, exited := errors.AsType[*exec.ExitError](err); !exited {
+		require.NoError(i.t, err)
+	}
+	require.Equal(i.t, code, cmd.ProcessState.ExitCode(), "ebb %v: %s", args, out)
+	return string(out)
+}
+
+// Start starts the producer, the consumers, the compensator and any further services, waits until
+// they are ready, and returns a client for the order API.
+func (i *Installation) Start(further ...string) *Orders {
+	i.t.Helper()
+	for _, name := range append([]string{"producer", "consumer", "compensator"}, further...) {
+		s := &Service{Process: newProcess(i.t, name, []string{name}, i.env), http: client(i.t)}
+		s.Launch()
+		i.services = append(i.services, s)
+	}
+	for _, s := range i.services {
+		s.AwaitReady()
+	}
+	return &Orders{t: i.t, base: i.services[0].API, http: client(i.t)}
+}
+
+// Stop stops the services.
+func (i *Installation) Stop() {
+	i.t.Helper()
+	for _, s := range i.services {
+		require.Zero(i.t, s.Stop(), s.Name())
+	}
+	i.services = nil
+}
