@@ -20,6 +20,7 @@ x-source-files: &source-files ./sources:/etc/ebb/sources:ro
 
 x-env: &env
   EBB_DSN: postgres://pipeline:${PIPELINE_DB_PASSWORD}@postgres:5432/ebb?sslmode=disable
+  EBB_NAMESPACE: ${EBB_NAMESPACE}
   EBB_BROKERS: kafka:9092
   EBB_REGISTRY_URL: http://registry:8080/apis/ccompat/v7
   EBB_CONNECT_URL: http://connect:8083
@@ -149,29 +150,29 @@ services:
   connect:
     image: ${CONNECT_IMAGE}
     environment:
-      BOOTSTRAP_SERVERS: kafka:9092
-      GROUP_ID: ebb-connect
-      CONFIG_STORAGE_TOPIC: ebb-connect-configs
-      OFFSET_STORAGE_TOPIC: ebb-connect-offsets
-      STATUS_STORAGE_TOPIC: ebb-connect-status
-      CONNECT_CONFIG_STORAGE_REPLICATION_FACTOR: 1
-      CONNECT_OFFSET_STORAGE_REPLICATION_FACTOR: 1
-      CONNECT_STATUS_STORAGE_REPLICATION_FACTOR: 1
-      OFFSET_FLUSH_INTERVAL_MS: 5000 # bounds duplicates after a crash and WAL retained by the slot
+      - BOOTSTRAP_SERVERS=kafka:9092
+      - GROUP_ID=ebb-connect
+      - CONFIG_STORAGE_TOPIC=ebb-connect-configs
+      - OFFSET_STORAGE_TOPIC=ebb-connect-offsets
+      - STATUS_STORAGE_TOPIC=ebb-connect-status
+      - CONNECT_CONFIG_STORAGE_REPLICATION_FACTOR=1
+      - CONNECT_OFFSET_STORAGE_REPLICATION_FACTOR=1
+      - CONNECT_STATUS_STORAGE_REPLICATION_FACTOR=1
+      - OFFSET_FLUSH_INTERVAL_MS=5000 # bounds duplicates after a crash and WAL retained by the slot
       # How long a worker waits to get its connector back after losing Kafka (default 5 minutes).
-      CONNECT_SCHEDULED_REBALANCE_MAX_DELAY_MS: 5000
+      - CONNECT_SCHEDULED_REBALANCE_MAX_DELAY_MS=5000
       # These resolve the connector's ${env:EBB_CDC_…} references, which keeps the password out of
-      # its configuration.
-      CONNECT_CONFIG_PROVIDERS: env
-      CONNECT_CONFIG_PROVIDERS_ENV_CLASS: org.apache.kafka.common.config.provider.EnvVarConfigProvider
-      EBB_CDC_HOST: postgres
-      EBB_CDC_PORT: 5432
-      EBB_CDC_DATABASE: ebb
-      EBB_CDC_USER: cdc
-      EBB_CDC_PASSWORD: ${CDC_DB_PASSWORD}
-      EBB_CDC_SSLMODE: disable # compose network only; use verify-full elsewhere
-      CONNECT_PLUGIN_DISCOVERY: service_load # skips the classpath scan that dominates startup time
-      HEAP_OPTS: -Xms256m -Xmx768m
+      # its configuration. Their names start with the namespace, which requires the list syntax.
+      - CONNECT_CONFIG_PROVIDERS=env
+      - CONNECT_CONFIG_PROVIDERS_ENV_CLASS=org.apache.kafka.common.config.provider.EnvVarConfigProvider
+      - ${EBB_NAMESPACE:+${EBB_NAMESPACE}_}EBB_CDC_HOST=postgres
+      - ${EBB_NAMESPACE:+${EBB_NAMESPACE}_}EBB_CDC_PORT=5432
+      - ${EBB_NAMESPACE:+${EBB_NAMESPACE}_}EBB_CDC_DATABASE=ebb
+      - ${EBB_NAMESPACE:+${EBB_NAMESPACE}_}EBB_CDC_USER=cdc
+      - ${EBB_NAMESPACE:+${EBB_NAMESPACE}_}EBB_CDC_PASSWORD=${CDC_DB_PASSWORD}
+      - ${EBB_NAMESPACE:+${EBB_NAMESPACE}_}EBB_CDC_SSLMODE=disable # compose network only; use verify-full elsewhere
+      - CONNECT_PLUGIN_DISCOVERY=service_load # skips the classpath scan that dominates startup time
+      - HEAP_OPTS=-Xms256m -Xmx768m
     env_file: [*source-settings] # for EBB_CDC_PASSWORD_NAME
     depends_on:
       kafka: { condition: service_healthy }

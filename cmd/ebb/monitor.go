@@ -36,7 +36,7 @@ func (monitorCmd) Help() string {
   - Each registered destination's backlog, even if no consumer is running
   - The Debezium connectors, including those of sources, if the Kafka Connect URL is set
 
-The monitor creates the canary topic, outbox.event.canary. It restarts a connector task with backoff if the task fails
+The monitor creates the canary topic, [NAMESPACE.]outbox.event.canary. It restarts a connector task with backoff if it fails
 or stalls with unread WAL. After the third failure with the same error at the same position, restarts stop and /readyz
 reports the required action. It stops the connector of a source whose database was restored or replaced.
 

@@ -60,6 +60,7 @@ services:
   grants:
     <<: *secure
     command: [grants, --brokers=kafka:9095, /run/ebb]
+    environment: { EBB_NAMESPACE: "${EBB_NAMESPACE}" }
     volumes: ["grants:/run/ebb:ro"]
     depends_on:
       kafka: { condition: service_healthy }
@@ -138,21 +139,21 @@ services:
 
   connect:
     environment:
-      CONNECT_SECURITY_PROTOCOL: SASL_SSL
-      CONNECT_SASL_MECHANISM: SCRAM-SHA-512
-      CONNECT_SASL_JAAS_CONFIG: $${directory:/run/ebb:kafka-jaas}
-      CONNECT_SSL_TRUSTSTORE_TYPE: PEM
-      CONNECT_SSL_TRUSTSTORE_LOCATION: /run/ebb/ca.pem
-      CONNECT_PRODUCER_SECURITY_PROTOCOL: SASL_SSL
-      CONNECT_PRODUCER_SASL_MECHANISM: SCRAM-SHA-512
-      CONNECT_PRODUCER_SASL_JAAS_CONFIG: $${directory:/run/ebb:kafka-jaas}
-      CONNECT_PRODUCER_SSL_TRUSTSTORE_TYPE: PEM
-      CONNECT_PRODUCER_SSL_TRUSTSTORE_LOCATION: /run/ebb/ca.pem
-      CONNECT_CONFIG_PROVIDERS: env,directory
-      CONNECT_CONFIG_PROVIDERS_DIRECTORY_CLASS: org.apache.kafka.common.config.provider.DirectoryConfigProvider
-      CONNECT_CONFIG_PROVIDERS_DIRECTORY_PARAM_ALLOWED_PATHS: /run/ebb
-      EBB_CDC_PASSWORD: !reset null
-      EBB_CDC_SSLMODE: verify-full
+      - CONNECT_SECURITY_PROTOCOL=SASL_SSL
+      - CONNECT_SASL_MECHANISM=SCRAM-SHA-512
+      - CONNECT_SASL_JAAS_CONFIG=$${directory:/run/ebb:kafka-jaas}
+      - CONNECT_SSL_TRUSTSTORE_TYPE=PEM
+      - CONNECT_SSL_TRUSTSTORE_LOCATION=/run/ebb/ca.pem
+      - CONNECT_PRODUCER_SECURITY_PROTOCOL=SASL_SSL
+      - CONNECT_PRODUCER_SASL_MECHANISM=SCRAM-SHA-512
+      - CONNECT_PRODUCER_SASL_JAAS_CONFIG=$${directory:/run/ebb:kafka-jaas}
+      - CONNECT_PRODUCER_SSL_TRUSTSTORE_TYPE=PEM
+      - CONNECT_PRODUCER_SSL_TRUSTSTORE_LOCATION=/run/ebb/ca.pem
+      - CONNECT_CONFIG_PROVIDERS=env,directory
+      - CONNECT_CONFIG_PROVIDERS_DIRECTORY_CLASS=org.apache.kafka.common.config.provider.DirectoryConfigProvider
+      - CONNECT_CONFIG_PROVIDERS_DIRECTORY_PARAM_ALLOWED_PATHS=/run/ebb
+      - ${EBB_NAMESPACE:+${EBB_NAMESPACE}_}EBB_CDC_PASSWORD=
+      - ${EBB_NAMESPACE:+${EBB_NAMESPACE}_}EBB_CDC_SSLMODE=verify-full
     ports: !reset [] # it has no authentication
     volumes: ["connect-secrets:/run/ebb:ro"]
     depends_on:

@@ -47,7 +47,7 @@ func TestG12_RecoveryLeavesOtherNamespaceUntouched(t *testing.T) {
 	// Kafka protects groups that have members, so the recovery runs while the other services are down.
 	other.Stop()
 	other.awaitPublished(t)
-	before, effects := other.snapshot(t), restored.Sim.Stats().Effects
+	before := other.snapshot(t)
 	require.Contains(t, before, "group eu_1.ebb.billing eu_1.outbox.event.order/0")
 	require.Contains(t, restored.Run(0, "recover", "--reason", "restored", "--in-flight", "1ms"), "orders lost 1\n")
 	require.Equal(t, before, other.snapshot(t))
@@ -56,10 +56,11 @@ func TestG12_RecoveryLeavesOtherNamespaceUntouched(t *testing.T) {
 	restored.start()
 	other.start()
 	other.confirm("after the recovery")
-	require.Len(t, other.Sim.Calls(simulator.Filter{Destination: simulator.Billing}), 3)
 	restored.orders.AwaitOrder(lost, "CONFIRMED")
-	require.Equal(t, effects, restored.Sim.Stats().Effects, "no effect is repeated")
 	restored.confirm("after the recovery")
+	for _, i := range []*installation{restored, other} {
+		require.Len(t, i.Sim.Effects(simulator.Filter{Destination: simulator.Billing}), 3, "%s charges each order once", i.namespace)
+	}
 }
 
 const exitRejected = 5

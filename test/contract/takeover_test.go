@@ -21,6 +21,7 @@ import (
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -161,6 +162,9 @@ func (b *fixture) offsetsAhead(t *testing.T) {
 
 // program builds ebb on first use, in the directory created by run, and returns its path.
 var program = sync.OnceValues(func() (string, error) {
+	if path := os.Getenv(harness.BinaryVariable); path != "" {
+		return path, nil
+	}
 	path := filepath.Join(dir, "ebb")
 	build := exec.Command("go", "build", "-o", path, "./cmd/ebb")
 	build.Dir = "../.."

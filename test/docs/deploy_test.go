@@ -84,7 +84,7 @@ func TestCompose_DefinesAllVariables(t *testing.T) {
 	references := regexp.MustCompile(`\$\{env:([A-Z_]+)\}`).FindAllStringSubmatch(read(t, "debezium/connector.json"), -1)
 	require.NotEmpty(t, references)
 	for _, m := range references {
-		requireContains(t, "docker-compose.yml", compose, "\n      "+m[1]+": ")
+		requireContains(t, "docker-compose.yml", compose, "${EBB_NAMESPACE}_}"+m[1]+"=")
 	}
 }
 

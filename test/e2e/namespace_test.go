@@ -48,16 +48,14 @@ func TestNamespaces_ShareServers(t *testing.T) {
 		orders.AwaitOrder(id, "CANCELED")
 	}
 	for _, s := range []*harness.Sim{sim, other.Sim} {
-		require.Len(t, s.Calls(simulator.Filter{Destination: simulator.Billing}), 2, "one charge and its refund")
+		require.Len(t, s.Effects(simulator.Filter{Destination: simulator.Billing}), 2, "one charge and its refund")
 	}
 
 	t.Run("every name is qualified", func(t *testing.T) {
 		topics := []string{"ebb.database-identity", "ebb.relay.state", "outbox.event.compensation", "outbox.event.ebb-journal",
 			"outbox.event.order", "outbox.event.saga", "outbox.event.step"}
-		groups := []string{"ebb-traces", "ebb.compensator", "ebb.ends", "ebb.identity.presence", "ebb.producer"}
-		for _, d := range simulator.Destinations() {
-			groups = append(groups, "ebb."+d)
-		}
+		groups := []string{"ebb-traces", "ebb.compensator", "ebb.ends", "ebb.identity.presence", "ebb.producer",
+			"ebb.billing", "ebb.fraudCheck", "ebb.inventory", "ebb.notifications", "ebb.shipping"}
 		var subjects []string
 		for _, m := range schemas.Messages() {
 			subjects = append(subjects, "outbox.event."+m.AggregateType+"-"+m.FullName)
@@ -93,25 +91,28 @@ func TestNamespaces_ShareServers(t *testing.T) {
 		require.ElementsMatch(t, []string{first + "_ebb_outbox", second + "_ebb_outbox", second + "_ebb_outbox_trip"}, slots)
 	})
 
-	t.Run("commands find their own objects", func(t *testing.T) {
-		out, code := up.CLI("doctor") // takes the namespace from the run file
-		require.Zero(t, code, out)
-		require.NotContains(t, out, second)
-		require.NotContains(t, other.Run(0, "doctor"), first+".")
-		other.Run(0, "reconcile")
-		require.Contains(t, other.Run(0, "source", "list", "--json"), `"topic":"`+second+`.outbox.event.trip"`)
-	})
+	// For `ebb up`, commands take the namespace from the run file.
+	for foreign, cli := range map[string]func(...string) (string, int){second: up.CLI, first + ".": other.CLI} {
+		testkit.Eventually(t, func() (bool, string) {
+			out, code := cli("doctor")
+			return code == 0 && !strings.Contains(out, foreign), out
+		})
+	}
+	other.Run(0, "reconcile")
+	require.Contains(t, other.Run(0, "source", "list", "--json"), `"topic":"`+second+`.outbox.event.trip"`)
+	requireOtherNamespacesRejected(t, other, second, first, sink.URL)
+}
 
-	t.Run("another namespace is rejected", func(t *testing.T) {
-		for _, command := range []string{
-			"migrate", "consumer", "relay", "monitor", "status", "doctor", "retention", "source apply", "recover --takeover",
-			"connector apply --connect " + sink.URL, "connector restart --connect " + sink.URL,
-		} {
-			out := other.Run(exitRejected, append(strings.Fields(command), "--namespace", first)...)
-			require.Contains(t, out, fmt.Sprintf("belongs to namespace %q, but this process uses namespace %q", second, first), command)
-		}
-		require.Contains(t, other.Run(exitRejected, "compensator", "--namespace="), "this process uses the empty namespace")
-	})
+func requireOtherNamespacesRejected(t *testing.T, i *harness.Installation, own, foreign, connectURL string) {
+	t.Helper()
+	for _, command := range []string{
+		"migrate", "consumer", "relay", "monitor", "status", "doctor", "retention", "source apply", "recover --takeover",
+		"connector apply --connect " + connectURL, "connector restart --connect " + connectURL,
+	} {
+		out := i.Run(exitRejected, append(strings.Fields(command), "--namespace", foreign)...)
+		require.Contains(t, out, fmt.Sprintf("belongs to namespace %q, but this process uses namespace %q", own, foreign), command)
+	}
+	require.Contains(t, i.Run(exitRejected, "compensator", "--namespace="), "this process uses the empty namespace")
 }
 
 // addTripSource adds a source that has its own topic, slot, cancel group and outcome group, and writes

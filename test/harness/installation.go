@@ -35,7 +35,15 @@ func NewInstallation(t testing.TB, env ...string) *Installation {
 }
 
 // Run runs a command, requires its exit code and returns its output.
-func (i *Installation) Run(code int, args ...string) string {
+func (i *Installation) Run(want int, args ...string) string {
+	i.t.Helper()
+	out, code := i.CLI(args...)
+	require.Equal(i.t, want, code, "ebb %v: %s", args, out)
+	return out
+}
+
+// CLI runs a command and returns its output and exit code.
+func (i *Installation) CLI(args ...string) (string, int) {
 	i.t.Helper()
 	cmd := exec.CommandContext(testkit.Context(i.t), Build(i.t), args...)
 	cmd.Env = slices.Concat(os.Environ(), i.env)
@@ -43,8 +51,7 @@ func (i *Installation) Run(code int, args ...string) string {
 	if _, exited := errors.AsType[*exec.ExitError](err); !exited {
 		require.NoError(i.t, err)
 	}
-	require.Equal(i.t, code, cmd.ProcessState.ExitCode(), "ebb %v: %s", args, out)
-	return string(out)
+	return string(out), cmd.ProcessState.ExitCode()
 }
 
 // Start starts the producer, the consumers, the compensator and any further services, waits until

@@ -18,6 +18,7 @@ configMapGenerator:
     options:
       labels: { ebb/stage: setup }
     literals:
+      - EBB_NAMESPACE= # for installations that share Kafka; see docs/operations/namespaces.md
       - EBB_BROKERS=kafka:9092
       - EBB_REGISTRY_URL=http://registry:8080/apis/ccompat/v7
       - EBB_CONNECT_URL=http://connect:8083
