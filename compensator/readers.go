@@ -163,8 +163,8 @@ func (c *Compensator) readCancels(ctx context.Context, r *cancelReader, source *
 	if err != nil {
 		return err
 	}
-	mapping := inbox.Mapping{Source: source.Spec, Decoder: c.cfg.Decoder}
 	ns := c.cfg.Store.Namespace()
+	mapping := inbox.Mapping{Namespace: ns, Source: source.Spec, Decoder: c.cfg.Decoder}
 	cfg := c.readerConfig(ns.CancelGroup(source.Aggregate), source.Topic(ns))
 	if first := set.FirstWithCancels(ns, source); first != nil {
 		cfg.Since = func(context.Context) (time.Time, error) { return first.AppliedAt, nil }

@@ -76,7 +76,7 @@ func (s *signals) toSignal(ctx context.Context, r *kgo.Record) sagastore.Signal 
 		out.Skip = out.Begin == nil
 		return out
 	}
-	m, err := inbox.Mapping{Source: s.sample.Spec}.Meta(ctx, r)
+	m, err := inbox.Mapping{Namespace: s.cfg.Store.Namespace(), Source: s.sample.Spec}.Meta(ctx, r)
 	if err != nil {
 		out.DeadLetter = inbox.DeadLetter(r, err.Error())
 		return out

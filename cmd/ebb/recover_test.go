@@ -121,7 +121,7 @@ func TestRecover_StopsConnector(t *testing.T) {
 // Connector problems must be reported before anything is changed.
 func TestRecover_RequiresConnector(t *testing.T) {
 	t.Parallel()
-	fake := connecttest.Start(t)
+	r, fake := newRecoveryFixture(t), connecttest.Start(t)
 	for _, c := range []struct {
 		args   []string
 		status int
@@ -130,7 +130,7 @@ func TestRecover_RequiresConnector(t *testing.T) {
 		{[]string{"--connect", "http://127.0.0.1:1"}, exitUnreachable, "nothing was changed. Run `ebb recover` again"},
 		{[]string{"--connect", fake.URL}, exitNotFound, "`ebb connector apply --stopped`"},
 	} {
-		status, _, stderr := ebb(t, append([]string{"recover", "--reason", "x", "--dsn", "x", "--brokers", "x", "--registry", "x"}, c.args...)...)
+		status, _, stderr := ebb(t, slices.Concat([]string{"recover", "--reason", "x"}, r.args, c.args)...)
 		require.Equal(t, c.status, status, stderr)
 		require.Contains(t, stderr, c.says)
 	}

@@ -98,3 +98,18 @@ func TestApplySource_NamesPasswordVariable(t *testing.T) {
 	_, err = connector.ApplySource(t.Context(), client, connector.Config{}, "", source, connector.ApplyOptions{Stopped: true})
 	require.ErrorContains(t, err, "EBB_CDC_PASSWORD_ROOM_BOOKING must be set to the password of user cdc")
 }
+
+func TestForSource_UsesNamespace(t *testing.T) {
+	t.Setenv("ROOMS_DSN", "postgres://cdc@rooms/rooms")
+	spec, err := sources.Parse("source.yaml", []byte(`{aggregate: room, outbox: {database: "${env:ROOMS_DSN}", table: a.b}}`))
+	require.NoError(t, err)
+	cfg, err := connector.Config{Namespace: "eu"}.ForSource(spec)
+	require.NoError(t, err)
+	require.Equal(t, "eu_ebb_outbox_room", cfg.Name)
+	options, err := cfg.Render()
+	require.NoError(t, err)
+	require.Subset(t, options, map[string]string{
+		"slot.name": cfg.Name, "publication.name": cfg.Name, "topic.prefix": cfg.Name,
+		"transforms.topic.replacement": "eu.outbox.event.room", "database.password": "${env:eu_EBB_CDC_PASSWORD_ROOM}",
+	})
+}

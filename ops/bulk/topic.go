@@ -33,7 +33,7 @@ func (t Topic) Backfill(ctx context.Context, destination *sagastore.Version, fro
 	if err != nil {
 		return 0, err
 	}
-	mapping := inbox.Mapping{Source: set.Get(destination.Aggregate).Spec, Decoder: t.Decoder}
+	mapping := inbox.Mapping{Namespace: t.Store.Namespace(), Source: set.Get(destination.Aggregate).Spec, Decoder: t.Decoder}
 	topic := mapping.Source.Topic(t.Store.Namespace())
 	mark, err := inbox.Watermark(ctx, t.Client, topic)
 	if err != nil {

@@ -178,7 +178,7 @@ func byEventID(ctx context.Context, cfg StatusConfig, ref string) ([]Target, err
 	}
 	var ids [][16]byte
 	for _, aggregate := range types {
-		ids = append(ids, inbox.EventID(aggregate, ref))
+		ids = append(ids, inbox.EventID(cfg.Store.Namespace(), aggregate, ref))
 	}
 	return sagaTargets(ctx, cfg, ids)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/internal/keyring"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/inbox"
@@ -52,7 +53,8 @@ func (s twoSources) ingest(n int64, eventType, ref, body string) saga.ID {
 	s.Helper()
 	aggregate, id, _ := strings.Cut(ref, "/")
 	e := &sagastore.Event{
-		ID: inbox.EventID(aggregate, fmt.Sprint(n)), Type: eventType, Aggregate: sagastore.Key{Type: aggregate, ID: id}, Version: n,
+		ID: inbox.EventID(names.Default, aggregate, fmt.Sprint(n)), Type: eventType,
+		Aggregate: sagastore.Key{Type: aggregate, ID: id}, Version: n,
 		Body: []byte(body),
 	}
 	_, err := s.Store.Ingest(s.Context(), sagastore.Poll{

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
@@ -27,7 +28,9 @@ const RegistryTimeout = 2 * time.Second
 // Its methods return ErrNoEvent for a record to skip and an [InvalidError] for a dead letter. Any
 // other error means that the schema registry is needed and unavailable, and the caller must retry.
 type Mapping struct {
-	Source *sources.Spec
+	// Namespace is part of the IDs that are derived for events. See EventID.
+	Namespace names.Namespace
+	Source    *sources.Spec
 	// Decoder may be nil if no field is in the record value.
 	Decoder Decoder
 	// NeedsBody selects the events whose bodies Records decodes. If nil, it decodes all.

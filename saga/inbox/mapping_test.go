@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
@@ -101,7 +102,7 @@ func TestMapping_Records(t *testing.T) {
 			require.ErrorContains(t, got.Event.NoPayload, c.want, name)
 		default:
 			e := got.Event
-			require.Equal(t, []any{inbox.EventID("booking", "7"), "7", "Placed", sagastore.Key{Type: "booking", ID: "bk-1"}, c.want},
+			require.Equal(t, []any{inbox.EventID(names.Default, "booking", "7"), "7", "Placed", sagastore.Key{Type: "booking", ID: "bk-1"}, c.want},
 				[]any{e.ID, e.PublishedID, e.Type, e.Aggregate, string(e.Body)}, name)
 		}
 	}

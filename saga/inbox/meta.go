@@ -50,9 +50,9 @@ type Meta struct {
 // Read parses the key and headers of a record that follows the contract of package schemas, as Ebb's
 // own do. If they are invalid, it returns a non-empty reason, which never includes record data.
 func Read(r *kgo.Record) (Meta, string) {
-	_, aggregate, _ := names.SplitTopic(r.Topic)
+	ns, aggregate, _ := names.SplitTopic(r.Topic)
 	source := sources.Set{}.Get(cmp.Or(aggregate, r.Topic))
-	m, err := Mapping{Source: source.Spec}.parser(r).meta(context.Background())
+	m, err := Mapping{Namespace: ns, Source: source.Spec}.parser(r).meta(context.Background())
 	if err != nil {
 		return Meta{}, err.Error()
 	}
@@ -60,13 +60,14 @@ func Read(r *kgo.Record) (Meta, string) {
 }
 
 // EventID returns the ID of an event's saga. A UUID is used as is. Other IDs, such as numbers or
-// ULIDs, may be unique only within their aggregate type, so the UUID is derived from both. It does
-// not depend on the source's topic, which may change.
-func EventID(aggregate, published string) saga.ID {
+// ULIDs, may be unique only within their installation and aggregate type, so the UUID is derived
+// from all three. Otherwise, installations that call the same API would share idempotency keys. It
+// does not depend on the source's topic, which may change.
+func EventID(ns names.Namespace, aggregate, published string) saga.ID {
 	if id, err := saga.ParseID(published); err == nil {
 		return id
 	}
-	return sagastore.HashID(sha256.Sum256([]byte("outbox.event." + aggregate + "\x00" + published)))
+	return sagastore.HashID(sha256.Sum256([]byte(ns.Topic(aggregate) + "\x00" + published)))
 }
 
 func (p *parser) meta(ctx context.Context) (m Meta, err error) {
@@ -80,7 +81,7 @@ func (p *parser) meta(ctx context.Context) (m Meta, err error) {
 	if n := len(m.PublishedID); n > MaxID {
 		return m, invalidf("%s is %d bytes long; the limit for an event ID is %d", p.describe(f.ID), n, MaxID)
 	}
-	m.ID = EventID(p.Source.Aggregate, m.PublishedID)
+	m.ID = EventID(p.Namespace, p.Source.Aggregate, m.PublishedID)
 	if m.Type, err = p.printable(ctx, f.Type, "event type"); err != nil {
 		return m, err
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/sources"
@@ -215,7 +216,7 @@ func TestRead_AcceptsNonUUIDEventIDs(t *testing.T) {
 				r.Topic, r.Timestamp = topic, time.Unix(1_767_323_045, 0)
 				got, reason := inbox.Read(r)
 				require.Empty(t, reason)
-				require.Equal(t, inbox.EventID(strings.TrimPrefix(topic, "outbox.event."), id), got.ID, "the ID is deterministic")
+				require.Equal(t, inbox.EventID(names.Default, strings.TrimPrefix(topic, "outbox.event."), id), got.ID, "the ID is deterministic")
 				require.Equal(t, r.Timestamp.UTC(), got.Time, "the ID has no timestamp")
 				require.Contains(t, []string{"", topic + id}, seen[got.ID])
 				seen[got.ID] = topic + id
@@ -243,4 +244,10 @@ func FuzzMapping(f *testing.F) {
 			t.Fatalf("got neither an event nor a reason: %+v", m)
 		}
 	})
+}
+
+// Idempotency keys derive from these IDs, so equal ones would make an API replay another
+// installation's response.
+func TestEventID_DiffersBetweenNamespaces(t *testing.T) {
+	require.NotEqual(t, inbox.EventID("eu", "booking", "7"), inbox.EventID("us", "booking", "7"))
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,6 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
@@ -72,7 +75,7 @@ func TestNamespaces_ShareServers(t *testing.T) {
 		_, admin := up.Kafka()
 		testkit.Eventually(t, func() (bool, string) {
 			listed, err := admin.ListGroups(t.Context())
-			want := qualified(groups, "ebb.compensator.trip", "ebb.outcomes.trip")
+			want := qualified(groups, "ebb.compensator.trip", "ebb.hotel", "ebb.outcomes.trip")
 			return slices.Equal(want, listed.Groups()), fmt.Sprint(listed.Groups(), err)
 		})
 		testkit.Eventually(t, func() (bool, string) {
@@ -98,6 +101,13 @@ func TestNamespaces_ShareServers(t *testing.T) {
 			return code == 0 && !strings.Contains(out, foreign), out
 		})
 	}
+	testkit.Eventually(t, func() (bool, string) {
+		out, _ := other.CLI("why", "7007")
+		return strings.Contains(out, "rome"), out
+	})
+	var sagaID string
+	require.NoError(t, db.QueryRow(t.Context(), "SELECT id::text FROM ebb.sagas WHERE aggregate_id = 'rome'").Scan(&sagaID))
+	require.Equal(t, inbox.EventID(names.Namespace(second), "trip", "7007").String(), sagaID)
 	other.Run(0, "reconcile")
 	require.Contains(t, other.Run(0, "source", "list", "--json"), `"topic":"`+second+`.outbox.event.trip"`)
 	requireOtherNamespacesRejected(t, other, second, first, sink.URL)
@@ -115,15 +125,27 @@ func requireOtherNamespacesRejected(t *testing.T, i *harness.Installation, own, 
 	require.Contains(t, i.Run(exitRejected, "compensator", "--namespace="), "this process uses the empty namespace")
 }
 
-// addTripSource adds a source that has its own topic, slot, cancel group and outcome group, and writes
-// one event.
-func addTripSource(t *testing.T, i *harness.Installation, db *pgxpool.Pool, webhook string) {
+const hotelFile = `destination: hotel
+aggregate: trip
+on: booked
+base_url: %q
+idempotent: { same_response: true }
+request: { url: /book }
+result: [ { succeeded: status == 200 }, { rejected: status == 402 } ]
+undo: { method: POST, url: /unbook, result: [ { succeeded: status == 200 } ] }
+`
+
+// addTripSource adds a source that has its own topic, slot, cancel group and outcome group, and a
+// destination for it. It writes one event, whose ID is not a UUID.
+func addTripSource(t *testing.T, i *harness.Installation, db *pgxpool.Pool, url string) {
 	t.Helper()
-	_, err := db.Exec(t.Context(), "CREATE TABLE public.trips (id uuid PRIMARY KEY, aggregateid text, type text, payload jsonb)")
+	_, err := db.Exec(t.Context(), "CREATE TABLE public.trips (id bigint PRIMARY KEY, aggregateid text, type text, payload jsonb)")
 	require.NoError(t, err)
 	dir := harness.WriteDestinations(t, map[string]string{"trip": fmt.Sprintf(`{aggregate: trip, outbox: {table: public.trips},
-  created_by: booked, canceled_by: canceled, outcomes: {base_url: %q, url: /o}}`, webhook)})
+  created_by: booked, canceled_by: canceled, outcomes: {base_url: %q, url: /o}}`, url)})
 	i.Run(0, "source", "apply", "--partitions", "1", filepath.Join(dir, "trip.yaml"))
-	_, err = db.Exec(t.Context(), "INSERT INTO public.trips VALUES (gen_random_uuid(), '1', 'booked', '{}')")
+	require.NoError(t, os.WriteFile(filepath.Join(i.Destinations, "hotel.yaml"), fmt.Appendf(nil, hotelFile, url), 0o600))
+	i.Run(0, "config", "apply", i.Destinations)
+	_, err = db.Exec(t.Context(), "INSERT INTO public.trips VALUES (7007, 'rome', 'booked', '{}')")
 	require.NoError(t, err)
 }

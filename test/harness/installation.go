@@ -16,6 +16,8 @@ import (
 // other installations. It calls its own simulated destinations.
 type Installation struct {
 	Sim *Sim
+	// Destinations is the directory of destination files.
+	Destinations string
 
 	t        testing.TB
 	env      []string
@@ -26,11 +28,10 @@ type Installation struct {
 // addresses and its namespace.
 func NewInstallation(t testing.TB, env ...string) *Installation {
 	t.Helper()
-	i := &Installation{t: t, Sim: StartSim(t)}
-	destinations := ShippedDestinations(t)
-	i.env = slices.Concat(env, i.Sim.URLs(), []string{"EBB_DESTINATIONS=" + destinations, "EBB_HTTP=127.0.0.1:0"})
+	i := &Installation{t: t, Sim: StartSim(t), Destinations: ShippedDestinations(t)}
+	i.env = slices.Concat(env, i.Sim.URLs(), []string{"EBB_DESTINATIONS=" + i.Destinations, "EBB_HTTP=127.0.0.1:0"})
 	i.Run(0, "migrate", "--partitions", "1")
-	i.Run(0, "config", "apply", destinations)
+	i.Run(0, "config", "apply", i.Destinations)
 	return i
 }
 
