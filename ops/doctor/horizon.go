@@ -13,24 +13,31 @@ import (
 // between one and ten, depending on batching.
 const maxHorizonAge = 10_000
 
-// holdersSQL lists what keeps VACUUM from removing dead rows in this database, oldest first. Sessions
-// in other databases and plain VACUUM do not. A slot's catalog_xmin affects only system catalogs.
-// Without pg_read_all_stats, the times and types of other roles' sessions are null.
-const holdersSQL = `SELECT kind, name, coalesce(role, ''), app, coalesce(extract(epoch FROM statement_timestamp() - since)::bigint, -1), lag
+// holdersSQL lists what keeps VACUUM from removing dead rows in this database, oldest first: write
+// transactions in any database, and snapshots in this one or on a standby. Every snapshot is as old
+// as the oldest write transaction, so those that only inherit its age are omitted. Plain VACUUM and a
+// slot's catalog_xmin do not count. Without pg_read_all_stats, the times of other roles' sessions are
+// null.
+const holdersSQL = `WITH writers AS (
+	SELECT backend_xid AS xid FROM pg_stat_activity UNION ALL SELECT transaction FROM pg_prepared_xacts
+)
+SELECT kind, name, coalesce(role, ''), coalesce(db, ''), app, coalesce(extract(epoch FROM statement_timestamp() - since)::bigint, -1), lag
 FROM (
-	SELECT CASE WHEN datid IS NULL THEN 'standby' ELSE 'session' END, pid::text, usename::text, coalesce(application_name, ''), xact_start,
-		greatest(age(backend_xid), age(backend_xmin))
-	FROM pg_stat_activity WHERE (datname = current_database() OR datid IS NULL) AND usesysid IS NOT NULL AND pid <> pg_backend_pid()
-		AND pid NOT IN (SELECT pid FROM pg_stat_progress_vacuum)
-	UNION ALL SELECT 'prepared', gid, owner::text, '', prepared, age(transaction) FROM pg_prepared_xacts WHERE database = current_database()
-	UNION ALL SELECT 'slot', slot_name::text, '', '', NULL, age(xmin) FROM pg_replication_slots
-) AS h (kind, name, role, app, since, lag) WHERE lag >= $1 ORDER BY lag DESC, name LIMIT 5`
+	SELECT CASE WHEN datid IS NULL THEN 'standby' ELSE 'session' END, pid::text, usename::text, datname::text,
+		coalesce(application_name, ''), xact_start, greatest(age(backend_xid), CASE
+			WHEN coalesce(datname = current_database(), true) AND NOT EXISTS (SELECT FROM writers WHERE xid = backend_xmin)
+			THEN age(backend_xmin) END)
+	FROM pg_stat_activity WHERE usesysid IS NOT NULL AND pid <> pg_backend_pid() AND pid NOT IN (SELECT pid FROM pg_stat_progress_vacuum)
+	UNION ALL SELECT 'prepared', gid, owner::text, database::text, '', prepared, age(transaction) FROM pg_prepared_xacts
+	UNION ALL SELECT 'slot', slot_name::text, '', '', '', NULL, age(xmin) FROM pg_replication_slots s
+		WHERE NOT EXISTS (SELECT FROM writers WHERE xid = s.xmin)
+) AS h (kind, name, role, db, app, since, lag) WHERE lag >= $1 ORDER BY lag DESC, name`
 
 // holder is something that holds back the xmin horizon.
 type holder struct {
-	Kind, Name, Role, App string
-	Seconds               int64 // age of the transaction, or -1 if unknown
-	Lag                   int64 // in transactions
+	Kind, Name, Role, Database, App string
+	Seconds                         int64 // age of the transaction, or -1 if unknown
+	Lag                             int64 // in transactions
 }
 
 func (d *Doctor) checkHorizon(ctx context.Context) ([]Finding, error) {
@@ -59,7 +66,8 @@ func (h holder) finding() Finding {
 		fix = fmt.Sprintf("let it finish, or run as %s or a superuser: SELECT pg_terminate_backend(%s)", h.Role, h.Name)
 	case "prepared":
 		who = fmt.Sprintf("prepared transaction %s (user %s, %s)", literal, h.Role, age)
-		fix = fmt.Sprintf("have its coordinator finish it, or run as %s or a superuser: ROLLBACK PREPARED %s", h.Role, literal)
+		fix = fmt.Sprintf("have its coordinator finish it, or run in database %s as %s or a superuser: ROLLBACK PREPARED %s",
+			h.Database, h.Role, literal)
 	case "standby":
 		who, fix = fmt.Sprintf("feedback from standby %q (session %s, user %s)", h.App, h.Name, h.Role), feedback
 	case "slot":

@@ -62,10 +62,17 @@ func TestHorizon_NamesSession(t *testing.T) {
 		}
 		return f
 	}
+	// The snapshot is reported once the write transactions that preceded it have finished, including
+	// those of other tests.
+	await := func(conn *pgx.Conn) (f Finding) {
+		testkit.Eventually(t, func() (bool, string) { f = find(conn, 1); return f != Finding{}, "the session is not reported" })
+		return f
+	}
+	await(admin)
 	require.Zero(t, find(admin, math.MaxInt32), "a recent snapshot is not reported")
-	require.Contains(t, find(connect("ebb-doctor", "SET ROLE pg_signal_backend"), 1).What, "not visible without pg_read_all_stats")
+	require.Contains(t, await(connect("ebb-doctor", "SET ROLE pg_signal_backend")).What, "not visible without pg_read_all_stats")
 
-	found := find(admin, 1)
+	found := await(admin)
 	require.Contains(t, found.What, who+"open for ")
 	_, command, _ := strings.Cut(found.Fix, ": ")
 	_, err := admin.Exec(t.Context(), command)
