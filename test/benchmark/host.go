@@ -72,7 +72,9 @@ func (h *host) startPostgres(ctx context.Context, statistics bool) (err error) {
 		return err
 	}
 	h.cleanup(func() { _ = os.RemoveAll(h.dir) })
-	server := pgserver.Config{DataDir: filepath.Join(h.dir, "postgres"), Sync: h.sync, Ephemeral: true, Logger: slog.New(slog.DiscardHandler)}
+	server := pgserver.Config{
+		DataDir: filepath.Join(h.dir, "postgres"), Sync: h.sync, Ephemeral: true, Logger: slog.New(slog.DiscardHandler),
+	}
 	if statistics {
 		server.Settings = map[string]string{"shared_preload_libraries": "pg_stat_statements"}
 	}

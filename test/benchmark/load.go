@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -134,7 +133,7 @@ type window struct {
 func (w window) perOrder(seconds float64) float64 { return seconds * 1000 / w.orders }
 
 // observe puts a program under load and measures it for the given length of time, after a warm-up.
-// It returns when all orders have finished.
+// It extends the window until an order has finished in it, and returns when all orders have.
 func observe(ctx context.Context, h *host, p program, rate int, length time.Duration) (window, error) {
 	l := startLoad(ctx, h, p, rate)
 	defer l.stop()
@@ -144,15 +143,16 @@ func observe(ctx context.Context, h *host, p program, rate int, length time.Dura
 	sleep.For(ctx, length/4)
 	from, before := time.Now(), h.cpu(ctx)
 	sleep.For(ctx, length)
+	ended := p.table() + " WHERE status <> 'PENDING' AND updated_at >= $1"
+	if err := until(ctx, "finished orders", func() bool { return h.count(ctx, ended, from) > 0 }); err != nil {
+		return window{}, err
+	}
 	to := time.Now()
 	w := window{seconds: to.Sub(from).Seconds(), cpu: h.cpu(ctx).since(before)}
 	l.stop()
-	err := h.db.QueryRow(ctx, `SELECT count(*), coalesce(percentile_cont(0.5) WITHIN GROUP (ORDER BY took), 0),
-		coalesce(percentile_cont(0.99) WITHIN GROUP (ORDER BY took), 0)
-FROM (SELECT extract(epoch FROM updated_at - created_at)::float8 * 1000 AS took FROM `+p.table()+`
-	WHERE status <> 'PENDING' AND updated_at >= $1 AND updated_at < $2) AS ended`, from, to).Scan(&w.orders, &w.p50, &w.p99)
-	if err == nil && w.orders == 0 {
-		err = errors.New("no orders finished in the measurement window")
-	}
+	err := h.db.QueryRow(ctx, `SELECT count(*), percentile_cont(0.5) WITHIN GROUP (ORDER BY took),
+	percentile_cont(0.99) WITHIN GROUP (ORDER BY took)
+FROM (SELECT extract(epoch FROM updated_at - created_at)::float8 * 1000 AS took FROM `+ended+` AND updated_at < $2) AS ended`,
+		from, to).Scan(&w.orders, &w.p50, &w.p99)
 	return w, err
 }

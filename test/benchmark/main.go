@@ -106,8 +106,8 @@ func benchmark(ctx context.Context) error {
 		}
 		defer func() { _ = os.RemoveAll(dir) }()
 		o.ebb = filepath.Join(dir, "ebb")
-		if out, err := exec.CommandContext(ctx, "go", "build", "-C", repository, "-buildvcs=false", "-o", o.ebb, "./cmd/ebb").
-			CombinedOutput(); err != nil {
+		build := exec.CommandContext(ctx, "go", "build", "-C", repository, "-buildvcs=false", "-o", o.ebb, "./cmd/ebb")
+		if out, err := build.CombinedOutput(); err != nil {
 			return fmt.Errorf("build ebb: %w\n%s", err, out)
 		}
 	}

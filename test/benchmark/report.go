@@ -133,7 +133,11 @@ func (r *result) String() string {
 	for _, f := range r.Figures {
 		var verdict string
 		if f.Target != (target{}) {
-			verdict = fmt.Sprintf("%s %g: %s", f.Target.Relation, f.Target.Limit, map[bool]string{true: "met", false: "MISSED"}[f.met()])
+			outcome := "MISSED"
+			if f.met() {
+				outcome = "met"
+			}
+			verdict = fmt.Sprintf("%s %g: %s", f.Target.Relation, f.Target.Limit, outcome)
 		}
 		fmt.Fprintf(&b, "| %s | %s | %s–%s | %s |\n",
 			f.Name, format(median(f.Rounds)), format(slices.Min(f.Rounds)), format(slices.Max(f.Rounds)), verdict)

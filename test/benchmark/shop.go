@@ -117,7 +117,8 @@ const hotID = "hot"
 // writeQueue commits n events of one aggregate: a create followed by changes.
 func (s shop) writeQueue(ctx context.Context, n int) error {
 	_, err := s.db.Exec(ctx, `INSERT INTO public.outbox (aggregateid, type, payload)
-SELECT $1, CASE i WHEN 1 THEN 'Created' ELSE 'Changed' END, json_build_object('number', i) FROM generate_series(1, $2::int) AS i`, hotID, n)
+SELECT $1, CASE i WHEN 1 THEN 'Created' ELSE 'Changed' END, json_build_object('number', i)
+FROM generate_series(1, $2::int) AS i`, hotID, n)
 	return err
 }
 

@@ -142,7 +142,7 @@ func pending(ctx context.Context, b *bench) error {
 // outage checks that events are not reported as overdue when their consumer has stopped reading
 // because of its own backlog. One of two destinations is down, and then recovers.
 func outage(ctx context.Context, b *bench) error {
-	orders := scaled(b, 50_000, 12_000) // see pending
+	orders := scaled(b, 50_000, 14_000) // see pending
 	return b.withShop(ctx, shopConfig{subscribers: 2}, func(ctx context.Context, s shop) error {
 		s.api.respondWith(func(d delivery) response {
 			if d.Destination == "d0" {
@@ -156,9 +156,13 @@ func outage(ctx context.Context, b *bench) error {
 		if err := s.settle(ctx, orders); err != nil {
 			return err
 		}
+		if err := s.awaitRows(ctx, 1, "ebb.backpressure"); err != nil {
+			return err
+		}
 		// The 15 minutes that a consumer has to read an event are not configurable, so move the
 		// deadlines instead of waiting. The sweeper checks them every second.
-		unread, err := s.db.Exec(ctx, "UPDATE ebb.steps SET expect_by = expect_by - interval '15 minutes' WHERE state = 'EXPECTED'")
+		unread, err := s.db.Exec(ctx, `UPDATE ebb.steps SET expect_by = expect_by - interval '15 minutes'
+WHERE (saga_id, destination) IN (SELECT saga_id, destination FROM ebb.steps WHERE state = 'EXPECTED' FOR UPDATE SKIP LOCKED)`)
 		if err != nil {
 			return err
 		}
