@@ -40,7 +40,7 @@ func (f poolFlag) withPool(w connFlags) connFlags {
 }
 
 type memoryFlag struct {
-	MemoryBudget mebibytes `help:"Memory in MiB for fetched events and claimed steps, shared by all destinations. The process needs about four times as much." default:"64" env:"EBB_MEMORY_BUDGET" placeholder:"MIB"`
+	MemoryBudget mebibytes `help:"Memory in MiB for fetched events and claimed steps, shared by all destinations. Allow the process 200 MiB plus twice this amount." default:"48" env:"EBB_MEMORY_BUDGET" placeholder:"MIB"`
 }
 
 // mebibytes is a positive size.

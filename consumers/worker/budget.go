@@ -8,7 +8,7 @@ import (
 )
 
 // DefaultMemoryBudget is the default of ProcessConfig.MemoryBudget.
-const DefaultMemoryBudget = 64 << 20
+const DefaultMemoryBudget = 48 << 20
 
 // ingestCopies is how many times a record is in memory while it is stored: as fetched, decoded,
 // rendered, and encoded for the database.

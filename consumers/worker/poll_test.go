@@ -26,7 +26,7 @@ type statementLog struct {
 func (l *statementLog) add(sql string, args []any) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if strings.Contains(sql, "pg_terminate_backend") { // the last statement of a heartbeat
+	if strings.Contains(sql, "pg_terminate_backend") { // sent with every heartbeat
 		l.heartbeats++
 	}
 	for _, arg := range args {

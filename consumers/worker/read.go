@@ -48,7 +48,8 @@ func (c *Consumer) isNew(ctx context.Context) bool {
 // readTopic consumes the source's topic until ctx is canceled.
 func (c *Consumer) readTopic(ctx context.Context, source *sources.Version) error {
 	c.failing.Store(nil)
-	reader, err := c.newReader(source)
+	versions, _ := c.calls.cfg.Store.Versions(ctx) // only tunes the idle cost
+	reader, err := c.newReader(source, len(sagastore.Latest(versions)))
 	if err != nil {
 		return err
 	}

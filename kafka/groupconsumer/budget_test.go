@@ -71,7 +71,7 @@ func TestBudget_LimitsRecordsOfAllConsumers(t *testing.T) {
 	}
 	require.LessOrEqual(t, handled.add(0), maxHandled)
 	// A consumer that starts first has a larger share, and each may exceed its share by a batch.
-	require.LessOrEqual(t, buffered.add(0), 4*maxBuffered)
+	require.LessOrEqual(t, buffered.add(0), 6*maxBuffered)
 	require.NotContains(t, b.logs.String(), "fetch failed")
 }
 

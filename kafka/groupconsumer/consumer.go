@@ -42,6 +42,9 @@ type Config struct {
 	Topics []string
 	// MaxPoll is the maximum number of records per poll. Defaults to 500.
 	MaxPoll int
+	// Groups is the number of groups like this one. With many, each sends fewer requests while it is
+	// idle, and takes a few seconds longer to take over a partition.
+	Groups int
 	// Budget is shared with the process's other consumers. Handle holds part of it, so it must not
 	// wait for a slow external system. If nil, only MaxPoll and the client's defaults apply.
 	Budget *Budget
@@ -151,7 +154,11 @@ func New(cfg Config) (*Consumer, error) {
 	return r, nil
 }
 
+// idleFetchInterval is the average time between the idle fetches of all groups together.
+const idleFetchInterval = 25 * time.Millisecond
+
 func (c *Consumer) options() []kgo.Opt {
+	idle := time.Duration(c.cfg.Groups) * idleFetchInterval
 	return []kgo.Opt{
 		kgo.ClientID(clientID()),
 		kgo.DisableClientMetrics(), // KIP-714 telemetry costs a compressor of almost 1 MB per client
@@ -169,14 +176,14 @@ func (c *Consumer) options() []kgo.Opt {
 		// A dead member's partitions are reassigned after this timeout. Evicting a member that is
 		// merely slow is safe, because its calls are protected by their claims.
 		kgo.SessionTimeout(10 * time.Second),
-		kgo.HeartbeatInterval(2 * time.Second),
+		kgo.HeartbeatInterval(min(max(idle, 2*time.Second), 3*time.Second)),
 		kgo.AutoCommitMarks(),
 		kgo.WithContext(kgo.PreCommitFnContext(context.Background(), c.markCommit)),
 		kgo.AutoCommitInterval(commitRetryInterval),
 		kgo.AdjustFetchOffsetsFn(c.adjustOffsets),
 		// A fetch returns as soon as there are records. This only bounds how long a partition that is
 		// assigned during a fetch waits for the next one.
-		kgo.FetchMaxWait(2 * time.Second),
+		kgo.FetchMaxWait(min(max(idle, 500*time.Millisecond), 5*time.Second)),
 		kgo.MetadataMaxAge(10 * time.Second), // bounds how long new partitions go unread
 		kgo.MetadataMinAge(250 * time.Millisecond),
 	}
