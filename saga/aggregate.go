@@ -18,7 +18,7 @@ type Aggregate struct {
 	//   - sagas that are being compensated, and completed ones that need attention or are reopened
 	//   - for each destination, the first other saga whose step there is open and not superseded
 	//   - all creates, if one is open or compensated or CancelMarker is set
-	//   - for a transition of a running create, all later sagas, because its rejection compensates them
+	//   - for a transition that rejects a create, all later sagas, because it compensates them too
 	//   - for Ingest, the latest saga that has been sent to the destination, which may supersede the event
 	//   - for Cancel and operator actions, all sagas
 	Sagas []*Saga

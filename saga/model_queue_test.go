@@ -9,7 +9,7 @@ import (
 // omitQueued removes the sagas that a store need not load for the move, and returns them. It follows
 // the rules in the documentation of Aggregate.Sagas.
 func (w *world) omitQueued(m action) (omitted []*saga.Saga) {
-	needsAll := m.kind == actCancel || m.kind >= actRetry || w.b.kinds[m.e] == saga.Create
+	needsAll := m.kind == actCancel || m.kind >= actRetry || m.kind == actRead && w.b.kinds[m.e] == saga.Create
 	if !w.b.headsOnly || needsAll {
 		return nil
 	}
@@ -35,4 +35,14 @@ func (w *world) omitQueued(m action) (omitted []*saga.Saga) {
 		return omit
 	})
 	return omitted
+}
+
+// rejectedCreates counts the creates that a destination has rejected.
+func (w *world) rejectedCreates() (n int) {
+	for _, s := range w.agg.Sagas {
+		if s.Kind == saga.Create && s.Cause != "" {
+			n++
+		}
+	}
+	return n
 }

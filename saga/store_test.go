@@ -94,8 +94,14 @@ func (w *world) applyTransition(m action, finished call) (applied bool) {
 
 func (w *world) make(m action, finished call) transition {
 	w.before()
-	omitted := w.omitQueued(m)
+	omitted, rejected := w.omitQueued(m), w.rejectedCreates()
 	applied := w.transition(m, finished)
+	if len(omitted) > 0 && w.rejectedCreates() > rejected { // the store repeats the transaction with all sagas
+		w.agg.TakeEmissions()
+		w.copyOf(w.at)
+		w.before()
+		omitted, applied = nil, w.transition(m, finished)
+	}
 	if len(omitted) > 0 {
 		w.agg.Sagas = append(w.agg.Sagas, omitted...)
 		w.agg.Sort()

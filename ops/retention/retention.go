@@ -265,7 +265,7 @@ func (c *Cleaner) drop(ctx context.Context, p partition, check func(Database) er
 			return err
 		}
 		if p.parent == ownOutbox {
-			if _, err := tx.Exec(ctx, "UPDATE ebb.retention SET outbox_horizon = greatest(outbox_horizon, $1)", p.end); err != nil {
+			if err := sagastore.AdvanceOutboxHorizon(ctx, tx, p.end); err != nil {
 				return err
 			}
 		}

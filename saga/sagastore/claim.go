@@ -189,7 +189,15 @@ func (r *request) supersededFor(t *saga.Step) bool {
 
 // Claim moves a destination's due steps to CALLING, skipping locked aggregates. A step for which
 // rendering produces no request is resolved or parked immediately.
-func (s *Store) Claim(ctx context.Context, req ClaimRequest) (ClaimBatch, error) {
+func (s *Store) Claim(ctx context.Context, req ClaimRequest) (out ClaimBatch, err error) {
+	err = reloading(func(additional []loadScope) (err error) {
+		out, err = s.claim(ctx, req, additional)
+		return err
+	})
+	return out, err
+}
+
+func (s *Store) claim(ctx context.Context, req ClaimRequest, additional []loadScope) (ClaimBatch, error) {
 	conn, err := s.acquire(ctx)
 	if err != nil {
 		return ClaimBatch{}, fmt.Errorf("claim: %w", err)
@@ -213,7 +221,7 @@ func (s *Store) Claim(ctx context.Context, req ClaimRequest) (ClaimBatch, error)
 		u.rollback(ctx)
 		return out, nil
 	}
-	inputs, err := u.loadForClaim(ctx, req, found)
+	inputs, err := u.loadForClaim(ctx, req, found, additional)
 	if err != nil {
 		u.rollback(ctx)
 		return ClaimBatch{}, fmt.Errorf("claim: load aggregates: %w", err)
@@ -266,7 +274,9 @@ func (s *Store) queueCandidates(b *pgx.Batch, req ClaimRequest, found *[]candida
 }
 
 // loadForClaim loads the locked aggregates and the data needed to render the candidates' requests.
-func (u *unitOfWork) loadForClaim(ctx context.Context, req ClaimRequest, found []candidate) (map[saga.ID]*requestInput, error) {
+func (u *unitOfWork) loadForClaim(
+	ctx context.Context, req ClaimRequest, found []candidate, additional []loadScope,
+) (map[saga.ID]*requestInput, error) {
 	needs := make([]loadScope, len(found))
 	inputs := make(map[saga.ID]*requestInput, len(found))
 	ids := make([]pgtype.UUID, len(found))
@@ -275,7 +285,7 @@ func (u *unitOfWork) loadForClaim(ctx context.Context, req ClaimRequest, found [
 		inputs[c.saga] = &requestInput{responses: map[string]Response{}}
 		ids[i] = pgtype.UUID{Bytes: c.saga, Valid: true}
 	}
-	u.lockKeys(needs)
+	u.lockKeys(append(needs, additional...))
 	b := &pgx.Batch{}
 	l := u.queueLoad(b, nowSQL)
 	u.store.queueInputs(b, req, ids, inputs)

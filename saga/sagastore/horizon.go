@@ -44,6 +44,12 @@ func (u *unitOfWork) isPurged(ctx context.Context, agg *saga.Aggregate, at saga.
 	return true, nil
 }
 
+// AdvanceOutboxHorizon records that tx drops the rows of ebb.outbox that are older than until.
+func AdvanceOutboxHorizon(ctx context.Context, tx pgx.Tx, until time.Time) error {
+	_, err := tx.Exec(ctx, "UPDATE ebb.retention SET outbox_horizon = greatest(outbox_horizon, $1)", until)
+	return err
+}
+
 // erasedUntil returns the time up to which the events of each erased aggregate were erased.
 func (s *Store) erasedUntil(ctx context.Context, events []*Event) (map[Key]time.Time, error) {
 	keys := make([]Key, len(events))

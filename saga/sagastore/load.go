@@ -25,7 +25,7 @@ type loadScope struct {
 	claimedAt string
 }
 
-// Sentinel values for need.from.
+// Sentinel values for loadScope.from.
 const (
 	wholeHistory = 0
 	noHistory    = math.MaxInt64
@@ -33,7 +33,7 @@ const (
 	noHistoryText = "9223372036854775807"
 )
 
-// scopeForSaga returns the need for a transition that targets one saga.
+// scopeForSaga returns the scope of a transition that targets one saga.
 func scopeForSaga(k Key, id saga.ID) loadScope { return loadScope{key: k, saga: id, from: noHistory} }
 
 // load holds the raw results of a unit of work's load statements.
@@ -109,14 +109,11 @@ JOIN ebb.steps t ON t.saga_id = s.id`
 	partialLoadSQL = `WITH k AS MATERIALIZED (
 	SELECT * FROM unnest($1::text[], $2::text[], $3::bigint[]) AS k (t, i, v)
 ), concerned AS MATERIALIZED (
-	SELECT s.id, s.aggregate_type, s.aggregate_id, s.aggregate_version, s.kind, s.state FROM k CROSS JOIN LATERAL (
+	SELECT s.id, s.aggregate_type, s.aggregate_id, s.kind FROM k CROSS JOIN LATERAL (
 		SELECT * FROM ebb.sagas WHERE (aggregate_type, aggregate_id) = (k.t, k.i) AND state < 'RUNNING' AND ` + activeCondition + `
 		UNION ALL
 		SELECT * FROM ebb.sagas WHERE (aggregate_type, aggregate_id) = (k.t, k.i) AND state = 'RUNNING' AND kind = 'create'
 	) AS s
-), opened AS MATERIALIZED (
-	SELECT aggregate_type, aggregate_id, min(aggregate_version) AS v FROM concerned
-	WHERE kind = 'create' AND state = 'RUNNING' AND id = ANY ($4::uuid[]) GROUP BY aggregate_type, aggregate_id
 ), recreated AS MATERIALIZED (
 	SELECT aggregate_type, aggregate_id FROM concerned WHERE kind = 'create'
 	UNION
@@ -142,9 +139,6 @@ JOIN ebb.steps t ON t.saga_id = s.id`
 	UNION
 	SELECT s.id FROM k JOIN ebb.sagas s ON s.aggregate_type = k.t AND s.aggregate_id = k.i AND s.aggregate_version >= k.v
 	WHERE k.v < ` + noHistoryText + `
-	UNION
-	SELECT s.id FROM opened o JOIN ebb.sagas s
-	ON s.aggregate_type = o.aggregate_type AND s.aggregate_id = o.aggregate_id AND s.aggregate_version > o.v
 	UNION
 	SELECT s.id FROM recreated r CROSS JOIN LATERAL (
 		SELECT id FROM ebb.sagas WHERE (aggregate_type, aggregate_id) = (r.aggregate_type, r.aggregate_id)
@@ -214,6 +208,7 @@ func (u *unitOfWork) queuePartialLoad(b *pgx.Batch, l *load, keys []Key) {
 			}
 		}
 		readers.add(k, earliest)
+		u.loadedFrom[k] = from[i]
 	}
 	b.Queue(partialLoadSQL, types, ids, from, targets, readers.types, readers.ids, readers.from, readers.destinations).Query(l.collect)
 }

@@ -50,6 +50,55 @@ func TestLoad_SkipsQueueBehindParkedCreate(t *testing.T) {
 	}
 }
 
+func TestLoad_SkipsQueueBehindRetryingCreate(t *testing.T) {
+	t.Parallel()
+	const n = 60
+	b := setup(t, dest("a").on("OrderCreated", updated))
+	b.read("a", event(1, "OrderCreated", "o-1", 1))
+	b.enqueue("a", n)
+	before := b.loadedRows.Load()
+	b.do("a", saga.Result{Outcome: saga.OutcomeRetry, Reason: "429"})
+	require.Less(t, b.loadedRows.Load()-before, int64(10))
+}
+
+func TestRejectedCreate_FailsWholeQueue(t *testing.T) {
+	t.Parallel()
+	const n = 12
+	noRoute := Prepared{Outcome: saga.OutcomeRejected, Reason: "no route"}
+	for name, reject := range map[string]func(b *testBundle, update Claimed){
+		"by the destination": func(b *testBundle, update Claimed) {
+			b.recordAndClaim(&fakeReserver{}, success(update))
+			b.do("a", saga.Result{Outcome: saga.OutcomeRejected, Reason: "declined"})
+		},
+		"when claimed": func(b *testBundle, update Claimed) {
+			b.recordAndClaim(&fakeReserver{}, success(update))
+			req := (&fakeReserver{slots: 1, result: noRoute}).reserve("a", 1)
+			req.Direction = saga.Do
+			got, err := b.Claim(b.t.Context(), req)
+			require.NoError(b.t, err)
+			require.Equal(b.t, 1, got.Settled)
+		},
+		"when claimed with the previous result": func(b *testBundle, update Claimed) {
+			b.recordAndClaim(&fakeReserver{slots: 2, result: noRoute}, success(update))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := partialLoadStore(t, dest("a").on("OrderCreated", updated))
+			b.read("a", event(2, updated, "o-1", 2))
+			b.read("a", event(3, "OrderCreated", "o-1", 3))
+			for v := 4; v <= n; v++ {
+				b.read("a", event(v, updated, "o-1", int64(v)))
+			}
+			reject(b, b.claim("a")[0])
+			require.Equal(t, "COMPLETED", b.saga(2).State)
+			for v := 3; v <= n; v++ {
+				require.Equal(t, "FAILING", b.saga(v).State, "version %d", v)
+			}
+		})
+	}
+}
+
 // A load that returns few rows could still scan many: the queue, or the creates of other aggregates.
 func TestLoad_ScansOnlyRequiredSagas(t *testing.T) {
 	t.Parallel()

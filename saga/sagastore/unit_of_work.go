@@ -30,6 +30,8 @@ type unitOfWork struct {
 	keys []Key
 	// needs holds the sagas that the transitions require, by aggregate.
 	needs map[Key][]loadScope
+	// loadedFrom holds the version from which all sagas are loaded, for each partially loaded aggregate.
+	loadedFrom map[Key]int64
 	// revision is the catalog revision that this transaction sees.
 	revision int64
 	rows     *rows
@@ -165,8 +167,14 @@ func (s *Store) Snapshot(ctx context.Context, sagas []saga.ID) (map[saga.ID]*sag
 }
 
 // transact locks and loads the aggregates, calls decide, and writes the changes. It rolls back if
-// decide returns an error.
+// decide returns an error. If decide rejects a create, it may be called again in a new transaction.
 func (s *Store) transact(ctx context.Context, name string, needs []loadScope, decide func(u *unitOfWork) error) error {
+	return reloading(func(additional []loadScope) error {
+		return s.transactOnce(ctx, name, slices.Concat(needs, additional), decide)
+	})
+}
+
+func (s *Store) transactOnce(ctx context.Context, name string, needs []loadScope, decide func(u *unitOfWork) error) error {
 	conn, err := s.acquire(ctx)
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
@@ -186,7 +194,7 @@ func (s *Store) transact(ctx context.Context, name string, needs []loadScope, de
 func (s *Store) newUnitOfWork() *unitOfWork {
 	return &unitOfWork{
 		store: s, rows: rowsPool.Get().(*rows), aggs: map[Key]*loaded{}, callData: map[stepKey]callData{}, settled: map[responseKey]Response{},
-		waiting: map[saga.ID]eventData{}, ready: map[queue]bool{}, paused: map[string]bool{},
+		waiting: map[saga.ID]eventData{}, ready: map[queue]bool{}, paused: map[string]bool{}, loadedFrom: map[Key]int64{},
 	}
 }
 
@@ -264,6 +272,9 @@ func hitAll(name string, scopes []string) error {
 
 // write sends all rows and the COMMIT in one round trip.
 func (u *unitOfWork) write(ctx context.Context, name string) error {
+	if err := u.checkLoad(); err != nil {
+		return err
+	}
 	if err := u.collect(ctx); err != nil {
 		return err
 	}
