@@ -135,16 +135,25 @@ func (c *caller) expire(ctx context.Context) {
 func (p *Process) sendHeartbeats(ctx context.Context) {
 	var failure logonce.Failure
 	for sleep.For(ctx, heartbeatInterval) {
-		names, err := p.updateShares(ctx)
-		failure.Observe(ctx, p.cfg.Logger, err, "failed to count destination workers")
-		if len(names) > 0 {
-			p.repair(ctx, names)
+		failure.Observe(ctx, p.cfg.Logger, p.updateShares(ctx), "failed to count destination workers")
+	}
+}
+
+// repair cleans up after a clock change or a frozen process until ctx is canceled. It is independent
+// of the heartbeats, which a frozen process can block by exhausting the pool.
+func (p *Process) repair(ctx context.Context) {
+	for sleep.For(ctx, heartbeatInterval) {
+		var destinations []string
+		for _, c := range p.callers.all() {
+			destinations = append(destinations, c.name)
+		}
+		if slices.Sort(destinations); len(destinations) > 0 {
+			p.repairOnce(ctx, slices.Compact(destinations))
 		}
 	}
 }
 
-// repair cleans up after a clock change or a frozen process.
-func (p *Process) repair(ctx context.Context, destinations []string) {
+func (p *Process) repairOnce(ctx context.Context, destinations []string) {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	// First, because it is the only statement that runs while the pool is exhausted.
@@ -156,9 +165,9 @@ func (p *Process) repair(ctx context.Context, destinations []string) {
 	}
 }
 
-// updateShares sends one heartbeat for all running destinations and returns their names. The shares
-// are unchanged if the database is unavailable.
-func (p *Process) updateShares(ctx context.Context) (names []string, err error) {
+// updateShares sends one heartbeat for all running destinations. The shares are unchanged if the
+// database is unavailable.
+func (p *Process) updateShares(ctx context.Context) error {
 	var running []*shared
 	var callers []sagastore.Caller
 	locked := map[*shared]bool{}
@@ -170,11 +179,11 @@ func (p *Process) updateShares(ctx context.Context) (names []string, err error) 
 		c.sharing.Lock() // so that the heartbeat does not register a caller again after it has left
 		defer c.sharing.Unlock()
 		if len(c.running) > 0 {
-			running, callers, names = append(running, c.shared), append(callers, c.asCaller()), append(names, c.name)
+			running, callers = append(running, c.shared), append(callers, c.asCaller())
 		}
 	}
 	if len(running) == 0 {
-		return nil, nil
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
@@ -182,5 +191,5 @@ func (p *Process) updateShares(ctx context.Context) (names []string, err error) 
 	for i := range seen {
 		running[i].updateShare(ctx, seen[i])
 	}
-	return names, err
+	return err
 }

@@ -76,6 +76,7 @@ func (p *Process) Start(ctx context.Context) (stop func()) {
 	loops.Go(func() { p.pollDue(pollCtx) })
 	loops.Go(func() { p.pollLeases(pollCtx) })
 	loops.Go(func() { p.sendHeartbeats(pollCtx) })
+	loops.Go(func() { p.repair(pollCtx) })
 	return func() {
 		stopPolling()
 		end()

@@ -66,9 +66,11 @@ func (s *shared) join(ctx context.Context, dir saga.Direction) {
 	s.sharing.Lock()
 	defer s.sharing.Unlock()
 	s.running = append(s.running, dir)
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout) // heartbeats wait for the lock
+	defer cancel()
 	seen, err := s.store.CountCallers(ctx, s.worker, heartbeatTimeout, s.asCaller())
 	if err != nil {
-		s.log.DebugContext(ctx, "failed to register process; the next heartbeat will", "error", err)
+		s.log.DebugContext(ctx, "failed to register process; the next heartbeat will retry", "error", err)
 		return
 	}
 	s.updateShare(ctx, seen[0])
