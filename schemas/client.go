@@ -108,6 +108,7 @@ type Client struct {
 	cache   *fileCache
 
 	flight  singleflight.Group
+	overdue sync.Map // keys in flight that a caller has stopped waiting for
 	writers sync.Map // int -> *writer
 	ids     sync.Map // *message -> int
 	// generation is incremented whenever Refresh remaps IDs.
@@ -266,7 +267,8 @@ func (c *Client) cacheID(m *message, id int) {
 }
 
 // once coalesces concurrent requests with the same key. Because other callers may be waiting, the
-// request ignores cancellation of ctx and is bounded by its own timeout.
+// request ignores cancellation of ctx and is bounded by its own timeout. Once a caller's deadline has
+// passed, later callers do not wait for the same request, so that a hanging registry delays few polls.
 func (c *Client) once(ctx context.Context, key string, ask func(context.Context) (any, error)) (any, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -274,12 +276,19 @@ func (c *Client) once(ctx context.Context, key string, ask func(context.Context)
 	response := c.flight.DoChan(key, func() (any, error) {
 		detached, cancel := context.WithTimeout(context.WithoutCancel(ctx), 4*c.timeout)
 		defer cancel()
+		defer c.overdue.Delete(key)
 		return ask(detached)
 	})
+	if _, overdue := c.overdue.Load(key); overdue {
+		return nil, context.DeadlineExceeded
+	}
 	select {
 	case r := <-response:
 		return r.Val, r.Err
 	case <-ctx.Done():
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			c.overdue.Store(key, true)
+		}
 		return nil, ctx.Err()
 	}
 }
