@@ -35,6 +35,9 @@ const recordOverhead = 256
 func sizeOf(records []*kgo.Record) (n int64) {
 	for _, r := range records {
 		n += int64(recordOverhead + len(r.Key) + len(r.Value))
+		for _, h := range r.Headers {
+			n += int64(len(h.Key) + len(h.Value))
+		}
 	}
 	return n
 }
@@ -55,7 +58,8 @@ func (b *Budget) acquire(ctx context.Context, size int64) (release func(), err e
 // firstFetchBytes limits a fetch until the compression ratio and the number of consumers are known.
 const firstFetchBytes = 32 << 10
 
-// errBufferFull ends a fetch early. The client fetches the remaining batches again.
+// errBufferFull ends a fetch early. The client fetches the remaining batches again, after a metadata
+// refresh if no batch of a partition was read.
 var errBufferFull = errors.New("fetch buffer is full")
 
 // fetchBuffer keeps one client within its share of a Budget. Brokers limit only the compressed size

@@ -134,9 +134,9 @@ type Consumer struct {
 // to an earlier state.
 const commitInterval = 200 * time.Millisecond
 
-// commitRetryInterval is how often the client commits on its own, which repeats a failed commit. Its
-// timer also runs while the consumer is idle.
-const commitRetryInterval = 5 * time.Second
+// autoCommitInterval is long because the client's timer also runs while the consumer is idle. Marked
+// records are committed after commitInterval.
+const autoCommitInterval = 5 * time.Second
 
 // maxWait is the maximum backoff between attempts to store records.
 const maxWait = 5 * time.Second
@@ -179,7 +179,7 @@ func (c *Consumer) options() []kgo.Opt {
 		kgo.HeartbeatInterval(min(max(idle, 2*time.Second), 3*time.Second)),
 		kgo.AutoCommitMarks(),
 		kgo.WithContext(kgo.PreCommitFnContext(context.Background(), c.markCommit)),
-		kgo.AutoCommitInterval(commitRetryInterval),
+		kgo.AutoCommitInterval(autoCommitInterval),
 		kgo.AdjustFetchOffsetsFn(c.adjustOffsets),
 		// A fetch returns as soon as there are records. This only bounds how long a partition that is
 		// assigned during a fetch waits for the next one.
@@ -287,7 +287,15 @@ func (c *Consumer) commitMarked(ctx context.Context) {
 		}
 		if err := c.client.CommitMarkedOffsets(kgo.PreCommitFnContext(ctx, c.markCommit)); err != nil {
 			c.cfg.Logger.DebugContext(ctx, "failed to commit group offsets", "group", c.cfg.Group, "error", err)
+			c.requestCommit()
 		}
+	}
+}
+
+func (c *Consumer) requestCommit() {
+	select {
+	case c.marked <- struct{}{}:
+	default:
 	}
 }
 
@@ -348,10 +356,7 @@ func (c *Consumer) handle(ctx context.Context, records []*kgo.Record, release fu
 		c.handleFailures.Observe(ctx, c.cfg.Logger, err, msgHandleFailed, "group", c.cfg.Group)
 		if err == nil {
 			c.client.MarkCommitRecords(records...)
-			select {
-			case c.marked <- struct{}{}:
-			default:
-			}
+			c.requestCommit()
 			return
 		}
 		if ctx.Err() != nil {
