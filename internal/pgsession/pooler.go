@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 )
@@ -20,6 +21,9 @@ var sessionMode = struct {
 	sync.Mutex
 	passed map[string]bool
 }{passed: map[string]bool{}}
+
+// probeTimeout limits how long a probe of a full pooler blocks the process's other connections.
+const probeTimeout = 10 * time.Second
 
 // Pooled reports whether conn leads to a connection pooler. A pooler sends its own process ID at
 // startup, because cancel requests refer to that ID.
@@ -49,6 +53,8 @@ func checkPooler(ctx context.Context, cfg pgconn.Config, conn *pgconn.PgConn) er
 	if sessionMode.passed[key] {
 		return nil
 	}
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
 	cfg.AfterConnect = nil
 	other, err := pgconn.ConnectConfig(ctx, &cfg)
 	if err != nil {
