@@ -147,12 +147,17 @@ func (p undoUnit) dependsOn(q undoUnit) bool {
 
 // runsAfter reports whether t depends on dest in the plan, directly or transitively.
 func (s *Saga) runsAfter(t *Step, dest string) bool {
-	if slices.Contains(t.Rules.After, dest) {
-		return true
-	}
-	for _, dep := range t.Rules.After {
-		if d := s.Step(dep, Do); d != nil && s.runsAfter(d, dest) {
+	upstream := append(make([]string, 0, 8), t.Rules.After...)
+	for i := 0; i < len(upstream); i++ {
+		if upstream[i] == dest {
 			return true
+		}
+		if d := s.Step(upstream[i], Do); d != nil {
+			for _, dep := range d.Rules.After {
+				if !slices.Contains(upstream, dep) {
+					upstream = append(upstream, dep)
+				}
+			}
 		}
 	}
 	return false
@@ -166,38 +171,40 @@ func (a *Aggregate) isUndoUnblocked(all []undoUnit, t *Step) bool {
 		return false
 	}
 	unit := all[i]
-	for j, p := range all {
+	for j, p := range slices.Backward(all) { // the latest units are the most likely to block
 		if j == i {
 			continue
 		}
 		if p.do.State == Calling && a.skip != skipAwait {
 			return false
 		}
-		if a.skip == skipReverse {
-			continue
-		}
-		if p.dependsOn(unit) {
-			if p.open() || p.pending() {
-				return false
-			}
-			continue
-		}
-		if p.pending() && p.do.Seq > unit.do.Seq && !isBlocked(all, p) {
+		if a.skip != skipReverse && (p.open() || p.pending()) && p.dependsOn(unit) {
 			return false
 		}
 	}
-	return true
+	return a.skip == skipReverse || !slices.ContainsFunc(unblocked(all), func(p undoUnit) bool { return p.do.Seq > unit.do.Seq })
 }
 
-// isBlocked reports whether p is stuck or transitively waits for a stuck unit.
-func isBlocked(all []undoUnit, p undoUnit) bool {
-	if p.stuck() {
-		return true
-	}
-	for _, q := range all {
-		if (q.open() || q.pending()) && q.dependsOn(p) && isBlocked(all, q) {
-			return true
+// unblocked returns the pending units that are not stuck and do not transitively wait for a stuck unit.
+func unblocked(all []undoUnit) []undoUnit {
+	var free, blocked []undoUnit
+	for _, p := range all {
+		switch {
+		case !p.open() && !p.pending():
+		case p.stuck():
+			blocked = append(blocked, p)
+		default:
+			free = append(free, p)
 		}
 	}
-	return false
+	for i := 0; i < len(blocked); i++ {
+		free = slices.DeleteFunc(free, func(p undoUnit) bool {
+			waits := blocked[i].dependsOn(p)
+			if waits {
+				blocked = append(blocked, p)
+			}
+			return waits
+		})
+	}
+	return free
 }
