@@ -73,7 +73,7 @@ func (c *Console) aggregatePage(r *http.Request) (v aggregateView, err error) {
 // addDetails adds the aggregate's status and facts, from its service if that is the sample. It
 // returns the state of its sagas, which is zero if it has none.
 func (c *Console) addDetails(ctx context.Context, v *aggregateView) (state saga.State, err error) {
-	found, err := inspect.List(ctx, c.StatusConfig, inspect.ListFilter{Source: v.Type, ID: v.ID, Limit: 1})
+	found, err := inspect.List(ctx, c.StatusConfig, inspect.ListFilter{Filter: inspect.Filter{Source: v.Type}, ID: v.ID, Limit: 1})
 	if err != nil {
 		return state, err
 	}

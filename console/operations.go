@@ -136,15 +136,7 @@ func (c *Console) newOperation(r *http.Request) (v planView, err error) {
 	if err := readQuery(r, &v.selectionInput); err != nil {
 		return v, err
 	}
-	versions, err := c.Store.Versions(r.Context())
-	if err != nil {
-		return v, err
-	}
-	for name := range sagastore.Latest(versions) {
-		v.Destinations = append(v.Destinations, name)
-	}
-	slices.Sort(v.Destinations)
-	if v.Sources, err = inspect.AggregateTypes(r.Context(), c.Store); err != nil {
+	if v.Sources, v.Destinations, err = c.filterChoices(r); err != nil {
 		return v, err
 	}
 	if v.Action == "" {

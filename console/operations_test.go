@@ -21,7 +21,7 @@ func TestOperation_Lifecycle(t *testing.T) {
 	for range 3 {
 		b.parked("Gateway timeout")
 	}
-	require.Contains(t, b.get("/destinations").text, "Retry 3")
+	require.Contains(t, b.get("/destinations").text, `step=parked">3</a>`)
 	shown := b.get("/operations/new?action=retry&destination=inventory&cause=timeout").text
 	require.Contains(t, shown, "Planned changes")
 	require.Contains(t, shown, "3 orders, 299.70 EUR")

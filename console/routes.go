@@ -20,6 +20,7 @@ var routeTable = []route{
 	{"GET", "/{$}", signin.Viewer, livePage("status", (*Console).status)},
 	{"GET", "/find", signin.Viewer, (*Console).find},
 	{"GET", "/aggregates", signin.Viewer, livePage("aggregates", (*Console).list)},
+	{"GET", "/aggregates.csv", signin.Viewer, (*Console).export},
 	{"GET", "/aggregates/{type}/{id}", signin.Viewer, livePage("aggregate", (*Console).aggregatePage)},
 	{"GET", "/aggregates/{type}/{id}/cancel", signin.Operator, staticPage("cancel", (*Console).cancelPreview)},
 	{"POST", "/api/aggregates/{type}/{id}/cancel", signin.Operator, actionHandler((*Console).cancel)},

@@ -19,6 +19,7 @@ import (
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/producer/orderpages"
 	"github.com/ebbline/ebb/producer/postgres"
+	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/orders"
@@ -117,7 +118,10 @@ func BenchmarkManySagas(b *testing.B) {
 		"ebb why by recent external ID": "/api/why/ch_" + strconv.Itoa(n-n/100),
 		"ebb why by old external ID":    "/api/why/ch_" + strconv.Itoa(n/2), "orders": "/orders",
 		"aggregates": "/aggregates", "running aggregates": "/aggregates?state=RUNNING", "attention": "/aggregates?attention=true",
-		"aggregates of a source": "/aggregates?source=order&state=COMPENSATED",
+		"aggregates of a source":      "/aggregates?source=order&state=COMPENSATED",
+		"aggregates of a destination": "/aggregates?destination=billing", "aggregates by cause": "/aggregates?cause=503",
+		"waiting aggregates": "/aggregates?destination=billing&step=waiting", "aggregates by time": "/aggregates?from=480h&to=240h",
+		"rejected aggregates": "/aggregates?destination=billing&step=rejected",
 	} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
@@ -127,16 +131,16 @@ func BenchmarkManySagas(b *testing.B) {
 			}
 		})
 	}
-	for name, list := range map[string]sagastore.List{
-		"all": sagastore.ListAll, "attention": sagastore.ListAttention, "running": sagastore.ListRunning, "failing": sagastore.ListFailing,
-		"compensating": sagastore.ListCompensating, "compensated": sagastore.ListCompensated,
+	for name, filter := range map[string]inspect.Filter{
+		"all": {}, "attention": {Attention: true}, "running": {State: "RUNNING"}, "failing": {State: "FAILING"},
+		"compensating": {State: "COMPENSATING"}, "compensated": {State: "COMPENSATED"}, "cause": {Cause: "503"},
+		"waiting": {Destination: "billing", Step: "waiting"}, "rejected": {Destination: "billing", Step: "rejected"},
 	} {
 		b.Run("ebb saga list, "+name, func(b *testing.B) {
 			for b.Loop() {
-				found, err := sagas.List(b.Context(), sagastore.Page{List: list, Limit: 50})
+				found, err := inspect.ListSagas(b.Context(), status, filter, saga.ID{}, 50)
 				require.NoError(b, err)
 				require.NotEmpty(b, found)
-				require.NoError(b, inspect.Explain(b.Context(), pool, sagas, found))
 			}
 		})
 	}

@@ -52,7 +52,7 @@ func loadTemplates(dirs []fs.FS) (map[string]*template.Template, error) {
 	funcs := template.FuncMap{
 		"asset": asset, "lower": strings.ToLower, "utc": utc, "clock": clock, "iso": iso, "span": formatDuration, "seconds": seconds,
 		"hour": hour, "remedy": remedyOf, "marked": formatHint, "cut": splitReason, "age": age, "took": attemptDuration, "pretty": pretty,
-		"page": AggregatePath, "capital": capital, "source": sourceOf,
+		"page": AggregatePath, "capital": capital, "source": sourceOf, "affected": affectedPath,
 	}
 	out := map[string]*template.Template{}
 	for _, dir := range dirs {

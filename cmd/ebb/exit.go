@@ -51,7 +51,7 @@ func exitCode(err error) int {
 	case cmderr.Is[*cmderr.UsageError](err), cmderr.Is[*lifecycle.AddrInUseError](err),
 		cmderr.Is[*connector.ValidationError](err), cmderr.Is[*reconcile.TooManyRowsError](err), cmderr.Is[*relay.TableError](err),
 		cmderr.Is[*auth.SettingError](err), cmderr.Is[*service.ConfigError](err), cmderr.Is[*destinations.UnknownError](err),
-		cmderr.Is[*inspect.AmbiguousError](err),
+		cmderr.Is[*inspect.AmbiguousError](err), errors.Is(err, inspect.ErrInvalidFilter),
 		errors.Is(err, bulk.ErrInvalid), errors.Is(err, resolve.ErrInvalid), errors.Is(err, demo.ErrInvalidURL),
 		cmderr.Is[*provision.MappingError](err), errors.Is(err, provision.ErrNoEbb), errors.Is(err, setup.ErrNoSample):
 		return exitUsage

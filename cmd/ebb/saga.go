@@ -9,6 +9,7 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/dial"
+	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -25,17 +26,22 @@ type sagaCmd struct {
 
 type sagaListCmd struct {
 	connFlags
-	State     string `help:"Filter by state: RUNNING, FAILING, COMPENSATING or COMPENSATED." enum:",RUNNING,FAILING,COMPENSATING,COMPENSATED" default:""`
-	Attention bool   `help:"List only sagas that require operator action."`
-	Source    string `help:"Filter by aggregate type." placeholder:"TYPE" nonempty:""`
-	After     string `help:"ID of the last saga on the previous page." placeholder:"ID"`
-	Limit     int    `help:"Page size, 1 to 1000." default:"50"`
+	Source      string `help:"Filter by aggregate type." placeholder:"TYPE" nonempty:""`
+	State       string `help:"Filter by state: OPEN (RUNNING, FAILING or COMPENSATING), FINISHED (COMPLETED or COMPENSATED), or one of those." placeholder:"STATE" nonempty:""`
+	Attention   bool   `help:"List only sagas that require operator action."`
+	Destination string `help:"List only sagas with a step at this destination." placeholder:"NAME" nonempty:""`
+	Step        string `help:"List only sagas with a step that is waiting, parked or rejected." placeholder:"STATUS" nonempty:""`
+	Cause       string `help:"List only sagas whose reason for a retry, operator action or compensation contains this text." placeholder:"TEXT" nonempty:""`
+	timeRangeFlags
+	After string `help:"ID of the last saga on the previous page." placeholder:"ID"`
+	Limit int    `help:"Page size, 1 to 1000." default:"50"`
 }
 
 func (sagaListCmd) Help() string {
 	return `Examples:
 
   ebb saga list --attention
+  ebb saga list --step parked --cause "status 409" --from 2h
   ebb saga list --state COMPENSATING --json | jq -r .id`
 }
 
@@ -47,26 +53,23 @@ func (c *sagaListCmd) Run(e *env) error {
 			return cmderr.Usage(fmt.Errorf("--after: %w; use the last ID from the previous page", err))
 		}
 	}
-	filter := sagastore.List(c.State)
-	switch {
-	case c.Attention && c.State != "":
-		return cmderr.Usage(errors.New("--state cannot be combined with --attention"))
-	case c.Attention:
-		filter = sagastore.ListAttention
+	if c.Limit < 1 || c.Limit > 1000 {
+		return cmderr.Usage(errors.New("--limit must be between 1 and 1000"))
+	}
+	var period bulk.Selection
+	if err := c.parseInto(&period); err != nil {
+		return err
 	}
 	r, err := e.openReader(c.connFlags)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
-	if err := inspect.CheckSource(e.ctx, r.Store, c.Source); err != nil {
-		return err
-	}
-	sagas, err := r.Store.List(e.ctx, sagastore.Page{List: filter, Aggregate: c.Source, After: after, Limit: c.Limit})
+	sagas, err := inspect.ListSagas(e.ctx, inspectConfig(r.Pool, r.Store), inspect.Filter{
+		Source: c.Source, State: c.State, Attention: c.Attention, Destination: c.Destination, Step: c.Step, Cause: c.Cause,
+		From: period.From, Until: period.Until,
+	}, after, c.Limit)
 	if err != nil {
-		return err
-	}
-	if err := inspect.Explain(e.ctx, r.Pool, r.Store, sagas); err != nil {
 		return err
 	}
 	return printList(e, sagas, func(w io.Writer, sagas []sagastore.SagaView) {

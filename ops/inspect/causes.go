@@ -77,6 +77,9 @@ type Database interface {
 	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
 }
 
+// awaitsEbb excludes the steps that wait for the destination to finish a pending request.
+const awaitsEbb = "(response_kind NOT IN ('polled', 'awaited') OR next_attempt_at <= statement_timestamp())"
+
 // causesSQL returns a row for each destination that is paused, has a compensation hold or has
 // waiting steps. $1 is how long a step may be due before it is late, and $2 is the heartbeat
 // timeout.
@@ -84,7 +87,7 @@ const causesSQL = `WITH waiting AS MATERIALIZED ( -- one branch per partial inde
 	SELECT saga_id, destination, direction, state, created_at, updated_at, first_attempt_at, next_attempt_at AS due, outage, reason,
 		reason_code, reason_arg
 	FROM ebb.steps WHERE state IN ('READY', 'RESOLVING')
-		AND (response_kind NOT IN ('polled', 'awaited') OR next_attempt_at <= statement_timestamp()) -- otherwise it waits for the API
+		AND ` + awaitsEbb + `
 	UNION ALL
 	SELECT saga_id, destination, direction, state, created_at, updated_at, first_attempt_at, lease_until,
 		outage, reason, reason_code, reason_arg

@@ -9,16 +9,18 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/ebbline/ebb/consumers/render"
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 // ListFilter selects aggregates. Empty fields match all.
 type ListFilter struct {
-	Source, ID, Customer string
-	State                string // a saga.State
-	Attention            bool   // only aggregates that require operator action
+	Filter
+	ID       string // requires Source
+	Customer string
 	// After is the Cursor of the last aggregate on the previous page.
 	After string
 	Limit int
@@ -36,6 +38,10 @@ type Summary struct {
 	// CreatedAt is the time of the first stored event.
 	CreatedAt time.Time
 	Cursor    string
+	// Waits explains what the aggregate is waiting for. ExplainList sets it.
+	Waits string
+
+	waiting pgtype.UUID // first saga that is open or requires operator action
 }
 
 // Errors returned by List.
@@ -48,6 +54,8 @@ var (
 // index that suits the filter, and otherwise walk the events by time.
 const listSQL = `SELECT s.aggregate_type, s.aggregate_id, deciding.state, e.created_at, e.id,
 	coalesce((SELECT min(o.attention) FROM ebb.sagas o WHERE ` + sameAggregate + ` AND o.attention <> ''), ''),
+	(SELECT o.id FROM ebb.sagas o WHERE ` + sameAggregate + `
+		AND (o.state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR o.attention <> '' OR o.reopened) ORDER BY o.aggregate_version LIMIT 1),
 	EXISTS (SELECT FROM ebb.erased_payloads o WHERE ` + sameAggregate + `),
 	coalesce(f.amount::text, ''), coalesce(f.currency, ''), coalesce(f.customer, ''), coalesce(f.encrypted, false)
 FROM ebb.events e JOIN ebb.sagas s USING (id) CROSS JOIN LATERAL (
@@ -65,7 +73,8 @@ ORDER BY %s DESC, e.id DESC LIMIT @limit`
 const sameAggregate = "o.aggregate_type = s.aggregate_type AND o.aggregate_id = s.aggregate_id"
 
 // List returns the matching aggregates that have a saga, latest first. It may return
-// ErrInvalidFilter, ErrConfidential, sagastore.ErrNoSource or a *keyring.KeyError.
+// ErrInvalidFilter, ErrConfidential, sagastore.ErrNoSource, sagastore.ErrNoDestination or a
+// *keyring.KeyError.
 func List(ctx context.Context, cfg StatusConfig, f ListFilter) ([]Summary, error) {
 	redacts, err := Redacts(ctx, cfg.Store)
 	if err != nil {
@@ -75,33 +84,17 @@ func List(ctx context.Context, cfg StatusConfig, f ListFilter) ([]Summary, error
 	if err != nil {
 		return nil, err
 	}
-	var where strings.Builder
-	for _, c := range []struct {
-		applies bool
-		sql     string
-	}{
-		{f.Source != "", "s.aggregate_type = @source"},
-		{f.ID != "", "s.aggregate_id = @id"},
-		{f.State != "", "deciding.state = @state AND EXISTS (SELECT FROM ebb.sagas o WHERE " + sameAggregate + " AND o.state = @state)"},
-		{f.Attention, "EXISTS (SELECT FROM ebb.sagas o WHERE " + sameAggregate + " AND o.attention <> '')"},
-		{f.Customer != "", "EXISTS (SELECT FROM ebb.events o WHERE " + sameAggregate + " AND o.customer = ANY (@customer))"},
-		{f.After != "", "(e.created_at, e.id) < (@time, @event::uuid)"},
-	} {
-		if c.applies {
-			where.WriteString(" AND " + c.sql)
-		}
-	}
-	order := "e.created_at"
-	if state, _ := saga.ParseState(f.State); f.State != "" && state.Open() || f.Attention || f.Customer != "" {
-		order += " + interval '0'" // few rows match, and they may be old, so the planner must not walk the time index
-	}
-	// The best plan depends on the values, so the statement is not prepared. CollectRows returns the
-	// error.
-	rows, _ := cfg.Pool.Query(ctx, fmt.Sprintf(listSQL, where.String(), order), pgx.QueryExecModeExec, args)
-	list, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (s Summary, err error) {
+	matches := f.sagaConditions()
+	where := f.eventConditions() + when(f.ID != "", "s.aggregate_type = @source AND s.aggregate_id = @id") +
+		when(f.State != "", "deciding.state IN "+f.states()) +
+		when(matches != "", "EXISTS (SELECT FROM ebb.sagas o WHERE "+sameAggregate+matches+")") +
+		when(f.Customer != "", "EXISTS (SELECT FROM ebb.events o WHERE "+sameAggregate+" AND o.customer = ANY (@customer))") +
+		when(f.After != "", "(e.created_at, e.id) < (@time, @event::uuid)")
+	sql := fmt.Sprintf(listSQL, where, sortKey(f.sparse() || f.Customer != ""))
+	list, err := queryFiltered(ctx, cfg.Pool, f.Filter, sql, args, func(row pgx.CollectableRow) (s Summary, err error) {
 		var event string
 		var encrypted bool
-		err = row.Scan(&s.Aggregate, &s.ID, &s.State, &s.CreatedAt, &event, &s.Attention, &s.Erased,
+		err = row.Scan(&s.Aggregate, &s.ID, &s.State, &s.CreatedAt, &event, &s.Attention, &s.waiting, &s.Erased,
 			&s.Amount, &s.Currency, &s.Customer, &encrypted)
 		if s.Customer != "" && (encrypted || redacts) {
 			s.Customer, s.CustomerMasked = render.Mask, true
@@ -115,12 +108,25 @@ func List(ctx context.Context, cfg StatusConfig, f ListFilter) ([]Summary, error
 	return list, nil
 }
 
+// ExplainList sets the wait reasons of aggregates that List returned.
+func ExplainList(ctx context.Context, cfg StatusConfig, list []Summary) error {
+	var ids []saga.ID
+	index := map[sagastore.Key]int{}
+	for i, s := range list {
+		if s.waiting.Valid {
+			ids, index[sagastore.Key{Type: s.Aggregate, ID: s.ID}] = append(ids, s.waiting.Bytes), i
+		}
+	}
+	sagas, err := explained(ctx, cfg, ids)
+	for _, v := range sagas {
+		list[index[v.Key()]].Waits = v.Waits
+	}
+	return err
+}
+
 // args validates the filter and returns the arguments of listSQL.
 func (f ListFilter) args(ctx context.Context, cfg StatusConfig, redacts bool) (pgx.NamedArgs, error) {
-	args := pgx.NamedArgs{"source": f.Source, "id": f.ID, "state": f.State, "limit": f.Limit}
-	if _, err := saga.ParseState(f.State); err != nil && f.State != "" {
-		return nil, fmt.Errorf("%w: unknown state %q", ErrInvalidFilter, f.State)
-	}
+	args := pgx.NamedArgs{"id": f.ID, "limit": f.Limit}
 	if f.After != "" {
 		text, id, _ := strings.Cut(f.After, "_")
 		at, timeErr := time.Parse(time.RFC3339Nano, text)
@@ -130,7 +136,7 @@ func (f ListFilter) args(ctx context.Context, cfg StatusConfig, redacts bool) (p
 		}
 		args["time"], args["event"] = at, event.String()
 	}
-	if err := CheckSource(ctx, cfg.Store, f.Source); err != nil || f.Customer == "" {
+	if err := f.validate(ctx, cfg.Store); err != nil || f.Customer == "" {
 		return args, err
 	}
 	forms, err := cfg.Store.StoredForms(ctx, f.Customer)

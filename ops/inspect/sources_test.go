@@ -109,16 +109,16 @@ func TestList_SortsByTime(t *testing.T) {
 	for n := range int64(6) {
 		s.ingest(n+1, "placed", fmt.Sprintf("%s/%d", []string{"booking", "order"}[n%2], n), `{}`)
 	}
-	for _, list := range []sagastore.List{sagastore.ListAll, sagastore.ListRunning} {
+	for _, state := range []string{"", "RUNNING"} {
 		var ids string
-		for page := (sagastore.Page{List: list, Aggregate: "booking", Limit: 1}); ; {
-			found, err := s.Store.List(t.Context(), page)
+		for after := (saga.ID{}); ; {
+			found, err := inspect.ListSagas(t.Context(), s.StatusConfig, inspect.Filter{Source: "booking", State: state}, after, 1)
 			require.NoError(t, err)
 			if len(found) == 0 {
 				break
 			}
 			ids += found[0].AggregateID
-			page.After, err = saga.ParseID(found[0].ID)
+			after, err = saga.ParseID(found[0].ID)
 			require.NoError(t, err)
 		}
 		require.Equal(t, "420", ids)
@@ -131,7 +131,7 @@ func TestWhy_ConfidentialFactsRequireAdmin(t *testing.T) {
 		s := newTwoSources(t, cfg[0], cfg[1])
 		s.ingest(1, "placed", "booking/7", `{"guest":"ada","ref":"R-1","sum":"5","in":"jpy"}`)
 		require.Empty(t, append(s.matches("ada"), s.matches("R-1")...), name)
-		list, err := inspect.List(t.Context(), s.StatusConfig, inspect.ListFilter{Source: "booking", ID: "7", Limit: 1})
+		list, err := inspect.List(t.Context(), s.StatusConfig, inspect.ListFilter{Filter: inspect.Filter{Source: "booking"}, ID: "7", Limit: 1})
 		require.NoError(t, err)
 		facts := list[0].Facts
 		require.Equal(t, []any{"5", "JPY", true}, []any{facts.Amount, facts.Currency, facts.CustomerMasked}, name)

@@ -3,7 +3,6 @@ package sagastore
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -99,57 +98,13 @@ func (s *Store) SagaOf(ctx context.Context, id saga.ID) (SagaView, error) {
 	return list[0], nil
 }
 
-// List is a filter for listing sagas.
-type List string
-
-// List values. Each is backed by its own index.
-const (
-	ListAll          List = ""
-	ListAttention    List = "ATTENTION" // sagas that require operator action
-	ListRunning      List = "RUNNING"
-	ListFailing      List = "FAILING"
-	ListCompensating List = "COMPENSATING"
-	ListCompensated  List = "COMPENSATED"
-)
-
-// Page selects a page of sagas.
-type Page struct {
-	List List
-	// Aggregate limits the page to one aggregate type.
-	Aggregate string
-	// After is the last saga of the previous page, or zero for the first page.
-	After saga.ID
-	// Limit is clamped to between 1 and 1000.
-	Limit int
-}
-
-// List returns a page of sagas, latest first. It returns ErrNoSaga if p.After does not exist.
-func (s *Store) List(ctx context.Context, p Page) ([]SagaView, error) {
-	// The conditions are inlined because a generic plan for a parameterized query scans all sagas.
-	table, where := "ebb.sagas", ""
-	switch p.List {
-	case ListAll: // by event time, which spares ebb.sagas an index that every transition would write
-		table, where = "ebb.events", "EXISTS (SELECT FROM ebb.sagas s WHERE s.id = t.id)"
-	case ListAttention:
-		where = "attention <> ''"
-	case ListRunning, ListFailing, ListCompensating, ListCompensated:
-		where = "state = '" + string(p.List) + "'"
-	default:
-		return nil, fmt.Errorf("unknown saga list %q", p.List)
+// SagasByID returns the sagas that exist, in the order of ids.
+func (s *Store) SagasByID(ctx context.Context, ids []saga.ID) ([]SagaView, error) {
+	list := make([]pgtype.UUID, len(ids))
+	for i, id := range ids {
+		list[i] = pgtype.UUID{Bytes: id, Valid: true}
 	}
-	before := pgtype.Timestamptz{InfinityModifier: pgtype.Infinity, Valid: true}
-	if p.After != (saga.ID{}) {
-		err := s.pool.QueryRow(ctx, "SELECT created_at FROM "+table+" WHERE id = $1", [16]byte(p.After)).Scan(&before)
-		if errors.Is(err, pgx.ErrNoRows) {
-			return nil, fmt.Errorf("%w: %s", ErrNoSaga, p.After)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("read sagas: %w", err)
-		}
-	}
-	return s.view(ctx, viewSagas+`JOIN (SELECT id, created_at AS at FROM `+table+` t WHERE `+where+` AND $1 IN ('', aggregate_type)
-		AND (created_at, id) < ($2, $3) ORDER BY created_at DESC, id DESC LIMIT $4) page USING (id) ORDER BY at DESC, id DESC`,
-		p.Aggregate, before, [16]byte(p.After), min(max(p.Limit, 1), 1000))
+	return s.view(ctx, viewSagas+"JOIN unnest($1::uuid[]) WITH ORDINALITY AS page (id, n) USING (id) ORDER BY n", list)
 }
 
 func (s *Store) view(ctx context.Context, sql string, args ...any) ([]SagaView, error) {

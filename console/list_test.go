@@ -1,0 +1,109 @@
+package console_test
+
+import (
+	"encoding/csv"
+	"html"
+	"net/url"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/keyring"
+	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/saga"
+)
+
+// withOutcomes returns a console with the bookings done, parked, rejected and retrying, in that
+// order, and the parked visit other. Only done is more than a day old.
+func withOutcomes(t *testing.T) fixture {
+	t.Helper()
+	b := withoutSample(t, keyring.Keyring{})
+	b.addSource("booking", guestFacts)
+	b.addSource("visit", "")
+	b.consume("booking/done", 1, `{}`, saga.OutcomeSucceeded)
+	b.consume("booking/parked", 1, `{"guest":"ann"}`, saga.OutcomeParked)
+	b.consume("booking/rejected", 1, `{}`, saga.OutcomeRejected)
+	b.consume("visit/other", 1, `{}`, saga.OutcomeParked)
+	b.consume("booking/retrying", 1, `{}`, saga.OutcomeRetry)
+	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.events SET created_at = created_at - interval '2 days' WHERE aggregate_id = 'done'")
+	require.NoError(t, err)
+	return b
+}
+
+// ids returns the IDs on a list page.
+func (b fixture) ids(path string) string {
+	b.Helper()
+	var ids []string
+	for _, row := range b.rows(path) {
+		_, id, _ := strings.Cut(strings.Fields(row)[0], "/")
+		ids = append(ids, id)
+	}
+	return strings.Join(ids, " ")
+}
+
+func TestList_FiltersLikeSagaList(t *testing.T) {
+	t.Parallel()
+	b := withOutcomes(t)
+	for query, want := range map[string]string{
+		"destination=to-visit":                 "other",
+		"step=parked":                          "other parked",
+		"step=parked&destination=to-booking":   "parked",
+		"step=waiting":                         "retrying",
+		"step=rejected&destination=to-booking": "rejected",
+		"step=rejected&destination=to-visit":   "",
+		"cause=NO+ROOM":                        "retrying other rejected parked",
+		"cause=room&destination=to-visit":      "other",
+		"cause=%25":                            "",
+		"state=OPEN&source=visit":              "other",
+		"state=COMPLETED&cause=room":           "",
+	} {
+		require.Equal(t, want, b.ids("/aggregates?"+query), query)
+		q, err := url.ParseQuery(query)
+		require.NoError(t, err)
+		sagas, err := inspect.ListSagas(t.Context(), b.console.StatusConfig, inspect.Filter{
+			Source: q.Get("source"), State: q.Get("state"), Destination: q.Get("destination"), Step: q.Get("step"), Cause: q.Get("cause"),
+		}, saga.ID{}, 10)
+		require.NoError(t, err)
+		var ids []string
+		for _, v := range sagas {
+			ids = append(ids, v.AggregateID)
+		}
+		require.Equal(t, want, strings.Join(ids, " "), query)
+	}
+	require.Equal(t, "done", b.ids("/aggregates?to=24h&state=FINISHED"))
+	require.Equal(t, "retrying other rejected parked", b.ids("/aggregates?from=24h"))
+	require.Contains(t, b.get("/aggregates?source=visit").text, "to-visit requires operator action: no room")
+	for query, status := range map[string]int{"step=x": 400, "from=x": 400, "from=1h&to=2h": 400, "destination=x": 404, "state=')": 400} {
+		require.Equal(t, status, b.get("/aggregates?"+query).status, query)
+	}
+}
+
+func TestCounts_LinkToLists(t *testing.T) {
+	t.Parallel()
+	b := withOutcomes(t)
+	require.Equal(t, 303, b.post("/api/destinations/to-booking/pause", url.Values{"reason": {"maintenance"}}).status)
+	count := regexp.MustCompile(`href="(/aggregates\?[^"]+)">(?:<strong>)?(\d+)`)
+	for path, links := range map[string]int{"/": 7, "/destinations": 4, "/destinations/to-booking": 2} {
+		found := count.FindAllStringSubmatch(b.get(path).text, -1)
+		require.GreaterOrEqual(t, len(found), links, path)
+		for _, m := range found {
+			require.Equal(t, m[2], strconv.Itoa(len(b.rows(html.UnescapeString(m[1])))), m[1])
+		}
+	}
+}
+
+func TestExport_KeepsAmountsAndEscapesFormulas(t *testing.T) {
+	t.Parallel()
+	b := withOutcomes(t)
+	b.consume("booking/=1+1", 1, `{"price":9007199254740993.01,"guest":"@a,\"b\";-2"}`, saga.OutcomeParked)
+	a := b.get("/aggregates.csv?step=parked&source=booking")
+	require.Equal(t, "text/csv; charset=utf-8", a.header.Get("Content-Type"))
+	rows, err := csv.NewReader(strings.NewReader(a.text)).ReadAll()
+	require.NoError(t, err)
+	require.Len(t, rows, 3)
+	require.Equal(t, []string{"booking", "'=1+1", "RUNNING", `'@a,"b";'-2`, "9007199254740993.01", "CHF"}, rows[1][:6])
+	require.Equal(t, "to-booking requires operator action: no room", rows[1][8])
+}
