@@ -52,7 +52,7 @@ func (f layoutData) Tabs() []tab {
 		tabs = append(tabs, tab{Path: path, Text: text})
 	}
 	tabs = append(tabs, tab{Path: "/operations", Text: "Operations"}, tab{Path: "/destinations", Text: "Destinations"},
-		tab{Path: "/deadletters", Text: "Dead letters"})
+		tab{Path: "/deadletters", Text: "Dead letters"}, tab{Path: "/audit", Text: "Audit"})
 	if f.Simulator {
 		tabs = append(tabs, tab{Path: "/simulator", Text: "Simulator"})
 	}

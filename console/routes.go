@@ -61,6 +61,8 @@ var routeTable = []route{
 	{"GET", "/api/destinations/{name}/compensate", signin.Operator, query((*Console).planHold)},
 	{"POST", "/api/destinations/{name}/compensate", signin.Admin, actionHandler((*Console).releaseHold)},
 
+	{"GET", "/audit", signin.Viewer, staticPage("audit", (*Console).audit)},
+
 	{"GET", "/simulator", signin.Viewer, livePage("simulator", (*Console).simulatorState)},
 	{"GET", "/api/simulator", signin.Viewer, query((*Console).simulatorState)},
 	{"POST", "/api/simulator", signin.Admin, actionHandler((*Console).changeRates)},
