@@ -19,14 +19,31 @@ const maxSagas = 50
 type aggregateView struct {
 	sagastore.Key
 	Details
-	Erased         bool
-	Explanation    inspect.Explanation
+	Erased      bool
+	Explanation inspect.Explanation
+	// Responses holds the API's own errors for the steps of the saga that Explanation describes.
+	Responses      []apiError
 	NeedsAttention bool // requires operator action
 	ActionForms    []actionForm
 	// CancelRejection explains why an aggregate that is not being compensated cannot be canceled.
 	CancelRejection string
 	Sagas           []sagaView
 	Actions         []inspect.OperatorAction
+}
+
+// apiError is a destination's own description of a failure.
+type apiError struct{ Destination, Text string }
+
+func apiErrors(sagas []sagastore.SagaView) (out []apiError) {
+	if len(sagas) == 0 {
+		return nil
+	}
+	for _, t := range inspect.DecidingSaga(sagas).Steps {
+		if text := inspect.APIError(t); text != "" {
+			out = append(out, apiError{t.Destination, text})
+		}
+	}
+	return out
 }
 
 func keyOf(r *http.Request) sagastore.Key {
@@ -49,8 +66,13 @@ func (c *Console) aggregatePage(r *http.Request) (v aggregateView, err error) {
 	if err := inspect.Details(ctx, c.Pool, c.Store, false, sagas); err != nil {
 		return v, err
 	}
+	v.Responses = apiErrors(sagas)
+	events, err := inspect.Events(ctx, c.StatusConfig, sagas)
+	if err != nil {
+		return v, err
+	}
 	for _, s := range sagas {
-		v.Sagas = append(v.Sagas, viewOf(s))
+		v.Sagas = append(v.Sagas, viewOf(s, events[s.ID]))
 		v.NeedsAttention = v.NeedsAttention || s.Attention != ""
 	}
 	rejection, err := inspect.CancelRejection(ctx, c.StatusConfig, v.Key)

@@ -17,7 +17,7 @@ type route struct {
 
 // routeTable lists all routes but those of the Sample.
 var routeTable = []route{
-	{"GET", "/{$}", signin.Viewer, livePage("status", (*Console).status)},
+	{"GET", "/{$}", signin.Viewer, livePage("status", (*Console).statusPage)},
 	{"GET", "/find", signin.Viewer, (*Console).find},
 	{"GET", "/aggregates", signin.Viewer, livePage("aggregates", (*Console).list)},
 	{"GET", "/aggregates.csv", signin.Viewer, (*Console).export},

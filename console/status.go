@@ -15,6 +15,25 @@ func (c *Console) status(r *http.Request) (inspect.Status, error) {
 	return inspect.ReadStatus(r.Context(), c.StatusConfig)
 }
 
+// statusView is the status with the API's own error for each problem.
+type statusView struct {
+	inspect.Status
+	APIErrors []string
+}
+
+func (c *Console) statusPage(r *http.Request) (v statusView, err error) {
+	if v.Status, err = c.status(r); err != nil {
+		return v, err
+	}
+	v.APIErrors = make([]string, len(v.Problems))
+	for i, p := range v.Problems {
+		if v.APIErrors[i], err = inspect.APIErrorOf(r.Context(), c.StatusConfig, p); err != nil {
+			return v, err
+		}
+	}
+	return v, nil
+}
+
 // sourceOf returns the source that a pipeline component stands for, or "".
 func sourceOf(c inspect.Component) string {
 	if name, ok := strings.CutPrefix(c.Name, "source "); ok {

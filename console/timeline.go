@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -11,6 +12,7 @@ import (
 // sagaView is the view model for a saga, split into do and undo phases.
 type sagaView struct {
 	sagastore.SagaView
+	Event  inspect.MaskedEvent
 	Phases []phase
 }
 
@@ -44,8 +46,8 @@ const (
 	maxCalls = 20
 )
 
-func viewOf(s sagastore.SagaView) sagaView {
-	v := sagaView{SagaView: s}
+func viewOf(s sagastore.SagaView, event inspect.MaskedEvent) sagaView {
+	v := sagaView{SagaView: s, Event: event}
 	for _, dir := range []saga.Direction{saga.Do, saga.Undo} {
 		steps := slices.DeleteFunc(slices.Clone(s.Steps), func(t sagastore.StepView) bool { return t.Direction != dir.String() })
 		if len(steps) > 0 {

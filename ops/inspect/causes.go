@@ -63,7 +63,8 @@ type Cause struct {
 	// BulkRetry reports whether Next retries all of these orders.
 	BulkRetry bool `json:"-"`
 
-	why string // set by describe
+	why        string  // set by describe
+	oldestSaga saga.ID // the saga of Oldest
 }
 
 // Why returns What without the order count.

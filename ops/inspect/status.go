@@ -207,8 +207,8 @@ func waitingOrders(ctx context.Context, cfg StatusConfig, causes []Cause) (_ []C
 			return nil, err
 		}
 		err := cfg.Pool.QueryRow(ctx,
-			"SELECT aggregate_type, aggregate_id FROM ebb.sagas WHERE id IN ("+sagas+") ORDER BY created_at, id LIMIT 1",
-			args...).Scan(&causes[i].OldestAggregate, &causes[i].Oldest)
+			"SELECT id, aggregate_type, aggregate_id FROM ebb.sagas WHERE id IN ("+sagas+") ORDER BY created_at, id LIMIT 1",
+			args...).Scan((*[16]byte)(&causes[i].oldestSaga), &causes[i].OldestAggregate, &causes[i].Oldest)
 		if err != nil && !errors.Is(err, pgx.ErrNoRows) {
 			return nil, fmt.Errorf("read oldest order: %w", err)
 		}
@@ -256,7 +256,7 @@ func decisions(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause, 
 	for i := range out {
 		c, v := &out[i], examples[i]
 		what, sagas, args := "operator action required", "SELECT id FROM ebb.sagas WHERE attention = $1", []any{reasons[i]}
-		c.Next, c.OldestAggregate, c.Oldest, c.Reason = v.Next, v.Aggregate, v.AggregateID, reasons[i]
+		c.Next, c.OldestAggregate, c.Oldest, c.oldestSaga, c.Reason = v.Next, v.Aggregate, v.AggregateID, ids[i], reasons[i]
 		if c.Destination != "" {
 			what, sagas = c.Destination+" requires operator action",
 				"SELECT saga_id FROM ebb.steps WHERE state = 'PARKED' AND reason = $1 AND destination = $2"

@@ -1,0 +1,79 @@
+package inspect
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/ebbline/ebb/consumers/render"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// errorFields are the fields in which APIs commonly name an error, the most specific first.
+var errorFields = []string{"code", "error_code", "errorCode", "error", "errors", "title", "message", "detail"}
+
+// maxErrorLength is the length to which an API's error is truncated.
+const maxErrorLength = 120
+
+// APIError returns the status and the API's own error from the latest response of a step that has
+// not succeeded, such as "409 balance_insufficient". It returns "" if the response names no error.
+// The step must have been passed to Details, so that only masked values are read.
+func APIError(t sagastore.StepView) string {
+	if t.StepDetails == nil || len(t.Attempts) == 0 || t.State == saga.Succeeded.String() || t.State == saga.Skipped.String() {
+		return ""
+	}
+	last := t.Attempts[len(t.Attempts)-1]
+	d := json.NewDecoder(strings.NewReader(last.Response))
+	d.UseNumber()
+	var response map[string]any
+	if last.Status == 0 || last.Outcome == saga.OutcomePending.String() || d.Decode(&response) != nil {
+		return ""
+	}
+	if name := errorName(response); name != "" {
+		return strconv.Itoa(last.Status) + " " + truncate(name, maxErrorLength)
+	}
+	return ""
+}
+
+func errorName(value any) string {
+	switch v := value.(type) {
+	case string:
+		if v != render.Mask {
+			return v
+		}
+	case []any:
+		if len(v) > 0 {
+			return errorName(v[0])
+		}
+	case map[string]any:
+		for _, field := range errorFields {
+			if name := errorName(v[field]); name != "" {
+				return name
+			}
+		}
+	}
+	return ""
+}
+
+// APIErrorOf returns the APIError that the destination of a cause gave its oldest aggregate, or "".
+func APIErrorOf(ctx context.Context, cfg StatusConfig, c Cause) (string, error) {
+	if c.oldestSaga == (saga.ID{}) || c.Destination == "" || c.Kind == Paused || c.Kind == Busy || c.Kind == Unattended {
+		return "", nil
+	}
+	sagas, err := cfg.Store.SagasByID(ctx, []saga.ID{c.oldestSaga})
+	if err == nil {
+		err = Details(ctx, cfg.Pool, cfg.Store, false, sagas)
+	}
+	if err != nil || len(sagas) == 0 {
+		return "", err
+	}
+	for _, t := range slices.Backward(sagas[0].Steps) { // undo steps come last
+		if text := APIError(t); t.Destination == c.Destination && text != "" {
+			return text, nil
+		}
+	}
+	return "", nil
+}
