@@ -3,17 +3,23 @@ package console_test
 import (
 	"encoding/csv"
 	"html"
+	"net/http/httptest"
 	"net/url"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/inbox"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 // withOutcomes returns a console with the bookings done, parked, rejected and retrying, in that
@@ -106,4 +112,29 @@ func TestExport_KeepsAmountsAndEscapesFormulas(t *testing.T) {
 	require.Len(t, rows, 3)
 	require.Equal(t, []string{"booking", "'=1+1", "RUNNING", `'@a,"b";'-2`, "9007199254740993.01", "CHF"}, rows[1][:6])
 	require.Equal(t, "to-booking requires operator action: no room", rows[1][8])
+}
+
+func TestViewer_GetsNoForbiddenLinks(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	for range 2 {
+		b.parked("Gateway timeout")
+	}
+	record := &kgo.Record{Topic: testkit.TopicOrder, Value: []byte("x")}
+	require.NoError(t, b.sagas.SaveDeadLetter(t.Context(), inbox.PositionOf(record), inbox.DeadLetter(record, "no header id")))
+	_, err := b.pool.Exec(t.Context(), "INSERT INTO ebb.compensation_holds VALUES ('inventory', true, 'too many failures')")
+	require.NoError(t, err)
+	viewer, link := signin.WithUser(t.Context(), signin.User{Role: signin.Viewer}), regexp.MustCompile(`<a [^>]*href="(/[^"]*)"`)
+	paths := []string{"/"}
+	for i := 0; i < len(paths); i++ {
+		w := httptest.NewRecorder()
+		b.console.ServeHTTP(w, httptest.NewRequestWithContext(viewer, "GET", paths[i], nil))
+		require.Equal(t, 200, w.Code, paths[i])
+		for _, m := range link.FindAllStringSubmatch(w.Body.String(), -1) {
+			if path := html.UnescapeString(m[1]); !slices.Contains(paths, path) {
+				paths = append(paths, path)
+			}
+		}
+	}
+	require.Subset(t, paths, []string{"/orders", "/deadletters/1", "/destinations/inventory", "/operations"})
 }

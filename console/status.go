@@ -46,6 +46,8 @@ func sourceOf(c inspect.Component) string {
 type remedy struct {
 	Title string
 	Path  string
+	// ReadOnly reports whether a viewer may open Path.
+	ReadOnly bool
 }
 
 // remedyOf returns the remedy for a cause, or nil if the console does not offer one.
@@ -53,11 +55,11 @@ func remedyOf(c inspect.Cause) *remedy {
 	at := "/destinations/" + url.PathEscape(c.Destination)
 	switch {
 	case c.Kind == inspect.Paused:
-		return &remedy{"Resume " + c.Destination + "…", at}
+		return &remedy{Title: "Resume " + c.Destination + "…", Path: at, ReadOnly: true}
 	case c.Kind == inspect.Held:
-		return &remedy{"Review held sagas…", at + "/compensate"}
+		return &remedy{Title: "Review held sagas…", Path: at + "/compensate"}
 	case c.Kind == inspect.Unreadable:
-		return &remedy{Title: "View dead letters", Path: "/deadletters"}
+		return &remedy{Title: "View dead letters", Path: "/deadletters", ReadOnly: true}
 	case c.BulkRetry:
 		selection := url.Values{"action": {string(bulk.Retry)}, "destination": {c.Destination}, "cause": {c.Reason}}
 		return &remedy{Title: "Retry all…", Path: "/operations/new?" + selection.Encode()}

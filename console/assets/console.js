@@ -1,4 +1,4 @@
-// Adds live updates, local times and the keyboard shortcuts /, j and k. Pages work without it.
+// Adds live updates, local times, copy buttons and the keyboard shortcuts /, j and k. Pages work without it.
 "use strict";
 (() => {
   const live = document.getElementById("live");
@@ -14,7 +14,53 @@
       if (t.classList.contains("both")) t.append(" (" + at.toLocaleTimeString() + " local)");
     }
   }
-  localTimes(document);
+
+  function copyButtons(within) {
+    for (const code of within.querySelectorAll("code")) {
+      if (!code.textContent.startsWith("ebb ")) continue;
+      const button = Object.assign(document.createElement("button"), { type: "button", className: "copy", textContent: "Copy" });
+      button.addEventListener("click", async () => {
+        try {
+          await navigator.clipboard.writeText(code.textContent);
+          button.textContent = "Copied";
+        } catch { // the clipboard API requires HTTPS or localhost
+          getSelection().selectAllChildren(code);
+          button.textContent = document.execCommand("copy") ? "Copied" : "Selected";
+        }
+        setTimeout(() => (button.textContent = "Copy"), 2000);
+      });
+      code.after(button);
+    }
+  }
+
+  // On a narrow screen, the style sheet stacks each row's cells under these labels.
+  function labelCells(within) {
+    for (const cell of within.querySelectorAll("thead + tbody :is(th, td)")) {
+      cell.dataset.label = cell.closest("table").rows[0].cells[cell.cellIndex].textContent;
+    }
+  }
+
+  function enhance(within) {
+    localTimes(within);
+    copyButtons(within);
+    labelCells(within);
+  }
+  let rendered = live?.innerHTML.trim(); // the content on display, before enhance
+  enhance(document);
+
+  // Hides the fields that the chosen action does not support. Disabled fields are not submitted.
+  const action = document.querySelector("#selection [name=action]");
+  function showApplicableFields() {
+    for (const element of action.form.querySelectorAll("[data-actions]")) {
+      element.hidden = (element.control ?? element).disabled = !element.dataset.actions.split(" ").includes(action.value);
+    }
+    const destination = action.form.elements.destination;
+    if (destination.selectedOptions[0]?.disabled) destination.selectedIndex = -1;
+    destination.required = destination.options[0].disabled;
+    if (!destination.required && destination.selectedIndex < 0) destination.selectedIndex = 0;
+  }
+  if (action) showApplicableFields();
+  action?.addEventListener("change", showApplicableFields);
 
   // The button executes the previewed plan, so it must not appear to apply edited filters.
   document.getElementById("selection")?.addEventListener("input", () => {
@@ -36,9 +82,19 @@
 
   if (!live) return;
   const heading = () => live.querySelector("h1")?.innerText ?? "";
-  // Updates must not discard input or close an open form.
-  const typed = (field) => (field.type === "checkbox" ? field.checked !== field.defaultChecked : field.value !== field.defaultValue);
-  const busy = () => live.querySelector("details[open] form, form:focus-within") !== null || [...live.querySelectorAll("input, textarea")].some(typed);
+  // Updates must not discard input, close an open form or clear a selection.
+  function edited(field) {
+    if (field.options) return field.selectedIndex !== Math.max(0, [...field.options].findIndex((o) => o.defaultSelected));
+    return field.type === "checkbox" ? field.checked !== field.defaultChecked : field.value !== field.defaultValue;
+  }
+  // Returns the reason to hold back an update, or "".
+  function busy() {
+    if (live.querySelector("details[open] form, form:focus-within") || [...live.querySelectorAll("input, textarea, select")].some(edited)) {
+      return "Updates are paused while a form is open";
+    }
+    const selection = getSelection();
+    return !selection.isCollapsed && selection.containsNode(live, true) ? "Updates are paused while text is selected" : "";
+  }
   // Preserve expanded and collapsed sections across updates.
   const opened = new Map();
   live.addEventListener("click", (e) => {
@@ -46,19 +102,25 @@
     if (details?.id) opened.set(details.id, !details.open);
   });
 
+  // Identifies a focusable element across updates, even if it has no ID.
+  const identify = (e) => e.id || [e.tagName, e.className, e.getAttribute("href") ?? e.closest("[id]")?.id].join(" ");
+  const matching = (identity) => [...live.querySelectorAll("a, button, summary, [tabindex]")].filter((e) => identify(e) === identity);
+
   let shown = ""; // the response on display
   function show(html) {
     shown = html;
     const next = new DOMParser().parseFromString(html, "text/html").body;
-    if (next.innerHTML.trim() === live.innerHTML.trim()) return;
-    const focused = live.contains(document.activeElement) ? document.activeElement.id : "";
+    if (next.innerHTML.trim() === rendered) return;
+    rendered = next.innerHTML.trim();
+    const focused = identify(document.activeElement);
+    const position = matching(focused).indexOf(document.activeElement);
     const before = heading();
     live.replaceChildren(...next.childNodes);
     for (const [id, open] of opened) document.getElementById(id)?.toggleAttribute("open", open);
-    localTimes(live);
+    enhance(live);
     // Announce only the new heading to screen readers, not the whole page.
     if (heading() !== before) document.getElementById("announcement").textContent = heading();
-    if (focused) document.getElementById(focused)?.focus({ preventScroll: true });
+    matching(focused)[position]?.focus({ preventScroll: true });
   }
 
   // In milliseconds. TIMEOUT is longer than the server's liveTimeout.
@@ -69,11 +131,11 @@
   const duration = (s) => (s < 120 ? `${s} s` : s < 7200 ? `${Math.floor(s / 60)} min` : `${Math.floor(s / 3600)} h`);
   const setText = (element, text) => element.textContent !== text && (element.textContent = text);
   let updated = now(), polled = now();
-  let failure = "", editing = false, polling = false, signedOut = false;
+  let failure = "", paused = "", polling = false, signedOut = false;
 
   function showFreshness() {
     const age = elapsed(updated);
-    const overdue = editing ? "Updates are paused while a form is open" : "Waiting for the console to respond";
+    const overdue = paused || "Waiting for the console to respond";
     const reason = failure || (age > MAX_AGE ? overdue : "");
     stale.hidden = !reason;
     live.classList.toggle("outdated", !!failure);
@@ -103,8 +165,8 @@
       return response.status === 503 ? problem.detail : "Update failed: " + problem.detail;
     }
     const html = await response.text();
-    editing = html !== shown && busy();
-    if (editing) return "";
+    paused = html === shown ? "" : busy();
+    if (paused) return "";
     if (html !== shown) show(html);
     updated = now();
     return "";

@@ -248,7 +248,7 @@ func (b *tab) checkPage(name string) {
 	command(b, emulation.SetDeviceMetricsOverride,
 		emulation.SetDeviceMetricsOverrideParams{Width: 360, Height: 800, DeviceScaleFactor: 1, Mobile: true})
 	b.checkAccessibility(name)
-	require.True(b.t, run(b, chromedp.Evaluate[bool]("document.documentElement.scrollWidth <= window.innerWidth")),
+	require.True(b.t, run(b, chromedp.Evaluate[bool]("document.documentElement.scrollWidth <= 360")),
 		"%s is too wide for a phone", name)
 	b.screenshot(name + "-narrow")
 	command(b, emulation.ClearDeviceMetricsOverride, cdp.Empty{})

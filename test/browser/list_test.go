@@ -1,0 +1,67 @@
+//go:build browser
+
+package browser
+
+import (
+	"testing"
+
+	"github.com/chromedp/chromedp"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/harness"
+)
+
+func (b *tab) script(text string) { b.t.Helper(); run(b, chromedp.Evaluate[chromedp.Void](text)) }
+
+func TestConsole_FollowsCountToListAndAudit(t *testing.T) {
+	s := start(t)
+	b := openTab(t, s.API())
+	ids := s.refundsRejected("customer-1", "customer-2")
+	out, code := s.CLI("destination", "pause", "shipping", "--reason", "maintenance")
+	require.Zero(t, code, out)
+	b.open("/")
+	b.waitText(".what", "422 the account is closed")
+	b.checkPage("headline")
+	b.script(`Object.defineProperty(navigator, "clipboard", {value: {writeText: async text => { window.copied = text }}});
+		document.querySelector(".copy").click()`)
+	b.until(`window.copied?.startsWith("ebb retry --destination billing")`, "the command is copied")
+
+	b.click(".impact a")
+	b.waitText("tbody tr", "requires operator action")
+	require.Equal(t, []string{"order/" + ids[1], "order/" + ids[0]}, b.texts("tbody th"))
+	b.checkPage("filtered")
+	b.click("tbody th a")
+	b.expand("Event data")
+	b.waitText(".event pre", "customerId")
+	b.checkPage("event")
+	b.open("/aggregates")
+	b.fill("#filters [name=cause]", "no such cause")
+	b.click("#filters button")
+	b.waitText(".empty", "No aggregates match")
+
+	b.click(`nav a[href="/audit"]`)
+	b.waitText("tbody tr", "maintenance")
+	b.checkPage("audit")
+
+	b.open("/operations/new?action=replay&destination=billing")
+	b.waitText("#selection [hidden] [name=cause]:disabled", "")
+	b.script(`{ const action = document.querySelector("[name=action]"); action.value = "retry"; action.dispatchEvent(new Event("change")) }`)
+	b.waitGone("#selection [hidden]")
+}
+
+func TestLive_KeepsSelectionAndFocusWithoutID(t *testing.T) {
+	s := start(t)
+	b := openTab(t, s.API())
+	b.open("/")
+	b.waitText("h1", "No problems found")
+	const open = `document.querySelector('a[href="/aggregates?state=OPEN"]')`
+	b.script(open + `.focus(); getSelection().selectAllChildren(document.querySelector("h2"))`)
+	out, code := s.CLI("destination", "pause", "shipping", "--reason", "maintenance")
+	require.Zero(t, code, out)
+	s.Orders().Create("one", harness.Order{})
+	b.waitText("#stale", "Updates are paused while text is selected")
+	b.until(`getSelection().toString() === "Sources"`, "the text is still selected")
+	b.script("getSelection().removeAllRanges()")
+	b.waitText("h1", "Current problems")
+	b.until("document.activeElement === "+open, "the link still has the focus")
+}
