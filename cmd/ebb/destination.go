@@ -17,6 +17,7 @@ import (
 
 type destinationCmd struct {
 	Add        destinationAddCmd        `cmd:"" help:"Write a ready-made destination file and its test cases."`
+	List       destinationListCmd       `cmd:"" help:"List the registered destinations and their state."`
 	Pause      destinationPauseCmd      `cmd:"" help:"Stop sending calls from all processes, and let in-flight calls finish."`
 	Resume     destinationResumeCmd     `cmd:"" help:"Resume sending calls to a paused destination."`
 	Compensate destinationCompensateCmd `cmd:"" help:"Compensate the sagas put on hold after too many failures at a destination."`

@@ -53,7 +53,7 @@ type cli struct {
 	Replay      replayCmd      `cmd:"" group:"Operations" help:"Backfill events that a destination missed."`
 	Cancel      cancelCmd      `cmd:"" group:"Operations" help:"Cancel one or more orders and compensate their sagas."`
 	Operations  operationsCmd  `cmd:"" group:"Operations" help:"Inspect, pause, resume and stop bulk operations."`
-	Destination destinationCmd `cmd:"" group:"Operations" help:"Add, pause or resume a destination, or compensate its held sagas."`
+	Destination destinationCmd `cmd:"" group:"Operations" help:"Add, list, pause and resume destinations, or compensate their held sagas."`
 	Dlq         dlqCmd         `cmd:"" group:"Operations" help:"List dead letters (unreadable records), or show one in full."`
 	Redrive     redriveCmd     `cmd:"" group:"Operations" help:"Reprocess dead letters after fixing the cause, or dismiss them."`
 	Reconcile   reconcileCmd   `cmd:"" group:"Operations" help:"List outbox events that are missing from Kafka."`

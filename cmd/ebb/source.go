@@ -251,6 +251,12 @@ type sourceListCmd struct {
 	slotFlag
 }
 
+func (sourceListCmd) Help() string {
+	return `Example:
+
+  ebb source list`
+}
+
 // listedSource is a row of `ebb source list`.
 type listedSource struct {
 	Source    string    `json:"source"`

@@ -299,6 +299,15 @@ func (p *Component) addState(state string) {
 	p.State = state
 }
 
+// DestinationStates returns [Status.Destinations] without checking the rest of the pipeline.
+func DestinationStates(ctx context.Context, cfg StatusConfig) ([]Component, error) {
+	causes, err := Causes(ctx, cfg.Pool)
+	if err != nil {
+		return nil, err
+	}
+	return destinationComponents(ctx, cfg, causes)
+}
+
 // destinationComponents returns the destinations that receive events or still have unfinished
 // steps.
 func destinationComponents(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Component, error) {
