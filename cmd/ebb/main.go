@@ -75,6 +75,7 @@ type env struct {
 	operator string // name of the operator
 
 	terminal io.Reader // standard input; nil unless it is a terminal
+	live     bool      // output is text on a terminal, so it can be redrawn
 
 	gate *signin.Gate // nil unless the service serves the console or the order API
 }
@@ -118,6 +119,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		return e.fail(cmderr.Usage(err))
 	}
 	e.terminal = terminalInput()
+	e.live = !e.json && canRedraw(stdout) && canRedraw(stderr)
 	if err := command.Run(e); err != nil {
 		return e.fail(err)
 	}

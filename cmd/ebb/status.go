@@ -62,6 +62,7 @@ func (c *statusFlags) open(e *env) (*dial.Reader, inspect.StatusConfig, error) {
 type statusCmd struct {
 	statusFlags
 	Prune bool `help:"Stop reporting dead services that will not be restarted."`
+	Watch bool `help:"Refresh every 2 seconds until interrupted, then exit 0. With --json, print one line per refresh." short:"w"`
 }
 
 func (statusCmd) Help() string {
@@ -74,6 +75,7 @@ that could not run. Exits 0 if there are no problems, 1 if there are any, and 3 
 Examples:
 
   ebb status
+  ebb status --watch
   ebb status --json | jq -r '.problems[].next'`
 }
 
@@ -83,17 +85,17 @@ func (c *statusCmd) Run(e *env) error {
 		return err
 	}
 	defer r.Close()
-	ctx, cancel := context.WithTimeout(e.ctx, dial.Timeout)
-	defer cancel()
 	if c.Prune {
+		ctx, cancel := context.WithTimeout(e.ctx, dial.Timeout)
+		defer cancel()
 		if err := heartbeat.Prune(ctx, r.Pool); err != nil {
 			return err
 		}
 	}
-	s, err := inspect.ReadStatus(ctx, cfg)
-	if errors.Is(err, context.DeadlineExceeded) {
-		return cmderr.Unreachable(fmt.Errorf("the database did not respond within %s: %w", dial.Timeout, err))
+	if c.Watch {
+		return watchStatus(e, 2*time.Second, func() (inspect.Status, error) { return readStatus(e.ctx, cfg) })
 	}
+	s, err := readStatus(e.ctx, cfg)
 	if err != nil {
 		return err
 	}
@@ -101,6 +103,48 @@ func (c *statusCmd) Run(e *env) error {
 		return err
 	}
 	return fmt.Errorf("problems found: %d", len(s.Problems))
+}
+
+func readStatus(ctx context.Context, cfg inspect.StatusConfig) (inspect.Status, error) {
+	ctx, cancel := context.WithTimeout(ctx, dial.Timeout)
+	defer cancel()
+	s, err := inspect.ReadStatus(ctx, cfg)
+	if errors.Is(err, context.DeadlineExceeded) {
+		err = cmderr.Unreachable(fmt.Errorf("the database did not respond within %s: %w", dial.Timeout, err))
+	}
+	return s, err
+}
+
+// watchStatus prints the status at each interval until the command is interrupted. It reports a
+// failed read and continues, because operators watch the status during outages.
+func watchStatus(e *env, interval time.Duration, read func() (inspect.Status, error)) error {
+	ticker := time.NewTicker(interval)
+	defer ticker.Stop()
+	for {
+		s, err := read()
+		if e.ctx.Err() != nil {
+			return nil
+		}
+		if e.live {
+			fmt.Fprint(e.stdout, clearScreen)
+		}
+		if err != nil {
+			e.fail(err)
+		} else if err := printOne(e, s, printWatchedStatus); err != nil {
+			return err
+		}
+		select {
+		case <-ticker.C:
+		case <-e.ctx.Done():
+			return nil
+		}
+	}
+}
+
+func printWatchedStatus(w io.Writer, s inspect.Status) {
+	fmt.Fprintf(w, "status at %s\n\n", formatTime(s.CheckedAt))
+	printStatus(w, s)
+	fmt.Fprintln(w)
 }
 
 func printStatus(w io.Writer, s inspect.Status) {

@@ -1,13 +1,17 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -36,4 +40,34 @@ func TestStatus_ReportsFailuresThatReadinessOmits(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, os.Rename(users+".old", users))
 	await(exitOK, "")
+}
+
+func TestWatchStatus_ContinuesAfterErrorUntilInterrupted(t *testing.T) {
+	t.Parallel()
+	watch := func(e env) (stdout string) {
+		ctx, interrupt := context.WithCancel(t.Context())
+		defer interrupt()
+		var out, errs strings.Builder
+		e.ctx, e.stdout, e.stderr = ctx, &out, &errs
+		reads := 0
+		require.NoError(t, watchStatus(&e, time.Nanosecond, func() (inspect.Status, error) {
+			switch reads++; reads {
+			case 1:
+				return inspect.Status{Problems: []inspect.Cause{{What: "billing is down"}}}, nil
+			case 2:
+				return inspect.Status{}, errors.New("connection lost")
+			case 4:
+				interrupt()
+			}
+			return inspect.Status{}, ctx.Err()
+		}))
+		require.Contains(t, errs.String(), "connection lost")
+		require.NotContains(t, errs.String(), "interrupted")
+		return out.String()
+	}
+	plain := watch(env{})
+	require.Regexp(t, "(?s)billing is down.*no problems found", plain)
+	require.NotContains(t, plain, "\x1b")
+	require.Equal(t, 3, strings.Count(watch(env{live: true}), clearScreen))
+	require.Len(t, parseJSONLines(t, watch(env{json: true})), 2)
 }
