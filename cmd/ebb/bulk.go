@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/internal/shell"
@@ -87,28 +86,16 @@ func printPlan(w io.Writer, plan bulk.Plan) {
 
 // timeRangeFlags holds the flags that filter by time range.
 type timeRangeFlags struct {
-	From string `help:"Select items created at or after this time: 09:00 (today, UTC), 2h (ago) or a timestamp such as 2026-01-31T09:00:00Z." placeholder:"TIME" nonempty:""`
-	To   string `help:"Select items created before this time." placeholder:"TIME" nonempty:""`
-}
-
-// parseInto parses the time range into s.
-func (p timeRangeFlags) parseInto(s *bulk.Selection) (err error) {
-	now := time.Now()
-	if s.From, err = bulk.ParseTime(p.From, now); err != nil {
-		return cmderr.Usage(fmt.Errorf("--from: %w", err))
-	}
-	if s.Until, err = bulk.ParseTime(p.To, now); err != nil {
-		return cmderr.Usage(fmt.Errorf("--to: %w", err))
-	}
-	return nil
+	From time.Time `help:"Select items created at or after this time, such as ${times}." placeholder:"TIME" nonempty:""`
+	To   time.Time `help:"Select items created before this time." placeholder:"TIME" nonempty:""`
 }
 
 type retryCmd struct {
-	ID          string `arg:"" optional:"" help:"Aggregate (TYPE/ID or ID) or saga ID." nonempty:""`
-	Destination string `help:"Filter by destination." placeholder:"NAME" nonempty:""`
-	Cause       string `help:"Select parked steps whose reason contains this text." placeholder:"TEXT" nonempty:""`
-	Since       string `help:"Select steps parked at or after this time: 09:00 (today, UTC), 2h (ago) or a timestamp such as 2026-01-31T09:00:00Z." placeholder:"TIME" nonempty:""`
-	To          string `help:"Select steps parked before this time." placeholder:"TIME" nonempty:""`
+	ID          string    `arg:"" optional:"" help:"Aggregate (TYPE/ID or ID) or saga ID." nonempty:""`
+	Destination string    `help:"Filter by destination." placeholder:"NAME" nonempty:""`
+	Cause       string    `help:"Select parked steps whose reason contains this text." placeholder:"TEXT" nonempty:""`
+	Since       time.Time `help:"Select steps parked at or after this time, such as ${times}." placeholder:"TIME" nonempty:""`
+	To          time.Time `help:"Select steps parked before this time." placeholder:"TIME" nonempty:""`
 	bulkFlags
 }
 
@@ -125,15 +112,7 @@ Examples:
 }
 
 func (c *retryCmd) Run(e *env) error {
-	since, err := bulk.ParseTime(c.Since, time.Now())
-	if err != nil {
-		return cmderr.Usage(fmt.Errorf("--since: %w", err))
-	}
-	until, err := bulk.ParseTime(c.To, time.Now())
-	if err != nil {
-		return cmderr.Usage(fmt.Errorf("--to: %w", err))
-	}
-	return c.run(e, bulk.Selection{Action: bulk.Retry, ID: c.ID, Destination: c.Destination, Cause: c.Cause, From: since, Until: until}, nil)
+	return c.run(e, bulk.Selection{Action: bulk.Retry, ID: c.ID, Destination: c.Destination, Cause: c.Cause, From: c.Since, Until: c.To}, nil)
 }
 
 type replayCmd struct {
@@ -158,22 +137,19 @@ are skipped.
 
 Examples:
 
-  ebb replay crm --from 2026-01-01T00:00:00Z --dry-run
-  ebb replay crm --from 2026-01-01T00:00:00Z --rate 50 --reason "backfill this year's orders"
+  ebb replay crm --from 2026-01-01 --dry-run
+  ebb replay crm --from 2026-01-01 --rate 50 --reason "backfill this year's orders"
   ebb replay billing --again --from 09:00 --to 10:00 --reason "billing restored from its 09:00 backup"
   ebb replay billing 21 --redo --reason "charged in the wrong currency"`
 }
 
 func (c *replayCmd) Run(e *env) error {
-	s := bulk.Selection{Action: bulk.Replay, ID: c.ID, Destination: c.Destination}
+	s := bulk.Selection{Action: bulk.Replay, ID: c.ID, Destination: c.Destination, From: c.From, Until: c.To}
 	switch {
 	case c.Again:
 		s.Action = bulk.Again
 	case c.Redo:
 		s.Action = bulk.Redo
-	}
-	if err := c.parseInto(&s); err != nil {
-		return err
 	}
 	return c.run(e, s, func(ctx context.Context, v *sagastore.Version, from, until time.Time) error {
 		w := c.connFlags
@@ -214,9 +190,6 @@ Examples:
 }
 
 func (c *cancelCmd) Run(e *env) error {
-	s := bulk.Selection{Action: bulk.Cancel, ID: c.ID, Destination: c.Destination, Cause: c.Cause}
-	if err := c.parseInto(&s); err != nil {
-		return err
-	}
+	s := bulk.Selection{Action: bulk.Cancel, ID: c.ID, Destination: c.Destination, Cause: c.Cause, From: c.From, Until: c.To}
 	return c.run(e, s, nil)
 }

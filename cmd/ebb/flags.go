@@ -1,5 +1,38 @@
 package main
 
+import (
+	"errors"
+	"reflect"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/ebbline/ebb/ops/bulk"
+)
+
+// typeMapper makes parse the parser for all flags of type T.
+func typeMapper[T any](parse func(string) (T, error)) kong.Option {
+	return kong.TypeMapper(reflect.TypeFor[T](), kong.MapperFunc(func(ctx *kong.DecodeContext, target reflect.Value) error {
+		var text string
+		if err := ctx.Scan.PopValueInto("string", &text); err != nil {
+			return err
+		}
+		v, err := parse(text)
+		if err == nil {
+			target.Set(reflect.ValueOf(v))
+		}
+		return err
+	}))
+}
+
+// parseTime rejects the empty string, so that --from "$UNSET" does not remove the bound.
+func parseTime(text string) (time.Time, error) {
+	if text == "" {
+		return time.Time{}, errors.New("must not be empty")
+	}
+	return bulk.ParseTime(text, time.Now())
+}
+
 // schemaCacheFlag holds the flags for services that publish events.
 type schemaCacheFlag struct {
 	SchemaFile string `help:"Cache file for schema registry responses. Allows startup while the registry is unavailable." env:"EBB_SCHEMA_FILE" placeholder:"FILE" type:"path"`

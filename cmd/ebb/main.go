@@ -20,6 +20,7 @@ import (
 	"github.com/ebbline/ebb/embedded/pgserver"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/ops/bulk"
 )
 
 type cli struct {
@@ -145,10 +146,12 @@ func newParser(c *cli, stdout, stderr io.Writer, exit func(status int)) (*kong.K
 		kong.Writers(stdout, stderr),
 		kong.Exit(exit),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}),
+		typeMapper(parseTime),
+		typeMapper(bulk.ParseDuration),
 		kong.Vars{
 			"version": "ebb " + version(), "destinations": "consumers",
 			"connector": "[NAMESPACE-]" + names.Default.Connector(), "prefix": "[NAMESPACE_]" + names.Default.ConnectorPrefix(),
-			"slot": "[NAMESPACE_]" + names.Default.Slot(),
+			"slot": "[NAMESPACE_]" + names.Default.Slot(), "times": "1d, '2h ago', 09:00 or 2026-12-24 (UTC)",
 		},
 	)
 }

@@ -21,7 +21,7 @@ type reconcileCmd struct {
 	connFlags
 	serverFlags
 	slotFlag
-	Since  time.Duration `help:"Maximum age of the outbox rows to compare." default:"24h"`
+	Since  time.Time     `help:"Compare outbox rows written since this time, such as ${times}. With --every, the window keeps its length." default:"24h" placeholder:"TIME"`
 	Wait   time.Duration `help:"Maximum time to wait for the replication slot to confirm the latest rows." default:"1m"`
 	Source string        `help:"Compare only this source, and exit 1 if it cannot be compared." placeholder:"NAME"`
 	Every  time.Duration `help:"Repeat at this interval and export metrics. Use 0 to run once." default:"0"`
@@ -39,13 +39,14 @@ Examples:
 
   ebb reconcile
   ebb reconcile --source booking
-  ebb reconcile --since 168h --json | jq -r '.missing[].id'
+  ebb reconcile --since 7d --json | jq -r '.missing[].id'
   ebb reconcile --every 5m --since 1h --ops 127.0.0.1:8089`
 }
 
 func (c *reconcileCmd) Run(e *env) error {
-	if c.Since <= 0 || c.Every < 0 {
-		return cmderr.Usage(errors.New("--since must be positive and --every must not be negative"))
+	window := time.Since(c.Since)
+	if window <= 0 || c.Every < 0 {
+		return cmderr.Usage(errors.New("--since must be in the past and --every must not be negative"))
 	}
 	if err := c.resolveAddrs(true, false); err != nil {
 		return err
@@ -69,11 +70,15 @@ func (c *reconcileCmd) Run(e *env) error {
 		decoder = schemas.NewCodec(registry)
 	}
 	compare := func(ctx context.Context) (*reconcile.Report, error) {
+		since := c.Since
+		if c.Every > 0 {
+			since = time.Now().Add(-window)
+		}
 		return reconcile.Run(ctx, reconcile.Config{
 			Pool: pool, Brokers: kafka.Brokers, KafkaOptions: kafka.Options, Slot: c.slot(c.connFlags),
 			DSN: c.DSN, Namespace: c.Namespace, Source: c.Source, Decoder: decoder,
 			Wait: c.Wait,
-		}, time.Now().Add(-c.Since))
+		}, since)
 	}
 	if c.Every > 0 {
 		return c.watch(e, compare, pool.Ping)

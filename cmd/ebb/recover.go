@@ -16,7 +16,6 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/debezium/connector"
-	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/recovery"
 	"github.com/ebbline/ebb/ops/republish"
 	"github.com/ebbline/ebb/producer/postgres"
@@ -31,7 +30,7 @@ type recoverCmd struct {
 	Source      string        `help:"Recover only this source, while services keep running." placeholder:"NAME"`
 	DryRun      bool          `help:"Report what was lost without changing anything. Some losses are found only while applying." name:"dry-run" xor:"dry"`
 	Reason      string        `help:"Reason to record in the audit log." placeholder:"TEXT"`
-	Since       string        `help:"Republish the events of Ebb's own stream, or of --source, since this time, even if no loss is detected: 72h (ago) or a timestamp such as 2026-01-31T09:00:00Z." placeholder:"TIME"`
+	Since       time.Time     `help:"Republish the events of Ebb's own stream, or of --source, since this time, even if no loss is detected. Accepts ${times}." placeholder:"TIME"`
 	Backfill    []string      `help:"Also send the rows that the table had before this source was added. They cause calls like new events." placeholder:"SOURCE"`
 	Release     []string      `help:"Send held outbox rows: all of a source in the listed order, or single rows in the order given." placeholder:"SOURCE[:ID]"`
 	SkipHeld    bool          `help:"Never send the held outbox rows that are not released."`
@@ -79,10 +78,6 @@ func (c *recoverCmd) Run(e *env) error {
 	if c.InFlight <= 0 {
 		return cmderr.Usage(errors.New("--in-flight must be positive"))
 	}
-	since, err := bulk.ParseTime(c.Since, time.Now())
-	if err != nil {
-		return cmderr.Usage(err)
-	}
 	stop, err := c.startInfra(e)
 	if err != nil {
 		return err
@@ -97,7 +92,7 @@ func (c *recoverCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	cfg, err := c.config(e, s, since)
+	cfg, err := c.config(e, s)
 	if err != nil {
 		return err
 	}
@@ -175,7 +170,7 @@ func (c *recoverCmd) session(e *env) (*service.Session, error) {
 	return e.dialer(w).Session(e.ctx, 4)
 }
 
-func (c *recoverCmd) config(e *env, s *service.Session, since time.Time) (cfg recovery.Config, err error) {
+func (c *recoverCmd) config(e *env, s *service.Session) (cfg recovery.Config, err error) {
 	set, err := sources.Load(e.ctx, s.Pool)
 	if err != nil {
 		return cfg, err
@@ -185,7 +180,7 @@ func (c *recoverCmd) config(e *env, s *service.Session, since time.Time) (cfg re
 		DryRun: c.DryRun, InFlight: c.InFlight, NothingLost: c.NothingLost, AcceptLoss: c.AcceptLoss, Takeover: c.Takeover,
 		Who: e.operator, Reason: c.Reason, Logger: e.log,
 		Stream: republish.Config{
-			Pool: s.Pool, Store: s.Store, Decoder: s.Codec, Sources: set, Since: since,
+			Pool: s.Pool, Store: s.Store, Decoder: s.Codec, Sources: set, Since: c.Since,
 			Topics:    setup.OwnTopics(c.Namespace, set, c.partitions(), 0),
 			Decisions: republish.Decisions{Backfill: c.Backfill, Release: c.Release, SkipHeld: c.SkipHeld},
 			Relay:     c.relayConfig(c.Slot, s.Kafka),

@@ -25,7 +25,7 @@ func (c *recoverCmd) recoverSource(e *env, cfg recovery.Config) error {
 		return cmderr.Usage(errors.New("the sample is part of Ebb's own stream: stop all services and run `ebb recover` without --source"))
 	case c.Takeover, c.Name != "":
 		return cmderr.Usage(errors.New("--takeover and --name apply to Ebb's database and cannot be combined with --source"))
-	case c.Since != "" && (!v.HasStream() || v.Outbox.RowsDeleted()):
+	case !c.Since.IsZero() && (!v.HasStream() || v.Outbox.RowsDeleted()):
 		return cmderr.Usage(fmt.Errorf("--since does not apply to source %s, because it has no rows to republish", c.Source))
 	}
 	if err := cfg.Stream.Validate([]*sources.Spec{v.Spec}); err != nil {

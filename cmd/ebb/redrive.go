@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/producer/postgres"
@@ -14,11 +13,11 @@ import (
 
 type redriveCmd struct {
 	connFlags
-	ID      *int64 `arg:"" optional:"" help:"Dead letter ID."`
-	Topic   string `help:"Filter by topic." placeholder:"TOPIC" nonempty:""`
-	Cause   string `help:"Select records whose reason contains this text." placeholder:"TEXT" nonempty:""`
-	Since   string `help:"Select records stored at or after this time: 09:00 (today, UTC), 2h (ago) or a timestamp such as 2026-01-31T09:00:00Z." placeholder:"TIME" nonempty:""`
-	Dismiss bool   `help:"Dismiss the records without reprocessing them. Use if they were resolved elsewhere or need no action."`
+	ID      *int64    `arg:"" optional:"" help:"Dead letter ID."`
+	Topic   string    `help:"Filter by topic." placeholder:"TOPIC" nonempty:""`
+	Cause   string    `help:"Select records whose reason contains this text." placeholder:"TEXT" nonempty:""`
+	Since   time.Time `help:"Select records stored at or after this time, such as ${times}." placeholder:"TIME" nonempty:""`
+	Dismiss bool      `help:"Dismiss the records without reprocessing them. Use if they were resolved elsewhere or need no action."`
 	changeFlags
 }
 
@@ -38,11 +37,7 @@ Examples:
 }
 
 func (c *redriveCmd) Run(e *env) error {
-	since, err := bulk.ParseTime(c.Since, time.Now())
-	if err != nil {
-		return cmderr.Usage(fmt.Errorf("--since: %w", err))
-	}
-	letters := bulk.DeadLetterFilter{ID: c.ID, Topic: c.Topic, Cause: c.Cause, Since: since}
+	letters := bulk.DeadLetterFilter{ID: c.ID, Topic: c.Topic, Cause: c.Cause, Since: c.Since}
 	if err := c.check(letters != bulk.DeadLetterFilter{}); err != nil {
 		return err
 	}

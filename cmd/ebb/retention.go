@@ -17,7 +17,7 @@ import (
 
 // retentionFlags holds the retention period flag.
 type retentionFlags struct {
-	Keep time.Duration `help:"Retention period for finished aggregates and their events, requests, responses and outbox rows. Expired aggregates cannot be compensated or replayed. A source file can extend it." default:"2160h"`
+	Keep time.Duration `help:"Retention period for finished aggregates and their events, requests, responses and outbox rows. Expired aggregates cannot be compensated or replayed. A source file can extend it." default:"90d"`
 }
 
 func (k retentionFlags) retentionConfig(pool *pgxpool.Pool, slot string, log *slog.Logger) retention.Config {
@@ -41,7 +41,7 @@ applies.
 Examples:
 
   ebb retention
-  ebb retention --keep 720h --json`
+  ebb retention --keep 30d --json`
 }
 
 func (c *retentionCmd) Run(e *env) error {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/dial"
-	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -56,10 +55,6 @@ func (c *sagaListCmd) Run(e *env) error {
 	if c.Limit < 1 || c.Limit > 1000 {
 		return cmderr.Usage(errors.New("--limit must be between 1 and 1000"))
 	}
-	var period bulk.Selection
-	if err := c.parseInto(&period); err != nil {
-		return err
-	}
 	r, err := e.openReader(c.connFlags)
 	if err != nil {
 		return err
@@ -67,7 +62,7 @@ func (c *sagaListCmd) Run(e *env) error {
 	defer r.Close()
 	sagas, err := inspect.ListSagas(e.ctx, inspectConfig(r.Pool, r.Store), inspect.Filter{
 		Source: c.Source, State: c.State, Attention: c.Attention, Destination: c.Destination, Step: c.Step, Cause: c.Cause,
-		From: period.From, Until: period.Until,
+		From: c.From, Until: c.To,
 	}, after, c.Limit)
 	if err != nil {
 		return err

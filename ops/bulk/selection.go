@@ -189,29 +189,6 @@ func (s Selection) customerForms(ctx context.Context, cfg inspect.StatusConfig, 
 	return forms, err
 }
 
-// ParseTime parses a UTC time of the current day (09:00), a duration before now (2h) or an RFC 3339
-// timestamp. The empty string yields the zero time.
-func ParseTime(text string, now time.Time) (time.Time, error) {
-	if text == "" {
-		return time.Time{}, nil
-	}
-	if ago, err := time.ParseDuration(text); err == nil {
-		return now.Add(-ago), nil
-	}
-	if formatTime, err := time.Parse("15:04", text); err == nil {
-		y, m, d := now.UTC().Date()
-		return time.Date(y, m, d, formatTime.Hour(), formatTime.Minute(), 0, 0, time.UTC), nil
-	}
-	at, err := time.Parse(time.RFC3339, text)
-	if err != nil {
-		return at, fmt.Errorf("invalid time %q: use a format such as 09:00, 2h or 2026-01-31T09:00:00Z", text)
-	}
-	if at.IsZero() { // callers would treat it as no bound
-		return at, fmt.Errorf("%q is out of range", text)
-	}
-	return at, nil
-}
-
 func (s Selection) String() string { return s.describe("orders") }
 
 // describe describes the selection, given the plural noun for its aggregates.

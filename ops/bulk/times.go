@@ -1,0 +1,55 @@
+package bulk
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+)
+
+var daysPattern = regexp.MustCompile(`^([0-9.]+)d([0-9].*)?$`)
+
+// ParseDuration is like [time.ParseDuration], but also accepts a leading number of 24-hour days, as
+// in 90d or 1d12h.
+func ParseDuration(text string) (time.Duration, error) {
+	standard := text
+	if m := daysPattern.FindStringSubmatch(text); m != nil {
+		// Terms are summed, so this leaves fractions and overflow to the standard parser.
+		standard = strings.Repeat(m[1]+"h", 24) + m[2]
+	}
+	d, err := time.ParseDuration(standard)
+	if err != nil {
+		return 0, fmt.Errorf("invalid duration %q: use a format such as 30s, 15m, 2h or 1d", text)
+	}
+	return d, nil
+}
+
+// timeLayouts lists the absolute formats, with "T" standing for either "T" or a space.
+var timeLayouts = []string{time.RFC3339, "2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly}
+
+// ParseTime parses a duration before now (1d, 2h ago), a time of the current day (09:00), a date
+// (2026-12-24, meaning its start), or a date and time (2026-12-24 09:00, RFC 3339). Times without
+// an offset are UTC. The empty string yields the zero time.
+func ParseTime(text string, now time.Time) (time.Time, error) {
+	if text == "" {
+		return time.Time{}, nil
+	}
+	if ago, err := ParseDuration(strings.TrimSuffix(text, " ago")); err == nil && ago > 0 {
+		return now.Add(-ago), nil
+	}
+	if clock, err := time.Parse("15:04", text); err == nil {
+		y, m, d := now.UTC().Date()
+		return time.Date(y, m, d, clock.Hour(), clock.Minute(), 0, 0, time.UTC), nil
+	}
+	for _, layout := range timeLayouts {
+		at, err := time.Parse(layout, strings.Replace(text, " ", "T", 1))
+		if err != nil {
+			continue
+		}
+		if at.IsZero() { // callers would treat it as no bound
+			return at, fmt.Errorf("%q is out of range", text)
+		}
+		return at, nil
+	}
+	return time.Time{}, fmt.Errorf("invalid time %q: use a format such as 1d, 2h ago, 09:00, 2026-12-24 or 2026-12-24T09:00:00Z", text)
+}
