@@ -4,17 +4,58 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"reflect"
 	"strings"
 	"text/tabwriter"
 	"time"
 	"unicode"
 )
 
-// printJSON prints v as a single line of JSON.
+// printJSON prints v as a single line of JSON, with [] instead of null for empty lists.
 func (e *env) printJSON(v any) error {
 	enc := json.NewEncoder(e.stdout)
 	enc.SetEscapeHTML(false)
+	fillNilSlices(reflect.ValueOf(&v).Elem())
 	return enc.Encode(v)
+}
+
+// fillNilSlices replaces the nil slices in v with empty ones. It copies whatever v refers to, which
+// may be shared. Byte slices are not lists, so they stay null.
+func fillNilSlices(v reflect.Value) {
+	if v.Kind() == reflect.Struct {
+		for i := range v.NumField() {
+			if v.Type().Field(i).Tag.Get("json") != "-" {
+				fillNilSlices(v.Field(i))
+			}
+		}
+	}
+	if !v.CanSet() { // unexported
+		return
+	}
+	filled := func(elem reflect.Value) reflect.Value {
+		c := reflect.New(elem.Type()).Elem()
+		c.Set(elem)
+		fillNilSlices(c)
+		return c
+	}
+	switch kind := v.Kind(); {
+	case kind == reflect.Slice && v.Type().Elem().Kind() != reflect.Uint8:
+		list := reflect.MakeSlice(v.Type(), v.Len(), v.Len())
+		for i := range v.Len() {
+			list.Index(i).Set(filled(v.Index(i)))
+		}
+		v.Set(list)
+	case kind == reflect.Map && !v.IsNil():
+		m := reflect.MakeMap(v.Type())
+		for key, elem := range v.Seq2() {
+			m.SetMapIndex(key, filled(elem))
+		}
+		v.Set(m)
+	case kind == reflect.Pointer && !v.IsNil():
+		v.Set(filled(v.Elem()).Addr())
+	case kind == reflect.Interface && !v.IsNil():
+		v.Set(filled(v.Elem()))
+	}
 }
 
 // printList prints items as JSON lines with --json, and in human-readable form otherwise.

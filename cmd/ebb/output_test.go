@@ -1,0 +1,32 @@
+package main
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestPrintJSON_EmptyLists(t *testing.T) {
+	t.Parallel()
+	type inner struct{ List []int }
+	type document struct {
+		inner
+		Pointer, Nil *inner
+		Items        []inner
+		Map          map[string]any
+		Omitted      []int `json:",omitempty"`
+		Bytes        []byte
+		Raw          json.RawMessage
+		Time         time.Time
+	}
+	doc := document{Pointer: &inner{}, Items: []inner{{}, {[]int{1}}}, Map: map[string]any{"a": inner{}, "b": nil}}
+	var out strings.Builder
+	require.NoError(t, (&env{stdout: &out}).printJSON(doc))
+	require.JSONEq(t, `{"List":[], "Pointer":{"List":[]}, "Nil":null, "Items":[{"List":[]},{"List":[1]}],
+		"Map":{"a":{"List":[]},"b":null}, "Bytes":null, "Raw":null, "Time":"0001-01-01T00:00:00Z"}`, out.String())
+	require.Nil(t, doc.Pointer.List, "the argument is not modified")
+	require.Nil(t, doc.Items[0].List)
+}
