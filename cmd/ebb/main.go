@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/alecthomas/kong"
+	"github.com/willabides/kongplete"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/console/signin"
@@ -40,11 +41,12 @@ type cli struct {
 	Monitor     monitorCmd     `cmd:"" group:"Services" help:"Monitor the replication slot, connector, event delivery and destination backlogs, and delete expired data."`
 	Simulator   simulatorCmd   `cmd:"" group:"Services" help:"Run simulated destinations and inspect their rates and ledger."`
 
-	Init      initCmd      `cmd:"" group:"Setup" help:"Create a minimal project with one source and one destination."`
-	Migrate   migrateCmd   `cmd:"" group:"Setup" help:"Create or upgrade the database schema, Kafka topics and event schemas."`
-	Source    sourceCmd    `cmd:"" group:"Setup" help:"Add, check, list and remove the services whose events Ebb delivers."`
-	Config    configCmd    `cmd:"" group:"Setup" help:"Validate, test and apply destination files."`
-	Connector connectorCmd `cmd:"" group:"Setup" help:"Manage the Debezium connector in Kafka Connect."`
+	Init       initCmd       `cmd:"" group:"Setup" help:"Create a minimal project with one source and one destination."`
+	Migrate    migrateCmd    `cmd:"" group:"Setup" help:"Create or upgrade the database schema, Kafka topics and event schemas."`
+	Source     sourceCmd     `cmd:"" group:"Setup" help:"Add, check, list and remove the services whose events Ebb delivers."`
+	Config     configCmd     `cmd:"" group:"Setup" help:"Validate, test and apply destination files."`
+	Connector  connectorCmd  `cmd:"" group:"Setup" help:"Manage the Debezium connector in Kafka Connect."`
+	Completion completionCmd `cmd:"" group:"Setup" help:"Print a shell completion script."`
 
 	Status      statusCmd      `cmd:"" group:"Operations" help:"Show current problems, the affected orders and their value, and suggested fixes."`
 	Why         whyCmd         `cmd:"" group:"Operations" help:"Explain an order's current state, given any related ID."`
@@ -103,6 +105,10 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	if err != nil {
 		fmt.Fprintln(stderr, "ebb:", err)
 		return exitUsage
+	}
+	kongplete.Complete(parser)
+	if exited >= 0 { // the shell asked for completions
+		return exited
 	}
 	args = normalizeHelpArgs(args)
 	command, err := parser.Parse(args)
