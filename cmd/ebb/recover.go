@@ -38,9 +38,11 @@ type recoverCmd struct {
 	AcceptLoss  bool          `help:"Acknowledge the listed losses and let services resume." xor:"loss,dry"`
 	Takeover    bool          `help:"Take over Kafka from another installation or a running copy of this database, causing its services to exit."`
 	InFlight    time.Duration `help:"Maximum time that a sent request can remain in flight." default:"2m"`
+
+	bar progressBar // unused unless the output is a terminal
 }
 
-func (recoverCmd) Help() string {
+func (*recoverCmd) Help() string {
 	return `Recovers from the loss of recent database commits, the replication slot or Kafka topics without calling any external
 system. Lost commits are rebuilt from Kafka. A step that may have run without leaving a record is looked up, resent with
 its idempotency key, or parked. The command is safe to interrupt and rerun.
@@ -78,6 +80,10 @@ func (c *recoverCmd) Run(e *env) error {
 	if c.InFlight <= 0 {
 		return cmderr.Usage(errors.New("--in-flight must be positive"))
 	}
+	if e.live {
+		c.bar.terminal = e.stderr
+		e.log = e.logTo(&c.bar)
+	}
 	stop, err := c.startInfra(e)
 	if err != nil {
 		return err
@@ -97,6 +103,9 @@ func (c *recoverCmd) Run(e *env) error {
 		return err
 	}
 	cfg.Connect, cfg.Connector = client, ownConnector
+	if e.live {
+		cfg.Progress = c.bar.update
+	}
 	if c.Source != "" {
 		return c.recoverSource(e, cfg)
 	}
@@ -108,6 +117,7 @@ func (c *recoverCmd) recoverAll(e *env, cfg recovery.Config) error {
 		return cmderr.Usage(err)
 	}
 	out, err := recovery.Run(e.ctx, cfg)
+	c.bar.clear()
 	if err != nil {
 		return e.dialer(c.connFlags).KafkaError(err)
 	}

@@ -32,6 +32,7 @@ func (c *recoverCmd) recoverSource(e *env, cfg recovery.Config) error {
 		return cmderr.Usage(err)
 	}
 	out, err := recovery.RunSource(e.ctx, cfg, v.Spec)
+	c.bar.clear()
 	if err != nil {
 		return e.dialer(c.connFlags).KafkaError(err)
 	}

@@ -10,6 +10,9 @@ import (
 // ANSI escape sequences.
 const (
 	clearScreen = "\x1b[H\x1b[2J"
+	clearLine   = "\r\x1b[K"
+	noWrap      = "\x1b[?7l"
+	wrap        = "\x1b[?7h"
 )
 
 // canRedraw reports whether w is a terminal that interprets escape sequences.

@@ -56,6 +56,15 @@ type Config struct {
 	// Who and Reason are recorded with the recovery.
 	Who, Reason string
 	Logger      *slog.Logger
+	// Progress, if set, is called at the start of each phase with the number of finished phases.
+	// The count restarts for each source, and total is 0 until it is known that recovery is required.
+	Progress func(done, total int, phase string)
+}
+
+func (c Config) progress(done, total int, phase string) {
+	if c.Progress != nil {
+		c.Progress(done, total, phase)
+	}
 }
 
 // ErrContradicted means that Config.NothingLost is set but the database has lost commits.
@@ -243,7 +252,7 @@ func (r *Recovery) Apply(ctx context.Context) (*Report, error) {
 // restore runs the phases of the recovery. Each is idempotent.
 func (r *Recovery) restore(ctx context.Context, out *Report, id *dbidentity.Identity) error {
 	out.Changes = &Changes{ConflictingIDs: []string{}, Decisions: []string{}, Manual: []ManualStep{}}
-	for _, phase := range []struct {
+	phases := []struct {
 		name string
 		run  func(ctx context.Context, out *Report, id *dbidentity.Identity) error
 	}{
@@ -253,7 +262,9 @@ func (r *Recovery) restore(ctx context.Context, out *Report, id *dbidentity.Iden
 		{"ids", r.advanceSequences}, {"orders", r.rebuildService}, {"destinations", r.restoreDestinations},
 		{"sagas", r.restoreSagas}, {"decisions", r.restoreDecisions},
 		{"results", r.restoreResults}, {"groups", r.resetGroups},
-	} {
+	}
+	for i, phase := range phases {
+		r.cfg.progress(i, len(phases), "restoring "+phase.name)
 		r.cfg.Logger.InfoContext(ctx, "starting recovery phase", "phase", phase.name)
 		if err := phase.run(ctx, out, id); err != nil {
 			return fmt.Errorf("restore %s: %w", phase.name, err)

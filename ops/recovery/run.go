@@ -22,6 +22,7 @@ type Result struct {
 // them if cfg.DryRun is set. Losses that cannot be restored are reported by the Err methods of the
 // result and its sources.
 func Run(ctx context.Context, cfg Config) (Result, error) {
+	cfg.progress(0, 0, "comparing the database with Kafka")
 	r, err := Open(ctx, cfg)
 	if err != nil {
 		return Result{}, err
@@ -53,6 +54,7 @@ func (r *Recovery) run(ctx context.Context) (*Report, error) {
 	}
 	out, err := r.Apply(ctx)
 	if err == nil && out.Reason == "" && len(r.streamLoss.Reasons) > 0 {
+		r.cfg.progress(0, 1, "restoring stream")
 		err = r.restoreStream(ctx, false) // only the stream needs recovery
 	}
 	return out, err

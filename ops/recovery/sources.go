@@ -66,6 +66,7 @@ func (r *Recovery) recoverSources(ctx context.Context) (out []*SourceResult, err
 // recoverSource compares the rows of a source that appears healthy only if verify is set.
 func recoverSource(ctx context.Context, cfg Config, spec *sources.Spec, verify bool) *SourceResult {
 	out := &SourceResult{SourceReport: republish.SourceReport{Source: spec.Aggregate}}
+	cfg.progress(0, 0, "comparing source "+spec.Aggregate+" with Kafka")
 	s, err := republish.OpenSource(ctx, cfg.Stream, spec)
 	if err == nil {
 		defer s.Close()
@@ -102,6 +103,7 @@ func (out *SourceResult) run(ctx context.Context, cfg Config, s *republish.Sourc
 		}
 		return republish.PendingError("recovery is required: rerun the command without --dry-run")
 	}
+	cfg.progress(1, 2, "restoring source "+spec.Aggregate)
 	return s.Run(ctx, func() error { return out.Connector.reset(ctx) })
 }
 

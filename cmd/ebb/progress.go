@@ -1,0 +1,85 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/ebbline/ebb/ops/bulk"
+)
+
+const progressBarWidth = 20
+
+// progressBar draws progress on the last line of a terminal.
+type progressBar struct {
+	terminal io.Writer
+
+	mu   sync.Mutex
+	line string // "" if no bar is shown
+}
+
+// update redraws the bar. If total is 0, it shows only the label.
+func (b *progressBar) update(done, total int, label string) {
+	line := escape(label)
+	if total > 0 {
+		n := progressBarWidth * done / total
+		line = fmt.Sprintf("[%-*s] %d/%d %s", progressBarWidth, strings.Repeat("=", n), done, total, line)
+	}
+	b.draw(noWrap + line + wrap) // a wrapped line could not be erased
+}
+
+func (b *progressBar) clear() { b.draw("") }
+
+func (b *progressBar) draw(line string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if line != b.line {
+		b.line = line
+		fmt.Fprint(b.terminal, clearLine, line)
+	}
+}
+
+// Write prints complete lines, such as log records, above the bar.
+func (b *progressBar) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if _, err := fmt.Fprint(b.terminal, clearLine, string(p), b.line); err != nil {
+		return 0, err
+	}
+	return len(p), nil
+}
+
+// followOperation shows a progress bar until the operation stops running, and then prints its
+// result. An interrupt leaves the operation running.
+func followOperation(e *env, interval time.Duration, id int64, read func() (bulk.Progress, error)) error {
+	fmt.Fprintln(e.stderr, "Press Ctrl-C to stop watching. The operation continues in the background.")
+	bar := &progressBar{terminal: e.stderr}
+	defer bar.clear()
+	ticker := time.NewTicker(interval)
+	defer ticker.Stop()
+	for {
+		p, err := read()
+		switch {
+		case e.ctx.Err() != nil:
+			return nil
+		case err != nil:
+			return fmt.Errorf("operation %d has started, but its progress is unavailable: %w; see `ebb operations show %d`", id, err, id)
+		case p.State != bulk.Running:
+			bar.clear()
+			printOperation(e.stdout, p)
+			return nil
+		}
+		label := fmt.Sprintf("%d failed, %d skipped", p.Failed, p.Skipped)
+		if p.WaitingFor != "" {
+			label += "; waiting " + p.WaitingFor
+		}
+		bar.update(p.Succeeded+p.Failed+p.Skipped, p.Items, label)
+		select {
+		case <-ticker.C:
+		case <-e.ctx.Done():
+			return nil
+		}
+	}
+}

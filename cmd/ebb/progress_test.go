@@ -1,0 +1,86 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+func TestProgressBar_PrintsLogsAboveBar(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	bar := &progressBar{terminal: &out}
+	bar.update(1, 4, "a\x1b")
+	fmt.Fprintln(bar, "log")
+	bar.clear()
+	const line = noWrap + `[=====               ] 1/4 a\u001b` + wrap
+	require.Equal(t, []string{"", line, "log\n" + line, ""}, strings.Split(out.String(), clearLine))
+}
+
+func TestFollowOperation_EndsWhenNotRunning(t *testing.T) {
+	t.Parallel()
+	for _, end := range []bulk.State{bulk.Finished, bulk.Paused, bulk.Stopped} {
+		var out strings.Builder
+		o := bulk.Operation{ID: 7, State: bulk.Running, Items: 4, Failed: 1}
+		e := &env{ctx: t.Context(), stdout: &out, stderr: &out}
+		require.NoError(t, followOperation(e, time.Nanosecond, o.ID, func() (bulk.Progress, error) {
+			if o.Succeeded++; o.Succeeded == 3 {
+				o.State = end
+			}
+			return bulk.Progress{Operation: o}, nil
+		}))
+		require.Regexp(t, `(?s)2/4 1 failed.*3/4 1 failed.*operation 7 .*`+string(end), out.String())
+	}
+}
+
+type writerFunc func(string)
+
+func (f writerFunc) Write(p []byte) (int, error) { f(string(p)); return len(p), nil }
+
+func TestBulkCommands_InterruptLeavesOperationRunning(t *testing.T) {
+	t.Parallel()
+	c := newWhyFixture(t)
+	c.parkOrder("1")
+	parser, err := newParser(&cli{}, io.Discard, io.Discard, func(int) {})
+	require.NoError(t, err)
+	command, err := parser.Parse([]string{"retry", "1", "--yes", "--reason", "test", "--dsn", c.dsn})
+	require.NoError(t, err)
+	ctx, interrupt := context.WithCancel(testkit.Context(t))
+	defer interrupt()
+	terminal := writerFunc(func(text string) {
+		if strings.Contains(text, "] 0/1 ") {
+			interrupt()
+		}
+	})
+	require.NoError(t, command.Run(&env{
+		ctx: ctx, log: slog.New(slog.DiscardHandler), stdout: io.Discard, stderr: terminal, operator: "ops", live: true,
+	}))
+	require.Error(t, ctx.Err(), "the bar was drawn")
+	_, stdout, stderr := ebb(t, "operations", "--dsn", c.dsn)
+	require.Contains(t, stdout, string(bulk.Running), stderr)
+}
+
+func TestRecover_ShowsPhasesOnTerminal(t *testing.T) {
+	t.Parallel()
+	r := newRecoveryFixture(t)
+	var c cli
+	parser, err := newParser(&c, io.Discard, io.Discard, func(int) {})
+	require.NoError(t, err)
+	command, err := parser.Parse(append([]string{"recover", "--connect", r.connect.URL}, r.args...))
+	require.NoError(t, err)
+	var stdout, stderr strings.Builder
+	require.NoError(t, command.Run(&env{
+		ctx: testkit.Context(t), logTo: c.logTo, stdout: &stdout, stderr: &stderr, operator: "ops", live: true,
+	}))
+	require.Regexp(t, `(?s)comparing the database.*\] 0/\d+ restoring stream.*\] [1-9]/\d+ restoring sagas`, stderr.String())
+	require.NotContains(t, stdout.String(), "\x1b")
+}
