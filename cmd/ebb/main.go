@@ -178,15 +178,3 @@ func (c *cli) logTo(w io.Writer) *slog.Logger {
 	}
 	return slog.New(slog.NewTextHandler(w, options))
 }
-
-// release is set by the linker in release builds.
-var release = ""
-
-// version returns the release version, falling back to the module version.
-func version() string {
-	info, ok := debug.ReadBuildInfo()
-	if release == "" && ok {
-		return cmp.Or(info.Main.Version, "unknown")
-	}
-	return cmp.Or(release, "unknown")
-}
