@@ -18,13 +18,33 @@ import (
 type deadLettersView struct {
 	Groups []inspect.DeadLetterGroup `json:"groups"`
 	Latest []inspect.DeadLetter      `json:"latest"`
+	Group  deadLetterGroup           `json:"-"`
 }
 
-func (c *Console) deadLetters(r *http.Request) (v deadLettersView, err error) {
+// deadLetterGroup limits the latest dead letters to a topic and reason.
+type deadLetterGroup struct {
+	Topic  string `json:"topic"`
+	Reason string `json:"reason"`
+}
+
+func (c *Console) deadLetters(r *http.Request) (deadLettersView, error) {
+	return c.deadLettersOf(r, deadLetterGroup{})
+}
+
+func (c *Console) deadLettersPage(r *http.Request) (deadLettersView, error) {
+	var group deadLetterGroup
+	if err := readQuery(r, &group); err != nil {
+		return deadLettersView{}, err
+	}
+	return c.deadLettersOf(r, group)
+}
+
+func (c *Console) deadLettersOf(r *http.Request, group deadLetterGroup) (v deadLettersView, err error) {
+	v.Group = group
 	if v.Groups, err = inspect.DeadLetterGroups(r.Context(), c.Pool, ""); err != nil {
 		return v, err
 	}
-	if v.Latest, err = inspect.DeadLetters(r.Context(), c.Pool, "", 0, 50); err != nil {
+	if v.Latest, err = inspect.DeadLetters(r.Context(), c.Pool, group.Topic, group.Reason, 0, 50); err != nil {
 		return v, err
 	}
 	redacts, err := inspect.Redacts(r.Context(), c.Store)

@@ -31,6 +31,33 @@ func (c *Console) operation(r *http.Request) (p bulk.Progress, err error) {
 	return bulk.GetProgress(r.Context(), c.Pool, c.Store, id)
 }
 
+// maxItems is the maximum number of an operation's items on a page.
+const maxItems = 1000
+
+// itemsView lists the items of an operation that are in one state.
+type itemsView struct {
+	ID        int64
+	State     string
+	Items     []bulk.Item
+	Truncated bool
+}
+
+func (c *Console) operationItems(r *http.Request) (v itemsView, err error) {
+	if v.ID, err = parseID(r.PathValue("id")); err != nil {
+		return v, err
+	}
+	if v.State = r.PathValue("state"); !slices.Contains([]string{"PENDING", "RELEASED", "SUCCEEDED", "FAILED", "SKIPPED"}, v.State) {
+		return v, errNotFound
+	}
+	if _, err := bulk.Get(r.Context(), c.Pool, v.ID); err != nil {
+		return v, err
+	}
+	if v.Items, err = bulk.Items(r.Context(), c.Pool, v.ID, v.State, maxItems+1); len(v.Items) > maxItems {
+		v.Items, v.Truncated = v.Items[:maxItems], true
+	}
+	return v, err
+}
+
 // parseID parses a numeric path parameter.
 func parseID(text string) (int64, error) {
 	n, err := strconv.ParseInt(text, 10, 64)

@@ -1,6 +1,7 @@
 package console_test
 
 import (
+	"html"
 	"net/http/httptest"
 	"net/url"
 	"os"
@@ -35,6 +36,10 @@ func TestOperation_Lifecycle(t *testing.T) {
 	require.Equal(t, 303, started.status, started.text)
 	path := started.header.Get("Location")
 	require.Contains(t, b.get(path).text, "0 of 3 succeeded")
+	require.Contains(t, b.get(path).text, path+`/items/PENDING">3<`)
+	require.Equal(t, 3, strings.Count(b.get(path+"/items/PENDING").text, `href="/aggregates/order/`))
+	require.Contains(t, b.get(path+"/items/FAILED").text, "No items")
+	require.Equal(t, 404, b.get(path+"/items/other").status)
 	for _, step := range [][2]string{{"pause", "PAUSED"}, {"resume", "RUNNING"}} {
 		require.Equal(t, 303, b.post("/api"+path+"/"+step[0], form).status)
 		require.Contains(t, b.get("/api"+path).text, `"state":"`+step[1]+`"`)
@@ -98,6 +103,10 @@ func TestDeadLetters_ShowAndDismiss(t *testing.T) {
 	list := b.get("/deadletters").text
 	require.Contains(t, list, "no header id")
 	require.Contains(t, list, `href="/deadletters/redrive?topic=outbox.event.order&amp;cause=no%20header%20id"`)
+	const group = "/deadletters?topic=outbox.event.order&reason="
+	require.Contains(t, html.UnescapeString(list), group+`no%20header%20id#records">2<`)
+	require.Equal(t, 2, strings.Count(b.get(group+"no+header+id").text, `id="letter-`))
+	require.NotContains(t, b.get(group+"other").text, `id="letter-`)
 	require.Contains(t, b.get("/deadletters/1").text, "00 01 3c 73 63 72 69 70")
 	require.Contains(t, b.get("/deadletters/redrive?cause=no+header").text, "These records are still unreadable")
 	ended := b.post("/api/deadletters/dismiss", url.Values{

@@ -49,7 +49,7 @@ func (c *dlqCmd) Run(e *env) error {
 		}
 		return printList(e, groups, printDeadLetterGroups)
 	}
-	letters, err := inspect.DeadLetters(e.ctx, r.Pool, c.Topic, c.Before, c.Limit)
+	letters, err := inspect.DeadLetters(e.ctx, r.Pool, c.Topic, "", c.Before, c.Limit)
 	if err != nil {
 		return err
 	}

@@ -69,12 +69,12 @@ func (b Bytes) MarshalJSON() ([]byte, error) {
 const deadLetterColumns = "id, topic, partition, record_offset, reason, resolution, key, coalesce(octet_length(value), -1), created_at"
 
 // DeadLetters lists the dead letters that are neither redriven nor dismissed, latest first. A
-// non-empty topic filters by topic, and a nonzero before selects lower IDs. limit is clamped to [1,
-// 1000].
-func DeadLetters(ctx context.Context, pool *pgxpool.Pool, topic string, before int64, limit int) ([]DeadLetter, error) {
+// non-empty topic or reason must match exactly, and a nonzero before selects lower IDs. limit is
+// clamped to [1, 1000].
+func DeadLetters(ctx context.Context, pool *pgxpool.Pool, topic, reason string, before int64, limit int) ([]DeadLetter, error) {
 	rows, err := pool.Query(ctx, `SELECT `+deadLetterColumns+` FROM ebb.dead_letters
-WHERE resolution = '' AND ($1 = '' OR topic = $1) AND ($2::bigint = 0 OR id < $2) ORDER BY id DESC LIMIT $3`,
-		topic, before, min(max(limit, 1), 1000))
+WHERE resolution = '' AND ($1 = '' OR topic = $1) AND ($4 = '' OR reason = $4) AND ($2::bigint = 0 OR id < $2) ORDER BY id DESC LIMIT $3`,
+		topic, before, min(max(limit, 1), 1000), reason)
 	if err != nil {
 		return nil, fmt.Errorf("read dead letters: %w", err)
 	}

@@ -57,6 +57,9 @@ func TestConsole_BulkTasks(t *testing.T) {
 		b.waitText("label", "3 of 3 succeeded")
 		b.checkPage("operation")
 	})
+	b.click("label a")
+	b.waitText("tbody tr", "order/"+ids[0])
+	b.checkPage("items")
 	for _, id := range ids {
 		require.Equal(t, 1, s.effects(id, simulator.Billing, simulator.Undo), "refunds of order %s", id)
 	}
