@@ -40,3 +40,15 @@ func TestAudit_ListsWhoDidWhatAndWhy(t *testing.T) {
 	}, older[1:])
 	require.Equal(t, 400, b.get("/audit?after=x").status)
 }
+
+func TestAudit_MasksCustomer(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	_, err := b.pool.Exec(t.Context(),
+		"INSERT INTO ebb.operations (action, selection, who, reason, rate) VALUES ('cancel', $1, 'ops', 'fraud', 0)",
+		"orders of"+sagastore.CustomerLabel+"someone@example.com")
+	require.NoError(t, err)
+	page := b.get("/audit").text
+	require.Contains(t, page, "orders of customer ***")
+	require.NotContains(t, page, "someone")
+}

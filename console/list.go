@@ -171,7 +171,7 @@ func (c *Console) export(w http.ResponseWriter, r *http.Request) error {
 
 // formulaStart matches the start of a cell that a spreadsheet would evaluate. In many locales, a
 // semicolon or tab also starts a cell.
-var formulaStart = regexp.MustCompile(`(^|[;\t\r\n])([\s"]*[=+\-@])`)
+var formulaStart = regexp.MustCompile(`(^|[;\t\r\n])([ \f"]*[=+\-@])`)
 
 // csvText prefixes formulas with an apostrophe; see https://owasp.org/www-community/attacks/CSV_Injection.
 func csvText(text string) string { return formulaStart.ReplaceAllString(text, "$1'$2") }

@@ -104,13 +104,13 @@ func TestCounts_LinkToLists(t *testing.T) {
 func TestExport_KeepsAmountsAndEscapesFormulas(t *testing.T) {
 	t.Parallel()
 	b := withOutcomes(t)
-	b.consume("booking/=1+1", 1, `{"price":9007199254740993.01,"guest":"@a,\"b\";-2"}`, saga.OutcomeParked)
+	b.consume("booking/=1+1", 1, `{"price":9007199254740993.01,"guest":"@a,\"b\";-2;\n=3"}`, saga.OutcomeParked)
 	a := b.get("/aggregates.csv?step=parked&source=booking")
 	require.Equal(t, "text/csv; charset=utf-8", a.header.Get("Content-Type"))
 	rows, err := csv.NewReader(strings.NewReader(a.text)).ReadAll()
 	require.NoError(t, err)
 	require.Len(t, rows, 3)
-	require.Equal(t, []string{"booking", "'=1+1", "RUNNING", `'@a,"b";'-2`, "9007199254740993.01", "CHF"}, rows[1][:6])
+	require.Equal(t, []string{"booking", "'=1+1", "RUNNING", "'@a,\"b\";'-2;\n'=3", "9007199254740993.01", "CHF"}, rows[1][:6])
 	require.Equal(t, "to-booking requires operator action: no room", rows[1][8])
 }
 

@@ -10,6 +10,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/ebbline/ebb/consumers/render"
+	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 // AuditEntry is an operator action with its subject.
@@ -58,6 +61,9 @@ func Audit(ctx context.Context, db Database, after string, limit int) ([]AuditEn
 		var was, is []byte
 		err = row.Scan(&id, &e.At, &e.Who, &e.Action, &e.Reason, &e.Target, &was, &is, &e.Aggregate, &e.ID)
 		e.At, e.Result, e.Operation = e.At.UTC(), changes(was, is), max(-id, 0)
+		if before, _, found := strings.Cut(e.Target, sagastore.CustomerLabel); found { // the ID may be confidential
+			e.Target = before + sagastore.CustomerLabel + render.Mask
+		}
 		e.Cursor = e.At.Format(time.RFC3339Nano) + "_" + strconv.FormatInt(id, 10)
 		return e, err
 	})
