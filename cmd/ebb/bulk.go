@@ -65,7 +65,7 @@ func (f bulkFlags) run(e *env, s bulk.Selection, scan bulk.Backfill) error {
 	err = printOne(e, o, func(w io.Writer, o bulk.Operation) {
 		fmt.Fprintf(w, "operation %d: %s %s, %d total; see `ebb operations show %d`\n", o.ID, o.Action, escape(o.Selection), o.Items, o.ID)
 	})
-	if err != nil || !e.live {
+	if err != nil || !e.live || f.Yes { // a script must not wait, even on a terminal
 		return err
 	}
 	return followOperation(e, time.Second, id, func() (bulk.Progress, error) { return bulk.GetProgress(e.ctx, r.Pool, r.Store, id) })

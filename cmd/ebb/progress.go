@@ -52,23 +52,28 @@ func (b *progressBar) Write(p []byte) (int, error) {
 }
 
 // followOperation shows a progress bar until the operation stops running, and then prints its
-// result. An interrupt leaves the operation running.
+// result. It returns an error unless the operation finishes without failures. An interrupt leaves the
+// operation running.
 func followOperation(e *env, interval time.Duration, id int64, read func() (bulk.Progress, error)) error {
 	fmt.Fprintln(e.stderr, "Press Ctrl-C to stop watching. The operation continues in the background.")
 	bar := &progressBar{terminal: e.stderr}
 	defer bar.clear()
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
+	interrupted := fmt.Errorf("operation %d is still running; see `ebb operations show %d`", id, id)
 	for {
 		p, err := read()
 		switch {
 		case e.ctx.Err() != nil:
-			return nil
+			return interrupted
 		case err != nil:
 			return fmt.Errorf("operation %d has started, but its progress is unavailable: %w; see `ebb operations show %d`", id, err, id)
 		case p.State != bulk.Running:
 			bar.clear()
 			printOperation(e.stdout, p)
+			if p.State != bulk.Finished || p.Failed > 0 {
+				return fmt.Errorf("operation %d is %s with %d failed", id, p.State, p.Failed)
+			}
 			return nil
 		}
 		label := fmt.Sprintf("%d failed, %d skipped", p.Failed, p.Skipped)
@@ -79,7 +84,7 @@ func followOperation(e *env, interval time.Duration, id int64, read func() (bulk
 		select {
 		case <-ticker.C:
 		case <-e.ctx.Done():
-			return nil
+			return interrupted
 		}
 	}
 }

@@ -28,17 +28,22 @@ func TestProgressBar_PrintsLogsAboveBar(t *testing.T) {
 
 func TestFollowOperation_EndsWhenNotRunning(t *testing.T) {
 	t.Parallel()
-	for _, end := range []bulk.State{bulk.Finished, bulk.Paused, bulk.Stopped} {
+	for _, c := range []struct {
+		end    bulk.State
+		failed int
+		ok     bool
+	}{{bulk.Finished, 0, true}, {bulk.Finished, 1, false}, {bulk.Paused, 0, false}, {bulk.Stopped, 0, false}} {
 		var out strings.Builder
-		o := bulk.Operation{ID: 7, State: bulk.Running, Items: 4, Failed: 1}
+		o := bulk.Operation{ID: 7, State: bulk.Running, Items: 4, Failed: c.failed, Skipped: 1 - c.failed}
 		e := &env{ctx: t.Context(), stdout: &out, stderr: &out}
-		require.NoError(t, followOperation(e, time.Nanosecond, o.ID, func() (bulk.Progress, error) {
+		err := followOperation(e, time.Nanosecond, o.ID, func() (bulk.Progress, error) {
 			if o.Succeeded++; o.Succeeded == 3 {
-				o.State = end
+				o.State = c.end
 			}
 			return bulk.Progress{Operation: o}, nil
-		}))
-		require.Regexp(t, `(?s)2/4 1 failed.*3/4 1 failed.*operation 7 .*`+string(end), out.String())
+		})
+		require.Equal(t, c.ok, err == nil, "%+v: %v", c, err)
+		require.Regexp(t, `(?s)2/4 \d failed.*3/4 \d failed.*operation 7 .*`+string(c.end), out.String())
 	}
 }
 
@@ -52,7 +57,7 @@ func TestBulkCommands_InterruptLeavesOperationRunning(t *testing.T) {
 	c.parkOrder("1")
 	parser, err := newParser(&cli{}, io.Discard, io.Discard, func(int) {})
 	require.NoError(t, err)
-	command, err := parser.Parse([]string{"retry", "1", "--yes", "--reason", "test", "--dsn", c.dsn})
+	command, err := parser.Parse([]string{"retry", "1", "--reason", "test", "--dsn", c.dsn})
 	require.NoError(t, err)
 	ctx, interrupt := context.WithCancel(testkit.Context(t))
 	defer interrupt()
@@ -61,9 +66,10 @@ func TestBulkCommands_InterruptLeavesOperationRunning(t *testing.T) {
 			interrupt()
 		}
 	})
-	require.NoError(t, command.Run(&env{
+	require.ErrorContains(t, command.Run(&env{
 		ctx: ctx, log: slog.New(slog.DiscardHandler), stdout: io.Discard, stderr: terminal, operator: "ops", live: true,
-	}))
+		terminal: strings.NewReader("yes\n"),
+	}), "still running")
 	require.Error(t, ctx.Err(), "the bar was drawn")
 	_, stdout, stderr := ebb(t, "operations", "--dsn", c.dsn)
 	require.Contains(t, stdout, string(bulk.Running), stderr)
