@@ -227,10 +227,9 @@ func changeState(ctx context.Context, pool *pgxpool.Pool, id int64, to State, by
 		case !slices.Contains(from, current):
 			return fmt.Errorf("operation %d is %s: %w", id, current, ErrState)
 		}
-		_, err = tx.Exec(ctx, "INSERT INTO ebb.operator_actions (who, action, target, reason) VALUES ($1, $2, 'operation ' || $3::bigint, $4)",
-			by.Who, map[State]string{Paused: "pause", Running: "resume", Stopped: "stop"}[to]+" operation", id, by.Reason)
-		if err != nil {
-			return fmt.Errorf("operation %d: %w", id, err)
+		action := map[State]string{Paused: "pause", Running: "resume", Stopped: "stop"}[to] + " operation"
+		if err := sagastore.RecordActionIn(ctx, tx, action, fmt.Sprint("operation ", id), by); err != nil {
+			return err
 		}
 		return setState(ctx, tx, id, to, by.Reason+" ("+by.Who+")")
 	})

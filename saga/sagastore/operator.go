@@ -9,6 +9,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/ebbline/ebb/saga"
 )
 
@@ -100,10 +102,15 @@ func (s *Store) operate(
 // RecordAction records an operator action that another service performs, such as canceling an
 // order. target identifies its subject, for example "order 21".
 func (s *Store) RecordAction(ctx context.Context, action, target string, by Action) error {
+	return pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error { return RecordActionIn(ctx, tx, action, target, by) })
+}
+
+// RecordActionIn is like [Store.RecordAction], but runs in the action's own transaction.
+func RecordActionIn(ctx context.Context, tx pgx.Tx, action, target string, by Action) error {
 	if by.Who == "" || by.Reason == "" {
 		return ErrNoReason
 	}
-	_, err := s.pool.Exec(ctx, "INSERT INTO ebb.operator_actions (who, action, target, reason) VALUES ($1, $2, $3, $4)",
+	_, err := tx.Exec(ctx, "INSERT INTO ebb.operator_actions (who, action, target, reason) VALUES ($1, $2, $3, $4)",
 		sanitize(by.Who), action, target, sanitize(by.Reason))
 	if err != nil {
 		return fmt.Errorf("%s %s: %w", action, target, err)
