@@ -1,6 +1,7 @@
 package endpoint_test
 
 import (
+	"context"
 	"io"
 	"net/http"
 	"strings"
@@ -9,7 +10,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 // lookUp looks up an in-doubt request of vault, with more keys in its lookup.
@@ -66,6 +70,37 @@ func TestLookup_ClassifiesResponses(t *testing.T) {
 			require.True(t, got.InDoubt, "no known call confirms that the lookup works")
 		}
 	}
+}
+
+// storedResponse is a store that returns a fixed result for a step's stored response.
+type storedResponse struct {
+	versions
+	status int
+	err    error
+}
+
+func (s storedResponse) StoredResponse(context.Context, sagastore.Claimed) (sagastore.Exchange, error) {
+	return sagastore.Exchange{Status: s.status, Body: []byte("{}")}, s.err
+}
+
+func TestLookup_ParksOnlyIfRequestWasAcknowledged(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.respondWith(404, `{}`)
+	text := vault + `lookup: { url: "/cards/{{ key }}" }` + "\n"
+	live, err := config.Parse("vault.yaml", []byte(text))
+	require.NoError(t, err)
+	lookUp := func(status int, readErr error) sagastore.AttemptResult {
+		h, err := endpoint.New(endpoint.Config{Live: live, Store: storedResponse{versions{text: text}, status, readErr}, Lookup: b.lookup()})
+		require.NoError(t, err)
+		defer h.Close()
+		c := attempt(saga.Do, b.prepare(h))
+		c.LookingUp, c.InDoubt, c.Stored.Kind = true, true, saga.Unmatched
+		return h.Attempt(t.Context(), c)
+	}
+	require.Equal(t, saga.OutcomeParked, lookUp(202, nil).Result.Outcome)
+	require.Equal(t, saga.OutcomeNotFound, lookUp(400, nil).Result.Outcome)
+	require.True(t, lookUp(0, io.ErrUnexpectedEOF).Released, "a database outage must not park the step")
 }
 
 func TestLookup_HonorsRetryAfter(t *testing.T) {

@@ -51,11 +51,15 @@ func (h *HTTP) poll(ctx context.Context, t target) sagastore.AttemptResult {
 
 // lookup queries the result of an in-doubt request.
 func (h *HTTP) lookup(ctx context.Context, t target) sagastore.AttemptResult {
+	acknowledged, err := h.acknowledged(ctx, t)
+	if err != nil {
+		return sagastore.AttemptResult{Released: true}
+	}
 	a := h.sendLookup(ctx, t, t)
 	early := t.SinceSent < t.spec.Rules.ConsistencyDelayFor(t.Dir) // the response may be stale when it arrives
 	switch {
 	case a.Outcome != saga.OutcomeNotFound || t.Polling():
-	case h.acknowledged(ctx, t):
+	case acknowledged:
 		a.Result = saga.Result{Outcome: saga.OutcomeParked, Reason: "the lookup finds nothing, but the API responded to the request with a 2xx"}
 	case early || !h.trustsNotFound(ctx, t):
 		a.InDoubt = true
@@ -73,17 +77,17 @@ func (h *HTTP) lookup(ctx context.Context, t target) sagastore.AttemptResult {
 	return h.queryResult(ctx, t, a)
 }
 
-// acknowledged reports whether the API may have sent the step an unmatched 2xx. Its work may then be
+// acknowledged reports whether the API has sent the step an unmatched 2xx. Its work may then be
 // unfinished, which a search need not show.
-func (h *HTTP) acknowledged(ctx context.Context, t target) bool {
-	if t.Stored.Kind == 0 {
-		return false
+func (h *HTTP) acknowledged(ctx context.Context, t target) (bool, error) {
+	if t.Stored.Kind == 0 || t.Polling() {
+		return false, nil
 	}
 	stored, err := h.cfg.Store.StoredResponse(ctx, t.Claimed)
-	if err != nil {
-		return !errors.Is(err, saga.ErrNoResponse)
+	if errors.Is(err, saga.ErrNoResponse) {
+		return false, nil
 	}
-	return stored.Status/100 == 2 && !storedExchange(stored).Response.IsHTML()
+	return err == nil && stored.Status/100 == 2 && !storedExchange(stored).Response.IsHTML(), err
 }
 
 func unsent(reason string) answer {
