@@ -18,8 +18,10 @@ UP_FLAGS      ?=
 # Not read from the environment: --accept-loss and --takeover must be given explicitly each time.
 RECOVER_FLAGS :=
 
-# Disabling cgo lets all targets share one build cache. Only the race detector needs a C compiler.
+# Every target compiles with the flags of a release, so that each package is compiled once, even for
+# several checkouts. Only the race detector needs a C compiler.
 export CGO_ENABLED = 0
+export GOFLAGS    := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
 
 .DEFAULT_GOAL := help
 
