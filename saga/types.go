@@ -1,7 +1,6 @@
 package saga
 
 import (
-	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -40,18 +39,6 @@ func ParseID(s string) (ID, error) {
 		return ID{}, fmt.Errorf("%w: not hexadecimal", ErrInvalidID)
 	}
 	return id, nil
-}
-
-// Key returns the Idempotency-Key shared by all attempts of a step's nth request, counting from 1
-// (G4). The key is the saga ID with a different last group. It is a UUID because many destinations
-// accept nothing else, ignore case, or compare only 36 characters. Key is its own inverse: passing
-// the key as id returns the saga ID.
-func Key(id ID, dest string, dir Direction, n int) string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%s %s %d", dest, dir, max(n, 1)))
-	for i := range id[10:] {
-		id[10+i] ^= sum[i]
-	}
-	return id.String()
 }
 
 // Instant is a time on the database clock, in microseconds since the Unix epoch. Zero means unset.

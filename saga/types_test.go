@@ -84,18 +84,32 @@ func names[T interface {
 // the charge's response to the refund and refund nothing.
 func TestKey_UniqueAndReversible(t *testing.T) {
 	t.Parallel()
-	id, seen := eventID(1), map[string]bool{}
-	for _, dest := range []string{"billing", "Billing", "fee"} {
-		for _, dir := range directions {
-			for n := 1; n <= 3; n++ {
-				key := saga.Key(id, dest, dir, n)
-				same, err := saga.ParseID(key)
-				require.NoError(t, err)
-				require.Equal(t, id.String(), saga.Key(same, dest, dir, n), "the saga ID can be derived from the key")
-				require.False(t, seen[key])
-				seen[key] = true
+	id := eventID(1)
+	seen := map[string]bool{id.String()[:8]: true}
+	for _, secret := range []saga.KeySecret{{1}, {2}} {
+		for _, dest := range []string{"billing", "Billing", "fee"} {
+			for _, dir := range directions {
+				for n := 1; n <= 3; n++ {
+					text := secret.Key(id, dest, dir, n)
+					key, err := saga.ParseID(text)
+					require.NoError(t, err)
+					require.Equal(t, id, secret.SagaID(key, dest, dir, n))
+					require.False(t, seen[text[:8]], "a key shares no prefix with the saga ID or another key")
+					seen[text[:8]] = true
+				}
 			}
 		}
+	}
+}
+
+// A change to the derivation would make every open step send a new key.
+func TestKey_StableAndKeepsUUIDVersion(t *testing.T) {
+	t.Parallel()
+	id, err := saga.ParseID("0b7e3c1a-52d4-4f6e-9a01-3c5d7e9f1b2d")
+	require.NoError(t, err)
+	require.Equal(t, "54661fbd-3fe4-42b5-9ea0-74af34262b61", saga.KeySecret{1}.Key(id, "billing", saga.Do, 1))
+	for n := range 100 {
+		require.Regexp(t, "^.{14}4.{4}[89ab]", saga.KeySecret{1}.Key(id, "billing", saga.Do, n))
 	}
 }
 

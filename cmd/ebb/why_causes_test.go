@@ -355,7 +355,9 @@ func TestWhy_Causes(t *testing.T) {
 		"ebb why "+first.String())
 
 	// Look up orders by other kinds of ID.
-	c.requireWhy(saga.Key(c.id("done"), "done", saga.Do, 1), "^order done completed at", "")
+	secret, err := c.store.KeySecret(t.Context())
+	require.NoError(t, err)
+	c.requireWhy(secret.Key(c.id("done"), "done", saga.Do, 1), "^order done completed at", "")
 	c.requireWhy("GIVEN-done", `^matched \$.id in a response from done: order done completed`, "")
 	c.requireWhy("REF-done", `^matched \$.shopRef in an event: order done completed`, "")
 	c.exec(`UPDATE ebb.events SET body = '{"copy":"GIVEN-done"}' WHERE aggregate_id = 'chain'`)

@@ -90,7 +90,7 @@ func (h *HTTP) find(ctx context.Context, s *config.Spec, c sagastore.Claimed, ca
 		// with.
 		unused := c.Saga
 		_, _ = rand.Read(unused[9:]) // keeps the UUID version and variant
-		call.Key = saga.Key(unused, c.Dest, saga.Do, 1)
+		call.Key = unused.String()
 		if control := h.cfg.Handler.Find(ctx, call); control.Outcome != saga.OutcomeNotFound {
 			got := inconclusive("Find must return ErrNotFound for an unused key, got: " + cmp.Or(control.Reason, "a record"))
 			got.RetryAfter, got.Stack = control.RetryAfter, control.Stack

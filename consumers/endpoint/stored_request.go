@@ -48,17 +48,22 @@ func (h *HTTP) request(c sagastore.Claimed) (render.Request, error) {
 	return h.decodeRequest(c)
 }
 
-// encodeRequest encodes r for storage. Any ciphertext is bound to the step's key.
+// encodeRequest encodes r for storage. Any ciphertext is bound to the step.
 func (h *HTTP) encodeRequest(r render.Request, redactor *httpcall.Redactor, c sagastore.Claimed, dir saga.Direction) ([]byte, error) {
 	out := stored{Request: r}
 	if view, hidden := redactor.Request(r); hidden {
 		var err error
-		if out.Encrypted, err = h.keyring.Encrypt(appendStored(nil, out), saga.Key(c.Saga, c.Dest, dir, 1)); err != nil {
+		if out.Encrypted, err = h.keyring.Encrypt(appendStored(nil, out), stepName(c, dir)); err != nil {
 			return nil, fmt.Errorf("encrypt redacted fields: %w", err)
 		}
 		out.Request = view
 	}
 	return appendStored(make([]byte, 0, size(out)), out), nil
+}
+
+// stepName identifies a step in the associated data of its encrypted requests.
+func stepName(c sagastore.Claimed, dir saga.Direction) string {
+	return c.Saga.String() + " " + c.Dest + " " + dir.String()
 }
 
 // size estimates the encoded length of s.
@@ -76,7 +81,7 @@ func (h *HTTP) decodeRequest(c sagastore.Claimed) (render.Request, error) {
 	if err := json.Unmarshal(c.Content, &in); err != nil || in.Encrypted == "" {
 		return in.Request, err
 	}
-	plain, err := h.keyring.Decrypt(in.Encrypted, saga.Key(c.Saga, c.Dest, c.Dir, 1))
+	plain, err := h.keyring.Decrypt(in.Encrypted, stepName(c, c.Dir))
 	if err != nil {
 		return render.Request{}, err
 	}

@@ -62,7 +62,7 @@ func TestAgain_RepeatsOnlyLostCharges(t *testing.T) {
 	p := b.charged(n)
 	p.mu.Lock()
 	for i := 1; i <= lost; i++ {
-		delete(p.responses, saga.Key(eventID(i), "billing", saga.Do, 1))
+		delete(p.responses, b.key(eventID(i), "billing", saga.Do, 1))
 	}
 	p.mu.Unlock()
 
@@ -82,10 +82,10 @@ func TestAgain_RepeatsOnlyLostCharges(t *testing.T) {
 		if i <= lost {
 			want = 2
 		}
-		require.Equal(t, want, effects[saga.Key(eventID(i), "billing", saga.Do, 1)], "order %d", i)
+		require.Equal(t, want, effects[b.key(eventID(i), "billing", saga.Do, 1)], "order %d", i)
 	}
 	undone := b.plan(Selection{Action: Cancel, ID: "1"}).Undone
-	require.Equal(t, fmt.Sprintf("refund 9.90 USD (%s)", p.responses[saga.Key(eventID(1), "billing", saga.Do, 1)]), undone[0].Calls[0])
+	require.Equal(t, fmt.Sprintf("refund 9.90 USD (%s)", p.responses[b.key(eventID(1), "billing", saga.Do, 1)]), undone[0].Calls[0])
 }
 
 // After a wrong request was sent for 20 orders, each is refunded once and charged once more using
@@ -111,16 +111,16 @@ func TestRedo_RefundsAndChargesOnce(t *testing.T) {
 	require.Equal(t, n, b.await(id, finished).Succeeded)
 	want := map[string]int{}
 	for i := 1; i <= n; i++ {
-		want[saga.Key(eventID(i), "billing", saga.Do, 1)] = 1
-		want[saga.Key(eventID(i), "billing", saga.Undo, 1)] = 1
-		want[saga.Key(eventID(i), "billing", saga.Do, 2)] = 1
+		want[b.key(eventID(i), "billing", saga.Do, 1)] = 1
+		want[b.key(eventID(i), "billing", saga.Undo, 1)] = 1
+		want[b.key(eventID(i), "billing", saga.Do, 2)] = 1
 	}
 	require.Equal(t, want, p.effects())
 
 	cancel, err := b.start(Selection{Action: Cancel, ID: "1"}, 0)
 	require.NoError(t, err)
 	require.Equal(t, 1, b.await(cancel, finished).Succeeded)
-	want[saga.Key(eventID(1), "billing", saga.Undo, 2)] = 1
+	want[b.key(eventID(1), "billing", saga.Undo, 2)] = 1
 	require.Equal(t, want, p.effects(), "the second charge is refunded, too")
 }
 

@@ -166,7 +166,7 @@ func TestStart_AffectsOnlyPreviewedItems(t *testing.T) {
 			require.Equal(t, 3, b.await(ids[0], finished).Items)
 			want := map[string]int{}
 			for _, c := range calls {
-				want[saga.Key(eventID(2), c.dest, c.dir, c.version)], want[saga.Key(eventID(4), c.dest, c.dir, c.version)] = 1, 1
+				want[b.key(eventID(2), c.dest, c.dir, c.version)], want[b.key(eventID(4), c.dest, c.dir, c.version)] = 1, 1
 			}
 			require.Equal(t, want, p.effects())
 			history, err := inspect.OperatorActions(t.Context(), b.pool, sagastore.Key{Type: "order", ID: "2"},
@@ -190,7 +190,7 @@ func TestStart_OmitsItemsPreviewedAsSkipped(t *testing.T) {
 	require.NoError(t, err)
 	b.run() // the fake order service would cancel order 2
 	b.await(id, finished)
-	require.Equal(t, []int{1}, refunded(p, 2))
+	require.Equal(t, []int{1}, b.refunded(p, 2))
 }
 
 func TestStart_RejectsExpiredPlan(t *testing.T) {
@@ -203,10 +203,17 @@ func TestStart_RejectsExpiredPlan(t *testing.T) {
 	require.ErrorIs(t, err, ErrNoPlan)
 }
 
+// key returns the idempotency key of a step's nth request.
+func (b *bundle) key(id saga.ID, dest string, dir saga.Direction, n int) string {
+	secret, err := b.store.KeySecret(b.Context())
+	require.NoError(b, err)
+	return secret.Key(id, dest, dir, n)
+}
+
 // refunded returns the orders up to n for which the ledger has a refund.
-func refunded(p *fakeVendor, n int) (orders []int) {
+func (b *bundle) refunded(p *fakeVendor, n int) (orders []int) {
 	for i := 1; i <= n; i++ {
-		if p.effects()[saga.Key(eventID(i), "billing", saga.Undo, 1)] > 0 {
+		if p.effects()[b.key(eventID(i), "billing", saga.Undo, 1)] > 0 {
 			orders = append(orders, i)
 		}
 	}
@@ -271,11 +278,11 @@ func TestReleaseHold_KeepsLaterFailuresOnHold(t *testing.T) {
 	release(plan, 2, 3)
 	b.awaitSagas("state = 'COMPENSATED'", 2)
 	release(plan, 0, 3)
-	require.Equal(t, []int{1, 2}, refunded(p, 5))
+	require.Equal(t, []int{1, 2}, b.refunded(p, 5))
 
 	release(b.preview(s), 3, 0)
 	b.awaitSagas("state = 'COMPENSATED'", 5)
-	require.Len(t, refunded(p, 5), 5)
+	require.Len(t, b.refunded(p, 5), 5)
 	require.Empty(t, b.preview(s).ID, "the hold is lifted")
 }
 

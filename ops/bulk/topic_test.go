@@ -72,7 +72,7 @@ func TestReplay_ReadsUnsubscribedEventsFromTopic(t *testing.T) {
 	effects := p.effects()
 	require.Len(t, effects, n+n+updated)
 	for i := 1; i <= updated; i++ {
-		require.Equal(t, 1, effects[saga.Key(eventID(1_000_000+i), "shipping", saga.Do, 1)])
+		require.Equal(t, 1, effects[b.key(eventID(1_000_000+i), "shipping", saga.Do, 1)])
 	}
 }
 

@@ -63,7 +63,11 @@ JOIN ebb.steps t ON t.saga_id = e.id AND t.destination = $1 AND t.direction = 'd
 // nothing, and does not read confidential (see Redacts) or encrypted events.
 func Compare(ctx context.Context, db Database, store *sagastore.Store, file *config.Spec) (Comparison, error) {
 	out := Comparison{Differences: []Difference{}}
-	steps, err := latestSteps(ctx, db, file.Name)
+	secret, err := store.KeySecret(ctx)
+	if err != nil {
+		return out, err
+	}
+	steps, err := latestSteps(ctx, db, secret, file.Name)
 	if err != nil {
 		return out, fmt.Errorf("read latest calls: %w", err)
 	}
@@ -108,7 +112,7 @@ type comparedStep struct {
 	encrypted bool
 }
 
-func latestSteps(ctx context.Context, db Database, destination string) ([]comparedStep, error) {
+func latestSteps(ctx context.Context, db Database, secret saga.KeySecret, destination string) ([]comparedStep, error) {
 	rows, err := db.Query(ctx, latestStepsSQL, destination, maxComparedCalls)
 	if err != nil {
 		return nil, err
@@ -117,8 +121,9 @@ func latestSteps(ctx context.Context, db Database, destination string) ([]compar
 		var requests int
 		err = row.Scan((*[16]byte)(&s.Saga), &s.Aggregate.Type, &s.Aggregate.ID, &s.EventType,
 			&s.EventTime, &s.SpecVersion, &s.encrypted, &requests)
-		s.Dest, s.Key = destination, saga.Key(s.Saga, destination, saga.Do, requests)
-		s.UndoKey = saga.Key(s.Saga, destination, saga.Undo, 1)
+		s.Dest = destination
+		s.Key = secret.Key(s.Saga, destination, saga.Do, requests)
+		s.UndoKey = secret.Key(s.Saga, destination, saga.Undo, 1)
 		return s, err
 	})
 }

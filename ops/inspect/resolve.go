@@ -193,15 +193,15 @@ func byCallKey(ctx context.Context, cfg StatusConfig, ref string) ([]Target, err
 	if err != nil {
 		return nil, err
 	}
+	secret, err := cfg.Store.KeySecret(ctx)
+	if err != nil {
+		return nil, err
+	}
 	var ids [][16]byte
 	for name := range sagastore.Latest(versions) {
 		for n := range 3 {
 			for _, dir := range []saga.Direction{saga.Do, saga.Undo} {
-				id, err := saga.ParseID(saga.Key(key, name, dir, n+1))
-				if err != nil {
-					return nil, err
-				}
-				ids = append(ids, id)
+				ids = append(ids, secret.SagaID(key, name, dir, n+1))
 			}
 		}
 	}

@@ -21,6 +21,9 @@ func (r *Recovery) gaps(ctx context.Context, state dbidentity.State) ([]string, 
 	if state.Unfinished() {
 		gaps = slices.Clone(state.Identity.Gaps)
 	}
+	if state.OtherKeys {
+		gaps = append(gaps, "the events in Kafka were sent with the idempotency keys of another installation, so resent calls take effect again")
+	}
 	for _, topic := range state.History.Lost {
 		gaps = append(gaps, fmt.Sprintf("topic %s was deleted, so its events cannot be restored", topic))
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/tracecontext"
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 )
 
@@ -130,6 +131,10 @@ type call struct {
 
 // addCalls adds the spans of all calls.
 func addCalls(ctx context.Context, pool *pgxpool.Pool, ids []uuid.UUID, traces map[saga.ID]*trace) error {
+	secret, err := sagastore.ReadKeySecret(ctx, pool)
+	if err != nil {
+		return err
+	}
 	order := func(x, y uuid.UUID) int { return bytes.Compare(x[:], y[:]) }
 	rows, err := pool.Query(ctx, callsSQL, ids, slices.MinFunc(ids, order), slices.MaxFunc(ids, order)) // the bounds enable partition pruning
 	if err != nil {
@@ -145,7 +150,7 @@ func addCalls(ctx context.Context, pool *pgxpool.Pool, ids []uuid.UUID, traces m
 		}
 		dir, err := saga.ParseDirection(c.direction)
 		if err == nil {
-			t.addAttempt(c, saga.Key(c.saga, c.destination, dir, c.request))
+			t.addAttempt(c, secret.Key(c.saga, c.destination, dir, c.request))
 		}
 		return err
 	})

@@ -304,7 +304,7 @@ func (c *Checker) compareAll(ctx context.Context) (Server, *Identity, error) {
 		return server, id, err
 	}
 	if known == nil && !c.cfg.ReadOnly {
-		err = c.kafka.publish(ctx, *id)
+		err = c.kafka.publish(ctx, c.conn, *id)
 	}
 	return server, id, err
 }

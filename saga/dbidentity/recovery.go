@@ -38,6 +38,9 @@ type State struct {
 	// database.
 	Behind  bool
 	History History
+	// OtherKeys reports whether the database has sagas whose idempotency keys derive from another
+	// secret than the one in Kafka. It then keeps its secret in a recovery.
+	OtherKeys bool
 
 	published *identityRecord
 }
@@ -100,6 +103,11 @@ func (r *Recovery) Inspect(ctx context.Context) (s State, err error) {
 	}
 	if known != nil {
 		s.Latest = known.Number
+		err := c.conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.sagas, ebb.key_secret WHERE secret <> $1)", known.KeySecret).
+			Scan(&s.OtherKeys)
+		if err != nil {
+			return s, fmt.Errorf("compare key secrets: %w", err)
+		}
 	}
 	if s.Identity != nil {
 		s.Latest = max(s.Latest, s.Identity.Number)
@@ -182,11 +190,17 @@ type Plan struct {
 
 // Begin records that a recovery is in progress, or continues an unfinished one. No service is
 // admitted until Finish, and every older state and copy of the database is rejected from now on.
+// A database without sagas adopts the key secret in Kafka, whose events it is about to process.
 func (r *Recovery) Begin(ctx context.Context, s State, p Plan) (*Identity, error) {
 	c := r.checker
 	topic, err := c.kafka.ensure(ctx)
 	if err != nil {
 		return nil, err
+	}
+	if s.published != nil && !s.OtherKeys {
+		if _, err := c.conn.Exec(ctx, "UPDATE ebb.key_secret SET secret = $1 WHERE secret <> $1", s.published.KeySecret); err != nil {
+			return nil, fmt.Errorf("restore key secret: %w", err)
+		}
 	}
 	number, installation := s.Latest+1, uuid.New()
 	if s.Identity != nil {
@@ -209,7 +223,7 @@ func (r *Recovery) Begin(ctx context.Context, s State, p Plan) (*Identity, error
 	if err != nil {
 		return nil, err
 	}
-	if err := c.kafka.publish(ctx, *id); err != nil {
+	if err := c.kafka.publish(ctx, c.conn, *id); err != nil {
 		return nil, err
 	}
 	return id, r.AcceptTopics(ctx) // the identity now records what was lost

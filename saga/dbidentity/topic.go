@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/kafkaclient"
+	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/topicread"
 )
@@ -28,6 +29,8 @@ type identityRecord struct {
 	SystemID     string    `json:"systemId"`
 	Timeline     int64     `json:"timeline"`
 	At           time.Time `json:"at"`
+	// KeySecret lets a recovery derive the same idempotency keys after the database is lost.
+	KeySecret []byte `json:"keySecret"`
 }
 
 // kafka reads and writes the identity in Kafka.
@@ -95,8 +98,16 @@ func (k *kafka) latest(ctx context.Context) (*identityRecord, error) {
 	return out, nil
 }
 
-func (k *kafka) publish(ctx context.Context, id Identity) error {
-	value, err := json.Marshal(identityRecord{id.Number, id.Token, id.Installation, id.Server.SystemID, id.Server.Timeline, time.Now().UTC()})
+// publish writes id to the topic, with the key secret of db.
+func (k *kafka) publish(ctx context.Context, db pgsession.Database, id Identity) error {
+	var secret []byte
+	if err := db.QueryRow(ctx, "SELECT secret FROM ebb.key_secret").Scan(&secret); err != nil {
+		return fmt.Errorf("read ebb.key_secret: %w", err)
+	}
+	value, err := json.Marshal(identityRecord{
+		Number: id.Number, Token: id.Token, Installation: id.Installation, SystemID: id.Server.SystemID, Timeline: id.Server.Timeline,
+		At: time.Now().UTC(), KeySecret: secret,
+	})
 	if err != nil {
 		return err
 	}

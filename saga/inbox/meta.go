@@ -60,9 +60,8 @@ func Read(r *kgo.Record) (Meta, string) {
 }
 
 // EventID returns the ID of an event's saga. A UUID is used as is. Other IDs, such as numbers or
-// ULIDs, may be unique only within their installation and aggregate type, so the UUID is derived
-// from all three. Otherwise, installations that call the same API would share idempotency keys. It
-// does not depend on the source's topic, which may change.
+// ULIDs, may be unique only within their namespace and aggregate type, so the UUID is derived from
+// all three. It does not depend on the source's topic, which may change.
 func EventID(ns names.Namespace, aggregate, published string) saga.ID {
 	if id, err := saga.ParseID(published); err == nil {
 		return id

@@ -394,7 +394,9 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 	if stored == nil {
 		m.requests++
 	}
-	claimed.Key, claimed.UndoKey = saga.Key(c.saga, t.Dest, t.Dir, m.requests), saga.Key(c.saga, t.Dest, saga.Undo, m.undos+1)
+	secret := u.store.keySecret.Load()
+	claimed.Key = secret.Key(c.saga, t.Dest, t.Dir, m.requests)
+	claimed.UndoKey = secret.Key(c.saga, t.Dest, saga.Undo, m.undos+1)
 	if stored == nil {
 		p := u.prepare(ctx, req, claimed, m.responses)
 		if p.Outcome != 0 {

@@ -112,7 +112,8 @@ func TestRecordAndClaimNext_MatchesClaim(t *testing.T) {
 	require.Equal(t, starts[1].Saga, want.Saga)
 	want.Saga, want.Aggregate, want.EventBody, want.EventTime, want.SinceSent = got.Saga,
 		got.Aggregate, got.EventBody, got.EventTime, got.SinceSent
-	want.Key, want.UndoKey = saga.Key(got.Saga, "c", saga.Do, 1), saga.Key(got.Saga, "c", saga.Undo, 1)
+	want.Key = b.keySecret.Load().Key(got.Saga, "c", saga.Do, 1)
+	want.UndoKey = b.keySecret.Load().Key(got.Saga, "c", saga.Undo, 1)
 	require.Equal(t, want, got)
 }
 

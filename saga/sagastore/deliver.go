@@ -228,17 +228,18 @@ WHERE vendor_id = $1 AND NOT delivered AND destination = ANY ($2) AND direction 
 	})
 }
 
-// findByKey tries each name and request number, because saga.Key is its own inverse.
+// findByKey tries each name and request number, because the saga ID follows from them and the key.
 func (s *Store) findByKey(ctx context.Context, c Callback, names []string) ([]deliveryTarget, error) {
+	secret, err := s.KeySecret(ctx)
+	if err != nil {
+		return nil, err
+	}
 	var ids [][16]byte
 	var dests []string
 	var numbers []int
 	for _, name := range names {
 		for n := 1; n <= maxKeyedRequests; n++ {
-			id, err := saga.ParseID(saga.Key(c.Key, name, c.Dir, n))
-			if err != nil {
-				return nil, err
-			}
+			id := secret.SagaID(c.Key, name, c.Dir, n)
 			ids, dests, numbers = append(ids, id), append(dests, name), append(numbers, n)
 		}
 	}

@@ -150,7 +150,7 @@ func TestDeliver_RejectsUnknownTargets(t *testing.T) {
 		ErrUnknownKey: {
 			func(c *Callback) { c.Dest = "ship" },
 			func(c *Callback) { c.Dir = saga.Undo },
-			func(c *Callback) { c.Key = saga.ID(uuid.MustParse(saga.Key(eventID(1), "pay", saga.Do, 2))) },
+			func(c *Callback) { c.Key = saga.ID(uuid.MustParse(b.keySecret.Load().Key(eventID(1), "pay", saga.Do, 2))) },
 		},
 	} {
 		for _, change := range changes {

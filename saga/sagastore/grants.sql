@@ -26,7 +26,7 @@ BEGIN
 		FOR t IN SELECT format('ebb.%I', relname) FROM pg_class
 			WHERE relnamespace = 'ebb'::regnamespace AND relkind IN ('r', 'p') AND NOT relispartition
 				AND relname NOT IN ('outbox', 'events', 'requests', 'calls', 'operator_actions', 'database_identities',
-					'namespace', 'sources', 'outboxes', 'excluded_rows')
+					'namespace', 'key_secret', 'sources', 'outboxes', 'excluded_rows')
 		LOOP
 			EXECUTE format('GRANT UPDATE, DELETE ON %s TO ebb_pipeline', t);
 		END LOOP;

@@ -26,6 +26,7 @@ var otherWriters = map[string]string{
 	"outboxes":            "debezium/cdc",
 	"excluded_rows":       "debezium/cdc",
 	"database_identities": "saga/dbidentity",
+	"key_secret":          "saga/dbidentity",
 	"verified_topics":     "saga/dbidentity",
 	"revoked_sessions":    "console/signin",
 	"":                    "producer/outbox", // a table name computed at run time

@@ -127,6 +127,10 @@ func (s *Store) view(ctx context.Context, sql string, args ...any) ([]SagaView, 
 	if err != nil || len(list) == 0 {
 		return list, err
 	}
+	secret, err := s.KeySecret(ctx)
+	if err != nil {
+		return nil, err
+	}
 	rows, err = s.pool.Query(ctx, viewSteps, ids)
 	if err != nil {
 		return nil, fmt.Errorf("read steps: %w", err)
@@ -140,7 +144,7 @@ func (s *Store) view(ctx context.Context, sql string, args ...any) ([]SagaView, 
 		if err != nil {
 			return err
 		}
-		t.Key = saga.Key(id, t.Destination, dir, requests)
+		t.Key = secret.Key(id, t.Destination, dir, requests)
 		at := &list[index[id]]
 		at.Steps = append(at.Steps, t)
 		return nil

@@ -66,7 +66,12 @@ WHERE s.id = $1 ORDER BY r.since_epoch DESC, r.spec_version DESC LIMIT 1`, [16]b
 	if out.Stored.Kind, err = saga.ParseResponseKind(responseKind); err != nil {
 		return out, fmt.Errorf("saga %s: %w", id, err)
 	}
-	out.Key, out.UndoKey = saga.Key(id, dest, dir, requests), saga.Key(id, dest, saga.Undo, undos+1)
+	secret, err := s.KeySecret(ctx)
+	if err != nil {
+		return out, err
+	}
+	out.Key = secret.Key(id, dest, dir, requests)
+	out.UndoKey = secret.Key(id, dest, saga.Undo, undos+1)
 	if out.Sent = route != nil; out.Sent {
 		out.Route = *route
 	}

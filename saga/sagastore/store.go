@@ -96,6 +96,8 @@ func (c Config) validate() error {
 // Store runs the step protocol on PostgreSQL. It is safe for concurrent use.
 type Store struct {
 	loadedRows atomic.Int64 // step rows loaded for transitions
+	// keySecret is set before acquire first returns a connection.
+	keySecret atomic.Pointer[saga.KeySecret]
 
 	cfg            Config
 	pool           *pgxpool.Pool
@@ -136,13 +138,17 @@ func jitter(d time.Duration) time.Duration {
 	return rand.N(d)
 }
 
-// acquire returns a connection with the table codecs registered.
+// acquire returns a connection with the table codecs registered, and loads the key secret.
 func (s *Store) acquire(ctx context.Context) (*pgxpool.Conn, error) {
 	conn, err := s.pool.Acquire(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if err := registerTypes(ctx, conn.Conn()); err != nil {
+		conn.Release()
+		return nil, err
+	}
+	if _, err := s.loadKeySecret(ctx, conn); err != nil {
 		conn.Release()
 		return nil, err
 	}

@@ -83,7 +83,7 @@ func TestOffset_CommittedPastUnfinishedWork(t *testing.T) {
 	calls := s.calls("5", simulator.Notifications, simulator.Do)
 	require.Len(t, calls, 3)
 	require.Equal(t, calls[0].Key, calls[1].Key)
-	require.Equal(t, idempotencyKey(second, simulator.Notifications, saga.Do, 1), calls[2].Key)
+	require.Equal(t, s.idempotencyKey(second, simulator.Notifications, saga.Do, 1), calls[2].Key)
 	require.Equal(t, "true", s.text(`SELECT bool_and(c.recorded_at < t.first_attempt_at)::text FROM ebb.calls c, ebb.steps t
 		WHERE c.saga_id = $1::uuid AND t.saga_id = $2::uuid`, s.sagaID("5"), second), "the second event was sent before the first finished")
 	require.Len(t, s.effects("5", simulator.Notifications, simulator.Do), 2)

@@ -70,7 +70,7 @@ undo:
 	s.until(func() (bool, string) { return len(w.calls("lost", "charge")) > 2, "not looked up" })
 	s.awaitSagaState(s.event("later", "Charged", `{}`), "COMPENSATED") // finding this one proves that the lookup works
 	s.awaitSagaState(lost, "COMPENSATED")
-	key := idempotencyKey(done, "charge", saga.Undo, 1)
+	key := s.idempotencyKey(done, "charge", saga.Undo, 1)
 	require.Equal(t, []string{"POST /charges", "POST /refunds", "GET /refunds/by-key/" + key},
 		w.targets("done", "charge"), "a confirmed undo must not be resent")
 	targets := w.targets("lost", "charge")

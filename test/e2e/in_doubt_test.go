@@ -95,7 +95,7 @@ func TestInDoubt_RetriesExhausted(t *testing.T) {
 		ids := []string{s.create(), s.create(), s.create()}
 		for _, id := range ids {
 			s.awaitAttention(id, "billing do parked: in doubt")
-			key := idempotencyKey(s.sagaID(id), simulator.Billing, saga.Do, 1)
+			key := s.idempotencyKey(s.sagaID(id), simulator.Billing, saga.Do, 1)
 			require.Equal(t, key, s.requireSameCalls(id, simulator.Billing, simulator.Do, 1)[0].Key)
 			require.Equal(t, stepRow{State: "PARKED", InDoubt: true, Attempt: 1, Epoch: 1}, s.step(id, simulator.Billing, "do"))
 			out, code := s.run("saga", "show", id)

@@ -94,7 +94,7 @@ func TestReplay_RedoAndResend(t *testing.T) {
 
 	api.mu.Lock()
 	for _, id := range ids[:lost] {
-		delete(api.responses, idempotencyKey(id, "charge", saga.Do, 2))
+		delete(api.responses, s.idempotencyKey(id, "charge", saga.Do, 2))
 	}
 	api.mu.Unlock()
 	s.operation(func() bool { return len(api.effectsFor(orders[1])) > 3 }, "replay", "charge", "--again",

@@ -221,7 +221,7 @@ func (s *stack) requireSameCalls(id, destination string, dir simulator.Direction
 	require.NotEmpty(s.t, calls)
 	direction, err := saga.ParseDirection(string(dir))
 	require.NoError(s.t, err)
-	key := idempotencyKey(s.sagaID(id), destination, direction, 1)
+	key := s.idempotencyKey(s.sagaID(id), destination, direction, 1)
 	for _, c := range calls {
 		require.Equal(s.t, key, c.Key)
 		require.Equal(s.t, []string{c.Key}, c.Header.Values("Idempotency-Key"))
@@ -231,9 +231,11 @@ func (s *stack) requireSameCalls(id, destination string, dir simulator.Direction
 }
 
 // idempotencyKey returns the Idempotency-Key of a step's nth request.
-func idempotencyKey(id, destination string, dir saga.Direction, n int) string {
+func (s *stack) idempotencyKey(id, destination string, dir saga.Direction, n int) string {
 	parsed, _ := saga.ParseID(id)
-	return saga.Key(parsed, destination, dir, n)
+	secret, err := sagastore.ReadKeySecret(s.t.Context(), s.ebb.DB())
+	require.NoError(s.t, err)
+	return secret.Key(parsed, destination, dir, n)
 }
 
 // requireFirstResponseStored checks that the stored billing response refers to the charge that

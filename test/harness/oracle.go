@@ -12,6 +12,7 @@ import (
 
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -110,6 +111,8 @@ func (j *checker) load() {
 		return nil
 	})
 	require.NoError(j.t, err)
+	secret, err := sagastore.ReadKeySecret(ctx, j.db)
+	require.NoError(j.t, err)
 	rows, err = j.db.Query(ctx, oracleSteps)
 	require.NoError(j.t, err)
 	var s stepRow
@@ -118,7 +121,7 @@ func (j *checker) load() {
 		&s.order, (*[16]byte)(&id), &s.destination, &s.dir, &s.state, &s.undoMode, &s.sagaState, &s.attention, &s.seq, &s.epoch,
 	}, func() error {
 		dir, err := saga.ParseDirection(s.dir)
-		s.key = saga.Key(id, s.destination, dir, 1)
+		s.key = secret.Key(id, s.destination, dir, 1)
 		j.steps[s.key] = s
 		return err
 	})

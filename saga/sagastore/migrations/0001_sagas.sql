@@ -591,6 +591,13 @@ CREATE UNIQUE INDEX namespace_single_row ON ebb.namespace ((true));
 COMMENT ON TABLE ebb.namespace IS 'The namespace in which the schema was created. Processes that use another one are rejected.';
 INSERT INTO ebb.namespace VALUES ('{{namespace}}');
 
+CREATE TABLE ebb.key_secret (
+	secret bytea NOT NULL CHECK (length(secret) = 32)
+);
+CREATE UNIQUE INDEX key_secret_single_row ON ebb.key_secret ((true));
+COMMENT ON TABLE ebb.key_secret IS 'The secret from which idempotency keys are derived. It is created with the schema, so every backup has it.';
+INSERT INTO ebb.key_secret VALUES (sha256(uuid_send(gen_random_uuid()) || uuid_send(gen_random_uuid())));
+
 CREATE TABLE ebb.verified_topics (
 	topic    text PRIMARY KEY,
 	topic_id uuid NOT NULL, -- zero if the topic did not exist

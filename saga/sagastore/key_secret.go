@@ -1,0 +1,36 @@
+package sagastore
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/saga"
+)
+
+// ReadKeySecret returns the secret from which the installation derives its idempotency keys.
+func ReadKeySecret(ctx context.Context, db pgsession.Database) (saga.KeySecret, error) {
+	var secret []byte
+	if err := db.QueryRow(ctx, "SELECT secret FROM ebb.key_secret").Scan(&secret); err != nil {
+		return saga.KeySecret{}, fmt.Errorf("read ebb.key_secret: %w", err)
+	}
+	return saga.KeySecret(secret), nil
+}
+
+// KeySecret is like ReadKeySecret but reads the secret only once. Only the start of a recovery can
+// change it, and no service outlives that.
+func (s *Store) KeySecret(ctx context.Context) (saga.KeySecret, error) {
+	return s.loadKeySecret(ctx, s.pool)
+}
+
+func (s *Store) loadKeySecret(ctx context.Context, db pgsession.Database) (saga.KeySecret, error) {
+	if cached := s.keySecret.Load(); cached != nil {
+		return *cached, nil
+	}
+	secret, err := ReadKeySecret(ctx, db)
+	if err != nil {
+		return secret, err
+	}
+	s.keySecret.Store(&secret)
+	return secret, nil
+}
