@@ -40,7 +40,11 @@ cases:
 
   - name: a lost response is looked up
     calls:
-      - { call: lookup, request: { url: /api/billing/by-key/test-key }, response: { status: 404 }, result: not_found }
+      - call: lookup
+        request: { url: /api/billing/by-key/test-key }
+        response: { status: 404, body: { code: not_found } }
+        result: not_found
+      - { call: lookup, response: { status: 404, body: { code: unknown_path } }, result: unknown }
       - { call: lookup, response: { status: 200, body: { status: rejected } }, result: rejected }
       - { call: lookup, response: { status: 200, body: { status: done, transaction: { id: tx-2 } } }, result: succeeded }
       - { call: undo, request: { url: /api/billing/tx-2/refund } }

@@ -51,5 +51,6 @@ lookup:
   result:
     - succeeded: response.status == "done"
     - rejected: response.status == "rejected"
+    - not_found: status == 404 && response.code == "not_found"
   consistency_delay: 10s
 retry: { max_attempts: 4, max_elapsed: 15m, base: 200ms, max: 10s, retry_after: { header: Retry-After, cap: 10s } }

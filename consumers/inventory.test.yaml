@@ -9,10 +9,14 @@ cases:
         request: { method: DELETE, url: /api/inventory/res-1/release }
         response: { status: 200, body: { status: undone } }
         result: succeeded
-      - { call: undo, response: { status: 410 }, result: succeeded }
+      - { call: undo, response: { status: 404, body: { code: unknown_path } }, result: misconfigured }
 
   - name: failures
     calls:
       - { response: { status: 422, body: { code: out_of_stock } }, result: rejected }
       - { response: { status: 500 }, result: unknown }
-      - { call: lookup, request: { url: /api/inventory/by-key/test-key }, response: { status: 404 }, result: not_found }
+      - call: lookup
+        request: { url: /api/inventory/by-key/test-key }
+        response: { status: 404, body: { code: not_found } }
+        result: not_found
+      - { call: lookup, response: { status: 404, body: { code: unknown_path } }, result: unknown }

@@ -49,7 +49,14 @@ result:
   - succeeded: response.purchase_units[0].payments.captures[0].status == "COMPLETED"
   - pending: response.purchase_units[0].payments.captures[0].status == "PENDING"
   - rejected: response.purchase_units[0].payments.captures[0].status in ["DECLINED", "FAILED"]
-poll: { url: "/v2/checkout/orders/{{ response.id }}" }
+poll:
+  url: /v2/checkout/orders/{{ response.id }}
+  result:
+    - pending: response.status in ["PAYER_ACTION_REQUIRED", "APPROVED"]
+    - rejected: response.status == "VOIDED"
+    - succeeded: response.purchase_units[0].payments.captures[0].status == "COMPLETED"
+    - pending: response.purchase_units[0].payments.captures[0].status == "PENDING"
+    - rejected: response.purchase_units[0].payments.captures[0].status in ["DECLINED", "FAILED"]
 undo:
   method: POST
   url: /v2/payments/captures/{{ response.purchase_units[0].payments.captures[0].id }}/refund
@@ -61,4 +68,9 @@ undo:
     - succeeded: response.status == "COMPLETED"
     - pending: response.status == "PENDING"
     - rejected: response.status in ["FAILED", "CANCELLED"]
-  poll: { url: "/v2/payments/refunds/{{ response.id }}" }
+  poll:
+    url: /v2/payments/refunds/{{ response.id }}
+    result: &refund-states
+      - succeeded: response.status == "COMPLETED"
+      - pending: response.status == "PENDING"
+      - rejected: response.status in ["FAILED", "CANCELLED"]

@@ -34,14 +34,20 @@ result:
   - rejected: status == 402 && has(response.error.code)
   # An earlier request with this key is in progress, or had other parameters.
   - unknown: status == 409 || status == 400 && response.error.type == "idempotency_error"
-  - succeeded: response.status in ["requires_capture", "succeeded"] # a lookup may find it captured
+  - succeeded: response.status in ["requires_capture", "succeeded"]
   - pending: response.status in ["processing", "requires_action"]
   - rejected: response.status in ["requires_payment_method", "canceled"]
-poll: { url: "/v1/payment_intents/{{ response.id }}" }
+poll:
+  url: /v1/payment_intents/{{ response.id }}
+  result: &payment-states
+    - succeeded: response.status in ["requires_capture", "succeeded"] # a lookup may find it captured
+    - pending: response.status in ["processing", "requires_action"]
+    - rejected: response.status in ["requires_payment_method", "canceled"]
 lookup:
   url: /v1/payment_intents/search
   query: { query: "metadata['ebb_key']:'{{ key }}'" }
   record: response.data.filter(p, p.metadata.ebb_key == key).first()
+  result: *payment-states
   consistency_delay: 2h # search can lag by an hour
 undo:
   method: POST

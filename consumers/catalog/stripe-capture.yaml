@@ -23,7 +23,12 @@ result:
   - succeeded: response.status == "succeeded"
   - pending: response.status == "processing"
   - rejected: response.status in ["requires_payment_method", "canceled"]
-poll: { url: "/v1/payment_intents/{{ response.id }}" }
+poll:
+  url: /v1/payment_intents/{{ response.id }}
+  result:
+    - succeeded: response.status == "succeeded"
+    - pending: response.status == "processing"
+    - rejected: response.status in ["requires_payment_method", "canceled"]
 lookup:
   url: /v1/payment_intents/{{ from["stripe-authorize"].id }}
   result:
@@ -42,4 +47,9 @@ undo:
     - succeeded: response.status == "succeeded"
     - pending: response.status in ["pending", "requires_action"]
     - rejected: response.status in ["failed", "canceled"]
-  poll: { url: "/v1/refunds/{{ response.id }}" }
+  poll:
+    url: /v1/refunds/{{ response.id }}
+    result: &refund-states
+      - succeeded: response.status == "succeeded"
+      - pending: response.status in ["pending", "requires_action"]
+      - rejected: response.status in ["failed", "canceled"]

@@ -36,11 +36,17 @@ result:
   - succeeded: response.status == "succeeded"
   - pending: response.status in ["processing", "requires_action"]
   - rejected: response.status in ["requires_payment_method", "canceled"]
-poll: { url: "/v1/payment_intents/{{ response.id }}" }
+poll:
+  url: /v1/payment_intents/{{ response.id }}
+  result: &payment-states
+    - succeeded: response.status == "succeeded"
+    - pending: response.status in ["processing", "requires_action"]
+    - rejected: response.status in ["requires_payment_method", "canceled"]
 lookup:
   url: /v1/payment_intents/search
   query: { query: "metadata['ebb_key']:'{{ key }}'" }
   record: response.data.filter(p, p.metadata.ebb_key == key).first()
+  result: *payment-states
   consistency_delay: 2h # search can lag by an hour
 undo:
   method: POST
@@ -52,4 +58,9 @@ undo:
     - succeeded: response.status == "succeeded"
     - pending: response.status in ["pending", "requires_action"]
     - rejected: response.status in ["failed", "canceled"]
-  poll: { url: "/v1/refunds/{{ response.id }}" }
+  poll:
+    url: /v1/refunds/{{ response.id }}
+    result: &refund-states
+      - succeeded: response.status == "succeeded"
+      - pending: response.status in ["pending", "requires_action"]
+      - rejected: response.status in ["failed", "canceled"]

@@ -45,6 +45,5 @@ undo:
   method: DELETE
   url: /shipments/v2409/void/cancel/{{ response.ShipmentResponse.ShipmentResults.ShipmentIdentificationNumber }}
   result:
-    - misconfigured: status in [404, 410] # a wrong URL; UPS reports an unknown shipment with 400
     - succeeded: status == 400 && response.response.errors.exists(e, e.code == "190117") # already voided
     - succeeded: response.VoidShipmentResponse.SummaryResult.Status.Code == "1"

@@ -3,11 +3,10 @@
 //
 // Only a rule of the destination file makes a response a success or a rejection. A response that
 // matches no rule is classified by HTTP's own semantics, which can delay or park a step but never
-// start compensation. The one exception is a 404 or 410 response to an undo DELETE, which succeeds.
+// end it or start compensation.
 package classify
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
 
@@ -35,9 +34,8 @@ type Verdict struct {
 type Attempt struct {
 	Direction saga.Direction
 	Rules     saga.Rules
-	// Number and Epoch are the step's saga.Step.Attempt and Epoch.
+	// Number is the step's saga.Step.Attempt.
 	Number int
-	Epoch  int64
 	// InDoubt is true if an earlier attempt may have taken effect.
 	InDoubt bool
 	// HasRetryAfter is true if the response specifies a retry delay, even an invalid one.
@@ -50,10 +48,7 @@ func Response(call *config.Call, a Attempt, scope render.Scope) Verdict {
 	v := Verdict{Rule: rule, Record: scope.Response, Err: err}
 	if rule == nil {
 		v.Result = byStatus(call.Method, a, scope.Response, noMatch(err))
-		if failed, ok := errors.AsType[*ruleError](err); ok && v.Outcome == saga.OutcomeSucceeded && failed.rule.When.Reads(expr.Status) {
-			v.Result = saga.Result{Outcome: saga.OutcomeUnmatched, Reason: noMatch(err)} // the rule may be meant for this 404
-		}
-		v.Unmatched = v.Outcome != saga.OutcomeSucceeded
+		v.Unmatched = true
 	} else {
 		v.Result = resultOf(rule)
 		v.InDoubt = rule.As == saga.OutcomeUnknown || rule.As == saga.OutcomePending
@@ -98,15 +93,6 @@ func noMatch(err error) string {
 	return "no result rule matches"
 }
 
-// ruleError reports a rule that cannot be evaluated.
-type ruleError struct {
-	rule *config.Rule
-	err  error
-}
-
-func (e *ruleError) Error() string { return e.rule.Name + " failed: " + e.err.Error() }
-func (e *ruleError) Unwrap() error { return e.err }
-
 // match returns the first rule that matches, or nil. A rule that cannot be evaluated ends the list,
 // so that a misspelled rejection cannot fall through to a success.
 func match(rules config.Rules, scope render.Scope) (*config.Rule, error) {
@@ -116,7 +102,7 @@ func match(rules config.Rules, scope render.Scope) (*config.Rule, error) {
 			continue
 		}
 		if ok, err := scope.Test(rule.When); err != nil {
-			return nil, &ruleError{rule, err}
+			return nil, fmt.Errorf("%s failed: %w", rule.Name, err)
 		} else if ok {
 			return rule, nil
 		}
@@ -143,5 +129,5 @@ func applies(rule *config.Rule, r render.Response) bool {
 	case rule.As == saga.OutcomeNotFound:
 		return isGone(r.Status())
 	}
-	return rule.As == saga.OutcomeRejected && class == 4 && !isUnauthorized(r.Status()) && !isThrottled(r.Status()) && !isTimeout(r.Status())
+	return rule.As == saga.OutcomeRejected && mayReject(r.Status())
 }

@@ -82,7 +82,7 @@ func TestResponse_HTMLMatchesOnlyRulesThatReadIt(t *testing.T) {
 	a := classify.Attempt{Rules: idempotent, Number: 1}
 	byStatus := call(t, "result: [ { succeeded: status == 200 }, { rejected: status == 400 } ]")
 	require.Equal(t, "UNKNOWN?", describe(classify.Response(byStatus, a, scope(200, page))))
-	require.Equal(t, "MISCONFIGURED", describe(classify.Response(byStatus, a, scope(400, page))))
+	require.Equal(t, "UNKNOWN?", describe(classify.Response(byStatus, a, scope(400, page))))
 	byText := call(t, `result: [ { succeeded: body.contains("Error") } ]`)
 	require.Equal(t, "SUCCEEDED", describe(classify.Response(byText, a, scope(200, page))))
 }
@@ -92,20 +92,19 @@ func TestResponse_Unmatched(t *testing.T) {
 	lookup := idempotent
 	lookup.Lookup = true
 	attempts := map[string]classify.Attempt{
-		"first":          {Rules: idempotent, Number: 1, Epoch: 1},
-		"not idempotent": {Rules: saga.Rules{MaxAttempts: 4}, Number: 1, Epoch: 1},
-		"with delay":     {Rules: idempotent, Number: 1, Epoch: 1, HasRetryAfter: true},
-		"in doubt":       {Rules: idempotent, Number: 2, Epoch: 2, InDoubt: true},
-		"last":           {Rules: idempotent, Number: 4, Epoch: 4, InDoubt: true},
-		"lookup":         {Rules: lookup, Number: 4, Epoch: 4, InDoubt: true},
-		"first undo":     {Rules: idempotent, Direction: saga.Undo, Number: 1, Epoch: 1},
-		"last undo":      {Rules: idempotent, Direction: saga.Undo, Number: 1, Epoch: 8},
+		"first":          {Rules: idempotent, Number: 1},
+		"not idempotent": {Rules: saga.Rules{MaxAttempts: 4}, Number: 1},
+		"with delay":     {Rules: idempotent, Number: 1, HasRetryAfter: true},
+		"in doubt":       {Rules: idempotent, Number: 2, InDoubt: true},
+		"last":           {Rules: idempotent, Number: 4, InDoubt: true},
+		"lookup":         {Rules: lookup, Number: 4, InDoubt: true},
+		"undo":           {Rules: idempotent, Direction: saga.Undo, Number: 8},
 	}
 	for name, examples := range map[string][]example{
 		"first": {
 			{200, `{}`, "UNMATCHED?"}, {202, `[]`, "UNMATCHED?"}, {204, ``, "UNKNOWN?"}, {200, page, "UNKNOWN?"},
-			{400, `{}`, "UNMATCHED"}, {402, ``, "UNMATCHED"}, {422, `no`, "UNMATCHED"}, {409, `{}`, "UNMATCHED?"}, {400, page, "MISCONFIGURED"},
-			{404, `{}`, "RETRY"}, {404, ``, "MISCONFIGURED"}, {404, `not found`, "MISCONFIGURED"}, {410, `{}`, "MISCONFIGURED"},
+			{400, `{}`, "UNMATCHED"}, {402, ``, "UNMATCHED"}, {422, `no`, "UNMATCHED"}, {409, `{}`, "UNMATCHED?"}, {400, page, "UNKNOWN?"},
+			{404, `{}`, "MISCONFIGURED"}, {404, ``, "MISCONFIGURED"}, {404, `not found`, "MISCONFIGURED"}, {410, `{}`, "MISCONFIGURED"},
 			{301, ``, "MISCONFIGURED"}, {303, ``, "MISCONFIGURED?"}, {403, ``, "MISCONFIGURED"}, {501, ``, "MISCONFIGURED"},
 			{429, ``, "RETRY"}, {499, ``, "UNKNOWN?"}, {503, ``, "UNKNOWN?"}, {101, ``, "UNKNOWN?"},
 		},
@@ -114,8 +113,7 @@ func TestResponse_Unmatched(t *testing.T) {
 		"in doubt":       {{409, `{}`, "UNKNOWN?"}, {422, `{}`, "UNMATCHED"}},
 		"last":           {{409, `{}`, "UNMATCHED?"}, {200, page, "UNMATCHED?"}, {404, `{}`, "MISCONFIGURED"}},
 		"lookup":         {{404, `{}`, "UNMATCHED"}, {410, ``, "UNMATCHED"}, {401, ``, "MISCONFIGURED"}},
-		"first undo":     {{404, `{}`, "RETRY"}, {410, ``, "SUCCEEDED"}},
-		"last undo":      {{404, `{}`, "SUCCEEDED"}, {404, ``, "MISCONFIGURED"}, {404, page, "MISCONFIGURED"}, {410, page, "MISCONFIGURED"}},
+		"undo":           {{404, `{}`, "MISCONFIGURED"}, {410, ``, "MISCONFIGURED"}, {404, page, "MISCONFIGURED"}, {410, page, "MISCONFIGURED"}},
 	} {
 		for _, e := range examples {
 			v := classify.Response(&config.Call{Method: http.MethodDelete}, attempts[name], scope(e.status, e.body))
@@ -124,11 +122,15 @@ func TestResponse_Unmatched(t *testing.T) {
 	}
 }
 
-func TestResponse_FailedRuleDisablesSuccessOfUndoDelete(t *testing.T) {
+func TestResponse_UndoDeleteSucceedsOnlyByRule(t *testing.T) {
 	t.Parallel()
-	c := call(t, `result: [ { succeeded: status == 204 }, { rejected: status == 410 && response.eror.code == "wrong_account" } ]`)
+	c := call(t, `result: [ { succeeded: status == 204 }, { succeeded: status == 404 && response.code == "no_such_hold" } ]`)
 	c.Method = http.MethodDelete
-	require.Equal(t, "UNMATCHED", describe(classify.Response(c, classify.Attempt{Direction: saga.Undo}, scope(410, `{"error":{}}`))))
+	undo := classify.Attempt{Direction: saga.Undo}
+	require.Equal(t, "SUCCEEDED", describe(classify.Response(c, undo, scope(404, `{"code":"no_such_hold"}`))))
+	v := classify.Response(c, undo, scope(404, `{"message":"no route"}`))
+	require.Equal(t, "MISCONFIGURED", describe(v))
+	require.Contains(t, v.Reason, "add `succeeded: status == 404 && response.FIELD == \"CODE\"` to undo.result")
 }
 
 func TestG10_OnlyRulesSucceedOrReject(t *testing.T) {
@@ -140,7 +142,7 @@ func TestG10_OnlyRulesSucceedOrReject(t *testing.T) {
 				if bits&8 != 0 {
 					a.Rules = idempotent
 				}
-				v := classify.Response(&config.Call{Method: http.MethodPost}, a, scope(status, body))
+				v := classify.Response(&config.Call{Method: http.MethodDelete}, a, scope(status, body))
 				require.NotContains(t, []saga.Outcome{0, saga.OutcomeSucceeded, saga.OutcomeRejected, saga.OutcomePending}, v.Outcome, status)
 				require.True(t, v.InDoubt || status/100 != 2, status)
 			}
@@ -161,7 +163,12 @@ const asynchronous = `result:
   - succeeded: response.state == "paid"
   - pending: response.state == "open"
   - rejected: response.state == "failed"
-poll: { url: "/a/{{ response.id }}" }
+poll:
+  url: /a/{{ response.id }}
+  result: &states
+    - succeeded: response.state == "paid"
+    - pending: response.state == "open"
+    - rejected: response.state == "failed"
 `
 
 func TestPoll_StatusNeverDecides(t *testing.T) {
@@ -179,7 +186,7 @@ func TestPoll_StatusNeverDecides(t *testing.T) {
 func TestLookup(t *testing.T) {
 	t.Parallel()
 	for lookup, examples := range map[string][]example{
-		`{ url: /a, record: "response.data.filter(p, p.key == key).first()" }`: {
+		`{ url: /a, record: "response.data.filter(p, p.key == key).first()", result: *states }`: {
 			{200, `{"data":[{"key":"other","state":"failed"},{"key":"k","state":"paid"}]}`, "SUCCEEDED"},
 			{200, `{"data":[{"key":"k","state":"open"}]}`, "PENDING"},
 			{200, `{"data":[{"key":"other","state":"paid"}]}`, "NOT_FOUND"},
@@ -190,11 +197,17 @@ func TestLookup(t *testing.T) {
 		`{ url: /a, record: response.?data, result: [ { retry: has(response.errors) }, { succeeded: response.ok } ] }`: {
 			{200, `{"errors":["throttled"]}`, "UNKNOWN?"}, {200, `{"data":null}`, "NOT_FOUND"},
 		},
-		`{ url: /a }`: {
+		`{ url: /a, result: *states }`: {
 			{200, `{"state":"failed"}`, "REJECTED"}, {200, `{}`, "UNKNOWN?"}, {402, `{"state":"failed"}`, "UNKNOWN?"},
-			{404, `{}`, "NOT_FOUND"}, {410, ``, "NOT_FOUND"}, {404, page, "UNKNOWN?"}, {500, `{}`, "UNKNOWN?"},
+			{404, `{}`, "UNKNOWN?"}, {410, ``, "UNKNOWN?"}, {404, page, "UNKNOWN?"}, {500, `{}`, "UNKNOWN?"},
 		},
-		`{ url: /a, result: [ { succeeded: status < 500 && has(response.id) }, { not_found: response.code == "missing" } ] }`: {
+		`{ url: /a, result: [ { succeeded: status == 200 && response.ok }, { rejected: status >= 400 && has(response.code) } ] }`: {
+			{402, `{"code":1}`, "REJECTED"}, {401, `{"code":1}`, "UNKNOWN?"}, {429, `{"code":1}`, "UNKNOWN?"}, {500, `{"code":1}`, "UNKNOWN?"},
+		},
+		`{ url: /a, record: response.data, result: [ { succeeded: status == 404 }, { not_found: status == 200 } ] }`: {
+			{404, `{}`, "SUCCEEDED"}, {404, ``, "SUCCEEDED"}, {404, page, "UNKNOWN?"}, {410, `{}`, "UNKNOWN?"}, {200, `{"data":{}}`, "NOT_FOUND"},
+		},
+		`{ url: /a, result: [ { succeeded: has(response.id) }, { not_found: response.code == "missing" } ] }`: {
 			{200, `{"code":"missing"}`, "NOT_FOUND"}, {404, `{"code":"missing"}`, "NOT_FOUND"}, {404, `{"code":"no_route"}`, "UNKNOWN?"},
 			{401, `{"code":"missing"}`, "UNKNOWN?"}, {400, `{"id":1}`, "UNKNOWN?"},
 		},
@@ -209,7 +222,10 @@ func TestLookup(t *testing.T) {
 func TestLookup_IgnoresCachedNotFound(t *testing.T) {
 	t.Parallel()
 	cached := render.Scope{Response: render.NewResponse(404, http.Header{"Age": {"30"}}, nil)}
-	require.Equal(t, "UNKNOWN?", describe(classify.Lookup(call(t, asynchronous+"lookup: { url: /a }").Lookup, cached)))
+	for _, rules := range []string{"{ succeeded: response.ok }, { not_found: status == 404 }", "{ succeeded: status == 404 }"} {
+		q := call(t, asynchronous+"lookup: { url: /a, result: [ "+rules+" ] }").Lookup
+		require.Equal(t, "UNKNOWN?", describe(classify.Lookup(q, cached)), rules)
+	}
 }
 
 func TestCallback_ReadsRecordAndAcceptedResponse(t *testing.T) {

@@ -25,26 +25,31 @@ func Poll(poll *config.Query, scope render.Scope) Verdict {
 }
 
 // Lookup classifies scope.Response, the complete response to a lookup. The outcomes are those of
-// Poll, and OutcomeNotFound, which the caller must confirm.
+// Poll, and OutcomeNotFound, which the caller must confirm. Only a 2xx response has a record.
 func Lookup(lookup *config.Query, scope render.Scope) Verdict {
 	r := scope.Response
-	v := Verdict{Result: unknown(""), Record: r}
-	switch {
-	case r.Status()/100 == 2:
+	var v Verdict
+	if r.Status()/100 == 2 {
 		v = byRecord(lookup.Record, lookup.Result, scope)
-	case r.IsHTML():
-		v.Reason = reasonHTMLPage
-	case r.Status()/100 != 4:
-	case lookup.Result.Declares(saga.OutcomeNotFound):
-		notFound := slices.DeleteFunc(slices.Clone(lookup.Result), func(r config.Rule) bool { return r.As != saga.OutcomeNotFound })
-		v = byRecord(nil, notFound, scope)
-	case isGone(r.Status()):
-		v.Result = saga.Result{Outcome: saga.OutcomeNotFound}
+	} else {
+		v = byRecord(nil, rulesForError(lookup.Result, r.Status()), scope)
 	}
-	if v.Outcome == saga.OutcomeNotFound && strings.Trim(r.Header().Get("Age"), "0") != "" {
+	if v.Rule == nil && isGone(r.Status()) && !r.IsHTML() {
+		v.Reason += adviceForGone("that it never processed the call", lookup.Name+".result", "not_found", r.Status())
+	}
+	absent := v.Outcome == saga.OutcomeNotFound || v.Rule != nil && isGone(r.Status())
+	if absent && strings.Trim(r.Header().Get("Age"), "0") != "" {
 		v.Result = unknown("not found, but the response is from a cache")
 	}
 	return v.from("lookup", scope)
+}
+
+// rulesForError returns the rules that may classify an error response to a lookup. The lookup's own
+// failure must not pass for that of the call, so a rejected rule has to test the status.
+func rulesForError(rules config.Rules, status int) config.Rules {
+	return slices.DeleteFunc(slices.Clone(rules), func(rule config.Rule) bool {
+		return rule.As == saga.OutcomeRejected && !(rule.When.Reads(expr.Status) && mayReject(status))
+	})
 }
 
 // Callback classifies scope.Response, a delivered payload with status 200. The outcome is

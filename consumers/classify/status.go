@@ -1,6 +1,7 @@
 package classify
 
 import (
+	"fmt"
 	"net/http"
 
 	"github.com/ebbline/ebb/consumers/render"
@@ -20,6 +21,11 @@ func isThrottled(status int) bool {
 
 // isTimeout reports whether the server or a proxy stopped waiting. 499 is nginx's status for that.
 func isTimeout(status int) bool { return status == http.StatusRequestTimeout || status == 499 }
+
+// mayReject reports whether an error status can carry the API's decision about a request.
+func mayReject(status int) bool {
+	return status/100 == 4 && !isUnauthorized(status) && !isThrottled(status) && !isTimeout(status)
+}
 
 func unknown(reason string) saga.Result {
 	return saga.Result{Outcome: saga.OutcomeUnknown, InDoubt: true, Reason: reason}
@@ -47,30 +53,36 @@ func byStatus(method string, a Attempt, r render.Response, reason string) saga.R
 		return saga.Result{Outcome: saga.OutcomeMisconfigured}
 	case status/100 != 4, isTimeout(status):
 		return unknown("")
-	case r.IsHTML():
-		return saga.Result{Outcome: saga.OutcomeMisconfigured, Reason: reasonHTMLPage}
 	}
-	return byClientError(method, a, r, reason)
+	return byClientError(a, r, reason)
 }
 
 // byClientError classifies an unmatched 4xx response that may come from the API itself.
-func byClientError(method string, a Attempt, r render.Response, reason string) saga.Result {
+func byClientError(a Attempt, r render.Response, reason string) saga.Result {
 	status := r.Status()
-	// A lagging replica or a gateway without the route also returns 404. With undo.by_key, the undo
-	// may arrive first.
-	mayLag := a.Epoch < int64(a.Rules.Attempts(a.Direction)) && !a.Rules.UndoByKey
+	noRoute := isGone(status) || status == http.StatusMethodNotAllowed
+	if a.Direction == saga.Undo && isGone(status) && !r.IsHTML() {
+		reason += adviceForGone("that nothing is left to undo", "undo.result", "succeeded", status)
+	}
 	switch {
-	case status == http.StatusNotFound && r.IsComplete() && mayLag:
-		return saga.Result{Outcome: saga.OutcomeRetry, Reason: "not found, possibly transient"}
-	case a.Direction == saga.Undo && method == http.MethodDelete && (status == http.StatusGone || isGone(status) && r.IsComplete()):
-		return saga.Result{Outcome: saga.OutcomeSucceeded}
+	case noRoute && r.IsHTML():
+		return saga.Result{Outcome: saga.OutcomeMisconfigured, Reason: reasonHTMLPage}
+	case r.IsHTML():
+		return a.inconclusive(reasonHTMLPage)
 	case status == http.StatusConflict && a.InDoubt && !a.exhausted():
 		return unknown("") // the earlier attempt may still be in progress
-	case (isGone(status) || status == http.StatusMethodNotAllowed) && !(a.InDoubt && a.Rules.HasLookup(a.Direction)):
+	case noRoute && !(a.InDoubt && a.Rules.HasLookup(a.Direction)):
 		return saga.Result{Outcome: saga.OutcomeMisconfigured, Reason: reason} // as during a deployment
 	}
 	conflict := status == http.StatusConflict && a.Rules.Idempotency != saga.NotIdempotent
 	return saga.Result{Outcome: saga.OutcomeUnmatched, InDoubt: conflict, Reason: reason}
+}
+
+// adviceForGone returns the suffix of a reason that says how to declare the meaning of a 404 or 410.
+// The status alone is not enough, because a gateway or a wrong URL produces it too.
+func adviceForGone(meaning, list, outcome string, status int) string {
+	return fmt.Sprintf("; if the API's error code means %s, add `%s: status == %d && response.FIELD == \"CODE\"` to %s",
+		meaning, outcome, status, list)
 }
 
 // Inconclusive returns the result of a response that may stand for a success but cannot be used.

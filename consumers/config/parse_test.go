@@ -349,9 +349,10 @@ func TestWarnings(t *testing.T) {
 	require.Contains(t, s.Warnings[0].Message, "a lost response requires operator action")
 
 	for keys, warning := range map[string]string{ // replaces "idempotent: true"
-		"idempotent: { window: 1h }":                 "longer than the idempotency window",
-		"idempotent: false":                          "a lost response requires operator action",
-		"lookup: { url: /a, consistency_delay: 0s }": "an in-flight request could be mistaken for a lost one",
+		"idempotent: { window: 1h }": "longer than the idempotency window",
+		"idempotent: false":          "a lost response requires operator action",
+		"lookup: { url: /a, record: response.data.first(), consistency_delay: 0s }": "an in-flight request could be mistaken for a lost one",
+		"lookup: { url: /a }": `never reports "not found"`,
 	} {
 		s, err = config.Parse("stock.yaml", []byte(strings.Replace(valid, "idempotent: true", keys, 1)))
 		require.NoError(t, err, keys)

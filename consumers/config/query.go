@@ -2,8 +2,8 @@ package config
 
 import (
 	"fmt"
-	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ebbline/ebb/consumers/expr"
@@ -75,6 +75,10 @@ func (p *fileParser) lookup(n *node, keyPath string, common []Header) *Query {
 		p.warn(keyPos(m, "consistency_delay"), fmt.Sprintf("%s.consistency_delay is %s: an in-flight request could be mistaken for a lost one",
 			keyPath, q.ConsistencyDelay), "set it to at least the destination's maximum processing time")
 	}
+	if q.Record == nil && !q.Result.Declares(saga.OutcomeNotFound) {
+		p.warn(n.pos, keyPath+` never reports "not found", so a request that did not arrive stays in doubt`,
+			"add a rule with the API's error code to "+keyPath+`.result, such as - not_found: status == 404 && response.code == "not_found"`)
+	}
 	return q
 }
 
@@ -106,20 +110,22 @@ func (p *fileParser) callback(n *node, keyPath string) *Callback {
 }
 
 // inherit returns q with the call's rules that do not read status, unless it is nil or has its own.
-// Dropping the others must not let an unfinished or failed record pass for a success.
+// Dropping the others must not let an unfinished or failed record pass for a success. A rejected rule
+// is never inherited, because it may also match an error of the query itself.
 func (p *fileParser) inherit(q *Query, rules Rules, isLookup bool) *Query {
 	if q == nil || q.Result != nil {
 		return q
 	}
 	out := *q
 	out.Result = slices.DeleteFunc(slices.Clone(rules), func(r Rule) bool { return r.When.Reads(expr.Status) })
+	if out.Result.Declares(saga.OutcomeRejected) {
+		p.addOnce(q.pos, q.Name+".result is required: the call's rejected rules could mistake a failed query for a failed call",
+			"add "+q.Name+".result with "+describeOutcomes(out.Result)+" rules for the record; reject only a state that means the call failed")
+		return &out
+	}
 	lost := func(o saga.Outcome) bool { return rules.Declares(o) && !out.Result.Declares(o) }
 	guards2xx := func(r Rule) bool {
-		return r.As != saga.OutcomeSucceeded && r.When.Reads(expr.Status) &&
-			slices.ContainsFunc([]int{http.StatusOK, http.StatusCreated, http.StatusAccepted}, func(status int) bool {
-				ok, err := r.testStatus(status)
-				return ok || err != nil
-			})
+		return r.As != saga.OutcomeSucceeded && r.When.Reads(expr.Status) && r.mayMatch2xx()
 	}
 	if !out.Result.Declares(saga.OutcomeSucceeded) || lost(saga.OutcomePending) || isLookup && lost(saga.OutcomeRejected) ||
 		slices.ContainsFunc(rules, guards2xx) {
@@ -128,13 +134,20 @@ func (p *fileParser) inherit(q *Query, rules Rules, isLookup bool) *Query {
 	return &out
 }
 
-// checkLookupOfPending rejects a lookup that would finish a pending request by status alone.
+// describeOutcomes lists the outcomes that rules give to a record, such as "succeeded, rejected".
+func describeOutcomes(rules Rules) string {
+	undeclared := func(name string) bool { return name != "succeeded" && !rules.Declares(outcomesByName[name]) }
+	return strings.Join(slices.DeleteFunc(slices.Clone(asyncResults), undeclared), ", ")
+}
+
+// checkLookupOfPending rejects a lookup that would finish a pending request by status alone. A
+// success by an error status is allowed: a resource that is gone is no longer being deleted.
 func (p *fileParser) checkLookupOfPending(q *Query) {
 	if q == nil {
 		return
 	}
 	for _, r := range q.Result {
-		if (r.As == saga.OutcomeSucceeded || r.As == saga.OutcomeRejected) &&
+		if (r.As == saga.OutcomeSucceeded && r.mayMatch2xx() || r.As == saga.OutcomeRejected) &&
 			!slices.ContainsFunc([]string{expr.Response, expr.Body, expr.Header}, r.When.Reads) {
 			p.addOnce(r.Pos, r.Name+" ignores the response, so it would also match a request that is still pending", "check a field of the record")
 		}

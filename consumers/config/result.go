@@ -35,6 +35,14 @@ func (r Rule) testStatus(status int) (bool, error) {
 	}).Test(r.When)
 }
 
+// mayMatch2xx reports whether the rule can match a response with a successful status.
+func (r Rule) mayMatch2xx() bool {
+	return slices.ContainsFunc([]int{http.StatusOK, http.StatusCreated, http.StatusAccepted}, func(status int) bool {
+		ok, err := r.testStatus(status)
+		return ok || err != nil
+	})
+}
+
 // Rules is an ordered result list. The first match wins.
 type Rules []Rule
 

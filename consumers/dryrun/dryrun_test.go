@@ -31,8 +31,10 @@ result:
   - succeeded: response.state == "paid"
   - pending: response.state == "open"
   - rejected: response.state == "declined"
-poll: { url: "/charges/{{ response.id }}" }
-lookup: { url: "/search/{{ key }}", record: response.data.first() }
+poll:
+  url: "/charges/{{ response.id }}"
+  result: &states [ { succeeded: response.state == "paid" }, { pending: response.state == "open" } ]
+lookup: { url: "/search/{{ key }}", record: response.data.first(), result: *states }
 callback:
   id: response.id
   record: accepted
@@ -190,7 +192,7 @@ func TestTry_AddsTheNextCall(t *testing.T) {
 		"request:succeeded undo:parked":            {`200 {"state": "paid"}`},
 		"request:pending poll:":                    {pending},
 		"request:pending callback:succeeded undo:": {pending, "callback {}"},
-		"request: lookup:not_found":                {"lookup 404"},
+		"request: lookup:not_found":                {`lookup 200 {"data": []}`},
 	} {
 		sample := config.TestCase{Event: []byte(`{"id":7,"total":1}`)}
 		for _, text := range samples {
@@ -233,7 +235,8 @@ func TestCompare(t *testing.T) {
 		{`charge: "{{ response.id }}"`, `charge: "{{ response.idd }}"`, "undo fails to render: body.charge: response.idd: no such key: idd",
 			"- undo url: ${env:PAY_URL}/refunds\n+ undo result: parked"},
 		{"/charges/{{", "/v2/charges/{{", "different poll url", "+ poll url: ${env:PAY_URL}/v2/charges/ch_1"},
-		{`== "paid"`, `== "captured"`, "poll status 200 is unknown instead of succeeded", "- poll status 200: succeeded, matched result[1]"},
+		{`== "paid" }`, `== "captured" }`, "poll status 200 is unknown instead of succeeded",
+			"- poll status 200: succeeded, matched poll.result[0]"},
 		{`== "done"`, `== "refunded"`, "undo status 200 is parked instead of succeeded", "no result rule matches"},
 		{"data.first()", "items.first()", "not compared: lookup.record differs, and only its result is stored",
 			"+ lookup record: response.items"},

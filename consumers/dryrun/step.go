@@ -200,7 +200,7 @@ func (s *step) classify(kind string, call *config.Call, scope render.Scope) clas
 		return classify.Callback(call.Callback, scope)
 	}
 	retryAfter := httpcall.HasRetryAfter(scope.Response, s.spec.RetryAfter)
-	first := classify.Attempt{Direction: dir, Rules: s.spec.Rules, Number: 1, Epoch: 1, HasRetryAfter: retryAfter}
+	first := classify.Attempt{Direction: dir, Rules: s.spec.Rules, Number: 1, HasRetryAfter: retryAfter}
 	v := classify.Response(call, first, scope)
 	if undo := s.spec.Undo(scope.Request.Route); v.Outcome == saga.OutcomeSucceeded && dir == saga.Do && undo != nil {
 		if what := scope.Response.Unreadable(undo.ReadsResponse); what != "" {

@@ -16,6 +16,9 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
+// byOK is the result key of a lookup of vault.
+const byOK = `, result: [ { succeeded: response.ok }, { rejected: response.ok == false }, { not_found: "status in [404, 410]" } ]`
+
 // lookUp looks up an in-doubt request of vault, with more keys in its lookup.
 func (b *fixture) lookUp(keys string) saga.Result {
 	b.t.Helper()
@@ -37,21 +40,21 @@ func TestLookup_ClassifiesResponses(t *testing.T) {
 		body   string
 		want   saga.Outcome
 	}{
-		{"", 200, `{"ok":true,"ref":"7"}`, saga.OutcomeSucceeded},
-		{"", 200, `{"ok":false}`, saga.OutcomeRejected},
-		{"", 200, `{}`, saga.OutcomeUnknown},
-		{"", 200, `[]`, saga.OutcomeUnknown},
-		{"", 200, `{"total":0,"items":[]}`, saga.OutcomeUnknown},
-		{"", 200, `<html>`, saga.OutcomeUnknown},
-		{"", 200, `OK`, saga.OutcomeUnknown},
-		{"", 200, `null`, saga.OutcomeUnknown},
-		{"", 204, ``, saga.OutcomeUnknown},
-		{"", 404, `{}`, saga.OutcomeNotFound},
-		{"", 410, ``, saga.OutcomeNotFound},
-		{"", 404, `<html><h1>404`, saga.OutcomeUnknown},
-		{"", 401, ``, saga.OutcomeUnknown},
-		{"", 302, ``, saga.OutcomeUnknown},
-		{"", 500, `{"ok":true,"ref":"7"}`, saga.OutcomeUnknown},
+		{byOK, 200, `{"ok":true,"ref":"7"}`, saga.OutcomeSucceeded},
+		{byOK, 200, `{"ok":false}`, saga.OutcomeRejected},
+		{byOK, 200, `{}`, saga.OutcomeUnknown},
+		{byOK, 200, `[]`, saga.OutcomeUnknown},
+		{byOK, 200, `{"total":0,"items":[]}`, saga.OutcomeUnknown},
+		{byOK, 200, `<html>`, saga.OutcomeUnknown},
+		{byOK, 200, `OK`, saga.OutcomeUnknown},
+		{byOK, 200, `null`, saga.OutcomeUnknown},
+		{byOK, 204, ``, saga.OutcomeUnknown},
+		{byOK, 404, `{}`, saga.OutcomeNotFound},
+		{byOK, 410, ``, saga.OutcomeNotFound},
+		{byOK, 404, `<html><h1>404`, saga.OutcomeUnknown},
+		{byOK, 401, ``, saga.OutcomeUnknown},
+		{byOK, 302, ``, saga.OutcomeUnknown},
+		{byOK, 500, `{"ok":true,"ref":"7"}`, saga.OutcomeUnknown},
 		{own, 200, `{"s":"done","ref":"7"}`, saga.OutcomeSucceeded},
 		{own, 200, `{"s":"no"}`, saga.OutcomeRejected},
 		{own, 200, `{"s":"none"}`, saga.OutcomeNotFound},
@@ -87,7 +90,7 @@ func TestLookup_ParksOnlyIfRequestWasAcknowledged(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.respondWith(404, `{}`)
-	text := vault + `lookup: { url: "/cards/{{ key }}" }` + "\n"
+	text := vault + `lookup: { url: "/cards/{{ key }}"` + byOK + " }\n"
 	live, err := config.Parse("vault.yaml", []byte(text))
 	require.NoError(t, err)
 	lookUp := func(status int, readErr error) sagastore.AttemptResult {
@@ -110,7 +113,7 @@ func TestLookup_HonorsRetryAfter(t *testing.T) {
 		w.Header().Set("Retry-After", "60")
 		w.WriteHeader(http.StatusTooManyRequests)
 	}
-	got := b.lookUp("")
+	got := b.lookUp(byOK)
 	require.Equal(t, saga.OutcomeUnknown, got.Outcome)
 	require.Equal(t, time.Minute, got.RetryAfter)
 }
@@ -122,7 +125,7 @@ func TestLookup_IgnoresIncompleteResponse(t *testing.T) {
 		w.Header().Set("Content-Length", "99")
 		_, _ = io.WriteString(w, `{"ok":true,"ref":"7"}`)
 	}
-	got := b.lookUp("")
+	got := b.lookUp(byOK)
 	require.Equal(t, saga.OutcomeUnknown, got.Outcome)
 	require.True(t, strings.HasPrefix(got.Reason, "lookup: "), got.Reason)
 }
@@ -133,7 +136,7 @@ func TestLookup_MasksShortValuesInRecordAndEnvelope(t *testing.T) {
 	b := setup(t)
 	for _, path := range []string{"$.cvc", "$.data.cvc"} {
 		for _, ok := range []string{"true", "false"} {
-			text := strings.Replace(vault, "[ $.card ]", "[ $.card, "+path+" ]", 1) + "lookup: { url: /cards, record: response.data }\n"
+			text := strings.Replace(vault, "[ $.card ]", "[ $.card, "+path+" ]", 1) + "lookup: { url: /cards, record: response.data" + byOK + " }\n"
 			h := b.endpoint(versions{text: text, latest: text})
 			c := attempt(saga.Do, b.prepare(h))
 			c.LookingUp, c.InDoubt, c.SinceSent = true, true, time.Hour

@@ -110,15 +110,15 @@ func (h *HTTP) query(
 	})
 	gone := x.Status == http.StatusNotFound || x.Status == http.StatusGone
 	a := answer{Exchange: x, fault: x.Outcome == saga.OutcomeNotSent || x.Outcome == saga.OutcomeMisconfigured && !gone || x.Status >= 500}
-	a.unusable = x.Err != nil || x.Response.IsHTML() || x.Status/100 != 2 && !gone
 	if x.Err != nil {
+		a.unusable = true
 		a.Result = saga.Result{Outcome: saga.OutcomeUnknown, Reason: q.Name + ": " + x.Reason, Code: x.Code, CodeArg: x.CodeArg}
 		return a
 	}
 	scope.Response = x.Response
 	v := verdict(q, scope)
 	a.Result, a.record, a.RetryAfter = v.Result, v.Record, x.RetryAfter
-	a.unusable = a.unusable || v.Outcome == saga.OutcomeUnknown && !x.Response.IsComplete()
+	a.unusable = v.Outcome == saga.OutcomeUnknown && (!x.Response.IsComplete() || x.Status/100 != 2 && !gone)
 	return a
 }
 
@@ -213,7 +213,7 @@ func (h *HTTP) verifyRecord(ctx context.Context, t target, found answer) string 
 	t.Deadline = time.Time{} // may have passed; this lookup is safe after the lease
 	control := h.findKnown(ctx, t, known)
 	got := control.record.Value(id)
-	wrongID := hasID && control.Outcome == saga.OutcomeSucceeded &&
+	wrongID := hasID && control.Outcome == saga.OutcomeSucceeded && control.Status/100 == 2 && // an error response is not a record
 		(got != "" && got == found.record.Value(id) || got != want && id != config.RecordID)
 	switch {
 	case control.unusable:

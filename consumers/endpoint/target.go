@@ -44,7 +44,7 @@ func (t target) scope(response render.Response) render.Scope {
 }
 
 func (t target) attempt() classify.Attempt {
-	return classify.Attempt{Direction: t.Dir, Rules: t.spec.Rules, Number: t.Attempt, Epoch: t.Epoch, InDoubt: t.InDoubt}
+	return classify.Attempt{Direction: t.Dir, Rules: t.spec.Rules, Number: t.Attempt, InDoubt: t.InDoubt}
 }
 
 // classify classifies the response to the request. The pinned rules were written for that request, so

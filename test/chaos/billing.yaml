@@ -26,6 +26,7 @@ lookup: &lookup
     - succeeded: response.status == "done"
     - rejected: response.status == "rejected"
     - pending: response.status == "in_progress"
+    - not_found: status == 404 && response.code == "not_found"
 undo:
   method: POST
   url: /api/billing/{{ response.transaction.id }}/refund

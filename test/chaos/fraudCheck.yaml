@@ -21,4 +21,5 @@ lookup:
     - succeeded: response.status == "done"
     - rejected: response.status == "rejected"
     - pending: response.status == "in_progress"
+    - not_found: status == 404 && response.code == "not_found"
 undo: none

@@ -21,6 +21,7 @@ lookup: &lookup
     - succeeded: response.status == "done"
     - rejected: response.status == "rejected"
     - pending: response.status == "in_progress"
+    - not_found: status == 404 && response.code == "not_found"
 undo:
   method: DELETE
   url: /api/inventory/{{ response.reservationId }}/release

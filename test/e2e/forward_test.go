@@ -61,7 +61,10 @@ undo:
   method: POST
   url: /refunds
   result: [ { succeeded: response.status == "done" } ]
-  lookup: { url: "/refunds/by-key/{{ key }}", consistency_delay: 0s }
+  lookup:
+    url: /refunds/by-key/{{ key }}
+    consistency_delay: 0s
+    result: [ { succeeded: response.status == "done" }, { not_found: status == 404 } ]
 `), "idempotent: true", "idempotent: false", 1),
 		"last": destinationFile("last", "Charged", "after: charge\nrequest: { url: /last }\nundo: none\n"),
 	})

@@ -19,7 +19,8 @@ func withLookup(d *file) {
   result:
     - succeeded: response.status == "done"
     - rejected: response.status == "rejected"
-    - pending: response.status == "in_progress"`
+    - pending: response.status == "in_progress"
+    - not_found: status == 404 && response.code == "not_found"`
 }
 
 // withQuickLookup is like withLookup but with a short timeout, because "not found" counts only after the

@@ -98,7 +98,8 @@ func TestInDoubt_RejectedRetryDoesNotCompensate(t *testing.T) {
 		return respondWith(code, `{"code":"duplicate_order"}`)
 	})
 	const charge = "after: stock\nidempotent: true\n" + chargeAndRefund
-	const declined, lookup = "  - rejected: has(response.code)\n", "lookup: { url: \"/charges/{{ key }}\" }\n"
+	const declined = "  - rejected: has(response.code)\n"
+	const lookup = `lookup: { url: "/charges/{{ key }}", result: [ { succeeded: has(response.id) } ] }` + "\n"
 	s := w.pipeline(t, map[string]string{
 		"stock":      minimalFile("stock", "[Blind, Asked, Undeclared, Refunded]", "idempotent: true\n"+stock),
 		"blind":      minimalFile("blind", "Blind", charge+declined),
@@ -163,14 +164,15 @@ func TestLookup_NotFoundIsInconclusive(t *testing.T) {
 		return respondWith(200, `{"id":"ch-`+c.Aggregate+`"}`)
 	})
 	const notFound = `, result: [ { succeeded: has(response.id) }, { not_found: response.code == "not_found" } ]`
+	const any404 = `, result: [ { succeeded: has(response.id) }, { not_found: status == 404 } ]`
 	lookup := func(more string) string {
 		return "timeout: 1s\nlookup: { url: \"/charges/by-key/{{ key }}\", consistency_delay: 100ms" + more + " }\n" + chargeAndRefund
 	}
 	s := w.pipeline(t, map[string]string{
-		"page": maxElapsed("6s", minimalFile("page", "Page", lookup(""))),
-		"typo": maxElapsed("6s", minimalFile("typo", "Typo", lookup(""))),
+		"page": maxElapsed("6s", minimalFile("page", "Page", lookup(any404))),
+		"typo": maxElapsed("6s", minimalFile("typo", "Typo", lookup(any404))),
 		"code": maxElapsed("6s", minimalFile("code", "Code", lookup(notFound))),
-		"lags": maxElapsed("10m", minimalFile("lags", "Lags", lookup(""))),
+		"lags": maxElapsed("10m", minimalFile("lags", "Lags", lookup(notFound))),
 	})
 	ids := map[string]string{}
 	for _, name := range []string{"Page", "Typo", "Code", "Lags"} {

@@ -125,7 +125,7 @@ func TestUnmatched_ReclassifiedWithoutSecondCall(t *testing.T) {
   - succeeded: response.state == "settled"
   - rejected: response.state == "declined"
   - pending: response.state == "open"
-poll: { url: "/payments/{{ response.id }}" }
+poll: { url: "/payments/{{ response.id }}", result: [ { succeeded: response.state == "paid" } ] }
 ` + refundAll)
 	p.on("open", "GET /payments/p4", respondWith(200, `{"id":"p4","state":"paid"}`))
 	out, _ = p.run("retry", "--destination", "pay", "--dry-run")
@@ -198,7 +198,12 @@ func TestUnmatched_NotFoundNeverCompensates(t *testing.T) {
 const pollingFile = paidRule + `  - pending: response.state == "open"
   - rejected: response.state == "failed"
   - rejected: status == 402
-poll: { url: "/payments/{{ response.id }}" }
+poll:
+  url: /payments/{{ response.id }}
+  result: &states
+    - succeeded: response.state == "paid"
+    - pending: response.state == "open"
+    - rejected: response.state == "failed"
 undo:
   method: POST
   url: /payments/{{ response.id }}/refunds
@@ -270,6 +275,7 @@ func TestLookup_ByPostReadsUpstreamResponse(t *testing.T) {
   url: /search/{{ from.hold.state }}
   body: { reference: "{{ key }}" }
   record: response.hits.first()
+  result: *states
 `)
 	p.on("a", "POST /payments", apiResponse{lost: true})
 	p.on("a", "POST /search/done", respondWith(200, `{"hits":[{"id":"p1","state":"open"}]}`))
@@ -328,7 +334,10 @@ func TestUndo_CorrectedFileAppliesOnRetry(t *testing.T) {
 // The search lists only settled payments, and ignores the query for refunds.
 func TestLookup_DoesNotOverrideOtherEvidence(t *testing.T) {
 	t.Parallel()
-	p := startScriptedAPI(t, paidRule+`lookup: { url: /find, consistency_delay: 0s }
+	p := startScriptedAPI(t, paidRule+`lookup:
+  url: /find
+  consistency_delay: 0s
+  result: [ { succeeded: response.state == "paid" }, { not_found: status == 404 } ]
 undo:
   method: POST
   url: /refunds

@@ -23,7 +23,7 @@ func TestResponse_StatusClassification(t *testing.T) {
 	cases := map[string]struct { // by status and error code in the body
 		outcome, then string
 	}{
-		"408": {"UNKNOWN", again}, "404": {"RETRY", again}, "425": {"RETRY", again}, "429": {"RETRY", again},
+		"408": {"UNKNOWN", again}, "425": {"RETRY", again}, "429": {"RETRY", again},
 		"503": {"UNKNOWN", again}, "503 later": {"RETRY", again},
 		"500": {"UNKNOWN", again}, "502": {"UNKNOWN", again}, "504": {"UNKNOWN", again}, "409 in_progress": {"UNKNOWN", again},
 		"402": {"REJECTED", undone}, "500 validation": {"REJECTED", undone}, "200 declined": {"REJECTED", undone},
@@ -32,7 +32,7 @@ func TestResponse_StatusClassification(t *testing.T) {
 		"200 review":       {"UNMATCHED", parked},
 		"409 already_done": {"SUCCEEDED", again},
 		"304":              {"MISCONFIGURED", ours}, "401": {"MISCONFIGURED", ours},
-		"403": {"MISCONFIGURED", ours}, "410": {"MISCONFIGURED", ours}, "501": {"MISCONFIGURED", ours},
+		"403": {"MISCONFIGURED", ours}, "404": {"MISCONFIGURED", ours}, "410": {"MISCONFIGURED", ours}, "501": {"MISCONFIGURED", ours},
 	}
 	w := startFakeAPI(t, func(c apiRequest) apiResponse {
 		if c.Destination != "charge" || c.Nth > 1 {

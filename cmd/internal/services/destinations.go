@@ -88,7 +88,7 @@ func applyAll(ctx context.Context, s *service.Session, set []*config.Spec, log *
 
 // simulatorLookup is like config.OSLookup, but the URLs of the bundled destinations default to the
 // simulator. Other destinations get no default because the simulator responds to unknown calls with
-// 404, which would reject an order or count as a successful undo.
+// 404, which a rule could mistake for the real API's answer.
 func simulatorLookup(simulatorURL string) config.Lookup {
 	bundled := map[string]bool{SimulatorVariable: true}
 	for _, name := range simulator.Destinations() {

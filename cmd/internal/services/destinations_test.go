@@ -6,8 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The simulator responds to unknown calls with 404, which would reject an order or count as a
-// successful undo.
+// The simulator responds to unknown calls with 404, which a rule could mistake for the real API's
+// answer.
 func TestLookup_SimulatesOnlyBundledDestinations(t *testing.T) {
 	t.Parallel()
 	env := simulatorLookup("http://sim").Env
