@@ -241,8 +241,8 @@ func (ev *Evaluator) concat(a, b ref.Val) ref.Val {
 	return newList(slices.Concat(first, second))
 }
 
-// equal is CEL's equality, except that it fails where a false result would hide a missing
-// conversion.
+// equal is CEL's equality, except that it fails for values of different types, where a false result
+// would hide a missing conversion. Anything can be compared with null.
 func (ev *Evaluator) equal(a, b ref.Val) ref.Val {
 	switch {
 	case !ev.spend(1 + min(byteCost(a), byteCost(b))):
@@ -269,7 +269,7 @@ func (ev *Evaluator) equal(a, b ref.Val) ref.Val {
 		}
 		return types.Bool(order == 0)
 	case a.Type().TypeName() != b.Type().TypeName():
-		return types.False
+		return fail("cannot compare %s with %s", describe(a), describe(b))
 	case isList(a):
 		return ev.equalLists(a, b)
 	case isMap(a):

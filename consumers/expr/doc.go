@@ -6,7 +6,9 @@
 //   - Numbers are exact. An integer that fits in 64 bits is a CEL int; any other number is a decimal
 //     that keeps its digits and reports the type double. The two mix freely.
 //   - An operation that would round, including integer division with a remainder, is an error.
-//   - Comparing a number with anything but a number or null is an error.
+//     Only round does so, in the mode that it is given.
+//   - Comparing values of different types is an error, unless one is null.
+//   - Strings that contain digits are ordered only if both are times.
 //   - A null member is absent for has() and for optional selection.
 //   - Maps keep their order, and copied JSON keeps its bytes.
 //   - Anything that depends on a redacted or truncated part of a document is an error.

@@ -116,8 +116,79 @@ func TestStandardCEL(t *testing.T) {
 		"timestamp(event.at) + duration('1h')":                                `"2026-05-01T09:00:00Z"`,
 		"int(timestamp(event.at))":                                            "1777622400",
 		"event.lines.map(event, event.n)":                                     "[3,1]",
-		"[event.secret == event.flag, event.tags == event.lines]":             "[false,false]",
 		"[header['LOCATION'], header.location, 'Location' in header, status]": `["/a/7","/a/7",true,201]`,
+	})
+}
+
+func TestComparison_RequiresSameType(t *testing.T) {
+	t.Parallel()
+	const event = `{"text":"false","flag":false,"none":null,"list":["false"],"map":{"a":"false"},"at":"2026-05-01T10:00:00Z"}`
+	assertErrors(t, event, map[string]string{
+		"event.text == false":             "cannot compare a string with a boolean",
+		"event.text != false":             "cannot compare a string with a boolean",
+		"event.flag == 'false'":           "cannot compare a boolean with a string",
+		"event.flag in ['false', 'no']":   "cannot compare",
+		"false in event.list":             "cannot compare",
+		"event.flag in {'false': 1}":      "cannot compare",
+		"event.list == [false]":           "cannot compare",
+		"event.map != {'a': false}":       "cannot compare",
+		"event.?text.hasValue(false)":     "cannot compare",
+		"event.list == 'false'":           "cannot compare a list with a string",
+		"event.map == event.list":         "cannot compare a map with a list",
+		"event.at == timestamp(event.at)": "cannot compare a string with a timestamp",
+		"event.text < event.flag":         "< failed",
+	})
+	assertResults(t, event, map[string]string{
+		"[event.text == null, event.map != null, event.none == false, event.none in ['a']]": "[false,true,false,false]",
+		"event.flag in ['false', false]": "true",
+	})
+}
+
+func TestOrdering_Strings(t *testing.T) {
+	t.Parallel()
+	pair := func(a, b string) string { return fmt.Sprintf(`{"a":%q,"b":%q}`, a, b) }
+	for _, p := range [][2]string{
+		{"25.00", "100.00"}, {"25,00", "100,00"}, {"$25", "$100"}, {"1.9.0", "1.10.0"}, {"", "100"}, {"2026-05-01", "2026-05-01T00:00:00Z"},
+	} {
+		for _, operator := range []string{"<", "<=", ">", ">="} {
+			assertErrors(t, pair(p[0], p[1]), map[string]string{"event.a " + operator + " event.b": "number() or timestamp()"})
+		}
+	}
+	for _, p := range [][2]string{
+		{"apple", "pear"}, {"2026-05-01", "2026-10-01"}, {"2026-05-01T10:00:00+02:00", "2026-05-01T09:00:00Z"},
+		{"2026-05-01T09:00:00Z", "2026-05-01T09:00:00.5Z"},
+	} {
+		assertResults(t, pair(p[0], p[1]), map[string]string{"event.a < event.b && !(event.a >= event.b)": "true"})
+	}
+	assertResults(t, pair("2026-05-01", "25.00"), map[string]string{"event.a >= '2026-01-01' && number(event.b) < 100.00": "true"})
+}
+
+func TestRound(t *testing.T) {
+	t.Parallel()
+	const amounts = `{"all":[2.345,2.355,-2.345,2.341,-2.341,0.00001,-0.00001,9.999,7,1e2],"total":59.970000000000006,"text":"1.005"}`
+	for mode, want := range map[string]string{
+		"half_up":   "[2.35,2.36,-2.35,2.34,-2.34,0.00,0.00,10.00,7.00,100.00]",
+		"half_even": "[2.34,2.36,-2.34,2.34,-2.34,0.00,0.00,10.00,7.00,100.00]",
+		"half_down": "[2.34,2.35,-2.34,2.34,-2.34,0.00,0.00,10.00,7.00,100.00]",
+		"up":        "[2.35,2.36,-2.35,2.35,-2.35,0.01,-0.01,10.00,7.00,100.00]",
+		"down":      "[2.34,2.35,-2.34,2.34,-2.34,0.00,0.00,9.99,7.00,100.00]",
+		"ceiling":   "[2.35,2.36,-2.34,2.35,-2.34,0.01,0.00,10.00,7.00,100.00]",
+		"floor":     "[2.34,2.35,-2.35,2.34,-2.35,0.00,-0.01,9.99,7.00,100.00]",
+	} {
+		assertResults(t, amounts, map[string]string{"event.all.map(x, round(x, 2, '" + mode + "'))": want})
+	}
+	assertResults(t, amounts, map[string]string{
+		"minor(round(event.total, 'USD', 'half_up'), 'USD')": "5997",
+		"round(event.total, 'JPY', 'half_up')":               "60",
+		"round(event.total, 'ISK', 'down', {'ISK': 1})":      "59.9",
+		"round(event.text, 2, 'half_up')":                    "1.01",
+	})
+	assertErrors(t, amounts, map[string]string{
+		"minor(event.total, 'USD')":    "use round(",
+		"fixed(event.total, 2)":        "use round(",
+		"round(event.all, 2, 'up')":    "expected a number",
+		"round(event.total, -1, 'up')": "between 0 and",
+		"round(1e300, 2, 'up')":        "out of range",
 	})
 }
 
@@ -274,23 +345,29 @@ func TestCompile_Errors(t *testing.T) {
 	t.Parallel()
 	// ^ marks the position of the error.
 	for marked, want := range map[string]string{
-		"^ ":                             "empty",
-		"event.a ^= 1":                   "syntax error",
-		"'é😀' + ^evnt.a":                 `"evnt" is not defined`,
-		"event.a &&\n  ^response.b":      "response is not available here",
-		".^event.a":                      "cannot start with a dot",
-		"now^()":                         `"now" is not defined`,
-		"status ^== '200'":               "number() or text()",
-		"1.5 ^< 'a'":                     "(number, string)",
-		"event.?a ^== 1.5":               "orValue",
-		"event.a.orValue^(1)":            "select with .?",
-		"minor^(event.a, 2)":             "cannot apply 'minor'",
-		"event.a == ^1u":                 "unsigned",
-		"uint^(event.a)":                 "unsigned",
-		"'%.2f'.format^([event.a])":      "fixed()",
-		"event.a.matches(event^.b)":      "string literal",
-		"event.a.matches(^'(')":          "missing closing )",
-		"event.a.matches(^'(abc){999}')": "too large",
+		"^ ":                                       "empty",
+		"event.a ^= 1":                             "syntax error",
+		"'é😀' + ^evnt.a":                           `"evnt" is not defined`,
+		"event.a &&\n  ^response.b":                "response is not available here",
+		".^event.a":                                "cannot start with a dot",
+		"now^()":                                   `"now" is not defined`,
+		"status ^== '200'":                         "number() or text()",
+		"1.5 ^< 'a'":                               "(number, string)",
+		"event.?a ^== 1.5":                         "orValue",
+		"event.a.orValue^(1)":                      "select with .?",
+		"minor^(event.a, 2)":                       "cannot apply 'minor'",
+		"event.a == ^1u":                           "unsigned",
+		"uint^(event.a)":                           "unsigned",
+		"'%.2f'.format^([event.a])":                "fixed()",
+		"event.a >= ^'100.00'":                     "number() or timestamp()",
+		"^'25.00' >= '100.00'":                     "cannot order strings",
+		"'false' ^== false":                        "(string, bool)",
+		"round^(event.a, 2)":                       "half_even",
+		"round^(event.a, 2, 'nearest')":            "half_even",
+		"round^(event.a, 2, event.mode)":           "literal mode",
+		"event.a.matches(event^.b)":                "string literal",
+		"event.a.matches(^'(')":                    "missing closing )",
+		"event.a.matches(^'(abc){999}')":           "too large",
 		"google.protobuf.DoubleValue^{value: 1.5}": "messages are not supported",
 		"duration(^'soon')":                        "invalid duration",
 		"^1e-999":                                  "out of range",

@@ -31,6 +31,7 @@ func declarations() []cel.EnvOption {
 	return []cel.EnvOption{
 		declare("minor", number, args{dyn, text}, args{dyn, text, exceptions}),
 		declare("fixed", text, args{dyn, number}, args{dyn, text}, args{dyn, text, exceptions}),
+		declare("round", number, args{dyn, number, text}, args{dyn, text, text}, args{dyn, text, text, exceptions}),
 		declare("number", number, args{number}, args{text}),
 		declare("sum", number, args{cel.ListType(number)}),
 		declare("text", text, args{number}, args{text}, args{cel.BoolType}, args{cel.TimestampType}),
@@ -67,7 +68,7 @@ var builtins = map[string]builtin{
 	overloads.TypeConvertType: func(_ *call, _ *Evaluator, args []ref.Val) ref.Val { return args[0].Type().(ref.Val) },
 
 	"number": func(_ *call, _ *Evaluator, args []ref.Val) ref.Val { return toNumber(args[0]) },
-	"minor":  minor, "fixed": fixed, "sum": sum, "text": text, "json": toJSON, "cut": cut, "basename": basename,
+	"minor":  minor, "fixed": fixed, "round": round, "sum": sum, "text": text, "json": toJSON, "cut": cut, "basename": basename,
 
 	"hasValue": hasValue, "first": listEnd, "last": listEnd, "optional.ofNonZeroValue": ofNonZeroValue,
 	"join": join, "replace": replace, "split": split, "indexOf": indexOf, "lastIndexOf": indexOf,

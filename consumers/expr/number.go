@@ -19,7 +19,7 @@ import (
 const (
 	maxDigits   = 100
 	maxExponent = 400 // covers the range of IEEE 754 doubles
-	maxScale    = 18  // decimal places of minor and fixed
+	maxScale    = 18  // decimal places of minor, fixed and round
 	decimalCost = 10  // of an operation
 )
 
@@ -124,23 +124,6 @@ func (ev *Evaluator) compareNumbers(a, b ref.Val) (order int, bad ref.Val) {
 		return 0, bad
 	}
 	return x.Cmp(y), nil
-}
-
-// ordering returns an operator that holds for the given results of a three-way comparison.
-func ordering(holds func(order int) bool) builtin {
-	return func(c *call, ev *Evaluator, args []ref.Val) ref.Val {
-		if !isNumber(args[0]) && !isNumber(args[1]) {
-			if isList(args[0]) || isMap(args[0]) {
-				return c.invalid(args)
-			}
-			return callStandard(c, ev, args)
-		}
-		order, bad := ev.compareNumbers(args[0], args[1])
-		if bad != nil {
-			return bad
-		}
-		return types.Bool(holds(order))
-	}
 }
 
 func arithmetic(c *call, ev *Evaluator, args []ref.Val) ref.Val {
@@ -266,26 +249,36 @@ func (ev *Evaluator) scaled(args []ref.Val, needsCurrency bool) (d *apd.Decimal,
 	if d, bad = toDecimal(toNumber(args[0])); bad != nil {
 		return nil, bad
 	}
-	places := args[1]
+	places, bad := ev.decimalPlaces(args[1:], needsCurrency)
+	if bad != nil {
+		return nil, bad
+	}
+	d.Reduce(d)
+	if d.Exponent < -places {
+		return nil, fail("the amount has too many decimal places and would be rounded; use round(amount, currency, 'half_up') or another mode")
+	}
+	if _, err := exact.Quantize(d, d, -places); err != nil {
+		return nil, outOfRange()
+	}
+	return d, nil
+}
+
+// decimalPlaces returns the places that args specify: a number, or a currency and its exceptions.
+func (ev *Evaluator) decimalPlaces(args []ref.Val, needsCurrency bool) (_ int32, bad ref.Val) {
+	places := args[0]
 	if code, ok := places.(types.String); ok {
-		places = ev.currencyPlaces(string(code), args[2:])
+		places = ev.currencyPlaces(string(code), args[1:])
 	} else if needsCurrency {
-		return nil, expected("a currency code", places)
+		return 0, expected("a currency code", places)
 	}
 	n, bad := toInt(places)
 	switch {
 	case bad != nil:
-		return nil, bad
+		return 0, bad
 	case n < 0 || n > maxScale:
-		return nil, fail("the number of decimal places must be between 0 and %d", maxScale)
+		return 0, fail("the number of decimal places must be between 0 and %d", maxScale)
 	}
-	if d.Reduce(d); int64(d.Exponent) < -n {
-		return nil, fail("the amount has too many decimal places and would be rounded")
-	}
-	if _, err := exact.Quantize(d, d, int32(-n)); err != nil {
-		return nil, outOfRange()
-	}
-	return d, nil
+	return int32(n), nil
 }
 
 // currencyPlaces returns the decimal places of a currency, from the map of exceptions if there is

@@ -256,6 +256,12 @@ func (c *compiler) prepareCall(e ast.Expr, bound []string, u use) {
 				c.reject(e, name+" requires an optional", "select with .? instead of . as in event.?note")
 			}
 		}
+	case "round":
+		if len(args) < 3 || !isRoundingMode(args[2].AsLiteral()) {
+			c.reject(e, "round requires a literal mode, as in round(amount, 2, 'half_up')", "modes: "+strings.Join(roundingModes, ", "))
+		}
+	case operators.Less, operators.LessEquals, operators.Greater, operators.GreaterEquals:
+		c.checkOrdered(args)
 	case overloads.Size:
 		u.shallow = true
 	case operators.Conditional, operators.LogicalAnd, operators.LogicalOr:
@@ -263,6 +269,16 @@ func (c *compiler) prepareCall(e ast.Expr, bound []string, u use) {
 	}
 	for _, arg := range args {
 		c.prepare(arg, bound, u)
+	}
+}
+
+// checkOrdered rejects a string literal that cannot be ordered, whatever the other operand is.
+func (c *compiler) checkOrdered(operands []ast.Expr) {
+	for _, e := range operands {
+		s, _ := e.AsLiteral().(types.String)
+		if _, bad := compareStrings(string(s), string(s)); bad != nil {
+			c.reject(e, unorderedMessage, unorderedSuggestion)
+		}
 	}
 }
 
