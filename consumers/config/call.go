@@ -1,7 +1,9 @@
 package config
 
 import (
+	"bytes"
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"mime"
 	"slices"
@@ -123,6 +125,17 @@ func (p *fileParser) checkForm(n *node, v *Value, keyPath string) {
 	if v != nil {
 		check(n)
 	}
+}
+
+// SameRequest reports whether two calls have the same request template: method, URL, headers and body.
+func (c *Call) SameRequest(other *Call) bool {
+	return c == other || bytes.Equal(c.requestTemplate(), other.requestTemplate())
+}
+
+// requestTemplate encodes the request, with each expression as its source.
+func (c *Call) requestTemplate() []byte {
+	text, _ := json.Marshal([]any{c.Method, c.URL, c.Headers, c.Body, c.ContentType, c.Encoding}) // every part can be encoded
+	return text
 }
 
 // expressions lists the expressions of the request.

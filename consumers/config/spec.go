@@ -200,6 +200,24 @@ func (s *Spec) SameRoute(other *Spec, route int) int {
 	return found
 }
 
+// SameCall returns the call that corresponds to a call of another version of the file, or nil. That is
+// the call of the same route or, if the routes were rearranged, the first one with the same request.
+func (s *Spec) SameCall(other *Spec, dir saga.Direction, route int) *Call {
+	if same := s.SameRoute(other, route); same >= 0 {
+		return s.Call(dir, same)
+	}
+	old := other.Call(dir, route)
+	if old == nil {
+		return nil
+	}
+	for i := range s.Routes {
+		if c := s.Call(dir, i); c != nil && c.SameRequest(old) {
+			return c
+		}
+	}
+	return nil
+}
+
 func hashOf(data []byte) string {
 	sum := sha256.Sum256(data)
 	return hex.EncodeToString(sum[:])

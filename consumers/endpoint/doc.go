@@ -5,7 +5,9 @@
 // # Pinned and live settings
 //
 //	pinned to the step   request, routes and conditions
-//	pinned, then live    result rules and undo: the latest apply if the pinned ones fail
+//	pinned, then live    undo: the latest applies if the pinned one fails to render
+//	live, or both        result rules: the latest if the request template is unchanged, and
+//	                     otherwise both, which must agree
 //	live on each attempt base URL, credentials, timeout, Retry-After limits, allowed networks,
 //	                     poll, lookup, callback
 //	both                 redaction, so that newly redacted fields also cover older steps

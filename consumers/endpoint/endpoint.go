@@ -145,6 +145,15 @@ func (h *HTTP) version(ctx context.Context, n int) (*config.Spec, error) {
 	return s, nil
 }
 
+// latest returns the latest spec as of a claim. Live lags until this endpoint is replaced, and a
+// corrected rule must not miss the calls that are made in the meantime.
+func (h *HTTP) latest(ctx context.Context, c sagastore.Claimed) (*config.Spec, error) {
+	if c.LatestVersion == 0 {
+		return h.cfg.Live, nil
+	}
+	return h.version(ctx, c.LatestVersion)
+}
+
 // Prepare renders the request of a first attempt.
 func (h *HTTP) Prepare(ctx context.Context, c sagastore.Claimed, responses map[string]sagastore.Response) sagastore.Prepared {
 	s, err := h.version(ctx, c.SpecVersion)
@@ -235,7 +244,11 @@ func (h *HTTP) Attempt(ctx context.Context, c sagastore.Claimed) sagastore.Attem
 	if s.Handler || h.cfg.Live.Handler {
 		return h.attemptHandler(ctx, s, c, request)
 	}
-	t := h.target(s, c, request)
+	latest, err := h.latest(ctx, c)
+	if err != nil {
+		return sagastore.AttemptResult{Released: true} // a newer release registered it
+	}
+	t := newTarget(s, latest, c, request)
 	switch {
 	case t.pinned == nil:
 		return sagastore.AttemptResult{Result: saga.Result{Outcome: saga.OutcomeParked, Reason: "the destination file has no such call"}}

@@ -234,7 +234,7 @@ func TestRedact_EncryptsUndoByKey(t *testing.T) {
 	require.True(t, ok)
 	text := head + `undo: { method: POST, url: /cards/void, body: { pan: "{{ request.card }}" }, by_key: true, ` +
 		"result: [ { succeeded: status == 200 } ] }\nredact:" + tail
-	h := b.endpoint(versions{text: text})
+	h := b.endpoint(versions{text: text, latest: text})
 	p := b.prepared(h)
 	require.NotEmpty(t, p.Undo)
 	require.NotContains(t, string(p.Undo), card)
@@ -304,16 +304,37 @@ func TestAttempt_ClassifiesByPinnedSpec(t *testing.T) {
 	}
 }
 
-func TestAttempt_UsesLatestRulesOnlyIfUnmatched(t *testing.T) {
+func TestAttempt_UsesLatestRulesForSameRequest(t *testing.T) {
 	t.Parallel()
+	const okAndCode, onlyCode, onlyOK = `{"code":1,"ok":true,"ref":"x"}`, `{"code":1}`, `{"code":null,"ok":true,"ref":"x"}`
 	b := setup(t)
-	h := b.endpoint(versions{text: vault, latest: strings.Replace(vault, "result:\n", "result:\n  - rejected: has(response.code)\n", 1)})
-	content := b.prepare(h)
-	for body, want := range map[string]saga.Outcome{
-		`{"code":1,"ok":true,"ref":"x"}`: saga.OutcomeSucceeded, `{"code":1}`: saga.OutcomeRejected, `{}`: saga.OutcomeUnmatched,
-	} {
+	corrected := strings.Replace(vault, "result:\n", "result:\n  - rejected: has(response.code)\n", 1)
+	classify := func(latest, body string) saga.Result {
+		h := b.endpoint(versions{text: vault, latest: latest})
 		b.respondWith(200, body)
-		require.Equal(t, want, h.Attempt(t.Context(), attempt(saga.Do, content)).Result.Outcome, body)
+		return h.Attempt(t.Context(), attempt(saga.Do, b.prepare(h))).Result
+	}
+	require.Equal(t, saga.OutcomeRejected, classify(corrected, okAndCode).Outcome)
+	require.Equal(t, saga.OutcomeRejected, classify(corrected, onlyCode).Outcome)
+	require.Equal(t, saga.OutcomeSucceeded, classify(corrected, onlyOK).Outcome)
+
+	for name, change := range map[string][2]string{
+		"method":        {"request:\n", "request:\n  method: PUT\n"},
+		"path":          {"url: /cards/", "url: /v2/cards/"},
+		"query":         {"request:\n", "request:\n  query: { a: b }\n"},
+		"header":        {"headers: { X-Card:", "headers: { X-Version: v2, X-Card:"},
+		"common header": {"request:\n", "headers: { X-Version: v2 }\nrequest:\n"},
+		"body":          {"event.amount", "event.amount * 100"},
+		"encoding":      {"body: { card", "form: { card"},
+	} {
+		changed := strings.Replace(corrected, change[0], change[1], 1)
+		require.Equal(t, saga.OutcomeSucceeded, classify(changed, onlyOK).Outcome, name)
+		for _, body := range []string{okAndCode, onlyCode} {
+			got := classify(changed, body)
+			require.Equal(t, saga.OutcomeUnmatched, got.Outcome, "%s: %s", name, body)
+			require.True(t, got.InDoubt)
+			require.Contains(t, got.Reason, "the latest version says rejected")
+		}
 	}
 }
 

@@ -38,7 +38,7 @@ func (h *HTTP) attemptHandler(ctx context.Context, s *config.Spec, c sagastore.C
 	if r.Outcome == saga.OutcomeSucceeded {
 		x.Status, x.Body, x.Response = http.StatusOK, r.Output, render.NewResponse(http.StatusOK, nil, r.Output)
 	}
-	out := h.result(ctx, h.target(s, c, request), x)
+	out := h.result(ctx, newTarget(s, h.cfg.Live, c, request), x)
 	out.Fault = out.Fault || r.Fault
 	return out
 }

@@ -60,7 +60,7 @@ func (h *HTTP) openTarget(ctx context.Context, step sagastore.OpenStep) (target,
 			return target{}, err
 		}
 	}
-	return h.target(s, step.Claimed, request), nil
+	return newTarget(s, h.cfg.Live, step.Claimed, request), nil
 }
 
 // Reviser implements [sagastore.Reviser]. It reads each destination's latest version once, and is not
@@ -140,8 +140,7 @@ func (r *Reviser) Reclassify(ctx context.Context, step sagastore.OpenStep, store
 		return nil, err
 	}
 	x := storedExchange(stored)
-	v := classify.Response(t.latest, t.attempt(), t.scope(x.Response))
-	v.Callback = v.Outcome == saga.OutcomePending && t.poll() == nil && t.lookup() == nil
+	v := t.classify(x.Response, false)
 	unavailable := saga.Result{
 		Outcome: saga.OutcomeUnmatched, InDoubt: true, Code: saga.ReasonHTTPStatus,
 		Reason: fmt.Sprintf("status %d: the result rules or the undo need data that was masked or truncated in storage", x.Status),

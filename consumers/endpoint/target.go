@@ -2,7 +2,9 @@ package endpoint
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/ebbline/ebb/consumers/classify"
 	"github.com/ebbline/ebb/consumers/config"
@@ -23,9 +25,9 @@ type target struct {
 	latest *config.Call
 }
 
-func (h *HTTP) target(s *config.Spec, c sagastore.Claimed, request render.Request) target {
+func newTarget(s, latest *config.Spec, c sagastore.Claimed, request render.Request) target {
 	t := target{Claimed: c, request: request, spec: s, pinned: s.Call(c.Dir, c.Route)}
-	t.latest = cmp.Or(h.cfg.Live.Call(c.Dir, h.cfg.Live.SameRoute(s, c.Route)), t.pinned)
+	t.latest = cmp.Or(latest.SameCall(s, c.Dir, c.Route), t.pinned)
 	return t
 }
 
@@ -47,19 +49,45 @@ func (t target) attempt() classify.Attempt {
 	return classify.Attempt{Direction: t.Dir, Rules: t.spec.Rules, Number: t.Attempt, InDoubt: t.InDoubt}
 }
 
-// classify classifies the response to the request. The pinned rules were written for that request, so
-// the latest ones apply only if those have no match.
+// classify classifies the response to the request. The latest rules replace the pinned ones if they
+// describe the same request. Otherwise neither is known to be right, so the two must agree.
 func (t target) classify(response render.Response, hasRetryAfter bool) classify.Verdict {
-	a, scope := t.attempt(), t.scope(response)
-	a.HasRetryAfter = hasRetryAfter
-	v := classify.Response(t.pinned, a, scope)
-	if v.Rule == nil && t.latest != t.pinned {
-		if latest := classify.Response(t.latest, a, scope); latest.Rule != nil {
-			v = latest
-		}
+	latest := t.classifyBy(t.latest, response, hasRetryAfter)
+	if t.latest.SameRequest(t.pinned) {
+		return latest
 	}
+	pinned := t.classifyBy(t.pinned, response, hasRetryAfter)
+	if pinned.Outcome == latest.Outcome && pinned.InDoubt == latest.InDoubt {
+		return latest
+	}
+	return t.disagreement(pinned, latest)
+}
+
+func (t target) classifyBy(call *config.Call, response render.Response, hasRetryAfter bool) classify.Verdict {
+	a := t.attempt()
+	a.HasRetryAfter = hasRetryAfter
+	v := classify.Response(call, a, t.scope(response))
 	v.Callback = v.Outcome == saga.OutcomePending && t.poll() == nil && t.lookup() == nil
 	return v
+}
+
+// disagreement returns the verdict for a response that two versions classify differently.
+func (t target) disagreement(pinned, latest classify.Verdict) classify.Verdict {
+	v := classify.Verdict{Record: latest.Record}
+	v.Result = saga.Result{Outcome: saga.OutcomeUnmatched, InDoubt: true, Code: saga.ReasonHTTPStatus}
+	if latest.Rule == nil {
+		v.Code = saga.ReasonUnmatched // a new rule can make them agree
+	}
+	v.Reason = fmt.Sprintf("status %d: the request has changed since version %d, which %s, while the latest version %s",
+		latest.Record.Status(), t.SpecVersion, describeVerdict(pinned), describeVerdict(latest))
+	return v
+}
+
+func describeVerdict(v classify.Verdict) string {
+	if v.Rule == nil {
+		return "has no matching rule"
+	}
+	return "says " + strings.ToLower(v.Outcome.String()) + " (" + v.Rule.Name + ")"
 }
 
 // vendorID returns the ID by which results are delivered, or "" if x has none.

@@ -134,6 +134,16 @@ func LatestFile(versions []*Version, name string) *Version {
 	return nil
 }
 
+// latestFile returns the number of the version that LatestFile selects, or 0.
+func (c *catalog) latestFile(name string) int {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	if v := LatestFile(c.versions[name], name); v != nil {
+		return v.Version
+	}
+	return 0
+}
+
 // Versions returns all registered versions, sorted by name and then version. It reloads them only
 // when the catalog has changed, so it is cheap to call often.
 func (s *Store) Versions(ctx context.Context) ([]*Version, error) {

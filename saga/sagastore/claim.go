@@ -88,13 +88,16 @@ type Claimed struct {
 	// SinceSent is the minimum time since the step's last attempt finished, based on its lease.
 	SinceSent   time.Duration
 	SpecVersion int
-	Route       int
-	Content     []byte
-	Rendered    any // see Prepared
-	EventType   string
-	EventBody   []byte
-	EventTime   time.Time
-	TraceParent string
+	// LatestVersion is the destination's latest version when the step was claimed. It is 0 outside a
+	// claim.
+	LatestVersion int
+	Route         int
+	Content       []byte
+	Rendered      any // see Prepared
+	EventType     string
+	EventBody     []byte
+	EventTime     time.Time
+	TraceParent   string
 }
 
 // Polling reports whether the claim is for the result of a pending request.
@@ -391,6 +394,7 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 		LookingUp: t.LookingUp, SinceSent: time.Duration(u.env.Now-t.SentUntil) * time.Microsecond, SpecVersion: t.SpecVersion,
 		EventType: s.EventType, EventBody: m.body, EventTime: m.at, TraceParent: m.traceparent, Stored: t.Response,
 	}
+	claimed.LatestVersion = u.store.catalog.latestFile(t.Dest)
 	if stored == nil {
 		m.requests++
 	}

@@ -1,0 +1,151 @@
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"path"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// bookingAPI holds one booking per aggregate, whose ID is the aggregate's. Its gateway answers any
+// unknown path with a JSON 404.
+type bookingAPI struct {
+	*scriptedAPI
+	bookings sync.Map
+}
+
+// startBookingAPI serves the destination pay, whose undo is given. If intercept is not nil, it can
+// replace the API's handling of a DELETE.
+func startBookingAPI(t *testing.T, undo string, intercept func(c apiRequest, serve func() apiResponse) apiResponse) *bookingAPI {
+	t.Helper()
+	b := &bookingAPI{scriptedAPI: &scriptedAPI{}}
+	b.fakeAPI = startFakeAPI(t, func(c apiRequest) apiResponse {
+		serve := func() apiResponse { return b.serve(c) }
+		if c.Method == http.MethodDelete && intercept != nil {
+			return intercept(c, serve)
+		}
+		return serve()
+	})
+	b.stack = b.pipeline(t, map[string]string{"hold": holdFile, "pay": payFile(paidRule + undo)})
+	return b
+}
+
+func (b *bookingAPI) serve(c apiRequest) apiResponse {
+	switch {
+	case c.Destination == "hold":
+		return respondWith(200, `{}`)
+	case c.Method == http.MethodPost:
+		b.bookings.Store(c.Aggregate, true)
+		return respondWith(201, fmt.Sprintf(`{"id":%q,"state":"paid"}`, c.Aggregate))
+	case path.Dir(c.Target) != "/bookings":
+		return respondWith(404, `{"code":"no_route"}`)
+	case !b.isBooked(path.Base(c.Target)):
+		return respondWith(404, `{"code":"no_booking"}`)
+	case c.Method == http.MethodDelete:
+		b.bookings.Delete(path.Base(c.Target))
+	}
+	return respondWith(200, `{"state":"done"}`)
+}
+
+func (b *bookingAPI) isBooked(id string) bool {
+	_, ok := b.bookings.Load(id)
+	return ok
+}
+
+// book completes a saga and returns its ID.
+func (b *bookingAPI) book(aggregate string) string {
+	id := b.event(aggregate, "Placed", `{}`)
+	b.awaitSagaState(id, "COMPLETED")
+	return id
+}
+
+// deleteAt returns an undo that deletes the booking in a collection.
+func deleteAt(collection, succeeded string) string {
+	return "undo:\n  method: DELETE\n  url: /" + collection + "/{{ response.id }}\n  result:\n    - succeeded: " + succeeded + "\n"
+}
+
+func TestUndoDelete_NotFoundNeedsRule(t *testing.T) {
+	t.Parallel()
+	b := startBookingAPI(t, deleteAt("bookings", "status == 200"), func(c apiRequest, serve func() apiResponse) apiResponse {
+		if c.Aggregate == "unrouted" {
+			return respondWith(410, `{"code":"no_route"}`)
+		}
+		return serve()
+	})
+	unrouted := b.book("unrouted")
+	expired := b.book("expired")
+	b.bookings.Delete("expired")
+	b.operate("saga", "compensate", unrouted)
+	b.operate("saga", "compensate", expired)
+	b.awaitRequests("unrouted", "DELETE /bookings/unrouted", 1)
+	b.awaitRequests("expired", "DELETE /bookings/expired", 1)
+	b.book("healthy")
+	b.awaitSagaState(unrouted, "COMPENSATING", "pay undo parked", "add `succeeded: status == 410 && ")
+	b.awaitSagaState(expired, "COMPENSATING", "pay undo parked", "add `succeeded: status == 404 && ")
+
+	b.update(paidRule + deleteAt("bookings", `status == 200 || status in [404, 410] && response.code == "no_booking"`))
+	b.operate("retry", "--destination", "pay", "--yes")
+	b.awaitSagaState(expired, "COMPENSATED")
+	require.Contains(t, b.sagaState(unrouted), "COMPENSATING")
+	require.True(t, b.isBooked("unrouted"))
+}
+
+// The 404 answered the mistyped URL, so the corrected file's rule says nothing about it.
+func TestUndoDelete_RuleDoesNotApplyToReplacedRequest(t *testing.T) {
+	t.Parallel()
+	b := startBookingAPI(t, deleteAt("bokings", "status == 200"), nil)
+	id := b.book("a")
+	b.operate("saga", "compensate", id)
+	b.awaitRequests("a", "DELETE /bokings/a", 1)
+	b.book("healthy")
+	b.awaitSagaState(id, "COMPENSATING", "pay undo parked")
+	require.True(t, b.isBooked("a"))
+
+	b.update(paidRule + deleteAt("bookings", "status in [200, 404]"))
+	b.operate("retry", id, "--yes")
+	b.awaitSagaState(id, "COMPENSATED")
+	require.False(t, b.isBooked("a"))
+}
+
+func TestUndoDelete_LostResponseIsLookedUp(t *testing.T) {
+	t.Parallel()
+	undo := deleteAt("bookings", "status == 200") + `  lookup:
+    url: /bookings/{{ response.id }}
+    result: [ { succeeded: status == 404 }, { not_found: status == 200 } ]
+`
+	b := startBookingAPI(t, undo, func(_ apiRequest, serve func() apiResponse) apiResponse {
+		serve()
+		return apiResponse{lost: true}
+	})
+	for _, aggregate := range []string{"first", "second"} { // the second is verified against the first
+		id := b.book(aggregate)
+		b.operate("saga", "compensate", id)
+		b.awaitSagaState(id, "COMPENSATED")
+		require.False(t, b.isBooked(aggregate))
+		require.Equal(t, 1, strings.Count(strings.Join(b.targets(aggregate, "pay"), " "), "DELETE"))
+	}
+}
+
+func TestUndo_CorrectedRulesApplyToEarlierSagas(t *testing.T) {
+	t.Parallel()
+	b := startBookingAPI(t, deleteAt("bookings", "status == 200"), func(apiRequest, func() apiResponse) apiResponse {
+		return respondWith(200, `{"state":"failed"}`)
+	})
+	sameRequest := b.book("same")
+	otherRequest := b.book("other")
+	corrected := paidRule + deleteAt("bookings", `response.state == "done"`) + "    - rejected: response.state == \"failed\"\n"
+
+	b.update(corrected)
+	b.operate("saga", "compensate", sameRequest)
+	b.awaitSagaState(sameRequest, "COMPENSATING", "undo rejected")
+	require.True(t, b.isBooked("same"))
+
+	b.update(corrected + "  query: { notify: true }\n")
+	b.operate("saga", "compensate", otherRequest)
+	b.awaitSagaState(otherRequest, "COMPENSATING", "pay undo parked", "which says succeeded", "the latest version says rejected")
+	require.True(t, b.isBooked("other"))
+}
