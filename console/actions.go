@@ -1,12 +1,13 @@
 package console
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
+	"strings"
 
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
@@ -54,7 +55,7 @@ func (c *Console) actionForms(
 				continue
 			}
 			first := j == 0 && v.Attention != "" && (m.Action == inspect.Retry || m.Action == inspect.Keep)
-			out = append(out, actionForm{AvailableAction: m, Path: "/api/actions", First: first})
+			out = append(out, actionForm{AvailableAction: m, Path: "/api/actions/preview", First: first})
 		}
 	}
 	for _, command := range a.Commands {
@@ -80,50 +81,73 @@ func (c *Console) availableActions(r *http.Request) ([]inspect.AvailableAction, 
 	return inspect.AvailableActions(r.Context(), c.StatusConfig, id)
 }
 
-// actionInput is a saga action with the details supplied by the operator.
-type actionInput struct {
-	reasonInput
+// decisionInput is a saga action with the details supplied by the operator.
+type decisionInput struct {
 	resolve.Request
 	Saga string `json:"saga"`
 }
 
-// performAction applies an operator action to a saga.
-func (c *Console) performAction(r *http.Request, in actionInput, by sagastore.Action) (d actionResult, err error) {
-	ctx := r.Context()
+func (in decisionInput) decision() (bulk.Decision, error) {
 	id, err := saga.ParseID(in.Saga)
 	if err != nil {
-		return d, &inputError{err}
+		return bulk.Decision{}, &inputError{err}
 	}
-	v, err := c.Store.SagaOf(ctx, id)
-	if err != nil {
-		return d, err
-	}
-	d = actionResult{Result: in, Page: AggregatePath(v.Aggregate, v.AggregateID)}
-	if in.Action == inspect.Retry {
-		return d, c.retry(ctx, v, in.Request, by)
-	}
-	err = resolve.Apply(ctx, c.Store, id, in.Request, by)
-	if errors.Is(err, resolve.ErrUnconfirmed) {
-		err = &inputError{fmt.Errorf("%w; provide the response, or confirm that there is none (withoutResponse)", err)}
-	}
-	return d, err
+	// Browsers convert line breaks, which must not make the confirmation differ from the preview.
+	in.Response = strings.ReplaceAll(in.Response, "\r\n", "\n")
+	return bulk.Decision{Saga: id, Request: in.Request}, nil
 }
 
-// retry retries the parked steps of one saga, like `ebb retry SAGA --yes`.
-func (c *Console) retry(ctx context.Context, v sagastore.SagaView, in resolve.Request, by sagastore.Action) error {
-	if err := in.Validate(); err != nil {
+// confirmView is the preview of an action on one aggregate, with the form that confirms it.
+type confirmView struct {
+	sagastore.Key
+	Plan   bulk.Plan
+	Title  string
+	Submit string     // path that executes the plan
+	Fields url.Values // submitted along with the plan
+}
+
+// previewAction previews an operator action on a saga. It takes a POST request, because a
+// destination's response does not belong in a URL.
+func (c *Console) previewAction(w http.ResponseWriter, r *http.Request) error {
+	var in decisionInput
+	isForm, err := readInput(r, &in)
+	if err != nil {
+		return &inputError{err}
+	}
+	d, err := in.decision()
+	if err != nil {
 		return err
 	}
-	for _, t := range v.Steps {
-		selected := t.State == saga.Parked.String() && (in.Destination == "" || t.Destination == in.Destination)
-		if selected && in.Direction != "" && t.Direction != in.Direction {
-			return fmt.Errorf("%w: the parked step is %s %s", bulk.ErrBlocked, t.Destination, t.Direction)
-		}
+	plan, err := d.Preview(r.Context(), c.StatusConfig)
+	if errors.Is(err, resolve.ErrUnconfirmed) {
+		return &inputError{fmt.Errorf("%w; provide the response, or confirm that there is none (withoutResponse)", err)}
 	}
-	plan, err := bulk.Preview(ctx, c.StatusConfig, bulk.Selection{Action: bulk.Retry, ID: v.ID, Destination: in.Destination}, 0, nil)
-	if err != nil || plan.ID == "" {
-		return cmp.Or(err, plan.Blocked(), bulk.ErrEmptyPlan)
+	if err != nil {
+		return err
 	}
-	_, err = bulk.Start(ctx, c.Pool, plan.ID, by)
-	return err
+	if !isForm {
+		return writeJSON(w, http.StatusOK, "application/json", plan)
+	}
+	v := confirmView{Key: plan.Aggregate(), Plan: plan, Title: plan.Summary, Submit: "/api/actions", Fields: r.PostForm}
+	return c.render(w, r, http.StatusOK, "confirm", layoutData{View: v})
+}
+
+// actionInput confirms a previewed saga action.
+type actionInput struct {
+	planInput
+	decisionInput
+}
+
+// performAction applies a previewed operator action to a saga.
+func (c *Console) performAction(r *http.Request, in actionInput, by sagastore.Action) (actionResult, error) {
+	d, err := in.decision()
+	if err != nil {
+		return actionResult{}, err
+	}
+	v, err := c.Store.SagaOf(r.Context(), d.Saga)
+	if err != nil {
+		return actionResult{}, err
+	}
+	err = d.Apply(r.Context(), c.StatusConfig, in.Plan, by)
+	return actionResult{Result: in, Page: AggregatePath(v.Aggregate, v.AggregateID)}, err
 }

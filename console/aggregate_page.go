@@ -164,13 +164,8 @@ func omitExplained(sagas []sagastore.SagaView) {
 	}
 }
 
-// cancelView is a cancelable aggregate with a preview of what would be undone.
-type cancelView struct {
-	sagastore.Key
-	Plan bulk.Plan
-}
-
-func (c *Console) cancelPreview(r *http.Request) (v cancelView, err error) {
+// cancelPreview previews the cancel of an aggregate.
+func (c *Console) cancelPreview(r *http.Request) (v confirmView, err error) {
 	ctx := r.Context()
 	v.Key = keyOf(r)
 	if _, err := c.addDetails(ctx, &aggregateView{Key: v.Key}); err != nil {
@@ -182,23 +177,25 @@ func (c *Console) cancelPreview(r *http.Request) (v cancelView, err error) {
 	case rejection != "":
 		return v, fmt.Errorf("%w: %s", sagastore.ErrCancelRejected, rejection)
 	}
-	v.Plan, err = bulk.NewPlan(ctx, c.StatusConfig, bulk.Selection{Action: bulk.Cancel, ID: v.Key.String()}, 0)
-	if errors.Is(err, sagastore.ErrNoSaga) { // the sample's order is confirmed and its saga was deleted
-		err = nil
+	v.Plan, err = bulk.Preview(ctx, c.StatusConfig, bulk.Selection{Action: bulk.Cancel, ID: v.Key.String()}, 0, nil)
+	if err != nil {
+		return v, err
 	}
-	return v, err
+	v.Title = "Cancel " + v.Type + " " + v.ID
+	v.Submit = "/api" + AggregatePath(v.Type, v.ID) + "/cancel"
+	return v, v.Plan.Require()
 }
 
-// cancel cancels an aggregate. The sample cancels its own orders.
-func (c *Console) cancel(r *http.Request, _ reasonInput, by sagastore.Action) (actionResult, error) {
-	ctx, k := r.Context(), keyOf(r)
-	isSample, err := c.isSample(ctx, k.Type)
-	switch {
-	case err != nil:
-	case isSample:
-		err = c.Sample.Cancel(ctx, k.ID, by)
-	default:
-		err = c.Store.CancelAggregate(ctx, k, by)
-	}
+// cancel executes the previewed cancel of an aggregate. The sample cancels its own orders.
+func (c *Console) cancel(r *http.Request, in planInput, by sagastore.Action) (actionResult, error) {
+	k := keyOf(r)
+	err := bulk.CancelAggregate(r.Context(), c.StatusConfig, k, in.Plan, by, c.cancelOrder)
 	return actionResult{Result: map[string]string{"aggregate": k.Type, "id": k.ID}, Page: AggregatePath(k.Type, k.ID)}, err
+}
+
+func (c *Console) cancelOrder(ctx context.Context, id string, by sagastore.Action) error {
+	if c.Sample == nil {
+		return fmt.Errorf("%w: this console has no access to the order service; use `ebb cancel`", sagastore.ErrCancelRejected)
+	}
+	return c.Sample.Cancel(ctx, id, by)
 }

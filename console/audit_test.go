@@ -30,7 +30,7 @@ func TestAudit_ListsWhoDidWhatAndWhy(t *testing.T) {
 		b.post("/api/destinations/to-visit/pause", url.Values{"reason": {"maintenance"}}),
 		b.post("/api/operations", url.Values{"plan": {plan}, "reason": {"fixed"}}),
 		b.post("/api/operations/1/stop", url.Values{"reason": {"too early"}}),
-		b.post("/api/actions", skip),
+		b.act(skip),
 	} {
 		require.Equal(t, 303, a.status, a.text)
 	}
@@ -73,7 +73,7 @@ func TestAudit_ShowsOneRowPerOperation(t *testing.T) {
 		require.Equal(t, 303, b.post("/api/operations", url.Values{"plan": {plan}, "reason": {"fixed"}}).status)
 	}
 	// The user, action and reason match those of the open operation, but this is not one of its items.
-	require.Equal(t, 303, b.post("/api/aggregates/booking/retrying/cancel", url.Values{"reason": {"fixed"}}).status)
+	require.Equal(t, 303, b.post("/api/aggregates/booking/retrying/cancel", b.cancelForm("/aggregates/booking/retrying", "fixed")).status)
 
 	runner := bulk.New(bulk.Config{Pool: b.pool, Store: b.sagas, Logger: slog.New(slog.DiscardHandler), PollInterval: 10 * time.Millisecond})
 	ctx, cancel := context.WithCancel(t.Context())

@@ -163,12 +163,14 @@ paths:
     post:
       tags: [status]
       summary: Cancel an aggregate
-      description: Undoes its completed steps in reverse order. Responds with 409 and the reason if its source or state does not allow that.
+      description: >-
+        Undoes its completed steps in reverse order. Takes the plan from GET /api/plan?action=cancel&id=TYPE/ID. Responds with 409 and the
+        reason if its source or state does not allow that, or if it has changed since the preview.
       x-role: operator
       parameters:
         - { name: type, in: path, required: true, schema: { type: string } }
         - { name: id, in: path, required: true, description: The percent-encoded aggregate ID, schema: { type: string } }
-      requestBody: { $ref: "#/components/requestBodies/Reason" }
+      requestBody: { $ref: "#/components/requestBodies/Plan" }
       responses:
         "200":
           description: The cancel was accepted
@@ -235,10 +237,25 @@ paths:
                     description: { type: string }
                     command: { type: string }
         default: { $ref: "#/components/responses/Problem" }
+  /api/actions/preview:
+    post:
+      tags: [status]
+      summary: Preview an action on a saga
+      description: Changes nothing, and returns a plan that is valid for one hour.
+      x-role: operator
+      requestBody:
+        required: true
+        content: { application/json: { schema: { $ref: "#/components/schemas/Decision" } } }
+      responses:
+        "200":
+          description: The plan
+          content: { application/json: { schema: { $ref: "#/components/schemas/Plan" } } }
+        default: { $ref: "#/components/responses/Problem" }
   /api/actions:
     post:
       tags: [status]
-      summary: Perform an action on a saga
+      summary: Perform a previewed action on a saga
+      description: Takes the same fields as the preview, with its plan. Responds with 409 if the saga has changed since the preview.
       x-role: operator
       requestBody:
         required: true
@@ -302,6 +319,10 @@ paths:
         - { name: from, in: query, description: "09:00 (today, UTC), 2h (ago) or an RFC 3339 timestamp", schema: { type: string } }
         - { name: to, in: query, schema: { type: string } }
         - { name: rate, in: query, description: Maximum items per second, schema: { type: integer, minimum: 0 } }
+        - { name: direction, in: query, description: For retry and resolve, schema: { enum: [do, undo] } }
+        - { name: resolution, in: query, description: What resolve records for each step, schema: { $ref: "#/components/schemas/ActionType" } }
+        - { name: reference, in: query, description: A reference to the work for the manual resolution, schema: { type: string } }
+        - { name: withoutResponse, in: query, description: Accepts a manual undo of resolved steps, schema: { type: boolean } }
       responses:
         "200":
           description: The plan
@@ -320,7 +341,7 @@ paths:
     post:
       tags: [operations]
       summary: Start a previewed operation
-      description: Starting the same plan again returns the same operation. A plan whose destination has changed since the preview is rejected.
+      description: Starting the same plan again returns the same operation. A plan whose destination has changed since the preview is rejected, and items that have changed are skipped.
       x-role: admin
       requestBody: { $ref: "#/components/requestBodies/Plan" }
       responses:
@@ -702,9 +723,9 @@ components:
         what: { type: string }
         next: { type: string, description: The suggested command or fix }
     ActionType: { enum: [retry, happened, not happened, manual, skip, dismiss conflict, keep, compensate, cancel] }
-    Action:
+    Decision:
       type: object
-      required: [action, saga, reason]
+      required: [action, saga]
       additionalProperties: false
       properties:
         action: { $ref: "#/components/schemas/ActionType" }
@@ -715,8 +736,23 @@ components:
         response: { type: string, description: "The destination's response body, if known. It is used to build the undo request." }
         status: { type: integer, description: The HTTP status of that response; 200 by default }
         withoutResponse: { type: boolean, description: Accepts a manual undo; required if the undo request cannot be rendered }
+    Action:
+      type: object
+      description: A Decision with its plan and a reason
+      required: [action, saga, plan, reason]
+      additionalProperties: false
+      properties:
+        action: { $ref: "#/components/schemas/ActionType" }
+        saga: { type: string }
+        destination: { type: string }
+        direction: { enum: [do, undo, ""] }
+        reference: { type: string }
+        response: { type: string }
+        status: { type: integer }
+        withoutResponse: { type: boolean }
+        plan: { type: string, format: uuid, description: The plan ID returned by the preview }
         reason: { $ref: "#/components/schemas/Reason" }
-    OperationAction: { enum: [retry, replay, again, redo, cancel] }
+    OperationAction: { enum: [retry, resolve, replay, again, redo, cancel] }
     PlanHeader:
       type: object
       required: [action, summary, items]

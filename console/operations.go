@@ -13,6 +13,7 @@ import (
 	"github.com/ebbline/ebb/internal/timetext"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -92,6 +93,11 @@ type selectionInput struct {
 	From        string      `json:"from,omitempty"`
 	To          string      `json:"to,omitempty"`
 	Rate        int         `json:"rate,omitempty"` // maximum per second; 0 means unlimited
+
+	Direction       string         `json:"direction,omitempty"`
+	Resolution      inspect.Action `json:"resolution,omitempty"`
+	Reference       string         `json:"reference,omitempty"`
+	WithoutResponse bool           `json:"withoutResponse,omitempty"`
 }
 
 // choice is an action and its description.
@@ -102,6 +108,7 @@ type choice struct {
 
 var choices = []choice{
 	{bulk.Retry, "Retry parked steps"},
+	{bulk.Resolve, "Resolve parked steps"},
 	{bulk.Replay, "Backfill missed events"},
 	{bulk.Again, "Resend events that a destination lost"},
 	{bulk.Redo, "Undo and redo with the latest destination file"},
@@ -112,8 +119,10 @@ var choices = []choice{
 // absolute ones.
 func (in *selectionInput) selection() (s bulk.Selection, err error) {
 	s = bulk.Selection{Action: in.Action, ID: in.ID, Source: in.Source, Destination: in.Destination, Cause: in.Cause, Customer: in.Customer}
+	s.Direction = in.Direction
+	s.Resolution = resolve.Request{Action: in.Resolution, Reference: in.Reference, WithoutResponse: in.WithoutResponse}
 	if !slices.ContainsFunc(choices, func(c choice) bool { return c.Action == in.Action }) {
-		return s, &inputError{errors.New("action must be retry, replay, again, redo or cancel")}
+		return s, &inputError{errors.New("action must be retry, resolve, replay, again, redo or cancel")}
 	}
 	now := time.Now()
 	for _, t := range []struct {
@@ -166,6 +175,9 @@ const maxUndoPreviews = 20
 func (v planView) UndoPreviews() []bulk.UndoneOrder {
 	return v.Plan.Undone[:min(len(v.Plan.Undone), maxUndoPreviews)]
 }
+
+// Resolutions returns the choices for resolving steps.
+func (planView) Resolutions() []resolve.Request { return resolve.Resolutions() }
 
 // Count returns n with the noun for the plan's aggregates, such as "1 booking".
 func (v planView) Count(n int) string {

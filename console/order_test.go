@@ -97,26 +97,26 @@ func TestOrderPage_ShowsAndResolvesParkedStep(t *testing.T) {
 	require.Less(t, strings.Index(text, "Retry inventory"), strings.Index(text, "Cancel order"), "cancel is listed last")
 
 	manual := actionFields(t, text, "manual")
-	require.Equal(t, 400, b.post("/api/actions", manual).status, "missing reference")
+	require.Equal(t, 400, b.act(manual).status, "missing reference")
 	manual.Set("reference", "ticket 7")
 	for _, response := range []string{"{}", ""} {
 		manual.Set("response", response)
-		unconfirmed := b.post("/api/actions", manual)
+		unconfirmed := b.act(manual)
 		require.Equal(t, 400, unconfirmed.status)
 		require.Contains(t, unconfirmed.text, "withoutResponse")
 	}
 	manual.Set("withoutResponse", "on")
-	done := b.post("/api/actions", manual)
+	done := b.act(manual)
 	require.Equal(t, 303, done.status, done.text)
 	require.Equal(t, page, done.header.Get("Location"))
 	text = b.get(page).text
 	require.Contains(t, text, "<strong>operator-1</strong> complete inventory do manually, ticket 7: checked with the warehouse")
 	require.Contains(t, text, "inventory do PARKED → SUCCEEDED")
 	require.NotContains(t, text, "Mark as completed manually")
-	require.Equal(t, 409, b.post("/api/actions", manual).status, "the step is already resolved")
+	require.Equal(t, 409, b.act(manual).status, "the step is already resolved")
 	for _, bad := range []string{"retry it", ""} {
 		manual.Set("action", bad)
-		require.Equal(t, 400, b.post("/api/actions", manual).status)
+		require.Equal(t, 400, b.act(manual).status)
 	}
 }
 
@@ -151,13 +151,13 @@ func TestCancel(t *testing.T) {
 	b := setup(t)
 	page := b.create()
 	require.Contains(t, b.get(page).text, `action="`+page+`/cancel"`)
-	require.Contains(t, b.get(page+"/cancel").text, "no completed steps to undo")
+	require.Contains(t, b.get(page+"/cancel").text, "adds no undo requests")
 	require.Contains(t, b.get(page).text, "PENDING", "the preview changes nothing")
 	require.Equal(t, 400, b.post("/api"+page+"/cancel", url.Values{"reason": {strings.Repeat("x", 501)}}).status)
 	require.Equal(t, 400, b.post("/api"+page+"/cancel", url.Values{}).status, "no reason")
 	require.Equal(t, 409, b.post("/orders/1/ship", url.Values{"reason": {"why"}}).status, "not confirmed yet")
 
-	reason := url.Values{"reason": {"changed my mind"}}
+	reason := b.cancelForm(page, "changed my mind")
 	for range 2 { // duplicate submission
 		a := b.post("/api"+page+"/cancel", reason)
 		require.Equal(t, 303, a.status)
@@ -169,6 +169,7 @@ func TestCancel(t *testing.T) {
 	require.NotContains(t, text, page+"/cancel", "cancel is no longer offered")
 
 	rejected := b.create()
+	reason = b.cancelForm(rejected, "changed my mind")
 	b.applyOutcome(rejected, order.SagaCompensated)
 	for _, a := range []response{b.get(rejected + "/cancel"), b.post("/api"+rejected+"/cancel", reason)} {
 		require.Equal(t, 409, a.status)

@@ -1,11 +1,16 @@
 package console_test
 
 import (
+	"html"
+	"maps"
 	"net/url"
 	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/keyring"
+	"github.com/ebbline/ebb/saga"
 )
 
 // planIn returns the first plan ID in a page or JSON response.
@@ -14,6 +19,69 @@ func planIn(t *testing.T, text string) string {
 	found := regexp.MustCompile(`"plan"(?: value=|:)"([^"]+)"`).FindStringSubmatch(text)
 	require.NotNil(t, found, "no plan in %s", text)
 	return found[1]
+}
+
+// act previews the action in a page's form and confirms it. If the preview fails, it returns that
+// response.
+func (b fixture) act(fields url.Values) response {
+	b.Helper()
+	previewed := maps.Clone(fields)
+	previewed.Del("reason")
+	preview := b.post("/api/actions/preview", previewed)
+	if preview.status != 200 {
+		return preview
+	}
+	confirmed := url.Values{"reason": fields["reason"]}
+	for _, field := range regexp.MustCompile(`type="hidden" name="(\w+)" value="([^"]*)"`).FindAllStringSubmatch(preview.text, -1) {
+		confirmed.Set(field[1], html.UnescapeString(field[2]))
+	}
+	return b.post("/api/actions", confirmed)
+}
+
+// cancelForm previews the cancel of the aggregate on a page, and returns the form that confirms it.
+func (b fixture) cancelForm(page, reason string) url.Values {
+	b.Helper()
+	return url.Values{"plan": {planIn(b.T, b.get(page+"/cancel").text)}, "reason": {reason}}
+}
+
+func TestActions_RequireCurrentPreview(t *testing.T) {
+	t.Parallel()
+	b := withoutSample(t, keyring.Keyring{})
+	b.addSource("booking", guestFacts)
+	page := b.consume("booking/1", 1, `{}`, saga.OutcomeParked)
+	skip := actionFields(t, b.get(page).text, "skip")
+	require.Equal(t, 400, b.post("/api/actions", skip).status, "no plan")
+	require.Equal(t, 400, b.post("/api"+page+"/cancel", url.Values{"reason": {"guest called"}}).status, "no plan")
+
+	cancel := b.cancelForm(page, "guest called")
+	manual := actionFields(t, b.get(page).text, "manual")
+	manual.Set("reference", "WHERE")
+	require.Contains(t, b.act(manual).text, "still the placeholder")
+	manual.Set("reference", "ticket 7")
+	manual.Set("reason", "TEXT")
+	require.Contains(t, b.act(manual).text, "still the placeholder")
+	manual.Set("reason", "booked by phone")
+	require.Equal(t, 303, b.act(manual).status)
+	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.steps SET undo_mode = 'pinned'")
+	require.NoError(t, err)
+
+	stale := b.post("/api"+page+"/cancel", cancel)
+	require.Equal(t, 409, stale.status)
+	require.Contains(t, stale.text, "changed since the preview")
+	require.Len(t, b.rows("/aggregates?state=COMPLETED"), 1)
+}
+
+func TestOperationForm_ResolvesSteps(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.parked("timeout")
+	b.parked("timeout")
+	b.parked("no address")
+	page := b.get("/operations/new?action=resolve&resolution=skip&withoutResponse=false&cause=timeout").text
+	require.Contains(t, page, "the call is skipped")
+	require.Contains(t, page, ">Resolve 2 steps</button>")
+	require.Equal(t, 303, b.post("/api/operations", url.Values{"plan": {planIn(t, page)}, "reason": {"obsolete"}}).status)
+	require.Equal(t, 400, b.get("/api/plan?action=retry&resolution=skip&cause=timeout").status)
 }
 
 func TestOperationForm_StartsPreviewedPlanOnce(t *testing.T) {
@@ -53,7 +121,7 @@ func TestConsole_RejectsFieldsItWouldIgnore(t *testing.T) {
 		fields := actionFields(t, b.get(page).text, "skip")
 		fields.Set("action", action)
 		fields.Set(field, "inventory")
-		require.Equal(t, 400, b.post("/api/actions", fields).status, action)
+		require.Equal(t, 400, b.act(fields).status, action)
 	}
 }
 

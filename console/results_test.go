@@ -157,8 +157,8 @@ func TestResults_ConflictIsShownAndDismissed(t *testing.T) {
 	require.Regexp(t, `(?s)not applied \(conflict\).*account closed`, page)
 
 	fields := actionFields(t, page, "dismiss conflict")
-	require.Equal(t, http.StatusSeeOther, b.post("/api/actions", fields).status)
-	require.Equal(t, http.StatusConflict, b.post("/api/actions", fields).status)
+	require.Equal(t, http.StatusSeeOther, b.act(fields).status)
+	require.Equal(t, http.StatusConflict, b.act(fields).status)
 	require.Contains(t, b.get("/api/why/1").text, "order 1 completed")
 }
 

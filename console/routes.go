@@ -22,7 +22,7 @@ var routeTable = []route{
 	{"GET", "/aggregates", signin.Viewer, livePage("aggregates", (*Console).list)},
 	{"GET", "/aggregates.csv", signin.Viewer, (*Console).export},
 	{"GET", "/aggregates/{type}/{id}", signin.Viewer, livePage("aggregate", (*Console).aggregatePage)},
-	{"GET", "/aggregates/{type}/{id}/cancel", signin.Operator, staticPage("cancel", (*Console).cancelPreview)},
+	{"GET", "/aggregates/{type}/{id}/cancel", signin.Operator, staticPage("confirm", (*Console).cancelPreview)},
 	{"POST", "/api/aggregates/{type}/{id}/cancel", signin.Operator, actionHandler((*Console).cancel)},
 
 	{"GET", "/api/status", signin.Viewer, query(live((*Console).status))},
@@ -30,6 +30,7 @@ var routeTable = []route{
 	{"GET", "/api/why/{id}", signin.Viewer, query((*Console).why)},
 	{"GET", "/api/aggregates/{type}/{id}", signin.Viewer, query((*Console).outcomes)},
 	{"GET", "/api/actions/{saga}", signin.Viewer, query((*Console).availableActions)},
+	{"POST", "/api/actions/preview", signin.Operator, (*Console).previewAction},
 	{"POST", "/api/actions", signin.Operator, actionHandler((*Console).performAction)},
 	{"POST", "/api/results", signin.Callback, (*Console).deliverResult},
 

@@ -156,16 +156,20 @@ func TestConsole_WorksWithoutSample(t *testing.T) {
 	for id, want := range map[string]string{"booking/1": booking, "bob": "/aggregates?customer=bob"} {
 		require.Equal(t, want, b.get("/find?id="+url.QueryEscape(id)).header.Get("Location"))
 	}
-	require.Equal(t, odd, b.post("/api/actions", actionFields(t, b.get(odd).text, "retry")).header.Get("Location"))
+	require.Equal(t, odd, b.act(actionFields(t, b.get(odd).text, "retry")).header.Get("Location"))
 
-	reason := url.Values{"reason": {"guest called"}}
-	for _, a := range []response{b.get(order + "/cancel"), b.post("/api"+order+"/cancel", reason)} {
+	require.NotContains(t, b.get(order).text, "Compensate saga")
+	compensate := url.Values{"action": {"compensate"}, "reason": {"guest called"}}
+	sagas, err := b.sagas.SagasOf(t.Context(), sagastore.Key{Type: "order", ID: "1"})
+	require.NoError(t, err)
+	compensate.Set("saga", sagas[0].ID)
+	for _, a := range []response{b.get(order + "/cancel"), b.act(compensate)} {
 		require.Equal(t, 409, a.status)
 		require.Contains(t, a.text, "operators_cancel: false")
 	}
 	require.Contains(t, b.get(booking).text, "Cancel booking…")
 	require.Contains(t, b.get(booking+"/cancel").text, `action="/api`+booking+`/cancel"`)
-	require.Equal(t, booking, b.post("/api"+booking+"/cancel", reason).header.Get("Location"))
+	require.Equal(t, booking, b.post("/api"+booking+"/cancel", b.cancelForm(booking, "guest called")).header.Get("Location"))
 	require.Contains(t, b.poll(booking).text, "guest called")
 	require.Equal(t, []string{"order/1 COMPLETED bob unknown"}, b.rows("/aggregates?state=COMPLETED"))
 }
@@ -204,12 +208,12 @@ func TestCancel_ErasedStepIsUndoneManually(t *testing.T) {
 	require.Contains(t, b.get(page).text, "were erased")
 
 	require.Contains(t, b.get(page+"/cancel").text, `class="alert">to-booking`)
-	require.Equal(t, 303, b.post("/api"+page+"/cancel", url.Values{"reason": {"guest called"}}).status)
+	require.Equal(t, 303, b.post("/api"+page+"/cancel", b.cancelForm(page, "guest called")).status)
 	_, err = b.sagas.Sweep(t.Context(), 0, 10)
 	require.NoError(t, err)
 	manual := actionFields(t, b.get(page).text, "manual")
 	manual.Set("reference", "refund 7")
-	done := b.post("/api/actions", manual)
+	done := b.act(manual)
 	require.Equal(t, 303, done.status, done.text)
 	require.Equal(t, []string{"booking/1 COMPENSATED erased unknown"}, b.rows("/aggregates"))
 }

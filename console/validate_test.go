@@ -44,9 +44,11 @@ var parameters = map[string]string{
 
 	"POST /orders":               orderParameters + "&key=",
 	"POST /orders/{id}/{action}": "reason=r",
-	"POST /api/actions": "reason=r&action=manual&saga={saga}&destination=inventory&" +
+	"POST /api/actions/preview": "action=manual&saga={saga}&destination=inventory&" +
 		"direction=do&reference=w&response={}&status=",
-	"POST /api/aggregates/{type}/{id}/cancel":  "reason=r",
+	"POST /api/actions": "reason=r&plan=&action=manual&saga={saga}&destination=inventory&" +
+		"direction=do&reference=w&response={}&status=",
+	"POST /api/aggregates/{type}/{id}/cancel":  "reason=r&plan=",
 	"POST /api/results":                        "destination=inventory&direction=do&key={saga}&id=&payload=p",
 	"POST /api/operations":                     "reason=r&plan=",
 	"POST /api/operations/{id}/{action}":       "reason=r",
@@ -108,8 +110,6 @@ func (p *prober) send(method, pattern, kind, body string, reject bool) {
 	// Restore the state, so that a conflict does not hide what the next value would do.
 	switch {
 	case w.Code >= 400:
-	case r.URL.Path == "/api/actions":
-		p.park()
 	case r.URL.Path == "/api/destinations/inventory/pause":
 		p.post("/api/destinations/inventory/resume", url.Values{"reason": {"r"}})
 	}

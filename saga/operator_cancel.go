@@ -1,6 +1,9 @@
 package saga
 
-import "errors"
+import (
+	"errors"
+	"slices"
+)
 
 // OperatorCancel is the CancelVersion and PendingCancelVersion of an operator's cancel, which has no
 // event and therefore no version.
@@ -55,4 +58,14 @@ func (a *Aggregate) extendOperatorCancel(env Env, create *Saga) {
 			a.cancelOneByOperator(env, s, create.Reason)
 		}
 	}
+}
+
+// AwaitsCompensation reports whether the saga's service or one of its destinations has given cause
+// to compensate it, and Ebb has left the decision to an operator. Compensating any other saga is an
+// operator's cancel.
+func (s *Saga) AwaitsCompensation() bool {
+	if s.PendingDecision != "" && s.PendingCancelVersion != OperatorCancel {
+		return true
+	}
+	return s.State == Running && slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.State == Parked && t.Code == ReasonRejected })
 }

@@ -19,6 +19,8 @@ const (
 	ReasonUnauthorized ReasonCode = "unauthorized"
 	// ReasonUnmatched means that the destination's response matched no result rule.
 	ReasonUnmatched ReasonCode = "unmatched"
+	// ReasonRejected means that a do step is parked after a definitive rejection.
+	ReasonRejected ReasonCode = "rejected"
 	// ReasonHTTPStatus covers all other complete but unsuccessful HTTP responses.
 	ReasonHTTPStatus ReasonCode = "http_status"
 	// ReasonInvalidEnv means that an environment variable is unset or invalid. CodeArg is its name.

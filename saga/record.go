@@ -290,6 +290,7 @@ func (a *Aggregate) reject(env Env, s *Saga, t *Step, c Outcome, reason string) 
 			reason += " (saga is past its pivot)"
 		}
 		t.park("rejected: " + reason)
+		t.Code = ReasonRejected
 		return
 	}
 	t.finish(Rejected, "rejected")

@@ -30,10 +30,14 @@ func (f changeFlags) approveSelection(e *env, r *dial.Reader, s bulk.Selection, 
 	return f.approve(e, r.Pool, s.Action, s.Target(), func() (preview, error) {
 		plan, err := bulk.Preview(e.ctx, inspectConfig(r.Pool, r.Store), s, rate, scan)
 		if blocked := plan.Blocked(); blocked != nil && !f.DryRun {
-			err = fmt.Errorf("%w; see `ebb why %s`", blocked, escape(shell.Quote(plan.Ref())))
+			err = fmt.Errorf("%w; see `ebb why %s`", blocked, escape(shell.Quote(plan.Aggregate().String())))
 		}
-		return preview{plan.Header, plan, func(w io.Writer) { printPlan(w, plan) }}, err
+		return previewOf(plan), err
 	})
+}
+
+func previewOf(plan bulk.Plan) preview {
+	return preview{plan.Header, plan, func(w io.Writer) { printPlan(w, plan) }}
 }
 
 // run previews an operation and starts it after confirmation.
@@ -94,12 +98,22 @@ type timeRangeFlags struct {
 	To   time.Time `help:"Select items created before this time." placeholder:"TIME" nonempty:""`
 }
 
-type retryCmd struct {
-	ID          string    `arg:"" optional:"" help:"Aggregate (TYPE/ID or ID) or saga ID." nonempty:""`
+// parkedFlags holds the flags that filter parked steps.
+type parkedFlags struct {
 	Destination string    `help:"Filter by destination." placeholder:"NAME" nonempty:""`
+	Direction   string    `help:"Filter by direction: do or undo." placeholder:"DIRECTION" nonempty:""`
 	Cause       string    `help:"Select parked steps whose reason contains this text." placeholder:"TEXT" nonempty:""`
 	Since       time.Time `help:"Select steps parked at or after this time, such as ${times}." placeholder:"TIME" nonempty:""`
 	To          time.Time `help:"Select steps parked before this time." placeholder:"TIME" nonempty:""`
+}
+
+func (f parkedFlags) selection(action bulk.Action) bulk.Selection {
+	return bulk.Selection{Action: action, Destination: f.Destination, Direction: f.Direction, Cause: f.Cause, From: f.Since, Until: f.To}
+}
+
+type retryCmd struct {
+	ID string `arg:"" optional:"" help:"Aggregate (TYPE/ID or ID) or saga ID." nonempty:""`
+	parkedFlags
 	bulkFlags
 }
 
@@ -116,7 +130,9 @@ Examples:
 }
 
 func (c *retryCmd) Run(e *env) error {
-	return c.run(e, bulk.Selection{Action: bulk.Retry, ID: c.ID, Destination: c.Destination, Cause: c.Cause, From: c.Since, Until: c.To}, nil)
+	s := c.selection(bulk.Retry)
+	s.ID = c.ID
+	return c.run(e, s, nil)
 }
 
 type replayCmd struct {

@@ -81,7 +81,7 @@ func (f confirmFlags) requireConfirmation(e *env, p preview) error {
 	case f.Yes:
 		if !e.json {
 			p.print(e.stdout)
-			fmt.Fprintf(e.stdout, "%s.\n", p.Summary)
+			fmt.Fprintf(e.stdout, "%s.\n", escape(p.Summary))
 		}
 		return nil
 	case e.terminal == nil:
@@ -100,7 +100,7 @@ func (p preview) show(e *env) error {
 			fmt.Fprintln(w, "Nothing to do.")
 			return
 		}
-		fmt.Fprintf(w, "Plan: %s. To execute exactly this plan, use --plan %s instead of the filters and --dry-run.\n", p.Summary, p.ID)
+		fmt.Fprintf(w, "Plan: %s. To execute exactly this plan, use --plan %s instead of the filters and --dry-run.\n", escape(p.Summary), p.ID)
 	})
 }
 
@@ -108,7 +108,7 @@ var errDeclined = errors.New("not confirmed; nothing was changed")
 
 // confirm asks a question on the terminal and returns errDeclined unless the answer is yes.
 func (e *env) confirm(question string) error {
-	fmt.Fprintf(e.stderr, "%s? [y/N] ", question)
+	fmt.Fprintf(e.stderr, "%s? [y/N] ", escape(question))
 	confirmed := make(chan bool, 1)
 	go func() { // a read from a terminal cannot be canceled
 		line, err := bufio.NewReader(e.terminal).ReadString('\n')
@@ -135,7 +135,8 @@ func terminalInput() io.Reader {
 
 // checkValues validates --reason as the console does, and rejects blank values of options tagged
 // nonempty: --customer "$UNSET" must not select all customers. It also rejects repeating them,
-// because only the last value would apply.
+// because only the last value would apply. No flag accepts its own placeholder, which means that a
+// suggested command was pasted unedited.
 func checkValues(command *kong.Context) error {
 	seen := map[string]bool{}
 	for _, p := range command.Path {
@@ -150,6 +151,8 @@ func checkValues(command *kong.Context) error {
 			return fmt.Errorf("%s must not be repeated", v.ShortSummary())
 		case v.Tag.Has("nonempty") && strings.TrimSpace(v.Target.String()) == "":
 			return fmt.Errorf("%s must not be empty", v.ShortSummary())
+		case p.Flag != nil && isPlaceholder(p.Flag):
+			return fmt.Errorf("%s is still the placeholder %s; replace it with a value", v.ShortSummary(), p.Flag.PlaceHolder)
 		case v.Name == "reason":
 			if err := sagastore.CheckReason(v.Target.String()); err != nil {
 				return fmt.Errorf("--reason %w", err)
@@ -158,4 +161,8 @@ func checkValues(command *kong.Context) error {
 		seen[v.Name] = true
 	}
 	return nil
+}
+
+func isPlaceholder(f *kong.Flag) bool {
+	return f.PlaceHolder != "" && f.Target.String() == f.PlaceHolder
 }

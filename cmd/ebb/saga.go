@@ -18,7 +18,7 @@ type sagaCmd struct {
 	List sagaListCmd `cmd:"" help:"List sagas and what they are waiting for, most recent first."`
 	Show sagaShowCmd `cmd:"" help:"Show the steps, attempts and blockers of a saga, or of all sagas for an aggregate."`
 
-	Resolve    sagaResolveCmd    `cmd:"" help:"Resolve a blocked step by recording its outcome at the destination or a manual action."`
+	Resolve    sagaResolveCmd    `cmd:"" help:"Resolve blocked steps by recording their outcome at the destination or a manual action."`
 	Compensate sagaCompensateCmd `cmd:"" help:"Compensate a running or completed saga. For a create event, also compensate the order's later sagas."`
 	Keep       sagaKeepCmd       `cmd:"" help:"Keep a saga whose pivot step has succeeded, instead of compensating it."`
 }

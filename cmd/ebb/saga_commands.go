@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/saga"
@@ -17,55 +18,64 @@ import (
 // sagaArgs holds the arguments of commands that act on a whole saga.
 type sagaArgs struct {
 	connFlags
-	ID     string `arg:"" help:"Saga ID, or an aggregate (TYPE/ID or ID) with exactly one matching saga."`
-	Reason string `help:"Reason to record with the action." required:"" placeholder:"TEXT"`
+	ID string `arg:"" help:"Saga ID, or an aggregate (TYPE/ID or ID) with exactly one matching saga."`
+	changeFlags
 }
 
-// apply applies r to the saga identified by c.ID. If c.ID is an order ID, exactly one of the
-// order's sagas must match.
-func (c *sagaArgs) apply(e *env, match func(sagastore.SagaView) bool, r resolve.Request) (saga.ID, error) {
+// decide previews r for the saga identified by c.ID, applies it after confirmation, and prints
+// message. If c.ID is an order ID, exactly one of the order's sagas must match.
+func (c sagaArgs) decide(e *env, match func(sagastore.SagaView) bool, r resolve.Request, message string) error {
+	if err := c.check(false); err != nil {
+		return err
+	}
 	if err := r.Validate(); err != nil {
-		return saga.ID{}, err
+		return err
 	}
 	s, err := e.openOperatorSession(c.connFlags)
 	if err != nil {
-		return saga.ID{}, err
+		return err
 	}
 	defer s.Close()
-	id, err := findSaga(e.ctx, inspectConfig(s.Pool, s.Store), c.ID, match)
-	if err != nil {
-		return id, err
-	}
-	if err := resolve.Apply(e.ctx, s.Store, id, r, e.auditInfo(c.Reason)); err != nil {
-		return id, fmt.Errorf("%w; see `ebb saga show %s`", err, id)
-	}
-	return id, nil
-}
-
-// applyAndPrint applies the action and prints the result. message describes the effect on the saga.
-func (c *sagaArgs) applyAndPrint(e *env, action inspect.Action, message string) error {
-	id, err := c.apply(e, func(sagastore.SagaView) bool { return true }, resolve.Request{Action: action})
+	cfg := inspectConfig(s.Pool, s.Store)
+	id, err := findSaga(e.ctx, cfg, c.ID, match)
 	if err != nil {
 		return err
 	}
-	return printOne(e, actionResult{Saga: id.String(), Action: string(action)}, func(w io.Writer, m actionResult) {
-		fmt.Fprintf(w, "saga %s %s\n", m.Saga, message)
+	d := bulk.Decision{Saga: id, Request: r}
+	plan, err := c.approve(e, s.Pool, bulk.Decide, d.Target(), func() (preview, error) {
+		plan, err := d.Preview(e.ctx, cfg)
+		return previewOf(plan), withDecisionHint(err, id)
+	})
+	if err != nil {
+		return err
+	}
+	if plan == "" {
+		return nil
+	}
+	if err := d.Apply(e.ctx, cfg, plan, e.auditInfo(c.Reason)); err != nil {
+		return withDecisionHint(err, id)
+	}
+	return printOne(e, actionResult{id.String(), r.Destination, r.Direction, string(r.Action)}, func(w io.Writer, m actionResult) {
+		if m.Destination == "" {
+			fmt.Fprintf(w, "saga %s %s\n", m.Saga, message)
+			return
+		}
+		fmt.Fprintf(w, "saga %s: %s %s %s\n", m.Saga, m.Destination, m.Direction, message)
 	})
 }
 
-// stepArgs holds the arguments of commands that act on a single step.
-type stepArgs struct {
-	sagaArgs
-	Destination string `arg:"" help:"Destination of the step."`
-	Direction   string `arg:"" help:"Step direction: do or undo." enum:"do,undo" default:"do" optional:""`
+// withDecisionHint adds the next step to the error of a decision, if there is one.
+func withDecisionHint(err error, id saga.ID) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, resolve.ErrUnconfirmed):
+		return cmderr.Usage(fmt.Errorf("%w; pass it with --response FILE, or accept a manual undo with --without-response", err))
+	}
+	return fmt.Errorf("%w; see `ebb saga show %s`", err, id)
 }
 
-// in reports whether s contains the selected step.
-func (c *stepArgs) in(s sagastore.SagaView) bool {
-	return slices.ContainsFunc(s.Steps, func(t sagastore.StepView) bool {
-		return t.Destination == c.Destination && t.Direction == c.Direction
-	})
-}
+func anySaga(sagastore.SagaView) bool { return true }
 
 // actionResult is the output of an operator action.
 type actionResult struct {
@@ -107,18 +117,27 @@ func (f responseFlags) read() ([]byte, error) {
 }
 
 type sagaResolveCmd struct {
-	stepArgs
+	ID              string `arg:"" optional:"" help:"Saga ID, or an aggregate (TYPE/ID or ID) with exactly one matching saga." nonempty:""`
+	StepDestination string `arg:"" optional:"" name:"destination" help:"Destination of the step. Omit it to select steps with filters."`
+	StepDirection   string `arg:"" optional:"" name:"direction" help:"Step direction: do or undo." enum:"do,undo" default:"do"`
+
 	Happened    bool   `help:"Confirm that the call took effect. The step is marked as done, and is undone if the saga is compensated." xor:"verdict" required:""`
 	NotHappened bool   `help:"Confirm that the call had no effect and is not still in flight. The step is retried, or abandoned if the saga is being compensated." xor:"verdict" required:""`
-	Manual      string `help:"Mark the step as completed manually outside Ebb, with a reference such as a ticket or transaction ID." xor:"verdict" required:"" placeholder:"TEXT"`
+	Manual      string `help:"Mark the step as completed manually outside Ebb, with a reference such as a ticket or transaction ID." xor:"verdict" required:"" placeholder:"WHERE"`
 	Skip        bool   `help:"Skip the step as unnecessary, leaving the destination unchanged." xor:"verdict" required:""`
 
 	DismissConflict bool `help:"Clear the alert for a delivered result that contradicts the recorded one. The step is unchanged." xor:"verdict" required:""`
 	responseFlags
+	parkedFlags
+	bulkFlags
 }
 
 func (sagaResolveCmd) Help() string {
-	return `Check the outcome at the destination first, using the step's Idempotency-Key from "ebb saga show".
+	return `Check the outcome at the destination first, using the step's Idempotency-Key from "ebb saga show". The command
+prints what it would record and send, and asks for confirmation.
+
+Without a destination argument, it resolves every step that matches the filters and is parked or has a conflict. That
+operation runs in the background, in growing batches like "ebb retry".
 
 Examples:
 
@@ -126,26 +145,12 @@ Examples:
   ebb saga resolve 21 billing --not-happened --reason "not in the daily gateway report"
   ebb saga resolve 21 billing undo --manual "refund 4711" --reason "gateway decommissioned"
   ebb saga resolve 21 shipping undo --skip --reason "package delivered and paid for"
-  ebb saga resolve 21 billing --dismiss-conflict --reason "charged again manually"`
+  ebb saga resolve 21 billing --dismiss-conflict --reason "charged again manually"
+  ebb saga resolve --destination billing --direction do --cause timeout --not-happened --dry-run`
 }
 
 func (c *sagaResolveCmd) Run(e *env) error {
-	r := resolve.Request{
-		Destination: c.Destination, Direction: c.Direction, Reference: c.Manual, Status: c.Status, WithoutResponse: c.WithoutResponse,
-	}
-	var action, message string
-	switch {
-	case c.Happened:
-		r.Action, action, message = inspect.Happened, "resolve as happened", "resolved as happened"
-	case c.NotHappened:
-		r.Action, action, message = inspect.NotHappened, "resolve as not happened", "resolved as not happened"
-	case c.DismissConflict:
-		r.Action, action, message = inspect.DismissConflict, "dismiss conflict", "conflict dismissed"
-	case c.Skip:
-		r.Action, action, message = inspect.Skip, "skip", "is skipped"
-	default:
-		r.Action, action, message = inspect.Manual, "resolve manually", "resolved manually"
-	}
+	r := resolve.Request{Action: c.action(), Reference: c.Manual, Status: c.Status, WithoutResponse: c.WithoutResponse}
 	if c.Response != "" {
 		body, err := c.read()
 		if err != nil {
@@ -153,16 +158,38 @@ func (c *sagaResolveCmd) Run(e *env) error {
 		}
 		r.Response = string(body)
 	}
-	id, err := c.apply(e, c.in, r)
-	if errors.Is(err, resolve.ErrUnconfirmed) {
-		return cmderr.Usage(fmt.Errorf("%w; pass it with --response FILE, or accept a manual undo with --without-response",
-			resolve.ErrUnconfirmed))
+	s := c.selection(bulk.Resolve)
+	if c.StepDestination == "" {
+		s.ID = c.ID
+		s.Resolution = r
+		return c.run(e, s, nil)
 	}
-	if err != nil {
-		return err
+	if s.HasFilters() || c.Source != "" || c.Customer != "" || c.Rate != 0 {
+		return cmderr.Usage(errors.New("filters and --rate cannot be combined with a destination argument"))
 	}
-	return printOne(e, actionResult{id.String(), c.Destination, c.Direction, action}, func(w io.Writer, m actionResult) {
-		fmt.Fprintf(w, "saga %s: %s %s %s\n", m.Saga, m.Destination, m.Direction, message)
+	r.Destination = c.StepDestination
+	r.Direction = c.StepDirection
+	return sagaArgs{c.connFlags, c.ID, c.changeFlags}.decide(e, c.hasStep, r, r.Verdict())
+}
+
+func (c *sagaResolveCmd) action() inspect.Action {
+	switch {
+	case c.Happened:
+		return inspect.Happened
+	case c.NotHappened:
+		return inspect.NotHappened
+	case c.DismissConflict:
+		return inspect.DismissConflict
+	case c.Skip:
+		return inspect.Skip
+	}
+	return inspect.Manual
+}
+
+// hasStep reports whether s contains the step that the arguments name.
+func (c *sagaResolveCmd) hasStep(s sagastore.SagaView) bool {
+	return slices.ContainsFunc(s.Steps, func(t sagastore.StepView) bool {
+		return t.Destination == c.StepDestination && t.Direction == c.StepDirection
 	})
 }
 
@@ -171,13 +198,16 @@ type sagaCompensateCmd struct {
 }
 
 func (sagaCompensateCmd) Help() string {
-	return `Example:
+	return `Prints the steps to undo and asks for confirmation. If the source has operators_cancel: false, only a saga that a
+destination rejected, or whose service canceled it after the pivot, can be compensated.
+
+Example:
 
   ebb saga compensate 019347a0-6c5e-7c3a-9d55-0f2f4bd1a001 --reason "warehouse cannot fulfill the order"`
 }
 
 func (c *sagaCompensateCmd) Run(e *env) error {
-	return c.applyAndPrint(e, inspect.Compensate, "is being compensated")
+	return c.decide(e, anySaga, resolve.Request{Action: inspect.Compensate}, "is being compensated")
 }
 
 type sagaKeepCmd struct {
@@ -194,5 +224,5 @@ Example:
 }
 
 func (c *sagaKeepCmd) Run(e *env) error {
-	return c.applyAndPrint(e, inspect.Keep, "is kept and will not be compensated")
+	return c.decide(e, anySaga, resolve.Request{Action: inspect.Keep}, "is kept and will not be compensated")
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/binary"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -54,7 +55,7 @@ func TestSagaCommands_AcceptOrderID(t *testing.T) {
 
 	skip := func(args ...string) (int, string) {
 		status, stdout, stderr := ebb(t,
-			append([]string{"saga", "resolve", "--skip", "--reason", "not needed", "--dsn", dsn, "--registry", kafka.Registry()}, args...)...)
+			append([]string{"saga", "resolve", "--skip", "-y", "--reason", "not needed", "--dsn", dsn, "--registry", kafka.Registry()}, args...)...)
 		return status, stdout + stderr
 	}
 	status, out := skip("42", "mail")
@@ -72,13 +73,32 @@ func TestSagaCommands_AcceptOrderID(t *testing.T) {
 	require.Equal(t, exitNotFound, status, out)
 	require.Contains(t, out, "for this saga, order or aggregate ID")
 
-	status, stdout, stderr := ebb(t, "saga", "compensate", "43", "--reason", "customer request", "--dsn", dsn, "--registry", kafka.Registry())
+	connect := []string{"--dsn", dsn, "--registry", kafka.Registry()}
+	for command, want := range map[string]string{
+		"saga compensate 43 --reason fraud":                             "requires confirmation",
+		"saga resolve 43 mail --manual WHERE --reason phoned --yes":     "--manual is still the placeholder WHERE",
+		"saga resolve 43 mail --manual ticket-7 --reason TEXT --yes":    "--reason is still the placeholder TEXT",
+		"saga resolve 43 mail --skip --cause timeout --reason obsolete": "filters and --rate cannot be combined",
+		"saga resolve --skip --reason obsolete --yes":                   "matches everything",
+	} {
+		status, _, stderr := ebb(t, append(strings.Fields(command), connect...)...)
+		require.Equal(t, exitUsage, status, stderr)
+		require.Contains(t, stderr, want)
+	}
+	status, stdout, stderr := ebb(t, append(strings.Fields("saga resolve --destination mail --skip --dry-run"), connect...)...)
+	require.Equal(t, exitOK, status, stderr)
+	require.Contains(t, stdout, "Nothing to do")
+	status, stdout, stderr = ebb(t, append(strings.Fields("saga compensate 43 --dry-run"), connect...)...)
+	require.Equal(t, exitOK, status, stderr)
+	plan := regexp.MustCompile(`Plan: Compensate the OrderCreated saga of order 43\..* --plan (\S+)`).FindStringSubmatch(stdout)
+	require.NotNil(t, plan, stdout)
+	status, stdout, stderr = ebb(t, append(strings.Fields("saga compensate 43 --yes --reason fraud --plan "+plan[1]), connect...)...)
 	require.Equal(t, exitOK, status, stderr)
 	require.Contains(t, stdout, "saga "+single+" is being compensated")
 	status, _, stderr = ebb(t, "saga", "compensate", "42", "--reason", "customer request", "--dsn", dsn, "--registry", kafka.Registry())
 	require.Equal(t, exitUsage, status)
 	require.Contains(t, stderr, "has 2 sagas")
-	status, stdout, stderr = ebb(t, "saga", "compensate", uuidOrder, "--reason",
+	status, stdout, stderr = ebb(t, "saga", "compensate", uuidOrder, "--yes", "--reason",
 		"an order's id may be a UUID", "--dsn", dsn, "--registry", kafka.Registry())
 	require.Equal(t, exitOK, status, stderr)
 	require.Contains(t, stdout, "saga "+named+" is being compensated")

@@ -167,7 +167,8 @@ func (c *whyFixture) requireWhy(id, want, next string, flags ...string) {
 	if strings.HasPrefix(found, "ebb saga") {
 		args = append(args, "--registry", c.kafka.Registry())
 	}
-	if args[0] == "retry" || strings.HasPrefix(found, "ebb destination compensate") {
+	if args[0] == "retry" || regexp.MustCompile(`^ebb saga (resolve|keep|compensate)`).MatchString(found) ||
+		strings.HasPrefix(found, "ebb destination compensate") {
 		args = append(args, "--yes")
 	}
 	status, out, stderr = ebb(c.T, args...)

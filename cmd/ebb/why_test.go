@@ -87,7 +87,7 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 	}
 	does := func(command string) {
 		t.Helper()
-		args := strings.Fields(strings.TrimPrefix(command, "ebb "))
+		args := strings.Fields(strings.NewReplacer("ebb ", "", "TEXT", "test").Replace(command))
 		p.mustRun(args...)
 	}
 	ends := func(state string, ids ...string) {

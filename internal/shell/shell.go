@@ -3,6 +3,7 @@ package shell
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -15,4 +16,13 @@ func Quote(text string) string {
 		return text
 	}
 	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}
+
+// placeholders are the words that stand for free text in suggested commands. Other placeholders, such
+// as TIME, are not valid values anyway.
+var placeholders = []string{"TEXT", "WHERE"}
+
+// IsPlaceholder reports whether value is a placeholder of a suggested command that was not filled in.
+func IsPlaceholder(value string) bool {
+	return slices.Contains(placeholders, strings.TrimSpace(value))
 }

@@ -20,7 +20,7 @@ const (
 WHERE operation = $1 AND number IN (SELECT number FROM ebb.operation_items WHERE operation = $1
 	AND state = 'PENDING' AND sample = ANY ($4) ORDER BY number LIMIT $3)`
 
-	unsentSQL = `SELECT number, saga_id, aggregate_type, aggregate_id, sample FROM ebb.operation_items
+	unsentSQL = `SELECT number, saga_id, aggregate_type, aggregate_id, sample, fingerprint FROM ebb.operation_items
 WHERE operation = $1 AND state = 'RELEASED' AND response = '' AND sample = ANY ($2) ORDER BY number`
 
 	sentSQL = `UPDATE ebb.operation_items SET response = 'ACCEPTED', state = CASE WHEN $3 = '' THEN state ELSE 'SKIPPED' END, reason = $3
@@ -69,7 +69,8 @@ type unsentCancel struct {
 	Number int
 	Saga   [16]byte
 	sagastore.Key
-	Sample bool
+	Sample      bool
+	Fingerprint string
 }
 
 // observeCancels cancels the aggregates of released items and records the outcomes.
@@ -99,17 +100,77 @@ func (r *Runner) observeCancels(ctx context.Context, o operation) error {
 }
 
 func (r *Runner) cancel(ctx context.Context, i unsentCancel, by sagastore.Action) (rejection string, err error) {
-	if i.Sample {
-		return r.cfg.Cancel(ctx, i.ID, by)
-	}
-	switch err := r.cfg.Store.CancelSaga(ctx, i.Saga, by); {
+	err = i.cancel(ctx, r.cfg.Store, by, func(ctx context.Context, order string, by sagastore.Action) error {
+		var err error
+		rejection, err = r.cfg.Cancel(ctx, order, by)
+		return err
+	})
+	switch {
 	case errors.Is(err, saga.ErrAlreadyCompensated): // possibly by this item, before a crash
 		return "", nil
+	case errors.Is(err, ErrChanged):
+		return ErrChanged.Error(), nil
 	case IsRejected(err), IsNotFound(err):
 		return err.Error(), nil
-	default:
-		return "", err
 	}
+	return rejection, err
+}
+
+// OrderCanceler cancels an order of the sample. It must be idempotent.
+type OrderCanceler func(ctx context.Context, order string, by sagastore.Action) error
+
+// cancel cancels the item's aggregate, or returns ErrChanged.
+func (i unsentCancel) cancel(ctx context.Context, store *sagastore.Store, by sagastore.Action, cancelOrder OrderCanceler) error {
+	if !i.Sample {
+		by.BeforeCommit = func(_ context.Context, _ pgx.Tx, results []sagastore.Released) error {
+			return i.check(results[0].Impact)
+		}
+		return store.CancelSaga(ctx, i.Saga, by)
+	}
+	// The order service publishes an event, so no lock can span the check and the cancel.
+	impacts, err := store.PreviewCancel(ctx, []saga.ID{i.Saga})
+	if err != nil {
+		return err
+	}
+	if err := i.check(impacts[i.Saga]); err != nil {
+		return err
+	}
+	return cancelOrder(ctx, i.ID, by)
+}
+
+// check returns ErrChanged unless the cancel has the previewed impact. One that causes no work
+// passes, so that it can be repeated after a crash.
+func (i unsentCancel) check(impact saga.Impact) error {
+	if len(impact.Work) > 0 && impact.Fingerprint != i.Fingerprint {
+		return fmt.Errorf("cancel %s: %w", i.Key, ErrChanged)
+	}
+	return nil
+}
+
+// CancelAggregate executes a saved Cancel plan for one aggregate at once, without an operation. It
+// may return ErrNoPlan, ErrInvalid, ErrChanged, or an error of cancelOrder or
+// sagastore.Store.CancelSaga.
+func CancelAggregate(
+	ctx context.Context, cfg inspect.StatusConfig, key sagastore.Key, plan string, by sagastore.Action, cancelOrder OrderCanceler,
+) error {
+	_, items, err := loadFor[planItem](ctx, cfg.Pool, plan, Cancel, "")
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(items, func(i planItem) bool { return i.AggregateType != key.Type || i.AggregateID != key.ID }) {
+		return fmt.Errorf("%w: the plan includes aggregates other than %s", ErrInvalid, key)
+	}
+	for _, item := range items {
+		id, err := saga.ParseID(item.Saga)
+		if err != nil {
+			return err
+		}
+		i := unsentCancel{Saga: id, Key: key, Sample: item.Sample, Fingerprint: item.Fingerprint}
+		if err := i.cancel(ctx, cfg.Store, by, cancelOrder); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // checkCancel reports a named aggregate or source that cannot be canceled at all. The selection
@@ -193,7 +254,15 @@ func (p *planner) simulateCancels(ctx context.Context, steps []sagastore.Selecte
 		}
 		p.skipped[t] = true
 	}
-	return p.store.PreviewCancel(ctx, sagas)
+	impacts, err := p.store.PreviewCancel(ctx, sagas)
+	if err != nil {
+		return nil, err
+	}
+	results := make([]sagastore.Released, len(steps))
+	for i, t := range steps {
+		results[i] = sagastore.Released{SelectedStep: t, Impact: impacts[t.Saga]}
+	}
+	return results, nil
 }
 
 func (p *planner) sampleOrders(ctx context.Context, steps []sagastore.SelectedStep) (map[sagastore.Key]*inspect.SampleOrder, error) {

@@ -1,10 +1,15 @@
-// Package bulk retries parked steps, resends events and cancels orders in bulk. An operation can
-// cover thousands of orders, but affects only a few until one has succeeded.
+// Package bulk previews and executes operator actions. An operation retries or resolves parked steps,
+// resends events or cancels orders. It can cover thousands of orders, but affects only a few until
+// one has succeeded.
 //
 // # Model
 //
 // [Preview] evaluates a [Selection] once and saves the items that it would affect as a plan.
-// [Start], [ReleaseHold] and [Redriver.Execute] take a plan ID, never filters.
+// [Start], [ReleaseHold] and [Redriver.Execute] take a plan ID, never filters. A [Decision] and
+// [CancelAggregate] execute a plan for one saga or aggregate at once.
+//
+// A preview applies the transition and discards it. Each item keeps the fingerprint of its
+// saga.Impact, which must be the same when the transition is applied under the aggregate's lock.
 //
 // An operation is a row in ebb.operations with one item per step or order in ebb.operation_items,
 // which Start copies from the plan. A [Runner] then executes it, so the command may exit. The order
@@ -28,7 +33,8 @@
 //     success.
 //   - A rejected step is parked again, so it never causes its order to be compensated.
 //   - Every item is in exactly one state and finishes once, so the counts always add up.
-//   - A step that has had another attempt since it was selected is skipped.
+//   - A step that has had another attempt since it was selected is skipped, and so is an item whose
+//     impact has changed.
 //
 // # Failure behavior
 //

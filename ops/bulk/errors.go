@@ -22,7 +22,7 @@ func IsRejected(err error) bool {
 	return isAnyOf(err, saga.ErrNotParked, saga.ErrUnresolved, saga.ErrSuperseded, saga.ErrNoUndo,
 		saga.ErrInProgress, saga.ErrOutOfOrder, saga.ErrNotInDoubt, saga.ErrNoConflict, saga.ErrOpenConflict,
 		saga.ErrAlreadyCompensated, saga.ErrNoPendingDecision, saga.ErrNotCreate, sagastore.ErrCancelRejected,
-		sagastore.ErrAmbiguousID, sagastore.ErrUnverifiable, ErrBlocked, ErrEmptyPlan, ErrState, ErrStale)
+		sagastore.ErrAmbiguousID, sagastore.ErrUnverifiable, ErrBlocked, ErrEmptyPlan, ErrState, ErrStale, ErrChanged)
 }
 
 func isAnyOf(err error, targets ...error) bool {

@@ -68,6 +68,9 @@ var (
 	ErrInvalid = errors.New("invalid request")
 	// ErrStale is returned for a plan that was previewed with an older version of a destination.
 	ErrStale = errors.New("the destination has changed since the preview; preview the action again")
+	// ErrChanged is returned for an action that would no longer do what its preview showed. An
+	// operation skips such an item.
+	ErrChanged = errors.New("it has changed since the preview; preview the action again")
 	// ErrNoPlan is returned for an unknown or expired plan ID.
 	ErrNoPlan = errors.New("plan not found or expired; preview the action again")
 	// ErrBlocked is returned by Plan.Blocked.

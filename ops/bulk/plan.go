@@ -15,6 +15,7 @@ import (
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
@@ -33,6 +34,7 @@ const (
 	InDoubt     Effect = "in doubt"           // looked up, or resent under the same key
 	Reclassify  Effect = "reclassify"         // the latest rules apply to the stored response
 	Manual      Effect = "manual"             // the order is affected, but this part is not undone automatically
+	Record      Effect = "record"             // an operator's resolution is stored
 	Skip        Effect = "skip"
 )
 
@@ -40,7 +42,7 @@ const (
 type PlannedSteps struct {
 	Destination string `json:"destination,omitempty"` // empty for a whole order
 	Effect      Effect `json:"effect"`
-	// Reason explains why the steps are skipped, or how they are reclassified.
+	// Reason explains why the steps are skipped, or how they are reclassified or resolved.
 	Reason string `json:"reason,omitempty"`
 	Steps  int    `json:"steps"`
 }
@@ -75,8 +77,8 @@ type Plan struct {
 // Noun returns what to call the plan's aggregates, such as "bookings".
 func (p Plan) Noun() string { return p.noun }
 
-// Ref returns the aggregate that the selection names, as TYPE/ID.
-func (p Plan) Ref() string { return p.named.Key.String() }
+// Aggregate returns the aggregate that the selection names, if any.
+func (p Plan) Aggregate() sagastore.Key { return p.named.Key }
 
 // Blocked returns ErrBlocked with the reason if the plan is for one order or saga and its state
 // forbids the action. That differs from having nothing to do.
@@ -89,8 +91,19 @@ func (p Plan) Blocked() error {
 	return nil
 }
 
+// Require returns the result of Blocked, or else ErrEmptyPlan if the plan has no items.
+func (p Plan) Require() error {
+	if p.Items > 0 {
+		return nil
+	}
+	return cmp.Or(p.Blocked(), ErrEmptyPlan)
+}
+
 // errDryRun rolls back the planning transaction.
 var errDryRun = errors.New("dry run")
+
+// dryRunAction is the audit entry of a transition that is rolled back.
+var dryRunAction = sagastore.Action{Who: "plan", Reason: "plan"}
 
 // NewPlan returns the plan for the given selection and rate, which it computes by applying the
 // transitions and rolling them back. Unlike Preview, it does not save the plan.
@@ -102,11 +115,9 @@ func NewPlan(ctx context.Context, cfg inspect.StatusConfig, s Selection, rate in
 	if err != nil {
 		return Plan{}, err
 	}
-	p := planner{
-		cfg: cfg, pool: cfg.Pool, store: cfg.Store, action: s.Action, unread: map[saga.ID]inspect.SampleOrder{},
-		counts: map[PlannedSteps]int{}, undone: map[sagastore.Key]int{}, skipped: map[sagastore.SelectedStep]bool{},
-		plan: Plan{Header: Header{Action: s.Action, target: s.Target(), rate: rate}, named: named},
-	}
+	p := newPlanner(cfg, s)
+	p.plan.rate = rate
+	p.plan.named = named
 	if err := p.loadScope(ctx, cmp.Or(named.Key.Type, s.Source)); err != nil {
 		return Plan{}, err
 	}
@@ -164,7 +175,11 @@ func (p *planner) build(ctx context.Context, s Selection, named inspect.Target, 
 	}
 	steps = p.appendUnread(steps, unread)
 	for _, chunk := range p.chunks(steps) {
-		if err := p.add(ctx, chunk); err != nil {
+		results, err := p.simulate(ctx, chunk)
+		if err != nil {
+			return err
+		}
+		if err := p.add(ctx, results); err != nil {
 			return err
 		}
 	}
@@ -233,6 +248,7 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 		p.plan.items[i] = planItem{
 			Number: i + 1, Saga: t.Saga.String(), Destination: t.Dest, Direction: t.Dir.String(), Epoch: t.Epoch,
 			AggregateType: key.Type, AggregateID: key.ID, Sample: p.action == Cancel && key.Type == p.sample, Unread: isUnread,
+			Fingerprint: p.fingerprints[t],
 		}
 		if v := p.latest[t.Dest]; v != nil {
 			p.plan.items[i].Version = v.Version
@@ -252,6 +268,7 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 		Replay:     "Replay " + plural(len(steps), "event") + " to " + p.plan.target,
 		Again:      "Resend " + plural(len(steps), "call") + " to " + p.plan.target,
 		Redo:       "Undo and redo " + plural(len(steps), "call") + " to " + p.plan.target,
+		Resolve:    "Resolve " + plural(len(steps), "step"),
 		Cancel:     "Cancel " + inspect.Count(len(orders), p.types),
 		Compensate: "Release the hold and compensate " + inspect.Count(len(orders), p.types),
 	}[p.action]
@@ -296,6 +313,18 @@ type planner struct {
 	undone  map[sagastore.Key]int // index in plan.Undone
 	orders  map[saga.ID]sagastore.Key
 	skipped map[sagastore.SelectedStep]bool
+
+	resolution   resolve.Request
+	fingerprints map[sagastore.SelectedStep]string
+}
+
+func newPlanner(cfg inspect.StatusConfig, s Selection) *planner {
+	return &planner{
+		cfg: cfg, pool: cfg.Pool, store: cfg.Store, action: s.Action, unread: map[saga.ID]inspect.SampleOrder{},
+		counts: map[PlannedSteps]int{}, undone: map[sagastore.Key]int{}, skipped: map[sagastore.SelectedStep]bool{},
+		resolution: s.Resolution, fingerprints: map[sagastore.SelectedStep]string{},
+		plan: Plan{Header: Header{Action: s.Action, target: s.Target()}},
+	}
 }
 
 func (p *planner) count(entry PlannedSteps, steps int) {
@@ -307,88 +336,6 @@ func (p *planner) count(entry PlannedSteps, steps int) {
 	if steps > 0 {
 		p.plan.Steps[at].Steps += steps
 	}
-}
-
-// add simulates the steps and adds their effects to the plan.
-func (p *planner) add(ctx context.Context, steps []sagastore.SelectedStep) error {
-	results, err := p.simulate(ctx, steps)
-	if err != nil {
-		return err
-	}
-	var sagas []saga.ID
-	for _, r := range results {
-		entry := PlannedSteps{Destination: r.Dest, Effect: p.effect(r)}
-		if r.Err != nil {
-			entry.Reason = r.Err.Error()
-		} else if r.Reclassified != 0 {
-			entry.Reason = reclassifiedReason(r.Reclassified)
-		}
-		p.count(entry, 1)
-		sagas = append(sagas, r.Saga)
-	}
-	orders, err := p.store.AggregatesOf(ctx, sagas)
-	if err != nil {
-		return err
-	}
-	descriptions, err := inspect.Undos(ctx, p.pool, p.store, sagas)
-	if err != nil {
-		return err
-	}
-	for _, r := range results {
-		if effect := p.effect(r); effect != Undo && effect != UndoAndDo {
-			continue
-		}
-		order := orders[r.Saga]
-		at, known := p.undone[order]
-		if !known {
-			at = len(p.plan.Undone)
-			p.undone[order], p.plan.Undone = at, append(p.plan.Undone, UndoneOrder{Aggregate: order.Type, Order: order.ID})
-		}
-		p.plan.Undone[at].Calls = append(p.plan.Undone[at].Calls, descriptions[inspect.Call{Saga: r.Saga, Destination: r.Dest}])
-	}
-	return nil
-}
-
-// simulate returns the result of applying the action to the steps, without committing it.
-func (p *planner) simulate(ctx context.Context, steps []sagastore.SelectedStep) (results []sagastore.Released, err error) {
-	if p.action == Cancel {
-		return p.simulateCancels(ctx, steps)
-	}
-	if p.action == Compensate {
-		return p.store.PreviewRelease(ctx, sagaIDs(steps))
-	}
-	err = transitions(p.store)[p.action](ctx, steps, len(steps), sagastore.Action{Who: "plan", Reason: "plan"},
-		func(_ context.Context, _ pgx.Tx, r []sagastore.Released) error {
-			results = r
-			return errDryRun
-		})
-	if errors.Is(err, errDryRun) {
-		err = nil
-	}
-	for _, r := range results {
-		p.skipped[r.SelectedStep] = r.Err != nil
-	}
-	return results, err
-}
-
-func (p *planner) effect(r sagastore.Released) Effect {
-	switch {
-	case p.skipped[r.SelectedStep]:
-		return Skip
-	case r.Err != nil:
-		return Manual
-	case r.Reclassified != 0:
-		return Reclassify
-	case r.InDoubt:
-		return InDoubt
-	case r.Dir == saga.Undo:
-		return Undo
-	case r.State == saga.Succeeded: // until it is undone
-		return UndoAndDo
-	case p.action == Redo: // "undo: none"
-		return Repeat
-	}
-	return Call
 }
 
 // seconds returns the minimum duration of the planned calls.
@@ -408,7 +355,7 @@ func (p *planner) seconds(ctx context.Context, items, rate int) (int64, error) {
 			calls[entry.Destination] += entry.Steps
 		case UndoAndDo:
 			calls[entry.Destination] += 2 * entry.Steps
-		case AlreadyDone, Reclassify, Manual, Skip:
+		case AlreadyDone, Reclassify, Manual, Record, Skip:
 		}
 	}
 	for name, n := range calls {

@@ -77,13 +77,17 @@ type DeadLetterPlan struct {
 }
 
 // Target returns the settings that a plan depends on. Under another version of its source, a record
-// could decode to an event other than the previewed one.
+// could decode to an event other than the previewed one, and other destinations could receive it.
 func (r Redriver) Target(ctx context.Context, action Action) (string, error) {
 	if action == Dismiss {
 		return "", nil
 	}
 	set, err := r.Store.Sources(ctx)
-	return fmt.Sprintf("source revision %d", len(set)), err
+	if err != nil {
+		return "", err
+	}
+	versions, err := r.Store.Versions(ctx)
+	return fmt.Sprintf("configuration revision %d", len(set)+len(versions)), err
 }
 
 // Preview plans Redrive or Dismiss and saves the plan for Execute, unless there is nothing to do.

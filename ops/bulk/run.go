@@ -30,8 +30,10 @@ type Config struct {
 	// PollInterval is the delay after a pass in which no operation made progress. Required.
 	PollInterval time.Duration
 
-	// Store, if set, enables all actions, except canceling the sample's orders.
+	// Store is the saga store. Required.
 	Store *sagastore.Store
+	// SampleOnly limits the runner to canceling the sample's orders, for which it only reads Store.
+	SampleOnly bool
 	// Cancel, if set, cancels an order of the sample or returns the reason for rejecting the
 	// request. It is retried after an error and must be idempotent.
 	Cancel func(ctx context.Context, order string, by sagastore.Action) (rejection string, err error)
@@ -57,11 +59,12 @@ type action struct {
 func New(cfg Config) *Runner {
 	r := &Runner{cfg: cfg, actions: map[Action]action{}}
 	r.actions[Cancel] = action{r.observeCancels, r.releaseCancels}
-	if cfg.Store != nil {
+	if !cfg.SampleOnly {
 		r.serves = append(r.serves, false)
 		for name, transition := range transitions(cfg.Store) {
 			r.actions[name] = action{r.observeSteps, r.releaseSteps(transition)}
 		}
+		r.actions[Resolve] = action{r.observeSteps, r.releaseResolutions}
 	}
 	if cfg.Cancel != nil {
 		r.serves = append(r.serves, true)
@@ -86,6 +89,7 @@ func (r *Runner) Run(ctx context.Context) error {
 type operation struct {
 	id         int64
 	action     Action
+	target     string
 	state      State
 	revision   int64
 	batch      int
@@ -99,7 +103,7 @@ type operation struct {
 
 // The rate delays a release by at most a second. A later release_at means that the clock was set
 // back.
-const openSQL = `SELECT id, action, state, revision, batch, unreleased, rate, who, reason,
+const openSQL = `SELECT id, action, target, state, revision, batch, unreleased, rate, who, reason,
 	release_at <= statement_timestamp() OR release_at > (SELECT clock_timestamp()) + interval '2 seconds',
 	EXISTS (SELECT FROM ebb.operation_items WHERE operation = o.id AND state = 'PENDING'),
 	EXISTS (SELECT FROM ebb.operation_items WHERE operation = o.id AND state = 'PENDING' AND sample = ANY ($2))
@@ -112,8 +116,8 @@ func (r *Runner) runOnce(ctx context.Context) (progressed bool, err error) {
 		return false, err
 	}
 	open, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (o operation, err error) {
-		return o, row.Scan(&o.id, &o.action, &o.state, &o.revision, &o.batch, &o.unreleased, &o.rate, &o.by.Who, &o.by.Reason, &o.due,
-			&o.pending, &o.releasable)
+		return o, row.Scan(&o.id, &o.action, &o.target, &o.state, &o.revision, &o.batch, &o.unreleased, &o.rate, &o.by.Who, &o.by.Reason,
+			&o.due, &o.pending, &o.releasable)
 	})
 	if err != nil {
 		return false, err

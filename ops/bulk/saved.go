@@ -43,6 +43,8 @@ type planItem struct {
 	Destination string `json:"destination"`
 	Direction   string `json:"direction"`
 	Epoch       int64  `json:"epoch"`
+	// Fingerprint is that of the item's previewed saga.Impact.
+	Fingerprint string `json:"fingerprint"`
 	// Version is the destination's latest version at preview time. It is stored only in the plan.
 	Version int `json:"version,omitempty"`
 
@@ -134,12 +136,13 @@ func Preview(ctx context.Context, cfg inspect.StatusConfig, s Selection, rate in
 }
 
 const startSQL = `WITH started AS (
-	INSERT INTO ebb.operations (plan, action, selection, rate, who, reason) VALUES ($1::text::uuid, $2, $3, $4, $5, $6)
+	INSERT INTO ebb.operations (plan, action, selection, rate, who, reason, target) VALUES ($1::text::uuid, $2, $3, $4, $5, $6, $8)
 	ON CONFLICT (plan) DO NOTHING RETURNING id
-) INSERT INTO ebb.operation_items (operation, number, saga_id, destination, direction, epoch, aggregate_type, aggregate_id, sample, unread)
+) INSERT INTO ebb.operation_items
+	(operation, number, saga_id, destination, direction, epoch, aggregate_type, aggregate_id, sample, unread, fingerprint)
 SELECT started.id, i.*
 FROM started, json_to_recordset($7::text::json) AS i (number int, saga_id uuid, destination text, direction text, epoch bigint,
-	aggregate_type text, aggregate_id text, sample boolean, unread boolean)`
+	aggregate_type text, aggregate_id text, sample boolean, unread boolean, fingerprint text)`
 
 // checkVersions returns ErrStale if the plan has not been started and one of its destinations has
 // changed since the preview.
@@ -175,7 +178,8 @@ func Start(ctx context.Context, pool *pgxpool.Pool, plan string, by sagastore.Ac
 	if err := checkVersions(ctx, pool, h.ID); err != nil {
 		return 0, err
 	}
-	if _, err = pool.Exec(ctx, startSQL, h.ID, h.Action, h.Selection, h.rate, by.Who, by.Reason, string(items)); err == nil {
+	_, err = pool.Exec(ctx, startSQL, h.ID, h.Action, h.Selection, h.rate, by.Who, by.Reason, string(items), h.target)
+	if err == nil {
 		err = pool.QueryRow(ctx, "SELECT id FROM ebb.operations WHERE plan = $1::text::uuid", h.ID).Scan(&id)
 	}
 	if err != nil {

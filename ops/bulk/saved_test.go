@@ -44,7 +44,10 @@ func (b *bundle) eligible(action Action, n int) (Selection, *fakeVendor) {
 	b.Helper()
 	b.repeatsResponses()
 	s := Selection{Action: action, From: time.Unix(1, 0)}
-	if action == Retry {
+	if action == Resolve {
+		s.Resolution.Action = inspect.Skip
+	}
+	if action == Retry || action == Resolve {
 		b.parked(n)
 		p := &fakeVendor{responses: map[string]string{}}
 		b.respond(p.respond)
@@ -72,6 +75,12 @@ func TestPreview_AppliesOrRejectsEveryFilter(t *testing.T) {
 		"From":        {time.Now().Add(time.Hour), map[Action]int{Retry: 0, Cancel: 0, Replay: 0, Again: 0, Redo: 0, Compensate: rejected}},
 		"Until":       {time.Unix(2, 0), map[Action]int{Retry: 0, Cancel: 0, Replay: 0, Again: 0, Redo: 0, Compensate: rejected}},
 		"Destination": {"crm", map[Action]int{Retry: 0, Cancel: 0, Replay: 0, Again: 0, Redo: 0, Compensate: 0}},
+		"Direction": {"undo", map[Action]int{
+			Retry: 0, Cancel: rejected, Replay: rejected, Again: rejected, Redo: rejected, Compensate: rejected,
+		}},
+	}
+	for _, c := range cases {
+		c.want[Resolve] = c.want[Retry]
 	}
 	for action := range selections {
 		t.Run(string(action), func(t *testing.T) {
@@ -91,7 +100,7 @@ func TestPreview_AppliesOrRejectsEveryFilter(t *testing.T) {
 			b.addSource("{aggregate: invoice, topic: invoices, created_by: Issued}")
 			require.Equal(t, 4, b.preview(all).Items)
 			for field := range reflect.TypeFor[Selection]().Fields() {
-				if field.Name == "Action" {
+				if field.Name == "Action" || field.Name == "Resolution" { // not filters
 					continue
 				}
 				want, decided := cases[field.Name].want[action]

@@ -2,6 +2,7 @@ package bulk
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
@@ -13,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -35,6 +37,10 @@ const (
 	Redo Action = "redo"
 	// Cancel cancels orders.
 	Cancel Action = "cancel"
+	// Resolve records the same resolution for steps that are parked or have a conflict.
+	Resolve Action = "resolve"
+	// Decide applies a Decision.
+	Decide Action = "decide"
 	// Compensate releases the sagas in a destination's compensation hold; see ReleaseHold.
 	Compensate Action = "compensate"
 	// Redrive and Dismiss apply to dead letters; see Redriver.
@@ -53,19 +59,24 @@ type Selection struct {
 	// Destination is required by Replay, Again, Redo and Compensate. For Cancel, Destination and
 	// Cause select the orders that have a matching parked step.
 	Destination string
+	// Direction limits Retry and Resolve to do or undo steps.
+	Direction string
 	// Cause is a case-insensitive substring of the reason a step was parked.
 	Cause string
 	// Customer limits the selection to the orders of one customer.
 	Customer string
-	// From and Until define a time range. It applies to when the step was parked for Retry, to when
-	// the call succeeded for Again, and to the event time otherwise.
+	// From and Until define a time range. It applies to when the step was parked for Retry and
+	// Resolve, to when the call succeeded for Again, and to the event time otherwise.
 	From, Until time.Time
+	// Resolution is what Resolve records. It names no step and has no response.
+	Resolution resolve.Request
 }
 
 // filters lists the fields of Selection that each action's query applies. All others are rejected,
 // including any that are added later.
 var filters = map[Action][]string{
-	Retry:      {"ID", "Source", "Destination", "Cause", "Customer", "From", "Until"},
+	Retry:      {"ID", "Source", "Destination", "Direction", "Cause", "Customer", "From", "Until"},
+	Resolve:    {"ID", "Source", "Destination", "Direction", "Cause", "Customer", "From", "Until", "Resolution"},
 	Cancel:     {"ID", "Source", "Destination", "Cause", "Customer", "From", "Until"},
 	Replay:     {"ID", "Source", "Destination", "Customer", "From", "Until"},
 	Again:      {"ID", "Source", "Destination", "Customer", "From", "Until"},
@@ -86,20 +97,28 @@ func (s Selection) checkFilters() error {
 	return nil
 }
 
-func (a Action) needsDestination() bool { return a != Retry && a != Cancel }
+func (a Action) needsDestination() bool { return a != Retry && a != Cancel && a != Resolve }
 
-// Target returns the destination if the action requires one. Otherwise it is a filter, and Target
-// returns "".
+// Target returns what a plan is tied to besides its action: the destination if the action requires
+// one, the resolution as JSON, or "".
 func (s Selection) Target() string {
-	if s.Action.needsDestination() {
+	switch {
+	case s.Action.needsDestination():
 		return s.Destination
+	case s.Action == Resolve:
+		encoded, _ := json.Marshal(s.Resolution) // strings, numbers and booleans always encode
+		return string(encoded)
 	}
 	return ""
 }
 
 // HasFilters reports whether anything but the action and its target is set.
 func (s Selection) HasFilters() bool {
-	return s != Selection{Action: s.Action, Destination: s.Target()}
+	unfiltered := Selection{Action: s.Action, Resolution: s.Resolution}
+	if s.Action.needsDestination() {
+		unfiltered.Destination = s.Destination
+	}
+	return s != unfiltered
 }
 
 // Validate returns ErrInvalid for a selection that is unsupported, contradictory or unbounded.
@@ -113,8 +132,22 @@ func (s Selection) Validate() error {
 		return fmt.Errorf("%w: the start time %s is not before the end time %s", ErrInvalid, formatTime(s.From), formatTime(s.Until))
 	case !s.HasFilters() && s.Action != Compensate:
 		return fmt.Errorf("%w: the selection matches everything; specify an ID or a filter, such as a customer or time range", ErrInvalid)
+	case s.Direction != "" && s.Direction != saga.Do.String() && s.Direction != saga.Undo.String():
+		return fmt.Errorf("%w: direction must be do or undo", ErrInvalid)
+	case s.Action == Resolve:
+		return validateResolution(s.Resolution)
 	}
 	return nil
+}
+
+func validateResolution(r resolve.Request) error {
+	switch {
+	case r.Response != "":
+		return fmt.Errorf("%w: a response belongs to one step, so it cannot be combined with filters", ErrInvalid)
+	case r.Verdict() == "":
+		return fmt.Errorf("%w: unknown resolution %q", ErrInvalid, r.Action)
+	}
+	return r.Validate()
 }
 
 // Backfill stores the destination's events in the given time range that are missing from the saga
@@ -131,7 +164,7 @@ func (s Selection) prepare(ctx context.Context, store *sagastore.Store, backfill
 	if errors.Is(err, sagastore.ErrUnknownVersion) {
 		return fmt.Errorf("%w: %q", sagastore.ErrNoDestination, s.Destination)
 	}
-	if err != nil || s.Action == Retry || s.Action == Cancel || s.Action == Compensate { // also valid for a removed destination
+	if err != nil || !s.Action.needsDestination() || s.Action == Compensate { // also valid for a removed destination
 		return err
 	}
 	destination, err := store.Latest(ctx, s.Destination)
@@ -146,13 +179,13 @@ func (s Selection) named(ctx context.Context, cfg inspect.StatusConfig) (t inspe
 	if s.ID == "" {
 		return t, nil
 	}
-	resolve := inspect.Resolve
+	find := inspect.Resolve
 	if s.Action == Cancel {
-		resolve = inspect.ResolveAggregate
+		find = inspect.ResolveAggregate
 	}
-	t, err = resolve(ctx, cfg, s.ID)
+	t, err = find(ctx, cfg, s.ID)
 	if _, ambiguous := errors.AsType[*inspect.AmbiguousError](err); ambiguous && s.Source != "" {
-		t, err = resolve(ctx, cfg, sagastore.Key{Type: s.Source, ID: s.ID}.String())
+		t, err = find(ctx, cfg, sagastore.Key{Type: s.Source, ID: s.ID}.String())
 	}
 	switch {
 	case err != nil:
@@ -193,13 +226,14 @@ func (s Selection) customerForms(ctx context.Context, cfg inspect.StatusConfig, 
 func (s Selection) describe(aggregates string) string {
 	desc := map[Action]string{
 		Retry: "parked steps", Replay: "events missed by " + s.Destination, Again: "successful calls", Redo: "completed " + aggregates,
-		Cancel: aggregates, Compensate: aggregates + " on hold",
+		Cancel: aggregates, Compensate: aggregates + " on hold", Resolve: "blocked steps",
 	}[s.Action]
 	if s.Action == Cancel && s.Destination+s.Cause != "" {
 		desc = "parked " + aggregates
 	}
 	for _, part := range []struct{ text, value string }{
-		{" of ", s.ID}, {" in source ", s.Source}, {" at ", s.Destination},
+		{" of ", s.ID}, {" in source ", s.Source}, {" at ", s.Destination}, {" in direction ", s.Direction},
+		{" as ", string(s.Resolution.Action)},
 		{" with cause ", s.Cause}, {" from ", formatTime(s.From)}, {" until ", formatTime(s.Until)},
 		{" for" + sagastore.CustomerLabel, s.Customer}, // last, because inspect.MaskSelection drops what follows
 	} {
@@ -228,7 +262,7 @@ func (s Selection) args(named inspect.Target, customer []string) pgx.NamedArgs {
 	}
 	return pgx.NamedArgs{
 		"type": named.Key.Type, "id": named.Key.ID, "saga": pgtype.UUID{Bytes: named.Saga, Valid: named.Saga != saga.ID{}}, "source": s.Source,
-		"destination": s.Destination, "cause": s.Cause, "customer": customer, "from": from, "until": until,
+		"destination": s.Destination, "cause": s.Cause, "customer": customer, "from": from, "until": until, "direction": s.Direction,
 	}
 }
 
@@ -244,6 +278,14 @@ func byOrder(alias string) string {
 const parkedStep = `t.state = 'PARKED' AND (@destination = '' OR t.destination = @destination)
 	AND strpos(lower(t.reason), lower(@cause)) > 0`
 
+// stepsWhere returns a query for the steps t that match condition and the remaining filters.
+func stepsWhere(condition string) string {
+	return `SELECT row_number() OVER (ORDER BY s.aggregate_version, t.updated_at, t.saga_id) AS number,
+		t.saga_id, t.destination, t.direction, t.epoch
+FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id
+WHERE ` + condition + ` AND @direction IN ('', t.direction) AND t.updated_at >= @from AND t.updated_at < @until AND ` + byOrder("s")
+}
+
 // events selects the events that a destination subscribes to. An event that no destination has
 // received has no saga.
 var events = `FROM ebb.events e LEFT JOIN ebb.sagas s ON s.id = e.id
@@ -256,10 +298,10 @@ WHERE e.created_at >= @from AND e.created_at < @until AND coalesce(s.state, 'RUN
 // selections holds each action's query, which returns the columns of ebb.operation_items from
 // number to epoch. Items are released by ascending number, so an order's earlier events come first.
 var selections = map[Action]string{
-	Retry: `SELECT row_number() OVER (ORDER BY s.aggregate_version, t.updated_at, t.saga_id) AS number,
-		t.saga_id, t.destination, t.direction, t.epoch
-FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id
-WHERE ` + parkedStep + ` AND t.updated_at >= @from AND t.updated_at < @until AND ` + byOrder("s"),
+	Retry: stepsWhere(parkedStep),
+
+	Resolve: stepsWhere(`s.attention <> '' AND (t.state = 'PARKED' OR t.conflict = 'open') AND @destination IN ('', t.destination)
+	AND strpos(lower(t.reason), lower(@cause)) > 0`),
 
 	Replay: `SELECT row_number() OVER (ORDER BY e.aggregate_version, e.created_at, e.id) AS number, e.id AS saga_id, @destination, 'do', 0 ` +
 		fmt.Sprintf(events, "NOT EXISTS"),

@@ -106,14 +106,18 @@ func TestCancel_SameIDInTwoSources(t *testing.T) {
 	for n, id := range []string{"1", "2", "4"} {
 		b.book(101+n, "placed", id, `{"cents":1250,"guest":"c-0"}`)
 	}
-	compensator, orderService := Config{Store: b.store}, Config{Pool: b.poolAs("ebb_producer"), Cancel: cancelIn(b.store)}
+	producerPool := b.poolAs("ebb_producer")
+	reader, err := sagastore.Open(sagastore.Config{Pool: producerPool, Encoder: encoder{}})
+	require.NoError(t, err)
+	compensator := Config{Store: b.store}
+	orderService := Config{Pool: producerPool, Store: reader, SampleOnly: true, Cancel: cancelIn(b.store)}
 	completed, compensated := []string{"COMPLETED"}, []string{"COMPENSATED"}
 
 	for _, action := range []Action{Cancel, Retry} {
 		_, err := NewPlan(t.Context(), b.config(), Selection{Action: action, ID: "1"}, 0)
 		require.EqualError(t, err, `"1" matches 2 aggregates; specify one of: booking/1, order/1`)
 	}
-	_, err := NewPlan(t.Context(), b.config(), Selection{Action: Cancel, ID: "order/1", Source: "booking"}, 0)
+	_, err = NewPlan(t.Context(), b.config(), Selection{Action: Cancel, ID: "order/1", Source: "booking"}, 0)
 	require.ErrorIs(t, err, ErrInvalid)
 
 	b.drive(Selection{Action: Cancel, ID: "order/1"}, compensator, orderService)
@@ -178,7 +182,7 @@ func TestCancel_RefusedBySource(t *testing.T) {
 		require.Zero(t, b.preview(Selection{Action: Cancel, From: time.Unix(1, 0)}).Items)
 		_, err := Preview(t.Context(), b.config(), Selection{Action: Cancel, Source: "booking"}, 0, nil)
 		require.ErrorContains(t, err, reason)
-		require.ErrorContains(t, b.store.CancelAggregate(t.Context(), sagastore.Key{Type: "booking", ID: "7"}, by), reason)
+		require.ErrorContains(t, b.store.CancelSaga(t.Context(), eventID(101), by), reason)
 	}
 	id, err := Start(t.Context(), b.pool, previewed.ID, by)
 	require.NoError(t, err)

@@ -2,6 +2,7 @@ package bulk
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/jackc/pgx/v5"
@@ -76,6 +77,12 @@ WHERE i.operation = $1 AND i.number = x.number AND i.state = 'RELEASED' AND (i.r
 
 	releaseSQL = `UPDATE ebb.operation_items i SET state = x.state, reason = x.reason, batch = CASE x.state WHEN 'SKIPPED' THEN 0 ELSE $2 END
 FROM unnest($3::int[], $4::text[], $5::text[]) AS x (number, state, reason) WHERE i.operation = $1 AND i.number = x.number`
+
+	changedSQL = `SELECT number FROM unnest($2::int[], $3::text[]) AS x (number, fingerprint) JOIN ebb.operation_items i USING (number)
+WHERE i.operation = $1 AND i.fingerprint <> x.fingerprint`
+
+	skipChangedSQL = `UPDATE ebb.operation_items SET state = 'SKIPPED', reason = $3
+WHERE operation = $1 AND number = ANY ($2) AND state = 'PENDING'`
 )
 
 func (r *Runner) observeSteps(ctx context.Context, o operation) error {
@@ -98,33 +105,86 @@ WHERE operation = $1 AND state = 'PENDING' ORDER BY number LIMIT $2`, o.id, chun
 	if err != nil {
 		return err
 	}
+	if len(steps) == 0 { // another runner was faster
+		return nil
+	}
 	if err := failpoint.Hit("bulk.release.before"); err != nil {
 		return err
 	}
+	var changed []int32
 	err = transition(ctx, steps, o.releaseLimit(), o.by, func(ctx context.Context, tx pgx.Tx, results []sagastore.Released) error {
-		released := 0
-		states, reasons := make([]string, len(results)), make([]string, len(results))
-		for i, result := range results {
-			if result.Err != nil {
-				states[i], reasons[i] = "SKIPPED", result.Err.Error()
-				continue
-			}
-			states[i] = "RELEASED"
-			// No response follows a reclassification. A step that is parked again is observed as failed.
-			final := []saga.Outcome{saga.OutcomeSucceeded, saga.OutcomeRejected, saga.OutcomePending}
-			if slices.Contains(final, result.Reclassified) && result.State != saga.Parked {
-				states[i], reasons[i] = "SUCCEEDED", reclassifiedReason(result.Reclassified)
-			}
-			released++
-		}
-		if err := o.recordRelease(ctx, tx, released); err != nil {
+		var err error
+		changed, err = o.changedItems(ctx, tx, numbers, results)
+		if err != nil {
 			return err
 		}
-		_, err := tx.Exec(ctx, releaseSQL, o.id, o.batch, numbers[:len(results)], states, reasons)
-		return err
+		if len(changed) > 0 {
+			return errRollBack
+		}
+		return o.recordResults(ctx, tx, numbers, results)
 	})
+	if errors.Is(err, errRollBack) { // the next pass releases the others
+		_, err = r.cfg.Pool.Exec(ctx, skipChangedSQL, o.id, changed, ErrChanged.Error())
+		return err
+	}
 	if err != nil {
 		return err
 	}
 	return failpoint.Hit("bulk.release.after")
+}
+
+// errRollBack rolls back a release that includes a changed item.
+var errRollBack = errors.New("an item has changed")
+
+// changedItems returns the numbers of the items whose impact differs from the previewed one.
+func (o operation) changedItems(ctx context.Context, tx pgx.Tx, numbers []int32, results []sagastore.Released) ([]int32, error) {
+	var applied []int32
+	var fingerprints []string
+	for i, result := range results {
+		if result.Err == nil {
+			applied = append(applied, numbers[i])
+			fingerprints = append(fingerprints, result.Impact.Fingerprint)
+		}
+	}
+	rows, err := tx.Query(ctx, changedSQL, o.id, applied, fingerprints)
+	if err != nil {
+		return nil, err
+	}
+	return pgx.CollectRows(rows, pgx.RowTo[int32])
+}
+
+// recordResults stores the items' states after their transition.
+func (o operation) recordResults(ctx context.Context, tx pgx.Tx, numbers []int32, results []sagastore.Released) error {
+	released := 0
+	states := make([]string, len(results))
+	reasons := make([]string, len(results))
+	for i, result := range results {
+		states[i], reasons[i] = o.stateAfter(result)
+		if result.Err == nil {
+			released++
+		}
+	}
+	if err := o.recordRelease(ctx, tx, released); err != nil {
+		return err
+	}
+	_, err := tx.Exec(ctx, releaseSQL, o.id, o.batch, numbers[:len(results)], states, reasons)
+	return err
+}
+
+// stateAfter returns an item's state and reason after its transition. It is RELEASED only if there
+// is something to observe.
+func (o operation) stateAfter(result sagastore.Released) (state, reason string) {
+	final := []saga.Outcome{saga.OutcomeSucceeded, saga.OutcomeRejected, saga.OutcomePending}
+	resent := slices.ContainsFunc(result.Impact.Work, func(w saga.Work) bool {
+		return w.Saga == result.Saga && w.Dest == result.Dest && w.Dir == result.Dir
+	})
+	switch {
+	case result.Err != nil:
+		return "SKIPPED", result.Err.Error()
+	case o.action == Resolve && !resent:
+		return "SUCCEEDED", ""
+	case slices.Contains(final, result.Reclassified) && result.State != saga.Parked: // one that is parked again is observed as failed
+		return "SUCCEEDED", reclassifiedReason(result.Reclassified)
+	}
+	return "RELEASED", ""
 }

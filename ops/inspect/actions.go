@@ -56,6 +56,13 @@ func AvailableActions(ctx context.Context, cfg StatusConfig, id saga.ID) ([]Avai
 	}
 	actions := allowedActions(a, env, id)
 	s := a.Find(id)
+	set, err := cfg.Store.Sources(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if sagastore.CompensateRejection(set.Get(a.Type), s) != "" {
+		actions = slices.DeleteFunc(actions, func(m AvailableAction) bool { return m.Action == Compensate })
+	}
 	if s.Kind != saga.Create || s.State != saga.Running && s.State != saga.Completed {
 		return actions, nil
 	}

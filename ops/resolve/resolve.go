@@ -1,5 +1,5 @@
 // Package resolve applies an operator's decision about a saga or one of its steps. The CLI and the
-// console both call [Apply], so they validate and confirm in the same way.
+// console reach [Apply] through package bulk, which previews it first.
 package resolve
 
 import (
@@ -7,10 +7,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/ebbline/ebb/consumers/endpoint"
+	"github.com/ebbline/ebb/internal/shell"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -48,6 +51,8 @@ func (r Request) Validate() error {
 		problem = string(r.Action) + " applies to the whole saga and takes no destination or direction"
 	case r.Action == inspect.Manual && strings.TrimSpace(r.Reference) == "":
 		problem = "a reference to the manual work is required, such as a ticket number"
+	case shell.IsPlaceholder(r.Reference):
+		problem = "the reference is still the placeholder " + r.Reference + "; replace it with a ticket number or transaction ID"
 	case r.Action != inspect.Manual && r.Reference != "":
 		problem = "reference applies only to a step that was completed manually"
 	case !succeeded && (r.Response != "" || r.WithoutResponse):
@@ -60,15 +65,51 @@ func (r Request) Validate() error {
 	return fmt.Errorf("%w: %s", ErrInvalid, problem)
 }
 
+// StepDirection returns the direction of the step that the request names, or ErrInvalid.
+func (r Request) StepDirection() (saga.Direction, error) {
+	dir, err := saga.ParseDirection(cmp.Or(r.Direction, saga.Do.String()))
+	if err != nil {
+		return 0, fmt.Errorf("%w: %w", ErrInvalid, err)
+	}
+	return dir, nil
+}
+
+// verdicts holds what each action on a step records about it.
+var verdicts = map[inspect.Action]string{
+	inspect.Happened:        "took effect",
+	inspect.NotHappened:     "had no effect",
+	inspect.Manual:          "was completed manually",
+	inspect.Skip:            "is skipped",
+	inspect.DismissConflict: "keeps its result despite the conflict",
+}
+
+// Resolutions returns a request for each action that resolves a step, sorted by action.
+func Resolutions() []Request {
+	var requests []Request
+	for _, action := range slices.Sorted(maps.Keys(verdicts)) {
+		requests = append(requests, Request{Action: action})
+	}
+	return requests
+}
+
+// Verdict completes a sentence about the step, as in "took effect". It returns "" unless the action
+// resolves a step.
+func (r Request) Verdict() string {
+	if r.Reference != "" {
+		return verdicts[r.Action] + " (" + r.Reference + ")"
+	}
+	return verdicts[r.Action]
+}
+
 // Apply applies the decision to the saga. Retries and cancels are handled by package bulk. Apply
 // may return ErrInvalid, ErrUnconfirmed or a saga store error.
 func Apply(ctx context.Context, store *sagastore.Store, id saga.ID, r Request, by sagastore.Action) error {
 	if err := r.Validate(); err != nil {
 		return err
 	}
-	dir, err := saga.ParseDirection(cmp.Or(r.Direction, saga.Do.String()))
+	dir, err := r.StepDirection()
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrInvalid, err)
+		return err
 	}
 	switch r.Action {
 	case inspect.Keep:

@@ -28,6 +28,7 @@ type Released struct {
 	InDoubt bool
 	// Reclassified is the new outcome of the step's stored response, if that replaced a retry.
 	Reclassified saga.Outcome
+	Impact       saga.Impact
 	Err          error
 }
 
@@ -131,7 +132,7 @@ func (s *Store) releaseAll(ctx context.Context, action string, steps []SelectedS
 			} else if erased {
 				result.Err = ErrErased
 			} else {
-				result.Err = transition(u, l.agg, p)
+				result.Impact, result.Err = l.agg.ApplyWithImpact(u.env, func() error { return transition(u, l.agg, p) })
 			}
 			if result.Err == nil {
 				t := step(l.agg, p.Saga, p.Dest, p.Dir)
@@ -150,37 +151,31 @@ func (s *Store) releaseAll(ctx context.Context, action string, steps []SelectedS
 	return err
 }
 
-// ErrDecisionRequired is PreviewCancel's result for a saga that is past its pivot and requires a
-// decision.
-var ErrDecisionRequired = errors.New("past its pivot: requires an operator decision")
-
-// PreviewCancel is a dry run of canceling the sagas' aggregates. It returns the steps that would be
-// undone, in undo order, and the steps in doubt. A saga that would not be compensated yet is
-// reported with ErrDecisionRequired.
-func (s *Store) PreviewCancel(ctx context.Context, sagas []saga.ID) (out []Released, err error) {
+// PreviewCancel is a dry run of canceling the aggregates of create sagas, in order. It returns the
+// impact for each saga that can be canceled.
+func (s *Store) PreviewCancel(ctx context.Context, sagas []saga.ID) (map[saga.ID]saga.Impact, error) {
 	u, owners, err := s.loadSnapshot(ctx, sagas)
 	if err != nil {
 		return nil, fmt.Errorf("plan cancellations: %w", err)
 	}
-	var canceled []*saga.Aggregate
+	impacts := map[saga.ID]saga.Impact{}
 	for _, id := range sagas {
 		l := u.aggs[owners[id]]
 		if l == nil || l.err != nil {
 			continue
 		}
-		if s.catalog.sourceSet().Get(l.agg.Type).Sample { // its service publishes a cancel event
-			l.agg.Cancel(u.env, math.MaxInt64, "planned")
-		} else if l.agg.CancelByOperator(u.env, id, "planned") != nil {
-			continue
-		}
-		if !slices.Contains(canceled, l.agg) {
-			canceled = append(canceled, l.agg)
+		impact, err := l.agg.ApplyWithImpact(u.env, func() error {
+			if !s.catalog.sourceSet().Get(l.agg.Type).Sample {
+				return l.agg.CancelByOperator(u.env, id, "planned")
+			}
+			l.agg.Cancel(u.env, math.MaxInt64, "planned") // its service publishes a cancel event
+			return nil
+		})
+		if err == nil {
+			impacts[id] = impact
 		}
 	}
-	for _, a := range canceled {
-		out = append(out, u.stepsToUndo(a)...)
-	}
-	return out, nil
+	return impacts, nil
 }
 
 // stepsToUndo returns the steps of a canceled aggregate that will be undone or are in doubt.
@@ -189,7 +184,7 @@ func (u *unitOfWork) stepsToUndo(a *saga.Aggregate) (out []Released) {
 	for _, s := range a.Sagas {
 		a.StartCompensation(u.env, s.ID)
 		if s.PendingDecision != "" {
-			out = append(out, Released{SelectedStep: SelectedStep{Saga: s.ID}, Err: ErrDecisionRequired})
+			out = append(out, Released{SelectedStep: SelectedStep{Saga: s.ID}, Err: errors.New(saga.ReasonDecisionRequired)})
 		}
 		for _, t := range s.Steps {
 			if !t.State.Terminal() && (t.Dir == saga.Undo || t.InDoubt) {

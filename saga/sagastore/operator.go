@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/shell"
 	"github.com/ebbline/ebb/saga"
 )
 
@@ -17,6 +18,9 @@ import (
 type Action struct {
 	Who    string
 	Reason string
+	// BeforeCommit, if set, receives the impact of an action on one saga while its aggregate is
+	// locked, as a single result. Methods that act on many steps take it as an argument instead.
+	BeforeCommit BeforeCommitFunc `json:"-"`
 }
 
 // ErrNoSaga is returned if the saga does not exist.
@@ -34,6 +38,8 @@ func CheckReason(reason string) error {
 	switch n := utf8.RuneCountInString(reason); {
 	case strings.TrimSpace(reason) == "":
 		return errors.New("must not be empty")
+	case shell.IsPlaceholder(reason):
+		return fmt.Errorf("is still the placeholder %s; replace it with your reason", reason)
 	case !utf8.ValidString(reason):
 		return errors.New("must be valid UTF-8")
 	case n > maxReason:
@@ -85,10 +91,16 @@ func (s *Store) operate(
 			return l.err
 		}
 		before := snapshot(l.agg, id)
-		if err := transition(ctx, u, l.agg); err != nil {
+		impact, err := l.agg.ApplyWithImpact(u.env, func() error { return transition(ctx, u, l.agg) })
+		if err != nil {
 			return fmt.Errorf("%s: %w", what, err)
 		}
-		_, err := u.tx.Exec(ctx, `INSERT INTO ebb.operator_actions (who, action, target, reason, before, after) VALUES ($1, $2, $3, $4, $5, $6)`,
+		if by.BeforeCommit != nil {
+			if err := by.BeforeCommit(ctx, u.tx, []Released{{SelectedStep: SelectedStep{Saga: id}, Impact: impact}}); err != nil {
+				return err
+			}
+		}
+		_, err = u.tx.Exec(ctx, `INSERT INTO ebb.operator_actions (who, action, target, reason, before, after) VALUES ($1, $2, $3, $4, $5, $6)`,
 			sanitize(by.Who), what, id.String(), sanitize(by.Reason), before, snapshot(l.agg, id))
 		return err
 	})

@@ -13,7 +13,7 @@ var (
 	canceler = Action{Who: "ada", Reason: "guest request"}
 )
 
-func TestCancelAggregate_DefersPastPivot(t *testing.T) {
+func TestCancelSaga_DefersPastPivot(t *testing.T) {
 	t.Parallel()
 	b := setupBookings(t)
 	pay := dest("pay").on("placed")
@@ -25,38 +25,38 @@ func TestCancelAggregate_DefersPastPivot(t *testing.T) {
 	b.read("pay", bookingEvent(1, "placed", "7", "{}"))
 	b.do("pay", succeeded)
 
-	require.NoError(t, b.CancelAggregate(t.Context(), booking, canceler))
+	require.NoError(t, b.CancelSaga(t.Context(), eventID(1), canceler))
 	require.Equal(t, "COMPLETED", b.saga(1).State)
 	require.NotEmpty(t, b.saga(1).Attention)
 	require.NoError(t, b.KeepPastPivot(t.Context(), eventID(1), canceler))
 	require.Empty(t, b.saga(1).Attention)
 
-	require.NoError(t, b.CancelAggregate(t.Context(), booking, canceler), "a kept saga can be canceled again")
+	require.NoError(t, b.CancelSaga(t.Context(), eventID(1), canceler), "a kept saga can be canceled again")
 	b.read("mail", bookingEvent(2, "moved", "7", "{}"))
 	b.do("mail", succeeded)
 	require.NoError(t, b.CompensateSaga(t.Context(), eventID(1), canceler))
 	require.Equal(t, []string{"FAILING", "FAILING"}, []string{b.saga(1).State, b.saga(2).State})
-	require.ErrorIs(t, b.CancelAggregate(t.Context(), booking, canceler), saga.ErrAlreadyCompensated)
+	require.ErrorIs(t, b.CancelSaga(t.Context(), eventID(1), canceler), saga.ErrAlreadyCompensated)
 }
 
-func TestCancelAggregate_RefusesSampleOrders(t *testing.T) {
+func TestCancelSaga_RefusesSampleOrders(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("billing"))
 	b.read("billing", event(1, "OrderCreated", "7", 1))
-	require.ErrorIs(t, b.CancelAggregate(t.Context(), Key{"order", "7"}, canceler), ErrCancelRejected)
+	require.ErrorIs(t, b.CancelSaga(t.Context(), eventID(1), canceler), ErrCancelRejected)
 	require.Equal(t, "RUNNING", b.saga(1).State)
 }
 
 // A recovery ingests events before it applies the journal, including one that the lost database had
 // not consumed yet.
-func TestCancelAggregate_SurvivesRestore(t *testing.T) {
+func TestCancelSaga_SurvivesRestore(t *testing.T) {
 	t.Parallel()
 	lost, restored := setupBookings(t), setupBookings(t)
 	for _, b := range []*testBundle{lost, restored} {
 		b.read("pay", bookingEvent(1, "placed", "7", bookingBody))
 		b.do("pay", succeeded)
 	}
-	require.NoError(t, lost.CancelAggregate(t.Context(), booking, canceler))
+	require.NoError(t, lost.CancelSaga(t.Context(), eventID(1), canceler))
 
 	restored.read("pay", bookingEvent(2, "moved", "7", "{}"))
 	for n, kind := range []EntryKind{ActionRecorded, SagaCheckpoint} {

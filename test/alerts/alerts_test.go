@@ -295,7 +295,7 @@ func (s *stack) ebb(command string) string {
 }
 
 // needsConfirmation matches the commands that prompt an operator; the test has no terminal.
-var needsConfirmation = regexp.MustCompile(`ebb (retry|replay|cancel|redrive|destination compensate)\b`)
+var needsConfirmation = regexp.MustCompile(`ebb (retry|replay|cancel|redrive|destination compensate|saga (resolve|compensate|keep))\b`)
 
 var quoted = regexp.MustCompile("`(ebb [^`]+)`")
 

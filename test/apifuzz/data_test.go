@@ -169,7 +169,7 @@ func addRequests(paths object, sagas []any) {
 	body := func(path, method string) object {
 		return at(path, method, "requestBody", "content", "application/json")
 	}
-	body("/api/actions", "post")["example"] = object{"action": "retry", "saga": sagas[9], "reason": "fixed"}
+	body("/api/actions/preview", "post")["example"] = object{"action": "retry", "saga": sagas[9]}
 	body("/api/results", "post")["example"] = object{
 		"destination": "wallet", "direction": "do", "id": "pay-1", "payload": object{"event": "processing"},
 	}

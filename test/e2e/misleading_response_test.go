@@ -134,7 +134,7 @@ func TestInDoubt_RejectedRetryDoesNotCompensate(t *testing.T) {
 		charges, _ := p.charged(order)
 		require.Equal(t, 1, charges, order)
 	}
-	out, code := s.run("saga", "resolve", ids["refund-422"], "paid", "undo", "--happened", "--reason", "seen in the list")
+	out, code := s.run("saga", "resolve", "-y", ids["refund-422"], "paid", "undo", "--happened", "--reason", "seen in the list")
 	require.Zero(t, code, out)
 	s.awaitSagaState(ids["refund-422"], "COMPENSATED")
 }

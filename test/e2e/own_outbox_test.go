@@ -139,8 +139,8 @@ func TestRelay_OversizedRowDelaysOnlyItsAggregate(t *testing.T) {
 
 	out := s.exits(exitFailed, "status")
 	require.Contains(t, out, `outbox row "1" of "public.outbox"`)
-	command := regexp.MustCompile(`ebb (saga resolve \S+ psp --skip --reason TEXT)`).FindStringSubmatch(out)
+	command := regexp.MustCompile(`ebb (saga resolve \S+ psp --skip --reason) TEXT`).FindStringSubmatch(out)
 	require.NotNil(t, command, out)
-	s.exits(0, strings.Fields(command[1])...)
+	s.exits(0, append(strings.Fields(command[1]), "obsolete", "--yes")...)
 	s.awaitLedger("other", "next")
 }

@@ -80,6 +80,9 @@ func (p *scriptedAPI) update(file string) {
 
 func (p *scriptedAPI) operate(args ...string) {
 	p.t.Helper()
+	if args[0] == "saga" {
+		args = append(args, "--yes")
+	}
 	out, code := p.run(append(args, "--reason", "test")...)
 	require.Zero(p.t, code, out)
 }

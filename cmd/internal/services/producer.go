@@ -152,7 +152,9 @@ func AddProducer(
 		})
 	}))
 	g.Add("bulk cancellations",
-		s.Ready(bulk.New(bulk.Config{Pool: s.Pool, Logger: log, PollInterval: time.Second, Cancel: canceler(orders)}).Run))
+		s.Ready(bulk.New(bulk.Config{
+			Pool: s.Pool, Store: s.Store, SampleOnly: true, Logger: log, PollInterval: time.Second, Cancel: canceler(orders),
+		}).Run))
 	g.Add("maintenance", withSample(s, func(ctx context.Context) error {
 		every(ctx, time.Hour, func() {
 			if err := orders.Maintain(ctx); err != nil && ctx.Err() == nil {

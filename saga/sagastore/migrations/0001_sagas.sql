@@ -459,7 +459,8 @@ CREATE INDEX operator_actions_target ON ebb.operator_actions (target);
 CREATE TABLE ebb.operations (
 	id          bigint      GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
 	plan        uuid        UNIQUE, -- a plan starts at most one operation
-	action      text        NOT NULL, -- retry, replay, again, redo, cancel
+	action      text        NOT NULL, -- retry, replay, again, redo, cancel, resolve
+	target      text        NOT NULL DEFAULT '', -- as in ebb.plans
 	selection   text        NOT NULL, -- description of the filters, for display
 	who         text        NOT NULL,
 	reason      text        NOT NULL,
@@ -490,6 +491,7 @@ CREATE TABLE ebb.operation_items (
 	aggregate_id   text NOT NULL DEFAULT '',
 	sample         boolean NOT NULL DEFAULT false, -- a cancel that the order service executes
 	unread         boolean NOT NULL DEFAULT false, -- the order had no saga when it was selected
+	fingerprint    text NOT NULL DEFAULT '', -- of the previewed impact; the item is skipped if it differs
 	PRIMARY KEY (operation, number)
 );
 CREATE INDEX operation_items_state ON ebb.operation_items (operation, state, number);
@@ -498,8 +500,8 @@ CREATE INDEX operation_items_cancels ON ebb.operation_items (saga_id) WHERE dest
 
 CREATE TABLE ebb.plans (
 	id         uuid        PRIMARY KEY DEFAULT gen_random_uuid(),
-	action     text        NOT NULL, -- as in ebb.operations, or compensate, redrive, dismiss
-	target     text        NOT NULL, -- the destination if the action requires one; for redrive, the source revision
+	action     text        NOT NULL, -- as in ebb.operations, or decide, compensate, redrive, dismiss
+	target     text        NOT NULL, -- what the plan is tied to: a destination, a resolution or the revision of the configuration
 	selection  text        NOT NULL, -- description of the filters; never evaluated
 	summary    text        NOT NULL, -- such as "Cancel 351 orders"
 	rate       int         NOT NULL,

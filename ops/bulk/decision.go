@@ -1,0 +1,211 @@
+package bulk
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/ops/resolve"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// Decision is an operator's action on one saga. It is previewed and confirmed like an operation, but
+// applied at once.
+type Decision struct {
+	Saga saga.ID
+	resolve.Request
+}
+
+// Target returns the value that ties a plan to the decision. It is a digest, because the request may
+// contain a destination's unmasked response.
+func (d Decision) Target() string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%#v", d.Request))
+	return fmt.Sprintf("saga %s with options %x", d.Saga, sum[:8])
+}
+
+// Preview plans the decision and saves the plan for Apply. It returns the error that resolve.Apply
+// would return, or ErrBlocked or ErrEmptyPlan if there is no step to retry.
+func (d Decision) Preview(ctx context.Context, cfg inspect.StatusConfig) (Plan, error) {
+	if err := d.Validate(); err != nil {
+		return Plan{}, err
+	}
+	newPlan := d.newPlan
+	if d.Action == inspect.Retry {
+		newPlan = d.newRetryPlan
+	}
+	plan, err := newPlan(ctx, cfg)
+	if err != nil {
+		return Plan{}, err
+	}
+	plan.target = d.Target()
+	err = plan.save(ctx, cfg.Pool, plan.items)
+	return plan, err
+}
+
+func (d Decision) newPlan(ctx context.Context, cfg inspect.StatusConfig) (Plan, error) {
+	step, err := d.step()
+	if err != nil {
+		return Plan{}, err
+	}
+	result, err := previewResolution(ctx, cfg.Store, step, d.Request)
+	if err != nil {
+		return Plan{}, err
+	}
+	v, err := cfg.Store.SagaOf(ctx, d.Saga)
+	if err != nil {
+		return Plan{}, err
+	}
+	p := newPlanner(cfg, Selection{Action: Decide, Resolution: d.Request})
+	p.orders = map[saga.ID]sagastore.Key{d.Saga: v.Key()}
+	if err := p.add(ctx, []sagastore.Released{result}); err != nil {
+		return Plan{}, err
+	}
+	if err := p.setItems(ctx, []sagastore.SelectedStep{step}); err != nil {
+		return Plan{}, err
+	}
+	p.plan.named = inspect.Target{Key: v.Key(), Saga: d.Saga}
+	p.plan.noun = inspect.Noun(p.types) + "s"
+	p.plan.Selection = "saga " + v.ID
+	p.plan.Summary = d.summary(v, step)
+	return p.plan, nil
+}
+
+// step returns the step that the decision is about. Its Dest is empty for a whole saga.
+func (d Decision) step() (sagastore.SelectedStep, error) {
+	dir, err := d.StepDirection()
+	return sagastore.SelectedStep{Saga: d.Saga, Dest: d.Destination, Dir: dir}, err
+}
+
+func (d Decision) summary(v sagastore.SagaView, step sagastore.SelectedStep) string {
+	of := " of " + v.Aggregate + " " + v.AggregateID
+	switch d.Action {
+	case inspect.Compensate:
+		return "Compensate the " + v.EventType + " saga" + of
+	case inspect.Keep:
+		return "Keep the " + v.EventType + " saga" + of
+	default:
+		return "Resolve " + step.Dest + " " + step.Dir.String() + of
+	}
+}
+
+func (d Decision) newRetryPlan(ctx context.Context, cfg inspect.StatusConfig) (Plan, error) {
+	s := Selection{Action: Retry, ID: d.Saga.String(), Destination: d.Destination, Direction: d.Direction}
+	if err := s.Validate(); err != nil {
+		return Plan{}, err
+	}
+	plan, err := NewPlan(ctx, cfg, s, 0)
+	if err != nil {
+		return Plan{}, err
+	}
+	return plan, plan.Require()
+}
+
+// Apply executes the plan that Preview returned for the same decision. A retry starts an operation.
+// Apply may return ErrChanged, or an error of Start or resolve.Apply.
+func (d Decision) Apply(ctx context.Context, cfg inspect.StatusConfig, plan string, by sagastore.Action) error {
+	if err := d.Validate(); err != nil {
+		return err
+	}
+	if d.Action == inspect.Retry {
+		if _, err := Saved(ctx, cfg.Pool, plan, Retry, d.Target()); err != nil {
+			return err
+		}
+		_, err := Start(ctx, cfg.Pool, plan, by)
+		return err
+	}
+	_, items, err := loadFor[planItem](ctx, cfg.Pool, plan, Decide, d.Target())
+	if err != nil {
+		return err
+	}
+	by.BeforeCommit = func(_ context.Context, _ pgx.Tx, results []sagastore.Released) error {
+		if results[0].Impact.Fingerprint != items[0].Fingerprint {
+			return ErrChanged
+		}
+		return nil
+	}
+	return resolve.Apply(ctx, cfg.Store, d.Saga, d.Request, by)
+}
+
+// resolveStep applies r to one step, and calls then before the transaction commits.
+func resolveStep(
+	ctx context.Context, store *sagastore.Store, step sagastore.SelectedStep, r resolve.Request, by sagastore.Action,
+	then sagastore.BeforeCommitFunc,
+) error {
+	if step.Dest != "" {
+		r.Destination = step.Dest
+		r.Direction = step.Dir.String()
+	}
+	by.BeforeCommit = func(ctx context.Context, tx pgx.Tx, results []sagastore.Released) error {
+		results[0].SelectedStep = step
+		return then(ctx, tx, results)
+	}
+	return resolve.Apply(ctx, store, step.Saga, r, by)
+}
+
+// previewResolution applies r to one step and rolls it back.
+func previewResolution(ctx context.Context, store *sagastore.Store, step sagastore.SelectedStep, r resolve.Request,
+) (sagastore.Released, error) {
+	var result sagastore.Released
+	err := resolveStep(ctx, store, step, r, dryRunAction, func(_ context.Context, _ pgx.Tx, results []sagastore.Released) error {
+		result = results[0]
+		return errDryRun
+	})
+	if errors.Is(err, errDryRun) {
+		return result, nil
+	}
+	return result, err
+}
+
+// simulateResolutions returns the result of resolving each of the steps.
+func (p *planner) simulateResolutions(ctx context.Context, steps []sagastore.SelectedStep) ([]sagastore.Released, error) {
+	results := make([]sagastore.Released, len(steps))
+	for i, step := range steps {
+		result, err := previewResolution(ctx, p.store, step, p.resolution)
+		if refusal := refusalOf(err); refusal != nil {
+			result = sagastore.Released{SelectedStep: step, Err: refusal}
+			p.skipped[step] = true
+		} else if err != nil {
+			return nil, err
+		}
+		results[i] = result
+	}
+	return results, nil
+}
+
+// releaseResolutions resolves the operation's next item. Each takes a transaction of its own,
+// because its undo request is rendered first.
+func (r *Runner) releaseResolutions(ctx context.Context, o operation) error {
+	var request resolve.Request
+	if err := json.Unmarshal([]byte(o.target), &request); err != nil {
+		return fmt.Errorf("decode resolution: %w", err)
+	}
+	first := func(ctx context.Context, steps []sagastore.SelectedStep, _ int, by sagastore.Action, then sagastore.BeforeCommitFunc) error {
+		err := resolveStep(ctx, r.cfg.Store, steps[0], request, by, then)
+		refusal := refusalOf(err)
+		if refusal == nil {
+			return err
+		}
+		return pgx.BeginFunc(ctx, r.cfg.Pool, func(tx pgx.Tx) error {
+			return then(ctx, tx, []sagastore.Released{{SelectedStep: steps[0], Err: refusal}})
+		})
+	}
+	return r.transitionSteps(ctx, o, first)
+}
+
+// refusalOf returns the reason if err means that an action does not apply to its item, and nil
+// otherwise. The reason omits err's context, so that items can be grouped by it.
+func refusalOf(err error) error {
+	if !IsRejected(err) && !IsNotFound(err) && !errors.Is(err, resolve.ErrUnconfirmed) {
+		return nil
+	}
+	for errors.Unwrap(err) != nil {
+		err = errors.Unwrap(err)
+	}
+	return err
+}

@@ -1,0 +1,252 @@
+package bulk
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/ops/resolve"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+// ledger holds the charges that the destinations have made and not refunded, by event number.
+type ledger struct {
+	mu      sync.Mutex
+	charges map[int]int
+}
+
+// keepLedger makes every call succeed and records it.
+func (b *bundle) keepLedger() *ledger {
+	l := &ledger{charges: map[int]int{}}
+	b.respond(func(c sagastore.Claimed) (saga.Result, []byte) {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if c.Dir == saga.Do {
+			l.charges[int(c.Saga[15])]++
+		} else {
+			l.charges[int(c.Saga[15])]--
+		}
+		return succeed(0), refund("TXN-1")
+	})
+	return l
+}
+
+// of returns the number of live charges for each of the events.
+func (l *ledger) of(events ...int) []int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	live := make([]int, len(events))
+	for i, n := range events {
+		live[i] = l.charges[n]
+	}
+	return live
+}
+
+// finish starts a saved plan and waits for its operation, starting compensations as the compensator
+// does.
+func (b *bundle) finish(plan Plan) Operation {
+	b.Helper()
+	id, err := Start(b.Context(), b.pool, plan.ID, by)
+	require.NoError(b, err)
+	stop := b.run()
+	defer stop()
+	return b.await(id, func(o Operation) bool {
+		_, err := b.store.Sweep(context.WithoutCancel(b.Context()), 0, 100)
+		require.NoError(b, err)
+		return finished(o)
+	})
+}
+
+func (b *bundle) requireSkippedAsChanged(o Operation, order string) {
+	b.Helper()
+	skipped, err := Items(b.Context(), b.pool, o.ID, "SKIPPED", 10)
+	require.NoError(b, err)
+	require.Len(b, skipped, 1)
+	require.Equal(b, order, skipped[0].Order)
+	require.Equal(b, ErrChanged.Error(), skipped[0].Reason)
+}
+
+// loseResponses answers the due billing calls with a timeout, which parks them in doubt unless the
+// destination is idempotent.
+func (b *bundle) loseResponses() {
+	b.Helper()
+	var results []sagastore.AttemptResult
+	for _, c := range b.claim("billing", saga.Do, sagastore.Prepared{Content: []byte("charge")}).Claimed {
+		results = append(results, sagastore.AttemptResult{
+			Claimed: c, Worker: "w", Result: saga.Result{Outcome: saga.OutcomeUnknown, Reason: "timeout"}, Exchange: sagastore.Exchange{Sent: true},
+		})
+	}
+	_, err := b.store.Record(b.Context(), results)
+	require.NoError(b, err)
+}
+
+// setupInDoubt creates orders 1 to n, each with its billing step parked in doubt.
+func setupInDoubt(t *testing.T, n int) *bundle {
+	t.Helper()
+	b := setup(t)
+	b.idempotency = saga.NotIdempotent
+	b.applyVersion("2", "billing")
+	b.read("billing", 1, n+1)
+	b.loseResponses()
+	return b
+}
+
+func compensate(event int) Decision {
+	return Decision{Saga: eventID(event), Request: resolve.Request{Action: inspect.Compensate}}
+}
+
+func TestCancel_SkipsAggregateThatChangedSincePreview(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.addBookings()
+	charges := b.keepLedger()
+	b.book(101, "placed", "7", `{}`)
+	b.book(102, "placed", "8", `{}`)
+	plan := b.preview(Selection{Action: Cancel, Source: "booking"})
+	one := b.preview(Selection{Action: Cancel, ID: "booking/7"})
+	b.book(103, "moved", "7", `{}`)
+
+	err := CancelAggregate(t.Context(), b.config(), sagastore.Key{Type: "booking", ID: "7"}, one.ID, by, nil)
+	require.ErrorIs(t, err, ErrChanged)
+	err = CancelAggregate(t.Context(), b.config(), sagastore.Key{Type: "booking", ID: "8"}, plan.ID, by, nil)
+	require.ErrorIs(t, err, ErrInvalid, "the plan is for two bookings")
+	b.requireSkippedAsChanged(b.finish(plan), "7")
+	require.Equal(t, []int{1, 0, 1}, charges.of(101, 102, 103))
+}
+
+func TestCancel_SkipsSampleOrderThatChangedSincePreview(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.read("billing", 1, 2)
+	plan := b.preview(Selection{Action: Cancel, ID: "1"})
+	require.Empty(t, plan.Undone)
+	charges := b.keepLedger()
+	testkit.Eventually(t, func() (bool, string) { return b.states("1")[0] == "COMPLETED", "the order has not completed" })
+
+	b.requireSkippedAsChanged(b.finish(plan), "1")
+	require.Equal(t, []int{1}, charges.of(1))
+}
+
+func TestRetry_SkipsStepWhoseOrderWasCanceledSincePreview(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.read("billing", 1, 3)
+	b.loseResponses()
+	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.steps SET state = 'PARKED', response_kind = 'unmatched', response_epoch = epoch")
+	require.NoError(t, err)
+	plan := b.preview(Selection{Action: Retry, Destination: "billing"})
+	_, err = cancelIn(b.store)(t.Context(), "1", by)
+	require.NoError(t, err)
+	charges := b.keepLedger()
+
+	b.requireSkippedAsChanged(b.finish(plan), "1")
+	require.Equal(t, []int{0, 1}, charges.of(1, 2))
+}
+
+func TestDecision_AppliesOnlyWhatWasPreviewed(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.addBookings()
+	charges := b.keepLedger()
+	b.book(101, "placed", "7", `{}`)
+	plan, err := compensate(101).Preview(t.Context(), b.config())
+	require.NoError(t, err)
+	require.Equal(t, "Compensate the placed saga of booking 7", plan.Summary)
+	require.Equal(t, []UndoneOrder{{"booking", "7", []string{"refund 9.90 USD (TXN-1)"}}}, plan.Undone)
+	b.book(102, "moved", "7", `{}`)
+
+	require.ErrorIs(t, compensate(101).Apply(t.Context(), b.config(), plan.ID, by), ErrChanged)
+	require.ErrorIs(t, compensate(102).Apply(t.Context(), b.config(), plan.ID, by), ErrInvalid)
+	require.Equal(t, []string{"COMPLETED", "COMPLETED"}, b.states("booking/7"))
+	require.Equal(t, []int{1, 1}, charges.of(101, 102))
+	require.Zero(t, b.count("SELECT count(*) FROM ebb.operator_actions"))
+
+	plan, err = compensate(101).Preview(t.Context(), b.config())
+	require.NoError(t, err)
+	require.Equal(t, []PlannedSteps{{Destination: "shipping", Effect: Undo, Steps: 2}}, plan.Steps)
+	require.NoError(t, compensate(101).Apply(t.Context(), b.config(), plan.ID, by))
+	require.Equal(t, []string{"FAILING", "FAILING"}, b.states("booking/7"))
+}
+
+func TestDecision_CompensateHonorsOperatorsCancel(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.addBookings()
+	charges := b.keepLedger()
+	b.book(101, "placed", "7", `{}`)
+	b.book(102, "moved", "7", `{}`)
+	earlier, err := compensate(101).Preview(t.Context(), b.config())
+	require.NoError(t, err)
+	b.addSource(bookings + ", operators_cancel: false}")
+
+	require.ErrorContains(t, compensate(101).Apply(t.Context(), b.config(), earlier.ID, by), "operators_cancel: false")
+	for _, event := range []int{101, 102} {
+		_, err := compensate(event).Preview(t.Context(), b.config())
+		require.ErrorIs(t, err, sagastore.ErrCancelRejected)
+		offered, err := inspect.AvailableActions(t.Context(), b.config(), eventID(event))
+		require.NoError(t, err)
+		require.Empty(t, offered)
+	}
+	require.Equal(t, []string{"COMPLETED", "COMPLETED"}, b.states("booking/7"))
+	require.Equal(t, []int{1, 1}, charges.of(101, 102))
+}
+
+func TestResolve_ManySteps(t *testing.T) {
+	t.Parallel()
+	b := setupInDoubt(t, 6)
+	notHappened := resolve.Request{Action: inspect.NotHappened}
+	plan := b.preview(Selection{Action: Resolve, Customer: "c-1", Cause: "timeout", Direction: "do", Resolution: notHappened})
+	require.Equal(t, "Resolve 3 steps", plan.Summary)
+	require.Equal(t, []PlannedSteps{
+		{Destination: "billing", Effect: Record, Reason: "the call had no effect", Steps: 3},
+		{Destination: "billing", Effect: Call, Steps: 3},
+	}, plan.Steps)
+	require.Zero(t, b.preview(Selection{Action: Resolve, Direction: "undo", Resolution: notHappened}).Items)
+
+	// The charge of order 3 is sent again and may take effect, so the finding no longer applies to it.
+	require.NoError(t, b.store.ResolveNotHappened(t.Context(), eventID(3), "billing", saga.Do, by))
+	b.loseResponses()
+	charges := b.keepLedger()
+	o := b.finish(plan)
+	require.Equal(t, 2, o.Succeeded)
+	b.requireSkippedAsChanged(o, "3")
+	require.Equal(t, []int{1, 0, 0, 0, 1, 0}, charges.of(1, 2, 3, 4, 5, 6))
+}
+
+func TestResolve_ReportsStepsThatWereResolvedMeanwhile(t *testing.T) {
+	t.Parallel()
+	b := setupInDoubt(t, 3)
+	manual := resolve.Request{Action: inspect.Manual, Reference: "ticket 7"}
+	unconfirmed := b.preview(Selection{Action: Resolve, Destination: "billing", Resolution: manual})
+	require.Zero(t, unconfirmed.Items)
+	require.Equal(t, resolve.ErrUnconfirmed.Error(), unconfirmed.Steps[0].Reason)
+	manual.WithoutResponse = true
+	plan := b.preview(Selection{Action: Resolve, Destination: "billing", Resolution: manual})
+	require.NoError(t, b.store.Skip(t.Context(), eventID(2), "billing", saga.Do, by))
+
+	o := b.finish(plan)
+	require.Equal(t, 2, o.Succeeded)
+	require.Equal(t, 1, o.Skipped)
+	require.Equal(t, 2, b.count("SELECT count(*) FROM ebb.steps WHERE resolution = 'completed manually: ticket 7'"))
+}
+
+func TestResolve_RejectsInvalidSelections(t *testing.T) {
+	t.Parallel()
+	since := time.Unix(1, 0)
+	for problem, s := range map[string]Selection{
+		"matches everything":    {Resolution: resolve.Request{Action: inspect.Skip}},
+		"unknown resolution":    {From: since, Resolution: resolve.Request{Action: inspect.Compensate}},
+		"belongs to one step":   {From: since, Resolution: resolve.Request{Action: inspect.Happened, Response: "{}"}},
+		"still the placeholder": {From: since, Resolution: resolve.Request{Action: inspect.Manual, Reference: "WHERE"}},
+		"must be do or undo":    {Direction: "both", Resolution: resolve.Request{Action: inspect.Skip}},
+	} {
+		s.Action = Resolve
+		require.ErrorContains(t, s.Validate(), problem)
+	}
+}
