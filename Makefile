@@ -105,6 +105,10 @@ test-e2e: ## Run the end-to-end tests and the exhaustive model check
 	@$(TESTS) -skip $(FAST_TESTS) $(E2E_PACKAGES)
 	@$(GO) test -vet=off $(GO_TEST_FLAGS) -run $(call tests-in,$$(grep -lE 'check(All)?.t,' saga/*_test.go)) ./saga
 
+.PHONY: quickstart
+quickstart: ## Follow the README's quickstart and check each result
+	test/quickstart/run
+
 .PHONY: race
 race: export CGO_ENABLED = 1
 race: ## Test concurrent code with the race detector; requires a C compiler
@@ -134,6 +138,11 @@ kubernetes: ## Check the manifests in deploy/kubernetes; needs no cluster
 .PHONY: bench
 bench: ## Run benchmark scenarios: SCENARIO=NAME or all; BENCH_FLAGS=--list lists them
 	cd test/benchmark && $(GO) run . $(BENCH_FLAGS) $(SCENARIO)
+
+.PHONY: bench-test
+bench-test: ## Test the benchmark tool and run each scenario briefly
+	cd test/benchmark && $(GO) test $(GO_TEST_FLAGS) ./...
+	$(MAKE) bench SCENARIO=all BENCH_FLAGS=--quick
 
 .PHONY: browser
 browser: ## Test the console in Chromium, installing it if missing

@@ -26,6 +26,7 @@ jobs:
           - vulncheck
           - release-check
           - run UP_FLAGS=--exit
+          - quickstart
           - test
           - test-e2e
           - race
@@ -35,7 +36,7 @@ jobs:
           - api-fuzz
           - browser
           - alerts
-          - bench SCENARIO=all BENCH_FLAGS=--quick
+          - bench-test
           - contract
           - compose-test
           - compose-recover-test
