@@ -6,7 +6,7 @@
 // marks the saga FAILING, which prevents new forward calls. This package drives the compensation:
 //
 //   - signals.go consumes outbox.event.compensation. A CompensationRequested moves the saga to
-//     COMPENSATING, unless compensation is on hold.
+//     COMPENSATING.
 //   - readers.go consumes the topic of every source with canceled_by, each in its own consumer
 //     group. A cancel marks the aggregate's earlier sagas FAILING and leaves a cancel marker for
 //     events not yet consumed. The sample's topic is read in the group of the compensation topic.
@@ -17,7 +17,8 @@
 //
 // An undo request is rendered and stored when its step succeeds. saga/compensate.go decides which
 // step to undo next. saga/sagastore/compensation_hold.go detects when one destination fails too
-// many sagas in a short time, and holds them until an operator runs `ebb destination compensate`.
+// many sagas in a short time. Its further rejections then park until an operator retries them or
+// runs `ebb destination compensate`.
 //
 // Package consumers/worker makes undo calls the same way as forward calls, with leases, retries,
 // lookups, a circuit breaker and the destination's limits. Every registered destination, including

@@ -223,7 +223,9 @@ func (c *Console) planHold(r *http.Request) (bulk.Plan, error) {
 
 func (c *Console) holdPage(r *http.Request) (planView, error) {
 	plan, err := c.planHold(r)
-	return planView{Plan: &plan, Submit: "/api" + r.URL.EscapedPath()}, err
+	v := planView{Plan: &plan, Submit: "/api" + r.URL.EscapedPath()}
+	v.Destination = r.PathValue("name")
+	return v, err
 }
 
 func (c *Console) releaseHold(r *http.Request, in planInput, by sagastore.Action) (actionResult, error) {

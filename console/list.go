@@ -56,7 +56,8 @@ func affectedPath(c inspect.Cause) string {
 	case c.Kind == inspect.Decision:
 		f.Step, f.Cause = "parked", c.Reason
 	case c.Kind == inspect.Held:
-		f.Step, f.State = "rejected", saga.Failing.String()
+		f.Step = "parked"
+		f.Cause = saga.HoldKeyword
 	case c.Kind == inspect.Rejecting:
 		f.Step, f.RejectedText = "rejected", iso(c.Since)
 	case c.Destination != "":

@@ -448,7 +448,7 @@ paths:
     post:
       tags: [destinations]
       summary: Compensate the previewed sagas
-      description: Sagas that failed after the preview stay on hold. The hold is lifted if there are none.
+      description: Each saga reports its rejection. Sagas that failed or changed after the preview stay on hold, which ends if there are none.
       x-role: admin
       parameters: [{ $ref: "#/components/parameters/Name" }]
       requestBody: { $ref: "#/components/requestBodies/Plan" }

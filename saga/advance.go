@@ -43,6 +43,7 @@ func (a *Aggregate) parkPaused(env Env) bool {
 func (a *Aggregate) compensate(env Env) bool {
 	changed := false
 	for _, s := range a.Sagas {
+		changed = s.dropParkedResends() || changed
 		changed = a.abandonForUndoByKey(s) || changed
 		switch {
 		case s.State == Compensating:
@@ -206,9 +207,6 @@ func (s *Saga) attentionReason(env Env) string {
 	var reasons []string
 	if s.PendingDecision != "" {
 		reasons = append(reasons, s.PendingDecision+", after the pivot")
-	}
-	if s.isOnHold() {
-		reasons = append(reasons, "compensation on hold: too many sagas failed because of "+s.Cause)
 	}
 	for _, t := range s.Steps {
 		switch {

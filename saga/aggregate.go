@@ -53,8 +53,6 @@ type Saga struct {
 	// Cause is the destination whose rejection triggered compensation. It is empty otherwise,
 	// including for a cancel or an operator action.
 	Cause string
-	// OnHold keeps the saga FAILING because Cause is failing too many sagas.
-	OnHold bool
 	// PendingDecision is the reason compensation was requested after the pivot, if any. An operator
 	// must decide whether to proceed.
 	PendingDecision string
@@ -79,8 +77,8 @@ type Step struct {
 	// Epoch counts all claims and fences their results.
 	Attempt int
 	Epoch   int64
-	// Since is the first valid epoch after the latest restart by Again or Redo. Results from
-	// earlier epochs are ignored, even successes.
+	// Since is the first valid epoch after the latest restart by Again or Redo, or with a new key.
+	// Results from earlier epochs are ignored, even successes.
 	Since  int64
 	Worker string
 	// Lease is when the current claim expires.
@@ -219,8 +217,9 @@ type Env struct {
 	// Jitter returns a random duration up to atMost. If nil, no jitter is applied.
 	Jitter func(atMost time.Duration) time.Duration
 	// OnHold reports whether compensation caused by dest is on hold because too many sagas are
-	// failing. If nil, nothing is on hold.
-	OnHold func(dest string) bool
+	// failing. It is called once for each rejection of a running saga, which may itself exceed the
+	// policy. If nil, nothing is on hold.
+	OnHold func(dest string, policy HoldPolicy) bool
 	// Paused reports whether claims for dest are paused. If nil, nothing is paused.
 	Paused func(dest string) bool
 	// Backlogged reports whether the consumer of dest has deliberately stopped reading, so that its
@@ -242,7 +241,9 @@ func (b HoldPolicy) OrDefault() HoldPolicy {
 	return HoldPolicy{Count: cmp.Or(b.Count, 50), Window: cmp.Or(b.Window, time.Minute), Percent: cmp.Or(b.Percent, 50)}
 }
 
-func (e Env) isOnHold(dest string) bool { return e.OnHold != nil && dest != "" && e.OnHold(dest) }
+func (e Env) isOnHold(t *Step) bool {
+	return e.OnHold != nil && e.OnHold(t.Dest, t.Rules.Hold.OrDefault())
+}
 
 func (e Env) backlogged(dest string) bool { return e.Backlogged != nil && e.Backlogged(dest) }
 

@@ -85,15 +85,15 @@ func (a *Aggregate) isUnblocked(s *Saga, t *Step) bool {
 	return a.isDoUnblocked(s, t)
 }
 
-// isDoUnblocked reports whether the step's dependencies are done and no earlier event of its
-// aggregate blocks it.
+// isDoUnblocked reports whether the step's dependencies are done and no hold or earlier event
+// of its aggregate blocks it.
 func (a *Aggregate) isDoUnblocked(s *Saga, t *Step) bool {
 	for _, dep := range t.Rules.After {
 		if d := s.Step(dep, Do); d != nil && !d.unblocksDependents() {
 			return false
 		}
 	}
-	return !a.isQueued(s, t)
+	return !a.isQueued(s, t) && !a.awaitsHold(s, t)
 }
 
 // isQueued reports whether an earlier saga of the aggregate is being compensated, or is open at the

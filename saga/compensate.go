@@ -24,13 +24,11 @@ func (a *Aggregate) cancelOne(env Env, s *Saga, version int64, reason string) {
 	}
 }
 
-// StartCompensation moves a FAILING saga to COMPENSATING unless its Cause is on hold. It is a no-op
-// in any other state, so duplicate and late messages are harmless.
+// StartCompensation moves a FAILING saga to COMPENSATING. It is a no-op in any other state, so
+// duplicate and late messages are harmless.
 func (a *Aggregate) StartCompensation(env Env, id ID) {
 	if s := a.Find(id); s != nil && s.State == Failing {
-		if s.OnHold = env.isOnHold(s.Cause) && a.skip != skipHold; !s.OnHold {
-			s.State = Compensating
-		}
+		s.State = Compensating
 	}
 	a.advance(env)
 }
@@ -59,9 +57,6 @@ func (a *Aggregate) failFrom(env Env, s *Saga, t *Step, c Outcome, reason string
 // CreateRejected is the Reason of a saga that follows a rejected create. [Saga.Canceled] depends on it.
 const CreateRejected = "the aggregate's create event was rejected"
 
-// isOnHold reports whether compensation is waiting for an operator to release a hold.
-func (s *Saga) isOnHold() bool { return s.OnHold && s.State == Failing }
-
 // isForward reports whether the saga is running or completed.
 func (s *Saga) isForward() bool { return s.State == Running || s.State == Completed }
 
@@ -81,6 +76,10 @@ func (a *Aggregate) fence(env Env, s *Saga) {
 		switch t.State {
 		case Expected, Waiting, Ready, Parked:
 			switch {
+			case t.hasRejection() && !t.InDoubt:
+				a.finishRejected(s, t, OutcomeRejected, t.rejectionReason())
+			case t.State == Parked && t.hasKnownSuccess():
+				// It is undone without another resend.
 			case !t.InDoubt || a.skip == skipInDoubt:
 				t.finish(Abandoned, "saga was aborted")
 			case t.State == Parked && (t.Response.Kind == Unmatched || t.Response.Kind == Awaited):
@@ -127,7 +126,7 @@ func (p undoUnit) open() bool { return p.do.State == Resolving || p.do.State == 
 
 // stuck reports whether the unit is currently unable to make progress.
 func (p undoUnit) stuck() bool {
-	return p.open() || p.saga.isOnHold() || p.undo != nil && !p.undo.State.Terminal() &&
+	return p.open() || p.undo != nil && !p.undo.State.Terminal() &&
 		(p.undo.State == Parked || p.undo.State == Resolving || p.undo.Outage)
 }
 

@@ -8,7 +8,7 @@ type Conflict uint8
 // Conflict states. The zero value means that there has been no conflict.
 const (
 	ConflictOpen      Conflict = iota + 1 // requires operator action
-	ConflictDismissed                     // handled; redeliveries do not reopen it
+	ConflictDismissed                     // accepted or dismissed; redeliveries do not reopen it
 )
 
 var conflictNames = [...]string{"", "open", "dismissed"}
@@ -43,7 +43,7 @@ var (
 	// ErrTooEarly means that the result must be delivered again later, because a request of the
 	// step has not been sent yet or may still be in flight.
 	ErrTooEarly = errors.New("the destination's response has not been recorded yet")
-	// ErrNoConflict is returned by DismissConflict for a step without an open conflict.
+	// ErrNoConflict is returned for a step without an open conflict.
 	ErrNoConflict = errors.New("step has no conflicting result")
 )
 
@@ -74,7 +74,7 @@ func (a *Aggregate) Deliver(env Env, id ID, dest string, dir Direction, r Result
 		return 0, ErrTooEarly
 	default:
 		t.release()
-		a.handleReportedRejection(env, s, t, r)
+		a.reject(env, s, t, r.Outcome, r.Reason)
 	}
 	return DeliveryApplied, nil
 }

@@ -22,8 +22,8 @@
 // action.
 //
 // Only Compensate can compensate a saga past its pivot. Any other trigger sets Attention and waits
-// for Keep or Compensate. A FAILING saga that is on hold stays FAILING until an operator releases
-// it.
+// for Keep or Compensate. During a compensation hold, a rejection parks its step, which blocks the
+// new calls of its saga and of later sagas until Retry, Compensate or a cancel.
 //
 // # Steps
 //
@@ -37,6 +37,7 @@
 //	RESOLVING  in doubt, outcome to be determined   Claim → CALLING (lookup or same-key resend);
 //	                                                any success → SUCCEEDED
 //	PARKED     needs an operator; has a reason      Retry; ResolveNotHappened; fence;
+//	                                                ResolveRejected → REJECTED;
 //	                                                SkipStep → SKIPPED; ResolveHappened,
 //	                                                ResolveManually, any success → SUCCEEDED
 //	SUCCEEDED  done, with receipt and undo request  terminal; compensation adds an undo step;
@@ -51,6 +52,9 @@
 // A saga stays COMPLETED while a step started by Join, Again or Redo runs, and a rejection parks
 // that step. When the last such step succeeds, the saga publishes another SagaCompleted. Only a
 // saga reopened by Redo has an undo step without being compensated.
+//
+// Retry gives a definitively rejected step a new key. A delivered result that contradicts a final one
+// is a conflict, and changes the step only through AcceptSuccess or AcceptFailure.
 //
 // A pending step is RESOLVING until a poll or Deliver reports its result, and parks at its deadline.
 // A step whose response matched no rule is PARKED until Reclassify applies a newer rule.

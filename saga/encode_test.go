@@ -2,6 +2,7 @@ package saga_test
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/ebbline/ebb/saga"
 )
@@ -42,7 +43,8 @@ func (w *world) reads(e int) byte {
 }
 
 func (w *world) encodePart(out []byte, e, d int) []byte {
-	out = append(out, w.effect[e][d]|w.did[e][d]<<2|w.undid[e][d]<<4|bit(w.skipped[e][d][do], 6)|bit(w.skipped[e][d][undo], 7))
+	out = append(out, w.effect[e][d]|w.did[e][d]<<2|w.undid[e][d]<<4|bit(w.declined[e][d], 5)|
+		bit(w.skipped[e][d][do], 6)|bit(w.skipped[e][d][undo], 7))
 	for dir := range directions {
 		c := w.calls[e][d][dir]
 		out = append(out, byte(max(c[0], c[1]))|byte(min(c[0], c[1]))<<4)
@@ -92,7 +94,8 @@ func (w *world) decode(in []byte) {
 }
 
 func (w *world) decodePart(in []byte, e, d int) {
-	w.effect[e][d], w.did[e][d], w.undid[e][d] = in[0]&3, in[0]>>2&3, in[0]>>4&3
+	w.effect[e][d], w.did[e][d], w.undid[e][d] = in[0]&3, in[0]>>2&3, in[0]>>4&1
+	w.declined[e][d] = in[0]>>5&1 != 0
 	w.skipped[e][d] = [2]bool{in[0]>>6&1 != 0, in[0]>>7 != 0}
 	for dir := range directions {
 		w.calls[e][d][dir] = [2]call{call(in[1+dir] & 15), call(in[1+dir] >> 4)}
@@ -111,8 +114,23 @@ const (
 	flagLookingUp = 1 << 1
 	flagParks     = 1 << 2
 	flagConflict  = 1 << 3
-	flagRedo      = 1 << 4
+	flagUndoable  = 1 << 4
 )
+
+// stepSize is the length of a step's encoding.
+const stepSize = 4
+
+// codes lists the reason codes that affect transitions.
+var codes = []saga.ReasonCode{saga.ReasonUndoneByRedo, saga.ReasonCompletedManually, saga.ReasonRejected, saga.ReasonHeld}
+
+// encodeCode returns the 1-based index of the step's code in codes, or 0 if it has no effect within
+// the bounds.
+func (w *world) encodeCode(t *saga.Step) byte {
+	if t.Code == saga.ReasonCompletedManually && !w.b.reversals {
+		return 0
+	}
+	return byte(slices.Index(codes, t.Code) + 1)
+}
 
 // flagUndoByKey encodes ABANDONED with UndoByKey set.
 const flagUndoByKey = 11
@@ -129,7 +147,7 @@ func (w *world) encodeStore(out []byte) []byte {
 		}
 		out = append(out,
 			byte(s.State)|bit(s.CancelVersion != 0, 3)|bit(s.Attention != "", 4)|bit(s.PendingDecision != "",
-				5)|bit(s.PendingCancelVersion != 0, 6)|bit(s.OnHold, 7),
+				5)|bit(s.PendingCancelVersion != 0, 6),
 			bit(s.Cause != "", 0)|bit(s.LostUntil != 0, 1))
 		for _, d := range w.b.plans[e] {
 			for dir := range directions {
@@ -142,7 +160,7 @@ func (w *world) encodeStore(out []byte) []byte {
 
 func (w *world) encodeStep(out []byte, t *saga.Step) []byte {
 	if t == nil {
-		return append(out, 0, 0, 0)
+		return append(out, make([]byte, stepSize)...)
 	}
 	bits := byte(t.State)
 	if t.UndoByKey {
@@ -157,12 +175,12 @@ func (w *world) encodeStep(out []byte, t *saga.Step) []byte {
 	if t.Outage {
 		bits |= flagOutage
 	}
-	flags := bit(t.Epoch > 0, 0) | bit(t.LookingUp, 1) | bit(t.ParkRejection, 2) | bit(t.Conflict != 0, 3) |
-		bit(t.Code == saga.ReasonUndoneByRedo, 4)
+	flags := bit(t.Epoch > 0, 0) | bit(t.LookingUp, 1) | bit(t.ParkRejection, 2) | bit(t.Conflict == saga.ConflictOpen, 3) |
+		bit(t.UndoMode != 0, 4)
 	if w.b.losses > 0 {
 		flags |= byte((t.Since+generation-1)/generation) << 5
 	}
-	return append(out, bits, flags, w.rank(t.Seq)|byte(t.Response.Kind)<<5)
+	return append(out, bits, flags, w.rank(t.Seq)|byte(t.Response.Kind)<<5, w.encodeCode(t))
 }
 
 // generation is the distance between canonical values of Step.Since. Rounding up to a multiple of
@@ -192,7 +210,7 @@ func (w *world) decodeJournal(in string) (sagas []*saga.Saga, cancelMarker int64
 	}
 	in = in[1:]
 	for e := range w.b.plans {
-		s := &saga.Saga{ID: eventID(e), Kind: w.b.kinds[e], Version: version(e), State: saga.State(in[0] & 7), OnHold: in[0]>>7 != 0}
+		s := &saga.Saga{ID: eventID(e), Kind: w.b.kinds[e], Version: version(e), State: saga.State(in[0] & 7)}
 		if in[0]>>3&1 != 0 {
 			s.CancelVersion = w.b.cancelVersion()
 		}
@@ -216,13 +234,13 @@ func (w *world) decodeJournal(in string) (sagas []*saga.Saga, cancelMarker int64
 		s.Steps = make([]*saga.Step, 0, cap(steps))
 		for dir := range directions {
 			for i, d := range w.b.plans[e] {
-				if of := in[6*i+3*dir:]; of[0] != 0 {
+				if of := in[stepSize*(2*i+dir):]; of[0] != 0 {
 					steps = append(steps, w.decodeStep(of, e, d, directions[dir]))
 					s.Steps = append(s.Steps, &steps[len(steps)-1])
 				}
 			}
 		}
-		in = in[6*len(w.b.plans[e]):]
+		in = in[2*stepSize*len(w.b.plans[e]):]
 		if s.State != 0 {
 			sagas = append(sagas, s)
 		}
@@ -241,7 +259,7 @@ func (w *world) decodeStep(in string, e, d int, dir saga.Direction) saga.Step {
 	if t.State == flagUndoByKey {
 		t.State, t.UndoByKey = saga.Abandoned, true
 	}
-	if dir == saga.Do && (t.State == saga.Succeeded || t.UndoByKey) {
+	if dir == saga.Do && in[1]&flagUndoable != 0 {
 		t.UndoMode = w.undoMode(e, d)
 	}
 	t.Since = int64(in[1]>>5) * generation
@@ -251,8 +269,8 @@ func (w *world) decodeStep(in string, e, d int, dir saga.Direction) saga.Step {
 	if t.InDoubt {
 		t.FirstSent = early
 	}
-	if in[1]&flagRedo != 0 {
-		t.Code = saga.ReasonUndoneByRedo
+	if in[3] != 0 {
+		t.Code = codes[in[3]-1]
 	}
 	switch t.State {
 	case saga.Expected:

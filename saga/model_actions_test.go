@@ -43,6 +43,7 @@ const (
 	actRetry             // an operator retries a parked step
 	actHappened          // an operator confirms that a step took effect
 	actNotHappened       // or that it did not
+	actDeclined          // or that the API declined it
 	actManual            // an operator performs the step manually
 	actOperatorSkip      // or skips it
 	actCompensate        // an operator compensates a saga
@@ -50,7 +51,7 @@ const (
 	actHold              // too many sagas fail
 	actOverdue           // the deadline of EXPECTED steps passes
 	actWait              // time passes
-	actReleaseHold       // an operator releases the compensation hold
+	actReleaseHold       // the compensation hold ends
 	actPause             // an operator pauses all destinations
 	actResume            // and resumes them
 	actBackup            // the store is backed up
@@ -61,6 +62,7 @@ const (
 	actContradict        // or reports the opposite of a final result
 	actResend            // an operator resends a possibly lost success
 	actRedo              // an operator undoes a step and reruns it with a new key
+	actReverse           // the API reverses a final result, and an operator accepts its callback
 )
 
 var actionNames = [...]string{
@@ -70,11 +72,11 @@ var actionNames = [...]string{
 	"misconfigured", "lease expires", "accepted", "lookup is inconclusive", "lookup finds nothing", "lookup finds nothing, unreliably",
 	"delayed request succeeds", "delayed request rejected", "delayed request lost",
 	"no rule matches", "operator retries", "operator confirms effect", "operator confirms no effect",
-	"operator completes manually", "operator skips",
-	"operator compensates", "operator keeps", "too many sagas fail", "deadline passes", "time passes", "operator releases the hold",
+	"operator confirms rejection", "operator completes manually", "operator skips",
+	"operator compensates", "operator keeps", "too many sagas fail", "deadline passes", "time passes", "the hold ends",
 	"operator pauses", "operator resumes",
 	"backup", "restore, published:", "reclassified", "reclassified as retry", "callback", "contradicting callback",
-	"resent", "redone",
+	"resent", "redone", "reversed and accepted",
 }
 
 // action is one external input. The indexes select a step's call slot, if applicable, and healthy
@@ -226,9 +228,6 @@ func (w *world) inOrder(e, d int) bool {
 
 func (w *world) compensatorActions(out []action, s *saga.Saga, e int) []action {
 	m := func(k actionKind) action { return action{kind: k, e: uint8(e)} }
-	if s.OnHold && w.onHold && w.msg[e] != messageCopy && w.msg[e] != messageSent {
-		return out // the sweeper skips sagas on hold
-	}
 	if !w.b.messages {
 		if s.State == saga.Failing {
 			out = append(out, m(actStartCompensation))
@@ -272,6 +271,7 @@ func (w *world) stepActions(out []action, t *saga.Step, m action) []action {
 		add(actRetry, false)
 	}
 	out = w.resendActions(out, t, m)
+	out = w.reversalActions(out, t, m)
 	if int(w.resolutions) < w.b.resolutions && t.State != saga.Calling {
 		out = w.operatorActions(out, t, m)
 	}
@@ -435,6 +435,7 @@ func (w *world) operatorActions(out []action, t *saga.Step, m action) []action {
 	add(actManual)
 	if t.InDoubt {
 		add(actNotHappened)
+		add(actDeclined)
 	}
 	return out
 }
@@ -483,6 +484,12 @@ func (w *world) faultActions(out []action, m action, current bool) []action {
 func (w *world) responses(m action) (yes, no bool) {
 	no = w.b.responses == successOrRejection
 	sameResponse := w.rules[m.d].Idempotency == saga.SameResponse
+	if m.dir == undo && w.declined[m.e][m.d] && sameResponse {
+		return false, true
+	}
+	if m.dir == undo && w.b.declines && w.undid[m.e][m.d] == 0 {
+		return true, int(w.faults) < w.b.faults
+	}
 	if m.dir == undo {
 		return true, no && !sameResponse && w.undid[m.e][m.d] > 0 // "already refunded"
 	}

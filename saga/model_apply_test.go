@@ -31,6 +31,13 @@ func (w *world) apply(m action) {
 		w.overdue = w.now >= deadline
 	case actRetry:
 		w.retries++
+		w.retry(m)
+		return
+	case actReverse:
+		w.faults++
+		w.resolutions++
+		w.reverse(m)
+		return
 	case actReclassify, actReclassifyAsRetry:
 		w.retries++
 		w.applyTransition(m, w.stored[e][m.d][m.dir])
@@ -44,7 +51,7 @@ func (w *world) apply(m action) {
 		return
 	case actRedo:
 		w.redos++
-	case actHappened, actNotHappened, actManual, actOperatorSkip:
+	case actHappened, actNotHappened, actDeclined, actManual, actOperatorSkip:
 		w.resolutions++
 		w.operate(m)
 		return
@@ -141,6 +148,7 @@ func (w *world) redone(m action) {
 		w.violate("%s was rerun before it was undone", undoUnit{int(e), int(d)})
 	}
 	w.effect[e][d], w.did[e][d], w.undid[e][d], w.exemptions[e][d] = unseen, 0, 0, 0
+	w.declined[e][d] = false
 	w.net[e][d], w.calls[e][d], w.skipped[e][d] = [2]uint8{}, [2][2]call{}, [2]bool{}
 }
 
@@ -152,7 +160,7 @@ func (w *world) operate(m action) {
 	case m.kind == actOperatorSkip:
 		w.skipped[e][d][m.dir] = true
 		return
-	case m.kind == actNotHappened || !made, m.dir == undo && w.step(e, d, do).Seq == 0:
+	case m.kind == actNotHappened || m.kind == actDeclined || !made, m.dir == undo && w.step(e, d, do).Seq == 0:
 		return
 	case m.kind == actManual && m.dir == undo:
 		w.undid[e][d] = 1
@@ -242,6 +250,7 @@ func (w *world) deliver(m action, yes bool) {
 	case m.dir == undo && yes:
 		w.deliverUndo(e, d)
 	case m.dir == undo:
+		w.declineUndo(e, d)
 	case w.effect[e][d] == undoneByKey:
 	case !yes:
 		if w.effect[e][d] == unseen {

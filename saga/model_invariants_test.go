@@ -52,8 +52,7 @@ func pending(t, u *saga.Step) bool {
 
 // held reports whether p is blocked, either directly or by a blocked dependent (G7).
 func (w *world) held(p undoUnit, t, u *saga.Step) bool {
-	s := w.saga(p.e)
-	if open(t) || s.OnHold && s.State == saga.Failing || u != nil && !u.State.Terminal() &&
+	if open(t) || u != nil && !u.State.Terminal() &&
 		(u.State == saga.Parked || u.State == saga.Resolving || u.Outage) {
 		return true
 	}
@@ -117,6 +116,9 @@ func (w *world) claimAllowed(e, d, dir int) (why string, exemptions uint16) {
 
 // doAllowed checks the order of the aggregate's events at one destination (G8).
 func (w *world) doAllowed(s *saga.Saga, me undoUnit) string {
+	if t := stepOf(s, me.d, do); !t.InDoubt && !t.ParkRejection && w.heldUpTo(s) {
+		return "G10: " + me.String() + " is claimed while a rejection is held"
+	}
 	for _, x := range w.agg.Sagas {
 		if x.Version >= s.Version {
 			break
@@ -200,6 +202,8 @@ func (w *world) deliverUndo(e, d int) {
 	}
 	if w.effect[e][d] != applied && w.rules[d].UndoByKey {
 		w.effect[e][d] = undoneByKey
+	} else if w.effect[e][d] != applied && w.step(e, d, do).State == saga.Succeeded && w.resends > 0 {
+		w.effect[e][d] = undoneByKey // the API has lost the known success, so the undo finds nothing
 	} else if w.effect[e][d] != applied {
 		w.violate("%s was undone before it was done", me)
 	}
@@ -253,7 +257,8 @@ func (w *world) checkJournal() {
 			w.violate("G9: e%d is stuck", e+1)
 		}
 		w.checkReleased(s, e)
-		look := s.PendingDecision != "" || s.OnHold && s.State == saga.Failing
+		w.checkKnownSuccesses(s, e)
+		look := s.PendingDecision != ""
 		for _, t := range s.Steps {
 			look = look || t.State == saga.Parked || t.State == saga.Expected && w.overdue || t.Conflict == saga.ConflictOpen
 			if t.Pending() && (!t.InDoubt || t.State != saga.Resolving && t.State != saga.Parked && !t.LookingUp) {
@@ -294,7 +299,8 @@ func (w *world) checkNoEffect(s *saga.Saga, e int) {
 		if dir == undo {
 			happened = w.undid[e][d] > 0
 		}
-		responded := dir == do && w.effect[e][d] == keyRejected && t.Rules.Idempotency == saga.SameResponse
+		rejected := dir == do && w.effect[e][d] == keyRejected || dir == undo && w.declined[e][d]
+		responded := rejected && t.Rules.Idempotency == saga.SameResponse
 		if happened || w.net[e][d][dir] > 0 && !responded {
 			w.violate("G3: %s %s is %s and not in doubt, but may have taken effect", undoUnit{e, d}, t.Dir, t.State)
 		}
@@ -333,6 +339,9 @@ func (w *world) cancels(s *saga.Saga) bool { return w.canceled && s.Version < w.
 
 // rejected reports whether s has a rejection that triggers compensation.
 func (w *world) rejected(s *saga.Saga) bool {
+	if w.b.reversals && s.Cause != "" {
+		return true // the rejection may have been reversed since
+	}
 	for _, t := range s.Steps {
 		if t.Dir == saga.Do && t.State == saga.Rejected && !t.Rules.IgnoreRejections && !w.b.late[destIndex(t.Dest)] {
 			return true
@@ -394,6 +403,9 @@ func (w *world) canProgress(s *saga.Saga, seen uint8) bool {
 
 // blocks reports whether the earlier saga x blocks a step of s.
 func (w *world) blocks(x, s *saga.Saga) bool {
+	if w.heldUpTo(x) {
+		return true
+	}
 	if x.State.BeingCompensated() || s.Kind == saga.Create && x.Kind == saga.Create && (x.State == saga.Running || x.PendingDecision != "") {
 		return true
 	}

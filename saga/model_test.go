@@ -324,14 +324,51 @@ func TestG09_NoCompensationPastPivot(t *testing.T) {
 	})
 }
 
-// Rejections start no compensation during a hold. Releasing the hold compensates all affected
-// sagas.
+// During a hold, a rejection parks its step and blocks new calls until an operator retries the step
+// or compensates the saga.
 func TestG10_HoldBlocksCompensation(t *testing.T) {
 	t.Parallel()
+	decides := func(b *bounds) {
+		b.retries = 2
+		b.compensations = 1
+	}
 	checkAll(t, map[string]bounds{
-		"1 fault, hold":             orders(faults(1), hold),
-		"1 fault, hold, messages":   orders(faults(1), hold, messages),
-		"1 fault, hold, no cancels": orders(faults(1), hold, cancelAt(0)),
+		"1 fault, hold":                       orders(faults(1), hold),
+		"hold, an operator decides":           orders(hold, decides),
+		"1 fault, in parallel, hold, decided": orders(independent, faults(1), hold, decides, cancelAt(0)),
+		"three events, heads only, hold": orders(headsOnly, plans([]saga.Rules{after(), after()}, []int{0}, []int{0}, []int{1}),
+			hold, parks(0, 1), cancelAt(0)),
+	})
+}
+
+// A retry of a definitively rejected request has a new key, which never duplicates an effect.
+func TestG04_RetryAfterRejectionHasNewKey(t *testing.T) {
+	t.Parallel()
+	declines := func(b *bounds) {
+		b.declines = true
+		b.retries = 2
+	}
+	checkAll(t, map[string]bounds{
+		"3 faults":                  orders(single, faults(3), declines),
+		"2 faults, rejects resends": orders(single, faults(2), declines, idempotency(saga.Idempotent), resolutions(1)),
+		"2 faults, callbacks":       orders(single, faults(2), declines, asynchronous(callbacks)),
+		"2 faults, redone":          orders(single, faults(2), declines, redos(1)),
+	})
+}
+
+// Once an operator has accepted a result that the API reversed, the saga matches the API again.
+func TestG09_OperatorAcceptsConflicts(t *testing.T) {
+	t.Parallel()
+	reversals := func(b *bounds) {
+		b.reversals = true
+		b.declines = true
+		b.retries = 1
+	}
+	checkAll(t, map[string]bounds{
+		"one step, twice":        orders(single, reversals, faults(2), resolutions(2)),
+		"two events":             orders(reversals, faults(1), resolutions(1)),
+		"hold":                   orders(chain, reversals, faults(1), resolutions(1), hold),
+		"rejections are ignored": orders(chain, reversals, faults(1), resolutions(1), ignoreRejections(0)),
 	})
 }
 

@@ -21,7 +21,7 @@ func (w *world) transition(m action, finished call) bool {
 	case actOverdue, actWait, actPause:
 		a.Advance(env)
 	case actRetry:
-		return w.applied(a.RetryAndPark(env, id, dest, dir), saga.ErrSuperseded, saga.ErrNoUndo, saga.ErrUnresolved, saga.ErrOpenConflict)
+		return w.applied(w.retryStep(m), saga.ErrSuperseded, saga.ErrNoUndo, saga.ErrUnresolved, saga.ErrOpenConflict)
 	case actResend:
 		return w.applied(a.Resend(env, id, dest, dir), saga.ErrNotSucceeded, saga.ErrUnresolved)
 	case actRedo:
@@ -36,6 +36,10 @@ func (w *world) transition(m action, finished call) bool {
 		return w.applied(a.ResolveHappened(env, id, dest, dir, w.undoMode(int(m.e), int(m.d))))
 	case actNotHappened:
 		return w.applied(a.ResolveNotHappened(env, id, dest, dir))
+	case actDeclined:
+		return w.applied(a.ResolveRejected(env, id, dest, dir, "declined"), saga.ErrOpenConflict)
+	case actReverse:
+		return w.applied(w.acceptReversal(m))
 	case actManual:
 		return w.applied(a.ResolveManually(env, id, dest, dir, w.undoMode(int(m.e), int(m.d)), "manual"), saga.ErrOutOfOrder)
 	case actOperatorSkip:

@@ -12,8 +12,8 @@ var (
 	// ErrSuperseded is returned by Retry and Join if a later event has already been sent to the
 	// destination.
 	ErrSuperseded = errors.New("step is superseded by a later event")
-	// ErrOpenConflict is returned by Retry until a conflicting result has been dismissed.
-	ErrOpenConflict = errors.New("a delivered result says that the step took effect; resolve the step or dismiss the conflict first")
+	// ErrOpenConflict is returned by Retry and ResolveRejected until a conflict has been handled.
+	ErrOpenConflict = errors.New("a delivered result says that the step took effect; accept or dismiss the conflict first")
 	// ErrNoUndo is returned by Retry for an undo step that has no request to send.
 	ErrNoUndo = errors.New("undo step has no request to send, and the latest destination file does not render one")
 	// ErrInProgress is returned by ResolveHappened, ResolveManually, ResolveNotHappened and Skip for
@@ -23,15 +23,17 @@ var (
 	// ErrOutOfOrder is returned by ResolveManually if the step's dependencies, or for an undo its
 	// dependents, have not finished.
 	ErrOutOfOrder = errors.New("preceding steps have not finished")
-	// ErrNotInDoubt is returned by ResolveNotHappened for a step that is known not to have taken
-	// effect.
+	// ErrNotInDoubt is returned by ResolveNotHappened and ResolveRejected for a step that is known
+	// not to have taken effect.
 	ErrNotInDoubt = errors.New("step is not in doubt")
 	// ErrAlreadyCompensated is returned by Compensate and Join if compensation is in progress or
 	// has finished.
 	ErrAlreadyCompensated = errors.New("saga is already compensating or compensated")
 )
 
-// Retry restarts a parked step, resetting its attempt count and retry timeout.
+// Retry restarts a parked step, resetting its attempt count and retry timeout. If
+// [Step.NeedsNewKey] was true, the step is sent as a new request, which the caller must store for an
+// undo step.
 func (a *Aggregate) Retry(env Env, id ID, dest string, dir Direction) error {
 	s, t := a.findStep(id, dest, dir)
 	switch {
@@ -48,6 +50,9 @@ func (a *Aggregate) Retry(env Env, id ID, dest string, dir Direction) error {
 		return ErrUnresolved
 	case dir == Undo && s.Step(dest, Do).UndoMode.parkReason() != "":
 		return ErrNoUndo
+	}
+	if t.NeedsNewKey() {
+		t.retireKey()
 	}
 	t.restart(env)
 	if dir == Do && s.State.BeingCompensated() || t.InDoubt && t.Rules.HasLookup(dir) {
@@ -72,11 +77,13 @@ func (a *Aggregate) checkResend(s *Saga, t *Step) error {
 // RetryAndPark is like Retry, but a rejection parks the step again instead of compensating the
 // saga. It is used for retries requested by an operator.
 func (a *Aggregate) RetryAndPark(env Env, id ID, dest string, dir Direction) error {
-	err := a.Retry(env, id, dest, dir)
-	if _, t := a.findStep(id, dest, dir); err == nil {
-		t.ParkRejection = dir == Do
+	if err := a.Retry(env, id, dest, dir); err != nil {
+		return err
 	}
-	return err
+	_, t := a.findStep(id, dest, dir)
+	t.ParkRejection = dir == Do
+	a.advance(env) // a hold no longer blocks the step
+	return nil
 }
 
 // restart returns the step to WAITING and resets its attempt count and retry timeout.
@@ -107,7 +114,13 @@ func (a *Aggregate) ResolveManually(env Env, id ID, dest string, dir Direction, 
 	case (t.State == Ready || dir == Undo) && !a.isUnblocked(s, t):
 		return ErrOutOfOrder
 	}
-	return a.resolveHappened(env, id, t, undoMode, "completed manually: "+reference)
+	if err := a.resolveHappened(env, id, t, undoMode, "completed manually: "+reference); err != nil {
+		return err
+	}
+	if t.State == Succeeded && t.Code == "" {
+		t.Code = ReasonCompletedManually
+	}
+	return nil
 }
 
 func (a *Aggregate) resolveHappened(env Env, id ID, t *Step, undoMode UndoMode, outcome string) error {
@@ -176,7 +189,8 @@ func (t *Step) isIdle() bool {
 
 // Compensate requests compensation of a saga, even past its pivot. It applies the saga's pending
 // cancel if there is one. Otherwise it acts like a rejection, which for a create also compensates
-// later sagas.
+// later sagas. If a step is parked with a rejection, the saga reports that rejection as its Cause
+// and Reason.
 func (a *Aggregate) Compensate(env Env, id ID, reason string) error {
 	s := a.Find(id)
 	switch {
@@ -185,11 +199,14 @@ func (a *Aggregate) Compensate(env Env, id ID, reason string) error {
 	case !s.isForward():
 		return ErrAlreadyCompensated
 	}
-	if s.PendingDecision != "" && s.PendingDecision != CreateRejected {
+	switch rejected := s.rejectedStep(); {
+	case s.PendingDecision != "" && s.PendingDecision != CreateRejected:
 		s.CancelVersion = s.PendingCancelVersion
 		a.startFailing(env, s, Step{}, 0, reason)
 		a.extendOperatorCancel(env, s)
-	} else {
+	case rejected != nil:
+		a.failFrom(env, s, rejected, OutcomeRejected, rejected.reasonForSaga(rejected.rejectionReason()))
+	default:
 		a.failFrom(env, s, &Step{}, 0, reason)
 	}
 	a.advance(env)

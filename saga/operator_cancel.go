@@ -1,9 +1,6 @@
 package saga
 
-import (
-	"errors"
-	"slices"
-)
+import "errors"
 
 // OperatorCancel is the CancelVersion and PendingCancelVersion of an operator's cancel, which has no
 // event and therefore no version.
@@ -67,5 +64,5 @@ func (s *Saga) AwaitsCompensation() bool {
 	if s.PendingDecision != "" && s.PendingCancelVersion != OperatorCancel {
 		return true
 	}
-	return s.State == Running && slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.State == Parked && t.Code == ReasonRejected })
+	return s.rejectedStep() != nil
 }

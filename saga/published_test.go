@@ -10,11 +10,13 @@ func (w *world) before() {
 		s := w.saga(e)
 		was := &w.was[e]
 		was.state, was.attention, was.revision, was.inDoubt, was.past, was.held = 0, false, 0, 0, false, false
+		was.rejected = false
 		if s == nil {
 			continue
 		}
 		was.state, was.attention, was.revision, was.past, was.held = s.State, s.Attention != "", s.Revision, w.past(s), s.PendingDecision != ""
 		for _, t := range s.Steps {
+			was.rejected = was.rejected || s.State == saga.Running && t.Dir == saga.Do && isRejected(t)
 			if t.InDoubt {
 				was.inDoubt |= inDoubtBit(t)
 			}
@@ -52,7 +54,7 @@ func (w *world) checkAction(m action) (requested uint8) {
 			}
 			if was.inDoubt&inDoubtBit(t) != 0 && !t.InDoubt && m.kind != actRecord && m.kind != actSkip &&
 				m.kind != actNotFound && m.kind != actReclassify && m.kind != actReclassifyAsRetry &&
-				m.kind != actDeliver && !m.resolves(e, t) && !t.UndoByKey {
+				m.kind != actDeliver && !m.resolves(e, t) && !t.UndoByKey && !(w.b.resends > 0 && t.State == saga.Succeeded) {
 				w.violate("G3: %s %s was in doubt, but %q cleared the flag", undoUnit{e, destIndex(t.Dest)}, t.Dir, m)
 			}
 		}
@@ -76,8 +78,12 @@ func (w *world) checkForward(m action) {
 			s.State.BeingCompensated() && !(m.kind == actCompensate && int(m.e) == e) {
 			w.violate("e%d is past its pivot, and %q compensates it", e+1, m)
 		}
-		if w.onHold && was.state == saga.Failing && s.State == saga.Compensating && s.Cause != "" {
+		byOperator := m.kind == actCompensate || m.kind == actDeclined
+		if w.onHold && was.state == saga.Running && s.Cause != "" && !byOperator {
 			w.violate("e%d is compensated on hold", e+1)
+		}
+		if m.kind == actCompensate && int(m.e) == e && was.rejected && !was.held && !w.b.operatorCancels && s.Canceled() {
+			w.violate("e%d was rejected, but reports a cancel", e+1)
 		}
 	}
 }

@@ -4,13 +4,20 @@ package saga
 // operators and may change. Reasons that nothing depends on have the empty code.
 //
 // The values are stored in the database and in journal checkpoints. Step events have no code field
-// because the only code of a terminal step is ReasonUndoneByRedo, which [PublishedStep.Redo]
-// carries.
+// because [PublishedStep.Redo] carries ReasonUndoneByRedo, and the only other code of a terminal
+// step results from an operator's action, which has a checkpoint.
 type ReasonCode string
 
 const (
 	// ReasonUndoneByRedo marks a successful undo that [Aggregate.Redo] requested.
 	ReasonUndoneByRedo ReasonCode = "undone_by_redo"
+	// ReasonCompletedManually marks a success that an operator brought about outside Ebb.
+	ReasonCompletedManually ReasonCode = "completed_manually"
+	// ReasonRejected marks a step that is parked with a definitive rejection.
+	ReasonRejected ReasonCode = "rejected"
+	// ReasonHeld is like ReasonRejected for a rejection that a compensation hold keeps from
+	// compensating its saga.
+	ReasonHeld ReasonCode = "held"
 	// ReasonUnreadableEvent means that the step's event could not be decoded.
 	ReasonUnreadableEvent ReasonCode = "unreadable_event"
 	// ReasonEventTooLarge means that the step's event exceeds a size limit, so a retry cannot help.
@@ -19,8 +26,6 @@ const (
 	ReasonUnauthorized ReasonCode = "unauthorized"
 	// ReasonUnmatched means that the destination's response matched no result rule.
 	ReasonUnmatched ReasonCode = "unmatched"
-	// ReasonRejected means that a do step is parked after a definitive rejection.
-	ReasonRejected ReasonCode = "rejected"
 	// ReasonHTTPStatus covers all other complete but unsuccessful HTTP responses.
 	ReasonHTTPStatus ReasonCode = "http_status"
 	// ReasonInvalidEnv means that an environment variable is unset or invalid. CodeArg is its name.

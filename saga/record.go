@@ -133,7 +133,7 @@ func (a *Aggregate) handleCallFailure(env Env, s *Saga, t *Step, r Result) {
 	t.release()
 	t.setReasonFrom(r)
 	if (r.Outcome == OutcomeUnknown || r.Outcome == OutcomePending || r.Outcome == OutcomeUnmatched && r.InDoubt) && a.skip != skipInDoubt {
-		t.InDoubt = true
+		t.setInDoubt()
 	}
 	switch r.Outcome {
 	case OutcomeParked:
@@ -153,8 +153,6 @@ func (a *Aggregate) handleCallFailure(env Env, s *Saga, t *Step, r Result) {
 		case r.Outcome == OutcomeSkipped && t.Dir == Do:
 			t.finish(Skipped, "skipped: "+r.Reason)
 		case a.handleRejectedResend(env, t, r):
-		case t.Dir == Undo:
-			t.park("undo rejected: " + r.Reason)
 		default:
 			a.reject(env, s, t, r.Outcome, r.Reason)
 		}
@@ -187,7 +185,7 @@ func (a *Aggregate) handleLookupResult(env Env, s *Saga, t *Step, r Result) {
 	}
 	switch {
 	case r.Outcome == OutcomeRejected && a.trustsRejection(env, s, t) && (!r.InDoubt || t.Rules.Idempotency == SameResponse):
-		a.handleReportedRejection(env, s, t, r)
+		a.reject(env, s, t, r.Outcome, r.Reason)
 	case r.Outcome == OutcomeParked:
 		t.park("in doubt, and the result cannot be queried: " + r.Reason)
 	case t.Pending() && r.Outcome == OutcomeRejected && s.mayHaveResent(t):
@@ -228,17 +226,6 @@ func (a *Aggregate) trustsRejection(env Env, s *Saga, t *Step) bool {
 // operator may have retried it.
 func (s *Saga) mayHaveResent(t *Step) bool { return s.LostUntil != 0 && t.SentUntil <= s.LostUntil }
 
-// handleReportedRejection handles a definitive rejection reported by a lookup, poll or callback.
-func (a *Aggregate) handleReportedRejection(env Env, s *Saga, t *Step, r Result) {
-	t.Response = StoredResponse{}
-	if t.Dir == Undo {
-		t.InDoubt = false
-		t.park("undo rejected: " + r.Reason)
-		return
-	}
-	a.reject(env, s, t, r.Outcome, r.Reason)
-}
-
 // handleNotFound retries or gives up on a step that is known not to have taken effect.
 func (a *Aggregate) handleNotFound(env Env, s *Saga, t *Step) {
 	t.InDoubt, t.Response = false, StoredResponse{}
@@ -270,7 +257,7 @@ func (a *Aggregate) parkOrAbandon(s *Saga, t *Step, r Result) {
 // request succeeded.
 func (a *Aggregate) handleRejectedResend(env Env, t *Step, r Result) bool {
 	switch {
-	case !t.InDoubt || t.Rules.Idempotency == SameResponse || a.skip == skipConfirm:
+	case !t.InDoubt || t.Rules.Idempotency == SameResponse && !t.hasKnownSuccess() || a.skip == skipConfirm:
 		return false
 	case t.Rules.HasLookup(t.Dir):
 		t.resolve(env, r)
@@ -278,27 +265,6 @@ func (a *Aggregate) handleRejectedResend(env Env, t *Step, r Result) bool {
 		t.park("rejected, but an earlier attempt is in doubt: " + r.Reason)
 	}
 	return true
-}
-
-// reject handles the definitive rejection of a do step and its consequences for the saga.
-func (a *Aggregate) reject(env Env, s *Saga, t *Step, c Outcome, reason string) {
-	shouldPark := t.ParkRejection && !t.Rules.IgnoreRejections
-	pivoted := !t.Rules.IgnoreRejections && a.pastPivot(s)
-	if (shouldPark || pivoted) && s.isForward() {
-		t.InDoubt = false
-		if pivoted && !shouldPark {
-			reason += " (saga is past its pivot)"
-		}
-		t.park("rejected: " + reason)
-		t.Code = ReasonRejected
-		return
-	}
-	t.finish(Rejected, "rejected")
-	t.setReason(reason)
-	a.emitStep(StepFailed, s, t, c)
-	if s.State == Running && !t.Rules.IgnoreRejections {
-		a.failFrom(env, s, t, c, t.reasonForSaga(reason))
-	}
 }
 
 // reasonForSaga prefixes reason with the step's destination, for use as the saga's reason.
@@ -427,7 +393,7 @@ func (a *Aggregate) releaseClaim(env Env, s *Saga, t *Step, sent bool, reason st
 	t.release()
 	t.setReason(reason)
 	if sent && a.skip != skipInDoubt {
-		t.InDoubt = true
+		t.setInDoubt()
 	}
 	switch {
 	case wasLookup, t.InDoubt && !t.Rules.canResend(t.Dir) && t.Rules.HasLookup(t.Dir):

@@ -14,8 +14,9 @@ var (
 
 // Resend marks a successful step as in doubt because its destination may have lost the effect. The
 // step is then looked up, or resent with the same key. It keeps its position in the completion
-// order, and its undo request is rendered from the new response. A rejection parks it. An undo step
-// can be resent only after its saga is compensated.
+// order, and its undo request is rendered from the new response. A rejection parks it, and
+// compensation then undoes the earlier success. An undo step can be resent only after its saga is
+// compensated.
 func (a *Aggregate) Resend(env Env, id ID, dest string, dir Direction) error {
 	s, t := a.findStep(id, dest, dir)
 	switch {
@@ -107,4 +108,32 @@ func (t *Step) reopen(env Env) {
 	t.restart(env)
 	t.Epoch++
 	t.Since, t.Resolution, t.ParkRejection = t.Epoch, "", t.Dir == Do
+}
+
+// hasKnownSuccess reports whether t is a resent do step whose only possible effect is the success
+// that was recorded before, so that the stored undo request still covers it.
+func (t *Step) hasKnownSuccess() bool {
+	return t.Dir == Do && t.InDoubt && t.Seq != 0 && t.UndoMode != 0
+}
+
+// setInDoubt records that an attempt may have had an effect, which no stored undo request covers.
+func (t *Step) setInDoubt() {
+	t.InDoubt = true
+	t.UndoMode = 0
+}
+
+// dropParkedResends returns a compensating saga's parked resends to SUCCEEDED, so that their known
+// success is undone.
+func (s *Saga) dropParkedResends() bool {
+	if !s.State.BeingCompensated() {
+		return false
+	}
+	changed := false
+	for _, t := range s.Steps {
+		if t.State == Parked && t.hasKnownSuccess() {
+			t.finish(Succeeded, "succeeded before it was resent")
+			changed = true
+		}
+	}
+	return changed
 }

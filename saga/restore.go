@@ -296,7 +296,7 @@ func (s *Saga) markInDoubt(env Env, history PublishedHistory) {
 
 // markInDoubt records that the step may have been sent in the lost period.
 func (t *Step) markInDoubt(from, until Instant) {
-	t.InDoubt = true
+	t.setInDoubt()
 	if t.Response.Kind == Unmatched {
 		t.Response.Kind = UnmatchedRepeat
 	}

@@ -65,7 +65,7 @@ func (w *world) intern() {
 func (w *world) applyTransition(m action, finished call) (applied bool) {
 	if w.b.redos > 0 {
 		e, d := int(m.e), int(m.d)
-		if t := w.step(e, d, do); t != nil && t.State == saga.Succeeded {
+		if t := w.step(e, d, do); t != nil && t.State == saga.Succeeded && m.kind != actReverse {
 			defer func() {
 				if w.step(e, d, do).Seq == 0 {
 					w.redone(m)

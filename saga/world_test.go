@@ -88,6 +88,11 @@ type bounds struct {
 	// resends limits the successful steps that an operator resends after possible data loss at the
 	// destination. redos limits those that are undone and rerun with a new request.
 	resends, redos int
+	// declines lets the API reject undo requests, which counts as a fault.
+	declines bool
+	// reversals lets the API reverse a final result and report that by callback, which counts as a
+	// fault. Accepting the new result counts as a resolution.
+	reversals bool
 	// losses limits how often the store is restored from a backup. It is at most 1.
 	losses int
 	// headsOnly omits from each transition the running sagas that Aggregate.Sagas does not require.
@@ -163,6 +168,8 @@ type environment struct {
 	effect [maxEvents][maxDests]uint8 // at the API
 	did    [maxEvents][maxDests]uint8 // times done
 	undid  [maxEvents][maxDests]uint8 // times undone
+	// declined marks the undo keys that the API has rejected.
+	declined [maxEvents][maxDests]bool
 	// exemptions records, for each undo still in flight, the units that were blocked or not being
 	// compensated when it was claimed (bit e*maxDests+d).
 	exemptions [maxEvents][maxDests]uint16
@@ -231,6 +238,7 @@ type world struct {
 		inDoubt   uint8
 		past      bool
 		held      bool
+		rejected  bool
 	}
 	// undone lists the API's undos in order, if keepUndone is set.
 	undone     []undoUnit
@@ -266,7 +274,7 @@ func newWorld(b *bounds) *world {
 }
 
 func (w *world) env() saga.Env {
-	return saga.Env{Now: w.now, OnHold: func(string) bool { return w.onHold }, Paused: func(string) bool { return w.paused }}
+	return saga.Env{Now: w.now, OnHold: func(string, saga.HoldPolicy) bool { return w.onHold }, Paused: func(string) bool { return w.paused }}
 }
 
 // past reports whether a pivot of the saga has succeeded.

@@ -95,7 +95,8 @@ type destinationCompensateCmd struct {
 
 func (destinationCompensateCmd) Help() string {
 	return `First investigate the failures, and pause the destination if it is still failing. The command shows the orders on hold
-and asks for confirmation. Orders that fail after the preview stay on hold.
+and asks for confirmation. Orders that fail after the preview stay on hold. If the destination rejected valid requests,
+fix it and run "ebb retry --destination NAME --cause compensation_hold" instead.
 
 Example:
 
@@ -118,7 +119,12 @@ func (c *destinationCompensateCmd) Run(e *env) error {
 	if err != nil || plan == "" {
 		return err
 	}
-	result, err := bulk.ReleaseHold(e.ctx, r.Pool, r.Store, c.Name, plan, e.auditInfo(c.Reason))
+	s, err := e.openOperatorSession(c.connFlags)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	result, err := bulk.ReleaseHold(e.ctx, s.Pool, s.Store, c.Name, plan, e.auditInfo(c.Reason))
 	if err != nil {
 		return err
 	}
@@ -128,7 +134,8 @@ func (c *destinationCompensateCmd) Run(e *env) error {
 			fmt.Fprintf(w, "%s is no longer on hold\n", c.Name)
 			return
 		}
-		fmt.Fprintf(w, "still on hold: %d that failed after the preview; see `ebb destination compensate %s --dry-run`\n", h.Held, c.Name)
+		fmt.Fprintf(w, "still on hold: %d that failed or changed after the preview; see `ebb destination compensate %s --dry-run`\n",
+			h.Held, c.Name)
 	})
 }
 

@@ -283,11 +283,10 @@ func TestWhy_Causes(t *testing.T) {
 			c.exec("UPDATE ebb.sagas SET attention = 'x' WHERE id = $1", [16]byte(c.id(name)))
 		}, want: "is waiting: %s requires operator action: superseded", next: "ebb saga resolve %s late --skip --reason TEXT"},
 		{name: "hold", plant: func(c *whyFixture, name string) {
-			c.call(name, saga.Do, rejected)
 			c.exec("INSERT INTO ebb.compensation_holds (destination, active, reason) VALUES ($1, true, '60 sagas failed because of hold')", name)
-			c.exec("UPDATE ebb.sagas SET on_hold = true WHERE id = $1", [16]byte(c.id(name)))
-		}, want: "is being compensated .hold: status 422. and is waiting: compensation has been on hold since.*; 1 order waiting$",
-			next: "ebb destination compensate hold --reason TEXT"},
+			c.call(name, saga.Do, rejected)
+		}, want: "is waiting: compensation has been on hold since.*; 1 order waiting$",
+			next: "ebb retry --destination hold --cause compensation_hold --reason TEXT"},
 		{name: "pivot", rules: saga.Rules{Pivot: true}, plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, done)
 			c.cancel(name, 2)

@@ -124,7 +124,8 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 	ends("COMPLETED", create("g")...)
 	waiting = create("h-reject-crm", "i-reject-crm", "j-reject-crm")
 	next = says(waiting[2], `compensation has been on hold`+since+`: .* failed because of crm .*; \d orders? waiting`)
-	does(next + " --yes")
+	_, compensate, _ := strings.Cut(next, "if the rejections are valid: ")
+	does(compensate + " --yes")
 	ends("COMPENSATED", waiting...)
 
 	save("loyalty", loyaltyFile)

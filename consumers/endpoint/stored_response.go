@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ebbline/ebb/consumers/classify"
@@ -123,6 +124,59 @@ func (r *Reviser) CorrectUndo(
 		return nil, err
 	}
 	return &sagastore.CorrectedUndo{Version: h.liveVersion, Route: route, Content: content}, nil
+}
+
+// RenewUndo implements [sagastore.Reviser].
+func (r *Reviser) RenewUndo(
+	ctx context.Context, undo, do sagastore.OpenStep, stored sagastore.Exchange,
+) (*sagastore.CorrectedUndo, error) {
+	if !undo.Sent {
+		return nil, saga.ErrNoUndo
+	}
+	h, err := r.endpoint(ctx, undo.Dest)
+	if err != nil {
+		return nil, err
+	}
+	old, err := h.openTarget(ctx, undo)
+	if err != nil {
+		return nil, err
+	}
+	forward, err := h.openTarget(ctx, do)
+	if err != nil {
+		return nil, err
+	}
+	forward.request.Route = undo.Route
+	renderWith := func(key string) render.Rendered {
+		in := input(do.Claimed)
+		in.Key = key
+		return renderUndo(old.spec, in, forward.request, storedExchange(stored).Response)
+	}
+	// The stored response cannot reproduce a request that reads masked fields.
+	renewed := replaceKey(old.request, undo.Key, undo.UndoKey)
+	same, next := renderWith(undo.Key), renderWith(undo.UndoKey)
+	if same.Outcome == 0 && next.Outcome == 0 && sameRequest(same.Request, old.request) {
+		renewed = next.Request
+	}
+	redactor := h.redactor(old.spec)
+	redactor.Learn(forward.request)
+	content, err := h.encodeRequest(renewed, redactor, undo.Claimed, saga.Undo)
+	if err != nil {
+		return nil, err
+	}
+	return &sagastore.CorrectedUndo{Version: undo.SpecVersion, Route: undo.Route, Content: content}, nil
+}
+
+// replaceKey returns r with every occurrence of an idempotency key replaced.
+func replaceKey(r render.Request, old, next string) render.Request {
+	r.URL = strings.ReplaceAll(r.URL, old, next)
+	if r.Body != nil {
+		r.Body = bytes.ReplaceAll(r.Body, []byte(old), []byte(next))
+	}
+	r.Header = slices.Clone(r.Header)
+	for i, h := range r.Header {
+		r.Header[i].Value = strings.ReplaceAll(h.Value, old, next)
+	}
+	return r
 }
 
 func sameRequest(a, b render.Request) bool {

@@ -68,7 +68,8 @@ groups:
         labels: { severity: page }
         annotations:
           summary: >-
-            Compensation is on hold because too many orders failed at {{ $labels.destination }}. If the failures are legitimate, run
+            Compensation is on hold because too many orders failed at {{ $labels.destination }}. Retry valid orders as the
+            runbook describes. If the failures are legitimate, run
             `ebb destination compensate {{ $labels.destination }} --reason TEXT`
           runbook: docs/reference/monitoring.md#ebbcompensationonhold
       - alert: EbbDecisionNeeded

@@ -188,19 +188,21 @@ func Start(ctx context.Context, pool *pgxpool.Pool, plan string, by sagastore.Ac
 	return id, nil
 }
 
-// ReleaseHold executes a saved Compensate plan. Sagas that failed after the preview stay on hold.
-// See Start for the possible errors.
+// ReleaseHold executes a saved Compensate plan. Sagas that failed or changed after the preview stay
+// on hold. See Start for the possible errors.
 func ReleaseHold(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, destination, plan string, by sagastore.Action,
 ) (sagastore.HoldRelease, error) {
 	_, items, err := loadFor[planItem](ctx, pool, plan, Compensate, destination)
 	if err != nil {
 		return sagastore.HoldRelease{}, err
 	}
-	sagas := make([]saga.ID, len(items))
+	sagas := make([]sagastore.HeldSaga, len(items))
 	for i, item := range items {
-		if sagas[i], err = saga.ParseID(item.Saga); err != nil {
+		id, err := saga.ParseID(item.Saga)
+		if err != nil {
 			return sagastore.HoldRelease{}, err
 		}
+		sagas[i] = sagastore.HeldSaga{ID: id, Fingerprint: item.Fingerprint}
 	}
 	return store.ReleaseHold(ctx, destination, sagas, by)
 }

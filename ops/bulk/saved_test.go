@@ -260,7 +260,7 @@ func (b *bundle) fail(first, end int) {
 	b.read("billing", first, end)
 	b.awaitSagas("id IN (SELECT saga_id FROM ebb.steps WHERE state = 'SUCCEEDED')", end-1)
 	b.read("shipping", first, end)
-	b.awaitSagas("on_hold", end-1)
+	b.awaitSagas("id IN (SELECT saga_id FROM ebb.steps WHERE reason_code = 'held')", end-1)
 }
 
 func TestReleaseHold_KeepsLaterFailuresOnHold(t *testing.T) {

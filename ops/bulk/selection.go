@@ -339,7 +339,6 @@ WHERE s.kind = 'create' AND s.state IN ('RUNNING', 'COMPLETED') AND e.created_at
 	AND (@destination = '' AND @cause = '' OR (s.aggregate_type, s.aggregate_id) IN (
 		SELECT p.aggregate_type, p.aggregate_id FROM ebb.steps t JOIN ebb.sagas p ON p.id = t.saga_id WHERE ` + parkedStep + `))`,
 
-	Compensate: `SELECT row_number() OVER (ORDER BY s.failing_since, s.id) AS number, s.id AS saga_id, '', 'undo', 0
-FROM ebb.sagas s JOIN ebb.compensation_holds h ON h.destination = s.cause AND h.active
-WHERE s.state = 'FAILING' AND s.cause = @destination AND NOT EXISTS (SELECT FROM ebb.hold_releases r WHERE r.saga_id = s.id)`,
+	Compensate: `SELECT row_number() OVER (ORDER BY s.created_at, s.id) AS number, s.id AS saga_id, '', 'undo', 0
+FROM ebb.sagas s JOIN (` + sagastore.HeldStepsSQL + `) AS held ON held.saga_id = s.id WHERE held.destination = @destination`,
 }

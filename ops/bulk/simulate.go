@@ -20,7 +20,7 @@ func (p *planner) simulate(ctx context.Context, steps []sagastore.SelectedStep) 
 		return p.simulateResolutions(ctx, steps)
 	}
 	if p.action == Compensate {
-		return p.store.PreviewRelease(ctx, sagaIDs(steps))
+		return p.store.PreviewRelease(ctx, p.plan.target, steps)
 	}
 	err = transitions(p.store)[p.action](ctx, steps, len(steps), dryRunAction,
 		func(_ context.Context, _ pgx.Tx, r []sagastore.Released) error {

@@ -167,6 +167,8 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step) []
 	}
 	err := a.Clone().RetryAndPark(env, s.ID, t.Dest, t.Dir)
 	switch {
+	case t.NeedsNewKey():
+		retryText = "Sends a new request with a new idempotency key. Fix the cause first, or the step will be parked again."
 	case t.Pending():
 		retryText = "Resumes waiting for the result. The request is not resent."
 	case t.Reclassifiable() && t.Code == saga.ReasonUnmatched:

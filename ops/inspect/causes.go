@@ -100,7 +100,7 @@ const causesSQL = `WITH waiting AS MATERIALIZED ( -- one branch per partial inde
 )
 SELECT n.name, p.paused_at, coalesce(p.who, '') || coalesce(to_char(p.until AT TIME ZONE 'UTC', '" until "YYYY-MM-DD HH24:MI:SS"Z"'), ''),
 	coalesce(p.reason, ''), h.changed_at, coalesce(h.reason, ''),
-	CASE WHEN h.active THEN (SELECT count(*) FROM ebb.sagas WHERE state = 'FAILING' AND cause = n.name AND on_hold) ELSE 0 END,
+	CASE WHEN h.active THEN (SELECT count(*) FROM (` + sagastore.HeldStepsSQL + ` AND destination = n.name) AS held) ELSE 0 END,
 	w.steps, w.calling, w.since, w.late, w.idle, n.spec, n.aggregate,
 	failed.since, coalesce(failed.reason, ''), coalesce(failed.outcome = 'MISCONFIGURED', false),
 	coalesce(failed.reason_code, ''), coalesce(failed.reason_arg, ''), coalesce(failed.throttled, false),
@@ -305,6 +305,10 @@ func (w *backlogRow) hold() Cause {
 	c := Cause{
 		Kind: Held, Destination: w.name, Since: w.held.UTC(), Orders: w.heldOrders,
 		Next: "ebb destination compensate " + w.name + " --reason TEXT",
+	}
+	if w.heldOrders > 0 {
+		c.Next = "ebb retry --destination " + w.name + " --cause " + saga.HoldKeyword + " --reason TEXT" + afterFixHint +
+			"; if the rejections are valid: " + c.Next
 	}
 	c.describe(fmt.Sprintf("compensation has been on hold since %s: %s", formatTime(w.held), w.holdReason),
 		countWaiting(w.heldOrders, w.aggregate))

@@ -78,7 +78,7 @@ FROM (
 ) c ORDER BY saga_id, destination, direction, epoch, recorded_at`
 
 const requestsSQL = `SELECT saga_id, destination, direction, CASE WHEN length(content) <= $2 THEN content END, length(content)
-FROM ebb.requests WHERE saga_id = ANY ($1::uuid[]) ORDER BY since_epoch, spec_version`
+FROM ebb.requests WHERE saga_id = ANY ($1::uuid[]) ORDER BY since_epoch, spec_version, renewed_epoch`
 
 // exchanges reads the sagas' requests and responses, with attempts in claim order.
 func exchanges(ctx context.Context, db Database, ids []pgtype.UUID) (map[stepKey]*exchange, error) {

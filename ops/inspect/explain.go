@@ -122,7 +122,7 @@ type explainer struct {
 // operator, a destination or an earlier event of its order.
 func (x *explainer) sagaReason(steps []sagastore.StepView) (waits, next string) {
 	for _, c := range x.causes {
-		if c.Kind == Held && c.Destination == x.saga.Cause && x.saga.State == saga.Failing.String() {
+		if c.Kind == Held && x.storedStep(sagastore.StepView{Destination: c.Destination, Direction: saga.Do.String()}).Held() {
 			return c.What, c.Next
 		}
 	}
@@ -231,6 +231,9 @@ func (x *explainer) parked(t sagastore.StepView) string {
 	switch {
 	case best.Action == Retry && x.storedStep(t).Code == saga.ReasonUnmatched:
 		return best.Command + " # after adding a result rule for the response, or fixing the request"
+	case best.Action == Retry && t.Direction == saga.Do.String() && x.storedStep(t).NeedsNewKey():
+		return best.Command + afterFixHint + "; if the rejection is valid: " +
+			x.first(func(m AvailableAction) bool { return m.Action == Compensate }).Command
 	case best.Action == Retry && t.Direction == saga.Undo.String() && manual != "":
 		return best.Command + afterFixHint + "; if it was already undone: " + manual
 	case best.Action == Retry:
@@ -284,6 +287,9 @@ func (x *explainer) doWaitReason(t sagastore.StepView) (waits, next string) {
 		if names := unfinishedSteps(x.saga, x.rules.After); len(names) > 0 {
 			return "runs after " + strings.Join(names, ", "), ""
 		}
+	}
+	if x.stored != nil && slices.ContainsFunc(x.stored.Steps, (*saga.Step).Held) {
+		return "another step is held by a compensation hold", ""
 	}
 	for _, a := range x.before {
 		if a.state == saga.Failing.String() || a.state == saga.Compensating.String() {

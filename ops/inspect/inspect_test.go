@@ -123,7 +123,6 @@ func TestExplainer_SagaReportsRootCause(t *testing.T) {
 		t.Waits = waits
 		return t
 	}
-	held := Cause{Kind: Held, Destination: "billing", What: "compensation is on hold"}
 	for want, tt := range map[string]struct {
 		v     sagastore.SagaView
 		steps []sagastore.StepView
@@ -136,15 +135,12 @@ func TestExplainer_SagaReportsRootCause(t *testing.T) {
 			sagastore.SagaView{State: "RUNNING"},
 			[]sagastore.StepView{waiting("billing", "READY", "billing is busy"), waiting("inventory", "PARKED", "operator action required: no")},
 		},
-		"compensation is on hold": {
-			sagastore.SagaView{State: "FAILING", Cause: "billing"}, []sagastore.StepView{waiting("billing", "WAITING", "nothing")},
-		},
 		"operator action required: a cancel, after the pivot": {
 			sagastore.SagaView{State: "COMPLETED", Attention: "a cancel, after the pivot"}, nil,
 		},
 		"": {sagastore.SagaView{State: "COMPLETED"}, []sagastore.StepView{step("billing", "do", "SUCCEEDED", 1)}},
 	} {
-		x := explainer{saga: tt.v, causes: []Cause{held}}
+		x := explainer{saga: tt.v}
 		got, _ := x.sagaReason(tt.steps)
 		require.Equal(t, want, got)
 	}

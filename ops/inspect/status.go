@@ -176,7 +176,7 @@ func failedOrders(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, er
 	var types []string
 	err := cfg.Pool.QueryRow(ctx,
 		`SELECT count(*), coalesce(min(failing_since), 'epoch'), array_agg(DISTINCT aggregate_type) FROM ebb.sagas
-		WHERE state = 'FAILING' AND NOT on_hold
+		WHERE state = 'FAILING'
 		AND failing_since < statement_timestamp() - interval '1 min'
 		AND NOT EXISTS (SELECT FROM ebb.workers WHERE worker_group LIKE 'undo %' AND seen_at > statement_timestamp() - $1::interval)`,
 		heartbeatTimeout).Scan(&c.Orders, &c.Since, &types)
@@ -201,7 +201,7 @@ func waitingOrders(ctx context.Context, cfg StatusConfig, causes []Cause) (_ []C
 		sagas, args := waitingSQL, []any{c.Destination}
 		switch c.Kind {
 		case Held:
-			sagas = "SELECT id FROM ebb.sagas WHERE state = 'FAILING' AND cause = $1 AND on_hold"
+			sagas = "SELECT saga_id FROM (" + sagastore.HeldStepsSQL + " AND destination = $1) AS held"
 		case Rejecting:
 			sagas, args = "SELECT id FROM ebb.sagas WHERE cause = $1 AND cause <> '' AND failing_since >= $2", append(args, c.Since)
 		}

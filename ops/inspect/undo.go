@@ -22,7 +22,7 @@ type Call struct {
 const undoRequestsSQL = `SELECT DISTINCT ON (saga_id, destination) saga_id, destination, spec_version, CASE
 	WHEN length(content) <= $2 THEN content END, length(content)
 FROM ebb.requests WHERE saga_id = ANY ($1::uuid[]) AND direction = 'undo'
-	ORDER BY saga_id, destination, since_epoch DESC, spec_version DESC`
+	ORDER BY saga_id, destination, since_epoch DESC, spec_version DESC, renewed_epoch DESC`
 
 // Undos describes the undo request for each of the sagas' calls, such as "refund 467.48 USD
 // (TXN-1)". Calls without a known undo request are omitted.

@@ -18,7 +18,7 @@ import (
 
 // unreported lists the entry kinds that are too numerous to include in the report when restored.
 var unreported = []sagastore.EntryKind{
-	sagastore.ActionRecorded, sagastore.SagaCheckpoint, sagastore.SagaReleased, sagastore.SessionRevoked,
+	sagastore.ActionRecorded, sagastore.SagaCheckpoint, sagastore.SessionRevoked,
 }
 
 // restoreDestinations restores destination versions. They determine the steps of the lost events.

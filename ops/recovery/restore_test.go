@@ -72,7 +72,7 @@ func (b *testBundle) operate(action string, dir saga.Direction) error {
 		retry := func(s *sagastore.Store, _ context.Context, steps []sagastore.SelectedStep, limit int, by sagastore.Action,
 			f sagastore.BeforeCommitFunc,
 		) error {
-			return s.RetryAll(ctx, steps, nil, limit, by, f)
+			return s.RetryAll(ctx, steps, sameFile{}, limit, by, f)
 		}
 		return b.release(retry, "billing", dir)
 	case "happened":
@@ -89,6 +89,21 @@ func (b *testBundle) operate(action string, dir saga.Direction) error {
 		return b.store.CompensateSaga(ctx, id, by)
 	}
 	panic("unknown action " + action)
+}
+
+// sameFile is a sagastore.Reviser that revises nothing.
+type sameFile struct{}
+
+func (sameFile) Reclassify(context.Context, sagastore.OpenStep, sagastore.Exchange) (*sagastore.AttemptResult, error) {
+	return nil, nil
+}
+
+func (sameFile) CorrectUndo(_ context.Context, _, _ sagastore.OpenStep, _ sagastore.Exchange) (*sagastore.CorrectedUndo, error) {
+	return nil, nil
+}
+
+func (sameFile) RenewUndo(_ context.Context, undo, _ sagastore.OpenStep, _ sagastore.Exchange) (*sagastore.CorrectedUndo, error) {
+	return &sagastore.CorrectedUndo{Version: undo.SpecVersion, Route: undo.Route, Content: undo.Content}, nil
 }
 
 // finish replays, resends and cancels the order, and returns the ledger and the saga's state.
@@ -293,7 +308,9 @@ func TestRecovery_RestoresHolds(t *testing.T) {
 	b.create()
 	b.drain()
 	held := b.snapshot()
-	_, err := b.store.ReleaseHold(t.Context(), "crm", []saga.ID{b.order.ID}, by)
+	preview, err := b.store.PreviewRelease(t.Context(), "crm", []sagastore.SelectedStep{{Saga: b.order.ID}})
+	require.NoError(t, err)
+	_, err = b.store.ReleaseHold(t.Context(), "crm", []sagastore.HeldSaga{{ID: b.order.ID, Fingerprint: preview[0].Impact.Fingerprint}}, by)
 	require.NoError(t, err)
 	released := b.snapshot()
 
@@ -301,7 +318,7 @@ func TestRecovery_RestoresHolds(t *testing.T) {
 	b.drain()
 	require.Len(t, b.ledger, 1, "no refund during the hold")
 	requireLosses(t, b.recover(b.restore(held, released)))
-	require.Len(t, b.query("SELECT saga_id::text FROM ebb.hold_releases"), 1)
+	require.Equal(t, []string{"crm"}, b.query("SELECT cause FROM ebb.sagas"))
 	b.drain()
 	require.Len(t, b.ledger, 2)
 }

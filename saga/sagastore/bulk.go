@@ -1,7 +1,6 @@
 package sagastore
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -176,28 +175,6 @@ func (s *Store) PreviewCancel(ctx context.Context, sagas []saga.ID) (map[saga.ID
 		}
 	}
 	return impacts, nil
-}
-
-// stepsToUndo returns the steps of a canceled aggregate that will be undone or are in doubt.
-func (u *unitOfWork) stepsToUndo(a *saga.Aggregate) (out []Released) {
-	seq := map[SelectedStep]int64{}
-	for _, s := range a.Sagas {
-		a.StartCompensation(u.env, s.ID)
-		if s.PendingDecision != "" {
-			out = append(out, Released{SelectedStep: SelectedStep{Saga: s.ID}, Err: errors.New(saga.ReasonDecisionRequired)})
-		}
-		for _, t := range s.Steps {
-			if !t.State.Terminal() && (t.Dir == saga.Undo || t.InDoubt) {
-				r := Released{SelectedStep: SelectedStep{s.ID, t.Dest, t.Dir, t.Epoch}, State: t.State, InDoubt: t.InDoubt}
-				if t.Dir == saga.Undo && t.State == saga.Parked {
-					r.Err = errors.New(t.Reason)
-				}
-				out, seq[r.SelectedStep] = append(out, r), t.Seq
-			}
-		}
-	}
-	slices.SortStableFunc(out, func(x, y Released) int { return cmp.Compare(seq[y.SelectedStep], seq[x.SelectedStep]) })
-	return out
 }
 
 // actions accumulates rows for ebb.operator_actions.

@@ -171,7 +171,7 @@ func TestCancel_BeforeAnyCreateParksTheCreate(t *testing.T) {
 	h.consume("pay")
 	require.Contains(t, h.saga(2).Attention, "canceled before it was created")
 	require.Empty(t, h.claim("pay"))
-	require.NoError(t, h.Retry(t.Context(), eventID(2), "pay", saga.Do, Action{"anna", "test"}))
+	require.NoError(t, h.Retry(t.Context(), eventID(2), "pay", saga.Do, Action{Who: "anna", Reason: "test"}))
 	h.do("pay", succeeded)
 }
 

@@ -144,7 +144,7 @@ ORDER BY next_attempt_at LIMIT 1`
 	// For a do step, this also selects the undo requests so that they can be counted.
 	inputRequestsSQL = `SELECT saga_id, direction <> $3, since_epoch, spec_version, route, content FROM ebb.requests
 WHERE saga_id = ANY ($1::uuid[]) AND destination = $2 AND direction IN ($3, 'undo')
-ORDER BY since_epoch, spec_version`
+ORDER BY since_epoch, spec_version, renewed_epoch`
 
 	// The bounds let the planner prune partitions, which it does not do for a list.
 	inputResponsesSQL = `SELECT saga_id, destination, status, response_body FROM ebb.calls
@@ -182,7 +182,7 @@ type request struct {
 }
 
 // supersededFor reports whether a do step needs a new request, because the file was corrected or
-// the request was undone.
+// the request was undone or rejected.
 func (r *request) supersededFor(t *saga.Step) bool {
 	// A step adopts a version only if its old request had no effect, so doubt from a later restore
 	// is about the new request. A success that is being resent keeps its request.
@@ -440,14 +440,20 @@ func (u *unitOfWork) prepare(ctx context.Context, req ClaimRequest, c Claimed, r
 
 // request adds a row for a step's own request or for the request that undoes it.
 func (r *rows) request(sagaID saga.ID, t *saga.Step, dir saga.Direction, route int, content []byte) {
+	r.addRequest(stepKey{sagaID, t.Dest, dir}, request{t.Since, t.SpecVersion, route, content}, 0)
+}
+
+// addRequest adds a row to ebb.requests. renewed is the value of renewed_epoch.
+func (r *rows) addRequest(k stepKey, req request, renewed int64) {
 	w := r.requests.row(newRequest)
-	w.uuid(sagaID)
-	w.name(t.Dest)
-	w.name(dir.String())
-	w.int64(t.Since)
-	w.int32(int32(t.SpecVersion))
-	w.int32(int32(route))
-	w.bytes(content)
+	w.uuid(k.saga)
+	w.name(k.dest)
+	w.name(k.dir.String())
+	w.int64(req.since)
+	w.int32(int32(req.version))
+	w.int64(renewed)
+	w.int32(int32(req.route))
+	w.bytes(req.content)
 }
 
 // leaseFor returns the lease of the step's next claim.

@@ -60,9 +60,6 @@ func (s *Store) Compensate(ctx context.Context, r Reader, signals []Signal) erro
 		needs = append(needs, scopeForSaga(k, v))
 	}
 	return s.transact(ctx, "compensate", needs, func(u *unitOfWork) error {
-		if err := u.holdCompensations(ctx, requestedSagaIDs(signals), owners); err != nil {
-			return err
-		}
 		records := make([]Record, len(signals))
 		for i, sig := range signals {
 			records[i] = Record{Position: sig.Position}
@@ -111,7 +108,7 @@ func (u *unitOfWork) signal(ctx context.Context, sig Signal, owners map[saga.ID]
 		if s := l.agg.Find(sig.Begin.Saga); s != nil && s.State != saga.Failing {
 			u.store.log.DebugContext(ctx, "duplicate compensation request", "saga", s.ID.String(), "state", s.State.String())
 		}
-		u.startCompensation(l.agg, sig.Begin.Saga)
+		l.agg.StartCompensation(u.env, sig.Begin.Saga)
 	}
 	return nil
 }
@@ -164,8 +161,6 @@ type SweepResult struct {
 const (
 	lateFailingSQL = `SELECT id FROM ebb.sagas s WHERE state = 'FAILING'
 	AND failing_since NOT BETWEEN statement_timestamp() - $1::interval AND statement_timestamp() + $1::interval
-	AND NOT (on_hold AND EXISTS (SELECT FROM ebb.compensation_holds b WHERE b.destination = s.cause AND b.active)
-		AND NOT EXISTS (SELECT FROM ebb.hold_releases r WHERE r.saga_id = s.id))
 ORDER BY failing_since LIMIT $2`
 
 	// overdueSQL selects events that a consumer group has not read in time, and in-doubt steps at a
@@ -181,8 +176,8 @@ WHERE t.state IN ('READY', 'RESOLVING') AND t.in_doubt AND t.next_attempt_at < s
 )
 
 // Sweep runs the transitions that no message or call triggers. It handles sagas that have been
-// FAILING for failingFor and expired deadlines, and resumes destinations whose pause
-// has expired.
+// FAILING for failingFor and expired deadlines, resumes destinations whose pause has expired, and
+// ends the compensation holds of destinations that have recovered.
 //
 // As a result, no saga depends on a message that Kafka may delay or lose, and steps time out even
 // if their consumer is stopped or not allowed to claim (G9).
@@ -190,6 +185,9 @@ func (s *Store) Sweep(ctx context.Context, failingFor time.Duration, limit int) 
 	var got SweepResult
 	if err := s.resumeDue(ctx); err != nil {
 		return got, fmt.Errorf("resume destinations: %w", err)
+	}
+	if _, err := s.pool.Exec(ctx, endRecoveredHoldsSQL); err != nil {
+		return got, fmt.Errorf("end compensation holds: %w", err)
 	}
 	late, err := s.sagaIDs(ctx, lateFailingSQL, failingFor, limit)
 	if err != nil {
@@ -211,12 +209,9 @@ func (s *Store) Sweep(ctx context.Context, failingFor time.Duration, limit int) 
 		needs = append(needs, scopeForSaga(k, v))
 	}
 	err = s.transact(ctx, "sweep", needs, func(u *unitOfWork) error {
-		if err := u.holdCompensations(ctx, late, owners); err != nil {
-			return err
-		}
 		for _, v := range late {
 			if l := u.aggs[owners[v]]; l != nil && l.err == nil {
-				u.startCompensation(l.agg, v)
+				l.agg.StartCompensation(u.env, v)
 				got.Started++
 			}
 		}

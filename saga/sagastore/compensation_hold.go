@@ -3,7 +3,6 @@ package sagastore
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/jackc/pgx/v5"
@@ -12,12 +11,15 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-const (
-	activeSQL = `SELECT destination FROM ebb.compensation_holds WHERE active`
+// HeldStepsSQL selects the saga_id and destination of the steps that compensation holds have parked.
+const HeldStepsSQL = `SELECT saga_id, destination FROM ebb.steps WHERE state = 'PARKED' AND reason_code = '` + string(saga.ReasonHeld) + `'`
 
-	// failuresSQL counts failures since the start of the window or the last release, whichever is
-	// later. The check for a nonempty cause is required to use the partial index.
-	failuresSQL = `SELECT count(*) FROM ebb.sagas WHERE cause = $1 AND cause <> '' AND failing_since > greatest(
+const (
+	// failuresSQL returns whether a hold is active, and counts failures since the start of the window
+	// or the end of the last hold, whichever is later. The check for a nonempty cause is required to
+	// use the partial index.
+	failuresSQL = `SELECT EXISTS (SELECT FROM ebb.compensation_holds WHERE destination = $1 AND active), count(*)
+FROM ebb.sagas WHERE cause = $1 AND cause <> '' AND failing_since > greatest(
 	statement_timestamp() - $2::interval, (SELECT changed_at FROM ebb.compensation_holds WHERE destination = $1))`
 
 	// successesSQL counts successes within the window, up to $3.
@@ -27,56 +29,81 @@ const (
 
 	holdSQL = `INSERT INTO ebb.compensation_holds AS b (destination, active, reason) VALUES ($1, true, $2)
 ON CONFLICT (destination) DO UPDATE SET active = true, reason = excluded.reason, changed_at = clock_timestamp() WHERE NOT b.active`
+
+	// endEmptyHoldsSQL ends the holds that have no held steps. Callers add a condition on h.
+	endEmptyHoldsSQL = `UPDATE ebb.compensation_holds h SET active = false, changed_at = clock_timestamp()
+WHERE active AND NOT EXISTS (` + HeldStepsSQL + ` AND destination = h.destination)`
+
+	// endRecoveredHoldsSQL requires the destination's latest result to be a success, so that a hold
+	// outlasts a premature retry of all its steps, or their cancellation.
+	endRecoveredHoldsSQL = endEmptyHoldsSQL + ` AND EXISTS (SELECT FROM ebb.calls
+	WHERE destination = h.destination AND direction = 'do' AND outcome = 'SUCCEEDED' AND settled AND recorded_at > greatest(h.changed_at, (
+		SELECT max(recorded_at) FROM ebb.calls WHERE destination = h.destination AND direction = 'do' AND outcome = 'REJECTED'
+			AND recorded_at > h.changed_at)))`
 )
 
-// holdCompensations puts compensation on hold if too many sagas fail because of the same
-// destination (G10). A problem in the destination or in Ebb is then more likely than that many
-// simultaneous customer errors.
-func (u *unitOfWork) holdCompensations(ctx context.Context, ids []saga.ID, owners map[saga.ID]Key) error {
-	causes := u.causes(ids, owners)
-	if len(causes) == 0 {
-		return nil
-	}
-	rows, err := u.tx.Query(ctx, activeSQL)
-	if err != nil {
-		return fmt.Errorf("read compensation holds: %w", err)
-	}
-	names, err := pgx.CollectRows(rows, pgx.RowTo[string])
-	if err != nil {
-		return fmt.Errorf("read compensation holds: %w", err)
-	}
-	onHold := map[string]bool{}
-	for _, name := range names {
-		onHold[name] = true
-	}
-	for dest, rules := range causes {
-		if onHold[dest] {
-			continue
+// holdCheck returns the transaction's saga.Env.OnHold. Transitions cannot fail, so an error is kept
+// in u.holdErr, which prevents the commit.
+func (u *unitOfWork) holdCheck(ctx context.Context) func(string, saga.HoldPolicy) bool {
+	return func(dest string, policy saga.HoldPolicy) bool {
+		if u.holdErr != nil {
+			return true
 		}
-		if onHold[dest], err = u.checkHoldThreshold(ctx, dest, rules.Hold.OrDefault()); err != nil {
-			return fmt.Errorf("check compensation hold on %s: %w", dest, err)
+		held, err := u.holdIfExceeded(ctx, dest, policy)
+		if err != nil {
+			u.holdErr = fmt.Errorf("check compensation hold on %s: %w", dest, err)
+			return true
 		}
+		return held
 	}
-	u.env.OnHold = func(dest string) bool { return onHold[dest] }
-	if !slices.Contains(slices.Collect(maps.Values(onHold)), true) {
-		return nil
-	}
-	if rows, err = u.tx.Query(ctx, "SELECT saga_id FROM ebb.hold_releases WHERE saga_id = ANY ($1::uuid[])", uuidsOf(ids)); err != nil {
-		return fmt.Errorf("read hold releases: %w", err)
-	}
-	u.released, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (id saga.ID, err error) {
-		return id, row.Scan((*[16]byte)(&id))
-	})
-	return err
 }
 
-// startCompensation starts compensating a FAILING saga, unless a hold applies to it.
-func (u *unitOfWork) startCompensation(a *saga.Aggregate, id saga.ID) {
-	env := u.env
-	if slices.Contains(u.released, id) {
-		env.OnHold = nil
+// holdIfExceeded reports whether a rejection by dest is held. It starts a hold if too many sagas fail
+// because of dest (G10). A problem in the destination or in Ebb is then more likely than that many
+// simultaneous customer errors.
+func (u *unitOfWork) holdIfExceeded(ctx context.Context, dest string, policy saga.HoldPolicy) (bool, error) {
+	var active bool
+	var failed, succeeded int64
+	if err := u.tx.QueryRow(ctx, failuresSQL, dest, policy.Window).Scan(&active, &failed); err != nil {
+		return false, err
 	}
-	a.StartCompensation(env, id)
+	unwrittenFailures, unwrittenSuccesses := u.unwrittenResults(dest)
+	failed += unwrittenFailures + 1
+	if active || failed <= int64(policy.Count) {
+		return active, nil
+	}
+	percent := int64(policy.Percent)
+	enough := (failed*(100-percent) + percent - 1) / percent
+	if err := u.tx.QueryRow(ctx, successesSQL, dest, policy.Window, enough).Scan(&succeeded); err != nil {
+		return false, err
+	}
+	succeeded += unwrittenSuccesses
+	if failed*(100-percent) <= percent*succeeded {
+		return false, nil
+	}
+	reason := fmt.Sprintf("%d sagas failed because of %s within %s, while %d calls succeeded", failed, dest, policy.Window, succeeded)
+	if _, err := u.tx.Exec(ctx, holdSQL, dest, reason); err != nil {
+		return false, err
+	}
+	u.store.log.ErrorContext(ctx, "compensation on hold: too many sagas failed", "destination", dest, "reason", reason)
+	return true, nil
+}
+
+// unwrittenResults counts the sagas that dest has failed in this transaction, and its successes.
+func (u *unitOfWork) unwrittenResults(dest string) (failures, successes int64) {
+	for _, l := range u.aggs {
+		for _, s := range l.agg.Sagas {
+			if s.Cause == dest && l.sagas[s.ID].head.Cause == "" {
+				failures++
+			}
+		}
+	}
+	for k := range u.settled {
+		if k.dest == dest {
+			successes++
+		}
+	}
+	return failures, successes
 }
 
 func uuidsOf(ids []saga.ID) []pgtype.UUID {
@@ -87,90 +114,52 @@ func uuidsOf(ids []saga.ID) []pgtype.UUID {
 	return out
 }
 
-// causes returns the destinations that caused the sagas to fail, with the rules that the sagas use
-// for each.
-func (u *unitOfWork) causes(ids []saga.ID, owners map[saga.ID]Key) map[string]*saga.Rules {
-	out := map[string]*saga.Rules{}
-	for _, id := range ids {
-		l := u.aggs[owners[id]]
-		if l == nil || l.err != nil {
-			continue
-		}
-		s := l.agg.Find(id)
-		if s == nil || s.State != saga.Failing || s.Cause == "" {
-			continue
-		}
-		out[s.Cause] = &saga.Rules{}
-		if t := s.Step(s.Cause, saga.Do); t != nil {
-			out[s.Cause] = t.Rules
-		}
-	}
-	return out
-}
-
-func (u *unitOfWork) checkHoldThreshold(ctx context.Context, dest string, b saga.HoldPolicy) (bool, error) {
-	var failed, succeeded int64
-	if err := u.tx.QueryRow(ctx, failuresSQL, dest, b.Window).Scan(&failed); err != nil || failed <= int64(b.Count) {
-		return false, err
-	}
-	percent := int64(b.Percent)
-	enough := (failed*(100-percent) + percent - 1) / percent
-	if err := u.tx.QueryRow(ctx, successesSQL, dest, b.Window, enough).Scan(&succeeded); err != nil ||
-		failed*(100-percent) <= percent*succeeded {
-		return false, err
-	}
-	reason := fmt.Sprintf("%d sagas failed because of %s within %s, while %d calls succeeded", failed, dest, b.Window, succeeded)
-	if _, err := u.tx.Exec(ctx, holdSQL, dest, reason); err != nil {
-		return false, err
-	}
-	u.store.log.ErrorContext(ctx, "compensation on hold: too many sagas failed; release it with `ebb destination compensate`",
-		"destination", dest, "reason", reason)
-	return true, nil
-}
-
 // HoldRelease is the result of ReleaseHold.
 type HoldRelease struct {
 	Destination string `json:"destination"`
-	// Released is the number of sagas that this call released.
+	// Released is the number of sagas whose compensation this call started.
 	Released int64 `json:"released"`
-	// Held is the number of sagas still on hold. The hold is lifted if there are none.
+	// Held is the number of sagas still on hold. The hold ends if there are none.
 	Held int64 `json:"held"`
 }
 
-const (
-	releaseSagasSQL = `INSERT INTO ebb.hold_releases (saga_id)
-SELECT id FROM ebb.sagas WHERE id = ANY ($2::uuid[]) AND state = 'FAILING' AND cause = $1 ORDER BY id ON CONFLICT DO NOTHING`
+// HeldSaga is a saga that an operator has approved for compensation.
+type HeldSaga struct {
+	ID saga.ID
+	// Fingerprint is that of the impact that PreviewRelease returned.
+	Fingerprint string
+}
 
-	liftHoldSQL = `WITH held AS (
-	SELECT count(*) AS n FROM ebb.sagas s JOIN ebb.compensation_holds h ON h.destination = s.cause AND h.active
-	WHERE s.state = 'FAILING' AND s.cause = $1 AND NOT EXISTS (SELECT FROM ebb.hold_releases r WHERE r.saga_id = s.id)
-), lifted AS (
-	UPDATE ebb.compensation_holds SET active = false, changed_at = clock_timestamp() FROM held
-	WHERE destination = $1 AND active AND n = 0 RETURNING 1
-) SELECT n, EXISTS (SELECT FROM lifted) FROM held`
-)
+// releaseChunk limits the aggregates that one transaction of ReleaseHold locks.
+const releaseChunk = 200
 
-// ReleaseHold exempts the given sagas from the destination's hold; the sweeper then starts their
-// compensation. The hold is lifted only if it holds no other saga. ReleaseHold is atomic and
-// idempotent. Errors: ErrNoReason.
-func (s *Store) ReleaseHold(ctx context.Context, dest string, sagas []saga.ID, by Action) (HoldRelease, error) {
+// ReleaseHold compensates those of the sagas that have a held step at the destination and have not
+// changed since their preview, and ends the hold if it holds no other saga. It is idempotent, and
+// must be repeated after an error other than ErrNoReason.
+func (s *Store) ReleaseHold(ctx context.Context, dest string, sagas []HeldSaga, by Action) (HoldRelease, error) {
 	out := HoldRelease{Destination: dest}
 	if by.Who == "" || by.Reason == "" {
 		return out, ErrNoReason
 	}
+	for chunk := range slices.Chunk(sagas, releaseChunk) {
+		n, err := s.compensateHeld(ctx, dest, chunk, by)
+		if err != nil {
+			return HoldRelease{}, fmt.Errorf("release hold on %s: %w", dest, err)
+		}
+		out.Released += int64(n)
+	}
 	err := pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
-		tag, err := tx.Exec(ctx, releaseSagasSQL, dest, uuidsOf(sagas))
+		ended, err := tx.Exec(ctx, endEmptyHoldsSQL+" AND destination = $1", dest)
 		if err != nil {
 			return err
 		}
-		out.Released = tag.RowsAffected()
-		var lifted bool
-		if err := tx.QueryRow(ctx, liftHoldSQL, dest).Scan(&out.Held, &lifted); err != nil || out.Released == 0 && !lifted {
+		if err := tx.QueryRow(ctx, "SELECT count(*) FROM ("+HeldStepsSQL+" AND destination = $1) AS held", dest).Scan(&out.Held); err != nil {
 			return err
 		}
-		_, err = tx.Exec(ctx, `INSERT INTO ebb.operator_actions (who, action, target, reason)
-VALUES ($1, 'release the hold of destination', $2, $3)`, sanitize(by.Who), dest, sanitize(by.Reason))
-		return err
+		if out.Released+ended.RowsAffected() == 0 {
+			return nil
+		}
+		return RecordActionIn(ctx, tx, "release the hold of destination", dest, by)
 	})
 	if err != nil {
 		return HoldRelease{}, fmt.Errorf("release hold on %s: %w", dest, err)
@@ -178,18 +167,82 @@ VALUES ($1, 'release the hold of destination', $2, $3)`, sanitize(by.Who), dest,
 	return out, nil
 }
 
-// PreviewRelease is like PreviewCancel for releasing the sagas from a hold.
-func (s *Store) PreviewRelease(ctx context.Context, sagas []saga.ID) (out []Released, err error) {
+// compensateHeld compensates the sagas that have a held step at dest, and returns their number.
+func (s *Store) compensateHeld(ctx context.Context, dest string, sagas []HeldSaga, by Action) (int, error) {
+	ids := make([]saga.ID, len(sagas))
+	for i, held := range sagas {
+		ids[i] = held.ID
+	}
+	owners, err := s.AggregatesOf(ctx, ids)
+	if err != nil {
+		return 0, err
+	}
+	var done actions
+	err = s.transact(ctx, "operate", fullScopes(owners), func(u *unitOfWork) error {
+		u.byOperator = true
+		done = actions{}
+		for _, held := range sagas {
+			a := u.heldAggregate(owners[held.ID], held.ID, dest)
+			if a == nil {
+				continue
+			}
+			impact, err := u.compensateWithImpact(a.Clone(), held.ID)
+			if err != nil {
+				return err
+			}
+			if impact.Fingerprint != held.Fingerprint {
+				continue
+			}
+			before := snapshot(a, held.ID)
+			if err := a.Compensate(u.env, held.ID, by.Reason); err != nil {
+				return err
+			}
+			done.add("compensate", held.ID, before, snapshot(a, held.ID))
+		}
+		return done.save(ctx, u.tx, by)
+	})
+	return len(done.targets), err
+}
+
+// heldAggregate returns the aggregate of a saga that has a held step at dest, or nil.
+func (u *unitOfWork) heldAggregate(k Key, id saga.ID, dest string) *saga.Aggregate {
+	l := u.aggs[k]
+	if l == nil || l.err != nil {
+		return nil
+	}
+	if t := step(l.agg, id, dest, saga.Do); t == nil || !t.Held() {
+		return nil
+	}
+	return l.agg
+}
+
+// PreviewRelease is a dry run of ReleaseHold for the sagas of the items. It returns a result for
+// each saga that is still held.
+func (s *Store) PreviewRelease(ctx context.Context, dest string, items []SelectedStep) ([]Released, error) {
+	sagas := make([]saga.ID, len(items))
+	for i, item := range items {
+		sagas[i] = item.Saga
+	}
 	u, owners, err := s.loadSnapshot(ctx, sagas)
 	if err != nil {
 		return nil, fmt.Errorf("plan hold release: %w", err)
 	}
-	seen := map[Key]bool{}
-	for _, id := range sagas {
-		if l := u.aggs[owners[id]]; l != nil && l.err == nil && !seen[owners[id]] {
-			seen[owners[id]] = true
-			out = append(out, u.stepsToUndo(l.agg)...)
+	var out []Released
+	for _, item := range items {
+		a := u.heldAggregate(owners[item.Saga], item.Saga, dest)
+		if a == nil {
+			continue
 		}
+		impact, err := u.compensateWithImpact(a, item.Saga)
+		if err != nil {
+			return nil, fmt.Errorf("plan hold release: %w", err)
+		}
+		out = append(out, Released{SelectedStep: item, Impact: impact})
 	}
-	return slices.DeleteFunc(out, func(r Released) bool { return !slices.Contains(sagas, r.Saga) }), nil
+	return out, nil
+}
+
+// compensateWithImpact compensates a held saga, whose rejection supplies the reason.
+func (u *unitOfWork) compensateWithImpact(a *saga.Aggregate, id saga.ID) (saga.Impact, error) {
+	return a.ApplyWithImpact(u.env, func() error { return a.Compensate(u.env, id, "") })
 }

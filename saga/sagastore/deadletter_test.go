@@ -31,7 +31,7 @@ func TestRedrive_OnceForAllConsumers(t *testing.T) {
 
 	e := event(1, "OrderCreated", "1", 1)
 	e.Body = nil // decoded by the consumers
-	by := Action{"anna", "wrong header name"}
+	by := Action{Who: "anna", Reason: "wrong header name"}
 	require.ErrorIs(t, b.Redrive(t.Context(), id, letter.Position, Action{}, e), ErrNoReason)
 	require.Empty(t, b.texts("SELECT id::text FROM ebb.sagas"), "an error rolls back the change")
 	require.NoError(t, b.Redrive(t.Context(), id, letter.Position, by, e))

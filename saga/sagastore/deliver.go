@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
@@ -129,7 +130,7 @@ func (u *unitOfWork) deliver(ctx context.Context, d *delivery) (saga.Delivery, e
 		return 0, saga.ErrTooEarly
 	case outcome != saga.OutcomeSucceeded && outcome != saga.OutcomeRejected:
 		return 0, ErrUnmatchedPayload
-	case h.stale && (outcome == saga.OutcomeRejected || h.succeeded), h.rejectedBefore && !t.State.Terminal():
+	case h.stale && (outcome == saga.OutcomeRejected || h.succeeded), h.redelivered && (outcome == saga.OutcomeRejected || t.State.Terminal()):
 		return saga.DeliveryDuplicate, nil
 	case h.stale:
 		u.saveConflict(l.agg, d, t, h)
@@ -195,7 +196,7 @@ type deliveryTarget struct {
 }
 
 // maxKeyedRequests limits the requests of one step that are found by key. A step gets another
-// request only from a new version of its destination.
+// request only from a new version of its destination or from an operator.
 const maxKeyedRequests = 100
 
 func (s *Store) findDeliveryTarget(ctx context.Context, c Callback, latest map[string]*Version) (deliveryTarget, error) {
@@ -279,44 +280,78 @@ type deliveryHistory struct {
 	// stale indicates that the result belongs to a superseded attempt or key. succeeded indicates
 	// that the success of that attempt or key was recorded.
 	stale, succeeded bool
-	// rejectedBefore indicates that the same rejection was applied and the step has been retried. A
-	// key does not tell attempts apart, so only the payload shows that it is a redelivery.
-	rejectedBefore bool
+	// redelivered indicates that the same payload has been applied before. An operator may have
+	// retried the step or accepted the opposite result since.
+	redelivered    bool
 	conflictStored bool
 }
 
 const deliveryHistorySQL = `WITH c AS MATERIALIZED (SELECT * FROM ebb.calls WHERE ` + ofStep + `),
+	r AS MATERIALIZED (SELECT * FROM ebb.requests WHERE ` + ofStep + `),
 	seen AS (SELECT epoch FROM c WHERE vendor_id = $4 AND NOT delivered)
 SELECT coalesce((SELECT max(epoch) FROM seen) < greatest(sent_epoch, since_epoch), true),
 	EXISTS (SELECT FROM c WHERE settled AND (vendor_id = $4 OR epoch IN (SELECT epoch FROM seen))),
-	EXISTS (SELECT FROM c WHERE delivered AND NOT fenced AND outcome = $5 AND NOT settled AND vendor_id = $4 AND response_body = $6),
+	EXISTS (SELECT FROM c WHERE delivered AND NOT fenced AND outcome = $5 AND vendor_id = $4 AND response_body = $6),
 	EXISTS (SELECT FROM c WHERE delivered AND fenced AND outcome = $5 AND vendor_id = $4),
-	ARRAY(SELECT since_epoch FROM ebb.requests WHERE ` + ofStep + ` ORDER BY since_epoch, spec_version),
-	(SELECT max(spec_version) FROM ebb.requests WHERE ` + ofStep + `),
+	(SELECT max(vendor_id) FROM c WHERE settled AND delivered AND epoch >= since_epoch
+		AND vendor_id IN (SELECT vendor_id FROM c WHERE delivered AND fenced AND outcome = 'SUCCEEDED')),
+	ARRAY(SELECT since_epoch FROM r ORDER BY since_epoch, spec_version, renewed_epoch),
+	ARRAY(SELECT renewed_epoch FROM r ORDER BY since_epoch, spec_version, renewed_epoch),
+	ARRAY(SELECT epoch FROM c WHERE settled),
+	(SELECT max(spec_version) FROM r),
 	EXISTS (SELECT FROM ebb.erased_payloads WHERE id = $1)
 FROM ebb.steps WHERE ` + ofStep
 
 func (u *unitOfWork) loadDeliveryHistory(ctx context.Context, d *delivery, t *saga.Step) (h deliveryHistory, err error) {
-	var since []int64 // of each request
-	var version *int  // of the latest request
+	var accepted *string // the reference of the late success that an operator has accepted
+	var r requestHistory
 	var erased bool
 	err = u.tx.QueryRow(ctx, deliveryHistorySQL, [16]byte(d.saga), d.dest, d.Dir.String(), d.reference(),
 		d.result.Result.Outcome.String(), d.result.Exchange.Body).
-		Scan(&h.stale, &h.succeeded, &h.rejectedBefore, &h.conflictStored, &since, &version, &erased)
+		Scan(&h.stale, &h.succeeded, &h.redelivered, &h.conflictStored, &accepted, &r.since, &r.renewed, &r.settled, &r.version, &erased)
 	switch {
 	case err != nil:
 		return h, fmt.Errorf("load calls: %w", err)
 	case erased:
 		return h, ErrErased
-	case d.request == 0:
-		return h, nil
 	}
-	if n := len(since); n > 0 && d.Dir == saga.Do && !t.State.Terminal() &&
-		(&request{since: since[n-1], version: *version}).supersededFor(t) {
-		since = append(since, t.Since) // the next claim renders this request
+	if d.request != 0 {
+		r.addUnrendered(t)
+		h.stale = d.request < len(r.since)
+		h.succeeded = h.succeeded || h.stale && r.succeeded(d.Dir, d.request)
 	}
-	// Since advances only after a success.
-	h.stale = d.request < len(since)
-	h.succeeded = h.stale && since[d.request] > since[d.request-1]
+	if accepted != nil {
+		h.stale = *accepted != d.reference()
+	}
 	return h, nil
+}
+
+// requestHistory holds the since_epoch and renewed_epoch of each request of a step, the version of
+// the latest one, and the epochs of the step's recorded successes.
+type requestHistory struct {
+	since, renewed, settled []int64
+	version                 *int
+}
+
+// addUnrendered adds the request that the next claim of a do step renders, if there is one.
+func (r *requestHistory) addUnrendered(t *saga.Step) {
+	if len(r.since) == 0 || t.Dir != saga.Do || t.State.Terminal() {
+		return
+	}
+	latest := request{since: r.since[len(r.since)-1], version: *r.version}
+	if latest.supersededFor(t) {
+		r.since = append(r.since, t.Since)
+	}
+}
+
+// succeeded reports whether a success was recorded for the nth request, which is not the latest.
+func (r *requestHistory) succeeded(dir saga.Direction, n int) bool {
+	starts := r.since
+	if dir == saga.Undo {
+		if r.since[n] > r.since[n-1] { // the do step has run again
+			return true
+		}
+		starts = r.renewed
+	}
+	return slices.ContainsFunc(r.settled, func(epoch int64) bool { return starts[n-1] <= epoch && epoch < starts[n] })
 }

@@ -150,7 +150,9 @@ func TestDeliver_RejectsUnknownTargets(t *testing.T) {
 		ErrUnknownKey: {
 			func(c *Callback) { c.Dest = "ship" },
 			func(c *Callback) { c.Dir = saga.Undo },
-			func(c *Callback) { c.Key = saga.ID(uuid.MustParse(b.keySecret.Load().Key(eventID(1), "pay", saga.Do, 2))) },
+			func(c *Callback) {
+				c.Key = saga.ID(uuid.MustParse(b.keySecret.Load().Key(eventID(1), "pay", saga.Do, 2)))
+			},
 		},
 	} {
 		for _, change := range changes {
@@ -254,18 +256,36 @@ func TestDeliver_SuccessUndoneByRedoIsDuplicate(t *testing.T) {
 	require.Equal(t, "RESOLVING", b.saga(1).state("pay", "do"))
 }
 
-func TestDeliver_RedeliveredRejectionDoesNotFailRetry(t *testing.T) {
+func TestDeliver_ResultOfRejectedRequestDoesNotFinishRetry(t *testing.T) {
 	t.Parallel()
-	b := setup(t, pay())
-	b.requireDelivery(byKey(b.pendingOrder(1, "")), saga.OutcomeSucceeded, saga.DeliveryApplied)
-	require.NoError(t, b.CompensateSaga(t.Context(), eventID(1), operatorKim))
-	b.startCompensation()
-	refund := byKey(b.accept(""))
-	b.requireDelivery(refund, saga.OutcomeRejected, saga.DeliveryApplied)
-	require.NoError(t, b.Retry(t.Context(), eventID(1), "pay", saga.Undo, operatorKim))
-	b.accept("")
-	b.requireDelivery(refund, saga.OutcomeRejected, saga.DeliveryDuplicate)
-	b.requireDelivery(refund, saga.OutcomeSucceeded, saga.DeliveryApplied)
+	for name, dir := range map[string]saga.Direction{"held charge": saga.Do, "refund": saga.Undo} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := setup(t, pay())
+			_, err := b.pool.Exec(t.Context(), "INSERT INTO ebb.compensation_holds VALUES ('pay', true, 'too many failures')")
+			require.NoError(t, err)
+			first := b.pendingOrder(1, "psp-1")
+			if dir == saga.Undo {
+				b.requireDelivery(byKey(first), saga.OutcomeSucceeded, saga.DeliveryApplied)
+				require.NoError(t, b.CompensateSaga(t.Context(), eventID(1), operatorKim))
+				b.startCompensation()
+				first = b.accept("psp-1")
+			}
+			b.requireDelivery(byKey(first), saga.OutcomeRejected, saga.DeliveryApplied)
+			require.NoError(t, b.Retry(t.Context(), eventID(1), "pay", dir, operatorKim))
+			second := b.accept("psp-2")
+			require.NotEqual(t, first.Key, second.Key)
+
+			firstID := byID("psp-1")
+			firstID.Dir = dir
+			for _, old := range []Callback{byKey(first), firstID} {
+				b.requireDelivery(old, saga.OutcomeRejected, saga.DeliveryDuplicate)
+				b.requireDelivery(old, saga.OutcomeSucceeded, saga.DeliveryConflict)
+			}
+			require.Equal(t, "RESOLVING", b.saga(1).state("pay", dir.String()))
+			b.requireDelivery(byKey(second), saga.OutcomeSucceeded, saga.DeliveryApplied)
+		})
+	}
 }
 
 func TestDeliver_StoresNothingForErasedAggregate(t *testing.T) {

@@ -111,46 +111,66 @@ func TestG10_MassFailureHoldsCompensation(t *testing.T) {
 	fails(9, no)
 	b.beginAll(9)
 	require.Equal(t, "COMPENSATED", b.saga(9).State, "the percentage threshold is not exceeded")
-	for n := 10; n <= 12; n++ {
+	fails(10, no)
+	b.beginAll(10)
+	for n := 11; n <= 13; n++ {
 		fails(n, no)
+		require.Equal(t, "RUNNING", b.saga(n).State)
+		require.Equal(t, "b do parked: rejected: no (held by compensation_hold)", b.saga(n).Attention)
 	}
-	b.beginAll(10, 11)
-	v := b.saga(10)
-	require.Equal(t, "FAILING", v.State)
-	require.Contains(t, v.Attention, "compensation on hold: too many sagas failed because of b")
-	got, err := b.Sweep(t.Context(), 0, 100)
-	require.NoError(t, err)
-	require.Equal(t, 1, got.Started, "only saga 12 has not been compensated yet")
-	require.Equal(t, "FAILING", b.saga(12).State)
-	got, err = b.Sweep(t.Context(), 0, 100)
-	require.NoError(t, err)
-	require.Zero(t, got.Started)
-	b.cancelBelow("o-5", 2)
-	b.beginAll(5)
-	require.Equal(t, "COMPENSATING", b.saga(5).State, "a hold does not block a cancel")
-	b.do("b", saga.Result{Outcome: saga.OutcomeSucceeded})
-	var holds string
-	require.NoError(t,
-		b.pool.QueryRow(t.Context(), "SELECT string_agg(destination, ',') FROM ebb.compensation_holds WHERE active").Scan(&holds))
-	require.Equal(t, "b", holds)
+	activeHolds := func() []string {
+		_, err := b.Sweep(t.Context(), 0, 100)
+		require.NoError(t, err)
+		return b.texts("SELECT destination FROM ebb.compensation_holds WHERE active")
+	}
+	require.Equal(t, []string{"b"}, activeHolds())
 
-	held, err := b.sagaIDs(t.Context(), "SELECT id FROM ebb.sagas WHERE on_hold")
+	b.cancelBelow("o-13", 2)
+	b.beginAll(13)
+	require.Equal(t, "COMPENSATED", b.saga(13).State, "a hold does not block a cancel")
+	require.Equal(t, "REJECTED", b.saga(13).state("b", "do"))
+
+	held := []HeldSaga{{ID: eventID(11)}, {ID: eventID(12)}, {ID: eventID(13)}}
+	changed, err := b.ReleaseHold(t.Context(), "b", []HeldSaga{{ID: eventID(11), Fingerprint: "of another preview"}}, by)
 	require.NoError(t, err)
-	for _, want := range []HoldRelease{{Destination: "a"}, {Destination: "b", Released: 3}} {
+	require.Equal(t, HoldRelease{Destination: "b", Held: 2}, changed)
+	for _, want := range []HoldRelease{{Destination: "a"}, {Destination: "b", Released: 2}} {
 		released, err := b.ReleaseHold(t.Context(), want.Destination, held, by)
 		require.NoError(t, err)
 		require.Equal(t, want, released)
 	}
-	_, err = b.Sweep(t.Context(), 0, 100)
-	require.NoError(t, err)
-	for _, n := range []int{10, 11, 12} {
+	require.Empty(t, activeHolds())
+	for _, n := range []int{11, 12} {
 		v := b.saga(n)
-		require.Equal(t, "COMPENSATED", v.State)
-		require.Empty(t, v.Attention)
+		require.Equal(t, []string{"COMPENSATED", "b", "b: no", ""}, []string{v.State, v.Cause, v.Reason, v.Attention})
 	}
-	fails(13, no)
-	b.beginAll(13)
-	require.Equal(t, "COMPENSATED", b.saga(13).State, "a release starts a new count")
+	fails(14, no)
+	b.beginAll(14)
+	require.Equal(t, "COMPENSATED", b.saga(14).State, "a release starts a new count")
+
+	for n := 15; n <= 19; n++ {
+		fails(n, no)
+	}
+	require.Equal(t, "PARKED", b.saga(19).state("b", "do"))
+	require.NoError(t, b.Retry(t.Context(), eventID(19), "b", saga.Do, by))
+	require.Equal(t, []string{"b"}, activeHolds(), "the destination has not recovered yet")
+	b.do("b", succeeded)
+	require.Empty(t, activeHolds())
+}
+
+func TestG10_HoldCountsRejectionsOfOneTransaction(t *testing.T) {
+	t.Parallel()
+	b := setup(t, with(dest("a"), func(r *saga.Rules) { r.Hold = saga.HoldPolicy{Count: 2, Window: time.Hour} }))
+	for n := 1; n <= 5; n++ {
+		b.read("a", event(n, "OrderCreated", fmt.Sprint(n), 1))
+	}
+	var results []AttemptResult
+	for _, c := range b.claim("a") {
+		results = append(results, AttemptResult{Claimed: c, Result: saga.Result{Outcome: saga.OutcomeRejected}})
+	}
+	_, err := b.Record(t.Context(), results)
+	require.NoError(t, err)
+	require.Equal(t, []string{"FAILING", "FAILING", "RUNNING", "RUNNING", "RUNNING"}, b.texts("SELECT state FROM ebb.sagas ORDER BY state"))
 }
 
 func TestG03_LooksUpInDoubtUndo(t *testing.T) {

@@ -185,7 +185,22 @@ func (b *testBundle) Retry(ctx context.Context, id saga.ID, dest string, dir sag
 	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
 		return err
 	}
-	return b.RetryAll(ctx, []SelectedStep{selected}, nil, 1, by, func(_ context.Context, _ pgx.Tx, results []Released) error {
+	return b.RetryAll(ctx, []SelectedStep{selected}, sameFile{}, 1, by, func(_ context.Context, _ pgx.Tx, results []Released) error {
 		return results[0].Err
 	})
+}
+
+// sameFile is a Reviser for destination files that have not changed.
+type sameFile struct{}
+
+func (sameFile) Reclassify(context.Context, OpenStep, Exchange) (*AttemptResult, error) {
+	return nil, nil
+}
+
+func (sameFile) CorrectUndo(context.Context, OpenStep, OpenStep, Exchange) (*CorrectedUndo, error) {
+	return nil, nil
+}
+
+func (sameFile) RenewUndo(_ context.Context, undo, _ OpenStep, _ Exchange) (*CorrectedUndo, error) {
+	return &CorrectedUndo{Version: undo.SpecVersion, Route: undo.Route, Content: undo.Content}, nil
 }

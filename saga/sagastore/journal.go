@@ -29,7 +29,6 @@ const (
 	DeadLetterClosed      EntryKind = "DeadLetterClosed"
 	OperationChanged      EntryKind = "OperationChanged"
 	ActionRecorded        EntryKind = "ActionRecorded"
-	SagaReleased          EntryKind = "SagaReleased"
 	SessionRevoked        EntryKind = "SessionRevoked"
 	// SagaCheckpoint holds the complete state of a saga, and acts as a newer backup of it.
 	SagaCheckpoint EntryKind = "SagaCheckpoint"
@@ -129,7 +128,6 @@ var restorers = map[EntryKind]restorer{
 		`DELETE FROM ebb.compensation_holds WHERE destination = $1::jsonb ->> 'destination'`,
 		`INSERT INTO ebb.compensation_holds SELECT * FROM jsonb_populate_record(NULL::ebb.compensation_holds, $1)`,
 	}},
-	SagaReleased:   insertRow("hold_releases"),
 	SessionRevoked: insertRow("revoked_sessions"),
 	// If the record has not been read again yet, a row without content keeps it from reopening.
 	DeadLetterClosed: {apply: []string{

@@ -76,7 +76,7 @@ const (
 	ARRAY(SELECT destination FROM ebb.backpressure WHERE until > statement_timestamp())`
 
 	sagaColumns = `s.aggregate_type, s.aggregate_id, s.id, s.event_type, s.kind, s.aggregate_version, s.state, s.revision,
-	s.attention, s.reason, s.cancel_version, s.failing_since, s.cause, s.on_hold, s.pending_decision, s.pending_cancel_version,
+	s.attention, s.reason, s.cancel_version, s.failing_since, s.cause, s.pending_decision, s.pending_cancel_version,
 	s.lost_from, s.lost_until`
 
 	stepColumns = `t.destination, t.direction, t.state, t.in_doubt, t.attempt, t.epoch, t.worker, t.lease_until, t.next_attempt_at,
@@ -266,6 +266,7 @@ func (u *unitOfWork) finish(ctx context.Context, l *load) error {
 		}
 	}
 	u.assemble(l)
+	u.env.OnHold = u.holdCheck(ctx)
 	return nil
 }
 
@@ -300,7 +301,7 @@ func (l *load) collect(rows pgx.Rows) error {
 // Column indexes of the saga ID and the first step column; see sagaColumns.
 const (
 	sagaIDColumn    = 2
-	firstStepColumn = 18
+	firstStepColumn = 17
 )
 
 func readSaga(r *record) (Key, *saga.Saga) {
@@ -308,7 +309,7 @@ func readSaga(r *record) (Key, *saga.Saga) {
 	return k, &saga.Saga{
 		ID: r.uuid(), EventType: r.text(), Kind: parseEnum(r, saga.ParseEventKind), Version: r.int64(),
 		State: parseEnum(r, saga.ParseState), Revision: r.int64(),
-		Attention: r.text(), Reason: r.text(), CancelVersion: r.int64(), FailingSince: r.time(), Cause: r.text(), OnHold: r.bool(),
+		Attention: r.text(), Reason: r.text(), CancelVersion: r.int64(), FailingSince: r.time(), Cause: r.text(),
 		PendingDecision: r.text(), PendingCancelVersion: r.int64(), LostFrom: r.time(), LostUntil: r.time(),
 	}
 }

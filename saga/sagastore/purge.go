@@ -169,7 +169,6 @@ var byAge = []struct{ table, old string }{
 	{"ebb.operation_items", "operation IN (SELECT id FROM ebb.operations WHERE finished_at < $1)"},
 	{"ebb.operations", "finished_at < $1"},
 	{"ebb.plans", "created_at < $1"},
-	{"ebb.hold_releases", "created_at < $1 AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = t.saga_id AND s.state = 'FAILING')"},
 	{
 		"ebb.cancel_markers",
 		"created_at < $1 AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE (s.aggregate_type, s.aggregate_id) = (t.aggregate_type, t.aggregate_id))",

@@ -38,9 +38,11 @@ type Reviser interface {
 	// CorrectUndo renders the undo of do again, from the response that finished it. It returns nil
 	// if that fails or yields the request that undo already has.
 	CorrectUndo(ctx context.Context, undo, do OpenStep, response Exchange) (*CorrectedUndo, error)
+	// RenewUndo returns the request that undo already has, with the key undo.UndoKey.
+	RenewUndo(ctx context.Context, undo, do OpenStep, response Exchange) (*CorrectedUndo, error)
 }
 
-// CorrectedUndo is an undo request rendered from a later version of the destination.
+// CorrectedUndo is an undo request that replaces the stored one, under a new key.
 type CorrectedUndo struct {
 	Version, Route int
 	Content        []byte
@@ -50,9 +52,10 @@ type CorrectedUndo struct {
 // there may be fewer results than steps. A rejected step is parked again; see
 // saga.Aggregate.RetryAndPark, whose errors are reported in the results.
 //
-// If reviser is not nil, the latest destination files apply first. A step whose stored response they
-// resolve takes that result instead of being retried, and an undo that had no effect is retried with
-// the corrected request.
+// The latest destination files apply first. A step whose stored response they resolve takes that
+// result instead of being retried, and an undo that had no effect is retried with the corrected
+// request. A definitively rejected step gets a new request and key even if its file is unchanged.
+// If reviser is nil, no stored response is reclassified and no rejected undo is retried.
 func (s *Store) RetryAll(
 	ctx context.Context, steps []SelectedStep, reviser Reviser, limit int, by Action, beforeCommit BeforeCommitFunc,
 ) error {
@@ -78,7 +81,11 @@ func (s *Store) RetryAll(
 		case r.undo != nil:
 			return u.correctUndo(a, p, r.undo)
 		}
-		if t := step(a, p.Saga, p.Dest, p.Dir); t != nil && t.State == saga.Parked {
+		t := step(a, p.Saga, p.Dest, p.Dir)
+		if t != nil && t.Dir == saga.Undo && t.NeedsNewKey() {
+			return u.retryRejectedUndo(a, p, r.renewed)
+		}
+		if t != nil && t.State == saga.Parked {
 			u.pin(a, a.Find(p.Saga), t) // the old version may be why it was parked
 		}
 		err := a.RetryAndPark(u.env, p.Saga, p.Dest, p.Dir)
@@ -92,7 +99,8 @@ func (s *Store) RetryAll(
 // revision is what a Reviser made of a step.
 type revision struct {
 	result *AttemptResult
-	undo   *CorrectedUndo
+	// undo comes from the latest file. renewed repeats a rejected undo that the file does not correct.
+	undo, renewed *CorrectedUndo
 	// unmatched is set if the step has a response that no rule matches.
 	unmatched bool
 	err       error
@@ -123,12 +131,16 @@ func (s *Store) revise(ctx context.Context, steps []SelectedStep, reviser Revise
 			r.result, r.err = s.reclassifyOne(ctx, p, reviser)
 		}
 		if r.result == nil && r.err == nil && l.agg.Find(p.Saga).CanCorrectUndo(t) {
-			r.undo, r.err = s.correctOne(ctx, p, reviser)
+			r.undo, r.err = s.renderUndo(ctx, p, reviser.CorrectUndo)
+		}
+		renews := t.Dir == saga.Undo && t.NeedsNewKey()
+		if renews && r.undo == nil && r.err == nil {
+			r.renewed, r.err = s.renderUndo(ctx, p, reviser.RenewUndo)
 		}
 		switch {
 		case IsTransient(r.err), ctx.Err() != nil:
 			return nil, cmp.Or(ctx.Err(), r.err)
-		case r.err == nil || r.unmatched: // a step parked for another reason can simply be retried
+		case r.err == nil || r.unmatched || renews: // a step parked for another reason can simply be retried
 			results[p] = r
 		}
 	}
@@ -153,7 +165,11 @@ func (s *Store) reclassifyOne(ctx context.Context, p SelectedStep, reviser Revis
 	return m, err
 }
 
-func (s *Store) correctOne(ctx context.Context, p SelectedStep, reviser Reviser) (*CorrectedUndo, error) {
+// undoRenderer is the CorrectUndo or RenewUndo method of a Reviser.
+type undoRenderer func(ctx context.Context, undo, do OpenStep, response Exchange) (*CorrectedUndo, error)
+
+// renderUndo calls render with the step, its do step and the response that finished the latter.
+func (s *Store) renderUndo(ctx context.Context, p SelectedStep, render undoRenderer) (*CorrectedUndo, error) {
 	undo, err := s.OpenStep(ctx, p.Saga, p.Dest, saga.Undo)
 	if err != nil {
 		return nil, err
@@ -168,7 +184,7 @@ ORDER BY epoch DESC, recorded_at DESC LIMIT 1`, [16]byte(p.Saga), p.Dest, saga.D
 	if err != nil && !errors.Is(err, pgx.ErrNoRows) { // the undo may not need a response
 		return nil, fmt.Errorf("load response: %w", err)
 	}
-	return reviser.CorrectUndo(ctx, undo, do, x)
+	return render(ctx, undo, do, x)
 }
 
 // correctUndo stores a new undo request, which gives the step a new key, and retries the step.
@@ -180,10 +196,27 @@ func (u *unitOfWork) correctUndo(a *saga.Aggregate, p SelectedStep, c *Corrected
 	if err := a.CorrectUndo(u.env, p.Saga, p.Dest, v.Version, &v.Rules); err != nil {
 		return err
 	}
-	do := *step(a, p.Saga, p.Dest, saga.Do) // undo requests are stored under the success that they undo
-	do.SpecVersion = v.Version
-	u.rows.request(p.Saga, &do, saga.Undo, c.Route, c.Content)
+	u.saveNewUndo(a, p.Saga, p.Dest, c)
 	return nil
+}
+
+// retryRejectedUndo retries an undo step with c, its request under a new key. c is nil if the step
+// was rejected after it was revised.
+func (u *unitOfWork) retryRejectedUndo(a *saga.Aggregate, p SelectedStep, c *CorrectedUndo) error {
+	if c == nil {
+		return ErrStaleSelection
+	}
+	if err := a.RetryAndPark(u.env, p.Saga, p.Dest, saga.Undo); err != nil {
+		return err
+	}
+	u.saveNewUndo(a, p.Saga, p.Dest, c)
+	return nil
+}
+
+// saveNewUndo stores another request for an undo step, under the success that it undoes.
+func (u *unitOfWork) saveNewUndo(a *saga.Aggregate, id saga.ID, dest string, c *CorrectedUndo) {
+	req := request{since: step(a, id, dest, saga.Do).Since, version: c.Version, route: c.Route, content: c.Content}
+	u.rows.addRequest(stepKey{id, dest, saga.Undo}, req, step(a, id, dest, saga.Undo).Since)
 }
 
 // reclassify applies a new result for a stored response, and records it as a copy of that exchange.

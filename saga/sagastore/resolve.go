@@ -52,7 +52,8 @@ func (s *Store) OpenStep(ctx context.Context, id saga.ID, dest string, dir saga.
 FROM ebb.sagas s JOIN ebb.events e ON e.id = s.id
 JOIN ebb.steps t ON t.saga_id = s.id AND t.destination = $2 AND t.direction = $3
 LEFT JOIN ebb.requests r ON r.saga_id = s.id AND r.destination = $2 AND r.direction = $3
-WHERE s.id = $1 ORDER BY r.since_epoch DESC, r.spec_version DESC LIMIT 1`, [16]byte(id), dest, dir.String()).Scan(&out.Aggregate.Type,
+WHERE s.id = $1 ORDER BY r.since_epoch DESC, r.spec_version DESC, r.renewed_epoch DESC LIMIT 1`,
+		[16]byte(id), dest, dir.String()).Scan(&out.Aggregate.Type,
 		&out.Aggregate.ID,
 		&out.EventType, &out.EventBody, &isEncrypted, &out.EventTime, &out.TraceParent,
 		&out.SpecVersion, &out.Epoch, &out.Attempt, &out.InDoubt, &responseKind, &out.Stored.Epoch, &route,

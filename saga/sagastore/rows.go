@@ -85,7 +85,6 @@ func sagaValues(w *table, s *saga.Saga) {
 	w.bool(s.Reopened())
 	w.time(s.FailingSince)
 	w.text(s.Cause)
-	w.bool(s.OnHold)
 	w.text(s.PendingDecision)
 	w.int64(s.PendingCancelVersion)
 	w.time(s.LostFrom)
@@ -157,14 +156,14 @@ func (r *rows) publish(events []outbox.Event) error {
 
 const (
 	insertSagas = `INSERT INTO ebb.sagas (id, event_type, kind, aggregate_type, aggregate_id, aggregate_version, state, revision, attention,
-	reason, cancel_version, reopened, failing_since, cause, on_hold, pending_decision, pending_cancel_version, lost_from, lost_until,
+	reason, cancel_version, reopened, failing_since, cause, pending_decision, pending_cancel_version, lost_from, lost_until,
 	lock_key, topic, partition, record_offset)
 SELECT * FROM unnest($1::ebb.new_saga[])`
 
 	// A saga without a topic was started by a backfill, long after its event, so it has no latency.
 	updateSagas = `UPDATE ebb.sagas s SET state = u.state, revision = u.revision, attention = u.attention, reason = u.reason,
 	cancel_version = u.cancel_version, reopened = u.reopened, failing_since = u.failing_since,
-	cause = u.cause, on_hold = u.on_hold, pending_decision = u.pending_decision, pending_cancel_version = u.pending_cancel_version,
+	cause = u.cause, pending_decision = u.pending_decision, pending_cancel_version = u.pending_cancel_version,
 	lost_from = u.lost_from, lost_until = u.lost_until, updated_at = clock_timestamp(),
 	outcome_at = CASE WHEN s.outcome_at IS NULL AND s.state <> u.state AND s.topic <> '' AND NOT $2::boolean
 		AND (u.state = 'COMPLETED' OR u.state = 'COMPENSATED' AND u.cause <> '') THEN clock_timestamp() ELSE s.outcome_at END
@@ -196,9 +195,9 @@ WHERE t.saga_id = u.saga_id AND t.destination = u.destination AND t.direction = 
 SELECT * FROM unnest($1::ebb.new_event[])
 ON CONFLICT (id) DO NOTHING`
 
-	insertRequests = `INSERT INTO ebb.requests (saga_id, destination, direction, since_epoch, spec_version, route, content)
+	insertRequests = `INSERT INTO ebb.requests (saga_id, destination, direction, since_epoch, spec_version, renewed_epoch, route, content)
 SELECT * FROM unnest($1::ebb.new_request[])
-ON CONFLICT (saga_id, destination, direction, since_epoch, spec_version) DO NOTHING`
+ON CONFLICT (saga_id, destination, direction, since_epoch, spec_version, renewed_epoch) DO NOTHING`
 
 	insertCalls = `INSERT INTO ebb.calls (saga_id, destination, direction, epoch, attempt, worker, sent, settled, fenced, outcome, status,
 	response_header, response_body, error, started_at, duration_us, vendor_id, delivered, queried, recorded_at)

@@ -58,8 +58,8 @@ type unitOfWork struct {
 	ignored int
 	// ready collects the destinations and directions with new steps to claim.
 	ready map[queue]bool
-	// released are the sagas that an operator has exempted from a compensation hold.
-	released []saga.ID
+	// holdErr is the error of a check for a compensation hold.
+	holdErr error
 }
 
 // loaded is an aggregate with a copy of its state before the transitions.
@@ -137,6 +137,7 @@ func (s *Store) loadSnapshot(ctx context.Context, sagas []saga.ID) (*unitOfWork,
 		return nil, nil, err
 	}
 	u.rollback(ctx)
+	u.env.OnHold = nil // it needs the transaction
 	return u, owners, nil
 }
 
@@ -272,6 +273,9 @@ func hitAll(name string, scopes []string) error {
 
 // write sends all rows and the COMMIT in one round trip.
 func (u *unitOfWork) write(ctx context.Context, name string) error {
+	if u.holdErr != nil {
+		return u.holdErr
+	}
 	if err := u.checkLoad(); err != nil {
 		return err
 	}
@@ -345,7 +349,7 @@ func (u *unitOfWork) diff(k Key, l *loaded) {
 // sameSagaColumns reports whether x and y have equal mutable saga columns.
 func sameSagaColumns(x, y *saga.Saga) bool {
 	return x.State == y.State && x.Revision == y.Revision && x.Attention == y.Attention && x.Reason == y.Reason &&
-		x.CancelVersion == y.CancelVersion && x.FailingSince == y.FailingSince && x.Cause == y.Cause && x.OnHold == y.OnHold &&
+		x.CancelVersion == y.CancelVersion && x.FailingSince == y.FailingSince && x.Cause == y.Cause &&
 		x.PendingDecision == y.PendingDecision && x.PendingCancelVersion == y.PendingCancelVersion &&
 		x.LostFrom == y.LostFrom && x.LostUntil == y.LostUntil
 }

@@ -125,15 +125,13 @@ func TestCompensationHold(t *testing.T) {
 		out, _ := s.run("status")
 		return strings.Contains(out, "charge") && strings.Contains(out, "sagas failed because of charge"), out
 	})
-	waiting := s.text(`SELECT string_agg(id::text, ',') FROM ebb.sagas WHERE state = 'FAILING'`)
-	require.NotEmpty(t, waiting)
-	first, _, _ := strings.Cut(waiting, ",")
-	s.awaitSagaState(first, "FAILING", "compensation on hold: too many sagas failed because of charge")
+	first := s.text(`SELECT min(saga_id::text) FROM ebb.steps WHERE reason_code = 'held'`)
+	s.awaitSagaState(first, "RUNNING", "held by compensation_hold")
 	out, code := s.run("destination", "compensate", "stock", "--yes", "--reason", "wrong name")
 	require.Zero(t, code, out)
 	require.Contains(t, out, "Nothing to do")
 	s.until(func() (bool, string) { // a saga that fails after the preview would stay on hold
-		failed := s.text(`SELECT count(*)::text FROM ebb.sagas WHERE cause = 'charge'`)
+		failed := s.text(`SELECT count(*)::text FROM ebb.steps WHERE destination = 'charge' AND state IN ('REJECTED', 'PARKED')`)
 		return failed == "6", failed + " sagas have failed"
 	})
 	out, code = s.run("destination", "compensate", "charge", "--yes", "--reason", "the rejections are valid")

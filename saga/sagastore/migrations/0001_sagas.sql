@@ -24,7 +24,6 @@ CREATE TABLE ebb.sagas (
 	reason                 text        NOT NULL DEFAULT '', -- reason for compensation
 	cause                  text        NOT NULL DEFAULT '', -- destination whose rejection triggered compensation
 	failing_since          timestamptz,
-	on_hold                boolean     NOT NULL DEFAULT false, -- stays FAILING while its cause is on hold
 	cancel_version         bigint      NOT NULL DEFAULT 0, -- version of the cancel that triggered compensation; -1 for an operator
 	pending_decision       text        NOT NULL DEFAULT '', -- reason for a compensation requested after the pivot
 	pending_cancel_version bigint      NOT NULL DEFAULT 0, -- version of the latest deferred cancel
@@ -166,19 +165,19 @@ COMMENT ON TABLE ebb.retention IS 'The retention horizon: no saga of a later eve
 INSERT INTO ebb.retention DEFAULT VALUES;
 
 -- A request is stored before it is sent (G3), and every attempt sends the same bytes (G4). A step
--- gets a new request and key, from a newer destination version, only if it is known to have had no
--- effect or was undone. An undo request is stored with the success that it undoes (G6). The latest
--- row applies.
+-- gets a new request and key only if it is known to have had no effect or was undone. An undo request
+-- is stored with the success that it undoes (G6). The latest row applies.
 CREATE TABLE ebb.requests (
-	saga_id      uuid        NOT NULL,
-	destination  text        NOT NULL,
-	direction    text        NOT NULL,
-	since_epoch  bigint      NOT NULL, -- since_epoch of the do step at render time
-	spec_version int         NOT NULL,
-	route        int         NOT NULL, -- index of the route in the destination file
-	content      bytea       NOT NULL,
-	created_at   timestamptz NOT NULL DEFAULT clock_timestamp(),
-	PRIMARY KEY (saga_id, destination, direction, since_epoch, spec_version)
+	saga_id       uuid        NOT NULL,
+	destination   text        NOT NULL,
+	direction     text        NOT NULL,
+	since_epoch   bigint      NOT NULL, -- since_epoch of the do step at render time
+	spec_version  int         NOT NULL,
+	renewed_epoch bigint      NOT NULL DEFAULT 0, -- since_epoch of an undo step whose request was rendered again
+	route         int         NOT NULL, -- index of the route in the destination file
+	content       bytea       NOT NULL,
+	created_at    timestamptz NOT NULL DEFAULT clock_timestamp(),
+	PRIMARY KEY (saga_id, destination, direction, since_epoch, spec_version, renewed_epoch)
 );
 COMMENT ON TABLE ebb.requests IS 'Rendered requests without credentials; insert only.';
 
@@ -331,13 +330,7 @@ CREATE TABLE ebb.compensation_holds (
 	reason      text        NOT NULL,
 	changed_at  timestamptz NOT NULL DEFAULT clock_timestamp()
 );
-COMMENT ON TABLE ebb.compensation_holds IS 'Destinations that failed too many sagas. An active hold blocks their compensation.';
-
-CREATE TABLE ebb.hold_releases (
-	saga_id    uuid        PRIMARY KEY,
-	created_at timestamptz NOT NULL DEFAULT clock_timestamp()
-);
-COMMENT ON TABLE ebb.hold_releases IS 'Sagas that an operator has approved for compensation; no hold applies to them.';
+COMMENT ON TABLE ebb.compensation_holds IS 'Destinations that failed too many sagas. During an active hold, their rejections park.';
 
 -- Kafka
 
@@ -613,13 +606,13 @@ COMMENT ON TABLE ebb.verified_topics IS 'The topics that this database was last 
 -- a type that a running release may use: add a new type, and drop the old one in the next release.
 CREATE TYPE ebb.new_saga AS (
 	id uuid, event_type text, kind text, aggregate_type text, aggregate_id text, aggregate_version bigint, state text, revision bigint,
-	attention text, reason text, cancel_version bigint, reopened boolean, failing_since timestamptz, cause text, on_hold boolean,
+	attention text, reason text, cancel_version bigint, reopened boolean, failing_since timestamptz, cause text,
 	pending_decision text, pending_cancel_version bigint, lost_from timestamptz, lost_until timestamptz, lock_key bigint, topic text, partition int,
 	record_offset bigint
 );
 CREATE TYPE ebb.saga_change AS (
 	id uuid, state text, revision bigint, attention text, reason text, cancel_version bigint, reopened boolean, failing_since timestamptz,
-	cause text, on_hold boolean, pending_decision text, pending_cancel_version bigint, lost_from timestamptz, lost_until timestamptz
+	cause text, pending_decision text, pending_cancel_version bigint, lost_from timestamptz, lost_until timestamptz
 );
 CREATE TYPE ebb.new_step AS (
 	saga_id uuid, destination text, direction text, state text, in_doubt boolean, attempt int, epoch bigint, worker text,
@@ -642,7 +635,7 @@ CREATE TYPE ebb.new_event AS (
 	traceparent text, created_at timestamptz, occurred_at timestamptz, digest bytea, reused_id uuid, unversioned boolean, topic_id uuid, partition int
 );
 CREATE TYPE ebb.new_request AS (
-	saga_id uuid, destination text, direction text, since_epoch bigint, spec_version int, route int, content bytea
+	saga_id uuid, destination text, direction text, since_epoch bigint, spec_version int, renewed_epoch bigint, route int, content bytea
 );
 CREATE TYPE ebb.new_call AS (
 	saga_id uuid, destination text, direction text, epoch bigint, attempt int, worker text, sent boolean, settled boolean, fenced boolean,

@@ -78,8 +78,6 @@ BEGIN
 		PERFORM ebb.journal(kind, OLD.name, to_jsonb(OLD));
 	WHEN 'HoldChanged' THEN
 		PERFORM ebb.journal(kind, NEW.destination, to_jsonb(NEW));
-	WHEN 'SagaReleased' THEN
-		PERFORM ebb.journal(kind, 'saga ' || NEW.saga_id, to_jsonb(NEW));
 	WHEN 'SessionRevoked' THEN
 		PERFORM ebb.journal(kind, 'session', to_jsonb(NEW));
 	WHEN 'DeadLetterClosed' THEN
@@ -105,7 +103,6 @@ CREATE TRIGGER journal AFTER INSERT ON ebb.destinations FOR EACH ROW EXECUTE FUN
 CREATE TRIGGER journal AFTER INSERT ON ebb.paused_destinations FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('DestinationPaused');
 CREATE TRIGGER journal_delete AFTER DELETE ON ebb.paused_destinations FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('DestinationResumed');
 CREATE TRIGGER journal AFTER INSERT OR UPDATE ON ebb.compensation_holds FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('HoldChanged');
-CREATE TRIGGER journal AFTER INSERT ON ebb.hold_releases FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('SagaReleased');
 CREATE TRIGGER journal AFTER INSERT ON ebb.revoked_sessions FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('SessionRevoked');
 CREATE TRIGGER journal AFTER UPDATE OF resolution ON ebb.dead_letters FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('DeadLetterClosed');
 CREATE TRIGGER journal AFTER INSERT ON ebb.operator_actions FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('ActionRecorded');

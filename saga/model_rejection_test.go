@@ -1,0 +1,137 @@
+package saga_test
+
+import (
+	"slices"
+
+	"github.com/ebbline/ebb/saga"
+)
+
+// isRejected reports whether t is parked with a definitive rejection.
+func isRejected(t *saga.Step) bool {
+	return t.State == saga.Parked && !t.InDoubt && (t.Code == saga.ReasonRejected || t.Code == saga.ReasonHeld)
+}
+
+// wantsNewKey reports whether a retry of t must not reuse its key.
+func wantsNewKey(t *saga.Step) bool { return isRejected(t) && (t.Dir == saga.Undo || t.Seq == 0) }
+
+// heldUpTo reports whether s or an earlier saga has a held step.
+func (w *world) heldUpTo(s *saga.Saga) bool {
+	return slices.ContainsFunc(w.agg.Sagas, func(x *saga.Saga) bool {
+		return x.Version <= s.Version && slices.ContainsFunc(x.Steps, (*saga.Step).Held)
+	})
+}
+
+// declineUndo simulates the API rejecting an undo request.
+func (w *world) declineUndo(e, d int) {
+	if w.b.declines && w.undid[e][d] == 0 && !w.declined[e][d] {
+		w.faults = min(w.faults+1, uint8(w.b.faults))
+		w.declined[e][d] = true
+	}
+}
+
+// retryStep calls RetryAndPark and checks that exactly the rejected requests get a new key (G4).
+func (w *world) retryStep(m action) error {
+	t := w.step(int(m.e), int(m.d), int(m.dir))
+	before := *t
+	err := w.agg.RetryAndPark(w.env(), eventID(int(m.e)), t.Dest, t.Dir)
+	if renewed := t.Since != before.Since; err == nil && renewed != wantsNewKey(&before) {
+		w.violate("G4: %q changed the key: %t", m, renewed)
+	}
+	return err
+}
+
+// retry simulates an operator retrying a parked step.
+func (w *world) retry(m action) {
+	renews := wantsNewKey(w.step(int(m.e), int(m.d), int(m.dir)))
+	if w.applyTransition(m, callNone) && renews {
+		w.forgetKey(m)
+	}
+}
+
+// forgetKey resets the API's state for a step that gets a new key, and checks that the old key has
+// no effect and can have none.
+func (w *world) forgetKey(m action) {
+	e, d := m.e, m.d
+	happened := w.effect[e][d] == applied
+	rejected := w.effect[e][d] == keyRejected
+	if m.dir == undo {
+		happened = w.undid[e][d] > 0
+		rejected = w.declined[e][d]
+	}
+	replays := rejected && w.rules[d].Idempotency == saga.SameResponse
+	if happened || w.canDeliver(m) && !replays {
+		w.violate("G4: %q replaced a key that may take effect", m)
+	}
+	w.net[e][d][m.dir] = 0
+	w.calls[e][d][m.dir] = [2]call{}
+	w.declined[e][d] = false
+	if m.dir == do {
+		w.effect[e][d] = unseen
+	}
+}
+
+// reversalActions appends the reversal of a final result. The API and the operator act in one move,
+// because the saga contradicts the API for as long as the conflict is open.
+func (w *world) reversalActions(out []action, t *saga.Step, m action) []action {
+	if !w.b.reversals || int(w.faults) >= w.b.faults || int(w.resolutions) >= w.b.resolutions || !w.isQuiet(int(m.e), int(m.d)) {
+		return out
+	}
+	undone := w.undid[m.e][m.d] > 0
+	succeeded := t.State == saga.Succeeded && t.Code != saga.ReasonCompletedManually && (m.dir == undo || !undone)
+	if succeeded || t.State == saga.Rejected || isRejected(t) {
+		m.kind = actReverse
+		out = append(out, m)
+	}
+	return out
+}
+
+// isQuiet reports whether no request of the event's steps at destination d is unanswered.
+func (w *world) isQuiet(e, d int) bool {
+	if w.calls[e][d] != [2][2]call{} || w.net[e][d] != [2]uint8{} {
+		return false
+	}
+	u := w.step(e, d, undo)
+	return u == nil || !u.InDoubt && u.State != saga.Calling
+}
+
+// reverse simulates the API reversing a step's result, and an operator accepting that.
+func (w *world) reverse(m action) {
+	e, d := m.e, m.d
+	failed := w.step(int(e), int(d), int(m.dir)).State == saga.Succeeded
+	w.applyTransition(m, callNone)
+	w.declined[e][d] = false
+	w.skipped[e][d][undo] = false
+	w.exemptAll(undoUnit{int(e), int(d)})
+	switch {
+	case m.dir == undo && failed:
+		w.undid[e][d] = 0
+	case m.dir == undo:
+		w.undid[e][d] = 1
+	case failed:
+		w.effect[e][d] = unseen
+		w.did[e][d] = 0
+	default:
+		w.effect[e][d] = applied
+		w.did[e][d] = 1
+	}
+}
+
+// acceptReversal opens a conflict with the opposite of the step's result and accepts it.
+func (w *world) acceptReversal(m action) error {
+	t, id := w.step(int(m.e), int(m.d), int(m.dir)), eventID(int(m.e))
+	w.agg.OpenConflict(w.env(), id, t.Dest, t.Dir)
+	if t.State == saga.Succeeded {
+		return w.agg.AcceptFailure(w.env(), id, t.Dest, t.Dir, "failed later")
+	}
+	return w.agg.AcceptSuccess(w.env(), id, t.Dest, t.Dir, w.undoMode(int(m.e), int(m.d)))
+}
+
+// checkKnownSuccesses checks that compensation does not wait for a parked resend whose only possible
+// effect is the recorded success.
+func (w *world) checkKnownSuccesses(s *saga.Saga, e int) {
+	for _, t := range s.Steps {
+		if s.State.BeingCompensated() && t.Dir == saga.Do && t.State == saga.Parked && t.InDoubt && t.UndoMode != 0 {
+			w.violate("G9: %s is parked although its success is known", undoUnit{e, destIndex(t.Dest)})
+		}
+	}
+}

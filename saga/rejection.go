@@ -1,0 +1,133 @@
+package saga
+
+import (
+	"slices"
+	"strings"
+)
+
+// Parts of the Reason of a do step that is parked with a rejection.
+const (
+	rejectedPrefix = "rejected: "
+	pivotNote      = " (saga is past its pivot)"
+	holdNote       = " (held by " + HoldKeyword + ")"
+)
+
+// HoldKeyword is the word in the Reason of every held step by which operators select such steps.
+const HoldKeyword = "compensation_hold"
+
+// reject handles the definitive rejection of a step and its consequences for the saga.
+func (a *Aggregate) reject(env Env, s *Saga, t *Step, c Outcome, reason string) {
+	switch {
+	case t.Dir == Undo:
+		t.parkRejected(ReasonRejected, "undo rejected: "+reason)
+	case t.Rules.IgnoreRejections || !s.isForward():
+		a.finishRejected(s, t, c, reason)
+	case a.pastPivot(s):
+		t.parkRejected(ReasonRejected, rejectedPrefix+reason+pivotNote)
+	case s.State == Running && a.skip != skipHold && env.isOnHold(t):
+		t.parkRejected(ReasonHeld, rejectedPrefix+reason+holdNote)
+	case t.ParkRejection || s.State == Completed:
+		t.parkRejected(ReasonRejected, rejectedPrefix+reason)
+	default:
+		a.finishRejected(s, t, c, reason)
+		a.failFrom(env, s, t, c, t.reasonForSaga(reason))
+	}
+}
+
+// finishRejected makes the rejection of a do step final.
+func (a *Aggregate) finishRejected(s *Saga, t *Step, c Outcome, reason string) {
+	t.finish(Rejected, "rejected")
+	t.setReason(reason)
+	a.emitStep(StepFailed, s, t, c)
+}
+
+// parkRejected parks a step whose request is known to have been rejected.
+func (t *Step) parkRejected(code ReasonCode, reason string) {
+	t.park(reason)
+	t.Code = code
+	t.InDoubt = false
+	t.Response = StoredResponse{}
+}
+
+// hasRejection reports whether the step was parked with a definitive rejection. A restore may have
+// put it in doubt since.
+func (t *Step) hasRejection() bool {
+	return t.State == Parked && (t.Code == ReasonRejected || t.Code == ReasonHeld)
+}
+
+// rejectionReason returns the destination's reason for the rejection that parked a do step.
+func (t *Step) rejectionReason() string {
+	reason := strings.TrimPrefix(t.Reason, rejectedPrefix)
+	reason = strings.TrimSuffix(reason, pivotNote)
+	return strings.TrimSuffix(reason, holdNote)
+}
+
+// rejectedStep returns the first do step whose parked rejection is a cause to compensate the saga, or
+// nil. In a completed saga, that is a success that failed later, but not a rejected replay.
+func (s *Saga) rejectedStep() *Step {
+	for _, t := range s.Steps {
+		if t.Dir == Do && t.hasRejection() && (s.State == Running || t.Conflict != 0) {
+			return t
+		}
+	}
+	return nil
+}
+
+// Held reports whether a compensation hold has parked the step.
+func (t *Step) Held() bool { return t.State == Parked && t.Code == ReasonHeld }
+
+// awaitsHold reports whether a held step of s, or of an earlier saga, blocks do step t. Those sagas
+// may yet be compensated. A step that is in doubt or that an operator has sent is never blocked.
+func (a *Aggregate) awaitsHold(s *Saga, t *Step) bool {
+	if t.InDoubt || t.ParkRejection {
+		return false
+	}
+	for _, e := range a.Sagas {
+		if before(s, e) {
+			break
+		}
+		if slices.ContainsFunc(e.Steps, (*Step).Held) {
+			return true
+		}
+	}
+	return false
+}
+
+// NeedsNewKey reports whether a retry of the step is a new request with a new key, because the
+// destination has definitively rejected the current one and may replay that rejection. A resent
+// success keeps its key, which is all that prevents a second effect.
+func (t *Step) NeedsNewKey() bool {
+	return t.hasRejection() && !t.InDoubt && (t.Dir == Undo || t.Seq == 0)
+}
+
+// retireKey fences off the results of the step's current request. Its next request has a new key.
+func (t *Step) retireKey() {
+	t.Epoch++
+	t.Since = t.Epoch
+	t.FirstSent = 0
+	t.SentUntil = 0
+}
+
+// ResolveRejected records that an operator has verified that the destination declined a request
+// that is pending, in doubt or answered by an unmatched response. The saga is compensated unless it
+// is completed or past its pivot, even during a hold. An undo step is parked for a retry.
+// ResolveRejected may return ErrNoStep, ErrInProgress, ErrNotInDoubt or ErrOpenConflict.
+func (a *Aggregate) ResolveRejected(env Env, id ID, dest string, dir Direction, reason string) error {
+	s, t := a.findStep(id, dest, dir)
+	switch {
+	case t == nil:
+		return ErrNoStep
+	case !t.isIdle():
+		return ErrInProgress
+	case !t.InDoubt && t.Response.Kind == 0:
+		return ErrNotInDoubt
+	case t.Conflict == ConflictOpen:
+		return ErrOpenConflict
+	}
+	env.OnHold = nil
+	t.ParkRejection = false
+	t.release()
+	a.reject(env, s, t, OutcomeRejected, reason)
+	a.advance(env)
+	return nil
+}
