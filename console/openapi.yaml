@@ -269,7 +269,7 @@ paths:
     post:
       tags: [destinations]
       summary: Deliver a result that a destination reported by webhook
-      description: Idempotent, and needs no reason. Viewers cannot call it. See docs/reference/callbacks.md.
+      description: Idempotent, and needs no reason. Viewers cannot call it, and a callback token only for its destinations. See docs/reference/callbacks.md.
       x-role: callback
       requestBody:
         required: true
@@ -297,7 +297,7 @@ paths:
                 properties:
                   result: { enum: [applied, duplicate, conflict, not_final] }
                   saga: { type: string, format: uuid }
-        "422": { $ref: "#/components/responses/Problem", description: No rule matched; deliver it again after adding one }
+        "422": { $ref: "#/components/responses/Problem", description: No rule matched or the ID in the payload is unreadable; deliver it again after correcting the file }
         "503": { $ref: "#/components/responses/Problem", description: The response has not been stored yet; retry after Retry-After }
         default: { $ref: "#/components/responses/Problem" }
 

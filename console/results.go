@@ -70,7 +70,9 @@ func (c *Console) deliverResult(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return &inputError{err}
 	}
-	callback.Who = signin.UserOf(r.Context()).Name
+	user := signin.UserOf(r.Context())
+	callback.Who = user.Name
+	callback.Scope = user.Destinations
 	d, err := c.Store.Deliver(r.Context(), callback, func(ctx context.Context, step sagastore.OpenStep) (*sagastore.AttemptResult, error) {
 		return endpoint.ClassifyPayload(ctx, c.Store, step, payload)
 	})
@@ -79,9 +81,13 @@ func (c *Console) deliverResult(w http.ResponseWriter, r *http.Request) error {
 		const status = http.StatusServiceUnavailable // the status that clients and vendors retry
 		w.Header().Set("Retry-After", "1")
 		return writeJSON(w, status, "application/problem+json", problem{http.StatusText(status), status, err.Error() + "; deliver it again"})
-	case errors.Is(err, sagastore.ErrUnmatchedPayload), errors.Is(err, endpoint.ErrNoCallback):
+	case errors.Is(err, sagastore.ErrUnmatchedPayload), errors.Is(err, sagastore.ErrUnusablePayload):
 		c.Logger.WarnContext(r.Context(), "failed to classify delivered result", "destination", in.Destination, "error", err)
 		return &StatusError{Status: http.StatusUnprocessableEntity, Err: err}
+	case errors.Is(err, sagastore.ErrOutOfScope):
+		return &StatusError{Status: http.StatusForbidden, Err: err}
+	case errors.Is(err, sagastore.ErrForeignPayload):
+		return &StatusError{Status: http.StatusConflict, Err: err}
 	case errors.Is(err, sagastore.ErrErased):
 		return &StatusError{Status: http.StatusGone, Err: err}
 	case err != nil:

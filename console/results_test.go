@@ -74,7 +74,7 @@ func (b fixture) pendingPayment() sagastore.Claimed {
 }
 
 func withRole(ctx context.Context, role signin.Role) context.Context {
-	return signin.WithUser(ctx, signin.User{Name: "hooks", Role: role})
+	return signin.WithUser(ctx, signin.User{Name: "hooks", Role: role, Destinations: []string{"pay", "other"}})
 }
 
 func (b fixture) sendAs(role signin.Role, method, path, body string) response {
@@ -122,8 +122,8 @@ func TestResults_RejectsWhatCannotBeApplied(t *testing.T) {
 		{payment + `"` + strings.Repeat("x", 64<<10) + `"`, 413, "too large"},
 		{`"destination":"other","direction":"do","id":"psp-1","payload":{}`, 404, "no such destination"},
 		{`"destination":"pay","direction":"undo","key":"` + key + `","payload":{}`, 404, "idempotency key"},
-		{payment + `{"event":"settled"}`, 422, "add a rule"},
-		{payment + `{"event":"processing"}`, 200, `"not_final"`},
+		{payment + `{"id":"psp-1","event":"settled"}`, 422, "add a rule"},
+		{payment + `{"id":"psp-1","event":"processing"}`, 200, `"not_final"`},
 	} {
 		b.deliver(c.members, c.status, c.want)
 	}
@@ -131,20 +131,20 @@ func TestResults_RejectsWhatCannotBeApplied(t *testing.T) {
 	require.NotEmpty(t, early.header.Get("Retry-After"))
 
 	b.register(strings.Replace(callbackFile, `event == "paid"`, `event == "settled"`, 1))
-	const exact = `{ "event": "settled",  "amount": 12345678901234567890.10 }`
+	const exact = `{"id":"psp-1","event": "settled",  "amount": 12345678901234567890.10 }`
 	b.deliver(payment+exact, 200, `"applied"`)
 	var stored []byte
 	require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT response_body FROM ebb.calls WHERE settled").Scan(&stored))
 	require.Equal(t, exact, string(stored))
-	b.deliver(payDo+`"key":"`+key+`","payload":"{\"event\":\"settled\"}"`, 200, `"duplicate"`)
+	b.deliver(payDo+`"key":"`+key+`","payload":"{\"id\":\"psp-1\",\"event\":\"settled\"}"`, 200, `"duplicate"`)
 }
 
 func TestResults_ConflictIsShownAndDismissed(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	id := b.pendingPayment().Saga.String()
-	b.deliver(payment+`{"event":"paid"}`, 200, `"applied"`)
-	b.deliver(payment+`{"event":"failed","reason":"account closed"}`, 200, `"conflict"`)
+	b.deliver(payment+`{"id":"psp-1","event":"paid"}`, 200, `"applied"`)
+	b.deliver(payment+`{"id":"psp-1","event":"failed","reason":"account closed"}`, 200, `"conflict"`)
 
 	dismiss := "ebb saga resolve " + id + " pay --dismiss-conflict"
 	require.Contains(t, b.get("/api/why/1").text, "order 1 is COMPLETED, but pay requires operator action")
@@ -152,7 +152,7 @@ func TestResults_ConflictIsShownAndDismissed(t *testing.T) {
 	require.Contains(t, b.get("/api/status").text, dismiss)
 	require.Contains(t, b.get("/aggregates?attention=true").text, "/aggregates/order/1")
 	outcome := b.get("/api/aggregates/order/1").text
-	require.Regexp(t, `"state":"COMPLETED".*"requires_action":true.*"response":{"event":"paid"}`, outcome)
+	require.Regexp(t, `"state":"COMPLETED".*"requires_action":true.*"response":{"id":"psp-1","event":"paid"}`, outcome)
 	page := b.get("/aggregates/order/1").text
 	require.Regexp(t, `(?s)not applied \(conflict\).*account closed`, page)
 
@@ -160,6 +160,33 @@ func TestResults_ConflictIsShownAndDismissed(t *testing.T) {
 	require.Equal(t, http.StatusSeeOther, b.act(fields).status)
 	require.Equal(t, http.StatusConflict, b.act(fields).status)
 	require.Contains(t, b.get("/api/why/1").text, "order 1 completed")
+}
+
+func TestResults_RefusesAndAuditsPayloadOfAnotherRequest(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	byKey := payDo + `"key":"` + b.pendingPayment().Key + `","payload":`
+	for range 3 {
+		b.deliver(payment+`{"id":"psp-2","event":"paid"}`, 409, "belongs to another request")
+		b.deliver(byKey+`{"id":"psp-2","event":"failed"}`, 409, "belongs to another request")
+		b.deliver(payment+`{"data":{"id":"psp-1"},"event":"paid"}`, 422, "set callback.payload_id")
+		b.deliver(`"destination":"ship","direction":"do","id":"psp-1","payload":{}`, 403, "may not deliver results")
+	}
+	require.Contains(t, b.get("/api/aggregates/order/1").text, `"state":"RUNNING"`)
+
+	b.register(strings.Replace(callbackFile, "id: response.id", "id: response.id\n  payload_id: response.data.id", 1))
+	b.deliver(payment+`{"id":"psp-1","data":{"id":"psp-2"},"event":"paid"}`, 409, "belongs to another request")
+	for _, want := range []string{"applied", "duplicate", "duplicate"} {
+		b.deliver(payment+`{"id":"evt-1","data":{"id":"psp-1"},"event":"paid"}`, 200, want)
+	}
+
+	audit := b.get("/audit").text
+	for text, entries := range map[string]int{
+		"deliver pay do": 5, "deliver ship do": 1, "belongs to another request": 2, "psp-1 succeeded: applied": 1, "succeeded: duplicate": 1,
+	} {
+		require.Equal(t, entries, strings.Count(audit, text), text)
+	}
+	require.Contains(t, audit, "hooks")
 }
 
 func TestRoutes_CallbackRoleCanOnlyDeliverResults(t *testing.T) {

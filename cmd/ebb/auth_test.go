@@ -34,7 +34,7 @@ func TestAuth_EnforcesRoles(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "users.yaml")
 	require.NoError(t, os.WriteFile(file,
 		fmt.Appendf(nil, "users:\n- { name: ada, role: operator, token_sha256: %x }\n- { name: bob, role: viewer, token_sha256: %x }\n"+
-			"- { name: hooks, role: callback, token_sha256: %x }\n",
+			"- { name: hooks, role: callback, destinations: [billing], token_sha256: %x }\n",
 			sha256.Sum256([]byte("a")), sha256.Sum256([]byte("b")), sha256.Sum256([]byte("c"))), 0o600))
 	p := startPipeline(t, "testdata/destinations", "--users", file)
 	const order, reason = `{"customerId":"c","totalAmount":1,"currency":"EUR","shippingType":"domestic"}`, `{"reason":"double bookings"}`

@@ -139,7 +139,7 @@ func TestTokens(t *testing.T) {
 
 func TestGate_TrustedProxyHeader(t *testing.T) {
 	t.Parallel()
-	const file = `users: [{ name: Ada@example.com, role: operator }, { name: hooks, role: callback, token_sha256: %s }]
+	const file = `users: [{ name: Ada@example.com, role: operator }, { name: hooks, role: callback, destinations: [pay], token_sha256: %s }]
 proxy: { header: X-Forwarded-User, from: [%s] }`
 	trusted := protected(t, write(t, file, hash("token"), "10.0.0.0/8, 192.0.2.1/32"))
 	foreign := protected(t, write(t, file, hash("token"), "10.0.0.0/8"))
@@ -172,13 +172,15 @@ func TestNewGate_RejectsInvalidUsersFile(t *testing.T) {
 	for text, want := range map[string]string{
 		"users: []":              "users must not be empty; add at least one user",
 		"users: [{ name: ada }]": `users[0].role: invalid role ""; use viewer, operator, admin or callback`,
-		"users: [{ name: hooks, role: callback }]": "users[0].token_sha256 is required for the callback role",
-		"users: [{ role: admin }]":                 "users[0]: exactly one of name and group is required",
-		"user: []":                                 `unknown field "user"`,
-		user + "proxy: { header: X-A }":            "proxy.from is required",
-		user + "proxy: { from: [10.1] }":           `proxy.from: invalid network "10.1"; use CIDR notation`,
-		user + "openid: { client: ebb }":           "openid.issuer is required",
-		user + "openid: { url: ebb }":              `openid.url: invalid URL "ebb"; use Ebb's public URL`,
+		"users: [{ name: hooks, role: callback }]":                   "users[0].token_sha256 is required for the callback role",
+		"users: [{ name: hooks, role: callback, destinations: [] }]": "users[0].destinations is required for the callback role",
+		"users: [{ name: ada, role: admin, destinations: [pay] }]":   "users[0].destinations applies only to the callback role",
+		"users: [{ role: admin }]":                                   "users[0]: exactly one of name and group is required",
+		"user: []":                                                   `unknown field "user"`,
+		user + "proxy: { header: X-A }":                              "proxy.from is required",
+		user + "proxy: { from: [10.1] }":                             `proxy.from: invalid network "10.1"; use CIDR notation`,
+		user + "openid: { client: ebb }":                             "openid.issuer is required",
+		user + "openid: { url: ebb }":                                `openid.url: invalid URL "ebb"; use Ebb's public URL`,
 		user + "openid: { issuer: https://a.example, client: ebb, secret_file: /nowhere, url: " +
 			"https://ebb.example }": "openid.secret_file: file is unreadable",
 		"users: [{ name: ada, role: admin, " +

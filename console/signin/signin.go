@@ -46,6 +46,9 @@ func roleOf(name string) Role {
 type User struct {
 	Name string // recorded with each action
 	Role Role
+	// Destinations lists those for which the Callback role may deliver results. It is nil for other
+	// roles.
+	Destinations []string
 	// Anonymous reports whether there is no users file, in which case all clients share this user.
 	Anonymous bool
 	// Session reports whether the user signed in with OpenID Connect and can therefore sign out.

@@ -29,6 +29,8 @@ type entry struct {
 	Group       string `yaml:"group"`
 	Role        string `yaml:"role"`
 	TokenSHA256 string `yaml:"token_sha256"`
+	// Destinations is the scope of a token with the callback role.
+	Destinations []string `yaml:"destinations"`
 
 	role  Role
 	token []byte // token hash, or nil
@@ -91,6 +93,9 @@ func (e *entry) parse(field string) error {
 		check(!e.hasToken("") && !e.hasToken("hello"),
 			"%s.token_sha256: this is the hash of an empty or example token; generate a token with `openssl rand -hex 32`", field),
 		check(e.role != Callback || e.TokenSHA256 != "", "%s.token_sha256 is required for the callback role", field),
+		check(e.role != Callback || len(e.Destinations) > 0,
+			"%s.destinations is required for the callback role; list those for which the token may deliver results", field),
+		check(e.role == Callback || e.Destinations == nil, "%s.destinations applies only to the callback role", field),
 		check(e.Group == "" || e.TokenSHA256 == "", "%s.token_sha256: a group cannot have a token; set it on a named user", field),
 	)
 }
@@ -132,7 +137,8 @@ func (u *users) byToken(token string) (found User, ok bool) {
 	sum := sha256.Sum256([]byte(token))
 	for _, e := range u.Users {
 		if subtle.ConstantTimeCompare(sum[:], e.token) == 1 {
-			found, ok = User{Name: e.Name, Role: e.role}, true
+			found = User{Name: e.Name, Role: e.role, Destinations: e.Destinations}
+			ok = true
 		}
 	}
 	return found, ok

@@ -15,10 +15,10 @@ cases:
         request: { url: /payments/P1/reversals, body: { merchantAccount: YourMerchantAccount, reference: test-undo-key } }
         response: { status: 201, body: { pspReference: R1, status: received } }
         result: pending
-      - { call: undo.callback, id: R1, response: { body: { eventCode: CANCEL_OR_REFUND, success: "true" } }, result: succeeded }
-      - { call: undo.callback, response: { body: { eventCode: CANCEL_OR_REFUND, success: "false" } }, result: rejected }
-      - { call: undo.callback, response: { body: { eventCode: REFUND_FAILED, success: "true" } }, result: rejected }
-      - { call: undo.callback, response: { body: { eventCode: REFUNDED_REVERSED, success: "true" } }, result: rejected }
+      - { call: undo.callback, id: R1, response: { body: { eventCode: CANCEL_OR_REFUND, success: "true", pspReference: R1 } }, result: succeeded }
+      - { call: undo.callback, response: { body: { eventCode: CANCEL_OR_REFUND, success: "false", pspReference: R1 } }, result: rejected }
+      - { call: undo.callback, response: { body: { eventCode: REFUND_FAILED, success: "true", pspReference: R1 } }, result: rejected }
+      - { call: undo.callback, response: { body: { eventCode: REFUNDED_REVERSED, success: "true", pspReference: R1 } }, result: rejected }
 
   - name: responses
     calls:

@@ -39,6 +39,7 @@ result:
   - pending: response.resultCode in ["Received", "Pending", "RedirectShopper", "IdentifyShopper", "ChallengeShopper", "PresentToShopper"]
 callback:
   id: response.?pspReference
+  payload_id: 'response.eventCode == "CAPTURE_FAILED" ? response.originalReference : response.pspReference'
   result:
     - succeeded: response.eventCode == "AUTHORISATION" && response.success == "true"
     - rejected: response.eventCode == "AUTHORISATION" && response.success == "false"

@@ -1,6 +1,9 @@
 package classify
 
 import (
+	"cmp"
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -60,6 +63,26 @@ func Callback(callback *config.Callback, scope render.Scope) Verdict {
 		v.Outcome = saga.OutcomeUnmatched
 	}
 	return v
+}
+
+// PayloadID returns the vendor's ID in scope.Response, a delivered payload from which Callback
+// selected record. It returns "" if the callback has no id. An error names the key to correct.
+func PayloadID(callback *config.Callback, scope render.Scope, record render.Response) (string, error) {
+	if callback.ID == nil {
+		return "", nil
+	}
+	// A record that copies from the accepted response would always have the right ID.
+	if callback.PayloadID == nil && !callback.Record.Reads(expr.Accepted) {
+		scope.Response = record
+	}
+	id, err := scope.Text(cmp.Or(callback.PayloadID, callback.ID))
+	if err != nil {
+		return "", fmt.Errorf("its ID cannot be read (%w); set callback.payload_id to its location", err)
+	}
+	if id == "" {
+		return "", errors.New("its ID is empty; set callback.payload_id to its location")
+	}
+	return id, nil
 }
 
 // byRecord selects the record from a response and applies the rules to it.

@@ -36,6 +36,8 @@ func (q *Query) Reads(variable string) bool {
 type Callback struct {
 	// ID reads the vendor's ID from the call's response. If nil, results must name the idempotency key.
 	ID *expr.Expr
+	// PayloadID reads the same ID from the whole payload. If nil, ID also reads the payload's.
+	PayloadID *expr.Expr
 	// Record selects or builds the record from the payload. If nil, the payload is the record.
 	Record *expr.Expr
 	Result Rules
@@ -98,14 +100,34 @@ func (p *fileParser) queryCall(n, m *node, common []Header, in scope) *Query {
 }
 
 func (p *fileParser) callback(n *node, keyPath string) *Callback {
-	m := p.fields(n, keyPath, "id", "record", "result")
+	m := p.fields(n, keyPath, "id", "payload_id", "record", "result")
 	if n.kind == kindMap {
 		p.requireKeys(m, n.pos, keyPath, "result")
 	}
-	return &Callback{
-		ID:     p.expression(m.get("id"), scope{keyPath + ".id", responseVariables}),
-		Record: p.expression(m.get("record"), scope{keyPath + ".record", callbackVariables}),
-		Result: p.resultRules(m.get("result"), asyncResults, scope{keyPath + ".result", callbackVariables}),
+	c := &Callback{
+		ID:        p.expression(m.get("id"), scope{keyPath + ".id", responseVariables}),
+		PayloadID: p.expression(m.get("payload_id"), scope{keyPath + ".payload_id", callbackVariables}),
+		Record:    p.expression(m.get("record"), scope{keyPath + ".record", callbackVariables}),
+		Result:    p.resultRules(m.get("result"), asyncResults, scope{keyPath + ".result", callbackVariables}),
+	}
+	p.checkPayloadID(c, n, m, keyPath)
+	return c
+}
+
+// checkPayloadID reports a callback whose payloads cannot be matched with their requests.
+func (p *fileParser) checkPayloadID(c *Callback, n, m *node, keyPath string) {
+	switch {
+	case n.kind != kindMap:
+	case m.get("id") == nil && m.get("payload_id") != nil:
+		p.add(keyPos(m, "payload_id"), keyPath+".payload_id has no ID to be compared with",
+			"add "+keyPath+".id; use `id: key` if the payload contains the idempotency key")
+	case m.get("id") == nil:
+		p.warn(n.pos, keyPath+" has no id, so a payload that belongs to another request would be applied",
+			"add "+keyPath+".id; use `id: key` with payload_id if the payload contains only the idempotency key")
+	case c.PayloadID != nil && !c.PayloadID.Reads(expr.Response):
+		p.add(keyPos(m, "payload_id"), keyPath+".payload_id does not read the payload", "read a field of response")
+	case c.ID != nil && m.get("payload_id") == nil && !c.ID.Reads(expr.Response):
+		p.add(keyPos(m, "id"), keyPath+".id cannot read the ID in a payload", "add "+keyPath+".payload_id, such as response.id")
 	}
 }
 

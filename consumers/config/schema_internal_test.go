@@ -247,6 +247,7 @@ func destinationSchema(t *testing.T) schema {
 			"headers": mapOf(scalarOr()), "query": mapOf(scalarOr()), "body": {}, "input": {}, "form": typed("object", "string"),
 			"per_second": {"type": "number", "exclusiveMinimum": 0}, "handler": enum("go"),
 			"when": expressionSchema, "record": expressionSchema, "callback.id": expressionSchema,
+			"callback.payload_id": expressionSchema,
 		},
 	}
 	for _, outcome := range lookupResults {

@@ -103,7 +103,7 @@ func TestRun_PassesMatchingCases(t *testing.T) {
 		  { call: undo, request: { body: { key: test-undo-key, amount: 99.90, charge: ch_2 } },
 		    response: { status: 200, body: { id: re_1, state: open } }, result: pending },
 		  { call: undo.poll, request: { url: /refunds/re_1 }, response: { status: 200, body: { state: done } }, result: succeeded } ]`,
-		`calls: [ ` + open + `{ call: callback, id: ch_1, response: { body: {} }, result: succeeded },
+		`calls: [ ` + open + `{ call: callback, id: ch_1, response: { body: { id: ch_1 } }, result: succeeded },
 		  { call: undo, request: { url: /refunds } } ]`,
 		`calls: [ { call: lookup, request: { url: /search/test-key }, response: { status: 200, body: { data: [] } }, result: not_found },
 		  { call: lookup, response: { status: 200, body: { data: [ { id: ch_3, state: open } ] } }, result: pending },
@@ -191,8 +191,9 @@ func TestTry_AddsTheNextCall(t *testing.T) {
 		"request:succeeded undo:":                  {"200 @" + dir + "/body"},
 		"request:succeeded undo:parked":            {`200 {"state": "paid"}`},
 		"request:pending poll:":                    {pending},
-		"request:pending callback:succeeded undo:": {pending, "callback {}"},
 		"request: lookup:not_found":                {`lookup 200 {"data": []}`},
+		"request:pending callback:succeeded undo:": {pending, `callback {"id":"ch_1"}`},
+		"request:pending callback:parked":          {pending, `callback {"id":"ch_2"}`},
 	} {
 		sample := config.TestCase{Event: []byte(`{"id":7,"total":1}`)}
 		for _, text := range samples {

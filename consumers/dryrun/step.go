@@ -160,9 +160,28 @@ func (s *step) call(kind string, response *render.Response) (Call, error) {
 	}
 	if response != nil {
 		scope.Response = *response
-		s.record(&out, s.classify(kind, call, scope), scope)
+		v := s.classify(kind, call, scope)
+		if what == "callback" {
+			v = checkPayload(call.Callback, scope, out.VendorID, v)
+		}
+		s.record(&out, v, scope)
 	}
 	return out, nil
+}
+
+// checkPayload returns v, or an unmatched verdict if the payload would be refused for its ID.
+func checkPayload(callback *config.Callback, scope render.Scope, vendorID string, v classify.Verdict) classify.Verdict {
+	refused := classify.Verdict{Result: saga.Result{Outcome: saga.OutcomeUnmatched}, Record: v.Record}
+	id, err := classify.PayloadID(callback, scope, v.Record)
+	if err != nil {
+		refused.Reason = "the payload is refused: " + err.Error()
+		return refused
+	}
+	if vendorID != "" && id != vendorID {
+		refused.Reason = fmt.Sprintf("the payload is refused: its ID is %s, but that of the request is %s", id, vendorID)
+		return refused
+	}
+	return v
 }
 
 // followUp renders the poll or lookup of call, or reads its callback's ID. It sets scope.Accepted.

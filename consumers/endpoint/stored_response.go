@@ -224,12 +224,10 @@ func (r *Reviser) Reclassify(ctx context.Context, step sagastore.OpenStep, store
 	return &out, nil
 }
 
-// ErrNoCallback is returned by ClassifyPayload if the step's call has no callback section.
-var ErrNoCallback = errors.New("the destination file has no callback section for this call")
-
 // ClassifyPayload classifies a result that was delivered for a step, using the latest callback rules. The
 // outcome is OutcomeSucceeded, OutcomeRejected, OutcomePending or OutcomeUnmatched. The payload is
-// masked, and the undo is rendered from it if a do step has succeeded.
+// masked, and the undo is rendered from it if a do step has succeeded. The error wraps
+// sagastore.ErrUnusablePayload if the call has no callback, or the payload has no readable ID.
 func ClassifyPayload(ctx context.Context, store Store, step sagastore.OpenStep, payload []byte) (*sagastore.AttemptResult, error) {
 	h, err := offlineEndpoint(store, step.Dest, step.Latest)
 	if err != nil {
@@ -240,19 +238,24 @@ func ClassifyPayload(ctx context.Context, store Store, step sagastore.OpenStep, 
 		return nil, err
 	}
 	if t.callback() == nil {
-		return nil, ErrNoCallback
+		return nil, fmt.Errorf("%w: the destination file has no callback section for this call", sagastore.ErrUnusablePayload)
 	}
 	scope := t.scope(render.NewResponse(http.StatusOK, nil, payload))
 	if scope.Accepted, err = h.accepted(ctx, t); err != nil {
 		return nil, err
 	}
 	v, now := classify.Callback(t.callback(), scope), time.Now()
+	id, err := classify.PayloadID(t.callback(), scope, v.Record)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", sagastore.ErrUnusablePayload, err)
+	}
 	x := httpcall.Exchange{Result: v.Result, Status: http.StatusOK, Body: payload, Started: now, Ended: now}
 	if v.Outcome == saga.OutcomeSucceeded {
 		x.Result.Reason = ""
 	}
 	out := h.recordResult(ctx, t, x, v.Record)
 	out.Claimed = step.Claimed
+	out.VendorID = id
 	return &out, nil
 }
 

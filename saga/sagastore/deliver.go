@@ -1,10 +1,12 @@
 package sagastore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 
@@ -34,6 +36,9 @@ type Callback struct {
 	VendorID string
 	// Who is the name of the caller, for the audit record.
 	Who string
+	// Scope lists the destinations for which the caller may deliver results, by any name that they
+	// have had. Nil allows all.
+	Scope []string
 }
 
 // reference returns the key or the vendor ID.
@@ -55,16 +60,26 @@ type Delivered struct {
 
 // PayloadClassifier classifies a delivered payload as succeeded, rejected, pending or unmatched.
 // step.Stored refers to the response that accepted the request, even if the step has finished.
+// The result's VendorID is the ID in the payload, which may be empty only if the call has none.
 type PayloadClassifier func(ctx context.Context, step OpenStep) (*AttemptResult, error)
 
 // Deliver applies a result that the destination reported by callback. It is idempotent. A result
 // for a superseded request never finishes the step: its rejection is a duplicate, and its success a
-// conflict unless that success was recorded.
+// conflict unless that success was recorded. Deliveries are audited, including refused ones.
 //
 // The error is saga.ErrTooEarly if the result must be delivered again later, which includes an
-// unknown vendor ID. Other errors are ErrNoDestination, ErrErased, those of classify and those
-// declared above.
+// unknown vendor ID. Other errors are ErrNoDestination, ErrErased, ErrOutOfScope,
+// ErrForeignPayload, those of classify and those declared above.
 func (s *Store) Deliver(ctx context.Context, c Callback, classify PayloadClassifier) (Delivered, error) {
+	out, err := s.deliver(ctx, c, classify)
+	if err != nil {
+		return Delivered{}, cmp.Or(s.auditRefusal(ctx, c, out.Saga, err), err)
+	}
+	return out, nil
+}
+
+// deliver returns the saga, if it was found, even with an error.
+func (s *Store) deliver(ctx context.Context, c Callback, classify PayloadClassifier) (Delivered, error) {
 	versions, err := s.Versions(ctx)
 	if err != nil {
 		return Delivered{}, err
@@ -73,28 +88,35 @@ func (s *Store) Deliver(ctx context.Context, c Callback, classify PayloadClassif
 	if err != nil {
 		return Delivered{}, err
 	}
+	out := Delivered{Saga: target.saga}
 	d := delivery{Callback: c, deliveryTarget: target}
 	if d.step, err = s.OpenStep(ctx, d.saga, d.dest, c.Dir); err != nil {
-		return Delivered{}, err
+		return out, err
 	}
 	accepted, err := s.withAcceptedResponse(ctx, d.step, c.VendorID)
 	if err != nil {
-		return Delivered{}, err
+		return out, err
 	}
 	accepted.Latest = LatestFile(versions, d.dest)
 	if d.result, err = classify(ctx, accepted); err != nil {
-		return Delivered{}, err
+		return out, err
 	}
-	out := Delivered{Saga: d.saga, Outcome: d.result.Result.Outcome}
+	if c.VendorID != "" && d.result.VendorID != "" && d.result.VendorID != c.VendorID {
+		return out, ErrForeignPayload
+	}
+	out.Outcome = d.result.Result.Outcome
 	if out.Outcome == saga.OutcomePending {
-		return out, nil
+		return out, c.audit(ctx, s.pool, d.saga, "pending: not final")
 	}
 	err = s.transact(ctx, "deliver", []loadScope{{key: d.step.Aggregate, saga: d.saga, from: wholeHistory}}, func(u *unitOfWork) (err error) {
 		out.Effect, err = u.deliver(ctx, &d)
-		return err
+		if err != nil {
+			return err
+		}
+		return c.audit(ctx, u.tx, d.saga, strings.ToLower(out.Outcome.String())+": "+out.Effect.String())
 	})
 	if err != nil {
-		return Delivered{}, err
+		return out, err
 	}
 	s.notifyNow(ctx)
 	return out, nil
@@ -118,6 +140,9 @@ func (u *unitOfWork) deliver(ctx context.Context, d *delivery) (saga.Delivery, e
 		return 0, saga.ErrNoStep
 	case t.State == saga.Calling && !t.LookingUp:
 		return 0, saga.ErrTooEarly
+	}
+	if err := u.attributeKeyedPayload(ctx, d); err != nil {
+		return 0, err
 	}
 	h, err := u.loadDeliveryHistory(ctx, d, t)
 	if err != nil {
@@ -200,6 +225,10 @@ type deliveryTarget struct {
 const maxKeyedRequests = 100
 
 func (s *Store) findDeliveryTarget(ctx context.Context, c Callback, latest map[string]*Version) (deliveryTarget, error) {
+	names := c.destinations(latest)
+	if len(names) == 0 {
+		return deliveryTarget{}, ErrOutOfScope
+	}
 	if latest[c.Dest] == nil {
 		return deliveryTarget{}, fmt.Errorf("%w: %s", ErrNoDestination, c.Dest)
 	}
@@ -207,7 +236,7 @@ func (s *Store) findDeliveryTarget(ctx context.Context, c Callback, latest map[s
 	if c.VendorID != "" {
 		find, missing = s.findByVendorID, fmt.Errorf("no response has this ID: %w", saga.ErrTooEarly)
 	}
-	found, err := find(ctx, c, Lineage(latest, c.Dest))
+	found, err := find(ctx, c, names)
 	switch {
 	case err != nil:
 		return deliveryTarget{}, fmt.Errorf("find step: %w", err)

@@ -77,9 +77,9 @@ func (b *testBundle) requireDeliveryError(c Callback, outcome saga.Outcome, want
 	require.ErrorIs(b.t, err, want)
 }
 
-// writes counts the rows that a delivery can add.
+// writes counts the rows that a delivery can add, apart from its audit entry.
 func (b *testBundle) writes() []string {
-	return b.texts("SELECT count(*)::text FROM ebb.calls UNION ALL SELECT count(*)::text FROM ebb.outbox")
+	return b.texts("SELECT count(*)::text FROM ebb.calls UNION ALL SELECT count(*)::text FROM ebb.outbox WHERE type <> 'ActionRecorded'")
 }
 
 func TestDeliver_AppliesResultOnce(t *testing.T) {
@@ -164,6 +164,24 @@ func TestDeliver_RejectsUnknownTargets(t *testing.T) {
 	require.Empty(t, b.published())
 }
 
+// Without an ID of its own, a request accepts any payload whose ID no other saga has.
+func TestDeliver_ChecksPayloadOfRequestWithoutID(t *testing.T) {
+	t.Parallel()
+	b := setup(t, pay())
+	b.pendingOrder(1, "psp-1")
+	second := b.pendingOrder(2, "")
+	third := b.pendingOrder(3, "")
+	deliver := func(to Claimed, payloadID string) error {
+		_, err := b.Deliver(t.Context(), byKey(to), func(context.Context, OpenStep) (*AttemptResult, error) {
+			return &AttemptResult{Result: succeeded, Undo: []byte("refund"), VendorID: payloadID}, nil
+		})
+		return err
+	}
+	require.ErrorIs(t, deliver(second, "psp-1"), ErrForeignPayload)
+	require.NoError(t, deliver(second, "psp-2"))
+	require.ErrorIs(t, deliver(third, "psp-2"), ErrForeignPayload)
+}
+
 func TestDeliver_FindsStepAfterRename(t *testing.T) {
 	t.Parallel()
 	b := setup(t, pay())
@@ -174,6 +192,9 @@ func TestDeliver_FindsStepAfterRename(t *testing.T) {
 	require.NoError(t, err)
 	key, id := byKey(c), byID("psp-1")
 	key.Dest, id.Dest = "adyen", "adyen"
+	key.Scope = []string{"ship"}
+	b.requireDeliveryError(key, saga.OutcomeSucceeded, ErrOutOfScope)
+	key.Scope = []string{"pay"}
 	b.requireDelivery(key, saga.OutcomeSucceeded, saga.DeliveryApplied)
 	b.requireDelivery(id, saga.OutcomeSucceeded, saga.DeliveryDuplicate)
 }

@@ -171,7 +171,7 @@ func addRequests(paths object, sagas []any) {
 	}
 	body("/api/actions/preview", "post")["example"] = object{"action": "retry", "saga": sagas[9]}
 	body("/api/results", "post")["example"] = object{
-		"destination": "wallet", "direction": "do", "id": "pay-1", "payload": object{"event": "processing"},
+		"destination": "wallet", "direction": "do", "id": "pay-1", "payload": object{"id": "pay-1", "event": "processing"},
 	}
 	body("/api/orders/{id}/status", "put")["example"] = object{"status": "SHIPPED"}
 	at("/api/orders/{id}/status")["parameters"] = []any{

@@ -181,6 +181,11 @@ func TestCallback_StatesFollowTheVendorsLedger(t *testing.T) {
 	payment := v.request(canceled, 0)
 	v.cancel(canceled)
 	v.awaitSagaState(v.sagaID(canceled), "COMPENSATING")
+	v.awaitStep(canceled, "payments do", "RESOLVING")
+	for _, named := range []string{`"id":"` + v.idOf(payment), `"key":"` + payment.Key} {
+		status, detail = v.post(strings.Replace(webhook, `"id":"psp-1`, named, 1)) // would refund the first order
+		require.Equal(t, http.StatusConflict, status, detail)
+	}
 	v.deliver(v.decide(payment, true), "applied")
 	refund := v.request(canceled, 1)
 	require.Equal(t, "/payments/"+v.idOf(payment)+"/refunds", refund.Target)

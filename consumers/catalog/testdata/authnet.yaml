@@ -8,6 +8,7 @@ result:
   - pending: response.transactionResponse.responseCode == "4" # held for review
 callback:
   id: response.transactionResponse.transId
+  payload_id: response.payload.id
   result:
     - succeeded: response.eventType == "net.authorize.payment.fraud.approved"
     - rejected: response.eventType == "net.authorize.payment.fraud.declined"

@@ -199,7 +199,7 @@ CREATE TABLE ebb.calls (
 	error           text        NOT NULL DEFAULT '',
 	started_at      timestamptz NOT NULL,
 	duration_us     bigint      NOT NULL,
-	vendor_id       text, -- callback.id of the response; if delivered, the ID or key that named the step
+	vendor_id       text, -- callback.id of the response or delivered payload; the key of a payload without one
 	delivered       boolean     NOT NULL DEFAULT false, -- a result delivered by callback; a conflict if fenced
 	queried         boolean     NOT NULL DEFAULT false, -- a poll or lookup
 	recorded_at     timestamptz NOT NULL DEFAULT clock_timestamp()
@@ -213,7 +213,7 @@ CREATE INDEX calls_succeeded ON ebb.calls (destination, recorded_at) WHERE direc
 CREATE INDEX calls_undone ON ebb.calls (destination, recorded_at) WHERE direction = 'undo' AND outcome = 'SUCCEEDED' AND settled;
 -- With the previous two indexes, lists a destination's recent calls.
 CREATE INDEX calls_other ON ebb.calls (destination, recorded_at) WHERE NOT (outcome = 'SUCCEEDED' AND settled) AND outcome <> 'SKIPPED';
-CREATE INDEX calls_vendor_id ON ebb.calls (vendor_id) WHERE vendor_id IS NOT NULL AND NOT delivered;
+CREATE INDEX calls_vendor_id ON ebb.calls (vendor_id) WHERE vendor_id IS NOT NULL;
 CREATE TABLE ebb.calls_default PARTITION OF ebb.calls DEFAULT;
 
 CREATE FUNCTION ebb.calls_make_partitions(days integer DEFAULT 14) RETURNS integer

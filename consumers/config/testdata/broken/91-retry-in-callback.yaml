@@ -9,7 +9,7 @@ request:
 result:
   - succeeded: response.status == "paid"
   - pending: response.status == "open"
-callback: { result: [ { succeeded: response.done }, { retry: response.failed } ] }
+callback: { id: response.id, result: [ { succeeded: response.done }, { retry: response.failed } ] }
 undo:
   method: POST
   url: /charges/{{ response.charge.id }}/refunds
