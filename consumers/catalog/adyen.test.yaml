@@ -11,6 +11,11 @@ cases:
       - { call: callback, response: { body: { eventCode: AUTHORISATION, success: "false", pspReference: P1 } }, result: rejected }
       - { call: callback, response: { body: { eventCode: OFFER_CLOSED, success: "true", pspReference: P1 } }, result: rejected }
       - { call: callback, id: P1, response: { body: { eventCode: AUTHORISATION, success: "true", pspReference: P1 } }, result: succeeded }
+      - call: callback # days later
+        response: { body: { eventCode: CAPTURE_FAILED, success: "true", pspReference: C1, originalReference: P1 } }
+        result: rejected
+      - { call: callback, response: { body: { eventCode: CAPTURE, success: "false", pspReference: C1, originalReference: P1 } }, result: rejected }
+      - { call: callback, response: { body: { eventCode: CAPTURE, success: "true", pspReference: C1, originalReference: P1 } }, result: pending }
       - call: undo
         request: { url: /payments/P1/reversals, body: { merchantAccount: YourMerchantAccount, reference: test-undo-key } }
         response: { status: 201, body: { pspReference: R1, status: received } }

@@ -3,8 +3,9 @@
 # Checked against Adyen's OpenAPI file. It has not been run against the live service.
 # ADYEN_URL is your Checkout endpoint, such as https://checkout-test.adyen.com/v71.
 #
-# Adyen reports pending payments and all reversals only by webhook. Your webhook handler verifies
-# each NotificationRequestItem and delivers it to Ebb. Its merchantReference is the idempotency key.
+# Adyen reports pending payments, failed captures and all reversals only by webhook. Your webhook
+# handler verifies each NotificationRequestItem and delivers it to Ebb. Its merchantReference is the
+# idempotency key.
 destination: adyen
 on: OrderCreated
 base_url: "${env:ADYEN_URL}"
@@ -39,11 +40,16 @@ result:
   - pending: response.resultCode in ["Received", "Pending", "RedirectShopper", "IdentifyShopper", "ChallengeShopper", "PresentToShopper"]
 callback:
   id: response.?pspReference
-  payload_id: 'response.eventCode == "CAPTURE_FAILED" ? response.originalReference : response.pspReference'
+  # A capture has its own pspReference.
+  payload_id: 'response.eventCode in ["CAPTURE", "CAPTURE_FAILED"] ? response.originalReference : response.pspReference'
   result:
     - succeeded: response.eventCode == "AUTHORISATION" && response.success == "true"
     - rejected: response.eventCode == "AUTHORISATION" && response.success == "false"
     - rejected: response.eventCode == "OFFER_CLOSED" # the shopper never finished
+    # These can arrive days after a success, and then alert an operator.
+    - rejected: response.eventCode == "CAPTURE_FAILED"
+    - rejected: response.eventCode == "CAPTURE" && response.success == "false"
+    - pending: response.eventCode == "CAPTURE" # changes nothing
 undo:
   method: POST
   url: /payments/{{ response.pspReference }}/reversals

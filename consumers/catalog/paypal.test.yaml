@@ -30,7 +30,6 @@ cases:
           status: 200
           body: { id: O1, status: COMPLETED, purchase_units: [{ payments: { captures: [{ id: C1, status: COMPLETED }] } }] }
         result: succeeded
-      - { call: undo, response: { status: 422, body: { details: [{ issue: CAPTURE_FULLY_REFUNDED }] } }, result: succeeded }
       - { call: undo, response: { status: 422, body: { details: [{ issue: REFUND_TIME_LIMIT_EXCEEDED }] } }, result: parked }
       - { call: undo, response: { status: 409, body: { details: [{ issue: PREVIOUS_REQUEST_IN_PROGRESS }] } }, result: unknown }
       - call: undo
@@ -42,6 +41,32 @@ cases:
         request: { url: /v2/payments/refunds/R1 }
         response: { status: 200, body: { id: R1, status: COMPLETED } }
         result: succeeded
+      - call: undo.callback
+        id: R1
+        response: { body: { event_type: PAYMENT.REFUND.FAILED, resource: { id: R1, status: FAILED } } }
+        result: rejected
+
+  - name: already refunded
+    calls:
+      - response:
+          status: 201
+          body:
+            id: O1
+            status: COMPLETED
+            purchase_units: [{ payments: { captures: &paid [{ id: C1, status: COMPLETED, amount: &all { value: "99.90" } }] } }]
+        result: succeeded
+      - { call: undo, response: { status: 422, body: { details: [{ issue: CAPTURE_FULLY_REFUNDED }] } }, result: pending }
+      - call: undo.lookup
+        request: { url: /v2/checkout/orders/O1 }
+        response: { status: 200, body: { purchase_units: [{ payments: { captures: *paid, refunds: [{ status: PENDING, amount: *all }] } }] } }
+        result: pending
+      - call: undo.lookup
+        response: { status: 200, body: { purchase_units: [{ payments: { captures: *paid, refunds: [{ status: FAILED, amount: *all }] } }] } }
+        result: rejected
+      - call: undo.lookup
+        response: { status: 200, body: { purchase_units: [{ payments: { captures: *paid, refunds: [{ status: COMPLETED, amount: *all }] } }] } }
+        result: succeeded
+      - { call: undo.lookup, response: { status: 200, body: { purchase_units: [{ payments: { captures: *paid } }] } }, result: not_found }
 
   - name: responses
     calls:

@@ -64,7 +64,8 @@ undo:
   body: {} # a full refund
   result:
     - unknown: status == 409
-    - succeeded: status == 422 && response.details.exists(d, d.issue == "CAPTURE_FULLY_REFUNDED")
+    # The other refund may still fail. There is no ID to poll, so the lookup decides.
+    - pending: status == 422 && response.details.exists(d, d.issue == "CAPTURE_FULLY_REFUNDED")
     - succeeded: response.status == "COMPLETED"
     - pending: response.status == "PENDING"
     - rejected: response.status in ["FAILED", "CANCELLED"]
@@ -74,3 +75,17 @@ undo:
       - succeeded: response.status == "COMPLETED"
       - pending: response.status == "PENDING"
       - rejected: response.status in ["FAILED", "CANCELLED"]
+  lookup:
+    url: /v2/checkout/orders/{{ response.id }}
+    # If the refunds cover the payment, an unfinished one or else a completed one. Otherwise, a failed one.
+    record: >-
+      response.purchase_units[0].payments.?refunds.optFlatMap(refunds,
+        sum(refunds.filter(r, r.status in ["PENDING", "COMPLETED"]).map(r, number(r.amount.value)))
+          >= number(response.purchase_units[0].payments.captures[0].amount.value)
+        ? refunds.filter(r, r.status == "PENDING").first().or(refunds.filter(r, r.status == "COMPLETED").first())
+        : refunds.filter(r, r.status in ["FAILED", "CANCELLED"]).first())
+    result: *refund-states
+  callback:
+    id: response.id
+    record: response.?resource.orValue(response) # the event, or only its refund
+    result: *refund-states

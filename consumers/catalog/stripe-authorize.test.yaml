@@ -33,11 +33,14 @@ cases:
       - { response: { status: 200, body: { id: pi_1, status: requires_capture } }, result: succeeded }
       - { call: undo, response: { status: 400, body: { error: { code: payment_intent_unexpected_state } } }, result: pending }
       - call: undo.lookup
-        request: { url: /v1/payment_intents/pi_1, query: { "expand[]": latest_charge } }
-        response: { status: 200, body: { id: pi_1, status: succeeded, latest_charge: { refunded: true } } }
+        request: { url: /v1/payment_intents/pi_1, query: { "expand[]": latest_charge.refunds } }
+        response: { status: 200, body: { id: pi_1, status: succeeded, latest_charge: { refunded: true, refunds: { data: [{ status: succeeded }] } } } }
         result: succeeded
+      - call: undo.lookup # Stripe counts a pending refund as refunded
+        response: { status: 200, body: { id: pi_1, status: succeeded, latest_charge: { refunded: true, refunds: { data: [{ status: pending }] } } } }
+        result: pending
       - call: undo.lookup # captured elsewhere, and never refunded
-        response: { status: 200, body: { id: pi_1, status: succeeded, latest_charge: { refunded: false } } }
+        response: { status: 200, body: { id: pi_1, status: succeeded, latest_charge: { refunded: false, refunds: { data: [] } } } }
         result: rejected
       - call: undo.lookup # the authorization expired
         response: { status: 200, body: { id: pi_1, status: canceled } }

@@ -59,9 +59,11 @@ undo:
     - succeeded: response.status == "canceled"
   lookup:
     url: /v1/payment_intents/{{ response.id }}
-    query: { "expand[]": latest_charge }
+    query: { "expand[]": latest_charge.refunds }
     # stripe-capture is undone first, so a captured payment must have been refunded by now.
     result:
-      - succeeded: response.status == "canceled" || response.latest_charge.refunded
-      - rejected: response.status == "succeeded"
+      - succeeded: response.status == "canceled"
       - not_found: response.status == "requires_capture"
+      - pending: response.latest_charge.refunds.data.exists(r, r.status in ["pending", "requires_action"])
+      - succeeded: response.latest_charge.refunded
+      - rejected: response.status == "succeeded"

@@ -2,6 +2,9 @@
 #
 # Checked against stripe-mock and localstripe. It has not been run against the live service.
 # STRIPE_URL is https://api.stripe.com.
+#
+# A refund can fail after it has succeeded, which Stripe reports only by webhook. Your webhook handler
+# verifies each refund.updated and refund.failed event and delivers it to Ebb.
 destination: stripe-capture
 on: OrderCreated
 after: [stripe-authorize] # add the destinations that must succeed before the customer pays
@@ -43,7 +46,8 @@ undo:
   form: { payment_intent: "{{ response.id }}" }
   result:
     - unknown: status == 409
-    - succeeded: status == 400 && response.error.code == "charge_already_refunded"
+    # The other refund may still fail. There is no ID to poll, so the lookup decides.
+    - pending: status == 400 && response.error.code == "charge_already_refunded"
     - succeeded: response.status == "succeeded"
     - pending: response.status in ["pending", "requires_action"]
     - rejected: response.status in ["failed", "canceled"]
@@ -53,3 +57,18 @@ undo:
       - succeeded: response.status == "succeeded"
       - pending: response.status in ["pending", "requires_action"]
       - rejected: response.status in ["failed", "canceled"]
+  lookup:
+    url: /v1/refunds
+    query: { payment_intent: "{{ response.id }}", limit: 100 }
+    # If the refunds cover the payment, an unfinished one or else the latest. Otherwise, a failed one.
+    record: >-
+      sum(response.data.filter(r, !(r.status in ["failed", "canceled"])).map(r, r.amount))
+        >= minor(event.totalAmount, event.currency, {'ISK': 2, 'MGA': 0, 'UGX': 2})
+      ? response.data.filter(r, r.status in ["pending", "requires_action"]).first()
+        .or(response.data.filter(r, r.status == "succeeded").first())
+      : response.data.filter(r, r.status in ["failed", "canceled"]).first()
+    result: *refund-states
+  callback:
+    id: response.id
+    record: response.?data.object.orValue(response) # the event, or only its refund
+    result: *refund-states

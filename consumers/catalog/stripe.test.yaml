@@ -22,7 +22,6 @@ cases:
         request: { url: /v1/payment_intents/pi_1 }
         response: { status: 200, body: { id: pi_1, status: succeeded } }
         result: succeeded
-      - { call: undo, response: { status: 400, body: { error: { code: charge_already_refunded } } }, result: succeeded }
       - { call: undo, response: { status: 400, body: { error: { code: charge_disputed } } }, result: parked }
       - call: undo
         request: { url: /v1/refunds, form: { payment_intent: pi_1 } }
@@ -32,6 +31,24 @@ cases:
       - call: undo.poll
         request: { url: /v1/refunds/re_1 }
         response: { status: 200, body: { id: re_1, status: succeeded } }
+        result: succeeded
+      - call: undo.callback # days later
+        id: re_1
+        response: { body: { type: refund.failed, data: { object: { id: re_1, status: failed } } } }
+        result: rejected
+
+  - name: already refunded
+    calls:
+      - { response: { status: 200, body: { id: pi_1, status: succeeded } }, result: succeeded }
+      - { call: undo, response: { status: 400, body: { error: { code: charge_already_refunded } } }, result: pending }
+      - call: undo.lookup
+        request: { url: /v1/refunds, query: { payment_intent: pi_1, limit: "100" } }
+        response: { status: 200, body: { data: [&part { id: re_2, amount: 990, status: succeeded }, { id: re_1, amount: 9000, status: pending }] } }
+        result: pending
+      - { call: undo.lookup, response: { status: 200, body: { data: [*part, { id: re_1, amount: 9000, status: failed }] } }, result: rejected }
+      - { call: undo.lookup, response: { status: 200, body: { data: [*part] } }, result: not_found }
+      - call: undo.lookup
+        response: { status: 200, body: { data: [{ id: re_3, amount: 9000, status: succeeded }, *part, { id: re_1, amount: 9000, status: failed }] } }
         result: succeeded
 
   - name: responses

@@ -199,14 +199,11 @@ func (p *fileParser) idempotent(root *node) {
 	switch {
 	case n == nil:
 		if !hasLookup {
-			p.warn(root.pos, warning, suggestion)
+			p.warn(root.pos, warning, suggestion+"; to accept this, set idempotent: false")
 		}
 	case n.kind == kindBool && n.text == "true":
 		r.Idempotency = saga.Idempotent
-	case n.kind == kindBool:
-		if !hasLookup {
-			p.warn(n.pos, warning, suggestion)
-		}
+	case n.kind == kindBool: // the file accepts that a lost response parks the step
 	case n.kind == kindMap && len(n.pairs) > 0:
 		r.Idempotency = saga.Idempotent
 		m := p.fields(n, "idempotent", "same_response", "window")
@@ -214,7 +211,8 @@ func (p *fileParser) idempotent(root *node) {
 			r.Idempotency = saga.SameResponse
 		}
 		r.Window = p.duration(m.get("window"), "idempotent.window", 0, time.Second, 365*24*time.Hour)
-		if r.Window > 0 && r.MaxElapsed > r.Window {
+		// The default needs no warning: an in-doubt call is never resent after the window.
+		if r.Window > 0 && r.MaxElapsed > r.Window && root.get("retry").get("max_elapsed") != nil {
 			p.warn(n.pos, fmt.Sprintf("retry.max_elapsed of %s is longer than the idempotency window of %s", r.MaxElapsed, r.Window),
 				"set retry.max_elapsed to the window or less")
 		}

@@ -349,8 +349,7 @@ func TestWarnings(t *testing.T) {
 	require.Contains(t, s.Warnings[0].Message, "a lost response requires operator action")
 
 	for keys, warning := range map[string]string{ // replaces "idempotent: true"
-		"idempotent: { window: 1h }": "longer than the idempotency window",
-		"idempotent: false":          "a lost response requires operator action",
+		"idempotent: { window: 1h }\nretry: { max_elapsed: 2h }":                    "longer than the idempotency window",
 		"lookup: { url: /a, record: response.data.first(), consistency_delay: 0s }": "an in-flight request could be mistaken for a lost one",
 		"lookup: { url: /a }": `never reports "not found"`,
 	} {

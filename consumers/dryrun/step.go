@@ -288,7 +288,7 @@ func (s *step) next(c Call) string {
 	case err != nil || rendered.Outcome != 0:
 	case c.Result == "succeeded" && dir == saga.Do:
 		return "undo"
-	case c.Result == "pending" && call.Poll != nil:
+	case c.Result == "pending" && call.Poll != nil && (call.Lookup == nil || s.canPoll(dir)):
 		return kindOf(dir, "poll")
 	case (c.Result == "pending" || c.Result == "unknown") && call.Lookup != nil && !strings.HasSuffix(c.Kind, "poll"):
 		return kindOf(dir, "lookup")
@@ -296,4 +296,10 @@ func (s *step) next(c Call) string {
 		return kindOf(dir, "callback")
 	}
 	return ""
+}
+
+// canPoll reports whether the poll can be rendered from the pending response.
+func (s *step) canPoll(dir saga.Direction) bool {
+	poll, err := s.call(kindOf(dir, "poll"), nil)
+	return err == nil && !poll.Broken()
 }

@@ -27,12 +27,23 @@ type answer struct {
 	fault    bool
 }
 
-// poll queries the result of a pending request. Without a usable poll, it looks the request up.
+// poll queries the result of a pending request.
 func (h *HTTP) poll(ctx context.Context, t target) sagastore.AttemptResult {
 	accepted, err := h.accepted(ctx, t)
 	if err != nil {
 		return sagastore.AttemptResult{Released: true}
 	}
+	out := h.queryPending(ctx, t, accepted)
+	// A record's ID may be that of another resource, such as a job's result. It identifies the step
+	// to later callbacks only if the pending response had none.
+	if out.Result.Outcome != saga.OutcomeSucceeded || t.vendorID(httpcall.Exchange{Response: accepted, Complete: true}) != "" {
+		out.VendorID = ""
+	}
+	return out
+}
+
+// queryPending sends the poll for a pending response. Without a usable poll, it looks the request up.
+func (h *HTTP) queryPending(ctx context.Context, t target, accepted render.Response) sagastore.AttemptResult {
 	if t.poll() == nil && t.lookup() == nil {
 		// The step was reclassified under a version that this process has not loaded yet.
 		return sagastore.AttemptResult{Result: saga.Result{Outcome: saga.OutcomeUnknown, Reason: "the destination file has no poll"}}

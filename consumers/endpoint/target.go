@@ -93,7 +93,7 @@ func describeVerdict(v classify.Verdict) string {
 // vendorID returns the ID by which results are delivered, or "" if x has none.
 func (t target) vendorID(x httpcall.Exchange) string {
 	callback := t.callback()
-	if callback == nil || callback.ID == nil || !x.Complete || t.LookingUp && (x.Outcome == saga.OutcomeUnknown || t.Polling()) {
+	if callback == nil || callback.ID == nil || !x.Complete || t.LookingUp && x.Outcome == saga.OutcomeUnknown {
 		return ""
 	}
 	id, _ := t.scope(x.Response).Text(callback.ID) // error responses usually have no ID

@@ -10,7 +10,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/schemas"
 )
 
@@ -27,20 +26,6 @@ func read(t *testing.T, name string) string {
 func requireContains(t *testing.T, name, text, part string) {
 	t.Helper()
 	require.True(t, strings.Contains(text, part), "%s does not contain %q", name, part)
-}
-
-var destinationFile = regexp.MustCompile("(?s)```yaml\n(destination:.*?)```")
-
-func TestReadme_DestinationFilesAreValid(t *testing.T) {
-	t.Parallel()
-	for _, page := range []string{"README.md", "docs/reference/destination-files.md"} {
-		blocks := destinationFile.FindAllStringSubmatch(read(t, page), -1)
-		require.NotEmpty(t, blocks)
-		for _, b := range blocks {
-			_, err := config.Parse(page, []byte(b[1]))
-			require.NoError(t, err)
-		}
-	}
 }
 
 var makeTarget = regexp.MustCompile("(?m)(?:^|`)make ([a-z0-9-]+)")

@@ -29,7 +29,7 @@ func TestOpenAPI_PayPal(t *testing.T) {
 	const paid = `{"id": "5O190127TN364715T", "purchase_units": [{"payments": {"captures": [{"id": "3C679366HH908993F"}]}}]}`
 	eachSample(t, []price{usd, jpy}, func(t *testing.T, event sample) { // PayPal does not support KWD
 		all := newStep(t, shipped(t, "paypal"), env, event).requireValid(paid, `{"id": "1JU08902781691411"}`)
-		require.ElementsMatch(t, []string{"request", "poll", "undo", "undo.poll"}, slices.Collect(maps.Keys(all)))
+		require.ElementsMatch(t, []string{"request", "poll", "undo", "undo.poll", "undo.lookup"}, slices.Collect(maps.Keys(all)))
 		unit := []byte(field(t, all["request"].request.Payload(), "purchase_units", 0))
 		require.Equal(t, money(event.currency, event.total), field(t, unit, "amount", "breakdown", "item_total"))
 		require.Equal(t, strconv.Quote(event.total), field(t, unit, "amount", "value"))

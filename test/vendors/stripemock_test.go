@@ -23,7 +23,7 @@ func TestStripeMock(t *testing.T) {
 		{"ISK", "500", "250", "50000", "25000"}, {"UGX", "5000", "2500", "500000", "250000"}, {"MGA", "5000.00", "2500.00", "5000", "2500"},
 	}
 	for name, calls := range map[string][]string{
-		"stripe":           {"request", "poll", "lookup", "undo", "undo.poll"},
+		"stripe":           {"request", "poll", "lookup", "undo", "undo.poll", "undo.lookup"},
 		"stripe-authorize": {"request", "poll", "lookup", "undo", "undo.lookup"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -43,7 +43,7 @@ func TestStripeMock(t *testing.T) {
 	}
 	t.Run("stripe-capture", func(t *testing.T) {
 		all := newStep(t, shipped(t, "stripe-capture"), env, sample{price: usd}).requireValid(`{"id": "pi_1"}`, `{"id": "re_1"}`)
-		require.ElementsMatch(t, []string{"request", "poll", "lookup", "undo", "undo.poll"}, slices.Collect(maps.Keys(all)))
+		require.ElementsMatch(t, []string{"request", "poll", "lookup", "undo", "undo.poll", "undo.lookup"}, slices.Collect(maps.Keys(all)))
 	})
 	for name, change := range map[string][2]string{
 		"decimal amount":    {"minor(event.totalAmount, event.currency, {'ISK': 2, 'MGA': 0, 'UGX': 2})", "event.totalAmount"},
