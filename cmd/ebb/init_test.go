@@ -1,0 +1,16 @@
+package main
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/consumers/config"
+)
+
+func TestEchoDestination_HasNoWarnings(t *testing.T) {
+	t.Parallel()
+	s, err := config.Parse("echo.yaml", echoDestination("echo", "example", "example.created"))
+	require.NoError(t, err)
+	require.Empty(t, s.Warnings)
+}
