@@ -78,8 +78,8 @@ func byClientError(a Attempt, r render.Response, reason string) saga.Result {
 	return saga.Result{Outcome: saga.OutcomeUnmatched, InDoubt: conflict, Reason: reason}
 }
 
-// adviceForGone returns the suffix of a reason that says how to declare the meaning of a 404 or 410.
-// The status alone is not enough, because a gateway or a wrong URL produces it too.
+// adviceForGone returns the suffix of a reason that says how to declare the meaning of a 404 or
+// 410. The status alone is not enough, because a gateway or a wrong URL produces it too.
 func adviceForGone(meaning, list, outcome string, status int) string {
 	return fmt.Sprintf("; if the API's error code means %s, add `%s: status == %d && response.FIELD == \"CODE\"` to %s",
 		meaning, outcome, status, list)

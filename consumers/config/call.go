@@ -127,7 +127,7 @@ func (p *fileParser) checkForm(n *node, v *Value, keyPath string) {
 	}
 }
 
-// SameRequest reports whether two calls have the same request template: method, URL, headers and body.
+// SameRequest reports whether two calls have the same templates for method, URL, headers and body.
 func (c *Call) SameRequest(other *Call) bool {
 	return c == other || bytes.Equal(c.requestTemplate(), other.requestTemplate())
 }

@@ -132,8 +132,8 @@ func (p *fileParser) checkPayloadID(c *Callback, n, m *node, keyPath string) {
 }
 
 // inherit returns q with the call's rules that do not read status, unless it is nil or has its own.
-// Dropping the others must not let an unfinished or failed record pass for a success. A rejected rule
-// is never inherited, because it may also match an error of the query itself.
+// Dropping the others must not let an unfinished or failed record pass for a success. A rejected
+// rule is never inherited, because it may also match an error of the query itself.
 func (p *fileParser) inherit(q *Query, rules Rules, isLookup bool) *Query {
 	if q == nil || q.Result != nil {
 		return q

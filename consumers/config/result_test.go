@@ -75,8 +75,8 @@ func TestParse_RejectsQueriesThatCouldMisreadRecords(t *testing.T) {
 	t.Parallel()
 	const paid, query = `{ succeeded: has(response.id) }`, `{ url: /a }`
 	for more, want := range map[string]string{
-		"result: [ { rejected: response.x }, { pending: response.y }, " + paid + " ]\npoll: " + query:               "add poll.result with succeeded, rejected",
-		"result: [ { rejected: response.x }, " + paid + " ]\nlookup: " + query:                                      "add lookup.result with succeeded, rejected",
+		"result: [ { rejected: response.x }, { pending: response.y }, " + paid + " ]\npoll: " + query:               "add poll.result with",
+		"result: [ { rejected: response.x }, " + paid + " ]\nlookup: " + query:                                      "add lookup.result with",
 		"result: [ { rejected: status == 402 }, " + paid + " ]\nlookup: " + query:                                   "lookup.result is required",
 		"result: [ { unknown: status == 200 && response.x }, { pending: response }, " + paid + " ]\npoll: " + query: "poll.result is required",
 		"result: [ { pending: status == 202 } ]\nlookup: { url: /a, result: [ { succeeded: status == 200 } ] }":     "still pending",

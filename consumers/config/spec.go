@@ -200,8 +200,9 @@ func (s *Spec) SameRoute(other *Spec, route int) int {
 	return found
 }
 
-// SameCall returns the call that corresponds to a call of another version of the file, or nil. That is
-// the call of the same route or, if the routes were rearranged, the first one with the same request.
+// SameCall returns the call that corresponds to a call of another version of the file, or nil.
+// That is the call of the same route or, if the routes were rearranged, the first one with the same
+// request.
 func (s *Spec) SameCall(other *Spec, dir saga.Direction, route int) *Call {
 	if same := s.SameRoute(other, route); same >= 0 {
 		return s.Call(dir, same)

@@ -42,7 +42,7 @@ func (h *HTTP) poll(ctx context.Context, t target) sagastore.AttemptResult {
 	return out
 }
 
-// queryPending sends the poll for a pending response. Without a usable poll, it looks the request up.
+// queryPending polls a pending request. Without a usable poll, it looks the request up.
 func (h *HTTP) queryPending(ctx context.Context, t target, accepted render.Response) sagastore.AttemptResult {
 	if t.poll() == nil && t.lookup() == nil {
 		// The step was reclassified under a version that this process has not loaded yet.
