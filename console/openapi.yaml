@@ -722,7 +722,7 @@ components:
         oldest: { type: string, description: Its ID }
         what: { type: string }
         next: { type: string, description: The suggested command or fix }
-    ActionType: { enum: [retry, happened, not happened, manual, skip, dismiss conflict, keep, compensate, cancel] }
+    ActionType: { enum: [retry, happened, not happened, rejected, manual, skip, accept conflict, dismiss conflict, keep, compensate, cancel] }
     Decision:
       type: object
       required: [action, saga]

@@ -146,10 +146,10 @@ func TestResults_ConflictIsShownAndDismissed(t *testing.T) {
 	b.deliver(payment+`{"id":"psp-1","event":"paid"}`, 200, `"applied"`)
 	b.deliver(payment+`{"id":"psp-1","event":"failed","reason":"account closed"}`, 200, `"conflict"`)
 
-	dismiss := "ebb saga resolve " + id + " pay --dismiss-conflict"
+	accept := "ebb saga resolve " + id + " pay --accept-conflict"
 	require.Contains(t, b.get("/api/why/1").text, "order 1 is COMPLETED, but pay requires operator action")
-	require.Contains(t, b.get("/api/why/1").text, dismiss)
-	require.Contains(t, b.get("/api/status").text, dismiss)
+	require.Contains(t, b.get("/api/why/1").text, accept)
+	require.Contains(t, b.get("/api/status").text, accept)
 	require.Contains(t, b.get("/aggregates?attention=true").text, "/aggregates/order/1")
 	outcome := b.get("/api/aggregates/order/1").text
 	require.Regexp(t, `"state":"COMPLETED".*"requires_action":true.*"response":{"id":"psp-1","event":"paid"}`, outcome)

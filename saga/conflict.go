@@ -103,6 +103,9 @@ func (a *Aggregate) revokeSuccess(env Env, s *Saga, t *Step, reason string) erro
 	s.reopenCompensation() // so that the outcome is published again
 	env.OnHold = nil
 	a.reject(env, s, t, OutcomeRejected, reason)
+	if t.State == Parked {
+		s.Attention = "" // so that the rejection is published as a new reason
+	}
 	return nil
 }
 

@@ -123,9 +123,11 @@ type sagaResolveCmd struct {
 
 	Happened    bool   `help:"Confirm that the call took effect. The step is marked as done, and is undone if the saga is compensated." xor:"verdict" required:""`
 	NotHappened bool   `help:"Confirm that the call had no effect and is not still in flight. The step is retried, or abandoned if the saga is being compensated." xor:"verdict" required:""`
+	Rejected    bool   `help:"Confirm that the destination declined a call that is pending or in doubt. The saga is compensated, or an undo is parked for a retry." xor:"verdict" required:""`
 	Manual      string `help:"Mark the step as completed manually outside Ebb, with a reference such as a ticket or transaction ID." xor:"verdict" required:"" placeholder:"WHERE"`
 	Skip        bool   `help:"Skip the step as unnecessary, leaving the destination unchanged." xor:"verdict" required:""`
 
+	AcceptConflict  bool `help:"Replace the recorded result with the delivered one that contradicts it. A late success is undone if the saga was compensated, and a failed undo is sent again." xor:"verdict" required:""`
 	DismissConflict bool `help:"Clear the alert for a delivered result that contradicts the recorded one. The step is unchanged." xor:"verdict" required:""`
 	responseFlags
 	parkedFlags
@@ -145,6 +147,8 @@ Examples:
   ebb saga resolve 21 billing --not-happened --reason "not in the daily gateway report"
   ebb saga resolve 21 billing undo --manual "refund 4711" --reason "gateway decommissioned"
   ebb saga resolve 21 shipping undo --skip --reason "package delivered and paid for"
+  ebb saga resolve 21 billing --rejected --reason "the gateway dashboard shows it as declined"
+  ebb saga resolve 21 billing undo --accept-conflict --reason "the bank returned the refund"
   ebb saga resolve 21 billing --dismiss-conflict --reason "charged again manually"
   ebb saga resolve --destination billing --direction do --cause timeout --not-happened --dry-run`
 }
@@ -178,6 +182,10 @@ func (c *sagaResolveCmd) action() inspect.Action {
 		return inspect.Happened
 	case c.NotHappened:
 		return inspect.NotHappened
+	case c.Rejected:
+		return inspect.Rejected
+	case c.AcceptConflict:
+		return inspect.AcceptConflict
 	case c.DismissConflict:
 		return inspect.DismissConflict
 	case c.Skip:

@@ -166,6 +166,22 @@ func (r *Reviser) RenewUndo(
 	return &sagastore.CorrectedUndo{Version: undo.SpecVersion, Route: undo.Route, Content: content}, nil
 }
 
+// RenderUndo implements [sagastore.UndoRenderer].
+func (r *Reviser) RenderUndo(ctx context.Context, do sagastore.OpenStep, stored sagastore.Exchange) (saga.UndoMode, []byte, error) {
+	h, err := r.endpoint(ctx, do.Dest)
+	if err != nil {
+		return 0, nil, err
+	}
+	t, err := h.openTarget(ctx, do)
+	if err != nil {
+		return 0, nil, err
+	}
+	redactor := h.redactor(t.spec)
+	redactor.Learn(t.request)
+	mode, content, _ := h.undo(ctx, t.spec, do.Claimed, t.request, storedExchange(stored).Response, redactor)
+	return mode, content, nil
+}
+
 // replaceKey returns r with every occurrence of an idempotency key replaced.
 func replaceKey(r render.Request, old, next string) render.Request {
 	r.URL = strings.ReplaceAll(r.URL, old, next)

@@ -40,6 +40,7 @@ func (p *planner) simulate(ctx context.Context, steps []sagastore.SelectedStep) 
 // follows from it.
 func (p *planner) add(ctx context.Context, results []sagastore.Released) error {
 	var undos []inspect.Call
+	planned := map[inspect.Call]*sagastore.CorrectedUndo{}
 	count := func(id saga.ID, entry PlannedSteps) {
 		p.count(entry, 1)
 		if entry.Effect == Undo || entry.Effect == UndoAndDo {
@@ -48,6 +49,9 @@ func (p *planner) add(ctx context.Context, results []sagastore.Released) error {
 	}
 	for _, r := range results {
 		p.fingerprints[r.SelectedStep] = r.Impact.Fingerprint
+		if r.Undo != nil {
+			planned[inspect.Call{Saga: r.Saga, Destination: r.Dest}] = r.Undo
+		}
 		if r.Dest != "" || r.Err != nil {
 			count(r.Saga, p.describeItem(r))
 		}
@@ -57,7 +61,7 @@ func (p *planner) add(ctx context.Context, results []sagastore.Released) error {
 			}
 		}
 	}
-	return p.addUndos(ctx, undos)
+	return p.addUndos(ctx, undos, planned)
 }
 
 // resolves reports whether the plan records an operator's resolution.
@@ -120,7 +124,7 @@ func (p *planner) effect(r sagastore.Released) Effect {
 }
 
 // addUndos lists the undo requests of the calls under their aggregates.
-func (p *planner) addUndos(ctx context.Context, calls []inspect.Call) error {
+func (p *planner) addUndos(ctx context.Context, calls []inspect.Call, planned map[inspect.Call]*sagastore.CorrectedUndo) error {
 	sagas := make([]saga.ID, len(calls))
 	for i, call := range calls {
 		sagas[i] = call.Saga
@@ -129,7 +133,7 @@ func (p *planner) addUndos(ctx context.Context, calls []inspect.Call) error {
 	if err != nil {
 		return err
 	}
-	descriptions, err := inspect.Undos(ctx, p.pool, p.store, sagas)
+	descriptions, err := inspect.Undos(ctx, p.pool, p.store, sagas, planned)
 	if err != nil {
 		return err
 	}
@@ -142,7 +146,7 @@ func (p *planner) addUndos(ctx context.Context, calls []inspect.Call) error {
 			p.plan.Undone = append(p.plan.Undone, UndoneOrder{Aggregate: order.Type, Order: order.ID})
 		}
 		description, stored := descriptions[call]
-		if !stored { // the action itself renders the request
+		if !stored { // a call in flight has no undo request yet
 			description = "undo at " + call.Destination
 		}
 		p.plan.Undone[at].Calls = append(p.plan.Undone[at].Calls, description)

@@ -18,8 +18,10 @@ const (
 	Retry           Action = "retry"
 	Happened        Action = "happened"
 	NotHappened     Action = "not happened"
+	Rejected        Action = "rejected"
 	Manual          Action = "manual"
 	Skip            Action = "skip"
+	AcceptConflict  Action = "accept conflict"
 	DismissConflict Action = "dismiss conflict"
 	Keep            Action = "keep"
 	Compensate      Action = "compensate"
@@ -54,7 +56,10 @@ func AvailableActions(ctx context.Context, cfg StatusConfig, id saga.ID) ([]Avai
 	if a == nil {
 		return nil, fmt.Errorf("%w: %s", sagastore.ErrNoSaga, id)
 	}
-	actions := allowedActions(a, env, id)
+	actions, err := allowedActions(ctx, cfg.Store, a, env, id)
+	if err != nil {
+		return nil, err
+	}
 	s := a.Find(id)
 	set, err := cfg.Store.Sources(ctx)
 	if err != nil {
@@ -105,13 +110,14 @@ func CancelRejection(ctx context.Context, cfg StatusConfig, key sagastore.Key) (
 }
 
 // allowedActions finds the allowed actions by trying each on a copy of the aggregate.
-func allowedActions(a *saga.Aggregate, env saga.Env, id saga.ID) []AvailableAction {
+func allowedActions(ctx context.Context, store *sagastore.Store, a *saga.Aggregate, env saga.Env, id saga.ID) ([]AvailableAction, error) {
 	s := a.Find(id)
-	var parked, conflicts, others []AvailableAction
+	conflicts, err := conflictActions(ctx, store, a, env, s)
+	if err != nil {
+		return nil, err
+	}
+	var parked, others []AvailableAction
 	for _, t := range s.Steps {
-		if t.Conflict == saga.ConflictOpen {
-			conflicts = append(conflicts, dismissAction(id.String(), t.Dest, t.Dir.String()))
-		}
 		if t.State == saga.Parked {
 			parked = append(parked, stepActions(a, env, s, t)...)
 		} else if !t.State.Terminal() {
@@ -131,21 +137,9 @@ func allowedActions(a *saga.Aggregate, env saga.Env, id saga.ID) []AvailableActi
 	undo := sagaAction(Compensate, "Compensate saga", "Undoes the completed steps in reverse order.",
 		"ebb saga compensate", a.Clone().Compensate(env, id, ""))
 	if s.PendingDecision != "" {
-		return slices.Concat(keep, undo, parked, conflicts, others)
+		return slices.Concat(keep, undo, conflicts, parked, others), nil
 	}
-	return slices.Concat(parked, conflicts, others, undo)
-}
-
-func dismissAction(id, dest, dir string) AvailableAction {
-	step := dest
-	if dir == saga.Undo.String() {
-		step += " undo"
-	}
-	return AvailableAction{
-		Action: DismissConflict, Saga: id, Destination: dest, Direction: dir, Title: "Dismiss conflict at " + step,
-		Description: "Clears the alert and keeps the recorded result. First reconcile the conflicting result with " + dest + ".",
-		Command:     "ebb saga resolve " + id + " " + step + " --dismiss-conflict --reason TEXT",
-	}
+	return slices.Concat(conflicts, parked, others, undo), nil
 }
 
 // stepActions returns the actions that a step allows, most useful first.
@@ -183,6 +177,12 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step) []
 			"Resends the call, or drops it if the saga no longer needs it. First confirm that "+t.Dest+" has not processed it and no longer can.",
 			"ebb saga resolve "+step+" --not-happened", a.Clone().ResolveNotHappened(env, s.ID, t.Dest, t.Dir))
 	}
+	rejectedText := "Handles the call like any rejection, which normally compensates the saga."
+	if t.Dir == saga.Undo {
+		rejectedText = "Parks the undo, so that a retry sends it with a new idempotency key."
+	}
+	add(Rejected, "Mark as rejected by "+t.Dest, rejectedText+" First confirm that "+t.Dest+" declined it.",
+		"ebb saga resolve "+step+" --rejected", a.Clone().ResolveRejected(env, s.ID, t.Dest, t.Dir, ""))
 	add(Manual, manual+t.Dest, "Marks the step as succeeded because you completed it outside Ebb.",
 		"ebb saga resolve "+step+" --manual WHERE --without-response",
 		a.Clone().ResolveManually(env, s.ID, t.Dest, t.Dir, saga.UndoBroken, ""))

@@ -50,6 +50,8 @@ func performAction(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Sto
 		return store.ResolveHappened(ctx, id, m.Destination, dir, sagastore.Resolution{UndoMode: saga.UndoPinned, Undo: []byte("undo")}, by)
 	case inspect.NotHappened:
 		return store.ResolveNotHappened(ctx, id, m.Destination, dir, by)
+	case inspect.Rejected:
+		return store.ResolveRejected(ctx, id, m.Destination, dir, by)
 	case inspect.Manual:
 		return store.ResolveManually(ctx, id, m.Destination, dir, "ticket 7", sagastore.Resolution{UndoMode: saga.UndoBroken}, by)
 	case inspect.Skip:

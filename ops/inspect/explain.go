@@ -55,7 +55,11 @@ func explain(ctx context.Context, db Database, store *sagastore.Store, causes []
 			return err
 		}
 		if a := aggregates[id]; a != nil {
-			x.stored, x.actions = a.Find(id), allowedActions(a, env, id)
+			x.stored = a.Find(id)
+			x.actions, err = allowedActions(ctx, store, a, env, id)
+			if err != nil {
+				return err
+			}
 		}
 		for j := range v.Steps {
 			t := &v.Steps[j]
@@ -150,9 +154,8 @@ func (x *explainer) sagaReason(steps []sagastore.StepView) (waits, next string) 
 
 // step returns a step's wait reason and the suggested command, if any.
 func (x *explainer) step(t sagastore.StepView) (waits, next string) {
-	if t.HasConflict() && !isParked(t) {
-		return stepName(t) + " requires operator action: a delivered result contradicts the recorded one",
-			dismissAction(x.saga.ID, t.Destination, t.Direction).Command + " # after reconciling it with " + t.Destination
+	if t.HasConflict() {
+		return stepName(t) + " requires operator action: a delivered result contradicts the recorded one", x.conflict(t)
 	}
 	state, err := saga.ParseStepState(t.State)
 	if err != nil || state.Terminal() {
@@ -222,6 +225,15 @@ func (x *explainer) bestAction(t sagastore.StepView) AvailableAction {
 	return x.first(func(m AvailableAction) bool { return m.Destination == t.Destination && m.Direction == t.Direction })
 }
 
+// conflict returns the suggested command for a step with an open conflict.
+func (x *explainer) conflict(t sagastore.StepView) string {
+	best := x.bestAction(t)
+	if best.Action != AcceptConflict {
+		return best.Command + " # after reconciling it with " + t.Destination
+	}
+	return best.Command + " # if " + t.Destination + " confirms the delivered result; otherwise use --dismiss-conflict"
+}
+
 // parked returns the suggested command for a parked step.
 func (x *explainer) parked(t sagastore.StepView) string {
 	best := x.bestAction(t)
@@ -231,15 +243,18 @@ func (x *explainer) parked(t sagastore.StepView) string {
 	switch {
 	case best.Action == Retry && x.storedStep(t).Code == saga.ReasonUnmatched:
 		return best.Command + " # after adding a result rule for the response, or fixing the request"
-	case best.Action == Retry && t.Direction == saga.Do.String() && x.storedStep(t).NeedsNewKey():
-		return best.Command + afterFixHint + "; if the rejection is valid: " +
-			x.first(func(m AvailableAction) bool { return m.Action == Compensate }).Command
+	case best.Action == Retry && t.Direction == saga.Do.String() && x.storedStep(t).NeedsNewKey() && x.stored.AwaitsCompensation():
+		return best.Command + afterFixHint + "; if the rejection is valid: ebb saga compensate " + x.saga.ID + " --reason TEXT"
 	case best.Action == Retry && t.Direction == saga.Undo.String() && manual != "":
 		return best.Command + afterFixHint + "; if it was already undone: " + manual
+	case best.Action == Retry && x.storedStep(t).Pending():
+		return best.Command + " # to keep waiting; if " + t.Destination + " declined it: " + x.first(func(m AvailableAction) bool {
+			return m.Destination == t.Destination && m.Direction == t.Direction && m.Action == Rejected
+		}).Command
 	case best.Action == Retry:
 		return best.Command + afterFixHint
 	case best.Action == Happened:
-		return best.Command + " # if " + t.Destination + " processed the call; otherwise use --not-happened"
+		return best.Command + " # if " + t.Destination + " processed the call; otherwise use --not-happened or --rejected"
 	}
 	return best.Command
 }

@@ -25,8 +25,10 @@ FROM ebb.requests WHERE saga_id = ANY ($1::uuid[]) AND direction = 'undo'
 	ORDER BY saga_id, destination, since_epoch DESC, spec_version DESC, renewed_epoch DESC`
 
 // Undos describes the undo request for each of the sagas' calls, such as "refund 467.48 USD
-// (TXN-1)". Calls without a known undo request are omitted.
-func Undos(ctx context.Context, db Database, versions Versions, sagas []saga.ID) (map[Call]string, error) {
+// (TXN-1)". Calls without a known undo request are omitted. The requests in planned, which a dry
+// run has rendered, replace the stored ones.
+func Undos(ctx context.Context, db Database, versions Versions, sagas []saga.ID, planned map[Call]*sagastore.CorrectedUndo,
+) (map[Call]string, error) {
 	ids := make([]pgtype.UUID, len(sagas))
 	for i, id := range sagas {
 		ids[i] = pgtype.UUID{Bytes: id, Valid: true}
@@ -49,6 +51,9 @@ func Undos(ctx context.Context, db Database, versions Versions, sagas []saga.ID)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("read undo requests: %w", err)
+	}
+	for call, undo := range planned { // last, so that they take precedence
+		list = append(list, request{call, undo.Version, body{content: undo.Content, size: len(undo.Content)}})
 	}
 	var stored map[stepKey]*exchange
 	if masked.redacts() {

@@ -78,6 +78,8 @@ func (r Request) StepDirection() (saga.Direction, error) {
 var verdicts = map[inspect.Action]string{
 	inspect.Happened:        "took effect",
 	inspect.NotHappened:     "had no effect",
+	inspect.Rejected:        "was rejected",
+	inspect.AcceptConflict:  "takes the conflicting result",
 	inspect.Manual:          "was completed manually",
 	inspect.Skip:            "is skipped",
 	inspect.DismissConflict: "keeps its result despite the conflict",
@@ -118,6 +120,10 @@ func Apply(ctx context.Context, store *sagastore.Store, id saga.ID, r Request, b
 		return store.CompensateSaga(ctx, id, by)
 	case inspect.NotHappened:
 		return store.ResolveNotHappened(ctx, id, r.Destination, dir, by)
+	case inspect.Rejected:
+		return store.ResolveRejected(ctx, id, r.Destination, dir, by)
+	case inspect.AcceptConflict:
+		return store.AcceptConflict(ctx, id, r.Destination, dir, endpoint.NewReviser(store), by)
 	case inspect.Skip:
 		return store.Skip(ctx, id, r.Destination, dir, by)
 	case inspect.DismissConflict:

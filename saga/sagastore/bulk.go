@@ -28,7 +28,9 @@ type Released struct {
 	// Reclassified is the new outcome of the step's stored response, if that replaced a retry.
 	Reclassified saga.Outcome
 	Impact       saga.Impact
-	Err          error
+	// Undo is the undo request that the transition has rendered for the step's destination, or nil.
+	Undo *CorrectedUndo
+	Err  error
 }
 
 // BeforeCommitFunc is called with the results before a transaction that releases steps commits.
@@ -122,6 +124,7 @@ func (s *Store) releaseAll(ctx context.Context, action string, steps []SelectedS
 				continue
 			}
 			before := snapshot(l.agg, p.Saga)
+			u.renderedUndo = nil
 			if t := step(l.agg, p.Saga, p.Dest, p.Dir); l.err != nil {
 				result.Err = l.err
 			} else if t != nil && t.Epoch != p.Epoch {
@@ -136,6 +139,7 @@ func (s *Store) releaseAll(ctx context.Context, action string, steps []SelectedS
 			if result.Err == nil {
 				t := step(l.agg, p.Saga, p.Dest, p.Dir)
 				result.State, result.InDoubt = t.State, t.InDoubt
+				result.Undo = u.renderedUndo
 				done.add(action+" "+p.Dest+" "+p.Dir.String(), p.Saga, before, snapshot(l.agg, p.Saga))
 			}
 		}

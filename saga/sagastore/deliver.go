@@ -155,7 +155,9 @@ func (u *unitOfWork) deliver(ctx context.Context, d *delivery) (saga.Delivery, e
 		return 0, saga.ErrTooEarly
 	case outcome != saga.OutcomeSucceeded && outcome != saga.OutcomeRejected:
 		return 0, ErrUnmatchedPayload
-	case h.stale && (outcome == saga.OutcomeRejected || h.succeeded), h.redelivered && (outcome == saga.OutcomeRejected || t.State.Terminal()):
+	case h.stale && (outcome == saga.OutcomeRejected || h.succeeded):
+		return saga.DeliveryDuplicate, nil
+	case h.redelivered && (outcome == saga.OutcomeRejected || t.State.Terminal()):
 		return saga.DeliveryDuplicate, nil
 	case h.stale:
 		u.saveConflict(l.agg, d, t, h)
@@ -194,15 +196,6 @@ func (u *unitOfWork) saveConflict(a *saga.Aggregate, d *delivery, t *saga.Step, 
 	u.rows.call(u.env, d.record(t), false, true)
 	a.OpenConflict(u.env, d.saga, d.dest, d.Dir)
 	u.checkpoint(d.saga)
-}
-
-// DismissConflict records that an operator has dealt with a step's conflicting result. It returns
-// ErrNoSaga, ErrNoReason, saga.ErrNoStep or saga.ErrNoConflict.
-func (s *Store) DismissConflict(ctx context.Context, id saga.ID, dest string, dir saga.Direction, by Action) error {
-	return s.operate(ctx, id, "dismiss conflict of "+dest+" "+dir.String(), by,
-		func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
-			return a.DismissConflict(u.env, id, dest, dir)
-		})
 }
 
 // MaxVendorID is the maximum length of a vendor ID in bytes. A longer ID is not indexed.
@@ -321,7 +314,7 @@ const deliveryHistorySQL = `WITH c AS MATERIALIZED (SELECT * FROM ebb.calls WHER
 SELECT coalesce((SELECT max(epoch) FROM seen) < greatest(sent_epoch, since_epoch), true),
 	EXISTS (SELECT FROM c WHERE settled AND (vendor_id = $4 OR epoch IN (SELECT epoch FROM seen))),
 	EXISTS (SELECT FROM c WHERE delivered AND NOT fenced AND outcome = $5 AND vendor_id = $4 AND response_body = $6),
-	EXISTS (SELECT FROM c WHERE delivered AND fenced AND outcome = $5 AND vendor_id = $4),
+	EXISTS (SELECT FROM c WHERE delivered AND fenced AND outcome = $5 AND vendor_id = $4 AND (outcome = 'SUCCEEDED' OR epoch >= since_epoch)),
 	(SELECT max(vendor_id) FROM c WHERE settled AND delivered AND epoch >= since_epoch
 		AND vendor_id IN (SELECT vendor_id FROM c WHERE delivered AND fenced AND outcome = 'SUCCEEDED')),
 	ARRAY(SELECT since_epoch FROM r ORDER BY since_epoch, spec_version, renewed_epoch),

@@ -96,7 +96,8 @@ func (s *Store) operate(
 			return fmt.Errorf("%s: %w", what, err)
 		}
 		if by.BeforeCommit != nil {
-			if err := by.BeforeCommit(ctx, u.tx, []Released{{SelectedStep: SelectedStep{Saga: id}, Impact: impact}}); err != nil {
+			result := Released{SelectedStep: SelectedStep{Saga: id}, Impact: impact, Undo: u.renderedUndo}
+			if err := by.BeforeCommit(ctx, u.tx, []Released{result}); err != nil {
 				return err
 			}
 		}

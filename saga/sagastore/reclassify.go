@@ -42,7 +42,7 @@ type Reviser interface {
 	RenewUndo(ctx context.Context, undo, do OpenStep, response Exchange) (*CorrectedUndo, error)
 }
 
-// CorrectedUndo is an undo request that replaces the stored one, under a new key.
+// CorrectedUndo is an undo request that an operator's action has rendered, under a new key.
 type CorrectedUndo struct {
 	Version, Route int
 	Content        []byte
@@ -165,11 +165,11 @@ func (s *Store) reclassifyOne(ctx context.Context, p SelectedStep, reviser Revis
 	return m, err
 }
 
-// undoRenderer is the CorrectUndo or RenewUndo method of a Reviser.
-type undoRenderer func(ctx context.Context, undo, do OpenStep, response Exchange) (*CorrectedUndo, error)
+// renderUndoFunc is the CorrectUndo or RenewUndo method of a Reviser.
+type renderUndoFunc func(ctx context.Context, undo, do OpenStep, response Exchange) (*CorrectedUndo, error)
 
 // renderUndo calls render with the step, its do step and the response that finished the latter.
-func (s *Store) renderUndo(ctx context.Context, p SelectedStep, render undoRenderer) (*CorrectedUndo, error) {
+func (s *Store) renderUndo(ctx context.Context, p SelectedStep, render renderUndoFunc) (*CorrectedUndo, error) {
 	undo, err := s.OpenStep(ctx, p.Saga, p.Dest, saga.Undo)
 	if err != nil {
 		return nil, err
@@ -217,6 +217,7 @@ func (u *unitOfWork) retryRejectedUndo(a *saga.Aggregate, p SelectedStep, c *Cor
 func (u *unitOfWork) saveNewUndo(a *saga.Aggregate, id saga.ID, dest string, c *CorrectedUndo) {
 	req := request{since: step(a, id, dest, saga.Do).Since, version: c.Version, route: c.Route, content: c.Content}
 	u.rows.addRequest(stepKey{id, dest, saga.Undo}, req, step(a, id, dest, saga.Undo).Since)
+	u.renderedUndo = c
 }
 
 // reclassify applies a new result for a stored response, and records it as a copy of that exchange.

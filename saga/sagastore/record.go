@@ -143,7 +143,15 @@ func (u *unitOfWork) saveResult(m *AttemptResult, t *saga.Step, was saga.StepSta
 	}
 	u.settled[responseKey{m.Saga, m.Dest, t.Since}] = Response{m.Exchange.Status, m.Exchange.Body}
 	if m.Result.UndoMode == saga.UndoPinned && !t.Rules.UndoByKey { // an undo by key was stored with the first attempt
-		u.rows.request(m.Saga, t, saga.Undo, m.Route, m.Undo)
+		u.saveUndo(m.Saga, t, m.Route, m.Undo)
+	}
+}
+
+// saveUndo stores the request that undoes the latest success of do step t.
+func (u *unitOfWork) saveUndo(id saga.ID, t *saga.Step, route int, content []byte) {
+	u.rows.request(id, t, saga.Undo, route, content)
+	if u.byOperator {
+		u.renderedUndo = &CorrectedUndo{Version: t.SpecVersion, Route: route, Content: content}
 	}
 }
 

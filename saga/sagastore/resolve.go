@@ -141,6 +141,14 @@ func (s *Store) ResolveNotHappened(ctx context.Context, id saga.ID, dest string,
 		})
 }
 
+// ResolveRejected rejects a step that an operator has verified the destination declined.
+func (s *Store) ResolveRejected(ctx context.Context, id saga.ID, dest string, dir saga.Direction, by Action) error {
+	return s.operate(ctx, id, "resolve "+dest+" "+dir.String()+" as rejected", by,
+		func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
+			return a.ResolveRejected(u.env, id, dest, dir, "confirmed by an operator: "+by.Reason)
+		})
+}
+
 // Skip skips a step as unnecessary, without doing or undoing anything at the destination.
 func (s *Store) Skip(ctx context.Context, id saga.ID, dest string, dir saga.Direction, by Action) error {
 	return s.operate(ctx, id, "skip "+dest+" "+dir.String(), by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
@@ -179,7 +187,7 @@ func (u *unitOfWork) saveResolution(a *saga.Aggregate, id saga.ID, dest string, 
 		return
 	}
 	if dir == saga.Do && p.UndoMode == saga.UndoPinned {
-		u.rows.request(id, t, saga.Undo, p.Route, p.Undo)
+		u.saveUndo(id, t, p.Route, p.Undo)
 	}
 	ev := callData{undo: p.Undo, route: p.Route}
 	if p.Response != nil {

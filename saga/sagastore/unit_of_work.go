@@ -58,6 +58,8 @@ type unitOfWork struct {
 	ignored int
 	// ready collects the destinations and directions with new steps to claim.
 	ready map[queue]bool
+	// renderedUndo is the undo request that an operator's latest action has stored, for its preview.
+	renderedUndo *CorrectedUndo
 	// holdErr is the error of a check for a compensation hold.
 	holdErr error
 }

@@ -163,7 +163,7 @@ func TestCallback_StatesFollowTheVendorsLedger(t *testing.T) {
 	require.Contains(t, v.metrics(), `ebb_sagas{state="attention"} 1`)
 	for _, command := range [][]string{{"status"}, {"why", paid}} {
 		out, _ := v.run(command...)
-		require.Contains(t, out, "payments --dismiss-conflict")
+		require.Contains(t, out, "payments --accept-conflict")
 	}
 	v.requireLedger(paid, "CONFIRMED", 1, 1)
 	require.Regexp(t, `not applied \(conflict\)\s+response: .*"success": ?false`, v.shell(scripts[1]))

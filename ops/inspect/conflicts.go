@@ -1,0 +1,60 @@
+package inspect
+
+import (
+	"context"
+	"errors"
+
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// conflictActions returns the actions for the open conflicts of a saga's steps. Accepting comes
+// before dismissing, if it is possible.
+func conflictActions(ctx context.Context, store *sagastore.Store, a *saga.Aggregate, env saga.Env, s *saga.Saga,
+) ([]AvailableAction, error) {
+	var out []AvailableAction
+	for _, t := range s.Steps {
+		if t.Conflict != saga.ConflictOpen {
+			continue
+		}
+		step := t.Dest
+		if t.Dir == saga.Undo {
+			step += " undo"
+		}
+		add := func(action Action, title, description, flag string) {
+			out = append(out, AvailableAction{
+				Action: action, Saga: s.ID.String(), Destination: t.Dest, Direction: t.Dir.String(), Title: title + " at " + step,
+				Description: description, Command: "ebb saga resolve " + s.ID.String() + " " + step + " " + flag + " --reason TEXT",
+			})
+		}
+		c, err := store.Conflict(ctx, s.ID, t.Dest, t.Dir)
+		erased := errors.Is(err, saga.ErrNoConflict)
+		if err != nil && !erased {
+			return nil, err
+		}
+		if !erased && c.Accept(a.Clone(), env, saga.UndoPinned) == nil {
+			title, description := describeAcceptance(s, t, c.Outcome)
+			add(AcceptConflict, title, description+" First confirm the result with "+t.Dest+".", "--accept-conflict")
+		}
+		add(DismissConflict, "Dismiss conflict",
+			"Clears the alert and keeps the recorded result. First reconcile the conflicting result with "+t.Dest+".", "--dismiss-conflict")
+	}
+	return out, nil
+}
+
+// describeAcceptance returns the title and the effect of accepting a conflicting outcome for t.
+func describeAcceptance(s *saga.Saga, t *saga.Step, outcome saga.Outcome) (title, description string) {
+	const success, failure = "Accept late success", "Accept late failure"
+	undoes := s.State != saga.Running && s.State != saga.Completed
+	switch succeeded := outcome == saga.OutcomeSucceeded; {
+	case succeeded && t.Dir == saga.Do && undoes:
+		return success, "Marks the step as succeeded, and then undoes it."
+	case succeeded:
+		return success, "Marks the step as succeeded."
+	case t.Dir == saga.Undo:
+		return failure, "Sends the undo again with a new idempotency key."
+	case undoes || t.Rules.IgnoreRejections:
+		return failure, "Marks the step as rejected, so that it is not undone."
+	}
+	return failure, "Parks the step as rejected, so that you can retry it or compensate the saga."
+}

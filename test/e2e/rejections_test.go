@@ -1,0 +1,216 @@
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// bank is a payment API that answers a repeated idempotency key with its first response, even a
+// rejection. It also holds stock.
+type bank struct {
+	*stack
+	api *fakeAPI
+
+	mu                sync.Mutex
+	declines          bool // new payments and refunds are declined
+	rejectsDuplicates bool // a repeated payment is declined, although the first one stands
+	responses         map[string]apiResponse
+	charges, stock    map[string]int // by aggregate
+}
+
+// startBank starts a pipeline in which pay follows hold. more is added to the file of pay.
+func startBank(t *testing.T, more string) *bank {
+	t.Helper()
+	b := &bank{responses: map[string]apiResponse{}, charges: map[string]int{}, stock: map[string]int{}}
+	b.api = startFakeAPI(t, b.serve)
+	b.stack = b.api.pipeline(t, map[string]string{"hold": holdFile, "pay": payFile(more + `idempotent: true
+result: [ { succeeded: status == 200 }, { rejected: status == 402 } ]
+undo:
+  method: POST
+  url: "/payments/{{ response.id }}/refunds"
+  body: { reference: "{{ cut(key, 36).upperAscii() }}" }
+  result: [ { succeeded: status == 200 }, { rejected: status == 402 } ]
+`)})
+	return b
+}
+
+func (b *bank) serve(r apiRequest) apiResponse {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	declined := respondWith(http.StatusPaymentRequired, `{}`)
+	first, repeated := b.responses[r.Key]
+	switch {
+	case repeated && b.rejectsDuplicates && r.Target == "/payments":
+		return declined
+	case repeated:
+		return first
+	}
+	response := respondWith(http.StatusOK, `{"id":"p1"}`)
+	switch {
+	case r.Target == "/holds":
+		b.stock[r.Aggregate]++
+	case r.Target == "/releases":
+		b.stock[r.Aggregate]--
+	case b.declines:
+		response = declined
+	case r.Target == "/payments":
+		b.charges[r.Aggregate]++
+	case strings.Contains(r.Body, strings.ToUpper(r.Key)):
+		b.charges[r.Aggregate]--
+	default: // the refund's reference is not its key
+		response = declined
+	}
+	b.responses[r.Key] = response
+	return response
+}
+
+func (b *bank) set(setting *bool, value bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	*setting = value
+}
+
+// requireHolds checks the number of charges, and of stock holds, that remain for an aggregate.
+func (b *bank) requireHolds(aggregate string, want int) {
+	b.t.Helper()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	require.Equal(b.t, want, b.charges[aggregate], "charges of %s", aggregate)
+	require.Equal(b.t, want, b.stock[aggregate], "stock of %s", aggregate)
+}
+
+// confirm runs an operator's command without a prompt, and returns its output.
+func (s *stack) confirm(args ...string) string {
+	s.t.Helper()
+	return s.exits(0, append(args, "--yes", "--reason", "checked with the vendor")...)
+}
+
+func TestCompensationHold_SavesValidOrders(t *testing.T) {
+	t.Parallel()
+	b := startBank(t, "compensation_hold: { count: 1, window: 1h }\n")
+	b.set(&b.declines, true)
+	b.awaitSagaState(b.event("first", "Placed", `{}`), "COMPENSATED")
+	invalid := b.event("invalid", "Placed", `{}`)
+	b.awaitSagaState(invalid, "RUNNING", "held by compensation_hold")
+	valid := map[string]string{}
+	for n := range 5 {
+		aggregate := fmt.Sprint("valid-", n)
+		valid[aggregate] = b.event(aggregate, "Placed", `{}`)
+		b.awaitSagaState(valid[aggregate], "RUNNING", "held by compensation_hold")
+	}
+	status, _ := b.run("status")
+	require.Contains(t, status, "ebb retry --destination pay --cause compensation_hold")
+	require.Contains(t, status, "ebb destination compensate pay")
+
+	b.confirm("saga", "compensate", invalid)
+	b.awaitSagaState(invalid, "COMPENSATED")
+	b.requireHolds("invalid", 0)
+	require.Equal(t, "pay", b.text("SELECT cause FROM ebb.sagas WHERE id = $1::uuid", invalid), "the saga reports the rejection")
+
+	b.set(&b.declines, false)
+	b.confirm("retry", "--destination", "pay", "--cause", "compensation_hold")
+	for aggregate, id := range valid {
+		b.awaitSagaState(id, "COMPLETED")
+		b.requireHolds(aggregate, 1)
+	}
+	b.until(func() (bool, string) {
+		return b.text("SELECT active::text FROM ebb.compensation_holds") == "false", "the hold has not ended"
+	})
+}
+
+func TestRejection_DoesNotPreventRefund(t *testing.T) {
+	t.Parallel()
+	b := startBank(t, "")
+
+	// The refund is declined twice. Each retry needs a new key, which is also part of the body.
+	id := b.event("refund", "Placed", `{}`)
+	b.awaitSagaState(id, "COMPLETED")
+	b.set(&b.declines, true)
+	b.confirm("saga", "compensate", id)
+	b.awaitSagaState(id, "COMPENSATING", "undo rejected")
+	b.run("retry", id, "--yes", "--reason", "too early")
+	b.until(func() (bool, string) { return len(b.api.calls("refund", "pay")) == 3, "the refund was not retried" })
+	b.awaitSagaState(id, "COMPENSATING", "undo rejected")
+	b.set(&b.declines, false)
+	b.confirm("retry", id)
+	b.awaitSagaState(id, "COMPENSATED")
+	b.requireHolds("refund", 0)
+
+	// The resend of a payment is declined, which leaves the first payment to be refunded.
+	id = b.event("resend", "Placed", `{}`)
+	b.awaitSagaState(id, "COMPLETED")
+	b.set(&b.rejectsDuplicates, true)
+	b.run("replay", "pay", id, "--again", "--yes", "--reason", "it may be lost")
+	b.awaitSagaState(id, "COMPLETED", "pay do parked: rejected")
+	b.confirm("saga", "compensate", id)
+	b.awaitSagaState(id, "COMPENSATED")
+	b.requireHolds("resend", 0)
+}
+
+func TestResolve_RejectsPendingStepAndAcceptsLateResults(t *testing.T) {
+	t.Parallel()
+	v := startWebhookVendor(t, "24h", "")
+	close(v.respond)
+	accept := func(order, direction string) string {
+		return v.confirm("saga", "resolve", v.sagaID(order), "payments", direction, "--accept-conflict")
+	}
+
+	// An operator rejects a pending payment, which then succeeds after all and is refunded.
+	order := v.create()
+	payment := v.request(order, 0)
+	v.awaitStep(order, "payments do", "RESOLVING")
+	v.confirm("saga", "resolve", v.sagaID(order), "payments", "--rejected")
+	v.requireLedger(order, "REJECTED", 0, 1)
+	v.deliver(v.decide(payment, true), "conflict")
+	require.Contains(t, accept(order, "do"), "refunds "+v.idOf(payment), "the preview shows the refund")
+	refund := v.request(order, 1)
+	require.Equal(t, "/payments/"+v.idOf(payment)+"/refunds", refund.Target)
+	refunded := v.decide(refund, true)
+	v.deliver(refunded, "applied")
+	v.awaitSagaState(v.sagaID(order), "COMPENSATED")
+	v.requireLedger(order, "REJECTED", 0, 2)
+
+	// The bank returns that refund. Its webhooks say nothing about the next one.
+	v.ledger[order]++
+	returned := v.decide(refund, false)
+	v.deliver(returned, "conflict")
+	accept(order, "undo")
+	second := v.request(order, 2)
+	require.NotEqual(t, refund.Key, second.Key)
+	v.deliver(refunded, "duplicate")
+	v.deliver(returned, "duplicate")
+	require.Equal(t, "COMPENSATING", v.saga(order).State)
+
+	// The second refund is reported as failed, and later as successful.
+	v.deliver(v.decide(second, false), "applied")
+	v.deliver(v.decide(second, true), "conflict")
+	accept(order, "undo")
+	v.awaitSagaState(v.sagaID(order), "COMPENSATED")
+	v.requireLedger(order, "REJECTED", 0, 3)
+
+	// A payment fails after its order was confirmed, and is charged again.
+	order = v.create()
+	payment = v.request(order, 0)
+	v.deliver(v.decide(payment, true), "applied")
+	v.ledger[order]--
+	v.deliver(v.decide(payment, false), "conflict")
+	accept(order, "do")
+	v.awaitAttention(order, "payments do parked: rejected")
+	v.confirm("retry", v.sagaID(order))
+	v.deliver(v.decide(v.request(order, 1), true), "applied")
+	v.awaitSagaState(v.sagaID(order), "COMPLETED")
+	v.requireLedger(order, "CONFIRMED", 1, 2)
+
+	// The second payment fails too, so the order is rejected without a refund.
+	v.ledger[order]--
+	v.deliver(v.decide(v.request(order, 1), false), "conflict")
+	accept(order, "do")
+	v.confirm("saga", "compensate", v.sagaID(order))
+	v.awaitSagaState(v.sagaID(order), "COMPENSATED")
+	v.requireLedger(order, "REJECTED", 0, 2)
+}
