@@ -66,7 +66,7 @@ const (
 	deadLetterIDsSQL = `SELECT id FROM ebb.dead_letters WHERE resolution = '' AND ($1::bigint IS NULL OR id = $1) AND ($2 = '' OR topic = $2)
 	AND strpos(lower(reason), lower($3)) > 0 AND ($4::timestamptz IS NULL OR created_at >= $4) ORDER BY topic, partition, record_offset, id`
 
-	deadLetterSQL = `SELECT topic, partition, record_offset, key, headers, value, record_time, topic_id
+	deadLetterSQL = `SELECT topic, partition, record_offset, key, headers, value, record_time, topic_id, webhook <> ''
 		FROM ebb.dead_letters WHERE id = $1 AND resolution = ''`
 )
 
@@ -196,6 +196,7 @@ func (r Redriver) apply(ctx context.Context, action Action, id int64, dryRun boo
 type storedRecord struct {
 	*kgo.Record
 	topicID [16]byte
+	delayed bool // a webhook retries it
 }
 
 // record returns the record of a dead letter as it was read from Kafka.
@@ -204,7 +205,7 @@ func (r Redriver) record(ctx context.Context, id int64) (storedRecord, error) {
 	var column []byte
 	var at pgtype.Timestamptz
 	if err := r.Pool.QueryRow(ctx, deadLetterSQL, id).Scan(&out.Topic, &out.Partition,
-		&out.Offset, &out.Key, &column, &out.Value, &at, &out.topicID); err != nil {
+		&out.Offset, &out.Key, &column, &out.Value, &at, &out.topicID, &out.delayed); err != nil {
 		return out, err
 	}
 	out.Timestamp = at.Time
@@ -223,7 +224,7 @@ func (s skipError) Error() string { return string(s) }
 // redrive reprocesses one record and returns its recipients.
 func (r Redriver) redrive(ctx context.Context, id int64, record storedRecord, dryRun bool, by sagastore.Action) (to string, err error) {
 	if record.Topic == r.Store.Namespace().Topic(schemas.AggregateSaga) {
-		return r.redriveOutcome(ctx, id, record.Record, dryRun, by)
+		return r.redriveOutcome(ctx, id, record, dryRun, by)
 	}
 	set, err := r.Store.Sources(ctx)
 	if err != nil {

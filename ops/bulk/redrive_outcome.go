@@ -30,22 +30,28 @@ func (r Redriver) readOutcome(ctx context.Context, record *kgo.Record) (ref outc
 }
 
 // redriveOutcome reprocesses a record of the saga topic and returns its recipient. For a webhook, it
-// publishes the outcome again, so it needs no credentials and the outcome stays in order.
-func (r Redriver) redriveOutcome(ctx context.Context, id int64, record *kgo.Record, dryRun bool, by sagastore.Action) (string, error) {
+// publishes the outcome again, or makes it due if it is delayed, so it needs no credentials and the
+// outcome stays in order.
+func (r Redriver) redriveOutcome(ctx context.Context, id int64, record storedRecord, dryRun bool, by sagastore.Action) (string, error) {
 	set, err := r.Store.Sources(ctx)
 	if err != nil {
 		return "", err
 	}
-	ref, unreadable := r.readOutcome(ctx, record)
+	ref, unreadable := r.readOutcome(ctx, record.Record)
 	_, hasWebhook := set.WebhookSince(ref.AggregateType)
+	webhook := "the webhook of source " + ref.AggregateType
 	switch {
+	case hasWebhook && record.delayed && dryRun:
+		return webhook, nil
+	case hasWebhook && record.delayed:
+		return webhook, r.Store.RetryDelayedOutcome(ctx, id, by)
 	case hasWebhook:
-		return "the webhook of source " + ref.AggregateType, r.republishOutcome(ctx, id, ref, dryRun, by)
+		return webhook, r.republishOutcome(ctx, id, ref, dryRun, by)
 	case r.Outcome != nil && set.HasSample() && (ref.AggregateType == "" || set.Get(ref.AggregateType).Sample):
 		if dryRun {
 			return "the order service", nil
 		}
-		if err := r.Outcome(ctx, record); err != nil {
+		if err := r.Outcome(ctx, record.Record); err != nil {
 			return "", skipError(err.Error())
 		}
 		return "the order service", r.Store.CloseDeadLetter(ctx, id, "redriven", by)

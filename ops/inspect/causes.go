@@ -29,7 +29,7 @@ const (
 	Rejecting     Kind = "rejecting"     // all recent orders were rejected
 	Decision      Kind = "decision"      // an operator must decide
 	Stream        Kind = "stream"        // events do not arrive, or are about to be lost
-	Unreadable    Kind = "unreadable"    // unreadable records were dead-lettered
+	Unreadable    Kind = "unreadable"    // records or outcomes were dead-lettered
 	Service       Kind = "service"       // a process is dead, frozen or not ready
 	Stalled       Kind = "stalled"       // a consumer group has unread records and makes no progress
 	Recovery      Kind = "recovery"      // a recovery is needed or unfinished

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -96,18 +97,20 @@ type DeadLetterGroup struct {
 	Count  int64     `json:"count"`
 	First  time.Time `json:"firstAt"`
 	Last   time.Time `json:"lastAt"`
+
+	delayed bool // the records are outcomes that a webhook retries
 }
 
 // DeadLetterGroups counts the dead letters that are neither redriven nor dismissed, largest group
 // first. An empty topic matches all topics.
 func DeadLetterGroups(ctx context.Context, db Database, topic string) ([]DeadLetterGroup, error) {
-	rows, err := db.Query(ctx, `SELECT topic, reason, count(*), min(created_at), max(created_at) FROM ebb.dead_letters
-WHERE resolution = '' AND ($1 = '' OR topic = $1) GROUP BY topic, reason ORDER BY count(*) DESC, topic, reason`, topic)
+	rows, err := db.Query(ctx, `SELECT topic, reason, count(*), min(created_at), max(created_at), bool_and(webhook <> '')
+FROM ebb.dead_letters WHERE resolution = '' AND ($1 = '' OR topic = $1) GROUP BY topic, reason ORDER BY count(*) DESC, topic, reason`, topic)
 	if err != nil {
 		return nil, fmt.Errorf("count dead letters: %w", err)
 	}
 	out, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (g DeadLetterGroup, err error) {
-		err = row.Scan(&g.Topic, &g.Reason, &g.Count, &g.First, &g.Last)
+		err = row.Scan(&g.Topic, &g.Reason, &g.Count, &g.First, &g.Last, &g.delayed)
 		g.First, g.Last = g.First.UTC(), g.Last.UTC()
 		return g, err
 	})
@@ -139,4 +142,45 @@ func DeadLetterByID(ctx context.Context, pool *pgxpool.Pool, id int64) (FullDead
 		l.Headers = append(l.Headers, Header{Bytes(h.Name), h.Value})
 	}
 	return l, err
+}
+
+// delayedOutcomesSQL selects, for each source, its oldest delayed outcome and the aggregates that wait.
+const delayedOutcomesSQL = `SELECT webhook, min(id), min(created_at), (array_agg(reason ORDER BY id))[1], count(*),
+	(array_agg(key ORDER BY id))[:$1]
+FROM (
+	SELECT DISTINCT ON (webhook, key) webhook, key, id, created_at, reason FROM ebb.dead_letters
+	WHERE webhook <> '' AND resolution = '' ORDER BY webhook, key, id
+) oldest GROUP BY webhook ORDER BY webhook`
+
+// maxNamedAggregates is the number of aggregates with delayed outcomes that a Cause names.
+const maxNamedAggregates = 5
+
+// delayedOutcomes reports the aggregates whose outcomes wait for a retry of their webhook.
+func delayedOutcomes(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
+	rows, _ := cfg.Pool.Query(ctx, delayedOutcomesSQL, maxNamedAggregates) // CollectRows returns the error
+	causes, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (Cause, error) {
+		c := Cause{Kind: Unreadable}
+		var source, reason string
+		var id int64
+		var count int
+		var keys [][]byte
+		if err := row.Scan(&source, &id, &c.Since, &reason, &count, &keys); err != nil {
+			return c, err
+		}
+		var waiting []string
+		for _, key := range keys {
+			waiting = append(waiting, sagastore.Key{Type: source, ID: string(key)}.String())
+		}
+		if count > len(keys) {
+			waiting = append(waiting, fmt.Sprintf("and %d more", count-len(keys)))
+		}
+		c.What = fmt.Sprintf("outcomes of source %s are delayed: %s; Ebb has been retrying since %s for %s",
+			source, reason, formatTime(&c.Since), strings.Join(waiting, ", "))
+		c.Next = fmt.Sprintf("ebb redrive %d --reason TEXT # retries now; add --dismiss to skip this outcome of %s", id, waiting[0])
+		return c, nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("read delayed outcomes: %w", err)
+	}
+	return causes, nil
 }

@@ -84,7 +84,7 @@ func ReadStatus(ctx context.Context, cfg StatusConfig) (s Status, err error) {
 		return s, err
 	}
 	for _, read := range []func(context.Context, StatusConfig, []Cause) ([]Cause, error){
-		unreadOrders, unreadable, invalidFiles, failedOrders, waitingOrders, decisions,
+		unreadOrders, unreadable, delayedOutcomes, invalidFiles, failedOrders, waitingOrders, decisions,
 	} {
 		found, err := read(ctx, cfg, causes)
 		if err != nil {
@@ -135,8 +135,12 @@ func unreadOrders(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, er
 // unreadable reports dead letters that are neither redriven nor dismissed.
 func unreadable(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
 	groups, err := DeadLetterGroups(ctx, cfg.Pool, "")
-	if err != nil || len(groups) == 0 {
+	if err != nil {
 		return nil, err
+	}
+	groups = slices.DeleteFunc(groups, func(g DeadLetterGroup) bool { return g.delayed })
+	if len(groups) == 0 {
+		return nil, nil
 	}
 	c := Cause{Kind: Unreadable, Since: groups[0].First, Next: "ebb redrive --dry-run" + afterFixHint}
 	records := int64(0)

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"slices"
 	"sync"
 	"testing"
@@ -24,6 +25,7 @@ import (
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/endpoint"
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/outcomes"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -177,15 +179,46 @@ func (b *bundle) relay() {
 
 // run runs the webhooks until the test ends.
 func (b *bundle) run() *outcomes.Runner {
-	r := outcomes.NewRunner(outcomes.Config{
+	r, _ := b.start()
+	return r
+}
+
+// start runs the webhooks until stop is called or the test ends.
+func (b *bundle) start() (r *outcomes.Runner, stop func()) {
+	r = outcomes.NewRunner(outcomes.Config{
 		Pool: b.pool, Store: b.store, Decoder: b.stream.Codec, Brokers: b.stream.Brokers, Registry: prometheus.NewRegistry(),
 		Lookup: config.Lookup{Env: func(name string) (string, bool) { return map[string]string{"SECRET": secret}[name], name == "SECRET" }},
 		Logger: slog.New(slog.DiscardHandler),
 	})
+	ctx, cancel := context.WithCancel(b.Context())
 	var running sync.WaitGroup
-	running.Go(func() { assert.NoError(b, r.Run(b.Context())) })
-	b.Cleanup(running.Wait)
-	return r
+	running.Go(func() { assert.NoError(b, r.Run(ctx)) })
+	stop = func() {
+		cancel()
+		running.Wait()
+	}
+	b.Cleanup(stop)
+	return r, stop
+}
+
+// awaitDeadLetters waits until exactly n dead letters are open.
+func (b *bundle) awaitDeadLetters(n int64) {
+	b.Helper()
+	testkit.Eventually(b, func() (bool, string) {
+		open, err := b.store.CountDeadLetters(b.Context())
+		require.NoError(b, err)
+		return open == n, fmt.Sprint(open, " open dead letters")
+	})
+}
+
+// delayedCause returns what `ebb status` says about dead letters.
+func (b *bundle) delayedCause() inspect.Cause {
+	b.Helper()
+	status, err := inspect.ReadStatus(b.Context(), inspect.StatusConfig{Pool: b.pool, Store: b.store})
+	require.NoError(b, err)
+	causes := slices.DeleteFunc(status.Problems, func(c inspect.Cause) bool { return c.Kind != inspect.Unreadable })
+	require.Len(b, causes, 1)
+	return causes[0]
 }
 
 // current returns the outcome of an aggregate's only saga as JSON.
@@ -205,7 +238,8 @@ type receiver struct {
 	url string
 
 	mu       sync.Mutex
-	statuses []int // of the next responses; the last one repeats
+	statuses []int  // of the next responses; the last one repeats
+	failing  string // matches the bodies that get status 500
 	keys     []string
 	accepted []string
 }
@@ -232,6 +266,9 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	if len(r.statuses) > 1 {
 		r.statuses = r.statuses[1:]
 	}
+	if r.failing != "" && regexp.MustCompile(r.failing).Match(body) {
+		status = http.StatusInternalServerError
+	}
 	if r.keys = append(r.keys, req.Header.Get("Idempotency-Key")); status/100 == 2 {
 		r.accepted = append(r.accepted, string(body))
 	}
@@ -242,6 +279,13 @@ func (r *receiver) setStatus(status int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.statuses = []int{status}
+}
+
+// fail makes the receiver answer 500 to the outcomes that match a pattern, or to none if it is "".
+func (r *receiver) fail(pattern string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.failing = pattern
 }
 
 // await waits for n accepted outcomes and returns them as "ID STATE REVISION".

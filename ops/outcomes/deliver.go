@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -38,8 +39,12 @@ func (w *webhook) predates(r *kgo.Record) bool {
 	return id.Version() == 7 && sagastore.EmittedAt(id).Before(w.since)
 }
 
-// deliver sends the unfinished outcomes in a poll, in order per aggregate. After a failure, it
-// starts no further calls.
+// maxFailures is the number of consecutive failures after which a poll is interrupted. The backoff
+// that follows keeps the backlog of a failing service in Kafka.
+const maxFailures = 2 * concurrency
+
+// deliver sends the unfinished outcomes in a poll, in order per aggregate. After an error, it starts
+// no further calls.
 func (w *webhook) deliver(ctx context.Context, poll []*kgo.Record) error {
 	records, events, err := w.decode(ctx, poll)
 	if err != nil || len(events) == 0 {
@@ -60,7 +65,11 @@ func (w *webhook) deliver(ctx context.Context, poll []*kgo.Record) error {
 	if err != nil {
 		return err
 	}
+	if err := w.loadDelayed(ctx, records); err != nil {
+		return err
+	}
 	var failed atomic.Bool
+	var failures atomic.Int32
 	var calls errgroup.Group
 	calls.SetLimit(concurrency)
 	for _, k := range keys {
@@ -69,7 +78,7 @@ func (w *webhook) deliver(ctx context.Context, poll []*kgo.Record) error {
 				if failed.Load() {
 					break
 				}
-				if err := w.send(ctx, records[i], d.outcome(events[i])); err != nil {
+				if err := w.sendOrDelay(ctx, records[i], d.outcome(events[i]), &failures); err != nil {
 					failed.Store(true)
 					return err
 				}
@@ -80,75 +89,145 @@ func (w *webhook) deliver(ctx context.Context, poll []*kgo.Record) error {
 	return calls.Wait()
 }
 
+// loadDelayed adds the aggregates of records that have stored delayed outcomes to w.delayed.
+func (w *webhook) loadDelayed(ctx context.Context, records []*kgo.Record) error {
+	keys := make([][]byte, len(records))
+	for i, r := range records {
+		keys[i] = r.Key
+	}
+	delayed, err := w.cfg.Store.DelayedAggregates(ctx, w.source.Aggregate, keys)
+	for _, key := range delayed {
+		w.delayed[string(key)] = true
+	}
+	return err
+}
+
+// sendOrDelay finishes a record by delivering its outcome or making it a dead letter. It returns an
+// error if the whole service seems to be failing. failures counts consecutive failed calls.
+func (w *webhook) sendOrDelay(ctx context.Context, r *kgo.Record, o *Outcome, failures *atomic.Int32) error {
+	if w.isDelayed(r) {
+		w.finish(r, w.delayedLetter(r, "waiting for an earlier outcome of its aggregate"))
+		return nil
+	}
+	a, err := w.send(ctx, r, o)
+	if err != nil {
+		return err
+	}
+	if a.failure == nil {
+		failures.Store(0)
+		w.finish(r, a.letter)
+		return nil
+	}
+	if !a.sent || ctx.Err() != nil { // the outcome cannot be the cause
+		return a.failure
+	}
+	w.finish(r, a.letter)
+	w.throttle(a.retryAfter)
+	if failures.Add(1) >= maxFailures || a.retryAfter > 0 {
+		return a.failure
+	}
+	return nil
+}
+
+// delayedLetter returns the dead letter from which retryDelayed sends an outcome.
+func (w *webhook) delayedLetter(r *kgo.Record, reason string) *sagastore.DeadLetter {
+	letter := inbox.DeadLetter(r, reason)
+	letter.Webhook = w.source.Aggregate
+	return letter
+}
+
 // decode returns the records that have yet to be sent, and their events. It finishes all others.
 func (w *webhook) decode(ctx context.Context, poll []*kgo.Record) (records []*kgo.Record, events []schemas.SagaEvent, err error) {
 	for _, r := range poll {
 		if _, finished := w.finished[inbox.PositionOf(r)]; finished {
 			continue
 		}
-		if r.Value == nil || w.predates(r) {
-			w.finish(r, nil)
-			continue
-		}
-		message, err := w.cfg.Decoder.DecodeMessage(ctx, r.Value)
-		if _, unavailable := errors.AsType[*schemas.UnavailableError](err); unavailable || err != nil && ctx.Err() != nil {
+		e, letter, err := w.decodeRecord(ctx, r)
+		if err != nil {
 			return nil, nil, err
 		}
-		switch e, ok := message.(*schemas.SagaEvent); {
-		case err != nil:
-			w.finish(r, inbox.DeadLetter(r, err.Error()))
-		case !ok || e.AggregateType != w.source.Aggregate:
-			w.finish(r, nil)
-		case recordID(r) == uuid.Nil:
-			w.finish(r, inbox.DeadLetter(r, "header id is missing or not a UUID"))
-		default:
-			records, events = append(records, r), append(events, *e)
+		if e == nil {
+			w.finish(r, letter)
+			continue
 		}
+		records = append(records, r)
+		events = append(events, *e)
 	}
 	return records, events, nil
 }
 
-// outageStatuses are the 4xx statuses that describe the service rather than the outcome.
-var outageStatuses = []int{
+// decodeRecord returns a record's event, or its dead letter if it is invalid, or neither if the
+// record is not for this webhook.
+func (w *webhook) decodeRecord(ctx context.Context, r *kgo.Record) (*schemas.SagaEvent, *sagastore.DeadLetter, error) {
+	if r.Value == nil || w.predates(r) {
+		return nil, nil, nil
+	}
+	message, err := w.cfg.Decoder.DecodeMessage(ctx, r.Value)
+	if _, unavailable := errors.AsType[*schemas.UnavailableError](err); unavailable || err != nil && ctx.Err() != nil {
+		return nil, nil, err
+	}
+	e, ok := message.(*schemas.SagaEvent)
+	switch {
+	case err != nil:
+		return nil, inbox.DeadLetter(r, err.Error()), nil
+	case !ok || e.AggregateType != w.source.Aggregate:
+		return nil, nil, nil
+	case recordID(r) == uuid.Nil:
+		return nil, inbox.DeadLetter(r, "header id is missing or not a UUID"), nil
+	}
+	return e, nil, nil
+}
+
+// retriedStatuses are the 4xx statuses that do not reject the outcome.
+var retriedStatuses = []int{
 	http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound, http.StatusRequestTimeout, http.StatusTooManyRequests,
 }
 
+// attempt is the result of one attempt to deliver an outcome.
+type attempt struct {
+	// letter is nil if the outcome was delivered or dropped.
+	letter *sagastore.DeadLetter
+	// failure is set if the attempt must be repeated. sent then reports whether the service may have
+	// seen the outcome, and retryAfter is the wait that it asked for.
+	failure    error
+	sent       bool
+	retryAfter time.Duration
+}
+
 // send makes one attempt to deliver a record's outcome, which is nil if the saga no longer exists.
-// It returns an error if the attempt must be retried.
-func (w *webhook) send(ctx context.Context, r *kgo.Record, o *Outcome) (err error) {
+// It returns an error only if Ebb itself fails.
+func (w *webhook) send(ctx context.Context, r *kgo.Record, o *Outcome) (a attempt, err error) {
 	if o == nil {
 		w.cfg.Logger.WarnContext(ctx, "dropped the outcome of an erased or purged saga",
 			"source", w.source.Aggregate, "partition", r.Partition, "offset", r.Offset)
 		w.deliveries.WithLabelValues("dropped").Inc()
-		w.finish(r, nil)
-		return nil
+		return a, nil
 	}
 	request := w.request
 	if request.Body, err = json.Marshal(o); err != nil {
-		return fmt.Errorf("encode outcome: %w", err)
+		return a, fmt.Errorf("encode outcome: %w", err)
 	}
 	if err := failpoint.HitIn("outcomes.before-send", w.source.Aggregate); err != nil {
-		return err
+		return a, err
 	}
 	x := w.sender.Send(ctx, httpcall.Attempt{Request: request, Key: recordID(r).String()})
 	if err := failpoint.HitIn("outcomes.after-send", w.source.Aggregate); err != nil {
-		return err
+		return a, err
 	}
 	switch {
 	case x.Status/100 == 2:
 		w.deliveries.WithLabelValues("delivered").Inc()
-		w.finish(r, nil)
-		return nil
-	case x.Status/100 == 4 && !slices.Contains(outageStatuses, x.Status):
+		return a, nil
+	case x.Status/100 == 4 && !slices.Contains(retriedStatuses, x.Status):
 		w.cfg.Logger.ErrorContext(ctx, "webhook rejected an outcome", "source", w.source.Aggregate, "saga", o.SagaID, "status", x.Status)
 		w.deliveries.WithLabelValues("rejected").Inc()
-		w.finish(r, inbox.DeadLetter(r, fmt.Sprintf("webhook of source %s rejected the outcome with status %d", w.source.Aggregate, x.Status)))
-		return nil
+		a.letter = inbox.DeadLetter(r, fmt.Sprintf("webhook of source %s rejected the outcome with status %d", w.source.Aggregate, x.Status))
+		return a, nil
 	}
 	w.deliveries.WithLabelValues("failed").Inc()
-	w.throttle(x.RetryAfter)
+	failure := fmt.Errorf("webhook returned status %d", x.Status)
 	if x.Err != nil {
-		return x.Err
+		failure = x.Err
 	}
-	return fmt.Errorf("webhook returned status %d", x.Status)
+	return attempt{letter: w.delayedLetter(r, failure.Error()), failure: failure, sent: x.Sent, retryAfter: x.RetryAfter}, nil
 }

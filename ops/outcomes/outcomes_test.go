@@ -60,12 +60,8 @@ func TestWebhook_DeliversBacklogInOrderAfterOutage(t *testing.T) {
 
 	require.Equal(t, []string{"1 COMPLETED 1"}, up.await(1))
 	testkit.Eventually(t, func() (bool, string) { return len(down.idempotencyKeys()) >= 6, "too few attempts" })
-	require.ErrorContains(t, runner.Err(), "outcomes of source booking are delayed: webhook returned status")
-	require.NotContains(t, runner.Err().Error(), "ride")
+	require.Contains(t, b.delayedCause().What, "outcomes of source booking are delayed: webhook returned status")
 	require.Len(t, slices.Compact(down.idempotencyKeys()), 1)
-	lag, err := health.ReadLag(t.Context(), b.pool, b.stream.Client, names.Default)
-	require.NoError(t, err)
-	require.True(t, slices.ContainsFunc(lag.Lags, func(l health.Lag) bool { return l.Group == "ebb.outcomes.booking" }))
 
 	down.setStatus(http.StatusNoContent)
 	require.Equal(t, []string{"1 RUNNING 1", "1 RUNNING 2", "1 COMPLETED 3", "1 COMPENSATED 4"}, down.await(4))
@@ -76,7 +72,99 @@ func TestWebhook_DeliversBacklogInOrderAfterOutage(t *testing.T) {
 	require.Contains(t, bodies[3], `"canceled":true`)
 	require.Equal(t, b.current("booking", "1"), bodies[3])
 	require.Len(t, slices.Compact(down.idempotencyKeys()), 4)
-	testkit.Eventually(t, func() (bool, string) { return runner.Err() == nil, fmt.Sprint(runner.Err()) })
+	b.awaitDeadLetters(0)
+	require.NoError(t, runner.Err())
+}
+
+func TestWebhook_FailingOutcomeDelaysOnlyItsAggregate(t *testing.T) {
+	t.Parallel()
+	for action, want := range map[bulk.Action][]string{
+		bulk.Redrive: {"bad COMPLETED 1", "bad COMPENSATED 2"},
+		bulk.Dismiss: {"bad COMPENSATED 2"},
+	} {
+		t.Run(string(action), func(t *testing.T) {
+			t.Parallel()
+			b := setup(t)
+			to := newReceiver(t, 200)
+			to.fail(`"id":"bad".*"revision":1`)
+			b.source("booking", to)
+			b.destination("pay", "booking", "")
+			bad := b.complete("pay", "bad")
+			b.complete("pay", "before")
+			b.relay()
+			_, stop := b.start()
+			to.await(1)
+			b.awaitDeadLetters(1)
+
+			stop()
+			_, err := b.pool.Exec(t.Context(), "UPDATE ebb.dead_letters SET retry_at = 'infinity'") // only the operator retries
+			require.NoError(t, err)
+			require.NoError(t, b.store.CompensateSaga(t.Context(), bad, by))
+			b.compensate()
+			b.respond("pay", saga.Undo, saga.OutcomeSucceeded, 200, "{}")
+			b.complete("pay", "after")
+			b.relay()
+			runner := b.run()
+			b.awaitDeadLetters(2)
+			require.Equal(t, []string{"before COMPLETED 1", "after COMPLETED 1"}, to.await(2))
+			require.NoError(t, runner.Err())
+			cause := b.delayedCause()
+			require.Regexp(t, "booking/bad$", cause.What)
+			require.Contains(t, cause.Next, "ebb redrive 1 ")
+
+			if action == bulk.Redrive {
+				to.fail("")
+			}
+			r := bulk.Redriver{Pool: b.pool, Store: b.store, Decoder: b.stream.Codec}
+			plan, err := r.Preview(t.Context(), action, bulk.DeadLetterFilter{ID: new(int64(1))})
+			require.NoError(t, err)
+			_, err = r.Execute(t.Context(), action, plan.ID, by)
+			require.NoError(t, err)
+			b.awaitDeadLetters(0)
+			require.Equal(t, want, to.await(2 + len(want))[2:])
+		})
+	}
+}
+
+func TestWebhook_LeavesBacklogInKafkaWhileUnreachable(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.source("booking", &receiver{url: fmt.Sprint("http://127.0.0.1:", testkit.Port(t))})
+	b.source("ride", newReceiver(t, 200))
+	b.destination("pay", "booking", "")
+	b.complete("pay", "1")
+	b.relay()
+	runner := b.run()
+
+	testkit.Eventually(t, func() (bool, string) { return runner.Err() != nil, "no failure" })
+	require.ErrorContains(t, runner.Err(), "outcomes of source booking are delayed")
+	require.NotContains(t, runner.Err().Error(), "ride")
+	b.awaitDeadLetters(0)
+	lag, err := health.ReadLag(t.Context(), b.pool, b.stream.Client, names.Default)
+	require.NoError(t, err)
+	require.True(t, slices.ContainsFunc(lag.Lags, func(l health.Lag) bool { return l.Group == "ebb.outcomes.booking" }))
+}
+
+func TestWebhook_RecoversFromOutageWithoutOperator(t *testing.T) {
+	t.Parallel()
+	const outcomes = 40
+	b := setup(t)
+	to := newReceiver(t, 500)
+	b.source("booking", to)
+	b.destination("pay", "booking", "")
+	var want []string
+	for i := range outcomes {
+		b.complete("pay", fmt.Sprint(i))
+		want = append(want, fmt.Sprint(i, " COMPLETED 1"))
+	}
+	b.relay()
+	b.run()
+	b.awaitDeadLetters(outcomes)
+	require.Contains(t, b.delayedCause().What, "and 35 more")
+
+	to.setStatus(http.StatusOK)
+	b.awaitDeadLetters(0)
+	require.ElementsMatch(t, want, to.await(outcomes))
 }
 
 func TestWebhook_SendsHistoryOnlyOnRequest(t *testing.T) {
@@ -130,12 +218,7 @@ func TestWebhook_RedrivesRejectedOutcome(t *testing.T) {
 	b.complete("pay", "1")
 	b.relay()
 	runner := b.run()
-	openLetters := func() int64 {
-		n, err := b.store.CountDeadLetters(t.Context())
-		require.NoError(t, err)
-		return n
-	}
-	testkit.Eventually(t, func() (bool, string) { return openLetters() == 1, "no dead letter" })
+	b.awaitDeadLetters(1)
 	require.NoError(t, runner.Err())
 
 	r := bulk.Redriver{Pool: b.pool, Store: b.store, Decoder: b.stream.Codec}
@@ -146,7 +229,7 @@ func TestWebhook_RedrivesRejectedOutcome(t *testing.T) {
 	require.NoError(t, err)
 	b.relay()
 	require.Equal(t, []string{"1 COMPLETED 1"}, to.await(1))
-	require.Zero(t, openLetters())
+	b.awaitDeadLetters(0)
 }
 
 // A saga that is missing is either deleted or not yet visible.

@@ -28,6 +28,8 @@ const (
 	concurrency = 8
 	// restartDelay is the wait before a group that has stopped with an error starts again.
 	restartDelay = 5 * time.Second
+	// storeTimeout limits the time spent storing results, which continues during a shutdown.
+	storeTimeout = 5 * time.Second
 	// failureTTL is how long a failure is reported without another attempt, which happens when its
 	// partition moves to another process. It exceeds the maximum timeout plus a rebalance.
 	failureTTL = 2 * time.Minute
@@ -50,8 +52,10 @@ type webhook struct {
 
 	mu sync.Mutex
 	// finished holds the records of the current poll that need no further call, and their dead
-	// letters, so that a retry of the poll does not send them again.
+	// letters until those are stored, so that a retry of the poll does not send them again.
 	finished map[sagastore.Position]*sagastore.DeadLetter
+	// delayed holds the record keys of the current poll whose aggregates have a delayed outcome.
+	delayed  map[string]bool
 	failure  error
 	failedAt time.Time
 	retryAt  time.Time // from Retry-After
@@ -62,6 +66,7 @@ func newWebhook(cfg Config, source *sources.Version, since time.Time, deliveries
 		cfg: cfg, source: source, since: since, group: cfg.Store.Namespace().OutcomeGroup(source.Aggregate),
 		deliveries: deliveries.MustCurryWith(prometheus.Labels{"source": source.Aggregate}),
 		finished:   map[sagastore.Position]*sagastore.DeadLetter{},
+		delayed:    map[string]bool{},
 	}
 	w.setupErr = w.setup()
 	return w
@@ -97,8 +102,11 @@ func (w *webhook) run(ctx context.Context) {
 		return
 	}
 	defer w.sender.Close()
+	var retrying sync.WaitGroup
+	defer retrying.Wait()
 	// Runner.Err already reports failures, so keep the group from reporting them again.
 	ctx = logonce.WithRegistry(ctx, &logonce.Registry{})
+	retrying.Go(func() { w.retryDelayed(ctx, log) })
 	var failing logonce.Failure
 	for {
 		group, err := groupconsumer.New(groupconsumer.Config{
@@ -131,6 +139,7 @@ func (w *webhook) handle(ctx context.Context, topicIDs map[string][16]byte, reco
 	w.observe(err)
 	if err == nil {
 		clear(w.finished)
+		clear(w.delayed)
 	}
 	return err
 }
@@ -150,10 +159,15 @@ func (w *webhook) storeProgress(ctx context.Context, topicIDs map[string][16]byt
 		return nil
 	}
 	// Storing progress during a shutdown avoids duplicates after the restart.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), storeTimeout)
 	defer cancel()
-	_, err := w.cfg.Store.Ingest(ctx, poll)
-	return err
+	if _, err := w.cfg.Store.Ingest(ctx, poll); err != nil {
+		return err
+	}
+	for _, r := range poll.Records {
+		w.finished[r.Position] = nil // storing it again could revive an outcome that has been delivered since
+	}
+	return nil
 }
 
 // finish marks a record as needing no further call. letter is nil unless it is a dead letter.
@@ -161,6 +175,16 @@ func (w *webhook) finish(r *kgo.Record, letter *sagastore.DeadLetter) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.finished[inbox.PositionOf(r)] = letter
+	if letter != nil && letter.Webhook != "" {
+		w.delayed[string(r.Key)] = true
+	}
+}
+
+// isDelayed reports whether an earlier outcome of the record's aggregate is delayed.
+func (w *webhook) isDelayed(r *kgo.Record) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.delayed[string(r.Key)]
 }
 
 // throttle suspends calls for the duration that the service asked for.

@@ -21,6 +21,8 @@ type DeadLetter struct {
 	Headers []Header
 	Value   []byte
 	Time    time.Time // record timestamp, or zero
+	// Webhook is the source whose webhook retries the record, or "". See [DelayedOutcome].
+	Webhook string
 }
 
 // Header is a record header.
@@ -40,6 +42,7 @@ func (r *rows) deadLetter(p Position, topicID [16]byte, d *DeadLetter) {
 	w.bytes(d.Value)
 	w.time(saga.At(d.Time))
 	w.uuid(topicID)
+	w.text(d.Webhook)
 }
 
 // encodeHeaders encodes headers as JSON. It preserves order, duplicates and arbitrary bytes, which

@@ -59,12 +59,12 @@ func TestOutcomeWebhook_SurvivesKillOutageAndRejection(t *testing.T) {
 	})
 	again := service.calls("", "")[1]
 	require.Equal(t, []string{first.Key, first.Body}, []string{again.Key, again.Body})
-	require.Contains(t, s.metrics(), `ebb_ready{check="outcome webhooks"} 0`)
+	require.Contains(t, s.metrics(), `ebb_outcome_deliveries_total{result="failed",source="booking"}`)
 
 	status.Store(http.StatusUnprocessableEntity)
 	s.until(func() (bool, string) {
 		// The kill may have made the relay publish the outcome twice.
-		return s.text("SELECT count(*)::text FROM ebb.dead_letters") != "0", "no dead letter"
+		return s.text("SELECT count(*)::text FROM ebb.dead_letters WHERE webhook = ''") != "0", "not rejected"
 	})
 	status.Store(http.StatusOK)
 	s.exits(0, "redrive", "--topic", "outbox.event.saga", "--yes", "--reason", "the receiver is fixed")

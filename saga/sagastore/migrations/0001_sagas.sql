@@ -358,12 +358,16 @@ CREATE TABLE ebb.dead_letters (
 	topic_id      uuid        NOT NULL DEFAULT '00000000-0000-0000-0000-000000000000', -- zero if unknown
 	resolution    text        NOT NULL DEFAULT '', -- redriven, dismissed or erased; empty while open
 	digest        bytea, -- replaces the content of a dead letter that was erased, or restored from the journal
+	webhook       text        NOT NULL DEFAULT '', -- for a delayed outcome, the source whose webhook retries it
+	retry_at      timestamptz NOT NULL DEFAULT clock_timestamp(), -- when a delayed outcome is due, or its lease expires
 	created_at    timestamptz NOT NULL DEFAULT clock_timestamp()
 );
-COMMENT ON TABLE ebb.dead_letters IS 'Verbatim copies of records that could not be accepted as events; one row per record.';
+COMMENT ON TABLE ebb.dead_letters IS 'Verbatim copies of records that could not be accepted as events or delivered as outcomes; one row per record.';
 -- The digest is part of the key because offsets are reused after a topic is deleted or truncated.
 CREATE UNIQUE INDEX dead_letters_record ON ebb.dead_letters
 	(topic, partition, record_offset, coalesce(digest, sha256(headers || coalesce(key, '') || coalesce(value, ''))));
+CREATE INDEX dead_letters_delayed ON ebb.dead_letters (webhook, key, id) WHERE webhook <> '' AND resolution = '';
+CREATE INDEX dead_letters_due ON ebb.dead_letters (webhook, retry_at) WHERE webhook <> '' AND resolution = '';
 
 CREATE TABLE ebb.revoked_sessions (
 	id         text        PRIMARY KEY,
@@ -646,7 +650,8 @@ CREATE TYPE ebb.new_offset AS (
 	consumer_group text, topic text, topic_id uuid, partition int, next_offset bigint
 );
 CREATE TYPE ebb.new_dead_letter AS (
-	topic text, partition int, record_offset bigint, reason text, key bytea, headers bytea, value bytea, record_time timestamptz, topic_id uuid
+	topic text, partition int, record_offset bigint, reason text, key bytea, headers bytea, value bytea, record_time timestamptz, topic_id uuid,
+	webhook text
 );
 CREATE TYPE ebb.new_cancel_marker AS (
 	aggregate_type text, aggregate_id text, version bigint, cancel_event uuid, reason text
