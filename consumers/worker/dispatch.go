@@ -18,6 +18,7 @@ func (c *caller) dispatch(ctx context.Context) {
 	defer unsubscribe()
 	defer c.inFlight.leave(c.queue)
 	maxCandidates := 0
+	turn := 1 // advances with each claim that takes a step
 	for ctx.Err() == nil {
 		slots, wait := c.reserve(c.queue, c.cfg.Batch)
 		if slots == 0 {
@@ -25,7 +26,7 @@ func (c *caller) dispatch(ctx context.Context) {
 			continue
 		}
 		started := time.Now()
-		batch, err := c.claim(ctx, slots, maxCandidates)
+		batch, err := c.claim(ctx, slots, maxCandidates, turn%oldestFirstEvery == 0)
 		c.unreserve(c.queue, slots-len(batch.Claimed))
 		c.claims.Observe(ctx, c.log, err, "failed to claim steps")
 		if err != nil {
@@ -33,6 +34,9 @@ func (c *caller) dispatch(ctx context.Context) {
 			continue
 		}
 		c.start(c.queue, batch.Claimed, started)
+		if len(batch.Claimed) > 0 {
+			turn++
+		}
 		if len(batch.Unread) > 0 {
 			c.retryDecode(ctx, batch.Unread)
 			continue
@@ -51,6 +55,10 @@ func (c *caller) dispatch(ctx context.Context) {
 	}
 }
 
+// oldestFirstEvery is how often a claim takes the oldest due steps rather than first attempts, so
+// that a backlog of new events cannot starve polls and retries.
+const oldestFirstEvery = 4
+
 // candidatesAfterMiss is how many due steps are considered after a claim that returned none.
 const candidatesAfterMiss = 16
 
@@ -60,11 +68,12 @@ const claimRetryDelay = 200 * time.Millisecond
 
 // claim claims up to slots steps. It ignores cancellation because a claim that commits without this
 // process knowing would be stuck until its lease expires.
-func (c *caller) claim(ctx context.Context, slots, maxCandidates int) (sagastore.ClaimBatch, error) {
+func (c *caller) claim(ctx context.Context, slots, maxCandidates int, oldestFirst bool) (sagastore.ClaimBatch, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.dest.lease())
 	defer cancel()
 	req := c.claimRequest(slots)
 	req.MaxCandidates = maxCandidates
+	req.OldestFirst = oldestFirst
 	return observed(c.record.db, c.cfg.Store.Claim)(ctx, req)
 }
 

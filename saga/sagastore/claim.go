@@ -28,6 +28,9 @@ type ClaimRequest struct {
 	// MaxCandidates, if greater than Limit, is the maximum number of due steps to consider. It
 	// allows for steps that are locked by other processes or cannot be claimed.
 	MaxCandidates int
+	// OldestFirst makes Claim take steps in the order in which they became due. Otherwise, first
+	// attempts precede retries, polls and lookups.
+	OldestFirst bool
 	// Lease is how long a claim is held: the maximum call duration plus a margin.
 	Lease time.Duration
 	// LookupLease, if longer than the regular lease, replaces it for lookups.
@@ -121,17 +124,27 @@ type ClaimBatch struct {
 }
 
 const (
-	candidatesSQL = `WITH due AS MATERIALIZED (
-	SELECT saga_id, next_attempt_at FROM ebb.steps
-	WHERE destination = $1 AND direction = $2 AND state IN ('READY', 'RESOLVING') AND next_attempt_at <= statement_timestamp()
+	isDue = `destination = $1 AND direction = $2 AND next_attempt_at <= statement_timestamp()
 		AND next_attempt_at >= least($4, statement_timestamp()) - ` + scanMarginSQL + `
-		AND NOT EXISTS (SELECT FROM ebb.paused_destinations WHERE name = $1)
+		AND NOT EXISTS (SELECT FROM ebb.paused_destinations WHERE name = $1)`
+
+	// First attempts precede the other steps, unless $5 is set. The last column is the head of the
+	// queue.
+	candidatesSQL = `WITH oldest AS MATERIALIZED (
+	SELECT saga_id, next_attempt_at, state = 'READY' AND epoch = 0 AND NOT $5 AS preferred FROM ebb.steps
+	WHERE state IN ('READY', 'RESOLVING') AND ` + isDue + `
 	ORDER BY next_attempt_at LIMIT $3
+), due AS MATERIALIZED (
+	(SELECT saga_id, next_attempt_at, true AS preferred FROM ebb.steps
+		WHERE state = 'READY' AND epoch = 0 AND NOT $5 AND ` + isDue + `
+		ORDER BY next_attempt_at LIMIT $3)
+	UNION ALL SELECT * FROM oldest WHERE NOT preferred
+	ORDER BY preferred DESC, next_attempt_at LIMIT $3
 ), named AS MATERIALIZED (
-	SELECT d.saga_id, s.aggregate_type, s.aggregate_id, s.lock_key, d.next_attempt_at
-	FROM due d JOIN ebb.sagas s ON s.id = d.saga_id ORDER BY d.next_attempt_at
+	SELECT d.saga_id, s.aggregate_type, s.aggregate_id, s.lock_key
+	FROM due d JOIN ebb.sagas s ON s.id = d.saga_id ORDER BY d.preferred DESC, d.next_attempt_at
 )
-SELECT saga_id, aggregate_type, aggregate_id, pg_try_advisory_xact_lock(lock_key), next_attempt_at FROM named`
+SELECT saga_id, aggregate_type, aggregate_id, pg_try_advisory_xact_lock(lock_key), (SELECT min(next_attempt_at) FROM oldest) FROM named`
 
 	nextDueSQL = `SELECT next_attempt_at, statement_timestamp() FROM ebb.steps
 WHERE destination = $1 AND direction = $2 AND state IN ('READY', 'RESOLVING') AND next_attempt_at > statement_timestamp()
@@ -257,7 +270,8 @@ func (s *Store) queueCandidates(b *pgx.Batch, req ClaimRequest, found *[]candida
 	})
 	q := queue{req.Destination, req.Direction}
 	start := s.starts.get(q)
-	b.Queue(candidatesSQL, req.Destination, req.Direction.String(), max(req.Limit, req.MaxCandidates), start).Query(func(rows pgx.Rows) error {
+	limit := max(req.Limit, req.MaxCandidates)
+	b.Queue(candidatesSQL, req.Destination, req.Direction.String(), limit, start, req.OldestFirst).Query(func(rows pgx.Rows) error {
 		var c candidate
 		var locked bool
 		var due time.Time

@@ -29,6 +29,10 @@ func TestFrequentStatements_UseIndexes(t *testing.T) {
 	} {
 		plan := genericPlan(t, conn.Conn(), name, sql)
 		assert.NotRegexp(t, unbounded, plan, name)
+		if sql == candidatesSQL {
+			assert.Contains(t, plan, "Index Scan using steps_first_attempt")
+			assert.Contains(t, plan, "Index Scan using steps_due")
+		}
 	}
 }
 

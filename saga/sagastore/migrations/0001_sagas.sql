@@ -96,6 +96,7 @@ CREATE TABLE ebb.steps (
 COMMENT ON TABLE ebb.steps IS 'One row per do or undo step of a saga: its scheduling state and result.';
 -- Claim candidates: due steps, blocked steps and expired leases.
 CREATE INDEX steps_due ON ebb.steps (destination, direction, next_attempt_at) WHERE state IN ('READY', 'RESOLVING');
+CREATE INDEX steps_first_attempt ON ebb.steps (destination, direction, next_attempt_at) WHERE state = 'READY' AND epoch = 0;
 CREATE INDEX steps_waiting ON ebb.steps (destination) WHERE state = 'WAITING';
 CREATE INDEX steps_lease ON ebb.steps (destination, direction, lease_until) WHERE state = 'CALLING';
 CREATE INDEX steps_expected ON ebb.steps (expect_by) WHERE state = 'EXPECTED';
