@@ -53,7 +53,8 @@ x-service: &service
   environment: *env
   env_file: [*encryption-key]
   restart: unless-stopped
-  stop_grace_period: 30s
+  # Covers the longest timeout that a call can have. An idle service exits at once.
+  stop_grace_period: 11m
   healthcheck: &healthcheck
     test: ["CMD", "/usr/local/bin/ebb", "health", "--ignore-sources"]
     interval: 10s

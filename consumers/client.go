@@ -53,8 +53,8 @@ type Config struct {
 	// OpsAddr is the listen address for /healthz, /readyz and /metrics (EBB_OPS). The default is a
 	// free port on 127.0.0.1.
 	OpsAddr string
-	// Grace is how long running calls may continue after shutdown starts (EBB_GRACE). The default
-	// is 10 seconds.
+	// Grace is how long running calls may continue after shutdown starts (EBB_GRACE). By default,
+	// each call may use the whole timeout of its destination.
 	Grace time.Duration
 	// Logger defaults to [slog.Default].
 	Logger *slog.Logger
@@ -93,8 +93,8 @@ func Add[In, Out any](c *Client, name string, h Handler[In, Out]) {
 	c.handlers[name] = adapt(h)
 }
 
-// Run serves the registered handlers until ctx is canceled. It then waits up to [Config.Grace] for
-// running calls and returns nil. Calls that are still running become in doubt.
+// Run serves the registered handlers until ctx is canceled. It then waits for running calls and
+// returns nil. Calls that outlast their timeout or [Config.Grace] become in doubt.
 //
 // Run waits out PostgreSQL, Kafka and registry outages. It returns an error if the configuration is
 // invalid, credentials are rejected, or the database needs `ebb migrate` or `ebb recover`. Exit the
@@ -132,9 +132,9 @@ func (c Config) service() (svc service.Service, err error) {
 		Ops: cmp.Or(c.OpsAddr, os.Getenv("EBB_OPS"), "127.0.0.1:0"), Hosts: listOrEnv(nil, "EBB_HOSTS"), Grace: c.Grace,
 	}
 	if svc.Grace == 0 {
-		svc.Grace, err = timetext.ParseDuration(cmp.Or(os.Getenv("EBB_GRACE"), "10s"))
+		svc.Grace, err = timetext.ParseDuration(cmp.Or(os.Getenv("EBB_GRACE"), "0s"))
 	}
-	if err != nil || svc.Grace <= 0 {
+	if err != nil || svc.Grace < 0 {
 		return svc, errors.New("the grace period (Config.Grace or EBB_GRACE) must be a positive duration")
 	}
 	if svc.Namespace, err = names.Parse(cmp.Or(c.Namespace, os.Getenv("EBB_NAMESPACE"))); err != nil {

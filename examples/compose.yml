@@ -16,7 +16,8 @@ services:
       DATABASE_URL: postgres://postgres:ledger@ledger-db:5432/postgres?sslmode=disable
     logging: *logging
     restart: unless-stopped
-    stop_grace_period: 30s
+    # Covers the longest timeout that a call can have. An idle service exits at once.
+    stop_grace_period: 11m
     healthcheck:
       test: ["CMD", "/usr/local/bin/ebb", "health"]
       start_period: 240s

@@ -20,7 +20,7 @@ type serverFlags struct {
 	Ops string `help:"Listen address for the health, readiness and metrics endpoints." default:"127.0.0.1:0" env:"EBB_OPS" placeholder:"HOST:PORT"`
 	hostsFlag
 	poolFlag
-	Grace time.Duration `help:"Shutdown grace period for in-flight requests and calls." default:"10s" env:"EBB_GRACE"`
+	Grace time.Duration `help:"Maximum time for in-flight work at shutdown. By default, calls may use their whole timeout, and HTTP requests have 10s." env:"EBB_GRACE" placeholder:"DURATION"`
 }
 
 // hostsFlag lists the host names that a server accepts.

@@ -46,7 +46,7 @@ type upCmd struct {
 	Demo          int           `help:"Create N sample orders and print their outcomes. Logs are written to ebb.log in the data directory." placeholder:"N"`
 	Exit          bool          `help:"Exit when the demo finishes."`
 	Batch         int           `help:"Maximum number of step claims or results per transaction." default:"256"`
-	Grace         time.Duration `help:"Shutdown grace period for in-flight requests and calls." default:"10s" env:"EBB_GRACE"`
+	Grace         time.Duration `help:"Maximum time for in-flight work at shutdown. By default, calls may use their whole timeout, and HTTP requests have 10s." env:"EBB_GRACE" placeholder:"DURATION"`
 	Pprof         string        `help:"Loopback listen address for net/http/pprof profiles." name:"pprof" placeholder:"HOST:PORT"`
 }
 

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,7 +17,9 @@ import (
 
 // addHandlers sets up the state that the handlers of this process share.
 func (h *host) addHandlers(g *lifecycle.Group) {
-	h.locks, h.abandon = gocall.NewLocks(h.session.Pool.Config().ConnString()), make(chan struct{})
+	h.locks = gocall.NewLocks(h.session.Pool.Config().ConnString())
+	stopping, stop := context.WithCancel(context.Background())
+	h.stopping = stopping
 	h.session.OnClose(h.locks.Close)
 	h.ops.Check("handlers", h.checkRegistered)
 	h.ops.Check("handler calls", func(context.Context) error { return h.hung.Err() })
@@ -25,10 +28,19 @@ func (h *host) addHandlers(g *lifecycle.Group) {
 			h.log.WarnContext(ctx, "waiting for destination files", "error", err)
 		}
 		<-ctx.Done()
-		// The worker cancels calls after the grace period, except those of a replaced file version.
-		time.AfterFunc(h.grace+time.Second, func() { close(h.abandon) })
+		stop()
 		return nil
 	})
+}
+
+// abandonAfter returns a channel that is closed shortly after grace has passed in a shutdown. The
+// worker cancels calls by then, except those of a replaced file version.
+func (h *host) abandonAfter(grace time.Duration) <-chan struct{} {
+	abandon := make(chan struct{})
+	context.AfterFunc(h.stopping, func() {
+		time.AfterFunc(grace+time.Second, func() { close(abandon) })
+	})
+	return abandon
 }
 
 // checkRegistered fails if a handler has no matching destination file.
@@ -66,7 +78,7 @@ func (h *host) handlerFor(ctx context.Context, d destinations.Destination) (*goc
 		case handler.Find == nil && d.File.Rules.Lookup:
 			return nil, errors.New("the destination file sets `find`, but the handler does not implement consumers.Finder")
 		}
-		return &gocall.Caller{Handler: handler, Locks: h.locks, Abandon: h.abandon, Hung: &h.hung}, nil
+		return &gocall.Caller{Handler: handler, Locks: h.locks, Abandon: h.abandonAfter(cmp.Or(h.grace, d.File.Timeout)), Hung: &h.hung}, nil
 	}
 	return nil, nil
 }

@@ -84,9 +84,9 @@ type host struct {
 	ops     *lifecycle.Ops
 	log     *slog.Logger
 
-	locks   *gocall.Locks
-	hung    gocall.Hung
-	abandon chan struct{} // closed when the grace period is over
+	locks    *gocall.Locks
+	hung     gocall.Hung
+	stopping context.Context // canceled when shutdown starts
 }
 
 // consume runs one version of a destination until ctx is canceled.

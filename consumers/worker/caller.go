@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,6 +33,8 @@ type caller struct {
 	// unstored counts attempts that are claimed and have no stored result yet, including those
 	// whose call has finished.
 	unstored atomic.Int64
+	// calling is Process.calling.
+	calling *atomic.Int64
 	// peers holds the running callers of the process.
 	peers *callerSet
 	// accepting is set while other transactions may claim steps for c. It is guarded by peers.mu.
@@ -55,6 +58,7 @@ func (p *Process) caller(d Destination, dir saga.Direction) *caller {
 	c := &caller{shared: p.sharedBy(d), cfg: p.cfg, dest: d, dir: dir, record: p.record, log: p.cfg.Logger.With("destination", d.Name)}
 	c.peers, c.budget, c.expired = p.callers, p.claims, make(chan struct{})
 	c.attempts = make(goroutines)
+	c.calling = &p.calling
 	if dir == saga.Undo {
 		c.queue = fromUndo
 	}
@@ -75,6 +79,11 @@ func (c *caller) run(ctx context.Context, read func(context.Context) error) erro
 	// steps.
 	if _, err := c.cfg.Store.VersionOf(ctx, c.dest.Name, 1); err != nil {
 		return fmt.Errorf("destination %s: %w", c.dest.Name, err)
+	}
+	grace := cmp.Or(c.cfg.Grace, c.dest.lease())
+	if grace < c.dest.Timeout {
+		c.log.WarnContext(ctx, "the grace period is shorter than the timeout, so a shutdown can leave calls in doubt",
+			"grace", grace, "timeout", c.dest.Timeout)
 	}
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
@@ -102,7 +111,7 @@ func (c *caller) run(ctx context.Context, read func(context.Context) error) erro
 	if errors.Is(cause, ErrReplaced) {
 		c.awaitStored(math.MaxInt64)
 	} else {
-		c.awaitStored(c.cfg.Grace)
+		c.awaitStored(grace)
 	}
 	cancelCalls(errShutdown)
 	loops.Wait()

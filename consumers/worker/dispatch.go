@@ -242,6 +242,8 @@ func (c *caller) call(ctx context.Context, m sagastore.Claimed) sagastore.Attemp
 	if failpoint.HitIn("worker.before-send", m.Dest) != nil {
 		return sagastore.AttemptResult{Released: true}
 	}
+	c.calling.Add(1)
+	defer c.calling.Add(-1)
 	started := time.Now()
 	result := c.dest.Endpoint.Attempt(ctx, m)
 	c.latency.observe(time.Since(started))

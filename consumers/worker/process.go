@@ -5,8 +5,10 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -27,13 +29,17 @@ type ProcessConfig struct {
 	// MemoryBudget limits the bytes held for fetched records, records being stored and claimed steps,
 	// across all destinations. The default is DefaultMemoryBudget.
 	MemoryBudget int64
-	// Grace is how long calls may continue after shutdown starts. The default is 10 seconds.
+	// Grace is how long calls may continue after shutdown starts. If it is zero, each call may
+	// use its whole timeout, because an interrupted call is in doubt.
 	Grace time.Duration
 	// Metrics receives call and record metrics. Nil disables them.
 	Metrics *Metrics
 	// Logger receives operational messages. Nil disables logging.
 	Logger *slog.Logger
 }
+
+// storeGrace returns how long a shutdown waits for the database.
+func (c ProcessConfig) storeGrace() time.Duration { return cmp.Or(c.Grace, 10*time.Second) }
 
 // Process holds the state shared by all destinations in a process. It stores their results in
 // shared batches, and shares each destination's limits and health between forward and undo calls.
@@ -44,6 +50,8 @@ type Process struct {
 	// records and claims are the parts of the memory budget.
 	records *groupconsumer.Budget
 	claims  int64
+	// calling counts the calls in progress.
+	calling atomic.Int64
 
 	mu     sync.Mutex
 	shared map[string]*shared // by destination
@@ -53,7 +61,6 @@ type Process struct {
 func NewProcess(cfg ProcessConfig) *Process {
 	cfg.Batch = cmp.Or(cfg.Batch, 256)
 	cfg.PollInterval = cmp.Or(cfg.PollInterval, 5*time.Second)
-	cfg.Grace = cmp.Or(cfg.Grace, 10*time.Second)
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -64,13 +71,16 @@ func NewProcess(cfg ProcessConfig) *Process {
 }
 
 // Start starts storing results and polling the database. Call the returned function after all
-// destinations have stopped, to flush the remaining results and stop. Once ctx is canceled, calls
-// have one grace period to finish and results have another to be stored, so a database outage cannot
-// block shutdown indefinitely.
+// destinations have stopped, to flush the remaining results and stop. Once ctx is canceled and the
+// calls have ended, their results have a limited time to be stored, so a database outage cannot block
+// shutdown indefinitely.
 func (p *Process) Start(ctx context.Context) (stop func()) {
 	runCtx, end := context.WithCancel(context.WithoutCancel(ctx))
 	retryCtx, abort := context.WithCancel(context.WithoutCancel(ctx))
-	context.AfterFunc(ctx, func() { time.AfterFunc(2*p.cfg.Grace, abort) })
+	context.AfterFunc(ctx, func() {
+		p.awaitIdle(retryCtx, p.cfg.storeGrace())
+		abort()
+	})
 	pollCtx, stopPolling := context.WithCancel(ctx)
 	var loops sync.WaitGroup
 	loops.Go(func() { p.record.run(runCtx, retryCtx) })
@@ -83,6 +93,16 @@ func (p *Process) Start(ctx context.Context) (stop func()) {
 		end()
 		loops.Wait()
 		abort()
+	}
+}
+
+// awaitIdle returns when no call has been in progress for d, or ctx is canceled.
+func (p *Process) awaitIdle(ctx context.Context, d time.Duration) {
+	busy := time.Now()
+	for time.Since(busy) < d && sleep.For(ctx, 10*time.Millisecond) {
+		if p.calling.Load() > 0 {
+			busy = time.Now()
+		}
 	}
 }
 

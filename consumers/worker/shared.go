@@ -51,7 +51,8 @@ type shared struct {
 
 func newShared(cfg ProcessConfig, d Destination) *shared {
 	s := &shared{
-		name: d.Name, limits: d.Limits, worker: cfg.Worker, store: cfg.Store, grace: cfg.Grace, log: cfg.Logger.With("destination", d.Name),
+		name: d.Name, limits: d.Limits, worker: cfg.Worker, store: cfg.Store, grace: cfg.storeGrace(),
+		log:     cfg.Logger.With("destination", d.Name),
 		breaker: newBreaker(d.BreakerThreshold, d.ProbeInterval, d.ProbeMax, d.Concurrency), health: newHealth(),
 		inFlight: newInFlight(d.Concurrency), slots: newSemaphore(d.Concurrency), share: d.Concurrency,
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
@@ -71,6 +72,27 @@ func TestG10_ShutsDownGracefully(t *testing.T) {
 	}
 	require.Len(t, keys, 4)
 	require.Equal(t, 6, b.fakeEndpoint.count())
+}
+
+func TestShutdown_LetsCallsUseTheirTimeoutByDefault(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	entered := make(chan struct{}, 1)
+	b.fakeEndpoint.on(func(ctx context.Context, c sagastore.Claimed, _ int) sagastore.AttemptResult {
+		entered <- struct{}{}
+		if !sleep.For(ctx, 11*time.Second) { // longer than a shutdown waits for the database
+			return sagastore.AttemptResult{Result: saga.Result{Outcome: saga.OutcomeUnknown}, Exchange: sagastore.Exchange{Sent: true}}
+		}
+		return b.fakeEndpoint.succeed(c)
+	})
+	run := b.start(func(c *settings) {
+		c.Grace = 0
+		c.Timeout = time.Minute
+	})
+	b.create(1, 1)
+	testkit.Receive(t, entered, "the call")
+	run.end()
+	require.Equal(t, step{State: "SUCCEEDED", Attempt: 1, Epoch: 1}, b.step(1))
 }
 
 // A pending retry is only a database row, so shutdown does not wait for it.

@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -53,7 +54,8 @@ func server(h http.Handler, timeout time.Duration) *http.Server {
 	}
 }
 
-// Serve serves HTTP on ln until ctx is canceled, then waits up to grace for in-flight requests.
+// Serve serves HTTP on ln until ctx is canceled, then waits up to grace for in-flight requests, or
+// 10 seconds if grace is zero.
 // names lists hostnames to accept in addition to those that [RestrictHosts] always allows.
 func Serve(ctx context.Context, ln net.Listener, h http.Handler, grace time.Duration, names ...string) error {
 	srv := server(RestrictHosts(h, names...), timeout)
@@ -65,7 +67,7 @@ func Serve(ctx context.Context, ln net.Listener, h http.Handler, grace time.Dura
 		return err
 	case <-ctx.Done():
 	}
-	stop, cancel := context.WithTimeout(context.WithoutCancel(ctx), grace)
+	stop, cancel := context.WithTimeout(context.WithoutCancel(ctx), cmp.Or(grace, 10*time.Second))
 	defer cancel()
 	if err := srv.Shutdown(stop); err != nil {
 		_ = srv.Close()

@@ -29,7 +29,8 @@ type Service struct {
 	Ops string
 	// Hosts lists additional host names that the HTTP servers accept.
 	Hosts []string
-	// Grace is how long in-flight work may continue after shutdown starts.
+	// Grace is how long in-flight work may continue after shutdown starts. Zero selects the
+	// defaults of worker.ProcessConfig and lifecycle.Serve.
 	Grace time.Duration
 	// Problems optionally returns failures to report that do not affect readiness.
 	Problems func() []string

@@ -8,8 +8,8 @@ spec:
       serviceAccountName: ebb
       automountServiceAccountToken: false
       enableServiceLinks: false # service link variables would also start with EBB_
-      # 10s for in-flight calls (EBB_GRACE), plus 10s to store results and leave the consumer group.
-      terminationGracePeriodSeconds: 30
+      # Covers the longest timeout that a call can have. An idle service exits at once.
+      terminationGracePeriodSeconds: 660
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
