@@ -121,10 +121,12 @@
 // # Changing a handler
 //
 // A step is pinned to a version of its destination file, but not to a version of your code. Undo
-// may receive values that an earlier release stored. Add fields freely, but do not rename or remove
-// them: an output with an unknown field parks the Undo. To rename a destination, set renamed_from
-// in its file. A handler under either name serves both. A file that merges several destinations
-// needs a handler under the new name.
+// may receive values that an earlier release stored, or a later one after a rollback. Add fields
+// freely, but do not rename them: an output that has an unknown field and also lacks a known one
+// parks the Undo. A field with the omitempty option may be absent, so Ebb may miss its renaming.
+//
+// To rename a destination, set renamed_from in its file. A handler under either name serves both. A
+// file that merges several destinations needs a handler under the new name.
 //
 // The subpackages of consumers are implementation details and have no compatibility guarantee.
 package consumers

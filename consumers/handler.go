@@ -140,13 +140,18 @@ func decodeCall[In any](c gocall.Call) (Call[In], error) {
 	return call, nil
 }
 
-// decodeOutput is strict, so that a renamed field or an operator's typo does not reach Undo as a
-// zero value.
+// decodeOutput accepts an output with more fields than Out or with fewer, as other releases of a
+// handler store. It rejects one with both, so that a renamed field or an operator's typo does not
+// reach Undo as a zero value.
 func decodeOutput[Out any](data []byte) (output Out, err error) {
-	d := newDecoder(data)
-	d.DisallowUnknownFields()
-	if err := d.Decode(&output); err != nil {
+	if err := newDecoder(data).Decode(&output); err != nil {
 		return output, err
+	}
+	strict := newDecoder(data)
+	strict.DisallowUnknownFields()
+	unknown := strict.Decode(new(Out))
+	if unknown != nil && !isComplete(data, &output) {
+		return output, fmt.Errorf("%w, and another field is missing", unknown)
 	}
 	if v := reflect.ValueOf(output); v.Kind() == reflect.Pointer && v.IsNil() {
 		return output, errors.New("nil pointer")
@@ -157,6 +162,43 @@ func decodeOutput[Out any](data []byte) (output Out, err error) {
 		}
 	}
 	return output, nil
+}
+
+// isComplete reports whether data, from which output was decoded, has every field that the encoding
+// of output has.
+func isComplete(data []byte, output any) bool {
+	if reflect.TypeOf(output).Elem().Size() == 0 { // Undo reads nothing
+		return true
+	}
+	encoded, err := json.Marshal(output)
+	if err != nil {
+		return false
+	}
+	var stored, expected any
+	if err := errors.Join(newDecoder(data).Decode(&stored), newDecoder(encoded).Decode(&expected)); err != nil {
+		return false
+	}
+	return hasFields(stored, expected)
+}
+
+// hasFields reports whether a JSON value has the fields of expected, at every depth. An empty object in
+// expected matches only another, because the omitempty option may hide its fields.
+func hasFields(value, expected any) bool {
+	switch expected := expected.(type) {
+	case map[string]any:
+		object, _ := value.(map[string]any)
+		for name, field := range expected {
+			got, ok := object[name]
+			if !ok || !hasFields(got, field) {
+				return false
+			}
+		}
+		return len(expected) > 0 || len(object) == 0
+	case []any:
+		list, _ := value.([]any)
+		return slices.EqualFunc(list, expected, hasFields)
+	}
+	return true
 }
 
 // encodeOutput encodes the result of Do or Find. A call whose output cannot be stored has still

@@ -195,6 +195,38 @@ func TestDo_WithholdsPanicOnlyIfSensitive(t *testing.T) {
 	require.NotRegexp(t, `[({]0x`, string(got.Stack))
 }
 
+func TestDecodeOutput_AcceptsAddedFieldsButNotRenamedOnes(t *testing.T) {
+	t.Parallel()
+	type line struct {
+		SKU string `json:"sku,omitempty"`
+	}
+	type charge struct {
+		ID    string `json:"id"`
+		Lines []line `json:"lines,omitempty"`
+	}
+	for stored, accepted := range map[string]bool{
+		`{"id":"ch_1","fee":30}`:                         true,
+		`{"id":"ch_1","lines":[{"sku":"a","tax":1}]}`:    true,
+		`{"lines":[{"sku":"a"}]}`:                        true,
+		`{"charge":"ch_1"}`:                              false,
+		`{"id":"ch_1","lines":[{"article":"a"}]}`:        false,
+		`{"charge":{"id":"ch_1"},"lines":[{"sku":"a"}]}`: false,
+	} {
+		_, err := decodeOutput[charge]([]byte(stored))
+		require.Equal(t, accepted, err == nil, "%s: %v", stored, err)
+	}
+	_, err := decodeOutput[struct{}]([]byte(`{"id":"ch_1"}`))
+	require.NoError(t, err)
+}
+
+func TestUndo_RunsAfterRollback(t *testing.T) {
+	t.Parallel()
+	h := &fake{}
+	_, err := adapt(h).Undo(t.Context(), gocall.Call{Input: []byte("{}"), Output: []byte(`{"id":7,"pin":"1","added":true}`)})
+	require.NoError(t, err)
+	require.Equal(t, record{ID: 7, PIN: "1"}, h.undone[1])
+}
+
 func TestUndo_RejectsNilPointer(t *testing.T) {
 	t.Parallel()
 	_, err := adapt(findFunc[*record](nil)).Undo(t.Context(), gocall.Call{Input: []byte("{}"), Output: []byte("null")})
