@@ -264,6 +264,23 @@ func TestConsumer_FollowsSourceToItsTopic(t *testing.T) {
 	require.NoError(t, run.consumer.IngestError())
 }
 
+func TestConsumer_CallsForCloudEventsThatDifferInSource(t *testing.T) {
+	t.Parallel()
+	b := setupOn(t, 1)
+	_, err := b.kafka.Admin.CreateTopic(t.Context(), 1, 1, nil, "shop")
+	require.NoError(t, err)
+	b.register("aggregate: order\ntopic: shop\nformat: cloudevents")
+	b.start()
+	for _, source := range []string{"eu", "eu", "us"} {
+		b.kafka.Write(&kgo.Record{
+			Topic: "shop", Value: fmt.Appendf(nil, `{"id":"1","source":%q,"type":"OrderCreated","subject":%[1]q,"data":{}}`, source),
+		})
+	}
+	b.awaitCompleted(2)
+	require.Equal(t, 2, b.fakeEndpoint.count())
+	require.Zero(t, b.count("SELECT count(*) FROM ebb.dead_letters"))
+}
+
 func TestConsumer_IgnoresAbortedTransactions(t *testing.T) {
 	t.Parallel()
 	b := setupOn(t, 1)

@@ -176,11 +176,21 @@ func byEventID(ctx context.Context, cfg StatusConfig, ref string) ([]Target, err
 	if err != nil {
 		return nil, err
 	}
-	var ids [][16]byte
+	var ids, firsts, lasts [][16]byte
 	for _, aggregate := range types {
 		ids = append(ids, inbox.EventID(cfg.Store.Namespace(), aggregate, ref))
+		first, last := inbox.EventIDRange(cfg.Store.Namespace(), aggregate, ref)
+		firsts = append(firsts, first)
+		lasts = append(lasts, last)
 	}
-	return sagaTargets(ctx, cfg, ids)
+	// CollectRows returns the error
+	rows, _ := cfg.Pool.Query(ctx, `SELECT e.id FROM unnest($1::uuid[], $2::uuid[]) AS r (first, last)
+JOIN ebb.events e ON e.id BETWEEN r.first AND r.last WHERE e.published_id = $3`, firsts, lasts, ref)
+	cloudEvents, err := pgx.CollectRows(rows, pgx.RowTo[[16]byte])
+	if err != nil {
+		return nil, fmt.Errorf("find event: %w", err)
+	}
+	return sagaTargets(ctx, cfg, append(ids, cloudEvents...))
 }
 
 // byCallKey recognizes only the first three keys of each step.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/internal/names"
@@ -101,6 +102,30 @@ func TestResolve_TypeAndID(t *testing.T) {
 	actions, err := inspect.AvailableActions(t.Context(), s.StatusConfig, odd)
 	require.NoError(t, err)
 	require.Equal(t, `ebb cancel 'booking/it'\''s eu/1' --reason TEXT`, actions[len(actions)-1].Command)
+}
+
+func TestResolve_FindsCloudEventByID(t *testing.T) {
+	t.Parallel()
+	s := newTwoSources(t, "", "")
+	spec, err := sources.Parse("source.yaml", []byte("{aggregate: booking, topic: bookings, format: cloudevents}"))
+	require.NoError(t, err)
+	e, err := inbox.NewMapping(names.Default, spec, nil).Event(t.Context(), &kgo.Record{
+		Topic: "bookings", Key: []byte("77"), Value: []byte("{}"), Timestamp: time.Now(),
+		Headers: []kgo.RecordHeader{
+			{Key: "ce_id", Value: []byte("e-1")}, {Key: "ce_source", Value: []byte("/eu")}, {Key: "ce_type", Value: []byte("placed")},
+		},
+	})
+	require.NoError(t, err)
+	e.Body = e.Payload
+	_, err = s.Store.Ingest(t.Context(), sagastore.Poll{
+		Reader:  sagastore.Reader{Name: "ebb.booking", Destination: "booking"},
+		Records: []sagastore.Record{{Position: e.Origin.Position, Event: e}},
+	})
+	require.NoError(t, err)
+
+	found, err := inspect.Resolve(t.Context(), s.StatusConfig, "e-1")
+	require.NoError(t, err)
+	require.Equal(t, e.ID, found.Saga)
 }
 
 func TestList_SortsByTime(t *testing.T) {

@@ -108,6 +108,23 @@ func TestMapping_Records(t *testing.T) {
 	}
 }
 
+func TestMapping_IdentifiesCloudEventsBySourceAndID(t *testing.T) {
+	t.Parallel()
+	m := topic(t, "format: cloudevents")
+	m.Decoder = stream.New(t, 1).Codec
+	sagaID := func(r *kgo.Record) string {
+		meta, err := m.Meta(t.Context(), r)
+		require.NoError(t, err)
+		return meta.ID.String()
+	}
+	for _, id := range []string{"7", stream.EventID(7)} {
+		eu := sagaID(record("bk-1", "{}", "ce_id="+id, "ce_type=Placed", "ce_source=/eu"))
+		us := sagaID(record("bk-1", "{}", "ce_id="+id, "ce_type=Placed", "ce_source=/us"))
+		require.NotEqual(t, eu, us)
+		require.Equal(t, eu, sagaID(record("bk-1", `{"id":"`+id+`","type":"Placed","source":"/eu"}`)), "in structured mode")
+	}
+}
+
 func TestMapping_WaitsForRegistry(t *testing.T) {
 	t.Parallel()
 	kafka := stream.New(t, 1)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"crypto/subtle"
 	"errors"
 	"strconv"
 	"strings"
@@ -69,6 +70,40 @@ func EventID(ns names.Namespace, aggregate, published string) saga.ID {
 	return sagastore.HashID(sha256.Sum256([]byte(ns.Topic(aggregate) + "\x00" + published)))
 }
 
+// sourceOffset is the first byte of a saga ID that depends on the source attribute of a CloudEvent.
+// The bytes before it keep the ID's time and version, and let a search find it by event ID alone.
+const sourceOffset = 10
+
+// EventIDRange returns the bounds of the saga IDs that an event ID can have with any CloudEvents
+// source. They include the result of [EventID].
+func EventIDRange(ns names.Namespace, aggregate, published string) (first, last saga.ID) {
+	first = EventID(ns, aggregate, published)
+	last = first
+	for i := sourceOffset; i < len(first); i++ {
+		first[i] = 0
+		last[i] = 0xff
+	}
+	return first, last
+}
+
+// sagaID returns the ID of the record's saga. The id attribute of a CloudEvent is unique only within
+// its source (CloudEvents 1.0, "Required attributes").
+func (p *parser) sagaID(ctx context.Context, published string) (saga.ID, error) {
+	id := p.EventID(published)
+	if p.source.Format != sources.CloudEvents || p.fields.ID.String() != "ce_id" {
+		return id, nil
+	}
+	source, err := p.text(ctx, sources.Field{Name: "ce_source"})
+	if err != nil {
+		return id, err
+	}
+	if source != "" {
+		sum := sha256.Sum256([]byte(source))
+		subtle.XORBytes(id[sourceOffset:], id[sourceOffset:], sum[:len(id)-sourceOffset])
+	}
+	return id, nil
+}
+
 func (p *parser) meta(ctx context.Context) (m Meta, err error) {
 	if err := p.checkOwner(ctx); err != nil {
 		return m, err
@@ -80,7 +115,9 @@ func (p *parser) meta(ctx context.Context) (m Meta, err error) {
 	if n := len(m.PublishedID); n > MaxID {
 		return m, invalidf("%s is %d bytes long; the limit for an event ID is %d", p.describe(f.ID), n, MaxID)
 	}
-	m.ID = p.EventID(m.PublishedID)
+	if m.ID, err = p.sagaID(ctx, m.PublishedID); err != nil {
+		return m, err
+	}
 	if m.Type, err = p.printable(ctx, f.Type, "event type"); err != nil {
 		return m, err
 	}
