@@ -29,6 +29,9 @@ command does not send duplicates.
 A record that reuses the ID of an event but has different content is sent as a new event, with its own idempotency keys.
 If it is only another copy of that event, dismiss it instead.
 
+Ebb retries a delayed outcome by itself. A redrive retries it now, and it stays a dead letter until it is delivered.
+Dismissing it releases the later outcomes of its aggregate.
+
 Examples:
 
   ebb redrive --dry-run
