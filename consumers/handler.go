@@ -181,8 +181,8 @@ func isComplete(data []byte, output any) bool {
 	return hasFields(stored, expected)
 }
 
-// hasFields reports whether a JSON value has the fields of expected, at every depth. An empty object in
-// expected matches only another, because the omitempty option may hide its fields.
+// hasFields reports whether a JSON value has the fields of expected, at every depth. An empty
+// object in expected matches only another, because the omitempty option may hide its fields.
 func hasFields(value, expected any) bool {
 	switch expected := expected.(type) {
 	case map[string]any:

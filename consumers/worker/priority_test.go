@@ -28,7 +28,8 @@ func TestDispatch_FirstAttemptsGoFirstWithoutStarvingOthers(t *testing.T) {
 	b.create(waiting+1, waiting+fresh)
 	b.until(func() (bool, string) { return b.count("SELECT count(*) FROM ebb.steps") == waiting+fresh, "not read" })
 	run.end()
-	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.steps SET next_attempt_at = now() - epoch * interval '1 millisecond'") // retries are older
+	// The retries become due just before the new calls.
+	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.steps SET next_attempt_at = now() - epoch * interval '1 millisecond'")
 	require.NoError(t, err)
 	require.NoError(t, b.store.Resume(t.Context(), destination, sagastore.Action{Who: "kim", Reason: "drain it"}))
 

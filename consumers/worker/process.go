@@ -72,8 +72,8 @@ func NewProcess(cfg ProcessConfig) *Process {
 
 // Start starts storing results and polling the database. Call the returned function after all
 // destinations have stopped, to flush the remaining results and stop. Once ctx is canceled and the
-// calls have ended, their results have a limited time to be stored, so a database outage cannot block
-// shutdown indefinitely.
+// calls have ended, their results have a limited time to be stored, so a database outage cannot
+// block shutdown indefinitely.
 func (p *Process) Start(ctx context.Context) (stop func()) {
 	runCtx, end := context.WithCancel(context.WithoutCancel(ctx))
 	retryCtx, abort := context.WithCancel(context.WithoutCancel(ctx))

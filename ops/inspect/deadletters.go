@@ -105,7 +105,8 @@ type DeadLetterGroup struct {
 // first. An empty topic matches all topics.
 func DeadLetterGroups(ctx context.Context, db Database, topic string) ([]DeadLetterGroup, error) {
 	rows, err := db.Query(ctx, `SELECT topic, reason, count(*), min(created_at), max(created_at), bool_and(webhook <> '')
-FROM ebb.dead_letters WHERE resolution = '' AND ($1 = '' OR topic = $1) GROUP BY topic, reason ORDER BY count(*) DESC, topic, reason`, topic)
+FROM ebb.dead_letters WHERE resolution = '' AND ($1 = '' OR topic = $1)
+GROUP BY topic, reason ORDER BY count(*) DESC, topic, reason`, topic)
 	if err != nil {
 		return nil, fmt.Errorf("count dead letters: %w", err)
 	}
@@ -144,7 +145,7 @@ func DeadLetterByID(ctx context.Context, pool *pgxpool.Pool, id int64) (FullDead
 	return l, err
 }
 
-// delayedOutcomesSQL selects, for each source, its oldest delayed outcome and the aggregates that wait.
+// delayedOutcomesSQL selects each source's oldest delayed outcome and the aggregates that wait.
 const delayedOutcomesSQL = `SELECT webhook, min(id), min(created_at), (array_agg(reason ORDER BY id))[1], count(*),
 	(array_agg(key ORDER BY id))[:$1]
 FROM (

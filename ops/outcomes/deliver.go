@@ -43,8 +43,8 @@ func (w *webhook) predates(r *kgo.Record) bool {
 // that follows keeps the backlog of a failing service in Kafka.
 const maxFailures = 2 * concurrency
 
-// deliver sends the unfinished outcomes in a poll, in order per aggregate. After an error, it starts
-// no further calls.
+// deliver sends the unfinished outcomes in a poll, in order per aggregate. After an error, it
+// starts no further calls.
 func (w *webhook) deliver(ctx context.Context, poll []*kgo.Record) error {
 	records, events, err := w.decode(ctx, poll)
 	if err != nil || len(events) == 0 {

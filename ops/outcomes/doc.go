@@ -12,10 +12,10 @@
 //
 // # Failure behavior
 //
-// A webhook is not a step, so a failure never changes a saga. An outcome whose call fails is delayed:
-// it becomes a dead letter that the webhook retries, and later outcomes of its aggregate are stored
-// behind it. Ebb cannot tell a bad outcome from a failing service, and this treats both alike. If a
-// call cannot be sent, or many fail in a row, the rest of the backlog stays in Kafka.
+// A webhook is not a step, so a failure never changes a saga. An outcome whose call fails is
+// delayed: it becomes a dead letter that the webhook retries, and later outcomes of its aggregate
+// are stored behind it. Ebb cannot tell a bad outcome from a failing service, and this treats both
+// alike. If a call cannot be sent, or many fail in a row, the rest of the backlog stays in Kafka.
 //
 // A rejected outcome becomes an ordinary dead letter, and a redrive publishes the saga's outcome
 // again.

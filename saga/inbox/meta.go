@@ -86,8 +86,8 @@ func EventIDRange(ns names.Namespace, aggregate, published string) (first, last 
 	return first, last
 }
 
-// sagaID returns the ID of the record's saga. The id attribute of a CloudEvent is unique only within
-// its source (CloudEvents 1.0, "Required attributes").
+// sagaID returns the ID of the record's saga. The id attribute of a CloudEvent is unique only
+// within its source (CloudEvents 1.0, "Required attributes").
 func (p *parser) sagaID(ctx context.Context, published string) (saga.ID, error) {
 	id := p.EventID(published)
 	if p.source.Format != sources.CloudEvents || p.fields.ID.String() != "ce_id" {

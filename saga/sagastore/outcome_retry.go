@@ -32,8 +32,8 @@ func (s *Store) DelayedAggregates(ctx context.Context, source string, keys [][]b
 	return delayed, nil
 }
 
-// ClaimDelayedOutcomes leases up to limit due outcomes of a source, each the oldest of its aggregate.
-// An outcome is due again when its lease expires.
+// ClaimDelayedOutcomes leases up to limit due outcomes of a source, each the oldest of its
+// aggregate. An outcome is due again when its lease expires.
 func (s *Store) ClaimDelayedOutcomes(ctx context.Context, source string, limit int, lease time.Duration) ([]DelayedOutcome, error) {
 	// CollectRows returns the error
 	rows, _ := s.pool.Query(ctx, `WITH due AS MATERIALIZED (

@@ -209,7 +209,8 @@ ON CONFLICT (consumer_group, topic, partition) DO UPDATE
 	SET topic_id = excluded.topic_id, next_offset = excluded.next_offset, updated_at = clock_timestamp()
 	WHERE o.topic_id <> excluded.topic_id OR o.next_offset < excluded.next_offset`
 
-	insertDeadLetters = `INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, key, headers, value, record_time, topic_id, webhook)
+	insertDeadLetters = `INSERT INTO ebb.dead_letters
+	(topic, partition, record_offset, reason, key, headers, value, record_time, topic_id, webhook)
 SELECT * FROM unnest($1::ebb.new_dead_letter[])
 ON CONFLICT DO NOTHING`
 
