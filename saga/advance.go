@@ -45,6 +45,7 @@ func (a *Aggregate) compensate(env Env) bool {
 	for _, s := range a.Sagas {
 		changed = s.dropParkedResends() || changed
 		changed = a.abandonForUndoByKey(s) || changed
+		changed = s.abandonInDoubt() || changed
 		switch {
 		case s.State == Compensating:
 			changed = a.createUndos(s) || changed

@@ -77,6 +77,11 @@ type Step struct {
 	// Epoch counts all claims and fences their results.
 	Attempt int
 	Epoch   int64
+	// ExpiredLeases counts the claims that have expired since the step's request or poll last had a
+	// result.
+	ExpiredLeases int
+	// Credential is the [Env.Credential] of the attempts that are in doubt or in flight.
+	Credential string
 	// Since is the first valid epoch after the latest restart by Again or Redo, or with a new key.
 	// Results from earlier epochs are ignored, even successes.
 	Since  int64
@@ -139,6 +144,13 @@ const (
 	SameResponse                     // replays the first response, even a rejection
 )
 
+// KeyPolicy describes what a destination does with an idempotency key.
+type KeyPolicy struct {
+	Idempotency Idempotency
+	// Window is how long the destination retains a key after the first send. Zero means forever.
+	Window time.Duration
+}
+
 // Rules holds the parts of a destination spec that affect transitions.
 type Rules struct {
 	// After lists the destinations whose steps must run first, if they are in the plan.
@@ -156,6 +168,10 @@ type Rules struct {
 	// rendered without a response, and the destination will not apply the original request after
 	// processing the undo.
 	UndoByKey bool `json:",omitempty"`
+	// UndoNone indicates that no route of the destination has an undo.
+	UndoNone bool `json:",omitempty"`
+	// UndoKeyPolicy, if not nil, replaces Idempotency and Window for undo steps.
+	UndoKeyPolicy *KeyPolicy `json:",omitempty"`
 	// Pivot indicates that the saga only moves forward once this step has succeeded.
 	Pivot bool `json:",omitempty"`
 	// Window is how long the destination retains a key after the first send. Zero means forever.
@@ -186,9 +202,17 @@ func (r *Rules) Attempts(dir Direction) int {
 	return r.MaxAttempts
 }
 
+// KeyPolicy returns what the destination does with the keys of requests in direction dir.
+func (r *Rules) KeyPolicy(dir Direction) KeyPolicy {
+	if dir == Undo && r.UndoKeyPolicy != nil {
+		return *r.UndoKeyPolicy
+	}
+	return KeyPolicy{Idempotency: r.Idempotency, Window: r.Window}
+}
+
 // canResend reports whether a request can be resent without duplicating its effect.
 func (r *Rules) canResend(dir Direction) bool {
-	return r.Idempotency != NotIdempotent || dir == Undo && r.UndoByKey
+	return r.KeyPolicy(dir).Idempotency != NotIdempotent || dir == Undo && r.UndoByKey
 }
 
 // resolvable reports whether Ebb can determine the outcome of an in-doubt step in direction dir.
@@ -214,6 +238,9 @@ func (r *Rules) ConsistencyDelayFor(dir Direction) time.Duration {
 type Env struct {
 	// Now is the current database time.
 	Now Instant
+	// Credential is a fingerprint of the credential with which a claimed step would be sent. Only
+	// Claim reads it.
+	Credential string
 	// Jitter returns a random duration up to atMost. If nil, no jitter is applied.
 	Jitter func(atMost time.Duration) time.Duration
 	// OnHold reports whether compensation caused by dest is on hold because too many sagas are

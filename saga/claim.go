@@ -32,7 +32,8 @@ func (a *Aggregate) Claim(env Env, id ID, dest string, dir Direction, worker str
 		a.advance(env)
 		return 0, ErrNotClaimable
 	}
-	isLookup := t.Pending() || t.State == Resolving && t.Rules.HasLookup(dir)
+	t.trackCredential(env.Credential)
+	isLookup := t.NextIsLookup(env)
 	if !isLookup && t.keyExpired(env) {
 		t.park("in doubt, and the idempotency key has expired")
 		a.advance(env)
@@ -129,12 +130,13 @@ func (t *Step) keyExpired(env Env) bool {
 
 // keyWindowElapsed reports whether the destination's idempotency window has elapsed.
 func (t *Step) keyWindowElapsed(env Env) bool {
-	return t.Rules.Window > 0 && env.Now >= t.FirstSent.Add(t.Rules.Window)
+	window := t.Rules.KeyPolicy(t.Dir).Window
+	return window > 0 && env.Now >= t.FirstSent.Add(window)
 }
 
 // unblocksDependents reports whether the steps after a do step may start.
 func (t *Step) unblocksDependents() bool {
-	return t.State == Succeeded || t.State == Skipped || t.State == Rejected && t.Rules.IgnoreRejections
+	return t.State == Succeeded || t.State == Skipped || (t.State == Rejected || t.ResultUnknown()) && t.Rules.IgnoreRejections
 }
 
 func (a *Aggregate) findStep(id ID, dest string, dir Direction) (*Saga, *Step) {

@@ -82,7 +82,7 @@ func (a *Aggregate) fence(env Env, s *Saga) {
 				// It is undone without another resend.
 			case !t.InDoubt || a.skip == skipInDoubt:
 				t.finish(Abandoned, "saga was aborted")
-			case t.State == Parked && (t.Response.Kind == Unmatched || t.Response.Kind == Awaited):
+			case t.State == Parked && (t.unmatched() && !t.Rules.HasLookup(Do) || t.Response.Kind == Awaited):
 				// A resend would get the same response, so it stays parked.
 			case t.resolvable():
 				t.State = Resolving

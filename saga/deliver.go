@@ -58,7 +58,7 @@ func (a *Aggregate) Deliver(env Env, id ID, dest string, dir Direction, r Result
 	defer a.advance(env)
 	succeeded := r.Outcome == OutcomeSucceeded
 	switch {
-	case succeeded && t.Reclassifiable(): // an unmatched response is not a final result
+	case succeeded && (t.Reclassifiable() || t.ResultUnknown()): // neither has a final result
 		a.succeed(s, t, r)
 	case t.State.Terminal() || t.State == Parked && !t.InDoubt && t.FirstSent != 0:
 		if succeeded == (t.State == Succeeded) || t.UndoByKey {

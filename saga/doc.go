@@ -44,7 +44,7 @@
 //	                                                restarted by Again, or by Redo once undone
 //	SKIPPED    nothing to do, or skipped by SkipStep   terminal
 //	REJECTED    rejected by the destination          terminal; late success → SUCCEEDED
-//	ABANDONED  did not and will not take effect     terminal; late success → SUCCEEDED
+//	ABANDONED  had no effect, unless InDoubt        terminal; late success → SUCCEEDED
 //
 // An operator may also resolve a READY or RESOLVING step, skip an EXPECTED step, or compensate a
 // saga.
@@ -57,7 +57,15 @@
 // is a conflict, and changes the step only through AcceptSuccess or AcceptFailure.
 //
 // A pending step is RESOLVING until a poll or Deliver reports its result, and parks at its deadline.
-// A step whose response matched no rule is PARKED until Reclassify applies a newer rule.
+// A step whose response matched no rule is in doubt. It is looked up if possible, and otherwise or
+// after "not found" it is PARKED. Reclassify applies a newer rule to its response.
+//
+// An in-doubt request is resent only if the destination will recognize its key. After the idempotency
+// window or a change of credential, it is looked up first. Without a lookup, it parks in the former
+// case and is resent in the latter.
+//
+// An in-doubt do step that has no undo becomes ABANDONED instead of PARKED if its rejections are
+// ignored or its saga is being compensated. It keeps InDoubt.
 //
 // During compensation, a do step that is PARKED and in doubt becomes ABANDONED with UndoByKey set,
 // provided that Rules.UndoByKey is true and the step is not pending.

@@ -21,6 +21,9 @@ func (w *world) encode(out []byte) []byte {
 	if w.b.resends+w.b.redos > 0 {
 		out = append(out, w.resends|w.redos<<4)
 	}
+	if w.b.rotates {
+		out = binary.LittleEndian.AppendUint32(append(out, bit(w.rotated, 0)), w.orphaned)
+	}
 	if w.b.unmatched > 0 {
 		out = w.encodeUnmatched(out)
 	}
@@ -77,6 +80,11 @@ func (w *world) decode(in []byte) {
 	if w.b.resends+w.b.redos > 0 {
 		w.resends, w.redos, in = in[0]&15, in[0]>>4, in[1:]
 	}
+	if w.b.rotates {
+		w.rotated = in[0] != 0
+		w.orphaned = binary.LittleEndian.Uint32(in[1:])
+		in = in[5:]
+	}
 	if w.b.unmatched > 0 {
 		in = w.decodeUnmatched(in)
 	}
@@ -118,10 +126,12 @@ const (
 )
 
 // stepSize is the length of a step's encoding.
-const stepSize = 4
+const stepSize = 5
 
 // codes lists the reason codes that affect transitions.
-var codes = []saga.ReasonCode{saga.ReasonUndoneByRedo, saga.ReasonCompletedManually, saga.ReasonRejected, saga.ReasonHeld}
+var codes = []saga.ReasonCode{
+	saga.ReasonUndoneByRedo, saga.ReasonCompletedManually, saga.ReasonRejected, saga.ReasonHeld, saga.ReasonUnmatched,
+}
 
 // encodeCode returns the 1-based index of the step's code in codes, or 0 if it has no effect within
 // the bounds.
@@ -180,7 +190,7 @@ func (w *world) encodeStep(out []byte, t *saga.Step) []byte {
 	if w.b.losses > 0 {
 		flags |= byte((t.Since+generation-1)/generation) << 5
 	}
-	return append(out, bits, flags, w.rank(t.Seq)|byte(t.Response.Kind)<<5, w.encodeCode(t))
+	return append(out, bits, flags, w.rank(t.Seq)|byte(t.Response.Kind)<<5, w.encodeCode(t), w.encodeDoubt(t))
 }
 
 // generation is the distance between canonical values of Step.Since. Rounding up to a multiple of
@@ -269,6 +279,7 @@ func (w *world) decodeStep(in string, e, d int, dir saga.Direction) saga.Step {
 	if t.InDoubt {
 		t.FirstSent = early
 	}
+	w.decodeDoubt(in[4], &t)
 	if in[3] != 0 {
 		t.Code = codes[in[3]-1]
 	}

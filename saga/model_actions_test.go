@@ -54,6 +54,7 @@ const (
 	actReleaseHold       // the compensation hold ends
 	actPause             // an operator pauses all destinations
 	actResume            // and resumes them
+	actRotate            // an operator changes the credential
 	actBackup            // the store is backed up
 	actRestore           // the store is restored from backup and recovered
 	actReclassify        // an operator adds a rule for an unmatched response
@@ -74,7 +75,7 @@ var actionNames = [...]string{
 	"no rule matches", "operator retries", "operator confirms effect", "operator confirms no effect",
 	"operator confirms rejection", "operator completes manually", "operator skips",
 	"operator compensates", "operator keeps", "too many sagas fail", "deadline passes", "time passes", "the hold ends",
-	"operator pauses", "operator resumes",
+	"operator pauses", "operator resumes", "credential changes",
 	"backup", "restore, published:", "reclassified", "reclassified as retry", "callback", "contradicting callback",
 	"resent", "redone", "reversed and accepted",
 }
@@ -93,7 +94,7 @@ func (m action) String() string {
 		what += " (healthy)"
 	}
 	switch m.kind {
-	case actCancel, actOverdue, actWait, actHold, actReleaseHold, actPause, actResume, actBackup:
+	case actCancel, actOverdue, actWait, actHold, actReleaseHold, actPause, actResume, actRotate, actBackup:
 		return what
 	case actRestore:
 		return what + [...]string{" nothing", " successes", " everything"}[m.i]
@@ -189,6 +190,9 @@ func (w *world) actions(out []action) []action {
 	if (waitingFor || b.maxElapsedExpires || b.keysExpire && !w.inFlight()) && !w.overdue {
 		out = append(out, action{kind: actOverdue})
 	}
+	if b.rotates && !w.rotated && !w.inFlight() {
+		out = append(out, action{kind: actRotate})
+	}
 	if int(w.waits) < b.waits {
 		out = append(out, action{kind: actWait})
 	}
@@ -211,8 +215,9 @@ func (w *world) inFlight() bool {
 }
 
 // retainsKey reports whether the destination deduplicates a resent request.
-func (w *world) retainsKey(d int) bool {
-	return w.rules[d].Idempotency != saga.NotIdempotent && !(w.b.keysExpire && w.overdue)
+func (w *world) retainsKey(e, d, dir int) bool {
+	forgotten := w.b.keysExpire && w.overdue || w.orphaned&keyBit(e, d, dir) != 0
+	return w.rules[d].KeyPolicy(directions[dir]).Idempotency != saga.NotIdempotent && !forgotten
 }
 
 // inOrder reports whether d has consumed all its events before e, as it must if they share a
@@ -370,7 +375,7 @@ func (w *world) lookupActions(out []action, m action) []action {
 	case applied:
 		add(actSucceed)
 	case keyRejected, undoneByKey:
-		if !w.canDeliver(m) || w.rules[m.d].Idempotency == saga.SameResponse {
+		if !w.canDeliver(m) {
 			add(actReject)
 		}
 	default:
@@ -483,7 +488,7 @@ func (w *world) faultActions(out []action, m action, current bool) []action {
 // responses reports whether the API can accept, and whether it can reject, a request for the step.
 func (w *world) responses(m action) (yes, no bool) {
 	no = w.b.responses == successOrRejection
-	sameResponse := w.rules[m.d].Idempotency == saga.SameResponse
+	sameResponse := w.rules[m.d].KeyPolicy(directions[m.dir]).Idempotency == saga.SameResponse
 	if m.dir == undo && w.declined[m.e][m.d] && sameResponse {
 		return false, true
 	}
@@ -497,11 +502,11 @@ func (w *world) responses(m action) (yes, no bool) {
 	case undoneByKey:
 		return false, true
 	case applied:
-		if w.retainsKey(int(m.d)) {
+		if w.retainsKey(int(m.e), int(m.d), do) {
 			return true, no && !sameResponse // "duplicate request"
 		}
 	case keyRejected:
-		if w.retainsKey(int(m.d)) && sameResponse {
+		if w.retainsKey(int(m.e), int(m.d), do) && sameResponse {
 			return false, true
 		}
 	}

@@ -72,6 +72,9 @@ func (w *world) apply(m action) {
 	case actResume:
 		w.paused = false
 		return
+	case actRotate:
+		w.rotate()
+		return
 	case actBackup:
 		w.backUp()
 		return
@@ -256,7 +259,7 @@ func (w *world) deliver(m action, yes bool) {
 		if w.effect[e][d] == unseen {
 			w.effect[e][d] = keyRejected
 		}
-	case w.effect[e][d] == applied && w.retainsKey(d):
+	case w.effect[e][d] == applied && w.retainsKey(e, d, do):
 		// The API replays its stored response.
 	default:
 		w.deliverDo(e, d)

@@ -156,6 +156,9 @@ func (w *world) deliverDo(e, d int) {
 	if w.undid[e][d] > 0 {
 		w.violate("%s was done after its undo", undoUnit{e, d})
 	}
+	if w.resultUnknown(e, d) {
+		return
+	}
 	for x := e + 1; x < len(w.b.plans) && w.resends == 0; x++ {
 		if w.did[x][d] > 0 {
 			w.violate("G8: %s was done after %s", undoUnit{e, d}, undoUnit{x, d})
@@ -191,7 +194,7 @@ func (w *world) checkCreate(e, d int) {
 func (w *world) deliverUndo(e, d int) {
 	me := undoUnit{e, d}
 	if w.undid[e][d] > 0 {
-		if !w.retainsKey(d) && !w.rules[d].UndoByKey {
+		if !w.retainsKey(e, d, undo) && !w.rules[d].UndoByKey {
 			w.violate("%s was undone twice", me)
 		}
 		return
@@ -261,6 +264,7 @@ func (w *world) checkJournal() {
 		look := s.PendingDecision != ""
 		for _, t := range s.Steps {
 			look = look || t.State == saga.Parked || t.State == saga.Expected && w.overdue || t.Conflict == saga.ConflictOpen
+			w.checkDoubt(s, t)
 			if t.Pending() && (!t.InDoubt || t.State != saga.Resolving && t.State != saga.Parked && !t.LookingUp) {
 				w.violate("G3: %s %s is pending and %s", undoUnit{e, destIndex(t.Dest)}, t.Dir, t.State)
 			}
@@ -300,7 +304,7 @@ func (w *world) checkNoEffect(s *saga.Saga, e int) {
 			happened = w.undid[e][d] > 0
 		}
 		rejected := dir == do && w.effect[e][d] == keyRejected || dir == undo && w.declined[e][d]
-		responded := rejected && t.Rules.Idempotency == saga.SameResponse
+		responded := rejected && t.Rules.KeyPolicy(t.Dir).Idempotency == saga.SameResponse
 		if happened || w.net[e][d][dir] > 0 && !responded {
 			w.violate("G3: %s %s is %s and not in doubt, but may have taken effect", undoUnit{e, d}, t.Dir, t.State)
 		}

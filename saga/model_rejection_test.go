@@ -58,7 +58,7 @@ func (w *world) forgetKey(m action) {
 		happened = w.undid[e][d] > 0
 		rejected = w.declined[e][d]
 	}
-	replays := rejected && w.rules[d].Idempotency == saga.SameResponse
+	replays := rejected && w.rules[d].KeyPolicy(directions[m.dir]).Idempotency == saga.SameResponse
 	if happened || w.canDeliver(m) && !replays {
 		w.violate("G4: %q replaced a key that may take effect", m)
 	}

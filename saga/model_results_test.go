@@ -8,18 +8,14 @@ func (w *world) canAccept(m action) bool {
 	return yes && (w.b.async != 0 || w.rules[m.d].HasLookup(directions[m.dir]))
 }
 
-// unmatchedActions appends the ways a response can match no rule: as a 2xx (healthy), which may mean
-// anything, or as a 4xx, which means that the request had no effect.
+// unmatchedActions appends the move in which a response matches no rule. Its status says nothing about
+// whether the request took effect.
 func (w *world) unmatchedActions(out []action, c call, m action) []action {
 	if int(w.unmatched) == w.b.unmatched || c.isLookup() {
 		return out
 	}
-	m.kind, m.healthy = actUnmatched, true
-	out = append(out, m)
-	if m.healthy = false; c.phase() == callRejected {
-		out = append(out, m)
-	}
-	return out
+	m.kind = actUnmatched
+	return append(out, m)
 }
 
 // resultActions appends the moves that supply a step's result outside an attempt.
@@ -83,7 +79,7 @@ func (w *world) deliverResult(m action, result call) error {
 	got, err := w.agg.Deliver(w.env(), eventID(int(m.e)), t.Dest, t.Dir, w.result(m, result))
 	before.Conflict = t.Conflict
 	switch {
-	case got != saga.DeliveryApplied && before != *t, got == saga.DeliveryApplied && before.State.Terminal():
+	case got != saga.DeliveryApplied && before != *t, got == saga.DeliveryApplied && before.State.Terminal() && !before.ResultUnknown():
 		w.violate("%q changed a step that was %s", m, before.State)
 	case m.kind == actContradict && (got != saga.DeliveryConflict || w.saga(int(m.e)).Attention == ""):
 		w.violate("%q did not alert an operator", m)

@@ -291,6 +291,37 @@ func TestG10_UnmatchedResponses(t *testing.T) {
 		"2 faults, lookups":        orders(single, faults(2), unmatched(2, 2), idempotency(saga.Idempotent), lookup, undoLookup),
 		"data loss":                orders(single, loss, unmatched(1, 2), idempotency(saga.NotIdempotent)),
 		"1 fault, undone by key":   orders(chain, faults(1), unmatched(1, 1), idempotency(saga.NotIdempotent), undoByKey),
+		"lookups, not idempotent":  orders(single, faults(1), unmatched(2, 2), idempotency(saga.NotIdempotent), lookup, undoLookup),
+	})
+}
+
+func undoNone(dest int) func(*bounds) { return func(b *bounds) { b.rules[dest].UndoNone = true } }
+
+// A step in doubt is abandoned instead of parked if the saga does not need its result.
+func TestG09_UnneededResults(t *testing.T) {
+	t.Parallel()
+	once := idempotency(saga.NotIdempotent)
+	checkAll(t, map[string]bounds{
+		"A is optional, two events":  orders(faults(1), once, undoNone(0), ignoreRejections(0)),
+		"A is optional, lookups":     orders(chain, faults(1), unmatched(1, 1), once, lookup, undoNone(0), ignoreRejections(0)),
+		"B has no undo":              orders(chain, faults(1), unmatched(1, 1), once, undoNone(1)),
+		"optional, callbacks":        orders(single, faults(2), asynchronous(callbacks), undoNone(0), ignoreRejections(0), maxElapsedExpires),
+		"optional, but also a pivot": orders(single, faults(1), once, undoNone(0), ignoreRejections(0), pivot(0)),
+	})
+}
+
+// A request that the API may not recognize is looked up before it is resent.
+func TestG03_LookupPrecedesUnsafeResend(t *testing.T) {
+	t.Parallel()
+	undoIs := func(i saga.Idempotency) func(*bounds) {
+		return func(b *bounds) { b.each(func(r *saga.Rules) { r.UndoKeyPolicy = &saga.KeyPolicy{Idempotency: i} }) }
+	}
+	checkAll(t, map[string]bounds{
+		"credential changes":          orders(single, faults(3), parks(0, 1), lookup, undoLookup, func(b *bounds) { b.rotates = true }),
+		"keys expire":                 orders(single, faults(3), parks(0, 1), lookup, undoLookup, func(b *bounds) { b.keysExpire = true }),
+		"only the undo is idempotent": orders(single, faults(2), idempotency(saga.NotIdempotent), undoIs(saga.Idempotent)),
+		"the undo is not idempotent":  orders(single, faults(2), undoIs(saga.NotIdempotent), undoLookup),
+		"a step kills its workers":    orders(single, faults(3), parks(0, 1), lookup, func(b *bounds) { b.crashLoop = true }),
 	})
 }
 

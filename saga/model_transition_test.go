@@ -110,7 +110,7 @@ func (w *world) result(m action, finished call) saga.Result {
 	case actAccepted:
 		return saga.Result{Outcome: saga.OutcomePending, Reason: "status 202", Callback: w.b.async == callbacks}
 	case actUnmatched:
-		return saga.Result{Outcome: saga.OutcomeUnmatched, Reason: "no rule matches", InDoubt: m.healthy}
+		return saga.Result{Outcome: saga.OutcomeUnmatched, Reason: "no rule matches", Code: saga.ReasonUnmatched}
 	case actInconclusive:
 		return saga.Result{Outcome: saga.OutcomeUnknown, Reason: "the lookup failed"}
 	case actUnproven:

@@ -31,15 +31,15 @@ var (
 	ErrAlreadyCompensated = errors.New("saga is already compensating or compensated")
 )
 
-// Retry restarts a parked step, resetting its attempt count and retry timeout. If
-// [Step.NeedsNewKey] was true, the step is sent as a new request, which the caller must store for an
-// undo step.
+// Retry restarts a step that is parked or has stopped at an unmatched response, resetting its attempt
+// count and retry timeout. If [Step.NeedsNewKey] was true, the step is sent as a new request, which
+// the caller must store for an undo step.
 func (a *Aggregate) Retry(env Env, id ID, dest string, dir Direction) error {
 	s, t := a.findStep(id, dest, dir)
 	switch {
 	case t == nil:
 		return ErrNoStep
-	case t.State != Parked:
+	case t.State != Parked && !t.Reclassifiable():
 		return ErrNotParked
 	}
 	if err := a.checkResend(s, t); err != nil {
@@ -90,6 +90,7 @@ func (a *Aggregate) RetryAndPark(env Env, id ID, dest string, dir Direction) err
 func (t *Step) restart(env Env) {
 	t.State = Waiting
 	t.Attempt, t.FirstAttempt, t.Outage, t.Due = 0, 0, false, env.Now
+	t.ExpiredLeases = 0
 	t.setReason("")
 }
 
@@ -135,7 +136,8 @@ func (a *Aggregate) resolveHappened(env Env, id ID, t *Step, undoMode UndoMode, 
 
 // ResolveNotHappened records that an operator has verified at the destination that an in-doubt step
 // did not and can no longer take effect. The step restarts with a fresh attempt count, or is
-// abandoned if it is a do step of a compensating saga. Ebb does not check the operator's finding.
+// abandoned if it is a do step of a compensating saga. An undo with an unmatched response stays
+// parked, so that CorrectUndo can replace its request. Ebb does not check the operator's finding.
 // If an attempt later reports success, that success is recorded or undone like any other (G5).
 func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Direction) error {
 	s, t := a.findStep(id, dest, dir)
@@ -156,6 +158,8 @@ func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Directio
 		t.Superseded = true
 	case dir == Undo && s.Step(dest, Do).UndoMode.parkReason() != "":
 		t.park("had no effect and has no request to send")
+	case dir == Undo && t.unmatched(): // the same request would be in doubt again, and could never be corrected
+		t.park("had no effect; a retry sends the undo of the latest destination file")
 	default:
 		t.restart(env)
 	}

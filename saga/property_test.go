@@ -28,9 +28,14 @@ func drawWorld(t *rapid.T) bounds {
 			Lookup:           rapid.IntRange(0, 2).Draw(t, "lookup") == 0,
 			UndoLookup:       rapid.IntRange(0, 2).Draw(t, "undoLookup") == 0,
 			UndoByKey:        rapid.IntRange(0, 3).Draw(t, "undoByKey") == 0,
+			UndoNone:         rapid.IntRange(0, 4).Draw(t, "undoNone") == 0,
 			Pivot:            rapid.IntRange(0, 5).Draw(t, "pivot") == 0,
 			BackoffBase:      time.Second,
 			BackoffMax:       30 * time.Second,
+		}
+		r.UndoByKey = r.UndoByKey && !r.UndoNone
+		if coin("undoKeyPolicy") {
+			r.UndoKeyPolicy = &saga.KeyPolicy{Idempotency: saga.Idempotency(rapid.IntRange(0, 2).Draw(t, "undoIdempotency"))}
 		}
 		if coin("window") {
 			r.Window = 5 * time.Minute
@@ -189,6 +194,7 @@ func TestG07_UndoReversesCompletionOrder(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		b := drawWorld(t)
+		b.unmatched = 0 // a step in doubt lets independent undos go first
 		for e := range b.undoMode {
 			for d := range b.undoMode[e] {
 				if b.undoMode[e][d] == saga.UndoBroken {

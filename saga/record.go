@@ -21,7 +21,7 @@ const (
 	OutcomeParked                // not sent because rendering failed
 	OutcomePending               // accepted but not yet finished
 	OutcomeNotFound              // a lookup found nothing
-	OutcomeUnmatched             // the response matched no rule; no effect unless Result.InDoubt
+	OutcomeUnmatched             // the response matched no rule; may have taken effect
 )
 
 var outcomeNames = [...]string{
@@ -47,12 +47,12 @@ type Result struct {
 	// Outage indicates that the destination's circuit breaker is open, so the attempt was a probe
 	// and is not counted.
 	Outage bool
-	// InDoubt indicates that a misconfigured or unmatched request may still have taken effect. The
-	// former is treated as an outage with an unknown outcome. For a lookup, it indicates that a "not
-	// found" or a rejection is not yet definitive.
+	// InDoubt indicates that a misconfigured request may still have taken effect, which is treated as
+	// an outage with an unknown outcome. For a lookup, it indicates that a "not found" or a rejection
+	// is not yet definitive.
 	InDoubt bool
 	// Unmatched indicates that Outcome is the default for a response that matched no rule, so that
-	// the response can be reclassified later.
+	// the response can be reclassified later. For a lookup, it indicates a record that matched no rule.
 	Unmatched bool
 	// Callback indicates that the result of a pending request cannot be polled. See [Aggregate.Deliver].
 	Callback bool
@@ -69,6 +69,9 @@ func (a *Aggregate) Record(env Env, id ID, dest string, dir Direction, epoch int
 	current := t.State == Calling && t.Epoch == epoch || a.skip == skipFence
 	if !current && (r.Outcome != OutcomeSucceeded || epoch < t.Since) {
 		return ErrFenced
+	}
+	if !t.LookingUp || t.Pending() { // a lookup that works does not show that the request is harmless
+		t.ExpiredLeases = 0
 	}
 	if t.LookingUp && r.Outcome != OutcomeSucceeded {
 		a.handleLookupResult(env, s, t, r)
@@ -132,7 +135,7 @@ func (t *Step) finish(st StepState, outcome string) {
 func (a *Aggregate) handleCallFailure(env Env, s *Saga, t *Step, r Result) {
 	t.release()
 	t.setReasonFrom(r)
-	if (r.Outcome == OutcomeUnknown || r.Outcome == OutcomePending || r.Outcome == OutcomeUnmatched && r.InDoubt) && a.skip != skipInDoubt {
+	if (r.Outcome == OutcomeUnknown || r.Outcome == OutcomePending || r.Outcome == OutcomeUnmatched) && a.skip != skipInDoubt {
 		t.setInDoubt()
 	}
 	switch r.Outcome {
@@ -174,31 +177,51 @@ func (t *Step) resolve(env Env, r Result) {
 }
 
 // handleLookupResult handles a lookup that did not report success. Only a definitive result clears
-// InDoubt: a permanent rejection, or a rejection or "not found" once no attempt can still take
-// effect.
+// InDoubt: a rejection or "not found" once no attempt can still take effect.
 func (a *Aggregate) handleLookupResult(env Env, s *Saga, t *Step, r Result) {
 	t.release()
-	t.setReasonFrom(r)
+	if !t.unmatched() || r.Outcome == OutcomePending {
+		t.setReasonFrom(r)
+	}
 	consistent := env.Now >= t.consistentAt() || a.skip == skipConsistencyDelay
 	if r.Outcome == OutcomePending && !t.Pending() {
 		t.keepResponse(t.Epoch, r)
 	}
 	switch {
-	case r.Outcome == OutcomeRejected && a.trustsRejection(env, s, t) && (!r.InDoubt || t.Rules.Idempotency == SameResponse):
+	case r.Outcome == OutcomeRejected && a.trustsRejection(env, s, t) && !r.InDoubt:
 		a.reject(env, s, t, r.Outcome, r.Reason)
+	case r.Outcome == OutcomeParked && t.unmatched():
+		t.parkUnmatched(r.Reason)
 	case r.Outcome == OutcomeParked:
 		t.park("in doubt, and the result cannot be queried: " + r.Reason)
-	case t.Pending() && r.Outcome == OutcomeRejected && s.mayHaveResent(t):
+	case t.Pending() && r.Outcome == OutcomeRejected && !a.trustsRejection(env, s, t):
 		t.Response = StoredResponse{}
 		a.handleRejectedResend(env, t, r)
 	case t.Pending() && a.skip != skipPending:
 		t.handlePending(env, r)
 	case r.Outcome == OutcomeNotFound && consistent && !r.InDoubt:
 		a.handleNotFound(env, s, t)
+	default:
+		t.handleInconclusiveLookup(env, s, r)
+	}
+}
+
+// handleInconclusiveLookup resends the request if that is safe, because the response is more
+// conclusive. Otherwise it repeats the lookup. A step that needs a rule, or whose result is not needed,
+// waits only for as long as the destination's index may lag.
+func (t *Step) handleInconclusiveLookup(env Env, s *Saga, r Result) {
+	caughtUp := env.Now >= t.SentUntil.Add(UnprovenFactor*t.Rules.ConsistencyDelayFor(t.Dir)) && !r.Outage
+	mayResend := t.deduplicated(env) && !t.exhausted() && !t.unmatched() && (t.Dir == Undo || !s.State.BeingCompensated())
+	switch {
+	case t.unmatched() && (r.Unmatched || caughtUp || t.maxElapsedExceeded(env)):
+		t.parkUnmatched("the lookup is inconclusive")
 	case t.maxElapsedExceeded(env):
 		t.park("in doubt, and the lookup is inconclusive: " + r.Reason)
-	case r.Outcome == OutcomeNotFound && r.InDoubt && t.Rules.canResend(t.Dir) && (t.Dir == Undo || !s.State.BeingCompensated()):
-		t.State, t.Due = Ready, t.nextAttemptAt(env, r.RetryAfter) // a resend is safe and more conclusive
+	case r.Outcome == OutcomeNotFound && r.InDoubt && mayResend:
+		t.State = Ready
+		t.Due = t.nextAttemptAt(env, r.RetryAfter)
+	case caughtUp && !s.needsResult(t):
+		t.park("in doubt, and the lookup is inconclusive: " + r.Reason)
 	default:
 		t.resolve(env, r)
 		if r.Outcome == OutcomeNotFound || r.Outcome == OutcomeRejected {
@@ -213,11 +236,8 @@ func (t *Step) consistentAt() Instant { return t.SentUntil.Add(t.Rules.Consisten
 // trustsRejection reports whether a rejection that a lookup, poll or callback reports is definitive,
 // because no other attempt of the step can take effect.
 func (a *Aggregate) trustsRejection(env Env, s *Saga, t *Step) bool {
-	switch {
-	case t.Rules.Idempotency == SameResponse:
-		return true
-	case t.Pending():
-		return !s.mayHaveResent(t)
+	if t.Pending() {
+		return !s.mayHaveResent(t) || t.replaysResponse()
 	}
 	return env.Now >= t.consistentAt() || a.skip == skipConsistencyDelay
 }
@@ -226,19 +246,35 @@ func (a *Aggregate) trustsRejection(env Env, s *Saga, t *Step) bool {
 // operator may have retried it.
 func (s *Saga) mayHaveResent(t *Step) bool { return s.LostUntil != 0 && t.SentUntil <= s.LostUntil }
 
-// handleNotFound retries or gives up on a step that is known not to have taken effect.
+// handleNotFound retries or gives up on a step that is known not to have taken effect. An unmatched
+// step keeps its response, so that a new rule can still classify it.
 func (a *Aggregate) handleNotFound(env Env, s *Saga, t *Step) {
-	t.InDoubt, t.Response = false, StoredResponse{}
+	t.InDoubt = false
+	if !t.unmatched() {
+		t.Response = StoredResponse{}
+	}
 	switch {
 	case t.Dir == Do && s.State.BeingCompensated():
 		t.finish(Abandoned, "not found at the destination")
-	case t.Attempt < t.Rules.Attempts(t.Dir):
+	case t.unmatched() && t.optional():
+		a.reject(env, s, t, OutcomeUnmatched, t.Reason+"; not found at the destination")
+	case t.unmatched():
+		t.parkUnmatched("not found at the destination")
+	case !t.exhausted():
 		a.scheduleRetry(env, s, t, 0)
 	case t.Dir == Undo:
-		t.park(fmt.Sprintf("undo retries exhausted after %d attempts: not found at the destination", t.Attempt))
+		t.park(t.exhaustedReason("not found at the destination"))
 	default:
-		a.reject(env, s, t, OutcomeRetry, fmt.Sprintf("retries exhausted after %d attempts: not found at the destination", t.Attempt))
+		a.reject(env, s, t, OutcomeRetry, t.exhaustedReason("not found at the destination"))
 	}
+}
+
+func (t *Step) exhaustedReason(lastResult string) string {
+	reason := fmt.Sprintf("retries exhausted after %d attempts: %s", t.Attempt, lastResult)
+	if t.Dir == Undo {
+		return "undo " + reason
+	}
+	return reason
 }
 
 // parkOrAbandon parks a step. During compensation, it instead abandons a do step that is not in
@@ -257,7 +293,7 @@ func (a *Aggregate) parkOrAbandon(s *Saga, t *Step, r Result) {
 // request succeeded.
 func (a *Aggregate) handleRejectedResend(env Env, t *Step, r Result) bool {
 	switch {
-	case !t.InDoubt || t.Rules.Idempotency == SameResponse && !t.hasKnownSuccess() || a.skip == skipConfirm:
+	case !t.InDoubt || t.replaysResponse() && !t.hasKnownSuccess() || a.skip == skipConfirm:
 		return false
 	case t.Rules.HasLookup(t.Dir):
 		t.resolve(env, r)
@@ -292,26 +328,25 @@ func (a *Aggregate) handleNotProcessed(env Env, s *Saga, t *Step, r Result) {
 }
 
 // handleUnknown handles an attempt with an unknown outcome. The attempt is counted unless the
-// destination is down.
+// destination is down. A saga that needs the result assumes so until another saga gets a response.
 func (a *Aggregate) handleUnknown(env Env, s *Saga, t *Step, r Result) {
-	exhausted := t.Attempt >= t.Rules.Attempts(t.Dir) && !(t.Dir == Do && s.State.BeingCompensated())
 	switch {
-	case !t.Rules.canResend(t.Dir) && t.Rules.HasLookup(t.Dir):
+	case t.mustLookUp(env):
 		t.resolve(env, r)
 	case !t.Rules.canResend(t.Dir):
 		t.park("in doubt, and the request is not safe to resend: " + r.Reason)
 	case t.maxElapsedExceeded(env):
 		t.park("retry.max_elapsed exceeded: " + r.Reason)
-	case r.Outage, exhausted && !r.Healthy:
+	case r.Outage, t.exhausted() && !r.Healthy && s.needsResult(t):
 		t.Attempt--
 		t.Outage = true
 		a.scheduleRetry(env, s, t, r.RetryAfter)
-	case !exhausted:
+	case !t.exhausted():
 		a.scheduleRetry(env, s, t, r.RetryAfter)
-	case t.Dir == Undo:
-		t.park(fmt.Sprintf("undo retries exhausted after %d attempts: %s", t.Attempt, r.Reason))
-	default:
+	case t.Rules.HasLookup(t.Dir):
 		t.resolve(env, r)
+	default:
+		t.park(t.exhaustedReason(r.Reason))
 	}
 }
 
@@ -368,8 +403,16 @@ func (a *Aggregate) Release(env Env, id ID, dest string, dir Direction, epoch in
 	return nil
 }
 
+// MaxExpiredLeases is the number of leases that may expire in a row before a step parks. The step
+// itself may be what kills its workers.
+const MaxExpiredLeases = 5
+
+// crashSpread is the most by which a step is delayed after its second expired lease in a row, in
+// addition to its backoff. It doubles with each further one.
+const crashSpread = 10 * time.Second
+
 // Expire revokes a claim whose lease has expired. The attempt is counted and assumed to have been
-// sent.
+// sent. The step is retried after a backoff, or parks if this has happened MaxExpiredLeases times.
 func (a *Aggregate) Expire(env Env, id ID, dest string, dir Direction) error {
 	s, t := a.findStep(id, dest, dir)
 	if t == nil {
@@ -379,19 +422,34 @@ func (a *Aggregate) Expire(env Env, id ID, dest string, dir Direction) error {
 		return ErrFenced
 	}
 	a.releaseClaim(env, s, t, true, "worker lease expired")
-	if !t.State.Terminal() && t.State != Parked && t.maxElapsedExceeded(env) {
-		// A step that crashes its worker each time must not be retried forever.
-		t.park("retry.max_elapsed exceeded: " + t.Reason)
+	t.ExpiredLeases++
+	switch {
+	case t.State != Ready && t.State != Resolving:
+	case t.ExpiredLeases >= MaxExpiredLeases:
+		t.park(fmt.Sprintf("in doubt, and its worker died or froze %d times in a row; the call may be the cause", t.ExpiredLeases))
+	default:
+		t.Due = t.nextAttemptAt(env, 0).Add(t.crashJitter(env))
 	}
 	a.advance(env)
 	return nil
+}
+
+// crashJitter returns a random delay that separates the steps that keep dying with the same worker,
+// so that only the one that kills it is parked.
+func (t *Step) crashJitter(env Env) time.Duration {
+	if t.ExpiredLeases < 2 || env.Jitter == nil {
+		return 0
+	}
+	return env.Jitter(crashSpread << (t.ExpiredLeases - 2))
 }
 
 // releaseClaim updates a step whose attempt finished without a result.
 func (a *Aggregate) releaseClaim(env Env, s *Saga, t *Step, sent bool, reason string) {
 	wasLookup := t.LookingUp
 	t.release()
-	t.setReason(reason)
+	if !wasLookup || !t.unmatched() {
+		t.setReason(reason)
+	}
 	if sent && a.skip != skipInDoubt {
 		t.setInDoubt()
 	}

@@ -41,9 +41,21 @@ func ParseResponseKind(s string) (ResponseKind, error) {
 // result. A pending request is never resent, undone by key or assumed to be lost.
 func (t *Step) Pending() bool { return t.Response.Kind == Polled || t.Response.Kind == Awaited }
 
-// Reclassifiable reports whether the step is parked with a response that newer rules may resolve.
+// Reclassifiable reports whether the step has stopped at a response that newer rules may resolve.
 func (t *Step) Reclassifiable() bool {
-	return t.State == Parked && t.Response.Kind != 0 && t.Response.Kind != Polled
+	stopped := t.State == Parked || t.State == Resolving && t.unmatched()
+	return stopped && t.Response.Kind != 0 && t.Response.Kind != Polled
+}
+
+// unmatched reports whether the step's latest response matched no rule and no operator has retried
+// it since. Such a request is not resent automatically, because it would get the same response.
+func (t *Step) unmatched() bool { return t.Code == ReasonUnmatched }
+
+// parkUnmatched parks an unmatched step after its lookup. The reason still describes the response,
+// which needs a rule.
+func (t *Step) parkUnmatched(lookupResult string) {
+	t.park(t.Reason + "; " + lookupResult)
+	t.Code = ReasonUnmatched
 }
 
 // resolvable reports whether the outcome of the step can be determined without an operator.
@@ -97,20 +109,21 @@ func (t *Step) parkPending(reason string) {
 	t.park("still pending after " + t.timeout().String() + ": " + reason)
 }
 
-// handleUnmatched parks a step whose response matched no rule. A repeat is looked up instead if
-// possible, because destinations often respond to duplicates in ways that the file does not list.
+// handleUnmatched looks up or parks a step whose response matched no rule. Whatever its status, the
+// destination may have done the work.
 func (a *Aggregate) handleUnmatched(env Env, s *Saga, t *Step, r Result) {
 	switch {
-	case t.Response.Kind == UnmatchedRepeat && t.Rules.HasLookup(t.Dir):
+	case t.Rules.HasLookup(t.Dir):
 		t.resolve(env, r)
 	case a.skip == skipUnmatched && t.Dir == Do:
 		a.reject(env, s, t, OutcomeRejected, r.Reason)
 	default:
-		a.parkOrAbandon(s, t, r)
+		t.park(r.Reason)
+		t.setReasonFrom(r)
 	}
 }
 
-// ErrNoResponse is returned by Reclassify if the step is not parked with the given response.
+// ErrNoResponse is returned by Reclassify if the step has not stopped at the given response.
 var ErrNoResponse = errors.New("step is not parked with a response to reclassify")
 
 // Reclassify applies r, a new classification of the response that was received at epoch, as if that

@@ -111,7 +111,7 @@ func (w *world) make(m action, finished call) transition {
 
 // envMask returns a bitmask of the state that determines env.
 func (w *world) envMask() uint32 {
-	return uint32(bit(w.overdue, 0) | bit(w.onHold, 1) | bit(w.paused, 2))
+	return uint32(bit(w.overdue, 0) | bit(w.onHold, 1) | bit(w.paused, 2) | bit(w.rotated, 3))
 }
 
 // request sends a transition's messages to the compensator.

@@ -23,15 +23,13 @@ type attemptResult struct {
 	exhausted bool // the last allowed attempt
 	healthy   bool // other sagas succeed
 	waited    bool // Rules.MaxElapsed has elapsed
-	inDoubt   bool // the result's own InDoubt
 }
 
 var attemptResults = []attemptResult{
 	{name: "SUCCEEDED", outcome: saga.OutcomeSucceeded},
 	{name: "SKIPPED", outcome: saga.OutcomeSkipped},
 	{name: "REJECTED", outcome: saga.OutcomeRejected},
-	{name: "UNMATCHED 2xx", outcome: saga.OutcomeUnmatched, inDoubt: true},
-	{name: "UNMATCHED 4xx", outcome: saga.OutcomeUnmatched},
+	{name: "UNMATCHED", outcome: saga.OutcomeUnmatched},
 	{name: "PENDING", outcome: saga.OutcomePending},
 	{name: "PENDING, deadline passed", outcome: saga.OutcomePending, waited: true},
 	{name: "RETRY", outcome: saga.OutcomeRetry},
@@ -92,7 +90,7 @@ func finishAttempt(t *testing.T, state saga.State, dir saga.Direction, r saga.Ru
 	switch {
 	case end.outcome != 0:
 		err = a.Record(env, eventID(0), "A", dir,
-			5, saga.Result{Outcome: end.outcome, Reason: "why", Healthy: end.healthy, UndoMode: saga.UndoPinned, InDoubt: end.inDoubt})
+			5, saga.Result{Outcome: end.outcome, Reason: "why", Healthy: end.healthy, UndoMode: saga.UndoPinned})
 	case end.name == "lease expired":
 		err = a.Expire(env, eventID(0), "A", dir)
 	default:

@@ -81,6 +81,10 @@ type bounds struct {
 	// keysExpire lets all idempotency keys expire at any time, after which every request takes
 	// effect.
 	keysExpire bool
+	// rotates lets the credential change once, after which the API does not recognize earlier keys.
+	rotates bool
+	// crashLoop makes a step's second expired lease in a row count as its last.
+	crashLoop bool
 	// unmatched limits the responses that match no rule. Reclassifying one counts as a retry.
 	unmatched int
 	// async lets the API accept requests and finish them later, which counts as a fault.
@@ -179,6 +183,10 @@ type environment struct {
 
 	// stored is what each step's latest unmatched response meant: callSucceeded or callRejected.
 	stored [maxEvents][maxDests][2]call
+	// rotated is set once the credential has changed. orphaned marks the requests that took effect
+	// before that; see keyBit.
+	rotated  bool
+	orphaned uint32
 	// backup is the ID of the backed-up store. loss records whether a backup exists or has been
 	// restored.
 	backup uint32
@@ -274,7 +282,9 @@ func newWorld(b *bounds) *world {
 }
 
 func (w *world) env() saga.Env {
-	return saga.Env{Now: w.now, OnHold: func(string, saga.HoldPolicy) bool { return w.onHold }, Paused: func(string) bool { return w.paused }}
+	env := saga.Env{Now: w.now, OnHold: func(string, saga.HoldPolicy) bool { return w.onHold }, Paused: func(string) bool { return w.paused }}
+	env.Credential = w.credential()
+	return env
 }
 
 // past reports whether a pivot of the saga has succeeded.
@@ -331,6 +341,9 @@ func (w *world) violate(format string, args ...any) {
 }
 
 func (w *world) undoMode(e, d int) saga.UndoMode {
+	if w.rules[d].UndoNone {
+		return saga.UndoNone
+	}
 	if r := w.b.undoMode[e][d]; r != 0 {
 		return r
 	}

@@ -63,8 +63,8 @@ callback: { result: [ { succeeded: response.ok } ] }
 		{200, `{"id":1,"status":"failed"}`, "UNMATCHED?"},
 		{200, `{"id":1,"sta`, "UNKNOWN?"},
 		// Rules that ignore the status do not override it.
-		{400, `{"id":1,"state":"paid"}`, "UNMATCHED"},
-		{400, `{"id":1,"state":"open"}`, "UNMATCHED"},
+		{400, `{"id":1,"state":"paid"}`, "UNMATCHED?"},
+		{400, `{"id":1,"state":"open"}`, "UNMATCHED?"},
 		{500, `{"id":1,"state":"paid"}`, "UNKNOWN?"},
 		{500, `{"state":"failed"}`, "UNKNOWN?"},
 		{429, `{"state":"failed"}`, "RETRY"},
@@ -103,16 +103,16 @@ func TestResponse_Unmatched(t *testing.T) {
 	for name, examples := range map[string][]example{
 		"first": {
 			{200, `{}`, "UNMATCHED?"}, {202, `[]`, "UNMATCHED?"}, {204, ``, "UNKNOWN?"}, {200, page, "UNKNOWN?"},
-			{400, `{}`, "UNMATCHED"}, {402, ``, "UNMATCHED"}, {422, `no`, "UNMATCHED"}, {409, `{}`, "UNMATCHED?"}, {400, page, "UNKNOWN?"},
+			{400, `{}`, "UNMATCHED?"}, {402, ``, "UNMATCHED?"}, {422, `no`, "UNMATCHED?"}, {409, `{}`, "UNMATCHED?"}, {400, page, "UNKNOWN?"},
 			{404, `{}`, "MISCONFIGURED"}, {404, ``, "MISCONFIGURED"}, {404, `not found`, "MISCONFIGURED"}, {410, `{}`, "MISCONFIGURED"},
 			{301, ``, "MISCONFIGURED"}, {303, ``, "MISCONFIGURED?"}, {403, ``, "MISCONFIGURED"}, {501, ``, "MISCONFIGURED"},
 			{429, ``, "RETRY"}, {499, ``, "UNKNOWN?"}, {503, ``, "UNKNOWN?"}, {101, ``, "UNKNOWN?"},
 		},
-		"not idempotent": {{409, `{}`, "UNMATCHED"}, {200, `ok`, "UNMATCHED?"}},
+		"not idempotent": {{409, `{}`, "UNMATCHED?"}, {200, `ok`, "UNMATCHED?"}},
 		"with delay":     {{503, `{}`, "RETRY"}, {503, page, "UNKNOWN?"}, {500, `{}`, "UNKNOWN?"}},
-		"in doubt":       {{409, `{}`, "UNKNOWN?"}, {422, `{}`, "UNMATCHED"}},
+		"in doubt":       {{409, `{}`, "UNKNOWN?"}, {422, `{}`, "UNMATCHED?"}},
 		"last":           {{409, `{}`, "UNMATCHED?"}, {200, page, "UNMATCHED?"}, {404, `{}`, "MISCONFIGURED"}},
-		"lookup":         {{404, `{}`, "UNMATCHED"}, {410, ``, "UNMATCHED"}, {401, ``, "MISCONFIGURED"}},
+		"lookup":         {{404, `{}`, "UNMATCHED?"}, {410, ``, "UNMATCHED?"}, {401, ``, "MISCONFIGURED"}},
 		"undo":           {{404, `{}`, "MISCONFIGURED"}, {410, ``, "MISCONFIGURED"}, {404, page, "MISCONFIGURED"}, {410, page, "MISCONFIGURED"}},
 	} {
 		for _, e := range examples {

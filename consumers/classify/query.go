@@ -106,6 +106,7 @@ func byRecord(record *expr.Expr, rules config.Rules, scope render.Scope) Verdict
 		v.Result = unknown(reasonHTMLPage)
 	case v.Rule == nil:
 		v.Result = unknown(noMatch(v.Err))
+		v.Unmatched = v.Record.Status()/100 == 2 && v.Record.IsComplete()
 	case isInconclusive(v.Rule.As):
 		v.Result = unknown(resultOf(v.Rule).Reason)
 	default:

@@ -74,8 +74,7 @@ func byClientError(a Attempt, r render.Response, reason string) saga.Result {
 	case noRoute && !(a.InDoubt && a.Rules.HasLookup(a.Direction)):
 		return saga.Result{Outcome: saga.OutcomeMisconfigured, Reason: reason} // as during a deployment
 	}
-	conflict := status == http.StatusConflict && a.Rules.Idempotency != saga.NotIdempotent
-	return saga.Result{Outcome: saga.OutcomeUnmatched, InDoubt: conflict, Reason: reason}
+	return saga.Result{Outcome: saga.OutcomeUnmatched, InDoubt: true, Reason: reason}
 }
 
 // adviceForGone returns the suffix of a reason that says how to declare the meaning of a 404 or
@@ -93,7 +92,8 @@ func Inconclusive(a Attempt, status int, reason string) saga.Result {
 // inconclusive leaves the step in doubt. Once resending cannot help, it is looked up or parked.
 func (a Attempt) inconclusive(reason string) saga.Result {
 	r := unknown(reason)
-	if (a.exhausted() || a.Rules.Idempotency == saga.NotIdempotent) && (a.InDoubt || !a.Rules.HasLookup(a.Direction)) {
+	idempotent := a.Rules.KeyPolicy(a.Direction).Idempotency != saga.NotIdempotent
+	if (a.exhausted() || !idempotent) && (a.InDoubt || !a.Rules.HasLookup(a.Direction)) {
 		r.Outcome = saga.OutcomeUnmatched
 	}
 	return r

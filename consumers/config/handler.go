@@ -17,12 +17,13 @@ func (p *fileParser) handler(root *node) {
 	choice(p.reader, root.get("handler"), "handler", "go")
 	s.Handler, s.Single = true, true
 	const httpOnly = "does not apply to a Go handler"
-	p.forbid(root, httpOnly, "base_url", "auth", "tls", "proxy", "headers", "request", "undo", "routes", "otherwise", "lookup")
+	p.forbid(root, httpOnly, "base_url", "auth", "tls", "proxy", "headers", "request", "routes", "otherwise", "lookup")
 	p.forbid(root, httpOnly, "result", "poll", "callback", "pending_timeout")
 	p.forbid(root.get("redact"), httpOnly, "headers")
 	p.forbid(root.get("retry").get("retry_after"), httpOnly, "header", "body", "format", "fallback")
 	p.find(root.get("find"))
 	p.rules(root)
+	p.handlerUndo(root.get("undo"))
 	p.redact(root)
 
 	route := Route{Pos: root.pos, Call: Call{Method: MethodDo}}
@@ -32,6 +33,19 @@ func (p *fileParser) handler(root *node) {
 	route.Call.URL.Path = Template{Parts: []Part{{Literal: "/" + s.Name}}}
 	s.Routes = []Route{route}
 	p.after(root)
+}
+
+// handlerUndo parses the undo section of a Go handler, which only describes its Undo method.
+func (p *fileParser) handlerUndo(n *node) {
+	if n == nil {
+		return
+	}
+	if n.get("idempotent") == nil {
+		p.add(n.pos, "undo does not apply to a Go handler, except for undo.idempotent", "remove it")
+		return
+	}
+	idempotent := p.fields(n, "undo", "idempotent").get("idempotent")
+	p.spec.Rules.UndoKeyPolicy = new(p.keyPolicy(idempotent, "undo.idempotent"))
 }
 
 // find parses the declaration that the handler implements Find: a boolean or a mapping.

@@ -65,6 +65,7 @@ func (p *fileParser) document(root *node) {
 	p.redact(root)
 	p.routes(root)
 	p.checkUndos()
+	p.setUndoRules()
 	p.pendingTimeout(root)
 	p.after(root)
 	p.unreachable()
@@ -191,34 +192,44 @@ func (p *fileParser) retry(n *node) {
 func (p *fileParser) idempotent(root *node) {
 	r := &p.spec.Rules
 	n := root.get("idempotent")
-	const warning = "a lost response requires operator action: the destination is not idempotent and has no lookup"
 	suggestion, hasLookup := "set idempotent: true if it honors Idempotency-Key, or add a lookup", root.get("lookup") != nil
 	if p.spec.Handler {
 		suggestion, hasLookup = "set idempotent: true if the handler deduplicates by key, or implement Find and set find: true", r.Lookup
 	}
+	policy := p.keyPolicy(n, "idempotent")
+	r.Idempotency = policy.Idempotency
+	r.Window = policy.Window
+	if n == nil && !hasLookup {
+		p.warn(root.pos, "a lost response requires operator action: the destination is not idempotent and has no lookup",
+			suggestion+"; to accept this, set idempotent: false")
+	}
+	// The default needs no warning: an in-doubt call is never resent blindly after the window.
+	if r.Window > 0 && r.MaxElapsed > r.Window && root.get("retry").get("max_elapsed") != nil {
+		p.warn(n.pos, fmt.Sprintf("retry.max_elapsed of %s is longer than the idempotency window of %s", r.MaxElapsed, r.Window),
+			"set retry.max_elapsed to the window or less")
+	}
+}
+
+// keyPolicy parses the value of idempotent or undo.idempotent.
+func (p *fileParser) keyPolicy(n *node, keyPath string) saga.KeyPolicy {
+	var policy saga.KeyPolicy
 	switch {
 	case n == nil:
-		if !hasLookup {
-			p.warn(root.pos, warning, suggestion+"; to accept this, set idempotent: false")
+	case n.kind == kindBool:
+		if n.text == "true" {
+			policy.Idempotency = saga.Idempotent
 		}
-	case n.kind == kindBool && n.text == "true":
-		r.Idempotency = saga.Idempotent
-	case n.kind == kindBool: // the file accepts that a lost response parks the step
 	case n.kind == kindMap && len(n.pairs) > 0:
-		r.Idempotency = saga.Idempotent
-		m := p.fields(n, "idempotent", "same_response", "window")
-		if p.boolean(m.get("same_response"), "idempotent.same_response") {
-			r.Idempotency = saga.SameResponse
+		policy.Idempotency = saga.Idempotent
+		m := p.fields(n, keyPath, "same_response", "window")
+		if p.boolean(m.get("same_response"), keyPath+".same_response") {
+			policy.Idempotency = saga.SameResponse
 		}
-		r.Window = p.duration(m.get("window"), "idempotent.window", 0, time.Second, 365*24*time.Hour)
-		// The default needs no warning: an in-doubt call is never resent after the window.
-		if r.Window > 0 && r.MaxElapsed > r.Window && root.get("retry").get("max_elapsed") != nil {
-			p.warn(n.pos, fmt.Sprintf("retry.max_elapsed of %s is longer than the idempotency window of %s", r.MaxElapsed, r.Window),
-				"set retry.max_elapsed to the window or less")
-		}
+		policy.Window = p.duration(m.get("window"), keyPath+".window", 0, time.Second, 365*24*time.Hour)
 	default:
-		p.add(n.pos, fmt.Sprintf("idempotent cannot be %s", describe(n)), "allowed: true, false, { same_response: true }, { window: 24h }")
+		p.add(n.pos, fmt.Sprintf("%s cannot be %s", keyPath, describe(n)), "allowed: true, false, { same_response: true }, { window: 24h }")
 	}
+	return policy
 }
 
 func (p *fileParser) warn(pos Pos, message, suggestion string) {

@@ -35,7 +35,7 @@ callback: {}
 lookup: { url: /a }
 compensation_hold: {}
 request: { url: /a }
-undo: { url: /a, method: POST, lookup: { url: /a }, poll: { url: /a }, callback: {} }
+undo: { url: /a, method: POST, idempotent: { window: 24h }, lookup: { url: /a }, poll: { url: /a }, callback: {} }
 `, `destination: a
 on: E
 base_url: http://h

@@ -120,6 +120,8 @@ type Call struct {
 	// ByKey indicates that the undo can be rendered without a response, and that the
 	// destination will not apply the forward call once it has received the undo.
 	ByKey bool
+	// KeyPolicy is the undo's own idempotency setting, or nil if it has none.
+	KeyPolicy *saga.KeyPolicy
 }
 
 // Header is an HTTP header or a query parameter with a templated value.

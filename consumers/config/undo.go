@@ -1,9 +1,12 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/ebbline/ebb/saga"
 )
 
 // undo parses a call's undo. The key is required because accidentally omitting an undo would be
@@ -21,7 +24,7 @@ func (p *fileParser) undo(n *node, pos Pos, keyPath string, common []Header) *Ca
 		p.add(n.pos, fmt.Sprintf("%s cannot be %s", keyPath, describe(n)), hint)
 		return nil
 	}
-	m := p.fields(n, keyPath, slices.Concat([]string{"lookup", "by_key"}, callKeys, resultKeys)...)
+	m := p.fields(n, keyPath, slices.Concat([]string{"lookup", "by_key", "idempotent"}, callKeys, resultKeys)...)
 	p.requireKeys(m, n.pos, keyPath, "method")
 	c := new(p.call(m, nil, "DELETE", common, scope{keyPath, responseVariables}))
 	c.ReadsResponse = responseRefs(c.expressions())
@@ -29,6 +32,9 @@ func (p *fileParser) undo(n *node, pos Pos, keyPath string, common []Header) *Ca
 		p.checkUndoByKey(keyPos(m, "by_key"), *c, keyPath)
 	}
 	c.Lookup = p.lookup(m.get("lookup"), keyPath+".lookup", common)
+	if idempotent := m.get("idempotent"); idempotent != nil {
+		c.KeyPolicy = new(p.keyPolicy(idempotent, keyPath+".idempotent"))
+	}
 	p.results(c, m, keyPath+".", common)
 	p.checkResults(c, n.pos, keyPath+".")
 	return c
@@ -61,6 +67,26 @@ func (p *fileParser) checkUndos() {
 		if l := route.Undo.Lookup; l != nil {
 			r.UndoConsistencyDelay = max(r.UndoConsistencyDelay, l.ConsistencyDelay)
 		}
+	}
+}
+
+// setUndoRules derives Rules.UndoNone and Rules.UndoKeyPolicy from the routes, whose undos must be
+// equally idempotent.
+func (p *fileParser) setUndoRules() {
+	r := &p.spec.Rules
+	inherited := r.KeyPolicy(saga.Do)
+	r.UndoNone = true
+	for _, route := range p.spec.Routes {
+		if route.Undo == nil {
+			continue
+		}
+		policy := *cmp.Or(route.Undo.KeyPolicy, &inherited)
+		if !r.UndoNone && policy != r.KeyPolicy(saga.Undo) {
+			p.add(route.Pos, "routes have inconsistent undo.idempotent settings", "set the same value in every undo")
+			return
+		}
+		r.UndoNone = false
+		r.UndoKeyPolicy = route.Undo.KeyPolicy
 	}
 }
 

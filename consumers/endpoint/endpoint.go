@@ -118,8 +118,11 @@ func (h *HTTP) Calls() worker.Destination {
 	}
 	if s.Handler {
 		out.LookupLease = maxFinds*s.Timeout + leaseMargin
+	} else {
+		out.Credential = h.sender.Fingerprint
 	}
-	if s.Limits.RateInterval == 0 && s.Rules.Idempotency != saga.NotIdempotent {
+	idempotent := s.Rules.Idempotency != saga.NotIdempotent && s.Rules.KeyPolicy(saga.Undo).Idempotency != saga.NotIdempotent
+	if s.Limits.RateInterval == 0 && idempotent {
 		out.ClaimAhead = claimAhead
 	}
 	return out
@@ -258,7 +261,7 @@ func (h *HTTP) Attempt(ctx context.Context, c sagastore.Claimed) sagastore.Attem
 		return h.lookup(ctx, t)
 	}
 	x := h.sender.Send(ctx, httpcall.Attempt{
-		Request: request, Key: c.Key, Traceparent: h.traceparent(c), Deadline: c.Deadline,
+		Request: request, Key: c.Key, Traceparent: h.traceparent(c), Deadline: c.Deadline, Fingerprint: c.Credential,
 		Classify: func(x httpcall.Exchange) saga.Result { return t.classify(x.Response, x.HasRetryAfter).Result },
 	})
 	return h.result(ctx, t, x)
@@ -301,7 +304,7 @@ func (h *HTTP) result(ctx context.Context, t target, x httpcall.Exchange) sagast
 // from x.Response, which is still unmasked.
 func (h *HTTP) maskedResult(ctx context.Context, t target, x httpcall.Exchange, redactor *httpcall.Redactor) sagastore.AttemptResult {
 	redactor.Learn(t.request)
-	out := sagastore.AttemptResult{SpecHash: t.spec.Hash, Result: x.Result, Released: missedDeadline(x), VendorID: t.vendorID(x)}
+	out := sagastore.AttemptResult{SpecHash: t.spec.Hash, Result: x.Result, Released: claimOutdated(x), VendorID: t.vendorID(x)}
 	x.Header, x.Body = redactor.Response(x.Header, x.Body)
 	out.Exchange = exchange(x)
 	if x.Outcome == saga.OutcomeSucceeded && t.Dir == saga.Do {
@@ -398,10 +401,11 @@ func exchange(x httpcall.Exchange) sagastore.Exchange {
 	return out
 }
 
-// missedDeadline reports whether the deadline passed before the request was sent.
-func missedDeadline(x httpcall.Exchange) bool {
+// claimOutdated reports whether the request was withheld because the deadline had passed or the
+// credential had changed since the claim.
+func claimOutdated(x httpcall.Exchange) bool {
 	e, failed := errors.AsType[*httpcall.Error](x.Err)
-	return failed && !x.Sent && e.Kind == httpcall.KindDeadline
+	return failed && !x.Sent && (e.Kind == httpcall.KindDeadline || e.Kind == httpcall.KindRotated)
 }
 
 // Destination converts a spec to the form that `ebb config apply` registers.

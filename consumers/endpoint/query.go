@@ -171,16 +171,12 @@ func (h *HTTP) recordResult(ctx context.Context, t target, x httpcall.Exchange, 
 	return h.maskedResult(ctx, t, x, redactor)
 }
 
-// unprovenFactor is the multiple of the consistency delay that must elapse if no later call proves
-// that the destination's index has caught up.
-const unprovenFactor = 10
-
 // trustsNotFound reports whether "not found" can be trusted. The lookup must find a call that is
 // known to have succeeded, which rules out a wrong URL or a missing gateway route. If that call was
 // made after t, it also rules out a lagging index.
 func (h *HTTP) trustsNotFound(ctx context.Context, t target) bool {
 	known, later, err := h.cfg.Store.FindSucceededCall(ctx, t.Dest, t.Dir, t.SinceSent)
-	if err != nil || !later && t.SinceSent < unprovenFactor*t.spec.Rules.ConsistencyDelayFor(t.Dir) {
+	if err != nil || !later && t.SinceSent < saga.UnprovenFactor*t.spec.Rules.ConsistencyDelayFor(t.Dir) {
 		return false
 	}
 	return h.findKnown(ctx, t, known).Outcome == saga.OutcomeSucceeded

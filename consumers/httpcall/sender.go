@@ -68,6 +68,8 @@ type Sender struct {
 	tokens *tokenCache
 	aws    awsChain
 
+	fingerprints fingerprintCache
+
 	mu         sync.Mutex
 	transports transports // zero until the first attempt
 	created    time.Time  // when transports.api was created
@@ -98,6 +100,9 @@ type Attempt struct {
 	// lease is the timeout plus a margin, a Deadline of the claim time plus that margin keeps the
 	// whole exchange within the lease.
 	Deadline time.Time
+	// Fingerprint, if set, is a result of [Sender.Fingerprint]. Nothing is sent if the credential has
+	// changed since.
+	Fingerprint string
 	// Classify classifies a complete response, and may be called more than once. If nil, a 2xx
 	// succeeds and other statuses have their default meaning.
 	Classify func(Exchange) saga.Result

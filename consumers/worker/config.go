@@ -26,6 +26,8 @@ type Destination struct {
 	Aggregate string
 	// Endpoint makes the calls.
 	Endpoint Endpoint
+	// Credential, if not nil, returns a fingerprint of the credential that calls currently use.
+	Credential func() string
 	// Timeout is the maximum duration of a call.
 	Timeout time.Duration
 	// LeaseMargin is the amount by which a lease exceeds Timeout.

@@ -78,10 +78,14 @@ func (c *caller) claim(ctx context.Context, slots, maxCandidates int, oldestFirs
 }
 
 func (c *caller) claimRequest(slots int) sagastore.ClaimRequest {
-	return sagastore.ClaimRequest{
+	req := sagastore.ClaimRequest{
 		Destination: c.dest.Name, Direction: c.dir, Worker: c.cfg.Worker, Limit: slots, Lease: c.dest.lease(), Prepare: c.dest.Endpoint.Prepare,
 		LookupLease: c.dest.LookupLease,
 	}
+	if c.dest.Credential != nil {
+		req.Credential = c.dest.Credential()
+	}
+	return req
 }
 
 // reserve reserves slots, limited by most. It returns the number reserved and how long to wait if

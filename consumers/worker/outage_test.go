@@ -103,8 +103,7 @@ func TestBreaker_ProbesOneAtATime(t *testing.T) {
 	require.Zero(t, b.count("SELECT count(*) FROM ebb.steps WHERE attempt > 2"), "probes do not count as attempts")
 }
 
-// If one order fails while others succeed, only its step is parked or looked up, and the rest
-// continue.
+// If one order fails while others succeed, only its step is parked, and the rest continue.
 func TestConsumer_IsolatesFailingOrder(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
@@ -113,7 +112,7 @@ func TestConsumer_IsolatesFailingOrder(t *testing.T) {
 		reason string
 	}{
 		"misconfigured": {misconfigured, "PARKED", "misconfigured, although other sagas succeed"},
-		"unknown":       {outages["status 503"], "RESOLVING", "status 503"},
+		"unknown":       {outages["status 503"], "PARKED", "retries exhausted after 4 attempts: status 503"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

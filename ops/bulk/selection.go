@@ -274,8 +274,10 @@ func byOrder(alias string) string {
 		alias)
 }
 
-// parkedStep applies the Destination and Cause filters to a step t.
-const parkedStep = `t.state = 'PARKED' AND (@destination = '' OR t.destination = @destination)
+// parkedStep applies the Destination and Cause filters to a step t. A step with an unmatched response
+// counts as parked while it is looked up, which can take hours.
+const parkedStep = `(t.state = 'PARKED' OR t.state = 'RESOLVING' AND t.reason_code = '` + string(saga.ReasonUnmatched) + `')
+	AND (@destination = '' OR t.destination = @destination)
 	AND strpos(lower(t.reason), lower(@cause)) > 0`
 
 // stepsWhere returns a query for the steps t that match condition and the remaining filters.

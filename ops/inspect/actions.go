@@ -173,8 +173,11 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step) []
 		add(Happened, happened+t.Dest, "Marks the step as succeeded. First confirm that "+t.Dest+" processed the call.",
 			"ebb saga resolve "+step+" --happened"+response,
 			a.Clone().ResolveHappened(env, s.ID, t.Dest, t.Dir, saga.UndoBroken))
-		add(NotHappened, notHappened+t.Dest,
-			"Resends the call, or drops it if the saga no longer needs it. First confirm that "+t.Dest+" has not processed it and no longer can.",
+		effect := "Resends the call, or drops it if the saga no longer needs it."
+		if t.Dir == saga.Undo && t.Code == saga.ReasonUnmatched {
+			effect = "Allows a retry, which sends the undo of the latest destination file."
+		}
+		add(NotHappened, notHappened+t.Dest, effect+" First confirm that "+t.Dest+" has not processed it and no longer can.",
 			"ebb saga resolve "+step+" --not-happened", a.Clone().ResolveNotHappened(env, s.ID, t.Dest, t.Dir))
 	}
 	rejectedText := "Handles the call like any rejection, which normally compensates the saga."

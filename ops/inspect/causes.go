@@ -27,6 +27,7 @@ const (
 	Busy          Kind = "busy"          // calls are queued behind others
 	Held          Kind = "held"          // compensation is on hold after too many failures
 	Rejecting     Kind = "rejecting"     // all recent orders were rejected
+	InDoubt       Kind = "in_doubt"      // resends and lookups have not resolved some calls
 	Decision      Kind = "decision"      // an operator must decide
 	Stream        Kind = "stream"        // events do not arrive, or are about to be lost
 	Unreadable    Kind = "unreadable"    // records or outcomes were dead-lettered

@@ -241,8 +241,13 @@ func (x *explainer) parked(t sagastore.StepView) string {
 		return m.Destination == t.Destination && m.Direction == t.Direction && m.Action == Manual
 	}).Command
 	switch {
+	case best.Action == Retry && x.storedStep(t).Code == saga.ReasonUnmatched && t.InDoubt:
+		notHappened := x.first(func(m AvailableAction) bool {
+			return m.Destination == t.Destination && m.Direction == t.Direction && m.Action == NotHappened
+		})
+		return best.Command + afterRuleHint + "; or, if " + t.Destination + " did not process the call: " + notHappened.Command
 	case best.Action == Retry && x.storedStep(t).Code == saga.ReasonUnmatched:
-		return best.Command + " # after adding a result rule for the response, or fixing the request"
+		return best.Command + afterRuleHint + ", or fixing the request"
 	case best.Action == Retry && t.Direction == saga.Do.String() && x.storedStep(t).NeedsNewKey() && x.stored.AwaitsCompensation():
 		return best.Command + afterFixHint + "; if the rejection is valid: ebb saga compensate " + x.saga.ID + " --reason TEXT"
 	case best.Action == Retry && t.Direction == saga.Undo.String() && manual != "":
@@ -262,6 +267,9 @@ func (x *explainer) parked(t sagastore.StepView) string {
 // afterFixHint is appended to commands that only help once the cause is fixed. It is a shell
 // comment, so the line can be run as is.
 const afterFixHint = " # after fixing the cause"
+
+// afterRuleHint is like afterFixHint, for a step with an unmatched response.
+const afterRuleHint = " # after adding a result rule for the response"
 
 // first returns the first action that matches, or the zero Move.
 func (x *explainer) first(match func(AvailableAction) bool) AvailableAction {

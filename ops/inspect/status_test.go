@@ -1,6 +1,7 @@
 package inspect_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/google/uuid"
@@ -45,4 +46,36 @@ func TestStatus_ReportsFailedOrdersAndDeadLetters(t *testing.T) {
 	require.Empty(t, problems())
 	exec("INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers) VALUES ('t', 0, 7, 'no header id', '[]')")
 	require.Regexp(t, `^1 record could not be read since .*: no header id ebb redrive --dry-run # after fixing`, problems()[0])
+}
+
+func TestStatus_ReportsCallsThatStayInDoubt(t *testing.T) {
+	t.Parallel()
+	cfg := emptyStore(t)
+	exec := func(sql string, args ...any) {
+		t.Helper()
+		_, err := cfg.Pool.Exec(t.Context(), sql, args...)
+		require.NoError(t, err)
+	}
+	inDoubt := func() []inspect.Cause {
+		t.Helper()
+		s, err := inspect.ReadStatus(t.Context(), cfg)
+		require.NoError(t, err)
+		return slices.DeleteFunc(s.Problems, func(c inspect.Cause) bool { return c.Kind != inspect.InDoubt })
+	}
+	id := uuid.Must(uuid.NewV7())
+	exec(`INSERT INTO ebb.sagas (id, event_type, kind, aggregate_type, aggregate_id, aggregate_version,
+		state, revision, lock_key, topic, partition, record_offset)
+		VALUES ($1, 'OrderCreated', 'create', 'order', '7', 1, 'RUNNING', 1, 1, 't', 0, 0)`, id)
+	exec(`INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, state, spec_version, in_doubt, reason, first_attempt_at)
+		VALUES ($1, 'billing', 'do', 0, 'CALLING', 1, true, 'worker lease expired', now())`, id)
+	require.Empty(t, inDoubt(), "a resend may still resolve it")
+
+	exec("UPDATE ebb.steps SET first_attempt_at = now() - interval '2 min'")
+	got := inDoubt()
+	require.Len(t, got, 1)
+	require.Regexp(t, `^a call to billing has been in doubt since .*: worker lease expired; 1 order waiting$`, got[0].What)
+	require.Contains(t, got[0].Next, "ebb why "+id.String())
+
+	exec("UPDATE ebb.steps SET response_kind = 'polled'")
+	require.Empty(t, inDoubt(), "a pending request may take days")
 }

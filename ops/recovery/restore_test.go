@@ -140,6 +140,7 @@ func TestRecovery_PreservesLedgerAcrossOperatorActions(t *testing.T) {
 		"billing create call billing redo cancel call",
 		"billing create call cancel call again call",
 		"billing create unmatched billing retry call",
+		"billing create unmatched billing not-happened+call",
 		"billing create unmatched skip",
 		"billing create unmatched manual",
 		"billing create unknown happened",

@@ -35,6 +35,8 @@ type ClaimRequest struct {
 	Lease time.Duration
 	// LookupLease, if longer than the regular lease, replaces it for lookups.
 	LookupLease time.Duration
+	// Credential is a fingerprint of the credential that the calls will use. See saga.Env.
+	Credential string
 	// Prepare renders the request for a step's first attempt from the event and the responses to
 	// the saga's finished do steps, keyed by destination. It runs with the aggregate locked, so it
 	// must be fast and must not block on other systems.
@@ -83,6 +85,8 @@ type Claimed struct {
 	// LookingUp indicates that the step must be looked up at its destination. Its request must not
 	// be sent.
 	LookingUp bool
+	// Credential is the ClaimRequest's. The request must not be sent with another credential.
+	Credential string
 	// Stored refers to the step's pending or unmatched response. See Store.StoredResponse.
 	Stored saga.StoredResponse
 	// Deadline is the monotonic time by which the first byte must be sent. It is set by the process
@@ -392,8 +396,10 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 	if stored != nil && t.Dir == saga.Do && stored.supersededFor(t) {
 		stored = nil
 	}
-	lease := u.env.Now.Add(req.leaseFor(t))
-	epoch, err := l.agg.Claim(u.env, c.saga, req.Destination, req.Direction, req.Worker, lease)
+	env := u.env
+	env.Credential = req.Credential
+	lease := env.Now.Add(req.leaseFor(env, t))
+	epoch, err := l.agg.Claim(env, c.saga, req.Destination, req.Direction, req.Worker, lease)
 	if err != nil {
 		return // claimed by another process, or not ready
 	}
@@ -407,6 +413,7 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 		Saga: c.saga, Aggregate: c.key, Dest: req.Destination, Dir: req.Direction, Epoch: epoch, Attempt: t.Attempt, InDoubt: t.InDoubt,
 		LookingUp: t.LookingUp, SinceSent: time.Duration(u.env.Now-t.SentUntil) * time.Microsecond, SpecVersion: t.SpecVersion,
 		EventType: s.EventType, EventBody: m.body, EventTime: m.at, TraceParent: m.traceparent, Stored: t.Response,
+		Credential: req.Credential,
 	}
 	claimed.LatestVersion = u.store.catalog.latestFile(t.Dest)
 	if stored == nil {
@@ -471,8 +478,8 @@ func (r *rows) addRequest(k stepKey, req request, renewed int64) {
 }
 
 // leaseFor returns the lease of the step's next claim.
-func (r ClaimRequest) leaseFor(t *saga.Step) time.Duration {
-	if t.State == saga.Resolving && t.Rules.HasLookup(t.Dir) {
+func (r ClaimRequest) leaseFor(env saga.Env, t *saga.Step) time.Duration {
+	if t.NextIsLookup(env) {
 		return max(r.Lease, r.LookupLease)
 	}
 	return r.Lease

@@ -252,13 +252,14 @@ func (u *unitOfWork) checkpoint(id saga.ID) {
 }
 
 // needsCheckpoint reports whether a saga changed in a way that its events do not describe: by an
-// operator's action, or by moving a step to another destination version.
+// operator's action, by moving a step to another destination version, or by abandoning it in doubt.
 func (u *unitOfWork) needsCheckpoint(was sagaSnapshot, s *saga.Saga) bool {
 	if u.byOperator {
 		return !sameSagaColumns(&was.head, s) || !slices.EqualFunc(was.steps, s.Steps, func(x saga.Step, y *saga.Step) bool { return x == *y })
 	}
 	for i := range was.steps {
-		if t := s.Steps[i]; t.Dir == saga.Do && t.SpecVersion != was.steps[i].SpecVersion {
+		t, old := s.Steps[i], &was.steps[i]
+		if t.Dir == saga.Do && t.SpecVersion != old.SpecVersion || t.ResultUnknown() && !old.ResultUnknown() {
 			return true
 		}
 	}

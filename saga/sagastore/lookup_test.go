@@ -2,6 +2,7 @@ package sagastore
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -52,4 +53,27 @@ func TestG03_LooksUpInDoubtStep(t *testing.T) {
 	undo, err := b.OpenStep(t.Context(), eventID(1), "a", saga.Do)
 	require.NoError(t, err)
 	require.True(t, undo.Sent)
+}
+
+// A call that kills its worker each time is made five times, with a delay in between.
+func TestG09_ParksStepThatKillsItsWorkers(t *testing.T) {
+	t.Parallel()
+	d := dest("a")
+	d.Rules.BackoffBase = time.Hour
+	d.Rules.BackoffMax = time.Hour
+	b := setup(t, d)
+	b.read("a", event(1, "OrderCreated", "7", 1))
+	for range saga.MaxExpiredLeases {
+		require.Len(t, b.claim("a"), 1)
+		_, err := b.pool.Exec(t.Context(), "UPDATE ebb.steps SET lease_until = clock_timestamp() - interval '1s'")
+		require.NoError(t, err)
+		expired, err := b.Expire(t.Context(), "a", saga.Do, 10, time.Minute)
+		require.NoError(t, err)
+		require.Len(t, expired, 1)
+		require.Empty(t, b.claim("a"), "the step backs off")
+		_, err = b.pool.Exec(t.Context(), "UPDATE ebb.steps SET next_attempt_at = clock_timestamp() WHERE state = 'READY'")
+		require.NoError(t, err)
+	}
+	require.Empty(t, b.claim("a"))
+	require.Contains(t, b.saga(1).Attention, "a do parked: in doubt, and its worker died or froze 5 times in a row")
 }

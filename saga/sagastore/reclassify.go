@@ -230,9 +230,6 @@ func (u *unitOfWork) reclassify(a *saga.Aggregate, m *AttemptResult, by Action) 
 	recorded.Epoch, recorded.Worker = m.Stored.Epoch, "operator "+by.Who
 	t := step(a, m.Saga, m.Dest, m.Dir)
 	u.saveResult(&recorded, t, saga.Parked, false)
-	if m.Result.Outcome == saga.OutcomeUnmatched && t.State == saga.Parked && t.Rules.HasLookup(t.Dir) {
-		return a.Retry(u.env, m.Saga, m.Dest, m.Dir)
-	}
 	return nil
 }
 

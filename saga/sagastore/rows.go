@@ -139,6 +139,8 @@ func stepValues(w *table, sagaID saga.ID, t *saga.Step) {
 	w.bool(t.ParkRejection)
 	w.int32(int32(t.SpecVersion))
 	w.int64(t.Since)
+	w.int32(int32(t.ExpiredLeases))
+	w.name(t.Credential)
 }
 
 // publish adds the outbox rows.
@@ -174,7 +176,7 @@ WHERE s.id = u.id`
 		attempt, epoch, worker, lease_until, next_attempt_at,
 	first_attempt_at, expect_by, first_sent_at, seq, superseded, response_kind, response_epoch, conflict,
 	outage, undo_mode, resolution, reason, reason_code, reason_arg,
-	looking_up, sent_until, undo_by_key, park_rejection, spec_version, since_epoch, plan_position,
+	looking_up, sent_until, undo_by_key, park_rejection, spec_version, since_epoch, expired_leases, credential, plan_position,
 	queue_type, queue_id, queue_version)
 SELECT * FROM unnest($1::ebb.new_step[])`
 
@@ -185,6 +187,7 @@ SELECT * FROM unnest($1::ebb.new_step[])`
 	reason = u.reason, reason_code = u.reason_code, reason_arg = u.reason_arg,
 	looking_up = u.looking_up, sent_until = u.sent_until, undo_by_key = u.undo_by_key,
 	park_rejection = u.park_rejection, spec_version = u.spec_version, since_epoch = u.since_epoch, updated_at = clock_timestamp(),
+	expired_leases = u.expired_leases, credential = u.credential,
 	sent_epoch = CASE WHEN u.state = 'CALLING' AND NOT u.looking_up THEN u.epoch ELSE t.sent_epoch END
 FROM unnest($1::ebb.step_change[]) AS u
 WHERE t.saga_id = u.saga_id AND t.destination = u.destination AND t.direction = u.direction`

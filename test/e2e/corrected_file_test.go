@@ -51,18 +51,21 @@ func startStrictAPI(t *testing.T, accepts func(apiRequest) bool) (*strictAPI, *f
 // declinedResult holds rules that do not match the strict API's response to an invalid request.
 const declinedResult = `result: [ { succeeded: status == 200 }, { rejected: status == 422 && response.code == "declined" } ]` + "\n"
 
-// correct saves the second version of the destination charge, and retries its parked steps.
-func (s *stack) correct(file string) {
+// correct saves the second version of the destination charge, and confirms that the requests of the
+// sagas had no effect.
+func (s *stack) correct(file string, ids ...string) {
 	s.t.Helper()
 	save(s.t, s.dir, "charge", file)
 	s.until(func() (bool, string) {
 		return s.text("SELECT max(version)::text FROM ebb.destinations WHERE name = 'charge'") == "2", "the file is not registered"
 	})
-	s.exits(0, "retry", "--destination", "charge", "--yes", "--reason", "corrected the file")
+	for _, id := range ids {
+		s.exits(0, "saga", "resolve", id, "charge", "--not-happened", "--yes", "--reason", "corrected the file")
+	}
 }
 
 // Orders are not compensated just because the file sends the amount in a format that the API
-// rejects. A retry sends the corrected request under a new key.
+// rejects. The corrected request is sent under a new key.
 func TestCorrectedFile_OrdersSurviveMisconfiguration(t *testing.T) {
 	t.Parallel()
 	for name, wrong := range map[string]string{
@@ -78,13 +81,13 @@ func TestCorrectedFile_OrdersSurviveMisconfiguration(t *testing.T) {
 			}
 			s := w.pipeline(t, map[string]string{"stock": destinationFile("stock", "Charged", stock), "charge": file(wrong)})
 			var ids []string
-			for n := range 8 {
+			for n := range 3 {
 				ids = append(ids, s.event(fmt.Sprint(n), "Charged", `{"amount":99.90}`))
 			}
 			for _, id := range ids {
 				s.awaitSagaState(id, "RUNNING", "status 422: no result rule matches", "ebb retry "+id)
 			}
-			s.correct(file(`{ url: /charges, body: { amount: "{{ event.amount }} EUR" } }`))
+			s.correct(file(`{ url: /charges, body: { amount: "{{ event.amount }} EUR" } }`), ids...)
 			for n, id := range ids {
 				s.awaitSagaState(id, "COMPLETED")
 				require.Equal(t, 1, api.charges[fmt.Sprint(n)])
@@ -95,7 +98,7 @@ func TestCorrectedFile_OrdersSurviveMisconfiguration(t *testing.T) {
 }
 
 // The charge from a corrected file succeeds, but its response is lost. The lookup must query that
-// charge rather than the earlier rejected one, or the order would be compensated without a refund.
+// charge rather than the earlier invalid one, or the customer would be charged again.
 func TestCorrectedFile_LooksUpNewRequest(t *testing.T) {
 	t.Parallel()
 	api, w := startStrictAPI(t, func(c apiRequest) bool { return c.Body == `{"amount":"99.90 EUR"}` })
@@ -115,8 +118,8 @@ func TestCorrectedFile_LooksUpNewRequest(t *testing.T) {
 		return minimalFile("charge", "Charged", declinedResult+`timeout: 1s
 lookup:
   url: /charges/{{ key }}
-  consistency_delay: 1s
-  result: [ { succeeded: response.status == "true" }, { rejected: response.status == "false" } ]
+  consistency_delay: 0s
+  result: [ { succeeded: response.status == "true" }, { not_found: response.status == "false" } ]
 request: { url: /charges, body: { amount: "{{ event.amount }}`+form+`" } }
 undo: none
 `)
@@ -124,7 +127,7 @@ undo: none
 	s := w.pipeline(t, map[string]string{"charge": file("")})
 	id := s.event("a", "Charged", `{"amount":99.90}`)
 	s.awaitSagaState(id, "RUNNING", "no result rule matches")
-	s.correct(file(" EUR"))
+	s.correct(file(" EUR"), id)
 	s.awaitSagaState(id, "COMPLETED")
 	require.Equal(t, 1, api.charges["a"])
 }

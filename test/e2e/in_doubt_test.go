@@ -36,12 +36,16 @@ func inDoubtFaults(times int, beyondTimeout time.Duration) map[string]simulator.
 func TestInDoubt_RetriesExhausted(t *testing.T) {
 	t.Parallel()
 	short := func(d *file) { d.timeout, d.attempts = "400ms", 3 }
+	patient := func(d *file) {
+		short(d)
+		d.attempts = 20
+	}
 	never := func(d *file) { d.timeout, d.idempotent = "5s", "false" }
 
 	t.Run("retried until the outcome is known", func(t *testing.T) {
 		t.Parallel()
-		s := start(t, chain().with(simulator.Billing, short), "")
-		for _, f := range inDoubtFaults(4, 1800*time.Millisecond) { // one more than max_attempts
+		s := start(t, chain().with(simulator.Billing, patient), "")
+		for _, f := range inDoubtFaults(4, 1800*time.Millisecond) {
 			s.addFaults(f)
 		}
 		ids := []string{s.create(), s.create(), s.create()}
@@ -62,19 +66,15 @@ func TestInDoubt_RetriesExhausted(t *testing.T) {
 		s.awaitCall(id, simulator.Billing)
 		healthy := s.create()
 		s.await(healthy, "CONFIRMED") // so that the failures count against the step, not as an outage
-		s.until(func() (bool, string) {
-			row := s.step(id, simulator.Billing, "do")
-			return row.Attempt > 3, "attempts: " + row.State
-		})
+		s.awaitAttention(id, "retries exhausted after 3 attempts")
 		s.cancel(id)
 		s.until(func() (bool, string) { return s.saga(id).State == "COMPENSATING", s.saga(id).State })
-		calls := len(s.calls(id, simulator.Billing, simulator.Do))
-		s.until(func() (bool, string) {
-			return len(s.calls(id, simulator.Billing, simulator.Do)) > calls, "not retried"
-		})
+		s.awaitAttention(id, "retries exhausted after 4 attempts") // a cancel allows one more
 		require.Equal(t, "COMPENSATING", s.saga(id).State)
 		require.Empty(t, s.effects(id, simulator.Shipping, simulator.Undo), "dependencies must not be undone while the charge is in doubt")
 		s.clearFaults()
+		out, code := s.run("retry", s.sagaID(id), "--yes", "--reason", "the API works again")
+		require.Zero(t, code, out)
 		s.await(id, "CANCELED")
 
 		require.Equal(t, []simulator.Kind{

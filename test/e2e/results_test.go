@@ -322,6 +322,9 @@ func TestUndo_CorrectedFileAppliesOnRetry(t *testing.T) {
 			p.operate("saga", "compensate", id)
 			p.awaitSagaState(id, "COMPENSATING", "pay undo parked")
 			p.update(paidRule + refundAll)
+			if c.sent != "" {
+				p.operate("saga", "resolve", id, "pay", "undo", "--not-happened")
+			}
 			p.operate("retry", id, "--yes")
 			p.awaitSagaState(id, "COMPENSATED")
 			require.Equal(t, "/holds /payments"+c.sent+" /payments/p1/refunds /releases", p.changes("a"))

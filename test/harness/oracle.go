@@ -69,6 +69,7 @@ type stepRow struct {
 	sagaState        string
 	attention        string
 	seq, epoch       int64
+	inDoubt          bool
 }
 
 func (j *checker) addViolation(format string, args ...any) {
@@ -96,7 +97,7 @@ const (
 		coalesce(s.state, ''), coalesce(s.attention, '')
 FROM orders.orders o LEFT JOIN ebb.sagas s ON s.id = o.created_event`
 	oracleSteps = `SELECT s.aggregate_id, t.saga_id, t.destination, t.direction, t.state, t.undo_mode,
-	s.state, s.attention, t.seq, t.epoch
+	s.state, s.attention, t.seq, t.epoch, t.in_doubt
 FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id WHERE s.aggregate_type = 'order'`
 )
 
@@ -119,6 +120,7 @@ func (j *checker) load() {
 	var id saga.ID
 	_, err = pgx.ForEachRow(rows, []any{
 		&s.order, (*[16]byte)(&id), &s.destination, &s.dir, &s.state, &s.undoMode, &s.sagaState, &s.attention, &s.seq, &s.epoch,
+		&s.inDoubt,
 	}, func() error {
 		dir, err := saga.ParseDirection(s.dir)
 		s.key = secret.Key(id, s.destination, dir, 1)
@@ -202,6 +204,8 @@ func (j *checker) checkStepEffect(e simulator.Effect, undone map[string]simulato
 		j.describe(e.Aggregate, "I2: %s %s with key %q has no step in the store", e.Kind, e.Resource, e.Key)
 	case s.attention != "":
 		// The step and its key are visible to an operator.
+	case s.state == "ABANDONED" && s.inDoubt:
+		// The step says that it may have taken effect. It has no undo.
 	case s.state != "SUCCEEDED":
 		j.describe(e.Aggregate, "I2: %s %s took effect, but its step is %s and its saga is %s", e.Kind, e.Resource, s.state, s.sagaState)
 	case e.Direction == simulator.Do && s.sagaState == "COMPLETED":

@@ -66,6 +66,8 @@ CREATE TABLE ebb.steps (
 	in_doubt         boolean     NOT NULL DEFAULT false, -- the request may have taken effect (G3)
 	attempt          int         NOT NULL DEFAULT 0, -- attempts counted toward the limit
 	epoch            bigint      NOT NULL DEFAULT 0, -- fencing token, incremented on every claim (G5)
+	expired_leases   int         NOT NULL DEFAULT 0, -- claims in a row that ended without a result
+	credential       text        NOT NULL DEFAULT '', -- 32-bit fingerprint of the credential of attempts in doubt, or "changed"
 	worker           text        NOT NULL DEFAULT '',
 	lease_until      timestamptz,
 	looking_up       boolean     NOT NULL DEFAULT false, -- the claim is for a lookup, not the request
@@ -624,7 +626,8 @@ CREATE TYPE ebb.new_step AS (
 	lease_until timestamptz, next_attempt_at timestamptz, first_attempt_at timestamptz, expect_by timestamptz, first_sent_at timestamptz,
 	seq bigint, superseded boolean, response_kind text, response_epoch bigint, conflict text,
 	outage boolean, undo_mode text, resolution text, reason text, reason_code text, reason_arg text,
-	looking_up boolean, sent_until timestamptz, undo_by_key boolean, park_rejection boolean, spec_version int, since_epoch bigint, plan_position smallint,
+	looking_up boolean, sent_until timestamptz, undo_by_key boolean, park_rejection boolean, spec_version int, since_epoch bigint,
+	expired_leases int, credential text, plan_position smallint,
 	queue_type text, queue_id text, queue_version bigint
 );
 CREATE TYPE ebb.step_change AS (
@@ -632,7 +635,8 @@ CREATE TYPE ebb.step_change AS (
 	lease_until timestamptz, next_attempt_at timestamptz, first_attempt_at timestamptz, expect_by timestamptz, first_sent_at timestamptz,
 	seq bigint, superseded boolean, response_kind text, response_epoch bigint, conflict text,
 	outage boolean, undo_mode text, resolution text, reason text, reason_code text, reason_arg text,
-	looking_up boolean, sent_until timestamptz, undo_by_key boolean, park_rejection boolean, spec_version int, since_epoch bigint
+	looking_up boolean, sent_until timestamptz, undo_by_key boolean, park_rejection boolean, spec_version int, since_epoch bigint,
+	expired_leases int, credential text
 );
 CREATE TYPE ebb.new_event AS (
 	published_id text, is_create boolean, amount numeric, currency text, customer text, search text[],

@@ -1,0 +1,78 @@
+package saga
+
+// UnprovenFactor is the multiple of the consistency delay after which a destination's index is
+// assumed to have caught up, even if no later call proves it.
+const UnprovenFactor = 10
+
+// credentialChanged is the Credential of a step that was claimed with different credentials while
+// it was in doubt.
+const credentialChanged = "changed"
+
+// trackCredential records the fingerprint of the credential that a claim would send. If a restore
+// has lost the earlier fingerprint, the credential is assumed to be unchanged.
+func (t *Step) trackCredential(fingerprint string) {
+	switch {
+	case !t.InDoubt, t.Credential == "":
+		t.Credential = fingerprint
+	case fingerprint != t.Credential:
+		t.Credential = credentialChanged
+	}
+}
+
+// deduplicated reports whether the destination is known to recognize a resend of the step's request.
+// Many destinations keep keys for a limited time, and separately for each credential.
+func (t *Step) deduplicated(env Env) bool {
+	return t.Rules.canResend(t.Dir) && !t.keyWindowElapsed(env) && t.Credential != credentialChanged
+}
+
+// mustLookUp reports whether a lookup has to precede the next resend.
+func (t *Step) mustLookUp(env Env) bool {
+	return t.InDoubt && t.Rules.HasLookup(t.Dir) && !t.deduplicated(env)
+}
+
+// NextIsLookup reports whether a claim would be for a lookup or poll rather than the step's request.
+func (t *Step) NextIsLookup(env Env) bool {
+	return t.Pending() || t.State == Resolving && t.Rules.HasLookup(t.Dir) || t.mustLookUp(env)
+}
+
+// replaysResponse reports whether the response to a resend is also the response to earlier attempts.
+func (t *Step) replaysResponse() bool {
+	return t.Rules.KeyPolicy(t.Dir).Idempotency == SameResponse && t.Credential != credentialChanged
+}
+
+// exhausted reports whether the step has used all of its attempts. An attempt that ended with its
+// worker says nothing about the destination, so only MaxExpiredLeases keeps it from being repeated.
+func (t *Step) exhausted() bool { return t.Attempt >= t.Rules.Attempts(t.Dir) && t.ExpiredLeases == 0 }
+
+// optional reports whether the saga takes the same course whatever the step's result is.
+func (t *Step) optional() bool {
+	return t.Dir == Do && t.Rules.UndoNone && t.Rules.IgnoreRejections && !t.Rules.Pivot
+}
+
+// needsResult reports whether what the saga does next depends on the result of step t.
+func (s *Saga) needsResult(t *Step) bool {
+	nothingToUndo := t.Dir == Do && t.Rules.UndoNone && s.State.BeingCompensated()
+	return !t.optional() && !nothingToUndo
+}
+
+// abandonInDoubt abandons the in-doubt steps whose results the saga does not need, instead of
+// leaving them to an operator. An optional step does not delay an undo either. The steps keep InDoubt,
+// because they may have taken effect.
+func (s *Saga) abandonInDoubt() bool {
+	changed := false
+	for _, t := range s.Steps {
+		delaysUndo := t.State == Resolving && t.optional() && s.State.BeingCompensated()
+		if !t.InDoubt || t.State != Parked && !delaysUndo || s.needsResult(t) {
+			continue
+		}
+		reason := t.Reason
+		t.finish(Abandoned, "may have taken effect, and has no undo")
+		t.setReason("result unknown: " + reason)
+		t.InDoubt = true
+		changed = true
+	}
+	return changed
+}
+
+// ResultUnknown reports whether the step has finished although it may or may not have taken effect.
+func (t *Step) ResultUnknown() bool { return t.State == Abandoned && t.InDoubt }

@@ -1,0 +1,306 @@
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// bankFault changes how the bank answers a charge or refund.
+type bankFault struct {
+	// refuses keeps the request from taking effect.
+	refuses  bool
+	response apiResponse
+}
+
+var (
+	gatewayTimeout = bankFault{response: respondWith(400, `{"code":"GATEWAY_TIMEOUT"}`)}
+	invalidRequest = bankFault{refuses: true, response: respondWith(400, `{"code":"INVALID"}`)}
+	lostResponse   = bankFault{response: apiResponse{lost: true}}
+	serverError    = bankFault{response: respondWith(500, `{}`)}
+)
+
+// bank is a payment API with a ledger. It keeps idempotency keys separately for each token.
+type bank struct {
+	*fakeAPI
+	*stack
+	tokenFile string
+
+	mu      sync.Mutex
+	entries map[string][]string  // "charge" and "refund", by aggregate
+	keys    map[string]bool      // token and key of each request that took effect
+	faults  map[string]bankFault // by aggregate and entry
+	// failed is how many more lookups report a charge as failed, by aggregate.
+	failed map[string]int
+}
+
+const (
+	bankLookup = "lookup: { url: /charge, consistency_delay: 0s,\n" +
+		"  result: [ { succeeded: response.state == \"done\" }, { rejected: response.state == \"failed\" },\n" +
+		"    { not_found: status == 404 } ] }\n"
+	bankUndo = "undo: { method: POST, url: /refund, " + okResult + " }\n"
+)
+
+// bankFile returns the file of the destination "bank", followed by more.
+func bankFile(more string) string {
+	return `destination: bank
+on: Placed
+base_url: "${env:WORLD_URL}"
+auth: { bearer: "${file:TOKEN_FILE}" }
+timeout: 2s
+retry: { max_attempts: 3, base: 20ms, max: 100ms }
+breaker: { after: 100 }
+request: { url: /charge }
+result: [ { succeeded: response.state == "done" } ]
+` + more
+}
+
+// startBank starts Ebb with bankFile(more), and completes one charge, by which Ebb verifies its lookups.
+func startBank(t *testing.T, more string) *bank {
+	t.Helper()
+	b := &bank{
+		tokenFile: filepath.Join(t.TempDir(), "token"),
+		entries:   map[string][]string{}, keys: map[string]bool{}, faults: map[string]bankFault{}, failed: map[string]int{},
+	}
+	require.NoError(t, os.WriteFile(b.tokenFile, []byte("first-token"), 0o600))
+	b.fakeAPI = startFakeAPI(t, b.serve)
+	b.stack = b.pipeline(t, map[string]string{"bank": strings.Replace(bankFile(more), "TOKEN_FILE", b.tokenFile, 1)})
+	b.awaitSagaState(b.event("known", "Placed", `{}`), "COMPLETED")
+	return b
+}
+
+func (b *bank) serve(r apiRequest) apiResponse {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	entry, _, _ := strings.Cut(r.Target[1:], "?")
+	done := respondWith(200, `{"state":"done"}`)
+	if r.Method == "GET" {
+		switch {
+		case b.failed[r.Aggregate] > 0:
+			b.failed[r.Aggregate]--
+			return respondWith(200, `{"state":"failed"}`)
+		case slices.Contains(b.entries[r.Aggregate], entry):
+			return done
+		}
+		return respondWith(404, `{}`)
+	}
+	fault, faulty := b.faults[r.Aggregate+" "+r.Target[1:]]
+	key := r.Header.Get("Authorization") + " " + r.Key
+	if !fault.refuses && !b.keys[key] {
+		b.keys[key] = true
+		b.entries[r.Aggregate] = append(b.entries[r.Aggregate], entry)
+	}
+	if faulty {
+		return fault.response
+	}
+	return done
+}
+
+// fail applies the fault to the aggregate's requests for an entry, "charge" or "refund".
+func (b *bank) fail(aggregate, entry string, fault bankFault) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.faults[aggregate+" "+entry] = fault
+}
+
+func (b *bank) heal() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	clear(b.faults)
+}
+
+// order starts a saga whose charge has the fault.
+func (b *bank) order(aggregate string, fault bankFault) string {
+	b.fail(aggregate, "charge", fault)
+	return b.event(aggregate, "Placed", `{}`)
+}
+
+func (b *bank) ledger(aggregate string) string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return strings.Join(b.entries[aggregate], " ")
+}
+
+// posts counts the aggregate's requests other than lookups.
+func (b *bank) posts(aggregate string) int {
+	return len(slices.DeleteFunc(b.fakeAPI.calls(aggregate, "bank"), func(r apiRequest) bool { return r.Method == "GET" }))
+}
+
+func (b *bank) operate(args ...string) {
+	b.t.Helper()
+	b.exits(0, append(args, "--yes", "--reason", "test")...)
+}
+
+// update replaces the file and waits until it is registered.
+func (b *bank) update(file string) {
+	file = strings.Replace(file, "TOKEN_FILE", b.tokenFile, 1)
+	save(b.t, b.dir, "bank", file)
+	b.until(func() (bool, string) {
+		return b.text(`SELECT count(*)::text FROM ebb.destinations WHERE spec = $1`, []byte(file)) != "0", "the file is not registered"
+	})
+}
+
+func TestUnmatched_ClientErrorStaysInDoubt(t *testing.T) {
+	t.Parallel()
+	b := startBank(t, bankUndo)
+	canceled := b.order("canceled", gatewayTimeout)
+	retried := b.order("retried", gatewayTimeout)
+	invalid := b.order("invalid", invalidRequest)
+	for _, id := range []string{canceled, retried, invalid} {
+		b.awaitSagaState(id, "RUNNING", "no result rule matches", "--not-happened")
+	}
+	b.fail("canceled", "refund", invalidRequest)
+	b.operate("saga", "compensate", canceled)
+	b.awaitSagaState(canceled, "COMPENSATING", "no result rule matches")
+	b.operate("saga", "resolve", canceled, "bank", "--happened")
+	b.awaitSagaState(canceled, "COMPENSATING", "bank undo parked", "--not-happened")
+
+	// The corrected requests have new keys.
+	b.update(strings.NewReplacer("/charge", `"/charge?v=2"`, "/refund", `"/refund?v=2"`).Replace(bankFile(bankUndo)))
+	out, code := b.run("retry", retried, "--yes", "--reason", "test")
+	require.NotZero(t, code, out)
+	b.operate("saga", "resolve", invalid, "bank", "--not-happened")
+	b.operate("saga", "resolve", canceled, "bank", "undo", "--not-happened")
+	b.operate("retry", canceled)
+	b.awaitSagaState(invalid, "COMPLETED")
+	b.awaitSagaState(canceled, "COMPENSATED")
+	require.Equal(t, "charge refund", b.ledger("canceled"))
+	require.Equal(t, "charge", b.ledger("retried"))
+	require.Equal(t, "charge", b.ledger("invalid"))
+}
+
+func TestUnmatched_ClientErrorIsLookedUp(t *testing.T) {
+	t.Parallel()
+	b := startBank(t, bankLookup+bankUndo)
+	charged := b.order("charged", gatewayTimeout)
+	invalid := b.order("invalid", invalidRequest)
+	canceled := b.order("canceled", invalidRequest)
+	b.awaitSagaState(charged, "COMPLETED")
+	b.awaitSagaState(invalid, "RUNNING", "no result rule matches", "not found at the destination")
+	b.awaitSagaState(canceled, "RUNNING", "not found at the destination")
+	require.Equal(t, 1, b.posts("invalid"))
+
+	b.heal()
+	b.operate("retry", invalid)
+	b.operate("saga", "compensate", canceled)
+	b.awaitSagaState(invalid, "COMPLETED")
+	b.awaitSagaState(canceled, "COMPENSATED")
+	require.Equal(t, "charge", b.ledger("charged"))
+	require.Equal(t, "charge", b.ledger("invalid"))
+	require.Empty(t, b.ledger("canceled"))
+}
+
+// A new rule applies to the stored response without waiting for the lookup to become reliable.
+func TestUnmatched_ReclassifiedDuringLookups(t *testing.T) {
+	t.Parallel()
+	slowLookup := strings.Replace(bankLookup, "0s", "2h", 1) + bankUndo
+	b := startBank(t, slowLookup)
+	id := b.order("a", invalidRequest)
+	b.until(func() (bool, string) {
+		return strings.Contains(b.outcomes(id, "bank"), "NOT_FOUND"), b.describeSteps(id)
+	})
+	b.update(strings.Replace(bankFile(slowLookup), "result: [ ", "result: [ { rejected: status == 400 }, ", 1))
+	b.operate("retry", id)
+	b.awaitSagaState(id, "COMPENSATED")
+	require.Empty(t, b.ledger("a"))
+}
+
+// The API replays a 500, and its search shows the charge as failed before it shows the success.
+func TestLookup_EarlyRejectionIsNotTrusted(t *testing.T) {
+	t.Parallel()
+	b := startBank(t, "idempotent: { same_response: true }\n"+bankLookup+bankUndo)
+	b.mu.Lock()
+	b.failed["a"] = 1
+	b.mu.Unlock()
+	id := b.order("a", serverError)
+	b.until(func() (bool, string) { return b.posts("a") > 0, "the charge was not sent" })
+	b.awaitSagaState(b.event("other", "Placed", `{}`), "COMPLETED")
+	b.awaitSagaState(id, "COMPLETED")
+	require.Equal(t, "charge", b.ledger("a"))
+}
+
+func TestInDoubt_LookedUpOnceKeyIsLost(t *testing.T) {
+	t.Parallel()
+	undo := "undo: { method: POST, url: /refund, " + okResult + ", lookup: { url: /refund, " +
+		"result: [ { succeeded: response.state == \"done\" }, { not_found: status == 404 } ] } }\n"
+	b := startBank(t, "idempotent: true\n"+bankLookup+undo)
+	refunded := b.event("refunded", "Placed", `{}`)
+	b.awaitSagaState(refunded, "COMPLETED")
+	b.fail("refunded", "refund", lostResponse)
+	b.operate("saga", "compensate", refunded)
+	charged := b.order("charged", lostResponse)
+	b.until(func() (bool, string) {
+		return b.posts("charged") > 0 && b.posts("refunded") > 1, "the calls were not sent"
+	})
+
+	rotated := b.tokenFile + ".new"
+	require.NoError(t, os.WriteFile(rotated, []byte("second-token"), 0o600))
+	require.NoError(t, os.Rename(rotated, b.tokenFile))
+	b.awaitSagaState(charged, "COMPLETED")
+	b.awaitSagaState(refunded, "COMPENSATED")
+	require.Equal(t, "charge", b.ledger("charged"))
+	require.Equal(t, "charge refund", b.ledger("refunded"))
+
+	b.update(bankFile("idempotent: { window: 1s }\n" + bankLookup + undo))
+	b.awaitSagaState(b.order("expired", lostResponse), "COMPLETED")
+	require.Equal(t, "charge", b.ledger("expired"))
+}
+
+func TestInDoubt_OnlyUndoIsIdempotent(t *testing.T) {
+	t.Parallel()
+	b := startBank(t, "undo: { method: POST, url: /refund, idempotent: true, "+okResult+" }\n")
+	id := b.order("a", lostResponse)
+	b.awaitSagaState(id, "RUNNING", "not safe to resend")
+	b.operate("saga", "resolve", id, "bank", "--happened")
+	b.fail("a", "refund", lostResponse)
+	b.operate("saga", "compensate", id)
+	b.until(func() (bool, string) { return b.posts("a") > 2, "the refund was not resent" })
+	b.heal()
+	b.awaitSagaState(id, "COMPENSATED")
+	require.Equal(t, "charge refund", b.ledger("a"))
+}
+
+func TestInDoubt_UnneededResultBlocksNothing(t *testing.T) {
+	t.Parallel()
+	b := startBank(t, "undo: none\n")
+	canceled := b.order("canceled", gatewayTimeout)
+	b.awaitSagaState(canceled, "RUNNING", "no result rule matches")
+	b.operate("saga", "compensate", canceled)
+	b.awaitSagaState(canceled, "COMPENSATED")
+
+	b.update(bankFile("undo: none\non_rejected: ignore\n"))
+	ignored := b.order("ignored", lostResponse)
+	b.awaitSagaState(ignored, "COMPLETED")
+	b.heal()
+	b.awaitSagaState(b.versionedEvent("ignored", "Placed", 2, `{}`), "COMPLETED")
+	for _, id := range []string{canceled, ignored} {
+		out, _ := b.run("saga", "show", id)
+		require.Contains(t, out, "result unknown")
+	}
+	require.Equal(t, "charge", b.ledger("canceled"))
+	require.Equal(t, "charge charge", b.ledger("ignored"), "one for each event")
+}
+
+func TestInDoubt_ParksAfterMaxAttempts(t *testing.T) {
+	t.Parallel()
+	b := startBank(t, "idempotent: true\n"+bankUndo)
+	id := b.order("a", serverError)
+	b.until(func() (bool, string) {
+		out, _ := b.run("status")
+		return strings.Contains(out, "bank has been failing"), out
+	})
+	b.awaitSagaState(b.event("other", "Placed", `{}`), "COMPLETED")
+	b.awaitSagaState(id, "RUNNING", "retries exhausted after 3 attempts")
+	out, _ := b.run("status")
+	require.Contains(t, out, "retries exhausted")
+
+	b.heal()
+	b.operate("retry", id)
+	b.awaitSagaState(id, "COMPLETED")
+	require.Equal(t, "charge", b.ledger("a"))
+}
