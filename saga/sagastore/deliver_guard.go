@@ -42,8 +42,8 @@ SELECT EXISTS (SELECT FROM known WHERE vendor_id = $4), EXISTS (SELECT FROM know
 	EXISTS (SELECT FROM known WHERE latest),
 	EXISTS (SELECT FROM ebb.calls WHERE vendor_id = $4 AND destination = $2 AND saga_id <> $1)`
 
-// attributeKeyedPayload checks the vendor ID in a payload that was delivered by key, and points d at
-// the attempt that the ID belongs to. If the request's response had no ID or was lost, any ID is
+// attributeKeyedPayload checks the vendor ID in a payload that was delivered by key, and points d
+// at the attempt that the ID belongs to. If the request's response had no ID or was lost, any ID is
 // accepted that no other saga has.
 func (u *unitOfWork) attributeKeyedPayload(ctx context.Context, d *delivery) error {
 	if d.VendorID != "" || d.result.VendorID == "" {
@@ -75,8 +75,8 @@ var refusals = []error{
 	ErrNoDestination, ErrErased, saga.ErrTooEarly,
 }
 
-// auditRefusal records a delivery that Deliver refused with cause. It ignores other errors. The entry
-// has only the kind of refusal, because the details may quote the payload.
+// auditRefusal records a delivery that Deliver refused with cause. It ignores other errors. The
+// entry has only the kind of refusal, because the details may quote the payload.
 func (s *Store) auditRefusal(ctx context.Context, c Callback, id saga.ID, cause error) error {
 	i := slices.IndexFunc(refusals, func(refusal error) bool { return errors.Is(cause, refusal) })
 	if i < 0 {
@@ -88,8 +88,8 @@ func (s *Store) auditRefusal(ctx context.Context, c Callback, id saga.ID, cause 
 // maxAuditedName bounds the length of a destination name in the audit log, in characters.
 const maxAuditedName = 100
 
-// audit records the result of a delivery to a saga, whose ID is zero if it is unknown. Vendors retry
-// for days, so an entry that already exists is not repeated.
+// audit records the result of a delivery to a saga, whose ID is zero if it is unknown. Vendors
+// retry for days, so an entry that already exists is not repeated.
 func (c Callback) audit(ctx context.Context, db pgsession.Execer, id saga.ID, result string) error {
 	target := id.String()
 	if id.IsZero() {
