@@ -150,6 +150,11 @@ func (c *Call) expressions() []*expr.Expr {
 	return out
 }
 
+// Reads reports whether the request reads a variable.
+func (c *Call) Reads(variable string) bool {
+	return slices.ContainsFunc(c.expressions(), func(e *expr.Expr) bool { return e.Reads(variable) })
+}
+
 var methods = []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"}
 
 func (p *fileParser) method(n *node, keyPath, fallback string) string {

@@ -27,11 +27,6 @@ type Query struct {
 	pos Pos
 }
 
-// Reads reports whether the request reads a variable.
-func (q *Query) Reads(variable string) bool {
-	return slices.ContainsFunc(q.Call.expressions(), func(e *expr.Expr) bool { return e.Reads(variable) })
-}
-
 // Callback describes the results that the user's webhook handler delivers.
 type Callback struct {
 	// ID reads the vendor's ID from the call's response. If nil, results must name the idempotency key.

@@ -140,7 +140,7 @@ func (h *HTTP) sendLookup(ctx context.Context, t, step target) answer {
 		return unsent("the destination file has no lookup")
 	}
 	scope := step.scope(render.Response{})
-	if q.Reads(expr.From) || q.Reads(expr.Response) {
+	if q.Call.Reads(expr.From) || q.Call.Reads(expr.Response) {
 		responses, err := h.cfg.Store.Responses(ctx, step.Saga)
 		if err != nil {
 			a := unsent("lookup: " + err.Error())

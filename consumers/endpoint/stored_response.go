@@ -133,6 +133,27 @@ func (r *Reviser) RenewUndo(
 	if !undo.Sent {
 		return nil, saga.ErrNoUndo
 	}
+	v, err := r.store.VersionOf(ctx, undo.Dest, undo.SpecVersion)
+	if err != nil {
+		return nil, err
+	}
+	file, err := config.Parse(fmt.Sprintf("%s version %d", v.Name, v.Version), v.Source)
+	if err != nil {
+		return nil, err
+	}
+	out := &sagastore.CorrectedUndo{Version: undo.SpecVersion, Route: undo.Route, Content: undo.Content}
+	if call := file.Undo(undo.Route); file.Handler || call == nil || !call.Reads(expr.Key) {
+		return out, nil // a copy needs no encryption key, which only a Go handler's process may have
+	}
+	out.Content, err = r.renderWithNewKey(ctx, undo, do, stored)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// renderWithNewKey returns the encoded request of an undo that contains its key.
+func (r *Reviser) renderWithNewKey(ctx context.Context, undo, do sagastore.OpenStep, stored sagastore.Exchange) ([]byte, error) {
 	h, err := r.endpoint(ctx, undo.Dest)
 	if err != nil {
 		return nil, err
@@ -159,11 +180,7 @@ func (r *Reviser) RenewUndo(
 	}
 	redactor := h.redactor(old.spec)
 	redactor.Learn(forward.request)
-	content, err := h.encodeRequest(renewed, redactor, undo.Claimed, saga.Undo)
-	if err != nil {
-		return nil, err
-	}
-	return &sagastore.CorrectedUndo{Version: undo.SpecVersion, Route: undo.Route, Content: content}, nil
+	return h.encodeRequest(renewed, redactor, undo.Claimed, saga.Undo)
 }
 
 // RenderUndo implements [sagastore.UndoRenderer].

@@ -134,7 +134,7 @@ func (s *Store) revise(ctx context.Context, steps []SelectedStep, reviser Revise
 			r.undo, r.err = s.renderUndo(ctx, p, reviser.CorrectUndo)
 		}
 		renews := t.Dir == saga.Undo && t.NeedsNewKey()
-		if renews && r.undo == nil && r.err == nil {
+		if renews && r.undo == nil && !IsTransient(r.err) {
 			r.renewed, r.err = s.renderUndo(ctx, p, reviser.RenewUndo)
 		}
 		switch {
