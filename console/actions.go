@@ -38,7 +38,7 @@ func (c *Console) actionForms(
 	ctx context.Context, a aggregateView, sagas []sagastore.SagaView, cancelable bool,
 ) (out []actionForm, err error) {
 	for i, v := range sagas {
-		if i > 0 && v.Waits == "" { // the first saga can be compensated even after it finishes
+		if i > 0 && v.Waits == "" && len(v.RemainingEffects) == 0 { // the first saga can be compensated even after it finishes
 			continue
 		}
 		id, err := saga.ParseID(v.ID)

@@ -19,8 +19,10 @@ const maxSagas = 50
 type aggregateView struct {
 	sagastore.Key
 	Details
-	Erased      bool
-	Explanation inspect.Explanation
+	Erased bool
+	// RemainingEffects lists the destinations at which an effect remains.
+	RemainingEffects []string
+	Explanation      inspect.Explanation
 	// Responses holds the API's own errors for the steps of the saga that Explanation describes.
 	Responses      []apiError
 	NeedsAttention bool // requires operator action
@@ -101,6 +103,7 @@ func (c *Console) addDetails(ctx context.Context, v *aggregateView) (state saga.
 	}
 	for _, s := range found {
 		v.Details, v.Erased = detailsOf(s), s.Erased
+		v.RemainingEffects = s.RemainingEffects
 		state, _ = saga.ParseState(s.State)
 	}
 	isSample, err := c.isSample(ctx, v.Type)

@@ -628,7 +628,7 @@ components:
     OrderStatus: { enum: [PENDING, CONFIRMED, SHIPPED, DELIVERED, CANCELING, CANCELED, REJECTED] }
     Outcome:
       type: object
-      required: [aggregate, id, event_id, event_type, event_kind, saga_id, state, revision, requires_action, reason, canceled, rejected_by, results]
+      required: [aggregate, id, event_id, event_type, event_kind, saga_id, state, revision, requires_action, reason, canceled, rejected_by, remaining_effects, results]
       properties:
         aggregate: { type: string }
         id: { type: string }
@@ -636,12 +636,13 @@ components:
         event_type: { type: string }
         event_kind: { enum: [create, change, cancel] }
         saga_id: { type: string }
-        state: { enum: [RUNNING, FAILING, COMPENSATING, COMPLETED, COMPENSATED] }
+        state: { enum: [RUNNING, FAILING, COMPENSATING, COMPLETED, COMPENSATED, PARTIALLY_COMPENSATED] }
         revision: { type: integer }
         requires_action: { type: boolean }
         reason: { type: [string, "null"] }
         canceled: { type: boolean }
         rejected_by: { type: [string, "null"] }
+        remaining_effects: { type: array, items: { type: string }, description: "Destinations at which an operator skipped an undo, or a call that was in doubt" }
         results:
           type: object
           description: The result of each step, by destination

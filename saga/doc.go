@@ -87,7 +87,8 @@
 //     or been compensated, and is not affected by their rejection.
 //   - G9: COMPLETED means that every do step in the plan is done. COMPENSATED means that every do
 //     step is terminal and every effect was undone, has `undo: none`, or was left in place by
-//     SkipStep. An open saga always has a due step, a call in flight or Attention set, or waits for
+//     SkipStep and reported as [PartiallyCompensated].
+//     An open saga always has a due step, a call in flight or Attention set, or waits for
 //     a saga of its aggregate that does. It waits for a later saga only during compensation.
 //   - G10: NOT_SENT, MISCONFIGURED, RETRY and 5xx responses during an outage never count as
 //     attempts and never trigger compensation on their own. During a hold, rejections do not start

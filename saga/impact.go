@@ -10,10 +10,11 @@ import (
 // Impact describes the consequences of a transition, for an operator to confirm.
 type Impact struct {
 	// Work lists what the aggregate will do because of the transition, with undos in the order in
-	// which they run.
+	// which they run. It includes the undos that the transition unblocks.
 	Work []Work
-	// Fingerprint is equal for two transitions if they cause the same work and settle the same
-	// attempts. It is empty if there are neither.
+	// Fingerprint is equal for two transitions if they add the same work and settle the same
+	// attempts. It is empty if there are neither. Unblocked undos do not count, because they were
+	// already decided and depend on the progress of other steps.
 	Fingerprint string
 }
 
@@ -36,6 +37,8 @@ type Work struct {
 // ReasonDecisionRequired is the Manual reason of a saga whose compensation waits for an operator.
 const ReasonDecisionRequired = "past its pivot: requires an operator decision"
 
+const notUndone = "any effect remains and will not be undone"
+
 // ApplyWithImpact calls transition, which must change only a, and returns its impact. To preview a
 // transition, apply it to an aggregate that is then discarded.
 func (a *Aggregate) ApplyWithImpact(env Env, transition func() error) (Impact, error) {
@@ -43,21 +46,33 @@ func (a *Aggregate) ApplyWithImpact(env Env, transition func() error) (Impact, e
 	if err := transition(); err != nil {
 		return Impact{}, err
 	}
+	before, wasBlocked := old.outlook(env)
 	known := map[Work]bool{}
-	for _, w := range old.outlook(env) {
+	for _, w := range before {
 		known[w] = true
 	}
-	work := slices.DeleteFunc(a.outlook(env), func(w Work) bool { return known[w] })
-	settled := a.settledSince(old)
-	if len(work) == 0 && len(settled) == 0 {
-		return Impact{}, nil
+	after, isBlocked := a.outlook(env)
+	var impact Impact
+	var added []Work
+	for _, w := range after {
+		if !known[w] {
+			added = append(added, w)
+		}
+		if !known[w] || wasBlocked[w] && !isBlocked[w] {
+			impact.Work = append(impact.Work, w)
+		}
 	}
-	sum := sha256.Sum256(fmt.Appendf(nil, "%v %q", work, settled))
-	return Impact{Work: work, Fingerprint: fmt.Sprintf("%x", sum[:12])}, nil
+	settled := a.settledSince(old)
+	if len(added) > 0 || len(settled) > 0 {
+		sum := sha256.Sum256(fmt.Appendf(nil, "%v %q", added, settled))
+		impact.Fingerprint = fmt.Sprintf("%x", sum[:12])
+	}
+	return impact, nil
 }
 
 // outlook returns the aggregate's outstanding work, assuming that requested compensations start.
-func (a *Aggregate) outlook(env Env) []Work {
+// blocked holds the undos that wait for a step that cannot make progress.
+func (a *Aggregate) outlook(env Env) (work []Work, blocked map[Work]bool) {
 	next := a.Clone()
 	for _, s := range next.Sagas {
 		if s.State == Failing {
@@ -66,13 +81,15 @@ func (a *Aggregate) outlook(env Env) []Work {
 	}
 	next.advance(env)
 
-	var work []Work
 	seq := map[Work]int64{}
 	for _, s := range next.Sagas {
 		if s.PendingDecision != "" {
 			work = append(work, Work{Saga: s.ID, Manual: ReasonDecisionRequired})
 		}
 		for _, t := range s.Steps {
+			if t.EffectRemains() {
+				work = append(work, Work{Saga: s.ID, Dest: t.Dest, Dir: t.Dir, Manual: notUndone, compensating: !s.isForward()})
+			}
 			if t.State.Terminal() || t.State == Parked && t.Dir == Do && s.isForward() {
 				continue
 			}
@@ -82,7 +99,23 @@ func (a *Aggregate) outlook(env Env) []Work {
 		}
 	}
 	slices.SortStableFunc(work, func(x, y Work) int { return cmp.Compare(seq[y], seq[x]) })
-	return work
+	return work, next.blockedUndos()
+}
+
+func (a *Aggregate) blockedUndos() map[Work]bool {
+	blocked := map[Work]bool{}
+	units := a.undoUnits()
+	for _, p := range units {
+		if p.undo != nil && p.undo.State == Waiting {
+			blocked[p.saga.workOf(p.undo)] = true
+		}
+	}
+	for _, p := range unblocked(units) {
+		if p.undo != nil {
+			delete(blocked, p.saga.workOf(p.undo))
+		}
+	}
+	return blocked
 }
 
 // workOf describes an unfinished step.

@@ -162,6 +162,7 @@ func (w *world) operate(m action) {
 	switch {
 	case m.kind == actOperatorSkip:
 		w.skipped[e][d][m.dir] = true
+		w.checkSkipReported(e, d, int(m.dir))
 		return
 	case m.kind == actNotHappened || m.kind == actDeclined || !made, m.dir == undo && w.step(e, d, do).Seq == 0:
 		return
@@ -175,6 +176,16 @@ func (w *world) operate(m action) {
 	}
 	if t := w.step(e, d, int(m.dir)); t.State != saga.Succeeded {
 		w.violate("G5: %s %s succeeded but is %s", undoUnit{e, d}, t.Dir, t.State)
+	}
+}
+
+// checkSkipReported checks that a step that was just skipped reports the effect that it leaves.
+func (w *world) checkSkipReported(e, d, dir int) {
+	t := w.step(e, d, dir)
+	standing := w.effect[e][d] == applied && w.undid[e][d] == 0 && w.undoMode(e, d) != saga.UndoNone
+	abortedRedo := dir == undo && t.Seq == 0
+	if t.State == saga.Skipped && standing && !abortedRedo && !t.EffectRemains() {
+		w.violate("G9: %s %s was skipped, and its remaining effect is not reported", undoUnit{e, d}, t.Dir)
 	}
 }
 

@@ -112,7 +112,7 @@ func (a *Aggregate) ResolveManually(env Env, id ID, dest string, dir Direction, 
 	switch {
 	case t == nil:
 		return ErrNoStep
-	case (t.State == Ready || dir == Undo) && !a.isUnblocked(s, t):
+	case (t.State == Ready || dir == Undo && !t.EffectRemains()) && !a.isUnblocked(s, t):
 		return ErrOutOfOrder
 	}
 	if err := a.resolveHappened(env, id, t, undoMode, "completed manually: "+reference); err != nil {
@@ -125,7 +125,7 @@ func (a *Aggregate) ResolveManually(env Env, id ID, dest string, dir Direction, 
 }
 
 func (a *Aggregate) resolveHappened(env Env, id ID, t *Step, undoMode UndoMode, outcome string) error {
-	if !t.isIdle() {
+	if !t.isIdle() && !t.EffectRemains() {
 		return ErrInProgress
 	}
 	a.succeed(a.Find(id), t, Result{Outcome: OutcomeSucceeded, UndoMode: undoMode})
@@ -144,6 +144,10 @@ func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Directio
 	switch {
 	case t == nil:
 		return ErrNoStep
+	case dir == Do && t.EffectRemains():
+		t.finish(Skipped, "an operator confirmed that it had no effect")
+		a.republish(s)
+		return nil
 	case !t.isIdle():
 		return ErrInProgress
 	case !t.InDoubt:
@@ -168,7 +172,7 @@ func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Directio
 }
 
 // SkipStep skips a do or undo step, leaving the destination unchanged. A late success is still
-// recorded.
+// recorded. If the step's effect remains, it can also be resolved later.
 func (a *Aggregate) SkipStep(env Env, id ID, dest string, dir Direction, reason string) error {
 	s, t := a.findStep(id, dest, dir)
 	switch {
@@ -177,8 +181,12 @@ func (a *Aggregate) SkipStep(env Env, id ID, dest string, dir Direction, reason 
 	case !t.isIdle() && t.State != Expected:
 		return ErrInProgress
 	}
+	remains := s.skipLeavesEffect(t)
 	t.finish(Skipped, "skipped")
 	t.setReason(reason)
+	if remains {
+		t.Code = ReasonEffectRemains
+	}
 	if dir == Undo && s.isForward() {
 		t.Seq = 0 // abort the redo; a later cancel still undoes the step
 	}

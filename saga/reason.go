@@ -4,8 +4,8 @@ package saga
 // operators and may change. Reasons that nothing depends on have the empty code.
 //
 // The values are stored in the database and in journal checkpoints. Step events have no code field
-// because [PublishedStep.Redo] carries ReasonUndoneByRedo, and the only other code of a terminal
-// step results from an operator's action, which has a checkpoint.
+// because [PublishedStep.Redo] carries ReasonUndoneByRedo, and the other codes of a terminal
+// step result from an operator's action, which has a checkpoint.
 type ReasonCode string
 
 const (
@@ -18,6 +18,8 @@ const (
 	// ReasonHeld is like ReasonRejected for a rejection that a compensation hold keeps from
 	// compensating its saga.
 	ReasonHeld ReasonCode = "held"
+	// ReasonEffectRemains marks a skipped step; see [Step.EffectRemains].
+	ReasonEffectRemains ReasonCode = "effect_remains"
 	// ReasonUnreadableEvent means that the step's event could not be decoded.
 	ReasonUnreadableEvent ReasonCode = "unreadable_event"
 	// ReasonEventTooLarge means that the step's event exceeds a size limit, so a retry cannot help.

@@ -101,12 +101,16 @@ func (a *Aggregate) succeed(s *Saga, t *Step, r Result) {
 	if t.State == Succeeded {
 		return
 	}
+	remained := t.EffectRemains()
 	t.finish(Succeeded, "succeeded")
 	if t.Dir == Undo {
 		if s.isForward() {
 			t.markUndoneByRedo()
 		}
 		a.emitStep(StepUndone, s, t, r.Outcome)
+		if remained {
+			a.republish(s)
+		}
 		return
 	}
 	if t.Seq == 0 {

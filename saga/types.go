@@ -82,8 +82,11 @@ var stateNames = [...]string{"", "RUNNING", "FAILING", "COMPENSATING", "COMPLETE
 
 func (s State) String() string { return name(stateNames[:], int(s)) }
 
-// ParseState parses a state's name.
+// ParseState parses a state's name or the result of [State.Report].
 func ParseState(s string) (State, error) {
+	if s == PartiallyCompensated {
+		return Compensated, nil
+	}
 	n, err := parse(stateNames[:], s, "saga state")
 	return State(n), err
 }

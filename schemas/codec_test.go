@@ -55,12 +55,13 @@ func samples(t *testing.T) map[string]struct {
 		`","aggregateId":"42","eventType":"OrderCreated","eventRole":"create","revision":3,"reason":null,` +
 		`"destinations":[{"name":"billing","state":"SUCCEEDED","reason":null,"undone":false},` +
 		`{"name":"shipping","state":"REJECTED","reason":"no \"stock\" <here>","undone":false}],` +
-		`"aggregateType":"booking","state":"COMPENSATED","attention":null,"canceled":false,"rejectedBy":"shipping"}`
+		`"aggregateType":"booking","state":"COMPENSATED","attention":null,"canceled":false,"rejectedBy":"shipping",` +
+		`"remainingEffects":["billing"]}`
 	saga := func(eventType string) sample {
 		return sample{
 			schemas.SagaEvent{
 				Type: eventType, SagaID: sagaID, AggregateID: "42", BegunBy: "OrderCreated", EventRole: "create", Revision: 3, Destinations: states,
-				AggregateType: "booking", State: "COMPENSATED", RejectedBy: "shipping",
+				AggregateType: "booking", State: "COMPENSATED", RejectedBy: "shipping", RemainingEffects: []string{"billing"},
 			}, sagaJSON,
 		}
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,11 +27,13 @@ type sagaCmd struct {
 type sagaListCmd struct {
 	connFlags
 	Source      string `help:"Filter by aggregate type." placeholder:"TYPE" nonempty:""`
-	State       string `help:"Filter by state: RUNNING, FAILING, COMPENSATING, COMPLETED or COMPENSATED. OPEN matches the first three, and FINISHED the last two." placeholder:"STATE" nonempty:""`
+	State       string `help:"Filter by state: RUNNING, FAILING, COMPENSATING, COMPLETED, COMPENSATED or PARTIALLY_COMPENSATED. OPEN matches the first three, and FINISHED the rest." placeholder:"STATE" nonempty:""`
 	Attention   bool   `help:"List only sagas that require operator action."`
 	Destination string `help:"List only sagas with a step at this destination." placeholder:"NAME" nonempty:""`
 	Step        string `help:"List only sagas with a step that is waiting, parked or rejected." placeholder:"STATUS" nonempty:""`
 	Cause       string `help:"List only sagas whose reason for a retry, operator action or compensation contains this text." placeholder:"TEXT" nonempty:""`
+
+	EffectRemains bool `help:"List only sagas in which an operator skipped an undo, or a call that was in doubt."`
 	timeRangeFlags
 	After string `help:"ID of the last saga on the previous page." placeholder:"ID"`
 	Limit int    `help:"Page size, 1 to 1000." default:"50"`
@@ -62,7 +65,7 @@ func (c *sagaListCmd) Run(e *env) error {
 	defer r.Close()
 	sagas, err := inspect.ListSagas(e.ctx, inspectConfig(r.Pool, r.Store), inspect.Filter{
 		Source: c.Source, State: c.State, Attention: c.Attention, Destination: c.Destination, Step: c.Step, Cause: c.Cause,
-		From: c.From, Until: c.To,
+		From: c.From, Until: c.To, EffectRemains: c.EffectRemains,
 	}, after, c.Limit)
 	if err != nil {
 		return err
@@ -72,7 +75,7 @@ func (c *sagaListCmd) Run(e *env) error {
 		for i, s := range sagas {
 			rows[i] = []string{
 				s.ID, s.EventType, escape(s.Key().String()), strconv.FormatInt(s.Version, 10), s.State,
-				stepProgress(s.Steps), formatTime(s.CreatedAt), orDash(s.Waits),
+				stepProgress(s.Steps), formatTime(s.CreatedAt), orDash(cmp.Or(s.Waits, inspect.DescribeRemainingEffects(s))),
 			}
 		}
 		printTable(w, "sagas", []string{"ID", "EVENT", "AGGREGATE", "VERSION", "STATE", "STEPS", "CREATED", "BLOCKER"}, rows)

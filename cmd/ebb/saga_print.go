@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -26,6 +27,7 @@ func printSagas(w io.Writer, sagas []sagastore.SagaView) {
 			printLine(w, "  ", "attention", s.Attention)
 		}
 		printLine(w, "  ", "reason", s.Reason)
+		printLine(w, "  ", "warning", inspect.DescribeRemainingEffects(s))
 		if !slices.ContainsFunc(s.Steps, func(t sagastore.StepView) bool { return t.Waits == s.Waits }) {
 			printLine(w, "  ", "waiting", s.Waits)
 			printLine(w, "  ", "next", s.Next)

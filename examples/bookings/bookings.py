@@ -57,7 +57,10 @@ def show(db, booking_id):
 
 def record(db, outcome):
     """Applies an outcome. Outcomes can arrive twice or out of order, so the highest revision wins."""
-    status = {"COMPLETED": "confirmed", "COMPENSATED": "canceled" if outcome["canceled"] else "declined"}.get(outcome["state"])
+    ended = "canceled" if outcome["canceled"] else "declined"
+    status = {"COMPLETED": "confirmed", "COMPENSATED": ended, "PARTIALLY_COMPENSATED": ended}.get(outcome["state"])
+    if outcome["remaining_effects"]:
+        outcome["reason"] = "an effect remains at " + ", ".join(outcome["remaining_effects"])
     if status and outcome["event_type"] == "booking.placed":
         payment = outcome["results"].get("payment", {}).get("response") or {}
         db.execute(

@@ -176,7 +176,7 @@ func (o operation) recordResults(ctx context.Context, tx pgx.Tx, numbers []int32
 func (o operation) stateAfter(result sagastore.Released) (state, reason string) {
 	final := []saga.Outcome{saga.OutcomeSucceeded, saga.OutcomeRejected, saga.OutcomePending}
 	resent := slices.ContainsFunc(result.Impact.Work, func(w saga.Work) bool {
-		return w.Saga == result.Saga && w.Dest == result.Dest && w.Dir == result.Dir
+		return w.Saga == result.Saga && w.Dest == result.Dest && w.Dir == result.Dir && w.Manual == ""
 	})
 	switch {
 	case result.Err != nil:

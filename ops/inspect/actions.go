@@ -120,7 +120,7 @@ func allowedActions(ctx context.Context, store *sagastore.Store, a *saga.Aggrega
 	for _, t := range s.Steps {
 		if t.State == saga.Parked {
 			parked = append(parked, stepActions(a, env, s, t)...)
-		} else if !t.State.Terminal() {
+		} else if !t.State.Terminal() || t.EffectRemains() {
 			others = append(others, stepActions(a, env, s, t)...)
 		}
 	}
@@ -169,7 +169,7 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step) []
 		retryText, err = "Applies the latest result rules to the stored response. If none matches, retries the call where that is safe.", nil
 	}
 	add(Retry, "Retry "+name, retryText, "ebb retry "+s.ID.String()+" --destination "+t.Dest, err)
-	if t.InDoubt { // otherwise it definitely had no effect
+	if t.InDoubt || t.Dir == saga.Do && t.EffectRemains() { // otherwise it definitely had no effect
 		add(Happened, happened+t.Dest, "Marks the step as succeeded. First confirm that "+t.Dest+" processed the call.",
 			"ebb saga resolve "+step+" --happened"+response,
 			a.Clone().ResolveHappened(env, s.ID, t.Dest, t.Dir, saga.UndoBroken))

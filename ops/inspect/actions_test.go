@@ -144,7 +144,7 @@ func (h *history) cancel(version int64) {
 	h.offset++
 	require.NoError(h, h.store.Compensate(h.Context(), sagastore.Reader{Name: "ebb.compensator"}, []sagastore.Signal{{
 		Position: sagastore.Position{Topic: testkit.TopicOrder, Offset: h.offset},
-		Cancel:   &sagastore.Cancel{Event: eventID(0), Aggregate: h.key(), Version: version},
+		Cancel:   &sagastore.Cancel{Event: eventID(0), Aggregate: h.key(), Version: version, Reason: "withdrawn"},
 	}}))
 	_, err := h.store.Sweep(h.Context(), 0, 10)
 	require.NoError(h, err)

@@ -21,6 +21,8 @@ type Filter struct {
 	Source    string `json:"source,omitempty"`
 	State     string `json:"state,omitempty"`     // one of FilterStates
 	Attention bool   `json:"attention,omitempty"` // only sagas that require operator action
+	// EffectRemains selects only sagas with a step whose effect remains; see saga.Step.EffectRemains.
+	EffectRemains bool `json:"effect_remains,omitempty"`
 	// Destination, Step and Cause must match the same step. Step is one of FilterSteps.
 	Destination string `json:"destination,omitempty"`
 	Step        string `json:"step,omitempty"`
@@ -35,7 +37,7 @@ type Filter struct {
 
 // The values of Filter.State and Filter.Step.
 var (
-	FilterStates = []string{"OPEN", "RUNNING", "FAILING", "COMPENSATING", "FINISHED", "COMPLETED", "COMPENSATED"}
+	FilterStates = []string{"OPEN", "RUNNING", "FAILING", "COMPENSATING", "FINISHED", "COMPLETED", "COMPENSATED", saga.PartiallyCompensated}
 	FilterSteps  = []string{"waiting", "parked", "rejected"}
 )
 
@@ -50,6 +52,8 @@ func (f Filter) states() string {
 		return "('RUNNING', 'FAILING', 'COMPENSATING')"
 	case "FINISHED":
 		return "('COMPLETED', 'COMPENSATED')"
+	case saga.PartiallyCompensated:
+		return "('COMPENSATED')"
 	}
 	return "('" + f.State + "')"
 }
@@ -57,6 +61,8 @@ func (f Filter) states() string {
 // sagaConditions returns the conditions on a saga o, each with a leading AND.
 func (f Filter) sagaConditions() string {
 	where := when(f.State != "", "o.state IN "+f.states()) + when(f.Attention, "o.attention <> ''") +
+		when(f.requiresRemainingEffect(), "o.id = ANY (ARRAY(SELECT t.saga_id FROM "+remainingSteps+"))") +
+		when(f.State == saga.Compensated.String(), "NOT EXISTS (SELECT FROM "+remainingSteps+" AND t.saga_id = o.id)") +
 		when(!f.RejectedSince.IsZero(), "o.cause <> '' AND o.failing_since >= @rejected")
 	if f.Step == "" && f.Cause == "" {
 		return where + when(f.Destination != "", "EXISTS (SELECT FROM ebb.steps t WHERE t.saga_id = o.id AND t.destination = @destination)")
@@ -68,6 +74,10 @@ func (f Filter) sagaConditions() string {
 	}
 	// With IN, the planner overestimates the matches and scans all sagas.
 	return where + " AND o.id = ANY (ARRAY(" + strings.Join(f.stepQueries(), " UNION ALL ") + "))"
+}
+
+func (f Filter) requiresRemainingEffect() bool {
+	return f.EffectRemains || f.State == saga.PartiallyCompensated
 }
 
 // stepQueries returns the queries for the sagas that match Step and Cause, one per partial index.
@@ -117,7 +127,7 @@ func when(applies bool, condition string) string {
 func (f Filter) sparse() bool {
 	state, err := saga.ParseState(f.State)
 	return err == nil && state.Open() || f.State == "OPEN" || f.Attention || f.Cause != "" || f.Step == "waiting" || f.Step == "parked" ||
-		!f.RejectedSince.IsZero()
+		!f.RejectedSince.IsZero() || f.requiresRemainingEffect()
 }
 
 // sortKey returns the expression that sorts events e by time.

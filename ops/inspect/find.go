@@ -114,10 +114,14 @@ func DecidingSaga(sagas []sagastore.SagaView) *sagastore.SagaView {
 		return &sagas[i]
 	}
 	last := &sagas[len(sagas)-1]
-	if create := createOf(*last, sagas); create != nil && create.State == saga.Compensated.String() {
+	if create := createOf(*last, sagas); create != nil && isCompensated(*create) {
 		return create
 	}
 	return last
+}
+
+func isCompensated(v sagastore.SagaView) bool {
+	return v.State == saga.Compensated.String() || v.State == saga.PartiallyCompensated
 }
 
 // createOf returns the latest create saga up to and including v, or nil.
@@ -156,7 +160,10 @@ func WhySagas(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView)
 	if err != nil {
 		return a, err
 	}
-	a = Explanation{Aggregate: v.Aggregate, Order: v.AggregateID, Next: v.Next, Why: who + " " + outcome(v)}
+	a = Explanation{Aggregate: v.Aggregate, Order: v.AggregateID, Next: v.Next, Why: who + " " + outcome(v, sagas)}
+	if remaining := DescribeRemainingEffects(sagas...); remaining != "" {
+		a.Why += "; " + remaining
+	}
 	if slices.ContainsFunc(v.Steps, isParked) {
 		if err := a.addOperation(ctx, cfg, v.ID); err != nil {
 			return a, err
@@ -171,8 +178,8 @@ func WhySagas(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView)
 	return a, nil
 }
 
-// outcome describes how a saga finished or what it is waiting for.
-func outcome(v sagastore.SagaView) string {
+// outcome describes how v, one of sagas, finished or what it is waiting for.
+func outcome(v sagastore.SagaView, sagas []sagastore.SagaView) string {
 	var done []string
 	for _, t := range v.Steps {
 		if t.Direction == saga.Do.String() && t.State == saga.Succeeded.String() {
@@ -187,6 +194,8 @@ func outcome(v sagastore.SagaView) string {
 		return "is " + v.State + ", but " + v.Waits
 	case v.Waits != "":
 		return "is waiting: " + v.Waits
+	case state == saga.Compensated && DescribeRemainingEffects(sagas...) != "":
+		return fmt.Sprintf("was only partially compensated at %s%s", formatTime(&v.UpdatedAt), parenthesize(v.Reason))
 	case state == saga.Compensated:
 		return fmt.Sprintf("was compensated at %s%s", formatTime(&v.UpdatedAt), parenthesize(v.Reason))
 	case state == saga.Completed && len(done) == 0:

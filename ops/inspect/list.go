@@ -30,10 +30,12 @@ type ListFilter struct {
 type Summary struct {
 	Aggregate, ID string
 	// State is that of the first open saga, or else of the latest create saga, or else of the latest
-	// saga.
+	// saga. It accounts for the remaining effects of all sagas; see saga.State.Report.
 	State     string
 	Attention string // why operator action is required, or ""
 	Erased    bool   // the data of some events was erased
+	// RemainingEffects lists the destinations at which an effect remains.
+	RemainingEffects []string
 	Facts
 	// CreatedAt is the time of the first stored event.
 	CreatedAt time.Time
@@ -57,6 +59,7 @@ const listSQL = `SELECT s.aggregate_type, s.aggregate_id, deciding.state, e.crea
 	(SELECT o.id FROM ebb.sagas o WHERE ` + sameAggregate + `
 		AND (o.state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR o.attention <> '' OR o.reopened) ORDER BY o.aggregate_version LIMIT 1),
 	EXISTS (SELECT FROM ebb.erased_payloads o WHERE ` + sameAggregate + `),
+	ARRAY(` + remainingEffectsSQL + ` ORDER BY 1),
 	coalesce(f.amount::text, ''), coalesce(f.currency, ''), coalesce(f.customer, ''), coalesce(f.encrypted, false)
 FROM ebb.events e JOIN ebb.sagas s USING (id) CROSS JOIN LATERAL (
 	SELECT o.state FROM ebb.sagas o WHERE ` + sameAggregate + `
@@ -91,6 +94,7 @@ func List(ctx context.Context, cfg StatusConfig, f ListFilter) ([]Summary, error
 	where := f.sourceCondition() + when(!f.Until.IsZero(), "e.created_at < @until") + // skips later aggregates by index
 		when(f.ID != "", "s.aggregate_type = @source AND s.aggregate_id = @id") +
 		when(f.State != "", "deciding.state IN "+f.states()) +
+		when(f.State == saga.Compensated.String(), "NOT EXISTS ("+remainingEffectsSQL+")") +
 		when(matches != "", "EXISTS (SELECT FROM "+sagas+" WHERE "+sameAggregate+matches+")") +
 		when(f.Customer != "", "EXISTS (SELECT FROM ebb.events o WHERE "+sameAggregate+" AND o.customer = ANY (@customer))") +
 		when(f.After != "", "(e.created_at, e.id) < (@time, @event::uuid)")
@@ -99,7 +103,12 @@ func List(ctx context.Context, cfg StatusConfig, f ListFilter) ([]Summary, error
 		var event string
 		var encrypted bool
 		err = row.Scan(&s.Aggregate, &s.ID, &s.State, &s.CreatedAt, &event, &s.Attention, &s.waiting, &s.Erased,
-			&s.Amount, &s.Currency, &s.Customer, &encrypted)
+			&s.RemainingEffects, &s.Amount, &s.Currency, &s.Customer, &encrypted)
+		if err != nil {
+			return s, err
+		}
+		state, err := saga.ParseState(s.State)
+		s.State = state.Report(len(s.RemainingEffects) > 0)
 		if s.Customer != "" && (encrypted || redacts) {
 			s.Customer, s.CustomerMasked = render.Mask, true
 		}

@@ -35,6 +35,8 @@ type Outcome struct {
 	Reason     *string `json:"reason"`
 	Canceled   bool    `json:"canceled"`
 	RejectedBy *string `json:"rejected_by"`
+	// RemainingEffects lists the destinations at which an operator's skip has or may have left an effect.
+	RemainingEffects []string `json:"remaining_effects"`
 	// Results has an entry for each destination in the saga's plan.
 	Results map[string]Result `json:"results"`
 }
@@ -116,6 +118,7 @@ func (d details) outcome(e schemas.SagaEvent) *Outcome {
 		Aggregate: e.AggregateType, ID: e.AggregateID, EventID: eventID, EventType: e.BegunBy, EventKind: e.EventRole, SagaID: id.String(),
 		State: e.State, Revision: e.Revision, RequiresAction: e.Attention != "", Reason: nullable(cmp.Or(e.Attention, e.Reason)),
 		Canceled: e.Canceled, RejectedBy: nullable(e.RejectedBy), Results: map[string]Result{},
+		RemainingEffects: append([]string{}, e.RemainingEffects...),
 	}
 	for _, step := range e.Destinations {
 		if !strings.HasPrefix(step.State, saga.Undo.String()) {

@@ -34,7 +34,8 @@ func TestOf_ReportsResults(t *testing.T) {
 
 	require.Equal(t, `{"aggregate":"booking","id":"bk/1","event_id":"evt-bk/1","event_type":"placed","event_kind":"create",`+
 		`"saga_id":"`+id.String()+`","state":"COMPENSATED","revision":1,"requires_action":false,"reason":"pay: status 402",`+
-		`"canceled":false,"rejected_by":"pay","results":{"pay":{"state":"REJECTED","status":402,"response_text":"card declined"},`+
+		`"canceled":false,"rejected_by":"pay","remaining_effects":[],`+
+		`"results":{"pay":{"state":"REJECTED","status":402,"response_text":"card declined"},`+
 		`"room":{"state":"UNDONE","status":201,"response":{"id":9007199254740993,"price":10.10,"door":"***"}}}}`, b.current("booking", "bk/1"))
 }
 

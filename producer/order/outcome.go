@@ -13,6 +13,8 @@ type Outcome struct {
 	Kind     Trigger // SagaCompleted, SagaCompensated, SagaParked, SagaResumed or SagaKept
 	Revision int64   // increases with each outcome of the saga, starting at 1
 	Reason   string  // SagaParked only; may be empty
+	// RemainingEffects names the destinations at which an operator left an effect, or is empty.
+	RemainingEffects string
 }
 
 // Effect is the result of applying an outcome to an order.
@@ -48,6 +50,9 @@ func (o Order) Apply(out Outcome) (Order, Effect, error) {
 		return o, Stale, nil
 	}
 	o.SagaRevision = out.Revision
+	if strings.HasPrefix(o.Attention, effectRemains) {
+		o.Attention = ""
+	}
 	switch out.Kind {
 	case SagaParked:
 		o.Attention = sanitizeReason(out.Reason)
@@ -56,8 +61,15 @@ func (o Order) Apply(out Outcome) (Order, Effect, error) {
 	default:
 		o = o.applyTerminal(out.Kind)
 	}
+	if o.Attention == "" && out.RemainingEffects != "" {
+		o.Attention = sanitizeReason(effectRemains + out.RemainingEffects)
+	}
 	return o, Applied, nil
 }
+
+// effectRemains starts the Attention of an order whose status does not tell the whole story, such as
+// a canceled order that was not refunded.
+const effectRemains = "an effect remains at "
 
 func (o Order) applyTerminal(kind Trigger) Order {
 	switch c := transitions[o.Status][kind]; c.ruleKind {

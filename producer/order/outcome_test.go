@@ -31,6 +31,28 @@ func TestApply_Idempotent(t *testing.T) {
 	})
 }
 
+func TestApply_FlagsRemainingEffects(t *testing.T) {
+	t.Parallel()
+	o := orderIn(order.StatusCanceling)
+	o.SagaRevision = 0
+	for i, c := range []struct {
+		kind      order.Trigger
+		remaining string
+		want      string
+	}{
+		{order.SagaParked, "", "parked"},
+		{order.SagaCompensated, "billing", "parked"},
+		{order.SagaResumed, "billing", "an effect remains at billing"},
+		{order.SagaCompensated, "", ""},
+	} {
+		var err error
+		o, _, err = o.Apply(order.Outcome{SagaID: saga, Kind: c.kind, Revision: int64(i + 1), RemainingEffects: c.remaining})
+		require.NoError(t, err)
+		require.Equal(t, c.want, o.Attention, c.kind)
+	}
+	require.Equal(t, order.StatusCanceled, o.Status)
+}
+
 // No sequence of commands and outcomes transitions an order out of a final status.
 func TestOrder_FinalStatusNeverChanges(t *testing.T) {
 	t.Parallel()

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -187,7 +188,7 @@ func FromMessage(message schemas.Event) (order.Outcome, error) {
 	}
 	return order.Outcome{
 		OrderID: id, SagaID: event.SagaID.String(), Kind: order.Trigger(event.Type),
-		Revision: event.Revision, Reason: event.Reason,
+		Revision: event.Revision, Reason: event.Reason, RemainingEffects: strings.Join(event.RemainingEffects, ", "),
 	}, nil
 }
 

@@ -82,8 +82,8 @@ func sagaEvent(k Key, e saga.Emission) schemas.SagaEvent {
 	out := schemas.SagaEvent{
 		Type: e.Kind.String(), SagaID: uuid.UUID(e.Saga.ID), AggregateID: k.ID, BegunBy: e.Saga.EventType, EventRole: e.Saga.Kind.String(),
 		Revision: e.Saga.Revision, Reason: sanitize(reasonOf(e)), Destinations: []schemas.DestinationState{},
-		AggregateType: k.Type, State: e.Saga.State.String(), Attention: sanitize(e.Saga.Attention), Canceled: e.Saga.Canceled(),
-		RejectedBy: e.Saga.Cause,
+		AggregateType: k.Type, Attention: sanitize(e.Saga.Attention), Canceled: e.Saga.Canceled(), RejectedBy: e.Saga.Cause,
+		RemainingEffects: []string{},
 	}
 	for _, t := range e.Saga.Steps {
 		state := t.State.String()
@@ -92,7 +92,11 @@ func sagaEvent(k Key, e saga.Emission) schemas.SagaEvent {
 		}
 		out.Destinations = append(out.Destinations,
 			schemas.DestinationState{Name: t.Dest, State: state, Reason: sanitize(t.Reason), Undone: e.Saga.Undone(t)})
+		if t.EffectRemains() {
+			out.RemainingEffects = append(out.RemainingEffects, t.Dest)
+		}
 	}
+	out.State = e.Saga.State.Report(len(out.RemainingEffects) > 0)
 	return out
 }
 

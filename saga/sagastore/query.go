@@ -20,11 +20,13 @@ type SagaView struct {
 	Aggregate   string `json:"aggregate"`
 	AggregateID string `json:"aggregateId"`
 	Version     int64  `json:"version"`
-	Kind        string `json:"-"` // create, change or cancel
-	State       string `json:"state"`
+	Kind        string `json:"-"`     // create, change or cancel
+	State       string `json:"state"` // see saga.State.Report
 	Attention   string `json:"attention,omitempty"`
 	Reason      string `json:"reason,omitempty"`
 	Cause       string `json:"cause,omitempty"` // destination whose rejection triggered compensation
+	// RemainingEffects lists the destinations of the steps whose effect remains.
+	RemainingEffects []string `json:"remainingEffects,omitempty"`
 	// Waits explains what an unfinished saga is waiting for, and Next suggests a command. Both are
 	// empty unless requested.
 	Waits     string     `json:"waits,omitempty"`
@@ -59,6 +61,8 @@ type StepView struct {
 	UpdatedAt time.Time `json:"updatedAt"`
 	// Conflict is "open" or "dismissed" if a delivered result has contradicted the step's result.
 	Conflict string `json:"conflict,omitempty"`
+	// EffectRemains is the result of saga.Step.EffectRemains.
+	EffectRemains bool `json:"effectRemains,omitempty"`
 	// Waits explains what an unfinished step is waiting for, and Next suggests a command. Both are
 	// empty unless requested.
 	Waits string `json:"waits,omitempty"`
@@ -77,7 +81,7 @@ const (
 		attention, reason, cause, created_at, updated_at, kind FROM ebb.sagas `
 	viewSteps = `SELECT saga_id, destination, direction, state, in_doubt, attempt, CASE direction
 		WHEN 'do' THEN seq ELSE 0 END, spec_version, resolution, reason,
-	next_attempt_at, outage, updated_at, conflict,
+	next_attempt_at, outage, updated_at, conflict, reason_code = '` + string(saga.ReasonEffectRemains) + `',
 	(SELECT count(*) FROM ebb.requests r WHERE r.saga_id = t.saga_id AND r.destination = t.destination AND r.direction = t.direction)
 FROM ebb.steps t WHERE saga_id = ANY ($1::uuid[]) ORDER BY saga_id, plan_position`
 )
@@ -139,7 +143,7 @@ func (s *Store) view(ctx context.Context, sql string, args ...any) ([]SagaView, 
 	var t StepView
 	var requests int
 	_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&id), &t.Destination, &t.Direction, &t.State, &t.InDoubt, &t.Attempt, &t.Seq, &t.Version,
-		&t.Resolution, &t.Reason, &t.DueAt, &t.Outage, &t.UpdatedAt, &t.Conflict, &requests}, func() error {
+		&t.Resolution, &t.Reason, &t.DueAt, &t.Outage, &t.UpdatedAt, &t.Conflict, &t.EffectRemains, &requests}, func() error {
 		dir, err := saga.ParseDirection(t.Direction)
 		if err != nil {
 			return err
@@ -147,6 +151,15 @@ func (s *Store) view(ctx context.Context, sql string, args ...any) ([]SagaView, 
 		t.Key = secret.Key(id, t.Destination, dir, requests)
 		at := &list[index[id]]
 		at.Steps = append(at.Steps, t)
+		if !t.EffectRemains {
+			return nil
+		}
+		state, err := saga.ParseState(at.State)
+		if err != nil {
+			return err
+		}
+		at.State = state.Report(true)
+		at.RemainingEffects = append(at.RemainingEffects, t.Destination)
 		return nil
 	})
 	if err != nil {

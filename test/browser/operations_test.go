@@ -150,6 +150,28 @@ func TestPlan_EditingFiltersDisablesStart(t *testing.T) {
 	b.waitText("#edited:not([hidden])", "Preview again")
 }
 
+func TestPlan_SkippedRefundsLeaveAnEffect(t *testing.T) {
+	s := startHotel(t)
+	b := openTab(t, s.API())
+	ids := s.refundsRejected("ann", "bob")
+	b.open("/operations/new?action=resolve&resolution=skip&destination=payment&direction=undo")
+	b.waitText("#start:enabled", "Resolve 2 steps")
+	b.waitText("main", "any effect remains")
+	b.waitText("main", "room: undo 2")
+	b.checkPage("plan-resolve")
+	b.fill("form.bar input[name=reason]", "the guests accept a voucher")
+	b.click("#start")
+	b.waitText("h1 .badge", "FINISHED")
+
+	b.open("/aggregates/booking/" + ids[0])
+	b.waitText("#why", "was only partially compensated")
+	b.checkPage("effect-remains")
+	b.open("/aggregates?effect_remains=true")
+	b.waitText("tbody", "effect remains at payment")
+	b.checkPage("list-effect-remains")
+	require.NotContains(t, s.undos(ids[0]), simulator.Billing)
+}
+
 // fields returns the names of the visible fields within an element.
 func (b *tab) fields(selector string) []string {
 	b.t.Helper()

@@ -104,7 +104,7 @@ func (a Client) Await(ctx context.Context, id int64) (Result, error) {
 			return Result{}, err
 		}
 		for _, v := range o.Sagas {
-			if v.EventType == schemas.EventOrderCreated && (v.State == "COMPLETED" || v.State == "COMPENSATED" || v.Attention != "") {
+			if v.EventType == schemas.EventOrderCreated && (isFinished(v) || v.Attention != "") {
 				return Result{o, v}, nil
 			}
 		}
@@ -154,4 +154,8 @@ func ledgerMismatch(v sagastore.SagaView, s simulator.Summary) string {
 		return "is compensated but has remaining effects"
 	}
 	return ""
+}
+
+func isFinished(v sagastore.SagaView) bool {
+	return v.State == "COMPLETED" || v.State == "COMPENSATED" || len(v.RemainingEffects) > 0
 }

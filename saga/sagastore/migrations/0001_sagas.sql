@@ -105,6 +105,7 @@ CREATE INDEX steps_expected ON ebb.steps (expect_by) WHERE state = 'EXPECTED';
 -- Finds the head of an aggregate's queue at a destination, so that the rest need not be loaded.
 CREATE INDEX steps_queue ON ebb.steps (queue_id, destination, queue_type, queue_version, saga_id)
 	WHERE queue_type <> '' AND state IN ('EXPECTED', 'WAITING', 'READY', 'CALLING', 'RESOLVING', 'PARKED') AND NOT superseded;
+CREATE INDEX steps_remaining ON ebb.steps (saga_id) WHERE reason_code = 'effect_remains';
 CREATE INDEX steps_parked ON ebb.steps (destination, updated_at) WHERE state = 'PARKED';
 
 -- Source of steps.seq, read under the aggregate lock. The increment leaves room for several

@@ -1,0 +1,53 @@
+package console_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/keyring"
+	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/saga"
+)
+
+func TestSkippedUndo_IsReportedEverywhere(t *testing.T) {
+	t.Parallel()
+	b := withoutSample(t, keyring.Keyring{})
+	b.addSource("booking", guestFacts)
+	page := b.consume("booking/charged", 1, `{}`, saga.OutcomeSucceeded)
+	b.consume("booking/charged", 2, `{}`, saga.OutcomeSucceeded)
+	b.exec("UPDATE ebb.steps SET undo_mode = 'pinned' WHERE saga_id IN (SELECT id FROM ebb.sagas WHERE kind = 'change')")
+	noUndo := b.consume("booking/notified", 1, `{}`, saga.OutcomeSucceeded)
+	for _, p := range []string{page, noUndo} {
+		require.Equal(t, 303, b.post("/api"+p+"/cancel", b.cancelForm(p, "guest called")).status)
+	}
+	_, err := b.sagas.Sweep(t.Context(), 0, 10)
+	require.NoError(t, err)
+
+	skip := actionFields(t, b.get(page).text, "skip")
+	preview := actionFields(t, b.get(page).text, "skip")
+	preview.Del("reason")
+	require.Contains(t, b.post("/api/actions/preview", preview).text, "any effect remains")
+	require.Equal(t, 303, b.act(skip).status)
+
+	require.Regexp(t, `<h1>Booking charged .*PARTIALLY_COMPENSATED.*effect remains at to-booking</span></h1>`, b.get(page).text)
+	require.Regexp(t, "was only partially compensated at .*; an effect remains at to-booking", b.get("/api/why/charged").text)
+	require.Contains(t, b.get("/api/why/notified").text, "was compensated at")
+	require.Regexp(t, "\nbooking,charged,PARTIALLY_COMPENSATED,.*,to-booking\n", b.get("/aggregates.csv").text)
+	for query, want := range map[string]string{
+		"effect_remains=true": "charged", "state=PARTIALLY_COMPENSATED": "charged", "state=COMPENSATED": "notified",
+		"state=FINISHED": "notified charged",
+	} {
+		require.Equal(t, want, b.ids("/aggregates?"+query), query)
+	}
+	sagas, err := inspect.ListSagas(t.Context(), b.console.StatusConfig, inspect.Filter{EffectRemains: true}, saga.ID{}, 10)
+	require.NoError(t, err)
+	require.Len(t, sagas, 1)
+	require.Equal(t, saga.PartiallyCompensated, sagas[0].State)
+	require.Equal(t, []string{"to-booking"}, sagas[0].RemainingEffects)
+
+	manual := actionFields(t, b.get(page).text, "manual")
+	manual.Set("reference", "transfer 7")
+	require.Equal(t, 303, b.act(manual).status)
+	require.Empty(t, b.ids("/aggregates?effect_remains=true"))
+}

@@ -1,0 +1,26 @@
+package saga
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestSkipLeavesEffect(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		state State
+		step  Step
+		want  bool
+	}{
+		"undo":                      {Compensating, Step{Dir: Undo, Rules: &Rules{}}, true},
+		"undo of a redo":            {Completed, Step{Dir: Undo, Rules: &Rules{}}, false},
+		"call without effect":       {Running, Step{Dir: Do, Rules: &Rules{}}, false},
+		"call in doubt":             {Running, Step{Dir: Do, InDoubt: true, Rules: &Rules{}}, true},
+		"call in doubt, undo: none": {Running, Step{Dir: Do, InDoubt: true, Rules: &Rules{UndoNone: true}}, false},
+		"call with a late success":  {Running, Step{Dir: Do, Conflict: ConflictOpen, Rules: &Rules{}}, true},
+	} {
+		s := Saga{State: c.state}
+		require.Equal(t, c.want, s.skipLeavesEffect(&c.step), name)
+	}
+}
