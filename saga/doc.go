@@ -53,8 +53,8 @@
 // that step. When the last such step succeeds, the saga publishes another SagaCompleted. Only a
 // saga reopened by Redo has an undo step without being compensated.
 //
-// Retry gives a definitively rejected step a new key. A delivered result that contradicts a final one
-// is a conflict, and changes the step only through AcceptSuccess or AcceptFailure.
+// Retry gives a definitively rejected step a new key. A delivered result that contradicts a final
+// one is a conflict, and changes the step only through AcceptSuccess or AcceptFailure.
 //
 // A pending step is RESOLVING until a poll or Deliver reports its result, and parks at its deadline.
 // A step whose response matched no rule is in doubt. It is looked up if possible, and otherwise or

@@ -22,7 +22,8 @@ func (w *world) lossActions(out []action) []action {
 	case w.loss == noLoss:
 		out = append(out, action{kind: actBackup})
 	case w.resends+w.retries > 0 && generations(w.visited.all[w.backup]) != generations(w.at):
-		// Again and a retry with a new key publish a checkpoint, which is equivalent to a later backup.
+		// Again and a retry with a new key publish a checkpoint, which is equivalent to a later
+		// backup.
 	case w.b.redos+w.b.resends > 0:
 		// Known limitation: the restored store has no record of the operator's request, so it
 		// cannot detect an unrecorded undo.

@@ -126,8 +126,8 @@ func (w *world) acceptReversal(m action) error {
 	return w.agg.AcceptSuccess(w.env(), id, t.Dest, t.Dir, w.undoMode(int(m.e), int(m.d)))
 }
 
-// checkKnownSuccesses checks that compensation does not wait for a parked resend whose only possible
-// effect is the recorded success.
+// checkKnownSuccesses checks that compensation does not wait for a parked resend whose only
+// possible effect is the recorded success.
 func (w *world) checkKnownSuccesses(s *saga.Saga, e int) {
 	for _, t := range s.Steps {
 		if s.State.BeingCompensated() && t.Dir == saga.Do && t.State == saga.Parked && t.InDoubt && t.UndoMode != 0 {

@@ -62,8 +62,8 @@ func (t *Step) rejectionReason() string {
 	return strings.TrimSuffix(reason, holdNote)
 }
 
-// rejectedStep returns the first do step whose parked rejection is a cause to compensate the saga, or
-// nil. In a completed saga, that is a success that failed later, but not a rejected replay.
+// rejectedStep returns the first do step whose parked rejection is a cause to compensate the saga,
+// or nil. In a completed saga, that is a success that failed later, but not a rejected replay.
 func (s *Saga) rejectedStep() *Step {
 	for _, t := range s.Steps {
 		if t.Dir == Do && t.hasRejection() && (s.State == Running || t.Conflict != 0) {

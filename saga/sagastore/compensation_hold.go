@@ -11,13 +11,14 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// HeldStepsSQL selects the saga_id and destination of the steps that compensation holds have parked.
+// HeldStepsSQL selects the saga_id and destination of the steps that compensation holds have
+// parked.
 const HeldStepsSQL = `SELECT saga_id, destination FROM ebb.steps WHERE state = 'PARKED' AND reason_code = '` + string(saga.ReasonHeld) + `'`
 
 const (
-	// failuresSQL returns whether a hold is active, and counts failures since the start of the window
-	// or the end of the last hold, whichever is later. The check for a nonempty cause is required to
-	// use the partial index.
+	// failuresSQL returns whether a hold is active, and counts failures since the start of the
+	// window or the end of the last hold, whichever is later. The check for a nonempty cause is
+	// required to use the partial index.
 	failuresSQL = `SELECT EXISTS (SELECT FROM ebb.compensation_holds WHERE destination = $1 AND active), count(*)
 FROM ebb.sagas WHERE cause = $1 AND cause <> '' AND failing_since > greatest(
 	statement_timestamp() - $2::interval, (SELECT changed_at FROM ebb.compensation_holds WHERE destination = $1))`
@@ -58,9 +59,9 @@ func (u *unitOfWork) holdCheck(ctx context.Context) func(string, saga.HoldPolicy
 	}
 }
 
-// holdIfExceeded reports whether a rejection by dest is held. It starts a hold if too many sagas fail
-// because of dest (G10). A problem in the destination or in Ebb is then more likely than that many
-// simultaneous customer errors.
+// holdIfExceeded reports whether a rejection by dest is held. It starts a hold if too many sagas
+// fail because of dest (G10). A problem in the destination or in Ebb is then more likely than that
+// many simultaneous customer errors.
 func (u *unitOfWork) holdIfExceeded(ctx context.Context, dest string, policy saga.HoldPolicy) (bool, error) {
 	var active bool
 	var failed, succeeded int64

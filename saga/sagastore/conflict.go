@@ -51,7 +51,8 @@ func scanConflict(row pgx.Row, k stepKey) (Conflict, error) {
 }
 
 // Accept applies the result to its step in a, without storing anything. undoMode applies to the
-// success of a do step. Accept returns the errors of saga.Aggregate.AcceptSuccess and AcceptFailure.
+// success of a do step. Accept returns the errors of saga.Aggregate.AcceptSuccess and
+// AcceptFailure.
 func (c Conflict) Accept(a *saga.Aggregate, env saga.Env, undoMode saga.UndoMode) error {
 	switch {
 	case c.otherSuccess:
@@ -101,7 +102,8 @@ type acceptance struct {
 	Conflict
 	// open is the step. For the success of a do step, it has the request that succeeded.
 	open OpenStep
-	// undoMode and undo are set for the success of a do step, and renewed for the failure of an undo.
+	// undoMode and undo are set for the success of a do step, and renewed for the failure of an
+	// undo.
 	undoMode saga.UndoMode
 	undo     []byte
 	renewed  *CorrectedUndo
@@ -121,8 +123,8 @@ func (s *Store) renderAcceptance(ctx context.Context, x *acceptance, renderer Un
 	return err
 }
 
-// requestsBeforeSQL selects a step's requests in order, and whether each was stored before the first
-// response with the vendor ID $4.
+// requestsBeforeSQL selects a step's requests in order, and whether each was stored before the
+// first response with the vendor ID $4.
 const requestsBeforeSQL = `SELECT spec_version, route, content, EXISTS (
 	SELECT FROM (SELECT epoch, recorded_at FROM ebb.calls WHERE ` + ofStep + ` AND vendor_id = $4 AND NOT delivered ORDER BY epoch LIMIT 1) c
 	WHERE c.epoch >= r.since_epoch AND c.recorded_at >= r.created_at)

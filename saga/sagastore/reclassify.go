@@ -99,7 +99,8 @@ func (s *Store) RetryAll(
 // revision is what a Reviser made of a step.
 type revision struct {
 	result *AttemptResult
-	// undo comes from the latest file. renewed repeats a rejected undo that the file does not correct.
+	// undo comes from the latest file. renewed repeats a rejected undo that the file does not
+	// correct.
 	undo, renewed *CorrectedUndo
 	// unmatched is set if the step has a response that no rule matches.
 	unmatched bool
