@@ -366,6 +366,8 @@ func (w *world) checkEnd(s *saga.Saga, e int) {
 		case s.State == saga.Completed && t.State.Terminal() && !w.isRedone(s,
 			d) && !standing && t.State != saga.Skipped && !t.Rules.IgnoreRejections:
 			w.violate("G9: e%d is COMPLETED without its effect at %s", e+1, destName(d))
+		case s.State == saga.Completed && t.State == saga.Expected:
+			w.violate("G9: e%d is COMPLETED before %s has read it", e+1, destName(d))
 		case s.State == saga.Compensated && standing && w.undoMode(e, d) != saga.UndoNone && !w.skippedByOperator(e, d):
 			w.violate("G9: e%d is COMPENSATED, its effect at %s remains", e+1, destName(d))
 		}
