@@ -76,7 +76,8 @@
 // unless the handler is idempotent, retries Do only after [ErrNotFound]. With neither, the step
 // parks until an operator runs `ebb saga resolve`. Find does not apply to Undo: an in-doubt Undo is
 // retried if the handler is idempotent or sets "undo: {idempotent: true}", and parks otherwise. A
-// call during which the process dies five times in a row parks too.
+// call during which the process dies five times in a row parks too. With "undo: none", Ebb never
+// calls Undo, and a call in doubt does not hold up a compensation.
 //
 // A rejected retry does not prove that the in-doubt attempt failed, so Ebb calls Find or parks. Set
 // "idempotent: {same_response: true}" if a retry always returns the result of the first attempt.

@@ -56,14 +56,15 @@ const file = "{ destination: vault, on: E, handler: go, find: true, redact: { bo
 type fixture struct {
 	*endpoint.HTTP
 	endpoint.Store // handlers use only the methods below
+	file           string
 	step           sagastore.Claimed
 	idle           bool
 	knownErr       error
 	lockErr        error
 }
 
-func (*fixture) VersionOf(context.Context, string, int) (*sagastore.Version, error) {
-	return &sagastore.Version{Destination: sagastore.Destination{Source: []byte(file)}}, nil
+func (f *fixture) VersionOf(context.Context, string, int) (*sagastore.Version, error) {
+	return &sagastore.Version{Destination: sagastore.Destination{Source: []byte(f.file)}}, nil
 }
 
 func (*fixture) Versions(context.Context) ([]*sagastore.Version, error) { return nil, nil }
@@ -76,11 +77,14 @@ func (f *fixture) Acquire(string) (func(), error) { return func() {}, f.lockErr 
 
 func (f *fixture) Idle(string, time.Duration, time.Duration) bool { return f.idle }
 
-func setup(t *testing.T, h Handler[record, record]) *fixture {
+func setup(t *testing.T, h Handler[record, record]) *fixture { return setupWithFile(t, h, file) }
+
+func setupWithFile(t *testing.T, h Handler[record, record], file string) *fixture {
 	spec, err := config.Parse("vault.yaml", []byte(file))
 	require.NoError(t, err)
 	env := map[string]string{"EBB_ENCRYPTION_KEY": strings.Repeat("A", 43) + "="}
 	f := &fixture{step: sagastore.Claimed{Dest: "vault", Dir: saga.Do, EventBody: []byte(`{"id":9007199254740993,"pin":"in-secret"}`)}}
+	f.file = file
 	f.HTTP, err = endpoint.New(endpoint.Config{
 		Live: spec, Store: f, Handler: &gocall.Caller{Handler: adapt(h), Locks: f},
 		Lookup: config.Lookup{Env: func(name string) (string, bool) { return env[name], true }},
@@ -310,10 +314,19 @@ func TestRun_RejectsInvalidRegistrations(t *testing.T) {
 	}
 }
 
+func TestUndo_None(t *testing.T) {
+	t.Parallel()
+	f := setupWithFile(t, &fake{do: func(context.Context) (record, error) { return record{ID: 1}, nil }},
+		"{ destination: vault, on: E, handler: go, undo: none }")
+	got := f.Attempt(t.Context(), f.step).Result
+	require.Equal(t, saga.OutcomeSucceeded, got.Outcome)
+	require.Equal(t, saga.UndoNone, got.UndoMode)
+}
+
 func TestHandlerFile_RejectsHTTPKeys(t *testing.T) {
 	t.Parallel()
 	for _, key := range []string{
-		"base_url: x", "undo: none", "result: []", "poll: {}", "callback: {}", "pending_timeout: 1h", "lookup: {}", "redact: { headers: [A] }",
+		"base_url: x", "undo: {}", "result: []", "poll: {}", "callback: {}", "pending_timeout: 1h", "lookup: {}", "redact: { headers: [A] }",
 	} {
 		_, err := config.Parse("a.yaml", []byte("destination: a\non: E\nhandler: go\n"+key))
 		require.ErrorContains(t, err, "does not apply to a Go handler", key)

@@ -35,13 +35,17 @@ func (p *fileParser) handler(root *node) {
 	p.after(root)
 }
 
-// handlerUndo parses the undo section of a Go handler, which only describes its Undo method.
+// handlerUndo parses the undo section of a Go handler, which describes or turns off its Undo method.
 func (p *fileParser) handlerUndo(n *node) {
 	if n == nil {
 		return
 	}
+	if n.kind == kindString && n.text == "none" {
+		p.spec.Rules.UndoNone = true
+		return
+	}
 	if n.get("idempotent") == nil {
-		p.add(n.pos, "undo does not apply to a Go handler, except for undo.idempotent", "remove it")
+		p.add(n.pos, "an undo request does not apply to a Go handler", "set only undo.idempotent, or undo: none")
 		return
 	}
 	idempotent := p.fields(n, "undo", "idempotent").get("idempotent")

@@ -123,6 +123,9 @@ func renderUndo(s *config.Spec, in render.Input, do render.Request, response ren
 	if !s.Handler {
 		return render.Undo(s, in, do, response)
 	}
+	if s.Rules.UndoNone {
+		return render.Rendered{Outcome: saga.OutcomeSkipped}
+	}
 	if !render.IsJSON(do.Body) || !render.IsJSON(response.Body()) {
 		return render.Rendered{Outcome: saga.OutcomeParked, Reason: "the input or output of Do is unknown"}
 	}
