@@ -185,6 +185,9 @@ func outcome(v sagastore.SagaView, sagas []sagastore.SagaView) string {
 		if t.Direction == saga.Do.String() && t.State == saga.Succeeded.String() {
 			done = append(done, t.Destination)
 		}
+		if t.State == saga.Abandoned.String() && t.InDoubt {
+			done = append(done, "unknown result at "+t.Destination)
+		}
 	}
 	state, _ := saga.ParseState(v.State)
 	switch {

@@ -87,6 +87,9 @@ func sagaEvent(k Key, e saga.Emission) schemas.SagaEvent {
 	}
 	for _, t := range e.Saga.Steps {
 		state := t.State.String()
+		if t.ResultUnknown() {
+			state = saga.OutcomeUnknown.String() // ABANDONED would say that it had no effect
+		}
 		if t.Dir == saga.Undo {
 			state = "undo " + state
 		}

@@ -276,6 +276,7 @@ func TestInDoubt_UnneededResultBlocksNothing(t *testing.T) {
 	b.update(bankFile("undo: none\non_rejected: ignore\n"))
 	ignored := b.order("ignored", lostResponse)
 	b.awaitSagaState(ignored, "COMPLETED")
+	require.Contains(t, b.exits(0, "why", ignored), "unknown result at bank")
 	b.heal()
 	b.awaitSagaState(b.versionedEvent("ignored", "Placed", 2, `{}`), "COMPLETED")
 	for _, id := range []string{canceled, ignored} {
