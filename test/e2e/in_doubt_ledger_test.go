@@ -11,22 +11,22 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// bankFault changes how the bank answers a charge or refund.
-type bankFault struct {
+// ledgerFault changes how the API answers a charge or refund.
+type ledgerFault struct {
 	// refuses keeps the request from taking effect.
 	refuses  bool
 	response apiResponse
 }
 
 var (
-	gatewayTimeout = bankFault{response: respondWith(400, `{"code":"GATEWAY_TIMEOUT"}`)}
-	invalidRequest = bankFault{refuses: true, response: respondWith(400, `{"code":"INVALID"}`)}
-	lostResponse   = bankFault{response: apiResponse{lost: true}}
-	serverError    = bankFault{response: respondWith(500, `{}`)}
+	gatewayTimeout = ledgerFault{response: respondWith(400, `{"code":"GATEWAY_TIMEOUT"}`)}
+	invalidRequest = ledgerFault{refuses: true, response: respondWith(400, `{"code":"INVALID"}`)}
+	lostResponse   = ledgerFault{response: apiResponse{lost: true}}
+	serverError    = ledgerFault{response: respondWith(500, `{}`)}
 )
 
-// bank is a payment API with a ledger. It keeps idempotency keys separately for each token.
-type bank struct {
+// ledgerAPI is a payment API with a ledger. It keeps idempotency keys separately for each token.
+type ledgerAPI struct {
 	*fakeAPI
 	*stack
 	tokenFile string
@@ -34,20 +34,20 @@ type bank struct {
 	mu      sync.Mutex
 	entries map[string][]string  // "charge" and "refund", by aggregate
 	keys    map[string]bool      // token and key of each request that took effect
-	faults  map[string]bankFault // by aggregate and entry
+	faults  map[string]ledgerFault // by aggregate and entry
 	// failed is how many more lookups report a charge as failed, by aggregate.
 	failed map[string]int
 }
 
 const (
-	bankLookup = "lookup: { url: /charge, consistency_delay: 0s,\n" +
+	ledgerLookup = "lookup: { url: /charge, consistency_delay: 0s,\n" +
 		"  result: [ { succeeded: response.state == \"done\" }, { rejected: response.state == \"failed\" },\n" +
 		"    { not_found: status == 404 } ] }\n"
-	bankUndo = "undo: { method: POST, url: /refund, " + okResult + " }\n"
+	ledgerUndo = "undo: { method: POST, url: /refund, " + okResult + " }\n"
 )
 
-// bankFile returns the file of the destination "bank", followed by more.
-func bankFile(more string) string {
+// ledgerFile returns the file of the destination "bank", followed by more.
+func ledgerFile(more string) string {
 	return `destination: bank
 on: Placed
 base_url: "${env:WORLD_URL}"
@@ -60,21 +60,22 @@ result: [ { succeeded: response.state == "done" } ]
 ` + more
 }
 
-// startBank starts Ebb with bankFile(more), and completes one charge, by which Ebb verifies its lookups.
-func startBank(t *testing.T, more string) *bank {
+// startLedger starts Ebb with ledgerFile(more), and completes one charge, by which Ebb verifies
+// its lookups.
+func startLedger(t *testing.T, more string) *ledgerAPI {
 	t.Helper()
-	b := &bank{
+	b := &ledgerAPI{
 		tokenFile: filepath.Join(t.TempDir(), "token"),
-		entries:   map[string][]string{}, keys: map[string]bool{}, faults: map[string]bankFault{}, failed: map[string]int{},
+		entries:   map[string][]string{}, keys: map[string]bool{}, faults: map[string]ledgerFault{}, failed: map[string]int{},
 	}
 	require.NoError(t, os.WriteFile(b.tokenFile, []byte("first-token"), 0o600))
 	b.fakeAPI = startFakeAPI(t, b.serve)
-	b.stack = b.pipeline(t, map[string]string{"bank": strings.Replace(bankFile(more), "TOKEN_FILE", b.tokenFile, 1)})
+	b.stack = b.pipeline(t, map[string]string{"bank": strings.Replace(ledgerFile(more), "TOKEN_FILE", b.tokenFile, 1)})
 	b.awaitSagaState(b.event("known", "Placed", `{}`), "COMPLETED")
 	return b
 }
 
-func (b *bank) serve(r apiRequest) apiResponse {
+func (b *ledgerAPI) serve(r apiRequest) apiResponse {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	entry, _, _ := strings.Cut(r.Target[1:], "?")
@@ -102,42 +103,42 @@ func (b *bank) serve(r apiRequest) apiResponse {
 }
 
 // fail applies the fault to the aggregate's requests for an entry, "charge" or "refund".
-func (b *bank) fail(aggregate, entry string, fault bankFault) {
+func (b *ledgerAPI) fail(aggregate, entry string, fault ledgerFault) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.faults[aggregate+" "+entry] = fault
 }
 
-func (b *bank) heal() {
+func (b *ledgerAPI) heal() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	clear(b.faults)
 }
 
 // order starts a saga whose charge has the fault.
-func (b *bank) order(aggregate string, fault bankFault) string {
+func (b *ledgerAPI) order(aggregate string, fault ledgerFault) string {
 	b.fail(aggregate, "charge", fault)
 	return b.event(aggregate, "Placed", `{}`)
 }
 
-func (b *bank) ledger(aggregate string) string {
+func (b *ledgerAPI) ledger(aggregate string) string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return strings.Join(b.entries[aggregate], " ")
 }
 
 // posts counts the aggregate's requests other than lookups.
-func (b *bank) posts(aggregate string) int {
+func (b *ledgerAPI) posts(aggregate string) int {
 	return len(slices.DeleteFunc(b.fakeAPI.calls(aggregate, "bank"), func(r apiRequest) bool { return r.Method == "GET" }))
 }
 
-func (b *bank) operate(args ...string) {
+func (b *ledgerAPI) operate(args ...string) {
 	b.t.Helper()
 	b.exits(0, append(args, "--yes", "--reason", "test")...)
 }
 
 // update replaces the file and waits until it is registered.
-func (b *bank) update(file string) {
+func (b *ledgerAPI) update(file string) {
 	file = strings.Replace(file, "TOKEN_FILE", b.tokenFile, 1)
 	save(b.t, b.dir, "bank", file)
 	b.until(func() (bool, string) {
@@ -147,7 +148,7 @@ func (b *bank) update(file string) {
 
 func TestUnmatched_ClientErrorStaysInDoubt(t *testing.T) {
 	t.Parallel()
-	b := startBank(t, bankUndo)
+	b := startLedger(t, ledgerUndo)
 	canceled := b.order("canceled", gatewayTimeout)
 	retried := b.order("retried", gatewayTimeout)
 	invalid := b.order("invalid", invalidRequest)
@@ -161,7 +162,7 @@ func TestUnmatched_ClientErrorStaysInDoubt(t *testing.T) {
 	b.awaitSagaState(canceled, "COMPENSATING", "bank undo parked", "--not-happened")
 
 	// The corrected requests have new keys.
-	b.update(strings.NewReplacer("/charge", `"/charge?v=2"`, "/refund", `"/refund?v=2"`).Replace(bankFile(bankUndo)))
+	b.update(strings.NewReplacer("/charge", `"/charge?v=2"`, "/refund", `"/refund?v=2"`).Replace(ledgerFile(ledgerUndo)))
 	out, code := b.run("retry", retried, "--yes", "--reason", "test")
 	require.NotZero(t, code, out)
 	b.operate("saga", "resolve", invalid, "bank", "--not-happened")
@@ -176,7 +177,7 @@ func TestUnmatched_ClientErrorStaysInDoubt(t *testing.T) {
 
 func TestUnmatched_ClientErrorIsLookedUp(t *testing.T) {
 	t.Parallel()
-	b := startBank(t, bankLookup+bankUndo)
+	b := startLedger(t, ledgerLookup+ledgerUndo)
 	charged := b.order("charged", gatewayTimeout)
 	invalid := b.order("invalid", invalidRequest)
 	canceled := b.order("canceled", invalidRequest)
@@ -198,13 +199,13 @@ func TestUnmatched_ClientErrorIsLookedUp(t *testing.T) {
 // A new rule applies to the stored response without waiting for the lookup to become reliable.
 func TestUnmatched_ReclassifiedDuringLookups(t *testing.T) {
 	t.Parallel()
-	slowLookup := strings.Replace(bankLookup, "0s", "2h", 1) + bankUndo
-	b := startBank(t, slowLookup)
+	slowLookup := strings.Replace(ledgerLookup, "0s", "2h", 1) + ledgerUndo
+	b := startLedger(t, slowLookup)
 	id := b.order("a", invalidRequest)
 	b.until(func() (bool, string) {
 		return strings.Contains(b.outcomes(id, "bank"), "NOT_FOUND"), b.describeSteps(id)
 	})
-	b.update(strings.Replace(bankFile(slowLookup), "result: [ ", "result: [ { rejected: status == 400 }, ", 1))
+	b.update(strings.Replace(ledgerFile(slowLookup), "result: [ ", "result: [ { rejected: status == 400 }, ", 1))
 	b.operate("retry", id)
 	b.awaitSagaState(id, "COMPENSATED")
 	require.Empty(t, b.ledger("a"))
@@ -213,7 +214,7 @@ func TestUnmatched_ReclassifiedDuringLookups(t *testing.T) {
 // The API replays a 500, and its search shows the charge as failed before it shows the success.
 func TestLookup_EarlyRejectionIsNotTrusted(t *testing.T) {
 	t.Parallel()
-	b := startBank(t, "idempotent: { same_response: true }\n"+bankLookup+bankUndo)
+	b := startLedger(t, "idempotent: { same_response: true }\n"+ledgerLookup+ledgerUndo)
 	b.mu.Lock()
 	b.failed["a"] = 1
 	b.mu.Unlock()
@@ -228,7 +229,7 @@ func TestInDoubt_LookedUpOnceKeyIsLost(t *testing.T) {
 	t.Parallel()
 	undo := "undo: { method: POST, url: /refund, " + okResult + ", lookup: { url: /refund, " +
 		"result: [ { succeeded: response.state == \"done\" }, { not_found: status == 404 } ] } }\n"
-	b := startBank(t, "idempotent: true\n"+bankLookup+undo)
+	b := startLedger(t, "idempotent: true\n"+ledgerLookup+undo)
 	refunded := b.event("refunded", "Placed", `{}`)
 	b.awaitSagaState(refunded, "COMPLETED")
 	b.fail("refunded", "refund", lostResponse)
@@ -246,14 +247,14 @@ func TestInDoubt_LookedUpOnceKeyIsLost(t *testing.T) {
 	require.Equal(t, "charge", b.ledger("charged"))
 	require.Equal(t, "charge refund", b.ledger("refunded"))
 
-	b.update(bankFile("idempotent: { window: 1s }\n" + bankLookup + undo))
+	b.update(ledgerFile("idempotent: { window: 1s }\n" + ledgerLookup + undo))
 	b.awaitSagaState(b.order("expired", lostResponse), "COMPLETED")
 	require.Equal(t, "charge", b.ledger("expired"))
 }
 
 func TestInDoubt_OnlyUndoIsIdempotent(t *testing.T) {
 	t.Parallel()
-	b := startBank(t, "undo: { method: POST, url: /refund, idempotent: true, "+okResult+" }\n")
+	b := startLedger(t, "undo: { method: POST, url: /refund, idempotent: true, "+okResult+" }\n")
 	id := b.order("a", lostResponse)
 	b.awaitSagaState(id, "RUNNING", "not safe to resend")
 	b.operate("saga", "resolve", id, "bank", "--happened")
@@ -267,13 +268,13 @@ func TestInDoubt_OnlyUndoIsIdempotent(t *testing.T) {
 
 func TestInDoubt_UnneededResultBlocksNothing(t *testing.T) {
 	t.Parallel()
-	b := startBank(t, "undo: none\n")
+	b := startLedger(t, "undo: none\n")
 	canceled := b.order("canceled", gatewayTimeout)
 	b.awaitSagaState(canceled, "RUNNING", "no result rule matches")
 	b.operate("saga", "compensate", canceled)
 	b.awaitSagaState(canceled, "COMPENSATED")
 
-	b.update(bankFile("undo: none\non_rejected: ignore\n"))
+	b.update(ledgerFile("undo: none\non_rejected: ignore\n"))
 	ignored := b.order("ignored", lostResponse)
 	b.awaitSagaState(ignored, "COMPLETED")
 	require.Contains(t, b.exits(0, "why", ignored), "unknown result at bank")
@@ -289,7 +290,7 @@ func TestInDoubt_UnneededResultBlocksNothing(t *testing.T) {
 
 func TestInDoubt_ParksAfterMaxAttempts(t *testing.T) {
 	t.Parallel()
-	b := startBank(t, "idempotent: true\n"+bankUndo)
+	b := startLedger(t, "idempotent: true\n"+ledgerUndo)
 	id := b.order("a", serverError)
 	b.until(func() (bool, string) {
 		out, _ := b.run("status")
