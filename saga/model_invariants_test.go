@@ -347,7 +347,8 @@ func (w *world) rejected(s *saga.Saga) bool {
 		return true // the rejection may have been reversed since
 	}
 	for _, t := range s.Steps {
-		if t.Dir == saga.Do && t.State == saga.Rejected && !t.Rules.IgnoreRejections && !w.b.late[destIndex(t.Dest)] {
+		parksInstead := w.b.late[destIndex(t.Dest)] && w.resolutions == 0 // unless an operator confirms the rejection
+		if t.Dir == saga.Do && t.State == saga.Rejected && !t.Rules.IgnoreRejections && !parksInstead {
 			return true
 		}
 	}
