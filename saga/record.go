@@ -211,8 +211,8 @@ func (a *Aggregate) handleLookupResult(env Env, s *Saga, t *Step, r Result) {
 }
 
 // handleInconclusiveLookup resends the request if that is safe, because the response is more
-// conclusive. Otherwise it repeats the lookup. A step that needs a rule, or whose result is not needed,
-// waits only for as long as the destination's index may lag.
+// conclusive. Otherwise it repeats the lookup. A step that needs a rule, or whose result is not
+// needed, waits only for as long as the destination's index may lag.
 func (t *Step) handleInconclusiveLookup(env Env, s *Saga, r Result) {
 	caughtUp := env.Now >= t.SentUntil.Add(UnprovenFactor*t.Rules.ConsistencyDelayFor(t.Dir)) && !r.Outage
 	mayResend := t.deduplicated(env) && !t.exhausted() && !t.unmatched() && (t.Dir == Undo || !s.State.BeingCompensated())

@@ -23,7 +23,8 @@ const doubtStepsSQL = `SELECT * FROM (
 
 // doubtSQL returns the number of sagas with such steps at each destination, and the oldest step.
 const doubtSQL = `WITH doubt AS MATERIALIZED (` + doubtStepsSQL + `)
-SELECT DISTINCT ON (d.destination) d.destination, n.sagas, d.first_attempt_at, d.reason, d.reason_code, s.id, s.aggregate_type, s.aggregate_id
+SELECT DISTINCT ON (d.destination) d.destination, n.sagas, d.first_attempt_at, d.reason, d.reason_code,
+	s.id, s.aggregate_type, s.aggregate_id
 FROM doubt d JOIN ebb.sagas s ON s.id = d.saga_id
 JOIN (SELECT destination, count(DISTINCT saga_id) AS sagas FROM doubt GROUP BY destination) n USING (destination)
 ORDER BY d.destination, d.first_attempt_at`
