@@ -364,6 +364,8 @@ func (w *world) checkEnd(s *saga.Saga, e int) {
 		}
 		standing := w.effect[e][d] == applied && w.undid[e][d] == 0
 		switch {
+		case s.State == saga.Completed && t.State == saga.Expected:
+			w.violate("G9: e%d is COMPLETED before %s has consumed it", e+1, destName(d))
 		case s.State == saga.Completed && t.State.Terminal() && !w.isRedone(s,
 			d) && !standing && t.State != saga.Skipped && !t.Rules.IgnoreRejections:
 			w.violate("G9: e%d is COMPLETED without its effect at %s", e+1, destName(d))

@@ -10,9 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// bank is a payment API that answers a repeated idempotency key with its first response, even a
-// rejection. It also holds stock.
-type bank struct {
+// replayingBank is a payment API that answers a repeated idempotency key with its first response,
+// even a rejection. It also holds stock.
+type replayingBank struct {
 	*stack
 	api *fakeAPI
 
@@ -23,10 +23,10 @@ type bank struct {
 	charges, stock    map[string]int // by aggregate
 }
 
-// startBank starts a pipeline in which pay follows hold. more is added to the file of pay.
-func startBank(t *testing.T, more string) *bank {
+// startReplayingBank starts a pipeline in which pay follows hold. more is added to pay's file.
+func startReplayingBank(t *testing.T, more string) *replayingBank {
 	t.Helper()
-	b := &bank{responses: map[string]apiResponse{}, charges: map[string]int{}, stock: map[string]int{}}
+	b := &replayingBank{responses: map[string]apiResponse{}, charges: map[string]int{}, stock: map[string]int{}}
 	b.api = startFakeAPI(t, b.serve)
 	b.stack = b.api.pipeline(t, map[string]string{"hold": holdFile, "pay": payFile(more + `idempotent: true
 result: [ { succeeded: status == 200 }, { rejected: status == 402 } ]
@@ -39,7 +39,7 @@ undo:
 	return b
 }
 
-func (b *bank) serve(r apiRequest) apiResponse {
+func (b *replayingBank) serve(r apiRequest) apiResponse {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	declined := respondWith(http.StatusPaymentRequired, `{}`)
@@ -69,14 +69,14 @@ func (b *bank) serve(r apiRequest) apiResponse {
 	return response
 }
 
-func (b *bank) set(setting *bool, value bool) {
+func (b *replayingBank) set(setting *bool, value bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	*setting = value
 }
 
 // requireHolds checks the number of charges, and of stock holds, that remain for an aggregate.
-func (b *bank) requireHolds(aggregate string, want int) {
+func (b *replayingBank) requireHolds(aggregate string, want int) {
 	b.t.Helper()
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -92,7 +92,7 @@ func (s *stack) confirm(args ...string) string {
 
 func TestCompensationHold_SavesValidOrders(t *testing.T) {
 	t.Parallel()
-	b := startBank(t, "compensation_hold: { count: 1, window: 1h }\n")
+	b := startReplayingBank(t, "compensation_hold: { count: 1, window: 1h }\n")
 	b.set(&b.declines, true)
 	b.awaitSagaState(b.event("first", "Placed", `{}`), "COMPENSATED")
 	invalid := b.event("invalid", "Placed", `{}`)
@@ -125,7 +125,7 @@ func TestCompensationHold_SavesValidOrders(t *testing.T) {
 
 func TestRejection_DoesNotPreventRefund(t *testing.T) {
 	t.Parallel()
-	b := startBank(t, "")
+	b := startReplayingBank(t, "")
 
 	// The refund is declined twice. Each retry needs a new key, which is also part of the body.
 	id := b.event("refund", "Placed", `{}`)
