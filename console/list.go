@@ -145,7 +145,9 @@ func (c *Console) export(w http.ResponseWriter, r *http.Request) error {
 	if len(list) > maxExport {
 		return &inputError{fmt.Errorf("more than %d aggregates match; narrow the time range to export them", maxExport)}
 	}
-	rows := [][]string{{"source", "id", "state", "customer", "amount", "currency", "created_at", "attention", "wait_reason", "remaining_effects"}}
+	rows := [][]string{
+		{"source", "id", "state", "customer", "amount", "currency", "created_at", "attention", "wait_reason", "remaining_effects"},
+	}
 	for _, s := range list {
 		rows = append(rows, []string{
 			csvText(s.Aggregate), csvText(s.ID), s.State, csvText(s.Customer), s.Amount, csvText(s.Currency), iso(s.CreatedAt),

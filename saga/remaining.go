@@ -26,7 +26,8 @@ func (s *Saga) skipLeavesEffect(t *Step) bool {
 	return (t.InDoubt || t.Conflict == ConflictOpen) && !t.Rules.UndoNone
 }
 
-// republish publishes the outcome of a finished saga again, after its remaining effects have changed.
+// republish publishes the outcome of a finished saga again, after its remaining effects have
+// changed.
 func (a *Aggregate) republish(s *Saga) {
 	switch s.State {
 	case Completed:

@@ -102,7 +102,8 @@ type SagaEvent struct {
 	Attention     string `avro:"attention,omitzero"`  // why the saga requires operator action
 	Canceled      bool   `avro:"canceled"`            // by a cancel event or an operator
 	RejectedBy    string `avro:"rejectedBy,omitzero"` // destination whose rejection started compensation
-	// RemainingEffects lists the destinations at which an operator's skip has or may have left an effect.
+	// RemainingEffects lists the destinations at which an operator's skip has or may have left an
+	// effect.
 	RemainingEffects []string `avro:"remainingEffects"`
 }
 

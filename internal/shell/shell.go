@@ -18,11 +18,12 @@ func Quote(text string) string {
 	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
 
-// placeholders are the words that stand for free text in suggested commands. Other placeholders, such
-// as TIME, are not valid values anyway.
+// placeholders are the words that stand for free text in suggested commands. Other placeholders,
+// such as TIME, are not valid values anyway.
 var placeholders = []string{"TEXT", "WHERE"}
 
-// IsPlaceholder reports whether value is a placeholder of a suggested command that was not filled in.
+// IsPlaceholder reports whether value is a placeholder of a suggested command that was not filled
+// in.
 func IsPlaceholder(value string) bool {
 	return slices.Contains(placeholders, strings.TrimSpace(value))
 }

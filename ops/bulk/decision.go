@@ -15,15 +15,15 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// Decision is an operator's action on one saga. It is previewed and confirmed like an operation, but
-// applied at once.
+// Decision is an operator's action on one saga. It is previewed and confirmed like an operation,
+// but applied at once.
 type Decision struct {
 	Saga saga.ID
 	resolve.Request
 }
 
-// Target returns the value that ties a plan to the decision. It is a digest, because the request may
-// contain a destination's unmasked response.
+// Target returns the value that ties a plan to the decision. It is a digest, because the request
+// may contain a destination's unmasked response.
 func (d Decision) Target() string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%#v", d.Request))
 	return fmt.Sprintf("saga %s with options %x", d.Saga, sum[:8])

@@ -1,6 +1,6 @@
-// Package bulk previews and executes operator actions. An operation retries or resolves parked steps,
-// resends events or cancels orders. It can cover thousands of orders, but affects only a few until
-// one has succeeded.
+// Package bulk previews and executes operator actions. An operation retries or resolves parked
+// steps, resends events or cancels orders. It can cover thousands of orders, but affects only a few
+// until one has succeeded.
 //
 // # Model
 //

@@ -35,7 +35,8 @@ type Outcome struct {
 	Reason     *string `json:"reason"`
 	Canceled   bool    `json:"canceled"`
 	RejectedBy *string `json:"rejected_by"`
-	// RemainingEffects lists the destinations at which an operator's skip has or may have left an effect.
+	// RemainingEffects lists the destinations at which an operator's skip has or may have left an
+	// effect.
 	RemainingEffects []string `json:"remaining_effects"`
 	// Results has an entry for each destination in the saga's plan.
 	Results map[string]Result `json:"results"`

@@ -156,8 +156,8 @@ func (s *Store) Skip(ctx context.Context, id saga.ID, dest string, dir saga.Dire
 	})
 }
 
-// CompensateSaga compensates a running or completed saga. It returns ErrCancelRejected if the source
-// forbids that; see CompensateRejection.
+// CompensateSaga compensates a running or completed saga. It returns ErrCancelRejected if the
+// source forbids that; see CompensateRejection.
 func (s *Store) CompensateSaga(ctx context.Context, id saga.ID, by Action) error {
 	return s.operate(ctx, id, "compensate", by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
 		found := a.Find(id)

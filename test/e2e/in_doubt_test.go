@@ -135,7 +135,8 @@ func TestInDoubt_RetriesExhausted(t *testing.T) {
 			out, code := s.run("saga", "resolve", "-y", s.sagaID(id), "billing", "--happened", "--reason", "seen at the gateway")
 			require.Equal(t, exitUsage, code, out)
 			require.Regexp(t, "nothing was changed.*--response FILE.*--without-response", out)
-			out, code = s.run("saga", "resolve", "-y", s.sagaID(id), "billing", "--happened", "--response", response, "--reason", "seen at the gateway")
+			out, code = s.run("saga", "resolve", "-y", s.sagaID(id), "billing", "--happened", "--response", response,
+				"--reason", "seen at the gateway")
 			require.Zero(t, code, out)
 			s.await(id, "CANCELED")
 			s.until(func() (bool, string) { return s.order(id).Attention == nil, "the order still needs attention" })
