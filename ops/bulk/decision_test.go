@@ -138,7 +138,8 @@ func TestRetry_SkipsStepWhoseOrderWasCanceledSincePreview(t *testing.T) {
 	b := setup(t)
 	b.read("billing", 1, 3)
 	b.loseResponses()
-	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.steps SET state = 'PARKED', response_kind = 'unmatched', response_epoch = epoch")
+	_, err := b.pool.Exec(t.Context(),
+		"UPDATE ebb.steps SET state = 'PARKED', reason_code = 'unmatched', response_kind = 'unmatched', response_epoch = epoch")
 	require.NoError(t, err)
 	plan := b.preview(Selection{Action: Retry, Destination: "billing"})
 	_, err = cancelIn(b.store)(t.Context(), "1", by)

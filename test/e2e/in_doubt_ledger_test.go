@@ -32,8 +32,8 @@ type ledgerAPI struct {
 	tokenFile string
 
 	mu      sync.Mutex
-	entries map[string][]string  // "charge" and "refund", by aggregate
-	keys    map[string]bool      // token and key of each request that took effect
+	entries map[string][]string    // "charge" and "refund", by aggregate
+	keys    map[string]bool        // token and key of each request that took effect
 	faults  map[string]ledgerFault // by aggregate and entry
 	// failed is how many more lookups report a charge as failed, by aggregate.
 	failed map[string]int

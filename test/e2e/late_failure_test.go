@@ -88,7 +88,7 @@ func TestStripe_WatchesRefunds(t *testing.T) {
 func TestAdyen_WatchesCapture(t *testing.T) {
 	t.Parallel()
 	p, webhooks := startReadyMade(t, "adyen")
-	p.on("a", "POST /payments", respondWith(200, `{"pspReference":"P1","resultCode":"Authorised"}`))
+	p.on("a", "POST /payments", respondWith(200, `{"pspReference":"P1","resultCode":"Authorised"}`)) //nolint:misspell // Adyen's spelling
 	id := p.event("a", "Placed", cardOrder)
 	p.awaitSagaState(id, "COMPLETED")
 	webhooks.deliver(`{"destination":"adyen","direction":"do","id":"P1",
