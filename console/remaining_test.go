@@ -2,13 +2,26 @@ package console_test
 
 import (
 	"testing"
+	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
 )
+
+// erase erases all events of an aggregate.
+func (b fixture) erase(aggregate, id string) {
+	b.Helper()
+	e := sagastore.Erasure{Type: aggregate, ID: id, At: time.Now()}
+	require.NoError(b, b.pool.QueryRow(b.Context(), "SELECT array_agg(id) FROM ebb.events WHERE aggregate_id = $1", id).Scan(&e.Events))
+	batch := &pgx.Batch{}
+	sagastore.QueueErase(batch, e)
+	require.NoError(b, b.pool.SendBatch(b.Context(), batch).Close())
+}
 
 func TestSkippedUndo_IsReportedEverywhere(t *testing.T) {
 	t.Parallel()
@@ -45,6 +58,9 @@ func TestSkippedUndo_IsReportedEverywhere(t *testing.T) {
 	require.Len(t, sagas, 1)
 	require.Equal(t, saga.PartiallyCompensated, sagas[0].State)
 	require.Equal(t, []string{"to-booking"}, sagas[0].RemainingEffects)
+
+	b.erase("booking", "charged")
+	require.Equal(t, "charged", b.ids("/aggregates?state=PARTIALLY_COMPENSATED"), "erasure does not refund the charge")
 
 	manual := actionFields(t, b.get(page).text, "manual")
 	manual.Set("reference", "transfer 7")

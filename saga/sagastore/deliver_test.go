@@ -321,6 +321,19 @@ func TestDeliver_StoresNothingForErasedAggregate(t *testing.T) {
 	require.Empty(t, b.texts("SELECT outcome FROM ebb.calls"))
 }
 
+func TestErase_RemovesVendorIDFromAuditLog(t *testing.T) {
+	t.Parallel()
+	b := setup(t, pay())
+	c := b.pendingOrder(1, "psp-1")
+	b.requireDelivery(byID("psp-1"), saga.OutcomeSucceeded, saga.DeliveryApplied)
+	const mentions = "SELECT reason FROM ebb.operator_actions WHERE reason LIKE '%psp-1%'"
+	require.Len(t, b.texts(mentions), 1)
+	batch := &pgx.Batch{}
+	QueueErase(batch, Erasure{Type: "order", ID: "1", Events: []uuid.UUID{uuid.UUID(c.Saga)}, At: time.Now()})
+	require.NoError(t, b.pool.SendBatch(t.Context(), batch).Close())
+	require.Empty(t, b.texts(mentions))
+}
+
 // restored returns a store whose backup predates all sagas, recovered from b's checkpoints.
 func (b *testBundle) restored(d Destination) *testBundle {
 	b.t.Helper()

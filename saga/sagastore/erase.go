@@ -51,7 +51,7 @@ func LockAggregate(ctx context.Context, tx pgx.Tx, k Key) error {
 func QueueErase(b *pgx.Batch, e Erasure) {
 	b.Queue(eraseCopiesSQL, e.Type, e.ID, e.Events)
 	if !e.Final {
-		b.Queue(eraseInPlaceSQL, e.Type, e.ID, e.Events, e.At, saga.CreateRejected)
+		b.Queue(eraseInPlaceSQL, e.Type, e.ID, e.Events, e.At, saga.CreateRejected, string(saga.ReasonEffectRemains))
 		return
 	}
 	b.Queue(eraseFinalSQL, e.Type, e.ID, e.Events)
@@ -123,14 +123,16 @@ const (
 )`
 
 	// Unfinished sagas and steps occur only when a recovery repeats the erasure. They keep the reason
-	// why they are waiting. The reason $5 holds no data, and tells a rejection from a cancel.
+	// why they are waiting. The reason $5 holds no data, and tells a rejection from a cancel. The
+	// code $6 marks an effect that remains.
 	eraseInPlaceSQL = erasedEventsSQL + `, events AS (
 	UPDATE ebb.events e SET payload = NULL, body = NULL, digest = NULL, customer = NULL, search = NULL, traceparent = ''
 	FROM gone WHERE e.id = gone.id
 ), sagas AS (
 	UPDATE ebb.sagas s SET reason = '' FROM gone WHERE s.id = gone.id AND s.state IN ('COMPLETED', 'COMPENSATED') AND s.reason <> $5
 ), steps AS (
-	UPDATE ebb.steps t SET reason = '', reason_code = '', reason_arg = '', undo_mode = replace(undo_mode, 'pinned', 'erased')
+	UPDATE ebb.steps t SET reason = '', reason_arg = '', undo_mode = replace(undo_mode, 'pinned', 'erased'),
+		reason_code = CASE t.reason_code WHEN $6 THEN t.reason_code ELSE '' END
 	FROM gone WHERE t.saga_id = gone.id AND t.state IN ('SUCCEEDED', 'SKIPPED', 'REJECTED', 'ABANDONED')
 ), markers AS (
 	UPDATE ebb.cancel_markers SET reason = '' WHERE aggregate_type = $1 AND aggregate_id = $2
@@ -144,10 +146,13 @@ const (
 
 // eraseCopiesSQL deletes what was derived from the events. Deleting outbox rows loses no events,
 // because the change stream reads them from the WAL. The bounds on their IDs limit the scan.
+// The audit entry of a delivery names the vendor's ID, which is part of a response.
 var eraseCopiesSQL = erasedEventsSQL + `, requests AS (DELETE FROM ebb.requests r USING gone WHERE r.saga_id = gone.id
 ), calls AS (DELETE FROM ebb.calls c USING gone WHERE c.saga_id = gone.id
 ), items AS (UPDATE ebb.operation_items i SET reason = '' FROM gone WHERE i.saga_id = gone.id AND i.reason <> ''
-), actions AS (UPDATE ebb.operator_actions a SET before = '{}', after = '{}' FROM gone WHERE a.target = gone.id::text
+), actions AS (UPDATE ebb.operator_actions a SET before = '{}', after = '{}',
+		reason = CASE WHEN a.action LIKE 'deliver %' THEN '' ELSE a.reason END
+	FROM gone WHERE a.target = gone.id::text
 ), deleted AS (DELETE FROM ebb.outbox o USING gone
 	WHERE o.id >= (SELECT ` + MinIDSQL("greatest(min(least(gone.created_at, s.created_at)) - interval '1 hour', 'epoch')") + `
 			FROM gone JOIN ebb.sagas s USING (id))
