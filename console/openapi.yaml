@@ -794,6 +794,7 @@ components:
         failed: { type: integer }
         skipped: { type: integer }
         waits: { type: string }
+        changed: { type: integer, description: The number of skipped items that had changed since the preview }
         examples: { type: array, items: { type: object, required: [saga, order, destination, direction, state] } }
     Latency:
       type: object

@@ -68,6 +68,9 @@ func (f bulkFlags) run(e *env, s bulk.Selection, scan bulk.Backfill) error {
 	}
 	err = printOne(e, o, func(w io.Writer, o bulk.Operation) {
 		fmt.Fprintf(w, "operation %d: %s %s, %d total; see `ebb operations show %d`\n", o.ID, o.Action, escape(o.Selection), o.Items, o.ID)
+		if s.Action == bulk.Cancel {
+			fmt.Fprintln(w, "Anything that changes before its turn is not canceled, and is reported by `ebb status`.")
+		}
 	})
 	if err != nil || !e.live || f.Yes { // a script must not wait, even on a terminal
 		return err
@@ -197,6 +200,9 @@ func (cancelCmd) Help() string {
 	return `Prints the steps to undo for each aggregate and asks for confirmation. The operation runs in the background. It cancels
 one aggregate at a time until one is compensated, then increases the batch size. If the first three fail, or an entire
 later batch fails, the operation stops and skips the rest.
+
+An aggregate that changes after the preview, for example by completing another step, is not canceled. "ebb status" reports
+it until you cancel it again, or for a day.
 
 The sample's orders are canceled by the order service. For any other source, the compensator compensates the create
 event's saga and the later ones. Ebb does not change the service's tables, so the service learns of the cancel from the

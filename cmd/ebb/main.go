@@ -57,7 +57,7 @@ type cli struct {
 	Cancel      cancelCmd      `cmd:"" group:"Operations" help:"Cancel one or more orders and compensate their sagas."`
 	Operations  operationsCmd  `cmd:"" group:"Operations" help:"Inspect, pause, resume and stop bulk operations."`
 	Destination destinationCmd `cmd:"" group:"Operations" help:"Add, list, pause and resume destinations, or compensate their held sagas."`
-	Dlq         dlqCmd         `cmd:"" group:"Operations" help:"List dead letters (unreadable records), or show one in full."`
+	Dlq         dlqCmd         `cmd:"" group:"Operations" help:"List unreadable records and undelivered outcomes, or show one in full."`
 	Redrive     redriveCmd     `cmd:"" group:"Operations" help:"Reprocess dead letters after fixing the cause, or dismiss them."`
 	Reconcile   reconcileCmd   `cmd:"" group:"Operations" help:"List outbox events that are missing from Kafka."`
 	Retention   retentionCmd   `cmd:"" group:"Operations" help:"Delete finished orders, outbox rows and other data older than the retention period."`

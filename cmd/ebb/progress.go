@@ -63,8 +63,8 @@ func (b *progressBar) Write(p []byte) (int, error) {
 }
 
 // followOperation shows a progress bar until the operation stops running, and then prints its
-// result. It returns an error unless the operation finishes without failures. An interrupt leaves the
-// operation running.
+// result. It returns an error unless the operation finishes without failed or changed items. An
+// interrupt leaves the operation running.
 func followOperation(e *env, interval time.Duration, id int64, read func() (bulk.Progress, error)) error {
 	fmt.Fprintln(e.stderr, "Press Ctrl-C to stop watching. The operation continues in the background.")
 	bar := &progressBar{terminal: e.stderr}
@@ -84,6 +84,9 @@ func followOperation(e *env, interval time.Duration, id int64, read func() (bulk
 			printOperation(e.stdout, p)
 			if p.State != bulk.Finished || p.Failed > 0 {
 				return fmt.Errorf("operation %d is %s with %d failed", id, p.State, p.Failed)
+			}
+			if p.Changed > 0 {
+				return fmt.Errorf("operation %d skipped %d that changed after the preview; run the command again to include them", id, p.Changed)
 			}
 			return nil
 		}

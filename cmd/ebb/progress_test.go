@@ -47,6 +47,15 @@ func TestFollowOperation_EndsWhenNotRunning(t *testing.T) {
 	}
 }
 
+func TestFollowOperation_FailsIfItemsChanged(t *testing.T) {
+	t.Parallel()
+	e := &env{ctx: t.Context(), stdout: io.Discard, stderr: io.Discard}
+	err := followOperation(e, time.Nanosecond, 7, func() (bulk.Progress, error) {
+		return bulk.Progress{Operation: bulk.Operation{ID: 7, State: bulk.Finished, Items: 1, Skipped: 1}, Changed: 1}, nil
+	})
+	require.ErrorContains(t, err, "operation 7 skipped 1 that changed after the preview")
+}
+
 type writerFunc func(string)
 
 func (f writerFunc) Write(p []byte) (int, error) { f(string(p)); return len(p), nil }

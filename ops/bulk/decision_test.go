@@ -2,6 +2,7 @@ package bulk
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -25,16 +27,21 @@ type ledger struct {
 func (b *bundle) keepLedger() *ledger {
 	l := &ledger{charges: map[int]int{}}
 	b.respond(func(c sagastore.Claimed) (saga.Result, []byte) {
-		l.mu.Lock()
-		defer l.mu.Unlock()
 		if c.Dir == saga.Do {
-			l.charges[int(c.Saga[15])]++
+			l.add(int(c.Saga[15]), 1)
 		} else {
-			l.charges[int(c.Saga[15])]--
+			l.add(int(c.Saga[15]), -1)
 		}
 		return succeed(0), refund("TXN-1")
 	})
 	return l
+}
+
+// add changes the number of live charges for an event.
+func (l *ledger) add(event, delta int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.charges[event] += delta
 }
 
 // of returns the number of live charges for each of the events.
@@ -70,6 +77,17 @@ func (b *bundle) requireSkippedAsChanged(o Operation, order string) {
 	require.Len(b, skipped, 1)
 	require.Equal(b, order, skipped[0].Order)
 	require.Equal(b, ErrChanged.Error(), skipped[0].Reason)
+	progress, err := GetProgress(b.Context(), b.pool, b.store, o.ID)
+	require.NoError(b, err)
+	require.Equal(b, 1, progress.Changed)
+}
+
+// problems returns the problems of one kind in the status.
+func (b *bundle) problems(kind inspect.Kind) []inspect.Cause {
+	b.Helper()
+	status, err := inspect.ReadStatus(b.Context(), b.config())
+	require.NoError(b, err)
+	return slices.DeleteFunc(status.Problems, func(c inspect.Cause) bool { return c.Kind != kind })
 }
 
 // loseResponses answers the due billing calls with a timeout, which parks them in doubt unless the
@@ -77,7 +95,8 @@ func (b *bundle) requireSkippedAsChanged(o Operation, order string) {
 func (b *bundle) loseResponses() {
 	b.Helper()
 	var results []sagastore.AttemptResult
-	for _, c := range b.claim("billing", saga.Do, sagastore.Prepared{Content: []byte("charge")}).Claimed {
+	charge := sagastore.Prepared{Content: []byte(`{"Method":"POST","URL":"/charges"}`)}
+	for _, c := range b.claim("billing", saga.Do, charge).Claimed {
 		results = append(results, sagastore.AttemptResult{
 			Claimed: c, Worker: "w", Result: saga.Result{Outcome: saga.OutcomeUnknown, Reason: "timeout"}, Exchange: sagastore.Exchange{Sent: true},
 		})
@@ -86,12 +105,25 @@ func (b *bundle) loseResponses() {
 	require.NoError(b, err)
 }
 
+// refundableSource is a destination whose undo needs the response to its call.
+const refundableSource = `destination: billing
+on: OrderCreated
+base_url: http://partner.example
+idempotent: false
+request: { method: POST, url: /charges, body: {} }
+result: [{ succeeded: status == 200 }]
+undo: { method: POST, url: "/charges/{{ response.id }}/refund", result: [{ succeeded: status == 200 }] }
+`
+
 // setupInDoubt creates orders 1 to n, each with its billing step parked in doubt.
 func setupInDoubt(t *testing.T, n int) *bundle {
 	t.Helper()
 	b := setup(t)
-	b.idempotency = saga.NotIdempotent
-	b.applyVersion("2", "billing")
+	_, err := b.store.Apply(t.Context(), []sagastore.Destination{{
+		Name: "billing", Hash: "2", Source: []byte(refundableSource), Aggregate: schemas.AggregateOrder, EventTypes: b.events,
+		Rules: saga.Rules{Idempotency: saga.NotIdempotent, MaxAttempts: 4},
+	}}, sagastore.Replace)
+	require.NoError(t, err)
 	b.read("billing", 1, n+1)
 	b.loseResponses()
 	return b
@@ -118,6 +150,14 @@ func TestCancel_SkipsAggregateThatChangedSincePreview(t *testing.T) {
 	require.ErrorIs(t, err, ErrInvalid, "the plan is for two bookings")
 	b.requireSkippedAsChanged(b.finish(plan), "7")
 	require.Equal(t, []int{1, 0, 1}, charges.of(101, 102, 103))
+
+	reported := b.problems(inspect.NotCanceled)
+	require.Len(t, reported, 1)
+	require.Equal(t, "operation 1 did not cancel 1 booking that changed after the preview", reported[0].What)
+	require.Contains(t, reported[0].Next, "ebb cancel booking/7 ")
+	b.finish(b.preview(Selection{Action: Cancel, ID: "booking/7"}))
+	require.Equal(t, []int{0, 0, 0}, charges.of(101, 102, 103))
+	require.Empty(t, b.problems(inspect.NotCanceled))
 }
 
 func TestCancel_SkipsSampleOrderThatChangedSincePreview(t *testing.T) {

@@ -70,7 +70,7 @@ var (
 	ErrStale = errors.New("the destination has changed since the preview; preview the action again")
 	// ErrChanged is returned for an action that would no longer do what its preview showed. An
 	// operation skips such an item.
-	ErrChanged = errors.New("it has changed since the preview; preview the action again")
+	ErrChanged = errors.New(inspect.ReasonChanged)
 	// ErrNoPlan is returned for an unknown or expired plan ID.
 	ErrNoPlan = errors.New("plan not found or expired; preview the action again")
 	// ErrBlocked is returned by Plan.Blocked.
@@ -122,6 +122,8 @@ type Progress struct {
 	Operation
 	// WaitingFor describes what is blocking the next release.
 	WaitingFor string `json:"waits,omitempty"`
+	// Changed counts the skipped items that had changed since the preview.
+	Changed int `json:"changed,omitempty"`
 	// Examples are items that failed or were skipped, at most 20 of each.
 	Examples []Item `json:"examples,omitempty"`
 }
@@ -137,6 +139,11 @@ func GetProgress(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store
 			return p, err
 		}
 		p.Examples = append(p.Examples, found...)
+	}
+	err = pool.QueryRow(ctx, "SELECT count(*) FROM ebb.operation_items WHERE operation = $1 AND state = 'SKIPPED' AND reason = $2",
+		id, inspect.ReasonChanged).Scan(&p.Changed)
+	if err != nil {
+		return p, fmt.Errorf("count changed items of operation %d: %w", id, err)
 	}
 	if p.State == Running && p.Pending > 0 {
 		if down, err := awaitsStream(ctx, pool, Action(p.Action)); down || err != nil {

@@ -29,6 +29,7 @@ const (
 	Rejecting     Kind = "rejecting"     // all recent orders were rejected
 	InDoubt       Kind = "in_doubt"      // resends and lookups have not resolved some calls
 	Decision      Kind = "decision"      // an operator must decide
+	NotCanceled   Kind = "not_canceled"  // an operation skipped orders that changed after its preview
 	Stream        Kind = "stream"        // events do not arrive, or are about to be lost
 	Unreadable    Kind = "unreadable"    // records or outcomes were dead-lettered
 	Service       Kind = "service"       // a process is dead, frozen or not ready

@@ -84,7 +84,7 @@ func ReadStatus(ctx context.Context, cfg StatusConfig) (s Status, err error) {
 		return s, err
 	}
 	for _, read := range []func(context.Context, StatusConfig, []Cause) ([]Cause, error){
-		unreadOrders, unreadable, delayedOutcomes, invalidFiles, failedOrders, waitingOrders, callsInDoubt, decisions,
+		unreadOrders, unreadable, delayedOutcomes, invalidFiles, failedOrders, skippedCancels, waitingOrders, callsInDoubt, decisions,
 	} {
 		found, err := read(ctx, cfg, causes)
 		if err != nil {

@@ -1,0 +1,58 @@
+package inspect
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/ebbline/ebb/internal/shell"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// ReasonChanged is the reason of an item that an operation skipped because the action would no
+// longer do what its preview showed.
+const ReasonChanged = "it has changed since the preview; preview the action again"
+
+// skippedCancelPeriod is how long after the end of its operation a skipped cancel is reported. The
+// operator may decide against canceling, which leaves no record.
+const skippedCancelPeriod = 24 * time.Hour
+
+// skippedCancelsSQL counts each operation's changed aggregates that are still in effect and that no
+// later operation has taken over, and selects the first.
+const skippedCancelsSQL = `SELECT DISTINCT ON (o.id) o.id, o.created_at, count(*) OVER (PARTITION BY o.id), i.aggregate_type, i.aggregate_id
+FROM ebb.operations o
+JOIN ebb.operation_items i ON i.operation = o.id AND i.state = 'SKIPPED' AND i.reason = $1
+JOIN ebb.sagas s ON s.id = i.saga_id AND s.state IN ('RUNNING', 'COMPLETED') AND s.pending_decision = ''
+WHERE o.action = 'cancel' AND coalesce(o.finished_at, 'infinity') > statement_timestamp() - $2::interval
+	AND NOT EXISTS (SELECT FROM ebb.operation_items later WHERE later.saga_id = i.saga_id AND later.destination = ''
+		AND later.operation > o.id AND (later.state <> 'SKIPPED' OR later.response <> ''))
+ORDER BY o.id, i.number`
+
+// skippedCancels reports the aggregates that an operation did not cancel because they had changed.
+// Unlike a step that stays parked, they look healthy.
+func skippedCancels(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
+	rows, _ := cfg.Pool.Query(ctx, skippedCancelsSQL, ReasonChanged, skippedCancelPeriod) // CollectRows returns the error
+	causes, err := pgx.CollectRows(rows, scanSkippedCancels)
+	if err != nil {
+		return nil, fmt.Errorf("read skipped cancels: %w", err)
+	}
+	return causes, nil
+}
+
+// scanSkippedCancels reads a row of skippedCancelsSQL.
+func scanSkippedCancels(row pgx.CollectableRow) (Cause, error) {
+	c := Cause{Kind: NotCanceled}
+	var operation int64
+	if err := row.Scan(&operation, &c.Since, &c.Orders, &c.OldestAggregate, &c.Oldest); err != nil {
+		return Cause{}, err
+	}
+	c.Since = c.Since.UTC()
+	c.What = fmt.Sprintf("operation %d did not cancel %s that changed after the preview", operation,
+		Count(int(c.Orders), []string{c.OldestAggregate}))
+	first := sagastore.Key{Type: c.OldestAggregate, ID: c.Oldest}
+	c.Next = fmt.Sprintf("ebb cancel %s --reason TEXT # if it should still be canceled; see also: ebb operations show %d",
+		shell.Quote(first.String()), operation)
+	return c, nil
+}
