@@ -162,6 +162,34 @@ func TestResults_ConflictIsShownAndDismissed(t *testing.T) {
 	require.Contains(t, b.get("/api/why/1").text, "order 1 completed")
 }
 
+func TestResults_ConflictIsPreviewedAndAccepted(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.pendingPayment()
+	b.deliver(payment+`{"id":"psp-1","event":"paid"}`, 200, `"applied"`)
+	b.deliver(payment+`{"id":"psp-1","event":"failed"}`, 200, `"conflict"`)
+	page := b.get("/aggregates/order/1").text
+	require.Contains(t, page, "Accept late failure at pay")
+
+	fields := actionFields(t, page, "accept conflict")
+	require.Equal(t, http.StatusBadRequest, b.post("/api/actions", fields).status, "no plan")
+	require.Equal(t, http.StatusSeeOther, b.act(fields).status)
+	require.Regexp(t, `"requires_action":true.*"pay":{"state":"PARKED"`, b.get("/api/aggregates/order/1").text)
+	require.Equal(t, http.StatusConflict, b.act(fields).status)
+}
+
+func TestPendingStep_IsMarkedAsRejected(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.pendingPayment()
+
+	fields := actionFields(t, b.get("/aggregates/order/1").text, "rejected")
+	require.Equal(t, http.StatusSeeOther, b.act(fields).status)
+	require.Regexp(t, `"canceled":false,"rejected_by":"pay".*"pay":{"state":"REJECTED"`, b.get("/api/aggregates/order/1").text)
+	require.Equal(t, http.StatusConflict, b.act(fields).status)
+	b.deliver(payment+`{"id":"psp-1","event":"paid"}`, 200, `"conflict"`)
+}
+
 func TestResults_RefusesAndAuditsPayloadOfAnotherRequest(t *testing.T) {
 	t.Parallel()
 	b := setup(t)

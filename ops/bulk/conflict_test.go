@@ -1,0 +1,54 @@
+package bulk
+
+import (
+	"context"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/ops/resolve"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+// deliverSuccess reports by webhook that the charge for an order succeeded.
+func (b *bundle) deliverSuccess(order int, payload string) saga.Delivery {
+	b.Helper()
+	step, err := b.store.OpenStep(b.Context(), eventID(order), "billing", saga.Do)
+	require.NoError(b, err)
+	key, err := saga.ParseID(step.Key)
+	require.NoError(b, err)
+	callback := sagastore.Callback{Dest: "billing", Dir: saga.Do, Key: key, Who: "hooks"}
+	delivered, err := b.store.Deliver(b.Context(), callback, func(_ context.Context, s sagastore.OpenStep) (*sagastore.AttemptResult, error) {
+		response := sagastore.Exchange{Status: 200, Body: []byte(payload)}
+		return &sagastore.AttemptResult{Claimed: s.Claimed, Result: succeed(0), Exchange: response}, nil
+	})
+	require.NoError(b, err)
+	return delivered.Effect
+}
+
+func TestResolve_RejectsStepsAndAcceptsLateSuccess(t *testing.T) {
+	t.Parallel()
+	b := setupInDoubt(t, 2)
+	charges := b.keepLedger()
+
+	plan := b.preview(Selection{Action: Resolve, Destination: "billing", Resolution: resolve.Request{Action: inspect.Rejected}})
+	require.Equal(t, []PlannedSteps{{Destination: "billing", Effect: Record, Reason: "the call was rejected", Steps: 2}}, plan.Steps)
+	require.Equal(t, 2, b.finish(plan).Succeeded)
+	require.Equal(t, 2, b.count("SELECT count(*) FROM ebb.sagas WHERE state = 'COMPENSATED' AND cause = 'billing'"))
+	require.Equal(t, []int{0, 0}, charges.of(1, 2))
+
+	charges.add(1, 1)
+	require.Equal(t, saga.DeliveryConflict, b.deliverSuccess(1, `{"id":"TXN-9"}`))
+	plan = b.preview(Selection{Action: Resolve, Destination: "billing", Resolution: resolve.Request{Action: inspect.AcceptConflict}})
+	require.Equal(t, 1, plan.Items)
+	require.Len(t, plan.Undone, 1)
+	require.Contains(t, plan.Undone[0].Calls[0], "TXN-9")
+	require.Equal(t, []int{1, 0}, charges.of(1, 2), "a preview sends nothing")
+
+	require.Equal(t, 1, b.finish(plan).Succeeded)
+	testkit.Eventually(t, func() (bool, string) { return b.states("1")[0] == "COMPENSATED", "the charge has not been refunded" })
+	require.Equal(t, []int{0, 0}, charges.of(1, 2))
+}
