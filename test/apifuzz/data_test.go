@@ -4,6 +4,7 @@ package apifuzz
 
 import (
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -72,12 +73,18 @@ func (p pipeline) call(method, path, body string) []byte {
 	return text
 }
 
-// plan returns the ID of the plan that a preview saves.
+// plan returns the ID of the plan that the preview at path saves.
 func (p pipeline) plan(path string) string {
 	p.t.Helper()
+	return p.planIn(p.call("GET", path, ""))
+}
+
+// planIn returns the plan ID in the response to a preview.
+func (p pipeline) planIn(response []byte) string {
+	p.t.Helper()
 	var preview struct{ Plan string }
-	require.NoError(p.t, json.Unmarshal(p.call("GET", path, ""), &preview))
-	require.NotEmpty(p.t, preview.Plan, path)
+	require.NoError(p.t, json.Unmarshal(response, &preview))
+	require.NotEmpty(p.t, preview.Plan, "%s", response)
 	return preview.Plan
 }
 
@@ -89,10 +96,10 @@ func (p pipeline) await(from string) {
 	})
 }
 
-// seedOrders creates orders 1 to 10 and returns their saga IDs. Order 5 is rejected, 6, 7 and 10 are
-// parked, 8 awaits a delivered result, and the rest are confirmed.
+// seedOrders creates orders 1 to 12 and returns their saga IDs. Order 5 is rejected, 6, 7, 10 and 11
+// are parked, 8 awaits a delivered result, and the rest are confirmed.
 func (p pipeline) seedOrders() (sagas []any) {
-	for _, id := range []string{"6", "7", "10"} {
+	for _, id := range []string{"6", "7", "10", "11"} {
 		p.sim.AddFaults(simulator.Fault{
 			Aggregate: id, Destination: simulator.Inventory, Action: simulator.Respond, Status: 400, Body: []byte(`{"code":"closed"}`),
 		})
@@ -102,7 +109,7 @@ func (p pipeline) seedOrders() (sagas []any) {
 	})
 	api := p.Orders()
 	var ids []string
-	for _, customer := range []string{"ann", "bob", "cho", "dee", "reject-billing", "eve", "fay", "wallet", "gus", "hal"} {
+	for _, customer := range []string{"ann", "bob", "cho", "dee", "reject-billing", "eve", "fay", "wallet", "gus", "hal", "ida", "jo"} {
 		ids = append(ids, api.Create(customer, harness.Order{Customer: customer}))
 	}
 	p.await("ebb.calls WHERE vendor_id IS NOT NULL")
@@ -157,8 +164,8 @@ func (p pipeline) seed(sagas []any) map[string][]any {
 }
 
 // addRequests adds examples for the operations that need a particular combination of values. They
-// use orders 8 to 10, which no other example changes.
-func addRequests(paths object, sagas []any) {
+// use orders 8 to 12, which no other example changes.
+func (p pipeline) addRequests(paths object, sagas []any) {
 	at := func(keys ...string) object {
 		node := paths
 		for _, key := range keys {
@@ -170,6 +177,20 @@ func addRequests(paths object, sagas []any) {
 		return at(path, method, "requestBody", "content", "application/json")
 	}
 	body("/api/actions/preview", "post")["example"] = object{"action": "retry", "saga": sagas[9]}
+	retry := p.planIn(p.call("POST", "/api/actions/preview", fmt.Sprintf(`{"action":"retry","saga":%q}`, sagas[10])))
+	body("/api/actions", "post")["example"] = object{"action": "retry", "saga": sagas[10], "plan": retry, "reason": "fixed"}
+
+	cancel := at("/api/aggregates/{type}/{id}/cancel", "post")
+	cancel["parameters"] = []any{
+		object{"name": "type", "in": "path", "required": true, "example": "order", "schema": object{"type": "string"}},
+		object{"name": "id", "in": "path", "required": true, "example": "12", "schema": object{"type": "string"}},
+	}
+	// The body is shared with other operations, so the example needs a copy of it.
+	cancel["requestBody"] = object{"required": true, "content": object{"application/json": object{
+		"schema":  object{"$ref": "#/components/requestBodies/Plan/content/application~1json/schema"},
+		"example": object{"plan": p.plan("/api/plan?action=cancel&id=order/12"), "reason": "customer request"},
+	}}}
+
 	body("/api/results", "post")["example"] = object{
 		"destination": "wallet", "direction": "do", "id": "pay-1", "payload": object{"id": "pay-1", "event": "processing"},
 	}

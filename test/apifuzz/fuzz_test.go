@@ -47,11 +47,11 @@ func TestAPI_ConformsToOpenAPI(t *testing.T) {
 	values, components := p.seed(sagas), document["components"].(object)
 	schemas := components["schemas"].(object)
 	for _, part := range []any{
-		document["paths"], components["parameters"], components["requestBodies"], schemas["NewOrder"], schemas["Action"],
+		document["paths"], components["parameters"], components["requestBodies"], schemas["NewOrder"], schemas["Decision"], schemas["Action"],
 	} {
 		addExamples(part, values)
 	}
-	addRequests(document["paths"].(object), sagas)
+	p.addRequests(document["paths"].(object), sagas)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "schemathesis.toml"), []byte(config), 0o600))
 	text, err := json.Marshal(document)
 	require.NoError(t, err)
