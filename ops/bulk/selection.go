@@ -164,8 +164,11 @@ func (s Selection) prepare(ctx context.Context, store *sagastore.Store, backfill
 	if errors.Is(err, sagastore.ErrUnknownVersion) {
 		return fmt.Errorf("%w: %q", sagastore.ErrNoDestination, s.Destination)
 	}
-	if err != nil || !s.Action.needsDestination() || s.Action == Compensate { // also valid for a removed destination
+	if err != nil {
 		return err
+	}
+	if !s.Action.needsDestination() || s.Action == Compensate { // also valid for a removed destination
+		return nil
 	}
 	destination, err := store.Latest(ctx, s.Destination)
 	if err != nil || s.Action != Replay || s.ID != "" && s.From.IsZero() && s.Until.IsZero() {

@@ -119,11 +119,11 @@ WHERE operation = $1 AND state = 'PENDING' ORDER BY number LIMIT $2`, o.id, chun
 			return err
 		}
 		if len(changed) > 0 {
-			return errRollBack
+			return errItemChanged
 		}
 		return o.recordResults(ctx, tx, numbers, results)
 	})
-	if errors.Is(err, errRollBack) { // the next pass releases the others
+	if errors.Is(err, errItemChanged) { // the next pass releases the others
 		_, err = r.cfg.Pool.Exec(ctx, skipChangedSQL, o.id, changed, ErrChanged.Error())
 		return err
 	}
@@ -133,8 +133,8 @@ WHERE operation = $1 AND state = 'PENDING' ORDER BY number LIMIT $2`, o.id, chun
 	return failpoint.Hit("bulk.release.after")
 }
 
-// errRollBack rolls back a release that includes a changed item.
-var errRollBack = errors.New("an item has changed")
+// errItemChanged rolls back a release that includes a changed item.
+var errItemChanged = errors.New("an item has changed")
 
 // changedItems returns the numbers of the items whose impact differs from the previewed one.
 func (o operation) changedItems(ctx context.Context, tx pgx.Tx, numbers []int32, results []sagastore.Released) ([]int32, error) {

@@ -163,13 +163,15 @@ func (w *webhook) decodeRecord(ctx context.Context, r *kgo.Record) (*schemas.Sag
 		return nil, nil, nil
 	}
 	message, err := w.cfg.Decoder.DecodeMessage(ctx, r.Value)
-	if _, unavailable := errors.AsType[*schemas.UnavailableError](err); unavailable || err != nil && ctx.Err() != nil {
-		return nil, nil, err
+	if err != nil {
+		_, unavailable := errors.AsType[*schemas.UnavailableError](err)
+		if unavailable || ctx.Err() != nil {
+			return nil, nil, err
+		}
+		return nil, inbox.DeadLetter(r, err.Error()), nil
 	}
 	e, ok := message.(*schemas.SagaEvent)
 	switch {
-	case err != nil:
-		return nil, inbox.DeadLetter(r, err.Error()), nil
 	case !ok || e.AggregateType != w.source.Aggregate:
 		return nil, nil, nil
 	case recordID(r) == uuid.Nil:

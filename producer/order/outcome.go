@@ -67,8 +67,8 @@ func (o Order) Apply(out Outcome) (Order, Effect, error) {
 	return o, Applied, nil
 }
 
-// effectRemains starts the Attention of an order whose status does not tell the whole story, such
-// as a canceled order that was not refunded.
+// effectRemains is the prefix of Attention for an order with a remaining effect, such as a canceled
+// order that was not refunded.
 const effectRemains = "an effect remains at "
 
 func (o Order) applyTerminal(kind Trigger) Order {
