@@ -194,6 +194,9 @@ func (t *Step) resolveHint(id ID) string {
 	if !t.InDoubt {
 		return hint
 	}
+	if t.isResent() {
+		hint += "; it succeeded before it was resent, and --not-happened means that this effect is gone too"
+	}
 	step, response := t.Dest, " --response FILE"
 	if t.Dir == Undo {
 		step, response = t.Dest+" undo", ""

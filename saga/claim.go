@@ -52,6 +52,9 @@ func (a *Aggregate) Claim(env Env, id ID, dest string, dir Direction, worker str
 	}
 	if !isLookup {
 		t.Attempt++
+		if t.Response.Kind != 0 {
+			t.UndoMode = 0 // the response can no longer prove to be a rejection
+		}
 		t.Response = StoredResponse{}
 		t.SentUntil = max(t.SentUntil, lease)
 		if t.FirstSent == 0 {

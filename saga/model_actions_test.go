@@ -435,6 +435,9 @@ func (w *world) operatorActions(out []action, t *saga.Step, m action) []action {
 	}
 	if happened {
 		add(actHappened)
+		if t.Dir == saga.Do && t.Seq != 0 && t.InDoubt {
+			add(actDeclined) // the API has declined the resend of a request that took effect
+		}
 		return out
 	}
 	add(actManual)

@@ -130,7 +130,8 @@ func (w *world) acceptReversal(m action) error {
 // possible effect is the recorded success.
 func (w *world) checkKnownSuccesses(s *saga.Saga, e int) {
 	for _, t := range s.Steps {
-		if s.State.BeingCompensated() && t.Dir == saga.Do && t.State == saga.Parked && t.InDoubt && t.UndoMode != 0 {
+		known := t.Dir == saga.Do && t.InDoubt && t.UndoMode != 0 && t.Response.Kind == 0
+		if s.State.BeingCompensated() && t.State == saga.Parked && known {
 			w.violate("G9: %s is parked although its success is known", undoUnit{e, destIndex(t.Dest)})
 		}
 	}

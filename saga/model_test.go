@@ -486,6 +486,7 @@ func TestAgain_LeavesOneEffect(t *testing.T) {
 		"1 fault, rejects resends, lookups":   orders(ab, resends(1), faults(1), lookup, undoLookup, idempotency(saga.Idempotent)),
 		"1 fault, not idempotent, lookups":    orders(ab, resends(1), faults(1), lookup, undoLookup, idempotency(saga.NotIdempotent)),
 		"1 park, retry":                       orders(ab, resends(1), parks(1, 1)),
+		"unmatched, an operator decides":      orders(single, resends(1), faults(1), unmatched(1, 1), resolutions(1)),
 		"A is the pivot, an operator decides": orders(ab, resends(1), pivot(0), resolutions(1)),
 		"data loss":                           orders(ab, resends(2), loss, cancelAt(0)),
 		"data loss, a cancel":                 orders(ab, resends(1), loss),

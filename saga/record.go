@@ -139,7 +139,10 @@ func (t *Step) finish(st StepState, outcome string) {
 func (a *Aggregate) handleCallFailure(env Env, s *Saga, t *Step, r Result) {
 	t.release()
 	t.setReasonFrom(r)
-	if (r.Outcome == OutcomeUnknown || r.Outcome == OutcomePending || r.Outcome == OutcomeUnmatched) && a.skip != skipInDoubt {
+	// An unmatched repeat is in doubt already. It keeps its UndoMode, because it may yet prove to be
+	// the rejection of a resend.
+	addsDoubt := r.Outcome == OutcomeUnknown || r.Outcome == OutcomePending || r.Outcome == OutcomeUnmatched && !t.InDoubt
+	if addsDoubt && a.skip != skipInDoubt {
 		t.setInDoubt()
 	}
 	switch r.Outcome {
@@ -297,14 +300,20 @@ func (a *Aggregate) parkOrAbandon(s *Saga, t *Step, r Result) {
 // request succeeded.
 func (a *Aggregate) handleRejectedResend(env Env, t *Step, r Result) bool {
 	switch {
-	case !t.InDoubt || t.replaysResponse() && !t.hasKnownSuccess() || a.skip == skipConfirm:
+	case !t.InDoubt || t.replaysResponse() && !t.isResent() || a.skip == skipConfirm:
 		return false
 	case t.Rules.HasLookup(t.Dir):
 		t.resolve(env, r)
 	default:
-		t.park("rejected, but an earlier attempt is in doubt: " + r.Reason)
+		t.parkRejectedResend(r.Reason)
 	}
 	return true
+}
+
+// parkRejectedResend parks a step whose latest attempt was rejected, and leaves it in doubt.
+func (t *Step) parkRejectedResend(reason string) {
+	t.park("rejected, but an earlier attempt is in doubt: " + reason)
+	t.Response = StoredResponse{}
 }
 
 // reasonForSaga prefixes reason with the step's destination, for use as the saga's reason.

@@ -97,7 +97,7 @@ func (a *Aggregate) awaitsHold(s *Saga, t *Step) bool {
 // destination has definitively rejected the current one and may replay that rejection. A resent
 // success keeps its key, which is all that prevents a second effect.
 func (t *Step) NeedsNewKey() bool {
-	return t.hasRejection() && !t.InDoubt && (t.Dir == Undo || t.Seq == 0)
+	return t.hasRejection() && !t.InDoubt && !t.isResent()
 }
 
 // retireKey fences off the results of the step's current request. Its next request has a new key.
@@ -110,7 +110,8 @@ func (t *Step) retireKey() {
 
 // ResolveRejected records that an operator has verified that the destination declined a request
 // that is pending, in doubt or answered by an unmatched response. The saga is compensated unless it
-// is completed or past its pivot, even during a hold. An undo step is parked for a retry.
+// is completed or past its pivot, even during a hold. An undo step is parked for a retry. A resent
+// step stays in doubt, because a declined resend says nothing about the earlier success.
 // ResolveRejected may return ErrNoStep, ErrInProgress, ErrNotInDoubt or ErrOpenConflict.
 func (a *Aggregate) ResolveRejected(env Env, id ID, dest string, dir Direction, reason string) error {
 	s, t := a.findStep(id, dest, dir)
@@ -124,10 +125,14 @@ func (a *Aggregate) ResolveRejected(env Env, id ID, dest string, dir Direction, 
 	case t.Conflict == ConflictOpen:
 		return ErrOpenConflict
 	}
-	env.OnHold = nil
-	t.ParkRejection = false
 	t.release()
-	a.reject(env, s, t, OutcomeRejected, reason)
+	if t.isResent() && t.InDoubt {
+		t.parkRejectedResend(reason)
+	} else {
+		env.OnHold = nil
+		t.ParkRejection = false
+		a.reject(env, s, t, OutcomeRejected, reason)
+	}
 	a.advance(env)
 	return nil
 }

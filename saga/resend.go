@@ -110,10 +110,14 @@ func (t *Step) reopen(env Env) {
 	t.Since, t.Resolution, t.ParkRejection = t.Epoch, "", t.Dir == Do
 }
 
-// hasKnownSuccess reports whether t is a resent do step whose only possible effect is the success
-// that was recorded before, so that the stored undo request still covers it.
+// isResent reports whether the unfinished step t is a do step that Resend has reopened.
+func (t *Step) isResent() bool { return t.Dir == Do && t.Seq != 0 }
+
+// hasKnownSuccess reports whether t is a resent step whose only possible effect is the success that
+// was recorded before, so that the stored undo request still covers it. A resend with a pending or
+// unmatched response may have replaced a lost effect with another one.
 func (t *Step) hasKnownSuccess() bool {
-	return t.Dir == Do && t.InDoubt && t.Seq != 0 && t.UndoMode != 0
+	return t.isResent() && t.InDoubt && t.UndoMode != 0 && t.Response.Kind == 0
 }
 
 // setInDoubt records that an attempt may have had an effect, which no stored undo request covers.

@@ -55,6 +55,54 @@ func TestAgain_RejectsUnsafeResend(t *testing.T) {
 	}
 }
 
+// The destination may have applied the resend, so the earlier success is undone only once a rule or
+// an operator says that it did not.
+func TestAgain_UnmatchedResendIsUndoneOnceRejected(t *testing.T) {
+	t.Parallel()
+	for name, reject := range map[string]func(a *saga.Aggregate, env saga.Env, epoch int64) error{
+		"by a rule": func(a *saga.Aggregate, env saga.Env, epoch int64) error {
+			return a.Reclassify(env, eventID(0), "A", saga.Do, epoch, saga.Result{Outcome: saga.OutcomeRejected})
+		},
+		"by an operator": func(a *saga.Aggregate, env saga.Env, _ int64) error {
+			return a.ResolveRejected(env, eventID(0), "A", saga.Do, "duplicate")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a, s, env := done(t, saga.Rules{Idempotency: saga.SameResponse})
+			step := s.Steps[0]
+			require.NoError(t, a.Resend(env, s.ID, "A", saga.Do))
+			epoch, err := a.Claim(env, s.ID, "A", saga.Do, "w", env.Now)
+			require.NoError(t, err)
+			unmatched := saga.Result{Outcome: saga.OutcomeUnmatched, Code: saga.ReasonUnmatched}
+			require.NoError(t, a.Record(env, s.ID, "A", saga.Do, epoch, unmatched))
+			a.Cancel(env, 99, "changed my mind")
+			a.StartCompensation(env, s.ID)
+			require.Equal(t, saga.Parked, step.State)
+
+			require.NoError(t, reject(a, env, epoch))
+			require.Equal(t, saga.Succeeded, step.State)
+			claimAndRecord(t, a, env, saga.Undo, saga.OutcomeSucceeded)
+			require.Equal(t, saga.Compensated, s.State)
+		})
+	}
+}
+
+func TestAgain_ThrottledResendKeepsKnownSuccess(t *testing.T) {
+	t.Parallel()
+	a, s, env := done(t, saga.Rules{Idempotency: saga.Idempotent})
+	require.NoError(t, a.Resend(env, s.ID, "A", saga.Do))
+	epoch, err := a.Claim(env, s.ID, "A", saga.Do, "w", env.Now)
+	require.NoError(t, err)
+	require.NoError(t, a.Record(env, s.ID, "A", saga.Do, epoch, saga.Result{Outcome: saga.OutcomeRetry, Unmatched: true}))
+	claimAndRecord(t, a, env, saga.Do, saga.OutcomeRejected)
+
+	a.Cancel(env, 99, "changed my mind")
+	a.StartCompensation(env, s.ID)
+	claimAndRecord(t, a, env, saga.Undo, saga.OutcomeSucceeded)
+	require.Equal(t, saga.Compensated, s.State)
+}
+
 // A rejected redo parks the step. A later cancel undoes the second success, not the first.
 func TestRedo_CancelUndoesLatestSuccess(t *testing.T) {
 	t.Parallel()

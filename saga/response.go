@@ -72,7 +72,9 @@ func (t *Step) timeout() time.Duration {
 // keepResponse records that the step depends on the response that r classifies, if it does.
 func (t *Step) keepResponse(epoch int64, r Result) {
 	t.Response = StoredResponse{Epoch: epoch}
-	switch unmatched := r.Unmatched || r.Outcome == OutcomeUnmatched; {
+	// A resend that was only turned away must not cast doubt on the known success.
+	unmatched := r.Outcome == OutcomeUnmatched || r.Unmatched && !t.hasKnownSuccess()
+	switch {
 	case r.Outcome == OutcomePending && r.Callback:
 		t.Response.Kind = Awaited
 	case r.Outcome == OutcomePending:

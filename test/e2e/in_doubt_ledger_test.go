@@ -306,3 +306,31 @@ func TestInDoubt_ParksAfterMaxAttempts(t *testing.T) {
 	b.awaitSagaState(id, "COMPLETED")
 	require.Equal(t, "charge", b.ledger("a"))
 }
+
+// The API answers a resend with an error that has no rule, although the first charge stands.
+func TestUnmatched_RejectedResendIsRefunded(t *testing.T) {
+	t.Parallel()
+	const settings = "idempotent: { same_response: true }\n" + ledgerUndo
+	b := startLedger(t, settings)
+	cancelAfterResend := func(aggregate string) string {
+		id := b.event(aggregate, "Placed", `{}`)
+		b.awaitSagaState(id, "COMPLETED")
+		b.fail(aggregate, "charge", invalidRequest)
+		b.run("replay", "bank", id, "--again", "--yes", "--reason", "it may be lost")
+		b.awaitSagaState(id, "COMPLETED", "no result rule matches")
+		b.operate("saga", "compensate", id)
+		b.awaitSagaState(id, "COMPENSATING", "succeeded before it was resent")
+		return id
+	}
+
+	id := cancelAfterResend("operator")
+	b.operate("saga", "resolve", id, "bank", "--rejected")
+	b.awaitSagaState(id, "COMPENSATED")
+	require.Equal(t, "charge refund", b.ledger("operator"))
+
+	id = cancelAfterResend("rule")
+	b.update(strings.Replace(ledgerFile(settings), "result: [ ", "result: [ { rejected: status == 400 }, ", 1))
+	b.operate("retry", id)
+	b.awaitSagaState(id, "COMPENSATED")
+	require.Equal(t, "charge refund", b.ledger("rule"))
+}
