@@ -132,6 +132,11 @@ func (c *Call) SameRequest(other *Call) bool {
 	return c == other || bytes.Equal(c.requestTemplate(), other.requestTemplate())
 }
 
+// SameEndpoint reports whether two calls have the same method and, apart from expressions, path.
+func (c *Call) SameEndpoint(other *Call) bool {
+	return c.Method == other.Method && sample(c.URL.Path) == sample(other.URL.Path)
+}
+
 // requestTemplate encodes the request, with each expression as its source.
 func (c *Call) requestTemplate() []byte {
 	text, _ := json.Marshal([]any{c.Method, c.URL, c.Headers, c.Body, c.ContentType, c.Encoding}) // every part can be encoded

@@ -192,7 +192,7 @@ func (s *Spec) SameRoute(other *Spec, route int) int {
 		if covers(r.When, old.When) && covers(old.When, r.When) {
 			return i
 		}
-		if r.Call.Method == old.Call.Method && sample(r.Call.URL.Path) == sample(old.Call.URL.Path) {
+		if r.Call.SameEndpoint(&old.Call) {
 			found, n = i, n+1
 		}
 	}

@@ -3,7 +3,6 @@ package endpoint
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
@@ -65,7 +64,7 @@ type HTTP struct {
 	liveVersion int
 
 	mu    sync.Mutex
-	specs map[int]*config.Spec
+	specs map[versionKey]*config.Spec
 
 	// downstreamRefs caches the response values that other destinations read, as of downstreamRefsAt.
 	// downstreamMu is held while it is refreshed.
@@ -91,7 +90,7 @@ func New(cfg Config) (*HTTP, error) {
 		return nil, err
 	}
 	traced := tracecontext.Collector(func(name string) string { return getenv(cfg.Lookup, name) }) != ""
-	return &HTTP{cfg: cfg, sender: httpcall.NewSender(c), keyring: keyring, traced: traced, specs: map[int]*config.Spec{}}, nil
+	return &HTTP{cfg: cfg, sender: httpcall.NewSender(c), keyring: keyring, traced: traced, specs: map[versionKey]*config.Spec{}}, nil
 }
 
 // getenv returns an optional environment variable, or "" if it is unset.
@@ -126,35 +125,6 @@ func (h *HTTP) Calls() worker.Destination {
 		out.ClaimAhead = claimAhead
 	}
 	return out
-}
-
-// version returns the spec of version n, caching the result. The error wraps a *config.Problems if
-// this release cannot parse it.
-func (h *HTTP) version(ctx context.Context, n int) (*config.Spec, error) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if s := h.specs[n]; s != nil {
-		return s, nil
-	}
-	v, err := h.cfg.Store.VersionOf(ctx, h.cfg.Live.Name, n)
-	if err != nil {
-		return nil, err
-	}
-	s, err := config.Parse(fmt.Sprintf("%s version %d", v.Name, v.Version), v.Source)
-	if err != nil {
-		return nil, fmt.Errorf("this release cannot parse %s version %d: %w", v.Name, v.Version, err)
-	}
-	h.specs[n] = s
-	return s, nil
-}
-
-// latest returns the latest spec as of a claim. Live lags until this endpoint is replaced, and a
-// corrected rule must not miss the calls that are made in the meantime.
-func (h *HTTP) latest(ctx context.Context, c sagastore.Claimed) (*config.Spec, error) {
-	if c.LatestVersion == 0 {
-		return h.cfg.Live, nil
-	}
-	return h.version(ctx, c.LatestVersion)
 }
 
 // Prepare renders the request of a first attempt.
@@ -252,6 +222,9 @@ func (h *HTTP) Attempt(ctx context.Context, c sagastore.Claimed) sagastore.Attem
 		return sagastore.AttemptResult{Released: true} // a newer release registered it
 	}
 	t := newTarget(s, latest, c, request)
+	if err := h.followRename(&t); err != nil {
+		return sagastore.AttemptResult{Released: true} // likewise
+	}
 	switch {
 	case t.pinned == nil:
 		return sagastore.AttemptResult{Result: saga.Result{Outcome: saga.OutcomeParked, Reason: "the destination file has no such call"}}
@@ -422,7 +395,7 @@ func ResolutionOf(ctx context.Context, store Store, step sagastore.OpenStep, res
 	if err != nil {
 		return sagastore.Resolution{}, err
 	}
-	file, err := config.Parse(fmt.Sprintf("%s version %d", v.Name, v.Version), v.Source)
+	file, err := parseVersion(v)
 	if err != nil {
 		return sagastore.Resolution{}, err
 	}

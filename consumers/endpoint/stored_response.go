@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/consumers/classify"
-	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/expr"
 	"github.com/ebbline/ebb/consumers/httpcall"
 	"github.com/ebbline/ebb/consumers/render"
@@ -38,15 +37,17 @@ func offlineEndpoint(store Store, dest string, v *sagastore.Version) (*HTTP, err
 	if v == nil {
 		return nil, fmt.Errorf("%w: %s", sagastore.ErrUnknownVersion, dest)
 	}
-	file, err := config.Parse(fmt.Sprintf("%s version %d", v.Name, v.Version), v.Source)
+	file, err := parseVersion(v)
 	if err != nil {
 		return nil, err
 	}
 	h, err := New(Config{Live: file, Store: store})
-	if err == nil {
-		h.liveVersion, h.specs[v.Version] = v.Version, file
+	if err != nil {
+		return nil, err
 	}
-	return h, err
+	h.liveVersion = v.Version
+	h.specs[versionKey{dest, v.Version}] = file
+	return h, nil
 }
 
 // openTarget returns the target of a step that was loaded outside an attempt.
@@ -61,7 +62,11 @@ func (h *HTTP) openTarget(ctx context.Context, step sagastore.OpenStep) (target,
 			return target{}, err
 		}
 	}
-	return newTarget(s, h.cfg.Live, step.Claimed, request), nil
+	t := newTarget(s, h.cfg.Live, step.Claimed, request)
+	if err := h.followRename(&t); err != nil {
+		return target{}, err
+	}
+	return t, nil
 }
 
 // Reviser implements [sagastore.Reviser]. It reads each destination's latest version once, and is not
@@ -137,7 +142,7 @@ func (r *Reviser) RenewUndo(
 	if err != nil {
 		return nil, err
 	}
-	file, err := config.Parse(fmt.Sprintf("%s version %d", v.Name, v.Version), v.Source)
+	file, err := parseVersion(v)
 	if err != nil {
 		return nil, err
 	}

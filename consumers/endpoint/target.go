@@ -31,6 +31,22 @@ func newTarget(s, latest *config.Spec, c sagastore.Claimed, request render.Reque
 	return t
 }
 
+// followRename takes the latest call from the file that replaced a renamed destination. A call to
+// another endpoint is ignored, because that file may have replaced several destinations.
+func (h *HTTP) followRename(t *target) error {
+	if t.Successor == nil || t.pinned == nil {
+		return nil
+	}
+	successor, err := h.parse(t.Successor)
+	if err != nil {
+		return err
+	}
+	if call := successor.SameCall(t.spec, t.Dir, t.Route); call != nil && call.SameEndpoint(t.pinned) {
+		t.latest = call
+	}
+	return nil
+}
+
 func (t target) poll() *config.Query   { return cmp.Or(t.latest.Poll, t.pinned.Poll) }
 func (t target) lookup() *config.Query { return cmp.Or(t.latest.Lookup, t.pinned.Lookup) }
 

@@ -144,6 +144,24 @@ func (c *catalog) latestFile(name string) int {
 	return 0
 }
 
+// successor returns the latest file that has taken over a removed destination's name, or nil.
+func (c *catalog) successor(name string) *Version {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	own := c.versions[name]
+	if len(own) == 0 || !own[len(own)-1].Removed {
+		return nil
+	}
+	var newest *Version
+	for _, other := range c.names {
+		v := LatestFile(c.versions[other], other)
+		if v != nil && slices.Contains(v.FormerNames, name) && (newest == nil || v.AppliedAt.After(newest.AppliedAt)) {
+			newest = v
+		}
+	}
+	return newest
+}
+
 // Versions returns all registered versions, sorted by name and then version. It reloads them only
 // when the catalog has changed, so it is cheap to call often.
 func (s *Store) Versions(ctx context.Context) ([]*Version, error) {

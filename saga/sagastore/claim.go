@@ -98,13 +98,15 @@ type Claimed struct {
 	// LatestVersion is the destination's latest version when the step was claimed. It is 0 outside a
 	// claim.
 	LatestVersion int
-	Route         int
-	Content       []byte
-	Rendered      any // see Prepared
-	EventType     string
-	EventBody     []byte
-	EventTime     time.Time
-	TraceParent   string
+	// Successor is the latest file under the destination's new name, or nil if it was not renamed.
+	Successor   *Version
+	Route       int
+	Content     []byte
+	Rendered    any // see Prepared
+	EventType   string
+	EventBody   []byte
+	EventTime   time.Time
+	TraceParent string
 }
 
 // Polling reports whether the claim is for the result of a pending request.
@@ -416,6 +418,7 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 		Credential: req.Credential,
 	}
 	claimed.LatestVersion = u.store.catalog.latestFile(t.Dest)
+	claimed.Successor = u.store.catalog.successor(t.Dest)
 	if stored == nil {
 		m.requests++
 	}

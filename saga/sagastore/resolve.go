@@ -71,6 +71,7 @@ WHERE s.id = $1 ORDER BY r.since_epoch DESC, r.spec_version DESC, r.renewed_epoc
 	if err != nil {
 		return out, err
 	}
+	out.Successor = s.catalog.successor(dest)
 	out.Key = secret.Key(id, dest, dir, requests)
 	out.UndoKey = secret.Key(id, dest, saga.Undo, undos+1)
 	if out.Sent = route != nil; out.Sent {

@@ -149,3 +149,36 @@ func TestUndo_CorrectedRulesApplyToEarlierSagas(t *testing.T) {
 	b.awaitSagaState(otherRequest, "COMPENSATING", "pay undo parked", "which says succeeded", "the latest version says rejected")
 	require.True(t, b.isBooked("other"))
 }
+
+func TestUndo_CorrectedRulesFollowRename(t *testing.T) {
+	t.Parallel()
+	b := startBookingAPI(t, deleteAt("bookings", "status == 200"), func(c apiRequest, serve func() apiResponse) apiResponse {
+		if c.Aggregate == "failed" {
+			return respondWith(200, `{"state":"failed"}`)
+		}
+		serve()
+		return respondWith(200, `{"state":"gone"}`)
+	})
+	failed := b.book("failed")
+	gone := b.book("gone")
+	rename := func(succeeded string) {
+		file := payFile(paidRule + deleteAt("bookings", succeeded) + "    - rejected: response.state == \"failed\"\n")
+		file = strings.Replace(file, "destination: pay", "destination: book\nrenamed_from: pay", 1)
+		save(t, b.dir, "pay", file)
+		b.until(func() (bool, string) {
+			return b.text(`SELECT count(*)::text FROM ebb.destinations WHERE spec = $1`, []byte(file)) != "0", "the file is not registered"
+		})
+	}
+
+	rename(`response.state == "done"`)
+	b.operate("saga", "compensate", failed)
+	b.operate("saga", "compensate", gone)
+	b.awaitSagaState(failed, "COMPENSATING", "pay undo parked", "undo rejected")
+	b.awaitSagaState(gone, "COMPENSATING", "pay undo parked", "no result rule matches")
+	require.True(t, b.isBooked("failed"))
+
+	rename(`response.state in ["done", "gone"]`)
+	b.operate("retry", gone, "--yes")
+	b.awaitSagaState(gone, "COMPENSATED")
+	require.False(t, b.isBooked("gone"))
+}
