@@ -182,3 +182,46 @@ func TestUndo_CorrectedRulesFollowRename(t *testing.T) {
 	b.awaitSagaState(gone, "COMPENSATED")
 	require.False(t, b.isBooked("gone"))
 }
+
+// The call's rule would take the poll's own error for a failed payment, so a file that
+// would inherit it is refused.
+func TestPoll_ErrorDoesNotRejectCall(t *testing.T) {
+	t.Parallel()
+	const rules = `result:
+  - succeeded: response.status == "paid"
+  - pending: response.status == "open"
+  - rejected: response.status == "error"
+`
+	const poll = "poll:\n  url: /payments/{{ response.id }}\n"
+	const pollRules = "  result: [ { succeeded: response.status == \"paid\" }, { pending: response.status == \"open\" } ]\n"
+	p := startScriptedAPI(t, rules+poll+pollRules+refundAll)
+	save(t, p.dir, "pay", payFile(rules+poll+refundAll))
+	p.ebb.WaitLine("poll.result is required")
+
+	p.on("a", "GET /payments/p1", respondWith(200, `{"status":"error"}`))
+	id := p.place("a", 200, `{"id":"p1","status":"open"}`)
+	p.awaitRequests("a", "GET /payments/p1", 2)
+	p.on("a", "GET /payments/p1", respondWith(200, `{"id":"p1","status":"paid"}`))
+	p.awaitSagaState(id, "COMPLETED")
+	require.Equal(t, "/holds /payments", p.changes("a"))
+}
+
+// As text, "25.00" is greater than "100.00", and "false" is not false.
+func TestWhen_AmbiguousComparisonParks(t *testing.T) {
+	t.Parallel()
+	b := startLedger(t, "when: '!has(event.total) || event.total >= event.limit'\n"+ledgerUndo)
+	small := b.event("small", "Placed", `{"total":"25.00","limit":"100.00"}`)
+	b.awaitSagaState(small, "RUNNING", "bank do parked", "when")
+	require.Empty(t, b.ledger("small"))
+
+	b.update(ledgerFile("when: event.paid == false\n" + ledgerUndo))
+	unpaid := b.event("unpaid", "Placed", `{"paid":"false"}`)
+	b.awaitSagaState(unpaid, "RUNNING", "bank do parked", "when")
+
+	b.update(ledgerFile("when: 'has(event.total) ? number(event.total) >= 100 : event.paid == \"false\"'\n" + ledgerUndo))
+	b.operate("retry", "--destination", "bank")
+	b.awaitSagaState(small, "COMPLETED")
+	b.awaitSagaState(unpaid, "COMPLETED")
+	require.Empty(t, b.ledger("small"))
+	require.Equal(t, "charge", b.ledger("unpaid"))
+}
