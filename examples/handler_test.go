@@ -20,6 +20,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/consumers"
+	"github.com/ebbline/ebb/saga"
 )
 
 const paymentsFile = `destination: payments
@@ -76,6 +77,8 @@ func (p payments) Do(_ context.Context, call consumers.Call[order]) (charge, err
 	switch call.Input.CustomerID {
 	case "declined":
 		return charge{}, consumers.Reject(errors.New("card declined"))
+	case "poison":
+		die()
 	case "overdue": // ignores its context until the test releases the lock
 		_, _ = p.db.Exec(context.Background(), "SELECT pg_advisory_xact_lock(1)")
 	case "lost": // the first attempt has no effect
@@ -86,12 +89,17 @@ func (p payments) Do(_ context.Context, call consumers.Call[order]) (charge, err
 	err := p.record(call, "charge")
 	switch call.Input.CustomerID {
 	case "killed":
-		_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
-		select {}
+		die()
 	case "panics":
 		panic("after the charge")
 	}
 	return captured, err
+}
+
+// die kills the process.
+func die() {
+	_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
+	select {}
 }
 
 func (p payments) Undo(_ context.Context, call consumers.Call[order], c charge) error {
@@ -173,6 +181,35 @@ func TestHandler_EndToEnd(t *testing.T) {
 	shown := p.ebb("saga", "show", ids["ada"], "--json")
 	require.Contains(t, shown, "payments")
 	require.NotContains(t, shown, captured.Token)
+}
+
+func TestHandler_ParksEventThatKillsItsProcess(t *testing.T) {
+	t.Parallel()
+	p := startPipeline(t)
+	const entries = "SELECT count(*)::text FROM payments WHERE customer = $1"
+	const poisonStep = " WHERE destination = 'payments' AND saga_id IN (SELECT id FROM ebb.sagas WHERE aggregate_id = '1')"
+	create := func(customer string) {
+		p.post("", fmt.Sprintf(`{"customerId":%q,"totalAmount":99.90,"currency":"USD","shippingType":"domestic"}`, customer))
+	}
+	p.serve(filepath.Join(p.bin, "ledger"))
+	create("poison")
+	require.EqualError(t, p.serve(os.Args[0]).Wait(), "signal: killed")
+
+	// The next process dies of the retry.
+	create("ada")
+	require.EqualError(t, p.serve(os.Args[0]).Wait(), "signal: killed")
+
+	// Skip to the last death, because each one takes a lease.
+	require.Equal(t, "1", p.query("SELECT expired_leases::text FROM ebb.steps"+poisonStep))
+	_, err := p.db.Exec(t.Context(), "UPDATE ebb.steps SET expired_leases = $1"+poisonStep, saga.MaxExpiredLeases-1)
+	require.NoError(t, err)
+	p.serve(os.Args[0])
+	p.await("PARKED", "SELECT state FROM ebb.steps"+poisonStep)
+	require.Contains(t, p.ebb("status"), "worker died or froze")
+
+	p.await("CONFIRMED", "SELECT status FROM orders.orders WHERE customer_id = 'ada'")
+	require.Equal(t, "1", p.query(entries, "ada"))
+	require.Equal(t, "0", p.query(entries, "poison"))
 }
 
 // pipeline is a running `ebb up`.
