@@ -409,45 +409,6 @@ func (w *world) canDeliver(m action) bool {
 	return false
 }
 
-// operatorActions appends the ways an operator can resolve a stalled step. Operators act only when
-// nothing is in flight.
-func (w *world) operatorActions(out []action, t *saga.Step, m action) []action {
-	add := func(k actionKind) {
-		m.kind = k
-		out = append(out, m)
-	}
-	if t.State == saga.Expected {
-		add(actOperatorSkip)
-		return out
-	}
-	for _, c := range w.calls[m.e][m.d][m.dir] {
-		if c != callNone {
-			return out
-		}
-	}
-	if w.net[m.e][m.d][m.dir] > 0 || t.State != saga.Parked && t.State != saga.Resolving && t.State != saga.Ready {
-		return out
-	}
-	add(actOperatorSkip)
-	happened := w.effect[m.e][m.d] == applied
-	if m.dir == undo {
-		happened = w.undid[m.e][m.d] > 0
-	}
-	if happened {
-		add(actHappened)
-		if t.Dir == saga.Do && t.Seq != 0 && t.InDoubt {
-			add(actDeclined) // the API has declined the resend of a request that took effect
-		}
-		return out
-	}
-	add(actManual)
-	if t.InDoubt {
-		add(actNotHappened)
-		add(actDeclined)
-	}
-	return out
-}
-
 // faultActions appends the ways an in-flight call can fail.
 func (w *world) faultActions(out []action, m action, current bool) []action {
 	add := func(k actionKind) {
