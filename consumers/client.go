@@ -133,9 +133,12 @@ func (c Config) service() (svc service.Service, err error) {
 	}
 	if svc.Grace == 0 {
 		svc.Grace, err = timetext.ParseDuration(cmp.Or(os.Getenv("EBB_GRACE"), "0s"))
+		if err != nil {
+			return svc, errInvalidGrace
+		}
 	}
-	if err != nil || svc.Grace < 0 {
-		return svc, errors.New("the grace period (Config.Grace or EBB_GRACE) must be a positive duration")
+	if svc.Grace < 0 {
+		return svc, errInvalidGrace
 	}
 	if svc.Namespace, err = names.Parse(cmp.Or(c.Namespace, os.Getenv("EBB_NAMESPACE"))); err != nil {
 		return svc, err
@@ -148,6 +151,8 @@ func (c Config) service() (svc service.Service, err error) {
 	err = discover(&svc.Config, cmp.Or(c.DataDir, os.Getenv("EBB_DATA"), ".ebb"))
 	return svc, err
 }
+
+var errInvalidGrace = errors.New("the grace period (Config.Grace or EBB_GRACE) must be a positive duration")
 
 // discover fills missing addresses from a local `ebb up`.
 func discover(cfg *service.Config, dir string) error {

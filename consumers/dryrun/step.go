@@ -301,5 +301,8 @@ func (s *step) next(c Call) string {
 // canPoll reports whether the poll can be rendered from the pending response.
 func (s *step) canPoll(dir saga.Direction) bool {
 	poll, err := s.call(kindOf(dir, "poll"), nil)
-	return err == nil && !poll.Broken()
+	if err != nil {
+		return false
+	}
+	return !poll.Broken()
 }

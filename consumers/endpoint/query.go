@@ -98,7 +98,10 @@ func (h *HTTP) acknowledged(ctx context.Context, t target) (bool, error) {
 	if errors.Is(err, saga.ErrNoResponse) {
 		return false, nil
 	}
-	return err == nil && stored.Status/100 == 2 && !storedExchange(stored).Response.IsHTML(), err
+	if err != nil {
+		return false, err
+	}
+	return stored.Status/100 == 2 && !storedExchange(stored).Response.IsHTML(), nil
 }
 
 func unsent(reason string) answer {
@@ -176,7 +179,10 @@ func (h *HTTP) recordResult(ctx context.Context, t target, x httpcall.Exchange, 
 // made after t, it also rules out a lagging index.
 func (h *HTTP) trustsNotFound(ctx context.Context, t target) bool {
 	known, later, err := h.cfg.Store.FindSucceededCall(ctx, t.Dest, t.Dir, t.SinceSent)
-	if err != nil || !later && t.SinceSent < saga.UnprovenFactor*t.spec.Rules.ConsistencyDelayFor(t.Dir) {
+	if err != nil {
+		return false
+	}
+	if !later && t.SinceSent < saga.UnprovenFactor*t.spec.Rules.ConsistencyDelayFor(t.Dir) {
 		return false
 	}
 	return h.findKnown(ctx, t, known).Outcome == saga.OutcomeSucceeded

@@ -53,7 +53,8 @@ func (h *HTTP) encodeRequest(r render.Request, redactor *httpcall.Redactor, c sa
 	out := stored{Request: r}
 	if view, hidden := redactor.Request(r); hidden {
 		var err error
-		if out.Encrypted, err = h.keyring.Encrypt(appendStored(nil, out), stepName(c, dir)); err != nil {
+		out.Encrypted, err = h.keyring.Encrypt(appendStored(nil, out), stepName(c, dir))
+		if err != nil {
 			return nil, fmt.Errorf("encrypt redacted fields: %w", err)
 		}
 		out.Request = view

@@ -179,7 +179,8 @@ func (r *Reviser) renderWithNewKey(ctx context.Context, undo, do sagastore.OpenS
 	}
 	// The stored response cannot reproduce a request that reads masked fields.
 	renewed := replaceKey(old.request, undo.Key, undo.UndoKey)
-	same, next := renderWith(undo.Key), renderWith(undo.UndoKey)
+	same := renderWith(undo.Key)
+	next := renderWith(undo.UndoKey)
 	if same.Outcome == 0 && next.Outcome == 0 && sameRequest(same.Request, old.request) {
 		renewed = next.Request
 	}

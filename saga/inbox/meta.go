@@ -115,7 +115,8 @@ func (p *parser) meta(ctx context.Context) (m Meta, err error) {
 	if n := len(m.PublishedID); n > MaxID {
 		return m, invalidf("%s is %d bytes long; the limit for an event ID is %d", p.describe(f.ID), n, MaxID)
 	}
-	if m.ID, err = p.sagaID(ctx, m.PublishedID); err != nil {
+	m.ID, err = p.sagaID(ctx, m.PublishedID)
+	if err != nil {
 		return m, err
 	}
 	if m.Type, err = p.printable(ctx, f.Type, "event type"); err != nil {

@@ -57,15 +57,15 @@ type Prepared struct {
 	// Rendered is the request as an endpoint would decode it from Content. It is not stored, so
 	// only the attempt that immediately follows receives it; later attempts get nil.
 	Rendered any
-	// Undo is the request that undoes the step by key. It is nil unless the destination supports
-	// cancel markers.
+	// Undo is the request that undoes the step by key. It is nil unless the destination sets
+	// undo.by_key.
 	Undo []byte
 	// Route is the index of the route in the destination file.
 	Route int
 	// Outcome is the outcome if no request was rendered: OutcomeSkipped, OutcomeRejected or
 	// OutcomeParked. Otherwise it is zero.
 	Outcome saga.Outcome
-	// Reason explains Class.
+	// Reason explains Outcome.
 	Reason string
 }
 

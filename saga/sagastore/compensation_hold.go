@@ -154,7 +154,8 @@ func (s *Store) ReleaseHold(ctx context.Context, dest string, sagas []HeldSaga, 
 		if err != nil {
 			return err
 		}
-		if err := tx.QueryRow(ctx, "SELECT count(*) FROM ("+HeldStepsSQL+" AND destination = $1) AS held", dest).Scan(&out.Held); err != nil {
+		err = tx.QueryRow(ctx, "SELECT count(*) FROM ("+HeldStepsSQL+" AND destination = $1) AS held", dest).Scan(&out.Held)
+		if err != nil {
 			return err
 		}
 		if out.Released+ended.RowsAffected() == 0 {

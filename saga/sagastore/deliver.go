@@ -90,7 +90,8 @@ func (s *Store) deliver(ctx context.Context, c Callback, classify PayloadClassif
 	}
 	out := Delivered{Saga: target.saga}
 	d := delivery{Callback: c, deliveryTarget: target}
-	if d.step, err = s.OpenStep(ctx, d.saga, d.dest, c.Dir); err != nil {
+	d.step, err = s.OpenStep(ctx, d.saga, d.dest, c.Dir)
+	if err != nil {
 		return out, err
 	}
 	accepted, err := s.withAcceptedResponse(ctx, d.step, c.VendorID)
@@ -98,7 +99,8 @@ func (s *Store) deliver(ctx context.Context, c Callback, classify PayloadClassif
 		return out, err
 	}
 	accepted.Latest = LatestFile(versions, d.dest)
-	if d.result, err = classify(ctx, accepted); err != nil {
+	d.result, err = classify(ctx, accepted)
+	if err != nil {
 		return out, err
 	}
 	if c.VendorID != "" && d.result.VendorID != "" && d.result.VendorID != c.VendorID {
