@@ -37,7 +37,10 @@ type Work struct {
 // ReasonDecisionRequired is the Manual reason of a saga whose compensation waits for an operator.
 const ReasonDecisionRequired = "past its pivot: requires an operator decision"
 
-const notUndone = "any effect remains and will not be undone"
+const (
+	notUndone    = "any effect remains and will not be undone"
+	undoRejected = "the undo was rejected; retry it or complete it manually"
+)
 
 // ApplyWithImpact calls transition, which must change only a, and returns its impact. To preview a
 // transition, apply it to an aggregate that is then discarded.
@@ -126,7 +129,10 @@ func (s *Saga) workOf(t *Step) Work {
 		return w
 	}
 	w.since = s.Step(t.Dest, Do).Since
-	if t.State == Parked {
+	switch {
+	case t.hasRejection(): // its Reason may quote the operator, who gives one only after the preview
+		w.Manual = undoRejected
+	case t.State == Parked:
 		w.Manual = t.Reason
 	}
 	return w
