@@ -240,6 +240,7 @@ type receiver struct {
 	mu       sync.Mutex
 	statuses []int  // of the next responses; the last one repeats
 	failing  string // matches the bodies that get status 500
+	wait     string // the Retry-After header of every response
 	keys     []string
 	accepted []string
 }
@@ -272,7 +273,16 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	if r.keys = append(r.keys, req.Header.Get("Idempotency-Key")); status/100 == 2 {
 		r.accepted = append(r.accepted, string(body))
 	}
+	if r.wait != "" {
+		w.Header().Set("Retry-After", r.wait)
+	}
 	w.WriteHeader(status)
+}
+
+func (r *receiver) setRetryAfter(seconds string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.wait = seconds
 }
 
 func (r *receiver) setStatus(status int) {

@@ -122,8 +122,8 @@ func (w *webhook) sendOrDelay(ctx context.Context, r *kgo.Record, o *Outcome, fa
 		return a.failure
 	}
 	w.finish(r, a.letter)
-	w.throttle(a.retryAfter)
-	if failures.Add(1) >= maxFailures || a.retryAfter > 0 {
+	w.throttle(a.pause)
+	if failures.Add(1) >= maxFailures || a.pause > 0 {
 		return a.failure
 	}
 	return nil
@@ -190,10 +190,10 @@ type attempt struct {
 	// letter is nil if the outcome was delivered or dropped.
 	letter *sagastore.DeadLetter
 	// failure is set if the attempt must be repeated. sent then reports whether the service may have
-	// seen the outcome, and retryAfter is the wait that it asked for.
-	failure    error
-	sent       bool
-	retryAfter time.Duration
+	// seen the outcome, and pause is how long it asked not to be sent any outcome.
+	failure error
+	sent    bool
+	pause   time.Duration
 }
 
 // send makes one attempt to deliver a record's outcome, which is nil if the saga no longer exists.
@@ -231,5 +231,11 @@ func (w *webhook) send(ctx context.Context, r *kgo.Record, o *Outcome) (a attemp
 	if x.Err != nil {
 		failure = x.Err
 	}
-	return attempt{letter: w.delayedLetter(r, failure.Error()), failure: failure, sent: x.Sent, retryAfter: x.RetryAfter}, nil
+	a = attempt{letter: w.delayedLetter(r, failure.Error()), failure: failure, sent: x.Sent}
+	a.letter.RetryAfter = x.RetryAfter
+	// Only these statuses describe the service as a whole. Any other may be caused by this outcome.
+	if x.Status == http.StatusTooManyRequests || x.Status == http.StatusServiceUnavailable {
+		a.pause = x.RetryAfter
+	}
+	return a, nil
 }

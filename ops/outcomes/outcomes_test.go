@@ -127,6 +127,45 @@ func TestWebhook_FailingOutcomeDelaysOnlyItsAggregate(t *testing.T) {
 	}
 }
 
+func TestWebhook_RetryAfterOfErrorDelaysOnlyItsAggregate(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	to := newReceiver(t, 500, 200)
+	to.setRetryAfter("120")
+	b.source("booking", to)
+	b.destination("pay", "booking", "")
+	b.complete("pay", "bad")
+	b.relay()
+	runner := b.run()
+	b.awaitDeadLetters(1)
+
+	b.complete("pay", "later")
+	b.relay()
+	require.Equal(t, []string{"later COMPLETED 1"}, to.await(1))
+	require.NoError(t, runner.Err())
+	var waits bool
+	require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT retry_at > created_at + interval '1 min' FROM ebb.dead_letters").Scan(&waits))
+	require.True(t, waits, "the outcome itself honors Retry-After")
+}
+
+func TestWebhook_RetryAfterOfOverloadPausesSource(t *testing.T) {
+	t.Parallel()
+	for _, status := range []int{http.StatusTooManyRequests, http.StatusServiceUnavailable} {
+		t.Run(http.StatusText(status), func(t *testing.T) {
+			t.Parallel()
+			b := setup(t)
+			to := newReceiver(t, status)
+			to.setRetryAfter("120")
+			b.source("booking", to)
+			b.destination("pay", "booking", "")
+			b.complete("pay", "1")
+			b.relay()
+			runner := b.run()
+			testkit.Eventually(t, func() (bool, string) { return runner.Err() != nil, "the source is not paused" })
+		})
+	}
+}
+
 func TestWebhook_LeavesBacklogInKafkaWhileUnreachable(t *testing.T) {
 	t.Parallel()
 	b := setup(t)

@@ -55,7 +55,7 @@ func (w *webhook) retryDue(ctx context.Context) (progress bool, err error) {
 			// Storing the result during a shutdown avoids a duplicate after the restart.
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), storeTimeout)
 			defer cancel()
-			if err := w.cfg.Store.RecordDelayedOutcome(ctx, delayed.ID, a.letter, a.retryAfter); err != nil {
+			if err := w.cfg.Store.RecordDelayedOutcome(ctx, delayed.ID, a.letter); err != nil {
 				return err
 			}
 			if a.failure == nil {

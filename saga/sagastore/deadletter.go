@@ -23,6 +23,8 @@ type DeadLetter struct {
 	Time    time.Time // record timestamp, or zero
 	// Webhook is the source whose webhook retries the record, or "". See [DelayedOutcome].
 	Webhook string
+	// RetryAfter is the minimum wait before the webhook's next attempt.
+	RetryAfter time.Duration
 }
 
 // Header is a record header.
@@ -43,6 +45,7 @@ func (r *rows) deadLetter(p Position, topicID [16]byte, d *DeadLetter) {
 	w.time(saga.At(d.Time))
 	w.uuid(topicID)
 	w.text(d.Webhook)
+	w.int64(d.RetryAfter.Microseconds())
 }
 
 // encodeHeaders encodes headers as JSON. It preserves order, duplicates and arbitrary bytes, which

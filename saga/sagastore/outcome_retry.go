@@ -63,15 +63,15 @@ const maxOutcomeBackoff = 30 * time.Second
 
 // RecordDelayedOutcome stores the result of another attempt. If letter is nil, the outcome needs no
 // further attempt and is deleted. If it has a Webhook, the outcome is due again after half its age,
-// within limits, and not before retryAfter. Otherwise it becomes an ordinary dead letter.
-func (s *Store) RecordDelayedOutcome(ctx context.Context, id int64, letter *DeadLetter, retryAfter time.Duration) error {
+// within limits, and not before its RetryAfter. Otherwise it becomes an ordinary dead letter.
+func (s *Store) RecordDelayedOutcome(ctx context.Context, id int64, letter *DeadLetter) error {
 	var err error
 	if letter == nil {
 		_, err = s.pool.Exec(ctx, "DELETE FROM ebb.dead_letters WHERE id = $1 AND resolution = ''", id)
 	} else {
 		_, err = s.pool.Exec(ctx, `UPDATE ebb.dead_letters SET reason = $2, webhook = $3,
 	retry_at = statement_timestamp() + greatest($4::interval, least((statement_timestamp() - created_at) / 2, $5::interval))
-WHERE id = $1 AND resolution = ''`, id, sanitize(letter.Reason), letter.Webhook, retryAfter, maxOutcomeBackoff)
+WHERE id = $1 AND resolution = ''`, id, sanitize(letter.Reason), letter.Webhook, letter.RetryAfter, maxOutcomeBackoff)
 	}
 	if err != nil {
 		return fmt.Errorf("store the result of dead letter %d: %w", id, err)

@@ -483,7 +483,7 @@ CREATE TABLE ebb.operation_items (
 	saga_id     uuid   NOT NULL,
 	destination text   NOT NULL,
 	direction   text   NOT NULL,
-	epoch       bigint NOT NULL, -- epoch of the step when it was selected
+	epoch       bigint NOT NULL, -- epoch of the step when it was selected; for a cancel, the number of create sagas
 	state       text   NOT NULL DEFAULT 'PENDING', -- PENDING, RELEASED, then SUCCEEDED, FAILED or SKIPPED
 	batch       int    NOT NULL DEFAULT 0, -- batch that released the item
 	response    text   NOT NULL DEFAULT '', -- outcome and status of the first response after release
@@ -657,7 +657,7 @@ CREATE TYPE ebb.new_offset AS (
 );
 CREATE TYPE ebb.new_dead_letter AS (
 	topic text, partition int, record_offset bigint, reason text, key bytea, headers bytea, value bytea, record_time timestamptz, topic_id uuid,
-	webhook text
+	webhook text, retry_after_us bigint
 );
 CREATE TYPE ebb.new_cancel_marker AS (
 	aggregate_type text, aggregate_id text, version bigint, cancel_event uuid, reason text
