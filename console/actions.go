@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 
 	"github.com/ebbline/ebb/ops/bulk"
@@ -49,9 +48,10 @@ func (c *Console) actionForms(
 		if err != nil && !errors.Is(err, sagastore.ErrNoSaga) {
 			return nil, err
 		}
-		decision := slices.ContainsFunc(actions, func(m inspect.AvailableAction) bool { return m.Action == inspect.Keep })
+		// A saga that needs attention may have a rejection, which only Compensate reports as such.
+		cancelSuffices := cancelable && v.Attention == ""
 		for j, m := range actions {
-			if m.Action == inspect.Cancel || m.Action == inspect.Compensate && cancelable && !decision {
+			if m.Action == inspect.Cancel || m.Action == inspect.Compensate && cancelSuffices {
 				continue
 			}
 			first := j == 0 && v.Attention != "" && (m.Action == inspect.Retry || m.Action == inspect.Keep)

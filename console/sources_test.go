@@ -174,6 +174,21 @@ func TestConsole_WorksWithoutSample(t *testing.T) {
 	require.Equal(t, []string{"order/1 COMPLETED bob unknown"}, b.rows("/aggregates?state=COMPLETED"))
 }
 
+func TestAggregatePage_CompensatesHeldSaga(t *testing.T) {
+	t.Parallel()
+	b := withoutSample(t, keyring.Keyring{})
+	b.addSource("booking", guestFacts)
+	healthy := b.consume("booking/1", 1, `{}`, saga.OutcomeSucceeded)
+	require.NotContains(t, b.get(healthy).text, "Compensate saga")
+	b.exec("INSERT INTO ebb.compensation_holds (destination, active, reason) VALUES ('to-booking', true, 'too many failures')")
+	held := b.consume("booking/2", 1, `{}`, saga.OutcomeRejected)
+
+	page := b.get(held).text
+	require.Contains(t, page, "Cancel booking…")
+	require.Equal(t, held, b.act(actionFields(t, page, "compensate")).header.Get("Location"))
+	require.Contains(t, b.get("/api"+held).text, `"rejected_by":"to-booking"`)
+}
+
 func TestList_MasksConfidentialCustomers(t *testing.T) {
 	t.Parallel()
 	keys, err := keyring.Parse(encryptKey)
