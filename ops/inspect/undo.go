@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -79,17 +80,31 @@ func Undos(ctx context.Context, db Database, versions Versions, sagas []saga.ID,
 	return out, nil
 }
 
-// summarizeRequest summarizes a request whose path ends in a verb, such as POST
+// apiVersion matches a path segment that has digits but is not an ID, such as v1, 3.0 or 2024-01.
+var apiVersion = regexp.MustCompile(`^([vV]\d+((alpha|beta)\d*)?|[vV]?\d+\.\d+|\d{4}-\d\d(-\d\d)?)$`)
+
+// splitVerbPath returns the last two segments of a URL such as /billing/TXN-1/refund. It reports
+// false for any other URL, including one with a query.
+func splitVerbPath(url string) (id, verb string, ok bool) {
+	const digits = "0123456789"
+	parts := strings.Split(url, "/")
+	if len(parts) < 4 || strings.Contains(url, "?") { // an ID follows the name of its collection
+		return "", "", false
+	}
+	id = parts[len(parts)-2]
+	verb = parts[len(parts)-1]
+	isID := strings.ContainsAny(id, digits) && !apiVersion.MatchString(id)
+	return id, verb, isID && verb != "" && !strings.ContainsAny(verb, digits)
+}
+
+// summarizeRequest summarizes a request whose path ends in an ID and a verb, such as POST
 // /billing/TXN-1/refund, using the verb, the amount in the body and the ID. Other requests are
-// returned verbatim.
+// returned verbatim, with form fields as JSON.
 func summarizeRequest(r *sagastore.RequestView) string {
-	path, _, _ := strings.Cut(r.URL, "?")
-	parts := strings.Split(path, "/")
-	verb := parts[len(parts)-1]
-	if len(parts) < 2 || verb == "" || strings.ContainsAny(verb, "0123456789") || !strings.ContainsAny(parts[len(parts)-2], "0123456789") {
+	id, verb, ok := splitVerbPath(r.URL)
+	if !ok {
 		return strings.TrimSpace(r.Method + " " + r.URL + " " + r.Body)
 	}
-	id := parts[len(parts)-2]
 	var body struct {
 		Amount   json.RawMessage `json:"amount"` // preserves precision
 		Currency string          `json:"currency"`
