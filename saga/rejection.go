@@ -12,6 +12,9 @@ const (
 	holdNote       = " (held by " + HoldKeyword + ")"
 )
 
+// rejectedResendPrefix starts the Reason of a step that stays in doubt despite a rejection.
+const rejectedResendPrefix = "rejected, but an earlier attempt is in doubt: "
+
 // HoldKeyword is the word in the Reason of every held step by which operators select such steps.
 const HoldKeyword = "compensation_hold"
 
@@ -53,6 +56,12 @@ func (t *Step) parkRejected(code ReasonCode, reason string) {
 // put it in doubt since.
 func (t *Step) hasRejection() bool {
 	return t.State == Parked && (t.Code == ReasonRejected || t.Code == ReasonHeld)
+}
+
+// HasRejectedResend reports whether the step is parked in doubt after its latest attempt was
+// rejected. A retry has the same key, so another rejection would not remove the doubt.
+func (t *Step) HasRejectedResend() bool {
+	return t.State == Parked && t.InDoubt && strings.HasPrefix(t.Reason, rejectedResendPrefix)
 }
 
 // rejectionReason returns the destination's reason for the rejection that parked a do step.

@@ -191,6 +191,9 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step) []
 		a.Clone().ResolveManually(env, s.ID, t.Dest, t.Dir, saga.UndoBroken, ""))
 	add(Skip, "Skip "+name, "Continues the saga without sending this request.", "ebb saga resolve "+step+" --skip",
 		a.Clone().SkipStep(env, s.ID, t.Dest, t.Dir, ""))
+	if t.HasRejectedResend() && len(out) > 0 && out[0].Action == Retry {
+		out = append(out[1:], out[0]) // it would probably be rejected again
+	}
 	// A superseded event is probably obsolete, and an oversized one can never be sent.
 	if (t.Superseded || t.Code == saga.ReasonEventTooLarge) && !t.InDoubt {
 		slices.Reverse(out)

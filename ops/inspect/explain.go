@@ -68,7 +68,10 @@ func explain(ctx context.Context, db Database, store *sagastore.Store, causes []
 				x.rules = &version.Rules
 			}
 			t.Waits, t.Next = x.step(*t)
-			t.NextIsRetry = isParked(*t) && x.bestAction(*t).Action == Retry
+			if isParked(*t) {
+				t.NextIsRetry = x.bestAction(*t).Action == Retry
+				t.NextForAll = x.parkedForAll(*t)
+			}
 		}
 		v.Waits, v.Next = x.sagaReason(v.Steps)
 	}
@@ -234,34 +237,72 @@ func (x *explainer) conflict(t sagastore.StepView) string {
 	return best.Command + " # if " + t.Destination + " confirms the delivered result; otherwise use --dismiss-conflict"
 }
 
+// command returns the command for an action on a step, or "" if the step does not allow it.
+func (x *explainer) command(t sagastore.StepView, action Action) string {
+	return x.first(func(m AvailableAction) bool {
+		return m.Destination == t.Destination && m.Direction == t.Direction && m.Action == action
+	}).Command
+}
+
 // parked returns the suggested command for a parked step.
 func (x *explainer) parked(t sagastore.StepView) string {
 	best := x.bestAction(t)
-	manual := x.first(func(m AvailableAction) bool {
-		return m.Destination == t.Destination && m.Direction == t.Direction && m.Action == Manual
-	}).Command
-	switch {
-	case best.Action == Retry && x.storedStep(t).Code == saga.ReasonUnmatched && t.InDoubt:
-		notHappened := x.first(func(m AvailableAction) bool {
-			return m.Destination == t.Destination && m.Direction == t.Direction && m.Action == NotHappened
-		})
-		return best.Command + afterRuleHint + "; or, if " + t.Destination + " did not process the call: " + notHappened.Command
-	case best.Action == Retry && x.storedStep(t).Code == saga.ReasonUnmatched:
-		return best.Command + afterRuleHint + ", or fixing the request"
-	case best.Action == Retry && t.Direction == saga.Do.String() && x.storedStep(t).NeedsNewKey() && x.stored.AwaitsCompensation():
-		return best.Command + afterFixHint + "; if the rejection is valid: ebb saga compensate " + x.saga.ID + " --reason TEXT"
-	case best.Action == Retry && t.Direction == saga.Undo.String() && manual != "":
-		return best.Command + afterFixHint + "; if it was already undone: " + manual
-	case best.Action == Retry && x.storedStep(t).Pending():
-		return best.Command + " # to keep waiting; if " + t.Destination + " declined it: " + x.first(func(m AvailableAction) bool {
-			return m.Destination == t.Destination && m.Direction == t.Direction && m.Action == Rejected
-		}).Command
-	case best.Action == Retry:
-		return best.Command + afterFixHint
-	case best.Action == Happened:
+	if best.Action == Happened {
 		return best.Command + " # if " + t.Destination + " processed the call; otherwise use --not-happened or --rejected"
 	}
-	return best.Command
+	if best.Action != Retry {
+		return best.Command
+	}
+	step := x.storedStep(t)
+	retry := best.Command + retryHint(step)
+	switch {
+	case step.Code == saga.ReasonUnmatched && !t.InDoubt:
+		return retry + ", or fixing the request"
+	case step.Pending() && x.command(t, Rejected) != "":
+		return retry + "; if " + t.Destination + " declined it: " + x.command(t, Rejected)
+	case x.command(t, NotHappened) != "":
+		return retry + "; or, if " + t.Destination + " did not process the call: " + x.command(t, NotHappened)
+	case t.Direction == saga.Do.String() && step.NeedsNewKey() && x.stored.AwaitsCompensation():
+		return retry + "; if the rejection is valid: ebb saga compensate " + x.saga.ID + " --reason TEXT"
+	case t.Direction == saga.Undo.String() && x.command(t, Manual) != "":
+		return retry + "; if it was already undone: " + x.command(t, Manual)
+	}
+	return retry
+}
+
+// parkedForAll is like parked, for all steps that are parked for the same reason as t. An action
+// that needs evidence about each step, such as its response, is suggested only for t.
+func (x *explainer) parkedForAll(t sagastore.StepView) string {
+	step := x.storedStep(t)
+	filters := fmt.Sprintf("--destination %s --cause '%s'", t.Destination, strings.ReplaceAll(t.Reason, "'", `'\''`))
+	resolve := "ebb saga resolve " + filters + " --direction " + t.Direction
+	var next string
+	switch x.bestAction(t).Action {
+	case Retry:
+		next = "ebb retry " + filters + " --reason TEXT" + retryHint(step)
+	case Happened:
+		next = x.parked(t)
+	default:
+		return t.Next
+	}
+	switch {
+	case step.Pending() && x.command(t, Rejected) != "":
+		return next + "; if " + t.Destination + " declined all of them: " + resolve + " --rejected --reason TEXT"
+	case x.command(t, NotHappened) != "":
+		return next + "; if " + t.Destination + " processed none of them: " + resolve + " --not-happened --reason TEXT"
+	}
+	return next
+}
+
+// retryHint returns a shell comment that says when a retry of a parked step helps.
+func retryHint(t *saga.Step) string {
+	switch {
+	case t.Code == saga.ReasonUnmatched:
+		return afterRuleHint
+	case t.Pending():
+		return " # to keep waiting"
+	}
+	return afterFixHint
 }
 
 // afterFixHint is appended to commands that only help once the cause is fixed. It is a shell

@@ -269,19 +269,19 @@ func decisions(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause, 
 				"SELECT saga_id FROM ebb.steps WHERE state = 'PARKED' AND reason = $1 AND destination = $2"
 			args = append(args, c.Destination)
 			parked := slices.IndexFunc(v.Steps, func(t sagastore.StepView) bool {
-				return t.Destination == c.Destination && t.State == saga.Parked.String()
+				return t.Destination == c.Destination && isParked(t) && t.Reason == reasons[i]
 			})
 			if parked >= 0 { // otherwise it was resolved concurrently
-				c.Next, c.BulkRetry = v.Steps[parked].Next, c.Orders > 1 && v.Steps[parked].NextIsRetry
+				c.Next = v.Steps[parked].Next
+				if c.Orders > 1 {
+					c.Next = v.Steps[parked].NextForAll
+					c.BulkRetry = v.Steps[parked].NextIsRetry
+				}
 				if v.Steps[parked].Direction == saga.Undo.String() {
 					what = "the undo of " + what
 				}
 				sagas, args = sagas+" AND direction = $3", append(args, v.Steps[parked].Direction)
 			}
-		}
-		if c.BulkRetry {
-			c.Next = fmt.Sprintf("ebb retry --destination %s --cause '%s' --reason TEXT",
-				c.Destination, strings.ReplaceAll(reasons[i], "'", `'\''`)) + afterFixHint
 		}
 		c.describe(fmt.Sprintf("%s (since %s): %s", what, formatTime(&c.Since), reasons[i]), countWaiting(c.Orders, noun))
 		if err := c.setAmounts(ctx, cfg.Pool, sagas, args...); err != nil {

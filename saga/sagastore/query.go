@@ -69,6 +69,8 @@ type StepView struct {
 	Next  string `json:"next,omitempty"`
 	// NextIsRetry reports whether Next retries a parked step.
 	NextIsRetry bool `json:"-"`
+	// NextForAll replaces Next if several steps are parked for the same reason.
+	NextForAll string `json:"-"`
 	// StepDetails is nil unless requested.
 	*StepDetails
 }
