@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/ops/inspect"
@@ -20,7 +21,7 @@ const (
 WHERE operation = $1 AND number IN (SELECT number FROM ebb.operation_items WHERE operation = $1
 	AND state = 'PENDING' AND sample = ANY ($4) ORDER BY number LIMIT $3)`
 
-	unsentSQL = `SELECT number, saga_id, aggregate_type, aggregate_id, sample, fingerprint FROM ebb.operation_items
+	unsentSQL = `SELECT number, saga_id, aggregate_type, aggregate_id, sample, fingerprint, epoch FROM ebb.operation_items
 WHERE operation = $1 AND state = 'RELEASED' AND response = '' AND sample = ANY ($2) ORDER BY number`
 
 	sentSQL = `UPDATE ebb.operation_items SET response = 'ACCEPTED', state = CASE WHEN $3 = '' THEN state ELSE 'SKIPPED' END, reason = $3
@@ -71,6 +72,7 @@ type unsentCancel struct {
 	sagastore.Key
 	Sample      bool
 	Fingerprint string
+	Creates     int64 // the aggregate's create sagas at the time of the preview
 }
 
 // observeCancels cancels the aggregates of released items and records the outcomes.
@@ -100,7 +102,7 @@ func (r *Runner) observeCancels(ctx context.Context, o operation) error {
 }
 
 func (r *Runner) cancel(ctx context.Context, i unsentCancel, by sagastore.Action) (rejection string, err error) {
-	err = i.cancel(ctx, r.cfg.Store, by, func(ctx context.Context, order string, by sagastore.Action) error {
+	err = i.cancel(ctx, r.cfg.Pool, r.cfg.Store, by, func(ctx context.Context, order string, by sagastore.Action) error {
 		var err error
 		rejection, err = r.cfg.Cancel(ctx, order, by)
 		return err
@@ -120,8 +122,13 @@ func (r *Runner) cancel(ctx context.Context, i unsentCancel, by sagastore.Action
 type OrderCanceler func(ctx context.Context, order string, by sagastore.Action) error
 
 // cancel cancels the item's aggregate, or returns ErrChanged.
-func (i unsentCancel) cancel(ctx context.Context, store *sagastore.Store, by sagastore.Action, cancelOrder OrderCanceler) error {
+func (i unsentCancel) cancel(
+	ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, by sagastore.Action, cancelOrder OrderCanceler,
+) error {
 	if !i.Sample {
+		if err := i.checkNotRecreated(ctx, pool); err != nil {
+			return err
+		}
 		by.BeforeCommit = func(_ context.Context, _ pgx.Tx, results []sagastore.Released) error {
 			return i.check(results[0].Impact)
 		}
@@ -136,6 +143,21 @@ func (i unsentCancel) cancel(ctx context.Context, store *sagastore.Store, by sag
 		return err
 	}
 	return cancelOrder(ctx, i.ID, by)
+}
+
+// checkNotRecreated returns ErrChanged if the aggregate has been created again since the preview.
+// Canceling the previewed saga would leave the new one in effect.
+func (i unsentCancel) checkNotRecreated(ctx context.Context, pool *pgxpool.Pool) error {
+	var creates int64
+	err := pool.QueryRow(ctx, "SELECT count(*) FROM ebb.sagas WHERE aggregate_type = $1 AND aggregate_id = $2 AND kind = 'create'",
+		i.Type, i.ID).Scan(&creates)
+	if err != nil {
+		return fmt.Errorf("count create sagas of %s: %w", i.Key, err)
+	}
+	if creates > i.Creates {
+		return fmt.Errorf("cancel %s: %w", i.Key, ErrChanged)
+	}
+	return nil
 }
 
 // check returns ErrChanged unless the cancel has the previewed impact. One that causes no work
@@ -165,8 +187,8 @@ func CancelAggregate(
 		if err != nil {
 			return err
 		}
-		i := unsentCancel{Saga: id, Key: key, Sample: item.Sample, Fingerprint: item.Fingerprint}
-		if err := i.cancel(ctx, cfg.Store, by, cancelOrder); err != nil {
+		i := unsentCancel{Saga: id, Key: key, Sample: item.Sample, Fingerprint: item.Fingerprint, Creates: item.Epoch}
+		if err := i.cancel(ctx, cfg.Pool, cfg.Store, by, cancelOrder); err != nil {
 			return err
 		}
 	}

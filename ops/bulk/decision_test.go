@@ -94,15 +94,7 @@ func (b *bundle) problems(kind inspect.Kind) []inspect.Cause {
 // destination is idempotent.
 func (b *bundle) loseResponses() {
 	b.Helper()
-	var results []sagastore.AttemptResult
-	charge := sagastore.Prepared{Content: []byte(`{"Method":"POST","URL":"/charges"}`)}
-	for _, c := range b.claim("billing", saga.Do, charge).Claimed {
-		results = append(results, sagastore.AttemptResult{
-			Claimed: c, Worker: "w", Result: saga.Result{Outcome: saga.OutcomeUnknown, Reason: "timeout"}, Exchange: sagastore.Exchange{Sent: true},
-		})
-	}
-	_, err := b.store.Record(b.Context(), results)
-	require.NoError(b, err)
+	b.answerDue(saga.Result{Outcome: saga.OutcomeUnknown, Reason: "timeout"})
 }
 
 // refundableSource is a destination whose undo needs the response to its call.
@@ -157,6 +149,27 @@ func TestCancel_SkipsAggregateThatChangedSincePreview(t *testing.T) {
 	require.Contains(t, reported[0].Next, "ebb cancel booking/7 ")
 	b.finish(b.preview(Selection{Action: Cancel, ID: "booking/7"}))
 	require.Equal(t, []int{0, 0, 0}, charges.of(101, 102, 103))
+	require.Empty(t, b.problems(inspect.NotCanceled))
+}
+
+func TestCancel_SkipsAggregateThatWasCreatedAgain(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.addBookings()
+	charges := b.keepLedger()
+	b.book(101, "placed", "7", `{}`)
+	plan := b.preview(Selection{Action: Cancel, Source: "booking"})
+	b.finish(b.preview(Selection{Action: Cancel, ID: "booking/7"}))
+	b.book(102, "placed", "7", `{}`)
+
+	err := CancelAggregate(t.Context(), b.config(), sagastore.Key{Type: "booking", ID: "7"}, plan.ID, by, nil)
+	require.ErrorIs(t, err, ErrChanged)
+	b.requireSkippedAsChanged(b.finish(plan), "7")
+	require.Equal(t, []int{0, 1}, charges.of(101, 102))
+	require.Len(t, b.problems(inspect.NotCanceled), 1)
+
+	b.finish(b.preview(Selection{Action: Cancel, ID: "booking/7"}))
+	require.Equal(t, []int{0, 0}, charges.of(101, 102))
 	require.Empty(t, b.problems(inspect.NotCanceled))
 }
 

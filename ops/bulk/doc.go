@@ -30,7 +30,7 @@
 //
 //   - Only previewed items are affected. Every filter is applied or rejected.
 //   - An operation stops if its first three items fail, or if a later batch fails without any
-//     success.
+//     success. Another retry starts with the steps that it did not reach.
 //   - A rejected step is parked again, so it never causes its order to be compensated.
 //   - Every item is in exactly one state and finishes once, so the counts always add up.
 //   - A step that has had another attempt since it was selected is skipped, and so is an item whose

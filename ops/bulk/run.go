@@ -133,6 +133,9 @@ func (r *Runner) runOnce(ctx context.Context) (progressed bool, err error) {
 	return progressed, errors.Join(problems...)
 }
 
+// stopAdvice ends the note of an operation that failures have stopped.
+const stopAdvice = "fix the cause unless it affects only those items, then run the action again to continue with the others"
+
 // errConflict means that another process or command modified the operation concurrently.
 var errConflict = errors.New("operation was modified concurrently")
 
@@ -160,7 +163,7 @@ func (r *Runner) advance(ctx context.Context, o operation) (progressed bool, err
 		batch, items, stop := pace(o.batch, a)
 		switch {
 		case stop:
-			return true, r.stop(ctx, o, fmt.Sprintf("the last %d attempts failed (example: %s)", a.failed, example))
+			return true, r.stop(ctx, o, fmt.Sprintf("the last %d attempts failed (example: %s); %s", a.failed, example, stopAdvice))
 		case items == 0:
 			return false, nil
 		}

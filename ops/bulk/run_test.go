@@ -63,6 +63,30 @@ func TestRetry_StopsAfterThreeFailures(t *testing.T) {
 	}
 }
 
+func TestRetry_ContinuesPastInvalidOrders(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.parked(10)
+	b.exec("UPDATE ebb.sagas SET aggregate_version = aggregate_id::bigint") // as in a source that numbers all its events
+	b.exec("UPDATE ebb.steps SET reason = 'rejected: status 422', updated_at = 'epoch'")
+	charges := &ledger{charges: map[int]int{}}
+	b.respond(func(c sagastore.Claimed) (saga.Result, []byte) {
+		order := int(c.Saga[15])
+		if order <= 3 {
+			return reject(0), nil
+		}
+		charges.add(order, 1)
+		return succeed(0), refund("TXN-1")
+	})
+	b.run()
+	first := b.await(b.retry(Selection{Cause: "status 422"}), finished)
+	require.Equal(t, Stopped, first.State)
+	require.Contains(t, first.Note, "run the action again")
+
+	b.await(b.retry(Selection{Cause: "status 422"}), finished)
+	require.Equal(t, []int{0, 0, 0, 1, 1, 1, 1, 1, 1, 1}, charges.of(1, 2, 3, 4, 5, 6, 7, 8, 9, 10))
+}
+
 // If the destination starts failing partway through, the remaining steps are not sent and can be
 // selected again.
 func TestRetry_StopsAfterFailedBatch(t *testing.T) {

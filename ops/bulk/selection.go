@@ -283,12 +283,17 @@ const parkedStep = `(t.state = 'PARKED' OR t.state = 'RESOLVING' AND t.reason_co
 	AND (@destination = '' OR t.destination = @destination)
 	AND strpos(lower(t.reason), lower(@cause)) > 0`
 
-// stepsWhere returns a query for the steps t that match condition and the remaining filters.
+// stepsWhere returns a query for the steps t that match condition and the remaining filters. The
+// least recently tried come first, so that steps that stop one operation do not stop the next.
+// Versions are compared only within an aggregate, because a source may number all its events.
 func stepsWhere(condition string) string {
-	return `SELECT row_number() OVER (ORDER BY s.aggregate_version, t.updated_at, t.saga_id) AS number,
-		t.saga_id, t.destination, t.direction, t.epoch
-FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id
-WHERE ` + condition + ` AND @direction IN ('', t.direction) AND t.updated_at >= @from AND t.updated_at < @until AND ` + byOrder("s")
+	return `SELECT row_number() OVER (ORDER BY event_rank, updated_at, saga_id) AS number, saga_id, destination, direction, epoch
+FROM (
+	SELECT dense_rank() OVER (PARTITION BY s.aggregate_type, s.aggregate_id ORDER BY s.aggregate_version) AS event_rank,
+		t.updated_at, t.saga_id, t.destination, t.direction, t.epoch
+	FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id
+	WHERE ` + condition + ` AND @direction IN ('', t.direction) AND t.updated_at >= @from AND t.updated_at < @until AND ` + byOrder("s") + `
+) AS matching`
 }
 
 // events selects the events that a destination subscribes to. An event that no destination has
@@ -336,8 +341,10 @@ FROM ebb.events e JOIN ebb.sagas s ON s.id = e.id JOIN ebb.steps t ON t.saga_id 
 WHERE t.destination = @destination AND t.direction = 'do' AND t.state = 'SUCCEEDED' AND s.state = 'COMPLETED'
 	AND e.created_at >= @from AND e.created_at < @until AND ` + byOrder("s"),
 
-	// An aggregate that was created again may belong to another customer.
-	Cancel: `SELECT row_number() OVER (ORDER BY e.created_at, s.id) AS number, s.id AS saga_id, '', 'undo', 0
+	// An aggregate that was created again may belong to another customer. An item's epoch is the
+	// number of times that its aggregate has been created.
+	Cancel: `SELECT row_number() OVER (ORDER BY e.created_at, s.id) AS number, s.id AS saga_id, '', 'undo',
+	(SELECT count(*) FROM ebb.sagas c WHERE c.aggregate_type = s.aggregate_type AND c.aggregate_id = s.aggregate_id AND c.kind = 'create')
 FROM ebb.events e JOIN ebb.sagas s ON s.id = e.id
 WHERE s.kind = 'create' AND s.state IN ('RUNNING', 'COMPLETED') AND e.created_at >= @from AND e.created_at < @until
 	AND (@customer::text[] IS NULL OR e.customer = ANY (@customer)) AND ` + byOrder("s") + `

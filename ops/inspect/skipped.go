@@ -20,14 +20,15 @@ const ReasonChanged = "it has changed since the preview; preview the action agai
 const skippedCancelPeriod = 24 * time.Hour
 
 // skippedCancelsSQL counts each operation's changed aggregates that are still in effect and that no
-// later operation has taken over, and selects the first.
+// later operation has taken over, and selects the first. The change may be a new create event.
 const skippedCancelsSQL = `SELECT DISTINCT ON (o.id) o.id, o.created_at, count(*) OVER (PARTITION BY o.id), i.aggregate_type, i.aggregate_id
 FROM ebb.operations o
 JOIN ebb.operation_items i ON i.operation = o.id AND i.state = 'SKIPPED' AND i.reason = $1
-JOIN ebb.sagas s ON s.id = i.saga_id AND s.state IN ('RUNNING', 'COMPLETED') AND s.pending_decision = ''
-WHERE o.action = 'cancel' AND coalesce(o.finished_at, 'infinity') > statement_timestamp() - $2::interval
-	AND NOT EXISTS (SELECT FROM ebb.operation_items later WHERE later.saga_id = i.saga_id AND later.destination = ''
-		AND later.operation > o.id AND (later.state <> 'SKIPPED' OR later.response <> ''))
+WHERE o.action = 'cancel' AND coalesce(o.finished_at, 'infinity') > statement_timestamp() - $2::interval AND EXISTS (
+	SELECT FROM ebb.sagas s WHERE s.aggregate_type = i.aggregate_type AND s.aggregate_id = i.aggregate_id AND s.kind = 'create'
+		AND s.state IN ('RUNNING', 'COMPLETED') AND s.pending_decision = '' AND s.created_at < coalesce(o.finished_at, 'infinity')
+		AND NOT EXISTS (SELECT FROM ebb.operation_items later WHERE later.saga_id = s.id AND later.destination = ''
+			AND later.operation > o.id AND (later.state <> 'SKIPPED' OR later.response <> '')))
 ORDER BY o.id, i.number`
 
 // skippedCancels reports the aggregates that an operation did not cancel because they had changed.

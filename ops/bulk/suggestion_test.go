@@ -1,0 +1,59 @@
+package bulk
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/ops/resolve"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// answerDue gives the due billing calls a result.
+func (b *bundle) answerDue(result saga.Result) {
+	b.Helper()
+	var results []sagastore.AttemptResult
+	charge := sagastore.Prepared{Content: []byte(`{"Method":"POST","URL":"/charges"}`)}
+	for _, c := range b.claim("billing", saga.Do, charge).Claimed {
+		results = append(results, sagastore.AttemptResult{Claimed: c, Worker: "w", Result: result, Exchange: sagastore.Exchange{Sent: true}})
+	}
+	_, err := b.store.Record(b.Context(), results)
+	require.NoError(b, err)
+}
+
+func TestStatus_SuggestsResolvingAllStepsInDoubt(t *testing.T) {
+	t.Parallel()
+	for cause, outcome := range map[string]saga.Outcome{"timeout": saga.OutcomeUnknown, "no result rule matches": saga.OutcomeUnmatched} {
+		t.Run(cause, func(t *testing.T) {
+			t.Parallel()
+			b := setupInDoubt(t, 0)
+			b.read("billing", 1, 4)
+			b.answerDue(saga.Result{Outcome: outcome, Reason: cause})
+			problem := b.problems(inspect.Decision)[0]
+			require.Contains(t, problem.Next,
+				"ebb saga resolve --destination billing --cause '"+problem.Reason+"' --direction do --not-happened --reason TEXT")
+
+			charges := b.keepLedger()
+			b.finish(b.preview(Selection{
+				Action: Resolve, Destination: "billing", Cause: problem.Reason, Direction: "do",
+				Resolution: resolve.Request{Action: inspect.NotHappened},
+			}))
+			require.Equal(t, []int{1, 1, 1}, charges.of(1, 2, 3))
+		})
+	}
+}
+
+func TestStatus_SuggestsResolvingRejectedResend(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.read("billing", 1, 2)
+	b.loseResponses()
+	b.exec("UPDATE ebb.steps SET next_attempt_at = clock_timestamp()")
+	b.answerDue(reject(0))
+
+	problem := b.problems(inspect.Decision)[0]
+	require.Contains(t, problem.Reason, "an earlier attempt is in doubt")
+	require.Regexp(t, `^ebb saga resolve \S+ billing --happened .* --not-happened or --rejected$`, problem.Next)
+}
