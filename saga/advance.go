@@ -194,8 +194,12 @@ func (t *Step) resolveHint(id ID) string {
 	if !t.InDoubt {
 		return hint
 	}
-	if t.isResent() {
-		hint += "; it succeeded before it was resent, and --not-happened means that this effect is gone too"
+	if t.hasKnownSuccess() {
+		return hint + "; it succeeded before it was resent, and `ebb saga resolve " + id.String() + " " + t.Dest +
+			" --skip --reason TEXT` keeps that result"
+	}
+	if t.PriorSuccess {
+		hint += "; it succeeded before it was resent, so check only whether the resend had an effect"
 	}
 	step, response := t.Dest, " --response FILE"
 	if t.Dir == Undo {

@@ -73,6 +73,12 @@ type Step struct {
 	State StepState
 	// InDoubt is set once an attempt may have taken effect without a definitive response (G3).
 	InDoubt bool
+	// PriorSuccess marks a step that Resend has reopened, until it finishes or a lookup shows that its
+	// recorded effect is gone. Such a step is always in doubt.
+	PriorSuccess bool
+	// ResendInDoubt is set if an attempt since then may have had an effect of its own, which the
+	// stored undo request does not cover.
+	ResendInDoubt bool
 	// Attempt counts attempts without a definitive response, excluding those due to an outage.
 	// Epoch counts all claims and fences their results.
 	Attempt int

@@ -32,6 +32,11 @@ func (a *Aggregate) Claim(env Env, id ID, dest string, dir Direction, worker str
 		a.advance(env)
 		return 0, ErrNotClaimable
 	}
+	if t.resendWouldDuplicate(env) {
+		t.park("not resent, because the credential has changed since the call succeeded and there is no lookup")
+		a.advance(env)
+		return 0, ErrNotClaimable
+	}
 	t.trackCredential(env.Credential)
 	isLookup := t.NextIsLookup(env)
 	if !isLookup && t.keyExpired(env) {
@@ -53,7 +58,7 @@ func (a *Aggregate) Claim(env Env, id ID, dest string, dir Direction, worker str
 	if !isLookup {
 		t.Attempt++
 		if t.Response.Kind != 0 {
-			t.UndoMode = 0 // the response can no longer prove to be a rejection
+			t.ResendInDoubt = t.PriorSuccess // the response can no longer prove to be a rejection
 		}
 		t.Response = StoredResponse{}
 		t.SentUntil = max(t.SentUntil, lease)

@@ -53,8 +53,13 @@
 // that step. When the last such step succeeds, the saga publishes another SagaCompleted. Only a
 // saga reopened by Redo has an undo step without being compensated.
 //
-// Retry gives a definitively rejected step a new key. A delivered result that contradicts a final
-// one is a conflict, and changes the step only through AcceptSuccess or AcceptFailure.
+// A step that Resend has reopened keeps PriorSuccess, and stays in doubt, until it succeeds again or a
+// lookup shows that the effect is gone. Whatever becomes of the resend, compensation undoes that
+// success.
+//
+// A request that was answered and had no effect is replaced by one with a new key. A delivered
+// result that contradicts a final one is a conflict, and changes the step only through AcceptSuccess
+// or AcceptFailure.
 //
 // A pending step is RESOLVING until a poll or Deliver reports its result, and parks at its deadline.
 // A step whose response matched no rule is in doubt. It is looked up if possible, and otherwise or
@@ -62,7 +67,7 @@
 //
 // An in-doubt request is resent only if the destination will recognize its key. After the idempotency
 // window or a change of credential, it is looked up first. Without a lookup, it parks in the former
-// case and is resent in the latter.
+// case and is resent in the latter, unless it has a prior success.
 //
 // An in-doubt do step that has no undo becomes ABANDONED instead of PARKED if its rejections are
 // ignored or its saga is being compensated. It keeps InDoubt.

@@ -19,7 +19,7 @@ func (w *world) encode(out []byte) []byte {
 		out = binary.LittleEndian.AppendUint32(append(out, w.loss), w.backup)
 	}
 	if w.b.resends+w.b.redos > 0 {
-		out = append(out, w.resends|w.redos<<4)
+		out = binary.LittleEndian.AppendUint16(append(out, w.resends|w.redos<<4), w.kept)
 	}
 	if w.b.rotates {
 		out = binary.LittleEndian.AppendUint32(append(out, bit(w.rotated, 0)), w.orphaned)
@@ -78,7 +78,8 @@ func (w *world) decode(in []byte) {
 		w.loss, w.backup, in = in[0], binary.LittleEndian.Uint32(in[1:]), in[5:]
 	}
 	if w.b.resends+w.b.redos > 0 {
-		w.resends, w.redos, in = in[0]&15, in[0]>>4, in[1:]
+		w.kept = binary.LittleEndian.Uint16(in[1:])
+		w.resends, w.redos, in = in[0]&15, in[0]>>4, in[3:]
 	}
 	if w.b.rotates {
 		w.rotated = in[0] != 0

@@ -150,7 +150,7 @@ func (a *Aggregate) settledSince(old *Aggregate) []string {
 		for _, was := range s.Steps {
 			is := sagas[s.ID].Step(was.Dest, was.Dir)
 			finished := is.State != was.State && (is.State == Succeeded || is.State == Skipped)
-			verified := was.InDoubt && !is.InDoubt
+			verified := was.InDoubt && !is.InDoubt || was.ResendInDoubt && !is.ResendInDoubt
 			if !finished && !verified {
 				continue
 			}

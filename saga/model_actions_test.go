@@ -467,7 +467,8 @@ func (w *world) responses(m action) (yes, no bool) {
 		return false, true
 	case applied:
 		if w.retainsKey(int(m.e), int(m.d), do) {
-			return true, no && !sameResponse // "duplicate request"
+			// A duplicate may be refused, and a gateway may refuse a much later one at any API.
+			return true, no && (!sameResponse || w.keepsEffect(int(m.e), int(m.d)))
 		}
 	case keyRejected:
 		if w.retainsKey(int(m.e), int(m.d), do) && sameResponse {

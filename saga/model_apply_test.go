@@ -112,12 +112,15 @@ func (w *world) resend(m action) {
 	}
 	w.dropWorkers(e, d, dir)
 	switch {
+	case m.i == 0 && dir == do && w.effect[e][d] == applied:
+		w.kept |= undoUnit{e, d}.bit()
 	case m.i == 0:
 	case dir == undo:
 		w.undid[e][d] = 0
 		w.exemptAll(undoUnit{e, d})
 	default:
 		w.effect[e][d], w.did[e][d] = unseen, 0
+		w.kept &^= undoUnit{e, d}.bit()
 	}
 }
 
@@ -152,19 +155,26 @@ func (w *world) redone(m action) {
 	}
 	w.effect[e][d], w.did[e][d], w.undid[e][d], w.exemptions[e][d] = unseen, 0, 0, 0
 	w.declined[e][d] = false
+	w.kept &^= undoUnit{int(e), int(d)}.bit()
 	w.net[e][d], w.calls[e][d], w.skipped[e][d] = [2]uint8{}, [2][2]call{}, [2]bool{}
 }
 
 // operate simulates an operator resolving a step.
 func (w *world) operate(m action) {
 	e, d := int(m.e), int(m.d)
+	renews := m.kind == actNotHappened && renewsAtOnce(w.step(e, d, int(m.dir)))
 	made := w.applyTransition(m, callNone)
 	switch {
+	case !made:
+		return
+	case renews:
+		w.forgetKey(m)
+		return
 	case m.kind == actOperatorSkip:
 		w.skipped[e][d][m.dir] = true
 		w.checkSkipReported(e, d, int(m.dir))
 		return
-	case m.kind == actNotHappened || m.kind == actDeclined || !made, m.dir == undo && w.step(e, d, do).Seq == 0:
+	case m.kind == actNotHappened || m.kind == actDeclined, m.dir == undo && w.step(e, d, do).Seq == 0:
 		return
 	case m.kind == actManual && m.dir == undo:
 		w.undid[e][d] = 1

@@ -60,18 +60,20 @@ func (w *world) checkDoubt(s *saga.Saga, t *saga.Step) {
 	}
 }
 
-// encodeDoubt returns the byte that encodes a step's credential and expired leases.
+// encodeDoubt returns the byte that encodes a step's credential, expired leases and prior success.
 func (w *world) encodeDoubt(t *saga.Step) byte {
-	if t.State.Terminal() {
+	if t.State.Terminal() && (t.State != saga.Succeeded || w.b.resends == 0 || !w.b.rotates) {
 		return 0
 	}
 	countsLeases := w.b.crashLoop || t.Rules.MaxAttempts != noLimit
 	credential := byte(slices.Index(credentials, t.Credential))
-	return credential | bit(countsLeases && t.ExpiredLeases > 0, 2)
+	return credential | bit(countsLeases && t.ExpiredLeases > 0, 2) | bit(t.PriorSuccess, 3) | bit(t.ResendInDoubt, 4)
 }
 
 func (w *world) decodeDoubt(in byte, t *saga.Step) {
 	t.Credential = credentials[in&3]
+	t.PriorSuccess = in>>3&1 != 0
+	t.ResendInDoubt = in>>4&1 != 0
 	switch {
 	case in>>2&1 == 0:
 	case w.b.crashLoop:

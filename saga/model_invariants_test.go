@@ -295,6 +295,7 @@ func (w *world) checkReleased(s *saga.Saga, e int) {
 // no longer can (G3).
 func (w *world) checkNoEffect(s *saga.Saga, e int) {
 	for _, t := range s.Steps {
+		w.checkKeptEffect(t, e)
 		d, dir := destIndex(t.Dest), int(t.Dir-saga.Do)
 		if t.InDoubt || t.UndoByKey || t.State == saga.Calling || t.State == saga.Succeeded || t.State == saga.Skipped && w.skipped[e][d][dir] {
 			continue
@@ -363,11 +364,12 @@ func (w *world) checkEnd(s *saga.Saga, e int) {
 			continue
 		}
 		standing := w.effect[e][d] == applied && w.undid[e][d] == 0
+		skipped := t.State == saga.Skipped || w.resends > 0 && w.skipped[e][d][do]
 		switch {
 		case s.State == saga.Completed && t.State == saga.Expected:
 			w.violate("G9: e%d is COMPLETED before %s has consumed it", e+1, destName(d))
 		case s.State == saga.Completed && t.State.Terminal() && !w.isRedone(s,
-			d) && !standing && t.State != saga.Skipped && !t.Rules.IgnoreRejections:
+			d) && !standing && !skipped && !t.Rules.IgnoreRejections:
 			w.violate("G9: e%d is COMPLETED without its effect at %s", e+1, destName(d))
 		case s.State == saga.Completed && t.State == saga.Expected:
 			w.violate("G9: e%d is COMPLETED before %s has read it", e+1, destName(d))

@@ -12,7 +12,40 @@ func isRejected(t *saga.Step) bool {
 }
 
 // wantsNewKey reports whether a retry of t must not reuse its key.
-func wantsNewKey(t *saga.Step) bool { return isRejected(t) && (t.Dir == saga.Undo || t.Seq == 0) }
+func wantsNewKey(t *saga.Step) bool {
+	notFound := t.State == saga.Parked && !t.InDoubt && t.Code == saga.ReasonUnmatched
+	return (isRejected(t) || notFound) && (t.Dir == saga.Undo || t.Seq == 0)
+}
+
+// renewsAtOnce reports whether t must get a new key when an operator confirms that it had no effect.
+func renewsAtOnce(t *saga.Step) bool { return t.Dir == saga.Do && t.Seq == 0 && t.Response.Kind != 0 }
+
+// denyEffect calls ResolveNotHappened and checks that exactly the answered requests lose their key
+// (G4).
+func (w *world) denyEffect(m action) error {
+	t := w.step(int(m.e), int(m.d), int(m.dir))
+	before := *t
+	err := w.agg.ResolveNotHappened(w.env(), eventID(int(m.e)), t.Dest, t.Dir)
+	if renewed := t.Since != before.Since; renewed != renewsAtOnce(&before) {
+		w.violate("G4: %q changed the key: %t", m, renewed)
+	}
+	if t.Dir == saga.Undo && !before.PriorSuccess && wantsNewKey(t) != (before.Response.Kind != 0) {
+		w.violate("G4: after %q, a retry changes the key: %t", m, wantsNewKey(t))
+	}
+	return err
+}
+
+// keepsEffect reports whether the API still has the effect that a resent do step recorded earlier.
+func (w *world) keepsEffect(e, d int) bool { return w.kept&undoUnit{e, d}.bit() != 0 }
+
+// checkKeptEffect checks that a resend does not make Ebb forget an effect that it has to undo.
+func (w *world) checkKeptEffect(t *saga.Step, e int) {
+	d := destIndex(t.Dest)
+	remembered := t.State == saga.Succeeded || t.PriorSuccess || t.UndoByKey || t.Rules.UndoNone
+	if t.Dir == saga.Do && w.keepsEffect(e, d) && w.undid[e][d] == 0 && !remembered {
+		w.violate("G9: %s is %s, and its recorded success is forgotten", undoUnit{e, d}, t.State)
+	}
+}
 
 // heldUpTo reports whether s or an earlier saga has a held step.
 func (w *world) heldUpTo(s *saga.Saga) bool {
@@ -130,7 +163,7 @@ func (w *world) acceptReversal(m action) error {
 // possible effect is the recorded success.
 func (w *world) checkKnownSuccesses(s *saga.Saga, e int) {
 	for _, t := range s.Steps {
-		known := t.Dir == saga.Do && t.InDoubt && t.UndoMode != 0 && t.Response.Kind == 0
+		known := t.Dir == saga.Do && t.PriorSuccess && !t.ResendInDoubt && t.Response.Kind == 0
 		if s.State.BeingCompensated() && t.State == saga.Parked && known {
 			w.violate("G9: %s is parked although its success is known", undoUnit{e, destIndex(t.Dest)})
 		}
@@ -163,8 +196,9 @@ func (w *world) operatorActions(out []action, t *saga.Step, m action) []action {
 	}
 	if happened {
 		add(actHappened)
-		if t.Dir == saga.Do && t.Seq != 0 && t.InDoubt {
-			add(actDeclined) // the API has declined the resend of a request that took effect
+		if t.Dir == saga.Do && w.keepsEffect(int(m.e), int(m.d)) { // the resend itself had no effect
+			add(actNotHappened)
+			add(actDeclined)
 		}
 		return out
 	}

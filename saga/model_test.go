@@ -312,6 +312,7 @@ func TestG04_RetryAfterRejectionHasNewKey(t *testing.T) {
 		"3 faults":                  orders(single, faults(3), declines),
 		"2 faults, rejects resends": orders(single, faults(2), declines, idempotency(saga.Idempotent), resolutions(1)),
 		"2 faults, callbacks":       orders(single, faults(2), declines, asynchronous(callbacks)),
+		"unmatched, no effect":      orders(single, faults(1), declines, unmatched(1, 2), resolutions(1)),
 		"2 faults, redone":          orders(single, faults(2), declines, redos(1)),
 	})
 }
@@ -409,16 +410,18 @@ func TestAgain_LeavesOneEffect(t *testing.T) {
 	t.Parallel()
 	ab := func(b *bounds) { plans([]saga.Rules{after(), after("A")}, []int{0, 1})(b) }
 	checkAll(t, map[string]bounds{
-		"1 fault, one event":                  orders(ab, resends(2), faults(1)),
-		"two events":                          orders(resends(2)),
-		"1 fault, rejects resends":            orders(ab, resends(1), faults(1), idempotency(saga.Idempotent)),
-		"1 fault, rejects resends, lookups":   orders(ab, resends(1), faults(1), lookup, undoLookup, idempotency(saga.Idempotent)),
-		"1 fault, not idempotent, lookups":    orders(ab, resends(1), faults(1), lookup, undoLookup, idempotency(saga.NotIdempotent)),
-		"1 park, retry":                       orders(ab, resends(1), parks(1, 1)),
-		"unmatched, an operator decides":      orders(single, resends(1), faults(1), unmatched(1, 1), resolutions(1)),
-		"A is the pivot, an operator decides": orders(ab, resends(1), pivot(0), resolutions(1)),
-		"data loss":                           orders(ab, resends(2), loss, cancelAt(0)),
-		"data loss, a cancel":                 orders(ab, resends(1), loss),
+		"1 fault, one event":                   orders(ab, resends(2), faults(1)),
+		"two events":                           orders(resends(2)),
+		"1 fault, rejects resends":             orders(ab, resends(1), faults(1), idempotency(saga.Idempotent)),
+		"1 fault, rejects resends, lookups":    orders(ab, resends(1), faults(1), lookup, undoLookup, idempotency(saga.Idempotent)),
+		"1 fault, not idempotent, lookups":     orders(ab, resends(1), faults(1), lookup, undoLookup, idempotency(saga.NotIdempotent)),
+		"1 park, retry":                        orders(ab, resends(1), parks(1, 1)),
+		"unmatched, an operator decides":       orders(single, resends(1), faults(1), unmatched(1, 1), resolutions(2)),
+		"rejects resends, an operator decides": orders(single, resends(1), faults(1), idempotency(saga.Idempotent), resolutions(2)),
+		"credential changes":                   orders(single, resends(1), parks(0, 1), func(b *bounds) { b.rotates = true }),
+		"A is the pivot, an operator decides":  orders(ab, resends(1), pivot(0), resolutions(1)),
+		"data loss":                            orders(ab, resends(2), loss, cancelAt(0)),
+		"data loss, a cancel":                  orders(ab, resends(1), loss),
 	})
 }
 

@@ -35,7 +35,7 @@ func (w *world) transition(m action, finished call) bool {
 	case actHappened:
 		return w.applied(a.ResolveHappened(env, id, dest, dir, w.undoMode(int(m.e), int(m.d))))
 	case actNotHappened:
-		return w.applied(a.ResolveNotHappened(env, id, dest, dir))
+		return w.applied(w.denyEffect(m))
 	case actDeclined:
 		return w.applied(a.ResolveRejected(env, id, dest, dir, "declined"), saga.ErrOpenConflict)
 	case actReverse:
@@ -43,7 +43,7 @@ func (w *world) transition(m action, finished call) bool {
 	case actManual:
 		return w.applied(a.ResolveManually(env, id, dest, dir, w.undoMode(int(m.e), int(m.d)), "manual"), saga.ErrOutOfOrder)
 	case actOperatorSkip:
-		return w.applied(a.SkipStep(env, id, dest, dir, "not needed"))
+		return w.applied(a.SkipStep(env, id, dest, dir, "not needed"), saga.ErrResendInDoubt)
 	case actCompensate:
 		if s := a.Find(id); w.b.operatorCancels && s.Kind == saga.Create && s.PendingDecision == "" {
 			return w.applied(a.CancelByOperator(env, id, "operator request"))

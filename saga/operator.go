@@ -136,9 +136,13 @@ func (a *Aggregate) resolveHappened(env Env, id ID, t *Step, undoMode UndoMode, 
 
 // ResolveNotHappened records that an operator has verified at the destination that an in-doubt step
 // did not and can no longer take effect. The step restarts with a fresh attempt count, or is
-// abandoned if it is a do step of a compensating saga. An undo with an unmatched response stays
-// parked, so that CorrectUndo can replace its request. Ebb does not check the operator's finding.
-// If an attempt later reports success, that success is recorded or undone like any other (G5).
+// abandoned if it is a do step of a compensating saga. Ebb does not check the operator's finding.
+//
+// A request that the destination has answered is replaced by one with a new key, because the answer
+// may be replayed. Such an undo stays parked until Retry or CorrectUndo supplies that request. Any
+// other request keeps its key, and a later success is recorded or undone as usual (G5).
+//
+// For a resent step, the finding is about the resend. Compensation still undoes the prior success.
 func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Direction) error {
 	s, t := a.findStep(id, dest, dir)
 	switch {
@@ -153,8 +157,15 @@ func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Directio
 	case !t.InDoubt:
 		return ErrNotInDoubt
 	}
-	t.InDoubt, t.Response = false, StoredResponse{}
+	t.clearDoubt()
+	needsNewKey := t.Response.Kind != 0 && !t.PriorSuccess && !t.isResent()
+	t.Response = StoredResponse{}
+	if needsNewKey && dir == Do {
+		t.retireKey()
+	}
 	switch {
+	case t.hasKnownSuccess() && s.State.BeingCompensated():
+		t.dropResend()
 	case dir == Do && s.State.BeingCompensated():
 		t.finish(Abandoned, "an operator confirmed that it had no effect")
 	case dir == Do && (t.Superseded || a.claimedAfter(s, t) != nil):
@@ -162,8 +173,8 @@ func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Directio
 		t.Superseded = true
 	case dir == Undo && s.Step(dest, Do).UndoMode.parkReason() != "":
 		t.park("had no effect and has no request to send")
-	case dir == Undo && t.unmatched(): // the same request would be in doubt again, and could never be corrected
-		t.park("had no effect; a retry sends the undo of the latest destination file")
+	case dir == Undo && needsNewKey:
+		t.parkRejected(ReasonRejected, "had no effect; a retry sends the undo of the latest destination file with a new key")
 	default:
 		t.restart(env)
 	}
@@ -172,7 +183,8 @@ func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Directio
 }
 
 // SkipStep skips a do or undo step, leaving the destination unchanged. A late success is still
-// recorded. If the step's effect remains, it can also be resolved later.
+// recorded. If the step's effect remains, it can also be resolved later. Skipping a resent do step
+// returns it to its prior success, or fails with ErrResendInDoubt.
 func (a *Aggregate) SkipStep(env Env, id ID, dest string, dir Direction, reason string) error {
 	s, t := a.findStep(id, dest, dir)
 	switch {
@@ -180,6 +192,12 @@ func (a *Aggregate) SkipStep(env Env, id ID, dest string, dir Direction, reason 
 		return ErrNoStep
 	case !t.isIdle() && t.State != Expected:
 		return ErrInProgress
+	case t.hasKnownSuccess():
+		t.dropResend()
+		a.advance(env)
+		return nil
+	case dir == Do && t.PriorSuccess:
+		return ErrResendInDoubt
 	}
 	remains := s.skipLeavesEffect(t)
 	t.finish(Skipped, "skipped")

@@ -131,6 +131,8 @@ func (t *Step) finish(st StepState, outcome string) {
 	t.State, t.Resolution = st, outcome
 	t.setReason("")
 	t.InDoubt, t.Outage, t.Superseded, t.ParkRejection, t.Response = false, false, false, false, StoredResponse{}
+	t.PriorSuccess = false
+	t.ResendInDoubt = false
 	t.Worker, t.Lease, t.Due, t.ExpectBy, t.LookingUp = "", 0, 0, 0, false
 }
 
@@ -139,8 +141,8 @@ func (t *Step) finish(st StepState, outcome string) {
 func (a *Aggregate) handleCallFailure(env Env, s *Saga, t *Step, r Result) {
 	t.release()
 	t.setReasonFrom(r)
-	// An unmatched repeat is in doubt already. It keeps its UndoMode, because it may yet prove to be
-	// the rejection of a resend.
+	// An unmatched repeat is in doubt already. It does not set ResendInDoubt, because it may yet
+	// prove to be the rejection of a resend.
 	addsDoubt := r.Outcome == OutcomeUnknown || r.Outcome == OutcomePending || r.Outcome == OutcomeUnmatched && !t.InDoubt
 	if addsDoubt && a.skip != skipInDoubt {
 		t.setInDoubt()
@@ -196,6 +198,7 @@ func (a *Aggregate) handleLookupResult(env Env, s *Saga, t *Step, r Result) {
 	}
 	switch {
 	case r.Outcome == OutcomeRejected && a.trustsRejection(env, s, t) && !r.InDoubt:
+		t.PriorSuccess = t.PriorSuccess && t.Pending() // a poll is only about the resend
 		a.reject(env, s, t, r.Outcome, r.Reason)
 	case r.Outcome == OutcomeParked && t.unmatched():
 		t.parkUnmatched(r.Reason)
@@ -256,7 +259,8 @@ func (s *Saga) mayHaveResent(t *Step) bool { return s.LostUntil != 0 && t.SentUn
 // handleNotFound retries or gives up on a step that is known not to have taken effect. An unmatched
 // step keeps its response, so that a new rule can still classify it.
 func (a *Aggregate) handleNotFound(env Env, s *Saga, t *Step) {
-	t.InDoubt = false
+	t.PriorSuccess = false
+	t.clearDoubt()
 	if !t.unmatched() {
 		t.Response = StoredResponse{}
 	}
@@ -300,7 +304,7 @@ func (a *Aggregate) parkOrAbandon(s *Saga, t *Step, r Result) {
 // request succeeded.
 func (a *Aggregate) handleRejectedResend(env Env, t *Step, r Result) bool {
 	switch {
-	case !t.InDoubt || t.replaysResponse() && !t.isResent() || a.skip == skipConfirm:
+	case !t.InDoubt || t.replaysResponse() || a.skip == skipConfirm:
 		return false
 	case t.Rules.HasLookup(t.Dir):
 		t.resolve(env, r)

@@ -20,7 +20,10 @@ const HoldKeyword = "compensation_hold"
 
 // reject handles the definitive rejection of a step and its consequences for the saga.
 func (a *Aggregate) reject(env Env, s *Saga, t *Step, c Outcome, reason string) {
+	t.clearDoubt()
 	switch {
+	case t.PriorSuccess:
+		t.parkRejectedResend(reason)
 	case t.Dir == Undo:
 		t.parkRejected(ReasonRejected, "undo rejected: "+reason)
 	case t.Rules.IgnoreRejections || !s.isForward():
@@ -48,7 +51,6 @@ func (a *Aggregate) finishRejected(s *Saga, t *Step, c Outcome, reason string) {
 func (t *Step) parkRejected(code ReasonCode, reason string) {
 	t.park(reason)
 	t.Code = code
-	t.InDoubt = false
 	t.Response = StoredResponse{}
 }
 
@@ -103,10 +105,11 @@ func (a *Aggregate) awaitsHold(s *Saga, t *Step) bool {
 }
 
 // NeedsNewKey reports whether a retry of the step is a new request with a new key, because the
-// destination has definitively rejected the current one and may replay that rejection. A resent
+// destination has answered the current one, which had no effect, and may replay that answer. A resent
 // success keeps its key, which is all that prevents a second effect.
 func (t *Step) NeedsNewKey() bool {
-	return t.hasRejection() && !t.InDoubt && !t.isResent()
+	answered := t.hasRejection() || t.State == Parked && t.unmatched()
+	return answered && !t.InDoubt && !t.isResent()
 }
 
 // retireKey fences off the results of the step's current request. Its next request has a new key.
@@ -115,6 +118,7 @@ func (t *Step) retireKey() {
 	t.Since = t.Epoch
 	t.FirstSent = 0
 	t.SentUntil = 0
+	t.Response = StoredResponse{}
 }
 
 // ResolveRejected records that an operator has verified that the destination declined a request
@@ -135,13 +139,9 @@ func (a *Aggregate) ResolveRejected(env Env, id ID, dest string, dir Direction, 
 		return ErrOpenConflict
 	}
 	t.release()
-	if t.isResent() && t.InDoubt {
-		t.parkRejectedResend(reason)
-	} else {
-		env.OnHold = nil
-		t.ParkRejection = false
-		a.reject(env, s, t, OutcomeRejected, reason)
-	}
+	env.OnHold = nil
+	t.ParkRejection = t.ParkRejection && t.PriorSuccess
+	a.reject(env, s, t, OutcomeRejected, reason)
 	a.advance(env)
 	return nil
 }

@@ -10,13 +10,16 @@ var (
 	// ErrHasDependents is returned by Redo if a later step or a step of a later event depends on the
 	// step.
 	ErrHasDependents = errors.New("other steps depend on it")
+	// ErrResendInDoubt is returned by SkipStep for a resend that may have replaced a lost effect with
+	// one that Ebb could not undo.
+	ErrResendInDoubt = errors.New("the resend may have had an effect of its own; resolve it as happened or rejected first")
 )
 
 // Resend marks a successful step as in doubt because its destination may have lost the effect. The
 // step is then looked up, or resent with the same key. It keeps its position in the completion
-// order, and its undo request is rendered from the new response. A rejection parks it, and
-// compensation then undoes the earlier success. An undo step can be resent only after its saga is
-// compensated.
+// order, and its undo request is rendered from the new response. A rejection or a change of
+// credential parks it, and compensation then undoes the earlier success. An undo step can be resent
+// only after its saga is compensated.
 func (a *Aggregate) Resend(env Env, id ID, dest string, dir Direction) error {
 	s, t := a.findStep(id, dest, dir)
 	switch {
@@ -29,7 +32,8 @@ func (a *Aggregate) Resend(env Env, id ID, dest string, dir Direction) error {
 		return ErrUnresolved
 	}
 	t.reopen(env)
-	t.InDoubt = a.skip != skipLoss
+	t.PriorSuccess = a.skip != skipLoss
+	t.InDoubt = t.PriorSuccess
 	if t.Rules.HasLookup(dir) {
 		t.State = Resolving
 	}
@@ -117,14 +121,31 @@ func (t *Step) isResent() bool { return t.Dir == Do && t.Seq != 0 }
 // was recorded before, so that the stored undo request still covers it. A resend with a pending or
 // unmatched response may have replaced a lost effect with another one.
 func (t *Step) hasKnownSuccess() bool {
-	return t.isResent() && t.InDoubt && t.UndoMode != 0 && t.Response.Kind == 0
+	return t.Dir == Do && t.PriorSuccess && !t.ResendInDoubt && t.Response.Kind == 0
 }
 
 // setInDoubt records that an attempt may have had an effect, which no stored undo request covers.
 func (t *Step) setInDoubt() {
 	t.InDoubt = true
-	t.UndoMode = 0
+	t.ResendInDoubt = t.PriorSuccess
 }
+
+// clearDoubt records that no attempt of an unfinished step has had an effect. That says nothing about
+// a prior success, so a resent step stays in doubt and cannot end as if it had no effect.
+func (t *Step) clearDoubt() {
+	t.InDoubt = t.PriorSuccess
+	t.ResendInDoubt = false
+}
+
+// resendWouldDuplicate reports whether a claim would repeat a prior success with another credential,
+// under which the destination may not recognize its key.
+func (t *Step) resendWouldDuplicate(env Env) bool {
+	changed := t.Credential != "" && t.Credential != env.Credential
+	return t.PriorSuccess && changed && !t.Pending() && !t.Rules.HasLookup(t.Dir)
+}
+
+// dropResend returns a resent do step to its prior success.
+func (t *Step) dropResend() { t.finish(Succeeded, "succeeded before it was resent") }
 
 // dropParkedResends returns a compensating saga's parked resends to SUCCEEDED, so that their known
 // success is undone.
@@ -135,7 +156,7 @@ func (s *Saga) dropParkedResends() bool {
 	changed := false
 	for _, t := range s.Steps {
 		if t.State == Parked && t.hasKnownSuccess() {
-			t.finish(Succeeded, "succeeded before it was resent")
+			t.dropResend()
 			changed = true
 		}
 	}

@@ -146,7 +146,7 @@ func (a *Aggregate) Reclassify(env Env, id ID, dest string, dir Direction, epoch
 		}
 	}
 	if t.Response.Kind == Unmatched || a.skip == skipRepeat {
-		t.InDoubt = false // any doubt came from this response
+		t.clearDoubt() // any doubt came from this response
 	}
 	t.Attempt, t.FirstAttempt = 1, env.Now
 	a.applyResponse(env, s, t, epoch, r)

@@ -187,6 +187,8 @@ type environment struct {
 	// before that; see keyBit.
 	rotated  bool
 	orphaned uint32
+	// kept marks the resent do steps whose earlier effect the API still has; see undoUnit.bit.
+	kept uint16
 	// backup is the ID of the backed-up store. loss records whether a backup exists or has been
 	// restored.
 	backup uint32

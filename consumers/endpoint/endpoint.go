@@ -267,6 +267,10 @@ func (h *HTTP) result(ctx context.Context, t target, x httpcall.Exchange) sagast
 			x.Result = classify.Inconclusive(t.attempt(), x.Status, "unreadable response, required for "+what)
 		}
 	}
+	if t.isOutdatedUndo(x) {
+		x.Outcome = saga.OutcomeParked
+		x.Result.Reason += "; the destination file has changed this undo, and `ebb retry` sends the corrected one"
+	}
 	out := h.maskedResult(ctx, t, x, h.redactor(t.spec))
 	out.Fault = x.Outcome == saga.OutcomeNotSent || x.Outcome == saga.OutcomeMisconfigured ||
 		x.Status >= 500 && x.Outcome != saga.OutcomeRejected && x.Outcome != saga.OutcomeSucceeded

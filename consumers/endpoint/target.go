@@ -106,6 +106,14 @@ func describeVerdict(v classify.Verdict) string {
 	return "says " + strings.ToLower(v.Outcome.String()) + " (" + v.Rule.Name + ")"
 }
 
+// isOutdatedUndo reports whether the API has turned away an undo that the latest file has
+// changed. Repeating the stored request would not help, and only an operator can replace it (G6).
+// A credential is not part of that request.
+func (t target) isOutdatedUndo(x httpcall.Exchange) bool {
+	turnedAway := x.Outcome == saga.OutcomeMisconfigured && x.Status != 0 && !x.InDoubt && x.Code != saga.ReasonUnauthorized
+	return t.Dir == saga.Undo && turnedAway && !t.latest.SameRequest(t.pinned)
+}
+
 // vendorID returns the ID by which results are delivered, or "" if x has none.
 func (t target) vendorID(x httpcall.Exchange) string {
 	callback := t.callback()

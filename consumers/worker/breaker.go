@@ -82,7 +82,7 @@ func healthSignalOf(e *sagastore.AttemptResult) healthSignal {
 	switch {
 	case e.Fault:
 		return signalFailure
-	case e.Result.Outcome == saga.OutcomeUnknown && e.Exchange.Status == 0, e.Result.Outcome == saga.OutcomeParked:
+	case e.Exchange.Status == 0 && (e.Result.Outcome == saga.OutcomeUnknown || e.Result.Outcome == saga.OutcomeParked):
 		return signalNoResponse
 	default:
 		return signalResponse

@@ -19,7 +19,7 @@ func IsNotFound(err error) bool {
 // IsRejected reports whether err, returned by an operator action, means that the object's state
 // does not allow the action.
 func IsRejected(err error) bool {
-	return isAnyOf(err, saga.ErrNotParked, saga.ErrUnresolved, saga.ErrSuperseded, saga.ErrNoUndo,
+	return isAnyOf(err, saga.ErrNotParked, saga.ErrUnresolved, saga.ErrResendInDoubt, saga.ErrSuperseded, saga.ErrNoUndo,
 		saga.ErrInProgress, saga.ErrOutOfOrder, saga.ErrNotInDoubt, saga.ErrNoConflict, saga.ErrOpenConflict,
 		saga.ErrOtherSuccess, sagastore.ErrStaleSelection,
 		saga.ErrAlreadyCompensated, saga.ErrNoPendingDecision, saga.ErrNotCreate, sagastore.ErrCancelRejected,

@@ -161,7 +161,7 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step) []
 	}
 	err := a.Clone().RetryAndPark(env, s.ID, t.Dest, t.Dir)
 	switch {
-	case t.NeedsNewKey():
+	case t.NeedsNewKey() && t.Code != saga.ReasonUnmatched:
 		retryText = "Sends a new request with a new idempotency key. Fix the cause first, or the step will be parked again."
 	case t.Pending():
 		retryText = "Resumes waiting for the result. The request is not resent."
@@ -174,8 +174,11 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step) []
 			"ebb saga resolve "+step+" --happened"+response,
 			a.Clone().ResolveHappened(env, s.ID, t.Dest, t.Dir, saga.UndoBroken))
 		effect := "Resends the call, or drops it if the saga no longer needs it."
-		if t.Dir == saga.Undo && t.Code == saga.ReasonUnmatched {
-			effect = "Allows a retry, which sends the undo of the latest destination file."
+		switch {
+		case t.PriorSuccess:
+			effect = "Applies only to the resend. The earlier success stays recorded."
+		case t.Dir == saga.Undo && t.Response.Kind != 0:
+			effect = "Allows a retry, which sends the undo of the latest destination file with a new idempotency key."
 		}
 		add(NotHappened, notHappened+t.Dest, effect+" First confirm that "+t.Dest+" has not processed it and no longer can.",
 			"ebb saga resolve "+step+" --not-happened", a.Clone().ResolveNotHappened(env, s.ID, t.Dest, t.Dir))

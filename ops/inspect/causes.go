@@ -322,7 +322,7 @@ func (w *backlogRow) suggestedFix() string {
 	if w.code == saga.ReasonInvalidEnv {
 		return "set " + w.codeArg + " and restart `ebb consumer` and `ebb compensator`, or `ebb up`"
 	}
-	return "fix the destination file or the value it references; calls resume automatically"
+	return "fix the destination file or the value it references; calls resume automatically, but a changed undo parks until `ebb retry`"
 }
 
 // countWaiting formats a number of waiting aggregates of the given types.

@@ -228,19 +228,19 @@ func TestDeliver_ConflictAlertsAndOverwritesNothing(t *testing.T) {
 
 func TestDeliver_StaleResultNeverFinishesCurrentRequest(t *testing.T) {
 	t.Parallel()
-	for name, newKey := range map[string]bool{"earlier attempt": false, "earlier key": true} {
+	for name, fileChanges := range map[string]bool{"same file, by ID": false, "corrected file, by key": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			b := setup(t, pay())
 			first, stale := b.pendingOrder(1, "psp-1"), byID("psp-1")
 			require.NoError(t, b.ResolveNotHappened(t.Context(), first.Saga, "pay", saga.Do, operatorKim))
-			if newKey {
+			if fileChanges {
 				corrected := pay()
 				corrected.Hash, stale = "corrected", byKey(first)
 				_, err := b.Apply(t.Context(), []Destination{corrected}, Replace)
 				require.NoError(t, err)
 			}
-			require.Equal(t, newKey, b.accept("psp-2").Key != first.Key)
+			require.NotEqual(t, first.Key, b.accept("psp-2").Key)
 
 			b.requireDelivery(stale, saga.OutcomeRejected, saga.DeliveryDuplicate)
 			require.Empty(t, b.saga(1).Attention)

@@ -83,7 +83,7 @@ const (
 	t.first_attempt_at, t.first_sent_at, t.expect_by, t.seq, t.spec_version, t.since_epoch,
 	t.superseded, t.response_kind, t.response_epoch, t.conflict, t.outage, t.undo_mode, t.resolution, t.reason,
 	t.reason_code, t.reason_arg, t.looking_up, t.sent_until, t.undo_by_key, t.park_rejection,
-	t.expired_leases, t.credential, t.plan_position`
+	t.expired_leases, t.credential, t.prior_success, t.resend_in_doubt, t.plan_position`
 
 	// fullLoadSQL selects each aggregate's latest longHistory+1 sagas.
 	fullLoadSQL = `SELECT ` + sagaColumns + `, ` + stepColumns + `
@@ -325,7 +325,7 @@ func readStep(r *record) *saga.Step {
 		Outage: r.bool(), UndoMode: parseEnum(r, saga.ParseUndoMode),
 		Resolution: r.text(), Reason: r.text(), Code: saga.ReasonCode(r.text()), CodeArg: r.text(),
 		LookingUp: r.bool(), SentUntil: r.time(), UndoByKey: r.bool(), ParkRejection: r.bool(),
-		ExpiredLeases: r.int32(), Credential: r.text(),
+		ExpiredLeases: r.int32(), Credential: r.text(), PriorSuccess: r.bool(), ResendInDoubt: r.bool(),
 	}
 }
 

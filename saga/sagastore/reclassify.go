@@ -54,7 +54,7 @@ type CorrectedUndo struct {
 //
 // The latest destination files apply first. A step whose stored response they resolve takes that
 // result instead of being retried, and an undo that had no effect is retried with the corrected
-// request. A definitively rejected step gets a new request and key even if its file is unchanged.
+// request. A step that was answered without effect gets a new key even if its file is unchanged.
 // If reviser is nil, no stored response is reclassified and no rejected undo is retried.
 func (s *Store) RetryAll(
 	ctx context.Context, steps []SelectedStep, reviser Reviser, limit int, by Action, beforeCommit BeforeCommitFunc,
@@ -135,7 +135,7 @@ func (s *Store) revise(ctx context.Context, steps []SelectedStep, reviser Revise
 			r.undo, r.err = s.renderUndo(ctx, p, reviser.CorrectUndo)
 		}
 		renews := t.Dir == saga.Undo && t.NeedsNewKey()
-		if renews && r.undo == nil && !IsTransient(r.err) {
+		if renews && r.result == nil && r.undo == nil && !IsTransient(r.err) {
 			r.renewed, r.err = s.renderUndo(ctx, p, reviser.RenewUndo)
 		}
 		switch {

@@ -141,6 +141,8 @@ func stepValues(w *table, sagaID saga.ID, t *saga.Step) {
 	w.int64(t.Since)
 	w.int32(int32(t.ExpiredLeases))
 	w.name(t.Credential)
+	w.bool(t.PriorSuccess)
+	w.bool(t.ResendInDoubt)
 }
 
 // publish adds the outbox rows.
@@ -176,8 +178,8 @@ WHERE s.id = u.id`
 		attempt, epoch, worker, lease_until, next_attempt_at,
 	first_attempt_at, expect_by, first_sent_at, seq, superseded, response_kind, response_epoch, conflict,
 	outage, undo_mode, resolution, reason, reason_code, reason_arg,
-	looking_up, sent_until, undo_by_key, park_rejection, spec_version, since_epoch, expired_leases, credential, plan_position,
-	queue_type, queue_id, queue_version)
+	looking_up, sent_until, undo_by_key, park_rejection, spec_version, since_epoch, expired_leases, credential,
+	prior_success, resend_in_doubt, plan_position, queue_type, queue_id, queue_version)
 SELECT * FROM unnest($1::ebb.new_step[])`
 
 	updateSteps = `UPDATE ebb.steps t SET state = u.state, in_doubt = u.in_doubt, attempt = u.attempt, epoch = u.epoch, worker = u.worker,
@@ -187,7 +189,7 @@ SELECT * FROM unnest($1::ebb.new_step[])`
 	reason = u.reason, reason_code = u.reason_code, reason_arg = u.reason_arg,
 	looking_up = u.looking_up, sent_until = u.sent_until, undo_by_key = u.undo_by_key,
 	park_rejection = u.park_rejection, spec_version = u.spec_version, since_epoch = u.since_epoch, updated_at = clock_timestamp(),
-	expired_leases = u.expired_leases, credential = u.credential,
+	expired_leases = u.expired_leases, credential = u.credential, prior_success = u.prior_success, resend_in_doubt = u.resend_in_doubt,
 	sent_epoch = CASE WHEN u.state = 'CALLING' AND NOT u.looking_up THEN u.epoch ELSE t.sent_epoch END
 FROM unnest($1::ebb.step_change[]) AS u
 WHERE t.saga_id = u.saga_id AND t.destination = u.destination AND t.direction = u.direction`

@@ -14,8 +14,12 @@ import (
 // ledgerFault changes how the API answers a charge or refund.
 type ledgerFault struct {
 	// refuses keeps the request from taking effect.
-	refuses  bool
+	refuses bool
+	// replayed makes the API repeat the response for the request's key, even after it has healed.
+	replayed bool
 	response apiResponse
+	// next, if not nil, replaces the fault after one request.
+	next *ledgerFault
 }
 
 var (
@@ -35,6 +39,7 @@ type ledgerAPI struct {
 	entries map[string][]string    // "charge" and "refund", by aggregate
 	keys    map[string]bool        // token and key of each request that took effect
 	faults  map[string]ledgerFault // by aggregate and entry
+	replays map[string]apiResponse // by token and key
 	// failed is how many more lookups report a charge as failed, by aggregate.
 	failed map[string]int
 }
@@ -67,6 +72,7 @@ func startLedger(t *testing.T, more string) *ledgerAPI {
 	b := &ledgerAPI{
 		tokenFile: filepath.Join(t.TempDir(), "token"),
 		entries:   map[string][]string{}, keys: map[string]bool{}, faults: map[string]ledgerFault{}, failed: map[string]int{},
+		replays: map[string]apiResponse{},
 	}
 	require.NoError(t, os.WriteFile(b.tokenFile, []byte("first-token"), 0o600))
 	b.fakeAPI = startFakeAPI(t, b.serve)
@@ -92,6 +98,15 @@ func (b *ledgerAPI) serve(r apiRequest) apiResponse {
 	}
 	fault, faulty := b.faults[r.Aggregate+" "+r.Target[1:]]
 	key := r.Header.Get("Authorization") + " " + r.Key
+	if response, stored := b.replays[key]; stored {
+		return response
+	}
+	if fault.next != nil {
+		b.faults[r.Aggregate+" "+r.Target[1:]] = *fault.next
+	}
+	if fault.replayed {
+		b.replays[key] = fault.response
+	}
 	if !fault.refuses && !b.keys[key] {
 		b.keys[key] = true
 		b.entries[r.Aggregate] = append(b.entries[r.Aggregate], entry)
@@ -113,6 +128,12 @@ func (b *ledgerAPI) heal() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	clear(b.faults)
+}
+
+func (b *ledgerAPI) setToken(token string) {
+	next := b.tokenFile + ".new"
+	require.NoError(b.t, os.WriteFile(next, []byte(token), 0o600))
+	require.NoError(b.t, os.Rename(next, b.tokenFile))
 }
 
 // order starts a saga whose charge has the fault.
@@ -239,9 +260,7 @@ func TestInDoubt_LookedUpOnceKeyIsLost(t *testing.T) {
 		return b.posts("charged") > 0 && b.posts("refunded") > 1, "the calls were not sent"
 	})
 
-	rotated := b.tokenFile + ".new"
-	require.NoError(t, os.WriteFile(rotated, []byte("second-token"), 0o600))
-	require.NoError(t, os.Rename(rotated, b.tokenFile))
+	b.setToken("second-token")
 	b.awaitSagaState(charged, "COMPLETED")
 	b.awaitSagaState(refunded, "COMPENSATED")
 	require.Equal(t, "charge", b.ledger("charged"))

@@ -68,6 +68,8 @@ CREATE TABLE ebb.steps (
 	epoch            bigint      NOT NULL DEFAULT 0, -- fencing token, incremented on every claim (G5)
 	expired_leases   int         NOT NULL DEFAULT 0, -- claims in a row that ended without a result
 	credential       text        NOT NULL DEFAULT '', -- 32-bit fingerprint of the credential of attempts in doubt, or "changed"
+	prior_success    boolean     NOT NULL DEFAULT false, -- succeeded before `ebb replay --again`, and not known to be lost
+	resend_in_doubt  boolean     NOT NULL DEFAULT false, -- that resend may have had an effect of its own
 	worker           text        NOT NULL DEFAULT '',
 	lease_until      timestamptz,
 	looking_up       boolean     NOT NULL DEFAULT false, -- the claim is for a lookup, not the request
@@ -628,7 +630,7 @@ CREATE TYPE ebb.new_step AS (
 	seq bigint, superseded boolean, response_kind text, response_epoch bigint, conflict text,
 	outage boolean, undo_mode text, resolution text, reason text, reason_code text, reason_arg text,
 	looking_up boolean, sent_until timestamptz, undo_by_key boolean, park_rejection boolean, spec_version int, since_epoch bigint,
-	expired_leases int, credential text, plan_position smallint,
+	expired_leases int, credential text, prior_success boolean, resend_in_doubt boolean, plan_position smallint,
 	queue_type text, queue_id text, queue_version bigint
 );
 CREATE TYPE ebb.step_change AS (
@@ -637,7 +639,7 @@ CREATE TYPE ebb.step_change AS (
 	seq bigint, superseded boolean, response_kind text, response_epoch bigint, conflict text,
 	outage boolean, undo_mode text, resolution text, reason text, reason_code text, reason_arg text,
 	looking_up boolean, sent_until timestamptz, undo_by_key boolean, park_rejection boolean, spec_version int, since_epoch bigint,
-	expired_leases int, credential text
+	expired_leases int, credential text, prior_success boolean, resend_in_doubt boolean
 );
 CREATE TYPE ebb.new_event AS (
 	published_id text, is_create boolean, amount numeric, currency text, customer text, search text[],

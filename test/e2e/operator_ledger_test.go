@@ -1,0 +1,157 @@
+package e2e
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+var (
+	declinedCard = ledgerFault{refuses: true, response: respondWith(402, `{}`)}
+	noSuchRoute  = ledgerFault{refuses: true, response: respondWith(404, `{}`)}
+	replayedFail = ledgerFault{refuses: true, replayed: true, response: respondWith(400, `{"code":"INVALID"}`)}
+)
+
+// charge completes a saga and returns its ID.
+func (b *ledgerAPI) charge(aggregate string) string {
+	id := b.event(aggregate, "Placed", `{}`)
+	b.awaitSagaState(id, "COMPLETED")
+	return id
+}
+
+// resend runs `ebb replay --again`, whose exit code depends on how soon the step parks.
+func (b *ledgerAPI) resend(id string) {
+	b.run("replay", "bank", id, "--again", "--yes", "--reason", "it may be lost")
+}
+
+func (b *ledgerAPI) requireRefunded(aggregate, id string) {
+	b.t.Helper()
+	b.awaitSagaState(id, "COMPENSATED")
+	require.Equal(b.t, "charge refund", b.ledger(aggregate), aggregate)
+}
+
+// Whatever becomes of a resend, the first charge stands until it is refunded.
+func TestAgain_RemembersFirstCharge(t *testing.T) {
+	t.Parallel()
+	const settings = "idempotent: { same_response: true }\n" + ledgerUndo
+	b := startLedger(t, settings)
+	b.update(strings.Replace(ledgerFile(settings), "result: [ ", "result: [ { rejected: status == 402 }, ", 1))
+	chargeAndResend := func(aggregate string, fault ledgerFault) string {
+		id := b.charge(aggregate)
+		b.fail(aggregate, "charge", fault)
+		b.resend(id)
+		return id
+	}
+
+	id := chargeAndResend("unavailable", ledgerFault{refuses: true, response: respondWith(503, `{}`), next: &declinedCard})
+	b.awaitSagaState(id, "COMPLETED", "rejected")
+	b.operate("saga", "compensate", id)
+	b.requireRefunded("unavailable", id)
+
+	id = chargeAndResend("unmatched", invalidRequest)
+	b.awaitSagaState(id, "COMPLETED", "no result rule matches")
+	out, code := b.run("saga", "resolve", id, "bank", "--skip", "--yes", "--reason", "test")
+	require.NotZero(t, code)
+	require.Contains(t, out, "effect of its own")
+	b.operate("saga", "compensate", id)
+	b.awaitSagaState(id, "COMPENSATING", "no result rule matches")
+	b.operate("saga", "resolve", id, "bank", "--not-happened")
+	b.requireRefunded("unmatched", id)
+
+	id = chargeAndResend("declined-twice", declinedCard)
+	b.awaitSagaState(id, "COMPLETED", "rejected")
+	b.operate("saga", "resolve", id, "bank", "--not-happened")
+	b.awaitSagaState(id, "COMPLETED", "rejected")
+	require.Equal(t, 3, b.posts("declined-twice"))
+	b.operate("saga", "compensate", id)
+	b.requireRefunded("declined-twice", id)
+
+	id = chargeAndResend("skipped", declinedCard)
+	b.awaitSagaState(id, "COMPLETED", "--skip")
+	b.operate("saga", "resolve", id, "bank", "--skip")
+	b.operate("saga", "compensate", id)
+	b.requireRefunded("skipped", id)
+}
+
+func TestAgain_NotSentWithAnotherCredential(t *testing.T) {
+	t.Parallel()
+	b := startLedger(t, "idempotent: true\n"+ledgerUndo)
+	id := b.charge("a")
+	b.setToken("second-token")
+	b.resend(id)
+	b.awaitSagaState(id, "COMPLETED", "the credential has changed")
+	b.operate("saga", "compensate", id)
+	b.requireRefunded("a", id)
+}
+
+// The API replays its answer to a request that had no effect, so only a new key gets through.
+func TestNotHappened_AnsweredRequestGetsNewKey(t *testing.T) {
+	t.Parallel()
+	const undo = `undo:
+  method: POST
+  url: /refund
+  result: [ { succeeded: response.state == "done" }, { pending: response.state == "received" } ]
+  callback: { id: response.id, result: [ { succeeded: response.state == "done" }, { rejected: response.state == "failed" } ] }
+`
+	b := startLedger(t, "idempotent: { same_response: true }\n"+undo)
+	id := b.order("charge", replayedFail)
+	b.awaitSagaState(id, "RUNNING", "no result rule matches")
+	b.heal()
+	b.operate("saga", "resolve", id, "bank", "--not-happened")
+	b.awaitSagaState(id, "COMPLETED")
+	require.Equal(t, "charge", b.ledger("charge"))
+
+	received := ledgerFault{refuses: true, replayed: true, response: respondWith(200, `{"state":"received","id":"r1"}`)}
+	for aggregate, fault := range map[string]ledgerFault{"unmatched": replayedFail, "pending": received} {
+		id := b.charge(aggregate)
+		b.fail(aggregate, "refund", fault)
+		b.operate("saga", "compensate", id)
+		b.until(func() (bool, string) {
+			return b.text(`SELECT count(*)::text FROM ebb.steps WHERE saga_id = $1 AND response_kind <> ''`, id) == "1", b.describeSteps(id)
+		})
+		b.heal()
+		b.operate("saga", "resolve", id, "bank", "undo", "--not-happened")
+		b.awaitSagaState(id, "COMPENSATING", "had no effect")
+		b.operate("retry", id)
+		b.requireRefunded(aggregate, id)
+	}
+}
+
+func TestNotFound_AnsweredRequestGetsNewKey(t *testing.T) {
+	t.Parallel()
+	b := startLedger(t, "idempotent: { same_response: true }\n"+ledgerLookup+ledgerUndo)
+	id := b.order("a", replayedFail)
+	b.awaitSagaState(id, "RUNNING", "not found at the destination")
+	b.heal()
+	b.operate("retry", id)
+	b.awaitSagaState(id, "COMPLETED")
+	require.Equal(t, "charge", b.ledger("a"))
+}
+
+func TestMisconfigured_CorrectedURLIsUsed(t *testing.T) {
+	t.Parallel()
+	mistyped := strings.Replace(ledgerUndo, "/refund", "/refnud", 1)
+	b := startLedger(t, mistyped)
+	before := b.charge("before")
+	after := b.charge("after")
+	b.fail("before", "refnud", noSuchRoute)
+	b.fail("after", "refnud", noSuchRoute)
+	b.operate("saga", "compensate", before)
+	b.until(func() (bool, string) { return b.posts("before") > 1, "the undo was not sent" })
+	b.update(ledgerFile(ledgerUndo))
+	b.operate("saga", "compensate", after)
+	b.awaitSagaState(before, "COMPENSATING", "`ebb retry` sends the corrected one")
+	b.awaitSagaState(after, "COMPENSATING", "`ebb retry` sends the corrected one")
+	b.operate("retry", "--destination", "bank")
+	b.requireRefunded("before", before)
+	b.requireRefunded("after", after)
+
+	b.update(strings.Replace(ledgerFile(ledgerUndo), "/charge", "/chrage", 1))
+	b.fail("do", "chrage", noSuchRoute)
+	id := b.event("do", "Placed", `{}`)
+	b.until(func() (bool, string) { return b.posts("do") > 0, "the charge was not sent" })
+	b.update(ledgerFile(ledgerUndo + "# corrected\n"))
+	b.awaitSagaState(id, "COMPLETED")
+	require.Equal(t, "charge", b.ledger("do"))
+}
