@@ -10,7 +10,6 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -52,20 +51,11 @@ func start(t *testing.T) pipeline {
 	sim, dir := harness.StartSim(t), harness.ShippedDestinations(t)
 	sim.SkipCheck() // the fuzzer resolves steps arbitrarily
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "wallet.yaml"), []byte(walletFile), 0o644))
-	removeLookup(t, filepath.Join(dir, "inventory.yaml"))
+	harness.RemoveLookup(t, dir, "inventory")
 	control := httptest.NewServer(sim.Handler())
 	t.Cleanup(control.Close)
 	ebb := harness.Start(t, harness.Options{Sim: sim, Destinations: dir})
 	return pipeline{ebb, t, sim, harness.StartService(t, ebb, "console", "--simulator", control.URL).API()}
-}
-
-// removeLookup edits a destination file so that an unmatched response parks its step at once.
-func removeLookup(t *testing.T, path string) {
-	t.Helper()
-	text, err := os.ReadFile(path)
-	require.NoError(t, err)
-	lookup := regexp.MustCompile(`(?m)^lookup:\n( .*\n)+`)
-	require.NoError(t, os.WriteFile(path, lookup.ReplaceAll(text, nil), 0o644))
 }
 
 // call makes a request that must succeed, and returns the response body.

@@ -45,7 +45,9 @@ func (s stack) history(t *testing.T, n int) (rejected []string) {
 }
 
 func TestOverview_ChartsGraphAndCalls(t *testing.T) {
-	s := start(t)
+	dir := harness.ShippedDestinations(t)
+	harness.RemoveLookup(t, dir, simulator.Billing)
+	s := startWith(t, dir)
 	b := openTab(t, s.API())
 	b.open("/")
 	b.waitText("#throughput", "0 finished")

@@ -23,8 +23,14 @@ type stack struct {
 
 func start(t *testing.T) stack {
 	t.Helper()
+	return startWith(t, harness.ShippedDestinations(t))
+}
+
+// startWith is like start but reads the destination files from dir.
+func startWith(t *testing.T, dir string) stack {
+	t.Helper()
 	s := harness.StartSim(t)
-	return stack{harness.Start(t, harness.Options{Sim: s, Env: []string{"EBB_BY=operator-1"}}), s}
+	return stack{harness.Start(t, harness.Options{Sim: s, Destinations: dir, Env: []string{"EBB_BY=operator-1"}}), s}
 }
 
 var orderPath = regexp.MustCompile(`/aggregates/order/([0-9]+)$`)

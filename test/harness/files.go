@@ -3,6 +3,7 @@ package harness
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -29,4 +30,15 @@ func RewriteDestinations(t testing.TB, dir string, files map[string]string) {
 	for name, text := range files {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, strings.TrimSuffix(name, ".yaml")+".yaml"), []byte(text), 0o644))
 	}
+}
+
+// RemoveLookup edits a destination's file in dir so that an unmatched response parks its step at
+// once, instead of after the lookup's consistency delay.
+func RemoveLookup(t testing.TB, dir, destination string) {
+	t.Helper()
+	path := filepath.Join(dir, destination+".yaml")
+	text, err := os.ReadFile(path)
+	require.NoError(t, err)
+	lookup := regexp.MustCompile(`(?m)^lookup:\n( .*\n)+`)
+	require.NoError(t, os.WriteFile(path, lookup.ReplaceAll(text, nil), 0o644))
 }
