@@ -7,15 +7,16 @@ import "errors"
 var ErrOtherSuccess = errors.New("the step also succeeded under another key or by manual work; " +
 	"reconcile it with the destination and dismiss the conflict")
 
-// AcceptSuccess resolves a step's conflict in favor of the delivered success. A do step is then
-// undone according to undoMode if its saga is, or has been, compensated. AcceptSuccess may return
-// ErrNoStep, ErrNoConflict, ErrOtherSuccess or, until a later request has finished, ErrInProgress.
+// AcceptSuccess resolves a step's conflict, even a dismissed one, in favor of the delivered success.
+// A do step is then undone according to undoMode if its saga is, or has been, compensated.
+// AcceptSuccess may return ErrNoStep, ErrNoConflict, ErrOtherSuccess or, until a later request has
+// finished, ErrInProgress.
 func (a *Aggregate) AcceptSuccess(env Env, id ID, dest string, dir Direction, undoMode UndoMode) error {
 	s, t := a.findStep(id, dest, dir)
 	switch {
 	case t == nil:
 		return ErrNoStep
-	case t.Conflict != ConflictOpen:
+	case t.Conflict == 0:
 		return ErrNoConflict
 	case t.needsUndo():
 		return ErrOtherSuccess
@@ -38,7 +39,7 @@ func (a *Aggregate) AcceptSuccess(env Env, id ID, dest string, dir Direction, un
 //
 // An undo step is sent again, and the caller must store a new request for it. A do step becomes
 // rejected and is no longer undone. If its saga is running or completed, it is parked, so that an
-// operator can choose between Retry and Compensate.
+// operator can choose between Retry and Compensate, and a completed saga is running again.
 //
 // AcceptFailure may return ErrNoStep, ErrNoConflict, ErrOtherSuccess, ErrNoUndo or, while a request
 // of the step or its undo may take effect, ErrInProgress.
@@ -47,11 +48,11 @@ func (a *Aggregate) AcceptFailure(env Env, id ID, dest string, dir Direction, re
 	switch {
 	case t == nil:
 		return ErrNoStep
-	case t.Conflict != ConflictOpen:
+	case t.Conflict == 0:
 		return ErrNoConflict
 	case t.State != Succeeded:
 		return ErrInProgress
-	case t.Code == ReasonCompletedManually:
+	case t.completedManually():
 		return ErrOtherSuccess
 	}
 	var err error
@@ -104,6 +105,7 @@ func (a *Aggregate) revokeSuccess(env Env, s *Saga, t *Step, reason string) erro
 	env.OnHold = nil
 	a.reject(env, s, t, OutcomeRejected, reason)
 	if t.State == Parked {
+		s.State = Running
 		s.Attention = "" // so that the rejection is published as a new reason
 	}
 	return nil

@@ -31,7 +31,7 @@ type Delivery uint8
 const (
 	DeliveryApplied   Delivery = iota + 1 // the result finished the step
 	DeliveryDuplicate                     // the step already has this result
-	DeliveryConflict                      // the step has the opposite result, which it keeps
+	DeliveryConflict                      // the step has another result, which it keeps
 )
 
 var deliveryNames = [...]string{"", "applied", "duplicate", "conflict"}
@@ -43,13 +43,14 @@ var (
 	// ErrTooEarly means that the result must be delivered again later, because a request of the
 	// step has not been sent yet or may still be in flight.
 	ErrTooEarly = errors.New("the destination's response has not been recorded yet")
-	// ErrNoConflict is returned for a step without an open conflict.
+	// ErrNoConflict is returned for a step without a conflict to accept or dismiss.
 	ErrNoConflict = errors.New("step has no conflicting result")
 )
 
 // Deliver applies the final result of a step's current request, which the destination reported by
 // callback. r.Outcome must be OutcomeSucceeded or OutcomeRejected. Deliver is idempotent. A result
-// that contradicts a final one changes nothing but the saga's Attention.
+// that contradicts a final one changes nothing but the saga's Attention. So does any result for a
+// step that was completed manually, because a success is then a second effect.
 func (a *Aggregate) Deliver(env Env, id ID, dest string, dir Direction, r Result) (Delivery, error) {
 	s, t := a.findStep(id, dest, dir)
 	if t == nil {
@@ -61,7 +62,7 @@ func (a *Aggregate) Deliver(env Env, id ID, dest string, dir Direction, r Result
 	case succeeded && (t.Reclassifiable() || t.ResultUnknown()): // neither has a final result
 		a.succeed(s, t, r)
 	case t.State.Terminal() || t.State == Parked && !t.InDoubt && t.FirstSent != 0:
-		if succeeded == (t.State == Succeeded) || t.UndoByKey {
+		if succeeded == (t.State == Succeeded) && !t.completedManually() || t.UndoByKey {
 			return DeliveryDuplicate, nil
 		}
 		t.Conflict = max(t.Conflict, ConflictOpen)

@@ -59,7 +59,7 @@
 //
 // A request that was answered and had no effect is replaced by one with a new key. A delivered
 // result that contradicts a final one is a conflict, and changes the step only through AcceptSuccess
-// or AcceptFailure.
+// or AcceptFailure. A COMPLETED saga is RUNNING again once AcceptFailure has parked one of its steps.
 //
 // A pending step is RESOLVING until a poll or Deliver reports its result, and parks at its deadline.
 // A step whose response matched no rule is in doubt. It is looked up if possible, and otherwise or

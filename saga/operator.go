@@ -1,6 +1,9 @@
 package saga
 
-import "errors"
+import (
+	"errors"
+	"strings"
+)
 
 // Errors returned by operator actions.
 var (
@@ -115,13 +118,21 @@ func (a *Aggregate) ResolveManually(env Env, id ID, dest string, dir Direction, 
 	case (t.State == Ready || dir == Undo && !t.EffectRemains()) && !a.isUnblocked(s, t):
 		return ErrOutOfOrder
 	}
-	if err := a.resolveHappened(env, id, t, undoMode, "completed manually: "+reference); err != nil {
+	if err := a.resolveHappened(env, id, t, undoMode, manualPrefix+reference); err != nil {
 		return err
 	}
 	if t.State == Succeeded && t.Code == "" {
 		t.Code = ReasonCompletedManually
 	}
 	return nil
+}
+
+const manualPrefix = "completed manually: "
+
+// completedManually reports whether the step's success is an operator's work rather than that of
+// its request. The undo of a Redo has a Code of its own.
+func (t *Step) completedManually() bool {
+	return t.Code == ReasonCompletedManually || strings.HasPrefix(t.Resolution, manualPrefix)
 }
 
 func (a *Aggregate) resolveHappened(env Env, id ID, t *Step, undoMode UndoMode, outcome string) error {

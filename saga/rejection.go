@@ -74,10 +74,10 @@ func (t *Step) rejectionReason() string {
 }
 
 // rejectedStep returns the first do step whose parked rejection is a cause to compensate the saga,
-// or nil. In a completed saga, that is a success that failed later, but not a rejected replay.
+// or nil. The rejected replay of a completed saga is not such a cause.
 func (s *Saga) rejectedStep() *Step {
 	for _, t := range s.Steps {
-		if t.Dir == Do && t.hasRejection() && (s.State == Running || t.Conflict != 0) {
+		if t.Dir == Do && t.hasRejection() && s.State == Running {
 			return t
 		}
 	}

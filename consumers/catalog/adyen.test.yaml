@@ -15,7 +15,7 @@ cases:
         response: { body: { eventCode: CAPTURE_FAILED, success: "true", pspReference: C1, originalReference: P1 } }
         result: rejected
       - { call: callback, response: { body: { eventCode: CAPTURE, success: "false", pspReference: C1, originalReference: P1 } }, result: rejected }
-      - { call: callback, response: { body: { eventCode: CAPTURE, success: "true", pspReference: C1, originalReference: P1 } }, result: pending }
+      - { call: callback, response: { body: { eventCode: CAPTURE, success: "true", pspReference: C1, originalReference: P1 } }, result: succeeded }
       - call: undo
         request: { url: /payments/P1/reversals, body: { merchantAccount: YourMerchantAccount, reference: test-undo-key } }
         response: { status: 201, body: { pspReference: R1, status: received } }

@@ -40,6 +40,8 @@ result:
   - pending: response.resultCode in ["Received", "Pending", "RedirectShopper", "IdentifyShopper", "ChallengeShopper", "PresentToShopper"]
 callback:
   id: response.?pspReference
+  # Without a pspReference to compare, such as after a lost response, the payload must repeat the key.
+  record: &own-payload 'has(accepted.pspReference) || response.merchantReference == key ? optional.of(response) : optional.none()'
   # A capture has its own pspReference.
   payload_id: 'response.eventCode in ["CAPTURE", "CAPTURE_FAILED"] ? response.originalReference : response.pspReference'
   result:
@@ -49,16 +51,18 @@ callback:
     # These can arrive days after a success, and then alert an operator.
     - rejected: response.eventCode == "CAPTURE_FAILED"
     - rejected: response.eventCode == "CAPTURE" && response.success == "false"
-    - pending: response.eventCode == "CAPTURE" # changes nothing
+    # Adyen retries some failed captures. This alerts an operator who has accepted the failure.
+    - succeeded: response.eventCode == "CAPTURE" && response.success == "true"
 undo:
   method: POST
-  url: /payments/{{ response.pspReference }}/reversals
+  url: '/payments/{{ response.?eventCode.orValue("") == "CAPTURE" ? response.originalReference : response.pspReference }}/reversals'
   body: { merchantAccount: "{{ request.merchantAccount }}", reference: "{{ key }}" }
   result:
     - unknown: status in [409, 422] && response.errorCode == "704"
     - pending: response.status == "received"
   callback:
     id: response.pspReference
+    record: *own-payload
     result:
       - succeeded: response.eventCode == "CANCEL_OR_REFUND" && response.success == "true"
       - rejected: response.eventCode == "CANCEL_OR_REFUND" && response.success == "false"

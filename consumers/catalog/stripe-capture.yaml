@@ -4,7 +4,9 @@
 # STRIPE_URL is https://api.stripe.com.
 #
 # A refund can fail after it has succeeded, which Stripe reports only by webhook. Your webhook handler
-# verifies each refund.updated and refund.failed event and delivers it to Ebb.
+# verifies each refund.updated and refund.failed event and delivers it to Ebb by the refund's ID.
+# If several refunds made outside Ebb cover a payment, Ebb may know only one of them. It answers the
+# others' webhooks with 503, so your handler must report their failures to an operator.
 destination: stripe-capture
 on: OrderCreated
 after: [stripe-authorize] # add the destinations that must succeed before the customer pays

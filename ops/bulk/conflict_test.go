@@ -52,3 +52,21 @@ func TestResolve_RejectsStepsAndAcceptsLateSuccess(t *testing.T) {
 	testkit.Eventually(t, func() (bool, string) { return b.states("1")[0] == "COMPENSATED", "the charge has not been refunded" })
 	require.Equal(t, []int{0, 0}, charges.of(1, 2))
 }
+
+func TestResolve_AcceptsDismissedConflictOnlyOnItsOwn(t *testing.T) {
+	t.Parallel()
+	b := setupInDoubt(t, 1)
+	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.steps SET in_doubt = false, reason_code = 'rejected'")
+	require.NoError(t, err)
+	require.Equal(t, saga.DeliveryConflict, b.deliverSuccess(1, `{"id":"TXN-9"}`))
+	require.NoError(t, b.store.DismissConflict(t.Context(), eventID(1), "billing", saga.Do, by))
+
+	accept := Decision{Saga: eventID(1), Request: resolve.Request{Action: inspect.AcceptConflict}}
+	require.Zero(t, b.preview(Selection{Action: Resolve, Destination: "billing", Resolution: accept.Request}).Items)
+	accept.Destination = "billing"
+	accept.Direction = "do"
+	plan, err := accept.Preview(t.Context(), b.config())
+	require.NoError(t, err)
+	require.NoError(t, accept.Apply(t.Context(), b.config(), plan.ID, by))
+	require.Equal(t, []string{"COMPLETED"}, b.states("1"))
+}

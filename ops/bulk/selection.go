@@ -266,6 +266,7 @@ func (s Selection) args(named inspect.Target, customer []string) pgx.NamedArgs {
 	return pgx.NamedArgs{
 		"type": named.Key.Type, "id": named.Key.ID, "saga": pgtype.UUID{Bytes: named.Saga, Valid: named.Saga != saga.ID{}}, "source": s.Source,
 		"destination": s.Destination, "cause": s.Cause, "customer": customer, "from": from, "until": until, "direction": s.Direction,
+		"accepts": s.Resolution.Action == inspect.AcceptConflict,
 	}
 }
 
@@ -310,8 +311,9 @@ WHERE e.created_at >= @from AND e.created_at < @until AND coalesce(s.state, 'RUN
 var selections = map[Action]string{
 	Retry: stepsWhere(parkedStep),
 
+	// A dismissed conflict can be accepted only on its own.
 	Resolve: stepsWhere(`s.attention <> '' AND (t.state = 'PARKED' OR t.conflict = 'open') AND @destination IN ('', t.destination)
-	AND strpos(lower(t.reason), lower(@cause)) > 0`),
+	AND strpos(lower(t.reason), lower(@cause)) > 0 AND NOT (@accepts AND t.conflict = 'dismissed')`),
 
 	Replay: `SELECT row_number() OVER (ORDER BY e.aggregate_version, e.created_at, e.id) AS number, e.id AS saga_id, @destination, 'do', 0 ` +
 		fmt.Sprintf(events, "NOT EXISTS"),

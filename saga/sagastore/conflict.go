@@ -19,17 +19,22 @@ type Conflict struct {
 	// reference is the vendor ID or the key with which the result was delivered.
 	reference string
 	payload   Exchange
-	// otherSuccess is set if another request of the step has a success that was never recorded.
+	// otherSuccess is set if another request of the step has a success that was never recorded, or
+	// if the result is the failure of a request that has been superseded.
 	otherSuccess bool
 }
 
 const conflictSQL = `WITH c AS MATERIALIZED (SELECT * FROM ebb.calls WHERE ` + ofStep + ` AND delivered)
 SELECT outcome = 'SUCCEEDED', coalesce(vendor_id, ''), status, response_body, EXISTS (
 	SELECT FROM c other WHERE other.fenced AND other.outcome = 'SUCCEEDED' AND other.vendor_id <> latest.vendor_id
-		AND NOT EXISTS (SELECT FROM c WHERE c.settled AND c.vendor_id = other.vendor_id))
-FROM c latest WHERE fenced ORDER BY epoch DESC, recorded_at DESC LIMIT 1`
+		AND NOT EXISTS (SELECT FROM c WHERE c.settled AND c.vendor_id = other.vendor_id AND c.recorded_at > other.recorded_at))
+	OR outcome = 'REJECTED' AND epoch < (SELECT since_epoch FROM ebb.steps WHERE ` + ofStep + `)
+FROM (SELECT * FROM c WHERE fenced ORDER BY recorded_at DESC LIMIT 1) latest
+WHERE NOT EXISTS (
+	SELECT FROM c WHERE NOT fenced AND (vendor_id, outcome) = (latest.vendor_id, latest.outcome) AND recorded_at > latest.recorded_at)`
 
-// Conflict returns a step's latest conflicting result, or saga.ErrNoConflict if none is stored.
+// Conflict returns a step's latest conflicting result, or saga.ErrNoConflict if none is stored or
+// it has been accepted.
 func (s *Store) Conflict(ctx context.Context, id saga.ID, dest string, dir saga.Direction) (Conflict, error) {
 	return scanConflict(s.pool.QueryRow(ctx, conflictSQL, [16]byte(id), dest, dir.String()), stepKey{id, dest, dir})
 }
@@ -168,8 +173,6 @@ func (u *unitOfWork) accept(ctx context.Context, a *saga.Aggregate, x acceptance
 	switch {
 	case t == nil:
 		return saga.ErrNoStep
-	case t.Conflict != saga.ConflictOpen:
-		return saga.ErrNoConflict
 	case t.Epoch != x.open.Epoch, latest.reference != x.reference, latest.Outcome != x.Outcome:
 		return ErrStaleSelection
 	}
@@ -185,8 +188,21 @@ func (u *unitOfWork) accept(ctx context.Context, a *saga.Aggregate, x acceptance
 	}
 	if x.Outcome == saga.OutcomeSucceeded {
 		u.saveAcceptedSuccess(x, t, was, by)
+	} else {
+		u.saveAcceptedFailure(x, t, by)
 	}
 	return nil
+}
+
+// saveAcceptedFailure records that the request's success no longer stands, so that a later report of
+// its success is a conflict.
+func (u *unitOfWork) saveAcceptedFailure(x acceptance, t *saga.Step, by Action) {
+	m := &AttemptResult{
+		Claimed: x.open.Claimed, Worker: "operator " + by.Who, Result: saga.Result{Outcome: saga.OutcomeRejected},
+		Exchange: Exchange{Status: x.payload.Status, Err: "accepted by an operator"}, VendorID: x.reference, delivered: true,
+	}
+	m.Epoch = t.Epoch
+	u.rows.call(u.env, m, false, false)
 }
 
 // pinVersion returns a step to the version of an earlier request, which its undo was rendered from.

@@ -63,9 +63,10 @@ type Delivered struct {
 // The result's VendorID is the ID in the payload, which may be empty only if the call has none.
 type PayloadClassifier func(ctx context.Context, step OpenStep) (*AttemptResult, error)
 
-// Deliver applies a result that the destination reported by callback. It is idempotent. A result
-// for a superseded request never finishes the step: its rejection is a duplicate, and its success a
-// conflict unless that success was recorded. Deliveries are audited, including refused ones.
+// Deliver applies a result that the destination reported by callback. It is idempotent. A payload
+// that has not been stored before opens a conflict if it disagrees with what is recorded about its
+// request. A result for a superseded request never finishes the step. Deliveries are audited,
+// including refused ones.
 //
 // The error is saga.ErrTooEarly if the result must be delivered again later, which includes an
 // unknown vendor ID. Other errors are ErrNoDestination, ErrErased, ErrOutOfScope,
@@ -99,6 +100,9 @@ func (s *Store) deliver(ctx context.Context, c Callback, classify PayloadClassif
 		return out, err
 	}
 	accepted.Latest = LatestFile(versions, d.dest)
+	if c.VendorID == "" {
+		accepted.Key = c.Key.String() // it may belong to an earlier request
+	}
 	d.result, err = classify(ctx, accepted)
 	if err != nil {
 		return out, err
@@ -157,9 +161,9 @@ func (u *unitOfWork) deliver(ctx context.Context, d *delivery) (saga.Delivery, e
 		return 0, saga.ErrTooEarly
 	case outcome != saga.OutcomeSucceeded && outcome != saga.OutcomeRejected:
 		return 0, ErrUnmatchedPayload
-	case h.stale && (outcome == saga.OutcomeRejected || h.succeeded):
+	case h.stale && h.succeeded == (outcome == saga.OutcomeSucceeded):
 		return saga.DeliveryDuplicate, nil
-	case h.redelivered && (outcome == saga.OutcomeRejected || t.State.Terminal()):
+	case h.redelivered && (h.stale || outcome == saga.OutcomeRejected || t.State.Terminal()):
 		return saga.DeliveryDuplicate, nil
 	case h.stale:
 		u.saveConflict(l.agg, d, t, h)
@@ -195,7 +199,11 @@ func (u *unitOfWork) saveConflict(a *saga.Aggregate, d *delivery, t *saga.Step, 
 	if h.conflictStored {
 		return
 	}
-	u.rows.call(u.env, d.record(t), false, true)
+	m := d.record(t)
+	if h.stale && m.Result.Outcome == saga.OutcomeRejected {
+		m.Epoch = max(t.Since-1, 0) // so that it cannot be accepted as the failure of a later request
+	}
+	u.rows.call(u.env, m, false, true)
 	a.OpenConflict(u.env, d.saga, d.dest, d.Dir)
 	u.checkpoint(d.saga)
 }
@@ -302,11 +310,12 @@ FROM ebb.calls WHERE `+ofStep+` AND NOT delivered AND NOT fenced`,
 // deliveryHistory is what a step's requests and calls tell about a delivered result.
 type deliveryHistory struct {
 	// stale indicates that the result belongs to a superseded attempt or key. succeeded indicates
-	// that the success of that attempt or key was recorded.
+	// that the success of that attempt or key was recorded, and no failure was accepted since.
 	stale, succeeded bool
 	// redelivered indicates that the same payload has been applied before. An operator may have
 	// retried the step or accepted the opposite result since.
-	redelivered    bool
+	redelivered bool
+	// conflictStored indicates that the same payload has opened a conflict before.
 	conflictStored bool
 }
 
@@ -316,7 +325,8 @@ const deliveryHistorySQL = `WITH c AS MATERIALIZED (SELECT * FROM ebb.calls WHER
 SELECT coalesce((SELECT max(epoch) FROM seen) < greatest(sent_epoch, since_epoch), true),
 	EXISTS (SELECT FROM c WHERE settled AND (vendor_id = $4 OR epoch IN (SELECT epoch FROM seen))),
 	EXISTS (SELECT FROM c WHERE delivered AND NOT fenced AND outcome = $5 AND vendor_id = $4 AND response_body = $6),
-	EXISTS (SELECT FROM c WHERE delivered AND fenced AND outcome = $5 AND vendor_id = $4 AND (outcome = 'SUCCEEDED' OR epoch >= since_epoch)),
+	(SELECT max(epoch) FROM c WHERE delivered AND fenced AND outcome = $5 AND vendor_id = $4 AND response_body = $6),
+	coalesce((SELECT outcome = 'REJECTED' FROM c WHERE delivered AND NOT fenced AND vendor_id = $4 ORDER BY recorded_at DESC LIMIT 1), false),
 	(SELECT max(vendor_id) FROM c WHERE settled AND delivered AND epoch >= since_epoch
 		AND vendor_id IN (SELECT vendor_id FROM c WHERE delivered AND fenced AND outcome = 'SUCCEEDED')),
 	ARRAY(SELECT since_epoch FROM r ORDER BY since_epoch, spec_version, renewed_epoch),
@@ -329,10 +339,12 @@ FROM ebb.steps WHERE ` + ofStep
 func (u *unitOfWork) loadDeliveryHistory(ctx context.Context, d *delivery, t *saga.Step) (h deliveryHistory, err error) {
 	var accepted *string // the reference of the late success that an operator has accepted
 	var r requestHistory
-	var erased bool
+	var conflictEpoch *int64
+	var failed, erased bool
 	err = u.tx.QueryRow(ctx, deliveryHistorySQL, [16]byte(d.saga), d.dest, d.Dir.String(), d.reference(),
 		d.result.Result.Outcome.String(), d.result.Exchange.Body).
-		Scan(&h.stale, &h.succeeded, &h.redelivered, &h.conflictStored, &accepted, &r.since, &r.renewed, &r.settled, &r.version, &erased)
+		Scan(&h.stale, &h.succeeded, &h.redelivered, &conflictEpoch, &failed, &accepted,
+			&r.since, &r.renewed, &r.settled, &r.version, &erased)
 	switch {
 	case err != nil:
 		return h, fmt.Errorf("load calls: %w", err)
@@ -346,6 +358,11 @@ func (u *unitOfWork) loadDeliveryHistory(ctx context.Context, d *delivery, t *sa
 	}
 	if accepted != nil {
 		h.stale = *accepted != d.reference()
+	}
+	h.succeeded = h.succeeded && !failed
+	if conflictEpoch != nil {
+		// A request that was sent again under the same reference can fail again with the same payload.
+		h.conflictStored = h.stale || d.result.Result.Outcome == saga.OutcomeSucceeded || *conflictEpoch >= t.Since
 	}
 	return h, nil
 }

@@ -275,6 +275,11 @@ func TestDeliver_SuccessUndoneByRedoIsDuplicate(t *testing.T) {
 	b.requireDelivery(byKey(first), saga.OutcomeSucceeded, saga.DeliveryDuplicate)
 	b.requireDelivery(byID("psp-1"), saga.OutcomeSucceeded, saga.DeliveryDuplicate)
 	require.Equal(t, "RESOLVING", b.saga(1).state("pay", "do"))
+
+	// The first payment has been refunded, so its failure matters, but not to the second.
+	b.requireDelivery(byID("psp-2"), saga.OutcomeSucceeded, saga.DeliveryApplied)
+	b.requireDelivery(byKey(first), saga.OutcomeRejected, saga.DeliveryConflict)
+	require.ErrorIs(t, b.acceptConflict(saga.Do), saga.ErrOtherSuccess)
 }
 
 func TestDeliver_ResultOfRejectedRequestDoesNotFinishRetry(t *testing.T) {

@@ -172,7 +172,8 @@ var restorers = map[EntryKind]restorer{
 			`INSERT INTO ebb.requests SELECT * FROM ` + checkpointRows("requests") + ` ON CONFLICT DO NOTHING`,
 			`INSERT INTO ebb.calls SELECT * FROM ` + checkpointRows("calls") + ` WHERE NOT EXISTS (SELECT FROM ebb.calls c
 				WHERE (c.saga_id, c.destination, c.direction, c.epoch, c.outcome) = (j.saga_id, j.destination, j.direction, j.epoch, j.outcome)
-					AND (c.delivered, c.vendor_id) IS NOT DISTINCT FROM (j.delivered, j.vendor_id))`,
+					AND (c.delivered, c.vendor_id) IS NOT DISTINCT FROM (j.delivered, j.vendor_id)
+					AND (NOT j.delivered OR c.response_body IS NOT DISTINCT FROM j.response_body))`,
 		},
 		verify: `SELECT format('%s version %s is not registered', destination, spec_version) FROM ` + checkpointRows("steps") + `
 				WHERE NOT EXISTS (SELECT FROM ebb.destinations d WHERE (d.name, d.version) = (j.destination, j.spec_version))

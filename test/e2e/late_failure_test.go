@@ -95,4 +95,48 @@ func TestAdyen_WatchesCapture(t *testing.T) {
 		"payload":{"eventCode":"CAPTURE_FAILED","success":"true","pspReference":"C1","originalReference":"P1"}}`, "conflict")
 	p.awaitSagaState(id, "COMPLETED", contradiction)
 	require.Equal(t, "/payments", p.changes("a"))
+
+	// Adyen's own retry succeeds after the order was given up, so the payment is reversed.
+	p.confirm("saga", "resolve", id, "adyen", "--accept-conflict")
+	p.operate("saga", "compensate", id)
+	p.awaitSagaState(id, "COMPENSATED")
+	key := p.fakeAPI.calls("a", "")[0].Key
+	webhooks.deliver(`{"destination":"adyen","direction":"do","key":"`+key+`","payload":
+		{"eventCode":"CAPTURE","success":"true","pspReference":"C1","originalReference":"P1","merchantReference":"`+key+`"}}`, "conflict")
+	p.on("a", "POST /payments/P1/reversals", respondWith(201, `{"pspReference":"R1","status":"received"}`))
+	p.confirm("saga", "resolve", id, "adyen", "--accept-conflict")
+	p.awaitRequests("a", "POST /payments/P1/reversals", 1)
+	webhooks.deliver(`{"destination":"adyen","direction":"undo","id":"R1",
+		"payload":{"eventCode":"CANCEL_OR_REFUND","success":"true","pspReference":"R1"}}`, "applied")
+	p.awaitSagaState(id, "COMPENSATED")
+	require.Equal(t, "/payments /payments/P1/reversals", p.changes("a"))
+}
+
+func TestAdyen_ChecksPayloadOfPaymentWithoutID(t *testing.T) {
+	t.Parallel()
+	p, webhooks := startReadyMade(t, "adyen")
+	ids := map[string]string{}
+	for _, order := range []string{"a", "b"} {
+		p.on(order, "POST /payments", respondWith(200, `{"resultCode":"RedirectShopper"}`))
+		ids[order] = p.event(order, "Placed", cardOrder)
+		p.awaitRequests(order, "POST /payments", 1)
+	}
+	paymentOf := func(order string) string { // always delivered with the key of order a
+		return fmt.Sprintf(`{"destination":"adyen","direction":"do","key":%q,"payload":
+			{"eventCode":"AUTHORISATION","success":"true","pspReference":"P%s","merchantReference":%q}}`,
+			p.fakeAPI.calls("a", "")[0].Key, order, p.fakeAPI.calls(order, "")[0].Key)
+	}
+	p.until(func() (bool, string) {
+		status, detail := webhooks.post(paymentOf("b"))
+		return status == http.StatusUnprocessableEntity, detail
+	})
+	webhooks.deliver(paymentOf("a"), "applied")
+	p.on("a", "POST /payments/Pa/reversals", respondWith(201, `{"pspReference":"R1","status":"received"}`))
+	p.operate("saga", "compensate", ids["a"])
+	p.awaitRequests("a", "POST /payments/Pa/reversals", 1)
+	key := p.fakeAPI.calls("a", "")[1].Key
+	webhooks.deliver(`{"destination":"adyen","direction":"undo","key":"`+key+`",
+		"payload":{"eventCode":"CANCEL_OR_REFUND","success":"true","pspReference":"R1","merchantReference":"`+key+`"}}`, "applied")
+	p.awaitSagaState(ids["a"], "COMPENSATED")
+	require.Equal(t, "/payments /payments/Pa/reversals", p.changes("a"))
 }

@@ -202,7 +202,9 @@ func TestResolve_RejectsPendingStepAndAcceptsLateResults(t *testing.T) {
 	accept(order, "do")
 	v.awaitAttention(order, "payments do parked: rejected")
 	v.confirm("retry", v.sagaID(order))
-	v.deliver(v.decide(v.request(order, 1), true), "applied")
+	payment = v.request(order, 1)
+	require.Equal(t, "RUNNING", v.saga(order).State, "the order is unpaid")
+	v.deliver(v.decide(payment, true), "applied")
 	v.awaitSagaState(v.sagaID(order), "COMPLETED")
 	v.requireLedger(order, "CONFIRMED", 1, 2)
 
@@ -213,4 +215,16 @@ func TestResolve_RejectsPendingStepAndAcceptsLateResults(t *testing.T) {
 	v.confirm("saga", "compensate", v.sagaID(order))
 	v.awaitSagaState(v.sagaID(order), "COMPENSATED")
 	v.requireLedger(order, "REJECTED", 0, 2)
+
+	// A failed refund is made by bank transfer, and then succeeds as well.
+	order = v.create()
+	v.deliver(v.decide(v.request(order, 0), true), "applied")
+	v.cancel(order)
+	refund = v.request(order, 1)
+	v.deliver(v.decide(refund, false), "applied")
+	v.ledger[order]--
+	v.confirm("saga", "resolve", v.sagaID(order), "payments", "undo", "--manual", "bank transfer 1")
+	v.deliver(v.decide(refund, true), "conflict")
+	v.awaitSagaState(v.sagaID(order), "COMPENSATED", contradiction)
+	v.requireLedger(order, "CANCELED", -1, 2)
 }
