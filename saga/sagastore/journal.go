@@ -259,7 +259,8 @@ func (u *unitOfWork) needsCheckpoint(was sagaSnapshot, s *saga.Saga) bool {
 		return !sameSagaColumns(&was.head, s) || !slices.EqualFunc(was.steps, s.Steps, func(x saga.Step, y *saga.Step) bool { return x == *y })
 	}
 	for i := range was.steps {
-		t, old := s.Steps[i], &was.steps[i]
+		t := s.Steps[i]
+		old := &was.steps[i]
 		if t.Dir == saga.Do && t.SpecVersion != old.SpecVersion || t.ResultUnknown() && !old.ResultUnknown() {
 			return true
 		}
