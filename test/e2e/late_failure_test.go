@@ -105,7 +105,7 @@ func TestAdyen_WatchesCapture(t *testing.T) {
 		{"eventCode":"CAPTURE","success":"true","pspReference":"C1","originalReference":"P1","merchantReference":"`+key+`"}}`, "conflict")
 	p.on("a", "POST /payments/P1/reversals", respondWith(201, `{"pspReference":"R1","status":"received"}`))
 	p.confirm("saga", "resolve", id, "adyen", "--accept-conflict")
-	p.awaitRequests("a", "POST /payments/P1/reversals", 1)
+	p.awaitFirstRequest("a", "POST /payments/P1/reversals")
 	webhooks.deliver(`{"destination":"adyen","direction":"undo","id":"R1",
 		"payload":{"eventCode":"CANCEL_OR_REFUND","success":"true","pspReference":"R1"}}`, "applied")
 	p.awaitSagaState(id, "COMPENSATED")
@@ -119,7 +119,7 @@ func TestAdyen_ChecksPayloadOfPaymentWithoutID(t *testing.T) {
 	for _, order := range []string{"a", "b"} {
 		p.on(order, "POST /payments", respondWith(200, `{"resultCode":"RedirectShopper"}`))
 		ids[order] = p.event(order, "Placed", cardOrder)
-		p.awaitRequests(order, "POST /payments", 1)
+		p.awaitFirstRequest(order, "POST /payments")
 	}
 	paymentOf := func(order string) string { // always delivered with the key of order a
 		return fmt.Sprintf(`{"destination":"adyen","direction":"do","key":%q,"payload":
@@ -133,7 +133,7 @@ func TestAdyen_ChecksPayloadOfPaymentWithoutID(t *testing.T) {
 	webhooks.deliver(paymentOf("a"), "applied")
 	p.on("a", "POST /payments/Pa/reversals", respondWith(201, `{"pspReference":"R1","status":"received"}`))
 	p.operate("saga", "compensate", ids["a"])
-	p.awaitRequests("a", "POST /payments/Pa/reversals", 1)
+	p.awaitFirstRequest("a", "POST /payments/Pa/reversals")
 	key := p.fakeAPI.calls("a", "")[1].Key
 	webhooks.deliver(`{"destination":"adyen","direction":"undo","key":"`+key+`",
 		"payload":{"eventCode":"CANCEL_OR_REFUND","success":"true","pspReference":"R1","merchantReference":"`+key+`"}}`, "applied")

@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -96,6 +97,15 @@ func (p *scriptedAPI) changes(aggregate string) string {
 		}
 	}
 	return strings.Join(out, " ")
+}
+
+// awaitFirstRequest waits until the API has received the request, which may already be the case.
+func (p *scriptedAPI) awaitFirstRequest(aggregate, request string) {
+	p.t.Helper()
+	p.until(func() (bool, string) {
+		received := p.targets(aggregate, "")
+		return slices.Contains(received, request), fmt.Sprintf("%s: got %v", request, received)
+	})
 }
 
 // awaitRequests waits until the API has received the request n more times.
