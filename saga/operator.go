@@ -169,7 +169,7 @@ func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Directio
 		return ErrNotInDoubt
 	}
 	t.clearDoubt()
-	needsNewKey := t.Response.Kind != 0 && !t.PriorSuccess && !t.isResent()
+	needsNewKey := t.mayReplayAnswer() && !t.PriorSuccess && !t.isResent()
 	t.Response = StoredResponse{}
 	if needsNewKey && dir == Do {
 		t.retireKey()

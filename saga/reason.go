@@ -18,6 +18,8 @@ const (
 	// ReasonHeld is like ReasonRejected for a rejection that a compensation hold keeps from
 	// compensating its saga.
 	ReasonHeld ReasonCode = "held"
+	// ReasonRejectedResend marks a parked step that stays in doubt despite a rejection.
+	ReasonRejectedResend ReasonCode = "rejected_resend"
 	// ReasonEffectRemains marks a skipped step; see [Step.EffectRemains].
 	ReasonEffectRemains ReasonCode = "effect_remains"
 	// ReasonUnreadableEvent means that the step's event could not be decoded.

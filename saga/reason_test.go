@@ -27,6 +27,10 @@ func TestRecord_CodeFollowsReason(t *testing.T) {
 		if !kept {
 			result = saga.Result{}
 		}
+		if outcome == saga.OutcomeRejected {
+			require.Equal(t, saga.Parked, step.State)
+			result.Code = saga.ReasonRejectedResend
+		}
 		require.Equal(t, result.Code, step.Code, outcome)
 		require.Equal(t, result.CodeArg, step.CodeArg, outcome)
 	}

@@ -316,7 +316,8 @@ func (a *Aggregate) handleRejectedResend(env Env, t *Step, r Result) bool {
 
 // parkRejectedResend parks a step whose latest attempt was rejected, and leaves it in doubt.
 func (t *Step) parkRejectedResend(reason string) {
-	t.park(rejectedResendPrefix + reason)
+	t.park("rejected, but an earlier attempt is in doubt: " + reason)
+	t.Code = ReasonRejectedResend
 	t.Response = StoredResponse{}
 }
 

@@ -12,9 +12,6 @@ const (
 	holdNote       = " (held by " + HoldKeyword + ")"
 )
 
-// rejectedResendPrefix starts the Reason of a step that stays in doubt despite a rejection.
-const rejectedResendPrefix = "rejected, but an earlier attempt is in doubt: "
-
 // HoldKeyword is the word in the Reason of every held step by which operators select such steps.
 const HoldKeyword = "compensation_hold"
 
@@ -63,7 +60,7 @@ func (t *Step) hasRejection() bool {
 // HasRejectedResend reports whether the step is parked in doubt after its latest attempt was
 // rejected. A retry has the same key, so another rejection would not remove the doubt.
 func (t *Step) HasRejectedResend() bool {
-	return t.State == Parked && t.InDoubt && strings.HasPrefix(t.Reason, rejectedResendPrefix)
+	return t.State == Parked && t.InDoubt && t.Code == ReasonRejectedResend
 }
 
 // rejectionReason returns the destination's reason for the rejection that parked a do step.
@@ -110,6 +107,15 @@ func (a *Aggregate) awaitsHold(s *Saga, t *Step) bool {
 func (t *Step) NeedsNewKey() bool {
 	answered := t.hasRejection() || t.State == Parked && t.unmatched()
 	return answered && !t.InDoubt && !t.isResent()
+}
+
+// mayReplayAnswer reports whether the destination has answered the step's request and may answer a
+// resend the same way. A server error counts only if the destination is known to keep keys.
+func (t *Step) mayReplayAnswer() bool {
+	if t.Response.Kind == 0 {
+		return false
+	}
+	return t.Pending() || t.unmatched() || t.Rules.KeyPolicy(t.Dir).Idempotency != NotIdempotent
 }
 
 // retireKey fences off the results of the step's current request. Its next request has a new key.
