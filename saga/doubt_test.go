@@ -67,3 +67,11 @@ func TestG09_InconclusiveLookups(t *testing.T) {
 		})
 	}
 }
+
+func TestG09_FailedLookupDoesNotParkUnmatchedStep(t *testing.T) {
+	t.Parallel()
+	a, step := resolving(saga.Rules{Lookup: true, ConsistencyDelay: time.Minute})
+	step.Code = saga.ReasonUnmatched
+	lookUpAfter(t, a, step, saga.UnprovenFactor*time.Minute, saga.Result{Outcome: saga.OutcomeUnknown, InDoubt: true})
+	require.Equal(t, saga.Resolving, step.State)
+}

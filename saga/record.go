@@ -218,12 +218,13 @@ func (a *Aggregate) handleLookupResult(env Env, s *Saga, t *Step, r Result) {
 
 // handleInconclusiveLookup resends the request if that is safe, because the response is more
 // conclusive. Otherwise it repeats the lookup. A step that needs a rule, or whose result is not
-// needed, waits only for as long as the destination's index may lag.
+// needed, waits only for as long as the destination's index may lag. The former outlasts a lookup
+// that fails, because the next one may find the effect.
 func (t *Step) handleInconclusiveLookup(env Env, s *Saga, r Result) {
 	caughtUp := env.Now >= t.SentUntil.Add(UnprovenFactor*t.Rules.ConsistencyDelayFor(t.Dir)) && !r.Outage
 	mayResend := t.deduplicated(env) && !t.exhausted() && !t.unmatched() && (t.Dir == Undo || !s.State.BeingCompensated())
 	switch {
-	case t.unmatched() && (r.Unmatched || caughtUp || t.maxElapsedExceeded(env)):
+	case t.unmatched() && (r.Unmatched || caughtUp && r.Outcome == OutcomeNotFound || t.maxElapsedExceeded(env)):
 		t.parkUnmatched("the lookup is inconclusive")
 	case t.maxElapsedExceeded(env):
 		t.park("in doubt, and the lookup is inconclusive: " + r.Reason)
