@@ -56,7 +56,7 @@ x-service: &service
   # Covers the longest timeout that a call can have. An idle service exits at once.
   stop_grace_period: 11m
   healthcheck: &healthcheck
-    test: ["CMD", "/usr/local/bin/ebb", "health", "--ignore-sources"]
+    test: ["CMD", "/usr/local/bin/ebb", "admin", "ready", "--ignore-sources"]
     interval: 10s
     timeout: 5s
     retries: 6
@@ -212,7 +212,7 @@ services:
     build:
       context: .
       args: { VERSION: "${VERSION:-}" }
-    command: [migrate, --partitions=12, --keep-going]
+    command: [admin, migrate, --partitions=12, --keep-going]
     environment:
       <<: *env
       EBB_DSN: postgres://ebb:${EBB_DB_PASSWORD}@postgres:5432/ebb?sslmode=disable
@@ -223,7 +223,7 @@ services:
       registry: { condition: service_healthy }
   connector:
     <<: *job
-    command: [connector, apply, --keep-going]
+    command: [admin, connector, apply, --keep-going]
     volumes: [*secret-files]
     depends_on:
       migrate: { condition: service_completed_successfully }
@@ -232,7 +232,7 @@ services:
   # Services. The producer is the sample order service, which idles without sources/orders.yaml.
   producer:
     <<: *service
-    command: [producer]
+    command: [run, producer]
     environment:
       <<: *env
       EBB_HTTP: 0.0.0.0:8080
@@ -244,7 +244,7 @@ services:
   # The web console for operators.
   console:
     <<: *service
-    command: [console, "--public-url=http://127.0.0.1:${CONSOLE_PORT}"]
+    command: [run, console, "--public-url=http://127.0.0.1:${CONSOLE_PORT}"]
     environment:
       <<: *env
       EBB_HTTP: 0.0.0.0:8080
@@ -255,32 +255,32 @@ services:
   # Calls every destination defined in ./consumers. To add a destination, save its file there.
   consumers:
     <<: *caller
-    command: [consumer]
+    command: [run, consumer]
     volumes:
       - ./consumers:/etc/ebb/consumers:ro
       - *secret-files
   compensator:
     <<: *caller
-    command: [compensator]
+    command: [run, compensator]
     volumes: [*secret-files]
   # Monitors the slot, the connector and the backlog. It also purges old data, which requires
   # connecting as the table owner.
   monitor:
     <<: *service
-    command: [monitor]
+    command: [run, monitor]
     environment:
       <<: *env
       EBB_BY: ${USER:-} # default operator name for CLI commands; override with --by NAME
       EBB_DSN: postgres://ebb:${EBB_DB_PASSWORD}@postgres:5432/ebb?sslmode=disable
     env_file: [*source-settings, *encryption-key]
-    volumes: ["./consumers:/etc/ebb/consumers:ro", *source-files, *secret-files] # also for `docker compose exec monitor ebb doctor`
+    volumes: ["./consumers:/etc/ebb/consumers:ro", *source-files, *secret-files] # also for `docker compose exec monitor ebb status --all`
     depends_on:
       connector: { condition: service_completed_successfully }
 
   # The simulated destinations, which keep their own ledger.
   simulator:
     <<: *service
-    command: [simulator]
+    command: [run, simulator]
     env_file: []
     environment:
       EBB_HTTP: 0.0.0.0:8090
@@ -295,7 +295,7 @@ services:
   demo:
     <<: *ebb
     profiles: [demo]
-    entrypoint: [/usr/local/bin/ebb, demo]
+    entrypoint: [/usr/local/bin/ebb, run, demo]
     environment: *env
 
   # `docker compose --profile observability up --detach --wait`

@@ -198,7 +198,7 @@ func (c *Console) cancel(r *http.Request, in planInput, by sagastore.Action) (ac
 
 func (c *Console) cancelOrder(ctx context.Context, id string, by sagastore.Action) error {
 	if c.Sample == nil {
-		return fmt.Errorf("%w: this console has no access to the order service; use `ebb cancel`", sagastore.ErrCancelRejected)
+		return fmt.Errorf("%w: this console has no access to the order service; use `ebb saga cancel`", sagastore.ErrCancelRejected)
 	}
 	return c.Sample.Cancel(ctx, id, by)
 }

@@ -83,7 +83,7 @@ func (c *Console) deadLetter(r *http.Request) (v deadLetterView, err error) {
 	return v, err
 }
 
-// deadLetterFilter is a dead letter filter. Its field names match the `ebb redrive` flags.
+// deadLetterFilter is a dead letter filter. Its field names match the `ebb dlq retry` flags.
 type deadLetterFilter struct {
 	ID    *int64 `json:"id,omitempty"`
 	Topic string `json:"topic,omitempty"`

@@ -3,7 +3,7 @@ info:
   title: Ebb
   version: "0.1"
   description: |
-    The order API is served by `ebb producer`, `ebb console` and `ebb up`. The console API is served by `ebb console` and `ebb up`.
+    The order API is served by `ebb run producer`, `ebb run console` and `ebb up`. The console API is served by `ebb run console` and `ebb up`.
     See docs/reference/order-api.md for order API examples. The console uses this API for its actions. `x-role` is the minimum required role.
     Every change requires a reason, which is recorded with the caller's name.
 security: [{}, { token: [] }]

@@ -90,7 +90,7 @@ func TestOrderPage_ShowsAndResolvesParkedStep(t *testing.T) {
 	page := b.parked("status 409: no such article")
 	text := b.get(page).text
 	for _, want := range []string{
-		"inventory requires operator action: status 409: no such article", "ebb retry ", "PARKED", "<rect", "Idempotency-Key",
+		"inventory requires operator action: status 409: no such article", "ebb saga retry ", "PARKED", "<rect", "Idempotency-Key",
 	} {
 		require.Contains(t, text, want)
 	}

@@ -30,7 +30,7 @@ import (
 const guestFacts = "created_by: placed\namount: $.price\ncurrency: {const: CHF}\ncustomer: $.guest\nsearch: $.code\n"
 
 // withoutSample returns a console whose database has no orders schema. The sample's pages are
-// configured, as in `ebb console`, but must stay inactive.
+// configured, as in `ebb run console`, but must stay inactive.
 func withoutSample(t *testing.T, keys keyring.Keyring) fixture {
 	t.Helper()
 	pool := testkit.Pool(t, testkit.DB(t, sagastore.Migrate))

@@ -30,7 +30,7 @@ import (
 //
 // Kafka and registry credentials (EBB_KAFKA_*, EBB_REGISTRY_*), encryption keys
 // (EBB_ENCRYPTION_KEY*), EBB_HOSTS and EBB_SCHEMA_FILE are read from the environment, as they are
-// by `ebb consumer`.
+// by `ebb run consumer`.
 type Config struct {
 	// DSN is the connection string of Ebb's PostgreSQL database (EBB_DSN).
 	DSN string
@@ -48,7 +48,7 @@ type Config struct {
 	// missing (EBB_DATA). The default is .ebb in the working directory or one of its parents.
 	DataDir string
 	// DestinationsDir is a directory of destination files to register and watch (EBB_DESTINATIONS).
-	// Leave it empty if `ebb up`, `ebb consumer` or `ebb config apply` registers the files.
+	// Leave it empty if `ebb up`, `ebb run consumer` or `ebb config apply` registers the files.
 	DestinationsDir string
 	// OpsAddr is the listen address for /healthz, /readyz and /metrics (EBB_OPS). The default is a
 	// free port on 127.0.0.1.
@@ -97,7 +97,7 @@ func Add[In, Out any](c *Client, name string, h Handler[In, Out]) {
 // returns nil. Calls that outlast their timeout or [Config.Grace] become in doubt.
 //
 // Run waits out PostgreSQL, Kafka and registry outages. It returns an error if the configuration is
-// invalid, credentials are rejected, or the database needs `ebb migrate` or `ebb recover`. Exit the
+// invalid, credentials are rejected, or the database needs `ebb admin migrate` or `ebb recover`. Exit the
 // process after an error.
 func (c *Client) Run(ctx context.Context) error {
 	if c.err != nil {

@@ -33,7 +33,7 @@
 //	}
 //
 // Declare the destination next to the other destination files, in consumers/payments.yaml. A
-// running `ebb up` or `ebb consumer` registers the file, and new orders then wait for the handler.
+// running `ebb up` or `ebb run consumer` registers the file, and new orders then wait for the handler.
 //
 //	destination: payments
 //	on: OrderCreated

@@ -19,7 +19,7 @@ services:
     # Covers the longest timeout that a call can have. An idle service exits at once.
     stop_grace_period: 11m
     healthcheck:
-      test: ["CMD", "/usr/local/bin/ebb", "health"]
+      test: ["CMD", "/usr/local/bin/ebb", "admin", "ready"]
       start_period: 240s
       start_interval: 500ms
     depends_on:

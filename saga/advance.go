@@ -189,7 +189,7 @@ func (a *Aggregate) setAttention(env Env) {
 func (t *Step) resolveHint(id ID) string {
 	hint, search := "", "; search"
 	if t.Code == ReasonUnmatched {
-		hint, search = "; add a rule to `result`, then run `ebb retry "+id.String()+" --destination "+t.Dest+" --reason TEXT`", "; or search"
+		hint, search = "; add a rule to `result`, then run `ebb saga retry "+id.String()+" --destination "+t.Dest+" --reason TEXT`", "; or search"
 	}
 	if !t.InDoubt {
 		return hint

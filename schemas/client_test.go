@@ -85,7 +85,7 @@ func TestClient_RegistryDownAtStartup(t *testing.T) {
 	var missing *schemas.NotRegisteredError
 	err = c.Warm(t.Context())
 	require.ErrorAs(t, err, &missing)
-	require.Contains(t, err.Error(), "ebb migrate")
+	require.Contains(t, err.Error(), "ebb admin migrate")
 	_, err = c.Register(t.Context())
 	require.NoError(t, err)
 	require.NoError(t, c.Warm(t.Context()))

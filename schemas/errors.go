@@ -106,7 +106,7 @@ type NotRegisteredError struct {
 }
 
 func (e *NotRegisteredError) Error() string {
-	return fmt.Sprintf("the current schema is not registered under subject %s; run `ebb migrate`", e.Subject)
+	return fmt.Sprintf("the current schema is not registered under subject %s; run `ebb admin migrate`", e.Subject)
 }
 
 // IncompatibleError means that a schema is not compatible with an earlier

@@ -34,7 +34,7 @@ func TestBinary_SubdirectoryAndTimeZone(t *testing.T) {
 		cmd.Dir, cmd.Env = dir, []string{"TZ=Asia/Tokyo", "HOME=" + root, "PATH=" + os.Getenv("PATH")}
 		return cmd
 	}
-	sim := child(root, "simulator", "--http", "127.0.0.1:0", "--ledger", filepath.Join(root, "ledger"), "--log-json")
+	sim := child(root, "run", "simulator", "--http", "127.0.0.1:0", "--ledger", filepath.Join(root, "ledger"), "--log-json")
 	stderr, err := sim.StderrPipe()
 	require.NoError(t, err)
 	require.NoError(t, sim.Start())
@@ -47,7 +47,7 @@ func TestBinary_SubdirectoryAndTimeZone(t *testing.T) {
 	data := filepath.Join(root, ".ebb")
 	require.NoError(t, os.Mkdir(data, 0o755))
 	require.NoError(t, runfile.File{PID: sim.Process.Pid, Simulator: said.HTTP}.Write(data))
-	out, err := child(below, "simulator", "ledger", "--check").CombinedOutput()
+	out, err := child(below, "run", "simulator", "ledger", "--check").CombinedOutput()
 	require.NoError(t, err, string(out))
 	require.Equal(t, "no violations\n", string(out))
 
@@ -56,7 +56,7 @@ func TestBinary_SubdirectoryAndTimeZone(t *testing.T) {
 	}
 	require.NoError(t, sim.Wait(), "clean shutdown")
 
-	gone := child(below, "simulator", "ledger", "--check")
+	gone := child(below, "run", "simulator", "ledger", "--check")
 	out, err = gone.CombinedOutput()
 	require.Error(t, err)
 	require.Equal(t, exitUnreachable, gone.ProcessState.ExitCode(), string(out))

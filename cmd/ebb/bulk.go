@@ -67,7 +67,7 @@ func (f bulkFlags) run(e *env, s bulk.Selection, scan bulk.Backfill) error {
 		return err
 	}
 	err = printOne(e, o, func(w io.Writer, o bulk.Operation) {
-		fmt.Fprintf(w, "operation %d: %s %s, %d total; see `ebb operations show %d`\n", o.ID, o.Action, escape(o.Selection), o.Items, o.ID)
+		fmt.Fprintf(w, "operation %d: %s %s, %d total; see `ebb operation show %d`\n", o.ID, o.Action, escape(o.Selection), o.Items, o.ID)
 		if s.Action == bulk.Cancel {
 			fmt.Fprintln(w, "Anything that changes before its turn is not canceled, and is reported by `ebb status`.")
 		}
@@ -97,8 +97,8 @@ func printPlan(w io.Writer, plan bulk.Plan) {
 
 // timeRangeFlags holds the flags that filter by time range.
 type timeRangeFlags struct {
-	From time.Time `help:"Select items created at or after this time, such as ${times}." placeholder:"TIME" nonempty:""`
-	To   time.Time `help:"Select items created before this time." placeholder:"TIME" nonempty:""`
+	Since time.Time `help:"Select items created at or after this time, such as ${times}." placeholder:"TIME" nonempty:""`
+	Until time.Time `help:"Select items created before this time." placeholder:"TIME" nonempty:""`
 }
 
 // parkedFlags holds the flags that filter parked steps.
@@ -107,32 +107,32 @@ type parkedFlags struct {
 	Direction   string    `help:"Filter by direction: do or undo." placeholder:"DIRECTION" nonempty:""`
 	Cause       string    `help:"Select parked steps whose reason contains this text." placeholder:"TEXT" nonempty:""`
 	Since       time.Time `help:"Select steps parked at or after this time, such as ${times}." placeholder:"TIME" nonempty:""`
-	To          time.Time `help:"Select steps parked before this time." placeholder:"TIME" nonempty:""`
+	Until       time.Time `help:"Select steps parked before this time." placeholder:"TIME" nonempty:""`
 }
 
 func (f parkedFlags) selection(action bulk.Action) bulk.Selection {
-	return bulk.Selection{Action: action, Destination: f.Destination, Direction: f.Direction, Cause: f.Cause, From: f.Since, Until: f.To}
+	return bulk.Selection{Action: action, Destination: f.Destination, Direction: f.Direction, Cause: f.Cause, From: f.Since, Until: f.Until}
 }
 
-type retryCmd struct {
+type sagaRetryCmd struct {
 	ID string `arg:"" optional:"" help:"Aggregate (TYPE/ID or ID) or saga ID." nonempty:""`
 	parkedFlags
 	bulkFlags
 }
 
-func (retryCmd) Help() string {
+func (sagaRetryCmd) Help() string {
 	return `The compensator runs the operation in the background. It retries one step at a time until one succeeds, then increases
 the batch size. If the first three fail, or an entire later batch fails, the operation stops and skips the rest. A step
 that is rejected again is parked again, and its order is not compensated.
 
 Examples:
 
-  ebb retry 21 --reason "gateway recovered"
-  ebb retry --destination billing --cause timeout --since 09:00 --dry-run
-  ebb retry --destination billing --cause timeout --since 09:00 --reason "gateway recovered"`
+  ebb saga retry 21 --reason "gateway recovered"
+  ebb saga retry --destination billing --cause timeout --since 09:00 --dry-run
+  ebb saga retry --destination billing --cause timeout --since 09:00 --reason "gateway recovered"`
 }
 
-func (c *retryCmd) Run(e *env) error {
+func (c *sagaRetryCmd) Run(e *env) error {
 	s := c.selection(bulk.Retry)
 	s.ID = c.ID
 	return c.run(e, s, nil)
@@ -142,8 +142,7 @@ type replayCmd struct {
 	Destination string `arg:"" help:"Destination name."`
 	ID          string `arg:"" optional:"" help:"Aggregate (TYPE/ID or ID) or saga ID." nonempty:""`
 	timeRangeFlags
-	Again bool `help:"Resend calls that succeeded between --from and --to with their original idempotency keys. Use after a destination loses data." xor:"how"`
-	Redo  bool `help:"Undo the calls of finished orders, then repeat them using the latest destination file. Use to correct a faulty request." xor:"how"`
+	Mode string `help:"What to send: missed events, the same calls again (resend), or an undo and a corrected call (redo)." enum:"missed,resend,redo" default:"missed"`
 	bulkFlags
 }
 
@@ -152,26 +151,26 @@ func (replayCmd) Help() string {
 Ebb has not stored are read from the Kafka topic first. Compensated orders are skipped, and responses to replayed calls
 never trigger compensation.
 
-With --again, the destination returns its original response if it still has a record of the call, and executes the call
+With --mode resend, the destination returns its original response if it still has a record of the call, and executes the call
 otherwise. Later events for the same orders are also resent.
 
-With --redo, each call is repeated with a new idempotency key after its undo succeeds. Calls that other calls depend on
+With --mode redo, each call is repeated with a new idempotency key after its undo succeeds. Calls that other calls depend on
 are skipped.
 
 Examples:
 
-  ebb replay crm --from 2026-01-01 --dry-run
-  ebb replay crm --from 2026-01-01 --rate 50 --reason "backfill this year's orders"
-  ebb replay billing --again --from 09:00 --to 10:00 --reason "billing restored from its 09:00 backup"
-  ebb replay billing 21 --redo --reason "charged in the wrong currency"`
+  ebb replay crm --since 2026-01-01 --dry-run
+  ebb replay crm --since 2026-01-01 --rate 50 --reason "backfill this year's orders"
+  ebb replay billing --mode resend --since 09:00 --until 10:00 --reason "billing restored from its 09:00 backup"
+  ebb replay billing 21 --mode redo --reason "charged in the wrong currency"`
 }
 
 func (c *replayCmd) Run(e *env) error {
-	s := bulk.Selection{Action: bulk.Replay, ID: c.ID, Destination: c.Destination, From: c.From, Until: c.To}
-	switch {
-	case c.Again:
+	s := bulk.Selection{Action: bulk.Replay, ID: c.ID, Destination: c.Destination, From: c.Since, Until: c.Until}
+	switch c.Mode {
+	case "resend":
 		s.Action = bulk.Again
-	case c.Redo:
+	case "redo":
 		s.Action = bulk.Redo
 	}
 	return c.run(e, s, func(ctx context.Context, v *sagastore.Version, from, until time.Time) error {
@@ -188,7 +187,7 @@ func (c *replayCmd) Run(e *env) error {
 	})
 }
 
-type cancelCmd struct {
+type sagaCancelCmd struct {
 	ID          string `arg:"" optional:"" help:"Aggregate, as TYPE/ID or ID." nonempty:""`
 	Destination string `help:"Select aggregates with a parked step at this destination." placeholder:"NAME" nonempty:""`
 	Cause       string `help:"Select aggregates with a parked step whose reason contains this text." placeholder:"TEXT" nonempty:""`
@@ -196,7 +195,7 @@ type cancelCmd struct {
 	bulkFlags
 }
 
-func (cancelCmd) Help() string {
+func (sagaCancelCmd) Help() string {
 	return `Prints the steps to undo for each aggregate and asks for confirmation. The operation runs in the background. It cancels
 one aggregate at a time until one is compensated, then increases the batch size. If the first three fail, or an entire
 later batch fails, the operation stops and skips the rest.
@@ -210,13 +209,13 @@ outcome.
 
 Examples:
 
-  ebb cancel 21 --reason "customer request"
-  ebb cancel booking/77 --reason "guest request"
-  ebb cancel --customer c-1 --from 09:00 --to 11:00 --dry-run
-  ebb cancel --customer c-1 --from 09:00 --to 11:00 --reason "orders placed by a bot"`
+  ebb saga cancel 21 --reason "customer request"
+  ebb saga cancel booking/77 --reason "guest request"
+  ebb saga cancel --customer c-1 --since 09:00 --until 11:00 --dry-run
+  ebb saga cancel --customer c-1 --since 09:00 --until 11:00 --reason "orders placed by a bot"`
 }
 
-func (c *cancelCmd) Run(e *env) error {
-	s := bulk.Selection{Action: bulk.Cancel, ID: c.ID, Destination: c.Destination, Cause: c.Cause, From: c.From, Until: c.To}
+func (c *sagaCancelCmd) Run(e *env) error {
+	s := bulk.Selection{Action: bulk.Cancel, ID: c.ID, Destination: c.Destination, Cause: c.Cause, From: c.Since, Until: c.Until}
 	return c.run(e, s, nil)
 }

@@ -43,11 +43,11 @@ func TestCLI_UnreachableAddress(t *testing.T) {
 	}
 	require.NoError(t, stale.Write(data))
 	for _, args := range [][]string{
-		{"simulator", "ledger", "--url", "http://" + unreachableAddr},
-		{"simulator", "rates"},
+		{"run", "simulator", "ledger", "--url", "http://" + unreachableAddr},
+		{"run", "simulator", "rates"},
 		{"saga", "list"},
-		{"retry", "019347a0-6c5e-7c3a-9d55-0f2f4bd1a001", "--reason", "x"},
-		{"dlq"},
+		{"saga", "retry", "019347a0-6c5e-7c3a-9d55-0f2f4bd1a001", "--reason", "x"},
+		{"dlq", "list"},
 		{"status"},
 	} {
 		status, stdout, stderr := ebb(t, append(args, "--data", data)...)
@@ -64,8 +64,8 @@ func TestCLI_MissingAddressHint(t *testing.T) {
 	t.Parallel()
 	data := t.TempDir()
 	for variable, args := range map[string][]string{
-		"EBB_URL":           {"demo"},
-		"EBB_SIMULATOR_URL": {"simulator", "ledger", "--check"},
+		"EBB_URL":           {"run", "demo"},
+		"EBB_SIMULATOR_URL": {"run", "simulator", "ledger", "--check"},
 		"EBB_DSN":           {"saga", "list"},
 	} {
 		status, _, stderr := ebb(t, append(args, "--data", data, "--json")...)

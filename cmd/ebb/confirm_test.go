@@ -41,25 +41,25 @@ func TestBulkCommands_WithoutTerminal(t *testing.T) {
 		return stdout + stderr
 	}
 	for range 2 { // the second pass verifies that the first changed nothing
-		for _, args := range [][]string{{"retry", "1"}, {"destination", "compensate", "crm"}, {"redrive", "--dismiss"}} {
+		for _, args := range [][]string{{"saga", "retry", "1"}, {"destination", "compensate", "crm"}, {"dlq", "dismiss"}} {
 			require.Regexp(t, "nothing was changed.*--yes", exits(exitUsage, append(args, "--reason", "test")...))
 		}
 	}
-	require.Contains(t, exits(exitOK, "retry", "--cause", "other", "--reason", "test"), "Nothing to do")
-	exits(exitNotFound, "retry", "--destination", "cmr", "--yes", "--reason", "test")
-	exits(exitUsage, "retry", "--destination", "crm", "--customer", "", "--yes", "--reason", "test")
-	require.Contains(t, exits(exitUsage, "retry", "--cause", "other", "--cause", "timeout", "--dry-run"), "must not be repeated")
-	exits(exitUsage, "retry", "", "--destination", "crm", "--yes", "--reason", "test")
-	exits(exitUsage, "retry", "1", "--yes", "--reason", " ")
+	require.Contains(t, exits(exitOK, "saga", "retry", "--cause", "other", "--reason", "test"), "Nothing to do")
+	exits(exitNotFound, "saga", "retry", "--destination", "cmr", "--yes", "--reason", "test")
+	exits(exitUsage, "saga", "retry", "--destination", "crm", "--customer", "", "--yes", "--reason", "test")
+	require.Contains(t, exits(exitUsage, "saga", "retry", "--cause", "other", "--cause", "timeout", "--dry-run"), "must not be repeated")
+	exits(exitUsage, "saga", "retry", "", "--destination", "crm", "--yes", "--reason", "test")
+	exits(exitUsage, "saga", "retry", "1", "--yes", "--reason", " ")
 
 	var plan bulk.Header
-	require.NoError(t, json.Unmarshal([]byte(exits(exitOK, "retry", "--destination", "crm", "--dry-run", "--json")), &plan))
+	require.NoError(t, json.Unmarshal([]byte(exits(exitOK, "saga", "retry", "--destination", "crm", "--dry-run", "--json")), &plan))
 	c.parkOrder("2")
-	exits(exitUsage, "cancel", "--plan", plan.ID, "--yes", "--reason", "test")
-	exits(exitUsage, "retry", "2", "--plan", plan.ID, "--yes", "--reason", "test")
+	exits(exitUsage, "saga", "cancel", "--plan", plan.ID, "--yes", "--reason", "test")
+	exits(exitUsage, "saga", "retry", "2", "--plan", plan.ID, "--yes", "--reason", "test")
 	c.requireOperationItems(0)
 	for range 2 {
-		exits(exitOK, "retry", "--plan", plan.ID, "--yes", "--reason", "test")
+		exits(exitOK, "saga", "retry", "--plan", plan.ID, "--yes", "--reason", "test")
 		c.requireOperationItems(1)
 	}
 }
@@ -76,7 +76,7 @@ func TestBulkCommands_Prompt(t *testing.T) {
 	retry := func(answer readerFunc) error {
 		parser, err := newParser(&cli{}, io.Discard, io.Discard, func(int) {})
 		require.NoError(t, err)
-		command, err := parser.Parse([]string{"retry", "--destination", "crm", "--reason", "test", "--dsn", c.dsn})
+		command, err := parser.Parse([]string{"saga", "retry", "--destination", "crm", "--reason", "test", "--dsn", c.dsn})
 		require.NoError(t, err)
 		var out strings.Builder
 		err = command.Run(&env{

@@ -24,7 +24,7 @@ func TestCLI_FailsFastOnUnreachableServer(t *testing.T) {
 		commands []string
 	}{
 		"PostgreSQL": {map[string]string{"EBB_DSN": "postgres://ebb:secret@" + unreachableAddr + "/ebb"}, []string{
-			"saga list", "migrate", "config apply", "recover --dry-run", "reconcile", "retention", "retry 21 --reason x", "status", "why 21",
+			"saga list", "admin migrate", "config apply", "recover --dry-run", "admin retention", "saga retry 21 --reason x", "status", "why 21",
 			"destination pause billing --reason x",
 		}},
 		"the schema registry": {map[string]string{"EBB_REGISTRY_URL": "http://" + unreachableAddr}, []string{

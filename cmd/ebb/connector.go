@@ -81,10 +81,10 @@ is the aggregate type in uppercase. With a namespace, each of the worker's EBB_C
 
 Examples:
 
-  ebb connector apply --connect http://127.0.0.1:8083
-  ebb connector apply --dry-run
-  ebb connector apply --source booking
-  ebb connector apply --set max.batch.size=4096 --json | jq -r '.changes[].key'`
+  ebb admin connector apply --connect http://127.0.0.1:8083
+  ebb admin connector apply --dry-run
+  ebb admin connector apply --source booking
+  ebb admin connector apply --set max.batch.size=4096 --json | jq -r '.changes[].key'`
 }
 
 func (c *connectorApplyCmd) Run(e *env) error {
@@ -219,7 +219,7 @@ func printApplied(w io.Writer, a connector.Applied) {
 	}
 	fmt.Fprintf(w, "connector %s: %s\n", name, summary)
 	if a.State == connector.Paused || a.State == connector.Stopped {
-		fmt.Fprintf(w, "run %s to resume it\n", connector.Command("connector restart", a.Source))
+		fmt.Fprintf(w, "run %s to resume it\n", connector.Command("admin connector restart", a.Source))
 	}
 	if a.Note != "" {
 		fmt.Fprintln(w, a.Note)
@@ -241,13 +241,13 @@ type connectorRestartCmd struct {
 }
 
 func (connectorRestartCmd) Help() string {
-	return `Unconfirmed events are resent in the same order with the same IDs, and consumers skip the duplicates. Run "ebb doctor"
+	return `Unconfirmed events are resent in the same order with the same IDs, and consumers skip the duplicates. Run "ebb status --all"
 to check the connector's status and diagnose failures.
 
 Examples:
 
-  ebb connector restart
-  ebb connector restart --source booking`
+  ebb admin connector restart
+  ebb admin connector restart --source booking`
 }
 
 func noSourceConnectorError(source string) error {

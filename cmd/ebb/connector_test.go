@@ -22,16 +22,16 @@ func TestConnectorApply_IdempotentWithDiff(t *testing.T) {
 	fake := connecttest.Start(t)
 	at, dsn := []string{"--connect", fake.URL}, testkit.DB(t)
 	apply := func(args ...string) (int, string, string) {
-		return ebb(t, append(append([]string{"connector", "apply", "--dsn", dsn}, at...), args...)...)
+		return ebb(t, append(append([]string{"admin", "connector", "apply", "--dsn", dsn}, at...), args...)...)
 	}
 
 	status, stdout, stderr := apply("--dry-run")
 	require.Equal(t, exitOK, status, stderr)
 	require.Contains(t, stdout, "would be created")
 	require.Contains(t, stdout, "+ database.password = ${env:EBB_CDC_PASSWORD}")
-	status, _, stderr = ebb(t, append([]string{"connector", "restart"}, at...)...)
+	status, _, stderr = ebb(t, append([]string{"admin", "connector", "restart"}, at...)...)
 	require.Equal(t, exitNotFound, status)
-	require.Contains(t, stderr, "run `ebb connector apply` to create it")
+	require.Contains(t, stderr, "run `ebb admin connector apply` to create it")
 
 	fake.Lock()
 	fake.NotFoundCount, fake.Rebalancing = 2, 1
@@ -71,7 +71,7 @@ func TestConnectorApply_RejectsInvalidConfig(t *testing.T) {
 	fake.Lock()
 	fake.Invalid = map[string]string{"database.hostname": "unknown host"}
 	fake.Unlock()
-	status, stdout, stderr := ebb(t, "connector", "apply", "--connect", fake.URL, "--dsn", testkit.DB(t))
+	status, stdout, stderr := ebb(t, "admin", "connector", "apply", "--connect", fake.URL, "--dsn", testkit.DB(t))
 	require.Equal(t, exitUsage, status)
 	require.Empty(t, stdout)
 	require.Contains(t, stderr, "database.hostname: unknown host")
@@ -85,7 +85,7 @@ func TestConnectorApply_RejectsInvalidConfig(t *testing.T) {
 		"set EBB_DSN":                  {"--connect", fake.URL},
 		"cannot be combined":           {"--name", "other", "--source", "booking"},
 	} {
-		status, _, stderr := ebb(t, append([]string{"connector", "apply"}, args...)...)
+		status, _, stderr := ebb(t, append([]string{"admin", "connector", "apply"}, args...)...)
 		require.Equal(t, exitUsage, status)
 		require.Contains(t, stderr, want)
 		require.NotContains(t, stderr, "hunter2")
@@ -100,12 +100,12 @@ func TestConnector_ReportsFailureCause(t *testing.T) {
 	fake.Unlock()
 	at := []string{"--connect", fake.URL}
 	run := func(args ...string) (int, string, string) {
-		return ebb(t, append(append([]string{"connector"}, args...), at...)...)
+		return ebb(t, append(append([]string{"admin", "connector"}, args...), at...)...)
 	}
 	status, stdout, stderr := run("apply", "--json", "--dsn", testkit.DB(t))
 	require.Equal(t, exitFailed, status)
 	require.Equal(t, "FAILED", parseJSONLines(t, stdout)[0]["state"])
-	require.Contains(t, stderr, "slot is gone; fix the cause, then run `ebb connector restart`")
+	require.Contains(t, stderr, "slot is gone; fix the cause, then run `ebb admin connector restart`")
 	fake.Lock()
 	fake.StartupTrace = ""
 	fake.Unlock()
@@ -137,7 +137,7 @@ func TestConnectorApply_FollowsSources(t *testing.T) {
 	}
 	run := func(want int, args ...string) string {
 		t.Helper()
-		status, stdout, stderr := ebb(t, append(append([]string{"connector"}, args...), "--connect", fake.URL, "--slot", slot)...)
+		status, stdout, stderr := ebb(t, append(append([]string{"admin", "connector"}, args...), "--connect", fake.URL, "--slot", slot)...)
 		require.Equal(t, want, status, stderr)
 		return stdout + stderr
 	}
@@ -184,7 +184,7 @@ func TestConnectorApply_FollowsSources(t *testing.T) {
 	require.Equal(t, `ebb\.outbox,orders\.outbox`, tables(names.Default.Connector()))
 	setGap()
 	apply(exitRejected, "--source", "booking", "--set", "max.batch.size=7")
-	require.Contains(t, apply(exitOK, "--source", "booking", "--stopped"), "`ebb connector restart --source booking`")
+	require.Contains(t, apply(exitOK, "--source", "booking", "--stopped"), "`ebb admin connector restart --source booking`")
 	require.Contains(t, run(exitRejected, "restart", "--source", "booking", "--dsn", dsn), "`ebb recover --source booking`")
 	require.NoError(t, cdc.CloseGap(t.Context(), pool, "booking"))
 	require.Contains(t, run(exitOK, "restart", "--source", "booking", "--dsn", dsn), name+": resume")
@@ -193,7 +193,7 @@ func TestConnectorApply_FollowsSources(t *testing.T) {
 	handBack := func(args ...string) string {
 		apply(exitOK, "--source", "booking", "--stopped")
 		status, stdout, stderr := ebb(t,
-			append([]string{"relay", "--hand-back", "--dsn", dsn, "--brokers", unreachableAddr, "--connect", fake.URL, "--slot", slot}, args...)...)
+			append([]string{"run", "relay", "--hand-back", "--dsn", dsn, "--brokers", unreachableAddr, "--connect", fake.URL, "--slot", slot}, args...)...)
 		require.Equal(t, exitOK, status, stderr)
 		return stdout
 	}
@@ -201,7 +201,7 @@ func TestConnectorApply_FollowsSources(t *testing.T) {
 	require.Equal(t, "connector ebb-outbox resumed\nconnector "+name+" resumed\n", handBack())
 
 	register(booking+"fields: {key: $.id}", false)
-	require.Contains(t, apply(exitOK, "--source", "booking"), "`ebb relay --source booking --takeover`")
+	require.Contains(t, apply(exitOK, "--source", "booking"), "`ebb run relay --source booking --takeover`")
 	require.Equal(t, 4, fake.Called("PUT /connectors/"+name+"/stop"))
 
 	register(booking, true)

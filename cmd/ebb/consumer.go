@@ -23,8 +23,8 @@ destination, delete its file; work in progress is still completed or undone.
 
 Examples:
 
-  ebb consumer
-  ebb consumer --destination billing`
+  ebb run consumer
+  ebb run consumer --destination billing`
 }
 
 func (c *consumerCmd) Run(e *env) error {

@@ -36,9 +36,9 @@ Exits 1 if an order does not finish in time or the simulator's ledger does not m
 
 Examples:
 
-  ebb demo --orders 100
-  ebb demo --orders 100 --first 101
-  ebb demo --url http://127.0.0.1:8080 --simulator http://127.0.0.1:8090`
+  ebb run demo --orders 100
+  ebb run demo --orders 100 --first 101
+  ebb run demo --url http://127.0.0.1:8080 --simulator http://127.0.0.1:8090`
 }
 
 func (c *demoCmd) Run(e *env) error {

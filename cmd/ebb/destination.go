@@ -96,7 +96,7 @@ type destinationCompensateCmd struct {
 func (destinationCompensateCmd) Help() string {
 	return `First investigate the failures, and pause the destination if it is still failing. The command shows the orders on hold
 and asks for confirmation. Orders that fail after the preview stay on hold. If the destination rejected valid requests,
-fix it and run "ebb retry --destination NAME --cause compensation_hold" instead.
+fix it and run "ebb saga retry --destination NAME --cause compensation_hold" instead.
 
 Example:
 

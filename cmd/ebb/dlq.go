@@ -7,42 +7,41 @@ import (
 	"strconv"
 	"unicode/utf8"
 
-	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/ops/inspect"
 )
 
 type dlqCmd struct {
+	List    dlqListCmd    `cmd:"" help:"List dead letters, most recent first."`
+	Show    dlqShowCmd    `cmd:"" help:"Show a dead letter with its original bytes and headers."`
+	Retry   dlqRetryCmd   `cmd:"" help:"Reprocess dead letters after fixing the cause."`
+	Dismiss dlqDismissCmd `cmd:"" help:"Dismiss dead letters that were resolved elsewhere or need no action."`
+}
+
+type dlqListCmd struct {
 	connFlags
-	ID     int64  `arg:"" optional:"" help:"ID of a dead letter to show with its original bytes and headers."`
-	Raw    bool   `help:"Write only the raw record value to standard output."`
 	Groups bool   `help:"Show counts by topic and reason instead of individual dead letters."`
 	Topic  string `help:"Filter by topic." placeholder:"TOPIC"`
 	Before int64  `help:"List dead letters with a lower ID. Pass the last ID of the previous page." placeholder:"ID"`
 	Limit  int    `help:"Page size, 1 to 1000." default:"50"`
 }
 
-func (dlqCmd) Help() string {
-	return `A dead letter is a record whose ID, type or key cannot be read. It is stored once for all consumers. Use "ebb redrive"
+func (dlqListCmd) Help() string {
+	return `A dead letter is a record whose ID, type or key cannot be read. It is stored once for all consumers. Use "ebb dlq retry"
 to reprocess or dismiss dead letters.
 
 Examples:
 
-  ebb dlq --groups
-  ebb dlq --topic outbox.event.order --json | jq -r .reason
-  ebb dlq 7
-  ebb dlq 7 --raw > value.bin`
+  ebb dlq list --groups
+  ebb dlq list --topic outbox.event.order --json | jq -r .reason`
 }
 
-func (c *dlqCmd) Run(e *env) error {
+func (c *dlqListCmd) Run(e *env) error {
 	r, err := e.openReader(c.connFlags)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
-	switch {
-	case c.ID != 0:
-		return c.show(e, r)
-	case c.Groups:
+	if c.Groups {
 		groups, err := inspect.DeadLetterGroups(e.ctx, r.Pool, c.Topic)
 		if err != nil {
 			return err
@@ -78,11 +77,29 @@ func printDeadLetterGroups(w io.Writer, groups []inspect.DeadLetterGroup) {
 // printRedriveHint suggests the commands to redrive or dismiss dead letters if n is positive.
 func printRedriveHint(w io.Writer, n int) {
 	if n > 0 {
-		fmt.Fprintln(w, "to reprocess after fixing the cause: ebb redrive --dry-run; to dismiss: ebb redrive --dismiss --dry-run")
+		fmt.Fprintln(w, "to reprocess after fixing the cause: ebb dlq retry --dry-run; to dismiss: ebb dlq dismiss --dry-run")
 	}
 }
 
-func (c *dlqCmd) show(e *env, r *dial.Reader) error {
+type dlqShowCmd struct {
+	connFlags
+	ID  int64 `arg:"" help:"Dead letter ID."`
+	Raw bool  `help:"Write only the raw record value to standard output."`
+}
+
+func (dlqShowCmd) Help() string {
+	return `Examples:
+
+  ebb dlq show 7
+  ebb dlq show 7 --raw > value.bin`
+}
+
+func (c *dlqShowCmd) Run(e *env) error {
+	r, err := e.openReader(c.connFlags)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
 	l, err := inspect.DeadLetterByID(e.ctx, r.Pool, c.ID)
 	if err != nil {
 		return err

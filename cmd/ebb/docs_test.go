@@ -31,7 +31,7 @@ func (p *pipeline) testOperatorGuides(t *testing.T) {
 			}
 			ran++
 			switch args := splitArgs(command); args[0] {
-			case "doctor", "status", "reconcile", "recover":
+			case "status", "recover":
 				status, _, stderr := ebb(t, append(args, "--data", p.data, "--slot", p.slot)...)
 				require.Contains(t, []int{exitOK, exitFailed, exitRejected}, status, "%s: %s", line, stderr)
 			default:

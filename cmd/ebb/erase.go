@@ -45,12 +45,12 @@ remains. Reprocessing those records does not restore the erased data.
 
 Examples:
 
-  ebb erase --customer c-1 --dry-run
-  ebb erase --customer c-1 --source booking --reason "request 2026-114"
-  ebb erase booking/77 --reason "request 2026-114"`
+  ebb admin erase --customer c-1 --dry-run
+  ebb admin erase --customer c-1 --source booking --reason "request 2026-114"
+  ebb admin erase booking/77 --reason "request 2026-114"`
 }
 
-// eraseResult is the result of `ebb erase` or its dry run.
+// eraseResult is the result of `ebb admin erase` or its dry run.
 type eraseResult struct {
 	*retention.Plan
 	Remains []remainder `json:"remains"`
@@ -145,7 +145,7 @@ func (r eraseResult) incomplete() error {
 	}
 	if len(r.Unsearched) > 0 {
 		problems = append(problems, "some events could not be searched; look up the customer's aggregates in the service, "+
-			"and erase each with `ebb erase TYPE/ID --reason TEXT`")
+			"and erase each with `ebb admin erase TYPE/ID --reason TEXT`")
 	}
 	if len(problems) == 0 {
 		return nil

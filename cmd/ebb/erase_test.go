@@ -35,7 +35,7 @@ func TestErase_NamesWhatRemains(t *testing.T) {
 		{"--customer c-1 --source booking", exitOK, []string{"booking 77: erased", "table hotel.events", "topic outbox.event.booking: records"}},
 		{"--customer c-1", exitRejected, []string{"ticket 77: erased", "topic Tickets: records", "visit: the source has no `customer` key"}},
 	} {
-		status, stdout, stderr := ebb(t, append([]string{"erase", "--dsn", dsn, "--brokers", brokers[0], "--yes", "--reason", "request 114"},
+		status, stdout, stderr := ebb(t, append([]string{"admin", "erase", "--dsn", dsn, "--brokers", brokers[0], "--yes", "--reason", "request 114"},
 			strings.Fields(c.args)...)...)
 		require.Equal(t, c.status, status, "%s: %s%s", c.args, stdout, stderr)
 		for _, want := range c.want {

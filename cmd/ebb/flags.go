@@ -25,7 +25,7 @@ func typeMapper[T any](parse func(string) (T, error)) kong.Option {
 	}))
 }
 
-// parseTime rejects the empty string, so that --from "$UNSET" does not remove the bound.
+// parseTime rejects the empty string, so that --since "$UNSET" does not remove the bound.
 func parseTime(text string) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, errors.New("must not be empty")

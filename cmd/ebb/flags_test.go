@@ -19,18 +19,18 @@ func TestFlags_TimesAndDurations(t *testing.T) {
 		return &c
 	}
 	date := time.Date(2026, 12, 24, 0, 0, 0, 0, time.UTC)
-	require.Equal(t, date, parse("reconcile", "--since", "2026-12-24").Reconcile.Since)
-	cancel := parse("cancel", "--to", "2026-12-24").Cancel
-	require.Equal(t, date, cancel.To)
-	require.True(t, cancel.From.IsZero())
-	require.Equal(t, 720*time.Hour, parse("retention", "--keep", "30d").Retention.Keep)
-	require.Equal(t, 24*time.Hour, parse("simulator", "rates", "--latency", "crm=1d").Simulator.Rates.Latency["crm"])
+	require.Equal(t, date, parse("recover", "--dry-run", "--since", "2026-12-24").Recover.Since)
+	cancel := parse("saga", "cancel", "--until", "2026-12-24").Saga.Cancel
+	require.Equal(t, date, cancel.Until)
+	require.True(t, cancel.Since.IsZero())
+	require.Equal(t, 720*time.Hour, parse("admin", "retention", "--keep", "30d").Admin.Retention.Keep)
+	require.Equal(t, 24*time.Hour, parse("run", "simulator", "rates", "--latency", "crm=1d").Service.Simulator.Rates.Latency["crm"])
 
 	for want, args := range map[string][]string{
-		`--since: invalid time "soon"`:  {"retry", "--since", "soon"},
-		"--from: must not be empty":     {"cancel", "--from", ""},
-		"--to must not be repeated":     {"cancel", "--to", "1d", "--to", "2d"},
-		`--keep: invalid duration "90"`: {"retention", "--keep", "90"},
+		`--since: invalid time "soon"`:  {"saga", "retry", "--since", "soon"},
+		"--since: must not be empty":    {"saga", "cancel", "--since", ""},
+		"--until must not be repeated":  {"saga", "cancel", "--until", "1d", "--until", "2d"},
+		`--keep: invalid duration "90"`: {"admin", "retention", "--keep", "90"},
 	} {
 		status, _, stderr := ebb(t, args...)
 		require.Equal(t, exitUsage, status)

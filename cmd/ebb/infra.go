@@ -38,7 +38,7 @@ func (c *upCmd) startInfra(e *env, files setup.Files) (*infra.Servers, error) {
 	return infra.Start(e.ctx, cfg, c.Partitions)
 }
 
-// runInfra runs only the embedded servers. It applies the source files once, like `ebb migrate`.
+// runInfra runs only the embedded servers. It applies the source files once, like `ebb admin migrate`.
 func (c *upCmd) runInfra(e *env, files setup.Files) error {
 	servers, err := c.startInfra(e, files)
 	if err != nil {

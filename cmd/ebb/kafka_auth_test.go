@@ -22,9 +22,9 @@ func TestKafkaAuth_FailsFast(t *testing.T) {
 	t.Setenv("EBB_DSN", "postgres://nobody@127.0.0.1:1/none")
 	t.Setenv("EBB_REGISTRY_URL", "http://127.0.0.1:1")
 	for _, args := range [][]string{
-		{"migrate", "--dsn="}, {"config", "apply", harness.ShippedDestinations(t)}, {"producer"},
-		{"compensator"}, {"relay"}, {"monitor"}, {"reconcile"},
-		{"consumer", "--destination", "billing", "--destinations", harness.ShippedDestinations(t)},
+		{"admin", "migrate", "--dsn="}, {"config", "apply", harness.ShippedDestinations(t)}, {"run", "producer"},
+		{"run", "compensator"}, {"run", "relay"}, {"run", "monitor"}, {"recover", "--dry-run"},
+		{"run", "consumer", "--destination", "billing", "--destinations", harness.ShippedDestinations(t)},
 	} {
 		status, _, stderr := ebb(t, args...)
 		require.Equal(t, exitUnreachable, status, "%v: %s", args, stderr)
@@ -32,17 +32,17 @@ func TestKafkaAuth_FailsFast(t *testing.T) {
 	}
 
 	t.Setenv("EBB_KAFKA_USER", "setup")
-	status, _, stderr := ebb(t, "migrate", "--dsn=")
+	status, _, stderr := ebb(t, "admin", "migrate", "--dsn=")
 	require.Equal(t, exitUsage, status)
 	require.Contains(t, stderr, "EBB_KAFKA_PASSWORD_FILE: required")
 
 	password := filepath.Join(t.TempDir(), "password")
 	require.NoError(t, os.WriteFile(password, []byte("let me in"), 0o600))
 	t.Setenv("EBB_KAFKA_PASSWORD_FILE", password)
-	status, stdout, stderr := ebb(t, "migrate", "--dsn=", "--registry=", "--partitions", "1")
+	status, stdout, stderr := ebb(t, "admin", "migrate", "--dsn=", "--registry=", "--partitions", "1")
 	require.Equal(t, exitOK, status, stderr)
 	require.Contains(t, stdout, "outbox.event.order")
-	status, stdout, _ = ebb(t, "doctor", "--json", "--destinations", t.TempDir())
+	status, stdout, _ = ebb(t, "status", "--all", "--json", "--destinations", t.TempDir())
 	require.Equal(t, exitFailed, status, "there is no database")
 	require.Contains(t, stdout, `{"id":"kafka.reachable","level":"ok"`)
 }

@@ -32,39 +32,43 @@ type cli struct {
 
 	Version kong.VersionFlag `help:"Print the version."`
 
-	Up          upCmd          `cmd:"" group:"Services" help:"Run all services in one process, with an embedded database, broker, schema registry and relay."`
-	Producer    producerCmd    `cmd:"" group:"Services" help:"Run the order service."`
-	Consumer    consumerCmd    `cmd:"" group:"Services" help:"Run consumers for one or all destinations."`
-	Compensator compensatorCmd `cmd:"" group:"Services" help:"Run the compensator, which undoes the steps of rejected or canceled orders."`
-	Relay       relayCmd       `cmd:"" group:"Services" help:"Stream outbox events from PostgreSQL to Kafka."`
-	Console     consoleCmd     `cmd:"" group:"Services" help:"Run the web console for diagnosing and resolving problems."`
-	Monitor     monitorCmd     `cmd:"" group:"Services" help:"Monitor the replication slot, connector, event delivery and destination backlogs, and delete expired data."`
-	Simulator   simulatorCmd   `cmd:"" group:"Services" help:"Run simulated destinations and inspect their rates and ledger."`
-
 	Init       initCmd       `cmd:"" group:"Setup" help:"Create a minimal project with one source and one destination."`
-	Migrate    migrateCmd    `cmd:"" group:"Setup" help:"Create or upgrade the database schema, Kafka topics and event schemas."`
-	Source     sourceCmd     `cmd:"" group:"Setup" help:"Add, check, list and remove the services whose events Ebb delivers."`
+	Up         upCmd         `cmd:"" group:"Setup" help:"Run all services in one process, with an embedded database, broker, schema registry and relay."`
 	Config     configCmd     `cmd:"" group:"Setup" help:"Validate, test and apply destination files."`
-	Connector  connectorCmd  `cmd:"" group:"Setup" help:"Manage the Debezium connector in Kafka Connect."`
 	Completion completionCmd `cmd:"" group:"Setup" help:"Print a shell completion script."`
 
-	Status      statusCmd      `cmd:"" group:"Operations" help:"Show current problems, the affected orders and their value, and suggested fixes."`
-	Why         whyCmd         `cmd:"" group:"Operations" help:"Explain an order's current state, given any related ID."`
-	Doctor      doctorCmd      `cmd:"" group:"Operations" help:"Check the database, replication slot, Kafka, schema registry, connector and destination files."`
-	Saga        sagaCmd        `cmd:"" group:"Operations" help:"Inspect sagas and resolve those that require operator action."`
-	Retry       retryCmd       `cmd:"" group:"Operations" help:"Retry parked steps for one order or in bulk."`
-	Replay      replayCmd      `cmd:"" group:"Operations" help:"Backfill events that a destination missed."`
-	Cancel      cancelCmd      `cmd:"" group:"Operations" help:"Cancel one or more orders and compensate their sagas."`
-	Operations  operationsCmd  `cmd:"" group:"Operations" help:"Inspect, pause, resume and stop bulk operations."`
-	Destination destinationCmd `cmd:"" group:"Operations" help:"Add, list, pause and resume destinations, or compensate their held sagas."`
-	Dlq         dlqCmd         `cmd:"" group:"Operations" help:"List unreadable records and undelivered outcomes, or show one in full."`
-	Redrive     redriveCmd     `cmd:"" group:"Operations" help:"Reprocess dead letters after fixing the cause, or dismiss them."`
-	Reconcile   reconcileCmd   `cmd:"" group:"Operations" help:"List outbox events that are missing from Kafka."`
-	Retention   retentionCmd   `cmd:"" group:"Operations" help:"Delete finished orders, outbox rows and other data older than the retention period."`
-	Erase       eraseCmd       `cmd:"" group:"Operations" help:"Erase a customer's data from all tables."`
-	Recover     recoverCmd     `cmd:"" group:"Operations" help:"Recover after a database restore or failover."`
-	Demo        demoCmd        `cmd:"" group:"Operations" help:"Create sample orders, some of which are rejected, and verify their outcomes against the simulator."`
-	Health      healthCmd      `cmd:"" group:"Operations" help:"Check whether a service is ready, for use as a container health check."`
+	Status  statusCmd  `cmd:"" group:"Diagnosis and repair" help:"Show current problems, the affected aggregates and their value, and suggested fixes."`
+	Why     whyCmd     `cmd:"" group:"Diagnosis and repair" help:"Explain an aggregate's current state, given any related ID."`
+	Replay  replayCmd  `cmd:"" group:"Diagnosis and repair" help:"Send a destination the events that it missed, lost or received incorrectly."`
+	Recover recoverCmd `cmd:"" group:"Diagnosis and repair" help:"Recover after a database restore or failover, or the loss of a slot or topic."`
+
+	Saga        sagaCmd        `cmd:"" group:"Resources" help:"List, show, retry, cancel and resolve sagas."`
+	Destination destinationCmd `cmd:"" group:"Resources" help:"List, show, add, pause and resume destinations."`
+	Source      sourceCmd      `cmd:"" group:"Resources" help:"List, show, add and remove the services whose events Ebb delivers."`
+	Dlq         dlqCmd         `cmd:"" group:"Resources" help:"List, show, retry and dismiss unreadable records and undelivered outcomes."`
+	Operation   operationCmd   `cmd:"" group:"Resources" help:"List, show, wait for, pause, resume and stop bulk operations."`
+
+	Service runCmd   `cmd:"" group:"Deployment" name:"run" help:"Run one service."`
+	Admin   adminCmd `cmd:"" group:"Deployment" help:"Maintain an installation."`
+}
+
+type runCmd struct {
+	Producer    producerCmd    `cmd:"" help:"Run the sample order service."`
+	Consumer    consumerCmd    `cmd:"" help:"Run consumers for one or all destinations."`
+	Compensator compensatorCmd `cmd:"" help:"Run the compensator, which undoes the steps of rejected or canceled aggregates."`
+	Relay       relayCmd       `cmd:"" help:"Stream outbox events from PostgreSQL to Kafka."`
+	Console     consoleCmd     `cmd:"" help:"Run the web console for diagnosing and resolving problems."`
+	Monitor     monitorCmd     `cmd:"" help:"Monitor the replication slot, connector, event delivery and destination backlogs, and delete expired data."`
+	Simulator   simulatorCmd   `cmd:"" help:"Run simulated destinations and inspect their rates and ledger."`
+	Demo        demoCmd        `cmd:"" help:"Create sample orders, some of which are rejected, and verify their outcomes against the simulator."`
+}
+
+type adminCmd struct {
+	Migrate   migrateCmd   `cmd:"" help:"Create or upgrade the database schema, Kafka topics and event schemas."`
+	Connector connectorCmd `cmd:"" help:"Manage the Debezium connector in Kafka Connect."`
+	Erase     eraseCmd     `cmd:"" help:"Erase a customer's data from all tables."`
+	Retention retentionCmd `cmd:"" help:"Delete finished aggregates, outbox rows and other data older than the retention period."`
+	Ready     readyCmd     `cmd:"" help:"Check whether a service is ready, for use as a container health check."`
 }
 
 // env holds the dependencies shared by all commands.

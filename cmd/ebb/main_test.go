@@ -40,7 +40,7 @@ func TestCLI_UsageErrorHints(t *testing.T) {
 		"unknown flag":         {[]string{"up", "--demoo", "3"}, "--demoo"},
 		"exit without demo":    {[]string{"up", "--exit"}, "--exit requires --demo N"},
 		"bad destination file": {[]string{"config", "check", bad}, "x.yaml:2:1"},
-		"missing address":      {[]string{"migrate", "--data", dir}, "set EBB_DSN"},
+		"missing address":      {[]string{"admin", "migrate", "--data", dir}, "set EBB_DSN"},
 		"unknown log level":    {[]string{"saga", "list", "--log-level", "loud"}, "log-level"},
 	} {
 		t.Run(name, func(t *testing.T) {

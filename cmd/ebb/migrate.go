@@ -28,12 +28,12 @@ to rerun at any time. It preserves existing resources and reports any difference
 
 Examples:
 
-  ebb migrate
-  ebb migrate --sources /etc/ebb/sources
-  ebb migrate --brokers kafka:9092 --partitions 24`
+  ebb admin migrate
+  ebb admin migrate --sources /etc/ebb/sources
+  ebb admin migrate --brokers kafka:9092 --partitions 24`
 }
 
-// migrateResult is the output of `ebb migrate`. It lists the components that were set up.
+// migrateResult is the output of `ebb admin migrate`. It lists the components that were set up.
 type migrateResult struct {
 	Database *cdc.Result            `json:"database,omitempty"`
 	Topics   []topicResult          `json:"topics,omitempty"`

@@ -40,14 +40,14 @@ The monitor creates the canary topic, [NAMESPACE.]outbox.event.canary. It restar
 or stalls with unread WAL. After the third failure with the same error at the same position, restarts stop and /readyz
 reports the required action. It stops the connector of a source whose database was restored or replaced.
 
-It also deletes expired data every hour, like "ebb retention", so its database role must own the tables. If
+It also deletes expired data every hour, like "ebb admin retention", so its database role must own the tables. If
 OTEL_EXPORTER_OTLP_ENDPOINT is set, it exports traces of finished orders to that collector. Run a single instance. "ebb
 up" does not need a separate monitor.
 
 Examples:
 
-  ebb monitor --ops 127.0.0.1:8088
-  ebb monitor --connect http://127.0.0.1:8083`
+  ebb run monitor --ops 127.0.0.1:8088
+  ebb run monitor --connect http://127.0.0.1:8083`
 }
 
 func (c *monitorCmd) Run(e *env) error {

@@ -38,7 +38,7 @@ func TestPrintJSON_EmptyLists(t *testing.T) {
 func TestListCommands_PrintNoJSONIfEmpty(t *testing.T) {
 	t.Parallel()
 	dsn := testkit.DB(t, sagastore.Migrate)
-	for _, command := range []string{"saga list", "source list", "destination list", "operations", "dlq"} {
+	for _, command := range []string{"saga list", "source list", "destination list", "operation list", "dlq list"} {
 		status, stdout, stderr := ebb(t, append(strings.Fields(command), "--json", "--dsn", dsn)...)
 		require.Equal(t, exitOK, status, "%s: %s", command, stderr)
 		require.Empty(t, stdout, command)

@@ -233,21 +233,21 @@ func TestCLI_RunningPipeline(t *testing.T) {
 order 1: refund CHARGE\S+, release STOCK\S+
 orders: 1  99.90 USD
 Plan: Cancel 1 order\. [^\n]+
-$`, p.mustRun("cancel", "1", "--dry-run"))
-		require.Len(t, p.runJSON("cancel", "--customer", "c-1", "--from", "1h", "--dry-run")[0]["undone"], 1)
-		operation := p.runJSON("cancel", "1", "--yes", "--reason", "changed my mind")[0]["id"].(json.Number).String()
+$`, p.mustRun("saga", "cancel", "1", "--dry-run"))
+		require.Len(t, p.runJSON("saga", "cancel", "--customer", "c-1", "--since", "1h", "--dry-run")[0]["undone"], 1)
+		operation := p.runJSON("saga", "cancel", "1", "--yes", "--reason", "changed my mind")[0]["id"].(json.Number).String()
 		testkit.Eventually(t, func() (bool, string) {
-			text := p.mustRun("operations", "show", operation)
+			text := p.mustRun("operation", "show", operation)
 			return strings.Contains(text, "FINISHED") && strings.Contains(text, "1 succeeded"), text
 		})
-		require.Contains(t, p.mustRun("cancel", "1", "--reason", "again"), "Nothing to do")
+		require.Contains(t, p.mustRun("saga", "cancel", "1", "--reason", "again"), "Nothing to do")
 		testkit.Eventually(t, func() (bool, string) {
 			text := p.mustRun("saga", "show", "1")
 			return strings.Contains(text, "COMPENSATED"), text
 		})
-		golden(t, "simulator-ledger", p.mustRun("simulator", "ledger", "--order", "1"))
-		golden(t, "simulator-ledger.shape", shape(p.runJSON("simulator", "ledger", "--order", "1")...))
-		require.Equal(t, "no violations\n", p.mustRun("simulator", "ledger", "--check"))
+		golden(t, "simulator-ledger", p.mustRun("run", "simulator", "ledger", "--order", "1"))
+		golden(t, "simulator-ledger.shape", shape(p.runJSON("run", "simulator", "ledger", "--order", "1")...))
+		require.Equal(t, "no violations\n", p.mustRun("run", "simulator", "ledger", "--check"))
 	})
 	t.Run("waiting order", func(t *testing.T) { p.testWaitingOrder(t) })
 	t.Run("retry parked step", func(t *testing.T) { p.testParkedStep(t) })
@@ -256,7 +256,7 @@ $`, p.mustRun("cancel", "1", "--dry-run"))
 		golden(t, "status.shape", shape(parseJSONLines(t, text)...))
 		text, _ = p.requireExit(exitFailed, "status")
 		require.Regexp(t,
-			`billing requires operator action \(since .*\): no route matches.*; 1 order waiting, 7.00 USD\n  next: ebb retry \S+ --destination billing --reason TEXT`, text)
+			`billing requires operator action \(since .*\): no route matches.*; 1 order waiting, 7.00 USD\n  next: ebb saga retry \S+ --destination billing --reason TEXT`, text)
 		require.Regexp(t, `\ndatabase +reachable\nslot +`+p.slot+
 			` is active, .*\nkafka +\d+ unread records\nservices +1 of 1 ready\nsource order .*\ndestinations  billing .1 parked., inventory\nsagas +1 open, 2 finished since .*; oldest open order is 3, since `, text)
 		require.Contains(t, p.status("--brokers", unreachableAddr), "events are not reaching destinations: ")
@@ -265,7 +265,7 @@ $`, p.mustRun("cancel", "1", "--dry-run"))
 	t.Run("rates", func(t *testing.T) { p.testSimulator(t) })
 	t.Run("setup is idempotent", func(t *testing.T) {
 		for name, args := range map[string][]string{
-			"migrate": {"migrate", "--slot", p.slot, "--partitions", "1"}, "config-apply": {"config", "apply", "testdata/destinations"},
+			"migrate": {"admin", "migrate", "--slot", p.slot, "--partitions", "1"}, "config-apply": {"config", "apply", "testdata/destinations"},
 		} {
 			docs := p.runJSON(args...)
 			golden(t, name+".shape", shape(docs...))
@@ -288,15 +288,15 @@ $`, p.mustRun("cancel", "1", "--dry-run"))
 	})
 	t.Run("operator guides", func(t *testing.T) { p.testOperatorGuides(t) })
 	t.Run("nothing to do", func(*testing.T) {
-		p.mustRun("erase", "--customer", "nobody", "--reason", "x")
+		p.mustRun("admin", "erase", "--customer", "nobody", "--reason", "x")
 		p.mustRun("destination", "compensate", "billing", "--reason", "x")
 		for _, action := range []string{"pause", "pause", "resume", "resume"} {
 			p.mustRun("destination", action, "billing", "--reason", "ticket of customer-77")
 		}
-		p.requireExit(exitUsage, "erase", "--customer", "customer-77", "--reason", "x") // the audit log would change
+		p.requireExit(exitUsage, "admin", "erase", "--customer", "customer-77", "--reason", "x") // the audit log would change
 	})
 	t.Run("not found", func(t *testing.T) {
-		for _, args := range [][]string{{"saga", "show", "999"}, {"dlq", "999"}} {
+		for _, args := range [][]string{{"saga", "show", "999"}, {"dlq", "show", "999"}} {
 			_, stderr := p.requireExit(exitNotFound, args...)
 			require.Contains(t, stderr, "ebb: ")
 		}
@@ -311,14 +311,14 @@ $`, p.mustRun("cancel", "1", "--dry-run"))
 
 // testWaitingOrder delays inventory's response so that billing has to wait for it.
 func (p *pipeline) testWaitingOrder(t *testing.T) {
-	p.mustRun("simulator", "rates", "--latency", "inventory=1h")
+	p.mustRun("run", "simulator", "rates", "--latency", "inventory=1h")
 	order := p.createOrder("c-4", "7")
 	testkit.Eventually(t, func() (bool, string) { // either consumer may read the event first
 		_, text, stderr := ebb(t, "saga", "show", order, "--data", p.data)
 		return strings.Contains(text, "waiting: runs after inventory") &&
 			strings.Contains(text, "waiting: the call to inventory is in progress"), text + stderr
 	})
-	p.mustRun("simulator", "rates", "--latency", "inventory=0s")
+	p.mustRun("run", "simulator", "rates", "--latency", "inventory=0s")
 	testkit.Eventually(t, func() (bool, string) {
 		text := p.mustRun("saga", "show", order)
 		return strings.Contains(text, "COMPLETED"), text
@@ -339,39 +339,39 @@ func (p *pipeline) testParkedStep(t *testing.T) {
 	golden(t, "saga-show-parked", p.mustRun("saga", "show", id))
 	golden(t, "saga-show.shape", shape(p.runJSON("saga", "show", id)...))
 	golden(t, "saga-list-attention", p.mustRun("saga", "list", "--attention"))
-	require.Regexp(t, `billing +call +1 `, p.mustRun("retry", id, "--dry-run"))
-	operation := p.runJSON("retry", id, "--yes", "--reason", "confirmed with the vendor")[0]["id"].(json.Number).String()
+	require.Regexp(t, `billing +call +1 `, p.mustRun("saga", "retry", id, "--dry-run"))
+	operation := p.runJSON("saga", "retry", id, "--yes", "--reason", "confirmed with the vendor")[0]["id"].(json.Number).String()
 	testkit.Eventually(t, func() (bool, string) {
-		text := p.mustRun("operations", "show", operation)
+		text := p.mustRun("operation", "show", operation)
 		return strings.Contains(text, "FINISHED") && strings.Contains(text, "1 failed"), text
 	}) // the destination file is unchanged
 
 	p.mustRun("destination", "pause", "billing", "--reason", "a test")
-	testWaitingOrder := p.runJSON("retry", id, "--yes", "--reason", "reconfirmed with the vendor")[0]["id"].(json.Number).String()
+	testWaitingOrder := p.runJSON("saga", "retry", id, "--yes", "--reason", "reconfirmed with the vendor")[0]["id"].(json.Number).String()
 	testkit.Eventually(t, func() (bool, string) {
-		text := p.mustRun("operations", "show", testWaitingOrder)
+		text := p.mustRun("operation", "show", testWaitingOrder)
 		return strings.Contains(text, "billing was paused") && strings.Contains(text, "a test"), text
 	})
 	p.mustRun("destination", "resume", "billing", "--reason", "tested")
 	testkit.Eventually(t, func() (bool, string) {
-		text := p.mustRun("operations", "show", testWaitingOrder)
+		text := p.mustRun("operation", "show", testWaitingOrder)
 		return strings.Contains(text, "FINISHED"), text
 	})
-	require.Contains(t, p.mustRun("retry", id, "--destination", "inventory", "--reason", "confirmed with the vendor"), "Nothing to do")
-	p.requireExit(exitNotFound, "retry", "77777", "--yes", "--reason", "confirmed with the vendor")
-	p.requireExit(exitUsage, "retry", "--yes", "--reason", "confirmed with the vendor")
+	require.Contains(t, p.mustRun("saga", "retry", id, "--destination", "inventory", "--reason", "confirmed with the vendor"), "Nothing to do")
+	p.requireExit(exitNotFound, "saga", "retry", "77777", "--yes", "--reason", "confirmed with the vendor")
+	p.requireExit(exitUsage, "saga", "retry", "--yes", "--reason", "confirmed with the vendor")
 	require.Regexp(t, `^DESTINATION +EFFECT +STEPS +REASON\nbilling +already done +\d+ +-\nNothing to do.\n$`,
-		p.mustRun("replay", "billing", "--from", "1h", "--dry-run"))
+		p.mustRun("replay", "billing", "--since", "1h", "--dry-run"))
 	require.Regexp(t, `billing +skip +\d+ +destination file has not changed`,
-		p.mustRun("replay", "billing", "--redo", "--from", "1h", "--dry-run"))
+		p.mustRun("replay", "billing", "--mode", "redo", "--since", "1h", "--dry-run"))
 	p.requireExit(exitUsage, "replay", "billing", "--yes", "--reason", "confirmed with the vendor")
-	p.requireExit(exitNotFound, "replay", "nobody", "--from", "1h", "--dry-run")
-	p.requireExit(exitRejected, "operations", "pause", operation, "--reason", "too late")
+	p.requireExit(exitNotFound, "replay", "nobody", "--since", "1h", "--dry-run")
+	p.requireExit(exitRejected, "operation", "pause", operation, "--reason", "too late")
 }
 
 // testDeadLetters writes a record that cannot be decoded.
 func (p *pipeline) testDeadLetters(t *testing.T) {
-	require.Equal(t, "no dead letters\n", p.mustRun("dlq", "--topic", testkit.TopicOrder))
+	require.Equal(t, "no dead letters\n", p.mustRun("dlq", "list", "--topic", testkit.TopicOrder))
 	client, err := kgo.NewClient(kgo.SeedBrokers(p.run.Brokers...))
 	require.NoError(t, err)
 	defer client.Close()
@@ -381,43 +381,43 @@ func (p *pipeline) testDeadLetters(t *testing.T) {
 	}).FirstErr())
 	var letter map[string]any
 	testkit.Eventually(t, func() (bool, string) {
-		found := p.runJSON("dlq", "--topic", testkit.TopicOrder)
+		found := p.runJSON("dlq", "list", "--topic", testkit.TopicOrder)
 		if len(found) == 1 {
 			letter = found[0]
 		}
 		return letter != nil, "no dead letter yet"
 	})
 	id := letter["id"].(json.Number).String()
-	full := p.runJSON("dlq", id)[0]
+	full := p.runJSON("dlq", "show", id)[0]
 	golden(t, "dlq-show.shape", shape(full))
 	require.Equal(t, map[string]any{"base64": "AP94"}, full["value"], "binary data is only base64-encoded")
 	require.Equal(t, map[string]any{"base64": "NDI=", "utf8": "42"}, full["key"])
-	golden(t, "dlq-groups", p.mustRun("dlq", "--groups", "--topic", testkit.TopicOrder))
-	golden(t, "dlq-groups.shape", shape(p.runJSON("dlq", "--groups", "--topic", testkit.TopicOrder)...))
-	require.Equal(t, "\x00\xffx", p.mustRun("dlq", id, "--raw"))
-	text := p.mustRun("dlq", id)
+	golden(t, "dlq-groups", p.mustRun("dlq", "list", "--groups", "--topic", testkit.TopicOrder))
+	golden(t, "dlq-groups.shape", shape(p.runJSON("dlq", "list", "--groups", "--topic", testkit.TopicOrder)...))
+	require.Equal(t, "\x00\xffx", p.mustRun("dlq", "show", id, "--raw"))
+	text := p.mustRun("dlq", "show", id)
 	require.Contains(t, text, "base64:AP94")
 	require.Contains(t, text, "header:   none = null")
 	require.Contains(t, text, "position: "+testkit.TopicOrder+" partition 0 offset ")
 
-	p.requireExit(exitUsage, "redrive", id)
-	require.Contains(t, p.mustRun("redrive", id, "--dry-run"), "header id is missing")
-	golden(t, "redrive.shape", shape(p.runJSON("redrive", id, "--dismiss", "--yes", "--reason", "a test record")...))
-	require.Contains(t, p.mustRun("dlq", id), "resolved: dismissed")
-	require.Contains(t, p.mustRun("redrive", id, "--dismiss", "--reason", "a test record"), "Nothing to do")
-	p.requireExit(exitNotFound, "redrive", "0", "--dismiss", "--yes", "--reason", "0 does not mean all")
+	p.requireExit(exitUsage, "dlq", "retry", id)
+	require.Contains(t, p.mustRun("dlq", "retry", id, "--dry-run"), "header id is missing")
+	golden(t, "redrive.shape", shape(p.runJSON("dlq", "dismiss", id, "--yes", "--reason", "a test record")...))
+	require.Contains(t, p.mustRun("dlq", "show", id), "resolved: dismissed")
+	require.Contains(t, p.mustRun("dlq", "dismiss", id, "--reason", "a test record"), "Nothing to do")
+	p.requireExit(exitNotFound, "dlq", "dismiss", "0", "--yes", "--reason", "0 does not mean all")
 }
 
 func (p *pipeline) testSimulator(t *testing.T) {
 	for _, bad := range [][]string{
-		{"simulator", "rates", "billing.charge=2"},
-		{"simulator", "rates", "nobody.charge=0.5"},
+		{"run", "simulator", "rates", "billing.charge=2"},
+		{"run", "simulator", "rates", "nobody.charge=0.5"},
 	} {
 		p.requireExit(exitUsage, bad...)
 	}
-	now := p.runJSON("simulator", "rates", "billing.charge=0.3", "--reject", "billing=0.1", "--latency", "billing=2ms")[0]
+	now := p.runJSON("run", "simulator", "rates", "billing.charge=0.3", "--reject", "billing=0.1", "--latency", "billing=2ms")[0]
 	require.Equal(t, "0.3", now["rates"].(map[string]any)["billing.charge"])
-	shown := p.mustRun("simulator", "rates")
-	p.mustRun("simulator", "rates", "--quiet", "--latency", "billing=0s") // reset for later subtests
+	shown := p.mustRun("run", "simulator", "rates")
+	p.mustRun("run", "simulator", "rates", "--quiet", "--latency", "billing=0s") // reset for later subtests
 	golden(t, "simulator-rates", shown)
 }

@@ -66,7 +66,7 @@ func TestBulkCommands_InterruptLeavesOperationRunning(t *testing.T) {
 	c.parkOrder("1")
 	parser, err := newParser(&cli{}, io.Discard, io.Discard, func(int) {})
 	require.NoError(t, err)
-	command, err := parser.Parse([]string{"retry", "1", "--reason", "test", "--dsn", c.dsn})
+	command, err := parser.Parse([]string{"saga", "retry", "1", "--reason", "test", "--dsn", c.dsn})
 	require.NoError(t, err)
 	ctx, interrupt := context.WithCancel(testkit.Context(t))
 	defer interrupt()
@@ -80,7 +80,7 @@ func TestBulkCommands_InterruptLeavesOperationRunning(t *testing.T) {
 		terminal: strings.NewReader("yes\n"),
 	}), "still running")
 	require.Error(t, ctx.Err(), "the bar was drawn")
-	_, stdout, stderr := ebb(t, "operations", "--dsn", c.dsn)
+	_, stdout, stderr := ebb(t, "operation", "list", "--dsn", c.dsn)
 	require.Contains(t, stdout, string(bulk.Running), stderr)
 }
 
@@ -108,7 +108,7 @@ func TestRedrive_ShowsProgressOnTerminal(t *testing.T) {
 	var c cli
 	parser, err := newParser(&c, io.Discard, io.Discard, func(int) {})
 	require.NoError(t, err)
-	command, err := parser.Parse([]string{"redrive", "--dismiss", "--yes", "--reason", "x", "--dsn", f.dsn, "--registry", f.kafka.Registry()})
+	command, err := parser.Parse([]string{"dlq", "dismiss", "--yes", "--reason", "x", "--dsn", f.dsn, "--registry", f.kafka.Registry()})
 	require.NoError(t, err)
 	var out strings.Builder
 	require.NoError(t, command.Run(&env{ctx: testkit.Context(t), logTo: c.logTo, stdout: &out, stderr: &out, operator: "ops", live: true}))

@@ -37,10 +37,10 @@ source fails the command only if you select it with --source.
 
 Examples:
 
-  ebb reconcile
-  ebb reconcile --source booking
-  ebb reconcile --since 7d --json | jq -r '.missing[].id'
-  ebb reconcile --every 5m --since 1h --ops 127.0.0.1:8089`
+  ebb recover --dry-run
+  ebb recover --dry-run --source booking
+  ebb recover --dry-run --since 7d --json | jq -r '.missing[].id'
+  ebb recover --dry-run --every 5m --since 1h --ops 127.0.0.1:8089`
 }
 
 func (c *reconcileCmd) Run(e *env) error {

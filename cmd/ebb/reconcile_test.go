@@ -15,8 +15,8 @@ func TestReconcile_RunningPipeline(t *testing.T) {
 	p := startPipeline(t, "testdata/destinations")
 	p.finishOrder("c", "10.00")
 	slot := "--slot=" + p.slot
-	require.Contains(t, p.mustRun("reconcile", slot), "no missing rows")
-	report := p.runJSON("reconcile", slot)[0]
+	require.Contains(t, p.mustRun("recover", "--dry-run", slot), "no missing rows")
+	report := p.runJSON("recover", "--dry-run", slot)[0]
 	require.NotEqual(t, "0", report["rows"])
 	require.Empty(t, report["missing"])
 
@@ -31,12 +31,12 @@ func TestReconcile_RunningPipeline(t *testing.T) {
 		_, err := pool.Exec(t.Context(), sql)
 		require.NoError(t, err, sql)
 	}
-	stdout, stderr := p.requireExit(exitFailed, "reconcile", slot)
+	stdout, stderr := p.requireExit(exitFailed, "recover", "--dry-run", slot)
 	require.Contains(t, stdout, "lost")
 	require.Contains(t, stderr, "1 rows are missing")
 
-	p.requireExit(exitNotFound, "reconcile", "--slot", "none")
+	p.requireExit(exitNotFound, "recover", "--dry-run", "--slot", "none")
 	for _, args := range [][]string{{"--every", "-1m"}, {"--since", "0s"}} {
-		p.requireExit(exitUsage, append([]string{"reconcile"}, args...)...)
+		p.requireExit(exitUsage, append([]string{"recover", "--dry-run"}, args...)...)
 	}
 }

@@ -59,7 +59,7 @@ Rows written before their source was added, or older than the retention period, 
 its order within its aggregate is unknown, the row is listed as held, and nothing is republished until you pass
 --release or --skip-held.
 
-If the Kafka Connect URL is set, the connector is stopped and its offsets are deleted. Run "ebb connector restart"
+If the Kafka Connect URL is set, the connector is stopped and its offsets are deleted. Run "ebb admin connector restart"
 afterward. Pass --connect= to skip this when the relay is streaming.
 
 Exits 0 if everything was restored or accepted, 1 if losses or held rows are listed, and 5 if the database is rejected,
@@ -234,10 +234,10 @@ func printConnectorState(w io.Writer, r recovery.Result) {
 	switch c := r.Connector; {
 	case c == nil, !lost && c.State != connector.Stopped:
 	case !lost: // a prior recovery was killed just before exiting, or the relay is streaming
-		fmt.Fprintf(w, "connector %s is stopped: run `ebb relay --hand-back` to resume it from the slot, unless you use the relay\n", c.Name)
+		fmt.Fprintf(w, "connector %s is stopped: run `ebb run relay --hand-back` to resume it from the slot, unless you use the relay\n", c.Name)
 	case c.OffsetsDeleted:
 		fmt.Fprintf(w,
-			"connector %s is stopped and its offsets were deleted: run `ebb connector restart` to resume it, unless you use the relay\n", c.Name)
+			"connector %s is stopped and its offsets were deleted: run `ebb admin connector restart` to resume it, unless you use the relay\n", c.Name)
 	default:
 		fmt.Fprintf(w, "connector %s is %s: it will be stopped and its offsets deleted\n", c.Name, c.State)
 	}

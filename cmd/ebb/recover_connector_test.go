@@ -39,7 +39,7 @@ func TestConnectorApply_StoppedNeverStartsTheConnector(t *testing.T) {
 	t.Parallel()
 	fake, dsn := connecttest.Start(t), testkit.DB(t)
 	for _, want := range []string{"created, STOPPED", "unchanged, STOPPED"} {
-		status, stdout, stderr := ebb(t, "connector", "apply", "--stopped", "--connect", fake.URL, "--dsn", dsn)
+		status, stdout, stderr := ebb(t, "admin", "connector", "apply", "--stopped", "--connect", fake.URL, "--dsn", dsn)
 		require.Equal(t, exitOK, status, stderr)
 		require.Contains(t, stdout, want)
 	}

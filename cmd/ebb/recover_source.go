@@ -69,7 +69,7 @@ func (c *recoverCmd) printSource(w io.Writer, s *recovery.SourceResult) {
 	}
 	if con := s.Connector; con != nil && con.State == connector.Stopped && s.Err() == nil {
 		fmt.Fprintf(w, "connector %s is stopped: run %s to resume it, unless you use the relay\n",
-			con.Name, connector.Command("connector restart", s.Source))
+			con.Name, connector.Command("admin connector restart", s.Source))
 	}
 }
 

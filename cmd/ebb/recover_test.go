@@ -42,8 +42,8 @@ func newRecoveryFixture(t *testing.T) *recoveryFixture {
 		t, connecttest.Start(t), []string{"--dsn", dsn, "--slot", slot, "--brokers", brokers[0], "--registry", registry.URL()},
 	}
 	for _, args := range [][]string{
-		{"migrate", "--dsn", dsn, "--slot", slot, "--brokers", brokers[0], "--registry", registry.URL()},
-		{"connector", "apply", "--connect", r.connect.URL, "--dsn", dsn},
+		{"admin", "migrate", "--dsn", dsn, "--slot", slot, "--brokers", brokers[0], "--registry", registry.URL()},
+		{"admin", "connector", "apply", "--connect", r.connect.URL, "--dsn", dsn},
 	} {
 		status, _, stderr := ebb(t, args...)
 		require.Equal(t, exitOK, status, stderr)
@@ -103,13 +103,13 @@ func TestRecover_StopsConnector(t *testing.T) {
 
 	status, stdout, stderr = r.recover("--reason", "restored")
 	require.Equal(t, exitOK, status, stderr)
-	require.Contains(t, stdout, "connector ebb-outbox is stopped and its offsets were deleted: run `ebb connector restart`")
+	require.Contains(t, stdout, "connector ebb-outbox is stopped and its offsets were deleted: run `ebb admin connector restart`")
 	require.Equal(t, connector.Stopped, r.state())
 	require.Equal(t, 3, forgotten())
 	status, stdout, stderr = r.recover("--reason", "killed just before exit")
 	require.Equal(t, exitOK, status, stderr)
-	require.Contains(t, stdout, "connector ebb-outbox is stopped: run `ebb relay --hand-back`")
-	status, _, stderr = ebb(t, "connector", "restart", "--connect", r.connect.URL)
+	require.Contains(t, stdout, "connector ebb-outbox is stopped: run `ebb run relay --hand-back`")
+	status, _, stderr = ebb(t, "admin", "connector", "restart", "--connect", r.connect.URL)
 	require.Equal(t, exitOK, status, stderr)
 	status, stdout, stderr = r.recover("--reason", "again", "--json")
 	require.Equal(t, exitOK, status, stderr)
@@ -128,7 +128,7 @@ func TestRecover_RequiresConnector(t *testing.T) {
 		says   string
 	}{
 		{[]string{"--connect", "http://127.0.0.1:1"}, exitUnreachable, "nothing was changed. Run `ebb recover` again"},
-		{[]string{"--connect", fake.URL}, exitNotFound, "`ebb connector apply --stopped`"},
+		{[]string{"--connect", fake.URL}, exitNotFound, "`ebb admin connector apply --stopped`"},
 	} {
 		status, _, stderr := ebb(t, slices.Concat([]string{"recover", "--reason", "x"}, r.args, c.args)...)
 		require.Equal(t, c.status, status, stderr)

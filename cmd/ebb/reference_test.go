@@ -61,7 +61,7 @@ func TestCommands_HaveHelp(t *testing.T) {
 			require.NotEmpty(t, a.Help, "%s %s", n.Path(), a.Name)
 		}
 		switch strings.Fields(n.Path())[0] {
-		case "saga", "retry", "replay", "cancel", "operations", "dlq", "redrive", "destination", "simulator", "connector", "demo", "health":
+		case "saga", "replay", "operation", "dlq", "destination":
 			require.Contains(t, n.Detail, "Example", n.Path())
 		}
 	}

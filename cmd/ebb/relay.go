@@ -101,10 +101,10 @@ interrupt and rerun, and apply to every connector unless you pass --source.
 
 Examples:
 
-  ebb relay
-  ebb relay --source booking
-  ebb relay --takeover --connect http://127.0.0.1:8083
-  ebb relay --hand-back --connect http://127.0.0.1:8083`
+  ebb run relay
+  ebb run relay --source booking
+  ebb run relay --takeover --connect http://127.0.0.1:8083
+  ebb run relay --hand-back --connect http://127.0.0.1:8083`
 }
 
 // takeOver stops the connectors and prepares the relay to start at the positions of their slots.

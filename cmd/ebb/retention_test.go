@@ -9,18 +9,18 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// A slot created by `ebb migrate` does not stream preexisting rows.
+// A slot created by `ebb admin migrate` does not stream preexisting rows.
 func TestRetention_KeepsUnstreamedRows(t *testing.T) {
 	t.Parallel()
 	dsn, slot := testkit.DB(t), testkit.Name(t, "slot")
 	migrate := func() {
 		t.Helper()
-		status, _, stderr := ebb(t, "migrate", "--dsn", dsn, "--slot", slot)
+		status, _, stderr := ebb(t, "admin", "migrate", "--dsn", dsn, "--slot", slot)
 		require.Equal(t, exitOK, status, stderr)
 	}
 	once := func(more ...string) string {
 		t.Helper()
-		status, stdout, stderr := ebb(t, append([]string{"retention", "--dsn", dsn, "--slot", slot}, more...)...)
+		status, stdout, stderr := ebb(t, append([]string{"admin", "retention", "--dsn", dsn, "--slot", slot}, more...)...)
 		require.Equal(t, exitOK, status, stderr)
 		return stdout
 	}
@@ -46,7 +46,7 @@ func TestRetention_KeepsUnstreamedRows(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, once(), "dropped")
 
-	status, _, stderr := ebb(t, "retention", "--keep", "1h", "--dsn", dsn)
+	status, _, stderr := ebb(t, "admin", "retention", "--keep", "1h", "--dsn", dsn)
 	require.Equal(t, exitUsage, status)
 	require.Contains(t, stderr, "must be at least 24h")
 }

@@ -19,6 +19,8 @@ type sagaCmd struct {
 	List sagaListCmd `cmd:"" help:"List sagas and what they are waiting for, most recent first."`
 	Show sagaShowCmd `cmd:"" help:"Show the steps, attempts and blockers of a saga, or of all sagas for an aggregate."`
 
+	Retry      sagaRetryCmd      `cmd:"" help:"Retry parked steps."`
+	Cancel     sagaCancelCmd     `cmd:"" help:"Cancel aggregates and compensate their sagas."`
 	Resolve    sagaResolveCmd    `cmd:"" help:"Resolve blocked steps by recording their outcome at the destination or a manual action."`
 	Compensate sagaCompensateCmd `cmd:"" help:"Compensate a running or completed saga. For a create event, also compensate the order's later sagas."`
 	Keep       sagaKeepCmd       `cmd:"" help:"Keep a saga whose pivot step has succeeded, instead of compensating it."`
@@ -43,7 +45,7 @@ func (sagaListCmd) Help() string {
 	return `Examples:
 
   ebb saga list --attention
-  ebb saga list --step parked --cause "status 409" --from 2h
+  ebb saga list --step parked --cause "status 409" --since 2h
   ebb saga list --state COMPENSATING --json | jq -r .id`
 }
 
@@ -65,7 +67,7 @@ func (c *sagaListCmd) Run(e *env) error {
 	defer r.Close()
 	sagas, err := inspect.ListSagas(e.ctx, inspectConfig(r.Pool, r.Store), inspect.Filter{
 		Source: c.Source, State: c.State, Attention: c.Attention, Destination: c.Destination, Step: c.Step, Cause: c.Cause,
-		From: c.From, Until: c.To, EffectRemains: c.EffectRemains,
+		From: c.Since, Until: c.Until, EffectRemains: c.EffectRemains,
 	}, after, c.Limit)
 	if err != nil {
 		return err

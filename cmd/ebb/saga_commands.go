@@ -139,7 +139,7 @@ func (sagaResolveCmd) Help() string {
 prints what it would record and send, and asks for confirmation.
 
 Without a destination argument, it resolves every step that matches the filters and is parked or has a conflict. That
-operation runs in the background, in growing batches like "ebb retry".
+operation runs in the background, in growing batches like "ebb saga retry".
 
 Examples:
 

@@ -133,7 +133,7 @@ func TestCommands_ListAmbiguousID(t *testing.T) {
 		require.Equal(t, exitUsage, status, stderr)
 		require.Regexp(t, "(?s)booking/7.*invoice/7", stdout+stderr, command)
 	}
-	status, stdout, stderr := ebb(t, "cancel", "booking/7", "--yes", "--reason", "test", "--dsn", dsn)
+	status, stdout, stderr := ebb(t, "saga", "cancel", "booking/7", "--yes", "--reason", "test", "--dsn", dsn)
 	require.Equal(t, exitOK, status, stderr)
 	require.Contains(t, stdout, "bookings: 1  amount unknown\nCancel 1 booking.\noperation 1: ")
 }

@@ -35,7 +35,7 @@ type simulatorServeCmd struct {
 func (simulatorServeCmd) Help() string {
 	return `Example:
 
-  ebb simulator --http 127.0.0.1:8090 --ledger simulator.ledger`
+  ebb run simulator --http 127.0.0.1:8090 --ledger simulator.ledger`
 }
 
 func (c *simulatorServeCmd) Run(e *env) error {
@@ -100,9 +100,9 @@ type simulatorLedgerCmd struct {
 func (simulatorLedgerCmd) Help() string {
 	return `Examples:
 
-  ebb simulator ledger --order 21
-  ebb simulator ledger --destination billing --json | jq -r .amount
-  ebb simulator ledger --check`
+  ebb run simulator ledger --order 21
+  ebb run simulator ledger --destination billing --json | jq -r .amount
+  ebb run simulator ledger --check`
 }
 
 func (c *simulatorLedgerCmd) Run(e *env) error {
@@ -154,9 +154,9 @@ type simulatorRatesCmd struct {
 func (simulatorRatesCmd) Help() string {
 	return `Examples:
 
-  ebb simulator rates
-  ebb simulator rates billing.charge=0.3 '*=0.05' --latency billing=20ms
-  ebb simulator rates --quiet`
+  ebb run simulator rates
+  ebb run simulator rates billing.charge=0.3 '*=0.05' --latency billing=20ms
+  ebb run simulator rates --quiet`
 }
 
 func (c *simulatorRatesCmd) Run(e *env) error {

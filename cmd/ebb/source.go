@@ -62,7 +62,7 @@ func sourceResults(results []provision.Result) (out []sourceResult, err error) {
 	return out, err
 }
 
-const sampleRemoved = "the sample's tables and topic remain; stop `ebb producer`, and restart `ebb up` or `ebb console`"
+const sampleRemoved = "the sample's tables and topic remain; stop `ebb run producer`, and restart `ebb up` or `ebb run console`"
 
 func sampleResult(c *sagastore.Change) sourceResult {
 	r := sourceResult{Source: c.Name, Action: string(c.Action), Version: c.Version}
@@ -307,7 +307,7 @@ type sourceRemoveCmd struct {
 
 func (sourceRemoveCmd) Help() string {
 	return `Pause the service's writes first: later rows are not delivered. The table, the topic and stored events remain, and sagas
-in progress still finish. Also delete the source's file, or the next "ebb migrate" or "ebb up" adds it again.
+in progress still finish. Also delete the source's file, or the next "ebb admin migrate" or "ebb up" adds it again.
 
 Exits 1 and prints the SQL if the slot or publication could not be dropped. Until the slot is dropped, it retains WAL.
 
@@ -339,7 +339,7 @@ func (c *sourceRemoveCmd) Run(e *env) error {
 		result.Warnings = []string{sampleRemoved}
 	}
 	if _, err := os.Stat(source.File); err == nil {
-		result.Warnings = append(result.Warnings, "delete "+source.File+", or the next `ebb migrate` or `ebb up` adds the source again")
+		result.Warnings = append(result.Warnings, "delete "+source.File+", or the next `ebb admin migrate` or `ebb up` adds the source again")
 	}
 	if removal.Reason != nil {
 		err = fmt.Errorf("cleanup is incomplete: %s. Rerun this command, or run this in the service's database:\n\n  %s",

@@ -44,7 +44,7 @@ type sourceAddCmd struct {
 
 func (sourceAddCmd) Help() string {
 	return `Inspects the table, infers its column mapping and writes NAME.yaml in the source directory. If Ebb is running, the file is
-applied immediately; otherwise, "ebb up" or "ebb migrate" applies it. Rows written before that are not delivered.
+applied immediately; otherwise, "ebb up" or "ebb admin migrate" applies it. Rows written before that are not delivered.
 
 Warns about any Ebb feature that the table cannot support. An unusable table is rejected before anything changes. If
 privileges are missing, the file is written, the SQL for an administrator is printed, and the exit code is 1.
@@ -94,7 +94,7 @@ func (c *sourceAddCmd) Run(e *env) error {
 			return err
 		}
 		if r.Err == nil && cfg.Store == nil {
-			out.Next = append(out.Next, "run `ebb up` or `ebb migrate` to apply the file")
+			out.Next = append(out.Next, "run `ebb up` or `ebb admin migrate` to apply the file")
 		} else if r.Err == nil {
 			if r = provision.Apply(e.ctx, cfg, spec); r.Err == nil {
 				out.Action, out.Version = string(sagastore.Added), r.Version

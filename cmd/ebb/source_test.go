@@ -65,7 +65,7 @@ func TestSourceAdd_InfersMapping(t *testing.T) {
 			"aggregate: trip\naggregate_value: Acme.Trip", "key: AggregateId", "payload: Content", "time: OccurredOn",
 			`seen in the table: "Trip: booked"`, "# created_by:", "no version column",
 		}},
-		{"message --aggregate trip", exitOK, []string{`key: "headers:$[\"event-aggregate-id\"]"`, "seen in the table: Placed", "ebb relay"}},
+		{"message --aggregate trip", exitOK, []string{`key: "headers:$[\"event-aggregate-id\"]"`, "seen in the table: Placed", "ebb run relay"}},
 		{"ambiguous --aggregate trip", exitUsage, []string{"payload could be body or data: pass --field payload=COLUMN"}},
 		{"ambiguous --aggregate trip --field payload=body", exitOK, []string{"payload: body", "no time column"}},
 		{"shared", exitUsage, []string{"--aggregate NAME", "a, b"}},
@@ -154,7 +154,7 @@ func TestInit_ProjectRunsWithoutSample(t *testing.T) {
 	require.True(t, queryBool(t, p.db,
 		"SELECT to_regnamespace('orders') IS NULL AND NOT EXISTS (SELECT FROM ebb.events WHERE aggregate_id = 'old')"))
 	p.awaitStatus("no problems found")
-	_, stderr = p.requireExit(exitUsage, "demo")
+	_, stderr = p.requireExit(exitUsage, "run", "demo")
 	require.Contains(t, stderr, "is not a source")
 
 	broken := p.dir + "/sources/broken.yaml"
@@ -184,7 +184,7 @@ func (p *projectTest) checkOwnerSQL() {
 	require.Contains(t, p.mustRun("source", "apply", file), "source app added")
 	require.Contains(t, p.mustRun("source", "apply", file), "source app unchanged")
 	execSQL(t, p.service, "ALTER ROLE "+role+" NOBYPASSRLS")
-	for _, args := range [][]string{{"source", "check", file}, {"recover", "--source", "app"}, {"reconcile", "--source", "app"}, {"doctor"}} {
+	for _, args := range [][]string{{"source", "check", file}, {"recover", "--source", "app"}, {"recover", "--dry-run", "--source", "app"}, {"status", "--all"}} {
 		stdout, stderr := p.requireExit(exitFailed, args...)
 		require.Contains(t, stdout+stderr, "ALTER ROLE "+role+" BYPASSRLS", args)
 	}

@@ -61,8 +61,12 @@ func (c *statusFlags) open(e *env) (*dial.Reader, inspect.StatusConfig, error) {
 
 type statusCmd struct {
 	statusFlags
-	Prune bool `help:"Stop reporting dead services that will not be restarted."`
-	Watch bool `help:"Refresh every 2 seconds until interrupted, then exit 0. With --json, print one line per refresh." short:"w"`
+	connectFlags
+	All          bool   `help:"Also check the setup, and list the checks that pass."`
+	CDCRole      string `help:"Database role that streams the outboxes, if different from the role in --dsn." name:"cdc-role" env:"EBB_CDC_USER" placeholder:"ROLE"`
+	Destinations string `help:"Directory of destination files." default:"${destinations}" type:"path"`
+	Prune        bool   `help:"Stop reporting dead services that will not be restarted."`
+	Watch        bool   `help:"Refresh every 2 seconds until interrupted, then exit 0. With --json, print one line per refresh." short:"w"`
 }
 
 func (statusCmd) Help() string {
@@ -80,6 +84,9 @@ Examples:
 }
 
 func (c *statusCmd) Run(e *env) error {
+	if c.All {
+		return c.runAll(e)
+	}
 	r, cfg, err := c.open(e)
 	if err != nil {
 		return err

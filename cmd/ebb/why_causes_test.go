@@ -155,7 +155,7 @@ func (c *whyFixture) requireWhy(id, want, next string, flags ...string) {
 		return
 	}
 	require.Contains(c, rest, "  next: "+next)
-	if !regexp.MustCompile(`^ebb (retry|saga|destination|operations|why|status) [^,]*$`).MatchString(found) {
+	if !regexp.MustCompile(`^ebb (saga|destination|operation|why|status) [^,]*$`).MatchString(found) {
 		return
 	}
 	var args []string
@@ -167,7 +167,7 @@ func (c *whyFixture) requireWhy(id, want, next string, flags ...string) {
 	if strings.HasPrefix(found, "ebb saga") {
 		args = append(args, "--registry", c.kafka.Registry())
 	}
-	if args[0] == "retry" || regexp.MustCompile(`^ebb saga (resolve|keep|compensate)`).MatchString(found) ||
+	if regexp.MustCompile(`^ebb saga (retry|resolve|keep|compensate)`).MatchString(found) ||
 		strings.HasPrefix(found, "ebb destination compensate") {
 		args = append(args, "--yes")
 	}
@@ -230,7 +230,7 @@ func TestWhy_Causes(t *testing.T) {
 		{name: "idle", plant: func(c *whyFixture, name string) {
 			c.exec("DELETE FROM ebb.workers WHERE worker_group = 'do ' || $1", name)
 		},
-			want: "is waiting: no consumer is running for %s; the oldest order has been waiting since", next: "ebb consumer # or ebb up"},
+			want: "is waiting: no consumer is running for %s; the oldest order has been waiting since", next: "ebb run consumer # or ebb up"},
 		{name: "schema", plant: func(c *whyFixture, name string) {
 			unread := sagastore.UndecodedStep{
 				Saga: c.id(name), Aggregate: sagastore.Key{Type: "order", ID: name}, Dest: name,
@@ -246,7 +246,7 @@ func TestWhy_Causes(t *testing.T) {
 			}
 			require.NoError(c, c.store.StoreDecoded(c.Context(), []sagastore.UndecodedStep{unread}))
 		}, want: "is waiting: %s requires operator action: failed to decode event: the body ends too early",
-			next: "ebb retry %s --destination body --reason TEXT"},
+			next: "ebb saga retry %s --destination body --reason TEXT"},
 		{name: "rate", limits: "rate_limit: { per_second: 10 }", plant: func(c *whyFixture, name string) {
 			c.ingest(name, name+"ed", "others", 1)
 		},
@@ -269,14 +269,14 @@ func TestWhy_Causes(t *testing.T) {
 			want: "is waiting: %s requires operator action: in doubt", next: "ebb saga resolve %s doubt --happened --response FILE --reason TEXT"},
 		{name: "render", plant: func(c *whyFixture, name string) {
 			c.claim(name, saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "the event has no address"})
-		}, want: "is waiting: %s requires operator action: the event has no address", next: "ebb retry %s --destination render --reason TEXT"},
+		}, want: "is waiting: %s requires operator action: the event has no address", next: "ebb saga retry %s --destination render --reason TEXT"},
 		{name: "patien", rules: saga.Rules{MaxElapsed: time.Nanosecond}, plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, failed(saga.OutcomeNotSent, httpcall.KindConnect))
 		},
-			want: "is waiting: %s requires operator action: retry.max_elapsed exceeded", next: "ebb retry %s"},
+			want: "is waiting: %s requires operator action: retry.max_elapsed exceeded", next: "ebb saga retry %s"},
 		{name: "file", plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, saga.Result{Outcome: saga.OutcomeUnmatched, Reason: "status 400: no rule matches", Code: saga.ReasonUnmatched})
-		}, want: "is waiting: %s requires operator action: status 400: no rule matches", next: "ebb retry %s"},
+		}, want: "is waiting: %s requires operator action: status 400: no rule matches", next: "ebb saga retry %s"},
 		{name: "late", plant: func(c *whyFixture, name string) {
 			c.exec("UPDATE ebb.steps SET state = 'PARKED', superseded = true, reason = 'superseded: "+
 				"a later event for the aggregate was sent first' WHERE saga_id = $1", [16]byte(c.id(name)))
@@ -286,7 +286,7 @@ func TestWhy_Causes(t *testing.T) {
 			c.exec("INSERT INTO ebb.compensation_holds (destination, active, reason) VALUES ($1, true, '60 sagas failed because of hold')", name)
 			c.call(name, saga.Do, rejected)
 		}, want: "is waiting: compensation has been on hold since.*; 1 order waiting$",
-			next: "ebb retry --destination hold --cause compensation_hold --reason TEXT"},
+			next: "ebb saga retry --destination hold --cause compensation_hold --reason TEXT"},
 		{name: "pivot", rules: saga.Rules{Pivot: true}, plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, done)
 			c.cancel(name, 2)
@@ -304,12 +304,12 @@ func TestWhy_Causes(t *testing.T) {
 			c.cancel(name, 2)
 			c.call(name, saga.Undo, rejected)
 		}, want: "is being compensated.*the undo of %s requires operator action: undo rejected: status 422",
-			next: "ebb retry %s --destination unpaid --reason TEXT"},
+			next: "ebb saga retry %s --destination unpaid --reason TEXT"},
 		{name: "noundr", plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, done)
 			c.cancel(name, 2)
 			c.exec("DELETE FROM ebb.workers WHERE worker_group = 'undo ' || $1", name)
-		}, want: "is being compensated.*no compensator is running for %s", next: "ebb compensator # or ebb up"},
+		}, want: "is being compensated.*no compensator is running for %s", next: "ebb run compensator # or ebb up"},
 		{name: "undone", plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, rejected)
 			c.sweep()
@@ -320,10 +320,10 @@ func TestWhy_Causes(t *testing.T) {
 		}, want: "completed at" + at + ": no calls were needed$"},
 		{name: "done", plant: func(c *whyFixture, name string) { c.call(name, saga.Do, done) }, want: "completed at" + at + " .done.$"},
 		{name: "paused", plant: func(c *whyFixture, name string) { c.operation(name); c.change(name, bulk.Pause) },
-			want: "queued in operation %%d .retry., which is paused: duplicate charges", next: "ebb operations resume "},
+			want: "queued in operation %%d .retry., which is paused: duplicate charges", next: "ebb operation resume "},
 		{name: "running", plant: func(c *whyFixture, name string) {
 			c.operation(name)
-		}, want: "queued in operation %%d .retry.$", next: "ebb operations show "},
+		}, want: "queued in operation %%d .retry.$", next: "ebb operation show "},
 	} {
 		t.Run(cause.name, func(t *testing.T) {
 			c := *c
@@ -417,7 +417,7 @@ func TestWhy_OrderWithoutSaga(t *testing.T) {
 		c.requireWhy("1", "^order 1 .created"+at+". is PENDING, and no consumer has read its event yet"+want,
 			next, append(flags, "--slot", slot)...)
 	}
-	want(": publication ebb_outbox_pub does not exist", "run ebb migrate")
+	want(": publication ebb_outbox_pub does not exist", "run ebb admin migrate")
 	conn, err := c.pool.Acquire(t.Context())
 	require.NoError(t, err)
 	_, err = cdc.Setup(t.Context(), conn.Conn(), cdc.Config{Slot: slot})
@@ -426,20 +426,20 @@ func TestWhy_OrderWithoutSaga(t *testing.T) {
 	c.requireWhy("1", "replication slot none does not exist", "run `ebb recover` to create the slot")
 	want(": replication slot .* has no reader", "start the relay")
 	c.exec("ALTER PUBLICATION ebb_outbox_pub DROP TABLE orders.outbox")
-	want(": publication ebb_outbox_pub does not include orders.outbox", "run ebb migrate, then ebb recover")
+	want(": publication ebb_outbox_pub does not include orders.outbox", "run ebb admin migrate, then ebb recover")
 	c.exec("ALTER PUBLICATION ebb_outbox_pub ADD TABLE orders.outbox")
 	c.stream(slot)
 	want(": events are not reaching destinations", "start Kafka", "--brokers", "127.0.0.1:1")
 	empty := testkit.KafkaCluster(t, nil).ListenAddrs()[0]
-	want(": topic .* is missing", "ebb migrate", "--brokers", empty)
+	want(": topic .* is missing", "ebb admin migrate", "--brokers", empty)
 	c.exec("DELETE FROM ebb.workers")
-	want(": no consumer is running", "ebb consumer # or ebb up")
+	want(": no consumer is running", "ebb run consumer # or ebb up")
 	c.exec("INSERT INTO ebb.workers (id, worker_group, host, pid, seen_at) VALUES ('w', 'do x', '', 1, now() + interval '1 h')")
 	want("$", "ebb status", "--brokers", c.kafka.Brokers[0])
 	c.exec("INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, key, headers) VALUES ('outbox.event.order', " +
 		"0, 7, 'no header id', '1', '[]'), ('t', 0, 1, 'no header id', 'invoice-7', '[]')")
-	want(": its record in outbox.event.order is dead letter 1: no header id", "ebb redrive 1 --reason TEXT")
-	c.requireWhy("invoice-7", "^its record in t is dead letter 2: no header id", "ebb redrive 2 --reason TEXT")
+	want(": its record in outbox.event.order is dead letter 1: no header id", "ebb dlq retry 1 --reason TEXT")
+	c.requireWhy("invoice-7", "^its record in t is dead letter 2: no header id", "ebb dlq retry 2 --reason TEXT")
 
 	c.requireWhy("kim-2", "^latest order for customer kim-2: order 2 .created", "run `ebb recover` to create the slot")
 	eraser := retention.Eraser{Pool: c.pool, Sample: postgres.Retention{}}

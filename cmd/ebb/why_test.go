@@ -101,10 +101,10 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 	}
 	const since = ` since \d{4}-\d\d-\d\d \d\d:\d\d:\d\dZ`
 
-	p.mustRun("simulator", "rates", "*=1")
+	p.mustRun("run", "simulator", "rates", "*=1")
 	waiting := create("a", "b", "c", "d", "e")
 	says(waiting[4], `inventory has been failing`+since+` with status 5\d\d; 5 orders waiting`)
-	p.mustRun("simulator", "rates", "--quiet")
+	p.mustRun("run", "simulator", "rates", "--quiet")
 	ends("COMPLETED", waiting...)
 
 	p.mustRun("destination", "pause", "billing", "--reason", "duplicate charges")
@@ -154,7 +154,7 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 	// Any related ID resolves to the order.
 	done := p.finishOrder("kim", "7")
 	order := strconv.FormatInt(done.Order.ID, 10)
-	effects := p.runJSON("simulator", "ledger", "--order", order, "--destination", "billing")
+	effects := p.runJSON("run", "simulator", "ledger", "--order", order, "--destination", "billing")
 	is := "order " + order + ` completed at .* \(.*billing.*\n  event: OrderCreated, committed at `
 	for id, says := range map[string]string{
 		order: "^" + is, done.Saga.ID: "^" + is, done.Saga.Steps[0].Key: "^" + is, "kim": "^latest order for customer kim: " + is,

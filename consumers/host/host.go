@@ -1,4 +1,4 @@
-// Package host assembles the consumer service. [Run] is the entry point of both `ebb consumer` and
+// Package host assembles the consumer service. [Run] is the entry point of both `ebb run consumer` and
 // programs that serve Go handlers.
 package host
 

@@ -77,7 +77,7 @@ func AwaitRunning(ctx context.Context, client *Client, a Applied, timeout time.D
 			return status, &FailedError{Name: name, Source: a.Source, Cause: Cause(status.Failure())}
 		}
 		if !sleep.For(ctx, 200*time.Millisecond) {
-			return status, fmt.Errorf("connector %s is not running after %s (state: %s); see `ebb doctor`",
+			return status, fmt.Errorf("connector %s is not running after %s (state: %s); see `ebb status --all`",
 				name, timeout, cmp.Or(string(status.OverallState()), "-"))
 		}
 	}

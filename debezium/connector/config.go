@@ -27,7 +27,7 @@ type Config struct {
 	Name string
 	// Prefix is the topic.prefix option. Offsets are keyed by it, so changing it loses them.
 	Prefix string
-	// Slot and Publication name the objects created by `ebb migrate`.
+	// Slot and Publication name the objects created by `ebb admin migrate`.
 	Slot, Publication string
 	// Tables lists the outbox tables in schema.table form. Defaults to cdc.DefaultTables.
 	Tables []string

@@ -121,7 +121,7 @@ func CheckResume(ctx context.Context, spec *sources.Spec, own, mainSlot string) 
 		return fmt.Errorf("check slot %s: %w", slot, err)
 	}
 	if !exists {
-		return fmt.Errorf("slot %s does not exist, so events are not being captured; run `ebb connector apply --source %s --stopped`, "+
+		return fmt.Errorf("slot %s does not exist, so events are not being captured; run `ebb admin connector apply --source %s --stopped`, "+
 			"then `ebb recover --source %[2]s`", slot, spec.Aggregate)
 	}
 	ebb, err := pgsession.Connect(ctx, own, "ebb-connector")

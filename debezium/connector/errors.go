@@ -32,7 +32,7 @@ func (e *APIError) Error() string {
 type NotFoundError struct{ Name string }
 
 func (e *NotFoundError) Error() string {
-	return fmt.Sprintf("Kafka Connect has no connector %s; run `ebb connector apply` to create it", e.Name)
+	return fmt.Sprintf("Kafka Connect has no connector %s; run `ebb admin connector apply` to create it", e.Name)
 }
 
 // MissingPluginError indicates that the connector plugin is not installed on the worker.
@@ -68,7 +68,7 @@ type FailedError struct {
 }
 
 func (e *FailedError) Error() string {
-	return fmt.Sprintf("connector %s failed: %s; fix the cause, then run %s", e.Name, e.Cause, Command("connector restart", e.Source))
+	return fmt.Sprintf("connector %s failed: %s; fix the cause, then run %s", e.Name, e.Cause, Command("admin connector restart", e.Source))
 }
 
 // Command returns an ebb command, in backquotes, that applies to the connector of a source, or to

@@ -19,7 +19,7 @@ import (
 type NeedsRelayError struct{ Source, Reason string }
 
 func (e *NeedsRelayError) Error() string {
-	return fmt.Sprintf("Debezium cannot stream source %s: %s; stream it with `ebb relay --source %[1]s`", e.Source, e.Reason)
+	return fmt.Sprintf("Debezium cannot stream source %s: %s; stream it with `ebb run relay --source %[1]s`", e.Source, e.Reason)
 }
 
 // CheckSource returns a [*NeedsRelayError] if Debezium cannot stream the source's table. It returns

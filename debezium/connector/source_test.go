@@ -42,7 +42,7 @@ func TestCheckSource(t *testing.T) {
 		}
 		if err := connector.CheckSource(spec); needsRelay {
 			require.ErrorAs(t, err, new(*connector.NeedsRelayError), fields)
-			require.ErrorContains(t, err, "`ebb relay --source booking`")
+			require.ErrorContains(t, err, "`ebb run relay --source booking`")
 		} else {
 			require.NoError(t, err)
 		}

@@ -127,7 +127,7 @@ func (w *Watchdog) Observe(o Observation) Decision {
 	return Decision{NoAction, ""}
 }
 
-func (w *Watchdog) restartCommand() string { return Command("connector restart", w.rules.Source) }
+func (w *Watchdog) restartCommand() string { return Command("admin connector restart", w.rules.Source) }
 
 // Restarted records that the caller performed the restart requested by Observe.
 func (w *Watchdog) Restarted(at time.Time) {

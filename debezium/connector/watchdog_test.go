@@ -127,7 +127,7 @@ func TestWatchdog_HoldIncludesRemediation(t *testing.T) {
 	}).Reason
 	require.Contains(t, why, "failed 3 times at 16/B374D848")
 	require.Contains(t, why, "RecordTooLargeException: The message is 5000000 bytes")
-	require.Contains(t, why, "`ebb connector restart`")
+	require.Contains(t, why, "`ebb admin connector restart`")
 }
 
 func TestLSN(t *testing.T) {

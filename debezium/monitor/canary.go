@@ -103,7 +103,7 @@ func (c *Canary) Healthy() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if waited := c.oldest(); c.problem == nil && waited > c.cfg.MaxLatency {
-		return fmt.Errorf("an event committed %s ago has not reached Kafka: check the slot (ebb doctor) and the relay or connector",
+		return fmt.Errorf("an event committed %s ago has not reached Kafka: check the slot (ebb status --all) and the relay or connector",
 			waited.Round(time.Second))
 	}
 	return c.problem

@@ -44,7 +44,7 @@ type Connector struct {
 // NewConnector returns a Connector and registers its metrics. It does not connect.
 func NewConnector(cfg ConnectorConfig) *Connector {
 	restarts := prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "ebb_connector_restarts_total", Help: "Number of Debezium connector restarts performed by ebb monitor.",
+		Name: "ebb_connector_restarts_total", Help: "Number of Debezium connector restarts performed by ebb run monitor.",
 	})
 	cfg.Registerer.MustRegister(restarts)
 	return newConnector(cfg, restarts)

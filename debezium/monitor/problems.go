@@ -56,12 +56,12 @@ func FindProblems(s Slot, m Progress) []Problem {
 	}
 	add(s.ActivePID == 0, Problem{Inactive, false,
 		fmt.Sprintf("replication slot %s has no reader and is retaining %s of WAL", s.Name, formatBytes(s.Retained)),
-		"start the relay (ebb relay) or the connector (ebb doctor)"})
+		"start the relay (ebb run relay) or the connector (ebb status --all)"})
 	add(s.LagBytes() > maxLag, Problem{Lagging, false, fmt.Sprintf("replication slot %s is %s behind", s.Name, formatBytes(s.LagBytes())),
-		"run `ebb doctor` to check that the slot's reader is running and Kafka accepts writes"})
+		"run `ebb status --all` to check that the slot's reader is running and Kafka accepts writes"})
 	add(m.Stalled > maxStalled, Problem{Stalled, false, fmt.Sprintf("replication slot %s has not advanced for %s and is %s behind",
 		s.Name, m.Stalled.Round(time.Second), formatBytes(s.LagBytes())),
-		"run `ebb connector restart` or restart the relay; a stalled connector can still report RUNNING"})
+		"run `ebb admin connector restart` or restart the relay; a stalled connector can still report RUNNING"})
 	add(atRisk(s, m), Problem{AtRisk, false, fmt.Sprintf("replication slot %s will be lost%s", s.Name, lossETA(s, m)),
 		"let its reader catch up, or raise max_slot_wal_keep_size: ALTER SYSTEM SET max_slot_wal_keep_size = '…'; SELECT pg_reload_conf()"})
 	add(s.OldestTransaction > maxTransaction, Problem{Transaction, false,

@@ -27,14 +27,14 @@ func PublicationProblems(ctx context.Context, db pgsession.Database, name string
 		return []Problem{
 			{
 				Publication, true, fmt.Sprintf("publication %s does not exist: events are not being captured", name),
-				"run ebb migrate, then ebb recover if prompted",
+				"run ebb admin migrate, then ebb recover if prompted",
 			},
 		}, nil
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read publication %s: %w", name, err)
 	}
-	const fix = "run ebb migrate, then ebb recover --since TIME to publish the missed events"
+	const fix = "run ebb admin migrate, then ebb recover --since TIME to publish the missed events"
 	var out []Problem
 	if !right {
 		out = append(out, Problem{Publication, true, fmt.Sprintf(

@@ -47,7 +47,7 @@ func WatchSources(ctx context.Context, cfg SourcesConfig) error {
 		cfg.Interval = pollInterval
 	}
 	restarts := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "ebb_source_connector_restarts_total", Help: "Number of restarts of a source's Debezium connector performed by ebb monitor.",
+		Name: "ebb_source_connector_restarts_total", Help: "Number of restarts of a source's Debezium connector performed by ebb run monitor.",
 	}, []string{"source"})
 	cfg.Ops.Registry.MustRegister(restarts)
 	running := map[string]*sourceWatch{}
@@ -184,7 +184,7 @@ func (w *sourceWatch) checkOptions(ctx context.Context) error {
 	}
 	if changes := want.UnsafeOptions(have); len(changes) > 0 {
 		return fmt.Errorf("option %s does not match version %d of the source; run %s",
-			changes[0].Key, w.source.Number, connector.Command("connector apply", w.source.Aggregate))
+			changes[0].Key, w.source.Number, connector.Command("admin connector apply", w.source.Aggregate))
 	}
 	return nil
 }

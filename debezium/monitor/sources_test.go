@@ -135,7 +135,7 @@ func TestWatchSources_ReportsOutdatedMapping(t *testing.T) {
 	changed, err := sources.Parse("source.yaml", fmt.Appendf(nil, "%s\nfields: {key: booking_id}", set[0].Text))
 	require.NoError(t, err)
 	f.set.Store(&sources.Set{set[0], {Spec: changed, Number: 2}, set[1]})
-	f.await(t, "`ebb connector apply --source booking`")
+	f.await(t, "`ebb admin connector apply --source booking`")
 }
 
 func TestWatchSources_HoldsAfterWALWentBackUntilAccepted(t *testing.T) {
@@ -161,7 +161,7 @@ func TestWatchSources_HoldsAfterWALWentBackUntilAccepted(t *testing.T) {
 	require.NoError(t, err)
 	exec(t, testkit.Pool(t, cfg.DSN), "SELECT pg_create_logical_replication_slot($1, 'pgoutput')", cfg.Slot)
 	require.NoError(t, relay.Accept(t.Context(), cfg))
-	f.await(t, "`ebb connector restart --source booking`")
+	f.await(t, "`ebb admin connector restart --source booking`")
 	require.NoError(t, f.client.Resume(t.Context(), f.connector("booking")))
 	f.await(t, "")
 }

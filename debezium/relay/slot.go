@@ -122,7 +122,7 @@ func checkPublication(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 			publication, cfg.recoverCommand())
 	}
 	if !exists {
-		return reject(NoPublication, "publication %q does not exist: run `ebb migrate` to create the publication and the slot", publication)
+		return reject(NoPublication, "publication %q does not exist: run `ebb admin migrate` to create the publication and the slot", publication)
 	}
 	return nil
 }

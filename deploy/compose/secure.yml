@@ -202,7 +202,7 @@ services:
     <<: *pipeline
   monitor:
     <<: *monitor
-    networks: [default, inside] # for `docker compose exec monitor ebb doctor`
+    networks: [default, inside] # for `docker compose exec monitor ebb status --all`
 
 networks:
   # An internal network with no route in or out.

@@ -19,7 +19,7 @@ groups:
         for: 2m
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.service }} is not ready: {{ $labels.check }}. Run `ebb health` in its container for details"
+          summary: "{{ $labels.service }} is not ready: {{ $labels.check }}. Run `ebb admin ready` in its container for details"
           runbook: docs/reference/monitoring.md#ebbnotready
       - alert: EbbSlotLag
         expr: >-
@@ -28,13 +28,13 @@ groups:
         for: 5m
         labels: { severity: page }
         annotations:
-          summary: "PostgreSQL is retaining {{ $value | humanize1024 }}B of WAL for the replication slot: run `ebb doctor` for details"
+          summary: "PostgreSQL is retaining {{ $value | humanize1024 }}B of WAL for the replication slot: run `ebb status --all` for details"
           runbook: docs/reference/monitoring.md#ebbslotlag
       - alert: EbbConnectorRestarts
         expr: increase(ebb_connector_restarts_total[30m]) > 3 or increase(ebb_source_connector_restarts_total[30m]) > 3
         labels: { severity: ticket }
         annotations:
-          summary: "The connector was restarted {{ $value | humanize }} times in 30 minutes: run `ebb doctor` for details"
+          summary: "The connector was restarted {{ $value | humanize }} times in 30 minutes: run `ebb status --all` for details"
           runbook: docs/reference/monitoring.md#ebbconnectorrestarts
       - alert: EbbEventsMissing
         expr: ebb_reconcile_missing > 0
@@ -47,7 +47,7 @@ groups:
         for: 5m
         labels: { severity: page }
         annotations:
-          summary: "{{ $value }} events for {{ $labels.destination }} are not being consumed: start `ebb consumer`"
+          summary: "{{ $value }} events for {{ $labels.destination }} are not being consumed: start `ebb run consumer`"
           runbook: docs/reference/monitoring.md#ebbnotreading
       - alert: EbbDestinationBehind
         expr: max by (destination) (ebb_oldest_step_seconds) > 300 unless on (destination) max by (destination) (ebb_destination_paused) == 1
@@ -83,5 +83,5 @@ groups:
         expr: max(ebb_dead_letters) > 0
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $value }} records were dead-lettered: run `ebb dlq --groups`"
+          summary: "{{ $value }} records were dead-lettered: run `ebb dlq list --groups`"
           runbook: docs/reference/monitoring.md#ebbdeadletters

@@ -55,7 +55,7 @@ func Consumer(destination string) string {
 	return "consumer --destination " + destination
 }
 
-// Monitor is the service name of `ebb monitor`.
+// Monitor is the service name of `ebb run monitor`.
 const Monitor = "monitor"
 
 const relayService, sourceFlag = "relay", " --source "

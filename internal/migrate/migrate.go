@@ -123,7 +123,7 @@ type PendingError struct {
 }
 
 func (e *PendingError) Error() string {
-	return fmt.Sprintf("schema %s is at version %d, but this release requires version %d; run `ebb migrate`", e.Schema, e.Have, e.Want)
+	return fmt.Sprintf("schema %s is at version %d, but this release requires version %d; run `ebb admin migrate`", e.Schema, e.Have, e.Want)
 }
 
 // Check returns a [*PendingError] if the database lacks any of the migrations. It accepts a newer

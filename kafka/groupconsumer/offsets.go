@@ -187,7 +187,7 @@ func (c *Consumer) loadTopicIDs(ctx context.Context, admin *kadm.Client) (map[st
 	ids := map[string][16]byte{}
 	for name, t := range topics {
 		if t.Err != nil {
-			return nil, fmt.Errorf("topic %s: %w; create it with `ebb migrate`", name, t.Err)
+			return nil, fmt.Errorf("topic %s: %w; create it with `ebb admin migrate`", name, t.Err)
 		}
 		ids[name] = t.ID
 	}

@@ -146,7 +146,7 @@ func TestCancel_SkipsAggregateThatChangedSincePreview(t *testing.T) {
 	reported := b.problems(inspect.NotCanceled)
 	require.Len(t, reported, 1)
 	require.Equal(t, "operation 1 did not cancel 1 booking that changed after the preview", reported[0].What)
-	require.Contains(t, reported[0].Next, "ebb cancel booking/7 ")
+	require.Contains(t, reported[0].Next, "ebb saga cancel booking/7 ")
 	b.finish(b.preview(Selection{Action: Cancel, ID: "booking/7"}))
 	require.Equal(t, []int{0, 0, 0}, charges.of(101, 102, 103))
 	require.Empty(t, b.problems(inspect.NotCanceled))

@@ -296,7 +296,7 @@ func (r Redriver) preview(ctx context.Context, set sources.Set, e *sagastore.Eve
 	case r.Store.RedriveCancels(e):
 		return strings.Join(append([]string{"cancels its " + e.Aggregate.Type}, destinations...), ", "), nil
 	case len(destinations) == 0 && sagastore.EventKindOf(set.Get(e.Aggregate.Type).Spec, e.Type) == saga.Canceling:
-		return "", skipError("the cancel predates canceled_by; if it still applies, run `ebb cancel " + shell.Quote(e.Aggregate.String()) +
+		return "", skipError("the cancel predates canceled_by; if it still applies, run `ebb saga cancel " + shell.Quote(e.Aggregate.String()) +
 			" --reason TEXT`, then dismiss it")
 	case len(destinations) == 0:
 		return "", nil

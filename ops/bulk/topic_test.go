@@ -138,7 +138,7 @@ fields: {id: $.id, type: $.type, aggregate: $.of}}`))
 	r := Redriver{Pool: b.pool, Store: b.store, Decoder: kafka.Codec}
 	plan, err := r.Preview(t.Context(), Redrive, DeadLetterFilter{})
 	require.NoError(t, err)
-	require.Contains(t, plan.Results[0].Result, "run `ebb cancel order/gone --reason TEXT`")
+	require.Contains(t, plan.Results[0].Result, "run `ebb saga cancel order/gone --reason TEXT`")
 	require.Equal(t, "cancels its order", plan.Results[1].Result)
 	_, err = r.Execute(t.Context(), Redrive, plan.ID, by)
 	require.NoError(t, err)

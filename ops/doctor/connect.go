@@ -37,7 +37,7 @@ func isNotRegistered(err error) bool {
 func (d *Doctor) checkSchemas(ctx context.Context) ([]Finding, error) {
 	oneLine := func(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }
 	if err := d.registry.Warm(ctx); isNotRegistered(err) {
-		return []Finding{{Level: Error, What: "schemas are missing, so events cannot be published: " + oneLine(err), Fix: "ebb migrate"}}, nil
+		return []Finding{{Level: Error, What: "schemas are missing, so events cannot be published: " + oneLine(err), Fix: "ebb admin migrate"}}, nil
 	}
 	err := d.registry.Check(ctx)
 	var conflict *schemas.IncompatibleError
@@ -94,7 +94,7 @@ func (d *Doctor) checkConnectorState(ctx context.Context) ([]Finding, error) {
 	case isNoConnector(err):
 		return []Finding{
 			{
-				Level: Error, What: fmt.Sprintf("connector %s does not exist, so no events are published", d.cfg.Connector), Fix: "ebb connector apply",
+				Level: Error, What: fmt.Sprintf("connector %s does not exist, so no events are published", d.cfg.Connector), Fix: "ebb admin connector apply",
 			},
 		}, nil
 	case err != nil || s.IsRunning():
@@ -103,18 +103,18 @@ func (d *Doctor) checkConnectorState(ctx context.Context) ([]Finding, error) {
 		return []Finding{
 			{
 				Level: Warn, What: fmt.Sprintf("the connector is %s; the slot retains new events until it resumes", s.OverallState()),
-				Fix: "ebb connector restart",
+				Fix: "ebb admin connector restart",
 			},
 		}, nil
 	case s.Failure() == "":
 		return []Finding{
 			{
 				Level: Error, What: fmt.Sprintf("the connector is not running (%s, %d tasks)", s.OverallState(), len(s.Tasks)),
-				Fix: "ebb connector restart",
+				Fix: "ebb admin connector restart",
 			},
 		}, nil
 	}
-	fix := "ebb connector restart (ebb monitor does this automatically)"
+	fix := "ebb admin connector restart (ebb run monitor does this automatically)"
 	if connector.SlotGone(s.Failure()) {
 		fix = recoverFix
 	}
@@ -123,7 +123,7 @@ func (d *Doctor) checkConnectorState(ctx context.Context) ([]Finding, error) {
 	}, nil
 }
 
-// checkConnectorConfig compares the connector's config with the one that `ebb connector apply`
+// checkConnectorConfig compares the connector's config with the one that `ebb admin connector apply`
 // generates for the published tables.
 func (d *Doctor) checkConnectorConfig(ctx context.Context) ([]Finding, error) {
 	have, err := d.connect.Config(ctx, d.cfg.Connector)
@@ -138,7 +138,7 @@ func (d *Doctor) checkConnectorConfig(ctx context.Context) ([]Finding, error) {
 	for _, ch := range want.UnsafeOptions(have) {
 		out = append(out, Finding{Level: Error,
 			What: fmt.Sprintf("%s is %q, expected %q: events may be lost, altered or delayed", ch.Key, ch.Before, ch.After),
-			Fix:  "ebb connector apply"})
+			Fix:  "ebb admin connector apply"})
 	}
 	return out, nil
 }

@@ -113,16 +113,16 @@ func errorFinding(err error) Finding {
 		return Finding{Level: Skip, What: skipped.reason}
 	}
 	if pgsession.NeedsDirect(err) {
-		return Finding{Level: Skip, What: "not checked: " + err.Error(), Fix: "run ebb doctor with a direct connection to PostgreSQL"}
+		return Finding{Level: Skip, What: "not checked: " + err.Error(), Fix: "run ebb status --all with a direct connection to PostgreSQL"}
 	}
 	if pgErr, ok := errors.AsType[*pgconn.PgError](err); ok {
 		switch pgErr.Code {
 		case "42P01", "42703", "3F000": // undefined table, column or schema
-			return Finding{Level: Skip, What: "not checked: the database is not migrated", Fix: "ebb migrate"}
+			return Finding{Level: Skip, What: "not checked: the database is not migrated", Fix: "ebb admin migrate"}
 		case "42501":
 			return Finding{
 				Level: Error, What: "check failed: " + pgErr.Message,
-				Fix: "run ebb doctor with a database role that has read access, such as the one for ebb migrate",
+				Fix: "run ebb status --all with a database role that has read access, such as the one for ebb admin migrate",
 			}
 		}
 	}

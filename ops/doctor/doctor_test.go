@@ -236,7 +236,7 @@ func TestRun_SuggestsMigrateForEmptyDatabase(t *testing.T) {
 	b.cfg.Tables = append(b.cfg.Tables, "x.y")
 	b.exec("DROP SCHEMA ebb, orders CASCADE")
 	all := b.runChecks()
-	require.Equal(t, "ebb migrate", found(all, "postgres.migrated")[0].Fix)
+	require.Equal(t, "ebb admin migrate", found(all, "postgres.migrated")[0].Fix)
 	require.Equal(t, doctor.Skip, found(all, "slot.gap")[0].Level)
 }
 
@@ -246,14 +246,14 @@ func TestPendingMigration_StopsServicesAndIsReported(t *testing.T) {
 	b.exec("DELETE FROM public.ebb_saga_versions WHERE version_id > 1")
 	require.ErrorContains(t, service.CheckDatabase(t.Context(), b.pool, b.cfg.Tables), "schema ebb is at version 1")
 	require.ErrorContains(t, service.CheckSchema(t.Context(), b.pool.Config().ConnString()), "schema ebb is at version 1")
-	require.Equal(t, "ebb migrate", found(b.runChecks(), "postgres.migrated")[0].Fix)
+	require.Equal(t, "ebb admin migrate", found(b.runChecks(), "postgres.migrated")[0].Fix)
 }
 
 func TestCheckDatabase_MatchesDoctor(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	require.NoError(t, service.CheckDatabase(t.Context(), b.pool, b.cfg.Tables))
-	require.ErrorContains(t, service.CheckDatabase(t.Context(), b.pool, []string{"ebb.outbox", "x.y"}), "x.y; run `ebb migrate`")
+	require.ErrorContains(t, service.CheckDatabase(t.Context(), b.pool, []string{"ebb.outbox", "x.y"}), "x.y; run `ebb admin migrate`")
 	b.exec("ALTER DATABASE " + pgx.Identifier{b.pool.Config().ConnConfig.Database}.Sanitize() + " SET synchronous_commit = off")
 	b.pool.Reset()
 	require.ErrorContains(t, service.CheckDatabase(t.Context(), b.pool, b.cfg.Tables), "synchronous_commit is off")

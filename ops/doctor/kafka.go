@@ -52,7 +52,7 @@ func (d *Doctor) checkTopics(ctx context.Context) ([]Finding, error) {
 		if errors.Is(c.Err, kerr.UnknownTopicOrPartition) {
 			out = append(out, Finding{
 				ID: "topics.missing", Level: Error, What: "topic " + c.Name + " is missing: its first event will block the change stream",
-				Fix: "ebb migrate",
+				Fix: "ebb admin migrate",
 			})
 			continue
 		}

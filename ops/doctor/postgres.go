@@ -112,13 +112,13 @@ func (d *Doctor) checkTables(ctx context.Context) ([]Finding, error) {
 	err = sagastore.Schema(names.Default).Check(ctx, d.conn)
 	if pending, ok := errors.AsType[*migrate.PendingError](err); ok {
 		what := fmt.Sprintf("the schema is at version %d, but this release requires version %d", pending.Have, pending.Want)
-		return []Finding{{ID: "postgres.migrated", Level: Error, What: what, Fix: "ebb migrate"}}, nil
+		return []Finding{{ID: "postgres.migrated", Level: Error, What: what, Fix: "ebb admin migrate"}}, nil
 	}
 	return nil, err
 }
 
 func missingTablesFinding(missing []string) Finding {
 	return Finding{
-		ID: "postgres.migrated", Level: Error, What: fmt.Sprintf("tables are missing: %s", strings.Join(missing, ", ")), Fix: "ebb migrate",
+		ID: "postgres.migrated", Level: Error, What: fmt.Sprintf("tables are missing: %s", strings.Join(missing, ", ")), Fix: "ebb admin migrate",
 	}
 }

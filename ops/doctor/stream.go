@@ -70,7 +70,7 @@ func (d *Doctor) checkPartitions(ctx context.Context) ([]Finding, error) {
 	_, err = pgx.ForEachRow(rows, []any{&table, &day}, func() error {
 		out = append(out, Finding{Level: Warn,
 			What: fmt.Sprintf("%s has no partition for %s: rows go to the default partition, which cannot be dropped", table, day),
-			Fix:  "run ebb producer and ebb compensator, which create partitions hourly, or SELECT " + table + "_make_partitions()"})
+			Fix:  "run ebb run producer and ebb run compensator, which create partitions hourly, or SELECT " + table + "_make_partitions()"})
 		return nil
 	})
 	return out, err
@@ -148,7 +148,7 @@ func (d *Doctor) checkRelay(ctx context.Context) ([]Finding, error) {
 	err := relay.Preflight(ctx, d.relayConfig())
 	if relay.IsRejected(err) {
 		return []Finding{
-			{Level: Error, What: err.Error(), Fix: "follow the instructions in the message; ebb relay exits with the same error"},
+			{Level: Error, What: err.Error(), Fix: "follow the instructions in the message; ebb run relay exits with the same error"},
 		}, nil
 	}
 	return nil, err

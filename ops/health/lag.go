@@ -43,7 +43,7 @@ type Snapshot struct {
 	// Missing lists topics that do not exist, except external ones. Reset lists those that were
 	// recreated, or that end before an offset that has been read.
 	Missing, Reset []string
-	// Own lists the topics that `ebb migrate` creates.
+	// Own lists the topics that `ebb admin migrate` creates.
 	Own []string
 }
 

@@ -117,7 +117,7 @@ func (p Probe) checkDatabase(ctx context.Context, spec *sources.Spec, s *Source)
 		err = p.checkTable(ctx, db, spec, s)
 	}
 	if err != nil {
-		s.fail(SourceUnchecked, "failed to check its database: "+err.Error(), "run `ebb doctor`")
+		s.fail(SourceUnchecked, "failed to check its database: "+err.Error(), "run `ebb status --all`")
 		return "not checked"
 	}
 	s.Slot = &slot
@@ -133,7 +133,7 @@ func (p Probe) checkDatabase(ctx context.Context, spec *sources.Spec, s *Source)
 				continue // starting a reader would not help
 			}
 			problem.Fatal = true
-			problem.Fix = fmt.Sprintf("start `ebb relay --source %s`, or with Debezium, run `ebb connector apply`", spec.Aggregate)
+			problem.Fix = fmt.Sprintf("start `ebb run relay --source %s`, or with Debezium, run `ebb admin connector apply`", spec.Aggregate)
 		}
 		s.Problems = append(s.Problems, problem)
 	}
@@ -174,7 +174,7 @@ func (p Probe) addReports(spec *sources.Spec, s *Source) {
 		s.fail(SourceStopped, failure, "if the error persists, fix its cause; streaming resumes automatically")
 	case s.Unchecked && !covered:
 		s.fail(SourceUnchecked, "its database was not checked, and no running relay or monitor reports on it",
-			"set "+spec.Outbox.Database+" for this process, or start `ebb relay --source "+spec.Aggregate+"`")
+			"set "+spec.Outbox.Database+" for this process, or start `ebb run relay --source "+spec.Aggregate+"`")
 	}
 }
 
@@ -217,7 +217,7 @@ func (p Probe) checkTopic(ctx context.Context, spec *sources.Spec, s *Source) st
 			"create it or start its producer; if the name is wrong, correct "+spec.File+" and run `ebb source apply`")
 		return "missing"
 	case err != nil:
-		s.fail(SourceUnchecked, "failed to check topic "+topic+": "+err.Error(), "run `ebb doctor`")
+		s.fail(SourceUnchecked, "failed to check topic "+topic+": "+err.Error(), "run `ebb status --all`")
 		return "not checked"
 	}
 	latest, err := admin.ListMaxTimestampOffsets(ctx, topic) // needs Kafka 3.0 (KIP-734)

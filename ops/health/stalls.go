@@ -103,7 +103,7 @@ func (t *LagTracker) Sample(ctx context.Context) error {
 	}
 	t.previous = current
 	var batch pgx.Batch // one transaction; the lock prevents deadlocks between trackers
-	batch.Queue("SELECT pg_advisory_xact_lock(hashtextextended('ebb consumer lag', 0))")
+	batch.Queue("SELECT pg_advisory_xact_lock(hashtextextended('ebb run consumer lag', 0))")
 	batch.Queue(sampleSQL, groups, topics, partitions, next)
 	if err := t.Pool.SendBatch(ctx, &batch).Close(); err != nil {
 		return fmt.Errorf("record consumer lag: %w", err)

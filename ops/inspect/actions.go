@@ -77,7 +77,7 @@ func AvailableActions(ctx context.Context, cfg StatusConfig, id saga.ID) ([]Avai
 		actions = append(actions, AvailableAction{
 			Action: Cancel, Saga: id.String(), Title: "Cancel " + a.Type,
 			Description: "Cancels the " + a.Type + " and undoes its completed steps in reverse order.",
-			Command:     "ebb cancel " + shell.Quote(key.String()) + " --reason TEXT",
+			Command:     "ebb saga cancel " + shell.Quote(key.String()) + " --reason TEXT",
 		})
 	}
 	return actions, err
@@ -168,7 +168,7 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step) []
 	case t.Reclassifiable() && t.Code == saga.ReasonUnmatched:
 		retryText, err = "Applies the latest result rules to the stored response. If none matches, retries the call where that is safe.", nil
 	}
-	add(Retry, "Retry "+name, retryText, "ebb retry "+s.ID.String()+" --destination "+t.Dest, err)
+	add(Retry, "Retry "+name, retryText, "ebb saga retry "+s.ID.String()+" --destination "+t.Dest, err)
 	if t.InDoubt || t.Dir == saga.Do && t.EffectRemains() { // otherwise it definitely had no effect
 		add(Happened, happened+t.Dest, "Marks the step as succeeded. First confirm that "+t.Dest+" processed the call.",
 			"ebb saga resolve "+step+" --happened"+response,

@@ -197,7 +197,7 @@ func TestAvailableActions_ListsCancelLast(t *testing.T) {
 		require.NoError(t, err)
 		last := actions[len(actions)-1]
 		require.Equal(t, offered, last.Action == inspect.Cancel, "%s: %+v", status, actions)
-		require.Equal(t, offered, last.Command == "ebb cancel order/1 --reason TEXT")
+		require.Equal(t, offered, last.Command == "ebb saga cancel order/1 --reason TEXT")
 	}
 	_, err := h.pool.Exec(t.Context(), "INSERT INTO ebb.events (id, type, aggregate_type, aggregate_id, aggregate_version, "+
 		"schema_id, encrypted) VALUES ($1, 'Other', 'order', '1', 9, 1, false)",

@@ -279,11 +279,11 @@ func (w *backlogRow) cause() Cause {
 			"no process serves the Go handler %s; %s %s", w.name, oldest, formatTime(w.since))
 	case w.unattended == "undo":
 		c.direction = w.unattended
-		return newCause(Unattended, w.since, "ebb compensator # or ebb up",
+		return newCause(Unattended, w.since, "ebb run compensator # or ebb up",
 			"no compensator is running for %s; %s %s", w.name, oldest, formatTime(w.since))
 	case w.unattended != "":
 		c.direction = w.unattended
-		return newCause(Unattended, w.since, "ebb consumer # or ebb up",
+		return newCause(Unattended, w.since, "ebb run consumer # or ebb up",
 			"no consumer is running for %s; %s %s", w.name, oldest, formatTime(w.since))
 	case w.failing != nil:
 		c.Late = c.Late || w.failingLong
@@ -309,7 +309,7 @@ func (w *backlogRow) hold() Cause {
 		Next: "ebb destination compensate " + w.name + " --reason TEXT",
 	}
 	if w.heldOrders > 0 {
-		c.Next = "ebb retry --destination " + w.name + " --cause " + saga.HoldKeyword + " --reason TEXT" + afterFixHint +
+		c.Next = "ebb saga retry --destination " + w.name + " --cause " + saga.HoldKeyword + " --reason TEXT" + afterFixHint +
 			"; if the rejections are valid: " + c.Next
 	}
 	c.describe(fmt.Sprintf("compensation has been on hold since %s: %s", formatTime(w.held), w.holdReason),
@@ -320,9 +320,9 @@ func (w *backlogRow) hold() Cause {
 // suggestedFix returns the suggested fix for a misconfigured destination.
 func (w *backlogRow) suggestedFix() string {
 	if w.code == saga.ReasonInvalidEnv {
-		return "set " + w.codeArg + " and restart `ebb consumer` and `ebb compensator`, or `ebb up`"
+		return "set " + w.codeArg + " and restart `ebb run consumer` and `ebb run compensator`, or `ebb up`"
 	}
-	return "fix the destination file or the value it references; calls resume automatically, but a changed undo parks until `ebb retry`"
+	return "fix the destination file or the value it references; calls resume automatically, but a changed undo parks until `ebb saga retry`"
 }
 
 // countWaiting formats a number of waiting aggregates of the given types.

@@ -98,8 +98,8 @@ func TestCauses(t *testing.T) {
 		"quota":  {inspect.Failing, `^quota has been failing`, "ebb destination pause quota"},
 		"spent":  {inspect.Failing, `^spent has been failing`, "ebb destination pause spent"},
 		"deals":  {inspect.Busy, `^deals is busy; the oldest order has been waiting ` + since + `; 2 orders waiting$`, "wait for the backlog"},
-		"stamps": {inspect.Unattended, `^no consumer is running for stamps; the oldest order has been waiting ` + since, "ebb consumer"},
-		"gifts":  {inspect.Unattended, `^no compensator is running for gifts`, "ebb compensator"},
+		"stamps": {inspect.Unattended, `^no consumer is running for stamps; the oldest order has been waiting ` + since, "ebb run consumer"},
+		"gifts":  {inspect.Unattended, `^no compensator is running for gifts`, "ebb run compensator"},
 		"loyalty": {
 			inspect.Misconfigured, `^loyalty has been misconfigured ` + since + `: base_url \$\{env:LOYALTY_URL\} is not set; 2 orders waiting$`,
 			"set LOYALTY_URL",

@@ -133,7 +133,7 @@ func DeadLetterByID(ctx context.Context, pool *pgxpool.Pool, id int64) (FullDead
 		Scan(append(l.columns(), &headers, (*[]byte)(&l.Value))...)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
-		return l, fmt.Errorf("%w: %d; see `ebb dlq`", ErrNoDeadLetter, id)
+		return l, fmt.Errorf("%w: %d; see `ebb dlq list`", ErrNoDeadLetter, id)
 	case err != nil:
 		return l, fmt.Errorf("read dead letter: %w", err)
 	}
@@ -177,7 +177,7 @@ func delayedOutcomes(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause,
 		}
 		c.What = fmt.Sprintf("outcomes of source %s are delayed: %s; Ebb has been retrying since %s for %s",
 			source, reason, formatTime(&c.Since), strings.Join(waiting, ", "))
-		c.Next = fmt.Sprintf("ebb redrive %d --reason TEXT # retries now; add --dismiss to skip this outcome of %s", id, waiting[0])
+		c.Next = fmt.Sprintf("ebb dlq retry %d --reason TEXT # retries now; use dlq dismiss to skip this outcome of %s", id, waiting[0])
 		return c, nil
 	})
 	if err != nil {

@@ -66,7 +66,7 @@ func scanDoubt(row pgx.CollectableRow) (Cause, error) {
 		countWaiting(c.Orders, c.OldestAggregate))
 	c.Next = "ebb why " + c.oldestSaga.String() + " # Ebb keeps trying, and parks the step if that does not help"
 	if code == saga.ReasonUnmatched {
-		c.Next = "ebb retry " + c.oldestSaga.String() + " --destination " + c.Destination + " --reason TEXT" + afterRuleHint
+		c.Next = "ebb saga retry " + c.oldestSaga.String() + " --destination " + c.Destination + " --reason TEXT" + afterRuleHint
 	}
 	return c, nil
 }

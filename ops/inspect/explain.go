@@ -150,7 +150,7 @@ func (x *explainer) sagaReason(steps []sagastore.StepView) (waits, next string) 
 	case x.saga.State != saga.Failing.String():
 		return "", ""
 	case x.noCompensator:
-		return "no compensator is running", "ebb compensator # or ebb up"
+		return "no compensator is running", "ebb run compensator # or ebb up"
 	}
 	return "queued for compensation", ""
 }
@@ -279,7 +279,7 @@ func (x *explainer) parkedForAll(t sagastore.StepView) string {
 	var next string
 	switch x.bestAction(t).Action {
 	case Retry:
-		next = "ebb retry " + filters + " --reason TEXT" + retryHint(step)
+		next = "ebb saga retry " + filters + " --reason TEXT" + retryHint(step)
 	case Happened:
 		next = x.parked(t)
 	default:

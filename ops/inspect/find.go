@@ -230,10 +230,10 @@ func (a *Explanation) addOperation(ctx context.Context, cfg StatusConfig, id str
 		return fmt.Errorf("read operations: %w", err)
 	case state == "PAUSED":
 		a.Why += fmt.Sprintf("; queued in operation %d (%s), which is paused%s", operation, action, reasonSuffix(note))
-		a.Next = fmt.Sprintf("ebb operations resume %d --reason TEXT", operation)
+		a.Next = fmt.Sprintf("ebb operation resume %d --reason TEXT", operation)
 	default:
 		a.Why += fmt.Sprintf("; queued in operation %d (%s)", operation, action)
-		a.Next = fmt.Sprintf("ebb operations show %d", operation)
+		a.Next = fmt.Sprintf("ebb operation show %d", operation)
 	}
 	return nil
 }
@@ -277,7 +277,7 @@ func withoutSaga(ctx context.Context, cfg StatusConfig, key sagastore.Key) (Expl
 	case len(problems) > 0:
 		a.Why, a.Next = a.Why+": "+problems[0].What, problems[0].Next
 	case !consuming:
-		a.Why, a.Next = a.Why+": no consumer is running", "ebb consumer # or ebb up"
+		a.Why, a.Next = a.Why+": no consumer is running", "ebb run consumer # or ebb up"
 	default:
 		a.Next = "ebb status"
 	}
@@ -304,6 +304,6 @@ func explainDeadLetter(ctx context.Context, cfg StatusConfig, ref string) (a Exp
 		return a, fmt.Errorf("search dead letters: %w", err)
 	}
 	a.Why = fmt.Sprintf("its record in %s is dead letter %d: %s", topic, id, reason)
-	a.Next = fmt.Sprintf("ebb redrive %d --reason TEXT", id) + afterFixHint
+	a.Next = fmt.Sprintf("ebb dlq retry %d --reason TEXT", id) + afterFixHint
 	return a, nil
 }

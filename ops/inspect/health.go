@@ -87,7 +87,7 @@ func identityProblems(ctx context.Context, cfg StatusConfig, kafka kafkaState) (
 		return []Cause{{Kind: Recovery, What: "the database does not match Kafka: " + rejected.What, Next: rejected.Fix()}}, nil
 	}
 	if err != nil {
-		return []Cause{{Kind: Unchecked, What: "failed to compare the database with Kafka: " + err.Error(), Next: "ebb doctor"}}, nil
+		return []Cause{{Kind: Unchecked, What: "failed to compare the database with Kafka: " + err.Error(), Next: "ebb status --all"}}, nil
 	}
 	return nil, nil
 }
@@ -162,10 +162,10 @@ func missingServices(latest map[string]*sagastore.Version, started map[string]bo
 	})
 	if len(unserved) > 0 {
 		what := "no consumer is running for " + strings.Join(unserved, ", ")
-		problems = append(problems, Cause{Kind: Unattended, What: what, Next: "ebb consumer # or ebb up"})
+		problems = append(problems, Cause{Kind: Unattended, What: what, Next: "ebb run consumer # or ebb up"})
 	}
 	if !started[heartbeat.Compensator] {
-		problems = append(problems, Cause{Kind: Unattended, What: "no compensator is running", Next: "ebb compensator # or ebb up"})
+		problems = append(problems, Cause{Kind: Unattended, What: "no compensator is running", Next: "ebb run compensator # or ebb up"})
 	}
 	return problems
 }
@@ -205,7 +205,7 @@ func unattendedCancels(ctx context.Context, cfg StatusConfig, started map[string
 		return nil, err
 	}
 	what := fmt.Sprintf("operation %d cannot cancel its orders: no order service is running", id)
-	return []Cause{{Kind: Unattended, What: what, Next: "ebb producer # or ebb up"}}, nil
+	return []Cause{{Kind: Unattended, What: what, Next: "ebb run producer # or ebb up"}}, nil
 }
 
 // stalls returns one problem for each consumer group with unread records that make no progress.

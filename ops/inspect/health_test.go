@@ -146,14 +146,14 @@ func TestStatus_ReportsDeadInstancesUntilReplacedOrPruned(t *testing.T) {
 	t.Parallel()
 	f := newHealthFixture(t)
 	f.startService("monitor", "ebb_pipeline")(errors.New("disk full"))
-	require.Regexp(t, "ebb monitor .* exited at .*: work: disk full", f.problems(inspect.Service))
+	require.Regexp(t, "ebb run monitor .* exited at .*: work: disk full", f.problems(inspect.Service))
 
 	f.exec(`INSERT INTO ebb.services (id, service, host, pid, seen_at)
 		VALUES ('a', 'consumer', 'a', 1, now() - interval '1 min'), ('b', 'consumer', 'b', 1, now() + interval '1 hour')`)
 	f.awaitServiceProblems("has died", 2) // b died before the clock was set back
 	f.startService("consumer", "ebb_pipeline")
 	f.awaitServiceProblems("has died", 1)
-	require.Contains(t, f.problems(inspect.Service), "ebb monitor")
+	require.Contains(t, f.problems(inspect.Service), "ebb run monitor")
 
 	require.NoError(t, heartbeat.Prune(t.Context(), f.Pool))
 	require.Empty(t, f.problems(inspect.Service))
@@ -311,7 +311,7 @@ func TestStatus_NamesWhySlotHasNoReader(t *testing.T) {
 	s, err := inspect.ReadStatus(t.Context(), f.StatusConfig)
 	require.NoError(t, err)
 	require.Regexp(t, "has no reader .*: connector: RecordTooLargeException$", s.Problems[0].What)
-	require.NotContains(t, s.Problems[0].Next, "ebb relay")
+	require.NotContains(t, s.Problems[0].Next, "ebb run relay")
 }
 
 func TestStatus_ReportsOneInstanceOfCrashLoop(t *testing.T) {

@@ -87,7 +87,7 @@ func explainInactiveSlot(ctx context.Context, cfg StatusConfig, p *monitor.Probl
 	for _, check := range []string{heartbeat.CheckRelay, heartbeat.CheckConnector} {
 		for _, in := range instances {
 			if failure := in.Failure(check); failure != "" && !in.Silent && in.ExitError == "" {
-				p.What, p.Fix = p.What+": "+failure, "fix that error; run `ebb doctor` for details"
+				p.What, p.Fix = p.What+": "+failure, "fix that error; run `ebb status --all` for details"
 				return nil
 			}
 		}
@@ -126,7 +126,7 @@ func readKafka(ctx context.Context, cfg StatusConfig) kafkaState {
 
 func kafkaUnchecked(err error) kafkaState {
 	return kafkaState{state: "not checked", problems: []monitor.Problem{{
-		Fatal: true, What: "failed to check Kafka for unread records: " + err.Error(), Fix: "ebb doctor",
+		Fatal: true, What: "failed to check Kafka for unread records: " + err.Error(), Fix: "ebb status --all",
 	}}}
 }
 
@@ -147,7 +147,7 @@ func queryKafka(ctx context.Context, cfg StatusConfig) kafkaState {
 	}
 	out := kafkaState{Snapshot: snapshot, checked: true, state: fmt.Sprintf("%d unread records", unread)}
 	for _, topic := range snapshot.Missing {
-		what, fix := "topic "+topic+" is missing: streaming will stop at the first event for this topic", "ebb migrate"
+		what, fix := "topic "+topic+" is missing: streaming will stop at the first event for this topic", "ebb admin migrate"
 		if !slices.Contains(snapshot.Own, topic) {
 			what = "topic " + topic + " is missing: a destination subscribes to it, but no source writes to it"
 			fix = "correct the destination's `aggregate`, or add the source; see `ebb source add --help`"

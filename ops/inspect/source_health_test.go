@@ -79,12 +79,12 @@ func TestStatus_ReportsTableSource(t *testing.T) {
 	require.Regexp(t, "does not exist.*-> run `ebb recover --source booking`", f.source("booking"))
 
 	f.exec("SELECT pg_create_logical_replication_slot($1, 'pgoutput')", stream)
-	require.Regexp(t, "(?s)^table public.Events, slot .* has no reader, .* behind, no events in Kafka.*`ebb relay --source booking`",
+	require.Regexp(t, "(?s)^table public.Events, slot .* has no reader, .* behind, no events in Kafka.*`ebb run relay --source booking`",
 		f.source("booking"))
 
 	stop := f.startService(heartbeat.Relay([]string{"booking"}), "none", "source booking: the database was restored")
-	f.awaitSource("booking", "ebb relay --source booking reports: the database was restored")
-	require.NotContains(t, f.source("booking"), "start `ebb relay")
+	f.awaitSource("booking", "ebb run relay --source booking reports: the database was restored")
+	require.NotContains(t, f.source("booking"), "start `ebb run relay")
 	require.Empty(t, f.problems(inspect.Service), "the failure is reported once")
 	stop(nil)
 
@@ -106,7 +106,7 @@ func TestStatus_ReliesOnHeartbeatsForUnresolvedDatabase(t *testing.T) {
 	f.awaitSource("booking", "unhealthy=false")
 	require.Contains(t, f.source("booking"), "not checked")
 	f.startService(heartbeat.Monitor, "none", "source booking: slot is lost")
-	f.awaitSource("booking", "ebb monitor reports: slot is lost")
+	f.awaitSource("booking", "ebb run monitor reports: slot is lost")
 	stop(nil)
 
 	require.NoError(t, os.WriteFile(path, []byte("postgres://u:secret@/db?host="+t.TempDir()), 0o600))

@@ -101,7 +101,7 @@ func TestResolve_TypeAndID(t *testing.T) {
 
 	actions, err := inspect.AvailableActions(t.Context(), s.StatusConfig, odd)
 	require.NoError(t, err)
-	require.Equal(t, `ebb cancel 'booking/it'\''s eu/1' --reason TEXT`, actions[len(actions)-1].Command)
+	require.Equal(t, `ebb saga cancel 'booking/it'\''s eu/1' --reason TEXT`, actions[len(actions)-1].Command)
 }
 
 func TestResolve_FindsCloudEventByID(t *testing.T) {

@@ -105,7 +105,7 @@ func ReadStatus(ctx context.Context, cfg StatusConfig) (s Status, err error) {
 // unreadOrders checks the order service's latest 1,000 orders for events that no consumer has read
 // after a minute.
 func unreadOrders(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
-	c := Cause{Kind: Stream, Next: "run `ebb doctor` to check that events reach Kafka and consumers are running"}
+	c := Cause{Kind: Stream, Next: "run `ebb status --all` to check that events reach Kafka and consumers are running"}
 	orders, err := SampleOrders(ctx, cfg, sources.SampleFilter{Pending: true, Latest: 1000})
 	if err == nil {
 		orders, err = WithoutSaga(ctx, cfg.Pool, orders)
@@ -142,7 +142,7 @@ func unreadable(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, erro
 	if len(groups) == 0 {
 		return nil, nil
 	}
-	c := Cause{Kind: Unreadable, Since: groups[0].First, Next: "ebb redrive --dry-run" + afterFixHint}
+	c := Cause{Kind: Unreadable, Since: groups[0].First, Next: "ebb dlq retry --dry-run" + afterFixHint}
 	records := int64(0)
 	for _, g := range groups {
 		records += g.Count
@@ -176,7 +176,7 @@ func invalidFiles(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, er
 // failedOrders reports rejected or canceled orders that are stuck because no compensator is
 // running.
 func failedOrders(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
-	c := Cause{Kind: Unattended, Next: "ebb compensator # or ebb up"}
+	c := Cause{Kind: Unattended, Next: "ebb run compensator # or ebb up"}
 	var types []string
 	err := cfg.Pool.QueryRow(ctx,
 		`SELECT count(*), coalesce(min(failing_since), 'epoch'), array_agg(DISTINCT aggregate_type) FROM ebb.sagas

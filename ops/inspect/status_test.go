@@ -41,11 +41,11 @@ func TestStatus_ReportsFailedOrdersAndDeadLetters(t *testing.T) {
 		state, revision, failing_since, lock_key, topic, partition, record_offset)
 		VALUES ($1, 'OrderCreated', 'create', 'order', '7', 1, 'FAILING', 1, now() - interval '5 min', 1, 't', 0, 0)`, uuid.Must(uuid.NewV7()))
 	require.Len(t, problems(), 1)
-	require.Regexp(t, `^no compensator is running; .*; 1 order waiting ebb compensator`, problems()[0])
+	require.Regexp(t, `^no compensator is running; .*; 1 order waiting ebb run compensator`, problems()[0])
 	exec("INSERT INTO ebb.workers (id, worker_group, host, pid) VALUES ('w', 'undo billing', '', 1)")
 	require.Empty(t, problems())
 	exec("INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers) VALUES ('t', 0, 7, 'no header id', '[]')")
-	require.Regexp(t, `^1 record could not be read since .*: no header id ebb redrive --dry-run # after fixing`, problems()[0])
+	require.Regexp(t, `^1 record could not be read since .*: no header id ebb dlq retry --dry-run # after fixing`, problems()[0])
 }
 
 func TestStatus_ReportsCallsThatStayInDoubt(t *testing.T) {

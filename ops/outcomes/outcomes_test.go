@@ -111,7 +111,7 @@ func TestWebhook_FailingOutcomeDelaysOnlyItsAggregate(t *testing.T) {
 			require.NoError(t, runner.Err())
 			cause := b.delayedCause()
 			require.Regexp(t, "booking/bad$", cause.What)
-			require.Contains(t, cause.Next, "ebb redrive 1 ")
+			require.Contains(t, cause.Next, "ebb dlq retry 1 ")
 
 			if action == bulk.Redrive {
 				to.fail("")

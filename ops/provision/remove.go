@@ -101,7 +101,7 @@ func (j *job) dropStream(ctx context.Context, err error) Removal {
 	if err == nil && j.slot.ours {
 		var released bool
 		if released, err = j.await(ctx, func() (bool, error) { return j.tryDropSlot(ctx) }); err == nil && !released {
-			err = errors.New("the slot is still in use; with Debezium, first run `ebb connector apply` to delete the source's connector")
+			err = errors.New("the slot is still in use; with Debezium, first run `ebb admin connector apply` to delete the source's connector")
 		}
 	}
 	if err != nil {

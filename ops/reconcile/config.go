@@ -60,7 +60,7 @@ type SlotBehindError struct {
 }
 
 func (e *SlotBehindError) Error() string {
-	return fmt.Sprintf("slot %s did not confirm the latest rows within %s; start the relay or connector and retry, or run ebb doctor",
+	return fmt.Sprintf("slot %s did not confirm the latest rows within %s; start the relay or connector and retry, or run ebb status --all",
 		e.Slot, e.Waited)
 }
 

@@ -142,7 +142,7 @@ func (c Config) read(ctx context.Context, from time.Time) (*window, error) {
 	})
 	var pgErr *pgconn.PgError
 	if errors.As(err, &pgErr) && pgErr.Code == "42501" { // insufficient_privilege
-		return nil, fmt.Errorf("read outboxes: %s; use a database role that can read every outbox, such as the one for ebb migrate",
+		return nil, fmt.Errorf("read outboxes: %s; use a database role that can read every outbox, such as the one for ebb admin migrate",
 			pgErr.Message)
 	}
 	if err != nil {

@@ -32,7 +32,7 @@ type NoConnectorError struct {
 func (e *NoConnectorError) Error() string {
 	return fmt.Sprintf("connector %s does not exist in Kafka Connect; nothing was changed. Create it with "+
 		"%s and run %s again, or pass --connect= if you use the relay",
-		e.Name, connector.Command("connector apply --stopped", e.Source), connector.Command("recover", e.Source))
+		e.Name, connector.Command("admin connector apply --stopped", e.Source), connector.Command("recover", e.Source))
 }
 
 // FindConnector reads the state and position of a connector. It returns a [*NoConnectorError] if

@@ -61,7 +61,7 @@ func (r *Recovery) applyEntry(ctx context.Context, out *Report, e sagastore.Entr
 	}
 	var erasure sagastore.Erasure
 	if e.Data == nil || json.Unmarshal(*e.Data, &erasure) != nil {
-		return &sagastore.UnrestorableError{Reason: "the entry is incomplete; run ebb erase again"}
+		return &sagastore.UnrestorableError{Reason: "the entry is incomplete; run ebb admin erase again"}
 	}
 	if erasure.Final && slices.Contains(out.Changes.ConflictingIDs, erasure.ID) {
 		return &sagastore.UnrestorableError{Reason: "the ID belongs to another aggregate"}

@@ -181,7 +181,7 @@ func (s *Source) findLost(ctx context.Context, h *history, rows []row) error {
 
 func (r *SourceReport) noteChangedRows(c comparison) {
 	if len(c.reused) > 0 {
-		r.note("rows %s reuse the IDs of lost events and become dead letters; `ebb redrive` sends them as new events",
+		r.note("rows %s reuse the IDs of lost events and become dead letters; `ebb dlq retry` sends them as new events",
 			strings.Join(c.reused, ", "))
 	}
 	switch {
@@ -190,7 +190,7 @@ func (r *SourceReport) noteChangedRows(c comparison) {
 		r.note("rows %s were updated after they were streamed, and are not sent again", abbreviate(c.updated))
 	default:
 		r.note("rows %s have the ID, aggregate and type of a known event, so each may be the same event with an updated payload; "+
-			"sending it with `ebb redrive` would repeat its calls, so dismiss its dead letter unless the service confirms that it is new",
+			"sending it with `ebb dlq retry` would repeat its calls, so dismiss its dead letter unless the service confirms that it is new",
 			strings.Join(c.updated, ", "))
 	}
 }

@@ -44,5 +44,5 @@
 // for a lock, because writers would queue behind it, and leaves a busy partition for the next run.
 // It cannot detach CONCURRENTLY, which PostgreSQL rejects for a table with a default partition.
 //
-// The database role must own the tables, as the role used for `ebb migrate` does.
+// The database role must own the tables, as the role used for `ebb admin migrate` does.
 package retention

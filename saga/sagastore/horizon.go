@@ -72,7 +72,7 @@ func (s *Store) erasedUntil(ctx context.Context, events []*Event) (map[Key]time.
 	return out, nil
 }
 
-// countIgnored updates the count of ignored records that `ebb doctor` reports.
+// countIgnored updates the count of ignored records that `ebb status --all` reports.
 func (u *unitOfWork) countIgnored(ctx context.Context) error {
 	if u.ignored == 0 {
 		return nil

@@ -209,7 +209,7 @@ func registerTypes(ctx context.Context, conn *pgx.Conn) error {
 		return fmt.Errorf("load types of schema ebb: %w", err)
 	}
 	if len(found) < len(types) {
-		return fmt.Errorf("schema ebb has %d of the %d required types; run `ebb migrate`", len(found), len(types))
+		return fmt.Errorf("schema ebb has %d of the %d required types; run `ebb admin migrate`", len(found), len(types))
 	}
 	for _, t := range found {
 		m.RegisterType(t)

@@ -108,7 +108,7 @@ func (u *unitOfWork) restore(loss Loss, l *Lost, a *saga.Aggregate) {
 }
 
 // recoveredWorker marks restored calls. They are recorded at the time of their event, because
-// `ebb replay --again` selects calls by time.
+// `ebb replay --mode resend` selects calls by time.
 const recoveredWorker = "recovered"
 
 // saveRestored stores a restored step's response, which is needed to render later steps and its

@@ -129,7 +129,7 @@ func (s *Session) preflight(ctx context.Context) error {
 func CheckDatabase(ctx context.Context, db pgsession.Database, tables []string) error {
 	missing, err := pgsession.MissingTables(ctx, db, tables)
 	if len(missing) > 0 {
-		return fmt.Errorf("tables are missing: %s; run `ebb migrate`", strings.Join(missing, ", "))
+		return fmt.Errorf("tables are missing: %s; run `ebb admin migrate`", strings.Join(missing, ", "))
 	}
 	if err != nil {
 		return nil

@@ -112,7 +112,7 @@ func (s *stack) destinationFaults() []fault {
 			require.NoError(s.t, client.ProduceSync(testkit.Context(s.t), &kgo.Record{Topic: testkit.TopicOrder, Value: []byte("{}")}).FirstErr())
 		}, func(a alert) {
 			require.Contains(s.t, s.follow(a), testkit.TopicOrder)
-			s.ebb("ebb redrive --dismiss --reason TEXT")
+			s.ebb("ebb dlq dismiss --reason TEXT")
 		}},
 	}
 }
@@ -295,7 +295,7 @@ func (s *stack) ebb(command string) string {
 }
 
 // needsConfirmation matches the commands that prompt an operator; the test has no terminal.
-var needsConfirmation = regexp.MustCompile(`ebb (retry|replay|cancel|redrive|destination compensate|saga (resolve|compensate|keep))\b`)
+var needsConfirmation = regexp.MustCompile(`ebb (replay|dlq (retry|dismiss)|destination compensate|saga (retry|cancel|resolve|compensate|keep))\b`)
 
 var quoted = regexp.MustCompile("`(ebb [^`]+)`")
 

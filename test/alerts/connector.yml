@@ -16,7 +16,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, job: ebb, service: monitor }
             exp_annotations:
-              summary: "The connector was restarted 6 times in 30 minutes: run `ebb doctor` for details"
+              summary: "The connector was restarted 6 times in 30 minutes: run `ebb status --all` for details"
               runbook: docs/reference/monitoring.md#ebbconnectorrestarts
       - eval_time: 60m
         alertname: EbbConnectorRestarts
@@ -25,5 +25,5 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page, service: monitor, check: connector }
             exp_annotations:
-              summary: "monitor is not ready: connector. Run `ebb health` in its container for details"
+              summary: "monitor is not ready: connector. Run `ebb admin ready` in its container for details"
               runbook: docs/reference/monitoring.md#ebbnotready

@@ -48,7 +48,7 @@ func catchUp(ctx context.Context, b *bench) error {
 				return err
 			}
 			before := s.cpu(ctx)
-			pid, err := s.start(ctx, "consumer", "--ops", "127.0.0.1:0")
+			pid, err := s.start(ctx, "run", "consumer", "--ops", "127.0.0.1:0")
 			if err != nil {
 				return err
 			}

@@ -168,7 +168,7 @@ func (h *host) upSplit(ctx context.Context, services ...string) (addresses, erro
 		return at, err
 	}
 	for _, name := range services {
-		if _, err := h.start(ctx, name, "--ops", "127.0.0.1:0"); err != nil {
+		if _, err := h.start(ctx, "run", name, "--ops", "127.0.0.1:0"); err != nil {
 			return at, err
 		}
 	}

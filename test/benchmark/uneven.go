@@ -121,7 +121,7 @@ func (s shop) runParkedQueue(ctx context.Context, n int) error {
 		return err
 	}
 	s.api.heal()
-	return s.run(ctx, "retry", "purchase/"+hotID, "--yes", "--reason", "the API is fixed")
+	return s.run(ctx, "saga", "retry", "purchase/"+hotID, "--yes", "--reason", "the API is fixed")
 }
 
 // pending checks that steps that wait for a poll do not count as a backlog. A consumer stops reading

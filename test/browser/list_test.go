@@ -24,7 +24,7 @@ func TestConsole_FollowsCountToListAndAudit(t *testing.T) {
 	b.checkPage("headline")
 	b.script(`Object.defineProperty(navigator, "clipboard", {value: {writeText: async text => { window.copied = text }}});
 		document.querySelector(".copy").click()`)
-	b.until(`window.copied?.startsWith("ebb retry --destination payment")`, "the command is copied")
+	b.until(`window.copied?.startsWith("ebb saga retry --destination payment")`, "the command is copied")
 
 	b.click(".impact a")
 	b.waitText("tbody tr", "requires operator action")

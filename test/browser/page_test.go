@@ -126,7 +126,7 @@ func TestOrder_ShowsWaitsAndAttention(t *testing.T) {
 	b.fill("#reason", "customer request")
 	b.click(`main button[type="submit"]`)
 	b.waitText("#why", "status 422")
-	b.waitText(".action.first", "ebb retry")
+	b.waitText(".action.first", "ebb saga retry")
 	b.checkPage("attention")
 	b.open("/orders?attention=true")
 	b.waitText("#live tbody tr", "needs attention")
@@ -134,7 +134,7 @@ func TestOrder_ShowsWaitsAndAttention(t *testing.T) {
 
 	s.sim.RemoveFault("reject")
 	b.click("#order-" + id)
-	out, code := s.CLI("retry", id, "--yes", "--reason", "the account is open again")
+	out, code := s.CLI("saga", "retry", id, "--yes", "--reason", "the account is open again")
 	require.Zero(t, code, out)
 	b.waitText("h1 .badge", "CANCELED")
 	b.waitGone(".why.unhealthy")

@@ -209,7 +209,7 @@ func (b *fixture) exec(t *testing.T, sql string) {
 	require.NoError(t, err)
 }
 
-// createTopics creates the topics as `ebb migrate` does, sized for the largest record, and opens a
+// createTopics creates the topics as `ebb admin migrate` does, sized for the largest record, and opens a
 // reader on them.
 func (b *fixture) createTopics(t *testing.T) {
 	t.Helper()

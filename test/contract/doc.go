@@ -1,5 +1,5 @@
 // Package contract verifies that the relay produces the same output as Debezium. The relay and the
-// real connector, configured as by `ebb connector apply`, read the same database actions from one
+// real connector, configured as by `ebb admin connector apply`, read the same database actions from one
 // write-ahead log and write to a real Kafka. Every record must match byte for byte in topic,
 // partition, key, headers, header order and value. [Differences] lists the exceptions, and
 // docs/reference/kafka-records.md explains them.
@@ -18,7 +18,7 @@
 //
 // `make bench-cdc` (build tag bench) benchmarks both on the same containers. See bench_test.go.
 //
-// `ebb relay --takeover` and `--hand-back` are killed at each of their failpoints and rerun against
+// `ebb run relay --takeover` and `--hand-back` are killed at each of their failpoints and rerun against
 // the same connector and Kafka. `ebb recover` is also killed and rerun, with a connector whose
 // offsets are wrong.
 //

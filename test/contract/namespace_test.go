@@ -38,9 +38,9 @@ func TestG12_RecoveryLeavesOtherNamespaceUntouched(t *testing.T) {
 
 	restored.Stop()
 	restored.awaitPublished(t)
-	restored.Run(0, "connector", "apply", "--stopped")
+	restored.Run(0, "admin", "connector", "apply", "--stopped")
 	restored.restore(t, "/tmp/backup.sql")
-	restored.Run(exitRejected, "compensator")
+	restored.Run(exitRejected, "run", "compensator")
 	require.Contains(t, restored.Run(exitRejected, "recover", "--takeover", "--namespace", other.namespace), "belongs to namespace")
 	other.confirm("during the outage")
 
@@ -52,7 +52,7 @@ func TestG12_RecoveryLeavesOtherNamespaceUntouched(t *testing.T) {
 	require.Contains(t, restored.Run(0, "recover", "--reason", "restored", "--in-flight", "1ms"), "orders lost 1\n")
 	require.Equal(t, before, other.snapshot(t))
 
-	restored.Run(0, "connector", "restart")
+	restored.Run(0, "admin", "connector", "restart")
 	restored.start()
 	other.start()
 	other.confirm("after the recovery")
@@ -93,7 +93,7 @@ func install(t *testing.T, namespace string) *installation {
 	require.NoError(t, err)
 	i.Installation = harness.NewInstallation(t, "EBB_NAMESPACE="+namespace, "EBB_DSN="+i.dsn, "EBB_BROKERS="+containers.brokers,
 		"EBB_REGISTRY_URL="+registry+"/apis/ccompat/v7", "EBB_CONNECT_URL="+connectURL)
-	i.Run(0, "connector", "apply")
+	i.Run(0, "admin", "connector", "apply")
 	t.Cleanup(func() {
 		require.NoError(t, i.connect.Delete(context.Background(), names.Namespace(namespace).Connector()))
 	})

@@ -25,7 +25,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// TestG12_TakeoverSurvivesKills has `ebb relay` take over from the connector and hand back. Each
+// TestG12_TakeoverSurvivesKills has `ebb run relay` take over from the connector and hand back. Each
 // command is killed and rerun at every point where it changes the state of Connect, the slot or
 // Kafka. Every row must arrive with its ID, regardless of when it was written.
 func TestG12_TakeoverSurvivesKills(t *testing.T) {
@@ -36,7 +36,7 @@ func TestG12_TakeoverSurvivesKills(t *testing.T) {
 		topics: []string{"takeover"},
 	})
 	relay := func(failpoint, move string) *relayProcess {
-		return startEbb(t, failpoint, "relay", move, "--dsn", b.spec.DSN, "--name", "takeover", "--slot", "takeover")
+		return startEbb(t, failpoint, "run", "relay", move, "--dsn", b.spec.DSN, "--name", "takeover", "--slot", "takeover")
 	}
 	arrived := func(says func(context.Context) string) { b.reader.await(t, b.want, says) }
 	b.write(t, 20)
@@ -87,7 +87,7 @@ func TestG12_RecoveredConnectorSkipsNoEvents(t *testing.T) {
 
 	b.otherServer(t)
 	resetTopics(t)
-	startEbb(t, "", "migrate", "--dsn=").wait(t)
+	startEbb(t, "", "admin", "migrate", "--dsn=").wait(t)
 	recovery := []string{"recover", "--reason", "restored", "--in-flight", "1ms", "--name", "restored", "--slot", "restored"}
 	startEbb(t, "recover.groups=kill", recovery...).killed(t)
 	b.write(t, 10)

@@ -48,7 +48,7 @@ func TestUndo_SurvivesDefinitionChange(t *testing.T) {
 
 	// A dedicated consumer is valid for a removed destination, but not for one that never existed.
 	s.startSecond(simulator.Shipping)
-	out, code := s.run("consumer", "--destination", "warehouse", "--destinations", s.dir)
+	out, code := s.run("run", "consumer", "--destination", "warehouse", "--destinations", s.dir)
 	require.Equal(t, 2, code)
 	require.Contains(t, out, "no file in")
 

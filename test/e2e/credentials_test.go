@@ -36,7 +36,7 @@ func TestG13_CredentialsDoNotLeak(t *testing.T) {
 	s.await(ids[3], "CONFIRMED")
 	s.awaitAttention(ids[0], "misconfigured")
 	s.clearFaults()
-	out, code := s.ebb.CLI("retry", s.sagaID(ids[0]), "--yes", "--reason", "token fixed")
+	out, code := s.ebb.CLI("saga", "retry", s.sagaID(ids[0]), "--yes", "--reason", "token fixed")
 	require.Zero(t, code, out)
 	s.await(ids[0], "CONFIRMED")
 	s.oracle() // scans logs, files and every column

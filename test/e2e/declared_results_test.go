@@ -88,7 +88,7 @@ func TestUndoDelete_NotFoundNeedsRule(t *testing.T) {
 	b.awaitSagaState(expired, "COMPENSATING", "pay undo parked", "add `succeeded: status == 404 && ")
 
 	b.update(paidRule + deleteAt("bookings", `status == 200 || status in [404, 410] && response.code == "no_booking"`))
-	b.operate("retry", "--destination", "pay", "--yes")
+	b.operate("saga", "retry", "--destination", "pay", "--yes")
 	b.awaitSagaState(expired, "COMPENSATED")
 	require.Contains(t, b.sagaState(unrouted), "COMPENSATING")
 	require.True(t, b.isBooked("unrouted"))
@@ -106,7 +106,7 @@ func TestUndoDelete_RuleDoesNotApplyToReplacedRequest(t *testing.T) {
 	require.True(t, b.isBooked("a"))
 
 	b.update(paidRule + deleteAt("bookings", "status in [200, 404]"))
-	b.operate("retry", id, "--yes")
+	b.operate("saga", "retry", id, "--yes")
 	b.awaitSagaState(id, "COMPENSATED")
 	require.False(t, b.isBooked("a"))
 }
@@ -178,7 +178,7 @@ func TestUndo_CorrectedRulesFollowRename(t *testing.T) {
 	require.True(t, b.isBooked("failed"))
 
 	rename(`response.state in ["done", "gone"]`)
-	b.operate("retry", gone, "--yes")
+	b.operate("saga", "retry", gone, "--yes")
 	b.awaitSagaState(gone, "COMPENSATED")
 	require.False(t, b.isBooked("gone"))
 }
@@ -219,7 +219,7 @@ func TestWhen_AmbiguousComparisonParks(t *testing.T) {
 	b.awaitSagaState(unpaid, "RUNNING", "bank do parked", "when")
 
 	b.update(ledgerFile("when: 'has(event.total) ? number(event.total) >= 100 : event.paid == \"false\"'\n" + ledgerUndo))
-	b.operate("retry", "--destination", "bank")
+	b.operate("saga", "retry", "--destination", "bank")
 	b.awaitSagaState(small, "COMPLETED")
 	b.awaitSagaState(unpaid, "COMPLETED")
 	require.Empty(t, b.ledger("small"))

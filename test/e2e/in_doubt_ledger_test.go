@@ -184,11 +184,11 @@ func TestUnmatched_ClientErrorStaysInDoubt(t *testing.T) {
 
 	// The corrected requests have new keys.
 	b.update(strings.NewReplacer("/charge", `"/charge?v=2"`, "/refund", `"/refund?v=2"`).Replace(ledgerFile(ledgerUndo)))
-	out, code := b.run("retry", retried, "--yes", "--reason", "test")
+	out, code := b.run("saga", "retry", retried, "--yes", "--reason", "test")
 	require.NotZero(t, code, out)
 	b.operate("saga", "resolve", invalid, "bank", "--not-happened")
 	b.operate("saga", "resolve", canceled, "bank", "undo", "--not-happened")
-	b.operate("retry", canceled)
+	b.operate("saga", "retry", canceled)
 	b.awaitSagaState(invalid, "COMPLETED")
 	b.awaitSagaState(canceled, "COMPENSATED")
 	require.Equal(t, "charge refund", b.ledger("canceled"))
@@ -208,7 +208,7 @@ func TestUnmatched_ClientErrorIsLookedUp(t *testing.T) {
 	require.Equal(t, 1, b.posts("invalid"))
 
 	b.heal()
-	b.operate("retry", invalid)
+	b.operate("saga", "retry", invalid)
 	b.operate("saga", "compensate", canceled)
 	b.awaitSagaState(invalid, "COMPLETED")
 	b.awaitSagaState(canceled, "COMPENSATED")
@@ -227,7 +227,7 @@ func TestUnmatched_ReclassifiedDuringLookups(t *testing.T) {
 		return strings.Contains(b.outcomes(id, "bank"), "NOT_FOUND"), b.describeSteps(id)
 	})
 	b.update(strings.Replace(ledgerFile(slowLookup), "result: [ ", "result: [ { rejected: status == 400 }, ", 1))
-	b.operate("retry", id)
+	b.operate("saga", "retry", id)
 	b.awaitSagaState(id, "COMPENSATED")
 	require.Empty(t, b.ledger("a"))
 }
@@ -321,7 +321,7 @@ func TestInDoubt_ParksAfterMaxAttempts(t *testing.T) {
 	require.Contains(t, out, "retries exhausted")
 
 	b.heal()
-	b.operate("retry", id)
+	b.operate("saga", "retry", id)
 	b.awaitSagaState(id, "COMPLETED")
 	require.Equal(t, "charge", b.ledger("a"))
 }
@@ -335,7 +335,7 @@ func TestUnmatched_RejectedResendIsRefunded(t *testing.T) {
 		id := b.event(aggregate, "Placed", `{}`)
 		b.awaitSagaState(id, "COMPLETED")
 		b.fail(aggregate, "charge", invalidRequest)
-		b.run("replay", "bank", id, "--again", "--yes", "--reason", "it may be lost")
+		b.run("replay", "bank", id, "--mode", "resend", "--yes", "--reason", "it may be lost")
 		b.awaitSagaState(id, "COMPLETED", "no result rule matches")
 		b.operate("saga", "compensate", id)
 		b.awaitSagaState(id, "COMPENSATING", "succeeded before it was resent")
@@ -349,7 +349,7 @@ func TestUnmatched_RejectedResendIsRefunded(t *testing.T) {
 
 	id = cancelAfterResend("rule")
 	b.update(strings.Replace(ledgerFile(settings), "result: [ ", "result: [ { rejected: status == 400 }, ", 1))
-	b.operate("retry", id)
+	b.operate("saga", "retry", id)
 	b.awaitSagaState(id, "COMPENSATED")
 	require.Equal(t, "charge refund", b.ledger("rule"))
 }

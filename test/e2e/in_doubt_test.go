@@ -73,7 +73,7 @@ func TestInDoubt_RetriesExhausted(t *testing.T) {
 		require.Equal(t, "COMPENSATING", s.saga(id).State)
 		require.Empty(t, s.effects(id, simulator.Shipping, simulator.Undo), "dependencies must not be undone while the charge is in doubt")
 		s.clearFaults()
-		out, code := s.run("retry", s.sagaID(id), "--yes", "--reason", "the API works again")
+		out, code := s.run("saga", "retry", s.sagaID(id), "--yes", "--reason", "the API works again")
 		require.Zero(t, code, out)
 		s.await(id, "CANCELED")
 
@@ -101,10 +101,10 @@ func TestInDoubt_RetriesExhausted(t *testing.T) {
 			out, code := s.run("saga", "show", id)
 			require.Zero(t, code, out)
 			require.Contains(t, out, key)
-			out, code = s.run("retry", s.sagaID(id), "--dry-run")
+			out, code = s.run("saga", "retry", s.sagaID(id), "--dry-run")
 			require.Zero(t, code, out)
 			require.Contains(t, out, "not idempotent")
-			out, code = s.run("retry", s.sagaID(id), "--yes", "--reason", "it may be lost")
+			out, code = s.run("saga", "retry", s.sagaID(id), "--yes", "--reason", "it may be lost")
 			require.Equal(t, exitRejected, code, out)
 			require.Contains(t, out, "not idempotent")
 			out, code = s.run("saga", "resolve", "-y", s.sagaID(id), "inventory", "do", "--without-response",

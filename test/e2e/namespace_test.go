@@ -97,7 +97,7 @@ func TestNamespaces_ShareServers(t *testing.T) {
 	// For `ebb up`, commands take the namespace from the run file.
 	for foreign, cli := range map[string]func(...string) (string, int){second: up.CLI, first + ".": other.CLI} {
 		testkit.Eventually(t, func() (bool, string) {
-			out, code := cli("doctor")
+			out, code := cli("status", "--all")
 			return code == 0 && !strings.Contains(out, foreign), out
 		})
 	}
@@ -108,7 +108,7 @@ func TestNamespaces_ShareServers(t *testing.T) {
 	var sagaID string
 	require.NoError(t, db.QueryRow(t.Context(), "SELECT id::text FROM ebb.sagas WHERE aggregate_id = 'rome'").Scan(&sagaID))
 	require.Equal(t, inbox.EventID(names.Namespace(second), "trip", "7007").String(), sagaID)
-	other.Run(0, "reconcile")
+	other.Run(0, "recover", "--dry-run")
 	require.Contains(t, other.Run(0, "source", "list", "--json"), `"topic":"`+second+`.outbox.event.trip"`)
 	requireOtherNamespacesRejected(t, other, second, first, sink.URL)
 }
@@ -116,13 +116,14 @@ func TestNamespaces_ShareServers(t *testing.T) {
 func requireOtherNamespacesRejected(t *testing.T, i *harness.Installation, own, foreign, connectURL string) {
 	t.Helper()
 	for _, command := range []string{
-		"migrate", "consumer", "relay", "monitor", "status", "doctor", "retention", "source apply", "recover --takeover",
-		"connector apply --connect " + connectURL, "connector restart --connect " + connectURL,
+		"admin migrate", "run consumer", "run relay", "run monitor", "status", "status --all", "admin retention", "source apply",
+		"recover --takeover",
+		"admin connector apply --connect " + connectURL, "admin connector restart --connect " + connectURL,
 	} {
 		out := i.Run(exitRejected, append(strings.Fields(command), "--namespace", foreign)...)
 		require.Contains(t, out, fmt.Sprintf("belongs to namespace %q, but this process uses namespace %q", own, foreign), command)
 	}
-	require.Contains(t, i.Run(exitRejected, "compensator", "--namespace="), "this process uses the empty namespace")
+	require.Contains(t, i.Run(exitRejected, "run", "compensator", "--namespace="), "this process uses the empty namespace")
 	status, _ := i.CLI("status")
 	require.NotContains(t, status, "exited", "rejected processes are not part of this installation")
 }

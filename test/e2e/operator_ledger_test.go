@@ -20,9 +20,9 @@ func (b *ledgerAPI) charge(aggregate string) string {
 	return id
 }
 
-// resend runs `ebb replay --again`, whose exit code depends on how soon the step parks.
+// resend runs `ebb replay --mode resend`, whose exit code depends on how soon the step parks.
 func (b *ledgerAPI) resend(id string) {
-	b.run("replay", "bank", id, "--again", "--yes", "--reason", "it may be lost")
+	b.run("replay", "bank", id, "--mode", "resend", "--yes", "--reason", "it may be lost")
 }
 
 func (b *ledgerAPI) requireRefunded(aggregate, id string) {
@@ -113,7 +113,7 @@ func TestNotHappened_AnsweredRequestGetsNewKey(t *testing.T) {
 		b.heal()
 		b.operate("saga", "resolve", id, "bank", "undo", "--not-happened")
 		b.awaitSagaState(id, "COMPENSATING", "had no effect")
-		b.operate("retry", id)
+		b.operate("saga", "retry", id)
 		b.requireRefunded(aggregate, id)
 	}
 }
@@ -124,7 +124,7 @@ func TestNotFound_AnsweredRequestGetsNewKey(t *testing.T) {
 	id := b.order("a", replayedFail)
 	b.awaitSagaState(id, "RUNNING", "not found at the destination")
 	b.heal()
-	b.operate("retry", id)
+	b.operate("saga", "retry", id)
 	b.awaitSagaState(id, "COMPLETED")
 	require.Equal(t, "charge", b.ledger("a"))
 }
@@ -141,9 +141,9 @@ func TestMisconfigured_CorrectedURLIsUsed(t *testing.T) {
 	b.until(func() (bool, string) { return b.posts("before") > 1, "the undo was not sent" })
 	b.update(ledgerFile(ledgerUndo))
 	b.operate("saga", "compensate", after)
-	b.awaitSagaState(before, "COMPENSATING", "`ebb retry` sends the corrected one")
-	b.awaitSagaState(after, "COMPENSATING", "`ebb retry` sends the corrected one")
-	b.operate("retry", "--destination", "bank")
+	b.awaitSagaState(before, "COMPENSATING", "`ebb saga retry` sends the corrected one")
+	b.awaitSagaState(after, "COMPENSATING", "`ebb saga retry` sends the corrected one")
+	b.operate("saga", "retry", "--destination", "bank")
 	b.requireRefunded("before", before)
 	b.requireRefunded("after", after)
 

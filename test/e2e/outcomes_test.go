@@ -67,7 +67,7 @@ func TestOutcomeWebhook_SurvivesKillOutageAndRejection(t *testing.T) {
 		return s.text("SELECT count(*)::text FROM ebb.dead_letters WHERE webhook = ''") != "0", "not rejected"
 	})
 	status.Store(http.StatusOK)
-	s.exits(0, "redrive", "--topic", "outbox.event.saga", "--yes", "--reason", "the receiver is fixed")
+	s.exits(0, "dlq", "retry", "--topic", "outbox.event.saga", "--yes", "--reason", "the receiver is fixed")
 	s.until(func() (bool, string) {
 		redriven := slices.ContainsFunc(service.calls("", ""), func(r apiRequest) bool { return r.Key != first.Key && r.Body == first.Body })
 		return redriven && strings.Contains(s.metrics(), `ebb_outcome_deliveries_total{result="delivered",source="booking"}`), "not delivered"

@@ -119,8 +119,8 @@ func TestRelay_NeverAdvisesRecoverForAnotherDatabase(t *testing.T) {
 	relay.Kill()
 	require.NotContains(t, relay.Output(), "ebb recover")
 
-	s.exits(0, "migrate", "--dsn", dsn, "--slot", slot)
-	out := s.exits(exitRejected, "relay", "--dsn", dsn, "--slot", slot, "--ops", "127.0.0.1:0")
+	s.exits(0, "admin", "migrate", "--dsn", dsn, "--slot", slot)
+	out := s.exits(exitRejected, "run", "relay", "--dsn", dsn, "--slot", slot, "--ops", "127.0.0.1:0")
 	require.Contains(t, out, "check --dsn")
 	require.NotContains(t, out, "ebb recover")
 	require.Contains(t, s.exits(exitRejected, "recover", "--dsn", dsn, "--slot", slot), "Nothing was changed")

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -32,18 +33,18 @@ func TestPgBouncer(t *testing.T) {
 	out, code := s.run("why", id, "--dsn", session)
 	require.Zero(t, code, out)
 
-	out, code = s.run("consumer", "--pool-size", "1")
+	out, code = s.run("run", "consumer", "--pool-size", "1")
 	require.Equal(t, 2, code, out)
 	require.Contains(t, out, "must be at least 2")
 
 	for _, test := range []struct{ command, dsn, message string }{
-		{"consumer", transaction, "set pool_mode = session"},
+		{"run consumer", transaction, "set pool_mode = session"},
 		{"status", transaction, "set pool_mode = session"},
-		{"doctor", transaction, "transaction or statement mode"},
-		{"doctor", session, "pooler in session mode"},
-		{"doctor", session, "not checked: replication requires a direct connection"},
+		{"status --all", transaction, "transaction or statement mode"},
+		{"status --all", session, "pooler in session mode"},
+		{"status --all", session, "not checked: replication requires a direct connection"},
 	} {
-		out, _ := s.run(test.command, "--dsn", test.dsn)
+		out, _ := s.run(append(strings.Fields(test.command), "--dsn", test.dsn)...)
 		require.Contains(t, out, test.message, test.command)
 	}
 }

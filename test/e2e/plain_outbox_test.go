@@ -58,8 +58,8 @@ func TestRedrive_ChargesReusedIDsOnce(t *testing.T) {
 	require.ElementsMatch(t, []string{"a1", "b1", "d1"}, s.awaitCharges(3))
 	s.awaitRows(2, "ebb.dead_letters")
 
-	require.Regexp(t, `2 +redrive +psp \(as a new event`, s.exits(0, "redrive", "--dry-run"))
-	s.exits(0, "redrive", "--topic", "outbox.event.shop", "--yes", "--reason", "the sequence was reset")
+	require.Regexp(t, `2 +redrive +psp \(as a new event`, s.exits(0, "dlq", "retry", "--dry-run"))
+	s.exits(0, "dlq", "retry", "--topic", "outbox.event.shop", "--yes", "--reason", "the sequence was reset")
 	s.awaitCharges(5)
 
 	restart() // republishes the same three events

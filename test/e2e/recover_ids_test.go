@@ -83,5 +83,5 @@ func TestRecover_KeepsCallTimes(t *testing.T) {
 	server.Restore(backup)
 	s.exits(0, "recover", "--in-flight", "1ms")
 	s.ebb.Restart()
-	require.Contains(t, s.exits(0, "replay", simulator.Billing, "--again", "--from", "1h", "--to", crash, "--dry-run"), "Resend 2 calls")
+	require.Contains(t, s.exits(0, "replay", simulator.Billing, "--mode", "resend", "--since", "1h", "--until", crash, "--dry-run"), "Resend 2 calls")
 }

@@ -127,7 +127,7 @@ func TestRecover_RejectsAnotherInstallation(t *testing.T) {
 	foreign := []string{other.ebb.DSN(), startServer(t).DSN()} // used with another Kafka, and never used
 	rejectAll := func() {
 		for _, dsn := range foreign {
-			require.NotContains(t, s.exits(exitRejected, "compensator", "--dsn", dsn), "ebb recover")
+			require.NotContains(t, s.exits(exitRejected, "run", "compensator", "--dsn", dsn), "ebb recover")
 			for _, flag := range []string{"--reason=x", "--dry-run", "--accept-loss", "--nothing-lost", "--since=1h"} {
 				require.Contains(t, s.exits(exitRejected, "recover", "--dsn", dsn, flag), "Kafka belongs to installation")
 			}

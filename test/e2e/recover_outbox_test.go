@@ -127,13 +127,13 @@ func TestRecoverSource_SendsPriorRowsOnlyAsBackfill(t *testing.T) {
 	t.Parallel()
 	s, _ := startShopWith(t, shopOptions{columns: serialID, prior: []string{"old1", "old2"}, remote: true})
 	s.requireCalls("live")
-	require.Contains(t, s.exits(0, "reconcile", "--source", "shop"), "no missing rows")
+	require.Contains(t, s.exits(0, "recover", "--dry-run", "--source", "shop"), "no missing rows")
 	require.Contains(t, s.recover(0), "nothing to recover")
 	s.dropSlot()
 	s.write("lost1", "lost2")
 	s.sql(`INSERT INTO public.outbox (entity, cart, kind, body) VALUES ('invoice', 'a', 'Due', '{"name": "foreign"}');
 		UPDATE public.outbox SET kind = kind`) // old rows now look new to PostgreSQL
-	require.Contains(t, s.exits(exitFailed, "reconcile"), "2 rows are missing from Kafka: run `ebb recover --source shop")
+	require.Contains(t, s.exits(exitFailed, "recover", "--dry-run"), "2 rows are missing from Kafka: run `ebb recover --source shop")
 	require.Contains(t, s.recover(exitFailed, "--dry-run"), "2 new events that can cause calls; not sent: 2 from before")
 	_, code := s.ebb.CLIWith([]string{"EBB_FAILPOINTS=relay.republished=kill@1"}, "recover", "--source", "shop")
 	require.NotZero(t, code)
@@ -249,7 +249,7 @@ func TestRecoverSource_NamesPeriodOfDeletedRows(t *testing.T) {
 	s, _ := startShopWith(t, shopOptions{columns: randomID, deleted: true})
 	s.requireCalls("live")
 	s.sql("DELETE FROM public.outbox")
-	require.Contains(t, s.exits(0, "reconcile"), "source shop was not compared: its rows are deleted")
+	require.Contains(t, s.exits(0, "recover", "--dry-run"), "source shop was not compared: its rows are deleted")
 	s.dropSlot()
 	for range 2 {
 		require.Regexp(t, `LOSS +from \d.* to .* keeps no rows`, s.recover(exitFailed))
@@ -300,14 +300,14 @@ func TestRecoverSource_RepublishesRowsOfWrongMapping(t *testing.T) {
 	s.charge("c", "dismissed")
 	s.charge("d", "overtaken")
 	s.awaitRows(3, "ebb.dead_letters WHERE key IN ('b', 'c', 'd')")
-	s.exits(0, "redrive", s.text("SELECT id::text FROM ebb.dead_letters WHERE key = 'c'"), "--dismiss", "--reason", "test", "--yes")
+	s.exits(0, "dlq", "dismiss", s.text("SELECT id::text FROM ebb.dead_letters WHERE key = 'c'"), "--reason", "test", "--yes")
 
 	mapType("kind")
 	s.until(func() (bool, string) { // likewise for the corrected mapping
 		s.charge("d", "probe")
 		return s.text("SELECT count(*)::text FROM ebb.sagas WHERE aggregate_id = 'd'") != "0", "no later event was stored"
 	})
-	plan, _ := s.run("redrive", "--dry-run")
+	plan, _ := s.run("dlq", "retry", "--dry-run")
 	hint := regexp.MustCompile("`ebb recover --source shop (--since \\S+)`").FindStringSubmatch(plan)
 	require.NotNil(t, hint, plan)
 	require.Regexp(t, "HELD .*shop/d.* a later event", s.recover(exitFailed, strings.Fields(hint[1])...))

@@ -21,7 +21,7 @@ func TestRecover_RestoresSourcesAfterKafkaLoss(t *testing.T) {
 	require.NoError(t, os.WriteFile(file, []byte("aggregate: trip\ntopic: trips\n"), 0o600))
 	s.exits(0, "source", "apply", file)
 	require.Contains(t, s.exits(0, "recover", "--source", "trip"), "it is the external topic trips")
-	require.Contains(t, s.exits(exitFailed, "reconcile", "--source", "trip"), "it is an external topic")
+	require.Contains(t, s.exits(exitFailed, "recover", "--dry-run", "--source", "trip"), "it is an external topic")
 
 	save(t, s.dir, "taxi", "destination: taxi\naggregate: trip\non: Booked\nbase_url: "+s.api.url+
 		"\nidempotent: true\nundo: none\nrequest: {url: /}\n"+okResult)

@@ -142,7 +142,7 @@ func TestRecover_ResumesAfterKill(t *testing.T) {
 			out, code := infra.CLIWith([]string{"EBB_FAILPOINTS=recover." + failpointName + "=kill@1"},
 				"recover", "--reason", "failed over", "--in-flight", "1ms")
 			require.Equal(t, -1, code, "at %s: %s", failpointName, out)
-			out, code = infra.CLI("compensator")
+			out, code = infra.CLI("run", "compensator")
 			require.Equal(t, exitRejected, code, "no service may start before the recovery finishes, at %s: %s", failpointName, out)
 		}
 	})
@@ -169,7 +169,7 @@ func TestRecover_FencesStaleCopy(t *testing.T) {
 	for _, service := range [][]string{
 		{"compensator"}, {"consumer", "--destination", "billing", "--destinations", s.dir}, {"producer"}, {"relay"},
 	} {
-		out, code := s.run(append(service, "--dsn", copied)...)
+		out, code := s.run(append([]string{"run"}, append(service, "--dsn", copied)...)...)
 		require.Equal(t, exitRejected, code, "%s: %s", service[0], out)
 		require.Contains(t, out, "ebb recover")
 	}

@@ -104,7 +104,7 @@ func TestCompensationHold_SavesValidOrders(t *testing.T) {
 		b.awaitSagaState(valid[aggregate], "RUNNING", "held by compensation_hold")
 	}
 	status, _ := b.run("status")
-	require.Contains(t, status, "ebb retry --destination pay --cause compensation_hold")
+	require.Contains(t, status, "ebb saga retry --destination pay --cause compensation_hold")
 	require.Contains(t, status, "ebb destination compensate pay")
 
 	b.confirm("saga", "compensate", invalid)
@@ -113,7 +113,7 @@ func TestCompensationHold_SavesValidOrders(t *testing.T) {
 	require.Equal(t, "pay", b.text("SELECT cause FROM ebb.sagas WHERE id = $1::uuid", invalid), "the saga reports the rejection")
 
 	b.set(&b.declines, false)
-	b.confirm("retry", "--destination", "pay", "--cause", "compensation_hold")
+	b.confirm("saga", "retry", "--destination", "pay", "--cause", "compensation_hold")
 	for aggregate, id := range valid {
 		b.awaitSagaState(id, "COMPLETED")
 		b.requireHolds(aggregate, 1)
@@ -133,11 +133,11 @@ func TestRejection_DoesNotPreventRefund(t *testing.T) {
 	b.set(&b.declines, true)
 	b.confirm("saga", "compensate", id)
 	b.awaitSagaState(id, "COMPENSATING", "undo rejected")
-	b.run("retry", id, "--yes", "--reason", "too early")
+	b.run("saga", "retry", id, "--yes", "--reason", "too early")
 	b.until(func() (bool, string) { return len(b.api.calls("refund", "pay")) == 3, "the refund was not retried" })
 	b.awaitSagaState(id, "COMPENSATING", "undo rejected")
 	b.set(&b.declines, false)
-	b.confirm("retry", id)
+	b.confirm("saga", "retry", id)
 	b.awaitSagaState(id, "COMPENSATED")
 	b.requireHolds("refund", 0)
 
@@ -145,7 +145,7 @@ func TestRejection_DoesNotPreventRefund(t *testing.T) {
 	id = b.event("resend", "Placed", `{}`)
 	b.awaitSagaState(id, "COMPLETED")
 	b.set(&b.rejectsDuplicates, true)
-	b.run("replay", "pay", id, "--again", "--yes", "--reason", "it may be lost")
+	b.run("replay", "pay", id, "--mode", "resend", "--yes", "--reason", "it may be lost")
 	b.awaitSagaState(id, "COMPLETED", "pay do parked: rejected")
 	b.confirm("saga", "compensate", id)
 	b.awaitSagaState(id, "COMPENSATED")
@@ -201,7 +201,7 @@ func TestResolve_RejectsPendingStepAndAcceptsLateResults(t *testing.T) {
 	v.deliver(v.decide(payment, false), "conflict")
 	accept(order, "do")
 	v.awaitAttention(order, "payments do parked: rejected")
-	v.confirm("retry", v.sagaID(order))
+	v.confirm("saga", "retry", v.sagaID(order))
 	payment = v.request(order, 1)
 	require.Equal(t, "RUNNING", v.saga(order).State, "the order is unpaid")
 	v.deliver(v.decide(payment, true), "applied")

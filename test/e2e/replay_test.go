@@ -48,13 +48,13 @@ func (s *stack) operation(inProgress func() bool, args ...string) {
 	s.kill()
 	s.restart()
 	s.until(func() (bool, string) {
-		out, _ := s.run("operations", "list")
+		out, _ := s.run("operation", "list")
 		return strings.Count(out, "FINISHED") == strings.Count(out, "\n")-1, out
 	})
 }
 
-// With --redo, a charge made by an incorrect file is refunded once and made once more. With
-// --again, only the charges that the partner lost take effect again, under their original keys.
+// With --mode redo, a charge made by an incorrect file is refunded once and made once more. With
+// --mode resend, only the charges that the partner lost take effect again, under their original keys.
 // Both survive a kill -9 midway.
 func TestReplay_RedoAndResend(t *testing.T) {
 	t.Parallel()
@@ -79,11 +79,11 @@ func TestReplay_RedoAndResend(t *testing.T) {
 
 	save(t, s.dir, "charge", file("1"))
 	s.until(func() (bool, string) {
-		out, _ := s.run("replay", "charge", "--redo", "--from", "1h", "--dry-run")
+		out, _ := s.run("replay", "charge", "--mode", "redo", "--since", "1h", "--dry-run")
 		return strings.Contains(out, fmt.Sprintf("undo, then call  %d", n)) && strings.Count(out, ": refund CH-") == n, out
 	})
 	s.operation(func() bool { return len(api.effectsFor(orders[1])) > 1 }, "replay", "charge",
-		"--redo", "--from", "1h", "--yes", "--reason", "wrong amount")
+		"--mode", "redo", "--since", "1h", "--yes", "--reason", "wrong amount")
 	for _, order := range orders {
 		got := api.effectsFor(order)
 		require.Len(t, got, 3, "%s: %v", order, got)
@@ -97,8 +97,8 @@ func TestReplay_RedoAndResend(t *testing.T) {
 		delete(api.responses, s.idempotencyKey(id, "charge", saga.Do, 2))
 	}
 	api.mu.Unlock()
-	s.operation(func() bool { return len(api.effectsFor(orders[1])) > 3 }, "replay", "charge", "--again",
-		"--from", "1h", "--yes", "--reason", "restored from a backup")
+	s.operation(func() bool { return len(api.effectsFor(orders[1])) > 3 }, "replay", "charge", "--mode", "resend",
+		"--since", "1h", "--yes", "--reason", "restored from a backup")
 	for i, order := range orders {
 		want := 3
 		if i < lost {

@@ -126,11 +126,11 @@ func TestUnmatched_ReclassifiedWithoutSecondCall(t *testing.T) {
 	unfunded := p.place("402", 402, `{"code":"no_funds"}`)
 	open := p.place("open", 200, `{"id":"p4","state":"open"}`)
 	for _, id := range []string{settled, declined, unfunded, open} {
-		p.awaitSagaState(id, "RUNNING", "no result rule matches", "ebb retry "+id)
+		p.awaitSagaState(id, "RUNNING", "no result rule matches", "ebb saga retry "+id)
 	}
 	out, _ := p.run("saga", "show", settled)
 	require.Contains(t, out, `"state":"settled"`)
-	out, code := p.run("retry", settled, "--yes", "--reason", "no rule yet")
+	out, code := p.run("saga", "retry", settled, "--yes", "--reason", "no rule yet")
 	require.NotZero(t, code, out)
 	require.Contains(t, out, "no result rule matches the stored response")
 
@@ -141,9 +141,9 @@ func TestUnmatched_ReclassifiedWithoutSecondCall(t *testing.T) {
 poll: { url: "/payments/{{ response.id }}", result: [ { succeeded: response.state == "paid" } ] }
 ` + refundAll)
 	p.on("open", "GET /payments/p4", respondWith(200, `{"id":"p4","state":"paid"}`))
-	out, _ = p.run("retry", "--destination", "pay", "--dry-run")
+	out, _ = p.run("saga", "retry", "--destination", "pay", "--dry-run")
 	require.Contains(t, out, "can start compensation")
-	p.operate("retry", "--destination", "pay", "--yes")
+	p.operate("saga", "retry", "--destination", "pay", "--yes")
 	for id, state := range map[string]string{settled: "COMPLETED", open: "COMPLETED", declined: "COMPENSATED", unfunded: "COMPENSATED"} {
 		p.awaitSagaState(id, state)
 	}
@@ -164,7 +164,7 @@ func TestUnmatched_RejectedRepeatStaysInDoubt(t *testing.T) {
 	p.on("a", "POST /payments", respondWith(422, `{"code":"duplicate"}`))
 	p.awaitSagaState(id, "RUNNING", "status 422: no result rule matches")
 	p.update("idempotent: true\n" + paidRule + "  - rejected: status == 422\n" + refundAll)
-	p.run("retry", id, "--yes", "--reason", "test")
+	p.run("saga", "retry", id, "--yes", "--reason", "test")
 	p.awaitSagaState(id, "RUNNING", "rejected, but an earlier attempt is in doubt")
 	require.NotContains(t, p.changes("a"), "/releases")
 }
@@ -182,7 +182,7 @@ func TestUnmatched_MaskedDataIsLookedUpOrStaysParked(t *testing.T) {
 		id := p.place("a", 200, `{"id":"secret-1","state":"settled"}`)
 		p.awaitSagaState(id, "RUNNING", "no result rule matches")
 		p.update(redact + lookup + settled)
-		p.run("retry", id, "--yes", "--reason", "test")
+		p.run("saga", "retry", id, "--yes", "--reason", "test")
 		if lookup == "" {
 			p.awaitSagaState(id, "RUNNING", "masked or truncated", "--happened")
 		} else {
@@ -258,7 +258,7 @@ func TestPending_FailsOrTimesOut(t *testing.T) {
 		p.until(func() (bool, string) {
 			got := p.sagaState(id)
 			if strings.Contains(got, "still pending") {
-				p.run("retry", id, "--yes", "--reason", "test")
+				p.run("saga", "retry", id, "--yes", "--reason", "test")
 			}
 			return got == state || len(attention) > 0 && strings.Contains(got, attention[0]), got
 		})
@@ -335,7 +335,7 @@ func TestUndo_CorrectedFileAppliesOnRetry(t *testing.T) {
 			if c.sent != "" {
 				p.operate("saga", "resolve", id, "pay", "undo", "--not-happened")
 			}
-			p.operate("retry", id, "--yes")
+			p.operate("saga", "retry", id, "--yes")
 			p.awaitSagaState(id, "COMPENSATED")
 			require.Equal(t, "/holds /payments"+c.sent+" /payments/p1/refunds /releases", p.changes("a"))
 			var keys []string
@@ -374,7 +374,7 @@ undo:
 	}
 	open := p.place("open", 200, `{"id":"p9","state":"open"}`)
 	p.awaitSagaState(open, "RUNNING", "no result rule matches")
-	p.run("retry", open, "--yes", "--reason", "test")
+	p.run("saga", "retry", open, "--yes", "--reason", "test")
 	p.awaitSagaState(open, "RUNNING", "the API responded to the request with a 2xx")
 	require.Equal(t, "/holds /payments", p.changes("open"))
 

@@ -63,7 +63,7 @@ func TestRename_AcrossConsumerRestart(t *testing.T) {
 	a.requireChargedOnceBy(waiting, "billing")
 	a.requireChargedOnceBy(a.create(), "payments")
 
-	out, code = a.run("replay", "payments", "--from", "2020-01-01T00:00:00Z", "--reason", "backfill", "--yes")
+	out, code = a.run("replay", "payments", "--since", "2020-01-01T00:00:00Z", "--reason", "backfill", "--yes")
 	require.Zero(t, code, out)
 	require.Equal(t, "0", a.text("SELECT count(*)::text FROM ebb.operation_items"))
 	a.awaitAllConfirmed(3)

@@ -23,9 +23,9 @@ type sourceCase struct {
 	place         func(id, customer string) string
 	cancelByEvent func(id string)
 
-	reconciled      string // pattern for the output of `ebb reconcile`
+	reconciled      string // pattern for the output of `ebb recover --dry-run`
 	reconcileExit   int
-	remains         string // pattern for the copies that `ebb erase` cannot remove
+	remains         string // pattern for the copies that `ebb admin erase` cannot remove
 	metric          string
 	restoredWithEbb bool // a restore of Ebb's database loses the service's rows for good
 }

@@ -45,7 +45,7 @@ fields: {key: ref, type: name, payload: body, time: at}`), 0o600))
 	exec("ALTER PUBLICATION " + s.ebb.Slot() + "_booking DROP TABLE public.events")
 	exec(insert)
 	s.awaitStatus(1, "source booking: table public.events left its publication\n +next: run `ebb recover --source booking`")
-	require.Contains(t, s.exits(exitFailed, "doctor"), "source.gap")
+	require.Contains(t, s.exits(exitFailed, "status", "--all"), "source.gap")
 	s.until(func() (bool, string) {
 		out, _ := s.ebb.CLIWith([]string{"BOOKINGS_DSN="}, "status")
 		return strings.Contains(out, "not checked") && strings.Contains(out, "--source booking reports: table public.events left"), out

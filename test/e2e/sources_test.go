@@ -178,7 +178,7 @@ func (s *sourceSuite) testCompensation() {
 func (s *sourceSuite) testCancel() {
 	byEvent, byOperator := s.completed(), s.completed()
 	s.cancelByEvent(byEvent)
-	s.exits(0, "cancel", s.ref(byOperator), "--reason", "duplicate", "--yes")
+	s.exits(0, "saga", "cancel", s.ref(byOperator), "--reason", "duplicate", "--yes")
 	for _, id := range []string{byEvent, byOperator} {
 		require.True(s.t, s.awaitOutcome(id, "COMPENSATED", undone).Canceled)
 	}
@@ -190,7 +190,7 @@ func (s *sourceSuite) testRetry() {
 	s.cancelByEvent(id)
 	s.awaitStatus(exitFailed, `charge requires operator action.*12\.50 EUR`)
 	s.undoFails.Store(0)
-	s.exits(0, "retry", s.ref(id), "--reason", "fixed", "--yes")
+	s.exits(0, "saga", "retry", s.ref(id), "--reason", "fixed", "--yes")
 	s.until(func() (bool, string) { return strings.HasSuffix(s.ledger(id), "refund release"), s.ledger(id) })
 }
 
@@ -208,7 +208,7 @@ func (s *sourceSuite) testSearch() {
 
 func (s *sourceSuite) testReplay() {
 	save(s.t, s.dir, "crm", s.destination("crm", "undo: none"))
-	s.awaitExit(0, "replay", "crm", "--from", "1h", "--reason", "backfill", "--yes")
+	s.awaitExit(0, "replay", "crm", "--since", "1h", "--reason", "backfill", "--yes")
 	s.until(func() (bool, string) { return s.ledger("1") == "reserve charge crm", s.ledger("1") })
 	s.until(func() (bool, string) {
 		return s.text("SELECT count(*)::text FROM ebb.operations WHERE finished_at IS NULL") == "0", "the replay has not finished"
@@ -221,8 +221,8 @@ func (s *sourceSuite) testReplay() {
 }
 
 func (s *sourceSuite) testHealth() {
-	require.Regexp(s.t, s.reconciled, s.awaitExit(s.reconcileExit, "reconcile"))
-	s.awaitExit(0, "doctor")
+	require.Regexp(s.t, s.reconciled, s.awaitExit(s.reconcileExit, "recover", "--dry-run"))
+	s.awaitExit(0, "status", "--all")
 	s.awaitStatus(0, "no problems found")
 	require.Contains(s.t, s.exits(0, "source", "list"), s.aggregate)
 	s.until(func() (bool, string) { return strings.Contains(s.metrics(), s.metric), "no metric " + s.metric })
@@ -249,12 +249,12 @@ func (s *sourceSuite) testRecover() {
 	s.ebb.Restart()
 	s.completed()
 	require.Equal(s.t, undone, s.ledger(canceled))
-	s.exits(0, "cancel", s.ref(created), "--reason", "the undo requests were restored", "--yes")
+	s.exits(0, "saga", "cancel", s.ref(created), "--reason", "the undo requests were restored", "--yes")
 	s.awaitOutcome(created, "COMPENSATED", undone)
 }
 
 func (s *sourceSuite) testErase() {
-	require.Regexp(s.t, s.remains, s.awaitExit(0, "erase", "--customer", "guest-2", "--reason", "request 114", "--yes"))
+	require.Regexp(s.t, s.remains, s.awaitExit(0, "admin", "erase", "--customer", "guest-2", "--reason", "request 114", "--yes"))
 	require.Equal(s.t, "0", s.text("SELECT count(*)::text FROM ebb.events WHERE customer = 'guest-2' OR position('guest-2' in body) > 0"))
 	_, page := s.get("/aggregates/" + s.ref("2"))
 	require.NotContains(s.t, page, "guest-2")
@@ -266,7 +266,7 @@ func (s *sourceSuite) testRetention() {
 	s.server.exec(`UPDATE ebb.sagas SET updated_at = updated_at - interval '100 days' WHERE aggregate_id = '3';
 		UPDATE ebb.events SET created_at = created_at - interval '100 days' WHERE aggregate_id = '3'`)
 	s.until(func() (bool, string) {
-		out, _ := s.run("retention")
+		out, _ := s.run("admin", "retention")
 		return s.text(oldest) == "4", out
 	})
 }

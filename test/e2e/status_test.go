@@ -36,7 +36,7 @@ func TestStatus_SeparateServices(t *testing.T) {
 	a.relay.Pause()
 	monitor.Kill()
 	a.producer.Kill()
-	a.awaitStatus(1, `(?s)ebb monitor \([^)]+\) has died.*ebb producer \([^)]+\) has died.*ebb relay \([^)]+\) is not responding`)
+	a.awaitStatus(1, `(?s)ebb run monitor \([^)]+\) has died.*ebb run producer \([^)]+\) has died.*ebb run relay \([^)]+\) is not responding`)
 	a.relay.Resume()
 	a.producer.Restart()
 	a.awaitStatus(1, `services +5 of 6 ready`)
@@ -67,7 +67,7 @@ func TestStatus_StuckConsumers(t *testing.T) {
 	})
 	exec("UPDATE ebb.consumer_lag SET since = since - interval '1 min'")
 	s.awaitStatus(1, "consumer group ebb.compensator has made no progress")
-	out, code := s.run("doctor", "--destinations", s.dir)
+	out, code := s.run("status", "--all", "--destinations", s.dir)
 	require.Equal(t, 1, code, out)
 	require.Regexp(t, `(?s)error +status.service.*error +status.stalled`, out)
 

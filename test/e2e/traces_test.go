@@ -180,7 +180,7 @@ func TestTraces_SurviveCrash(t *testing.T) {
 	// The replay's lookup is verified against the latest charge if it took the same route, as
 	// odd-numbered orders do.
 	client.AwaitOrder(client.Create("latest", harness.Order{}), "CONFIRMED")
-	out, code := ebb.CLI("replay", "billing", first, "--again", "--yes", "--reason", "billing lost it")
+	out, code := ebb.CLI("replay", "billing", first, "--mode", "resend", "--yes", "--reason", "billing lost it")
 	require.Zero(t, code, out)
 	requireSpansMatchCalls(t, c.await(orders+2, "SagaCompleted"), sim)
 

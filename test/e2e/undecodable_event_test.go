@@ -108,7 +108,7 @@ func TestRetry_SendsEventsAfterSchemaRegistered(t *testing.T) {
 	require.Empty(t, s.charged(901))
 
 	require.Equal(t, schema, s.register("fees", feeDue))
-	out, code := s.run("retry", "--destination", "fees", "--cause", "schema id", "--yes", "--reason", "the schema is registered")
+	out, code := s.run("saga", "retry", "--destination", "fees", "--cause", "schema id", "--yes", "--reason", "the schema is registered")
 	require.Zero(t, code, out)
 	s.kill()
 	s.ebb.Launch("EBB_FAILPOINTS=sagastore.read.after-commit=kill@2")
@@ -122,7 +122,7 @@ func TestRetry_SendsEventsAfterSchemaRegistered(t *testing.T) {
 }
 
 // A record with its ID in an unexpected header becomes a dead letter.
-// Once a source file names the header, `ebb redrive` charges each record once, even if it is rerun or
+// Once a source file names the header, `ebb dlq retry` charges each record once, even if it is rerun or
 // killed. Records that are still unreadable remain until they are dismissed.
 func TestRedrive_ProcessesDeadLettersOnce(t *testing.T) {
 	t.Parallel()
@@ -143,10 +143,10 @@ func TestRedrive_ProcessesDeadLettersOnce(t *testing.T) {
 	letters := func() string { return s.text(`SELECT count(*)::text FROM ebb.dead_letters WHERE resolution = ''`) }
 	s.until(func() (bool, string) { return letters() == "4", letters() + " dead letters" })
 
-	out, code := s.run("dlq", "--groups")
+	out, code := s.run("dlq", "list", "--groups")
 	require.Zero(t, code, out)
 	require.Contains(t, out, "header id is missing")
-	out, code = s.run("redrive", "--yes", "--reason", "not yet")
+	out, code = s.run("dlq", "retry", "--yes", "--reason", "not yet")
 	require.Zero(t, code, out)
 	require.Contains(t, out, "skip")
 	require.Equal(t, "4", letters())
@@ -155,8 +155,8 @@ func TestRedrive_ProcessesDeadLettersOnce(t *testing.T) {
 	require.NoError(t, os.WriteFile(file, []byte("aggregate: fee\ntopic: "+topic+"\nfields: {id: event_id}\n"), 0o600))
 	out, code = s.run("source", "apply", file)
 	require.Zero(t, code, out)
-	redrive := []string{"redrive", "--yes", "--reason", "custom header name"}
-	out, code = s.run("redrive", "--dry-run")
+	redrive := []string{"dlq", "retry", "--yes", "--reason", "custom header name"}
+	out, code = s.run("dlq", "retry", "--dry-run")
 	require.Zero(t, code, out)
 	require.Regexp(t, `outbox\.event\.fee +3 +redrive +fees`, out)
 	require.Equal(t, "4", letters())
@@ -172,7 +172,7 @@ func TestRedrive_ProcessesDeadLettersOnce(t *testing.T) {
 		done := s.charged(901) + s.charged(902) + s.charged(903)
 		return done == "1 1 1 ", "charged: " + done
 	})
-	out, code = s.run("redrive", "--dismiss", "--cause", "header id", "--yes", "--reason", "republished with a key")
+	out, code = s.run("dlq", "dismiss", "--cause", "header id", "--yes", "--reason", "republished with a key")
 	require.Zero(t, code, out)
 	require.Equal(t, "0", letters())
 	require.Equal(t, "4", s.text(`SELECT count(*)::text FROM ebb.operator_actions WHERE target LIKE 'dead letter %'`))

@@ -274,7 +274,7 @@ func (e *Ebb) closePools() {
 	}
 }
 
-// CLI runs a command against this pipeline, such as CLI("retry", id, "--reason", "healed"), and
+// CLI runs a command against this pipeline, such as CLI("saga", "retry", id, "--reason", "healed"), and
 // returns its output and exit code.
 func (e *Ebb) CLI(args ...string) (out string, code int) {
 	e.t.Helper()

@@ -30,7 +30,7 @@ func NewInstallation(t testing.TB, env ...string) *Installation {
 	t.Helper()
 	i := &Installation{t: t, Sim: StartSim(t), Destinations: ShippedDestinations(t)}
 	i.env = slices.Concat(env, i.Sim.URLs(), []string{"EBB_DESTINATIONS=" + i.Destinations, "EBB_HTTP=127.0.0.1:0"})
-	i.Run(0, "migrate", "--partitions", "1")
+	i.Run(0, "admin", "migrate", "--partitions", "1")
 	i.Run(0, "config", "apply", i.Destinations)
 	return i
 }
@@ -60,7 +60,7 @@ func (i *Installation) CLI(args ...string) (string, int) {
 func (i *Installation) Start(further ...string) *Orders {
 	i.t.Helper()
 	for _, name := range append([]string{"producer", "consumer", "compensator"}, further...) {
-		s := &Service{Process: newProcess(i.t, name, []string{name}, i.env), http: client(i.t)}
+		s := &Service{Process: newProcess(i.t, name, []string{"run", name}, i.env), http: client(i.t)}
 		s.Launch()
 		i.services = append(i.services, s)
 	}

@@ -28,7 +28,7 @@ func StartService(t testing.TB, infra *Ebb, name string, args ...string) *Servic
 // environment variables such as EBB_FAILPOINTS.
 func NewService(t testing.TB, infra *Ebb, name string, args ...string) *Service {
 	t.Helper()
-	all := append([]string{name, "--data", infra.data, "--ops", "127.0.0.1:0"}, args...)
+	all := append([]string{"run", name, "--data", infra.data, "--ops", "127.0.0.1:0"}, args...)
 	title := name
 	switch name {
 	case "consumer":

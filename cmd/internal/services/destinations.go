@@ -72,7 +72,7 @@ func applyAll(ctx context.Context, s *service.Session, set []*config.Spec, log *
 		return err
 	}
 	if destinations.Ambiguous(set, registered) {
-		return nil // consumers skip and report the file, as with `ebb consumer`
+		return nil // consumers skip and report the file, as with `ebb run consumer`
 	}
 	changes, err := destinations.Apply(ctx, s.Store, set, sagastore.Replace)
 	if err != nil {

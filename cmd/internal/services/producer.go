@@ -189,7 +189,7 @@ func checkOrderSubscriber(ctx context.Context, store *sagastore.Store) error {
 		return err
 	}
 	if !slices.ContainsFunc(versions, func(v *sagastore.Version) bool { return slices.Contains(v.EventTypes, schemas.EventOrderCreated) }) {
-		return errors.New("no destination subscribes to new orders; check that `ebb consumer` is running")
+		return errors.New("no destination subscribes to new orders; check that `ebb run consumer` is running")
 	}
 	return nil
 }

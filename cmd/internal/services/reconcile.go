@@ -39,7 +39,7 @@ func Reconciler(
 				n := report.Lost()
 				missing.Set(float64(n))
 				if n > 0 {
-					log.ErrorContext(ctx, "outbox rows are missing from Kafka; run ebb reconcile to list them",
+					log.ErrorContext(ctx, "outbox rows are missing from Kafka; run ebb recover --dry-run to list them",
 						"missing", n, "rows", report.Rows, "first", report.Missing[0].ID)
 				}
 			}

@@ -40,7 +40,7 @@ func Migrate(ctx context.Context, dsn string, ns names.Namespace, slot string, f
 		return d, err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
-	if _, err := conn.Exec(ctx, "SELECT pg_advisory_lock(hashtextextended('ebb migrate', 0))"); err != nil {
+	if _, err := conn.Exec(ctx, "SELECT pg_advisory_lock(hashtextextended('ebb admin migrate', 0))"); err != nil {
 		return d, err
 	}
 	if err := dbidentity.CheckNamespace(ctx, conn, ns); err != nil {

@@ -50,14 +50,14 @@ func users(ns names.Namespace) []user {
 	presence := permission{group: ns.PresenceGroup(), operations: operations(read)}
 	events, groups := ns.Topic(""), ns.Group("")
 	return []user{
-		{dirSetup, []permission{ // ebb migrate; ebb recover reads and republishes events and resets offsets
+		{dirSetup, []permission{ // ebb admin migrate; ebb recover reads and republishes events and resets offsets
 			{topic: events, prefix: true, operations: operations(create, read, write, describe, settings)},
 			// The database identity and the slot's streamed position.
 			{topic: ns.Qualify("ebb."), prefix: true, operations: operations(create, read, write, describe)},
 			{group: groups, prefix: true, operations: operations(read, describe, remove)},
 			{group: ns.TracesGroup(), operations: operations(describe, remove)},
 		}},
-		{dirProducer, []permission{ // consumes saga outcomes; ebb reconcile reads all events
+		{dirProducer, []permission{ // consumes saga outcomes; ebb recover --dry-run reads all events
 			{topic: events, prefix: true, operations: operations(read, describe)},
 			identity, presence,
 			{group: ns.OrderServiceGroup(), operations: operations(read)},
@@ -73,7 +73,7 @@ func users(ns names.Namespace) []user {
 			identity, presence,
 			{group: groups, prefix: true, operations: operations(describe)},
 		}},
-		{dirMonitor, []permission{ // canary, ebb doctor and traces
+		{dirMonitor, []permission{ // canary, ebb status --all and traces
 			{topic: ns.Topic(monitor.CanaryAggregate), operations: operations(create)},
 			{topic: ns.RelayStateTopic(), operations: operations(create, read, write, describe)}, // positions of the sources' connectors
 			{topic: ns.IdentityTopic(), operations: operations(read, describe)},

@@ -13,7 +13,7 @@ spec:
     spec:
       containers:
         - name: ebb
-          args: [compensator]
+          args: [run, compensator]
 ---
 apiVersion: v1
 kind: Service

@@ -15,7 +15,7 @@ spec:
     spec:
       containers:
         - name: ebb
-          args: [console]
+          args: [run, console]
           envFrom:
             - configMapRef: { name: ebb }
             - secretRef: { name: ebb-destinations, optional: true } # for EBB_ENCRYPTION_KEY

@@ -15,7 +15,7 @@ spec:
     spec:
       containers:
         - name: ebb
-          args: [consumer]
+          args: [run, consumer]
           volumeMounts:
             # ConfigMap changes take effect within a minute or two, without a rollout.
             - { name: destinations, mountPath: /etc/ebb/consumers, readOnly: true }

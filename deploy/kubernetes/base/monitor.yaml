@@ -15,7 +15,7 @@ spec:
     spec:
       containers:
         - name: ebb
-          args: [monitor]
+          args: [run, monitor]
           env:
             - name: EBB_DSN
               valueFrom: { secretKeyRef: { name: ebb-database, key: owner-dsn } }

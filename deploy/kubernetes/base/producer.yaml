@@ -13,7 +13,7 @@ spec:
     spec:
       containers:
         - name: ebb
-          args: [producer]
+          args: [run, producer]
           env:
             - name: EBB_DSN
               valueFrom: { secretKeyRef: { name: ebb-database, key: producer-dsn } }

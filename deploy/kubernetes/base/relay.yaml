@@ -16,7 +16,7 @@ spec:
     spec:
       containers:
         - name: ebb
-          args: [relay]
+          args: [run, relay]
           env:
             - name: EBB_DSN
               valueFrom: { secretKeyRef: { name: ebb-database, key: cdc-dsn } }

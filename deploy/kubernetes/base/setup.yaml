@@ -23,7 +23,7 @@ spec:
       initContainers:
         - name: migrate # runs as the table owner to create the publication and the slot
           image: ebb
-          args: [migrate, --partitions=12, --keep-going]
+          args: [admin, migrate, --partitions=12, --keep-going]
           envFrom: &addresses
             - configMapRef: { name: ebb }
             - secretRef: { name: ebb-sources, optional: true }
@@ -42,7 +42,7 @@ spec:
       containers:
         - name: connector
           image: ebb
-          args: [connector, apply, --keep-going]
+          args: [admin, connector, apply, --keep-going]
           envFrom: *addresses
           env: *owner
           resources: *small

@@ -38,7 +38,7 @@ spec:
         - { name: EBB_CDC_PASSWORD, valueFrom: { secretKeyRef: { name: ebb-cdc, key: password } } }
         - { name: EBB_CDC_SSLMODE, valueFrom: { secretKeyRef: { name: ebb-cdc, key: sslmode } } }
 ---
-# Strimzi restricts the REST API to its operator, but `ebb monitor` also needs access.
+# Strimzi restricts the REST API to its operator, but `ebb run monitor` also needs access.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -14,7 +14,7 @@ spec:
           $patch: delete
         - name: migrate
           image: ebb
-          args: [migrate, --keep-going]
+          args: [admin, migrate, --keep-going]
           envFrom:
             - configMapRef: { name: ebb }
             - secretRef: { name: ebb-sources, optional: true }

@@ -1,4 +1,4 @@
-# The topics that `ebb migrate` would otherwise create. replicas is omitted to use the broker's
+# The topics that `ebb admin migrate` would otherwise create. replicas is omitted to use the broker's
 # default.
 apiVersion: kafka.strimzi.io/v1
 kind: KafkaTopic

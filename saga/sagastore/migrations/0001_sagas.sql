@@ -68,7 +68,7 @@ CREATE TABLE ebb.steps (
 	epoch            bigint      NOT NULL DEFAULT 0, -- fencing token, incremented on every claim (G5)
 	expired_leases   int         NOT NULL DEFAULT 0, -- claims in a row that ended without a result
 	credential       text        NOT NULL DEFAULT '', -- 32-bit fingerprint of the credential of attempts in doubt, or "changed"
-	prior_success    boolean     NOT NULL DEFAULT false, -- succeeded before `ebb replay --again`, and not known to be lost
+	prior_success    boolean     NOT NULL DEFAULT false, -- succeeded before `ebb replay --mode resend`, and not known to be lost
 	resend_in_doubt  boolean     NOT NULL DEFAULT false, -- that resend may have had an effect of its own
 	worker           text        NOT NULL DEFAULT '',
 	lease_until      timestamptz,

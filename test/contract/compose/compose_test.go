@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	doctor     = "docker compose exec -T monitor ebb doctor --cdc-role cdc"
+	doctor     = "docker compose exec -T monitor ebb status --all --cdc-role cdc"
 	orderTopic = "outbox.event.order"
 )
 
@@ -101,10 +101,10 @@ func (s *stack) testKillServices(t *testing.T) {
 
 func (s *stack) testOperatorCommands(t *testing.T) {
 	s.awaitSuccess(t, doctor)
-	s.exec(t, "producer", "ebb", "reconcile")
+	s.exec(t, "producer", "ebb", "recover", "--dry-run")
 	s.exec(t, "producer", "ebb", "saga", "list", "--attention")
 	s.exec(t, "producer", "ebb", "saga", "show", "21")
-	s.exec(t, "producer", "ebb", "simulator", "ledger", "--check")
+	s.exec(t, "producer", "ebb", "run", "simulator", "ledger", "--check")
 	s.get(t, "producer", "8080/tcp", "/readyz")
 	s.get(t, "console", "8080/tcp", "/readyz")
 	s.get(t, "console", "8080/tcp", "/api/status")
@@ -116,7 +116,7 @@ func (s *stack) testTroubleshooting(t *testing.T) {
 		commands := testkit.ShellLines(readFile(t, page))
 		require.NotEmpty(t, commands, page)
 		for _, command := range commands {
-			if script := "docker compose exec -T monitor " + command; command == "ebb status" || command == "ebb doctor" {
+			if script := "docker compose exec -T monitor " + command; command == "ebb status" || command == "ebb status --all" {
 				s.awaitSuccess(t, script) // these exit 1 until the stack has settled from earlier outages
 			} else {
 				s.run(t, script)
@@ -155,7 +155,7 @@ func (s *stack) testOversizedEvent(t *testing.T) {
 	}
 	awaitConnectorCheck := func(pattern string) {
 		eventually(t, func() (bool, string) {
-			out, err := s.output(t, "docker compose exec -T monitor ebb health --json") // exits 1 while a check fails
+			out, err := s.output(t, "docker compose exec -T monitor ebb admin ready --json") // exits 1 while a check fails
 			var checks struct{ Connector string }
 			ok := json.Unmarshal([]byte(out), &checks) == nil && regexp.MustCompile(pattern).MatchString(checks.Connector)
 			return ok, fmt.Sprint(out, err)
@@ -163,10 +163,10 @@ func (s *stack) testOversizedEvent(t *testing.T) {
 	}
 	alterTopic("--add-config", "max.message.bytes=50")
 	id := s.createOrder(t)
-	awaitConnectorCheck(`(?s)\b3\b.*RecordTooLargeException.*ebb connector restart`) // failure count, cause and fix
+	awaitConnectorCheck(`(?s)\b3\b.*RecordTooLargeException.*ebb admin connector restart`) // failure count, cause and fix
 
 	alterTopic("--delete-config", "max.message.bytes")
-	s.exec(t, "producer", "ebb", "connector", "restart")
+	s.exec(t, "producer", "ebb", "admin", "connector", "restart")
 	s.awaitSQL(t, "f", "SELECT %s FROM orders.orders o WHERE id = %s", orderIsOpen, id)
 	awaitConnectorCheck(`^ok$`)
 }

@@ -24,7 +24,7 @@ const (
 	ordersWithSagas = "orders.orders o JOIN ebb.sagas s ON s.id = o.created_event"
 )
 
-// demo is a run of `ebb demo`, which exits 0 only if every saga finishes or parks and the
+// demo is a run of `ebb run demo`, which exits 0 only if every saga finishes or parks and the
 // simulator's ledger matches the outcomes.
 type demo struct {
 	*stack

@@ -58,7 +58,7 @@ func (s *stack) testAddDestinations(t *testing.T) {
 	s.run(t, removeFiles)
 	s.awaitDestination(t, "crm", false)
 	s.awaitDestination(t, "audit", false)
-	s.exec(t, "producer", "ebb", "simulator", "ledger", "--check")
+	s.exec(t, "producer", "ebb", "run", "simulator", "ledger", "--check")
 }
 
 // addAndBackfill adds crm under load and replays past orders to it. It must receive each completed
@@ -77,7 +77,7 @@ func (s *stack) addAndBackfill(t *testing.T) {
 	s.awaitDestination(t, "crm", true)
 	d.verify(t)
 
-	s.exec(t, "monitor", "ebb", "replay", "crm", "--from", "2000-01-01T00:00:00Z", "--yes", "--reason", "backfill")
+	s.exec(t, "monitor", "ebb", "replay", "crm", "--since", "2000-01-01T00:00:00Z", "--yes", "--reason", "backfill")
 	const step = "SELECT FROM ebb.steps t WHERE t.saga_id = s.id AND t.destination = 'crm'"
 	s.awaitSQL(t, "0", "SELECT count(*) FROM %s WHERE s.state = 'COMPLETED' AND NOT EXISTS (%s)", ordersWithSagas, step)
 	s.awaitSteps(t, "crm")

@@ -56,7 +56,7 @@ func (s *stack) testRejectsClients(t *testing.T) {
 		{"KafkaPlaintext", run + "-e EBB_KAFKA_CA= -e EBB_KAFKA_USER= -e EBB_KAFKA_PASSWORD_FILE= migrate", "EBB_KAFKA_TLS=true"},
 		{"KafkaUnknownCA", run + "-e EBB_KAFKA_TLS=true -e EBB_KAFKA_CA= migrate", "x509.*EBB_KAFKA_CA"},
 		{"KafkaWrongPassword", run + "-e EBB_KAFKA_USER=producer migrate", "EBB_KAFKA_USER.*EBB_KAFKA_PASSWORD_FILE"},
-		{"KafkaACL", "docker compose exec -T -e EBB_DSN= -e EBB_REGISTRY_URL= producer ebb migrate", "EBB_KAFKA_USER.*kafka-acls"},
+		{"KafkaACL", "docker compose exec -T -e EBB_DSN= -e EBB_REGISTRY_URL= producer ebb admin migrate", "EBB_KAFKA_USER.*kafka-acls"},
 		{"PostgresPlaintext", withDSN("compensator", "pipeline"+database+"disable"+ca+passfile), "no encryption.*sslmode=verify-full"},
 		{"PostgresUnknownCA", withDSN("compensator", "pipeline"+database+"verify-full"+passfile), "x509.*sslrootcert="},
 		{"PostgresDefaultPassword", withDSN("migrate", "ebb:${EBB_DB_PASSWORD:-ebb}"+database+"verify-full"+ca), "28P01.*passfile"},
@@ -110,7 +110,7 @@ func TestScale(t *testing.T) {
 	d.verify(t)
 	eventually(t, func() (bool, string) { return s.runsConnector(t, standby), standby + " has not taken over" })
 	var report map[string]any
-	s.decode(t, "docker compose exec -T producer ebb reconcile --json", &report)
+	s.decode(t, "docker compose exec -T producer ebb recover --dry-run --json", &report)
 	require.Contains(t, report, "missing")
 	require.Empty(t, report["missing"])
 

@@ -7,7 +7,7 @@ metadata:
 spec:
   class: io.debezium.connector.postgresql.PostgresConnector
   tasksMax: 1
-  autoRestart: { enabled: false } # `ebb monitor` handles restarts
+  autoRestart: { enabled: false } # `ebb run monitor` handles restarts
   config:
     binary.handling.mode: "bytes"
     database.dbname: "${env:EBB_CDC_DATABASE}"

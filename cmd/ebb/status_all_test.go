@@ -18,11 +18,11 @@ func TestDoctor_RunningPipeline(t *testing.T) {
 	t.Parallel()
 	p := startPipeline(t, "testdata/destinations")
 	files := "--destinations=testdata/destinations"
-	out := p.mustRun("doctor", "--slot", p.slot, files)
+	out := p.mustRun("status", "--all", "--slot", p.slot, files)
 	require.Contains(t, out, " 0 errors")
 	require.Contains(t, out, "no Kafka Connect URL configured")
 
-	stdout, stderr := p.requireExit(exitFailed, "doctor", "--slot", "another", files, "--json")
+	stdout, stderr := p.requireExit(exitFailed, "status", "--all", "--slot", "another", files, "--json")
 	require.Contains(t, stderr, "checks failed")
 	byID := map[string]map[string]any{}
 	for _, f := range parseJSONLines(t, stdout) {
@@ -34,7 +34,7 @@ func TestDoctor_RunningPipeline(t *testing.T) {
 
 	other := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(other, "crm.yaml"), []byte("destination: crm\n"), 0o600))
-	stdout, _ = p.requireExit(exitFailed, "doctor", "--slot", p.slot, "--destinations", other)
+	stdout, _ = p.requireExit(exitFailed, "status", "--all", "--slot", p.slot, "--destinations", other)
 	require.Contains(t, stdout, "crm.yaml is invalid: the destination receives no orders")
 
 	// No service watches this directory, so the modified file is never applied.
@@ -46,7 +46,7 @@ func TestDoctor_RunningPipeline(t *testing.T) {
 		"urll: x\n":        `billing.yaml is invalid: version 1 is still in use`,
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(other, "billing.yaml"), append(text, change...), 0o600))
-		stdout, _ = p.requireExit(exitFailed, "doctor", "--slot", p.slot, "--destinations", other)
+		stdout, _ = p.requireExit(exitFailed, "status", "--all", "--slot", p.slot, "--destinations", other)
 		require.Regexp(t, says, stdout)
 	}
 
@@ -58,13 +58,13 @@ func TestDoctor_RunningPipeline(t *testing.T) {
 	require.Contains(t, string(metrics), `ebb_ready{check="slot"} 1`)
 }
 
-// At startup, a service reports the same problem as `ebb doctor`.
+// At startup, a service reports the same problem as `ebb status --all`.
 func TestService_RejectsUnmigratedDatabase(t *testing.T) {
 	t.Parallel()
 	s := testkit.DB(t)
-	status, _, stderr := ebb(t, "compensator", "--dsn", s, "--brokers", "127.0.0.1:1",
+	status, _, stderr := ebb(t, "run", "compensator", "--dsn", s, "--brokers", "127.0.0.1:1",
 		"--registry", "http://127.0.0.1:1", "--data", t.TempDir())
 	require.Equal(t, exitFailed, status)
 	require.Contains(t, stderr, "tables are missing")
-	require.Contains(t, stderr, "ebb migrate")
+	require.Contains(t, stderr, "ebb admin migrate")
 }

@@ -21,30 +21,8 @@ import (
 	"github.com/ebbline/ebb/sources"
 )
 
-type doctorCmd struct {
-	connFlags
-	connectFlags
-	slotFlag
-	CDCRole      string `help:"Database role that streams the outboxes, if different from the role in --dsn." name:"cdc-role" env:"EBB_CDC_USER" placeholder:"ROLE"`
-	Destinations string `help:"Directory of destination files." default:"${destinations}" type:"path"`
-}
-
-func (doctorCmd) Help() string {
-	return `Runs read-only checks on the database (publication, replication slot and outboxes), Kafka and its topics, the schema
-registry, Kafka Connect and the connector configuration. Also verifies that the destination files are in use and
-includes the problems reported by "ebb status".
-
-Components without an address are skipped. A check that cannot run is an error. Each finding has an ID, a level (ok,
-warn, error or skip) and a suggested fix. Exits 1 if any finding is an error.
-
-Examples:
-
-  ebb doctor
-  ebb doctor --connect http://127.0.0.1:8083 --cdc-role cdc
-  ebb doctor --json | jq -r 'select(.level == "error") | .fix'`
-}
-
-func (c *doctorCmd) Run(e *env) error {
+// runAll runs every check and lists the passing ones too.
+func (c *statusCmd) runAll(e *env) error {
 	if err := c.resolveKnownAddrs(); err != nil {
 		return err
 	}
@@ -81,7 +59,7 @@ func (c *doctorCmd) Run(e *env) error {
 
 // resolveKnownAddrs sets missing addresses from the run file. Checks without an address are
 // skipped.
-func (c *doctorCmd) resolveKnownAddrs() error {
+func (c *statusCmd) resolveKnownAddrs() error {
 	r, err := c.findRunFile()
 	if err != nil {
 		return err
@@ -101,7 +79,7 @@ func (c *doctorCmd) resolveKnownAddrs() error {
 	return nil
 }
 
-func (c *doctorCmd) config(e *env) (doctor.Config, error) {
+func (c *statusCmd) config(e *env) (doctor.Config, error) {
 	var set sources.Set
 	if c.DSN != "" {
 		var err error // the database checks report any other
@@ -133,7 +111,7 @@ func (c *doctorCmd) config(e *env) (doctor.Config, error) {
 }
 
 // checkDestinations compares the destination files with the registered versions.
-func (c *doctorCmd) checkDestinations(ctx context.Context, e *env) ([]doctor.Finding, error) {
+func (c *statusCmd) checkDestinations(ctx context.Context, e *env) ([]doctor.Finding, error) {
 	files, err := config.ReadDir(c.Destinations)
 	if errors.Is(err, os.ErrNotExist) || c.DSN == "" {
 		return nil, doctor.Skipped("a destination directory (--destinations) and a database are required")
@@ -154,7 +132,7 @@ func (c *doctorCmd) checkDestinations(ctx context.Context, e *env) ([]doctor.Fin
 }
 
 // status returns the problems of `ebb status` as findings.
-func (c *doctorCmd) status(ctx context.Context, e *env) ([]doctor.Finding, error) {
+func (c *statusCmd) status(ctx context.Context, e *env) ([]doctor.Finding, error) {
 	if c.DSN == "" {
 		return nil, doctor.Skipped("a database is required")
 	}

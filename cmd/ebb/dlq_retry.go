@@ -11,17 +11,19 @@ import (
 	"github.com/ebbline/ebb/producer/postgres"
 )
 
-type redriveCmd struct {
+// deadLetterArgs holds the arguments of the commands that act on dead letters.
+type deadLetterArgs struct {
 	connFlags
-	ID      *int64    `arg:"" optional:"" help:"Dead letter ID."`
-	Topic   string    `help:"Filter by topic." placeholder:"TOPIC" nonempty:""`
-	Cause   string    `help:"Select records whose reason contains this text." placeholder:"TEXT" nonempty:""`
-	Since   time.Time `help:"Select records stored at or after this time, such as ${times}." placeholder:"TIME" nonempty:""`
-	Dismiss bool      `help:"Dismiss the records without reprocessing them. Use if they were resolved elsewhere or need no action."`
+	ID    *int64    `arg:"" optional:"" help:"Dead letter ID."`
+	Topic string    `help:"Filter by topic." placeholder:"TOPIC" nonempty:""`
+	Cause string    `help:"Select records whose reason contains this text." placeholder:"TEXT" nonempty:""`
+	Since time.Time `help:"Select records stored at or after this time, such as ${times}." placeholder:"TIME" nonempty:""`
 	changeFlags
 }
 
-func (redriveCmd) Help() string {
+type dlqRetryCmd struct{ deadLetterArgs }
+
+func (dlqRetryCmd) Help() string {
 	return `Each record is reprocessed once for all destinations that should have received it. It is read with the current version
 of its source file, so correct that first. Records that are still unreadable remain dead letters. Rerunning the
 command does not send duplicates.
@@ -34,12 +36,23 @@ Dismissing it releases the later outcomes of its aggregate.
 
 Examples:
 
-  ebb redrive --dry-run
-  ebb redrive --topic outbox.event.order --reason "corrected fields.id"
-  ebb redrive 7 --dismiss --reason "test record"`
+  ebb dlq retry --dry-run
+  ebb dlq retry --topic outbox.event.order --reason "corrected fields.id"`
 }
 
-func (c *redriveCmd) Run(e *env) error {
+func (c *dlqRetryCmd) Run(e *env) error { return c.run(e, bulk.Redrive) }
+
+type dlqDismissCmd struct{ deadLetterArgs }
+
+func (dlqDismissCmd) Help() string {
+	return `Example:
+
+  ebb dlq dismiss 7 --reason "test record"`
+}
+
+func (c *dlqDismissCmd) Run(e *env) error { return c.run(e, bulk.Dismiss) }
+
+func (c *deadLetterArgs) run(e *env, action bulk.Action) error {
 	letters := bulk.DeadLetterFilter{ID: c.ID, Topic: c.Topic, Cause: c.Cause, Since: c.Since}
 	if err := c.check(letters != bulk.DeadLetterFilter{}); err != nil {
 		return err
@@ -55,10 +68,6 @@ func (c *redriveCmd) Run(e *env) error {
 		return err
 	}
 	r := bulk.Redriver{Pool: s.Pool, Store: s.Store, Decoder: s.Codec, Outcome: services.OutcomeHandler(s, orders)}
-	action := bulk.Redrive
-	if c.Dismiss {
-		action = bulk.Dismiss
-	}
 	target, err := r.Target(e.ctx, action)
 	if err != nil {
 		return err
@@ -76,7 +85,7 @@ func (c *redriveCmd) Run(e *env) error {
 	results, err := r.Execute(e.ctx, action, plan, e.auditInfo(c.Reason))
 	bar.clear()
 	if err != nil {
-		return fmt.Errorf("%w; see `ebb dlq`", err)
+		return fmt.Errorf("%w; see `ebb dlq list`", err)
 	}
 	return printList(e, results, printRedriveResults)
 }

@@ -11,26 +11,26 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-type operationsCmd struct {
-	List   operationsListCmd   `cmd:"" default:"withargs" help:"List bulk operations, most recent first."`
-	Show   operationsShowCmd   `cmd:"" help:"Show an operation's progress, blockers, and failed or skipped items."`
-	Pause  operationsPauseCmd  `cmd:"" help:"Pause an operation. No more items start until it is resumed."`
-	Resume operationsResumeCmd `cmd:"" help:"Resume a paused operation."`
-	Stop   operationsStopCmd   `cmd:"" help:"Stop an operation. Items in progress finish, and the rest are skipped."`
+type operationCmd struct {
+	List   operationListCmd   `cmd:"" help:"List bulk operations, most recent first."`
+	Show   operationShowCmd   `cmd:"" help:"Show an operation's progress, blockers, and failed or skipped items."`
+	Pause  operationPauseCmd  `cmd:"" help:"Pause an operation. No more items start until it is resumed."`
+	Resume operationResumeCmd `cmd:"" help:"Resume a paused operation."`
+	Stop   operationStopCmd   `cmd:"" help:"Stop an operation. Items in progress finish, and the rest are skipped."`
 }
 
-type operationsListCmd struct {
+type operationListCmd struct {
 	connFlags
 	Limit int `help:"Maximum number of operations to list." default:"20"`
 }
 
-func (operationsListCmd) Help() string {
+func (operationListCmd) Help() string {
 	return `Example:
 
-  ebb operations`
+  ebb operation list`
 }
 
-func (c *operationsListCmd) Run(e *env) error {
+func (c *operationListCmd) Run(e *env) error {
 	r, err := e.openReader(c.connFlags)
 	if err != nil {
 		return err
@@ -57,19 +57,19 @@ func printOperations(w io.Writer, all []bulk.Operation) {
 	}, rows)
 }
 
-type operationsShowCmd struct {
+type operationShowCmd struct {
 	connFlags
 	ID int64 `arg:"" help:"Operation ID."`
 }
 
-func (operationsShowCmd) Help() string {
+func (operationShowCmd) Help() string {
 	return `Examples:
 
-  ebb operations show 7
-  ebb operations show 7 --json | jq .succeeded`
+  ebb operation show 7
+  ebb operation show 7 --json | jq .succeeded`
 }
 
-func (c *operationsShowCmd) Run(e *env) error {
+func (c *operationShowCmd) Run(e *env) error {
 	r, err := e.openReader(c.connFlags)
 	if err != nil {
 		return err
@@ -112,7 +112,7 @@ func (c *operationArgs) apply(e *env, change func(*pgxpool.Pool, sagastore.Actio
 	}
 	defer r.Close()
 	if err := change(r.Pool, e.auditInfo(c.Reason)); err != nil {
-		return fmt.Errorf("%w; see `ebb operations`", err)
+		return fmt.Errorf("%w; see `ebb operation list`", err)
 	}
 	o, err := bulk.Get(e.ctx, r.Pool, c.ID)
 	if err != nil {
@@ -121,38 +121,38 @@ func (c *operationArgs) apply(e *env, change func(*pgxpool.Pool, sagastore.Actio
 	return printOne(e, o, func(w io.Writer, o bulk.Operation) { fmt.Fprintf(w, "operation %d is %s\n", o.ID, o.State) })
 }
 
-type operationsPauseCmd struct{ operationArgs }
+type operationPauseCmd struct{ operationArgs }
 
-func (operationsPauseCmd) Help() string {
+func (operationPauseCmd) Help() string {
 	return `Example:
 
-  ebb operations pause 7 --reason "the gateway is slow"`
+  ebb operation pause 7 --reason "the gateway is slow"`
 }
 
-func (c *operationsPauseCmd) Run(e *env) error {
+func (c *operationPauseCmd) Run(e *env) error {
 	return c.apply(e, func(pool *pgxpool.Pool, by sagastore.Action) error { return bulk.Pause(e.ctx, pool, c.ID, by) })
 }
 
-type operationsResumeCmd struct{ operationArgs }
+type operationResumeCmd struct{ operationArgs }
 
-func (operationsResumeCmd) Help() string {
+func (operationResumeCmd) Help() string {
 	return `Example:
 
-  ebb operations resume 7 --reason "gateway latency recovered"`
+  ebb operation resume 7 --reason "gateway latency recovered"`
 }
 
-func (c *operationsResumeCmd) Run(e *env) error {
+func (c *operationResumeCmd) Run(e *env) error {
 	return c.apply(e, func(pool *pgxpool.Pool, by sagastore.Action) error { return bulk.Resume(e.ctx, pool, c.ID, by) })
 }
 
-type operationsStopCmd struct{ operationArgs }
+type operationStopCmd struct{ operationArgs }
 
-func (operationsStopCmd) Help() string {
+func (operationStopCmd) Help() string {
 	return `Example:
 
-  ebb operations stop 7 --reason "the wrong orders were selected"`
+  ebb operation stop 7 --reason "the wrong orders were selected"`
 }
 
-func (c *operationsStopCmd) Run(e *env) error {
+func (c *operationStopCmd) Run(e *env) error {
 	return c.apply(e, func(pool *pgxpool.Pool, by sagastore.Action) error { return bulk.Stop(e.ctx, pool, c.ID, by) })
 }

@@ -16,22 +16,22 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 )
 
-type healthCmd struct {
+type readyCmd struct {
 	Ops           string        `help:"Address of the service's readiness endpoint, as set by its --ops flag." env:"EBB_OPS" placeholder:"HOST:PORT"`
 	Timeout       time.Duration `help:"Maximum time to wait for a response." default:"4s"`
 	IgnoreSources bool          `help:"Succeed even if the checks of individual sources fail."`
 }
 
-func (healthCmd) Help() string {
+func (readyCmd) Help() string {
 	return `Works as a container health check without a shell or other tools. Prints the check results. Exits 1 if the service is
 not ready and 3 if it does not respond.
 
 Example:
 
-  EBB_OPS=0.0.0.0:8081 ebb health`
+  EBB_OPS=0.0.0.0:8081 ebb admin ready`
 }
 
-func (c *healthCmd) Run(e *env) error {
+func (c *readyCmd) Run(e *env) error {
 	url, err := readyURL(c.Ops)
 	if err != nil {
 		return cmderr.Usage(err)

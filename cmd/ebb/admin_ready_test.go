@@ -22,7 +22,7 @@ func TestHealth(t *testing.T) {
 
 	ops.Check("postgres", func(context.Context) error { return nil })
 	for _, addr := range []string{"127.0.0.1:" + port, "0.0.0.0:" + port, ":" + port, "[::]:" + port} {
-		status, stdout, stderr := ebb(t, "health", "--ops", addr)
+		status, stdout, stderr := ebb(t, "admin", "ready", "--ops", addr)
 		require.Equal(t, exitOK, status, stderr)
 		require.Equal(t, "postgres: ok\n", stdout)
 	}
@@ -30,21 +30,21 @@ func TestHealth(t *testing.T) {
 	var stdout, stderr string
 	testkit.Eventually(t, func() (bool, string) { // results are cached for one second
 		var status int
-		status, stdout, stderr = ebb(t, "health", "--ops", ":"+port)
+		status, stdout, stderr = ebb(t, "admin", "ready", "--ops", ":"+port)
 		return status == exitFailed, stdout
 	})
 	require.Contains(t, stdout, "kafka: connection refused")
 	require.Contains(t, stderr, "not ready")
 
-	status, _, _ := ebb(t, "health", "--ops", ":"+port, "--ignore-sources")
+	status, _, _ := ebb(t, "admin", "ready", "--ops", ":"+port, "--ignore-sources")
 	require.Equal(t, exitFailed, status)
 	require.True(t, onlySourcesFail(map[string]string{"connector": "ok", "connector booking": "stopped", "source booking": "down"}))
 	require.False(t, onlySourcesFail(map[string]string{"connector": "stopped"}))
 
-	status, _, _ = ebb(t, "health", "--ops", unreachableAddr)
+	status, _, _ = ebb(t, "admin", "ready", "--ops", unreachableAddr)
 	require.Equal(t, exitUnreachable, status)
 	for _, addr := range []string{"", "localhost", "127.0.0.1:0"} {
-		status, _, stderr = ebb(t, "health", "--ops", addr)
+		status, _, stderr = ebb(t, "admin", "ready", "--ops", addr)
 		require.Equal(t, exitUsage, status)
 		require.Contains(t, stderr, "set EBB_OPS")
 	}
