@@ -12,7 +12,7 @@ import (
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/consumers/worker"
-	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
@@ -124,7 +124,7 @@ func (c *Compensator) Run(ctx context.Context) error {
 
 // sweep periodically advances sagas for which no message has arrived.
 func (c *Compensator) sweep(ctx context.Context) {
-	var failing logonce.Failure
+	var failing loop.Failure
 	tick := time.NewTicker(c.cfg.SweepInterval)
 	defer tick.Stop()
 	for {

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/pgsession"
 )
 
@@ -80,7 +80,7 @@ func (f *Follower) join(ctx context.Context, sets chan Set) (leave func()) {
 }
 
 func (f *Follower) run(ctx context.Context, joined <-chan struct{}) {
-	var failure logonce.Failure
+	var failure loop.Failure
 	var cache setCache
 	for {
 		select {

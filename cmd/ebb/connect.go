@@ -111,7 +111,7 @@ func (w *connFlags) serviceConfig(log *slog.Logger) service.Config {
 	return service.Config{
 		DSN: w.DSN, DSNSource: settingSource("--dsn", "EBB_DSN", w.DSN), Brokers: w.Brokers, Registry: w.Registry, SchemaFile: w.schemaFile,
 		Namespace: w.Namespace, EmbeddedKafka: w.embedded.kafka, EmbeddedRegistry: w.embedded.registry,
-		App: w.app, PoolSize: w.poolSize, Lenient: w.lenient, Logger: log,
+		Slot: slotFlag{}.slot(*w), App: w.app, PoolSize: w.poolSize, Lenient: w.lenient, Logger: log,
 	}
 }
 

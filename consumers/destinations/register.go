@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -48,7 +48,7 @@ type Dir struct {
 	// loaded is set once the files found at startup have been processed.
 	loaded atomic.Bool
 
-	reads, registers logonce.Failure
+	reads, registers loop.Failure
 }
 
 // DirConfig configures a Dir.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/worker"
-	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -41,7 +41,7 @@ type Runner struct {
 	mu      sync.Mutex
 	running map[string]*running
 	all     sync.WaitGroup
-	reads   logonce.Failure
+	reads   loop.Failure
 }
 
 // Config configures a Runner.

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/inbox"
@@ -46,7 +46,7 @@ type caller struct {
 	// a successful check of the database.
 	expired chan struct{}
 	// Repeated failures are logged once, for example while the database is unavailable.
-	claims, leases logonce.Failure
+	claims, leases loop.Failure
 	attempts       goroutines
 	// calls is the context for attempts. It is set by run.
 	calls context.Context

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -20,7 +20,7 @@ const pollTimeout = 10 * time.Second
 // pollDue wakes the dispatchers that have missed a wakeup. It includes the steps that become due
 // before the next poll, so that their dispatchers can set a timer.
 func (p *Process) pollDue(ctx context.Context) {
-	var failure logonce.Failure
+	var failure loop.Failure
 	for sleep.For(ctx, p.cfg.PollInterval) {
 		bounded, cancel := context.WithTimeout(ctx, pollTimeout)
 		failure.Observe(ctx, p.cfg.Logger, p.cfg.Store.WakeDue(bounded, p.cfg.PollInterval), "failed to poll for due steps")
@@ -31,7 +31,7 @@ func (p *Process) pollDue(ctx context.Context) {
 // pollLeases signals the callers that have expired leases. When the process is idle, only this
 // statement shows that the database is reachable.
 func (p *Process) pollLeases(ctx context.Context) {
-	var failure logonce.Failure
+	var failure loop.Failure
 	for last := time.Now(); ; {
 		every, within := time.Second, time.Minute
 		for _, c := range p.callers.all() {
@@ -102,7 +102,7 @@ func (c *caller) expire(ctx context.Context) {
 
 // sendHeartbeats updates the process's share of each destination's limits until ctx is canceled.
 func (p *Process) sendHeartbeats(ctx context.Context) {
-	var failure logonce.Failure
+	var failure loop.Failure
 	for sleep.For(ctx, heartbeatInterval) {
 		failure.Observe(ctx, p.cfg.Logger, p.updateShares(ctx), "failed to count destination workers")
 	}

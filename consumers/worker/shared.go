@@ -10,7 +10,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -32,7 +32,7 @@ type shared struct {
 	log    *slog.Logger
 
 	breaker *breaker
-	outages logonce.Failure // while the breaker is open
+	outages loop.Failure // while the breaker is open
 	health  *health
 	limiter *rate.Limiter // nil for no limit
 	latency latencyEstimate

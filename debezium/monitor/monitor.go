@@ -11,7 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/sleep"
 )
 
@@ -29,7 +29,7 @@ type Config struct {
 type Monitor struct {
 	cfg     Config
 	tracker progressTracker
-	failure logonce.Failure
+	failure loop.Failure
 
 	lag, timeToLoss prometheus.Gauge
 

@@ -15,7 +15,7 @@ import (
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/sources"
@@ -51,7 +51,7 @@ func WatchSources(ctx context.Context, cfg SourcesConfig) error {
 	}, []string{"source"})
 	cfg.Ops.Registry.MustRegister(restarts)
 	running := map[string]*sourceWatch{}
-	var failure logonce.Failure
+	var failure loop.Failure
 	for ok := true; ok; ok = sleep.For(ctx, cfg.Interval) {
 		set, err := cfg.Load(ctx)
 		failure.Observe(ctx, cfg.Logger, err, "monitor: failed to read sources")

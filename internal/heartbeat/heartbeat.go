@@ -16,7 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/pgsession"
 )
 
@@ -117,7 +117,7 @@ func (r *Reporter) Run(ctx context.Context) error {
 	defer cancel()
 	context.AfterFunc(ctx, func() { time.AfterFunc(exitTimeout, cancel) })
 	defer r.disconnect(writes)
-	var failing logonce.Failure
+	var failing loop.Failure
 	ready := r.Ready
 	for ctx.Err() == nil {
 		failures := r.Failures()

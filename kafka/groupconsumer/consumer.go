@@ -14,7 +14,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/internal/kafkaclient"
-	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/sleep"
 )
 
@@ -127,7 +127,7 @@ type Consumer struct {
 	ids     map[string][16]byte // topic IDs as of the last assignment
 	skipped skippedRecords
 
-	handleFailures, startFailures logonce.Failure
+	handleFailures, startFailures loop.Failure
 }
 
 // commitInterval is short because group offsets are used to detect that the database was restored

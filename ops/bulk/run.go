@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -74,7 +74,7 @@ func New(cfg Config) *Runner {
 
 // Run executes operations until ctx is canceled.
 func (r *Runner) Run(ctx context.Context) error {
-	var failing logonce.Failure
+	var failing loop.Failure
 	for ctx.Err() == nil {
 		progressed, err := r.runOnce(ctx)
 		failing.Observe(ctx, r.cfg.Logger, err, "failed to advance bulk operations")

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
@@ -24,7 +24,7 @@ const (
 
 // retryDelayed sends the source's delayed outcomes again until ctx is canceled.
 func (w *webhook) retryDelayed(ctx context.Context, log *slog.Logger) {
-	var failing logonce.Failure
+	var failing loop.Failure
 	for {
 		progress, err := w.retryDue(ctx)
 		failing.Observe(ctx, log, err, "failed to retry outcomes")

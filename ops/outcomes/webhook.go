@@ -12,7 +12,7 @@ import (
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/httpcall"
 	"github.com/ebbline/ebb/consumers/render"
-	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/saga/inbox"
@@ -105,9 +105,9 @@ func (w *webhook) run(ctx context.Context) {
 	var retrying sync.WaitGroup
 	defer retrying.Wait()
 	// Runner.Err already reports failures, so keep the group from reporting them again.
-	ctx = logonce.WithRegistry(ctx, &logonce.Registry{})
+	ctx = loop.WithRegistry(ctx, &loop.Registry{})
 	retrying.Go(func() { w.retryDelayed(ctx, log) })
-	var failing logonce.Failure
+	var failing loop.Failure
 	for {
 		group, err := groupconsumer.New(groupconsumer.Config{
 			Brokers: w.cfg.Brokers, Options: w.cfg.KafkaOptions, Group: w.group, Logger: log,

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/kafkaclient"
-	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -35,7 +35,7 @@ func TrackEndOffsets(ctx context.Context, store *sagastore.Store, brokers []stri
 	defer client.Close()
 	admin := kadm.NewClient(client)
 	recorded := map[sagastore.Position]bool{}
-	var failing logonce.Failure
+	var failing loop.Failure
 	for {
 		now, err := recordEndOffsets(ctx, store, admin, recorded)
 		failing.Observe(ctx, log, err, "failed to record end offsets for restore detection")

@@ -14,7 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/sleep"
@@ -158,7 +158,7 @@ func (c *Checker) Run(ctx context.Context) error {
 	defer tick.Stop()
 	retry := time.NewTimer(0)
 	defer retry.Stop()
-	var failures logonce.Failure
+	var failures loop.Failure
 	member := &presence{cfg: c.cfg, denied: make(chan error, 1)}
 	defer member.leave()
 	for {

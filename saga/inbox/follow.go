@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/kafkaclient"
-	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
@@ -47,7 +47,7 @@ func (f *Follower) Err() error {
 
 // Run returns nil when ctx is canceled, or the error of Read.
 func (f *Follower) Run(ctx context.Context) error {
-	var failures logonce.Failure
+	var failures loop.Failure
 	for ctx.Err() == nil {
 		var source *sources.Version
 		for set := range f.Store.SourceFollower().Follow(ctx) {

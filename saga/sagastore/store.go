@@ -13,7 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/internal/keyring"
-	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/producer/outbox"
 	"github.com/ebbline/ebb/saga"
@@ -106,7 +106,7 @@ type Store struct {
 	hub            *hub
 	starts         scanStarts
 	follower       *sources.Follower
-	listenFailures logonce.Failure // Listen's connection failures
+	listenFailures loop.Failure // Listen's connection failures
 	// histories caches which aggregates are loaded partially.
 	histories *longHistories
 	// responses and texts cache the data needed to render requests for later steps.

@@ -33,6 +33,8 @@ type Config struct {
 	Registry  []string
 	// Namespace qualifies topics, groups and subjects. It must be that of the database.
 	Namespace names.Namespace
+	// Slot is the replication slot of the database. The default is that of the namespace.
+	Slot string
 	// EmbeddedKafka and EmbeddedRegistry mark the servers of `ebb up`, which take no credentials.
 	EmbeddedKafka, EmbeddedRegistry bool
 	// SchemaFile optionally caches schemas, so that the process can start without the registry.

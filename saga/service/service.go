@@ -12,7 +12,7 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/migrate"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/pgsession"
@@ -92,9 +92,10 @@ func (v Service) Listen(ctx context.Context, g *lifecycle.Group, name, addr stri
 // loops are published too. They do not affect /readyz, because the service can still serve
 // requests.
 func (v Service) RunGroup(ctx context.Context, g *lifecycle.Group, ops *lifecycle.Ops) error {
-	var retries logonce.Registry
+	var loops loop.Registry
+	ops.Registry.MustRegister(&loops)
 	failures := func() []string {
-		all := slices.Concat(ops.Failures(), retries.Failures())
+		all := slices.Concat(ops.Failures(), loops.Failures())
 		if v.Problems != nil {
 			all = append(all, v.Problems()...)
 		}
@@ -108,7 +109,7 @@ func (v Service) RunGroup(ctx context.Context, g *lifecycle.Group, ops *lifecycl
 		}
 	}
 	g.Add("health", reporter.Run)
-	return g.Run(logonce.WithRegistry(ctx, &retries))
+	return g.Run(loop.WithRegistry(ctx, &loops))
 }
 
 const preflightTimeout = 3 * time.Second

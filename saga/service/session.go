@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -11,6 +12,7 @@ import (
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -19,7 +21,7 @@ import (
 
 // Session holds the connections of a process.
 type Session struct {
-	Pool     *pgxpool.Pool
+	process.Env
 	Kafka    Kafka
 	Registry *schemas.Client
 	Codec    *schemas.Codec
@@ -51,6 +53,13 @@ func (s *Session) open(ctx context.Context, cfg Config, conns int32) error {
 	}
 	if s.Kafka, err = cfg.Kafka(); err != nil {
 		return err
+	}
+	s.Env = process.Env{
+		DSN:       cfg.DSN,
+		Kafka:     process.Kafka{Brokers: s.Kafka.Brokers, Options: s.Kafka.Options},
+		Namespace: cfg.Namespace,
+		Slot:      cmp.Or(cfg.Slot, cfg.Namespace.Slot()),
+		Logger:    cfg.Logger,
 	}
 	if len(cfg.Brokers) > 0 {
 		if s.Guard, err = dbidentity.New(cfg.Identity(s.Kafka)); err != nil {

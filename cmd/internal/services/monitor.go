@@ -12,7 +12,7 @@ import (
 	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/debezium/monitor"
 	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/internal/tracecontext"
 	"github.com/ebbline/ebb/kafka/topics"
@@ -50,7 +50,7 @@ func AddCanary(g *lifecycle.Group, ops *lifecycle.Ops, pool *pgxpool.Pool, kafka
 		Configs: map[string]string{"retention.ms": "86400000", "cleanup.policy": "delete"},
 	}
 	g.Add("canary", func(ctx context.Context) error {
-		var failure logonce.Failure
+		var failure loop.Failure
 		for {
 			_, err := topics.Ensure(ctx, kafka.Brokers, []topics.Spec{topic}, kafka.Options...)
 			failure.Observe(ctx, log, err, "failed to create canary topic", "topic", topic.Name)

@@ -1,4 +1,4 @@
-package logonce_test
+package loop_test
 
 import (
 	"context"
@@ -10,15 +10,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/loop"
 )
 
 func TestRegistry_ListsOnlyPersistentFailures(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		var registry logonce.Registry
-		var claims, calls logonce.Failure
-		ctx, cancel := context.WithCancel(logonce.WithRegistry(t.Context(), &registry))
+		var registry loop.Registry
+		var claims, calls loop.Failure
+		ctx, cancel := context.WithCancel(loop.WithRegistry(t.Context(), &registry))
 		defer cancel()
 		log, denied := slog.New(slog.DiscardHandler), errors.New("denied")
 		observe := func(err error) []string {

@@ -1,4 +1,4 @@
-package logonce_test
+package loop_test
 
 import (
 	"context"
@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -19,7 +19,7 @@ func TestFailure_LogsStartAndRecoveryOnce(t *testing.T) {
 	log := slog.New(slog.NewTextHandler(logs, nil))
 	lines := func() int { return strings.Count(logs.String(), "\n") }
 	ctx, end := context.WithCancel(t.Context())
-	var s logonce.Failure
+	var s loop.Failure
 	s.Observe(ctx, log, nil, "failed to claim")
 	require.Zero(t, lines())
 	for range 9 {

@@ -1,6 +1,4 @@
-// Package logonce logs a repeated failure, such as an unreachable database, once when it starts and
-// once on recovery.
-package logonce
+package loop
 
 import (
 	"context"
@@ -9,7 +7,8 @@ import (
 	"time"
 )
 
-// Failure tracks an operation that fails repeatedly. The zero value means no failure.
+// Failure tracks an operation that fails repeatedly. A [Loop] has its own, so it is needed only for
+// retries outside one. The zero value means no failure.
 type Failure struct {
 	mu       sync.Mutex
 	since    time.Time // zero if not failing

@@ -1,0 +1,104 @@
+package loop
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+const (
+	// persistentAfter is how long attempts must keep failing before they are listed.
+	persistentAfter = 5 * time.Second
+	// abandonedAfter is how long a failure stays listed without another attempt.
+	abandonedAfter = 2 * time.Minute
+)
+
+// Registry collects the persistent failures of a service, so that a retry loop cannot fail without
+// affecting the service's health. As a [prometheus.Collector], it exports the time of each running
+// loop's last turn. The zero value is ready to use.
+type Registry struct {
+	failing sync.Map // *Failure to *attempt
+	running sync.Map // *atomic.Int64, a loop's last turn in Unix milliseconds, to the loop's name
+}
+
+// attempt is the latest failed attempt of an operation.
+type attempt struct {
+	message string
+	at      time.Time
+	stopped func() error // returns non-nil once the retry loop has exited
+}
+
+type registryKey struct{}
+
+// WithRegistry returns a context under which Loop.Run and Failure.Observe report to r.
+func WithRegistry(ctx context.Context, r *Registry) context.Context {
+	return context.WithValue(ctx, registryKey{}, r)
+}
+
+// Failures returns one message for each distinct persistent failure, sorted.
+func (r *Registry) Failures() (messages []string) {
+	for key, value := range r.failing.Range {
+		if a, ok := value.(*attempt); ok && a.stopped() == nil && time.Since(a.at) < abandonedAfter {
+			messages = append(messages, a.message)
+		} else {
+			r.failing.CompareAndDelete(key, value)
+		}
+	}
+	slices.Sort(messages)
+	return slices.Compact(messages)
+}
+
+// report updates the context's registry, if any.
+func (s *Failure) report(ctx context.Context, err error, msg string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r, ok := ctx.Value(registryKey{}).(*Registry)
+	switch {
+	case !ok || s.since.IsZero():
+	case err == nil:
+		r.failing.Delete(s)
+	case time.Since(s.since) >= persistentAfter:
+		r.failing.Store(s, &attempt{fmt.Sprintf("%s: %v", msg, err), time.Now(), ctx.Err})
+	}
+}
+
+// track lists a loop in the context's registry, if any, until untrack is called. lastTurn starts at
+// the current time, so that a loop that hangs in its first turn shows too.
+func track(ctx context.Context, name string) (lastTurn *atomic.Int64, untrack func()) {
+	lastTurn = new(atomic.Int64)
+	lastTurn.Store(time.Now().UnixMilli())
+	r, ok := ctx.Value(registryKey{}).(*Registry)
+	if !ok {
+		return lastTurn, func() {}
+	}
+	r.running.Store(lastTurn, name)
+	return lastTurn, func() { r.running.Delete(lastTurn) }
+}
+
+var lastTurnDesc = prometheus.NewDesc("ebb_loop_last_turn_timestamp_seconds",
+	"Unix time at which a background loop last finished a turn, successfully or not.", []string{"loop"}, nil)
+
+// Describe implements prometheus.Collector.
+func (*Registry) Describe(ch chan<- *prometheus.Desc) { ch <- lastTurnDesc }
+
+// Collect implements prometheus.Collector. Of the loops that share a name, such as those of several
+// sources, it reports the one that has waited longest.
+func (r *Registry) Collect(ch chan<- prometheus.Metric) {
+	oldest := map[string]int64{}
+	for key, value := range r.running.Range {
+		lastTurn, _ := key.(*atomic.Int64)
+		name, _ := value.(string)
+		at := lastTurn.Load()
+		if other, ok := oldest[name]; !ok || at < other {
+			oldest[name] = at
+		}
+	}
+	for name, at := range oldest {
+		ch <- prometheus.MustNewConstMetric(lastTurnDesc, prometheus.GaugeValue, float64(at)/1000, name)
+	}
+}

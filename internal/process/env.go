@@ -1,0 +1,56 @@
+// Package process defines the environment that all components of a process share.
+package process
+
+import (
+	"log/slog"
+	"slices"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/internal/names"
+)
+
+// Env holds the connections and names of one installation. Package saga/service builds it once per
+// process, and tests use testkit.Env. A component embeds it in its configuration, applies no
+// defaults to it and never closes its pool.
+type Env struct {
+	// Pool connects to Ebb's database.
+	Pool *pgxpool.Pool
+	// DSN locates the same database, for sessions that cannot be pooled.
+	DSN string
+	// Kafka creates the Kafka clients.
+	Kafka Kafka
+	// Namespace qualifies topics, consumer groups and schema subjects.
+	Namespace names.Namespace
+	// Slot is the replication slot of Ebb's database. The sources' slots are named after it.
+	Slot string
+	// Logger is never nil.
+	Logger *slog.Logger
+}
+
+// WithLogAttrs returns a copy of e whose logger adds args, as in [slog.Logger.With], to each record.
+func (e Env) WithLogAttrs(args ...any) Env {
+	e.Logger = e.Logger.With(args...)
+	return e
+}
+
+// Kafka creates the clients of one cluster.
+type Kafka struct {
+	// Brokers lists the seed brokers as HOST:PORT. It is empty in a command that runs without Kafka.
+	Brokers []string
+	// Options holds the deployment's settings, such as TLS and SASL.
+	Options []kgo.Opt
+}
+
+// NewClient returns a client that connects on its first request. k.Options take precedence over
+// defaults. The caller must close the client.
+func (k Kafka) NewClient(defaults ...kgo.Opt) (*kgo.Client, error) {
+	return kgo.NewClient(slices.Concat([]kgo.Opt{kgo.SeedBrokers(k.Brokers...)}, defaults, k.Options)...)
+}
+
+// NewMetadataClient is like NewClient, but the client retries a request only once, so that failures
+// surface quickly.
+func (k Kafka) NewMetadataClient() (*kgo.Client, error) {
+	return k.NewClient(kgo.RequestRetries(1))
+}
