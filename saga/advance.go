@@ -6,9 +6,6 @@ import "strings"
 // nothing changes, because a skipped undo may release another undo and a terminal step may unblock
 // the next event.
 func (a *Aggregate) advance(env Env) {
-	if a.skip == skipAdvance {
-		return
-	}
 	for a.parkPaused(env) || a.compensate(env) || a.complete() || a.makeReady(env) {
 	}
 	a.setAttention(env)
@@ -18,9 +15,6 @@ func (a *Aggregate) advance(env Env) {
 // No lookups run during a pause, and an outage would have the same result. It also starts the
 // timeout of due steps if necessary, because a pause prevents the claim that normally starts it.
 func (a *Aggregate) parkPaused(env Env) bool {
-	if a.skip == skipPauseTimeout {
-		return false
-	}
 	changed := false
 	for _, s := range a.Sagas {
 		for _, t := range s.Steps {
@@ -146,9 +140,6 @@ func (a *Aggregate) complete() bool {
 
 func (a *Aggregate) done(s *Saga) bool {
 	for _, t := range s.Steps {
-		if t.State == Expected && a.skip == skipExpected {
-			continue
-		}
 		if t.Dir == Do && !t.unblocksDependents() {
 			return false
 		}

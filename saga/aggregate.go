@@ -30,7 +30,6 @@ type Aggregate struct {
 	CancelMarker int64
 
 	emissions []Emission
-	skip      mutation
 }
 
 // Saga tracks the execution of the plan for one event of an aggregate.

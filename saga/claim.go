@@ -44,7 +44,7 @@ func (a *Aggregate) Claim(env Env, id ID, dest string, dir Direction, worker str
 		a.advance(env)
 		return 0, ErrNotClaimable
 	}
-	if t.State == Ready && !a.isUnblocked(s, t) && a.skip != skipRecheck {
+	if t.State == Ready && !a.isUnblocked(s, t) {
 		t.State = Waiting
 		a.advance(env)
 		return 0, ErrNotClaimable
@@ -113,7 +113,7 @@ func (a *Aggregate) isQueued(s *Saga, t *Step) bool {
 		if !before(e, s) {
 			break
 		}
-		if e.State.BeingCompensated() || s.Kind == Create && e.isUndecidedCreate() && a.skip != skipAwaitCreate {
+		if e.State.BeingCompensated() || s.Kind == Create && e.isUndecidedCreate() {
 			return true
 		}
 		if d := e.Step(t.Dest, Do); d != nil && !d.State.Terminal() && !d.Superseded {

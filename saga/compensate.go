@@ -38,12 +38,12 @@ func (a *Aggregate) StartCompensation(env Env, id ID) {
 func (a *Aggregate) failFrom(env Env, s *Saga, t *Step, c Outcome, reason string) {
 	cause := *t
 	a.startFailing(env, s, cause, c, reason)
-	if s.Kind != Create || a.skip == skipScope {
+	if s.Kind != Create {
 		return
 	}
 	for _, x := range a.Sagas {
 		switch {
-		case x.Kind == Create && before(s, x) && a.skip != skipFreshStart:
+		case x.Kind == Create && before(s, x):
 			return
 		case !before(s, x) || !x.isForward():
 		case a.pastPivot(x):
@@ -80,7 +80,7 @@ func (a *Aggregate) fence(env Env, s *Saga) {
 				a.finishRejected(s, t, OutcomeRejected, t.rejectionReason())
 			case t.State == Parked && t.hasKnownSuccess():
 				// It is undone without another resend.
-			case !t.InDoubt || a.skip == skipInDoubt:
+			case !t.InDoubt:
 				t.finish(Abandoned, "saga was aborted")
 			case t.State == Parked && (t.unmatched() && !t.Rules.HasLookup(Do) || t.Response.Kind == Awaited):
 				// A resend would get the same response, so it stays parked.
@@ -174,14 +174,14 @@ func (a *Aggregate) isUndoUnblocked(all []undoUnit, t *Step) bool {
 		if j == i {
 			continue
 		}
-		if p.do.State == Calling && a.skip != skipAwait {
+		if p.do.State == Calling {
 			return false
 		}
-		if a.skip != skipReverse && (p.open() || p.pending()) && p.dependsOn(unit) {
+		if (p.open() || p.pending()) && p.dependsOn(unit) {
 			return false
 		}
 	}
-	return a.skip == skipReverse || !slices.ContainsFunc(unblocked(all), func(p undoUnit) bool { return p.do.Seq > unit.do.Seq })
+	return !slices.ContainsFunc(unblocked(all), func(p undoUnit) bool { return p.do.Seq > unit.do.Seq })
 }
 
 // unblocked returns the pending units that are not stuck and do not transitively wait for a stuck unit.

@@ -67,7 +67,7 @@ func (a *Aggregate) Deliver(env Env, id ID, dest string, dir Direction, r Result
 		}
 		t.Conflict = max(t.Conflict, ConflictOpen)
 		return DeliveryConflict, nil
-	case (!t.InDoubt || t.State == Calling && !t.LookingUp) && a.skip != skipEarly:
+	case !t.InDoubt || t.State == Calling && !t.LookingUp:
 		return 0, ErrTooEarly
 	case succeeded:
 		a.succeed(s, t, r)

@@ -64,10 +64,10 @@ func (a *Aggregate) createSaga(env Env, ev Event, plan []Planned, expectBy Insta
 // cancellation returns the reason a newly consumed event must not be executed, or "", and the
 // CancelVersion that results.
 func (a *Aggregate) cancellation(s *Saga) (reason string, cancel int64) {
-	if s.Version < a.CancelMarker && a.skip != skipCancelMarker {
+	if s.Version < a.CancelMarker {
 		return "canceled before the event was consumed", a.CancelMarker
 	}
-	if s.Kind == Create && a.skip != skipFreshStart || a.skip == skipScope {
+	if s.Kind == Create {
 		return "", 0
 	}
 	for _, c := range slices.Backward(a.Sagas) {
@@ -88,7 +88,7 @@ func (a *Aggregate) cancellation(s *Saga) (reason string, cancel int64) {
 // followsStrayCancel reports whether s is a create that was written after a cancel which canceled no
 // create. The service may have written the two in the wrong order.
 func (a *Aggregate) followsStrayCancel(s *Saga) bool {
-	return s.Kind == Create && a.CancelMarker != 0 && a.skip != skipStrayCancel &&
+	return s.Kind == Create && a.CancelMarker != 0 &&
 		!slices.ContainsFunc(a.Sagas, func(c *Saga) bool { return c.Kind == Create && c.Version < a.CancelMarker })
 }
 

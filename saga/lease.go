@@ -70,7 +70,7 @@ func (a *Aggregate) releaseClaim(env Env, s *Saga, t *Step, sent bool, reason st
 	if !wasLookup || !t.unmatched() {
 		t.setReason(reason)
 	}
-	if sent && a.skip != skipInDoubt {
+	if sent {
 		t.setInDoubt()
 	}
 	switch {

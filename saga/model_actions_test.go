@@ -382,7 +382,7 @@ func (w *world) lookupActions(out []action, m action) []action {
 		pending := w.step(int(m.e), int(m.d), int(m.dir)).Pending()
 		if pending && !w.canDeliver(m) {
 			add(actReject) // the accepted request has failed
-		} else if pending || !w.canDeliver(m) || w.b.mutation == saga.SkipConsistencyDelay {
+		} else if pending || !w.canDeliver(m) || w.b.earlyLookups {
 			add(actNotFound) // a search need not find pending work
 		}
 	}

@@ -34,12 +34,13 @@ func plans(rules []saga.Rules, plans ...[]int) func(*bounds) {
 	}
 }
 
-func faults(n int) func(*bounds)         { return func(b *bounds) { b.faults = n } }
-func repartitioned(b *bounds)            { b.repartitioned = true }
-func messages(b *bounds)                 { b.messages = true }
-func cancelAt(v int64) func(*bounds)     { return func(b *bounds) { b.cancel = v } }
-func outcomes(b *bounds)                 { b.outcomes = true }
-func parks(n, retries int) func(*bounds) { return func(b *bounds) { b.parks, b.retries = n, retries } }
+func faults(n int) func(*bounds)     { return func(b *bounds) { b.faults = n } }
+func repartitioned(b *bounds)        { b.repartitioned = true }
+func messages(b *bounds)             { b.messages = true }
+func cancelAt(v int64) func(*bounds) { return func(b *bounds) { b.cancel = v } }
+func outcomes(b *bounds)             { b.outcomes = true }
+func parks(n int) func(*bounds)      { return func(b *bounds) { b.parks = n } }
+func retries(n int) func(*bounds)    { return func(b *bounds) { b.retries = n } }
 
 // lookup enables lookups at every destination.
 func lookup(b *bounds) { b.each(func(r *saga.Rules) { r.Lookup = true }) }

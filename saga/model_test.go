@@ -50,7 +50,7 @@ func TestG09_FinishesOrRequiresOperator(t *testing.T) {
 		"3 faults":                            orders(faults(3)),
 		"2 faults, messages":                  orders(faults(2), messages),
 		"2 faults, both at A and B":           orders(faults(2), plans(ab, []int{0, 1}, []int{0, 1})),
-		"2 faults, one event, 2 parks, retry": orders(faults(2), parks(2, 2), plans(ab, []int{0, 1})),
+		"2 faults, one event, 2 parks, retry": orders(faults(2), parks(2), retries(2), plans(ab, []int{0, 1})),
 		"1 fault, three events":               orders(faults(1), plans(ab, []int{0, 1}, []int{0}, []int{0})),
 		"1 fault, cancel of e1 only":          orders(faults(1), repartitioned, cancelAt(15)),
 		"1 fault, rejections are ignored":     orders(faults(1), ignoreRejections(0)),
@@ -76,7 +76,7 @@ func TestG08_NewCreateStartsAfresh(t *testing.T) {
 		"1 fault, cancel in between":     orders(recreated, faults(1), cancelAt(15)),
 		"cancel of all":                  orders(recreated),
 		"cancel in between, past pivot":  orders(recreated, cancelAt(15), pivot(0), resolutions(1), func(b *bounds) { b.compensations = 1 }),
-		"1 fault, cancel first, retries": orders(strayCancel, faults(1), parks(0, 2)),
+		"1 fault, cancel first, retries": orders(strayCancel, faults(1), retries(2)),
 	})
 }
 
@@ -96,10 +96,10 @@ func TestG09_OperatorCancels(t *testing.T) {
 func TestG08_DeliversEventsInOrder(t *testing.T) {
 	t.Parallel()
 	checkAll(t, map[string]bounds{
-		"2 faults, repartitioned, 1 park, retry": orders(faults(2), repartitioned, parks(1, 1)),
-		"1 fault, repartitioned, both at A and B, 1 park, retry": orders(faults(1), repartitioned, parks(1, 1),
+		"2 faults, repartitioned, 1 park, retry": orders(faults(2), repartitioned, parks(1), retries(1)),
+		"1 fault, repartitioned, both at A and B, 1 park, retry": orders(faults(1), repartitioned, parks(1), retries(1),
 			plans([]saga.Rules{after(), after("A")}, []int{0, 1}, []int{0, 1})),
-		"late step, 1 park, retry": orders(parks(2, 2),
+		"late step, 1 park, retry": orders(parks(2), retries(2),
 			plans([]saga.Rules{after(), after(), after("A")}, []int{0, 2}, []int{0, 2}),
 			func(b *bounds) { b.late[2] = true }),
 	})
@@ -115,18 +115,18 @@ func TestG08_QueueHeadsSuffice(t *testing.T) {
 		"four events, 1 fault":   orders(headsOnly, plans(ab, []int{0}, []int{0}, []int{0}, []int{0}), faults(1)),
 		"four events at A and B": orders(headsOnly, plans(ab, []int{0}, []int{0, 1}, []int{0, 1}, []int{1}), cancelAt(0)),
 		"four events, repartitioned, 1 park, retry": orders(headsOnly, plans(ab, []int{0}, []int{0}, []int{0}, []int{0}),
-			repartitioned, parks(1, 1), cancelAt(0)),
+			repartitioned, parks(1), retries(1), cancelAt(0)),
 	})
 }
 
 func TestG07_UndoRunsInReverse(t *testing.T) {
 	t.Parallel()
 	checkAll(t, map[string]bounds{
-		"1 fault, three destinations, two independent, 1 park": orders(faults(1), parks(1, 1),
+		"1 fault, three destinations, two independent, 1 park": orders(faults(1), parks(1), retries(1),
 			plans([]saga.Rules{after(), after("A"), after()}, []int{0, 1, 2})),
-		"1 fault, e2 comes after e1 at another destination, 1 park": orders(faults(1), parks(1, 0),
+		"1 fault, e2 comes after e1 at another destination, 1 park": orders(faults(1), parks(1),
 			plans([]saga.Rules{after(), after("A"), after()}, []int{0, 2}, []int{1})),
-		"a chain over three events, and an independent one, 1 park": orders(parks(1, 0), func(b *bounds) { b.responses = successOnly },
+		"a chain over three events, and an independent one, 1 park": orders(parks(1), func(b *bounds) { b.responses = successOnly },
 			plans([]saga.Rules{after(), after("A"), after("B"), after()}, []int{0, 3}, []int{0, 1}, []int{2})),
 		"2 faults, in parallel": orders(faults(2), independent),
 		"three events over three destinations": orders(
@@ -142,7 +142,7 @@ func TestG03_LookupResolvesInDoubtStep(t *testing.T) {
 		"2 faults, not idempotent":                    orders(faults(2), lookup, idempotency(saga.NotIdempotent)),
 		"3 faults, not idempotent, one event":         orders(plans(ab, []int{0, 1}), faults(3), lookup, idempotency(saga.NotIdempotent)),
 		"2 faults, rejects resends":                   orders(faults(2), lookup, idempotency(saga.Idempotent)),
-		"2 faults, one attempt, 1 park, 1 resolution": orders(plans(ab, []int{0, 1}), faults(2), oneAttempt, parks(1, 1), resolutions(1), lookup),
+		"2 faults, one attempt, 1 park, 1 resolution": orders(plans(ab, []int{0, 1}), faults(2), oneAttempt, parks(1), retries(1), resolutions(1), lookup),
 		"2 faults, expired keys":                      orders(faults(2), lookup, func(b *bounds) { b.keysExpire = true }),
 	})
 }
@@ -154,10 +154,10 @@ func TestG09_OperatorResolvesStuckSteps(t *testing.T) {
 	ab := []saga.Rules{after(), after("A")}
 	checkAll(t, map[string]bounds{
 		"2 faults, 1 resolution":         orders(faults(2), resolutions(1)),
-		"1 fault, 1 park, 2 resolutions": orders(faults(1), parks(1, 1), resolutions(2), plans(ab, []int{0, 1})),
+		"1 fault, 1 park, 2 resolutions": orders(faults(1), parks(1), retries(1), resolutions(2), plans(ab, []int{0, 1})),
 		"2 faults, not idempotent, 2 resolutions": orders(plans(ab, []int{0, 1}),
 			faults(2), resolutions(2), idempotency(saga.NotIdempotent)),
-		"1 fault, repartitioned, 1 park, 1 resolution": orders(faults(1), repartitioned, parks(1, 0), resolutions(1)),
+		"1 fault, repartitioned, 1 park, 1 resolution": orders(faults(1), repartitioned, parks(1), resolutions(1)),
 		"B never consumes, 1 resolution":               orders(resolutions(1), func(b *bounds) { b.never[1] = true }),
 		"1 fault, an operator compensates, 1 resolution": orders(faults(1), resolutions(1), plans(ab, []int{0, 1}), func(b *bounds) {
 			b.compensations = 1
@@ -169,13 +169,13 @@ func TestG09_OperatorResolvesStuckSteps(t *testing.T) {
 // At a non-idempotent destination, an in-doubt step parks, so no effect is duplicated.
 func TestG03_NoDuplicatesWithoutIdempotency(t *testing.T) {
 	t.Parallel()
-	check(t, orders(faults(2), parks(1, 2), idempotency(saga.NotIdempotent)))
+	check(t, orders(faults(2), parks(1), retries(2), idempotency(saga.NotIdempotent)))
 }
 
 // An in-doubt step also parks once its idempotency key has expired.
 func TestG03_NoResendAfterKeyExpiry(t *testing.T) {
 	t.Parallel()
-	check(t, orders(faults(2), parks(0, 1), func(b *bounds) { b.keysExpire = true }))
+	check(t, orders(faults(2), retries(1), func(b *bounds) { b.keysExpire = true }))
 }
 
 func TestG10_OutagesAndExhaustedRetries(t *testing.T) {
@@ -202,9 +202,7 @@ func single(b *bounds) { plans([]saga.Rules{after()}, []int{0})(b) }
 
 func chain(b *bounds) { plans([]saga.Rules{after(), after("A")}, []int{0, 1})(b) }
 
-func unmatched(n, retries int) func(*bounds) {
-	return func(b *bounds) { b.unmatched, b.retries = n, retries }
-}
+func unmatched(n int) func(*bounds) { return func(b *bounds) { b.unmatched = n } }
 
 func asynchronous(how async) func(*bounds) { return func(b *bounds) { b.async = how } }
 
@@ -213,14 +211,14 @@ func asynchronous(how async) func(*bounds) { return func(b *bounds) { b.async = 
 func TestG10_UnmatchedResponses(t *testing.T) {
 	t.Parallel()
 	checkAll(t, map[string]bounds{
-		"two events":               orders(unmatched(1, 1)),
-		"1 fault":                  orders(chain, faults(1), unmatched(2, 2)),
-		"1 fault, rejects resends": orders(chain, faults(1), unmatched(2, 2), idempotency(saga.Idempotent)),
-		"1 fault, not idempotent":  orders(chain, faults(1), unmatched(1, 1), idempotency(saga.NotIdempotent), resolutions(1)),
-		"2 faults, lookups":        orders(single, faults(2), unmatched(2, 2), idempotency(saga.Idempotent), lookup, undoLookup),
-		"data loss":                orders(single, loss, unmatched(1, 2), idempotency(saga.NotIdempotent)),
-		"1 fault, undone by key":   orders(chain, faults(1), unmatched(1, 1), idempotency(saga.NotIdempotent), undoByKey),
-		"lookups, not idempotent":  orders(single, faults(1), unmatched(2, 2), idempotency(saga.NotIdempotent), lookup, undoLookup),
+		"two events":               orders(unmatched(1), retries(1)),
+		"1 fault":                  orders(chain, faults(1), unmatched(2), retries(2)),
+		"1 fault, rejects resends": orders(chain, faults(1), unmatched(2), retries(2), idempotency(saga.Idempotent)),
+		"1 fault, not idempotent":  orders(chain, faults(1), unmatched(1), retries(1), idempotency(saga.NotIdempotent), resolutions(1)),
+		"2 faults, lookups":        orders(single, faults(2), unmatched(2), retries(2), idempotency(saga.Idempotent), lookup, undoLookup),
+		"data loss":                orders(single, loss, unmatched(1), retries(2), idempotency(saga.NotIdempotent)),
+		"1 fault, undone by key":   orders(chain, faults(1), unmatched(1), retries(1), idempotency(saga.NotIdempotent), undoByKey),
+		"lookups, not idempotent":  orders(single, faults(1), unmatched(2), retries(2), idempotency(saga.NotIdempotent), lookup, undoLookup),
 	})
 }
 
@@ -232,8 +230,8 @@ func TestG09_UnneededResults(t *testing.T) {
 	once := idempotency(saga.NotIdempotent)
 	checkAll(t, map[string]bounds{
 		"A is optional, two events":  orders(faults(1), once, undoNone(0), ignoreRejections(0)),
-		"A is optional, lookups":     orders(chain, faults(1), unmatched(1, 1), once, lookup, undoNone(0), ignoreRejections(0)),
-		"B has no undo":              orders(chain, faults(1), unmatched(1, 1), once, undoNone(1)),
+		"A is optional, lookups":     orders(chain, faults(1), unmatched(1), retries(1), once, lookup, undoNone(0), ignoreRejections(0)),
+		"B has no undo":              orders(chain, faults(1), unmatched(1), retries(1), once, undoNone(1)),
 		"optional, callbacks":        orders(single, faults(2), asynchronous(callbacks), undoNone(0), ignoreRejections(0), maxElapsedExpires),
 		"optional, but also a pivot": orders(single, faults(1), once, undoNone(0), ignoreRejections(0), pivot(0)),
 	})
@@ -246,11 +244,11 @@ func TestG03_LookupPrecedesUnsafeResend(t *testing.T) {
 		return func(b *bounds) { b.each(func(r *saga.Rules) { r.UndoKeyPolicy = &saga.KeyPolicy{Idempotency: i} }) }
 	}
 	checkAll(t, map[string]bounds{
-		"credential changes":          orders(single, faults(3), parks(0, 1), lookup, undoLookup, func(b *bounds) { b.rotates = true }),
-		"keys expire":                 orders(single, faults(3), parks(0, 1), lookup, undoLookup, func(b *bounds) { b.keysExpire = true }),
+		"credential changes":          orders(single, faults(3), retries(1), lookup, undoLookup, func(b *bounds) { b.rotates = true }),
+		"keys expire":                 orders(single, faults(3), retries(1), lookup, undoLookup, func(b *bounds) { b.keysExpire = true }),
 		"only the undo is idempotent": orders(single, faults(2), idempotency(saga.NotIdempotent), undoIs(saga.Idempotent)),
 		"the undo is not idempotent":  orders(single, faults(2), undoIs(saga.NotIdempotent), undoLookup),
-		"a step kills its workers":    orders(single, faults(3), parks(0, 1), lookup, func(b *bounds) { b.crashLoop = true }),
+		"a step kills its workers":    orders(single, faults(3), retries(1), lookup, func(b *bounds) { b.crashLoop = true }),
 	})
 }
 
@@ -262,11 +260,11 @@ func TestG09_PendingResults(t *testing.T) {
 	for name, how := range map[string]async{"polls": polls, "callbacks": callbacks, "both": polls | callbacks} {
 		by := asynchronous(how)
 		runs[name+", two events"] = orders(by, faults(1))
-		runs[name+", rejects resends, retry"] = orders(by, single, faults(3), idempotency(saga.Idempotent), parks(0, 1))
+		runs[name+", rejects resends, retry"] = orders(by, single, faults(3), idempotency(saga.Idempotent), retries(1))
 		runs[name+", not idempotent, 1 resolution"] = orders(by, chain, faults(2), idempotency(saga.NotIdempotent), resolutions(1))
-		runs[name+", lookups, deadline"] = orders(by, single, faults(2), lookup, undoLookup, maxElapsedExpires, parks(0, 1))
-		runs[name+", undone by key"] = orders(by, single, faults(2), idempotency(saga.NotIdempotent), undoByKey, maxElapsedExpires, parks(0, 1))
-		runs[name+", data loss"] = orders(by, single, faults(1), loss, idempotency(saga.NotIdempotent), parks(0, 1))
+		runs[name+", lookups, deadline"] = orders(by, single, faults(2), lookup, undoLookup, maxElapsedExpires, retries(1))
+		runs[name+", undone by key"] = orders(by, single, faults(2), idempotency(saga.NotIdempotent), undoByKey, maxElapsedExpires, retries(1))
+		runs[name+", data loss"] = orders(by, single, faults(1), loss, idempotency(saga.NotIdempotent), retries(1))
 	}
 	checkAll(t, runs)
 }
@@ -277,7 +275,7 @@ func TestG09_NoCompensationPastPivot(t *testing.T) {
 	checkAll(t, map[string]bounds{
 		"1 fault, A is the pivot, an operator keeps":       orders(faults(1), pivot(0), resolutions(1)),
 		"1 fault, A is the pivot, an operator compensates": orders(faults(1), pivot(0), func(b *bounds) { b.compensations = 1 }),
-		"1 fault, B is the pivot of e1, retried, cancel":   orders(faults(1), pivot(1), parks(0, 1), cancelAt(15)),
+		"1 fault, B is the pivot of e1, retried, cancel":   orders(faults(1), pivot(1), retries(1), cancelAt(15)),
 		"2 faults, A and B in parallel, A is the pivot":    orders(faults(2), independent, pivot(0), resolutions(1)),
 		"not idempotent, lookups, A is the pivot, 2 resolutions": orders(faults(1), pivot(0),
 			lookup, idempotency(saga.NotIdempotent), resolutions(2)),
@@ -297,7 +295,7 @@ func TestG10_HoldBlocksCompensation(t *testing.T) {
 		"hold, an operator decides":           orders(hold, decides),
 		"1 fault, in parallel, hold, decided": orders(independent, faults(1), hold, decides, cancelAt(0)),
 		"three events, heads only, hold": orders(headsOnly, plans([]saga.Rules{after(), after()}, []int{0}, []int{0}, []int{1}),
-			hold, parks(0, 1), cancelAt(0)),
+			hold, retries(1), cancelAt(0)),
 	})
 }
 
@@ -312,7 +310,7 @@ func TestG04_RetryAfterRejectionHasNewKey(t *testing.T) {
 		"3 faults":                  orders(single, faults(3), declines),
 		"2 faults, rejects resends": orders(single, faults(2), declines, idempotency(saga.Idempotent), resolutions(1)),
 		"2 faults, callbacks":       orders(single, faults(2), declines, asynchronous(callbacks)),
-		"unmatched, no effect":      orders(single, faults(1), declines, unmatched(1, 2), resolutions(1)),
+		"unmatched, no effect":      orders(single, faults(1), declines, unmatched(1), retries(2), resolutions(1)),
 		"2 faults, redone":          orders(single, faults(2), declines, redos(1)),
 	})
 }
@@ -343,7 +341,7 @@ func TestG03_LookupResolvesInDoubtUndo(t *testing.T) {
 			lookup, undoLookup, idempotency(saga.NotIdempotent)),
 		"2 faults, rejects resends": orders(faults(2), undoLookup, idempotency(saga.Idempotent)),
 		"2 faults, one attempt, 1 park, 1 resolution": orders(plans(ab, []int{0, 1}), faults(2), oneAttempt,
-			parks(1, 1), resolutions(1), lookup, undoLookup, idempotency(saga.NotIdempotent)),
+			parks(1), retries(1), resolutions(1), lookup, undoLookup, idempotency(saga.NotIdempotent)),
 	})
 }
 
@@ -372,7 +370,7 @@ func TestG09_UndoByKey(t *testing.T) {
 		"2 faults, not idempotent":            orders(faults(2), undoByKey, idempotency(saga.NotIdempotent)),
 		"3 faults, not idempotent, one event": orders(plans(ab, []int{0, 1}), faults(3), undoByKey, idempotency(saga.NotIdempotent)),
 		"1 fault, not idempotent, three destinations, 1 park": orders(faults(1),
-			plans([]saga.Rules{after(), after("A"), after()}, []int{0, 1, 2}), undoByKey, idempotency(saga.NotIdempotent), parks(1, 1)),
+			plans([]saga.Rules{after(), after("A"), after()}, []int{0, 1, 2}), undoByKey, idempotency(saga.NotIdempotent), parks(1), retries(1)),
 		"2 faults, rejects resends": orders(faults(2), undoByKey, idempotency(saga.Idempotent)),
 	})
 }
@@ -397,7 +395,7 @@ func TestG12_LostHistory(t *testing.T) {
 		"rejects resends":               orders(loss, ab, idempotency(saga.Idempotent)),
 		"in parallel, A is the pivot":   orders(loss, independent, pivot(0)),
 		"rejections are ignored":        orders(loss, ab, ignoreRejections(0)),
-		"1 park, retry":                 orders(loss, ab, parks(1, 1)),
+		"1 park, retry":                 orders(loss, ab, parks(1), retries(1)),
 	})
 }
 
@@ -415,10 +413,10 @@ func TestAgain_LeavesOneEffect(t *testing.T) {
 		"1 fault, rejects resends":             orders(ab, resends(1), faults(1), idempotency(saga.Idempotent)),
 		"1 fault, rejects resends, lookups":    orders(ab, resends(1), faults(1), lookup, undoLookup, idempotency(saga.Idempotent)),
 		"1 fault, not idempotent, lookups":     orders(ab, resends(1), faults(1), lookup, undoLookup, idempotency(saga.NotIdempotent)),
-		"1 park, retry":                        orders(ab, resends(1), parks(1, 1)),
-		"unmatched, an operator decides":       orders(single, resends(1), faults(1), unmatched(1, 1), resolutions(2)),
+		"1 park, retry":                        orders(ab, resends(1), parks(1), retries(1)),
+		"unmatched, an operator decides":       orders(single, resends(1), faults(1), unmatched(1), retries(1), resolutions(2)),
 		"rejects resends, an operator decides": orders(single, resends(1), faults(1), idempotency(saga.Idempotent), resolutions(2)),
-		"credential changes":                   orders(single, resends(1), parks(0, 1), func(b *bounds) { b.rotates = true }),
+		"credential changes":                   orders(single, resends(1), retries(1), func(b *bounds) { b.rotates = true }),
 		"A is the pivot, an operator decides":  orders(ab, resends(1), pivot(0), resolutions(1)),
 		"data loss":                            orders(ab, resends(2), loss, cancelAt(0)),
 		"data loss, a cancel":                  orders(ab, resends(1), loss),
@@ -436,59 +434,10 @@ func TestRedo_LeavesOneEffect(t *testing.T) {
 		"two events":                       orders(redos(1)),
 		"1 fault, in parallel":             orders(independent, redos(1), faults(1)),
 		"1 fault, not idempotent, lookups": orders(ab, redos(1), faults(1), lookup, undoLookup, idempotency(saga.NotIdempotent)),
-		"1 park, retry or skip":            orders(one, redos(1), parks(1, 1), resolutions(1)),
+		"1 park, retry or skip":            orders(one, redos(1), parks(1), retries(1), resolutions(1)),
 		"data loss":                        orders(one, redos(1), loss, cancelAt(0)),
 		"data loss, two steps":             orders(ab, redos(1), loss, cancelAt(0)),
 		"data loss, a cancel":              orders(one, redos(1), loss),
 		"with resend":                      orders(one, redos(1), resends(1), faults(1)),
 	})
-}
-
-// Every rule is necessary: disabling it causes an externally visible wrong outcome or wrong order
-// of effects. With all rules enabled, the tests above find no violation in these worlds.
-func TestModel_DetectsMutations(t *testing.T) {
-	if testing.Short() {
-		t.Skip("requires the exhaustive model check")
-	}
-	t.Parallel()
-	worlds := map[string]struct {
-		mutation saga.Mutation
-		world    bounds
-	}{
-		"skipFence":            {saga.SkipFence, orders(faults(2), repartitioned)},
-		"skipInDoubt":          {saga.SkipInDoubt, orders(faults(2), repartitioned)},
-		"skipAdvance":          {saga.SkipAdvance, orders(faults(2), repartitioned)},
-		"skipRecheck":          {saga.SkipRecheck, orders(faults(2), repartitioned)},
-		"skipCancelMarker":     {saga.SkipCancelMarker, orders(faults(2), repartitioned)},
-		"skipScope":            {saga.SkipScope, orders(faults(2), repartitioned)},
-		"skipFreshStart":       {saga.SkipFreshStart, orders(recreated, cancelAt(0))},
-		"skipAwaitCreate":      {saga.SkipAwaitCreate, orders(recreated, cancelAt(0))},
-		"skipStrayCancel":      {saga.SkipStrayCancel, orders(strayCancel)},
-		"skipExpected":         {saga.SkipExpected, orders(faults(2), repartitioned)},
-		"skipReverse":          {saga.SkipReverse, orders(faults(2), independent)},
-		"skipAwait":            {saga.SkipAwait, orders(faults(2), repartitioned)},
-		"skipConfirm":          {saga.SkipConfirm, orders(faults(2), idempotency(saga.Idempotent))},
-		"skipPauseTimeout":     {saga.SkipPauseTimeout, orders(faults(1), maxElapsedExpires, pausable)},
-		"skipPivot":            {saga.SkipPivot, orders(pivot(0))},
-		"skipUnmatched":        {saga.SkipUnmatched, orders(unmatched(1, 0))},
-		"skipRepeat":           {saga.SkipRepeat, orders(single, faults(1), unmatched(1, 1), idempotency(saga.Idempotent))},
-		"skipPending":          {saga.SkipPending, orders(single, faults(1), asynchronous(polls))},
-		"skipEarly":            {saga.SkipEarly, orders(single, faults(2), asynchronous(callbacks), idempotency(saga.Idempotent), parks(0, 1))},
-		"skipHold":             {saga.SkipHold, orders(hold)},
-		"skipDoubt":            {saga.SkipDoubt, orders(loss, plans([]saga.Rules{after()}, []int{0}), idempotency(saga.NotIdempotent))},
-		"skipUndoByKey":        {saga.SkipUndoByKey, orders(faults(1), undoByKey, idempotency(saga.NotIdempotent))},
-		"skipLoss":             {saga.SkipLoss, orders(plans([]saga.Rules{after()}, []int{0}), resends(1))},
-		"skipConsistencyDelay": {saga.SkipConsistencyDelay, orders(faults(2), lookup, idempotency(saga.NotIdempotent))},
-	}
-	for name, m := range worlds {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			b := m.world
-			outcomes(&b)
-			b.mutation = m.mutation
-			out := explore(&b, stateLimit)
-			t.Log(out)
-			require.NotEmpty(t, out.violation, "the model did not detect the mutation")
-		})
-	}
 }

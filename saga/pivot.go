@@ -9,7 +9,7 @@ var ErrNoPendingDecision = errors.New("saga has no pending compensation decision
 // compensate it. A pivot that succeeds while its saga is being compensated is undone like any other
 // step.
 func (a *Aggregate) pastPivot(s *Saga) bool {
-	if !s.isForward() || a.skip == skipPivot {
+	if !s.isForward() {
 		return false
 	}
 	for _, t := range s.Steps {

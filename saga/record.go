@@ -66,7 +66,7 @@ func (a *Aggregate) Record(env Env, id ID, dest string, dir Direction, epoch int
 	if t == nil {
 		return ErrNoStep
 	}
-	current := t.State == Calling && t.Epoch == epoch || a.skip == skipFence
+	current := t.State == Calling && t.Epoch == epoch
 	if !current && (r.Outcome != OutcomeSucceeded || epoch < t.Since) {
 		return ErrFenced
 	}
@@ -144,7 +144,7 @@ func (a *Aggregate) handleCallFailure(env Env, s *Saga, t *Step, r Result) {
 	// An unmatched repeat is in doubt already. It does not set ResendInDoubt, because it may yet
 	// prove to be the rejection of a resend.
 	addsDoubt := r.Outcome == OutcomeUnknown || r.Outcome == OutcomePending || r.Outcome == OutcomeUnmatched && !t.InDoubt
-	if addsDoubt && a.skip != skipInDoubt {
+	if addsDoubt {
 		t.setInDoubt()
 	}
 	switch r.Outcome {
@@ -157,7 +157,7 @@ func (a *Aggregate) handleCallFailure(env Env, s *Saga, t *Step, r Result) {
 	case OutcomePending:
 		t.handlePending(env, r)
 	case OutcomeUnmatched:
-		a.handleUnmatched(env, s, t, r)
+		t.handleUnmatched(env, r)
 	case OutcomeUnknown:
 		a.handleUnknown(env, s, t, r)
 	default:
@@ -192,7 +192,7 @@ func (a *Aggregate) handleLookupResult(env Env, s *Saga, t *Step, r Result) {
 	if !t.unmatched() || r.Outcome == OutcomePending {
 		t.setReasonFrom(r)
 	}
-	consistent := env.Now >= t.consistentAt() || a.skip == skipConsistencyDelay
+	consistent := env.Now >= t.consistentAt()
 	if r.Outcome == OutcomePending && !t.Pending() {
 		t.keepResponse(t.Epoch, r)
 	}
@@ -207,7 +207,7 @@ func (a *Aggregate) handleLookupResult(env Env, s *Saga, t *Step, r Result) {
 	case t.Pending() && r.Outcome == OutcomeRejected && !a.trustsRejection(env, s, t):
 		t.Response = StoredResponse{}
 		a.handleRejectedResend(env, t, r)
-	case t.Pending() && a.skip != skipPending:
+	case t.Pending():
 		t.handlePending(env, r)
 	case r.Outcome == OutcomeNotFound && consistent && !r.InDoubt:
 		a.handleNotFound(env, s, t)
@@ -250,7 +250,7 @@ func (a *Aggregate) trustsRejection(env Env, s *Saga, t *Step) bool {
 	if t.Pending() {
 		return !s.mayHaveResent(t) || t.replaysResponse()
 	}
-	return env.Now >= t.consistentAt() || a.skip == skipConsistencyDelay
+	return env.Now >= t.consistentAt()
 }
 
 // mayHaveResent reports whether the step's response predates a period of lost data, in which an
@@ -305,7 +305,7 @@ func (a *Aggregate) parkOrAbandon(s *Saga, t *Step, r Result) {
 // request succeeded.
 func (a *Aggregate) handleRejectedResend(env Env, t *Step, r Result) bool {
 	switch {
-	case !t.InDoubt || t.replaysResponse() || a.skip == skipConfirm:
+	case !t.InDoubt || t.replaysResponse():
 		return false
 	case t.Rules.HasLookup(t.Dir):
 		t.resolve(env, r)

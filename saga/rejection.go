@@ -27,7 +27,7 @@ func (a *Aggregate) reject(env Env, s *Saga, t *Step, c Outcome, reason string) 
 		a.finishRejected(s, t, c, reason)
 	case a.pastPivot(s):
 		t.parkRejected(ReasonRejected, rejectedPrefix+reason+pivotNote)
-	case s.State == Running && a.skip != skipHold && env.isOnHold(t):
+	case s.State == Running && env.isOnHold(t):
 		t.parkRejected(ReasonHeld, rejectedPrefix+reason+holdNote)
 	case t.ParkRejection || s.State == Completed:
 		t.parkRejected(ReasonRejected, rejectedPrefix+reason)

@@ -32,8 +32,8 @@ func (a *Aggregate) Resend(env Env, id ID, dest string, dir Direction) error {
 		return ErrUnresolved
 	}
 	t.reopen(env)
-	t.PriorSuccess = a.skip != skipLoss
-	t.InDoubt = t.PriorSuccess
+	t.PriorSuccess = true
+	t.InDoubt = true
 	if t.Rules.HasLookup(dir) {
 		t.State = Resolving
 	}

@@ -113,16 +113,13 @@ func (t *Step) parkPending(reason string) {
 
 // handleUnmatched looks up or parks a step whose response matched no rule. Whatever its status, the
 // destination may have done the work.
-func (a *Aggregate) handleUnmatched(env Env, s *Saga, t *Step, r Result) {
-	switch {
-	case t.Rules.HasLookup(t.Dir):
+func (t *Step) handleUnmatched(env Env, r Result) {
+	if t.Rules.HasLookup(t.Dir) {
 		t.resolve(env, r)
-	case a.skip == skipUnmatched && t.Dir == Do:
-		a.reject(env, s, t, OutcomeRejected, r.Reason)
-	default:
-		t.park(r.Reason)
-		t.setReasonFrom(r)
+		return
 	}
+	t.park(r.Reason)
+	t.setReasonFrom(r)
 }
 
 // ErrNoResponse is returned by Reclassify if the step has not stopped at the given response.
@@ -145,7 +142,7 @@ func (a *Aggregate) Reclassify(env Env, id ID, dest string, dir Direction, epoch
 			return err
 		}
 	}
-	if t.Response.Kind == Unmatched || a.skip == skipRepeat {
+	if t.Response.Kind == Unmatched {
 		t.clearDoubt() // any doubt came from this response
 	}
 	t.Attempt, t.FirstAttempt = 1, env.Now

@@ -84,10 +84,8 @@ func (a *Aggregate) Restore(env Env, history PublishedHistory) []RestoredStep {
 		}
 	}
 	// Mark in-doubt steps first, because fencing the compensated sagas below depends on it.
-	if a.skip != skipDoubt {
-		for _, s := range a.Sagas {
-			s.markInDoubt(env, history)
-		}
+	for _, s := range a.Sagas {
+		s.markInDoubt(env, history)
 	}
 	for _, p := range history.Cancels {
 		a.CancelMarker = max(a.CancelMarker, p.Version)

@@ -11,7 +11,9 @@ func (a *Aggregate) abandonForUndoByKey(s *Saga) bool {
 	for _, t := range s.Steps {
 		if t.Dir == Do && t.State == Parked && t.InDoubt && !t.Pending() && t.Rules.UndoByKey {
 			t.finish(Abandoned, "in doubt: undone by idempotency key")
-			t.UndoByKey, t.Seq, t.UndoMode = a.skip != skipUndoByKey, a.nextSeq(), UndoPinned
+			t.UndoByKey = true
+			t.Seq = a.nextSeq()
+			t.UndoMode = UndoPinned
 			changed = true
 		}
 	}

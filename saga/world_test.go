@@ -104,8 +104,9 @@ type bounds struct {
 	// outcomes restricts checks to externally visible behavior: the API's effects, their order and
 	// the final saga states.
 	outcomes bool
-	// mutation is the rule to disable.
-	mutation saga.Mutation
+	// earlyLookups lets a lookup find nothing while a request is still in flight. Other worlds
+	// represent the consistency delay by ruling this out.
+	earlyLookups bool
 }
 
 // async is how Ebb learns the result of a pending request. Lookups can always be used to poll.
@@ -279,7 +280,6 @@ func newWorld(b *bounds) *world {
 			}
 		}
 	}
-	w.agg.Skip(b.mutation)
 	return w
 }
 

@@ -1,0 +1,216 @@
+//go:build !race
+
+package saga_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/saga"
+)
+
+// mutationVariable names the active mutation in a process that runs the mutated package.
+const mutationVariable = "EBB_TEST_MUTATION"
+
+// A mutation disables one safety rule by editing the package's source.
+type mutation struct {
+	name  string // describes the faulty behavior
+	world bounds // in which the model must notice it
+	edits []edit
+}
+
+// explore searches the short histories of the mutation's world, which suffice to detect it.
+func (m mutation) explore() outcome {
+	outcomes(&m.world)
+	return explore(&m.world, 100_000)
+}
+
+// An edit replaces text that occurs exactly once in a file. In the replacement, $0 is the original
+// text, and MUTATED is a condition that holds while the mutation is active. The condition lets all
+// mutations share one compilation.
+type edit struct{ file, text, replacement string }
+
+// earlyLookups makes every lookup happen within the consistency delay.
+func earlyLookups(b *bounds) {
+	b.earlyLookups = true
+	b.each(func(r *saga.Rules) { r.ConsistencyDelay = time.Hour })
+}
+
+func mutations() []mutation {
+	faulty := orders(faults(2), repartitioned)
+	oneStep := plans([]saga.Rules{after()}, []int{0})
+	return []mutation{
+		{"results are accepted under any epoch", faulty, []edit{
+			{"record.go", "current := t.State == Calling && t.Epoch == epoch", "$0 || MUTATED"},
+		}},
+		{"a missing response is treated as no effect", faulty, []edit{
+			{"record.go", "if addsDoubt", "$0 && !MUTATED"},
+			{"lease.go", "if sent {\n\t\tt.setInDoubt()", "if sent && !MUTATED {\n t.setInDoubt()"},
+			{"compensate.go", "case !t.InDoubt:", "case !t.InDoubt || MUTATED:"},
+		}},
+		{"nothing advances after a transition", faulty, []edit{
+			{"advance.go", "func (a *Aggregate) advance(env Env) {", "$0\n if MUTATED { return }"},
+		}},
+		{"a claim does not recheck ordering", faulty, []edit{
+			{"claim.go", "if t.State == Ready && !a.isUnblocked(s, t)", "$0 && !MUTATED"},
+		}},
+		{"a cancel ignores events consumed later", faulty, []edit{
+			{"ingest.go", "if s.Version < a.CancelMarker", "$0 && !MUTATED"},
+		}},
+		{"a rejected create compensates only its own saga", faulty, []edit{
+			{"compensate.go", "if s.Kind != Create", "$0 || MUTATED"},
+			{"ingest.go", "for _, c := range slices.Backward(a.Sagas) {", "if MUTATED { return \"\", 0 }\n $0"},
+		}},
+		{"a rejected create also voids later creates", orders(recreated, cancelAt(0)), []edit{
+			{"compensate.go", "case x.Kind == Create && before(s, x)", "$0 && !MUTATED"},
+			{"ingest.go", "if s.Kind == Create {\n\t\treturn \"\", 0", "if s.Kind == Create && !MUTATED {\n return \"\", 0"},
+		}},
+		{"a create does not wait for an earlier one", orders(recreated, cancelAt(0)), []edit{
+			{"claim.go", "s.Kind == Create && e.isUndecidedCreate()", "$0 && !MUTATED"},
+		}},
+		{"a create runs after a cancel of no create", orders(strayCancel), []edit{
+			{"ingest.go", "return s.Kind == Create && a.CancelMarker != 0", "$0 && !MUTATED"},
+		}},
+		{"a saga completes despite expected steps", faulty, []edit{
+			{"advance.go", "if t.Dir == Do && !t.unblocksDependents()", "$0 && !(MUTATED && t.State == Expected)"},
+		}},
+		{"an undo does not wait for later steps", orders(faults(2), independent), []edit{
+			{"compensate.go", "(p.open() || p.pending()) && p.dependsOn(unit)", "$0 && !MUTATED"},
+			{"compensate.go", "!slices.ContainsFunc(unblocked(all),", "MUTATED || $0"},
+		}},
+		{"an undo does not wait for attempts in flight", faulty, []edit{
+			{"compensate.go", "if p.do.State == Calling", "$0 && !MUTATED"},
+		}},
+		{"a rejected resend is trusted", orders(faults(2), idempotency(saga.Idempotent)), []edit{
+			{"record.go", "case !t.InDoubt || t.replaysResponse()", "$0 || MUTATED"},
+		}},
+		{"a paused step stays in doubt forever", orders(faults(1), maxElapsedExpires, pausable), []edit{
+			{"advance.go", "func (a *Aggregate) parkPaused(env Env) bool {", "$0\n if MUTATED { return false }"},
+		}},
+		{"a saga is compensated past its pivot", orders(pivot(0)), []edit{
+			{"pivot.go", "func (a *Aggregate) pastPivot(s *Saga) bool {", "$0\n if MUTATED { return false }"},
+		}},
+		{"an unmatched response is a rejection", orders(unmatched(1)), []edit{
+			{"record.go", "t.handleUnmatched(env, r)", `if MUTATED && t.Dir == Do && !t.Rules.HasLookup(Do) {
+				a.reject(env, s, t, OutcomeRejected, r.Reason)
+			} else { $0 }`},
+		}},
+		{"a reclassified rejection is trusted", orders(single, faults(1), unmatched(1), retries(1), idempotency(saga.Idempotent)), []edit{
+			{"response.go", "t.clearDoubt() // any doubt came from this response\n\t}", "$0 else if MUTATED { t.clearDoubt() }"},
+		}},
+		{"not found is trusted for a pending step", orders(single, faults(1), asynchronous(polls)), []edit{
+			{"record.go", "case t.Pending():", "case t.Pending() && !MUTATED:"},
+		}},
+		{
+			"a result is delivered during a request",
+			orders(single, faults(2), asynchronous(callbacks), idempotency(saga.Idempotent), retries(1)),
+			[]edit{{"deliver.go", "!t.InDoubt || t.State == Calling && !t.LookingUp", "!MUTATED && ($0)"}},
+		},
+		{"compensation ignores holds", orders(hold), []edit{
+			{"rejection.go", "env.isOnHold(t)", "!MUTATED && $0"},
+		}},
+		{"a lost step record is treated as no effect", orders(loss, oneStep, idempotency(saga.NotIdempotent)), []edit{
+			{"restore.go", "s.markInDoubt(env, history)", "if !MUTATED { $0 }"},
+		}},
+		{"an undo by key is skipped", orders(faults(1), undoByKey, idempotency(saga.NotIdempotent)), []edit{
+			{"undo_by_key.go", "t.UndoByKey = true", "t.UndoByKey = !MUTATED"},
+		}},
+		{"a resend forgets the earlier success", orders(oneStep, resends(1)), []edit{
+			{"resend.go", "t.PriorSuccess = true\n\tt.InDoubt = true", "t.PriorSuccess = !MUTATED\n t.InDoubt = !MUTATED"},
+		}},
+		{"not found is trusted too early", orders(faults(2), lookup, earlyLookups, idempotency(saga.NotIdempotent)), []edit{
+			{"record.go", "consistent := env.Now >= t.consistentAt()", "$0 || MUTATED"},
+			{"record.go", "return env.Now >= t.consistentAt()", "$0 || MUTATED"},
+		}},
+	}
+}
+
+// Every rule is necessary: disabling it causes an externally visible wrong outcome or wrong order
+// of effects.
+func TestModel_DetectsMutations(t *testing.T) {
+	if name := os.Getenv(mutationVariable); name != "" {
+		exploreMutation(t, name)
+		return
+	}
+	t.Parallel()
+	sources := mutateSources(t) // even with -short, so that an outdated edit is noticed early
+	if testing.Short() {
+		t.Skip("requires the exhaustive model check")
+	}
+	binary := compileTests(t, sources)
+	for _, m := range mutations() {
+		t.Run(m.name, func(t *testing.T) {
+			t.Parallel()
+			require.Empty(t, m.explore().violation, "the world must be correct without the mutation")
+
+			cmd := exec.CommandContext(t.Context(), binary, "-test.run=^TestModel_DetectsMutations$", "-test.v")
+			cmd.Env = append(os.Environ(), mutationVariable+"="+m.name)
+			out, err := cmd.CombinedOutput()
+			require.NoError(t, err, "%s", out)
+			require.Contains(t, string(out), "detected: "+m.name)
+		})
+	}
+}
+
+// exploreMutation runs in the mutated binary, and fails unless the model finds a violation.
+func exploreMutation(t *testing.T, name string) {
+	for _, m := range mutations() {
+		if m.name != name {
+			continue
+		}
+		out := m.explore()
+		require.NotEmpty(t, out.violation, "the model did not detect the mutation: %v", out)
+		t.Log("detected:", name)
+	}
+}
+
+// mutateSources returns the text of the files that the mutations change or add, by name.
+func mutateSources(t *testing.T) map[string]string {
+	t.Helper()
+	sources := map[string]string{
+		"mutation.go": fmt.Sprintf("package saga\n import \"os\"\n var mutation = os.Getenv(%q)\n", mutationVariable),
+	}
+	for _, m := range mutations() {
+		condition := fmt.Sprintf("(mutation == %q)", m.name)
+		for _, e := range m.edits {
+			if sources[e.file] == "" {
+				text, err := os.ReadFile(e.file)
+				require.NoError(t, err)
+				sources[e.file] = string(text)
+			}
+			require.Equal(t, 1, strings.Count(sources[e.file], e.text), "mutation %q: occurrences of %q in %s", m.name, e.text, e.file)
+			replacement := strings.NewReplacer("$0", e.text, "MUTATED", condition).Replace(e.replacement)
+			sources[e.file] = strings.Replace(sources[e.file], e.text, replacement, 1)
+		}
+	}
+	return sources
+}
+
+// compileTests compiles this package's tests with the given files in place of its own, and returns
+// the path of the binary.
+func compileTests(t *testing.T, sources map[string]string) string {
+	t.Helper()
+	dir := t.TempDir()
+	replace := map[string]string{}
+	for name, text := range sources {
+		replace[name] = filepath.Join(dir, name)
+		require.NoError(t, os.WriteFile(replace[name], []byte(text), 0o600))
+	}
+	text, err := json.Marshal(map[string]any{"Replace": replace})
+	require.NoError(t, err)
+	overlay := filepath.Join(dir, "overlay.json")
+	require.NoError(t, os.WriteFile(overlay, text, 0o600))
+
+	binary := filepath.Join(dir, "saga.test")
+	out, err := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-overlay", overlay, "-o", binary).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	return binary
+}
