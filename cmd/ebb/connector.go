@@ -179,7 +179,7 @@ func (c *connectorApplyCmd) finish(e *env, client *connector.Client, result conn
 	if c.Stopped && !c.DryRun && result.Source == c.Source {
 		ctx, cancel := context.WithTimeout(e.ctx, connector.TransitionTimeout)
 		defer cancel()
-		if err := connector.TakeOver(ctx, client, result.Name); err != nil {
+		if err := connector.StopAndWait(ctx, client, result.Name); err != nil {
 			return err
 		}
 	}

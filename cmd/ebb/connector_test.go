@@ -190,23 +190,13 @@ func TestConnectorApply_FollowsSources(t *testing.T) {
 	require.Contains(t, run(exitOK, "restart", "--source", "booking", "--dsn", dsn), name+": resume")
 	apply(exitNotFound, "--source", "theirs")
 
-	handBack := func(args ...string) string {
-		apply(exitOK, "--source", "booking", "--stopped")
-		status, stdout, stderr := ebb(t,
-			append([]string{"run", "relay", "--hand-back", "--dsn", dsn, "--brokers", unreachableAddr, "--connect", fake.URL, "--slot", slot}, args...)...)
-		require.Equal(t, exitOK, status, stderr)
-		return stdout
-	}
-	require.Equal(t, "connector "+name+" resumed\n", handBack("--source", "booking"))
-	require.Equal(t, "connector ebb-outbox resumed\nconnector "+name+" resumed\n", handBack())
-
 	register(booking+"fields: {key: $.id}", false)
-	require.Contains(t, apply(exitOK, "--source", "booking"), "`ebb run relay --source booking --takeover`")
-	require.Equal(t, 4, fake.Called("PUT /connectors/"+name+"/stop"))
+	require.Contains(t, apply(exitOK, "--source", "booking"), "after `ebb recover --source booking`")
+	require.Equal(t, 2, fake.Called("PUT /connectors/"+name+"/stop"))
 
 	register(booking, true)
 	require.Contains(t, apply(exitOK, "--keep-going", "--dry-run"), "of source booking: would be deleted")
 	require.Contains(t, apply(exitOK, "--keep-going"), "of source booking: deleted")
-	require.Equal(t, 3, fake.Called("DELETE /connectors/"+name+"/offsets"), "two hand-backs and the deletion")
+	require.Equal(t, 1, fake.Called("DELETE /connectors/"+name+"/offsets"))
 	require.Empty(t, tables(name))
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
-	"github.com/ebbline/ebb/debezium/failover"
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/kafka/auth"
@@ -64,7 +63,7 @@ func exitCode(err error) int {
 		cmderr.Is[*recovery.NoConnectorError](err):
 		return exitNotFound
 	case bulk.IsRejected(err), cmderr.Is[*dbidentity.RejectedError](err), cmderr.Is[*dbidentity.BusyError](err),
-		cmderr.Is[*failover.SlotInUseError](err), errors.Is(err, provision.ErrRejected), cmderr.Is[*cdc.GapError](err),
+		errors.Is(err, provision.ErrRejected), cmderr.Is[*cdc.GapError](err),
 		errors.Is(err, recovery.ErrContradicted), errors.Is(err, errNotErased):
 		return exitRejected
 	}

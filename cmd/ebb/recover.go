@@ -234,7 +234,7 @@ func printConnectorState(w io.Writer, r recovery.Result) {
 	switch c := r.Connector; {
 	case c == nil, !lost && c.State != connector.Stopped:
 	case !lost: // a prior recovery was killed just before exiting, or the relay is streaming
-		fmt.Fprintf(w, "connector %s is stopped: run `ebb run relay --hand-back` to resume it from the slot, unless you use the relay\n", c.Name)
+		fmt.Fprintf(w, "connector %s is stopped: run `ebb admin connector restart` to resume it, unless you use the relay\n", c.Name)
 	case c.OffsetsDeleted:
 		fmt.Fprintf(w,
 			"connector %s is stopped and its offsets were deleted: run `ebb admin connector restart` to resume it, unless you use the relay\n", c.Name)

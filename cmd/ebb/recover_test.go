@@ -108,7 +108,7 @@ func TestRecover_StopsConnector(t *testing.T) {
 	require.Equal(t, 3, forgotten())
 	status, stdout, stderr = r.recover("--reason", "killed just before exit")
 	require.Equal(t, exitOK, status, stderr)
-	require.Contains(t, stdout, "connector ebb-outbox is stopped: run `ebb run relay --hand-back`")
+	require.Contains(t, stdout, "connector ebb-outbox is stopped: run `ebb admin connector restart`")
 	status, _, stderr = ebb(t, "admin", "connector", "restart", "--connect", r.connect.URL)
 	require.Equal(t, exitOK, status, stderr)
 	status, stdout, stderr = r.recover("--reason", "again", "--json")

@@ -144,44 +144,28 @@ func TestClient_UnreachableOrInvalidURL(t *testing.T) {
 	}
 }
 
-// TakeOver stops the connector before the relay streams from its slot, and HandBack deletes its
-// offsets before resuming it. Both are idempotent.
-func TestTakeOverAndHandBack(t *testing.T) {
+func TestStopAndWait_KeepsOffsets(t *testing.T) {
 	t.Parallel()
 	s := connecttest.Start(t)
 	c := client(t, s.URL)
 	ctx := t.Context()
-	const offsets = "DELETE /connectors/ebb-outbox/offsets"
 	_, err := c.Put(ctx, "ebb-outbox", rendered(t))
 	require.NoError(t, err)
 
-	require.NoError(t, connector.HandBack(ctx, c, "ebb-outbox"), "handing back a running connector is a no-op")
-	require.Zero(t, s.Called(offsets), "a running connector keeps its offsets")
 	for range 2 {
-		require.NoError(t, connector.TakeOver(ctx, c, "ebb-outbox"))
+		require.NoError(t, connector.StopAndWait(ctx, c, "ebb-outbox"))
 		status, err := c.Status(ctx, "ebb-outbox")
 		require.NoError(t, err)
 		require.Equal(t, connector.Stopped, status.Connector.State)
 		require.Empty(t, status.Tasks)
 	}
-	require.Zero(t, s.Called(offsets), "offsets are kept until hand-back")
-	require.NoError(t, connector.HandBack(ctx, c, "ebb-outbox"))
-	status, err := c.Status(ctx, "ebb-outbox")
-	require.NoError(t, err)
-	require.True(t, status.IsRunning())
-	require.Equal(t, 1, s.Called(offsets))
-	require.NoError(t, connector.HandBack(ctx, c, "ebb-outbox"))
-	require.Equal(t, 1, s.Called(offsets), "offsets committed since then are kept")
-	s.Lock()
-	s.StaleCount = 2
-	s.Unlock()
-	require.NoError(t, connector.HandBack(ctx, c, "ebb-outbox"), "rerun after a crash right after resuming")
+	require.Zero(t, s.Called("DELETE /connectors/ebb-outbox/offsets"))
 
 	var unknown *connector.NotFoundError
-	require.ErrorAs(t, connector.TakeOver(ctx, c, "other"), &unknown)
+	require.ErrorAs(t, connector.StopAndWait(ctx, c, "other"), &unknown)
 }
 
-// Forget leaves the connector stopped regardless of its previous state.
+// ResetOffsets leaves the connector stopped regardless of its previous state.
 func TestResetOffsets(t *testing.T) {
 	t.Parallel()
 	s := connecttest.Start(t)

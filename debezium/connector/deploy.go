@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/pgsession"
@@ -38,8 +37,9 @@ func ApplySource(ctx context.Context, client *Client, main Config, dsn string, v
 			return result, nil
 		}
 		// It would keep publishing with the previous mapping.
-		result.Action, result.Note = "stopped", strings.TrimSuffix(result.Note, "`")+" --takeover`"
-		return result, unlessDryRun(ctx, opts, func(ctx context.Context) error { return TakeOver(ctx, client, name) })
+		result.Action = "stopped"
+		result.Note += ", after " + Command("recover", v.Aggregate)
+		return result, unlessDryRun(ctx, opts, func(ctx context.Context) error { return StopAndWait(ctx, client, name) })
 	}
 	if err != nil {
 		return result, err

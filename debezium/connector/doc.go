@@ -7,7 +7,7 @@
 // database address, user and password are references that the worker resolves (`${env:NAME}`, with
 // config.providers=env), so no secret passes through Ebb, the REST API or Connect's topics, and
 // debezium/connector.json is portable. Options that protect against lost or blocked events cannot
-// be overridden, and [Config.Wrong] checks them in a running connector.
+// be overridden, and [Config.UnsafeOptions] checks them in a running connector.
 //
 // # Watchdog
 //
@@ -28,13 +28,8 @@
 //
 // # Offsets and the slot
 //
-// Connect stores the connector's offset, which is a WAL position. The offset becomes invalid after
-// a relay takeover or a database restore. If it is too high, the connector skips events while still
-// reporting RUNNING. [HandBack] and [ResetOffsets] delete the offset; with snapshot.mode=no_data,
-// the connector then starts from the slot's confirmed position.
-//
-// # Failpoints
-//
-// The package defines takeover.asked, handback.forgotten and handback.resumed. See package
-// failpoint.
+// Connect stores the connector's offset, which is a WAL position. The offset becomes invalid when
+// the relay reads the slot or the database is restored. If it is too high, the connector skips
+// events while still reporting RUNNING. [ResetOffsets] deletes the offset; with
+// snapshot.mode=no_data, the connector then starts from the slot's confirmed position.
 package connector

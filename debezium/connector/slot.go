@@ -9,15 +9,18 @@ import (
 	"github.com/ebbline/ebb/internal/sleep"
 )
 
-// TransitionTimeout is how long callers should wait for the connector to stop or resume.
+// TransitionTimeout is how long callers should wait for the connector to stop.
 const TransitionTimeout = 2 * time.Minute
 
 // AwaitSlotFree waits until the slot has no reader.
 func AwaitSlotFree(ctx context.Context, dsn, slot string) error {
 	for {
-		busy, err := SlotActive(ctx, dsn, slot)
-		if err != nil || !busy {
+		busy, err := slotActive(ctx, dsn, slot)
+		if err != nil {
 			return err
+		}
+		if !busy {
+			return nil
 		}
 		if !sleep.For(ctx, 200*time.Millisecond) {
 			return fmt.Errorf("slot %s is still in use: stop the other connector or relay, then rerun the command", slot)
@@ -25,9 +28,9 @@ func AwaitSlotFree(ctx context.Context, dsn, slot string) error {
 	}
 }
 
-// SlotActive reports whether the slot has a reader.
-func SlotActive(ctx context.Context, dsn, slot string) (busy bool, err error) {
-	conn, err := pgsession.Connect(ctx, dsn, "ebb-takeover")
+// slotActive reports whether the slot has a reader.
+func slotActive(ctx context.Context, dsn, slot string) (busy bool, err error) {
+	conn, err := pgsession.Connect(ctx, dsn, "ebb-connector")
 	if err != nil {
 		return false, err
 	}

@@ -152,7 +152,7 @@ func (w *sourceWatch) verify(ctx context.Context, status connector.Status) (conn
 	if err := w.open(ctx); err != nil {
 		return connector.NoAction, err
 	}
-	// The offsets of a stopped connector are stale during a recovery or a takeover.
+	// The offsets of a stopped connector are stale during a recovery, or while the relay streams.
 	stopped := status.Connector.State == connector.Stopped
 	var offset uint64
 	if !stopped {

@@ -89,7 +89,7 @@ func (c *Connector) Restore(ctx context.Context, dsn, slot string, repair func()
 	}
 	stopping, cancel := context.WithTimeout(ctx, connector.TransitionTimeout)
 	defer cancel()
-	if err := connector.TakeOver(stopping, c.client, c.Name); err != nil {
+	if err := connector.StopAndWait(stopping, c.client, c.Name); err != nil {
 		return err
 	}
 	c.State = connector.Stopped

@@ -18,9 +18,8 @@
 //
 // `make bench-cdc` (build tag bench) benchmarks both on the same containers. See bench_test.go.
 //
-// `ebb run relay --takeover` and `--hand-back` are killed at each of their failpoints and rerun against
-// the same connector and Kafka. `ebb recover` is also killed and rerun, with a connector whose
-// offsets are wrong.
+// The documented procedure for switching between the two runs in both directions. `ebb recover` is
+// killed and rerun with a connector whose offsets are wrong.
 //
 // The Kafka and registry client tests are also rerun against these containers instead of the
 // in-memory implementations.

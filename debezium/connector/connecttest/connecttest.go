@@ -32,9 +32,6 @@ type Server struct {
 	// NotFoundCount is the number of upcoming status requests that return 404, as happens just after a
 	// connector is created.
 	NotFoundCount int
-	// StaleCount is the number of upcoming status requests that report a resumed connector as still
-	// stopped.
-	StaleCount int
 	// StartupTrace, if set, makes tasks fail on startup with this stack trace.
 	StartupTrace string
 	// LSN is the WAL position in the connector's offsets.
@@ -229,11 +226,6 @@ func (s *Server) status(w http.ResponseWriter, _ *http.Request, name string) {
 	if s.NotFoundCount > 0 {
 		s.NotFoundCount--
 		writeError(w, http.StatusNotFound, "No status found for connector "+name)
-		return
-	}
-	if s.StaleCount > 0 {
-		s.StaleCount--
-		writeJSON(w, http.StatusOK, connector.Status{Name: name, Connector: connector.Component{State: connector.Stopped}})
 		return
 	}
 	writeJSON(w, http.StatusOK, s.Statuses[name])

@@ -11,7 +11,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"sync"
 	"testing"
 
@@ -24,46 +23,6 @@ import (
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
-
-// TestG12_TakeoverSurvivesKills has `ebb run relay` take over from the connector and hand back. Each
-// command is killed and rerun at every point where it changes the state of Connect, the slot or
-// Kafka. Every row must arrive with its ID, regardless of when it was written.
-func TestG12_TakeoverSurvivesKills(t *testing.T) {
-	b := setup(t, source{
-		config: connector.Config{
-			Name: "takeover", Prefix: "takeover", Slot: "takeover", Publication: cdc.DefaultPublication, Tables: cdc.DefaultTables(),
-		},
-		topics: []string{"takeover"},
-	})
-	relay := func(failpoint, move string) *relayProcess {
-		return startEbb(t, failpoint, "run", "relay", move, "--dsn", b.spec.DSN, "--name", "takeover", "--slot", "takeover")
-	}
-	arrived := func(says func(context.Context) string) { b.reader.await(t, b.want, says) }
-	b.write(t, 20)
-	arrived(b.connectorStatus)
-
-	for _, place := range []string{"takeover.asked", "takeover.stopped", "takeover.accepted", "relay.acked"} {
-		relay(place+"=kill", "--takeover").killed(t)
-		b.write(t, 10) // while nothing reads the slot
-	}
-	p := relay("", "--takeover")
-	b.write(t, 10)
-	arrived(func(context.Context) string { return "the relay has not caught up: " + p.out.String() })
-	p.stop(t)
-	b.write(t, 10)
-
-	for _, place := range []string{"handback.forgotten", "handback.resumed"} {
-		relay(place+"=kill", "--hand-back").killed(t)
-		b.write(t, 10)
-	}
-	relay("", "--hand-back").wait(t)
-	b.write(t, 10)
-	arrived(b.connectorStatus)
-	b.deleteConnector(t)
-	got := Stream{"takeover", b.reader.rest(t)}
-	t.Logf("%d events, %d duplicates", len(b.want), len(got.Records)-len(b.want))
-	require.Empty(t, got.missing(b.want))
-}
 
 // TestG12_RecoveredConnectorSkipsNoEvents simulates a restore to an older database, which leaves
 // Connect's offsets ahead of the WAL. `ebb recover` must make the connector start from the slot.
@@ -79,7 +38,7 @@ func TestG12_RecoveredConnectorSkipsNoEvents(t *testing.T) {
 	require.NoError(t, err)
 	b.write(t, 10)
 	b.reader.await(t, b.want, b.connectorStatus)
-	require.NoError(t, connector.TakeOver(ctx, client, "restored"))
+	require.NoError(t, connector.StopAndWait(ctx, client, "restored"))
 	b.offsetsAhead(t)
 	require.NoError(t, client.Resume(ctx, "restored"))
 	b.awaitRunning(t)
@@ -201,23 +160,4 @@ func (b *fixture) write(t *testing.T, n int) {
 		require.NoError(t, err)
 		b.want = append(b.want, id)
 	}
-}
-
-// missing lists the expected events that have no record, and any unexpected records.
-func (s Stream) missing(want []string) string {
-	seen := map[string]bool{}
-	for _, r := range s.Records {
-		seen[eventID(r)] = true
-	}
-	var out []string
-	for _, id := range want {
-		if !seen[id] {
-			out = append(out, id)
-		}
-		delete(seen, id)
-	}
-	for id := range seen {
-		out = append(out, "unknown "+id)
-	}
-	return strings.Join(out, ", ")
 }

@@ -2,13 +2,9 @@ package connector
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"time"
-
-	"github.com/ebbline/ebb/internal/failpoint"
-	"github.com/ebbline/ebb/internal/sleep"
 )
 
 // restartHint accompanies failed state changes. A worker whose internal topics were lost still
@@ -48,22 +44,18 @@ func (c *Client) DeleteOffsets(ctx context.Context, name string) error {
 	return c.connector(ctx, http.MethodDelete, name, "/offsets", nil)
 }
 
-// TakeOver stops the connector so that a relay can stream from its slot, and returns when it has
-// stopped. It is idempotent.
-func TakeOver(ctx context.Context, c *Client, name string) error {
+// StopAndWait stops the connector, and returns when its tasks have ended. It is idempotent.
+func StopAndWait(ctx context.Context, c *Client, name string) error {
 	if err := c.Stop(ctx, name); err != nil {
 		return fmt.Errorf("stop connector: %w; %s", err, restartHint)
 	}
-	if err := failpoint.Hit("takeover.asked"); err != nil {
-		return err
-	}
-	return c.await(ctx, name, func(s Status) bool { return s.Connector.State == Stopped && len(s.Tasks) == 0 })
+	return c.awaitStopped(ctx, name)
 }
 
 // ResetOffsets stops the connector and deletes its offsets, so that it starts from the slot's
 // position when resumed. It is idempotent.
 func ResetOffsets(ctx context.Context, c *Client, name string) error {
-	if err := TakeOver(ctx, c, name); err != nil {
+	if err := StopAndWait(ctx, c, name); err != nil {
 		return err
 	}
 	if err := c.DeleteOffsets(ctx, name); err != nil {
@@ -72,54 +64,11 @@ func ResetOffsets(ctx context.Context, c *Client, name string) error {
 	return nil
 }
 
-// HandBack deletes the connector's stale offsets and resumes it from the slot's position, where the
-// relay left off. The relay must have exited. HandBack is idempotent and does not delete the
-// offsets of a running connector.
-func HandBack(ctx context.Context, c *Client, name string) error {
-	if err := c.deleteOffsetsWhenStopped(ctx, name); err != nil {
-		return err
-	}
-	if err := failpoint.Hit("handback.forgotten"); err != nil {
-		return err
-	}
-	if err := c.Resume(ctx, name); err != nil {
-		return fmt.Errorf("resume connector: %w; rerun the command", err)
-	}
-	if err := failpoint.Hit("handback.resumed"); err != nil {
-		return err
-	}
-	return c.await(ctx, name, Status.IsRunning)
-}
-
-// deleteOffsetsWhenStopped deletes the connector's offsets if it is stopped. Just after a resume,
-// Connect may still report the connector as stopped yet reject the deletion, in which case
-// deleteOffsetsWhenStopped rechecks the status.
-func (c *Client) deleteOffsetsWhenStopped(ctx context.Context, name string) error {
+// awaitStopped polls the status until the connector has stopped or ctx is canceled.
+func (c *Client) awaitStopped(ctx context.Context, name string) error {
 	for {
 		s, err := c.Status(ctx, name)
-		if err != nil || s.Connector.State != Stopped {
-			return err
-		}
-		err = c.DeleteOffsets(ctx, name)
-		if err == nil {
-			return nil
-		}
-		err = fmt.Errorf("delete connector offsets: %w; rerun the command", err)
-		var rejected *APIError
-		if !errors.As(err, &rejected) || rejected.Status != http.StatusBadRequest {
-			return err
-		}
-		if !sleep.For(ctx, c.pause) {
-			return err
-		}
-	}
-}
-
-// await polls the status until the condition holds or ctx is canceled.
-func (c *Client) await(ctx context.Context, name string, is func(Status) bool) error {
-	for {
-		s, err := c.Status(ctx, name)
-		if err == nil && is(s) {
+		if err == nil && s.Connector.State == Stopped && len(s.Tasks) == 0 {
 			return nil
 		}
 		select {
