@@ -18,14 +18,17 @@ type Layout struct {
 	Spec *sources.Spec
 	// Columns maps column names to base type names. It is empty if the table does not exist.
 	Columns map[string]string
+	// NotNull lists the columns that have a NOT NULL constraint.
+	NotNull []string
 }
 
 // ReadLayout reads the columns of a source's table. It requires no privileges.
 func ReadLayout(ctx context.Context, conn pgsession.Database, spec *sources.Spec) (Layout, error) {
 	l := Layout{Spec: spec}
-	err := conn.QueryRow(ctx, `SELECT jsonb_object_agg(attname, coalesce(b.typname, t.typname))
+	err := conn.QueryRow(ctx, `SELECT jsonb_object_agg(attname, coalesce(b.typname, t.typname)),
+			array_agg(attname::text) FILTER (WHERE attnotnull)
 		FROM pg_attribute JOIN pg_type t ON t.oid = atttypid LEFT JOIN pg_type b ON b.oid = t.typbasetype
-		WHERE attnum > 0 AND attrelid = `+pgsession.TableOID("$1"), spec.Outbox.Table).Scan(&l.Columns)
+		WHERE attnum > 0 AND attrelid = `+pgsession.TableOID("$1"), spec.Outbox.Table).Scan(&l.Columns, &l.NotNull)
 	if err != nil {
 		return l, fmt.Errorf("read columns of %s: %w", spec.Outbox.Table, err)
 	}

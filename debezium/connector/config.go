@@ -12,11 +12,12 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/schemas"
-	"github.com/ebbline/ebb/sources"
 )
 
 // Class is the connector plugin that must be installed on the worker.
 const Class = "io.debezium.connector.postgresql.PostgresConnector"
+
+const eventRouterClass = "io.debezium.transforms.outbox.EventRouter"
 
 // Config configures a connector. The zero value is the main connector, which streams Ebb's own
 // outboxes. See also [Config.ForSource].
@@ -35,7 +36,7 @@ type Config struct {
 	// the worker resolves.
 	Set map[string]string
 
-	spec *sources.Spec // set by ForSource
+	layout *cdc.Layout // set by ForSource
 }
 
 func (c Config) withDefaults() Config {
@@ -122,8 +123,8 @@ func (c Config) UnsafeOptions(have map[string]string) []Change {
 // options returns the options without the overrides in Set.
 func (c Config) options() map[string]string {
 	transforms := c.router
-	if c.spec != nil {
-		transforms = c.columnCopier
+	if c.layout != nil {
+		transforms = c.sourceTransforms
 	}
 	out := map[string]string{}
 	for _, group := range []map[string]string{c.source(), c.format(), c.producer(), transforms()} {
@@ -173,7 +174,7 @@ func (c Config) source() map[string]string {
 func (c Config) router() map[string]string {
 	return map[string]string{
 		"transforms":                                "outbox",
-		"transforms.outbox.type":                    "io.debezium.transforms.outbox.EventRouter",
+		"transforms.outbox.type":                    eventRouterClass,
 		"transforms.outbox.predicate":               "isOutbox",
 		"transforms.outbox.route.topic.replacement": c.Namespace.Topic("${routedByValue}"),
 		"transforms.outbox.table.fields.additional.placement": "type:header:" + schemas.HeaderEventType +

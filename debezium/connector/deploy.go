@@ -30,8 +30,7 @@ func ApplySource(ctx context.Context, client *Client, main Config, dsn string, v
 		result.Action = "deleted"
 		return result, unlessDryRun(ctx, opts, func(ctx context.Context) error { return remove(ctx, client, name) })
 	}
-	cfg, err := main.ForSource(v.Spec)
-	if _, ok := errors.AsType[*NeedsRelayError](err); ok {
+	if err := CheckSource(v.Spec); err != nil {
 		result.Action, result.Note = "skipped", err.Error()
 		if absent {
 			return result, nil
@@ -41,6 +40,11 @@ func ApplySource(ctx context.Context, client *Client, main Config, dsn string, v
 		result.Note += ", after " + Command("recover", v.Aggregate)
 		return result, unlessDryRun(ctx, opts, func(ctx context.Context) error { return StopAndWait(ctx, client, name) })
 	}
+	layout, err := readLayout(ctx, v.Spec, dsn)
+	if err != nil {
+		return result, err
+	}
+	cfg, err := main.ForSource(layout)
 	if err != nil {
 		return result, err
 	}
@@ -56,6 +60,20 @@ func ApplySource(ctx context.Context, client *Client, main Config, dsn string, v
 		}
 	}
 	return cfg.apply(ctx, client, opts)
+}
+
+// readLayout reads the columns of a source's table. own is the connection string of Ebb's database.
+func readLayout(ctx context.Context, spec *sources.Spec, own string) (cdc.Layout, error) {
+	dsn, err := spec.Outbox.DSN(own)
+	if err != nil {
+		return cdc.Layout{}, err
+	}
+	conn, err := pgsession.Connect(ctx, dsn, "ebb-connector")
+	if err != nil {
+		return cdc.Layout{}, err
+	}
+	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
+	return cdc.ReadLayout(ctx, conn, spec)
 }
 
 // restartsTask reports whether replacing the current options with c restarts the connector's task.
@@ -74,11 +92,11 @@ func (c Config) apply(ctx context.Context, client *Client, opts ApplyOptions) (A
 		return Applied{}, err
 	}
 	result, err := Apply(ctx, client, c.Name, options, opts)
-	result.Source = c.spec.Aggregate
+	result.Source = c.layout.Spec.Aggregate
 	// Connect passes an unresolved reference on as the password.
-	if _, invalid := errors.AsType[*ValidationError](err); invalid && c.spec.Outbox.Database != "" {
+	if _, invalid := errors.AsType[*ValidationError](err); invalid && c.layout.Spec.Outbox.Database != "" {
 		err = fmt.Errorf("%w\nKafka Connect must be able to reach the database, and %s must be set to the password of user %s in the "+
-			"environment of every worker", err, PasswordVariable(c.Namespace, c.spec.Aggregate), options["database.user"])
+			"environment of every worker", err, PasswordVariable(c.Namespace, c.layout.Spec.Aggregate), options["database.user"])
 	}
 	return result, err
 }

@@ -9,6 +9,10 @@
 // debezium/connector.json is portable. Options that protect against lost or blocked events cannot
 // be overridden, and [Config.UnsafeOptions] checks them in a running connector.
 //
+// Ebb's own outbox, and every source whose table has the standard layout ([cdc.Layout.Standard]),
+// passes through Debezium's outbox EventRouter. Other tables pass through a chain of Kafka's own
+// transformations that writes the same records.
+//
 // # Watchdog
 //
 // Connect never restarts a failed task, and a task's state does not indicate whether it is making

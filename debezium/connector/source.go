@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/sources"
 )
@@ -55,14 +56,15 @@ func PasswordVariable(ns names.Namespace, aggregate string) string {
 // ForSource returns the configuration of a source's connector, given that of the main connector.
 // It inherits c.Set, except that the connection options of Ebb's database do not apply to another
 // one. The source must have a stream.
-func (c Config) ForSource(spec *sources.Spec) (Config, error) {
+func (c Config) ForSource(layout cdc.Layout) (Config, error) {
+	spec := layout.Spec
 	if err := CheckSource(spec); err != nil {
 		return Config{}, err
 	}
 	stream := spec.Stream(c.withDefaults().Slot)
 	out := Config{
 		Name: stream.Connector, Prefix: stream.ConnectorPrefix, Slot: stream.Slot, Publication: stream.Publication,
-		Namespace: c.Namespace, Tables: []string{spec.Outbox.Table}, Set: c.Set, spec: spec,
+		Namespace: c.Namespace, Tables: []string{spec.Outbox.Table}, Set: c.Set, layout: &layout,
 	}
 	if spec.Outbox.Database == "" {
 		return out, nil
@@ -139,15 +141,46 @@ func sslMode(cfg *pgconn.Config) string {
 	return "require"
 }
 
-// columnCopier returns the options that copy a source's columns to a record. They use Kafka's own
-// transformations, because EventRouter requires an ID column and a text column that is never null.
-func (c Config) columnCopier() map[string]string {
+// sourceTransforms returns the options that turn a source's rows into records. The records are the
+// same whichever transformation makes them.
+func (c Config) sourceTransforms() map[string]string {
 	out := map[string]string{
 		"predicates.isOutbox.pattern": regexp.QuoteMeta(c.Prefix+".") + ".*",
 		"decimal.handling.mode":       "string",
 		// The service may emit logical decoding messages of its own.
 		"message.prefix.exclude.list": ".*",
 	}
+	if c.layout.Standard() {
+		maps.Copy(out, c.sourceRouter())
+	} else {
+		maps.Copy(out, c.columnCopier())
+	}
+	return out
+}
+
+// sourceRouter returns the options of the EventRouter for a table with the standard layout.
+func (c Config) sourceRouter() map[string]string {
+	var placements []string
+	for _, h := range c.layout.Headers()[1:] { // the EventRouter writes the first header, the ID, itself
+		placements = append(placements, h.Column+":header:"+h.Name)
+	}
+	return map[string]string{
+		"transforms":                  "outbox",
+		"transforms.outbox.type":      eventRouterClass,
+		"transforms.outbox.predicate": "isOutbox",
+		// Every row goes to the source's topic, where consumers skip other aggregate types. Routing by
+		// value would write to the topics of other sources. The flag lets the pattern match line feeds.
+		"transforms.outbox.route.topic.regex":                 "(?s).*",
+		"transforms.outbox.route.topic.replacement":           c.layout.Spec.Topic(c.Namespace),
+		"transforms.outbox.table.fields.additional.placement": strings.Join(placements, ","),
+	}
+}
+
+// columnCopier returns the options that copy the columns of any other table to a record. They use
+// Kafka's own transformations, because the EventRouter requires an ID column and a text column that
+// is never null.
+func (c Config) columnCopier() map[string]string {
+	out := map[string]string{}
 	var chain []string
 	add := func(name, class string, options map[string]string) {
 		chain = append(chain, name)
@@ -157,15 +190,15 @@ func (c Config) columnCopier() map[string]string {
 		}
 	}
 	const useDefault = "replace.null.with.default" // would replace NULL with the column's default
-	f := c.spec.Fields
+	f := c.layout.Spec.Fields
 	add("row", "ExtractField$Value", map[string]string{"field": "after"})
 	add("keyColumn", "ValueToKey", map[string]string{"fields": f.Key.Name, useDefault: "false"})
 	add("key", "ExtractField$Key", map[string]string{"field": f.Key.Name, useDefault: "false"})
-	for _, h := range c.spec.Headers() { // one each, because a list cannot repeat a column
+	for _, h := range c.layout.Headers() { // one each, because a list cannot repeat a column
 		add(h.Name, "HeaderFrom$Value", map[string]string{"fields": h.Column, "headers": h.Name, "operation": "copy", useDefault: "false"})
 	}
 	add("payload", "ExtractField$Value", map[string]string{"field": f.Payload.Name, useDefault: "false"})
-	add("topic", "RegexRouter", map[string]string{"regex": ".+", "replacement": c.spec.Topic(c.Namespace)})
+	add("topic", "RegexRouter", map[string]string{"regex": ".+", "replacement": c.layout.Spec.Topic(c.Namespace)})
 	out["transforms"] = strings.Join(chain, ",")
 	return out
 }

@@ -9,9 +9,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/connector/connecttest"
+	"github.com/ebbline/ebb/producer/outbox"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 func parse(t *testing.T, text string) *sources.Spec {
@@ -54,7 +57,7 @@ func TestForSource_DerivesConnectionWithoutPassword(t *testing.T) {
 	t.Parallel()
 	main := connector.Config{Set: map[string]string{"database.sslrootcert": "/ebb.pem", "max.batch.size": "7"}}
 	render := func(spec *sources.Spec) map[string]string {
-		cfg, err := main.ForSource(spec)
+		cfg, err := main.ForSource(cdc.Layout{Spec: spec})
 		require.NoError(t, err)
 		options, err := cfg.Render()
 		require.NoError(t, err)
@@ -82,7 +85,7 @@ func TestForSource_DerivesConnectionWithoutPassword(t *testing.T) {
 	for dsn, want := range map[string]string{
 		"postgres://u:hunter2@a,b/d": "several hosts", "host=/tmp password=hunter2": "Unix socket", "postgres://u:hunter2@db:x/d": "not a valid",
 	} {
-		_, err := main.ForSource(remote(t, dsn))
+		_, err := main.ForSource(cdc.Layout{Spec: remote(t, dsn)})
 		require.ErrorContains(t, err, want)
 		require.NotContains(t, err.Error(), "hunter2")
 	}
@@ -94,16 +97,65 @@ func TestApplySource_NamesPasswordVariable(t *testing.T) {
 	fake.Invalid = map[string]string{"database.hostname": "password authentication failed"}
 	client, err := connector.NewClient(fake.URL, http.DefaultClient)
 	require.NoError(t, err)
-	source := &sources.Version{Spec: remote(t, "postgres://cdc@db/hotel")}
+	source := &sources.Version{Spec: remote(t, testkit.DB(t))}
 	_, err = connector.ApplySource(t.Context(), client, connector.Config{}, "", source, connector.ApplyOptions{Stopped: true})
-	require.ErrorContains(t, err, "EBB_CDC_PASSWORD_ROOM_BOOKING must be set to the password of user cdc")
+	require.ErrorContains(t, err, "EBB_CDC_PASSWORD_ROOM_BOOKING must be set to the password of user ")
+}
+
+func TestApplySource_ChoosesEventRouterByLayout(t *testing.T) {
+	t.Parallel()
+	const alter = "ALTER TABLE hotel.outbox "
+	for name, test := range map[string]struct {
+		change, file string
+		placement    string // empty if the EventRouter must not be used
+	}{
+		"default mapping": {placement: "type:header:eventType,schema_version:header:schemaVersion"},
+		"shared table": {
+			file: "aggregate_value: Room\nfields: {aggregate: aggregatetype, version: version, time: created_at}",
+			placement: "type:header:eventType,version:header:aggregateVersion,aggregatetype:header:aggregateType," +
+				"created_at:header:eventTime,schema_version:header:schemaVersion",
+		},
+		"unmapped extra column":   {change: alter + "ADD tenant text", placement: "type:header:eventType,schema_version:header:schemaVersion"},
+		"mapped extra column":     {change: alter + "ADD tenant text", file: "fields: {aggregate: tenant}"},
+		"other key":               {file: "fields: {key: id}"},
+		"ID in the payload":       {file: "fields: {id: $.id}"},
+		"missing column":          {change: alter + "DROP created_at"},
+		"nullable aggregate type": {change: alter + "ALTER aggregatetype DROP NOT NULL"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			dsn := testkit.DB(t)
+			_, err := testkit.Pool(t, dsn).Exec(t.Context(), outbox.Table{Schema: "hotel", Name: "outbox"}.DDL()+test.change)
+			require.NoError(t, err)
+			client := client(t, connecttest.Start(t).URL)
+			source := &sources.Version{Spec: parse(t, "outbox: {table: hotel.outbox}\n"+test.file)}
+
+			applied, err := connector.ApplySource(t.Context(), client, connector.Config{Namespace: "eu"}, dsn, source,
+				connector.ApplyOptions{Stopped: true})
+			require.NoError(t, err)
+			options, err := client.Config(t.Context(), applied.Name)
+			require.NoError(t, err)
+
+			if test.placement == "" {
+				require.NotContains(t, fmt.Sprint(options), "EventRouter")
+				require.Equal(t, "eu.outbox.event.room-booking", options["transforms.topic.replacement"])
+				return
+			}
+			require.Subset(t, options, map[string]string{
+				"transforms":             "outbox",
+				"transforms.outbox.type": "io.debezium.transforms.outbox.EventRouter",
+				"transforms.outbox.route.topic.replacement":           "eu.outbox.event.room-booking",
+				"transforms.outbox.table.fields.additional.placement": test.placement,
+			})
+		})
+	}
 }
 
 func TestForSource_UsesNamespace(t *testing.T) {
 	t.Setenv("ROOMS_DSN", "postgres://cdc@rooms/rooms")
 	spec, err := sources.Parse("source.yaml", []byte(`{aggregate: room, outbox: {database: "${env:ROOMS_DSN}", table: a.b}}`))
 	require.NoError(t, err)
-	cfg, err := connector.Config{Namespace: "eu"}.ForSource(spec)
+	cfg, err := connector.Config{Namespace: "eu"}.ForSource(cdc.Layout{Spec: spec})
 	require.NoError(t, err)
 	require.Equal(t, "eu_ebb_outbox_room", cfg.Name)
 	options, err := cfg.Render()

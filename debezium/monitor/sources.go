@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/heartbeat"
@@ -174,7 +175,11 @@ func (w *sourceWatch) verify(ctx context.Context, status connector.Status) (conn
 
 // checkOptions returns an error if the connector does not use the registered mapping.
 func (w *sourceWatch) checkOptions(ctx context.Context) error {
-	want, err := connector.Config{Namespace: w.main.Namespace, Slot: w.main.Slot}.ForSource(w.source.Spec)
+	layout, err := cdc.ReadLayout(ctx, w.pool, w.source.Spec)
+	if err != nil {
+		return err
+	}
+	want, err := connector.Config{Namespace: w.main.Namespace, Slot: w.main.Slot}.ForSource(layout)
 	if err != nil {
 		return err
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/connector/connecttest"
 	"github.com/ebbline/ebb/debezium/monitor"
@@ -54,7 +55,7 @@ func newSourcesFixture(t *testing.T) *sourcesFixture {
 		spec, err := sources.Parse("source.yaml", []byte(text))
 		require.NoError(t, err)
 		set = append(set, &sources.Version{Spec: spec, Number: 1})
-		cfg, err := connector.Config{Slot: f.cfg.Main.Slot}.ForSource(spec)
+		cfg, err := connector.Config{Slot: f.cfg.Main.Slot}.ForSource(cdc.Layout{Spec: spec})
 		require.NoError(t, err)
 		options, err := cfg.Render()
 		require.NoError(t, err)

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/schemas"
@@ -32,8 +33,9 @@ const (
 	fieldTime    = "time"
 )
 
-// mappedFields returns the record key, the payload and then the headers in order.
-func mappedFields(spec *sources.Spec) []mappedField {
+// mappedFields returns the record key, the payload and then the headers in order, for a table with
+// the given columns.
+func mappedFields(spec *sources.Spec, columns []tableColumn) []mappedField {
 	f := spec.Fields
 	f.Key.Name = cmp.Or(f.Key.Name, f.Payload.Name)
 	byHeader := map[string]mappedField{
@@ -43,9 +45,14 @@ func mappedFields(spec *sources.Spec) []mappedField {
 		schemas.HeaderTraceParent:      {Field: f.TraceParent, key: "traceparent"},
 		schemas.HeaderAggregateType:    {Field: f.Aggregate, key: "aggregate"},
 		schemas.HeaderEventTime:        {Field: f.Time, key: fieldTime},
+		schemas.HeaderSchemaVersion:    {key: "schema_version"},
 	}
 	out := []mappedField{{Field: f.Key, key: fieldKey}, {Field: f.Payload, key: fieldPayload}}
-	for _, h := range spec.Headers() {
+	columnNames := make([]string, len(columns))
+	for i, c := range columns {
+		columnNames[i] = c.Name
+	}
+	for _, h := range cdc.Headers(spec, columnNames) {
 		field := byHeader[h.Name]
 		field.Name, field.header = h.Column, h.Name
 		out = append(out, field)
@@ -114,7 +121,7 @@ func newPlan(
 	ns names.Namespace, spec *sources.Spec, columns []tableColumn, find func(mappedField) (column, bool),
 ) (p *plan, missing []string) {
 	p = &plan{table: spec.Outbox.Table, topic: spec.Topic(ns), columns: len(columns)}
-	for _, f := range mappedFields(spec) {
+	for _, f := range mappedFields(spec, columns) {
 		c, ok := find(f)
 		if !ok {
 			missing = append(missing, f.Name)
@@ -138,7 +145,7 @@ func (f mappedField) findEarlier(then, now []tableColumn, earlier []*sources.Spe
 		return c, true
 	}
 	for _, spec := range earlier {
-		for _, old := range mappedFields(spec) {
+		for _, old := range mappedFields(spec, then) {
 			// Readers apply the current path to everything but the key.
 			if old.key != f.key || f.key != fieldKey && old.path() != f.path() {
 				continue

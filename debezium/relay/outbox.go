@@ -60,7 +60,7 @@ func checkedTable(ctx context.Context, conn pgsession.Database, spec *sources.Sp
 		return nil, err
 	}
 	var problems []string
-	for _, f := range mappedFields(spec) {
+	for _, f := range mappedFields(spec, t.columns) {
 		i := columnIndex(t.columns, f.Name)
 		switch {
 		case i < 0:

@@ -123,11 +123,11 @@ func ReadRecords(
 		return err
 	}
 	// Select only mapped columns, because others may have no binary format or be unreadable.
-	fields := mappedFields(spec)
-	columns := slices.DeleteFunc(t.columns, func(c tableColumn) bool {
+	fields := mappedFields(spec, t.columns)
+	columns := slices.DeleteFunc(slices.Clone(t.columns), func(c tableColumn) bool {
 		return !slices.ContainsFunc(fields, func(f mappedField) bool { return f.Name == c.Name })
 	})
-	p, _ := newPlan(ns, spec, columns, func(f mappedField) (column, bool) { return f.find(columns) })
+	p, _ := newPlan(ns, spec, t.columns, func(f mappedField) (column, bool) { return f.find(columns) })
 	list := make([]string, len(columns))
 	for i, c := range columns {
 		list[i] = c.Name

@@ -60,6 +60,17 @@ func TestSource_StreamsAndRepublishesMappedColumns(t *testing.T) {
 				`9007199254740993 {"ref":9007199254740993} id=a eventTime=1927857906000007`, "- {} id=- eventTime=-", "- oops id=c eventTime=-",
 			},
 		},
+		"standard layout with another aggregate type": {
+			`CREATE TABLE t (n int, id uuid, aggregatetype text, aggregateid text, type text, payload bytea, version bigint,
+				schema_version int, traceparent text, created_at timestamptz)`,
+			"public.t", "aggregate: aggregatetype, version: version",
+			`(1, '00000000-0000-7000-8000-000000000001', 'o', 'k', 'Placed', 'p', 4, 2),
+				(2, '00000000-0000-7000-8000-000000000002', 'other', 'k', 'Placed', 'q', 1, 3)`,
+			[]string{
+				"k p id=00000000-0000-7000-8000-000000000001 eventType=Placed aggregateVersion=4 aggregateType=o schemaVersion=2",
+				"k q id=00000000-0000-7000-8000-000000000002 eventType=Placed aggregateVersion=1 aggregateType=other schemaVersion=3",
+			},
+		},
 		"no headers": {
 			"CREATE TABLE t (n int, meta json, payload bytea)", "public.t", "id: $.id, type: $.type, key: 'meta:$.k'",
 			`(1, '{"k":"x"}', '{}')`, []string{"x {}"},

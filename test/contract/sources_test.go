@@ -7,18 +7,49 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/producer/outbox"
 	"github.com/ebbline/ebb/sources"
 )
 
-// sourceOf returns the scenario for a source file.
+// sourceOf returns the scenario for a source file, and creates its table.
 func sourceOf(t *testing.T, file, ddl string, actions []action) source {
 	t.Helper()
 	spec, err := sources.Parse("source.yaml", []byte(file))
 	require.NoError(t, err)
-	config, err := connector.Config{Slot: "source"}.ForSource(spec)
+	dsn, err := containers.dsn(t.Context(), admin)
 	require.NoError(t, err)
-	return source{config: config, file: file, ddl: ddl, topics: []string{spec.Aggregate}, actions: actions}
+	conn := connect(t, dsn)
+	_, err = conn.Exec(t.Context(), ddl+"; GRANT SELECT ON "+spec.Outbox.Identifier()+" TO "+cdcUser)
+	require.NoError(t, err)
+	layout, err := cdc.ReadLayout(t.Context(), conn, spec)
+	require.NoError(t, err)
+	config, err := connector.Config{Slot: "source"}.ForSource(layout)
+	require.NoError(t, err)
+	return source{config: config, file: file, topics: []string{spec.Aggregate}, actions: actions}
+}
+
+// The table is partitioned, and shared with aggregate types that must not reach other topics.
+func TestRelay_MatchesEventRouterOnStandardTable(t *testing.T) {
+	const file = `
+aggregate: parcel
+aggregate_value: Shipment
+outbox: { table: depot.outbox }
+fields: { aggregate: aggregatetype, version: version, traceparent: traceparent, time: created_at }`
+	ddl := outbox.Table{Schema: "depot", Name: "outbox"}.DDL() + "GRANT USAGE ON SCHEMA depot TO PUBLIC"
+	const insert = "INSERT INTO depot.outbox VALUES "
+	src := sourceOf(t, file, ddl, []action{
+		{"a full row", []string{insert + `('{1}', 'Shipment', 'Größe', 'Sent', '\x000000000702ff', 9007199254740993, 2, '00-ab-cd-01',
+			'2026-01-31 09:00:00.12+02')`}, []int{1}},
+		{"no trace and an empty payload", []string{insert + "('{1}', 'shipment', '7', 'Sent', '', 0, 1)"}, []int{1}},
+		{"another aggregate type", []string{insert + "('{1}', 'invoice', '7', 'Paid', 'p', 1, 1)"}, []int{1}},
+		{"one of Ebb's aggregate types", []string{insert + "('{1}', 'saga', '7', 'Paid', 'p', 1, 1)"}, []int{1}},
+	})
+	options, err := src.config.Render()
+	require.NoError(t, err)
+	require.Equal(t, "io.debezium.transforms.outbox.EventRouter", options["transforms.outbox.type"])
+	compare(t, src)
 }
 
 // Covers quoted names, column defaults, a column that is used twice, and types that need conversion.
