@@ -2,6 +2,7 @@
 # High-risk orders use a separate route. The undo of either route sends
 # the exact amount that was charged.
 destination: billing
+aggregate: order
 on: OrderCreated
 after: [fraudCheck, shipping]
 base_url: "${env:BILLING_URL}"

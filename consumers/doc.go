@@ -36,6 +36,7 @@
 // running `ebb up` or `ebb run consumer` registers the file, and new orders then wait for the handler.
 //
 //	destination: payments
+//	aggregate: order # optional if the project has exactly one source
 //	on: OrderCreated
 //	handler: go
 //	after: inventory # optional

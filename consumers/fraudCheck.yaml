@@ -1,6 +1,7 @@
 # Scores an order's risk, in parallel with inventory. It is read-only, so there
 # is nothing to undo.
 destination: fraudCheck
+aggregate: order
 on: OrderCreated
 base_url: "${env:FRAUDCHECK_URL}"
 idempotent: { same_response: true } # read-only, so any response is final

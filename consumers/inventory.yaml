@@ -5,6 +5,7 @@
 # API while the others stay simulated. There is no default: a missing variable
 # blocks calls instead of sending orders to the wrong host.
 destination: inventory
+aggregate: order
 on: OrderCreated
 base_url: "${env:INVENTORY_URL}"
 idempotent: true

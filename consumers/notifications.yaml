@@ -1,6 +1,7 @@
 # Notifies the customer of an order status change. A sent message cannot
 # be undone, and a rejected one must not compensate the order.
 destination: notifications
+aggregate: order
 on: OrderStatusUpdated
 base_url: "${env:NOTIFICATIONS_URL}"
 idempotent: true

@@ -1,6 +1,7 @@
 # Books a shipment once the stock is reserved. An order whose shipping type
 # matches no route is parked, so that it is not billed without being shipped.
 destination: shipping
+aggregate: order
 on: OrderCreated
 after: inventory
 base_url: "${env:SHIPPING_URL}"

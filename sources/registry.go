@@ -84,6 +84,15 @@ func (s Set) Active() []*Version {
 	return out
 }
 
+// Names returns the aggregate types of the active sources.
+func (s Set) Names() []string {
+	var names []string
+	for _, v := range s.Active() {
+		names = append(names, v.Aggregate)
+	}
+	return names
+}
+
 // OnTopic returns the latest version of each source that reads a topic, or did under an earlier
 // version. A removed source is included only if no other one is.
 func (s Set) OnTopic(ns names.Namespace, topic string) []*Version {

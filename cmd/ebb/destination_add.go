@@ -8,21 +8,23 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/consumers/catalog"
 	"github.com/ebbline/ebb/consumers/config"
 )
 
 type destinationAddCmd struct {
+	sourceDirFlag
 	Template  string   `arg:"" optional:"" help:"Template name. Omit it to list the templates."`
 	Dir       string   `help:"Directory of destination files." default:"${destinations}" env:"EBB_DESTINATIONS" placeholder:"DIR"`
 	Name      string   `help:"Name of the destination and its files. Defaults to the template name." placeholder:"NAME" nonempty:""`
-	Aggregate string   `help:"Aggregate type to subscribe to. Defaults to the sample order." placeholder:"NAME" nonempty:""`
+	Aggregate string   `help:"Aggregate type to subscribe to. Required unless the project has exactly one source." placeholder:"NAME" nonempty:""`
 	On        []string `help:"Event type to subscribe to. Repeatable." sep:"none" placeholder:"TYPE"`
 }
 
 func (destinationAddCmd) Help() string {
 	return `Writes NAME.yaml and NAME.test.yaml, plus the files of any template that it depends on. Existing files are never
-overwritten. The templates read the fields of the sample order; edit them for your own events.
+overwritten. The templates read the fields of an order; edit them for your own events.
 
 A running Ebb activates a file in its directory within seconds. To edit the file first, write it elsewhere with --dir.
 
@@ -52,7 +54,11 @@ func (c *destinationAddCmd) Run(e *env) error {
 		}
 		return printList(e, all, printTemplates)
 	}
-	selected, err := all.Select(c.Template, catalog.Options{Name: c.Name, Aggregate: c.Aggregate, EventTypes: c.On, Existing: c.existing()})
+	aggregate, err := c.aggregate()
+	if err != nil {
+		return err
+	}
+	selected, err := all.Select(c.Template, catalog.Options{Name: c.Name, Aggregate: aggregate, EventTypes: c.On, Existing: c.existing()})
 	if errors.Is(err, catalog.ErrUnknown) {
 		var list strings.Builder
 		printTemplates(&list, all)
@@ -73,6 +79,26 @@ func (c *destinationAddCmd) Run(e *env) error {
 		return err
 	}
 	return printOne(e, out, c.print)
+}
+
+// aggregate returns --aggregate, or else the project's only source. The new file names it either
+// way, so that it stays valid when a second source is added.
+func (c *destinationAddCmd) aggregate() (string, error) {
+	if c.Aggregate != "" {
+		return c.Aggregate, nil
+	}
+	files, err := setup.ReadSources(c.Sources)
+	if err != nil {
+		return "", err
+	}
+	if files.Invalid != nil {
+		return "", cmderr.Usage(fmt.Errorf("--aggregate is required, because a source file is invalid: %w", files.Invalid))
+	}
+	names := files.Set().Names()
+	if len(names) != 1 {
+		return "", cmderr.Usage(fmt.Errorf("--aggregate is required, because %s has %d sources", c.Sources, len(names)))
+	}
+	return names[0], nil
 }
 
 // existing returns the names of the valid destinations in the directory, which may not exist yet.
@@ -99,6 +125,6 @@ func (c *destinationAddCmd) print(w io.Writer, d addedDestination) {
 	fmt.Fprintf(w, "next: review the files, then run `ebb config test %s`\n", c.Dir)
 	if len(d.Variables) > 0 {
 		fmt.Fprintf(w, "next: set %s, then start or restart Ebb\n", strings.Join(d.Variables, ", "))
-		fmt.Fprintf(w, "warning: a running Ebb that watches %s loads the files now; new orders may wait until it has these variables\n", c.Dir)
+		fmt.Fprintf(w, "warning: a running Ebb that watches %s loads the files now; new events may wait until it has these variables\n", c.Dir)
 	}
 }

@@ -117,8 +117,6 @@ func (p *fileParser) recordRead(read expr.Read, pos Pos, keyPath string) {
 		first = read.Steps[0].Name
 	}
 	switch read.Variable {
-	case expr.Event:
-		p.spec.eventReads = append(p.spec.eventReads, eventRead{simplePath(read.String(), read.Steps), pos})
 	case expr.From:
 		if !validName(first) {
 			p.add(pos, keyPath+": from must be followed by the name of a destination", `write from.inventory or from["my-name"]`)

@@ -82,26 +82,25 @@ func (p *fileParser) connection(root *node) {
 }
 
 func (p *fileParser) identity(root *node) {
-	p.spec.Name = p.name(root, "destination", nameLike("billing"), "")
+	p.spec.Name = p.name(root, "destination", nameLike("billing"))
 	if root.get("destination") == nil {
 		p.add(root.pos, "destination is required", "add destination: NAME")
 	}
-	p.spec.Aggregate = p.name(root, "aggregate", aggregates, defaultAggregate)
+	p.spec.Aggregate = p.name(root, "aggregate", aggregates)
 	on := p.names(root.get("on"), "on", eventTypes)
 	if root.get("on") == nil || root.get("on").kind == kindList && len(root.get("on").items) == 0 {
 		p.add(root.pos, "on must list at least one event type", "example: on: OrderCreated")
 	}
-	p.spec.on = on
 	for _, eventType := range on {
 		p.spec.EventTypes = append(p.spec.EventTypes, eventType.name)
 	}
 }
 
-// name parses a key whose value is a single name.
-func (p *fileParser) name(root *node, key string, rule nameRule, fallback string) string {
+// name parses a key whose value is a single name. It returns "" if there is none.
+func (p *fileParser) name(root *node, key string, rule nameRule) string {
 	found := p.names(root.get(key), key, rule)
 	if len(found) == 0 {
-		return fallback
+		return ""
 	}
 	if root.get(key).kind == kindList {
 		p.add(found[min(1, len(found)-1)].pos, key+" must be a single name", "use one file per destination")

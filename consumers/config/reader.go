@@ -249,9 +249,6 @@ var (
 	}
 )
 
-// defaultAggregate is the aggregate of the order service.
-const defaultAggregate = "order"
-
 func validEventType(text string) bool {
 	return text != "" && len(text) <= 200 && utf8.ValidString(text) && !strings.ContainsFunc(text, unicode.IsControl)
 }

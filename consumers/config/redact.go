@@ -35,11 +35,6 @@ type upstreamRead struct {
 	shallow bool
 }
 
-type eventRead struct {
-	path Path
-	pos  Pos
-}
-
 func (p *fileParser) redact(root *node) {
 	n := root.get("redact")
 	if n == nil {

@@ -2,7 +2,6 @@ package config
 
 import (
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -226,44 +225,4 @@ func LoadDir(dir string, others ...*Spec) ([]*Spec, error) {
 		return nil, err
 	}
 	return specs, nil
-}
-
-// EventWarnings checks s against known, which maps order event types to their field names. It warns
-// about unknown event types and about fields that none of the destination's events contain. These
-// are not errors because events may come from another outbox.
-func (s *Spec) EventWarnings(resolveName map[string][]string) []Problem {
-	if s.Aggregate != defaultAggregate {
-		return nil
-	}
-	var out []Problem
-	warn := func(pos Pos, message, suggestion string) {
-		out = append(out, Problem{s.File, pos.Line, pos.Column, message, suggestion})
-	}
-	var fields []string
-	custom := false
-	for _, eventType := range s.on {
-		of, ok := resolveName[eventType.name]
-		fields = append(fields, of...)
-		if ok {
-			continue
-		}
-		custom = true
-		suggestion := "ignore this warning if your own outbox publishes it"
-		if best := Nearest(eventType.name, slices.Sorted(maps.Keys(resolveName))); best != "" {
-			suggestion = fmt.Sprintf("did you mean %q?", best)
-		}
-		warn(eventType.pos, fmt.Sprintf("unknown event type %q", eventType.name), suggestion)
-	}
-	if custom { // fields are unknown
-		return out
-	}
-	slices.Sort(fields)
-	fields = slices.Compact(fields)
-	for _, r := range s.eventReads {
-		steps, _ := r.path.Simple()
-		if len(steps) > 0 && !steps[0].IsIndex && !slices.Contains(fields, steps[0].Name) {
-			warn(r.pos, fmt.Sprintf("unknown field %s in %s", r.path, strings.Join(s.EventTypes, ", ")), didYouMean(steps[0].Name, fields))
-		}
-	}
-	return out
 }

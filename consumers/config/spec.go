@@ -24,9 +24,10 @@ type Spec struct {
 	Source []byte
 	// Hash is the hex-encoded SHA-256 of Source.
 	Hash string
-	// Aggregate and EventTypes select the events that the destination receives. EventTypes is in
-	// file order.
-	Aggregate  string
+	// Aggregate names the source whose events the destination receives. If the file omits it, Parse
+	// leaves it empty for destinations.ResolveAggregates to set.
+	Aggregate string
+	// EventTypes lists the events that the destination receives, in file order.
 	EventTypes []string
 	// Handler is true if a Go handler makes the calls. The spec then has no address and one route,
 	// whose body is the handler's input.
@@ -60,13 +61,10 @@ type Spec struct {
 	// Warnings lists settings that are valid but should be reviewed.
 	Warnings []Problem
 
-	on        []named        // entries of "on"
 	after     []named        // entries of "after"
 	from      []named        // referenced in conditions and placeholders
 	reads     []upstreamRead // values read from upstream responses
 	redactPos Pos
-	// eventReads lists the values read from the event.
-	eventReads []eventRead
 }
 
 // Limits apply to all calls to a destination, in all processes and both directions.

@@ -17,6 +17,9 @@ func Check(dir string, known sources.Set) ([]*config.Spec, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := ResolveAggregates(set, known, nil); err != nil {
+		return nil, err
+	}
 	all := make([]sagastore.Destination, len(set))
 	for i, file := range set {
 		all[i] = endpoint.Destination(file)

@@ -230,7 +230,12 @@ func Load(dir string, registered []*sagastore.Version) ([]*config.Spec, error) {
 
 // parseVersion parses a registered version. Problems are labeled with the destination name.
 func parseVersion(v *sagastore.Version) (*config.Spec, error) {
-	return config.Parse(fmt.Sprintf("%s version %d", v.Name, v.Version), v.Source)
+	s, err := config.Parse(fmt.Sprintf("%s version %d", v.Name, v.Version), v.Source)
+	if err != nil {
+		return nil, err
+	}
+	s.Aggregate = v.Aggregate // the file may omit it
+	return s, nil
 }
 
 // parsed caches one parsedVersion per destination name, because readiness checks need every file.

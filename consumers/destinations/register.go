@@ -177,6 +177,13 @@ func (f *Dir) register(ctx context.Context, files []config.File) error {
 	}
 	registered := historyOf(list)
 	found, problems := parse(files, f.cfg.CanEncrypt)
+	for name, file := range found.files {
+		if err := ResolveAggregates([]*config.Spec{file}, known, list); err != nil {
+			problems = append(problems, problemsOf(err)...)
+			found.hasInvalid = true
+			delete(found.files, name)
+		}
+	}
 	if err := f.checkOnly(found, registered); err != nil {
 		return err
 	}

@@ -19,6 +19,13 @@ func Apply(ctx context.Context, store *sagastore.Store, files []*config.Spec, mo
 	if err != nil {
 		return nil, err
 	}
+	known, err := store.Sources(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := ResolveAggregates(files, known, versions); err != nil {
+		return nil, err
+	}
 	before, latest := ActiveSpecs(versions), sagastore.Latest(versions)
 	after := extend(before, files)
 	if mode&sagastore.Extend == 0 {

@@ -54,6 +54,7 @@ func parseVersion(v *sagastore.Version) (*config.Spec, error) {
 	if err != nil {
 		return nil, fmt.Errorf("this release cannot parse %s version %d: %w", v.Name, v.Version, err)
 	}
+	s.Aggregate = v.Aggregate // the file may omit it
 	return s, nil
 }
 

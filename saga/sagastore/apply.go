@@ -145,6 +145,9 @@ func (s *Store) register(ctx context.Context, dry bool, decide func(latest map[s
 		}
 		watermarks := s.watermarks(ctx, registered, next)
 		for _, v := range next {
+			if v.Aggregate == "" {
+				return fmt.Errorf("%s: aggregate is required", v.Name)
+			}
 			rules, err := json.Marshal(v.Rules)
 			if err != nil {
 				return fmt.Errorf("%s: %w", v.Name, err)
@@ -230,11 +233,11 @@ func CheckPlans(active []*sources.Version, set []Destination, before map[string]
 	return nil
 }
 
-// Same reports whether v was registered from the same file as d and has the same rules. Rules are
-// compared in their stored form because another release may derive different rules from the same
-// file.
+// Same reports whether v was registered from the same file as d and has the same aggregate and
+// rules. Rules are compared in their stored form because another release may derive different rules
+// from the same file.
 func (v *Version) Same(d Destination) bool {
 	a, errA := json.Marshal(v.Rules)
 	b, errB := json.Marshal(d.Rules)
-	return !v.Removed && v.Hash == d.Hash && errA == nil && errB == nil && bytes.Equal(a, b)
+	return !v.Removed && v.Hash == d.Hash && v.Aggregate == d.Aggregate && errA == nil && errB == nil && bytes.Equal(a, b)
 }

@@ -8,8 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/consumers/destinations"
-	"github.com/ebbline/ebb/sources"
 )
 
 // destinationFile matches a destination file in a code block or a here-document.
@@ -33,14 +31,13 @@ func glob(t *testing.T, patterns ...string) (names []string) {
 
 func TestShippedFiles_HaveNoWarnings(t *testing.T) {
 	t.Parallel()
-	known := sources.Set{{Spec: sources.Sample(), Number: 1}}
 	for _, name := range glob(t, "consumers/*.yaml", "consumers/catalog/*.yaml", "examples/*/consumers/*.yaml", "examples/*/ledger.yaml") {
 		if config.IsTestFile(name) {
 			continue
 		}
 		s, err := config.Parse(name, []byte(read(t, name)))
 		require.NoError(t, err)
-		require.Empty(t, destinations.Warnings(s, known))
+		require.Empty(t, s.Warnings)
 	}
 }
 

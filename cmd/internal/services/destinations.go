@@ -62,14 +62,17 @@ func applyAll(ctx context.Context, s *service.Session, set []*config.Spec, log *
 	if err != nil || len(set) == 0 && !known.HasSample() { // a new project has no destinations yet
 		return err
 	}
+	registered, err := s.Store.Versions(ctx)
+	if err != nil {
+		return err
+	}
+	if err := destinations.ResolveAggregates(set, known, registered); err != nil {
+		return err
+	}
 	for _, file := range set {
 		for _, w := range destinations.Warnings(file, known) {
 			log.Warn("destination file has a warning", "warning", w.String())
 		}
-	}
-	registered, err := s.Store.Versions(ctx)
-	if err != nil {
-		return err
 	}
 	if destinations.Ambiguous(set, registered) {
 		return nil // consumers skip and report the file, as with `ebb run consumer`
