@@ -11,7 +11,7 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/cmd/internal/services"
-	"github.com/ebbline/ebb/internal/shell"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -30,7 +30,7 @@ func (f changeFlags) approveSelection(e *env, r *dial.Reader, s bulk.Selection, 
 	return f.approve(e, r.Pool, s.Action, s.Target(), func() (preview, error) {
 		plan, err := bulk.Preview(e.ctx, inspectConfig(r.Pool, r.Store), s, rate, scan)
 		if blocked := plan.Blocked(); blocked != nil && !f.DryRun {
-			err = fmt.Errorf("%w; see `ebb why %s`", blocked, escape(shell.Quote(plan.Aggregate().String())))
+			err = fmt.Errorf("%w; see `ebb why %s`", blocked, escape(suggest.Quote(plan.Aggregate().String())))
 		}
 		return previewOf(plan), err
 	})

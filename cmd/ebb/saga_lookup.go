@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/internal/shell"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -28,7 +28,7 @@ func findSaga(ctx context.Context, cfg inspect.StatusConfig, name string, match 
 	switch len(matches) {
 	case 0:
 		return saga.ID{}, fmt.Errorf("%w: not found in any of the %d sagas of %s %s; see `ebb saga show %s`",
-			saga.ErrNoStep, len(views), key.Type, escape(key.ID), escape(shell.Quote(key.String())))
+			saga.ErrNoStep, len(views), key.Type, escape(key.ID), escape(suggest.Quote(key.String())))
 	case 1:
 		return saga.ParseID(matches[0].ID)
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/internal/heartbeat"
-	"github.com/ebbline/ebb/internal/shell"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -230,7 +230,7 @@ func (c *whyCmd) Run(e *env) error {
 		printLine(w, "  ", "next", a.Next)
 		printLine(w, "  ", "event", a.Event)
 		if a.Order != "" {
-			printLine(w, "  ", "more", "ebb saga show "+shell.Quote(a.Ref()))
+			printLine(w, "  ", "more", "ebb saga show "+suggest.Quote(a.Ref()))
 		}
 		if len(a.Matches) > 1 {
 			for _, m := range a.Matches {
@@ -242,7 +242,7 @@ func (c *whyCmd) Run(e *env) error {
 		}
 	})
 	if err == nil && a.Ambiguous() {
-		return cmderr.Usage(fmt.Errorf("the ID is ambiguous; specify the type, as in `ebb why %s`", escape(shell.Quote(a.Matches[0].Ref()))))
+		return cmderr.Usage(fmt.Errorf("the ID is ambiguous; specify the type, as in `ebb why %s`", escape(suggest.Quote(a.Matches[0].Ref()))))
 	}
 	return err
 }

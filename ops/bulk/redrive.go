@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/failpoint"
-	"github.com/ebbline/ebb/internal/shell"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/kafka/topicread"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
@@ -296,7 +296,7 @@ func (r Redriver) preview(ctx context.Context, set sources.Set, e *sagastore.Eve
 	case r.Store.RedriveCancels(e):
 		return strings.Join(append([]string{"cancels its " + e.Aggregate.Type}, destinations...), ", "), nil
 	case len(destinations) == 0 && sagastore.EventKindOf(set.Get(e.Aggregate.Type).Spec, e.Type) == saga.Canceling:
-		return "", skipError("the cancel predates canceled_by; if it still applies, run `ebb saga cancel " + shell.Quote(e.Aggregate.String()) +
+		return "", skipError("the cancel predates canceled_by; if it still applies, run `ebb saga cancel " + suggest.Quote(e.Aggregate.String()) +
 			" --reason TEXT`, then dismiss it")
 	case len(destinations) == 0:
 		return "", nil

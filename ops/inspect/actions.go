@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/ebbline/ebb/internal/shell"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -77,7 +77,7 @@ func AvailableActions(ctx context.Context, cfg StatusConfig, id saga.ID) ([]Avai
 		actions = append(actions, AvailableAction{
 			Action: Cancel, Saga: id.String(), Title: "Cancel " + a.Type,
 			Description: "Cancels the " + a.Type + " and undoes its completed steps in reverse order.",
-			Command:     "ebb saga cancel " + shell.Quote(key.String()) + " --reason TEXT",
+			Command:     "ebb saga cancel " + suggest.Quote(key.String()) + " --reason TEXT",
 		})
 	}
 	return actions, err

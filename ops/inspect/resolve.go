@@ -11,7 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/ebbline/ebb/internal/shell"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -33,7 +33,7 @@ type AmbiguousError struct {
 func (e *AmbiguousError) Error() string {
 	refs := make([]string, len(e.Matches))
 	for i, k := range e.Matches {
-		refs[i] = shell.Quote(k.String())
+		refs[i] = suggest.Quote(k.String())
 	}
 	return fmt.Sprintf("%q matches %d aggregates; specify one of: %s", e.ID, len(refs), strings.Join(refs, ", "))
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/ebbline/ebb/internal/shell"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -54,6 +54,6 @@ func scanSkippedCancels(row pgx.CollectableRow) (Cause, error) {
 		Count(int(c.Orders), []string{c.OldestAggregate}))
 	first := sagastore.Key{Type: c.OldestAggregate, ID: c.Oldest}
 	c.Next = fmt.Sprintf("ebb saga cancel %s --reason TEXT # if it should still be canceled; see also: ebb operation show %d",
-		shell.Quote(first.String()), operation)
+		suggest.Quote(first.String()), operation)
 	return c, nil
 }

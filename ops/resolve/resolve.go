@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/consumers/endpoint"
-	"github.com/ebbline/ebb/internal/shell"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -51,7 +51,7 @@ func (r Request) Validate() error {
 		problem = string(r.Action) + " applies to the whole saga and takes no destination or direction"
 	case r.Action == inspect.Manual && strings.TrimSpace(r.Reference) == "":
 		problem = "a reference to the manual work is required, such as a ticket number"
-	case shell.IsPlaceholder(r.Reference):
+	case suggest.IsPlaceholder(r.Reference):
 		problem = "the reference is still the placeholder " + r.Reference + "; replace it with a ticket number or transaction ID"
 	case r.Action != inspect.Manual && r.Reference != "":
 		problem = "reference applies only to a step that was completed manually"

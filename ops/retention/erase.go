@@ -15,7 +15,7 @@ import (
 	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/internal/names"
-	"github.com/ebbline/ebb/internal/shell"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -142,7 +142,7 @@ func (s sourceSet) refresh(ctx context.Context, tx pgx.Tx, a *Aggregate) (isOrde
 		a.Last = changed
 	}
 	if open && a.SkipReason == "" {
-		a.SkipReason = "has unfinished steps; see ebb saga show " + shell.Quote(a.key().String())
+		a.SkipReason = "has unfinished steps; see ebb saga show " + suggest.Quote(a.key().String())
 	}
 	return !changed.IsZero(), nil
 }

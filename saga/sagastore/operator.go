@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/ebbline/ebb/internal/pgsession"
-	"github.com/ebbline/ebb/internal/shell"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/saga"
 )
 
@@ -38,7 +38,7 @@ func CheckReason(reason string) error {
 	switch n := utf8.RuneCountInString(reason); {
 	case strings.TrimSpace(reason) == "":
 		return errors.New("must not be empty")
-	case shell.IsPlaceholder(reason):
+	case suggest.IsPlaceholder(reason):
 		return fmt.Errorf("is still the placeholder %s; replace it with your reason", reason)
 	case !utf8.ValidString(reason):
 		return errors.New("must be valid UTF-8")

@@ -1,0 +1,144 @@
+package suggest
+
+import (
+	"strconv"
+	"time"
+)
+
+// Why explains the state of a saga, or of an aggregate given as SOURCE/ID.
+func Why(id string) Command { return command("why", id) }
+
+// ShowSaga shows a saga, or the sagas of an aggregate given as SOURCE/ID.
+func ShowSaga(id string) Command { return command("saga show", id) }
+
+// ListSagas lists the sagas in a state.
+func ListSagas(state string) Command { return command("saga list").withValue("--state", state) }
+
+// ListSagasNeedingAttention lists the sagas that require operator action.
+func ListSagasNeedingAttention() Command { return command("saga list").with("--attention") }
+
+// Cancel cancels an aggregate given as SOURCE/ID.
+func Cancel(aggregate string) Command { return command("saga cancel", aggregate).withReason() }
+
+// Keep dismisses the cancellation or rejection of a saga that is past its pivot.
+func Keep(sagaID string) Command { return command("saga keep", sagaID).withReason() }
+
+// Compensate undoes a saga's completed steps.
+func Compensate(sagaID string) Command { return command("saga compensate", sagaID).withReason() }
+
+// Retry retries a saga's parked step at a destination.
+func Retry(sagaID, destination string) Command {
+	return command("saga retry", sagaID).withValue("--destination", destination).withReason()
+}
+
+// RetryAll retries the parked steps of a destination whose reason contains cause.
+func RetryAll(destination, cause string) Command {
+	return command("saga retry").withValue("--destination", destination).withValue("--cause", cause).withReason()
+}
+
+// Verdict is an operator's finding about a step. Its value is the flag that records it.
+type Verdict string
+
+// Verdicts.
+const (
+	Happened        Verdict = "--happened"
+	NotHappened     Verdict = "--not-happened"
+	Rejected        Verdict = "--rejected"
+	Manual          Verdict = "--manual"
+	Skip            Verdict = "--skip"
+	AcceptConflict  Verdict = "--accept-conflict"
+	DismissConflict Verdict = "--dismiss-conflict"
+)
+
+// Resolve records a verdict on one step. The direction is do or undo.
+func Resolve(sagaID, destination, direction string, v Verdict) Command {
+	c := command("saga resolve", sagaID, destination)
+	if direction == "undo" {
+		c.operands = append(c.operands, direction)
+	}
+	c = c.withVerdict(v)
+	if v == Happened && direction == "do" { // the undo request is built from the response
+		c = c.withValue("--response", filePlaceholder)
+	}
+	return c.withReason()
+}
+
+// ResolveAll records a verdict on the parked steps of a destination whose reason contains cause.
+func ResolveAll(destination, direction, cause string, v Verdict) Command {
+	c := command("saga resolve").withValue("--destination", destination).withValue("--cause", cause)
+	return c.withValue("--direction", direction).withVerdict(v).withReason()
+}
+
+func (c Command) withVerdict(v Verdict) Command {
+	if v == Manual {
+		return c.withValue(string(v), referencePlaceholder).with("--without-response")
+	}
+	return c.with(string(v))
+}
+
+// PauseDestination stops the calls to a destination.
+func PauseDestination(name string) Command { return command("destination pause", name).withReason() }
+
+// ResumeDestination resumes the calls to a destination.
+func ResumeDestination(name string) Command { return command("destination resume", name).withReason() }
+
+// CompensateHeld compensates the sagas that a destination's compensation hold has parked.
+func CompensateHeld(destination string) Command {
+	return command("destination compensate", destination).withReason()
+}
+
+// ShowOperation shows the progress of a bulk operation.
+func ShowOperation(id int64) Command { return command("operation show", number(id)) }
+
+// ResumeOperation resumes a paused bulk operation.
+func ResumeOperation(id int64) Command { return command("operation resume", number(id)).withReason() }
+
+// ShowDeadLetter shows a dead letter with its record.
+func ShowDeadLetter(id int64) Command { return command("dlq show", number(id)) }
+
+// RetryDeadLetter processes a dead letter again.
+func RetryDeadLetter(id int64) Command { return command("dlq retry", number(id)).withReason() }
+
+// DismissDeadLetter gives up on a dead letter.
+func DismissDeadLetter(id int64) Command { return command("dlq dismiss", number(id)).withReason() }
+
+// RetryDeadLetters processes the dead letters of a topic again, or all of them if topic is empty.
+func RetryDeadLetters(topic string) Command {
+	return command("dlq retry").withValue("--topic", topic).withReason()
+}
+
+// DismissDeadLetters gives up on all dead letters.
+func DismissDeadLetters() Command { return command("dlq dismiss").withReason() }
+
+func number(id int64) string { return strconv.FormatInt(id, 10) }
+
+// Recover repairs the stream of a source. With an empty source, it recovers Ebb's own database and
+// stream, for which all services must be stopped.
+func Recover(source string) Command { return command("recover").withValue("--source", source) }
+
+// RecoverSince is like [Recover], and also republishes the missing rows written at or after a time.
+// If since is zero, the operator must supply it.
+func RecoverSince(source string, since time.Time) Command {
+	if since.IsZero() {
+		return Recover(source).withValue("--since", timePlaceholder)
+	}
+	return Recover(source).withValue("--since", since.UTC().Format(time.RFC3339))
+}
+
+// AcceptLoss is like [Recover], and acknowledges a loss that the operator has reconciled.
+func AcceptLoss(source string) Command { return Recover(source).with("--accept-loss") }
+
+// RecoverNothingLost is like [Recover], and asserts that Ebb's database has every commit.
+func RecoverNothingLost() Command { return Recover("").with("--nothing-lost") }
+
+// ReleaseHeldRows is like [Recover], and sends all held outbox rows of the source.
+func ReleaseHeldRows(source string) Command { return Recover(source).withValue("--release", source) }
+
+// RemoveSource unregisters a source whose rows have all been streamed.
+func RemoveSource(source string) Command { return command("source remove", source) }
+
+// ForceRemoveSource unregisters a source and discards the rows that have not been streamed.
+func ForceRemoveSource(source string) Command { return RemoveSource(source).with("--force") }
+
+// RunRelay streams the outbox of a source, or Ebb's own if source is empty.
+func RunRelay(source string) Command { return command("run relay").withValue("--source", source) }
