@@ -176,29 +176,13 @@ func (a *Aggregate) setAttention(env Env) {
 	}
 }
 
-// resolveHint returns instructions for resolving a parked step that is unmatched or in doubt.
-func (t *Step) resolveHint(id ID) string {
-	hint, search := "", "; search"
-	if t.Code == ReasonUnmatched {
-		hint, search = "; add a rule to `result`, then run `ebb saga retry "+id.String()+" --destination "+t.Dest+" --reason TEXT`", "; or search"
+// describeParked returns the part of a saga's Attention that describes a parked step.
+func (t *Step) describeParked() string {
+	text := t.Dest + " " + t.Dir.String() + " parked: " + t.Reason
+	if t.InDoubt && t.PriorSuccess {
+		text += "; it succeeded before it was resent"
 	}
-	if !t.InDoubt {
-		return hint
-	}
-	if t.hasKnownSuccess() {
-		return hint + "; it succeeded before it was resent, and `ebb saga resolve " + id.String() + " " + t.Dest +
-			" --skip --reason TEXT` keeps that result"
-	}
-	if t.PriorSuccess {
-		hint += "; it succeeded before it was resent, so check only whether the resend had an effect"
-	}
-	step, response := t.Dest, " --response FILE"
-	if t.Dir == Undo {
-		step, response = t.Dest+" undo", ""
-	}
-	return hint + search + " the destination for the Idempotency-Key shown by `ebb saga show " + id.String() +
-		"`, then run `ebb saga resolve " + id.String() + " " + step +
-		" --reason TEXT` with --not-happened, or with --happened" + response
+	return text
 }
 
 // attentionReason returns the reasons the saga requires operator action, in plan order.
@@ -210,7 +194,7 @@ func (s *Saga) attentionReason(env Env) string {
 	for _, t := range s.Steps {
 		switch {
 		case t.State == Parked:
-			reasons = append(reasons, t.Dest+" "+t.Dir.String()+" parked: "+t.Reason+t.resolveHint(s.ID))
+			reasons = append(reasons, t.describeParked())
 		case t.State == Expected && t.ExpectBy != 0 && t.ExpectBy <= env.Now && !env.backlogged(t.Dest):
 			reasons = append(reasons, t.Dest+" has not consumed this event")
 		}

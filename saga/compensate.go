@@ -77,7 +77,7 @@ func (a *Aggregate) fence(env Env, s *Saga) {
 		case Expected, Waiting, Ready, Parked:
 			switch {
 			case t.hasRejection() && !t.InDoubt:
-				a.finishRejected(s, t, OutcomeRejected, t.rejectionReason())
+				a.finishRejected(s, t, OutcomeRejected, t.CodeArg)
 			case t.State == Parked && t.hasKnownSuccess():
 				// It is undone without another resend.
 			case !t.InDoubt:

@@ -246,7 +246,7 @@ func (a *Aggregate) Compensate(env Env, id ID, reason string) error {
 		a.startFailing(env, s, Step{}, 0, reason)
 		a.extendOperatorCancel(env, s)
 	case rejected != nil:
-		a.failFrom(env, s, rejected, OutcomeRejected, rejected.reasonForSaga(rejected.rejectionReason()))
+		a.failFrom(env, s, rejected, OutcomeRejected, rejected.reasonForSaga(rejected.CodeArg))
 	default:
 		a.failFrom(env, s, &Step{}, 0, reason)
 	}

@@ -13,7 +13,8 @@ const (
 	ReasonUndoneByRedo ReasonCode = "undone_by_redo"
 	// ReasonCompletedManually marks a success that an operator brought about outside Ebb.
 	ReasonCompletedManually ReasonCode = "completed_manually"
-	// ReasonRejected marks a step that is parked with a definitive rejection.
+	// ReasonRejected marks a step that is parked with a definitive rejection. For a do step, CodeArg
+	// is the destination's reason.
 	ReasonRejected ReasonCode = "rejected"
 	// ReasonHeld is like ReasonRejected for a rejection that a compensation hold keeps from
 	// compensating its saga.

@@ -1,16 +1,6 @@
 package saga
 
-import (
-	"slices"
-	"strings"
-)
-
-// Parts of the Reason of a do step that is parked with a rejection.
-const (
-	rejectedPrefix = "rejected: "
-	pivotNote      = " (saga is past its pivot)"
-	holdNote       = " (held by " + HoldKeyword + ")"
-)
+import "slices"
 
 // HoldKeyword is the word in the Reason of every held step by which operators select such steps.
 const HoldKeyword = "compensation_hold"
@@ -26,11 +16,11 @@ func (a *Aggregate) reject(env Env, s *Saga, t *Step, c Outcome, reason string) 
 	case t.Rules.IgnoreRejections || !s.isForward():
 		a.finishRejected(s, t, c, reason)
 	case a.pastPivot(s):
-		t.parkRejected(ReasonRejected, rejectedPrefix+reason+pivotNote)
+		t.parkRejectedDo(ReasonRejected, reason, " (saga is past its pivot)")
 	case s.State == Running && env.isOnHold(t):
-		t.parkRejected(ReasonHeld, rejectedPrefix+reason+holdNote)
+		t.parkRejectedDo(ReasonHeld, reason, " (held by "+HoldKeyword+")")
 	case t.ParkRejection || s.State == Completed:
-		t.parkRejected(ReasonRejected, rejectedPrefix+reason)
+		t.parkRejectedDo(ReasonRejected, reason, "")
 	default:
 		a.finishRejected(s, t, c, reason)
 		a.failFrom(env, s, t, c, t.reasonForSaga(reason))
@@ -51,6 +41,13 @@ func (t *Step) parkRejected(code ReasonCode, reason string) {
 	t.Response = StoredResponse{}
 }
 
+// parkRejectedDo parks a rejected do step. It keeps the destination's reason in CodeArg, without the
+// note on why the step is parked, because that reason becomes the saga's if it is compensated.
+func (t *Step) parkRejectedDo(code ReasonCode, reason, note string) {
+	t.parkRejected(code, "rejected: "+reason+note)
+	t.CodeArg = reason
+}
+
 // hasRejection reports whether the step was parked with a definitive rejection. A restore may have
 // put it in doubt since.
 func (t *Step) hasRejection() bool {
@@ -61,13 +58,6 @@ func (t *Step) hasRejection() bool {
 // rejected. A retry has the same key, so another rejection would not remove the doubt.
 func (t *Step) HasRejectedResend() bool {
 	return t.State == Parked && t.InDoubt && t.Code == ReasonRejectedResend
-}
-
-// rejectionReason returns the destination's reason for the rejection that parked a do step.
-func (t *Step) rejectionReason() string {
-	reason := strings.TrimPrefix(t.Reason, rejectedPrefix)
-	reason = strings.TrimSuffix(reason, pivotNote)
-	return strings.TrimSuffix(reason, holdNote)
 }
 
 // rejectedStep returns the first do step whose parked rejection is a cause to compensate the saga,

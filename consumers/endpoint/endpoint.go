@@ -269,7 +269,7 @@ func (h *HTTP) result(ctx context.Context, t target, x httpcall.Exchange) sagast
 	}
 	if t.isOutdatedUndo(x) {
 		x.Outcome = saga.OutcomeParked
-		x.Result.Reason += "; the destination file has changed this undo, and `ebb saga retry` sends the corrected one"
+		x.Result.Reason += "; the destination file has changed this undo, and a retry sends the corrected one"
 	}
 	out := h.maskedResult(ctx, t, x, h.redactor(t.spec))
 	out.Fault = x.Outcome == saga.OutcomeNotSent || x.Outcome == saga.OutcomeMisconfigured ||
