@@ -5,6 +5,12 @@ import (
 	"time"
 )
 
+// StatusAll runs every check, and also lists those that pass.
+func StatusAll() Command { return command("status").with("--all") }
+
+// ForgetStoppedProcesses clears the problems about processes that were removed intentionally.
+func ForgetStoppedProcesses() Command { return command("status").with("--prune") }
+
 // Why explains the state of a saga, or of an aggregate given as SOURCE/ID.
 func Why(id string) Command { return command("why", id) }
 

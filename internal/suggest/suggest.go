@@ -20,6 +20,7 @@ type Command struct {
 	path     []string // such as saga, retry
 	operands []string
 	flags    []string
+	reason   bool // the command changes something, so it requires --reason
 }
 
 // command returns the command with the given space-separated path.
@@ -45,12 +46,24 @@ func (c Command) withValue(flag, value string) Command {
 }
 
 // withReason returns c with a placeholder for the reason that every change requires.
-func (c Command) withReason() Command { return c.withValue("--reason", reasonPlaceholder) }
+func (c Command) withReason() Command {
+	c.reason = true
+	return c
+}
+
+// DryRun returns the command that previews c. A preview requires no reason.
+func (c Command) DryRun() Command {
+	c.reason = false
+	return c.with("--dry-run")
+}
 
 func looksLikeFlag(arg string) bool { return strings.HasPrefix(arg, "-") }
 
 // Args returns the arguments that follow the program name.
 func (c Command) Args() []string {
+	if c.reason {
+		c = c.withValue("--reason", reasonPlaceholder)
+	}
 	if slices.ContainsFunc(c.operands, looksLikeFlag) {
 		return slices.Concat(c.path, c.flags, []string{"--"}, c.operands)
 	}

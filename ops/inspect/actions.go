@@ -38,9 +38,7 @@ type AvailableAction struct {
 	// Title is a short label, and Does describes the effect in one sentence.
 	Title       string `json:"title"`
 	Description string `json:"description"`
-	// Command performs the action. Uppercase words are placeholders: TEXT is the reason, FILE is a
-	// file containing the destination's response, and WHERE is a reference to the record of the
-	// manual work.
+	// Command performs the action. Package suggest describes its placeholders.
 	Command string `json:"command"`
 }
 
@@ -77,7 +75,7 @@ func AvailableActions(ctx context.Context, cfg StatusConfig, id saga.ID) ([]Avai
 		actions = append(actions, AvailableAction{
 			Action: Cancel, Saga: id.String(), Title: "Cancel " + a.Type,
 			Description: "Cancels the " + a.Type + " and undoes its completed steps in reverse order.",
-			Command:     "ebb saga cancel " + suggest.Quote(key.String()) + " --reason TEXT",
+			Command:     suggest.Cancel(key.String()).String(),
 		})
 	}
 	return actions, err
@@ -124,18 +122,18 @@ func allowedActions(ctx context.Context, store *sagastore.Store, a *saga.Aggrega
 			others = append(others, stepActions(a, env, s, t)...)
 		}
 	}
-	sagaAction := func(action Action, title, description, command string, err error) []AvailableAction {
+	sagaAction := func(action Action, title, description string, command suggest.Command, err error) []AvailableAction {
 		if err != nil {
 			return nil
 		}
 		return []AvailableAction{
-			{Action: action, Saga: id.String(), Title: title, Description: description, Command: command + " " + id.String() + " --reason TEXT"},
+			{Action: action, Saga: id.String(), Title: title, Description: description, Command: command.String()},
 		}
 	}
 	keep := sagaAction(Keep, "Keep completed steps", "Dismisses the cancellation or rejection. Nothing is undone.",
-		"ebb saga keep", a.Clone().Keep(env, id))
+		suggest.Keep(id.String()), a.Clone().Keep(env, id))
 	undo := sagaAction(Compensate, "Compensate saga", "Undoes the completed steps in reverse order.",
-		"ebb saga compensate", a.Clone().Compensate(env, id, ""))
+		suggest.Compensate(id.String()), a.Clone().Compensate(env, id, ""))
 	if s.PendingDecision != "" {
 		return slices.Concat(keep, undo, conflicts, parked, others), nil
 	}
@@ -144,19 +142,22 @@ func allowedActions(ctx context.Context, store *sagastore.Store, a *saga.Aggrega
 
 // stepActions returns the actions that a step allows, most useful first.
 func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step) []AvailableAction {
-	step := s.ID.String() + " " + t.Dest
-	response, name, retryText := " --response FILE", t.Dest, "Resends the request. Fix the cause first, or the step will be parked again."
+	resolve := func(v suggest.Verdict) suggest.Command {
+		return suggest.Resolve(s.ID.String(), t.Dest, t.Dir.String(), v)
+	}
+	name := t.Dest
+	retryText := "Resends the request. Fix the cause first, or the step will be parked again."
 	happened, notHappened, manual := "Mark as processed by ", "Mark as not processed by ", "Mark as completed manually at "
 	if t.Dir == saga.Undo {
-		step, response, name = step+" undo", "", "the undo of "+t.Dest
+		name = "the undo of " + t.Dest
 		happened, notHappened, manual = "Mark as undone by ", "Mark as not undone by ", "Mark as undone manually at "
 	} else if s.State.BeingCompensated() {
 		retryText = "Determines whether the call took effect, and undoes it if so."
 	}
 	var out []AvailableAction
-	add := func(action Action, title, description, command string, err error) {
+	add := func(action Action, title, description string, command suggest.Command, err error) {
 		if err == nil {
-			out = append(out, AvailableAction{action, s.ID.String(), t.Dest, t.Dir.String(), title, description, command + " --reason TEXT"})
+			out = append(out, AvailableAction{action, s.ID.String(), t.Dest, t.Dir.String(), title, description, command.String()})
 		}
 	}
 	err := a.Clone().RetryAndPark(env, s.ID, t.Dest, t.Dir)
@@ -168,11 +169,10 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step) []
 	case t.Reclassifiable() && t.Code == saga.ReasonUnmatched:
 		retryText, err = "Applies the latest result rules to the stored response. If none matches, retries the call where that is safe.", nil
 	}
-	add(Retry, "Retry "+name, retryText, "ebb saga retry "+s.ID.String()+" --destination "+t.Dest, err)
+	add(Retry, "Retry "+name, retryText, suggest.Retry(s.ID.String(), t.Dest), err)
 	if t.InDoubt || t.Dir == saga.Do && t.EffectRemains() { // otherwise it definitely had no effect
 		add(Happened, happened+t.Dest, "Marks the step as succeeded. First confirm that "+t.Dest+" processed the call.",
-			"ebb saga resolve "+step+" --happened"+response,
-			a.Clone().ResolveHappened(env, s.ID, t.Dest, t.Dir, saga.UndoBroken))
+			resolve(suggest.Happened), a.Clone().ResolveHappened(env, s.ID, t.Dest, t.Dir, saga.UndoBroken))
 		effect := "Resends the call, or drops it if the saga no longer needs it."
 		switch {
 		case t.PriorSuccess:
@@ -181,18 +181,17 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step) []
 			effect = "Allows a retry, which sends the undo of the latest destination file with a new idempotency key."
 		}
 		add(NotHappened, notHappened+t.Dest, effect+" First confirm that "+t.Dest+" has not processed it and no longer can.",
-			"ebb saga resolve "+step+" --not-happened", a.Clone().ResolveNotHappened(env, s.ID, t.Dest, t.Dir))
+			resolve(suggest.NotHappened), a.Clone().ResolveNotHappened(env, s.ID, t.Dest, t.Dir))
 	}
 	rejectedText := "Handles the call like any rejection, which normally compensates the saga."
 	if t.Dir == saga.Undo {
 		rejectedText = "Parks the undo, so that a retry sends it with a new idempotency key."
 	}
 	add(Rejected, "Mark as rejected by "+t.Dest, rejectedText+" First confirm that "+t.Dest+" declined it.",
-		"ebb saga resolve "+step+" --rejected", a.Clone().ResolveRejected(env, s.ID, t.Dest, t.Dir, ""))
+		resolve(suggest.Rejected), a.Clone().ResolveRejected(env, s.ID, t.Dest, t.Dir, ""))
 	add(Manual, manual+t.Dest, "Marks the step as succeeded because you completed it outside Ebb.",
-		"ebb saga resolve "+step+" --manual WHERE --without-response",
-		a.Clone().ResolveManually(env, s.ID, t.Dest, t.Dir, saga.UndoBroken, ""))
-	add(Skip, "Skip "+name, "Continues the saga without sending this request.", "ebb saga resolve "+step+" --skip",
+		resolve(suggest.Manual), a.Clone().ResolveManually(env, s.ID, t.Dest, t.Dir, saga.UndoBroken, ""))
+	add(Skip, "Skip "+name, "Continues the saga without sending this request.", resolve(suggest.Skip),
 		a.Clone().SkipStep(env, s.ID, t.Dest, t.Dir, ""))
 	if t.HasRejectedResend() && len(out) > 0 && out[0].Action == Retry {
 		out = append(out[1:], out[0]) // it would probably be rejected again

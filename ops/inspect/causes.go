@@ -11,6 +11,7 @@ import (
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/destinations"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -232,7 +233,7 @@ func rejections(ctx context.Context, db Database) (out []Cause, err error) {
 		c.Since, c.Reason = c.Since.UTC(), strings.TrimPrefix(c.Reason, c.Destination+": ")
 		why := fmt.Sprintf("%s has rejected every %s since %s: %s", c.Destination, noun, formatTime(&c.Since), c.Reason)
 		c.describe(why, fmt.Sprintf("%d %ss", c.Orders, noun))
-		c.Next = "if this is unexpected, run `ebb destination pause " + c.Destination + " --reason TEXT` to queue new " + noun + "s"
+		c.Next = "if this is unexpected, run " + suggest.PauseDestination(c.Destination).Code() + " to queue new " + noun + "s"
 		out = append(out, c)
 		return nil
 	})
@@ -253,7 +254,7 @@ func (w *backlogRow) cause() Cause {
 	}
 	switch {
 	case w.paused != nil:
-		return newCause(Paused, w.paused, "ebb destination resume "+w.name+" --reason TEXT", "%s was paused at %s by %s: %s",
+		return newCause(Paused, w.paused, suggest.ResumeDestination(w.name).String(), "%s was paused at %s by %s: %s",
 			w.name, formatTime(w.paused), w.pausedBy, w.pauseReason)
 	case w.failing != nil && w.isMisconfigured && w.code == saga.ReasonUnauthorized:
 		return newCause(Misconfigured, w.failing,
@@ -271,7 +272,7 @@ func (w *backlogRow) cause() Cause {
 			how = " with " + w.reason
 		}
 		return newCause(Failing, w.failing,
-			"wait for the destination to recover, or run `ebb destination pause "+w.name+" --reason TEXT` to stop retrying",
+			"wait for the destination to recover, or run "+suggest.PauseDestination(w.name).Code()+" to stop retrying",
 			"%s has been failing since %s%s", w.name, formatTime(w.failing), how)
 	case w.unattended != "" && destinations.IsHandler(&sagastore.Version{Destination: sagastore.Destination{Source: w.file}}):
 		c.direction = w.unattended
@@ -306,11 +307,10 @@ func (w *backlogRow) cause() Cause {
 func (w *backlogRow) hold() Cause {
 	c := Cause{
 		Kind: Held, Destination: w.name, Since: w.held.UTC(), Orders: w.heldOrders,
-		Next: "ebb destination compensate " + w.name + " --reason TEXT",
+		Next: suggest.CompensateHeld(w.name).String(),
 	}
 	if w.heldOrders > 0 {
-		c.Next = "ebb saga retry --destination " + w.name + " --cause " + saga.HoldKeyword + " --reason TEXT" + afterFixHint +
-			"; if the rejections are valid: " + c.Next
+		c.Next = suggest.RetryAll(w.name, saga.HoldKeyword).String() + afterFixHint + "; if the rejections are valid: " + c.Next
 	}
 	c.describe(fmt.Sprintf("compensation has been on hold since %s: %s", formatTime(w.held), w.holdReason),
 		countWaiting(w.heldOrders, w.aggregate))

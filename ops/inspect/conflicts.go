@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -21,10 +22,10 @@ func conflictActions(ctx context.Context, store *sagastore.Store, a *saga.Aggreg
 		if t.Dir == saga.Undo {
 			step += " undo"
 		}
-		add := func(action Action, title, description, flag string) {
+		add := func(action Action, title, description string, v suggest.Verdict) {
 			out = append(out, AvailableAction{
 				Action: action, Saga: s.ID.String(), Destination: t.Dest, Direction: t.Dir.String(), Title: title + " at " + step,
-				Description: description, Command: "ebb saga resolve " + s.ID.String() + " " + step + " " + flag + " --reason TEXT",
+				Description: description, Command: suggest.Resolve(s.ID.String(), t.Dest, t.Dir.String(), v).String(),
 			})
 		}
 		c, err := store.Conflict(ctx, s.ID, t.Dest, t.Dir)
@@ -34,10 +35,10 @@ func conflictActions(ctx context.Context, store *sagastore.Store, a *saga.Aggreg
 		}
 		if !erased && c.Accept(a.Clone(), env, saga.UndoPinned) == nil {
 			title, description := describeAcceptance(s, t, c.Outcome)
-			add(AcceptConflict, title, description+" First confirm the result with "+t.Dest+".", "--accept-conflict")
+			add(AcceptConflict, title, description+" First confirm the result with "+t.Dest+".", suggest.AcceptConflict)
 		}
 		add(DismissConflict, "Dismiss conflict",
-			"Clears the alert and keeps the recorded result. First reconcile the conflicting result with "+t.Dest+".", "--dismiss-conflict")
+			"Clears the alert and keeps the recorded result. First reconcile the conflicting result with "+t.Dest+".", suggest.DismissConflict)
 	}
 	return out, nil
 }

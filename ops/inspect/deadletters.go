@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -177,7 +178,8 @@ func delayedOutcomes(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause,
 		}
 		c.What = fmt.Sprintf("outcomes of source %s are delayed: %s; Ebb has been retrying since %s for %s",
 			source, reason, formatTime(&c.Since), strings.Join(waiting, ", "))
-		c.Next = fmt.Sprintf("ebb dlq retry %d --reason TEXT # retries now; use dlq dismiss to skip this outcome of %s", id, waiting[0])
+		c.Next = fmt.Sprintf("%s # retries now; to skip this outcome of %s: %s",
+			suggest.RetryDeadLetter(id), waiting[0], suggest.DismissDeadLetter(id))
 		return c, nil
 	})
 	if err != nil {

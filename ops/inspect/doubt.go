@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/saga"
 )
 
@@ -64,9 +65,9 @@ func scanDoubt(row pgx.CollectableRow) (Cause, error) {
 	c.Since = c.Since.UTC()
 	c.describe(fmt.Sprintf("a call to %s has been in doubt since %s%s", c.Destination, formatTime(&c.Since), reasonSuffix(c.Reason)),
 		countWaiting(c.Orders, c.OldestAggregate))
-	c.Next = "ebb why " + c.oldestSaga.String() + " # Ebb keeps trying, and parks the step if that does not help"
+	c.Next = suggest.Why(c.oldestSaga.String()).String() + " # Ebb keeps trying, and parks the step if that does not help"
 	if code == saga.ReasonUnmatched {
-		c.Next = "ebb saga retry " + c.oldestSaga.String() + " --destination " + c.Destination + " --reason TEXT" + afterRuleHint
+		c.Next = suggest.Retry(c.oldestSaga.String(), c.Destination).String() + afterRuleHint
 	}
 	return c, nil
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -248,38 +249,49 @@ func (x *explainer) command(t sagastore.StepView, action Action) string {
 func (x *explainer) parked(t sagastore.StepView) string {
 	best := x.bestAction(t)
 	if best.Action == Happened {
-		return best.Command + " # if " + t.Destination + " processed the call; otherwise use --not-happened or --rejected"
+		return best.Command + " # if " + t.Destination + " processed the call; otherwise use --not-happened or --rejected" + x.dropResend(t)
 	}
 	if best.Action != Retry {
 		return best.Command
 	}
 	step := x.storedStep(t)
-	retry := best.Command + retryHint(step)
+	retry := best.Command + retryHint(step) + x.dropResend(t)
 	switch {
 	case step.Code == saga.ReasonUnmatched && !t.InDoubt:
 		return retry + ", or fixing the request"
 	case step.Pending() && x.command(t, Rejected) != "":
 		return retry + "; if " + t.Destination + " declined it: " + x.command(t, Rejected)
 	case x.command(t, NotHappened) != "":
-		return retry + "; or, if " + t.Destination + " did not process the call: " + x.command(t, NotHappened)
+		return retry + "; or, if " + t.Destination + " did not process the call: " + x.command(t, NotHappened) + "; if it did, use --happened"
 	case t.Direction == saga.Do.String() && step.NeedsNewKey() && x.stored.AwaitsCompensation():
-		return retry + "; if the rejection is valid: ebb saga compensate " + x.saga.ID + " --reason TEXT"
+		return retry + "; if the rejection is valid: " + suggest.Compensate(x.saga.ID).String()
 	case t.Direction == saga.Undo.String() && x.command(t, Manual) != "":
 		return retry + "; if it was already undone: " + x.command(t, Manual)
 	}
 	return retry
 }
 
+// dropResend returns the part of a shell comment that offers to return a resent step to its earlier
+// success, or "" if the resend may have had an effect of its own.
+func (x *explainer) dropResend(t sagastore.StepView) string {
+	skip := x.command(t, Skip)
+	if skip == "" || !x.storedStep(t).PriorSuccess {
+		return ""
+	}
+	return "; to keep the result from before the resend: " + skip
+}
+
 // parkedForAll is like parked, for all steps that are parked for the same reason as t. An action
 // that needs evidence about each step, such as its response, is suggested only for t.
 func (x *explainer) parkedForAll(t sagastore.StepView) string {
 	step := x.storedStep(t)
-	filters := fmt.Sprintf("--destination %s --cause '%s'", t.Destination, strings.ReplaceAll(t.Reason, "'", `'\''`))
-	resolve := "ebb saga resolve " + filters + " --direction " + t.Direction
+	resolve := func(v suggest.Verdict) string {
+		return suggest.ResolveAll(t.Destination, t.Direction, t.Reason, v).String()
+	}
 	var next string
 	switch x.bestAction(t).Action {
 	case Retry:
-		next = "ebb saga retry " + filters + " --reason TEXT" + retryHint(step)
+		next = suggest.RetryAll(t.Destination, t.Reason).String() + retryHint(step)
 	case Happened:
 		next = x.parked(t)
 	default:
@@ -287,9 +299,9 @@ func (x *explainer) parkedForAll(t sagastore.StepView) string {
 	}
 	switch {
 	case step.Pending() && x.command(t, Rejected) != "":
-		return next + "; if " + t.Destination + " declined all of them: " + resolve + " --rejected --reason TEXT"
+		return next + "; if " + t.Destination + " declined all of them: " + resolve(suggest.Rejected)
 	case x.command(t, NotHappened) != "":
-		return next + "; if " + t.Destination + " processed none of them: " + resolve + " --not-happened --reason TEXT"
+		return next + "; if " + t.Destination + " processed none of them: " + resolve(suggest.NotHappened)
 	}
 	return next
 }
@@ -356,16 +368,17 @@ func (x *explainer) doWaitReason(t sagastore.StepView) (waits, next string) {
 		return "another step is held by a compensation hold", ""
 	}
 	for _, a := range x.before {
+		why := suggest.Why(a.saga).String()
 		if a.state == saga.Failing.String() || a.state == saga.Compensating.String() {
-			return fmt.Sprintf("saga %s (version %d) must be compensated first%s", a.saga, a.version, reasonSuffix(a.attention)), "ebb why " + a.saga
+			return fmt.Sprintf("saga %s (version %d) must be compensated first%s", a.saga, a.version, reasonSuffix(a.attention)), why
 		}
 		if state := a.open[t.Destination]; state != "" {
 			return fmt.Sprintf("saga %s (version %d) must finish first, and its step is %s%s",
-				a.saga, a.version, state, reasonSuffix(a.attention)), "ebb why " + a.saga
+				a.saga, a.version, state, reasonSuffix(a.attention)), why
 		}
 	}
 	if len(x.before) > 0 { // a create waits for the outcome of an earlier create
-		next = "ebb why " + x.before[len(x.before)-1].saga
+		next = suggest.Why(x.before[len(x.before)-1].saga).String()
 	}
 	return "queued behind earlier events", next
 }

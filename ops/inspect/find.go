@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -230,10 +231,10 @@ func (a *Explanation) addOperation(ctx context.Context, cfg StatusConfig, id str
 		return fmt.Errorf("read operations: %w", err)
 	case state == "PAUSED":
 		a.Why += fmt.Sprintf("; queued in operation %d (%s), which is paused%s", operation, action, reasonSuffix(note))
-		a.Next = fmt.Sprintf("ebb operation resume %d --reason TEXT", operation)
+		a.Next = suggest.ResumeOperation(operation).String()
 	default:
 		a.Why += fmt.Sprintf("; queued in operation %d (%s)", operation, action)
-		a.Next = fmt.Sprintf("ebb operation show %d", operation)
+		a.Next = suggest.ShowOperation(operation).String()
 	}
 	return nil
 }
@@ -304,6 +305,6 @@ func explainDeadLetter(ctx context.Context, cfg StatusConfig, ref string) (a Exp
 		return a, fmt.Errorf("search dead letters: %w", err)
 	}
 	a.Why = fmt.Sprintf("its record in %s is dead letter %d: %s", topic, id, reason)
-	a.Next = fmt.Sprintf("ebb dlq retry %d --reason TEXT", id) + afterFixHint
+	a.Next = suggest.RetryDeadLetter(id).String() + afterFixHint
 	return a, nil
 }

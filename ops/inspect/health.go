@@ -11,6 +11,7 @@ import (
 	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/internal/heartbeat"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/saga/dbidentity"
@@ -87,7 +88,8 @@ func identityProblems(ctx context.Context, cfg StatusConfig, kafka kafkaState) (
 		return []Cause{{Kind: Recovery, What: "the database does not match Kafka: " + rejected.What, Next: rejected.Fix()}}, nil
 	}
 	if err != nil {
-		return []Cause{{Kind: Unchecked, What: "failed to compare the database with Kafka: " + err.Error(), Next: "ebb status --all"}}, nil
+		what := "failed to compare the database with Kafka: " + err.Error()
+		return []Cause{{Kind: Unchecked, What: what, Next: suggest.StatusAll().String()}}, nil
 	}
 	return nil, nil
 }
@@ -136,7 +138,8 @@ func instanceProblem(in heartbeat.Instance) (c Cause, unhealthy bool) {
 		name = strings.TrimPrefix(name, "ebb ")
 	}
 	c = Cause{
-		Kind: Service, Since: in.SeenAt.UTC(), Next: "check its log and restart it; if it was removed intentionally, run `ebb status --prune`",
+		Kind: Service, Since: in.SeenAt.UTC(),
+		Next: "check its log and restart it; if it was removed intentionally, run " + suggest.ForgetStoppedProcesses().Code(),
 	}
 	switch {
 	case in.ExitError != "":

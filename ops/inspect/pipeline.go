@@ -10,6 +10,7 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/monitor"
 	"github.com/ebbline/ebb/internal/heartbeat"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/sources"
 )
@@ -87,7 +88,8 @@ func explainInactiveSlot(ctx context.Context, cfg StatusConfig, p *monitor.Probl
 	for _, check := range []string{heartbeat.CheckRelay, heartbeat.CheckConnector} {
 		for _, in := range instances {
 			if failure := in.Failure(check); failure != "" && !in.Silent && in.ExitError == "" {
-				p.What, p.Fix = p.What+": "+failure, "fix that error; run `ebb status --all` for details"
+				p.What += ": " + failure
+				p.Fix = "fix that error; run " + suggest.StatusAll().Code() + " for details"
 				return nil
 			}
 		}
@@ -126,7 +128,7 @@ func readKafka(ctx context.Context, cfg StatusConfig) kafkaState {
 
 func kafkaUnchecked(err error) kafkaState {
 	return kafkaState{state: "not checked", problems: []monitor.Problem{{
-		Fatal: true, What: "failed to check Kafka for unread records: " + err.Error(), Fix: "ebb status --all",
+		Fatal: true, What: "failed to check Kafka for unread records: " + err.Error(), Fix: suggest.StatusAll().String(),
 	}}}
 }
 

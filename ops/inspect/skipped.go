@@ -53,7 +53,7 @@ func scanSkippedCancels(row pgx.CollectableRow) (Cause, error) {
 	c.What = fmt.Sprintf("operation %d did not cancel %s that changed after the preview", operation,
 		Count(int(c.Orders), []string{c.OldestAggregate}))
 	first := sagastore.Key{Type: c.OldestAggregate, ID: c.Oldest}
-	c.Next = fmt.Sprintf("ebb saga cancel %s --reason TEXT # if it should still be canceled; see also: ebb operation show %d",
-		suggest.Quote(first.String()), operation)
+	c.Next = fmt.Sprintf("%s # if it should still be canceled; see also: %s",
+		suggest.Cancel(first.String()), suggest.ShowOperation(operation))
 	return c, nil
 }

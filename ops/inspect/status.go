@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
@@ -105,7 +106,7 @@ func ReadStatus(ctx context.Context, cfg StatusConfig) (s Status, err error) {
 // unreadOrders checks the order service's latest 1,000 orders for events that no consumer has read
 // after a minute.
 func unreadOrders(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
-	c := Cause{Kind: Stream, Next: "run `ebb status --all` to check that events reach Kafka and consumers are running"}
+	c := Cause{Kind: Stream, Next: "run " + suggest.StatusAll().Code() + " to check that events reach Kafka and consumers are running"}
 	orders, err := SampleOrders(ctx, cfg, sources.SampleFilter{Pending: true, Latest: 1000})
 	if err == nil {
 		orders, err = WithoutSaga(ctx, cfg.Pool, orders)
@@ -142,7 +143,7 @@ func unreadable(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, erro
 	if len(groups) == 0 {
 		return nil, nil
 	}
-	c := Cause{Kind: Unreadable, Since: groups[0].First, Next: "ebb dlq retry --dry-run" + afterFixHint}
+	c := Cause{Kind: Unreadable, Since: groups[0].First, Next: suggest.RetryDeadLetters("").DryRun().String() + afterFixHint}
 	records := int64(0)
 	for _, g := range groups {
 		records += g.Count

@@ -85,7 +85,8 @@ func TestCorrectedFile_OrdersSurviveMisconfiguration(t *testing.T) {
 				ids = append(ids, s.event(fmt.Sprint(n), "Charged", `{"amount":99.90}`))
 			}
 			for _, id := range ids {
-				s.awaitSagaState(id, "RUNNING", "status 422: no result rule matches", "ebb saga retry "+id)
+				s.awaitSagaState(id, "RUNNING", "status 422: no result rule matches")
+				s.requireSuggestion(id, "ebb saga retry "+id)
 			}
 			s.correct(file(`{ url: /charges, body: { amount: "{{ event.amount }} EUR" } }`), ids...)
 			for n, id := range ids {

@@ -217,6 +217,13 @@ func (s *stack) awaitSagaState(id, state string, attention ...string) {
 	})
 }
 
+// requireSuggestion checks that `ebb why` suggests a command for the saga.
+func (s *stack) requireSuggestion(id, command string) {
+	s.t.Helper()
+	out, _ := s.run("why", id)
+	require.Contains(s.t, out, command)
+}
+
 // describeSteps lists the saga's steps with their reasons.
 func (s *stack) describeSteps(id string) string {
 	s.t.Helper()

@@ -122,12 +122,14 @@ func TestInDoubt_RejectedRetryDoesNotCompensate(t *testing.T) {
 	for order, id := range ids {
 		switch kind, _, _ := strings.Cut(order, "-"); kind {
 		case "blind":
-			s.awaitSagaState(id, "RUNNING", "blind do parked: rejected, but an earlier attempt is in doubt: status", "ebb saga resolve "+id+" blind")
+			s.awaitSagaState(id, "RUNNING", "blind do parked: rejected, but an earlier attempt is in doubt: status")
+			s.requireSuggestion(id, "ebb saga resolve "+id+" blind")
 			require.Equal(t, []string{"POST /stock"}, w.targets(order, "stock"), "%s: a paid order must keep its stock", order)
 		case "asked", "undeclared":
 			s.awaitSagaState(id, "COMPLETED")
 		case "refund":
-			s.awaitSagaState(id, "COMPENSATING", "paid undo parked: ", "in doubt", "ebb saga resolve "+id+" paid undo")
+			s.awaitSagaState(id, "COMPENSATING", "paid undo parked: ", "in doubt")
+			s.requireSuggestion(id, "ebb saga resolve "+id+" paid undo")
 			_, refunds := p.charged(order)
 			require.Equal(t, 1, refunds, order)
 		}
@@ -182,7 +184,8 @@ func TestLookup_NotFoundIsInconclusive(t *testing.T) {
 	for _, name := range []string{"Page", "Typo", "Code"} {
 		s.event("later-"+name, name, `{"amount":99.90}`)
 		s.awaitSagaState(ids[name], "RUNNING", strings.ToLower(name)+" do parked: in doubt, and the lookup is inconclusive",
-			"status 404", "ebb saga resolve")
+			"status 404")
+		s.requireSuggestion(ids[name], "ebb saga resolve")
 	}
 	// By now the fourth order has been looked up many times. Its index catches up only after a
 	// later charge.
@@ -255,13 +258,15 @@ func TestResponse_UnreadableIsNotSuccess(t *testing.T) {
 	}
 	for order, id := range ids {
 		destination, _, _ := strings.Cut(order, "-")
-		s.awaitSagaState(id, "RUNNING", destination+" do parked: ", "ebb saga resolve "+id+" "+destination)
+		s.awaitSagaState(id, "RUNNING", destination+" do parked: ")
+		s.requireSuggestion(id, "ebb saga resolve "+id+" "+destination)
 		charges, _ := p.charged(order)
 		require.Zero(t, charges, order)
 	}
 	for _, name := range []string{"page", "accepted"} {
 		id := s.event("refund-"+name, "Refunded", `{"amount":1}`)
-		s.awaitSagaState(id, "COMPENSATING", "pay undo parked: ", "ebb saga resolve "+id+" pay undo")
+		s.awaitSagaState(id, "COMPENSATING", "pay undo parked: ")
+		s.requireSuggestion(id, "ebb saga resolve "+id+" pay undo")
 	}
 }
 
@@ -300,7 +305,8 @@ func TestLookup_IgnoresAnotherOrdersCharge(t *testing.T) {
 		if name == "same" {
 			reason = "returned the wrong record for a known call"
 		}
-		s.awaitSagaState(id, "RUNNING", reason, "ebb saga resolve")
+		s.awaitSagaState(id, "RUNNING", reason)
+		s.requireSuggestion(id, "ebb saga resolve")
 	}
 }
 

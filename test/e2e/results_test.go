@@ -126,7 +126,8 @@ func TestUnmatched_ReclassifiedWithoutSecondCall(t *testing.T) {
 	unfunded := p.place("402", 402, `{"code":"no_funds"}`)
 	open := p.place("open", 200, `{"id":"p4","state":"open"}`)
 	for _, id := range []string{settled, declined, unfunded, open} {
-		p.awaitSagaState(id, "RUNNING", "no result rule matches", "ebb saga retry "+id)
+		p.awaitSagaState(id, "RUNNING", "no result rule matches")
+		p.requireSuggestion(id, "ebb saga retry "+id)
 	}
 	out, _ := p.run("saga", "show", settled)
 	require.Contains(t, out, `"state":"settled"`)
