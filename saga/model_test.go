@@ -139,11 +139,12 @@ func TestG03_LookupResolvesInDoubtStep(t *testing.T) {
 	t.Parallel()
 	ab := []saga.Rules{after(), after("A")}
 	checkAll(t, map[string]bounds{
-		"2 faults, not idempotent":                    orders(faults(2), lookup, idempotency(saga.NotIdempotent)),
-		"3 faults, not idempotent, one event":         orders(plans(ab, []int{0, 1}), faults(3), lookup, idempotency(saga.NotIdempotent)),
-		"2 faults, rejects resends":                   orders(faults(2), lookup, idempotency(saga.Idempotent)),
-		"2 faults, one attempt, 1 park, 1 resolution": orders(plans(ab, []int{0, 1}), faults(2), oneAttempt, parks(1), retries(1), resolutions(1), lookup),
-		"2 faults, expired keys":                      orders(faults(2), lookup, func(b *bounds) { b.keysExpire = true }),
+		"2 faults, not idempotent":            orders(faults(2), lookup, idempotency(saga.NotIdempotent)),
+		"3 faults, not idempotent, one event": orders(plans(ab, []int{0, 1}), faults(3), lookup, idempotency(saga.NotIdempotent)),
+		"2 faults, rejects resends":           orders(faults(2), lookup, idempotency(saga.Idempotent)),
+		"2 faults, one attempt, 1 park, 1 resolution": orders(plans(ab, []int{0, 1}), faults(2), oneAttempt,
+			parks(1), retries(1), resolutions(1), lookup),
+		"2 faults, expired keys": orders(faults(2), lookup, func(b *bounds) { b.keysExpire = true }),
 	})
 }
 
