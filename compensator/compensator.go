@@ -3,16 +3,14 @@ package compensator
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"sync"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/internal/loop"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
@@ -26,6 +24,7 @@ type Decoder interface {
 
 // Config configures a Compensator.
 type Config struct {
+	process.Env
 	// Store is the saga store. Required.
 	Store *sagastore.Store
 	// Process makes the undo calls. Consumers in the same process share it. Required.
@@ -35,33 +34,24 @@ type Config struct {
 	Lookup config.Lookup
 	// Decoder decodes record values. Required.
 	Decoder Decoder
-	// Brokers and KafkaOptions configure the Kafka client. Brokers is required.
-	Brokers      []string
-	KafkaOptions []kgo.Opt
-	// Group is the consumer group of the compensation topic. The default is that of the store's
-	// namespace.
+	// Group is the consumer group of the compensation topic. The default is that of the namespace.
 	Group string
 	// SweepInterval is the sweep interval. The default is 1s.
 	SweepInterval time.Duration
 	// StalledAfter is how long a saga may stay FAILING before the sweeper picks it up. The default is
 	// 5s.
 	StalledAfter time.Duration
-	// Logger receives operational messages. If nil, logging is disabled.
-	Logger *slog.Logger
 }
 
 func (c Config) withDefaults() Config {
-	if c.Group == "" && c.Store != nil {
-		c.Group = c.Store.Namespace().CompensatorGroup()
+	if c.Group == "" {
+		c.Group = c.Namespace.CompensatorGroup()
 	}
 	if c.SweepInterval == 0 {
 		c.SweepInterval = time.Second
 	}
 	if c.StalledAfter == 0 {
 		c.StalledAfter = 5 * time.Second
-	}
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
 	}
 	return c
 }
@@ -75,7 +65,7 @@ func (c Config) validate() error {
 		{c.Store == nil, "Store is nil"},
 		{c.Process == nil, "Process is nil"},
 		{c.Decoder == nil, "Decoder is nil"},
-		{len(c.Brokers) == 0, "Brokers is empty"},
+		{len(c.Kafka.Brokers) == 0, "Kafka.Brokers is empty"},
 		{c.SweepInterval < 0, "SweepEvery is negative"},
 		{c.StalledAfter < 0, "FailingFor is negative"},
 	} {
@@ -124,19 +114,12 @@ func (c *Compensator) Run(ctx context.Context) error {
 
 // sweep periodically advances sagas for which no message has arrived.
 func (c *Compensator) sweep(ctx context.Context) {
-	var failing loop.Failure
-	tick := time.NewTicker(c.cfg.SweepInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	sweeps := loop.Loop{Name: "sweep sagas", Interval: c.cfg.SweepInterval, Timeout: 10 * time.Minute, WaitFirst: true, Logger: c.cfg.Logger}
+	sweeps.Run(ctx, func(ctx context.Context) error {
 		got, err := c.cfg.Store.Sweep(ctx, c.cfg.StalledAfter, 256)
-		failing.Observe(ctx, c.cfg.Logger, err, "failed to sweep sagas")
 		if got.Started > 0 || got.Overdue > 0 {
 			c.cfg.Logger.InfoContext(ctx, "sweeper resumed stalled sagas", "started", got.Started, "aged", got.Overdue)
 		}
-	}
+		return err
+	})
 }

@@ -3,7 +3,6 @@ package compensator_test
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"strconv"
 	"testing"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/compensator"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
@@ -37,7 +37,7 @@ func setup(t *testing.T) *fixture {
 	t.Helper()
 	dsn := testkit.DB(t, sagastore.Migrate, testkit.SampleSource)
 	b := &fixture{t: t, pool: testkit.Pool(t, dsn), kafka: stream.New(t, 2)}
-	store, err := sagastore.Open(sagastore.Config{Pool: b.pool, Encoder: b.kafka.Codec})
+	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(b.pool), Encoder: b.kafka.Codec})
 	require.NoError(t, err)
 	b.store = store
 	rules := saga.Rules{Idempotency: saga.SameResponse, MaxAttempts: 4}
@@ -58,14 +58,19 @@ func setup(t *testing.T) *fixture {
 // longInterval is longer than any test, so the sweeper finds nothing.
 const longInterval = time.Hour
 
+// env returns an environment whose Kafka clients react quickly.
+func (b *fixture) env() process.Env {
+	env := testkit.Env(b.pool, b.kafka.Brokers...)
+	env.Kafka.Options = []kgo.Opt{kgo.FetchMaxWait(50 * time.Millisecond), kgo.MetadataMinAge(50 * time.Millisecond)}
+	return env
+}
+
 // start runs a compensator until the test finishes. Its sweeper takes over after failingFor.
 func (b *fixture) start(failingFor time.Duration, change ...func(*compensator.Config)) *running {
 	b.t.Helper()
 	cfg := compensator.Config{
-		Store: b.store, Process: b.process("compensator"), Decoder: b.kafka.Codec, Brokers: b.kafka.Brokers,
+		Env: b.env(), Store: b.store, Process: b.process("compensator"), Decoder: b.kafka.Codec,
 		SweepInterval: 10 * time.Millisecond, StalledAfter: failingFor,
-		KafkaOptions: []kgo.Opt{kgo.FetchMaxWait(50 * time.Millisecond), kgo.MetadataMinAge(50 * time.Millisecond)},
-		Logger:       slog.New(slog.DiscardHandler),
 	}
 	for _, f := range change {
 		f(&cfg)

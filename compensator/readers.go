@@ -23,7 +23,7 @@ const restartDelay = 5 * time.Second
 // readerConfig returns the settings that all of the compensator's consumer groups share.
 func (c *Compensator) readerConfig(group string, topics ...string) groupconsumer.Config {
 	return groupconsumer.Config{
-		Brokers: c.cfg.Brokers, Options: c.cfg.KafkaOptions, Group: group, Topics: topics, Logger: c.cfg.Logger,
+		Env: c.cfg.Env, Group: group, Topics: topics,
 		Budget: c.cfg.Process.Budget(),
 		Offsets: func(ctx context.Context) (map[groupconsumer.TopicPartition]groupconsumer.Offset, error) {
 			return inbox.Offsets(ctx, c.cfg.Store, group)
@@ -125,7 +125,7 @@ func (c *Compensator) followSources(ctx context.Context, set sources.Set, reader
 		own, stop := context.WithCancel(ctx)
 		r := &cancelReader{stop: stop}
 		r.follower = &inbox.Follower{
-			Store: c.cfg.Store, Aggregate: v.Aggregate, Brokers: c.cfg.Brokers, KafkaOptions: c.cfg.KafkaOptions, Logger: c.cfg.Logger,
+			Env: c.cfg.Env, Store: c.cfg.Store, Aggregate: v.Aggregate,
 			Read: func(ctx context.Context, source *sources.Version) error { return c.readCancels(ctx, r, source) },
 		}
 		next[v.Aggregate] = r

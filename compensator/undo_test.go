@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/compensator"
 	"github.com/ebbline/ebb/consumers/config"
@@ -91,7 +90,7 @@ func (b *fixture) files(l *ledger, names ...string) []*config.Spec {
 // process returns a process that relies on wake-ups instead of polling.
 func (b *fixture) process(name string) *worker.Process {
 	b.t.Helper()
-	p := worker.NewProcess(worker.ProcessConfig{Store: b.store, Worker: name, PollInterval: time.Hour})
+	p := worker.NewProcess(worker.ProcessConfig{Env: b.env(), Store: b.store, Worker: name, PollInterval: time.Hour})
 	b.t.Cleanup(p.Start(context.Background()))
 	return p
 }
@@ -104,10 +103,7 @@ func (b *fixture) consume(p *worker.Process, files []*config.Spec) {
 	for _, file := range files {
 		ep, err := endpoint.New(endpoint.Config{Live: file, Store: b.store})
 		require.NoError(b.t, err)
-		c, err := worker.NewConsumer(worker.ConsumerConfig{
-			Process: p, Destination: ep.Calls(), Decoder: b.kafka.Codec, Brokers: b.kafka.Brokers,
-			KafkaOptions: []kgo.Opt{kgo.FetchMaxWait(50 * time.Millisecond), kgo.MetadataMinAge(50 * time.Millisecond)},
-		})
+		c, err := worker.NewConsumer(worker.ConsumerConfig{Process: p, Destination: ep.Calls(), Decoder: b.kafka.Codec})
 		require.NoError(b.t, err)
 		all.Go(func() {
 			defer ep.Close()

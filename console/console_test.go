@@ -42,7 +42,7 @@ type fixture struct {
 func setup(t *testing.T) fixture {
 	t.Helper()
 	pool := testkit.Pool(t, testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource))
-	sagas, err := sagastore.Open(sagastore.Config{Pool: pool, Encoder: orders.Encoder{}})
+	sagas, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: orders.Encoder{}})
 	require.NoError(t, err)
 	store, err := postgres.New(postgres.Config{Pool: pool, Encoder: orders.Encoder{}})
 	require.NoError(t, err)

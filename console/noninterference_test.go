@@ -50,7 +50,7 @@ func withSecrets(t *testing.T, s secrets, late bool) (b fixture, sagaID string) 
 	if !late {
 		keyring, err := keyring.Parse(encryptKey)
 		require.NoError(t, err)
-		b.sagas, err = sagastore.Open(sagastore.Config{Pool: b.pool, Encoder: orders.Encoder{}, Keyring: keyring})
+		b.sagas, err = sagastore.Open(sagastore.Config{Env: testkit.Env(b.pool), Encoder: orders.Encoder{}, Keyring: keyring})
 		require.NoError(t, err)
 		b.console.Store, source = b.sagas, payFile+payRedact
 	}

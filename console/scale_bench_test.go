@@ -106,7 +106,7 @@ func BenchmarkManySagas(b *testing.B) {
 	_, err = pool.Exec(b.Context(), "VACUUM ANALYZE") // cannot mark pages visible while an older insert is running
 	require.NoError(b, err)
 
-	sagas, err := sagastore.Open(sagastore.Config{Pool: pool, Encoder: orders.Encoder{}})
+	sagas, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: orders.Encoder{}})
 	require.NoError(b, err)
 	store, err := postgres.New(postgres.Config{Pool: pool, Encoder: orders.Encoder{}})
 	require.NoError(b, err)

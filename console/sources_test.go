@@ -34,7 +34,7 @@ const guestFacts = "created_by: placed\namount: $.price\ncurrency: {const: CHF}\
 func withoutSample(t *testing.T, keys keyring.Keyring) fixture {
 	t.Helper()
 	pool := testkit.Pool(t, testkit.DB(t, sagastore.Migrate))
-	sagas, err := sagastore.Open(sagastore.Config{Pool: pool, Encoder: orders.Encoder{}, Keyring: keys})
+	sagas, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: orders.Encoder{}, Keyring: keys})
 	require.NoError(t, err)
 	return fixture{T: t, pool: pool, sagas: sagas, console: newConsole(t, console.Config{
 		StatusConfig: inspect.StatusConfig{Pool: pool, Store: sagas, Slot: "none"}, Sample: orderpages.Service{},

@@ -80,24 +80,18 @@ func (f *Follower) join(ctx context.Context, sets chan Set) (leave func()) {
 }
 
 func (f *Follower) run(ctx context.Context, joined <-chan struct{}) {
-	var failure loop.Failure
 	var cache setCache
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-joined:
-		case <-time.After(f.interval):
-		}
+	polls := loop.Loop{Name: "read sources", Interval: f.interval, Timeout: pollTimeout, WaitFirst: true, Wake: joined, Logger: f.log}
+	polls.Run(ctx, func(turn context.Context) error {
 		f.mu.Lock()
 		followers := slices.Collect(maps.Keys(f.followers))
 		f.mu.Unlock()
-		err := cache.refresh(ctx, f.db)
-		if failure.Observe(ctx, f.log, err, "failed to read sources"); err != nil {
-			continue
+		if err := cache.refresh(turn, f.db); err != nil {
+			return err
 		}
 		f.publish(ctx, followers, cache.set)
-	}
+		return nil
+	})
 }
 
 // publish replaces any set that a follower has not received yet.
@@ -125,8 +119,6 @@ type setCache struct {
 // refresh loads the set if the registry has changed. The revision includes the latest registration
 // time, because a restored database reuses version numbers.
 func (c *setCache) refresh(ctx context.Context, db pgsession.Database) error {
-	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
-	defer cancel()
 	var revision string
 	// After an error, Load either reports it or finds that the database has not been migrated.
 	err := db.QueryRow(ctx, "SELECT concat(count(*), ' ', max(applied_at)) FROM ebb.sources").Scan(&revision)

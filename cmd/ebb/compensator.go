@@ -30,7 +30,7 @@ func (c *compensatorCmd) Run(e *env) error {
 	return e.runWithSession(heartbeat.Compensator, c.withSchemaFile(c.connFlags), c.serverFlags,
 		8, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
 			p := host.NewProcess(g, s, worker.ProcessConfig{
-				Worker: host.ProcessName(), Grace: c.Grace, Metrics: worker.NewMetrics(ops.Registry), Logger: e.log,
+				Worker: host.ProcessName(), Grace: c.Grace, Metrics: worker.NewMetrics(ops.Registry),
 				MemoryBudget: c.MemoryBudget.bytes(),
 			})
 			return services.AddCompensator(g, ops, s, p, config.OSLookup(), e.log)

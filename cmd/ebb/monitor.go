@@ -13,6 +13,7 @@ import (
 	"github.com/ebbline/ebb/debezium/monitor"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/saga/dbidentity"
@@ -73,7 +74,9 @@ func (c *monitorCmd) Run(e *env) error {
 	if err := pingRejected(e.ctx, pool); err != nil {
 		return err
 	}
-	store, err := sagastore.Open(sagastore.Config{Pool: pool, Namespace: c.Namespace, Encoder: dial.NoEncoder{}, Logger: e.log})
+	store, err := sagastore.Open(sagastore.Config{
+		Env: process.Env{Pool: pool, Namespace: c.Namespace, Logger: e.log}, Encoder: dial.NoEncoder{},
+	})
 	if err != nil {
 		return err
 	}

@@ -20,7 +20,7 @@ import (
 func TestSagaCommands_AcceptOrderID(t *testing.T) {
 	t.Parallel()
 	dsn, kafka := testkit.DB(t, sagastore.Migrate, testkit.SampleSource), stream.New(t, 1)
-	store, err := sagastore.Open(sagastore.Config{Pool: testkit.Pool(t, dsn), Encoder: kafka.Codec})
+	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(testkit.Pool(t, dsn)), Encoder: kafka.Codec})
 	require.NoError(t, err)
 	dest := func(name string, on ...string) sagastore.Destination {
 		return sagastore.Destination{
@@ -110,7 +110,7 @@ func TestSagaCommands_AcceptOrderID(t *testing.T) {
 func TestCommands_ListAmbiguousID(t *testing.T) {
 	t.Parallel()
 	dsn := testkit.DB(t, sagastore.Migrate)
-	store, err := sagastore.Open(sagastore.Config{Pool: testkit.Pool(t, dsn), Encoder: dial.NoEncoder{}})
+	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(testkit.Pool(t, dsn)), Encoder: dial.NoEncoder{}})
 	require.NoError(t, err)
 	for i, name := range []string{"booking", "invoice"} {
 		spec, err := sources.Parse("source.yaml", []byte("{aggregate: "+name+", topic: "+name+", created_by: opened}"))

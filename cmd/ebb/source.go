@@ -15,6 +15,7 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/cmd/internal/setup"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/ops/provision"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/saga/service"
@@ -115,7 +116,7 @@ func (e *env) openProvisioner(w connFlags, slot slotFlag) (cfg provision.Config,
 	}
 	if err == nil {
 		cfg.Store, err = sagastore.Open(sagastore.Config{
-			Pool: pool, Namespace: w.Namespace, Encoder: dial.NoEncoder{}, Watermark: kafka.Watermark, Logger: e.log,
+			Env: process.Env{Pool: pool, Namespace: w.Namespace, Logger: e.log}, Encoder: dial.NoEncoder{}, Watermark: kafka.Watermark,
 		})
 	}
 	if err != nil {

@@ -54,7 +54,7 @@ func newWhyFixture(t *testing.T) *whyFixture {
 	}
 	c.pool = testkit.Pool(t, c.dsn)
 	var err error
-	c.store, err = sagastore.Open(sagastore.Config{Pool: c.pool, Encoder: c.kafka.Codec})
+	c.store, err = sagastore.Open(sagastore.Config{Env: testkit.Env(c.pool), Encoder: c.kafka.Codec})
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(filepath.Join(c.dir, "response.json"), []byte("{}"), 0o600))
 	c.apply("crm", schemas.EventOrderCreated, "", saga.Rules{})
@@ -372,7 +372,7 @@ func TestWhy_Causes(t *testing.T) {
 	}
 	keyring, err := keyring.Parse(base64.StdEncoding.EncodeToString([]byte(strings.Repeat("k", 32))))
 	require.NoError(t, err)
-	c.store, err = sagastore.Open(sagastore.Config{Pool: c.pool, Encoder: c.kafka.Codec, Keyring: keyring})
+	c.store, err = sagastore.Open(sagastore.Config{Env: testkit.Env(c.pool), Encoder: c.kafka.Codec, Keyring: keyring})
 	require.NoError(t, err)
 	c.ingest("first", "Chained", "encrypted", 1)
 	status, _, stderr := ebb(t, "why", "REF-encrypted", "--dsn", c.dsn)

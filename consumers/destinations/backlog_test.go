@@ -16,7 +16,7 @@ func TestBacklog_OmitsSagasOnQueryError(t *testing.T) {
 	t.Parallel()
 	dsn := testkit.DB(t, sagastore.Migrate, testkit.SampleSource)
 	pool := testkit.Pool(t, dsn)
-	store, err := sagastore.Open(sagastore.Config{Pool: pool, Encoder: noEncoder{}})
+	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: noEncoder{}})
 	require.NoError(t, err)
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(Backlog{Store: store, Brokers: testkit.Kafka(t, nil)})

@@ -40,7 +40,7 @@ func (noEncoder) Encode(context.Context, schemas.Event) ([]byte, error) {
 func start(t *testing.T, names ...string) *process {
 	t.Helper()
 	dsn := testkit.DB(t, sagastore.Migrate, testkit.SampleSource)
-	store, err := sagastore.Open(sagastore.Config{Pool: testkit.Pool(t, dsn), Encoder: noEncoder{}})
+	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(testkit.Pool(t, dsn)), Encoder: noEncoder{}})
 	require.NoError(t, err)
 	p := &process{t: t, dir: t.TempDir(), logs: &testkit.Log{}, store: store, now: map[string]string{}}
 	for _, name := range names {

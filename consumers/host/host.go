@@ -48,8 +48,7 @@ func Run(ctx context.Context, svc service.Service, cfg Config) error {
 	cfg.grace = svc.Grace
 	return svc.Run(ctx, 8, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
 		p := NewProcess(g, s, worker.ProcessConfig{
-			Worker: cfg.Worker, Batch: cfg.Batch, Grace: svc.Grace, Metrics: worker.NewMetrics(ops.Registry), Logger: svc.Logger,
-			MemoryBudget: cfg.MemoryBudget,
+			Worker: cfg.Worker, Batch: cfg.Batch, Grace: svc.Grace, Metrics: worker.NewMetrics(ops.Registry), MemoryBudget: cfg.MemoryBudget,
 		})
 		Add(g, ops, s, p, cfg, svc.Logger)
 		return nil
@@ -111,7 +110,6 @@ func (h *host) consume(ctx context.Context, d destinations.Destination) error {
 	warnUnresolved(h.log, d.File, h.Lookup)
 	c, err := worker.NewConsumer(worker.ConsumerConfig{
 		Process: h.process, Destination: ep.Calls(), Decoder: s.Codec,
-		Brokers: s.Kafka.Brokers, KafkaOptions: s.Kafka.Options,
 	})
 	if err != nil {
 		return err
@@ -129,6 +127,7 @@ func (h *host) consume(ctx context.Context, d destinations.Destination) error {
 // NewProcess returns the worker.Process shared by all destinations in this process. It stops when
 // the session is closed.
 func NewProcess(g *lifecycle.Group, s *service.Session, cfg worker.ProcessConfig) *worker.Process {
+	cfg.Env = s.Env
 	cfg.Store = s.Store
 	p := worker.NewProcess(cfg)
 	g.Add("results", func(ctx context.Context) error {

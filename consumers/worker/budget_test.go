@@ -11,6 +11,7 @@ import (
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
@@ -53,7 +54,7 @@ func TestConsumer_DecodesOnlySubscribedEvents(t *testing.T) {
 	require.EqualValues(t, 1, decoder.calls.Load())
 
 	// Another process subscribes the destination, so the consumer's cached versions are stale.
-	other, err := sagastore.Open(sagastore.Config{Pool: b.pool, Encoder: b.kafka.Codec})
+	other, err := sagastore.Open(sagastore.Config{Env: testkit.Env(b.pool), Encoder: b.kafka.Codec})
 	require.NoError(t, err)
 	first, err := other.VersionOf(t.Context(), destination, 1)
 	require.NoError(t, err)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/inbox"
@@ -25,9 +26,6 @@ type ConsumerConfig struct {
 	Destination Destination
 	// Decoder decodes record values. Required.
 	Decoder inbox.Decoder
-	// Brokers and KafkaOptions configure the Kafka client. Brokers is required.
-	Brokers      []string
-	KafkaOptions []kgo.Opt
 	// MaxDue is the number of due steps above which consumption pauses. The default is 10,000.
 	MaxDue int
 }
@@ -36,6 +34,7 @@ type ConsumerConfig struct {
 // NewConsumer, then call Run once.
 type Consumer struct {
 	cfg      ConsumerConfig
+	env      process.Env // logs the destination
 	group    string
 	calls    *caller
 	follower *inbox.Follower
@@ -51,10 +50,11 @@ func NewConsumer(cfg ConsumerConfig) (*Consumer, error) {
 	calls := cfg.Process.caller(cfg.Destination, saga.Do)
 	calls.decoder = cfg.Decoder
 	cfg.MaxDue = cmp.Or(cfg.MaxDue, DefaultMaxDue)
-	c := &Consumer{cfg: cfg, group: calls.cfg.Store.Namespace().Group(cfg.Destination.Name), calls: calls}
+	env := calls.cfg.Env
+	env.Logger = calls.log
+	c := &Consumer{cfg: cfg, env: env, group: env.Namespace.Group(cfg.Destination.Name), calls: calls}
 	c.follower = &inbox.Follower{
-		Store: calls.cfg.Store, Aggregate: calls.dest.Aggregate, Brokers: cfg.Brokers, KafkaOptions: cfg.KafkaOptions, Logger: calls.log,
-		Create: c.isNew, Read: c.readTopic,
+		Env: c.env, Store: calls.cfg.Store, Aggregate: calls.dest.Aggregate, Create: c.isNew, Read: c.readTopic,
 	}
 	_, err := c.newReader(sources.Set{}.Get(calls.dest.Aggregate))
 	return c, err
@@ -62,9 +62,9 @@ func NewConsumer(cfg ConsumerConfig) (*Consumer, error) {
 
 func (c *Consumer) newReader(source *sources.Version) (*groupconsumer.Consumer, error) {
 	return groupconsumer.New(groupconsumer.Config{
-		Brokers: c.cfg.Brokers, Options: c.cfg.KafkaOptions, Group: c.group, Logger: c.calls.log,
+		Env: c.env, Group: c.group,
 		Groups:  c.calls.cfg.Store.DestinationCount(),
-		Topics:  []string{source.Topic(c.calls.cfg.Store.Namespace())},
+		Topics:  []string{source.Topic(c.env.Namespace)},
 		Offsets: c.storedOffsets, Since: c.addedAt, MaxStartOffset: c.addedOffset, Ready: c.ready, Budget: c.cfg.Process.Budget(),
 		Handle: func(ctx context.Context, ids map[string][16]byte, records []*kgo.Record) error {
 			err := inbox.AwaitRestart(ctx, c.handleRecords(ctx, source, ids, records))

@@ -22,7 +22,7 @@ func TestRecorder_KeepsResultsAcrossDatabaseFreeze(t *testing.T) {
 		d.Rules.Idempotency, d.Rules.IgnoreRejections = saga.NotIdempotent, true
 	})
 	freezeProxy, through := newFreezeProxy(t, b.pool.Config().ConnString())
-	store, err := sagastore.Open(sagastore.Config{Pool: testkit.Pool(t, through), Encoder: b.kafka.Codec})
+	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(testkit.Pool(t, through)), Encoder: b.kafka.Codec})
 	require.NoError(t, err)
 	// Extend the leases so that they expire under the test's control, not while calls are being
 	// sent.

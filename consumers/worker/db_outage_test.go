@@ -43,10 +43,12 @@ func TestDispatcher_BacksOffDuringDatabaseOutage(t *testing.T) {
 		pool, err := pgxpool.NewWithConfig(t.Context(), cfg)
 		require.NoError(t, err)
 		defer pool.Close()
-		store, err := sagastore.Open(sagastore.Config{Pool: pool, Encoder: noEncoder{}})
+		store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: noEncoder{}})
 		require.NoError(t, err)
 		logs := &testkit.Log{}
-		p := NewProcess(ProcessConfig{Store: store, Worker: "w1", Logger: slog.New(slog.NewTextHandler(logs, nil))})
+		env := testkit.Env(pool)
+		env.Logger = slog.New(slog.NewTextHandler(logs, nil))
+		p := NewProcess(ProcessConfig{Env: env, Store: store, Worker: "w1"})
 		calls := p.caller(Destination{
 			Name: "billing", Endpoint: noEndpoint{}, Timeout: time.Second, LeaseMargin: time.Second,
 			Limits: config.Limits{Concurrency: 16, BreakerThreshold: 3, ProbeInterval: time.Second, ProbeMax: time.Second},

@@ -48,7 +48,7 @@ func setupOn(t *testing.T, partitions int32, change ...func(*sagastore.Destinati
 	t.Helper()
 	dsn := testkit.DB(t, sagastore.Migrate, testkit.SampleSource)
 	b := &fixture{t: t, pool: testkit.Pool(t, dsn), kafka: stream.New(t, partitions), fakeEndpoint: newFakeEndpoint(), logs: &testkit.Log{}}
-	store, err := sagastore.Open(sagastore.Config{Pool: b.pool, Encoder: b.kafka.Codec})
+	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(b.pool), Encoder: b.kafka.Codec})
 	require.NoError(t, err)
 	b.store = store
 	d := sagastore.Destination{
@@ -75,19 +75,16 @@ type settings struct {
 }
 
 func (b *fixture) settings() settings {
+	env := testkit.Env(b.pool, b.kafka.Brokers...)
+	env.Kafka.Options = []kgo.Opt{kgo.FetchMaxWait(50 * time.Millisecond), kgo.MetadataMinAge(50 * time.Millisecond)}
+	env.Logger = slog.New(slog.NewTextHandler(b.logs, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	return settings{
-		worker.ProcessConfig{
-			Store: b.store, Worker: "w1", PollInterval: 200 * time.Millisecond,
-			Logger: slog.New(slog.NewTextHandler(b.logs, &slog.HandlerOptions{Level: slog.LevelDebug})),
-		},
+		worker.ProcessConfig{Env: env, Store: b.store, Worker: "w1", PollInterval: 200 * time.Millisecond},
 		worker.Destination{
 			Name: destination, Aggregate: "order", Endpoint: b.fakeEndpoint, Timeout: time.Minute, LeaseMargin: time.Minute,
 			Limits: config.Limits{Concurrency: 16, BreakerThreshold: 3, ProbeInterval: 10 * time.Millisecond, ProbeMax: 40 * time.Millisecond},
 		},
-		worker.ConsumerConfig{
-			Decoder: b.kafka.Codec, Brokers: b.kafka.Brokers,
-			KafkaOptions: []kgo.Opt{kgo.FetchMaxWait(50 * time.Millisecond), kgo.MetadataMinAge(50 * time.Millisecond)},
-		},
+		worker.ConsumerConfig{Decoder: b.kafka.Codec},
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 // unlimited is the limit returned by a closed breaker.
@@ -78,7 +79,7 @@ func TestInFlight_AlternatesDirections(t *testing.T) {
 // A finished call frees its slot, but the number of unstored results is bounded.
 func TestReserve_BoundsUnstoredResults(t *testing.T) {
 	t.Parallel()
-	p := NewProcess(ProcessConfig{Store: &sagastore.Store{}, Worker: "w1", Batch: 1})
+	p := NewProcess(ProcessConfig{Env: testkit.Env(nil), Store: &sagastore.Store{}, Worker: "w1", Batch: 1})
 	c := p.caller(Destination{Name: "billing", Endpoint: noEndpoint{}, Limits: config.Limits{Concurrency: 2}}, saga.Undo)
 	reserve := func() int {
 		n, _ := c.reserve(fromUndo, 9)

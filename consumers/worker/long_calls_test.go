@@ -28,7 +28,7 @@ func TestConsumer_StaysInGroupDuringLongCalls(t *testing.T) {
 	session := 6 * time.Second // the minimum that brokers accept by default
 	run := b.start(func(c *settings) {
 		c.Concurrency = 8
-		c.KafkaOptions = append(c.KafkaOptions, kgo.SessionTimeout(session), kgo.RebalanceTimeout(session), kgo.HeartbeatInterval(session/30))
+		c.Kafka.Options = append(c.Kafka.Options, kgo.SessionTimeout(session), kgo.RebalanceTimeout(session), kgo.HeartbeatInterval(session/30))
 	})
 	b.create(1, stuck)
 	b.until(func() (bool, string) { n, _ := b.fakeEndpoint.inFlight(); return n == stuck, fmt.Sprintf("%d out", n) })

@@ -2,12 +2,12 @@ package worker
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
 	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/pgsession"
-	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -20,32 +20,28 @@ const pollTimeout = 10 * time.Second
 // pollDue wakes the dispatchers that have missed a wakeup. It includes the steps that become due
 // before the next poll, so that their dispatchers can set a timer.
 func (p *Process) pollDue(ctx context.Context) {
-	var failure loop.Failure
-	for sleep.For(ctx, p.cfg.PollInterval) {
-		bounded, cancel := context.WithTimeout(ctx, pollTimeout)
-		failure.Observe(ctx, p.cfg.Logger, p.cfg.Store.WakeDue(bounded, p.cfg.PollInterval), "failed to poll for due steps")
-		cancel()
-	}
+	polls := loop.Loop{Name: "poll for due steps", Interval: p.cfg.PollInterval, Timeout: pollTimeout, WaitFirst: true, Logger: p.cfg.Logger}
+	polls.Run(ctx, func(ctx context.Context) error { return p.cfg.Store.WakeDue(ctx, p.cfg.PollInterval) })
 }
 
 // pollLeases signals the callers that have expired leases. When the process is idle, only this
 // statement shows that the database is reachable.
 func (p *Process) pollLeases(ctx context.Context) {
-	var failure loop.Failure
-	for last := time.Now(); ; {
-		every, within := time.Second, time.Minute
-		for _, c := range p.callers.all() {
-			every, within = min(every, c.dest.leaseCheckInterval()), min(within, c.dest.maxStall())
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-p.callers.added: // its lease may be shorter
-		case <-time.After(time.Until(last.Add(every))):
-			failure.Observe(ctx, p.cfg.Logger, p.checkLeases(ctx, within), "failed to check leases")
-			last = time.Now()
-		}
+	polls := loop.Loop{
+		Name:    "check leases",
+		Timeout: time.Minute,
+		Wake:    p.callers.added, // its lease may be shorter
+		Logger:  p.cfg.Logger,
 	}
+	polls.Run(ctx, func(ctx context.Context) error {
+		polls.Interval = time.Second
+		within := polls.Timeout
+		for _, c := range p.callers.all() {
+			polls.Interval = min(polls.Interval, c.dest.leaseCheckInterval())
+			within = min(within, c.dest.maxStall())
+		}
+		return p.checkLeases(ctx, within)
+	})
 }
 
 func (p *Process) checkLeases(ctx context.Context, within time.Duration) error {
@@ -102,36 +98,41 @@ func (c *caller) expire(ctx context.Context) {
 
 // sendHeartbeats updates the process's share of each destination's limits until ctx is canceled.
 func (p *Process) sendHeartbeats(ctx context.Context) {
-	var failure loop.Failure
-	for sleep.For(ctx, heartbeatInterval) {
-		failure.Observe(ctx, p.cfg.Logger, p.updateShares(ctx), "failed to count destination workers")
+	heartbeats := loop.Loop{
+		Name: "count destination workers", Interval: heartbeatInterval, Timeout: pollTimeout, WaitFirst: true, Logger: p.cfg.Logger,
 	}
+	heartbeats.Run(ctx, p.updateShares)
 }
 
 // repair cleans up after a clock change or a frozen process until ctx is canceled. It is independent
 // of the heartbeats, which a frozen process can block by exhausting the pool.
 func (p *Process) repair(ctx context.Context) {
-	for sleep.For(ctx, heartbeatInterval) {
-		var destinations []string
-		for _, c := range p.callers.all() {
-			destinations = append(destinations, c.name)
-		}
-		if slices.Sort(destinations); len(destinations) > 0 {
-			p.repairOnce(ctx, slices.Compact(destinations))
-		}
+	repairs := loop.Loop{
+		Name: "repair sessions and timers", Interval: heartbeatInterval, Timeout: pollTimeout, WaitFirst: true, LogOnly: true,
+		Logger: p.cfg.Logger,
 	}
+	repairs.Run(ctx, p.repairOnce)
 }
 
-func (p *Process) repairOnce(ctx context.Context, destinations []string) {
-	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
-	defer cancel()
+func (p *Process) repairOnce(ctx context.Context) error {
+	var destinations []string
+	for _, c := range p.callers.all() {
+		destinations = append(destinations, c.name)
+	}
+	if len(destinations) == 0 {
+		return nil
+	}
+	slices.Sort(destinations)
 	// First, because it is the only statement that runs while the pool is exhausted.
-	if n, err := p.cfg.Store.TerminateStalledSessions(ctx, pgsession.IdleInTransaction); err == nil && n > 0 {
-		p.cfg.Logger.WarnContext(ctx, "terminated sessions of a process frozen mid-transaction", "sessions", n)
+	sessions, terminateErr := p.cfg.Store.TerminateStalledSessions(ctx, pgsession.IdleInTransaction)
+	if terminateErr == nil && sessions > 0 {
+		p.cfg.Logger.WarnContext(ctx, "terminated sessions of a process frozen mid-transaction", "sessions", sessions)
 	}
-	if n, err := p.cfg.Store.RebaseTimers(ctx, destinations...); err == nil && n > 0 {
-		p.cfg.Logger.WarnContext(ctx, "the database clock was set back; rescheduled steps", "steps", n)
+	steps, rebaseErr := p.cfg.Store.RebaseTimers(ctx, slices.Compact(destinations)...)
+	if rebaseErr == nil && steps > 0 {
+		p.cfg.Logger.WarnContext(ctx, "the database clock was set back; rescheduled steps", "steps", steps)
 	}
+	return errors.Join(terminateErr, rebaseErr)
 }
 
 // updateShares sends one heartbeat for all running destinations. The shares are unchanged if the
@@ -154,8 +155,6 @@ func (p *Process) updateShares(ctx context.Context) error {
 	if len(running) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
-	defer cancel()
 	seen, err := p.cfg.Store.CountCallers(ctx, p.cfg.Worker, heartbeatTimeout, callers...)
 	for i := range seen {
 		running[i].updateShare(ctx, seen[i])

@@ -14,6 +14,7 @@ import (
 
 	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 // statementLog counts heartbeats, and the statements that are about a single destination.
@@ -62,7 +63,7 @@ func TestProcess_IdleDestinationsCostNoStatements(t *testing.T) {
 	require.NoError(t, err)
 	defer pool.Close()
 	set := b.settings()
-	set.Store, err = sagastore.Open(sagastore.Config{Pool: pool, Encoder: b.kafka.Codec})
+	set.Store, err = sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: b.kafka.Codec})
 	require.NoError(t, err)
 	first, err := b.store.VersionOf(t.Context(), destination, 1)
 	require.NoError(t, err)

@@ -3,11 +3,11 @@ package worker
 import (
 	"cmp"
 	"context"
-	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/saga"
@@ -16,6 +16,7 @@ import (
 
 // ProcessConfig configures a Process.
 type ProcessConfig struct {
+	process.Env
 	// Store is the saga store. Required.
 	Store *sagastore.Store
 	// Worker identifies this process in claims. Required.
@@ -34,8 +35,6 @@ type ProcessConfig struct {
 	Grace time.Duration
 	// Metrics receives call and record metrics. Nil disables them.
 	Metrics *Metrics
-	// Logger receives operational messages. Nil disables logging.
-	Logger *slog.Logger
 }
 
 // storeGrace returns how long a shutdown waits for the database.
@@ -61,9 +60,6 @@ type Process struct {
 func NewProcess(cfg ProcessConfig) *Process {
 	cfg.Batch = cmp.Or(cfg.Batch, 256)
 	cfg.PollInterval = cmp.Or(cfg.PollInterval, 5*time.Second)
-	if cfg.Logger == nil {
-		cfg.Logger = slog.New(slog.DiscardHandler)
-	}
 	callers := &callerSet{added: make(chan struct{}, 1)}
 	p := &Process{cfg: cfg, record: newRecorder(cfg, callers), callers: callers, shared: map[string]*shared{}}
 	p.records, p.claims = splitBudget(cmp.Or(cfg.MemoryBudget, DefaultMemoryBudget))

@@ -32,7 +32,7 @@ func TestG02_CommitsOffsetAfterStore(t *testing.T) {
 		return b.fakeEndpoint.succeed(c)
 	})
 	run := b.start(func(c *settings) {
-		c.KafkaOptions = append(c.KafkaOptions, kgo.AutoCommitInterval(100_000_000))
+		c.Kafka.Options = append(c.Kafka.Options, kgo.AutoCommitInterval(100_000_000))
 	})
 	b.create(1, orders)
 	ends := b.endOffsets()

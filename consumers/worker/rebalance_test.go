@@ -35,7 +35,7 @@ func TestG05_CallsSurviveRebalance(t *testing.T) {
 			with := func(name string) func(c *settings) {
 				return func(c *settings) {
 					c.Worker, c.Concurrency = name, 5
-					c.KafkaOptions = append(c.KafkaOptions, kgo.Balancers(balancer))
+					c.Kafka.Options = append(c.Kafka.Options, kgo.Balancers(balancer))
 					c.Timeout, c.LeaseMargin = time.Minute, time.Minute // leases are expired manually
 				}
 			}

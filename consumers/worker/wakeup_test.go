@@ -11,6 +11,7 @@ import (
 
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
@@ -53,7 +54,7 @@ func TestDispatcher_FindsWorkFromOtherProcesses(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			b := setup(t)
-			other, err := sagastore.Open(sagastore.Config{Pool: b.pool, Encoder: b.kafka.Codec})
+			other, err := sagastore.Open(sagastore.Config{Env: testkit.Env(b.pool), Encoder: b.kafka.Codec})
 			require.NoError(t, err)
 			if tc.listens {
 				ctx, stop := context.WithCancel(context.Background())

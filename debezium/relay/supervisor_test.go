@@ -31,7 +31,7 @@ func TestSupervisor_FollowsAndIsolatesSources(t *testing.T) {
 	b := setup(t, goldenTable, map[string]int32{"outbox.event.a": 1, "outbox.event.b": 1}) // the services' database
 	ownDSN := testkit.DB(t, sagastore.Migrate)
 	own := testkit.Pool(t, ownDSN)
-	store, err := sagastore.Open(sagastore.Config{Pool: own, Encoder: orders.Encoder{}})
+	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(own), Encoder: orders.Encoder{}})
 	require.NoError(t, err)
 	dir := t.TempDir()
 	resolve := func(name string) { require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(b.dsn), 0o600)) }

@@ -5,7 +5,6 @@ package heartbeat
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"os"
 	"slices"
 	"strings"
@@ -18,6 +17,7 @@ import (
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/process"
 )
 
 const (
@@ -89,7 +89,7 @@ func HandlersOf(service string) []string {
 // Reporter publishes the heartbeat and readiness of one process. It has its own connection, because
 // the service's pool may be exhausted or may reject the database.
 type Reporter struct {
-	DSN string
+	process.Env
 	// Service is the ebb subcommand that starts the service. Replicas have the same name.
 	Service string
 	// Failures returns one message for each failing check.
@@ -97,8 +97,7 @@ type Reporter struct {
 	// Changed triggers a heartbeat before the next interval. It may be nil.
 	Changed <-chan struct{}
 	// Ready is called once, after the first heartbeat without failures is stored. It may be nil.
-	Ready  func()
-	Logger *slog.Logger
+	Ready func()
 
 	id       string
 	conn     *pgx.Conn
@@ -109,30 +108,27 @@ type Reporter struct {
 // records the error if the process's lifecycle.Group has failed.
 func (r *Reporter) Run(ctx context.Context) error {
 	r.id = uuid.NewString()
-	tick := time.NewTicker(heartbeatInterval)
-	defer tick.Stop()
 	// Writes outlive ctx because a canceled heartbeat could still commit after the instance is
 	// removed.
 	writes, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	context.AfterFunc(ctx, func() { time.AfterFunc(exitTimeout, cancel) })
 	defer r.disconnect(writes)
-	var failing loop.Failure
 	ready := r.Ready
-	for ctx.Err() == nil {
+	heartbeats := loop.Loop{
+		Name: "report service health", Interval: heartbeatInterval, Timeout: writeTimeout, Wake: r.Changed, LogOnly: true, Logger: r.Logger,
+	}
+	heartbeats.Run(ctx, func(context.Context) error {
 		failures := r.Failures()
-		err := r.heartbeat(writes, failures, "")
-		failing.Log(ctx, r.Logger, err, "failed to report service health")
-		if ready != nil && err == nil && len(failures) == 0 {
+		if err := r.heartbeat(writes, failures, ""); err != nil {
+			return err
+		}
+		if ready != nil && len(failures) == 0 {
 			ready()
 			ready = nil
 		}
-		select {
-		case <-ctx.Done():
-		case <-tick.C:
-		case <-r.Changed:
-		}
-	}
+		return nil
+	})
 	if err := r.exit(writes, lifecycle.Failure(ctx)); err != nil {
 		r.Logger.WarnContext(ctx, "failed to record service exit", "error", err)
 	}

@@ -46,11 +46,18 @@ type Kafka struct {
 // NewClient returns a client that connects on its first request. k.Options take precedence over
 // defaults. The caller must close the client.
 func (k Kafka) NewClient(defaults ...kgo.Opt) (*kgo.Client, error) {
-	return kgo.NewClient(slices.Concat([]kgo.Opt{kgo.SeedBrokers(k.Brokers...)}, defaults, k.Options)...)
+	return kgo.NewClient(k.options(defaults)...)
 }
 
 // NewMetadataClient is like NewClient, but the client retries a request only once, so that failures
 // surface quickly.
 func (k Kafka) NewMetadataClient() (*kgo.Client, error) {
 	return k.NewClient(kgo.RequestRetries(1))
+}
+
+// Validate returns the error that NewClient would, without starting a client.
+func (k Kafka) Validate(defaults ...kgo.Opt) error { return kgo.ValidateOpts(k.options(defaults)...) }
+
+func (k Kafka) options(defaults []kgo.Opt) []kgo.Opt {
+	return slices.Concat([]kgo.Opt{kgo.SeedBrokers(k.Brokers...)}, defaults, k.Options)
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -111,7 +112,7 @@ func checkSettings(t *testing.T, brokers []string, pairs ...string) error {
 	t.Helper()
 	opts, err := auth.KafkaOptions(environment(pairs...))
 	require.NoError(t, err)
-	return auth.Check(t.Context(), brokers, opts)
+	return auth.Check(t.Context(), process.Kafka{Brokers: brokers, Options: opts})
 }
 
 // rejection retries checkSettings until it returns an error, because Check returns nil if it times
@@ -266,10 +267,10 @@ func TestCheck_PlaintextToTLSListener(t *testing.T) {
 func TestCheck_IgnoresUnreachableBrokers(t *testing.T) {
 	t.Parallel()
 	unreachable := []string{"127.0.0.1:1"}
-	require.NoError(t, auth.Check(t.Context(), unreachable, nil))
+	require.NoError(t, auth.Check(t.Context(), process.Kafka{Brokers: unreachable}))
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
-	require.NoError(t, auth.Check(ended, unreachable, nil))
+	require.NoError(t, auth.Check(ended, process.Kafka{Brokers: unreachable}))
 }
 
 // The password can be rotated without a restart.

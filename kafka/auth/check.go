@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/oauth2"
 
-	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/process"
 )
 
 // RejectedError indicates that a server rejected the client, or vice versa. Retrying does not help.
@@ -36,10 +36,8 @@ const checkTimeout = 5 * time.Second
 
 // Check connects to the brokers and returns a *RejectedError if they reject the client. It returns
 // nil if they are unreachable.
-func Check(ctx context.Context, brokers []string, opts []kgo.Opt) error {
-	client, err := kafkaclient.New(brokers, opts,
-		kgo.ClientID("ebb"), kgo.RequestRetries(1), kgo.RetryTimeout(checkTimeout),
-	)
+func Check(ctx context.Context, kafka process.Kafka) error {
+	client, err := kafka.NewClient(kgo.ClientID("ebb"), kgo.RequestRetries(1), kgo.RetryTimeout(checkTimeout))
 	if err != nil {
 		return err
 	}

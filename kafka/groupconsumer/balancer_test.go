@@ -22,7 +22,7 @@ func TestBalancer_AssignsPartitionToSameProcessInEveryGroup(t *testing.T) {
 		for name, processes := range joinOrder {
 			b.start(func(c *groupconsumer.Config) {
 				c.Group = name
-				c.Options = append(c.Options, kgo.ClientID(processes[n]), kgo.HeartbeatInterval(50*time.Millisecond))
+				c.Kafka.Options = append(c.Kafka.Options, kgo.ClientID(processes[n]), kgo.HeartbeatInterval(50*time.Millisecond))
 			})
 		}
 		for name, processes := range joinOrder {

@@ -55,7 +55,7 @@ func TestBudget_LimitsRecordsOfAllConsumers(t *testing.T) {
 	for i := range read {
 		read[i] = &fixture{stored: map[groupconsumer.TopicPartition]groupconsumer.Offset{}, t: t}
 		b.start(inGroup(fmt.Sprint("ebb.g", i), budget), func(c *groupconsumer.Config) {
-			c.Options = append(c.Options, kgo.WithHooks(&buffered))
+			c.Kafka.Options = append(c.Kafka.Options, kgo.WithHooks(&buffered))
 			c.Handle = func(ctx context.Context, ids map[string][16]byte, records []*kgo.Record) error {
 				handled.add(len(records))
 				defer handled.add(-len(records))
@@ -97,6 +97,8 @@ func TestConsumer_CommitsWithoutAutoCommit(t *testing.T) {
 	t.Parallel()
 	b := setup(t, 1)
 	b.produce(0, 3)
-	b.start(func(c *groupconsumer.Config) { c.Options = append(c.Options, kgo.AutoCommitInterval(time.Hour)) })
+	b.start(func(c *groupconsumer.Config) {
+		c.Kafka.Options = append(c.Kafka.Options, kgo.AutoCommitInterval(time.Hour))
+	})
 	b.until(func() (bool, string) { return b.committed(0) == 3, "not committed" })
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"sync"
 	"time"
 
@@ -13,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/failpoint"
-	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/loop"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/sleep"
 )
 
@@ -32,10 +31,7 @@ type Offset struct {
 
 // Config configures a Consumer.
 type Config struct {
-	// Brokers lists the seed brokers. Required.
-	Brokers []string
-	// Options are additional client options, such as TLS and SASL.
-	Options []kgo.Opt
+	process.Env
 	// Group is the consumer group to join, and Topics lists the topics to consume. Both are
 	// required.
 	Group  string
@@ -71,8 +67,6 @@ type Config struct {
 	// group so that another member can take over its partitions. It rejoins once Offsets succeeds.
 	// Defaults to 30s.
 	FailureTimeout time.Duration
-	// Logger receives operational messages. If nil, logging is disabled.
-	Logger *slog.Logger
 }
 
 func (c Config) withDefaults() Config {
@@ -84,9 +78,6 @@ func (c Config) withDefaults() Config {
 	}
 	if c.FailureTimeout == 0 {
 		c.FailureTimeout = 30 * time.Second
-	}
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
 	}
 	if c.Ready == nil {
 		c.Ready = func(context.Context) error { return nil }
@@ -100,7 +91,7 @@ func (c Config) validate() error {
 		bad  bool
 		what string
 	}{
-		{len(c.Brokers) == 0, "Brokers is empty"},
+		{len(c.Kafka.Brokers) == 0, "Kafka.Brokers is empty"},
 		{c.Group == "", "Group is empty"},
 		{len(c.Topics) == 0, "Topics is empty"},
 		{c.Offsets == nil, "Offsets is nil"},
@@ -148,7 +139,7 @@ func New(cfg Config) (*Consumer, error) {
 	}
 	r := &Consumer{cfg: cfg.withDefaults(), ids: map[string][16]byte{}, marked: make(chan struct{}, 1),
 		skipped: skippedRecords{latest: map[TopicPartition]*kgo.Record{}}}
-	if err := kgo.ValidateOpts(append(append(r.options(), kgo.SeedBrokers(cfg.Brokers...)), cfg.Options...)...); err != nil {
+	if err := cfg.Kafka.Validate(r.options()...); err != nil {
 		return nil, fmt.Errorf("create Kafka client for %s: %w", r.cfg.Group, err)
 	}
 	return r, nil
@@ -265,7 +256,7 @@ func (c *Consumer) join() error {
 		c.buffer = &fetchBuffer{budget: c.cfg.Budget}
 		options = append(options, c.buffer.options()...)
 	}
-	client, err := kafkaclient.New(c.cfg.Brokers, c.cfg.Options, options...)
+	client, err := c.cfg.Kafka.NewClient(options...)
 	if err != nil {
 		return fmt.Errorf("create Kafka client for %s: %w", c.cfg.Group, err)
 	}

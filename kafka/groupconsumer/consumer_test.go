@@ -26,7 +26,7 @@ func TestNew_ValidatesWithoutConnecting(t *testing.T) {
 	cfg := (&fixture{brokers: []string{"127.0.0.1:1"}, logs: &testkit.Log{}}).config()
 	_, err = groupconsumer.New(cfg) // the leak check would catch a client created here
 	require.NoError(t, err)
-	cfg.Options = []kgo.Opt{kgo.SessionTimeout(-time.Second)}
+	cfg.Kafka.Options = []kgo.Opt{kgo.SessionTimeout(-time.Second)}
 	_, err = groupconsumer.New(cfg)
 	require.ErrorContains(t, err, group)
 }
@@ -44,7 +44,7 @@ func TestG02_CommitsOffsetAfterStore(t *testing.T) {
 		return errors.New("the database is unavailable")
 	}
 	run := b.start(func(c *groupconsumer.Config) {
-		c.Options = append(c.Options, kgo.AutoCommitInterval(100*time.Millisecond))
+		c.Kafka.Options = append(c.Kafka.Options, kgo.AutoCommitInterval(100*time.Millisecond))
 	})
 	b.awaitAttempts(4)
 	require.Equal(t, int64(-1), b.committed(0))

@@ -65,12 +65,13 @@ func (b *fixture) produce(partition int32, n int) {
 }
 
 func (b *fixture) config() groupconsumer.Config {
+	env := testkit.Env(nil, b.brokers...)
+	env.Logger = slog.New(slog.NewTextHandler(b.logs, nil))
+	env.Kafka.Options = []kgo.Opt{
+		kgo.FetchMaxWait(50 * time.Millisecond), kgo.MetadataMinAge(50 * time.Millisecond), kgo.MetadataMaxAge(200 * time.Millisecond),
+	}
 	return groupconsumer.Config{
-		Brokers: b.brokers, Group: group, Topics: []string{topic}, RetryBackoff: time.Millisecond,
-		Logger: slog.New(slog.NewTextHandler(b.logs, nil)),
-		Options: []kgo.Opt{
-			kgo.FetchMaxWait(50 * time.Millisecond), kgo.MetadataMinAge(50 * time.Millisecond), kgo.MetadataMaxAge(200 * time.Millisecond),
-		},
+		Env: env, Group: group, Topics: []string{topic}, RetryBackoff: time.Millisecond,
 		Offsets: func(context.Context) (map[groupconsumer.TopicPartition]groupconsumer.Offset, error) {
 			b.mu.Lock()
 			defer b.mu.Unlock()

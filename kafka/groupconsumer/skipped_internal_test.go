@@ -7,12 +7,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 func TestDeferSkipped_BuffersIgnoredRecords(t *testing.T) {
 	t.Parallel()
 	r, err := New(Config{
-		Brokers: []string{"127.0.0.1:1"}, Group: "g", Topics: []string{"t"}, Skip: func(rec *kgo.Record) bool { return rec.Value == nil },
+		Env: testkit.Env(nil, "127.0.0.1:1"), Group: "g", Topics: []string{"t"},
+		Skip:    func(rec *kgo.Record) bool { return rec.Value == nil },
 		Offsets: func(context.Context) (map[TopicPartition]Offset, error) { return nil, nil },
 		Handle:  func(context.Context, map[string][16]byte, []*kgo.Record) error { return nil },
 	})

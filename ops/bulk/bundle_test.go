@@ -56,7 +56,7 @@ type bundle struct {
 func open(t testing.TB, dsn string) (*pgxpool.Pool, *sagastore.Store) {
 	t.Helper()
 	pool := testkit.Pool(t, dsn)
-	store, err := sagastore.Open(sagastore.Config{Pool: pool, Encoder: encoder{}})
+	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: encoder{}})
 	require.NoError(t, err)
 	return pool, store
 }

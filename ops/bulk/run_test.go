@@ -178,7 +178,7 @@ func crashChild(dsn string) int {
 		panic(err)
 	}
 	defer pool.Close()
-	store, err := sagastore.Open(sagastore.Config{Pool: pool, Encoder: encoder{}})
+	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: encoder{}})
 	if err != nil {
 		panic(err)
 	}
@@ -264,7 +264,7 @@ func TestStart_AllowedForPipelineRole(t *testing.T) {
 	b := setup(t)
 	b.parked(1)
 	pool := b.poolAs("ebb_pipeline")
-	store, err := sagastore.Open(sagastore.Config{Pool: pool, Encoder: encoder{}})
+	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: encoder{}})
 	require.NoError(t, err)
 	for _, s := range []Selection{{Action: Retry, Customer: "c-1"}, {Action: Cancel, Customer: "c-1"}} {
 		plan, err := Preview(t.Context(), inspect.StatusConfig{Pool: pool, Store: store, Sample: postgres.Inspector{Pool: pool}}, s, 0, nil)

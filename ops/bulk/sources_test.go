@@ -107,7 +107,7 @@ func TestCancel_SameIDInTwoSources(t *testing.T) {
 		b.book(101+n, "placed", id, `{"cents":1250,"guest":"c-0"}`)
 	}
 	producerPool := b.poolAs("ebb_producer")
-	reader, err := sagastore.Open(sagastore.Config{Pool: producerPool, Encoder: encoder{}})
+	reader, err := sagastore.Open(sagastore.Config{Env: testkit.Env(producerPool), Encoder: encoder{}})
 	require.NoError(t, err)
 	compensator := Config{Store: b.store}
 	orderService := Config{Pool: producerPool, Store: reader, SampleOnly: true, Cancel: cancelIn(b.store)}

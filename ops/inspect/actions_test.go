@@ -162,7 +162,7 @@ func newHistory(t *testing.T) *history {
 		T: t, Rand: rand.New(rand.NewPCG(7, 7)), pool: testkit.Pool(t, testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource)),
 	}
 	var err error
-	h.store, err = sagastore.Open(sagastore.Config{Pool: h.pool, Encoder: encoder{}})
+	h.store, err = sagastore.Open(sagastore.Config{Env: testkit.Env(h.pool), Encoder: encoder{}})
 	require.NoError(t, err)
 	dest := func(name string, rules saga.Rules) sagastore.Destination {
 		rules.MaxAttempts = 1

@@ -15,7 +15,7 @@ import (
 func emptyStore(t *testing.T) inspect.StatusConfig {
 	t.Helper()
 	pool := testkit.Pool(t, testkit.DB(t, sagastore.Migrate))
-	store, err := sagastore.Open(sagastore.Config{Pool: pool, Encoder: orders.Encoder{}})
+	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: orders.Encoder{}})
 	require.NoError(t, err)
 	return inspect.StatusConfig{Pool: pool, Store: store, Slot: "none"}
 }

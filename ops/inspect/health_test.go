@@ -43,7 +43,7 @@ func newHealthFixture(t *testing.T) *healthFixture {
 	}).ListenAddrs()
 	f.Pool, f.Kafka, f.Slot = testkit.Pool(t, f.dsn), f.client(), "none"
 	var err error
-	f.Store, err = sagastore.Open(sagastore.Config{Pool: f.Pool, Encoder: orders.Encoder{}})
+	f.Store, err = sagastore.Open(sagastore.Config{Env: testkit.Env(f.Pool), Encoder: orders.Encoder{}})
 	require.NoError(t, err)
 	f.tracker = &health.LagTracker{Pool: f.Pool, Kafka: f.Kafka}
 	f.exec(`INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules)
@@ -91,10 +91,10 @@ func (f *healthFixture) startService(name, role string, failures ...string) (sto
 	if strings.Contains(f.dsn, "?") {
 		separator = "&"
 	}
-	reporter := &heartbeat.Reporter{
-		DSN: f.dsn + separator + "role=" + role, Service: name, Failures: func() []string { return failures },
-		Logger: slog.New(slog.NewTextHandler(f.Output(), nil)),
-	}
+	env := testkit.Env(nil)
+	env.DSN = f.dsn + separator + "role=" + role
+	env.Logger = slog.New(slog.NewTextHandler(f.Output(), nil))
+	reporter := &heartbeat.Reporter{Env: env, Service: name, Failures: func() []string { return failures }}
 	exit := make(chan error, 2)
 	var g lifecycle.Group
 	g.Add("health", reporter.Run)

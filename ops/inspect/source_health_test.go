@@ -34,7 +34,7 @@ func newSourceFixture(t *testing.T, files ...string) *healthFixture {
 	}).ListenAddrs()
 	f.Pool, f.Kafka, f.Slot = testkit.Pool(t, f.dsn), f.client(), testkit.Name(t, "slot")
 	var err error
-	f.Store, err = sagastore.Open(sagastore.Config{Pool: f.Pool, Encoder: orders.Encoder{}})
+	f.Store, err = sagastore.Open(sagastore.Config{Env: testkit.Env(f.Pool), Encoder: orders.Encoder{}})
 	require.NoError(t, err)
 	f.exec("CREATE PUBLICATION " + cdc.DefaultPublication + " FOR TABLE ebb.outbox")
 	for _, text := range files {

@@ -18,7 +18,7 @@ import (
 func TestStatus_ReportsFailedOrdersAndDeadLetters(t *testing.T) {
 	t.Parallel()
 	pool := testkit.Pool(t, testkit.DB(t, sagastore.Migrate, testkit.SampleSource))
-	store, err := sagastore.Open(sagastore.Config{Pool: pool, Encoder: orders.Encoder{}})
+	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: orders.Encoder{}})
 	require.NoError(t, err)
 	exec := func(sql string, args ...any) {
 		t.Helper()

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
@@ -59,7 +58,7 @@ func setup(t *testing.T) *bundle {
 		destinations: map[string]sagastore.Destination{}, relayed: []uuid.UUID{},
 	}
 	var err error
-	b.store, err = sagastore.Open(sagastore.Config{Pool: b.pool, Encoder: b.stream.Codec})
+	b.store, err = sagastore.Open(sagastore.Config{Env: testkit.Env(b.pool), Encoder: b.stream.Codec})
 	require.NoError(t, err)
 	return b
 }
@@ -186,9 +185,8 @@ func (b *bundle) run() *outcomes.Runner {
 // start runs the webhooks until stop is called or the test ends.
 func (b *bundle) start() (r *outcomes.Runner, stop func()) {
 	r = outcomes.NewRunner(outcomes.Config{
-		Pool: b.pool, Store: b.store, Decoder: b.stream.Codec, Brokers: b.stream.Brokers, Registry: prometheus.NewRegistry(),
+		Env: testkit.Env(b.pool, b.stream.Brokers...), Store: b.store, Decoder: b.stream.Codec, Registry: prometheus.NewRegistry(),
 		Lookup: config.Lookup{Env: func(name string) (string, bool) { return map[string]string{"SECRET": secret}[name], name == "SECRET" }},
-		Logger: slog.New(slog.DiscardHandler),
 	})
 	ctx, cancel := context.WithCancel(b.Context())
 	var running sync.WaitGroup

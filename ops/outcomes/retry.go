@@ -10,7 +10,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/ebbline/ebb/internal/loop"
-	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -24,25 +23,25 @@ const (
 
 // retryDelayed sends the source's delayed outcomes again until ctx is canceled.
 func (w *webhook) retryDelayed(ctx context.Context, log *slog.Logger) {
-	var failing loop.Failure
-	for {
-		progress, err := w.retryDue(ctx)
-		failing.Observe(ctx, log, err, "failed to retry outcomes")
-		if !progress && !sleep.For(ctx, retryInterval) {
-			return
-		}
+	retries := loop.Loop{
+		Name:     "retry outcomes",
+		Interval: retryInterval,
+		Timeout:  w.spec.Timeout + time.Minute, // the calls of a turn are concurrent
+		LogOnly:  true,
+		Logger:   log,
 	}
+	retries.Run(ctx, w.retryDue)
 }
 
-// retryDue makes one attempt for each of a few due outcomes, and reports whether any of them is no
-// longer delayed.
-func (w *webhook) retryDue(ctx context.Context) (progress bool, err error) {
+// retryDue makes one attempt for each of a few due outcomes. It returns [loop.ErrAgain] if any of
+// them is no longer delayed.
+func (w *webhook) retryDue(ctx context.Context) error {
 	if w.throttled() != nil {
-		return false, nil
+		return nil
 	}
 	due, err := w.cfg.Store.ClaimDelayedOutcomes(ctx, w.source.Aggregate, concurrency, w.spec.Timeout+leaseMargin)
 	if err != nil {
-		return false, err
+		return err
 	}
 	var finished atomic.Bool
 	var calls errgroup.Group
@@ -64,8 +63,13 @@ func (w *webhook) retryDue(ctx context.Context) (progress bool, err error) {
 			return nil
 		})
 	}
-	err = calls.Wait()
-	return finished.Load(), err
+	if err := calls.Wait(); err != nil {
+		return err
+	}
+	if finished.Load() {
+		return loop.ErrAgain
+	}
+	return nil
 }
 
 // resend makes one attempt to deliver a delayed outcome.

@@ -4,17 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"maps"
 	"slices"
 	"sync"
 
-	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
@@ -25,17 +23,14 @@ type Decoder interface {
 	DecodeMessage(ctx context.Context, value []byte) (schemas.Event, error)
 }
 
-// Config configures a Runner. All fields except KafkaOptions and Registry are required.
+// Config configures a Runner. All fields except Registry are required.
 type Config struct {
-	Pool         *pgxpool.Pool
-	Store        *sagastore.Store
-	Decoder      Decoder
-	Brokers      []string
-	KafkaOptions []kgo.Opt
+	process.Env
+	Store   *sagastore.Store
+	Decoder Decoder
 	// Lookup resolves addresses and credentials, and EBB_ALLOW_PRIVATE.
 	Lookup   config.Lookup
 	Registry prometheus.Registerer
-	Logger   *slog.Logger
 }
 
 // Runner delivers the outcomes of every source that has a webhook. Create it with NewRunner.

@@ -96,7 +96,8 @@ func (w *webhook) setup() error {
 // run consumes the saga topic until ctx is canceled. It outlasts errors, so that they affect no
 // other source.
 func (w *webhook) run(ctx context.Context) {
-	log := w.cfg.Logger.With("source", w.source.Aggregate)
+	env := w.cfg.WithLogAttrs("source", w.source.Aggregate)
+	log := env.Logger
 	if w.setupErr != nil {
 		log.ErrorContext(ctx, "invalid outcome webhook", "error", w.setupErr)
 		return
@@ -104,14 +105,14 @@ func (w *webhook) run(ctx context.Context) {
 	defer w.sender.Close()
 	var retrying sync.WaitGroup
 	defer retrying.Wait()
-	// Runner.Err already reports failures, so keep the group from reporting them again.
-	ctx = loop.WithRegistry(ctx, &loop.Registry{})
 	retrying.Go(func() { w.retryDelayed(ctx, log) })
+	// Runner.Err already reports failures, so keep the group from reporting them again.
+	unreported := loop.WithRegistry(ctx, &loop.Registry{})
 	var failing loop.Failure
 	for {
 		group, err := groupconsumer.New(groupconsumer.Config{
-			Brokers: w.cfg.Brokers, Options: w.cfg.KafkaOptions, Group: w.group, Logger: log,
-			Topics:  []string{w.cfg.Store.Namespace().Topic(schemas.AggregateSaga)},
+			Env: env, Group: w.group,
+			Topics:  []string{env.Namespace.Topic(schemas.AggregateSaga)},
 			MaxPoll: maxPoll, Skip: w.predates, Handle: w.handle,
 			Since: func(context.Context) (time.Time, error) { return w.since, nil },
 			Offsets: func(ctx context.Context) (map[groupconsumer.TopicPartition]groupconsumer.Offset, error) {
@@ -119,7 +120,7 @@ func (w *webhook) run(ctx context.Context) {
 			},
 		})
 		if err == nil {
-			err = group.Run(ctx)
+			err = group.Run(unreported)
 		}
 		w.observe(err)
 		failing.Log(ctx, log, err, "outcome webhook stopped")

@@ -67,7 +67,7 @@ func setup(t *testing.T) *testBundle {
 
 func (b *testBundle) open() {
 	var err error
-	b.store, err = sagastore.Open(sagastore.Config{Pool: b.pool, Encoder: b.codec})
+	b.store, err = sagastore.Open(sagastore.Config{Env: testkit.Env(b.pool), Encoder: b.codec})
 	require.NoError(b.t, err)
 }
 

@@ -15,7 +15,6 @@ import (
 
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/failpoint"
-	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/ops/republish"
@@ -126,7 +125,7 @@ type Recovery struct {
 
 // Open connects to the database and to Kafka.
 func Open(ctx context.Context, cfg Config) (*Recovery, error) {
-	client, err := kafkaclient.New(cfg.Identity.Brokers, cfg.Identity.Options,
+	client, err := cfg.Identity.Kafka.NewClient(
 		kgo.ClientID("ebb-recover"), kgo.FetchMaxWait(500*time.Millisecond), kgo.KeepControlRecords(),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 	)

@@ -32,7 +32,7 @@ func (encoder) Encode(_ context.Context, event schemas.Event) ([]byte, error) {
 // openStore returns a saga store with a billing destination.
 func (b *bundle) openStore() *sagastore.Store {
 	b.t.Helper()
-	store, err := sagastore.Open(sagastore.Config{Pool: b.pool, Encoder: encoder{}})
+	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(b.pool), Encoder: encoder{}})
 	require.NoError(b.t, err)
 	b.exec(`INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules, applied_at)
 		VALUES ('billing', 1, '', '', 'order', '{OrderCreated,OrderStatusUpdated}', '{"Idempotency":"same_response"}', 'epoch')

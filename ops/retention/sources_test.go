@@ -16,6 +16,7 @@ import (
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 const (
@@ -39,7 +40,7 @@ func setupTeam(t *testing.T, keys keyring.Keyring) *team {
 	t.Helper()
 	b := setupWith(t, sagastore.Migrate)
 	b.cfg.Sample = nil
-	store, err := sagastore.Open(sagastore.Config{Pool: b.pool, Encoder: encoder{}, Keyring: keys})
+	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(b.pool), Encoder: encoder{}, Keyring: keys})
 	require.NoError(t, err)
 	return &team{bundle: b, store: store, eraser: retention.Eraser{Pool: b.pool, Keyring: keys}}
 }

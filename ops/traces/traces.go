@@ -4,15 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math"
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/kafka/topicread"
@@ -31,17 +29,11 @@ type Decoder interface {
 	DecodeMessage(ctx context.Context, value []byte) (schemas.Event, error)
 }
 
-// Config configures Run. All fields except Options are required.
+// Config configures Run. All fields are required. The database is only read.
 type Config struct {
+	process.Env
 	Collector *Collector
-	// Pool connects to the database that holds the ebb schema. It is used only for reads.
-	Pool      *pgxpool.Pool
 	Decoder   Decoder
-	Brokers   []string
-	Namespace names.Namespace
-	// Options are additional Kafka client options, such as TLS and SASL.
-	Options []kgo.Opt
-	Logger  *slog.Logger
 }
 
 // Run exports traces until ctx is canceled, then returns nil. It returns an error if it cannot
@@ -50,7 +42,7 @@ func Run(ctx context.Context, cfg Config) error {
 	var next time.Time
 	started := time.Now()
 	group, err := groupconsumer.New(groupconsumer.Config{
-		Brokers: cfg.Brokers, Options: cfg.Options, Logger: cfg.Logger, Skip: isNonTerminal,
+		Env: cfg.Env, Skip: isNonTerminal,
 		Group: cfg.Namespace.TracesGroup(), Topics: []string{cfg.Namespace.Topic(schemas.AggregateSaga)},
 		Handle: func(ctx context.Context, _ map[string][16]byte, records []*kgo.Record) error {
 			next = time.Now().Add(exportInterval)

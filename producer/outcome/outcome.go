@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/kafka/topicread"
@@ -62,7 +63,7 @@ type Config struct {
 func Run(ctx context.Context, cfg Config) error {
 	c := &consumer{cfg: cfg, missing: map[int]time.Time{}}
 	group, err := groupconsumer.New(groupconsumer.Config{
-		Brokers: cfg.Brokers, Options: cfg.Options, Logger: cfg.Logger,
+		Env:   process.Env{Kafka: process.Kafka{Brokers: cfg.Brokers, Options: cfg.Options}, Logger: cfg.Logger},
 		Group: cfg.Namespace.OrderServiceGroup(), Topics: []string{cfg.Namespace.Topic(schemas.AggregateSaga)},
 		Handle: c.handle, Skip: irrelevant,
 		Ready: func(ctx context.Context) error { sleep.For(ctx, time.Until(c.next)); return ctx.Err() },

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"sync"
 	"time"
 
@@ -12,24 +11,17 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/loop"
-	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/sleep"
 )
 
-// Config configures a Checker.
+// Config configures a Checker. It needs no pool. Its DSN must be a direct connection, because the
+// lock is session-scoped. A database of another namespace is rejected.
 type Config struct {
-	// DSN locates the saga store's database. The connection must be direct, because the lock is
-	// session-scoped. Required.
-	DSN string
-	// Brokers and Options configure the Kafka client. Brokers is required.
-	Brokers []string
-	Options []kgo.Opt
-	// Namespace is the namespace of this process. A database of another one is rejected.
-	Namespace names.Namespace
+	process.Env
 	// Interval is the check interval. The default is 10s.
 	Interval time.Duration
 	// StopTimeout is how long a recovery waits for running services to exit. The default is 30s.
@@ -38,8 +30,6 @@ type Config struct {
 	ReadOnly bool
 	// Lenient admits a server with an accepted identity even if Kafka is unreachable.
 	Lenient bool
-	// Logger receives log output. If nil, logging is disabled.
-	Logger *slog.Logger
 }
 
 func (c Config) withDefaults() Config {
@@ -48,9 +38,6 @@ func (c Config) withDefaults() Config {
 	}
 	if c.StopTimeout == 0 {
 		c.StopTimeout = 30 * time.Second
-	}
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
 	}
 	return c
 }
@@ -81,10 +68,10 @@ type Checker struct {
 // New validates cfg and returns a Checker. It does not connect.
 func New(cfg Config) (*Checker, error) {
 	cfg = cfg.withDefaults()
-	if cfg.DSN == "" || len(cfg.Brokers) == 0 {
+	if cfg.DSN == "" || len(cfg.Kafka.Brokers) == 0 {
 		return nil, errors.New("dbidentity: Config.DSN and Brokers are required")
 	}
-	k, err := newKafka(cfg.Brokers, cfg.Options, cfg.Namespace.IdentityTopic())
+	k, err := newKafka(cfg.Kafka, cfg.Namespace.IdentityTopic())
 	if err != nil {
 		return nil, err
 	}
@@ -154,39 +141,38 @@ func (c *Checker) Start(ctx context.Context) error {
 // Run checks the database periodically until it is rejected, or until ctx is canceled, in which
 // case it returns nil. Once the database is admitted, Run keeps this process in the presence group.
 func (c *Checker) Run(ctx context.Context) error {
-	tick := time.NewTicker(c.cfg.Interval)
-	defer tick.Stop()
-	retry := time.NewTimer(0)
-	defer retry.Stop()
-	var failures loop.Failure
-	member := &presence{cfg: c.cfg, denied: make(chan error, 1)}
+	running, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	member := &presence{cfg: c.cfg, denied: fail}
 	defer member.leave()
-	for {
-		if err := c.announce(member); err != nil {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return nil
-		case err := <-member.denied:
-			return err
-		case <-tick.C:
-		case <-c.recheck:
-		case <-retry.C:
-		}
-		err := c.verify(ctx)
-		var rejected *RejectedError
-		switch {
-		case ctx.Err() != nil:
-			return nil
-		case errors.As(err, &rejected):
-			return err
-		}
-		failures.Observe(ctx, c.cfg.Logger, err, "failed to verify database identity")
-		if err != nil {
-			retry.Reset(min(time.Second, c.cfg.Interval))
-		}
+	if err := c.announce(member); err != nil {
+		return err
 	}
+	checks := loop.Loop{
+		Name:    "verify database identity",
+		Timeout: 2 * verifyTimeout, // a turn may have to wait for a call of Verify
+		Wake:    c.recheck,
+		Logger:  c.cfg.Logger,
+	}
+	checks.Run(running, func(ctx context.Context) error {
+		err := c.verify(ctx)
+		if _, rejected := errors.AsType[*RejectedError](err); rejected {
+			fail(err)
+			return err
+		}
+		if err := c.announce(member); err != nil {
+			fail(err)
+		}
+		checks.Interval = c.cfg.Interval
+		if err != nil {
+			checks.Interval = min(time.Second, c.cfg.Interval)
+		}
+		return err
+	})
+	if ctx.Err() != nil {
+		return nil
+	}
+	return context.Cause(running)
 }
 
 // announce joins the presence group for the admitted server. A service that has lost its database
@@ -228,11 +214,13 @@ func (c *Checker) Verified() error {
 // they start.
 func (c *Checker) Verify(ctx context.Context) error { return c.verify(ctx) }
 
+const verifyTimeout = 30 * time.Second
+
 // verify runs one check and admits or rejects the server.
 func (c *Checker) verify(ctx context.Context) error {
 	c.verifying.Lock()
 	defer c.verifying.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
 	defer cancel()
 	server, id, err := c.compareAll(ctx)
 	c.mu.Lock()

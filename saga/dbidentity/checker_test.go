@@ -34,9 +34,8 @@ type bundle struct {
 func setup(t *testing.T) *bundle {
 	t.Helper()
 	dsn := testkit.DB(t, sagastore.Migrate, testkit.SampleSource)
-	return &bundle{t: t, pool: testkit.Pool(t, dsn), cfg: dbidentity.Config{
-		DSN: dsn, Brokers: testkit.Kafka(t, map[string]int32{eventTopic: 2}),
-	}}
+	env := testkit.Env(testkit.Pool(t, dsn), testkit.Kafka(t, map[string]int32{eventTopic: 2})...)
+	return &bundle{t: t, pool: env.Pool, cfg: dbidentity.Config{Env: env}}
 }
 
 func (b *bundle) guard(change ...func(*dbidentity.Config)) *dbidentity.Checker {
@@ -72,7 +71,7 @@ func (b *bundle) exec(sql string, args ...any) {
 
 func (b *bundle) produce(topic string, value []byte, id uuid.UUID) {
 	b.t.Helper()
-	client, err := kgo.NewClient(kgo.SeedBrokers(b.cfg.Brokers...))
+	client, err := kgo.NewClient(kgo.SeedBrokers(b.cfg.Kafka.Brokers...))
 	require.NoError(b.t, err)
 	defer client.Close()
 	key := "database"
@@ -86,7 +85,7 @@ func (b *bundle) produce(topic string, value []byte, id uuid.UUID) {
 // commit commits an offset with the given metadata for the compensator's group.
 func (b *bundle) commit(offset int64, metadata string) {
 	b.t.Helper()
-	client, err := kgo.NewClient(kgo.SeedBrokers(b.cfg.Brokers...))
+	client, err := kgo.NewClient(kgo.SeedBrokers(b.cfg.Kafka.Brokers...))
 	require.NoError(b.t, err)
 	defer client.Close()
 	o := kadm.Offsets{}
@@ -97,7 +96,7 @@ func (b *bundle) commit(offset int64, metadata string) {
 // topicID returns the ID of eventTopic.
 func (b *bundle) topicID() [16]byte {
 	b.t.Helper()
-	client, err := kgo.NewClient(kgo.SeedBrokers(b.cfg.Brokers...))
+	client, err := kgo.NewClient(kgo.SeedBrokers(b.cfg.Kafka.Brokers...))
 	require.NoError(b.t, err)
 	defer client.Close()
 	topics, err := kadm.NewClient(client).ListTopics(b.t.Context(), eventTopic)
@@ -138,7 +137,7 @@ func TestG12_ConcurrentClaims(t *testing.T) {
 				assert.NoError(t, other.Verify(t.Context()))
 			}
 		})
-		checking := b.guard(func(c *dbidentity.Config) { c.Options = []kgo.Opt{kgo.WithHooks(claim)} })
+		checking := b.guard(func(c *dbidentity.Config) { c.Kafka.Options = []kgo.Opt{kgo.WithHooks(claim)} })
 		require.NoError(t, checking.Verify(t.Context()), "claimed after response %d", moment)
 		last = answers.Swap(1000) < int32(moment) // ignore later responses
 	}
@@ -273,7 +272,7 @@ func TestG12_RecordWithoutRowIsRejectedUnlessExpired(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	require.NoError(t, b.guard().Verify(t.Context()))
-	client, err := kgo.NewClient(kgo.SeedBrokers(b.cfg.Brokers...))
+	client, err := kgo.NewClient(kgo.SeedBrokers(b.cfg.Kafka.Brokers...))
 	require.NoError(t, err)
 	defer client.Close()
 	require.NoError(t, client.ProduceSync(t.Context(), &kgo.Record{

@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/names"
 )
 
@@ -27,7 +26,7 @@ const (
 // presence is a process's membership in the presence group.
 type presence struct {
 	cfg    Config
-	denied chan error // receives an authorization failure
+	denied func(error) // called with an authorization failure
 
 	instance string
 	client   *kgo.Client
@@ -42,7 +41,7 @@ func (p *presence) join(server Server) error {
 	p.leave()
 	host, _ := os.Hostname() // only shown in messages
 	ctx, cancel := context.WithCancel(context.Background())
-	client, err := kafkaclient.New(p.cfg.Brokers, p.cfg.Options,
+	client, err := p.cfg.Kafka.NewClient(
 		kgo.WithContext(ctx), kgo.WithHooks(p),
 		kgo.ClientID(fmt.Sprintf("%s_%s-%d", server.instance(), host, os.Getpid())),
 		kgo.ConsumerGroup(p.cfg.Namespace.PresenceGroup()), kgo.ConsumeTopics(p.cfg.Namespace.IdentityTopic()), kgo.DisableAutoCommit(),
@@ -75,10 +74,7 @@ func (p *presence) OnGroupManageError(err error) {
 	if !errors.Is(err, kerr.GroupAuthorizationFailed) {
 		return
 	}
-	select {
-	case p.denied <- fmt.Errorf("join consumer group %s: %w", p.cfg.Namespace.PresenceGroup(), err):
-	default:
-	}
+	p.denied(fmt.Errorf("join consumer group %s: %w", p.cfg.Namespace.PresenceGroup(), err))
 }
 
 // servicesOnOtherDatabases returns the running services that use a database other than server's.

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/topicread"
 )
@@ -39,8 +39,8 @@ type kafka struct {
 	topic  string
 }
 
-func newKafka(brokers []string, opts []kgo.Opt, topic string) (*kafka, error) {
-	client, err := kafkaclient.New(brokers, opts,
+func newKafka(cluster process.Kafka, topic string) (*kafka, error) {
+	client, err := cluster.NewClient(
 		kgo.ClientID("ebb-identity"), kgo.RequiredAcks(kgo.AllISRAcks()),
 		kgo.KeepControlRecords(), kgo.FetchMaxWait(500*time.Millisecond), kgo.MetadataMinAge(250*time.Millisecond),
 	)

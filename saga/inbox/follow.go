@@ -5,16 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/loop"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
@@ -22,12 +20,9 @@ import (
 
 // Follower runs a reader of a source's topic, and restarts it whenever the source changes.
 type Follower struct {
+	process.Env
 	Store     *sagastore.Store
 	Aggregate string
-	// Brokers and KafkaOptions configure the Kafka client.
-	Brokers      []string
-	KafkaOptions []kgo.Opt
-	Logger       *slog.Logger
 	// Create reports whether a missing topic should be created. It does not apply to a team's own
 	// topic. If nil, no topic is created.
 	Create func(ctx context.Context) bool
@@ -75,12 +70,12 @@ func (f *Follower) prepare(ctx context.Context, source *sources.Version) (*sourc
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	client, err := kafkaclient.New(f.Brokers, f.KafkaOptions)
+	client, err := f.Kafka.NewClient()
 	if err != nil {
 		return nil, err
 	}
 	defer client.Close()
-	topic := source.Topic(f.Store.Namespace())
+	topic := source.Topic(f.Namespace)
 	if !source.IsExternal() {
 		if err := topics.EnsureDefault(ctx, client, topic); err != nil {
 			f.Logger.WarnContext(ctx, "failed to create topic", "topic", topic, "error", err)

@@ -39,7 +39,7 @@ func setup(t *testing.T, dests ...Destination) *testBundle {
 	t.Helper()
 	dsn := testkit.DB(t, Migrate, testkit.SampleSource)
 	pool := testkit.Pool(t, dsn)
-	s, err := Open(Config{Pool: pool, Encoder: typeEncoder{}})
+	s, err := Open(Config{Env: testkit.Env(pool), Encoder: typeEncoder{}})
 	require.NoError(t, err)
 	b := &testBundle{Store: s, t: t, pool: pool}
 	if len(dests) > 0 {

@@ -100,7 +100,7 @@ func TestG05_ClaimsAreExclusive(t *testing.T) {
 	for n := range orders {
 		b.read("a", event(n+1, "OrderCreated", fmt.Sprint("o-", n+1), 1))
 	}
-	other, err := Open(Config{Pool: b.pool, Encoder: typeEncoder{}})
+	other, err := Open(Config{Env: testkit.Env(b.pool), Encoder: typeEncoder{}})
 	require.NoError(t, err)
 	var mu sync.Mutex
 	by, errs := map[saga.ID][]string{}, make([]error, workers)

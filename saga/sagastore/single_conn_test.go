@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 // newSingleConnStore simulates another process, with an empty catalog cache and a single
@@ -18,7 +19,7 @@ func (b *testBundle) newSingleConnStore() *testBundle {
 	pool, err := pgxpool.NewWithConfig(b.t.Context(), cfg)
 	require.NoError(b.t, err)
 	b.t.Cleanup(pool.Close)
-	s, err := Open(Config{Pool: pool, Encoder: typeEncoder{}})
+	s, err := Open(Config{Env: testkit.Env(pool), Encoder: typeEncoder{}})
 	require.NoError(b.t, err)
 	out := &testBundle{Store: s, t: b.t, pool: b.pool}
 	out.offset.Store(b.offset.Add(10))

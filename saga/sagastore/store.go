@@ -15,6 +15,7 @@ import (
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/producer/outbox"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/schemas"
@@ -27,13 +28,9 @@ type Encoder interface {
 	Encode(ctx context.Context, event schemas.Event) ([]byte, error)
 }
 
-// Config configures a Store.
+// Config configures a Store. The configuration of its pool must have been passed to Prepare.
 type Config struct {
-	// Pool connects to the database that holds the ebb schema. Its configuration must have been
-	// passed to Prepare. Required.
-	Pool *pgxpool.Pool
-	// Namespace is the namespace in which the database was migrated.
-	Namespace names.Namespace
+	process.Env
 	// Encoder encodes published events. Required.
 	Encoder Encoder
 	// Keyring is the keyring that encrypts stored events. If it is empty, events are stored
@@ -45,8 +42,6 @@ type Config struct {
 	// ConsumeTimeout is how long a planned destination may take to read an event before its saga is
 	// flagged for attention. Defaults to 15 minutes.
 	ConsumeTimeout time.Duration
-	// Logger receives operational messages. If nil, logging is disabled.
-	Logger *slog.Logger
 }
 
 // Prepare configures the store's connections to favor index scans. Every frequent statement looks
@@ -72,9 +67,6 @@ SET plan_cache_mode = force_generic_plan`
 func (c Config) withDefaults() Config {
 	if c.ConsumeTimeout == 0 {
 		c.ConsumeTimeout = 15 * time.Minute
-	}
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
 	}
 	return c
 }

@@ -300,7 +300,7 @@ func TestRecord_SerializesOnAggregateLock(t *testing.T) {
 	resume := sync.OnceFunc(func() { close(h.resume) })
 	defer resume()
 	var err error
-	b.Store, err = Open(Config{Pool: b.pool, Encoder: h})
+	b.Store, err = Open(Config{Env: testkit.Env(b.pool), Encoder: h})
 	require.NoError(t, err)
 	results := make(chan error, 2)
 	record := func(c Claimed) {
@@ -413,7 +413,7 @@ func TestG06_CommitsUndoAndEventsAtomically(t *testing.T) {
 	b := setup(t, dest("a"))
 	encoder := &failingEncoder{fails: schemas.EventSagaCompleted}
 	var err error
-	b.Store, err = Open(Config{Pool: b.pool, Encoder: encoder})
+	b.Store, err = Open(Config{Env: testkit.Env(b.pool), Encoder: encoder})
 	require.NoError(t, err)
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
 	got := b.claim("a")

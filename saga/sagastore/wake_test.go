@@ -65,7 +65,7 @@ func paused(t *testing.T) *testBundle {
 // listening.
 func (b *testBundle) otherProcess(dest string) <-chan struct{} {
 	b.t.Helper()
-	other, err := Open(Config{Pool: b.pool, Encoder: typeEncoder{}})
+	other, err := Open(Config{Env: testkit.Env(b.pool), Encoder: typeEncoder{}})
 	require.NoError(b.t, err)
 	woken, _ := other.Subscribe(dest, saga.Do)
 	ctx, stop := context.WithCancel(context.Background())

@@ -16,6 +16,7 @@ import (
 	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/inbox"
@@ -104,12 +105,23 @@ func (c Config) CheckKafka(ctx context.Context) (Kafka, error) {
 	if err != nil || c.EmbeddedKafka {
 		return k, err
 	}
-	return k, auth.Check(ctx, k.Brokers, k.Options)
+	return k, auth.Check(ctx, c.Env(k).Kafka)
 }
 
 // Identity returns the configuration of the database identity guard.
 func (c Config) Identity(k Kafka) dbidentity.Config {
-	return dbidentity.Config{DSN: c.DSN, Brokers: k.Brokers, Options: k.Options, Namespace: c.Namespace, Lenient: c.Lenient, Logger: c.Logger}
+	return dbidentity.Config{Env: c.Env(k), Lenient: c.Lenient}
+}
+
+// Env returns the environment of the process, without a pool.
+func (c Config) Env(k Kafka) process.Env {
+	return process.Env{
+		DSN:       c.DSN,
+		Kafka:     process.Kafka{Brokers: k.Brokers, Options: k.Options},
+		Namespace: c.Namespace,
+		Slot:      cmp.Or(c.Slot, c.Namespace.Slot()),
+		Logger:    cmp.Or(c.Logger, slog.New(slog.DiscardHandler)),
+	}
 }
 
 // Kafka holds the brokers, options and namespace that all Kafka clients of a process share.

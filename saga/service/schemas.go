@@ -3,10 +3,11 @@ package service
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"sync"
 	"time"
 
-	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/schemas"
 )
 
@@ -14,6 +15,7 @@ import (
 // events and therefore must not make calls. After that, it can run without the registry.
 type SchemaWaiter struct {
 	registry *schemas.Client
+	log      *slog.Logger
 	known    chan struct{} // closed once the IDs are known
 
 	mu   sync.Mutex
@@ -21,8 +23,8 @@ type SchemaWaiter struct {
 	lost error // from the last refresh that reached the registry
 }
 
-func newSchemaWaiter(registry *schemas.Client) *SchemaWaiter {
-	return &SchemaWaiter{registry: registry, known: make(chan struct{}), err: errors.New("not checked yet")}
+func newSchemaWaiter(registry *schemas.Client, log *slog.Logger) *SchemaWaiter {
+	return &SchemaWaiter{registry: registry, log: log, known: make(chan struct{}), err: errors.New("not checked yet")}
 }
 
 // Wait polls the registry until the IDs are known. It fails if the registry is reachable but lacks
@@ -44,15 +46,22 @@ func (w *SchemaWaiter) actor(ctx context.Context) error {
 	if err := w.Wait(ctx); err != nil {
 		return err
 	}
-	for sleep.For(ctx, schemaRefreshInterval) {
-		err := w.registry.Refresh(ctx)
-		if _, unavailable := errors.AsType[*schemas.UnavailableError](err); !unavailable {
-			w.mu.Lock()
-			w.lost = err
-			w.mu.Unlock()
-		}
+	refreshes := loop.Loop{
+		Name: "refresh schemas", Interval: schemaRefreshInterval, Timeout: 10 * time.Minute, WaitFirst: true, LogOnly: true, Logger: w.log,
 	}
+	refreshes.Run(ctx, w.refresh)
 	return nil
+}
+
+func (w *SchemaWaiter) refresh(ctx context.Context) error {
+	err := w.registry.Refresh(ctx)
+	if _, unavailable := errors.AsType[*schemas.UnavailableError](err); unavailable {
+		return nil // the known IDs are enough
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.lost = err
+	return err
 }
 
 // current is the readiness check. It also fails while the registry has lost the schemas.

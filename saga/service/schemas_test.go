@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"testing"
@@ -19,7 +20,7 @@ func TestSchemaWait(t *testing.T) {
 	client, err := schemas.NewClient(schemas.ClientConfig{URLs: []string{front.URL}})
 	require.NoError(t, err)
 	t.Cleanup(client.Close)
-	w := newSchemaWaiter(client)
+	w := newSchemaWaiter(client, slog.New(slog.DiscardHandler))
 	require.ErrorContains(t, w.Check(t.Context()), "waiting for the schema registry")
 
 	ctx, cancel := context.WithCancel(t.Context())

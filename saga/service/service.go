@@ -101,7 +101,7 @@ func (v Service) RunGroup(ctx context.Context, g *lifecycle.Group, ops *lifecycl
 		}
 		return all
 	}
-	reporter := &heartbeat.Reporter{DSN: v.DSN, Service: v.Name, Failures: failures, Changed: ops.Changed(), Logger: v.Logger}
+	reporter := &heartbeat.Reporter{Env: v.Env(Kafka{}), Service: v.Name, Failures: failures, Changed: ops.Changed()}
 	reporter.Ready = func() {
 		v.Logger.InfoContext(ctx, "ready")
 		if v.OnReady != nil {

@@ -1,7 +1,6 @@
 package service
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -54,15 +53,9 @@ func (s *Session) open(ctx context.Context, cfg Config, conns int32) error {
 	if s.Kafka, err = cfg.Kafka(); err != nil {
 		return err
 	}
-	s.Env = process.Env{
-		DSN:       cfg.DSN,
-		Kafka:     process.Kafka{Brokers: s.Kafka.Brokers, Options: s.Kafka.Options},
-		Namespace: cfg.Namespace,
-		Slot:      cmp.Or(cfg.Slot, cfg.Namespace.Slot()),
-		Logger:    cfg.Logger,
-	}
+	s.Env = cfg.Env(s.Kafka)
 	if len(cfg.Brokers) > 0 {
-		if s.Guard, err = dbidentity.New(cfg.Identity(s.Kafka)); err != nil {
+		if s.Guard, err = dbidentity.New(dbidentity.Config{Env: s.Env, Lenient: cfg.Lenient}); err != nil {
 			return err
 		}
 		s.OnClose(s.Guard.Close)
@@ -79,9 +72,10 @@ func (s *Session) open(ctx context.Context, cfg Config, conns int32) error {
 	if s.Keyring, err = keyring.Load(os.LookupEnv, os.ReadFile); err != nil {
 		return &ConfigError{err}
 	}
-	s.Codec, s.Schemas = schemas.NewCodec(s.Registry), newSchemaWaiter(s.Registry)
+	s.Codec = schemas.NewCodec(s.Registry)
+	s.Schemas = newSchemaWaiter(s.Registry, s.Logger)
 	s.Store, err = sagastore.Open(sagastore.Config{
-		Pool: s.Pool, Namespace: cfg.Namespace, Encoder: s.Codec, Keyring: s.Keyring, Watermark: s.Kafka.Watermark, Logger: cfg.Logger,
+		Env: s.Env, Encoder: s.Codec, Keyring: s.Keyring, Watermark: s.Kafka.Watermark,
 	})
 	return err
 }

@@ -132,7 +132,7 @@ func (p pipeline) seedDeadLetters() {
 	defer client.Close()
 	fetches := client.PollRecords(ctx, 1)
 	require.NoError(p.t, fetches.Err())
-	store, err := sagastore.Open(sagastore.Config{Pool: p.DB(), Encoder: orders.Encoder{}})
+	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(p.DB()), Encoder: orders.Encoder{}})
 	require.NoError(p.t, err)
 	for _, record := range []*kgo.Record{fetches.Records()[0], {Topic: testkit.TopicOrder, Offset: 1000, Value: []byte("\x00\xff")}} {
 		require.NoError(p.t, store.SaveDeadLetter(ctx, inbox.PositionOf(record), inbox.DeadLetter(record, "unknown schema")))

@@ -64,7 +64,7 @@ func (s stack) registerBookings(t *testing.T) {
 	t.Helper()
 	spec, err := sources.Parse("booking.yaml", []byte(bookingSource))
 	require.NoError(t, err)
-	store, err := sagastore.Open(sagastore.Config{Pool: s.DB(), Encoder: orders.Encoder{}})
+	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(s.DB()), Encoder: orders.Encoder{}})
 	require.NoError(t, err)
 	_, err = store.RegisterSource(t.Context(), spec)
 	require.NoError(t, err)

@@ -30,6 +30,7 @@ import (
 	"github.com/testcontainers/testcontainers-go/wait"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/auth"
 )
 
@@ -108,7 +109,7 @@ func checkTokenAuth(t *testing.T, broker, ca string, endpoint func(audience stri
 	defer client.Close()
 	require.NoError(t, client.Ping(t.Context()))
 	var rejected *auth.RejectedError
-	require.ErrorAs(t, auth.Check(t.Context(), []string{broker}, options("another")), &rejected)
+	require.ErrorAs(t, auth.Check(t.Context(), process.Kafka{Brokers: []string{broker}, Options: options("another")}), &rejected)
 	t.Log(rejected)
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/orders"
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
@@ -36,7 +37,7 @@ func TestOutcomeWebhook_SurvivesKillOutageAndRejection(t *testing.T) {
 	spec, err := sources.Parse("hotel.yaml", fmt.Appendf(nil,
 		"aggregate: booking\ntopic: %s\ncreated_by: placed\noutcomes: {base_url: %q, url: /outcomes}\n", topic, service.url))
 	require.NoError(t, err)
-	store, err := sagastore.Open(sagastore.Config{Pool: s.ebb.DB(), Encoder: orders.Encoder{}})
+	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(s.ebb.DB()), Encoder: orders.Encoder{}})
 	require.NoError(t, err)
 	_, err = store.RegisterSource(t.Context(), spec)
 	require.NoError(t, err)

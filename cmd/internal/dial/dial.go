@@ -17,6 +17,7 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/keyring"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -55,7 +56,7 @@ func (d Dialer) Reader(ctx context.Context) (*Reader, error) {
 		return nil, cmderr.Usage(err)
 	}
 	store, err := sagastore.Open(sagastore.Config{
-		Pool: pool, Namespace: d.Namespace, Encoder: NoEncoder{}, Keyring: keyring, Logger: d.Logger,
+		Env: process.Env{Pool: pool, Namespace: d.Namespace, Logger: d.Logger}, Encoder: NoEncoder{}, Keyring: keyring,
 	})
 	if err != nil {
 		pool.Close()

@@ -128,7 +128,7 @@ func (a AllInOne) addServices(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.
 		return err
 	}
 	p := host.NewProcess(g, s, worker.ProcessConfig{
-		Worker: "up", Batch: a.Batch, MemoryBudget: a.MemoryBudget, Grace: a.Grace, Metrics: worker.NewMetrics(ops.Registry), Logger: log,
+		Worker: "up", Batch: a.Batch, MemoryBudget: a.MemoryBudget, Grace: a.Grace, Metrics: worker.NewMetrics(ops.Registry),
 	})
 	addresses := simulatorLookup(addrs.Simulator)
 	if err := AddCompensator(g, ops, s, p, addresses, log); err != nil {

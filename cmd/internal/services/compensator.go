@@ -20,19 +20,14 @@ import (
 func AddCompensator(
 	g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session, p *worker.Process, lookup config.Lookup, log *slog.Logger,
 ) error {
-	c, err := compensator.New(compensator.Config{
-		Store: s.Store, Process: p, Lookup: lookup, Decoder: s.Codec, Brokers: s.Kafka.Brokers, KafkaOptions: s.Kafka.Options, Logger: log,
-	})
+	c, err := compensator.New(compensator.Config{Env: s.Env, Store: s.Store, Process: p, Lookup: lookup, Decoder: s.Codec})
 	if err != nil {
 		return err
 	}
 	ops.Check("undo calls", func(context.Context) error { return c.Err() })
 	ops.Check("cancels", func(context.Context) error { return c.SourcesErr() })
 	ops.Check("destination settings", host.ResolveCheck(s.Store, lookup, ""))
-	webhooks := outcomes.NewRunner(outcomes.Config{
-		Pool: s.Pool, Store: s.Store, Decoder: s.Codec, Brokers: s.Kafka.Brokers, KafkaOptions: s.Kafka.Options, Lookup: lookup,
-		Registry: ops.Registry, Logger: log,
-	})
+	webhooks := outcomes.NewRunner(outcomes.Config{Env: s.Env, Store: s.Store, Decoder: s.Codec, Lookup: lookup, Registry: ops.Registry})
 	ops.Check("outcome webhooks", func(context.Context) error { return webhooks.Err() })
 	g.Add("outcome webhooks", s.Ready(webhooks.Run))
 	g.Add("lag tracking", s.Ready(TrackLag(ops, s.Pool, s.Kafka)))

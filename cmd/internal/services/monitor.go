@@ -122,12 +122,11 @@ func AddTraces(g *lifecycle.Group, conn service.Config, pool *pgxpool.Pool, kafk
 	if err != nil {
 		return err
 	}
+	env := conn.Env(kafka)
+	env.Pool = pool
 	g.Add("traces", func(ctx context.Context) error {
 		defer registry.Close()
-		return traces.Run(ctx, traces.Config{
-			Collector: collector, Pool: pool, Decoder: schemas.NewCodec(registry), Brokers: kafka.Brokers,
-			Options: kafka.Options, Namespace: kafka.Namespace, Logger: conn.Logger,
-		})
+		return traces.Run(ctx, traces.Config{Env: env, Collector: collector, Decoder: schemas.NewCodec(registry)})
 	})
 	return nil
 }
