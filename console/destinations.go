@@ -104,15 +104,7 @@ type fileView struct {
 	destinationView
 	Versions []versionView `json:"versions"` // latest first
 	Calls    callsView     `json:"-"`
-
-	// Draft is a file submitted for comparison against recent calls. Problem is its validation
-	// error, if any.
-	Draft, Problem string              `json:"-"`
-	Comparison     *inspect.Comparison `json:"-"`
 }
-
-// Text returns the draft if there is one, and the latest file otherwise.
-func (v fileView) Text() string { return cmp.Or(v.Draft, v.Versions[0].File) }
 
 type versionView struct {
 	Version int       `json:"version"`
@@ -138,43 +130,6 @@ func (c *Console) destination(r *http.Request) (v fileView, err error) {
 		}
 	}
 	return v, err
-}
-
-// compare reports how a draft file would have handled the destination's recent calls. It has no
-// side effects.
-func (c *Console) compare(w http.ResponseWriter, r *http.Request) error {
-	var in struct {
-		File string `json:"file"`
-	}
-	isForm, err := readInput(r, &in)
-	if err != nil {
-		return &inputError{err}
-	}
-	v, err := c.destinationPage(r)
-	if err != nil {
-		return err
-	}
-	v.Draft = in.File
-	file, err := config.Parse(v.Name+".yaml", []byte(in.File))
-	if err == nil && file.Name != v.Name {
-		err = fmt.Errorf("the file is for a different destination: %s", file.Name)
-	}
-	switch {
-	case err != nil && !isForm:
-		return &inputError{err}
-	case err != nil:
-		v.Problem = err.Error()
-		return c.render(w, r, http.StatusBadRequest, "destination", layoutData{View: v})
-	}
-	result, err := inspect.Compare(r.Context(), c.Pool, c.Store, file)
-	if err != nil {
-		return err
-	}
-	if !isForm {
-		return writeJSON(w, http.StatusOK, "application/json", result)
-	}
-	v.Comparison = &result
-	return c.render(w, r, http.StatusOK, "destination", layoutData{View: v})
 }
 
 type destinationInput struct {

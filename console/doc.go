@@ -4,7 +4,7 @@
 //	GET /aggregates        the aggregates of all sources, latest first
 //	GET /aggregates/T/ID   an aggregate's steps, calls, waits, compensation and available actions
 //	GET /operations/new    preview of a bulk retry, replay or cancel, followed by its progress
-//	GET /destinations      each destination's backlog and file, and comparison with a draft
+//	GET /destinations      each destination's backlog, recent calls and file
 //	GET /deadletters       records that could not be decoded
 //	GET /simulator         the simulated destinations and their ledger, if enabled
 //	POST /api/…            all actions, including form submissions from the pages

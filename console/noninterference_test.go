@@ -2,9 +2,6 @@ package console_test
 
 import (
 	"fmt"
-	"html"
-	"net/url"
-	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -20,8 +17,7 @@ import (
 )
 
 const (
-	payWhen = `event.kind == "card"`
-	payFile = payHead + "when: " + payWhen + `
+	payFile = payHead + `when: event.kind == "card"
 request:
   url: "/pay/{{ event.pan }}"
   headers: { X-Pin: "{{ event.pin }}" }
@@ -39,7 +35,7 @@ undo:
 )
 
 // secrets holds the values that differ between two data sets. No destination receives cvv.
-type secrets struct{ pan, pin, cvv, token, setting string }
+type secrets struct{ pan, pin, cvv, token string }
 
 // withSecrets returns a console with a completed, a rejected and a compensating order and a dead
 // letter. If late is set, they were stored in plain text before the fields were redacted.
@@ -77,12 +73,6 @@ var volatile = regexp.MustCompile(`(?s)[0-9a-f]{8}-[0-9a-f-]{27}|[A-Z2-7]{26}|\d
 	`[\d.]+\x{a0}(ms|s|min)|<svg.*?</svg>|(?i:seconds?)":[\d.e-]+|` +
 	`\d\d%3A\d\d|"buckets":\[.*?\]|<details id="activity-table".*?</details>`)
 
-// compare submits payFile with one replacement as a draft.
-func (b fixture) compare(from, to string) response {
-	require.Contains(b, payFile, from)
-	return b.post("/api/destinations/pay/compare", url.Values{"file": {strings.Replace(payFile, from, to, 1)}})
-}
-
 // observe probes every read-only route with the guesses and returns the responses, keyed by
 // request.
 func (b fixture) observe(sagaID string, guesses []string) map[string]string {
@@ -92,11 +82,6 @@ func (b fixture) observe(sagaID string, guesses []string) map[string]string {
 		seen[volatile.ReplaceAllString(request, "~")] = volatile.ReplaceAllString(fmt.Sprint(a.status, a.header, a.text), "~")
 	}
 	get := func(path string) { record(path, b.get(path)) }
-	compare := func(from, to string) {
-		got := b.compare(from, to)
-		require.True(b, got.status == 200 || strings.Contains(to, "${"), "invalid draft %s: %s", to, got.text)
-		record(from+to, got)
-	}
 	for _, value := range append([]string{"1", "2", "3"}, guesses...) {
 		fill := strings.NewReplacer("{$}", "", "{type}", "order", "{id}", value, "{saga}", sagaID,
 			"{type}", "order", "{name}", "pay", "{action}", "cancel")
@@ -112,51 +97,18 @@ func (b fixture) observe(sagaID string, guesses []string) map[string]string {
 			get(filter + value)
 		}
 	}
-	for _, guess := range guesses {
-		for _, value := range []string{"event.pan", "event.payer.pin", "event.cvv", "json(event.payer)"} {
-			compare(payWhen, fmt.Sprintf("%s.contains(%q)", value, guess))
-		}
-		compare(payWhen, fmt.Sprintf("event.exists(name, json(event[name]).contains(%q))", guess))
-		compare(`card: "{{ event.pan }}"`, fmt.Sprintf("card: %q", guess))
-		compare("/pay/{{ event.pan }}", "/pay/"+guess)
-		compare("{{ event.pin }}", guess)
-		compare("{{ event.pin }}", fmt.Sprintf("{{ event.pin == '%s' }}", guess))
-		compare("/refund/{{ response.token }}", "/refund/"+guess)
-		compare("has(response.id)", fmt.Sprintf("response.token == %q || response.echo == %[1]q || request.card == %[1]q", guess))
-		compare("has(response.id)", fmt.Sprintf("body.contains(%q)", guess))
-	}
-	// The diff shows rendered values.
-	for _, value := range []string{"event", "event.cvv", "event.payer", "size(event.pan)"} {
-		compare("event.currency", value)
-	}
-	for _, value := range []string{"event", "request", "response", "response.echo", "body", "header['content-length']"} {
-		compare("request.card", value)
-	}
-	compare(payWhen, "number(event.pan) < 5000000000000000")
-	compare("{{ event.pin }}", "{{ number(event.pin) }}")
-	compare("{{ event.pin }}", strings.Repeat("x", 4080)+"{{ event.pan }}") // probes the length
-	for _, reference := range []string{"${env:PAY_SETTING}", "${file:secrets/setting}"} {
-		compare("${env:PAY_URL}", reference)
-		compare("{{ event.pin }}", "x"+reference)
-		compare("undo:", `auth: { bearer: "`+reference+"\" }\nundo:")
-	}
 	return seen
 }
 
 func TestResponses_IndependentOfRedactedValues(t *testing.T) {
-	a := secrets{pan: "4111111111111111", pin: "7391", cvv: "737", token: "tok_alpha", setting: "http://pay"}
+	t.Parallel()
+	a := secrets{pan: "4111111111111111", pin: "7391", cvv: "737", token: "tok_alpha"}
 	other := secrets{pan: "5500005555555559123", pin: "x20", cvv: "8642", token: "tok_bravo_2"}
 	guesses := []string{a.pan, a.pan[:5], a.pin, a.cvv, a.token}
-	setup(t).get("/api/status") // loads openapi.yaml before the directory changes
 	for name, late := range map[string]bool{"redacted from the start": false, "redacted later": true} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			observe := func(s secrets) map[string]string {
-				t.Chdir(t.TempDir())
-				t.Setenv("PAY_SETTING", s.setting)
-				if s.setting != "" {
-					require.NoError(t, os.Mkdir("secrets", 0o700))
-					require.NoError(t, os.WriteFile("secrets/setting", []byte(s.setting), 0o600))
-				}
 				b, sagaID := withSecrets(t, s, late)
 				return b.observe(sagaID, guesses)
 			}
@@ -169,41 +121,9 @@ func TestResponses_IndependentOfRedactedValues(t *testing.T) {
 	}
 }
 
-func TestSearchAndCompare_UseVisibleValues(t *testing.T) {
+func TestSearch_MatchesVisibleValuesOfRedactedCalls(t *testing.T) {
 	t.Parallel()
 	b, _ := withSecrets(t, secrets{pan: "4111111111111111", pin: "7391", token: "tok_alpha"}, false)
 	require.Len(t, b.search("ch_1").Matches, 3)
 	require.Len(t, b.search("Kim").Matches, 3)
-	for _, c := range []struct{ from, to, want string }{
-		{"", "", "(3): no differences"},
-		{"{{ event.currency }}", "EUR", "no differences"},
-		{"{{ event.currency }}", "USD", `<del>- request body.currency: "EUR"</del><ins>+ request body.currency: "USD"</ins>`},
-		{"event.pin", "event.cvv", "+ request header X-Pin: ***(event.cvv)"},
-		{payWhen, `event.payer.name == "Kim"`, "no differences"},
-		{payWhen, `event.currency == "USD"`, "no request: when is false"},
-		{payWhen, "has(event.pan)", "not compared: a condition reads event.pan"},
-		{"status == 402", `response.id == "ch_1"`, "request status 200 is rejected instead of succeeded"},
-		{"has(response.id)", `response.token != ""`, "not compared: a result rule of the request reads a value that is redacted"},
-		{"/refund/", "/refunds/", "+ undo url: ${env:PAY_URL}/refunds/***(response.token)"},
-		{"{{ response.id }}", "{{ response.idd }}", "undo fails to render: body.charge"},
-	} {
-		require.Contains(t, html.UnescapeString(b.compare(c.from, c.to).text), c.want, c.to)
-	}
-}
-
-func TestCompare_ShowsResultAndUndo(t *testing.T) {
-	t.Parallel()
-	b := setup(t)
-	const event = `{"kind":"card","currency":"EUR","pan":"4111","pin":"1","payer":"<b>"}`
-	b.charge(b.registerFile(payFile), event, 200, `{"id":"ch_1","token":"tok_1"}`)
-	for _, c := range []struct{ from, to, want string }{
-		{"", "", "(1): no differences"},
-		{"response.token", "response.id", "<del>- undo url: ${env:PAY_URL}/refund/tok_1</del><ins>+ undo url: ${env:PAY_URL}/refund/ch_1</ins>"},
-		{"response.token", "response.tokn", "undo fails to render: url"},
-		{"request.card", "header['content-type']", "+ undo body.source: &#34;text/plain"},
-		{"request.card", "event.payer", "+ undo body.source: &#34;&lt;b&gt;&#34;"},
-		{"has(response.id)", "has(response.uid)", "request status 200 is parked instead of succeeded"},
-	} {
-		require.Contains(t, b.compare(c.from, c.to).text, c.want, c.to)
-	}
 }

@@ -413,27 +413,6 @@ paths:
                   latency: { $ref: "#/components/schemas/Latency" }
                   latest: { type: array, items: { $ref: "#/components/schemas/Call" } }
         default: { $ref: "#/components/responses/Problem" }
-  /api/destinations/{name}/compare:
-    post:
-      tags: [destinations]
-      summary: Compare a draft file with the latest 1,000 calls
-      description: Uses the draft to render the requests, including the undo, and classify the stored responses. No requests are sent.
-        `changes` lists the `old` and `new` value of each differing `field` in the example.
-      x-role: operator
-      parameters: [{ $ref: "#/components/parameters/Name" }]
-      requestBody:
-        required: true
-        content: { application/json: { schema: { type: object, required: [file], additionalProperties: false, properties: { file: { type: string } } } } }
-      responses:
-        "200":
-          description: The differences, most frequent first
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [calls, differences]
-                properties: { calls: { type: integer }, differences: { type: array, items: { type: object, required: [what, calls, aggregate, example, changes] } } }
-        default: { $ref: "#/components/responses/Problem" }
   /api/destinations/{name}/compensate:
     get:
       tags: [destinations]

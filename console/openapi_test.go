@@ -83,7 +83,7 @@ func TestAPI_AcceptsJSON(t *testing.T) {
 
 func TestAPI_ReportsMissingBodyAsProblem(t *testing.T) {
 	t.Parallel()
-	a := withOutcomes(t).post("/api/destinations/to-booking/compare", nil)
+	a := withOutcomes(t).post("/api/destinations/to-booking/pause", nil)
 	require.Equal(t, 400, a.status)
 	require.Equal(t, "application/problem+json", a.header.Get("Content-Type"))
 }

@@ -4,7 +4,6 @@ import (
 	"html"
 	"net/http/httptest"
 	"net/url"
-	"os"
 	"strings"
 	"testing"
 
@@ -72,22 +71,6 @@ func TestDestination_TimedPause(t *testing.T) {
 	require.NotContains(t, b.get("/destinations").text, "paused")
 	require.Equal(t, 404, b.post("/api/destinations/partner/pause", form).status)
 	require.Equal(t, 400, b.post("/api/destinations/inventory/pause", url.Values{"reason": {"x"}, "for": {"soon"}}).status)
-}
-
-func TestCompare_DoesNotApplyDraft(t *testing.T) {
-	t.Parallel()
-	b := setup(t)
-	b.parked("Gateway timeout")
-	source, err := os.ReadFile("../consumers/inventory.yaml")
-	require.NoError(t, err)
-	a := b.post("/api/destinations/inventory/compare", url.Values{"file": {string(source)}})
-	require.Equal(t, 200, a.status)
-	require.Contains(t, a.text, "latest calls (1): no differences")
-	a = b.post("/api/destinations/inventory/compare", url.Values{"file": {"destination: <b>"}})
-	require.Equal(t, 400, a.status)
-	require.Contains(t, a.text, "inventory.yaml:1")
-	require.Contains(t, a.text, "destination: &lt;b&gt;</textarea>")
-	require.Contains(t, b.get("/api/destinations/inventory").text, `"version":1,`)
 }
 
 func TestDeadLetters_ShowAndDismiss(t *testing.T) {

@@ -59,7 +59,6 @@ var routeTable = []route{
 	{"GET", "/api/destinations", signin.Viewer, query((*Console).destinations)},
 	{"GET", "/api/destinations/{name}", signin.Viewer, query((*Console).destination)},
 	{"GET", "/api/destinations/{name}/calls", signin.Viewer, query((*Console).recentCalls)},
-	{"POST", "/api/destinations/{name}/compare", signin.Operator, (*Console).compare},
 	{"POST", "/api/destinations/{name}/{action}", signin.Operator, actionHandler((*Console).changeDestination)},
 	{"GET", "/destinations/{name}/compensate", signin.Operator, staticPage("plan", (*Console).holdPage)},
 	{"GET", "/api/destinations/{name}/compensate", signin.Operator, query((*Console).planHold)},

@@ -54,7 +54,6 @@ var parameters = map[string]string{
 	"POST /api/operations/{id}/{action}":       "reason=r",
 	"POST /api/deadletters/redrive":            "reason=r&plan=",
 	"POST /api/deadletters/dismiss":            "reason=r&plan=",
-	"POST /api/destinations/{name}/compare":    "file=",
 	"POST /api/destinations/{name}/compensate": "reason=r&plan=",
 	"POST /api/destinations/{name}/{action}":   "reason=r&for=",
 	"POST /api/simulator":                      "reason=r&rates[billing.charge]=&rejections[billing]=&rates[=&rates]=",

@@ -10,8 +10,6 @@ import (
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/dryrun"
-	"github.com/ebbline/ebb/consumers/render"
-	"github.com/ebbline/ebb/saga"
 )
 
 const payFile = `destination: pay
@@ -212,39 +210,5 @@ func TestTry_AddsTheNextCall(t *testing.T) {
 	for _, text := range []string{"", "{}", "pol 200", "20 {}", "callback 200 {}", "@" + dir + "/body", "200 @missing"} {
 		_, err := dryrun.ParseSample(text)
 		require.Error(t, err, text)
-	}
-}
-
-func TestCompare(t *testing.T) {
-	t.Parallel()
-	past := func(dir saga.Direction, queried bool, outcome saga.Outcome, body string) dryrun.PastResponse {
-		response := render.StoredResponse(200, nil, []byte(body), false)
-		return dryrun.PastResponse{Response: response, Direction: dir, Queried: queried, Outcome: outcome.String()}
-	}
-	lookedUp := past(saga.Do, true, saga.OutcomePending, `{"id":"ch_1","state":"open"}`)
-	h := dryrun.History{Input: render.Input{Event: []byte(`{"id":7,"total":99.90}`), Key: "k"}, UndoKey: "u", Responses: []dryrun.PastResponse{
-		lookedUp,
-		past(saga.Do, true, saga.OutcomeSucceeded, `{"id":"ch_1","state":"paid"}`),
-		past(saga.Undo, false, saga.OutcomeSucceeded, `{"state":"done"}`),
-	}}
-	for _, c := range []struct{ from, to, summary, diff string }{
-		{"idempotent: true", "idempotent: true\ntimeout: 1s", "", ""},
-		{"'USD'", "'KWD'", "different request form", "- request form.amount: 9990\n+ request form.amount: 99900"},
-		{"total > 0", "total > 100", "no request: when is false: event.total > 100", "+ request result: skipped"},
-		{"url: /refunds\n", "url: /v2/refunds\n", "different undo url", "+ undo url: ${env:PAY_URL}/v2/refunds"},
-		{`amount: "{{ event.total }}"`, `amount: "{{ request.amount }}"`, "different undo body", "+ undo body.amount: 9990"},
-		{`charge: "{{ response.id }}"`, `charge: "{{ response.idd }}"`, "undo fails to render: body.charge: response.idd: no such key: idd",
-			"- undo url: ${env:PAY_URL}/refunds\n+ undo result: parked"},
-		{"/charges/{{", "/v2/charges/{{", "different poll url", "+ poll url: ${env:PAY_URL}/v2/charges/ch_1"},
-		{`== "paid" }`, `== "captured" }`, "poll status 200 is unknown instead of succeeded",
-			"- poll status 200: succeeded, matched poll.result[0]"},
-		{`== "done"`, `== "refunded"`, "undo status 200 is parked instead of succeeded", "no result rule matches"},
-		{"data.first()", "items.first()", "not compared: lookup.record differs, and only its result is stored",
-			"+ lookup record: response.items"},
-	} {
-		require.Contains(t, payFile, c.from)
-		got := dryrun.Compare(parse(t, payFile), parse(t, strings.Replace(payFile, c.from, c.to, 1)), h)
-		require.Equal(t, c.summary, got.Summary)
-		require.Contains(t, strings.Join(changeLines(got.Changes), "\n"), c.diff)
 	}
 }

@@ -1,6 +1,6 @@
 // Package dryrun runs a destination file without calling the destination: it renders requests with
 // package render and classifies given responses with package classify, as live calls do. It backs
-// `ebb config test` and the console's comparison of a draft with past calls.
+// `ebb config test`.
 //
 // Nothing is sent, and references to the environment are not resolved.
 package dryrun
@@ -55,16 +55,11 @@ func (c Call) Explanation() string {
 type step struct {
 	spec    *config.Spec
 	in      render.Input
-	undoKey string
 	request render.Rendered
 	// pending holds the latest pending response in each direction, and success the latest successful
 	// response of the forward call.
 	pending map[saga.Direction]*render.Response
 	success *render.Response
-}
-
-func newStep(s *config.Spec, in render.Input, undoKey string) *step {
-	return &step{spec: s, in: in, undoKey: undoKey, request: render.Do(s, in), pending: map[saga.Direction]*render.Response{}}
 }
 
 // sampleStep returns the step for a test case's event.
@@ -80,7 +75,7 @@ func sampleStep(s *config.Spec, c config.TestCase) (*step, error) {
 		}
 		in.Responses[name] = render.StoredResponse(0, nil, body, false)
 	}
-	return newStep(s, in, "test-undo-key"), nil
+	return &step{spec: s, in: in, request: render.Do(s, in), pending: map[saga.Direction]*render.Response{}}, nil
 }
 
 // splitKind returns the direction of a call, and "request", "poll", "lookup" or "callback".
@@ -122,7 +117,7 @@ var errGoHandler = errors.New("only the input of a Go handler can be tested")
 func (s *step) input(dir saga.Direction) render.Input {
 	in := s.in
 	if dir == saga.Undo {
-		in.Key = s.undoKey
+		in.Key = "test-undo-key"
 	}
 	return in
 }

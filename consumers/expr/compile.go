@@ -46,7 +46,6 @@ type Expr struct {
 	result  *types.Type
 	program cel.Program
 	reads   []Read
-	isPath  bool
 }
 
 // String returns the source on one line.
@@ -64,14 +63,6 @@ func (e *Expr) Reads(variable string) bool {
 
 // Paths lists the values that the expression reads, in source order. Do not modify the result.
 func (e *Expr) Paths() []Read { return e.reads }
-
-// Path returns the value that the expression reads if it does nothing else, as in event.a[0].
-func (e *Expr) Path() (Read, bool) {
-	if !e.isPath {
-		return Read{}, false
-	}
-	return e.reads[0], true
-}
 
 // IsOptional reports whether the result is known to be an optional.
 func (e *Expr) IsOptional() bool { return e.result.TypeName() == types.OptionalType.TypeName() }
@@ -126,7 +117,6 @@ func Compile(source string, variables []string) (*Expr, error) {
 	}
 	c := newCompiler(source, variables, parsed.NativeRep())
 	root := parsed.NativeRep().Expr()
-	_, isPath := c.path(root, nil)
 	if c.prepare(root, nil, use{}); c.err != nil {
 		return nil, c.err
 	}
@@ -134,7 +124,7 @@ func Compile(source string, variables []string) (*Expr, error) {
 	if issues.Err() != nil {
 		return nil, firstIssue(source, issues)
 	}
-	e := &Expr{source: source, result: checked.OutputType(), reads: c.reads, isPath: isPath}
+	e := &Expr{source: source, result: checked.OutputType(), reads: c.reads}
 	root = checked.NativeRep().Expr()
 	c.lower(root)
 	// The program is planned without the checker's results: they describe the tree before it was

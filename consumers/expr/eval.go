@@ -107,15 +107,15 @@ func (ev *Evaluator) Each(e *Expr, name string, cost int, f func() error) error 
 		return e.failed(bad)
 	}
 	for _, item := range items {
-		if err := ev.With(name, Value{item}, f); err != nil {
+		if err := ev.with(name, Value{item}, f); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// With calls f with a loop variable bound to v.
-func (ev *Evaluator) With(name string, v Value, f func() error) error {
+// with calls f with a loop variable bound to v.
+func (ev *Evaluator) with(name string, v Value, f func() error) error {
 	ev.locals = append(ev.locals, local{name, v.val})
 	defer func() { ev.locals = ev.locals[:len(ev.locals)-1] }()
 	return f()

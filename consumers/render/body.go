@@ -1,7 +1,6 @@
 package render
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 
@@ -23,7 +22,6 @@ func (r *renderer) body(call *config.Call) (_ []byte, _ config.Encoding, err err
 	case err != nil:
 	case !present:
 		err = emptyOptional(call.Body.Text.Whole())
-	case r.masked != nil: // stand-ins have arbitrary types
 	case encoding == config.EncodingText && out[0] != '"' && strings.Contains(call.MediaType(), "json"):
 		encoding = config.EncodingJSON
 	default:
@@ -65,11 +63,7 @@ func (r *renderer) appendValue(out []byte, v config.Value) (_ []byte, present bo
 		return append(out, '}'), true, nil
 	}
 	if e := v.Text.Whole(); e != nil {
-		result, present, err := r.AppendJSON(out, e)
-		if r.masked.hides(e, err) {
-			return jsondoc.AppendString(out, r.masked.standIn(e)), true, nil
-		}
-		return result, present, err
+		return r.AppendJSON(out, e)
 	}
 	text, err := r.expandRequired(v.Text, nil)
 	return jsondoc.AppendString(out, text), true, err
@@ -89,10 +83,6 @@ func (r *renderer) appendItem(out []byte, item config.Value) ([]byte, error) {
 		return out, err
 	}
 	err := r.Each(item.For.List, item.For.Variable, len(item.Fields), once)
-	if _, inItem := errors.AsType[*renderError](err); !inItem && r.masked.hides(item.For.List, err) {
-		out = jsondoc.AppendString(jsondoc.AppendComma(out), r.masked.standIn(item.For.List))
-		err = r.With(item.For.Variable, expr.Unavailable("the list is hidden"), once)
-	}
 	return out, err
 }
 
@@ -110,8 +100,6 @@ func (r *renderer) expand(t config.Template, filter func(string) (string, error)
 		}
 		value, present, err := r.Evaluator.Text(part.Expr)
 		switch {
-		case r.masked.hides(part.Expr, err):
-			value = r.masked.standIn(part.Expr)
 		case err != nil:
 			return "", false, err
 		case !present && t.Whole() != nil:

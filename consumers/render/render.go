@@ -7,8 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ebbline/ebb/consumers/expr"
-
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/saga"
 )
@@ -55,8 +53,6 @@ type Input struct {
 	CreatedAt time.Time
 	// Responses holds the successful responses of upstream destinations, by name. See StoredResponse.
 	Responses map[string]Response
-
-	masked *maskedEvent // see Masked
 }
 
 // Rendered is a rendered request, or the reason there is none.
@@ -67,9 +63,6 @@ type Rendered struct {
 	Outcome saga.Outcome
 	// Reason explains Outcome. It never contains event or response values.
 	Reason string
-	// Hidden is the path of a value that a route's condition needs and that a masked input does not
-	// reveal. If it is set, the route is unknown.
-	Hidden string
 }
 
 func parked(reason string) Rendered { return Rendered{Outcome: saga.OutcomeParked, Reason: reason} }
@@ -77,23 +70,20 @@ func parked(reason string) Rendered { return Rendered{Outcome: saga.OutcomeParke
 // Do chooses the route and renders the call. If a condition cannot be evaluated, the step is parked.
 func Do(s *config.Spec, in Input) Rendered {
 	r := Scope{Destination: s.Name, Input: in}.renderer()
-	if r.masked != nil {
-		return r.maskedRoute(s)
-	}
 	if r.eventNode() == nil {
 		return parked("event is not valid UTF-8 JSON")
 	}
-	return r.route(s, r.Test)
+	return r.route(s)
 }
 
 // route renders the first route whose condition is true.
-func (r *renderer) route(s *config.Spec, test func(*expr.Expr) (bool, error)) Rendered {
+func (r *renderer) route(s *config.Spec) Rendered {
 	var reasons []string
 	for i := range s.Routes {
 		route, name := &s.Routes[i], "when"
 		matches, err := true, error(nil)
 		if route.When != nil {
-			matches, err = test(route.When)
+			matches, err = r.Test(route.When)
 		}
 		if matches {
 			return r.request(s, &route.Call, i)

@@ -52,14 +52,10 @@ type renderer struct {
 	*expr.Evaluator
 	event  *jsondoc.Node
 	values map[string]expr.Value
-	masked *maskedEvent // Input.masked
 }
 
 func (s Scope) renderer() *renderer {
-	r := &renderer{Scope: s, values: map[string]expr.Value{}, masked: s.Input.masked}
-	if r.masked != nil {
-		r.event = &r.masked.root
-	}
+	r := &renderer{Scope: s, values: map[string]expr.Value{}}
 	r.Evaluator = expr.NewEvaluator(func(name string) expr.Value {
 		v, known := r.values[name]
 		if !known {
@@ -87,10 +83,10 @@ func (r *renderer) variable(name string) expr.Value {
 		if r.eventNode() == nil {
 			return expr.Unavailable("the event is not available as JSON")
 		}
-		return expr.Document(r.event, r.masked != nil)
+		return expr.Document(r.event, false)
 	case expr.Request:
 		if root := jsondoc.Parse(r.Request.Body); root != nil {
-			return expr.Document(root, r.masked != nil)
+			return expr.Document(root, false)
 		}
 		return expr.Unavailable("the request has no body")
 	case expr.Key:

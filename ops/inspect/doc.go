@@ -17,8 +17,8 @@
 //   - A dead letter's key, headers and value are the exact bytes read from Kafka.
 //   - A field is masked if either the step's version or the latest version of the destination file
 //     redacts it. If neither version is known, nothing is shown (G13).
-//   - Search and Compare read only masked data and never decrypt an event. Only an admin may
-//     match the customer and search IDs of a confidential event.
+//   - A search reads only masked data and never decrypts an event. Only an admin may match the
+//     customer and search IDs of a confidential event.
 //
 // # Failure behavior
 //

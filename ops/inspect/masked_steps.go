@@ -16,17 +16,8 @@ import (
 // maskedStep is the part of a step that users may read.
 type maskedStep struct {
 	destination string
-	direction   saga.Direction
-	request     *render.Request  // nil if there is none, or if it is too large to mask
-	responses   []maskedResponse // oldest first
-}
-
-// maskedResponse is the response of an attempt.
-type maskedResponse struct {
-	sagastore.AttemptView
-	Body []byte
-	// omitted is true if the body was not read, because it is too large or too old.
-	omitted bool
+	request     *render.Request // nil if there is none, or if it is too large to mask
+	responses   [][]byte        // bodies, oldest first
 }
 
 // steps returns the masked steps of sagas. It omits steps that cannot be masked.
@@ -61,7 +52,7 @@ func (m masks) steps(ctx context.Context, db Database, versions Versions, ids []
 		for _, dir := range []saga.Direction{saga.Do, saga.Undo} {
 			if x := stored[stepKey{saga.ID(c.Saga).String(), c.Destination, dir.String()}]; x != nil {
 				if request, err := m.apply(x, files...); err == nil {
-					out[c.Saga] = append(out[c.Saga], maskedStep{c.Destination, dir, request, x.responses()})
+					out[c.Saga] = append(out[c.Saga], maskedStep{c.Destination, request, x.responses()})
 				}
 			}
 		}
@@ -69,13 +60,13 @@ func (m masks) steps(ctx context.Context, db Database, versions Versions, ids []
 	return out, nil
 }
 
-func (x *exchange) responses() (out []maskedResponse) {
-	for i, a := range x.attempts {
-		if b := x.responseBodies[i]; a.Status > 0 || len(b.content) > 0 {
-			out = append(out, maskedResponse{a, b.content, b.size > maxBodySize || i < len(x.attempts)-maxResponses})
+func (x *exchange) responses() (bodies [][]byte) {
+	for _, b := range x.responseBodies {
+		if len(b.content) > 0 {
+			bodies = append(bodies, b.content)
 		}
 	}
-	return out
+	return bodies
 }
 
 // Redacts reports whether any version of any destination redacts fields or cannot be parsed. If so,

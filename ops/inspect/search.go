@@ -321,7 +321,7 @@ func (s *search) verify(ctx context.Context, m masks, ids []pgtype.UUID) error {
 		add(MatchEvent, "", fieldOfBody(event, s.value))
 		for _, step := range steps[id] {
 			for _, response := range step.responses {
-				add(MatchResponse, step.destination, fieldOfBody(response.Body, s.value))
+				add(MatchResponse, step.destination, fieldOfBody(response, s.value))
 			}
 		}
 		for _, step := range steps[id] {

@@ -5,7 +5,6 @@ package browser
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -84,19 +83,6 @@ func TestConsole_BulkTasks(t *testing.T) {
 	})
 	require.Equal(t, 1, s.effects(id, simulator.CRM, simulator.Do))
 	require.Len(t, s.sim.Effects(simulator.Filter{Destination: simulator.CRM}), 1, "canceled bookings are excluded")
-
-	b.open("/destinations/crm")
-	b.expand("Edit a draft and compare")
-	// typing is slow
-	run(b, chromedp.Evaluate[string](fmt.Sprintf("document.querySelector('#file').value = %q",
-		strings.NewReplacer("/deals,", "/v2/deals,", "has(response.id)", "has(response.uid)", "/{{ response.id", "/{{ response.uid").
-			Replace(crmFile))))
-	b.click("#draft button")
-	b.waitText("#comparison", "differences found")
-	b.waitText("td", "undo fails to render")
-	b.waitText(".diff ins", "/v2/deals")
-	b.checkPage("comparison")
-	require.Equal(t, 1, s.effects(id, simulator.CRM, simulator.Do), "nothing was sent")
 }
 
 // The source file has the wrong path for the event type, and is then corrected.
