@@ -30,7 +30,7 @@ func (f changeFlags) approveSelection(e *env, r *dial.Reader, s bulk.Selection, 
 	return f.approve(e, r.Pool, s.Action, s.Target(), func() (preview, error) {
 		plan, err := bulk.Preview(e.ctx, inspectConfig(r.Pool, r.Store), s, rate, scan)
 		if blocked := plan.Blocked(); blocked != nil && !f.DryRun {
-			err = fmt.Errorf("%w; see `ebb why %s`", blocked, escape(suggest.Quote(plan.Aggregate().String())))
+			err = fmt.Errorf("%w; see %s", blocked, suggest.Why(plan.Aggregate().String()).Code())
 		}
 		return previewOf(plan), err
 	})
@@ -67,7 +67,7 @@ func (f bulkFlags) run(e *env, s bulk.Selection, scan bulk.Backfill) error {
 		return err
 	}
 	err = printOne(e, o, func(w io.Writer, o bulk.Operation) {
-		fmt.Fprintf(w, "operation %d: %s %s, %d total; see `ebb operation show %d`\n", o.ID, o.Action, escape(o.Selection), o.Items, o.ID)
+		fmt.Fprintf(w, "operation %d: %s %s, %d total; see %s\n", o.ID, o.Action, escape(o.Selection), o.Items, suggest.ShowOperation(o.ID).Code())
 		if s.Action == bulk.Cancel {
 			fmt.Fprintln(w, "Anything that changes before its turn is not canceled, and is reported by `ebb status`.")
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -219,7 +220,7 @@ func printApplied(w io.Writer, a connector.Applied) {
 	}
 	fmt.Fprintf(w, "connector %s: %s\n", name, summary)
 	if a.State == connector.Paused || a.State == connector.Stopped {
-		fmt.Fprintf(w, "run %s to resume it\n", connector.Command("admin connector restart", a.Source))
+		fmt.Fprintf(w, "run %s to resume it\n", suggest.RestartConnector(a.Source).Code())
 	}
 	if a.Note != "" {
 		fmt.Fprintln(w, a.Note)

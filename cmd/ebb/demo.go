@@ -16,6 +16,7 @@ import (
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/runfile"
+	"github.com/ebbline/ebb/internal/suggest"
 )
 
 type demoCmd struct {
@@ -63,7 +64,7 @@ func (c *demoCmd) Run(e *env) error {
 		return err
 	}
 	ctx, cancel := context.WithTimeoutCause(e.ctx, c.Timeout,
-		fmt.Errorf("some orders did not finish within %s; see `ebb saga list --state RUNNING`", c.Timeout))
+		fmt.Errorf("some orders did not finish within %s; see %s", c.Timeout, suggest.ListSagas("OPEN").Code()))
 	defer cancel()
 	d := demo.Demo{Orders: c.Orders, First: c.First, KeyPrefix: "demo", Concurrency: 8, API: api, Simulator: sim, Out: e.stdout}
 	err = d.Run(ctx)

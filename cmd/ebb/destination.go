@@ -11,6 +11,7 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -134,8 +135,8 @@ func (c *destinationCompensateCmd) Run(e *env) error {
 			fmt.Fprintf(w, "%s is no longer on hold\n", c.Name)
 			return
 		}
-		fmt.Fprintf(w, "still on hold: %d that failed or changed after the preview; see `ebb destination compensate %s --dry-run`\n",
-			h.Held, c.Name)
+		fmt.Fprintf(w, "still on hold: %d that failed or changed after the preview; see %s\n",
+			h.Held, suggest.CompensateHeld(c.Name).DryRun().Code())
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"unicode/utf8"
 
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/inspect"
 )
 
@@ -77,7 +78,8 @@ func printDeadLetterGroups(w io.Writer, groups []inspect.DeadLetterGroup) {
 // printRedriveHint suggests the commands to redrive or dismiss dead letters if n is positive.
 func printRedriveHint(w io.Writer, n int) {
 	if n > 0 {
-		fmt.Fprintln(w, "to reprocess after fixing the cause: ebb dlq retry --dry-run; to dismiss: ebb dlq dismiss --dry-run")
+		fmt.Fprintf(w, "to reprocess after fixing the cause: %s; to dismiss: %s\n",
+			suggest.RetryDeadLetters("").DryRun(), suggest.DismissDeadLetters().DryRun())
 	}
 }
 

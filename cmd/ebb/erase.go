@@ -16,6 +16,7 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/keyring"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/retention"
@@ -145,7 +146,7 @@ func (r eraseResult) incomplete() error {
 	}
 	if len(r.Unsearched) > 0 {
 		problems = append(problems, "some events could not be searched; look up the customer's aggregates in the service, "+
-			"and erase each with `ebb admin erase TYPE/ID --reason TEXT`")
+			"and erase each with "+suggest.Erase("SOURCE/ID").Code())
 	}
 	if len(problems) == 0 {
 		return nil

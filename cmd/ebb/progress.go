@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/bulk"
 )
 
@@ -71,14 +72,14 @@ func followOperation(e *env, interval time.Duration, id int64, read func() (bulk
 	defer bar.clear()
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
-	interrupted := fmt.Errorf("operation %d is still running; see `ebb operation show %d`", id, id)
+	interrupted := fmt.Errorf("operation %d is still running; see %s", id, suggest.ShowOperation(id).Code())
 	for {
 		p, err := read()
 		switch {
 		case e.ctx.Err() != nil:
 			return interrupted
 		case err != nil:
-			return fmt.Errorf("operation %d has started, but its progress is unavailable: %w; see `ebb operation show %d`", id, err, id)
+			return fmt.Errorf("operation %d has started, but its progress is unavailable: %w; see %s", id, err, suggest.ShowOperation(id).Code())
 		case p.State != bulk.Running:
 			bar.clear()
 			printOperation(e.stdout, p)

@@ -12,6 +12,7 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/reconcile"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/schemas"
@@ -103,9 +104,9 @@ func (c *reconcileCmd) failure(report *reconcile.Report) error {
 	}
 	var problems []error
 	for _, source := range slices.Sorted(maps.Keys(lost)) {
-		fix := fmt.Sprintf("run `ebb recover --source %s --since %s`", source, c.Since)
+		fix := "run " + suggest.RecoverSince(source, report.From).Code()
 		if source == "" {
-			fix = fmt.Sprintf("stop all services, then run `ebb recover --since %s`", c.Since)
+			fix = "stop all services, then " + fix
 		}
 		problems = append(problems, fmt.Errorf("%d rows are missing from Kafka: %s to republish them", lost[source], fix))
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/recovery"
 	"github.com/ebbline/ebb/ops/republish"
 	"github.com/ebbline/ebb/producer/postgres"
@@ -278,7 +279,8 @@ func printRecovery(w io.Writer, r *recovery.Report) {
 		fmt.Fprintf(w, "skipped     %d orders whose IDs are already in use: %v\n", len(d.ConflictingIDs), d.ConflictingIDs)
 	}
 	if r.Err() == nil {
-		fmt.Fprintln(w, "services can be started; run `ebb saga list --attention` to list sagas that require operator action")
+		fmt.Fprintf(w, "services can be started; run %s to list sagas that require operator action\n",
+			suggest.ListSagasNeedingAttention().Code())
 	}
 }
 

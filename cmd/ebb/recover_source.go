@@ -10,6 +10,7 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/recovery"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
@@ -69,7 +70,7 @@ func (c *recoverCmd) printSource(w io.Writer, s *recovery.SourceResult) {
 	}
 	if con := s.Connector; con != nil && con.State == connector.Stopped && s.Err() == nil {
 		fmt.Fprintf(w, "connector %s is stopped: run %s to resume it, unless you use the relay\n",
-			con.Name, connector.Command("admin connector restart", s.Source))
+			con.Name, suggest.RestartConnector(s.Source).Code())
 	}
 }
 

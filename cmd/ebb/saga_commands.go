@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
@@ -72,7 +73,7 @@ func withDecisionHint(err error, id saga.ID) error {
 	case errors.Is(err, resolve.ErrUnconfirmed):
 		return cmderr.Usage(fmt.Errorf("%w; pass it with --response FILE, or accept a manual undo with --without-response", err))
 	}
-	return fmt.Errorf("%w; see `ebb saga show %s`", err, id)
+	return fmt.Errorf("%w; see %s", err, suggest.ShowSaga(id.String()).Code())
 }
 
 func anySaga(sagastore.SagaView) bool { return true }

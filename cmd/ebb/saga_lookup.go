@@ -27,8 +27,8 @@ func findSaga(ctx context.Context, cfg inspect.StatusConfig, name string, match 
 	}
 	switch len(matches) {
 	case 0:
-		return saga.ID{}, fmt.Errorf("%w: not found in any of the %d sagas of %s %s; see `ebb saga show %s`",
-			saga.ErrNoStep, len(views), key.Type, escape(key.ID), escape(suggest.Quote(key.String())))
+		return saga.ID{}, fmt.Errorf("%w: not found in any of the %d sagas of %s %s; see %s",
+			saga.ErrNoStep, len(views), key.Type, escape(key.ID), suggest.ShowSaga(key.String()).Code())
 	case 1:
 		return saga.ParseID(matches[0].ID)
 	}

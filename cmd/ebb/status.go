@@ -230,7 +230,7 @@ func (c *whyCmd) Run(e *env) error {
 		printLine(w, "  ", "next", a.Next)
 		printLine(w, "  ", "event", a.Event)
 		if a.Order != "" {
-			printLine(w, "  ", "more", "ebb saga show "+suggest.Quote(a.Ref()))
+			printLine(w, "  ", "more", suggest.ShowSaga(a.Ref()).String())
 		}
 		if len(a.Matches) > 1 {
 			for _, m := range a.Matches {
@@ -242,7 +242,7 @@ func (c *whyCmd) Run(e *env) error {
 		}
 	})
 	if err == nil && a.Ambiguous() {
-		return cmderr.Usage(fmt.Errorf("the ID is ambiguous; specify the type, as in `ebb why %s`", escape(suggest.Quote(a.Matches[0].Ref()))))
+		return cmderr.Usage(fmt.Errorf("the ID is ambiguous; specify the type, as in %s", suggest.Why(a.Matches[0].Ref()).Code()))
 	}
 	return err
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -133,9 +134,9 @@ func (e *GapError) Error() string {
 
 // Fix returns the operator's next step.
 func (e *GapError) Fix() string {
-	fix := fmt.Sprintf("run `ebb recover --source %s` to send the missed events", e.Source)
+	fix := "run " + suggest.Recover(e.Source).Code() + " to send the missed events"
 	if e.NoTable {
-		return fmt.Sprintf("recreate it and %s, or run `ebb source remove %s --force` if it is retired", fix, e.Source)
+		return fmt.Sprintf("recreate it and %s, or run %s if it is retired", fix, suggest.ForceRemoveSource(e.Source).Code())
 	}
 	return fix
 }

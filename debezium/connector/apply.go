@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/internal/suggest"
 )
 
 // ApplyOptions configures [Apply].
@@ -77,8 +78,8 @@ func AwaitRunning(ctx context.Context, client *Client, a Applied, timeout time.D
 			return status, &FailedError{Name: name, Source: a.Source, Cause: Cause(status.Failure())}
 		}
 		if !sleep.For(ctx, 200*time.Millisecond) {
-			return status, fmt.Errorf("connector %s is not running after %s (state: %s); see `ebb status --all`",
-				name, timeout, cmp.Or(string(status.OverallState()), "-"))
+			return status, fmt.Errorf("connector %s is not running after %s (state: %s); see %s",
+				name, timeout, cmp.Or(string(status.OverallState()), "-"), suggest.StatusAll().Code())
 		}
 	}
 }

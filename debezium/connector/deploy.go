@@ -7,6 +7,7 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -37,7 +38,7 @@ func ApplySource(ctx context.Context, client *Client, main Config, dsn string, v
 		}
 		// It would keep publishing with the previous mapping.
 		result.Action = "stopped"
-		result.Note += ", after " + Command("recover", v.Aggregate)
+		result.Note += ", after " + suggest.Recover(v.Aggregate).Code()
 		return result, unlessDryRun(ctx, opts, func(ctx context.Context) error { return StopAndWait(ctx, client, name) })
 	}
 	layout, err := readLayout(ctx, v.Spec, dsn)
@@ -139,8 +140,8 @@ func CheckResume(ctx context.Context, spec *sources.Spec, own, mainSlot string) 
 		return fmt.Errorf("check slot %s: %w", slot, err)
 	}
 	if !exists {
-		return fmt.Errorf("slot %s does not exist, so events are not being captured; run `ebb admin connector apply --source %s --stopped`, "+
-			"then `ebb recover --source %[2]s`", slot, spec.Aggregate)
+		return fmt.Errorf("slot %s does not exist, so events are not being captured; run %s, then %s",
+			slot, suggest.StopConnector(spec.Aggregate).Code(), suggest.Recover(spec.Aggregate).Code())
 	}
 	ebb, err := pgsession.Connect(ctx, own, "ebb-connector")
 	if err != nil {

@@ -3,6 +3,8 @@ package connector
 import (
 	"fmt"
 	"strings"
+
+	"github.com/ebbline/ebb/internal/suggest"
 )
 
 // UnreachableError indicates that no worker responded at the URL.
@@ -68,14 +70,5 @@ type FailedError struct {
 }
 
 func (e *FailedError) Error() string {
-	return fmt.Sprintf("connector %s failed: %s; fix the cause, then run %s", e.Name, e.Cause, Command("admin connector restart", e.Source))
-}
-
-// Command returns an ebb command, in backquotes, that applies to the connector of a source, or to
-// the main connector if source is empty.
-func Command(name, source string) string {
-	if source != "" {
-		name += " --source " + source
-	}
-	return "`ebb " + name + "`"
+	return fmt.Sprintf("connector %s failed: %s; fix the cause, then run %s", e.Name, e.Cause, suggest.RestartConnector(e.Source).Code())
 }

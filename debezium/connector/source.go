@@ -13,6 +13,7 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -20,7 +21,7 @@ import (
 type NeedsRelayError struct{ Source, Reason string }
 
 func (e *NeedsRelayError) Error() string {
-	return fmt.Sprintf("Debezium cannot stream source %s: %s; stream it with `ebb run relay --source %[1]s`", e.Source, e.Reason)
+	return fmt.Sprintf("Debezium cannot stream source %s: %s; stream it with %s", e.Source, e.Reason, suggest.RunRelay(e.Source).Code())
 }
 
 // CheckSource returns a [*NeedsRelayError] if Debezium cannot stream the source's table. It returns

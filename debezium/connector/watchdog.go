@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"regexp"
 	"time"
+
+	"github.com/ebbline/ebb/internal/suggest"
 )
 
 // Slot is the position of the replication slot. The zero value means that it could not be read.
@@ -107,7 +109,7 @@ func (w *Watchdog) Observe(o Observation) Decision {
 	w.trackProgress(o)
 	switch trace := o.Status.Failure(); {
 	case o.Slot.Lost || SlotGone(trace):
-		fix := "run " + Command("recover", w.rules.Source)
+		fix := "run " + suggest.Recover(w.rules.Source).Code()
 		if w.rules.Source == "" {
 			fix = "stop all services and " + fix
 		}
@@ -127,7 +129,7 @@ func (w *Watchdog) Observe(o Observation) Decision {
 	return Decision{NoAction, ""}
 }
 
-func (w *Watchdog) restartCommand() string { return Command("admin connector restart", w.rules.Source) }
+func (w *Watchdog) restartCommand() string { return suggest.RestartConnector(w.rules.Source).Code() }
 
 // Restarted records that the caller performed the restart requested by Observe.
 func (w *Watchdog) Restarted(at time.Time) {

@@ -18,6 +18,7 @@ import (
 	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/producer/outbox"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -103,8 +104,8 @@ func (c *Canary) Healthy() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if waited := c.oldest(); c.problem == nil && waited > c.cfg.MaxLatency {
-		return fmt.Errorf("an event committed %s ago has not reached Kafka: check the slot (ebb status --all) and the relay or connector",
-			waited.Round(time.Second))
+		return fmt.Errorf("an event committed %s ago has not reached Kafka: check the slot and the relay or connector with %s",
+			waited.Round(time.Second), suggest.StatusAll().Code())
 	}
 	return c.problem
 }

@@ -3,6 +3,8 @@ package monitor
 import (
 	"fmt"
 	"time"
+
+	"github.com/ebbline/ebb/internal/suggest"
 )
 
 // Thresholds for reporting a problem.
@@ -56,9 +58,9 @@ func FindProblems(s Slot, m Progress) []Problem {
 	}
 	add(s.ActivePID == 0, Problem{Inactive, false,
 		fmt.Sprintf("replication slot %s has no reader and is retaining %s of WAL", s.Name, formatBytes(s.Retained)),
-		"start the relay (ebb run relay) or the connector (ebb status --all)"})
+		"start `ebb run relay`, or check the connector with " + suggest.StatusAll().Code()})
 	add(s.LagBytes() > maxLag, Problem{Lagging, false, fmt.Sprintf("replication slot %s is %s behind", s.Name, formatBytes(s.LagBytes())),
-		"run `ebb status --all` to check that the slot's reader is running and Kafka accepts writes"})
+		"run " + suggest.StatusAll().Code() + " to check that the slot's reader is running and Kafka accepts writes"})
 	add(m.Stalled > maxStalled, Problem{Stalled, false, fmt.Sprintf("replication slot %s has not advanced for %s and is %s behind",
 		s.Name, m.Stalled.Round(time.Second), formatBytes(s.LagBytes())),
 		"run `ebb admin connector restart` or restart the relay; a stalled connector can still report RUNNING"})

@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/suggest"
 )
 
 // Publication is the ID of publication problems.
@@ -34,7 +36,7 @@ func PublicationProblems(ctx context.Context, db pgsession.Database, name string
 	if err != nil {
 		return nil, fmt.Errorf("read publication %s: %w", name, err)
 	}
-	const fix = "run ebb admin migrate, then ebb recover --since TIME to publish the missed events"
+	fix := "run `ebb admin migrate`, then " + suggest.RecoverSince("", time.Time{}).Code() + " to publish the missed events"
 	var out []Problem
 	if !right {
 		out = append(out, Problem{Publication, true, fmt.Sprintf(

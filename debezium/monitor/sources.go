@@ -19,6 +19,7 @@ import (
 	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -170,7 +171,7 @@ func (w *sourceWatch) verify(ctx context.Context, status connector.Status) (conn
 		err = errors.Join(err, w.cfg.Client.Stop(ctx, w.cfg.Name))
 	}
 	return connector.Hold, errors.Join(fmt.Errorf("the database was restored or replaced (%s), so the connector would skip events; "+
-		"it stays stopped until you run `ebb recover --source %s`", reason, w.source.Aggregate), err)
+		"it stays stopped until you run %s", reason, suggest.Recover(w.source.Aggregate).Code()), err)
 }
 
 // checkOptions returns an error if the connector does not use the registered mapping.
@@ -189,7 +190,7 @@ func (w *sourceWatch) checkOptions(ctx context.Context) error {
 	}
 	if changes := want.UnsafeOptions(have); len(changes) > 0 {
 		return fmt.Errorf("option %s does not match version %d of the source; run %s",
-			changes[0].Key, w.source.Number, connector.Command("admin connector apply", w.source.Aggregate))
+			changes[0].Key, w.source.Number, suggest.ApplyConnector(w.source.Aggregate).Code())
 	}
 	return nil
 }

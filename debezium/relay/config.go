@@ -13,6 +13,7 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -87,9 +88,9 @@ func (c Config) ForSource(spec *sources.Spec) (_ Config, err error) {
 // recoverCommand returns the quoted command that repairs the stream.
 func (c Config) recoverCommand() string {
 	if c.Source != nil {
-		return "`ebb recover --source " + c.Source.Aggregate + "`"
+		return suggest.Recover(c.Source.Aggregate).Code()
 	}
-	return "`ebb recover`"
+	return suggest.Recover("").Code()
 }
 
 // stallAfter is how long records may wait for Kafka, or the server may be silent, before Healthy

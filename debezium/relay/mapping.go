@@ -15,6 +15,7 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
 )
@@ -248,8 +249,8 @@ func (s *stream) awaitTable(ctx context.Context) (t *table, err error) {
 // MappingFix returns the advice for a table that no longer matches its source's mapping.
 func MappingFix(spec *sources.Spec, err *TableError) string {
 	if err.Missing { // a registered source cannot be applied with another table name
-		return fmt.Sprintf("if the table was renamed, rename it back to %s; if it was dropped, recreate it and run `ebb recover --source %s`, "+
-			"or run `ebb source remove %[2]s --force` if it is retired", err.Table, spec.Aggregate)
+		return fmt.Sprintf("if the table was renamed, rename it back to %s; if it was dropped, recreate it and run %s, "+
+			"or run %s if it is retired", err.Table, suggest.Recover(spec.Aggregate).Code(), suggest.ForceRemoveSource(spec.Aggregate).Code())
 	}
 	return fmt.Sprintf("change the table back, or correct %s and run `ebb source apply`; no rows are lost", spec.File)
 }

@@ -384,7 +384,7 @@ func (s *stream) skipRow(ctx context.Context, relation uint32, err error) error 
 		return bad
 	}
 	bad.fix = fmt.Sprintf("to skip these rows, run ALTER PUBLICATION %s DROP TABLE %s; then reinsert the skipped events, or stream "+
-		"the table as a source (see ebb source add --help)", cfg.Publication, bad.Table)
+		"the table as a source (see `ebb source add --help`)", cfg.Publication, bad.Table)
 	for {
 		var all, published bool
 		if err := s.queryRow(`SELECT puballtables, EXISTS (SELECT FROM pg_get_publication_tables(pubname::text) t WHERE t.relid = $2)

@@ -146,5 +146,21 @@ func RemoveSource(source string) Command { return command("source remove", sourc
 // ForceRemoveSource unregisters a source and discards the rows that have not been streamed.
 func ForceRemoveSource(source string) Command { return RemoveSource(source).with("--force") }
 
+// RestartConnector restarts or resumes the connector of a source, or Ebb's own if source is empty.
+func RestartConnector(source string) Command {
+	return command("admin connector restart").withValue("--source", source)
+}
+
+// ApplyConnector creates or updates the connector of a source, or all connectors if source is empty.
+func ApplyConnector(source string) Command {
+	return command("admin connector apply").withValue("--source", source)
+}
+
+// StopConnector is like [ApplyConnector], and leaves the connector stopped for a recovery.
+func StopConnector(source string) Command { return ApplyConnector(source).with("--stopped") }
+
+// Erase erases the data of an aggregate given as SOURCE/ID.
+func Erase(aggregate string) Command { return command("admin erase", aggregate).withReason() }
+
 // RunRelay streams the outbox of a source, or Ebb's own if source is empty.
 func RunRelay(source string) Command { return command("run relay").withValue("--source", source) }

@@ -282,9 +282,9 @@ func republishHint(source *sources.Version, r *kgo.Record, err error) string {
 	if !invalid || !identified || source.Removed || !source.HasStream() || source.Outbox.RowsDeleted() || r.Timestamp.IsZero() {
 		return ""
 	}
-	since := r.Timestamp.UTC().AddDate(0, 0, -1).Format(time.DateOnly) // a row may be older than its record
-	return "; if the outbox row is valid, republish it with `ebb recover --source " + source.Aggregate + " --since " + since +
-		"`, then dismiss the dead letter"
+	since := r.Timestamp.AddDate(0, 0, -1) // a row may be older than its record
+	return "; if the outbox row is valid, republish it with " + suggest.RecoverSince(source.Aggregate, since).Code() +
+		", then dismiss the dead letter"
 }
 
 // preview returns the recipients of a redriven event, or "" if there are none.
@@ -296,8 +296,8 @@ func (r Redriver) preview(ctx context.Context, set sources.Set, e *sagastore.Eve
 	case r.Store.RedriveCancels(e):
 		return strings.Join(append([]string{"cancels its " + e.Aggregate.Type}, destinations...), ", "), nil
 	case len(destinations) == 0 && sagastore.EventKindOf(set.Get(e.Aggregate.Type).Spec, e.Type) == saga.Canceling:
-		return "", skipError("the cancel predates canceled_by; if it still applies, run `ebb saga cancel " + suggest.Quote(e.Aggregate.String()) +
-			" --reason TEXT`, then dismiss it")
+		return "", skipError("the cancel predates canceled_by; if it still applies, run " + suggest.Cancel(e.Aggregate.String()).Code() +
+			", then dismiss it")
 	case len(destinations) == 0:
 		return "", nil
 	case e.NoPayload != nil:

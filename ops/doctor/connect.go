@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/schemas"
 )
 
@@ -85,7 +86,7 @@ func (d *Doctor) checkPlugin(ctx context.Context) ([]Finding, error) {
 		return nil, errors.Join(err, scanErr)
 	}
 	return []Finding{{Level: Error, What: fmt.Sprintf("Debezium %s loses rows from interleaved transactions on restart", version),
-		Fix: "install Debezium 3.7.0.Final or later, then run ebb recover --since TIME"}}, nil
+		Fix: "install Debezium 3.7.0.Final or later, then run " + suggest.RecoverSince("", time.Time{}).Code()}}, nil
 }
 
 func (d *Doctor) checkConnectorState(ctx context.Context) ([]Finding, error) {

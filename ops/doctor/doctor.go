@@ -113,7 +113,7 @@ func errorFinding(err error) Finding {
 		return Finding{Level: Skip, What: skipped.reason}
 	}
 	if pgsession.NeedsDirect(err) {
-		return Finding{Level: Skip, What: "not checked: " + err.Error(), Fix: "run ebb status --all with a direct connection to PostgreSQL"}
+		return Finding{Level: Skip, What: "not checked: " + err.Error(), Fix: "run this command with a direct connection to PostgreSQL"}
 	}
 	if pgErr, ok := errors.AsType[*pgconn.PgError](err); ok {
 		switch pgErr.Code {
@@ -122,7 +122,7 @@ func errorFinding(err error) Finding {
 		case "42501":
 			return Finding{
 				Level: Error, What: "check failed: " + pgErr.Message,
-				Fix: "run ebb status --all with a database role that has read access, such as the one for ebb admin migrate",
+				Fix: "run this command with a database role that has read access, such as the one for `ebb admin migrate`",
 			}
 		}
 	}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/ebbline/ebb/debezium/monitor"
 	"github.com/ebbline/ebb/internal/kafkaclient"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/kafka/topicread"
 	"github.com/ebbline/ebb/kafka/topics"
@@ -201,7 +202,7 @@ func (o readOffset) compare(k retainedRange) Finding {
 			What: fmt.Sprintf("%s ends at offset %d, but %s has read up to %d: Kafka has lost records, so the consumer will stop",
 				at, end.Offset, o.Reader, o.Next)}
 	case o.Next < start.Offset:
-		return Finding{ID: "readers.lost", Level: Error, Fix: "stop all services, then run ebb recover --since TIME",
+		return Finding{ID: "readers.lost", Level: Error, Fix: "stop all services, then run " + suggest.RecoverSince("", time.Time{}).Code(),
 			What: fmt.Sprintf("%d records in %s were deleted before %s read them", start.Offset-o.Next, at, o.Reader)}
 	case expires && o.Next < fresh.Offset:
 		return Finding{ID: "readers.lag", Level: Error,

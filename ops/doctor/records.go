@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -22,7 +23,7 @@ func (d *Doctor) checkRecords(ctx context.Context) ([]Finding, error) {
 	var out []Finding
 	for _, g := range groups {
 		out = append(out, Finding{ID: "records.dead", Level: Warn, What: fmt.Sprintf("%d dead letters from %s: %s", g.Count, g.Topic, g.Reason),
-			Fix: "fix the cause, then run ebb dlq retry --topic " + g.Topic + " --reason TEXT; list them with ebb dlq list"})
+			Fix: "fix the cause, then run " + suggest.RetryDeadLetters(g.Topic).Code() + "; list them with `ebb dlq list`"})
 	}
 	cancels, err := d.checkCancels(ctx)
 	if out = append(out, cancels...); err != nil {
@@ -37,7 +38,7 @@ WHERE state = 'PARKED' AND reason_code IN ($1, $2) GROUP BY 1, 2 ORDER BY 1, 2`,
 	var steps int
 	var tooLarge bool
 	_, err = pgx.ForEachRow(rows, []any{&destination, &tooLarge, &steps, &reason}, func() error {
-		fix := fmt.Sprintf(`fix the cause, then run ebb saga retry --destination %s --cause "failed to decode event" --reason TEXT`, destination)
+		fix := "fix the cause, then run " + suggest.RetryAll(destination, "failed to decode event").Code()
 		if tooLarge {
 			fix = "run ebb status for the command that skips the event"
 		}

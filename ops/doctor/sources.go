@@ -98,7 +98,7 @@ func (d *Doctor) checkSourceServer(ctx context.Context, spec *sources.Spec) (out
 	}
 	if bypass != "" {
 		out = append(out, Finding{ID: "role.row_security", Level: Error, Fix: bypass,
-			What: "row-level security applies to " + spec.Outbox.Table + ", so `ebb recover` and `ebb recover --dry-run` cannot read it with this role"})
+			What: "row-level security applies to " + spec.Outbox.Table + ", so `ebb recover` cannot read it with this role"})
 	}
 	privileges, err := roleFindings(ctx, conn, role, []string{spec.Outbox.Table}, func(role string) string {
 		schema, _, _ := strings.Cut(spec.Outbox.Table, ".")

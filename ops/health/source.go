@@ -19,6 +19,7 @@ import (
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -117,14 +118,14 @@ func (p Probe) checkDatabase(ctx context.Context, spec *sources.Spec, s *Source)
 		err = p.checkTable(ctx, db, spec, s)
 	}
 	if err != nil {
-		s.fail(SourceUnchecked, "failed to check its database: "+err.Error(), "run `ebb status --all`")
+		s.fail(SourceUnchecked, "failed to check its database: "+err.Error(), "run "+suggest.StatusAll().Code())
 		return "not checked"
 	}
 	s.Slot = &slot
 	for _, problem := range monitor.FindProblems(slot, monitor.Progress{}) {
 		switch problem.ID {
 		case monitor.Missing, monitor.Lost:
-			problem.Fix = "run `ebb recover --source " + spec.Aggregate + "` to recreate the slot and publish the missed events"
+			problem.Fix = "run " + suggest.Recover(spec.Aggregate).Code() + " to recreate the slot and publish the missed events"
 			if problem.ID == monitor.Lost {
 				problem.Fix += "; increase max_slot_wal_keep_size"
 			}
@@ -133,7 +134,7 @@ func (p Probe) checkDatabase(ctx context.Context, spec *sources.Spec, s *Source)
 				continue // starting a reader would not help
 			}
 			problem.Fatal = true
-			problem.Fix = fmt.Sprintf("start `ebb run relay --source %s`, or with Debezium, run `ebb admin connector apply`", spec.Aggregate)
+			problem.Fix = fmt.Sprintf("start %s, or with Debezium, run %s", suggest.RunRelay(spec.Aggregate).Code(), suggest.ApplyConnector("").Code())
 		}
 		s.Problems = append(s.Problems, problem)
 	}
@@ -174,7 +175,7 @@ func (p Probe) addReports(spec *sources.Spec, s *Source) {
 		s.fail(SourceStopped, failure, "if the error persists, fix its cause; streaming resumes automatically")
 	case s.Unchecked && !covered:
 		s.fail(SourceUnchecked, "its database was not checked, and no running relay or monitor reports on it",
-			"set "+spec.Outbox.Database+" for this process, or start `ebb run relay --source "+spec.Aggregate+"`")
+			"set "+spec.Outbox.Database+" for this process, or start "+suggest.RunRelay(spec.Aggregate).Code())
 	}
 }
 
@@ -217,7 +218,7 @@ func (p Probe) checkTopic(ctx context.Context, spec *sources.Spec, s *Source) st
 			"create it or start its producer; if the name is wrong, correct "+spec.File+" and run `ebb source apply`")
 		return "missing"
 	case err != nil:
-		s.fail(SourceUnchecked, "failed to check topic "+topic+": "+err.Error(), "run `ebb status --all`")
+		s.fail(SourceUnchecked, "failed to check topic "+topic+": "+err.Error(), "run "+suggest.StatusAll().Code())
 		return "not checked"
 	}
 	latest, err := admin.ListMaxTimestampOffsets(ctx, topic) // needs Kafka 3.0 (KIP-734)

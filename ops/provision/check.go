@@ -16,6 +16,7 @@ import (
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
@@ -102,8 +103,8 @@ func (j *job) checkOrdering(ctx context.Context) error {
 	}
 	return reject("fields.version cannot be added or removed, because new events could not be ordered among the stored ones. "+
 		"Restore the file, or start a new source once no existing %s can be canceled: pause the service's writes, "+
-		"run `ebb source remove %[1]s`, give this file and its destinations another aggregate name "+
-		"(with aggregate_value if fields.aggregate is set), apply them, and then resume writes", j.spec.Aggregate)
+		"run %s, give this file and its destinations another aggregate name "+
+		"(with aggregate_value if fields.aggregate is set), apply them, and then resume writes", j.spec.Aggregate, suggest.RemoveSource(j.spec.Aggregate).Code())
 }
 
 func moveError(previous *sources.Version, from, to string) error {
@@ -112,7 +113,7 @@ func moveError(previous *sources.Version, from, to string) error {
 			"or run `ebb source remove %[1]s` first", previous.Aggregate)
 	}
 	return reject("changing from %s to %s could lose or repeat events. Restore the file, or move the source: pause the service's writes, "+
-		"run `ebb source remove %s`, apply this file, and then resume writes", from, to, previous.Aggregate)
+		"run %s, apply this file, and then resume writes", from, to, suggest.RemoveSource(previous.Aggregate).Code())
 }
 
 func (j *job) checkTable(ctx context.Context) error {
@@ -173,7 +174,7 @@ func (j *job) checkRegisteredStream(ctx context.Context) error {
 	default:
 		return cdc.CheckSource(ctx, j.Pool, j.conn, j.spec, j.Slot)
 	}
-	return reject("%s, so events may be missing; run `ebb recover --source %s`", problem, j.spec.Aggregate)
+	return reject("%s, so events may be missing; run %s", problem, suggest.Recover(j.spec.Aggregate).Code())
 }
 
 func (j *job) checkTopic(ctx context.Context) error {
@@ -197,7 +198,7 @@ func (j *job) checkTopic(ctx context.Context) error {
 	case !exists && !j.spec.HasStream():
 		return fmt.Errorf("topic %s does not exist; check its name, or create it (Ebb only reads it)", topic)
 	case !exists && j.active():
-		return j.tolerateGap(reject("topic %s was deleted, so events may be missing; run `ebb recover --source %s`", topic, j.spec.Aggregate))
+		return j.tolerateGap(reject("topic %s was deleted, so events may be missing; run %s", topic, suggest.Recover(j.spec.Aggregate).Code()))
 	case j.previous.Topic(j.Namespace) != topic:
 		return j.checkDrained(ctx, admin, j.previous.Topic(j.Namespace))
 	}

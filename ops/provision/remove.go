@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
 )
@@ -47,7 +48,7 @@ func Remove(ctx context.Context, cfg Config, aggregate string, force bool) (Remo
 		}
 		if j.active() && !force {
 			if err := j.checkStreamed(ctx, unreachable); err != nil {
-				return Removal{}, fmt.Errorf("%w; to discard unstreamed rows, run `ebb source remove %s --force`", err, aggregate)
+				return Removal{}, fmt.Errorf("%w; to discard unstreamed rows, run %s", err, suggest.ForceRemoveSource(aggregate).Code())
 			}
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/saga/inbox"
 )
 
@@ -60,8 +61,8 @@ type SlotBehindError struct {
 }
 
 func (e *SlotBehindError) Error() string {
-	return fmt.Sprintf("slot %s did not confirm the latest rows within %s; start the relay or connector and retry, or run ebb status --all",
-		e.Slot, e.Waited)
+	return fmt.Sprintf("slot %s did not confirm the latest rows within %s; start the relay or connector and retry, or run %s",
+		e.Slot, e.Waited, suggest.StatusAll().Code())
 }
 
 // NoSlotError means that the slot does not exist.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -80,7 +81,7 @@ func (c Config) compareSource(ctx context.Context, spec *sources.Spec, report *R
 	}
 	if o.Start.IsZero() && len(found.Missing) > 0 {
 		return incomparable(fmt.Sprintf("%d rows have no record, but it is unknown which rows predate the source; "+
-			"run `ebb recover --source %s --since %s` to decide on them", len(found.Missing), spec.Aggregate, report.From.Format(time.RFC3339)))
+			"run %s to decide on them", len(found.Missing), suggest.RecoverSince(spec.Aggregate, report.From).Code()))
 	}
 	report.Rows, report.Records, report.Copies = report.Rows+len(rows), report.Records+found.Records, report.Copies+found.Copies
 	report.Missing = append(report.Missing, found.Missing...)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/republish"
 )
 
@@ -32,7 +33,7 @@ type NoConnectorError struct {
 func (e *NoConnectorError) Error() string {
 	return fmt.Sprintf("connector %s does not exist in Kafka Connect; nothing was changed. Create it with "+
 		"%s and run %s again, or pass --connect= if you use the relay",
-		e.Name, connector.Command("admin connector apply --stopped", e.Source), connector.Command("recover", e.Source))
+		e.Name, suggest.StopConnector(e.Source).Code(), suggest.Recover(e.Source).Code())
 }
 
 // FindConnector reads the state and position of a connector. It returns a [*NoConnectorError] if
@@ -52,7 +53,7 @@ func FindSourceConnector(ctx context.Context, client *connector.Client, name, so
 	if err != nil {
 		return nil, fmt.Errorf(
 			"%w; nothing was changed. Run %s again when the connector is available, or pass --connect= if you use the relay",
-			err, connector.Command("recover", source))
+			err, suggest.Recover(source).Code())
 	}
 	lsn, err := client.Position(ctx, name)
 	if err != nil {

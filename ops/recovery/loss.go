@@ -3,6 +3,8 @@ package recovery
 import (
 	"fmt"
 	"time"
+
+	"github.com/ebbline/ebb/internal/suggest"
 )
 
 // Loss is data that recovery cannot restore, or a period in which data loss cannot be ruled out.
@@ -27,10 +29,10 @@ type LossError struct {
 func (e *LossError) Error() string {
 	const layout = time.DateTime + "Z"
 	msg := fmt.Sprintf("cannot account for all events between %s and %s; services remain stopped. "+
-		"Reconcile that period with your external systems, then run `ebb recover --accept-loss`",
-		e.From.UTC().Format(layout), e.To.Add(time.Second-1).UTC().Format(layout))
+		"Reconcile that period with your external systems, then run %s",
+		e.From.UTC().Format(layout), e.To.Add(time.Second-1).UTC().Format(layout), suggest.AcceptLoss("").Code())
 	if e.Unproven {
-		msg += ". If you are certain that the database has every commit, run `ebb recover --nothing-lost` instead"
+		msg += ". If you are certain that the database has every commit, run " + suggest.RecoverNothingLost().Code() + " instead"
 	}
 	return msg
 }

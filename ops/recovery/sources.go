@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/republish"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
@@ -79,7 +80,7 @@ func recoverSource(ctx context.Context, cfg Config, spec *sources.Spec, verify b
 		return out
 	}
 	if _, pending := errors.AsType[republish.PendingError](err); !pending && !verify {
-		err = fmt.Errorf("%w; then run `ebb recover --source %s`", err, spec.Aggregate)
+		err = fmt.Errorf("%w; then run %s", err, suggest.Recover(spec.Aggregate).Code())
 	}
 	out.err, out.Error = fmt.Errorf("source %s: %w", spec.Aggregate, err), err.Error()
 	return out

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/relay"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/reconcile"
 	"github.com/ebbline/ebb/sources"
 )
@@ -71,8 +72,8 @@ func (s *Source) findTable(ctx context.Context) (err error) {
 	}
 	o := s.outbox
 	if !o.Exists() {
-		return fmt.Errorf("table %s does not exist; recreate it, or run `ebb source remove %s --force` if it is retired",
-			s.spec.Outbox.Table, s.spec.Aggregate)
+		return fmt.Errorf("table %s does not exist; recreate it, or run %s if it is retired",
+			s.spec.Outbox.Table, suggest.ForceRemoveSource(s.spec.Aggregate).Code())
 	}
 	s.lose(o.Gap)
 	if o.Moved {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/reconcile"
 	"github.com/ebbline/ebb/saga"
 )
@@ -163,7 +164,7 @@ func (s *Source) findLost(ctx context.Context, h *history, rows []row) error {
 		return err
 	}
 	if s.cfg.NothingLost {
-		return fmt.Errorf("the table has lost %d events; run `ebb recover --source %s` without --nothing-lost", len(c.lost), r.Source)
+		return fmt.Errorf("the table has lost %d events; run %s without --nothing-lost", len(c.lost), suggest.Recover(r.Source).Code())
 	}
 	for _, e := range c.lost {
 		r.Lost = append(r.Lost, LostEvent{e.ID, r.Source + "/" + e.AggregateID, e.Type, e.at, e.amount, e.currency, e.state})

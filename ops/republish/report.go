@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/ebbline/ebb/internal/suggest"
 )
 
 // SourceReport describes the recovery of one source.
@@ -59,16 +61,17 @@ func (e PendingError) Error() string { return string(e) }
 func (r *SourceReport) pending(acceptLoss bool) error {
 	var steps []string
 	if len(r.Held) > 0 {
-		steps = append(steps, fmt.Sprintf("%d rows are held: run `ebb recover --source %s --release %[2]s` to send them in the listed order, "+
-			"or pass --release %[2]s:ID,%[2]s:ID to choose the rows and their order, and --skip-held to never send the rest", len(r.Held), r.Source))
+		steps = append(steps, fmt.Sprintf("%d rows are held: run %s to send them in the listed order, "+
+			"or pass --release %[3]s:ID,%[3]s:ID to choose the rows and their order, and --skip-held to never send the rest",
+			len(r.Held), suggest.ReleaseHeldRows(r.Source).Code(), r.Source))
 	}
 	if len(r.Lost) > 0 && !acceptLoss {
 		steps = append(steps, fmt.Sprintf("the service has lost %d events, and Ebb undoes none of them: reconcile them and advance the "+
-			"service's sequences, then run `ebb recover --source %s --accept-loss`", len(r.Lost), r.Source))
+			"service's sequences, then run %s", len(r.Lost), suggest.AcceptLoss(r.Source).Code()))
 	}
 	if len(r.Periods) > 0 && !acceptLoss {
 		steps = append(steps, fmt.Sprintf("have the service publish the events of the listed period again with their original IDs, "+
-			"then run `ebb recover --source %s --accept-loss`", r.Source))
+			"then run %s", suggest.AcceptLoss(r.Source).Code()))
 	}
 	if len(steps) == 0 {
 		return nil

@@ -142,7 +142,7 @@ func (s sourceSet) refresh(ctx context.Context, tx pgx.Tx, a *Aggregate) (isOrde
 		a.Last = changed
 	}
 	if open && a.SkipReason == "" {
-		a.SkipReason = "has unfinished steps; see ebb saga show " + suggest.Quote(a.key().String())
+		a.SkipReason = "has unfinished steps; see " + suggest.ShowSaga(a.key().String()).Code()
 	}
 	return !changed.IsZero(), nil
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/reconcile"
 )
 
@@ -39,7 +40,7 @@ func Reconciler(
 				n := report.Lost()
 				missing.Set(float64(n))
 				if n > 0 {
-					log.ErrorContext(ctx, "outbox rows are missing from Kafka; run ebb recover --dry-run to list them",
+					log.ErrorContext(ctx, "outbox rows are missing from Kafka", "next", suggest.Recover("").DryRun().String(),
 						"missing", n, "rows", report.Rows, "first", report.Missing[0].ID)
 				}
 			}
