@@ -58,15 +58,10 @@ func (c *Console) actionForms(
 			out = append(out, actionForm{AvailableAction: m, Path: "/api/actions/preview", First: first})
 		}
 	}
-	for _, command := range a.Commands {
-		out = append(out, actionForm{
-			AvailableAction: inspect.AvailableAction{Title: command.Title, Description: command.Description}, Path: command.Path,
-		})
-	}
 	if cancelable {
 		out = append(out, actionForm{
 			AvailableAction: inspect.AvailableAction{Action: inspect.Cancel, Title: "Cancel " + a.Type + "…"},
-			Path:            AggregatePath(a.Type, a.ID) + "/cancel",
+			Path:            aggregatePath(a.Type, a.ID) + "/cancel",
 		})
 	}
 	return out, nil
@@ -149,5 +144,5 @@ func (c *Console) performAction(r *http.Request, in actionInput, by sagastore.Ac
 		return actionResult{}, err
 	}
 	err = d.Apply(r.Context(), c.StatusConfig, in.Plan, by)
-	return actionResult{Result: in, Page: AggregatePath(v.Aggregate, v.AggregateID)}, err
+	return actionResult{Result: in, Page: aggregatePath(v.Aggregate, v.AggregateID)}, err
 }

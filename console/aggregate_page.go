@@ -2,9 +2,10 @@ package console
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
+	"time"
 
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
@@ -18,8 +19,10 @@ const maxSagas = 50
 // aggregateView is an aggregate with its sagas.
 type aggregateView struct {
 	sagastore.Key
-	Details
-	Erased bool
+	Status  string // the state of its sagas
+	Facts   []fact
+	Created time.Time
+	Erased  bool
 	// RemainingEffects lists the destinations at which an effect remains.
 	RemainingEffects []string
 	Explanation      inspect.Explanation
@@ -32,6 +35,9 @@ type aggregateView struct {
 	Sagas           []sagaView
 	Actions         []inspect.OperatorAction
 }
+
+// fact is a labeled value. Link is optional.
+type fact struct{ Name, Value, Link string }
 
 // apiError is a destination's own description of a failure.
 type apiError struct{ Destination, Text string }
@@ -48,6 +54,11 @@ func apiErrors(sagas []sagastore.SagaView) (out []apiError) {
 	return out
 }
 
+// aggregatePath returns the path of an aggregate's page.
+func aggregatePath(source, id string) string {
+	return "/aggregates/" + url.PathEscape(source) + "/" + url.PathEscape(id)
+}
+
 func keyOf(r *http.Request) sagastore.Key {
 	return sagastore.Key{Type: r.PathValue("type"), ID: r.PathValue("id")}
 }
@@ -55,10 +66,15 @@ func keyOf(r *http.Request) sagastore.Key {
 func (c *Console) aggregatePage(r *http.Request) (v aggregateView, err error) {
 	ctx := r.Context()
 	v.Key = keyOf(r)
-	state, err := c.addDetails(ctx, &v)
+	summary, err := c.summary(ctx, v.Key)
 	if err != nil {
 		return v, err
 	}
+	v.Status = summary.State
+	v.Facts = factsOf(summary)
+	v.Created = summary.CreatedAt
+	v.Erased = summary.Erased
+	v.RemainingEffects = summary.RemainingEffects
 	sagas, err := c.explain(ctx, &v)
 	if err != nil {
 		return v, err
@@ -81,6 +97,7 @@ func (c *Console) aggregatePage(r *http.Request) (v aggregateView, err error) {
 	if err != nil {
 		return v, err
 	}
+	state, _ := saga.ParseState(summary.State)
 	if !state.BeingCompensated() && state != saga.Compensated {
 		v.CancelRejection = rejection
 	}
@@ -94,33 +111,20 @@ func (c *Console) aggregatePage(r *http.Request) (v aggregateView, err error) {
 	return v, err
 }
 
-// addDetails adds the aggregate's status and facts, from its service if that is the sample. It
-// returns the state of its sagas, which is zero if it has none.
-func (c *Console) addDetails(ctx context.Context, v *aggregateView) (state saga.State, err error) {
-	found, err := inspect.List(ctx, c.StatusConfig, inspect.ListFilter{Filter: inspect.Filter{Source: v.Type}, ID: v.ID, Limit: 1})
+// summary returns the aggregate's row in the list, or sagastore.ErrNoSaga.
+func (c *Console) summary(ctx context.Context, k sagastore.Key) (inspect.Summary, error) {
+	found, err := inspect.List(ctx, c.StatusConfig, inspect.ListFilter{Filter: inspect.Filter{Source: k.Type}, ID: k.ID, Limit: 1})
 	if err != nil {
-		return state, err
+		return inspect.Summary{}, err
 	}
-	for _, s := range found {
-		v.Details, v.Erased = detailsOf(s), s.Erased
-		v.RemainingEffects = s.RemainingEffects
-		state, _ = saga.ParseState(s.State)
+	if len(found) == 0 {
+		return inspect.Summary{}, noSagaError(k)
 	}
-	isSample, err := c.isSample(ctx, v.Type)
-	if isSample {
-		var own *Details
-		if own, err = c.Sample.Details(ctx, v.ID); own != nil {
-			v.Details = *own
-		}
-	}
-	if err == nil && v.Status == "" {
-		err = noSagaError(v.Key)
-	}
-	return state, err
+	return found[0], nil
 }
 
-func detailsOf(s inspect.Summary) Details {
-	customer, amount := Fact{Name: "Customer", Value: s.Customer}, Fact{Name: "Amount", Value: "unknown"}
+func factsOf(s inspect.Summary) []fact {
+	customer := fact{Name: "Customer", Value: s.Customer}
 	switch {
 	case s.Customer == "" && s.Erased:
 		customer.Value = "erased"
@@ -129,26 +133,24 @@ func detailsOf(s inspect.Summary) Details {
 	case !s.CustomerMasked:
 		customer.Link = listPath(s.Aggregate, s.Customer)
 	}
+	amount := fact{Name: "Amount", Value: "unknown"}
 	if s.Amount != "" {
 		amount.Value = s.Amount + " " + s.Currency
 	}
-	source := Fact{Name: "Source", Value: s.Aggregate, Link: listPath(s.Aggregate, "")}
-	return Details{Status: s.State, Facts: []Fact{customer, amount, source}, Created: s.CreatedAt}
+	source := fact{Name: "Source", Value: s.Aggregate, Link: listPath(s.Aggregate, "")}
+	return []fact{customer, amount, source}
 }
 
 // explain adds the explanation, and returns the aggregate's sagas with their wait reasons.
 func (c *Console) explain(ctx context.Context, v *aggregateView) ([]sagastore.SagaView, error) {
 	sagas, err := inspect.Target{Key: v.Key}.Sagas(ctx, c.Store)
-	if errors.Is(err, sagastore.ErrNoSaga) { // only the sample knows it
-		v.Explanation, err = inspect.WhyOrder(ctx, c.StatusConfig, v.Key.String())
+	if err != nil {
 		return nil, err
 	}
-	if err == nil {
-		err = inspect.Explain(ctx, c.Pool, c.Store, sagas)
+	if err := inspect.Explain(ctx, c.Pool, c.Store, sagas); err != nil {
+		return nil, err
 	}
-	if err == nil {
-		v.Explanation, err = inspect.WhySagas(ctx, c.StatusConfig, sagas)
-	}
+	v.Explanation, err = inspect.WhySagas(ctx, c.StatusConfig, sagas)
 	return sagas, err
 }
 
@@ -171,7 +173,7 @@ func omitExplained(sagas []sagastore.SagaView) {
 func (c *Console) cancelPreview(r *http.Request) (v confirmView, err error) {
 	ctx := r.Context()
 	v.Key = keyOf(r)
-	if _, err := c.addDetails(ctx, &aggregateView{Key: v.Key}); err != nil {
+	if _, err := c.summary(ctx, v.Key); err != nil {
 		return v, err
 	}
 	switch rejection, err := inspect.CancelRejection(ctx, c.StatusConfig, v.Key); {
@@ -185,20 +187,13 @@ func (c *Console) cancelPreview(r *http.Request) (v confirmView, err error) {
 		return v, err
 	}
 	v.Title = "Cancel " + v.Type + " " + v.ID
-	v.Submit = "/api" + AggregatePath(v.Type, v.ID) + "/cancel"
+	v.Submit = "/api" + aggregatePath(v.Type, v.ID) + "/cancel"
 	return v, v.Plan.Require()
 }
 
-// cancel executes the previewed cancel of an aggregate. The sample cancels its own orders.
+// cancel executes the previewed cancel of an aggregate.
 func (c *Console) cancel(r *http.Request, in planInput, by sagastore.Action) (actionResult, error) {
 	k := keyOf(r)
-	err := bulk.CancelAggregate(r.Context(), c.StatusConfig, k, in.Plan, by, c.cancelOrder)
-	return actionResult{Result: map[string]string{"aggregate": k.Type, "id": k.ID}, Page: AggregatePath(k.Type, k.ID)}, err
-}
-
-func (c *Console) cancelOrder(ctx context.Context, id string, by sagastore.Action) error {
-	if c.Sample == nil {
-		return fmt.Errorf("%w: this console has no access to the order service; use `ebb saga cancel`", sagastore.ErrCancelRejected)
-	}
-	return c.Sample.Cancel(ctx, id, by)
+	err := bulk.CancelAggregate(r.Context(), c.StatusConfig, k, in.Plan, by, nil)
+	return actionResult{Result: map[string]string{"aggregate": k.Type, "id": k.ID}, Page: aggregatePath(k.Type, k.ID)}, err
 }

@@ -32,7 +32,7 @@ func TestActivity_TotalsLinkToLists(t *testing.T) {
 
 func TestActivity_LabelsEstimates(t *testing.T) {
 	t.Parallel()
-	b := withoutSample(t, keyring.Keyring{})
+	b := withoutSources(t, keyring.Keyring{})
 	for _, text := range []string{"No sagas in this period", "No failures in this period", "No sources or destinations"} {
 		require.Contains(t, b.get("/").text, text)
 	}
@@ -57,8 +57,8 @@ func TestDestinationPage_ShowsMaskedCalls(t *testing.T) {
 	b.charge(file, event, 500, `{"message":"<b>secret-name"}`)
 
 	page := b.sendAs(signin.Viewer, "GET", "/destinations/pay", "").text
-	require.Regexp(t, `(?s)Error rate</dt><dd>33.3%.*href="/aggregates/order/3".*>500<.*&lt;b&gt;secret-name`+
-		`.*href="/aggregates/order/2".*>402<.*card_declined.*href="/aggregates/order/1".*>200<`, page)
+	require.Regexp(t, `(?s)Error rate</dt><dd>33.3%.*href="/aggregates/booking/3".*>500<.*&lt;b&gt;secret-name`+
+		`.*href="/aggregates/booking/2".*>402<.*card_declined.*href="/aggregates/booking/1".*>200<`, page)
 	rejected := b.get("/api/destinations/pay/calls?only=rejected").text
 	require.Contains(t, rejected, `"error":"card_declined"`)
 	require.NotContains(t, rejected, "secret-name")

@@ -1,19 +1,12 @@
 package console
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"html/template"
-	"io/fs"
 	"log/slog"
 	"net/http"
-	"slices"
-	"sync/atomic"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/inbox"
@@ -23,15 +16,10 @@ import (
 type Config struct {
 	// StatusConfig provides access to the saga store. Required.
 	inspect.StatusConfig
-	// Sample provides the pages of the sample order service. It may be nil.
-	Sample Sample
 	// Backfill loads the missing events for a replay. Required.
 	Backfill bulk.Backfill
-	// Decoder and Outcome are used to redrive dead letters; see bulk.Redriver.
+	// Decoder reads the dead letters that are redriven.
 	Decoder inbox.Decoder
-	Outcome func(context.Context, *kgo.Record) error
-	// Simulator is the simulator client, or nil if there is no simulator.
-	Simulator *simulator.Client
 	// Logger logs server-side errors. If nil, nothing is logged.
 	Logger *slog.Logger
 }
@@ -40,10 +28,7 @@ type Config struct {
 type Console struct {
 	Config
 	templates map[string]*template.Template
-	table     []route
 	handler   http.Handler
-	// sampleActive caches the last result of hasSample.
-	sampleActive atomic.Bool
 }
 
 // New checks the configuration and returns a Console that handles all paths.
@@ -54,18 +39,11 @@ func New(cfg Config) (*Console, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	c, dirs := &Console{Config: cfg, table: slices.Clone(routeTable)}, []fs.FS{files}
-	if cfg.Sample != nil {
-		pages, dir := cfg.Sample.Pages()
-		for _, p := range pages {
-			c.table = append(c.table, p.route())
-		}
-		dirs = append(dirs, dir)
-	}
-	var err error
-	if c.templates, err = loadTemplates(dirs); err != nil {
+	templates, err := loadTemplates()
+	if err != nil {
 		return nil, fmt.Errorf("console: %w", err)
 	}
+	c := &Console{Config: cfg, templates: templates}
 	c.handler = c.routes()
 	return c, nil
 }

@@ -3,27 +3,26 @@ package console_test
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/console"
 	"github.com/ebbline/ebb/console/signin"
-	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/producer/order"
-	"github.com/ebbline/ebb/producer/orderpages"
-	"github.com/ebbline/ebb/producer/postgres"
+	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/orders"
 )
@@ -32,37 +31,62 @@ func TestMain(m *testing.M) { testkit.Main(m) }
 
 type fixture struct {
 	*testing.T
-	pool      *pgxpool.Pool
-	sagas     *sagastore.Store
-	console   *console.Console
-	orders    *postgres.Store
-	simulator *simulator.Simulator
+	pool    *pgxpool.Pool
+	sagas   *sagastore.Store
+	console *console.Console
 }
 
+// withoutSources returns a console with an empty database.
+func withoutSources(t *testing.T, keys keyring.Keyring) fixture {
+	t.Helper()
+	pool := testkit.Pool(t, testkit.DB(t, sagastore.Migrate))
+	sagas, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: orders.Encoder{}, Keyring: keys})
+	require.NoError(t, err)
+	return fixture{t, pool, sagas, newConsole(t, console.Config{StatusConfig: inspect.StatusConfig{Pool: pool, Store: sagas, Slot: "none"}})}
+}
+
+// bookingTopic is the topic of the source booking.
+const bookingTopic = "booking.events"
+
+// setup returns a console with the source booking and no destinations.
 func setup(t *testing.T) fixture {
 	t.Helper()
-	pool := testkit.Pool(t, testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource))
-	sagas, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: orders.Encoder{}})
-	require.NoError(t, err)
-	store, err := postgres.New(postgres.Config{Pool: pool, Encoder: orders.Encoder{}})
-	require.NoError(t, err)
-	sim, err := simulator.Open(simulator.Config{LedgerPath: filepath.Join(t.TempDir(), "ledger"), NoSync: true})
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = sim.Close() })
-	at := httptest.NewServer(sim.Handler())
-	t.Cleanup(at.Close)
-	status := inspect.StatusConfig{Pool: pool, Store: sagas, Slot: "none", Sample: postgres.Inspector{Pool: pool}}
-	return fixture{t, pool, sagas, newConsole(t, console.Config{
-		StatusConfig: status, Sample: orderpages.Service{Orders: store, Ebb: status, CurrencyScale: orders.Scale},
-		Simulator: simulator.NewClient(at.URL, at.Client()),
-	}), store, sim}
+	b := withoutSources(t, keyring.Keyring{})
+	b.registerSource("booking", guestFacts)
+	return b
+}
+
+// registerSource registers a source that reads the topic NAME.events, with additional YAML keys.
+func (b fixture) registerSource(name, keys string) {
+	b.Helper()
+	spec, err := sources.Parse(name+".yaml", fmt.Appendf(nil, "aggregate: %s\ntopic: %[1]s.events\n%s", name, keys))
+	require.NoError(b, err)
+	_, err = b.sagas.RegisterSource(b.Context(), spec)
+	require.NoError(b, err)
+}
+
+// ingestBooking delivers the create event of a new booking to a destination. Bookings are numbered
+// from 1.
+func (b fixture) ingestBooking(destination, body string) *sagastore.Event {
+	b.Helper()
+	var number int64
+	require.NoError(b, b.pool.QueryRow(b.Context(), "SELECT coalesce(max(aggregate_id::bigint), 0) + 1 FROM ebb.sagas").Scan(&number))
+	e := &sagastore.Event{
+		ID: saga.ID(uuid.Must(uuid.NewV7())), Type: "placed", Aggregate: sagastore.Key{Type: "booking", ID: fmt.Sprint(number)},
+		Version: 1, Body: []byte(body), CreatedAt: time.Now(),
+	}
+	_, err := b.sagas.Ingest(b.Context(), sagastore.Poll{
+		Reader:  sagastore.Reader{Name: "ebb." + destination, Destination: destination},
+		Records: []sagastore.Record{{Position: sagastore.Position{Topic: bookingTopic, Offset: number}, Event: e}},
+	})
+	require.NoError(b, err)
+	return e
 }
 
 // newConsole returns a console that does not use Kafka.
 func newConsole(t testing.TB, cfg console.Config) *console.Console {
 	t.Helper()
 	cfg.Backfill = func(context.Context, *sagastore.Version, time.Time, time.Time) error { return nil }
-	cfg.Outcome = func(context.Context, *kgo.Record) error { return nil }
 	c, err := console.New(cfg)
 	require.NoError(t, err)
 	return c
@@ -115,9 +139,7 @@ func (a response) requireSecure(t *testing.T) {
 		require.Regexp(t, `^(/($|[^/])|#)`, m[1], "reference to an external host")
 	}
 	require.NotContains(t, a.text, "ZgotmplZ")
-	if !strings.Contains(a.text, `action="/api/simulator"`) { // the simulator has no audit log
-		require.NotRegexp(t, `name="reason"[^>]* value=`, a.text, "the audit reason is prefilled")
-	}
+	require.NotRegexp(t, `name="reason"[^>]* value=`, a.text, "the audit reason is prefilled")
 }
 
 func (b fixture) get(path string) response { b.Helper(); return call(b.T, b.console, "GET", path, nil) }
@@ -127,139 +149,49 @@ func (b fixture) post(path string, form url.Values) response {
 	return call(b.T, b.console, "POST", path, form)
 }
 
-func form(values ...string) url.Values {
-	v := url.Values{"customerId": {"customer-1"}, "totalAmount": {"99.90"}, "currency": {"EUR"}, "shippingType": {"domestic"}}
-	for i := 0; i+1 < len(values); i += 2 {
-		v.Set(values[i], values[i+1])
-	}
-	return v
-}
-
-// create creates an order with the form and returns the path of its page.
-func (b fixture) create(values ...string) string {
-	b.Helper()
-	a := b.post("/orders", form(values...))
-	require.Equal(b.T, http.StatusSeeOther, a.status, a.text)
-	return a.header.Get("Location")
-}
-
-func (b fixture) applyOutcome(path string, kind order.Trigger) {
-	b.Helper()
-	var id int64
-	_, err := fmt.Sscanf(path, "/aggregates/order/%d", &id)
-	require.NoError(b.T, err)
-	o, err := b.orders.Get(b.Context(), id)
-	require.NoError(b.T, err)
-	_, err = b.orders.ApplyOutcomes(b.Context(),
-		[]order.Outcome{{OrderID: id, SagaID: o.CreatedEvent, Kind: kind, Revision: o.SagaRevision + 1, Reason: "billing do parked: <why>"}})
-	require.NoError(b.T, err)
-}
-
-func TestOrderForm_CreatesOrder(t *testing.T) {
-	t.Parallel()
-	b := setup(t)
-	require.Contains(t, b.get("/orders").text, "No orders found")
-	blank := b.get("/orders/new")
-	require.Equal(t, 200, blank.status)
-	key := regexp.MustCompile(`name="key" value="(page-[A-Z0-9]+)"`).FindStringSubmatch(blank.text)
-	require.Len(t, key, 2)
-
-	path := b.create("key", key[1], "customerId", " customer-7 ", "totalAmount", "0012.5", "currency", "eur")
-	require.Equal(t, path, b.create("key", key[1], "customerId", "customer-7", "totalAmount", "12.50"),
-		"resubmitting the form must not create a duplicate")
-	require.Equal(t, path, b.get("/orders/1").header.Get("Location"))
-	shown := b.get(path)
-	require.Equal(t, 200, shown.status)
-	require.Contains(t, shown.text, "customer-7")
-	require.Contains(t, shown.text, "12.50 EUR")
-	require.Contains(t, shown.text, "PENDING")
-	require.Contains(t, shown.text, "no consumer has read its event yet")
-
-	again := b.post("/orders", form("key", key[1], "totalAmount", "13"))
-	require.Equal(t, 409, again.status)
-	require.Contains(t, again.text, "already used to create an order")
-	require.NotContains(t, again.text, key[1], "the form has a new key")
-	require.NotEqual(t, path, b.create("key", "invalid key"))
-	list := b.get("/orders").text
-	require.Equal(t, 2, strings.Count(list, `id="order-`))
-}
-
-func TestOrderForm_ReportsInvalidFields(t *testing.T) {
-	t.Parallel()
-	b := setup(t)
-	a := b.post("/orders", form("customerId", "", "totalAmount", `9.999"><script>`, "currency", "<b>", "shippingType", "express"))
-	require.Equal(t, 400, a.status)
-	for _, text := range []string{
-		"Customer must not be empty", "Amount is not a decimal number", "Currency must be an ISO 4217 code", "Shipping must be",
-		`value="9.999&#34;&gt;&lt;script&gt;"`, `value="&lt;B&gt;"`,
-	} {
-		require.Contains(t, a.text, text)
-	}
-	for amount, problem := range map[string]string{
-		"0.001": "3 decimal places, the limit is 2", "-1": "negative", "0": "greater than 0", "": "not a decimal",
-	} {
-		require.Contains(t, b.post("/orders", form("totalAmount", amount)).text, problem, amount)
-	}
-	require.Contains(t, b.post("/orders", form("totalAmount", "1.5", "currency", "JPY")).text, "the limit is 0")
-	require.Equal(t, 413, b.post("/orders", form("customerId", strings.Repeat("x", 70_000))).status)
-	require.Equal(t, 400, call(t, b.console, "POST", "/orders", nil).status, "empty body")
-	require.Contains(t, b.get("/orders").text, "No orders found")
-}
-
-func TestOrderList_PaginatesAndFilters(t *testing.T) {
-	t.Parallel()
-	b := setup(t)
-	var paths []string
-	for range 27 {
-		paths = append(paths, b.create())
-	}
-	b.applyOutcome(paths[0], order.SagaParked)
-	first := b.get("/orders").text
-	require.Contains(t, first, `href="`+paths[26]+`"`)
-	require.NotContains(t, first, `href="`+paths[1]+`"`)
-	older := regexp.MustCompile(`id="older" href="([^"]+)"`).FindStringSubmatch(first)
-	require.Len(t, older, 2)
-	second := b.get(older[1]).text
-	require.Contains(t, second, `href="`+paths[1]+`"`)
-	require.Contains(t, second, `id="latest" href="/orders"`)
-	require.NotContains(t, second, `id="older"`)
-
-	flagged := b.get("/orders?attention=true").text
-	require.Contains(t, flagged, `href="`+paths[0]+`"`)
-	require.Contains(t, flagged, "needs attention")
-	require.NotContains(t, flagged, `href="`+paths[1]+`"`)
-	require.Contains(t, b.get("/orders?status=SHIPPED").text, "No orders found")
-	for _, bad := range []string{"/orders?status=open", "/orders?before=x", "/orders?before=-1", "/orders?status=%zz"} {
-		require.Equal(t, 400, b.get(bad).status, bad)
-	}
-}
-
 func TestRoutes_CheckPathMethodAndOrigin(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	for _, path := range []string{"/nothing", "/orders/1", "/orders/0", "/orders/x", "/orders/01", "/assets/none.css", "/favicon.ico"} {
+	b.parked("timeout")
+	for _, path := range []string{"/nothing", "/aggregates/booking/2", "/aggregates/booking/01", "/assets/none.css", "/favicon.ico"} {
 		a := b.get(path)
 		require.Equal(t, 404, a.status, path)
 		require.Contains(t, a.text, "</html>")
 	}
-	for path, allow := range map[string]string{"/": "GET", "/orders": "GET, POST", "/orders/1": "GET", "/orders/new": "GET"} {
+	for path, allow := range map[string]string{"/": "GET", "/api/operations": "GET, POST", "/aggregates/booking/1": "GET"} {
 		a := call(t, b.console, "PUT", path, nil)
 		require.Equal(t, 405, a.status, path)
 		require.Equal(t, allow, a.header.Get("Allow"), path)
 	}
+	const pause = "/api/destinations/inventory/pause"
+	form := url.Values{"reason": {"maintenance"}}
 	for _, headers := range [][]string{{"Sec-Fetch-Site", "cross-site"}, {"Origin", "https://elsewhere.example"}, {"Origin", "null"}} {
-		a := call(t, b.console, "POST", "/orders", form(), headers...)
+		a := call(t, b.console, "POST", pause, form, headers...)
 		require.Equal(t, 403, a.status)
 		require.Contains(t, a.text, "cross-origin request rejected")
 	}
-	require.Contains(t, b.get("/orders").text, "No orders found")
-	require.Equal(t, 303, call(t, b.console, "POST", "/orders", form(), "Sec-Fetch-Site", "same-origin").status)
+	require.Equal(t, 413, b.post(pause, url.Values{"reason": {strings.Repeat("x", 70_000)}}).status)
+	require.Contains(t, b.get("/api/destinations/inventory").text, `"paused":false`)
+	require.Equal(t, 303, call(t, b.console, "POST", pause, form, "Sec-Fetch-Site", "same-origin").status)
+}
+
+func TestConsole_LogsUnexpectedErrorsWithoutShowingThem(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	var log strings.Builder
+	b.console.Logger = slog.New(slog.NewTextHandler(&log, nil))
+	b.exec("DROP TABLE ebb.dead_letters CASCADE")
+	a := b.get("/deadletters")
+	require.Equal(t, 500, a.status)
+	require.Contains(t, a.text, "see the console log")
+	require.NotContains(t, a.text, "dead_letters")
+	require.Contains(t, log.String(), "dead_letters")
 }
 
 func TestAssets_Immutable(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	found := regexp.MustCompile(`"(/assets/[a-z]+\.(css|js|svg)\?v=[0-9a-f]{16})"`).FindAllStringSubmatch(b.get("/orders").text, -1)
+	found := regexp.MustCompile(`"(/assets/[a-z]+\.(css|js|svg)\?v=[0-9a-f]{16})"`).FindAllStringSubmatch(b.get("/").text, -1)
 	types := map[string]string{}
 	for _, m := range found {
 		a := b.get(m[1])
@@ -276,7 +208,7 @@ func TestRoles_ViewerIsReadOnly(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	for _, method := range []string{"GET", "POST"} {
-		r := httptest.NewRequestWithContext(t.Context(), method, "/orders/new", nil)
+		r := httptest.NewRequestWithContext(t.Context(), method, "/operations/new", nil)
 		if method == "POST" {
 			r.URL.Path = "/api/destinations/billing/pause"
 		}

@@ -23,7 +23,7 @@ type destinationView struct {
 	Removed bool            `json:"removed,omitempty"`
 	Source  string          `json:"source"`
 	After   []string        `json:"after,omitempty"`  // destinations that run first
-	Causes  []inspect.Cause `json:"causes,omitempty"` // why orders are waiting
+	Causes  []inspect.Cause `json:"causes,omitempty"` // why steps are waiting
 	Waiting int64           `json:"waiting"`
 	Parked  int64           `json:"parked"`
 	Paused  bool            `json:"paused"`
@@ -34,7 +34,7 @@ type destinationView struct {
 	Rate        string `json:"rate,omitempty"`
 }
 
-// Why returns the first reason that orders are waiting, or "" if there is none.
+// Why returns the first reason that steps are waiting, or "" if there is none.
 func (v destinationView) Why() string {
 	if len(v.Causes) == 0 {
 		return ""

@@ -6,11 +6,10 @@
 //	GET /operations/new    preview of a bulk retry, replay or cancel, followed by its progress
 //	GET /destinations      each destination's backlog, recent calls and file
 //	GET /deadletters       records that could not be decoded
-//	GET /simulator         the simulated destinations and their ledger, if enabled
 //	POST /api/…            all actions, including form submissions from the pages
 //
 // The table in routes.go lists every route with its minimum role, and openapi.yaml describes the
-// API. The sample order service adds its own pages through [Sample].
+// API.
 //
 // # Model
 //

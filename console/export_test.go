@@ -14,8 +14,8 @@ func APIRoutes() map[string]string {
 }
 
 // Routes returns the method and the path pattern of every route.
-func (c *Console) Routes() (out [][2]string) {
-	for _, r := range c.table {
+func Routes() (out [][2]string) {
+	for _, r := range routeTable {
 		out = append(out, [2]string{r.method, r.path})
 	}
 	return out

@@ -43,7 +43,7 @@ func TestHeadlines_MaskAPIError(t *testing.T) {
 	}
 	require.Contains(t, b.get("/").text, ">402 account-77</code>")
 	b.registerFile(payFile + "redact: { body: [$.card, $.code] }\n")
-	for _, path := range []string{"/", "/aggregates/order/1"} {
+	for _, path := range []string{"/", "/aggregates/booking/1"} {
 		page := b.get(path).text
 		require.Contains(t, page, ">402 try later</code>", path)
 		require.NotRegexp(t, "account-77|4111111111111111", page, path)
@@ -54,7 +54,7 @@ func TestAggregatePage_WithholdsEncryptedEvent(t *testing.T) {
 	t.Parallel()
 	keys, err := keyring.Parse(encryptKey)
 	require.NoError(t, err)
-	b := withoutSample(t, keys)
+	b := withoutSources(t, keys)
 	b.addSource("booking", guestFacts)
 	page := b.get(b.consume("booking/1", 1, `{"passport":"X1234567"}`, saga.OutcomeSucceeded)).text
 	require.Contains(t, page, "The event is encrypted, so it is not shown.</p></details>")
@@ -81,12 +81,12 @@ func TestAggregatePage_ShowsMaskedEvent(t *testing.T) {
 	b := setup(t)
 	const event = `{"kind":"card","currency":"EUR","pan":"4","pin":"1","payer":"x","n":9007199254740993}`
 	b.charge(b.registerFile(payFile), event, 200, `{"id":"c","token":"t"}`)
-	require.Contains(t, html.UnescapeString(b.get("/aggregates/order/1").text), `"n": 9007199254740993`)
+	require.Contains(t, html.UnescapeString(b.get("/aggregates/booking/1").text), `"n": 9007199254740993`)
 	b.registerFile(payFile + payRedact)
-	require.Contains(t, html.UnescapeString(b.get("/aggregates/order/1").text), `"n": "***"`)
+	require.Contains(t, html.UnescapeString(b.get("/aggregates/booking/1").text), `"n": "***"`)
 }
 
-func TestHeadlines_RejectedChangeLeavesOrderInEffect(t *testing.T) {
+func TestHeadlines_RejectedChangeLeavesAggregateInEffect(t *testing.T) {
 	t.Parallel()
 	b := withOutcomes(t)
 	page := b.consume("booking/done", 2, `{}`, saga.OutcomeRejected)

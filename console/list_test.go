@@ -19,14 +19,13 @@ import (
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/inbox"
-	"github.com/ebbline/ebb/test/testkit"
 )
 
 // withOutcomes returns a console with the bookings done, parked, rejected and retrying, in that
 // order, and the parked visit other. Only done is more than a day old.
 func withOutcomes(t *testing.T) fixture {
 	t.Helper()
-	b := withoutSample(t, keyring.Keyring{})
+	b := withoutSources(t, keyring.Keyring{})
 	b.addSource("booking", guestFacts)
 	b.addSource("visit", "")
 	b.consume("booking/done", 1, `{}`, saga.OutcomeSucceeded)
@@ -151,7 +150,7 @@ func TestViewer_GetsNoForbiddenLinks(t *testing.T) {
 	for range 2 {
 		b.parked("Gateway timeout")
 	}
-	record := &kgo.Record{Topic: testkit.TopicOrder, Value: []byte("x")}
+	record := &kgo.Record{Topic: bookingTopic, Value: []byte("x")}
 	require.NoError(t, b.sagas.SaveDeadLetter(t.Context(), inbox.PositionOf(record), inbox.DeadLetter(record, "no header id")))
 	_, err := b.pool.Exec(t.Context(), "INSERT INTO ebb.compensation_holds VALUES ('inventory', true, 'too many failures')")
 	require.NoError(t, err)
@@ -167,7 +166,7 @@ func TestViewer_GetsNoForbiddenLinks(t *testing.T) {
 			}
 		}
 	}
-	require.Subset(t, paths, []string{"/orders", "/deadletters/1", "/destinations/inventory", "/operations"})
+	require.Subset(t, paths, []string{"/aggregates/booking/1", "/deadletters/1", "/destinations/inventory", "/operations"})
 }
 
 func TestOverview_ShowsProblemsIfChartsFail(t *testing.T) {

@@ -22,7 +22,7 @@ func live[T any](read func(c *Console, r *http.Request) (T, error)) func(c *Cons
 		ctx, cancel := context.WithTimeout(r.Context(), liveTimeout)
 		defer cancel()
 		if err := c.Pool.Ping(ctx); err != nil {
-			return view, &StatusError{Status: http.StatusServiceUnavailable, Err: err}
+			return view, &statusError{http.StatusServiceUnavailable, err}
 		}
 		return read(c, r.WithContext(ctx))
 	}

@@ -17,10 +17,10 @@ func (b fixture) poll(path string) response {
 func TestPoll_ReturnsCurrentContent(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	require.Contains(t, b.poll("/orders").text, "No orders found")
-	b.create("customerId", "customer-news")
-	got := b.poll("/orders")
-	require.Contains(t, got.text, "customer-news")
+	require.Contains(t, b.poll("/aggregates").text, "No aggregates found")
+	b.parked("timeout")
+	got := b.poll("/aggregates")
+	require.Contains(t, got.text, "booking/1")
 	require.NotContains(t, got.text, "<html")
 	require.NotEmpty(t, got.header.Get(signin.PollHeader))
 }
@@ -30,9 +30,9 @@ func TestPoll_FailsOnEveryPageWithoutDatabase(t *testing.T) {
 	b := setup(t)
 	b.pool.Close()
 	for _, path := range []string{
-		"/", "/orders", "/aggregates", "/aggregates/order/1",
+		"/", "/aggregates", "/aggregates/booking/1",
 		"/operations", "/operations/1", "/deadletters", "/deadletters/1", "/destinations", "/destinations/a",
-		"/simulator", "/api/status",
+		"/api/status",
 	} {
 		got := b.poll(path)
 		require.Equal(t, http.StatusServiceUnavailable, got.status, path)

@@ -9,11 +9,10 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/console"
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/test/testkit"
-	"github.com/ebbline/ebb/test/testkit/orders"
 )
 
 const (
@@ -37,24 +36,25 @@ undo:
 // secrets holds the values that differ between two data sets. No destination receives cvv.
 type secrets struct{ pan, pin, cvv, token string }
 
-// withSecrets returns a console with a completed, a rejected and a compensating order and a dead
-// letter. If late is set, they were stored in plain text before the fields were redacted.
+// withSecrets returns a console with a completed, a rejected and a compensating booking and a
+// dead letter. If late is set, they were stored in plain text before the fields were redacted.
 func withSecrets(t *testing.T, s secrets, late bool) (b fixture, sagaID string) {
 	t.Helper()
-	b = setup(t)
 	source := payFile
+	var keys keyring.Keyring
 	if !late {
-		keyring, err := keyring.Parse(encryptKey)
+		source += payRedact
+		var err error
+		keys, err = keyring.Parse(encryptKey)
 		require.NoError(t, err)
-		b.sagas, err = sagastore.Open(sagastore.Config{Env: testkit.Env(b.pool), Encoder: orders.Encoder{}, Keyring: keyring})
-		require.NoError(t, err)
-		b.console.Store, source = b.sagas, payFile+payRedact
 	}
+	b = withoutSources(t, keys)
+	b.registerSource("booking", guestFacts)
 	file := b.registerFile(source)
 	event := fmt.Sprintf(`{"kind":"card","currency":"EUR","pan":%q,"pin":%q,"cvv":%q,"payer":{"name":"Kim","pin":%[2]q}}`, s.pan, s.pin, s.cvv)
 	response := fmt.Sprintf(`{"id":"ch_1","token":%q,"echo":%q}`, s.token, s.pan)
 	id := b.charge(file, event, 200, response)
-	// The second order also has a later, masked request, as after a resend.
+	// The second booking also has a later, masked request, as after a resend.
 	_, err := b.pool.Exec(t.Context(), `INSERT INTO ebb.requests (saga_id, destination, direction, since_epoch, spec_version, route, content)
 		VALUES ($1, 'pay', 'do', 9, 1, 0, '{"Body":{"card":"***","currency":"EUR","payer":{"name":"Kim"}}}')`,
 		[16]byte(b.charge(file, event, 402, response)))
@@ -62,7 +62,7 @@ func withSecrets(t *testing.T, s secrets, late bool) (b fixture, sagaID string) 
 	require.NoError(t, b.sagas.CompensateSaga(t.Context(), b.charge(file, event, 200, response), sagastore.Action{Who: "kim", Reason: "test"}))
 	_, err = b.sagas.Sweep(t.Context(), 0, 100)
 	require.NoError(t, err)
-	record := &kgo.Record{Topic: testkit.TopicOrder, Key: []byte("9"), Value: []byte(event)}
+	record := &kgo.Record{Topic: bookingTopic, Key: []byte("9"), Value: []byte(event)}
 	require.NoError(t, b.sagas.SaveDeadLetter(t.Context(), inbox.PositionOf(record), inbox.DeadLetter(record, "no header id")))
 	b.registerFile(payFile + payRedact)
 	return b, id.String()
@@ -83,15 +83,15 @@ func (b fixture) observe(sagaID string, guesses []string) map[string]string {
 	}
 	get := func(path string) { record(path, b.get(path)) }
 	for _, value := range append([]string{"1", "2", "3"}, guesses...) {
-		fill := strings.NewReplacer("{$}", "", "{type}", "order", "{id}", value, "{saga}", sagaID,
-			"{type}", "order", "{name}", "pay", "{action}", "cancel")
-		for _, route := range b.console.Routes() {
+		fill := strings.NewReplacer("{$}", "", "{type}", "booking", "{id}", value, "{saga}", sagaID,
+			"{name}", "pay", "{action}", "cancel")
+		for _, route := range console.Routes() {
 			if path := fill.Replace(route[1]); route[0] == "GET" && seen[path] == "" {
 				get(path)
 			}
 		}
 		for _, filter := range []string{
-			"/find?id=", "/orders?customer=", "/deadletters/redrive?cause=", "/api/plan?action=retry&cause=",
+			"/find?id=", "/aggregates?customer=", "/deadletters/redrive?cause=", "/api/plan?action=retry&cause=",
 			"/api/plan?action=cancel&id=", "/operations/new?action=cancel&customer=",
 		} {
 			get(filter + value)
@@ -113,7 +113,7 @@ func TestResponses_IndependentOfRedactedValues(t *testing.T) {
 				return b.observe(sagaID, guesses)
 			}
 			want, got := observe(a), observe(other)
-			require.Contains(t, want["/aggregates/order/3"], "/refund/")
+			require.Contains(t, want["/aggregates/booking/3"], "/refund/")
 			for request := range want {
 				require.Equal(t, want[request], got[request], request)
 			}

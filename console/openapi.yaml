@@ -3,90 +3,16 @@ info:
   title: Ebb
   version: "0.1"
   description: |
-    The order API is served by `ebb run producer`, `ebb run console` and `ebb up`. The console API is served by `ebb run console` and `ebb up`.
-    See docs/reference/order-api.md for order API examples. The console uses this API for its actions. `x-role` is the minimum required role.
+    The console API is served by `ebb run console` and `ebb up`. The console uses it for its actions. `x-role` is the minimum required role.
     Every change requires a reason, which is recorded with the caller's name.
 security: [{}, { token: [] }]
 tags:
-  - { name: orders, description: The order service }
-  - { name: status, description: "Current problems, order diagnostics and operator actions" }
-  - { name: operations, description: Bulk operations on orders }
+  - { name: status, description: "Current problems, diagnostics and operator actions" }
+  - { name: operations, description: Bulk operations }
   - { name: destinations }
   - { name: deadletters, description: Records that could not be read }
-  - { name: simulator, description: "Simulated destinations; returns 404 if the simulator is disabled" }
 
 paths:
-  /api/orders:
-    get:
-      tags: [orders]
-      summary: List orders, latest first
-      parameters:
-        - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 500, default: 50 } }
-        - { name: before, in: query, description: Only orders with a lower ID, schema: { type: integer, minimum: 1 } }
-        - { name: status, in: query, schema: { $ref: "#/components/schemas/OrderStatus" } }
-        - { name: customerId, in: query, schema: { type: string, minLength: 1 } }
-        - { name: attention, in: query, description: Only orders that require operator action, schema: { type: boolean } }
-      responses:
-        "200":
-          description: A page of orders; `next` links to the next page
-          content: { application/json: { schema: { $ref: "#/components/schemas/OrderPage" } } }
-        default: { $ref: "#/components/responses/Problem" }
-    post:
-      tags: [orders]
-      summary: Create an order
-      parameters: [{ $ref: "#/components/parameters/IdempotencyKey" }, { $ref: "#/components/parameters/TraceParent" }]
-      requestBody:
-        required: true
-        content: { application/json: { schema: { $ref: "#/components/schemas/NewOrder" } } }
-      responses:
-        "201":
-          description: The order
-          headers: { Location: { schema: { type: string } } }
-          content: { application/json: { schema: { $ref: "#/components/schemas/Order" } } }
-        default: { $ref: "#/components/responses/Problem" }
-  /api/orders/{id}:
-    parameters: [{ $ref: "#/components/parameters/OrderID" }]
-    get:
-      tags: [orders]
-      summary: Retrieve an order and its sagas
-      responses:
-        "200": { $ref: "#/components/responses/Order" }
-        default: { $ref: "#/components/responses/Problem" }
-    delete:
-      tags: [orders]
-      summary: Soft-delete a finished order
-      responses:
-        "204": { description: The order was deleted }
-        default: { $ref: "#/components/responses/Problem" }
-  /api/orders/{id}/status:
-    parameters: [{ $ref: "#/components/parameters/OrderID" }]
-    put:
-      tags: [orders]
-      summary: Mark an order as shipped or delivered
-      parameters: [{ $ref: "#/components/parameters/IdempotencyKey" }, { $ref: "#/components/parameters/TraceParent" }]
-      requestBody:
-        required: true
-        content:
-          application/json:
-            schema: { type: object, required: [status], additionalProperties: false, properties: { status: { enum: [SHIPPED, DELIVERED] } } }
-      responses:
-        "200": { $ref: "#/components/responses/Order" }
-        default: { $ref: "#/components/responses/Problem" }
-  /api/orders/{id}/cancel:
-    parameters: [{ $ref: "#/components/parameters/OrderID" }]
-    post: &cancel
-      tags: [orders]
-      summary: Cancel an order and undo its completed steps
-      parameters: [{ $ref: "#/components/parameters/IdempotencyKey" }, { $ref: "#/components/parameters/TraceParent" }]
-      requestBody:
-        content:
-          application/json:
-            schema: { type: object, additionalProperties: false, properties: { reason: { $ref: "#/components/schemas/Reason" } } }
-      responses:
-        "200": { $ref: "#/components/responses/Order" }
-        default: { $ref: "#/components/responses/Problem" }
-    delete: *cancel
-
   /api/status:
     get:
       tags: [status]
@@ -110,7 +36,7 @@ paths:
                     required: [finished, since, medianSeconds, p99Seconds, open]
                     properties:
                       finished: { type: integer }
-                      compensated: { type: integer, description: The number of finished orders that were rejected or canceled }
+                      compensated: { type: integer, description: The number of finished sagas that were rejected or canceled }
                       since: { type: string, format: date-time }
                       medianSeconds: { type: number }
                       p99Seconds: { type: number }
@@ -180,7 +106,7 @@ paths:
     get:
       tags: [status]
       summary: Explain the state of an aggregate
-      description: Accepts a percent-encoded TYPE/ID, an aggregate, customer, search, event or call ID, a client's idempotency key, or an ID returned by a destination.
+      description: Accepts a percent-encoded TYPE/ID, an aggregate, customer, search, event or call ID, or an ID returned by a destination.
       x-role: viewer
       parameters: [{ name: id, in: path, required: true, schema: { type: string } }]
       responses:
@@ -208,7 +134,7 @@ paths:
                       properties:
                         aggregate: { type: string }
                         order: { type: string }
-                        kind: { enum: [id, clientKey, customer, searchId, eventId, event, response, request] }
+                        kind: { enum: [id, customer, searchId, eventId, event, response, request] }
                         destination: { type: string }
                         field: { type: string }
         default: { $ref: "#/components/responses/Problem" }
@@ -307,7 +233,7 @@ paths:
       summary: Preview an operation
       description: >-
         Saves the affected items as a plan that is valid for one hour. Unknown, repeated and empty parameters are rejected, and so is cause
-        for replay, again and redo. For cancel, destination and cause select orders with a matching parked step.
+        for replay, again and redo. For cancel, destination and cause select aggregates with a matching parked step.
       x-role: operator
       parameters:
         - { name: action, in: query, required: true, schema: { $ref: "#/components/schemas/OperationAction" } }
@@ -516,34 +442,6 @@ paths:
     get: *lettersPreview
     post: *letters
 
-  /api/simulator:
-    get:
-      tags: [simulator]
-      summary: Retrieve the simulator's rates and latest ledger entries
-      x-role: viewer
-      responses:
-        "200": { $ref: "#/components/responses/Simulator" }
-        default: { $ref: "#/components/responses/Problem" }
-    post:
-      tags: [simulator]
-      summary: Update failure and rejection rates
-      x-role: admin
-      requestBody:
-        required: true
-        content:
-          application/json:
-            schema:
-              type: object
-              required: [reason]
-              additionalProperties: false
-              properties:
-                rates: { $ref: "#/components/schemas/Rates" }
-                rejections: { $ref: "#/components/schemas/Rates" }
-                reason: { $ref: "#/components/schemas/Reason" }
-      responses:
-        "200": { $ref: "#/components/responses/Simulator" }
-        default: { $ref: "#/components/responses/Problem" }
-
   /api/openapi.yaml:
     get:
       tags: [status]
@@ -556,11 +454,8 @@ components:
   securitySchemes:
     token: { type: http, scheme: bearer, description: "Required if a users file is configured (`--users`)" }
   parameters:
-    OrderID: { name: id, in: path, required: true, schema: { type: integer, minimum: 1 } }
     Number: { name: id, in: path, required: true, schema: { type: integer, minimum: 1 } }
     Name: { name: name, in: path, required: true, schema: { type: string } }
-    IdempotencyKey: { name: Idempotency-Key, in: header, description: Repeating a request with the same key returns the original response, schema: { type: string, minLength: 1, maxLength: 255 } }
-    TraceParent: { name: traceparent, in: header, schema: { type: string } }
   requestBodies:
     Plan:
       required: true
@@ -586,25 +481,12 @@ components:
           schema:
             type: object
             required: [title, status, detail]
-            properties: { type: { type: string }, title: { type: string }, status: { type: integer }, detail: { type: string }, instance: { type: string }, errors: { type: array } }
-    Order:
-      description: The order
-      content: { application/json: { schema: { $ref: "#/components/schemas/Order" } } }
+            properties: { type: { type: string }, title: { type: string }, status: { type: integer }, detail: { type: string }, instance: { type: string } }
     Operation:
       description: The operation
       content: { application/json: { schema: { $ref: "#/components/schemas/Operation" } } }
-    Simulator:
-      description: The settings and, for GET requests, the latest ledger entries
-      content:
-        application/json:
-          schema:
-            type: object
-            required: [rates, rejections]
-            properties: { rates: { $ref: "#/components/schemas/Rates" }, rejections: { $ref: "#/components/schemas/Rates" }, effects: { type: [array, "null"], items: { type: object } } }
   schemas:
     Reason: { type: string, minLength: 1, maxLength: 500 }
-    Rates: { type: object, description: "Decimals from 0 to 1, by operation or destination", additionalProperties: { type: string } }
-    OrderStatus: { enum: [PENDING, CONFIRMED, SHIPPED, DELIVERED, CANCELING, CANCELED, REJECTED] }
     Outcome:
       type: object
       required: [aggregate, id, event_id, event_type, event_kind, saga_id, state, revision, requires_action, reason, canceled, rejected_by, remaining_effects, results]
@@ -634,60 +516,6 @@ components:
               response: { description: The masked response if it is JSON }
               response_text: { type: string }
               response_withheld: { type: string }
-    NewOrder:
-      type: object
-      required: [customerId, totalAmount, currency, shippingType]
-      additionalProperties: false
-      properties:
-        customerId: { type: string, minLength: 1, maxLength: 255 }
-        totalAmount: { type: [number, string], description: A number or a decimal string; never rounded }
-        currency: { type: string, description: ISO 4217 }
-        shippingType: { enum: [domestic, international] }
-        lines: { $ref: "#/components/schemas/OrderLines" }
-        metadata: { $ref: "#/components/schemas/OrderMetadata" }
-    OrderLines:
-      type: array
-      maxItems: 100
-      items:
-        type: object
-        required: [sku, name, quantity, price]
-        additionalProperties: false
-        properties:
-          sku: { type: string, minLength: 1, maxLength: 255 }
-          name: { type: string, minLength: 1, maxLength: 255 }
-          quantity: { type: integer, minimum: 1, maximum: 1000000 }
-          price: { type: [number, string], description: Unit price; never rounded and always a number in responses }
-    OrderMetadata:
-      type: object
-      maxProperties: 20
-      propertyNames: { minLength: 1, maxLength: 40 }
-      additionalProperties: { type: string, minLength: 1, maxLength: 500 }
-    Order:
-      type: object
-      required: [id, customerId, totalAmount, currency, shippingType, status, attention, version, createdEvent, createdAt, updatedAt]
-      properties:
-        id: { type: integer }
-        customerId: { type: string }
-        totalAmount: { type: number }
-        currency: { type: string }
-        shippingType: { enum: [domestic, international] }
-        lines: { $ref: "#/components/schemas/OrderLines" }
-        metadata: { $ref: "#/components/schemas/OrderMetadata" }
-        status: { $ref: "#/components/schemas/OrderStatus" }
-        attention: { type: [string, "null"], description: Why the order requires operator action }
-        version: { type: integer }
-        createdEvent: { type: string }
-        createdAt: { type: string, format: date-time }
-        updatedAt: { type: string, format: date-time }
-        sagas: { type: array, items: { type: object } }
-        sagasUnavailable: { type: boolean }
-    OrderPage:
-      type: object
-      required: [orders, nextBefore, next]
-      properties:
-        orders: { type: array, items: { $ref: "#/components/schemas/Order" } }
-        nextBefore: { type: [integer, "null"] }
-        next: { type: [string, "null"] }
     Cause:
       type: object
       required: [kind, orders, what, next]
@@ -740,7 +568,7 @@ components:
         plan: { type: string, format: uuid, description: The ID with which to execute the plan; absent if there is nothing to do }
         action: { type: string }
         selection: { type: string }
-        summary: { type: string, description: "The action and item count, such as Cancel 351 orders" }
+        summary: { type: string, description: "The action and item count, such as Cancel 351 bookings" }
         items: { type: integer }
     Plan:
       allOf: [{ $ref: "#/components/schemas/PlanHeader" }]

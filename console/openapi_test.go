@@ -18,7 +18,6 @@ import (
 var document = openapi.At("openapi.yaml")
 
 // TestOpenAPI_MatchesRoutes checks that the document and the route table list the same routes.
-// Order API paths have no x-role in the document.
 func TestOpenAPI_MatchesRoutes(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("openapi.yaml")
@@ -31,11 +30,11 @@ func TestOpenAPI_MatchesRoutes(t *testing.T) {
 	for path, methods := range parsed.Paths {
 		for method, operation := range methods {
 			fields, ok := operation.(map[string]any)
-			if role, has := fields["x-role"].(string); ok && has {
-				documented[strings.ToUpper(method)+" "+path] = role
-			} else {
-				require.True(t, strings.HasPrefix(path, "/api/orders"), "%s %s has no role", method, path)
+			if !ok {
+				continue // the path's parameters
 			}
+			role, _ := fields["x-role"].(string)
+			documented[strings.ToUpper(method)+" "+path] = role
 		}
 	}
 	require.Equal(t, console.APIRoutes(), documented)
@@ -61,7 +60,6 @@ func TestAPI_AcceptsJSON(t *testing.T) {
 		{"/api/operations/1/pause", `{"reason":"too fast"}`, `"state":"PAUSED"`, 200},
 		{"/api/operations", `{"action":"retry","reason":"everything"}`, `unknown field`, 400},
 		{"/api/deadletters/redrive", `{"reason":"the header is right now"}`, `preview`, 400},
-		{"/api/simulator", `{"rates":{"billing.charge":"0.5"},"reason":"a test"}`, `"billing.charge":"0.5"`, 200},
 	} {
 		r := httptest.NewRequestWithContext(signin.WithUser(t.Context(), signin.User{Name: "kim", Role: signin.Admin}),
 			"POST", c.path, strings.NewReader(c.body))
@@ -74,7 +72,7 @@ func TestAPI_AcceptsJSON(t *testing.T) {
 	}
 	for _, path := range []string{
 		"/api/status", "/api/why/1", "/api/operations", "/api/operations/1", "/api/destinations",
-		"/api/destinations/inventory", "/api/deadletters", "/api/simulator",
+		"/api/destinations/inventory", "/api/deadletters",
 		"/api/plan?action=cancel&from=1h", "/api/openapi.yaml",
 	} {
 		require.Equal(t, 200, b.get(path).status, path)

@@ -12,7 +12,6 @@ import (
 
 	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/saga/inbox"
-	"github.com/ebbline/ebb/test/testkit"
 )
 
 func TestOperation_Lifecycle(t *testing.T) {
@@ -24,7 +23,7 @@ func TestOperation_Lifecycle(t *testing.T) {
 	require.Contains(t, b.get("/destinations").text, `step=parked">3</a>`)
 	shown := b.get("/operations/new?action=retry&destination=inventory&cause=timeout").text
 	require.Contains(t, shown, "Planned changes")
-	require.Contains(t, shown, "3 orders, 299.70 EUR")
+	require.Contains(t, shown, "3 bookings, 299.70 CHF")
 	require.Contains(t, b.get("/operations/new?action=retry").text, "the selection matches everything")
 	require.Contains(t, b.get("/operations/new?action=replay&destination=partner&from=2h").text, "partner")
 	require.Equal(t, 400, b.get("/api/plan?action=retry&destination=inventory&from=noon").status)
@@ -36,7 +35,7 @@ func TestOperation_Lifecycle(t *testing.T) {
 	path := started.header.Get("Location")
 	require.Contains(t, b.get(path).text, "0 of 3 succeeded")
 	require.Contains(t, b.get(path).text, path+`/items/PENDING">3<`)
-	require.Equal(t, 3, strings.Count(b.get(path+"/items/PENDING").text, `href="/aggregates/order/`))
+	require.Equal(t, 3, strings.Count(b.get(path+"/items/PENDING").text, `href="/aggregates/booking/`))
 	require.Contains(t, b.get(path+"/items/FAILED").text, "No items")
 	require.Equal(t, 404, b.get(path+"/items/other").status)
 	for _, step := range [][2]string{{"pause", "PAUSED"}, {"resume", "RUNNING"}} {
@@ -78,15 +77,15 @@ func TestDeadLetters_ShowAndDismiss(t *testing.T) {
 	b := setup(t)
 	for offset := range int64(2) {
 		r := &kgo.Record{
-			Topic: testkit.TopicOrder, Offset: offset, Key: []byte("<7>"), Value: []byte("\x00\x01<script>"),
-			Headers: []kgo.RecordHeader{{Key: "eventType", Value: []byte("OrderCreated")}},
+			Topic: bookingTopic, Offset: offset, Key: []byte("<7>"), Value: []byte("\x00\x01<script>"),
+			Headers: []kgo.RecordHeader{{Key: "eventType", Value: []byte("placed")}},
 		}
 		require.NoError(t, b.sagas.SaveDeadLetter(t.Context(), inbox.PositionOf(r), inbox.DeadLetter(r, "no header id")))
 	}
 	list := b.get("/deadletters").text
 	require.Contains(t, list, "no header id")
-	require.Contains(t, list, `href="/deadletters/redrive?topic=outbox.event.order&amp;cause=no%20header%20id"`)
-	const group = "/deadletters?topic=outbox.event.order&reason="
+	require.Contains(t, list, `href="/deadletters/redrive?topic=booking.events&amp;cause=no%20header%20id"`)
+	const group = "/deadletters?topic=booking.events&reason="
 	require.Contains(t, html.UnescapeString(list), group+`no%20header%20id#records">2<`)
 	require.Equal(t, 2, strings.Count(b.get(group+"no+header+id").text, `id="letter-`))
 	require.NotContains(t, b.get(group+"other").text, `id="letter-`)
@@ -100,23 +99,10 @@ func TestDeadLetters_ShowAndDismiss(t *testing.T) {
 	require.Contains(t, b.get("/api/deadletters/dismiss").text, `"items":0`)
 }
 
-func TestSimulator_SetRates(t *testing.T) {
-	t.Parallel()
-	b := setup(t)
-	require.Contains(t, b.get("/simulator").text, `name="rates[billing.charge]"`)
-	require.Equal(t,
-		303, b.post("/api/simulator", url.Values{"rates[billing.charge]": {"0.25"}, "rejections[shipping]": {"1"}, "reason": {"a test"}}).status)
-	now := b.simulator.Settings()
-	require.Equal(t, "0.25", now.Rates["billing.charge"].String())
-	require.Equal(t, "1", now.Rejections["shipping"].String())
-	require.Equal(t, 400, b.post("/api/simulator", url.Values{"rates[billing.charge]": {"often"}, "reason": {"a test"}}).status)
-	require.Equal(t, 400, b.post("/api/simulator", url.Values{"rates[partner]": {"1"}, "reason": {"a test"}}).status)
-}
-
 func TestRoles_BulkRequiresAdmin(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	for _, path := range []string{"/api/operations", "/api/operations/1/stop", "/api/deadletters/redrive", "/api/simulator",
+	for _, path := range []string{"/api/operations", "/api/operations/1/stop", "/api/deadletters/redrive",
 		"/api/deadletters/dismiss", "/api/destinations/inventory/compensate"} {
 		r := httptest.NewRequestWithContext(signin.WithUser(t.Context(), signin.User{Role: signin.Operator}), "POST", path, strings.NewReader(""))
 		w := httptest.NewRecorder()

@@ -46,7 +46,7 @@ func (b fixture) cancelForm(page, reason string) url.Values {
 
 func TestActions_RequireCurrentPreview(t *testing.T) {
 	t.Parallel()
-	b := withoutSample(t, keyring.Keyring{})
+	b := withoutSources(t, keyring.Keyring{})
 	b.addSource("booking", guestFacts)
 	page := b.consume("booking/1", 1, `{}`, saga.OutcomeParked)
 	skip := actionFields(t, b.get(page).text, "skip")
@@ -91,7 +91,7 @@ func TestOperationForm_StartsPreviewedPlanOnce(t *testing.T) {
 	b.parked("timeout")
 	b.parked("no address")
 	page := b.get("/operations/new?action=cancel&destination=inventory&cause=timeout").text
-	require.Contains(t, page, ">Cancel 2 orders</button>")
+	require.Contains(t, page, ">Cancel 2 bookings</button>")
 	b.parked("timeout")
 
 	form := url.Values{"plan": {planIn(t, page)}, "reason": {"out of stock"}, "cause": {"address"}}
@@ -116,22 +116,13 @@ func TestConsole_RejectsFieldsItWouldIgnore(t *testing.T) {
 	} {
 		require.Equal(t, 400, b.get(path).status, path)
 	}
-	require.Equal(t, 400, b.post("/orders", form("discount", "5")).status)
+	require.Equal(t, 400, b.post("/api/destinations/inventory/pause", url.Values{"reason": {"r"}, "until": {"2h"}}).status)
 	for action, field := range map[string]string{"skip": "response", "retry": "reference", "compensate": "destination"} {
 		fields := actionFields(t, b.get(page).text, "skip")
 		fields.Set("action", action)
 		fields.Set(field, "inventory")
 		require.Equal(t, 400, b.act(fields).status, action)
 	}
-}
-
-func TestCancelPlan_IncludesUnreadOrders(t *testing.T) {
-	t.Parallel()
-	b := setup(t)
-	b.parked("timeout")
-	b.create()
-	plan := b.get("/api/plan?action=cancel&from=1h").text
-	require.Contains(t, plan, `"Cancel 2 orders"`)
 }
 
 func TestHoldRelease_RequiresPreview(t *testing.T) {

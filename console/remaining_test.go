@@ -25,7 +25,7 @@ func (b fixture) erase(aggregate, id string) {
 
 func TestSkippedUndo_IsReportedEverywhere(t *testing.T) {
 	t.Parallel()
-	b := withoutSample(t, keyring.Keyring{})
+	b := withoutSources(t, keyring.Keyring{})
 	b.addSource("booking", guestFacts)
 	page := b.consume("booking/charged", 1, `{}`, saga.OutcomeSucceeded)
 	b.consume("booking/charged", 2, `{}`, saga.OutcomeSucceeded)

@@ -11,7 +11,6 @@ import (
 	"mime"
 	"net/http"
 	"strings"
-	"time"
 
 	"github.com/go-playground/form/v4"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -32,10 +31,7 @@ type layoutData struct {
 	User signin.User
 	Live bool // the page refreshes automatically
 	View any
-	// Simulator reports whether the simulator is enabled.
-	Simulator bool
-	Path      string // request path without the /api prefix
-	sample    Sample // nil unless the sample is active
+	Path string // request path without the /api prefix
 }
 
 // tab is a navigation link.
@@ -46,15 +42,13 @@ type tab struct {
 
 // Tabs returns the top-level navigation links.
 func (f layoutData) Tabs() []tab {
-	tabs := []tab{{Path: "/", Text: "Status"}, {Path: "/aggregates", Text: "Aggregates"}}
-	if f.sample != nil {
-		text, path := f.sample.Tab()
-		tabs = append(tabs, tab{Path: path, Text: text})
-	}
-	tabs = append(tabs, tab{Path: "/operations", Text: "Operations"}, tab{Path: "/destinations", Text: "Destinations"},
-		tab{Path: "/deadletters", Text: "Dead letters"}, tab{Path: "/audit", Text: "Audit"})
-	if f.Simulator {
-		tabs = append(tabs, tab{Path: "/simulator", Text: "Simulator"})
+	tabs := []tab{
+		{Path: "/", Text: "Status"},
+		{Path: "/aggregates", Text: "Aggregates"},
+		{Path: "/operations", Text: "Operations"},
+		{Path: "/destinations", Text: "Destinations"},
+		{Path: "/deadletters", Text: "Dead letters"},
+		{Path: "/audit", Text: "Audit"},
 	}
 	for i, t := range tabs {
 		tabs[i].Current = f.Path == t.Path || t.Path != "/" && strings.HasPrefix(f.Path, t.Path)
@@ -82,9 +76,6 @@ func pageHandler[T any](template string, live bool, read func(c *Console, r *htt
 		if err != nil {
 			return err
 		}
-		ctx, cancel := context.WithTimeout(r.Context(), time.Second)
-		defer cancel()
-		_, _ = c.hasSample(ctx) // updates the navigation
 		return c.render(w, r, http.StatusOK, template, layoutData{Live: live, View: view})
 	}
 }
@@ -207,10 +198,8 @@ func write(w http.ResponseWriter, status int, kind string, body []byte) {
 // render buffers the whole page before writing it. For a poll, it renders the content without the
 // layout.
 func (c *Console) render(w http.ResponseWriter, r *http.Request, status int, name string, f layoutData) error {
-	f.User, f.Simulator, f.Path = signin.UserOf(r.Context()), c.Simulator != nil, strings.TrimPrefix(r.URL.Path, "/api")
-	if c.sampleActive.Load() {
-		f.sample = c.Sample
-	}
+	f.User = signin.UserOf(r.Context())
+	f.Path = strings.TrimPrefix(r.URL.Path, "/api")
 	part := "layout"
 	if isPoll(r) && f.Live {
 		part = "content"
@@ -228,6 +217,15 @@ func (c *Console) render(w http.ResponseWriter, r *http.Request, status int, nam
 type inputError struct{ error }
 
 func (e *inputError) Unwrap() error { return e.error }
+
+// statusError is an error with an HTTP status. Unless the status is 503, its message is shown.
+type statusError struct {
+	status int
+	err    error
+}
+
+func (e *statusError) Error() string { return e.err.Error() }
+func (e *statusError) Unwrap() error { return e.err }
 
 var (
 	errNotFound         = errors.New("page not found")
@@ -257,7 +255,8 @@ func (c *Console) fail(w http.ResponseWriter, r *http.Request, err error) {
 	case http.StatusServiceUnavailable:
 		c.Logger.WarnContext(r.Context(), "console: database unavailable", slog.String("path", r.URL.Path), slog.Any("error", err))
 		w.Header().Set("Retry-After", "1")
-		if p.Detail = Unavailable(err); isPoll(r) {
+		p.Detail = "The database is unavailable, so nothing was changed. Try again."
+		if isPoll(r) {
 			p.Detail = "The database is unreachable or not responding"
 		}
 	}
@@ -272,29 +271,19 @@ func (c *Console) fail(w http.ResponseWriter, r *http.Request, err error) {
 	}
 }
 
-// Unavailable returns the message for a database outage, including whether the change may have been
-// stored.
-func Unavailable(err error) string {
-	if down, ok := errors.AsType[*StatusError](err); ok && down.InDoubt {
-		return "The database connection was lost, and your change may have been saved. You can safely resubmit the form."
-	}
-	return "The database is unavailable, so nothing was changed. Try again."
-}
-
 // statusOf returns the HTTP status for an error.
 func statusOf(err error) int {
 	var (
 		input     *inputError
 		forbidden *signin.ForbiddenError
-		known     *StatusError
+		known     *statusError
 		tooLarge  *http.MaxBytesError
-		simulated *simulatorError
 
 		unreachable *pgconn.ConnectError
 	)
 	switch {
 	case errors.As(err, &known):
-		return known.Status
+		return known.status
 	case errors.As(err, &tooLarge):
 		return http.StatusRequestEntityTooLarge
 	case errors.As(err, &input), errors.Is(err, bulk.ErrInvalid), errors.Is(err, resolve.ErrInvalid),
@@ -310,8 +299,6 @@ func statusOf(err error) int {
 		return http.StatusConflict
 	case errors.As(err, &unreachable), errors.Is(err, context.DeadlineExceeded):
 		return http.StatusServiceUnavailable
-	case errors.As(err, &simulated):
-		return http.StatusBadGateway
 	}
 	return http.StatusInternalServerError
 }

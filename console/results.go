@@ -63,8 +63,8 @@ func (c *Console) deliverResult(w http.ResponseWriter, r *http.Request) error {
 	if !isJSON(r) {
 		return &inputError{errors.New("the Content-Type must be application/json")}
 	}
-	if err := ReadForm(r, &in); err != nil {
-		return err
+	if _, err := readInput(r, &in); err != nil {
+		return &inputError{err}
 	}
 	callback, payload, err := in.parse()
 	if err != nil {
@@ -83,13 +83,13 @@ func (c *Console) deliverResult(w http.ResponseWriter, r *http.Request) error {
 		return writeJSON(w, status, "application/problem+json", problem{http.StatusText(status), status, err.Error() + "; deliver it again"})
 	case errors.Is(err, sagastore.ErrUnmatchedPayload), errors.Is(err, sagastore.ErrUnusablePayload):
 		c.Logger.WarnContext(r.Context(), "failed to classify delivered result", "destination", in.Destination, "error", err)
-		return &StatusError{Status: http.StatusUnprocessableEntity, Err: err}
+		return &statusError{http.StatusUnprocessableEntity, err}
 	case errors.Is(err, sagastore.ErrOutOfScope):
-		return &StatusError{Status: http.StatusForbidden, Err: err}
+		return &statusError{http.StatusForbidden, err}
 	case errors.Is(err, sagastore.ErrForeignPayload):
-		return &StatusError{Status: http.StatusConflict, Err: err}
+		return &statusError{http.StatusConflict, err}
 	case errors.Is(err, sagastore.ErrErased):
-		return &StatusError{Status: http.StatusGone, Err: err}
+		return &statusError{http.StatusGone, err}
 	case err != nil:
 		return err
 	}

@@ -11,17 +11,16 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/console"
 	"github.com/ebbline/ebb/console/signin"
-	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/schemas"
-	"github.com/ebbline/ebb/test/testkit"
 )
 
 const callbackFile = `destination: pay
-on: OrderCreated
+aggregate: booking
+on: placed
 base_url: https://pay.example.com
 idempotent: true
 request: { url: /payments, body: {} }
@@ -35,28 +34,11 @@ callback:
 undo: none
 `
 
-func (b fixture) register(source string) {
-	b.Helper()
-	file, err := config.Parse("pay.yaml", []byte(source))
-	require.NoError(b, err)
-	_, err = b.sagas.Apply(b.Context(), []sagastore.Destination{endpoint.Destination(file)}, sagastore.Replace)
-	require.NoError(b, err)
-}
-
-// pendingPayment starts a saga for order 1, whose step is pending with the vendor ID psp-1.
+// pendingPayment starts a saga for booking 1, whose step is pending with the vendor ID psp-1.
 func (b fixture) pendingPayment() sagastore.Claimed {
 	b.Helper()
-	b.register(callbackFile)
-	b.create()
-	_, err := b.sagas.Ingest(b.Context(), sagastore.Poll{
-		Reader: sagastore.Reader{Name: "ebb.pay", Destination: "pay"},
-		Records: []sagastore.Record{{Position: sagastore.Position{Topic: testkit.TopicOrder}, Event: &sagastore.Event{
-			ID: saga.ID{1}, Type: schemas.EventOrderCreated, Aggregate: sagastore.Key{Type: "order", ID: "1"}, Version: 1, Body: []byte(`{}`),
-		}}},
-	})
-	require.NoError(b, err)
-	file, err := config.Parse("pay.yaml", []byte(callbackFile))
-	require.NoError(b, err)
+	file := b.registerFile(callbackFile)
+	b.ingestBooking("pay", `{}`)
 	pay, err := endpoint.New(endpoint.Config{Live: file, Store: b.sagas})
 	require.NoError(b, err)
 	defer pay.Close()
@@ -130,7 +112,7 @@ func TestResults_RejectsWhatCannotBeApplied(t *testing.T) {
 	early := b.deliver(payDo+`"id":"psp-2","payload":{"event":"paid"}`, 503, "no response has this ID")
 	require.NotEmpty(t, early.header.Get("Retry-After"))
 
-	b.register(strings.Replace(callbackFile, `event == "paid"`, `event == "settled"`, 1))
+	b.registerFile(strings.Replace(callbackFile, `event == "paid"`, `event == "settled"`, 1))
 	const exact = `{"id":"psp-1","event": "settled",  "amount": 12345678901234567890.10 }`
 	b.deliver(payment+exact, 200, `"applied"`)
 	var stored []byte
@@ -150,10 +132,10 @@ func TestResults_ConflictIsShownAndDismissed(t *testing.T) {
 	require.Contains(t, b.get("/api/why/1").text, "order 1 is COMPLETED, but pay requires operator action")
 	require.Contains(t, b.get("/api/why/1").text, accept)
 	require.Contains(t, b.get("/api/status").text, accept)
-	require.Contains(t, b.get("/aggregates?attention=true").text, "/aggregates/order/1")
-	outcome := b.get("/api/aggregates/order/1").text
+	require.Contains(t, b.get("/aggregates?attention=true").text, "/aggregates/booking/1")
+	outcome := b.get("/api/aggregates/booking/1").text
 	require.Regexp(t, `"state":"COMPLETED".*"requires_action":true.*"response":{"id":"psp-1","event":"paid"}`, outcome)
-	page := b.get("/aggregates/order/1").text
+	page := b.get("/aggregates/booking/1").text
 	require.Regexp(t, `(?s)not applied \(conflict\).*account closed`, page)
 
 	fields := actionFields(t, page, "dismiss conflict")
@@ -168,13 +150,13 @@ func TestResults_ConflictIsPreviewedAndAccepted(t *testing.T) {
 	b.pendingPayment()
 	b.deliver(payment+`{"id":"psp-1","event":"paid"}`, 200, `"applied"`)
 	b.deliver(payment+`{"id":"psp-1","event":"failed"}`, 200, `"conflict"`)
-	page := b.get("/aggregates/order/1").text
+	page := b.get("/aggregates/booking/1").text
 	require.Contains(t, page, "Accept late failure at pay")
 
 	fields := actionFields(t, page, "accept conflict")
 	require.Equal(t, http.StatusBadRequest, b.post("/api/actions", fields).status, "no plan")
 	require.Equal(t, http.StatusSeeOther, b.act(fields).status)
-	require.Regexp(t, `"requires_action":true.*"pay":{"state":"PARKED"`, b.get("/api/aggregates/order/1").text)
+	require.Regexp(t, `"requires_action":true.*"pay":{"state":"PARKED"`, b.get("/api/aggregates/booking/1").text)
 	require.Equal(t, http.StatusConflict, b.act(fields).status)
 }
 
@@ -183,9 +165,9 @@ func TestPendingStep_IsMarkedAsRejected(t *testing.T) {
 	b := setup(t)
 	b.pendingPayment()
 
-	fields := actionFields(t, b.get("/aggregates/order/1").text, "rejected")
+	fields := actionFields(t, b.get("/aggregates/booking/1").text, "rejected")
 	require.Equal(t, http.StatusSeeOther, b.act(fields).status)
-	require.Regexp(t, `"canceled":false,"rejected_by":"pay".*"pay":{"state":"REJECTED"`, b.get("/api/aggregates/order/1").text)
+	require.Regexp(t, `"canceled":false,"rejected_by":"pay".*"pay":{"state":"REJECTED"`, b.get("/api/aggregates/booking/1").text)
 	require.Equal(t, http.StatusConflict, b.act(fields).status)
 	b.deliver(payment+`{"id":"psp-1","event":"paid"}`, 200, `"conflict"`)
 }
@@ -200,9 +182,9 @@ func TestResults_RefusesAndAuditsPayloadOfAnotherRequest(t *testing.T) {
 		b.deliver(payment+`{"data":{"id":"psp-1"},"event":"paid"}`, 422, "set callback.payload_id")
 		b.deliver(`"destination":"ship","direction":"do","id":"psp-1","payload":{}`, 403, "may not deliver results")
 	}
-	require.Contains(t, b.get("/api/aggregates/order/1").text, `"state":"RUNNING"`)
+	require.Contains(t, b.get("/api/aggregates/booking/1").text, `"state":"RUNNING"`)
 
-	b.register(strings.Replace(callbackFile, "id: response.id", "id: response.id\n  payload_id: response.data.id", 1))
+	b.registerFile(strings.Replace(callbackFile, "id: response.id", "id: response.id\n  payload_id: response.data.id", 1))
 	b.deliver(payment+`{"id":"psp-1","data":{"id":"psp-2"},"event":"paid"}`, 409, "belongs to another request")
 	for _, want := range []string{"applied", "duplicate", "duplicate"} {
 		b.deliver(payment+`{"id":"evt-1","data":{"id":"psp-1"},"event":"paid"}`, 200, want)
@@ -220,7 +202,7 @@ func TestResults_RefusesAndAuditsPayloadOfAnotherRequest(t *testing.T) {
 func TestRoutes_CallbackRoleCanOnlyDeliverResults(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	for _, route := range b.console.Routes() {
+	for _, route := range console.Routes() {
 		path := regexp.MustCompile(`{\w+}`).ReplaceAllString(strings.TrimSuffix(route[1], "{$}"), "1")
 		forbidden := b.sendAs(signin.Callback, route[0], path, "{}").status == http.StatusForbidden
 		require.Equal(t, path != "/api/results", forbidden, "%s %s", route[0], path)

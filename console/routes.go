@@ -15,7 +15,7 @@ type route struct {
 	handle func(c *Console, w http.ResponseWriter, r *http.Request) error
 }
 
-// routeTable lists all routes but those of the Sample.
+// routeTable lists all routes with their minimum roles.
 var routeTable = []route{
 	{"GET", "/{$}", signin.Viewer, livePage("status", (*Console).statusPage)},
 	{"GET", "/find", signin.Viewer, (*Console).find},
@@ -66,19 +66,15 @@ var routeTable = []route{
 
 	{"GET", "/audit", signin.Viewer, staticPage("audit", (*Console).audit)},
 
-	{"GET", "/simulator", signin.Viewer, livePage("simulator", (*Console).simulatorState)},
-	{"GET", "/api/simulator", signin.Viewer, query((*Console).simulatorState)},
-	{"POST", "/api/simulator", signin.Admin, actionHandler((*Console).changeRates)},
-
 	{"GET", "/api/openapi.yaml", signin.Viewer, serveDocument},
 	{"GET", "/assets/{name}", signin.NoRole, serveAsset},
 }
 
-// routes builds the HTTP handler from table.
+// routes builds the HTTP handler from routeTable.
 func (c *Console) routes() http.Handler {
 	mux := http.NewServeMux()
 	paths := map[string][]route{}
-	for _, t := range c.table {
+	for _, t := range routeTable {
 		paths[t.path] = append(paths[t.path], t)
 	}
 	for path, methods := range paths {

@@ -17,26 +17,21 @@ import (
 	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/embedded/pgserver"
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/producer/orderpages"
-	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/orders"
 )
 
-// manySagas maps each table to a statement that fills it with 30 days of orders. Only the oldest
+// manySagas maps each table to a statement that fills it with 30 days of bookings. Only the oldest
 // 1,000 are unfinished, so a query for them must scan all the others unless it has a dedicated
-// index. %[1]d is the number of orders, and nth(i) is the UUIDv7 of the ith.
+// index. %[1]d is the number of bookings, and nth(i) is the UUIDv7 of the ith.
 var manySagas = map[string]string{
-	"orders.orders": `INSERT INTO orders.orders (customer_id, total_amount, amount_scale, currency,
-		shipping_type, status, created_event, saga_revision, created_at, updated_at)
-	SELECT 'customer-' || i %% 100000, 10 + i %% 90, 2, 'EUR', 'domestic', CASE WHEN i <= 1000 THEN 'PENDING'
-		WHEN i %% 50 = 0 THEN 'REJECTED' ELSE 'CONFIRMED' END, bench.nth(i), 1,
-		bench.at(i), bench.at(i) FROM generate_series(1, %[1]d::bigint) i`,
-	"ebb.events": `INSERT INTO ebb.events (id, type, aggregate_type, aggregate_id, aggregate_version, schema_id, body, encrypted, created_at)
-	SELECT bench.nth(i), 'OrderCreated', 'order', i::text, 1, 1,
-		convert_to('{"orderId":' || i || ',"customerId":"customer-' || i %% 100000 || '","totalAmount":"49.90"}', 'UTF8'), false, bench.at(i)
+	"ebb.events": `INSERT INTO ebb.events (id, type, aggregate_type, aggregate_id, aggregate_version, schema_id, customer, body, encrypted,
+		created_at)
+	SELECT bench.nth(i), 'placed', 'booking', i::text, 1, 1, 'customer-' || i %% 100000,
+		convert_to('{"id":' || i || ',"guest":"customer-' || i %% 100000 || '","price":"49.90"}', 'UTF8'), false, bench.at(i)
 	FROM generate_series(1, %[1]d::bigint) i`,
 	"ebb.calls_default": `INSERT INTO ebb.calls (saga_id, destination, direction, epoch, attempt, worker, sent, settled, fenced,
 		outcome, status, response_header, response_body, started_at, duration_us, recorded_at)
@@ -45,11 +40,11 @@ var manySagas = map[string]string{
 		bench.at(i), 5000, bench.at(i) FROM generate_series(1, %[1]d::bigint) i`,
 	"ebb.sagas": `INSERT INTO ebb.sagas (id, event_type, kind, aggregate_type, aggregate_id, aggregate_version, state, revision,
 		cause, attention, lock_key, topic, partition, record_offset, created_at, updated_at, failing_since, outcome_at)
-	SELECT bench.nth(i), 'OrderCreated', 'create', 'order', i::text, 1,
+	SELECT bench.nth(i), 'placed', 'create', 'booking', i::text, 1,
 		CASE WHEN i > 1000 THEN CASE WHEN i %% 50 = 0 THEN 'COMPENSATED' ELSE 'COMPLETED' END WHEN i %% 10 = 1 THEN 'FAILING'
 			WHEN i %% 10 = 2 THEN 'COMPENSATING' ELSE 'RUNNING' END, 1,
 		CASE WHEN i %% 50 = 0 THEN 'billing' ELSE '' END, CASE WHEN i %% 100 = 3 AND i < 1000 THEN 'billing do parked: status 422'
-			ELSE '' END, i, 'outbox.event.order', 0, i, bench.at(i), bench.at(i),
+			ELSE '' END, i, 'booking.events', 0, i, bench.at(i), bench.at(i),
 		CASE WHEN i %% 50 = 0 THEN bench.at(i) END, CASE WHEN i > 1000 THEN bench.at(i) + i %% 900 * interval '1 ms' END
 	FROM generate_series(1, %[1]d::bigint) i`,
 	"ebb.steps": `INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, spec_version,
@@ -65,9 +60,9 @@ CREATE FUNCTION bench.at(n bigint) RETURNS timestamptz LANGUAGE sql STABLE AS $$
 CREATE FUNCTION bench.nth(n bigint) RETURNS uuid LANGUAGE sql STABLE AS
 	$$ SELECT (lpad(to_hex((extract(epoch FROM bench.at(n)) * 1000)::bigint), 12, '0') || '70008' || lpad(to_hex(n), 15, '0'))::uuid $$;
 INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules) VALUES ('billing', 1, 'x',
-	'{ destination: billing, on: OrderCreated, base_url: "http://billing", idempotent: true, request: { url: /charges }, undo: none,
-	  result: [{ succeeded: status == 200 }] }',
-	'order', '{OrderCreated}', '{}')`
+	'{ destination: billing, aggregate: booking, on: placed, base_url: "http://billing", idempotent: true,
+	  request: { url: /charges }, undo: none, result: [{ succeeded: status == 200 }] }',
+	'booking', '{placed}', '{}')`
 
 // BenchmarkManySagas measures on-call queries against ten million finished sagas. Set
 // EBB_BENCH_SAGAS to override the count.
@@ -83,7 +78,6 @@ func BenchmarkManySagas(b *testing.B) {
 	})
 	require.NoError(b, err)
 	defer func() { require.NoError(b, server.Stop(context.Background())) }()
-	require.NoError(b, postgres.Migrate(b.Context(), server.DSN("postgres")))
 	require.NoError(b, sagastore.Migrate(b.Context(), server.DSN("postgres")))
 	pool := testkit.Pool(b, server.DSN("postgres"))
 	var now string
@@ -108,21 +102,21 @@ func BenchmarkManySagas(b *testing.B) {
 
 	sagas, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: orders.Encoder{}})
 	require.NoError(b, err)
-	store, err := postgres.New(postgres.Config{Pool: pool, Encoder: orders.Encoder{}})
+	spec, err := sources.Parse("booking.yaml", []byte("aggregate: booking\ntopic: "+bookingTopic+"\n"+guestFacts))
 	require.NoError(b, err)
-	require.NoError(b, testkit.SampleSource(b.Context(), server.DSN("postgres")))
-	status := inspect.StatusConfig{Pool: pool, Store: sagas, Slot: "none", Sample: postgres.Inspector{Pool: pool}}
-	handler := newConsole(b,
-		console.Config{StatusConfig: status, Sample: orderpages.Service{Orders: store, Ebb: status, CurrencyScale: orders.Scale}})
+	_, err = sagas.RegisterSource(b.Context(), spec)
+	require.NoError(b, err)
+	status := inspect.StatusConfig{Pool: pool, Store: sagas, Slot: "none"}
+	handler := newConsole(b, console.Config{StatusConfig: status})
 	viewer := signin.WithUser(b.Context(), signin.User{Role: signin.Viewer})
 	for name, path := range map[string]string{
 		"status page": "/", "ebb status": "/api/status", "ebb why": "/api/why/" + strconv.Itoa(n/2),
 		"status page, 24 hours": "/?range=24h", "status page, 7 days": "/?range=7d", "destination": "/destinations/billing",
 		"ebb why by customer":           "/api/why/customer-77",
 		"ebb why by recent external ID": "/api/why/ch_" + strconv.Itoa(n-n/100),
-		"ebb why by old external ID":    "/api/why/ch_" + strconv.Itoa(n/2), "orders": "/orders",
-		"aggregates": "/aggregates", "running aggregates": "/aggregates?state=RUNNING", "attention": "/aggregates?attention=true",
-		"aggregates of a source":      "/aggregates?source=order&state=COMPENSATED",
+		"ebb why by old external ID":    "/api/why/ch_" + strconv.Itoa(n/2),
+		"aggregates":                    "/aggregates", "running aggregates": "/aggregates?state=RUNNING", "attention": "/aggregates?attention=true",
+		"aggregates of a source":      "/aggregates?source=booking&state=COMPENSATED",
 		"aggregates of a destination": "/aggregates?destination=billing", "aggregates by cause": "/aggregates?cause=503",
 		"waiting aggregates": "/aggregates?destination=billing&step=waiting", "aggregates by time": "/aggregates?from=480h&to=240h",
 		"rejected aggregates": "/aggregates?destination=billing&step=rejected",

@@ -1,10 +1,8 @@
 package console
 
 import (
-	"context"
 	"errors"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -31,29 +29,13 @@ func (c *Console) find(w http.ResponseWriter, r *http.Request) (err error) {
 	case len(v.Matches) == 0:
 		return c.render(w, r, http.StatusOK, "message", layoutData{View: problem{Title: v.Value, Detail: v.Why + ". Next: " + v.Next}})
 	case v.Only(inspect.MatchID) && !v.Ambiguous():
-		http.Redirect(w, r, AggregatePath(v.Matches[0].Aggregate, v.Matches[0].Order), http.StatusSeeOther)
+		http.Redirect(w, r, aggregatePath(v.Matches[0].Aggregate, v.Matches[0].Order), http.StatusSeeOther)
 	case v.Only(inspect.MatchCustomer):
-		path, err := c.customerPath(r.Context(), v)
-		if err != nil {
-			return err
-		}
-		http.Redirect(w, r, path, http.StatusSeeOther)
+		http.Redirect(w, r, listPath("", v.Value), http.StatusSeeOther)
 	default:
 		return c.render(w, r, http.StatusOK, "search", layoutData{View: v})
 	}
 	return nil
-}
-
-// customerPath returns the list of a customer's aggregates. If all are the sample's, that is the
-// sample's own list, which includes the orders without a saga.
-func (c *Console) customerPath(ctx context.Context, v searchView) (string, error) {
-	types := v.types()
-	isSample, err := c.isSample(ctx, types[0])
-	if !isSample || len(types) > 1 {
-		return listPath("", v.Value), err
-	}
-	_, path := c.Sample.Tab()
-	return path + "?customer=" + url.QueryEscape(v.Value), err
 }
 
 // types returns the aggregate types of the matches.

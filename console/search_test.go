@@ -7,8 +7,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
-	"path"
-	"strconv"
 	"testing"
 	"time"
 
@@ -19,27 +17,25 @@ import (
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/schemas"
-	"github.com/ebbline/ebb/test/testkit"
 )
 
 const (
 	encryptKey = "a2tra2tra2tra2tra2tra2tra2tra2tra2tra2tra2s="
-	payHead    = "destination: pay\non: OrderCreated\nbase_url: \"${env:PAY_URL}\"\nidempotent: true\n"
+	payHead    = "destination: pay\naggregate: booking\non: placed\nbase_url: \"${env:PAY_URL}\"\nidempotent: true\n"
 )
 
 func (b fixture) registerFile(source string) *config.Spec {
 	b.Helper()
-	file, err := config.Parse("pay.yaml", []byte(source))
+	file, err := config.Parse("destination.yaml", []byte(source))
 	require.NoError(b, err)
 	_, err = b.sagas.Apply(b.Context(), []sagastore.Destination{endpoint.Destination(file)}, sagastore.Replace)
 	require.NoError(b, err)
 	return file
 }
 
-// charge creates an order with the given event, delivers it to a fake API that returns status and
+// charge creates a booking with the given event, delivers it to a fake API that returns status and
 // response, and returns the saga ID.
-func (b fixture) charge(file *config.Spec, event string, status int, response string) (id saga.ID) {
+func (b fixture) charge(file *config.Spec, event string, status int, response string) saga.ID {
 	b.Helper()
 	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(status)
@@ -52,18 +48,8 @@ func (b fixture) charge(file *config.Spec, event string, status int, response st
 	require.NoError(b, err)
 	defer ep.Close()
 
-	ctx, order := b.Context(), path.Base(b.create())
-	number, err := strconv.ParseInt(order, 10, 64)
-	require.NoError(b, err)
-	require.NoError(b, b.pool.QueryRow(ctx, "SELECT created_event FROM orders.orders WHERE id = $1", number).Scan((*[16]byte)(&id)))
-	_, err = b.sagas.Ingest(ctx, sagastore.Poll{Reader: sagastore.Reader{Name: "ebb.pay", Destination: "pay"}, Records: []sagastore.Record{{
-		Position: sagastore.Position{Topic: testkit.TopicOrder, Offset: number},
-		Event: &sagastore.Event{
-			ID: id, Type: schemas.EventOrderCreated, Aggregate: sagastore.Key{Type: "order", ID: order}, Version: 1,
-			Body: []byte(event), CreatedAt: time.Now(),
-		},
-	}}})
-	require.NoError(b, err)
+	ctx := b.Context()
+	e := b.ingestBooking("pay", event)
 	got, err := b.sagas.Claim(ctx, sagastore.ClaimRequest{
 		Destination: "pay", Direction: saga.Do, Worker: "w", Limit: 1, Lease: time.Minute, Prepare: ep.Prepare,
 	})
@@ -74,7 +60,7 @@ func (b fixture) charge(file *config.Spec, event string, status int, response st
 	result.Claimed, result.Worker = got.Claimed[0], "w"
 	_, err = b.sagas.Record(ctx, []sagastore.AttemptResult{result})
 	require.NoError(b, err)
-	return id
+	return e.ID
 }
 
 func (b fixture) search(value string) (a inspect.Explanation) {
@@ -88,13 +74,13 @@ func (b fixture) search(value string) (a inspect.Explanation) {
 func TestSearch_MatchesWholeValues(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	_, err := b.pool.Exec(t.Context(), "ALTER TABLE orders.orders ALTER id RESTART 101")
-	require.NoError(t, err)
 	file := b.registerFile(payHead + `request:
   url: /pay/u-{{ meta.aggregateId }}?q=q-{{ meta.aggregateId }}
   headers: { X-Ref: "h-{{ meta.aggregateId }}" }
 result: [{ succeeded: status == 200 }]
 undo: none`)
+	b.charge(file, `{}`, 200, `{}`)
+	b.exec("UPDATE ebb.sagas SET aggregate_id = '100'") // numbers the next from 101, because shorter values match only IDs
 	b.charge(file, `{"ref":"REF-1"}`, 200, `{"id":"ch_250","batch":"b_1","n":9007199254740993,"name":"Zo\u00eb a\/b"}`)
 	b.charge(file, `{}`, 200, `{"id":"ch_2500","items":[{"batch":"b_1"}],"charge":101,"note":"see ch_250"}`)
 	b.charge(file, `{}`, 200, `<id>x-ch_250</id>`)
@@ -118,13 +104,13 @@ undo: none`)
 		require.Empty(t, page.header.Get("Location"), value)
 		for _, m := range b.search(value).Matches {
 			got = append(got, m.Order+" "+m.Location())
-			require.Contains(t, page.text, `href="/aggregates/order/`+m.Order+`"`)
+			require.Contains(t, page.text, `href="/aggregates/booking/`+m.Order+`"`)
 			require.Contains(t, page.text, m.Location())
 		}
 		require.Equal(t, want, got, value)
 	}
-	require.Empty(t, b.search("b_1").Order, "an ambiguous value selects no order")
-	require.Equal(t, "/aggregates/order/103", b.get("/find?id=103").header.Get("Location"))
+	require.Empty(t, b.search("b_1").Order, "an ambiguous value selects no aggregate")
+	require.Equal(t, "/aggregates/booking/103", b.get("/find?id=103").header.Get("Location"))
 }
 
 func TestSearch_PagesThroughCandidates(t *testing.T) {
@@ -139,18 +125,4 @@ func TestSearch_PagesThroughCandidates(t *testing.T) {
 	common := b.search("EUR")
 	require.Len(t, common.Matches, 50)
 	require.True(t, common.Incomplete)
-}
-
-func TestSearch_MatchesCustomerAndClientKey(t *testing.T) {
-	t.Parallel()
-	b := setup(t)
-	_, err := b.pool.Exec(t.Context(), `INSERT INTO orders.orders (customer_id, total_amount, amount_scale, currency, shipping_type)
-			SELECT CASE i WHEN 1 THEN 'small' ELSE 'large' END, 1, 0, 'JPY', 'domestic' FROM generate_series(1, 60) i;
-		INSERT INTO orders.request_keys (key, request_hash, order_id) VALUES ('small', sha256(''), 1), ('large', sha256(''), 1)`)
-	require.NoError(t, err)
-	require.True(t, b.search("small").Only(inspect.MatchCustomer))
-	require.Subset(t, b.search("large").Matches,
-		[]inspect.Match{
-			{Aggregate: "order", Order: "1", Kind: inspect.MatchClientKey}, {Aggregate: "order", Order: "60", Kind: inspect.MatchCustomer},
-		})
 }

@@ -14,43 +14,22 @@ import (
 	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/console"
 	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/internal/keyring"
-	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/retention"
-	"github.com/ebbline/ebb/producer/orderpages"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/sources"
-	"github.com/ebbline/ebb/test/testkit"
-	"github.com/ebbline/ebb/test/testkit/orders"
 )
 
 const guestFacts = "created_by: placed\namount: $.price\ncurrency: {const: CHF}\ncustomer: $.guest\nsearch: $.code\n"
 
-// withoutSample returns a console whose database has no orders schema. The sample's pages are
-// configured, as in `ebb run console`, but must stay inactive.
-func withoutSample(t *testing.T, keys keyring.Keyring) fixture {
-	t.Helper()
-	pool := testkit.Pool(t, testkit.DB(t, sagastore.Migrate))
-	sagas, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: orders.Encoder{}, Keyring: keys})
-	require.NoError(t, err)
-	return fixture{T: t, pool: pool, sagas: sagas, console: newConsole(t, console.Config{
-		StatusConfig: inspect.StatusConfig{Pool: pool, Store: sagas, Slot: "none"}, Sample: orderpages.Service{},
-	})}
-}
-
 // addSource registers a source and a destination named to-NAME.
 func (b fixture) addSource(name, keys string) {
 	b.Helper()
-	spec, err := sources.Parse(name+".yaml", fmt.Appendf(nil, "aggregate: %s\ntopic: %[1]s.events\n%s", name, keys))
-	require.NoError(b, err)
-	_, err = b.sagas.RegisterSource(b.Context(), spec)
-	require.NoError(b, err)
+	b.registerSource(name, keys)
 	file := fmt.Sprintf(`{destination: to-%s, aggregate: %[1]s, on: [placed, changed], base_url: "http://x", idempotent: true,
   request: {url: /x}, result: [{succeeded: status == 200}], undo: none}`, name)
-	_, err = b.pool.Exec(b.Context(), `INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules, applied_at)
+	_, err := b.pool.Exec(b.Context(), `INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules, applied_at)
 		VALUES ('to-' || $1, 1, '', $2, $1, '{placed,changed}', '{"Idempotency":"same_response"}', 'epoch')`, name, []byte(file))
 	require.NoError(b, err)
 }
@@ -80,7 +59,7 @@ func (b fixture) consume(ref string, version int64, body string, outcome saga.Ou
 		Exchange: sagastore.Exchange{Sent: true},
 	}})
 	require.NoError(b, err)
-	return console.AggregatePath(name, id)
+	return "/aggregates/" + name + "/" + url.PathEscape(id)
 }
 
 var (
@@ -101,7 +80,7 @@ func (b fixture) rows(path string) (out []string) {
 
 func TestList_ShowsEverySource(t *testing.T) {
 	t.Parallel()
-	b := withoutSample(t, keyring.Keyring{})
+	b := withoutSources(t, keyring.Keyring{})
 	b.addSource("booking", guestFacts)
 	b.addSource("visit", "")
 	b.consume("booking/9", 1, `{"price":12.5,"guest":"ann"}`, saga.OutcomeSucceeded)
@@ -130,11 +109,11 @@ func TestList_ShowsEverySource(t *testing.T) {
 	require.Equal(t, []string{bob, ann}, b.rows(html.UnescapeString(older[1])))
 }
 
-func TestConsole_WorksWithoutSample(t *testing.T) {
+func TestConsole_ServesSeveralSources(t *testing.T) {
 	t.Parallel()
-	b := withoutSample(t, keyring.Keyring{})
+	b := withoutSources(t, keyring.Keyring{})
 	b.addSource("booking", guestFacts)
-	b.addSource("order", guestFacts+"operators_cancel: false\n") // not the sample
+	b.addSource("order", guestFacts+"operators_cancel: false\n")
 	odd := b.consume("booking/a/b ?#"+evil, 1, `{"price":7,"guest":"ann","code":"XK-42"}`, saga.OutcomeParked)
 	booking := b.consume("booking/1", 1, `{"price":12.5,"guest":"bob"}`, saga.OutcomeSucceeded)
 	order := b.consume("order/1", 1, `{"guest":"bob"}`, saga.OutcomeSucceeded)
@@ -147,10 +126,9 @@ func TestConsole_WorksWithoutSample(t *testing.T) {
 		a := b.get(path)
 		require.Equal(t, 200, a.status, "%s: %s", path, a.text)
 		require.Contains(t, a.text, want, path)
-		require.NotContains(t, a.text, `href="/orders`, path)
 		require.NotContains(t, a.text, "<script>alert", path)
 	}
-	for _, path := range []string{"/orders", "/orders/new", "/orders/1", "/aggregates/booking/2", "/aggregates/booking/2/cancel"} {
+	for _, path := range []string{"/aggregates/booking/2", "/aggregates/booking/2/cancel"} {
 		require.Equal(t, 404, b.get(path).status, path)
 	}
 	for id, want := range map[string]string{"booking/1": booking, "bob": "/aggregates?customer=bob"} {
@@ -176,7 +154,7 @@ func TestConsole_WorksWithoutSample(t *testing.T) {
 
 func TestAggregatePage_CompensatesHeldSaga(t *testing.T) {
 	t.Parallel()
-	b := withoutSample(t, keyring.Keyring{})
+	b := withoutSources(t, keyring.Keyring{})
 	b.addSource("booking", guestFacts)
 	healthy := b.consume("booking/1", 1, `{}`, saga.OutcomeSucceeded)
 	require.NotContains(t, b.get(healthy).text, "Compensate saga")
@@ -193,7 +171,7 @@ func TestList_MasksConfidentialCustomers(t *testing.T) {
 	t.Parallel()
 	keys, err := keyring.Parse(encryptKey)
 	require.NoError(t, err)
-	b := withoutSample(t, keys)
+	b := withoutSources(t, keys)
 	b.addSource("booking", guestFacts)
 	page := b.consume("booking/1", 1, `{"price":1,"guest":"ann-7"}`, saga.OutcomeSucceeded)
 	require.Equal(t, []string{"booking/1 COMPLETED *** 1.00 CHF"}, b.rows("/aggregates?customer=ann-7"))
@@ -210,7 +188,7 @@ func TestList_MasksConfidentialCustomers(t *testing.T) {
 
 func TestCancel_ErasedStepIsUndoneManually(t *testing.T) {
 	t.Parallel()
-	b := withoutSample(t, keyring.Keyring{})
+	b := withoutSources(t, keyring.Keyring{})
 	b.addSource("booking", guestFacts)
 	page := b.consume("booking/1", 1, `{"guest":"ann"}`, saga.OutcomeSucceeded)
 	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.steps SET undo_mode = 'pinned'")

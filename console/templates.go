@@ -39,7 +39,7 @@ func serveAsset(_ *Console, w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// serveDocument serves the OpenAPI document for the order and console APIs.
+// serveDocument serves the OpenAPI document of the API.
 func serveDocument(_ *Console, w http.ResponseWriter, _ *http.Request) error {
 	text, err := files.ReadFile("openapi.yaml")
 	write(w, http.StatusOK, "application/yaml", text)
@@ -48,27 +48,22 @@ func serveDocument(_ *Console, w http.ResponseWriter, _ *http.Request) error {
 
 // loadTemplates parses each page together with the layout. A page is a file that defines "title"
 // and "content".
-func loadTemplates(dirs []fs.FS) (map[string]*template.Template, error) {
+func loadTemplates() (map[string]*template.Template, error) {
 	funcs := template.FuncMap{
 		"asset": asset, "lower": strings.ToLower, "utc": utc, "clock": clock, "iso": iso, "span": formatDuration, "seconds": seconds,
 		"hour": hour, "remedy": remedyOf, "marked": formatHint, "cut": splitReason, "age": age, "took": attemptDuration, "pretty": pretty,
-		"page": AggregatePath, "capital": capital, "source": sourceOf, "affected": affectedPath,
+		"page": aggregatePath, "capital": capital, "source": sourceOf, "affected": affectedPath,
+	}
+	pages, err := fs.Glob(files, "templates/*.html")
+	if err != nil {
+		return nil, err
 	}
 	out := map[string]*template.Template{}
-	for _, dir := range dirs {
-		pages, err := fs.Glob(dir, "templates/*.html")
+	for _, path := range pages {
+		name := strings.TrimSuffix(strings.TrimPrefix(path, "templates/"), ".html")
+		out[name], err = template.New(name).Funcs(funcs).ParseFS(files, "templates/layout.html", path)
 		if err != nil {
-			return nil, err
-		}
-		for _, path := range pages {
-			name := strings.TrimSuffix(strings.TrimPrefix(path, "templates/"), ".html")
-			layout, err := template.New(name).Funcs(funcs).ParseFS(files, "templates/layout.html")
-			if err == nil {
-				out[name], err = layout.ParseFS(dir, path)
-			}
-			if err != nil {
-				return nil, fmt.Errorf("template %s: %w", name, err)
-			}
+			return nil, fmt.Errorf("template %s: %w", name, err)
 		}
 	}
 	return out, nil

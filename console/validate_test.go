@@ -2,7 +2,6 @@ package console_test
 
 import (
 	"maps"
-	"net/http"
 	"net/http/httptest"
 	"net/url"
 	"slices"
@@ -12,9 +11,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/console"
 	"github.com/ebbline/ebb/console/signin"
-	"github.com/ebbline/ebb/producer/httpapi"
-	"github.com/ebbline/ebb/test/testkit/orders"
 )
 
 // hostile maps values to whether every parameter must reject them. The others must not cause a 5xx.
@@ -27,7 +25,6 @@ var hostile = map[string]bool{
 const (
 	selectionParameters = "action=retry&destination=inventory&id=&source=&cause=&customer=&from=&to=&rate="
 	letterParameters    = "id=&topic=&cause=&since="
-	orderParameters     = "customerId=c&totalAmount=1&currency=EUR&shippingType=domestic"
 )
 
 // parameters maps routes to their query or body parameters with valid values. An empty value marks
@@ -35,15 +32,12 @@ const (
 var parameters = map[string]string{
 	"GET /find":                    "id=1",
 	"GET /aggregates":              "source=&state=&attention=&customer=&after=",
-	"GET /orders":                  "customer=&status=&before=&attention=",
 	"GET /operations/new":          selectionParameters,
 	"GET /api/plan":                selectionParameters,
 	"GET /deadletters/redrive":     letterParameters,
 	"GET /api/deadletters/redrive": letterParameters,
 	"GET /api/deadletters/dismiss": letterParameters,
 
-	"POST /orders":               orderParameters + "&key=",
-	"POST /orders/{id}/{action}": "reason=r",
 	"POST /api/actions/preview": "action=manual&saga={saga}&destination=inventory&" +
 		"direction=do&reference=w&response={}&status=",
 	"POST /api/actions": "reason=r&plan=&action=manual&saga={saga}&destination=inventory&" +
@@ -55,16 +49,7 @@ var parameters = map[string]string{
 	"POST /api/deadletters/redrive":            "reason=r&plan=",
 	"POST /api/deadletters/dismiss":            "reason=r&plan=",
 	"POST /api/destinations/{name}/compensate": "reason=r&plan=",
-	"POST /api/destinations/{name}/{action}":   "reason=r&for=",
-	"POST /api/simulator":                      "reason=r&rates[billing.charge]=&rejections[billing]=&rates[=&rates]=",
-
-	"GET /api/orders":                "limit=&before=&status=&customerId=&attention=",
-	"POST /api/orders":               orderParameters,
-	"GET /api/orders/{id}":           "",
-	"DELETE /api/orders/{id}":        "",
-	"PUT /api/orders/{id}/status":    "status=SHIPPED",
-	"POST /api/orders/{id}/cancel":   "reason=r",
-	"DELETE /api/orders/{id}/cancel": "reason=r",
+	"POST /api/destinations/{name}/{action}":   "reason=r&for=&for[=&for]=",
 }
 
 // jsonOf encodes values without replacing invalid UTF-8. The value of the field raw is not quoted.
@@ -80,11 +65,10 @@ func jsonOf(values url.Values, raw string) string {
 	return "{" + strings.Join(fields, ",") + "}"
 }
 
-// prober sends hostile values to the console and the order API.
+// prober sends hostile values to the console.
 type prober struct {
 	fixture
-	handler http.Handler
-	saga    string // has a parked step
+	saga string // has a parked step
 }
 
 func (p *prober) park() {
@@ -93,17 +77,13 @@ func (p *prober) park() {
 }
 
 func (p *prober) send(method, pattern, kind, body string, reject bool) {
-	action := "pause"
-	if strings.HasPrefix(pattern, "/orders") {
-		action = "cancel"
-	}
-	fill := strings.NewReplacer("{$}", "", "{id}", "1", "{type}", "order",
-		"{name}", "inventory", "{action}", action, "{saga}", p.saga, "%7Bsaga%7D", p.saga)
+	fill := strings.NewReplacer("{$}", "", "{id}", "1", "{type}", "booking",
+		"{name}", "inventory", "{action}", "pause", "{saga}", p.saga, "%7Bsaga%7D", p.saga)
 	by := signin.WithUser(p.Context(), signin.User{Name: "kim", Role: signin.Admin})
 	r := httptest.NewRequestWithContext(by, method, fill.Replace(pattern), strings.NewReader(fill.Replace(body)))
 	r.Header.Set("Content-Type", kind)
 	w := httptest.NewRecorder()
-	p.handler.ServeHTTP(w, r)
+	p.console.ServeHTTP(w, r)
 	assert.True(p, w.Code < 500 && (!reject || w.Code == 400 || w.Code == 422), "status %d for %s %s %q", w.Code, method, r.URL, body)
 
 	// Restore the state, so that a conflict does not hide what the next value would do.
@@ -131,9 +111,7 @@ func (p *prober) probe(route, value string, reject bool) {
 		}
 		p.send(method, pattern, "application/json", jsonOf(values, ""), reject)
 		p.send(method, pattern, "application/json", jsonOf(values, name), reject)
-		if !strings.HasPrefix(pattern, "/api/orders") {
-			p.send(method, pattern, "application/x-www-form-urlencoded", values.Encode(), reject)
-		}
+		p.send(method, pattern, "application/x-www-form-urlencoded", values.Encode(), reject)
 	}
 	for segment := range strings.SplitSeq(pattern, "/") {
 		if strings.HasPrefix(segment, "{") && segment != "{$}" {
@@ -147,18 +125,11 @@ func (p *prober) probe(route, value string, reject bool) {
 
 func TestRoutes_HandleHostileValues(t *testing.T) {
 	t.Parallel()
-	b := setup(t)
-	api, err := httpapi.New(httpapi.Config{Store: b.orders, CurrencyScale: orders.Scale})
-	require.NoError(t, err)
-	mux := http.NewServeMux()
-	mux.Handle("/", b.console)
-	mux.Handle("/api/orders", api)
-	mux.Handle("/api/orders/", api)
-	p := &prober{fixture: b, handler: mux}
+	p := &prober{fixture: setup(t)}
 	p.park()
 
 	routes := maps.Clone(parameters)
-	for _, r := range b.console.Routes() {
+	for _, r := range console.Routes() {
 		route := r[0] + " " + r[1]
 		require.True(t, r[0] == "GET" || parameters[route] != "", "list the parameters of %s", route)
 		routes[route] = parameters[route]

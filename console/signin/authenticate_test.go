@@ -13,7 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/console/signin"
-	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -43,7 +42,7 @@ func TestSignOut_RevokesSessionInEveryProcess(t *testing.T) {
 	s := start(t)
 	cookie, other := s.newSession(t), s.newSession(t)
 	// the least privileged service
-	pool := testkit.Pool(t, testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource)+"&role=ebb_producer")
+	pool := testkit.Pool(t, testkit.DB(t, sagastore.Migrate)+"&role=ebb_operator")
 	cfg := s.config(t)
 	cfg.Revocations = signin.PostgresRevocations{Pool: pool}
 	expect := func(want int, h http.Handler, method, path, cookie string, headers ...string) http.Header {

@@ -25,8 +25,7 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-// Gate authenticates requests to the order API and the console, and adds the user to the request
-// context. Create it with NewGate.
+// Gate authenticates requests and adds the user to the request context. Create it with NewGate.
 type Gate struct {
 	Config
 

@@ -122,7 +122,7 @@ func TestTokens(t *testing.T) {
 		require.Contains(t, text, c.text)
 		require.Equal(t, c.status == http.StatusUnauthorized, header.Get("WWW-Authenticate") != "")
 	}
-	_, text, header := send(h, "POST", "/api/orders")
+	_, text, header := send(h, "POST", "/api/operations")
 	require.Equal(t, "application/problem+json", header.Get("Content-Type"))
 	require.Contains(t, text, `"status":401`)
 

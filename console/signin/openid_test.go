@@ -116,10 +116,10 @@ func TestOpenIDConnect(t *testing.T) {
 		}
 		return nil
 	}
-	status, text, last := s.open(t, s.url+"/orders?status=PENDING")
+	status, text, last := s.open(t, s.url+"/aggregates?state=RUNNING")
 	require.Equal(t, http.StatusOK, status, text)
 	require.Equal(t, "ada@example.com operator", text, "the higher of the user and group roles applies")
-	require.Equal(t, s.url+"/orders?status=PENDING", last.String(), "redirects to the requested page")
+	require.Equal(t, s.url+"/aggregates?state=RUNNING", last.String(), "redirects to the requested page")
 
 	status, text, _ = s.open(t, callback)
 	require.Equal(t, http.StatusForbidden, status, "replayed callback")
@@ -132,7 +132,7 @@ func TestOpenIDConnect(t *testing.T) {
 	r, err := s.browser.Post(s.url+"/signout", "application/x-www-form-urlencoded", nil)
 	require.NoError(t, err)
 	require.NoError(t, r.Body.Close())
-	r, err = s.browser.Post(s.url+"/api/orders", "application/json", nil)
+	r, err = s.browser.Post(s.url+"/api/operations", "application/json", nil)
 	require.NoError(t, err)
 	require.NoError(t, r.Body.Close())
 	require.Equal(t, http.StatusUnauthorized, r.StatusCode, "signed out")
@@ -178,7 +178,7 @@ func TestCookies(t *testing.T) {
 	s := start(t)
 	h := protected(t, write(t, `users: [{ name: ada, role: viewer }]
 openid: { issuer: "%s", client: ebb, secret_file: %s, url: "https://ebb.example.com" }`, s.provider, write(t, "s3cret")))
-	status, text, header := send(h, "GET", "/orders", "Accept", "text/html")
+	status, text, header := send(h, "GET", "/aggregates", "Accept", "text/html")
 	require.Equal(t, http.StatusUnauthorized, status)
 	require.Contains(t, text, `>Sign in</a>`)
 	require.Regexp(t, "^ebb-signin-[A-Z2-7]+=.*; Path=/; Max-Age=600; HttpOnly; Secure; SameSite=Lax$", header.Get("Set-Cookie"))

@@ -1,4 +1,4 @@
-// Package signin provides authentication and authorization for the console and the order API.
+// Package signin provides authentication and authorization for HTTP handlers.
 //
 // A Gate loads the users file and authenticates each request by a trusted proxy header, a token, or
 // an OpenID Connect session. Handlers behind it call Require to check the user's role.
@@ -19,7 +19,7 @@ const (
 	Callback             // can only deliver results; requires a token
 	Viewer               // read-only access
 	Operator             // can also retry, resolve, cancel and pause
-	Admin                // can also run bulk operations and configure the simulator
+	Admin                // can also run bulk operations
 )
 
 func (r Role) String() string { return [...]string{"", "callback", "viewer", "operator", "admin"}[r] }

@@ -55,7 +55,7 @@ type response struct {
 
 // document is the OpenAPI spec against which every request and response in these tests is
 // validated.
-var document = openapi.At("../../console/openapi.yaml")
+var document = openapi.At("openapi.yaml")
 
 func call(t *testing.T, api http.Handler, method, path, body string, headers ...string) response {
 	t.Helper()

@@ -7,6 +7,8 @@
 //	PUT    /api/orders/{id}/status   ship or deliver                200
 //	POST   /api/orders/{id}/cancel   cancel (also accepts DELETE)   200
 //
+// The file openapi.yaml describes each request and response.
+//
 // # Requests
 //
 // A request body is a single UTF-8 JSON object of at most 64 KiB and 20 fields, with content type

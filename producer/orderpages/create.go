@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ebbline/ebb/console"
 	"github.com/ebbline/ebb/producer/order"
+	"github.com/ebbline/ebb/schemas"
 )
 
 // orderFormView is the view model for the new order form.
@@ -30,13 +30,8 @@ type field struct {
 	Problem string
 }
 
-// newOrderForm returns an empty form.
-func newOrderForm(*http.Request) (console.Response, error) {
-	return formView(newKey()).response(http.StatusOK), nil
-}
-
-func (v orderFormView) response(status int) console.Response {
-	return console.Response{Status: status, Template: "new", View: v}
+func (s *site) showOrderForm(w http.ResponseWriter, r *http.Request) error {
+	return s.render(w, r, http.StatusOK, "new", formView(newKey()))
 }
 
 // newKey returns an Idempotency-Key for a form.
@@ -49,44 +44,40 @@ func formView(key string) orderFormView {
 	}
 }
 
-// create creates an order from the form. Programmatic clients use the order API instead.
-func (s Service) create(r *http.Request) (console.Response, error) {
-	var in struct {
-		Key      string `json:"key"`
-		Customer string `json:"customerId"`
-		Amount   string `json:"totalAmount"`
-		Currency string `json:"currency"`
-		Shipping string `json:"shippingType"`
+// createOrder creates an order from the form. Programmatic clients use the order API instead.
+func (s *site) createOrder(w http.ResponseWriter, r *http.Request) error {
+	form, err := readFields(r, "key", "customerId", "totalAmount", "currency", "shippingType")
+	if err != nil {
+		return err
 	}
-	if err := console.ReadForm(r, &in); err != nil {
-		return console.Response{}, err
-	}
-	key := in.Key
+	key := form.Get("key")
 	if !strings.HasPrefix(key, "page-") || len(key) > 60 || strings.ContainsFunc(key, func(c rune) bool { return c <= ' ' || c > '~' }) {
 		key = newKey()
 	}
 	v := formView(key)
-	for f, value := range map[*field]string{
-		&v.Customer: in.Customer, &v.Amount: in.Amount, &v.Currency: in.Currency, &v.Shipping: in.Shipping,
-	} {
-		f.Value = strings.TrimSpace(value)
+	for name, f := range v.fields() {
+		f.Value = strings.TrimSpace(form.Get(name))
 	}
-	n, ok := s.newOrder(&v)
+	n, ok := v.validate()
 	if !ok {
-		return v.response(http.StatusBadRequest), nil
+		return s.render(w, r, http.StatusBadRequest, "new", v)
 	}
-	result, err := s.Orders.Create(r.Context(), n, order.Request{Key: key, Hash: hashOf(n)})
-	var down *order.UnavailableError
+	result, err := s.Store.Create(r.Context(), n, order.Request{Key: key, Hash: hashOf(n)})
 	switch {
 	case errors.Is(err, order.ErrKeyReused):
-		v.Key, v.Problem = newKey(), "This form was already used to create an order. Submit it again to create another."
-		return v.response(http.StatusConflict), nil
-	case errors.As(err, &down):
+		v.Key = newKey()
+		v.Problem = "This form was already used to create an order. Submit it again to create another."
+		return s.render(w, r, http.StatusConflict, "new", v)
+	case errors.As(err, new(*order.UnavailableError)):
 		// Keep the key so that resubmitting the form cannot create a duplicate order.
-		v.Problem = console.Unavailable(withStatus(down))
-		return v.response(http.StatusServiceUnavailable), nil
+		s.logError(r, err)
+		_, v.Problem = describe(err)
+		return s.render(w, r, http.StatusServiceUnavailable, "new", v)
+	case err != nil:
+		return err
 	}
-	return pageOf(result.Order.Number()), err
+	redirectToOrder(w, r, result.Order.ID)
+	return nil
 }
 
 // fields returns the inputs keyed by form field name. The names match the API's.
@@ -94,11 +85,11 @@ func (v *orderFormView) fields() map[string]*field {
 	return map[string]*field{"customerId": &v.Customer, "totalAmount": &v.Amount, "currency": &v.Currency, "shippingType": &v.Shipping}
 }
 
-// newOrder parses the form into an order and attaches each validation error to its field.
-func (s Service) newOrder(v *orderFormView) (order.New, bool) {
+// validate parses the form into an order and attaches each validation error to its field.
+func (v *orderFormView) validate() (order.New, bool) {
 	v.Currency.Value = strings.ToUpper(v.Currency.Value)
 	n := order.New{CustomerID: v.Customer.Value, Currency: v.Currency.Value, ShippingType: order.ShippingType(v.Shipping.Value)}
-	scale, known := s.CurrencyScale(n.Currency)
+	scale, known := schemas.CurrencyScale(n.Currency)
 	if !known {
 		v.Currency.Problem = "must be an ISO 4217 code of a currency with a minor unit, such as EUR"
 		scale = order.MaxScale

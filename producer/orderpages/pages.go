@@ -1,28 +1,37 @@
-// Package orderpages adds the sample order service to the console: a list of orders, a form that
-// creates one, and an order's details and commands.
+// Package orderpages serves the web pages of the sample order service.
+//
+//	GET  /sample/                     the orders, latest first
+//	GET  /sample/orders/new           a form that creates an order
+//	POST /sample/orders               create an order
+//	GET  /sample/orders/ID            an order and its commands
+//	POST /sample/orders/ID/COMMAND    ship, deliver or cancel an order
+//	GET  /sample/simulator            the simulator's rates and ledger, if there is a simulator
+//	POST /sample/simulator            change the rates
+//
+// The pages show what the service itself knows, and link to Ebb's console for an order's sagas. They
+// work without JavaScript, which only keeps them up to date. The content security policy blocks inline
+// code and other hosts, and cross-origin POST requests are rejected.
 package orderpages
 
 import (
 	"context"
-	"embed"
 	"errors"
-	"io/fs"
+	"fmt"
+	"html/template"
+	"log/slog"
 	"net/http"
-	"strconv"
+	"net/url"
+	"strings"
 
-	"github.com/ebbline/ebb/console"
-	"github.com/ebbline/ebb/console/signin"
-	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/producer/order"
-	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/schemas"
 )
 
-//go:embed templates
-var templates embed.FS
+// Path is the path of the order list, and the prefix of all other paths.
+const Path = "/sample/"
 
-// Orders is the order store. Its methods return the errors defined in package order.
-type Orders interface {
+// Store persists orders. It returns the errors defined in package order.
+type Store interface {
 	Create(ctx context.Context, n order.New, r order.Request) (order.Result, error)
 	UpdateStatus(ctx context.Context, id int64, to order.Status, r order.Request) (order.Result, error)
 	Cancel(ctx context.Context, id int64, reason string, r order.Request) (order.Result, error)
@@ -30,135 +39,118 @@ type Orders interface {
 	List(ctx context.Context, f order.Filter) (orders []order.Order, nextBefore int64, err error)
 }
 
-// Service implements console.Sample. All fields are required.
-type Service struct {
-	Orders Orders
-	Ebb    inspect.StatusConfig
-	// CurrencyScale returns the number of fraction digits of an ISO 4217 code, and false for an
-	// unknown code.
-	CurrencyScale func(code string) (int, bool)
+// Permission is what a request needs to be allowed.
+type Permission int
+
+// Permissions.
+const (
+	View            Permission = iota // see any page
+	ChangeOrders                      // create, ship, deliver and cancel orders
+	ChangeSimulator                   // set the simulator's rates
+)
+
+// Config configures the pages.
+type Config struct {
+	// Store is required.
+	Store Store
+	// ConsoleURL is where browsers reach Ebb's console: an HTTP URL, or "/" if it shares the address of
+	// the pages. If empty, the pages do not link to it.
+	ConsoleURL string
+	// Simulator enables the simulator's page. It may be nil.
+	Simulator *simulator.Client
+	// Authorize returns the name of a request's user, which is empty if unknown, or an error that
+	// explains to the user why they lack the permission. If nil, all requests are allowed.
+	Authorize func(r *http.Request, p Permission) (user string, err error)
+	// Logger logs server-side errors. If nil, nothing is logged.
+	Logger *slog.Logger
 }
 
-// Pages implements console.Sample.
-func (s Service) Pages() ([]console.Page, fs.FS) {
-	pages := []console.Page{
-		{Method: "GET", Path: "/orders", Role: signin.Viewer, Live: true, Serve: s.list},
-		{Method: "GET", Path: "/orders/new", Role: signin.Operator, Serve: newOrderForm},
-		{Method: "POST", Path: "/orders", Role: signin.Operator, Serve: s.create},
-		{Method: "GET", Path: "/orders/{id}", Role: signin.Viewer, Serve: s.show},
-		{Method: "POST", Path: "/orders/{id}/{action}", Role: signin.Operator, Serve: s.change},
+type site struct {
+	Config
+	templates map[string]*template.Template
+}
+
+// New validates cfg and returns the handler for all paths under Path.
+func New(cfg Config) (http.Handler, error) {
+	if cfg.Store == nil {
+		return nil, errors.New("order pages: missing Store")
 	}
-	for i, p := range pages {
-		pages[i].Serve = func(r *http.Request) (console.Response, error) {
-			out, err := p.Serve(r)
-			return out, withStatus(err)
-		}
+	if !validConsoleURL(cfg.ConsoleURL) {
+		return nil, fmt.Errorf("order pages: invalid console URL %q; use one such as https://ebb.example.com", cfg.ConsoleURL)
 	}
-	return pages, templates
-}
-
-// Tab implements console.Sample.
-func (Service) Tab() (text, path string) { return "Orders", "/orders" }
-
-func pageOf(id string) console.Response {
-	return console.Response{Redirect: console.AggregatePath(schemas.AggregateOrder, id)}
-}
-
-func (s Service) show(r *http.Request) (console.Response, error) {
-	o, err := s.get(r.Context(), r.PathValue("id"))
-	return pageOf(o.Number()), err
-}
-
-func (s Service) get(ctx context.Context, text string) (order.Order, error) {
-	id, err := strconv.ParseInt(text, 10, 64)
-	if err != nil || strconv.FormatInt(id, 10) != text {
-		return order.Order{}, &order.NotFoundError{}
+	if cfg.Authorize == nil {
+		cfg.Authorize = func(*http.Request, Permission) (string, error) { return "", nil }
 	}
-	return s.Orders.Get(ctx, id)
+	if cfg.Logger == nil {
+		cfg.Logger = slog.New(slog.DiscardHandler)
+	}
+	s := &site{Config: cfg}
+	if err := s.loadTemplates(); err != nil {
+		return nil, fmt.Errorf("order pages: %w", err)
+	}
+	return withSecurityHeaders(s.routes()), nil
 }
 
-// Details implements console.Sample.
-func (s Service) Details(ctx context.Context, id string) (*console.Details, error) {
-	o, err := s.get(ctx, id)
-	if _, missing := errors.AsType[*order.NotFoundError](err); missing {
-		return nil, nil
+func validConsoleURL(text string) bool {
+	if text == "" || text == "/" {
+		return true
 	}
+	u, err := url.Parse(text)
 	if err != nil {
-		return nil, withStatus(err)
+		return false
 	}
-	d := &console.Details{Status: string(o.Status), Created: o.CreatedAt, Updated: o.UpdatedAt, Facts: []console.Fact{
-		{Name: "Customer", Value: o.CustomerID, Link: listPath(order.Filter{CustomerID: o.CustomerID}, 0)},
-		{Name: "Amount", Value: o.Amount.String() + " " + o.Currency},
-		{Name: "Shipping", Value: string(o.ShippingType)},
-	}}
-	for _, c := range []struct{ action, title string }{{"ship", "Mark as shipped"}, {"deliver", "Mark as delivered"}} {
-		if _, changed, err := o.Command(commands[c.action]); changed && err == nil {
-			d.Commands = append(d.Commands, console.Command{
-				Title: c.title, Description: "Updates the order and notifies subscribed destinations.", Path: "/orders/" + id + "/" + c.action,
-			})
+	return (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" && !strings.ContainsAny(text, "?#")
+}
+
+// A handler either writes a response or returns an error.
+type handler func(http.ResponseWriter, *http.Request) error
+
+func (s *site) routes() http.Handler {
+	mux := http.NewServeMux()
+	mux.Handle("GET /sample/{$}", s.require(View, s.listOrders))
+	mux.Handle("GET /sample/orders/new", s.require(ChangeOrders, s.showOrderForm))
+	mux.Handle("POST /sample/orders", s.require(ChangeOrders, s.createOrder))
+	mux.Handle("GET /sample/orders/{id}", s.require(View, s.showOrder))
+	mux.Handle("POST /sample/orders/{id}/ship", s.require(ChangeOrders, s.setStatus(order.StatusShipped)))
+	mux.Handle("POST /sample/orders/{id}/deliver", s.require(ChangeOrders, s.setStatus(order.StatusDelivered)))
+	mux.Handle("POST /sample/orders/{id}/cancel", s.require(ChangeOrders, s.cancelOrder))
+	if s.Simulator != nil {
+		mux.Handle("GET /sample/simulator", s.require(View, s.showSimulator))
+		mux.Handle("POST /sample/simulator", s.require(ChangeSimulator, s.changeRates))
+	}
+	mux.HandleFunc("GET /sample/assets/{name}", serveAsset)
+	mux.HandleFunc("GET /sample/", func(w http.ResponseWriter, r *http.Request) { s.fail(w, r, errNotFound) })
+
+	guard := http.NewCrossOriginProtection()
+	guard.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.fail(w, r, errCrossOrigin) }))
+	return guard.Handler(mux)
+}
+
+// require returns a handler that calls handle if the user has the permission, and responds to its
+// error.
+func (s *site) require(p Permission, handle handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if _, err := s.Authorize(r, p); err != nil {
+			s.fail(w, r, &statusError{http.StatusForbidden, err})
+			return
 		}
-	}
-	return d, nil
+		r.Body = http.MaxBytesReader(w, r.Body, maxFormSize)
+		if err := handle(w, r); err != nil {
+			s.fail(w, r, err)
+		}
+	})
 }
 
-// commands maps path elements to order status transitions.
-var commands = map[string]order.Trigger{"ship": order.Ship, "deliver": order.Deliver, "cancel": order.Cancel}
-
-// change ships, delivers or cancels an order. Programmatic clients use the order API instead.
-func (s Service) change(r *http.Request) (console.Response, error) {
-	by, err := console.ReadAction(r)
-	if err == nil {
-		err = s.apply(r.Context(), r.PathValue("id"), r.PathValue("action"), by)
-	}
-	return pageOf(r.PathValue("id")), err
-}
-
-// Cancel implements console.Sample.
-func (s Service) Cancel(ctx context.Context, id string, by sagastore.Action) error {
-	return withStatus(s.apply(ctx, id, "cancel", by))
-}
-
-func (s Service) apply(ctx context.Context, id, action string, by sagastore.Action) error {
-	command, known := commands[action]
-	if !known {
-		return &console.StatusError{Status: http.StatusNotFound, Err: errors.New("page not found")}
-	}
-	o, err := s.get(ctx, id)
-	if err != nil {
-		return err
-	}
-	after, changed, err := o.Command(command)
-	if err != nil || !changed {
-		return err
-	}
-	if err := s.Ebb.Store.RecordAction(ctx, action, schemas.AggregateOrder+" "+id, by); err != nil {
-		return err
-	}
-	if command == order.Cancel {
-		_, err = s.Orders.Cancel(ctx, o.ID, by.Reason, order.Request{By: by.Who})
-	} else {
-		_, err = s.Orders.UpdateStatus(ctx, o.ID, after.Status, order.Request{})
-	}
-	return err
-}
-
-// withStatus adds the HTTP status to an error of package order.
-func withStatus(err error) error {
-	var (
-		invalid  *order.InvalidError
-		missing  *order.NotFoundError
-		rejected *order.TransitionError
-		down     *order.UnavailableError
-	)
-	switch {
-	case errors.As(err, &invalid):
-		return &console.StatusError{Status: http.StatusBadRequest, Err: err}
-	case errors.As(err, &missing):
-		return &console.StatusError{Status: http.StatusNotFound, Err: err}
-	case errors.As(err, &rejected):
-		return &console.StatusError{Status: http.StatusConflict, Err: err}
-	case errors.As(err, &down):
-		return &console.StatusError{Status: http.StatusServiceUnavailable, InDoubt: down.InDoubt, Err: err}
-	}
-	return err
+func withSecurityHeaders(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		h := w.Header()
+		h.Set("Content-Security-Policy", "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; connect-src 'self'; "+
+			"form-action 'self'; base-uri 'none'; frame-ancestors 'none'")
+		h.Set("X-Content-Type-Options", "nosniff")
+		h.Set("X-Frame-Options", "DENY")
+		h.Set("Cross-Origin-Resource-Policy", "same-origin")
+		h.Set("Referrer-Policy", "same-origin") // with no-referrer, forms would be sent with Origin: null
+		h.Set("Cache-Control", "no-store")
+		next.ServeHTTP(w, r)
+	})
 }

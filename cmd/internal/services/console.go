@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/console"
-	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
@@ -17,7 +16,6 @@ import (
 	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/saga/service"
-	"github.com/ebbline/ebb/schemas"
 )
 
 // ConsoleConfig configures the console.
@@ -42,11 +40,11 @@ func AddConsole(mux *http.ServeMux, s *service.Session, orders *postgres.Store, 
 	}
 	cfg.Identity = func(context.Context) error { return s.Guard.Verified() }
 	if orders != nil {
-		cfg.Outcome = OutcomeHandler(s, orders)
-		cfg.Sample = orderpages.Service{Orders: orders, Ebb: cfg.StatusConfig, CurrencyScale: schemas.CurrencyScale}
-	}
-	if opts.Simulator != "" {
-		cfg.Simulator = simulator.NewClient(opts.Simulator, &http.Client{Timeout: 10 * time.Second})
+		pages, err := OrderPages(orders, "/", opts.Simulator, log)
+		if err != nil {
+			return err
+		}
+		mux.Handle(orderpages.Path, requireReady(s, pages))
 	}
 	c, err := console.New(cfg)
 	if err != nil {

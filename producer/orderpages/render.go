@@ -1,0 +1,151 @@
+package orderpages
+
+import (
+	"bytes"
+	"embed"
+	"errors"
+	"fmt"
+	"html/template"
+	"log/slog"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/ebbline/ebb/producer/order"
+)
+
+//go:embed templates assets
+var files embed.FS
+
+func serveAsset(w http.ResponseWriter, r *http.Request) {
+	http.ServeFileFS(w, r, files, "assets/"+r.PathValue("name"))
+}
+
+// loadTemplates parses each page together with the layout. A page defines "title" and "content".
+func (s *site) loadTemplates() error {
+	funcs := template.FuncMap{
+		"console": s.consoleLink,
+		"lower":   strings.ToLower,
+		"iso":     func(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) },
+		"utc":     func(t time.Time) string { return t.UTC().Format(time.DateTime) },
+	}
+	s.templates = map[string]*template.Template{}
+	for _, name := range []string{"orders", "new", "order", "simulator", "error"} {
+		t, err := template.New(name).Funcs(funcs).ParseFS(files, "templates/layout.html", "templates/"+name+".html")
+		if err != nil {
+			return err
+		}
+		s.templates[name] = t
+	}
+	return nil
+}
+
+// consoleLink returns the URL of a path in Ebb's console, or "" if the console's URL is unknown.
+func (s *site) consoleLink(path string) string {
+	if s.ConsoleURL == "" {
+		return ""
+	}
+	return strings.TrimSuffix(s.ConsoleURL, "/") + path
+}
+
+// page is the data of the layout template.
+type page struct {
+	View         any
+	Name         string // of the template
+	HasSimulator bool
+
+	CanChangeOrders    bool
+	CanChangeSimulator bool
+}
+
+// render writes the named page, or nothing if it fails.
+func (s *site) render(w http.ResponseWriter, r *http.Request, status int, name string, view any) error {
+	p := page{
+		View:               view,
+		Name:               name,
+		HasSimulator:       s.Simulator != nil,
+		CanChangeOrders:    s.allows(r, ChangeOrders),
+		CanChangeSimulator: s.allows(r, ChangeSimulator),
+	}
+	var b bytes.Buffer
+	if err := s.templates[name].ExecuteTemplate(&b, "layout", p); err != nil {
+		return fmt.Errorf("render %s: %w", name, err)
+	}
+	w.Header().Set("Content-Type", "text/html; charset=utf-8")
+	w.WriteHeader(status)
+	_, _ = b.WriteTo(w) // the client may have disconnected
+	return nil
+}
+
+func (s *site) allows(r *http.Request, p Permission) bool {
+	_, err := s.Authorize(r, p)
+	return err == nil
+}
+
+// statusError is an error whose message may be shown to the user.
+type statusError struct {
+	status int
+	err    error
+}
+
+func (e *statusError) Error() string { return e.err.Error() }
+func (e *statusError) Unwrap() error { return e.err }
+
+func badRequest(err error) error { return &statusError{http.StatusBadRequest, err} }
+
+var (
+	errNotFound    = &statusError{http.StatusNotFound, errors.New("page not found")}
+	errCrossOrigin = &statusError{http.StatusForbidden, errors.New("cross-origin request rejected")}
+)
+
+// errorView is an error as the user sees it.
+type errorView struct{ Title, Detail string }
+
+// fail responds with an error page.
+func (s *site) fail(w http.ResponseWriter, r *http.Request, err error) {
+	if r.Context().Err() != nil {
+		return // the client has disconnected
+	}
+	status, detail := describe(err)
+	if status >= http.StatusInternalServerError {
+		s.logError(r, err)
+	}
+	if err := s.render(w, r, status, "error", errorView{http.StatusText(status), detail}); err != nil {
+		http.Error(w, detail, status)
+	}
+}
+
+func (s *site) logError(r *http.Request, err error) {
+	s.Logger.ErrorContext(r.Context(), "order pages: request failed", slog.String("path", r.URL.Path), slog.Any("error", err))
+}
+
+// describe returns the HTTP status of an error and a message for the user. Only errors of known
+// types expose their own message.
+func describe(err error) (status int, message string) {
+	var (
+		tooLarge *http.MaxBytesError
+		known    *statusError
+		invalid  *order.InvalidError
+		missing  *order.NotFoundError
+		rejected *order.TransitionError
+		down     *order.UnavailableError
+	)
+	switch {
+	case errors.As(err, &tooLarge):
+		return http.StatusRequestEntityTooLarge, err.Error()
+	case errors.As(err, &known):
+		return known.status, err.Error()
+	case errors.As(err, &invalid):
+		return http.StatusBadRequest, err.Error()
+	case errors.As(err, &missing):
+		return http.StatusNotFound, err.Error()
+	case errors.As(err, &rejected):
+		return http.StatusConflict, err.Error()
+	case errors.As(err, &down) && down.InDoubt:
+		return http.StatusServiceUnavailable,
+			"The database connection was lost, and your change may have been saved. You can safely resubmit the form."
+	case errors.As(err, &down):
+		return http.StatusServiceUnavailable, "The database is unavailable, so nothing was changed. Try again."
+	}
+	return http.StatusInternalServerError, "Internal error; see the order service's log for details."
+}
