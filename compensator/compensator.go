@@ -11,6 +11,7 @@ import (
 	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/process"
+	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
@@ -80,6 +81,7 @@ func (c Config) validate() error {
 type Compensator struct {
 	cfg          Config
 	destinations *destinations.Runner
+	signals      *groupconsumer.Consumer
 
 	mu      sync.Mutex
 	cancels map[string]*cancelReader // by aggregate type
@@ -92,8 +94,12 @@ func New(cfg Config) (*Compensator, error) {
 	}
 	c := &Compensator{cfg: cfg.withDefaults()}
 	c.destinations = destinations.New(destinations.Config{Versions: cfg.Store, Run: c.undo, Logger: c.cfg.Logger})
-	_, err := c.newSignalReader(nil)
-	return c, err
+	signals, err := c.newSignalReader()
+	if err != nil {
+		return nil, err
+	}
+	c.signals = signals
+	return c, nil
 }
 
 // Run compensates sagas until ctx is canceled, then waits up to the grace period for in-flight
@@ -102,7 +108,8 @@ func (c *Compensator) Run(ctx context.Context) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	var loops sync.WaitGroup
-	loops.Go(func() { stop(c.read(ctx)) })
+	loops.Go(func() { stop(c.signals.Run(ctx)) })
+	loops.Go(func() { c.runCancelReaders(ctx) })
 	loops.Go(func() { c.sweep(ctx) })
 	loops.Go(func() { stop(c.destinations.Run(ctx)) })
 	loops.Wait()

@@ -2,14 +2,14 @@
 //
 // # Model
 //
-// When a destination rejects a step or a customer cancels an order, the transaction that records it
+// When a destination rejects a step or an aggregate is canceled, the transaction that records it
 // marks the saga FAILING, which prevents new forward calls. This package drives the compensation:
 //
 //   - signals.go consumes outbox.event.compensation. A CompensationRequested moves the saga to
 //     COMPENSATING.
 //   - readers.go consumes the topic of every source with canceled_by, each in its own consumer
 //     group. A cancel marks the aggregate's earlier sagas FAILING and leaves a cancel marker for
-//     events not yet consumed. The sample's topic is read in the group of the compensation topic.
+//     events not yet consumed.
 //   - undo.go makes each destination's undo calls as package saga releases them, until the saga is
 //     COMPENSATED.
 //   - A sweeper runs every second and applies the same transitions to sagas that have been FAILING

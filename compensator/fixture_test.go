@@ -35,7 +35,7 @@ type fixture struct {
 
 func setup(t *testing.T) *fixture {
 	t.Helper()
-	dsn := testkit.DB(t, sagastore.Migrate, testkit.SampleSource)
+	dsn := testkit.DB(t, sagastore.Migrate, testkit.OrderSource)
 	b := &fixture{t: t, pool: testkit.Pool(t, dsn), kafka: stream.New(t, 2)}
 	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(b.pool), Encoder: b.kafka.Codec})
 	require.NoError(t, err)

@@ -31,78 +31,22 @@ func (c *Compensator) readerConfig(group string, topics ...string) groupconsumer
 	}
 }
 
-// newSignalReader returns the reader of Ebb's own stream: the compensation topic and, if sample is
-// not nil, the sample's topic.
-func (c *Compensator) newSignalReader(sample *sources.Version) (*groupconsumer.Consumer, error) {
-	ns := c.cfg.Store.Namespace()
-	cfg, s := c.readerConfig(c.cfg.Group, ns.Topic(schemas.AggregateCompensation)), &signals{cfg: c.cfg, sample: sample}
-	if sample != nil {
-		cfg.Topics = append(cfg.Topics, sample.Topic(ns))
-	}
-	cfg.Skip, cfg.Handle = s.canSkip, s.handleRecords
+// newSignalReader returns the reader of the compensation topic.
+func (c *Compensator) newSignalReader() (*groupconsumer.Consumer, error) {
+	s := &signals{cfg: c.cfg}
+	cfg := c.readerConfig(c.cfg.Group, c.cfg.Store.Namespace().Topic(schemas.AggregateCompensation))
+	cfg.Skip = isTombstone
+	cfg.Handle = s.handleRecords
 	return groupconsumer.New(cfg)
 }
 
-// read runs the readers that the registered sources require. It returns when ctx is canceled or the
-// reader of the compensation topic fails.
-func (c *Compensator) read(ctx context.Context) error {
+// runCancelReaders runs the readers that the registered sources require, until ctx is canceled.
+func (c *Compensator) runCancelReaders(ctx context.Context) {
 	var readers sync.WaitGroup
 	defer readers.Wait()
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	var current *signalReader
 	for set := range c.cfg.Store.SourceFollower().Follow(ctx) {
 		c.followSources(ctx, set, &readers)
-		if sample := set.ActiveSample(); current == nil || !current.reads(sample) {
-			if err := current.close(); err != nil {
-				return err
-			}
-			current = c.startSignalReader(ctx, sample, stop)
-		}
 	}
-	return current.close()
-}
-
-// signalReader is a running reader of Ebb's own stream.
-type signalReader struct {
-	sample *sources.Version
-	stop   context.CancelFunc
-	done   chan struct{}
-	err    error
-}
-
-// startSignalReader starts a reader, which calls failed if it cannot continue.
-func (c *Compensator) startSignalReader(ctx context.Context, sample *sources.Version, failed func()) *signalReader {
-	r := &signalReader{sample: sample, done: make(chan struct{})}
-	ctx, r.stop = context.WithCancel(ctx)
-	go func() {
-		defer close(r.done)
-		reader, err := c.newSignalReader(sample)
-		if r.err = err; err == nil {
-			r.err = reader.Run(ctx)
-		}
-		if r.err != nil {
-			failed()
-		}
-	}()
-	return r
-}
-
-func (r *signalReader) reads(sample *sources.Version) bool {
-	if r.sample == nil || sample == nil {
-		return r.sample == sample
-	}
-	return sources.Set{sample}.IsLatest(r.sample)
-}
-
-// close stops the reader, which may be nil, and returns its error.
-func (r *signalReader) close() error {
-	if r == nil {
-		return nil
-	}
-	r.stop()
-	<-r.done
-	return r.err
 }
 
 // cancelReader reads the cancels of one source. Each source has its own consumer group, so that a

@@ -194,6 +194,6 @@ func (c *Console) cancelPreview(r *http.Request) (v confirmView, err error) {
 // cancel executes the previewed cancel of an aggregate.
 func (c *Console) cancel(r *http.Request, in planInput, by sagastore.Action) (actionResult, error) {
 	k := keyOf(r)
-	err := bulk.CancelAggregate(r.Context(), c.StatusConfig, k, in.Plan, by, nil)
+	err := bulk.CancelAggregate(r.Context(), c.StatusConfig, k, in.Plan, by)
 	return actionResult{Result: map[string]string{"aggregate": k.Type, "id": k.ID}, Page: aggregatePath(k.Type, k.ID)}, err
 }

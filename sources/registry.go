@@ -121,10 +121,9 @@ func (s Set) OnTopic(ns names.Namespace, topic string) []*Version {
 	return active
 }
 
-// WithCancelGroup returns the active sources whose cancels are read in their own group. Those of
-// the sample are read together with Ebb's own records.
+// WithCancelGroup returns the active sources whose cancels are read in their own group.
 func (s Set) WithCancelGroup() []*Version {
-	return slices.DeleteFunc(s.Active(), func(v *Version) bool { return v.Sample || len(v.CanceledBy) == 0 })
+	return slices.DeleteFunc(s.Active(), func(v *Version) bool { return len(v.CanceledBy) == 0 })
 }
 
 // First returns the first version of a source that matches, or nil.

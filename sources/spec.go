@@ -136,9 +136,9 @@ func (s *Spec) HasFile() bool { return len(s.Text) > 0 }
 // IsExternal reports whether the file names a team's own topic, which Ebb only reads.
 func (s *Spec) IsExternal() bool { return s.HasFile() && s.Outbox == nil }
 
-// HasStream reports whether the source has its own replication slot and publication. The sample's
-// table is streamed together with Ebb's own outbox.
-func (s *Spec) HasStream() bool { return s.Outbox != nil && !s.Sample }
+// HasStream reports whether the source is an outbox table, which has its own replication slot and
+// publication.
+func (s *Spec) HasStream() bool { return s.Outbox != nil }
 
 // Stream returns the names of the source's stream, given the slot of Ebb's own database.
 func (s *Spec) Stream(slot string) names.Stream { return names.SourceStream(slot, s.Aggregate) }
@@ -188,8 +188,5 @@ func (s *Spec) RecordFields() Fields {
 		}
 	}
 	f.Key, f.Payload.Name = Field{}, "" // the stream has evaluated the key
-	if s.Sample {
-		f.Aggregate = Field{} // Ebb's own stream routes rows by this column
-	}
 	return f
 }

@@ -112,7 +112,7 @@ func (c *connectorApplyCmd) Run(e *env) error {
 		}
 		return c.applySource(e, client, cfg, v)
 	}
-	cfg.Tables = cdc.OwnTables(set)
+	cfg.Tables = []string{cdc.OwnOutbox}
 	problems := []error{c.applyMain(e, client, cfg)}
 	for _, v := range set {
 		if v == set.Get(v.Aggregate) {

@@ -176,7 +176,7 @@ func TestConnectorApply_FollowsSources(t *testing.T) {
 	require.Equal(t, `ebb\.outbox`, tables(names.Default.Connector()))
 	require.Equal(t, `hotel\.outbox`, tables(name))
 
-	require.NoError(t, testkit.SampleSource(t.Context(), dsn))
+	require.NoError(t, testkit.OrderSource(t.Context(), dsn))
 	require.Contains(t, apply(exitOK, "--keep-going", "--stopped"), "of source booking: unchanged, RUNNING")
 	for _, source := range []string{"a", "b"} {
 		register("aggregate: "+source+"\noutbox: {table: a.outbox}", true)

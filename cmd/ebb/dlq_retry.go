@@ -6,9 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/ops/bulk"
-	"github.com/ebbline/ebb/producer/postgres"
 )
 
 // deadLetterArgs holds the arguments of the commands that act on dead letters.
@@ -63,11 +61,7 @@ func (c *deadLetterArgs) run(e *env, action bulk.Action) error {
 		return err
 	}
 	defer s.Close()
-	orders, err := postgres.New(postgres.Config{Pool: s.Pool, Encoder: s.Codec, Logger: e.log})
-	if err != nil {
-		return err
-	}
-	r := bulk.Redriver{Pool: s.Pool, Store: s.Store, Decoder: s.Codec, Outcome: services.OutcomeHandler(s, orders)}
+	r := bulk.Redriver{Pool: s.Pool, Store: s.Store, Decoder: s.Codec}
 	target, err := r.Target(e.ctx, action)
 	if err != nil {
 		return err

@@ -20,7 +20,6 @@ import (
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/retention"
-	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -91,7 +90,7 @@ func (c *eraseCmd) Run(e *env) error {
 		return err
 	}
 	defer pool.Close()
-	eraser := retention.Eraser{Pool: pool, Namespace: c.Namespace, Keyring: keys, Sample: postgres.Retention{}}
+	eraser := retention.Eraser{Pool: pool, Namespace: c.Namespace, Keyring: keys}
 	out := eraseResult{dryRun: true}
 	out.Plan, err = eraser.Plan(e.ctx, retention.Selection{Customer: c.Customer, Aggregate: c.ID, Source: c.Source})
 	if errors.Is(err, sagastore.ErrNoSource) {

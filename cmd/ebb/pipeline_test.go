@@ -40,7 +40,7 @@ type pipeline struct {
 func startPipeline(t *testing.T, destinations string, flags ...string) *pipeline {
 	t.Helper()
 	p := &pipeline{t: t, data: t.TempDir(), slot: testkit.Name(t, "slot")}
-	dsn := testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource) // created first so that it outlives the cleanup below
+	dsn := testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.OrderSource) // created first so that it outlives the cleanup below
 	ctx, stop := context.WithCancel(context.Background())
 	var out, errs bytes.Buffer
 	ended := make(chan int, 1)

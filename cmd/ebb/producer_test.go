@@ -20,6 +20,6 @@ func TestProducer_IdlesUntilSampleIsRegistered(t *testing.T) {
 	go func() { done <- c.idle(&env{ctx: t.Context(), log: slog.New(slog.NewTextHandler(logs, nil))}) }()
 	testkit.Eventually(t, func() (bool, string) { return strings.Contains(logs.String(), "listening"), logs.String() })
 	require.Empty(t, done)
-	require.NoError(t, testkit.SampleSource(t.Context(), c.DSN))
+	require.NoError(t, testkit.OrderSource(t.Context(), c.DSN))
 	require.NoError(t, testkit.Receive(t, done, "the producer to stop idling"))
 }

@@ -13,13 +13,11 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/infra"
-	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/recovery"
 	"github.com/ebbline/ebb/ops/republish"
-	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/service"
 	"github.com/ebbline/ebb/sources"
 )
@@ -184,7 +182,7 @@ func (c *recoverCmd) config(e *env, s *service.Session) (cfg recovery.Config, er
 		return cfg, err
 	}
 	cfg = recovery.Config{
-		Pool: s.Pool, Store: s.Store, Codec: s.Codec, Identity: c.serviceConfig(e.log).Identity(s.Kafka), Sample: postgres.Retention{},
+		Pool: s.Pool, Store: s.Store, Codec: s.Codec, Identity: c.serviceConfig(e.log).Identity(s.Kafka),
 		DryRun: c.DryRun, InFlight: c.InFlight, NothingLost: c.NothingLost, AcceptLoss: c.AcceptLoss, Takeover: c.Takeover,
 		Who: e.operator, Reason: c.Reason, Logger: e.log,
 		Stream: republish.Config{
@@ -195,12 +193,6 @@ func (c *recoverCmd) config(e *env, s *service.Session) (cfg recovery.Config, er
 		},
 	}
 	cfg.Stream.Relay.Logger = e.log
-	if cfg.Service, err = services.RecoveredService(e.ctx, s, e.log); err != nil {
-		return cfg, err
-	}
-	if cfg.Service != nil {
-		cfg.Stream.SagaGroups = []string{cfg.Service.Group(c.Namespace)}
-	}
 	return cfg, nil
 }
 
@@ -259,9 +251,9 @@ func printRecovery(w io.Writer, r *recovery.Report) {
 	}
 	found := cmp.Or(strings.Join(events, ", "), "0")
 	if len(r.Losses) == 0 {
-		fmt.Fprintf(w, "orders lost %d\nevents lost %s\n", r.Orders, found)
+		fmt.Fprintf(w, "events lost %s\n", found)
 	} else {
-		fmt.Fprintf(w, "orders lost unknown (found in Kafka: %d)\nevents lost unknown (found in Kafka: %s)\n", r.Orders, found)
+		fmt.Fprintf(w, "events lost unknown (found in Kafka: %s)\n", found)
 	}
 	for _, loss := range r.Losses {
 		fmt.Fprintf(w, "LOSS        %s  %s\n", formatTime(loss.From), loss.Description)
@@ -270,14 +262,11 @@ func printRecovery(w io.Writer, r *recovery.Report) {
 	if d == nil {
 		return
 	}
-	fmt.Fprintf(w, "restored    %d orders; %d steps are in doubt, of which %d require operator action\n", d.OrdersWritten, d.InDoubt, d.Parked)
+	fmt.Fprintf(w, "in doubt    %d steps, of which %d require operator action\n", d.InDoubt, d.Parked)
 	for _, decision := range d.Decisions {
 		fmt.Fprintf(w, "restored    %s\n", decision)
 	}
 	printManualSteps(w, d.Manual)
-	if len(d.ConflictingIDs) > 0 {
-		fmt.Fprintf(w, "skipped     %d orders whose IDs are already in use: %v\n", len(d.ConflictingIDs), d.ConflictingIDs)
-	}
 	if r.Err() == nil {
 		fmt.Fprintf(w, "services can be started; run %s to list sagas that require operator action\n",
 			suggest.ListSagasNeedingAttention().Code())
@@ -285,17 +274,17 @@ func printRecovery(w io.Writer, r *recovery.Report) {
 }
 
 // printManualSteps lists the steps that require operator action. Undos that depend on a future
-// cancel are only counted, since there can be one for every restored order.
+// cancel are only counted, since there can be one for every restored aggregate.
 func printManualSteps(w io.Writer, steps []recovery.ManualStep) {
 	ifCanceled := map[string]int{}
 	for _, t := range steps {
 		if t.IfCanceled {
 			ifCanceled[t.Destination]++
 		} else {
-			fmt.Fprintf(w, "operator    order %s: %s %s requires operator action: %s\n", t.Order, t.Destination, t.Direction, t.Reason)
+			fmt.Fprintf(w, "operator    aggregate %s: %s %s requires operator action: %s\n", t.Order, t.Destination, t.Direction, t.Reason)
 		}
 	}
 	for _, dest := range slices.Sorted(maps.Keys(ifCanceled)) {
-		fmt.Fprintf(w, "operator    %s undo steps that will require operator action if their order is canceled: %d\n", dest, ifCanceled[dest])
+		fmt.Fprintf(w, "operator    %s undo steps that will require operator action if their aggregate is canceled: %d\n", dest, ifCanceled[dest])
 	}
 }

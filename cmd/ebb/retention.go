@@ -12,7 +12,6 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/ops/retention"
-	"github.com/ebbline/ebb/producer/postgres"
 )
 
 // retentionFlags holds the retention period flag.
@@ -21,7 +20,7 @@ type retentionFlags struct {
 }
 
 func (k retentionFlags) retentionConfig(pool *pgxpool.Pool, slot string, log *slog.Logger) retention.Config {
-	return retention.Config{Pool: pool, Slot: slot, Sample: postgres.Retention{}, Keep: k.Keep, Logger: log}
+	return retention.Config{Pool: pool, Slot: slot, Keep: k.Keep, Logger: log}
 }
 
 type retentionCmd struct {

@@ -19,7 +19,7 @@ import (
 // Commands accept an order ID only if the order has exactly one matching saga.
 func TestSagaCommands_AcceptOrderID(t *testing.T) {
 	t.Parallel()
-	dsn, kafka := testkit.DB(t, sagastore.Migrate, testkit.SampleSource), stream.New(t, 1)
+	dsn, kafka := testkit.DB(t, sagastore.Migrate, testkit.OrderSource), stream.New(t, 1)
 	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(testkit.Pool(t, dsn)), Encoder: kafka.Codec})
 	require.NoError(t, err)
 	dest := func(name string, on ...string) sagastore.Destination {

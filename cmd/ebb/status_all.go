@@ -88,7 +88,7 @@ func (c *statusCmd) config(e *env) (doctor.Config, error) {
 		}
 	}
 	cfg := doctor.Config{
-		DSN: c.DSN, Slot: c.slot(c.connFlags), Tables: cdc.OwnTables(set), CDCRole: c.CDCRole, Brokers: c.Brokers,
+		DSN: c.DSN, Slot: c.slot(c.connFlags), Tables: []string{cdc.OwnOutbox}, CDCRole: c.CDCRole, Brokers: c.Brokers,
 		Namespace: c.Namespace, Sources: set, Topics: setup.Retentions(c.Namespace, set),
 		Connect: c.Connect, Connector: c.mainConnector(c.Namespace),
 	}

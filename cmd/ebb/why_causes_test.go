@@ -49,7 +49,7 @@ var testOperator = sagastore.Action{Who: "kim", Reason: "duplicate charges"}
 func newWhyFixture(t *testing.T) *whyFixture {
 	t.Helper()
 	c := &whyFixture{
-		T: t, dsn: testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource),
+		T: t, dsn: testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.OrderSource),
 		kafka: stream.New(t, 1), dir: t.TempDir(), n: new(atomic.Int64),
 	}
 	c.pool = testkit.Pool(t, c.dsn)
@@ -126,12 +126,17 @@ func (c *whyFixture) call(name string, dir saga.Direction, r saga.Result) {
 // cancel cancels the order's events before version and starts compensating all eligible sagas.
 func (c *whyFixture) cancel(order string, version int64) {
 	c.Helper()
-	require.NoError(c, c.store.Compensate(c.Context(), sagastore.Reader{Name: "ebb.compensator"}, []sagastore.Signal{{
-		Position: sagastore.Position{Topic: testkit.TopicOrder, Offset: c.n.Add(1)},
-		Cancel: &sagastore.Cancel{
-			Aggregate: sagastore.Key{Type: schemas.AggregateOrder, ID: order}, Version: version, Reason: "changed my mind",
-		},
-	}}))
+	_, err := c.store.Ingest(c.Context(), sagastore.Poll{
+		Reader: sagastore.Reader{Name: "ebb.compensator.order"},
+		Records: []sagastore.Record{{
+			Position: sagastore.Position{Topic: testkit.TopicOrder, Offset: c.n.Add(1)},
+			Event: &sagastore.Event{
+				ID: saga.ID{0: 0xca, 15: byte(c.n.Load())}, Type: "OrderCanceled", Aggregate: sagastore.Key{Type: "order", ID: order}, Version: version,
+				Body: []byte(`{"reason":"changed my mind"}`),
+			},
+		}},
+	})
+	require.NoError(c, err)
 	c.sweep()
 }
 
@@ -442,7 +447,7 @@ func TestWhy_OrderWithoutSaga(t *testing.T) {
 	c.requireWhy("invoice-7", "^its record in t is dead letter 2: no header id", "ebb dlq retry 2 --reason TEXT")
 
 	c.requireWhy("kim-2", "^latest order for customer kim-2: order 2 .created", "run `ebb recover` to create the slot")
-	eraser := retention.Eraser{Pool: c.pool, Sample: postgres.Retention{}}
+	eraser := retention.Eraser{Pool: c.pool}
 	plan, err := eraser.Plan(t.Context(), retention.Selection{Customer: "kim-3"})
 	require.NoError(t, err)
 	require.NoError(t, eraser.Erase(t.Context(), plan, sagastore.Action{Who: "kim", Reason: "asked for it"}))

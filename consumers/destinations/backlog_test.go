@@ -14,7 +14,7 @@ import (
 // resolve that metric's alert.
 func TestBacklog_OmitsSagasOnQueryError(t *testing.T) {
 	t.Parallel()
-	dsn := testkit.DB(t, sagastore.Migrate, testkit.SampleSource)
+	dsn := testkit.DB(t, sagastore.Migrate, testkit.OrderSource)
 	pool := testkit.Pool(t, dsn)
 	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: noEncoder{}})
 	require.NoError(t, err)

@@ -75,7 +75,7 @@ func TestDir_RenameKeepsOneDestinationActive(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			store, err := sagastore.Open(sagastore.Config{
-				Env: testkit.Env(testkit.Pool(t, testkit.DB(t, sagastore.Migrate, testkit.SampleSource))), Encoder: noEncoder{},
+				Env: testkit.Env(testkit.Pool(t, testkit.DB(t, sagastore.Migrate, testkit.OrderSource))), Encoder: noEncoder{},
 			})
 			require.NoError(t, err)
 			processes := map[string]*Dir{}
@@ -124,7 +124,7 @@ func TestApply_CarriesLineagePauseAndHold(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			ctx, pool, by := t.Context(), testkit.Pool(t, testkit.DB(t, sagastore.Migrate, testkit.SampleSource)),
+			ctx, pool, by := t.Context(), testkit.Pool(t, testkit.DB(t, sagastore.Migrate, testkit.OrderSource)),
 				sagastore.Action{Who: "ops", Reason: "outage"}
 			store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: noEncoder{}})
 			require.NoError(t, err)

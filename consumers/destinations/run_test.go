@@ -39,7 +39,7 @@ func (noEncoder) Encode(context.Context, schemas.Event) ([]byte, error) {
 
 func start(t *testing.T, names ...string) *process {
 	t.Helper()
-	dsn := testkit.DB(t, sagastore.Migrate, testkit.SampleSource)
+	dsn := testkit.DB(t, sagastore.Migrate, testkit.OrderSource)
 	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(testkit.Pool(t, dsn)), Encoder: noEncoder{}})
 	require.NoError(t, err)
 	p := &process{t: t, dir: t.TempDir(), logs: &testkit.Log{}, store: store, now: map[string]string{}}

@@ -46,7 +46,7 @@ func setup(t *testing.T, change ...func(*sagastore.Destination)) *fixture {
 
 func setupOn(t *testing.T, partitions int32, change ...func(*sagastore.Destination)) *fixture {
 	t.Helper()
-	dsn := testkit.DB(t, sagastore.Migrate, testkit.SampleSource)
+	dsn := testkit.DB(t, sagastore.Migrate, testkit.OrderSource)
 	b := &fixture{t: t, pool: testkit.Pool(t, dsn), kafka: stream.New(t, partitions), fakeEndpoint: newFakeEndpoint(), logs: &testkit.Log{}}
 	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(b.pool), Encoder: b.kafka.Codec})
 	require.NoError(t, err)

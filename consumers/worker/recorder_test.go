@@ -69,10 +69,17 @@ func TestRecorder_FallsBackToMinimalSuccess(t *testing.T) {
 	require.Contains(t, note, "response not stored: status 200")
 	require.Equal(t, orders-1, b.count("SELECT count(*) FROM ebb.requests WHERE direction = 'undo'"), "other results keep their responses")
 
-	require.NoError(t, b.store.Compensate(t.Context(), sagastore.Reader{Name: "ebb.compensator"}, []sagastore.Signal{{
-		Position: sagastore.Position{Topic: "t"},
-		Cancel:   &sagastore.Cancel{Event: saga.ID{15: 9}, Aggregate: sagastore.Key{Type: "order", ID: "5"}, Version: 2, Reason: "customer"},
-	}}))
+	_, err = b.store.Ingest(t.Context(), sagastore.Poll{
+		Reader: sagastore.Reader{Name: "ebb.compensator.order"},
+		Records: []sagastore.Record{{
+			Position: sagastore.Position{Topic: "t"},
+			Event: &sagastore.Event{
+				ID: saga.ID{15: 9}, Type: "OrderCanceled", Aggregate: sagastore.Key{Type: "order", ID: "5"}, Version: 2,
+				Body: []byte(`{"reason":"customer"}`),
+			},
+		}},
+	})
+	require.NoError(t, err)
 	_, err = b.store.Sweep(t.Context(), 0, 10)
 	require.NoError(t, err)
 	b.until(func() (bool, string) {

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/internal/names"
-	"github.com/ebbline/ebb/sources"
 )
 
 // Default names.
@@ -22,21 +21,7 @@ const (
 // OwnOutbox is the table through which Ebb publishes its own events.
 const OwnOutbox = "ebb.outbox"
 
-// OwnTables returns the tables that the main slot carries: Ebb's outbox, and the sample's if it is an
-// active source.
-func OwnTables(set sources.Set) []string {
-	if set.HasSample() {
-		return []string{sources.Sample().Outbox.Table, OwnOutbox}
-	}
-	return []string{OwnOutbox}
-}
-
-// DefaultTables returns Ebb's own outbox tables in schema.table form.
-func DefaultTables() []string {
-	return []string{"orders.outbox", OwnOutbox}
-}
-
-// Config configures Setup. The zero value sets up Ebb's own outboxes.
+// Config configures Setup. The zero value sets up Ebb's own outbox.
 type Config struct {
 	// Publication is the publication name. Defaults to DefaultPublication.
 	Publication string
@@ -44,7 +29,7 @@ type Config struct {
 	// underscores. Defaults to the slot of the empty namespace.
 	Slot string
 	// Tables lists the tables to publish, in schema.table form. All must exist. Defaults to
-	// DefaultTables.
+	// OwnOutbox.
 	Tables []string
 	// Reader is the role that is granted read access to the tables. It is ignored if the role does
 	// not exist. Defaults to DefaultReader.
@@ -67,7 +52,7 @@ func (c Config) withDefaults() Config {
 		c.Reader = DefaultReader
 	}
 	if len(c.Tables) == 0 {
-		c.Tables = DefaultTables()
+		c.Tables = []string{OwnOutbox}
 	}
 	if c.SlotWait == 0 {
 		c.SlotWait = time.Minute

@@ -30,7 +30,7 @@ type Config struct {
 	Prefix string
 	// Slot and Publication name the objects created by `ebb admin migrate`.
 	Slot, Publication string
-	// Tables lists the outbox tables in schema.table form. Defaults to cdc.DefaultTables.
+	// Tables lists the outbox tables in schema.table form. Defaults to cdc.OwnOutbox.
 	Tables []string
 	// Set overrides performance and connection options. Secrets must be given as references, which
 	// the worker resolves.
@@ -45,7 +45,7 @@ func (c Config) withDefaults() Config {
 	c.Slot = cmp.Or(c.Slot, c.Namespace.Slot())
 	c.Publication = cmp.Or(c.Publication, cdc.DefaultPublication)
 	if len(c.Tables) == 0 {
-		c.Tables = cdc.DefaultTables()
+		c.Tables = []string{cdc.OwnOutbox}
 	}
 	c.Tables = slices.Compact(slices.Sorted(slices.Values(c.Tables)))
 	return c

@@ -17,7 +17,6 @@ import (
 
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
@@ -64,7 +63,7 @@ func open(t testing.TB, dsn string) (*pgxpool.Pool, *sagastore.Store) {
 func setup(t testing.TB) *bundle {
 	t.Helper()
 	b := &bundle{
-		TB: t, dsn: testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource), calls: map[string]int{},
+		TB: t, dsn: testkit.DB(t, sagastore.Migrate, testkit.OrderSource), calls: map[string]int{},
 		idempotency: saga.Idempotent, events: []string{schemas.EventOrderCreated},
 	}
 	b.pool, b.store = open(t, b.dsn)
@@ -73,7 +72,7 @@ func setup(t testing.TB) *bundle {
 }
 
 func (b *bundle) config() inspect.StatusConfig {
-	return inspect.StatusConfig{Pool: b.pool, Store: b.store, Sample: postgres.Inspector{Pool: b.pool}}
+	return inspect.StatusConfig{Pool: b.pool, Store: b.store}
 }
 
 // apply registers destinations that subscribe to b.events.
@@ -122,10 +121,6 @@ func (b *bundle) parked(n int) {
 // read ingests the create events of orders in [first, end) as dest's consumer group.
 func (b *bundle) read(dest string, first, end int) {
 	b.Helper()
-	_, err := b.pool.Exec(b.Context(), `INSERT INTO orders.orders (id, customer_id, total_amount, amount_scale, currency, shipping_type)
-		OVERRIDING SYSTEM VALUE SELECT i, 'c-' || i % 2, 9.90, 2, 'USD', 'domestic'
-			FROM generate_series($1::int, $2::int - 1) AS i ON CONFLICT DO NOTHING`, first, end)
-	require.NoError(b, err)
 	var records []sagastore.Record
 	for i := first; i < end; i++ {
 		records = append(records, sagastore.Record{
@@ -137,7 +132,7 @@ func (b *bundle) read(dest string, first, end int) {
 			},
 		})
 	}
-	_, err = b.store.Ingest(b.Context(), sagastore.Poll{Reader: sagastore.Reader{Name: "ebb." + dest, Destination: dest}, Records: records})
+	_, err := b.store.Ingest(b.Context(), sagastore.Poll{Reader: sagastore.Reader{Name: "ebb." + dest, Destination: dest}, Records: records})
 	require.NoError(b, err)
 }
 
@@ -173,6 +168,8 @@ func (b *bundle) respond(respond func(sagastore.Claimed) (saga.Result, []byte)) 
 	b.Cleanup(func() { cancel(); all.Wait() })
 	all.Go(func() {
 		for ctx.Err() == nil {
+			_, err := b.store.Sweep(context.WithoutCancel(ctx), 0, 100) // starts compensations, as the compensator does
+			require.NoError(b, err)
 			var results []sagastore.AttemptResult
 			var due []sagastore.Claimed
 			for _, dest := range []string{"billing", "shipping"} {
@@ -192,7 +189,7 @@ func (b *bundle) respond(respond func(sagastore.Claimed) (saga.Result, []byte)) 
 				sleep.For(ctx, 5*time.Millisecond)
 				continue
 			}
-			_, err := b.store.Record(context.WithoutCancel(ctx), results)
+			_, err = b.store.Record(context.WithoutCancel(ctx), results)
 			require.NoError(b, err)
 		}
 	})
@@ -204,21 +201,18 @@ func succeed(int) saga.Result {
 
 func reject(int) saga.Result { return saga.Result{Outcome: saga.OutcomeRejected, Reason: "status 422"} }
 
-// cancelIn returns a fake of the order service's cancel function. It rejects order 3 and delivers
-// all other cancels to the compensator immediately.
-func cancelIn(store *sagastore.Store) func(context.Context, string, sagastore.Action) (string, error) {
-	return func(ctx context.Context, order string, by sagastore.Action) (string, error) {
-		if order == "3" {
-			return "order 3 is SHIPPED", nil
-		}
-		key := sagastore.Key{Type: schemas.AggregateOrder, ID: order}
-		err := store.Compensate(ctx, sagastore.Reader{Name: "ebb.compensator"},
-			[]sagastore.Signal{{Cancel: &sagastore.Cancel{Aggregate: key, Version: 2, Reason: by.Reason}}})
-		if err == nil {
-			_, err = store.Sweep(ctx, 0, 100)
-		}
-		return "", err
+// cancel delivers the cancel event of an order.
+func (b *bundle) cancel(order int) {
+	b.Helper()
+	event := &sagastore.Event{
+		ID: eventID(2_000_000 + order), Type: "OrderCanceled", Aggregate: sagastore.Key{Type: "order", ID: strconv.Itoa(order)},
+		Version: 2, Body: []byte("{}"),
 	}
+	poll := sagastore.Poll{Reader: sagastore.Reader{Name: "ebb.compensator.order"}, Records: []sagastore.Record{{Event: event}}}
+	_, err := b.store.Ingest(b.Context(), poll)
+	require.NoError(b, err)
+	_, err = b.store.Sweep(b.Context(), 0, 100)
+	require.NoError(b, err)
 }
 
 // run executes operations until the test finishes or stop is called.
@@ -227,7 +221,7 @@ func (b *bundle) run() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	runner := New(Config{
-		Pool: b.pool, Store: b.store, Cancel: cancelIn(b.store), Logger: slog.New(slog.DiscardHandler), PollInterval: 5 * time.Millisecond,
+		Pool: b.pool, Store: b.store, Logger: slog.New(slog.DiscardHandler), PollInterval: 5 * time.Millisecond,
 	})
 	go func() { done <- runner.Run(ctx) }()
 	stop = sync.OnceFunc(func() {

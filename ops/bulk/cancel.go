@@ -13,37 +13,32 @@ import (
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/sources"
 )
 
 const (
 	releaseCancelsSQL = `UPDATE ebb.operation_items SET state = 'RELEASED', batch = $2
 WHERE operation = $1 AND number IN (SELECT number FROM ebb.operation_items WHERE operation = $1
-	AND state = 'PENDING' AND sample = ANY ($4) ORDER BY number LIMIT $3)`
+	AND state = 'PENDING' ORDER BY number LIMIT $3)`
 
-	unsentSQL = `SELECT number, saga_id, aggregate_type, aggregate_id, sample, fingerprint, epoch FROM ebb.operation_items
-WHERE operation = $1 AND state = 'RELEASED' AND response = '' AND sample = ANY ($2) ORDER BY number`
+	unsentSQL = `SELECT number, saga_id, aggregate_type, aggregate_id, fingerprint, epoch FROM ebb.operation_items
+WHERE operation = $1 AND state = 'RELEASED' AND response = '' ORDER BY number`
 
 	sentSQL = `UPDATE ebb.operation_items SET response = 'ACCEPTED', state = CASE WHEN $3 = '' THEN state ELSE 'SKIPPED' END, reason = $3
 WHERE operation = $1 AND number = $2 AND state = 'RELEASED' AND response = ''`
 
-	// A cancel's response is the first response to one of its undo calls. An order with nothing to
-	// undo has none. An order that was unread and has no saga is still unread, unless retention has
-	// passed the start of the operation.
+	// A cancel's response is the first response to one of its undo calls. An aggregate with nothing
+	// to undo has none.
 	observeCancelsSQL = `UPDATE ebb.operation_items i SET response = x.response, state = x.state, reason = x.reason
 FROM (
 	SELECT i.number, CASE WHEN i.response = 'ACCEPTED' THEN coalesce(c.response, i.response) ELSE i.response END AS response,
-		CASE WHEN s.state = 'COMPENSATED' OR f.unread THEN 'SUCCEEDED' WHEN s.state IS NULL THEN 'SKIPPED'
+		CASE WHEN s.state = 'COMPENSATED' THEN 'SUCCEEDED' WHEN s.state IS NULL THEN 'SKIPPED'
 			WHEN f.kept OR s.pending_decision <> '' OR s.state IN ('FAILING', 'COMPENSATING') AND s.attention <> '' THEN 'FAILED'
 			ELSE 'RELEASED' END AS state,
-		CASE WHEN s.state IS NULL AND NOT f.unread THEN 'its saga has been deleted' WHEN f.kept THEN 'an operator kept the saga'
+		CASE WHEN s.state IS NULL THEN 'its saga has been deleted' WHEN f.kept THEN 'an operator kept the saga'
 			WHEN s.state <> 'COMPENSATED' THEN s.attention ELSE '' END AS reason
 	FROM ebb.operation_items i
 	LEFT JOIN ebb.sagas s ON s.id = i.saga_id
-	CROSS JOIN LATERAL (
-		SELECT s.id IS NULL AND i.unread AND (SELECT o.created_at > r.horizon FROM ebb.operations o, ebb.retention r WHERE o.id = $1) AS unread,
-			NOT i.sample AND s.state IN ('RUNNING', 'COMPLETED') AND s.pending_decision = '' AS kept
-	) AS f
+	CROSS JOIN LATERAL (SELECT s.state IN ('RUNNING', 'COMPLETED') AND s.pending_decision = '' AS kept) AS f
 	LEFT JOIN LATERAL (
 		SELECT outcome || CASE WHEN status > 0 THEN ' ' || status ELSE '' END AS response FROM ebb.calls
 		WHERE saga_id = i.saga_id AND direction = 'undo' AND outcome <> 'NOT_FOUND' ORDER BY recorded_at LIMIT 1
@@ -57,7 +52,7 @@ WHERE i.operation = $1 AND i.number = x.number AND i.state = 'RELEASED' AND (i.r
 // been canceled. observeCancels sends the cancels.
 func (r *Runner) releaseCancels(ctx context.Context, o operation) error {
 	return pgx.BeginFunc(ctx, r.cfg.Pool, func(tx pgx.Tx) error {
-		done, err := tx.Exec(ctx, releaseCancelsSQL, o.id, o.batch, o.releaseLimit(), r.serves)
+		done, err := tx.Exec(ctx, releaseCancelsSQL, o.id, o.batch, o.releaseLimit())
 		if err != nil {
 			return err
 		}
@@ -70,14 +65,13 @@ type unsentCancel struct {
 	Number int
 	Saga   [16]byte
 	sagastore.Key
-	Sample      bool
 	Fingerprint string
 	Creates     int64 // the aggregate's create sagas at the time of the preview
 }
 
 // observeCancels cancels the aggregates of released items and records the outcomes.
 func (r *Runner) observeCancels(ctx context.Context, o operation) error {
-	rows, err := r.cfg.Pool.Query(ctx, unsentSQL, o.id, r.serves)
+	rows, err := r.cfg.Pool.Query(ctx, unsentSQL, o.id)
 	if err != nil {
 		return err
 	}
@@ -102,11 +96,7 @@ func (r *Runner) observeCancels(ctx context.Context, o operation) error {
 }
 
 func (r *Runner) cancel(ctx context.Context, i unsentCancel, by sagastore.Action) (rejection string, err error) {
-	err = i.cancel(ctx, r.cfg.Pool, r.cfg.Store, by, func(ctx context.Context, order string, by sagastore.Action) error {
-		var err error
-		rejection, err = r.cfg.Cancel(ctx, order, by)
-		return err
-	})
+	err = i.cancel(ctx, r.cfg.Pool, r.cfg.Store, by)
 	switch {
 	case errors.Is(err, saga.ErrAlreadyCompensated): // possibly by this item, before a crash
 		return "", nil
@@ -115,34 +105,18 @@ func (r *Runner) cancel(ctx context.Context, i unsentCancel, by sagastore.Action
 	case IsRejected(err), IsNotFound(err):
 		return err.Error(), nil
 	}
-	return rejection, err
+	return "", err
 }
 
-// OrderCanceler cancels an order of the sample. It must be idempotent.
-type OrderCanceler func(ctx context.Context, order string, by sagastore.Action) error
-
 // cancel cancels the item's aggregate, or returns ErrChanged.
-func (i unsentCancel) cancel(
-	ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, by sagastore.Action, cancelOrder OrderCanceler,
-) error {
-	if !i.Sample {
-		if err := i.checkNotRecreated(ctx, pool); err != nil {
-			return err
-		}
-		by.BeforeCommit = func(_ context.Context, _ pgx.Tx, results []sagastore.Released) error {
-			return i.check(results[0].Impact)
-		}
-		return store.CancelSaga(ctx, i.Saga, by)
-	}
-	// The order service publishes an event, so no lock can span the check and the cancel.
-	impacts, err := store.PreviewCancel(ctx, []saga.ID{i.Saga})
-	if err != nil {
+func (i unsentCancel) cancel(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, by sagastore.Action) error {
+	if err := i.checkNotRecreated(ctx, pool); err != nil {
 		return err
 	}
-	if err := i.check(impacts[i.Saga]); err != nil {
-		return err
+	by.BeforeCommit = func(_ context.Context, _ pgx.Tx, results []sagastore.Released) error {
+		return i.check(results[0].Impact)
 	}
-	return cancelOrder(ctx, i.ID, by)
+	return store.CancelSaga(ctx, i.Saga, by)
 }
 
 // checkNotRecreated returns ErrChanged if the aggregate has been created again since the preview.
@@ -170,11 +144,8 @@ func (i unsentCancel) check(impact saga.Impact) error {
 }
 
 // CancelAggregate executes a saved Cancel plan for one aggregate at once, without an operation. It
-// may return ErrNoPlan, ErrInvalid, ErrChanged, or an error of cancelOrder or
-// sagastore.Store.CancelSaga.
-func CancelAggregate(
-	ctx context.Context, cfg inspect.StatusConfig, key sagastore.Key, plan string, by sagastore.Action, cancelOrder OrderCanceler,
-) error {
+// may return ErrNoPlan, ErrInvalid, ErrChanged, or an error of sagastore.Store.CancelSaga.
+func CancelAggregate(ctx context.Context, cfg inspect.StatusConfig, key sagastore.Key, plan string, by sagastore.Action) error {
 	_, items, err := loadFor[planItem](ctx, cfg.Pool, plan, Cancel, "")
 	if err != nil {
 		return err
@@ -187,8 +158,8 @@ func CancelAggregate(
 		if err != nil {
 			return err
 		}
-		i := unsentCancel{Saga: id, Key: key, Sample: item.Sample, Fingerprint: item.Fingerprint, Creates: item.Epoch}
-		if err := i.cancel(ctx, cfg.Pool, cfg.Store, by, cancelOrder); err != nil {
+		i := unsentCancel{Saga: id, Key: key, Fingerprint: item.Fingerprint, Creates: item.Epoch}
+		if err := i.cancel(ctx, cfg.Pool, cfg.Store, by); err != nil {
 			return err
 		}
 	}
@@ -203,7 +174,7 @@ func (p *planner) checkCancel(ctx context.Context, s Selection, named inspect.Ta
 			return fmt.Errorf("%w: %s", ErrBlocked, reason)
 		}
 	}
-	if s.ID == "" || named.Key.Type == p.sample {
+	if s.ID == "" {
 		return nil
 	}
 	var created bool
@@ -217,64 +188,18 @@ func (p *planner) checkCancel(ctx context.Context, s Selection, named inspect.Ta
 	return err
 }
 
-// selectUnread returns the sample's orders that a cancel matches and that have no saga.
-func (p *planner) selectUnread(ctx context.Context, s Selection, named inspect.Target) ([]inspect.SampleOrder, error) {
-	if s.Action != Cancel || s.Destination+s.Cause != "" || !slices.Contains(p.types, p.sample) {
-		return nil, nil
-	}
-	f := sources.SampleFilter{Customer: s.Customer, Pending: s.ID == ""}
-	if s.ID != "" {
-		f.IDs = []string{named.Key.ID}
-	}
-	orders, err := inspect.SampleOrders(ctx, p.cfg, f)
-	if err != nil {
-		return nil, err
-	}
-	orders, err = inspect.WithoutSaga(ctx, p.pool, orders)
-	if len(orders) == 1 && orders[0].Cancelable && !orders[0].Pending { // its effects cannot be undone without the saga
-		return nil, fmt.Errorf("%w: the history of %s has been deleted", sagastore.ErrNoSaga, orders[0].Key)
-	}
-	return slices.DeleteFunc(orders, func(o inspect.SampleOrder) bool {
-		return o.Deleted || o.CreatedAt.Before(s.From) || !s.Until.IsZero() && !o.CreatedAt.Before(s.Until)
-	}), err
-}
-
-// appendUnread identifies each order by its create event, whose ID becomes the saga ID. These
-// orders come last, because canceling them does not show whether undo calls work.
-func (p *planner) appendUnread(steps []sagastore.SelectedStep, unread []inspect.SampleOrder) []sagastore.SelectedStep {
-	for _, o := range slices.Backward(unread) {
-		if _, selected := p.orders[o.CreateEvent]; !selected {
-			p.orders[o.CreateEvent], p.unread[o.CreateEvent] = o.Key, o
-			steps = append(steps, sagastore.SelectedStep{Saga: o.CreateEvent, Dir: saga.Undo})
-		}
-	}
-	return steps
-}
-
 // simulateCancels returns what canceling the aggregates would undo. It skips those that their
-// source or the order service would not cancel.
+// source does not let operators cancel.
 func (p *planner) simulateCancels(ctx context.Context, steps []sagastore.SelectedStep) ([]sagastore.Released, error) {
-	orders, err := p.sampleOrders(ctx, steps)
-	if err != nil {
-		return nil, err
-	}
 	var sagas []saga.ID
 	for _, t := range steps {
-		key := p.orders[t.Saga]
-		reason := sagastore.CancelRejection(p.sources.Get(key.Type))
-		if reason == "" && key.Type == p.sample {
-			reason = orders[key].CancelRejection()
-		}
-		switch o := orders[key]; {
-		case o != nil && o.Canceled && !o.Deleted:
-			p.count(PlannedSteps{Effect: AlreadyDone}, 1)
-		case reason != "":
+		source := p.sources.Get(p.orders[t.Saga].Type)
+		if reason := sagastore.CancelRejection(source); reason != "" {
 			p.count(PlannedSteps{Effect: Skip, Reason: reason}, 1)
-		default:
-			sagas = append(sagas, t.Saga)
+			p.skipped[t] = true
 			continue
 		}
-		p.skipped[t] = true
+		sagas = append(sagas, t.Saga)
 	}
 	impacts, err := p.store.PreviewCancel(ctx, sagas)
 	if err != nil {
@@ -285,22 +210,4 @@ func (p *planner) simulateCancels(ctx context.Context, steps []sagastore.Selecte
 		results[i] = sagastore.Released{SelectedStep: t, Impact: impacts[t.Saga]}
 	}
 	return results, nil
-}
-
-func (p *planner) sampleOrders(ctx context.Context, steps []sagastore.SelectedStep) (map[sagastore.Key]*inspect.SampleOrder, error) {
-	var ids []string
-	for _, t := range steps {
-		if key := p.orders[t.Saga]; key.Type == p.sample {
-			ids = append(ids, key.ID)
-		}
-	}
-	if len(ids) == 0 {
-		return nil, nil
-	}
-	list, err := inspect.SampleOrders(ctx, p.cfg, sources.SampleFilter{IDs: ids})
-	orders := map[sagastore.Key]*inspect.SampleOrder{}
-	for _, o := range list {
-		orders[o.Key] = &o
-	}
-	return orders, err
 }

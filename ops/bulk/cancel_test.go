@@ -40,13 +40,14 @@ func TestCancel_ManyOrders(t *testing.T) {
 
 	id, err := b.start(customer, 0)
 	require.NoError(t, err)
+	b.count("DELETE FROM ebb.sagas WHERE aggregate_id = '3' RETURNING 1") // as retention does
 	b.killed("bulk.cancel.sent=kill@3")
 	b.run()
 	o := b.await(id, finished)
 	require.Equal(t, []int{29, 1}, []int{o.Succeeded, o.Skipped})
 	skipped, err := Items(t.Context(), b.pool, id, "SKIPPED", 10)
 	require.NoError(t, err)
-	require.Equal(t, []string{"3", "order 3 is SHIPPED"}, []string{skipped[0].Order, skipped[0].Reason})
+	require.Equal(t, []string{"3", sagastore.ErrNoSaga.Error()}, []string{skipped[0].Order, skipped[0].Reason})
 	require.Equal(t, 29, b.count("SELECT count(*) FROM ebb.sagas WHERE state = 'COMPENSATED'"))
 	_, calls := b.called()
 	require.Equal(t, 60+29, calls, "nothing is undone twice")
@@ -63,34 +64,4 @@ func TestCancel_StopsWhenUndoIsRejected(t *testing.T) {
 	require.Equal(t, Stopped, o.State)
 	require.Equal(t, []int{3, 37}, []int{o.Failed, o.Skipped})
 	require.Contains(t, o.Note, "undo rejected: status 422")
-}
-
-func TestCancel_IncludesUnreadOrders(t *testing.T) {
-	t.Parallel()
-	b := setup(t)
-	for i := 1; i <= 2; i++ {
-		b.count(`INSERT INTO orders.orders (customer_id, total_amount, amount_scale, currency, shipping_type, created_event)
-			VALUES ('c-1', 9.90, 2, 'USD', 'domestic', $1) RETURNING id`, [16]byte(eventID(i)))
-	}
-	require.Equal(t, []Total{{Orders: 2, Currency: "USD", Amount: "19.80"}}, b.plan(Selection{Action: Cancel, Customer: "c-1"}).Totals)
-	for _, s := range []Selection{
-		{Customer: "c-2"}, {Destination: "billing"}, {Cause: "timeout"}, {From: time.Now().Add(time.Hour)}, {Until: time.Unix(1, 0)},
-	} {
-		s.Action = Cancel
-		require.Zero(t, b.plan(s).Items, s)
-	}
-
-	id, err := b.start(Selection{Action: Cancel, ID: "1"}, 0)
-	require.NoError(t, err)
-	b.run()
-	b.await(id, finished)
-	canceled, err := Items(t.Context(), b.pool, id, "SUCCEEDED", 10)
-	require.NoError(t, err)
-	require.Len(t, canceled, 1)
-	require.Equal(t, "1", canceled[0].Order)
-
-	b.read("billing", 1, 3)
-	charges := b.claim("billing", saga.Do, sagastore.Prepared{Content: []byte("charge")}).Claimed
-	require.Len(t, charges, 1)
-	require.Equal(t, eventID(2), charges[0].Saga)
 }

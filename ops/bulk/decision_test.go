@@ -136,9 +136,9 @@ func TestCancel_SkipsAggregateThatChangedSincePreview(t *testing.T) {
 	one := b.preview(Selection{Action: Cancel, ID: "booking/7"})
 	b.book(103, "moved", "7", `{}`)
 
-	err := CancelAggregate(t.Context(), b.config(), sagastore.Key{Type: "booking", ID: "7"}, one.ID, by, nil)
+	err := CancelAggregate(t.Context(), b.config(), sagastore.Key{Type: "booking", ID: "7"}, one.ID, by)
 	require.ErrorIs(t, err, ErrChanged)
-	err = CancelAggregate(t.Context(), b.config(), sagastore.Key{Type: "booking", ID: "8"}, plan.ID, by, nil)
+	err = CancelAggregate(t.Context(), b.config(), sagastore.Key{Type: "booking", ID: "8"}, plan.ID, by)
 	require.ErrorIs(t, err, ErrInvalid, "the plan is for two bookings")
 	b.requireSkippedAsChanged(b.finish(plan), "7")
 	require.Equal(t, []int{1, 0, 1}, charges.of(101, 102, 103))
@@ -162,7 +162,7 @@ func TestCancel_SkipsAggregateThatWasCreatedAgain(t *testing.T) {
 	b.finish(b.preview(Selection{Action: Cancel, ID: "booking/7"}))
 	b.book(102, "placed", "7", `{}`)
 
-	err := CancelAggregate(t.Context(), b.config(), sagastore.Key{Type: "booking", ID: "7"}, plan.ID, by, nil)
+	err := CancelAggregate(t.Context(), b.config(), sagastore.Key{Type: "booking", ID: "7"}, plan.ID, by)
 	require.ErrorIs(t, err, ErrChanged)
 	b.requireSkippedAsChanged(b.finish(plan), "7")
 	require.Equal(t, []int{0, 1}, charges.of(101, 102))
@@ -173,7 +173,7 @@ func TestCancel_SkipsAggregateThatWasCreatedAgain(t *testing.T) {
 	require.Empty(t, b.problems(inspect.NotCanceled))
 }
 
-func TestCancel_SkipsSampleOrderThatChangedSincePreview(t *testing.T) {
+func TestCancel_SkipsAggregateThatCompletedSincePreview(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.read("billing", 1, 2)
@@ -195,8 +195,7 @@ func TestRetry_SkipsStepWhoseOrderWasCanceledSincePreview(t *testing.T) {
 		"UPDATE ebb.steps SET state = 'PARKED', reason_code = 'unmatched', response_kind = 'unmatched', response_epoch = epoch")
 	require.NoError(t, err)
 	plan := b.preview(Selection{Action: Retry, Destination: "billing"})
-	_, err = cancelIn(b.store)(t.Context(), "1", by)
-	require.NoError(t, err)
+	b.cancel(1)
 	charges := b.keepLedger()
 
 	b.requireSkippedAsChanged(b.finish(plan), "1")

@@ -12,8 +12,8 @@
 // saga.Impact, which must be the same when the transition is applied under the aggregate's lock.
 //
 // An operation is a row in ebb.operations with one item per step or order in ebb.operation_items,
-// which Start copies from the plan. A [Runner] then executes it, so the command may exit. The order
-// service cancels the sample's orders, and the compensator runs everything else.
+// which Start copies from the plan. A [Runner] then executes it, so the command may exit. The
+// compensator hosts the runner.
 //
 //	PENDING ──release──▶ RELEASED ──▶ SUCCEEDED
 //	   │                    ├───────▶ FAILED    parked again, or requires operator action

@@ -121,14 +121,16 @@ func NewPlan(ctx context.Context, cfg inspect.StatusConfig, s Selection, rate in
 	if err := p.loadScope(ctx, cmp.Or(named.Key.Type, s.Source)); err != nil {
 		return Plan{}, err
 	}
-	customer, err := s.customerForms(ctx, cfg, slices.Equal(p.types, []string{p.sample}))
-	if err == nil && s.Action == Cancel {
-		err = p.checkCancel(ctx, s, named)
-	}
+	customer, err := s.customerForms(ctx, cfg)
 	if err != nil {
 		return Plan{}, err
 	}
-	if err := p.build(ctx, s, named, s.args(named, customer)); err != nil {
+	if s.Action == Cancel {
+		if err := p.checkCancel(ctx, s, named); err != nil {
+			return Plan{}, err
+		}
+	}
+	if err := p.build(ctx, s.args(named, customer)); err != nil {
 		return Plan{}, fmt.Errorf("plan: %w", err)
 	}
 	p.plan.noun = inspect.Noun(p.types) + "s"
@@ -142,23 +144,19 @@ func (p *planner) loadScope(ctx context.Context, aggregate string) (err error) {
 	if p.sources, err = p.store.Sources(ctx); err != nil {
 		return err
 	}
-	p.sample, p.types = inspect.SampleAggregate(p.sources), []string{aggregate}
+	p.types = []string{aggregate}
 	if aggregate == "" {
 		p.types, err = inspect.AggregateTypes(ctx, p.store)
 	}
 	return err
 }
 
-func (p *planner) build(ctx context.Context, s Selection, named inspect.Target, args pgx.NamedArgs) error {
+func (p *planner) build(ctx context.Context, args pgx.NamedArgs) error {
 	versions, err := p.store.Versions(ctx) // first, so that a change during the preview makes the plan stale
 	if err != nil {
 		return err
 	}
 	p.latest = sagastore.Latest(versions)
-	unread, err := p.selectUnread(ctx, s, named) // first, so that an order that is consumed meanwhile is not missed
-	if err != nil {
-		return err
-	}
 	rows, err := p.pool.Query(ctx, selections[p.action]+" ORDER BY number", args)
 	if err != nil {
 		return err
@@ -173,7 +171,6 @@ func (p *planner) build(ctx context.Context, s Selection, named inspect.Target, 
 	if p.orders, err = p.store.AggregatesOf(ctx, sagaIDs(steps)); err != nil {
 		return err
 	}
-	steps = p.appendUnread(steps, unread)
 	for _, chunk := range p.chunks(steps) {
 		results, err := p.simulate(ctx, chunk)
 		if err != nil {
@@ -238,26 +235,19 @@ func (p *planner) chunks(steps []sagastore.SelectedStep) (out [][]sagastore.Sele
 // setItems sets the steps that the plan executes, and everything derived from them.
 func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) (err error) {
 	var stored [][16]byte
-	var unread []inspect.SampleOrder
 	var types []string
 	orders := map[sagastore.Key]bool{}
 	p.plan.Items, p.plan.items = len(steps), make([]planItem, len(steps))
 	for i, t := range steps {
 		key := p.orders[t.Saga]
-		o, isUnread := p.unread[t.Saga]
 		p.plan.items[i] = planItem{
 			Number: i + 1, Saga: t.Saga.String(), Destination: t.Dest, Direction: t.Dir.String(), Epoch: t.Epoch,
-			AggregateType: key.Type, AggregateID: key.ID, Sample: p.action == Cancel && key.Type == p.sample, Unread: isUnread,
-			Fingerprint: p.fingerprints[t],
+			AggregateType: key.Type, AggregateID: key.ID, Fingerprint: p.fingerprints[t],
 		}
 		if v := p.latest[t.Dest]; v != nil {
 			p.plan.items[i].Version = v.Version
 		}
-		if isUnread {
-			unread = append(unread, o)
-		} else {
-			stored = append(stored, t.Saga)
-		}
+		stored = append(stored, t.Saga)
 		orders[key], types = true, append(types, key.Type)
 	}
 	if len(types) > 0 {
@@ -275,7 +265,7 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 	if at, ok := p.counts[PlannedSteps{Destination: p.plan.target, Effect: Repeat}]; ok {
 		p.plan.Summary += fmt.Sprintf(" (%d cannot be undone and will take effect twice)", p.plan.Steps[at].Steps)
 	}
-	if p.plan.Totals, err = inspect.Totals(ctx, p.pool, unread, "SELECT unnest($1::uuid[])", stored); err != nil {
+	if p.plan.Totals, err = inspect.Totals(ctx, p.pool, nil, "SELECT unnest($1::uuid[])", stored); err != nil {
 		return err
 	}
 	p.plan.Seconds, err = p.seconds(ctx, len(steps), p.plan.rate)
@@ -301,9 +291,7 @@ func sagaIDs(steps []sagastore.SelectedStep) []saga.ID {
 type planner struct {
 	cfg     inspect.StatusConfig
 	sources sources.Set
-	sample  string   // the sample's aggregate type, or ""
 	types   []string // the aggregate types that the selection can match, and later those that it did
-	unread  map[saga.ID]inspect.SampleOrder
 	pool    *pgxpool.Pool
 	store   *sagastore.Store
 	action  Action
@@ -320,7 +308,7 @@ type planner struct {
 
 func newPlanner(cfg inspect.StatusConfig, s Selection) *planner {
 	return &planner{
-		cfg: cfg, pool: cfg.Pool, store: cfg.Store, action: s.Action, unread: map[saga.ID]inspect.SampleOrder{},
+		cfg: cfg, pool: cfg.Pool, store: cfg.Store, action: s.Action,
 		counts: map[PlannedSteps]int{}, undone: map[sagastore.Key]int{}, skipped: map[sagastore.SelectedStep]bool{},
 		resolution: s.Resolution, fingerprints: map[sagastore.SelectedStep]string{},
 		plan: Plan{Header: Header{Action: s.Action, target: s.Target()}},

@@ -44,9 +44,6 @@ type Redriver struct {
 	Store *sagastore.Store
 	// Decoder decodes record values.
 	Decoder inbox.Decoder
-	// Outcome applies a record from the saga topic to its order, or returns an error explaining why
-	// it cannot.
-	Outcome func(context.Context, *kgo.Record) error
 	// Progress, if set, is called before each dead letter that Preview or Execute processes, with
 	// the number processed so far.
 	Progress func(done, total int)

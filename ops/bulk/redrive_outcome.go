@@ -47,14 +47,6 @@ func (r Redriver) redriveOutcome(ctx context.Context, id int64, record storedRec
 		return webhook, r.Store.RetryDelayedOutcome(ctx, id, by)
 	case hasWebhook:
 		return webhook, r.republishOutcome(ctx, id, ref, dryRun, by)
-	case r.Outcome != nil && set.HasSample() && (ref.AggregateType == "" || set.Get(ref.AggregateType).Sample):
-		if dryRun {
-			return "the order service", nil
-		}
-		if err := r.Outcome(ctx, record.Record); err != nil {
-			return "", skipError(err.Error())
-		}
-		return "the order service", r.Store.CloseDeadLetter(ctx, id, "redriven", by)
 	case unreadable != nil:
 		return "", skipError(unreadable.Error())
 	}

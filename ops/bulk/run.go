@@ -32,18 +32,12 @@ type Config struct {
 
 	// Store is the saga store. Required.
 	Store *sagastore.Store
-	// SampleOnly limits the runner to canceling the sample's orders, for which it only reads Store.
-	SampleOnly bool
-	// Cancel, if set, cancels an order of the sample or returns the reason for rejecting the
-	// request. It is retried after an error and must be idempotent.
-	Cancel func(ctx context.Context, order string, by sagastore.Action) (rejection string, err error)
 }
 
 // Runner executes bulk operations.
 type Runner struct {
 	cfg     Config
 	actions map[Action]action
-	serves  []bool // the values of operation_items.sample that this runner can release
 }
 
 // action holds the behavior specific to one kind of operation.
@@ -59,15 +53,9 @@ type action struct {
 func New(cfg Config) *Runner {
 	r := &Runner{cfg: cfg, actions: map[Action]action{}}
 	r.actions[Cancel] = action{r.observeCancels, r.releaseCancels}
-	if !cfg.SampleOnly {
-		r.serves = append(r.serves, false)
-		for name, transition := range transitions(cfg.Store) {
-			r.actions[name] = action{r.observeSteps, r.releaseSteps(transition)}
-		}
-		r.actions[Resolve] = action{r.observeSteps, r.releaseResolutions}
-	}
-	if cfg.Cancel != nil {
-		r.serves = append(r.serves, true)
+	r.actions[Resolve] = action{r.observeSteps, r.releaseResolutions}
+	for name, transition := range transitions(cfg.Store) {
+		r.actions[name] = action{r.observeSteps, r.releaseSteps(transition)}
 	}
 	return r
 }
@@ -98,26 +86,24 @@ type operation struct {
 	by         sagastore.Action
 	due        bool // the rate limit allows a release now
 	pending    bool // has pending items
-	releasable bool // has pending items that this runner can release
 }
 
 // The rate delays a release by at most a second. A later release_at means that the clock was set
 // back.
 const openSQL = `SELECT id, action, target, state, revision, batch, unreleased, rate, who, reason,
 	release_at <= statement_timestamp() OR release_at > (SELECT clock_timestamp()) + interval '2 seconds',
-	EXISTS (SELECT FROM ebb.operation_items WHERE operation = o.id AND state = 'PENDING'),
-	EXISTS (SELECT FROM ebb.operation_items WHERE operation = o.id AND state = 'PENDING' AND sample = ANY ($2))
+	EXISTS (SELECT FROM ebb.operation_items WHERE operation = o.id AND state = 'PENDING')
 FROM ebb.operations o WHERE finished_at IS NULL AND action = ANY ($1) ORDER BY id`
 
 // runOnce advances every open operation once and reports whether any made progress.
 func (r *Runner) runOnce(ctx context.Context) (progressed bool, err error) {
-	rows, err := r.cfg.Pool.Query(ctx, openSQL, slices.Collect(maps.Keys(r.actions)), r.serves)
+	rows, err := r.cfg.Pool.Query(ctx, openSQL, slices.Collect(maps.Keys(r.actions)))
 	if err != nil {
 		return false, err
 	}
 	open, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (o operation, err error) {
 		return o, row.Scan(&o.id, &o.action, &o.target, &o.state, &o.revision, &o.batch, &o.unreleased, &o.rate, &o.by.Who, &o.by.Reason,
-			&o.due, &o.pending, &o.releasable)
+			&o.due, &o.pending)
 	})
 	if err != nil {
 		return false, err
@@ -148,7 +134,7 @@ func (r *Runner) advance(ctx context.Context, o operation) (progressed bool, err
 		done, err := r.cfg.Pool.Exec(ctx, finishSQL, o.id)
 		return done.RowsAffected() > 0, err
 	}
-	if o.state != Running || !o.due || !o.releasable {
+	if o.state != Running || !o.due {
 		return false, nil
 	}
 	if down, err := awaitsStream(ctx, r.cfg.Pool, o.action); down || err != nil {

@@ -15,7 +15,6 @@ import (
 	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
@@ -182,7 +181,7 @@ func crashChild(dsn string) int {
 	if err != nil {
 		panic(err)
 	}
-	_ = New(Config{Pool: pool, Store: store, Cancel: cancelIn(store), Logger: slog.Default(), PollInterval: time.Millisecond}).Run(
+	_ = New(Config{Pool: pool, Store: store, Logger: slog.Default(), PollInterval: time.Millisecond}).Run(
 		context.Background())
 	return 1
 }
@@ -267,7 +266,7 @@ func TestStart_AllowedForPipelineRole(t *testing.T) {
 	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: encoder{}})
 	require.NoError(t, err)
 	for _, s := range []Selection{{Action: Retry, Customer: "c-1"}, {Action: Cancel, Customer: "c-1"}} {
-		plan, err := Preview(t.Context(), inspect.StatusConfig{Pool: pool, Store: store, Sample: postgres.Inspector{Pool: pool}}, s, 0, nil)
+		plan, err := Preview(t.Context(), inspect.StatusConfig{Pool: pool, Store: store}, s, 0, nil)
 		require.NoError(t, err)
 		_, err = Start(t.Context(), pool, plan.ID, by)
 		require.NoError(t, err)

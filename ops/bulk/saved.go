@@ -50,8 +50,6 @@ type planItem struct {
 
 	AggregateType string `json:"aggregate_type"`
 	AggregateID   string `json:"aggregate_id"`
-	Sample        bool   `json:"sample"`
-	Unread        bool   `json:"unread"`
 }
 
 // save stores the plan with a non-nil slice of items, and sets its ID.
@@ -139,10 +137,10 @@ const startSQL = `WITH started AS (
 	INSERT INTO ebb.operations (plan, action, selection, rate, who, reason, target) VALUES ($1::text::uuid, $2, $3, $4, $5, $6, $8)
 	ON CONFLICT (plan) DO NOTHING RETURNING id
 ) INSERT INTO ebb.operation_items
-	(operation, number, saga_id, destination, direction, epoch, aggregate_type, aggregate_id, sample, unread, fingerprint)
+	(operation, number, saga_id, destination, direction, epoch, aggregate_type, aggregate_id, fingerprint)
 SELECT started.id, i.*
 FROM started, json_to_recordset($7::text::json) AS i (number int, saga_id uuid, destination text, direction text, epoch bigint,
-	aggregate_type text, aggregate_id text, sample boolean, unread boolean, fingerprint text)`
+	aggregate_type text, aggregate_id text, fingerprint text)`
 
 // checkVersions returns ErrStale if the plan has not been started and one of its destinations has
 // changed since the preview.

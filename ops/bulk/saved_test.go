@@ -156,8 +156,7 @@ func TestStart_AffectsOnlyPreviewedItems(t *testing.T) {
 
 			b.exec("UPDATE ebb.events SET customer = 'c-0'")
 			require.Equal(t, 7, b.preview(s).Items)
-			_, err := cancelIn(b.store)(t.Context(), "6", by)
-			require.NoError(t, err)
+			b.cancel(6)
 			b.awaitSagas("state = 'COMPENSATED'", 1)
 			p.mu.Lock()
 			p.responses, p.ledger = map[string]string{}, nil // from now on, any call has an effect
@@ -191,15 +190,20 @@ func TestStart_OmitsItemsPreviewedAsSkipped(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	s, p := b.eligible(Cancel, 2)
-	b.exec("UPDATE orders.orders SET status = 'SHIPPED' WHERE id = 2")
-	require.ErrorIs(t, b.preview(Selection{Action: Cancel, ID: "2"}).Blocked(), ErrBlocked)
+	b.addBookings()
+	b.book(101, "placed", "7", `{}`)
+	b.addSource(bookings + ", operators_cancel: false}")
+	require.ErrorIs(t, b.preview(Selection{Action: Cancel, ID: "booking/7"}).Blocked(), ErrBlocked)
 	plan := b.preview(s)
-	require.Equal(t, "Cancel 1 order", plan.Summary)
+	require.Equal(t, "Cancel 2 orders", plan.Summary)
+
+	b.addSource(bookings + "}")
 	id, err := Start(t.Context(), b.pool, plan.ID, by)
 	require.NoError(t, err)
-	b.run() // the fake order service would cancel order 2
+	b.run()
 	b.await(id, finished)
-	require.Equal(t, []int{1}, b.refunded(p, 2))
+	require.Equal(t, []int{1, 2}, b.refunded(p, 2))
+	require.Equal(t, []string{"COMPLETED"}, b.states("booking/7"))
 }
 
 func TestStart_RejectsExpiredPlan(t *testing.T) {

@@ -196,7 +196,7 @@ func (s Selection) named(ctx context.Context, cfg inspect.StatusConfig) (t inspe
 	case s.Source != "" && t.Key.Type != s.Source:
 		return t, fmt.Errorf("%w: %s does not belong to source %s", ErrInvalid, t.Key, s.Source)
 	case s.Action != Cancel:
-		_, err = t.Sagas(ctx, cfg.Store) // only a cancel applies to an unread order
+		_, err = t.Sagas(ctx, cfg.Store) // a cancel reports why there is no saga
 	case t.Saga != saga.ID{}:
 		var isCreate bool
 		err = cfg.Pool.QueryRow(ctx, "SELECT kind = 'create' FROM ebb.sagas WHERE id = $1", [16]byte(t.Saga)).Scan(&isCreate)
@@ -208,15 +208,17 @@ func (s Selection) named(ctx context.Context, cfg inspect.StatusConfig) (t inspe
 }
 
 // customerForms returns the values of ebb.events.customer that match Customer, or nil if it is
-// empty. A preview would confirm a guess, so only an admin may match confidential events. The
-// sample is exempt, because it shows its customers to every user.
-func (s Selection) customerForms(ctx context.Context, cfg inspect.StatusConfig, onlySample bool) ([]string, error) {
+// empty. A preview would confirm a guess, so only an admin may match confidential events.
+func (s Selection) customerForms(ctx context.Context, cfg inspect.StatusConfig) ([]string, error) {
 	if s.Customer == "" {
 		return nil, nil
 	}
 	forms, err := cfg.Store.StoredForms(ctx, s.Customer)
-	if err != nil || cfg.Admin || onlySample {
-		return forms, err
+	if err != nil {
+		return nil, err
+	}
+	if cfg.Admin {
+		return forms, nil
 	}
 	redacts, err := inspect.Redacts(ctx, cfg.Store)
 	if err == nil && (redacts || len(forms) > 1) {

@@ -106,33 +106,29 @@ func TestCancel_SameIDInTwoSources(t *testing.T) {
 	for n, id := range []string{"1", "2", "4"} {
 		b.book(101+n, "placed", id, `{"cents":1250,"guest":"c-0"}`)
 	}
-	producerPool := b.poolAs("ebb_producer")
-	reader, err := sagastore.Open(sagastore.Config{Env: testkit.Env(producerPool), Encoder: encoder{}})
-	require.NoError(t, err)
-	compensator := Config{Store: b.store}
-	orderService := Config{Pool: producerPool, Store: reader, SampleOnly: true, Cancel: cancelIn(b.store)}
+	compensator := Config{Pool: b.poolAs("ebb_pipeline"), Store: b.store}
 	completed, compensated := []string{"COMPLETED"}, []string{"COMPENSATED"}
 
 	for _, action := range []Action{Cancel, Retry} {
 		_, err := NewPlan(t.Context(), b.config(), Selection{Action: action, ID: "1"}, 0)
 		require.EqualError(t, err, `"1" matches 2 aggregates; specify one of: booking/1, order/1`)
 	}
-	_, err = NewPlan(t.Context(), b.config(), Selection{Action: Cancel, ID: "order/1", Source: "booking"}, 0)
+	_, err := NewPlan(t.Context(), b.config(), Selection{Action: Cancel, ID: "order/1", Source: "booking"}, 0)
 	require.ErrorIs(t, err, ErrInvalid)
 
-	b.drive(Selection{Action: Cancel, ID: "order/1"}, compensator, orderService)
+	b.drive(Selection{Action: Cancel, ID: "order/1"}, compensator)
 	require.Equal(t, [][]string{compensated, completed}, [][]string{b.states("order/1"), b.states("booking/1")})
-	b.drive(Selection{Action: Cancel, ID: "2", Source: "booking"}, orderService, compensator)
+	b.drive(Selection{Action: Cancel, ID: "2", Source: "booking"}, compensator)
 	require.Equal(t, [][]string{completed, compensated}, [][]string{b.states("order/2"), b.states("booking/2")})
 
 	both := Selection{Action: Cancel, Customer: "c-0"}
 	plan := b.plan(both)
 	require.Equal(t, "Cancel 4 aggregates", plan.Summary)
 	require.Equal(t, []Total{{Orders: 2, Currency: "EUR", Amount: "25.00"}, {Orders: 2, Currency: "USD", Amount: "19.80"}}, plan.Totals)
-	require.Equal(t, 4, b.drive(both, compensator, orderService).Succeeded)
+	require.Equal(t, 4, b.drive(both, compensator).Succeeded)
 }
 
-func TestCancel_WithoutOrderService(t *testing.T) {
+func TestCancel_CoversLaterSagasUntilRecreated(t *testing.T) {
 	t.Parallel()
 	b := &bundle{TB: t, dsn: testkit.DB(t, sagastore.Migrate), calls: map[string]int{}}
 	b.pool, b.store = open(t, b.dsn)

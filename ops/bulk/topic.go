@@ -75,7 +75,7 @@ func (t Topic) Backfill(ctx context.Context, destination *sagastore.Version, fro
 func (t Topic) ignoredCancels(ctx context.Context, m inbox.Mapping, mark *sagastore.Watermark, from time.Time,
 ) (latest map[sagastore.Key]*sagastore.Event, err error) {
 	latest = map[sagastore.Key]*sagastore.Event{}
-	if len(m.Source().CanceledBy) == 0 || m.Source().Sample {
+	if len(m.Source().CanceledBy) == 0 {
 		return latest, nil
 	}
 	readErr := topicread.Since(ctx, t.Client, from, func(r *kgo.Record) {

@@ -21,7 +21,6 @@ import (
 	"github.com/ebbline/ebb/embedded/kafkaserver"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/ops/doctor"
-	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/testkit"
@@ -42,7 +41,7 @@ type bundle struct {
 
 func setup(t *testing.T) *bundle {
 	t.Helper()
-	dsn := testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource)
+	dsn := testkit.DB(t, sagastore.Migrate, testkit.OrderSource)
 	b := &bundle{t: t, pool: testkit.Pool(t, dsn), kafka: stream.New(t, 2), connect: connecttest.Start(t)}
 	slot := testkit.Name(t, "slot")
 	b.cfg = doctor.Config{

@@ -21,9 +21,6 @@ func (d *Doctor) openRegistry(ctx context.Context) (err error) {
 	if d.registry, err = schemas.NewClient(d.cfg.Registry); err != nil {
 		return err
 	}
-	if d.cfg.Sources.HasSample() {
-		d.registry.RequireSample()
-	}
 	if err = d.registry.Warm(ctx); isNotRegistered(err) {
 		return nil
 	}

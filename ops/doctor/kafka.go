@@ -241,7 +241,7 @@ func (d *Doctor) checkSubscriptions(ctx context.Context) ([]Finding, error) {
 		aggregate, isEvents := strings.CutPrefix(topic, d.cfg.Namespace.Topic(""))
 		// checkSource covers declared sources, whose records need not have a type header.
 		declared := slices.ContainsFunc(d.cfg.Sources, func(v *sources.Version) bool {
-			return v.Topic(d.cfg.Namespace) == topic && !v.Sample
+			return v.Topic(d.cfg.Namespace) == topic
 		})
 		if !isEvents || declared || slices.Contains(internalTopics, topic) {
 			continue

@@ -10,7 +10,6 @@ import (
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 // checkRecords reports dead letters, cancels that had no effect, and parked steps whose events
@@ -52,14 +51,14 @@ WHERE state = 'PARKED' AND reason_code IN ($1, $2) GROUP BY 1, 2 ORDER BY 1, 2`,
 // A recent cancel may have overtaken its create event. An aggregate type whose create events have no
 // destination has no create sagas.
 const unmatchedCancelsSQL = `SELECT aggregate_type, count(*), (array_agg(aggregate_id ORDER BY created_at DESC))[:5]
-FROM ebb.cancel_markers m WHERE version <> $1 AND created_at < statement_timestamp() - interval '10 minutes'
+FROM ebb.cancel_markers m WHERE created_at < statement_timestamp() - interval '10 minutes'
 	AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE (s.aggregate_type, s.aggregate_id) = (m.aggregate_type, m.aggregate_id)
 		AND (s.kind = 'create' OR NOT EXISTS (SELECT FROM ebb.events WHERE aggregate_type = m.aggregate_type AND is_create)))
 GROUP BY 1 ORDER BY 1`
 
 // checkCancels reports cancels of aggregates that retention has deleted or that predate their source.
 func (d *Doctor) checkCancels(ctx context.Context) (out []Finding, err error) {
-	rows, _ := d.conn.Query(ctx, unmatchedCancelsSQL, sagastore.ErasedVersion) // ForEachRow returns the error
+	rows, _ := d.conn.Query(ctx, unmatchedCancelsSQL) // ForEachRow returns the error
 	var aggregate string
 	var n int
 	var latest []string

@@ -18,13 +18,9 @@ import (
 	"github.com/ebbline/ebb/sources"
 )
 
-// sourceGroups returns a group of checks for each source other than the sample, which the checks of
-// Ebb's own database cover.
+// sourceGroups returns a group of checks for each source.
 func (d *Doctor) sourceGroups() (groups []Group) {
 	for _, v := range d.cfg.Sources.Active() {
-		if v.Sample {
-			continue
-		}
 		check := func(id, ok string, run func(context.Context, *sources.Spec) ([]Finding, error)) Check {
 			return Check{id, ok, func(ctx context.Context) ([]Finding, error) {
 				if d.conn == nil {

@@ -70,7 +70,7 @@ func (d *Doctor) checkPartitions(ctx context.Context) ([]Finding, error) {
 	_, err = pgx.ForEachRow(rows, []any{&table, &day}, func() error {
 		out = append(out, Finding{Level: Warn,
 			What: fmt.Sprintf("%s has no partition for %s: rows go to the default partition, which cannot be dropped", table, day),
-			Fix:  "run ebb run producer and ebb run compensator, which create partitions hourly, or SELECT " + table + "_make_partitions()"})
+			Fix:  "run ebb run compensator, which creates partitions hourly, or SELECT " + table + "_make_partitions()"})
 		return nil
 	})
 	return out, err

@@ -2,7 +2,6 @@ package health
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,7 +11,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/names"
@@ -33,7 +31,7 @@ type GroupPartition struct {
 type Lag struct {
 	GroupPartition
 	Next, End int64
-	// Destination is empty for the groups of the compensator and the order service.
+	// Destination is empty for the groups of the compensator and of outcome webhooks.
 	Destination string
 }
 
@@ -84,38 +82,18 @@ func subscriptions(ctx context.Context, pool *pgxpool.Pool, ns names.Namespace, 
 		if since, enabled := set.WebhookSince(v.Aggregate); enabled {
 			subs = append(subs, subscription{Group: ns.OutcomeGroup(v.Aggregate), Topic: ns.Topic(schemas.AggregateSaga), Since: &since})
 		}
-		if !v.Sample {
-			continue
-		}
-		subs = append(subs, subscription{Group: ns.CompensatorGroup(), Topic: v.Topic(ns)})
-		// The sample is registered by default, but its service need not run while it has no orders.
-		var used bool
-		err := pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.events WHERE aggregate_type = $1 AND is_create)", v.Aggregate).Scan(&used)
-		if err != nil {
-			return nil, fmt.Errorf("check for orders: %w", err)
-		}
-		if used {
-			subs = append(subs, subscription{Group: ns.OrderServiceGroup(), Topic: ns.Topic(schemas.AggregateSaga)})
-		}
 	}
 	return subs, nil
 }
 
-// position is the next offset that a group reads. topicID is zero if only Kafka has the offset.
+// position is the next offset that a group reads.
 type position struct {
 	topicID [16]byte
 	next    int64
 }
 
-func positions(ctx context.Context, pool *pgxpool.Pool, admin *kadm.Client, ns names.Namespace) (map[GroupPartition]position, error) {
+func positions(ctx context.Context, pool *pgxpool.Pool) (map[GroupPartition]position, error) {
 	out := map[GroupPartition]position{}
-	committed, err := admin.FetchOffsets(ctx, ns.OrderServiceGroup()) // the only group without stored offsets
-	if err = errors.Join(err, committed.Error()); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
-		return nil, fmt.Errorf("fetch offsets of group %s: %w", ns.OrderServiceGroup(), err)
-	}
-	committed.Each(func(o kadm.OffsetResponse) {
-		out[GroupPartition{ns.OrderServiceGroup(), o.Topic, o.Partition}] = position{next: o.At}
-	})
 	var p GroupPartition
 	var at position
 	// ForEachRow returns the error
@@ -174,7 +152,7 @@ func ReadLag(ctx context.Context, pool *pgxpool.Pool, client *kgo.Client, ns nam
 	all := slices.Sorted(maps.Keys(required))
 	o := offsets{admin: kadm.NewClient(client)}
 	// Positions are read first, so that one beyond its end offset always means lost records.
-	if o.positions, err = positions(ctx, pool, o.admin, ns); err != nil {
+	if o.positions, err = positions(ctx, pool); err != nil {
 		return s, err
 	}
 	if o.ends, err = topics.Offsets(ctx, o.admin.ListEndOffsets, all...); err != nil {

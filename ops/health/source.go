@@ -236,9 +236,6 @@ func (p Probe) checkTopic(ctx context.Context, spec *sources.Spec, s *Source) st
 // Unsubscribed returns a problem for each create event of a source that no destination subscribes
 // to. Such an event starts no saga.
 func Unsubscribed(ctx context.Context, db pgsession.Database, spec *sources.Spec) (problems []monitor.Problem, err error) {
-	if spec.Sample { // it is registered by default, so it may well be unused
-		return nil, nil
-	}
 	var subscribed []string
 	if err := db.QueryRow(ctx, `SELECT ARRAY(SELECT unnest(event_types) FROM (
 		SELECT DISTINCT ON (name) aggregate, event_types, removed FROM ebb.destinations ORDER BY name, version DESC

@@ -142,11 +142,18 @@ func (h *history) call(name string, result saga.Result) {
 func (h *history) cancel(version int64) {
 	h.Helper()
 	h.offset++
-	require.NoError(h, h.store.Compensate(h.Context(), sagastore.Reader{Name: "ebb.compensator"}, []sagastore.Signal{{
-		Position: sagastore.Position{Topic: testkit.TopicOrder, Offset: h.offset},
-		Cancel:   &sagastore.Cancel{Event: eventID(0), Aggregate: h.key(), Version: version, Reason: "withdrawn"},
-	}}))
-	_, err := h.store.Sweep(h.Context(), 0, 10)
+	_, err := h.store.Ingest(h.Context(), sagastore.Poll{
+		Reader: sagastore.Reader{Name: "ebb.compensator.order"},
+		Records: []sagastore.Record{{
+			Position: sagastore.Position{Topic: testkit.TopicOrder, Offset: h.offset},
+			Event: &sagastore.Event{
+				ID: eventID(0), Type: "OrderCanceled", Aggregate: h.key(), Version: version,
+				Body: []byte(`{"reason":"withdrawn"}`),
+			},
+		}},
+	})
+	require.NoError(h, err)
+	_, err = h.store.Sweep(h.Context(), 0, 10)
 	require.NoError(h, err)
 }
 
@@ -159,7 +166,7 @@ func eventID(n int64) saga.ID {
 func newHistory(t *testing.T) *history {
 	t.Helper()
 	h := &history{
-		T: t, Rand: rand.New(rand.NewPCG(7, 7)), pool: testkit.Pool(t, testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource)),
+		T: t, Rand: rand.New(rand.NewPCG(7, 7)), pool: testkit.Pool(t, testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.OrderSource)),
 	}
 	var err error
 	h.store, err = sagastore.Open(sagastore.Config{Env: testkit.Env(h.pool), Encoder: encoder{}})

@@ -16,7 +16,7 @@ func TestMain(m *testing.M) { testkit.Main(m) }
 // Each destination has one cause, with a count of waiting orders and a suggested command.
 func TestCauses(t *testing.T) {
 	t.Parallel()
-	pool := testkit.Pool(t, testkit.DB(t, sagastore.Migrate, testkit.SampleSource))
+	pool := testkit.Pool(t, testkit.DB(t, sagastore.Migrate, testkit.OrderSource))
 	exec := func(sql string, args ...any) {
 		t.Helper()
 		_, err := pool.Exec(t.Context(), sql, args...)

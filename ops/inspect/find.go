@@ -250,7 +250,7 @@ func withoutSaga(ctx context.Context, cfg StatusConfig, key sagastore.Key) (Expl
 	err = cfg.Pool.QueryRow(ctx, `SELECT $1 < horizon,
 			EXISTS (SELECT FROM ebb.cancel_markers WHERE aggregate_type = $2 AND aggregate_id = $3 AND version = $4),
 			EXISTS (SELECT FROM ebb.workers WHERE worker_group LIKE 'do %' AND seen_at > statement_timestamp() - $5::interval)
-		FROM ebb.retention`, o.CreatedAt, key.Type, key.ID, int64(sagastore.ErasedVersion), heartbeatTimeout).Scan(&expired, &erased, &consuming)
+		FROM ebb.retention`, o.CreatedAt, key.Type, key.ID, int64(-1), heartbeatTimeout).Scan(&expired, &erased, &consuming)
 	if err != nil {
 		return a, fmt.Errorf("read %s: %w", key, err)
 	}

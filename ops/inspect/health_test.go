@@ -37,7 +37,7 @@ type healthFixture struct {
 
 func newHealthFixture(t *testing.T) *healthFixture {
 	t.Helper()
-	f := &healthFixture{T: t, dsn: testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource)}
+	f := &healthFixture{T: t, dsn: testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.OrderSource)}
 	f.brokers = testkit.KafkaCluster(t, map[string]int32{
 		testkit.TopicOrder: 2, testkit.TopicCompensation: 1, testkit.TopicSaga: 1, testkit.TopicStep: 1, testkit.TopicJournal: 1,
 	}).ListenAddrs()

@@ -12,7 +12,6 @@ import (
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/health"
-	"github.com/ebbline/ebb/sources"
 )
 
 // Component is a pipeline component or a destination.
@@ -49,11 +48,7 @@ func streamHealth(ctx context.Context, cfg StatusConfig, k kafkaState) (parts []
 	if err != nil {
 		return nil, nil, err
 	}
-	set, err := sources.Load(ctx, cfg.Pool)
-	if err != nil {
-		return nil, nil, err
-	}
-	problems, err := monitor.PublicationProblems(ctx, cfg.Pool, cdc.DefaultPublication, cdc.OwnTables(set))
+	problems, err := monitor.PublicationProblems(ctx, cfg.Pool, cdc.DefaultPublication, []string{cdc.OwnOutbox})
 	if err != nil {
 		return nil, nil, err
 	}

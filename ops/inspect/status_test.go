@@ -17,7 +17,7 @@ import (
 // redriven or dismissed. Neither check needs the order service's tables.
 func TestStatus_ReportsFailedOrdersAndDeadLetters(t *testing.T) {
 	t.Parallel()
-	pool := testkit.Pool(t, testkit.DB(t, sagastore.Migrate, testkit.SampleSource))
+	pool := testkit.Pool(t, testkit.DB(t, sagastore.Migrate, testkit.OrderSource))
 	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: orders.Encoder{}})
 	require.NoError(t, err)
 	exec := func(sql string, args ...any) {

@@ -15,7 +15,6 @@ import (
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/kafkaclient"
-	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -34,15 +33,12 @@ func (j *job) check(ctx context.Context) (err error) {
 	}
 	j.previous, j.unchanged = set.Get(j.spec.Aggregate), set.Unchanged(j.spec)
 	if j.Pool != nil {
-		if err := CheckOrigin(ctx, j.Pool, j.previous, j.spec); err != nil {
+		if err := j.checkOrigin(); err != nil {
 			return err
 		}
 		if err := j.checkOrdering(ctx); err != nil {
 			return err
 		}
-	}
-	if j.spec.Sample {
-		return nil
 	}
 	if j.spec.HasStream() {
 		if err := j.checkTable(ctx); err != nil {
@@ -54,42 +50,26 @@ func (j *job) check(ctx context.Context) (err error) {
 
 // Origin describes where a source's events come from.
 func Origin(s *sources.Spec) string {
-	switch {
-	case s.Sample:
-		return "the sample order service"
-	case s.Outbox == nil:
+	if s.Outbox == nil {
 		return "topic " + s.ExternalTopic
 	}
 	return "table " + s.Outbox.Table
 }
 
-// CheckOrigin returns an error if spec cannot follow the previous version of its source, because it
-// takes its events from somewhere else. db is Ebb's database.
-func CheckOrigin(ctx context.Context, db pgsession.Database, previous *sources.Version, spec *sources.Spec) error {
-	switch {
-	case previous.Number == 0 || Origin(previous.Spec) == Origin(spec):
-		return nil
-	case !previous.Removed:
-		return moveError(previous, Origin(previous.Spec), Origin(spec))
-	case previous.Sample == spec.Sample:
+// checkOrigin rejects a file that takes its events from somewhere else than the active version of
+// its source.
+func (j *job) checkOrigin() error {
+	if j.previous.Number == 0 || j.previous.Removed || Origin(j.previous.Spec) == Origin(j.spec) {
 		return nil
 	}
-	var used bool
-	if err := db.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.events WHERE aggregate_type = $1)", spec.Aggregate).Scan(&used); err != nil {
-		return fmt.Errorf("look up events of %s: %w", spec.Aggregate, err)
-	}
-	if used {
-		return reject("Ebb has %s events from %s, whose IDs would be confused with those from %s; "+
-			"use another aggregate name with aggregate_value, or an empty database", spec.Aggregate, Origin(previous.Spec), Origin(spec))
-	}
-	return nil
+	return moveError(j.previous, Origin(j.previous.Spec), Origin(j.spec))
 }
 
 // checkOrdering rejects a switch between versions and Kafka offsets, which cannot be compared: a new
 // event could fall below a stored cancel and be voided. Removing a source keeps its events, so it
 // does not lift the restriction.
 func (j *job) checkOrdering(ctx context.Context) error {
-	if j.previous.Number == 0 || j.previous.Sample || j.spec.Sample || j.previous.Fields.Version.IsZero() == j.spec.Fields.Version.IsZero() {
+	if j.previous.Number == 0 || j.previous.Fields.Version.IsZero() == j.spec.Fields.Version.IsZero() {
 		return nil
 	}
 	var used bool
@@ -108,10 +88,6 @@ func (j *job) checkOrdering(ctx context.Context) error {
 }
 
 func moveError(previous *sources.Version, from, to string) error {
-	if previous.Sample {
-		return reject("aggregate %s belongs to the sample order service: use another name with aggregate_value, "+
-			"or run `ebb source remove %[1]s` first", previous.Aggregate)
-	}
 	return reject("changing from %s to %s could lose or repeat events. Restore the file, or move the source: pause the service's writes, "+
 		"run %s, apply this file, and then resume writes", from, to, suggest.RemoveSource(previous.Aggregate).Code())
 }

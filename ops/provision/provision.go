@@ -83,7 +83,7 @@ func Check(ctx context.Context, cfg Config, spec *sources.Spec) Result {
 	})
 }
 
-// Apply checks a source other than the sample, creates what it needs and registers it. It is
+// Apply checks a source, creates what it needs and registers it. It is
 // idempotent and safe to call concurrently.
 func Apply(ctx context.Context, cfg Config, spec *sources.Spec) Result {
 	return run(ctx, cfg, spec, func(j *job) (sagastore.Change, error) {

@@ -23,7 +23,7 @@ type Removal struct {
 	Reason    error
 }
 
-// Remove unregisters a source other than the sample, and drops its slot and publication. Unless
+// Remove unregisters a source, and drops its slot and publication. Unless
 // force is set, it changes nothing if the slot may hold rows that were not streamed. Repeating it
 // completes the cleanup.
 func Remove(ctx context.Context, cfg Config, aggregate string, force bool) (Removal, error) {

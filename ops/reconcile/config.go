@@ -32,8 +32,6 @@ type Config struct {
 	Wait time.Duration
 	// MaxRows limits the number of rows held in memory. It defaults to 5 million.
 	MaxRows int
-
-	outboxes []string // tables of Ebb's own stream to compare
 }
 
 // validate validates the configuration and returns it with defaults applied.

@@ -26,7 +26,7 @@ import (
 
 // Missing is a committed row without a record.
 type Missing struct {
-	// Source is empty for Ebb's own outbox and the sample's.
+	// Source is empty for Ebb's own outbox.
 	Source        string    `json:"source,omitempty"`
 	Table         string    `json:"table"`
 	ID            string    `json:"id"`
@@ -51,16 +51,10 @@ type Report struct {
 	Skipped []Skipped `json:"skipped"`
 }
 
-// row is the in-memory state of an outbox row.
-type row struct {
-	table int16 // index in Config.outboxes
-	seen  bool  // its record was read
-}
-
 // window holds the rows of a time window.
 type window struct {
 	from, to time.Time
-	rows     map[uuid.UUID]row
+	rows     map[uuid.UUID]bool // whether the record was read, by row ID
 	topics   map[string]bool
 	behind   string // WAL position after all rows
 }
@@ -78,29 +72,22 @@ func Run(ctx context.Context, cfg Config, from time.Time) (*Report, error) {
 		return nil, err
 	}
 	selected := slices.DeleteFunc(set.Active(), func(v *sources.Version) bool { return cfg.Source != "" && v.Aggregate != cfg.Source })
-	switch {
-	case cfg.Source == "":
-		cfg.outboxes = cdc.OwnTables(set)
-	case len(selected) == 0:
+	if cfg.Source != "" && len(selected) == 0 {
 		return nil, fmt.Errorf("%w: %s", sagastore.ErrNoSource, cfg.Source)
-	case selected[0].Sample:
-		cfg.outboxes = []string{selected[0].Outbox.Table}
 	}
 	report := &Report{From: from.UTC(), To: time.Now().UTC(), Missing: []Missing{}, Skipped: []Skipped{}}
-	if len(cfg.outboxes) > 0 {
+	if cfg.Source == "" {
 		if err := cfg.compareOwn(ctx, report); err != nil {
 			return nil, err
 		}
 	}
 	for _, v := range selected {
-		if !v.Sample {
-			cfg.addSource(ctx, v.Spec, report)
-		}
+		cfg.addSource(ctx, v.Spec, report)
 	}
 	return report, ctx.Err()
 }
 
-// compareOwn compares the outboxes of Ebb's own stream, whose IDs contain their time.
+// compareOwn compares Ebb's own outbox, whose IDs contain their time.
 func (c Config) compareOwn(ctx context.Context, report *Report) error {
 	w, err := c.read(ctx, report.From)
 	if err != nil {
@@ -117,36 +104,34 @@ func (c Config) compareOwn(ctx context.Context, report *Report) error {
 	return c.describe(ctx, w, kept, report)
 }
 
-// read reads the rows of all outboxes in one snapshot, and the WAL position after them.
+// read reads the rows in one snapshot, and the WAL position after them.
 func (c Config) read(ctx context.Context, from time.Time) (*window, error) {
-	w := &window{from: from.UTC(), rows: map[uuid.UUID]row{}, topics: map[string]bool{}}
+	w := &window{from: from.UTC(), rows: map[uuid.UUID]bool{}, topics: map[string]bool{}}
 	err := pgx.BeginTxFunc(ctx, c.Pool, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
-		for i, table := range c.outboxes {
-			rows, err := tx.Query(ctx, "SELECT id, aggregatetype FROM "+pgsession.QuoteTable(table)+" WHERE id >= $1", lowestID(w.from))
-			if err != nil {
-				return err
+		// ForEachRow returns the error
+		rows, _ := tx.Query(ctx, "SELECT id, aggregatetype FROM ebb.outbox WHERE id >= $1", lowestID(w.from))
+		var id [16]byte
+		var aggregate string
+		_, err := pgx.ForEachRow(rows, []any{&id, &aggregate}, func() error {
+			if len(w.rows) == c.MaxRows {
+				return &TooManyRowsError{c.MaxRows}
 			}
-			var id [16]byte
-			var aggregate string
-			if _, err := pgx.ForEachRow(rows, []any{&id, &aggregate}, func() error {
-				if len(w.rows) == c.MaxRows {
-					return &TooManyRowsError{c.MaxRows}
-				}
-				w.rows[id], w.topics[c.Namespace.Topic(aggregate)] = row{table: int16(i)}, true
-				return nil
-			}); err != nil {
-				return err
-			}
+			w.rows[id] = false
+			w.topics[c.Namespace.Topic(aggregate)] = true
+			return nil
+		})
+		if err != nil {
+			return err
 		}
 		return tx.QueryRow(ctx, "SELECT clock_timestamp(), pg_current_wal_insert_lsn()::text").Scan(&w.to, &w.behind)
 	})
 	var pgErr *pgconn.PgError
 	if errors.As(err, &pgErr) && pgErr.Code == "42501" { // insufficient_privilege
-		return nil, fmt.Errorf("read outboxes: %s; use a database role that can read every outbox, such as the one for ebb admin migrate",
+		return nil, fmt.Errorf("read outbox: %s; use a database role that can read it, such as the one for ebb admin migrate",
 			pgErr.Message)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read outboxes: %w", err)
+		return nil, fmt.Errorf("read outbox: %w", err)
 	}
 	return w, nil
 }
@@ -198,14 +183,13 @@ func (c Config) scan(ctx context.Context, w *window, report *Report) (map[string
 		report.Records++
 		// If the header is repeated, the last value wins, as in the consumers.
 		id, err := uuid.ParseBytes(topicread.Header(r, schemas.HeaderID))
-		row, known := w.rows[id]
+		seen, known := w.rows[id]
 		switch {
 		case err != nil || !known:
-		case row.seen:
+		case seen:
 			report.Copies++
 		default:
-			row.seen = true
-			w.rows[id] = row
+			w.rows[id] = true
 		}
 	}, names...)
 	if err != nil {
@@ -239,29 +223,23 @@ func retainedSince(ctx context.Context, admin *kadm.Client, names []string) (map
 
 // describe adds the details of the missing rows to the report.
 func (c Config) describe(ctx context.Context, w *window, kept map[string]time.Time, report *Report) error {
-	lost := make([][][16]byte, len(c.outboxes))
-	for id, row := range w.rows {
-		if !row.seen {
-			lost[row.table] = append(lost[row.table], id)
+	var lost [][16]byte
+	for id, seen := range w.rows {
+		if !seen {
+			lost = append(lost, id)
 		}
 	}
-	for i, table := range c.outboxes {
-		rows, err := c.Pool.Query(ctx,
-			`SELECT id::text, aggregatetype, aggregateid, type, version, created_at FROM `+pgsession.QuoteTable(table)+`
-WHERE id = ANY($1)`, lost[i])
-		if err != nil {
-			return fmt.Errorf("read missing rows: %w", err)
-		}
-		m := Missing{Table: table}
-		_, err = pgx.ForEachRow(rows, []any{&m.ID, &m.AggregateType, &m.AggregateID, &m.Type, &m.Version, &m.CreatedAt},
-			func() error {
-				m.Deleted = m.CreatedAt.Before(kept[c.Namespace.Topic(m.AggregateType)])
-				report.Missing = append(report.Missing, m)
-				return nil
-			})
-		if err != nil {
-			return fmt.Errorf("read missing rows: %w", err)
-		}
+	// ForEachRow returns the error
+	rows, _ := c.Pool.Query(ctx, "SELECT id::text, aggregatetype, aggregateid, type, version, created_at FROM ebb.outbox WHERE id = ANY ($1)",
+		lost)
+	m := Missing{Table: cdc.OwnOutbox}
+	_, err := pgx.ForEachRow(rows, []any{&m.ID, &m.AggregateType, &m.AggregateID, &m.Type, &m.Version, &m.CreatedAt}, func() error {
+		m.Deleted = m.CreatedAt.Before(kept[c.Namespace.Topic(m.AggregateType)])
+		report.Missing = append(report.Missing, m)
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("read missing rows: %w", err)
 	}
 	slices.SortFunc(report.Missing, func(a, b Missing) int { return strings.Compare(a.ID, b.ID) })
 	return nil

@@ -19,7 +19,6 @@ import (
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/ops/reconcile"
 	"github.com/ebbline/ebb/producer/outbox"
-	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -38,9 +37,9 @@ type bundle struct {
 
 func setup(t *testing.T) *bundle {
 	t.Helper()
-	dsn := testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource)
+	dsn := testkit.DB(t, sagastore.Migrate)
 	b := &bundle{t: t, pool: testkit.Pool(t, dsn), from: time.Now().Add(-time.Hour)}
-	brokers := testkit.Kafka(t, map[string]int32{"outbox.event.order": 3, "outbox.event.saga": 2, names.Default.RelayStateTopic(): 1})
+	brokers := testkit.Kafka(t, map[string]int32{"outbox.event.step": 3, "outbox.event.saga": 2, names.Default.RelayStateTopic(): 1})
 	slot := testkit.Name(t, "slot")
 	conn, err := pgx.Connect(t.Context(), dsn)
 	require.NoError(t, err)
@@ -76,17 +75,14 @@ func (b *bundle) stream() (stop func()) {
 	return stop
 }
 
-// write commits the given number of events in both outboxes.
+// write commits the given number of events for each of two topics.
 func (b *bundle) write(n int) (ids []uuid.UUID) {
 	b.t.Helper()
-	for _, target := range []struct {
-		table     outbox.Table
-		aggregate string
-	}{{outbox.Table{}, "order"}, {sagastore.Outbox, "saga"}} {
+	for _, aggregate := range []string{"step", "saga"} {
 		for i := range n {
 			require.NoError(b.t, pgx.BeginFunc(b.t.Context(), b.pool, func(tx pgx.Tx) error {
-				got, err := target.table.Write(b.t.Context(), tx, outbox.Event{
-					AggregateType: target.aggregate, AggregateID: fmt.Sprint(i), Type: "T",
+				got, err := sagastore.Outbox.Write(b.t.Context(), tx, outbox.Event{
+					AggregateType: aggregate, AggregateID: fmt.Sprint(i), Type: "T",
 					Payload: []byte{0, byte(i)}, Version: int64(i), SchemaVersion: 1,
 				})
 				ids = append(ids, got...)
@@ -158,7 +154,7 @@ func TestRun_FlagsDeletedRecords(t *testing.T) {
 	old := b.write(6)
 	require.Empty(t, b.run().Missing)
 	admin := kadm.NewClient(b.client)
-	ends, err := admin.ListEndOffsets(t.Context(), "outbox.event.order", "outbox.event.saga")
+	ends, err := admin.ListEndOffsets(t.Context(), "outbox.event.step", "outbox.event.saga")
 	require.NoError(t, err)
 	_, err = admin.DeleteRecords(t.Context(), ends.Offsets())
 	require.NoError(t, err)

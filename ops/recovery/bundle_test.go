@@ -14,13 +14,10 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/internal/names"
-	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
-	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
@@ -58,7 +55,7 @@ func (e external) clone() external {
 func setup(t *testing.T) *testBundle {
 	t.Helper()
 	b := &testBundle{
-		t: t, pool: testkit.Pool(t, testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource)), codec: stream.New(t, 1).Codec,
+		t: t, pool: testkit.Pool(t, testkit.DB(t, sagastore.Migrate, testkit.OrderSource)), codec: stream.New(t, 1).Codec,
 	}
 	b.responses, b.results = map[string]string{}, map[string]saga.Result{}
 	b.open()
@@ -119,18 +116,18 @@ func (b *testBundle) restore(backup, crash snapshot) []*kgo.Record {
 
 // recover runs the phases that apply events twice, and requires the same losses both times.
 func (b *testBundle) recover(records []*kgo.Record) *Report {
-	ctx, r := b.t.Context(), &Recovery{cfg: Config{Pool: b.pool, Store: b.store, Codec: b.codec, Sample: postgres.Retention{}}}
+	ctx, r := b.t.Context(), &Recovery{cfg: Config{Pool: b.pool, Store: b.store, Codec: b.codec}}
 	id := &dbidentity.Identity{From: time.Now().Add(-time.Hour), Until: time.Now()}
 	run := func() *Report {
-		out := &Report{lost: newHistory(names.Default, sources.Sample()), Changes: &Changes{}}
+		out := &Report{lost: newHistory(), Changes: &Changes{}}
 		for _, rec := range records {
 			require.NoError(b.t, r.addRecord(ctx, out.lost, rec))
 		}
-		if b.canceled {
-			out.lost.cancels[orderKey] = []sagastore.Cancel{{Aggregate: orderKey, Version: 2, Reason: "canceled"}}
-		}
 		require.NoError(b.t, r.restoreDestinations(ctx, out, id))
 		b.ingest()
+		if b.canceled {
+			b.ingestCancel(sagastore.Poll{DeferCancels: true})
+		}
 		require.NoError(b.t, r.restoreDecisions(ctx, out, id))
 		require.NoError(b.t, r.restoreResults(ctx, out, id))
 		out.Losses = out.lost.takeLosses()
@@ -156,7 +153,8 @@ func (b *testBundle) destinations() []string {
 
 func (b *testBundle) create() {
 	b.order = &sagastore.Event{
-		ID: saga.ID(uuid.Must(uuid.NewV7())), Type: schemas.EventOrderCreated, Aggregate: orderKey, Version: 1, Body: []byte("{}"),
+		ID: saga.ID(uuid.Must(uuid.NewV7())), Type: schemas.EventOrderCreated, Aggregate: orderKey, Version: 1,
+		Body: []byte(`{"customerId":"c-1"}`),
 	}
 	require.NoError(b.t, b.pool.QueryRow(b.t.Context(), "SELECT clock_timestamp()").Scan(&b.order.CreatedAt))
 	b.ingest()
@@ -176,7 +174,16 @@ func (b *testBundle) ingest() {
 
 func (b *testBundle) cancel() {
 	b.canceled = true
-	b.signal(sagastore.Signal{Cancel: &sagastore.Cancel{Aggregate: orderKey, Version: 2, Reason: "canceled"}})
+	b.ingestCancel(sagastore.Poll{})
+}
+
+// ingestCancel ingests the order's cancel event with the options of poll.
+func (b *testBundle) ingestCancel(poll sagastore.Poll) {
+	cancel := &sagastore.Event{ID: saga.ID{15: 2}, Type: "OrderCanceled", Aggregate: orderKey, Version: 2, Body: []byte("{}")}
+	poll.Reader = sagastore.Reader{Name: "compensator.order"}
+	poll.Records = []sagastore.Record{{Event: cancel}}
+	_, err := b.store.Ingest(b.t.Context(), poll)
+	require.NoError(b.t, err)
 }
 
 func (b *testBundle) signal(s sagastore.Signal) {

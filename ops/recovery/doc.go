@@ -7,8 +7,7 @@
 //	look      find lost events, which follow the stored offsets and have unknown IDs (read-only)
 //	begin     insert a row into ebb.database_identities, which prevents services from starting
 //	stream    recreate a lost slot or topics, and republish missing events (package republish)
-//	ids       advance the order and completion sequences past the IDs in Kafka
-//	orders    pass lost events to the [Service], which rebuilds its orders
+//	ids       advance the completion sequence past the numbers in Kafka
 //	sagas     store all destinations' events up to the end offsets, without claiming steps
 //	decisions apply journal entries: saga checkpoints, pauses, holds and erasures
 //	          (destination versions are applied before the sagas)
@@ -27,11 +26,11 @@
 //     a clock nor the latest row is relied on, because a service may have written after the loss.
 //     Records that Kafka has deleted are reported as a [Loss].
 //   - Every phase is idempotent, so a killed recovery can be rerun.
-//   - Recovery never guesses. A step that may have taken effect is in doubt (G3), an unreadable
-//     record becomes a dead letter, and an ID shared by two orders is reported and left unchanged.
+//   - Recovery never guesses. A step that may have taken effect is in doubt (G3), and an
+//     unreadable record becomes a dead letter.
 //
 // # Failpoints
 //
-// recover.begun, recover.stream, recover.ids, recover.orders, recover.sagas, recover.results,
+// recover.begun, recover.stream, recover.ids, recover.sagas, recover.results,
 // recover.groups (package failpoint).
 package recovery

@@ -54,11 +54,11 @@ func recordEndOffsets(
 	ctx context.Context, store *sagastore.Store, admin *kadm.Client, recorded map[sagastore.Position]bool,
 ) (map[sagastore.Position]bool, error) {
 	ns := store.Namespace()
-	topics, err := admin.ListTopics(ctx, schemas.Topics(ns)...)
+	topics, err := admin.ListTopics(ctx, schemas.OwnTopics(ns)...)
 	if err != nil {
 		return nil, fmt.Errorf("list topics: %w", err)
 	}
-	ends, err := admin.ListEndOffsets(ctx, schemas.Topics(ns)...)
+	ends, err := admin.ListEndOffsets(ctx, schemas.OwnTopics(ns)...)
 	if err != nil {
 		return nil, fmt.Errorf("list end offsets: %w", err)
 	}

@@ -1,7 +1,6 @@
 package recovery
 
 import (
-	"math/big"
 	"testing"
 	"time"
 
@@ -11,11 +10,9 @@ import (
 
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/ops/retention"
-	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
-	"github.com/ebbline/ebb/sources"
 )
 
 // record returns a record that has the order's key and is not in any outbox.
@@ -31,8 +28,9 @@ func (b *testBundle) record(event schemas.Event) *kgo.Record {
 
 // compare returns the history of the records that are missing from the database.
 func (b *testBundle) compare(records ...*kgo.Record) *history {
-	h, r := newHistory(names.Default, sources.Sample()), &Recovery{cfg: Config{Pool: b.pool, Codec: b.codec}}
-	unknown, err := r.unknown(b.t.Context(), h, time.Time{}, records)
+	h := newHistory()
+	r := &Recovery{cfg: Config{Pool: b.pool, Codec: b.codec}}
+	unknown, err := r.unknown(b.t.Context(), time.Time{}, records)
 	require.NoError(b.t, err)
 	for _, rec := range unknown {
 		require.NoError(b.t, r.addRecord(b.t.Context(), h, rec))
@@ -40,36 +38,31 @@ func (b *testBundle) compare(records ...*kgo.Record) *history {
 	return h
 }
 
-// deliver stores the order as a delivered order of customer c-1.
-func (b *testBundle) deliver() {
-	b.query(`INSERT INTO orders.orders (customer_id, total_amount, amount_scale, currency, shipping_type, status, created_event)
-		VALUES ('c-1', 1, 0, 'JPY', 'domestic', 'DELIVERED', $1)`, [16]byte(b.order.ID))
-}
-
 func (b *testBundle) erase() {
-	eraser := retention.Eraser{Pool: b.pool, Sample: postgres.Retention{}}
+	eraser := retention.Eraser{Pool: b.pool}
 	plan, err := eraser.Plan(b.t.Context(), retention.Selection{Customer: "c-1"})
 	require.NoError(b.t, err)
 	require.NoError(b.t, eraser.Erase(b.t.Context(), plan, by))
 	require.Empty(b.t, plan.Aggregates[0].SkipReason)
 }
 
-func TestHistory_OnlyOwnOrderEventsIndicateARestore(t *testing.T) {
+func TestHistory_OnlyOwnEventsIndicateARestore(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	cancel := schemas.OrderCanceled{OrderID: 1, Version: 2, At: time.Now()}
-	require.True(t, b.compare(b.record(cancel)).hasOwnEvents())
+	step := schemas.StepEvent{Type: schemas.EventStepSucceeded, SagaID: uuid.New(), Destination: "billing"}
+	require.True(t, b.compare(b.record(step)).hasOwnEvents())
 
-	otherSchema, otherType, noHeaders := b.record(cancel), b.record(cancel), b.record(cancel)
-	otherSchema.Value, otherType.Headers[1].Value, noHeaders.Headers = []byte(`{"id":1}`), []byte("OrderNoted"), nil
-	require.False(t, b.compare(otherSchema, otherType, noHeaders).hasOwnEvents())
+	otherSchema := b.record(step)
+	otherSchema.Value = []byte(`{"id":1}`)
+	noHeaders := b.record(step)
+	noHeaders.Headers = nil
+	require.False(t, b.compare(otherSchema, noHeaders).hasOwnEvents())
 }
 
 func TestHistory_ErasedEventsAreNotLost(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.run("billing create call")
-	b.deliver()
 	for range 2 {
 		require.NoError(t, b.store.Pause(t.Context(), "billing", 0, sagastore.Action{Who: "ops", Reason: "c-1 was charged twice"}))
 	}
@@ -94,7 +87,6 @@ func TestRecovery_ErasureDoesNotHideOtherAggregates(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.run("billing create")
-	b.deliver()
 	backup := b.snapshot()
 	b.run("call again call")
 	lost := b.snapshot().records[len(backup.records):]
@@ -108,38 +100,13 @@ func TestRecovery_ErasureDoesNotHideOtherAggregates(t *testing.T) {
 	}}, sagastore.Extend)
 	require.NoError(t, err)
 	lost = append(lost, b.restore(backup, b.snapshot())...)
-	b.order = nil // already ingested
 	requireLosses(t, b.recover(append(lost, invoice)), "StepSucceeded .*destination accounting")
-}
-
-func TestRebuildService_LeavesOrderWithSameIDUnchanged(t *testing.T) {
-	t.Parallel()
-	b := setup(t)
-	b.run("billing create")
-	b.deliver()
-	orders, err := postgres.New(postgres.Config{Pool: b.pool, Encoder: b.codec})
-	require.NoError(t, err)
-	created := b.record(schemas.OrderCreated{
-		OrderID: 1, CustomerID: "c-2", TotalAmount: big.NewRat(5, 1), Currency: "EUR", ShippingType: "domestic", CreatedAt: time.Now(),
-	})
-	canceled := b.record(schemas.OrderCanceled{OrderID: 1, Version: 2, At: time.Now()})
-	canceled.Offset = 1
-	out := &Report{lost: b.compare(created, canceled), Changes: &Changes{}}
-
-	require.NoError(t, (&Recovery{cfg: Config{Service: orders}}).rebuildService(t.Context(), out, nil))
-	require.Equal(t, []string{"1"}, out.Changes.ConflictingIDs)
-	require.Len(t, out.lost.takeLosses(), 2)
-	require.Equal(t, []string{"c-1 DELIVERED"}, b.query("SELECT customer_id || ' ' || status FROM orders.orders"))
 }
 
 // The step events in Kafka still hold the requests and responses.
 func TestRecovery_RepeatsErasureInPlace(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	spec, err := sources.Parse("order.yaml", []byte("aggregate: order\ntopic: Orders\ncreated_by: OrderCreated"))
-	require.NoError(t, err)
-	_, err = b.store.RegisterSource(t.Context(), spec)
-	require.NoError(t, err)
 	b.run("billing")
 	backup := b.snapshot()
 	b.run("create call")

@@ -7,11 +7,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/google/uuid"
-
 	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/ops/retention"
-	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -28,18 +25,14 @@ func (r *Recovery) restoreDestinations(ctx context.Context, out *Report, _ *dbid
 
 // restoreDecisions restores the rest of the journal.
 func (r *Recovery) restoreDecisions(ctx context.Context, out *Report, _ *dbidentity.Identity) error {
-	h := out.lost
-	err := r.applyJournal(ctx, out, func(k sagastore.EntryKind) bool { return !k.IsRegistration() })
-	// An erased order is not expected to have a saga.
-	h.created = slices.DeleteFunc(h.created, func(id uuid.UUID) bool { return h.erased[h.byID[saga.ID(id)].key] })
-	return err
+	return r.applyJournal(ctx, out, func(k sagastore.EntryKind) bool { return !k.IsRegistration() })
 }
 
 // applyJournal applies the lost entries of the selected kinds, or marks them as unapplied.
 func (r *Recovery) applyJournal(ctx context.Context, out *Report, selected func(sagastore.EntryKind) bool) error {
 	entries := slices.DeleteFunc(sagastore.Compact(out.lost.journal), func(e sagastore.Entry) bool { return !selected(e.Kind) })
 	for _, e := range entries {
-		err := r.applyEntry(ctx, out, e)
+		err := r.applyEntry(ctx, e)
 		switch unrestorable, ok := errors.AsType[*sagastore.UnrestorableError](err); {
 		case ok:
 			out.lost.markUnapplied(e.ID, unrestorable.Reason)
@@ -55,7 +48,7 @@ func (r *Recovery) applyJournal(ctx context.Context, out *Report, selected func(
 	return nil
 }
 
-func (r *Recovery) applyEntry(ctx context.Context, out *Report, e sagastore.Entry) error {
+func (r *Recovery) applyEntry(ctx context.Context, e sagastore.Entry) error {
 	if e.Kind != sagastore.AggregateErased {
 		return r.cfg.Store.RestoreEntry(ctx, e)
 	}
@@ -63,14 +56,7 @@ func (r *Recovery) applyEntry(ctx context.Context, out *Report, e sagastore.Entr
 	if e.Data == nil || json.Unmarshal(*e.Data, &erasure) != nil {
 		return &sagastore.UnrestorableError{Reason: "the entry is incomplete; run ebb admin erase again"}
 	}
-	if erasure.Final && slices.Contains(out.Changes.ConflictingIDs, erasure.ID) {
-		return &sagastore.UnrestorableError{Reason: "the ID belongs to another aggregate"}
-	}
-	err := retention.Eraser{Pool: r.cfg.Pool, Namespace: r.ns, Sample: r.cfg.Sample}.Restore(ctx, erasure)
-	if erasure.Final && err == nil {
-		out.lost.erased[erasure.ID] = true
-	}
-	return err
+	return retention.Eraser{Pool: r.cfg.Pool, Namespace: r.ns}.Restore(ctx, erasure)
 }
 
 // repeatErasures removes the requests and responses that restoring the results has brought back.
@@ -79,7 +65,7 @@ func (r *Recovery) repeatErasures(ctx context.Context, out *Report) error {
 		if e.Kind != sagastore.AggregateErased {
 			continue
 		}
-		err := r.applyEntry(ctx, out, e)
+		err := r.applyEntry(ctx, e)
 		if _, reported := errors.AsType[*sagastore.UnrestorableError](err); err != nil && !reported {
 			return fmt.Errorf("%s %s: %w", e.Kind, e.Subject, err)
 		}

@@ -18,7 +18,6 @@ import (
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/ops/republish"
-	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
@@ -30,10 +29,6 @@ type Config struct {
 	Store    *sagastore.Store
 	Codec    *schemas.Codec
 	Identity dbidentity.Config
-	// Service is nil unless a source rebuilds its state from its events.
-	Service Service
-	// Sample repeats erasures in the Service's tables.
-	Sample retention.Sample
 	// Stream describes the change stream from the outboxes to Kafka.
 	Stream republish.Config
 	// Connector is nil if only the relay streams.
@@ -74,9 +69,8 @@ type Report struct {
 	// Reason explains why services cannot start. It is empty if there is nothing to recover.
 	Reason string `json:"reason"`
 	Server string `json:"server"`
-	// Events counts the lost events by topic, and Orders the orders among them.
+	// Events counts the lost events by topic.
 	Events map[string]int `json:"events"`
-	Orders int            `json:"orders"`
 	// From and To bound the period whose commits the database may have lost. Both are zero if none
 	// were lost.
 	From time.Time `json:"from,omitzero"`
@@ -94,9 +88,6 @@ type Report struct {
 
 // Changes summarizes the changes that Apply made.
 type Changes struct {
-	OrdersWritten int `json:"ordersWritten"`
-	// ConflictingIDs lists lost orders that were not restored because other orders now use their IDs.
-	ConflictingIDs []string `json:"conflictingIds"`
 	// InDoubt counts the steps that may have taken effect, and Parked counts those among them that
 	// require operator action.
 	InDoubt int `json:"inDoubt"`
@@ -106,10 +97,6 @@ type Changes struct {
 	Decisions []string `json:"decisions"`
 	// Manual lists the steps that require, or will require, operator action.
 	Manual []ManualStep `json:"manual"`
-	// WithoutOrder counts the lost orders that are still missing, and WithoutSaga those that have
-	// no saga. Both are zero after a complete recovery.
-	WithoutOrder int `json:"withoutOrder"`
-	WithoutSaga  int `json:"withoutSaga"`
 }
 
 // Recovery compares the database with Kafka and restores it. See [Run].
@@ -183,7 +170,7 @@ func (r *Recovery) Inspect(ctx context.Context) (*Report, error) {
 	default:
 		return out, nil
 	}
-	out.Events, out.Orders = out.lost.events, len(out.lost.created)
+	out.Events = out.lost.events
 	switch {
 	case r.cfg.NothingLost && out.provesLoss():
 		return nil, ErrContradicted
@@ -250,7 +237,7 @@ func (r *Recovery) Apply(ctx context.Context) (*Report, error) {
 
 // restore runs the phases of the recovery. Each is idempotent.
 func (r *Recovery) restore(ctx context.Context, out *Report, id *dbidentity.Identity) error {
-	out.Changes = &Changes{ConflictingIDs: []string{}, Decisions: []string{}, Manual: []ManualStep{}}
+	out.Changes = &Changes{Decisions: []string{}, Manual: []ManualStep{}}
 	phases := []struct {
 		name string
 		run  func(ctx context.Context, out *Report, id *dbidentity.Identity) error
@@ -258,7 +245,7 @@ func (r *Recovery) restore(ctx context.Context, out *Report, id *dbidentity.Iden
 		{"stream", func(ctx context.Context, _ *Report, id *dbidentity.Identity) error {
 			return r.restoreStream(ctx, !id.From.IsZero())
 		}},
-		{"ids", r.advanceSequences}, {"orders", r.rebuildService}, {"destinations", r.restoreDestinations},
+		{"ids", r.advanceSequence}, {"destinations", r.restoreDestinations},
 		{"sagas", r.restoreSagas}, {"decisions", r.restoreDecisions},
 		{"results", r.restoreResults}, {"groups", r.resetGroups},
 	}
@@ -273,7 +260,7 @@ func (r *Recovery) restore(ctx context.Context, out *Report, id *dbidentity.Iden
 		}
 	}
 	out.Losses = append(out.Losses, out.lost.takeLosses()...)
-	return r.countMissing(ctx, out)
+	return nil
 }
 
 // start records the recovery. After a takeover it waits for the displaced services to exit and
@@ -318,32 +305,27 @@ func (r *Recovery) finish(ctx context.Context, out *Report, id *dbidentity.Ident
 	return err
 }
 
-// Sequences skip this many IDs past the highest one in Kafka.
+// The completion sequence skips this many numbers past the highest one in Kafka.
 const (
-	// unpublishedIDs covers orders whose events never reached Kafka.
-	unpublishedIDs = 1000
-	// unknownIDs applies if Kafka has gaps, which can hide any number of orders.
-	unknownIDs = 10_000_000
+	// unpublishedNumbers covers the results that never reached Kafka.
+	unpublishedNumbers = 1 << 20
+	// unknownNumbers applies if Kafka has gaps, which can hide any number of results.
+	unknownNumbers = 1 << 34
 )
 
-// advanceSequences advances the sequences past the values in Kafka.
-func (r *Recovery) advanceSequences(ctx context.Context, out *Report, id *dbidentity.Identity) error {
+// advanceSequence advances the completion sequence past the numbers in Kafka.
+func (r *Recovery) advanceSequence(ctx context.Context, out *Report, id *dbidentity.Identity) error {
 	if id.From.IsZero() {
 		return nil
 	}
-	gap := int64(unpublishedIDs)
+	gap := int64(unpublishedNumbers)
 	if len(id.Gaps) > 0 {
-		gap = unknownIDs
+		gap = unknownNumbers
 	}
-	_, err := r.cfg.Pool.Exec(ctx, "SELECT setval('ebb.completion', greatest(nextval('ebb.completion'), $1::bigint) + 1024 * $2::bigint)",
+	_, err := r.cfg.Pool.Exec(ctx, "SELECT setval('ebb.completion', greatest(nextval('ebb.completion'), $1::bigint) + $2::bigint)",
 		out.lost.seq, gap)
 	if err != nil {
 		return fmt.Errorf("advance completion sequence: %w", err)
-	}
-	if r.cfg.Service != nil {
-		if err := r.cfg.Service.SkipIDs(ctx, out.lost.maxID, gap); err != nil {
-			return err
-		}
 	}
 	return nil
 }
@@ -356,29 +338,9 @@ func (r *Recovery) resetGroups(ctx context.Context, _ *Report, _ *dbidentity.Ide
 	}
 	var stored []string
 	for _, g := range listed.Groups() {
-		ofService := r.cfg.Service != nil && g == r.cfg.Service.Group(r.ns)
-		if strings.HasPrefix(g, r.ns.Group("")) && !ofService && g != r.ns.PresenceGroup() {
+		if strings.HasPrefix(g, r.ns.Group("")) && g != r.ns.PresenceGroup() {
 			stored = append(stored, g)
 		}
 	}
-	if err := groupconsumer.Delete(ctx, r.admin, stored...); err != nil || r.cfg.Service == nil {
-		return err
-	}
-	return r.rewindService(ctx)
-}
-
-// countMissing counts the lost orders that are still missing or have no saga. No saga is expected
-// if there are no destinations.
-func (r *Recovery) countMissing(ctx context.Context, out *Report) error {
-	out.Changes.WithoutOrder = len(out.Changes.ConflictingIDs)
-	err := r.cfg.Pool.QueryRow(ctx, `SELECT count(*) FROM unnest($1::uuid[]) AS i (id)
-		WHERE EXISTS (SELECT FROM ebb.destinations) AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = i.id)`, out.lost.created).
-		Scan(&out.Changes.WithoutSaga)
-	if err != nil {
-		return fmt.Errorf("count restored orders: %w", err)
-	}
-	if d := out.Changes; d.WithoutOrder+d.WithoutSaga > 0 {
-		out.addLoss(fmt.Sprintf("%d orders and %d sagas were not restored", d.WithoutOrder, d.WithoutSaga))
-	}
-	return nil
+	return groupconsumer.Delete(ctx, r.admin, stored...)
 }

@@ -122,7 +122,7 @@ type ManualStep struct {
 	Saga        string `json:"saga"`
 	Destination string `json:"destination"`
 	Direction   string `json:"direction"`
-	// IfCanceled marks an undo that is needed only if the order is canceled later.
+	// IfCanceled marks an undo that is needed only if the aggregate is canceled later.
 	IfCanceled bool   `json:"ifCanceled"`
 	Reason     string `json:"reason"`
 }
@@ -150,11 +150,6 @@ func (r *Recovery) byAggregate(ctx context.Context, h *history) (map[sagastore.K
 	if err != nil {
 		return nil, err
 	}
-	versions, err := r.cfg.Store.Versions(ctx)
-	if err != nil {
-		return nil, err
-	}
-	h.markOrderEvents(versions)
 	h.markOrphans(owners)
 	known := map[sagastore.Key]*sagastore.Lost{}
 	at := func(k sagastore.Key) *sagastore.Lost {
@@ -162,9 +157,6 @@ func (r *Recovery) byAggregate(ctx context.Context, h *history) (map[sagastore.K
 			known[k] = &sagastore.Lost{Aggregate: k}
 		}
 		return known[k]
-	}
-	for k, cancels := range h.cancels {
-		at(k).Cancels = cancels
 	}
 	for id, k := range owners {
 		for _, step := range h.steps[id] {

@@ -12,7 +12,7 @@
 //
 // # Sources
 //
-// Each source other than the sample has its own stream, which a [Source] recovers while services run:
+// Each source has its own stream, which a [Source] recovers while services run:
 //
 //	record   the gap in Ebb's database; this stops the stream and survives a killed run
 //	renew    the topic, the publication and the slot

@@ -62,7 +62,7 @@ func resetOffsets(ctx context.Context, cfg Config, include func(topic string) bo
 		return nil
 	}
 	if slices.Contains(lost, cfg.Relay.Namespace.Topic(schemas.AggregateSaga)) {
-		groups = append(append(groups, cfg.SagaGroups...), cfg.Relay.Namespace.TracesGroup())
+		groups = append(groups, cfg.Relay.Namespace.TracesGroup())
 	}
 	slices.Sort(groups)
 	if err := groupconsumer.Delete(ctx, admin, slices.Compact(groups)...); err != nil {

@@ -31,8 +31,6 @@ type Config struct {
 	// Topics lists the topics of Ebb's own stream. Other topics that destinations read are checked as
 	// well.
 	Topics []topics.Spec
-	// SagaGroups lists the consumer groups that read the saga topic without storing their offsets.
-	SagaGroups []string
 	// Since forces rows from this time on to be republished, regardless of what Find detects. If it
 	// is zero, Find determines the time.
 	Since time.Time
@@ -145,12 +143,9 @@ func Preview(ctx context.Context, cfg Config, loss *Loss) error {
 	if len(loss.Reasons) == 0 {
 		return nil
 	}
-	for _, table := range cdc.OwnTables(cfg.Sources) {
-		var n int
-		if err := cfg.Pool.QueryRow(ctx, "SELECT count(*) FROM "+table+" WHERE created_at >= $1", loss.Since).Scan(&n); err != nil {
-			return fmt.Errorf("count rows of %s: %w", table, err)
-		}
-		loss.Events += n
+	err := cfg.Pool.QueryRow(ctx, "SELECT count(*) FROM ebb.outbox WHERE created_at >= $1", loss.Since).Scan(&loss.Events)
+	if err != nil {
+		return fmt.Errorf("count rows of ebb.outbox: %w", err)
 	}
 	return nil
 }
@@ -248,12 +243,11 @@ func restore(ctx context.Context, cfg Config, loss *Loss) (err error) {
 // ensureSlot creates the slot if there is none. From then on every row is in the slot or visible to
 // relay.Republish.
 func ensureSlot(ctx context.Context, cfg Config) error {
-	tables := cdc.OwnTables(cfg.Sources)
 	conn, err := pgsession.Connect(ctx, cfg.Relay.DSN, "ebb-recover")
 	if err != nil {
 		return err
 	}
 	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
-	_, err = cdc.Setup(ctx, conn, cdc.Config{Slot: cfg.Relay.Slot, Publication: cfg.Relay.Publication, Tables: tables})
+	_, err = cdc.Setup(ctx, conn, cdc.Config{Slot: cfg.Relay.Slot, Publication: cfg.Relay.Publication})
 	return err
 }

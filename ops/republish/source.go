@@ -19,7 +19,7 @@ import (
 	"github.com/ebbline/ebb/sources"
 )
 
-// Source is the recovery of one source other than the sample. Call Find, and then Preview or Run if
+// Source is the recovery of one source. Call Find, and then Preview or Run if
 // Report has reasons.
 type Source struct {
 	Report SourceReport

@@ -14,13 +14,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/schemas"
-	"github.com/ebbline/ebb/sources"
 )
 
 // EnsureTopics creates missing topics, like topics.Ensure. If an outbox has events for a missing
@@ -38,13 +36,9 @@ func EnsureTopics(
 		return nil, fmt.Errorf("create Kafka client: %w", err)
 	}
 	defer client.Close()
-	set, err := sources.Load(ctx, db)
-	if err != nil {
-		return nil, err
-	}
 	deleted, _, err := missingTopics(ctx, kadm.NewClient(client), topicNames(specs))
 	if err == nil {
-		deleted, err = withEvents(ctx, db, ns, set, deleted)
+		deleted, err = withEvents(ctx, db, ns, deleted)
 	}
 	if err == nil && len(deleted) > 0 {
 		err = fmt.Errorf("topics are missing (%s); run `ebb recover` to recreate them and republish their events", strings.Join(deleted, ", "))
@@ -66,7 +60,7 @@ func lostTopics(ctx context.Context, cfg Config) (deleted, changed []string, err
 	if err != nil {
 		return nil, nil, err
 	}
-	if deleted, err = withEvents(ctx, cfg.Pool, cfg.Relay.Namespace, cfg.Sources, missing); err != nil {
+	if deleted, err = withEvents(ctx, cfg.Pool, cfg.Relay.Namespace, missing); err != nil {
 		return nil, nil, err
 	}
 	for _, t := range others { // their publisher is unknown, so assume that they had events
@@ -153,17 +147,14 @@ func missingTopics(ctx context.Context, admin *kadm.Client, names []string) (mis
 	return missing, listed, nil
 }
 
-// withEvents returns the topics for which an outbox of Ebb's own stream has events.
-func withEvents(ctx context.Context, db pgsession.Database, ns names.Namespace, set sources.Set, missing []string) ([]string, error) {
+// withEvents returns the topics for which Ebb's own outbox has events.
+func withEvents(ctx context.Context, db pgsession.Database, ns names.Namespace, missing []string) ([]string, error) {
 	if len(missing) == 0 {
 		return nil, nil
 	}
-	var conditions []string
-	for _, table := range cdc.OwnTables(set) {
-		conditions = append(conditions, "EXISTS (SELECT FROM "+table+" WHERE aggregatetype = substr(t, length($2::text) + 1))")
-	}
 	// CollectRows returns the error
-	rows, _ := db.Query(ctx, "SELECT t FROM unnest($1::text[]) t WHERE "+strings.Join(conditions, " OR "), missing, ns.Topic(""))
+	rows, _ := db.Query(ctx, `SELECT t FROM unnest($1::text[]) t
+		WHERE EXISTS (SELECT FROM ebb.outbox WHERE aggregatetype = substr(t, length($2::text) + 1))`, missing, ns.Topic(""))
 	found, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
 		return nil, fmt.Errorf("query events of missing topics: %w", err)

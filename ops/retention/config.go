@@ -19,8 +19,6 @@ type Config struct {
 	Pool *pgxpool.Pool
 	// Slot is the replication slot that must confirm outbox rows before they are dropped.
 	Slot string
-	// Sample is required if the sample order service is a source.
-	Sample Sample
 	// Keep is the minimum time that data is retained. It must be at least sagastore.MinRetention
 	// and defaults to DefaultKeep.
 	Keep time.Duration

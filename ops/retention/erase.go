@@ -27,8 +27,6 @@ type Eraser struct {
 	Namespace names.Namespace
 	// Keyring is needed to find customers whose events are encrypted.
 	Keyring keyring.Keyring
-	// Sample is required if the sample order service is a source.
-	Sample Sample
 }
 
 // Aggregate is an aggregate in an erasure plan.
@@ -82,7 +80,7 @@ func (x Eraser) Erase(ctx context.Context, p *Plan, by sagastore.Action) error {
 		if a.SkipReason != "" {
 			continue
 		}
-		if err := pgx.BeginFunc(ctx, x.Pool, func(tx pgx.Tx) error { return p.all.erase(ctx, tx, a, by) }); err != nil {
+		if err := pgx.BeginFunc(ctx, x.Pool, func(tx pgx.Tx) error { return a.erase(ctx, tx, by) }); err != nil {
 			return fmt.Errorf("erase %s: %w", a.key(), err)
 		}
 		if err := failpoint.Hit("retention.erased"); err != nil {
@@ -92,21 +90,18 @@ func (x Eraser) Erase(ctx context.Context, p *Plan, by sagastore.Action) error {
 	return nil
 }
 
-// erase erases one aggregate, unless it is no longer eligible.
-func (s sourceSet) erase(ctx context.Context, tx pgx.Tx, a *Aggregate, by sagastore.Action) error {
+// erase erases the aggregate, unless it is no longer eligible.
+func (a *Aggregate) erase(ctx context.Context, tx pgx.Tx, by sagastore.Action) error {
 	if err := sagastore.LockAggregate(ctx, tx, a.key()); err != nil {
 		return err
 	}
-	isOrder, err := s.refresh(ctx, tx, a)
-	if err != nil || a.SkipReason != "" {
+	if err := a.refresh(ctx, tx); err != nil {
 		return err
 	}
-	if isOrder {
-		if _, err := s.orders.Erase(ctx, tx, a.ID); err != nil {
-			return err
-		}
+	if a.SkipReason != "" {
+		return nil
 	}
-	e := sagastore.Erasure{Type: a.Type, ID: a.ID, Events: a.events, Final: isOrder}
+	e := sagastore.Erasure{Type: a.Type, ID: a.ID, Events: a.events}
 	if err := tx.QueryRow(ctx, "SELECT clock_timestamp()").Scan(&e.At); err != nil {
 		return err
 	}
@@ -121,43 +116,29 @@ const sagasSQL = `SELECT coalesce(array_agg(id), '{}'), coalesce(max(updated_at)
 	coalesce(bool_or(state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR attention <> '' OR reopened), false)
 FROM ebb.sagas WHERE aggregate_type = $1 AND aggregate_id = $2`
 
-// refresh reads the aggregate's current state into a, and reports whether it is one of the sample's
-// orders.
-func (s sourceSet) refresh(ctx context.Context, tx pgx.Tx, a *Aggregate) (isOrder bool, err error) {
+// refresh reads the aggregate's current state into a.
+func (a *Aggregate) refresh(ctx context.Context, tx pgx.Tx) error {
 	var sagas []uuid.UUID
-	var changed time.Time
 	var open bool
 	if err := tx.QueryRow(ctx, sagasSQL, a.Type, a.ID).Scan(&sagas, &a.Last, &open); err != nil {
-		return false, err
+		return err
 	}
 	a.events = append(a.events, sagas...)
 	slices.SortFunc(a.events, func(x, y uuid.UUID) int { return slices.Compare(x[:], y[:]) })
 	a.events = slices.Compact(a.events)
-	if s.isSample(a.Type) {
-		if a.SkipReason, changed, err = s.orders.CheckErasure(ctx, tx, a.ID); err != nil {
-			return false, err
-		}
-	}
-	if changed.After(a.Last) {
-		a.Last = changed
-	}
-	if open && a.SkipReason == "" {
+	if open {
 		a.SkipReason = "has unfinished steps; see " + suggest.ShowSaga(a.key().String()).Code()
 	}
-	return !changed.IsZero(), nil
+	return nil
 }
 
 // Restore repeats an erasure after a database restore. Unlike Erase it ignores the restored state,
-// which may be stale. It is idempotent, and may return a *sagastore.UnrestorableError. No service
-// may be running.
+// which may be stale. It is idempotent. No service may be running.
 func (x Eraser) Restore(ctx context.Context, e sagastore.Erasure) error {
 	return pgx.BeginFunc(ctx, x.Pool, func(tx pgx.Tx) error {
 		var customer string
 		err := tx.QueryRow(ctx, "SELECT coalesce(min(customer), '') FROM ebb.events WHERE id = ANY ($1) AND NOT encrypted", e.Events).
 			Scan(&customer)
-		if err == nil && e.Final {
-			customer, err = x.restoreOrder(ctx, tx, &e)
-		}
 		if err != nil {
 			return err
 		}
@@ -168,21 +149,4 @@ func (x Eraser) Restore(ctx context.Context, e sagastore.Erasure) error {
 		sagastore.QueueErase(b, e)
 		return tx.SendBatch(ctx, b).Close()
 	})
-}
-
-// restoreOrder erases one of the sample's orders, and adds all of its sagas to e.
-func (x Eraser) restoreOrder(ctx context.Context, tx pgx.Tx, e *sagastore.Erasure) (customer string, err error) {
-	all, err := loadSources(ctx, tx, x.Sample)
-	if err != nil {
-		return "", err
-	}
-	a := &Aggregate{Type: e.Type, ID: e.ID, events: e.Events}
-	switch isOrder, err := all.refresh(ctx, tx, a); {
-	case err != nil:
-		return "", err
-	case !isOrder:
-		return "", &sagastore.UnrestorableError{Reason: "the order is missing"}
-	}
-	e.Events = a.events
-	return all.orders.Erase(ctx, tx, e.ID)
 }

@@ -104,7 +104,7 @@ func (d deadLetter) contains(id string) bool {
 func (p *Plan) addDeadLetterAggregates(ctx context.Context, tx pgx.Tx) error {
 	return forEachDeadLetter(ctx, tx, func(d deadLetter) {
 		for _, v := range p.scope {
-			if d.belongsTo(p.ns, v) && !v.Sample && d.customer(v) == p.customer && d.aggregate(v).ID != "" {
+			if d.belongsTo(p.ns, v) && d.customer(v) == p.customer && d.aggregate(v).ID != "" {
 				p.add(v.Aggregate, d.aggregate(v).ID)
 			}
 		}

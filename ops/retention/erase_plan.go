@@ -38,7 +38,7 @@ type Plan struct {
 	// Unsearched describes the data that may belong to the customer but could not be searched.
 	Unsearched []string `json:"unsearched"`
 
-	all      sourceSet
+	all      sources.Set
 	ns       names.Namespace
 	customer string
 	scope    []*sources.Version
@@ -71,7 +71,8 @@ func (x Eraser) Plan(ctx context.Context, s Selection) (_ *Plan, err error) {
 	}
 	defer func() { _ = tx.Rollback(ctx) }() // undoes countMentions
 	p := &Plan{ns: x.Namespace, Aggregates: []*Aggregate{}, DeadLetters: []int64{}, Unsearched: []string{}, customer: s.Customer}
-	if p.all, err = loadSources(ctx, tx, x.Sample); err != nil {
+	p.all, err = sources.Load(ctx, tx)
+	if err != nil {
 		return nil, err
 	}
 	if err := p.setScope(ctx, tx, s.Source); err != nil {
@@ -145,18 +146,14 @@ func (p *Plan) addCustomer(ctx context.Context, tx pgx.Tx, keys keyring.Keyring)
 		return err
 	}
 	for _, v := range p.scope {
-		var ids []string
-		if p.all.isSample(v.Aggregate) { // its table also has the orders whose sagas have expired
-			ids, err = p.all.orders.OrdersOf(ctx, tx, p.customer)
-		} else {
-			// CollectRows returns the error
-			rows, _ := tx.Query(ctx, "SELECT aggregate_id FROM ebb.events WHERE customer = ANY ($1) AND aggregate_type = $2 ORDER BY created_at",
-				forms, v.Aggregate)
-			if ids, err = pgx.CollectRows(rows, pgx.RowTo[string]); err == nil {
-				err = p.addUnsearched(ctx, tx, v, ids)
-			}
-		}
+		// CollectRows returns the error
+		rows, _ := tx.Query(ctx, "SELECT aggregate_id FROM ebb.events WHERE customer = ANY ($1) AND aggregate_type = $2 ORDER BY created_at",
+			forms, v.Aggregate)
+		ids, err := pgx.CollectRows(rows, pgx.RowTo[string])
 		if err != nil {
+			return err
+		}
+		if err := p.addUnsearched(ctx, tx, v, ids); err != nil {
 			return err
 		}
 		for _, id := range ids {
@@ -183,7 +180,7 @@ ORDER BY bool_or(named) DESC NULLS LAST, aggregate_id LIMIT 5`
 // addUnsearched records the parts of a source that cannot be searched by customer.
 func (p *Plan) addUnsearched(ctx context.Context, tx pgx.Tx, v *sources.Version, found []string) error {
 	since := time.Now().AddDate(100, 0, 0)
-	for _, old := range slices.Backward(p.all.Set) {
+	for _, old := range slices.Backward(p.all) {
 		if old.Aggregate != v.Aggregate {
 			continue
 		}
@@ -246,22 +243,15 @@ func (p *Plan) complete(ctx context.Context, tx pgx.Tx) error {
 	if err := p.addEvents(ctx, tx); err != nil {
 		return err
 	}
-	orders := map[*Aggregate]bool{}
 	for _, a := range p.Aggregates {
-		// A savepoint limits how long the sample's order stays locked.
-		nested, err := tx.Begin(ctx)
-		if err != nil {
-			return err
-		}
-		orders[a], err = p.all.refresh(ctx, nested, a)
-		if err := errors.Join(err, nested.Rollback(ctx)); err != nil {
+		if err := a.refresh(ctx, tx); err != nil {
 			return err
 		}
 	}
 	if err := p.addDeadLetters(ctx, tx); err != nil {
 		return err
 	}
-	p.Aggregates = slices.DeleteFunc(p.Aggregates, func(a *Aggregate) bool { return !orders[a] && len(a.events)+len(a.deadLetters) == 0 })
+	p.Aggregates = slices.DeleteFunc(p.Aggregates, func(a *Aggregate) bool { return len(a.events)+len(a.deadLetters) == 0 })
 	slices.SortStableFunc(p.Aggregates, func(x, y *Aggregate) int { return cmp.Compare(x.Type, y.Type) })
 	for _, a := range p.Aggregates {
 		p.matched = append(p.matched, a.Type)

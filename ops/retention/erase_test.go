@@ -5,12 +5,10 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/ops/retention"
-	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -22,9 +20,8 @@ func TestErase_ResumesAfterKill(t *testing.T) {
 	var events []*sagastore.Event
 	for i := 1; i <= 4; i++ {
 		e := oldEvent(strconv.Itoa(i), 1, 2)
+		e.Body = []byte(`{"customerId":"c-1","totalAmount":1,"currency":"JPY"}`)
 		events = append(events, e)
-		b.exec(`INSERT INTO orders.orders (customer_id, total_amount, amount_scale, currency, shipping_type, status, created_event)
-			VALUES ('c-1', 1, 0, 'JPY', 'domestic', 'DELIVERED', $1)`, uuid.UUID(e.ID))
 	}
 	require.Equal(t, 4, b.read(store, events...))
 	for range 2 {
@@ -36,7 +33,7 @@ func TestErase_ResumesAfterKill(t *testing.T) {
 	left, err := planAndErase(t.Context(), b.pool, "c-1", by)
 	require.NoError(t, err)
 	require.Len(t, left, 2)
-	require.Equal(t, []string{"4"}, b.texts("SELECT count(*)::text FROM orders.orders WHERE customer_id = 'erased' AND total_amount = 1"))
+	require.Equal(t, []string{"4"}, b.texts("SELECT count(*)::text FROM ebb.events WHERE customer IS NULL AND body IS NULL AND amount = 1"))
 	require.Equal(t, []string{"4"},
 		b.texts("SELECT count(*)::text FROM ebb.operator_actions WHERE action = 'erase' AND reason = 'request 114'"))
 	require.Zero(t, b.read(store, events...), "redelivery must not restore erased events")
@@ -47,7 +44,7 @@ func TestErase_ResumesAfterKill(t *testing.T) {
 	require.Equal(t, []*sagastore.Event{other}, missing, "a replay from the topic must skip erased events")
 	const outbox = `outbox WHERE position('c-1' in payload) > 0
 		OR type NOT IN ('DestinationRegistered', 'OperationChanged', 'ActionRecorded', 'AggregateErased')`
-	for _, table := range []string{"sagas", "steps", "events", "requests", "calls", outbox} {
+	for _, table := range []string{"requests", "calls", outbox} {
 		require.Equal(t, []string{"0"}, b.texts("SELECT count(*)::text FROM ebb."+table), table)
 	}
 
@@ -63,7 +60,7 @@ func TestErase_ResumesAfterKill(t *testing.T) {
 }
 
 func planAndErase(ctx context.Context, pool *pgxpool.Pool, customer string, by sagastore.Action) ([]*retention.Aggregate, error) {
-	eraser := retention.Eraser{Pool: pool, Sample: postgres.Retention{}}
+	eraser := retention.Eraser{Pool: pool}
 	plan, err := eraser.Plan(ctx, retention.Selection{Customer: customer})
 	if err != nil {
 		return nil, err

@@ -15,6 +15,7 @@ import (
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
 )
 
 // Cleaner drops old partitions. Create it with New.
@@ -63,18 +64,18 @@ func (c *Cleaner) Run(ctx context.Context) (out []Outcome, err error) {
 			c.cfg.Logger.InfoContext(ctx, "applied retention", "table", o.Table, "action", string(o.Action), "rows", o.Rows, "reason", o.Reason)
 		}
 	}
-	all, err := loadSources(ctx, c.cfg.Pool, c.cfg.Sample)
+	all, err := sources.Load(ctx, c.cfg.Pool)
 	if err != nil {
 		return nil, err
 	}
-	c.cleanOutboxes(ctx, all, add)
+	c.cleanOutbox(ctx, add)
 	c.cleanSagas(ctx, all, add)
 	return out, errors.Join(problems...)
 }
 
-// cleanOutboxes closes and drops expired partitions of the outboxes that the slot streams. The
-// tables of other sources belong to their services.
-func (c *Cleaner) cleanOutboxes(ctx context.Context, all sourceSet, add func(Outcome, error)) {
+// cleanOutbox closes and drops expired partitions of Ebb's outbox. The tables of sources belong to
+// their services.
+func (c *Cleaner) cleanOutbox(ctx context.Context, add func(Outcome, error)) {
 	s, err := c.readSlot(ctx)
 	if err != nil {
 		add(Outcome{Table: "ebb.slot_state"}, err)
@@ -86,9 +87,6 @@ func (c *Cleaner) cleanOutboxes(ctx context.Context, all sourceSet, add func(Out
 	}
 	expire := func(p partition) (Action, string, error) { return c.expireOutbox(ctx, s, p) }
 	c.forEachExpired(ctx, ownOutbox, keep, add, expire)
-	if all.sample != nil && !all.sample.Removed {
-		c.forEachExpired(ctx, all.sample.Outbox.Table, c.cfg.Keep, add, expire)
-	}
 }
 
 const ownOutbox = "ebb.outbox"
@@ -112,8 +110,8 @@ func (c *Cleaner) outboxKeep(ctx context.Context) (time.Duration, error) {
 }
 
 // cleanSagas deletes expired sagas, their related rows and other expired rows.
-func (c *Cleaner) cleanSagas(ctx context.Context, all sourceSet, add func(Outcome, error)) {
-	purger := sagastore.Purger{Pool: c.cfg.Pool, Sources: all.Set, Busy: all.canceling}
+func (c *Cleaner) cleanSagas(ctx context.Context, all sources.Set, add func(Outcome, error)) {
+	purger := sagastore.Purger{Pool: c.cfg.Pool, Sources: all}
 	since, err := purger.AdvanceHorizon(ctx, c.cfg.Keep)
 	if err != nil {
 		add(Outcome{Table: "ebb.retention"}, err)

@@ -16,7 +16,6 @@ import (
 
 	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/producer/outbox"
-	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -37,7 +36,7 @@ type bundle struct {
 
 func setup(t *testing.T) *bundle {
 	t.Helper()
-	return setupWith(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource)
+	return setupWith(t, sagastore.Migrate, testkit.OrderSource)
 }
 
 func setupWith(t *testing.T, migrations ...testkit.Migration) *bundle {
@@ -46,7 +45,7 @@ func setupWith(t *testing.T, migrations ...testkit.Migration) *bundle {
 	dsn := testkit.DB(t, migrations...)
 	pool := testkit.Pool(t, dsn)
 	b := &bundle{t: t, pool: pool, cfg: retention.Config{
-		Pool: pool, Slot: testkit.Name(t, "slot"), Sample: postgres.Retention{}, Keep: 7 * 24 * time.Hour,
+		Pool: pool, Slot: testkit.Name(t, "slot"), Keep: 7 * 24 * time.Hour,
 	}}
 	b.createSlot()
 	return b
@@ -99,15 +98,15 @@ func idOf(ago int) uuid.UUID {
 }
 
 // write inserts an event dated the given number of days ago.
-func (b *bundle) write(tx pgx.Tx, table outbox.Table, ago int) error {
-	_, err := table.Write(b.t.Context(), tx, outbox.Event{
-		ID: idOf(ago), AggregateType: "order", AggregateID: "1", Type: "OrderCreated", Payload: []byte("x"), Version: 1, SchemaVersion: 1,
+func (b *bundle) write(tx pgx.Tx, ago int) error {
+	_, err := sagastore.Outbox.Write(b.t.Context(), tx, outbox.Event{
+		ID: idOf(ago), AggregateType: "saga", AggregateID: "1", Type: "SagaCompleted", Payload: []byte("x"), Version: 1, SchemaVersion: 1,
 	})
 	return err
 }
 
-func (b *bundle) insert(table outbox.Table, ago int) error {
-	return pgx.BeginFunc(b.t.Context(), b.pool, func(tx pgx.Tx) error { return b.write(tx, table, ago) })
+func (b *bundle) insert(ago int) error {
+	return pgx.BeginFunc(b.t.Context(), b.pool, func(tx pgx.Tx) error { return b.write(tx, ago) })
 }
 
 // run runs the cleaner once and returns the outcomes by table.
@@ -131,18 +130,13 @@ func (b *bundle) exists(table string) bool {
 	return existing
 }
 
-var (
-	orders = outbox.Table{}
-	sagas  = sagastore.Outbox
-)
-
 func TestCleaner_DropsExpiredConfirmedPartition(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	old, recent := b.day("orders.outbox", 9), b.day("orders.outbox", 6)
-	require.NoError(t, b.insert(orders, 9))
-	require.NoError(t, b.insert(orders, 6))
-	require.NoError(t, b.insert(orders, 400), "the row belongs in the default partition")
+	old, recent := b.day("ebb.outbox", 9), b.day("ebb.outbox", 6)
+	require.NoError(t, b.insert(9))
+	require.NoError(t, b.insert(6))
+	require.NoError(t, b.insert(400), "the row belongs in the default partition")
 	b.confirm()
 
 	require.Equal(t, map[string]retention.Action{old: retention.Closed}, actions(b.run()),
@@ -156,9 +150,9 @@ func TestCleaner_DropsExpiredConfirmedPartition(t *testing.T) {
 	require.Empty(t, b.run())
 
 	var rows int
-	require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT count(*) FROM orders.outbox_default").Scan(&rows))
+	require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT count(*) FROM ebb.outbox_default").Scan(&rows))
 	require.Equal(t, 1, rows, "the default partition is never dropped")
-	require.NoError(t, b.insert(orders, 0), "writers are not blocked")
+	require.NoError(t, b.insert(0), "writers are not blocked")
 }
 
 func actions(done map[string]retention.Outcome) map[string]retention.Action {
@@ -178,7 +172,7 @@ func TestCleaner_LateRowIsConfirmedOrRejected(t *testing.T) {
 	old := b.day("ebb.outbox", 8)
 	tx, err := b.pool.Begin(ctx)
 	require.NoError(t, err)
-	require.NoError(t, b.write(tx, sagas, 8))
+	require.NoError(t, b.write(tx, 8))
 	held := b.run()[old]
 	require.Equal(t, retention.Held, held.Action, "an insert is in flight")
 	require.Contains(t, held.Reason, "in use")
@@ -191,7 +185,7 @@ func TestCleaner_LateRowIsConfirmedOrRejected(t *testing.T) {
 	require.True(t, before)
 
 	var rejected *pgconn.PgError
-	require.ErrorAs(t, b.insert(sagas, 8), &rejected)
+	require.ErrorAs(t, b.insert(8), &rejected)
 	require.Equal(t, "23001", rejected.Code)
 	require.Equal(t, retention.Held, b.run()[old].Action)
 	b.confirm()
@@ -203,12 +197,12 @@ func TestCleaner_DoesNotBlockWriters(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	b := setup(t)
-	old := b.day("orders.outbox", 8)
+	old := b.day("ebb.outbox", 8)
 	require.Equal(t, retention.Closed, b.run()[old].Action)
 	b.confirm()
 	tx, err := b.pool.Begin(ctx)
 	require.NoError(t, err)
-	require.NoError(t, b.write(tx, orders, 0), "long-running transaction")
+	require.NoError(t, b.write(tx, 0), "long-running transaction")
 	done := make(chan map[string]retention.Outcome, 1)
 	go func() { done <- b.run() }()
 	for written := 0; ; written++ {
@@ -219,7 +213,7 @@ func TestCleaner_DoesNotBlockWriters(t *testing.T) {
 			require.Equal(t, retention.Dropped, b.run()[old].Action)
 			return
 		default:
-			require.NoError(t, b.insert(orders, 0), "after %d others", written)
+			require.NoError(t, b.insert(0), "after %d others", written)
 		}
 	}
 }
@@ -228,7 +222,7 @@ func TestCleaner_KeepsPartitionsWithoutSlot(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.exec("SELECT pg_drop_replication_slot($1)", b.cfg.Slot)
-	old := b.day("orders.outbox", 8)
+	old := b.day("ebb.outbox", 8)
 	held := b.run()[old]
 	require.Equal(t, retention.Held, held.Action)
 	require.Contains(t, held.Reason, "does not exist")
@@ -247,7 +241,7 @@ func TestCleaner_KeepsPartitionsUntilGapIsClosed(t *testing.T) {
 		"created by migrate": func(b *bundle) {
 			b.exec("SELECT pg_drop_replication_slot($1)", b.cfg.Slot)
 			b.createSlot()
-			require.NoError(b.t, retention.SlotCreated(b.t.Context(), b.pool, b.cfg.Slot, []string{"orders.outbox", "ebb.outbox"}))
+			require.NoError(b.t, retention.SlotCreated(b.t.Context(), b.pool, b.cfg.Slot))
 		},
 		"another server": func(b *bundle) {
 			b.run()
@@ -262,8 +256,8 @@ func TestCleaner_KeepsPartitionsUntilGapIsClosed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			b := setup(t)
-			old := b.day("orders.outbox", 8)
-			require.NoError(t, b.insert(orders, 8))
+			old := b.day("ebb.outbox", 8)
+			require.NoError(t, b.insert(8))
 			happens(b)
 			b.run()
 			b.confirm()
@@ -304,11 +298,11 @@ func TestStreamedUntil(t *testing.T) {
 	require.Equal(t, passed, until())
 }
 
-// Creating the first slot while the outboxes are empty is not a gap.
-func TestSlotCreated_NoGapForEmptyOutboxes(t *testing.T) {
+// Creating the first slot while the outbox is empty is not a gap.
+func TestSlotCreated_NoGapForEmptyOutbox(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	require.NoError(t, retention.SlotCreated(t.Context(), b.pool, b.cfg.Slot, []string{"orders.outbox", "ebb.outbox"}))
+	require.NoError(t, retention.SlotCreated(t.Context(), b.pool, b.cfg.Slot))
 	old := b.day("ebb.outbox", 8)
 	require.Equal(t, retention.Closed, b.run()[old].Action)
 }
@@ -318,7 +312,7 @@ func TestSlotCreated_NoGapForEmptyOutboxes(t *testing.T) {
 func TestCleaner_ReclosesPartitionAfterRestore(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	old := b.day("orders.outbox", 8)
+	old := b.day("ebb.outbox", 8)
 	b.run()
 	b.exec("UPDATE ebb.closed_partitions SET lsn = 'FFFFFFFF/0'")
 	b.confirm()
@@ -339,7 +333,7 @@ func TestNew_ValidatesConfig(t *testing.T) {
 func TestCleaner_RequiresTableOwner(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	b.day("orders.outbox", 8)
+	b.day("ebb.outbox", 8)
 	cfg := b.pool.Config()
 	cfg.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
 		_, err := conn.Exec(ctx, "SET ROLE ebb_pipeline")
@@ -359,7 +353,7 @@ func TestCleaner_RequiresTableOwner(t *testing.T) {
 func TestCleaner_ContinuesAfterTableError(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	first, second := b.day("orders.outbox", 8), b.day("ebb.outbox", 8)
+	first, second := b.day("ebb.outbox", 9), b.day("ebb.outbox", 8)
 	b.exec("DROP FUNCTION ebb.reject_closed() CASCADE")
 	j, err := retention.New(b.cfg)
 	require.NoError(t, err)

@@ -16,7 +16,6 @@ import (
 
 	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/ops/retention"
-	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
@@ -174,36 +173,12 @@ func crashChild(dsn string) int {
 		_, _ = planAndErase(context.Background(), pool, customer, sagastore.Action{Who: "ops", Reason: "request 114"})
 		return 1
 	}
-	c, err := retention.New(retention.Config{Pool: pool, Slot: "none", Sample: postgres.Retention{}, Keep: 7 * 24 * time.Hour})
+	c, err := retention.New(retention.Config{Pool: pool, Slot: "none", Keep: 7 * 24 * time.Hour})
 	if err != nil {
 		panic(err)
 	}
 	_, _ = c.Run(context.Background())
 	return 1
-}
-
-// A saga is retained while its order has an unread cancel, so that it can still be compensated.
-func TestCleaner_KeepsOrdersBeingCanceled(t *testing.T) {
-	t.Parallel()
-	b := setup(t)
-	store := b.openStore()
-	created := oldEvent("1", 1, 20)
-	require.Equal(t, 1, b.read(store, created))
-	b.age("1", 20)
-	b.exec(`INSERT INTO orders.orders (customer_id, total_amount, amount_scale, currency, shipping_type, status, created_event)
-		VALUES ('c', 1, 0, 'JPY', 'domestic', 'CANCELING', $1)`, uuid.UUID(created.ID))
-	purged := func() (gone bool) {
-		require.NoError(t, pgx.BeginFunc(t.Context(), b.pool, func(tx pgx.Tx) (err error) {
-			gone, err = sagastore.IsPurged(t.Context(), tx, created.ID.String(), created.CreatedAt)
-			return err
-		}))
-		return gone
-	}
-	require.Zero(t, b.run()["ebb.sagas"].Rows)
-	require.False(t, purged())
-	b.exec("UPDATE orders.orders SET status = 'CONFIRMED'")
-	require.EqualValues(t, 1, b.run()["ebb.sagas"].Rows)
-	require.True(t, purged())
 }
 
 // Sagas whose event IDs are not UUIDv7 belong to no daily partition, so their calls are deleted

@@ -82,20 +82,17 @@ type Database interface {
 	pgsession.Execer
 }
 
-// SlotCreated records that the slot was just created. If an outbox already has rows, it records a
-// gap, because the new slot will not deliver them.
-func SlotCreated(ctx context.Context, db Database, name string, outboxes []string) error {
-	for _, table := range outboxes {
-		var rows bool
-		if err := db.QueryRow(ctx, "SELECT EXISTS (SELECT FROM "+pgsession.QuoteTable(table)+")").Scan(&rows); err != nil {
-			return fmt.Errorf("check for rows older than slot %s: %w", name, err)
-		}
-		if !rows {
-			continue
-		}
-		return RecordGap(ctx, db, name, "the slot was created when "+table+" already had rows", time.Now())
+// SlotCreated records that the slot was just created. If Ebb's outbox already has rows, it records
+// a gap, because the slot will never deliver them.
+func SlotCreated(ctx context.Context, db Database, name string) error {
+	var hasRows bool
+	if err := db.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.outbox)").Scan(&hasRows); err != nil {
+		return fmt.Errorf("check for rows older than slot %s: %w", name, err)
 	}
-	return nil
+	if !hasRows {
+		return nil
+	}
+	return RecordGap(ctx, db, name, "the slot was created when "+ownOutbox+" already had rows", time.Now())
 }
 
 // RecordGap records why events committed after, or shortly before, streamedUntil may be missing

@@ -28,7 +28,7 @@ const (
 
 var operator = sagastore.Action{Who: "ops", Reason: "request 114"}
 
-// team is an installation without the sample order service.
+// team is an installation whose test registers the sources.
 type team struct {
 	*bundle
 	store  *sagastore.Store
@@ -39,7 +39,6 @@ type team struct {
 func setupTeam(t *testing.T, keys keyring.Keyring) *team {
 	t.Helper()
 	b := setupWith(t, sagastore.Migrate)
-	b.cfg.Sample = nil
 	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(b.pool), Encoder: encoder{}, Keyring: keys})
 	require.NoError(t, err)
 	return &team{bundle: b, store: store, eraser: retention.Eraser{Pool: b.pool, Keyring: keys}}
@@ -177,12 +176,11 @@ func TestErase_RemovesCopiesAndKeepsAggregateAlive(t *testing.T) {
 	require.Equal(t, []string{"erased", ""}, b.texts("SELECT resolution FROM ebb.dead_letters ORDER BY id"))
 
 	require.Equal(t, 1, b.deliver(event("booking/77", 4, 0)), "a later event runs")
-	for _, signal := range []sagastore.Signal{
-		{Cancel: &sagastore.Cancel{Event: saga.ID(uuid.New()), Aggregate: placed.Aggregate, Version: 2}},
-		{Begin: &sagastore.Begin{Saga: placed.ID}},
-	} {
-		require.NoError(t, b.store.Compensate(t.Context(), sagastore.Reader{Name: "ebb.compensator"}, []sagastore.Signal{signal}))
-	}
+	canceled := event("booking/77", 2, 0)
+	canceled.Type = "dropped"
+	b.deliver(canceled)
+	request := sagastore.Signal{Begin: &sagastore.Begin{Saga: placed.ID}}
+	require.NoError(t, b.store.Compensate(t.Context(), sagastore.Reader{Name: "ebb.compensator"}, []sagastore.Signal{request}))
 	require.Equal(t, []string{"PARKED"}, b.texts("SELECT state FROM ebb.steps WHERE direction = 'undo'"),
 		"an erased step must be undone by an operator")
 	require.Equal(t, []string{saga.ReasonUndoErased}, b.texts("SELECT reason FROM ebb.steps WHERE direction = 'undo'"))
@@ -195,7 +193,7 @@ func TestErase_SelectsOneSource(t *testing.T) {
 	require.NoError(t, err)
 	b := setupTeam(t, keys)
 	b.source("booking", facts)
-	b.source("order", facts) // not the sample
+	b.source("order", facts)
 	b.deliver(event("booking/1", 1, 7), event("order/1", 1, 7))
 	b.ingest(event("booking/2", 1, 7), 0)
 

@@ -32,8 +32,8 @@ func TestCleaner_OwnOutboxExpiresWithItsTopics(t *testing.T) {
 		require.NoError(t, err)
 		retain(10, names...)
 	}
-	old, recent, sample := b.day("ebb.outbox", 20), b.day("ebb.outbox", 9), b.day("orders.outbox", 20)
-	require.NoError(t, b.insert(sagas, 20))
+	old, recent := b.day("ebb.outbox", 20), b.day("ebb.outbox", 9)
+	require.NoError(t, b.insert(20))
 
 	create(own[1:]...)
 	require.Equal(t, map[string]retention.Action{"ebb.outbox": retention.Held}, actions(b.run()), "a missing topic may need the rows")
@@ -52,5 +52,4 @@ func TestCleaner_OwnOutboxExpiresWithItsTopics(t *testing.T) {
 	require.Equal(t, map[string]retention.Action{old: retention.Dropped}, actions(b.run()))
 	require.Equal(t, []string{today().AddDate(0, 0, -19).Format(time.DateOnly)}, b.texts(horizon))
 	require.True(t, b.exists(recent))
-	require.True(t, b.exists(sample))
 }

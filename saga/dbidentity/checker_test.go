@@ -33,7 +33,7 @@ type bundle struct {
 
 func setup(t *testing.T) *bundle {
 	t.Helper()
-	dsn := testkit.DB(t, sagastore.Migrate, testkit.SampleSource)
+	dsn := testkit.DB(t, sagastore.Migrate, testkit.OrderSource)
 	env := testkit.Env(testkit.Pool(t, dsn), testkit.Kafka(t, map[string]int32{eventTopic: 2})...)
 	return &bundle{t: t, pool: env.Pool, cfg: dbidentity.Config{Env: env}}
 }

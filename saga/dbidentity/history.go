@@ -63,7 +63,7 @@ type verifiedTopic struct {
 }
 
 func (c *Checker) readHistory(ctx context.Context, server Server) (History, error) {
-	always := append(schemas.Topics(c.cfg.Namespace), c.kafka.topic)
+	always := append(schemas.OwnTopics(c.cfg.Namespace), c.kafka.topic)
 	rows, _ := c.conn.Query(ctx, `SELECT topic, coalesce(topic_id, $3), coalesce(instance, '')
 		FROM (SELECT unnest($1::text[]) UNION SELECT ebb.topic_of(aggregate, $2) FROM ebb.destinations) AS t (topic)
 		LEFT JOIN ebb.verified_topics USING (topic)`, always, c.cfg.Namespace.Topic(""), [16]byte{})

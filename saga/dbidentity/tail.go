@@ -12,7 +12,6 @@ import (
 
 	"github.com/ebbline/ebb/kafka/topicread"
 	"github.com/ebbline/ebb/saga/inbox"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 )
 
@@ -36,12 +35,13 @@ func (c *Checker) checkTail(ctx context.Context, h History) error {
 		return max(start, end-tailRecords, recorded[partition{ns.EndOffsetsGroup(), topic, p}].next)
 	}
 	var ids [][16]byte
-	var keys, types []string
+	var types []string
 	var times []time.Time
 	err = topicread.Each(ctx, c.kafka.client, from, func(r *kgo.Record) {
 		meta, invalid := inbox.Read(r)
 		if id := uuid.UUID(meta.ID); invalid == "" && r.Value != nil && id.Version() == 7 {
-			ids, keys, types = append(ids, id), append(keys, meta.Key), append(types, meta.Type)
+			ids = append(ids, id)
+			types = append(types, meta.Type)
 			times = append(times, time.Unix(id.Time().UnixTime()))
 		}
 	}, ns.Topic(schemas.AggregateStep), ns.Topic(schemas.AggregateJournal))
@@ -51,12 +51,11 @@ func (c *Checker) checkTail(ctx context.Context, h History) error {
 	var event string
 	// Retention and erasure delete outbox rows on purpose.
 	err = c.conn.QueryRow(ctx, `SELECT format('%s event %s', e.type, e.id)
-		FROM unnest($1::uuid[], $2::text[], $3::text[], $4::timestamptz[]) AS e (id, key, type, at)
+		FROM unnest($1::uuid[], $2::text[], $3::timestamptz[]) AS e (id, type, at)
 		WHERE e.at >= (SELECT greatest(horizon, outbox_horizon) FROM ebb.retention)
 			AND NOT EXISTS (SELECT FROM ebb.outbox o WHERE o.id = e.id)
-			AND NOT EXISTS (SELECT FROM ebb.erased_events x WHERE x.id = e.id)
-			AND NOT EXISTS (SELECT FROM ebb.cancel_markers WHERE aggregate_id = e.key AND version = $5) LIMIT 1`,
-		ids, keys, types, times, int64(sagastore.ErasedVersion)).Scan(&event)
+			AND NOT EXISTS (SELECT FROM ebb.erased_events x WHERE x.id = e.id) LIMIT 1`,
+		ids, types, times).Scan(&event)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		return nil

@@ -59,7 +59,7 @@ func (m Mapping) Meta(ctx context.Context, r *kgo.Record) (Meta, error) {
 // eventMeta is like meta, but recognizes tombstones. A null value with valid metadata is an event
 // without a payload, such as a cancel, except under the event contract, which requires one.
 func (p *parser) eventMeta(ctx context.Context) (Meta, error) {
-	if p.record.Attrs.IsControl() || p.record.Value == nil && (!p.source.HasFile() || p.source.Sample) {
+	if p.record.Attrs.IsControl() || p.record.Value == nil && !p.source.HasFile() {
 		return Meta{}, ErrNoEvent
 	}
 	meta, err := p.meta(ctx)

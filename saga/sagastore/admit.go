@@ -28,11 +28,8 @@ func (r role) needsBody() bool { return r.starts || r.cancels }
 //
 // A service may create an aggregate again after a rejection or a cancel. Every consumer therefore
 // applies creates and cancels even if its destination does not subscribe to them, so that it knows
-// them before the events that follow. The sample never does so, and leaves cancels to the compensator.
+// them before the events that follow.
 func (c *catalog) roleOf(e *Event, subscribed, mayCreate bool) role {
-	if c.sourceSet().Get(e.Aggregate.Type).Sample {
-		return role{starts: subscribed}
-	}
 	kind := c.kindOf(e)
 	return role{starts: subscribed || mayCreate && kind == saga.Create, cancels: kind == saga.Canceling}
 }
@@ -134,7 +131,7 @@ func (u *unitOfWork) admitEvent(ctx context.Context, rec *Record, plan []saga.Pl
 		return nil
 	}
 	// A copy of an erased or purged event must neither run nor be kept as a dead letter.
-	switch purged, err := u.isPurged(ctx, u.aggs[e.Aggregate].agg, u.createdAt(e)); {
+	switch purged, err := u.isPurged(ctx, u.createdAt(e)); {
 	case purged || err != nil:
 		rec.skip()
 		return err

@@ -37,7 +37,7 @@ const (
 // Errors returned by Apply and Register. Nothing is written in either case.
 var (
 	// ErrEmptyPlan is returned if no destination would receive an aggregate's create events, which
-	// would leave orders PENDING forever.
+	// would leave its service waiting for an outcome forever.
 	ErrEmptyPlan = errors.New("no destination subscribes to a create event")
 	// ErrOutdated is returned by Register if a destination has a newer version than the caller
 	// read.
@@ -217,7 +217,7 @@ func activeAfter(next []*Version, latest map[string]*Version) []Destination {
 // A source is exempt if it has no destinations, either in set or active in before.
 func CheckPlans(active []*sources.Version, set []Destination, before map[string]*Version) error {
 	for _, source := range active {
-		used := len(set) == 0 && source.Sample || slices.ContainsFunc(set, func(d Destination) bool { return d.Aggregate == source.Aggregate })
+		used := slices.ContainsFunc(set, func(d Destination) bool { return d.Aggregate == source.Aggregate })
 		for _, v := range before {
 			used = used || !v.Removed && v.Aggregate == source.Aggregate
 		}

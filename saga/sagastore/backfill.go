@@ -90,7 +90,7 @@ func (u *unitOfWork) loadStoredEvent(ctx context.Context, a *saga.Aggregate, ev 
 		return err
 	}
 	ev.Kind = u.store.catalog.kind(aggregate, ev.Type)
-	if purged, err := u.isPurged(ctx, a, saga.At(at)); purged || err != nil {
+	if purged, err := u.isPurged(ctx, saga.At(at)); purged || err != nil {
 		return errors.Join(ErrNoSaga, err)
 	}
 	return nil

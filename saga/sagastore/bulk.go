@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 
 	"github.com/jackc/pgx/v5"
@@ -168,11 +167,7 @@ func (s *Store) PreviewCancel(ctx context.Context, sagas []saga.ID) (map[saga.ID
 			continue
 		}
 		impact, err := l.agg.ApplyWithImpact(u.env, func() error {
-			if !s.catalog.sourceSet().Get(l.agg.Type).Sample {
-				return l.agg.CancelByOperator(u.env, id, "planned")
-			}
-			l.agg.Cancel(u.env, math.MaxInt64, "planned") // its service publishes a cancel event
-			return nil
+			return l.agg.CancelByOperator(u.env, id, "planned")
 		})
 		if err == nil {
 			impacts[id] = impact

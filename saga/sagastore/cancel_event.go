@@ -95,7 +95,7 @@ func (u *unitOfWork) admitCancel(ctx context.Context, rec *Record, prior priorEv
 	at := u.createdAt(rec.Event)
 	e, isNew, doubt := prior.placeCancel(rec.Event, at, u.aggs[rec.Event.Aggregate].agg.Sagas)
 	if isNew {
-		if purged, err := u.isPurged(ctx, u.aggs[e.Aggregate].agg, at); purged || err != nil {
+		if purged, err := u.isPurged(ctx, at); purged || err != nil {
 			rec.skip()
 			return err
 		}
@@ -187,10 +187,10 @@ func (u *unitOfWork) redriveCancel(ctx context.Context, e *Event) error {
 const deferredCancelSQL = `NOT EXISTS (SELECT FROM ebb.cancel_markers m
 	WHERE (m.aggregate_type, m.aggregate_id) = (c.aggregate_type, c.aggregate_id) AND m.version >= c.version)`
 
-// withDeferredCancels returns a copy of lost that includes the aggregate's deferred cancels.
-func (u *unitOfWork) withDeferredCancels(ctx context.Context, lost *Lost) (*Lost, error) {
-	out, c := *lost, Cancel{Aggregate: lost.Aggregate, Reason: "canceled"}
-	out.Cancels = slices.Clone(out.Cancels)
+// deferredCancels returns the aggregate's deferred cancels.
+func (u *unitOfWork) deferredCancels(ctx context.Context, lost *Lost) ([]Cancel, error) {
+	var out []Cancel
+	c := Cancel{Aggregate: lost.Aggregate, Reason: "canceled"}
 	for _, p := range lost.Sagas {
 		if p.Kind == saga.CompensationRequested && strings.HasPrefix(p.Reason, "canceled: ") {
 			c.Reason = p.Reason
@@ -200,10 +200,10 @@ func (u *unitOfWork) withDeferredCancels(ctx context.Context, lost *Lost) (*Lost
 	rows, _ := u.tx.Query(ctx, `SELECT event_id, version FROM ebb.cancels c WHERE aggregate_type = $1 AND aggregate_id = $2 AND `+
 		deferredCancelSQL+` ORDER BY version`, c.Aggregate.Type, c.Aggregate.ID)
 	if _, err := pgx.ForEachRow(rows, []any{(*[16]byte)(&c.Event), &c.Version}, func() error {
-		out.Cancels = append(out.Cancels, c)
+		out = append(out, c)
 		return nil
 	}); err != nil {
 		return nil, fmt.Errorf("read cancels: %w", err)
 	}
-	return &out, nil
+	return out, nil
 }

@@ -12,14 +12,11 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// Signal is a record that the compensator reads. Exactly one of Cancel, Begin, DeadLetter and Skip
-// is set.
+// Signal is a record of the compensation topic.
 type Signal struct {
 	Position
-	Cancel     *Cancel
-	Begin      *Begin
-	DeadLetter *DeadLetter
-	Skip       bool
+	// Begin is nil for a record that is not a compensation request.
+	Begin *Begin
 }
 
 // Cancel is a cancel event. The aggregate's events with lower versions are compensated or never
@@ -51,11 +48,6 @@ func (s *Store) Compensate(ctx context.Context, r Reader, signals []Signal) erro
 		return fmt.Errorf("compensate: %w", err)
 	}
 	var needs []loadScope
-	for _, sig := range signals {
-		if sig.Cancel != nil {
-			needs = append(needs, loadScope{key: sig.Cancel.Aggregate, from: wholeHistory})
-		}
-	}
 	for v, k := range owners {
 		needs = append(needs, scopeForSaga(k, v))
 	}
@@ -63,7 +55,10 @@ func (s *Store) Compensate(ctx context.Context, r Reader, signals []Signal) erro
 		records := make([]Record, len(signals))
 		for i, sig := range signals {
 			records[i] = Record{Position: sig.Position}
-			if err := u.signal(ctx, sig, owners); err != nil {
+			if sig.Begin == nil {
+				continue
+			}
+			if err := u.beginCompensation(ctx, sig.Begin, owners); err != nil {
 				return err
 			}
 		}
@@ -82,34 +77,27 @@ func requestedSagaIDs(signals []Signal) []saga.ID {
 	return ids
 }
 
-// signal applies one signal. It skips a request for an unknown saga unless the request is fresh. A
-// saga can be unknown because the saga store was restored, or because the transaction that created
-// it reached the WAL, and thus Kafka, just before becoming visible. In the latter case, Sweep picks
-// it up.
-func (u *unitOfWork) signal(ctx context.Context, sig Signal, owners map[saga.ID]Key) error {
-	switch {
-	case sig.DeadLetter != nil:
-		u.rows.deadLetter(sig.Position, [16]byte{}, sig.DeadLetter)
-	case sig.Cancel != nil:
-		return u.applyCancel(sig.Cancel)
-	case sig.Begin != nil:
-		key, known := owners[sig.Begin.Saga]
-		if !known && sig.Begin.Fresh {
-			return ErrNotVisible
-		}
-		if !known {
-			return nil
-		}
-		l := u.aggs[key]
-		if l.err != nil {
-			return l.err
-		}
-		u.addScope("begin")
-		if s := l.agg.Find(sig.Begin.Saga); s != nil && s.State != saga.Failing {
-			u.store.log.DebugContext(ctx, "duplicate compensation request", "saga", s.ID.String(), "state", s.State.String())
-		}
-		l.agg.StartCompensation(u.env, sig.Begin.Saga)
+// beginCompensation applies one request. It skips a request for an unknown saga unless the request
+// is fresh. A saga can be unknown because the saga store was restored, or because the transaction
+// that created it reached the WAL, and thus Kafka, just before becoming visible. In the latter case,
+// Sweep picks it up.
+func (u *unitOfWork) beginCompensation(ctx context.Context, request *Begin, owners map[saga.ID]Key) error {
+	key, known := owners[request.Saga]
+	if !known && request.Fresh {
+		return ErrNotVisible
 	}
+	if !known {
+		return nil
+	}
+	l := u.aggs[key]
+	if l.err != nil {
+		return l.err
+	}
+	u.addScope("begin")
+	if s := l.agg.Find(request.Saga); s != nil && s.State != saga.Failing {
+		u.store.log.DebugContext(ctx, "duplicate compensation request", "saga", s.ID.String(), "state", s.State.String())
+	}
+	l.agg.StartCompensation(u.env, request.Saga)
 	return nil
 }
 

@@ -15,8 +15,8 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// The functions in this file use the caller's transaction or batch, so that the sample order
-// service's rows can be erased atomically with Ebb's.
+// The functions in this file use the caller's transaction or batch, so that the caller can check an
+// aggregate and erase it under one lock.
 
 // ErrErased is the result of a bulk operation for a saga whose event was erased.
 var ErrErased = errors.New("the event was erased")
@@ -31,10 +31,7 @@ type Erasure struct {
 	ID   string `json:"aggregate_id"`
 	// Events lists the events to erase. Later events of the aggregate are unaffected.
 	Events []uuid.UUID `json:"events"`
-	// Final is for an aggregate that can have no further events. Its sagas are deleted, and any event
-	// that arrives for it is ignored.
-	Final bool      `json:"final"`
-	At    time.Time `json:"at"`
+	At     time.Time   `json:"at"`
 }
 
 // Key returns the erased aggregate.
@@ -50,16 +47,7 @@ func LockAggregate(ctx context.Context, tx pgx.Tx, k Key) error {
 // the aggregate's lock and have checked that its sagas have finished.
 func QueueErase(b *pgx.Batch, e Erasure) {
 	b.Queue(eraseCopiesSQL, e.Type, e.ID, e.Events)
-	if !e.Final {
-		b.Queue(eraseInPlaceSQL, e.Type, e.ID, e.Events, e.At, saga.CreateRejected, string(saga.ReasonEffectRemains))
-		return
-	}
-	b.Queue(eraseFinalSQL, e.Type, e.ID, e.Events)
-	b.Queue(`INSERT INTO ebb.cancel_markers AS t (aggregate_type, aggregate_id, version, cancel_event)
-		VALUES ($1, $2, $3, '00000000-0000-0000-0000-000000000000')
-			ON CONFLICT (aggregate_type, aggregate_id) DO UPDATE
-				SET version = excluded.version, cancel_event = excluded.cancel_event, reason = '', created_at = clock_timestamp()`,
-		e.Type, e.ID, ErasedVersion)
+	b.Queue(eraseInPlaceSQL, e.Type, e.ID, e.Events, e.At, saga.CreateRejected, string(saga.ReasonEffectRemains))
 }
 
 // QueueErasureAudit queues the journal entry and the audit entry for an erasure.
@@ -138,10 +126,6 @@ const (
 	UPDATE ebb.cancel_markers SET reason = '' WHERE aggregate_type = $1 AND aggregate_id = $2
 ) INSERT INTO ebb.erased_payloads (id, aggregate_type, aggregate_id, erased_at) SELECT unnest($3::uuid[]), $1, $2, $4
 	ON CONFLICT (id) DO UPDATE SET erased_at = greatest(erased_payloads.erased_at, excluded.erased_at)`
-
-	eraseFinalSQL = erasedEventsSQL + `, steps AS (DELETE FROM ebb.steps t USING gone WHERE t.saga_id = gone.id
-), sagas AS (DELETE FROM ebb.sagas s USING gone WHERE s.id = gone.id
-) DELETE FROM ebb.events e USING gone WHERE e.id = gone.id`
 )
 
 // eraseCopiesSQL deletes what was derived from the events. Deleting outbox rows loses no events,

@@ -21,10 +21,11 @@ func isPivot(r *saga.Rules) { r.Pivot = true }
 // cancelBelow cancels the order's events below version, as the compensator does.
 func (b *testBundle) cancelBelow(order string, version int64) {
 	b.t.Helper()
-	require.NoError(b.t, b.Compensate(b.t.Context(), Reader{Name: "ebb.compensator"}, []Signal{{
-		Position: Position{"orders", 0, b.offset.Add(1)},
-		Cancel:   &Cancel{Event: eventID(900), Aggregate: Key{"order", order}, Version: version, Reason: "changed their mind"},
-	}}))
+	cancel := event(900+int(version), "OrderCanceled", order, version)
+	cancel.Body = []byte(`{"reason":"changed their mind"}`)
+	records := []Record{{Position: Position{"orders", 0, b.offset.Add(1)}, Event: cancel}}
+	_, err := b.Ingest(b.t.Context(), Poll{Reader: Reader{Name: "ebb.compensator.order"}, Records: records})
+	require.NoError(b.t, err)
 }
 
 // beginAll delivers the compensation requests of the sagas.

@@ -21,7 +21,6 @@ BEGIN
 		GRANT SELECT, INSERT ON ALL TABLES IN SCHEMA ebb TO ebb_pipeline;
 		GRANT USAGE ON ALL SEQUENCES IN SCHEMA ebb TO ebb_pipeline;
 		GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA ebb TO ebb_pipeline;
-		REVOKE EXECUTE ON FUNCTION ebb.journal_row() FROM ebb_pipeline;
 		-- All tables except the insert-only ones.
 		FOR t IN SELECT format('ebb.%I', relname) FROM pg_class
 			WHERE relnamespace = 'ebb'::regnamespace AND relkind IN ('r', 'p') AND NOT relispartition
@@ -33,31 +32,11 @@ BEGIN
 		-- For events that are decoded later.
 		GRANT UPDATE (payload, body, encrypted, schema_id, amount, currency, customer, search) ON ebb.events TO ebb_pipeline;
 	END IF;
-	-- The order service has read-only access to sagas. It stores unreadable outcomes as dead letters,
-	-- cancels orders for bulk operations and, like every service, verifies the database identity.
-	IF EXISTS (SELECT FROM pg_roles WHERE rolname = 'ebb_producer') THEN
-		GRANT USAGE ON SCHEMA ebb TO ebb_producer;
-		GRANT INSERT, DELETE ON ebb.revoked_sessions TO ebb_producer; -- for sign-out
-		GRANT SELECT ON ALL TABLES IN SCHEMA ebb TO ebb_producer;
-		GRANT INSERT ON ebb.dead_letters, ebb.database_identities TO ebb_producer;
-		GRANT INSERT, UPDATE ON ebb.verified_topics TO ebb_producer;
-		-- Progress only, so that it cannot redirect an operation to other sagas.
-		GRANT UPDATE (state, note, revision, batch, unreleased, release_at, finished_at) ON ebb.operations TO ebb_producer;
-		GRANT UPDATE (state, batch, response, reason) ON ebb.operation_items TO ebb_producer;
-		GRANT INSERT, UPDATE, DELETE ON ebb.services TO ebb_producer;
-	END IF;
 	IF EXISTS (SELECT FROM pg_roles WHERE rolname = 'ebb_cdc') THEN
 		GRANT USAGE ON SCHEMA ebb TO ebb_cdc;
 		GRANT SELECT ON ebb.database_identities, ebb.verified_topics, ebb.offsets, ebb.destinations, ebb.sources, ebb.outboxes,
 			ebb.excluded_rows, ebb.namespace TO ebb_cdc;
 		GRANT SELECT, INSERT, UPDATE, DELETE ON ebb.services TO ebb_cdc; -- the relay's heartbeat
-	END IF;
-	-- A team's own schema may also be named orders, so look for a table that is specific to the sample.
-	IF EXISTS (SELECT FROM pg_tables WHERE schemaname = 'orders' AND tablename = 'request_keys')
-		AND EXISTS (SELECT FROM pg_roles WHERE rolname = 'ebb_pipeline') THEN
-		GRANT USAGE ON SCHEMA orders TO ebb_pipeline;
-		GRANT SELECT (key, order_id) ON orders.request_keys TO ebb_pipeline; -- for search
-		GRANT SELECT ON orders.orders TO ebb_pipeline; -- for the status of orders, and those that no consumer has read
 	END IF;
 END
 $grants$;

@@ -6,7 +6,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -15,7 +14,7 @@ import (
 // grants also cover tables created by later migrations.
 func TestGrants_PipelineCannotModifyAppendOnlyTables(t *testing.T) {
 	t.Parallel()
-	dsn := testkit.DB(t, sagastore.Migrate, testkit.SampleSource)
+	dsn := testkit.DB(t, sagastore.Migrate, testkit.OrderSource)
 	conn, err := pgx.Connect(t.Context(), dsn)
 	require.NoError(t, err)
 	defer func() { require.NoError(t, conn.Close(t.Context())) }()
@@ -44,53 +43,15 @@ func TestGrants_PipelineCannotModifyAppendOnlyTables(t *testing.T) {
 	}
 }
 
-// The order service is exposed to clients. An attacker who compromises it can read sagas but cannot
-// modify them or trigger calls.
-func TestGrants_ProducerCannotWriteSagas(t *testing.T) {
-	t.Parallel()
-	conn, err := pgx.Connect(t.Context(), testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource))
-	require.NoError(t, err)
-	defer func() { require.NoError(t, conn.Close(t.Context())) }()
-	_, err = conn.Exec(t.Context(), "SET ROLE ebb_producer")
-	require.NoError(t, err)
-	for _, sql := range []string{
-		"SELECT FROM ebb.sagas", "SELECT FROM ebb.steps", "SELECT FROM ebb.calls", "SELECT FROM ebb.outbox",
-		"INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers) VALUES ('t', 0, 0, '', '') ON CONFLICT DO NOTHING",
-	} {
-		_, err = conn.Exec(t.Context(), sql)
-		require.NoError(t, err, sql)
-	}
-	for _, table := range []string{
-		"sagas", "steps", "events", "requests", "outbox", "destinations", "offsets", "cancel_markers", "paused_destinations", "operator_actions",
-	} {
-		for _, sql := range []string{"INSERT INTO ebb." + table + " DEFAULT VALUES", "DELETE FROM ebb." + table} {
-			_, err = conn.Exec(t.Context(), sql)
-			require.ErrorContains(t, err, "permission denied", sql)
-		}
-	}
-	for _, sql := range []string{"UPDATE ebb.operations SET action = 'redo'", "UPDATE ebb.operation_items SET sample = false"} {
-		_, err = conn.Exec(t.Context(), sql)
-		require.ErrorContains(t, err, "permission denied", sql)
-	}
-}
-
-func TestGrants_IgnoreUnrelatedOrdersSchema(t *testing.T) {
-	t.Parallel()
-	dsn := testkit.DB(t, sagastore.Migrate)
-	_, err := testkit.Pool(t, dsn).Exec(t.Context(), "CREATE SCHEMA orders; CREATE TABLE orders.outbox (id int)")
-	require.NoError(t, err)
-	require.NoError(t, sagastore.Migrate(t.Context(), dsn))
-}
-
 func TestGrants_RestrictSecurityDefinerFunctions(t *testing.T) {
 	t.Parallel()
-	pool := testkit.Pool(t, testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource))
+	pool := testkit.Pool(t, testkit.DB(t, sagastore.Migrate, testkit.OrderSource))
 	var exposed []string
 	require.NoError(t, pool.QueryRow(t.Context(), `SELECT array_agg(proname::text) FROM pg_proc WHERE prosecdef
 		AND (has_function_privilege('public', oid, 'EXECUTE')
 			OR prorettype = 'trigger'::regtype AND has_function_privilege('ebb_pipeline', oid, 'EXECUTE'))`).Scan(&exposed))
 	require.Empty(t, exposed)
 
-	_, err := pool.Exec(t.Context(), "SET LOCAL ROLE ebb_producer; INSERT INTO ebb.revoked_sessions (id) VALUES ('s1')")
-	require.NoError(t, err, "the journal trigger still fires")
+	_, err := pool.Exec(t.Context(), "SET LOCAL ROLE ebb_pipeline; INSERT INTO ebb.revoked_sessions (id) VALUES ('s1')")
+	require.NoError(t, err, "the journal trigger needs no privileges of its own")
 }

@@ -37,7 +37,7 @@ func (typeEncoder) Encode(_ context.Context, v schemas.Event) ([]byte, error) {
 
 func setup(t *testing.T, dests ...Destination) *testBundle {
 	t.Helper()
-	dsn := testkit.DB(t, Migrate, testkit.SampleSource)
+	dsn := testkit.DB(t, Migrate, testkit.OrderSource)
 	pool := testkit.Pool(t, dsn)
 	s, err := Open(Config{Env: testkit.Env(pool), Encoder: typeEncoder{}})
 	require.NoError(t, err)

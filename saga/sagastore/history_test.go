@@ -108,10 +108,7 @@ func (w *twin) applyRandom(t *testing.T, r *rand.Rand) {
 	case n < 18:
 		v := int64(2 + r.IntN(14))
 		w.both(func(b *testBundle) {
-			require.NoError(t, b.Compensate(t.Context(), Reader{Name: "ebb.compensator"}, []Signal{{
-				Position: Position{"orders", 0, b.offset.Add(1)},
-				Cancel:   &Cancel{Event: eventID(99), Aggregate: Key{"order", "o-1"}, Version: v, Reason: "customer"},
-			}}))
+			b.cancelBelow("o-1", v)
 		})
 	case n < 19:
 		id := eventID(1 + r.IntN(14))
@@ -184,9 +181,7 @@ func TestG07_CompletionOrderSpansUnloadedSagas(t *testing.T) {
 	b.do("a", succeeded)
 	b.read("c", event(2, "OrderStatusUpdated", "o-1", 2))
 	b.do("c", succeeded)
-	require.NoError(t, b.Compensate(t.Context(), Reader{Name: "ebb.compensator"}, []Signal{{
-		Position: Position{"orders", 0, 99}, Cancel: &Cancel{Event: eventID(9), Aggregate: Key{"order", "o-1"}, Version: 9, Reason: "customer"},
-	}}))
+	b.cancelBelow("o-1", 9)
 	_, err := b.Sweep(t.Context(), -time.Minute, 10)
 	require.NoError(t, err)
 	require.Empty(t, b.claim("a"), "undo order does not depend on which sagas were loaded")

@@ -3,7 +3,6 @@ package sagastore
 import (
 	"context"
 	"fmt"
-	"math"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -14,19 +13,13 @@ import (
 // MinRetention is the minimum retention period for finished sagas.
 const MinRetention = 24 * time.Hour
 
-// ErasedVersion is the ebb.cancel_markers version that marks an aggregate after a final Erasure.
-const ErasedVersion = math.MaxInt64
-
-// isPurged reports whether an unknown event may belong to a deleted saga, either because its
-// aggregate was erased or because it predates the retention horizon. Such an event is not stored
-// and triggers no calls, regardless of the topic it is redelivered on.
+// isPurged reports whether an unknown event may belong to a deleted saga, because it predates the
+// retention horizon. Such an event is not stored and triggers no calls, regardless of the topic it
+// is redelivered on.
 //
 // A concurrent purge cannot make an old event look new, because retention advances the horizon
 // before deleting anything and takes the same aggregate lock as this transaction.
-func (u *unitOfWork) isPurged(ctx context.Context, agg *saga.Aggregate, at saga.Instant) (bool, error) {
-	if agg.CancelMarker == ErasedVersion {
-		return true, nil
-	}
+func (u *unitOfWork) isPurged(ctx context.Context, at saga.Instant) (bool, error) {
 	if at <= 0 || at > u.env.Now.Add(-MinRetention) { // a missing timestamp reads as 1970
 		return false, nil
 	}
@@ -58,11 +51,8 @@ func (s *Store) erasedUntil(ctx context.Context, events []*Event) (map[Key]time.
 	}
 	types, ids := columnsOf(keys)
 	// ForEachRow returns the error
-	rows, _ := s.pool.Query(ctx, `SELECT aggregate_type, aggregate_id, max(until) FROM (
-			SELECT aggregate_type, aggregate_id, erased_at FROM ebb.erased_payloads
-			UNION ALL SELECT aggregate_type, aggregate_id, '9999-01-01' FROM ebb.cancel_markers WHERE version = $3
-		) AS x (aggregate_type, aggregate_id, until)
-		WHERE (aggregate_type, aggregate_id) IN (SELECT * FROM unnest($1::text[], $2::text[])) GROUP BY 1, 2`, types, ids, ErasedVersion)
+	rows, _ := s.pool.Query(ctx, `SELECT aggregate_type, aggregate_id, max(erased_at) FROM ebb.erased_payloads
+		WHERE (aggregate_type, aggregate_id) IN (SELECT * FROM unnest($1::text[], $2::text[])) GROUP BY 1, 2`, types, ids)
 	out := map[Key]time.Time{}
 	var k Key
 	var until time.Time

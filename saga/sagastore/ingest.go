@@ -293,7 +293,7 @@ func (u *unitOfWork) applyEvent(ctx context.Context, dest string, rec Record, pl
 	}
 	agg := l.agg
 	if agg.Find(e.ID) == nil {
-		if purged, err := u.isPurged(ctx, agg, u.createdAt(e)); purged || err != nil {
+		if purged, err := u.isPurged(ctx, u.createdAt(e)); purged || err != nil {
 			return err
 		}
 		u.saveEvent(e, u.createdAt(e))

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -56,19 +55,6 @@ func ParseEntry(id saga.ID, eventType string, value []byte) (Entry, error) {
 	e := Entry{ID: id, Kind: EntryKind(eventType)}
 	err := json.Unmarshal(value, &e)
 	return e, err
-}
-
-// AggregateType returns the aggregate type of a SagaCheckpoint, or "" if the entry has none.
-func (e Entry) AggregateType() string {
-	var data struct {
-		Saga struct {
-			Type string `json:"aggregate_type"`
-		} `json:"saga"`
-	}
-	if e.Data == nil || json.Unmarshal(*e.Data, &data) != nil {
-		return ""
-	}
-	return data.Saga.Type
 }
 
 // Compact sorts entries into apply order and drops superseded saga and operation states and lifted
@@ -177,8 +163,6 @@ var restorers = map[EntryKind]restorer{
 		},
 		verify: `SELECT format('%s version %s is not registered', destination, spec_version) FROM ` + checkpointRows("steps") + `
 				WHERE NOT EXISTS (SELECT FROM ebb.destinations d WHERE (d.name, d.version) = (j.destination, j.spec_version))
-			UNION ALL SELECT 'the aggregate was erased' FROM ebb.cancel_markers WHERE version = ` + strconv.FormatInt(ErasedVersion, 10) + `
-				AND aggregate_type = $1::jsonb #>> '{saga,aggregate_type}' AND aggregate_id = $1::jsonb #>> '{saga,aggregate_id}'
 			UNION ALL SELECT 'the event that started the saga is missing'
 				WHERE NOT EXISTS (SELECT FROM ebb.events WHERE id = ($1::jsonb #>> '{saga,id}')::uuid)`,
 	},

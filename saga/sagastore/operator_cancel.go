@@ -29,11 +29,11 @@ func CancelRejection(source *sources.Version) string {
 
 // CancelSaga cancels a create saga and the sagas that follow it; see
 // saga.Aggregate.CancelByOperator, whose errors it returns. It also returns ErrNoSaga, ErrNoReason
-// and ErrCancelRejected, which includes the sample's orders: their service must cancel them.
+// and ErrCancelRejected.
 func (s *Store) CancelSaga(ctx context.Context, id saga.ID, by Action) error {
 	return s.operate(ctx, id, "cancel", by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
-		if err := checkCancel(s.catalog.sourceSet().Get(a.Type)); err != nil {
-			return err
+		if reason := CancelRejection(s.catalog.sourceSet().Get(a.Type)); reason != "" {
+			return fmt.Errorf("%w: %s", ErrCancelRejected, reason)
 		}
 		return a.CancelByOperator(u.env, id, by.Reason)
 	})
@@ -50,14 +50,4 @@ func CompensateRejection(source *sources.Version, s *saga.Saga) string {
 
 func onlyServiceCancels(source *sources.Version) string {
 	return "source " + source.Aggregate + " has operators_cancel: false, so only its service can cancel"
-}
-
-func checkCancel(source *sources.Version) error {
-	if reason := CancelRejection(source); reason != "" {
-		return fmt.Errorf("%w: %s", ErrCancelRejected, reason)
-	}
-	if source.Sample {
-		return fmt.Errorf("%w: the order service cancels its own orders", ErrCancelRejected)
-	}
-	return nil
 }

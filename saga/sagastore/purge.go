@@ -28,9 +28,6 @@ type Purger struct {
 	Pool *pgxpool.Pool
 	// Sources extends the retention of sources that set one, and tells which have a create event.
 	Sources sources.Set
-	// Busy is optional. It returns those of the aggregates that their service is about to change,
-	// which are kept. It is called while they are locked.
-	Busy func(ctx context.Context, tx pgx.Tx, aggregates []Key) ([]Key, error)
 }
 
 // AdvanceHorizon advances the retention horizon, the time since which the store knows all events,
@@ -134,8 +131,7 @@ func (p Purger) DeleteSagas(ctx context.Context, since time.Time) (deleted int64
 	return deleted, nil
 }
 
-// next scans the next expired events. It returns those whose aggregates it locked and that are not
-// busy.
+// next scans the next expired events. It returns those whose aggregates it locked.
 func (p *purge) next(ctx context.Context, tx pgx.Tx) (ids []pgtype.UUID, scanned int, err error) {
 	// ForEachRow returns the error
 	rows, _ := tx.Query(ctx, oldEventsSQL, p.since, p.seconds, p.lastTime, p.lastID, purgeAggregates)
@@ -148,13 +144,6 @@ func (p *purge) next(ctx context.Context, tx pgx.Tx) (ids []pgtype.UUID, scanned
 		}
 		return nil
 	})
-	var busy []Key
-	if err == nil && p.Busy != nil {
-		busy, err = p.Busy(ctx, tx, slices.Collect(maps.Keys(events)))
-	}
-	for _, k := range busy {
-		delete(events, k)
-	}
 	return slices.Concat(slices.Collect(maps.Values(events))...), scanned, err
 }
 

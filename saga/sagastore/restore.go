@@ -16,7 +16,6 @@ import (
 // data.
 type Lost struct {
 	Aggregate Key
-	Cancels   []Cancel
 	Steps     []LostStep
 	Sagas     []LostSaga
 }
@@ -75,11 +74,11 @@ func (s *Store) Restore(ctx context.Context, loss Loss, lost []*Lost) (RestoreRe
 			if at.err != nil {
 				return at.err
 			}
-			l, err := u.withDeferredCancels(ctx, l)
+			cancels, err := u.deferredCancels(ctx, l)
 			if err != nil {
 				return err
 			}
-			u.restore(loss, l, at.agg)
+			u.restore(loss, l, cancels, at.agg)
 			out.countInDoubt(at.agg)
 			out.verify(l, at.agg, versions)
 			out.Manual[l.Aggregate] = at.agg.ManualSteps(u.env)
@@ -89,9 +88,9 @@ func (s *Store) Restore(ctx context.Context, loss Loss, lost []*Lost) (RestoreRe
 	return out, err
 }
 
-func (u *unitOfWork) restore(loss Loss, l *Lost, a *saga.Aggregate) {
+func (u *unitOfWork) restore(loss Loss, l *Lost, cancels []Cancel, a *saga.Aggregate) {
 	history := saga.PublishedHistory{From: saga.At(loss.From), Until: saga.At(loss.Until)}
-	for _, c := range l.Cancels {
+	for _, c := range cancels {
 		history.Cancels = append(history.Cancels, saga.PublishedCancel{Version: c.Version, Reason: c.Reason})
 		u.saveCancelMarker(&c)
 	}

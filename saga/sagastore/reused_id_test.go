@@ -2,6 +2,7 @@ package sagastore
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -117,12 +118,13 @@ func TestRedrive_WaitsUntilPayloadsAreComparable(t *testing.T) {
 	require.Empty(t, b.claim("a"))
 }
 
-func TestIngest_IgnoresErasedEventWhoseIDWasReused(t *testing.T) {
+func TestIngest_IgnoresPurgedEventWhoseIDWasReused(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))
-	_, err := b.pool.Exec(t.Context(), "INSERT INTO ebb.cancel_markers VALUES ('order', 'erased', $1, gen_random_uuid())", ErasedVersion)
+	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.retention SET horizon = now() - interval '7 days'")
 	require.NoError(t, err)
-	erased := due("erased", `{"name":"Ann"}`)
-	require.Zero(t, b.offer(erased, due("2", `{}`), erased))
+	purged := due("purged", `{"name":"Ann"}`)
+	purged.CreatedAt = time.Now().AddDate(0, 0, -20)
+	require.Zero(t, b.offer(purged, due("2", `{}`), purged))
 	require.Equal(t, "2", b.do("a", succeeded).Aggregate.ID)
 }

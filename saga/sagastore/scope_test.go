@@ -71,10 +71,7 @@ func TestG11_CancelDuringCompensationUndoesOnce(t *testing.T) {
 	b.do("c", saga.Result{Outcome: saga.OutcomeRejected, Reason: "no"})
 	b.compensate()
 	cancel := func() {
-		require.NoError(t, b.Compensate(t.Context(), Reader{Name: "ebb.compensator"}, []Signal{{
-			Position: Position{"orders", 0, b.offset.Add(1)},
-			Cancel:   &Cancel{Event: eventID(9), Aggregate: Key{"order", "o-1"}, Version: 2, Reason: "customer"},
-		}}))
+		b.cancelBelow("o-1", 2)
 		b.compensate()
 	}
 	inFlight := b.claim("b") // b's undo is in flight

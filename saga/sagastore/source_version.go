@@ -34,14 +34,12 @@ type sourceVersion struct {
 	mark *Watermark
 }
 
-// versionsByTopic indexes the versions whose registration determines what a record means. The sample
-// is omitted, because its topic has no history before Ebb.
+// versionsByTopic indexes the versions whose registration determines what a record means.
 func versionsByTopic(ns names.Namespace, set sources.Set) map[sourceTopic][]sourceVersion {
 	out := map[sourceTopic][]sourceVersion{}
 	for _, v := range set {
-		if k := (sourceTopic{v.Aggregate, v.Topic(ns)}); !set.Get(v.Aggregate).Sample {
-			out[k] = append(out[k], sourceVersion{v, WatermarkOf(v)})
-		}
+		k := sourceTopic{v.Aggregate, v.Topic(ns)}
+		out[k] = append(out[k], sourceVersion{v, WatermarkOf(v)})
 	}
 	return out
 }

@@ -148,10 +148,7 @@ func TestClaim_ResolvesStepsWithoutRequest(t *testing.T) {
 func TestCancel_BeforeDuringAndAfterCall(t *testing.T) {
 	t.Parallel()
 	cancel := func(b *testBundle, order string) {
-		require.NoError(b.t, b.Compensate(b.t.Context(), Reader{Name: "ebb.compensator"}, []Signal{{
-			Position: Position{"orders", 0, b.offset.Add(1)},
-			Cancel:   &Cancel{Event: eventID(9), Aggregate: Key{"order", order}, Version: 2, Reason: "customer"},
-		}}))
+		b.cancelBelow(order, 2)
 		_, err := b.Sweep(b.t.Context(), 0, 10)
 		require.NoError(b.t, err)
 	}

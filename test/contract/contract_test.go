@@ -170,7 +170,7 @@ func setup(t *testing.T, src source) *fixture {
 	}
 	slot, publication, tables := src.config.Slot, src.config.Publication, src.config.Tables
 	if slot == "" {
-		slot, publication, tables = names.Default.Slot(), cdc.DefaultPublication, cdc.DefaultTables()
+		slot, publication, tables = names.Default.Slot(), cdc.DefaultPublication, []string{cdc.OwnOutbox}
 	}
 	for _, name := range []string{slot, slot + "_relay"} {
 		_, err := cdc.Setup(ctx, b.conn, cdc.Config{Publication: publication, Slot: name, Tables: tables})

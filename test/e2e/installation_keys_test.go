@@ -22,7 +22,7 @@ func (s *databaseServer) migrateAgain() {
 	s.onServer("SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots", "DROP DATABASE ebb WITH (FORCE)", "CREATE DATABASE ebb")
 	require.NoError(s.t, postgres.Migrate(testkit.Context(s.t), s.DSN()))
 	require.NoError(s.t, sagastore.Migrate(testkit.Context(s.t), s.DSN()))
-	require.NoError(s.t, testkit.SampleSource(testkit.Context(s.t), s.DSN()))
+	require.NoError(s.t, testkit.OrderSource(testkit.Context(s.t), s.DSN()))
 }
 
 func TestKeys_NewInstallationChargesReusedEventID(t *testing.T) {

@@ -93,7 +93,7 @@ func start(t testing.TB, o Options, services bool) *Ebb {
 	case o.DSN != "":
 		e.dsn = o.DSN
 	case !o.Embedded:
-		e.dsn, e.slot = testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource), testkit.Name(t, "slot")
+		e.dsn, e.slot = testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.OrderSource), testkit.Name(t, "slot")
 	}
 	e.data = testkit.ServerDir(t)
 	if o.Embedded {

@@ -10,9 +10,25 @@ import (
 	"github.com/ebbline/ebb/sources"
 )
 
-// SampleSource is a Migration that registers the sample order service as a source, without a
-// journal entry. It must follow sagastore.Migrate.
-func SampleSource(ctx context.Context, dsn string) error {
+// OrderSourceFile is the source of most tests. It reads TopicOrder, so it needs no table or slot.
+const OrderSourceFile = `aggregate: order
+topic: ` + TopicOrder + `
+fields: { version: aggregateVersion, traceparent: traceparent }
+created_by: OrderCreated
+canceled_by: OrderCanceled
+cancel_reason: $.reason
+amount: $.totalAmount
+currency: $.currency
+customer: $.customerId
+`
+
+// OrderSource is a Migration that registers OrderSourceFile before all events, without a journal
+// entry. It must follow sagastore.Migrate.
+func OrderSource(ctx context.Context, dsn string) error {
+	spec, err := sources.Parse("order.yaml", []byte(OrderSourceFile))
+	if err != nil {
+		return err
+	}
 	conn, err := pgx.Connect(ctx, dsn)
 	if err != nil {
 		return err
@@ -22,6 +38,6 @@ func SampleSource(ctx context.Context, dsn string) error {
 		if _, err := tx.Exec(ctx, "SET LOCAL ebb.restoring = on"); err != nil {
 			return err
 		}
-		return sources.Insert(ctx, tx, names.Default, &sources.Version{Spec: sources.Sample(), Number: 1, AppliedAt: time.Unix(0, 0)})
+		return sources.Insert(ctx, tx, names.Default, &sources.Version{Spec: spec, Number: 1, AppliedAt: time.Unix(0, 0)})
 	})
 }

@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -14,10 +13,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/producer/httpapi"
 	"github.com/ebbline/ebb/producer/order"
 	"github.com/ebbline/ebb/producer/outcome"
@@ -151,10 +148,6 @@ func AddProducer(
 			},
 		})
 	}))
-	g.Add("bulk cancellations",
-		s.Ready(bulk.New(bulk.Config{
-			Pool: s.Pool, Store: s.Store, SampleOnly: true, Logger: log, PollInterval: time.Second, Cancel: canceler(orders),
-		}).Run))
 	g.Add("maintenance", withSample(s, func(ctx context.Context) error {
 		every(ctx, time.Hour, func() {
 			if err := orders.Maintain(ctx); err != nil && ctx.Err() == nil {
@@ -164,21 +157,6 @@ func AddProducer(
 		return nil
 	}))
 	return orders, nil
-}
-
-// canceler returns a function that cancels an order for a bulk operation.
-func canceler(orders *postgres.Store) func(ctx context.Context, id string, by sagastore.Action) (rejection string, err error) {
-	return func(ctx context.Context, id string, by sagastore.Action) (string, error) {
-		n, err := strconv.ParseInt(id, 10, 64)
-		if err != nil {
-			return "not a valid order ID", nil
-		}
-		_, err = orders.Cancel(ctx, n, by.Reason, order.Request{By: by.Who})
-		if cmderr.Is[*order.NotFoundError](err) || cmderr.Is[*order.TransitionError](err) || cmderr.Is[*order.InvalidError](err) {
-			return err.Error(), nil
-		}
-		return "", err
-	}
 }
 
 // checkOrderSubscriber returns an error until a destination subscribes to new orders, because a

@@ -62,9 +62,8 @@ func Migrate(ctx context.Context, dsn string, ns names.Namespace, slot string, f
 	if err := sagastore.Schema(ns).Up(ctx, dsn); err != nil {
 		return d, err
 	}
-	tables := cdc.OwnTables(set)
-	if d.Result, err = cdc.Setup(ctx, conn, cdc.Config{Slot: slot, Tables: tables}); d.SlotCreated {
-		err = errors.Join(err, retention.SlotCreated(ctx, conn, slot, tables))
+	if d.Result, err = cdc.Setup(ctx, conn, cdc.Config{Slot: slot}); d.SlotCreated {
+		err = errors.Join(err, retention.SlotCreated(ctx, conn, slot))
 	}
 	if err != nil || sample == nil {
 		return d, err

@@ -13,7 +13,6 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/internal/names"
-	"github.com/ebbline/ebb/ops/provision"
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -133,9 +132,6 @@ func planSample(ctx context.Context, conn *pgx.Conn, set sources.Set, files File
 	}
 	if _, err := config.ParseWebhook(next.File, next.Text); err != nil {
 		return nil, nil, err
-	}
-	if err := provision.CheckOrigin(ctx, conn, set.Get(next.Aggregate), next.Spec); err != nil {
-		return nil, nil, fmt.Errorf("%s: %w", next.File, err)
 	}
 	set = slices.DeleteFunc(slices.Clone(set), func(v *sources.Version) bool { return v.Aggregate == next.Aggregate })
 	return next, append(set, next), nil

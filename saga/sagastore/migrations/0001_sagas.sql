@@ -490,10 +490,8 @@ CREATE TABLE ebb.operation_items (
 	batch       int    NOT NULL DEFAULT 0, -- batch that released the item
 	response    text   NOT NULL DEFAULT '', -- outcome and status of the first response after release
 	reason      text   NOT NULL DEFAULT '', -- why it failed or was skipped
-	aggregate_type text NOT NULL DEFAULT '', -- known even if there is no saga
+	aggregate_type text NOT NULL DEFAULT '', -- known even after the saga has been deleted
 	aggregate_id   text NOT NULL DEFAULT '',
-	sample         boolean NOT NULL DEFAULT false, -- a cancel that the order service executes
-	unread         boolean NOT NULL DEFAULT false, -- the order had no saga when it was selected
 	fingerprint    text NOT NULL DEFAULT '', -- of the previewed impact; the item is skipped if it differs
 	PRIMARY KEY (operation, number)
 );
@@ -506,7 +504,7 @@ CREATE TABLE ebb.plans (
 	action     text        NOT NULL, -- as in ebb.operations, or decide, compensate, redrive, dismiss
 	target     text        NOT NULL, -- what the plan is tied to: a destination, a resolution or the revision of the configuration
 	selection  text        NOT NULL, -- description of the filters; never evaluated
-	summary    text        NOT NULL, -- such as "Cancel 351 orders"
+	summary    text        NOT NULL, -- such as "Cancel 351 bookings"
 	rate       int         NOT NULL,
 	items      json        NOT NULL, -- array of steps, sagas or dead letter IDs
 	created_at timestamptz NOT NULL DEFAULT clock_timestamp()

@@ -58,11 +58,8 @@ AS $ebb$
 	FROM ebb.sagas s WHERE s.id = saga
 $ebb$;
 
--- SECURITY DEFINER because the order service updates operations but cannot write to ebb.outbox.
 CREATE FUNCTION ebb.journal_row() RETURNS trigger
 LANGUAGE plpgsql
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
 AS $ebb$
 DECLARE
 	kind constant text := TG_ARGV[0];
@@ -96,7 +93,6 @@ END
 $ebb$;
 -- Firing a trigger needs no privilege. With EXECUTE, a role could attach the function to a
 -- temporary table and forge entries.
-REVOKE EXECUTE ON FUNCTION ebb.journal_row() FROM PUBLIC;
 
 CREATE TRIGGER journal AFTER INSERT ON ebb.sources FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('SourceRegistered');
 CREATE TRIGGER journal AFTER INSERT ON ebb.destinations FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('DestinationRegistered');
