@@ -67,7 +67,8 @@ func (f bulkFlags) run(e *env, s bulk.Selection, scan bulk.Backfill) error {
 		return err
 	}
 	err = printOne(e, o, func(w io.Writer, o bulk.Operation) {
-		fmt.Fprintf(w, "operation %d: %s %s, %d total; see %s\n", o.ID, o.Action, escape(o.Selection), o.Items, suggest.ShowOperation(o.ID).Code())
+		fmt.Fprintf(w, "operation %d: %s %s, %d total; see %s\n",
+			o.ID, o.Action, escape(o.Selection), o.Items, suggest.ShowOperation(o.ID).Code())
 		if s.Action == bulk.Cancel {
 			fmt.Fprintln(w, "Anything that changes before its turn is not canceled, and is reported by `ebb status`.")
 		}

@@ -79,7 +79,8 @@ func followOperation(e *env, interval time.Duration, id int64, read func() (bulk
 		case e.ctx.Err() != nil:
 			return interrupted
 		case err != nil:
-			return fmt.Errorf("operation %d has started, but its progress is unavailable: %w; see %s", id, err, suggest.ShowOperation(id).Code())
+			return fmt.Errorf("operation %d has started, but its progress is unavailable: %w; see %s",
+				id, err, suggest.ShowOperation(id).Code())
 		case p.State != bulk.Running:
 			bar.clear()
 			printOperation(e.stdout, p)

@@ -250,7 +250,8 @@ func (s *stream) awaitTable(ctx context.Context) (t *table, err error) {
 func MappingFix(spec *sources.Spec, err *TableError) string {
 	if err.Missing { // a registered source cannot be applied with another table name
 		return fmt.Sprintf("if the table was renamed, rename it back to %s; if it was dropped, recreate it and run %s, "+
-			"or run %s if it is retired", err.Table, suggest.Recover(spec.Aggregate).Code(), suggest.ForceRemoveSource(spec.Aggregate).Code())
+			"or run %s if it is retired",
+			err.Table, suggest.Recover(spec.Aggregate).Code(), suggest.ForceRemoveSource(spec.Aggregate).Code())
 	}
 	return fmt.Sprintf("change the table back, or correct %s and run `ebb source apply`; no rows are lost", spec.File)
 }

@@ -112,7 +112,7 @@ func (d *Doctor) checkConnectorState(ctx context.Context) ([]Finding, error) {
 			},
 		}, nil
 	}
-	fix := "ebb admin connector restart (ebb run monitor does this automatically)"
+	fix := "ebb admin connector restart # ebb run monitor does this automatically"
 	if connector.SlotGone(s.Failure()) {
 		fix = recoverFix
 	}

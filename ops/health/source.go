@@ -134,7 +134,8 @@ func (p Probe) checkDatabase(ctx context.Context, spec *sources.Spec, s *Source)
 				continue // starting a reader would not help
 			}
 			problem.Fatal = true
-			problem.Fix = fmt.Sprintf("start %s, or with Debezium, run %s", suggest.RunRelay(spec.Aggregate).Code(), suggest.ApplyConnector("").Code())
+			problem.Fix = fmt.Sprintf("start %s, or with Debezium, run %s",
+				suggest.RunRelay(spec.Aggregate).Code(), suggest.ApplyConnector("").Code())
 		}
 		s.Problems = append(s.Problems, problem)
 	}

@@ -84,7 +84,8 @@ func (j *job) checkOrdering(ctx context.Context) error {
 	return reject("fields.version cannot be added or removed, because new events could not be ordered among the stored ones. "+
 		"Restore the file, or start a new source once no existing %s can be canceled: pause the service's writes, "+
 		"run %s, give this file and its destinations another aggregate name "+
-		"(with aggregate_value if fields.aggregate is set), apply them, and then resume writes", j.spec.Aggregate, suggest.RemoveSource(j.spec.Aggregate).Code())
+		"(with aggregate_value if fields.aggregate is set), apply them, and then resume writes",
+		j.spec.Aggregate, suggest.RemoveSource(j.spec.Aggregate).Code())
 }
 
 func moveError(previous *sources.Version, from, to string) error {
@@ -174,7 +175,8 @@ func (j *job) checkTopic(ctx context.Context) error {
 	case !exists && !j.spec.HasStream():
 		return fmt.Errorf("topic %s does not exist; check its name, or create it (Ebb only reads it)", topic)
 	case !exists && j.active():
-		return j.tolerateGap(reject("topic %s was deleted, so events may be missing; run %s", topic, suggest.Recover(j.spec.Aggregate).Code()))
+		return j.tolerateGap(reject("topic %s was deleted, so events may be missing; run %s",
+			topic, suggest.Recover(j.spec.Aggregate).Code()))
 	case j.previous.Topic(j.Namespace) != topic:
 		return j.checkDrained(ctx, admin, j.previous.Topic(j.Namespace))
 	}

@@ -1,0 +1,172 @@
+package main
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"io"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/alecthomas/kong"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/suggest"
+)
+
+// suggestions returns examples of every constructor and constant of package suggest, by name. All
+// IDs and causes, which come from other services, are set to text.
+func suggestions(text string) map[string][]suggest.Command {
+	const sagaID = "019347a0-6c5e-7c3a-9d55-0f2f4bd1a001"
+	resolve := func(v suggest.Verdict) []suggest.Command {
+		return []suggest.Command{suggest.Resolve(sagaID, "billing", "do", v), suggest.Resolve(sagaID, "billing", "undo", v)}
+	}
+	forEachStream := func(build func(source string) suggest.Command) []suggest.Command {
+		return []suggest.Command{build(""), build("booking")}
+	}
+	return map[string][]suggest.Command{
+		"StatusAll":                 {suggest.StatusAll()},
+		"ForgetStoppedProcesses":    {suggest.ForgetStoppedProcesses()},
+		"Why":                       {suggest.Why(text)},
+		"ShowSaga":                  {suggest.ShowSaga(text)},
+		"ListSagas":                 {suggest.ListSagas("OPEN")},
+		"ListSagasNeedingAttention": {suggest.ListSagasNeedingAttention()},
+		"Cancel":                    {suggest.Cancel(text)},
+		"Keep":                      {suggest.Keep(sagaID)},
+		"Compensate":                {suggest.Compensate(sagaID)},
+		"Retry":                     {suggest.Retry(sagaID, "billing")},
+		"RetryAll":                  {suggest.RetryAll("billing", text)},
+		"Resolve":                   {suggest.Resolve(text, "billing", "undo", suggest.Skip)},
+		"ResolveAll": {
+			suggest.ResolveAll("billing", "do", text, suggest.NotHappened), suggest.ResolveAll("billing", "undo", text, suggest.Rejected),
+		},
+		"Happened":           resolve(suggest.Happened),
+		"NotHappened":        resolve(suggest.NotHappened),
+		"Rejected":           resolve(suggest.Rejected),
+		"Manual":             resolve(suggest.Manual),
+		"Skip":               resolve(suggest.Skip),
+		"AcceptConflict":     resolve(suggest.AcceptConflict),
+		"DismissConflict":    resolve(suggest.DismissConflict),
+		"PauseDestination":   {suggest.PauseDestination("billing")},
+		"ResumeDestination":  {suggest.ResumeDestination("billing")},
+		"CompensateHeld":     {suggest.CompensateHeld("billing")},
+		"ShowOperation":      {suggest.ShowOperation(7)},
+		"ResumeOperation":    {suggest.ResumeOperation(7)},
+		"ShowDeadLetter":     {suggest.ShowDeadLetter(7)},
+		"RetryDeadLetter":    {suggest.RetryDeadLetter(7)},
+		"DismissDeadLetter":  {suggest.DismissDeadLetter(7)},
+		"RetryDeadLetters":   {suggest.RetryDeadLetters(""), suggest.RetryDeadLetters("outbox.event.booking")},
+		"DismissDeadLetters": {suggest.DismissDeadLetters()},
+		"Recover":            forEachStream(suggest.Recover),
+		"RecoverSince":       {suggest.RecoverSince("booking", time.Now().Add(-time.Hour)), suggest.RecoverSince("", time.Time{})},
+		"AcceptLoss":         forEachStream(suggest.AcceptLoss),
+		"RecoverNothingLost": {suggest.RecoverNothingLost()},
+		"ReleaseHeldRows":    {suggest.ReleaseHeldRows("booking")},
+		"RemoveSource":       {suggest.RemoveSource("booking")},
+		"ForceRemoveSource":  {suggest.ForceRemoveSource("booking")},
+		"RestartConnector":   forEachStream(suggest.RestartConnector),
+		"ApplyConnector":     forEachStream(suggest.ApplyConnector),
+		"StopConnector":      forEachStream(suggest.StopConnector),
+		"Erase":              {suggest.Erase(text)},
+		"RunRelay":           forEachStream(suggest.RunRelay),
+		"DryRun": {
+			suggest.Recover("").DryRun(), suggest.CompensateHeld("billing").DryRun(),
+			suggest.RetryDeadLetters("").DryRun(), suggest.DismissDeadLetters().DryRun(),
+		},
+	}
+}
+
+func testParser(t *testing.T) *kong.Kong {
+	t.Helper()
+	p, err := newParser(&cli{}, io.Discard, io.Discard, func(int) {})
+	require.NoError(t, err)
+	return p
+}
+
+// parseArgs parses and validates a command line as ebb does, after filling in its placeholders.
+func parseArgs(p *kong.Kong, args []string) (*kong.Context, error) {
+	values := map[string]string{"TEXT": "a reason", "WHERE": "ticket 7", "TIME": "2h", "FILE": "main.go"}
+	args = slices.Clone(args)
+	for i, arg := range args {
+		if value, ok := values[arg]; ok {
+			args[i] = value
+		}
+	}
+	command, err := p.Parse(args)
+	if err != nil {
+		return nil, err
+	}
+	return command, checkValues(command)
+}
+
+// parsedStrings returns the string values that a command line has set.
+func parsedStrings(command *kong.Context) []string {
+	var values []string
+	for _, p := range command.Path {
+		switch {
+		case p.Positional != nil:
+			values = append(values, p.Positional.Target.String())
+		case p.Flag != nil:
+			values = append(values, p.Flag.Target.String())
+		}
+	}
+	return values
+}
+
+func TestSuggestedCommands_Parse(t *testing.T) {
+	t.Parallel()
+	ebb := testParser(t)
+	for name, commands := range suggestions("booking/77") {
+		for _, c := range commands {
+			_, err := parseArgs(ebb, c.Args())
+			require.NoError(t, err, "suggest.%s: %s", name, c)
+		}
+	}
+}
+
+func TestSuggestedCommands_PreserveUnusualIDs(t *testing.T) {
+	t.Parallel()
+	ebb := testParser(t)
+	for _, text := range []string{"-77", "--help", `it's a "b", c=d`} {
+		for name, commands := range suggestions(text) {
+			for _, c := range commands {
+				if !slices.ContainsFunc(c.Args(), func(arg string) bool { return strings.HasSuffix(arg, text) }) {
+					continue
+				}
+				command, err := parseArgs(ebb, c.Args())
+				require.NoError(t, err, "suggest.%s: %s", name, c)
+				require.Contains(t, parsedStrings(command), text, "suggest.%s: %s", name, c)
+			}
+		}
+	}
+}
+
+func TestSuggestedCommands_AreAllCovered(t *testing.T) {
+	t.Parallel()
+	files, err := filepath.Glob("../../internal/suggest/*.go")
+	require.NoError(t, err)
+	var declared []string
+	for _, path := range files {
+		file, err := parser.ParseFile(token.NewFileSet(), path, nil, 0)
+		require.NoError(t, err)
+		ast.Inspect(file, func(n ast.Node) bool {
+			switch n := n.(type) {
+			case *ast.FuncDecl:
+				if n.Name.IsExported() && n.Type.Results.NumFields() > 0 && types.ExprString(n.Type.Results.List[0].Type) == "Command" {
+					declared = append(declared, n.Name.Name)
+				}
+			case *ast.ValueSpec:
+				if n.Names[0].IsExported() {
+					declared = append(declared, n.Names[0].Name)
+				}
+			}
+			return true
+		})
+	}
+	require.ElementsMatch(t, declared, slices.Collect(maps.Keys(suggestions(""))))
+}
