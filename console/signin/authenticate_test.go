@@ -42,7 +42,7 @@ func TestSignOut_RevokesSessionInEveryProcess(t *testing.T) {
 	s := start(t)
 	cookie, other := s.newSession(t), s.newSession(t)
 	// the least privileged service
-	pool := testkit.Pool(t, testkit.DB(t, sagastore.Migrate)+"&role=ebb_operator")
+	pool := testkit.Pool(t, testkit.DB(t, sagastore.Migrate)+"&role=ebb_pipeline")
 	cfg := s.config(t)
 	cfg.Revocations = signin.PostgresRevocations{Pool: pool}
 	expect := func(want int, h http.Handler, method, path, cookie string, headers ...string) http.Header {
