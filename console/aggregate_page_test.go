@@ -140,11 +140,8 @@ func TestCancel(t *testing.T) {
 	require.Equal(t, 400, b.post("/api"+page+"/cancel", b.cancelForm(page, "")).status, "no reason")
 
 	form := b.cancelForm(page, "changed my mind")
-	for range 2 { // duplicate submission
-		a := b.post("/api"+page+"/cancel", form)
-		require.Equal(t, 303, a.status, a.text)
-		require.Equal(t, page, a.header.Get("Location"))
-	}
+	require.Equal(t, page, b.post("/api"+page+"/cancel", form).header.Get("Location"))
+	require.Equal(t, 409, b.post("/api"+page+"/cancel", form).status, "duplicate submission")
 	text := b.get(page).text
 	require.Contains(t, text, "is being compensated")
 	require.Equal(t, 1, strings.Count(text, "</strong> cancel: changed my mind"))

@@ -72,7 +72,8 @@ func TestAudit_ShowsOneRowPerOperation(t *testing.T) {
 		plan := planIn(t, b.get("/api/plan?action="+selection).text)
 		require.Equal(t, 303, b.post("/api/operations", url.Values{"plan": {plan}, "reason": {"fixed"}}).status)
 	}
-	// The user, action and reason match those of the open operation, but this is not one of its items.
+	// The user, action and reason match those of the open operation, but this is not one of its
+	// items.
 	require.Equal(t, 303, b.post("/api/aggregates/booking/retrying/cancel", b.cancelForm("/aggregates/booking/retrying", "fixed")).status)
 
 	runner := bulk.New(bulk.Config{Pool: b.pool, Store: b.sagas, Logger: slog.New(slog.DiscardHandler), PollInterval: 10 * time.Millisecond})

@@ -78,7 +78,7 @@ func (c *Console) destinations(r *http.Request) ([]destinationView, error) {
 			if cause.Destination == name {
 				v.Causes = append(v.Causes, cause)
 				if cause.Kind != inspect.Held && cause.Kind != inspect.Rejecting {
-					v.Waiting = cause.Orders
+					v.Waiting = cause.Aggregates
 				}
 			}
 		}

@@ -167,5 +167,6 @@ func (c *Console) export(w http.ResponseWriter, r *http.Request) error {
 // semicolon or tab also starts a cell.
 var formulaStart = regexp.MustCompile(`(^|[;\t\r\n])([ \f"]*[=+\-@])`)
 
-// csvText prefixes formulas with an apostrophe; see https://owasp.org/www-community/attacks/CSV_Injection.
+// csvText prefixes formulas with an apostrophe; see
+// https://owasp.org/www-community/attacks/CSV_Injection.
 func csvText(text string) string { return formulaStart.ReplaceAllString(text, "$1'$2") }

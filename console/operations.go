@@ -168,10 +168,10 @@ type planView struct {
 	Submit       string // path that executes the plan
 }
 
-// maxUndoPreviews is the maximum number of orders for which a plan shows undo details.
+// maxUndoPreviews is the maximum number of aggregates for which a plan shows undo details.
 const maxUndoPreviews = 20
 
-// UndoPreviews returns up to maxUndoPreviews orders with steps that would be undone.
+// UndoPreviews returns up to maxUndoPreviews aggregates with steps that would be undone.
 func (v planView) UndoPreviews() []bulk.UndoneOrder {
 	return v.Plan.Undone[:min(len(v.Plan.Undone), maxUndoPreviews)]
 }

@@ -16,8 +16,8 @@ type searchView struct {
 	Value string
 }
 
-// find redirects to the aggregate or customer that a value unambiguously identifies. Otherwise it lists
-// the matches, so that an operator does not act on the wrong one.
+// find redirects to the aggregate or customer that a value unambiguously identifies. Otherwise it
+// lists the matches, so that an operator does not act on the wrong one.
 func (c *Console) find(w http.ResponseWriter, r *http.Request) (err error) {
 	v := searchView{Value: strings.TrimSpace(r.URL.Query().Get("id"))}
 	v.Explanation, err = inspect.Why(r.Context(), c.configFor(r), v.Value)
@@ -29,7 +29,7 @@ func (c *Console) find(w http.ResponseWriter, r *http.Request) (err error) {
 	case len(v.Matches) == 0:
 		return c.render(w, r, http.StatusOK, "message", layoutData{View: problem{Title: v.Value, Detail: v.Why + ". Next: " + v.Next}})
 	case v.Only(inspect.MatchID) && !v.Ambiguous():
-		http.Redirect(w, r, aggregatePath(v.Matches[0].Aggregate, v.Matches[0].Order), http.StatusSeeOther)
+		http.Redirect(w, r, aggregatePath(v.Matches[0].Aggregate, v.Matches[0].AggregateID), http.StatusSeeOther)
 	case v.Only(inspect.MatchCustomer):
 		http.Redirect(w, r, listPath("", v.Value), http.StatusSeeOther)
 	default:

@@ -103,13 +103,13 @@ undo: none`)
 		page := b.get("/find?id=" + url.QueryEscape(value))
 		require.Empty(t, page.header.Get("Location"), value)
 		for _, m := range b.search(value).Matches {
-			got = append(got, m.Order+" "+m.Location())
-			require.Contains(t, page.text, `href="/aggregates/booking/`+m.Order+`"`)
+			got = append(got, m.AggregateID+" "+m.Location())
+			require.Contains(t, page.text, `href="/aggregates/booking/`+m.AggregateID+`"`)
 			require.Contains(t, page.text, m.Location())
 		}
 		require.Equal(t, want, got, value)
 	}
-	require.Empty(t, b.search("b_1").Order, "an ambiguous value selects no aggregate")
+	require.Empty(t, b.search("b_1").AggregateID, "an ambiguous value selects no aggregate")
 	require.Equal(t, "/aggregates/booking/103", b.get("/find?id=103").header.Get("Location"))
 }
 
@@ -121,7 +121,7 @@ func TestSearch_PagesThroughCandidates(t *testing.T) {
 	for i := range 101 {
 		b.charge(file, `{}`, 200, fmt.Sprintf(`{"rare":%d,"currency":"EUR"}`, i))
 	}
-	require.Equal(t, "1", b.search("rare").Order)
+	require.Equal(t, "1", b.search("rare").AggregateID)
 	common := b.search("EUR")
 	require.Len(t, common.Matches, 50)
 	require.True(t, common.Incomplete)

@@ -89,7 +89,7 @@ func printPlan(w io.Writer, plan bulk.Plan) {
 		fmt.Fprintf(w, "%s %s: %s\n", o.Aggregate, escape(o.Order), escape(strings.Join(o.Calls, ", ")))
 	}
 	for _, x := range plan.Totals {
-		fmt.Fprintf(w, "%s: %d  %s\n", plan.Noun(), x.Orders, cmp.Or(strings.TrimSpace(x.Amount+" "+x.Currency), "amount unknown"))
+		fmt.Fprintf(w, "%s: %d  %s\n", plan.Noun(), x.Aggregates, cmp.Or(strings.TrimSpace(x.Amount+" "+x.Currency), "amount unknown"))
 	}
 	if plan.Seconds > 0 {
 		fmt.Fprintf(w, "estimated duration: at least %s due to rate limits\n", time.Duration(plan.Seconds)*time.Second)

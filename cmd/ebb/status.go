@@ -18,7 +18,6 @@ import (
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -31,7 +30,7 @@ type statusFlags struct {
 // inspectConfig returns the configuration for a command's queries. Whoever runs a command has access
 // to the database, and so counts as an admin.
 func inspectConfig(pool *pgxpool.Pool, store *sagastore.Store) inspect.StatusConfig {
-	return inspect.StatusConfig{Pool: pool, Store: store, Sample: postgres.Inspector{Pool: pool}, Admin: true}
+	return inspect.StatusConfig{Pool: pool, Store: store, Admin: true}
 }
 
 // open opens the saga store and returns the configuration for reading the pipeline's status.
@@ -177,7 +176,7 @@ func printStatus(w io.Writer, s inspect.Status) {
 		destinations[i] = destinationState(p)
 	}
 	fmt.Fprintf(w, "destinations  %s\n", orDash(strings.Join(destinations, ", ")))
-	o := s.Orders
+	o := s.Sagas
 	summary := fmt.Sprintf("%d open, none finished in the last hour", o.Open)
 	if o.Finished > 0 {
 		summary = fmt.Sprintf("%d open, %d finished since %s (%.3g per second, %d compensated)",
@@ -229,7 +228,7 @@ func (c *whyCmd) Run(e *env) error {
 		fmt.Fprintln(w, escape(a.Why))
 		printLine(w, "  ", "next", a.Next)
 		printLine(w, "  ", "event", a.Event)
-		if a.Order != "" {
+		if a.AggregateID != "" {
 			printLine(w, "  ", "more", suggest.ShowSaga(a.Ref()).String())
 		}
 		if len(a.Matches) > 1 {

@@ -34,7 +34,7 @@ func TestCancel_ManyOrders(t *testing.T) {
 	customer := Selection{Action: Cancel, Customer: "c-1"}
 	plan := b.plan(customer)
 	require.Equal(t, []PlannedSteps{{Destination: "billing", Effect: Undo, Steps: 30}}, plan.Steps)
-	require.Equal(t, []Total{{Orders: 30, Currency: "USD", Amount: "297.00"}}, plan.Totals)
+	require.Equal(t, []Total{{Aggregates: 30, Currency: "USD", Amount: "297.00"}}, plan.Totals)
 	require.Len(t, plan.Undone, 30)
 	require.Equal(t, UndoneOrder{"order", "1", []string{"refund 9.90 USD (TXN-1)"}}, plan.Undone[0])
 

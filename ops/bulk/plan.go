@@ -265,7 +265,7 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 	if at, ok := p.counts[PlannedSteps{Destination: p.plan.target, Effect: Repeat}]; ok {
 		p.plan.Summary += fmt.Sprintf(" (%d cannot be undone and will take effect twice)", p.plan.Steps[at].Steps)
 	}
-	if p.plan.Totals, err = inspect.Totals(ctx, p.pool, nil, "SELECT unnest($1::uuid[])", stored); err != nil {
+	if p.plan.Totals, err = inspect.Totals(ctx, p.pool, "SELECT unnest($1::uuid[])", stored); err != nil {
 		return err
 	}
 	p.plan.Seconds, err = p.seconds(ctx, len(steps), p.plan.rate)

@@ -279,7 +279,7 @@ func TestNewPlan_HasNoSideEffects(t *testing.T) {
 	b.parked(300)
 	plan := b.plan(Selection{Action: Retry, From: time.Now().Add(-time.Hour)})
 	require.Equal(t, []PlannedSteps{{Destination: "billing", Effect: Call, Steps: 300}}, plan.Steps)
-	require.Equal(t, []Total{{Orders: 300, Currency: "USD", Amount: "2970.00"}}, plan.Totals)
+	require.Equal(t, []Total{{Aggregates: 300, Currency: "USD", Amount: "2970.00"}}, plan.Totals)
 	require.Equal(t, 300, b.count("SELECT count(*) FROM ebb.steps WHERE state = 'PARKED'"))
 	require.Zero(t, b.count("SELECT count(*) FROM ebb.operator_actions"))
 }

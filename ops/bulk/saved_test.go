@@ -130,7 +130,7 @@ func TestPreview_CancelSelectsByParkedStep(t *testing.T) {
 	require.Equal(t, "Cancel 3 orders", b.preview(Selection{Action: Cancel, Destination: "billing"}).Summary)
 	plan := b.preview(Selection{Action: Cancel, Destination: "billing", Cause: "timeout"})
 	require.Equal(t, "Cancel 2 orders", plan.Summary)
-	require.Equal(t, []Total{{Orders: 2, Currency: "USD", Amount: "19.80"}}, plan.Totals, "orders with nothing to undo count too")
+	require.Equal(t, []Total{{Aggregates: 2, Currency: "USD", Amount: "19.80"}}, plan.Totals, "orders with nothing to undo count too")
 }
 
 // Orders 2, 4 and 6 are previewed. Then the other orders start to match and order 6 is canceled.

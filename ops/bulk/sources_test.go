@@ -124,7 +124,8 @@ func TestCancel_SameIDInTwoSources(t *testing.T) {
 	both := Selection{Action: Cancel, Customer: "c-0"}
 	plan := b.plan(both)
 	require.Equal(t, "Cancel 4 aggregates", plan.Summary)
-	require.Equal(t, []Total{{Orders: 2, Currency: "EUR", Amount: "25.00"}, {Orders: 2, Currency: "USD", Amount: "19.80"}}, plan.Totals)
+	want := []Total{{Aggregates: 2, Currency: "EUR", Amount: "25.00"}, {Aggregates: 2, Currency: "USD", Amount: "19.80"}}
+	require.Equal(t, want, plan.Totals)
 	require.Equal(t, 4, b.drive(both, compensator).Succeeded)
 }
 
@@ -144,7 +145,7 @@ func TestCancel_CoversLaterSagasUntilRecreated(t *testing.T) {
 	plan := b.preview(ada)
 	require.Equal(t, "Cancel 2 bookings", plan.Summary)
 	require.Equal(t, []PlannedSteps{{Destination: "shipping", Effect: Undo, Steps: 3}}, plan.Steps)
-	require.Equal(t, []Total{{Orders: 1, Currency: "EUR", Amount: "12.50"}, {Orders: 1}}, plan.Totals)
+	require.Equal(t, []Total{{Aggregates: 1, Currency: "EUR", Amount: "12.50"}, {Aggregates: 1}}, plan.Totals)
 	require.Equal(t, 2, b.drive(ada, Config{Store: b.store}).Succeeded)
 	require.Equal(t, []string{"COMPLETED"}, b.states("9"))
 

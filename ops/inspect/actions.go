@@ -91,10 +91,6 @@ func CancelRejection(ctx context.Context, cfg StatusConfig, key sagastore.Key) (
 	if reason := sagastore.CancelRejection(source); reason != "" {
 		return reason, nil
 	}
-	if source.Sample {
-		o, err := sampleOrder(ctx, cfg, key)
-		return o.CancelRejection(), err
-	}
 	var reason string
 	err = cfg.Pool.QueryRow(ctx, `SELECT CASE WHEN count(*) = 0 THEN 'no create event is stored for ' || $1 || '/' || $2
 		WHEN bool_or(state IN ('RUNNING', 'COMPLETED') AND pending_decision = '') THEN ''

@@ -15,8 +15,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/producer/order"
-	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
@@ -106,10 +104,10 @@ func (h *history) read(version int64, names ...string) {
 	h.Helper()
 	h.offset++
 	event := sagastore.Event{
-		ID: eventID(10*h.order + version), Type: schemas.EventOrderStatusUpdated, Aggregate: h.key(), Version: version, Body: []byte("{}"),
+		ID: eventID(10*h.order + version), Type: "OrderStatusUpdated", Aggregate: h.key(), Version: version, Body: []byte("{}"),
 	}
 	if version == 1 {
-		event.Type = schemas.EventOrderCreated
+		event.Type = "OrderCreated"
 	}
 	record := sagastore.Record{Position: sagastore.Position{Topic: testkit.TopicOrder, Offset: h.offset}, Event: &event}
 	for _, name := range names {
@@ -166,14 +164,14 @@ func eventID(n int64) saga.ID {
 func newHistory(t *testing.T) *history {
 	t.Helper()
 	h := &history{
-		T: t, Rand: rand.New(rand.NewPCG(7, 7)), pool: testkit.Pool(t, testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.OrderSource)),
+		T: t, Rand: rand.New(rand.NewPCG(7, 7)), pool: testkit.Pool(t, testkit.DB(t, sagastore.Migrate, testkit.OrderSource)),
 	}
 	var err error
 	h.store, err = sagastore.Open(sagastore.Config{Env: testkit.Env(h.pool), Encoder: encoder{}})
 	require.NoError(t, err)
 	dest := func(name string, rules saga.Rules) sagastore.Destination {
 		rules.MaxAttempts = 1
-		types := []string{schemas.EventOrderCreated, schemas.EventOrderStatusUpdated}
+		types := []string{"OrderCreated", "OrderStatusUpdated"}
 		return sagastore.Destination{Name: name, Hash: name, Source: []byte(name), Aggregate: "order", EventTypes: types, Rules: rules}
 	}
 	_, err = h.store.Apply(t.Context(), []sagastore.Destination{
@@ -185,28 +183,29 @@ func newHistory(t *testing.T) *history {
 }
 
 func (h *history) config() inspect.StatusConfig {
-	return inspect.StatusConfig{Pool: h.pool, Store: h.store, Sample: postgres.Inspector{Pool: h.pool}}
+	return inspect.StatusConfig{Pool: h.pool, Store: h.store}
 }
 
-// Cancel is listed last, and only if the order service would accept it.
+// Cancel is listed last, and only until the aggregate is canceled.
 func TestAvailableActions_ListsCancelLast(t *testing.T) {
 	t.Parallel()
 	h := newHistory(t)
 	h.order = 1
 	h.read(1, destinations...)
-	for _, status := range order.Statuses() {
-		_, offered, _ := order.Order{Status: status}.Command(order.Cancel)
-		_, err := h.pool.Exec(t.Context(),
-			`INSERT INTO orders.orders (id, customer_id, total_amount, amount_scale, currency, shipping_type, status) OVERRIDING SYSTEM VALUE
-			VALUES (1, 'c', 1, 2, 'USD', 'domestic', $1) ON CONFLICT (id) DO UPDATE SET status = $1`, status)
-		require.NoError(t, err)
-		actions, err := inspect.AvailableActions(t.Context(), h.config(), eventID(11))
-		require.NoError(t, err)
-		last := actions[len(actions)-1]
-		require.Equal(t, offered, last.Action == inspect.Cancel, "%s: %+v", status, actions)
-		require.Equal(t, offered, last.Command == "ebb saga cancel order/1 --reason TEXT")
+	actions, err := inspect.AvailableActions(t.Context(), h.config(), eventID(11))
+	require.NoError(t, err)
+	last := actions[len(actions)-1]
+	require.Equal(t, inspect.Cancel, last.Action)
+	require.Equal(t, "ebb saga cancel order/1 --reason TEXT", last.Command)
+
+	h.cancel(2)
+	actions, err = inspect.AvailableActions(t.Context(), h.config(), eventID(11))
+	require.NoError(t, err)
+	for _, a := range actions {
+		require.NotEqual(t, inspect.Cancel, a.Action)
 	}
-	_, err := h.pool.Exec(t.Context(), "INSERT INTO ebb.events (id, type, aggregate_type, aggregate_id, aggregate_version, "+
+
+	_, err = h.pool.Exec(t.Context(), "INSERT INTO ebb.events (id, type, aggregate_type, aggregate_id, aggregate_version, "+
 		"schema_id, encrypted) VALUES ($1, 'Other', 'order', '1', 9, 1, false)",
 		[16]byte(eventID(19)))
 	require.NoError(t, err)

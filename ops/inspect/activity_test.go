@@ -65,7 +65,7 @@ func TestActivity_ExactAtLowVolume(t *testing.T) {
 
 	status, err := inspect.ReadStatus(t.Context(), cfg)
 	require.NoError(t, err)
-	require.Equal(t, *a.Total.Latency, inspect.Latency{Median: status.Orders.Median, P99: status.Orders.P99})
+	require.Equal(t, *a.Total.Latency, inspect.Latency{Median: status.Sagas.Median, P99: status.Sagas.P99})
 
 	for _, name := range []string{"24h", "7d"} {
 		a, err = inspect.ReadActivity(t.Context(), cfg, name)

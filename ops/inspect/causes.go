@@ -27,10 +27,10 @@ const (
 	Unattended    Kind = "unattended"    // no process serves the destination
 	Busy          Kind = "busy"          // calls are queued behind others
 	Held          Kind = "held"          // compensation is on hold after too many failures
-	Rejecting     Kind = "rejecting"     // all recent orders were rejected
+	Rejecting     Kind = "rejecting"     // all recent aggregates were rejected
 	InDoubt       Kind = "in_doubt"      // resends and lookups have not resolved some calls
 	Decision      Kind = "decision"      // an operator must decide
-	NotCanceled   Kind = "not_canceled"  // an operation skipped orders that changed after its preview
+	NotCanceled   Kind = "not_canceled"  // an operation skipped aggregates that changed after its preview
 	Stream        Kind = "stream"        // events do not arrive, or are about to be lost
 	Unreadable    Kind = "unreadable"    // records or outcomes were dead-lettered
 	Service       Kind = "service"       // a process is dead, frozen or not ready
@@ -39,42 +39,45 @@ const (
 	Unchecked     Kind = "unchecked"     // a check could not run
 )
 
-// Cause is a reason why orders are waiting.
+// Cause is a reason why aggregates are waiting.
 type Cause struct {
 	Kind        Kind      `json:"kind"`
 	Destination string    `json:"destination,omitempty"`
 	Since       time.Time `json:"since,omitzero"` // by the database's clock
-	Orders      int64     `json:"orders"`
+	Aggregates  int64     `json:"aggregates"`
 	// Amounts holds exact totals by currency, and UnknownAmounts counts the aggregates that they
 	// omit. Both are set only in a Status.
 	Amounts        map[string]string `json:"amounts,omitempty"`
 	UnknownAmounts int               `json:"unknownAmounts,omitempty"`
 	// OldestAggregate is the aggregate type of Oldest.
 	OldestAggregate string `json:"oldestAggregate,omitempty"`
-	// Oldest is the longest-waiting order, and Reason explains why steps are parked. Both are
+	// Oldest is the longest-waiting aggregate, and Reason explains why steps are parked. Both are
 	// filled in for a Status.
 	Oldest string `json:"oldest,omitempty"`
 	Reason string `json:"reason,omitempty"`
-	// What states in one sentence how many orders are waiting, why, and since when.
+	// What states in one sentence how many aggregates are waiting, why, and since when.
 	What string `json:"what"`
 	// Next is the suggested command or change.
 	Next      string `json:"next"`
 	direction string
-	// Late reports whether the oldest order has been due for longer than a running process should
-	// take to claim it.
+	// Late reports whether the oldest aggregate has been due for longer than a running process
+	// should take to claim it.
 	Late bool `json:"late,omitempty"`
-	// BulkRetry reports whether Next retries all of these orders.
+	// BulkRetry reports whether Next retries all of these aggregates.
 	BulkRetry bool `json:"-"`
 
 	why        string  // set by describe
 	oldestSaga saga.ID // the saga of Oldest
 }
 
-// Why returns What without the order count.
+// Why returns What without the count.
 func (c Cause) Why() string { return cmp.Or(c.why, c.What) }
 
-// describe sets What to the explanation followed by the number of orders.
-func (c *Cause) describe(why, orders string) { c.why, c.What = why, why+"; "+orders }
+// describe sets What to the explanation followed by the number of aggregates.
+func (c *Cause) describe(why, count string) {
+	c.why = why
+	c.What = why + "; " + count
+}
 
 // Database is a connection, a pool or a transaction.
 type Database interface {
@@ -136,7 +139,7 @@ LEFT JOIN LATERAL (
 ) failed ON true
 WHERE p.name IS NOT NULL OR h.active OR w.steps > 0 ORDER BY n.name`
 
-// rejectingSQL returns the destinations that have rejected at least $1 orders since they last
+// rejectingSQL returns the destinations that have rejected at least $1 aggregates since they last
 // accepted one. Rejections older than an hour are ignored as stale.
 const rejectingSQL = `WITH accepted AS MATERIALIZED (
 	SELECT name, aggregate, greatest(statement_timestamp() - interval '1 hour',
@@ -150,8 +153,8 @@ SELECT name, aggregate, rejected.* FROM accepted CROSS JOIN LATERAL ( -- one ind
 ) rejected WHERE rejected.count >= $1 ORDER BY name`
 
 const (
-	// systemicThreshold is the number of consecutive sagas that must be rejected or rate limited before
-	// the destination is a more likely cause than the individual aggregates.
+	// systemicThreshold is the number of consecutive sagas that must be rejected or rate limited
+	// before the destination is a more likely cause than the individual aggregates.
 	systemicThreshold = 5
 	// lateThreshold is how long a step may stay due. A process with spare capacity claims it
 	// immediately.
@@ -167,8 +170,8 @@ type backlogRow struct {
 	pausedBy, pauseReason string // pausedBy includes the end of the pause, if any
 	held                  *time.Time
 	holdReason            string
-	heldOrders            int64
-	orders                int64
+	heldAggregates        int64
+	aggregates            int64
 	calling               int64
 	since                 *time.Time
 	late                  bool
@@ -184,8 +187,9 @@ type backlogRow struct {
 	failingLong           bool   // the oldest failure began more than lateThreshold ago
 }
 
-// Causes reports why orders are waiting for each destination, and which destinations are rejecting
-// every order. It omits steps that wait for an operator or for other steps of the same order.
+// Causes reports why aggregates are waiting for each destination, and which destinations are
+// rejecting every aggregate. It omits steps that wait for an operator or for other steps of the
+// same aggregate.
 func Causes(ctx context.Context, db Database) ([]Cause, error) {
 	out, err := waitCauses(ctx, db)
 	if err != nil {
@@ -195,7 +199,7 @@ func Causes(ctx context.Context, db Database) ([]Cause, error) {
 	return append(out, rejecting...), err
 }
 
-// waitCauses returns the reasons why orders are waiting for each destination.
+// waitCauses returns the reasons why aggregates are waiting for each destination.
 func waitCauses(ctx context.Context, db Database) ([]Cause, error) {
 	rows, err := db.Query(ctx, causesSQL, lateThreshold, heartbeatTimeout, systemicThreshold)
 	if err != nil {
@@ -203,10 +207,10 @@ func waitCauses(ctx context.Context, db Database) ([]Cause, error) {
 	}
 	var out []Cause
 	var w backlogRow
-	_, err = pgx.ForEachRow(rows, []any{&w.name, &w.paused, &w.pausedBy, &w.pauseReason, &w.held, &w.holdReason, &w.heldOrders,
-		&w.orders, &w.calling, &w.since, &w.late, &w.unattended, &w.file, &w.aggregate, &w.failing, &w.reason, &w.isMisconfigured,
+	_, err = pgx.ForEachRow(rows, []any{&w.name, &w.paused, &w.pausedBy, &w.pauseReason, &w.held, &w.holdReason, &w.heldAggregates,
+		&w.aggregates, &w.calling, &w.since, &w.late, &w.unattended, &w.file, &w.aggregate, &w.failing, &w.reason, &w.isMisconfigured,
 		&w.code, &w.codeArg, &w.throttled, &w.failingLong}, func() error {
-		if w.paused != nil || w.orders > 0 {
+		if w.paused != nil || w.aggregates > 0 {
 			out = append(out, w.cause())
 		}
 		if w.held != nil {
@@ -220,7 +224,7 @@ func waitCauses(ctx context.Context, db Database) ([]Cause, error) {
 	return out, nil
 }
 
-// rejections returns the destinations that are rejecting every order.
+// rejections returns the destinations that are rejecting every aggregate.
 func rejections(ctx context.Context, db Database) (out []Cause, err error) {
 	rows, err := db.Query(ctx, rejectingSQL, systemicThreshold)
 	if err != nil {
@@ -228,11 +232,11 @@ func rejections(ctx context.Context, db Database) (out []Cause, err error) {
 	}
 	c := Cause{Kind: Rejecting}
 	var aggregate string
-	_, err = pgx.ForEachRow(rows, []any{&c.Destination, &aggregate, &c.Orders, &c.Since, &c.Reason}, func() error {
+	_, err = pgx.ForEachRow(rows, []any{&c.Destination, &aggregate, &c.Aggregates, &c.Since, &c.Reason}, func() error {
 		noun := Noun([]string{aggregate})
 		c.Since, c.Reason = c.Since.UTC(), strings.TrimPrefix(c.Reason, c.Destination+": ")
 		why := fmt.Sprintf("%s has rejected every %s since %s: %s", c.Destination, noun, formatTime(&c.Since), c.Reason)
-		c.describe(why, fmt.Sprintf("%d %ss", c.Orders, noun))
+		c.describe(why, fmt.Sprintf("%d %ss", c.Aggregates, noun))
 		c.Next = "if this is unexpected, run " + suggest.PauseDestination(c.Destination).Code() + " to queue new " + noun + "s"
 		out = append(out, c)
 		return nil
@@ -245,11 +249,11 @@ func rejections(ctx context.Context, db Database) (out []Cause, err error) {
 
 // cause returns the primary reason why the destination's steps are waiting.
 func (w *backlogRow) cause() Cause {
-	c := Cause{Destination: w.name, Orders: w.orders, Late: w.late}
+	c := Cause{Destination: w.name, Aggregates: w.aggregates, Late: w.late}
 	oldest := fmt.Sprintf("the oldest %s has been waiting since", Noun([]string{w.aggregate}))
 	newCause := func(kind Kind, since *time.Time, next, format string, args ...any) Cause {
 		c.Kind, c.Since, c.Next = kind, since.UTC(), next
-		c.describe(fmt.Sprintf(format, args...), countWaiting(w.orders, w.aggregate))
+		c.describe(fmt.Sprintf(format, args...), countWaiting(w.aggregates, w.aggregate))
 		return c
 	}
 	switch {
@@ -306,14 +310,14 @@ func (w *backlogRow) cause() Cause {
 
 func (w *backlogRow) hold() Cause {
 	c := Cause{
-		Kind: Held, Destination: w.name, Since: w.held.UTC(), Orders: w.heldOrders,
+		Kind: Held, Destination: w.name, Since: w.held.UTC(), Aggregates: w.heldAggregates,
 		Next: suggest.CompensateHeld(w.name).String(),
 	}
-	if w.heldOrders > 0 {
+	if w.heldAggregates > 0 {
 		c.Next = suggest.RetryAll(w.name, saga.HoldKeyword).String() + afterFixHint + "; if the rejections are valid: " + c.Next
 	}
 	c.describe(fmt.Sprintf("compensation has been on hold since %s: %s", formatTime(w.held), w.holdReason),
-		countWaiting(w.heldOrders, w.aggregate))
+		countWaiting(w.heldAggregates, w.aggregate))
 	return c
 }
 

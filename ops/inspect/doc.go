@@ -1,9 +1,9 @@
-// Package inspect gives operators views of the saga store: why orders are waiting, their requests
-// and responses, and unreadable records.
+// Package inspect gives operators views of the saga store: why aggregates are waiting, their
+// requests and responses, and unreadable records.
 //
-//	Causes      why orders wait for each destination, with start time, count and suggested command
+//	Causes      why aggregates wait for each destination, since when, and what to do
 //	Explain     the same per saga and step, or the step, saga or operator that blocks it
-//	ReadStatus  current problems by cause, with the value of the affected orders
+//	ReadStatus  current problems by cause, with the value of the affected aggregates
 //	Resolve     the aggregate or saga that a reference such as booking/77 identifies
 //	Why         the explanation for any ID
 //	Details     each step's attempts, with masked requests and responses

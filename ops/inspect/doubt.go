@@ -12,12 +12,12 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// doubtThreshold is how long after its first attempt a call in doubt is reported. A resend or lookup
-// normally resolves it within seconds.
+// doubtThreshold is how long after its first attempt a call in doubt is reported. A resend or
+// lookup normally resolves it within seconds.
 const doubtThreshold = time.Minute
 
-// doubtStepsSQL selects the steps that Ebb has been trying to resolve for longer than $1. It has one
-// branch per partial index.
+// doubtStepsSQL selects the steps that Ebb has been trying to resolve for longer than $1. It has
+// one branch per partial index.
 const doubtStepsSQL = `SELECT * FROM (
 	SELECT * FROM ebb.steps WHERE state IN ('READY', 'RESOLVING') UNION ALL SELECT * FROM ebb.steps WHERE state = 'CALLING'
 ) t WHERE in_doubt AND response_kind NOT IN ('polled', 'awaited') AND first_attempt_at < statement_timestamp() - $1::interval`
@@ -58,13 +58,13 @@ func callsInDoubt(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Caus
 func scanDoubt(row pgx.CollectableRow) (Cause, error) {
 	c := Cause{Kind: InDoubt}
 	var code saga.ReasonCode
-	err := row.Scan(&c.Destination, &c.Orders, &c.Since, &c.Reason, &code, (*[16]byte)(&c.oldestSaga), &c.OldestAggregate, &c.Oldest)
+	err := row.Scan(&c.Destination, &c.Aggregates, &c.Since, &c.Reason, &code, (*[16]byte)(&c.oldestSaga), &c.OldestAggregate, &c.Oldest)
 	if err != nil {
 		return Cause{}, err
 	}
 	c.Since = c.Since.UTC()
 	c.describe(fmt.Sprintf("a call to %s has been in doubt since %s%s", c.Destination, formatTime(&c.Since), reasonSuffix(c.Reason)),
-		countWaiting(c.Orders, c.OldestAggregate))
+		countWaiting(c.Aggregates, c.OldestAggregate))
 	c.Next = suggest.Why(c.oldestSaga.String()).String() + " # Ebb keeps trying, and parks the step if that does not help"
 	if code == saga.ReasonUnmatched {
 		c.Next = suggest.Retry(c.oldestSaga.String(), c.Destination).String() + afterRuleHint

@@ -127,7 +127,7 @@ type explainer struct {
 }
 
 // sagaReason derives a saga's wait reason from those of its steps. A saga may be waiting for an
-// operator, a destination or an earlier event of its order.
+// operator, a destination or an earlier event of its aggregate.
 func (x *explainer) sagaReason(steps []sagastore.StepView) (waits, next string) {
 	for _, c := range x.causes {
 		if c.Kind == Held && x.storedStep(sagastore.StepView{Destination: c.Destination, Direction: saga.Do.String()}).Held() {
@@ -188,7 +188,7 @@ func (x *explainer) step(t sagastore.StepView) (waits, next string) {
 		return callName(t) + " is in doubt and will be looked up" + dueSuffix(t) + reasonSuffix(t.Reason), ""
 	case t.Attempt > 0 || t.Outage || state == saga.Resolving:
 		return callName(t) + " will be retried" + dueSuffix(t) + reasonSuffix(t.Reason), ""
-	case cause != nil && cause.Orders > 1:
+	case cause != nil && cause.Aggregates > 1:
 		return cause.What, ""
 	}
 	return callName(t) + " is queued", ""
@@ -354,7 +354,7 @@ func reasonSuffix(reason string) string {
 }
 
 // doWaitReason describes what blocks a forward step, either other steps of its saga or an earlier
-// saga of the same order, and returns a command that shows the details.
+// saga of the same aggregate, and returns a command that shows the details.
 func (x *explainer) doWaitReason(t sagastore.StepView) (waits, next string) {
 	if s, err := saga.ParseState(x.saga.State); err == nil && s.BeingCompensated() {
 		return "the saga is being compensated", ""

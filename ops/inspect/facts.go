@@ -19,7 +19,7 @@ type Facts struct {
 
 // Total is the total value of the aggregates in one currency.
 type Total struct {
-	Orders int `json:"orders"`
+	Aggregates int `json:"orders"`
 	// Currency and Amount are empty for the aggregates whose amount is unknown. Amount has full
 	// precision.
 	Currency string `json:"currency,omitempty"`
@@ -40,19 +40,12 @@ const totalsSQL = `WITH selected AS MATERIALIZED (
 )
 SELECT count(*), coalesce(currency, ''), coalesce(sum(amount)::text, '') FROM (
 	SELECT e.currency, e.amount FROM creates c LEFT JOIN ebb.events e ON e.id = c.id AND e.amount IS NOT NULL
-	UNION ALL SELECT * FROM unnest($%d::text[], $%d::text[]::numeric[])
 ) AS facts GROUP BY currency ORDER BY currency`
 
-// Totals sums, by currency, the aggregates of the events whose IDs a query selects and the given
-// orders, whose events are not stored. Those with an unknown amount come last.
-func Totals(ctx context.Context, db Database, unread []SampleOrder, events string, args ...any) ([]Total, error) {
-	var currencies, amounts []string
-	for _, o := range unread {
-		currencies, amounts = append(currencies, o.Currency), append(amounts, o.Amount)
-	}
-	// CollectRows returns the error
-	rows, _ := db.Query(ctx, fmt.Sprintf(totalsSQL, events, len(args)+1, len(args)+2),
-		append(args[:len(args):len(args)], currencies, amounts)...)
+// Totals sums, by currency, the aggregates of the events whose IDs a query selects. Those with an
+// unknown amount come last.
+func Totals(ctx context.Context, db Database, events string, args ...any) ([]Total, error) {
+	rows, _ := db.Query(ctx, fmt.Sprintf(totalsSQL, events), args...) // CollectRows returns the error
 	list, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Total])
 	if err != nil {
 		return nil, fmt.Errorf("sum amounts: %w", err)
@@ -62,11 +55,11 @@ func Totals(ctx context.Context, db Database, unread []SampleOrder, events strin
 
 // setAmounts sets the totals of the sagas that a query selects.
 func (c *Cause) setAmounts(ctx context.Context, db Database, sagas string, args ...any) error {
-	totals, err := Totals(ctx, db, nil, sagas, args...)
+	totals, err := Totals(ctx, db, sagas, args...)
 	c.Amounts = map[string]string{}
 	for _, t := range totals {
 		if t.Currency == "" {
-			c.UnknownAmounts = t.Orders
+			c.UnknownAmounts = t.Aggregates
 		} else {
 			c.Amounts[t.Currency] = t.Amount
 		}

@@ -1,7 +1,6 @@
 package inspect
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,23 +14,24 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// Explanation explains the state of an order.
+// Explanation explains the state of an aggregate.
 type Explanation struct {
 	Why  string `json:"why"`
 	Next string `json:"next,omitempty"` // suggested command, if any
-	// Aggregate and Order are the type and ID of the matching aggregate. They are empty for a dead
-	// letter or an ambiguous ID.
-	Aggregate string `json:"aggregate,omitempty"`
-	Order     string `json:"order,omitempty"`
-	Event     string `json:"event,omitempty"` // event type, commit time and read time
-	// Matches lists up to 50 orders that contain the search value.
+	// Aggregate and AggregateID are the type and ID of the matching aggregate. They are empty for a
+	// dead letter or an ambiguous ID.
+	Aggregate   string `json:"aggregate,omitempty"`
+	AggregateID string `json:"order,omitempty"`
+	Event       string `json:"event,omitempty"` // event type, commit time and read time
+	// Matches lists up to 50 aggregates that contain the search value.
 	Matches []Match `json:"matches,omitempty"`
-	// Incomplete reports that the search reached its time or result limit, or lacks an encryption key.
+	// Incomplete reports that the search reached its time or result limit, or lacks an encryption
+	// key.
 	Incomplete bool `json:"incomplete,omitempty"`
 }
 
 // Key returns the matching aggregate.
-func (a Explanation) Key() sagastore.Key { return sagastore.Key{Type: a.Aggregate, ID: a.Order} }
+func (a Explanation) Key() sagastore.Key { return sagastore.Key{Type: a.Aggregate, ID: a.AggregateID} }
 
 // Ref returns the matching aggregate as TYPE/ID.
 func (a Explanation) Ref() string { return a.Key().String() }
@@ -44,10 +44,10 @@ func (a Explanation) Only(kind MatchKind) bool {
 	return len(a.Matches) > 0 && !slices.ContainsFunc(a.Matches, func(m Match) bool { return m.Kind != kind })
 }
 
-// Why searches for an exact value: the ID of an order, other aggregate, event, saga, customer or
-// call; a client's Idempotency-Key; or a value in a masked request, a masked response or a
-// non-confidential event. It explains the order that the value identifies, or only lists the
-// matches if the value is ambiguous. It returns sagastore.ErrNoSaga if nothing matches.
+// Why searches for an exact value: the ID of an aggregate, event, saga, customer or call, or a
+// value in a masked request, a masked response or a non-confidential event. It explains the
+// aggregate that the value identifies, or only lists the matches if the value is ambiguous. It
+// returns sagastore.ErrNoSaga if nothing matches.
 func Why(ctx context.Context, cfg StatusConfig, id string) (Explanation, error) {
 	s := search{StatusConfig: cfg, value: id}
 	if err := s.run(ctx); err != nil {
@@ -70,7 +70,7 @@ func Why(ctx context.Context, cfg StatusConfig, id string) (Explanation, error) 
 		list.Why = fmt.Sprintf("found %s that match %s", Count(len(s.matches), s.types()), id)
 		return list, nil
 	}
-	a, err := WhyOrder(ctx, cfg, id)
+	a, err := whyTarget(ctx, cfg, id)
 	a.Why, a.Matches, a.Incomplete = prefix+a.Why, s.matches, list.Incomplete
 	return a, err
 }
@@ -89,27 +89,24 @@ func (s *search) withoutMatch(ctx context.Context) (Explanation, error) {
 		sagastore.ErrNoSaga)
 }
 
-// WhyOrder explains an aggregate or saga without searching for other matches; see Resolve.
-func WhyOrder(ctx context.Context, cfg StatusConfig, id string) (Explanation, error) {
+// whyTarget explains an aggregate or saga without searching for other matches; see Resolve.
+func whyTarget(ctx context.Context, cfg StatusConfig, id string) (Explanation, error) {
 	t, err := Resolve(ctx, cfg, id)
 	if err != nil {
 		return Explanation{}, err
 	}
 	sagas, err := t.Sagas(ctx, cfg.Store)
-	if errors.Is(err, sagastore.ErrNoSaga) {
-		return withoutSaga(ctx, cfg, t.Key)
-	}
-	if err == nil {
-		err = Explain(ctx, cfg.Pool, cfg.Store, sagas)
-	}
 	if err != nil {
+		return Explanation{}, err
+	}
+	if err := Explain(ctx, cfg.Pool, cfg.Store, sagas); err != nil {
 		return Explanation{}, err
 	}
 	return WhySagas(ctx, cfg, sagas)
 }
 
-// DecidingSaga returns the saga that determines an order's state: the first waiting saga, or else
-// the latest create if it was compensated, or else the latest saga.
+// DecidingSaga returns the saga that determines an aggregate's state: the first waiting saga, or
+// else the latest create if it was compensated, or else the latest saga.
 func DecidingSaga(sagas []sagastore.SagaView) *sagastore.SagaView {
 	if i := slices.IndexFunc(sagas, func(s sagastore.SagaView) bool { return s.Waits != "" }); i >= 0 {
 		return &sagas[i]
@@ -153,7 +150,7 @@ func subject(ctx context.Context, cfg StatusConfig, v sagastore.SagaView, sagas 
 	return name, nil
 }
 
-// WhySagas explains the sagas of an order or other aggregate. They must already have been passed to
+// WhySagas explains the sagas of an aggregate. They must already have been passed to
 // Explain.
 func WhySagas(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView) (a Explanation, err error) {
 	v := *DecidingSaga(sagas)
@@ -161,7 +158,7 @@ func WhySagas(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView)
 	if err != nil {
 		return a, err
 	}
-	a = Explanation{Aggregate: v.Aggregate, Order: v.AggregateID, Next: v.Next, Why: who + " " + outcome(v, sagas)}
+	a = Explanation{Aggregate: v.Aggregate, AggregateID: v.AggregateID, Next: v.Next, Why: who + " " + outcome(v, sagas)}
 	if remaining := DescribeRemainingEffects(sagas...); remaining != "" {
 		a.Why += "; " + remaining
 	}
@@ -237,52 +234,6 @@ func (a *Explanation) addOperation(ctx context.Context, cfg StatusConfig, id str
 		a.Next = suggest.ShowOperation(operation).String()
 	}
 	return nil
-}
-
-// withoutSaga explains why an order of the sample has no saga.
-func withoutSaga(ctx context.Context, cfg StatusConfig, key sagastore.Key) (Explanation, error) {
-	a := Explanation{Aggregate: key.Type, Order: key.ID}
-	o, err := sampleOrder(ctx, cfg, key)
-	if o == nil {
-		return a, cmp.Or(err, errNoTarget)
-	}
-	var erased, expired, consuming bool
-	err = cfg.Pool.QueryRow(ctx, `SELECT $1 < horizon,
-			EXISTS (SELECT FROM ebb.cancel_markers WHERE aggregate_type = $2 AND aggregate_id = $3 AND version = $4),
-			EXISTS (SELECT FROM ebb.workers WHERE worker_group LIKE 'do %' AND seen_at > statement_timestamp() - $5::interval)
-		FROM ebb.retention`, o.CreatedAt, key.Type, key.ID, int64(-1), heartbeatTimeout).Scan(&expired, &erased, &consuming)
-	if err != nil {
-		return a, fmt.Errorf("read %s: %w", key, err)
-	}
-	a.Why = fmt.Sprintf("order %s (created %s) is %s", key.ID, formatTime(&o.CreatedAt), o.Status)
-	const deleted = ", and its history was deleted: "
-	switch {
-	case erased:
-		a.Why += deleted + "the customer's data was erased"
-		return a, nil
-	case expired:
-		a.Why += deleted + "the retention period has expired"
-		return a, nil
-	}
-	a.Why += ", and no consumer has read its event yet"
-	letter, err := explainDeadLetter(ctx, cfg, key.String())
-	if err != nil {
-		return a, err
-	}
-	_, problems, err := streamHealth(ctx, cfg, readKafka(ctx, cfg))
-	switch {
-	case err != nil:
-		return a, err
-	case letter.Why != "":
-		a.Why, a.Next = a.Why+": "+letter.Why, letter.Next
-	case len(problems) > 0:
-		a.Why, a.Next = a.Why+": "+problems[0].What, problems[0].Next
-	case !consuming:
-		a.Why, a.Next = a.Why+": no consumer is running", "ebb run consumer # or ebb up"
-	default:
-		a.Next = "ebb status"
-	}
-	return a, nil
 }
 
 // explainDeadLetter describes the latest open dead letter whose key is ref, or the ID in TYPE/ID.

@@ -121,11 +121,6 @@ func services(ctx context.Context, cfg StatusConfig, set sources.Set) (part Comp
 		}
 	}
 	state := fmt.Sprintf("%d of %d ready", len(instances)-len(problems), len(instances))
-	cancels, err := unattendedCancels(ctx, cfg, started)
-	if err != nil {
-		return part, nil, err
-	}
-	problems = append(problems, cancels...)
 	versions, err := cfg.Store.Versions(ctx)
 	problems = append(problems, missingHandlers(sagastore.Latest(versions), instances)...)
 	problems = append(problems, missingServices(sagastore.Latest(versions), started)...)
@@ -194,22 +189,6 @@ func missingHandlers(latest map[string]*sagastore.Version, instances []heartbeat
 }
 
 const startHandler = "start the program that registers the handler with `consumers.Add`"
-
-// unattendedCancels reports bulk cancels that are waiting for the order service to start.
-func unattendedCancels(ctx context.Context, cfg StatusConfig, started map[string]bool) ([]Cause, error) {
-	if started[heartbeat.AllInOne] || started[heartbeat.Producer] {
-		return nil, nil
-	}
-	var id int64
-	err := cfg.Pool.QueryRow(ctx, `SELECT coalesce(min(id), 0) FROM ebb.operations o
-		WHERE finished_at IS NULL AND state = 'RUNNING' AND action = 'cancel' AND EXISTS (SELECT FROM ebb.operation_items i
-			WHERE i.operation = o.id AND i.sample AND i.state IN ('PENDING', 'RELEASED') AND i.response = '')`).Scan(&id)
-	if err != nil || id == 0 {
-		return nil, err
-	}
-	what := fmt.Sprintf("operation %d cannot cancel its orders: no order service is running", id)
-	return []Cause{{Kind: Unattended, What: what, Next: "ebb run producer # or ebb up"}}, nil
-}
 
 // stalls returns one problem for each consumer group with unread records that make no progress.
 func stalls(ctx context.Context, cfg StatusConfig, lags []health.Lag) (problems []Cause, err error) {

@@ -18,7 +18,6 @@ import (
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
@@ -37,7 +36,7 @@ type healthFixture struct {
 
 func newHealthFixture(t *testing.T) *healthFixture {
 	t.Helper()
-	f := &healthFixture{T: t, dsn: testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.OrderSource)}
+	f := &healthFixture{T: t, dsn: testkit.DB(t, sagastore.Migrate, testkit.OrderSource)}
 	f.brokers = testkit.KafkaCluster(t, map[string]int32{
 		testkit.TopicOrder: 2, testkit.TopicCompensation: 1, testkit.TopicSaga: 1, testkit.TopicStep: 1, testkit.TopicJournal: 1,
 	}).ListenAddrs()
@@ -133,7 +132,7 @@ func (f *healthFixture) elapse() {
 func TestStatus_ReportsReadinessUnderEveryDatabaseRole(t *testing.T) {
 	t.Parallel()
 	f := newHealthFixture(t)
-	for service, role := range map[string]string{"producer": "ebb_producer", "consumer": "ebb_pipeline", "relay": "ebb_cdc"} {
+	for service, role := range map[string]string{"consumer": "ebb_pipeline", "relay": "ebb_cdc"} {
 		stop := f.startService(service, role, "check: bad\x00\xff\nbytes")
 		f.awaitServiceProblems("is not ready: check: bad?? bytes", 1)
 		stop(nil)
@@ -185,14 +184,6 @@ func TestStatus_ReportsStalledPartitions(t *testing.T) {
 	require.Contains(t, f.problems(inspect.Stalled), "billing", "the record was published before the removal")
 	f.storeOffset(1, 1)
 	require.NotContains(t, f.problems(inspect.Stalled), "billing")
-
-	f.produce(testkit.TopicSaga, 0)
-	f.elapse()
-	require.NotContains(t, f.problems(inspect.Stalled), "ebb.producer", "the order service is not in use")
-	f.exec(`INSERT INTO ebb.events (id, type, aggregate_type, aggregate_id, aggregate_version, schema_id, encrypted, is_create)
-		VALUES (gen_random_uuid(), 'OrderCreated', 'order', '1', 1, 0, false, true)`)
-	f.elapse()
-	require.Contains(t, f.problems(inspect.Stalled), "ebb.producer")
 }
 
 func TestStatus_IgnoresTransactionMarkers(t *testing.T) {
@@ -279,21 +270,6 @@ func TestStatus_ReportsMissingJournalTopic(t *testing.T) {
 	_, err := kadm.NewClient(f.client()).DeleteTopic(t.Context(), testkit.TopicJournal)
 	require.NoError(t, err)
 	require.Contains(t, f.problems(inspect.Stream), testkit.TopicJournal+" is missing")
-}
-
-func TestStatus_ReportsBulkCancelWithoutOrderService(t *testing.T) {
-	t.Parallel()
-	f := newHealthFixture(t)
-	f.exec("INSERT INTO ebb.operations (action, selection, who, reason, rate, state) VALUES ('cancel', '', 'ada', 'test', 0, 'PAUSED')")
-	require.NotContains(t, f.problems(inspect.Unattended), "order service")
-	f.exec("UPDATE ebb.operations SET state = 'RUNNING'")
-	f.exec(`INSERT INTO ebb.operation_items (operation, number, saga_id, destination, direction, epoch)
-		VALUES (1, 1, gen_random_uuid(), '', 'undo', 0)`)
-	require.NotContains(t, f.problems(inspect.Unattended), "order service", "the compensator cancels other sources")
-	f.exec("UPDATE ebb.operation_items SET sample = true")
-	require.Contains(t, f.problems(inspect.Unattended), "operation 1 cannot cancel its orders")
-	f.exec("INSERT INTO ebb.services (id, service, host, pid) VALUES ('a', 'producer', 'a', 1)")
-	require.NotContains(t, f.problems(inspect.Unattended), "order service")
 }
 
 func TestStatus_NamesWhySlotHasNoReader(t *testing.T) {

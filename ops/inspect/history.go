@@ -14,25 +14,18 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// OperatorAction is an action that an operator performed on an order.
+// OperatorAction is an action that an operator performed on an aggregate.
 type OperatorAction struct {
 	At     time.Time `json:"at"`
 	Who    string    `json:"who"`
 	Action string    `json:"action"`
 	Reason string    `json:"reason"`
-	// Result lists the state changes, such as "billing do PARKED → READY". It is empty for order
-	// service commands.
+	// Result lists the state changes, such as "billing do PARKED → READY".
 	Result string `json:"result,omitempty"`
 }
 
-// The order service executes its cancels of an operation and may not write ebb.operator_actions,
-// so those are read from the operation's items.
-const historySQL = `SELECT at, who, action, reason, before, after FROM (
-	SELECT id, at, who, action, reason, before, after FROM ebb.operator_actions WHERE target = ANY ($1)
-	UNION ALL
-	SELECT 0, o.created_at, o.who, o.action, o.reason, NULL, NULL FROM ebb.operation_items i JOIN ebb.operations o ON o.id = i.operation
-	WHERE i.saga_id = ANY ($2::text[]::uuid[]) AND i.destination = '' AND i.sample AND i.response <> '' AND i.state <> 'SKIPPED'
-) AS a ORDER BY at DESC, id DESC LIMIT 50`
+const historySQL = `SELECT at, who, action, reason, before, after FROM ebb.operator_actions
+WHERE target = ANY ($1) ORDER BY at DESC, id DESC LIMIT 50`
 
 // OperatorActions returns the last 50 operator actions on an aggregate and its sagas, latest first.
 func OperatorActions(ctx context.Context, db Database, key sagastore.Key, sagas []sagastore.SagaView) ([]OperatorAction, error) {
@@ -40,7 +33,7 @@ func OperatorActions(ctx context.Context, db Database, key sagastore.Key, sagas 
 	for _, v := range sagas {
 		targets = append(targets, v.ID)
 	}
-	rows, err := db.Query(ctx, historySQL, targets, targets[1:])
+	rows, err := db.Query(ctx, historySQL, targets)
 	if err != nil {
 		return nil, fmt.Errorf("read operator actions: %w", err)
 	}

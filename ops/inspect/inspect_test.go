@@ -31,7 +31,7 @@ func TestExplainer_StepWaitReasons(t *testing.T) {
 	parked.Reason = "status 401"
 	after := &saga.Rules{After: []string{"inventory", "shipping"}}
 	failing := []Cause{{Kind: Failing, Destination: "billing", What: "billing has failed"}}
-	busy := []Cause{{Kind: Busy, Destination: "billing", What: "billing is busy", Orders: 2}}
+	busy := []Cause{{Kind: Busy, Destination: "billing", What: "billing is busy", Aggregates: 2}}
 	noUndo := []Cause{{Kind: Unattended, Destination: "billing", What: "no process", direction: "undo"}}
 	for name, tt := range map[string]struct {
 		state string

@@ -38,7 +38,7 @@ func (e *AmbiguousError) Error() string {
 	return fmt.Sprintf("%q matches %d aggregates; specify one of: %s", e.ID, len(refs), strings.Join(refs, ", "))
 }
 
-var errNoTarget = fmt.Errorf("%w for this saga, order or aggregate ID; use `ebb why` to search by other IDs", sagastore.ErrNoSaga)
+var errNoTarget = fmt.Errorf("%w for this saga or aggregate ID; use `ebb why` to search by other IDs", sagastore.ErrNoSaga)
 
 // Resolve returns the target of a reference, which is the first of these that matches:
 //
@@ -137,28 +137,13 @@ func byAggregate(ctx context.Context, cfg StatusConfig, ref string) (out []Targe
 	}
 	// CollectRows returns the error
 	rows, _ := cfg.Pool.Query(ctx, `SELECT t FROM unnest($1::text[]) AS t
-		WHERE EXISTS (SELECT FROM ebb.sagas WHERE aggregate_type = t AND aggregate_id = $2)`, types, ref)
+		WHERE EXISTS (SELECT FROM ebb.sagas WHERE aggregate_type = t AND aggregate_id = $2) ORDER BY t`, types, ref)
 	stored, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
 		return nil, fmt.Errorf("find aggregate: %w", err)
 	}
-	set, err := cfg.Store.Sources(ctx)
-	if err != nil {
-		return nil, err
-	}
-	for _, aggregate := range types {
-		key := sagastore.Key{Type: aggregate, ID: ref}
-		found := slices.Contains(stored, aggregate)
-		if !found && aggregate == SampleAggregate(set) {
-			o, err := sampleOrder(ctx, cfg, key)
-			if err != nil {
-				return nil, err
-			}
-			found = o != nil
-		}
-		if found {
-			out = append(out, Target{Key: key})
-		}
+	for _, aggregate := range stored {
+		out = append(out, Target{Key: sagastore.Key{Type: aggregate, ID: ref}})
 	}
 	return out, nil
 }

@@ -22,7 +22,6 @@ import (
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/sources"
 )
 
 // MatchKind identifies where a search found its value.
@@ -30,27 +29,26 @@ type MatchKind string
 
 // MatchKind values.
 const (
-	MatchID        MatchKind = "id" // order, saga, event or call ID
-	MatchClientKey MatchKind = "clientKey"
-	MatchCustomer  MatchKind = "customer"
-	MatchSearchID  MatchKind = "searchId" // listed under search in the source file
-	MatchEventID   MatchKind = "eventId"  // also the ID of another aggregate
-	MatchEvent     MatchKind = "event"
-	MatchResponse  MatchKind = "response"
-	MatchRequest   MatchKind = "request"
+	MatchID       MatchKind = "id" // aggregate, saga, event or call ID
+	MatchCustomer MatchKind = "customer"
+	MatchSearchID MatchKind = "searchId" // listed under search in the source file
+	MatchEventID  MatchKind = "eventId"  // also the ID of another aggregate
+	MatchEvent    MatchKind = "event"
+	MatchResponse MatchKind = "response"
+	MatchRequest  MatchKind = "request"
 )
 
-// Match is an order or other aggregate that contains the search value.
+// Match is an aggregate that contains the search value.
 type Match struct {
 	Aggregate   string    `json:"aggregate"` // type
-	Order       string    `json:"order"`     // ID
+	AggregateID string    `json:"order"`     // ID
 	Kind        MatchKind `json:"kind"`
 	Destination string    `json:"destination,omitempty"`
 	Field       string    `json:"field,omitempty"` // a JSONPath, "header NAME", "URL" or "body"
 }
 
 // Key returns the matching aggregate.
-func (m Match) Key() sagastore.Key { return sagastore.Key{Type: m.Aggregate, ID: m.Order} }
+func (m Match) Key() sagastore.Key { return sagastore.Key{Type: m.Aggregate, ID: m.AggregateID} }
 
 // Ref returns the matching aggregate as TYPE/ID.
 func (m Match) Ref() string { return m.Key().String() }
@@ -58,7 +56,7 @@ func (m Match) Ref() string { return m.Key().String() }
 // Location describes what matched, such as "$.id in a response from billing".
 func (m Match) Location() string {
 	return map[MatchKind]string{
-		MatchID: "ID", MatchClientKey: "client Idempotency-Key", MatchCustomer: "customer ID",
+		MatchID: "ID", MatchCustomer: "customer ID",
 		MatchSearchID: "search ID", MatchEventID: "event ID",
 		MatchEvent:    m.Field + " in an event",
 		MatchResponse: m.Field + " in a response from " + m.Destination,
@@ -68,8 +66,8 @@ func (m Match) Location() string {
 
 const (
 	maxMatches = 50
-	// Payloads have no index. They are scanned for searchTimeout, or for searchTimeoutAfterMatch after
-	// a match.
+	// Payloads have no index. They are scanned for searchTimeout, or for searchTimeoutAfterMatch
+	// after a match.
 	searchTimeout           = 10 * time.Second
 	searchTimeoutAfterMatch = time.Second
 	// Payloads are scanned only for values of these lengths, in bytes.
@@ -77,7 +75,7 @@ const (
 	scanBatch              = 100
 )
 
-// search collects the orders that contain a value, keeping the first match for each.
+// search collects the aggregates that contain a value, keeping the first match for each.
 type search struct {
 	StatusConfig
 	value      string
@@ -97,7 +95,7 @@ func (s *search) add(m Match) {
 }
 
 func (s *search) addKey(key sagastore.Key, kind MatchKind) {
-	s.add(Match{Aggregate: key.Type, Order: key.ID, Kind: kind})
+	s.add(Match{Aggregate: key.Type, AggregateID: key.ID, Kind: kind})
 }
 
 func (s *search) types() (types []string) {
@@ -113,9 +111,6 @@ func (s *search) run(ctx context.Context) error {
 	}
 	if unique, err := s.ids(ctx); unique || err != nil {
 		return err
-	}
-	if err := ignoreMissingTables(s.sample(ctx)); err != nil {
-		return fmt.Errorf("search orders: %w", err)
 	}
 	if err := s.facts(ctx); err != nil {
 		return fmt.Errorf("search customer and search IDs: %w", err)
@@ -153,30 +148,6 @@ func (s *search) ids(ctx context.Context) (unique bool, err error) {
 	return false, err
 }
 
-// sample matches the sample's client keys, and its customers even in orders without a saga. A
-// customer's open orders precede their other orders. A client key match on another customer's order
-// precedes both, so that maxMatches cannot hide it.
-func (s *search) sample(ctx context.Context) error {
-	byKey, err := SampleOrders(ctx, s.StatusConfig, sources.SampleFilter{ClientKey: s.value})
-	if err != nil {
-		return err
-	}
-	for _, o := range byKey {
-		if o.Customer != s.value || o.Deleted {
-			s.addKey(o.Key, MatchClientKey)
-		}
-	}
-	orders, err := SampleOrders(ctx, s.StatusConfig, sources.SampleFilter{Customer: s.value, Latest: 2 * maxMatches})
-	for _, open := range []bool{true, false} {
-		for _, o := range orders {
-			if o.Open == open {
-				s.addKey(o.Key, MatchCustomer)
-			}
-		}
-	}
-	return err
-}
-
 // factsSQL lists unfinished aggregates first within each kind of match. $2 includes encrypted
 // events.
 const factsSQL = `SELECT e.aggregate_type, e.aggregate_id, e.kind FROM (
@@ -204,7 +175,7 @@ func (s *search) facts(ctx context.Context) error {
 	}
 	rows, _ := s.Pool.Query(ctx, factsSQL, forms, s.Admin, 2*maxMatches) // ForEachRow returns the error
 	var m Match
-	_, err := pgx.ForEachRow(rows, []any{&m.Aggregate, &m.Order, &m.Kind}, func() error { s.add(m); return nil })
+	_, err := pgx.ForEachRow(rows, []any{&m.Aggregate, &m.AggregateID, &m.Kind}, func() error { s.add(m); return nil })
 	return err
 }
 

@@ -46,12 +46,12 @@ func skippedCancels(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, 
 func scanSkippedCancels(row pgx.CollectableRow) (Cause, error) {
 	c := Cause{Kind: NotCanceled}
 	var operation int64
-	if err := row.Scan(&operation, &c.Since, &c.Orders, &c.OldestAggregate, &c.Oldest); err != nil {
+	if err := row.Scan(&operation, &c.Since, &c.Aggregates, &c.OldestAggregate, &c.Oldest); err != nil {
 		return Cause{}, err
 	}
 	c.Since = c.Since.UTC()
 	c.What = fmt.Sprintf("operation %d did not cancel %s that changed after the preview", operation,
-		Count(int(c.Orders), []string{c.OldestAggregate}))
+		Count(int(c.Aggregates), []string{c.OldestAggregate}))
 	first := sagastore.Key{Type: c.OldestAggregate, ID: c.Oldest}
 	c.Next = fmt.Sprintf("%s # if it should still be canceled; see also: %s",
 		suggest.Cancel(first.String()), suggest.ShowOperation(operation))

@@ -25,7 +25,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit/orders"
 )
 
-// newSourceFixture returns a fixture without the sample: there is no orders schema or order topic.
+// newSourceFixture returns a fixture without sources or destinations.
 func newSourceFixture(t *testing.T, files ...string) *healthFixture {
 	t.Helper()
 	f := &healthFixture{T: t, dsn: testkit.DB(t, sagastore.Migrate)}

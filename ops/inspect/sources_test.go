@@ -20,7 +20,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit/orders"
 )
 
-// twoSources is a store without the sample. Its sources are booking and a team's own order.
+// twoSources is a store with the sources booking and order.
 type twoSources struct {
 	*testing.T
 	inspect.StatusConfig

@@ -17,25 +17,24 @@ import (
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/sources"
 )
 
-// Status reports current problems and order statistics.
+// Status reports current problems and saga statistics.
 type Status struct {
 	// CheckedAt is when the check started, by the database's clock.
 	CheckedAt time.Time `json:"checkedAt"`
-	// Problems lists pipeline problems in pipeline order, then order problems with the largest
-	// group first. It is empty if the system is healthy.
+	// Problems lists pipeline problems in pipeline order, then those of aggregates with the
+	// largest group first. It is empty if the system is healthy.
 	Problems []Cause `json:"problems"`
 	// Pipeline lists the components that carry events to the destinations: database, slot, kafka,
 	// services, and "source NAME" for each source.
 	Pipeline     []Component `json:"pipeline"`
 	Destinations []Component `json:"destinations"` // sorted by name
-	Orders       Orders      `json:"orders"`
+	Sagas        SagaStats   `json:"aggregates"`
 }
 
-// Orders summarizes all open sagas and up to 2,000 of the latest sagas from the past hour.
-type Orders struct {
+// SagaStats summarizes all open sagas and up to 2,000 of the latest sagas from the past hour.
+type SagaStats struct {
 	// Finished counts the sagas that have finished since Since, and Compensated counts those among
 	// them that were rejected or canceled. PerSecond is the throughput.
 	Finished    int64     `json:"finished"`
@@ -57,15 +56,13 @@ type StatusConfig struct {
 	Pool  *pgxpool.Pool
 	Store *sagastore.Store
 	Slot  string
-	// Sample is optional. It is used only while the sample is an active source.
-	Sample Sample
 	// Admin allows searches to match the customer and search IDs of confidential events.
 	Admin bool
 	// Kafka is the broker client. If it is nil, Kafka is not checked, which ReadStatus reports as a
 	// problem.
 	Kafka *kgo.Client
-	// Identity compares the database with Kafka, and returns a *dbidentity.RejectedError if services
-	// would reject it. It is optional.
+	// Identity compares the database with Kafka, and returns a *dbidentity.RejectedError if
+	// services would reject it. It is optional.
 	Identity func(ctx context.Context) error
 }
 
@@ -85,7 +82,7 @@ func ReadStatus(ctx context.Context, cfg StatusConfig) (s Status, err error) {
 		return s, err
 	}
 	for _, read := range []func(context.Context, StatusConfig, []Cause) ([]Cause, error){
-		unreadOrders, unreadable, delayedOutcomes, invalidFiles, failedOrders, skippedCancels, waitingOrders, callsInDoubt, decisions,
+		unreadable, delayedOutcomes, invalidFiles, failingSagas, skippedCancels, waitingAggregates, callsInDoubt, decisions,
 	} {
 		found, err := read(ctx, cfg, causes)
 		if err != nil {
@@ -94,43 +91,13 @@ func ReadStatus(ctx context.Context, cfg StatusConfig) (s Status, err error) {
 		s.Problems = append(s.Problems, found...)
 	}
 	if first := slices.IndexFunc(s.Problems, func(c Cause) bool { return c.Destination != "" || c.Kind == Decision }); first >= 0 {
-		slices.SortStableFunc(s.Problems[first:], func(x, y Cause) int { return cmp.Compare(y.Orders, x.Orders) })
+		slices.SortStableFunc(s.Problems[first:], func(x, y Cause) int { return cmp.Compare(y.Aggregates, x.Aggregates) })
 	}
 	if s.Destinations, err = destinationComponents(ctx, cfg, causes); err != nil {
 		return s, err
 	}
-	s.Orders, err = orders(ctx, cfg.Pool)
+	s.Sagas, err = readSagaStats(ctx, cfg.Pool)
 	return s, err
-}
-
-// unreadOrders checks the order service's latest 1,000 orders for events that no consumer has read
-// after a minute.
-func unreadOrders(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
-	c := Cause{Kind: Stream, Next: "run " + suggest.StatusAll().Code() + " to check that events reach Kafka and consumers are running"}
-	orders, err := SampleOrders(ctx, cfg, sources.SampleFilter{Pending: true, Latest: 1000})
-	if err == nil {
-		orders, err = WithoutSaga(ctx, cfg.Pool, orders)
-	}
-	if err != nil || len(orders) == 0 {
-		return nil, ignoreMissingTables(err)
-	}
-	if err := cfg.Pool.QueryRow(ctx, "SELECT statement_timestamp() - interval '1 min'").Scan(&c.Since); err != nil {
-		return nil, fmt.Errorf("read database time: %w", err)
-	}
-	late := c.Since
-	for _, o := range orders {
-		if o.CreatedAt.Before(late) {
-			c.Orders++
-		}
-		if o.CreatedAt.Before(c.Since) {
-			c.Since = o.CreatedAt
-		}
-	}
-	if c.Orders == 0 {
-		return nil, nil
-	}
-	c.describe(fmt.Sprintf("new orders have not been consumed since %s", formatTime(&c.Since)), countWaiting(c.Orders, "order"))
-	return []Cause{c}, nil
 }
 
 // unreadable reports dead letters that are neither redriven nor dismissed.
@@ -174,9 +141,9 @@ func invalidFiles(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, er
 	})
 }
 
-// failedOrders reports rejected or canceled orders that are stuck because no compensator is
+// failingSagas reports rejected or canceled aggregates that are stuck because no compensator is
 // running.
-func failedOrders(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
+func failingSagas(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
 	c := Cause{Kind: Unattended, Next: "ebb run compensator # or ebb up"}
 	var types []string
 	err := cfg.Pool.QueryRow(ctx,
@@ -184,12 +151,12 @@ func failedOrders(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, er
 		WHERE state = 'FAILING'
 		AND failing_since < statement_timestamp() - interval '1 min'
 		AND NOT EXISTS (SELECT FROM ebb.workers WHERE worker_group LIKE 'undo %' AND seen_at > statement_timestamp() - $1::interval)`,
-		heartbeatTimeout).Scan(&c.Orders, &c.Since, &types)
-	if err != nil || c.Orders == 0 {
+		heartbeatTimeout).Scan(&c.Aggregates, &c.Since, &types)
+	if err != nil || c.Aggregates == 0 {
 		return nil, err
 	}
 	c.describe(fmt.Sprintf("no compensator is running; compensations have been pending since %s", formatTime(&c.Since)),
-		countWaiting(c.Orders, types...))
+		countWaiting(c.Aggregates, types...))
 	return []Cause{c}, nil
 }
 
@@ -198,9 +165,9 @@ const waitingSQL = `SELECT saga_id FROM ebb.steps WHERE destination = $1 AND sta
 	UNION SELECT saga_id FROM ebb.steps WHERE destination = $1 AND state = 'CALLING'
 	UNION SELECT saga_id FROM ebb.steps WHERE destination = $1 AND state = 'EXPECTED'`
 
-// waitingOrders reports why orders are waiting for destinations. It omits normal waits, which are
-// brief or caused by load.
-func waitingOrders(ctx context.Context, cfg StatusConfig, causes []Cause) (_ []Cause, err error) {
+// waitingAggregates reports why aggregates are waiting for destinations. It omits normal waits,
+// which are brief or caused by load.
+func waitingAggregates(ctx context.Context, cfg StatusConfig, causes []Cause) (_ []Cause, err error) {
 	causes = slices.DeleteFunc(slices.Clone(causes), func(c Cause) bool { return !c.Late && (c.Kind == Busy || c.Kind == Unattended) })
 	for i, c := range causes {
 		sagas, args := waitingSQL, []any{c.Destination}
@@ -217,7 +184,7 @@ func waitingOrders(ctx context.Context, cfg StatusConfig, causes []Cause) (_ []C
 			"SELECT id, aggregate_type, aggregate_id FROM ebb.sagas WHERE id IN ("+sagas+") ORDER BY created_at, id LIMIT 1",
 			args...).Scan((*[16]byte)(&causes[i].oldestSaga), &causes[i].OldestAggregate, &causes[i].Oldest)
 		if err != nil && !errors.Is(err, pgx.ErrNoRows) {
-			return nil, fmt.Errorf("read oldest order: %w", err)
+			return nil, fmt.Errorf("read oldest aggregate: %w", err)
 		}
 	}
 	return causes, nil
@@ -231,11 +198,11 @@ UNION ALL SELECT '', attention, count(*), min(updated_at), (array_agg(id ORDER B
 	WHERE attention <> '' AND NOT EXISTS (SELECT FROM ebb.steps t WHERE t.saga_id = s.id AND t.state = 'PARKED') GROUP BY attention
 ORDER BY 3 DESC LIMIT 10`
 
-// decisions returns the ten largest groups of orders that require operator action.
+// decisions returns the ten largest groups of aggregates that require operator action.
 func decisions(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause, error) {
 	rows, err := cfg.Pool.Query(ctx, decisionsSQL)
 	if err != nil {
-		return nil, fmt.Errorf("read orders requiring operator action: %w", err)
+		return nil, fmt.Errorf("read aggregates requiring operator action: %w", err)
 	}
 	var out []Cause
 	var examples []sagastore.SagaView
@@ -244,11 +211,11 @@ func decisions(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause, 
 	var reason string
 	var id saga.ID
 	c := Cause{Kind: Decision}
-	if _, err = pgx.ForEachRow(rows, []any{&c.Destination, &reason, &c.Orders, &c.Since, (*[16]byte)(&id)}, func() error {
+	if _, err = pgx.ForEachRow(rows, []any{&c.Destination, &reason, &c.Aggregates, &c.Since, (*[16]byte)(&id)}, func() error {
 		out, reasons, ids = append(out, c), append(reasons, reason), append(ids, id)
 		return nil
 	}); err != nil {
-		return nil, fmt.Errorf("read orders requiring operator action: %w", err)
+		return nil, fmt.Errorf("read aggregates requiring operator action: %w", err)
 	}
 	for _, id := range ids {
 		v, err := cfg.Store.SagaOf(ctx, id)
@@ -274,7 +241,7 @@ func decisions(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause, 
 			})
 			if parked >= 0 { // otherwise it was resolved concurrently
 				c.Next = v.Steps[parked].Next
-				if c.Orders > 1 {
+				if c.Aggregates > 1 {
 					c.Next = v.Steps[parked].NextForAll
 					c.BulkRetry = v.Steps[parked].NextIsRetry
 				}
@@ -284,22 +251,12 @@ func decisions(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause, 
 				sagas, args = sagas+" AND direction = $3", append(args, v.Steps[parked].Direction)
 			}
 		}
-		c.describe(fmt.Sprintf("%s (since %s): %s", what, formatTime(&c.Since), reasons[i]), countWaiting(c.Orders, noun))
+		c.describe(fmt.Sprintf("%s (since %s): %s", what, formatTime(&c.Since), reasons[i]), countWaiting(c.Aggregates, noun))
 		if err := c.setAmounts(ctx, cfg.Pool, sagas, args...); err != nil {
 			return nil, err
 		}
 	}
 	return out, nil
-}
-
-// ignoreMissingTables returns err, or nil if it means that the order service's tables do not exist
-// or the database role may not read them.
-func ignoreMissingTables(err error) error {
-	var pgErr interface{ SQLState() string }
-	if errors.As(err, &pgErr) && slices.Contains([]string{"42P01", "3F000", "42501"}, pgErr.SQLState()) {
-		return nil
-	}
-	return err
 }
 
 const stateOK = "ok"
@@ -342,7 +299,7 @@ func destinationComponents(ctx context.Context, cfg StatusConfig, causes []Cause
 		case Rejecting:
 			p.addState("rejecting all requests")
 		default:
-			p.State, p.Waiting = string(c.Kind), c.Orders
+			p.State, p.Waiting = string(c.Kind), c.Aggregates
 		}
 		p.Unhealthy = p.Unhealthy || c.Kind != Busy && (c.Kind != Unattended || c.Late)
 	}
@@ -370,16 +327,16 @@ func destinationComponents(ctx context.Context, cfg StatusConfig, causes []Cause
 	return out, nil
 }
 
-const ordersSQL = `SELECT count(*), count(*) FILTER (WHERE s.state = 'COMPENSATED'), coalesce(min(s.updated_at), clock_timestamp()),
+const sagaStatsSQL = `SELECT count(*), count(*) FILTER (WHERE s.state = 'COMPENSATED'), coalesce(min(s.updated_at), clock_timestamp()),
 	coalesce(count(*) / nullif(extract(epoch FROM clock_timestamp() - min(s.updated_at)), 0), 0)::float,
 	coalesce(percentile_disc('{0.5,0.99}'::float[]) WITHIN GROUP (ORDER BY ` + latencySQL + `), '{0,0}')
 FROM (SELECT id, created_at FROM ebb.events WHERE created_at > statement_timestamp() - interval '1 hour'
 	ORDER BY created_at DESC LIMIT 2000) e
 JOIN ebb.sagas s ON s.id = e.id WHERE s.state IN ('COMPLETED', 'COMPENSATED')`
 
-func orders(ctx context.Context, pool *pgxpool.Pool) (o Orders, err error) {
+func readSagaStats(ctx context.Context, pool *pgxpool.Pool) (o SagaStats, err error) {
 	var latency [2]float64
-	if err := pool.QueryRow(ctx, ordersSQL).Scan(&o.Finished, &o.Compensated, &o.Since, &o.PerSecond, &latency); err != nil {
+	if err := pool.QueryRow(ctx, sagaStatsSQL).Scan(&o.Finished, &o.Compensated, &o.Since, &o.PerSecond, &latency); err != nil {
 		return o, fmt.Errorf("read finished sagas: %w", err)
 	}
 	o.Since, o.Median, o.P99 = o.Since.UTC(), latency[0], latency[1]

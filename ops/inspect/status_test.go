@@ -13,9 +13,9 @@ import (
 	"github.com/ebbline/ebb/test/testkit/orders"
 )
 
-// Failed orders are reported while no compensator is running, and dead letters until they are
-// redriven or dismissed. Neither check needs the order service's tables.
-func TestStatus_ReportsFailedOrdersAndDeadLetters(t *testing.T) {
+// Failing sagas are reported while no compensator is running, and dead letters until they are
+// redriven or dismissed.
+func TestStatus_ReportsFailingSagasAndDeadLetters(t *testing.T) {
 	t.Parallel()
 	pool := testkit.Pool(t, testkit.DB(t, sagastore.Migrate, testkit.OrderSource))
 	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: orders.Encoder{}})

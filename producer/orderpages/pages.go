@@ -8,9 +8,9 @@
 //	GET  /sample/simulator            the simulator's rates and ledger, if there is a simulator
 //	POST /sample/simulator            change the rates
 //
-// The pages show what the service itself knows, and link to Ebb's console for an order's sagas. They
-// work without JavaScript, which only keeps them up to date. The content security policy blocks inline
-// code and other hosts, and cross-origin POST requests are rejected.
+// The pages show what the service itself knows, and link to Ebb's console for an order's sagas.
+// They work without JavaScript, which only keeps them up to date. The content security policy
+// blocks inline code and other hosts, and cross-origin POST requests are rejected.
 package orderpages
 
 import (
@@ -53,8 +53,8 @@ const (
 type Config struct {
 	// Store is required.
 	Store Store
-	// ConsoleURL is where browsers reach Ebb's console: an HTTP URL, or "/" if it shares the address of
-	// the pages. If empty, the pages do not link to it.
+	// ConsoleURL is where browsers reach Ebb's console: an HTTP URL, or "/" if it shares the
+	// address of the pages. If empty, the pages do not link to it.
 	ConsoleURL string
 	// Simulator enables the simulator's page. It may be nil.
 	Simulator *simulator.Client

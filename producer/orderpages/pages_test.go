@@ -34,7 +34,8 @@ type fixture struct {
 	simulator *simulator.Simulator
 }
 
-// setup returns pages with an empty order store and a simulator. Each option may change their Config.
+// setup returns pages with an empty order store and a simulator. Each option may change their
+// Config.
 func setup(t *testing.T, options ...func(*orderpages.Config)) fixture {
 	t.Helper()
 	store, err := postgres.New(postgres.Config{Pool: testkit.Pool(t, testkit.DB(t, postgres.Migrate)), Encoder: orders.Encoder{}})

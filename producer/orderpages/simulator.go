@@ -50,8 +50,8 @@ func (s *site) changeRates(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// parseRates reads the fields failure:OPERATION and rejection:DESTINATION, whose values are decimals
-// from 0 to 1.
+// parseRates reads the fields failure:OPERATION and rejection:DESTINATION, whose values are
+// decimals from 0 to 1.
 func parseRates(form url.Values) (simulator.Settings, error) {
 	change := simulator.Settings{Rates: map[string]simulator.Rate{}, Rejections: map[string]simulator.Rate{}}
 	ratesByKind := map[string]map[string]simulator.Rate{"failure": change.Rates, "rejection": change.Rejections}

@@ -33,7 +33,7 @@ func AddConsole(mux *http.ServeMux, s *service.Session, orders *postgres.Store, 
 	s.OnClose(client.Close)
 	cfg := console.Config{
 		StatusConfig: inspect.StatusConfig{
-			Pool: s.Pool, Store: s.Store, Slot: opts.Slot, Kafka: client, Sample: postgres.Inspector{Pool: s.Pool},
+			Pool: s.Pool, Store: s.Store, Slot: opts.Slot, Kafka: client,
 		},
 		Backfill: TopicScanner(s, log),
 		Decoder:  s.Codec, Logger: log,

@@ -9,6 +9,7 @@
 
   async function update() {
     const response = await fetch(location.href, { signal: AbortSignal.timeout(timeoutMs) });
+    if (response.status === 401 || response.status === 403) location.reload(); // to sign in again
     if (!response.ok) throw new Error(`status ${response.status}`);
     const page = new DOMParser().parseFromString(await response.text(), "text/html");
     const next = page.getElementById("live");
