@@ -93,7 +93,7 @@ func New(cfg Config) (*Compensator, error) {
 		return nil, err
 	}
 	c := &Compensator{cfg: cfg.withDefaults()}
-	c.destinations = destinations.New(destinations.Config{Versions: cfg.Store, Run: c.undo, Logger: c.cfg.Logger})
+	c.destinations = destinations.New(destinations.Config{Env: cfg.Env, Versions: cfg.Store, Run: c.undo})
 	signals, err := c.newSignalReader()
 	if err != nil {
 		return nil, err

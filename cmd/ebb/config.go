@@ -121,7 +121,7 @@ func (c *configApplyCmd) Run(e *env) error {
 	if err := c.resolveAddrs(true, true); err != nil {
 		return err
 	}
-	if _, err := e.checkKafka(c.connFlags); err != nil {
+	if _, err := e.dialer(c.connFlags).CheckedEnv(e.ctx); err != nil {
 		return err
 	}
 	s, err := e.dialer(c.connFlags).Session(e.ctx, 2)

@@ -28,6 +28,7 @@ type connFlags struct {
 	runFile    runfile.File
 	schemaFile string
 	poolSize   int32
+	slotName   string // from --slot
 	// embedded records which addresses came from the run file. Those servers require no
 	// authentication.
 	embedded struct{ postgres, kafka, registry bool }
@@ -84,6 +85,12 @@ type slotFlag struct {
 	Slot string `help:"Replication slot name. Defaults to the slot of the running ebb up instance, or ${slot}." placeholder:"NAME"`
 }
 
+// withSlot returns w with the slot name applied.
+func (f slotFlag) withSlot(w connFlags) connFlags {
+	w.slotName = f.Slot
+	return w
+}
+
 // slot returns the slot name. It must be called after resolveAddrs.
 func (f slotFlag) slot(w connFlags) string {
 	if w.runFile.Namespace != w.Namespace { // the run file is that of another installation
@@ -111,14 +118,8 @@ func (w *connFlags) serviceConfig(log *slog.Logger) service.Config {
 	return service.Config{
 		DSN: w.DSN, DSNSource: settingSource("--dsn", "EBB_DSN", w.DSN), Brokers: w.Brokers, Registry: w.Registry, SchemaFile: w.schemaFile,
 		Namespace: w.Namespace, EmbeddedKafka: w.embedded.kafka, EmbeddedRegistry: w.embedded.registry,
-		Slot: slotFlag{}.slot(*w), App: w.app, PoolSize: w.poolSize, Lenient: w.lenient, Logger: log,
+		Slot: slotFlag{w.slotName}.slot(*w), App: w.app, PoolSize: w.poolSize, Lenient: w.lenient, Logger: log,
 	}
-}
-
-func (w *connFlags) kafka() (service.Kafka, error) { return w.serviceConfig(nil).Kafka() }
-
-func (e *env) checkKafka(w connFlags) (service.Kafka, error) {
-	return w.serviceConfig(e.log).CheckKafka(e.ctx)
 }
 
 func (e *env) registryClient(w connFlags) (*schemas.Client, error) {
@@ -140,6 +141,7 @@ func (e *env) openReader(w connFlags) (*dial.Reader, error) {
 	if err := w.resolveAddrs(false, false); err != nil {
 		return nil, err
 	}
+	w.Brokers = nil // so that invalid Kafka credentials do not stop the command
 	return e.dialer(w).Reader(e.ctx)
 }
 

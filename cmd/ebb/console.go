@@ -37,7 +37,7 @@ func (c *consoleCmd) Run(e *env) error {
 			})
 		}
 	}
-	return e.runWithSession("console", c.withSchemaFile(c.connFlags), c.serverFlags,
+	return e.runWithSession("console", c.withSlot(c.withSchemaFile(c.connFlags)), c.serverFlags,
 		8, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
 			mux := http.NewServeMux()
 			var orders *postgres.Store

@@ -14,7 +14,6 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/dial"
-	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/kafka/topics"
@@ -155,11 +154,11 @@ func (r eraseResult) incomplete() error {
 
 // remains lists the tables and topics that keep copies of the plan's data.
 func (c *eraseCmd) remains(e *env, plan *retention.Plan) ([]remainder, error) {
-	kafka, err := e.checkKafka(c.connFlags)
+	env, err := e.dialer(c.connFlags).CheckedEnv(e.ctx)
 	if err != nil {
 		return nil, err
 	}
-	client, err := kafkaclient.New(kafka.Brokers, kafka.Options)
+	client, err := env.Kafka.NewClient()
 	if err != nil {
 		return nil, err
 	}

@@ -115,16 +115,16 @@ func (c *setupFlags) database(e *env, files setup.Files) (setup.Database, error)
 }
 
 func (c *setupFlags) topics(e *env, set sources.Set) ([]topicResult, error) {
-	kafka, err := e.checkKafka(c.connFlags)
+	env, err := e.dialer(c.connFlags).CheckedEnv(e.ctx)
 	if err != nil {
 		return nil, err
 	}
 	specs := setup.OwnTopics(c.Namespace, set, cmp.Or(c.Partitions, c.partitions()), c.Replication)
 	var results []topics.Result
 	if c.DSN != "" {
-		results, err = republish.EnsureTopics(e.ctx, c.DSN, c.Namespace, kafka.Brokers, specs, kafka.Options...)
+		results, err = republish.EnsureTopics(e.ctx, env, specs)
 	} else {
-		results, err = topics.Ensure(e.ctx, kafka.Brokers, specs, kafka.Options...)
+		results, err = topics.Ensure(e.ctx, env.Kafka, specs)
 	}
 	if err != nil {
 		return nil, e.dialer(c.connFlags).KafkaError(err)

@@ -2,10 +2,7 @@ package main
 
 import (
 	"context"
-	"errors"
 	"time"
-
-	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/cmd/internal/services"
@@ -13,10 +10,8 @@ import (
 	"github.com/ebbline/ebb/debezium/monitor"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/ops/health"
-	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -55,41 +50,25 @@ func (c *monitorCmd) Run(e *env) error {
 	if err := c.resolveAddrs(true, services.TracingEnabled()); err != nil {
 		return err
 	}
-	kafka, err := e.checkKafka(c.connFlags)
-	if err != nil {
-		return err
-	}
 	lowerGCPercent()
-	w := c.withPool(c.connFlags)
-	cfg, err := w.serviceConfig(e.log).PoolConfig(4)
+	w := c.withSlot(c.withPool(c.connFlags))
+	conn := w.serviceConfig(e.log)
+	env, err := conn.OpenEnv(e.ctx, 4)
 	if err != nil {
 		return err
 	}
-	dbidentity.GuardNamespace(cfg, c.Namespace)
-	pool, err := pgxpool.NewWithConfig(e.ctx, cfg)
-	if err != nil {
-		return err
-	}
-	defer pool.Close()
-	if err := pingRejected(e.ctx, pool); err != nil {
-		return err
-	}
-	store, err := sagastore.Open(sagastore.Config{
-		Env: process.Env{Pool: pool, Namespace: c.Namespace, Logger: e.log}, Encoder: dial.NoEncoder{},
-	})
+	defer env.Pool.Close()
+	store, err := sagastore.Open(sagastore.Config{Env: env, Encoder: dial.NoEncoder{}})
 	if err != nil {
 		return err
 	}
 	var g lifecycle.Group
 	ops := lifecycle.NewOps()
-	ops.Check("postgres", func(ctx context.Context) error { return auth.ExplainPostgres(pool.Ping(ctx)) })
-	services.AddMonitor(&g, ops, store, pool, kafka, c.slot(c.connFlags), e.log)
-	watcher := &health.SourceWatcher{
-		Pool: pool, Sources: store.SourceFollower(), Namespace: c.Namespace, Slot: c.slot(c.connFlags), Ops: ops, Logger: e.log,
-	}
-	services.AddSourceWatcher(&g, watcher, &kafka)
-	g.Add("lag tracking", services.TrackLag(ops, pool, kafka))
-	if err := services.AddCanary(&g, ops, pool, kafka, e.log); err != nil {
+	ops.Check("postgres", func(ctx context.Context) error { return auth.ExplainPostgres(env.Pool.Ping(ctx)) })
+	services.AddMonitor(&g, ops, env, store)
+	services.AddSourceWatcher(&g, &health.SourceWatcher{Env: env, Sources: store.SourceFollower(), WatchTopics: true, Ops: ops})
+	g.Add("lag tracking", services.TrackLag(ops, env))
+	if err := services.AddCanary(&g, ops, env); err != nil {
 		return err
 	}
 	if c.Connect != "" {
@@ -98,36 +77,24 @@ func (c *monitorCmd) Run(e *env) error {
 			return err
 		}
 		w := monitor.NewConnector(monitor.ConnectorConfig{
-			Client: client, Pool: pool, Name: c.mainConnector(c.Namespace), Slot: c.slot(c.connFlags),
-			Rules: connector.Rules{FrozenAfter: c.Frozen}, Registerer: ops.Registry, Logger: e.log,
+			Env: env, Client: client, Name: c.mainConnector(c.Namespace), Rules: connector.Rules{FrozenAfter: c.Frozen}, Registerer: ops.Registry,
 		})
 		ops.Check(heartbeat.CheckConnector, func(context.Context) error { return w.Healthy() })
 		g.Add("connector", w.Run)
 		g.Add("source connectors", func(ctx context.Context) error {
 			return monitor.WatchSources(ctx, monitor.SourcesConfig{
-				Client: client, Load: store.Sources, Rules: connector.Rules{FrozenAfter: c.Frozen}, Ops: ops, Logger: e.log,
-				Main: c.relayConfig(c.slot(c.connFlags), kafka),
+				Env: env, Client: client, Load: store.Sources, Rules: connector.Rules{FrozenAfter: c.Frozen}, Ops: ops,
 			})
 		})
 	}
-	if err := services.AddRetention(&g, store, kafka, c.retentionConfig(pool, c.slot(c.connFlags), e.log), e.log); err != nil {
+	if err := services.AddRetention(&g, env, store, c.retentionConfig(env)); err != nil {
 		return err
 	}
-	if err := services.AddTraces(&g, c.serviceConfig(e.log), pool, kafka); err != nil {
+	if err := services.AddTraces(&g, env, conn); err != nil {
 		return err
 	}
 	if err := c.serveOps(e, &g, ops); err != nil {
 		return err
 	}
-	return e.runService(heartbeat.Monitor, c.DSN, &g, ops)
-}
-
-// pingRejected returns an error only if the database is rejected. The monitor reports other failures.
-func pingRejected(ctx context.Context, pool *pgxpool.Pool) error {
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
-	defer cancel()
-	if rejected, ok := errors.AsType[*dbidentity.RejectedError](pool.Ping(ctx)); ok {
-		return rejected
-	}
-	return nil
+	return e.runService(heartbeat.Monitor, env, &g, ops)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/reconcile"
 	"github.com/ebbline/ebb/saga/inbox"
@@ -52,15 +53,11 @@ func (c *reconcileCmd) Run(e *env) error {
 	if err := c.resolveAddrs(true, false); err != nil {
 		return err
 	}
-	kafka, err := e.checkKafka(c.connFlags)
+	env, err := e.dialer(c.withSlot(c.withPool(c.connFlags))).ConnectAll(e.ctx, 2)
 	if err != nil {
 		return err
 	}
-	pool, err := e.dialer(c.withPool(c.connFlags)).Pool(e.ctx, 2)
-	if err != nil {
-		return err
-	}
-	defer pool.Close()
+	defer env.Pool.Close()
 	var decoder inbox.Decoder
 	if len(c.Registry) > 0 {
 		registry, err := e.registryClient(c.connFlags)
@@ -75,14 +72,10 @@ func (c *reconcileCmd) Run(e *env) error {
 		if c.Every > 0 {
 			since = time.Now().Add(-window)
 		}
-		return reconcile.Run(ctx, reconcile.Config{
-			Pool: pool, Brokers: kafka.Brokers, KafkaOptions: kafka.Options, Slot: c.slot(c.connFlags),
-			DSN: c.DSN, Namespace: c.Namespace, Source: c.Source, Decoder: decoder,
-			Wait: c.Wait,
-		}, since)
+		return reconcile.Run(ctx, reconcile.Config{Env: env, Source: c.Source, Decoder: decoder, Wait: c.Wait}, since)
 	}
 	if c.Every > 0 {
-		return c.watch(e, compare, pool.Ping)
+		return c.watch(e, env, compare)
 	}
 	report, err := compare(e.ctx)
 	if err != nil {
@@ -152,14 +145,14 @@ func printReconcileReport(w io.Writer, c *reconcile.Report) {
 }
 
 // watch runs the comparison periodically.
-func (c *reconcileCmd) watch(e *env, compare func(context.Context) (*reconcile.Report, error), ping func(context.Context) error) error {
+func (c *reconcileCmd) watch(e *env, env process.Env, compare func(context.Context) (*reconcile.Report, error)) error {
 	var g lifecycle.Group
 	ops := lifecycle.NewOps()
-	ops.Check("postgres", ping)
+	ops.Check("postgres", env.Pool.Ping)
 	run := services.Reconciler(ops, c.Every, compare, e.log)
 	if err := c.serveOps(e, &g, ops); err != nil {
 		return err
 	}
 	g.Add("reconcile", run)
-	return e.runService("reconcile", c.DSN, &g, ops)
+	return e.runService("reconcile", env, &g, ops)
 }

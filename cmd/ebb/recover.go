@@ -18,6 +18,7 @@ import (
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/recovery"
 	"github.com/ebbline/ebb/ops/republish"
+	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/service"
 	"github.com/ebbline/ebb/sources"
 )
@@ -171,7 +172,7 @@ func (c *recoverCmd) connector(e *env) (*connector.Client, *recovery.Connector, 
 // session opens an operator session with its own application name, so that its connections are not
 // mistaken for a running service.
 func (c *recoverCmd) session(e *env) (*service.Session, error) {
-	w := c.connFlags
+	w := c.withSlot(c.connFlags)
 	w.app = "ebb-recover"
 	return e.dialer(w).Session(e.ctx, 4)
 }
@@ -182,17 +183,15 @@ func (c *recoverCmd) config(e *env, s *service.Session) (cfg recovery.Config, er
 		return cfg, err
 	}
 	cfg = recovery.Config{
-		Pool: s.Pool, Store: s.Store, Codec: s.Codec, Identity: c.serviceConfig(e.log).Identity(s.Kafka),
+		Pool: s.Pool, Store: s.Store, Codec: s.Codec, Identity: dbidentity.Config{Env: s.Env},
 		DryRun: c.DryRun, InFlight: c.InFlight, NothingLost: c.NothingLost, AcceptLoss: c.AcceptLoss, Takeover: c.Takeover,
 		Who: e.operator, Reason: c.Reason, Logger: e.log,
 		Stream: republish.Config{
-			Pool: s.Pool, Store: s.Store, Decoder: s.Codec, Sources: set, Since: c.Since,
+			Env: s.Env, Store: s.Store, Decoder: s.Codec, Sources: set, Since: c.Since,
 			Topics:    setup.OwnTopics(c.Namespace, set, c.partitions(), 0),
 			Decisions: republish.Decisions{Backfill: c.Backfill, Release: c.Release, SkipHeld: c.SkipHeld},
-			Relay:     c.relayConfig(c.Slot, s.Kafka),
 		},
 	}
-	cfg.Stream.Relay.Logger = e.log
 	return cfg, nil
 }
 

@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"log/slog"
 	"math/big"
 	"os"
 	"os/exec"
@@ -19,7 +18,6 @@ import (
 	"github.com/ebbline/ebb/embedded/kafkaserver"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/saga/dbidentity"
-	"github.com/ebbline/ebb/saga/service"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
@@ -48,7 +46,7 @@ func newRecoveryFixture(t *testing.T) *recoveryFixture {
 		status, _, stderr := ebb(t, args...)
 		require.Equal(t, exitOK, status, stderr)
 	}
-	guard, err := dbidentity.New(service.Config{DSN: dsn, Logger: slog.New(slog.DiscardHandler)}.Identity(service.Kafka{Brokers: brokers}))
+	guard, err := dbidentity.New(dbidentity.Config{Env: testkit.Env(testkit.Pool(t, dsn), brokers...)})
 	require.NoError(t, err)
 	require.NoError(t, guard.Verify(t.Context()))
 	guard.Close()

@@ -1,13 +1,9 @@
 package main
 
 import (
-	"github.com/jackc/pgx/v5/pgxpool"
-
 	"github.com/ebbline/ebb/cmd/internal/services"
-	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/service"
 	"github.com/ebbline/ebb/sources"
 )
@@ -23,49 +19,30 @@ func (c *relayCmd) Run(e *env) error {
 	if err := c.resolveAddrs(true, false); err != nil {
 		return err
 	}
-	c.Slot = c.slot(c.connFlags)
-	kafka, err := e.checkKafka(c.connFlags)
+	w := c.withSlot(c.withPool(c.connFlags))
+	w.app = "ebb-relay"
+	env, err := w.serviceConfig(e.log).OpenEnv(e.ctx, 2)
 	if err != nil {
 		return err
 	}
-	var g lifecycle.Group
-	ops := lifecycle.NewOps()
-	guard, err := services.ReadOnlyGuard(c.serviceConfig(e.log), kafka)
+	defer env.Pool.Close()
+	guard, err := services.ReadOnlyGuard(env)
 	if err != nil {
 		return err
 	}
 	defer guard.Close()
+	var g lifecycle.Group
+	ops := lifecycle.NewOps()
 	service.AddIdentityCheck(&g, ops, guard)
-	w := c.withPool(c.connFlags)
-	w.app = "ebb-relay"
-	poolConfig, err := w.serviceConfig(e.log).PoolConfig(2)
-	if err != nil {
-		return err
-	}
-	dbidentity.GuardNamespace(poolConfig, c.Namespace)
-	pool, err := pgxpool.NewWithConfig(e.ctx, poolConfig)
-	if err != nil {
-		return err
-	}
-	defer pool.Close()
-	// Exit before the first heartbeat, which would list this process in another installation.
-	if err := pingRejected(e.ctx, pool); err != nil {
-		return err
-	}
-	streams := services.RelayConfig{DSN: c.DSN, Slot: c.Slot, Pool: pool, Kafka: kafka, Guard: guard, Sources: c.Source}
-	streams.Follower = sources.NewFollower(pool, sources.FollowInterval, e.log)
-	if err := services.AddRelay(&g, ops, streams, e.log); err != nil {
+	streams := services.RelayConfig{Env: env, Guard: guard, Sources: c.Source}
+	streams.Follower = sources.NewFollower(env.Pool, sources.FollowInterval, env.Logger)
+	if err := services.AddRelay(&g, ops, streams); err != nil {
 		return err
 	}
 	if err := c.serveOps(e, &g, ops); err != nil {
 		return err
 	}
-	return e.runService(heartbeat.Relay(c.Source), c.DSN, &g, ops)
-}
-
-// relayConfig returns the configuration of the stream from Ebb's own database.
-func (w *connFlags) relayConfig(slot string, kafka service.Kafka) relay.Config {
-	return relay.Config{DSN: w.DSN, Namespace: w.Namespace, Slot: slot, Brokers: kafka.Brokers, KafkaOptions: kafka.Options}
+	return e.runService(heartbeat.Relay(c.Source), env, &g, ops)
 }
 
 func (relayCmd) Help() string {

@@ -4,13 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"strconv"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgxpool"
-
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/ops/retention"
 )
 
@@ -19,8 +17,8 @@ type retentionFlags struct {
 	Keep time.Duration `help:"Retention period for finished aggregates and their events, requests, responses and outbox rows. Expired aggregates cannot be compensated or replayed. A source file can extend it." default:"90d"`
 }
 
-func (k retentionFlags) retentionConfig(pool *pgxpool.Pool, slot string, log *slog.Logger) retention.Config {
-	return retention.Config{Pool: pool, Slot: slot, Keep: k.Keep, Logger: log}
+func (k retentionFlags) retentionConfig(env process.Env) retention.Config {
+	return retention.Config{Env: env, Keep: k.Keep}
 }
 
 type retentionCmd struct {
@@ -47,24 +45,12 @@ func (c *retentionCmd) Run(e *env) error {
 	if err := c.resolveAddrs(false, false); err != nil {
 		return err
 	}
-	pool, err := e.dialer(c.connFlags).Pool(e.ctx, 2)
+	env, err := e.dialer(c.withSlot(c.connFlags)).Connect(e.ctx, 2)
 	if err != nil {
 		return err
 	}
-	defer pool.Close()
-	cfg := c.retentionConfig(pool, c.slot(c.connFlags), e.log)
-	if len(c.Brokers) > 0 {
-		kafka, err := c.kafka()
-		if err != nil {
-			return err
-		}
-		if cfg.Kafka, err = kafka.Client(); err != nil {
-			return err
-		}
-		defer cfg.Kafka.Close()
-		cfg.Namespace = kafka.Namespace
-	}
-	cleaner, err := retention.New(cfg)
+	defer env.Pool.Close()
+	cleaner, err := retention.New(c.retentionConfig(env))
 	if err != nil {
 		return cmderr.Usage(err)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/saga/service"
 )
 
@@ -94,11 +95,11 @@ func (e *env) runWithSession(name string, w connFlags, v serverFlags, conns int3
 }
 
 // runService runs a service that opens its own connections.
-func (e *env) runService(name, dsn string, g *lifecycle.Group, ops *lifecycle.Ops) error {
-	if err := service.CheckSchema(e.ctx, dsn); err != nil {
+func (e *env) runService(name string, env process.Env, g *lifecycle.Group, ops *lifecycle.Ops) error {
+	if err := service.CheckSchema(e.ctx, env.DSN); err != nil {
 		return err
 	}
-	return e.service(name, connFlags{DSN: dsn}, serverFlags{}).RunGroup(e.ctx, g, ops)
+	return e.service(name, connFlags{}, serverFlags{}).RunGroup(e.ctx, env, g, ops)
 }
 
 // listen adds an HTTP server to the group. name is the flag that sets its address.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"os"
 	"strconv"
 	"strings"
@@ -15,7 +14,7 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/cmd/internal/setup"
-	"github.com/ebbline/ebb/internal/process"
+	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/ops/provision"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/saga/service"
@@ -100,24 +99,18 @@ func (e *env) openProvisioner(w connFlags, slot slotFlag) (cfg provision.Config,
 	if err := w.resolveAddrs(true, false); err != nil {
 		return cfg, nil, err
 	}
-	kafka, err := e.checkKafka(w)
+	env, err := e.dialer(slot.withSlot(w)).ConnectAll(e.ctx, 4)
 	if err != nil {
 		return cfg, nil, err
 	}
-	pool, err := e.dialer(w).Pool(e.ctx, 4)
-	if err != nil {
-		return cfg, nil, err
-	}
-	cfg = provision.Config{DSN: w.DSN, Pool: pool, Slot: slot.slot(w), Brokers: kafka.Brokers, KafkaOptions: kafka.Options}
-	cfg.Namespace, cfg.Partitions = w.Namespace, w.partitions()
+	pool := env.Pool
+	cfg = provision.Config{Env: env, Partitions: w.partitions()}
 	err = service.CheckDatabase(e.ctx, pool, []string{"ebb.sources"})
 	if err == nil {
-		err = services.IdentityCheck(w.serviceConfig(slog.New(slog.DiscardHandler)), kafka)(e.ctx)
+		err = services.IdentityCheck(env)(e.ctx)
 	}
 	if err == nil {
-		cfg.Store, err = sagastore.Open(sagastore.Config{
-			Env: process.Env{Pool: pool, Namespace: w.Namespace, Logger: e.log}, Encoder: dial.NoEncoder{}, Watermark: kafka.Watermark,
-		})
+		cfg.Store, err = service.OpenStore(env, dial.NoEncoder{}, keyring.Keyring{})
 	}
 	if err != nil {
 		pool.Close()
@@ -135,7 +128,9 @@ func (e *env) openProvisionerIfRunning(w connFlags, slot slotFlag) (provision.Co
 	}
 	if w.DSN == "" && (r.DSN == "" || r.Exited()) {
 		w.runFile, w.Namespace = r, cmp.Or(w.Namespace, r.Namespace)
-		return provision.Config{Namespace: w.Namespace, Slot: slot.slot(w)}, func() {}, nil
+		w.Brokers = nil
+		env, err := e.dialer(slot.withSlot(w)).Env()
+		return provision.Config{Env: env}, func() {}, err
 	}
 	return e.openProvisioner(w, slot)
 }

@@ -38,22 +38,20 @@ func (c *statusFlags) open(e *env) (*dial.Reader, inspect.StatusConfig, error) {
 	if err := c.resolveAddrs(false, false); err != nil {
 		return nil, inspect.StatusConfig{}, err
 	}
-	r, err := e.openReader(c.connFlags)
+	r, err := e.dialer(c.withSlot(c.connFlags)).Reader(e.ctx)
 	if err != nil {
 		return nil, inspect.StatusConfig{}, err
 	}
 	cfg := inspectConfig(r.Pool, r.Store)
-	cfg.Slot = c.slot(c.connFlags)
+	cfg.Slot = r.Slot
 	if len(c.Brokers) > 0 {
-		kafka, err := c.kafka()
-		if err == nil {
-			r.Kafka, err = kafka.Client()
-		}
+		r.KafkaClient, err = r.Kafka.NewMetadataClient()
 		if err != nil {
 			r.Close()
 			return nil, cfg, err
 		}
-		cfg.Kafka, cfg.Identity = r.Kafka, services.IdentityCheck(c.serviceConfig(nil), kafka)
+		cfg.Kafka = r.KafkaClient
+		cfg.Identity = services.IdentityCheck(r.Env)
 	}
 	return r, cfg, nil
 }

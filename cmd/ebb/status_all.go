@@ -87,18 +87,16 @@ func (c *statusCmd) config(e *env) (doctor.Config, error) {
 			return doctor.Config{}, err
 		}
 	}
+	env, err := e.dialer(c.withSlot(c.connFlags)).Env()
+	if err != nil {
+		return doctor.Config{}, err
+	}
 	cfg := doctor.Config{
-		DSN: c.DSN, Slot: c.slot(c.connFlags), Tables: []string{cdc.OwnOutbox}, CDCRole: c.CDCRole, Brokers: c.Brokers,
-		Namespace: c.Namespace, Sources: set, Topics: setup.Retentions(c.Namespace, set),
+		Env: env, Tables: []string{cdc.OwnOutbox}, CDCRole: c.CDCRole, Sources: set, Topics: setup.Retentions(c.Namespace, set),
 		Connect: c.Connect, Connector: c.mainConnector(c.Namespace),
 	}
-	at, err := c.kafka()
-	if err != nil {
-		return cfg, err
-	}
-	cfg.KafkaOptions = at.Options
 	if c.DSN != "" && len(c.Brokers) > 0 {
-		cfg.Identity = services.IdentityCheck(c.serviceConfig(nil), at)
+		cfg.Identity = services.IdentityCheck(env)
 	}
 	if !c.embedded.registry {
 		if cfg.Registry, err = auth.Registry(c.Registry, os.LookupEnv); err != nil {

@@ -185,6 +185,7 @@ func listen(ctx context.Context, addr, fallback, flag string) (net.Listener, err
 // or a component fails.
 func (c *upCmd) serve(e *env, servers *infra.Servers, set []*config.Spec, listeners services.Listeners, gate *signin.Gate) error {
 	conn := embeddedConn(servers)
+	conn.slotName = servers.RunFile.Slot
 	s, err := e.openSession(e.ctx, c.withPool(conn), 24)
 	if err != nil {
 		return err
@@ -192,7 +193,7 @@ func (c *upCmd) serve(e *env, servers *infra.Servers, set []*config.Spec, listen
 	defer s.Close()
 	all := services.AllInOne{
 		Conn: conn.serviceConfig(e.log), Servers: servers, Listeners: listeners, Gate: gate, Hosts: c.Hosts, Grace: c.Grace, Batch: c.Batch,
-		Destinations: set, Dir: c.Destinations, Retention: c.retentionFlags.retentionConfig(s.Pool, servers.RunFile.Slot, e.log),
+		Destinations: set, Dir: c.Destinations, Retention: c.retentionFlags.retentionConfig(s.Env),
 		SourceDir: c.Sources, Partitions: c.Partitions, MemoryBudget: c.MemoryBudget.bytes(),
 		Simulator: simulatorConfig(e, cmp.Or(c.Ledger, filepath.Join(c.Data, "simulator.ledger")), c.Quiet, c.Sync),
 	}
@@ -203,7 +204,7 @@ func (c *upCmd) serve(e *env, servers *infra.Servers, set []*config.Spec, listen
 		e.log.Info("starting", "console", servers.RunFile.HTTP, "ops", servers.RunFile.Ops,
 			"simulator", servers.RunFile.Simulator, "addresses", runfile.Path(c.Data))
 		c.addDemo(e, g, servers)
-		err := e.runService(heartbeat.AllInOne, servers.RunFile.DSN, g, ops)
+		err := e.runService(heartbeat.AllInOne, s.Env, g, ops)
 		c.printOpenSagas(e, s)
 		return err
 	})

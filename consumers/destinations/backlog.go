@@ -8,10 +8,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
 )
@@ -19,10 +18,8 @@ import (
 // Backlog is a Prometheus collector that reports pending work, per destination and in total, on
 // every scrape. It does not require a running consumer.
 type Backlog struct {
+	process.Env
 	Store *sagastore.Store
-	// Brokers and KafkaOptions configure the Kafka client.
-	Brokers      []string
-	KafkaOptions []kgo.Opt
 }
 
 var (
@@ -104,7 +101,7 @@ func (b Backlog) collectUnread(ctx context.Context, all history, gauge func(desc
 	if err != nil {
 		return
 	}
-	client, err := kafkaclient.New(b.Brokers, b.KafkaOptions)
+	client, err := b.Kafka.NewClient()
 	if err != nil {
 		return
 	}

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"sync"
 	"time"
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/internal/loop"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -41,11 +41,11 @@ type Runner struct {
 	mu      sync.Mutex
 	running map[string]*running
 	all     sync.WaitGroup
-	reads   loop.Failure
 }
 
 // Config configures a Runner.
 type Config struct {
+	process.Env
 	// Versions supplies the registered versions. Required.
 	Versions Versions
 	// Only restricts the Runner to one destination, including its other names across renames. Empty
@@ -56,8 +56,6 @@ type Config struct {
 	// immediately, while the previous invocation may still have calls in flight. If it returns for
 	// any other reason, it is restarted after a delay. Required.
 	Run func(ctx context.Context, d Destination) error
-	// Logger receives operational messages. Nil disables logging.
-	Logger *slog.Logger
 }
 
 // running tracks a destination's goroutine. It is guarded by Runner.mu.
@@ -75,24 +73,20 @@ func (d *running) runs(v *sagastore.Version) bool {
 
 // New returns a Runner.
 func New(cfg Config) *Runner {
-	if cfg.Logger == nil {
-		cfg.Logger = slog.New(slog.DiscardHandler)
-	}
 	return &Runner{cfg: cfg, running: map[string]*running{}}
 }
 
 // Run runs all destinations until ctx is canceled, waits for them to exit, and returns nil.
 func (r *Runner) Run(ctx context.Context) error {
-	for {
-		versions, err := r.cfg.Versions.Versions(ctx)
-		r.reads.Observe(ctx, r.cfg.Logger, err, "failed to load destinations")
-		if err == nil {
-			r.update(ctx, sagastore.Latest(versions))
+	polls := loop.Loop{Name: "load destinations", Interval: pollInterval, Timeout: time.Minute, Logger: r.cfg.Logger}
+	polls.Run(ctx, func(turn context.Context) error {
+		versions, err := r.cfg.Versions.Versions(turn)
+		if err != nil {
+			return err
 		}
-		if !sleep.For(ctx, pollInterval) {
-			break
-		}
-	}
+		r.update(ctx, sagastore.Latest(versions))
+		return nil
+	})
 	r.all.Wait()
 	return nil
 }

@@ -13,13 +13,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// process watches a directory and runs all destinations.
-type process struct {
+// watcher watches a directory and runs all destinations.
+type watcher struct {
 	t     *testing.T
 	dir   string
 	logs  *testkit.Log
@@ -37,17 +38,17 @@ func (noEncoder) Encode(context.Context, schemas.Event) ([]byte, error) {
 	return nil, errors.New("unexpected Encode call")
 }
 
-func start(t *testing.T, names ...string) *process {
+func start(t *testing.T, names ...string) *watcher {
 	t.Helper()
 	dsn := testkit.DB(t, sagastore.Migrate, testkit.OrderSource)
 	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(testkit.Pool(t, dsn)), Encoder: noEncoder{}})
 	require.NoError(t, err)
-	p := &process{t: t, dir: t.TempDir(), logs: &testkit.Log{}, store: store, now: map[string]string{}}
+	p := &watcher{t: t, dir: t.TempDir(), logs: &testkit.Log{}, store: store, now: map[string]string{}}
 	for _, name := range names {
 		p.save(name, 0)
 	}
 	log := slog.New(slog.NewTextHandler(p.logs, nil))
-	p.runs = New(Config{Versions: store, Run: p.run, Logger: log})
+	p.runs = New(Config{Env: process.Env{Logger: log}, Versions: store, Run: p.run})
 	dir := NewDir(DirConfig{Dir: p.dir, Store: store, Worker: t.Name(), Logger: log})
 	ctx, stop := context.WithCancel(t.Context())
 	var both sync.WaitGroup
@@ -60,7 +61,7 @@ func start(t *testing.T, names ...string) *process {
 	return p
 }
 
-func (p *process) run(ctx context.Context, d Destination) error {
+func (p *watcher) run(ctx context.Context, d Destination) error {
 	what := fmt.Sprintf("%s %d %t", d.File.BaseURL, d.Version, d.Removed)
 	p.mu.Lock()
 	p.now[d.File.Name] = what
@@ -78,14 +79,14 @@ func (p *process) run(ctx context.Context, d Destination) error {
 	return nil
 }
 
-func (p *process) save(name string, n int) {
+func (p *watcher) save(name string, n int) {
 	p.t.Helper()
 	f := file(p.t, name, n)
 	require.NoError(p.t, os.WriteFile(filepath.Join(p.dir, f.Path), f.Data, 0o600))
 }
 
 // eventually waits until the named destination is in the wanted state.
-func (p *process) eventually(name, want string) {
+func (p *watcher) eventually(name, want string) {
 	p.t.Helper()
 	testkit.Eventually(p.t, func() (bool, string) {
 		p.mu.Lock()
@@ -94,7 +95,7 @@ func (p *process) eventually(name, want string) {
 	})
 }
 
-func (p *process) logged(text string) {
+func (p *watcher) logged(text string) {
 	p.t.Helper()
 	testkit.Eventually(p.t, func() (bool, string) { return strings.Contains(p.logs.String(), text), p.logs.String() })
 }

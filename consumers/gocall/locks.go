@@ -10,7 +10,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/process"
 )
 
 // ErrRunning is returned by Acquire while a call with the same key is running in any process.
@@ -48,19 +50,16 @@ type Locks struct {
 }
 
 // NewLocks returns Locks that connect on first use. The caller must call Close.
-func NewLocks(dsn string) *Locks {
-	l := &Locks{dsn: dsn, running: map[string]bool{}, idle: map[string]time.Time{}, closing: make(chan struct{})}
-	go func() {
-		tick := time.NewTicker(relockInterval)
-		defer tick.Stop()
-		for closing := l.closing; l.maintain(); {
-			select {
-			case <-tick.C:
-			case <-closing:
-				closing = nil
-			}
+func NewLocks(env process.Env) *Locks {
+	l := &Locks{dsn: env.DSN, running: map[string]bool{}, idle: map[string]time.Time{}, closing: make(chan struct{}, 1)}
+	ctx, stop := context.WithCancel(context.Background())
+	checks := loop.Loop{Name: "keep handler locks", Interval: relockInterval, Timeout: queryTimeout, Wake: l.closing, Logger: env.Logger}
+	go checks.Run(ctx, func(context.Context) error {
+		if !l.maintain() {
+			stop()
 		}
-	}()
+		return nil // Acquire reports a lost connection
+	})
 	return l
 }
 
@@ -69,7 +68,7 @@ func (l *Locks) Close() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.closed = true
-	close(l.closing)
+	l.closing <- struct{}{}
 }
 
 // Acquire locks key until release is called. It returns ErrRunning if the key is already locked.

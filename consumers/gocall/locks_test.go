@@ -16,7 +16,10 @@ func TestMain(m *testing.M) { testkit.Main(m) }
 func TestLocks_HeldUntilAbandonedCallReturns(t *testing.T) {
 	dsn := testkit.DB(t)
 	db := testkit.Pool(t, dsn)
-	own, other := NewLocks(dsn), NewLocks(dsn)
+	env := testkit.Env(nil)
+	env.DSN = dsn
+	own := NewLocks(env)
+	other := NewLocks(env)
 	defer other.Close()
 	ctx, shutdown := context.WithCancel(t.Context())
 	defer shutdown()

@@ -17,7 +17,7 @@ import (
 
 // addHandlers sets up the state that the handlers of this process share.
 func (h *host) addHandlers(g *lifecycle.Group) {
-	h.locks = gocall.NewLocks(h.session.Pool.Config().ConnString())
+	h.locks = gocall.NewLocks(h.session.Env)
 	stopping, stop := context.WithCancel(context.Background())
 	h.stopping = stopping
 	h.session.OnClose(h.locks.Close)

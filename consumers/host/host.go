@@ -66,7 +66,7 @@ func Add(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session, p *worker.P
 		g.Add("destination files", s.Ready(dir.Run))
 	}
 	h := &host{Config: cfg, session: s, process: p, ops: ops, log: log}
-	runner := destinations.New(destinations.Config{Versions: s.Store, Only: cfg.Only, Logger: log, Run: h.consume})
+	runner := destinations.New(destinations.Config{Env: s.Env, Versions: s.Store, Only: cfg.Only, Run: h.consume})
 	ops.Check("destinations", func(context.Context) error { return runner.Err() })
 	if len(cfg.Handlers) > 0 {
 		h.addHandlers(g)

@@ -5,19 +5,16 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"log/slog"
 	"sync"
 	"time"
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/internal/kafkaclient"
-	"github.com/ebbline/ebb/internal/names"
-	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/internal/loop"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/producer/outbox"
 	"github.com/ebbline/ebb/schemas"
@@ -29,23 +26,17 @@ const (
 	canaryType      = "Canary"
 )
 
-// CanaryConfig configures a Canary. All fields except KafkaOptions, Every and Late are required.
+// CanaryConfig configures a Canary. The canary's topic must exist.
 type CanaryConfig struct {
-	Pool *pgxpool.Pool
+	process.Env
 	// Table is the outbox for canary events.
 	Table outbox.Table
-	// Brokers are the seed brokers. The topic must exist.
-	Brokers []string
-	// KafkaOptions are additional client options, such as TLS and SASL.
-	KafkaOptions []kgo.Opt
-	Namespace    names.Namespace
 	// Interval is the interval between events. Defaults to 10 seconds.
 	Interval time.Duration
 	// MaxLatency is how long an event may be in flight before the canary is unhealthy. Defaults to 1
 	// minute.
 	MaxLatency time.Duration
 	Registerer prometheus.Registerer
-	Logger     *slog.Logger
 }
 
 // Canary writes test events to an outbox and measures their latency to Kafka. Use NewCanary to
@@ -68,7 +59,7 @@ func NewCanary(cfg CanaryConfig) (*Canary, error) {
 	cfg.Interval, cfg.MaxLatency = cmp.Or(cfg.Interval, 10*time.Second), cmp.Or(cfg.MaxLatency, time.Minute)
 	// Consume from the start of the topic, which is small. By the time the client fetched the end
 	// offset, it could already be past the first event.
-	client, err := kafkaclient.New(cfg.Brokers, cfg.KafkaOptions,
+	client, err := cfg.Kafka.NewClient(
 		kgo.ConsumeTopics(cfg.Namespace.Topic(CanaryAggregate)), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 	)
 	if err != nil {
@@ -89,14 +80,9 @@ func (c *Canary) Run(ctx context.Context) error {
 	var receiving sync.WaitGroup
 	receiving.Go(func() { c.receive(ctx) })
 	defer receiving.Wait()
-	for {
-		if err := c.send(ctx); err != nil && ctx.Err() == nil {
-			c.cfg.Logger.WarnContext(ctx, "canary: failed to write event", "error", err)
-		}
-		if !sleep.For(ctx, c.cfg.Interval) {
-			return nil
-		}
-	}
+	sends := loop.Loop{Name: "write a canary event", Interval: c.cfg.Interval, Timeout: time.Minute, LogOnly: true, Logger: c.cfg.Logger}
+	sends.Run(ctx, c.send)
+	return nil
 }
 
 // Healthy returns an error if events are overdue or were altered in transit.

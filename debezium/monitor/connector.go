@@ -4,31 +4,33 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/ebbline/ebb/debezium/connector"
-	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/internal/loop"
+	"github.com/ebbline/ebb/internal/process"
 )
 
 // ConnectorConfig configures a Connector. All fields are required, but zero fields in Rules use
 // their defaults.
 type ConnectorConfig struct {
+	process.Env
 	Client     *connector.Client
-	Pool       Querier
-	Name, Slot string // connector name and its replication slot
+	Name       string // of the connector that reads Slot
 	Rules      connector.Rules
 	Registerer prometheus.Registerer
-	Logger     *slog.Logger
 }
 
 // Connector monitors the Debezium connector and restarts it as directed by a connector.Watchdog.
 // Use NewConnector to create one.
 type Connector struct {
-	cfg      ConnectorConfig
+	cfg ConnectorConfig
+	// db and slot locate the connector's replication slot, which may be a source's.
+	db       Querier
+	slot     string
 	watchdog *connector.Watchdog
 	restarts prometheus.Counter
 	// guard, if set, runs before the watchdog and preempts it by returning an error.
@@ -52,7 +54,8 @@ func NewConnector(cfg ConnectorConfig) *Connector {
 
 func newConnector(cfg ConnectorConfig, restarts prometheus.Counter) *Connector {
 	return &Connector{
-		cfg: cfg, watchdog: connector.NewWatchdog(cfg.Rules), restarts: restarts, err: errors.New("connector has not been checked yet"),
+		cfg: cfg, db: cfg.Pool, slot: cfg.Slot, watchdog: connector.NewWatchdog(cfg.Rules), restarts: restarts,
+		err: errors.New("connector has not been checked yet"),
 	}
 }
 
@@ -60,12 +63,21 @@ const pollInterval = 5 * time.Second
 
 // Run monitors the connector until ctx is canceled.
 func (w *Connector) Run(ctx context.Context) error {
-	for {
-		w.check(ctx)
-		if !sleep.For(ctx, pollInterval) {
-			return nil
-		}
+	w.poll(ctx, pollInterval)
+	return nil
+}
+
+func (w *Connector) poll(ctx context.Context, interval time.Duration) {
+	polls := loop.Loop{
+		Name:     "check connector",
+		Interval: interval,
+		Timeout:  30 * time.Second, // a worker that cannot reach Kafka may hang
+		Logger:   w.cfg.Logger,
 	}
+	polls.Run(ctx, func(ctx context.Context) error {
+		w.check(ctx)
+		return nil // the state of the connector is not a failure of the loop
+	})
 }
 
 // Healthy returns an error if the connector is stalled or not running. If a restart will not help,
@@ -76,12 +88,10 @@ func (w *Connector) Healthy() error {
 	return w.err
 }
 
-// check runs act once and logs any change in state.
+// check runs reconcile once and logs any change in state.
 func (w *Connector) check(ctx context.Context) {
-	bounded, cancel := context.WithTimeout(ctx, 30*time.Second) // a worker that cannot reach Kafka may hang
-	defer cancel()
-	action, err := w.reconcile(bounded)
-	if ctx.Err() != nil {
+	action, err := w.reconcile(ctx)
+	if errors.Is(ctx.Err(), context.Canceled) {
 		return
 	}
 	w.mu.Lock()
@@ -112,7 +122,7 @@ func (w *Connector) reconcile(ctx context.Context) (connector.Action, error) {
 		}
 	}
 	o := connector.Observation{At: time.Now(), Status: status}
-	if s, err := Read(ctx, w.cfg.Pool, w.cfg.Slot); err == nil { // Monitor reports read errors
+	if s, err := Read(ctx, w.db, w.slot); err == nil { // Monitor reports read errors
 		o.Slot = connector.Slot{Confirmed: s.Confirmed, Current: s.Current, Lost: s.Lost()}
 	}
 	d := w.watchdog.Observe(o)

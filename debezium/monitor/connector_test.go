@@ -39,9 +39,12 @@ func TestConnector_HoldsAfterRepeatedFailures(t *testing.T) {
 	before := fake.Called(restart)
 
 	logs := &testkit.Log{}
+	env := testkit.Env(pool)
+	env.Slot = slot
+	env.Logger = slog.New(slog.NewTextHandler(logs, nil))
 	w := NewConnector(ConnectorConfig{
-		Client: client, Pool: pool, Name: names.Default.Connector(), Slot: slot, Rules: connector.Rules{Backoff: time.Millisecond},
-		Registerer: prometheus.NewRegistry(), Logger: slog.New(slog.NewTextHandler(logs, nil)),
+		Env: env, Client: client, Name: names.Default.Connector(), Rules: connector.Rules{Backoff: time.Millisecond},
+		Registerer: prometheus.NewRegistry(),
 	})
 	says := func(want string) {
 		testkit.Eventually(t, func() (bool, string) {

@@ -12,24 +12,21 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/ebbline/ebb/internal/loop"
-	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/internal/process"
 )
 
-// Config configures a Monitor. All fields except Every are required.
+// Config configures a Monitor. All fields except Interval are required.
 type Config struct {
-	Pool Querier
-	Slot string
+	process.Env
 	// Interval is the polling interval. Defaults to 10 seconds.
 	Interval   time.Duration
 	Registerer prometheus.Registerer
-	Logger     *slog.Logger
 }
 
 // Monitor monitors a single replication slot. Use New to create one.
 type Monitor struct {
 	cfg     Config
 	tracker progressTracker
-	failure loop.Failure
 
 	lag, timeToLoss prometheus.Gauge
 
@@ -59,12 +56,11 @@ func gauge(r prometheus.Registerer, name, help string) prometheus.Gauge {
 
 // Run polls the slot until ctx is canceled.
 func (w *Monitor) Run(ctx context.Context) error {
-	for {
-		w.check(ctx)
-		if !sleep.For(ctx, w.cfg.Interval) {
-			return nil
-		}
+	polls := loop.Loop{
+		Name: "read slot", Interval: w.cfg.Interval, Timeout: max(w.cfg.Interval, 5*time.Second), Logger: w.cfg.Logger.With("slot", w.cfg.Slot),
 	}
+	polls.Run(ctx, w.check)
+	return nil
 }
 
 // Healthy returns an error if the slot cannot be queried or has a fatal problem.
@@ -82,12 +78,8 @@ func (w *Monitor) Healthy() error {
 	return nil
 }
 
-func (w *Monitor) check(ctx context.Context) {
-	// An unresponsive server must not block the monitor.
-	bounded, cancel := context.WithTimeout(ctx, max(w.cfg.Interval, 5*time.Second))
-	defer cancel()
-	s, err := Read(bounded, w.cfg.Pool, w.cfg.Slot)
-	w.failure.Observe(ctx, w.cfg.Logger, err, "monitor: failed to read slot", "slot", w.cfg.Slot)
+func (w *Monitor) check(ctx context.Context) error {
+	s, err := Read(ctx, w.cfg.Pool, w.cfg.Slot)
 	var problems []Problem
 	if err == nil {
 		p := w.tracker.observe(s, time.Now())
@@ -100,6 +92,7 @@ func (w *Monitor) check(ctx context.Context) {
 		}
 	}
 	w.report(ctx, problems, err)
+	return err
 }
 
 // report stores the result of a poll and logs new and resolved problems.

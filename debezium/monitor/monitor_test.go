@@ -96,7 +96,9 @@ func newPath(t *testing.T) path {
 	slot := testkit.Name(t, "slot")
 	_, err = cdc.Setup(t.Context(), conn.Conn(), cdc.Config{Publication: "pub", Slot: slot, Tables: []string{"o.outbox"}})
 	require.NoError(t, err)
-	p.cfg = relay.Config{DSN: dsn, Slot: slot, Publication: "pub", Brokers: p.brokers, Logger: slog.New(slog.DiscardHandler)}
+	env := testkit.Env(p.pool, p.brokers...)
+	env.Slot = slot
+	p.cfg = relay.Config{Env: env, Publication: "pub"}
 	return p
 }
 
@@ -114,10 +116,11 @@ func start(t *testing.T, run func(ctx context.Context) error) {
 
 func (p path) canary(t *testing.T, every time.Duration, options ...kgo.Opt) *monitor.Canary {
 	t.Helper()
+	env := p.cfg.Env
+	env.Kafka.Options = options
 	c, err := monitor.NewCanary(monitor.CanaryConfig{
-		Pool: p.pool, Table: outbox.Table{Schema: "o", Name: "outbox"}, Brokers: p.brokers,
-		KafkaOptions: options, Interval: every, MaxLatency: time.Millisecond,
-		Registerer: prometheus.NewRegistry(), Logger: slog.New(slog.DiscardHandler),
+		Env: env, Table: outbox.Table{Schema: "o", Name: "outbox"}, Interval: every, MaxLatency: time.Millisecond,
+		Registerer: prometheus.NewRegistry(),
 	})
 	require.NoError(t, err)
 	start(t, c.Run)
@@ -194,9 +197,10 @@ func TestMonitor_ToleratesStartingReader(t *testing.T) {
 	exec(t, pool, "SELECT pg_create_logical_replication_slot($1, 'pgoutput')", name)
 	watch := func(every time.Duration) *testkit.Log {
 		logs := &testkit.Log{}
-		g := monitor.New(monitor.Config{
-			Pool: pool, Slot: name, Interval: every, Registerer: prometheus.NewRegistry(), Logger: slog.New(slog.NewTextHandler(logs, nil)),
-		})
+		env := testkit.Env(pool)
+		env.Slot = name
+		env.Logger = slog.New(slog.NewTextHandler(logs, nil))
+		g := monitor.New(monitor.Config{Env: env, Interval: every, Registerer: prometheus.NewRegistry()})
 		start(t, g.Run)
 		testkit.Eventually(t, func() (bool, string) { return g.Healthy() == nil, fmt.Sprint(g.Healthy()) })
 		return logs

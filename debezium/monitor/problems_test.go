@@ -10,6 +10,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/process"
 )
 
 // healthySlot returns a healthy slot.
@@ -126,7 +128,8 @@ func TestProgress_TimeToLoss(t *testing.T) {
 func TestMonitor_LogsProblemTransitions(t *testing.T) {
 	t.Parallel()
 	var log bytes.Buffer
-	g := New(Config{Slot: "s", Registerer: prometheus.NewRegistry(), Logger: slog.New(slog.NewTextHandler(&log, nil))})
+	env := process.Env{Slot: "s", Logger: slog.New(slog.NewTextHandler(&log, nil))}
+	g := New(Config{Env: env, Registerer: prometheus.NewRegistry()})
 	lost := healthySlot()
 	lost.Status = "lost"
 	logFor := func(s Slot) string {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"sync"
 	"time"
 
@@ -18,24 +17,22 @@ import (
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/pgsession"
-	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/sources"
 )
 
 // SourcesConfig configures [WatchSources].
 type SourcesConfig struct {
+	process.Env
 	Client *connector.Client
 	// Load returns the registered sources.
-	Load func(context.Context) (sources.Set, error)
-	// Main has the DSN and slot of Ebb's own database, and the Kafka settings.
-	Main  relay.Config
+	Load  func(context.Context) (sources.Set, error)
 	Rules connector.Rules
 	// Interval is the polling interval. Defaults to 5 seconds.
 	Interval time.Duration
 	// Ops receives the metrics, and one readiness check per connector.
-	Ops    *lifecycle.Ops
-	Logger *slog.Logger
+	Ops *lifecycle.Ops
 }
 
 // SourceCheck returns the name of the readiness check for a source's connector.
@@ -53,12 +50,11 @@ func WatchSources(ctx context.Context, cfg SourcesConfig) error {
 	}, []string{"source"})
 	cfg.Ops.Registry.MustRegister(restarts)
 	running := map[string]*sourceWatch{}
-	var failure loop.Failure
-	for ok := true; ok; ok = sleep.For(ctx, cfg.Interval) {
-		set, err := cfg.Load(ctx)
-		failure.Observe(ctx, cfg.Logger, err, "monitor: failed to read sources")
+	polls := loop.Loop{Name: "read sources", Interval: cfg.Interval, Timeout: 30 * time.Second, Logger: cfg.Logger}
+	polls.Run(ctx, func(turn context.Context) error {
+		set, err := cfg.Load(turn)
 		if err != nil {
-			continue
+			return err
 		}
 		for name, w := range running {
 			if set.Get(name).Number != w.source.Number {
@@ -71,7 +67,8 @@ func WatchSources(ctx context.Context, cfg SourcesConfig) error {
 				running[v.Aggregate] = watchSource(ctx, cfg, v, restarts.WithLabelValues(v.Aggregate))
 			}
 		}
-	}
+		return nil
+	})
 	for _, w := range running {
 		w.stop()
 	}
@@ -82,7 +79,6 @@ func WatchSources(ctx context.Context, cfg SourcesConfig) error {
 type sourceWatch struct {
 	*Connector
 	source *sources.Version
-	main   relay.Config
 	stop   func()
 
 	dsn     string // of pool
@@ -91,20 +87,19 @@ type sourceWatch struct {
 }
 
 func watchSource(ctx context.Context, cfg SourcesConfig, v *sources.Version, restarts prometheus.Counter) *sourceWatch {
-	stream := v.Stream(cfg.Main.Slot)
+	stream := v.Stream(cfg.Slot)
 	cfg.Rules.Source = v.Aggregate
-	w := &sourceWatch{source: v, main: cfg.Main, Connector: newConnector(ConnectorConfig{
-		Client: cfg.Client, Name: stream.Connector, Slot: stream.Slot, Rules: cfg.Rules, Logger: cfg.Logger.With("source", v.Aggregate),
+	w := &sourceWatch{source: v, Connector: newConnector(ConnectorConfig{
+		Env: cfg.WithLogAttrs("source", v.Aggregate), Client: cfg.Client, Name: stream.Connector, Rules: cfg.Rules,
 	}, restarts)}
+	w.slot = stream.Slot
 	w.guard, w.audit = w.verify, w.checkOptions
 	cfg.Ops.Check(SourceCheck(v.Aggregate), func(context.Context) error { return w.Healthy() })
 	ctx, cancel := context.WithCancel(ctx)
 	var done sync.WaitGroup
 	done.Go(func() {
 		defer w.close()
-		for ok := true; ok; ok = sleep.For(ctx, cfg.Interval) {
-			w.check(ctx)
-		}
+		w.poll(ctx, cfg.Interval)
 	})
 	w.stop = func() {
 		cancel()
@@ -116,7 +111,7 @@ func watchSource(ctx context.Context, cfg SourcesConfig, v *sources.Version, res
 
 // open opens the connections. It resolves the DSN each time, because a file may have changed.
 func (w *sourceWatch) open(ctx context.Context) error {
-	dsn, err := w.source.Outbox.DSN(w.main.DSN)
+	dsn, err := w.source.Outbox.DSN(w.cfg.DSN)
 	if err != nil || dsn == w.dsn {
 		return err
 	}
@@ -125,10 +120,11 @@ func (w *sourceWatch) open(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("outbox.database: %w", err)
 	}
-	witness, err := relay.NewWitness(relay.Config{
-		Namespace: w.main.Namespace,
-		Slot:      w.cfg.Slot, Source: w.source.Spec, Brokers: w.main.Brokers, KafkaOptions: w.main.KafkaOptions, StateTopic: w.main.StateTopic,
-	})
+	stream, err := relay.Config{Env: w.cfg.Env}.ForSource(w.source.Spec)
+	if err != nil {
+		return err
+	}
+	witness, err := relay.NewWitness(stream)
 	if err != nil {
 		return err
 	}
@@ -136,7 +132,9 @@ func (w *sourceWatch) open(ctx context.Context) error {
 		witness.Close()
 		return err
 	}
-	w.dsn, w.witness, w.cfg.Pool = dsn, witness, w.pool
+	w.dsn = dsn
+	w.witness = witness
+	w.db = w.pool
 	return nil
 }
 
@@ -180,7 +178,7 @@ func (w *sourceWatch) checkOptions(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	want, err := connector.Config{Namespace: w.main.Namespace, Slot: w.main.Slot}.ForSource(layout)
+	want, err := connector.Config{Namespace: w.cfg.Namespace, Slot: w.cfg.Slot}.ForSource(layout)
 	if err != nil {
 		return err
 	}

@@ -3,7 +3,6 @@ package monitor_test
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -42,12 +41,13 @@ func newSourcesFixture(t *testing.T) *sourcesFixture {
 	var err error
 	f.client, err = connector.NewClient(f.fake.URL, http.DefaultClient)
 	require.NoError(t, err)
+	env := testkit.Env(testkit.Pool(t, testkit.DB(t)), testkit.Kafka(t, nil)...)
+	env.Slot = testkit.Name(t, "slot")
 	f.cfg = monitor.SourcesConfig{
-		Client: f.client, Load: func(context.Context) (sources.Set, error) { return *f.set.Load(), nil },
-		Main:  relay.Config{DSN: testkit.DB(t), Slot: testkit.Name(t, "slot"), Brokers: testkit.Kafka(t, nil)},
-		Rules: connector.Rules{Backoff: time.Millisecond}, Interval: 20 * time.Millisecond, Logger: slog.New(slog.DiscardHandler),
+		Env: env, Client: f.client, Load: func(context.Context) (sources.Set, error) { return *f.set.Load(), nil },
+		Rules: connector.Rules{Backoff: time.Millisecond}, Interval: 20 * time.Millisecond,
 	}
-	require.NoError(t, os.WriteFile(f.dsnFile, []byte(f.cfg.Main.DSN), 0o600))
+	require.NoError(t, os.WriteFile(f.dsnFile, []byte(f.cfg.DSN), 0o600))
 	var set sources.Set
 	for _, text := range []string{
 		"aggregate: booking\noutbox: {table: a.b, database: '${file:" + f.dsnFile + "}'}", "aggregate: invoice\noutbox: {table: a.b}",
@@ -55,7 +55,7 @@ func newSourcesFixture(t *testing.T) *sourcesFixture {
 		spec, err := sources.Parse("source.yaml", []byte(text))
 		require.NoError(t, err)
 		set = append(set, &sources.Version{Spec: spec, Number: 1})
-		cfg, err := connector.Config{Slot: f.cfg.Main.Slot}.ForSource(cdc.Layout{Spec: spec})
+		cfg, err := connector.Config{Slot: f.cfg.Slot}.ForSource(cdc.Layout{Spec: spec})
 		require.NoError(t, err)
 		options, err := cfg.Render()
 		require.NoError(t, err)
@@ -85,7 +85,7 @@ func (f *sourcesFixture) start(t *testing.T) {
 }
 
 func (f *sourcesFixture) connector(source string) string {
-	return f.set.Load().Get(source).Stream(f.cfg.Main.Slot).Connector
+	return f.set.Load().Get(source).Stream(f.cfg.Slot).Connector
 }
 
 // await waits until booking's check is the only one to fail and contains want, or, if want is
@@ -158,7 +158,7 @@ func TestWatchSources_HoldsAfterWALWentBackUntilAccepted(t *testing.T) {
 	require.NoError(t, f.client.Resume(t.Context(), f.connector("booking")))
 	f.awaitState(t, "booking", connector.Stopped)
 
-	cfg, err := f.cfg.Main.ForSource(booking.Spec)
+	cfg, err := relay.Config{Env: f.cfg.Env}.ForSource(booking.Spec)
 	require.NoError(t, err)
 	exec(t, testkit.Pool(t, cfg.DSN), "SELECT pg_create_logical_replication_slot($1, 'pgoutput')", cfg.Slot)
 	require.NoError(t, relay.Accept(t.Context(), cfg))

@@ -42,7 +42,7 @@ func BenchmarkDrain(b *testing.B) {
 func BenchmarkLatency(b *testing.B) {
 	env := setup(b, benchTable, map[string]int32{"outbox.event.order": 1})
 	env.start(b)
-	client, err := kgo.NewClient(kgo.SeedBrokers(env.cfg.Brokers...), kgo.ConsumeTopics("outbox.event.order"),
+	client, err := kgo.NewClient(kgo.SeedBrokers(env.cfg.Kafka.Brokers...), kgo.ConsumeTopics("outbox.event.order"),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	require.NoError(b, err)
 	defer client.Close()

@@ -3,7 +3,6 @@ package relay_test
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"os"
 	"strings"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/debezium/relay"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 // childVariable is the environment variable that makes the test binary run as a relay. Its format
@@ -25,12 +25,11 @@ func runChild() {
 		return
 	}
 	part := strings.Split(spec, "|")
-	err := relay.Run(context.Background(), relay.Config{
-		DSN: part[0], Slot: part[1], Publication: "pub", Brokers: strings.Split(part[2], ","),
-		KafkaOptions:   []kgo.Opt{kgo.MetadataMinAge(10 * time.Millisecond)},
-		StatusInterval: 5 * time.Millisecond,
-		Logger:         slog.New(slog.DiscardHandler),
-	})
+	env := testkit.Env(nil, strings.Split(part[2], ",")...)
+	env.DSN = part[0]
+	env.Slot = part[1]
+	env.Kafka.Options = []kgo.Opt{kgo.MetadataMinAge(10 * time.Millisecond)}
+	err := relay.Run(context.Background(), relay.Config{Env: env, Publication: "pub", StatusInterval: 5 * time.Millisecond})
 	fmt.Fprintln(os.Stderr, "child:", err)
 	os.Exit(1)
 }

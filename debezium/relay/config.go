@@ -5,27 +5,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"regexp"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"github.com/ebbline/ebb/debezium/cdc"
-	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/sources"
 )
 
-// Config configures a Relay. DSN and Brokers are required.
+// Config configures a Relay, which reads Slot in the database at DSN and uses no pool. The connection
+// must be direct, because poolers do not support replication, and the role must have the REPLICATION
+// attribute. The relay overrides the Kafka options that affect ordering or delivery.
 type Config struct {
-	// DSN is the connection string for the slot's database. The connection must be direct, because
-	// poolers do not support replication, and the role must have the REPLICATION attribute.
-	DSN string
-	// Namespace qualifies the topics, and provides the default Slot and StateTopic.
-	Namespace names.Namespace
-	// Slot is the replication slot to read.
-	Slot string
+	process.Env
 	// Publication is the publication to stream. All of its tables are treated as outboxes. Defaults
 	// to cdc.DefaultPublication.
 	Publication string
@@ -36,12 +29,6 @@ type Config struct {
 	// were written before the table changed.
 	Earlier []*sources.Spec
 
-	// Brokers are the seed brokers.
-	Brokers []string
-	// KafkaOptions are additional options for both clients, such as TLS, SASL and logging. The
-	// relay overrides those that affect ordering or delivery (idempotence, in-flight requests,
-	// linger, partitioner).
-	KafkaOptions []kgo.Opt
 	// StateTopic is the compacted topic that stores slot positions. It is created if it does not
 	// exist.
 	StateTopic string
@@ -64,8 +51,6 @@ type Config struct {
 	// one paired with the Kafka cluster. Run exits if the error has an IsRejected method that
 	// returns true, and retries on any other error.
 	Admit func(ctx context.Context) error
-	// Logger defaults to slog.Default.
-	Logger *slog.Logger
 	// OnRecord, if set, is called when Kafka acknowledges a record, with the time elapsed since the
 	// server's commit timestamp. It runs on the hot path and must not block.
 	OnRecord func(latency time.Duration)
@@ -80,8 +65,11 @@ func (c Config) ForSource(spec *sources.Spec) (_ Config, err error) {
 	if c.DSN, err = spec.Outbox.DSN(c.DSN); err != nil {
 		return Config{}, err
 	}
-	stream := spec.Stream(cmp.Or(c.Slot, c.Namespace.Slot()))
-	c.Source, c.Slot, c.Publication = spec, stream.Slot, stream.Publication
+	stream := spec.Stream(c.Slot)
+	c.Pool = nil // it connects to Ebb's database
+	c.Source = spec
+	c.Slot = stream.Slot
+	c.Publication = stream.Publication
 	return c, nil
 }
 
@@ -98,14 +86,12 @@ func (c Config) recoverCommand() string {
 const stallAfter = time.Minute
 
 func (c Config) withDefaults() Config {
-	c.Slot = cmp.Or(c.Slot, c.Namespace.Slot())
 	c.Publication = cmp.Or(c.Publication, cdc.DefaultPublication)
 	c.StateTopic = cmp.Or(c.StateTopic, c.Namespace.RelayStateTopic())
 	c.StatusInterval = cmp.Or(c.StatusInterval, 250*time.Millisecond)
 	c.Grace = cmp.Or(c.Grace, 10*time.Second)
 	c.MaxBufferedBytes = cmp.Or(c.MaxBufferedBytes, 64<<20)
 	c.MaxRecordBytes = cmp.Or(c.MaxRecordBytes, 4<<20)
-	c.Logger = cmp.Or(c.Logger, slog.Default())
 	return c
 }
 
@@ -119,7 +105,7 @@ func (c Config) validate() error {
 	if c.Source != nil && c.Source.Outbox == nil {
 		problems = append(problems, fmt.Errorf("source %s has no outbox table", c.Source.Aggregate))
 	}
-	if len(c.Brokers) == 0 {
+	if len(c.Kafka.Brokers) == 0 {
 		problems = append(problems, errors.New("no brokers: specify at least one as host:port"))
 	}
 	if !slotName.MatchString(c.Slot) {

@@ -78,7 +78,7 @@ func (b *fixture) child(t *testing.T, fault string) syscall.Signal {
 	require.NoError(t, err)
 	cmd := exec.CommandContext(testkit.Context(t), exe)
 	cmd.Env = append(os.Environ(), failpoint.EnvVar+"="+fault,
-		childVariable+"="+b.dsn+"|"+b.cfg.Slot+"|"+strings.Join(b.cfg.Brokers, ","))
+		childVariable+"="+b.dsn+"|"+b.cfg.Slot+"|"+strings.Join(b.cfg.Kafka.Brokers, ","))
 	out, err := cmd.CombinedOutput()
 	require.Error(t, err)
 	require.Contains(t, string(out), "failpoint")

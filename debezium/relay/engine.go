@@ -64,16 +64,12 @@ func newEngine(ctx context.Context, r *Relay) (*engine, error) {
 	return e, nil
 }
 
-// eventOptions returns the options for the event producer. Per-partition ordering and at-least-once
+// newEventClient returns a client for the event producer. Per-partition ordering and at-least-once
 // delivery require idempotence, acks from all in-sync replicas, unlimited retries and a single
 // in-flight request. The last is the client's default with idempotence; a higher limit permanently
 // blocks new partitions on some broker versions.
-func eventOptions(cfg Config, batchBytes int32) []kgo.Opt {
-	opts := append([]kgo.Opt{
-		kgo.ClientID("ebb-relay"),
-		kgo.ProducerBatchCompression(kgo.Lz4Compression(), kgo.NoCompression()),
-	}, cfg.KafkaOptions...)
-	return append(opts,
+func newEventClient(cfg Config, batchBytes int32) (*kgo.Client, error) {
+	kafka := cfg.Kafka.Override(
 		kgo.RequiredAcks(kgo.AllISRAcks()),
 		kgo.MaxProduceRequestsInflightPerBroker(1),
 		kgo.ProducerLinger(0),
@@ -83,6 +79,7 @@ func eventOptions(cfg Config, batchBytes int32) []kgo.Opt {
 		kgo.MaxBufferedRecords(1<<20), // the limit is in bytes
 		kgo.UnknownTopicRetries(-1),   // preserve order if a topic is created late
 	)
+	return kafka.NewClient(kgo.ClientID("ebb-relay"), kgo.ProducerBatchCompression(kgo.Lz4Compression(), kgo.NoCompression()))
 }
 
 func (e *engine) close() {

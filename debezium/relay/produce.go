@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/producer/outbox"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -59,11 +58,11 @@ type producer struct {
 }
 
 func newProducer(cfg Config) (*producer, error) {
-	batched, err := kafkaclient.New(cfg.Brokers, eventOptions(cfg, min(maxBatchBytes, cfg.MaxRecordBytes)))
+	batched, err := newEventClient(cfg, min(maxBatchBytes, cfg.MaxRecordBytes))
 	if err != nil {
 		return nil, err
 	}
-	large, err := kafkaclient.New(cfg.Brokers, eventOptions(cfg, cfg.MaxRecordBytes))
+	large, err := newEventClient(cfg, cfg.MaxRecordBytes)
 	if err != nil {
 		batched.Close()
 		return nil, err

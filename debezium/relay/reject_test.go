@@ -28,7 +28,7 @@ func (b *fixture) runOnce(t *testing.T) {
 
 func (b *fixture) storeState(t *testing.T, slot, value string) {
 	t.Helper()
-	client, err := kgo.NewClient(kgo.SeedBrokers(b.cfg.Brokers...), kgo.AllowAutoTopicCreation())
+	client, err := kgo.NewClient(kgo.SeedBrokers(b.cfg.Kafka.Brokers...), kgo.AllowAutoTopicCreation())
 	require.NoError(t, err)
 	defer client.Close()
 	require.NoError(t, client.ProduceSync(context.Background(),

@@ -2,7 +2,6 @@ package relay_test
 
 import (
 	"context"
-	"log/slog"
 	"strings"
 	"sync"
 	"testing"
@@ -47,14 +46,11 @@ func setup(t testing.TB, ddl string, topics map[string]int32, opts ...kfake.Opt)
 	b.cluster = testkit.KafkaCluster(t, topics, append([]kfake.Opt{
 		kfake.BrokerConfigs(map[string]string{"message.max.bytes": "8388608"})}, opts...)...)
 	b.exec(t, ddl)
-	b.cfg = relay.Config{
-		DSN: b.dsn, Slot: testkit.Name(t, "slot"), Publication: "pub",
-		Brokers:        b.cluster.ListenAddrs(),
-		KafkaOptions:   []kgo.Opt{kgo.MetadataMinAge(10 * time.Millisecond)},
-		StatusInterval: 20 * time.Millisecond,
-		Grace:          testkit.Timeout / 2,
-		Logger:         slog.New(slog.DiscardHandler),
-	}
+	env := testkit.Env(nil, b.cluster.ListenAddrs()...)
+	env.DSN = b.dsn
+	env.Slot = testkit.Name(t, "slot")
+	env.Kafka.Options = []kgo.Opt{kgo.MetadataMinAge(10 * time.Millisecond)}
+	b.cfg = relay.Config{Env: env, Publication: "pub", StatusInterval: 20 * time.Millisecond, Grace: testkit.Timeout / 2}
 	conn, err := pgx.Connect(ctx, b.dsn)
 	require.NoError(t, err)
 	_, err = cdc.Setup(ctx, conn, cdc.Config{Publication: "pub", Slot: b.cfg.Slot, Tables: []string{"public.outbox"}})

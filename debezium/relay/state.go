@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/kafka/topicread"
 )
 
@@ -69,9 +68,9 @@ type state struct {
 }
 
 func newState(cfg Config) (*state, error) {
-	opts := append(slices.Clone(cfg.KafkaOptions), kgo.KeepControlRecords(), kgo.RequiredAcks(kgo.AllISRAcks()), kgo.ProducerLinger(0),
+	kafka := cfg.Kafka.Override(kgo.KeepControlRecords(), kgo.RequiredAcks(kgo.AllISRAcks()), kgo.ProducerLinger(0),
 		kgo.RecordPartitioner(kgo.StickyKeyPartitioner(nil)))
-	client, err := kafkaclient.New(cfg.Brokers, opts, kgo.ClientID("ebb-relay-state"))
+	client, err := kafka.NewClient(kgo.ClientID("ebb-relay-state"))
 	if err != nil {
 		return nil, fmt.Errorf("kafka client: %w", err)
 	}

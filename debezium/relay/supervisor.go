@@ -20,9 +20,7 @@ type Supervisor struct {
 	// Config describes the stream from Ebb's own database, which the supervisor does not run. Each
 	// source's configuration is derived from it, including Admit.
 	Config Config
-	// DB is Ebb's database. It must be safe for concurrent use.
-	DB pgsession.Database
-	// Sources follows the sources that are registered in DB.
+	// Sources follows the sources that are registered in Ebb's database.
 	Sources *sources.Follower
 	// Only limits the supervisor to these aggregate types, unless it is empty.
 	Only []string
@@ -127,7 +125,7 @@ func (s *Supervisor) config(set sources.Set, v *sources.Version) (Config, error)
 			return err
 		}
 		defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
-		return cdc.CheckSource(ctx, s.DB, conn, v.Spec, s.Config.Slot)
+		return cdc.CheckSource(ctx, s.Config.Pool, conn, v.Spec, s.Config.Slot)
 	}
 	return cfg, nil
 }

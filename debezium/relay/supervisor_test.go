@@ -51,7 +51,8 @@ func TestSupervisor_FollowsAndIsolatesSources(t *testing.T) {
 	}
 
 	var admitted atomic.Bool
-	s := &relay.Supervisor{Config: b.cfg, DB: own, Interval: 20 * time.Millisecond}
+	s := &relay.Supervisor{Config: b.cfg, Interval: 20 * time.Millisecond}
+	s.Config.Pool = own
 	s.Sources = sources.NewFollower(own, s.Interval, slog.New(slog.DiscardHandler))
 	s.Config.DSN, s.Config.Admit = ownDSN, func(context.Context) error {
 		if !admitted.Load() {
@@ -141,7 +142,7 @@ func TestSource_LostTailIsRejectedUntilAccepted(t *testing.T) {
 	b.runOnce(t)
 	require.NoError(t, relay.Preflight(t.Context(), b.cfg))
 
-	client, err := kgo.NewClient(kgo.SeedBrokers(b.cfg.Brokers...))
+	client, err := kgo.NewClient(kgo.SeedBrokers(b.cfg.Kafka.Brokers...))
 	require.NoError(t, err)
 	defer client.Close()
 	_, err = kadm.NewClient(client).DeleteTopic(t.Context(), topic)

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/embedded/kafkaserver"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -43,7 +44,7 @@ func newKafka(t *testing.T, addr string, opts ...kgo.Opt) *kgo.Client {
 
 func ensure(t *testing.T, addr string, specs ...topics.Spec) []topics.Result {
 	t.Helper()
-	results, err := topics.Ensure(t.Context(), []string{addr}, specs)
+	results, err := topics.Ensure(t.Context(), process.Kafka{Brokers: []string{addr}}, specs)
 	require.NoError(t, err)
 	return results
 }
@@ -224,7 +225,9 @@ func TestEnsureTopics_Concurrent(t *testing.T) {
 		specs[i] = topics.Spec{Name: fmt.Sprintf("t%d", i), Partitions: 2}
 	}
 	results, errs := make([][]topics.Result, 4), make([]error, 4)
-	testkit.Concurrently(t, len(errs), func(i int) { results[i], errs[i] = topics.Ensure(t.Context(), []string{b.Addr()}, specs) })
+	testkit.Concurrently(t, len(errs), func(i int) {
+		results[i], errs[i] = topics.Ensure(t.Context(), process.Kafka{Brokers: []string{b.Addr()}}, specs)
+	})
 	require.NoError(t, errors.Join(errs...))
 	created := map[string]int{}
 	for _, r := range slices.Concat(results...) {
@@ -239,7 +242,7 @@ func TestEnsureTopics_Concurrent(t *testing.T) {
 
 func TestEnsureTopics_Errors(t *testing.T) {
 	t.Parallel()
-	_, err := topics.Ensure(t.Context(), nil,
+	_, err := topics.Ensure(t.Context(), process.Kafka{},
 		[]topics.Spec{{}, {Name: "a"}, {Name: "a", Partitions: 1}, {Name: "b", Partitions: 1, ReplicationFactor: -1}})
 	for _, part := range []string{
 		"no broker", "topic 1 has no name", "a: partition count must be at least 1, got 0", "duplicate topic", "negative",
@@ -247,13 +250,14 @@ func TestEnsureTopics_Errors(t *testing.T) {
 		require.ErrorContains(t, err, part)
 	}
 	b := startBroker(t, t.TempDir())
-	_, err = topics.Ensure(t.Context(), []string{b.Addr()}, []topics.Spec{{Name: "a", Partitions: 1, ReplicationFactor: 3}})
+	_, err = topics.Ensure(t.Context(), process.Kafka{Brokers: []string{b.Addr()}},
+		[]topics.Spec{{Name: "a", Partitions: 1, ReplicationFactor: 3}})
 	require.ErrorContains(t, err, "fewer brokers")
 	soon, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
-	_, err = topics.Ensure(soon, []string{"127.0.0.1:1"}, []topics.Spec{{Name: "a", Partitions: 1}})
+	_, err = topics.Ensure(soon, process.Kafka{Brokers: []string{"127.0.0.1:1"}}, []topics.Spec{{Name: "a", Partitions: 1}})
 	require.ErrorContains(t, err, "check the broker addresses")
-	results, err := topics.Ensure(t.Context(), []string{b.Addr()}, nil)
+	results, err := topics.Ensure(t.Context(), process.Kafka{Brokers: []string{b.Addr()}}, nil)
 	require.NoError(t, err)
 	require.Empty(t, results)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -67,7 +68,8 @@ func startOnDisk(t *testing.T, d *disk) (*Broker, *kgo.Client) {
 	}, flush: d.flush})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, b.Close()) })
-	_, err = topics.Ensure(t.Context(), []string{b.Addr()}, []topics.Spec{{Name: "once", Partitions: 1}, {Name: "again", Partitions: 1}})
+	_, err = topics.Ensure(t.Context(), process.Kafka{Brokers: []string{b.Addr()}},
+		[]topics.Spec{{Name: "once", Partitions: 1}, {Name: "again", Partitions: 1}})
 	require.NoError(t, err)
 	c, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.DisableIdempotentWrite(),
 		kgo.RequiredAcks(kgo.AllISRAcks()), kgo.MaxProduceRequestsInflightPerBroker(1))

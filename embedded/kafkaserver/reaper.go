@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/ebbline/ebb/internal/kafkaclient"
+	"github.com/ebbline/ebb/internal/process"
 )
 
 // reaper evicts dead group members that kfake misses. kfake starts a member's session timer only
@@ -49,7 +49,7 @@ type memberDeadline struct {
 
 // startReaper starts a reaper that checks the cluster's groups at the given interval.
 func startReaper(cluster *kfake.Cluster, addr string, interval time.Duration, log *slog.Logger) (*reaper, error) {
-	client, err := kafkaclient.New([]string{addr}, nil, kgo.ClientID("kafkarun"))
+	client, err := process.Kafka{Brokers: []string{addr}}.NewClient(kgo.ClientID("kafkarun"))
 	if err != nil {
 		return nil, err
 	}

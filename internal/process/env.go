@@ -55,6 +55,13 @@ func (k Kafka) NewMetadataClient() (*kgo.Client, error) {
 	return k.NewClient(kgo.RequestRetries(1))
 }
 
+// Override returns a copy of k in which opts take precedence over the deployment's options. It is for
+// options on which a client's correctness depends.
+func (k Kafka) Override(opts ...kgo.Opt) Kafka {
+	k.Options = slices.Concat(k.Options, opts)
+	return k
+}
+
 // Validate returns the error that NewClient would, without starting a client.
 func (k Kafka) Validate(defaults ...kgo.Opt) error { return kgo.ValidateOpts(k.options(defaults)...) }
 

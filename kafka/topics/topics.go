@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/internal/kafkaclient"
+	"github.com/ebbline/ebb/internal/process"
 )
 
 // Spec describes a required topic.
@@ -57,15 +57,12 @@ const visibleTimeout = 30 * time.Second
 
 // Ensure creates missing topics and waits until they can be used. It never
 // changes an existing topic; the results, in the order of the specs, hold the
-// differences. It is idempotent and safe to run concurrently. opts configure
-// the connection, such as TLS and SASL.
-func Ensure(ctx context.Context, brokers []string, specs []Spec, opts ...kgo.Opt) ([]Result, error) {
-	if err := checkSpecs(brokers, specs); err != nil {
+// differences. It is idempotent and safe to run concurrently.
+func Ensure(ctx context.Context, kafka process.Kafka, specs []Spec) ([]Result, error) {
+	if err := checkSpecs(kafka.Brokers, specs); err != nil {
 		return nil, fmt.Errorf("topics: %w", err)
 	}
-	client, err := kafkaclient.New(brokers, opts,
-		kgo.MetadataMinAge(50*time.Millisecond),
-	)
+	client, err := kafka.NewClient(kgo.MetadataMinAge(50 * time.Millisecond))
 	if err != nil {
 		return nil, fmt.Errorf("topics: %w", err)
 	}

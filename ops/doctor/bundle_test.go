@@ -44,8 +44,11 @@ func setup(t *testing.T) *bundle {
 	dsn := testkit.DB(t, sagastore.Migrate, testkit.OrderSource)
 	b := &bundle{t: t, pool: testkit.Pool(t, dsn), kafka: stream.New(t, 2), connect: connecttest.Start(t)}
 	slot := testkit.Name(t, "slot")
+	env := testkit.Env(nil, b.kafka.Brokers...)
+	env.DSN = dsn
+	env.Slot = slot
 	b.cfg = doctor.Config{
-		DSN: dsn, Slot: slot, Tables: []string{"orders.outbox", "ebb.outbox"}, Brokers: b.kafka.Brokers, Topics: map[string]time.Duration{},
+		Env: env, Tables: []string{"orders.outbox", "ebb.outbox"}, Topics: map[string]time.Duration{},
 		Registry: schemas.ClientConfig{URLs: []string{b.kafka.Registry()}}, Connect: b.connect.URL, Connector: names.Default.Connector(),
 	}
 	for _, m := range schemas.Messages() {

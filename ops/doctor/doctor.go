@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/debezium/connector"
-	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
 )
@@ -139,21 +139,14 @@ func Skipped(reason string) error { return &skipError{reason} }
 
 // Config configures the checks. Systems without an address are skipped.
 type Config struct {
-	// Namespace is the namespace of the installation.
-	Namespace names.Namespace
-	// DSN is the database connection string.
-	DSN string
-	// Slot is the replication slot, and Tables lists its outbox tables as schema.table.
-	Slot   string
+	process.Env
+	// Tables lists the slot's outbox tables as schema.table.
 	Tables []string
 	// Sources holds the registered sources.
 	Sources sources.Set
 	// CDCRole is the database role that reads the slot. It defaults to the DSN's role.
 	CDCRole string
 
-	// Brokers lists the Kafka broker addresses.
-	Brokers      []string
-	KafkaOptions []kgo.Opt
 	// Topics maps each required topic to its minimum retention.
 	Topics map[string]time.Duration
 
@@ -184,7 +177,7 @@ func New(cfg Config) *Doctor { return &Doctor{cfg: cfg} }
 
 // Groups returns all checks, ordered so that root causes come first.
 func (d *Doctor) Groups() []Group {
-	postgres, kafka := address(d.cfg.DSN), "kafka "+strings.Join(d.cfg.Brokers, ",")
+	postgres, kafka := address(d.cfg.DSN), "kafka "+strings.Join(d.cfg.Kafka.Brokers, ",")
 	return append([]Group{
 		{"postgres", postgres, d.openPostgres, "check that PostgreSQL is running and that --dsn or EBB_DSN is correct", []Check{
 			{"postgres.settings", "logical replication and durable commits are enabled", d.checkServer},

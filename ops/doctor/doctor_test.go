@@ -203,7 +203,7 @@ func TestRun_DetectsProblems(t *testing.T) {
 func TestRun_ContinuesPastUnreachableSystem(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	b.cfg.Brokers = []string{"127.0.0.1:1"}
+	b.cfg.Kafka.Brokers = []string{"127.0.0.1:1"}
 	all := b.runChecks()
 	require.Equal(t, doctor.Error, found(all, "kafka.reachable")[0].Level)
 	require.Empty(t, found(all, "topics"))

@@ -17,7 +17,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/debezium/monitor"
-	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/kafka/topicread"
@@ -28,10 +27,10 @@ import (
 )
 
 func (d *Doctor) openKafka(ctx context.Context) (err error) {
-	if len(d.cfg.Brokers) == 0 {
+	if len(d.cfg.Kafka.Brokers) == 0 {
 		return Skipped("no brokers configured (--brokers)")
 	}
-	if d.kafka, err = kafkaclient.New(d.cfg.Brokers, d.cfg.KafkaOptions, kgo.ClientID("ebb-doctor"), kgo.KeepControlRecords(),
+	if d.kafka, err = d.cfg.Kafka.NewClient(kgo.ClientID("ebb-doctor"), kgo.KeepControlRecords(),
 		kgo.RetryTimeout(5*time.Second), kgo.RequestRetries(2)); err != nil {
 		return err
 	}

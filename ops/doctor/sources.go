@@ -105,7 +105,7 @@ func (d *Doctor) checkSourceServer(ctx context.Context, spec *sources.Spec) (out
 }
 
 func (d *Doctor) checkSourceRelay(ctx context.Context, spec *sources.Spec) ([]Finding, error) {
-	if d.cfg.Connect != "" && connector.CheckSource(spec) == nil || len(d.cfg.Brokers) == 0 {
+	if d.cfg.Connect != "" && connector.CheckSource(spec) == nil || len(d.cfg.Kafka.Brokers) == 0 {
 		return nil, Skipped("not checked: the relay is not in use")
 	}
 	cfg, conn, err := d.sourceConfig(ctx, spec)

@@ -137,12 +137,12 @@ func (d *Doctor) checkGap(ctx context.Context) ([]Finding, error) {
 }
 
 func (d *Doctor) relayConfig() relay.Config {
-	return relay.Config{DSN: d.cfg.DSN, Namespace: d.cfg.Namespace, Slot: d.cfg.Slot, Brokers: d.cfg.Brokers, KafkaOptions: d.cfg.KafkaOptions}
+	return relay.Config{Env: d.cfg.Env}
 }
 
 // checkRelay runs the relay's startup checks.
 func (d *Doctor) checkRelay(ctx context.Context) ([]Finding, error) {
-	if d.cfg.Connect != "" || len(d.cfg.Brokers) == 0 {
+	if d.cfg.Connect != "" || len(d.cfg.Kafka.Brokers) == 0 {
 		return nil, Skipped("not checked: the relay is not in use")
 	}
 	err := relay.Preflight(ctx, d.relayConfig())

@@ -10,9 +10,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/internal/kafkaclient"
-	"github.com/ebbline/ebb/internal/names"
-	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/internal/loop"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/topicread"
 )
 
@@ -29,9 +28,7 @@ const (
 // LagTracker records how long each partition has had unread records at the same offset. Multiple
 // processes may run one concurrently.
 type LagTracker struct {
-	Pool      *pgxpool.Pool
-	Kafka     *kgo.Client
-	Namespace names.Namespace
+	process.Env
 
 	previous map[Lag]contents
 	err      atomic.Pointer[error]
@@ -46,16 +43,28 @@ const (
 	onlyMarkers
 )
 
-// Run samples the lag until ctx is canceled, and returns nil.
+// Run samples the lag until ctx is canceled.
 func (t *LagTracker) Run(ctx context.Context) error {
-	for succeeded := time.Now(); sleep.For(ctx, sampleInterval); {
-		if err := t.Sample(ctx); err == nil {
+	client, err := t.Kafka.NewMetadataClient()
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	succeeded := time.Now()
+	samples := loop.Loop{
+		Name: "sample consumer lag", Interval: sampleInterval, Timeout: writeTimeout, WaitFirst: true, LogOnly: true, Logger: t.Logger,
+	}
+	samples.Run(ctx, func(ctx context.Context) error {
+		err := t.Sample(ctx, client)
+		switch {
+		case err == nil:
 			succeeded = time.Now()
 			t.err.Store(nil)
-		} else if time.Since(succeeded) > StallTimeout {
+		case time.Since(succeeded) > StallTimeout:
 			t.err.Store(&err)
 		}
-	}
+		return err
+	})
 	return nil
 }
 
@@ -80,10 +89,8 @@ ON CONFLICT (consumer_group, topic, partition) DO UPDATE SET next_offset = exclu
 WHERE l.next_offset <> excluded.next_offset OR l.since > excluded.since`
 
 // Sample records the current lag once. It must not be called concurrently.
-func (t *LagTracker) Sample(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
-	defer cancel()
-	snapshot, err := ReadLag(ctx, t.Pool, t.Kafka, t.Namespace)
+func (t *LagTracker) Sample(ctx context.Context, client *kgo.Client) error {
+	snapshot, err := ReadLag(ctx, t.Pool, client, t.Namespace)
 	if err != nil {
 		return err
 	}
@@ -103,7 +110,7 @@ func (t *LagTracker) Sample(ctx context.Context) error {
 	}
 	t.previous = current
 	var batch pgx.Batch // one transaction; the lock prevents deadlocks between trackers
-	batch.Queue("SELECT pg_advisory_xact_lock(hashtextextended('ebb run consumer lag', 0))")
+	batch.Queue("SELECT pg_advisory_xact_lock(hashtextextended('ebb consumer lag', 0))")
 	batch.Queue(sampleSQL, groups, topics, partitions, next)
 	if err := t.Pool.SendBatch(ctx, &batch).Close(); err != nil {
 		return fmt.Errorf("record consumer lag: %w", err)
@@ -115,7 +122,7 @@ func (t *LagTracker) Sample(ctx context.Context) error {
 // that has an offset but is never delivered, so a consumer that has read everything still appears
 // to lag.
 func (t *LagTracker) fetch(ctx context.Context, l Lag) contents {
-	client, err := kafkaclient.New(nil, t.Kafka.Opts(), kgo.KeepControlRecords()) // Opts includes the brokers
+	client, err := t.Kafka.NewClient(kgo.RequestRetries(1), kgo.KeepControlRecords())
 	if err != nil {
 		return unfetched
 	}

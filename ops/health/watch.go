@@ -3,36 +3,33 @@ package health
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/debezium/monitor"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/sources"
 )
 
 // SourceWatcher probes the registered sources and maintains a readiness check and metrics for each.
 type SourceWatcher struct {
-	Pool      *pgxpool.Pool
-	Sources   *sources.Follower
-	Namespace names.Namespace
-	Slot      string
-	// Kafka is used to check external topics. If it is nil, they are not watched.
-	Kafka *kgo.Client
+	process.Env
+	Sources *sources.Follower
+	// WatchTopics also checks the sources that are external topics.
+	WatchTopics bool
 	// Stream returns the health of a source's stream. It is nil unless this process is a relay.
 	Stream func(aggregate string) error
 	// Only limits the watcher to these aggregate types, unless it is empty. Each must have a stream.
-	Only   []string
-	Ops    *lifecycle.Ops
-	Logger *slog.Logger
+	Only []string
+	Ops  *lifecycle.Ops
+
+	client *kgo.Client // nil unless WatchTopics is set
 
 	mu      sync.Mutex
 	watched map[string]*watched // by aggregate type
@@ -49,8 +46,16 @@ type watched struct {
 // probeInterval is how often a healthy source is probed. A failing one is probed after every poll.
 const probeInterval = 10 * time.Second
 
-// Run watches the sources until ctx is canceled, and returns nil.
+// Run watches the sources until ctx is canceled.
 func (w *SourceWatcher) Run(ctx context.Context) error {
+	if w.WatchTopics {
+		client, err := w.Kafka.NewMetadataClient()
+		if err != nil {
+			return err
+		}
+		defer client.Close()
+		w.client = client
+	}
 	var probes sync.WaitGroup
 	defer probes.Wait()
 	for set := range w.Sources.Follow(ctx) {
@@ -69,7 +74,7 @@ func (w *SourceWatcher) follow(set sources.Set) (due []*sources.Version) {
 		wanted[aggregate] = set.Get(aggregate)
 	}
 	for _, v := range set.Active() {
-		if len(w.Only) == 0 && (v.HasStream() || v.Outbox == nil && w.Kafka != nil) {
+		if len(w.Only) == 0 && (v.HasStream() || v.Outbox == nil && w.WatchTopics) {
 			wanted[v.Aggregate] = v
 		}
 	}
@@ -105,7 +110,7 @@ func (w *SourceWatcher) probe(ctx context.Context, v *sources.Version) (s Source
 	p := Probe{DB: w.Pool, Namespace: w.Namespace, Slot: w.Slot}
 	switch {
 	case v.Outbox == nil:
-		p.Kafka = w.Kafka
+		p.Kafka = w.client
 	case w.Stream == nil:
 		// Without heartbeats, the probe reports an unresolved database as unchecked.
 		instances, _ := heartbeat.Instances(ctx, w.Pool)

@@ -44,7 +44,7 @@ func newHealthFixture(t *testing.T) *healthFixture {
 	var err error
 	f.Store, err = sagastore.Open(sagastore.Config{Env: testkit.Env(f.Pool), Encoder: orders.Encoder{}})
 	require.NoError(t, err)
-	f.tracker = &health.LagTracker{Pool: f.Pool, Kafka: f.Kafka}
+	f.tracker = &health.LagTracker{Env: testkit.Env(f.Pool, f.brokers...)}
 	f.exec(`INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules)
 		VALUES ('billing', 1, '', '', 'order', '{OrderCreated}', '{}')`)
 	return f
@@ -124,9 +124,9 @@ func (f *healthFixture) storeOffset(partition, next int) {
 
 // elapse simulates the stall timeout passing between two samples.
 func (f *healthFixture) elapse() {
-	require.NoError(f, f.tracker.Sample(f.Context()))
+	require.NoError(f, f.tracker.Sample(f.Context(), f.Kafka))
 	f.exec("UPDATE ebb.consumer_lag SET since = since - $1::interval", health.StallTimeout)
-	require.NoError(f, f.tracker.Sample(f.Context()))
+	require.NoError(f, f.tracker.Sample(f.Context(), f.Kafka))
 }
 
 func TestStatus_ReportsReadinessUnderEveryDatabaseRole(t *testing.T) {
@@ -166,7 +166,7 @@ func TestStatus_ReportsStalledPartitions(t *testing.T) {
 	f.elapse()
 	f.produce(testkit.TopicOrder, 0)
 	f.produce(testkit.TopicOrder, 0)
-	require.NoError(t, f.tracker.Sample(t.Context()))
+	require.NoError(t, f.tracker.Sample(t.Context(), f.Kafka))
 	require.Empty(t, f.problems(inspect.Stalled), "new records after an idle day")
 
 	f.elapse()

@@ -3,7 +3,6 @@ package inspect_test
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -138,7 +137,9 @@ func TestSourceWatcher_KeepsCheckAndMetricsPerSource(t *testing.T) {
 	f.exec("CREATE TABLE public.t (id int, aggregateid text, type text, payload text); CREATE PUBLICATION " +
 		f.Slot + "_booking FOR TABLE public.t")
 	f.exec("SELECT pg_create_logical_replication_slot($1, 'pgoutput')", f.Slot+"_booking")
-	w := &health.SourceWatcher{Pool: f.Pool, Slot: f.Slot, Kafka: f.Kafka, Ops: lifecycle.NewOps(), Logger: slog.New(slog.DiscardHandler)}
+	env := testkit.Env(f.Pool, f.brokers...)
+	env.Slot = f.Slot
+	w := &health.SourceWatcher{Env: env, WatchTopics: true, Ops: lifecycle.NewOps()}
 	w.Sources = f.Store.SourceFollower()
 	w.Ops.Registry.MustRegister(w)
 	ctx, stop := context.WithCancel(t.Context())

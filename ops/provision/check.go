@@ -14,7 +14,6 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/relay"
-	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -155,13 +154,13 @@ func (j *job) checkRegisteredStream(ctx context.Context) error {
 }
 
 func (j *job) checkTopic(ctx context.Context) error {
-	if len(j.Brokers) == 0 {
+	if len(j.Kafka.Brokers) == 0 {
 		if j.spec.HasStream() {
 			return nil
 		}
 		return ErrNoEbb
 	}
-	client, err := kafkaclient.New(j.Brokers, j.KafkaOptions)
+	client, err := j.Kafka.NewClient()
 	if err != nil {
 		return err
 	}

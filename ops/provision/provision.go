@@ -8,31 +8,21 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/debezium/cdc"
-	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
 )
 
-// Config describes an Ebb installation.
+// Config describes an Ebb installation. For a table in another database, Check needs neither DSN,
+// Pool nor Store.
 type Config struct {
-	// DSN, Pool and Store connect to Ebb's database. Check works without them for a table in another
-	// database.
-	DSN   string
-	Pool  *pgxpool.Pool
+	process.Env
 	Store *sagastore.Store
-	// Namespace qualifies the topics of outbox tables.
-	Namespace names.Namespace
-	// Slot is the slot of Ebb's own database, from which the names of a source's objects derive.
-	Slot string
 
-	Brokers      []string
-	KafkaOptions []kgo.Opt
 	// Partitions and Replication apply to new topics. See topics.Spec.
 	Partitions  int32
 	Replication int16

@@ -212,7 +212,7 @@ func (j *job) checkPrivileges(ctx context.Context) error {
 func (j *job) createStream(ctx context.Context) error {
 	stream := j.spec.Stream(j.Slot)
 	topic := TopicSpec(j.spec.Topic(j.Namespace), j.Partitions, j.Replication)
-	if _, err := topics.Ensure(ctx, j.Brokers, []topics.Spec{topic}, j.KafkaOptions...); err != nil {
+	if _, err := topics.Ensure(ctx, j.Kafka, []topics.Spec{topic}); err != nil {
 		return err
 	}
 	if _, err := j.Pool.Exec(ctx, "INSERT INTO ebb.source_setups VALUES ($1, $2) ON CONFLICT DO NOTHING",
@@ -241,7 +241,7 @@ func (j *job) createStream(ctx context.Context) error {
 
 // resetPosition replaces the position that the relay has stored for an earlier slot of this name.
 func (j *job) resetPosition(ctx context.Context) error {
-	own := relay.Config{DSN: j.DSN, Namespace: j.Namespace, Slot: j.Slot, Brokers: j.Brokers, KafkaOptions: j.KafkaOptions}
+	own := relay.Config{Env: j.Env}
 	cfg, err := own.ForSource(j.spec)
 	if err == nil {
 		err = relay.Preflight(ctx, cfg)

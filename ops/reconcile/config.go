@@ -6,24 +6,14 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgxpool"
-	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/saga/inbox"
 )
 
-// Config configures a comparison. Pool and Brokers are required.
+// Config configures a comparison. Its Env needs a pool and brokers.
 type Config struct {
-	// Pool and DSN address Ebb's database. DSN is used for the sources whose table is there.
-	Pool         *pgxpool.Pool
-	DSN          string
-	Brokers      []string
-	KafkaOptions []kgo.Opt
-	Namespace    names.Namespace
-	// Slot is the replication slot of Ebb's own stream.
-	Slot string
+	process.Env
 	// Source limits the comparison to one source. By default, Ebb's outbox and all sources are compared.
 	Source string
 	// Decoder reads the fields that a source maps into its payload.
@@ -44,7 +34,7 @@ func (c Config) validate() (Config, error) {
 		}
 	}
 	report(c.Pool == nil, "missing Pool")
-	report(len(c.Brokers) == 0, "missing Brokers")
+	report(len(c.Kafka.Brokers) == 0, "missing Brokers")
 	if len(problems) > 0 {
 		return c, fmt.Errorf("reconcile: %w", errors.Join(problems...))
 	}

@@ -3,7 +3,6 @@ package reconcile_test
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"testing"
 	"time"
 
@@ -49,11 +48,10 @@ func setup(t *testing.T) *bundle {
 	b.client, err = kgo.NewClient(kgo.SeedBrokers(brokers...))
 	require.NoError(t, err)
 	t.Cleanup(b.client.Close)
-	b.relay = relay.Config{DSN: dsn, Slot: slot, Brokers: brokers, Logger: slog.New(slog.DiscardHandler)}
-	b.cfg = reconcile.Config{
-		Pool: b.pool, Brokers: brokers, Slot: slot, DSN: dsn,
-		Wait: time.Minute,
-	}
+	env := testkit.Env(b.pool, brokers...)
+	env.Slot = slot
+	b.relay = relay.Config{Env: env}
+	b.cfg = reconcile.Config{Env: env, Wait: time.Minute}
 	return b
 }
 

@@ -16,7 +16,6 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/relay"
-	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/kafka/topicread"
 	"github.com/ebbline/ebb/producer/outbox"
 	"github.com/ebbline/ebb/saga"
@@ -176,7 +175,7 @@ func (c Config) ReadTopic(ctx context.Context, l cdc.Layout, since time.Time, ea
 }
 
 func (c Config) client() (*kgo.Client, error) {
-	client, err := kafkaclient.New(c.Brokers, c.KafkaOptions,
+	client, err := c.Kafka.NewClient(
 		kgo.ClientID("ebb-reconcile"), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(),
 		kgo.ConsumeResetOffset(kgo.NoResetOffset()),
 	)

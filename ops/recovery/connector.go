@@ -78,7 +78,7 @@ func (c *Connector) find(ctx context.Context, stream republish.Config) (republis
 
 // restore republishes the events that never reached Kafka.
 func (c *Connector) restore(ctx context.Context, stream republish.Config, loss *republish.Loss) error {
-	return c.Restore(ctx, stream.Relay.DSN, stream.Relay.Slot, func() error { return republish.Run(ctx, stream, loss) })
+	return c.Restore(ctx, stream.DSN, stream.Slot, func() error { return republish.Run(ctx, stream, loss) })
 }
 
 // Restore calls repair while the connector is stopped and its slot in the database at dsn is free,

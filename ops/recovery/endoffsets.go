@@ -4,18 +4,15 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"log/slog"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/loop"
-	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
@@ -27,25 +24,24 @@ const endOffsetInterval = 5 * time.Second
 // TrackEndOffsets records the end offsets of Ebb's topics under the end offsets group
 // whenever they change, first in the database and then in Kafka. It
 // runs until ctx is canceled and then returns nil. Multiple processes may run it concurrently.
-func TrackEndOffsets(ctx context.Context, store *sagastore.Store, brokers []string, opts []kgo.Opt, log *slog.Logger) error {
-	client, err := kafkaclient.New(brokers, opts)
+func TrackEndOffsets(ctx context.Context, env process.Env, store *sagastore.Store) error {
+	client, err := env.Kafka.NewClient()
 	if err != nil {
 		return fmt.Errorf("create Kafka client: %w", err)
 	}
 	defer client.Close()
 	admin := kadm.NewClient(client)
 	recorded := map[sagastore.Position]bool{}
-	var failing loop.Failure
-	for {
+	polls := loop.Loop{Name: "record end offsets for restore detection", Interval: endOffsetInterval, Timeout: time.Minute, Logger: env.Logger}
+	polls.Run(ctx, func(ctx context.Context) error {
 		now, err := recordEndOffsets(ctx, store, admin, recorded)
-		failing.Observe(ctx, log, err, "failed to record end offsets for restore detection")
-		if err == nil {
-			recorded = now
+		if err != nil {
+			return err
 		}
-		if !sleep.For(ctx, endOffsetInterval) {
-			return nil
-		}
-	}
+		recorded = now
+		return nil
+	})
+	return nil
 }
 
 // recordEndOffsets returns the current end positions, storing and committing them if they differ

@@ -4,12 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -19,8 +18,8 @@ import (
 // After a power failure the broker may have lost its last records. The relay resends them, never at
 // a lower offset than before; see kafkaserver.BrokerConfig.Resent. The broker also restarts a topic
 // at offset 0 if all of its records have expired by startup.
-func Rewind(ctx context.Context, dsn string, brokers []string, sync bool, log *slog.Logger) error {
-	client, err := kafkaclient.New(brokers, nil)
+func Rewind(ctx context.Context, env process.Env, sync bool) error {
+	client, err := env.Kafka.NewClient()
 	if err != nil {
 		return err
 	}
@@ -33,14 +32,14 @@ func Rewind(ctx context.Context, dsn string, brokers []string, sync bool, log *s
 	if err := rewindGroups(ctx, admin, ends); err != nil {
 		return fmt.Errorf("reset consumer group offsets: %w", err)
 	}
-	conn, err := pgsession.Connect(ctx, dsn, "ebb-rewind")
+	conn, err := pgsession.Connect(ctx, env.DSN, "ebb-rewind")
 	if err != nil {
 		return err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
 	n, err := sagastore.Rewind(ctx, conn, ends, sync)
 	if n > 0 {
-		log.Warn("reset consumer offsets: the embedded broker's records expired or were lost in a power failure", "partitions", n)
+		env.Logger.Warn("reset consumer offsets: the embedded broker's records expired or were lost in a power failure", "partitions", n)
 	}
 	return err
 }

@@ -89,7 +89,7 @@ func recoverSource(ctx context.Context, cfg Config, spec *sources.Spec, verify b
 func (out *SourceResult) run(ctx context.Context, cfg Config, s *republish.Source, spec *sources.Spec, verify bool) error {
 	var missing error // matters only if the source requires a recovery
 	if cfg.Connect != nil && spec.HasStream() && connector.CheckSource(spec) == nil {
-		out.Connector, missing = FindSourceConnector(ctx, cfg.Connect, spec.Stream(cfg.Stream.Relay.Slot).Connector, spec.Aggregate)
+		out.Connector, missing = FindSourceConnector(ctx, cfg.Connect, spec.Stream(cfg.Stream.Slot).Connector, spec.Aggregate)
 	}
 	err := s.Find(ctx, out.Connector.Offset())
 	if err == nil && verify {

@@ -67,7 +67,7 @@ func (s *Source) lose(loss cdc.Gap) {
 }
 
 func (s *Source) findTable(ctx context.Context) (err error) {
-	if s.outbox, err = cdc.ReadOutbox(ctx, s.cfg.Pool, s.conn, s.spec, s.cfg.Relay.Slot); err != nil {
+	if s.outbox, err = cdc.ReadOutbox(ctx, s.cfg.Pool, s.conn, s.spec, s.cfg.Slot); err != nil {
 		return err
 	}
 	o := s.outbox
@@ -175,18 +175,18 @@ func (s *Source) Verify(ctx context.Context) error {
 // lostSourceTopic describes the loss of a source's topic, or returns "". An external topic may not
 // have been created yet, so only stored offsets prove its loss.
 func lostSourceTopic(ctx context.Context, cfg Config, spec *sources.Spec) (string, error) {
-	deleted, changed, err := inspectTopics(ctx, cfg, spec.Topic(cfg.Relay.Namespace))
+	deleted, changed, err := inspectTopics(ctx, cfg, spec.Topic(cfg.Namespace))
 	if err != nil || len(deleted) == 0 {
 		return strings.Join(changed, "; "), err
 	}
 	lost := spec.HasStream()
 	if !lost {
-		err = cfg.Pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.offsets WHERE topic = $1)", spec.Topic(cfg.Relay.Namespace)).Scan(&lost)
+		err = cfg.Pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.offsets WHERE topic = $1)", spec.Topic(cfg.Namespace)).Scan(&lost)
 	}
 	if err != nil || !lost {
 		return "", err
 	}
-	return "topic " + spec.Topic(cfg.Relay.Namespace) + " is missing", nil
+	return "topic " + spec.Topic(cfg.Namespace) + " is missing", nil
 }
 
 // MarkSources records the gaps of sources before a recovery of Ebb's database removes the evidence:

@@ -8,7 +8,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -19,7 +18,7 @@ import (
 // It deletes them from Kafka first, because an offset that exists only in Kafka would look like a
 // database restore.
 func resetOffsets(ctx context.Context, cfg Config, include func(topic string) bool) error {
-	client, err := kafkaclient.New(cfg.Relay.Brokers, cfg.Relay.KafkaOptions)
+	client, err := cfg.Kafka.NewClient()
 	if err != nil {
 		return fmt.Errorf("create Kafka client: %w", err)
 	}
@@ -61,8 +60,8 @@ func resetOffsets(ctx context.Context, cfg Config, include func(topic string) bo
 	if len(lost) == 0 {
 		return nil
 	}
-	if slices.Contains(lost, cfg.Relay.Namespace.Topic(schemas.AggregateSaga)) {
-		groups = append(groups, cfg.Relay.Namespace.TracesGroup())
+	if slices.Contains(lost, cfg.Namespace.Topic(schemas.AggregateSaga)) {
+		groups = append(groups, cfg.Namespace.TracesGroup())
 	}
 	slices.Sort(groups)
 	if err := groupconsumer.Delete(ctx, admin, slices.Compact(groups)...); err != nil {

@@ -7,12 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgxpool"
-
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/saga/inbox"
@@ -20,12 +19,9 @@ import (
 	"github.com/ebbline/ebb/sources"
 )
 
-// Config configures a recovery of the stream. Pool, Relay and Topics are required.
+// Config configures a recovery of the stream. Env and Topics are required.
 type Config struct {
-	Pool *pgxpool.Pool
-	// Relay holds the stream's addresses and names. It is required even if the Debezium connector
-	// reads the slot.
-	Relay relay.Config
+	process.Env
 	// Sources holds the registered sources.
 	Sources sources.Set
 	// Topics lists the topics of Ebb's own stream. Other topics that destinations read are checked as
@@ -67,7 +63,7 @@ const commitMargin = 24 * time.Hour
 // Find returns what was lost. It changes nothing.
 func Find(ctx context.Context, cfg Config) (Loss, error) {
 	l := Loss{Reasons: []string{}}
-	gap, until, err := retention.Gap(ctx, cfg.Pool, cfg.Relay.Slot)
+	gap, until, err := retention.Gap(ctx, cfg.Pool, cfg.Slot)
 	if err != nil {
 		return l, err
 	}
@@ -77,13 +73,13 @@ func Find(ctx context.Context, cfg Config) (Loss, error) {
 	if gap != "" {
 		l.Reasons = append(l.Reasons, gap)
 	}
-	unusable, err := cdc.UnusableReason(ctx, cfg.Relay.DSN, cdc.Config{Slot: cfg.Relay.Slot, Publication: cfg.Relay.Publication})
+	unusable, err := cdc.UnusableReason(ctx, cfg.DSN, cdc.Config{Slot: cfg.Slot})
 	if err != nil {
 		return l, err
 	}
 	if unusable != "" {
 		l.slot = true
-		l.Reasons = append(l.Reasons, "slot "+cfg.Relay.Slot+" is unusable: "+unusable)
+		l.Reasons = append(l.Reasons, "slot "+cfg.Slot+" is unusable: "+unusable)
 	}
 	deleted, changed, err := lostTopics(ctx, cfg)
 	if err != nil {
@@ -95,7 +91,7 @@ func Find(ctx context.Context, cfg Config) (Loss, error) {
 	if len(changed) > 0 {
 		l.Reasons, l.Since = append(l.Reasons, changed...), time.Now().Add(-longestRetention(cfg.Topics))
 	}
-	ahead, err := aheadOfConnector(ctx, cfg.Pool, cfg.Relay.Slot, cfg.ConnectorLSN)
+	ahead, err := aheadOfConnector(ctx, cfg.Pool, cfg.Slot, cfg.ConnectorLSN)
 	if err != nil {
 		return l, err
 	}
@@ -103,7 +99,7 @@ func Find(ctx context.Context, cfg Config) (Loss, error) {
 		l.Reasons = append(l.Reasons, "the slot is ahead of the connector's offsets")
 	}
 	var rejected *relay.RejectedError
-	err = relay.Preflight(ctx, cfg.Relay)
+	err = relay.Preflight(ctx, relay.Config{Env: cfg.Env})
 	switch {
 	case !errors.As(err, &rejected):
 		if err != nil {
@@ -170,7 +166,7 @@ func (l *Loss) store(ctx context.Context, cfg Config) error {
 	if !until.IsZero() {
 		until = until.Add(commitMargin)
 	}
-	return retention.RecordGap(ctx, cfg.Pool, cfg.Relay.Slot, strings.Join(l.Reasons, "; "), until)
+	return retention.RecordGap(ctx, cfg.Pool, cfg.Slot, strings.Join(l.Reasons, "; "), until)
 }
 
 // createTopics creates missing topics, including those for which the outboxes have no events.
@@ -181,10 +177,10 @@ func createTopics(ctx context.Context, cfg Config) error {
 	}
 	for _, spec := range cfg.SourceSpecs() {
 		if spec.HasStream() {
-			others = append(others, cfg.eventTopic(spec.Topic(cfg.Relay.Namespace)))
+			others = append(others, cfg.eventTopic(spec.Topic(cfg.Namespace)))
 		}
 	}
-	_, err = topics.Ensure(ctx, cfg.Relay.Brokers, append(others, cfg.Topics...), cfg.Relay.KafkaOptions...)
+	_, err = topics.Ensure(ctx, cfg.Kafka, append(others, cfg.Topics...))
 	return err
 }
 
@@ -201,16 +197,16 @@ func Run(ctx context.Context, cfg Config, loss *Loss) error {
 	if err := failpoint.Hit("republish.sent"); err != nil {
 		return err
 	}
-	if err := relay.Accept(ctx, cfg.Relay); err != nil {
+	if err := relay.Accept(ctx, relay.Config{Env: cfg.Env}); err != nil {
 		return err
 	}
-	return retention.CloseGap(ctx, cfg.Pool, cfg.Relay.Slot)
+	return retention.CloseGap(ctx, cfg.Pool, cfg.Slot)
 }
 
 func restore(ctx context.Context, cfg Config, loss *Loss) (err error) {
 	var busy bool
 	err = cfg.Pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = $1 AND active)",
-		cfg.Relay.Slot).Scan(&busy)
+		cfg.Slot).Scan(&busy)
 	if err == nil && busy {
 		err = errors.New("the replication slot is in use; stop all services and retry")
 	}
@@ -224,8 +220,8 @@ func restore(ctx context.Context, cfg Config, loss *Loss) (err error) {
 		return err
 	}
 	if loss.slot {
-		if _, err := cfg.Pool.Exec(ctx, "SELECT pg_drop_replication_slot($1)", cfg.Relay.Slot); err != nil {
-			return fmt.Errorf("drop slot %s: %w", cfg.Relay.Slot, err)
+		if _, err := cfg.Pool.Exec(ctx, "SELECT pg_drop_replication_slot($1)", cfg.Slot); err != nil {
+			return fmt.Errorf("drop slot %s: %w", cfg.Slot, err)
 		}
 	}
 	if err := ensureSlot(ctx, cfg); err != nil {
@@ -234,7 +230,7 @@ func restore(ctx context.Context, cfg Config, loss *Loss) (err error) {
 	if err := failpoint.Hit("republish.slot"); err != nil {
 		return err
 	}
-	if loss.Events, err = relay.Republish(ctx, cfg.Relay, loss.Since); err != nil {
+	if loss.Events, err = relay.Republish(ctx, relay.Config{Env: cfg.Env}, loss.Since); err != nil {
 		return err
 	}
 	return resetOffsets(ctx, cfg, func(string) bool { return true }) // last, because the offsets are the evidence of a lost topic
@@ -243,11 +239,11 @@ func restore(ctx context.Context, cfg Config, loss *Loss) (err error) {
 // ensureSlot creates the slot if there is none. From then on every row is in the slot or visible to
 // relay.Republish.
 func ensureSlot(ctx context.Context, cfg Config) error {
-	conn, err := pgsession.Connect(ctx, cfg.Relay.DSN, "ebb-recover")
+	conn, err := pgsession.Connect(ctx, cfg.DSN, "ebb-recover")
 	if err != nil {
 		return err
 	}
 	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
-	_, err = cdc.Setup(ctx, conn, cdc.Config{Slot: cfg.Relay.Slot, Publication: cfg.Relay.Publication})
+	_, err = cdc.Setup(ctx, conn, cdc.Config{Slot: cfg.Slot})
 	return err
 }

@@ -167,9 +167,7 @@ func (s *Source) readRows(ctx context.Context, h *history) ([]row, error) {
 
 func (s *Source) reader() reconcile.Config {
 	return reconcile.Config{
-		Namespace: s.relay.Namespace,
-		Pool:      s.cfg.Pool, DSN: s.cfg.Relay.DSN, Slot: s.cfg.Relay.Slot, Brokers: s.cfg.Relay.Brokers, KafkaOptions: s.cfg.Relay.KafkaOptions,
-		Decoder: s.cfg.Decoder, Source: s.spec.Aggregate,
+		Env: s.cfg.Env, Decoder: s.cfg.Decoder, Source: s.spec.Aggregate,
 	}
 }
 

@@ -43,7 +43,8 @@ func OpenSource(ctx context.Context, cfg Config, spec *sources.Spec) (s *Source,
 	if !spec.HasStream() {
 		return s, nil
 	}
-	if s.relay, err = cfg.Relay.ForSource(spec); err != nil {
+	s.relay, err = relay.Config{Env: cfg.Env}.ForSource(spec)
+	if err != nil {
 		return nil, err
 	}
 	if s.conn, err = pgsession.Connect(ctx, s.relay.DSN, "ebb-recover"); err != nil {
@@ -103,7 +104,7 @@ func (s *Source) Run(ctx context.Context, stopConnector func() error) error {
 
 // lock excludes a second recovery of the source, which could republish after the stream has resumed.
 func (s *Source) lock(ctx context.Context) (unlock func(), err error) {
-	conn, err := pgsession.Connect(ctx, s.cfg.Relay.DSN, "ebb-recover")
+	conn, err := pgsession.Connect(ctx, s.cfg.DSN, "ebb-recover")
 	if err != nil {
 		return nil, err
 	}
@@ -142,7 +143,7 @@ func (s *Source) renew(ctx context.Context) error {
 		return err
 	}
 	topic := s.cfg.eventTopic(s.spec.Topic(s.relay.Namespace))
-	if _, err := topics.Ensure(ctx, s.relay.Brokers, []topics.Spec{topic}, s.relay.KafkaOptions...); err != nil {
+	if _, err := topics.Ensure(ctx, s.relay.Kafka, []topics.Spec{topic}); err != nil {
 		return err
 	}
 	if s.dropSlot {
@@ -160,7 +161,7 @@ func (s *Source) renew(ctx context.Context) error {
 	s.dropSlot = false
 	gap, replaced := s.outbox.Gap, s.outbox.PublicationReplaced
 	var err error
-	s.outbox, err = cdc.ReadOutbox(ctx, s.cfg.Pool, s.conn, s.spec, s.cfg.Relay.Slot)
+	s.outbox, err = cdc.ReadOutbox(ctx, s.cfg.Pool, s.conn, s.spec, s.cfg.Slot)
 	s.outbox.Gap, s.outbox.PublicationReplaced = gap, replaced
 	if reason := s.outbox.Defect.Reason; err == nil && reason != "" {
 		err = errors.New(reason + "; repeat the command")
@@ -242,7 +243,7 @@ func (s *Source) omitPending(ctx context.Context, rows []row) ([]row, error) {
 	if s.dropSlot || !slices.ContainsFunc(rows, func(r row) bool { return !r.stored }) {
 		return rows, nil
 	}
-	pending, err := cdc.PendingRows(ctx, s.conn, s.spec, s.cfg.Relay.Slot)
+	pending, err := cdc.PendingRows(ctx, s.conn, s.spec, s.cfg.Slot)
 	if err != nil {
 		return nil, err
 	}

@@ -12,33 +12,30 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/schemas"
 )
 
 // EnsureTopics creates missing topics, like topics.Ensure. If an outbox has events for a missing
 // topic, it creates nothing and returns an error, because recreating the topic would hide its loss.
-func EnsureTopics(
-	ctx context.Context, dsn string, ns names.Namespace, brokers []string, specs []topics.Spec, opts ...kgo.Opt,
-) ([]topics.Result, error) {
-	db, err := pgsession.Connect(ctx, dsn, "ebb-topics")
+func EnsureTopics(ctx context.Context, env process.Env, specs []topics.Spec) ([]topics.Result, error) {
+	db, err := pgsession.Connect(ctx, env.DSN, "ebb-topics")
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = db.Close(context.WithoutCancel(ctx)) }()
-	client, err := kafkaclient.New(brokers, opts)
+	client, err := env.Kafka.NewClient()
 	if err != nil {
 		return nil, fmt.Errorf("create Kafka client: %w", err)
 	}
 	defer client.Close()
 	deleted, _, err := missingTopics(ctx, kadm.NewClient(client), topicNames(specs))
 	if err == nil {
-		deleted, err = withEvents(ctx, db, ns, deleted)
+		deleted, err = withEvents(ctx, db, env.Namespace, deleted)
 	}
 	if err == nil && len(deleted) > 0 {
 		err = fmt.Errorf("topics are missing (%s); run `ebb recover` to recreate them and republish their events", strings.Join(deleted, ", "))
@@ -46,7 +43,7 @@ func EnsureTopics(
 	if err != nil {
 		return nil, err
 	}
-	return topics.Ensure(ctx, brokers, specs, opts...)
+	return topics.Ensure(ctx, env.Kafka, specs)
 }
 
 // lostTopics returns the names of deleted topics, and descriptions of recreated or truncated ones. It
@@ -60,7 +57,7 @@ func lostTopics(ctx context.Context, cfg Config) (deleted, changed []string, err
 	if err != nil {
 		return nil, nil, err
 	}
-	if deleted, err = withEvents(ctx, cfg.Pool, cfg.Relay.Namespace, missing); err != nil {
+	if deleted, err = withEvents(ctx, cfg.Pool, cfg.Namespace, missing); err != nil {
 		return nil, nil, err
 	}
 	for _, t := range others { // their publisher is unknown, so assume that they had events
@@ -73,7 +70,7 @@ func lostTopics(ctx context.Context, cfg Config) (deleted, changed []string, err
 
 // inspectTopics returns the names of the missing topics, and descriptions of recreated or truncated ones.
 func inspectTopics(ctx context.Context, cfg Config, names ...string) (missing, changed []string, err error) {
-	client, err := kafkaclient.New(cfg.Relay.Brokers, cfg.Relay.KafkaOptions)
+	client, err := cfg.Kafka.NewClient()
 	if err != nil {
 		return nil, nil, fmt.Errorf("create Kafka client: %w", err)
 	}
@@ -100,7 +97,7 @@ func otherTopics(ctx context.Context, cfg Config) ([]topics.Spec, error) {
 	var specs []topics.Spec
 	own := topicNames(cfg.Topics)
 	for _, aggregate := range aggregates {
-		if topic := cfg.Relay.Namespace.Topic(aggregate); cfg.Sources.Get(aggregate).Number == 0 && !slices.Contains(own, topic) {
+		if topic := cfg.Namespace.Topic(aggregate); cfg.Sources.Get(aggregate).Number == 0 && !slices.Contains(own, topic) {
 			specs = append(specs, cfg.eventTopic(topic))
 		}
 	}
@@ -110,7 +107,7 @@ func otherTopics(ctx context.Context, cfg Config) ([]topics.Spec, error) {
 // eventTopic returns the spec of a source's topic, which has the settings of the compensation topic.
 func (c Config) eventTopic(name string) (spec topics.Spec) {
 	for _, t := range c.Topics {
-		if t.Name == c.Relay.Namespace.Topic(schemas.AggregateCompensation) {
+		if t.Name == c.Namespace.Topic(schemas.AggregateCompensation) {
 			spec = t
 		}
 	}

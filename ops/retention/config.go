@@ -3,32 +3,20 @@ package retention
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgxpool"
-	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// Config configures a Cleaner. Pool and Slot are required.
+// Config configures a Cleaner. Pool must connect as the owner of the tables, and Slot must confirm
+// outbox rows before they are dropped. Rows of ebb.outbox expire with the last of Ebb's topics, or
+// after Keep if that is sooner. Without brokers, only Keep applies.
 type Config struct {
-	// Pool connects to the database as the owner of the tables.
-	Pool *pgxpool.Pool
-	// Slot is the replication slot that must confirm outbox rows before they are dropped.
-	Slot string
+	process.Env
 	// Keep is the minimum time that data is retained. It must be at least sagastore.MinRetention
 	// and defaults to DefaultKeep.
 	Keep time.Duration
-	// Kafka supplies the retention of Ebb's topics. Rows of ebb.outbox expire with the last of those,
-	// or after Keep if that is sooner. If it is nil, only Keep applies.
-	Kafka *kgo.Client
-	// Namespace identifies those topics.
-	Namespace names.Namespace
-	// Logger is optional. If it is nil, nothing is logged.
-	Logger *slog.Logger
 }
 
 // DefaultKeep is the default retention period.
@@ -37,9 +25,6 @@ const DefaultKeep = 90 * 24 * time.Hour
 func (c Config) withDefaults() Config {
 	if c.Keep == 0 {
 		c.Keep = DefaultKeep
-	}
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
 	}
 	return c
 }

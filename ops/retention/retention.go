@@ -95,12 +95,17 @@ const ownOutbox = "ebb.outbox"
 // they are of no use once the topic would have deleted their records. It returns Keep with any
 // error, in particular if a topic is missing and may need them.
 func (c *Cleaner) outboxKeep(ctx context.Context) (time.Duration, error) {
-	if c.cfg.Kafka == nil {
+	if len(c.cfg.Kafka.Brokers) == 0 {
 		return c.cfg.Keep, nil
 	}
+	client, err := c.cfg.Kafka.NewMetadataClient()
+	if err != nil {
+		return c.cfg.Keep, err
+	}
+	defer client.Close()
 	longest := sagastore.MinRetention
 	for _, topic := range schemas.OwnTopics(c.cfg.Namespace) {
-		keep, err := topics.Retention(ctx, kadm.NewClient(c.cfg.Kafka), topic)
+		keep, err := topics.Retention(ctx, kadm.NewClient(client), topic)
 		if err != nil || keep == 0 {
 			return c.cfg.Keep, err
 		}

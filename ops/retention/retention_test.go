@@ -44,9 +44,9 @@ func setupWith(t *testing.T, migrations ...testkit.Migration) *bundle {
 	testkit.AvoidMidnight(t)
 	dsn := testkit.DB(t, migrations...)
 	pool := testkit.Pool(t, dsn)
-	b := &bundle{t: t, pool: pool, cfg: retention.Config{
-		Pool: pool, Slot: testkit.Name(t, "slot"), Keep: 7 * 24 * time.Hour,
-	}}
+	env := testkit.Env(pool)
+	env.Slot = testkit.Name(t, "slot")
+	b := &bundle{t: t, pool: pool, cfg: retention.Config{Env: env, Keep: 7 * 24 * time.Hour}}
 	b.createSlot()
 	return b
 }

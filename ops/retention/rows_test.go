@@ -173,7 +173,7 @@ func crashChild(dsn string) int {
 		_, _ = planAndErase(context.Background(), pool, customer, sagastore.Action{Who: "ops", Reason: "request 114"})
 		return 1
 	}
-	c, err := retention.New(retention.Config{Pool: pool, Slot: "none", Keep: 7 * 24 * time.Hour})
+	c, err := retention.New(retention.Config{Env: testkit.Env(pool), Keep: 7 * 24 * time.Hour})
 	if err != nil {
 		panic(err)
 	}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/schemas"
@@ -17,10 +16,12 @@ import (
 func TestCleaner_OwnOutboxExpiresWithItsTopics(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	client, err := kgo.NewClient(kgo.SeedBrokers(testkit.KafkaCluster(t, nil).ListenAddrs()...))
+	b.cfg.Kafka.Brokers = testkit.KafkaCluster(t, nil).ListenAddrs()
+	b.cfg.Namespace = "staging"
+	b.cfg.Keep = retention.DefaultKeep
+	client, err := b.cfg.Kafka.NewClient()
 	require.NoError(t, err)
 	t.Cleanup(client.Close)
-	b.cfg.Kafka, b.cfg.Namespace, b.cfg.Keep = client, "staging", retention.DefaultKeep
 	admin, own := kadm.NewClient(client), schemas.OwnTopics(b.cfg.Namespace)
 	retain := func(days int64, names ...string) {
 		ms := strconv.FormatInt(max(days*24*time.Hour.Milliseconds(), -1), 10)

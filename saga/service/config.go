@@ -6,20 +6,18 @@ package service
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
 
 	"github.com/jackc/pgx/v5/pgxpool"
-	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/saga/dbidentity"
-	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -47,7 +45,8 @@ type Config struct {
 	PoolSize int32
 	// Lenient allows the process to start while Kafka is unreachable.
 	Lenient bool
-	Logger  *slog.Logger
+	// Logger is required.
+	Logger *slog.Logger
 }
 
 // ConfigError reports an invalid setting.
@@ -86,62 +85,63 @@ func (c Config) RegistryClient() (*schemas.Client, error) {
 	return schemas.NewClient(cfg)
 }
 
-// Kafka returns the settings of Kafka clients.
-func (c Config) Kafka() (k Kafka, err error) {
-	k.Brokers, k.Namespace = c.Brokers, c.Namespace
-	if c.EmbeddedKafka {
-		return k, nil
-	}
-	if k.Options, err = auth.KafkaOptions(os.LookupEnv); err != nil {
-		return k, &ConfigError{err}
-	}
-	return k, nil
-}
-
-// CheckKafka is like Kafka, but fails if the brokers reject the connection. Unreachable brokers are
-// not an error.
-func (c Config) CheckKafka(ctx context.Context) (Kafka, error) {
-	k, err := c.Kafka()
-	if err != nil || c.EmbeddedKafka {
-		return k, err
-	}
-	return k, auth.Check(ctx, c.Env(k).Kafka)
-}
-
-// Identity returns the configuration of the database identity guard.
-func (c Config) Identity(k Kafka) dbidentity.Config {
-	return dbidentity.Config{Env: c.Env(k), Lenient: c.Lenient}
-}
-
-// Env returns the environment of the process, without a pool.
-func (c Config) Env(k Kafka) process.Env {
-	return process.Env{
+// Env returns the environment of the process, without a pool. It reads the Kafka credentials but
+// does not connect.
+func (c Config) Env() (process.Env, error) {
+	env := process.Env{
 		DSN:       c.DSN,
-		Kafka:     process.Kafka{Brokers: k.Brokers, Options: k.Options},
+		Kafka:     process.Kafka{Brokers: c.Brokers},
 		Namespace: c.Namespace,
 		Slot:      cmp.Or(c.Slot, c.Namespace.Slot()),
-		Logger:    cmp.Or(c.Logger, slog.New(slog.DiscardHandler)),
+		Logger:    c.Logger,
 	}
-}
-
-// Kafka holds the brokers, options and namespace that all Kafka clients of a process share.
-type Kafka struct {
-	Brokers   []string
-	Options   []kgo.Opt
-	Namespace names.Namespace
-}
-
-// Client returns a client for metadata requests. It retries once, so that failures surface quickly.
-func (k Kafka) Client() (*kgo.Client, error) {
-	return kafkaclient.New(k.Brokers, k.Options, kgo.RequestRetries(1))
-}
-
-// Watermark returns the current end offsets of a topic.
-func (k Kafka) Watermark(ctx context.Context, topic string) (*sagastore.Watermark, error) {
-	client, err := k.Client()
+	if c.EmbeddedKafka || len(c.Brokers) == 0 {
+		return env, nil
+	}
+	options, err := auth.KafkaOptions(os.LookupEnv)
 	if err != nil {
-		return nil, err
+		return env, &ConfigError{err}
 	}
-	defer client.Close()
-	return inbox.Watermark(ctx, client, topic)
+	env.Kafka.Options = options
+	return env, nil
+}
+
+// CheckedEnv is like Env, but fails if the brokers reject the connection. Unreachable brokers are
+// not an error.
+func (c Config) CheckedEnv(ctx context.Context) (process.Env, error) {
+	env, err := c.Env()
+	if err != nil {
+		return env, err
+	}
+	if c.EmbeddedKafka {
+		return env, nil
+	}
+	return env, auth.Check(ctx, env.Kafka)
+}
+
+// OpenEnv is like CheckedEnv, and adds a pool that accepts only a database of the namespace. It is
+// for a service without a [Session], and does not wait for an unreachable database. The caller must
+// close the pool.
+func (c Config) OpenEnv(ctx context.Context, conns int32) (process.Env, error) {
+	env, err := c.CheckedEnv(ctx)
+	if err != nil {
+		return env, err
+	}
+	cfg, err := c.PoolConfig(conns)
+	if err != nil {
+		return env, err
+	}
+	dbidentity.GuardNamespace(cfg, c.Namespace)
+	env.Pool, err = pgxpool.NewWithConfig(ctx, cfg)
+	if err != nil {
+		return env, err
+	}
+	// Fail before the first heartbeat, which would list this process in another installation.
+	ctx, cancel := context.WithTimeout(ctx, preflightTimeout)
+	defer cancel()
+	if rejected, ok := errors.AsType[*dbidentity.RejectedError](env.Pool.Ping(ctx)); ok {
+		env.Pool.Close()
+		return env, rejected
+	}
+	return env, nil
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/ebbline/ebb/internal/migrate"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -44,7 +45,7 @@ type Setup func(g *lifecycle.Group, ops *lifecycle.Ops, s *Session) error
 // Run opens a session, verifies the database, and runs the service until ctx is canceled or an
 // actor fails.
 func (v Service) Run(ctx context.Context, conns int32, setup Setup) error {
-	if _, err := v.CheckKafka(ctx); err != nil {
+	if _, err := v.CheckedEnv(ctx); err != nil {
 		return err
 	}
 	s, err := Open(ctx, v.Config, conns)
@@ -74,7 +75,7 @@ func (v Service) Run(ctx context.Context, conns int32, setup Setup) error {
 		s.Store.Listen(ctx)
 		return nil
 	})
-	return v.RunGroup(ctx, &g, ops)
+	return v.RunGroup(ctx, s.Env, &g, ops)
 }
 
 // Listen adds an HTTP server to the group. name is the flag that sets its address.
@@ -91,7 +92,7 @@ func (v Service) Listen(ctx context.Context, g *lifecycle.Group, name, addr stri
 // RunGroup runs the group and publishes its heartbeat and readiness for `ebb status`. Failing retry
 // loops are published too. They do not affect /readyz, because the service can still serve
 // requests.
-func (v Service) RunGroup(ctx context.Context, g *lifecycle.Group, ops *lifecycle.Ops) error {
+func (v Service) RunGroup(ctx context.Context, env process.Env, g *lifecycle.Group, ops *lifecycle.Ops) error {
 	var loops loop.Registry
 	ops.Registry.MustRegister(&loops)
 	failures := func() []string {
@@ -101,7 +102,7 @@ func (v Service) RunGroup(ctx context.Context, g *lifecycle.Group, ops *lifecycl
 		}
 		return all
 	}
-	reporter := &heartbeat.Reporter{Env: v.Env(Kafka{}), Service: v.Name, Failures: failures, Changed: ops.Changed()}
+	reporter := &heartbeat.Reporter{Env: env, Service: v.Name, Failures: failures, Changed: ops.Changed()}
 	reporter.Ready = func() {
 		v.Logger.InfoContext(ctx, "ready")
 		if v.OnReady != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/saga/dbidentity"
+	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -21,7 +22,6 @@ import (
 // Session holds the connections of a process.
 type Session struct {
 	process.Env
-	Kafka    Kafka
 	Registry *schemas.Client
 	Codec    *schemas.Codec
 	Store    *sagastore.Store
@@ -50,10 +50,10 @@ func (s *Session) open(ctx context.Context, cfg Config, conns int32) error {
 	if err != nil {
 		return err
 	}
-	if s.Kafka, err = cfg.Kafka(); err != nil {
+	s.Env, err = cfg.Env()
+	if err != nil {
 		return err
 	}
-	s.Env = cfg.Env(s.Kafka)
 	if len(cfg.Brokers) > 0 {
 		if s.Guard, err = dbidentity.New(dbidentity.Config{Env: s.Env, Lenient: cfg.Lenient}); err != nil {
 			return err
@@ -74,10 +74,21 @@ func (s *Session) open(ctx context.Context, cfg Config, conns int32) error {
 	}
 	s.Codec = schemas.NewCodec(s.Registry)
 	s.Schemas = newSchemaWaiter(s.Registry, s.Logger)
-	s.Store, err = sagastore.Open(sagastore.Config{
-		Env: s.Env, Encoder: s.Codec, Keyring: s.Keyring, Watermark: s.Kafka.Watermark,
-	})
+	s.Store, err = OpenStore(s.Env, s.Codec, s.Keyring)
 	return err
+}
+
+// OpenStore returns the saga store of env. It does not connect.
+func OpenStore(env process.Env, encoder sagastore.Encoder, keys keyring.Keyring) (*sagastore.Store, error) {
+	watermark := func(ctx context.Context, topic string) (*sagastore.Watermark, error) {
+		client, err := env.Kafka.NewMetadataClient()
+		if err != nil {
+			return nil, err
+		}
+		defer client.Close()
+		return inbox.Watermark(ctx, client, topic)
+	}
+	return sagastore.Open(sagastore.Config{Env: env, Encoder: encoder, Keyring: keys, Watermark: watermark})
 }
 
 // OnClose registers a function for Close to call. It is not safe for concurrent use.

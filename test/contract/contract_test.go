@@ -19,6 +19,7 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -218,7 +219,7 @@ func (b *fixture) createTopics(t *testing.T) {
 		b.topics[i] = "outbox.event." + name
 		specs = append(specs, topics.Spec{Name: b.topics[i], Partitions: 12, Configs: map[string]string{"max.message.bytes": "4194304"}})
 	}
-	_, err := topics.Ensure(t.Context(), []string{containers.brokers}, specs)
+	_, err := topics.Ensure(t.Context(), process.Kafka{Brokers: []string{containers.brokers}}, specs)
 	require.NoError(t, err)
 	b.reader = newReader(t, []string{containers.brokers}, b.topics)
 	b.before = b.reader.topics(t)

@@ -48,10 +48,12 @@ func runRelay() {
 		source, err = sources.Parse("source.yaml", []byte(spec.File))
 	}
 	if err == nil {
+		env := testkit.Env(nil, spec.Brokers...)
+		env.DSN = spec.DSN
+		env.Slot = spec.Slot
+		env.Logger = slog.New(slog.NewTextHandler(os.Stderr, nil))
 		err = relay.Run(ctx, relay.Config{
-			Source: source,
-			DSN:    spec.DSN, Slot: spec.Slot, Publication: spec.Publication, StateTopic: spec.StateTopic, Brokers: spec.Brokers,
-			StatusInterval: 100 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(os.Stderr, nil)),
+			Env: env, Source: source, Publication: spec.Publication, StateTopic: spec.StateTopic, StatusInterval: 100 * time.Millisecond,
 		})
 	}
 	if err != nil {

@@ -39,38 +39,56 @@ type Dialer struct {
 
 // Reader holds the connections for commands that do not publish events.
 type Reader struct {
-	Pool  *pgxpool.Pool
-	Store *sagastore.Store
-	Kafka *kgo.Client // nil unless the command also queries Kafka
+	process.Env
+	Store       *sagastore.Store
+	KafkaClient *kgo.Client // nil unless the command also queries Kafka
 }
 
 // Reader opens the saga store for a command that publishes no events and so needs no registry.
 func (d Dialer) Reader(ctx context.Context) (*Reader, error) {
-	pool, err := d.Pool(ctx, 2)
+	keys, err := keyring.Load(os.LookupEnv, os.ReadFile)
 	if err != nil {
-		return nil, err
-	}
-	keyring, err := keyring.Load(os.LookupEnv, os.ReadFile)
-	if err != nil {
-		pool.Close()
 		return nil, cmderr.Usage(err)
 	}
-	store, err := sagastore.Open(sagastore.Config{
-		Env: process.Env{Pool: pool, Namespace: d.Namespace, Logger: d.Logger}, Encoder: NoEncoder{}, Keyring: keyring,
-	})
+	env, err := d.Connect(ctx, 2)
 	if err != nil {
-		pool.Close()
 		return nil, err
 	}
-	return &Reader{Pool: pool, Store: store}, nil
+	store, err := sagastore.Open(sagastore.Config{Env: env, Encoder: NoEncoder{}, Keyring: keys})
+	if err != nil {
+		env.Pool.Close()
+		return nil, err
+	}
+	return &Reader{Env: env, Store: store}, nil
 }
 
 // Close closes the connections.
 func (r *Reader) Close() {
 	r.Pool.Close()
-	if r.Kafka != nil {
-		r.Kafka.Close()
+	if r.KafkaClient != nil {
+		r.KafkaClient.Close()
 	}
+}
+
+// Connect returns the environment of a command, with a pool from [Dialer.Pool] that the caller must
+// close. It does not contact Kafka.
+func (d Dialer) Connect(ctx context.Context, conns int32) (process.Env, error) {
+	env, err := d.Env()
+	if err != nil {
+		return env, err
+	}
+	env.Pool, err = d.Pool(ctx, conns)
+	return env, err
+}
+
+// ConnectAll is like Connect, but also fails if the brokers reject the connection.
+func (d Dialer) ConnectAll(ctx context.Context, conns int32) (process.Env, error) {
+	env, err := d.CheckedEnv(ctx)
+	if err != nil {
+		return env, err
+	}
+	env.Pool, err = d.Pool(ctx, conns)
+	return env, err
 }
 
 // Pool opens a pool and checks the connection and the namespace of the database.

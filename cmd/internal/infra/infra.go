@@ -20,6 +20,7 @@ import (
 	"github.com/ebbline/ebb/internal/runfile"
 	"github.com/ebbline/ebb/ops/recovery"
 	"github.com/ebbline/ebb/ops/republish"
+	"github.com/ebbline/ebb/saga/service"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
 )
@@ -130,11 +131,18 @@ func (s *Servers) setUp(ctx context.Context, cfg Config, partitions int32) error
 	if s.Sources = d.Sources; d.Sample != nil {
 		cfg.Logger.InfoContext(ctx, "source applied", "name", d.Sample.Name, "change", string(d.Sample.Action), "version", d.Sample.Version)
 	}
-	topics := setup.OwnTopics(cfg.Namespace, d.Sources, partitions, 1)
-	if _, err := republish.EnsureTopics(ctx, s.RunFile.DSN, cfg.Namespace, s.RunFile.Brokers, topics); err != nil {
+	conn := service.Config{
+		DSN: s.RunFile.DSN, Brokers: s.RunFile.Brokers, EmbeddedKafka: true, Namespace: cfg.Namespace, Slot: cfg.Slot, Logger: cfg.Logger,
+	}
+	env, err := conn.Env()
+	if err != nil {
 		return err
 	}
-	if err := recovery.Rewind(ctx, s.RunFile.DSN, s.RunFile.Brokers, cfg.Sync, cfg.Logger); err != nil {
+	topics := setup.OwnTopics(cfg.Namespace, d.Sources, partitions, 1)
+	if _, err := republish.EnsureTopics(ctx, env, topics); err != nil {
+		return err
+	}
+	if err := recovery.Rewind(ctx, env, cfg.Sync); err != nil {
 		return err
 	}
 	client, err := schemas.NewClient(schemas.ClientConfig{URLs: s.RunFile.Registry, Namespace: cfg.Namespace, Logger: cfg.Logger})

@@ -58,8 +58,7 @@ func (a AllInOne) Run(ctx context.Context, s *service.Session, run func(*lifecyc
 		return err
 	}
 	dir := &sourceDir{dir: a.SourceDir, log: a.Conn.Logger, sample: a.Servers.Sources.HasSample(), cfg: provision.Config{
-		DSN: a.Conn.DSN, Pool: s.Pool, Store: s.Store, Slot: a.Servers.RunFile.Slot, Brokers: s.Kafka.Brokers,
-		Namespace: s.Kafka.Namespace, Partitions: a.Partitions,
+		Env: s.Env, Store: s.Store, Partitions: a.Partitions,
 	}}
 	dir.start(ctx) // first, because a destination starts at the end of its source's topic
 	if err := applyAll(ctx, s, a.Destinations, a.Conn.Logger); err != nil {
@@ -88,7 +87,7 @@ func (a AllInOne) Run(ctx context.Context, s *service.Session, run func(*lifecyc
 	if err := a.addServices(&g, ops, mux, s); err != nil {
 		return err
 	}
-	if err := AddTraces(&g, a.Conn, s.Pool, s.Kafka); err != nil {
+	if err := AddTraces(&g, s.Env, a.Conn); err != nil {
 		return err
 	}
 	g.Add("http", func(ctx context.Context) error {
@@ -117,14 +116,12 @@ func (a AllInOne) addServices(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.
 	if err := AddConsole(mux, s, orders, ConsoleConfig{Slot: addrs.Slot, Simulator: addrs.Simulator}, log); err != nil {
 		return err
 	}
-	streams := RelayConfig{
-		DSN: addrs.DSN, Slot: addrs.Slot, Pool: s.Pool, Follower: s.Store.SourceFollower(), Kafka: s.Kafka, Guard: s.Guard, WatchTopics: true,
-	}
-	if err := AddRelay(g, ops, streams, log); err != nil {
+	streams := RelayConfig{Env: s.Env, Follower: s.Store.SourceFollower(), Guard: s.Guard, WatchTopics: true}
+	if err := AddRelay(g, ops, streams); err != nil {
 		return err
 	}
-	AddMonitor(g, ops, s.Store, s.Pool, s.Kafka, addrs.Slot, log)
-	if err := AddRetention(g, s.Store, s.Kafka, a.Retention, log); err != nil {
+	AddMonitor(g, ops, s.Env, s.Store)
+	if err := AddRetention(g, s.Env, s.Store, a.Retention); err != nil {
 		return err
 	}
 	p := host.NewProcess(g, s, worker.ProcessConfig{

@@ -30,10 +30,10 @@ func AddCompensator(
 	webhooks := outcomes.NewRunner(outcomes.Config{Env: s.Env, Store: s.Store, Decoder: s.Codec, Lookup: lookup, Registry: ops.Registry})
 	ops.Check("outcome webhooks", func(context.Context) error { return webhooks.Err() })
 	g.Add("outcome webhooks", s.Ready(webhooks.Run))
-	g.Add("lag tracking", s.Ready(TrackLag(ops, s.Pool, s.Kafka)))
+	g.Add("lag tracking", s.Ready(TrackLag(ops, s.Env)))
 	g.Add("compensator", s.Ready(c.Run))
 	g.Add("end offsets", s.Ready(func(ctx context.Context) error {
-		return recovery.TrackEndOffsets(ctx, s.Store, s.Kafka.Brokers, s.Kafka.Options, log)
+		return recovery.TrackEndOffsets(ctx, s.Env, s.Store)
 	}))
 	g.Add("bulk operations", s.Ready(bulk.New(bulk.Config{Pool: s.Pool, Store: s.Store, Logger: log, PollInterval: time.Second}).Run))
 	return nil

@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/console"
-	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/producer/orderpages"
@@ -26,7 +25,7 @@ type ConsoleConfig struct {
 
 // AddConsole registers the console as the catch-all handler on mux.
 func AddConsole(mux *http.ServeMux, s *service.Session, orders *postgres.Store, opts ConsoleConfig, log *slog.Logger) error {
-	client, err := s.Kafka.Client()
+	client, err := s.Kafka.NewMetadataClient()
 	if err != nil {
 		return err
 	}
@@ -57,7 +56,7 @@ func AddConsole(mux *http.ServeMux, s *service.Session, orders *postgres.Store, 
 // TopicScanner returns a function that reads the topic for events that had no destination.
 func TopicScanner(s *service.Session, log *slog.Logger) bulk.Backfill {
 	return func(ctx context.Context, v *sagastore.Version, from, until time.Time) error {
-		client, err := kafkaclient.New(s.Kafka.Brokers, s.Kafka.Options, kgo.ClientID("ebb-replay"), kgo.KeepControlRecords(),
+		client, err := s.Kafka.NewClient(kgo.ClientID("ebb-replay"), kgo.KeepControlRecords(),
 			kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 		if err != nil {
 			return err

@@ -2,23 +2,23 @@ package services
 
 import (
 	"context"
+	"log/slog"
 
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/saga/dbidentity"
-	"github.com/ebbline/ebb/saga/service"
 )
 
 // ReadOnlyGuard returns an identity checker for database roles, such as the relay's, without write
 // access.
-func ReadOnlyGuard(conn service.Config, kafka service.Kafka) (*dbidentity.Checker, error) {
-	cfg := conn.Identity(kafka)
-	cfg.ReadOnly = true
-	return dbidentity.New(cfg)
+func ReadOnlyGuard(env process.Env) (*dbidentity.Checker, error) {
+	return dbidentity.New(dbidentity.Config{Env: env, ReadOnly: true})
 }
 
 // IdentityCheck returns a read-only check of whether services would accept the database.
-func IdentityCheck(conn service.Config, kafka service.Kafka) func(ctx context.Context) error {
+func IdentityCheck(env process.Env) func(ctx context.Context) error {
+	env.Logger = slog.New(slog.DiscardHandler) // the caller reports the result
 	return func(ctx context.Context) error {
-		guard, err := ReadOnlyGuard(conn, kafka)
+		guard, err := ReadOnlyGuard(env)
 		if err != nil {
 			return err
 		}

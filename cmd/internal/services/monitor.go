@@ -2,17 +2,16 @@ package services
 
 import (
 	"context"
-	"log/slog"
+	"errors"
 	"os"
 	"time"
-
-	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/debezium/monitor"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/loop"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/internal/tracecontext"
 	"github.com/ebbline/ebb/kafka/topics"
@@ -26,34 +25,29 @@ import (
 
 // AddMonitor adds the replication slot and destination backlog monitors and registers their
 // metrics.
-func AddMonitor(
-	g *lifecycle.Group, ops *lifecycle.Ops, store *sagastore.Store, pool *pgxpool.Pool, kafka service.Kafka, slot string, log *slog.Logger,
-) {
-	w := monitor.New(monitor.Config{Pool: pool, Slot: slot, Registerer: ops.Registry, Logger: log})
-	ops.Registry.MustRegister(destinations.Backlog{Store: store, Brokers: kafka.Brokers, KafkaOptions: kafka.Options})
+func AddMonitor(g *lifecycle.Group, ops *lifecycle.Ops, env process.Env, store *sagastore.Store) {
+	w := monitor.New(monitor.Config{Env: env, Registerer: ops.Registry})
+	ops.Registry.MustRegister(destinations.Backlog{Env: env, Store: store})
 	ops.Check("slot", func(context.Context) error { return w.Healthy() })
 	g.Add("slot", w.Run)
 }
 
 // AddCanary adds the canary, which checks that events travel from the outbox to Kafka.
-func AddCanary(g *lifecycle.Group, ops *lifecycle.Ops, pool *pgxpool.Pool, kafka service.Kafka, log *slog.Logger) error {
-	canary, err := monitor.NewCanary(monitor.CanaryConfig{
-		Pool: pool, Table: sagastore.Outbox, Brokers: kafka.Brokers, KafkaOptions: kafka.Options, Namespace: kafka.Namespace,
-		Registerer: ops.Registry, Logger: log,
-	})
+func AddCanary(g *lifecycle.Group, ops *lifecycle.Ops, env process.Env) error {
+	canary, err := monitor.NewCanary(monitor.CanaryConfig{Env: env, Table: sagastore.Outbox, Registerer: ops.Registry})
 	if err != nil {
 		return err
 	}
 	ops.Check("canary", func(context.Context) error { return canary.Healthy() })
 	topic := topics.Spec{
-		Name: kafka.Namespace.Topic(monitor.CanaryAggregate), Partitions: 1,
+		Name: env.Namespace.Topic(monitor.CanaryAggregate), Partitions: 1,
 		Configs: map[string]string{"retention.ms": "86400000", "cleanup.policy": "delete"},
 	}
 	g.Add("canary", func(ctx context.Context) error {
 		var failure loop.Failure
 		for {
-			_, err := topics.Ensure(ctx, kafka.Brokers, []topics.Spec{topic}, kafka.Options...)
-			failure.Observe(ctx, log, err, "failed to create canary topic", "topic", topic.Name)
+			_, err := topics.Ensure(ctx, env.Kafka, []topics.Spec{topic})
+			failure.Observe(ctx, env.Logger, err, "failed to create canary topic", "topic", topic.Name)
 			if err == nil {
 				return canary.Run(ctx)
 			}
@@ -67,39 +61,31 @@ func AddCanary(g *lifecycle.Group, ops *lifecycle.Ops, pool *pgxpool.Pool, kafka
 
 // TrackLag returns an actor that records consumer lag for `ebb status`. A tracker that fails makes
 // the service not ready, because stalls would go unreported.
-func TrackLag(ops *lifecycle.Ops, pool *pgxpool.Pool, kafka service.Kafka) func(ctx context.Context) error {
-	tracker := &health.LagTracker{Pool: pool, Namespace: kafka.Namespace}
+func TrackLag(ops *lifecycle.Ops, env process.Env) func(ctx context.Context) error {
+	tracker := &health.LagTracker{Env: env}
 	ops.Check("lag tracking", func(context.Context) error { return tracker.Err() })
-	return func(ctx context.Context) (err error) {
-		if tracker.Kafka, err = kafka.Client(); err != nil {
-			return err
-		}
-		defer tracker.Kafka.Close()
-		return tracker.Run(ctx)
-	}
+	return tracker.Run
 }
 
 // AddRetention adds an hourly task that creates partitions for the upcoming days and deletes
 // expired data.
-func AddRetention(g *lifecycle.Group, store *sagastore.Store, kafka service.Kafka, cfg retention.Config, log *slog.Logger) (err error) {
-	cfg.Namespace = kafka.Namespace
-	if cfg.Kafka, err = kafka.Client(); err != nil {
-		return err
-	}
+func AddRetention(g *lifecycle.Group, env process.Env, store *sagastore.Store, cfg retention.Config) error {
 	cleaner, err := retention.New(cfg)
 	if err != nil {
-		cfg.Kafka.Close()
 		return cmderr.Usage(err)
 	}
+	hourly := loop.Loop{
+		Name:     "apply retention",
+		Interval: time.Hour,
+		Timeout:  24 * time.Hour, // deletion is throttled, and a backlog may be large
+		LogOnly:  true,
+		Logger:   env.Logger,
+	}
 	g.Add("retention", func(ctx context.Context) error {
-		defer cfg.Kafka.Close()
-		every(ctx, time.Hour, func() {
-			if err := store.Maintain(ctx); err != nil && ctx.Err() == nil {
-				log.WarnContext(ctx, "failed to create upcoming partitions", "error", err)
-			}
-			if _, err := cleaner.Run(ctx); err != nil && ctx.Err() == nil {
-				log.WarnContext(ctx, "failed to delete expired data", "error", err)
-			}
+		hourly.Run(ctx, func(ctx context.Context) error {
+			partitionErr := store.Maintain(ctx)
+			_, deleteErr := cleaner.Run(ctx)
+			return errors.Join(partitionErr, deleteErr)
 		})
 		return nil
 	})
@@ -110,7 +96,7 @@ func AddRetention(g *lifecycle.Group, store *sagastore.Store, kafka service.Kafk
 func TracingEnabled() bool { return tracecontext.Collector(os.Getenv) != "" }
 
 // AddTraces adds a trace exporter for finished sagas if a collector is configured.
-func AddTraces(g *lifecycle.Group, conn service.Config, pool *pgxpool.Pool, kafka service.Kafka) error {
+func AddTraces(g *lifecycle.Group, env process.Env, conn service.Config) error {
 	collector, err := traces.NewCollector(os.Getenv)
 	if err != nil {
 		return cmderr.Usage(err)
@@ -122,8 +108,6 @@ func AddTraces(g *lifecycle.Group, conn service.Config, pool *pgxpool.Pool, kafk
 	if err != nil {
 		return err
 	}
-	env := conn.Env(kafka)
-	env.Pool = pool
 	g.Add("traces", func(ctx context.Context) error {
 		defer registry.Close()
 		return traces.Run(ctx, traces.Config{Env: env, Collector: collector, Decoder: schemas.NewCodec(registry)})

@@ -142,7 +142,7 @@ func AddProducer(
 	}
 	g.Add("outcome", withSample(s, func(ctx context.Context) error {
 		return outcome.Run(ctx, outcome.Config{
-			Brokers: s.Kafka.Brokers, Options: s.Kafka.Options, Namespace: s.Kafka.Namespace, Store: orders, Decoder: s.Codec, Logger: log,
+			Brokers: s.Kafka.Brokers, Options: s.Kafka.Options, Namespace: s.Namespace, Store: orders, Decoder: s.Codec, Logger: log,
 			DeadLetter: func(ctx context.Context, r *kgo.Record, cause error) error {
 				return s.Store.SaveDeadLetter(ctx, inbox.PositionOf(r), inbox.DeadLetter(r, cause.Error()))
 			},

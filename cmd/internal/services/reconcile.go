@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/reconcile"
 )
@@ -25,25 +26,24 @@ func Reconciler(
 	var failure atomic.Pointer[error] // error from the latest comparison
 	failure.Store(new(error))
 	ops.Check("comparison", func(context.Context) error { return *failure.Load() })
+	comparisons := loop.Loop{Name: "compare outboxes with Kafka", Interval: interval, Timeout: 24 * time.Hour, LogOnly: true, Logger: log}
 	return func(ctx context.Context) error {
-		every(ctx, interval, func() {
+		comparisons.Run(ctx, func(ctx context.Context) error {
 			report, err := compare(ctx)
 			failure.Store(&err)
-			switch {
-			case ctx.Err() != nil:
-			case err != nil:
-				log.WarnContext(ctx, "failed to compare outboxes with Kafka", "error", err)
-			default:
-				for _, s := range report.Skipped {
-					log.WarnContext(ctx, "source was not compared with Kafka", "source", s.Source, "reason", s.Reason)
-				}
-				n := report.Lost()
-				missing.Set(float64(n))
-				if n > 0 {
-					log.ErrorContext(ctx, "outbox rows are missing from Kafka", "next", suggest.Recover("").DryRun().String(),
-						"missing", n, "rows", report.Rows, "first", report.Missing[0].ID)
-				}
+			if err != nil {
+				return err
 			}
+			for _, s := range report.Skipped {
+				log.WarnContext(ctx, "source was not compared with Kafka", "source", s.Source, "reason", s.Reason)
+			}
+			n := report.Lost()
+			missing.Set(float64(n))
+			if n > 0 {
+				log.ErrorContext(ctx, "outbox rows are missing from Kafka", "next", suggest.Recover("").DryRun().String(),
+					"missing", n, "rows", report.Rows, "first", report.Missing[0].ID)
+			}
+			return nil
 		})
 		return nil
 	}

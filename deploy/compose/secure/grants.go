@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/ebbline/ebb/debezium/monitor"
-	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/auth"
 )
 
@@ -99,7 +99,8 @@ func grant(ctx context.Context, ns names.Namespace, brokers, dir string) error {
 	if err != nil {
 		return err
 	}
-	client, err := kafkaclient.New([]string{brokers}, opts, kgo.RetryTimeout(time.Minute))
+	kafka := process.Kafka{Brokers: []string{brokers}, Options: opts}
+	client, err := kafka.NewClient(kgo.RetryTimeout(time.Minute))
 	if err != nil {
 		return err
 	}
