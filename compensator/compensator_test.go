@@ -145,19 +145,19 @@ func TestCompensator_PoisonRecordsDoNotBlock(t *testing.T) {
 	b := setup(t)
 	b.rejected(1)
 	h := stream.Headers(stream.EventID(50), schemas.EventCompensationRequested, 1)
-	cancel := b.kafka.Record(stream.EventID(52), 2, schemas.OrderCanceled{OrderID: 9, Version: 2, At: time.Now().UTC()}, 9)
+	cancel := b.kafka.Record(stream.EventID(52), 2, stream.OrderCanceled{OrderID: 9}, 9)
 	list := []*kgo.Record{
 		{Topic: testkit.TopicCompensation, Key: []byte("1"), Headers: h},
 		{Topic: testkit.TopicCompensation, Key: []byte("1"), Value: []byte("{"), Headers: h},
 		{Topic: testkit.TopicCompensation, Key: []byte("1"), Value: []byte{0, 0, 0, 0xff, 0xff, 1}, Headers: h},
 		{
 			Topic: testkit.TopicOrder, Key: []byte("1"), Value: []byte("{"),
-			Headers: stream.Headers(stream.EventID(53), schemas.EventOrderCreated, 1),
+			Headers: stream.Headers(stream.EventID(53), "OrderCreated", 1),
 		},
 		// a cancel
 		{
 			Topic: testkit.TopicOrder, Key: []byte("8"), Value: []byte("{"),
-			Headers: stream.Headers(stream.EventID(54), schemas.EventOrderCanceled, 3),
+			Headers: stream.Headers(stream.EventID(54), "OrderCanceled", 3),
 		},
 		// dead letter: no ID
 		{Topic: testkit.TopicOrder, Key: cancel.Key, Value: cancel.Value, Headers: cancel.Headers[1:]},

@@ -44,10 +44,10 @@ func setup(t *testing.T) *fixture {
 	after := rules
 	after.After = []string{"stock"}
 	set := []sagastore.Destination{
-		{Name: "stock", Hash: "s1", Source: []byte("stock"), Aggregate: "order", EventTypes: []string{schemas.EventOrderCreated}, Rules: rules},
+		{Name: "stock", Hash: "s1", Source: []byte("stock"), Aggregate: "order", EventTypes: []string{"OrderCreated"}, Rules: rules},
 		{
 			Name: "billing", Hash: "b1", Source: []byte("billing"), Aggregate: "order",
-			EventTypes: []string{schemas.EventOrderCreated}, Rules: after,
+			EventTypes: []string{"OrderCreated"}, Rules: after,
 		},
 	}
 	_, err = store.Apply(t.Context(), set, sagastore.Replace)
@@ -113,7 +113,7 @@ func (b *fixture) read(dest string, order int64) {
 	rec := sagastore.Record{
 		Position: sagastore.Position{Topic: testkit.TopicOrder, Offset: b.offset},
 		Event: &sagastore.Event{
-			ID: id, Type: schemas.EventOrderCreated, Aggregate: key(order), Version: 1, Payload: []byte("{}"), Body: []byte("{}"),
+			ID: id, Type: "OrderCreated", Aggregate: key(order), Version: 1, Payload: []byte("{}"), Body: []byte("{}"),
 		},
 	}
 	_, err = b.store.Ingest(b.t.Context(),
@@ -122,7 +122,7 @@ func (b *fixture) read(dest string, order int64) {
 }
 
 func key(order int64) sagastore.Key {
-	return sagastore.Key{Type: schemas.AggregateOrder, ID: strconv.FormatInt(order, 10)}
+	return sagastore.Key{Type: "order", ID: strconv.FormatInt(order, 10)}
 }
 
 // claim waits for a due step with the given destination and direction, and claims it.

@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -20,7 +19,7 @@ func TestCompensator_ReadsCancelsOfEverySource(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.rejected(1)
-	_, err := b.store.RemoveSource(t.Context(), schemas.AggregateOrder)
+	_, err := b.store.RemoveSource(t.Context(), "order")
 	require.NoError(t, err)
 	_, err = b.kafka.Admin.DeleteTopic(t.Context(), testkit.TopicOrder)
 	require.NoError(t, err)

@@ -12,7 +12,7 @@ import (
 func BenchmarkCodec(b *testing.B) {
 	registry := srfake.New()
 	b.Cleanup(registry.Close)
-	client, err := schemas.NewClient(schemas.ClientConfig{URLs: []string{registry.URL()}})
+	client, err := schemas.NewClient(schemas.ClientConfig{Events: schemas.AllEvents(), URLs: []string{registry.URL()}})
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -14,7 +14,7 @@ import (
 // newCachingCodec returns a client that caches schemas in the file at path.
 func newCachingCodec(t *testing.T, url, path string) *schemas.Client {
 	t.Helper()
-	c, err := schemas.NewClient(schemas.ClientConfig{URLs: []string{url}, CacheFile: path, NegativeCacheTTL: -1})
+	c, err := schemas.NewClient(schemas.ClientConfig{Events: schemas.AllEvents(), URLs: []string{url}, CacheFile: path, NegativeCacheTTL: -1})
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	return c

@@ -1,6 +1,7 @@
 package schemas
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -29,7 +30,11 @@ type ClientConfig struct {
 	// required. They must not contain credentials.
 	URLs []string
 
-	// Namespace qualifies the subjects of Ebb's event types.
+	// Events holds the event types that the client registers and encodes. The default is
+	// [OwnEvents], which every client can decode.
+	Events *Contract
+
+	// Namespace qualifies the subjects of Events.
 	Namespace names.Namespace
 
 	// Username and Password optionally enable HTTP basic authentication. Password is called for
@@ -61,6 +66,9 @@ type ClientConfig struct {
 }
 
 func (c ClientConfig) withDefaults() ClientConfig {
+	if c.Events == nil {
+		c.Events = OwnEvents()
+	}
 	if c.Timeout == 0 {
 		c.Timeout = 30 * time.Second
 	}
@@ -100,6 +108,7 @@ func (c ClientConfig) validate() error {
 // IDs have changed. It is safe for concurrent use.
 type Client struct {
 	sr      *sr.Client
+	events  *Contract
 	ns      names.Namespace
 	http    *http.Client
 	log     *slog.Logger
@@ -113,7 +122,6 @@ type Client struct {
 	ids     sync.Map // *message -> int
 	// generation is incremented whenever Refresh remaps IDs.
 	generation atomic.Int64
-	sample     atomic.Bool // see RequireSample
 }
 
 // NewClient returns a client; it does not connect yet.
@@ -146,7 +154,7 @@ func NewClient(cfg ClientConfig) (*Client, error) {
 		return nil, fmt.Errorf("schema registry client: %w", err)
 	}
 	return &Client{
-		sr: client, ns: cfg.Namespace, http: hc, log: cfg.Logger, timeout: cfg.Timeout,
+		sr: client, events: cfg.Events, ns: cfg.Namespace, http: hc, log: cfg.Logger, timeout: cfg.Timeout,
 		unknown: unknownIDs{ttl: cfg.NegativeCacheTTL},
 		cache:   openFileCache(context.Background(), cfg.CacheFile, cfg.URLs, cfg.Namespace, cfg.Logger),
 	}, nil
@@ -155,31 +163,12 @@ func NewClient(cfg ClientConfig) (*Client, error) {
 // Close releases idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
-// Warm loads the schema IDs of all Ebb event types, so that they can then be encoded and decoded
-// without the registry. On failure it returns an [UnavailableError], or a joined error with one
-// [NotRegisteredError] per missing type. The sample's types are optional; see [Client.RequireSample].
+// Warm loads the schema IDs of the client's event types, so that they can then be encoded and
+// decoded without the registry. On failure it returns an [UnavailableError], or a joined error with
+// one [NotRegisteredError] per missing type.
 func (c *Client) Warm(ctx context.Context) error {
-	required, optional := c.warm(ctx, false), error(nil)
-	if _, unavailable := errors.AsType[*UnavailableError](required); !unavailable {
-		optional = c.warm(ctx, true)
-	}
-	if required == nil && !c.sample.Load() {
-		return nil
-	}
-	return errors.Join(optional, required)
-}
-
-// RequireSample makes Warm and Refresh fail without the event types of the sample order service,
-// which are registered only if it is a source.
-func (c *Client) RequireSample() { c.sample.Store(true) }
-
-// warm loads the IDs of either the sample's event types or the others.
-func (c *Client) warm(ctx context.Context, sample bool) error {
 	var errs []error
-	for _, m := range contract().messages {
-		if (m.AggregateType == AggregateOrder) != sample {
-			continue
-		}
+	for _, m := range c.events.messages {
 		_, err := c.idOf(ctx, m)
 		var missing *NotRegisteredError
 		switch {
@@ -219,7 +208,12 @@ func (c *Client) Await(ctx context.Context, failed func(error)) error {
 	}
 }
 
-// idOf returns the schema ID of an Ebb event type.
+// messageNamed returns the client's or Ebb's event type with the given full name, or nil.
+func (c *Client) messageNamed(fullName string) *message {
+	return cmp.Or(c.events.byName[fullName], OwnEvents().byName[fullName])
+}
+
+// idOf returns the schema ID of one of the client's event types.
 func (c *Client) idOf(ctx context.Context, m *message) (int, error) {
 	if id, ok := c.ids.Load(m); ok {
 		return id.(int), nil

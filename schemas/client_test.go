@@ -140,7 +140,7 @@ func TestRegistryTimeout(t *testing.T) {
 		case <-r.Context().Done():
 		}
 	})
-	c, err := schemas.NewClient(schemas.ClientConfig{URLs: []string{registry.url}, Timeout: 20 * time.Millisecond})
+	c, err := schemas.NewClient(schemas.ClientConfig{Events: schemas.AllEvents(), URLs: []string{registry.url}, Timeout: 20 * time.Millisecond})
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	var down *schemas.UnavailableError
@@ -161,7 +161,7 @@ func TestClient_RetriesUnknownID(t *testing.T) {
 func TestClient_CachesUnknownID(t *testing.T) {
 	t.Parallel()
 	registry := newRegistry(t)
-	c, err := schemas.NewClient(schemas.ClientConfig{URLs: []string{registry.url}, NegativeCacheTTL: time.Hour})
+	c, err := schemas.NewClient(schemas.ClientConfig{Events: schemas.AllEvents(), URLs: []string{registry.url}, NegativeCacheTTL: time.Hour})
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	codec := schemas.NewCodec(c)
@@ -253,7 +253,7 @@ func TestRegister(t *testing.T) {
 	c := newClient(t, registry.url)
 	first, err := c.Register(t.Context())
 	require.NoError(t, err)
-	require.Len(t, first, len(schemas.Messages()))
+	require.Len(t, first, len(schemas.AllEvents().Messages()))
 	for _, r := range first {
 		require.True(t, r.New)
 		require.Equal(t, 1, r.Version)
@@ -303,7 +303,7 @@ func TestClient_SendsCredentials(t *testing.T) {
 		seen <- r.Header.Get("Authorization")
 		w.WriteHeader(http.StatusForbidden)
 	})
-	client, err := schemas.NewClient(schemas.ClientConfig{URLs: []string{registry.url}, Username: "u", Password: password("p")})
+	client, err := schemas.NewClient(schemas.ClientConfig{Events: schemas.AllEvents(), URLs: []string{registry.url}, Username: "u", Password: password("p")})
 	require.NoError(t, err)
 	t.Cleanup(client.Close)
 	require.Error(t, client.Warm(t.Context()))

@@ -106,14 +106,14 @@ func (c *Codec) decode(ctx context.Context, payload []byte, wraps int) (Decoded,
 }
 
 // DecodeMessage decodes an Avro payload into the event type named by its schema and returns a
-// pointer such as *SagaEvent. For a record type that Ebb does not define, it returns a
-// [DecodeError] with [ReasonIncompatible].
+// pointer such as *SagaEvent. For a record type that is neither Ebb's nor in
+// [ClientConfig.Events], it returns a [DecodeError] with [ReasonIncompatible].
 func (c *Codec) DecodeMessage(ctx context.Context, payload []byte) (Event, error) {
 	w, body, err := c.writerOf(ctx, payload)
 	if err != nil {
 		return nil, err
 	}
-	m := contract().byName[w.root.name]
+	m := c.client.messageNamed(w.root.name)
 	if m == nil {
 		return nil, &DecodeError{Reason: ReasonIncompatible, SchemaID: w.id, Offset: -1, Detail: "unknown record type in writer schema"}
 	}

@@ -104,11 +104,11 @@ func TestRoundTrip(t *testing.T) {
 	t.Parallel()
 	codec, _ := newCodec(t)
 	all := samples(t)
-	require.Len(t, all, len(schemas.Messages()), "every event type has a sample")
+	require.Len(t, all, len(schemas.AllEvents().Messages()), "every event type has a sample")
 	for name, s := range all {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			m := schemas.MessageOf(s.value)
+			m := schemas.AllEvents().MessageOf(s.value)
 			require.Equal(t, name, m.EventType)
 
 			payload, err := codec.Encode(t.Context(), s.value)
@@ -349,7 +349,7 @@ func TestDecode_AllAvroTypes(t *testing.T) {
 
 func message(t *testing.T, name string) schemas.Message {
 	t.Helper()
-	all := schemas.Messages()
+	all := schemas.AllEvents().Messages()
 	i := slices.IndexFunc(all, func(m schemas.Message) bool { return m.EventType == name })
 	require.GreaterOrEqual(t, i, 0, name)
 	return all[i]

@@ -21,8 +21,8 @@ func TestContract(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob("avsc/*.avsc")
 	require.NoError(t, err)
-	require.Len(t, files, len(schemas.Messages()), "one file per event type")
-	for _, m := range schemas.Messages() {
+	require.Len(t, files, len(schemas.AllEvents().Messages()), "one file per event type")
+	for _, m := range schemas.AllEvents().Messages() {
 		require.Equal(t, "outbox.event."+m.AggregateType+"-"+m.FullName, m.Subject(names.Default))
 		require.Equal(t, schemas.Namespace+"."+m.EventType, m.FullName)
 		require.NoError(t, schemas.Validate(schemas.Source{Text: m.Schema}))

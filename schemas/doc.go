@@ -1,6 +1,6 @@
 // Package schemas defines the events exchanged by Ebb's services: their Avro schemas and Go types,
 // the names of topics, headers and subjects, and their encoding in Kafka records. No other package
-// uses Avro.
+// uses Avro. A [Contract] is the set of event types that a [Client] registers and encodes.
 //
 // Events are encoded with hamba/avro and decoded with twmb/avro. The hamba decoders are unsafe on
 // untrusted input and must not be used; see SECURITY.md.

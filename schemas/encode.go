@@ -22,7 +22,7 @@ const headerLen = 5
 //
 // Encode returns an [EncodeError] if the schema cannot represent the value exactly.
 func (c *Codec) Encode(ctx context.Context, e Event) ([]byte, error) {
-	m := contract().byType[e.EventType()]
+	m := c.client.events.byType[e.EventType()]
 	if m == nil {
 		return nil, &EncodeError{Type: fmt.Sprintf("%T", e), Detail: fmt.Sprintf("unknown event type %q", e.EventType())}
 	}

@@ -1,76 +1,17 @@
 package schemas
 
 import (
-	"math/big"
 	"time"
 
 	"github.com/google/uuid"
 )
 
-// Event is an Ebb event whose fields mirror its schema. Nil slices and empty strings tagged
+// Event is a struct whose fields mirror its schema, in order. Nil slices and empty strings tagged
 // omitzero are encoded as null.
 type Event interface {
 	// EventType returns the value of [HeaderEventType].
 	EventType() string
 }
-
-// OrderCreated is published when an order is accepted and stored.
-type OrderCreated struct {
-	OrderID      int64             `avro:"orderId"`
-	CustomerID   string            `avro:"customerId"`
-	TotalAmount  *big.Rat          `avro:"totalAmount"`
-	Currency     string            `avro:"currency"`     // ISO 4217 code
-	ShippingType string            `avro:"shippingType"` // for example domestic
-	CreatedAt    time.Time         `avro:"createdAt"`
-	Lines        []OrderLine       `avro:"lines"`
-	Metadata     map[string]string `avro:"metadata"`
-}
-
-// OrderLine is a line item of an order.
-type OrderLine struct {
-	SKU      string   `avro:"sku"`
-	Name     string   `avro:"name"`
-	Quantity int64    `avro:"quantity"`
-	Price    *big.Rat `avro:"price"` // per unit
-}
-
-// EventType implements [Event].
-func (OrderCreated) EventType() string { return EventOrderCreated }
-
-// OrderStatusUpdated is published when an order's status changes.
-type OrderStatusUpdated struct {
-	OrderID   int64     `avro:"orderId"`
-	OldStatus string    `avro:"oldStatus"`
-	NewStatus string    `avro:"newStatus"`
-	At        time.Time `avro:"at"`
-}
-
-// EventType implements [Event].
-func (OrderStatusUpdated) EventType() string { return EventOrderStatusUpdated }
-
-// OrderCanceled is published when a customer or an operator cancels an order.
-type OrderCanceled struct {
-	OrderID int64     `avro:"orderId"`
-	Version int64     `avro:"version"` // order version; earlier events are compensated
-	Reason  string    `avro:"reason,omitzero"`
-	By      string    `avro:"by,omitzero"` // who canceled it, if known
-	At      time.Time `avro:"at"`
-}
-
-// Why describes the cancellation, including the actor and reason if known.
-func (e OrderCanceled) Why() string {
-	text := "canceled"
-	if e.By != "" {
-		text += " by " + e.By
-	}
-	if e.Reason != "" {
-		text += ": " + e.Reason
-	}
-	return text
-}
-
-// EventType implements [Event].
-func (OrderCanceled) EventType() string { return EventOrderCanceled }
 
 // CompensationRequested is published when a saga must be compensated, for example because a
 // destination rejected a call.

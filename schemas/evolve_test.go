@@ -210,7 +210,7 @@ func TestReleased(t *testing.T) {
 		return
 	}
 	require.NoError(t, schemas.CheckReleased())
-	for _, m := range schemas.Messages() {
+	for _, m := range schemas.AllEvents().Messages() {
 		all := schemas.Releases(m.Subject(names.Default))
 		require.LessOrEqual(t, len(all), schemas.Version, "a schema change requires a new version")
 		for i, later := range all {
@@ -253,7 +253,7 @@ func TestWriteReleases(t *testing.T) {
 	dir := t.TempDir()
 	written, err := schemas.WriteReleases(dir)
 	require.NoError(t, err)
-	require.Len(t, written, len(schemas.Messages()))
+	require.Len(t, written, len(schemas.AllEvents().Messages()))
 	written, err = schemas.WriteReleases(dir)
 	require.NoError(t, err)
 	require.Empty(t, written, "the update is idempotent")

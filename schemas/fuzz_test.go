@@ -23,7 +23,7 @@ func FuzzDecode(f *testing.F) {
 	registry.SeedSchema("exact", 1, 102, sr.Schema{Schema: exactSchema})
 	registry.SeedSchema("list", 1, 103, sr.Schema{Schema: listSchema})
 	registry.SeedSchema("recursive", 1, 104, sr.Schema{Schema: recursiveSchema})
-	client, err := schemas.NewClient(schemas.ClientConfig{URLs: []string{srv.URL}})
+	client, err := schemas.NewClient(schemas.ClientConfig{Events: schemas.AllEvents(), URLs: []string{srv.URL}})
 	if err != nil {
 		f.Fatal(err)
 	}

@@ -99,7 +99,7 @@ func (r *testRegistry) seed(t *testing.T, id int, schema string) {
 
 func newClient(t *testing.T, url string) *schemas.Client {
 	t.Helper()
-	c, err := schemas.NewClient(schemas.ClientConfig{URLs: []string{url}, NegativeCacheTTL: -1})
+	c, err := schemas.NewClient(schemas.ClientConfig{Events: schemas.AllEvents(), URLs: []string{url}, NegativeCacheTTL: -1})
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	return c

@@ -3,6 +3,7 @@ package schemas
 import (
 	"embed"
 	"encoding/json"
+	"io/fs"
 	"reflect"
 	"sync"
 
@@ -15,29 +16,19 @@ import (
 //go:embed avsc/*.avsc
 var avscFiles embed.FS
 
-// Message describes an Ebb event type.
+// Message describes an event type of a [Contract].
 type Message struct {
-	EventType     string // value of the eventType header, for example "OrderCreated"
-	FullName      string // Avro full name, for example "ebb.OrderCreated"
-	AggregateType string // for example "order"
+	EventType     string // value of the eventType header, for example "SagaCompleted"
+	FullName      string // Avro full name, for example "ebb.SagaCompleted"
+	AggregateType string // for example "saga"
 	Schema        string // Avro schema, JSON text
 }
 
-// Subject returns the event type's registry subject, such as "outbox.event.order-ebb.OrderCreated".
+// Subject returns the event type's registry subject, such as "outbox.event.saga-ebb.SagaCompleted".
 // It follows TopicRecordNameStrategy, so the types in a topic evolve independently and a type may
 // differ between topics.
 func (m Message) Subject(ns names.Namespace) string {
 	return ns.Topic(m.AggregateType) + "-" + m.FullName
-}
-
-// Messages returns all Ebb event types, grouped by topic.
-func Messages() []Message {
-	all := contract().messages
-	out := make([]Message, len(all))
-	for i, m := range all {
-		out[i] = m.Message
-	}
-	return out
 }
 
 // Fields returns the event type's field names.
@@ -53,9 +44,6 @@ func (m Message) Fields() []string {
 	return out
 }
 
-// MessageOf returns the Message for an event's type.
-func MessageOf(e Event) Message { return contract().byType[e.EventType()].Message }
-
 // message extends Message with its Go type and parsed schemas.
 type message struct {
 	Message
@@ -64,41 +52,73 @@ type message struct {
 	encodeSchema hamba.Schema
 }
 
-type contractTable struct {
+// Contract is the set of event types that one service publishes. It is immutable.
+type Contract struct {
 	messages []*message
 	byType   map[string]*message // by event type
 	byName   map[string]*message // by full name
 }
 
-// contract parses the embedded schemas once. It panics if they are invalid, which can only be a
-// programming error.
-var contract = sync.OnceValue(func() *contractTable {
-	t := &contractTable{byType: map[string]*message{}, byName: map[string]*message{}}
-	add := func(aggregate string, events ...Event) {
-		for _, e := range events {
-			text, err := avscFiles.ReadFile("avsc/" + e.EventType() + ".avsc")
-			if err != nil {
-				panic(err)
-			}
-			m := &message{
-				Message: Message{
-					EventType: e.EventType(), FullName: Namespace + "." + e.EventType(), AggregateType: aggregate, Schema: string(text),
-				},
-				goType:       reflect.TypeOf(e),
-				schema:       twmb.MustParse(string(text)),
-				encodeSchema: hamba.MustParse(string(text)),
-			}
-			t.messages = append(t.messages, m)
-			t.byType[m.EventType], t.byName[m.FullName] = m, m
+// Topic lists the event types of one aggregate type, each as an empty value.
+type Topic struct {
+	AggregateType string
+	Events        []Event
+}
+
+// MustContract returns the contract of the topics' events, whose schemas are avsc/TYPE.avsc in
+// files. It is meant for embedded files, and panics if one is missing or invalid.
+func MustContract(files fs.FS, topics ...Topic) *Contract {
+	c := &Contract{byType: map[string]*message{}, byName: map[string]*message{}}
+	for _, topic := range topics {
+		for _, e := range topic.Events {
+			m := mustMessage(files, topic.AggregateType, e)
+			c.messages = append(c.messages, m)
+			c.byType[m.EventType] = m
+			c.byName[m.FullName] = m
 		}
 	}
-	add(AggregateOrder, OrderCreated{}, OrderStatusUpdated{}, OrderCanceled{})
-	add(AggregateCompensation, CompensationRequested{})
-	add(AggregateSaga, SagaEvent{Type: EventSagaCompleted}, SagaEvent{Type: EventSagaCompensated}, SagaEvent{Type: EventSagaParked},
-		SagaEvent{Type: EventSagaResumed}, SagaEvent{Type: EventSagaKept})
-	add(AggregateStep, StepEvent{Type: EventStepSucceeded}, StepEvent{Type: EventStepFailed}, StepEvent{Type: EventStepUndone})
-	return t
-})
+	return c
+}
+
+func mustMessage(files fs.FS, aggregateType string, e Event) *message {
+	text, err := fs.ReadFile(files, "avsc/"+e.EventType()+".avsc")
+	if err != nil {
+		panic(err)
+	}
+	record := hamba.MustParse(string(text)).(*hamba.RecordSchema)
+	return &message{
+		Message:      Message{EventType: e.EventType(), FullName: record.FullName(), AggregateType: aggregateType, Schema: string(text)},
+		goType:       reflect.TypeOf(e),
+		schema:       twmb.MustParse(string(text)),
+		encodeSchema: record,
+	}
+}
+
+// Messages returns the contract's event types, grouped by topic.
+func (c *Contract) Messages() []Message {
+	out := make([]Message, len(c.messages))
+	for i, m := range c.messages {
+		out[i] = m.Message
+	}
+	return out
+}
+
+// MessageOf returns the Message for an event's type, which must be in the contract.
+func (c *Contract) MessageOf(e Event) Message { return c.byType[e.EventType()].Message }
+
+// OwnEvents returns the contract of the events that Ebb publishes.
+func OwnEvents() *Contract { return ownEvents() }
+
+var ownEvents = sync.OnceValue(func() *Contract { return MustContract(avscFiles, ownTopics...) })
+
+var ownTopics = []Topic{
+	{AggregateCompensation, []Event{CompensationRequested{}}},
+	{AggregateSaga, []Event{
+		SagaEvent{Type: EventSagaCompleted}, SagaEvent{Type: EventSagaCompensated}, SagaEvent{Type: EventSagaParked},
+		SagaEvent{Type: EventSagaResumed}, SagaEvent{Type: EventSagaKept},
+	}},
+	{AggregateStep, []Event{StepEvent{Type: EventStepSucceeded}, StepEvent{Type: EventStepFailed}, StepEvent{Type: EventStepUndone}}},
+}
 
 // newEvent returns a pointer to an empty event of the type.
 func (m *message) newEvent() Event {

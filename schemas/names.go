@@ -4,7 +4,6 @@ import "github.com/ebbline/ebb/internal/names"
 
 // Aggregate types. This outbox column determines the topic.
 const (
-	AggregateOrder        = "order"
 	AggregateCompensation = "compensation"
 	AggregateSaga         = "saga"
 	AggregateStep         = "step"
@@ -25,9 +24,6 @@ const (
 
 // Event types: the value of HeaderEventType and the name of the Avro record.
 const (
-	EventOrderCreated          = "OrderCreated"
-	EventOrderStatusUpdated    = "OrderStatusUpdated"
-	EventOrderCanceled         = "OrderCanceled"
 	EventCompensationRequested = "CompensationRequested"
 	EventSagaCompleted         = "SagaCompleted"
 	EventSagaCompensated       = "SagaCompensated"
@@ -49,11 +45,6 @@ const Namespace = "ebb"
 // OwnTopics returns the topics to which Ebb publishes its own events.
 func OwnTopics(ns names.Namespace) []string {
 	return []string{ns.Topic(AggregateStep), ns.Topic(AggregateSaga), ns.Topic(AggregateCompensation), ns.Topic(AggregateJournal)}
-}
-
-// Topics returns the sample order service's topic, followed by [OwnTopics].
-func Topics(ns names.Namespace) []string {
-	return append([]string{ns.Topic(AggregateOrder)}, OwnTopics(ns)...)
 }
 
 // HeaderRowTime is the creation time of a republished outbox row, in RFC 3339 format. Only

@@ -7,16 +7,13 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 )
 
-// Refresh compares the cached IDs of Ebb's event types with the registry and updates them if the
-// registry was rebuilt with different IDs. If it fails with a [NotRegisteredError] or an
+// Refresh compares the cached IDs of the client's event types with the registry and updates them if
+// the registry was rebuilt with different IDs. If it fails with a [NotRegisteredError] or an
 // [UnavailableError], the cached IDs remain in use.
 func (c *Client) Refresh(ctx context.Context) error {
 	ids, changed := map[*message]int{}, false
-	for _, m := range contract().messages {
+	for _, m := range c.events.messages {
 		cached, ok := c.ids.Load(m)
-		if !ok && m.AggregateType == AggregateOrder && !c.sample.Load() {
-			continue
-		}
 		id, err := c.lookup(ctx, m)
 		if err != nil {
 			return err
@@ -27,10 +24,10 @@ func (c *Client) Refresh(ctx context.Context) error {
 		return nil
 	}
 	c.log.WarnContext(ctx, "schemas: registry IDs changed, reloading schemas")
-	// Keep Ebb's old IDs readable for in-flight records, unless they were reassigned to another Ebb
-	// type.
+	// Keep the old IDs of the client's types readable for in-flight records, unless they were
+	// reassigned to another of those types.
 	c.writers.Range(func(id, w any) bool {
-		if contract().byName[w.(*writer).root.name] == nil {
+		if c.events.byName[w.(*writer).root.name] == nil {
 			c.writers.Delete(id)
 		}
 		return true
@@ -44,7 +41,7 @@ func (c *Client) Refresh(ctx context.Context) error {
 	return nil
 }
 
-// lookup fetches the schema ID of an Ebb event type from the registry.
+// lookup fetches the schema ID of an event type from the registry.
 func (c *Client) lookup(ctx context.Context, m *message) (int, error) {
 	found, err := c.sr.LookupSchema(ctx, m.Subject(c.ns), sr.Schema{Schema: m.Schema})
 	if notFound(err, codeSubject, codeVersion, codeSchema) {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/sr"
 )
@@ -18,22 +17,19 @@ type Registration struct {
 	New     bool   `json:"new"`     // this call added the version
 }
 
-// Register registers the schemas of all Ebb event types and sets their subjects to FULL_TRANSITIVE.
+// Register registers the client's event types and sets their subjects to FULL_TRANSITIVE.
 // It is idempotent, and existing schemas keep their IDs. It first checks each schema locally
 // against every registered version, regardless of the registry's compatibility setting. If any
 // conflict, it registers nothing and returns a joined error with one [IncompatibleError] per
-// conflict. The events of the aggregate types in except are not registered.
-func (c *Client) Register(ctx context.Context, except ...string) ([]Registration, error) {
+// conflict.
+func (c *Client) Register(ctx context.Context) ([]Registration, error) {
 	known, err := c.compare(ctx)
 	if err != nil {
 		return nil, err
 	}
-	messages := contract().messages
+	messages := c.events.messages
 	done := make([]Registration, 0, len(messages))
 	for i, m := range messages {
-		if slices.Contains(except, m.AggregateType) {
-			continue
-		}
 		r, err := c.register(ctx, m, known[i])
 		if err != nil {
 			return done, err
@@ -43,7 +39,7 @@ func (c *Client) Register(ctx context.Context, except ...string) ([]Registration
 	return done, nil
 }
 
-// Check compares the schemas of all Ebb event types with every registered version, without
+// Check compares the client's event types with every registered version, without
 // modifying the registry. It returns a joined error with one [IncompatibleError] per conflict. A
 // missing subject is not a conflict.
 func (c *Client) Check(ctx context.Context) error {
@@ -53,7 +49,7 @@ func (c *Client) Check(ctx context.Context) error {
 
 // compare returns the registered versions of every event type, and any conflicts with them.
 func (c *Client) compare(ctx context.Context) ([][]sr.SubjectSchema, error) {
-	messages := contract().messages
+	messages := c.events.messages
 	known := make([][]sr.SubjectSchema, len(messages))
 	var conflicts []error
 	for i, m := range messages {

@@ -21,6 +21,11 @@ import (
 //go:embed released/*/*.avsc
 var releasedFiles embed.FS
 
+// AllEvents returns every event type that has a file in avsc.
+var AllEvents = sync.OnceValue(func() *Contract {
+	return MustContract(avscFiles, append([]Topic{orderTopic}, ownTopics...)...)
+})
+
 // Release is a released version of a subject's schema.
 type Release struct {
 	Version int    // 1, 2, …
@@ -46,7 +51,7 @@ var releases = sync.OnceValue(func() map[string][]Release {
 func CheckReleased() error {
 	var errs []error
 	known := map[string]bool{}
-	for _, m := range contract().messages {
+	for _, m := range AllEvents().messages {
 		known[m.Subject(names.Default)] = true
 		errs = append(errs, CheckReleases(m.Subject(names.Default), Releases(m.Subject(names.Default)), m.Schema))
 	}
@@ -68,7 +73,7 @@ func WriteReleases(dir string) ([]string, error) {
 	}
 	var conflicts []error
 	news := map[string]string{}
-	for _, m := range contract().messages {
+	for _, m := range AllEvents().messages {
 		err := CheckReleases(m.Subject(names.Default), all[m.Subject(names.Default)], m.Schema)
 		var missing *UnreleasedError
 		switch {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -9,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/consumers"
+	sample "github.com/ebbline/ebb"
 )
 
 func requireExit(t *testing.T, want int, args ...string) (stdout, stderr string) {
@@ -26,7 +27,9 @@ func TestConfigTest_ReferenceExamples(t *testing.T) {
 	page, err := os.ReadFile("../../docs/reference/destination-tests.md")
 	require.NoError(t, err)
 	t.Chdir(t.TempDir())
-	require.NoError(t, os.CopyFS("consumers", consumers.Files))
+	shipped, err := fs.Sub(sample.SampleFiles, "consumers")
+	require.NoError(t, err)
+	require.NoError(t, os.CopyFS("consumers", shipped))
 	tests := regexp.MustCompile("(?s)```yaml\n(event:.*?)```").FindSubmatch(page)[1]
 	require.NoError(t, os.WriteFile("consumers/billing.test.yaml", tests, 0o600))
 	var out string

@@ -457,7 +457,7 @@ func TestResolve(t *testing.T) {
 
 func FuzzParse(f *testing.F) {
 	f.Add([]byte(valid))
-	files, err := filepath.Glob("../*.yaml")
+	files, err := filepath.Glob("../catalog/*.yaml")
 	require.NoError(f, err)
 	more, err := filepath.Glob("testdata/problems/*.yaml")
 	require.NoError(f, err)

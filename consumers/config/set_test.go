@@ -3,14 +3,11 @@ package config_test
 import (
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/consumers"
 	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/saga"
 )
 
 func file(name, on, extra string) string {
@@ -91,27 +88,4 @@ func TestLoadDirWithoutFiles(t *testing.T) {
 	require.ErrorContains(t, err, "no destination file")
 	_, err = config.LoadDir(filepath.Join(t.TempDir(), "none"))
 	require.ErrorIs(t, err, os.ErrNotExist)
-}
-
-// TestShippedFiles validates the bundled destination files.
-func TestShippedFiles(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir() // the source directory may also contain user files
-	require.NoError(t, os.CopyFS(dir, consumers.Files))
-	specs, err := config.LoadDir(dir)
-	require.NoError(t, err)
-	shipped := map[string][]string{
-		"inventory": nil, "fraudCheck": nil, "shipping": {"inventory"},
-		"billing": {"fraudCheck", "shipping"}, "notifications": nil,
-	}
-	after := map[string][]string{}
-	for _, s := range specs {
-		rules := s.Rules
-		after[s.Name] = rules.After
-		require.Equal(t, s.Name+".yaml", filepath.Base(s.File))
-		require.Empty(t, s.Warnings, s.Name)
-		require.NotEqual(t, saga.NotIdempotent, rules.Idempotency)
-		require.Equal(t, "${env:"+strings.ToUpper(s.Name)+"_URL}", s.BaseURL.String())
-	}
-	require.Equal(t, shipped, after)
 }

@@ -80,17 +80,6 @@ func changeLines(changes []dryrun.Change) (lines []string) {
 	return lines
 }
 
-func TestRun_SampleDestinations(t *testing.T) {
-	t.Parallel()
-	for _, name := range []string{"billing", "fraudCheck", "inventory", "notifications", "shipping"} {
-		report, err := dryrun.Run("../" + name + ".yaml")
-		require.NoError(t, err)
-		for _, c := range report.Cases {
-			require.Empty(t, c.Failures, "run `ebb config test %s`", c.File)
-		}
-	}
-}
-
 func TestRun_PassesMatchingCases(t *testing.T) {
 	t.Parallel()
 	for _, testCase := range []string{

@@ -5,13 +5,13 @@ import (
 	"bytes"
 	"fmt"
 	"net"
+	"os"
 	"strconv"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/consumers"
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/saga"
@@ -19,13 +19,10 @@ import (
 )
 
 // BenchmarkStep measures a step's first attempt, from rendering the request to building the result
-// to store. It covers an order's destinations and one that uses redaction, response conditions and
+// to store. It covers a destination with routes and one that uses redaction, response conditions and
 // authentication. The server does not allocate, so all allocations are the client's.
 func BenchmarkStep(b *testing.B) {
 	for _, c := range []struct{ name, response string }{
-		{"inventory", `{"reservationId":"RES-1","status":"reserved","warehouse":"central","quantity":1}`},
-		{"fraudCheck", `{"checkId":"FRC-1","riskScore":12,"decision":"approve"}`},
-		{"shipping", `{"shipmentId":"SHP-1","trackingNumber":"TRK-1","carrier":"post","status":"booked"}`},
 		{"billing", `{"status":"success","message":"payment processed","transaction":{"id":"TXN-1","status":"completed"}}`},
 		{"vault", `{"ok":true,"receipt":"r-1","ref":"ref-1","card":"` + card + `"}`},
 	} {
@@ -33,7 +30,7 @@ func BenchmarkStep(b *testing.B) {
 			text := []byte(vault + "auth: { bearer: \"${env:TOKEN}\" }\n")
 			if c.name != "vault" {
 				var err error
-				text, err = consumers.Files.ReadFile(c.name + ".yaml")
+				text, err = os.ReadFile("testdata/" + c.name + ".yaml")
 				require.NoError(b, err)
 			}
 			benchmarkStep(b, text, startServer(b, c.response))

@@ -2,7 +2,6 @@ package render_test
 
 import (
 	"encoding/json"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -301,75 +300,6 @@ routes:
 	r := render.Undo(s, in, second, render.NewResponse(200, nil, []byte(`{"id":"x"}`)))
 	require.Equal(t, 1, r.Request.Route)
 	require.Equal(t, `{"amount":5,"at":"2026-05-01T08:00:00.005Z"}`, string(r.Request.Payload()))
-}
-
-// TestShippedFiles renders the files that come with Ebb, there and back.
-func TestShippedFiles(t *testing.T) {
-	t.Parallel()
-	load := func(name string) *config.Spec {
-		data, err := os.ReadFile("../" + name + ".yaml")
-		require.NoError(t, err)
-		s, err := config.Parse(name+".yaml", data)
-		require.NoError(t, err)
-		return s
-	}
-	order := `{"orderId":9007199254740993,"customerId":"c-1","totalAmount":99.90,"currency":"EUR","shippingType":"domestic","createdAt":"2026-05-01T08:00:00Z"}`
-	abroad := strings.Replace(order, "domestic", "international", 1)
-	cases := []struct{ name, event, risk, response, url, body, undoURL, undoBody string }{
-		{"inventory", order, "", `{"reservationId":"RES-17-1"}`, "/api/inventory/reserve", order, "/api/inventory/RES-17-1/release", ""},
-		{
-			"fraudCheck", order, "", `{}`, "/api/fraud/check",
-			`{"orderId":9007199254740993,"customerId":"c-1","totalAmount":99.90,"currency":"EUR"}`, "", "",
-		},
-		{"shipping", order, "", `{"shipmentId":"SHIP-1"}`, "/api/domestic-shipping",
-			`{"orderId":9007199254740993,"customerId":"c-1","totalAmount":99.90,"currency":"EUR","shippingType":"domestic"}`,
-			"/api/domestic-shipping/SHIP-1/cancel",
-			`{"shipmentId":"SHIP-1","orderId":9007199254740993,"customerId":"c-1","reason":"payment_failed"}`},
-		{"shipping", abroad, "", `{"shipmentId":"SHIP-2"}`, "/api/international-shipping",
-			`{"orderId":9007199254740993,"customerId":"c-1","totalAmount":99.90,"currency":"EUR","shippingType":"international"}`,
-			"/api/international-shipping/SHIP-2/cancel",
-			`{"shipmentId":"SHIP-2","orderId":9007199254740993,"customerId":"c-1","reason":"payment_failed"}`},
-		{"billing", order, `{"riskScore":25}`, `{"transaction":{"id":"TXN-1"}}`, "/api/billing",
-			`{"orderId":9007199254740993,"customerId":"c-1","amount":99.90,"currency":"EUR"}`,
-			"/api/billing/TXN-1/refund", `{"transactionId":"TXN-1","amount":99.90,"currency":"EUR","reason":"order_failed"}`},
-		{"billing", order, `{"riskScore":75}`, `{"processingId":"HV-1"}`, "/api/high-value-processing",
-			`{"orderId":9007199254740993,"customerId":"c-1","amount":99.90,"currency":"EUR"}`,
-			"/api/high-value-processing/HV-1/cancel", `{"processingId":"HV-1","amount":99.90,"currency":"EUR","reason":"order_failed"}`},
-		{
-			"notifications", `{"orderId":1,"oldStatus":"PENDING","newStatus":"SHIPPED","at":"T"}`, "", `{}`,
-			"/api/notifications/shipping-confirmation", `{"orderId":1,"oldStatus":"PENDING","newStatus":"SHIPPED","timestamp":"T"}`, "", "",
-		},
-		{
-			"notifications", `{"orderId":1,"oldStatus":"SHIPPED","newStatus":"DELIVERED","at":"T"}`, "", `{}`, "/api/notifications/review-request",
-			`{"orderId":1,"oldStatus":"SHIPPED","newStatus":"DELIVERED","timestamp":"T"}`, "", "",
-		},
-		{
-			"notifications", `{"orderId":1,"oldStatus":"PENDING","newStatus":"CONFIRMED","at":"T"}`, "", `{}`, "/api/notifications/status-update",
-			`{"orderId":1,"oldStatus":"PENDING","newStatus":"CONFIRMED","timestamp":"T"}`, "", "",
-		},
-	}
-	for _, c := range cases {
-		s := load(c.name)
-		in := input(c.event)
-		in.Responses = map[string]render.Response{"fraudCheck": render.NewResponse(200, nil, []byte(c.risk))}
-		r := render.Do(s, in)
-		require.Zero(t, r.Outcome, r.Reason)
-		require.Equal(t, "POST", r.Request.Method)
-		require.Equal(t, c.url, r.Request.URL)
-		require.Equal(t, c.body, string(r.Request.Body))
-		undo := render.Undo(s, in, r.Request, render.NewResponse(200, nil, []byte(c.response)))
-		if c.undoURL == "" {
-			require.Equal(t, saga.OutcomeSkipped, undo.Outcome)
-			continue
-		}
-		require.Zero(t, undo.Outcome, undo.Reason)
-		require.Equal(t, c.undoURL, undo.Request.URL)
-		require.Equal(t, c.undoBody, string(undo.Request.Body))
-	}
-	lost := render.Do(load("shipping"), input(strings.Replace(order, "domestic", "pigeon", 1)))
-	require.Equal(t, saga.OutcomeParked, lost.Outcome, "an unshipped order must not be billed")
-	empty := render.Do(load("notifications"), input(`{"newStatus":""}`))
-	require.Equal(t, saga.OutcomeParked, empty.Outcome)
 }
 
 func BenchmarkDo(b *testing.B) {

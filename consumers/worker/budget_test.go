@@ -59,10 +59,10 @@ func TestConsumer_DecodesOnlySubscribedEvents(t *testing.T) {
 	first, err := other.VersionOf(t.Context(), destination, 1)
 	require.NoError(t, err)
 	next := first.Destination
-	next.Hash, next.EventTypes = "v2", []string{schemas.EventOrderCreated, schemas.EventOrderStatusUpdated}
+	next.Hash, next.EventTypes = "v2", []string{"OrderCreated", "OrderStatusUpdated"}
 	_, err = other.Apply(t.Context(), []sagastore.Destination{next}, sagastore.Replace)
 	require.NoError(t, err)
-	shipped := schemas.OrderStatusUpdated{OrderID: 1, OldStatus: "CONFIRMED", NewStatus: "SHIPPED", At: time.Now()}
+	shipped := stream.OrderStatusUpdated{OrderID: 1, OldStatus: "CONFIRMED", NewStatus: "SHIPPED", At: time.Now()}
 	b.kafka.Event(stream.EventID(2), 2, shipped, 1)
 	b.awaitCompleted(2)
 	run.end()

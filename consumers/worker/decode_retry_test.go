@@ -12,7 +12,6 @@ import (
 
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
@@ -25,13 +24,13 @@ func TestG10_WaitsForSchemaRegistry(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			b := setup(t, func(d *sagastore.Destination) { d.EventTypes = append(d.EventTypes, schemas.EventOrderStatusUpdated) })
+			b := setup(t, func(d *sagastore.Destination) { d.EventTypes = append(d.EventTypes, "OrderStatusUpdated") })
 			b.kafka.Fail(status)
 			run := b.start(func(c *settings) { c.Decoder = b.kafka.NewCodec() })
 			b.create(1, 3)
 			for order := range int64(3) {
 				b.kafka.Event(stream.EventID(order+11),
-					2, schemas.OrderStatusUpdated{OrderID: order + 1, OldStatus: "A", NewStatus: "B", At: time.Now().UTC()}, order+1)
+					2, stream.OrderStatusUpdated{OrderID: order + 1, OldStatus: "A", NewStatus: "B", At: time.Now().UTC()}, order+1)
 			}
 			b.until(func() (bool, string) {
 				n := b.count("SELECT count(*) FROM ebb.steps WHERE reason LIKE 'failed to decode event: schema%' AND epoch > 1")
@@ -50,7 +49,7 @@ func TestG10_WaitsForSchemaRegistry(t *testing.T) {
 			require.Equal(t, 8, b.fakeEndpoint.count())
 			seen := map[string]string{}
 			for _, c := range b.fakeEndpoint.all() {
-				require.NotEqual(t, schemas.EventOrderStatusUpdated, seen[c.Aggregate.ID], "calls follow event order")
+				require.NotEqual(t, "OrderStatusUpdated", seen[c.Aggregate.ID], "calls follow event order")
 				seen[c.Aggregate.ID] = c.EventType
 				require.Contains(t, string(c.EventBody), `"orderId":`+c.Aggregate.ID)
 			}

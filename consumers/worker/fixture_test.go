@@ -19,7 +19,6 @@ import (
 	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
@@ -53,7 +52,7 @@ func setupOn(t *testing.T, partitions int32, change ...func(*sagastore.Destinati
 	b.store = store
 	d := sagastore.Destination{
 		Name: destination, Hash: "v1", Source: []byte("destination: billing"), Aggregate: "order",
-		EventTypes: []string{schemas.EventOrderCreated},
+		EventTypes: []string{"OrderCreated"},
 		Rules: saga.Rules{
 			Idempotency: saga.SameResponse, MaxAttempts: 4,
 			BackoffBase: 5 * time.Millisecond, BackoffMax: 20 * time.Millisecond, MaxElapsed: time.Hour,

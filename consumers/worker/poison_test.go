@@ -88,8 +88,8 @@ func TestConsumer_StoresPoisonRecordsAndContinues(t *testing.T) {
 	write := b.largeWriter()
 	for i, p := range list {
 		order := int64(100 + i)
-		r := b.kafka.Record(stream.EventID(order), 1, schemas.OrderCanceled{OrderID: order, Version: 1, At: time.Now().UTC()}, order)
-		r.Headers[1].Value = []byte(schemas.EventOrderCreated)
+		r := b.kafka.Record(stream.EventID(order), 1, stream.OrderCanceled{OrderID: order}, order)
+		r.Headers[1].Value = []byte("OrderCreated")
 		p.change(r)
 		write(r)
 		records[i] = r
@@ -202,7 +202,7 @@ func TestConsumer_ThirdPartyOutbox(t *testing.T) {
 	write := func(order int64, value string) {
 		id := stream.EventID(order)
 		b.kafka.Write(&kgo.Record{Topic: testkit.TopicOrder, Key: orderKey(order), Value: []byte(value), Headers: []kgo.RecordHeader{
-			{Key: "event_id", Value: []byte(`"` + id + `"`)}, {Key: "event_name", Value: []byte(schemas.EventOrderCreated)},
+			{Key: "event_id", Value: []byte(`"` + id + `"`)}, {Key: "event_name", Value: []byte("OrderCreated")},
 			{Key: "made", Value: []byte(made)},
 		}})
 	}
@@ -292,7 +292,7 @@ func TestConsumer_IgnoresAbortedTransactions(t *testing.T) {
 		require.NoError(t, client.BeginTransaction())
 		require.NoError(t, client.ProduceSync(t.Context(), &kgo.Record{
 			Topic: testkit.TopicOrder, Key: orderKey(order), Value: []byte("{}"),
-			Headers: stream.Headers(stream.EventID(order), schemas.EventOrderCreated, 1),
+			Headers: stream.Headers(stream.EventID(order), "OrderCreated", 1),
 		}).FirstErr())
 		require.NoError(t, client.EndTransaction(t.Context(), end))
 	}
@@ -312,7 +312,7 @@ func TestConsumer_CountsEventWithoutPayloadAsEvent(t *testing.T) {
 	b.register("aggregate: order\noutbox: {table: shop.outbox}")
 	metrics := worker.NewMetrics(prometheus.NewRegistry())
 	b.start(func(c *settings) { c.Metrics = metrics })
-	headers := stream.Headers(stream.EventID(1), schemas.EventOrderCreated, 1)
+	headers := stream.Headers(stream.EventID(1), "OrderCreated", 1)
 	b.kafka.Write(&kgo.Record{Topic: testkit.TopicOrder, Key: orderKey(1), Headers: headers})
 	b.awaitCompleted(1)
 }

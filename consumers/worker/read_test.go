@@ -15,7 +15,6 @@ import (
 
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -155,7 +154,7 @@ func TestConsumer_AppliesBackpressure(t *testing.T) {
 func TestConsumer_ReadsPastQueuedAggregate(t *testing.T) {
 	t.Parallel()
 	const queued, others = 300, 20
-	b := setupOn(t, 1, func(d *sagastore.Destination) { d.EventTypes = append(d.EventTypes, schemas.EventOrderStatusUpdated) })
+	b := setupOn(t, 1, func(d *sagastore.Destination) { d.EventTypes = append(d.EventTypes, "OrderStatusUpdated") })
 	b.fakeEndpoint.on(func(ctx context.Context, c sagastore.Claimed, _ int) sagastore.AttemptResult {
 		if c.Aggregate.ID == "1" {
 			_ = b.fakeEndpoint.block(ctx)
@@ -164,7 +163,7 @@ func TestConsumer_ReadsPastQueuedAggregate(t *testing.T) {
 	})
 	run := b.start()
 	for n := range int64(queued) {
-		event := schemas.OrderStatusUpdated{OrderID: 1, OldStatus: "A", NewStatus: "B", At: time.Now()}
+		event := stream.OrderStatusUpdated{OrderID: 1, OldStatus: "A", NewStatus: "B", At: time.Now()}
 		b.kafka.Event(stream.EventID(1000+n), n+1, event, 1)
 	}
 	b.create(2, others+1)

@@ -12,7 +12,6 @@ import (
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -198,7 +197,7 @@ func TestG11_ReclaimsExpiredLease(t *testing.T) {
 	records := []sagastore.Record{{
 		Position: sagastore.Position{Topic: testkit.TopicOrder, Partition: 1, Offset: 1000},
 		Event: &sagastore.Event{
-			ID: saga.ID{15: 9}, Type: schemas.EventOrderCreated, Aggregate: sagastore.Key{Type: schemas.AggregateOrder, ID: "9"}, Version: 1,
+			ID: saga.ID{15: 9}, Type: "OrderCreated", Aggregate: sagastore.Key{Type: "order", ID: "9"}, Version: 1,
 			Payload: []byte("{}"), Body: []byte("{}"),
 		},
 	}}

@@ -64,7 +64,7 @@ func setup(t testing.TB) *bundle {
 	t.Helper()
 	b := &bundle{
 		TB: t, dsn: testkit.DB(t, sagastore.Migrate, testkit.OrderSource), calls: map[string]int{},
-		idempotency: saga.Idempotent, events: []string{schemas.EventOrderCreated},
+		idempotency: saga.Idempotent, events: []string{"OrderCreated"},
 	}
 	b.pool, b.store = open(t, b.dsn)
 	b.apply("billing")
@@ -83,7 +83,7 @@ func (b *bundle) applyVersion(hash string, names ...string) {
 	var set []sagastore.Destination
 	for _, name := range names {
 		set = append(set, sagastore.Destination{
-			Name: name, Hash: hash, Source: fmt.Appendf(nil, source, name), Aggregate: schemas.AggregateOrder, EventTypes: b.events,
+			Name: name, Hash: hash, Source: fmt.Appendf(nil, source, name), Aggregate: "order", EventTypes: b.events,
 			Rules: saga.Rules{Idempotency: b.idempotency, MaxAttempts: 4, BackoffBase: time.Hour},
 		})
 	}
@@ -126,8 +126,8 @@ func (b *bundle) read(dest string, first, end int) {
 		records = append(records, sagastore.Record{
 			Position: sagastore.Position{Topic: testkit.TopicOrder, Offset: int64(i)},
 			Event: &sagastore.Event{
-				ID: eventID(i), Type: schemas.EventOrderCreated,
-				Aggregate: sagastore.Key{Type: schemas.AggregateOrder, ID: strconv.Itoa(i)}, Version: 1,
+				ID: eventID(i), Type: "OrderCreated",
+				Aggregate: sagastore.Key{Type: "order", ID: strconv.Itoa(i)}, Version: 1,
 				Payload: []byte("{}"), Body: fmt.Appendf(nil, `{"customerId":"c-%d","totalAmount":9.90,"currency":"USD"}`, i%2),
 			},
 		})

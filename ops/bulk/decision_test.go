@@ -13,7 +13,6 @@ import (
 	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -112,7 +111,7 @@ func setupInDoubt(t *testing.T, n int) *bundle {
 	t.Helper()
 	b := setup(t)
 	_, err := b.store.Apply(t.Context(), []sagastore.Destination{{
-		Name: "billing", Hash: "2", Source: []byte(refundableSource), Aggregate: schemas.AggregateOrder, EventTypes: b.events,
+		Name: "billing", Hash: "2", Source: []byte(refundableSource), Aggregate: "order", EventTypes: b.events,
 		Rules: saga.Rules{Idempotency: saga.NotIdempotent, MaxAttempts: 4},
 	}}, sagastore.Replace)
 	require.NoError(t, err)

@@ -18,7 +18,6 @@ import (
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
@@ -307,7 +306,7 @@ func TestRedriver_AffectsOnlyPreviewedDeadLetters(t *testing.T) {
 		add := func(n int) {
 			record := &kgo.Record{
 				Topic: testkit.TopicOrder, Offset: int64(n), Key: []byte(strconv.Itoa(n)), Value: []byte("{}"), Timestamp: time.Now().Add(time.Second),
-				Headers: stream.Headers(fmt.Sprint("e-", n), schemas.EventOrderCreated, 1),
+				Headers: stream.Headers(fmt.Sprint("e-", n), "OrderCreated", 1),
 			}
 			require.NoError(t, b.store.SaveDeadLetter(t.Context(), inbox.PositionOf(record), inbox.DeadLetter(record, fmt.Sprint("cause ", n))))
 		}

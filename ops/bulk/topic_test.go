@@ -31,10 +31,10 @@ func (b *bundle) topic(n, updated int) Topic {
 		})
 	}
 	for i := 1; i <= n; i++ {
-		write(eventID(i), schemas.EventOrderCreated, 1, i)
+		write(eventID(i), "OrderCreated", 1, i)
 	}
 	for i := 1; i <= updated; i++ {
-		write(eventID(1_000_000+i), schemas.EventOrderStatusUpdated, 2, i)
+		write(eventID(1_000_000+i), "OrderStatusUpdated", 2, i)
 	}
 	kafka.Write(records...)
 	client, err := kgo.NewClient(kgo.SeedBrokers(kafka.Brokers...), kgo.KeepControlRecords())
@@ -51,7 +51,7 @@ func TestReplay_ReadsUnsubscribedEventsFromTopic(t *testing.T) {
 	const n, updated = 30, 10
 	p := b.charged(n)
 	topic := b.topic(n, updated)
-	b.events = []string{schemas.EventOrderCreated, schemas.EventOrderStatusUpdated}
+	b.events = []string{"OrderCreated", "OrderStatusUpdated"}
 	b.apply("billing", "shipping")
 	shipping, err := b.store.Latest(t.Context(), "shipping")
 	require.NoError(t, err)

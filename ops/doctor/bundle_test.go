@@ -51,7 +51,7 @@ func setup(t *testing.T) *bundle {
 		Env: env, Tables: []string{"orders.outbox", "ebb.outbox"}, Topics: map[string]time.Duration{},
 		Registry: schemas.ClientConfig{URLs: []string{b.kafka.Registry()}}, Connect: b.connect.URL, Connector: names.Default.Connector(),
 	}
-	for _, m := range schemas.Messages() {
+	for _, m := range schemas.OwnEvents().Messages() {
 		b.cfg.Topics[names.Default.Topic(m.AggregateType)] = 24 * time.Hour
 	}
 	b.setupCDC()

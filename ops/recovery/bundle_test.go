@@ -26,7 +26,7 @@ func TestMain(m *testing.M) { testkit.Main(m) }
 
 var (
 	by       = sagastore.Action{Who: "ops", Reason: "test"}
-	orderKey = sagastore.Key{Type: schemas.AggregateOrder, ID: "1"}
+	orderKey = sagastore.Key{Type: "order", ID: "1"}
 )
 
 // testBundle runs one order against a saga store. The outbox stands in for Kafka.
@@ -142,7 +142,7 @@ func (b *testBundle) register(name string, rules saga.Rules) {
 	rules.MaxAttempts = 3
 	_, err := b.store.Apply(b.t.Context(), []sagastore.Destination{{
 		Name: name, Hash: uuid.NewString(), Source: []byte(name), Aggregate: orderKey.Type,
-		EventTypes: []string{schemas.EventOrderCreated}, Rules: rules,
+		EventTypes: []string{"OrderCreated"}, Rules: rules,
 	}}, sagastore.Extend)
 	require.NoError(b.t, err)
 }
@@ -153,7 +153,7 @@ func (b *testBundle) destinations() []string {
 
 func (b *testBundle) create() {
 	b.order = &sagastore.Event{
-		ID: saga.ID(uuid.Must(uuid.NewV7())), Type: schemas.EventOrderCreated, Aggregate: orderKey, Version: 1,
+		ID: saga.ID(uuid.Must(uuid.NewV7())), Type: "OrderCreated", Aggregate: orderKey, Version: 1,
 		Body: []byte(`{"customerId":"c-1"}`),
 	}
 	require.NoError(b.t, b.pool.QueryRow(b.t.Context(), "SELECT clock_timestamp()").Scan(&b.order.CreatedAt))

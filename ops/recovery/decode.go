@@ -43,7 +43,7 @@ func (r *Recovery) decode(ctx context.Context, h *history, e *lostEvent, rec *kg
 	if err != nil {
 		return err
 	}
-	if r.ns.Topic(schemas.MessageOf(message).AggregateType) != rec.Topic {
+	if r.ns.Topic(schemas.OwnEvents().MessageOf(message).AggregateType) != rec.Topic {
 		return fmt.Errorf("%s does not belong in this topic", message.EventType())
 	}
 	switch m := message.(type) {

@@ -19,7 +19,7 @@ import (
 func (b *testBundle) record(event schemas.Event) *kgo.Record {
 	value, err := b.codec.Encode(b.t.Context(), event)
 	require.NoError(b.t, err)
-	topic := names.Default.Topic(schemas.MessageOf(event).AggregateType)
+	topic := names.Default.Topic(schemas.OwnEvents().MessageOf(event).AggregateType)
 	return &kgo.Record{Topic: topic, Key: []byte(orderKey.ID), Value: value, Headers: []kgo.RecordHeader{
 		{Key: schemas.HeaderID, Value: []byte(uuid.Must(uuid.NewV7()).String())},
 		{Key: schemas.HeaderEventType, Value: []byte(event.EventType())},

@@ -13,7 +13,6 @@ import (
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -345,7 +344,7 @@ func TestRecovery_KeepsDeadLettersClosed(t *testing.T) {
 	unread := b.snapshot()
 	read()
 	open := b.snapshot()
-	event := &sagastore.Event{ID: saga.ID{1}, Type: schemas.EventOrderCreated, Aggregate: orderKey, Version: 1, Body: []byte("{}")}
+	event := &sagastore.Event{ID: saga.ID{1}, Type: "OrderCreated", Aggregate: orderKey, Version: 1, Body: []byte("{}")}
 	require.NoError(t, b.store.CloseDeadLetter(ctx, 1, "dismissed", by))
 	require.NoError(t, b.store.Redrive(ctx, 2, sagastore.Position{Offset: 1}, by, event))
 	crash := b.snapshot()

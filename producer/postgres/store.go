@@ -226,7 +226,7 @@ func (s *Store) call(ctx context.Context, at step, r order.Request, do change) (
 
 // publish queues the outbox insert for an order event. If id is zero, a new one is generated.
 func (s *Store) publish(ctx context.Context, last *pgx.Batch, o order.Order, r order.Request, id uuid.UUID, event schemas.Event) error {
-	message := schemas.MessageOf(event)
+	message := schemas.OrderEvents().MessageOf(event)
 	payload, err := s.encoder.Encode(ctx, event)
 	if err != nil {
 		return fmt.Errorf("encode %s: %w", message.EventType, err)

@@ -52,7 +52,7 @@ func (u *unitOfWork) event(ctx context.Context, k Key, e saga.Emission) (outbox.
 	if err != nil {
 		return outbox.Event{}, fmt.Errorf("encode %s of saga %s: %w", e.Kind, e.Saga.ID, err)
 	}
-	m := schemas.MessageOf(body)
+	m := schemas.OwnEvents().MessageOf(body)
 	return outbox.Event{
 		ID: u.nextID(), AggregateType: m.AggregateType, AggregateID: k.ID, Type: m.EventType, Payload: payload,
 		Version: e.Saga.Version, SchemaVersion: schemas.Version,

@@ -63,7 +63,7 @@ func TestG12_RecoveredConnectorSkipsNoEvents(t *testing.T) {
 func resetTopics(t *testing.T) {
 	t.Helper()
 	partitions := map[string]int32{}
-	for _, topic := range schemas.Topics(names.Default) {
+	for _, topic := range append(schemas.OwnTopics(names.Default), testkit.TopicOrder) {
 		partitions[topic] = 1
 	}
 	t.Setenv(testkit.BrokersVariable, containers.brokers)

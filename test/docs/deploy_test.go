@@ -3,6 +3,7 @@ package docs
 import (
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -10,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/consumers"
+	"github.com/ebbline/ebb"
 )
 
 // goSource returns the concatenated source of all Go test files, or of all non-test files if tests
@@ -92,13 +93,13 @@ func TestCompose_DefinesAllVariables(t *testing.T) {
 // variable and that Prometheus discovers every service by name.
 func TestCompose_ConfiguresDestinationsAndServices(t *testing.T) {
 	t.Parallel()
-	files, err := fs.Glob(consumers.Files, "*.yaml")
+	files, err := fs.Glob(ebb.SampleFiles, "consumers/*.yaml")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
 	compose := read(t, "docker-compose.yml")
 	for _, f := range files {
 		const defaults = "deploy/compose/simulator.env"
-		requireContains(t, defaults, read(t, defaults), strings.ToUpper(strings.TrimSuffix(f, ".yaml"))+"_URL=")
+		requireContains(t, defaults, read(t, defaults), strings.ToUpper(strings.TrimSuffix(path.Base(f), ".yaml"))+"_URL=")
 	}
 	for _, role := range []string{"producer", "console", "consumers", "compensator", "monitor"} {
 		requireContains(t, "docker-compose.yml", compose, "\n  "+role+":\n")

@@ -84,9 +84,7 @@ func definedTests(t *testing.T) map[string]bool {
 func TestEvents_FieldsAreDocumented(t *testing.T) {
 	t.Parallel()
 	text := read(t, "docs/reference/destination-files.md")
-	for _, m := range schemas.Messages() {
-		if m.AggregateType == schemas.AggregateOrder {
-			requireContains(t, "docs/reference/destination-files.md", text, "| `"+m.EventType+"` | `"+strings.Join(m.Fields(), "`, `")+"` |\n")
-		}
+	for _, m := range schemas.OrderEvents().Messages() {
+		requireContains(t, "docs/reference/destination-files.md", text, "| `"+m.EventType+"` | `"+strings.Join(m.Fields(), "`, `")+"` |\n")
 	}
 }

@@ -71,7 +71,7 @@ func TestRegistry_LosesSchemasUnderLoad(t *testing.T) {
 // It returns the URL of a registry whose clients write with those schemas.
 func (s *stack) nextRelease(front *testkit.Proxy) string {
 	s.t.Helper()
-	for _, m := range schemas.Messages() {
+	for _, m := range schemas.OwnEvents().Messages() {
 		s.register(m.Subject(names.Default), strings.Replace(m.Schema, "{", `{"release": 2,`, 1))
 	}
 	behind, err := url.Parse(front.URL)

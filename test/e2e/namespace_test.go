@@ -60,7 +60,7 @@ func TestNamespaces_ShareServers(t *testing.T) {
 		groups := []string{"ebb-traces", "ebb.compensator", "ebb.ends", "ebb.identity.presence", "ebb.producer",
 			"ebb.billing", "ebb.fraudCheck", "ebb.inventory", "ebb.notifications", "ebb.shipping"}
 		var subjects []string
-		for _, m := range schemas.Messages() {
+		for _, m := range schemas.OwnEvents().Messages() {
 			subjects = append(subjects, "outbox.event."+m.AggregateType+"-"+m.FullName)
 		}
 		qualified := func(ofBoth []string, ofSecond ...string) (out []string) {

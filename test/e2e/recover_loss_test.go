@@ -31,7 +31,7 @@ func TestRecover_ReportsMissingHistory(t *testing.T) {
 		"order topic deleted, empty backup": {emptyBackup: true, damage: deleteTopics(testkit.TopicOrder)},
 		"step topic deleted":                {damage: deleteTopics(testkit.TopicStep)},
 		"journal deleted":                   {damage: deleteTopics(testkit.TopicJournal)},
-		"all event topics deleted":          {damage: deleteTopics(schemas.Topics(names.Default)...)},
+		"all event topics deleted":          {damage: deleteTopics(append(schemas.OwnTopics(names.Default), testkit.TopicOrder)...)},
 		"Kafka lost, files restored":        {damage: (*stack).loseKafka},
 		"Kafka lost, dump restored":         {dump: true, damage: (*stack).loseKafka},
 	} {

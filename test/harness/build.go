@@ -3,6 +3,7 @@ package harness
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/consumers"
+	"github.com/ebbline/ebb"
 )
 
 // BinaryVariable is the environment variable that specifies a prebuilt binary to use.
@@ -91,6 +92,8 @@ func moduleRoot() (string, error) {
 func ShippedDestinations(t testing.TB) string {
 	t.Helper()
 	dir := t.TempDir()
-	require.NoError(t, os.CopyFS(dir, consumers.Files))
+	shipped, err := fs.Sub(ebb.SampleFiles, "consumers")
+	require.NoError(t, err)
+	require.NoError(t, os.CopyFS(dir, shipped))
 	return dir
 }

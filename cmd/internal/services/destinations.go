@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/ebbline/ebb/consumers"
+	"github.com/ebbline/ebb"
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/embedded/simulator"
@@ -35,14 +35,14 @@ func LoadDestinations(dir string, sample bool) ([]*config.Spec, error) {
 
 // bundledDestinations parses the embedded destination files.
 func bundledDestinations() ([]*config.Spec, error) {
-	names, err := fs.Glob(consumers.Files, "*.yaml")
+	names, err := fs.Glob(ebb.SampleFiles, "consumers/*.yaml")
 	if err != nil {
 		return nil, err
 	}
 	var set []*config.Spec
 	var problems []error
 	for _, name := range names {
-		text, err := consumers.Files.ReadFile(name)
+		text, err := ebb.SampleFiles.ReadFile(name)
 		if err != nil {
 			return nil, err
 		}

@@ -70,9 +70,7 @@ func RequireSample(ctx context.Context, s *service.Session) error {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
 	set, err := sources.Load(ctx, s.Pool)
-	if set.HasSample() {
-		s.Registry.RequireSample()
-	} else if err == nil {
+	if err == nil && !set.HasSample() {
 		return setup.ErrNoSample
 	}
 	return nil

@@ -91,10 +91,7 @@ func applySample(ctx context.Context, conn *pgx.Conn, ns names.Namespace, v *sou
 
 // RegisterSchemas registers Ebb's event schemas, including the sample's if it is in set.
 func RegisterSchemas(ctx context.Context, registry *schemas.Client, set sources.Set) ([]schemas.Registration, error) {
-	if set.HasSample() {
-		return registry.Register(ctx)
-	}
-	return registry.Register(ctx, schemas.AggregateOrder)
+	return registry.Register(ctx)
 }
 
 // OwnTopics returns the topics that the main slot writes to. Events are retained for a week, and the

@@ -31,23 +31,23 @@ type Stream struct {
 	Brokers []string
 	Client  *kgo.Client
 	Admin   *kadm.Client
-	// Codec connects directly to the registry, so Away does not affect it.
+	// Codec encodes Ebb's own events. It connects directly to the registry, so Away does not affect it.
 	Codec *schemas.Codec
 
 	*testkit.Proxy // registry proxy
 
-	t       testing.TB
-	created time.Time
+	t      testing.TB
+	orders *schemas.Codec // encodes the events of testkit.OrderSource
 }
 
 // New starts a Stream with the given number of partitions for each topic.
 func New(t testing.TB, partitions int32) *Stream {
 	t.Helper()
-	topics := map[string]int32{}
-	for _, topic := range schemas.Topics(names.Default) {
+	topics := map[string]int32{testkit.TopicOrder: partitions}
+	for _, topic := range schemas.OwnTopics(names.Default) {
 		topics[topic] = partitions
 	}
-	s := &Stream{t: t, Brokers: testkit.Kafka(t, topics), created: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)}
+	s := &Stream{t: t, Brokers: testkit.Kafka(t, topics)}
 	client, err := kgo.NewClient(kgo.SeedBrokers(s.Brokers...), kgo.ProducerLinger(0),
 		kgo.RecordPartitioner(partitioner()), kgo.MetadataMinAge(50*time.Millisecond))
 	require.NoError(t, err)
@@ -75,13 +75,18 @@ func (s *Stream) startRegistry() {
 	address := s.registry()
 	s.Proxy = testkit.NewProxy(s.t)
 	s.SetTarget(address)
-	direct, err := schemas.NewClient(schemas.ClientConfig{URLs: []string{address}})
+	s.Codec = s.register(address, schemas.OwnEvents())
+	s.orders = s.register(address, orderEvents())
+}
+
+// register registers a contract and returns a codec for it.
+func (s *Stream) register(address string, events *schemas.Contract) *schemas.Codec {
+	client, err := schemas.NewClient(schemas.ClientConfig{URLs: []string{address}, Events: events})
 	require.NoError(s.t, err)
-	s.t.Cleanup(direct.Close)
-	_, err = direct.Register(s.t.Context())
+	s.t.Cleanup(client.Close)
+	_, err = client.Register(s.t.Context())
 	require.NoError(s.t, err)
-	require.NoError(s.t, direct.Warm(s.t.Context()))
-	s.Codec = schemas.NewCodec(direct)
+	return schemas.NewCodec(client)
 }
 
 // registry returns the URL of the upstream registry, either embedded or external.
@@ -135,19 +140,18 @@ func EventID(n int64) string {
 // Created writes an OrderCreated event for the order, with ID EventID(order) and version 1.
 func (s *Stream) Created(order int64) {
 	s.t.Helper()
-	s.Event(EventID(order), 1, schemas.OrderCreated{
-		OrderID: order, CustomerID: "customer-1", TotalAmount: big.NewRat(21, 2), Currency: "USD", ShippingType: "domestic", CreatedAt: s.created,
+	s.Event(EventID(order), 1, OrderCreated{
+		OrderID: order, CustomerID: "customer-1", TotalAmount: big.NewRat(21, 2), Currency: "USD",
 	}, order)
 }
 
 // Canceled writes an OrderCanceled event for the order.
 func (s *Stream) Canceled(id string, order, version int64) {
 	s.t.Helper()
-	s.Event(id, version, schemas.OrderCanceled{OrderID: order, Version: version, Reason: "changed their mind", By: "ada", At: s.created},
-		order)
+	s.Event(id, version, OrderCanceled{OrderID: order, Reason: "changed their mind"}, order)
 }
 
-// Event writes an order event as the outbox EventRouter would.
+// Event writes an order's event, or one of Ebb's own, as the outbox EventRouter would.
 func (s *Stream) Event(id string, version int64, v schemas.Event, order int64) {
 	s.t.Helper()
 	s.Write(s.Record(id, version, v, order))
@@ -156,12 +160,19 @@ func (s *Stream) Event(id string, version int64, v schemas.Event, order int64) {
 // Record returns the record that Event writes.
 func (s *Stream) Record(id string, version int64, v schemas.Event, order int64) *kgo.Record {
 	s.t.Helper()
-	payload, err := s.Codec.Encode(s.t.Context(), v)
+	codec := s.orders
+	aggregate := "order"
+	for _, m := range schemas.OwnEvents().Messages() {
+		if m.EventType == v.EventType() {
+			codec = s.Codec
+			aggregate = m.AggregateType
+		}
+	}
+	payload, err := codec.Encode(s.t.Context(), v)
 	require.NoError(s.t, err)
-	m := schemas.MessageOf(v)
 	return &kgo.Record{
-		Topic: names.Default.Topic(m.AggregateType), Key: []byte(strconv.FormatInt(order, 10)), Value: payload,
-		Headers: Headers(id, m.EventType, version),
+		Topic: names.Default.Topic(aggregate), Key: []byte(strconv.FormatInt(order, 10)), Value: payload,
+		Headers: Headers(id, v.EventType(), version),
 	}
 }
 
