@@ -18,7 +18,7 @@
 // An undo request is rendered and stored when its step succeeds. saga/compensate.go decides which
 // step to undo next. saga/sagastore/compensation_hold.go detects when one destination fails too
 // many sagas in a short time. Its further rejections then park until an operator retries them or
-// runs `ebb destination compensate`.
+// runs `ebb saga resolve --compensate --destination NAME --step HELD`.
 //
 // Package consumers/worker makes undo calls the same way as forward calls, with leases, retries,
 // lookups, a circuit breaker and the destination's limits. Every registered destination, including

@@ -113,7 +113,7 @@ func (c *Console) aggregatePage(r *http.Request) (v aggregateView, err error) {
 
 // summary returns the aggregate's row in the list, or sagastore.ErrNoSaga.
 func (c *Console) summary(ctx context.Context, k sagastore.Key) (inspect.Summary, error) {
-	found, err := inspect.List(ctx, c.StatusConfig, inspect.ListFilter{Filter: inspect.Filter{Source: k.Type}, ID: k.ID, Limit: 1})
+	found, err := inspect.List(ctx, c.StatusConfig, inspect.ListFilter{Key: k, Limit: 1})
 	if err != nil {
 		return inspect.Summary{}, err
 	}
@@ -182,7 +182,9 @@ func (c *Console) cancelPreview(r *http.Request) (v confirmView, err error) {
 	case rejection != "":
 		return v, fmt.Errorf("%w: %s", sagastore.ErrCancelRejected, rejection)
 	}
-	v.Plan, err = bulk.Preview(ctx, c.StatusConfig, bulk.Selection{Action: bulk.Cancel, ID: v.Key.String()}, 0, nil)
+	v.Plan, err = bulk.Preview(ctx, c.StatusConfig, bulk.Selection{
+		Action: bulk.Cancel, Filter: inspect.Filter{ID: v.Key.String()},
+	}, 0, nil)
 	if err != nil {
 		return v, err
 	}

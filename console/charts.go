@@ -94,8 +94,9 @@ type countSeries struct {
 }
 
 func (s countSeries) figure(b inspect.Bucket) figure {
-	list := listFilter{FromText: b.From.Format(time.RFC3339), ToText: b.Until.Format(time.RFC3339)}
-	list.Filter = s.filter
+	list := listFilter{filterInput: filterInput{
+		Filter: s.filter, SinceText: b.From.Format(time.RFC3339), UntilText: b.Until.Format(time.RFC3339),
+	}}
 	return figure{s.name, s.class, approximate(s.oneIn) + thousands(s.count(b)), list.path()}
 }
 
@@ -128,7 +129,7 @@ func (v *activityView) draw() {
 		{"finished", "done", inspect.Filter{State: "FINISHED"}, func(b inspect.Bucket) int64 { return b.Finished }, v.SampledOneIn},
 		{"open", "unfinished", inspect.Filter{State: "OPEN"}, func(b inspect.Bucket) int64 { return b.Open }, v.SampledOneIn},
 		{
-			"rejected", "declined", inspect.Filter{Step: "rejected"},
+			"rejected", "declined", inspect.Filter{Step: inspect.StepRejected},
 			func(b inspect.Bucket) int64 { return b.Rejected }, v.FailuresSampledOneIn,
 		},
 		{

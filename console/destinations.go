@@ -173,7 +173,9 @@ func (c *Console) planHold(r *http.Request) (bulk.Plan, error) {
 	if err := readQuery(r, &struct{}{}); err != nil {
 		return bulk.Plan{}, err
 	}
-	return bulk.Preview(r.Context(), c.StatusConfig, bulk.Selection{Action: bulk.Compensate, Destination: r.PathValue("name")}, 0, nil)
+	return bulk.Preview(r.Context(), c.StatusConfig, bulk.Selection{
+		Action: bulk.Compensate, Filter: inspect.Filter{Destination: r.PathValue("name")},
+	}, 0, nil)
 }
 
 func (c *Console) holdPage(r *http.Request) (planView, error) {

@@ -22,13 +22,38 @@ const (
 	maxExport = 10_000 // rows per CSV file
 )
 
-// listFilter is the query string of the list. Its names match the flags of `ebb saga list`.
-type listFilter struct {
-	inspect.ListFilter
+// filterInput is an inspect.Filter as entered by the user. Its names match the CLI's flags.
+type filterInput struct {
+	inspect.Filter
 	// The times as entered.
-	FromText     string `json:"from,omitempty"`
-	ToText       string `json:"to,omitempty"`
-	RejectedText string `json:"rejected_since,omitempty"`
+	SinceText    string `json:"since,omitempty"`
+	UntilText    string `json:"until,omitempty"`
+	RejectedText string `json:"rejectedSince,omitempty"`
+}
+
+// parse returns the filter with its times.
+func (in filterInput) parse() (inspect.Filter, error) {
+	f := in.Filter
+	now := time.Now()
+	for _, t := range []struct {
+		name string
+		text string
+		at   *time.Time
+	}{{"since", in.SinceText, &f.Since}, {"until", in.UntilText, &f.Until}, {"rejectedSince", in.RejectedText, &f.RejectedSince}} {
+		at, err := timetext.ParseTime(t.text, now)
+		if err != nil {
+			return f, &inputError{fmt.Errorf("%s: %w", t.name, err)}
+		}
+		*t.at = at
+	}
+	return f, nil
+}
+
+// listFilter is the query string of the list.
+type listFilter struct {
+	filterInput
+	// After is the cursor of the last aggregate on the previous page.
+	After string `json:"after,omitempty"`
 }
 
 func (f listFilter) path() string { return "/aggregates" + f.query() }
@@ -54,14 +79,13 @@ func affectedPath(c inspect.Cause) string {
 	case c.Kind == inspect.Decision && c.Destination == "":
 		f.Attention, f.Cause = true, c.Reason
 	case c.Kind == inspect.Decision:
-		f.Step, f.Cause = "parked", c.Reason
+		f.Step, f.Cause = inspect.StepParked, c.Reason
 	case c.Kind == inspect.Held:
-		f.Step = "parked"
-		f.Cause = saga.HoldKeyword
+		f.Step = inspect.StepHeld
 	case c.Kind == inspect.Rejecting:
-		f.Step, f.RejectedText = "rejected", iso(c.Since)
+		f.Step, f.RejectedText = inspect.StepRejected, iso(c.Since)
 	case c.Destination != "":
-		f.Step = "waiting"
+		f.Step = inspect.StepActive
 	case c.Kind == inspect.Unattended: // no compensator
 		f.State = saga.Failing.String()
 	default:
@@ -72,18 +96,11 @@ func affectedPath(c inspect.Cause) string {
 
 // aggregates returns up to limit matching aggregates with their wait reasons.
 func (c *Console) aggregates(r *http.Request, f listFilter, limit int) (list []inspect.Summary, err error) {
-	now := time.Now()
-	if f.From, err = timetext.ParseTime(f.FromText, now); err != nil {
-		return nil, &inputError{fmt.Errorf("from: %w", err)}
+	filter, err := f.parse()
+	if err != nil {
+		return nil, err
 	}
-	if f.Until, err = timetext.ParseTime(f.ToText, now); err != nil {
-		return nil, &inputError{fmt.Errorf("to: %w", err)}
-	}
-	if f.RejectedSince, err = timetext.ParseTime(f.RejectedText, now); err != nil {
-		return nil, &inputError{fmt.Errorf("rejected_since: %w", err)}
-	}
-	f.Limit = limit
-	list, err = inspect.List(r.Context(), c.configFor(r), f.ListFilter)
+	list, err = inspect.List(r.Context(), c.configFor(r), inspect.ListFilter{Filter: filter, After: f.After, Limit: limit})
 	if err != nil {
 		return nil, err
 	}
@@ -105,6 +122,7 @@ func (c *Console) list(r *http.Request) (v listView, err error) {
 	if err := readQuery(r, &v.listFilter); err != nil {
 		return v, err
 	}
+	v.Filter = v.Normalize()
 	f := v.listFilter
 	if v.Aggregates, err = c.aggregates(r, f, pageSize+1); err != nil {
 		return v, err

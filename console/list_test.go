@@ -54,11 +54,11 @@ func TestList_FiltersLikeSagaList(t *testing.T) {
 	b := withOutcomes(t)
 	for query, want := range map[string]string{
 		"destination=to-visit":                 "other",
-		"step=parked":                          "other parked",
-		"step=parked&destination=to-booking":   "parked",
-		"step=waiting":                         "retrying",
-		"step=rejected&destination=to-booking": "rejected",
-		"step=rejected&destination=to-visit":   "",
+		"step=PARKED":                          "other parked",
+		"step=PARKED&destination=to-booking":   "parked",
+		"step=ACTIVE":                          "retrying",
+		"step=REJECTED&destination=to-booking": "rejected",
+		"step=REJECTED&destination=to-visit":   "",
 		"cause=NO+ROOM":                        "retrying other rejected parked",
 		"cause=room&destination=to-visit":      "other",
 		"cause=%25":                            "",
@@ -78,11 +78,11 @@ func TestList_FiltersLikeSagaList(t *testing.T) {
 		}
 		require.Equal(t, want, strings.Join(ids, " "), query)
 	}
-	require.Equal(t, "done", b.ids("/aggregates?to=24h&state=FINISHED"))
-	require.Equal(t, "retrying other rejected parked", b.ids("/aggregates?from=24h"))
+	require.Equal(t, "done", b.ids("/aggregates?until=24h&state=FINISHED"))
+	require.Equal(t, "retrying other rejected parked", b.ids("/aggregates?since=24h"))
 	require.Contains(t, b.get("/aggregates?source=visit").text, "to-visit requires operator action: no room")
 	for query, status := range map[string]int{
-		"step=x": 400, "from=x": 400, "from=1h&to=2h": 400, "destination=x": 404, "state=')": 400, "-=1": 400, "Limit=1": 400,
+		"step=x": 400, "from=x": 400, "from=1h&until=2h": 400, "destination=x": 404, "state=')": 400, "-=1": 400, "Limit=1": 400,
 	} {
 		require.Equal(t, status, b.get("/aggregates?"+query).status, query)
 	}
@@ -93,8 +93,8 @@ func TestList_TimeFilterMatchesLaterEvents(t *testing.T) {
 	t.Parallel()
 	b := withOutcomes(t)
 	b.consume("booking/done", 2, `{}`, saga.OutcomeRejected)
-	require.Equal(t, "rejected done", b.ids("/aggregates?from=24h&step=rejected"))
-	require.Empty(t, b.ids("/aggregates?to=24h&step=rejected"))
+	require.Equal(t, "rejected done", b.ids("/aggregates?since=24h&step=REJECTED"))
+	require.Empty(t, b.ids("/aggregates?until=24h&step=REJECTED"))
 }
 
 func TestCounts_LinkToLists(t *testing.T) {
@@ -121,7 +121,7 @@ func TestCounts_RejectingLinkOmitsEarlierRejections(t *testing.T) {
 	b.exec("UPDATE ebb.events SET created_at = created_at - interval '1 day' WHERE aggregate_id = '0'") // delivered late
 	page := b.get("/").text
 	require.Contains(t, page, "to-booking has rejected every booking")
-	link := regexp.MustCompile(`href="([^"]+rejected_since[^"]+)"><strong>5<`).FindStringSubmatch(page)
+	link := regexp.MustCompile(`href="([^"]+rejectedSince[^"]+)"><strong>5<`).FindStringSubmatch(page)
 	require.Equal(t, "4 3 2 1 0", b.ids(html.UnescapeString(link[1])))
 }
 
@@ -135,7 +135,7 @@ func TestExport_KeepsAmountsAndEscapesFormulas(t *testing.T) {
 	t.Parallel()
 	b := withOutcomes(t)
 	b.consume("booking/=1+1", 1, `{"price":9007199254740993.01,"guest":"@a,\"b\";-2;\n=3"}`, saga.OutcomeParked)
-	a := b.get("/aggregates.csv?step=parked&source=booking")
+	a := b.get("/aggregates.csv?step=PARKED&source=booking")
 	require.Equal(t, "text/csv; charset=utf-8", a.header.Get("Content-Type"))
 	rows, err := csv.NewReader(strings.NewReader(a.text)).ReadAll()
 	require.NoError(t, err)

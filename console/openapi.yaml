@@ -232,20 +232,30 @@ paths:
       tags: [operations]
       summary: Preview an operation
       description: >-
-        Saves the affected items as a plan that is valid for one hour. Unknown, repeated and empty parameters are rejected, and so is cause
-        for replay, again and redo. For cancel, destination and cause select aggregates with a matching parked step.
+        Saves the affected items as a plan that is valid for one hour. The filters are those of `ebb saga list`. Unknown, repeated and empty
+        parameters are rejected, and so are direction, step and cause for replay, resend and redo.
       x-role: operator
       parameters:
         - { name: action, in: query, required: true, schema: { $ref: "#/components/schemas/OperationAction" } }
         - { name: id, in: query, description: "An aggregate such as booking/77, or a saga ID", schema: { type: string } }
         - { name: source, in: query, description: An aggregate type, schema: { type: string } }
         - { name: destination, in: query, schema: { type: string } }
-        - { name: cause, in: query, description: A substring of the reason that steps are parked, schema: { type: string } }
+        - { name: step, in: query, description: The state of a step, schema: { enum: [ACTIVE, PARKED, HELD, REJECTED] } }
+        - { name: cause, in: query, description: A substring of the reason that a step is blocked or was rejected, schema: { type: string } }
         - { name: customer, in: query, schema: { type: string } }
-        - { name: from, in: query, description: "09:00 (today, UTC), 2h (ago) or an RFC 3339 timestamp", schema: { type: string } }
-        - { name: to, in: query, schema: { type: string } }
+        - name: state
+          in: query
+          schema: { enum: [OPEN, RUNNING, FAILING, COMPENSATING, FINISHED, COMPLETED, COMPENSATED, PARTIALLY_COMPENSATED] }
+        - { name: attention, in: query, description: Only sagas that require operator action, schema: { type: boolean } }
+        - { name: effectRemains, in: query, description: Only sagas with an effect that was not undone, schema: { type: boolean } }
+        - name: since
+          in: query
+          description: "Earliest event time, or call time for resend: 09:00 (today, UTC), 2h (ago) or an RFC 3339 timestamp"
+          schema: { type: string }
+        - { name: until, in: query, description: "End of the time range, exclusive", schema: { type: string } }
+        - { name: rejectedSince, in: query, description: Only sagas that were rejected at this time or later, schema: { type: string } }
         - { name: rate, in: query, description: Maximum items per second, schema: { type: integer, minimum: 0 } }
-        - { name: direction, in: query, description: For retry and resolve, schema: { enum: [do, undo] } }
+        - { name: direction, in: query, schema: { enum: [do, undo] } }
         - { name: resolution, in: query, description: What resolve records for each step, schema: { $ref: "#/components/schemas/ActionType" } }
         - { name: reference, in: query, description: A reference to the work for the manual resolution, schema: { type: string } }
         - { name: withoutResponse, in: query, description: Accepts a manual undo of resolved steps, schema: { type: boolean } }
@@ -560,7 +570,7 @@ components:
         withoutResponse: { type: boolean }
         plan: { type: string, format: uuid, description: The plan ID returned by the preview }
         reason: { $ref: "#/components/schemas/Reason" }
-    OperationAction: { enum: [retry, resolve, replay, again, redo, cancel] }
+    OperationAction: { enum: [retry, resolve, replay, resend, redo, cancel] }
     PlanHeader:
       type: object
       required: [action, summary, items]

@@ -73,7 +73,7 @@ func TestAPI_AcceptsJSON(t *testing.T) {
 	for _, path := range []string{
 		"/api/status", "/api/why/1", "/api/operations", "/api/operations/1", "/api/destinations",
 		"/api/destinations/inventory", "/api/deadletters",
-		"/api/plan?action=cancel&from=1h", "/api/openapi.yaml",
+		"/api/plan?action=cancel&since=1h", "/api/openapi.yaml",
 	} {
 		require.Equal(t, 200, b.get(path).status, path)
 	}

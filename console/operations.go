@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/console/signin"
-	"github.com/ebbline/ebb/internal/timetext"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
@@ -84,17 +83,10 @@ func parseID(text string) (int64, error) {
 
 // selectionInput is a selection as entered by the user. Its field names match the CLI flags.
 type selectionInput struct {
-	Action      bulk.Action `json:"action"`
-	ID          string      `json:"id,omitempty"`
-	Source      string      `json:"source,omitempty"`
-	Destination string      `json:"destination,omitempty"`
-	Cause       string      `json:"cause,omitempty"`
-	Customer    string      `json:"customer,omitempty"`
-	From        string      `json:"from,omitempty"`
-	To          string      `json:"to,omitempty"`
-	Rate        int         `json:"rate,omitempty"` // maximum per second; 0 means unlimited
+	Action bulk.Action `json:"action"`
+	filterInput
+	Rate int `json:"rate,omitempty"` // maximum per second; 0 means unlimited
 
-	Direction       string         `json:"direction,omitempty"`
 	Resolution      inspect.Action `json:"resolution,omitempty"`
 	Reference       string         `json:"reference,omitempty"`
 	WithoutResponse bool           `json:"withoutResponse,omitempty"`
@@ -110,34 +102,30 @@ var choices = []choice{
 	{bulk.Retry, "Retry parked steps"},
 	{bulk.Resolve, "Resolve parked steps"},
 	{bulk.Replay, "Backfill missed events"},
-	{bulk.Again, "Resend events that a destination lost"},
+	{bulk.Resend, "Resend events that a destination lost"},
 	{bulk.Redo, "Undo and redo with the latest destination file"},
 	{bulk.Cancel, "Cancel aggregates"},
 }
 
 // selection converts in to a bulk.Selection. It also rewrites relative times in the receiver as
 // absolute ones.
-func (in *selectionInput) selection() (s bulk.Selection, err error) {
-	s = bulk.Selection{Action: in.Action, ID: in.ID, Source: in.Source, Destination: in.Destination, Cause: in.Cause, Customer: in.Customer}
-	s.Direction = in.Direction
-	s.Resolution = resolve.Request{Action: in.Resolution, Reference: in.Reference, WithoutResponse: in.WithoutResponse}
+func (in *selectionInput) selection() (bulk.Selection, error) {
 	if !slices.ContainsFunc(choices, func(c choice) bool { return c.Action == in.Action }) {
-		return s, &inputError{errors.New("action must be retry, resolve, replay, again, redo or cancel")}
+		return bulk.Selection{}, &inputError{errors.New("action must be retry, resolve, replay, resend, redo or cancel")}
 	}
-	now := time.Now()
-	for _, t := range []struct {
-		name string
-		text *string
-		at   *time.Time
-	}{{"from", &in.From, &s.From}, {"to", &in.To, &s.Until}} {
-		if *t.at, err = timetext.ParseTime(*t.text, now); err != nil {
-			return s, &inputError{fmt.Errorf("%s: %w", t.name, err)}
-		}
-		if *t.text != "" {
-			*t.text = t.at.UTC().Format(time.RFC3339)
-		}
+	in.Filter = in.Normalize()
+	filter, err := in.parse()
+	if err != nil {
+		return bulk.Selection{}, err
 	}
-	return s, nil
+	if in.SinceText != "" {
+		in.SinceText = filter.Since.UTC().Format(time.RFC3339)
+	}
+	if in.UntilText != "" {
+		in.UntilText = filter.Until.UTC().Format(time.RFC3339)
+	}
+	resolution := resolve.Request{Action: in.Resolution, Reference: in.Reference, WithoutResponse: in.WithoutResponse}
+	return bulk.Selection{Action: in.Action, Filter: filter, Resolution: resolution}, nil
 }
 
 // plan previews an operation.
@@ -175,6 +163,9 @@ const maxUndoPreviews = 20
 func (v planView) UndoPreviews() []bulk.UndoneOrder {
 	return v.Plan.Undone[:min(len(v.Plan.Undone), maxUndoPreviews)]
 }
+
+// Steps returns the choices of the step filter.
+func (planView) Steps() []string { return inspect.FilterSteps }
 
 // Resolutions returns the choices for resolving steps.
 func (planView) Resolutions() []resolve.Request { return resolve.Resolutions() }

@@ -20,13 +20,13 @@ func TestOperation_Lifecycle(t *testing.T) {
 	for range 3 {
 		b.parked("Gateway timeout")
 	}
-	require.Contains(t, b.get("/destinations").text, `step=parked">3</a>`)
+	require.Contains(t, b.get("/destinations").text, `step=PARKED">3</a>`)
 	shown := b.get("/operations/new?action=retry&destination=inventory&cause=timeout").text
 	require.Contains(t, shown, "Planned changes")
 	require.Contains(t, shown, "3 bookings, 299.70 CHF")
 	require.Contains(t, b.get("/operations/new?action=retry").text, "the selection matches everything")
-	require.Contains(t, b.get("/operations/new?action=replay&destination=partner&from=2h").text, "partner")
-	require.Equal(t, 400, b.get("/api/plan?action=retry&destination=inventory&from=noon").status)
+	require.Contains(t, b.get("/operations/new?action=replay&destination=partner&since=2h").text, "partner")
+	require.Equal(t, 400, b.get("/api/plan?action=retry&destination=inventory&since=noon").status)
 	require.Contains(t, b.get("/api/plan?action=retry&destination=inventory").text, `"steps":3`)
 
 	form := url.Values{"reason": {"the gateway is back"}}
@@ -117,10 +117,10 @@ func TestPreview_RejectsFiltersThatWouldBeIgnored(t *testing.T) {
 	b := setup(t)
 	b.parked("timeout")
 	for _, filter := range []string{"id=", "customer=", "destination=", "cause", "to=", "to=0001-01-01T00:00:00Z"} {
-		require.Equal(t, 400, b.get("/api/plan?action=cancel&from=1h&"+filter).status, filter)
+		require.Equal(t, 400, b.get("/api/plan?action=cancel&since=1h&"+filter).status, filter)
 	}
 	for _, filter := range []string{"id=", "topic=", "cause=", "since="} {
 		require.Equal(t, 400, b.get("/api/deadletters/dismiss?"+filter).status, filter)
 	}
-	require.Contains(t, b.get("/operations/new?action=retry&destination=inventory&customer=&to=").text, "Retry 1 step")
+	require.Contains(t, b.get("/operations/new?action=retry&destination=inventory&customer=&until=").text, "Retry 1 step")
 }

@@ -109,10 +109,10 @@ func TestConsole_RejectsFieldsItWouldIgnore(t *testing.T) {
 	b := setup(t)
 	page := b.parked("timeout")
 	for _, path := range []string{
-		"/api/plan?action=cancel&from=1h&custmer=c", "/operations/new?action=cancel&from=1h&since=5m",
-		"/api/plan?action=cancel&from=1h&customer=&customer=c", "/api/plan?action=cancel&from=1h&customer=a;b",
-		"/api/plan?action=cancel&from=1h&customer[0]=c", "/api/plan?action=again&destination=inventory&from=1h&cause=x",
-		"/api/deadletters/dismiss?customer=c", "/deadletters/redrive?to=1h", "/api/destinations/inventory/compensate?id=1",
+		"/api/plan?action=cancel&since=1h&custmer=c", "/operations/new?action=cancel&since=1h&since=5m",
+		"/api/plan?action=cancel&since=1h&customer=&customer=c", "/api/plan?action=cancel&since=1h&customer=a;b",
+		"/api/plan?action=cancel&since=1h&customer[0]=c", "/api/plan?action=resend&destination=inventory&since=1h&cause=x",
+		"/api/deadletters/dismiss?customer=c", "/deadletters/redrive?until=1h", "/api/destinations/inventory/compensate?id=1",
 	} {
 		require.Equal(t, 400, b.get(path).status, path)
 	}

@@ -48,7 +48,7 @@ func TestSkippedUndo_IsReportedEverywhere(t *testing.T) {
 	require.Contains(t, b.get("/api/why/notified").text, "was compensated at")
 	require.Regexp(t, "\nbooking,charged,PARTIALLY_COMPENSATED,.*,to-booking\n", b.get("/aggregates.csv").text)
 	for query, want := range map[string]string{
-		"effect_remains=true": "charged", "state=PARTIALLY_COMPENSATED": "charged", "state=COMPENSATED": "notified",
+		"effectRemains=true": "charged", "state=PARTIALLY_COMPENSATED": "charged", "state=COMPENSATED": "notified",
 		"state=FINISHED": "notified charged",
 	} {
 		require.Equal(t, want, b.ids("/aggregates?"+query), query)
@@ -65,5 +65,5 @@ func TestSkippedUndo_IsReportedEverywhere(t *testing.T) {
 	manual := actionFields(t, b.get(page).text, "manual")
 	manual.Set("reference", "transfer 7")
 	require.Equal(t, 303, b.act(manual).status)
-	require.Empty(t, b.ids("/aggregates?effect_remains=true"))
+	require.Empty(t, b.ids("/aggregates?effectRemains=true"))
 }

@@ -118,8 +118,8 @@ func BenchmarkManySagas(b *testing.B) {
 		"aggregates":                    "/aggregates", "running aggregates": "/aggregates?state=RUNNING", "attention": "/aggregates?attention=true",
 		"aggregates of a source":      "/aggregates?source=booking&state=COMPENSATED",
 		"aggregates of a destination": "/aggregates?destination=billing", "aggregates by cause": "/aggregates?cause=503",
-		"waiting aggregates": "/aggregates?destination=billing&step=waiting", "aggregates by time": "/aggregates?from=480h&to=240h",
-		"rejected aggregates": "/aggregates?destination=billing&step=rejected",
+		"waiting aggregates": "/aggregates?destination=billing&step=ACTIVE", "aggregates by time": "/aggregates?since=480h&until=240h",
+		"rejected aggregates": "/aggregates?destination=billing&step=REJECTED",
 	} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {

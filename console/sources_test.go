@@ -121,7 +121,7 @@ func TestConsole_ServesSeveralSources(t *testing.T) {
 	for path, want := range map[string]string{
 		"/": `href="/aggregates?source=booking"`, odd: "7.00 CHF", "/destinations": "to-booking", "/deadletters": "Dead letters",
 		"/find?id=1": `href="` + order + `"`, "/find?id=XK-42": "1 booking matches", order: "operators_cancel: false",
-		"/operations/new?action=cancel&source=booking&from=1h": "2 bookings, 19.50 CHF",
+		"/operations/new?action=cancel&source=booking&since=1h": "2 bookings, 19.50 CHF",
 	} {
 		a := b.get(path)
 		require.Equal(t, 200, a.status, "%s: %s", path, a.text)

@@ -23,7 +23,7 @@ var hostile = map[string]bool{
 }
 
 const (
-	selectionParameters = "action=retry&destination=inventory&id=&source=&cause=&customer=&from=&to=&rate="
+	selectionParameters = "action=retry&destination=inventory&id=&source=&cause=&customer=&since=&until=&rate="
 	letterParameters    = "id=&topic=&cause=&since="
 )
 

@@ -2,9 +2,6 @@ package saga
 
 import "slices"
 
-// HoldKeyword is the word in the Reason of every held step by which operators select such steps.
-const HoldKeyword = "compensation_hold"
-
 // reject handles the definitive rejection of a step and its consequences for the saga.
 func (a *Aggregate) reject(env Env, s *Saga, t *Step, c Outcome, reason string) {
 	t.clearDoubt()
@@ -18,7 +15,7 @@ func (a *Aggregate) reject(env Env, s *Saga, t *Step, c Outcome, reason string) 
 	case a.pastPivot(s):
 		t.parkRejectedDo(ReasonRejected, reason, " (saga is past its pivot)")
 	case s.State == Running && env.isOnHold(t):
-		t.parkRejectedDo(ReasonHeld, reason, " (held by "+HoldKeyword+")")
+		t.parkRejectedDo(ReasonHeld, reason, " (held by compensation_hold)")
 	case t.ParkRejection || s.State == Completed:
 		t.parkRejectedDo(ReasonRejected, reason, "")
 	default:

@@ -19,7 +19,7 @@ import (
 
 // confirmFlags are the flags of commands that print a plan and execute it after confirmation.
 type confirmFlags struct {
-	DryRun bool   `help:"Print the plan without executing it."`
+	DryRun bool   `help:"Print the plan without executing it." xor:"dry-run"`
 	Yes    bool   `help:"Skip the confirmation prompt. Required when standard input is not a terminal." short:"y"`
 	Reason string `help:"Reason to record in the audit log. Required without --dry-run." placeholder:"TEXT"`
 }
@@ -138,7 +138,7 @@ func terminalInput() io.Reader {
 // because only the last value would apply. No flag accepts its own placeholder, which means that a
 // suggested command was pasted unedited.
 func checkValues(command *kong.Context) error {
-	seen := map[string]bool{}
+	seen := map[*kong.Value]bool{}
 	for _, p := range command.Path {
 		v := p.Positional
 		if p.Flag != nil {
@@ -147,7 +147,7 @@ func checkValues(command *kong.Context) error {
 		switch {
 		case v == nil:
 			continue
-		case v.Tag.Has("nonempty") && seen[v.Name]:
+		case v.Tag.Has("nonempty") && seen[v]:
 			return fmt.Errorf("%s must not be repeated", v.ShortSummary())
 		case v.Tag.Has("nonempty") && strings.TrimSpace(v.Target.String()) == "":
 			return fmt.Errorf("%s must not be empty", v.ShortSummary())
@@ -158,7 +158,7 @@ func checkValues(command *kong.Context) error {
 				return fmt.Errorf("--reason %w", err)
 			}
 		}
-		seen[v.Name] = true
+		seen[v] = true
 	}
 	return nil
 }

@@ -41,7 +41,10 @@ func TestBulkCommands_WithoutTerminal(t *testing.T) {
 		return stdout + stderr
 	}
 	for range 2 { // the second pass verifies that the first changed nothing
-		for _, args := range [][]string{{"saga", "retry", "1"}, {"destination", "compensate", "crm"}, {"dlq", "dismiss"}} {
+		for _, args := range [][]string{
+			{"saga", "retry", "1"}, {"dlq", "dismiss"},
+			{"saga", "resolve", "--destination", "crm", "--step", "HELD", "--compensate"},
+		} {
 			require.Regexp(t, "nothing was changed.*--yes", exits(exitUsage, append(args, "--reason", "test")...))
 		}
 	}

@@ -11,17 +11,14 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/internal/suggest"
-	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 type destinationCmd struct {
-	Add        destinationAddCmd        `cmd:"" help:"Write a ready-made destination file and its test cases."`
-	List       destinationListCmd       `cmd:"" help:"List the registered destinations and their state."`
-	Pause      destinationPauseCmd      `cmd:"" help:"Stop sending calls from all processes, and let in-flight calls finish."`
-	Resume     destinationResumeCmd     `cmd:"" help:"Resume sending calls to a paused destination."`
-	Compensate destinationCompensateCmd `cmd:"" help:"Compensate the sagas put on hold after too many failures at a destination."`
+	Add    destinationAddCmd    `cmd:"" help:"Write a ready-made destination file and its test cases."`
+	List   destinationListCmd   `cmd:"" help:"List the registered destinations and their state."`
+	Pause  destinationPauseCmd  `cmd:"" help:"Stop sending calls from all processes, and let in-flight calls finish."`
+	Resume destinationResumeCmd `cmd:"" help:"Resume sending calls to a paused destination."`
 }
 
 // destinationArg selects a registered destination.
@@ -86,57 +83,6 @@ func (c *destinationArg) change(e *env, action, message string, do func(*sagasto
 	}
 	return printOne(e, destinationChange{c.Name, action}, func(w io.Writer, m destinationChange) {
 		fmt.Fprintf(w, "%s %s\n", m.Destination, message)
-	})
-}
-
-type destinationCompensateCmd struct {
-	destinationArg
-	changeFlags
-}
-
-func (destinationCompensateCmd) Help() string {
-	return `First investigate the failures, and pause the destination if it is still failing. The command shows the orders on hold
-and asks for confirmation. Orders that fail after the preview stay on hold. If the destination rejected valid requests,
-fix it and run "ebb saga retry --destination NAME --cause compensation_hold" instead.
-
-Example:
-
-  ebb destination compensate billing --reason "rejections are valid: card issuer shut down"`
-}
-
-func (c *destinationCompensateCmd) Run(e *env) error {
-	if err := c.check(false); err != nil {
-		return err
-	}
-	r, err := e.openReader(c.connFlags)
-	if err != nil {
-		return err
-	}
-	defer r.Close()
-	plan, err := c.approveSelection(e, r, bulk.Selection{Action: bulk.Compensate, Destination: c.Name}, 0, nil)
-	if errors.Is(err, sagastore.ErrNoDestination) {
-		return c.explain(e, r, err)
-	}
-	if err != nil || plan == "" {
-		return err
-	}
-	s, err := e.openOperatorSession(c.connFlags)
-	if err != nil {
-		return err
-	}
-	defer s.Close()
-	result, err := bulk.ReleaseHold(e.ctx, s.Pool, s.Store, c.Name, plan, e.auditInfo(c.Reason))
-	if err != nil {
-		return err
-	}
-	return printOne(e, result, func(w io.Writer, h sagastore.HoldRelease) {
-		fmt.Fprintf(w, "sagas released for compensation: %d\n", h.Released)
-		if h.Held == 0 {
-			fmt.Fprintf(w, "%s is no longer on hold\n", c.Name)
-			return
-		}
-		fmt.Fprintf(w, "still on hold: %d that failed or changed after the preview; see %s\n",
-			h.Held, suggest.CompensateHeld(c.Name).DryRun().Code())
 	})
 }
 

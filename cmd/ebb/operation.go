@@ -1,12 +1,15 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"strconv"
+	"strings"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -14,6 +17,7 @@ import (
 type operationCmd struct {
 	List   operationListCmd   `cmd:"" help:"List bulk operations, most recent first."`
 	Show   operationShowCmd   `cmd:"" help:"Show an operation's progress, blockers, and failed or skipped items."`
+	Wait   operationWaitCmd   `cmd:"" help:"Wait until an operation ends, and exit 1 if an item failed."`
 	Pause  operationPauseCmd  `cmd:"" help:"Pause an operation. No more items start until it is resumed."`
 	Resume operationResumeCmd `cmd:"" help:"Resume a paused operation."`
 	Stop   operationStopCmd   `cmd:"" help:"Stop an operation. Items in progress finish, and the rest are skipped."`
@@ -46,15 +50,12 @@ func (c *operationListCmd) Run(e *env) error {
 func printOperations(w io.Writer, all []bulk.Operation) {
 	rows := make([][]string, len(all))
 	for i, o := range all {
-		rows[i] = []string{strconv.FormatInt(o.ID, 10), o.Action, string(o.State), strconv.Itoa(o.Items)}
-		for _, n := range []int{o.Pending, o.Released, o.Succeeded, o.Failed, o.Skipped} {
-			rows[i] = append(rows[i], strconv.Itoa(n))
+		rows[i] = []string{
+			strconv.FormatInt(o.ID, 10), o.Action, string(o.State), fmt.Sprintf("%d/%d", o.Succeeded, o.Items),
+			strconv.Itoa(o.Failed), strconv.Itoa(o.Skipped), formatTime(o.CreatedAt), o.Who, o.Selection,
 		}
-		rows[i] = append(rows[i], formatTime(o.CreatedAt), o.Who, o.Selection)
 	}
-	printTable(w, "operations", []string{
-		"ID", "ACTION", "STATE", "ITEMS", "PENDING", "RELEASED", "SUCCEEDED", "FAILED", "SKIPPED", "CREATED", "OPERATOR", "SELECTION",
-	}, rows)
+	printTable(w, "operations", []string{"ID", "ACTION", "STATE", "SUCCEEDED", "FAILED", "SKIPPED", "CREATED", "OPERATOR", "SELECTION"}, rows)
 }
 
 type operationShowCmd struct {
@@ -88,14 +89,63 @@ func printOperation(w io.Writer, o bulk.Progress) {
 	if o.Note != "" {
 		fmt.Fprintf(w, "  %s\n", escape(o.Note))
 	}
+	printItems(w, o)
+}
+
+// printItems prints the counts of the items, and examples of those that did not succeed.
+func printItems(w io.Writer, o bulk.Progress) {
 	fmt.Fprintf(w, "  %d total: %d pending, %d released, %d succeeded, %d failed, %d skipped\n",
 		o.Items, o.Pending, o.Released, o.Succeeded, o.Failed, o.Skipped)
 	if o.WaitingFor != "" {
 		fmt.Fprintf(w, "  waiting %s\n", escape(o.WaitingFor))
 	}
 	for _, i := range o.Examples {
-		fmt.Fprintf(w, "  %s %s: %s %s %s: %s\n", i.Aggregate, escape(i.Order), i.Destination, i.Direction, i.State, escape(i.Reason))
+		step := strings.TrimSpace(i.Destination + " " + i.Direction + " " + i.State)
+		fmt.Fprintf(w, "  %s %s: %s: %s\n", i.Aggregate, escape(i.Order), step, escape(i.Reason))
 	}
+}
+
+type operationWaitCmd struct {
+	ID int64 `arg:"" help:"Operation ID."`
+	connFlags
+}
+
+func (operationWaitCmd) Help() string {
+	return `Exits 0 if the operation finishes without failures. Exits 1 if it is paused or stopped, if an item failed or changed after
+the preview, or if an aggregate was not canceled. An interrupt leaves the operation running.
+
+Example:
+
+  ebb operation wait 7`
+}
+
+func (c *operationWaitCmd) Run(e *env) error {
+	r, err := e.openReader(c.connFlags)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	return e.awaitOperation(c.ID, bulk.TrackOperation(r.Pool, r.Store, c.ID))
+}
+
+// awaitOperation waits until an operation stops running, prints it and returns its failure, if any.
+func (e *env) awaitOperation(id int64, track bulk.Tracker) error {
+	p, err := e.follow(track)
+	switch {
+	case e.ctx.Err() != nil:
+		return fmt.Errorf("operation %d is still running; see %s", id, suggest.ShowOperation(id).Code())
+	case errors.Is(err, bulk.ErrNoOperation):
+		return err
+	case err != nil:
+		return fmt.Errorf("the progress of operation %d is unavailable: %w; see %s", id, err, suggest.ShowOperation(id).Code())
+	}
+	if err := printOne(e, p, printOperation); err != nil {
+		return err
+	}
+	if err := p.Err(); err != nil {
+		return fmt.Errorf("operation %d: %w", id, err)
+	}
+	return nil
 }
 
 // operationArgs holds the arguments of the commands that change an operation.
@@ -150,7 +200,7 @@ type operationStopCmd struct{ operationArgs }
 func (operationStopCmd) Help() string {
 	return `Example:
 
-  ebb operation stop 7 --reason "the wrong orders were selected"`
+  ebb operation stop 7 --reason "the wrong sagas were selected"`
 }
 
 func (c *operationStopCmd) Run(e *env) error {

@@ -289,7 +289,7 @@ $`, p.mustRun("saga", "cancel", "1", "--dry-run"))
 	t.Run("operator guides", func(t *testing.T) { p.testOperatorGuides(t) })
 	t.Run("nothing to do", func(*testing.T) {
 		p.mustRun("admin", "erase", "--customer", "nobody", "--reason", "x")
-		p.mustRun("destination", "compensate", "billing", "--reason", "x")
+		p.mustRun("saga", "resolve", "--destination", "billing", "--step", "HELD", "--compensate", "--reason", "x")
 		for _, action := range []string{"pause", "pause", "resume", "resume"} {
 			p.mustRun("destination", action, "billing", "--reason", "ticket of customer-77")
 		}
@@ -300,7 +300,7 @@ $`, p.mustRun("saga", "cancel", "1", "--dry-run"))
 			_, stderr := p.requireExit(exitNotFound, args...)
 			require.Contains(t, stderr, "ebb: ")
 		}
-		for _, args := range [][]string{{"destination", "pause"}, {"destination", "resume"}, {"destination", "compensate"}} {
+		for _, args := range [][]string{{"destination", "pause"}, {"destination", "resume"}} {
 			_, stderr := p.requireExit(exitNotFound, append(args, "biling", "--reason", "x")...)
 			require.Contains(t, stderr, "unknown destination biling; did you mean billing?")
 		}

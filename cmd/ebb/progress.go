@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/bulk"
 )
 
@@ -63,44 +62,22 @@ func (b *progressBar) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// followOperation shows a progress bar until the operation stops running, and then prints its
-// result. It returns an error unless the operation finishes without failed or changed items. An
-// interrupt leaves the operation running.
-func followOperation(e *env, interval time.Duration, id int64, read func() (bulk.Progress, error)) error {
-	fmt.Fprintln(e.stderr, "Press Ctrl-C to stop watching. The operation continues in the background.")
-	bar := &progressBar{terminal: e.stderr}
+// waitInterval is how often a waiting command reads the progress.
+const waitInterval = 500 * time.Millisecond
+
+// follow waits until the tracked work stops running. On a terminal, it shows a progress bar.
+func (e *env) follow(track bulk.Tracker) (bulk.Progress, error) {
+	bar := &progressBar{terminal: io.Discard}
+	if e.live {
+		fmt.Fprintln(e.stderr, "Press Ctrl-C to stop waiting. The work continues in the background.")
+		bar.terminal = e.stderr
+	}
 	defer bar.clear()
-	ticker := time.NewTicker(interval)
-	defer ticker.Stop()
-	interrupted := fmt.Errorf("operation %d is still running; see %s", id, suggest.ShowOperation(id).Code())
-	for {
-		p, err := read()
-		switch {
-		case e.ctx.Err() != nil:
-			return interrupted
-		case err != nil:
-			return fmt.Errorf("operation %d has started, but its progress is unavailable: %w; see %s",
-				id, err, suggest.ShowOperation(id).Code())
-		case p.State != bulk.Running:
-			bar.clear()
-			printOperation(e.stdout, p)
-			if p.State != bulk.Finished || p.Failed > 0 {
-				return fmt.Errorf("operation %d is %s with %d failed", id, p.State, p.Failed)
-			}
-			if p.Changed > 0 {
-				return fmt.Errorf("operation %d skipped %d that changed after the preview; run the command again to include them", id, p.Changed)
-			}
-			return nil
-		}
+	return track.Wait(e.ctx, waitInterval, func(p bulk.Progress) {
 		label := fmt.Sprintf("%d failed, %d skipped", p.Failed, p.Skipped)
 		if p.WaitingFor != "" {
 			label += "; waiting " + p.WaitingFor
 		}
 		bar.update(p.Succeeded+p.Failed+p.Skipped, p.Items, label)
-		select {
-		case <-ticker.C:
-		case <-e.ctx.Done():
-			return interrupted
-		}
-	}
+	})
 }

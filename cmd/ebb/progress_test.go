@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -26,34 +25,20 @@ func TestProgressBar_PrintsLogsAboveBar(t *testing.T) {
 	require.Equal(t, []string{"", line, "log\n" + line, ""}, strings.Split(out.String(), clearLine))
 }
 
-func TestFollowOperation_EndsWhenNotRunning(t *testing.T) {
+func TestAwaitOperation_PrintsProgressAndResult(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct {
-		end    bulk.State
-		failed int
-		ok     bool
-	}{{bulk.Finished, 0, true}, {bulk.Finished, 1, false}, {bulk.Paused, 0, false}, {bulk.Stopped, 0, false}} {
-		var out strings.Builder
-		o := bulk.Operation{ID: 7, State: bulk.Running, Items: 4, Failed: c.failed, Skipped: 1 - c.failed}
-		e := &env{ctx: t.Context(), stdout: &out, stderr: &out}
-		err := followOperation(e, time.Nanosecond, o.ID, func() (bulk.Progress, error) {
-			if o.Succeeded++; o.Succeeded == 3 {
-				o.State = c.end
-			}
-			return bulk.Progress{Operation: o}, nil
-		})
-		require.Equal(t, c.ok, err == nil, "%+v: %v", c, err)
-		require.Regexp(t, `(?s)2/4 \d failed.*3/4 \d failed.*operation 7 .*`+string(c.end), out.String())
-	}
-}
-
-func TestFollowOperation_FailsIfItemsChanged(t *testing.T) {
-	t.Parallel()
-	e := &env{ctx: t.Context(), stdout: io.Discard, stderr: io.Discard}
-	err := followOperation(e, time.Nanosecond, 7, func() (bulk.Progress, error) {
-		return bulk.Progress{Operation: bulk.Operation{ID: 7, State: bulk.Finished, Items: 1, Skipped: 1}, Changed: 1}, nil
+	var out strings.Builder
+	o := bulk.Operation{ID: 7, State: bulk.Running, Items: 3, Failed: 1}
+	e := &env{ctx: t.Context(), stdout: &out, stderr: &out, live: true}
+	err := e.awaitOperation(o.ID, func(context.Context) (bulk.Progress, error) {
+		o.Succeeded++
+		if o.Succeeded == 2 {
+			o.State = bulk.Finished
+		}
+		return bulk.Progress{Operation: o}, nil
 	})
-	require.ErrorContains(t, err, "operation 7 skipped 1 that changed after the preview")
+	require.EqualError(t, err, "operation 7: 1 of 3 items failed")
+	require.Regexp(t, `(?s)2/3 1 failed.*operation 7 .*FINISHED`, out.String())
 }
 
 type writerFunc func(string)

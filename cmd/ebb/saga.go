@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/dial"
+	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -19,33 +19,26 @@ type sagaCmd struct {
 	List sagaListCmd `cmd:"" help:"List sagas and what they are waiting for, most recent first."`
 	Show sagaShowCmd `cmd:"" help:"Show the steps, attempts and blockers of a saga, or of all sagas for an aggregate."`
 
-	Retry      sagaRetryCmd      `cmd:"" help:"Retry parked steps."`
-	Cancel     sagaCancelCmd     `cmd:"" help:"Cancel aggregates and compensate their sagas."`
-	Resolve    sagaResolveCmd    `cmd:"" help:"Resolve blocked steps by recording their outcome at the destination or a manual action."`
-	Compensate sagaCompensateCmd `cmd:"" help:"Compensate a running or completed saga. For a create event, also compensate the order's later sagas."`
-	Keep       sagaKeepCmd       `cmd:"" help:"Keep a saga whose pivot step has succeeded, instead of compensating it."`
+	Retry   sagaRetryCmd   `cmd:"" help:"Retry parked steps."`
+	Cancel  sagaCancelCmd  `cmd:"" help:"Cancel aggregates and compensate their sagas."`
+	Resolve sagaResolveCmd `cmd:"" help:"Record the outcome of blocked steps, or decide whether to keep or compensate sagas."`
 }
 
 type sagaListCmd struct {
-	connFlags
-	Source      string `help:"Filter by aggregate type." placeholder:"TYPE" nonempty:""`
-	State       string `help:"Filter by state: RUNNING, FAILING, COMPENSATING, COMPLETED, COMPENSATED or PARTIALLY_COMPENSATED. OPEN matches the first three, and FINISHED the rest." placeholder:"STATE" nonempty:""`
-	Attention   bool   `help:"List only sagas that require operator action."`
-	Destination string `help:"List only sagas with a step at this destination." placeholder:"NAME" nonempty:""`
-	Step        string `help:"List only sagas with a step that is waiting, parked or rejected." placeholder:"STATUS" nonempty:""`
-	Cause       string `help:"List only sagas whose reason for a retry, operator action or compensation contains this text." placeholder:"TEXT" nonempty:""`
-
-	EffectRemains bool `help:"List only sagas in which an operator skipped an undo, or a call that was in doubt."`
-	timeRangeFlags
+	sagaFilter
 	After string `help:"ID of the last saga on the previous page." placeholder:"ID"`
 	Limit int    `help:"Page size, 1 to 1000." default:"50"`
+	connFlags
 }
 
 func (sagaListCmd) Help() string {
-	return `Examples:
+	return `The filters mean the same for "ebb saga retry", "cancel" and "resolve", and for "ebb replay". Each of those acts on the
+listed sagas whose state allows it. --destination, --direction, --step and --cause must match the same step.
+
+Examples:
 
   ebb saga list --attention
-  ebb saga list --step parked --cause "status 409" --since 2h
+  ebb saga list --step PARKED --cause "status 409" --since 2h
   ebb saga list --state COMPENSATING --json | jq -r .id`
 }
 
@@ -65,22 +58,17 @@ func (c *sagaListCmd) Run(e *env) error {
 		return err
 	}
 	defer r.Close()
-	sagas, err := inspect.ListSagas(e.ctx, inspectConfig(r.Pool, r.Store), inspect.Filter{
-		Source: c.Source, State: c.State, Attention: c.Attention, Destination: c.Destination, Step: c.Step, Cause: c.Cause,
-		From: c.Since, Until: c.Until, EffectRemains: c.EffectRemains,
-	}, after, c.Limit)
+	sagas, err := inspect.ListSagas(e.ctx, inspectConfig(r.Pool, r.Store), c.filter(), after, c.Limit)
 	if err != nil {
 		return err
 	}
 	return printList(e, sagas, func(w io.Writer, sagas []sagastore.SagaView) {
 		rows := make([][]string, len(sagas))
 		for i, s := range sagas {
-			rows[i] = []string{
-				s.ID, s.EventType, escape(s.Key().String()), strconv.FormatInt(s.Version, 10), s.State,
-				stepProgress(s.Steps), formatTime(s.CreatedAt), orDash(cmp.Or(s.Waits, inspect.DescribeRemainingEffects(s))),
-			}
+			blocker := cmp.Or(s.Waits, inspect.DescribeRemainingEffects(s))
+			rows[i] = []string{s.Key().String(), s.EventType, s.State, stepProgress(s.Steps), formatTime(s.CreatedAt), orDash(blocker)}
 		}
-		printTable(w, "sagas", []string{"ID", "EVENT", "AGGREGATE", "VERSION", "STATE", "STEPS", "CREATED", "BLOCKER"}, rows)
+		printTable(w, "sagas", []string{"AGGREGATE", "EVENT", "STATE", "STEPS", "CREATED", "BLOCKER"}, rows)
 		if len(sagas) == c.Limit {
 			fmt.Fprintf(w, "more: --after %s\n", sagas[len(sagas)-1].ID)
 		}
@@ -100,7 +88,7 @@ func stepProgress(steps []sagastore.StepView) string {
 
 type sagaShowCmd struct {
 	connFlags
-	ID    string `arg:"" help:"Aggregate (TYPE/ID or ID) or saga ID."`
+	ID    string `arg:"" help:"Aggregate (SOURCE/ID or ID) or saga ID."`
 	Calls bool   `help:"Include requests and successful responses, with sensitive values masked. Always included with --json."`
 }
 
@@ -135,4 +123,60 @@ func annotateSagas(ctx context.Context, r *dial.Reader, sagas []sagastore.SagaVi
 		return err
 	}
 	return inspect.Details(ctx, r.Pool, r.Store, brief, sagas)
+}
+
+type sagaRetryCmd struct {
+	sagaFilter
+	bulkFlags
+	connFlags
+}
+
+func (sagaRetryCmd) Help() string {
+	return `Retries the parked steps of the sagas that "ebb saga list" shows for the same filters.
+
+The compensator runs the operation in the background. It retries one step at a time until one succeeds, then increases
+the batch size. If the first three fail, or an entire later batch fails, the operation stops and skips the rest. A step
+that is rejected again is parked again, and its saga is not compensated.
+
+Examples:
+
+  ebb saga retry 21 --reason "gateway recovered"
+  ebb saga retry --destination billing --cause timeout --since 09:00 --dry-run
+  ebb saga retry --destination billing --cause timeout --since 09:00 --yes --wait --reason "gateway recovered"`
+}
+
+func (c *sagaRetryCmd) Run(e *env) error {
+	return c.startOperation(e, c.connFlags, bulk.Selection{Action: bulk.Retry, Filter: c.filter()}, nil)
+}
+
+type sagaCancelCmd struct {
+	sagaFilter
+	bulkFlags
+	connFlags
+}
+
+func (sagaCancelCmd) Help() string {
+	return `Cancels the aggregates whose sagas "ebb saga list" shows for the same filters. An aggregate that was created outside the
+time range is not canceled. --destination and --direction require an ID, --step or --cause.
+
+Prints the steps to undo for each aggregate and asks for confirmation. The operation runs in the background. It cancels
+one aggregate at a time until one is compensated, then increases the batch size. If the first three fail, or an entire
+later batch fails, the operation stops and skips the rest.
+
+An aggregate that changes after the preview, for example by completing another step, is not canceled. "ebb status" reports
+it until you cancel it again, or for a day.
+
+The compensator compensates the create event's saga and the later ones. Ebb does not change the service's tables, so the
+service learns of the cancel from the outcome. A saga that is past its pivot waits for "ebb saga resolve" with --keep or
+--compensate.
+
+Examples:
+
+  ebb saga cancel booking/77 --yes --wait --reason "guest request"
+  ebb saga cancel --destination shipping --step PARKED --dry-run
+  ebb saga cancel --customer c-1 --since 09:00 --until 11:00 --reason "placed by a bot"`
+}
+
+func (c *sagaCancelCmd) Run(e *env) error {
+	return c.startOperation(e, c.connFlags, bulk.Selection{Action: bulk.Cancel, Filter: c.filter()}, nil)
 }

@@ -75,7 +75,7 @@ func TestSagaCommands_AcceptOrderID(t *testing.T) {
 
 	connect := []string{"--dsn", dsn, "--registry", kafka.Registry()}
 	for command, want := range map[string]string{
-		"saga compensate 43 --reason fraud":                             "requires confirmation",
+		"saga resolve 43 --compensate --reason fraud":                   "requires confirmation",
 		"saga resolve 43 mail --manual WHERE --reason phoned --yes":     "--manual is still the placeholder WHERE",
 		"saga resolve 43 mail --manual ticket-7 --reason TEXT --yes":    "--reason is still the placeholder TEXT",
 		"saga resolve 43 mail --skip --cause timeout --reason obsolete": "filters and --rate cannot be combined",
@@ -88,17 +88,17 @@ func TestSagaCommands_AcceptOrderID(t *testing.T) {
 	status, stdout, stderr := ebb(t, append(strings.Fields("saga resolve --destination mail --skip --dry-run"), connect...)...)
 	require.Equal(t, exitOK, status, stderr)
 	require.Contains(t, stdout, "Nothing to do")
-	status, stdout, stderr = ebb(t, append(strings.Fields("saga compensate 43 --dry-run"), connect...)...)
+	status, stdout, stderr = ebb(t, append(strings.Fields("saga resolve 43 --compensate --dry-run"), connect...)...)
 	require.Equal(t, exitOK, status, stderr)
 	plan := regexp.MustCompile(`Plan: Compensate the OrderCreated saga of order 43\..* --plan (\S+)`).FindStringSubmatch(stdout)
 	require.NotNil(t, plan, stdout)
-	status, stdout, stderr = ebb(t, append(strings.Fields("saga compensate 43 --yes --reason fraud --plan "+plan[1]), connect...)...)
+	status, stdout, stderr = ebb(t, append(strings.Fields("saga resolve 43 --compensate --yes --reason fraud --plan "+plan[1]), connect...)...)
 	require.Equal(t, exitOK, status, stderr)
 	require.Contains(t, stdout, "saga "+single+" is being compensated")
-	status, _, stderr = ebb(t, "saga", "compensate", "42", "--reason", "customer request", "--dsn", dsn, "--registry", kafka.Registry())
+	status, _, stderr = ebb(t, "saga", "resolve", "--compensate", "42", "--reason", "customer request", "--dsn", dsn, "--registry", kafka.Registry())
 	require.Equal(t, exitUsage, status)
 	require.Contains(t, stderr, "has 2 sagas")
-	status, stdout, stderr = ebb(t, "saga", "compensate", uuidOrder, "--yes", "--reason",
+	status, stdout, stderr = ebb(t, "saga", "resolve", "--compensate", uuidOrder, "--yes", "--reason",
 		"an order's id may be a UUID", "--dsn", dsn, "--registry", kafka.Registry())
 	require.Equal(t, exitOK, status, stderr)
 	require.Contains(t, stdout, "saga "+named+" is being compensated")
@@ -128,7 +128,7 @@ func TestCommands_ListAmbiguousID(t *testing.T) {
 		})
 		require.NoError(t, err)
 	}
-	for _, command := range []string{"why 7", "saga show 7", "cancel 7 --yes --reason test"} {
+	for _, command := range []string{"why 7", "saga show 7", "saga cancel 7 --yes --reason test"} {
 		status, stdout, stderr := ebb(t, append(strings.Fields(command), "--dsn", dsn)...)
 		require.Equal(t, exitUsage, status, stderr)
 		require.Regexp(t, "(?s)booking/7.*invoice/7", stdout+stderr, command)

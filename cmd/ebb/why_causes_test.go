@@ -23,6 +23,7 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga"
@@ -172,8 +173,7 @@ func (c *whyFixture) requireWhy(id, want, next string, flags ...string) {
 	if strings.HasPrefix(found, "ebb saga") {
 		args = append(args, "--registry", c.kafka.Registry())
 	}
-	if regexp.MustCompile(`^ebb saga (retry|resolve|keep|compensate)`).MatchString(found) ||
-		strings.HasPrefix(found, "ebb destination compensate") {
+	if regexp.MustCompile(`^ebb saga (retry|resolve)`).MatchString(found) {
 		args = append(args, "--yes")
 	}
 	status, out, stderr = ebb(c.T, args...)
@@ -291,12 +291,12 @@ func TestWhy_Causes(t *testing.T) {
 			c.exec("INSERT INTO ebb.compensation_holds (destination, active, reason) VALUES ($1, true, '60 sagas failed because of hold')", name)
 			c.call(name, saga.Do, rejected)
 		}, want: "is waiting: compensation has been on hold since.*; 1 order waiting$",
-			next: "ebb saga retry --destination hold --cause compensation_hold --reason TEXT"},
+			next: "ebb saga retry --destination hold --step HELD --reason TEXT"},
 		{name: "pivot", rules: saga.Rules{Pivot: true}, plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, done)
 			c.cancel(name, 2)
 		},
-			want: "is waiting: operator action required: changed my mind, after the pivot", next: "ebb saga keep %s --reason TEXT"},
+			want: "is waiting: operator action required: changed my mind, after the pivot", next: "ebb saga resolve %s --keep --reason TEXT"},
 		{name: "undo", plant: func(c *whyFixture, name string) { c.call(name, saga.Do, done); c.cancel(name, 2) },
 			want: "is being compensated .changed my mind. and is waiting: the undo call to %s is queued"},
 		{name: "noundo", plant: func(c *whyFixture, name string) {
@@ -397,7 +397,9 @@ func (c *whyFixture) id(order string) (id saga.ID) {
 func (c *whyFixture) operation(name string) {
 	c.Helper()
 	c.claim(name, saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "the event has no address"})
-	plan, err := bulk.Preview(c.Context(), inspectConfig(c.pool, c.store), bulk.Selection{Action: bulk.Retry, Destination: name}, 0, nil)
+	plan, err := bulk.Preview(c.Context(), inspectConfig(c.pool, c.store), bulk.Selection{
+		Action: bulk.Retry, Filter: inspect.Filter{Destination: name},
+	}, 0, nil)
 	require.NoError(c, err)
 	_, err = bulk.Start(c.Context(), c.pool, plan.ID, testOperator)
 	require.NoError(c, err)

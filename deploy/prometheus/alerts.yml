@@ -70,7 +70,7 @@ groups:
           summary: >-
             Compensation is on hold because too many orders failed at {{ $labels.destination }}. Retry valid orders as the
             runbook describes. If the failures are legitimate, run
-            `ebb destination compensate {{ $labels.destination }} --reason TEXT`
+            `ebb saga resolve --destination {{ $labels.destination }} --step HELD --compensate --reason TEXT`
           runbook: docs/reference/monitoring.md#ebbcompensationonhold
       - alert: EbbDecisionNeeded
         expr: max(ebb_sagas{state="attention"}) > 0

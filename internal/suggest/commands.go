@@ -27,10 +27,12 @@ func ListSagasNeedingAttention() Command { return command("saga list").with("--a
 func Cancel(aggregate string) Command { return command("saga cancel", aggregate).withReason() }
 
 // Keep dismisses the cancellation or rejection of a saga that is past its pivot.
-func Keep(sagaID string) Command { return command("saga keep", sagaID).withReason() }
+func Keep(sagaID string) Command { return command("saga resolve --keep", sagaID).withReason() }
 
 // Compensate undoes a saga's completed steps.
-func Compensate(sagaID string) Command { return command("saga compensate", sagaID).withReason() }
+func Compensate(sagaID string) Command {
+	return command("saga resolve --compensate", sagaID).withReason()
+}
 
 // Retry retries a saga's parked step at a destination.
 func Retry(sagaID, destination string) Command {
@@ -90,7 +92,12 @@ func ResumeDestination(name string) Command { return command("destination resume
 
 // CompensateHeld compensates the sagas that a destination's compensation hold has parked.
 func CompensateHeld(destination string) Command {
-	return command("destination compensate", destination).withReason()
+	return command("saga resolve --compensate").withValue("--destination", destination).withValue("--step", "HELD").withReason()
+}
+
+// RetryHeld retries the steps that a destination's compensation hold has parked.
+func RetryHeld(destination string) Command {
+	return command("saga retry").withValue("--destination", destination).withValue("--step", "HELD").withReason()
 }
 
 // ShowOperation shows the progress of a bulk operation.

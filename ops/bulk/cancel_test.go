@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -31,7 +32,7 @@ func TestCancel_ManyOrders(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.completed(60, succeed)
-	customer := Selection{Action: Cancel, Customer: "c-1"}
+	customer := Selection{Action: Cancel, Filter: inspect.Filter{Customer: "c-1"}}
 	plan := b.plan(customer)
 	require.Equal(t, []PlannedSteps{{Destination: "billing", Effect: Undo, Steps: 30}}, plan.Steps)
 	require.Equal(t, []Total{{Aggregates: 30, Currency: "USD", Amount: "297.00"}}, plan.Totals)
@@ -57,7 +58,7 @@ func TestCancel_StopsWhenUndoIsRejected(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.completed(40, reject)
-	id, err := b.start(Selection{Action: Cancel, Until: time.Now()}, 0)
+	id, err := b.start(Selection{Action: Cancel, Filter: inspect.Filter{Until: time.Now()}}, 0)
 	require.NoError(t, err)
 	b.run()
 	o := b.await(id, finished)

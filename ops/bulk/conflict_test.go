@@ -34,7 +34,9 @@ func TestResolve_RejectsStepsAndAcceptsLateSuccess(t *testing.T) {
 	b := setupInDoubt(t, 2)
 	charges := b.keepLedger()
 
-	plan := b.preview(Selection{Action: Resolve, Destination: "billing", Resolution: resolve.Request{Action: inspect.Rejected}})
+	plan := b.preview(Selection{
+		Action: Resolve, Filter: inspect.Filter{Destination: "billing"}, Resolution: resolve.Request{Action: inspect.Rejected},
+	})
 	require.Equal(t, []PlannedSteps{{Destination: "billing", Effect: Record, Reason: "the call was rejected", Steps: 2}}, plan.Steps)
 	require.Equal(t, 2, b.finish(plan).Succeeded)
 	require.Equal(t, 2, b.count("SELECT count(*) FROM ebb.sagas WHERE state = 'COMPENSATED' AND cause = 'billing'"))
@@ -42,7 +44,9 @@ func TestResolve_RejectsStepsAndAcceptsLateSuccess(t *testing.T) {
 
 	charges.add(1, 1)
 	require.Equal(t, saga.DeliveryConflict, b.deliverSuccess(1, `{"id":"TXN-9"}`))
-	plan = b.preview(Selection{Action: Resolve, Destination: "billing", Resolution: resolve.Request{Action: inspect.AcceptConflict}})
+	plan = b.preview(Selection{
+		Action: Resolve, Filter: inspect.Filter{Destination: "billing"}, Resolution: resolve.Request{Action: inspect.AcceptConflict},
+	})
 	require.Equal(t, 1, plan.Items)
 	require.Len(t, plan.Undone, 1)
 	require.Contains(t, plan.Undone[0].Calls[0], "TXN-9")
@@ -62,7 +66,9 @@ func TestResolve_AcceptsDismissedConflictOnlyOnItsOwn(t *testing.T) {
 	require.NoError(t, b.store.DismissConflict(t.Context(), eventID(1), "billing", saga.Do, by))
 
 	accept := Decision{Saga: eventID(1), Request: resolve.Request{Action: inspect.AcceptConflict}}
-	require.Zero(t, b.preview(Selection{Action: Resolve, Destination: "billing", Resolution: accept.Request}).Items)
+	require.Zero(t, b.preview(Selection{
+		Action: Resolve, Filter: inspect.Filter{Destination: "billing"}, Resolution: accept.Request,
+	}).Items)
 	accept.Destination = "billing"
 	accept.Direction = "do"
 	plan, err := accept.Preview(t.Context(), b.config())

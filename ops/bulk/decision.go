@@ -95,7 +95,7 @@ func (d Decision) summary(v sagastore.SagaView, step sagastore.SelectedStep) str
 }
 
 func (d Decision) newRetryPlan(ctx context.Context, cfg inspect.StatusConfig) (Plan, error) {
-	s := Selection{Action: Retry, ID: d.Saga.String(), Destination: d.Destination, Direction: d.Direction}
+	s := Selection{Action: Retry, Filter: inspect.Filter{ID: d.Saga.String(), Destination: d.Destination, Direction: d.Direction}}
 	if err := s.Validate(); err != nil {
 		return Plan{}, err
 	}

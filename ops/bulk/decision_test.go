@@ -131,8 +131,8 @@ func TestCancel_SkipsAggregateThatChangedSincePreview(t *testing.T) {
 	charges := b.keepLedger()
 	b.book(101, "placed", "7", `{}`)
 	b.book(102, "placed", "8", `{}`)
-	plan := b.preview(Selection{Action: Cancel, Source: "booking"})
-	one := b.preview(Selection{Action: Cancel, ID: "booking/7"})
+	plan := b.preview(Selection{Action: Cancel, Filter: inspect.Filter{Source: "booking"}})
+	one := b.preview(Selection{Action: Cancel, Filter: inspect.Filter{ID: "booking/7"}})
 	b.book(103, "moved", "7", `{}`)
 
 	err := CancelAggregate(t.Context(), b.config(), sagastore.Key{Type: "booking", ID: "7"}, one.ID, by)
@@ -146,7 +146,7 @@ func TestCancel_SkipsAggregateThatChangedSincePreview(t *testing.T) {
 	require.Len(t, reported, 1)
 	require.Equal(t, "operation 1 did not cancel 1 booking that changed after the preview", reported[0].What)
 	require.Contains(t, reported[0].Next, "ebb saga cancel booking/7 ")
-	b.finish(b.preview(Selection{Action: Cancel, ID: "booking/7"}))
+	b.finish(b.preview(Selection{Action: Cancel, Filter: inspect.Filter{ID: "booking/7"}}))
 	require.Equal(t, []int{0, 0, 0}, charges.of(101, 102, 103))
 	require.Empty(t, b.problems(inspect.NotCanceled))
 }
@@ -157,8 +157,8 @@ func TestCancel_SkipsAggregateThatWasCreatedAgain(t *testing.T) {
 	b.addBookings()
 	charges := b.keepLedger()
 	b.book(101, "placed", "7", `{}`)
-	plan := b.preview(Selection{Action: Cancel, Source: "booking"})
-	b.finish(b.preview(Selection{Action: Cancel, ID: "booking/7"}))
+	plan := b.preview(Selection{Action: Cancel, Filter: inspect.Filter{Source: "booking"}})
+	b.finish(b.preview(Selection{Action: Cancel, Filter: inspect.Filter{ID: "booking/7"}}))
 	b.book(102, "placed", "7", `{}`)
 
 	err := CancelAggregate(t.Context(), b.config(), sagastore.Key{Type: "booking", ID: "7"}, plan.ID, by)
@@ -167,7 +167,7 @@ func TestCancel_SkipsAggregateThatWasCreatedAgain(t *testing.T) {
 	require.Equal(t, []int{0, 1}, charges.of(101, 102))
 	require.Len(t, b.problems(inspect.NotCanceled), 1)
 
-	b.finish(b.preview(Selection{Action: Cancel, ID: "booking/7"}))
+	b.finish(b.preview(Selection{Action: Cancel, Filter: inspect.Filter{ID: "booking/7"}}))
 	require.Equal(t, []int{0, 0}, charges.of(101, 102))
 	require.Empty(t, b.problems(inspect.NotCanceled))
 }
@@ -176,7 +176,7 @@ func TestCancel_SkipsAggregateThatCompletedSincePreview(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.read("billing", 1, 2)
-	plan := b.preview(Selection{Action: Cancel, ID: "1"})
+	plan := b.preview(Selection{Action: Cancel, Filter: inspect.Filter{ID: "1"}})
 	require.Empty(t, plan.Undone)
 	charges := b.keepLedger()
 	testkit.Eventually(t, func() (bool, string) { return b.states("1")[0] == "COMPLETED", "the order has not completed" })
@@ -193,7 +193,7 @@ func TestRetry_SkipsStepWhoseOrderWasCanceledSincePreview(t *testing.T) {
 	_, err := b.pool.Exec(t.Context(),
 		"UPDATE ebb.steps SET state = 'PARKED', reason_code = 'unmatched', response_kind = 'unmatched', response_epoch = epoch")
 	require.NoError(t, err)
-	plan := b.preview(Selection{Action: Retry, Destination: "billing"})
+	plan := b.preview(Selection{Action: Retry, Filter: inspect.Filter{Destination: "billing"}})
 	b.cancel(1)
 	charges := b.keepLedger()
 
@@ -253,13 +253,15 @@ func TestResolve_ManySteps(t *testing.T) {
 	t.Parallel()
 	b := setupInDoubt(t, 6)
 	notHappened := resolve.Request{Action: inspect.NotHappened}
-	plan := b.preview(Selection{Action: Resolve, Customer: "c-1", Cause: "timeout", Direction: "do", Resolution: notHappened})
+	plan := b.preview(Selection{
+		Action: Resolve, Filter: inspect.Filter{Customer: "c-1", Cause: "timeout", Direction: "do"}, Resolution: notHappened,
+	})
 	require.Equal(t, "Resolve 3 steps", plan.Summary)
 	require.Equal(t, []PlannedSteps{
 		{Destination: "billing", Effect: Record, Reason: "the call had no effect", Steps: 3},
 		{Destination: "billing", Effect: Call, Steps: 3},
 	}, plan.Steps)
-	require.Zero(t, b.preview(Selection{Action: Resolve, Direction: "undo", Resolution: notHappened}).Items)
+	require.Zero(t, b.preview(Selection{Action: Resolve, Filter: inspect.Filter{Direction: "undo"}, Resolution: notHappened}).Items)
 
 	// The charge of order 3 is sent again and may take effect, so the finding no longer applies to it.
 	require.NoError(t, b.store.ResolveNotHappened(t.Context(), eventID(3), "billing", saga.Do, by))
@@ -275,11 +277,11 @@ func TestResolve_ReportsStepsThatWereResolvedMeanwhile(t *testing.T) {
 	t.Parallel()
 	b := setupInDoubt(t, 3)
 	manual := resolve.Request{Action: inspect.Manual, Reference: "ticket 7"}
-	unconfirmed := b.preview(Selection{Action: Resolve, Destination: "billing", Resolution: manual})
+	unconfirmed := b.preview(Selection{Action: Resolve, Filter: inspect.Filter{Destination: "billing"}, Resolution: manual})
 	require.Zero(t, unconfirmed.Items)
 	require.Equal(t, resolve.ErrUnconfirmed.Error(), unconfirmed.Steps[0].Reason)
 	manual.WithoutResponse = true
-	plan := b.preview(Selection{Action: Resolve, Destination: "billing", Resolution: manual})
+	plan := b.preview(Selection{Action: Resolve, Filter: inspect.Filter{Destination: "billing"}, Resolution: manual})
 	require.NoError(t, b.store.Skip(t.Context(), eventID(2), "billing", saga.Do, by))
 
 	o := b.finish(plan)
@@ -290,13 +292,13 @@ func TestResolve_ReportsStepsThatWereResolvedMeanwhile(t *testing.T) {
 
 func TestResolve_RejectsInvalidSelections(t *testing.T) {
 	t.Parallel()
-	since := time.Unix(1, 0)
+	recent := inspect.Filter{Since: time.Unix(1, 0)}
 	for problem, s := range map[string]Selection{
 		"matches everything":    {Resolution: resolve.Request{Action: inspect.Skip}},
-		"unknown resolution":    {From: since, Resolution: resolve.Request{Action: inspect.Compensate}},
-		"belongs to one step":   {From: since, Resolution: resolve.Request{Action: inspect.Happened, Response: "{}"}},
-		"still the placeholder": {From: since, Resolution: resolve.Request{Action: inspect.Manual, Reference: "WHERE"}},
-		"must be do or undo":    {Direction: "both", Resolution: resolve.Request{Action: inspect.Skip}},
+		"unknown resolution":    {Filter: recent, Resolution: resolve.Request{Action: inspect.Compensate}},
+		"belongs to one step":   {Filter: recent, Resolution: resolve.Request{Action: inspect.Happened, Response: "{}"}},
+		"still the placeholder": {Filter: recent, Resolution: resolve.Request{Action: inspect.Manual, Reference: "WHERE"}},
+		"must be do or undo":    {Filter: inspect.Filter{Direction: "both"}, Resolution: resolve.Request{Action: inspect.Skip}},
 	} {
 		s.Action = Resolve
 		require.ErrorContains(t, s.Validate(), problem)

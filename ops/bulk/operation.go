@@ -128,13 +128,16 @@ type Progress struct {
 	Examples []Item `json:"examples,omitempty"`
 }
 
+// maxExamples limits the examples of each state.
+const maxExamples = 20
+
 // GetProgress returns an operation with its progress, or ErrNoOperation.
 func GetProgress(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, id int64) (p Progress, err error) {
 	if p.Operation, err = Get(ctx, pool, id); err != nil {
 		return p, err
 	}
 	for _, state := range []string{"FAILED", "SKIPPED"} {
-		found, err := Items(ctx, pool, id, state, 20)
+		found, err := Items(ctx, pool, id, state, maxExamples)
 		if err != nil {
 			return p, err
 		}

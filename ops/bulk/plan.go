@@ -111,18 +111,16 @@ func NewPlan(ctx context.Context, cfg inspect.StatusConfig, s Selection, rate in
 	if err := s.checkFilters(); err != nil {
 		return Plan{}, err
 	}
-	named, err := s.named(ctx, cfg)
+	predicate, err := s.compile(ctx, cfg)
 	if err != nil {
 		return Plan{}, err
 	}
+	named := predicate.Target
 	p := newPlanner(cfg, s)
+	p.predicate = predicate
 	p.plan.rate = rate
 	p.plan.named = named
 	if err := p.loadScope(ctx, cmp.Or(named.Key.Type, s.Source)); err != nil {
-		return Plan{}, err
-	}
-	customer, err := s.customerForms(ctx, cfg)
-	if err != nil {
 		return Plan{}, err
 	}
 	if s.Action == Cancel {
@@ -130,7 +128,7 @@ func NewPlan(ctx context.Context, cfg inspect.StatusConfig, s Selection, rate in
 			return Plan{}, err
 		}
 	}
-	if err := p.build(ctx, s.args(named, customer)); err != nil {
+	if err := p.build(ctx, queryArgs(s, predicate)); err != nil {
 		return Plan{}, fmt.Errorf("plan: %w", err)
 	}
 	p.plan.noun = inspect.Noun(p.types) + "s"
@@ -157,7 +155,7 @@ func (p *planner) build(ctx context.Context, args pgx.NamedArgs) error {
 		return err
 	}
 	p.latest = sagastore.Latest(versions)
-	rows, err := p.pool.Query(ctx, selections[p.action]+" ORDER BY number", args)
+	rows, err := p.pool.Query(ctx, selections[p.action](p.predicate)+" ORDER BY number", args)
 	if err != nil {
 		return err
 	}
@@ -188,10 +186,10 @@ func (p *planner) build(ctx context.Context, args pgx.NamedArgs) error {
 func (p *planner) countExcluded(ctx context.Context, args pgx.NamedArgs) (err error) {
 	if p.action == Replay {
 		var n int
-		err = p.pool.QueryRow(ctx, "SELECT count(*) "+fmt.Sprintf(events, "EXISTS"), args).Scan(&n)
+		err = p.pool.QueryRow(ctx, "SELECT count(*) "+subscribedEvents(p.predicate)+" AND "+hasReceived, args).Scan(&n)
 		p.count(PlannedSteps{Destination: p.plan.target, Effect: AlreadyDone}, n)
 	}
-	if p.action == Again || p.action == Redo {
+	if p.action == Resend || p.action == Redo {
 		err = p.countRenamed(ctx, maps.Clone(args))
 	}
 	return err
@@ -206,7 +204,7 @@ func (p *planner) countRenamed(ctx context.Context, args pgx.NamedArgs) error {
 		}
 		args["destination"] = name
 		var n int
-		if err := p.pool.QueryRow(ctx, "SELECT count(*) FROM ("+selections[p.action]+") AS calls", args).Scan(&n); err != nil {
+		if err := p.pool.QueryRow(ctx, "SELECT count(*) FROM ("+selections[p.action](p.predicate)+") AS calls", args).Scan(&n); err != nil {
 			return err
 		}
 		p.count(PlannedSteps{Destination: name, Effect: Skip, Reason: "the call was made before the rename to " + p.plan.target}, n)
@@ -256,7 +254,7 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 	p.plan.Summary = map[Action]string{
 		Retry:      "Retry " + plural(len(steps), "step"),
 		Replay:     "Replay " + plural(len(steps), "event") + " to " + p.plan.target,
-		Again:      "Resend " + plural(len(steps), "call") + " to " + p.plan.target,
+		Resend:     "Resend " + plural(len(steps), "call") + " to " + p.plan.target,
 		Redo:       "Undo and redo " + plural(len(steps), "call") + " to " + p.plan.target,
 		Resolve:    "Resolve " + plural(len(steps), "step"),
 		Cancel:     "Cancel " + inspect.Count(len(orders), p.types),
@@ -302,6 +300,7 @@ type planner struct {
 	orders  map[saga.ID]sagastore.Key
 	skipped map[sagastore.SelectedStep]bool
 
+	predicate    inspect.Predicate
 	resolution   resolve.Request
 	fingerprints map[sagastore.SelectedStep]string
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 )
 
@@ -22,7 +23,7 @@ func TestReplay_BackfillsMissedEvents(t *testing.T) {
 	const steps = "SELECT count(*) FROM ebb.steps WHERE destination = 'shipping'"
 	require.Equal(t, 1, b.count(steps), "only the new order")
 
-	missed := Selection{Action: Replay, Destination: "shipping", From: time.Now().Add(-time.Hour)}
+	missed := Selection{Action: Replay, Filter: inspect.Filter{Destination: "shipping", Since: time.Now().Add(-time.Hour)}}
 	require.Equal(t, []PlannedSteps{
 		{Destination: "shipping", Effect: AlreadyDone, Steps: 1}, {Destination: "shipping", Effect: Call, Steps: n},
 	}, b.plan(missed).Steps)
@@ -40,7 +41,7 @@ func TestReplay_BackfillsMissedEvents(t *testing.T) {
 
 	_, err = b.start(missed, 0)
 	require.ErrorIs(t, err, ErrEmptyPlan, "finished steps must not be resent")
-	_, err = b.start(Selection{Action: Replay, Destination: "shipping", Until: time.Now().Add(-time.Hour)}, 0)
+	_, err = b.start(Selection{Action: Replay, Filter: inspect.Filter{Destination: "shipping", Until: time.Now().Add(-time.Hour)}}, 0)
 	require.ErrorIs(t, err, ErrEmptyPlan)
 }
 
@@ -49,7 +50,7 @@ func TestReplay_RejectionDoesNotCompensate(t *testing.T) {
 	b := setup(t)
 	b.completed(10, reject)
 	b.apply("billing", "shipping")
-	id, err := b.start(Selection{Action: Replay, Destination: "shipping"}, 0)
+	id, err := b.start(Selection{Action: Replay, Filter: inspect.Filter{Destination: "shipping"}}, 0)
 	require.NoError(t, err)
 	b.run()
 	o := b.await(id, finished)

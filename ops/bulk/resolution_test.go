@@ -59,7 +59,9 @@ func TestResolve_AppliesEveryPreviewedResolution(t *testing.T) {
 				require.NotContains(t, fmt.Sprint(plan.Steps), ": "+dryRunAction.Reason)
 				require.NoError(t, one.Apply(t.Context(), b.config(), plan.ID, by), request.Action)
 
-				plan = b.preview(Selection{Action: Resolve, ID: eventID(2*i + 2).String(), Direction: dir.String(), Resolution: request})
+				plan = b.preview(Selection{
+					Action: Resolve, Filter: inspect.Filter{ID: eventID(2*i + 2).String(), Direction: dir.String()}, Resolution: request,
+				})
 				id, err := Start(t.Context(), b.pool, plan.ID, by)
 				require.NoError(t, err, request.Action)
 				stop := b.run()

@@ -170,7 +170,7 @@ const streamDownSQL = `SELECT coalesce(
 // replication slot. Calls for finished orders need no incoming event, so they could otherwise be
 // made without any record in Kafka, and a restore would lose them unnoticed.
 func awaitsStream(ctx context.Context, pool *pgxpool.Pool, a Action) (down bool, err error) {
-	if a != Replay && a != Again && a != Redo {
+	if !a.replays() {
 		return false, nil
 	}
 	err = pool.QueryRow(ctx, streamDownSQL).Scan(&down)

@@ -26,7 +26,7 @@ func TestRetry_ManySteps(t *testing.T) {
 	const n = 700
 	b.parked(n)
 	b.serve(succeed)
-	id := b.retry(Selection{Destination: "billing", Cause: "timeout"})
+	id := b.retry(Selection{Filter: inspect.Filter{Destination: "billing", Cause: "timeout"}})
 	b.run()
 	b.run() // runners may run concurrently
 	o := b.await(id, finished)
@@ -78,11 +78,11 @@ func TestRetry_ContinuesPastInvalidOrders(t *testing.T) {
 		return succeed(0), refund("TXN-1")
 	})
 	b.run()
-	first := b.await(b.retry(Selection{Cause: "status 422"}), finished)
+	first := b.await(b.retry(Selection{Filter: inspect.Filter{Cause: "status 422"}}), finished)
 	require.Equal(t, Stopped, first.State)
 	require.Contains(t, first.Note, "run the action again")
 
-	b.await(b.retry(Selection{Cause: "status 422"}), finished)
+	b.await(b.retry(Selection{Filter: inspect.Filter{Cause: "status 422"}}), finished)
 	require.Equal(t, []int{0, 0, 0, 1, 1, 1, 1, 1, 1, 1}, charges.of(1, 2, 3, 4, 5, 6, 7, 8, 9, 10))
 }
 
@@ -194,7 +194,7 @@ func TestPauseResumeAndStop(t *testing.T) {
 	require.NoError(t, Pause(t.Context(), b.pool, id, by))
 	b.serve(succeed)
 	b.run()
-	other := b.retry(Selection{ID: eventID(30).String()})
+	other := b.retry(Selection{Filter: inspect.Filter{ID: eventID(30).String()}})
 	b.await(other, finished) // by now the runner has seen the paused operation
 	require.Equal(t, 30, b.operation(id).Pending)
 	require.ErrorIs(t, Pause(t.Context(), b.pool, id, by), ErrState)
@@ -245,13 +245,12 @@ func TestStart_NoMatches(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.parked(3)
-	for _, s := range []Selection{{Destination: "shipping"}, {Cause: "rejected"}, {From: time.Now().Add(time.Hour)}} {
-		s.Action = Retry
-		_, err := b.start(s, 0)
-		require.ErrorIs(t, err, ErrEmptyPlan, s)
+	for _, f := range []inspect.Filter{{Destination: "shipping"}, {Cause: "rejected"}, {Since: time.Now().Add(time.Hour)}} {
+		_, err := b.start(Selection{Action: Retry, Filter: f}, 0)
+		require.ErrorIs(t, err, ErrEmptyPlan, f)
 	}
 	for _, id := range []string{eventID(9).String(), "9"} {
-		_, err := b.start(Selection{Action: Retry, ID: id}, 0)
+		_, err := b.start(Selection{Action: Retry, Filter: inspect.Filter{ID: id}}, 0)
 		require.ErrorIs(t, err, sagastore.ErrNoSaga, id)
 	}
 	require.Zero(t, b.count("SELECT count(*) FROM ebb.operations"))
@@ -265,7 +264,9 @@ func TestStart_AllowedForPipelineRole(t *testing.T) {
 	pool := b.poolAs("ebb_pipeline")
 	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: encoder{}})
 	require.NoError(t, err)
-	for _, s := range []Selection{{Action: Retry, Customer: "c-1"}, {Action: Cancel, Customer: "c-1"}} {
+	for _, s := range []Selection{{Action: Retry, Filter: inspect.Filter{Customer: "c-1"}}, {
+		Action: Cancel, Filter: inspect.Filter{Customer: "c-1"},
+	}} {
 		plan, err := Preview(t.Context(), inspect.StatusConfig{Pool: pool, Store: store}, s, 0, nil)
 		require.NoError(t, err)
 		_, err = Start(t.Context(), pool, plan.ID, by)
@@ -277,7 +278,7 @@ func TestNewPlan_HasNoSideEffects(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.parked(300)
-	plan := b.plan(Selection{Action: Retry, From: time.Now().Add(-time.Hour)})
+	plan := b.plan(Selection{Action: Retry, Filter: inspect.Filter{Since: time.Now().Add(-time.Hour)}})
 	require.Equal(t, []PlannedSteps{{Destination: "billing", Effect: Call, Steps: 300}}, plan.Steps)
 	require.Equal(t, []Total{{Aggregates: 300, Currency: "USD", Amount: "2970.00"}}, plan.Totals)
 	require.Equal(t, 300, b.count("SELECT count(*) FROM ebb.steps WHERE state = 'PARKED'"))
@@ -291,7 +292,7 @@ func BenchmarkRetry(t *testing.B) {
 	b.parked(n)
 	b.serve(succeed)
 	t.ResetTimer()
-	id := b.retry(Selection{Destination: "billing"})
+	id := b.retry(Selection{Filter: inspect.Filter{Destination: "billing"}})
 	t.Logf("selected after %s", t.Elapsed())
 	stop := b.run()
 	for b.operation(id).EndedAt == nil {

@@ -106,8 +106,14 @@ func Saved(ctx context.Context, pool *pgxpool.Pool, id string, action Action, ta
 	return h, err
 }
 
+// TargetOf returns the target of a saved plan (see Selection.Target), or ErrNoPlan.
+func TargetOf(ctx context.Context, pool *pgxpool.Pool, id string) (string, error) {
+	h, _, err := load(ctx, pool, id)
+	return h.target, err
+}
+
 // Preview plans an action and saves the plan for Start or ReleaseHold, unless there is nothing to
-// do. rate is the maximum number of items per second, or 0 for no limit. Only Replay needs learn.
+// do. rate is the maximum number of items per second, or 0 for no limit. Only Replay needs backfill.
 // Preview may return ErrInvalid, ErrBlocked, sagastore.ErrNoDestination, sagastore.ErrNoSource,
 // sagastore.ErrUnknownVersion or an error from inspect.Resolve.
 func Preview(ctx context.Context, cfg inspect.StatusConfig, s Selection, rate int, backfill Backfill) (Plan, error) {
@@ -117,7 +123,10 @@ func Preview(ctx context.Context, cfg inspect.StatusConfig, s Selection, rate in
 	if rate < 0 || rate > math.MaxInt32 {
 		return Plan{}, fmt.Errorf("%w: rate %d is out of range", ErrInvalid, rate)
 	}
-	if err := s.prepare(ctx, cfg.Store, backfill); err != nil {
+	if err := s.CheckNames(ctx, cfg.Store); err != nil { // before the backfill, which can take long
+		return Plan{}, err
+	}
+	if err := s.backfill(ctx, cfg.Store, backfill); err != nil {
 		return Plan{}, err
 	}
 	plan, err := NewPlan(ctx, cfg, s, rate)
@@ -170,7 +179,7 @@ func Start(ctx context.Context, pool *pgxpool.Pool, plan string, by sagastore.Ac
 	if err != nil {
 		return 0, err
 	}
-	if filters[h.Action] == nil || h.Action == Compensate {
+	if selections[h.Action] == nil || h.Action == Compensate {
 		return 0, fmt.Errorf("%w: a %s plan does not start an operation", ErrInvalid, h.Action)
 	}
 	if err := checkVersions(ctx, pool, h.ID); err != nil {

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -42,7 +43,7 @@ func (b *bundle) exec(sql string) {
 func (b *bundle) eligible(action Action, n int) (Selection, *fakeVendor) {
 	b.Helper()
 	b.repeatsResponses()
-	s := Selection{Action: action, From: time.Unix(1, 0)}
+	s := Selection{Action: action, Filter: inspect.Filter{Since: time.Unix(1, 0)}}
 	if action == Resolve {
 		s.Resolution.Action = inspect.Skip
 	}
@@ -54,38 +55,47 @@ func (b *bundle) eligible(action Action, n int) (Selection, *fakeVendor) {
 	}
 	p := b.charged(n)
 	b.applyVersion("2", "billing", "shipping")
-	s.Destination = map[Action]string{Replay: "shipping", Again: "billing", Redo: "billing", Compensate: "billing"}[action]
+	s.Destination = map[Action]string{Replay: "shipping", Resend: "billing", Redo: "billing", Compensate: "billing"}[action]
 	return s, p
 }
 
-// This test enumerates all actions and Selection fields, so adding either makes it fail until an
+// This test enumerates all actions and filter fields, so adding either makes it fail until an
 // expected result is added here.
 func TestPreview_AppliesOrRejectsEveryFilter(t *testing.T) {
 	t.Parallel()
 	const rejected = -1
+	with := func(want map[Action]int, items int, actions ...Action) map[Action]int {
+		for _, action := range actions {
+			want[action] = items
+		}
+		return want
+	}
+	each := func(items int) map[Action]int {
+		return with(map[Action]int{}, items, Retry, Resolve, Compensate, Cancel, Replay, Resend, Redo)
+	}
 	cases := map[string]struct {
 		value any
 		want  map[Action]int // items out of 4
 	}{
-		"ID":          {"2", map[Action]int{Retry: 1, Cancel: 1, Replay: 1, Again: 1, Redo: 1, Compensate: rejected}},
-		"Source":      {"invoice", map[Action]int{Retry: 0, Cancel: 0, Replay: 0, Again: 0, Redo: 0, Compensate: rejected}},
-		"Customer":    {"c-1", map[Action]int{Retry: 2, Cancel: 2, Replay: 2, Again: 2, Redo: 2, Compensate: rejected}},
-		"Cause":       {"declined", map[Action]int{Retry: 0, Cancel: 0, Replay: rejected, Again: rejected, Redo: rejected, Compensate: rejected}},
-		"From":        {time.Now().Add(time.Hour), map[Action]int{Retry: 0, Cancel: 0, Replay: 0, Again: 0, Redo: 0, Compensate: rejected}},
-		"Until":       {time.Unix(2, 0), map[Action]int{Retry: 0, Cancel: 0, Replay: 0, Again: 0, Redo: 0, Compensate: rejected}},
-		"Destination": {"crm", map[Action]int{Retry: 0, Cancel: 0, Replay: 0, Again: 0, Redo: 0, Compensate: 0}},
-		"Direction": {"undo", map[Action]int{
-			Retry: 0, Cancel: rejected, Replay: rejected, Again: rejected, Redo: rejected, Compensate: rejected,
-		}},
-	}
-	for _, c := range cases {
-		c.want[Resolve] = c.want[Retry]
+		"ID":            {"2", each(1)},
+		"Source":        {"invoice", each(0)},
+		"Customer":      {"c-1", each(2)},
+		"State":         {"compensating", each(0)},
+		"EffectRemains": {true, each(0)},
+		"Since":         {time.Now().Add(time.Hour), each(0)},
+		"Until":         {time.Unix(2, 0), each(0)},
+		"RejectedSince": {time.Unix(2, 0), each(0)},
+		"Attention":     {true, map[Action]int{Retry: 4, Resolve: 4, Compensate: 4, Cancel: 0, Replay: 0, Resend: 0, Redo: 0}},
+		"Destination":   {"crm", with(each(0), rejected, Cancel)},
+		"Cause":         {"no such cause", with(each(0), rejected, Replay, Resend, Redo)},
+		"Direction":     {"undo", with(each(0), rejected, Cancel, Replay, Resend, Redo)},
+		"Step":          {"active", with(each(rejected), 0, Cancel)},
 	}
 	for action := range selections {
 		t.Run(string(action), func(t *testing.T) {
 			t.Parallel()
 			b := setup(t)
-			all := Selection{Action: Compensate, Destination: "shipping"}
+			all := Selection{Action: Compensate, Filter: inspect.Filter{Destination: "shipping"}}
 			if action == Compensate {
 				b.hold()
 				b.fail(1, 5)
@@ -98,10 +108,7 @@ func TestPreview_AppliesOrRejectsEveryFilter(t *testing.T) {
 			require.NoError(t, err)
 			b.addSource("{aggregate: invoice, topic: invoices, created_by: Issued}")
 			require.Equal(t, 4, b.preview(all).Items)
-			for field := range reflect.TypeFor[Selection]().Fields() {
-				if field.Name == "Action" || field.Name == "Resolution" { // not filters
-					continue
-				}
+			for field := range reflect.TypeFor[inspect.Filter]().Fields() {
 				want, decided := cases[field.Name].want[action]
 				require.True(t, decided, "decide whether %s applies or rejects %s", action, field.Name)
 				s := all
@@ -126,10 +133,54 @@ func TestPreview_CancelSelectsByParkedStep(t *testing.T) {
 	b.read("billing", 3, 4)
 	b.claim("billing", saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "no address"})
 	b.read("billing", 4, 9)
-	require.Equal(t, "Cancel 3 orders", b.preview(Selection{Action: Cancel, Destination: "billing"}).Summary)
-	plan := b.preview(Selection{Action: Cancel, Destination: "billing", Cause: "timeout"})
+	parked := inspect.Filter{Destination: "billing", Step: inspect.StepParked}
+	require.Equal(t, "Cancel 3 orders", b.preview(Selection{Action: Cancel, Filter: parked}).Summary)
+	plan := b.preview(Selection{Action: Cancel, Filter: inspect.Filter{Destination: "billing", Cause: "timeout"}})
 	require.Equal(t, "Cancel 2 orders", plan.Summary)
 	require.Equal(t, []Total{{Aggregates: 2, Currency: "USD", Amount: "19.80"}}, plan.Totals, "orders with nothing to undo count too")
+}
+
+func TestPreview_SelectsListedSagas(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.parked(4)
+	b.read("billing", 5, 7)
+	b.claim("billing", saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "no address"})
+	// The time of an event differs from the time at which its step was parked.
+	b.exec("UPDATE ebb.events SET created_at = created_at - interval '1 day' WHERE aggregate_id IN ('1', '5')")
+	hourAgo := time.Now().Add(-time.Hour)
+	for _, test := range []struct {
+		filter inspect.Filter
+		sagas  int
+	}{
+		{inspect.Filter{ID: "order/2"}, 1},
+		{inspect.Filter{ID: eventID(3).String()}, 1},
+		{inspect.Filter{Source: "order", State: "open", Attention: true}, 6},
+		{inspect.Filter{Customer: "c-1"}, 3},
+		{inspect.Filter{Cause: "NO ADDRESS"}, 2},
+		{inspect.Filter{Destination: "billing", Direction: "do", Step: "parked", Cause: "timeout"}, 4},
+		{inspect.Filter{Direction: "undo", Step: "parked"}, 0},
+		{inspect.Filter{Step: "held"}, 0},
+		{inspect.Filter{Since: hourAgo}, 4},
+		{inspect.Filter{Until: hourAgo}, 2},
+		{inspect.Filter{Until: hourAgo, Cause: "timeout"}, 1},
+	} {
+		views, err := inspect.ListSagas(t.Context(), b.config(), test.filter, saga.ID{}, 100)
+		require.NoError(t, err)
+		require.Len(t, views, test.sagas, "%+v", test.filter)
+		var listed []string
+		for _, v := range views {
+			listed = append(listed, v.ID)
+		}
+		for _, s := range []Selection{{Action: Retry}, {Action: Cancel}, {Action: Resolve, Resolution: resolve.Request{Action: inspect.Skip}}} {
+			s.Filter = test.filter
+			var selected []string
+			for _, item := range b.preview(s).items {
+				selected = append(selected, item.Saga)
+			}
+			require.ElementsMatch(t, listed, selected, "%+v", s)
+		}
+	}
 }
 
 // Orders 2, 4 and 6 are previewed. Then the other orders start to match and order 6 is canceled.
@@ -142,7 +193,7 @@ func TestStart_AffectsOnlyPreviewedItems(t *testing.T) {
 		version int
 	}
 	for action, calls := range map[Action][]call{
-		Retry: {{"billing", saga.Do, 1}}, Again: {{"billing", saga.Do, 1}}, Replay: {{"shipping", saga.Do, 1}},
+		Retry: {{"billing", saga.Do, 1}}, Resend: {{"billing", saga.Do, 1}}, Replay: {{"shipping", saga.Do, 1}},
 		Cancel: {{"billing", saga.Undo, 1}}, Redo: {{"billing", saga.Undo, 1}, {"billing", saga.Do, 2}},
 	} {
 		t.Run(string(action), func(t *testing.T) {
@@ -192,7 +243,7 @@ func TestStart_OmitsItemsPreviewedAsSkipped(t *testing.T) {
 	b.addBookings()
 	b.book(101, "placed", "7", `{}`)
 	b.addSource(bookings + ", operators_cancel: false}")
-	require.ErrorIs(t, b.preview(Selection{Action: Cancel, ID: "booking/7"}).Blocked(), ErrBlocked)
+	require.ErrorIs(t, b.preview(Selection{Action: Cancel, Filter: inspect.Filter{ID: "booking/7"}}).Blocked(), ErrBlocked)
 	plan := b.preview(s)
 	require.Equal(t, "Cancel 2 orders", plan.Summary)
 
@@ -209,7 +260,7 @@ func TestStart_RejectsExpiredPlan(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.parked(1)
-	plan := b.preview(Selection{Action: Cancel, ID: "1"})
+	plan := b.preview(Selection{Action: Cancel, Filter: inspect.Filter{ID: "1"}})
 	b.exec("UPDATE ebb.plans SET created_at = created_at - interval '61 minutes'")
 	_, err := Start(t.Context(), b.pool, plan.ID, by)
 	require.ErrorIs(t, err, ErrNoPlan)
@@ -270,7 +321,7 @@ func TestReleaseHold_KeepsLaterFailuresOnHold(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	p := b.hold()
-	s := Selection{Action: Compensate, Destination: "shipping"}
+	s := Selection{Action: Compensate, Filter: inspect.Filter{Destination: "shipping"}}
 	release := func(plan Plan, released, held int64) {
 		t.Helper()
 		got, err := ReleaseHold(t.Context(), b.pool, b.store, "shipping", plan.ID, by)

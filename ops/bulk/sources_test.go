@@ -110,18 +110,18 @@ func TestCancel_SameIDInTwoSources(t *testing.T) {
 	completed, compensated := []string{"COMPLETED"}, []string{"COMPENSATED"}
 
 	for _, action := range []Action{Cancel, Retry} {
-		_, err := NewPlan(t.Context(), b.config(), Selection{Action: action, ID: "1"}, 0)
+		_, err := NewPlan(t.Context(), b.config(), Selection{Action: action, Filter: inspect.Filter{ID: "1"}}, 0)
 		require.EqualError(t, err, `"1" matches 2 aggregates; specify one of: booking/1, order/1`)
 	}
-	_, err := NewPlan(t.Context(), b.config(), Selection{Action: Cancel, ID: "order/1", Source: "booking"}, 0)
-	require.ErrorIs(t, err, ErrInvalid)
+	_, err := NewPlan(t.Context(), b.config(), Selection{Action: Cancel, Filter: inspect.Filter{ID: "order/1", Source: "booking"}}, 0)
+	require.ErrorIs(t, err, inspect.ErrInvalidFilter)
 
-	b.drive(Selection{Action: Cancel, ID: "order/1"}, compensator)
+	b.drive(Selection{Action: Cancel, Filter: inspect.Filter{ID: "order/1"}}, compensator)
 	require.Equal(t, [][]string{compensated, completed}, [][]string{b.states("order/1"), b.states("booking/1")})
-	b.drive(Selection{Action: Cancel, ID: "2", Source: "booking"}, compensator)
+	b.drive(Selection{Action: Cancel, Filter: inspect.Filter{ID: "2", Source: "booking"}}, compensator)
 	require.Equal(t, [][]string{completed, compensated}, [][]string{b.states("order/2"), b.states("booking/2")})
 
-	both := Selection{Action: Cancel, Customer: "c-0"}
+	both := Selection{Action: Cancel, Filter: inspect.Filter{Customer: "c-0"}}
 	plan := b.plan(both)
 	require.Equal(t, "Cancel 4 aggregates", plan.Summary)
 	want := []Total{{Aggregates: 2, Currency: "EUR", Amount: "25.00"}, {Aggregates: 2, Currency: "USD", Amount: "19.80"}}
@@ -141,7 +141,7 @@ func TestCancel_CoversLaterSagasUntilRecreated(t *testing.T) {
 	b.book(104, "placed", "9", `{"cents":1,"guest":"bob"}`)
 	b.book(105, "moved", "older", `{}`)
 
-	ada := Selection{Action: Cancel, Customer: "ada"}
+	ada := Selection{Action: Cancel, Filter: inspect.Filter{Customer: "ada"}}
 	plan := b.preview(ada)
 	require.Equal(t, "Cancel 2 bookings", plan.Summary)
 	require.Equal(t, []PlannedSteps{{Destination: "shipping", Effect: Undo, Steps: 3}}, plan.Steps)
@@ -158,8 +158,10 @@ func TestCancel_CoversLaterSagasUntilRecreated(t *testing.T) {
 	require.Len(t, history, 1)
 	require.Equal(t, []string{"cancel", by.Reason}, []string{history[0].Action, history[0].Reason})
 
-	require.ErrorContains(t, b.preview(Selection{Action: Cancel, ID: "older"}).Blocked(), "no create event is stored for booking/older")
-	_, err = Preview(t.Context(), b.config(), Selection{Action: Cancel, Source: "bookings"}, 0, nil)
+	require.ErrorContains(t, b.preview(Selection{
+		Action: Cancel, Filter: inspect.Filter{ID: "older"},
+	}).Blocked(), "no create event is stored for booking/older")
+	_, err = Preview(t.Context(), b.config(), Selection{Action: Cancel, Filter: inspect.Filter{Source: "bookings"}}, 0, nil)
 	require.ErrorIs(t, err, sagastore.ErrNoSource)
 }
 
@@ -169,15 +171,15 @@ func TestCancel_RefusedBySource(t *testing.T) {
 	b.addBookings()
 	b.serve(succeed)
 	b.book(101, "placed", "7", `{}`)
-	previewed := b.preview(Selection{Action: Cancel, ID: "booking/7"})
+	previewed := b.preview(Selection{Action: Cancel, Filter: inspect.Filter{ID: "booking/7"}})
 	for file, reason := range map[string]string{
 		bookings + ", operators_cancel: false}": "operators_cancel: false",
 		"{aggregate: booking, topic: bookings}": "has no created_by",
 	} {
 		b.addSource(file)
-		require.ErrorContains(t, b.preview(Selection{Action: Cancel, ID: "booking/7"}).Blocked(), reason)
-		require.Zero(t, b.preview(Selection{Action: Cancel, From: time.Unix(1, 0)}).Items)
-		_, err := Preview(t.Context(), b.config(), Selection{Action: Cancel, Source: "booking"}, 0, nil)
+		require.ErrorContains(t, b.preview(Selection{Action: Cancel, Filter: inspect.Filter{ID: "booking/7"}}).Blocked(), reason)
+		require.Zero(t, b.preview(Selection{Action: Cancel, Filter: inspect.Filter{Since: time.Unix(1, 0)}}).Items)
+		_, err := Preview(t.Context(), b.config(), Selection{Action: Cancel, Filter: inspect.Filter{Source: "booking"}}, 0, nil)
 		require.ErrorContains(t, err, reason)
 		require.ErrorContains(t, b.store.CancelSaga(t.Context(), eventID(101), by), reason)
 	}

@@ -22,7 +22,7 @@ func transitions(store *sagastore.Store) map[Action]transition {
 	retry := func(ctx context.Context, steps []sagastore.SelectedStep, limit int, by sagastore.Action, then sagastore.BeforeCommitFunc) error {
 		return store.RetryAll(ctx, steps, endpoint.NewReviser(store), limit, by, then)
 	}
-	return map[Action]transition{Retry: retry, Replay: store.JoinAll, Again: store.ResendAll, Redo: store.RedoAll}
+	return map[Action]transition{Retry: retry, Replay: store.JoinAll, Resend: store.ResendAll, Redo: store.RedoAll}
 }
 
 func reclassifiedReason(outcome saga.Outcome) string {

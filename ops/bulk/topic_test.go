@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/schemas"
@@ -63,7 +64,7 @@ func TestReplay_ReadsUnsubscribedEventsFromTopic(t *testing.T) {
 	}
 	require.Len(t, p.effects(), n, "nothing is called before the replay")
 
-	s := Selection{Action: Replay, Destination: "shipping", From: from}
+	s := Selection{Action: Replay, Filter: inspect.Filter{Destination: "shipping", Since: from}}
 	require.Equal(t, []PlannedSteps{{Destination: "shipping", Effect: Call, Steps: n + updated}}, b.plan(s).Steps)
 	id, err := b.start(s, 0)
 	require.NoError(t, err)
@@ -96,7 +97,7 @@ func BenchmarkReplay(t *testing.B) {
 	t.ResetTimer()
 	stored, err := topic.Backfill(t.Context(), billing, time.Time{}, time.Time{})
 	require.NoError(t, err)
-	_, err = b.start(Selection{Action: Replay, Destination: "billing"}, 0)
+	_, err = b.start(Selection{Action: Replay, Filter: inspect.Filter{Destination: "billing"}}, 0)
 	require.ErrorIs(t, err, ErrEmptyPlan)
 	t.Logf("%d orders after %s, %d learned, %d calls", n, t.Elapsed(), stored, len(p.effects())-n)
 }

@@ -314,7 +314,7 @@ func (w *backlogRow) hold() Cause {
 		Next: suggest.CompensateHeld(w.name).String(),
 	}
 	if w.heldAggregates > 0 {
-		c.Next = suggest.RetryAll(w.name, saga.HoldKeyword).String() + afterFixHint + "; if the rejections are valid: " + c.Next
+		c.Next = suggest.RetryHeld(w.name).String() + afterFixHint + "; if the rejections are valid: " + c.Next
 	}
 	c.describe(fmt.Sprintf("compensation has been on hold since %s: %s", formatTime(w.held), w.holdReason),
 		countWaiting(w.heldAggregates, w.aggregate))

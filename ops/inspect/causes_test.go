@@ -106,7 +106,7 @@ func TestCauses(t *testing.T) {
 		},
 		"bank": {
 			inspect.Held, `^compensation has been on hold ` + since + `: 9 sagas failed because of bank; no orders waiting$`,
-			"ebb destination compensate bank --reason TEXT",
+			"ebb saga resolve --compensate --destination bank --step HELD --reason TEXT",
 		},
 		"picky": {inspect.Rejecting, `^picky has rejected every order ` + since + `: status 422; 5 orders$`, "ebb destination pause picky"},
 	}

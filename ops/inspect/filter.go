@@ -15,31 +15,203 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// Filter selects sagas for ListSagas, and the aggregates of those sagas for List. Empty fields match
-// all. The JSON names are the console's query parameters.
+// Filter selects sagas. Lists and bulk operations share it, so that a list previews an action. Empty
+// fields match all. The JSON names are the console's query parameters, which match the CLI's flags.
 type Filter struct {
-	Source    string `json:"source,omitempty"`
-	State     string `json:"state,omitempty"`     // one of FilterStates
+	// ID refers to an aggregate or a saga; see Resolve.
+	ID     string `json:"id,omitempty"`
+	Source string `json:"source,omitempty"`
+	// Customer selects the aggregates that have an event of this customer.
+	Customer  string `json:"customer,omitempty"`
+	State     string `json:"state,omitempty"`     // one of FilterStates, in any case
 	Attention bool   `json:"attention,omitempty"` // only sagas that require operator action
 	// EffectRemains selects only sagas with a step whose effect remains; see saga.Step.EffectRemains.
-	EffectRemains bool `json:"effect_remains,omitempty"`
-	// Destination, Step and Cause must match the same step. Step is one of FilterSteps.
+	EffectRemains bool `json:"effectRemains,omitempty"`
+	// Destination, Direction, Step and Cause must match the same step.
 	Destination string `json:"destination,omitempty"`
-	Step        string `json:"step,omitempty"`
+	Direction   string `json:"direction,omitempty"` // do or undo
+	Step        string `json:"step,omitempty"`      // one of FilterSteps, in any case
 	// Cause is a case-insensitive substring of the reason that a saga is retrying, requires operator
 	// action or was compensated.
 	Cause string `json:"cause,omitempty"`
-	// From (inclusive) and Until (exclusive) limit the time of the saga's event.
-	From, Until time.Time `json:"-"`
+	// Since (inclusive) and Until (exclusive) limit the time of the saga's event.
+	Since, Until time.Time `json:"-"`
 	// RejectedSince selects the sagas that a destination rejected at that time or later.
 	RejectedSince time.Time `json:"-"`
 }
 
+// Values of Filter.Step.
+const (
+	StepActive   = "ACTIVE" // due, in flight or waiting for another attempt
+	StepParked   = "PARKED"
+	StepHeld     = "HELD" // parked by a compensation hold
+	StepRejected = "REJECTED"
+)
+
 // The values of Filter.State and Filter.Step.
 var (
 	FilterStates = []string{"OPEN", "RUNNING", "FAILING", "COMPENSATING", "FINISHED", "COMPLETED", "COMPENSATED", saga.PartiallyCompensated}
-	FilterSteps  = []string{"waiting", "parked", "rejected"}
+	FilterSteps  = []string{StepActive, StepParked, StepHeld, StepRejected}
 )
+
+// Normalize returns f with State and Step in their printed spelling.
+func (f Filter) Normalize() Filter {
+	f.State = strings.ToUpper(f.State)
+	f.Step = strings.ToUpper(f.Step)
+	return f
+}
+
+// Validate returns ErrInvalidFilter if no installation could apply the filter.
+func (f Filter) Validate() error {
+	f = f.Normalize()
+	switch {
+	case f.State != "" && !slices.Contains(FilterStates, f.State):
+		return fmt.Errorf("%w: unknown state %q; use one of %s", ErrInvalidFilter, f.State, strings.Join(FilterStates, ", "))
+	case f.Step != "" && !slices.Contains(FilterSteps, f.Step):
+		return fmt.Errorf("%w: unknown step state %q; use one of %s", ErrInvalidFilter, f.Step, strings.Join(FilterSteps, ", "))
+	case f.Direction != "" && f.Direction != saga.Do.String() && f.Direction != saga.Undo.String():
+		return fmt.Errorf("%w: direction must be do or undo", ErrInvalidFilter)
+	case !f.Until.IsZero() && !f.Since.Before(f.Until):
+		return fmt.Errorf("%w: the start time %s is not before the end time %s", ErrInvalidFilter, formatTime(&f.Since), formatTime(&f.Until))
+	}
+	return nil
+}
+
+// CheckNames returns sagastore.ErrNoSource or sagastore.ErrNoDestination if the filter names one that
+// has never existed, so that a typo is not reported as an empty result.
+func (f Filter) CheckNames(ctx context.Context, store *sagastore.Store) error {
+	if err := CheckSource(ctx, store, f.Source); err != nil {
+		return err
+	}
+	if f.Destination == "" {
+		return nil
+	}
+	_, err := store.VersionOf(ctx, f.Destination, 1)
+	if errors.Is(err, sagastore.ErrUnknownVersion) {
+		return fmt.Errorf("%w: %q", sagastore.ErrNoDestination, f.Destination)
+	}
+	return err
+}
+
+// A Lookup finds what a reference identifies. It is Resolve or ResolveAggregate.
+type Lookup func(ctx context.Context, cfg StatusConfig, ref string) (Target, error)
+
+// Predicate is a valid Filter in the form of SQL conditions. Each condition starts with AND.
+type Predicate struct {
+	Filter
+	// Target is what ID refers to, or zero.
+	Target Target
+
+	customerForms []string // the values of ebb.events.customer that match Customer
+}
+
+// Compile validates the filter and looks up what it refers to. It may return ErrConfidential, or an
+// error of Validate, CheckNames or lookup.
+func (f Filter) Compile(ctx context.Context, cfg StatusConfig, lookup Lookup) (Predicate, error) {
+	if err := f.Validate(); err != nil {
+		return Predicate{}, err
+	}
+	if err := f.CheckNames(ctx, cfg.Store); err != nil {
+		return Predicate{}, err
+	}
+	target, err := f.target(ctx, cfg, lookup)
+	if err != nil {
+		return Predicate{}, err
+	}
+	forms, err := f.storedCustomer(ctx, cfg)
+	if err != nil {
+		return Predicate{}, err
+	}
+	return Predicate{Filter: f.Normalize(), Target: target, customerForms: forms}, nil
+}
+
+func (f Filter) target(ctx context.Context, cfg StatusConfig, lookup Lookup) (Target, error) {
+	if f.ID == "" {
+		return Target{}, nil
+	}
+	t, err := lookup(ctx, cfg, f.ID)
+	if _, ambiguous := errors.AsType[*AmbiguousError](err); ambiguous && f.Source != "" {
+		t, err = lookup(ctx, cfg, sagastore.Key{Type: f.Source, ID: f.ID}.String())
+	}
+	if err != nil {
+		return Target{}, err
+	}
+	if f.Source != "" && t.Key.Type != f.Source {
+		return Target{}, fmt.Errorf("%w: %s does not belong to source %s", ErrInvalidFilter, t.Key, f.Source)
+	}
+	return t, nil
+}
+
+// storedCustomer returns the forms in which Customer is stored. A match would confirm a guess, so
+// only an admin may match confidential events.
+func (f Filter) storedCustomer(ctx context.Context, cfg StatusConfig) ([]string, error) {
+	if f.Customer == "" {
+		return nil, nil
+	}
+	forms, err := cfg.Store.StoredForms(ctx, f.Customer)
+	if err != nil {
+		return nil, err
+	}
+	redacts, err := Redacts(ctx, cfg.Store)
+	if err != nil {
+		return nil, err
+	}
+	if !cfg.Admin && (redacts || len(forms) > 1) {
+		return nil, ErrConfidential
+	}
+	return forms, nil
+}
+
+// Args returns the arguments that the conditions refer to.
+func (p Predicate) Args() pgx.NamedArgs {
+	return pgx.NamedArgs{
+		"type": p.Target.Key.Type, "id": p.Target.Key.ID, "saga": p.Target.Saga.String(), "source": p.Source, "customer": p.customerForms,
+		"destination": p.Destination, "direction": p.Direction, "cause": p.Cause,
+		"since": p.Since, "until": p.Until, "rejected": p.RejectedSince,
+	}
+}
+
+// Sagas returns the conditions on a saga o and its event e.
+func (p Predicate) Sagas() string {
+	return p.aggregateConditions("o") + p.eventConditions() + p.sagaConditions()
+}
+
+// Events is like Sagas, but o may be null for an event without a saga. It cannot use the index of
+// sagas by aggregate.
+func (p Predicate) Events() string {
+	return p.aggregateConditions("e") + p.eventConditions() + p.sagaConditions()
+}
+
+// Steps returns the conditions of Sagas, and requires a step t of the saga to be the one that
+// matches. It supports only StepParked and StepHeld, since actions apply to no other steps.
+func (p Predicate) Steps() string {
+	return p.aggregateConditions("o") + p.eventConditions() + p.stateConditions() + p.stepConditions() + p.causeIn("t.reason") +
+		when(p.Step == StepParked, parkedStep) + when(p.Step == StepHeld, heldStep)
+}
+
+// Conditions on a step t.
+const (
+	parkedStep = "t.state = 'PARKED'"
+	heldStep   = parkedStep + " AND t.reason_code = '" + string(saga.ReasonHeld) + "'"
+)
+
+// eventConditions returns the conditions on an event e.
+func (p Predicate) eventConditions() string {
+	return p.sourceCondition() + p.timeConditions("e") + when(p.Target.Saga != saga.ID{}, "e.id = @saga::uuid")
+}
+
+// sourceCondition returns the condition on the source of an event e.
+func (p Predicate) sourceCondition() string {
+	return when(p.Source != "", "e.aggregate_type = @source")
+}
+
+// aggregateConditions returns the conditions on the aggregate of the saga or event with the given
+// alias.
+func (p Predicate) aggregateConditions(alias string) string {
+	key := "(" + alias + ".aggregate_type, " + alias + ".aggregate_id)"
+	return when(p.Target.Key != sagastore.Key{}, key+" = (@type, @id)") +
+		when(p.Customer != "", key+" IN (SELECT aggregate_type, aggregate_id FROM ebb.events WHERE customer = ANY (@customer))")
+}
 
 // filterTimeout bounds the filters that may scan many sagas before they find a match.
 const filterTimeout = 5 * time.Second
@@ -58,56 +230,68 @@ func (f Filter) states() string {
 	return "('" + f.State + "')"
 }
 
-// sagaConditions returns the conditions on a saga o, each with a leading AND.
-func (f Filter) sagaConditions() string {
-	where := when(f.State != "", "o.state IN "+f.states()) + when(f.Attention, "o.attention <> ''") +
+// stateConditions returns the conditions on a saga o that do not depend on its steps.
+func (f Filter) stateConditions() string {
+	return when(f.State != "", "o.state IN "+f.states()) + when(f.Attention, "o.attention <> ''") +
 		when(f.requiresRemainingEffect(), "o.id = ANY (ARRAY(SELECT t.saga_id FROM "+remainingSteps+"))") +
 		when(f.State == saga.Compensated.String(), "NOT EXISTS (SELECT FROM "+remainingSteps+" AND t.saga_id = o.id)") +
 		when(!f.RejectedSince.IsZero(), "o.cause <> '' AND o.failing_since >= @rejected")
+}
+
+// stepConditions returns the conditions on the destination and direction of a step t.
+func (f Filter) stepConditions() string {
+	return when(f.Destination != "", "t.destination = @destination") + when(f.Direction != "", "t.direction = @direction")
+}
+
+// sagaConditions returns the conditions on a saga o.
+func (f Filter) sagaConditions() string {
+	where := f.stateConditions()
 	if f.Step == "" && f.Cause == "" {
-		return where + when(f.Destination != "", "EXISTS (SELECT FROM ebb.steps t WHERE t.saga_id = o.id AND t.destination = @destination)")
+		return where + when(f.stepConditions() != "", "EXISTS (SELECT FROM ebb.steps t WHERE t.saga_id = o.id"+f.stepConditions()+")")
 	}
-	if f.Step == "rejected" { // many may match, and a subquery would read them all
+	if f.Step == StepRejected { // many may match, and a subquery would read them all
 		// With both conditions on the cause, the planner would expect few matches and sort them all.
 		return where + when(f.Destination == "", "o.cause <> ''") + when(f.Destination != "", "o.cause = @destination") +
-			f.causeIn("o.reason")
+			f.causeIn("o.reason") + f.rejectionDirection()
 	}
 	// With IN, the planner overestimates the matches and scans all sagas.
 	return where + " AND o.id = ANY (ARRAY(" + strings.Join(f.stepQueries(), " UNION ALL ") + "))"
 }
+
+// rejectionDirection applies Direction to the step that failed a saga, which is never an undo.
+func (f Filter) rejectionDirection() string { return when(f.Direction == saga.Undo.String(), "false") }
 
 func (f Filter) requiresRemainingEffect() bool {
 	return f.EffectRemains || f.State == saga.PartiallyCompensated
 }
 
 // stepQueries returns the queries for the sagas that match Step and Cause, one per partial index.
-func (f Filter) stepQueries() (out []string) {
-	cause := f.causeIn("reason")
+func (f Filter) stepQueries() []string {
 	steps := func(state string) string {
-		return "SELECT saga_id FROM ebb.steps WHERE " + state + when(f.Destination != "", "destination = @destination") + cause
+		return "SELECT t.saga_id FROM ebb.steps t WHERE " + state + f.stepConditions() + f.causeIn("t.reason")
 	}
-	if f.Step == "" || f.Step == "waiting" {
-		out = append(out, steps("state = 'CALLING'"), steps("state = 'EXPECTED'"), steps("state IN ('READY', 'RESOLVING') AND "+awaitsEbb))
+	active := []string{steps("state = 'CALLING'"), steps("state = 'EXPECTED'"), steps("state IN ('READY', 'RESOLVING') AND " + awaitsEbb)}
+	switch f.Step {
+	case StepActive:
+		return active
+	case StepParked:
+		return []string{steps(parkedStep)}
+	case StepHeld:
+		return []string{steps(heldStep)}
 	}
-	if f.Step == "" || f.Step == "parked" {
-		out = append(out, steps("state = 'PARKED'"))
-	}
-	switch {
-	case f.Step == "" && f.Destination == "":
-		out = append(out, "SELECT id FROM ebb.sagas WHERE state <> 'COMPLETED'"+cause,
+	inConflict := "t.conflict = 'open' AND t.saga_id IN (SELECT id FROM ebb.sagas WHERE attention <> '')"
+	all := slices.Concat(active, []string{steps(parkedStep), steps(inConflict)})
+	if f.stepConditions() == "" {
+		return append(all, "SELECT id FROM ebb.sagas WHERE state <> 'COMPLETED'"+f.causeIn("reason"),
 			"SELECT id FROM ebb.sagas WHERE attention <> ''"+f.causeIn("attention"))
-	case f.Step == "":
-		out = append(out, "SELECT id FROM ebb.sagas WHERE cause <> '' AND cause = @destination"+cause)
 	}
-	return out
+	return append(all, "SELECT id FROM ebb.sagas WHERE cause <> ''"+
+		when(f.Destination != "", "cause = @destination")+f.causeIn("reason")+f.rejectionDirection())
 }
-
-// sourceCondition returns the condition on the source of an event e.
-func (f Filter) sourceCondition() string { return when(f.Source != "", "e.aggregate_type = @source") }
 
 // timeConditions returns the conditions on the time of the event with the given alias.
 func (f Filter) timeConditions(event string) string {
-	return when(!f.From.IsZero(), event+".created_at >= @from") + when(!f.Until.IsZero(), event+".created_at < @until")
+	return when(!f.Since.IsZero(), event+".created_at >= @since") + when(!f.Until.IsZero(), event+".created_at < @until")
 }
 
 // causeIn returns the condition that a column contains Cause.
@@ -126,8 +310,8 @@ func when(applies bool, condition string) string {
 // index.
 func (f Filter) sparse() bool {
 	state, err := saga.ParseState(f.State)
-	return err == nil && state.Open() || f.State == "OPEN" || f.Attention || f.Cause != "" || f.Step == "waiting" || f.Step == "parked" ||
-		!f.RejectedSince.IsZero() || f.requiresRemainingEffect()
+	return err == nil && state.Open() || f.State == "OPEN" || f.Attention || f.Cause != "" || f.Step != "" && f.Step != StepRejected ||
+		f.ID != "" || f.Customer != "" || !f.RejectedSince.IsZero() || f.requiresRemainingEffect()
 }
 
 // sortKey returns the expression that sorts events e by time.
@@ -138,31 +322,12 @@ func sortKey(sparse bool) string {
 	return "e.created_at"
 }
 
-func (f Filter) validate(ctx context.Context, store *sagastore.Store) error {
-	switch {
-	case f.State != "" && !slices.Contains(FilterStates, f.State):
-		return fmt.Errorf("%w: unknown state %q; use one of %s", ErrInvalidFilter, f.State, strings.Join(FilterStates, ", "))
-	case f.Step != "" && !slices.Contains(FilterSteps, f.Step):
-		return fmt.Errorf("%w: unknown step status %q; use one of %s", ErrInvalidFilter, f.Step, strings.Join(FilterSteps, ", "))
-	case !f.Until.IsZero() && !f.From.Before(f.Until):
-		return fmt.Errorf("%w: the start time %s is not before the end time %s", ErrInvalidFilter, formatTime(&f.From), formatTime(&f.Until))
-	}
-	if err := CheckSource(ctx, store, f.Source); err != nil || f.Destination == "" {
-		return err
-	}
-	_, err := store.VersionOf(ctx, f.Destination, 1)
-	if errors.Is(err, sagastore.ErrUnknownVersion) {
-		return fmt.Errorf("%w: %q", sagastore.ErrNoDestination, f.Destination)
-	}
-	return err
-}
-
-// queryFiltered runs a query that contains the conditions of f, which must have been validated.
-func queryFiltered[T any](ctx context.Context, db Database, f Filter, sql string, args pgx.NamedArgs, scan pgx.RowToFunc[T]) ([]T, error) {
-	maps.Copy(args, pgx.NamedArgs{
-		"source": f.Source, "destination": f.Destination, "cause": f.Cause, "from": f.From, "until": f.Until, "rejected": f.RejectedSince,
-	})
-	if f.Destination+f.Step+f.Cause != "" {
+// queryFiltered runs a query that contains the conditions of p.
+func queryFiltered[T any](
+	ctx context.Context, db Database, p Predicate, sql string, args pgx.NamedArgs, scan pgx.RowToFunc[T],
+) ([]T, error) {
+	maps.Copy(args, p.Args())
+	if p.Destination+p.Direction+p.Step+p.Cause != "" {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeoutCause(ctx, filterTimeout,
 			fmt.Errorf("%w: the query timed out after %s; narrow the time range", ErrInvalidFilter, filterTimeout))
@@ -179,10 +344,11 @@ func queryFiltered[T any](ctx context.Context, db Database, f Filter, sql string
 }
 
 // ListSagas returns up to limit matching sagas with their wait reasons, latest event first. after is
-// the last saga of the previous page, or zero. It may return ErrInvalidFilter, or sagastore's
-// ErrNoSource, ErrNoDestination or ErrNoSaga.
+// the last saga of the previous page, or zero. It may return sagastore.ErrNoSaga or an error of
+// Filter.Compile.
 func ListSagas(ctx context.Context, cfg StatusConfig, f Filter, after saga.ID, limit int) ([]sagastore.SagaView, error) {
-	if err := f.validate(ctx, cfg.Store); err != nil {
+	p, err := f.Compile(ctx, cfg, Resolve)
+	if err != nil {
 		return nil, err
 	}
 	paged := after != saga.ID{}
@@ -191,11 +357,10 @@ func ListSagas(ctx context.Context, cfg StatusConfig, f Filter, after saga.ID, l
 			return nil, err
 		}
 	}
-	sql := "SELECT e.id FROM ebb.events e JOIN ebb.sagas o USING (id) WHERE true" +
-		f.sourceCondition() + f.timeConditions("e") + f.sagaConditions() +
+	sql := "SELECT e.id FROM ebb.events e JOIN ebb.sagas o USING (id) WHERE true" + p.Sagas() +
 		when(paged, "(e.created_at, e.id) < ((SELECT created_at FROM ebb.events WHERE id = @after::uuid), @after::uuid)") +
-		" ORDER BY " + sortKey(f.sparse()) + " DESC, e.id DESC LIMIT @limit"
-	ids, err := queryFiltered(ctx, cfg.Pool, f, sql, pgx.NamedArgs{"after": after.String(), "limit": limit},
+		" ORDER BY " + sortKey(p.sparse()) + " DESC, e.id DESC LIMIT @limit"
+	ids, err := queryFiltered(ctx, cfg.Pool, p, sql, pgx.NamedArgs{"after": after.String(), "limit": limit},
 		func(row pgx.CollectableRow) (id saga.ID, err error) {
 			err = row.Scan((*[16]byte)(&id))
 			return id, err

@@ -19,11 +19,11 @@ import (
 // ListFilter selects aggregates. Empty fields match all.
 type ListFilter struct {
 	Filter
-	ID       string `json:"-"` // requires Source
-	Customer string `json:"customer,omitempty"`
+	// Key selects one aggregate. Unlike with Filter.ID, it need not exist.
+	Key sagastore.Key
 	// After is the Cursor of the last aggregate on the previous page.
-	After string `json:"after,omitempty"`
-	Limit int    `json:"-"`
+	After string
+	Limit int
 }
 
 // Summary describes an aggregate.
@@ -46,7 +46,7 @@ type Summary struct {
 	waiting pgtype.UUID // first saga that is open or requires operator action
 }
 
-// Errors returned by List.
+// Errors returned by Filter.Compile.
 var (
 	ErrInvalidFilter = errors.New("invalid filter")
 	ErrConfidential  = errors.New("events are confidential, so only an admin may filter by customer")
@@ -83,23 +83,29 @@ func List(ctx context.Context, cfg StatusConfig, f ListFilter) ([]Summary, error
 	if err != nil {
 		return nil, err
 	}
-	args, err := f.args(ctx, cfg, redacts)
+	args, err := f.pageArgs()
 	if err != nil {
 		return nil, err
 	}
-	matches, sagas := f.sagaConditions(), "ebb.sagas o"
-	if during := f.timeConditions("oe"); during != "" {
+	p, err := f.Compile(ctx, cfg, Resolve)
+	if err != nil {
+		return nil, err
+	}
+	if f.Key != (sagastore.Key{}) {
+		p.Target = Target{Key: f.Key}
+	}
+	matches, sagas := p.sagaConditions(), "ebb.sagas o"
+	if during := p.timeConditions("oe"); during != "" {
 		matches, sagas = matches+during, "ebb.sagas o JOIN ebb.events oe ON oe.id = o.id"
 	}
-	where := f.sourceCondition() + when(!f.Until.IsZero(), "e.created_at < @until") + // skips later aggregates by index
-		when(f.ID != "", "s.aggregate_type = @source AND s.aggregate_id = @id") +
-		when(f.State != "", "deciding.state IN "+f.states()) +
-		when(f.State == saga.Compensated.String(), "NOT EXISTS ("+remainingEffectsSQL+")") +
+	where := p.sourceCondition() + when(!f.Until.IsZero(), "e.created_at < @until") + // skips later aggregates by index
+		p.aggregateConditions("s") +
+		when(p.State != "", "deciding.state IN "+p.states()) +
+		when(p.State == saga.Compensated.String(), "NOT EXISTS ("+remainingEffectsSQL+")") +
 		when(matches != "", "EXISTS (SELECT FROM "+sagas+" WHERE "+sameAggregate+matches+")") +
-		when(f.Customer != "", "EXISTS (SELECT FROM ebb.events o WHERE "+sameAggregate+" AND o.customer = ANY (@customer))") +
 		when(f.After != "", "(e.created_at, e.id) < (@time, @event::uuid)")
-	sql := fmt.Sprintf(listSQL, where, sortKey(f.sparse() || f.Customer != ""))
-	list, err := queryFiltered(ctx, cfg.Pool, f.Filter, sql, args, func(row pgx.CollectableRow) (s Summary, err error) {
+	sql := fmt.Sprintf(listSQL, where, sortKey(p.sparse()))
+	list, err := queryFiltered(ctx, cfg.Pool, p, sql, args, func(row pgx.CollectableRow) (s Summary, err error) {
 		var event string
 		var encrypted bool
 		err = row.Scan(&s.Aggregate, &s.ID, &s.State, &s.CreatedAt, &event, &s.Attention, &s.waiting, &s.Erased,
@@ -137,9 +143,9 @@ func ExplainList(ctx context.Context, cfg StatusConfig, list []Summary) error {
 	return err
 }
 
-// args validates the filter and returns the arguments of listSQL.
-func (f ListFilter) args(ctx context.Context, cfg StatusConfig, redacts bool) (pgx.NamedArgs, error) {
-	args := pgx.NamedArgs{"id": f.ID, "limit": f.Limit}
+// pageArgs returns the arguments of listSQL that select the page.
+func (f ListFilter) pageArgs() (pgx.NamedArgs, error) {
+	args := pgx.NamedArgs{"limit": f.Limit}
 	if f.After != "" {
 		text, id, _ := strings.Cut(f.After, "_")
 		at, timeErr := time.Parse(time.RFC3339Nano, text)
@@ -149,16 +155,5 @@ func (f ListFilter) args(ctx context.Context, cfg StatusConfig, redacts bool) (p
 		}
 		args["time"], args["event"] = at, event.String()
 	}
-	if err := f.validate(ctx, cfg.Store); err != nil || f.Customer == "" {
-		return args, err
-	}
-	forms, err := cfg.Store.StoredForms(ctx, f.Customer)
-	if err != nil {
-		return nil, err
-	}
-	if !cfg.Admin && (redacts || len(forms) > 1) { // a match would confirm a guess
-		return nil, ErrConfidential
-	}
-	args["customer"] = forms
 	return args, nil
 }

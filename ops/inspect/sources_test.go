@@ -156,7 +156,7 @@ func TestWhy_ConfidentialFactsRequireAdmin(t *testing.T) {
 		s := newTwoSources(t, cfg[0], cfg[1])
 		s.ingest(1, "placed", "booking/7", `{"guest":"ada","ref":"R-1","sum":"5","in":"jpy"}`)
 		require.Empty(t, append(s.matches("ada"), s.matches("R-1")...), name)
-		list, err := inspect.List(t.Context(), s.StatusConfig, inspect.ListFilter{Filter: inspect.Filter{Source: "booking"}, ID: "7", Limit: 1})
+		list, err := inspect.List(t.Context(), s.StatusConfig, inspect.ListFilter{Key: sagastore.Key{Type: "booking", ID: "7"}, Limit: 1})
 		require.NoError(t, err)
 		facts := list[0].Facts
 		require.Equal(t, []any{"5", "JPY", true}, []any{facts.Amount, facts.Currency, facts.CustomerMasked}, name)

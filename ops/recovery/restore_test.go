@@ -62,7 +62,7 @@ func (b *testBundle) operate(action string, dir saga.Direction) error {
 	switch action {
 	case "replay":
 		return b.release((*sagastore.Store).JoinAll, "crm", dir)
-	case "again":
+	case "resend":
 		clear(b.responses) // the destination lost its data
 		return b.release((*sagastore.Store).ResendAll, "billing", dir)
 	case "redo":
@@ -245,7 +245,7 @@ func TestRecovery_ListsOversizedCheckpoint(t *testing.T) {
 	b.run("billing create call")
 	b.query("UPDATE ebb.requests SET content = repeat('x', 300000)::bytea")
 	backup := b.snapshot()
-	b.run("again")
+	b.run("resend")
 	requireLosses(t, b.recover(b.restore(backup, b.snapshot())), "SagaCheckpoint .*order 1.*too large")
 }
 

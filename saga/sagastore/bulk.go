@@ -72,7 +72,7 @@ var ErrVersionUnchanged = errors.New("destination file has not changed, so the r
 // ResendAll is like RetryAll but resends succeeded steps that their destinations may have lost.
 // Errors from saga.Aggregate.Again are reported in the results.
 func (s *Store) ResendAll(ctx context.Context, steps []SelectedStep, limit int, by Action, beforeCommit BeforeCommitFunc) error {
-	return s.releaseAll(ctx, "again", steps, limit, by, beforeCommit, func(u *unitOfWork, a *saga.Aggregate, p SelectedStep) error {
+	return s.releaseAll(ctx, "resend", steps, limit, by, beforeCommit, func(u *unitOfWork, a *saga.Aggregate, p SelectedStep) error {
 		return a.Resend(u.env, p.Saga, p.Dest, p.Dir)
 	})
 }

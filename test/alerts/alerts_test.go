@@ -295,7 +295,7 @@ func (s *stack) ebb(command string) string {
 }
 
 // needsConfirmation matches the commands that prompt an operator; the test has no terminal.
-var needsConfirmation = regexp.MustCompile(`ebb (replay|dlq (retry|dismiss)|destination compensate|saga (retry|cancel|resolve|compensate|keep))\b`)
+var needsConfirmation = regexp.MustCompile(`ebb (replay|dlq (retry|dismiss)|saga (retry|cancel|resolve))\b`)
 
 var quoted = regexp.MustCompile("`(ebb [^`]+)`")
 

@@ -116,7 +116,7 @@ func TestDeadLetters_RedriveAfterFixingSource(t *testing.T) {
 func TestPlan_ShowsOnlyApplicableFields(t *testing.T) {
 	b := openTab(t, startHotel(t).API())
 	b.open("/operations/new")
-	for action, hasCause := range map[string]bool{"retry": true, "cancel": true, "replay": false, "again": false, "redo": false} {
+	for action, hasCause := range map[string]bool{"retry": true, "cancel": true, "replay": false, "resend": false, "redo": false} {
 		b.script(fmt.Sprintf(`{ const e = document.querySelector("[name=action]"); e.value = %q; e.dispatchEvent(new Event("change")) }`, action))
 		require.Equal(t, hasCause, slices.Contains(b.fields("#selection"), "cause"), action)
 		b.until(fmt.Sprintf(`new FormData(document.querySelector("#selection")).has("cause") === %t`, hasCause), "hidden fields are not sent")
@@ -128,7 +128,7 @@ func TestPlan_EditingFiltersDisablesStart(t *testing.T) {
 	b := openTab(t, s.API())
 	b.create("customer-1", "10")
 	b.waitText("h1 .badge", "CONFIRMED")
-	b.open("/operations/new?action=cancel&from=1h")
+	b.open("/operations/new?action=cancel&since=1h")
 	b.waitText("#start:enabled", "Cancel 1 order")
 	b.checkPage("plan-cancel")
 	b.fill("#selection input[name=customer]", "customer-2")
@@ -152,7 +152,7 @@ func TestPlan_SkippedRefundsLeaveAnEffect(t *testing.T) {
 	b.open("/aggregates/booking/" + ids[0])
 	b.waitText("#why", "was only partially compensated")
 	b.checkPage("effect-remains")
-	b.open("/aggregates?effect_remains=true")
+	b.open("/aggregates?effectRemains=true")
 	b.waitText("tbody", "effect remains at payment")
 	b.checkPage("list-effect-remains")
 	require.NotContains(t, s.undos(ids[0]), simulator.Billing)

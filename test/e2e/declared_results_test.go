@@ -79,8 +79,8 @@ func TestUndoDelete_NotFoundNeedsRule(t *testing.T) {
 	unrouted := b.book("unrouted")
 	expired := b.book("expired")
 	b.bookings.Delete("expired")
-	b.operate("saga", "compensate", unrouted)
-	b.operate("saga", "compensate", expired)
+	b.operate("saga", "resolve", "--compensate", unrouted)
+	b.operate("saga", "resolve", "--compensate", expired)
 	b.awaitFirstRequest("unrouted", "DELETE /bookings/unrouted")
 	b.awaitFirstRequest("expired", "DELETE /bookings/expired")
 	b.book("healthy")
@@ -99,7 +99,7 @@ func TestUndoDelete_RuleDoesNotApplyToReplacedRequest(t *testing.T) {
 	t.Parallel()
 	b := startBookingAPI(t, deleteAt("bokings", "status == 200"), nil)
 	id := b.book("a")
-	b.operate("saga", "compensate", id)
+	b.operate("saga", "resolve", "--compensate", id)
 	b.awaitFirstRequest("a", "DELETE /bokings/a")
 	b.book("healthy")
 	b.awaitSagaState(id, "COMPENSATING", "pay undo parked")
@@ -123,7 +123,7 @@ func TestUndoDelete_LostResponseIsLookedUp(t *testing.T) {
 	})
 	for _, aggregate := range []string{"first", "second"} { // the second is verified against the first
 		id := b.book(aggregate)
-		b.operate("saga", "compensate", id)
+		b.operate("saga", "resolve", "--compensate", id)
 		b.awaitSagaState(id, "COMPENSATED")
 		require.False(t, b.isBooked(aggregate))
 		require.Equal(t, 1, strings.Count(strings.Join(b.targets(aggregate, "pay"), " "), "DELETE"))
@@ -140,12 +140,12 @@ func TestUndo_CorrectedRulesApplyToEarlierSagas(t *testing.T) {
 	corrected := paidRule + deleteAt("bookings", `response.state == "done"`) + "    - rejected: response.state == \"failed\"\n"
 
 	b.update(corrected)
-	b.operate("saga", "compensate", sameRequest)
+	b.operate("saga", "resolve", "--compensate", sameRequest)
 	b.awaitSagaState(sameRequest, "COMPENSATING", "undo rejected")
 	require.True(t, b.isBooked("same"))
 
 	b.update(corrected + "  query: { notify: true }\n")
-	b.operate("saga", "compensate", otherRequest)
+	b.operate("saga", "resolve", "--compensate", otherRequest)
 	b.awaitSagaState(otherRequest, "COMPENSATING", "pay undo parked", "which says succeeded", "the latest version says rejected")
 	require.True(t, b.isBooked("other"))
 }
@@ -171,8 +171,8 @@ func TestUndo_CorrectedRulesFollowRename(t *testing.T) {
 	}
 
 	rename(`response.state == "done"`)
-	b.operate("saga", "compensate", failed)
-	b.operate("saga", "compensate", gone)
+	b.operate("saga", "resolve", "--compensate", failed)
+	b.operate("saga", "resolve", "--compensate", gone)
 	b.awaitSagaState(failed, "COMPENSATING", "pay undo parked", "undo rejected")
 	b.awaitSagaState(gone, "COMPENSATING", "pay undo parked", "no result rule matches")
 	require.True(t, b.isBooked("failed"))

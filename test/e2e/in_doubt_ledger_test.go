@@ -177,7 +177,7 @@ func TestUnmatched_ClientErrorStaysInDoubt(t *testing.T) {
 		b.awaitSagaState(id, "RUNNING", "no result rule matches", "--not-happened")
 	}
 	b.fail("canceled", "refund", invalidRequest)
-	b.operate("saga", "compensate", canceled)
+	b.operate("saga", "resolve", "--compensate", canceled)
 	b.awaitSagaState(canceled, "COMPENSATING", "no result rule matches")
 	b.operate("saga", "resolve", canceled, "bank", "--happened")
 	b.awaitSagaState(canceled, "COMPENSATING", "bank undo parked", "--not-happened")
@@ -209,7 +209,7 @@ func TestUnmatched_ClientErrorIsLookedUp(t *testing.T) {
 
 	b.heal()
 	b.operate("saga", "retry", invalid)
-	b.operate("saga", "compensate", canceled)
+	b.operate("saga", "resolve", "--compensate", canceled)
 	b.awaitSagaState(invalid, "COMPLETED")
 	b.awaitSagaState(canceled, "COMPENSATED")
 	require.Equal(t, "charge", b.ledger("charged"))
@@ -254,7 +254,7 @@ func TestInDoubt_LookedUpOnceKeyIsLost(t *testing.T) {
 	refunded := b.event("refunded", "Placed", `{}`)
 	b.awaitSagaState(refunded, "COMPLETED")
 	b.fail("refunded", "refund", lostResponse)
-	b.operate("saga", "compensate", refunded)
+	b.operate("saga", "resolve", "--compensate", refunded)
 	charged := b.order("charged", lostResponse)
 	b.until(func() (bool, string) {
 		return b.posts("charged") > 0 && b.posts("refunded") > 1, "the calls were not sent"
@@ -278,7 +278,7 @@ func TestInDoubt_OnlyUndoIsIdempotent(t *testing.T) {
 	b.awaitSagaState(id, "RUNNING", "not safe to resend")
 	b.operate("saga", "resolve", id, "bank", "--happened")
 	b.fail("a", "refund", lostResponse)
-	b.operate("saga", "compensate", id)
+	b.operate("saga", "resolve", "--compensate", id)
 	b.until(func() (bool, string) { return b.posts("a") > 2, "the refund was not resent" })
 	b.heal()
 	b.awaitSagaState(id, "COMPENSATED")
@@ -290,7 +290,7 @@ func TestInDoubt_UnneededResultBlocksNothing(t *testing.T) {
 	b := startLedger(t, "undo: none\n")
 	canceled := b.order("canceled", gatewayTimeout)
 	b.awaitSagaState(canceled, "RUNNING", "no result rule matches")
-	b.operate("saga", "compensate", canceled)
+	b.operate("saga", "resolve", "--compensate", canceled)
 	b.awaitSagaState(canceled, "COMPENSATED")
 
 	b.update(ledgerFile("undo: none\non_rejected: ignore\n"))
@@ -337,7 +337,7 @@ func TestUnmatched_RejectedResendIsRefunded(t *testing.T) {
 		b.fail(aggregate, "charge", invalidRequest)
 		b.run("replay", "bank", id, "--mode", "resend", "--yes", "--reason", "it may be lost")
 		b.awaitSagaState(id, "COMPLETED", "no result rule matches")
-		b.operate("saga", "compensate", id)
+		b.operate("saga", "resolve", "--compensate", id)
 		b.awaitSagaState(id, "COMPENSATING", "succeeded before it was resent")
 		return id
 	}

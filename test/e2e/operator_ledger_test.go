@@ -46,7 +46,7 @@ func TestAgain_RemembersFirstCharge(t *testing.T) {
 
 	id := chargeAndResend("unavailable", ledgerFault{refuses: true, response: respondWith(503, `{}`), next: &declinedCard})
 	b.awaitSagaState(id, "COMPLETED", "rejected")
-	b.operate("saga", "compensate", id)
+	b.operate("saga", "resolve", "--compensate", id)
 	b.requireRefunded("unavailable", id)
 
 	id = chargeAndResend("unmatched", invalidRequest)
@@ -54,7 +54,7 @@ func TestAgain_RemembersFirstCharge(t *testing.T) {
 	out, code := b.run("saga", "resolve", id, "bank", "--skip", "--yes", "--reason", "test")
 	require.NotZero(t, code)
 	require.Contains(t, out, "effect of its own")
-	b.operate("saga", "compensate", id)
+	b.operate("saga", "resolve", "--compensate", id)
 	b.awaitSagaState(id, "COMPENSATING", "no result rule matches")
 	b.operate("saga", "resolve", id, "bank", "--not-happened")
 	b.requireRefunded("unmatched", id)
@@ -64,13 +64,13 @@ func TestAgain_RemembersFirstCharge(t *testing.T) {
 	b.operate("saga", "resolve", id, "bank", "--not-happened")
 	b.awaitSagaState(id, "COMPLETED", "rejected")
 	require.Equal(t, 3, b.posts("declined-twice"))
-	b.operate("saga", "compensate", id)
+	b.operate("saga", "resolve", "--compensate", id)
 	b.requireRefunded("declined-twice", id)
 
 	id = chargeAndResend("skipped", declinedCard)
 	b.awaitSagaState(id, "COMPLETED", "--skip")
 	b.operate("saga", "resolve", id, "bank", "--skip")
-	b.operate("saga", "compensate", id)
+	b.operate("saga", "resolve", "--compensate", id)
 	b.requireRefunded("skipped", id)
 }
 
@@ -81,7 +81,7 @@ func TestAgain_NotSentWithAnotherCredential(t *testing.T) {
 	b.setToken("second-token")
 	b.resend(id)
 	b.awaitSagaState(id, "COMPLETED", "the credential has changed")
-	b.operate("saga", "compensate", id)
+	b.operate("saga", "resolve", "--compensate", id)
 	b.requireRefunded("a", id)
 }
 
@@ -106,7 +106,7 @@ func TestNotHappened_AnsweredRequestGetsNewKey(t *testing.T) {
 	for aggregate, fault := range map[string]ledgerFault{"unmatched": replayedFail, "pending": received} {
 		id := b.charge(aggregate)
 		b.fail(aggregate, "refund", fault)
-		b.operate("saga", "compensate", id)
+		b.operate("saga", "resolve", "--compensate", id)
 		b.until(func() (bool, string) {
 			return b.text(`SELECT count(*)::text FROM ebb.steps WHERE saga_id = $1 AND response_kind <> ''`, id) == "1", b.describeSteps(id)
 		})
@@ -137,10 +137,10 @@ func TestMisconfigured_CorrectedURLIsUsed(t *testing.T) {
 	after := b.charge("after")
 	b.fail("before", "refnud", noSuchRoute)
 	b.fail("after", "refnud", noSuchRoute)
-	b.operate("saga", "compensate", before)
+	b.operate("saga", "resolve", "--compensate", before)
 	b.until(func() (bool, string) { return b.posts("before") > 1, "the undo was not sent" })
 	b.update(ledgerFile(ledgerUndo))
-	b.operate("saga", "compensate", after)
+	b.operate("saga", "resolve", "--compensate", after)
 	b.awaitSagaState(before, "COMPENSATING", "a retry sends the corrected one")
 	b.awaitSagaState(after, "COMPENSATING", "a retry sends the corrected one")
 	b.operate("saga", "retry", "--destination", "bank")

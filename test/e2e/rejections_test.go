@@ -104,16 +104,16 @@ func TestCompensationHold_SavesValidOrders(t *testing.T) {
 		b.awaitSagaState(valid[aggregate], "RUNNING", "held by compensation_hold")
 	}
 	status, _ := b.run("status")
-	require.Contains(t, status, "ebb saga retry --destination pay --cause compensation_hold")
-	require.Contains(t, status, "ebb destination compensate pay")
+	require.Contains(t, status, "ebb saga retry --destination pay --step HELD")
+	require.Contains(t, status, "ebb saga resolve --compensate --destination pay --step HELD")
 
-	b.confirm("saga", "compensate", invalid)
+	b.confirm("saga", "resolve", "--compensate", invalid)
 	b.awaitSagaState(invalid, "COMPENSATED")
 	b.requireHolds("invalid", 0)
 	require.Equal(t, "pay", b.text("SELECT cause FROM ebb.sagas WHERE id = $1::uuid", invalid), "the saga reports the rejection")
 
 	b.set(&b.declines, false)
-	b.confirm("saga", "retry", "--destination", "pay", "--cause", "compensation_hold")
+	b.confirm("saga", "retry", "--destination", "pay", "--step", "HELD")
 	for aggregate, id := range valid {
 		b.awaitSagaState(id, "COMPLETED")
 		b.requireHolds(aggregate, 1)
@@ -131,7 +131,7 @@ func TestRejection_DoesNotPreventRefund(t *testing.T) {
 	id := b.event("refund", "Placed", `{}`)
 	b.awaitSagaState(id, "COMPLETED")
 	b.set(&b.declines, true)
-	b.confirm("saga", "compensate", id)
+	b.confirm("saga", "resolve", "--compensate", id)
 	b.awaitSagaState(id, "COMPENSATING", "undo rejected")
 	b.run("saga", "retry", id, "--yes", "--reason", "too early")
 	b.until(func() (bool, string) { return len(b.api.calls("refund", "pay")) == 3, "the refund was not retried" })
@@ -147,7 +147,7 @@ func TestRejection_DoesNotPreventRefund(t *testing.T) {
 	b.set(&b.rejectsDuplicates, true)
 	b.run("replay", "pay", id, "--mode", "resend", "--yes", "--reason", "it may be lost")
 	b.awaitSagaState(id, "COMPLETED", "pay do parked: rejected")
-	b.confirm("saga", "compensate", id)
+	b.confirm("saga", "resolve", "--compensate", id)
 	b.awaitSagaState(id, "COMPENSATED")
 	b.requireHolds("resend", 0)
 }
@@ -212,7 +212,7 @@ func TestResolve_RejectsPendingStepAndAcceptsLateResults(t *testing.T) {
 	v.ledger[order]--
 	v.deliver(v.decide(v.request(order, 1), false), "conflict")
 	accept(order, "do")
-	v.confirm("saga", "compensate", v.sagaID(order))
+	v.confirm("saga", "resolve", "--compensate", v.sagaID(order))
 	v.awaitSagaState(v.sagaID(order), "COMPENSATED")
 	v.requireLedger(order, "REJECTED", 0, 2)
 

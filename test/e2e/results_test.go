@@ -148,7 +148,7 @@ poll: { url: "/payments/{{ response.id }}", result: [ { succeeded: response.stat
 	for id, state := range map[string]string{settled: "COMPLETED", open: "COMPLETED", declined: "COMPENSATED", unfunded: "COMPENSATED"} {
 		p.awaitSagaState(id, state)
 	}
-	p.operate("saga", "compensate", settled)
+	p.operate("saga", "resolve", "--compensate", settled)
 	p.awaitSagaState(settled, "COMPENSATED")
 	require.Equal(t, "/holds /payments /payments/p1/refunds /releases", p.changes("settled"))
 	require.Equal(t, "/holds /payments /releases", p.changes("declined"))
@@ -188,7 +188,7 @@ func TestUnmatched_MaskedDataIsLookedUpOrStaysParked(t *testing.T) {
 			p.awaitSagaState(id, "RUNNING", "masked or truncated", "--happened")
 		} else {
 			p.awaitSagaState(id, "COMPLETED")
-			p.operate("saga", "compensate", id)
+			p.operate("saga", "resolve", "--compensate", id)
 			p.awaitSagaState(id, "COMPENSATED")
 		}
 		require.Equal(t, want, p.changes("a"))
@@ -233,7 +233,7 @@ func TestPending_CancelWaitsForPaymentAndRefund(t *testing.T) {
 	p.on("a", "POST /payments/p1/refunds", apiResponse{status: 202, header: http.Header{"Location": {"/v1/refunds/r1"}}})
 	id := p.place("a", 200, `{"id":"p1","state":"open"}`)
 	p.awaitRequests("a", "GET /payments/p1", 1)
-	p.operate("saga", "compensate", id)
+	p.operate("saga", "resolve", "--compensate", id)
 	for _, status := range []int{402, 404} {
 		p.on("a", "GET /payments/p1", respondWith(status, `{"state":"failed"}`))
 		p.awaitRequests("a", "GET /payments/p1", 3)
@@ -272,7 +272,7 @@ func TestPending_FailsOrTimesOut(t *testing.T) {
 
 	p.on("slow", "POST /payments/p1/refunds", apiResponse{status: 202, header: http.Header{"Location": {"/v1/refunds/r1"}}})
 	p.on("slow", "GET /refunds/r1", respondWith(200, `{"state":"failed"}`))
-	p.operate("saga", "compensate", slow)
+	p.operate("saga", "resolve", "--compensate", slow)
 	await(slow, "", "undo rejected")
 	require.Equal(t, "/holds /payments /payments/p1/refunds", p.changes("slow"))
 
@@ -313,7 +313,7 @@ func TestUndoLookup_ReadsOriginalResponse(t *testing.T) {
 	p.on("a", "GET /payments/p1", respondWith(200, `{"id":"p1","state":"refunded"}`))
 	id := p.place("a", 200, `{"id":"p1","state":"paid"}`)
 	p.awaitSagaState(id, "COMPLETED")
-	p.operate("saga", "compensate", id)
+	p.operate("saga", "resolve", "--compensate", id)
 	p.awaitSagaState(id, "COMPENSATED")
 	require.Equal(t, []string{"POST /payments", "POST /payments/p1/refunds", "GET /payments/p1"}, p.targets("a", "pay"))
 }
@@ -330,7 +330,7 @@ func TestUndo_CorrectedFileAppliesOnRetry(t *testing.T) {
 			p.on("a", "POST /payments/p1/refund", respondWith(400, `{}`))
 			id := p.place("a", 200, `{"id":"p1","state":"paid"}`)
 			p.awaitSagaState(id, "COMPLETED")
-			p.operate("saga", "compensate", id)
+			p.operate("saga", "resolve", "--compensate", id)
 			p.awaitSagaState(id, "COMPENSATING", "pay undo parked")
 			p.update(paidRule + refundAll)
 			if c.sent != "" {
@@ -379,9 +379,9 @@ undo:
 	p.awaitSagaState(open, "RUNNING", "the API responded to the request with a 2xx")
 	require.Equal(t, "/holds /payments", p.changes("open"))
 
-	p.operate("saga", "compensate", ids[1])
+	p.operate("saga", "resolve", "--compensate", ids[1])
 	p.awaitSagaState(ids[1], "COMPENSATED")
-	p.operate("saga", "compensate", ids[2])
+	p.operate("saga", "resolve", "--compensate", ids[2])
 	p.awaitRequests("lost", "GET /refunds", 3)
 	require.Equal(t, "COMPENSATING", p.sagaState(ids[2]))
 }

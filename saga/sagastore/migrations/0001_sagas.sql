@@ -462,7 +462,7 @@ CREATE INDEX operator_actions_target ON ebb.operator_actions (target);
 CREATE TABLE ebb.operations (
 	id          bigint      GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
 	plan        uuid        UNIQUE, -- a plan starts at most one operation
-	action      text        NOT NULL, -- retry, replay, again, redo, cancel, resolve
+	action      text        NOT NULL, -- retry, replay, resend, redo, cancel, resolve
 	target      text        NOT NULL DEFAULT '', -- as in ebb.plans
 	selection   text        NOT NULL, -- description of the filters, for display
 	who         text        NOT NULL,

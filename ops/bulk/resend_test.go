@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
@@ -66,7 +67,7 @@ func TestAgain_RepeatsOnlyLostCharges(t *testing.T) {
 	}
 	p.mu.Unlock()
 
-	s := Selection{Action: Again, Destination: "billing", From: time.Now().Add(-time.Hour)}
+	s := Selection{Action: Resend, Filter: inspect.Filter{Destination: "billing", Since: time.Now().Add(-time.Hour)}}
 	plan := b.plan(s)
 	require.Equal(t, []PlannedSteps{{Destination: "billing", Effect: InDoubt, Steps: n}}, plan.Steps)
 	require.Equal(t, int64(3), plan.Seconds, "10 per second")
@@ -84,7 +85,7 @@ func TestAgain_RepeatsOnlyLostCharges(t *testing.T) {
 		}
 		require.Equal(t, want, effects[b.key(eventID(i), "billing", saga.Do, 1)], "order %d", i)
 	}
-	undone := b.plan(Selection{Action: Cancel, ID: "1"}).Undone
+	undone := b.plan(Selection{Action: Cancel, Filter: inspect.Filter{ID: "1"}}).Undone
 	require.Equal(t, fmt.Sprintf("refund 9.90 USD (%s)", p.responses[b.key(eventID(1), "billing", saga.Do, 1)]), undone[0].Calls[0])
 }
 
@@ -96,7 +97,7 @@ func TestRedo_RefundsAndChargesOnce(t *testing.T) {
 	b.repeatsResponses()
 	const n = 20
 	p := b.charged(n)
-	s := Selection{Action: Redo, Destination: "billing", From: time.Now().Add(-time.Hour)}
+	s := Selection{Action: Redo, Filter: inspect.Filter{Destination: "billing", Since: time.Now().Add(-time.Hour)}}
 	require.Equal(t, []PlannedSteps{{Destination: "billing", Effect: Skip, Reason: sagastore.ErrVersionUnchanged.Error(), Steps: n}},
 		b.plan(s).Steps)
 	b.applyVersion("2", "billing")
@@ -117,7 +118,7 @@ func TestRedo_RefundsAndChargesOnce(t *testing.T) {
 	}
 	require.Equal(t, want, p.effects())
 
-	cancel, err := b.start(Selection{Action: Cancel, ID: "1"}, 0)
+	cancel, err := b.start(Selection{Action: Cancel, Filter: inspect.Filter{ID: "1"}}, 0)
 	require.NoError(t, err)
 	require.Equal(t, 1, b.await(cancel, finished).Succeeded)
 	want[b.key(eventID(1), "billing", saga.Undo, 2)] = 1
@@ -135,9 +136,13 @@ func TestPreview_ListsCallsBeforeRenameAsSkipped(t *testing.T) {
 	_, err = b.store.Apply(t.Context(), []sagastore.Destination{renamed}, sagastore.Extend)
 	require.NoError(t, err)
 	want := []PlannedSteps{{Destination: "billing", Effect: Skip, Reason: "the call was made before the rename to payments", Steps: 2}}
-	for _, action := range []Action{Again, Redo} {
-		require.Equal(t, want, b.preview(Selection{Action: action, Destination: "payments", From: time.Unix(1, 0)}).Steps)
-		require.ErrorIs(t, b.preview(Selection{Action: action, Destination: "payments", ID: "1"}).Blocked(), ErrBlocked)
+	for _, action := range []Action{Resend, Redo} {
+		require.Equal(t, want, b.preview(Selection{
+			Action: action, Filter: inspect.Filter{Destination: "payments", Since: time.Unix(1, 0)},
+		}).Steps)
+		require.ErrorIs(t, b.preview(Selection{
+			Action: action, Filter: inspect.Filter{Destination: "payments", ID: "1"},
+		}).Blocked(), ErrBlocked)
 	}
 }
 
@@ -163,7 +168,7 @@ func TestRedo_PlanWarnsAboutCallsWithoutUndo(t *testing.T) {
 	b.read("billing", 1, 3)
 	b.awaitCompleted(2)
 	b.applyVersion("2", "billing")
-	plan := b.plan(Selection{Action: Redo, Destination: "billing", From: time.Now().Add(-time.Hour)})
+	plan := b.plan(Selection{Action: Redo, Filter: inspect.Filter{Destination: "billing", Since: time.Now().Add(-time.Hour)}})
 	require.Equal(t, []PlannedSteps{{Destination: "billing", Effect: Repeat, Steps: 2}}, plan.Steps)
 	require.Contains(t, plan.Summary, "2 cannot be undone and will take effect twice")
 }
@@ -185,7 +190,7 @@ func TestAgain_WaitsForChangeStream(t *testing.T) {
 			b.charged(1)
 			_, err := b.pool.Exec(t.Context(), sql)
 			require.NoError(t, err)
-			id, err := b.start(Selection{Action: Again, Destination: "billing", From: time.Now().Add(-time.Hour)}, 0)
+			id, err := b.start(Selection{Action: Resend, Filter: inspect.Filter{Destination: "billing", Since: time.Now().Add(-time.Hour)}}, 0)
 			require.NoError(t, err)
 
 			advanced, err := New(Config{Pool: b.pool, Store: b.store}).runOnce(t.Context())

@@ -1,0 +1,65 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/cmd/internal/services"
+	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+type replayCmd struct {
+	Receiver string `arg:"" name:"destination" help:"Destination to send to."`
+	Mode     string `help:"What to send: missed events, the same calls again (resend), or an undo and a corrected call (redo)." enum:"missed,resend,redo" default:"missed" placeholder:"MODE"`
+	sagaFilter
+	bulkFlags
+	connFlags
+}
+
+func (replayCmd) Help() string {
+	return `The default mode, missed, sends events that the destination subscribes to but never received, such as events from before
+it was added. Events that Ebb has not stored are read from the Kafka topic first. Compensated aggregates are skipped,
+and responses to replayed calls never trigger compensation.
+
+Use --mode resend after a destination loses data. Here --since and --until are the period that it lost: calls that
+succeeded in it are sent with their original idempotency keys, whenever their events occurred. The destination returns
+its original response if it still has a record of the call, and executes the call otherwise. Later events of the same
+aggregates are also resent.
+
+Use --mode redo to correct a faulty request. Each call is undone, then repeated with the latest destination file and a
+new idempotency key. Calls that other calls depend on are skipped.
+
+The filters for a step (--destination, --direction, --step and --cause) are rejected, because the mode selects the step.
+
+Examples:
+
+  ebb replay crm --since 2026-01-01 --dry-run
+  ebb replay crm --since 2026-01-01 --rate 50 --reason "backfill this year's events"
+  ebb replay billing --mode resend --since 09:00 --until 10:00 --reason "billing restored from its 09:00 backup"
+  ebb replay billing 21 --mode redo --wait --reason "charged in the wrong currency"`
+}
+
+var replayActions = map[string]bulk.Action{"missed": bulk.Replay, "resend": bulk.Resend, "redo": bulk.Redo}
+
+func (c *replayCmd) Run(e *env) error {
+	if c.Destination != "" {
+		return cmderr.Usage(errors.New("--destination does not apply to a replay, whose destination is its first argument"))
+	}
+	s := bulk.Selection{Action: replayActions[c.Mode], Filter: c.filter()}
+	s.Destination = c.Receiver
+	return c.startOperation(e, c.connFlags, s, func(ctx context.Context, v *sagastore.Version, from, until time.Time) error {
+		w := c.connFlags
+		if err := w.resolveAddrs(true, true); err != nil {
+			return err
+		}
+		open, err := e.dialer(w).Session(e.ctx, 2)
+		if err != nil {
+			return err
+		}
+		defer open.Close()
+		return services.TopicScanner(open, e.log)(ctx, v, from, until)
+	})
+}

@@ -1,0 +1,307 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/ops/resolve"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+type sagaResolveCmd struct {
+	sagaFilter
+	StepDestination string `arg:"" optional:"" name:"destination" help:"Destination of the step. Omit it to select steps with filters."`
+	StepDirection   string `arg:"" optional:"" name:"direction" help:"Step direction: do or undo." enum:"do,undo" default:"do"`
+
+	Happened    bool   `help:"Confirm that the call took effect. The step is marked as done, and is undone if the saga is compensated." xor:"verdict" required:""`
+	NotHappened bool   `help:"Confirm that the call had no effect and is not still in flight. The step is retried, or abandoned if the saga is being compensated." xor:"verdict" required:""`
+	Rejected    bool   `help:"Confirm that the destination declined a call that is pending or in doubt. The saga is compensated, or an undo is parked for a retry." xor:"verdict" required:""`
+	Manual      string `help:"Mark the step as completed manually outside Ebb, with a reference such as a ticket or transaction ID." xor:"verdict" required:"" placeholder:"WHERE"`
+	Skip        bool   `help:"Skip the step as unnecessary, leaving the destination unchanged." xor:"verdict" required:""`
+
+	AcceptConflict  bool `help:"Replace the recorded result with the delivered one that contradicts it. A late success is undone if the saga was compensated, and a failed undo is sent again." xor:"verdict" required:""`
+	DismissConflict bool `help:"Clear the alert for a delivered result that contradicts the recorded one. The step is unchanged." xor:"verdict" required:""`
+
+	Keep       bool `help:"Keep a saga that was canceled or rejected after its pivot, instead of compensating it." xor:"verdict" required:""`
+	Compensate bool `help:"Compensate a running or completed saga, even past its pivot. For a create event, also compensate the aggregate's later sagas." xor:"verdict" required:""`
+	responseFlags
+	bulkFlags
+	connFlags
+}
+
+func (sagaResolveCmd) Help() string {
+	return `Check the outcome at the destination first, using the step's Idempotency-Key from "ebb saga show". The command
+prints what it would record and send, and asks for confirmation.
+
+Without a destination argument, it resolves every step that matches the filters and is parked or has a conflict. That
+operation runs in the background, in growing batches like "ebb saga retry".
+
+--keep and --compensate apply to a whole saga. A saga that is canceled after its pivot requires one of them. If the
+source has operators_cancel: false, only a saga that a destination rejected, or whose service canceled it after the
+pivot, can be compensated.
+
+--compensate with --destination NAME --step HELD releases the destination's compensation hold. First investigate the
+failures, and pause the destination if it is still failing. Sagas that fail after the preview stay on hold. If the
+destination rejected valid requests, fix it and run "ebb saga retry" with the same filters instead.
+
+For a single saga or a hold, --wait waits until each saga has finished, and exits 1 if one requires operator action.
+
+Examples:
+
+  ebb saga resolve 019347a0-6c5e-7c3a-9d55-0f2f4bd1a001 billing --happened --response charge.json --reason "found in the gateway dashboard"
+  ebb saga resolve 21 billing --not-happened --reason "not in the daily gateway report"
+  ebb saga resolve 21 billing undo --manual "refund 4711" --reason "gateway decommissioned"
+  ebb saga resolve 21 shipping undo --skip --reason "package delivered and paid for"
+  ebb saga resolve 21 billing --rejected --reason "the gateway dashboard shows it as declined"
+  ebb saga resolve 21 billing undo --accept-conflict --reason "the bank returned the refund"
+  ebb saga resolve 21 billing --dismiss-conflict --reason "charged again manually"
+  ebb saga resolve --destination billing --direction do --cause timeout --not-happened --dry-run
+  ebb saga resolve 21 --keep --reason "package already shipped"
+  ebb saga resolve 21 --compensate --reason "the warehouse cannot fulfill it"
+  ebb saga resolve --compensate --destination billing --step HELD --reason "the card issuer shut down"`
+}
+
+func (c *sagaResolveCmd) Run(e *env) error {
+	r := resolve.Request{Action: c.action(), Reference: c.Manual, Status: c.Status, WithoutResponse: c.WithoutResponse}
+	if c.Response != "" {
+		body, err := c.read()
+		if err != nil {
+			return cmderr.Usage(err)
+		}
+		r.Response = string(body)
+	}
+	if err := r.Validate(); err != nil {
+		return err
+	}
+	f := c.filter()
+	switch {
+	case c.StepDestination != "":
+		r.Destination = c.StepDestination
+		r.Direction = c.StepDirection
+		return c.decide(e, r)
+	case c.Compensate && (f.Step == inspect.StepHeld || c.ID == "" && c.Plan != ""):
+		return c.releaseHold(e, bulk.Selection{Action: bulk.Compensate, Filter: f})
+	case c.Keep || c.Compensate:
+		return c.decide(e, r)
+	}
+	return c.startOperation(e, c.connFlags, bulk.Selection{Action: bulk.Resolve, Filter: f, Resolution: r}, nil)
+}
+
+func (c *sagaResolveCmd) action() inspect.Action {
+	switch {
+	case c.Happened:
+		return inspect.Happened
+	case c.NotHappened:
+		return inspect.NotHappened
+	case c.Rejected:
+		return inspect.Rejected
+	case c.AcceptConflict:
+		return inspect.AcceptConflict
+	case c.DismissConflict:
+		return inspect.DismissConflict
+	case c.Keep:
+		return inspect.Keep
+	case c.Compensate:
+		return inspect.Compensate
+	case c.Skip:
+		return inspect.Skip
+	}
+	return inspect.Manual
+}
+
+// checkDecision validates the flags of a decision about one saga.
+func (c *sagaResolveCmd) checkDecision(r resolve.Request) error {
+	single := c.ID != "" && c.filterFlags == filterFlags{} && c.Rate == 0
+	switch {
+	case !single && c.StepDestination != "":
+		return cmderr.Usage(errors.New("filters and --rate cannot be combined with a destination argument"))
+	case !single && c.Keep:
+		return cmderr.Usage(errors.New("--keep requires an ID, and takes no filters or --rate"))
+	case !single:
+		return cmderr.Usage(errors.New("--compensate requires either an ID without filters or --rate, or --destination NAME --step HELD"))
+	}
+	if err := c.check(false); err != nil {
+		return err
+	}
+	return r.Validate()
+}
+
+// decide previews r for the saga that c.ID identifies, and applies it after confirmation.
+func (c *sagaResolveCmd) decide(e *env, r resolve.Request) error {
+	if err := c.checkDecision(r); err != nil {
+		return err
+	}
+	s, err := e.openOperatorSession(c.connFlags)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	cfg := inspectConfig(s.Pool, s.Store)
+	id, err := findSaga(e.ctx, cfg, c.ID, c.hasStep)
+	if err != nil {
+		return err
+	}
+	d := bulk.Decision{Saga: id, Request: r}
+	plan, err := c.approve(e, s.Pool, bulk.Decide, d.Target(), func() (preview, error) {
+		plan, err := d.Preview(e.ctx, cfg)
+		return previewOf(plan), withDecisionHint(err, id)
+	})
+	if err != nil {
+		return err
+	}
+	if plan == "" {
+		return nil
+	}
+	if err := d.Apply(e.ctx, cfg, plan, e.auditInfo(c.Reason)); err != nil {
+		return withDecisionHint(err, id)
+	}
+	result := actionResult{id.String(), r.Destination, r.Direction, string(r.Action)}
+	if err := printOne(e, result, func(w io.Writer, _ actionResult) { printDecision(w, d) }); err != nil {
+		return err
+	}
+	return c.awaitSagas(e, s.Pool, plan)
+}
+
+// hasStep reports whether s contains the step that the arguments name, if any.
+func (c *sagaResolveCmd) hasStep(s sagastore.SagaView) bool {
+	return c.StepDestination == "" || slices.ContainsFunc(s.Steps, func(t sagastore.StepView) bool {
+		return t.Destination == c.StepDestination && t.Direction == c.StepDirection
+	})
+}
+
+func printDecision(w io.Writer, d bulk.Decision) {
+	switch d.Action {
+	case inspect.Keep:
+		fmt.Fprintf(w, "saga %s is kept and will not be compensated\n", d.Saga)
+	case inspect.Compensate:
+		fmt.Fprintf(w, "saga %s is being compensated\n", d.Saga)
+	default:
+		fmt.Fprintf(w, "saga %s: %s %s %s\n", d.Saga, d.Destination, d.Direction, d.Verdict())
+	}
+}
+
+// releaseHold previews the compensation of a destination's held sagas, and starts it after
+// confirmation.
+func (c *sagaResolveCmd) releaseHold(e *env, s bulk.Selection) error {
+	if c.Rate != 0 {
+		return cmderr.Usage(errors.New("--rate does not apply to --compensate"))
+	}
+	if err := c.checkSelection(s); err != nil {
+		return err
+	}
+	session, err := e.openOperatorSession(c.connFlags)
+	if err != nil {
+		return err
+	}
+	defer session.Close()
+	if s.Destination == "" { // --plan replaces it
+		s.Destination, err = bulk.TargetOf(e.ctx, session.Pool, c.Plan)
+		if err != nil {
+			return err
+		}
+	}
+	plan, err := c.approveSelection(e, inspectConfig(session.Pool, session.Store), s, nil)
+	if err != nil {
+		return err
+	}
+	if plan == "" {
+		return nil
+	}
+	result, err := bulk.ReleaseHold(e.ctx, session.Pool, session.Store, s.Destination, plan, e.auditInfo(c.Reason))
+	if err != nil {
+		return err
+	}
+	if err := printOne(e, result, printHoldRelease); err != nil {
+		return err
+	}
+	return c.awaitSagas(e, session.Pool, plan)
+}
+
+func printHoldRelease(w io.Writer, h sagastore.HoldRelease) {
+	fmt.Fprintf(w, "sagas released for compensation: %d\n", h.Released)
+	if h.Held == 0 {
+		fmt.Fprintf(w, "%s is no longer on hold\n", h.Destination)
+		return
+	}
+	fmt.Fprintf(w, "still on hold: %d that were not selected, or failed or changed after the preview; see %s\n",
+		h.Held, suggest.CompensateHeld(h.Destination).DryRun().Code())
+}
+
+// awaitSagas applies --wait to a plan that was executed without an operation.
+func (c *sagaResolveCmd) awaitSagas(e *env, pool *pgxpool.Pool, plan string) error {
+	if !c.Wait {
+		return nil
+	}
+	track, err := bulk.TrackSagas(e.ctx, pool, plan)
+	if err != nil {
+		return err
+	}
+	p, err := e.follow(track)
+	if err != nil {
+		return fmt.Errorf("the decision was applied, but its outcome is unknown: %w", err)
+	}
+	if !e.json {
+		printItems(e.stdout, p)
+	}
+	return p.Err()
+}
+
+// withDecisionHint adds the next step to the error of a decision, if there is one.
+func withDecisionHint(err error, id saga.ID) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, resolve.ErrUnconfirmed):
+		return cmderr.Usage(fmt.Errorf("%w; pass it with --response FILE, or accept a manual undo with --without-response", err))
+	}
+	return fmt.Errorf("%w; see %s", err, suggest.ShowSaga(id.String()).Code())
+}
+
+// actionResult is the output of an operator action.
+type actionResult struct {
+	Saga        string `json:"saga"`
+	Destination string `json:"destination,omitempty"`
+	Direction   string `json:"direction,omitempty"`
+	Action      string `json:"action"`
+}
+
+// responseFlags supplies a destination response that was obtained outside of Ebb.
+type responseFlags struct {
+	Response string `help:"File containing the destination's response body, or - for standard input. Used to build the undo request and later steps." placeholder:"FILE" type:"existingfile"`
+	Status   int    `help:"HTTP status code of the response. Defaults to 200." placeholder:"CODE"`
+
+	WithoutResponse bool `help:"Resolve without a response. If the saga is compensated, the step must be undone manually."`
+}
+
+// maxResponseBytes is the maximum size of a destination response in bytes.
+const maxResponseBytes = 1 << 20
+
+func (f responseFlags) read() ([]byte, error) {
+	in := io.Reader(os.Stdin)
+	if f.Response != "-" {
+		file, err := os.Open(f.Response)
+		if err != nil {
+			return nil, fmt.Errorf("--response: %w", err)
+		}
+		defer file.Close()
+		in = file
+	}
+	body, err := io.ReadAll(io.LimitReader(in, maxResponseBytes+1))
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("--response: %w", err)
+	case len(body) > maxResponseBytes:
+		return nil, fmt.Errorf("--response: exceeds the limit of %d bytes", maxResponseBytes)
+	}
+	return body, nil
+}

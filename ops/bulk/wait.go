@@ -1,0 +1,117 @@
+package bulk
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// A Tracker reads the progress of work that continues in the background.
+type Tracker func(context.Context) (Progress, error)
+
+// Wait reads the progress at each interval and passes it to report, until the work is no longer
+// running or ctx is canceled. It returns the last progress; see Progress.Err for the outcome.
+func (track Tracker) Wait(ctx context.Context, interval time.Duration, report func(Progress)) (Progress, error) {
+	ticker := time.NewTicker(interval)
+	defer ticker.Stop()
+	for {
+		p, err := track(ctx)
+		if err != nil {
+			return p, err
+		}
+		if p.State != Running {
+			return p, nil
+		}
+		report(p)
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			return p, ctx.Err()
+		}
+	}
+}
+
+// Err returns nil if the work has finished and did what its preview showed. Other than for a
+// cancel, an item may be skipped because it no longer needs the action.
+func (p Progress) Err() error {
+	switch {
+	case p.State != Finished:
+		return fmt.Errorf("it is %s, with %d of %d items failed", p.State, p.Failed, p.Items)
+	case p.Failed > 0:
+		return fmt.Errorf("%d of %d items failed", p.Failed, p.Items)
+	case p.Changed > 0:
+		return fmt.Errorf("%d of %d items changed after the preview and were skipped; run the action again to include them", p.Changed, p.Items)
+	case p.Skipped > 0 && Action(p.Action) == Cancel:
+		return fmt.Errorf("%d of %d items were not canceled", p.Skipped, p.Items)
+	}
+	return nil
+}
+
+// TrackOperation tracks an operation. The tracker returns ErrNoOperation if there is none.
+func TrackOperation(pool *pgxpool.Pool, store *sagastore.Store, id int64) Tracker {
+	return func(ctx context.Context) (Progress, error) { return GetProgress(ctx, pool, store, id) }
+}
+
+// sagaItemsSQL reports each saga as an item. A saga waits for the earlier sagas of its aggregate, and
+// during compensation for the later ones, so it fails if one of those requires operator action.
+const sagaItemsSQL = `SELECT s.id::text, s.aggregate_type, s.aggregate_id, '', '',
+	CASE WHEN s.attention = '' AND s.state IN ('COMPLETED', 'COMPENSATED') AND NOT s.reopened THEN 'SUCCEEDED'
+		WHEN blocker.attention IS NOT NULL THEN 'FAILED' ELSE 'RELEASED' END,
+	'', coalesce(blocker.attention, '')
+FROM ebb.sagas s LEFT JOIN LATERAL (
+	SELECT o.attention FROM ebb.sagas o WHERE o.aggregate_type = s.aggregate_type AND o.aggregate_id = s.aggregate_id AND o.attention <> ''
+		AND (o.aggregate_version <= s.aggregate_version OR s.state IN ('FAILING', 'COMPENSATING'))
+	ORDER BY o.id <> s.id LIMIT 1
+) AS blocker ON true
+WHERE s.id = ANY ($1::text[]::uuid[]) ORDER BY s.created_at`
+
+// TrackSagas tracks the sagas of a plan that is executed without an operation, by Decision.Apply or
+// ReleaseHold. A saga succeeds when it finishes, and fails when it requires operator action.
+// TrackSagas may return ErrNoPlan.
+func TrackSagas(ctx context.Context, pool *pgxpool.Pool, plan string) (Tracker, error) {
+	h, encoded, err := load(ctx, pool, plan)
+	if err != nil {
+		return nil, err
+	}
+	var planned []planItem
+	if err := json.Unmarshal(encoded, &planned); err != nil {
+		return nil, fmt.Errorf("decode plan: %w", err)
+	}
+	ids := make([]string, len(planned))
+	for i, item := range planned {
+		ids[i] = item.Saga
+	}
+	return func(ctx context.Context) (Progress, error) {
+		rows, _ := pool.Query(ctx, sagaItemsSQL, ids) // CollectRows returns the error
+		items, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Item])
+		if err != nil {
+			return Progress{}, fmt.Errorf("read sagas: %w", err)
+		}
+		return progressOf(h, items), nil
+	}, nil
+}
+
+func progressOf(h Header, items []Item) Progress {
+	p := Progress{Operation: Operation{Action: string(h.Action), Selection: h.Selection, State: Finished, Items: len(items)}}
+	for _, item := range items {
+		switch item.State {
+		case "SUCCEEDED":
+			p.Succeeded++
+		case "FAILED":
+			p.Failed++
+			if len(p.Examples) < maxExamples {
+				p.Examples = append(p.Examples, item)
+			}
+		default:
+			p.Released++
+			p.State = Running
+		}
+	}
+	return p
+}
