@@ -69,7 +69,7 @@ func (c *Console) actionForms(
 
 // availableActions returns the actions currently allowed for a saga.
 func (c *Console) availableActions(r *http.Request) ([]inspect.AvailableAction, error) {
-	id, err := saga.ParseID(r.PathValue("saga"))
+	id, err := saga.ParseID(r.PathValue("sagaId"))
 	if err != nil {
 		return nil, &inputError{err}
 	}
@@ -79,7 +79,7 @@ func (c *Console) availableActions(r *http.Request) ([]inspect.AvailableAction, 
 // decisionInput is a saga action with the details supplied by the operator.
 type decisionInput struct {
 	resolve.Request
-	Saga string `json:"saga"`
+	Saga string `json:"sagaId"`
 }
 
 func (in decisionInput) decision() (bulk.Decision, error) {

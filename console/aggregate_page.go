@@ -60,7 +60,7 @@ func aggregatePath(source, id string) string {
 }
 
 func keyOf(r *http.Request) sagastore.Key {
-	return sagastore.Key{Type: r.PathValue("type"), ID: r.PathValue("id")}
+	return sagastore.Key{Type: r.PathValue("source"), ID: r.PathValue("aggregateId")}
 }
 
 func (c *Console) aggregatePage(r *http.Request) (v aggregateView, err error) {

@@ -10,8 +10,8 @@ import (
 
 // aggregateOutcomes is the response of the query API for services.
 type aggregateOutcomes struct {
-	Aggregate string              `json:"aggregate"`
-	ID        string              `json:"id"`
+	Aggregate string              `json:"source"`
+	ID        string              `json:"aggregateId"`
 	Outcomes  []*outcomes.Outcome `json:"outcomes"`
 }
 

@@ -18,7 +18,7 @@ import (
 // destinationView describes a destination's backlog, the causes of that backlog, and its call
 // limits.
 type destinationView struct {
-	Name    string          `json:"name"`
+	Name    string          `json:"destination"`
 	Version int             `json:"version"` // destination file version
 	Removed bool            `json:"removed,omitempty"`
 	Source  string          `json:"source"`

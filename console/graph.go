@@ -30,7 +30,7 @@ type graphColumn struct {
 // graphNode is a destination or, if Through is set, an edge from that destination that crosses the
 // column.
 type graphNode struct {
-	inspect.Component
+	inspect.DestinationState
 	After   []string
 	Through bool
 }
@@ -45,7 +45,7 @@ func graphsOf(s inspect.Status, latest map[string]*sagastore.Version) []graph {
 	}
 	for _, d := range s.Destinations {
 		if v := latest[d.Name]; v != nil {
-			bySource[v.Aggregate] = append(bySource[v.Aggregate], graphNode{Component: d, After: v.Rules.After})
+			bySource[v.Aggregate] = append(bySource[v.Aggregate], graphNode{DestinationState: d, After: v.Rules.After})
 		}
 	}
 	var out []graph
@@ -83,7 +83,7 @@ func columnsOf(nodes []graphNode) (columns []graphColumn) {
 		for _, n := range later {
 			for _, name := range n.After {
 				if !among(nodes)(name) && !among(column)(name) {
-					column = append(column, graphNode{Component: inspect.Component{Name: name}, After: []string{name}, Through: true})
+					column = append(column, graphNode{DestinationState: inspect.DestinationState{Name: name}, After: []string{name}, Through: true})
 				}
 			}
 		}

@@ -28,7 +28,7 @@ func TestGraph_FollowsAfter(t *testing.T) {
 		latest := map[string]*sagastore.Version{}
 		for _, d := range destinations {
 			f := strings.Fields(d)
-			status.Destinations = append(status.Destinations, inspect.Component{Name: f[1]})
+			status.Destinations = append(status.Destinations, inspect.DestinationState{Name: f[1]})
 			latest[f[1]] = &sagastore.Version{Destination: sagastore.Destination{Aggregate: f[0], Rules: saga.Rules{After: f[2:]}}}
 		}
 		var graphs []string

@@ -164,7 +164,7 @@ func (c *Console) export(w http.ResponseWriter, r *http.Request) error {
 		return &inputError{fmt.Errorf("more than %d aggregates match; narrow the time range to export them", maxExport)}
 	}
 	rows := [][]string{
-		{"source", "id", "state", "customer", "amount", "currency", "created_at", "attention", "wait_reason", "remaining_effects"},
+		{"source", "aggregateId", "state", "customer", "amount", "currency", "createdAt", "attention", "waits", "remainingEffects"},
 	}
 	for _, s := range list {
 		rows = append(rows, []string{

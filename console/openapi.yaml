@@ -25,13 +25,13 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [checkedAt, problems, pipeline, destinations, orders]
+                required: [checkedAt, problems, pipeline, destinations, sagas]
                 properties:
                   checkedAt: { type: string, format: date-time, description: Database time of the check }
                   pipeline: { type: array, items: { type: object, required: [name, state], properties: { name: { type: string }, state: { type: string }, unhealthy: { type: boolean } } } }
                   problems: { type: array, items: { $ref: "#/components/schemas/Cause" } }
-                  destinations: { type: array, items: { type: object, required: [name], properties: { name: { type: string }, waiting: { type: integer }, parked: { type: integer } } } }
-                  orders:
+                  destinations: { type: array, items: { type: object, required: [destination], properties: { destination: { type: string }, waiting: { type: integer }, parked: { type: integer } } } }
+                  sagas:
                     type: object
                     required: [finished, since, medianSeconds, p99Seconds, open]
                     properties:
@@ -63,15 +63,15 @@ paths:
                   total: { $ref: "#/components/schemas/Bucket" }
                   buckets: { type: array, description: Oldest first, items: { $ref: "#/components/schemas/Bucket" } }
         default: { $ref: "#/components/responses/Problem" }
-  /api/aggregates/{type}/{id}:
+  /api/aggregates/{source}/{aggregateId}:
     get:
       tags: [status]
       summary: Retrieve the outcomes of an aggregate's events
       description: Returns the documents that the outcome webhook sends. See docs/reference/outcomes.md.
       x-role: viewer
       parameters:
-        - { name: type, in: path, required: true, schema: { type: string } }
-        - { name: id, in: path, required: true, description: The percent-encoded aggregate ID, schema: { type: string } }
+        - { name: source, in: path, required: true, schema: { type: string } }
+        - { name: aggregateId, in: path, required: true, description: The percent-encoded aggregate ID, schema: { type: string } }
       responses:
         "200":
           description: One outcome per saga, oldest first
@@ -79,13 +79,13 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [aggregate, id, outcomes]
+                required: [source, aggregateId, outcomes]
                 properties:
-                  aggregate: { type: string }
-                  id: { type: string }
+                  source: { type: string }
+                  aggregateId: { type: string }
                   outcomes: { type: array, items: { $ref: "#/components/schemas/Outcome" } }
         default: { $ref: "#/components/responses/Problem" }
-  /api/aggregates/{type}/{id}/cancel:
+  /api/aggregates/{source}/{aggregateId}/cancel:
     post:
       tags: [status]
       summary: Cancel an aggregate
@@ -94,13 +94,13 @@ paths:
         reason if its source or state does not allow that, or if it has changed since the preview.
       x-role: operator
       parameters:
-        - { name: type, in: path, required: true, schema: { type: string } }
-        - { name: id, in: path, required: true, description: The percent-encoded aggregate ID, schema: { type: string } }
+        - { name: source, in: path, required: true, schema: { type: string } }
+        - { name: aggregateId, in: path, required: true, description: The percent-encoded aggregate ID, schema: { type: string } }
       requestBody: { $ref: "#/components/requestBodies/Plan" }
       responses:
         "200":
           description: The cancel was accepted
-          content: { application/json: { schema: { type: object, required: [aggregate, id], properties: { aggregate: { type: string }, id: { type: string } } } } }
+          content: { application/json: { schema: { type: object, required: [source, aggregateId], properties: { source: { type: string }, aggregateId: { type: string } } } } }
         default: { $ref: "#/components/responses/Problem" }
   /api/why/{id}:
     get:
@@ -120,8 +120,8 @@ paths:
                 properties:
                   why: { type: string }
                   next: { type: string }
-                  aggregate: { type: string, description: The aggregate type }
-                  order: { type: string, description: The aggregate ID; absent for a dead letter or an ambiguous value }
+                  source: { type: string, description: The aggregate type }
+                  aggregateId: { type: string, description: The aggregate ID; absent for a dead letter or an ambiguous value }
                   event: { type: string }
                   incomplete: { type: boolean, description: The search reached its time or result limit }
                   matches:
@@ -130,20 +130,20 @@ paths:
                     maxItems: 50
                     items:
                       type: object
-                      required: [aggregate, order, kind]
+                      required: [source, aggregateId, kind]
                       properties:
-                        aggregate: { type: string }
-                        order: { type: string }
+                        source: { type: string }
+                        aggregateId: { type: string }
                         kind: { enum: [id, customer, searchId, eventId, event, response, request] }
                         destination: { type: string }
                         field: { type: string }
         default: { $ref: "#/components/responses/Problem" }
-  /api/actions/{saga}:
+  /api/actions/{sagaId}:
     get:
       tags: [status]
       summary: List the actions available for a saga and its steps, most useful first
       x-role: viewer
-      parameters: [{ name: saga, in: path, required: true, schema: { type: string, format: uuid } }]
+      parameters: [{ name: sagaId, in: path, required: true, schema: { type: string, format: uuid } }]
       responses:
         "200":
           description: The available actions
@@ -153,10 +153,10 @@ paths:
                 type: [array, "null"]
                 items:
                   type: object
-                  required: [action, saga, title, description, command]
+                  required: [action, sagaId, title, description, command]
                   properties:
                     action: { $ref: "#/components/schemas/ActionType" }
-                    saga: { type: string }
+                    sagaId: { type: string }
                     destination: { type: string }
                     direction: { enum: [do, undo] }
                     title: { type: string }
@@ -219,10 +219,10 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [result, saga]
+                required: [result, sagaId]
                 properties:
                   result: { enum: [applied, duplicate, conflict, not_final] }
-                  saga: { type: string, format: uuid }
+                  sagaId: { type: string, format: uuid }
         "422": { $ref: "#/components/responses/Problem", description: No rule matched or the ID in the payload is unreadable; deliver it again after correcting the file }
         "503": { $ref: "#/components/responses/Problem", description: The response has not been stored yet; retry after Retry-After }
         default: { $ref: "#/components/responses/Problem" }
@@ -499,21 +499,21 @@ components:
     Reason: { type: string, minLength: 1, maxLength: 500 }
     Outcome:
       type: object
-      required: [aggregate, id, event_id, event_type, event_kind, saga_id, state, revision, requires_action, reason, canceled, rejected_by, remaining_effects, results]
+      required: [source, aggregateId, eventId, eventType, eventKind, sagaId, state, revision, requiresAction, reason, canceled, rejectedBy, remainingEffects, results]
       properties:
-        aggregate: { type: string }
-        id: { type: string }
-        event_id: { type: string, description: The service's own event ID }
-        event_type: { type: string }
-        event_kind: { enum: [create, change, cancel] }
-        saga_id: { type: string }
+        source: { type: string }
+        aggregateId: { type: string }
+        eventId: { type: string, description: The service's own event ID }
+        eventType: { type: string }
+        eventKind: { enum: [create, change, cancel] }
+        sagaId: { type: string }
         state: { enum: [RUNNING, FAILING, COMPENSATING, COMPLETED, COMPENSATED, PARTIALLY_COMPENSATED] }
         revision: { type: integer }
-        requires_action: { type: boolean }
+        requiresAction: { type: boolean }
         reason: { type: [string, "null"] }
         canceled: { type: boolean }
-        rejected_by: { type: [string, "null"] }
-        remaining_effects: { type: array, items: { type: string }, description: "Destinations at which an operator skipped an undo, or a call that was in doubt" }
+        rejectedBy: { type: [string, "null"] }
+        remainingEffects: { type: array, items: { type: string }, description: "Destinations at which an operator skipped an undo, or a call that was in doubt" }
         results:
           type: object
           description: The result of each step, by destination
@@ -524,30 +524,30 @@ components:
               state: { type: string }
               status: { type: integer }
               response: { description: The masked response if it is JSON }
-              response_text: { type: string }
-              response_withheld: { type: string }
+              responseText: { type: string }
+              responseWithheld: { type: string }
     Cause:
       type: object
-      required: [kind, orders, what, next]
+      required: [kind, aggregates, what, next]
       properties:
         kind: { type: string }
         destination: { type: string }
         since: { type: string, format: date-time }
-        orders: { type: integer }
+        aggregates: { type: integer }
         amounts: { type: object, description: "Total value by currency", additionalProperties: { type: string } }
         unknownAmounts: { type: integer, description: The number of aggregates that amounts omits }
-        oldestAggregate: { type: string, description: The type of the longest-waiting aggregate }
-        oldest: { type: string, description: Its ID }
+        oldestSource: { type: string, description: The type of the longest-waiting aggregate }
+        oldestAggregateId: { type: string, description: Its ID }
         what: { type: string }
         next: { type: string, description: The suggested command or fix }
     ActionType: { enum: [retry, happened, not happened, rejected, manual, skip, accept conflict, dismiss conflict, keep, compensate, cancel] }
     Decision:
       type: object
-      required: [action, saga]
+      required: [action, sagaId]
       additionalProperties: false
       properties:
         action: { $ref: "#/components/schemas/ActionType" }
-        saga: { type: string }
+        sagaId: { type: string }
         destination: { type: string }
         direction: { enum: [do, undo, ""] }
         reference: { type: string, description: "A reference to the manual work, such as a ticket number" }
@@ -557,11 +557,11 @@ components:
     Action:
       type: object
       description: A Decision with its plan and a reason
-      required: [action, saga, plan, reason]
+      required: [action, sagaId, plan, reason]
       additionalProperties: false
       properties:
         action: { $ref: "#/components/schemas/ActionType" }
-        saga: { type: string }
+        sagaId: { type: string }
         destination: { type: string }
         direction: { enum: [do, undo, ""] }
         reference: { type: string }
@@ -588,8 +588,8 @@ components:
         steps:
           type: [array, "null"]
           items: { type: object, required: [effect, steps], properties: { destination: { type: string }, effect: { type: string }, reason: { type: string }, steps: { type: integer } } }
-        undone: { type: array, items: { type: object, required: [aggregate, order, what] } }
-        totals: { type: array, items: { type: object, required: [orders], properties: { orders: { type: integer }, currency: { type: string }, amount: { type: string } } } }
+        undone: { type: array, items: { type: object, required: [source, aggregateId, what] } }
+        totals: { type: array, items: { type: object, required: [aggregates], properties: { aggregates: { type: integer }, currency: { type: string }, amount: { type: string } } } }
         seconds: { type: integer, description: Minimum duration at the current rate limits }
     Operation:
       type: object
@@ -612,7 +612,7 @@ components:
         skipped: { type: integer }
         waits: { type: string }
         changed: { type: integer, description: The number of skipped items that had changed since the preview }
-        examples: { type: array, items: { type: object, required: [saga, order, destination, direction, state] } }
+        examples: { type: array, items: { type: object, required: [sagaId, source, aggregateId, destination, direction, state] } }
     Latency:
       type: object
       required: [medianSeconds, p99Seconds]
@@ -620,9 +620,9 @@ components:
     Bucket:
       type: object
       description: The current state of the sagas whose events are in a period. Latency ends when a saga first completes or is compensated after a rejection.
-      required: [from, until, finished, open, rejected, attention]
+      required: [since, until, finished, open, rejected, attention]
       properties:
-        from: { type: string, format: date-time }
+        since: { type: string, format: date-time }
         until: { type: string, format: date-time }
         finished: { type: integer, description: Completed or compensated sagas }
         open: { type: integer }
@@ -631,10 +631,10 @@ components:
         latency: { $ref: "#/components/schemas/Latency" }
     Call:
       type: object
-      required: [saga, aggregate, aggregateId, direction, outcome, finishedAt, durationSeconds]
+      required: [sagaId, source, aggregateId, direction, outcome, finishedAt, durationSeconds]
       properties:
-        saga: { type: string }
-        aggregate: { type: string, description: Empty if retention has deleted the saga }
+        sagaId: { type: string }
+        source: { type: string, description: Empty if retention has deleted the saga }
         aggregateId: { type: string }
         direction: { enum: [do, undo] }
         queried: { type: boolean, description: The call was a poll or lookup }
@@ -645,9 +645,9 @@ components:
         error: { type: string, description: "The API's own error from the masked response, or else the transport error" }
     Destination:
       type: object
-      required: [name, version, waiting, parked, paused, onHold]
+      required: [destination, version, waiting, parked, paused, onHold]
       properties:
-        name: { type: string }
+        destination: { type: string }
         version: { type: integer }
         removed: { type: boolean }
         source: { type: string }
@@ -666,7 +666,7 @@ components:
       properties: { base64: { type: string }, utf8: { type: string } }
     DeadLetter:
       type: object
-      required: [id, topic, partition, offset, reason, key, valueBytes, at]
+      required: [id, topic, partition, offset, reason, key, valueBytes, createdAt]
       properties:
         id: { type: integer }
         topic: { type: string }
@@ -677,6 +677,6 @@ components:
         key: { $ref: "#/components/schemas/Bytes" }
         valueBytes: { type: integer, description: -1 for a null value }
         valueWithheld: { type: boolean, description: "The value may contain redacted fields, so value is null and valueBytes is 0" }
-        at: { type: string, format: date-time }
+        createdAt: { type: string, format: date-time }
         headers: { type: [array, "null"] }
         value: { $ref: "#/components/schemas/Bytes" }

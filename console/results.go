@@ -54,7 +54,7 @@ func (in resultInput) parse() (c sagastore.Callback, payload []byte, err error) 
 // deliveryView acknowledges a delivered result.
 type deliveryView struct {
 	Result string `json:"result"` // applied, duplicate, conflict or not_final
-	Saga   string `json:"saga"`
+	Saga   string `json:"sagaId"`
 }
 
 // deliverResult applies a result that a destination reported by webhook.

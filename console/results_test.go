@@ -134,7 +134,7 @@ func TestResults_ConflictIsShownAndDismissed(t *testing.T) {
 	require.Contains(t, b.get("/api/status").text, accept)
 	require.Contains(t, b.get("/aggregates?attention=true").text, "/aggregates/booking/1")
 	outcome := b.get("/api/aggregates/booking/1").text
-	require.Regexp(t, `"state":"COMPLETED".*"requires_action":true.*"response":{"id":"psp-1","event":"paid"}`, outcome)
+	require.Regexp(t, `"state":"COMPLETED".*"requiresAction":true.*"response":{"id":"psp-1","event":"paid"}`, outcome)
 	page := b.get("/aggregates/booking/1").text
 	require.Regexp(t, `(?s)not applied \(conflict\).*account closed`, page)
 
@@ -156,7 +156,7 @@ func TestResults_ConflictIsPreviewedAndAccepted(t *testing.T) {
 	fields := actionFields(t, page, "accept conflict")
 	require.Equal(t, http.StatusBadRequest, b.post("/api/actions", fields).status, "no plan")
 	require.Equal(t, http.StatusSeeOther, b.act(fields).status)
-	require.Regexp(t, `"requires_action":true.*"pay":{"state":"PARKED"`, b.get("/api/aggregates/booking/1").text)
+	require.Regexp(t, `"requiresAction":true.*"pay":{"state":"PARKED"`, b.get("/api/aggregates/booking/1").text)
 	require.Equal(t, http.StatusConflict, b.act(fields).status)
 }
 
@@ -167,7 +167,7 @@ func TestPendingStep_IsMarkedAsRejected(t *testing.T) {
 
 	fields := actionFields(t, b.get("/aggregates/booking/1").text, "rejected")
 	require.Equal(t, http.StatusSeeOther, b.act(fields).status)
-	require.Regexp(t, `"canceled":false,"rejected_by":"pay".*"pay":{"state":"REJECTED"`, b.get("/api/aggregates/booking/1").text)
+	require.Regexp(t, `"canceled":false,"rejectedBy":"pay".*"pay":{"state":"REJECTED"`, b.get("/api/aggregates/booking/1").text)
 	require.Equal(t, http.StatusConflict, b.act(fields).status)
 	b.deliver(payment+`{"id":"psp-1","event":"paid"}`, 200, `"conflict"`)
 }

@@ -140,7 +140,7 @@ func TestConsole_ServesSeveralSources(t *testing.T) {
 	compensate := url.Values{"action": {"compensate"}, "reason": {"guest called"}}
 	sagas, err := b.sagas.SagasOf(t.Context(), sagastore.Key{Type: "order", ID: "1"})
 	require.NoError(t, err)
-	compensate.Set("saga", sagas[0].ID)
+	compensate.Set("sagaId", sagas[0].ID)
 	for _, a := range []response{b.get(order + "/cancel"), b.act(compensate)} {
 		require.Equal(t, 409, a.status)
 		require.Contains(t, a.text, "operators_cancel: false")
@@ -164,7 +164,7 @@ func TestAggregatePage_CompensatesHeldSaga(t *testing.T) {
 	page := b.get(held).text
 	require.Contains(t, page, "Cancel booking…")
 	require.Equal(t, held, b.act(actionFields(t, page, "compensate")).header.Get("Location"))
-	require.Contains(t, b.get("/api"+held).text, `"rejected_by":"to-booking"`)
+	require.Contains(t, b.get("/api"+held).text, `"rejectedBy":"to-booking"`)
 }
 
 func TestList_MasksConfidentialCustomers(t *testing.T) {

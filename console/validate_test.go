@@ -38,12 +38,12 @@ var parameters = map[string]string{
 	"GET /api/deadletters/redrive": letterParameters,
 	"GET /api/deadletters/dismiss": letterParameters,
 
-	"POST /api/actions/preview": "action=manual&saga={saga}&destination=inventory&" +
+	"POST /api/actions/preview": "action=manual&sagaId={sagaId}&destination=inventory&" +
 		"direction=do&reference=w&response={}&status=",
-	"POST /api/actions": "reason=r&plan=&action=manual&saga={saga}&destination=inventory&" +
+	"POST /api/actions": "reason=r&plan=&action=manual&sagaId={sagaId}&destination=inventory&" +
 		"direction=do&reference=w&response={}&status=",
-	"POST /api/aggregates/{type}/{id}/cancel":  "reason=r&plan=",
-	"POST /api/results":                        "destination=inventory&direction=do&key={saga}&id=&payload=p",
+	"POST /api/aggregates/{source}/{aggregateId}/cancel": "reason=r&plan=",
+	"POST /api/results":                        "destination=inventory&direction=do&key={sagaId}&id=&payload=p",
 	"POST /api/operations":                     "reason=r&plan=",
 	"POST /api/operations/{id}/{action}":       "reason=r",
 	"POST /api/deadletters/redrive":            "reason=r&plan=",
@@ -77,8 +77,8 @@ func (p *prober) park() {
 }
 
 func (p *prober) send(method, pattern, kind, body string, reject bool) {
-	fill := strings.NewReplacer("{$}", "", "{id}", "1", "{type}", "booking",
-		"{name}", "inventory", "{action}", "pause", "{saga}", p.saga, "%7Bsaga%7D", p.saga)
+	fill := strings.NewReplacer("{$}", "", "{id}", "1", "{source}", "booking", "{aggregateId}", "1",
+		"{name}", "inventory", "{action}", "pause", "{sagaId}", p.saga, "%7BsagaId%7D", p.saga)
 	by := signin.WithUser(p.Context(), signin.User{Name: "kim", Role: signin.Admin})
 	r := httptest.NewRequestWithContext(by, method, fill.Replace(pattern), strings.NewReader(fill.Replace(body)))
 	r.Header.Set("Content-Type", kind)

@@ -63,7 +63,7 @@ type remainder struct {
 	Topic    string `json:"topic,omitempty"`
 	// Expires is when the topic's last affected record expires. It is nil if that never happens or
 	// if Error explains why it is unknown.
-	Expires *time.Time `json:"expires,omitempty"`
+	Expires *time.Time `json:"expiresAt,omitempty"`
 	Error   string     `json:"error,omitempty"`
 }
 

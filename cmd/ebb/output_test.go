@@ -34,7 +34,7 @@ func TestPrintJSON_EmptyLists(t *testing.T) {
 	require.Nil(t, doc.Items[0].List)
 }
 
-// Lists are JSON Lines, so a jq filter such as .id must not see a placeholder for an empty list.
+// Lists are JSON Lines, so a jq filter such as .sagaId must not see a placeholder for an empty list.
 func TestListCommands_PrintNoJSONIfEmpty(t *testing.T) {
 	t.Parallel()
 	dsn := testkit.DB(t, sagastore.Migrate)

@@ -41,7 +41,7 @@ Examples:
 
   ebb recover --dry-run
   ebb recover --dry-run --source booking
-  ebb recover --dry-run --since 7d --json | jq -r '.missing[].id'
+  ebb recover --dry-run --since 7d --json | jq -r '.missing[].eventId'
   ebb recover --dry-run --every 5m --since 1h --ops 127.0.0.1:8089`
 }
 

@@ -280,7 +280,8 @@ func printManualSteps(w io.Writer, steps []recovery.ManualStep) {
 		if t.IfCanceled {
 			ifCanceled[t.Destination]++
 		} else {
-			fmt.Fprintf(w, "operator    aggregate %s: %s %s requires operator action: %s\n", t.Order, t.Destination, t.Direction, t.Reason)
+			fmt.Fprintf(w, "operator    %s/%s: %s %s requires operator action: %s\n",
+				t.Source, escape(t.AggregateID), t.Destination, t.Direction, t.Reason)
 		}
 	}
 	for _, dest := range slices.Sorted(maps.Keys(ifCanceled)) {

@@ -59,7 +59,7 @@ func (c *recoverCmd) printSource(w io.Writer, s *recovery.SourceResult) {
 			"%d skipped, %d held\n", verb, s.Events, s.New, s.Prior, s.Expired, s.Skipped, len(s.Held))
 	}
 	for _, row := range s.Held { // all of them, because --release and --skip-held apply to all
-		fmt.Fprintf(w, "HELD        %s:%s  %s  %s\n", s.Source, row.ID, row.Aggregate, row.Reason)
+		fmt.Fprintf(w, "HELD        %s:%s  %s/%s  %s\n", s.Source, row.ID, row.Source, escape(row.AggregateID), row.Reason)
 	}
 	printSourceLosses(w, s)
 	for _, note := range s.Notes {
@@ -76,7 +76,8 @@ func (c *recoverCmd) printSource(w io.Writer, s *recovery.SourceResult) {
 
 func printSourceLosses(w io.Writer, s *recovery.SourceResult) {
 	for _, lost := range s.Lost {
-		fmt.Fprintf(w, "LOST        %s  event %s  %s  %s  %s  %s\n", formatTime(lost.Time), lost.ID, lost.Aggregate, lost.Type,
+		fmt.Fprintf(w, "LOST        %s  event %s  %s/%s  %s  %s  %s\n", formatTime(lost.Time), lost.ID, lost.Source, escape(lost.AggregateID),
+			lost.Type,
 			cmp.Or(strings.TrimSpace(lost.Amount+" "+lost.Currency), "amount unknown"), cmp.Or(lost.State, "no saga"))
 	}
 	if s.HighestEventID > 0 {

@@ -39,7 +39,7 @@ Examples:
 
   ebb saga list --attention
   ebb saga list --step PARKED --cause "status 409" --since 2h
-  ebb saga list --state COMPENSATING --json | jq -r .id`
+  ebb saga list --state COMPENSATING --json | jq -r .sagaId`
 }
 
 func (c *sagaListCmd) Run(e *env) error {

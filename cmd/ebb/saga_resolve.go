@@ -269,7 +269,7 @@ func withDecisionHint(err error, id saga.ID) error {
 
 // actionResult is the output of an operator action.
 type actionResult struct {
-	Saga        string `json:"saga"`
+	Saga        string `json:"sagaId"`
 	Destination string `json:"destination,omitempty"`
 	Direction   string `json:"direction,omitempty"`
 	Action      string `json:"action"`

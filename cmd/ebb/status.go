@@ -189,7 +189,7 @@ func printStatus(w io.Writer, s inspect.Status) {
 	fmt.Fprintf(w, "sagas         %s\n", summary)
 }
 
-func destinationState(p inspect.Component) string {
+func destinationState(p inspect.DestinationState) string {
 	if text := p.Summary(); text != "ok" {
 		return p.Name + " (" + text + ")"
 	}

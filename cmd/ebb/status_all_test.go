@@ -29,7 +29,7 @@ func TestDoctor_RunningPipeline(t *testing.T) {
 		byID[f["id"].(string)] = f
 	}
 	require.Equal(t, "error", byID["slot.missing"]["level"])
-	require.Contains(t, byID["slot.missing"]["fix"], "ebb recover")
+	require.Contains(t, byID["slot.missing"]["next"], "ebb recover")
 	require.Equal(t, "ok", byID["destinations.applied"]["level"])
 
 	other := t.TempDir()

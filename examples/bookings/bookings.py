@@ -59,14 +59,14 @@ def record(db, outcome):
     """Applies an outcome. Outcomes can arrive twice or out of order, so the highest revision wins."""
     ended = "canceled" if outcome["canceled"] else "declined"
     status = {"COMPLETED": "confirmed", "COMPENSATED": ended, "PARTIALLY_COMPENSATED": ended}.get(outcome["state"])
-    if outcome["remaining_effects"]:
-        outcome["reason"] = "an effect remains at " + ", ".join(outcome["remaining_effects"])
-    if status and outcome["event_type"] == "booking.placed":
+    if outcome["remainingEffects"]:
+        outcome["reason"] = "an effect remains at " + ", ".join(outcome["remainingEffects"])
+    if status and outcome["eventType"] == "booking.placed":
         payment = outcome["results"].get("payment", {}).get("response") or {}
         db.execute(
             """UPDATE bookings SET revision = %(revision)s, payment_id = coalesce(%(payment)s, payment_id), reason = %(reason)s,
                    status = CASE WHEN status = 'canceling' AND %(status)s = 'confirmed' THEN status ELSE %(status)s END
-               WHERE id = %(id)s AND revision < %(revision)s""",
+               WHERE id = %(aggregateId)s AND revision < %(revision)s""",
             {**outcome, "status": status, "payment": payment.get("transaction", {}).get("id")},
         )
     return 200, {}

@@ -49,9 +49,9 @@ type Operation struct {
 
 // Item is one step of an operation.
 type Item struct {
-	Saga        string `json:"saga"`
-	Aggregate   string `json:"aggregate"` // type
-	Order       string `json:"order"`     // ID
+	Saga        string `json:"sagaId"`
+	Aggregate   string `json:"source"`      // type
+	Order       string `json:"aggregateId"` // ID
 	Destination string `json:"destination"`
 	Direction   string `json:"direction"`
 	State       string `json:"state"`

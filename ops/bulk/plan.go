@@ -49,8 +49,8 @@ type PlannedSteps struct {
 
 // UndoneOrder is an order with steps that would be undone.
 type UndoneOrder struct {
-	Aggregate string `json:"aggregate"` // type
-	Order     string `json:"order"`     // ID
+	Aggregate string `json:"source"`      // type
+	Order     string `json:"aggregateId"` // ID
 	// Calls describes the undo calls in execution order, such as "refund 467.48 USD (TXN-1)".
 	Calls []string `json:"what"`
 }

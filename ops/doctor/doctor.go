@@ -37,7 +37,7 @@ type Finding struct {
 	What  string `json:"what"`
 	Where string `json:"where,omitempty"`
 	// Fix is the command or the setting that fixes it.
-	Fix string `json:"fix,omitempty"`
+	Fix string `json:"next,omitempty"`
 }
 
 // Check detects one kind of problem. If Run returns no findings and no error, Fine is reported. A

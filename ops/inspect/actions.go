@@ -31,7 +31,7 @@ const (
 // AvailableAction is an operator action currently available for a saga or one of its steps.
 type AvailableAction struct {
 	Action Action `json:"action"`
-	Saga   string `json:"saga"`
+	Saga   string `json:"sagaId"`
 	// Destination and Direction identify the step. They are empty for an action on the whole saga.
 	Destination string `json:"destination,omitempty"`
 	Direction   string `json:"direction,omitempty"`

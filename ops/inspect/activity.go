@@ -41,7 +41,7 @@ type Activity struct {
 
 // Bucket describes the current state of the sagas whose events are in [From, Until).
 type Bucket struct {
-	From     time.Time `json:"from"`
+	From     time.Time `json:"since"`
 	Until    time.Time `json:"until"`
 	Finished int64     `json:"finished"` // completed or compensated
 	Open     int64     `json:"open"`

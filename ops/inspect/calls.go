@@ -37,8 +37,8 @@ type Calls struct {
 
 // RecentCall is a finished call to a destination.
 type RecentCall struct {
-	Saga        string    `json:"saga"`
-	Aggregate   string    `json:"aggregate"`
+	Saga        string    `json:"sagaId"`
+	Aggregate   string    `json:"source"`
 	AggregateID string    `json:"aggregateId"`
 	Direction   string    `json:"direction"`
 	Queried     bool      `json:"queried,omitempty"` // a poll or lookup

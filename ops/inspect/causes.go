@@ -50,10 +50,10 @@ type Cause struct {
 	Amounts        map[string]string `json:"amounts,omitempty"`
 	UnknownAmounts int               `json:"unknownAmounts,omitempty"`
 	// OldestAggregate is the aggregate type of Oldest.
-	OldestAggregate string `json:"oldestAggregate,omitempty"`
+	OldestAggregate string `json:"oldestSource,omitempty"`
 	// Oldest is the longest-waiting aggregate, and Reason explains why steps are parked. Both are
 	// filled in for a Status.
-	Oldest string `json:"oldest,omitempty"`
+	Oldest string `json:"oldestAggregateId,omitempty"`
 	Reason string `json:"reason,omitempty"`
 	// What states in one sentence how many aggregates are waiting, why, and since when.
 	What string `json:"what"`

@@ -30,7 +30,7 @@ type DeadLetter struct {
 	Resolution string    `json:"resolution,omitempty"` // redriven or dismissed
 	Key        Bytes     `json:"key"`
 	Size       int       `json:"valueBytes"` // value length, or -1 if null
-	At         time.Time `json:"at"`
+	At         time.Time `json:"createdAt"`
 	// Withheld reports that the value and its size are omitted because it may contain redacted
 	// fields.
 	Withheld bool `json:"valueWithheld,omitempty"`

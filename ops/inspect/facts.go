@@ -19,7 +19,7 @@ type Facts struct {
 
 // Total is the total value of the aggregates in one currency.
 type Total struct {
-	Aggregates int `json:"orders"`
+	Aggregates int `json:"aggregates"`
 	// Currency and Amount are empty for the aggregates whose amount is unknown. Amount has full
 	// precision.
 	Currency string `json:"currency,omitempty"`

@@ -20,8 +20,8 @@ type Explanation struct {
 	Next string `json:"next,omitempty"` // suggested command, if any
 	// Aggregate and AggregateID are the type and ID of the matching aggregate. They are empty for a
 	// dead letter or an ambiguous ID.
-	Aggregate   string `json:"aggregate,omitempty"`
-	AggregateID string `json:"order,omitempty"`
+	Aggregate   string `json:"source,omitempty"`
+	AggregateID string `json:"aggregateId,omitempty"`
 	Event       string `json:"event,omitempty"` // event type, commit time and read time
 	// Matches lists up to 50 aggregates that contain the search value.
 	Matches []Match `json:"matches,omitempty"`

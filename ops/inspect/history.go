@@ -16,7 +16,7 @@ import (
 
 // OperatorAction is an action that an operator performed on an aggregate.
 type OperatorAction struct {
-	At     time.Time `json:"at"`
+	At     time.Time `json:"createdAt"`
 	Who    string    `json:"who"`
 	Action string    `json:"action"`
 	Reason string    `json:"reason"`

@@ -14,10 +14,18 @@ import (
 	"github.com/ebbline/ebb/ops/health"
 )
 
-// Component is a pipeline component or a destination.
+// Component is a part of the pipeline that carries events to the destinations.
 type Component struct {
 	Name string `json:"name"`
-	// State is a short status text, and Wrong reports whether there is a problem.
+	// State is a short status text, and Unhealthy reports whether there is a problem.
+	State     string `json:"state"`
+	Unhealthy bool   `json:"unhealthy,omitempty"`
+}
+
+// DestinationState is the health and backlog of a destination.
+type DestinationState struct {
+	Name string `json:"destination"`
+	// State is a short status text, and Unhealthy reports whether there is a problem.
 	State     string `json:"state"`
 	Unhealthy bool   `json:"unhealthy,omitempty"`
 	// Waiting counts a destination's steps that will proceed automatically, and Parked counts those
@@ -27,7 +35,7 @@ type Component struct {
 }
 
 // Summary returns a destination's state and step counts as a short string.
-func (p Component) Summary() string {
+func (p DestinationState) Summary() string {
 	var words []string
 	if p.State != stateOK || p.Waiting+p.Parked == 0 {
 		words = append(words, p.State)

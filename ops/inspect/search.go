@@ -40,8 +40,8 @@ const (
 
 // Match is an aggregate that contains the search value.
 type Match struct {
-	Aggregate   string    `json:"aggregate"` // type
-	AggregateID string    `json:"order"`     // ID
+	Aggregate   string    `json:"source"`      // type
+	AggregateID string    `json:"aggregateId"` // ID
 	Kind        MatchKind `json:"kind"`
 	Destination string    `json:"destination,omitempty"`
 	Field       string    `json:"field,omitempty"` // a JSONPath, "header NAME", "URL" or "body"

@@ -28,9 +28,9 @@ type Status struct {
 	Problems []Cause `json:"problems"`
 	// Pipeline lists the components that carry events to the destinations: database, slot, kafka,
 	// services, and "source NAME" for each source.
-	Pipeline     []Component `json:"pipeline"`
-	Destinations []Component `json:"destinations"` // sorted by name
-	Sagas        SagaStats   `json:"aggregates"`
+	Pipeline     []Component        `json:"pipeline"`
+	Destinations []DestinationState `json:"destinations"` // sorted by name
+	Sagas        SagaStats          `json:"sagas"`
 }
 
 // SagaStats summarizes all open sagas and up to 2,000 of the latest sagas from the past hour.
@@ -46,8 +46,8 @@ type SagaStats struct {
 	P99    float64 `json:"p99Seconds"`
 	Open   int64   `json:"open"`
 	// OldestAggregate and Oldest are the type and ID of the oldest open aggregate.
-	OldestAggregate string     `json:"oldestAggregate,omitempty"`
-	Oldest          string     `json:"oldest,omitempty"`
+	OldestAggregate string     `json:"oldestSource,omitempty"`
+	Oldest          string     `json:"oldestAggregateId,omitempty"`
 	OldestSince     *time.Time `json:"oldestSince,omitempty"`
 }
 
@@ -261,7 +261,7 @@ func decisions(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause, 
 
 const stateOK = "ok"
 
-func (p *Component) addState(state string) {
+func (p *DestinationState) addState(state string) {
 	if p.State != stateOK {
 		state = p.State + ", " + state
 	}
@@ -269,7 +269,7 @@ func (p *Component) addState(state string) {
 }
 
 // DestinationStates returns [Status.Destinations] without checking the rest of the pipeline.
-func DestinationStates(ctx context.Context, cfg StatusConfig) ([]Component, error) {
+func DestinationStates(ctx context.Context, cfg StatusConfig) ([]DestinationState, error) {
 	causes, err := Causes(ctx, cfg.Pool)
 	if err != nil {
 		return nil, err
@@ -279,14 +279,14 @@ func DestinationStates(ctx context.Context, cfg StatusConfig) ([]Component, erro
 
 // destinationComponents returns the destinations that receive events or still have unfinished
 // steps.
-func destinationComponents(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Component, error) {
+func destinationComponents(ctx context.Context, cfg StatusConfig, causes []Cause) ([]DestinationState, error) {
 	versions, err := cfg.Store.Versions(ctx)
 	if err != nil {
 		return nil, err
 	}
-	parts := map[string]*Component{}
+	parts := map[string]*DestinationState{}
 	for name := range sagastore.Latest(versions) {
-		parts[name] = &Component{Name: name, State: stateOK}
+		parts[name] = &DestinationState{Name: name, State: stateOK}
 	}
 	for _, c := range causes {
 		p := parts[c.Destination]
@@ -317,13 +317,13 @@ func destinationComponents(ctx context.Context, cfg StatusConfig, causes []Cause
 	}); err != nil {
 		return nil, fmt.Errorf("count parked steps: %w", err)
 	}
-	out := []Component{}
+	out := []DestinationState{}
 	for name, v := range sagastore.Latest(versions) {
 		if p := parts[name]; !v.Removed || p.Waiting+p.Parked > 0 {
 			out = append(out, *p)
 		}
 	}
-	slices.SortFunc(out, func(x, y Component) int { return strings.Compare(x.Name, y.Name) })
+	slices.SortFunc(out, func(x, y DestinationState) int { return strings.Compare(x.Name, y.Name) })
 	return out, nil
 }
 

@@ -20,24 +20,24 @@ import (
 
 // Outcome is the state of one event's saga.
 type Outcome struct {
-	Aggregate string `json:"aggregate"`
-	ID        string `json:"id"`
+	Aggregate string `json:"source"`
+	ID        string `json:"aggregateId"`
 	// EventID is the ID with which the service published the event.
-	EventID   string `json:"event_id"`
-	EventType string `json:"event_type"`
-	EventKind string `json:"event_kind"`
-	SagaID    string `json:"saga_id"`
+	EventID   string `json:"eventId"`
+	EventType string `json:"eventType"`
+	EventKind string `json:"eventKind"`
+	SagaID    string `json:"sagaId"`
 	State     string `json:"state"`
 	// Revision orders the outcomes of one saga. It is zero until the first one is published.
 	Revision       int64 `json:"revision"`
-	RequiresAction bool  `json:"requires_action"`
+	RequiresAction bool  `json:"requiresAction"`
 	// Reason is why the saga requires operator action, or else why it is compensated.
 	Reason     *string `json:"reason"`
 	Canceled   bool    `json:"canceled"`
-	RejectedBy *string `json:"rejected_by"`
+	RejectedBy *string `json:"rejectedBy"`
 	// RemainingEffects lists the destinations at which an operator's skip has or may have left an
 	// effect.
-	RemainingEffects []string `json:"remaining_effects"`
+	RemainingEffects []string `json:"remainingEffects"`
 	// Results has an entry for each destination in the saga's plan.
 	Results map[string]Result `json:"results"`
 }
@@ -50,9 +50,9 @@ type Result struct {
 	Status int `json:"status,omitempty"`
 	// Response is the masked response if it is JSON, and ResponseText if it is not.
 	Response     json.RawMessage `json:"response,omitempty"`
-	ResponseText string          `json:"response_text,omitempty"`
+	ResponseText string          `json:"responseText,omitempty"`
 	// ResponseWithheld is the reason the response could not be masked.
-	ResponseWithheld string `json:"response_withheld,omitempty"`
+	ResponseWithheld string `json:"responseWithheld,omitempty"`
 }
 
 // Undone is the Result.State of a step whose effect has been undone.

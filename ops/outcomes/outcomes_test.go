@@ -32,10 +32,10 @@ func TestOf_ReportsResults(t *testing.T) {
 	b.respond("room", saga.Undo, saga.OutcomeSucceeded, 200, "{}")
 	b.destination("room", "booking", "redact: {body: [$.door]}") // also covers stored responses
 
-	require.Equal(t, `{"aggregate":"booking","id":"bk/1","event_id":"evt-bk/1","event_type":"placed","event_kind":"create",`+
-		`"saga_id":"`+id.String()+`","state":"COMPENSATED","revision":1,"requires_action":false,"reason":"pay: status 402",`+
-		`"canceled":false,"rejected_by":"pay","remaining_effects":[],`+
-		`"results":{"pay":{"state":"REJECTED","status":402,"response_text":"card declined"},`+
+	require.Equal(t, `{"source":"booking","aggregateId":"bk/1","eventId":"evt-bk/1","eventType":"placed","eventKind":"create",`+
+		`"sagaId":"`+id.String()+`","state":"COMPENSATED","revision":1,"requiresAction":false,"reason":"pay: status 402",`+
+		`"canceled":false,"rejectedBy":"pay","remainingEffects":[],`+
+		`"results":{"pay":{"state":"REJECTED","status":402,"responseText":"card declined"},`+
 		`"room":{"state":"UNDONE","status":201,"response":{"id":9007199254740993,"price":10.10,"door":"***"}}}}`, b.current("booking", "bk/1"))
 }
 
@@ -67,7 +67,7 @@ func TestWebhook_DeliversBacklogInOrderAfterOutage(t *testing.T) {
 	down.setStatus(http.StatusNoContent)
 	require.Equal(t, []string{"1 RUNNING 1", "1 RUNNING 2", "1 COMPLETED 3", "1 COMPENSATED 4"}, down.await(4))
 	bodies := down.bodies()
-	require.Contains(t, bodies[0], `"requires_action":true`)
+	require.Contains(t, bodies[0], `"requiresAction":true`)
 	require.Contains(t, bodies[0], `"pay":{"state":"PARKED"}`)
 	require.Contains(t, bodies[2], `"pay":{"state":"SUCCEEDED","status":201,"response":{"id":"pay-1"}}`)
 	require.Contains(t, bodies[3], `"canceled":true`)
@@ -87,7 +87,7 @@ func TestWebhook_FailingOutcomeDelaysOnlyItsAggregate(t *testing.T) {
 			t.Parallel()
 			b := setup(t)
 			to := newReceiver(t, 200)
-			to.fail(`"id":"bad".*"revision":1`)
+			to.fail(`"aggregateId":"bad".*"revision":1`)
 			b.source("booking", to)
 			b.destination("pay", "booking", "")
 			bad := b.complete("pay", "bad")

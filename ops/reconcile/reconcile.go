@@ -26,13 +26,13 @@ import (
 
 // Missing is a committed row without a record.
 type Missing struct {
-	// Source is empty for Ebb's own outbox.
-	Source        string    `json:"source,omitempty"`
+	// Source names the stream. It is empty for Ebb's own, and otherwise equals AggregateType.
+	Source        string    `json:"-"`
 	Table         string    `json:"table"`
-	ID            string    `json:"id"`
-	AggregateType string    `json:"aggregateType"`
+	ID            string    `json:"eventId"`
+	AggregateType string    `json:"source"`
 	AggregateID   string    `json:"aggregateId"`
-	Type          string    `json:"type"`
+	Type          string    `json:"eventType"`
 	Version       int64     `json:"version"`
 	CreatedAt     time.Time `json:"createdAt,omitzero"`
 	// Deleted reports whether the row predates the topic's retained records, in which case its
@@ -42,8 +42,8 @@ type Missing struct {
 
 // Report is the result of a comparison.
 type Report struct {
-	From    time.Time `json:"from"`
-	To      time.Time `json:"to"`
+	From    time.Time `json:"since"`
+	To      time.Time `json:"until"`
 	Rows    int       `json:"rows"`
 	Records int       `json:"records"` // records read
 	Copies  int       `json:"copies"`  // duplicate records

@@ -13,8 +13,8 @@ type Loss struct {
 	// systems.
 	Description string `json:"what"`
 	// From and To bound the affected period. Both are the event's time for a single event.
-	From time.Time `json:"from"`
-	To   time.Time `json:"to"`
+	From time.Time `json:"since"`
+	To   time.Time `json:"until"`
 }
 
 // LossError reports losses that the operator has not accepted. Services cannot start until they are

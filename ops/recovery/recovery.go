@@ -73,8 +73,8 @@ type Report struct {
 	Events map[string]int `json:"events"`
 	// From and To bound the period whose commits the database may have lost. Both are zero if none
 	// were lost.
-	From time.Time `json:"from,omitzero"`
-	To   time.Time `json:"to,omitzero"`
+	From time.Time `json:"since,omitzero"`
+	To   time.Time `json:"until,omitzero"`
 	// Losses lists what cannot be restored.
 	Losses []Loss `json:"losses"`
 	// Accepted reports whether the recovery finished despite the losses.

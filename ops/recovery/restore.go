@@ -118,8 +118,9 @@ func (r *Recovery) restoreResults(ctx context.Context, out *Report, id *dbidenti
 
 // ManualStep is a step that requires operator action after the recovery.
 type ManualStep struct {
-	Order       string `json:"order"`
-	Saga        string `json:"saga"`
+	Source      string `json:"source"`
+	AggregateID string `json:"aggregateId"`
+	Saga        string `json:"sagaId"`
 	Destination string `json:"destination"`
 	Direction   string `json:"direction"`
 	// IfCanceled marks an undo that is needed only if the aggregate is canceled later.
@@ -136,7 +137,8 @@ func (r *Report) addRestored(restored sagastore.RestoreResult) {
 	for k, steps := range restored.Manual {
 		for _, t := range steps {
 			r.Changes.Manual = append(r.Changes.Manual, ManualStep{
-				Order: k.ID, Saga: t.Saga.String(), Destination: t.Dest, Direction: t.Dir.String(), IfCanceled: t.IfCanceled, Reason: t.Reason,
+				Source: k.Type, AggregateID: k.ID, Saga: t.Saga.String(),
+				Destination: t.Dest, Direction: t.Dir.String(), IfCanceled: t.IfCanceled, Reason: t.Reason,
 			})
 		}
 	}

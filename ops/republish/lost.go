@@ -18,11 +18,11 @@ import (
 
 // LostEvent is an event that reached Ebb and that the service's table no longer has.
 type LostEvent struct {
-	ID string `json:"id"`
-	// Aggregate has the form type/id.
-	Aggregate string    `json:"aggregate"`
-	Type      string    `json:"type"`
-	Time      time.Time `json:"time"`
+	ID          string    `json:"eventId"`
+	Source      string    `json:"source"`
+	AggregateID string    `json:"aggregateId"`
+	Type        string    `json:"eventType"`
+	Time        time.Time `json:"createdAt"`
 	// Amount is in major units. It and Currency are empty if unknown.
 	Amount   string `json:"amount,omitempty"`
 	Currency string `json:"currency,omitempty"`
@@ -167,7 +167,10 @@ func (s *Source) findLost(ctx context.Context, h *history, rows []row) error {
 		return fmt.Errorf("the table has lost %d events; run %s without --nothing-lost", len(c.lost), suggest.Recover(r.Source).Code())
 	}
 	for _, e := range c.lost {
-		r.Lost = append(r.Lost, LostEvent{e.ID, r.Source + "/" + e.AggregateID, e.Type, e.at, e.amount, e.currency, e.state})
+		r.Lost = append(r.Lost, LostEvent{
+			ID: e.ID, Source: r.Source, AggregateID: e.AggregateID, Type: e.Type, Time: e.at,
+			Amount: e.amount, Currency: e.currency, State: e.state,
+		})
 	}
 	if !c.anchored {
 		r.note("the table has none of the rows that Ebb knows, so the list may include events that the service pruned")

@@ -43,10 +43,10 @@ type Plan struct {
 
 // HeldRow is a row that is not safe to send.
 type HeldRow struct {
-	ID string `json:"id"`
-	// Aggregate has the form type/id.
-	Aggregate string `json:"aggregate"`
-	Reason    string `json:"reason"`
+	ID          string `json:"eventId"`
+	Source      string `json:"source"`
+	AggregateID string `json:"aggregateId"`
+	Reason      string `json:"reason"`
 }
 
 // newPlan decides on a table's rows. If one new row of an aggregate is in doubt, all of them are
@@ -75,7 +75,7 @@ func newPlan(o cdc.Outbox, rows []row, horizon time.Time, d Decisions) (Plan, er
 		case d.SkipHeld:
 			p.Skipped, p.skipped = p.Skipped+1, append(p.skipped, r.Key)
 		default:
-			p.Held = append(p.Held, HeldRow{ID: r.ID, Aggregate: o.Spec.Aggregate + "/" + r.AggregateID, Reason: doubts[r.AggregateID]})
+			p.Held = append(p.Held, HeldRow{ID: r.ID, Source: o.Spec.Aggregate, AggregateID: r.AggregateID, Reason: doubts[r.AggregateID]})
 		}
 	}
 	return p, nil

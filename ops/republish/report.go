@@ -37,8 +37,8 @@ type SourceReport struct {
 type Period struct {
 	Reason string `json:"reason"`
 	// From is zero if the start is unknown.
-	From time.Time `json:"from,omitzero"`
-	To   time.Time `json:"to"`
+	From time.Time `json:"since,omitzero"`
+	To   time.Time `json:"until"`
 }
 
 func (r *SourceReport) note(format string, args ...any) {

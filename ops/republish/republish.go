@@ -50,7 +50,7 @@ type Loss struct {
 	Since time.Time `json:"since"`
 	// ExpiredBefore is set if Since predates the oldest rows that retention has kept in ebb.outbox.
 	// Earlier events of Ebb were published once, and cannot be republished.
-	ExpiredBefore time.Time `json:"expired_before,omitzero"`
+	ExpiredBefore time.Time `json:"expiredBefore,omitzero"`
 	// Events is the number of events republished.
 	Events int `json:"events"`
 

@@ -31,12 +31,12 @@ type Eraser struct {
 
 // Aggregate is an aggregate in an erasure plan.
 type Aggregate struct {
-	Type string `json:"aggregate"`
-	ID   string `json:"id"`
+	Type string `json:"source"`
+	ID   string `json:"aggregateId"`
 	// SkipReason explains why the aggregate cannot be erased yet. It is empty otherwise.
 	SkipReason string `json:"kept,omitempty"`
 	// Last is the time of its last known activity.
-	Last time.Time `json:"last"`
+	Last time.Time `json:"lastActivityAt"`
 
 	events      []uuid.UUID
 	deadLetters []int64

@@ -15,16 +15,16 @@ import (
 
 // SagaView describes a saga for display.
 type SagaView struct {
-	ID          string `json:"id"`
+	ID          string `json:"sagaId"`
 	EventType   string `json:"eventType"`
-	Aggregate   string `json:"aggregate"`
+	Aggregate   string `json:"source"`
 	AggregateID string `json:"aggregateId"`
 	Version     int64  `json:"version"`
 	Kind        string `json:"-"`     // create, change or cancel
 	State       string `json:"state"` // see saga.State.Report
 	Attention   string `json:"attention,omitempty"`
 	Reason      string `json:"reason,omitempty"`
-	Cause       string `json:"cause,omitempty"` // destination whose rejection triggered compensation
+	Cause       string `json:"rejectedBy,omitempty"` // destination whose rejection triggered compensation
 	// RemainingEffects lists the destinations of the steps whose effect remains.
 	RemainingEffects []string `json:"remainingEffects,omitempty"`
 	// Waits explains what an unfinished saga is waiting for, and Next suggests a command. Both are

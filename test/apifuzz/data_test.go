@@ -151,8 +151,8 @@ func (p pipeline) seed(sagas []any) map[string][]any {
 	retry := p.plan("/api/plan?action=retry&id=order/7")
 	p.call("POST", "/api/operations", `{"plan":"`+retry+`","reason":"fixed"}`)
 	return map[string][]any{
-		"#id": {1, 2, 3, 4, 5, 6, 7}, "id": {"pay-1", "4", "6", "order/3"}, "type": {"order"}, "source": {"order"},
-		"saga": {sagas[5], sagas[3]}, "name": {"wallet", "billing"}, "destination": {"wallet", "inventory", "billing"},
+		"#id": {1, 2, 3, 4, 5, 6, 7}, "id": {"pay-1", "4", "6", "order/3"}, "aggregateId": {"4", "6"}, "source": {"order"},
+		"sagaId": {sagas[5], sagas[3]}, "name": {"wallet", "billing"}, "destination": {"wallet", "inventory", "billing"},
 		"plan": {
 			p.plan("/api/destinations/wallet/compensate"), retry, p.plan("/api/deadletters/dismiss?id=2"),
 			p.plan("/api/deadletters/redrive?id=1"),
@@ -177,14 +177,14 @@ func (p pipeline) addRequests(paths object, sagas []any) {
 	body := func(path, method string) object {
 		return at(path, method, "requestBody", "content", "application/json")
 	}
-	body("/api/actions/preview", "post")["example"] = object{"action": "retry", "saga": sagas[9]}
-	retry := p.planIn(p.call("POST", "/api/actions/preview", fmt.Sprintf(`{"action":"retry","saga":%q}`, sagas[10])))
-	body("/api/actions", "post")["example"] = object{"action": "retry", "saga": sagas[10], "plan": retry, "reason": "fixed"}
+	body("/api/actions/preview", "post")["example"] = object{"action": "retry", "sagaId": sagas[9]}
+	retry := p.planIn(p.call("POST", "/api/actions/preview", fmt.Sprintf(`{"action":"retry","sagaId":%q}`, sagas[10])))
+	body("/api/actions", "post")["example"] = object{"action": "retry", "sagaId": sagas[10], "plan": retry, "reason": "fixed"}
 
-	cancel := at("/api/aggregates/{type}/{id}/cancel", "post")
+	cancel := at("/api/aggregates/{source}/{aggregateId}/cancel", "post")
 	cancel["parameters"] = []any{
-		object{"name": "type", "in": "path", "required": true, "example": "order", "schema": object{"type": "string"}},
-		object{"name": "id", "in": "path", "required": true, "example": "12", "schema": object{"type": "string"}},
+		object{"name": "source", "in": "path", "required": true, "example": "order", "schema": object{"type": "string"}},
+		object{"name": "aggregateId", "in": "path", "required": true, "example": "12", "schema": object{"type": "string"}},
 	}
 	// The body is shared with other operations, so the example needs a copy of it.
 	cancel["requestBody"] = object{"required": true, "content": object{"application/json": object{

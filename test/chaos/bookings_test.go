@@ -37,8 +37,8 @@ type bookings struct {
 }
 
 type bookingOutcome struct {
-	ID, State string
-	Revision  int64
+	AggregateID, State string
+	Revision           int64
 }
 
 func startBookings(t *testing.T) *bookings {
@@ -128,8 +128,8 @@ func (b *bookings) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			w.WriteHeader(http.StatusServiceUnavailable)
 			return
 		}
-		if o.Revision > b.outcomes[o.ID].Revision {
-			b.outcomes[o.ID] = o
+		if o.Revision > b.outcomes[o.AggregateID].Revision {
+			b.outcomes[o.AggregateID] = o
 		}
 	case r.URL.Path == "/pay" && declined(booking):
 		response(w, http.StatusPaymentRequired, "application/json", "{}")

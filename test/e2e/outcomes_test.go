@@ -49,7 +49,7 @@ func TestOutcomeWebhook_SurvivesKillOutageAndRejection(t *testing.T) {
 	require.NoError(t, producer.ProduceSync(t.Context(), record).FirstErr())
 	s.awaitKilled("outcomes.after-send")
 	first := service.calls("", "")[0]
-	require.Contains(t, first.Body, `"id":"eu/bk:1","event_id":"4711"`)
+	require.Contains(t, first.Body, `"aggregateId":"eu/bk:1","eventId":"4711"`)
 	require.Contains(t, first.Body, `"pay":{"state":"SUCCEEDED","status":201,"response":{"id":"pay_7"}}`)
 
 	status.Store(http.StatusServiceUnavailable)
@@ -79,6 +79,6 @@ func TestOutcomeWebhook_SurvivesKillOutageAndRejection(t *testing.T) {
 	defer response.Body.Close()
 	body, err := io.ReadAll(response.Body)
 	require.NoError(t, err)
-	require.JSONEq(t, `{"aggregate":"booking","id":"eu/bk:1","outcomes":[`+first.Body+`]}`, string(body))
+	require.JSONEq(t, `{"source":"booking","aggregateId":"eu/bk:1","outcomes":[`+first.Body+`]}`, string(body))
 	require.Len(t, psp.calls(id, "pay"), 1)
 }

@@ -110,11 +110,11 @@ func (s *sourceSuite) ledger(id string) string {
 }
 
 type outcome struct {
-	Aggregate, ID, State string
-	Canceled             bool
-	RequiresAction       bool   `json:"requires_action"`
-	RejectedBy           string `json:"rejected_by"`
-	Results              map[string]struct{ Response struct{ ID string } }
+	Source, AggregateID, State string
+	Canceled                   bool
+	RequiresAction             bool
+	RejectedBy                 string
+	Results                    map[string]struct{ Response struct{ ID string } }
 }
 
 // awaitOutcome waits until the service is told that an aggregate's saga has the state. It then
@@ -124,10 +124,10 @@ func (s *sourceSuite) awaitOutcome(id, state, ledger string) (got outcome) {
 	s.until(func() (bool, string) {
 		return slices.ContainsFunc(s.api.calls("", ""), func(r apiRequest) bool {
 			got = outcome{}
-			return r.Target == "/outcomes" && json.Unmarshal([]byte(r.Body), &got) == nil && got.ID == id && got.State == state
+			return r.Target == "/outcomes" && json.Unmarshal([]byte(r.Body), &got) == nil && got.AggregateID == id && got.State == state
 		}), fmt.Sprintf("no outcome %s for %s; its ledger is %q", state, s.ref(id), s.ledger(id))
 	})
-	require.Equal(s.t, s.aggregate, got.Aggregate)
+	require.Equal(s.t, s.aggregate, got.Source)
 	require.Equal(s.t, ledger, s.ledger(id))
 	return got
 }
