@@ -34,7 +34,7 @@ func (c *Compensator) readerConfig(group string, topics ...string) groupconsumer
 // newSignalReader returns the reader of the compensation topic.
 func (c *Compensator) newSignalReader() (*groupconsumer.Consumer, error) {
 	s := &signals{cfg: c.cfg}
-	cfg := c.readerConfig(c.cfg.Group, c.cfg.Store.Namespace().Topic(schemas.AggregateCompensation))
+	cfg := c.readerConfig(c.cfg.Group, c.cfg.Namespace.Topic(schemas.AggregateCompensation))
 	cfg.Skip = isTombstone
 	cfg.Handle = s.handleRecords
 	return groupconsumer.New(cfg)
@@ -107,7 +107,7 @@ func (c *Compensator) readCancels(ctx context.Context, r *cancelReader, source *
 	if err != nil {
 		return err
 	}
-	ns := c.cfg.Store.Namespace()
+	ns := c.cfg.Namespace
 	mapping := inbox.NewMapping(ns, source.Spec, c.cfg.Decoder)
 	cfg := c.readerConfig(ns.CancelGroup(source.Aggregate), source.Topic(ns))
 	if first := set.FirstWithCancels(ns, source); first != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"html"
-	"log/slog"
 	"net/http/httptest"
 	"net/url"
 	"regexp"
@@ -76,7 +75,7 @@ func TestAudit_ShowsOneRowPerOperation(t *testing.T) {
 	// items.
 	require.Equal(t, 303, b.post("/api/aggregates/booking/retrying/cancel", b.cancelForm("/aggregates/booking/retrying", "fixed")).status)
 
-	runner := bulk.New(bulk.Config{Pool: b.pool, Store: b.sagas, Logger: slog.New(slog.DiscardHandler), PollInterval: 10 * time.Millisecond})
+	runner := bulk.New(bulk.Config{Env: testkit.Env(b.pool), Store: b.sagas, PollInterval: 10 * time.Millisecond})
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	running.Go(func() { _ = runner.Run(ctx) })

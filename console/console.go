@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"html/template"
-	"log/slog"
 	"net/http"
 
 	"github.com/ebbline/ebb/ops/bulk"
@@ -20,8 +19,6 @@ type Config struct {
 	Backfill bulk.Backfill
 	// Decoder reads the dead letters that are redriven.
 	Decoder inbox.Decoder
-	// Logger logs server-side errors. If nil, nothing is logged.
-	Logger *slog.Logger
 }
 
 // Console is the HTTP handler of the console. Create it with New.
@@ -35,9 +32,6 @@ type Console struct {
 func New(cfg Config) (*Console, error) {
 	if cfg.Pool == nil || cfg.Store == nil || cfg.Backfill == nil {
 		return nil, errors.New("console: Config requires Pool, Store and Backfill")
-	}
-	if cfg.Logger == nil {
-		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
 	templates, err := loadTemplates()
 	if err != nil {

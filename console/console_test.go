@@ -42,7 +42,7 @@ func withoutSources(t *testing.T, keys keyring.Keyring) fixture {
 	pool := testkit.Pool(t, testkit.DB(t, sagastore.Migrate))
 	sagas, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: orders.Encoder{}, Keyring: keys})
 	require.NoError(t, err)
-	return fixture{t, pool, sagas, newConsole(t, console.Config{StatusConfig: inspect.StatusConfig{Pool: pool, Store: sagas, Slot: "none"}})}
+	return fixture{t, pool, sagas, newConsole(t, console.Config{StatusConfig: inspect.StatusConfig{Env: testkit.Env(pool), Store: sagas}})}
 }
 
 // bookingTopic is the topic of the source booking.

@@ -98,7 +98,7 @@ type redriveView struct {
 }
 
 func (c *Console) redriver() bulk.Redriver {
-	return bulk.Redriver{Pool: c.Pool, Store: c.Store, Decoder: c.Decoder}
+	return bulk.Redriver{Env: c.Env, Store: c.Store, Decoder: c.Decoder}
 }
 
 func (c *Console) planRedrive(r *http.Request) (v redriveView, err error) {

@@ -106,7 +106,7 @@ func BenchmarkManySagas(b *testing.B) {
 	require.NoError(b, err)
 	_, err = sagas.RegisterSource(b.Context(), spec)
 	require.NoError(b, err)
-	status := inspect.StatusConfig{Pool: pool, Store: sagas, Slot: "none"}
+	status := inspect.StatusConfig{Env: testkit.Env(pool), Store: sagas}
 	handler := newConsole(b, console.Config{StatusConfig: status})
 	viewer := signin.WithUser(b.Context(), signin.User{Role: signin.Viewer})
 	for name, path := range map[string]string{

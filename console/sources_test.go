@@ -19,6 +19,7 @@ import (
 	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 const guestFacts = "created_by: placed\namount: $.price\ncurrency: {const: CHF}\ncustomer: $.guest\nsearch: $.code\n"
@@ -193,7 +194,7 @@ func TestCancel_ErasedStepIsUndoneManually(t *testing.T) {
 	page := b.consume("booking/1", 1, `{"guest":"ann"}`, saga.OutcomeSucceeded)
 	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.steps SET undo_mode = 'pinned'")
 	require.NoError(t, err)
-	eraser := retention.Eraser{Pool: b.pool}
+	eraser := retention.Eraser{Env: testkit.Env(b.pool)}
 	plan, err := eraser.Plan(t.Context(), retention.Selection{Customer: "ann"})
 	require.NoError(t, err)
 	require.NoError(t, eraser.Erase(t.Context(), plan, sagastore.Action{Who: "ops", Reason: "request 114"}))

@@ -45,7 +45,7 @@ func (f bulkFlags) startOperation(e *env, conn connFlags, s bulk.Selection, scan
 		return err
 	}
 	defer r.Close()
-	plan, err := f.approveSelection(e, inspectConfig(r.Pool, r.Store), s, scan)
+	plan, err := f.approveSelection(e, inspectConfig(r.Env, r.Store), s, scan)
 	if err != nil {
 		return err
 	}

@@ -33,6 +33,6 @@ func (c *compensatorCmd) Run(e *env) error {
 				Worker: host.ProcessName(), Grace: c.Grace, Metrics: worker.NewMetrics(ops.Registry),
 				MemoryBudget: c.MemoryBudget.bytes(),
 			})
-			return services.AddCompensator(g, ops, s, p, config.OSLookup(), e.log)
+			return services.AddCompensator(g, ops, s, p, config.OSLookup())
 		})
 }

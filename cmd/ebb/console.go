@@ -47,7 +47,7 @@ func (c *consoleCmd) Run(e *env) error {
 				}
 			}
 			if err := services.AddConsole(mux, s, orders,
-				services.ConsoleConfig{Slot: c.slot(c.connFlags), Simulator: c.Simulator}, e.log); err != nil {
+				services.ConsoleConfig{Simulator: c.Simulator}, e.log); err != nil {
 				return err
 			}
 			return c.listen(e, g, "http", c.HTTP, services.PublicHandler(s, gate, ops, mux))

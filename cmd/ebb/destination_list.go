@@ -41,7 +41,7 @@ func (c *destinationListCmd) Run(e *env) error {
 		return err
 	}
 	defer r.Close()
-	states, err := inspect.DestinationStates(e.ctx, inspectConfig(r.Pool, r.Store))
+	states, err := inspect.DestinationStates(e.ctx, inspectConfig(r.Env, r.Store))
 	if err != nil {
 		return err
 	}

@@ -61,7 +61,7 @@ func (c *deadLetterArgs) run(e *env, action bulk.Action) error {
 		return err
 	}
 	defer s.Close()
-	r := bulk.Redriver{Pool: s.Pool, Store: s.Store, Decoder: s.Codec}
+	r := bulk.Redriver{Env: s.Env, Store: s.Store, Decoder: s.Codec}
 	target, err := r.Target(e.ctx, action)
 	if err != nil {
 		return err

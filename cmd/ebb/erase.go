@@ -15,6 +15,7 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/internal/keyring"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/ops/bulk"
@@ -84,12 +85,12 @@ func (c *eraseCmd) Run(e *env) error {
 	if err != nil {
 		return cmderr.Usage(err)
 	}
-	pool, err := e.dialer(c.connFlags).Pool(e.ctx, 2)
+	env, err := e.dialer(c.connFlags).ConnectAll(e.ctx, 2)
 	if err != nil {
 		return err
 	}
-	defer pool.Close()
-	eraser := retention.Eraser{Pool: pool, Namespace: c.Namespace, Keyring: keys}
+	defer env.Pool.Close()
+	eraser := retention.Eraser{Env: env, Keyring: keys}
 	out := eraseResult{dryRun: true}
 	out.Plan, err = eraser.Plan(e.ctx, retention.Selection{Customer: c.Customer, Aggregate: c.ID, Source: c.Source})
 	if errors.Is(err, sagastore.ErrNoSource) {
@@ -98,7 +99,7 @@ func (c *eraseCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	if out.Remains, err = c.remains(e, out.Plan); err != nil {
+	if out.Remains, err = remains(e.ctx, env, out.Plan); err != nil {
 		return e.dialer(c.connFlags).KafkaError(err)
 	}
 	if err := out.Check(); err != nil {
@@ -153,27 +154,23 @@ func (r eraseResult) incomplete() error {
 }
 
 // remains lists the tables and topics that keep copies of the plan's data.
-func (c *eraseCmd) remains(e *env, plan *retention.Plan) ([]remainder, error) {
-	env, err := e.dialer(c.connFlags).CheckedEnv(e.ctx)
-	if err != nil {
-		return nil, err
-	}
+func remains(ctx context.Context, env process.Env, plan *retention.Plan) ([]remainder, error) {
 	client, err := env.Kafka.NewClient()
 	if err != nil {
 		return nil, err
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(e.ctx, dial.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, dial.Timeout)
 	defer cancel()
 	out, names := []remainder{}, []string{}
 	for _, v := range plan.Sources() {
 		if v.HasStream() && !v.Outbox.RowsDeleted() {
 			out = append(out, remainder{Table: v.Outbox.Table, Database: v.Outbox.Database})
 		}
-		names = append(names, v.Topic(c.Namespace))
+		names = append(names, v.Topic(env.Namespace))
 	}
 	if len(names) > 0 {
-		names = append(names, schemas.OwnTopics(c.Namespace)...)
+		names = append(names, schemas.OwnTopics(env.Namespace)...)
 	}
 	for _, name := range names {
 		r := remainder{Topic: name}

@@ -18,7 +18,6 @@ import (
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/recovery"
 	"github.com/ebbline/ebb/ops/republish"
-	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/service"
 	"github.com/ebbline/ebb/sources"
 )
@@ -183,9 +182,9 @@ func (c *recoverCmd) config(e *env, s *service.Session) (cfg recovery.Config, er
 		return cfg, err
 	}
 	cfg = recovery.Config{
-		Pool: s.Pool, Store: s.Store, Codec: s.Codec, Identity: dbidentity.Config{Env: s.Env},
+		Env: s.Env, Store: s.Store, Codec: s.Codec,
 		DryRun: c.DryRun, InFlight: c.InFlight, NothingLost: c.NothingLost, AcceptLoss: c.AcceptLoss, Takeover: c.Takeover,
-		Who: e.operator, Reason: c.Reason, Logger: e.log,
+		Who: e.operator, Reason: c.Reason,
 		Stream: republish.Config{
 			Env: s.Env, Store: s.Store, Decoder: s.Codec, Sources: set, Since: c.Since,
 			Topics:    setup.OwnTopics(c.Namespace, set, c.partitions(), 0),

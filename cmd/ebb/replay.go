@@ -60,6 +60,6 @@ func (c *replayCmd) Run(e *env) error {
 			return err
 		}
 		defer open.Close()
-		return services.TopicScanner(open, e.log)(ctx, v, from, until)
+		return services.TopicScanner(open)(ctx, v, from, until)
 	})
 }

@@ -58,7 +58,7 @@ func (c *sagaListCmd) Run(e *env) error {
 		return err
 	}
 	defer r.Close()
-	sagas, err := inspect.ListSagas(e.ctx, inspectConfig(r.Pool, r.Store), c.filter(), after, c.Limit)
+	sagas, err := inspect.ListSagas(e.ctx, inspectConfig(r.Env, r.Store), c.filter(), after, c.Limit)
 	if err != nil {
 		return err
 	}
@@ -107,7 +107,7 @@ func (c *sagaShowCmd) Run(e *env) error {
 		return err
 	}
 	defer r.Close()
-	sagas, err := inspect.Sagas(e.ctx, inspectConfig(r.Pool, r.Store), c.ID)
+	sagas, err := inspect.Sagas(e.ctx, inspectConfig(r.Env, r.Store), c.ID)
 	if err != nil {
 		return err
 	}

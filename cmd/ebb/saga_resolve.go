@@ -146,7 +146,7 @@ func (c *sagaResolveCmd) decide(e *env, r resolve.Request) error {
 		return err
 	}
 	defer s.Close()
-	cfg := inspectConfig(s.Pool, s.Store)
+	cfg := inspectConfig(s.Env, s.Store)
 	id, err := findSaga(e.ctx, cfg, c.ID, c.hasStep)
 	if err != nil {
 		return err
@@ -210,7 +210,7 @@ func (c *sagaResolveCmd) releaseHold(e *env, s bulk.Selection) error {
 			return err
 		}
 	}
-	plan, err := c.approveSelection(e, inspectConfig(session.Pool, session.Store), s, nil)
+	plan, err := c.approveSelection(e, inspectConfig(session.Env, session.Store), s, nil)
 	if err != nil {
 		return err
 	}

@@ -10,12 +10,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgxpool"
-
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/internal/heartbeat"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -29,8 +28,8 @@ type statusFlags struct {
 
 // inspectConfig returns the configuration for a command's queries. Whoever runs a command has access
 // to the database, and so counts as an admin.
-func inspectConfig(pool *pgxpool.Pool, store *sagastore.Store) inspect.StatusConfig {
-	return inspect.StatusConfig{Pool: pool, Store: store, Admin: true}
+func inspectConfig(env process.Env, store *sagastore.Store) inspect.StatusConfig {
+	return inspect.StatusConfig{Env: env, Store: store, Admin: true}
 }
 
 // open opens the saga store and returns the configuration for reading the pipeline's status.
@@ -42,15 +41,14 @@ func (c *statusFlags) open(e *env) (*dial.Reader, inspect.StatusConfig, error) {
 	if err != nil {
 		return nil, inspect.StatusConfig{}, err
 	}
-	cfg := inspectConfig(r.Pool, r.Store)
-	cfg.Slot = r.Slot
+	cfg := inspectConfig(r.Env, r.Store)
 	if len(c.Brokers) > 0 {
 		r.KafkaClient, err = r.Kafka.NewMetadataClient()
 		if err != nil {
 			r.Close()
 			return nil, cfg, err
 		}
-		cfg.Kafka = r.KafkaClient
+		cfg.KafkaClient = r.KafkaClient
 		cfg.Identity = services.IdentityCheck(r.Env)
 	}
 	return r, cfg, nil

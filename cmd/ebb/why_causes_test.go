@@ -397,7 +397,7 @@ func (c *whyFixture) id(order string) (id saga.ID) {
 func (c *whyFixture) operation(name string) {
 	c.Helper()
 	c.claim(name, saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "the event has no address"})
-	plan, err := bulk.Preview(c.Context(), inspectConfig(c.pool, c.store), bulk.Selection{
+	plan, err := bulk.Preview(c.Context(), inspectConfig(testkit.Env(c.pool), c.store), bulk.Selection{
 		Action: bulk.Retry, Filter: inspect.Filter{Destination: name},
 	}, 0, nil)
 	require.NoError(c, err)
@@ -449,7 +449,7 @@ func TestWhy_OrderWithoutSaga(t *testing.T) {
 	c.requireWhy("invoice-7", "^its record in t is dead letter 2: no header id", "ebb dlq retry 2 --reason TEXT")
 
 	c.requireWhy("kim-2", "^latest order for customer kim-2: order 2 .created", "run `ebb recover` to create the slot")
-	eraser := retention.Eraser{Pool: c.pool}
+	eraser := retention.Eraser{Env: testkit.Env(c.pool)}
 	plan, err := eraser.Plan(t.Context(), retention.Selection{Customer: "kim-3"})
 	require.NoError(t, err)
 	require.NoError(t, eraser.Erase(t.Context(), plan, sagastore.Action{Who: "kim", Reason: "asked for it"}))

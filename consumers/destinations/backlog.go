@@ -106,7 +106,7 @@ func (b Backlog) collectUnread(ctx context.Context, all history, gauge func(desc
 		return
 	}
 	defer client.Close()
-	admin, ns := kadm.NewClient(client), b.Store.Namespace()
+	admin, ns := kadm.NewClient(client), b.Namespace
 	ends, err := admin.ListOffsetsAfterMilli(ctx, time.Now().Add(-10*time.Second).UnixMilli(), all.topics(ns, set)...)
 	if err != nil {
 		return

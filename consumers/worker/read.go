@@ -98,7 +98,7 @@ func (c *Consumer) handleRecords(ctx context.Context, source *sources.Version, i
 func (c *Consumer) storeRecords(
 	ctx context.Context, source *sources.Version, ids map[string][16]byte, records []*kgo.Record, needsBody func(*sagastore.Event) bool,
 ) error {
-	mapping := inbox.NewMapping(c.calls.cfg.Store.Namespace(), source.Spec, c.cfg.Decoder)
+	mapping := inbox.NewMapping(c.calls.cfg.Namespace, source.Spec, c.cfg.Decoder)
 	mapping.NeedsBody = needsBody
 	list, err := mapping.Records(ctx, records)
 	if err != nil {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
-	"log/slog"
 	"os"
 	"strconv"
 	"sync"
@@ -72,7 +71,7 @@ func setup(t testing.TB) *bundle {
 }
 
 func (b *bundle) config() inspect.StatusConfig {
-	return inspect.StatusConfig{Pool: b.pool, Store: b.store}
+	return inspect.StatusConfig{Env: testkit.Env(b.pool), Store: b.store}
 }
 
 // apply registers destinations that subscribe to b.events.
@@ -221,7 +220,7 @@ func (b *bundle) run() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	runner := New(Config{
-		Pool: b.pool, Store: b.store, Logger: slog.New(slog.DiscardHandler), PollInterval: 5 * time.Millisecond,
+		Env: testkit.Env(b.pool), Store: b.store, PollInterval: 5 * time.Millisecond,
 	})
 	go func() { done <- runner.Run(ctx) }()
 	stop = sync.OnceFunc(func() {

@@ -9,10 +9,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
-	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/failpoint"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/kafka/topicread"
 	"github.com/ebbline/ebb/ops/inspect"
@@ -40,7 +40,7 @@ type DeadLetterFilter struct {
 // operations, a redrive needs no runner or canary batch, because only events that are new to the
 // saga store cause calls, and those are processed like any other event.
 type Redriver struct {
-	Pool  *pgxpool.Pool
+	process.Env
 	Store *sagastore.Store
 	// Decoder decodes record values.
 	Decoder inbox.Decoder
@@ -220,7 +220,7 @@ func (s skipError) Error() string { return string(s) }
 
 // redrive reprocesses one record and returns its recipients.
 func (r Redriver) redrive(ctx context.Context, id int64, record storedRecord, dryRun bool, by sagastore.Action) (to string, err error) {
-	if record.Topic == r.Store.Namespace().Topic(schemas.AggregateSaga) {
+	if record.Topic == r.Namespace.Topic(schemas.AggregateSaga) {
 		return r.redriveOutcome(ctx, id, record, dryRun, by)
 	}
 	set, err := r.Store.Sources(ctx)
@@ -252,8 +252,8 @@ func (r Redriver) redrive(ctx context.Context, id int64, record storedRecord, dr
 
 // events returns a record's event for each source that owns it. There is at least one.
 func (r Redriver) events(ctx context.Context, set sources.Set, record storedRecord) (events []*sagastore.Event, err error) {
-	for _, source := range set.OnTopic(r.Store.Namespace(), record.Topic) {
-		e, err := inbox.NewMapping(r.Store.Namespace(), source.Spec, r.Decoder).Event(ctx, record.Record)
+	for _, source := range set.OnTopic(r.Namespace, record.Topic) {
+		e, err := inbox.NewMapping(r.Namespace, source.Spec, r.Decoder).Event(ctx, record.Record)
 		if errors.Is(err, inbox.ErrNoEvent) {
 			continue
 		} else if err != nil {

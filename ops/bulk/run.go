@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"maps"
 	"slices"
 	"time"
@@ -14,7 +13,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/names"
-	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -23,10 +22,7 @@ const chunkSize = 128
 
 // Config configures a Runner.
 type Config struct {
-	// Pool connects to the database that holds the ebb schema. Required.
-	Pool *pgxpool.Pool
-	// Logger receives operational messages. Required.
-	Logger *slog.Logger
+	process.Env
 	// PollInterval is the delay after a pass in which no operation made progress. Required.
 	PollInterval time.Duration
 
@@ -62,14 +58,22 @@ func New(cfg Config) *Runner {
 
 // Run executes operations until ctx is canceled.
 func (r *Runner) Run(ctx context.Context) error {
-	var failing loop.Failure
-	for ctx.Err() == nil {
-		progressed, err := r.runOnce(ctx)
-		failing.Observe(ctx, r.cfg.Logger, err, "failed to advance bulk operations")
-		if err != nil || !progressed {
-			sleep.For(ctx, r.cfg.PollInterval)
-		}
+	passes := loop.Loop{
+		Name:     "advance bulk operations",
+		Interval: r.cfg.PollInterval,
+		Timeout:  time.Hour, // a pass commits one chunk of each operation, however long the operation takes
+		Logger:   r.cfg.Logger,
 	}
+	passes.Run(ctx, func(ctx context.Context) error {
+		progressed, err := r.runOnce(ctx)
+		if err != nil {
+			return err
+		}
+		if progressed {
+			return loop.ErrAgain
+		}
+		return nil
+	})
 	return nil
 }
 

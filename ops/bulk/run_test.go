@@ -2,7 +2,6 @@ package bulk
 
 import (
 	"context"
-	"log/slog"
 	"os"
 	"os/exec"
 	"syscall"
@@ -181,7 +180,7 @@ func crashChild(dsn string) int {
 	if err != nil {
 		panic(err)
 	}
-	_ = New(Config{Pool: pool, Store: store, Logger: slog.Default(), PollInterval: time.Millisecond}).Run(
+	_ = New(Config{Env: testkit.Env(pool), Store: store, PollInterval: time.Millisecond}).Run(
 		context.Background())
 	return 1
 }
@@ -267,7 +266,7 @@ func TestStart_AllowedForPipelineRole(t *testing.T) {
 	for _, s := range []Selection{{Action: Retry, Filter: inspect.Filter{Customer: "c-1"}}, {
 		Action: Cancel, Filter: inspect.Filter{Customer: "c-1"},
 	}} {
-		plan, err := Preview(t.Context(), inspect.StatusConfig{Pool: pool, Store: store}, s, 0, nil)
+		plan, err := Preview(t.Context(), inspect.StatusConfig{Env: testkit.Env(pool), Store: store}, s, 0, nil)
 		require.NoError(t, err)
 		_, err = Start(t.Context(), pool, plan.ID, by)
 		require.NoError(t, err)

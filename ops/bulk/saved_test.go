@@ -353,7 +353,7 @@ func TestRedriver_AffectsOnlyPreviewedDeadLetters(t *testing.T) {
 	t.Parallel()
 	for action, other := range map[Action]Action{Redrive: Dismiss, Dismiss: Redrive} {
 		b := setup(t)
-		r := Redriver{Pool: b.pool, Store: b.store}
+		r := Redriver{Env: testkit.Env(b.pool), Store: b.store}
 		add := func(n int) {
 			record := &kgo.Record{
 				Topic: testkit.TopicOrder, Offset: int64(n), Key: []byte(strconv.Itoa(n)), Value: []byte("{}"), Timestamp: time.Now().Add(time.Second),

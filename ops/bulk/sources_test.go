@@ -106,7 +106,7 @@ func TestCancel_SameIDInTwoSources(t *testing.T) {
 	for n, id := range []string{"1", "2", "4"} {
 		b.book(101+n, "placed", id, `{"cents":1250,"guest":"c-0"}`)
 	}
-	compensator := Config{Pool: b.poolAs("ebb_pipeline"), Store: b.store}
+	compensator := Config{Env: testkit.Env(b.poolAs("ebb_pipeline")), Store: b.store}
 	completed, compensated := []string{"COMPLETED"}, []string{"COMPENSATED"}
 
 	for _, action := range []Action{Cancel, Retry} {

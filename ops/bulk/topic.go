@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/topicread"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/inbox"
@@ -17,6 +18,7 @@ import (
 // Topic reads events that are missing from the saga store because no destination subscribed to them
 // when they were published.
 type Topic struct {
+	process.Env
 	// Client must read committed records, keep control records and not consume anything else.
 	Client  *kgo.Client
 	Decoder inbox.Decoder
@@ -33,8 +35,8 @@ func (t Topic) Backfill(ctx context.Context, destination *sagastore.Version, fro
 	if err != nil {
 		return 0, err
 	}
-	mapping := inbox.NewMapping(t.Store.Namespace(), set.Get(destination.Aggregate).Spec, t.Decoder)
-	topic := mapping.Source().Topic(t.Store.Namespace())
+	mapping := inbox.NewMapping(t.Namespace, set.Get(destination.Aggregate).Spec, t.Decoder)
+	topic := mapping.Source().Topic(t.Namespace)
 	mark, err := inbox.Watermark(ctx, t.Client, topic)
 	if err != nil {
 		return 0, err
@@ -90,7 +92,7 @@ func (t Topic) ignoredCancels(ctx context.Context, m inbox.Mapping, mark *sagast
 		if known := latest[e.Aggregate]; t.Store.KindOf(e) != saga.Canceling && (known == nil || known.ID != e.ID && precedes(known, e)) {
 			latest[e.Aggregate] = e
 		}
-	}, m.Source().Topic(t.Store.Namespace()))
+	}, m.Source().Topic(t.Namespace))
 	return latest, errors.Join(readErr, err)
 }
 

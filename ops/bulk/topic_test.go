@@ -41,7 +41,7 @@ func (b *bundle) topic(n, updated int) Topic {
 	client, err := kgo.NewClient(kgo.SeedBrokers(kafka.Brokers...), kgo.KeepControlRecords())
 	require.NoError(b, err)
 	b.Cleanup(client.Close)
-	return Topic{Client: client, Decoder: kafka.Codec, Store: b.store}
+	return Topic{Env: testkit.Env(b.pool), Client: client, Decoder: kafka.Codec, Store: b.store}
 }
 
 // A newly added destination is backfilled from the topic with events that had no subscriber.
@@ -126,7 +126,8 @@ fields: {id: $.id, type: $.type, aggregate: $.of}}`))
 	defer client.Close()
 	billing, err := b.store.Latest(t.Context(), "billing")
 	require.NoError(t, err)
-	n, err := Topic{Client: client, Decoder: kafka.Codec, Store: b.store}.Backfill(t.Context(), billing, time.Time{}, time.Time{})
+	n, err := Topic{Env: testkit.Env(b.pool), Client: client, Decoder: kafka.Codec, Store: b.store}.
+		Backfill(t.Context(), billing, time.Time{}, time.Time{})
 	require.NoError(t, err)
 	require.Equal(t, 1, n)
 	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.events WHERE aggregate_id = 'kept'"))
@@ -136,7 +137,7 @@ fields: {id: $.id, type: $.type, aggregate: $.of}}`))
 	for _, r := range []*kgo.Record{old, fresh} {
 		require.NoError(t, b.store.SaveDeadLetter(t.Context(), inbox.PositionOf(r), inbox.DeadLetter(r, "header id is missing")))
 	}
-	r := Redriver{Pool: b.pool, Store: b.store, Decoder: kafka.Codec}
+	r := Redriver{Env: testkit.Env(b.pool), Store: b.store, Decoder: kafka.Codec}
 	plan, err := r.Preview(t.Context(), Redrive, DeadLetterFilter{})
 	require.NoError(t, err)
 	require.Contains(t, plan.Results[0].Result, "run `ebb saga cancel order/gone --reason TEXT`")

@@ -42,7 +42,7 @@ func (d *Doctor) sourceGroups() (groups []Group) {
 
 // checkSource runs the probe of `ebb status`, which includes the mapping.
 func (d *Doctor) checkSource(ctx context.Context, spec *sources.Spec) ([]Finding, error) {
-	s := health.Probe{DB: d.conn, Namespace: d.cfg.Namespace, Slot: d.cfg.Slot, Kafka: d.kafka}.Check(ctx, spec)
+	s := health.Probe{Env: d.cfg.Env, DB: d.conn, KafkaClient: d.kafka}.Check(ctx, spec)
 	unsubscribed, err := health.Unsubscribed(ctx, d.conn, spec)
 	if s.Unchecked { // the status check adds what the running services report
 		skipped := Finding{Level: Skip, What: s.Summary, Fix: "set " + spec.Outbox.Database + " to check it"}

@@ -17,8 +17,8 @@ import (
 	"github.com/ebbline/ebb/debezium/monitor"
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/heartbeat"
-	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/sources"
 )
@@ -39,13 +39,11 @@ const probeTimeout = 5 * time.Second
 
 // Probe checks sources. Status, the doctor, readiness checks and metrics share it.
 type Probe struct {
-	// Namespace is the namespace of the installation.
-	Namespace names.Namespace
-	// DB is Ebb's database, and Slot is the slot of its stream.
-	DB   pgsession.Database
-	Slot string
-	// Kafka is used to check topics. It may be nil.
-	Kafka *kgo.Client
+	process.Env
+	// DB is Ebb's database: the pool, or the connection of a caller that has none.
+	DB pgsession.Database
+	// KafkaClient is used to check topics. It may be nil.
+	KafkaClient *kgo.Client
 	// Services holds the heartbeats to consult. They tell why a stream has stopped, and stand in for
 	// a database whose connection string this process cannot resolve.
 	Services []heartbeat.Instance
@@ -87,7 +85,7 @@ func (p Probe) Check(ctx context.Context, spec *sources.Spec) Source {
 		s.Summary += ", " + p.checkDatabase(ctx, spec, &s)
 		p.addReports(spec, &s)
 	}
-	if p.Kafka != nil {
+	if p.KafkaClient != nil {
 		s.Summary += ", " + p.checkTopic(ctx, spec, &s)
 	}
 	return s
@@ -206,7 +204,7 @@ func (p Probe) reports(aggregate string) (reader, monitored string, covered bool
 func (p Probe) checkTopic(ctx context.Context, spec *sources.Spec, s *Source) string {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	topic, admin := spec.Topic(p.Namespace), kadm.NewClient(p.Kafka)
+	topic, admin := spec.Topic(p.Namespace), kadm.NewClient(p.KafkaClient)
 	details, err := admin.ListTopics(ctx, topic)
 	if err == nil {
 		err = details[topic].Err

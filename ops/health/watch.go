@@ -107,10 +107,10 @@ func (w *SourceWatcher) probe(ctx context.Context, v *sources.Version) (s Source
 		s.fail(SourceUnchecked, "not a registered source with a table of its own", "correct --source, or run `ebb source apply`")
 		return s
 	}
-	p := Probe{DB: w.Pool, Namespace: w.Namespace, Slot: w.Slot}
+	p := Probe{Env: w.Env, DB: w.Pool}
 	switch {
 	case v.Outbox == nil:
-		p.Kafka = w.client
+		p.KafkaClient = w.client
 	case w.Stream == nil:
 		// Without heartbeats, the probe reports an unresolved database as unchecked.
 		instances, _ := heartbeat.Instances(ctx, w.Pool)

@@ -183,7 +183,7 @@ func newHistory(t *testing.T) *history {
 }
 
 func (h *history) config() inspect.StatusConfig {
-	return inspect.StatusConfig{Pool: h.pool, Store: h.store}
+	return inspect.StatusConfig{Env: testkit.Env(h.pool), Store: h.store}
 }
 
 // Cancel is listed last, and only until the aggregate is canceled.

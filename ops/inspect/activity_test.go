@@ -17,7 +17,7 @@ func emptyStore(t *testing.T) inspect.StatusConfig {
 	pool := testkit.Pool(t, testkit.DB(t, sagastore.Migrate))
 	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: orders.Encoder{}})
 	require.NoError(t, err)
-	return inspect.StatusConfig{Pool: pool, Store: store, Slot: "none"}
+	return inspect.StatusConfig{Env: testkit.Env(pool), Store: store}
 }
 
 // addSagas adds n sagas, last updated now, whose events are the given age. columns is a select list

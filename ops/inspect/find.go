@@ -248,7 +248,7 @@ func explainDeadLetter(ctx context.Context, cfg StatusConfig, ref string) (a Exp
 	err = cfg.Pool.QueryRow(ctx,
 		`SELECT id, topic, reason FROM ebb.dead_letters WHERE (key = $1 OR key = $2 AND convert_to(topic, 'UTF8') = $3)
 		AND resolution = '' ORDER BY id DESC LIMIT 1`,
-		[]byte(ref), []byte(key), []byte(set.Get(aggregate).Topic(cfg.Store.Namespace()))).Scan(&id, &topic, &reason)
+		[]byte(ref), []byte(key), []byte(set.Get(aggregate).Topic(cfg.Namespace))).Scan(&id, &topic, &reason)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		return a, nil

@@ -37,7 +37,7 @@ func pipelineHealth(ctx context.Context, cfg StatusConfig) ([]Component, []Cause
 	if err != nil {
 		return nil, nil, err
 	}
-	if cfg.Kafka == nil {
+	if cfg.KafkaClient == nil {
 		parts = append(parts, Component{Name: "kafka", State: "not checked", Unhealthy: true})
 		streaming = append(streaming, Cause{
 			Kind: Unchecked, What: "Kafka was not checked: no broker address is configured", Next: "set `--brokers` or `EBB_BROKERS`",

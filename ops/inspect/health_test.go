@@ -40,7 +40,7 @@ func newHealthFixture(t *testing.T) *healthFixture {
 	f.brokers = testkit.KafkaCluster(t, map[string]int32{
 		testkit.TopicOrder: 2, testkit.TopicCompensation: 1, testkit.TopicSaga: 1, testkit.TopicStep: 1, testkit.TopicJournal: 1,
 	}).ListenAddrs()
-	f.Pool, f.Kafka, f.Slot = testkit.Pool(t, f.dsn), f.client(), "none"
+	f.Pool, f.KafkaClient, f.Slot = testkit.Pool(t, f.dsn), f.client(), "none"
 	var err error
 	f.Store, err = sagastore.Open(sagastore.Config{Env: testkit.Env(f.Pool), Encoder: orders.Encoder{}})
 	require.NoError(t, err)
@@ -109,12 +109,12 @@ func (f *healthFixture) startService(name, role string, failures ...string) (sto
 }
 
 func (f *healthFixture) produce(topic string, partition int32) {
-	require.NoError(f, f.Kafka.ProduceSync(f.Context(), &kgo.Record{Topic: topic, Partition: partition}).FirstErr())
+	require.NoError(f, f.KafkaClient.ProduceSync(f.Context(), &kgo.Record{Topic: topic, Partition: partition}).FirstErr())
 }
 
 // storeOffset sets billing's offset, as if it had last read a day ago.
 func (f *healthFixture) storeOffset(partition, next int) {
-	topics, err := kadm.NewClient(f.Kafka).ListTopics(f.Context(), testkit.TopicOrder)
+	topics, err := kadm.NewClient(f.KafkaClient).ListTopics(f.Context(), testkit.TopicOrder)
 	require.NoError(f, err)
 	f.exec(`INSERT INTO ebb.offsets (consumer_group, topic, topic_id, partition, next_offset, updated_at)
 		VALUES ('ebb.billing', $1, $2, $3, $4, now() - interval '1 day')
@@ -124,9 +124,9 @@ func (f *healthFixture) storeOffset(partition, next int) {
 
 // elapse simulates the stall timeout passing between two samples.
 func (f *healthFixture) elapse() {
-	require.NoError(f, f.tracker.Sample(f.Context(), f.Kafka))
+	require.NoError(f, f.tracker.Sample(f.Context(), f.KafkaClient))
 	f.exec("UPDATE ebb.consumer_lag SET since = since - $1::interval", health.StallTimeout)
-	require.NoError(f, f.tracker.Sample(f.Context(), f.Kafka))
+	require.NoError(f, f.tracker.Sample(f.Context(), f.KafkaClient))
 }
 
 func TestStatus_ReportsReadinessUnderEveryDatabaseRole(t *testing.T) {
@@ -166,7 +166,7 @@ func TestStatus_ReportsStalledPartitions(t *testing.T) {
 	f.elapse()
 	f.produce(testkit.TopicOrder, 0)
 	f.produce(testkit.TopicOrder, 0)
-	require.NoError(t, f.tracker.Sample(t.Context(), f.Kafka))
+	require.NoError(t, f.tracker.Sample(t.Context(), f.KafkaClient))
 	require.Empty(t, f.problems(inspect.Stalled), "new records after an idle day")
 
 	f.elapse()
@@ -233,14 +233,14 @@ func TestStatus_ReportsIncompleteChecks(t *testing.T) {
 	f := newHealthFixture(t)
 	f.Identity = func(context.Context) error { return errors.New("access denied") }
 	require.Contains(t, f.problems(inspect.Unchecked), "access denied")
-	f.Kafka = nil
+	f.KafkaClient = nil
 	require.Contains(t, f.problems(inspect.Unchecked), "Kafka was not checked")
 
 	frozen, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer frozen.Close()
 	f.brokers = []string{frozen.Addr().String()}
-	f.Kafka = f.client()
+	f.KafkaClient = f.client()
 	require.Regexp(t, "failed to check Kafka|events are not reaching", f.problems(inspect.Stream))
 }
 

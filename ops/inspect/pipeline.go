@@ -67,7 +67,7 @@ func streamHealth(ctx context.Context, cfg StatusConfig, k kafkaState) (parts []
 		}
 	}
 	parts = []Component{{Name: "database", State: "reachable"}, {Name: "slot", State: slot.String(), Unhealthy: len(problems) > 0}}
-	if cfg.Kafka != nil {
+	if cfg.KafkaClient != nil {
 		parts = append(parts, Component{Name: "kafka", State: k.state, Unhealthy: len(k.problems) > 0})
 		problems = append(problems, k.problems...)
 	}
@@ -112,7 +112,7 @@ type kafkaState struct {
 const kafkaTimeout = 5 * time.Second
 
 func readKafka(ctx context.Context, cfg StatusConfig) kafkaState {
-	if cfg.Kafka == nil {
+	if cfg.KafkaClient == nil {
 		return kafkaState{}
 	}
 	ctx, cancel := context.WithTimeout(ctx, kafkaTimeout)
@@ -136,13 +136,13 @@ func kafkaUnchecked(err error) kafkaState {
 }
 
 func queryKafka(ctx context.Context, cfg StatusConfig) kafkaState {
-	if err := cfg.Kafka.Ping(ctx); err != nil {
+	if err := cfg.KafkaClient.Ping(ctx); err != nil {
 		return kafkaState{state: "unreachable", problems: []monitor.Problem{{
 			Fatal: true, What: "events are not reaching destinations: " + err.Error(),
 			Fix: "start Kafka; events wait in their outboxes in the meantime",
 		}}}
 	}
-	snapshot, err := health.ReadLag(ctx, cfg.Pool, cfg.Kafka, cfg.Store.Namespace())
+	snapshot, err := health.ReadLag(ctx, cfg.Pool, cfg.KafkaClient, cfg.Namespace)
 	if err != nil {
 		return kafkaUnchecked(err)
 	}

@@ -163,8 +163,8 @@ func byEventID(ctx context.Context, cfg StatusConfig, ref string) ([]Target, err
 	}
 	var ids, firsts, lasts [][16]byte
 	for _, aggregate := range types {
-		ids = append(ids, inbox.EventID(cfg.Store.Namespace(), aggregate, ref))
-		first, last := inbox.EventIDRange(cfg.Store.Namespace(), aggregate, ref)
+		ids = append(ids, inbox.EventID(cfg.Namespace, aggregate, ref))
+		first, last := inbox.EventIDRange(cfg.Namespace, aggregate, ref)
 		firsts = append(firsts, first)
 		lasts = append(lasts, last)
 	}

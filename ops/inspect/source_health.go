@@ -12,9 +12,9 @@ import (
 
 // sourceHealth returns a component for each active source, and their problems.
 func sourceHealth(ctx context.Context, cfg StatusConfig, set sources.Set, kafka kafkaState) (parts []Component, causes []Cause, err error) {
-	probe := health.Probe{DB: cfg.Pool, Namespace: cfg.Store.Namespace(), Slot: cfg.Slot}
+	probe := health.Probe{Env: cfg.Env, DB: cfg.Pool}
 	if kafka.checked {
-		probe.Kafka = cfg.Kafka
+		probe.KafkaClient = cfg.KafkaClient
 	}
 	if probe.Services, err = heartbeat.Instances(ctx, cfg.Pool); err != nil {
 		return nil, nil, err

@@ -31,7 +31,7 @@ func newSourceFixture(t *testing.T, files ...string) *healthFixture {
 	f.brokers = testkit.KafkaCluster(t, map[string]int32{
 		"outbox.event.booking": 1, "Trips": 1, testkit.TopicCompensation: 1, testkit.TopicSaga: 1, testkit.TopicStep: 1, testkit.TopicJournal: 1,
 	}).ListenAddrs()
-	f.Pool, f.Kafka, f.Slot = testkit.Pool(t, f.dsn), f.client(), testkit.Name(t, "slot")
+	f.Pool, f.KafkaClient, f.Slot = testkit.Pool(t, f.dsn), f.client(), testkit.Name(t, "slot")
 	var err error
 	f.Store, err = sagastore.Open(sagastore.Config{Env: testkit.Env(f.Pool), Encoder: orders.Encoder{}})
 	require.NoError(t, err)
@@ -122,9 +122,9 @@ func TestStatus_ReportsExternalTopic(t *testing.T) {
 	f.exec(`INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules)
 		VALUES ('pay', 1, '', '', 'trip', '{Booked}', '{}')`)
 	record := &kgo.Record{Topic: "Trips", Timestamp: time.Now().Add(time.Hour)}
-	require.NoError(t, f.Kafka.ProduceSync(t.Context(), record).FirstErr())
+	require.NoError(t, f.KafkaClient.ProduceSync(t.Context(), record).FirstErr())
 	require.Equal(t, "topic Trips, last event "+record.Timestamp.UTC().Format(time.DateTime)+"Z unhealthy=false\n", f.source("trip"))
-	snapshot, err := health.ReadLag(t.Context(), f.Pool, f.Kafka, names.Default)
+	snapshot, err := health.ReadLag(t.Context(), f.Pool, f.KafkaClient, names.Default)
 	require.NoError(t, err)
 	require.Empty(t, snapshot.Missing)
 	require.Len(t, snapshot.Lags, 1)

@@ -46,7 +46,7 @@ func newTwoSources(t *testing.T, key, redact string) twoSources {
 		}}, sagastore.Extend)
 		require.NoError(t, err)
 	}
-	return twoSources{t, inspect.StatusConfig{Pool: pool, Store: store, Slot: "none"}}
+	return twoSources{t, inspect.StatusConfig{Env: testkit.Env(pool), Store: store}}
 }
 
 // ingest stores an event whose published ID and version are n.

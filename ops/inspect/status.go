@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -51,16 +52,15 @@ type SagaStats struct {
 	OldestSince     *time.Time `json:"oldestSince,omitempty"`
 }
 
-// StatusConfig configures a status check. Pool and Store are required.
+// StatusConfig configures a status check. Env and Store are required.
 type StatusConfig struct {
-	Pool  *pgxpool.Pool
+	process.Env
 	Store *sagastore.Store
-	Slot  string
 	// Admin allows searches to match the customer and search IDs of confidential events.
 	Admin bool
-	// Kafka is the broker client. If it is nil, Kafka is not checked, which ReadStatus reports as a
-	// problem.
-	Kafka *kgo.Client
+	// KafkaClient is kept open between checks. If it is nil, Kafka is not checked, which ReadStatus
+	// reports as a problem.
+	KafkaClient *kgo.Client
 	// Identity compares the database with Kafka, and returns a *dbidentity.RejectedError if
 	// services would reject it. It is optional.
 	Identity func(ctx context.Context) error

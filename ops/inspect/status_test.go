@@ -27,7 +27,7 @@ func TestStatus_ReportsFailingSagasAndDeadLetters(t *testing.T) {
 	}
 	problems := func() (out []string) {
 		t.Helper()
-		s, err := inspect.ReadStatus(t.Context(), inspect.StatusConfig{Pool: pool, Store: store, Slot: "none"})
+		s, err := inspect.ReadStatus(t.Context(), inspect.StatusConfig{Env: testkit.Env(pool), Store: store})
 		require.NoError(t, err)
 		for _, p := range s.Problems {
 			if p.Kind != inspect.Stream && p.Kind != inspect.Unchecked { // there is no publication, slot or broker

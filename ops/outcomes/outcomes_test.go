@@ -116,7 +116,7 @@ func TestWebhook_FailingOutcomeDelaysOnlyItsAggregate(t *testing.T) {
 			if action == bulk.Redrive {
 				to.fail("")
 			}
-			r := bulk.Redriver{Pool: b.pool, Store: b.store, Decoder: b.stream.Codec}
+			r := bulk.Redriver{Env: testkit.Env(b.pool), Store: b.store, Decoder: b.stream.Codec}
 			plan, err := r.Preview(t.Context(), action, bulk.DeadLetterFilter{ID: new(int64(1))})
 			require.NoError(t, err)
 			_, err = r.Execute(t.Context(), action, plan.ID, by)
@@ -261,7 +261,7 @@ func TestWebhook_RedrivesRejectedOutcome(t *testing.T) {
 	b.awaitDeadLetters(1)
 	require.NoError(t, runner.Err())
 
-	r := bulk.Redriver{Pool: b.pool, Store: b.store, Decoder: b.stream.Codec}
+	r := bulk.Redriver{Env: testkit.Env(b.pool), Store: b.store, Decoder: b.stream.Codec}
 	plan, err := r.Preview(t.Context(), bulk.Redrive, bulk.DeadLetterFilter{Cause: "status 422"})
 	require.NoError(t, err)
 	require.Equal(t, "the webhook of source booking", plan.Results[0].Result)

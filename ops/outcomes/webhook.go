@@ -63,7 +63,7 @@ type webhook struct {
 
 func newWebhook(cfg Config, source *sources.Version, since time.Time, deliveries *prometheus.CounterVec) *webhook {
 	w := &webhook{
-		cfg: cfg, source: source, since: since, group: cfg.Store.Namespace().OutcomeGroup(source.Aggregate),
+		cfg: cfg, source: source, since: since, group: cfg.Namespace.OutcomeGroup(source.Aggregate),
 		deliveries: deliveries.MustCurryWith(prometheus.Labels{"source": source.Aggregate}),
 		finished:   map[sagastore.Position]*sagastore.DeadLetter{},
 		delayed:    map[string]bool{},

@@ -116,7 +116,7 @@ func (b *testBundle) restore(backup, crash snapshot) []*kgo.Record {
 
 // recover runs the phases that apply events twice, and requires the same losses both times.
 func (b *testBundle) recover(records []*kgo.Record) *Report {
-	ctx, r := b.t.Context(), &Recovery{cfg: Config{Pool: b.pool, Store: b.store, Codec: b.codec}}
+	ctx, r := b.t.Context(), &Recovery{cfg: Config{Env: testkit.Env(b.pool), Store: b.store, Codec: b.codec}}
 	id := &dbidentity.Identity{From: time.Now().Add(-time.Hour), Until: time.Now()}
 	run := func() *Report {
 		out := &Report{lost: newHistory(), Changes: &Changes{}}

@@ -36,14 +36,14 @@ func (r *Recovery) addRecord(ctx context.Context, h *history, rec *kgo.Record) e
 }
 
 func (r *Recovery) decode(ctx context.Context, h *history, e *lostEvent, rec *kgo.Record) error {
-	if rec.Topic == r.ns.Topic(schemas.AggregateJournal) {
+	if rec.Topic == r.cfg.Namespace.Topic(schemas.AggregateJournal) {
 		return h.addEntry(e, rec.Value)
 	}
 	message, err := r.cfg.Codec.DecodeMessage(ctx, rec.Value)
 	if err != nil {
 		return err
 	}
-	if r.ns.Topic(schemas.OwnEvents().MessageOf(message).AggregateType) != rec.Topic {
+	if r.cfg.Namespace.Topic(schemas.OwnEvents().MessageOf(message).AggregateType) != rec.Topic {
 		return fmt.Errorf("%s does not belong in this topic", message.EventType())
 	}
 	switch m := message.(type) {

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/ebbline/ebb/internal/loop"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -34,7 +35,7 @@ func TrackEndOffsets(ctx context.Context, env process.Env, store *sagastore.Stor
 	recorded := map[sagastore.Position]bool{}
 	polls := loop.Loop{Name: "record end offsets for restore detection", Interval: endOffsetInterval, Timeout: time.Minute, Logger: env.Logger}
 	polls.Run(ctx, func(ctx context.Context) error {
-		now, err := recordEndOffsets(ctx, store, admin, recorded)
+		now, err := recordEndOffsets(ctx, env.Namespace, store, admin, recorded)
 		if err != nil {
 			return err
 		}
@@ -47,9 +48,8 @@ func TrackEndOffsets(ctx context.Context, env process.Env, store *sagastore.Stor
 // recordEndOffsets returns the current end positions, storing and committing them if they differ
 // from noted.
 func recordEndOffsets(
-	ctx context.Context, store *sagastore.Store, admin *kadm.Client, recorded map[sagastore.Position]bool,
+	ctx context.Context, ns names.Namespace, store *sagastore.Store, admin *kadm.Client, recorded map[sagastore.Position]bool,
 ) (map[sagastore.Position]bool, error) {
-	ns := store.Namespace()
 	topics, err := admin.ListTopics(ctx, schemas.OwnTopics(ns)...)
 	if err != nil {
 		return nil, fmt.Errorf("list topics: %w", err)

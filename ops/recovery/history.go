@@ -52,7 +52,7 @@ const batch = 250
 // are missing from the database.
 func (r *Recovery) lost(ctx context.Context) (*history, error) {
 	h := newHistory()
-	recorded, err := r.cfg.Store.Offsets(ctx, r.ns.EndOffsetsGroup())
+	recorded, err := r.cfg.Store.Offsets(ctx, r.cfg.Namespace.EndOffsetsGroup())
 	if err != nil {
 		return nil, err
 	}
@@ -61,7 +61,7 @@ func (r *Recovery) lost(ctx context.Context) (*history, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read retention state: %w", err)
 	}
-	for _, topic := range schemas.OwnTopics(r.ns) {
+	for _, topic := range schemas.OwnTopics(r.cfg.Namespace) {
 		err := r.read(ctx, topic, func(p int32) sagastore.StoredOffset {
 			return recorded[sagastore.TopicPartition{Topic: topic, Partition: p}]
 		},

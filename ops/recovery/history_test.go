@@ -13,6 +13,7 @@ import (
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 // record returns a record that has the order's key and is not in any outbox.
@@ -29,7 +30,7 @@ func (b *testBundle) record(event schemas.Event) *kgo.Record {
 // compare returns the history of the records that are missing from the database.
 func (b *testBundle) compare(records ...*kgo.Record) *history {
 	h := newHistory()
-	r := &Recovery{cfg: Config{Pool: b.pool, Codec: b.codec}}
+	r := &Recovery{cfg: Config{Env: testkit.Env(b.pool), Codec: b.codec}}
 	unknown, err := r.unknown(b.t.Context(), time.Time{}, records)
 	require.NoError(b.t, err)
 	for _, rec := range unknown {
@@ -39,7 +40,7 @@ func (b *testBundle) compare(records ...*kgo.Record) *history {
 }
 
 func (b *testBundle) erase() {
-	eraser := retention.Eraser{Pool: b.pool}
+	eraser := retention.Eraser{Env: testkit.Env(b.pool)}
 	plan, err := eraser.Plan(b.t.Context(), retention.Selection{Customer: "c-1"})
 	require.NoError(b.t, err)
 	require.NoError(b.t, eraser.Erase(b.t.Context(), plan, by))
@@ -111,7 +112,7 @@ func TestRecovery_RepeatsErasureInPlace(t *testing.T) {
 	backup := b.snapshot()
 	b.run("create call")
 	lost := b.snapshot().records[len(backup.records):]
-	eraser := retention.Eraser{Pool: b.pool}
+	eraser := retention.Eraser{Env: testkit.Env(b.pool)}
 	plan, err := eraser.Plan(t.Context(), retention.Selection{Aggregate: "order/1"})
 	require.NoError(t, err)
 	require.NoError(t, eraser.Erase(t.Context(), plan, by))

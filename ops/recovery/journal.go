@@ -56,7 +56,7 @@ func (r *Recovery) applyEntry(ctx context.Context, e sagastore.Entry) error {
 	if e.Data == nil || json.Unmarshal(*e.Data, &erasure) != nil {
 		return &sagastore.UnrestorableError{Reason: "the entry is incomplete; run ebb admin erase again"}
 	}
-	return retention.Eraser{Pool: r.cfg.Pool, Namespace: r.ns}.Restore(ctx, erasure)
+	return retention.Eraser{Env: r.cfg.Env}.Restore(ctx, erasure)
 }
 
 // repeatErasures removes the requests and responses that restoring the results has brought back.

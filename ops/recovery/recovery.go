@@ -4,18 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/failpoint"
-	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/ops/republish"
 	"github.com/ebbline/ebb/saga/dbidentity"
@@ -25,10 +23,9 @@ import (
 
 // Config configures a Recovery. Its dependencies are required unless noted otherwise.
 type Config struct {
-	Pool     *pgxpool.Pool
-	Store    *sagastore.Store
-	Codec    *schemas.Codec
-	Identity dbidentity.Config
+	process.Env
+	Store *sagastore.Store
+	Codec *schemas.Codec
 	// Stream describes the change stream from the outboxes to Kafka.
 	Stream republish.Config
 	// Connector is nil if only the relay streams.
@@ -49,7 +46,6 @@ type Config struct {
 	Takeover bool
 	// Who and Reason are recorded with the recovery.
 	Who, Reason string
-	Logger      *slog.Logger
 	// Progress, if set, is called at the start of each phase with the number of finished phases.
 	// The count restarts for each source, and total is 0 until it is known that recovery is required.
 	Progress func(done, total int, phase string)
@@ -102,7 +98,6 @@ type Changes struct {
 // Recovery compares the database with Kafka and restores it. See [Run].
 type Recovery struct {
 	cfg      Config
-	ns       names.Namespace
 	identity *dbidentity.Recovery
 	client   *kgo.Client
 	admin    *kadm.Client
@@ -112,19 +107,19 @@ type Recovery struct {
 
 // Open connects to the database and to Kafka.
 func Open(ctx context.Context, cfg Config) (*Recovery, error) {
-	client, err := cfg.Identity.Kafka.NewClient(
+	client, err := cfg.Kafka.NewClient(
 		kgo.ClientID("ebb-recover"), kgo.FetchMaxWait(500*time.Millisecond), kgo.KeepControlRecords(),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 	)
 	if err != nil {
 		return nil, fmt.Errorf("create Kafka client: %w", err)
 	}
-	identity, err := dbidentity.OpenRecovery(ctx, cfg.Identity)
+	identity, err := dbidentity.OpenRecovery(ctx, dbidentity.Config{Env: cfg.Env})
 	if err != nil {
 		client.Close()
 		return nil, err
 	}
-	return &Recovery{cfg: cfg, ns: cfg.Identity.Namespace, identity: identity, client: client, admin: kadm.NewClient(client)}, nil
+	return &Recovery{cfg: cfg, identity: identity, client: client, admin: kadm.NewClient(client)}, nil
 }
 
 // Close releases the lock on the database.
@@ -301,7 +296,7 @@ func (r *Recovery) finish(ctx context.Context, out *Report, id *dbidentity.Ident
 		return err
 	}
 	// Restored events are in no outbox, so the next comparison must start after them.
-	_, err := recordEndOffsets(ctx, r.cfg.Store, r.admin, nil)
+	_, err := recordEndOffsets(ctx, r.cfg.Namespace, r.cfg.Store, r.admin, nil)
 	return err
 }
 
@@ -338,7 +333,7 @@ func (r *Recovery) resetGroups(ctx context.Context, _ *Report, _ *dbidentity.Ide
 	}
 	var stored []string
 	for _, g := range listed.Groups() {
-		if strings.HasPrefix(g, r.ns.Group("")) && g != r.ns.PresenceGroup() {
+		if strings.HasPrefix(g, r.cfg.Namespace.Group("")) && g != r.cfg.Namespace.PresenceGroup() {
 			stored = append(stored, g)
 		}
 	}

@@ -35,7 +35,7 @@ func (r *Recovery) restoreSagas(ctx context.Context, _ *Report, _ *dbidentity.Id
 	}
 	bySource := map[string][]reader{}
 	for name, v := range sagastore.Latest(versions) {
-		d := reader{destination: name, group: r.ns.Group(name)}
+		d := reader{destination: name, group: r.cfg.Namespace.Group(name)}
 		if d.stored, err = r.cfg.Store.Offsets(ctx, d.group); err != nil {
 			return err
 		}
@@ -43,7 +43,7 @@ func (r *Recovery) restoreSagas(ctx context.Context, _ *Report, _ *dbidentity.Id
 	}
 	for aggregate, readers := range bySource {
 		source := set.Get(aggregate)
-		topic := source.Topic(r.ns)
+		topic := source.Topic(r.cfg.Namespace)
 		topics, err := r.admin.ListTopics(ctx, topic)
 		if err != nil {
 			return err
@@ -67,7 +67,7 @@ func (r *Recovery) restoreSagas(ctx context.Context, _ *Report, _ *dbidentity.Id
 func (r *Recovery) ingest(
 	ctx context.Context, source *sources.Version, readers []reader, ids map[string][16]byte, records []*kgo.Record,
 ) error {
-	list, err := inbox.NewMapping(r.ns, source.Spec, r.cfg.Codec).Records(ctx, records)
+	list, err := inbox.NewMapping(r.cfg.Namespace, source.Spec, r.cfg.Codec).Records(ctx, records)
 	if err != nil {
 		return err
 	}

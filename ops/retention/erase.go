@@ -10,21 +10,18 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/internal/keyring"
-	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// Eraser removes the data of a customer or an aggregate.
+// Eraser removes the data of a customer or an aggregate. Its pool must connect as the owner of the
+// tables.
 type Eraser struct {
-	// Pool connects to the database as the owner of the tables.
-	Pool *pgxpool.Pool
-	// Namespace identifies the topics of dead letters.
-	Namespace names.Namespace
+	process.Env
 	// Keyring is needed to find customers whose events are encrypted.
 	Keyring keyring.Keyring
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 // An erasure that is killed between orders resumes on the next run. test/e2e checks all tables.
@@ -60,7 +61,7 @@ func TestErase_ResumesAfterKill(t *testing.T) {
 }
 
 func planAndErase(ctx context.Context, pool *pgxpool.Pool, customer string, by sagastore.Action) ([]*retention.Aggregate, error) {
-	eraser := retention.Eraser{Pool: pool}
+	eraser := retention.Eraser{Env: testkit.Env(pool)}
 	plan, err := eraser.Plan(ctx, retention.Selection{Customer: customer})
 	if err != nil {
 		return nil, err

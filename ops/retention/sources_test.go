@@ -41,7 +41,7 @@ func setupTeam(t *testing.T, keys keyring.Keyring) *team {
 	b := setupWith(t, sagastore.Migrate)
 	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(b.pool), Encoder: encoder{}, Keyring: keys})
 	require.NoError(t, err)
-	return &team{bundle: b, store: store, eraser: retention.Eraser{Pool: b.pool, Keyring: keys}}
+	return &team{bundle: b, store: store, eraser: retention.Eraser{Env: testkit.Env(b.pool), Keyring: keys}}
 }
 
 // source registers a source, and a destination with the same name.
@@ -206,7 +206,7 @@ func TestErase_SelectsOneSource(t *testing.T) {
 	require.ErrorIs(t, err, sagastore.ErrNoSource)
 	_, err = b.eraser.Plan(t.Context(), retention.Selection{Aggregate: "booking/9"})
 	require.ErrorIs(t, err, sagastore.ErrNoSaga)
-	withoutKey, err := retention.Eraser{Pool: b.pool}.Plan(t.Context(), retention.Selection{Customer: "7"})
+	withoutKey, err := retention.Eraser{Env: testkit.Env(b.pool)}.Plan(t.Context(), retention.Selection{Customer: "7"})
 	require.NoError(t, err)
 	require.Len(t, withoutKey.Unsearched, 1)
 

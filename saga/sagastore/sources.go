@@ -72,10 +72,10 @@ func (s *Store) registerSource(ctx context.Context, aggregate string, spec *sour
 		if !next.AppliedAt.After(latest.AppliedAt) { // the clock was set back
 			next.AppliedAt = latest.AppliedAt.Add(time.Microsecond)
 		}
-		if next.Watermark, err = s.sourceWatermark(ctx, next.Topic(s.Namespace())); err != nil {
+		if next.Watermark, err = s.sourceWatermark(ctx, next.Topic(s.cfg.Namespace)); err != nil {
 			return err
 		}
-		return sources.Insert(ctx, tx, s.Namespace(), next)
+		return sources.Insert(ctx, tx, s.cfg.Namespace, next)
 	})
 	if err != nil {
 		return Change{}, fmt.Errorf("register source %s: %w", aggregate, err)

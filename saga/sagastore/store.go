@@ -14,7 +14,6 @@ import (
 
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/internal/loop"
-	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/producer/outbox"
 	"github.com/ebbline/ebb/saga"
@@ -105,9 +104,6 @@ type Store struct {
 	responses *recentCache[responseKey, Response]
 	texts     *recentCache[saga.ID, eventData]
 }
-
-// Namespace returns the namespace of the installation.
-func (s *Store) Namespace() names.Namespace { return s.cfg.Namespace }
 
 // Open returns a store for a migrated database; it does not connect.
 func Open(cfg Config) (*Store, error) {

@@ -113,7 +113,7 @@ func (a AllInOne) addServices(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.
 			return err
 		}
 	}
-	if err := AddConsole(mux, s, orders, ConsoleConfig{Slot: addrs.Slot, Simulator: addrs.Simulator}, log); err != nil {
+	if err := AddConsole(mux, s, orders, ConsoleConfig{Simulator: addrs.Simulator}, log); err != nil {
 		return err
 	}
 	streams := RelayConfig{Env: s.Env, Follower: s.Store.SourceFollower(), Guard: s.Guard, WatchTopics: true}
@@ -128,7 +128,7 @@ func (a AllInOne) addServices(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.
 		Worker: "up", Batch: a.Batch, MemoryBudget: a.MemoryBudget, Grace: a.Grace, Metrics: worker.NewMetrics(ops.Registry),
 	})
 	addresses := simulatorLookup(addrs.Simulator)
-	if err := AddCompensator(g, ops, s, p, addresses, log); err != nil {
+	if err := AddCompensator(g, ops, s, p, addresses); err != nil {
 		return err
 	}
 	host.Add(g, ops, s, p, host.Config{Dir: a.Dir, DirOptional: true, Worker: "up", Lookup: addresses}, log)

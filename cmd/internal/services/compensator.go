@@ -2,7 +2,6 @@ package services
 
 import (
 	"context"
-	"log/slog"
 	"time"
 
 	"github.com/ebbline/ebb/compensator"
@@ -17,9 +16,7 @@ import (
 )
 
 // AddCompensator adds the compensator and its background tasks to g.
-func AddCompensator(
-	g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session, p *worker.Process, lookup config.Lookup, log *slog.Logger,
-) error {
+func AddCompensator(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session, p *worker.Process, lookup config.Lookup) error {
 	c, err := compensator.New(compensator.Config{Env: s.Env, Store: s.Store, Process: p, Lookup: lookup, Decoder: s.Codec})
 	if err != nil {
 		return err
@@ -35,6 +32,6 @@ func AddCompensator(
 	g.Add("end offsets", s.Ready(func(ctx context.Context) error {
 		return recovery.TrackEndOffsets(ctx, s.Env, s.Store)
 	}))
-	g.Add("bulk operations", s.Ready(bulk.New(bulk.Config{Pool: s.Pool, Store: s.Store, Logger: log, PollInterval: time.Second}).Run))
+	g.Add("bulk operations", s.Ready(bulk.New(bulk.Config{Env: s.Env, Store: s.Store, PollInterval: time.Second}).Run))
 	return nil
 }

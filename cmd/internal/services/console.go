@@ -19,7 +19,6 @@ import (
 
 // ConsoleConfig configures the console.
 type ConsoleConfig struct {
-	Slot      string
 	Simulator string // simulator URL; empty if there is none
 }
 
@@ -31,11 +30,9 @@ func AddConsole(mux *http.ServeMux, s *service.Session, orders *postgres.Store, 
 	}
 	s.OnClose(client.Close)
 	cfg := console.Config{
-		StatusConfig: inspect.StatusConfig{
-			Pool: s.Pool, Store: s.Store, Slot: opts.Slot, Kafka: client,
-		},
-		Backfill: TopicScanner(s, log),
-		Decoder:  s.Codec, Logger: log,
+		StatusConfig: inspect.StatusConfig{Env: s.Env, Store: s.Store, KafkaClient: client},
+		Backfill:     TopicScanner(s),
+		Decoder:      s.Codec,
 	}
 	cfg.Identity = func(context.Context) error { return s.Guard.Verified() }
 	if orders != nil {
@@ -54,7 +51,7 @@ func AddConsole(mux *http.ServeMux, s *service.Session, orders *postgres.Store, 
 }
 
 // TopicScanner returns a function that reads the topic for events that had no destination.
-func TopicScanner(s *service.Session, log *slog.Logger) bulk.Backfill {
+func TopicScanner(s *service.Session) bulk.Backfill {
 	return func(ctx context.Context, v *sagastore.Version, from, until time.Time) error {
 		client, err := s.Kafka.NewClient(kgo.ClientID("ebb-replay"), kgo.KeepControlRecords(),
 			kgo.FetchIsolationLevel(kgo.ReadCommitted()))
@@ -62,9 +59,9 @@ func TopicScanner(s *service.Session, log *slog.Logger) bulk.Backfill {
 			return err
 		}
 		defer client.Close()
-		n, err := bulk.Topic{Client: client, Decoder: s.Codec, Store: s.Store}.Backfill(ctx, v, from, until)
+		n, err := bulk.Topic{Env: s.Env, Client: client, Decoder: s.Codec, Store: s.Store}.Backfill(ctx, v, from, until)
 		if n > 0 {
-			log.InfoContext(ctx, "read unrouted events from the topic", "events", n)
+			s.Logger.InfoContext(ctx, "read unrouted events from the topic", "events", n)
 		}
 		return err
 	}
