@@ -34,7 +34,7 @@ linters:
         - pattern: ^(pgx\.(Connect|ParseConfig)|pgxpool\.(New|ParseConfig)|sql\.Open)$
           msg: use internal/pgsession, which detects dead peers
         - pattern: ^kgo\.NewClient$
-          msg: use internal/kafkaclient, which applies the configured TLS and SASL options
+          msg: use process.Kafka, which applies the configured TLS and SASL options
     revive:
       rules:
         - name: exported
@@ -123,9 +123,9 @@ linters:
       - path: (_test\.go|^(test|examples|internal/pgsession|embedded/pgserver)/)
         linters: [forbidigo]
         text: pgsession
-      - path: (_test\.go|^(test|internal/kafkaclient)/)
+      - path: (_test\.go|^(test|internal/process)/)
         linters: [forbidigo]
-        text: kafkaclient
+        text: process\.Kafka
       - path: ^internal/timetext/
         linters: [forbidigo]
         text: timetext

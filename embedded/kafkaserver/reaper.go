@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/process"
 )
 
@@ -111,21 +112,16 @@ func milliseconds(n int32) time.Duration { return time.Duration(n) * time.Millis
 
 func (r *reaper) run(ctx context.Context) {
 	defer close(r.done)
-	tick := time.NewTicker(r.interval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	sweeps := loop.Loop{Name: "expire group members", Interval: r.interval, Timeout: time.Minute, WaitFirst: true, Logger: r.log}
+	sweeps.Run(ctx, func(ctx context.Context) error {
 		for _, m := range r.syncing() {
 			r.keepAlive(ctx, m)
 		}
 		for _, m := range r.expired(time.Now()) {
 			r.remove(ctx, m)
 		}
-	}
+		return nil
+	})
 }
 
 // syncing returns the members whose last request was a sync.
