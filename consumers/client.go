@@ -47,9 +47,6 @@ type Config struct {
 	// DataDir is the data directory of a local `ebb up`, which supplies any address that is still
 	// missing (EBB_DATA). The default is .ebb in the working directory or one of its parents.
 	DataDir string
-	// DestinationsDir is a directory of destination files to register and watch (EBB_DESTINATIONS).
-	// Leave it empty if `ebb up`, `ebb run consumer` or `ebb config apply` registers the files.
-	DestinationsDir string
 	// OpsAddr is the listen address for /healthz, /readyz and /metrics (EBB_OPS). The default is a
 	// free port on 127.0.0.1.
 	OpsAddr string
@@ -111,10 +108,7 @@ func (c *Client) Run(ctx context.Context) error {
 		return fmt.Errorf("consumers: %w", err)
 	}
 	svc.Name = heartbeat.Handlers(slices.Sorted(maps.Keys(c.handlers)))
-	err = host.Run(ctx, svc, host.Config{
-		Dir: cmp.Or(c.cfg.DestinationsDir, os.Getenv("EBB_DESTINATIONS")), Handlers: c.handlers,
-		Worker: host.ProcessName(), Lookup: config.OSLookup(),
-	})
+	err = host.Run(ctx, svc, host.Config{Handlers: c.handlers, Worker: host.ProcessName(), Lookup: config.OSLookup()})
 	if errors.Is(err, ctx.Err()) { // canceled during startup
 		return nil
 	}

@@ -1,7 +1,6 @@
 package sources
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"regexp"
@@ -101,6 +100,22 @@ func (o *Outbox) RowsDeleted() bool { return o.Rows == "deleted" }
 
 var databaseReference = regexp.MustCompile(`^\$\{(env|file):([^}]+)\}$`)
 
+// UnsetError indicates that the reference to a connection string has no value.
+type UnsetError struct {
+	// Reference is ${env:NAME} or ${file:PATH}.
+	Reference string
+}
+
+func (e *UnsetError) Error() string { return "outbox.database: " + e.Reference + " is not set" }
+
+// Variable returns the environment variable that Reference names, or "".
+func (e *UnsetError) Variable() string {
+	if m := databaseReference.FindStringSubmatch(e.Reference); m != nil && m[1] == "env" {
+		return m[2]
+	}
+	return ""
+}
+
 // DSN returns the connection string of the table's database, given that of Ebb's own. It resolves
 // the reference on each call. The error never includes the connection string.
 func (o *Outbox) DSN(own string) (string, error) {
@@ -117,7 +132,7 @@ func (o *Outbox) DSN(own string) (string, error) {
 		dsn = string(data)
 	}
 	if dsn = strings.TrimSpace(dsn); dsn == "" {
-		return "", errors.New("outbox.database: " + o.Database + " is not set")
+		return "", &UnsetError{Reference: o.Database}
 	}
 	return dsn, nil
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/ops/provision"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -18,7 +17,6 @@ type configCmd struct {
 	Check  configCheckCmd  `cmd:"" help:"Validate destination and source files and report all problems."`
 	Test   configTestCmd   `cmd:"" help:"Run the test cases of destination files, or try one with a sample event and responses."`
 	Schema configSchemaCmd `cmd:"" help:"Print the JSON Schema of destination, source or test files."`
-	Apply  configApplyCmd  `cmd:"" help:"Register a directory of destination files and print the changes."`
 }
 
 type configCheckCmd struct {
@@ -108,96 +106,4 @@ func (e *env) reportProblems(err error) error {
 		}
 	}
 	return cmderr.Usage(fmt.Errorf("%d problems in the files", len(found.List)))
-}
-
-type configApplyCmd struct {
-	connFlags
-	Dir    string `arg:"" help:"Directory of destination files." default:"${destinations}" type:"path" env:"EBB_DESTINATIONS"`
-	Prune  bool   `help:"Remove destinations that have no file in the directory. By default, they remain active."`
-	DryRun bool   `help:"Print the changes without applying them."`
-}
-
-func (c *configApplyCmd) Run(e *env) error {
-	if err := c.resolveAddrs(true, true); err != nil {
-		return err
-	}
-	if _, err := e.dialer(c.connFlags).CheckedEnv(e.ctx); err != nil {
-		return err
-	}
-	s, err := e.dialer(c.connFlags).Session(e.ctx, 2)
-	if err != nil {
-		return err
-	}
-	defer s.Close()
-	var registered []*sagastore.Version
-	if !c.Prune { // with --prune, the directory is the complete set
-		if registered, err = s.Store.Versions(e.ctx); err != nil {
-			return err
-		}
-	}
-	set, err := destinations.Load(c.Dir, registered)
-	if err != nil {
-		return e.reportProblems(err)
-	}
-	known, err := s.Store.Sources(e.ctx)
-	if err != nil {
-		return err
-	}
-	changes, err := destinations.Apply(e.ctx, s.Store, set, c.mode())
-	if cmderr.Is[*config.Problems](err) {
-		return e.reportProblems(err)
-	}
-	printErr := printList(e, appliedChanges(changes, set, known), func(w io.Writer, changes []appliedChange) {
-		for _, ch := range changes {
-			fmt.Fprintf(w, "%-20s %s, version %d", ch.Name, ch.Action, ch.Version)
-			if ch.Note != "" {
-				fmt.Fprintf(w, ": %s", ch.Note)
-			}
-			fmt.Fprintln(w)
-			for _, p := range ch.Warnings {
-				fmt.Fprintf(w, "warning: %s\n", p)
-			}
-		}
-	})
-	if errors.Is(err, sagastore.ErrEmptyPlan) {
-		return cmderr.Usage(err)
-	}
-	return errors.Join(e.dialer(c.connFlags).KafkaError(err), printErr)
-}
-
-func (c *configApplyCmd) mode() sagastore.Mode {
-	mode := sagastore.Extend
-	if c.Prune {
-		mode = sagastore.Replace
-	}
-	if c.DryRun {
-		mode |= sagastore.DryRun
-	}
-	return mode
-}
-
-// appliedChange is the result of applying a destination's file.
-type appliedChange struct {
-	Name    string `json:"name"`
-	Action  string `json:"action"`
-	Version int    `json:"version"`
-	Note    string `json:"note,omitempty"`
-
-	Warnings []config.Problem `json:"warnings,omitempty"`
-}
-
-func appliedChanges(changes []sagastore.Change, set []*config.Spec, known sources.Set) []appliedChange {
-	out := make([]appliedChange, len(changes))
-	for i, ch := range changes {
-		out[i] = appliedChange{Name: ch.Name, Action: string(ch.Action), Version: ch.Version}
-		if ch.Action == sagastore.Added && ch.Version > 1 {
-			out[i].Note = "previously removed; starts with the next event"
-		}
-		for _, s := range set {
-			if s.Name == ch.Name {
-				out[i].Warnings = destinations.Warnings(s, known)
-			}
-		}
-	}
-	return out
 }

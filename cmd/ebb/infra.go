@@ -10,6 +10,7 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/runfile"
+	"github.com/ebbline/ebb/ops/apply"
 )
 
 // infraFlags configures the embedded servers.
@@ -38,16 +39,15 @@ func (c *upCmd) startInfra(e *env, files setup.Files) (*infra.Servers, error) {
 	return infra.Start(e.ctx, cfg, c.Partitions)
 }
 
-// runInfra runs only the embedded servers. It applies the source files once, like `ebb admin migrate`.
+// runInfra runs only the embedded servers. It applies the source files once.
 func (c *upCmd) runInfra(e *env, files setup.Files) error {
 	servers, err := c.startInfra(e, files)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = servers.Stop(e.ctx) }()
-	flags := setupFlags{connFlags: embeddedConn(servers), slotFlag: slotFlag{c.Slot}, Partitions: c.Partitions}
-	if _, err := flags.applySources(e, files.Others); err != nil || files.Invalid != nil {
-		e.log.Error("source files not applied; fix them and run `ebb source apply`", "problem", errors.Join(files.Invalid, err))
+	if err := c.applySources(e, servers); err != nil {
+		e.log.Error("source files not applied", "problem", err)
 	}
 	if err := servers.RunFile.Write(c.Data); err != nil {
 		return err
@@ -57,6 +57,21 @@ func (c *upCmd) runInfra(e *env, files setup.Files) error {
 	servers.Watch(&g)
 	g.Add("signal", func(ctx context.Context) error { <-ctx.Done(); return nil })
 	return g.Run(e.ctx)
+}
+
+func (c *upCmd) applySources(e *env, servers *infra.Servers) error {
+	sourceDir, _ := c.dirs(servers)
+	if len(sourceDir.Files()) == 0 {
+		return nil
+	}
+	topics := topicFlags{Partitions: c.Partitions}
+	installation, closeAll, err := e.openInstallation(embeddedConn(servers), slotFlag{c.Slot}, topics, connectorFlags{})
+	if err != nil {
+		return err
+	}
+	defer closeAll()
+	results, err := apply.Run(e.ctx, apply.Config{Config: installation, Sources: sourceDir})
+	return errors.Join(err, apply.Failures(results))
 }
 
 // embeddedConn returns the connection flags for the embedded servers.

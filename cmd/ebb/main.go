@@ -34,6 +34,7 @@ type cli struct {
 
 	Init       initCmd       `cmd:"" group:"Setup" help:"Create a minimal project with one source and one destination."`
 	Up         upCmd         `cmd:"" group:"Setup" help:"Run all services in one process, with an embedded database, broker, schema registry and relay."`
+	Apply      applyCmd      `cmd:"" group:"Setup" help:"Make the registered sources, connectors and destinations match the files."`
 	Config     configCmd     `cmd:"" group:"Setup" help:"Validate, test and apply destination files."`
 	Completion completionCmd `cmd:"" group:"Setup" help:"Print a shell completion script."`
 
@@ -65,7 +66,7 @@ type runCmd struct {
 
 type adminCmd struct {
 	Migrate   migrateCmd   `cmd:"" help:"Create or upgrade the database schema, Kafka topics and event schemas."`
-	Connector connectorCmd `cmd:"" help:"Manage the Debezium connector in Kafka Connect."`
+	Connector connectorCmd `cmd:"" help:"Stop or restart a Debezium connector in Kafka Connect."`
 	Erase     eraseCmd     `cmd:"" help:"Erase a customer's data from all tables."`
 	Retention retentionCmd `cmd:"" help:"Delete finished aggregates, outbox rows and other data older than the retention period."`
 	Ready     readyCmd     `cmd:"" help:"Check whether a service is ready, for use as a container health check."`
@@ -161,7 +162,7 @@ func newParser(c *cli, stdout, stderr io.Writer, exit func(status int)) (*kong.K
 		typeMapper(parseTime),
 		typeMapper(timetext.ParseDuration),
 		kong.Vars{
-			"version": "ebb " + version(), "destinations": "consumers",
+			"version": "ebb " + version(), "sources": defaultSourceDir, "destinations": defaultDestinationDir,
 			"connector": "[NAMESPACE-]" + names.Default.Connector(),
 			"slot":      "[NAMESPACE_]" + names.Default.Slot(), "times": "1d, '2h ago', 09:00 or 2026-12-24 (UTC)",
 		},

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/cmd/internal/services"
+	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -52,19 +53,13 @@ func TestCLI_UsageErrorHints(t *testing.T) {
 	}
 }
 
-func TestLoadDestinations_EmbeddedMatchesDirectory(t *testing.T) {
+func TestBundledFiles_MatchDirectory(t *testing.T) {
 	t.Parallel()
-	shipped, err := services.LoadDestinations(filepath.Join(t.TempDir(), "consumers"), true)
-	require.NoError(t, err)
-	require.Len(t, shipped, 5)
-	dir, err := services.LoadDestinations(harness.ShippedDestinations(t), true)
-	require.NoError(t, err)
-	hashes := map[string]string{}
-	for _, s := range dir {
-		hashes[s.Name] = s.Hash
-	}
-	for _, s := range shipped {
-		require.Equal(t, hashes[s.Name], s.Hash)
+	bundled := services.BundledFiles(defaultDestinationDir)
+	require.Len(t, bundled, 5)
+	dir := harness.ShippedDestinations(t)
+	for _, file := range bundled {
+		require.Equal(t, yamlfile.Read(filepath.Join(dir, filepath.Base(file.Path))).Data, file.Data)
 	}
 }
 

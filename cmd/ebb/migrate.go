@@ -11,25 +11,24 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/ops/republish"
-	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
 )
 
 type migrateCmd struct {
-	setupFlags
-	KeepGoing bool `help:"Report source files that cannot be applied as warnings and exit 0, so that a deployment continues without them."`
+	connFlags
+	slotFlag
+	topicFlags
 }
 
 func (migrateCmd) Help() string {
 	return `Sets up each component whose address is provided: the tables, publication and replication slot in PostgreSQL, the topics
-in Kafka, and the schemas in the registry. It then applies the source files, like "ebb source apply". The command is safe
-to rerun at any time. It preserves existing resources and reports any differences.
+in Kafka, and the schemas in the registry. It reads no files; run "ebb apply" afterward. The command is safe to
+rerun at any time. It preserves existing resources and reports any differences.
 
 Examples:
 
   ebb admin migrate
-  ebb admin migrate --sources /etc/ebb/sources
   ebb admin migrate --brokers kafka:9092 --partitions 24`
 }
 
@@ -38,8 +37,6 @@ type migrateResult struct {
 	Database *cdc.Result            `json:"database,omitempty"`
 	Topics   []topicResult          `json:"topics,omitempty"`
 	Schemas  []schemas.Registration `json:"schemas,omitempty"`
-	Sources  []sourceResult         `json:"sources,omitempty"`
-	Warnings []string               `json:"warnings,omitempty"`
 }
 
 type topicResult struct {
@@ -56,45 +53,20 @@ func (c *migrateCmd) Run(e *env) error {
 			return err
 		}
 	}
-	files, err := setup.ReadSources(c.Sources)
-	if err != nil {
-		return err
-	}
-	result, err := c.migrate(e, files)
-	if err == nil {
-		err = errors.Join(invalidFiles(files), c.sources(e, files.Others, &result))
-		if err != nil && c.KeepGoing && e.ctx.Err() == nil {
-			result.Warnings, err = append(result.Warnings, err.Error()), nil
-		}
-	}
+	result, err := c.migrate(e)
 	return errors.Join(printOne(e, result, printMigrateResult), err)
 }
 
-func (c *migrateCmd) sources(e *env, specs []*sources.Spec, result *migrateResult) error {
-	if len(specs) > 0 && (c.DSN == "" || len(c.Brokers) == 0) {
-		result.Warnings = append(result.Warnings, "source files were not applied: run `ebb source apply` with both --dsn and --brokers")
-		return nil
-	}
-	applied, err := c.applySources(e, specs)
-	if cmderr.Is[*dbidentity.RejectedError](err) { // a restored database is migrated before it is recovered
-		result.Warnings = append(result.Warnings, "source files were not applied: "+err.Error())
-		return nil
-	}
-	result.Sources = append(result.Sources, applied...)
-	return err
-}
-
-// migrate sets up Ebb's own objects and the sample's, in each component that has an address.
-func (c *setupFlags) migrate(e *env, files setup.Files) (result migrateResult, err error) {
-	set := files.Set()
+// migrate sets up Ebb's own objects in each component that has an address.
+func (c *migrateCmd) migrate(e *env) (result migrateResult, err error) {
+	var set sources.Set
 	if c.DSN != "" {
-		d, err := c.database(e, files)
+		d, err := c.database(e)
 		if err != nil {
 			return result, err
 		}
-		if result.Database, set = &d.Result, d.Sources; d.Sample != nil {
-			result.Sources = []sourceResult{sampleResult(d.Sample)}
-		}
+		result.Database = &d.Result
+		set = d.Sources
 	}
 	if len(c.Brokers) > 0 {
 		result.Topics, err = c.topics(e, set)
@@ -105,16 +77,16 @@ func (c *setupFlags) migrate(e *env, files setup.Files) (result migrateResult, e
 	return result, err
 }
 
-func (c *setupFlags) database(e *env, files setup.Files) (setup.Database, error) {
+func (c *migrateCmd) database(e *env) (setup.Database, error) {
 	pool, err := e.dialer(c.connFlags).Pool(e.ctx, 1)
 	if err != nil {
 		return setup.Database{}, err
 	}
 	pool.Close()
-	return setup.Migrate(e.ctx, c.DSN, c.Namespace, c.slot(c.connFlags), files)
+	return setup.Migrate(e.ctx, c.DSN, c.Namespace, c.slot(c.connFlags), setup.Files{})
 }
 
-func (c *setupFlags) topics(e *env, set sources.Set) ([]topicResult, error) {
+func (c *migrateCmd) topics(e *env, set sources.Set) ([]topicResult, error) {
 	env, err := e.dialer(c.connFlags).CheckedEnv(e.ctx)
 	if err != nil {
 		return nil, err
@@ -139,7 +111,7 @@ func (c *setupFlags) topics(e *env, set sources.Set) ([]topicResult, error) {
 	return out, nil
 }
 
-func (c *setupFlags) schemas(e *env, set sources.Set) ([]schemas.Registration, error) {
+func (c *migrateCmd) schemas(e *env, set sources.Set) ([]schemas.Registration, error) {
 	registry, err := e.registryClient(c.connFlags)
 	if err != nil {
 		return nil, cmderr.Usage(err)
@@ -165,9 +137,5 @@ func printMigrateResult(w io.Writer, m migrateResult) {
 	}
 	for _, s := range m.Schemas {
 		fmt.Fprintf(w, "schema %s %s, version %d\n", s.Subject, state[s.New], s.Version)
-	}
-	printSourceResults(w, m.Sources)
-	for _, warning := range m.Warnings {
-		fmt.Fprintf(w, "warning: %s\n", warning)
 	}
 }

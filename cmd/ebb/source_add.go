@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -21,7 +20,10 @@ import (
 
 type sourceAddCmd struct {
 	Table string `arg:"" optional:"" help:"Outbox table, as schema.table. Names are case-sensitive."`
-	setupFlags
+	connFlags
+	slotFlag
+	dirFlags
+	topicFlags
 	Topic          string            `help:"Read an existing Kafka topic instead of a table." placeholder:"NAME"`
 	Format         string            `help:"Event format of the topic: cloudevents. JSON and Avro are detected automatically." placeholder:"FORMAT"`
 	DatabaseEnv    string            `help:"Environment variable that holds the connection string of the table's database. Defaults to Ebb's database." xor:"database" placeholder:"NAME"`
@@ -38,13 +40,12 @@ type sourceAddCmd struct {
 	Customer       string            `help:"JSONPath of the customer ID in the create event." placeholder:"PATH"`
 	Search         []string          `help:"JSONPath of another searchable ID in the create event. Repeatable." sep:"none" placeholder:"PATH"`
 	Echo           bool              `help:"Also write a trial destination that sends the create events to the simulator of ebb up."`
-	Destinations   string            `help:"Directory of destination files, for --echo." default:"${destinations}" env:"EBB_DESTINATIONS" placeholder:"DIR"`
 	DryRun         bool              `help:"Print the file without writing or applying it."`
 }
 
 func (sourceAddCmd) Help() string {
 	return `Inspects the table, infers its column mapping and writes NAME.yaml in the source directory. If Ebb is running, the file is
-applied immediately; otherwise, "ebb up" or "ebb admin migrate" applies it. Rows written before that are not delivered.
+applied immediately; otherwise, "ebb up" or "ebb apply" applies it. Rows written before that are not delivered.
 
 Warns about any Ebb feature that the table cannot support. An unusable table is rejected before anything changes. If
 privileges are missing, the file is written, the SQL for an administrator is printed, and the exit code is 1.
@@ -68,12 +69,11 @@ func (c *sourceAddCmd) Run(e *env) error {
 	if err := c.validate(); err != nil {
 		return cmderr.Usage(err)
 	}
-	cfg, closeAll, err := e.openProvisionerIfRunning(c.connFlags, c.slotFlag)
+	cfg, closeAll, err := e.openInstallationIfRunning(c.connFlags, c.slotFlag, c.topicFlags, connectorFlags{})
 	if err != nil {
 		return err
 	}
 	defer closeAll()
-	cfg.Partitions, cfg.Replication = cmp.Or(c.Partitions, cfg.Partitions), c.Replication
 	spec, err := c.draft(e, cfg)
 	if err != nil {
 		return err
@@ -86,7 +86,7 @@ func (c *sourceAddCmd) Run(e *env) error {
 		return r.Err
 	}
 	if r.Action == sagastore.Changed {
-		return cmderr.Usage(fmt.Errorf("source %s is already registered; edit its file and run `ebb source apply`", spec.Aggregate))
+		return cmderr.Usage(fmt.Errorf("source %s is already registered; edit its file and run `ebb apply`", spec.Aggregate))
 	}
 	out := addedSource{sourceResult: sourceResult{spec.Aggregate, spec.File, "checked", 0, r.Warnings}, Text: string(spec.Text)}
 	if !c.DryRun {
@@ -94,7 +94,7 @@ func (c *sourceAddCmd) Run(e *env) error {
 			return err
 		}
 		if r.Err == nil && cfg.Store == nil {
-			out.Next = append(out.Next, "run `ebb up` or `ebb admin migrate` to apply the file")
+			out.Next = append(out.Next, "run `ebb up` or `ebb apply` to apply the file")
 		} else if r.Err == nil {
 			if r = provision.Apply(e.ctx, cfg, spec); r.Err == nil {
 				out.Action, out.Version = string(sagastore.Added), r.Version

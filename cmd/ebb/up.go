@@ -19,10 +19,11 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/console/signin"
-	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/runfile"
+	"github.com/ebbline/ebb/internal/yamlfile"
+	"github.com/ebbline/ebb/ops/apply"
 	"github.com/ebbline/ebb/saga/service"
 )
 
@@ -32,14 +33,13 @@ type upCmd struct {
 	authFlags
 	hostsFlag
 	poolFlag
-	sourceDirFlag
+	dirFlags
 	memoryFlag
 	Partitions    int32         `help:"Partition count for new topics, which limits the number of consumers per destination. A single process needs only one." default:"1"`
 	Infra         bool          `help:"Run only the database, broker and schema registry, for use with services in separate processes."`
 	HTTP          string        `help:"Listen address for the console and API. Defaults to 127.0.0.1:8080, or a free port if that one is in use." name:"http" env:"EBB_HTTP" placeholder:"HOST:PORT"`
 	Ops           string        `help:"Listen address for the health, readiness and metrics endpoints." default:"127.0.0.1:0" env:"EBB_OPS" placeholder:"HOST:PORT"`
 	SimulatorHTTP string        `help:"Listen address for the simulator. Defaults to 127.0.0.1:8090, or a free port if that one is in use." name:"simulator-http" placeholder:"HOST:PORT"`
-	Destinations  string        `help:"Directory of destination files. If the default directory does not exist, the sample order service uses built-in files." default:"${destinations}" type:"path" env:"EBB_DESTINATIONS"`
 	Ledger        string        `help:"Path to the simulator's ledger file. Defaults to simulator.ledger in the data directory." name:"simulator-ledger" env:"EBB_SIMULATOR_LEDGER" placeholder:"FILE"`
 	NoSimulator   bool          `help:"Disable the simulator and read destination addresses from the environment."`
 	Quiet         bool          `help:"Disable random failures and rejections in the simulator."`
@@ -68,10 +68,6 @@ func (c *upCmd) Run(e *env, command *kong.Context) error {
 	if c.Demo > 0 && files.Sample == nil {
 		return errors.Join(files.Invalid, fmt.Errorf("--demo: %w", setup.ErrNoSample))
 	}
-	set, err := services.LoadDestinations(c.Destinations, files.Sample != nil)
-	if err != nil {
-		return cmderr.Usage(err)
-	}
 	lock, err := infra.Lock(c.Data)
 	if err != nil {
 		return err
@@ -94,7 +90,7 @@ func (c *upCmd) Run(e *env, command *kong.Context) error {
 		fmt.Fprintf(e.stdout, "Logs: %s\n\n", log.Name())
 	}
 	// Open the listeners first, because starting the database is slow.
-	listeners, err := c.listen(e.ctx, c.simulates(files, set))
+	listeners, err := c.listen(e.ctx, c.simulates(files))
 	if err != nil {
 		listeners.Close()
 		return err
@@ -109,19 +105,14 @@ func (c *upCmd) Run(e *env, command *kong.Context) error {
 			e.log.Warn("failed to stop embedded servers", "error", err)
 		}
 	}()
-	if !servers.Sources.HasSample() && files.Sample != nil { // the bundled sample does not join other sources
-		if c.Demo > 0 {
-			return fmt.Errorf("--demo: %w", setup.ErrNoSample)
-		}
-		if set, err = services.LoadDestinations(c.Destinations, false); err != nil {
-			return cmderr.Usage(err)
-		}
+	if c.Demo > 0 && !servers.Sources.HasSample() { // the bundled sample does not join other sources
+		return fmt.Errorf("--demo: %w", setup.ErrNoSample)
 	}
 	servers.RunFile.HTTP, servers.RunFile.Ops = "http://"+listeners.API.Addr().String(), "http://"+listeners.Ops.Addr().String()
 	if listeners.Simulator != nil {
 		servers.RunFile.Simulator = "http://" + listeners.Simulator.Addr().String()
 	}
-	return ignoreInterrupt(e.ctx, c.serve(e, servers, set, listeners, gate))
+	return ignoreInterrupt(e.ctx, c.serve(e, servers, listeners, gate))
 }
 
 // ignoreInterrupt returns nil if err was caused by a shutdown signal, including during startup, and
@@ -142,12 +133,25 @@ func (c *upCmd) openLog() (*os.File, error) {
 	return os.OpenFile(filepath.Join(c.Data, "ebb.log"), flags, 0o600)
 }
 
+// dirs returns the directories to apply. With the sample, its bundled files replace a default
+// directory that does not exist.
+func (c *upCmd) dirs(servers *infra.Servers) (sourceDir, destinationDir apply.Dir) {
+	sourceDir = c.sourceDir()
+	destinationDir = c.destinationDir()
+	if servers.Sources.HasSample() {
+		sourceDir.Defaults = services.BundledFiles(defaultSourceDir)
+		destinationDir.Defaults = services.BundledFiles(defaultDestinationDir)
+	}
+	return sourceDir, destinationDir
+}
+
 // simulates reports whether to run the simulator: for the sample, on request, or if a destination
 // file refers to it.
-func (c *upCmd) simulates(files setup.Files, set []*config.Spec) bool {
-	refers := func(s *config.Spec) bool {
-		return bytes.Contains(s.Source, []byte("${env:"+services.SimulatorVariable+"}"))
+func (c *upCmd) simulates(files setup.Files) bool {
+	refers := func(f yamlfile.File) bool {
+		return bytes.Contains(f.Data, []byte("${env:"+services.SimulatorVariable+"}"))
 	}
+	set := c.destinationDir().Files()
 	return !c.NoSimulator && (files.Sample != nil || c.SimulatorHTTP != "" || c.Ledger != "" || slices.ContainsFunc(set, refers))
 }
 
@@ -183,7 +187,7 @@ func listen(ctx context.Context, addr, fallback, flag string) (net.Listener, err
 
 // serve runs all services on the running infrastructure until a signal arrives, the demo finishes,
 // or a component fails.
-func (c *upCmd) serve(e *env, servers *infra.Servers, set []*config.Spec, listeners services.Listeners, gate *signin.Gate) error {
+func (c *upCmd) serve(e *env, servers *infra.Servers, listeners services.Listeners, gate *signin.Gate) error {
 	conn := embeddedConn(servers)
 	conn.slotName = servers.RunFile.Slot
 	s, err := e.openSession(e.ctx, c.withPool(conn), 24)
@@ -191,10 +195,11 @@ func (c *upCmd) serve(e *env, servers *infra.Servers, set []*config.Spec, listen
 		return err
 	}
 	defer s.Close()
+	sourceDir, destinationDir := c.dirs(servers)
 	all := services.AllInOne{
 		Conn: conn.serviceConfig(e.log), Servers: servers, Listeners: listeners, Gate: gate, Hosts: c.Hosts, Grace: c.Grace, Batch: c.Batch,
-		Destinations: set, Dir: c.Destinations, Retention: c.retentionFlags.retentionConfig(s.Env),
-		SourceDir: c.Sources, Partitions: c.Partitions, MemoryBudget: c.MemoryBudget.bytes(),
+		Retention: c.retentionFlags.retentionConfig(s.Env),
+		Sources:   sourceDir, Destinations: destinationDir, Partitions: c.Partitions, MemoryBudget: c.MemoryBudget.bytes(),
 		Simulator: simulatorConfig(e, cmp.Or(c.Ledger, filepath.Join(c.Data, "simulator.ledger")), c.Quiet, c.Sync),
 	}
 	return all.Run(e.ctx, s, func(g *lifecycle.Group, ops *lifecycle.Ops) error {

@@ -19,6 +19,12 @@ func Parse(name string, data []byte) (*Spec, error) {
 	return s, nil
 }
 
+// NameIn returns the destination that a file names, even if the rest of it is invalid, or "".
+func NameIn(data []byte) string {
+	s, _ := parse("", data)
+	return s.Name
+}
+
 // parse returns a possibly incomplete Spec along with its problems, so that a whole directory can
 // be checked in one pass.
 func parse(name string, data []byte) (*Spec, []Problem) {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -15,7 +17,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// pollInterval is the polling interval for the registered versions and the directory.
+// pollInterval is the polling interval for the registered versions.
 const pollInterval = time.Second
 
 // restartDelay is the delay before a failed destination is restarted.
@@ -40,7 +42,9 @@ type Runner struct {
 	cfg     Config
 	mu      sync.Mutex
 	running map[string]*running
-	all     sync.WaitGroup
+	// registered lists the names of all registered destinations.
+	registered []string
+	all        sync.WaitGroup
 }
 
 // Config configures a Runner.
@@ -95,6 +99,7 @@ func (r *Runner) Run(ctx context.Context) error {
 func (r *Runner) update(ctx context.Context, versions map[string]*sagastore.Version) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.registered = slices.Sorted(maps.Keys(versions))
 	for name, d := range r.running {
 		if versions[name] == nil { // lost in a restore
 			d.stop(worker.ErrReplaced)
@@ -156,6 +161,13 @@ func (r *Runner) setError(d *running, err error) {
 func (r *Runner) Err() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if len(r.running) == 0 && r.cfg.Only != "" {
+		message := "destination " + r.cfg.Only + " is not registered"
+		if nearest := config.Nearest(r.cfg.Only, r.registered); nearest != "" {
+			message += "; did you mean " + nearest + "?"
+		}
+		return errors.New(message)
+	}
 	if len(r.running) == 0 {
 		return errors.New("no destination is registered yet")
 	}

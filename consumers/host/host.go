@@ -23,10 +23,6 @@ import (
 
 // Config holds the consumer settings that are not in destination files.
 type Config struct {
-	// Dir is the directory of destination files to register and watch. Empty means none.
-	Dir string
-	// DirOptional indicates that Dir need not exist.
-	DirOptional bool
 	// Only restricts the process to one destination. Empty means all.
 	Only string
 	// Handlers are the Go handlers to serve, by destination. A process serves either handlers or,
@@ -57,14 +53,6 @@ func Run(ctx context.Context, svc service.Service, cfg Config) error {
 
 // Add adds the consumers to an existing service.
 func Add(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session, p *worker.Process, cfg Config, log *slog.Logger) {
-	if cfg.Dir != "" {
-		dir := destinations.NewDir(destinations.DirConfig{
-			Dir: cfg.Dir, Only: cfg.Only, Store: s.Store, CanEncrypt: !s.Keyring.IsZero(), Worker: cfg.Worker, Logger: log,
-			ServesAll: cfg.Only == "" && len(cfg.Handlers) == 0, Optional: cfg.DirOptional,
-		})
-		ops.Check("destination files", func(context.Context) error { return dir.Err() })
-		g.Add("destination files", s.Ready(dir.Run))
-	}
 	h := &host{Config: cfg, session: s, process: p, ops: ops, log: log}
 	runner := destinations.New(destinations.Config{Env: s.Env, Versions: s.Store, Only: cfg.Only, Run: h.consume})
 	ops.Check("destinations", func(context.Context) error { return runner.Err() })

@@ -14,7 +14,7 @@ import (
 // ApplyOptions configures [Apply].
 type ApplyOptions struct {
 	DryRun  bool // report the changes without making them
-	Stopped bool // create a new connector in the STOPPED state
+	Stopped bool // create a missing connector in the STOPPED state, and leave others unchanged
 }
 
 // Applied is the result of [Apply].
@@ -30,6 +30,15 @@ type Applied struct {
 	State   State    `json:"state,omitempty"`
 }
 
+// ApplyMain is [Apply] for the connector of Ebb's own outbox.
+func ApplyMain(ctx context.Context, client *Client, main Config, opts ApplyOptions) (Applied, error) {
+	options, err := main.Render()
+	if err != nil {
+		return Applied{}, err
+	}
+	return Apply(ctx, client, main.NameOf(""), options, opts)
+}
+
 // Apply creates the connector, or updates it if its configuration differs from config.
 func Apply(ctx context.Context, client *Client, name string, config map[string]string, opts ApplyOptions) (Applied, error) {
 	result := Applied{Name: name, Action: "unchanged", DryRun: opts.DryRun, Changes: []Change{}}
@@ -37,6 +46,9 @@ func Apply(ctx context.Context, client *Client, name string, config map[string]s
 	_, unknown := errors.AsType[*NotFoundError](err)
 	if err != nil && !unknown {
 		return result, err
+	}
+	if opts.Stopped && !unknown {
+		return result, nil
 	}
 	changes := Diff(current, config)
 	if len(changes) == 0 { // skip validation, which fails while the worker has a stale database address
@@ -52,7 +64,7 @@ func Apply(ctx context.Context, client *Client, name string, config map[string]s
 	if opts.DryRun {
 		return result, nil
 	}
-	if unknown && opts.Stopped {
+	if opts.Stopped {
 		return result, client.CreateStopped(ctx, name, config)
 	}
 	_, err = client.Put(ctx, name, config)

@@ -51,6 +51,15 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
+// NameOf returns the name of a source's connector, or of the main connector c if source is empty.
+func (c Config) NameOf(source string) string {
+	c = c.withDefaults()
+	if source == "" {
+		return c.Name
+	}
+	return names.SourceStream(c.Slot, source).Connector
+}
+
 var (
 	configReference = regexp.MustCompile(`^\$\{[A-Za-z0-9_-]+:[^}]+\}$`)
 	tableName       = regexp.MustCompile(`^[^.,]+\.[^.,]+$`)

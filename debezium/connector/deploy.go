@@ -17,7 +17,7 @@ import (
 // It deletes the connector of a source that was removed or has no table, and stops that of a source
 // that needs the relay. The result has no Action if the source neither has nor needs a connector.
 func ApplySource(ctx context.Context, client *Client, main Config, dsn string, v *sources.Version, opts ApplyOptions) (Applied, error) {
-	name := v.Stream(main.withDefaults().Slot).Connector
+	name := main.NameOf(v.Aggregate)
 	result := Applied{Name: name, Source: v.Aggregate, DryRun: opts.DryRun, Changes: []Change{}}
 	current, err := client.Config(ctx, name)
 	_, absent := errors.AsType[*NotFoundError](err)

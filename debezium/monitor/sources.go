@@ -188,7 +188,7 @@ func (w *sourceWatch) checkOptions(ctx context.Context) error {
 	}
 	if changes := want.UnsafeOptions(have); len(changes) > 0 {
 		return fmt.Errorf("option %s does not match version %d of the source; run %s",
-			changes[0].Key, w.source.Number, suggest.ApplyConnector(w.source.Aggregate).Code())
+			changes[0].Key, w.source.Number, suggest.Apply().Code())
 	}
 	return nil
 }

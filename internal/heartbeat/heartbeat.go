@@ -55,6 +55,9 @@ func Consumer(destination string) string {
 	return "consumer --destination " + destination
 }
 
+// Apply is the service name of `ebb apply --watch`.
+const Apply = "apply --watch"
+
 // Monitor is the service name of `ebb run monitor`.
 const Monitor = "monitor"
 

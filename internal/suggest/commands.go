@@ -158,13 +158,16 @@ func RestartConnector(source string) Command {
 	return command("admin connector restart").withValue("--source", source)
 }
 
-// ApplyConnector creates or updates the connector of a source, or all connectors if source is empty.
-func ApplyConnector(source string) Command {
-	return command("admin connector apply").withValue("--source", source)
+// StopConnector stops the connector of a source, or Ebb's own if source is empty, for a recovery.
+func StopConnector(source string) Command {
+	return command("admin connector stop").withValue("--source", source)
 }
 
-// StopConnector is like [ApplyConnector], and leaves the connector stopped for a recovery.
-func StopConnector(source string) Command { return ApplyConnector(source).with("--stopped") }
+// Apply applies the source and destination files, and the connectors.
+func Apply() Command { return command("apply") }
+
+// Prune is like [Apply], and also removes the sources and destinations that have no file.
+func Prune() Command { return Apply().with("--prune") }
 
 // Erase erases the data of an aggregate given as SOURCE/ID.
 func Erase(aggregate string) Command { return command("admin erase", aggregate).withReason() }

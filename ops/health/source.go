@@ -133,7 +133,7 @@ func (p Probe) checkDatabase(ctx context.Context, spec *sources.Spec, s *Source)
 			}
 			problem.Fatal = true
 			problem.Fix = fmt.Sprintf("start %s, or with Debezium, run %s",
-				suggest.RunRelay(spec.Aggregate).Code(), suggest.ApplyConnector("").Code())
+				suggest.RunRelay(spec.Aggregate).Code(), suggest.Apply().Code())
 		}
 		s.Problems = append(s.Problems, problem)
 	}

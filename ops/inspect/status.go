@@ -16,6 +16,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/ops/apply"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -82,7 +83,7 @@ func ReadStatus(ctx context.Context, cfg StatusConfig) (s Status, err error) {
 		return s, err
 	}
 	for _, read := range []func(context.Context, StatusConfig, []Cause) ([]Cause, error){
-		unreadable, delayedOutcomes, invalidFiles, failingSagas, skippedCancels, waitingAggregates, callsInDoubt, decisions,
+		unreadable, delayedOutcomes, unappliedFiles, failingSagas, skippedCancels, waitingAggregates, callsInDoubt, decisions,
 	} {
 		found, err := read(ctx, cfg, causes)
 		if err != nil {
@@ -126,19 +127,17 @@ func unreadable(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, erro
 	return []Cause{c}, nil
 }
 
-// invalidFiles reports invalid destination files. Their last valid version remains in use.
-func invalidFiles(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
-	rows, err := cfg.Pool.Query(ctx, "SELECT DISTINCT problem FROM ebb.workers WHERE problem <> '' AND seen_at "+
-		"> statement_timestamp() - $1::interval ORDER BY 1", heartbeatTimeout)
+// unappliedFiles reports what `ebb apply` could not apply.
+func unappliedFiles(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
+	problems, err := apply.Problems(ctx, cfg.Pool)
 	if err != nil {
-		return nil, fmt.Errorf("read destination file errors: %w", err)
+		return nil, err
 	}
-	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (Cause, error) {
-		c := Cause{Kind: Misconfigured, Next: "fix the file; it is reloaded automatically"}
-		err := row.Scan(&c.What)
-		c.What = "a destination file is invalid, so its last valid version remains in use: " + c.What
-		return c, err
-	})
+	var causes []Cause
+	for _, p := range problems {
+		causes = append(causes, Cause{Kind: Misconfigured, What: p.String(), Next: p.Fix, Since: p.Since.UTC()})
+	}
+	return causes, nil
 }
 
 // failingSagas reports rejected or canceled aggregates that are stuck because no compensator is

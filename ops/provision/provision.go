@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/topics"
@@ -22,6 +22,9 @@ import (
 type Config struct {
 	process.Env
 	Store *sagastore.Store
+	// Connect is nil if the relay streams the outboxes. Connector configures the main connector.
+	Connect   *connector.Client
+	Connector connector.Config
 
 	// Partitions and Replication apply to new topics. See topics.Spec.
 	Partitions  int32
@@ -46,7 +49,7 @@ type Result struct {
 	File string
 	// Warnings lists the guarantees that the source cannot support, each with its remedy.
 	Warnings []string
-	// Err is set if nothing was registered. It names the source.
+	// Err is set if nothing was registered.
 	Err error
 }
 
@@ -97,17 +100,6 @@ func Apply(ctx context.Context, cfg Config, spec *sources.Spec) Result {
 	})
 }
 
-// Each calls Check or Apply for all specs concurrently, and returns the results in the same order.
-func Each(ctx context.Context, cfg Config, specs []*sources.Spec, do func(context.Context, Config, *sources.Spec) Result) []Result {
-	results := make([]Result, len(specs))
-	var all sync.WaitGroup
-	for i, spec := range specs {
-		all.Go(func() { results[i] = do(ctx, cfg, spec) })
-	}
-	all.Wait()
-	return results
-}
-
 // job holds the state of one source's check or setup.
 type job struct {
 	Config
@@ -130,9 +122,7 @@ func run(ctx context.Context, cfg Config, spec *sources.Spec, f func(*job) (saga
 	j := &job{Config: cfg, spec: spec}
 	defer j.close(ctx)
 	change, err := f(j)
-	if change.Name = spec.Aggregate; err != nil {
-		err = fmt.Errorf("source %s (%s): %w", spec.Aggregate, spec.File, err)
-	}
+	change.Name = spec.Aggregate
 	return Result{Change: change, File: spec.File, Warnings: j.warnings, Err: err}
 }
 

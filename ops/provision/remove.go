@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
+	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -15,31 +17,35 @@ import (
 // readerTimeout is how long Remove waits for a slot's reader to catch up, and then to disconnect.
 const readerTimeout = 10 * time.Second
 
-// Removal is the result of Remove.
-type Removal struct {
-	// Remaining holds the SQL that drops what Remove could not, to be run in the service's database.
-	// Reason says why.
-	Remaining []string
-	Reason    error
+// CleanupError indicates that a source is unregistered, but that its slot or publication remains.
+type CleanupError struct {
+	Reason string
+	// SQL holds the statements that drop them, to be run in the service's database.
+	SQL []string
 }
 
-// Remove unregisters a source, and drops its slot and publication. Unless
-// force is set, it changes nothing if the slot may hold rows that were not streamed. Repeating it
-// completes the cleanup.
-func Remove(ctx context.Context, cfg Config, aggregate string, force bool) (Removal, error) {
+func (e *CleanupError) Error() string {
+	return fmt.Sprintf("cleanup is incomplete: %s. Run `ebb source remove` again, or run this in the service's database:\n\n  %s",
+		e.Reason, strings.Join(e.SQL, "\n  "))
+}
+
+// Remove unregisters a source, and drops its connector, slot and publication. Unless force is set, it
+// changes nothing if the slot may hold rows that were not streamed. It returns the version that
+// records the removal, also with a [*CleanupError]. Repeating it completes the cleanup.
+func Remove(ctx context.Context, cfg Config, aggregate string, force bool) (*sources.Version, error) {
 	unlock, err := lock(ctx, cfg, aggregate)
 	if err != nil {
-		return Removal{}, err
+		return nil, err
 	}
 	defer unlock()
 	set, err := sources.Load(ctx, cfg.Pool)
 	if err != nil {
-		return Removal{}, err
+		return nil, err
 	}
 	j := &job{Config: cfg, previous: set.Get(aggregate), spec: set.Get(aggregate).Spec}
 	defer j.close(ctx)
 	if j.previous.Number == 0 {
-		return Removal{}, fmt.Errorf("%w: %s; see `ebb source list`", sagastore.ErrNoSource, aggregate)
+		return nil, fmt.Errorf("%w: %s; see `ebb source list`", sagastore.ErrNoSource, aggregate)
 	}
 	var unreachable error
 	if j.spec.HasStream() {
@@ -48,19 +54,26 @@ func Remove(ctx context.Context, cfg Config, aggregate string, force bool) (Remo
 		}
 		if j.active() && !force {
 			if err := j.checkStreamed(ctx, unreachable); err != nil {
-				return Removal{}, fmt.Errorf("%w; to discard unstreamed rows, run %s", err, suggest.ForceRemoveSource(aggregate).Code())
+				return nil, fmt.Errorf("%w; to discard unstreamed rows, run %s", err, suggest.ForceRemoveSource(aggregate).Code())
 			}
 		}
 	}
+	removed := &sources.Version{Spec: j.spec, Number: j.previous.Number, Removed: true}
 	if j.active() {
-		if _, err := cfg.Store.RemoveSource(ctx, aggregate); err != nil {
-			return Removal{}, err
+		change, err := cfg.Store.RemoveSource(ctx, aggregate)
+		if err != nil {
+			return nil, err
 		}
+		removed.Number = change.Version
 	}
 	if !j.spec.HasStream() {
-		return Removal{}, nil
+		return removed, nil
 	}
-	return j.dropStream(ctx, unreachable), nil
+	if cfg.Connect != nil {
+		_, err := connector.ApplySource(ctx, cfg.Connect, cfg.Connector, cfg.DSN, removed, connector.ApplyOptions{})
+		unreachable = errors.Join(unreachable, err)
+	}
+	return removed, j.dropStream(ctx, unreachable)
 }
 
 func (j *job) checkStreamed(ctx context.Context, unreachable error) error {
@@ -96,22 +109,22 @@ func (j *job) await(ctx context.Context, done func() (bool, error)) (bool, error
 	}
 }
 
-func (j *job) dropStream(ctx context.Context, err error) Removal {
+func (j *job) dropStream(ctx context.Context, err error) error {
 	stream := j.spec.Stream(j.Slot)
 	statements := []string{dropSlotSQL(stream.Slot), "DROP PUBLICATION IF EXISTS " + stream.Publication + ";"}
 	if err == nil && j.slot.ours {
 		var released bool
 		if released, err = j.await(ctx, func() (bool, error) { return j.tryDropSlot(ctx) }); err == nil && !released {
-			err = errors.New("the slot is still in use; with Debezium, first run `ebb admin connector apply` to delete the source's connector")
+			err = errors.New("the slot is still in use; with Debezium, set EBB_CONNECT_URL so that its connector is deleted")
 		}
 	}
 	if err != nil {
-		return Removal{Remaining: statements, Reason: err}
+		return &CleanupError{Reason: err.Error(), SQL: statements}
 	}
 	if _, err := j.conn.Exec(ctx, statements[1]); err != nil {
-		return Removal{Remaining: statements[1:], Reason: err}
+		return &CleanupError{Reason: err.Error(), SQL: statements[1:]}
 	}
-	return Removal{}
+	return nil
 }
 
 // tryDropSlot drops the slot unless it has a reader.

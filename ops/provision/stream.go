@@ -23,8 +23,8 @@ type PrivilegeError struct {
 }
 
 func (e *PrivilegeError) Error() string {
-	return fmt.Sprintf("role %s lacks privileges, so the source was not set up. Have an administrator run this in database %s, "+
-		"then run `ebb source apply` (`ebb up` retries automatically):\n\n  %s\n", e.Role, e.Database, strings.Join(e.SQL, "\n  "))
+	return fmt.Sprintf("role %s lacks privileges, so the source was not set up. Have an administrator run this in database %s:"+
+		"\n\n  %s\n", e.Role, e.Database, strings.Join(e.SQL, "\n  "))
 }
 
 // slotState describes the slot with the source's name. Slot names are server-wide.

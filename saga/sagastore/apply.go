@@ -140,7 +140,12 @@ func (s *Store) register(ctx context.Context, dry bool, decide func(latest map[s
 		if err != nil {
 			return err
 		}
-		if err := CheckPlans(registered.Active(), activeAfter(next, latest), latest); err != nil || dry {
+		affected := slices.DeleteFunc(registered.Active(), func(source *sources.Version) bool {
+			return !slices.ContainsFunc(next, func(v *Version) bool {
+				return v.Aggregate == source.Aggregate || latest[v.Name] != nil && latest[v.Name].Aggregate == source.Aggregate
+			})
+		})
+		if err := CheckPlans(affected, activeAfter(next, latest), latest); err != nil || dry {
 			return err
 		}
 		watermarks := s.watermarks(ctx, registered, next)

@@ -96,40 +96,7 @@ func (s *Store) CountCallers(ctx context.Context, worker string, within time.Dur
 
 // DeregisterCaller deregisters worker as a caller of a destination in one direction.
 func (s *Store) DeregisterCaller(ctx context.Context, worker, destination string, dir saga.Direction) error {
-	return s.Deregister(ctx, worker+" "+dir.String()+" "+destination)
-}
-
-// Heartbeat records a heartbeat for a worker of the given service. It returns the worker's
-// zero-based index among those that sent a heartbeat within the given duration, and their count.
-// Workers are ordered by ID, so those that see each other agree on their indexes.
-func (s *Store) Heartbeat(ctx context.Context, worker, group string, within time.Duration) (index, total int, err error) {
-	host, _ := os.Hostname()
-	err = s.pool.QueryRow(ctx, `WITH me AS (
-	INSERT INTO ebb.workers (id, worker_group, host, pid) VALUES ($1, $2, $3, $4)
-	ON CONFLICT (id) DO UPDATE SET seen_at = clock_timestamp()
-), gone AS (
-	DELETE FROM ebb.workers WHERE worker_group = $2 AND id <> $1 AND seen_at < statement_timestamp() - interval '1 day'
-)
-SELECT count(*) FILTER (WHERE id < $1), count(*) + 1 FROM ebb.workers
-WHERE worker_group = $2 AND id <> $1 AND seen_at > statement_timestamp() - $5::bigint * interval '1 microsecond'`,
-		worker, group, host, os.Getpid(), within.Microseconds()).Scan(&index, &total)
-	if err != nil {
-		return 0, 0, fmt.Errorf("record heartbeat of %s: %w", group, err)
-	}
-	return index, total, nil
-}
-
-// SetProblem records a problem that blocks some of a worker's work. An empty string clears it.
-func (s *Store) SetProblem(ctx context.Context, worker, problem string) error {
-	if _, err := s.pool.Exec(ctx, `UPDATE ebb.workers SET problem = $2 WHERE id = $1`, worker, problem); err != nil {
-		return fmt.Errorf("record problem of worker %s: %w", worker, err)
-	}
-	return nil
-}
-
-// Deregister removes a worker.
-func (s *Store) Deregister(ctx context.Context, worker string) error {
-	if _, err := s.pool.Exec(ctx, `DELETE FROM ebb.workers WHERE id = $1`, worker); err != nil {
+	if _, err := s.pool.Exec(ctx, `DELETE FROM ebb.workers WHERE id = $1`, worker+" "+dir.String()+" "+destination); err != nil {
 		return fmt.Errorf("remove worker %s: %w", worker, err)
 	}
 	return nil

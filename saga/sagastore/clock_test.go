@@ -65,8 +65,7 @@ func TestRebaseTimers_AfterClockSetBack(t *testing.T) {
 	b.read("a", event(1, "OrderCreated", "calling", 1))
 	require.Len(t, b.claim("a"), 1)
 	b.read("a", event(2, "OrderCreated", "due", 1))
-	_, _, err := b.Heartbeat(t.Context(), "dead", "do a", time.Second)
-	require.NoError(t, err)
+	b.mustExec("INSERT INTO ebb.workers (id, worker_group, host, pid) VALUES ('dead', 'do a', '', 1)")
 	b.mustExec(`UPDATE ebb.workers SET seen_at = seen_at + '1h';
 		UPDATE ebb.steps SET updated_at = updated_at + '1h', next_attempt_at = next_attempt_at + '1h', lease_until = lease_until + '1h'`)
 	require.Empty(t, b.claim("a"))

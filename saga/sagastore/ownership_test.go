@@ -19,6 +19,7 @@ var otherWriters = map[string]string{
 	"plans":               "ops/bulk",
 	"sources":             "sources",
 	"source_setups":       "ops/provision",
+	"apply_problems":      "ops/apply",
 	"services":            "internal/heartbeat",
 	"consumer_lag":        "ops/health",
 	"closed_partitions":   "ops/retention",

@@ -297,7 +297,7 @@ func (e *Ebb) CLIWith(env []string, args ...string) (out string, code int) {
 // ApplyDestinations registers the destination files, as `ebb up` does automatically.
 func (e *Ebb) ApplyDestinations() {
 	e.t.Helper()
-	out, code := e.CLI("config", "apply", "--prune", e.opts.Destinations)
+	out, code := e.CLI("apply", "--slot", e.slot, "--prune", "--destinations", e.opts.Destinations)
 	require.Zero(e.t, code, out)
 }
 

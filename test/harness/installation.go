@@ -31,7 +31,7 @@ func NewInstallation(t testing.TB, env ...string) *Installation {
 	i := &Installation{t: t, Sim: StartSim(t), Destinations: ShippedDestinations(t)}
 	i.env = slices.Concat(env, i.Sim.URLs(), []string{"EBB_DESTINATIONS=" + i.Destinations, "EBB_HTTP=127.0.0.1:0"})
 	i.Run(0, "admin", "migrate", "--partitions", "1")
-	i.Run(0, "config", "apply", i.Destinations)
+	i.Run(0, "apply", "--partitions", "1")
 	return i
 }
 

@@ -14,9 +14,8 @@ type Service struct {
 	http *http.Client
 }
 
-// StartService starts a service ("producer", "consumer", "compensator", "relay") against running
-// infrastructure and waits until it is ready. A consumer uses the infrastructure's destination
-// files unless args specifies another directory.
+// StartService starts a service ("producer", "consumer", "compensator", "relay", "apply") against
+// running infrastructure and waits until it is ready.
 func StartService(t testing.TB, infra *Ebb, name string, args ...string) *Service {
 	t.Helper()
 	r := NewService(t, infra, name, args...)
@@ -29,16 +28,17 @@ func StartService(t testing.TB, infra *Ebb, name string, args ...string) *Servic
 func NewService(t testing.TB, infra *Ebb, name string, args ...string) *Service {
 	t.Helper()
 	all := append([]string{"run", name, "--data", infra.data, "--ops", "127.0.0.1:0"}, args...)
+	if name == "apply" {
+		all[0] = name
+		all[1] = "--watch"
+	}
 	title := name
 	switch name {
 	case "consumer":
-		if !slices.Contains(args, "--destinations") {
-			all = append(all, "--destinations", infra.opts.Destinations)
-		}
 		if i := slices.Index(args, "--destination"); i >= 0 && i+1 < len(args) {
 			title += " " + args[i+1]
 		}
-	case "relay":
+	case "relay", "apply":
 		all = append(all, "--slot", infra.slot)
 	}
 	return &Service{Process: newProcess(t, title, all, infra.env), http: client(t)}

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/internal/process"
@@ -116,6 +117,29 @@ func (d Dialer) Pool(ctx context.Context, conns int32) (*pgxpool.Pool, error) {
 		return nil, ctx.Err()
 	}
 	return nil, cmderr.Unreachable(fmt.Errorf("%w%s", auth.ExplainPostgres(err), d.PostgresHint))
+}
+
+// Registrar opens the saga store for a command that registers files. It fails if services would reject
+// the database, because a restored one does not know all of its sources. The caller must close the
+// pool.
+func (d Dialer) Registrar(ctx context.Context) (process.Env, *sagastore.Store, error) {
+	env, err := d.ConnectAll(ctx, 4)
+	if err != nil {
+		return env, nil, err
+	}
+	var store *sagastore.Store
+	err = service.CheckDatabase(ctx, env.Pool, []string{"ebb.sources"})
+	if err == nil {
+		err = services.IdentityCheck(env)(ctx)
+	}
+	if err == nil {
+		store, err = service.OpenStore(env, NoEncoder{}, keyring.Keyring{})
+	}
+	if err != nil {
+		env.Pool.Close()
+		return env, nil, d.KafkaError(err)
+	}
+	return env, store, nil
 }
 
 // NoEncoder is a stub encoder for commands that do not publish events.

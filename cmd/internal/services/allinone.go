@@ -9,11 +9,11 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/infra"
 	"github.com/ebbline/ebb/console/signin"
-	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/host"
 	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/ops/apply"
 	"github.com/ebbline/ebb/ops/provision"
 	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/producer/postgres"
@@ -43,33 +43,30 @@ type AllInOne struct {
 	Batch        int           // maximum claims or results per transaction
 	MemoryBudget int64         // see worker.ProcessConfig
 
-	SourceDir    string         // directory to watch for source files
-	Partitions   int32          // of the sources' topics
-	Destinations []*config.Spec // registered at startup
-	Dir          string         // directory to watch for destination files
-	Retention    retention.Config
-	Simulator    simulator.Config // ignored if Listeners.Simulator is nil
+	Sources, Destinations apply.Dir
+	Partitions            int32 // of the sources' topics
+	Retention             retention.Config
+	Simulator             simulator.Config // ignored if Listeners.Simulator is nil
 }
 
-// Run verifies the database, registers the destinations and assembles the services. It then calls
+// Run verifies the database, applies the files and assembles the services. It then calls
 // run, which may add further actors and must run the group.
 func (a AllInOne) Run(ctx context.Context, s *service.Session, run func(*lifecycle.Group, *lifecycle.Ops) error) error {
 	if err := s.Admit(ctx); err != nil {
 		return err
 	}
-	dir := &sourceDir{dir: a.SourceDir, log: a.Conn.Logger, sample: a.Servers.Sources.HasSample(), cfg: provision.Config{
-		Env: s.Env, Store: s.Store, Partitions: a.Partitions,
-	}}
-	dir.start(ctx) // first, because a destination starts at the end of its source's topic
-	if err := applyAll(ctx, s, a.Destinations, a.Conn.Logger); err != nil {
+	watcher := apply.NewWatcher(apply.Config{
+		Config:  provision.Config{Env: s.Env, Store: s.Store, Partitions: a.Partitions},
+		Sources: a.Sources, Destinations: a.Destinations, Prune: true,
+	})
+	if err := watcher.ApplyFirst(ctx); err != nil { // events written before it would not be delivered
 		return err
 	}
 	var g lifecycle.Group
 	ops, mux := lifecycle.NewOps(), http.NewServeMux()
 	service.AddIdentityCheck(&g, ops, s.Guard)
 	ops.Check("postgres", s.Writable)
-	ops.Check("source files", dir.check)
-	g.Add("source files", s.Ready(dir.run))
+	AddWatcher(&g, ops, s, watcher)
 	a.Servers.Watch(&g)
 	if a.Listeners.Simulator != nil {
 		sim, err := simulator.Open(a.Simulator)
@@ -131,7 +128,7 @@ func (a AllInOne) addServices(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.
 	if err := AddCompensator(g, ops, s, p, addresses); err != nil {
 		return err
 	}
-	host.Add(g, ops, s, p, host.Config{Dir: a.Dir, DirOptional: true, Worker: "up", Lookup: addresses}, log)
+	host.Add(g, ops, s, p, host.Config{Worker: "up", Lookup: addresses}, log)
 	g.Add("wake-ups", func(ctx context.Context) error {
 		s.Store.Listen(ctx)
 		return nil

@@ -15,6 +15,7 @@ import (
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/internal/tracecontext"
 	"github.com/ebbline/ebb/kafka/topics"
+	"github.com/ebbline/ebb/ops/apply"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/ops/traces"
@@ -27,7 +28,7 @@ import (
 // metrics.
 func AddMonitor(g *lifecycle.Group, ops *lifecycle.Ops, env process.Env, store *sagastore.Store) {
 	w := monitor.New(monitor.Config{Env: env, Registerer: ops.Registry})
-	ops.Registry.MustRegister(destinations.Backlog{Env: env, Store: store})
+	ops.Registry.MustRegister(destinations.Backlog{Env: env, Store: store}, apply.Collector{Pool: env.Pool})
 	ops.Check("slot", func(context.Context) error { return w.Healthy() })
 	g.Add("slot", w.Run)
 }

@@ -415,7 +415,6 @@ CREATE TABLE ebb.workers (
 	worker_group text        NOT NULL,
 	host         text        NOT NULL,
 	pid          int         NOT NULL,
-	problem      text        NOT NULL DEFAULT '', -- what blocks some of its work
 	started_at   timestamptz NOT NULL DEFAULT clock_timestamp(),
 	seen_at      timestamptz NOT NULL DEFAULT clock_timestamp()
 );
@@ -435,6 +434,19 @@ CREATE TABLE ebb.services (
 );
 ALTER TABLE ebb.services REPLICA IDENTITY FULL;
 COMMENT ON TABLE ebb.services IS 'Heartbeat and readiness of each process that has not shut down cleanly.';
+
+-- Not journaled: the next `ebb apply` finds the same problems.
+CREATE TABLE ebb.apply_problems (
+	kind    text        NOT NULL, -- source, connector or destination
+	name    text        NOT NULL, -- empty for a directory
+	file    text        NOT NULL, -- empty if there is none
+	version int         NOT NULL, -- the version that remains in effect, or zero
+	reason  text        NOT NULL,
+	fix     text        NOT NULL,
+	since   timestamptz NOT NULL DEFAULT clock_timestamp(),
+	PRIMARY KEY (kind, name, file)
+);
+COMMENT ON TABLE ebb.apply_problems IS 'What `ebb apply` could not apply.';
 
 CREATE TABLE ebb.consumer_lag (
 	consumer_group text        NOT NULL,

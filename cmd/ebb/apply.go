@@ -1,0 +1,142 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"strings"
+
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/cmd/internal/services"
+	"github.com/ebbline/ebb/internal/heartbeat"
+	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/ops/apply"
+	"github.com/ebbline/ebb/saga/service"
+)
+
+// Default directories of a project. They need not exist.
+const (
+	defaultSourceDir      = "sources"
+	defaultDestinationDir = "consumers"
+)
+
+// dirFlags locates the files of a project.
+type dirFlags struct {
+	Sources      string `help:"Directory of source files." default:"${sources}" env:"EBB_SOURCES" placeholder:"DIR"`
+	Destinations string `help:"Directory of destination files." default:"${destinations}" env:"EBB_DESTINATIONS" placeholder:"DIR"`
+}
+
+func (f dirFlags) sourceDir() apply.Dir {
+	return apply.Dir{Path: f.Sources, Optional: f.Sources == defaultSourceDir}
+}
+
+func (f dirFlags) destinationDir() apply.Dir {
+	return apply.Dir{Path: f.Destinations, Optional: f.Destinations == defaultDestinationDir}
+}
+
+type applyCmd struct {
+	dirFlags
+	DryRun bool `help:"Print the plan and check every source's table and topic, without changing anything." xor:"mode"`
+	Prune  bool `help:"Remove the sources and destinations that have no file. With --watch, only destinations are removed."`
+	Watch  bool `help:"Keep running, apply each change to the files, and retry those that fail." xor:"mode"`
+	topicFlags
+	connectorFlags
+	connFlags
+	slotFlag
+	serverFlags
+}
+
+func (applyCmd) Help() string {
+	return `Compares all files with the registered state, and applies sources, then Debezium connectors (if --connect is set), then
+destinations. Running services pick up the changes without a restart. The files always win, so applying old files rolls
+back. Events written before a source or destination was added are not delivered to it.
+
+A file that fails does not stop the others. The command then exits nonzero, and "ebb status" reports the file until it
+is applied or deleted. Nothing is removed without --prune, or while a directory is missing, is empty or has an invalid
+file. With --watch, "ebb status" also reports what is still active without a file.
+
+Examples:
+
+  ebb apply --dry-run
+  ebb apply
+  ebb apply --watch --prune
+  ebb apply --connect http://127.0.0.1:8083 --set max.batch.size=4096`
+}
+
+func (c *applyCmd) Run(e *env) error {
+	cfg := apply.Config{Sources: c.sourceDir(), Destinations: c.destinationDir(), Prune: c.Prune, DryRun: c.DryRun}
+	if c.Watch {
+		return c.watch(e, cfg)
+	}
+	open := e.openInstallation
+	if c.DryRun {
+		open = e.openInstallationIfRunning
+	}
+	installation, closeAll, err := open(c.connFlags, c.slotFlag, c.topicFlags, c.connectorFlags)
+	if err != nil {
+		return err
+	}
+	defer closeAll()
+	cfg.Config = installation
+	results, err := apply.Run(e.ctx, cfg)
+	if cmderr.Is[*fs.PathError](err) || errors.Is(err, apply.ErrNoFiles) {
+		return cmderr.Usage(fmt.Errorf("%w; check --sources and --destinations", err))
+	}
+	printErr := printList(e, results, func(w io.Writer, results []apply.Result) { printApplyResults(w, results, c.DryRun) })
+	return errors.Join(err, printErr, apply.Failures(results))
+}
+
+func (c *applyCmd) watch(e *env, cfg apply.Config) error {
+	if err := c.resolveAddrs(true, true); err != nil {
+		return err
+	}
+	installation, err := c.connectorFlags.configure(c.topicFlags.installation(c.connFlags), c.Namespace, c.slot(c.connFlags))
+	if err != nil {
+		return err
+	}
+	cfg.Config = installation
+	setup := func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
+		cfg.Env = s.Env
+		cfg.Store = s.Store
+		services.AddWatcher(g, ops, s, apply.NewWatcher(cfg))
+		return nil
+	}
+	return e.runWithSession(heartbeat.Apply, c.withSlot(c.connFlags), c.serverFlags, 4, setup)
+}
+
+func printApplyResults(w io.Writer, results []apply.Result, dryRun bool) {
+	for _, r := range results {
+		fmt.Fprintln(w, escape(summarize(r, dryRun)))
+		printConnectorChanges(w, r.Changes)
+		printWarnings(w, r.Warnings)
+	}
+}
+
+// summarize returns a line such as "destination billing changed, version 2".
+func summarize(r apply.Result, dryRun bool) string {
+	subject := strings.TrimSpace(string(r.Kind) + " " + r.Name)
+	action := string(r.Action)
+	switch {
+	case r.Action == apply.Failed:
+		return subject + " failed"
+	case r.Action == apply.Kept:
+		return subject + " has no file and stays active; --prune removes it"
+	case dryRun && r.Action != apply.Unchanged:
+		action = "would be " + action
+	}
+	line := subject + " " + action
+	if r.Version > 0 {
+		line += fmt.Sprintf(", version %d", r.Version)
+	}
+	if r.State != "" {
+		line += ", " + string(r.State)
+	}
+	return line
+}
+
+func printWarnings(w io.Writer, warnings []string) {
+	for _, warning := range warnings {
+		fmt.Fprintf(w, "  warning: %s\n", escape(warning))
+	}
+}

@@ -1,0 +1,56 @@
+package main
+
+import (
+	"cmp"
+
+	"github.com/ebbline/ebb/ops/provision"
+)
+
+// topicFlags configures the topics that a command creates.
+type topicFlags struct {
+	Partitions  int32 `help:"Partition count for new topics. With 0, the count is 12, or 1 when connected to ebb up." default:"0"`
+	Replication int16 `help:"Replication factor for new topics. Use 0 for the broker default." default:"0"`
+}
+
+// installation returns a configuration with only the topic settings. It must be called after
+// resolveAddrs.
+func (f topicFlags) installation(w connFlags) provision.Config {
+	return provision.Config{Partitions: cmp.Or(f.Partitions, w.partitions()), Replication: f.Replication}
+}
+
+// openInstallation connects to Ebb's database and Kafka for a command that registers files.
+func (e *env) openInstallation(w connFlags, slot slotFlag, t topicFlags, c connectorFlags) (provision.Config, func(), error) {
+	if err := w.resolveAddrs(true, false); err != nil {
+		return provision.Config{}, nil, err
+	}
+	cfg, err := c.configure(t.installation(w), w.Namespace, slot.slot(w))
+	if err != nil {
+		return cfg, nil, err
+	}
+	cfg.Env, cfg.Store, err = e.dialer(slot.withSlot(w)).Registrar(e.ctx)
+	if err != nil {
+		return cfg, nil, err
+	}
+	return cfg, cfg.Pool.Close, nil
+}
+
+// openInstallationIfRunning is like openInstallation, but returns a configuration without addresses
+// if there are none, as in a project where `ebb up` is not running.
+func (e *env) openInstallationIfRunning(w connFlags, slot slotFlag, t topicFlags, c connectorFlags) (provision.Config, func(), error) {
+	r, err := w.findRunFile()
+	if err != nil {
+		return provision.Config{}, nil, err
+	}
+	if w.DSN != "" || r.DSN != "" && !r.Exited() {
+		return e.openInstallation(w, slot, t, c)
+	}
+	w.runFile = r
+	w.Namespace = cmp.Or(w.Namespace, r.Namespace)
+	cfg, err := c.configure(provision.Config{}, w.Namespace, slot.slot(w))
+	if err != nil {
+		return cfg, nil, err
+	}
+	w.Brokers = nil
+	cfg.Env, err = e.dialer(slot.withSlot(w)).Env()
+	return cfg, func() {}, err
+}

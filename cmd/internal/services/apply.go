@@ -1,0 +1,13 @@
+package services
+
+import (
+	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/ops/apply"
+	"github.com/ebbline/ebb/saga/service"
+)
+
+// AddWatcher adds the watcher of the source and destination files.
+func AddWatcher(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session, watcher *apply.Watcher) {
+	ops.Check("files", watcher.Check)
+	g.Add("files", s.Ready(watcher.Run))
+}

@@ -1,0 +1,376 @@
+package destinations
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/endpoint"
+	"github.com/ebbline/ebb/internal/yamlfile"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/sources"
+)
+
+// PlanConfig is the input of [NewPlan].
+type PlanConfig struct {
+	// Files holds all destination files.
+	Files []yamlfile.File
+	// Registered holds all registered versions.
+	Registered []*sagastore.Version
+	// Sources holds the sources that the destinations may subscribe to.
+	Sources sources.Set
+	// SourcesIncomplete indicates that Sources lacks one whose file is invalid. A new destination must
+	// then name its aggregate.
+	SourcesIncomplete bool
+	// Prune removes the active destinations that have no file.
+	Prune bool
+	// CanEncrypt indicates that an encryption key is configured. Without one, a file that uses redact
+	// is refused, because it would stop every consumer that lacks the key.
+	CanEncrypt bool
+	// Skip, if set, selects destinations to leave as they are and to omit from the plan.
+	Skip func(*config.Spec) bool
+}
+
+// Plan holds the changes that make the registered destinations match their files.
+type Plan struct {
+	// Next holds the versions to pass to [sagastore.Store.Register].
+	Next []*sagastore.Version
+	// Entries describes every file and every active destination without one, sorted by name.
+	Entries []Entry
+}
+
+// Entry is the part of a plan that concerns one destination.
+type Entry struct {
+	// Name is a guess if the file is invalid.
+	Name string
+	// File is empty for a destination without a file.
+	File   string
+	Action sagastore.ChangeAction
+	// Version is the latest version once the plan is registered, or zero if there is none.
+	Version  int
+	Warnings []config.Problem
+	// Err is the reason why the file or the removal is refused. Action is then Unchanged.
+	Err error
+}
+
+// Reasons for which a destination without a file is not pruned.
+var (
+	errNoFiles     = errors.New("the directory has no destination files, which may be a mistake")
+	errInvalidFile = errors.New("an invalid file may belong to it")
+)
+
+// NewPlan compares files with the registered versions. A file that is invalid, or that conflicts
+// with other destinations, is refused and does not affect unrelated files. Nothing is pruned while a
+// file is invalid or if there are no files.
+func NewPlan(cfg PlanConfig) Plan {
+	p := &planner{
+		PlanConfig: cfg,
+		latest:     sagastore.Latest(cfg.Registered),
+		before:     ActiveSpecs(cfg.Registered),
+		files:      map[string]*config.Spec{},
+		refused:    map[string]error{},
+	}
+	p.parseFiles()
+	changes := p.withoutConflicts(p.proposeChanges())
+	next := p.versions(changes)
+	return Plan{Next: next, Entries: p.entries(next)}
+}
+
+type planner struct {
+	PlanConfig
+	latest map[string]*sagastore.Version
+	before []*config.Spec // the active destinations
+
+	files   map[string]*config.Spec // the valid files, by destination
+	invalid []Entry
+	refused map[string]error // by destination
+}
+
+// changeSet maps each destination that changes to its new file, or to nil for a removal.
+type changeSet map[string]*config.Spec
+
+func (p *planner) parseFiles() {
+	byName := map[string][]*config.Spec{}
+	for _, file := range p.Files {
+		spec, err := p.parse(file)
+		if err != nil {
+			p.addInvalid(cmp.Or(config.NameIn(file.Data), file.Stem()), file.Path, err)
+			continue
+		}
+		byName[spec.Name] = append(byName[spec.Name], spec)
+	}
+	for name, specs := range byName {
+		if len(specs) == 1 {
+			p.files[name] = specs[0]
+			continue
+		}
+		for i, spec := range specs {
+			other := specs[(i+1)%len(specs)]
+			problem := config.Problem{
+				File: spec.File, Line: 1, Column: 1,
+				Message: fmt.Sprintf("destination %q is defined twice", name), Suggestion: "also defined in " + other.File,
+			}
+			p.addInvalid(name, spec.File, &config.Problems{List: []config.Problem{problem}})
+		}
+	}
+}
+
+func (p *planner) parse(file yamlfile.File) (*config.Spec, error) {
+	if file.Err != nil {
+		return nil, file.Err
+	}
+	spec, err := config.Parse(file.Path, file.Data)
+	if err != nil {
+		return nil, err
+	}
+	if spec.Aggregate == "" && p.SourcesIncomplete && !p.active(spec.Name) {
+		return nil, &config.Problems{List: []config.Problem{{
+			File: spec.File, Line: 1, Column: 1,
+			Message: "aggregate is required while a source file is invalid", Suggestion: "correct that file, or add `aggregate: NAME`",
+		}}}
+	}
+	if err := ResolveAggregates([]*config.Spec{spec}, p.Sources, p.Registered); err != nil {
+		return nil, err
+	}
+	return spec, nil
+}
+
+func (p *planner) addInvalid(name, path string, err error) {
+	p.invalid = append(p.invalid, Entry{Name: name, File: path, Action: sagastore.Unchanged, Version: p.version(name), Err: err})
+}
+
+// version returns the number of a destination's latest version, or zero.
+func (p *planner) version(name string) int {
+	if v := p.latest[name]; v != nil {
+		return v.Version
+	}
+	return 0
+}
+
+func (p *planner) active(name string) bool { return p.latest[name] != nil && !p.latest[name].Removed }
+
+func (p *planner) skips(s *config.Spec) bool { return p.Skip != nil && p.Skip(s) }
+
+// orphans returns the active destinations that have no file, valid or not.
+func (p *planner) orphans() []*config.Spec {
+	return slices.DeleteFunc(slices.Clone(p.before), func(s *config.Spec) bool {
+		return p.files[s.Name] != nil || slices.ContainsFunc(p.invalid, func(e Entry) bool { return e.Name == s.Name })
+	})
+}
+
+// proposeChanges returns the changes that are valid on their own, and refuses the others.
+func (p *planner) proposeChanges() changeSet {
+	changes := changeSet{}
+	for name, file := range p.files {
+		if p.skips(file) || p.active(name) && p.latest[name].Same(endpoint.Destination(file)) {
+			continue
+		}
+		if err := config.CheckEncrypted([]*config.Spec{file}); err != nil && !p.CanEncrypt {
+			p.refused[name] = err
+			continue
+		}
+		changes[name] = file
+	}
+	if !p.Prune {
+		return changes
+	}
+	for _, orphan := range p.orphans() {
+		switch {
+		case p.skips(orphan):
+		case len(p.Files) == 0:
+			p.refused[orphan.Name] = errNoFiles
+		case len(p.invalid) > 0 || p.refusesNewFile():
+			p.refused[orphan.Name] = errInvalidFile
+		default:
+			changes[orphan.Name] = nil
+		}
+	}
+	return changes
+}
+
+// refusesNewFile reports whether the file of a new destination is refused. It may be meant to
+// replace a destination that has no file.
+func (p *planner) refusesNewFile() bool {
+	for name := range p.refused {
+		if p.files[name] != nil && !p.active(name) {
+			return true
+		}
+	}
+	return false
+}
+
+// withoutConflicts refuses changes until the remaining ones leave a consistent set of destinations.
+func (p *planner) withoutConflicts(changes changeSet) changeSet {
+	for len(changes) > 0 {
+		culprits := p.conflicts(changes)
+		if len(culprits) == 0 {
+			culprits = p.emptyPlans(changes)
+		}
+		if len(culprits) == 0 {
+			break
+		}
+		maps.Copy(p.refused, culprits)
+		for name, file := range changes {
+			switch {
+			case culprits[name] != nil:
+				delete(changes, name)
+			case file == nil && p.refusesNewFile():
+				p.refused[name] = errInvalidFile
+				delete(changes, name)
+			}
+		}
+	}
+	return changes
+}
+
+// conflicts returns the changes that conflict with other destinations, each with its reason.
+func (p *planner) conflicts(changes changeSet) map[string]error {
+	problems := p.problems(changes)
+	if len(problems) == 0 {
+		return nil
+	}
+	culprits := map[string]error{}
+	for name, file := range changes {
+		own := slices.DeleteFunc(slices.Clone(problems), func(x config.Problem) bool { return file == nil || x.File != file.File })
+		if len(own) > 0 {
+			culprits[name] = &config.Problems{List: own}
+		}
+	}
+	if len(culprits) > 0 {
+		return culprits
+	}
+	// The problems are in unchanged destinations, such as one whose dependency is being removed.
+	for name := range changes {
+		others := maps.Clone(changes)
+		delete(others, name)
+		remaining := p.problems(others)
+		caused := slices.DeleteFunc(slices.Clone(problems), func(x config.Problem) bool { return slices.Contains(remaining, x) })
+		if len(caused) > 0 {
+			culprits[name] = &config.Problems{List: caused}
+		}
+	}
+	if len(culprits) > 0 {
+		return culprits
+	}
+	for name := range changes {
+		culprits[name] = &config.Problems{List: problems}
+	}
+	return culprits
+}
+
+// problems validates the destinations that would be active after the changes.
+func (p *planner) problems(changes changeSet) []config.Problem {
+	after := p.after(changes)
+	problems := duplicates(p.before, after, slices.Collect(maps.Values(p.files)), p.orphans(), p.latest)
+	if found, ok := errors.AsType[*config.Problems](config.CheckSet(after)); ok {
+		problems = append(problems, found.List...)
+	}
+	return problems
+}
+
+// emptyPlans returns the changes that would leave a source's create event without a destination.
+func (p *planner) emptyPlans(changes changeSet) map[string]error {
+	var set []sagastore.Destination
+	for _, s := range p.after(changes) {
+		set = append(set, endpoint.Destination(s))
+	}
+	culprits := map[string]error{}
+	for _, source := range p.Sources.Active() {
+		err := sagastore.CheckPlans([]*sources.Version{source}, set, p.latest)
+		if err == nil {
+			continue
+		}
+		for name, file := range changes {
+			if file != nil && file.Aggregate == source.Aggregate || p.active(name) && p.latest[name].Aggregate == source.Aggregate {
+				culprits[name] = err
+			}
+		}
+	}
+	return culprits
+}
+
+// withRenames returns the changes and the removal of every destination that they rename.
+func (p *planner) withRenames(changes changeSet) changeSet {
+	all := maps.Clone(changes)
+	for _, file := range changes {
+		if file == nil {
+			continue
+		}
+		for _, name := range file.RenamedFrom {
+			if p.active(name) && p.files[name] == nil {
+				all[name] = nil
+			}
+		}
+	}
+	return all
+}
+
+// after returns the destinations that would be active after the changes, sorted by name.
+func (p *planner) after(changes changeSet) []*config.Spec {
+	set := map[string]*config.Spec{}
+	for _, s := range p.before {
+		set[s.Name] = s
+		if file := p.files[s.Name]; file != nil && file.Hash == s.Hash && file.Aggregate == s.Aggregate {
+			set[s.Name] = file // so that problems name the file
+		}
+	}
+	maps.Copy(set, p.withRenames(changes))
+	maps.DeleteFunc(set, func(_ string, s *config.Spec) bool { return s == nil })
+	return slices.SortedFunc(maps.Values(set), func(a, b *config.Spec) int { return cmp.Compare(a.Name, b.Name) })
+}
+
+// versions returns the versions that register the changes, sorted by name.
+func (p *planner) versions(changes changeSet) []*sagastore.Version {
+	after := p.after(changes)
+	all := p.withRenames(changes)
+	var next []*sagastore.Version
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		v := &sagastore.Version{Version: p.version(name) + 1}
+		if file := all[name]; file != nil {
+			v.Destination = endpoint.Destination(file)
+			v.FormerNames = formerNames(file, p.before, after, p.latest)
+		} else {
+			v.Name = name
+			v.Removed = true
+		}
+		next = append(next, v)
+	}
+	return next
+}
+
+func (p *planner) entries(next []*sagastore.Version) []Entry {
+	entries := slices.Clone(p.invalid)
+	for _, s := range append(p.orphans(), slices.Collect(maps.Values(p.files))...) {
+		e := Entry{Name: s.Name, Action: sagastore.Unchanged, Version: p.version(s.Name)}
+		if p.files[s.Name] != nil {
+			e.File = s.File
+			e.Warnings = Warnings(s, p.Sources)
+		}
+		i := slices.IndexFunc(next, func(v *sagastore.Version) bool { return v.Name == s.Name })
+		switch {
+		case i >= 0:
+			e.Action = p.action(next[i])
+			e.Version = next[i].Version
+		case p.skips(s):
+			continue
+		default:
+			e.Err = p.refused[s.Name]
+		}
+		entries = append(entries, e)
+	}
+	slices.SortFunc(entries, func(a, b Entry) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.File, b.File)) })
+	return entries
+}
+
+func (p *planner) action(v *sagastore.Version) sagastore.ChangeAction {
+	switch {
+	case v.Removed:
+		return sagastore.Removed
+	case p.active(v.Name):
+		return sagastore.Changed
+	}
+	return sagastore.Added
+}

@@ -1,0 +1,111 @@
+package apply
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+// Problem is a stored failure of the latest pass. Its fields are those of the [Result].
+type Problem struct {
+	Kind    Kind
+	Name    string
+	File    string
+	Version int
+	Reason  string
+	Fix     string
+	// Since is the time of the first of the consecutive failures.
+	Since time.Time
+}
+
+// String describes the problem and its effect in one line.
+func (p Problem) String() string {
+	subject := strings.TrimSpace(string(p.Kind) + " " + p.Name)
+	reason := strings.Join(strings.Fields(p.Reason), " ")
+	switch {
+	case p.Name == "":
+		return fmt.Sprintf("the %s files cannot be read: %s", p.Kind, reason)
+	case p.File == "":
+		return fmt.Sprintf("%s: %s", subject, reason)
+	case p.Version > 0:
+		return fmt.Sprintf("%s (%s) was not applied, so version %d remains in effect: %s", subject, p.File, p.Version, reason)
+	}
+	return fmt.Sprintf("%s (%s) was not applied: %s", subject, p.File, reason)
+}
+
+// Problems returns the stored problems, in the order in which their kinds are applied.
+func Problems(ctx context.Context, pool *pgxpool.Pool) ([]Problem, error) {
+	rows, _ := pool.Query(ctx, `SELECT kind, name, file, version, reason, fix, since FROM ebb.apply_problems
+		ORDER BY array_position($1::text[], kind), name, file`, kinds) // CollectRows returns the error
+	problems, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Problem])
+	if err != nil {
+		return nil, fmt.Errorf("read the problems of files: %w", err)
+	}
+	return problems, nil
+}
+
+// storeProblems replaces the stored problems of the kinds that the pass covers. Those of pending
+// results remain.
+func (p *pass) storeProblems(ctx context.Context) error {
+	if p.DryRun {
+		return nil
+	}
+	stored, err := Problems(ctx, p.Pool)
+	if err != nil {
+		return err
+	}
+	var batch pgx.Batch
+	for _, old := range stored {
+		k := key{old.Kind, old.Name, old.File}
+		if p.covers(k.kind) && !p.pending[k] && p.results[k].Action != Failed {
+			batch.Queue("DELETE FROM ebb.apply_problems WHERE kind = $1 AND name = $2 AND file = $3", k.kind, k.name, k.file)
+		}
+	}
+	for _, r := range p.results {
+		if r.Action == Failed {
+			batch.Queue(`INSERT INTO ebb.apply_problems (kind, name, file, version, reason, fix) VALUES ($1, $2, $3, $4, $5, $6)
+				ON CONFLICT (kind, name, file) DO UPDATE SET version = $4, reason = $5, fix = $6`,
+				r.Kind, validText(r.Name), validText(r.File), r.Version, validText(r.Reason), r.Fix)
+		}
+	}
+	if err := p.Pool.SendBatch(ctx, &batch).Close(); err != nil {
+		return fmt.Errorf("store the problems of files: %w", err)
+	}
+	return nil
+}
+
+// validText replaces what PostgreSQL rejects in text. A reason may quote a corrupt file.
+func validText(text string) string {
+	return strings.ReplaceAll(strings.ToValidUTF8(text, "?"), "\x00", "?")
+}
+
+// Collector is a Prometheus collector that counts the stored problems on every scrape.
+type Collector struct{ Pool *pgxpool.Pool }
+
+var problemsDesc = prometheus.NewDesc("ebb_apply_problems",
+	"Number of sources, connectors or destinations that could not be applied.", []string{"kind"}, nil)
+
+// Describe implements prometheus.Collector.
+func (Collector) Describe(ch chan<- *prometheus.Desc) { ch <- problemsDesc }
+
+// Collect implements prometheus.Collector. It reports nothing while the database is unavailable.
+func (c Collector) Collect(ch chan<- prometheus.Metric) {
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	defer cancel()
+	problems, err := Problems(ctx, c.Pool)
+	if err != nil {
+		return
+	}
+	counts := map[Kind]float64{}
+	for _, p := range problems {
+		counts[p.Kind]++
+	}
+	for _, kind := range kinds {
+		ch <- prometheus.MustNewConstMetric(problemsDesc, prometheus.GaugeValue, counts[kind], string(kind))
+	}
+}
