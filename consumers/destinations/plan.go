@@ -247,7 +247,9 @@ func (p *planner) conflicts(changes changeSet) map[string]error {
 		others := maps.Clone(changes)
 		delete(others, name)
 		remaining := p.problems(others)
-		caused := slices.DeleteFunc(slices.Clone(problems), func(x config.Problem) bool { return slices.Contains(remaining, x) })
+		caused := slices.DeleteFunc(slices.Clone(problems), func(x config.Problem) bool {
+			return slices.ContainsFunc(remaining, func(y config.Problem) bool { return x.File == y.File && x.Message == y.Message })
+		})
 		if len(caused) > 0 {
 			culprits[name] = &config.Problems{List: caused}
 		}
