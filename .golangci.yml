@@ -52,11 +52,10 @@ linters:
           files: ["!${base-path}/{cmd,test}/**", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/cmd, desc: imports go down}]
         console:
-          # The sample's pages are a plug-in of the console, so the next rules exempt them too.
-          files: ["!${base-path}/{cmd,deploy,examples,test,console}/**", "!${base-path}/producer/orderpages/**", "!$test"]
+          files: ["!${base-path}/{cmd,deploy,examples,test,console}/**", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/console, desc: imports go down}]
         ops:
-          files: ["!${base-path}/{cmd,deploy,examples,test,console,ops}/**", "!${base-path}/producer/orderpages/**", "!$test"]
+          files: ["!${base-path}/{cmd,deploy,examples,test,console,ops}/**", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/ops, desc: imports go down}]
         compensator:
           files: ["!${base-path}/{cmd,deploy,examples,test,console,ops,compensator}/**", "!$test"]
@@ -65,7 +64,7 @@ linters:
           files: ["!${base-path}/{cmd,deploy,examples,test,console,ops,compensator,consumers}/**", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/consumers, desc: imports go down}]
         saga:
-          files: ["!${base-path}/{cmd,deploy,examples,test,console,ops,compensator,consumers,saga}/**", "!${base-path}/producer/orderpages/**", "!$test"]
+          files: ["!${base-path}/{cmd,deploy,examples,test,console,ops,compensator,consumers,saga}/**", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/saga, desc: imports go down}]
         debezium:
           files: ["!${base-path}/{cmd,deploy,examples,test,console,ops,compensator,consumers,saga,debezium}/**", "!$test"]
@@ -80,9 +79,10 @@ linters:
           files: ["${base-path}/{embedded,schemas,internal}/**", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/kafka, desc: imports go down}]
         embedded:
-          # The console shows the simulator.
-          files: ["!${base-path}/{cmd,console,test,embedded}/**", "!$test"]
-          deny: [{pkg: github.com/ebbline/ebb/embedded, desc: only commands and tests start servers}]
+          files: ["!${base-path}/{cmd,test,embedded}/**", "!$test"]
+          deny:
+            - {pkg: github.com/ebbline/ebb/embedded/kafkaserver, desc: only commands and tests start servers}
+            - {pkg: github.com/ebbline/ebb/embedded/pgserver, desc: only commands and tests start servers}
         internal:
           files: ["${base-path}/internal/**", "!$test"]
           list-mode: lax
@@ -97,7 +97,9 @@ linters:
           files: ["${base-path}/{console,ops,compensator,consumers,saga,debezium,sources}/**", "!$test"]
           list-mode: lax
           allow: [github.com/ebbline/ebb/producer/outbox]
-          deny: [{pkg: github.com/ebbline/ebb/producer, desc: the engine knows the sample only as a source}]
+          deny:
+            - {pkg: github.com/ebbline/ebb/producer, desc: the engine knows the sample only as a source}
+            - {pkg: github.com/ebbline/ebb/embedded/simulator, desc: the engine knows the simulator only as a destination}
         pure:
           files: ["${base-path}/saga/*.go", "${base-path}/producer/order/*.go", "!$test"]
           list-mode: strict

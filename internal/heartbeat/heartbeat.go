@@ -89,6 +89,19 @@ func HandlersOf(service string) []string {
 	return nil
 }
 
+// Program returns what a user runs to start a service, such as "ebb run relay --source booking".
+// For a program that serves Go handlers, it returns the service name.
+func Program(service string) string {
+	command, _, _ := strings.Cut(service, " ")
+	switch {
+	case HandlersOf(service) != nil:
+		return service
+	case command == AllInOne || command == "apply":
+		return "ebb " + service
+	}
+	return "ebb run " + service
+}
+
 // Reporter publishes the heartbeat and readiness of one process. It has its own connection, because
 // the service's pool may be exhausted or may reject the database.
 type Reporter struct {

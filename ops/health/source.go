@@ -184,7 +184,7 @@ func (p Probe) reports(aggregate string) (reader, monitored string, covered bool
 	for _, in := range p.Services {
 		failure := func(check string) string {
 			if text, ok := strings.CutPrefix(in.Failure(check), check+": "); ok {
-				return "ebb " + in.Service + " reports: " + text
+				return heartbeat.Program(in.Service) + " reports: " + text
 			}
 			return ""
 		}

@@ -29,6 +29,21 @@ func (encoder) Encode(_ context.Context, event schemas.Event) ([]byte, error) {
 
 var by = sagastore.Action{Who: "kim", Reason: "a test"}
 
+// unchangedFile is the sagastore.Reviser of a destination whose file has not changed.
+type unchangedFile struct{}
+
+func (unchangedFile) Reclassify(context.Context, sagastore.OpenStep, sagastore.Exchange) (*sagastore.AttemptResult, error) {
+	return nil, nil
+}
+
+func (unchangedFile) CorrectUndo(_ context.Context, _, _ sagastore.OpenStep, _ sagastore.Exchange) (*sagastore.CorrectedUndo, error) {
+	return nil, nil
+}
+
+func (unchangedFile) RenewUndo(_ context.Context, undo, _ sagastore.OpenStep, _ sagastore.Exchange) (*sagastore.CorrectedUndo, error) {
+	return &sagastore.CorrectedUndo{Version: undo.SpecVersion, Content: []byte("undo")}, nil
+}
+
 // performAction performs an action the way the commands do. Retries use RetryAll, as in a bulk
 // operation.
 func performAction(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, id saga.ID, m inspect.AvailableAction) error {
@@ -41,9 +56,8 @@ func performAction(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Sto
 		if err != nil {
 			return err
 		}
-		return store.RetryAll(ctx, []sagastore.SelectedStep{step}, nil, 1, by, func(_ context.Context, _ pgx.Tx, r []sagastore.Released) error {
-			return r[0].Err
-		})
+		firstError := func(_ context.Context, _ pgx.Tx, r []sagastore.Released) error { return r[0].Err }
+		return store.RetryAll(ctx, []sagastore.SelectedStep{step}, unchangedFile{}, 1, by, firstError)
 	case inspect.Happened:
 		return store.ResolveHappened(ctx, id, m.Destination, dir, sagastore.Resolution{UndoMode: saga.UndoPinned, Undo: []byte("undo")}, by)
 	case inspect.NotHappened:

@@ -128,10 +128,7 @@ func services(ctx context.Context, cfg StatusConfig, set sources.Set) (part Comp
 }
 
 func instanceProblem(in heartbeat.Instance) (c Cause, unhealthy bool) {
-	name := fmt.Sprintf("ebb %s (host %s, pid %d)", in.Service, in.Host, in.PID)
-	if heartbeat.HandlersOf(in.Service) != nil { // not an ebb command
-		name = strings.TrimPrefix(name, "ebb ")
-	}
+	name := fmt.Sprintf("%s (host %s, pid %d)", heartbeat.Program(in.Service), in.Host, in.PID)
 	c = Cause{
 		Kind: Service, Since: in.SeenAt.UTC(),
 		Next: "check its log and restart it; if it was removed intentionally, run " + suggest.ForgetStoppedProcesses().Code(),

@@ -195,7 +195,7 @@ func TestStatus_IgnoresTransactionMarkers(t *testing.T) {
 	require.NoError(t, client.EndTransaction(t.Context(), kgo.TryCommit))
 	f.storeOffset(0, 1)
 	f.elapse()
-	require.Regexp(t, `^consumer group ebb.compensator .*: 2 unread.*\n$`, f.problems(inspect.Stalled))
+	require.Regexp(t, `^consumer group ebb.compensator.order .*: 2 unread.*\n$`, f.problems(inspect.Stalled))
 }
 
 func TestStatus_IgnoresBackpressureWhileCallsSucceed(t *testing.T) {

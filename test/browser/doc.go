@@ -1,11 +1,12 @@
-// Package browser drives the console in a real Chromium against the real pipeline. It is a separate
-// module so that the main module does not depend on a browser driver. The tests require the browser
-// build tag; `test/browser/run` installs their dependencies and runs them.
+// Package browser drives the console and the sample's pages in a real Chromium against the real
+// pipeline. It is a separate module so that the main module does not depend on a browser driver.
+// The tests require the browser build tag; `test/browser/run` installs their dependencies and runs
+// them.
 //
 // # Rules
 //
 // Tests never sleep; they wait for the page to show the expected content. A test fails on any
-// browser console error, exception, dialog, or request to a host other than the order service.
+// browser console error, exception, dialog, or request to a host other than the one under test.
 //
 // Set EBB_TEST_SCREENSHOTS to a directory to save light and dark screenshots of every page. The
 // images in docs/images are overview-light.png and rejected-order-light.png from

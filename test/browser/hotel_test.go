@@ -57,8 +57,7 @@ undo:
 `
 )
 
-// hotel is an installation without the sample. Its source has its own table, column names and
-// string IDs.
+// hotel is an installation whose source has its own table, column names and string IDs.
 type hotel struct {
 	stack
 	t       *testing.T

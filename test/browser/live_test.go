@@ -45,14 +45,14 @@ func TestLive_ShowsFailureAndAge(t *testing.T) {
 func TestLive_UpdatesMoreThanSixTabs(t *testing.T) {
 	s := start(t)
 	first := openTab(t, s.API())
-	first.open("/orders")
+	first.open("/aggregates")
 	tabs := []*tab{first}
 	for range 7 {
 		ctx, cancel := chromedp.NewContext(first.ctx)
 		t.Cleanup(cancel)
 		require.NoError(t, chromedp.Listen(ctx, first.watch))
 		b := &tab{t: t, ctx: ctx, base: first.base}
-		b.open("/orders")
+		b.open("/aggregates")
 		tabs = append(tabs, b)
 	}
 	s.Orders().Create("one", harness.Order{Customer: "customer-1"})
@@ -74,8 +74,8 @@ func TestLive_StopsForRemovedUser(t *testing.T) {
 	b.expect(http.StatusUnauthorized)
 	command(b, network.SetExtraHTTPHeaders,
 		network.SetExtraHTTPHeadersParams{Headers: network.Headers{"Authorization": "Bearer first" + token}})
-	b.open("/orders")
-	b.waitText(".empty", "No orders found")
+	b.open("/aggregates")
+	b.waitText(".empty", "No aggregates found")
 	allow("second")
 	b.waitText("#stale", "You are signed out")
 	b.waitGone("#live *")
@@ -87,9 +87,9 @@ func TestLive_UpdatesPageWithUntouchedCheckbox(t *testing.T) {
 	b := openTab(t, s.API())
 	out, code := s.CLI("destination", "pause", "shipping", "--reason", "maintenance")
 	require.Zero(t, code, out)
-	b.create("customer-1", "10")
+	s.followToConsole(b, b.create("customer-1", "10"))
 	b.waitText(`#live input[type="checkbox"]`, "")
 	out, code = s.CLI("destination", "resume", "shipping", "--reason", "maintenance is over")
 	require.Zero(t, code, out)
-	b.waitText("h1 .badge", "CONFIRMED")
+	b.waitText("h1 .badge", "COMPLETED")
 }

@@ -141,18 +141,3 @@ func (s stack) refundManually(t *testing.T, id string) {
 	s.sim.Handler().ServeHTTP(w, r)
 	require.Equal(t, http.StatusOK, w.Code, w.Body)
 }
-
-func TestOrder_ShipAndDeliver(t *testing.T) {
-	s := start(t)
-	b := openTab(t, s.API())
-	id := b.create("customer-4", "10")
-	b.waitText("h1 .badge", "CONFIRMED")
-	for _, action := range []struct{ title, status string }{{"Mark as shipped", "SHIPPED"}, {"Mark as delivered", "DELIVERED"}} {
-		b.expand(action.title)
-		b.fill("details[open] input[name=reason]", "carrier update")
-		b.click("details.action[open] button")
-		b.waitText("h1 .badge", action.status)
-	}
-	s.Orders().AwaitOrder(id, "DELIVERED")
-	b.waitText("#actions + .log", "deliver: carrier update")
-}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 func TestMain(m *testing.M) { harness.Main(m) }
@@ -33,13 +34,13 @@ func startWith(t *testing.T, dir string) stack {
 	return stack{harness.Start(t, harness.Options{Sim: s, Destinations: dir, Env: []string{"EBB_BY=operator-1"}}), s}
 }
 
-var orderPath = regexp.MustCompile(`/aggregates/order/([0-9]+)$`)
+var orderPath = regexp.MustCompile(`/sample/orders/([0-9]+)$`)
 
 // create submits the new order form, as a user would, and returns the order ID.
 func (b *tab) create(customer, amount string) string {
 	b.t.Helper()
-	b.open("/orders")
-	b.click(`main a[href="/orders/new"]`)
+	b.open("/sample/")
+	b.click(`main a[href="/sample/orders/new"]`)
 	b.fill("#customerId", customer)
 	b.fill("#totalAmount", amount)
 	b.click(`main button[type="submit"]`)
@@ -49,12 +50,23 @@ func (b *tab) create(customer, amount string) string {
 	return id[1]
 }
 
+// followToConsole follows the link from an order's page to the console, once Ebb has read the order.
+func (s stack) followToConsole(b *tab, id string) {
+	b.t.Helper()
+	testkit.Eventually(b.t, func() (found bool, _ string) {
+		require.NoError(b.t, s.DB().QueryRow(b.t.Context(), "SELECT EXISTS (SELECT FROM ebb.sagas WHERE aggregate_id = $1)", id).Scan(&found))
+		return found, "order " + id + " has no saga"
+	})
+	b.click("#sagas")
+	b.waitText("section.saga", "OrderCreated")
+}
+
 func TestOrder_CreateAndCancel(t *testing.T) {
 	s := start(t)
 	b := openTab(t, s.API())
-	b.open("/orders")
+	b.open("/sample/")
 	b.waitText(".empty", "No orders found")
-	b.checkPage("empty")
+	b.checkPage("sample-empty")
 
 	// so the page loads before the order completes
 	s.sim.AddFaults(simulator.Fault{ID: "hang", Destination: simulator.Shipping, Direction: simulator.Do, Action: simulator.Hang})
@@ -63,19 +75,20 @@ func TestOrder_CreateAndCancel(t *testing.T) {
 	b.mark()
 	s.sim.RemoveFault("hang")
 	b.waitText("h1 .badge", "CONFIRMED")
-	b.waitText(".facts", "99.90 EUR")
-	b.waitText("section.saga h2 .badge", "COMPLETED")
+	b.waitText("dl", "99.90 EUR")
 	require.True(t, b.marked(), "the page updates without a reload")
-	b.waitText("#announcement", "CONFIRMED")
-	b.checkPage("confirmed")
+	b.checkPage("sample-order")
 
+	s.followToConsole(b, id)
+	b.waitText("h1 .badge", "COMPLETED")
+	b.waitText(".facts", "99.90 EUR")
+	b.checkPage("completed")
 	b.click("#cancel")
 	b.waitText("h1", "Cancel order "+id)
 	b.checkPage("cancel")
 	b.fill("#reason", "changed my mind")
 	b.click(`main button[type="submit"]`)
-	b.waitText("h1 .badge", "CANCELED")
-	b.waitText("section.saga h2 .badge", "COMPENSATED")
+	b.waitText("h1 .badge", "COMPENSATED")
 	b.checkPage("canceled")
 
 	done := b.texts("ol.lanes:not(.undone) .destination")
@@ -92,16 +105,17 @@ func TestOrder_CreateAndCancel(t *testing.T) {
 	require.Equal(t, slices.DeleteFunc(undone, func(d string) bool { return d == "fraudCheck" }),
 		calls, "the page shows the order of the calls")
 
-	b.click(`nav a[href="/orders"]`)
-	b.waitText("#live tbody tr", "CANCELED")
-	b.checkPage("list")
+	b.open("/sample/")
+	b.waitText("#live tbody tr", "CANCELED") // the service learns of an operator's cancel from its outcome
+	b.checkPage("sample-list")
 }
 
 func TestOrder_ShowsRejectingDestination(t *testing.T) {
 	s := start(t)
 	b := openTab(t, s.API())
-	b.create("customer-2-reject-billing", "10")
+	id := b.create("customer-2-reject-billing", "10")
 	b.waitText("h1 .badge", "REJECTED")
+	s.followToConsole(b, id)
 	b.waitText("section.saga", "billing")
 	b.waitText("section.saga .badge.rejected", "REJECTED")
 	b.waitText("#why", "was compensated at")
@@ -113,71 +127,75 @@ func TestOrder_ShowsWaitsAndAttention(t *testing.T) {
 	b := openTab(t, s.API())
 	s.sim.AddFaults(simulator.Fault{ID: "hang", Destination: simulator.Shipping, Direction: simulator.Do, Action: simulator.Hang})
 	id := b.create("customer-3", "10")
+	s.followToConsole(b, id)
 	b.waitText("p.wait", "runs after shipping")
 	b.checkPage("waiting")
+	b.mark()
 	s.sim.RemoveFault("hang")
-	b.waitText("h1 .badge", "CONFIRMED")
+	b.waitText("h1 .badge", "COMPLETED")
+	require.True(t, b.marked(), "the page updates without a reload")
+	b.waitText("#announcement", "COMPLETED")
 
 	s.sim.AddFaults(simulator.Fault{
 		ID: "reject", Destination: simulator.Billing, Direction: simulator.Undo, Action: simulator.Respond,
 		Status: 422, Body: []byte(`{"error":"closed"}`),
 	})
-	b.click("#cancel")
+	b.open("/sample/orders/" + id)
+	b.waitText("h1 .badge", "CONFIRMED")
 	b.fill("#reason", "customer request")
-	b.click(`main button[type="submit"]`)
+	b.click("#cancel")
+	b.waitText("#attention", "status 422")
+	b.checkPage("sample-attention")
+	s.followToConsole(b, id)
 	b.waitText("#why", "status 422")
 	b.waitText(".action.first", "ebb saga retry")
 	b.checkPage("attention")
-	b.open("/orders?attention=true")
+	b.open("/sample/?attention=true")
 	b.waitText("#live tbody tr", "needs attention")
-	b.checkPage("attention-list")
+	b.checkPage("sample-attention-list")
 
 	s.sim.RemoveFault("reject")
 	b.click("#order-" + id)
 	out, code := s.CLI("saga", "retry", id, "--yes", "--reason", "the account is open again")
 	require.Zero(t, code, out)
 	b.waitText("h1 .badge", "CANCELED")
-	b.waitGone(".why.unhealthy")
+	b.waitGone("#attention")
 }
 
 func TestOrderForm_ShowsValidationErrors(t *testing.T) {
 	s := start(t)
 	b := openTab(t, s.API())
-	b.open("/orders/new")
+	b.open("/sample/orders/new")
 	b.fill("#customerId", `<img src=x onerror=alert(1)>`)
 	b.fill("#totalAmount", "1.999")
 	b.expect(400)
 	b.click(`main button[type="submit"]`)
 	b.waitText("#totalAmount-problem", "3 decimal places, the limit is 2")
 	require.Equal(t, `<img src=x onerror=alert(1)>`, b.value("#customerId"))
-	b.checkPage("invalid")
+	b.checkPage("sample-invalid")
 	b.fill("#totalAmount", "1.99")
 	b.click(`main button[type="submit"]`)
-	b.waitText(".facts", `<img src=x onerror=alert(1)>`)
+	b.waitText("dl", `<img src=x onerror=alert(1)>`)
 	b.waitText("h1 .badge", "CONFIRMED")
 }
 
-func TestConsole_WorksWithoutJavaScript(t *testing.T) {
+func TestPages_WorkWithoutJavaScript(t *testing.T) {
 	s := start(t)
 	b := openTab(t, s.API())
 	b.disableScripts()
-	b.create("customer-4", "10")
+	id := b.create("customer-4", "10")
 	b.waitText("h1 .badge", "CONFIRMED")
+	s.followToConsole(b, id)
 	b.click("#cancel")
 	b.fill("#reason", "customer request")
 	b.click(`main button[type="submit"]`)
-	b.waitText("h1 .badge", "CANCELED")
+	b.waitText("h1 .badge", "COMPENSATED")
 }
 
-func TestConsole_KeyboardNavigation(t *testing.T) {
+func TestPages_KeyboardNavigation(t *testing.T) {
 	s := start(t)
 	b := openTab(t, s.API())
-	b.open("/")
-	b.tabTo("Skip to content")
-	b.tabTo("Ebb")
-	b.tabTo("Orders")
-	b.press("Enter")
-	b.waitText("h1", "Orders")
+	b.open("/sample/")
 	b.tabTo("New order")
 	b.press("Enter")
 	b.waitText("h1", "New order")
@@ -187,40 +205,93 @@ func TestConsole_KeyboardNavigation(t *testing.T) {
 	b.typeText("10")
 	b.press("Enter")
 	b.waitText("h1 .badge", "CONFIRMED")
+	b.tabTo("View its steps in Ebb")
+	b.press("Enter")
+	b.waitText("h1 .badge", "COMPLETED")
+	b.tabTo("Skip to content")
+	b.tabTo("Ebb")
 	b.tabTo("Cancel order…")
 	b.press("Enter")
 	b.waitText("h1", "Cancel order")
 	b.tabTo("reason")
 	b.typeText("customer request")
 	b.press("Enter")
-	b.waitText("h1 .badge", "CANCELED")
+	b.waitText("h1 .badge", "COMPENSATED")
 }
 
 func TestLive_UpdatesListAndKeepsFocus(t *testing.T) {
 	s := start(t)
 	orders := s.Orders()
-	first := orders.Create("one", harness.Order{})
+	first := orders.Create("first", harness.Order{})
 	orders.AwaitOrder(first, "CONFIRMED")
 	b := openTab(t, s.API())
-	b.open("/orders")
-	b.tabTo(first)
-	second := orders.Create("two", harness.Order{Customer: "customer-2"})
-	b.waitText("#live tbody tr", "customer-2")
-	b.waitText("#live tbody tr:first-child", "CONFIRMED")
-	require.Equal(t, "order-"+first, b.focused())
-	b.press("Enter")
-	b.waitText("h1", "Order "+first)
-	require.NotEqual(t, first, second)
+	for _, list := range []struct{ path, link, customer, status string }{
+		{"/sample/", "Order " + first, "customer-2", "CONFIRMED"},
+		{"/aggregates", "order/" + first, "customer-3", "COMPLETED"},
+	} {
+		b.open(list.path)
+		b.tabTo(list.link)
+		focused := b.focused()
+		orders.Create(list.customer, harness.Order{Customer: list.customer})
+		b.waitText("#live tbody tr:first-child", list.customer)
+		b.waitText("#live tbody tr:first-child", list.status)
+		require.Equal(t, focused, b.focused(), list.path)
+		b.press("Enter")
+		b.waitText("h1", "Order "+first)
+	}
+}
+
+func TestOrderPage_KeepsTypedReasonDuringUpdate(t *testing.T) {
+	s := start(t)
+	b := openTab(t, s.API())
+	s.sim.AddFaults(simulator.Fault{ID: "hang", Destination: simulator.Shipping, Direction: simulator.Do, Action: simulator.Hang})
+	b.create("customer-1", "10")
+	b.fill("#reason", "changed")
+	s.sim.RemoveFault("hang")
+	b.waitText("h1 .badge", "CONFIRMED")
+	b.typeText(" my mind")
+	require.Equal(t, "changed my mind", b.value("#reason"))
 }
 
 func TestLive_DetectsUnresponsiveService(t *testing.T) {
 	s := start(t)
 	b := openTab(t, s.API())
-	b.open("/orders")
-	b.until(`document.getElementById("stale").hidden`, "the stale banner is hidden")
-	s.Pause()
-	b.until(`!document.getElementById("stale").hidden`, "the stale banner is shown")
-	b.checkPage("stale")
-	s.Resume()
-	b.until(`document.getElementById("stale").hidden`, "the stale banner is hidden again")
+	for name, path := range map[string]string{"sample-stale": "/sample/", "stale": "/aggregates"} {
+		b.open(path)
+		b.until(`document.getElementById("stale").hidden`, "the stale banner is hidden")
+		s.Pause()
+		b.until(`!document.getElementById("stale").hidden`, "the stale banner is shown")
+		b.checkPage(name)
+		s.Resume()
+		b.until(`document.getElementById("stale").hidden`, "the stale banner is hidden again")
+	}
+}
+
+func TestOrder_ShipAndDeliver(t *testing.T) {
+	s := start(t)
+	b := openTab(t, s.API())
+	id := b.create("customer-4", "10")
+	b.click("#ship")
+	b.waitText("h1 .badge", "SHIPPED")
+	b.click("#deliver")
+	b.waitText("h1 .badge", "DELIVERED")
+	s.Orders().AwaitOrder(id, "DELIVERED")
+}
+
+func TestSimulator_SetRateAndReadLedger(t *testing.T) {
+	ebb := harness.Start(t, harness.Options{Destinations: harness.ShippedDestinations(t)}) // with its own simulator
+	b := openTab(t, ebb.API())
+	b.open("/sample/")
+	b.click(`nav a[href="/sample/simulator"]`)
+	b.fill(`[name="rejection:billing"]`, "1")
+	b.click("#save")
+	id := b.create("customer-1", "10")
+	b.waitText("h1 .badge", "REJECTED")
+
+	b.click(`nav a[href="/sample/simulator"]`)
+	b.waitText("#ledger", simulator.Inventory)
+	b.checkPage("sample-simulator")
+	b.click("#ledger a")
+	b.waitText("h1", "Order "+id)
+	b.waitText("#why", "was compensated at")
 }
