@@ -92,11 +92,10 @@ func HandlersOf(service string) []string {
 // Program returns what a user runs to start a service, such as "ebb run relay --source booking".
 // For a program that serves Go handlers, it returns the service name.
 func Program(service string) string {
-	command, _, _ := strings.Cut(service, " ")
 	switch {
 	case HandlersOf(service) != nil:
 		return service
-	case command == AllInOne || command == "apply":
+	case service == AllInOne || service == Apply:
 		return "ebb " + service
 	}
 	return "ebb run " + service

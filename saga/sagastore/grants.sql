@@ -4,17 +4,19 @@
 DO $grants$
 DECLARE
 	t text;
+	role_name text;
 BEGIN
 	PERFORM pg_advisory_xact_lock(hashtextextended('ebb grants', 0));
-	IF NOT EXISTS (SELECT FROM pg_roles WHERE rolname = 'ebb_pipeline') THEN
+	FOREACH role_name IN ARRAY ARRAY['ebb_pipeline', 'ebb_cdc'] LOOP
+		CONTINUE WHEN EXISTS (SELECT FROM pg_roles WHERE rolname = role_name);
 		BEGIN
-			CREATE ROLE ebb_pipeline NOLOGIN;
+			EXECUTE format('CREATE ROLE %I NOLOGIN', role_name);
 		EXCEPTION
 			WHEN duplicate_object OR unique_violation THEN NULL;
 			WHEN insufficient_privilege THEN
-				RAISE NOTICE 'role ebb_pipeline was not created: permission denied';
+				RAISE NOTICE 'role % was not created: permission denied', role_name;
 		END;
-	END IF;
+	END LOOP;
 
 	IF EXISTS (SELECT FROM pg_roles WHERE rolname = 'ebb_pipeline') THEN
 		GRANT USAGE ON SCHEMA ebb TO ebb_pipeline;
