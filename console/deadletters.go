@@ -3,6 +3,7 @@ package console
 import (
 	"bytes"
 	"encoding/hex"
+	"fmt"
 	"net/http"
 	"path"
 	"time"
@@ -19,33 +20,33 @@ import (
 type deadLettersView struct {
 	Groups []inspect.DeadLetterGroup `json:"groups"`
 	Latest []inspect.DeadLetter      `json:"latest"`
-	Group  deadLetterGroup           `json:"-"`
-}
-
-// deadLetterGroup limits the latest dead letters to a topic and reason.
-type deadLetterGroup struct {
-	Topic  string `json:"topic"`
-	Reason string `json:"reason"`
+	Filter deadLetterFilter          `json:"-"` // applies to Latest
 }
 
 func (c *Console) deadLetters(r *http.Request) (deadLettersView, error) {
-	return c.deadLettersOf(r, deadLetterGroup{})
+	return c.deadLettersOf(r, deadLetterFilter{})
 }
 
 func (c *Console) deadLettersPage(r *http.Request) (deadLettersView, error) {
-	var group deadLetterGroup
-	if err := readQuery(r, &group); err != nil {
+	var in deadLetterFilter
+	if err := readQuery(r, &in); err != nil {
 		return deadLettersView{}, err
 	}
-	return c.deadLettersOf(r, group)
+	return c.deadLettersOf(r, in)
 }
 
-func (c *Console) deadLettersOf(r *http.Request, group deadLetterGroup) (v deadLettersView, err error) {
-	v.Group = group
-	if v.Groups, err = inspect.DeadLetterGroups(r.Context(), c.Pool, ""); err != nil {
+func (c *Console) deadLettersOf(r *http.Request, in deadLetterFilter) (deadLettersView, error) {
+	v := deadLettersView{Filter: in}
+	filter, err := in.parse()
+	if err != nil {
 		return v, err
 	}
-	if v.Latest, err = inspect.DeadLetters(r.Context(), c.Pool, group.Topic, group.Reason, 0, 50); err != nil {
+	v.Groups, err = inspect.DeadLetterGroups(r.Context(), c.Pool, inspect.DeadLetterFilter{})
+	if err != nil {
+		return v, err
+	}
+	v.Latest, err = inspect.DeadLetters(r.Context(), c.Pool, filter, 0, 50)
+	if err != nil {
 		return v, err
 	}
 	redacts, err := inspect.Redacts(r.Context(), c.Store)
@@ -83,12 +84,26 @@ func (c *Console) deadLetter(r *http.Request) (v deadLetterView, err error) {
 	return v, err
 }
 
-// deadLetterFilter is a dead letter filter. Its field names match the `ebb dlq retry` flags.
+// deadLetterFilter is a dead letter filter. Its field names match the flags of `ebb dlq`.
 type deadLetterFilter struct {
 	ID    *int64 `json:"id,omitempty"`
 	Topic string `json:"topic,omitempty"`
 	Cause string `json:"cause,omitempty"`
 	Since string `json:"since,omitempty"`
+	Until string `json:"until,omitempty"`
+}
+
+func (in deadLetterFilter) parse() (inspect.DeadLetterFilter, error) {
+	now := time.Now()
+	since, err := timetext.ParseTime(in.Since, now)
+	if err != nil {
+		return inspect.DeadLetterFilter{}, &inputError{fmt.Errorf("since: %w", err)}
+	}
+	until, err := timetext.ParseTime(in.Until, now)
+	if err != nil {
+		return inspect.DeadLetterFilter{}, &inputError{fmt.Errorf("until: %w", err)}
+	}
+	return inspect.DeadLetterFilter{ID: in.ID, Topic: in.Topic, Cause: in.Cause, Since: since, Until: until}, nil
 }
 
 // redriveView previews both redriving and dismissing the selected dead letters.
@@ -118,11 +133,11 @@ func (c *Console) previewDeadLetters(r *http.Request, action bulk.Action, l *dea
 	if err := readQuery(r, l); err != nil {
 		return bulk.DeadLetterPlan{}, err
 	}
-	since, err := timetext.ParseTime(l.Since, time.Now())
+	filter, err := l.parse()
 	if err != nil {
-		return bulk.DeadLetterPlan{}, &inputError{err}
+		return bulk.DeadLetterPlan{}, err
 	}
-	return c.redriver().Preview(r.Context(), action, bulk.DeadLetterFilter{ID: l.ID, Topic: l.Topic, Cause: l.Cause, Since: since})
+	return c.redriver().Preview(r.Context(), action, filter)
 }
 
 // resolveDeadLetters redrives or dismisses dead letters, depending on the last path element.

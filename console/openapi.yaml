@@ -432,6 +432,7 @@ paths:
         - { name: topic, in: query, schema: { type: string } }
         - { name: cause, in: query, description: A substring of the failure reason, schema: { type: string } }
         - { name: since, in: query, schema: { type: string } }
+        - { name: until, in: query, schema: { type: string } }
       responses:
         "200":
           description: The plan

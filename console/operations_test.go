@@ -85,7 +85,7 @@ func TestDeadLetters_ShowAndDismiss(t *testing.T) {
 	list := b.get("/deadletters").text
 	require.Contains(t, list, "no header id")
 	require.Contains(t, list, `href="/deadletters/redrive?topic=booking.events&amp;cause=no%20header%20id"`)
-	const group = "/deadletters?topic=booking.events&reason="
+	const group = "/deadletters?topic=booking.events&cause="
 	require.Contains(t, html.UnescapeString(list), group+`no%20header%20id#records">2<`)
 	require.Equal(t, 2, strings.Count(b.get(group+"no+header+id").text, `id="letter-`))
 	require.NotContains(t, b.get(group+"other").text, `id="letter-`)

@@ -36,11 +36,11 @@ func previewOf(plan bulk.Plan) preview {
 }
 
 // startOperation previews an operation and starts it after confirmation.
-func (f bulkFlags) startOperation(e *env, conn connFlags, s bulk.Selection, scan bulk.Backfill) error {
+func (f bulkFlags) startOperation(e *env, db dbFlags, s bulk.Selection, scan bulk.Backfill) error {
 	if err := f.checkSelection(s); err != nil {
 		return err
 	}
-	r, err := e.openReader(conn)
+	r, err := e.openReader(db)
 	if err != nil {
 		return err
 	}

@@ -36,7 +36,10 @@ func TestBulkCommands_WithoutTerminal(t *testing.T) {
 	c.exec("INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers) VALUES ('t', 0, 0, 'no id', '[]')")
 	exits := func(want int, args ...string) string {
 		t.Helper()
-		status, stdout, stderr := ebb(t, append(args, "--dsn", c.dsn, "--registry", c.kafka.Registry())...)
+		if args[0] == "dlq" || args[1] == "resolve" {
+			args = append(args, "--registry", c.kafka.Registry())
+		}
+		status, stdout, stderr := ebb(t, append(args, "--dsn", c.dsn)...)
 		require.Equal(t, want, status, "%v: %s%s", args, stdout, stderr)
 		return stdout + stderr
 	}

@@ -15,15 +15,20 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// connFlags holds the connection flags shared by all services. Unset addresses default to those of
-// a running `ebb up`.
-type connFlags struct {
-	DSN      string   `help:"PostgreSQL connection string." env:"EBB_DSN" placeholder:"DSN"`
-	Brokers  []string `help:"Kafka broker addresses." env:"EBB_BROKERS" placeholder:"HOST:PORT"`
-	Registry []string `help:"Schema registry URLs." env:"EBB_REGISTRY_URL" placeholder:"URL"`
+// dbFlags holds the connection flags of commands that use only Ebb's database.
+type dbFlags struct {
+	DSN string `help:"PostgreSQL connection string." env:"EBB_DSN" placeholder:"DSN" group:"Connection"`
 
 	namespaceFlag
 	dataDirFlag
+}
+
+// connFlags holds the connection flags of commands that also use Kafka or the registry. Unset
+// addresses default to those of a running `ebb up`.
+type connFlags struct {
+	dbFlags
+	Brokers  []string `help:"Kafka broker addresses." env:"EBB_BROKERS" placeholder:"HOST:PORT" group:"Connection"`
+	Registry []string `help:"Schema registry URLs." env:"EBB_REGISTRY_URL" placeholder:"URL" group:"Connection"`
 
 	runFile    runfile.File
 	schemaFile string
@@ -38,7 +43,7 @@ type connFlags struct {
 
 // namespaceFlag selects the installation among those that share servers.
 type namespaceFlag struct {
-	Namespace names.Namespace `help:"Prefix for topics, consumer groups, schema subjects, slots and connectors. It cannot change after the first migration." env:"EBB_NAMESPACE" placeholder:"NAME"`
+	Namespace names.Namespace `help:"Prefix for topics, consumer groups, schema subjects, slots and connectors. It cannot change after the first migration." env:"EBB_NAMESPACE" placeholder:"NAME" group:"Connection"`
 }
 
 // resolveAddrs sets missing addresses from the run file.
@@ -82,7 +87,7 @@ func (w *connFlags) partitions() int32 {
 
 // slotFlag names the replication slot.
 type slotFlag struct {
-	Slot string `help:"Replication slot name. Defaults to the slot of the running ebb up instance, or ${slot}." placeholder:"NAME"`
+	Slot string `help:"Replication slot name. Defaults to the slot of the running ebb up instance, or ${slot}." placeholder:"NAME" group:"Connection"`
 }
 
 // withSlot returns w with the slot name applied.
@@ -137,11 +142,12 @@ func (e *env) dialer(w connFlags) dial.Dialer {
 }
 
 // openReader opens the saga store for a command that publishes no events.
-func (e *env) openReader(w connFlags) (*dial.Reader, error) {
+func (e *env) openReader(db dbFlags) (*dial.Reader, error) {
+	w := connFlags{dbFlags: db}
 	if err := w.resolveAddrs(false, false); err != nil {
 		return nil, err
 	}
-	w.Brokers = nil // so that invalid Kafka credentials do not stop the command
+	w.Brokers = nil // from the run file; invalid Kafka credentials must not stop the command
 	return e.dialer(w).Reader(e.ctx)
 }
 

@@ -28,9 +28,9 @@ func TestCLI_FailsFastOnUnreachableServer(t *testing.T) {
 			"destination pause billing --reason x",
 		}},
 		"the schema registry": {map[string]string{"EBB_REGISTRY_URL": "http://" + unreachableAddr}, []string{
-			"config apply", "migrate --dsn= --brokers=", "recover --dry-run",
+			"config apply", "admin migrate --dsn= --brokers=", "recover --dry-run",
 		}},
-		"Kafka":         {map[string]string{"EBB_BROKERS": unreachableAddr}, []string{"migrate --dsn="}},
+		"Kafka":         {map[string]string{"EBB_BROKERS": unreachableAddr}, []string{"admin migrate --dsn="}},
 		"the simulator": {map[string]string{"EBB_SIMULATOR_URL": "http://" + unreachableAddr}, []string{"simulator rates", "simulator ledger"}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -22,8 +22,8 @@ type connectorCmd struct {
 
 // connectFlags holds the address of Kafka Connect and the name of the connector.
 type connectFlags struct {
-	Connect string `help:"Kafka Connect REST API URL, such as http://127.0.0.1:8083." env:"EBB_CONNECT_URL" placeholder:"URL"`
-	Name    string `help:"Connector name. Defaults to ${connector}." placeholder:"NAME"`
+	Connect string `help:"Kafka Connect REST API URL, such as http://127.0.0.1:8083." env:"EBB_CONNECT_URL" placeholder:"URL" group:"Connection"`
+	Name    string `help:"Connector name. Defaults to ${connector}." placeholder:"NAME" group:"Connection"`
 }
 
 func (p connectFlags) client() (*connector.Client, error) {
@@ -86,7 +86,7 @@ func (s connectorSelector) sources(e *env, p connectFlags) (sources.Set, error) 
 	if s.DSN == "" {
 		return nil, cmderr.Usage(errors.New("missing PostgreSQL connection string: set EBB_DSN or use --dsn"))
 	}
-	set, err := e.registeredSources(connFlags{DSN: s.DSN, namespaceFlag: s.namespaceFlag})
+	set, err := e.registeredSources(connFlags{dbFlags: dbFlags{DSN: s.DSN, namespaceFlag: s.namespaceFlag}})
 	if err != nil {
 		return nil, err
 	}

@@ -44,7 +44,7 @@ Examples:
 
 func (c *demoCmd) Run(e *env) error {
 	if c.URL == "" { // resolveURL reports an instance that is not running
-		if set, err := e.loadSources(connFlags{dataDirFlag: c.dataDirFlag}); err == nil && !set.HasSample() {
+		if set, err := e.loadSources(connFlags{dbFlags: dbFlags{dataDirFlag: c.dataDirFlag}}); err == nil && !set.HasSample() {
 			return setup.ErrNoSample
 		}
 	}

@@ -4,19 +4,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/cmd/internal/dial"
-	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 type destinationCmd struct {
 	Add    destinationAddCmd    `cmd:"" help:"Write a ready-made destination file and its test cases."`
 	List   destinationListCmd   `cmd:"" help:"List the registered destinations and their state."`
+	Show   destinationShowCmd   `cmd:"" help:"Show a destination's state, why its steps are waiting, and its registered file."`
 	Pause  destinationPauseCmd  `cmd:"" help:"Stop sending calls from all processes, and let in-flight calls finish."`
 	Resume destinationResumeCmd `cmd:"" help:"Resume sending calls to a paused destination."`
 }
@@ -24,7 +22,7 @@ type destinationCmd struct {
 // destinationArg selects a registered destination.
 type destinationArg struct {
 	Name string `arg:"" help:"Destination name."`
-	connFlags
+	dbFlags
 }
 
 type destinationPauseCmd struct {
@@ -73,30 +71,18 @@ type destinationChange struct {
 }
 
 func (c *destinationArg) change(e *env, action, message string, do func(*sagastore.Store) error) error {
-	r, err := e.openReader(c.connFlags)
+	r, err := e.openReader(c.dbFlags)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
+	if err := inspect.CheckDestination(e.ctx, r.Store, c.Name); err != nil {
+		return err
+	}
 	if err := do(r.Store); err != nil {
-		return c.explain(e, r, err)
+		return fmt.Errorf("%w; see `ebb status`", err)
 	}
 	return printOne(e, destinationChange{c.Name, action}, func(w io.Writer, m destinationChange) {
 		fmt.Fprintf(w, "%s %s\n", m.Destination, message)
 	})
-}
-
-// explain returns an error that distinguishes an unknown destination from one whose state does not
-// allow the command.
-func (c *destinationArg) explain(e *env, r *dial.Reader, err error) error {
-	versions, listErr := r.Store.Versions(e.ctx)
-	names := slices.Collect(maps.Keys(sagastore.Latest(versions)))
-	if listErr != nil || slices.Contains(names, c.Name) {
-		return fmt.Errorf("%w; see `ebb status`", err)
-	}
-	suggestion := ""
-	if best := config.Nearest(c.Name, names); best != "" {
-		suggestion = fmt.Sprintf("; did you mean %s?", best)
-	}
-	return &notFoundError{fmt.Errorf("unknown destination %s%s; see `ebb status`", escape(c.Name), suggestion)}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"strconv"
+	"time"
 	"unicode/utf8"
 
 	"github.com/ebbline/ebb/internal/suggest"
@@ -18,12 +19,24 @@ type dlqCmd struct {
 	Dismiss dlqDismissCmd `cmd:"" help:"Dismiss dead letters that were resolved elsewhere or need no action."`
 }
 
+// deadLetterFlags selects dead letters, both for a list and for an action.
+type deadLetterFlags struct {
+	Topic string    `help:"Select the records of this topic." placeholder:"TOPIC" nonempty:""`
+	Cause string    `help:"Select records whose reason contains this text." placeholder:"TEXT" nonempty:""`
+	Since time.Time `help:"Select records stored at or after this time, such as ${times}." placeholder:"TIME" nonempty:""`
+	Until time.Time `help:"Select records stored before this time." placeholder:"TIME" nonempty:""`
+}
+
+func (f deadLetterFlags) filter(id *int64) inspect.DeadLetterFilter {
+	return inspect.DeadLetterFilter{ID: id, Topic: f.Topic, Cause: f.Cause, Since: f.Since, Until: f.Until}
+}
+
 type dlqListCmd struct {
-	connFlags
-	Groups bool   `help:"Show counts by topic and reason instead of individual dead letters."`
-	Topic  string `help:"Filter by topic." placeholder:"TOPIC"`
-	Before int64  `help:"List dead letters with a lower ID. Pass the last ID of the previous page." placeholder:"ID"`
-	Limit  int    `help:"Page size, 1 to 1000." default:"50"`
+	deadLetterFlags `group:"Filters"`
+	Groups          bool  `help:"Show counts by topic and reason instead of individual dead letters." xor:"page"`
+	After           int64 `help:"ID of the last dead letter on the previous page." placeholder:"ID" xor:"page"`
+	limitFlag
+	dbFlags
 }
 
 func (dlqListCmd) Help() string {
@@ -37,30 +50,30 @@ Examples:
 }
 
 func (c *dlqListCmd) Run(e *env) error {
-	r, err := e.openReader(c.connFlags)
+	r, err := e.openReader(c.dbFlags)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
 	if c.Groups {
-		groups, err := inspect.DeadLetterGroups(e.ctx, r.Pool, c.Topic)
+		groups, err := inspect.DeadLetterGroups(e.ctx, r.Pool, c.filter(nil))
 		if err != nil {
 			return err
 		}
-		return printList(e, groups, printDeadLetterGroups)
+		return printList(e, groups[:min(len(groups), int(c.Limit))], printDeadLetterGroups)
 	}
-	letters, err := inspect.DeadLetters(e.ctx, r.Pool, c.Topic, "", c.Before, c.Limit)
+	letters, err := inspect.DeadLetters(e.ctx, r.Pool, c.filter(nil), c.After, int(c.Limit))
 	if err != nil {
 		return err
 	}
 	return printList(e, letters, func(w io.Writer, letters []inspect.DeadLetter) {
 		rows := make([][]string, len(letters))
 		for i, l := range letters {
-			rows[i] = []string{strconv.FormatInt(l.ID, 10), formatPosition(l), formatBytes(l.Key), formatSize(l.Size), formatTime(l.At), l.Reason}
+			rows[i] = []string{strconv.FormatInt(l.ID, 10), formatBytes(l.Key), l.Topic, formatTime(l.At), l.Reason}
 		}
-		printTable(w, "dead letters", []string{"ID", "POSITION", "KEY", "BYTES", "AT", "REASON"}, rows)
-		if len(letters) == c.Limit {
-			fmt.Fprintf(w, "more: --before %d\n", letters[len(letters)-1].ID)
+		printTable(w, "dead letters", []string{"ID", "KEY", "TOPIC", "STORED", "REASON"}, rows)
+		if len(letters) == int(c.Limit) {
+			fmt.Fprintf(w, "more: --after %d\n", letters[len(letters)-1].ID)
 		}
 		printRedriveHint(w, len(letters))
 	})
@@ -69,9 +82,9 @@ func (c *dlqListCmd) Run(e *env) error {
 func printDeadLetterGroups(w io.Writer, groups []inspect.DeadLetterGroup) {
 	rows := make([][]string, len(groups))
 	for i, g := range groups {
-		rows[i] = []string{g.Topic, g.Reason, strconv.FormatInt(g.Count, 10), formatTime(g.First), formatTime(g.Last)}
+		rows[i] = []string{strconv.FormatInt(g.Count, 10), g.Topic, formatTime(g.First), formatTime(g.Last), g.Reason}
 	}
-	printTable(w, "dead letters", []string{"TOPIC", "REASON", "COUNT", "FIRST", "LAST"}, rows)
+	printTable(w, "dead letters", []string{"COUNT", "TOPIC", "FIRST", "LAST", "REASON"}, rows)
 	printRedriveHint(w, len(groups))
 }
 
@@ -84,7 +97,7 @@ func printRedriveHint(w io.Writer, n int) {
 }
 
 type dlqShowCmd struct {
-	connFlags
+	dbFlags
 	ID  int64 `arg:"" help:"Dead letter ID."`
 	Raw bool  `help:"Write only the raw record value to standard output."`
 }
@@ -97,7 +110,7 @@ func (dlqShowCmd) Help() string {
 }
 
 func (c *dlqShowCmd) Run(e *env) error {
-	r, err := e.openReader(c.connFlags)
+	r, err := e.openReader(c.dbFlags)
 	if err != nil {
 		return err
 	}

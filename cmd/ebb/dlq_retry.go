@@ -4,19 +4,18 @@ import (
 	"fmt"
 	"io"
 	"strconv"
-	"time"
 
 	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/inspect"
 )
 
 // deadLetterArgs holds the arguments of the commands that act on dead letters.
 type deadLetterArgs struct {
-	connFlags
-	ID    *int64    `arg:"" optional:"" help:"Dead letter ID."`
-	Topic string    `help:"Filter by topic." placeholder:"TOPIC" nonempty:""`
-	Cause string    `help:"Select records whose reason contains this text." placeholder:"TEXT" nonempty:""`
-	Since time.Time `help:"Select records stored at or after this time, such as ${times}." placeholder:"TIME" nonempty:""`
+	ID              *int64 `arg:"" optional:"" help:"Dead letter ID."`
+	deadLetterFlags `group:"Filters"`
 	changeFlags
+	Wait bool `help:"Exit 1 if a selected record is skipped. The command always waits until the records are processed." xor:"dry-run"`
+	connFlags
 }
 
 type dlqRetryCmd struct{ deadLetterArgs }
@@ -29,7 +28,7 @@ command does not send duplicates.
 A record that reuses the ID of an event but has different content is sent as a new event, with its own idempotency keys.
 If it is only another copy of that event, dismiss it instead.
 
-Ebb retries a delayed outcome by itself. A redrive retries it now, and it stays a dead letter until it is delivered.
+Ebb retries a delayed outcome by itself. This command retries it now, and it stays a dead letter until it is delivered.
 Dismissing it releases the later outcomes of its aggregate.
 
 Examples:
@@ -51,8 +50,8 @@ func (dlqDismissCmd) Help() string {
 func (c *dlqDismissCmd) Run(e *env) error { return c.run(e, bulk.Dismiss) }
 
 func (c *deadLetterArgs) run(e *env, action bulk.Action) error {
-	letters := bulk.DeadLetterFilter{ID: c.ID, Topic: c.Topic, Cause: c.Cause, Since: c.Since}
-	if err := c.check(letters != bulk.DeadLetterFilter{}); err != nil {
+	letters := c.filter(c.ID)
+	if err := c.check(letters != inspect.DeadLetterFilter{}); err != nil {
 		return err
 	}
 	bar := e.newProgressBar()
@@ -66,14 +65,19 @@ func (c *deadLetterArgs) run(e *env, action bulk.Action) error {
 	if err != nil {
 		return err
 	}
+	skipped := 0
 	plan, err := c.approve(e, s.Pool, action, target, func() (preview, error) {
 		r.Progress = func(done, total int) { bar.update(done, total, "checking dead letters") }
 		defer bar.clear()
 		plan, err := r.Preview(e.ctx, action, letters)
+		skipped = bulk.CountSkipped(plan.Results)
 		return preview{plan.Header, plan, func(w io.Writer) { printRedriveResults(w, plan.Results) }}, err
 	})
-	if err != nil || plan == "" {
+	if err != nil {
 		return err
+	}
+	if plan == "" {
+		return c.checkSkipped(skipped)
 	}
 	r.Progress = func(done, total int) { bar.update(done, total, "processing dead letters") }
 	results, err := r.Execute(e.ctx, action, plan, e.auditInfo(c.Reason))
@@ -81,7 +85,18 @@ func (c *deadLetterArgs) run(e *env, action bulk.Action) error {
 	if err != nil {
 		return fmt.Errorf("%w; see `ebb dlq list`", err)
 	}
-	return printList(e, results, printRedriveResults)
+	if err := printList(e, results, printRedriveResults); err != nil {
+		return err
+	}
+	return c.checkSkipped(skipped + bulk.CountSkipped(results))
+}
+
+// checkSkipped applies --wait.
+func (c *deadLetterArgs) checkSkipped(n int) error {
+	if c.Wait && n > 0 {
+		return fmt.Errorf("dead letters skipped: %d; see `ebb dlq list`", n)
+	}
+	return nil
 }
 
 func printRedriveResults(w io.Writer, results []bulk.RedriveResult) {

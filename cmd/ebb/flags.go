@@ -43,3 +43,18 @@ func (p schemaCacheFlag) withSchemaFile(w connFlags) connFlags {
 	w.schemaFile = p.SchemaFile
 	return w
 }
+
+// limitFlag limits the length of a list.
+type limitFlag struct {
+	Limit pageSize `help:"Maximum number of items to list, 1 to 1000." default:"50" placeholder:"N"`
+}
+
+type pageSize int
+
+// Validate is called by the flag parser.
+func (n pageSize) Validate() error {
+	if n < 1 || n > 1000 {
+		return errors.New("must be between 1 and 1000")
+	}
+	return nil
+}

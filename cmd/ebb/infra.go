@@ -76,7 +76,7 @@ func (c *upCmd) applySources(e *env, servers *infra.Servers) error {
 
 // embeddedConn returns the connection flags for the embedded servers.
 func embeddedConn(servers *infra.Servers) connFlags {
-	conn := connFlags{DSN: servers.RunFile.DSN, Brokers: servers.RunFile.Brokers, Registry: servers.RunFile.Registry}
+	conn := connFlags{dbFlags: dbFlags{DSN: servers.RunFile.DSN}, Brokers: servers.RunFile.Brokers, Registry: servers.RunFile.Registry}
 	conn.Namespace = servers.RunFile.Namespace
 	conn.embedded.kafka, conn.embedded.registry = true, true
 	return conn

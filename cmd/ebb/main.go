@@ -25,12 +25,12 @@ import (
 )
 
 type cli struct {
-	LogLevel slog.Level `help:"Minimum log level: debug, info, warn or error." default:"info" env:"EBB_LOG_LEVEL"`
-	LogJSON  bool       `help:"Write logs as JSON lines." env:"EBB_LOG_JSON"`
-	JSON     bool       `help:"Print output and errors as JSON. Lists are JSON Lines: one line per item, and no output if empty. Use jq -s to collect them into an array." name:"json" env:"EBB_JSON"`
-	By       string     `help:"Operator name to record with changes. Defaults to your username and hostname." env:"EBB_BY" placeholder:"NAME"`
+	LogLevel slog.Level `help:"Minimum log level: debug, info, warn or error." default:"info" env:"EBB_LOG_LEVEL" group:"Global"`
+	LogJSON  bool       `help:"Write logs as JSON lines." env:"EBB_LOG_JSON" group:"Global"`
+	JSON     bool       `help:"Print output and errors as JSON. Lists are JSON Lines: one line per item, and no output if empty. Use jq -s to collect them into an array." name:"json" env:"EBB_JSON" group:"Global"`
+	By       string     `help:"Operator name to record with changes. Defaults to your username and hostname." env:"EBB_BY" placeholder:"NAME" group:"Global"`
 
-	Version kong.VersionFlag `help:"Print the version."`
+	Version kong.VersionFlag `help:"Print the version." group:"Global"`
 
 	Init       initCmd       `cmd:"" group:"Setup" help:"Create a minimal project with one source and one destination."`
 	Up         upCmd         `cmd:"" group:"Setup" help:"Run all services in one process, with an embedded database, broker, schema registry and relay."`
@@ -159,6 +159,8 @@ func newParser(c *cli, stdout, stderr io.Writer, exit func(status int)) (*kong.K
 		kong.Writers(stdout, stderr),
 		kong.Exit(exit),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}),
+		kong.Help(printHelp),
+		kong.Groups{"Filters": "Filters:", "Connection": "Connection flags:", "Global": "Global flags:"},
 		typeMapper(parseTime),
 		typeMapper(timetext.ParseDuration),
 		kong.Vars{
@@ -167,6 +169,36 @@ func newParser(c *cli, stdout, stderr io.Writer, exit func(status int)) (*kong.K
 			"slot":      "[NAMESPACE_]" + names.Default.Slot(), "times": "1d, '2h ago', 09:00 or 2026-12-24 (UTC)",
 		},
 	)
+}
+
+// flagGroups lists the groups of flags in the order in which help shows them, after the command's
+// own flags.
+var flagGroups = []string{"Filters", "Connection", "Global"}
+
+// printHelp prints kong's help with the flags in the order of flagGroups. Kong shows groups as they
+// first appear, starting at the root, so the flags are rearranged while it prints.
+func printHelp(options kong.HelpOptions, ctx *kong.Context) error {
+	command := ctx.Selected()
+	if command == nil {
+		return kong.DefaultHelpPrinter(options, ctx)
+	}
+	global := ctx.Model.Flags
+	own := command.Flags
+	defer func() {
+		ctx.Model.Flags = global
+		command.Flags = own
+	}()
+	ctx.Model.Flags = nil
+	command.Flags = slices.Concat(own, global)
+	slices.SortStableFunc(command.Flags, func(a, b *kong.Flag) int { return groupRank(a) - groupRank(b) })
+	return kong.DefaultHelpPrinter(options, ctx)
+}
+
+func groupRank(f *kong.Flag) int {
+	if f.Group == nil {
+		return -1
+	}
+	return slices.Index(flagGroups, f.Group.Key)
 }
 
 // helpCommand returns the command whose help is most relevant to a parse error.

@@ -24,8 +24,8 @@ type operationCmd struct {
 }
 
 type operationListCmd struct {
-	connFlags
-	Limit int `help:"Maximum number of operations to list." default:"20"`
+	dbFlags
+	limitFlag
 }
 
 func (operationListCmd) Help() string {
@@ -35,12 +35,12 @@ func (operationListCmd) Help() string {
 }
 
 func (c *operationListCmd) Run(e *env) error {
-	r, err := e.openReader(c.connFlags)
+	r, err := e.openReader(c.dbFlags)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
-	all, err := bulk.List(e.ctx, r.Pool, c.Limit)
+	all, err := bulk.List(e.ctx, r.Pool, int(c.Limit))
 	if err != nil {
 		return err
 	}
@@ -59,7 +59,7 @@ func printOperations(w io.Writer, all []bulk.Operation) {
 }
 
 type operationShowCmd struct {
-	connFlags
+	dbFlags
 	ID int64 `arg:"" help:"Operation ID."`
 }
 
@@ -71,7 +71,7 @@ func (operationShowCmd) Help() string {
 }
 
 func (c *operationShowCmd) Run(e *env) error {
-	r, err := e.openReader(c.connFlags)
+	r, err := e.openReader(c.dbFlags)
 	if err != nil {
 		return err
 	}
@@ -107,7 +107,7 @@ func printItems(w io.Writer, o bulk.Progress) {
 
 type operationWaitCmd struct {
 	ID int64 `arg:"" help:"Operation ID."`
-	connFlags
+	dbFlags
 }
 
 func (operationWaitCmd) Help() string {
@@ -120,7 +120,7 @@ Example:
 }
 
 func (c *operationWaitCmd) Run(e *env) error {
-	r, err := e.openReader(c.connFlags)
+	r, err := e.openReader(c.dbFlags)
 	if err != nil {
 		return err
 	}
@@ -150,13 +150,13 @@ func (e *env) awaitOperation(id int64, track bulk.Tracker) error {
 
 // operationArgs holds the arguments of the commands that change an operation.
 type operationArgs struct {
-	connFlags
+	dbFlags
 	ID     int64  `arg:"" help:"Operation ID."`
 	Reason string `help:"Reason to record with the operation." required:"" placeholder:"TEXT"`
 }
 
 func (c *operationArgs) apply(e *env, change func(*pgxpool.Pool, sagastore.Action) error) error {
-	r, err := e.openReader(c.connFlags)
+	r, err := e.openReader(c.dbFlags)
 	if err != nil {
 		return err
 	}

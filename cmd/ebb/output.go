@@ -6,7 +6,6 @@ import (
 	"io"
 	"reflect"
 	"strings"
-	"text/tabwriter"
 	"time"
 	"unicode"
 )
@@ -81,25 +80,13 @@ func printOne[T any](e *env, item T, human func(w io.Writer, item T)) error {
 	return nil
 }
 
-// printTable prints a header and rows in aligned columns. If there are no rows, it prints "no
-// <what>".
-func printTable(w io.Writer, what string, header []string, rows [][]string) {
-	if len(rows) == 0 {
-		fmt.Fprintf(w, "no %s\n", what)
-		return
+// printDefinition prints the text of a source or destination file after a blank line.
+func printDefinition(w io.Writer, text string) {
+	if text != "" {
+		fmt.Fprintln(w)
 	}
-	var out strings.Builder
-	t := tabwriter.NewWriter(&out, 0, 0, 2, ' ', 0)
-	for _, row := range append([][]string{header}, rows...) {
-		cells := make([]string, len(row))
-		for i, cell := range row {
-			cells[i] = escape(cell)
-		}
-		fmt.Fprintln(t, strings.Join(cells, "\t"))
-	}
-	_ = t.Flush() // writing to memory cannot fail
-	for printJSON := range strings.Lines(out.String()) {
-		fmt.Fprintln(w, strings.TrimRight(printJSON, " \n"))
+	for line := range strings.Lines(text) {
+		fmt.Fprintln(w, escape(strings.TrimRight(line, "\r\n")))
 	}
 }
 

@@ -302,7 +302,7 @@ $`, p.mustRun("saga", "cancel", "1", "--dry-run"))
 		}
 		for _, args := range [][]string{{"destination", "pause"}, {"destination", "resume"}} {
 			_, stderr := p.requireExit(exitNotFound, append(args, "biling", "--reason", "x")...)
-			require.Contains(t, stderr, "unknown destination biling; did you mean billing?")
+			require.Contains(t, stderr, `"biling"; did you mean billing?`)
 		}
 		_, stderr := p.requireExit(exitNotFound, "saga", "show", "999", "--json")
 		require.Equal(t, json.Number("4"), parseJSONLines(t, stderr)[0]["exit"], "JSON errors")

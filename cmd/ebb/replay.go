@@ -50,7 +50,7 @@ func (c *replayCmd) Run(e *env) error {
 	}
 	s := bulk.Selection{Action: replayActions[c.Mode], Filter: c.filter()}
 	s.Destination = c.Receiver
-	return c.startOperation(e, c.connFlags, s, func(ctx context.Context, v *sagastore.Version, from, until time.Time) error {
+	return c.startOperation(e, c.dbFlags, s, func(ctx context.Context, v *sagastore.Version, from, until time.Time) error {
 		w := c.connFlags
 		if err := w.resolveAddrs(true, true); err != nil {
 			return err

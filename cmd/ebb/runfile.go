@@ -11,7 +11,7 @@ import (
 
 // dataDirFlag holds the flag that locates the data directory of a running Ebb.
 type dataDirFlag struct {
-	Data string `help:"Data directory of a running ebb up instance, used to discover unset addresses. By default, parent directories are also searched for .ebb." default:".ebb" env:"EBB_DATA" type:"path"`
+	Data string `help:"Data directory of a running ebb up instance, used to discover unset addresses. By default, parent directories are also searched for .ebb." default:".ebb" env:"EBB_DATA" type:"path" group:"Connection"`
 }
 
 // missingAddrError returns the usage error for an unset address, naming both the flag and the

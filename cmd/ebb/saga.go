@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 
@@ -27,8 +26,8 @@ type sagaCmd struct {
 type sagaListCmd struct {
 	sagaFilter
 	After string `help:"ID of the last saga on the previous page." placeholder:"ID"`
-	Limit int    `help:"Page size, 1 to 1000." default:"50"`
-	connFlags
+	limitFlag
+	dbFlags
 }
 
 func (sagaListCmd) Help() string {
@@ -50,15 +49,12 @@ func (c *sagaListCmd) Run(e *env) error {
 			return cmderr.Usage(fmt.Errorf("--after: %w; use the last ID from the previous page", err))
 		}
 	}
-	if c.Limit < 1 || c.Limit > 1000 {
-		return cmderr.Usage(errors.New("--limit must be between 1 and 1000"))
-	}
-	r, err := e.openReader(c.connFlags)
+	r, err := e.openReader(c.dbFlags)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
-	sagas, err := inspect.ListSagas(e.ctx, inspectConfig(r.Env, r.Store), c.filter(), after, c.Limit)
+	sagas, err := inspect.ListSagas(e.ctx, inspectConfig(r.Env, r.Store), c.filter(), after, int(c.Limit))
 	if err != nil {
 		return err
 	}
@@ -69,7 +65,7 @@ func (c *sagaListCmd) Run(e *env) error {
 			rows[i] = []string{s.Key().String(), s.EventType, s.State, stepProgress(s.Steps), formatTime(s.CreatedAt), orDash(blocker)}
 		}
 		printTable(w, "sagas", []string{"AGGREGATE", "EVENT", "STATE", "STEPS", "CREATED", "BLOCKER"}, rows)
-		if len(sagas) == c.Limit {
+		if len(sagas) == int(c.Limit) {
 			fmt.Fprintf(w, "more: --after %s\n", sagas[len(sagas)-1].ID)
 		}
 	})
@@ -87,7 +83,7 @@ func stepProgress(steps []sagastore.StepView) string {
 }
 
 type sagaShowCmd struct {
-	connFlags
+	dbFlags
 	ID    string `arg:"" help:"Aggregate (SOURCE/ID or ID) or saga ID."`
 	Calls bool   `help:"Include requests and successful responses, with sensitive values masked. Always included with --json."`
 }
@@ -102,7 +98,7 @@ func (sagaShowCmd) Help() string {
 }
 
 func (c *sagaShowCmd) Run(e *env) error {
-	r, err := e.openReader(c.connFlags)
+	r, err := e.openReader(c.dbFlags)
 	if err != nil {
 		return err
 	}
@@ -128,7 +124,7 @@ func annotateSagas(ctx context.Context, r *dial.Reader, sagas []sagastore.SagaVi
 type sagaRetryCmd struct {
 	sagaFilter
 	bulkFlags
-	connFlags
+	dbFlags
 }
 
 func (sagaRetryCmd) Help() string {
@@ -146,13 +142,13 @@ Examples:
 }
 
 func (c *sagaRetryCmd) Run(e *env) error {
-	return c.startOperation(e, c.connFlags, bulk.Selection{Action: bulk.Retry, Filter: c.filter()}, nil)
+	return c.startOperation(e, c.dbFlags, bulk.Selection{Action: bulk.Retry, Filter: c.filter()}, nil)
 }
 
 type sagaCancelCmd struct {
 	sagaFilter
 	bulkFlags
-	connFlags
+	dbFlags
 }
 
 func (sagaCancelCmd) Help() string {
@@ -178,5 +174,5 @@ Examples:
 }
 
 func (c *sagaCancelCmd) Run(e *env) error {
-	return c.startOperation(e, c.connFlags, bulk.Selection{Action: bulk.Cancel, Filter: c.filter()}, nil)
+	return c.startOperation(e, c.dbFlags, bulk.Selection{Action: bulk.Cancel, Filter: c.filter()}, nil)
 }

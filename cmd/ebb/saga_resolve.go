@@ -94,7 +94,7 @@ func (c *sagaResolveCmd) Run(e *env) error {
 	case c.Keep || c.Compensate:
 		return c.decide(e, r)
 	}
-	return c.startOperation(e, c.connFlags, bulk.Selection{Action: bulk.Resolve, Filter: f, Resolution: r}, nil)
+	return c.startOperation(e, c.dbFlags, bulk.Selection{Action: bulk.Resolve, Filter: f, Resolution: r}, nil)
 }
 
 func (c *sagaResolveCmd) action() inspect.Action {

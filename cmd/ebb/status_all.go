@@ -117,7 +117,7 @@ func (c *statusCmd) checkDestinations(ctx context.Context, e *env) ([]doctor.Fin
 	if err != nil {
 		return nil, err
 	}
-	r, err := e.openReader(c.connFlags)
+	r, err := e.openReader(c.dbFlags)
 	if err != nil {
 		return nil, err
 	}

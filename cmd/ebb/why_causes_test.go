@@ -170,7 +170,7 @@ func (c *whyFixture) requireWhy(id, want, next string, flags ...string) {
 			strings.NewReplacer("TEXT", "a test", "WHERE", "ticket 7", "FILE", filepath.Join(c.dir, "response.json")).Replace(word))
 	}
 	args = append(args, "--dsn", c.dsn)
-	if strings.HasPrefix(found, "ebb saga") {
+	if strings.HasPrefix(found, "ebb saga resolve") {
 		args = append(args, "--registry", c.kafka.Registry())
 	}
 	if regexp.MustCompile(`^ebb saga (retry|resolve)`).MatchString(found) {

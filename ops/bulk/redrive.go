@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
@@ -22,19 +21,6 @@ import (
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
 )
-
-// DeadLetterFilter selects dead letters that are neither redriven nor dismissed. Its zero value
-// selects all.
-type DeadLetterFilter struct {
-	// ID selects a single dead letter. Nil matches all.
-	ID *int64
-	// Topic is the records' topic. Empty matches all.
-	Topic string
-	// Cause is a case-insensitive substring of the dead-letter reason.
-	Cause string
-	// Since excludes dead letters stored before this time. The zero time matches all.
-	Since time.Time
-}
 
 // Redriver reprocesses dead letters, once for all consumers of their topics. Unlike other
 // operations, a redrive needs no runner or canary batch, because only events that are new to the
@@ -59,13 +45,18 @@ type RedriveResult struct {
 	Records int    `json:"records"`
 }
 
-const (
-	deadLetterIDsSQL = `SELECT id FROM ebb.dead_letters WHERE resolution = '' AND ($1::bigint IS NULL OR id = $1) AND ($2 = '' OR topic = $2)
-	AND strpos(lower(reason), lower($3)) > 0 AND ($4::timestamptz IS NULL OR created_at >= $4) ORDER BY topic, partition, record_offset, id`
-
-	deadLetterSQL = `SELECT topic, partition, record_offset, key, headers, value, record_time, topic_id, webhook <> ''
+const deadLetterSQL = `SELECT topic, partition, record_offset, key, headers, value, record_time, topic_id, webhook <> ''
 		FROM ebb.dead_letters WHERE id = $1 AND resolution = ''`
-)
+
+// CountSkipped returns the number of dead letters that the action did not apply to.
+func CountSkipped(results []RedriveResult) (n int) {
+	for _, r := range results {
+		if r.Action == string(Skip) {
+			n += r.Records
+		}
+	}
+	return n
+}
 
 // DeadLetterPlan describes what Redrive or Dismiss would do.
 type DeadLetterPlan struct {
@@ -88,8 +79,8 @@ func (r Redriver) Target(ctx context.Context, action Action) (string, error) {
 }
 
 // Preview plans Redrive or Dismiss and saves the plan for Execute, unless there is nothing to do.
-// It may return ErrInvalid or inspect.ErrNoDeadLetter.
-func (r Redriver) Preview(ctx context.Context, action Action, l DeadLetterFilter) (DeadLetterPlan, error) {
+// It may return ErrInvalid or an error of inspect.DeadLetterIDs.
+func (r Redriver) Preview(ctx context.Context, action Action, l inspect.DeadLetterFilter) (DeadLetterPlan, error) {
 	target, err := r.Target(ctx, action)
 	plan := DeadLetterPlan{Header: Header{Action: action, target: target}}
 	if err != nil {
@@ -99,18 +90,9 @@ func (r Redriver) Preview(ctx context.Context, action Action, l DeadLetterFilter
 	if !known {
 		return plan, fmt.Errorf("%w: %q does not apply to dead letters", ErrInvalid, action)
 	}
-	if l.ID != nil {
-		if _, err := inspect.DeadLetterByID(ctx, r.Pool, *l.ID); err != nil {
-			return plan, err
-		}
-	}
-	rows, err := r.Pool.Query(ctx, deadLetterIDsSQL, l.ID, l.Topic, l.Cause, pgtype.Timestamptz{Time: l.Since, Valid: !l.Since.IsZero()})
+	ids, err := inspect.DeadLetterIDs(ctx, r.Pool, l)
 	if err != nil {
-		return plan, fmt.Errorf("select dead letters: %w", err)
-	}
-	ids, err := pgx.CollectRows(rows, pgx.RowTo[int64])
-	if err != nil {
-		return plan, fmt.Errorf("select dead letters: %w", err)
+		return plan, err
 	}
 	if plan.Results, ids, err = r.applyAll(ctx, action, ids, true, sagastore.Action{}); err != nil {
 		return plan, err

@@ -138,7 +138,7 @@ fields: {id: $.id, type: $.type, aggregate: $.of}}`))
 		require.NoError(t, b.store.SaveDeadLetter(t.Context(), inbox.PositionOf(r), inbox.DeadLetter(r, "header id is missing")))
 	}
 	r := Redriver{Env: testkit.Env(b.pool), Store: b.store, Decoder: kafka.Codec}
-	plan, err := r.Preview(t.Context(), Redrive, DeadLetterFilter{})
+	plan, err := r.Preview(t.Context(), Redrive, inspect.DeadLetterFilter{})
 	require.NoError(t, err)
 	require.Contains(t, plan.Results[0].Result, "run `ebb saga cancel order/gone --reason TEXT`")
 	require.Equal(t, "cancels its order", plan.Results[1].Result)

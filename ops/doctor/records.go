@@ -15,7 +15,7 @@ import (
 // checkRecords reports dead letters, cancels that had no effect, and parked steps whose events
 // cannot be read.
 func (d *Doctor) checkRecords(ctx context.Context) ([]Finding, error) {
-	groups, err := inspect.DeadLetterGroups(ctx, d.conn, "")
+	groups, err := inspect.DeadLetterGroups(ctx, d.conn, inspect.DeadLetterFilter{})
 	if err != nil {
 		return nil, err
 	}

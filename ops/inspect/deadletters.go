@@ -70,13 +70,61 @@ func (b Bytes) MarshalJSON() ([]byte, error) {
 
 const deadLetterColumns = "id, topic, partition, record_offset, reason, resolution, key, coalesce(octet_length(value), -1), created_at"
 
-// DeadLetters lists the dead letters that are neither redriven nor dismissed, latest first. A
-// non-empty topic or reason must match exactly, and a nonzero before selects lower IDs. limit is
-// clamped to [1, 1000].
-func DeadLetters(ctx context.Context, pool *pgxpool.Pool, topic, reason string, before int64, limit int) ([]DeadLetter, error) {
-	rows, err := pool.Query(ctx, `SELECT `+deadLetterColumns+` FROM ebb.dead_letters
-WHERE resolution = '' AND ($1 = '' OR topic = $1) AND ($4 = '' OR reason = $4) AND ($2::bigint = 0 OR id < $2) ORDER BY id DESC LIMIT $3`,
-		topic, before, min(max(limit, 1), 1000), reason)
+// DeadLetterFilter selects dead letters that are neither redriven nor dismissed. Lists and actions
+// share it. Its zero value selects all.
+type DeadLetterFilter struct {
+	// ID selects a single dead letter. Nil matches all.
+	ID *int64
+	// Topic is the records' topic. Empty matches all.
+	Topic string
+	// Cause is a case-insensitive substring of the dead-letter reason.
+	Cause string
+	// Since (inclusive) and Until (exclusive) limit the time at which the record was stored.
+	Since, Until time.Time
+}
+
+// matching returns the FROM and WHERE clauses of the filter and their arguments, or
+// ErrInvalidFilter.
+func (f DeadLetterFilter) matching() (string, pgx.NamedArgs, error) {
+	if err := checkTimeRange(f.Since, f.Until); err != nil {
+		return "", nil, err
+	}
+	sql := " FROM ebb.dead_letters WHERE resolution = ''" + when(f.ID != nil, "id = @id") + when(f.Topic != "", "topic = @topic") +
+		when(f.Cause != "", "strpos(lower(reason), lower(@cause)) > 0") +
+		when(!f.Since.IsZero(), "created_at >= @since") + when(!f.Until.IsZero(), "created_at < @until")
+	return sql, pgx.NamedArgs{"id": f.ID, "topic": f.Topic, "cause": f.Cause, "since": f.Since, "until": f.Until}, nil
+}
+
+// DeadLetterIDs returns the IDs of the matching dead letters in the order of their records. It may
+// return ErrInvalidFilter, or ErrNoDeadLetter if the filter names one that does not exist.
+func DeadLetterIDs(ctx context.Context, pool *pgxpool.Pool, f DeadLetterFilter) ([]int64, error) {
+	matching, args, err := f.matching()
+	if err != nil {
+		return nil, err
+	}
+	if f.ID != nil {
+		if _, err := DeadLetterByID(ctx, pool, *f.ID); err != nil {
+			return nil, err
+		}
+	}
+	rows, _ := pool.Query(ctx, "SELECT id"+matching+" ORDER BY topic, partition, record_offset, id", args) // CollectRows returns the error
+	ids, err := pgx.CollectRows(rows, pgx.RowTo[int64])
+	if err != nil {
+		return nil, fmt.Errorf("select dead letters: %w", err)
+	}
+	return ids, nil
+}
+
+// DeadLetters lists up to limit matching dead letters, latest first. after is the last ID of the
+// previous page, or zero. It may return ErrInvalidFilter.
+func DeadLetters(ctx context.Context, pool *pgxpool.Pool, f DeadLetterFilter, after int64, limit int) ([]DeadLetter, error) {
+	matching, args, err := f.matching()
+	if err != nil {
+		return nil, err
+	}
+	args["after"] = after
+	args["limit"] = limit
+	rows, err := pool.Query(ctx, "SELECT "+deadLetterColumns+matching+when(after != 0, "id < @after")+" ORDER BY id DESC LIMIT @limit", args)
 	if err != nil {
 		return nil, fmt.Errorf("read dead letters: %w", err)
 	}
@@ -102,12 +150,15 @@ type DeadLetterGroup struct {
 	delayed bool // the records are outcomes that a webhook retries
 }
 
-// DeadLetterGroups counts the dead letters that are neither redriven nor dismissed, largest group
-// first. An empty topic matches all topics.
-func DeadLetterGroups(ctx context.Context, db Database, topic string) ([]DeadLetterGroup, error) {
-	rows, err := db.Query(ctx, `SELECT topic, reason, count(*), min(created_at), max(created_at), bool_and(webhook <> '')
-FROM ebb.dead_letters WHERE resolution = '' AND ($1 = '' OR topic = $1)
-GROUP BY topic, reason ORDER BY count(*) DESC, topic, reason`, topic)
+// DeadLetterGroups counts the matching dead letters, largest group first. It may return
+// ErrInvalidFilter.
+func DeadLetterGroups(ctx context.Context, db Database, f DeadLetterFilter) ([]DeadLetterGroup, error) {
+	matching, args, err := f.matching()
+	if err != nil {
+		return nil, err
+	}
+	rows, err := db.Query(ctx, "SELECT topic, reason, count(*), min(created_at), max(created_at), bool_and(webhook <> '')"+matching+
+		" GROUP BY topic, reason ORDER BY count(*) DESC, topic, reason", args)
 	if err != nil {
 		return nil, fmt.Errorf("count dead letters: %w", err)
 	}

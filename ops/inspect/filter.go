@@ -71,8 +71,13 @@ func (f Filter) Validate() error {
 		return fmt.Errorf("%w: unknown step state %q; use one of %s", ErrInvalidFilter, f.Step, strings.Join(FilterSteps, ", "))
 	case f.Direction != "" && f.Direction != saga.Do.String() && f.Direction != saga.Undo.String():
 		return fmt.Errorf("%w: direction must be do or undo", ErrInvalidFilter)
-	case !f.Until.IsZero() && !f.Since.Before(f.Until):
-		return fmt.Errorf("%w: the start time %s is not before the end time %s", ErrInvalidFilter, formatTime(&f.Since), formatTime(&f.Until))
+	}
+	return checkTimeRange(f.Since, f.Until)
+}
+
+func checkTimeRange(since, until time.Time) error {
+	if !until.IsZero() && !since.Before(until) {
+		return fmt.Errorf("%w: the start time %s is not before the end time %s", ErrInvalidFilter, formatTime(&since), formatTime(&until))
 	}
 	return nil
 }
@@ -86,11 +91,7 @@ func (f Filter) CheckNames(ctx context.Context, store *sagastore.Store) error {
 	if f.Destination == "" {
 		return nil
 	}
-	_, err := store.VersionOf(ctx, f.Destination, 1)
-	if errors.Is(err, sagastore.ErrUnknownVersion) {
-		return fmt.Errorf("%w: %q", sagastore.ErrNoDestination, f.Destination)
-	}
-	return err
+	return CheckDestination(ctx, store, f.Destination)
 }
 
 // A Lookup finds what a reference identifies. It is Resolve or ResolveAggregate.

@@ -103,7 +103,7 @@ func ReadStatus(ctx context.Context, cfg StatusConfig) (s Status, err error) {
 
 // unreadable reports dead letters that are neither redriven nor dismissed.
 func unreadable(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
-	groups, err := DeadLetterGroups(ctx, cfg.Pool, "")
+	groups, err := DeadLetterGroups(ctx, cfg.Pool, DeadLetterFilter{})
 	if err != nil {
 		return nil, err
 	}

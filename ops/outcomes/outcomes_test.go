@@ -14,6 +14,7 @@ import (
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/health"
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
@@ -117,7 +118,7 @@ func TestWebhook_FailingOutcomeDelaysOnlyItsAggregate(t *testing.T) {
 				to.fail("")
 			}
 			r := bulk.Redriver{Env: testkit.Env(b.pool), Store: b.store, Decoder: b.stream.Codec}
-			plan, err := r.Preview(t.Context(), action, bulk.DeadLetterFilter{ID: new(int64(1))})
+			plan, err := r.Preview(t.Context(), action, inspect.DeadLetterFilter{ID: new(int64(1))})
 			require.NoError(t, err)
 			_, err = r.Execute(t.Context(), action, plan.ID, by)
 			require.NoError(t, err)
@@ -262,7 +263,7 @@ func TestWebhook_RedrivesRejectedOutcome(t *testing.T) {
 	require.NoError(t, runner.Err())
 
 	r := bulk.Redriver{Env: testkit.Env(b.pool), Store: b.store, Decoder: b.stream.Codec}
-	plan, err := r.Preview(t.Context(), bulk.Redrive, bulk.DeadLetterFilter{Cause: "status 422"})
+	plan, err := r.Preview(t.Context(), bulk.Redrive, inspect.DeadLetterFilter{Cause: "status 422"})
 	require.NoError(t, err)
 	require.Equal(t, "the webhook of source booking", plan.Results[0].Result)
 	_, err = r.Execute(t.Context(), bulk.Redrive, plan.ID, by)

@@ -1,0 +1,63 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func requireFits(t *testing.T, table string) {
+	t.Helper()
+	for line := range strings.SplitSeq(table, "\n") {
+		require.LessOrEqual(t, length(line), 120, table)
+	}
+}
+
+func TestPrintTable_WrapsAllButIDs(t *testing.T) {
+	t.Parallel()
+	const eventID = "019347a0-6c5e-7c3a-9d55-0f2f4bd1a001"
+	longID := "booking/" + strings.Repeat("7", 100)
+	cause := strings.Repeat("connection refused ", 12) + "https://" + strings.Repeat("é", 150)
+	var out strings.Builder
+	printTable(&out, "things", []string{"AGGREGATE", "EVENT ID", "CREATED", "CAUSE"}, [][]string{
+		{longID, eventID, "2026-12-24 09:00:00Z", cause},
+		{"booking/8", eventID, "2026-12-24 09:00:00Z", "timeout"},
+	})
+	table := out.String()
+	requireFits(t, table)
+	require.Contains(t, table, "\n"+longID+"\n")
+	require.Regexp(t, `(?m)^booking/8 +`+eventID+`  2026-12-24 09:00:00Z  timeout$`, table)
+	require.Equal(t, 12, strings.Count(table, "refused"))
+	require.Equal(t, 150, strings.Count(table, "é"))
+}
+
+func TestListCommands_FitAndStartWithID(t *testing.T) {
+	t.Parallel()
+	c := newWhyFixture(t)
+	id := strings.Repeat("1", 90)
+	long := strings.Repeat("the gateway is down ", 15)
+	c.parkOrder(id)
+	c.exec("UPDATE ebb.steps SET reason = '" + long + "'")
+	c.exec(`INSERT INTO ebb.dead_letters (topic, partition, record_offset, key, reason, headers)
+		VALUES ('` + strings.Repeat("topic.", 30) + `', 0, 0, '` + id + `', '` + long + `', '[]')`)
+	for _, test := range []struct {
+		args  []string
+		first string // the start of the first row
+	}{
+		{[]string{"saga", "list"}, "order/" + id},
+		{[]string{"saga", "retry", id, "--cause", long, "--reason", "test", "--yes"}, "crm"},
+		{[]string{"operation", "list"}, "1 "},
+		{[]string{"destination", "list"}, "crm"},
+		{[]string{"source", "list"}, "order"},
+		{[]string{"dlq", "list"}, "1 "},
+		{[]string{"dlq", "list", "--groups"}, "1 "},
+	} {
+		status, stdout, stderr := ebb(t, append(test.args, "--dsn", c.dsn)...)
+		require.Equal(t, exitOK, status, stderr)
+		table, _, _ := strings.Cut(stdout, "\noperation 1:")
+		requireFits(t, table)
+		_, rows, _ := strings.Cut(table, "\n")
+		require.True(t, strings.HasPrefix(rows, test.first), stdout)
+	}
+}
