@@ -166,9 +166,12 @@ func (c *Client) Close() { c.http.CloseIdleConnections() }
 // Warm loads the schema IDs of the client's event types, so that they can then be encoded and
 // decoded without the registry. On failure it returns an [UnavailableError], or a joined error with
 // one [NotRegisteredError] per missing type.
-func (c *Client) Warm(ctx context.Context) error {
+func (c *Client) Warm(ctx context.Context) error { return c.Preload(ctx, c.events) }
+
+// Preload is like Warm, for the event types of another service that the client only decodes.
+func (c *Client) Preload(ctx context.Context, events *Contract) error {
 	var errs []error
-	for _, m := range c.events.messages {
+	for _, m := range events.messages {
 		_, err := c.idOf(ctx, m)
 		var missing *NotRegisteredError
 		switch {

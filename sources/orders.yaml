@@ -1,11 +1,11 @@
 # The sample order service. Delete this file to run Ebb without it.
 aggregate: order
-sample: true
 outbox:
+  database: "${env:SAMPLE_DSN}"
   table: orders.outbox
 fields:
-  aggregate: aggregatetype
   version: version
+  time: created_at
   traceparent: traceparent
 created_by: OrderCreated
 canceled_by: OrderCanceled

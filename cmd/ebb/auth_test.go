@@ -70,7 +70,7 @@ func TestAuth_EnforcesRoles(t *testing.T) {
 		require.Equal(t, c.status, send(c.token, c.method, c.path, c.body), "%q %s %s", c.token, c.method, c.path)
 	}
 	testkit.Eventually(t, func() (bool, string) { // an earlier cancel would record a different reason
-		status, _, stderr := ebb(t, "saga", "show", "1", "--data", p.data)
+		status, _, stderr := p.ebb("saga", "show", "1")
 		return status == exitOK, stderr
 	})
 	require.Equal(t, http.StatusOK, send("a", "POST", "/api/orders/1/cancel", reason))

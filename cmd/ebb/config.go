@@ -48,7 +48,7 @@ func (c *configCheckCmd) Run(e *env) error {
 		files[i] = checkedFile{s.File, s.Name, s.EventTypes, s.Rules.After, destinations.Warnings(s, known)}
 	}
 	return printList(e, files, func(w io.Writer, files []checkedFile) {
-		for _, s := range sourceFiles.Others {
+		for _, s := range sourceFiles.Specs {
 			fmt.Fprintf(w, "%s: ok, %s from %s\n", s.File, s.Aggregate, provision.Origin(s))
 		}
 		for _, f := range files {

@@ -58,6 +58,9 @@ func (w *connFlags) resolveAddrs(needBrokers, needRegistry bool) error {
 	w.runFile = r
 	if w.DSN == "" {
 		w.DSN, w.Namespace, w.embedded.postgres = r.DSN, cmp.Or(w.Namespace, r.Namespace), true
+		if err := r.ExportVariables(); err != nil {
+			return err
+		}
 	}
 	if len(w.Brokers) == 0 {
 		w.Brokers, w.embedded.kafka = r.Brokers, true

@@ -7,7 +7,6 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/service"
 )
 
@@ -19,7 +18,6 @@ type consoleCmd struct {
 	slotFlag
 	HTTP      string `help:"Listen address for the console and its API." default:"127.0.0.1:0" name:"http" env:"EBB_HTTP" placeholder:"HOST:PORT"`
 	PublicURL string `help:"URL to print once the console is ready, for when users reach it through a published port or a proxy." name:"public-url" placeholder:"URL"`
-	Simulator string `help:"URL of a simulator to show in the console, such as http://127.0.0.1:8090." env:"EBB_SIMULATOR_URL" placeholder:"URL"`
 }
 
 func (c *consoleCmd) Run(e *env) error {
@@ -40,16 +38,9 @@ func (c *consoleCmd) Run(e *env) error {
 	return e.runWithSession("console", c.withSlot(c.withSchemaFile(c.connFlags)), c.serverFlags,
 		8, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
 			mux := http.NewServeMux()
-			var orders *postgres.Store
-			if services.RequireSample(e.ctx, s) == nil {
-				if orders, err = services.AddOrders(ops, mux, s, e.log); err != nil {
-					return err
-				}
-			}
-			if err := services.AddConsole(mux, s, orders,
-				services.ConsoleConfig{Simulator: c.Simulator}, e.log); err != nil {
+			if err := services.AddConsole(mux, s, gate); err != nil {
 				return err
 			}
-			return c.listen(e, g, "http", c.HTTP, services.PublicHandler(s, gate, ops, mux))
+			return c.listen(e, g, "http", c.HTTP, services.PublicHandler(gate, ops, mux))
 		})
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/demo"
 	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/cmd/internal/infra"
-	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/runfile"
@@ -20,7 +19,7 @@ import (
 )
 
 type demoCmd struct {
-	dataDirFlag
+	dbFlags
 	URL       string        `help:"Order API URL, such as http://127.0.0.1:8080." env:"EBB_URL" placeholder:"URL" name:"url"`
 	Simulator string        `help:"Simulator URL, such as http://127.0.0.1:8090." env:"EBB_SIMULATOR_URL" placeholder:"URL"`
 	Orders    int           `help:"Number of orders to create." default:"20" placeholder:"N"`
@@ -31,7 +30,7 @@ type demoCmd struct {
 func (demoCmd) Help() string {
 	return `Every fifth order is rejected by one destination. Orders have idempotency keys, so rerunning the demo resumes the same
 orders without creating new ones. Requests that get no response are retried, so services can be restarted during the
-demo.
+demo. The steps of each order are read from Ebb's database.
 
 Exits 1 if an order does not finish in time or the simulator's ledger does not match the order outcomes.
 
@@ -43,14 +42,14 @@ Examples:
 }
 
 func (c *demoCmd) Run(e *env) error {
-	if c.URL == "" { // resolveURL reports an instance that is not running
-		if set, err := e.loadSources(connFlags{dbFlags: dbFlags{dataDirFlag: c.dataDirFlag}}); err == nil && !set.HasSample() {
-			return setup.ErrNoSample
-		}
-	}
 	base, from, err := c.resolveURL("the order API", c.URL, "EBB_URL", func(r runfile.File) string { return r.HTTP })
 	if err != nil {
 		return err
+	}
+	if c.URL == "" { // the running `ebb up` may not serve the sample
+		if _, err := (sampleFlags{dataDirFlag: c.dataDirFlag}).resolve(false); err != nil {
+			return err
+		}
 	}
 	sim, err := e.simulator(simulatorFlags{c.dataDirFlag, c.Simulator})
 	if err != nil {
@@ -63,10 +62,17 @@ func (c *demoCmd) Run(e *env) error {
 	if _, err := api.Get(probeCtx, 1); cmderr.Is[*demo.UnreachableError](err) { // the order need not exist
 		return err
 	}
+	reader, err := e.openReader(c.dbFlags)
+	if err != nil {
+		return err
+	}
+	defer reader.Close()
 	ctx, cancel := context.WithTimeoutCause(e.ctx, c.Timeout,
 		fmt.Errorf("some orders did not finish within %s; see %s", c.Timeout, suggest.ListSagas("OPEN").Code()))
 	defer cancel()
-	d := demo.Demo{Orders: c.Orders, First: c.First, KeyPrefix: "demo", Concurrency: 8, API: api, Simulator: sim, Out: e.stdout}
+	d := demo.Demo{
+		Orders: c.Orders, First: c.First, KeyPrefix: "demo", Concurrency: 8, API: api, Sagas: reader.Store, Simulator: sim, Out: e.stdout,
+	}
 	err = d.Run(ctx)
 	if err != nil && ctx.Err() != nil && e.ctx.Err() == nil {
 		return context.Cause(ctx)
@@ -75,12 +81,12 @@ func (c *demoCmd) Run(e *env) error {
 }
 
 // addDemo adds the demo to g. With --exit, the process exits when the demo finishes.
-func (c *upCmd) addDemo(e *env, g *lifecycle.Group, servers *infra.Servers) {
+func (c *upCmd) addDemo(e *env, g *lifecycle.Group, servers *infra.Servers, sagas demo.Sagas) {
 	if c.Demo == 0 {
 		return
 	}
 	api := demo.Client{URL: servers.RunFile.HTTP, HTTP: http.DefaultClient}
-	d := demo.Demo{Orders: c.Demo, First: 1, KeyPrefix: "demo-" + rand.Text(), Concurrency: 1, API: api, Out: e.stdout}
+	d := demo.Demo{Orders: c.Demo, First: 1, KeyPrefix: "demo-" + rand.Text(), Concurrency: 1, API: api, Sagas: sagas, Out: e.stdout}
 	if servers.RunFile.Simulator != "" {
 		d.Simulator = simulator.NewClient(servers.RunFile.Simulator, http.DefaultClient)
 	}
@@ -96,7 +102,7 @@ func (c *upCmd) addDemo(e *env, g *lifecycle.Group, servers *infra.Servers) {
 		case <-ctx.Done():
 			return nil
 		}
-		fmt.Fprintf(e.stdout, "\nConsole: %s\nPress Ctrl-C to stop.\n", servers.RunFile.HTTP)
+		fmt.Fprintf(e.stdout, "\nConsole: %s\nOrders:  %s\nPress Ctrl-C to stop.\n", servers.RunFile.HTTP, samplePagesURL(servers))
 		<-ctx.Done()
 		return nil
 	})

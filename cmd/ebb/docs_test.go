@@ -32,7 +32,7 @@ func (p *pipeline) testOperatorGuides(t *testing.T) {
 			ran++
 			switch args := splitArgs(command); args[0] {
 			case "status", "recover":
-				status, _, stderr := ebb(t, append(args, "--data", p.data, "--slot", p.slot)...)
+				status, _, stderr := p.ebb(append(args, "--slot", p.slot)...)
 				require.Contains(t, []int{exitOK, exitFailed, exitRejected}, status, "%s: %s", line, stderr)
 			default:
 				p.mustRun(args...)

@@ -11,7 +11,6 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/demo"
-	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
@@ -55,7 +54,7 @@ func exitCode(err error) int {
 		cmderr.Is[*sources.FileError](err), errors.Is(err, sagastore.ErrEmptyPlan),
 		cmderr.Is[*inspect.AmbiguousError](err), errors.Is(err, inspect.ErrInvalidFilter),
 		errors.Is(err, bulk.ErrInvalid), errors.Is(err, resolve.ErrInvalid), errors.Is(err, demo.ErrInvalidURL),
-		cmderr.Is[*provision.MappingError](err), errors.Is(err, provision.ErrNoEbb), errors.Is(err, setup.ErrNoSample):
+		cmderr.Is[*provision.MappingError](err), errors.Is(err, provision.ErrNoEbb):
 		return exitUsage
 	case cmderr.Is[*cmderr.UnreachableError](err), cmderr.Is[*pgconn.ConnectError](err), cmderr.Is[*schemas.UnavailableError](err),
 		cmderr.Is[*connector.UnreachableError](err), cmderr.Is[*auth.RejectedError](err), cmderr.Is[*auth.UnreachableError](err),
@@ -67,7 +66,7 @@ func exitCode(err error) int {
 		return exitNotFound
 	case bulk.IsRejected(err), cmderr.Is[*dbidentity.RejectedError](err), cmderr.Is[*dbidentity.BusyError](err),
 		errors.Is(err, provision.ErrRejected), cmderr.Is[*cdc.GapError](err),
-		errors.Is(err, recovery.ErrContradicted), errors.Is(err, errNotErased):
+		errors.Is(err, recovery.ErrContradicted), errors.Is(err, errNotErased), cmderr.Is[*cmderr.RejectedError](err):
 		return exitRejected
 	}
 	return exitFailed

@@ -4,10 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/ebbline/ebb/cmd/internal/infra"
-	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/runfile"
 	"github.com/ebbline/ebb/ops/apply"
@@ -32,16 +33,60 @@ func (f infraFlags) infraConfig(e *env) infra.Config {
 	}
 }
 
-// startInfra starts and migrates the embedded servers.
-func (c *upCmd) startInfra(e *env, files setup.Files) (*infra.Servers, error) {
+// startInfra starts and migrates the embedded servers, and the sample's database if it is needed.
+func (c *upCmd) startInfra(e *env) (*infra.Servers, error) {
 	cfg := c.infraConfig(e)
-	cfg.Sources, cfg.DevSQL = files, filepath.Join(c.Sources, "dev.sql")
-	return infra.Start(e.ctx, cfg, c.Partitions)
+	cfg.DevSQL = filepath.Join(c.Sources, "dev.sql")
+	servers, err := infra.Start(e.ctx, cfg, c.Partitions)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.setUpSample(e, servers); err != nil {
+		return nil, errors.Join(err, servers.Stop(e.ctx))
+	}
+	return servers, nil
+}
+
+// reopenInfra runs the embedded servers until stop is called, if w has the addresses of an `ebb up`
+// that has exited. It updates those addresses, in w and in the variables that `ebb up` supplied.
+func (e *env) reopenInfra(w *connFlags, slot string) (stop func(), err error) {
+	was := w.runFile
+	if !w.embedded.kafka || !was.Exited() {
+		return func() {}, nil
+	}
+	flags := infraFlags{Data: filepath.Dir(was.Path), Slot: slot, Sync: true, namespaceFlag: w.namespaceFlag}
+	if was.Postgres == "" {
+		flags.Postgres = was.DSN
+	}
+	now, stop, err := infra.Reopen(e.ctx, flags.infraConfig(e))
+	if err != nil {
+		return nil, err
+	}
+	w.Brokers = now.Brokers
+	w.Registry = now.Registry
+	if was.Postgres == "" {
+		return stop, nil
+	}
+	moved := strings.NewReplacer(serverOf(was.DSN), serverOf(now.DSN))
+	w.DSN = moved.Replace(w.DSN)
+	for name := range was.Variables {
+		if err := os.Setenv(name, moved.Replace(os.Getenv(name))); err != nil {
+			stop()
+			return nil, err
+		}
+	}
+	return stop, nil
+}
+
+// serverOf returns the part of an embedded server's connection string that precedes the database.
+func serverOf(dsn string) string {
+	address, _, _ := strings.Cut(dsn, "?")
+	return strings.TrimSuffix(address, infra.Database)
 }
 
 // runInfra runs only the embedded servers. It applies the source files once.
-func (c *upCmd) runInfra(e *env, files setup.Files) error {
-	servers, err := c.startInfra(e, files)
+func (c *upCmd) runInfra(e *env) error {
+	servers, err := c.startInfra(e)
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/ops/republish"
 	"github.com/ebbline/ebb/schemas"
-	"github.com/ebbline/ebb/sources"
 )
 
 type migrateCmd struct {
@@ -59,39 +58,37 @@ func (c *migrateCmd) Run(e *env) error {
 
 // migrate sets up Ebb's own objects in each component that has an address.
 func (c *migrateCmd) migrate(e *env) (result migrateResult, err error) {
-	var set sources.Set
 	if c.DSN != "" {
 		d, err := c.database(e)
 		if err != nil {
 			return result, err
 		}
-		result.Database = &d.Result
-		set = d.Sources
+		result.Database = &d
 	}
 	if len(c.Brokers) > 0 {
-		result.Topics, err = c.topics(e, set)
+		result.Topics, err = c.topics(e)
 	}
 	if err == nil && len(c.Registry) > 0 {
-		result.Schemas, err = c.schemas(e, set)
+		result.Schemas, err = c.schemas(e)
 	}
 	return result, err
 }
 
-func (c *migrateCmd) database(e *env) (setup.Database, error) {
+func (c *migrateCmd) database(e *env) (cdc.Result, error) {
 	pool, err := e.dialer(c.connFlags).Pool(e.ctx, 1)
 	if err != nil {
-		return setup.Database{}, err
+		return cdc.Result{}, err
 	}
 	pool.Close()
-	return setup.Migrate(e.ctx, c.DSN, c.Namespace, c.slot(c.connFlags), setup.Files{})
+	return setup.Migrate(e.ctx, c.DSN, c.Namespace, c.slot(c.connFlags))
 }
 
-func (c *migrateCmd) topics(e *env, set sources.Set) ([]topicResult, error) {
+func (c *migrateCmd) topics(e *env) ([]topicResult, error) {
 	env, err := e.dialer(c.connFlags).CheckedEnv(e.ctx)
 	if err != nil {
 		return nil, err
 	}
-	specs := setup.OwnTopics(c.Namespace, set, cmp.Or(c.Partitions, c.partitions()), c.Replication)
+	specs := setup.OwnTopics(c.Namespace, cmp.Or(c.Partitions, c.partitions()), c.Replication)
 	var results []topics.Result
 	if c.DSN != "" {
 		results, err = republish.EnsureTopics(e.ctx, env, specs)
@@ -111,13 +108,13 @@ func (c *migrateCmd) topics(e *env, set sources.Set) ([]topicResult, error) {
 	return out, nil
 }
 
-func (c *migrateCmd) schemas(e *env, set sources.Set) ([]schemas.Registration, error) {
+func (c *migrateCmd) schemas(e *env) ([]schemas.Registration, error) {
 	registry, err := e.registryClient(c.connFlags)
 	if err != nil {
 		return nil, cmderr.Usage(err)
 	}
 	defer registry.Close()
-	found, err := setup.RegisterSchemas(e.ctx, registry, set)
+	found, err := registry.Register(e.ctx)
 	if err != nil {
 		return nil, e.dialer(c.connFlags).RegistryError(err)
 	}
@@ -135,7 +132,15 @@ func printMigrateResult(w io.Writer, m migrateResult) {
 			fmt.Fprintf(w, "  %s\n", d)
 		}
 	}
-	for _, s := range m.Schemas {
-		fmt.Fprintf(w, "schema %s %s, version %d\n", s.Subject, state[s.New], s.Version)
+	printSchemas(w, m.Schemas)
+}
+
+func printSchemas(w io.Writer, registered []schemas.Registration) {
+	for _, s := range registered {
+		state := "exists"
+		if s.New {
+			state = "created"
+		}
+		fmt.Fprintf(w, "schema %s %s, version %d\n", s.Subject, state, s.Version)
 	}
 }

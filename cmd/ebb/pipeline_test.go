@@ -5,25 +5,30 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"maps"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/cmd/internal/demo"
+	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/internal/runfile"
 	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -31,42 +36,80 @@ var update = flag.Bool("update", false, "write golden files")
 
 // pipeline is a running `ebb up`. Its methods run commands that locate it by its data directory.
 type pipeline struct {
-	t    *testing.T
-	data string
-	slot string
-	run  runfile.File
+	t     *testing.T
+	data  string
+	slot  string
+	run   runfile.File
+	store *sagastore.Store
 }
 
 func startPipeline(t *testing.T, destinations string, flags ...string) *pipeline {
 	t.Helper()
 	p := &pipeline{t: t, data: t.TempDir(), slot: testkit.Name(t, "slot")}
-	dsn := testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.OrderSource) // created first so that it outlives the cleanup below
-	ctx, stop := context.WithCancel(context.Background())
+	dsn := testkit.DB(t, sagastore.Migrate)
+	p.run = startUp(t, p.data, append([]string{
+		"--quiet", "--simulator-http", "127.0.0.1:0", "--destinations", destinations, "--postgres", dsn, "--slot", p.slot, "--log-level", "warn",
+	}, flags...)...).run
+	var err error
+	p.store, err = sagastore.Open(sagastore.Config{Env: testkit.Env(testkit.Pool(t, dsn)), Encoder: dial.NoEncoder{}})
+	require.NoError(t, err)
+	return p
+}
+
+// child returns a command that runs the binary. `ebb up` and the commands that read its run file set
+// environment variables, so they cannot share the test's process.
+func child(ctx context.Context, t *testing.T, args ...string) *exec.Cmd {
+	t.Helper()
+	return exec.CommandContext(ctx, harness.Build(t), args...)
+}
+
+// runChild runs cmd and returns its exit status and output.
+func runChild(t *testing.T, cmd *exec.Cmd) (status int, stdout, stderr string) {
+	t.Helper()
 	var out, errs bytes.Buffer
+	cmd.Stdout = &out
+	cmd.Stderr = &errs
+	err := cmd.Run()
+	if _, exited := errors.AsType[*exec.ExitError](err); !exited {
+		require.NoError(t, err)
+	}
+	return cmd.ProcessState.ExitCode(), out.String(), errs.String()
+}
+
+// instance is `ebb up` in a child process.
+type instance struct {
+	run runfile.File
+	log testkit.Log
+}
+
+// startUp starts `ebb up` with a database for the sample, and waits until it is ready.
+func startUp(t *testing.T, data string, flags ...string) *instance {
+	t.Helper()
+	up := &instance{}
+	sampleDSN := testkit.DB(t, postgres.Migrate) // created first so that it outlives the cleanup below
+	ctx, stop := context.WithCancel(context.Background())
+	cmd := child(ctx, t, append([]string{"up", "--data", data, "--http", "127.0.0.1:0"}, flags...)...)
+	cmd.Env = append(os.Environ(), "SAMPLE_DSN="+sampleDSN)
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
+	cmd.Stderr = &up.log
+	require.NoError(t, cmd.Start())
 	ended := make(chan int, 1)
 	go func() {
-		ended <- run(ctx, append([]string{
-			"up", "--quiet", "--data", p.data, "--http", "127.0.0.1:0", "--simulator-http", "127.0.0.1:0", "--destinations", destinations,
-			"--postgres", dsn, "--slot", p.slot, "--log-level", "warn",
-		}, flags...), &out, &errs)
+		_ = cmd.Wait() // the exit status tells the result
+		ended <- cmd.ProcessState.ExitCode()
 	}()
 	t.Cleanup(func() {
 		stop()
-		require.Equal(t, exitOK, testkit.Receive(t, ended, "ebb up to exit"), errs.String())
+		require.Equal(t, exitOK, testkit.Receive(t, ended, "ebb up to exit"), up.log.String())
 		http.DefaultTransport.(*http.Transport).CloseIdleConnections()
 	})
 	testkit.Eventually(t, func() (bool, string) {
-		select {
-		case status := <-ended:
-			ended <- status
-			t.Fatalf("ebb up exited with %d: %s", status, errs.String())
-		default:
-		}
-		r, err := runfile.Read(runfile.Path(p.data))
+		require.Empty(t, ended, "ebb up exited: %s", up.log.String())
+		r, err := runfile.Read(runfile.Path(data))
 		if err != nil {
 			return false, err.Error()
 		}
-		p.run = r
+		up.run = r
 		resp, err := http.Get(r.HTTP + "/readyz")
 		if err != nil {
 			return false, err.Error()
@@ -74,7 +117,13 @@ func startPipeline(t *testing.T, destinations string, flags ...string) *pipeline
 		defer resp.Body.Close()
 		return resp.StatusCode == http.StatusOK, resp.Status
 	})
-	return p
+	return up
+}
+
+// ebb runs a command against the pipeline.
+func (p *pipeline) ebb(args ...string) (status int, stdout, stderr string) {
+	p.t.Helper()
+	return runChild(p.t, child(testkit.Context(p.t), p.t, append(args, "--data", p.data)...))
 }
 
 // mustRun runs a command that must succeed and returns its output.
@@ -88,7 +137,7 @@ func (p *pipeline) mustRun(args ...string) string {
 // requireExit runs a command and requires the given exit code.
 func (p *pipeline) requireExit(status int, args ...string) (stdout, stderr string) {
 	p.t.Helper()
-	got, stdout, stderr := ebb(p.t, append(args, "--data", p.data)...)
+	got, stdout, stderr := p.ebb(args...)
 	require.Equal(p.t, status, got, "%v\n%s%s", args, stdout, stderr)
 	return stdout, stderr
 }
@@ -96,7 +145,7 @@ func (p *pipeline) requireExit(status int, args ...string) (stdout, stderr strin
 // status returns the output of `ebb status`, and checks that the exit code agrees with it.
 func (p *pipeline) status(flags ...string) string {
 	p.t.Helper()
-	code, stdout, stderr := ebb(p.t, append([]string{"status", "--data", p.data}, flags...)...)
+	code, stdout, stderr := p.ebb(append([]string{"status"}, flags...)...)
 	want := exitFailed
 	if strings.HasPrefix(stdout, "no problems found") {
 		want = exitOK
@@ -126,7 +175,7 @@ func (p *pipeline) finishOrder(customer, amount string) demo.Result {
 	p.t.Helper()
 	id, err := strconv.ParseInt(p.createOrder(customer, amount), 10, 64)
 	require.NoError(p.t, err)
-	end, err := demo.Client{URL: p.run.HTTP, HTTP: http.DefaultClient}.Await(testkit.Context(p.t), id)
+	end, err := demo.Await(testkit.Context(p.t), p.store, demo.Order{ID: id})
 	require.NoError(p.t, err)
 	return end
 }

@@ -1,85 +1,214 @@
 package main
 
 import (
-	"context"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
 	"net/http"
-	"time"
 
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/services"
+	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/pgsession"
-	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/producer/orderpages"
+	"github.com/ebbline/ebb/producer/orderservice"
+	"github.com/ebbline/ebb/producer/recovery"
 	"github.com/ebbline/ebb/saga/service"
-	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/schemas"
 )
 
 type producerCmd struct {
-	connFlags
+	Serve   producerServeCmd   `cmd:"" default:"withargs" help:"Serve the order API and pages (default subcommand)."`
+	Migrate producerMigrateCmd `cmd:"" help:"Create the order service's tables and register its event schemas."`
+	Recover producerRecoverCmd `cmd:"" help:"Rebuild the orders that the service's database lost in a restore."`
+}
+
+// sampleFlags locates the servers of the sample order service, which never uses Ebb's database.
+type sampleFlags struct {
+	SampleDSN string   `help:"Connection string of the order service's own database." name:"sample-dsn" env:"SAMPLE_DSN" placeholder:"DSN" group:"Connection"`
+	Brokers   []string `help:"Kafka broker addresses." env:"EBB_BROKERS" placeholder:"HOST:PORT" group:"Connection"`
+	Registry  []string `help:"Schema registry URLs." env:"EBB_REGISTRY_URL" placeholder:"URL" group:"Connection"`
+	namespaceFlag
+	dataDirFlag
+}
+
+// resolve returns the service's addresses. Unset ones default to those of `ebb up`.
+func (f sampleFlags) resolve(needBrokers bool) (connFlags, error) {
+	db := dbFlags{DSN: f.SampleDSN, namespaceFlag: f.namespaceFlag, dataDirFlag: f.dataDirFlag}
+	w := connFlags{dbFlags: db, Brokers: f.Brokers, Registry: f.Registry}
+	if w.DSN == "" || len(w.Registry) == 0 {
+		r, err := f.findRunFile()
+		if err != nil {
+			return w, err
+		}
+		w.runFile = r
+		w.DSN = cmp.Or(w.DSN, r.Variables[orderservice.DSNVariable])
+		w.Namespace = cmp.Or(w.Namespace, r.Namespace)
+	}
+	switch {
+	case w.DSN == "" && w.runFile.Path != "":
+		return w, errNoSample
+	case w.DSN == "":
+		return w, f.missingAddrError("--sample-dsn", orderservice.DSNVariable)
+	}
+	if _, err := pgsession.Parse(w.DSN, ""); err != nil {
+		return w, cmderr.Usage(fmt.Errorf("%s is %w; expected postgres://ROLE@HOST:5432/DATABASE", orderservice.DSNVariable, err))
+	}
+	err := w.resolveAddrs(needBrokers, true)
+	return w, err
+}
+
+var errNoSample = cmderr.Usage(errors.New("the sample order service is not a source of this installation; " +
+	"to try it, run `ebb up` in an empty directory"))
+
+// sampleConfig returns the order service's configuration. w.DSN is its database.
+func (e *env) sampleConfig(w connFlags) (orderservice.Config, error) {
+	conn := w.serviceConfig(e.log)
+	env, err := conn.Env()
+	if len(w.Brokers) > 0 {
+		env, err = conn.CheckedEnv(e.ctx)
+	}
+	if err != nil {
+		return orderservice.Config{}, err
+	}
+	registry, err := conn.RegistryConfig()
+	return orderservice.Config{DSN: w.DSN, Kafka: env.Kafka, Namespace: w.Namespace, Registry: registry, Logger: e.log}, err
+}
+
+type producerServeCmd struct {
+	sampleFlags
 	serverFlags
 	schemaCacheFlag
 	authFlags
-	HTTP string `help:"Listen address for the order API." default:"127.0.0.1:0" name:"http" env:"EBB_HTTP" placeholder:"HOST:PORT"`
+	HTTP       string `help:"Listen address for the order API and pages." default:"127.0.0.1:0" name:"http" env:"EBB_HTTP" placeholder:"HOST:PORT"`
+	ConsoleURL string `help:"URL at which browsers reach the console, for links from the pages." name:"console-url" env:"EBB_CONSOLE_URL" placeholder:"URL"`
+	Simulator  string `help:"URL of a simulator to show in the pages, such as http://127.0.0.1:8090." env:"EBB_SIMULATOR_URL" placeholder:"URL"`
 }
 
-func (c *producerCmd) Run(e *env) error {
-	if err := c.resolveAddrs(true, true); err != nil {
+func (c *producerServeCmd) Run(e *env) error {
+	if c.PoolSize != 0 && c.PoolSize < service.MinPoolSize {
+		return cmderr.Usage(fmt.Errorf("the pool size (EBB_POOL_SIZE) must be at least %d, got %d", service.MinPoolSize, c.PoolSize))
+	}
+	w, err := c.resolve(true)
+	if err != nil {
 		return err
 	}
 	gate, err := c.newGate(e, c.HTTP)
 	if err != nil {
 		return err
 	}
-	if err := c.idle(e); err != nil || e.ctx.Err() != nil {
-		return err
-	}
-	w := c.withSchemaFile(c.connFlags)
-	w.lenient = true // accept orders while Kafka is unreachable
-	return e.runWithSession("producer", w, c.serverFlags, 20, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
-		if err := services.RequireSample(e.ctx, s); err != nil { // idle, so that one deployment serves both cases
-			e.log.Warn("the order API is disabled", "reason", err)
-		}
-		mux := http.NewServeMux()
-		if _, err := services.AddProducer(g, ops, mux, s, e.log); err != nil {
-			return err
-		}
-		return c.listen(e, g, "http", c.HTTP, services.PublicHandler(s, gate, ops, mux))
-	})
-}
-
-// idle serves only health checks until the sample is registered, so that one deployment works with
-// and without it. It returns immediately if the sources cannot be read.
-func (c *producerCmd) idle(e *env) error {
-	if active, known := c.sampleActive(e.ctx); active || !known {
-		return nil
-	}
-	e.log.InfoContext(e.ctx, "the sample order service is not a registered source; idling until it is")
-	ctx, cancel := context.WithCancel(e.ctx)
-	defer cancel()
-	var g lifecycle.Group
-	g.Add("sample", func(ctx context.Context) error {
-		defer cancel()
-		for active := false; !active && sleep.For(ctx, 2*time.Second); {
-			active, _ = c.sampleActive(ctx)
-		}
-		return nil
-	})
-	if err := c.serveOps(e, &g, lifecycle.NewOps()); err != nil {
-		return err
-	}
-	return g.Run(ctx)
-}
-
-func (c *producerCmd) sampleActive(ctx context.Context) (active, known bool) {
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
-	defer cancel()
-	conn, err := pgsession.Connect(ctx, c.DSN, "ebb-producer")
+	cfg, err := e.sampleConfig(c.withSchemaFile(w))
 	if err != nil {
-		return false, false
+		return err
 	}
-	defer func() { _ = conn.Close(ctx) }()
-	if missing, err := pgsession.MissingTables(ctx, conn, []string{"ebb.sources"}); err != nil || len(missing) > 0 {
-		return false, false
+	lowerGCPercent()
+	sample, err := orderservice.New(e.ctx, cfg, orderservice.Options{
+		PoolSize: c.PoolSize, ConsoleURL: c.ConsoleURL, SimulatorURL: c.Simulator, Authorize: authorizeSample,
+	})
+	if err != nil {
+		return err
 	}
-	set, err := sources.Load(ctx, conn)
-	return set.HasSample(), err == nil
+	defer sample.Close()
+	var g lifecycle.Group
+	ops := lifecycle.NewOps()
+	mux := http.NewServeMux()
+	mux.Handle("GET /{$}", http.RedirectHandler(orderpages.Path, http.StatusFound))
+	if err := sample.Register(&g, ops, mux); err != nil {
+		return err
+	}
+	if err := c.listen(e, &g, "http", c.HTTP, services.PublicHandler(gate, ops, mux)); err != nil {
+		return err
+	}
+	if err := c.serveOps(e, &g, ops); err != nil {
+		return err
+	}
+	err = g.Run(e.ctx)
+	if errors.Is(err, recovery.ErrRequired) {
+		return cmderr.Rejected(err)
+	}
+	return err
+}
+
+// sampleRoles holds the minimum role for each permission of the order service.
+var sampleRoles = map[orderpages.Permission]signin.Role{
+	orderpages.View:            signin.Viewer,
+	orderpages.ChangeOrders:    signin.Operator,
+	orderpages.ChangeSimulator: signin.Admin,
+}
+
+func authorizeSample(r *http.Request, p orderpages.Permission) (user string, err error) {
+	u := signin.UserOf(r.Context())
+	if u.Anonymous {
+		return "", nil
+	}
+	return u.Name, signin.Require(r.Context(), sampleRoles[p])
+}
+
+type producerMigrateCmd struct{ sampleFlags }
+
+func (producerMigrateCmd) Help() string {
+	return `The database must exist. Run this command after "ebb admin migrate" and before "ebb apply". It is safe to rerun.`
+}
+
+func (c *producerMigrateCmd) Run(e *env) error {
+	w, err := c.resolve(false)
+	if err != nil {
+		return err
+	}
+	cfg, err := e.sampleConfig(w)
+	if err != nil {
+		return err
+	}
+	registered, err := orderservice.Migrate(e.ctx, cfg)
+	if err != nil {
+		return err
+	}
+	return printOne(e, map[string][]schemas.Registration{"schemas": registered}, func(w io.Writer, _ map[string][]schemas.Registration) {
+		fmt.Fprintln(w, "order database is up to date")
+		printSchemas(w, registered)
+	})
+}
+
+type producerRecoverCmd struct{ sampleFlags }
+
+func (producerRecoverCmd) Help() string {
+	return `Replays the order topic, and reinserts the lost orders and their outbox rows. The service then rereads all outcomes, and
+skips the order IDs that may have been used. Stop the service first, and run "ebb recover" afterward. The command is safe
+to interrupt and rerun.
+
+An event that cannot be applied is stored in the table orders.dead_letters, and "ebb recover" lists it as lost.`
+}
+
+func (c *producerRecoverCmd) Run(e *env) error {
+	w, err := c.resolve(true)
+	if err != nil {
+		return err
+	}
+	stop, err := e.reopenInfra(&w, w.runFile.Slot)
+	if err != nil {
+		return err
+	}
+	defer stop()
+	report, err := e.recoverSample(w)
+	if err != nil {
+		return e.dialer(w).KafkaError(err)
+	}
+	return printOne(e, report, printSampleRecovery)
+}
+
+func (e *env) recoverSample(w connFlags) (recovery.Report, error) {
+	cfg, err := e.sampleConfig(w)
+	if err != nil {
+		return recovery.Report{}, err
+	}
+	return orderservice.Recover(e.ctx, cfg)
+}
+
+func printSampleRecovery(w io.Writer, r recovery.Report) {
+	fmt.Fprintf(w, "restored %d orders and %d events\n", r.Orders, r.Events)
+	if r.DeadLetters > 0 {
+		fmt.Fprintf(w, "%d events could not be restored; see the table orders.dead_letters\n", r.DeadLetters)
+	}
 }

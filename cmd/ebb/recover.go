@@ -6,13 +6,11 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/cmd/internal/infra"
 	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/suggest"
@@ -139,19 +137,7 @@ func (c *recoverCmd) startInfra(e *env) (stop func(), err error) {
 		return nil, err
 	}
 	c.Slot = c.slot(c.connFlags)
-	if !c.embedded.kafka || !c.runFile.Exited() {
-		return func() {}, nil
-	}
-	flags := infraFlags{Data: filepath.Dir(c.runFile.Path), Slot: c.Slot, Sync: true, namespaceFlag: c.namespaceFlag}
-	if c.runFile.Postgres == "" {
-		flags.Postgres = c.runFile.DSN
-	}
-	addrs, stop, err := infra.Reopen(e.ctx, flags.infraConfig(e))
-	if err != nil {
-		return nil, err
-	}
-	c.DSN, c.Brokers, c.Registry = addrs.DSN, addrs.Brokers, addrs.Registry
-	return stop, nil
+	return e.reopenInfra(&c.connFlags, c.Slot)
 }
 
 // connector returns the Kafka Connect client and, without --source, the connector of Ebb's own stream.
@@ -187,7 +173,7 @@ func (c *recoverCmd) config(e *env, s *service.Session) (cfg recovery.Config, er
 		Who: e.operator, Reason: c.Reason,
 		Stream: republish.Config{
 			Env: s.Env, Store: s.Store, Decoder: s.Codec, Sources: set, Since: c.Since,
-			Topics:    setup.OwnTopics(c.Namespace, set, c.partitions(), 0),
+			Topics:    setup.OwnTopics(c.Namespace, c.partitions(), 0),
 			Decisions: republish.Decisions{Backfill: c.Backfill, Release: c.Release, SkipHeld: c.SkipHeld},
 		},
 	}

@@ -24,7 +24,7 @@ func TestStatus_ReportsFailuresThatReadinessOmits(t *testing.T) {
 	await := func(want int, text string) {
 		t.Helper()
 		testkit.Eventually(t, func() (bool, string) {
-			status, stdout, stderr := ebb(t, "status", "--data", p.data)
+			status, stdout, stderr := p.ebb("status")
 			return status == want && strings.Contains(stdout, text), stdout + stderr
 		})
 	}

@@ -17,7 +17,6 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/infra"
 	"github.com/ebbline/ebb/cmd/internal/services"
-	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
@@ -61,12 +60,8 @@ func (c *upCmd) Run(e *env, command *kong.Context) error {
 		return cmderr.Usage(errors.New("--demo cannot be combined with --users"))
 	}
 	c.Slot = cmp.Or(c.Slot, c.Namespace.Slot())
-	files, err := setup.ReadSources(c.Sources)
-	if err != nil {
-		return err
-	}
-	if c.Demo > 0 && files.Sample == nil {
-		return errors.Join(files.Invalid, fmt.Errorf("--demo: %w", setup.ErrNoSample))
+	if c.Demo > 0 && !c.hasSampleFile() {
+		return fmt.Errorf("--demo: %w", errNoSample)
 	}
 	lock, err := infra.Lock(c.Data)
 	if err != nil {
@@ -74,7 +69,7 @@ func (c *upCmd) Run(e *env, command *kong.Context) error {
 	}
 	defer lock.Close()
 	if c.Infra {
-		return c.runInfra(e, files)
+		return c.runInfra(e)
 	}
 	gate, err := c.newGate(e, c.HTTP)
 	if err != nil {
@@ -90,13 +85,13 @@ func (c *upCmd) Run(e *env, command *kong.Context) error {
 		fmt.Fprintf(e.stdout, "Logs: %s\n\n", log.Name())
 	}
 	// Open the listeners first, because starting the database is slow.
-	listeners, err := c.listen(e.ctx, c.simulates(files))
+	listeners, err := c.listen(e.ctx, c.simulates())
 	if err != nil {
 		listeners.Close()
 		return err
 	}
 	defer listeners.Close()
-	servers, err := c.startInfra(e, files)
+	servers, err := c.startInfra(e)
 	if err != nil {
 		return ignoreInterrupt(e.ctx, err)
 	}
@@ -105,14 +100,20 @@ func (c *upCmd) Run(e *env, command *kong.Context) error {
 			e.log.Warn("failed to stop embedded servers", "error", err)
 		}
 	}()
-	if c.Demo > 0 && !servers.Sources.HasSample() { // the bundled sample does not join other sources
-		return fmt.Errorf("--demo: %w", setup.ErrNoSample)
+	sample := c.runsSample(servers)
+	if c.Demo > 0 && !sample {
+		return fmt.Errorf("--demo: %w", errNoSample)
 	}
 	servers.RunFile.HTTP, servers.RunFile.Ops = "http://"+listeners.API.Addr().String(), "http://"+listeners.Ops.Addr().String()
 	if listeners.Simulator != nil {
 		servers.RunFile.Simulator = "http://" + listeners.Simulator.Addr().String()
+		servers.RunFile.Variables[services.SimulatorVariable] = cmp.Or(os.Getenv(services.SimulatorVariable), servers.RunFile.Simulator)
 	}
-	return ignoreInterrupt(e.ctx, c.serve(e, servers, listeners, gate))
+	serve := func(extra registerFunc) error { return c.serve(e, servers, listeners, gate, extra) }
+	if sample {
+		return ignoreInterrupt(e.ctx, c.serveWithSample(e, servers, serve))
+	}
+	return ignoreInterrupt(e.ctx, serve(nil))
 }
 
 // ignoreInterrupt returns nil if err was caused by a shutdown signal, including during startup, and
@@ -138,7 +139,7 @@ func (c *upCmd) openLog() (*os.File, error) {
 func (c *upCmd) dirs(servers *infra.Servers) (sourceDir, destinationDir apply.Dir) {
 	sourceDir = c.sourceDir()
 	destinationDir = c.destinationDir()
-	if servers.Sources.HasSample() {
+	if c.runsSample(servers) {
 		sourceDir.Defaults = services.BundledFiles(defaultSourceDir)
 		destinationDir.Defaults = services.BundledFiles(defaultDestinationDir)
 	}
@@ -147,12 +148,12 @@ func (c *upCmd) dirs(servers *infra.Servers) (sourceDir, destinationDir apply.Di
 
 // simulates reports whether to run the simulator: for the sample, on request, or if a destination
 // file refers to it.
-func (c *upCmd) simulates(files setup.Files) bool {
+func (c *upCmd) simulates() bool {
 	refers := func(f yamlfile.File) bool {
 		return bytes.Contains(f.Data, []byte("${env:"+services.SimulatorVariable+"}"))
 	}
 	set := c.destinationDir().Files()
-	return !c.NoSimulator && (files.Sample != nil || c.SimulatorHTTP != "" || c.Ledger != "" || slices.ContainsFunc(set, refers))
+	return !c.NoSimulator && (c.hasSampleFile() || c.SimulatorHTTP != "" || c.Ledger != "" || slices.ContainsFunc(set, refers))
 }
 
 func (c *upCmd) listen(ctx context.Context, simulator bool) (l services.Listeners, err error) {
@@ -186,8 +187,8 @@ func listen(ctx context.Context, addr, fallback, flag string) (net.Listener, err
 }
 
 // serve runs all services on the running infrastructure until a signal arrives, the demo finishes,
-// or a component fails.
-func (c *upCmd) serve(e *env, servers *infra.Servers, listeners services.Listeners, gate *signin.Gate) error {
+// or a component fails. sample is nil without the sample order service.
+func (c *upCmd) serve(e *env, servers *infra.Servers, listeners services.Listeners, gate *signin.Gate, sample registerFunc) error {
 	conn := embeddedConn(servers)
 	conn.slotName = servers.RunFile.Slot
 	s, err := e.openSession(e.ctx, c.withPool(conn), 24)
@@ -198,17 +199,21 @@ func (c *upCmd) serve(e *env, servers *infra.Servers, listeners services.Listene
 	sourceDir, destinationDir := c.dirs(servers)
 	all := services.AllInOne{
 		Conn: conn.serviceConfig(e.log), Servers: servers, Listeners: listeners, Gate: gate, Hosts: c.Hosts, Grace: c.Grace, Batch: c.Batch,
-		Retention: c.retentionFlags.retentionConfig(s.Env),
-		Sources:   sourceDir, Destinations: destinationDir, Partitions: c.Partitions, MemoryBudget: c.MemoryBudget.bytes(),
+		Retention: c.retentionFlags.retentionConfig(s.Env), Extra: sample,
+		Sources: sourceDir, Destinations: destinationDir, Partitions: c.Partitions, MemoryBudget: c.MemoryBudget.bytes(),
 		Simulator: simulatorConfig(e, cmp.Or(c.Ledger, filepath.Join(c.Data, "simulator.ledger")), c.Quiet, c.Sync),
 	}
 	return all.Run(e.ctx, s, func(g *lifecycle.Group, ops *lifecycle.Ops) error {
 		if err := servers.RunFile.Write(c.Data); err != nil {
 			return err
 		}
-		e.log.Info("starting", "console", servers.RunFile.HTTP, "ops", servers.RunFile.Ops,
-			"simulator", servers.RunFile.Simulator, "addresses", runfile.Path(c.Data))
-		c.addDemo(e, g, servers)
+		links := []any{"console", servers.RunFile.HTTP}
+		if sample != nil {
+			links = append(links, "sample", samplePagesURL(servers))
+		}
+		e.log.Info("starting", append(links, "ops", servers.RunFile.Ops, "simulator", servers.RunFile.Simulator,
+			"addresses", runfile.Path(c.Data))...)
+		c.addDemo(e, g, servers, s.Store)
 		err := e.runService(heartbeat.AllInOne, s.Env, g, ops)
 		c.printOpenSagas(e, s)
 		return err

@@ -25,7 +25,8 @@ func rejectUnusedSettings(command *kong.Context, environ []string) error {
 	for _, entry := range environ {
 		name, value, _ := strings.Cut(entry, "=")
 		credential := strings.HasPrefix(name, "EBB_KAFKA_") || strings.HasPrefix(name, "EBB_REGISTRY_") // these have no flags
-		if value != "" && (credential || slices.Contains(known, name)) && !slices.Contains(applied, name) {
+		setting := strings.HasPrefix(name, "EBB_") && slices.Contains(known, name)                      // files can refer to others
+		if value != "" && (credential || setting) && !slices.Contains(applied, name) {
 			unused = append(unused, name)
 		}
 	}

@@ -4,12 +4,10 @@ import (
 	"bytes"
 	"context"
 	"net"
-	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -101,14 +99,16 @@ func TestUp_DemoCreatesNewOrders(t *testing.T) {
 		"up", "--demo", "2", "--exit", "--quiet", "--data", dir, "--http", "127.0.0.1:0", "--simulator-http", "127.0.0.1:0",
 		"--postgres", testkit.DB(t), "--slot", testkit.Name(t, "slot"),
 	}
+	sampleDSN := testkit.DB(t)
 	for _, orders := range []string{"1 +COMPLETED .*\n2 +COMPLETED .*", "3 +COMPLETED .*\n4 +COMPLETED .*"} {
-		status, stdout, stderr := ebb(t, args...)
+		cmd := child(testkit.Context(t), t, args...)
+		cmd.Env = append(os.Environ(), "SAMPLE_DSN="+sampleDSN)
+		status, stdout, stderr := runChild(t, cmd)
 		require.Equal(t, exitOK, status, stderr)
 		require.Regexp(t, "^Logs: "+regexp.QuoteMeta(filepath.Join(dir, "ebb.log"))+"\n\nORDER .*\n"+orders+
 			"\n\n2 orders: 2 completed, 0 compensated, 0 parked; ledger consistent\n$", stdout)
 		require.Equal(t, "stopped: 0 sagas open, 0 parked\n", stderr)
 	}
-	http.DefaultTransport.(*http.Transport).CloseIdleConnections()
 	log, err := os.ReadFile(filepath.Join(dir, "ebb.log"))
 	require.NoError(t, err)
 	require.Regexp(t, `(?s)msg=starting.*msg=starting`, string(log))
@@ -117,18 +117,9 @@ func TestUp_DemoCreatesNewOrders(t *testing.T) {
 func TestUp_StatusAgreesWithReadyMessage(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	ctx, stop := context.WithCancel(testkit.Context(t))
-	var log testkit.Log
-	var running sync.WaitGroup
-	defer running.Wait()
-	defer stop()
-	args := []string{
-		"up", "--data", dir, "--http", "127.0.0.1:0", "--simulator-http", "127.0.0.1:0",
-		"--postgres", testkit.DB(t), "--slot", testkit.Name(t, "slot"),
-	}
-	running.Go(func() { run(ctx, args, &log, &log) })
+	log := &startUp(t, dir, "--simulator-http", "127.0.0.1:0", "--postgres", testkit.DB(t), "--slot", testkit.Name(t, "slot")).log
 	testkit.Eventually(t, func() (bool, string) { return strings.Contains(log.String(), "msg=ready"), log.String() })
-	_, stdout, stderr := ebb(t, "status", "--data", dir)
+	_, stdout, stderr := runChild(t, child(testkit.Context(t), t, "status", "--data", dir))
 	require.Contains(t, stdout, "1 of 1 ready", stderr)
 	require.NotContains(t, log.String(), "failed to read destination files", "the built-in files need no directory")
 }

@@ -65,7 +65,7 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 	}
 	// show returns the output of `ebb saga show`, which is an error until the event is consumed.
 	show := func(id string) string {
-		_, text, stderr := ebb(t, "saga", "show", id, "--data", p.data)
+		_, text, stderr := p.ebb("saga", "show", id)
 		return text + stderr
 	}
 	// says waits until the saga shows a matching explanation and returns the suggested command.

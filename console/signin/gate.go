@@ -18,8 +18,8 @@ type Config struct {
 	UsersFile string
 	// AnonymousName is the user name assigned to all requests when there is no users file.
 	AnonymousName string
-	// Revocations is required for OpenID Connect. It may be set after NewGate, before the first
-	// request.
+	// Revocations is required for OpenID Connect: without it, sessions are not accepted, because they
+	// may have been signed out. It may be set after NewGate, before the first request.
 	Revocations Revocations
 	// Logger is required.
 	Logger *slog.Logger
@@ -96,6 +96,11 @@ func (g *Gate) Handler(next http.Handler) http.Handler {
 			return
 		}
 		u := g.current()
+		if g.Revocations == nil {
+			withoutSessions := *u
+			withoutSessions.OpenID = nil
+			u = &withoutSessions
+		}
 		if u.OpenID != nil && g.serveOpenID(w, r, u) {
 			return
 		}

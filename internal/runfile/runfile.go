@@ -25,6 +25,8 @@ type File struct {
 	Slot      string   `json:"slot"`
 
 	Namespace names.Namespace `json:"namespace,omitempty"`
+	// Variables holds the environment variables that `ebb up` supplies to source and destination files.
+	Variables map[string]string `json:"variables,omitempty"`
 
 	// Path is where the file was read from.
 	Path string `json:"-"`
@@ -58,6 +60,19 @@ func Read(path string) (File, error) {
 		return r, fmt.Errorf("%s: %w; remove it and restart `ebb up`", path, err)
 	}
 	return r, nil
+}
+
+// ExportVariables sets those of r.Variables that this process's environment lacks.
+func (r File) ExportVariables() error {
+	for name, value := range r.Variables {
+		if os.Getenv(name) != "" {
+			continue
+		}
+		if err := os.Setenv(name, value); err != nil {
+			return fmt.Errorf("%s: variable %q: %w", r.Path, name, err)
+		}
+	}
+	return nil
 }
 
 // Exited reports whether the process that wrote the file has exited. Its children may still be

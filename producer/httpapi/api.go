@@ -23,13 +23,6 @@ type Store interface {
 	List(ctx context.Context, f order.Filter) (orders []order.Order, nextBefore int64, err error)
 }
 
-// Sagas looks up an order's sagas.
-type Sagas interface {
-	// OrderSagas returns the order's sagas and their steps as a JSON-encodable value. orderID is
-	// the string form used in record keys.
-	OrderSagas(ctx context.Context, orderID string) (any, error)
-}
-
 // Config configures an API.
 type Config struct {
 	// Store is required.
@@ -37,8 +30,6 @@ type Config struct {
 	// CurrencyScale returns the number of decimal places for an ISO 4217 code, or false if the code
 	// is unknown. It is required.
 	CurrencyScale func(code string) (int, bool)
-	// Sagas, if set, populates the "sagas" field when a single order is fetched.
-	Sagas Sagas
 	// User authorizes a request. It returns the caller's name, which is empty if unknown, or an
 	// error explaining why access is denied. If nil, all requests are allowed.
 	User func(*http.Request) (name string, err error)
@@ -50,7 +41,6 @@ type Config struct {
 type API struct {
 	store Store
 	scale func(string) (int, bool)
-	sagas Sagas
 	user  func(*http.Request) (string, error)
 	log   *slog.Logger
 	mux   *http.ServeMux
@@ -76,7 +66,7 @@ func New(cfg Config) (*API, error) {
 		cfg.User = func(*http.Request) (string, error) { return "", nil }
 	}
 	a := &API{
-		store: cfg.Store, scale: cfg.CurrencyScale, sagas: cfg.Sagas, user: cfg.User, log: cfg.Logger,
+		store: cfg.Store, scale: cfg.CurrencyScale, user: cfg.User, log: cfg.Logger,
 		mux: http.NewServeMux(), guard: http.NewCrossOriginProtection(),
 	}
 	a.route("/api/orders", methods{http.MethodPost: a.create, http.MethodGet: a.list})
@@ -255,23 +245,7 @@ func (a *API) get(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	view := newOrderView(o)
-	if a.sagas != nil {
-		a.addSagas(r, &view)
-	}
-	return writeJSON(w, http.StatusOK, view)
-}
-
-// addSagas adds the order's sagas to view. A saga store failure does not fail the request.
-func (a *API) addSagas(r *http.Request, view *orderView) {
-	sagas, err := a.sagas.OrderSagas(r.Context(), view.Number)
-	if err == nil {
-		view.Sagas, err = marshal(sagas)
-	}
-	if err != nil {
-		view.Sagas, view.SagasUnavailable = nil, true
-		a.log.WarnContext(r.Context(), "order API: failed to read sagas", slog.String("order_id", view.Number), slog.Any("error", err))
-	}
+	return writeJSON(w, http.StatusOK, newOrderView(o))
 }
 
 func (a *API) list(w http.ResponseWriter, r *http.Request) error {

@@ -24,13 +24,6 @@ import (
 
 func TestMain(m *testing.M) { testkit.Main(m) }
 
-type sagas struct {
-	value any
-	err   error
-}
-
-func (s sagas) OrderSagas(context.Context, string) (any, error) { return s.value, s.err }
-
 type bundle struct {
 	*testing.T
 	api   *httpapi.API
@@ -293,25 +286,6 @@ func TestList(t *testing.T) {
 		require.Contains(t, b.call("GET", "/api/orders?"+broken, "").problem(t, 400), "query", broken)
 	}
 	require.Contains(t, b.call("GET", "/api/orders?limit=1&limit=2", "").problem(t, 400), "limit")
-}
-
-func TestGet_IncludesSagas(t *testing.T) {
-	t.Parallel()
-	b := setup(t)
-	path := b.create()
-	with := func(s httpapi.Sagas) response {
-		api, err := httpapi.New(httpapi.Config{Store: b.store, CurrencyScale: orders.Scale, Sagas: s})
-		require.NoError(t, err)
-		return call(t, api, "GET", path, "")
-	}
-	require.Contains(t, with(sagas{value: []map[string]string{{"state": "RUNNING", "note": "a<b"}}}).text,
-		`"sagas":[{"note":"a<b","state":"RUNNING"}]`)
-	for _, broken := range []sagas{{err: errors.New("journal down")}, {value: make(chan int)}} {
-		a := with(broken)
-		require.Equal(t, 200, a.status)
-		require.Equal(t, true, a.decode(t)["sagasUnavailable"])
-		require.NotContains(t, a.text, "journal down")
-	}
 }
 
 // failingStore is a store that always returns err. It simulates failures that cannot be triggered

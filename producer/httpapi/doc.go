@@ -2,7 +2,7 @@
 //
 //	POST   /api/orders               create an order                201, Location
 //	GET    /api/orders               list orders, latest first      200
-//	GET    /api/orders/{id}          get an order and its sagas     200
+//	GET    /api/orders/{id}          get an order                   200
 //	DELETE /api/orders/{id}          soft-delete a finished order   204
 //	PUT    /api/orders/{id}/status   ship or deliver                200
 //	POST   /api/orders/{id}/cancel   cancel (also accepts DELETE)   200

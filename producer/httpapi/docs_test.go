@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/producer/httpapi"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit/orders"
 )
 
@@ -63,7 +62,7 @@ func parseExchange(text string) exchange {
 func TestReference_Examples(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	api, err := httpapi.New(httpapi.Config{Store: b.store, CurrencyScale: orders.Scale, Sagas: sagas{value: []sagastore.SagaView{}}})
+	api, err := httpapi.New(httpapi.Config{Store: b.store, CurrencyScale: orders.Scale})
 	require.NoError(t, err)
 	blocks := httpBlock.FindAllStringSubmatch(reference(t), -1)
 	require.NotEmpty(t, blocks)

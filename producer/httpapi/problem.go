@@ -170,6 +170,9 @@ func (a *API) toProblem(ctx context.Context, err error, instance string) *proble
 			return unavailable.problem(
 				"lost the connection to the order store, so the change may have been stored; retry with the same Idempotency-Key")
 		}
+		if unavailableErr.Reason != "" {
+			return unavailable.problem("%s; nothing was changed, so retry later", unavailableErr.Reason)
+		}
 		return unavailable.problem("the order store is unavailable and nothing was changed; retry later")
 	case ctx.Err() != nil && errors.Is(err, ctx.Err()):
 		return nil

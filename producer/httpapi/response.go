@@ -12,23 +12,19 @@ import (
 
 // orderView is the JSON representation of an order.
 type orderView struct {
-	ID               int64              `json:"id"`
-	CustomerID       string             `json:"customerId"`
-	TotalAmount      order.Amount       `json:"totalAmount"`
-	Currency         string             `json:"currency"`
-	ShippingType     order.ShippingType `json:"shippingType"`
-	Lines            []order.Line       `json:"lines,omitempty"`
-	Metadata         map[string]string  `json:"metadata,omitempty"`
-	Status           order.Status       `json:"status"`
-	Attention        *string            `json:"attention"`
-	Version          int64              `json:"version"`
-	CreatedEvent     string             `json:"createdEvent"`
-	CreatedAt        time.Time          `json:"createdAt"`
-	UpdatedAt        time.Time          `json:"updatedAt"`
-	Sagas            json.RawMessage    `json:"sagas,omitempty"`
-	SagasUnavailable bool               `json:"sagasUnavailable,omitempty"`
-
-	Number string `json:"-"`
+	ID           int64              `json:"id"`
+	CustomerID   string             `json:"customerId"`
+	TotalAmount  order.Amount       `json:"totalAmount"`
+	Currency     string             `json:"currency"`
+	ShippingType order.ShippingType `json:"shippingType"`
+	Lines        []order.Line       `json:"lines,omitempty"`
+	Metadata     map[string]string  `json:"metadata,omitempty"`
+	Status       order.Status       `json:"status"`
+	Attention    *string            `json:"attention"`
+	Version      int64              `json:"version"`
+	CreatedEvent string             `json:"createdEvent"`
+	CreatedAt    time.Time          `json:"createdAt"`
+	UpdatedAt    time.Time          `json:"updatedAt"`
 }
 
 type pageView struct {
@@ -41,7 +37,7 @@ func newOrderView(o order.Order) orderView {
 	v := orderView{
 		ID: o.ID, CustomerID: o.CustomerID, TotalAmount: o.Amount, Currency: o.Currency,
 		ShippingType: o.ShippingType, Status: o.Status, Version: o.Version, CreatedEvent: o.CreatedEvent,
-		CreatedAt: o.CreatedAt, UpdatedAt: o.UpdatedAt, Number: o.Number(), Lines: o.Lines, Metadata: o.Metadata,
+		CreatedAt: o.CreatedAt, UpdatedAt: o.UpdatedAt, Lines: o.Lines, Metadata: o.Metadata,
 	}
 	if o.Attention != "" {
 		v.Attention = &o.Attention

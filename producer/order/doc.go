@@ -23,7 +23,9 @@
 //   - A PENDING order cannot be shipped, because its saga may still be compensated.
 //   - SagaCompleted in CANCELING: the saga finished before the cancellation reached it. It is now
 //     being compensated, and the order waits for SagaCompensated.
-//   - SagaCompensated in CONFIRMED: an operator compensated a completed saga.
+//   - SagaCompensated in PENDING or CONFIRMED leads to CANCELED instead if an operator canceled the
+//     saga in Ebb. The outcome is how the service learns of that cancel.
+//   - SagaCompensated in CONFIRMED: a completed saga was compensated later.
 //   - SagaCompensated in SHIPPED or DELIVERED: as above, but the goods have already shipped. A
 //     status change cannot reverse that, so an operator must decide.
 //   - SagaCompensated in CANCELED or REJECTED: the saga was reopened because a step turned out to

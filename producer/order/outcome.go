@@ -13,6 +13,8 @@ type Outcome struct {
 	Kind     Trigger // SagaCompleted, SagaCompensated, SagaParked, SagaResumed or SagaKept
 	Revision int64   // increases with each outcome of the saga, starting at 1
 	Reason   string  // SagaParked only; may be empty
+	// Canceled reports whether a cancel, rather than a rejection, started the compensation.
+	Canceled bool
 	// RemainingEffects names the destinations at which an operator left an effect, or is empty.
 	RemainingEffects string
 }
@@ -59,7 +61,7 @@ func (o Order) Apply(out Outcome) (Order, Effect, error) {
 	case SagaResumed:
 		o.Attention = ""
 	default:
-		o = o.applyTerminal(out.Kind)
+		o = o.applyTerminal(out)
 	}
 	if o.Attention == "" && out.RemainingEffects != "" {
 		o.Attention = sanitizeReason(effectRemains + out.RemainingEffects)
@@ -71,12 +73,15 @@ func (o Order) Apply(out Outcome) (Order, Effect, error) {
 // order that was not refunded.
 const effectRemains = "an effect remains at "
 
-func (o Order) applyTerminal(kind Trigger) Order {
-	switch c := transitions[o.Status][kind]; c.ruleKind {
-	case transition:
+func (o Order) applyTerminal(out Outcome) Order {
+	switch c := transitions[o.Status][out.Kind]; {
+	case c.ruleKind == attention:
+		o.Attention = fmt.Sprintf("received %s while the order was %s", out.Kind, o.Status)
+	case c.ruleKind != transition:
+	case c.to == StatusRejected && out.Canceled: // an operator canceled the saga in Ebb
+		o.Status = StatusCanceled
+	default:
 		o.Status = c.to
-	case attention:
-		o.Attention = fmt.Sprintf("received %s while the order was %s", kind, o.Status)
 	}
 	return o
 }

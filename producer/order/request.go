@@ -64,6 +64,8 @@ func (e *NotFoundError) Error() string { return fmt.Sprintf("order %d does not e
 
 // UnavailableError indicates that the store is temporarily unavailable.
 type UnavailableError struct {
+	// Reason, if set, tells the client what the service is waiting for.
+	Reason string
 	// InDoubt is true if the connection was lost during commit, so the change may have been stored.
 	InDoubt bool
 	Err     error

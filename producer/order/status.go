@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Status is the status of an order.
@@ -121,13 +122,16 @@ type TransitionError struct {
 	OrderID int64
 	Status  Status
 	Trigger Trigger
-	// Purged is true if the status allows the command but the order's saga history is no longer
-	// retained.
-	Purged bool
+	// TooOld is true if the status allows a cancel, but the order is older than CancelPeriod.
+	TooOld bool
 }
 
+// CancelPeriod is how long after its creation an order can be canceled. It is Ebb's default
+// retention period, after which Ebb no longer knows which steps to undo.
+const CancelPeriod = 90 * 24 * time.Hour
+
 func (e *TransitionError) Error() string {
-	if e.Purged {
+	if e.TooOld {
 		return fmt.Sprintf("order %d is too old for %s: its history is past the retention period; undo its steps manually at the destinations",
 			e.OrderID, e.Trigger)
 	}

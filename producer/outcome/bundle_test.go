@@ -7,17 +7,19 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"slices"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/producer/order"
 	"github.com/ebbline/ebb/producer/outcome"
 	"github.com/ebbline/ebb/producer/postgres"
@@ -71,6 +73,8 @@ type gate struct {
 	mu      sync.Mutex
 	failure func([]order.Outcome) error
 	seen    map[order.Effect]int
+	// deadLetterOutages is the number of attempts to store a dead letter that are still to fail.
+	deadLetterOutages int
 }
 
 const failed order.Effect = "failed"
@@ -101,6 +105,16 @@ func (g *gate) ApplyOutcomes(ctx context.Context, outcomes []order.Outcome) ([]o
 	return effects, err
 }
 
+func (g *gate) SaveDeadLetter(ctx context.Context, r *kgo.Record, cause error) error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.deadLetterOutages > 0 {
+		g.deadLetterOutages--
+		return errors.New("dead letters are down")
+	}
+	return g.Store.SaveDeadLetter(ctx, r, cause)
+}
+
 func (g *gate) check(outcomes []order.Outcome) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -117,14 +131,14 @@ type bundle struct {
 	dsn     string
 	store   *gate
 	decoder *decoder
-
-	mu      sync.Mutex
-	letters []deadLetter
+	pool    *pgxpool.Pool
 }
 
 type deadLetter struct {
-	record *kgo.Record
-	err    error
+	Partition  int32
+	Offset     int64
+	Key, Value []byte
+	Reason     string
 }
 
 func setup(t *testing.T) *bundle {
@@ -136,32 +150,31 @@ func setup(t *testing.T) *bundle {
 func setupOn(t *testing.T, brokers []string) *bundle {
 	t.Helper()
 	dsn := testkit.DB(t, postgres.Migrate)
-	store, err := postgres.New(postgres.Config{Pool: testkit.Pool(t, dsn), Encoder: orders.Encoder{}})
+	pool := testkit.Pool(t, dsn)
+	store, err := postgres.New(postgres.Config{Pool: pool, Encoder: orders.Encoder{}})
 	require.NoError(t, err)
 	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...))
 	require.NoError(t, err)
 	t.Cleanup(client.Close)
-	return &bundle{T: t, brokers: brokers, client: client, dsn: dsn, store: &gate{Store: store}, decoder: &decoder{}}
+	return &bundle{T: t, brokers: brokers, client: client, dsn: dsn, store: &gate{Store: store}, decoder: &decoder{}, pool: pool}
 }
 
 func (b *bundle) config() outcome.Config {
 	return outcome.Config{
-		Brokers: b.brokers, Store: b.store, Decoder: b.decoder,
-		Logger:  slog.New(slog.DiscardHandler),
-		Options: []kgo.Opt{kgo.MetadataMinAge(10 * time.Millisecond), kgo.FetchMaxWait(100 * time.Millisecond)},
-		DeadLetter: func(_ context.Context, r *kgo.Record, err error) error {
-			b.mu.Lock()
-			defer b.mu.Unlock()
-			b.letters = append(b.letters, deadLetter{r, err})
-			return nil
+		Kafka: process.Kafka{
+			Brokers: b.brokers, Options: []kgo.Opt{kgo.MetadataMinAge(10 * time.Millisecond), kgo.FetchMaxWait(100 * time.Millisecond)},
 		},
+		Store: b.store, Decoder: b.decoder, Logger: slog.New(slog.DiscardHandler),
 	}
 }
 
 func (b *bundle) deadLetters() []deadLetter {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return slices.Clone(b.letters)
+	b.Helper()
+	rows, err := b.pool.Query(b.Context(), "SELECT partition, record_offset, key, value, reason FROM orders.dead_letters")
+	require.NoError(b.T, err)
+	letters, err := pgx.CollectRows(rows, pgx.RowToStructByPos[deadLetter])
+	require.NoError(b.T, err)
+	return letters
 }
 
 // start runs the consumer and returns a function that stops it and verifies a clean exit.

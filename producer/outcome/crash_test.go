@@ -2,7 +2,6 @@ package outcome_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -12,9 +11,9 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/failpoint"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/producer/order"
 	"github.com/ebbline/ebb/producer/outcome"
 	"github.com/ebbline/ebb/producer/postgres"
@@ -41,8 +40,7 @@ func crashChild() int {
 		panic(err)
 	}
 	err = outcome.Run(context.Background(), outcome.Config{
-		Brokers: []string{broker}, Store: store, Decoder: &decoder{}, Logger: slog.New(slog.DiscardHandler),
-		DeadLetter: func(context.Context, *kgo.Record, error) error { return errors.New("none expected") },
+		Kafka: process.Kafka{Brokers: []string{broker}}, Store: store, Decoder: &decoder{}, Logger: slog.New(slog.DiscardHandler),
 	})
 	fmt.Fprintln(os.Stderr, err)
 	return 1

@@ -17,6 +17,9 @@
 //	schema ID not in the registry      retry for ten minutes, then dead-letter
 //	undecodable record                 dead-letter and continue with the partition
 //	unstorable outcome                 dead-letter and store the other outcomes
+//	order not in the database          dead-letter
+//
+// Dead letters are rows of orders.dead_letters. A recovery (package recovery) rereads their records.
 //
 // Any error not known to be caused by the record is treated as an outage, so that a missing table
 // or grant does not dead-letter the entire topic.

@@ -35,6 +35,9 @@ type Store interface {
 	// ApplyOutcomes applies the outcomes atomically. It returns an *order.UnstorableError if one of
 	// them can never be stored.
 	ApplyOutcomes(ctx context.Context, outcomes []order.Outcome) ([]order.Effect, error)
+	// SaveDeadLetter stores a record that cannot be applied. It may be called more than once for the
+	// same record.
+	SaveDeadLetter(ctx context.Context, r *kgo.Record, cause error) error
 	// Ping returns an error if the database is unavailable.
 	Ping(ctx context.Context) error
 }
@@ -44,27 +47,25 @@ type Decoder interface {
 	DecodeMessage(ctx context.Context, value []byte) (schemas.Event, error)
 }
 
-// Config configures Run. All fields except Options are required.
+// Config configures Run. All fields are required.
 type Config struct {
-	Brokers   []string
+	Kafka     process.Kafka
 	Namespace names.Namespace
-	// Options are additional Kafka client options, such as TLS and SASL.
-	Options []kgo.Opt
-	Store   Store
-	Decoder Decoder
-	// DeadLetter stores an unprocessable record along with the reason. It may be called more than
-	// once for the same record.
-	DeadLetter func(ctx context.Context, r *kgo.Record, cause error) error
-	Logger     *slog.Logger
+	Store     Store
+	Decoder   Decoder
+	Logger    *slog.Logger
 }
+
+// Group returns the consumer group in which the service reads outcomes.
+func Group(ns names.Namespace) string { return ns.Group("producer") }
 
 // Run applies outcomes until ctx is canceled and then returns nil. It returns an error on an
 // unrecoverable failure.
 func Run(ctx context.Context, cfg Config) error {
 	c := &consumer{cfg: cfg, missing: map[int]time.Time{}}
 	group, err := groupconsumer.New(groupconsumer.Config{
-		Env:   process.Env{Kafka: process.Kafka{Brokers: cfg.Brokers, Options: cfg.Options}, Logger: cfg.Logger},
-		Group: cfg.Namespace.OrderServiceGroup(), Topics: []string{cfg.Namespace.Topic(schemas.AggregateSaga)},
+		Env:   process.Env{Kafka: process.Kafka{Brokers: cfg.Kafka.Brokers, Options: cfg.Kafka.Options}, Logger: cfg.Logger},
+		Group: Group(cfg.Namespace), Topics: []string{cfg.Namespace.Topic(schemas.AggregateSaga)},
 		Handle: c.handle, Skip: irrelevant,
 		Ready: func(ctx context.Context) error { sleep.For(ctx, time.Until(c.next)); return ctx.Err() },
 		// The group's committed offsets are sufficient, because applying an outcome is idempotent.
@@ -122,10 +123,11 @@ func (c *consumer) undecodable(ctx context.Context, r *kgo.Record, err error) er
 }
 
 func (c *consumer) deadLetter(ctx context.Context, r *kgo.Record, cause error) error {
-	if failed := c.cfg.DeadLetter(ctx, r, cause); failed != nil {
+	if failed := c.cfg.Store.SaveDeadLetter(ctx, r, cause); failed != nil {
 		return fmt.Errorf("store dead letter: %w", failed)
 	}
-	c.cfg.Logger.ErrorContext(ctx, "dead-lettered saga outcome", "partition", r.Partition, "offset", r.Offset, "error", cause)
+	c.cfg.Logger.ErrorContext(ctx, "stored a saga outcome in orders.dead_letters; fix the cause and run `ebb run producer recover`",
+		"partition", r.Partition, "offset", r.Offset, "error", cause)
 	return nil
 }
 
@@ -134,7 +136,10 @@ func (c *consumer) apply(ctx context.Context, records []*kgo.Record, outcomes []
 	if len(outcomes) == 0 {
 		return nil
 	}
-	_, err := c.cfg.Store.ApplyOutcomes(ctx, outcomes)
+	effects, err := c.cfg.Store.ApplyOutcomes(ctx, outcomes)
+	if err == nil {
+		return c.deadLetterUnknown(ctx, records, effects)
+	}
 	if _, never := errors.AsType[*order.UnstorableError](err); !never {
 		return err
 	}
@@ -143,6 +148,19 @@ func (c *consumer) apply(ctx context.Context, records []*kgo.Record, outcomes []
 	}
 	for i := range outcomes {
 		if err := c.apply(ctx, records[i:i+1], outcomes[i:i+1]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// deadLetterUnknown dead-letters the outcomes of orders that the database does not have.
+func (c *consumer) deadLetterUnknown(ctx context.Context, records []*kgo.Record, effects []order.Effect) error {
+	for i, effect := range effects {
+		if effect != order.UnknownOrder {
+			continue
+		}
+		if err := c.deadLetter(ctx, records[i], errors.New("the order does not exist")); err != nil {
 			return err
 		}
 	}
@@ -189,7 +207,8 @@ func FromMessage(message schemas.Event) (order.Outcome, error) {
 	}
 	return order.Outcome{
 		OrderID: id, SagaID: event.SagaID.String(), Kind: order.Trigger(event.Type),
-		Revision: event.Revision, Reason: event.Reason, RemainingEffects: strings.Join(event.RemainingEffects, ", "),
+		Revision: event.Revision, Reason: event.Reason, Canceled: event.Canceled,
+		RemainingEffects: strings.Join(event.RemainingEffects, ", "),
 	}, nil
 }
 

@@ -1,13 +1,13 @@
 package outcome_test
 
 import (
-	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"testing"
 
+	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/producer/order"
 	"github.com/ebbline/ebb/schemas"
@@ -100,25 +100,42 @@ func TestRun_DeadLettersPoisonRecord(t *testing.T) {
 	o := b.create()
 	poison := b.produce(o.Number(), "SagaCompleted", []byte("not JSON"))
 	b.send(o, order.SagaCompleted, 1)
-	rejections := 0
-	cfg := b.config()
-	store := cfg.DeadLetter
-	cfg.DeadLetter = func(ctx context.Context, r *kgo.Record, err error) error {
-		if rejections++; rejections <= 2 {
-			return errors.New("dead letters are down")
-		}
-		return store(ctx, r, err)
-	}
-	b.start(cfg)
+	b.store.deadLetterOutages = 2
+	b.start(b.config())
 	b.waitFor(o.ID, order.StatusConfirmed)
 	b.waitCommitted()
 	letters := b.deadLetters()
 	require.Len(t, letters, 1)
 	letter := letters[0]
-	require.Equal(t, poison.Partition, letter.record.Partition)
-	require.Equal(t, poison.Offset, letter.record.Offset)
-	require.Equal(t, "not JSON", string(letter.record.Value))
-	require.Error(t, letter.err)
+	require.Equal(t, poison.Partition, letter.Partition)
+	require.Equal(t, poison.Offset, letter.Offset)
+	require.Equal(t, "not JSON", string(letter.Value))
+	require.NotEmpty(t, letter.Reason)
+}
+
+func TestRun_DeadLettersOutcomeOfUnknownOrder(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.produce("99", "SagaCompleted", b.value("99", b.create().CreatedEvent, order.SagaCompleted, 1))
+	b.start(b.config())
+	b.waitCommitted()
+	letters := b.deadLetters()
+	require.Len(t, letters, 1)
+	require.Equal(t, "the order does not exist", letters[0].Reason)
+}
+
+func TestRun_LearnsOfOperatorCancel(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	o := b.create()
+	b.send(o, order.SagaCompleted, 1)
+	canceled, err := json.Marshal(schemas.SagaEvent{
+		Type: schemas.EventSagaCompensated, AggregateID: o.Number(), SagaID: uuid.MustParse(o.CreatedEvent), Revision: 2, Canceled: true,
+	})
+	require.NoError(t, err)
+	b.produce(o.Number(), schemas.EventSagaCompensated, canceled)
+	b.start(b.config())
+	b.waitFor(o.ID, order.StatusCanceled)
 }
 
 func TestRun_RetriesDuringRegistryOutage(t *testing.T) {
@@ -177,8 +194,8 @@ func TestRun_IsolatesUnstorableOutcome(t *testing.T) {
 	require.Equal(t, order.StatusPending, b.status(bad.ID))
 	letters := b.deadLetters()
 	require.Len(t, letters, 1)
-	require.ErrorContains(t, letters[0].err, "rejected")
-	require.Equal(t, bad.Number(), string(letters[0].record.Key))
+	require.Contains(t, letters[0].Reason, "rejected")
+	require.Equal(t, bad.Number(), string(letters[0].Key))
 }
 
 func TestRun_SkipsIrrelevantRecords(t *testing.T) {

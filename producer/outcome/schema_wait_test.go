@@ -12,18 +12,28 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
+type countingStore struct {
+	Store
+	letters int
+}
+
+func (s *countingStore) SaveDeadLetter(context.Context, *kgo.Record, error) error {
+	s.letters++
+	return nil
+}
+
 // A permanently missing schema must not block the partition forever. Its records are dead-lettered,
 // while records with other missing schemas are still retried.
 func TestConsumer_WaitsOncePerMissingSchema(t *testing.T) {
 	t.Parallel()
-	letters := 0
+	store := &countingStore{}
 	c := &consumer{missing: map[int]time.Time{7: time.Now().Add(-schemaWait)}, cfg: Config{
-		Logger:     slog.New(slog.DiscardHandler),
-		DeadLetter: func(context.Context, *kgo.Record, error) error { letters++; return nil },
+		Logger: slog.New(slog.DiscardHandler),
+		Store:  store,
 	}}
 	for range 2 {
 		require.NoError(t, c.undecodable(t.Context(), &kgo.Record{}, &schemas.UnknownSchemaError{ID: 7}))
 		require.Error(t, c.undecodable(t.Context(), &kgo.Record{}, &schemas.UnknownSchemaError{ID: 8}))
 	}
-	require.Equal(t, 2, letters)
+	require.Equal(t, 2, store.letters)
 }

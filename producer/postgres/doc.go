@@ -3,9 +3,15 @@
 //
 // # Data model
 //
-// The "orders" schema has three tables: orders, outbox (see package outbox) and request_keys, which
-// holds the original response for each Idempotency-Key. Migrate creates the tables, and Store
-// accesses them.
+// The service has its own database. Migrate creates these tables in its "orders" schema:
+//
+//	orders          the current state of each order
+//	outbox          the events; see package outbox
+//	request_keys    the original response for each Idempotency-Key
+//	dead_letters    the Kafka records that could not be applied
+//	server          the server instance that was last compared with Kafka
+//
+// Store changes orders in these transactions:
 //
 //	method          transaction
 //	Create          claim key, insert order, insert OrderCreated, store response
@@ -13,6 +19,7 @@
 //	Cancel          claim key, lock order, update, insert OrderCanceled, store response
 //	SoftDelete      lock order, update
 //	ApplyOutcomes   lock orders by ascending ID, update
+//	RestoreEvent    insert or update order, insert the lost event
 //
 // # Invariants
 //

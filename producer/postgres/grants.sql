@@ -20,8 +20,11 @@ BEGIN
 		GRANT USAGE ON SCHEMA orders TO ebb_producer;
 		GRANT SELECT, INSERT, UPDATE ON orders.orders TO ebb_producer;
 		GRANT SELECT, INSERT ON orders.outbox TO ebb_producer;
+		GRANT SELECT ON orders.outbox_default TO ebb_producer;
 		GRANT SELECT, INSERT, UPDATE, DELETE ON orders.request_keys TO ebb_producer;
-		GRANT EXECUTE ON FUNCTION orders.outbox_make_partitions(int) TO ebb_producer;
+		GRANT SELECT, INSERT, DELETE ON orders.dead_letters TO ebb_producer;
+		GRANT SELECT, UPDATE ON orders.server, orders.orders_id_seq TO ebb_producer;
+		GRANT EXECUTE ON FUNCTION orders.outbox_make_partitions(int), orders.outbox_delete_before(date) TO ebb_producer;
 	END IF;
 	-- The login role for change data capture needs its own REPLICATION attribute,
 	-- which is not inherited.

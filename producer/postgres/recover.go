@@ -2,87 +2,151 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
-	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/producer/order"
+	"github.com/ebbline/ebb/producer/outbox"
 	"github.com/ebbline/ebb/schemas"
-	"github.com/ebbline/ebb/sources"
 )
 
-// Rebuild applies an order event that is in Kafka but missing from this database. An order's events
-// must be passed in order. It writes no events and is idempotent.
-//
-// written reports whether it inserted the order. ok is false if the event cannot be applied: for
-// OrderCreated because another order has its ID, and otherwise because the order is missing.
-func (s *Store) Rebuild(ctx context.Context, id uuid.UUID, version int64, event schemas.Event) (written, ok bool, err error) {
-	switch m := event.(type) {
-	case *schemas.OrderCreated:
-		written, ok, err = s.restoreOrder(ctx, id, version, m)
-	case *schemas.OrderStatusUpdated:
-		ok, err = s.restoreStatus(ctx, m.OrderID, version, order.Status(m.NewStatus), m.At)
-	case *schemas.OrderCanceled:
-		ok, err = s.restoreStatus(ctx, m.OrderID, version, order.StatusCanceling, m.At)
-	}
-	if err != nil {
-		return false, false, classify(err)
-	}
-	return written, ok, nil
+// PublishedEvent is an order event as it was read from the order topic.
+type PublishedEvent struct {
+	// Event is the outbox row from which the record was made.
+	outbox.Event
+	OrderID int64
 }
 
-func (s *Store) restoreOrder(ctx context.Context, id uuid.UUID, version int64, o *schemas.OrderCreated) (written, ok bool, err error) {
+// LostEvents returns the indexes, in ascending order, of the events that the database lacks. It
+// compares them with the orders, because outbox rows are pruned. Dead letters are not included.
+func (s *Store) LostEvents(ctx context.Context, events []PublishedEvent) ([]int, error) {
+	ids := make([]string, len(events))
+	orders := make([]int64, len(events))
+	versions := make([]int64, len(events))
+	for i, e := range events {
+		ids[i] = e.ID.String()
+		orders[i] = e.OrderID
+		versions[i] = e.Version
+	}
+	// CollectRows returns the error
+	rows, _ := s.pool.Query(ctx, `SELECT e.n - 1
+		FROM unnest($1::text[], $2::bigint[], $3::bigint[]) WITH ORDINALITY AS e (id, order_id, version, n)
+		LEFT JOIN orders.orders o ON o.id = e.order_id
+		WHERE (o.id IS NULL OR o.version < e.version OR e.version = 1 AND o.created_event::text <> e.id)
+			AND NOT EXISTS (SELECT FROM orders.dead_letters d WHERE d.event_id = e.id)
+		ORDER BY e.n`, ids, orders, versions)
+	lost, err := pgx.CollectRows(rows, pgx.RowTo[int])
+	if err != nil {
+		return nil, fmt.Errorf("compare events with orders: %w", classify(err))
+	}
+	return lost, nil
+}
+
+// ErrUnrestorable matches the errors for a lost event that can never be applied.
+var ErrUnrestorable = errors.New("cannot restore the event")
+
+// RestoreEvent applies a lost event to its order and reinserts its outbox row, in one transaction.
+// message is the decoded payload. An order's events must be passed in order. It returns false if the
+// order already has the event.
+func (s *Store) RestoreEvent(ctx context.Context, e PublishedEvent, message schemas.Event) (restored bool, err error) {
+	err = pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
+		restored, err = applyEvent(ctx, tx, e, message)
+		if err != nil {
+			return err
+		}
+		if !restored {
+			return nil
+		}
+		return reinsertRow(ctx, tx, e.Event)
+	})
+	if rejectedValue(err) {
+		return false, fmt.Errorf("%w: %w", ErrUnrestorable, err)
+	}
+	if err != nil {
+		return false, fmt.Errorf("order %d: %w", e.OrderID, classify(err))
+	}
+	return restored, nil
+}
+
+func applyEvent(ctx context.Context, tx pgx.Tx, e PublishedEvent, message schemas.Event) (applied bool, err error) {
+	switch m := message.(type) {
+	case *schemas.OrderCreated:
+		return restoreOrder(ctx, tx, e, m)
+	case *schemas.OrderStatusUpdated:
+		return restoreStatus(ctx, tx, e, order.Status(m.NewStatus), m.At)
+	case *schemas.OrderCanceled:
+		return restoreStatus(ctx, tx, e, order.StatusCanceling, m.At)
+	}
+	return false, fmt.Errorf("%w: %s is not an order event", ErrUnrestorable, message.EventType())
+}
+
+func restoreOrder(ctx context.Context, tx pgx.Tx, e PublishedEvent, o *schemas.OrderCreated) (inserted bool, err error) {
 	scale, known := schemas.CurrencyScale(o.Currency)
 	if !known {
-		return false, false, fmt.Errorf("order %d: unknown currency code of length %d", o.OrderID, len(o.Currency))
+		return false, fmt.Errorf("%w: unknown currency", ErrUnrestorable)
 	}
 	amount, err := schemas.FormatDecimal(o.TotalAmount, scale)
 	if err != nil {
-		return false, false, fmt.Errorf("order %d: %w", o.OrderID, err)
+		return false, fmt.Errorf("%w: %w", ErrUnrestorable, err)
 	}
 	lines, err := restoreLines(o.Lines, scale)
 	if err != nil {
-		return false, false, fmt.Errorf("order %d: %w", o.OrderID, err)
+		return false, fmt.Errorf("%w: %w", ErrUnrestorable, err)
 	}
-	err = s.pool.QueryRow(ctx, `WITH inserted AS (
+	var existed bool
+	err = tx.QueryRow(ctx, `WITH inserted AS (
 			INSERT INTO orders.orders (id, customer_id, total_amount, amount_scale, currency, shipping_type, version, created_event,
 				created_at, updated_at, lines, metadata)
 			OVERRIDING SYSTEM VALUE VALUES ($1, $2, $3::text::numeric, $4, $5, $6, $7, $8, $9, $9, $10, $11) ON CONFLICT DO NOTHING RETURNING id
 		) SELECT EXISTS (SELECT FROM inserted), EXISTS (SELECT FROM orders.orders WHERE id = $1 AND created_event = $8)`,
-		o.OrderID, o.CustomerID, amount, scale, o.Currency, o.ShippingType, max(version, 1), [16]byte(id), o.CreatedAt,
-		jsonOrNull(lines, len(lines)), jsonOrNull(o.Metadata, len(o.Metadata))).Scan(&written, &ok)
+		e.OrderID, o.CustomerID, amount, scale, o.Currency, o.ShippingType, e.Version, [16]byte(e.ID), o.CreatedAt,
+		jsonOrNull(lines, len(lines)), jsonOrNull(o.Metadata, len(o.Metadata))).Scan(&inserted, &existed)
 	if err != nil {
-		return false, false, fmt.Errorf("restore order %d: %w", o.OrderID, err)
+		return false, err
 	}
-	return written, written || ok, nil
+	if !inserted && !existed {
+		return false, fmt.Errorf("%w: another order has the same ID", ErrUnrestorable)
+	}
+	return inserted, nil
 }
 
-// restoreStatus replays a status change from an event. The state machine already validated the
-// transition when the event was written.
-func (s *Store) restoreStatus(ctx context.Context, id, version int64, to order.Status, at time.Time) (exists bool, err error) {
-	err = s.pool.QueryRow(ctx, `WITH updated AS (
-			UPDATE orders.orders SET status = $3, version = $2, updated_at = greatest(updated_at, $4) WHERE id = $1 AND version < $2
-		) SELECT EXISTS (SELECT FROM orders.orders WHERE id = $1)`, id, version, string(to), at).Scan(&exists)
+// restoreStatus replays a status change. The state machine validated the transition when the event
+// was written.
+func restoreStatus(ctx context.Context, tx pgx.Tx, e PublishedEvent, to order.Status, at time.Time) (updated bool, err error) {
+	var exists bool
+	err = tx.QueryRow(ctx, `WITH updated AS (
+			UPDATE orders.orders SET status = $3, version = $2, updated_at = greatest(updated_at, $4) WHERE id = $1 AND version < $2 RETURNING id
+		) SELECT EXISTS (SELECT FROM updated), EXISTS (SELECT FROM orders.orders WHERE id = $1)`,
+		e.OrderID, e.Version, string(to), at).Scan(&updated, &exists)
 	if err != nil {
-		return false, fmt.Errorf("restore status of order %d: %w", id, err)
+		return false, err
 	}
-	return exists, nil
+	if !exists {
+		return false, fmt.Errorf("%w: the order does not exist", ErrUnrestorable)
+	}
+	return updated, nil
 }
 
-// SkipIDs advances the order ID sequence by gap beyond both id and all existing IDs.
+// reinsertRow dates the row by its UUIDv7, because the record does not carry the insert time.
+func reinsertRow(ctx context.Context, tx pgx.Tx, e outbox.Event) error {
+	_, err := tx.Exec(ctx, `INSERT INTO orders.outbox
+		(id, aggregatetype, aggregateid, type, payload, version, schema_version, traceparent, created_at)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9) ON CONFLICT DO NOTHING`,
+		[16]byte(e.ID), e.AggregateType, e.AggregateID, e.Type, e.Payload, e.Version, e.SchemaVersion,
+		pgtype.Text{String: e.TraceParent, Valid: e.TraceParent != ""}, time.Unix(e.ID.Time().UnixTime()))
+	return err
+}
+
+// SkipIDs advances the order ID sequence to at least gap beyond both id and all existing orders.
 func (s *Store) SkipIDs(ctx context.Context, id, gap int64) error {
-	_, err := s.pool.Exec(ctx, `SELECT setval(pg_get_serial_sequence('orders.orders', 'id'), greatest($1::bigint,
-		(SELECT coalesce(max(id), 0) FROM orders.orders), (SELECT last_value FROM orders.orders_id_seq)) + $2)`, id, gap)
+	_, err := s.pool.Exec(ctx, `SELECT setval('orders.orders_id_seq',
+		greatest(last_value, greatest($1::bigint, (SELECT max(id) FROM orders.orders)) + $2)) FROM orders.orders_id_seq`, id, gap)
 	if err != nil {
 		return fmt.Errorf("advance order ID sequence: %w", classify(err))
 	}
 	return nil
 }
-
-// Source returns the order service's source file.
-func (*Store) Source() *sources.Spec { return sources.Sample() }
-
-// Group returns the consumer group in which the order service reads saga outcomes.
-func (*Store) Group(ns names.Namespace) string { return ns.OrderServiceGroup() }

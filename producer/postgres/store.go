@@ -33,9 +33,9 @@ type Config struct {
 	// KeyRetention is how long the response for an Idempotency-Key is retained. It must not be
 	// negative. Defaults to 7 days.
 	KeyRetention time.Duration
-	// IsPurged reports whether the saga of an order's create event has been purged, in which case
-	// the order cannot be canceled. If nil, no saga is considered purged.
-	IsPurged func(ctx context.Context, tx pgx.Tx, createdEvent string, createdAt time.Time) (bool, error)
+	// CheckWrite, if set, is called before each change that publishes an event. Its error rejects the
+	// change.
+	CheckWrite func(ctx context.Context) error
 	// OnFinished, if set, is called with the order's age after an outcome confirms, rejects or cancels
 	// it.
 	OnFinished func(status order.Status, elapsed time.Duration)
@@ -57,8 +57,8 @@ func (c Config) withDefaults() (Config, error) {
 	if c.KeyRetention == 0 {
 		c.KeyRetention = 7 * 24 * time.Hour
 	}
-	if c.IsPurged == nil {
-		c.IsPurged = func(context.Context, pgx.Tx, string, time.Time) (bool, error) { return false, nil }
+	if c.CheckWrite == nil {
+		c.CheckWrite = func(context.Context) error { return nil }
 	}
 	if c.OnFinished == nil {
 		c.OnFinished = func(order.Status, time.Duration) {}
@@ -79,7 +79,7 @@ type Store struct {
 	keyRetention time.Duration
 	log          *slog.Logger
 
-	isPurged   func(ctx context.Context, tx pgx.Tx, createdEvent string, createdAt time.Time) (bool, error)
+	checkWrite func(ctx context.Context) error
 	onFinished func(status order.Status, elapsed time.Duration)
 }
 
@@ -90,7 +90,8 @@ func New(cfg Config) (*Store, error) {
 		return nil, err
 	}
 	return &Store{
-		pool: cfg.Pool, encoder: cfg.Encoder, keyRetention: cfg.KeyRetention, log: cfg.Logger, isPurged: cfg.IsPurged, onFinished: cfg.OnFinished,
+		pool: cfg.Pool, encoder: cfg.Encoder, keyRetention: cfg.KeyRetention, log: cfg.Logger,
+		checkWrite: cfg.CheckWrite, onFinished: cfg.OnFinished,
 	}, nil
 }
 
@@ -180,6 +181,9 @@ type change struct {
 
 // call executes a change once per Idempotency-Key.
 func (s *Store) call(ctx context.Context, at step, r order.Request, do change) (order.Result, error) {
+	if err := s.checkWrite(ctx); err != nil {
+		return order.Result{}, err
+	}
 	var result order.Result
 	prepare, taken := do.prepare, false
 	if r.Key != "" {
@@ -303,14 +307,8 @@ func (s *Store) command(id int64, t order.Trigger, r order.Request, event func(b
 		if err != nil || !changed {
 			return after, false, err
 		}
-		if t == order.Cancel {
-			purged, err := s.isPurged(ctx, tx, before.CreatedEvent, before.CreatedAt)
-			if err != nil {
-				return before, false, err
-			}
-			if purged {
-				return before, false, &order.TransitionError{OrderID: id, Status: before.Status, Trigger: t, Purged: true}
-			}
+		if t == order.Cancel && time.Since(before.CreatedAt) > order.CancelPeriod {
+			return before, false, &order.TransitionError{OrderID: id, Status: before.Status, Trigger: t, TooOld: true}
 		}
 		if after.UpdatedAt, err = storeStatus(ctx, tx, after); err != nil {
 			return after, false, err

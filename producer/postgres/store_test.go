@@ -223,20 +223,17 @@ func TestCancel(t *testing.T) {
 }
 
 // Canceling an order whose charge history has been purged would leave it CANCELING forever.
-func TestCancel_RejectedAfterSagaPurge(t *testing.T) {
+func TestCancel_RejectedAfterCancelPeriod(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	o := b.create(t)
-	store, err := postgres.New(postgres.Config{Pool: b.pool, Encoder: orders.Encoder{},
-		IsPurged: func(_ context.Context, _ pgx.Tx, event string, at time.Time) (bool, error) {
-			return event == o.CreatedEvent && at.Equal(o.CreatedAt), nil
-		}})
+	_, err := b.pool.Exec(t.Context(), "UPDATE orders.orders SET created_at = created_at - interval '91 days'")
 	require.NoError(t, err)
-	_, err = store.Cancel(t.Context(), o.ID, "no longer wanted", order.Request{})
+	_, err = b.store.Cancel(t.Context(), o.ID, "no longer wanted", order.Request{})
 	var rejected *order.TransitionError
 	require.ErrorAs(t, err, &rejected)
 	require.ErrorContains(t, err, "past the retention period")
-	now, err := store.Get(t.Context(), o.ID)
+	now, err := b.store.Get(t.Context(), o.ID)
 	require.NoError(t, err)
 	require.Equal(t, order.StatusPending, now.Status)
 }

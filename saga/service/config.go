@@ -74,15 +74,24 @@ func (c Config) PoolConfig(conns int32) (*pgxpool.Config, error) {
 
 // RegistryClient returns a schema registry client. It does not connect.
 func (c Config) RegistryClient() (*schemas.Client, error) {
+	cfg, err := c.RegistryConfig()
+	if err != nil {
+		return nil, err
+	}
+	return schemas.NewClient(cfg)
+}
+
+// RegistryConfig returns the settings of a schema registry client.
+func (c Config) RegistryConfig() (schemas.ClientConfig, error) {
 	cfg := schemas.ClientConfig{URLs: c.Registry}
 	if !c.EmbeddedRegistry {
 		var err error
 		if cfg, err = auth.Registry(c.Registry, os.LookupEnv); err != nil {
-			return nil, &ConfigError{err}
+			return cfg, &ConfigError{err}
 		}
 	}
 	cfg.Namespace, cfg.CacheFile, cfg.Logger = c.Namespace, c.SchemaFile, c.Logger
-	return schemas.NewClient(cfg)
+	return cfg, nil
 }
 
 // Env returns the environment of the process, without a pool. It reads the Kafka credentials but

@@ -10,7 +10,7 @@
 //	│ Orders: API client         │─── HTTP ───▶│ or ebb up --infra + one process per service  │
 //	│ Oracle, DB: SQL, Kafka     │─── SQL ────▶│ (StartInfra, StartService)                      │
 //	└────────────────────────────┘             └──────────────────────────────────────────────┘
-//	                                             PostgreSQL: a per-test database from testkit,
+//	                                             PostgreSQL: per-test databases from testkit,
 //	                                             or embedded in the child (Options.Embedded)
 //
 // A [Process] is a program that can be run repeatedly. Kill, Stop and Restart preserve its data

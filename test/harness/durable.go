@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -38,6 +39,7 @@ func Group(destination string) string { return "ebb." + destination }
 // Consumer groups that do not belong to a destination.
 const (
 	CompensatorGroup = "ebb.compensator"
+	CancelGroup      = "ebb.compensator.order"
 	ProducerGroup    = "ebb.producer"
 )
 
@@ -59,7 +61,7 @@ SELECT what || ' without a step' FROM passed p CROSS JOIN LATERAL (
 WHERE NOT removed AND type = ANY (event_types) AND NOT EXISTS (SELECT FROM ebb.steps t WHERE saga_id::text = id AND destination = d.name)
 UNION ALL
 SELECT what || ' without a tombstone' FROM passed
-WHERE consumer_group = 'ebb.compensator' AND type = 'OrderCanceled'
+WHERE consumer_group = 'ebb.compensator.order' AND type = 'OrderCanceled'
 	AND NOT EXISTS (SELECT FROM ebb.cancel_markers WHERE aggregate_id = key)`
 
 // offsets checks I3, and that every outbox row is in Kafka (G1).
@@ -77,10 +79,11 @@ func (j *checker) offsets(e *Ebb) {
 			keys, ids, types = append(keys, string(r.Key)), append(ids, h[schemas.HeaderID]), append(types, h[schemas.HeaderEventType])
 		}
 	}
-	j.queryViolations("I3", lostSQL, topics, partitions, offsets, keys, ids, types)
-	j.queryViolations("G1", `SELECT aggregatetype || ' ' || type || ' ' || id || ' is not in Kafka'
-FROM (SELECT id, aggregatetype, type FROM orders.outbox UNION ALL SELECT id, aggregatetype, type FROM ebb.outbox) o
-WHERE NOT EXISTS (SELECT FROM unnest($1::text[]) AS k WHERE k = id::text)`, all)
+	j.queryViolations(j.db, "I3", lostSQL, topics, partitions, offsets, keys, ids, types)
+	const unpublishedSQL = `SELECT aggregatetype || ' ' || type || ' ' || id || ' is not in Kafka' FROM %s
+WHERE NOT EXISTS (SELECT FROM unnest($1::text[]) AS k WHERE k = id::text)`
+	j.queryViolations(j.ordersDB, "G1", fmt.Sprintf(unpublishedSQL, "orders.outbox"), all)
+	j.queryViolations(j.db, "G1", fmt.Sprintf(unpublishedSQL, "ebb.outbox"), all)
 	groups, err := admin.ListGroups(testkit.Context(j.t))
 	require.NoError(j.t, err)
 	for _, group := range groups.Groups() {
@@ -90,7 +93,7 @@ WHERE NOT EXISTS (SELECT FROM unnest($1::text[]) AS k WHERE k = id::text)`, all)
 		got, err := admin.FetchOffsets(testkit.Context(j.t), group)
 		require.NoError(j.t, err)
 		got.Each(func(o kadm.OffsetResponse) {
-			j.queryViolations("I3", `SELECT $1 || ': Kafka has ' || $4::bigint || ' of ' || $2 || '/' || $3::int || ', the saga store ' || stored
+			j.queryViolations(j.db, "I3", `SELECT $1 || ': Kafka has ' || $4::bigint || ' of ' || $2 || '/' || $3::int || ', the saga store ' || stored
 FROM (SELECT coalesce((SELECT next_offset FROM ebb.offsets WHERE consumer_group = $1 AND topic = $2 AND partition = $3), 0) AS stored) s
 WHERE stored < $4`, group, o.Topic, o.Partition, o.At)
 		})
@@ -98,8 +101,8 @@ WHERE stored < $4`, group, o.Topic, o.Partition, o.At)
 }
 
 // queryViolations records each row that the query returns as a violation of rule.
-func (j *checker) queryViolations(rule, sql string, args ...any) {
-	rows, err := j.db.Query(testkit.Context(j.t), sql, args...)
+func (j *checker) queryViolations(db *pgxpool.Pool, rule, sql string, args ...any) {
+	rows, err := db.Query(testkit.Context(j.t), sql, args...)
 	require.NoError(j.t, err)
 	texts, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	require.NoError(j.t, err)
@@ -154,7 +157,7 @@ func deleteOffsets(t testing.TB, e *Ebb) {
 func AwaitCaughtUp(t testing.TB, e *Ebb) {
 	t.Helper()
 	_, admin := e.Kafka()
-	names := []string{ProducerGroup, CompensatorGroup}
+	names := []string{ProducerGroup, CompensatorGroup, CancelGroup}
 	rows, err := e.DB().Query(testkit.Context(t), "SELECT DISTINCT name FROM ebb.destinations WHERE NOT removed")
 	require.NoError(t, err)
 	destinations, err := pgx.CollectRows(rows, pgx.RowTo[string])
@@ -236,11 +239,19 @@ func RequireNoLeak(t testing.TB, e *Ebb, secret string, written ...*Process) {
 	}
 }
 
-// TablesWith returns the tables in the pipeline's schemas that contain secret in any column,
-// including bytea columns.
+// TablesWith returns the tables of Ebb and of the sample that contain secret in any column, including
+// bytea columns.
 func TablesWith(t testing.TB, e *Ebb, secret string) []string {
-	rows, err := e.DB().Query(testkit.Context(t), `SELECT oid::regclass::text FROM pg_class
-WHERE relnamespace IN ('ebb'::regnamespace, 'orders'::regnamespace) AND relkind IN ('r', 'p') AND NOT relispartition`)
+	found := tablesWith(t, e.DB(), "ebb", secret)
+	if e.OrdersDSN() == "" {
+		return found
+	}
+	return append(found, tablesWith(t, e.OrdersDB(), "orders", secret)...)
+}
+
+func tablesWith(t testing.TB, db *pgxpool.Pool, schema, secret string) []string {
+	rows, err := db.Query(testkit.Context(t), `SELECT oid::regclass::text FROM pg_class
+WHERE relnamespace = $1::text::regnamespace AND relkind IN ('r', 'p') AND NOT relispartition`, schema)
 	require.NoError(t, err)
 	tables, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	require.NoError(t, err)
@@ -248,7 +259,7 @@ WHERE relnamespace IN ('ebb'::regnamespace, 'orders'::regnamespace) AND relkind 
 	for _, table := range tables {
 		var n int
 		sql := fmt.Sprintf("SELECT count(*) FROM %s AS r WHERE position($1 IN r::text) > 0 OR position($2 IN r::text) > 0", table)
-		require.NoError(t, e.DB().QueryRow(testkit.Context(t), sql, secret, hex.EncodeToString([]byte(secret))).Scan(&n))
+		require.NoError(t, db.QueryRow(testkit.Context(t), sql, secret, hex.EncodeToString([]byte(secret))).Scan(&n))
 		if n > 0 {
 			found = append(found, fmt.Sprintf("%s (%d rows)", table, n))
 		}

@@ -19,6 +19,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/producer/orderservice"
 	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
@@ -33,7 +34,8 @@ type Options struct {
 	Destinations string
 	// Embedded makes the child run its own PostgreSQL server, which stops when the child exits.
 	Embedded bool
-	// DSN specifies a database to use instead of a testkit database.
+	// DSN specifies a database to use instead of a testkit database. The child creates the sample's
+	// database on the same server.
 	DSN string
 	// Batch is the maximum number of claims or results per transaction. Zero selects the default.
 	Batch int
@@ -89,17 +91,19 @@ func start(t testing.TB, o Options, services bool) *Ebb {
 		o.Destinations = ShippedDestinations(t)
 	}
 	e := &Ebb{t: t, opts: o, services: services, slot: "ebb_outbox", http: client(t), pools: map[string]*pgxpool.Pool{}}
+	env := slices.Clone(o.Env)
 	switch {
 	case o.DSN != "":
 		e.dsn = o.DSN
 	case !o.Embedded:
-		e.dsn, e.slot = testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.OrderSource), testkit.Name(t, "slot")
+		e.dsn = testkit.DB(t, sagastore.Migrate)
+		e.slot = testkit.Name(t, "slot")
+		env = append(env, orderservice.DSNVariable+"="+testkit.DB(t, postgres.Migrate))
 	}
 	e.data = testkit.ServerDir(t)
 	if o.Embedded {
 		t.Cleanup(e.awaitPostgresExit) // before its directory is removed
 	}
-	env := slices.Clone(o.Env)
 	if o.Sim != nil {
 		env = append(env, o.Sim.URLs()...)
 	}
@@ -162,6 +166,8 @@ type Addresses struct {
 	Brokers  []string `json:"brokers"`
 	Registry []string `json:"registry"`
 	Postgres string   `json:"postgresDataDir"`
+
+	Variables map[string]string `json:"variables"`
 }
 
 // Addresses reads run.json. ok is false until the latest run has written it.
@@ -241,11 +247,29 @@ func (e *Ebb) DSN() string {
 	return a.DSN
 }
 
-// DB returns a pool for the pipeline's database, which has the schemas ebb (the saga store) and
-// orders.
+// DB returns a pool for Ebb's database.
 func (e *Ebb) DB() *pgxpool.Pool {
 	e.t.Helper()
-	dsn := e.DSN()
+	return e.pool(e.DSN())
+}
+
+// OrdersDSN returns the connection string of the sample order service's database, or "" if the
+// pipeline does not run the sample.
+func (e *Ebb) OrdersDSN() string {
+	a, _ := e.Addresses()
+	return a.Variables[orderservice.DSNVariable]
+}
+
+// OrdersDB returns a pool for the sample order service's database.
+func (e *Ebb) OrdersDB() *pgxpool.Pool {
+	e.t.Helper()
+	dsn := e.OrdersDSN()
+	require.NotEmpty(e.t, dsn, "run.json does not locate the sample's database")
+	return e.pool(dsn)
+}
+
+func (e *Ebb) pool(dsn string) *pgxpool.Pool {
+	e.t.Helper()
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.pools[dsn] == nil {

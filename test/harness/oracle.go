@@ -30,12 +30,13 @@ func Oracle(t testing.TB, e *Ebb, s *Sim) {
 // violations.
 func Violations(t testing.TB, e *Ebb, s *Sim) []string {
 	t.Helper()
-	j := &checker{t: t, db: e.DB(), calls: map[string][]simulator.Call{}, effects: s.Effects(simulator.Filter{})}
+	j := &checker{t: t, db: e.DB(), ordersDB: e.OrdersDB(), calls: map[string][]simulator.Call{}, effects: s.Effects(simulator.Filter{})}
 	calls := s.Calls(simulator.Filter{})
 	for _, c := range calls {
 		j.calls[c.Aggregate] = append(j.calls[c.Aggregate], c)
 	}
-	j.load()
+	j.loadOrders()
+	j.loadSteps()
 	j.checkAmounts()
 	j.checkOutcomes()
 	j.checkStepEffects()
@@ -45,13 +46,13 @@ func Violations(t testing.TB, e *Ebb, s *Sim) []string {
 }
 
 type checker struct {
-	t       testing.TB
-	db      *pgxpool.Pool
-	effects []simulator.Effect
-	calls   map[string][]simulator.Call // by order
-	orders  map[string]orderRow
-	steps   map[string]stepRow // by Idempotency-Key
-	found   []string
+	t            testing.TB
+	db, ordersDB *pgxpool.Pool
+	effects      []simulator.Effect
+	calls        map[string][]simulator.Call // by order
+	orders       map[string]orderRow
+	steps        map[string]stepRow // by Idempotency-Key
+	found        []string
 }
 
 // orderRow is an order joined with the saga of its create event.
@@ -93,28 +94,46 @@ func (j *checker) stepsOf(order string) string {
 }
 
 const (
-	oracleOrders = `SELECT o.id::text, o.status, trim_scale(o.total_amount)::text, coalesce(o.attention, ''),
-		coalesce(s.state, ''), coalesce(s.attention, '')
-FROM orders.orders o LEFT JOIN ebb.sagas s ON s.id = o.created_event`
-	oracleSteps = `SELECT s.aggregate_id, t.saga_id, t.destination, t.direction, t.state, t.undo_mode,
+	oracleOrders = `SELECT id::text, status, trim_scale(total_amount)::text, coalesce(attention, ''), created_event::text FROM orders.orders`
+	oracleSagas  = `SELECT id::text, state, attention FROM ebb.sagas WHERE aggregate_type = 'order'`
+	oracleSteps  = `SELECT s.aggregate_id, t.saga_id, t.destination, t.direction, t.state, t.undo_mode,
 	s.state, s.attention, t.seq, t.epoch, t.in_doubt
 FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id WHERE s.aggregate_type = 'order'`
 )
 
-func (j *checker) load() {
+func (j *checker) loadOrders() {
 	ctx := testkit.Context(j.t)
-	j.orders, j.steps = map[string]orderRow{}, map[string]stepRow{}
-	rows, err := j.db.Query(ctx, oracleOrders)
+	j.orders = map[string]orderRow{}
+	created := map[string]string{} // order IDs by create event
+	rows, err := j.ordersDB.Query(ctx, oracleOrders)
 	require.NoError(j.t, err)
 	var o orderRow
-	_, err = pgx.ForEachRow(rows, []any{&o.id, &o.status, &o.amount, &o.attention, &o.state, &o.reason}, func() error {
+	var event, state, reason string
+	_, err = pgx.ForEachRow(rows, []any{&o.id, &o.status, &o.amount, &o.attention, &event}, func() error {
 		j.orders[o.id] = o
+		created[event] = o.id
 		return nil
 	})
 	require.NoError(j.t, err)
+	rows, err = j.db.Query(ctx, oracleSagas)
+	require.NoError(j.t, err)
+	_, err = pgx.ForEachRow(rows, []any{&event, &state, &reason}, func() error {
+		if o, ok := j.orders[created[event]]; ok {
+			o.state = state
+			o.reason = reason
+			j.orders[o.id] = o
+		}
+		return nil
+	})
+	require.NoError(j.t, err)
+}
+
+func (j *checker) loadSteps() {
+	ctx := testkit.Context(j.t)
+	j.steps = map[string]stepRow{}
 	secret, err := sagastore.ReadKeySecret(ctx, j.db)
 	require.NoError(j.t, err)
-	rows, err = j.db.Query(ctx, oracleSteps)
+	rows, err := j.db.Query(ctx, oracleSteps)
 	require.NoError(j.t, err)
 	var s stepRow
 	var id saga.ID

@@ -17,6 +17,7 @@ import (
 
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/orders"
 )
 
 // Attention is a pseudo-status for AwaitOrder that matches an order requiring operator action.
@@ -31,7 +32,7 @@ type Order struct {
 	Metadata map[string]string
 }
 
-// OrderView is an order as the API returns it.
+// OrderView is an order as the API returns it. Get and Await add its sagas from Ebb's database.
 type OrderView struct {
 	ID          json.Number          `json:"id"`
 	CustomerID  string               `json:"customerId"`
@@ -41,7 +42,7 @@ type OrderView struct {
 	Attention   *string              `json:"attention"`
 	Version     int64                `json:"version"`
 	Event       string               `json:"createdEvent"`
-	Sagas       []sagastore.SagaView `json:"sagas"`
+	Sagas       []sagastore.SagaView `json:"-"`
 }
 
 // Saga returns the saga of the order's create event, or the zero value if the event has not been
@@ -116,7 +117,24 @@ func (o *Orders) SetStatus(key, id, status string) OrderView {
 // Get reads an order with its sagas.
 func (o *Orders) Get(id string) OrderView {
 	o.t.Helper()
-	return o.retry(http.MethodGet, "/api/orders/"+id, "", nil)
+	return o.Await(id, "readable", func(OrderView) bool { return true })
+}
+
+// read makes one attempt to read an order and then its sagas. An Installation's orders have none.
+func (o *Orders) read(ctx context.Context, id string) (OrderView, error) {
+	v, err := o.Try(ctx, http.MethodGet, "/api/orders/"+id, "", nil)
+	if err != nil {
+		return v, err
+	}
+	if o.ebb == nil {
+		return v, nil
+	}
+	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(o.ebb.DB()), Encoder: orders.Encoder{}})
+	if err != nil {
+		return v, err
+	}
+	v.Sagas, err = store.SagasOf(ctx, sagastore.Key{Type: "order", ID: id})
+	return v, err
 }
 
 // Try makes one request. It returns an *APIError for a non-2xx response.
@@ -211,7 +229,7 @@ func (o *Orders) Await(id, what string, wanted func(OrderView) bool) OrderView {
 	o.t.Helper()
 	var v OrderView
 	testkit.Eventually(o.t, func() (bool, string) {
-		got, err := o.Try(testkit.Context(o.t), http.MethodGet, "/api/orders/"+id, "", nil)
+		got, err := o.read(testkit.Context(o.t), id)
 		if err != nil {
 			return false, err.Error()
 		}
@@ -242,26 +260,29 @@ func (o *Orders) AwaitAllFinished(n int, meanwhile ...func()) {
 	}
 }
 
-const finishedSQL = `SELECT count(*),
-	count(*) FILTER (WHERE attention IS NULL AND status IN ('PENDING', 'CANCELING')),
-	(SELECT count(*) FROM ebb.sagas WHERE attention = '' AND state IN ('RUNNING', 'FAILING', 'COMPENSATING')),
-	coalesce((SELECT string_agg(o.id || ' ' || o.status, ', ') FROM (SELECT id, status FROM orders.orders
-		WHERE attention IS NULL AND status IN ('PENDING', 'CANCELING') ORDER BY id LIMIT 5) o), ''),
+const (
+	openOrdersSQL = `WITH open AS (SELECT id, status FROM orders.orders WHERE attention IS NULL AND status IN ('PENDING', 'CANCELING'))
+SELECT (SELECT count(*) FROM orders.orders), (SELECT count(*) FROM open),
+	coalesce((SELECT string_agg(id || ' ' || status, ', ') FROM (SELECT * FROM open ORDER BY id LIMIT 5) o), '')`
+	openSagasSQL = `SELECT (SELECT count(*) FROM ebb.sagas WHERE attention = '' AND state IN ('RUNNING', 'FAILING', 'COMPENSATING')),
 	coalesce((SELECT string_agg(t.what, ', ')
 		FROM (SELECT count(*) || ' ' || destination || ' ' || direction || ' ' || state AS what FROM ebb.steps
-		WHERE state IN ('EXPECTED', 'WAITING', 'READY', 'CALLING', 'RESOLVING') GROUP BY destination, direction, state ORDER BY 1) t), 'none')
-FROM orders.orders`
+		WHERE state IN ('EXPECTED', 'WAITING', 'READY', 'CALLING', 'RESOLVING') GROUP BY destination, direction, state ORDER BY 1) t), 'none')`
+)
 
 // remaining counts and describes the orders and sagas that AwaitAllFinished is still waiting for.
 // An unreachable database does not fail the test.
 func (o *Orders) remaining(ctx context.Context, n int) (int, string) {
-	var orders, open, sagas int
+	var total, open, sagas int
 	var some, steps string
-	if err := o.ebb.DB().QueryRow(ctx, finishedSQL).Scan(&orders, &open, &sagas, &some, &steps); err != nil {
+	if err := o.ebb.OrdersDB().QueryRow(ctx, openOrdersSQL).Scan(&total, &open, &some); err != nil {
 		return math.MaxInt, err.Error()
 	}
-	return max(n-orders, orders-n) + open + sagas,
-		fmt.Sprintf("%d of %d orders, %d open (%s), %d open sagas, steps: %s", orders, n, open, some, sagas, steps)
+	if err := o.ebb.DB().QueryRow(ctx, openSagasSQL).Scan(&sagas, &steps); err != nil {
+		return math.MaxInt, err.Error()
+	}
+	return max(n-total, total-n) + open + sagas,
+		fmt.Sprintf("%d of %d orders, %d open (%s), %d open sagas, steps: %s", total, n, open, some, sagas, steps)
 }
 
 // String formats the order for failure messages, with one line per saga and step.

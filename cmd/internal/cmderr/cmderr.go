@@ -21,6 +21,14 @@ func (e *UnreachableError) Unwrap() error { return e.error }
 // Unreachable wraps err in an [UnreachableError].
 func Unreachable(err error) error { return &UnreachableError{err} }
 
+// RejectedError indicates an action that the current state does not allow.
+type RejectedError struct{ error }
+
+func (e *RejectedError) Unwrap() error { return e.error }
+
+// Rejected wraps err in a [RejectedError].
+func Rejected(err error) error { return &RejectedError{err} }
+
 // Is reports whether any error in err's tree has type E.
 func Is[E error](err error) bool {
 	_, ok := errors.AsType[E](err)

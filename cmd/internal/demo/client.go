@@ -14,7 +14,6 @@ import (
 
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/auth"
-	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 // ErrInvalidURL means that Client.URL cannot be parsed.
@@ -42,10 +41,8 @@ type NewOrder struct {
 
 // Order is an order as the API returns it.
 type Order struct {
-	ID               int64                `json:"id"`
-	TotalAmount      json.Number          `json:"totalAmount"`
-	Sagas            []sagastore.SagaView `json:"sagas"`
-	SagasUnavailable bool                 `json:"sagasUnavailable"`
+	ID          int64       `json:"id"`
+	TotalAmount json.Number `json:"totalAmount"`
 }
 
 // Create creates an order, using key as the idempotency key.
@@ -53,7 +50,7 @@ func (a Client) Create(ctx context.Context, key string, n NewOrder) (Order, erro
 	return a.withRetry(ctx, func() (Order, error) { return a.call(ctx, http.MethodPost, "/api/orders", key, n) })
 }
 
-// Get returns an order with its sagas.
+// Get returns an order.
 func (a Client) Get(ctx context.Context, id int64) (Order, error) {
 	return a.withRetry(ctx, func() (Order, error) {
 		return a.call(ctx, http.MethodGet, "/api/orders/"+strconv.FormatInt(id, 10), "", nil)
@@ -100,9 +97,9 @@ func (a Client) call(ctx context.Context, method, path, key string, in any) (o O
 	switch {
 	case err != nil: // during restarts, another container may briefly have this address
 		return o, &UnreachableError{fmt.Errorf("unexpected response from %s: not the order API%s", a.URL, a.Source)}
-	case resp.StatusCode == http.StatusServiceUnavailable, o.SagasUnavailable:
+	case resp.StatusCode == http.StatusServiceUnavailable:
 		return o, &UnreachableError{
-			fmt.Errorf("the order API is not ready: %s", cmp.Or(problem.Detail, problem.Title, "the saga store is unavailable")),
+			fmt.Errorf("the order API is not ready: %s", cmp.Or(problem.Detail, problem.Title)),
 		}
 	case resp.StatusCode >= 300:
 		return o, fmt.Errorf("the order API returned status %d: %s", resp.StatusCode, cmp.Or(problem.Detail, problem.Title))

@@ -19,6 +19,11 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
+// Sagas looks up an aggregate's sagas. It is implemented by *sagastore.Store.
+type Sagas interface {
+	SagasOf(ctx context.Context, k sagastore.Key) ([]sagastore.SagaView, error)
+}
+
 // Demo creates orders through the API and prints the outcome of each.
 type Demo struct {
 	Orders      int
@@ -26,18 +31,21 @@ type Demo struct {
 	KeyPrefix   string // idempotency key prefix; reusing it resumes the same orders
 	Concurrency int    // concurrent requests; 1 assigns order IDs in sequence
 	API         Client
+	Sagas       Sagas
 	Simulator   *simulator.Client // nil without simulated destinations
 	Out         io.Writer
 }
 
 // Run creates the orders and waits for them. It fails if the ledger does not match their outcomes.
 func (d *Demo) Run(ctx context.Context) error {
+	orders := make([]Order, d.Orders)
 	ids := make([]int64, d.Orders)
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(d.Concurrency)
 	for n := range ids {
 		g.Go(func() error {
 			o, err := d.API.Create(gctx, fmt.Sprintf("%s-%04d", d.KeyPrefix, d.First+n), demoOrder(d.First+n))
+			orders[n] = o
 			ids[n] = o.ID
 			return err
 		})
@@ -49,10 +57,10 @@ func (d *Demo) Run(ctx context.Context) error {
 	var completed, compensated, parked int
 	table := newTable(d.Out, ids)
 	table.printHeader()
-	for n, id := range ids {
-		result, err := d.API.Await(ctx, id)
+	for n, o := range orders {
+		result, err := Await(ctx, d.Sagas, o)
 		if err != nil {
-			return fmt.Errorf("order %d: %w", id, err)
+			return fmt.Errorf("order %d: %w", o.ID, err)
 		}
 		switch results[n] = result; {
 		case result.Saga.Attention != "":
@@ -96,14 +104,16 @@ type Result struct {
 	Saga  sagastore.SagaView
 }
 
-// Await waits until the order's saga finishes or requires operator action.
-func (a Client) Await(ctx context.Context, id int64) (Result, error) {
+// Await waits until the order's saga finishes or requires operator action. It outlasts a restart of
+// Ebb's database.
+func Await(ctx context.Context, store Sagas, o Order) (Result, error) {
+	key := sagastore.Key{Type: schemas.AggregateOrder, ID: strconv.FormatInt(o.ID, 10)}
 	for {
-		o, err := a.Get(ctx, id)
-		if err != nil {
+		sagas, err := store.SagasOf(ctx, key)
+		if err != nil && !sagastore.Retryable(err) {
 			return Result{}, err
 		}
-		for _, v := range o.Sagas {
+		for _, v := range sagas {
 			if v.EventType == schemas.EventOrderCreated && (isFinished(v) || v.Attention != "") {
 				return Result{o, v}, nil
 			}

@@ -32,13 +32,12 @@ const stopTimeout = 20 * time.Second
 
 // Config configures the embedded servers.
 type Config struct {
-	Dir       string      // data directory
-	Postgres  string      // DSN of an existing server; if empty, an embedded one is started
-	Slot      string      // replication slot name
-	Sync      bool        // fsync every commit
-	Fresh     bool        // delete existing data first
-	Sources   setup.Files // Start adds or removes the sample accordingly
-	DevSQL    string      // path of an optional script to run in the embedded database
+	Dir       string // data directory
+	Postgres  string // DSN of an existing server; if empty, an embedded one is started
+	Slot      string // replication slot name
+	Sync      bool   // fsync every commit
+	Fresh     bool   // delete existing data first
+	DevSQL    string // path of an optional script to run in the embedded database
 	Namespace names.Namespace
 	Logger    *slog.Logger
 	// OnFetch is called before PostgreSQL is downloaded.
@@ -116,20 +115,20 @@ func (s *Servers) start(ctx context.Context, cfg Config) (err error) {
 	}
 	s.RunFile.PID, s.RunFile.Brokers, s.RunFile.Registry = os.Getpid(), []string{s.broker.Addr()}, []string{s.registry.URL()}
 	s.RunFile.Namespace, s.RunFile.Slot = cfg.Namespace, cfg.Slot
+	s.RunFile.Variables = map[string]string{}
 	return nil
 }
 
 // setUp creates the tables, slot, topics and schemas if they do not exist.
 func (s *Servers) setUp(ctx context.Context, cfg Config, partitions int32) error {
-	d, err := setup.Migrate(ctx, s.RunFile.DSN, cfg.Namespace, cfg.Slot, cfg.Sources)
-	if err != nil {
+	if _, err := setup.Migrate(ctx, s.RunFile.DSN, cfg.Namespace, cfg.Slot); err != nil {
+		return err
+	}
+	if err := s.loadSources(ctx); err != nil {
 		return err
 	}
 	if err := s.runDevSQL(ctx, cfg); err != nil {
 		return fmt.Errorf("%s: %w", cfg.DevSQL, err)
-	}
-	if s.Sources = d.Sources; d.Sample != nil {
-		cfg.Logger.InfoContext(ctx, "source applied", "name", d.Sample.Name, "change", string(d.Sample.Action), "version", d.Sample.Version)
 	}
 	conn := service.Config{
 		DSN: s.RunFile.DSN, Brokers: s.RunFile.Brokers, EmbeddedKafka: true, Namespace: cfg.Namespace, Slot: cfg.Slot, Logger: cfg.Logger,
@@ -138,7 +137,7 @@ func (s *Servers) setUp(ctx context.Context, cfg Config, partitions int32) error
 	if err != nil {
 		return err
 	}
-	topics := setup.OwnTopics(cfg.Namespace, d.Sources, partitions, 1)
+	topics := setup.OwnTopics(cfg.Namespace, partitions, 1)
 	if _, err := republish.EnsureTopics(ctx, env, topics); err != nil {
 		return err
 	}
@@ -150,7 +149,17 @@ func (s *Servers) setUp(ctx context.Context, cfg Config, partitions int32) error
 		return err
 	}
 	defer client.Close()
-	_, err = setup.RegisterSchemas(ctx, client, d.Sources)
+	_, err = client.Register(ctx)
+	return err
+}
+
+func (s *Servers) loadSources(ctx context.Context) error {
+	conn, err := pgsession.Connect(ctx, s.RunFile.DSN, "ebb-infra")
+	if err != nil {
+		return err
+	}
+	defer conn.Close(context.WithoutCancel(ctx))
+	s.Sources, err = sources.Load(ctx, conn)
 	return err
 }
 
@@ -187,21 +196,7 @@ func (s *Servers) startPostgres(ctx context.Context, cfg Config) (string, error)
 		return "", err
 	}
 	s.server, s.RunFile.Postgres = server, server.DataDir()
-	conn, err := pgsession.Connect(ctx, server.DSN("postgres"), "ebb-infra")
-	if err != nil {
-		return "", fmt.Errorf("connect to the embedded database: %w", err)
-	}
-	defer conn.Close(context.WithoutCancel(ctx))
-	var exists bool
-	if err := conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_database WHERE datname = $1)", Database).Scan(&exists); err != nil {
-		return "", err
-	}
-	if !exists {
-		if _, err := conn.Exec(ctx, "CREATE DATABASE "+Database); err != nil {
-			return "", fmt.Errorf("create the embedded database: %w", err)
-		}
-	}
-	return server.DSN(Database), nil
+	return EnsureDatabase(ctx, server.DSN("postgres"), Database)
 }
 
 // Watch stops g if the embedded PostgreSQL server exits.

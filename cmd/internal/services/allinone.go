@@ -16,7 +16,6 @@ import (
 	"github.com/ebbline/ebb/ops/apply"
 	"github.com/ebbline/ebb/ops/provision"
 	"github.com/ebbline/ebb/ops/retention"
-	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/service"
 )
 
@@ -47,6 +46,9 @@ type AllInOne struct {
 	Partitions            int32 // of the sources' topics
 	Retention             retention.Config
 	Simulator             simulator.Config // ignored if Listeners.Simulator is nil
+
+	// Extra, if not nil, adds a service that is not part of Ebb. It starts after the files are applied.
+	Extra func(*lifecycle.Group, *lifecycle.Ops, *http.ServeMux) error
 }
 
 // Run verifies the database, applies the files and assembles the services. It then calls
@@ -88,7 +90,7 @@ func (a AllInOne) Run(ctx context.Context, s *service.Session, run func(*lifecyc
 		return err
 	}
 	g.Add("http", func(ctx context.Context) error {
-		return lifecycle.Serve(ctx, a.Listeners.API, PublicHandler(s, a.Gate, ops, mux), a.Grace, a.Hosts...)
+		return lifecycle.Serve(ctx, a.Listeners.API, PublicHandler(a.Gate, ops, mux), a.Grace, a.Hosts...)
 	})
 	g.Add("ops", func(ctx context.Context) error {
 		return lifecycle.Serve(ctx, a.Listeners.Ops, ops.Handler(), a.Grace, a.Hosts...)
@@ -103,14 +105,12 @@ func (a AllInOne) Run(ctx context.Context, s *service.Session, run func(*lifecyc
 
 func (a AllInOne) addServices(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.ServeMux, s *service.Session) error {
 	addrs, log := a.Servers.RunFile, a.Conn.Logger
-	var orders *postgres.Store
-	if a.Servers.Sources.HasSample() {
-		var err error
-		if orders, err = AddProducer(g, ops, mux, s, log); err != nil {
+	if a.Extra != nil {
+		if err := a.Extra(g, ops, mux); err != nil {
 			return err
 		}
 	}
-	if err := AddConsole(mux, s, orders, ConsoleConfig{Simulator: addrs.Simulator}, log); err != nil {
+	if err := AddConsole(mux, s, a.Gate); err != nil {
 		return err
 	}
 	streams := RelayConfig{Env: s.Env, Follower: s.Store.SourceFollower(), Guard: s.Guard, WatchTopics: true}

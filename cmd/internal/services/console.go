@@ -2,28 +2,23 @@ package services
 
 import (
 	"context"
-	"log/slog"
 	"net/http"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/console"
+	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/producer/orderpages"
-	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/saga/service"
 )
 
-// ConsoleConfig configures the console.
-type ConsoleConfig struct {
-	Simulator string // simulator URL; empty if there is none
-}
-
-// AddConsole registers the console as the catch-all handler on mux.
-func AddConsole(mux *http.ServeMux, s *service.Session, orders *postgres.Store, opts ConsoleConfig, log *slog.Logger) error {
+// AddConsole registers the console as the catch-all handler on mux, and lets gate store sign-outs in
+// Ebb's database.
+func AddConsole(mux *http.ServeMux, s *service.Session, gate *signin.Gate) error {
+	gate.Revocations = signin.PostgresRevocations{Pool: s.Pool}
 	client, err := s.Kafka.NewMetadataClient()
 	if err != nil {
 		return err
@@ -35,13 +30,6 @@ func AddConsole(mux *http.ServeMux, s *service.Session, orders *postgres.Store, 
 		Decoder:      s.Codec,
 	}
 	cfg.Identity = func(context.Context) error { return s.Guard.Verified() }
-	if orders != nil {
-		pages, err := OrderPages(orders, "/", opts.Simulator, log)
-		if err != nil {
-			return err
-		}
-		mux.Handle(orderpages.Path, requireReady(s, pages))
-	}
 	c, err := console.New(cfg)
 	if err != nil {
 		return err

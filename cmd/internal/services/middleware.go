@@ -12,26 +12,11 @@ import (
 
 // PublicHandler returns the client-facing handler. It serves health checks without authentication,
 // and h to authenticated users.
-func PublicHandler(s *service.Session, g *signin.Gate, ops *lifecycle.Ops, h http.Handler) http.Handler {
-	g.Revocations = signin.PostgresRevocations{Pool: s.Pool}
+func PublicHandler(g *signin.Gate, ops *lifecycle.Ops, h http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	ops.Status(mux)
 	mux.Handle("/", g.Handler(h))
 	return mux
-}
-
-// orderUser returns the name of the user making an order API request, or an error if the user is
-// not authorized.
-func orderUser(r *http.Request) (string, error) {
-	minRole := signin.Operator
-	if r.Method == http.MethodGet || r.Method == http.MethodHead {
-		minRole = signin.Viewer
-	}
-	u := signin.UserOf(r.Context())
-	if u.Anonymous {
-		return "", nil
-	}
-	return u.Name, signin.Require(r.Context(), minRole)
 }
 
 // requireReady rejects writes with 503 until the database identity is verified and the schemas are

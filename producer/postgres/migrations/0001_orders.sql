@@ -72,3 +72,60 @@ CREATE TABLE orders.request_keys (
 ) WITH (fillfactor = 85);
 COMMENT ON TABLE orders.request_keys IS 'The original response for each Idempotency-Key, replayed on retries.';
 CREATE INDEX request_keys_by_age ON orders.request_keys (created_at); -- for purging expired keys
+
+CREATE TABLE orders.dead_letters (
+	topic         text        NOT NULL,
+	partition     int         NOT NULL,
+	record_offset bigint      NOT NULL,
+	event_id      text        NOT NULL, -- empty if the record has none; part of the key, because a recreated topic reuses offsets
+	key           bytea,
+	value         bytea,
+	reason        text        NOT NULL,
+	created_at    timestamptz NOT NULL DEFAULT clock_timestamp(),
+	PRIMARY KEY (topic, partition, record_offset, event_id)
+);
+COMMENT ON TABLE orders.dead_letters IS 'Outcomes and lost events that could not be applied. `ebb run producer recover` retries them.';
+
+-- A restore restarts the server or rewrites the tables, so it always changes this value.
+CREATE FUNCTION orders.server_instance() RETURNS text
+LANGUAGE sql STABLE
+AS $ebb$
+	SELECT concat_ws('/', extract(epoch FROM pg_postmaster_start_time()), oid, pg_relation_filenode('orders.orders'))
+	FROM pg_database WHERE datname = current_database()
+$ebb$;
+
+CREATE TABLE orders.server (
+	one_row           boolean PRIMARY KEY DEFAULT true CHECK (one_row),
+	verified_instance text    NOT NULL DEFAULT '', -- server_instance() when the database last had all events of its topic
+	recovering        boolean NOT NULL DEFAULT false
+);
+COMMENT ON TABLE orders.server IS 'Keeps a restored database from serving before its lost orders have been recovered.';
+INSERT INTO orders.server DEFAULT VALUES;
+
+-- A partition's name ends in its UTC day, as in outbox_20261130.
+CREATE FUNCTION orders.outbox_partitions_before(day date) RETURNS SETOF regclass
+LANGUAGE sql STABLE
+AS $ebb$
+	SELECT c.oid::regclass FROM pg_inherits i JOIN pg_class c ON c.oid = i.inhrelid
+	WHERE i.inhparent = 'orders.outbox'::regclass AND substring(c.relname FROM '_([0-9]{8})$') < to_char(day, 'YYYYMMDD')
+$ebb$;
+
+-- Only the owner can drop a partition. The lock timeout bounds how long writers queue behind the drop.
+CREATE FUNCTION orders.outbox_delete_before(day date) RETURNS void
+LANGUAGE plpgsql
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET lock_timeout = '1s'
+SET timezone = 'UTC'
+AS $ebb$
+DECLARE
+	part regclass;
+BEGIN
+	PERFORM pg_advisory_xact_lock(hashtextextended('ebb outbox partitions orders.outbox', 0));
+	DELETE FROM orders.outbox_default WHERE created_at < day;
+	FOR part IN SELECT orders.outbox_partitions_before(day) LOOP
+		EXECUTE format('DROP TABLE %s', part);
+	END LOOP;
+END
+$ebb$;
+REVOKE EXECUTE ON FUNCTION orders.outbox_delete_before(date) FROM PUBLIC;

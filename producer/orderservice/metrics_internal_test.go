@@ -1,4 +1,4 @@
-package services
+package orderservice
 
 import (
 	"testing"
@@ -10,13 +10,14 @@ import (
 	"github.com/ebbline/ebb/producer/order"
 )
 
-func TestOrderObserver_ExcludesCancelsFromLatency(t *testing.T) {
+func TestMetrics_ExcludesCancelsFromLatency(t *testing.T) {
 	t.Parallel()
 	registry := prometheus.NewRegistry()
-	observe := orderObserver(registry)
-	observe(order.StatusConfirmed, time.Second)
-	observe(order.StatusRejected, 2*time.Second)
-	observe(order.StatusCanceled, time.Hour)
+	m := newMetrics()
+	registry.MustRegister(m.outcomes, m.latency)
+	m.observeFinished(order.StatusConfirmed, time.Second)
+	m.observeFinished(order.StatusRejected, 2*time.Second)
+	m.observeFinished(order.StatusCanceled, time.Hour)
 	families, err := registry.Gather()
 	require.NoError(t, err)
 	sums := map[string]float64{}

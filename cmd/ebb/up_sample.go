@@ -1,0 +1,132 @@
+package main
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/ebbline/ebb/cmd/internal/infra"
+	"github.com/ebbline/ebb/cmd/internal/services"
+	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/yamlfile"
+	"github.com/ebbline/ebb/producer/orderpages"
+	"github.com/ebbline/ebb/producer/orderservice"
+	"github.com/ebbline/ebb/producer/recovery"
+	"github.com/ebbline/ebb/saga/dbidentity"
+	"github.com/ebbline/ebb/sources"
+)
+
+// sampleReference is how a source file refers to the database of the sample order service.
+const sampleReference = "${env:" + orderservice.DSNVariable + "}"
+
+// hasSampleFile reports whether a source file refers to the sample's database. The bundled file
+// replaces a default directory that does not exist.
+func (c *upCmd) hasSampleFile() bool {
+	dir := c.sourceDir()
+	dir.Defaults = services.BundledFiles(defaultSourceDir)
+	return slices.ContainsFunc(dir.Files(), func(f yamlfile.File) bool { return bytes.Contains(f.Data, []byte(sampleReference)) })
+}
+
+func sampleIsRegistered(servers *infra.Servers) bool {
+	return slices.ContainsFunc(servers.Sources.Active(), func(v *sources.Version) bool {
+		return v.Outbox != nil && v.Outbox.Database == sampleReference
+	})
+}
+
+// runsSample reports whether to run the sample. Its bundled file does not join other sources,
+// because the command may have been started outside their project's directory.
+func (c *upCmd) runsSample(servers *infra.Servers) bool {
+	bundled := len(c.sourceDir().Files()) == 0
+	if bundled && len(servers.Sources.Active()) > 0 && !sampleIsRegistered(servers) {
+		return false
+	}
+	return c.hasSampleFile()
+}
+
+// sampleDatabase names the sample's database after Ebb's slot, which is unique on its server:
+// "orders" by default, and NAMESPACE_orders in a namespace.
+func sampleDatabase(slot string) string {
+	if prefix, ok := strings.CutSuffix(slot, names.Default.Slot()); ok {
+		return prefix + "orders"
+	}
+	return slot + "_orders"
+}
+
+// setUpSample creates and migrates the sample's database, and supplies its address to this process
+// and the run file. A source that is still registered needs it even after its file was deleted.
+func (c *upCmd) setUpSample(e *env, servers *infra.Servers) (err error) {
+	if !c.runsSample(servers) && !sampleIsRegistered(servers) {
+		return nil
+	}
+	dsn := os.Getenv(orderservice.DSNVariable)
+	if dsn == "" {
+		dsn, err = infra.EnsureDatabase(e.ctx, servers.RunFile.DSN, sampleDatabase(servers.RunFile.Slot))
+		if err != nil {
+			return fmt.Errorf("%w; to use an existing database for the sample, set %s", err, orderservice.DSNVariable)
+		}
+	}
+	servers.RunFile.Variables[orderservice.DSNVariable] = dsn
+	if err := os.Setenv(orderservice.DSNVariable, dsn); err != nil {
+		return err
+	}
+	cfg, err := e.sampleConfig(sampleConn(servers))
+	if err != nil {
+		return err
+	}
+	_, err = orderservice.Migrate(e.ctx, cfg)
+	return err
+}
+
+// sampleConn is like embeddedConn, but for the sample's database.
+func sampleConn(servers *infra.Servers) connFlags {
+	w := embeddedConn(servers)
+	w.DSN = servers.RunFile.Variables[orderservice.DSNVariable]
+	return w
+}
+
+func samplePagesURL(servers *infra.Servers) string { return servers.RunFile.HTTP + orderpages.Path }
+
+// registerFunc adds a service to the group, the checks and the routes of `ebb up`.
+type registerFunc = func(*lifecycle.Group, *lifecycle.Ops, *http.ServeMux) error
+
+// serveWithSample calls serve with the sample order service. If serve stops because the server has
+// lost commits, it rebuilds the sample's orders, so that only `ebb recover` remains to be run.
+func (c *upCmd) serveWithSample(e *env, servers *infra.Servers, serve func(registerFunc) error) error {
+	cfg, err := e.sampleConfig(sampleConn(servers))
+	if err != nil {
+		return err
+	}
+	sample, err := orderservice.New(e.ctx, cfg, orderservice.Options{
+		PoolSize: c.PoolSize, ConsoleURL: "/", SimulatorURL: servers.RunFile.Simulator, Authorize: authorizeSample,
+	})
+	if err != nil {
+		return err
+	}
+	defer sample.Close()
+	stopped := serve(sample.Register)
+	if !lostCommits(stopped) {
+		return stopped
+	}
+	report, err := orderservice.Recover(e.ctx, cfg)
+	if err != nil {
+		return errors.Join(stopped, fmt.Errorf("rebuild the sample's orders: %w; run `ebb run producer recover`", err))
+	}
+	e.log.Warn("rebuilt the sample's orders", "orders", report.Orders, "events", report.Events, "dead_letters", report.DeadLetters)
+	if errors.Is(stopped, recovery.ErrRequired) {
+		return &dbidentity.RejectedError{Code: dbidentity.RolledBack, What: "the sample's database had lost events, which were rebuilt from Kafka"}
+	}
+	return stopped
+}
+
+// lostCommits reports whether services stopped because a database may have lost commits.
+func lostCommits(err error) bool {
+	if rejected, ok := errors.AsType[*dbidentity.RejectedError](err); ok {
+		return slices.Contains([]dbidentity.Code{dbidentity.RolledBack, dbidentity.ServerChanged, dbidentity.Unverifiable}, rejected.Code)
+	}
+	return errors.Is(err, recovery.ErrRequired)
+}

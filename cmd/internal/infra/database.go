@@ -1,0 +1,49 @@
+package infra
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/ebbline/ebb/internal/pgsession"
+)
+
+// EnsureDatabase creates a database on the server of dsn unless it exists, and returns its
+// connection string.
+func EnsureDatabase(ctx context.Context, dsn, name string) (string, error) {
+	conn, err := pgsession.Connect(ctx, dsn, "ebb-infra")
+	if err != nil {
+		return "", err
+	}
+	defer conn.Close(context.WithoutCancel(ctx))
+	var exists bool
+	if err := conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_database WHERE datname = $1::name)", name).Scan(&exists); err != nil {
+		return "", fmt.Errorf("look up database %s: %w", name, err)
+	}
+	if !exists {
+		if _, err := conn.Exec(ctx, "CREATE DATABASE "+pgx.Identifier{name}.Sanitize()); err != nil {
+			return "", fmt.Errorf("create database %s: %w", name, err)
+		}
+	}
+	return withDatabase(dsn, name)
+}
+
+// withDatabase replaces the database in a URL or a keyword/value connection string.
+func withDatabase(dsn, name string) (string, error) {
+	if !strings.HasPrefix(dsn, "postgres://") && !strings.HasPrefix(dsn, "postgresql://") {
+		return dsn + " dbname=" + name, nil // the last value wins
+	}
+	u, err := url.Parse(dsn)
+	if err != nil { // the error would quote the password
+		return "", pgsession.ErrInvalidDSN
+	}
+	u.Path = "/" + name
+	if query := u.Query(); query.Has("dbname") { // it takes precedence over the path
+		query.Del("dbname")
+		u.RawQuery = query.Encode()
+	}
+	return u.String(), nil
+}

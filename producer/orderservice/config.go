@@ -1,0 +1,102 @@
+// Package orderservice assembles the sample order service. It is an ordinary source: it has its own
+// database, writes events to its outbox table, and learns their results from the outcome topic. It
+// never connects to Ebb's database.
+//
+// Set it up in this order, because Ebb delivers an event only to the destinations that were
+// registered when it was written:
+//
+//	ebb admin migrate          Ebb's tables, topics and schemas
+//	ebb run producer migrate   the service's tables and schemas; see Migrate
+//	ebb apply                  its replication slot and its destinations
+//	ebb run producer           see New
+//
+// After a restore, the service refuses to start until [Recover] has rebuilt its lost orders.
+package orderservice
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/process"
+	"github.com/ebbline/ebb/producer/postgres"
+	"github.com/ebbline/ebb/producer/recovery"
+	"github.com/ebbline/ebb/schemas"
+)
+
+// DSNVariable is the environment variable through which the service and its source file locate its
+// database.
+const DSNVariable = "SAMPLE_DSN"
+
+// Config locates the service's servers. All fields are required.
+type Config struct {
+	// DSN is the connection string of the service's own database.
+	DSN       string
+	Kafka     process.Kafka
+	Namespace names.Namespace
+	// Registry locates the schema registry. Its Events field is ignored.
+	Registry schemas.ClientConfig
+	Logger   *slog.Logger
+}
+
+// Migrate creates the service's tables and registers its event schemas. It is idempotent and does
+// not use Kafka.
+func Migrate(ctx context.Context, cfg Config) ([]schemas.Registration, error) {
+	if err := postgres.Migrate(ctx, cfg.DSN); err != nil {
+		return nil, err
+	}
+	registry, err := cfg.openRegistry()
+	if err != nil {
+		return nil, err
+	}
+	defer registry.Close()
+	return registry.Register(ctx)
+}
+
+// Recover rebuilds the orders that the service's database has lost; see package recovery. The
+// service must be stopped.
+func Recover(ctx context.Context, cfg Config) (recovery.Report, error) {
+	pool, err := cfg.openPool(ctx, 1, nil)
+	if err != nil {
+		return recovery.Report{}, err
+	}
+	defer pool.Close()
+	if err := checkMigrated(ctx, pool); err != nil {
+		return recovery.Report{}, err
+	}
+	registry, err := cfg.openRegistry()
+	if err != nil {
+		return recovery.Report{}, err
+	}
+	defer registry.Close()
+	recoveryConfig, err := cfg.recoveryConfig(pool, schemas.NewCodec(registry))
+	if err != nil {
+		return recovery.Report{}, err
+	}
+	return recovery.Run(ctx, recoveryConfig)
+}
+
+func (c Config) openRegistry() (*schemas.Client, error) {
+	c.Registry.Events = schemas.OrderEvents()
+	return schemas.NewClient(c.Registry)
+}
+
+// openPool returns a pool that connects on first use. admit, if not nil, can reject a connection.
+func (c Config) openPool(ctx context.Context, size int32, admit func(context.Context, *pgx.Conn) error) (*pgxpool.Pool, error) {
+	cfg, err := pgsession.Pool(c.DSN, "order-service", size)
+	if err != nil {
+		return nil, fmt.Errorf("%s is %w", DSNVariable, err)
+	}
+	cfg.AfterConnect = admit
+	return pgxpool.NewWithConfig(ctx, cfg)
+}
+
+func (c Config) recoveryConfig(pool *pgxpool.Pool, codec *schemas.Codec) (recovery.Config, error) {
+	store, err := postgres.New(postgres.Config{Pool: pool, Encoder: codec, Logger: c.Logger})
+	return recovery.Config{Store: store, Kafka: c.Kafka, Namespace: c.Namespace, Decoder: codec}, err
+}

@@ -1,0 +1,66 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/ebbline/ebb/schemas"
+)
+
+// ErrRequired matches the errors for a database that must not be used until [Run] has finished.
+var ErrRequired = errors.New("stop the order service, run `ebb run producer recover` and then `ebb recover`")
+
+// tailRecords is how many records Verify reads per partition. Lost events are among the last,
+// because the service has not written since the restore.
+const tailRecords = 100
+
+// Verify marks the running instance of the database as verified if it has the latest events of the
+// order topic. Otherwise, it returns an error that matches [ErrRequired]. It needs Kafka only once
+// per instance, so the service can start while Kafka is unreachable.
+func Verify(ctx context.Context, cfg Config) error {
+	server, err := cfg.Store.Server(ctx)
+	switch {
+	case err != nil:
+		return err
+	case server.Recovering:
+		return fmt.Errorf("the recovery of the order database has not finished: %w", ErrRequired)
+	case server.Verified:
+		return nil
+	}
+	client, err := cfg.newClient()
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	if _, err := cfg.readLost(ctx, client, tailRecords, func(e event) error { return cfg.rejectLost(ctx, e) }); err != nil {
+		return err
+	}
+	return cfg.Store.MarkVerified(ctx, server.Instance)
+}
+
+// rejectLost returns an error if an event that the database lacks proves a restore.
+func (c Config) rejectLost(ctx context.Context, e event) error {
+	_, err := c.Decoder.DecodeMessage(ctx, e.Payload)
+	if isTransient(ctx, err) {
+		return err
+	}
+	if err != nil { // not written by the service
+		return nil
+	}
+	server, err := c.Store.Server(ctx)
+	if err != nil {
+		return err
+	}
+	if server.Verified { // by another replica, whose commit reached Kafka before it became visible
+		return nil
+	}
+	return fmt.Errorf("the order database was restored, because it lacks event %s of order %d, which is in Kafka: %w",
+		e.ID, e.OrderID, ErrRequired)
+}
+
+// isTransient reports whether a decoder's error says nothing about the record.
+func isTransient(ctx context.Context, err error) bool {
+	_, unavailable := errors.AsType[*schemas.UnavailableError](err)
+	return unavailable || err != nil && ctx.Err() != nil
+}
