@@ -15,6 +15,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -52,7 +53,8 @@ func loadTemplates() (map[string]*template.Template, error) {
 	funcs := template.FuncMap{
 		"asset": asset, "lower": strings.ToLower, "utc": utc, "clock": clock, "iso": iso, "span": formatDuration, "seconds": seconds,
 		"hour": hour, "remedy": remedyOf, "marked": formatHint, "cut": splitReason, "age": age, "took": attemptDuration, "pretty": pretty,
-		"page": aggregatePath, "capital": capital, "source": sourceOf, "affected": affectedPath,
+		"showDeadLetter": suggest.ShowDeadLetter,
+		"page":           aggregatePath, "capital": capital, "source": sourceOf, "affected": affectedPath,
 	}
 	pages, err := fs.Glob(files, "templates/*.html")
 	if err != nil {
@@ -99,12 +101,20 @@ func splitReason(why string) []string { return strings.SplitN(why, ": ", 2) }
 // enclosed in backquotes or makes up the whole text, in which case any shell comment follows it as
 // prose.
 func formatHint(next string) template.HTML {
-	if command, comment, found := strings.Cut(next, " # "); found {
-		next = "`" + command + "`, " + comment
-	} else if strings.HasPrefix(next, "ebb ") {
-		next = "`" + next + "`"
+	if !strings.HasPrefix(next, "ebb ") {
+		return formatCode(next)
 	}
-	parts := strings.Split(template.HTMLEscapeString(next), "`")
+	command, comment := suggest.CutComment(next)
+	html := template.HTML("<code>" + template.HTMLEscapeString(command) + "</code>")
+	if comment == "" {
+		return html
+	}
+	return html + ", " + formatCode(comment)
+}
+
+// formatCode renders text as HTML with its backquoted parts in code tags.
+func formatCode(text string) template.HTML {
+	parts := strings.Split(template.HTMLEscapeString(text), "`")
 	for i := 1; i < len(parts); i += 2 {
 		parts[i] = "<code>" + parts[i] + "</code>"
 	}

@@ -99,6 +99,15 @@ func parseArgs(p *kong.Kong, args []string) (*kong.Context, error) {
 			args[i] = value
 		}
 	}
+	// Building a parser is slow, but a used one remembers which flags were set.
+	for _, node := range p.Model.Leaves(false) {
+		for _, flag := range slices.Concat(node.AllFlags(false)...) {
+			flag.Set = false
+		}
+		for _, operand := range node.Positional {
+			operand.Set = false
+		}
+	}
 	command, err := p.Parse(args)
 	if err != nil {
 		return nil, err

@@ -112,6 +112,18 @@ func quoteEscaped(text string) string {
 	return "$'" + b.String() + "'"
 }
 
+// commented matches a command as Quote writes it, followed by a shell comment.
+var commented = regexp.MustCompile(`(?s)^((?:'[^']*'|\\'|[^'\\])*?) # (.*)$`)
+
+// CutComment splits a line into a command and the text of the shell comment that follows it, if any.
+func CutComment(line string) (command, comment string) {
+	m := commented.FindStringSubmatch(line)
+	if m == nil {
+		return line, ""
+	}
+	return m[1], m[2]
+}
+
 const (
 	reasonPlaceholder    = "TEXT"
 	referencePlaceholder = "WHERE"

@@ -34,3 +34,17 @@ func TestCommand_ShellPassesArgumentsUnchanged(t *testing.T) {
 		require.Equal(t, strings.Join(c.Args(), "\x00")+"\x00", string(out), c)
 	}
 }
+
+func TestCutComment_IgnoresQuotedText(t *testing.T) {
+	t.Parallel()
+	for _, cause := range []string{"timeout", "a # b", "it's # b", `a\`, "a # b\n"} {
+		want := suggest.RetryAll("billing", cause).String()
+		command, comment := suggest.CutComment(want + " # if it's fixed # twice")
+		require.Equal(t, want, command)
+		require.Equal(t, "if it's fixed # twice", comment)
+
+		command, comment = suggest.CutComment(want)
+		require.Equal(t, want, command)
+		require.Empty(t, comment)
+	}
+}
