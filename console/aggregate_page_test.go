@@ -61,7 +61,7 @@ func actionFields(t *testing.T, text, action string) url.Values {
 	require.True(t, found, "%s is not offered: %s", action, text)
 	fields, _, _ := strings.Cut(rest, "</form>")
 	v := url.Values{"action": {action}, "reason": {"checked with the warehouse"}}
-	for _, m := range regexp.MustCompile(`name="([a-z]+)"[^>]* value="([^"]*)"`).FindAllStringSubmatch(fields, -1) {
+	for _, m := range regexp.MustCompile(`name="(\w+)"[^>]* value="([^"]*)"`).FindAllStringSubmatch(fields, -1) {
 		v.Set(m[1], m[2])
 	}
 	return v

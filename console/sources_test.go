@@ -99,7 +99,7 @@ func TestList_ShowsEverySource(t *testing.T) {
 	} {
 		require.Equal(t, want, b.rows("/aggregates?"+query), query)
 	}
-	for query, status := range map[string]int{"state=open": 400, "after=1": 400, "sorce=visit": 400, "source=hotel": 404} {
+	for query, status := range map[string]int{"state=late": 400, "after=1": 400, "sorce=visit": 400, "source=hotel": 404} {
 		require.Equal(t, status, b.get("/aggregates?"+query).status, query)
 	}
 
