@@ -37,7 +37,7 @@ paths:
   /api/orders/{id}:
     parameters: [{ $ref: "#/components/parameters/OrderID" }]
     get:
-      summary: Retrieve an order and its sagas
+      summary: Retrieve an order
       responses:
         "200": { $ref: "#/components/responses/Order" }
         default: { $ref: "#/components/responses/Problem" }
@@ -140,8 +140,6 @@ components:
         createdEvent: { type: string }
         createdAt: { type: string, format: date-time }
         updatedAt: { type: string, format: date-time }
-        sagas: { type: array, items: { type: object } }
-        sagasUnavailable: { type: boolean }
     OrderPage:
       type: object
       required: [orders, nextBefore, next]

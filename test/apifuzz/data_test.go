@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -52,10 +51,8 @@ func start(t *testing.T) pipeline {
 	sim.SkipCheck() // the fuzzer resolves steps arbitrarily
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "wallet.yaml"), []byte(walletFile), 0o644))
 	harness.RemoveLookup(t, dir, "inventory")
-	control := httptest.NewServer(sim.Handler())
-	t.Cleanup(control.Close)
 	ebb := harness.Start(t, harness.Options{Sim: sim, Destinations: dir})
-	return pipeline{ebb, t, sim, harness.StartService(t, ebb, "console", "--simulator", control.URL).API()}
+	return pipeline{ebb, t, sim, harness.StartService(t, ebb, "console").API()}
 }
 
 // call makes a request that must succeed, and returns the response body.
@@ -139,7 +136,7 @@ func (p pipeline) seedDeadLetters() {
 	}
 }
 
-// seed creates data for every operation. It returns valid values by parameter or property name.
+// seed creates data for every operation of the console. It returns valid values by parameter or property name.
 // "#id" holds the values for integer IDs.
 func (p pipeline) seed(sagas []any) map[string][]any {
 	p.seedDeadLetters()
@@ -157,31 +154,23 @@ func (p pipeline) seed(sagas []any) map[string][]any {
 			p.plan("/api/destinations/wallet/compensate"), retry, p.plan("/api/deadletters/dismiss?id=2"),
 			p.plan("/api/deadletters/redrive?id=1"),
 		},
-		"from": {"1h"}, "to": {"1s"}, "since": {"1h"}, "for": {"1s"}, "topic": {testkit.TopicOrder}, "cause": {"status"},
-		"customer": {"ann"}, "customerId": {"ann"}, "currency": {"EUR"}, "totalAmount": {"10.50"}, "price": {"10.50"},
-		"reason": {"fuzzing"}, "file": {walletFile}, "payload": {map[string]any{"event": "processing"}, map[string]any{"event": "paid"}},
-		"rates": {map[string]any{"billing.charge": "0.1"}}, "rejections": {map[string]any{"billing": "0.1"}},
+		"since": {"1h"}, "until": {"1s"}, "for": {"1s"}, "topic": {testkit.TopicOrder}, "cause": {"status"},
+		"customer": {"ann"}, "reason": {"fuzzing"},
+		"payload": {map[string]any{"event": "processing"}, map[string]any{"event": "paid"}},
 	}
 }
 
 // addRequests adds examples for the operations that need a particular combination of values. They
 // use orders 8 to 12, which no other example changes.
 func (p pipeline) addRequests(paths object, sagas []any) {
-	at := func(keys ...string) object {
-		node := paths
-		for _, key := range keys {
-			node = node[key].(object)
-		}
-		return node
-	}
 	body := func(path, method string) object {
-		return at(path, method, "requestBody", "content", "application/json")
+		return at(paths, path, method, "requestBody", "content", "application/json")
 	}
 	body("/api/actions/preview", "post")["example"] = object{"action": "retry", "sagaId": sagas[9]}
 	retry := p.planIn(p.call("POST", "/api/actions/preview", fmt.Sprintf(`{"action":"retry","sagaId":%q}`, sagas[10])))
 	body("/api/actions", "post")["example"] = object{"action": "retry", "sagaId": sagas[10], "plan": retry, "reason": "fixed"}
 
-	cancel := at("/api/aggregates/{source}/{aggregateId}/cancel", "post")
+	cancel := at(paths, "/api/aggregates/{source}/{aggregateId}/cancel", "post")
 	cancel["parameters"] = []any{
 		object{"name": "source", "in": "path", "required": true, "example": "order", "schema": object{"type": "string"}},
 		object{"name": "aggregateId", "in": "path", "required": true, "example": "12", "schema": object{"type": "string"}},
@@ -195,9 +184,5 @@ func (p pipeline) addRequests(paths object, sagas []any) {
 	body("/api/results", "post")["example"] = object{
 		"destination": "wallet", "direction": "do", "id": "pay-1", "payload": object{"id": "pay-1", "event": "processing"},
 	}
-	body("/api/orders/{id}/status", "put")["example"] = object{"status": "SHIPPED"}
-	at("/api/orders/{id}/status")["parameters"] = []any{
-		object{"name": "id", "in": "path", "required": true, "example": 9, "schema": object{"type": "integer", "minimum": 1}},
-	}
-	at("/api/plan", "get")["parameters"].([]any)[0].(object)["example"] = "retry"
+	at(paths, "/api/plan", "get")["parameters"].([]any)[0].(object)["example"] = "retry"
 }

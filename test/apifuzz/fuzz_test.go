@@ -39,30 +39,69 @@ type object = map[string]any
 
 func TestMain(m *testing.M) { harness.Main(m) }
 
-func TestAPI_ConformsToOpenAPI(t *testing.T) {
-	p, dir := start(t), t.TempDir()
+func TestConsoleAPI_ConformsToOpenAPI(t *testing.T) {
+	p := start(t)
 	var document object
 	require.NoError(t, yaml.Unmarshal(p.call("GET", "/api/openapi.yaml", ""), &document))
 	sagas := p.seedOrders()
-	values, components := p.seed(sagas), document["components"].(object)
-	schemas := components["schemas"].(object)
-	for _, part := range []any{
-		document["paths"], components["parameters"], components["requestBodies"], schemas["NewOrder"], schemas["Decision"], schemas["Action"],
-	} {
-		addExamples(part, values)
-	}
+	addRequestExamples(document, p.seed(sagas), "Decision", "Action")
 	p.addRequests(document["paths"].(object), sagas)
+	fuzz(t, p.url, document)
+}
+
+func TestOrderAPI_ConformsToOpenAPI(t *testing.T) {
+	p := start(t)
+	text, err := os.ReadFile("../../producer/httpapi/openapi.yaml")
+	require.NoError(t, err)
+	var document object
+	require.NoError(t, yaml.Unmarshal(text, &document))
+	p.seedOrders()
+	addRequestExamples(document, map[string][]any{
+		"#id": {1, 2, 3, 4, 5, 6, 7}, "customerId": {"ann"}, "currency": {"EUR"}, "totalAmount": {"10.50"}, "price": {"10.50"},
+		"reason": {"fuzzing"},
+	}, "NewOrder")
+
+	// No other example changes order 9, so it can be shipped.
+	status := at(document, "paths", "/api/orders/{id}/status")
+	at(status, "put", "requestBody", "content", "application/json")["example"] = object{"status": "SHIPPED"}
+	status["parameters"] = []any{
+		object{"name": "id", "in": "path", "required": true, "example": 9, "schema": object{"type": "integer", "minimum": 1}},
+	}
+	fuzz(t, p.API(), document)
+}
+
+// fuzz runs Schemathesis against the API at baseURL.
+func fuzz(t *testing.T, baseURL string, document object) {
+	t.Helper()
+	dir := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "schemathesis.toml"), []byte(config), 0o600))
 	text, err := json.Marshal(document)
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "openapi.json"), text, 0o600))
 
-	cmd := exec.CommandContext(t.Context(), "schemathesis", "run", "openapi.json", "--url", p.url, "--checks", checks,
+	cmd := exec.CommandContext(t.Context(), "schemathesis", "run", "openapi.json", "--url", baseURL, "--checks", checks,
 		"--phases", "examples,coverage,fuzzing", "--seed", *seed, "--max-examples", *examples, "--generation-database", "none",
 		"--suppress-health-check", "all", "--warnings", "off", "--request-timeout", "60", "--report-har-path", "calls.har")
 	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, os.Stdout, os.Stderr
 	assert.NoError(t, cmd.Run())
 	require.Empty(t, neverSucceeded(t, document, filepath.Join(dir, "calls.har")), "these operations need examples; see pipeline.seed")
+}
+
+// at returns the object at a path of keys below node.
+func at(node object, keys ...string) object {
+	for _, key := range keys {
+		node = node[key].(object)
+	}
+	return node
+}
+
+// addRequestExamples applies addExamples to a document's requests, including the named schemas.
+func addRequestExamples(document object, values map[string][]any, schemas ...string) {
+	components := at(document, "components")
+	addExamples([]any{document["paths"], components["parameters"], components["requestBodies"]}, values)
+	for _, name := range schemas {
+		addExamples(at(components, "schemas", name), values)
+	}
 }
 
 // addExamples makes the known values likely choices for the parameters and request properties in
