@@ -28,24 +28,35 @@ x-encryption-key: &encryption-key { path: secrets/encryption.env, required: fals
 
 x-secret-files: &secret-files ./secrets:/etc/ebb/secrets:ro
 x-source-files: &source-files ./sources:/etc/ebb/sources:ro
+x-destination-files: &destination-files ./consumers:/etc/ebb/consumers:ro
 
-x-env: &env
-  EBB_DSN: postgres://pipeline:${PIPELINE_DB_PASSWORD}@postgres:5432/ebb?sslmode=disable
+x-common-env: &common-env
   EBB_NAMESPACE: ${EBB_NAMESPACE}
   EBB_BROKERS: kafka:9092
   EBB_REGISTRY_URL: http://registry:8080/apis/ccompat/v7
-  EBB_CONNECT_URL: http://connect:8083
   EBB_OPS: 0.0.0.0:8081 # health, readiness and metrics; not published
   OTEL_EXPORTER_OTLP_ENDPOINT: # passed through from the host, for tracing
   OTEL_EXPORTER_OTLP_HEADERS:
-  # Used by CLI commands run in a container, such as `docker compose exec producer ebb saga list`.
-  EBB_URL: http://producer:8080
   EBB_SIMULATOR_URL: http://simulator:8090
+
+x-env: &env
+  <<: *common-env
+  EBB_DSN: postgres://pipeline:${PIPELINE_DB_PASSWORD}@postgres:5432/ebb?sslmode=disable
+  EBB_CONNECT_URL: http://connect:8083
+
+# For the services that own Ebb's tables and connect to the databases of sources.
+x-owner-env: &owner-env
+  <<: *env
+  EBB_DSN: postgres://ebb:${EBB_DB_PASSWORD}@postgres:5432/ebb?sslmode=disable
+  SAMPLE_DSN: postgres://orders_cdc:${ORDERS_CDC_DB_PASSWORD}@postgres:5432/orders?sslmode=disable # for sources/orders.yaml
+
+# The sample order service has its own database, and no access to Ebb's.
+x-sample-env: &sample-env
+  <<: *common-env
+  SAMPLE_DSN: postgres://producer:${PRODUCER_DB_PASSWORD}@postgres:5432/orders?sslmode=disable
 
 x-job: &job
   <<: *ebb
-  environment: *env
-  env_file: [*source-settings, *encryption-key]
   restart: on-failure:3
 
 x-service: &service
@@ -83,6 +94,7 @@ services:
       PIPELINE_DB_PASSWORD: ${PIPELINE_DB_PASSWORD}
       CONSOLE_DB_PASSWORD: ${CONSOLE_DB_PASSWORD}
       CDC_DB_PASSWORD: ${CDC_DB_PASSWORD}
+      ORDERS_CDC_DB_PASSWORD: ${ORDERS_CDC_DB_PASSWORD}
       REGISTRY_DB_PASSWORD: ${REGISTRY_DB_PASSWORD}
     volumes:
       - ./deploy/postgres:/docker-entrypoint-initdb.d:ro
@@ -188,6 +200,7 @@ services:
       - ${EBB_NAMESPACE:+${EBB_NAMESPACE}_}EBB_CDC_USER=cdc
       - ${EBB_NAMESPACE:+${EBB_NAMESPACE}_}EBB_CDC_PASSWORD=${CDC_DB_PASSWORD}
       - ${EBB_NAMESPACE:+${EBB_NAMESPACE}_}EBB_CDC_SSLMODE=disable # compose network only; use verify-full elsewhere
+      - ${EBB_NAMESPACE:+${EBB_NAMESPACE}_}EBB_CDC_PASSWORD_ORDER=${ORDERS_CDC_DB_PASSWORD} # for sources/orders.yaml
       - CONNECT_PLUGIN_DISCOVERY=service_load # skips the classpath scan that dominates startup time
       - HEAP_OPTS=-Xms256m -Xmx768m
       - LOG_LEVEL=WARN # INFO logs every health check and offset commit
@@ -205,41 +218,50 @@ services:
       start_period: 240s
       start_interval: 1s
 
-  # Setup jobs. Each is idempotent and runs once per `up`. They log the error of a source and
-  # continue. To add a source, save its file in ./sources.
+  # Setup jobs. Each is idempotent and runs once per `up`.
   migrate:
     <<: *job
     build:
       context: .
       args: { VERSION: "${VERSION:-}" }
-    command: [admin, migrate, --partitions=12, --keep-going]
-    environment:
-      <<: *env
-      EBB_DSN: postgres://ebb:${EBB_DB_PASSWORD}@postgres:5432/ebb?sslmode=disable
-    volumes: [*source-files, *secret-files]
+    command: [admin, migrate, --partitions=12]
+    environment: *owner-env
+    env_file: [*source-settings, *encryption-key] # these and the secret files are for `ebb recover`
+    volumes: [*secret-files]
     depends_on:
       postgres: { condition: service_healthy }
       kafka: { condition: service_healthy }
       registry: { condition: service_healthy }
-  connector:
+  producer-migrate:
     <<: *job
-    command: [admin, connector, apply, --keep-going]
-    volumes: [*secret-files]
+    command: [run, producer, migrate]
+    environment: *sample-env
+    depends_on: *set-up
+
+  # Applies the files in ./sources and ./consumers whenever one is saved, and keeps the connectors in
+  # step. Deleting a file removes a destination, but never a source. `ebb status` reports a file that
+  # cannot be applied.
+  apply:
+    <<: *service
+    command: [apply, --watch, --prune, --partitions=12]
+    environment: *owner-env
+    env_file: [*source-settings, *encryption-key]
+    volumes: [*source-files, *destination-files, *secret-files]
     depends_on:
-      migrate: { condition: service_completed_successfully }
+      producer-migrate: { condition: service_completed_successfully }
       connect: { condition: service_healthy }
 
-  # Services. The producer is the sample order service, which idles without sources/orders.yaml.
+  # The sample order service. Ebb delivers its orders only if sources/orders.yaml exists.
   producer:
     <<: *service
-    command: [run, producer]
+    command: [run, producer, "--console-url=http://127.0.0.1:${CONSOLE_PORT}"]
     environment:
-      <<: *env
+      <<: *sample-env
       EBB_HTTP: 0.0.0.0:8080
       EBB_ALLOW_ANYONE: "true" # the port is published on loopback only
-      EBB_DSN: postgres://producer:${PRODUCER_DB_PASSWORD}@postgres:5432/ebb?sslmode=disable
-    depends_on: # the connector skips the sample's outbox until it has been applied
-      connector: { condition: service_completed_successfully }
+    env_file: []
+    depends_on: # Ebb does not deliver events that were written before their source was applied
+      apply: { condition: service_healthy }
     ports: ["127.0.0.1:${EBB_PORT}:8080"]
   # The web console for operators.
   console:
@@ -252,30 +274,27 @@ services:
       EBB_DSN: postgres://console:${CONSOLE_DB_PASSWORD}@postgres:5432/ebb?sslmode=disable
     depends_on: *set-up
     ports: ["127.0.0.1:${CONSOLE_PORT}:8080"]
-  # Calls every destination defined in ./consumers. To add a destination, save its file there.
+  # Calls every registered destination. To add one, save its file in ./consumers.
   consumers:
     <<: *caller
     command: [run, consumer]
-    volumes:
-      - ./consumers:/etc/ebb/consumers:ro
-      - *secret-files
+    volumes: [*secret-files]
   compensator:
     <<: *caller
     command: [run, compensator]
     volumes: [*secret-files]
   # Monitors the slot, the connector and the backlog. It also purges old data, which requires
-  # connecting as the table owner.
+  # connecting as the table owner. Run CLI commands here: `docker compose exec monitor ebb status`.
   monitor:
     <<: *service
     command: [run, monitor]
     environment:
-      <<: *env
+      <<: *owner-env
       EBB_BY: ${USER:-} # default operator name for CLI commands; override with --by NAME
-      EBB_DSN: postgres://ebb:${EBB_DB_PASSWORD}@postgres:5432/ebb?sslmode=disable
     env_file: [*source-settings, *encryption-key]
-    volumes: ["./consumers:/etc/ebb/consumers:ro", *source-files, *secret-files] # also for `docker compose exec monitor ebb status --all`
+    volumes: [*source-files, *destination-files, *secret-files] # also for `docker compose exec monitor ebb check`
     depends_on:
-      connector: { condition: service_completed_successfully }
+      apply: { condition: service_healthy }
 
   # The simulated destinations, which keep their own ledger.
   simulator:
@@ -296,7 +315,9 @@ services:
     <<: *ebb
     profiles: [demo]
     entrypoint: [/usr/local/bin/ebb, run, demo]
-    environment: *env
+    environment:
+      <<: *env # it reads the steps of its orders from Ebb's database
+      EBB_URL: http://producer:8080
 
   # `docker compose --profile observability up --detach --wait`
   prometheus:

@@ -77,7 +77,9 @@ services:
   migrate:
     <<: *brokers
     depends_on: *brokers-healthy
-  connector:
+  producer-migrate:
+    <<: *brokers
+  apply:
     <<: *brokers
     depends_on:
       connect-2: { condition: service_healthy }

@@ -5,7 +5,7 @@
 #   docker compose --file docker-compose.yml --file deploy/compose/secure.yml up --detach --build --wait
 #
 # Certificates and passwords are generated on first start and stored in one volume per container.
-# They never appear in the repository, the environment or a command line.
+# They never appear in the repository, a container's settings or a command line.
 
 x-secrets-ready: &secrets-ready
   secrets: { condition: service_completed_successfully }
@@ -33,12 +33,27 @@ x-pipeline: &pipeline
     EBB_DSN: postgres://pipeline@postgres:5432/ebb?sslmode=verify-full&sslrootcert=/run/ebb/ca.pem&passfile=/run/ebb/pgpass
   volumes: ["pipeline:/run/ebb:ro"]
 
-x-monitor: &monitor
+x-owner-env: &owner-env
+  EBB_DSN: postgres://ebb@postgres:5432/ebb?sslmode=verify-full&sslrootcert=/run/ebb/ca.pem&passfile=/run/ebb/pgpass
+  SAMPLE_DSN: postgres://orders_cdc@postgres:5432/orders?sslmode=verify-full&sslrootcert=/run/ebb/ca.pem&passfile=/run/ebb/pgpass
+
+# Owns the tables and may create Kafka topics.
+x-setup: &setup
+  networks: [default, inside]
+  environment:
+    <<: *owner-env
+    EBB_KAFKA_CA: /run/setup/ca.pem
+    EBB_KAFKA_PASSWORD_FILE: /run/setup/kafka-password
+    EBB_KAFKA_USER: setup
+  volumes: ["owner:/run/ebb:ro", "setup:/run/setup:ro"]
+
+x-sample: &sample
+  networks: [default, inside]
   environment:
     <<: *kafka-client
-    EBB_KAFKA_USER: monitor
-    EBB_DSN: &owner-dsn postgres://ebb@postgres:5432/ebb?sslmode=verify-full&sslrootcert=/run/ebb/ca.pem&passfile=/run/ebb/pgpass
-  volumes: ["monitor:/run/ebb:ro"]
+    EBB_KAFKA_USER: producer
+    SAMPLE_DSN: postgres://producer@postgres:5432/orders?sslmode=verify-full&sslrootcert=/run/ebb/ca.pem&passfile=/run/ebb/pgpass
+  volumes: ["producer:/run/ebb:ro"]
 
 services:
   secrets:
@@ -95,12 +110,14 @@ services:
       PIPELINE_DB_PASSWORD: !reset null
       CONSOLE_DB_PASSWORD: !reset null
       CDC_DB_PASSWORD: !reset null
+      ORDERS_CDC_DB_PASSWORD: !reset null
       REGISTRY_DB_PASSWORD: !reset null
       EBB_DB_PASSWORD_FILE: /run/ebb/ebb
       PRODUCER_DB_PASSWORD_FILE: /run/ebb/producer
       PIPELINE_DB_PASSWORD_FILE: /run/ebb/pipeline
       CONSOLE_DB_PASSWORD_FILE: /run/ebb/console
       CDC_DB_PASSWORD_FILE: /run/ebb/cdc
+      ORDERS_CDC_DB_PASSWORD_FILE: /run/ebb/orders_cdc
       REGISTRY_DB_PASSWORD_FILE: /run/ebb/registry
     volumes:
       - postgres-secrets:/run/ebb:ro
@@ -139,7 +156,16 @@ services:
     volumes: ["registry-secrets:/run/ebb:ro"]
 
   connect:
+    # The connectors refer to their passwords as variables of the worker.
+    entrypoint:
+      - bash
+      - -c
+      - >-
+        export ${EBB_NAMESPACE:+${EBB_NAMESPACE}_}EBB_CDC_PASSWORD=$$(cat /run/ebb/cdc-password) &&
+        export ${EBB_NAMESPACE:+${EBB_NAMESPACE}_}EBB_CDC_PASSWORD_ORDER=$$(cat /run/ebb/orders_cdc-password) &&
+        exec /docker-entrypoint.sh start
     environment:
+      - KAFKA_OPTS=-Duser.home=/run/ebb # the PostgreSQL driver trusts .postgresql/root.crt in this directory
       - CONNECT_SECURITY_PROTOCOL=SASL_SSL
       - CONNECT_SASL_MECHANISM=SCRAM-SHA-512
       - CONNECT_SASL_JAAS_CONFIG=$${directory:/run/ebb:kafka-jaas}
@@ -154,41 +180,27 @@ services:
       - CONNECT_CONFIG_PROVIDERS_DIRECTORY_CLASS=org.apache.kafka.common.config.provider.DirectoryConfigProvider
       - CONNECT_CONFIG_PROVIDERS_DIRECTORY_PARAM_ALLOWED_PATHS=/run/ebb
       - ${EBB_NAMESPACE:+${EBB_NAMESPACE}_}EBB_CDC_PASSWORD=
+      - ${EBB_NAMESPACE:+${EBB_NAMESPACE}_}EBB_CDC_PASSWORD_ORDER=
       - ${EBB_NAMESPACE:+${EBB_NAMESPACE}_}EBB_CDC_SSLMODE=verify-full
     ports: !reset [] # it has no authentication
     volumes: ["connect-secrets:/run/ebb:ro"]
     depends_on:
       grants: { condition: service_completed_successfully }
 
-  migrate: # owns the tables and may create Kafka topics
-    networks: [default, inside]
-    environment:
-      EBB_KAFKA_CA: /run/setup/ca.pem
-      EBB_KAFKA_PASSWORD_FILE: /run/setup/kafka-password
-      EBB_KAFKA_USER: setup
-      EBB_DSN: *owner-dsn
-    volumes: ["owner:/run/ebb:ro", "setup:/run/setup:ro"]
+  migrate:
+    <<: *setup
     depends_on:
       grants: { condition: service_completed_successfully }
+  apply:
+    <<: *setup
+  producer-migrate:
+    <<: *sample
+  producer:
+    <<: *sample
   simulator:
     environment: { EBB_DSN: none }
   demo:
-    environment: { EBB_DSN: none }
-  connector:
-    <<: *monitor
-    command:
-      - connector
-      - apply
-      - --keep-going
-      - --set=database.password=$${directory:/run/ebb:cdc-password}
-      - --set=database.sslrootcert=/run/ebb/ca.pem
-  producer:
-    networks: [default, inside]
-    environment:
-      <<: *kafka-client
-      EBB_KAFKA_USER: producer
-      EBB_DSN: postgres://producer@postgres:5432/ebb?sslmode=verify-full&sslrootcert=/run/ebb/ca.pem&passfile=/run/ebb/pgpass
-    volumes: ["producer:/run/ebb:ro"]
+    <<: *pipeline
   console:
     networks: [default, inside]
     environment:
@@ -201,8 +213,11 @@ services:
   compensator:
     <<: *pipeline
   monitor:
-    <<: *monitor
     networks: [default, inside] # for `docker compose exec monitor ebb status --all`
+    environment:
+      <<: [*kafka-client, *owner-env]
+      EBB_KAFKA_USER: monitor
+    volumes: ["monitor:/run/ebb:ro"]
 
 networks:
   # An internal network with no route in or out.

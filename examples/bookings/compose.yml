@@ -38,7 +38,7 @@ services:
       start_period: 240s
       start_interval: 500ms
 
-  migrate: # registers the source, which requires its table
+  apply: # registers the source, which requires its table
     depends_on: *database
 
 volumes:

@@ -18,8 +18,8 @@
 //
 // `make bench-cdc` (build tag bench) benchmarks both on the same containers. See bench_test.go.
 //
-// The documented procedure for switching between the two runs in both directions. `ebb recover` is
-// killed and rerun with a connector whose offsets are wrong.
+// `ebb recover` is killed and rerun with a connector whose offsets are wrong. Package compose runs
+// the documented procedure for switching between Debezium and the relay.
 //
 // The Kafka and registry client tests are also rerun against these containers instead of the
 // in-memory implementations.

@@ -38,7 +38,7 @@ func TestG12_RecoveryLeavesOtherNamespaceUntouched(t *testing.T) {
 
 	restored.Stop()
 	restored.awaitPublished(t)
-	restored.Run(0, "admin", "connector", "apply", "--stopped")
+	restored.Run(0, "admin", "connector", "stop")
 	restored.restore(t, "/tmp/backup.sql")
 	restored.Run(exitRejected, "run", "compensator")
 	require.Contains(t, restored.Run(exitRejected, "recover", "--takeover", "--namespace", other.namespace), "belongs to namespace")

@@ -101,10 +101,10 @@ func TestCompose_ConfiguresDestinationsAndServices(t *testing.T) {
 		const defaults = "deploy/compose/simulator.env"
 		requireContains(t, defaults, read(t, defaults), strings.ToUpper(strings.TrimSuffix(path.Base(f), ".yaml"))+"_URL=")
 	}
-	for _, role := range []string{"producer", "console", "consumers", "compensator", "monitor"} {
+	for _, role := range []string{"apply", "producer", "console", "consumers", "compensator", "monitor"} {
 		requireContains(t, "docker-compose.yml", compose, "\n  "+role+":\n")
 		requireContains(t, "deploy/prometheus/prometheus.yml", read(t, "deploy/prometheus/prometheus.yml"), role)
-		if role != "console" { // not needed to process orders
+		if role != "console" && role != "apply" { // not needed to process events
 			requireContains(t, "deploy/prometheus/alerts.yml", read(t, "deploy/prometheus/alerts.yml"), `{job="ebb", service="`+role+`"})`)
 		}
 		requireContains(t, "deploy/compose/scale.yml", read(t, "deploy/compose/scale.yml"), "\n  "+role+":\n    <<: *brokers\n")

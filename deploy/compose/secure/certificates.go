@@ -29,6 +29,7 @@ func certificates(files map[string][]byte) error {
 	} {
 		files[dir+"/ca.pem"] = ca.pem
 	}
+	files[dirConnect+"/.postgresql/root.crt"] = ca.pem // where the JDBC driver looks by default
 	kafkaCert, kafkaKey, err := ca.sign("kafka", "kafka", "localhost", "127.0.0.1")
 	if err != nil {
 		return err

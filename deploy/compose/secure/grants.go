@@ -15,6 +15,8 @@ import (
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/auth"
+	"github.com/ebbline/ebb/producer/outcome"
+	"github.com/ebbline/ebb/schemas"
 )
 
 // user is a Kafka user and its permissions. Anything not listed is denied.
@@ -50,18 +52,17 @@ func users(ns names.Namespace) []user {
 	presence := permission{group: ns.PresenceGroup(), operations: operations(read)}
 	events, groups := ns.Topic(""), ns.Group("")
 	return []user{
-		{dirSetup, []permission{ // ebb admin migrate; ebb recover reads and republishes events and resets offsets
+		{dirSetup, []permission{ // ebb admin migrate and ebb apply; ebb recover republishes events and resets offsets
 			{topic: events, prefix: true, operations: operations(create, read, write, describe, settings)},
 			// The database identity and the slot's streamed position.
 			{topic: ns.Qualify("ebb."), prefix: true, operations: operations(create, read, write, describe)},
 			{group: groups, prefix: true, operations: operations(read, describe, remove)},
 			{group: ns.TracesGroup(), operations: operations(describe, remove)},
 		}},
-		{dirProducer, []permission{ // consumes saga outcomes; ebb recover --dry-run reads all events
-			{topic: events, prefix: true, operations: operations(read, describe)},
-			identity, presence,
-			{group: ns.OrderServiceGroup(), operations: operations(read)},
-			{group: groups, prefix: true, operations: operations(describe)}, // to check their offsets against the database
+		{dirProducer, []permission{ // consumes saga outcomes, and compares its database with its own events
+			{topic: ns.Topic(schemas.AggregateSaga), operations: operations(read, describe)},
+			{topic: ns.Topic(schemas.AggregateOrder), operations: operations(read, describe)},
+			{group: outcome.Group(ns), operations: operations(read, describe)},
 		}},
 		{dirPipeline, []permission{ // consumers and compensator
 			{topic: events, prefix: true, operations: operations(read, describe)},

@@ -74,22 +74,23 @@ func passwords(files map[string][]byte) {
 		password := rand.Text()
 		files[dirPostgres+"/"+role] = []byte(password)
 		for _, dir := range clients {
-			files[dir+"/pgpass"] = fmt.Appendf(nil, "postgres:5432:%s:%s:%s\n", name, role, password)
+			files[dir+"/pgpass"] = fmt.Appendf(files[dir+"/pgpass"], "postgres:5432:%s:%s:%s\n", name, role, password)
 		}
 		switch role {
-		case "cdc":
-			files[dirConnect+"/cdc-password"] = []byte(password)
+		case "cdc", "orders_cdc":
+			files[dirConnect+"/"+role+"-password"] = []byte(password)
 		case "registry":
 			files[dirRegistry+"/registry.properties"] = fmt.Appendf(nil, "apicurio.datasource.password=%s\n", password)
 		}
 	}
 	database("postgres", "postgres")
 	database("ebb", "ebb", dirOwner, dirMonitor)
-	database("producer", "ebb", dirProducer)
 	database("pipeline", "ebb", dirPipeline)
 	database("console", "ebb", dirConsole)
 	database("cdc", "ebb")
 	database("registry", "registry")
+	database("producer", "orders", dirProducer)
+	database("orders_cdc", "orders", dirOwner, dirMonitor)
 	for _, u := range users(names.Default) { // every namespace has the same users
 		password := rand.Text()
 		files[dirGrants+"/"+u.name] = []byte(password)

@@ -75,6 +75,7 @@ func TestSecrets_DistributesPasswords(t *testing.T) {
 		"ebb": {"owner/pgpass", "monitor/pgpass"}, "producer": {"producer/pgpass"}, "pipeline": {"pipeline/pgpass"},
 		"console": {"console/pgpass"}, "cdc": {"connect/cdc-password"},
 		"registry": {"registry/registry.properties"}, "postgres": nil,
+		"orders_cdc": {"owner/pgpass", "monitor/pgpass", "connect/orders_cdc-password"},
 	} {
 		holders := append([]string{"postgres/" + role}, clients...)
 		for name, text := range all {

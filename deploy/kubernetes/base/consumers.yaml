@@ -1,5 +1,5 @@
 # Runs the consumers for all destinations. To scale one separately, add a Deployment with args
-# [consumer, --destination=billing].
+# [run, consumer, --destination=billing].
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -16,12 +16,6 @@ spec:
       containers:
         - name: ebb
           args: [run, consumer]
-          volumeMounts:
-            # ConfigMap changes take effect within a minute or two, without a rollout.
-            - { name: destinations, mountPath: /etc/ebb/consumers, readOnly: true }
-      volumes:
-        - name: destinations
-          configMap: { name: ebb-destination-files }
 ---
 apiVersion: v1
 kind: Service

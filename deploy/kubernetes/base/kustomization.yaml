@@ -6,6 +6,7 @@ resources:
   - ../../../sources
   - serviceaccount.yaml
   - setup.yaml
+  - apply.yaml
   - producer.yaml
   - console.yaml
   - consumers.yaml
@@ -45,4 +46,4 @@ patches:
   - path: patches/caller.yaml
     target: { kind: Deployment, labelSelector: "ebb/service in (consumer, compensator)" }
   - path: patches/source-access.yaml
-    target: { kind: Deployment, labelSelector: "ebb/service in (monitor, relay)" }
+    target: { kind: Deployment, labelSelector: "ebb/service in (apply, monitor, relay)" }

@@ -1,3 +1,4 @@
+# The sample order service. It has its own database, and no access to Ebb's.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -15,8 +16,8 @@ spec:
         - name: ebb
           args: [run, producer]
           env:
-            - name: EBB_DSN
-              valueFrom: { secretKeyRef: { name: ebb-database, key: producer-dsn } }
+            - name: SAMPLE_DSN
+              valueFrom: { secretKeyRef: { name: ebb-sample, key: dsn } }
             - { name: EBB_HTTP, value: "0.0.0.0:8080" }
             - { name: EBB_USERS, value: /etc/ebb/users/users.yaml }
             - { name: EBB_SCHEMA_FILE, value: /var/lib/ebb/schemas.json }

@@ -1,5 +1,5 @@
-# Publishes to Kafka without Debezium. Scale it to one replica to enable it, and stop the connector
-# first: a slot has only one reader.
+# Publishes to Kafka without Debezium. Scale it to one replica to enable it. To switch from Debezium,
+# see docs/guides/managed-services.md.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -23,15 +23,12 @@ spec:
       initContainers:
         - name: migrate # runs as the table owner to create the publication and the slot
           image: ebb
-          args: [admin, migrate, --partitions=12, --keep-going]
+          args: [admin, migrate, --partitions=12]
           envFrom: &addresses
             - configMapRef: { name: ebb }
-            - secretRef: { name: ebb-sources, optional: true }
-          env: &owner
+          env:
             - name: EBB_DSN
               valueFrom: { secretKeyRef: { name: ebb-database, key: owner-dsn } }
-          volumeMounts:
-            - { name: sources, mountPath: /etc/ebb/sources, readOnly: true }
           resources: &small
             requests: { cpu: 50m, memory: 64Mi }
             limits: { memory: 256Mi }
@@ -40,13 +37,12 @@ spec:
             readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }
       containers:
-        - name: connector
+        - name: producer-migrate
           image: ebb
-          args: [admin, connector, apply, --keep-going]
+          args: [run, producer, migrate]
           envFrom: *addresses
-          env: *owner
+          env:
+            - name: SAMPLE_DSN
+              valueFrom: { secretKeyRef: { name: ebb-sample, key: dsn } }
           resources: *small
           securityContext: *container
-      volumes:
-        - name: sources
-          configMap: { name: ebb-source-files }

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -48,11 +49,7 @@ type foreign struct {
 
 func TestManifests_RenderAndDecode(t *testing.T) {
 	t.Parallel()
-	ebb := filepath.Join(t.TempDir(), "ebb")
-	build := exec.Command("go", "build", "-o", ebb, "./cmd/ebb")
-	build.Dir = "../../.."
-	out, err := build.CombinedOutput()
-	require.NoError(t, err, string(out))
+	ebb := buildEbb(t)
 
 	for _, dir := range []string{"overlays/example", "overlays/plain", "strimzi/connector", "check/testdata/console-service"} {
 		t.Run(dir, func(t *testing.T) {
@@ -63,6 +60,7 @@ func TestManifests_RenderAndDecode(t *testing.T) {
 			require.NoError(t, err)
 			for doc := range bytes.SplitSeq(manifests, []byte("\n---\n")) {
 				for _, c := range containers(t, doc) {
+					requireOwnDatabase(t, c)
 					// An unknown flag causes an error before --help is handled.
 					out, err := exec.Command(ebb, append(c.Args, "--help")...).CombinedOutput()
 					require.NoError(t, err, "ebb %s: %s", strings.Join(c.Args, " "), out)
@@ -70,6 +68,33 @@ func TestManifests_RenderAndDecode(t *testing.T) {
 			}
 		})
 	}
+}
+
+func buildEbb(t *testing.T) string {
+	t.Helper()
+	ebb := filepath.Join(t.TempDir(), "ebb")
+	build := exec.Command("go", "build", "-o", ebb, "./cmd/ebb")
+	build.Dir = "../../.."
+	out, err := build.CombinedOutput()
+	require.NoError(t, err, string(out))
+	return ebb
+}
+
+// requireOwnDatabase checks that the sample connects only to its own database, and that every other
+// container connects to Ebb's.
+func requireOwnDatabase(t *testing.T, c corev1.Container) {
+	t.Helper()
+	var variables []string
+	for _, v := range c.Env {
+		if strings.HasSuffix(v.Name, "_DSN") {
+			variables = append(variables, v.Name)
+		}
+	}
+	want := "EBB_DSN"
+	if slices.Contains(c.Args, "producer") {
+		want = "SAMPLE_DSN"
+	}
+	require.Equal(t, []string{want}, variables, "ebb %s", strings.Join(c.Args, " "))
 }
 
 // containers decodes a manifest and returns the containers that run ebb.

@@ -37,6 +37,7 @@ spec:
         - { name: EBB_CDC_USER, valueFrom: { secretKeyRef: { name: ebb-cdc, key: user } } }
         - { name: EBB_CDC_PASSWORD, valueFrom: { secretKeyRef: { name: ebb-cdc, key: password } } }
         - { name: EBB_CDC_SSLMODE, valueFrom: { secretKeyRef: { name: ebb-cdc, key: sslmode } } }
+        - { name: EBB_CDC_PASSWORD_ORDER, valueFrom: { secretKeyRef: { name: ebb-cdc, key: order-password } } }
 ---
 # Strimzi restricts the REST API to its operator, but `ebb run monitor` also needs access.
 apiVersion: networking.k8s.io/v1

@@ -1,4 +1,4 @@
-# Strimzi manages the topics and the connector, so the Job creates neither.
+# Strimzi manages Ebb's topics, so the Job does not create them.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -8,27 +8,19 @@ spec:
     spec:
       initContainers:
         - name: migrate
-          $patch: delete
-      containers:
-        - name: connector
-          $patch: delete
-        - name: migrate
-          image: ebb
-          args: [admin, migrate, --keep-going]
-          envFrom:
-            - configMapRef: { name: ebb }
-            - secretRef: { name: ebb-sources, optional: true }
+          args: [admin, migrate]
           env:
-            - name: EBB_DSN
-              valueFrom: { secretKeyRef: { name: ebb-database, key: owner-dsn } }
-            - name: EBB_BROKERS # skips topic creation
-              value: ""
-          volumeMounts:
-            - { name: sources, mountPath: /etc/ebb/sources, readOnly: true }
-          resources:
-            requests: { cpu: 50m, memory: 64Mi }
-            limits: { memory: 256Mi }
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
+            - { name: EBB_BROKERS, value: "" }
+---
+# Strimzi deletes the connectors that it does not manage, so the watcher creates none.
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: ebb-apply
+spec:
+  template:
+    spec:
+      containers:
+        - name: ebb
+          env:
+            - { name: EBB_CONNECT_URL, value: "" }

@@ -1,5 +1,5 @@
-# The topics that `ebb admin migrate` would otherwise create. replicas is omitted to use the broker's
-# default.
+# The topics that `ebb admin migrate` and `ebb apply` would otherwise create. replicas is omitted to
+# use the broker's default.
 apiVersion: kafka.strimzi.io/v1
 kind: KafkaTopic
 metadata:

@@ -36,6 +36,7 @@ func TestStack(t *testing.T) {
 		run  func(*testing.T)
 	}{
 		{"Image", s.testImage},
+		{"SampleIsAnOrdinarySource", s.testSampleIsAnOrdinarySource},
 		{"KillServices", s.testKillServices},
 		{"OperatorCommands", s.testOperatorCommands},
 		{"Troubleshooting", s.testTroubleshooting},
@@ -81,7 +82,7 @@ func (s *stack) testImage(t *testing.T) {
 	image, err := s.docker.Client().ImageInspect(t.Context(), s.image)
 	require.NoError(t, err)
 	require.Less(t, image.Size, int64(55_000_000))
-	for _, service := range []string{"producer", "console", "consumers", "compensator", "monitor", "simulator"} {
+	for _, service := range []string{"apply", "producer", "console", "consumers", "compensator", "monitor", "simulator"} {
 		info, err := s.container(t, service).Inspect(t.Context())
 		require.NoError(t, err)
 		require.True(t, info.HostConfig.ReadonlyRootfs, service)
@@ -89,11 +90,35 @@ func (s *stack) testImage(t *testing.T) {
 	}
 }
 
+func (s *stack) testSampleIsAnOrdinarySource(t *testing.T) {
+	var options map[string]string
+	s.decode(t, "docker compose exec -T connect curl -fsS http://localhost:8083/connectors/ebb_outbox_order/config", &options)
+	require.Subset(t, options, map[string]string{
+		"database.dbname":        "orders",
+		"transforms":             "outbox",
+		"transforms.outbox.type": "io.debezium.transforms.outbox.EventRouter",
+	})
+	require.Equal(t, "orders|t", s.sql(t, ordersDB, "SELECT database, active FROM pg_replication_slots WHERE slot_name = 'ebb_outbox_order'"))
+	// A zero byte starts the schema registry's wire format.
+	require.Equal(t, "0", s.sql(t, ebbDB, "SELECT DISTINCT get_byte(payload, 0) FROM ebb.events WHERE aggregate_type = 'order'"))
+	require.Equal(t, "f", s.sql(t, ebbDB, "SELECT has_database_privilege('producer', 'ebb', 'CONNECT')"))
+}
+
+// TestStack_WithoutSample starts the stack as a user who has deleted the sample's files would.
+func TestStack_WithoutSample(t *testing.T) {
+	s := newStack(t)
+	s.run(t, "rm sources/orders.yaml consumers/*.yaml")
+	s.start(t)
+	s.awaitSuccess(t, doctor)
+	s.testBookings(t)
+	s.run(t, "make compose-recover")
+}
+
 // testKillServices kills everything except PostgreSQL and Kafka under load.
 func (s *stack) testKillServices(t *testing.T) {
 	d := s.startDemo(t, 1, 300)
 	d.awaitAccepted(t, 180)
-	s.run(t, "docker compose kill producer console consumers compensator monitor simulator connect registry")
+	s.run(t, "docker compose kill apply producer console consumers compensator monitor simulator connect registry")
 	t.Logf("killed with %d sagas open", s.openSagas(t))
 	s.up(t)
 	d.verify(t)
@@ -101,10 +126,10 @@ func (s *stack) testKillServices(t *testing.T) {
 
 func (s *stack) testOperatorCommands(t *testing.T) {
 	s.awaitSuccess(t, doctor)
-	s.exec(t, "producer", "ebb", "recover", "--dry-run")
-	s.exec(t, "producer", "ebb", "saga", "list", "--attention")
-	s.exec(t, "producer", "ebb", "saga", "show", "21")
-	s.exec(t, "producer", "ebb", "run", "simulator", "ledger", "--check")
+	s.exec(t, "monitor", "ebb", "recover", "--dry-run")
+	s.exec(t, "monitor", "ebb", "saga", "list", "--attention")
+	s.exec(t, "monitor", "ebb", "saga", "show", "21")
+	s.exec(t, "monitor", "ebb", "run", "simulator", "ledger", "--check")
 	s.get(t, "producer", "8080/tcp", "/readyz")
 	s.get(t, "console", "8080/tcp", "/readyz")
 	s.get(t, "console", "8080/tcp", "/api/status")
@@ -129,17 +154,17 @@ func (s *stack) testTroubleshooting(t *testing.T) {
 // testSetupIsIdempotent also shows that the registry kept its schemas across restarts.
 func (s *stack) testSetupIsIdempotent(t *testing.T) {
 	var migrated map[string]json.RawMessage
-	s.decode(t, "docker compose run --rm -T migrate migrate --partitions=12 --json", &migrated)
+	s.decode(t, "docker compose run --rm -T migrate admin migrate --partitions=12 --json", &migrated)
 	for _, part := range []string{"database", "topics", "schemas"} {
 		// Every boolean in the report indicates that something was created or altered.
 		require.Contains(t, string(migrated[part]), ":false", part)
 		require.NotContains(t, string(migrated[part]), ":true", part)
 	}
 
-	type result struct{ Name, Action, State string }
-	var applied result
-	s.decode(t, "docker compose run --rm -T connector connector apply --json", &applied)
-	require.Equal(t, result{"ebb-outbox", "unchanged", "RUNNING"}, applied)
+	applied := s.run(t, "docker compose exec -T apply ebb apply")
+	require.Contains(t, applied, "connector ebb-outbox unchanged, RUNNING\n")
+	require.Contains(t, applied, "connector ebb_outbox_order unchanged, RUNNING\n")
+	require.NotRegexp(t, " (added|changed|removed)", applied)
 }
 
 func (s *stack) testScaleConsumers(t *testing.T) {
@@ -156,18 +181,18 @@ func (s *stack) testOversizedEvent(t *testing.T) {
 	awaitConnectorCheck := func(pattern string) {
 		eventually(t, func() (bool, string) {
 			out, err := s.output(t, "docker compose exec -T monitor ebb admin ready --json") // exits 1 while a check fails
-			var checks struct{ Connector string }
-			ok := json.Unmarshal([]byte(out), &checks) == nil && regexp.MustCompile(pattern).MatchString(checks.Connector)
+			var checks map[string]any
+			ok := json.Unmarshal([]byte(out), &checks) == nil && regexp.MustCompile(pattern).MatchString(fmt.Sprint(checks["connector order"]))
 			return ok, fmt.Sprint(out, err)
 		})
 	}
 	alterTopic("--add-config", "max.message.bytes=50")
 	id := s.createOrder(t)
-	awaitConnectorCheck(`(?s)\b3\b.*RecordTooLargeException.*ebb admin connector restart`) // failure count, cause and fix
+	awaitConnectorCheck(`(?s)\b3\b.*RecordTooLargeException.*ebb admin connector restart --source order`) // failure count, cause and fix
 
 	alterTopic("--delete-config", "max.message.bytes")
-	s.exec(t, "producer", "ebb", "admin", "connector", "restart")
-	s.awaitSQL(t, "f", "SELECT %s FROM orders.orders o WHERE id = %s", orderIsOpen, id)
+	s.exec(t, "monitor", "ebb", "admin", "connector", "restart", "--source", "order")
+	s.awaitSQL(t, ordersDB, "f", "SELECT %s FROM orders.orders WHERE id = %s", orderIsOpen, id)
 	awaitConnectorCheck(`^ok$`)
 }
 
@@ -182,7 +207,7 @@ func (s *stack) testObservability(t *testing.T) {
 	}
 	s.run(t, "docker compose --profile observability up --detach --wait "+services)
 
-	for query, want := range map[string]string{`sum(up{job="ebb"})`: "7", `count(ebb_ready{check="connector"} == 1)`: "1"} {
+	for query, want := range map[string]string{`sum(up{job="ebb"})`: "8", `count(ebb_ready{check="connector"} == 1)`: "1"} {
 		eventually(t, func() (bool, string) {
 			body := s.get(t, "prometheus", "9090/tcp", "/api/v1/query?query="+url.QueryEscape(query))
 			var response struct {
@@ -211,11 +236,11 @@ func (s *stack) testGoHandler(t *testing.T) {
 		return s.exec(t, "ledger-db", "psql", "-X", "-U", "postgres", "-tAc",
 			"SELECT amount, currency, canceled_at IS NOT NULL FROM accounting.entries WHERE document = 'order-"+id+"'")
 	}
-	s.awaitSQL(t, confirmed+"|COMPLETED", "SELECT o.status, s.state FROM %s WHERE o.id = %s", ordersWithSagas, id)
+	s.awaitOrder(t, id, confirmed, "COMPLETED")
 	require.Equal(t, amount+"|USD|f", entries())
 
 	s.cancelOrder(t, id)
-	s.awaitSQL(t, canceled+"|COMPENSATED", "SELECT o.status, s.state FROM %s WHERE o.id = %s", ordersWithSagas, id)
+	s.awaitOrder(t, id, canceled, "COMPENSATED")
 	require.Equal(t, amount+"|USD|t", entries())
 }
 

@@ -17,11 +17,12 @@ import (
 const (
 	demoTimeout = 15 * time.Minute
 
-	// orderIsOpen is an SQL condition that holds if order o is unfinished or has no saga yet.
-	orderIsOpen   = "(o.status IN ('PENDING', 'CANCELING') OR NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = o.created_event))"
+	// orderIsOpen is an SQL condition that holds if an order awaits an outcome.
+	orderIsOpen   = "status IN ('PENDING', 'CANCELING')"
 	terminalSteps = "('SUCCEEDED', 'SKIPPED', 'REJECTED', 'ABANDONED')"
-	// ordersWithSagas joins each order o to its saga s.
-	ordersWithSagas = "orders.orders o JOIN ebb.sagas s ON s.id = o.created_event"
+	// orderSagas is a table expression with the saga s of each order's create event, and the order's ID.
+	// OFFSET keeps the planner from casting the IDs of other aggregate types.
+	orderSagas = "(SELECT *, aggregate_id::bigint AS order_id FROM ebb.sagas WHERE aggregate_type = 'order' AND kind = 'create' OFFSET 0) s"
 )
 
 // demo is a run of `ebb run demo`, which exits 0 only if every saga finishes or parks and the
@@ -59,7 +60,7 @@ func (d *demo) awaitAccepted(t *testing.T, n int) {
 			require.NoError(t, d.wait())
 		default:
 		}
-		got := d.sqlInt(t, "SELECT count(*) FROM orders.orders WHERE id >= %d", d.first)
+		got := d.sqlInt(t, ordersDB, "SELECT count(*) FROM orders.orders WHERE id >= %d", d.first)
 		return got >= n, fmt.Sprintf("%d of %d orders accepted", got, n)
 	})
 }
@@ -90,9 +91,9 @@ type outcomes struct {
 // outcomes counts the sagas of the orders with an ID of at least first.
 func (s *stack) outcomes(t *testing.T, first int) (o outcomes) {
 	t.Helper()
-	row := s.sql(t, fmt.Sprintf(`SELECT count(*) FILTER (WHERE s.attention = '' AND s.state = 'COMPLETED'),
+	row := s.sql(t, ebbDB, fmt.Sprintf(`SELECT count(*) FILTER (WHERE s.attention = '' AND s.state = 'COMPLETED'),
 		count(*) FILTER (WHERE s.attention = '' AND s.state = 'COMPENSATED'), count(*) FILTER (WHERE s.attention <> '')
-		FROM %s WHERE o.id >= %d`, ordersWithSagas, first))
+		FROM %s WHERE order_id >= %d`, orderSagas, first))
 	_, err := fmt.Sscanf(row, "%d|%d|%d", &o.Completed, &o.Compensated, &o.Parked)
 	require.NoError(t, err, row)
 	return o
@@ -110,13 +111,13 @@ func (s *stack) requireOutcomes(t *testing.T, first, n int) {
 // nextOrder returns a number that exceeds every order ID, and thus every number a demo has used.
 func (s *stack) nextOrder(t *testing.T) int {
 	t.Helper()
-	return s.sqlInt(t, "SELECT coalesce(max(id), 0) + 1 FROM orders.orders")
+	return s.sqlInt(t, ordersDB, "SELECT coalesce(max(id), 0) + 1 FROM orders.orders")
 }
 
 // openSagas counts the unfinished sagas.
 func (s *stack) openSagas(t *testing.T) int {
 	t.Helper()
-	return s.sqlInt(t, "SELECT count(*) FROM ebb.sagas WHERE state NOT IN ('COMPLETED', 'COMPENSATED')")
+	return s.sqlInt(t, ebbDB, "SELECT count(*) FROM ebb.sagas WHERE state NOT IN ('COMPLETED', 'COMPENSATED')")
 }
 
 // lowerFailureRates fails 3% of calls and rejects some orders at random. The default rates, which

@@ -4,7 +4,6 @@ package compose
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -41,35 +40,21 @@ func (s *stack) testAddDestinations(t *testing.T) {
 	require.Equal(t, before, s.startTimes(t), "a container was restarted")
 	s.awaitSuccess(t, doctor)
 
-	// Starting the stack from a checkout that lacks the files must not remove the destinations.
-	const removeFiles = "rm consumers/crm.yaml consumers/audit.yaml"
-	other := *s
-	other.dir = s.copyProject(t)
-	other.run(t, removeFiles)
-	other.up(t)
-	id := s.createOrder(t)
-	for _, name := range []string{"crm", "audit"} {
-		eventually(t, func() (bool, string) {
-			return slices.Contains(s.delivered(t, name), id), name + " has not received order " + id
-		})
-	}
-	s.up(t)
-
-	s.run(t, removeFiles)
+	s.run(t, "rm consumers/crm.yaml consumers/audit.yaml")
 	s.awaitDestination(t, "crm", false)
 	s.awaitDestination(t, "audit", false)
-	s.exec(t, "producer", "ebb", "run", "simulator", "ledger", "--check")
+	s.exec(t, "monitor", "ebb", "run", "simulator", "ledger", "--check")
 }
 
 // addAndBackfill adds crm under load and replays past orders to it. It must receive each completed
 // order exactly once and no compensated order, and no past saga may change state.
 func (s *stack) addAndBackfill(t *testing.T) {
 	s.startDemo(t, s.nextOrder(t), 60).verify(t)
-	s.awaitSQL(t, "0", "SELECT count(*) FROM orders.orders o WHERE %s", orderIsOpen)
+	s.awaitSQL(t, ordersDB, "0", "SELECT count(*) FROM orders.orders WHERE %s", orderIsOpen)
 	next := s.nextOrder(t)
-	past := fmt.Sprintf("%s WHERE o.id < %d", ordersWithSagas, next)
-	states := "SELECT o.id, s.id, s.state FROM " + past + " ORDER BY o.id"
-	before := s.sql(t, states)
+	past := fmt.Sprintf("%s WHERE order_id < %d", orderSagas, next)
+	states := "SELECT order_id, s.id, s.state FROM " + past + " ORDER BY order_id"
+	before := s.sql(t, ebbDB, states)
 
 	d := s.startDemo(t, next, 300)
 	d.awaitAccepted(t, 40)
@@ -79,13 +64,13 @@ func (s *stack) addAndBackfill(t *testing.T) {
 
 	s.exec(t, "monitor", "ebb", "replay", "crm", "--since", "2000-01-01T00:00:00Z", "--yes", "--reason", "backfill")
 	const step = "SELECT FROM ebb.steps t WHERE t.saga_id = s.id AND t.destination = 'crm'"
-	s.awaitSQL(t, "0", "SELECT count(*) FROM %s WHERE s.state = 'COMPLETED' AND NOT EXISTS (%s)", ordersWithSagas, step)
+	s.awaitSQL(t, ebbDB, "0", "SELECT count(*) FROM %s WHERE s.state = 'COMPLETED' AND NOT EXISTS (%s)", orderSagas, step)
 	s.awaitSteps(t, "crm")
 
-	require.Equal(t, before, s.sql(t, states))
+	require.Equal(t, before, s.sql(t, ebbDB, states))
 	const succeeded = "EXISTS (" + step + " AND t.direction = 'do' AND t.state = 'SUCCEEDED')"
-	require.Empty(t, s.sql(t, "SELECT o.id, s.state FROM "+past+" AND (s.state = 'COMPLETED') <> "+succeeded))
-	want := strings.Fields(s.sql(t, "SELECT o.id FROM "+ordersWithSagas+" WHERE "+succeeded))
+	require.Empty(t, s.sql(t, ebbDB, "SELECT order_id, s.state FROM "+past+" AND (s.state = 'COMPLETED') <> "+succeeded))
+	want := strings.Fields(s.sql(t, ebbDB, "SELECT order_id FROM "+orderSagas+" WHERE "+succeeded))
 	require.ElementsMatch(t, want, s.delivered(t, "crm"))
 }
 
@@ -95,25 +80,25 @@ func (s *stack) addWithoutBackfill(t *testing.T) {
 	s.writeFile(t, "consumers/audit.yaml", fmt.Sprintf(destinationFile, "audit")+"distinct_from: crm\n") // same request as crm
 	s.awaitDestination(t, "audit", true)
 	s.startDemo(t, next, 60).verify(t)
-	s.awaitSQL(t, "60", "SELECT count(*) FROM ebb.steps WHERE destination = 'audit' AND direction = 'do'")
+	s.awaitSQL(t, ebbDB, "60", "SELECT count(*) FROM ebb.steps WHERE destination = 'audit' AND direction = 'do'")
 	s.awaitSteps(t, "audit")
 
 	delivered := s.delivered(t, "audit")
 	require.NotEmpty(t, delivered)
-	require.Subset(t, strings.Fields(s.sql(t, "SELECT id FROM orders.orders WHERE id >= "+strconv.Itoa(next))), delivered)
+	require.Subset(t, strings.Fields(s.sql(t, ordersDB, "SELECT id FROM orders.orders WHERE id >= "+strconv.Itoa(next))), delivered)
 }
 
 // awaitDestination waits until the latest version of a destination is active or removed.
 func (s *stack) awaitDestination(t *testing.T, name string, active bool) {
 	t.Helper()
-	s.awaitSQL(t, strconv.FormatBool(active),
+	s.awaitSQL(t, ebbDB, strconv.FormatBool(active),
 		"SELECT (NOT removed)::text FROM ebb.destinations WHERE name = '%s' ORDER BY version DESC LIMIT 1", name)
 }
 
 // awaitSteps waits until every step of a destination is in a terminal state.
 func (s *stack) awaitSteps(t *testing.T, destination string) {
 	t.Helper()
-	s.awaitSQL(t, "0", "SELECT count(*) FROM ebb.steps WHERE destination = '%s' AND state NOT IN %s", destination, terminalSteps)
+	s.awaitSQL(t, ebbDB, "0", "SELECT count(*) FROM ebb.steps WHERE destination = '%s' AND state NOT IN %s", destination, terminalSteps)
 }
 
 // delivered returns the IDs of the orders for which a destination's call had an effect, according

@@ -61,10 +61,10 @@ func (s *stack) testHostAPI(t *testing.T) {
 		})
 	}
 	awaitCall("/charge")
-	s.awaitSQL(t, confirmed+"|COMPLETED", "SELECT o.status, s.state FROM %s WHERE o.id = %s", ordersWithSagas, id)
+	s.awaitOrder(t, id, confirmed, "COMPLETED")
 	s.cancelOrder(t, id)
 	awaitCall("/refund")
-	s.awaitSQL(t, canceled+"|COMPENSATED", "SELECT o.status, s.state FROM %s WHERE o.id = %s", ordersWithSagas, id)
+	s.awaitOrder(t, id, canceled, "COMPENSATED")
 
 	for _, service := range []string{"producer", "console", "monitor"} {
 		info, err := s.container(t, service).Inspect(t.Context())

@@ -133,7 +133,7 @@ func (s *stack) runCell(t *testing.T, cell string, orders int) cellResult {
 	r := cellResult{Cell: cell, Orders: orders, Seed: *matrixSeed, Moment: 20 + int(binary.BigEndian.Uint32(hash[:])>>8)%60}
 	first := s.nextOrder(t)
 	open := func(last int) int {
-		return s.sqlInt(t, "SELECT count(*) FROM orders.orders o WHERE id BETWEEN %d AND %d AND %s", first, last, orderIsOpen)
+		return s.sqlInt(t, ordersDB, "SELECT count(*) FROM orders.orders WHERE id BETWEEN %d AND %d AND %s", first, last, orderIsOpen)
 	}
 
 	s.lowerFailureRates(t)
@@ -145,8 +145,8 @@ func (s *stack) runCell(t *testing.T, cell string, orders int) cellResult {
 	fault, services, _ := strings.Cut(cell, ":")
 	faults[fault](t, s, strings.ReplaceAll(services, "+", " "))
 	s.lowerFailureRates(t) // in case the simulator was restarted
-	r.HeldBack = s.sqlInt(t, `SELECT round((pg_current_wal_lsn() - confirmed_flush_lsn) / 1000000)
-		FROM pg_replication_slots WHERE slot_name = 'ebb_outbox'`)
+	r.HeldBack = s.sqlInt(t, ebbDB, `SELECT round((pg_current_wal_lsn() - min(confirmed_flush_lsn)) / 1000000)
+		FROM pg_replication_slots`)
 	if poll(demoTimeout, func() bool { return open(last) == 0 }) {
 		r.Recovered = int(time.Since(start).Seconds())
 	}

@@ -73,6 +73,13 @@ func (s *stack) cancelOrder(t *testing.T, id string) {
 	s.post(t, "/api/orders/"+id+"/cancel", `{"reason":"test"}`)
 }
 
+// awaitOrder waits until an order has the status, and the saga of its create event has the state.
+func (s *stack) awaitOrder(t *testing.T, id, status, state string) {
+	t.Helper()
+	s.awaitSQL(t, ordersDB, status, "SELECT status FROM orders.orders WHERE id = %s", id)
+	s.awaitSQL(t, ebbDB, state, "SELECT state FROM %s WHERE order_id = %s", orderSagas, id)
+}
+
 // order places an order and expects it to be confirmed.
 func (s *shop) order(t *testing.T) string {
 	t.Helper()
@@ -95,13 +102,14 @@ func (s *shop) verify(t *testing.T) {
 	t.Helper()
 	eventually(t, func() (bool, string) {
 		var got map[string]string
-		require.NoError(t, json.Unmarshal([]byte(s.sql(t, "SELECT coalesce(json_object_agg(id, status), '{}') FROM orders.orders")), &got))
+		statuses := s.sql(t, ordersDB, "SELECT coalesce(json_object_agg(id, status), '{}') FROM orders.orders")
+		require.NoError(t, json.Unmarshal([]byte(statuses), &got))
 		for id, want := range s.want {
 			if got[id] != want {
 				return false, fmt.Sprintf("order %s is %q, want %q", id, got[id], want)
 			}
 		}
-		open := s.sql(t, "SELECT aggregate_id, state, attention FROM ebb.sagas WHERE state NOT IN ('COMPLETED', 'COMPENSATED')")
+		open := s.sql(t, ebbDB, "SELECT aggregate_id, state, attention FROM ebb.sagas WHERE state NOT IN ('COMPLETED', 'COMPENSATED')")
 		return open == "", "open sagas: " + open
 	})
 

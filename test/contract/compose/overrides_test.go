@@ -56,7 +56,7 @@ func (s *stack) testRejectsClients(t *testing.T) {
 		{"KafkaPlaintext", run + "-e EBB_KAFKA_CA= -e EBB_KAFKA_USER= -e EBB_KAFKA_PASSWORD_FILE= migrate", "EBB_KAFKA_TLS=true"},
 		{"KafkaUnknownCA", run + "-e EBB_KAFKA_TLS=true -e EBB_KAFKA_CA= migrate", "x509.*EBB_KAFKA_CA"},
 		{"KafkaWrongPassword", run + "-e EBB_KAFKA_USER=producer migrate", "EBB_KAFKA_USER.*EBB_KAFKA_PASSWORD_FILE"},
-		{"KafkaACL", "docker compose exec -T -e EBB_DSN= -e EBB_REGISTRY_URL= producer ebb admin migrate", "EBB_KAFKA_USER.*kafka-acls"},
+		{"KafkaACL", "docker compose exec -T -e EBB_DSN= -e EBB_REGISTRY_URL= console ebb admin migrate", "EBB_KAFKA_USER.*kafka-acls"},
 		{"PostgresPlaintext", withDSN("compensator", "pipeline"+database+"disable"+ca+passfile), "no encryption.*sslmode=verify-full"},
 		{"PostgresUnknownCA", withDSN("compensator", "pipeline"+database+"verify-full"+passfile), "x509.*sslrootcert="},
 		{"PostgresDefaultPassword", withDSN("migrate", "ebb:${EBB_DB_PASSWORD:-ebb}"+database+"verify-full"+ca), "28P01.*passfile"},
@@ -72,8 +72,8 @@ func (s *stack) testRejectsClients(t *testing.T) {
 func (s *stack) testHidesPasswords(t *testing.T) {
 	visible := s.run(t, "docker inspect $(docker compose ps --all --quiet); docker compose logs --no-color") +
 		s.exec(t, "connect", "curl", "-fsS", "http://localhost:8083/connectors/ebb-outbox/config")
-	require.True(t, strings.Contains(visible, "${directory:/run/ebb:cdc-password}"), "the connector does not refer to its password file")
-	for _, role := range []string{"ebb", "producer", "pipeline", "console", "cdc", "registry", "postgres"} {
+	require.True(t, strings.Contains(visible, "${env:EBB_CDC_PASSWORD}"), "the connector does not refer to its password")
+	for _, role := range []string{"ebb", "producer", "pipeline", "console", "cdc", "orders_cdc", "registry", "postgres"} {
 		password := s.exec(t, "postgres", "cat", "/run/ebb/"+role)
 		require.False(t, strings.Contains(visible, password), "the password of %s is empty or visible", role)
 	}
@@ -110,7 +110,7 @@ func TestScale(t *testing.T) {
 	d.verify(t)
 	eventually(t, func() (bool, string) { return s.runsConnector(t, standby), standby + " has not taken over" })
 	var report map[string]any
-	s.decode(t, "docker compose exec -T producer ebb recover --dry-run --json", &report)
+	s.decode(t, "docker compose exec -T monitor ebb recover --dry-run --json", &report)
 	require.Contains(t, report, "missing")
 	require.Empty(t, report["missing"])
 

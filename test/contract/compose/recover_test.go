@@ -20,7 +20,7 @@ func TestRecover(t *testing.T) {
 		// run causes a loss, recovers, and returns an order that the loss affected.
 		run func(*testing.T) string
 	}{
-		{"LostSlot", s.lostSlot},
+		{"LostSlots", s.lostSlots},
 		{"PhysicalRestore", s.physicalRestore},
 		{"LogicalRestore", s.logicalRestore},
 		{"LostKafka", s.lostKafka},
@@ -62,7 +62,7 @@ func (s *shop) recoverFails(t *testing.T) string {
 	out, err := s.try(t, documented(t, backupPage, "Recover"))
 	t.Log(out)
 	require.Error(t, err)
-	for _, service := range []string{"producer", "console", "consumers", "compensator", "monitor"} {
+	for _, service := range []string{"apply", "producer", "console", "consumers", "compensator", "monitor"} {
 		require.Empty(t, s.containers(t, service), "%s is running", service)
 	}
 	return out
@@ -74,27 +74,27 @@ func (s *shop) removeVolume(t *testing.T, service string) {
 	s.run(t, "docker compose kill "+service+"; docker compose rm --force --stop "+service+"; docker volume rm "+s.project+"_"+service)
 }
 
-// awaitPublished waits until the connector has confirmed everything committed so far.
+// awaitPublished waits until the connectors have confirmed everything committed so far.
 func (s *shop) awaitPublished(t *testing.T) {
 	t.Helper()
-	lsn := s.sql(t, "SELECT pg_current_wal_lsn()")
+	lsn := s.sql(t, ebbDB, "SELECT pg_current_wal_lsn()")
 	eventually(t, func() (bool, string) {
-		return s.sql(t, "SELECT confirmed_flush_lsn >= '"+lsn+"' FROM pg_replication_slots") == "t", "the slot is behind " + lsn
+		return s.sql(t, ebbDB, "SELECT min(confirmed_flush_lsn) >= '"+lsn+"' FROM pg_replication_slots") == "t", "a slot is behind " + lsn
 	})
 }
 
-// lostSlot drops the slot while it holds an order and no monitor is running to record the gap. The
-// slot is then recreated, so that only the connector's offsets reveal the loss. The restore
-// scenarios cover a slot that is missing.
-func (s *shop) lostSlot(t *testing.T) string {
+// lostSlots drops both slots while the sample's holds an order and no monitor is running to record
+// the gap. The slots are then recreated, so that only the connectors' offsets reveal the loss. The
+// restore scenarios cover slots that are missing.
+func (s *shop) lostSlots(t *testing.T) string {
 	s.awaitPublished(t)
 	s.run(t, "docker compose stop connect monitor")
 	id := s.order(t)
-	eventually(t, func() (bool, string) {
-		return s.sql(t, "SELECT active FROM pg_replication_slots") == "f", "the slot is active"
-	})
-	s.sql(t, "SELECT pg_drop_replication_slot('ebb_outbox')")
-	s.sql(t, "SELECT pg_create_logical_replication_slot('ebb_outbox', 'pgoutput')")
+	s.awaitSQL(t, ebbDB, "f", "SELECT bool_or(active) FROM pg_replication_slots")
+	for db, slot := range map[database]string{ebbDB: "ebb_outbox", ordersDB: "ebb_outbox_order"} {
+		s.sql(t, db, "SELECT pg_drop_replication_slot('"+slot+"')")
+		s.sql(t, db, "SELECT pg_create_logical_replication_slot('"+slot+"', 'pgoutput')")
+	}
 	s.follow(t, "Recover")
 	return id
 }
@@ -107,9 +107,9 @@ func (s *shop) physicalRestore(t *testing.T) string {
 	id := s.confirmedOrder(t)
 	s.follow(t, "Restore a physical backup")
 	s.run(t, "docker compose up --detach --wait postgres")
-	require.Empty(t, s.sql(t, "SELECT id FROM orders.orders WHERE id = "+id))
+	require.Empty(t, s.sql(t, ordersDB, "SELECT id FROM orders.orders WHERE id = "+id))
 	eventually(t, func() (bool, string) {
-		logs := s.run(t, "docker compose logs --tail 20 producer consumers")
+		logs := s.run(t, "docker compose logs --tail 20 consumers compensator")
 		return strings.Contains(logs, "`ebb recover"), "no service suggests recovery: " + logs
 	})
 	s.follow(t, "Recover")
@@ -151,11 +151,11 @@ func (s *shop) deletedTopic(t *testing.T) string {
 
 func (s *shop) healthy(t *testing.T) string {
 	const identity = "SELECT max(number) FROM ebb.database_identities"
-	before := s.sql(t, identity)
+	before := s.sql(t, ebbDB, identity)
 	s.run(t, "docker compose up --detach --wait --no-deps --scale consumers=2 consumers")
 	id := s.order(t)
 	s.follow(t, "Recover")
-	require.Equal(t, before, s.sql(t, identity))
+	require.Equal(t, before, s.sql(t, ebbDB, identity))
 	require.Len(t, s.containers(t, "consumers"), 2)
 	return id
 }

@@ -28,6 +28,8 @@ import (
 
 const (
 	root = "../../.."
+	// imageVariable names an existing image of Ebb to use instead of building one.
+	imageVariable = "EBB_TEST_IMAGE"
 	// commandTimeout allows for an image build with a cold cache.
 	commandTimeout = 20 * time.Minute
 	// waitTimeout allows for JVM restarts and consumer group rebalances on an overloaded machine.
@@ -52,13 +54,20 @@ type stack struct {
 // The stack and its volumes are removed when the test finishes.
 func startStack(t *testing.T, overrides ...string) *stack {
 	t.Helper()
+	s := newStack(t, overrides...)
+	s.start(t)
+	return s
+}
+
+// newStack is like startStack, but only prepares the project's directory.
+func newStack(t *testing.T, overrides ...string) *stack {
+	t.Helper()
 	docker, err := testcontainers.NewDockerProvider()
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = docker.Close() })
 
-	prebuilt := os.Getenv("EBB_TEST_IMAGE")
 	s := &stack{
-		project: "ebb-test-" + strings.ToLower(rand.Text()[:8]), image: cmp.Or(prebuilt, "ebb:test"),
+		project: "ebb-test-" + strings.ToLower(rand.Text()[:8]), image: cmp.Or(os.Getenv(imageVariable), "ebb:test"),
 		dir: root, env: os.Environ(), docker: docker, handles: map[string]testcontainers.Container{}, lastFailure: new(atomic.Value),
 	}
 	s.dir = s.copyProject(t)
@@ -77,15 +86,20 @@ func startStack(t *testing.T, overrides ...string) *stack {
 		}
 		s.run(t, "docker compose --profile '*' down --volumes --remove-orphans --rmi local --timeout 0")
 	})
+	return s
+}
+
+// start builds the image if necessary, starts the stack and waits until it is healthy.
+func (s *stack) start(t *testing.T) {
+	t.Helper()
 	up := "docker compose up --detach --wait"
-	if prebuilt == "" {
+	if os.Getenv(imageVariable) == "" {
 		s.run(t, "docker compose build")
 		up = "make compose-up"
 	}
 	s.run(t, "docker compose up --detach postgres")
 	s.container(t, "postgres") // starts the reaper
 	s.run(t, up)
-	return s
 }
 
 // copyProject copies the project to a temporary directory, so that tests can add destination files
@@ -133,15 +147,15 @@ func (s *stack) writeFile(t *testing.T, name, content string) {
 func (s *stack) logDiagnostics(t *testing.T) {
 	t.Helper()
 	failed := s.lastFailure.Load() // logged last, because CI systems often keep only the end
-	const psql = "docker compose exec -T postgres psql -X -U postgres -d ebb -c "
+	const psql = "docker compose exec -T postgres psql -X -U postgres "
 	for _, script := range []string{
 		"docker compose logs --no-color --tail 15",
 		"uptime; docker compose ps --all",
 		doctor,
-		psql + `"SELECT s.aggregate_id, s.state, s.attention, t.destination, t.direction, t.state, t.attempt, t.in_doubt, t.next_attempt_at,
+		psql + `-d ebb -c "SELECT s.aggregate_id, s.state, s.attention, t.destination, t.direction, t.state, t.attempt, t.in_doubt, t.next_attempt_at,
 			t.lease_until, t.reason FROM ebb.sagas s LEFT JOIN ebb.steps t ON t.saga_id = s.id AND t.state NOT IN ` + terminalSteps + `
 			WHERE s.state NOT IN ('COMPLETED', 'COMPENSATED') OR s.attention <> '' ORDER BY s.created_at LIMIT 40"`,
-		psql + `"SELECT id, status, created_at FROM orders.orders o WHERE ` + orderIsOpen + ` ORDER BY id LIMIT 10"`,
+		psql + `-d orders -c "SELECT id, status, created_at FROM orders.orders WHERE ` + orderIsOpen + ` ORDER BY id LIMIT 10"`,
 		"docker compose logs --no-color kafka | grep -E 'Fencing broker|to unfence has been granted|Exceptionally slow' | tail -n 6",
 		"docker compose exec -T monitor ebb status",
 	} {
@@ -266,26 +280,34 @@ func (s *stack) exec(t *testing.T, service string, command ...string) string {
 	return strings.TrimSpace(string(out))
 }
 
+// database names a database on the stack's PostgreSQL server.
+type database string
+
+const (
+	ebbDB    database = "ebb"
+	ordersDB database = "orders"
+)
+
 // sql runs a query as the superuser and returns one line per row, with columns separated by "|".
-func (s *stack) sql(t *testing.T, query string) string {
+func (s *stack) sql(t *testing.T, db database, query string) string {
 	t.Helper()
-	return s.exec(t, "postgres", "psql", "-X", "-U", "postgres", "-d", "ebb", "-tAc", query)
+	return s.exec(t, "postgres", "psql", "-X", "-U", "postgres", "-d", string(db), "-tAc", query)
 }
 
 // sqlInt runs a query that returns one integer.
-func (s *stack) sqlInt(t *testing.T, format string, args ...any) int {
+func (s *stack) sqlInt(t *testing.T, db database, format string, args ...any) int {
 	t.Helper()
-	n, err := strconv.Atoi(s.sql(t, fmt.Sprintf(format, args...)))
+	n, err := strconv.Atoi(s.sql(t, db, fmt.Sprintf(format, args...)))
 	require.NoError(t, err)
 	return n
 }
 
 // awaitSQL waits until a query returns want.
-func (s *stack) awaitSQL(t *testing.T, want, format string, args ...any) {
+func (s *stack) awaitSQL(t *testing.T, db database, want, format string, args ...any) {
 	t.Helper()
 	query := fmt.Sprintf(format, args...)
 	eventually(t, func() (bool, string) {
-		got := s.sql(t, query)
+		got := s.sql(t, db, query)
 		return got == want, fmt.Sprintf("%s: got %q, want %q", query, got, want)
 	})
 }
@@ -323,11 +345,19 @@ func readFile(t *testing.T, name string) string {
 // documented returns the first shell block under a second-level heading of a Markdown page.
 func documented(t *testing.T, page, heading string) string {
 	t.Helper()
+	return documentedBlocks(t, page, heading)[0]
+}
+
+// documentedBlocks returns the shell blocks under a second-level heading of a Markdown page.
+func documentedBlocks(t *testing.T, page, heading string) []string {
+	t.Helper()
 	sections := strings.Split(readFile(t, page), "\n## ")
 	i := slices.IndexFunc(sections, func(section string) bool { return strings.HasPrefix(section, heading+"\n") })
 	require.NotEqual(t, -1, i, "%s has no section %q", page, heading)
-	_, block, found := strings.Cut(sections[i], "```sh\n")
-	require.True(t, found, "section %q of %s has no commands", heading, page)
-	block, _, _ = strings.Cut(block, "```")
-	return block
+	blocks := strings.Split(sections[i], "```sh\n")[1:]
+	require.NotEmpty(t, blocks, "section %q of %s has no commands", heading, page)
+	for i := range blocks {
+		blocks[i], _, _ = strings.Cut(blocks[i], "```")
+	}
+	return blocks
 }

@@ -1,5 +1,5 @@
-# An example overlay without operators. Kafka and Kafka Connect are external, the setup Job creates
-# the topics and the connector, and autoscaling uses CPU.
+# An example overlay without operators. Kafka and Kafka Connect are external, Ebb creates the
+# topics and the connectors, and autoscaling uses CPU.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: ebb
