@@ -23,7 +23,15 @@ type dbFlags struct {
 	dataDirFlag
 }
 
-// connFlags holds the connection flags of commands that also use Kafka or the registry. Unset
+// kafkaFlags holds the connection flags of commands that use the database and Kafka, but no schemas.
+type kafkaFlags struct {
+	dbFlags
+	Brokers []string `help:"Kafka broker addresses." env:"EBB_BROKERS" placeholder:"HOST:PORT" group:"Connection"`
+}
+
+func (f kafkaFlags) conn() connFlags { return connFlags{dbFlags: f.dbFlags, Brokers: f.Brokers} }
+
+// connFlags holds the connection flags of commands that use every server. Unset
 // addresses default to those of a running `ebb up`.
 type connFlags struct {
 	dbFlags

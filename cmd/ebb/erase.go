@@ -1,31 +1,19 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"strings"
-	"time"
-
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/internal/keyring"
-	"github.com/ebbline/ebb/internal/process"
-	"github.com/ebbline/ebb/internal/suggest"
-	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/retention"
-	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/schemas"
 )
 
 type eraseCmd struct {
-	connFlags
+	kafkaFlags
 	ID       string `arg:"" optional:"" help:"Aggregate to erase, such as booking/77." nonempty:""`
 	Customer string `help:"Erase all aggregates of this customer." placeholder:"ID" nonempty:""`
 	Source   string `help:"Search only this source. Required if the ID exists in several sources." placeholder:"NAME" nonempty:""`
@@ -38,7 +26,7 @@ states are preserved so that totals remain correct. Later events still run, but 
 manually. The database role must own the tables.
 
 The command exits 5 if it skipped an aggregate with unfinished steps, or could not search some events, for example
-because their source has no "customer" key. The sample's orders must also be DELIVERED, CANCELED or REJECTED.
+because their source has no "customer" key.
 
 Ebb does not change a service's table, and Kafka records cannot be deleted individually, so the command lists what
 remains. Reprocessing those records does not restore the erased data.
@@ -53,23 +41,9 @@ Examples:
 // eraseResult is the result of `ebb admin erase` or its dry run.
 type eraseResult struct {
 	*retention.Plan
-	Remains []remainder `json:"remains"`
+	Remains []retention.Remainder `json:"remains"`
 	dryRun  bool
 }
-
-// remainder is a table or topic that still holds erased data.
-type remainder struct {
-	Table    string `json:"table,omitempty"`
-	Database string `json:"database,omitempty"` // the reference in the source file; empty for Ebb's
-	Topic    string `json:"topic,omitempty"`
-	// Expires is when the topic's last affected record expires. It is nil if that never happens or
-	// if Error explains why it is unknown.
-	Expires *time.Time `json:"expiresAt,omitempty"`
-	Error   string     `json:"error,omitempty"`
-}
-
-// errNotErased indicates that some of the selected data may still be stored.
-var errNotErased = errors.New("the erasure is incomplete")
 
 func (c *eraseCmd) Run(e *env) error {
 	if (c.ID == "") == (c.Customer == "") {
@@ -78,14 +52,15 @@ func (c *eraseCmd) Run(e *env) error {
 	if err := c.check(); err != nil {
 		return err
 	}
-	if err := c.resolveAddrs(true, false); err != nil {
+	conn := c.conn()
+	if err := conn.resolveAddrs(true, false); err != nil {
 		return err
 	}
 	keys, err := keyring.Load(os.LookupEnv, os.ReadFile)
 	if err != nil {
 		return cmderr.Usage(err)
 	}
-	env, err := e.dialer(c.connFlags).ConnectAll(e.ctx, 2)
+	env, err := e.dialer(conn).ConnectAll(e.ctx, 2)
 	if err != nil {
 		return err
 	}
@@ -93,14 +68,12 @@ func (c *eraseCmd) Run(e *env) error {
 	eraser := retention.Eraser{Env: env, Keyring: keys}
 	out := eraseResult{dryRun: true}
 	out.Plan, err = eraser.Plan(e.ctx, retention.Selection{Customer: c.Customer, Aggregate: c.ID, Source: c.Source})
-	if errors.Is(err, sagastore.ErrNoSource) {
-		return &notFoundError{err}
-	}
 	if err != nil {
 		return err
 	}
-	if out.Remains, err = remains(e.ctx, env, out.Plan); err != nil {
-		return e.dialer(c.connFlags).KafkaError(err)
+	out.Remains, err = eraser.Remains(e.ctx, out.Plan)
+	if err != nil {
+		return e.dialer(conn).KafkaError(err)
 	}
 	if err := out.Check(); err != nil {
 		return errors.Join(printOne(e, out, printErasurePlan), cmderr.Usage(fmt.Errorf("%w; add --source NAME", err)))
@@ -110,12 +83,12 @@ func (c *eraseCmd) Run(e *env) error {
 			return err
 		}
 	}
-	return errors.Join(printOne(e, out, printErasure), out.incomplete())
+	return errors.Join(printOne(e, out, printErasure), out.Incomplete(!out.dryRun))
 }
 
 // execute asks for confirmation, unless there is nothing to erase, and erases.
 func (c *eraseCmd) execute(e *env, eraser retention.Eraser, out *eraseResult) error {
-	if len(out.Aggregates)+len(out.DeadLetters) > 0 || out.Mentions > 0 {
+	if !out.Empty() {
 		if err := c.requireConfirmation(e, erasurePreview(*out)); err != nil {
 			return err
 		}
@@ -128,72 +101,9 @@ func (c *eraseCmd) execute(e *env, eraser retention.Eraser, out *eraseResult) er
 	return err
 }
 
-func (r eraseResult) skipped() (n int) {
-	for _, a := range r.Aggregates {
-		if a.SkipReason != "" {
-			n++
-		}
-	}
-	return n
-}
-
-// incomplete returns an error if data may remain in Ebb's database.
-func (r eraseResult) incomplete() error {
-	var problems []string
-	if !r.dryRun && r.skipped() > 0 {
-		problems = append(problems, "some aggregates could not be erased yet; rerun the command after they finish")
-	}
-	if len(r.Unsearched) > 0 {
-		problems = append(problems, "some events could not be searched; look up the customer's aggregates in the service, "+
-			"and erase each with "+suggest.Erase("SOURCE/ID").Code())
-	}
-	if len(problems) == 0 {
-		return nil
-	}
-	return fmt.Errorf("%w: %s", errNotErased, strings.Join(problems, "; "))
-}
-
-// remains lists the tables and topics that keep copies of the plan's data.
-func remains(ctx context.Context, env process.Env, plan *retention.Plan) ([]remainder, error) {
-	client, err := env.Kafka.NewClient()
-	if err != nil {
-		return nil, err
-	}
-	defer client.Close()
-	ctx, cancel := context.WithTimeout(ctx, dial.Timeout)
-	defer cancel()
-	out, names := []remainder{}, []string{}
-	for _, v := range plan.Sources() {
-		if v.HasStream() && !v.Outbox.RowsDeleted() {
-			out = append(out, remainder{Table: v.Outbox.Table, Database: v.Outbox.Database})
-		}
-		names = append(names, v.Topic(env.Namespace))
-	}
-	if len(names) > 0 {
-		names = append(names, schemas.OwnTopics(env.Namespace)...)
-	}
-	for _, name := range names {
-		r := remainder{Topic: name}
-		switch keep, err := topics.Retention(ctx, kadm.NewClient(client), name); {
-		case errors.Is(err, kerr.UnknownTopicOrPartition):
-			continue
-		case err != nil: // for example, Ebb may only read a team's topic
-			r.Error = err.Error()
-		case keep > 0: // count from now, because Ebb does not store events that have no destination
-			r.Expires = new(time.Now().Add(keep).UTC())
-		}
-		out = append(out, r)
-	}
-	return out, nil
-}
-
 // erasurePreview returns the plan to confirm. It is not saved, because it would name the customer.
 func erasurePreview(out eraseResult) preview {
-	h := bulk.Header{Action: "erase", Items: len(out.Aggregates) - out.skipped()}
-	h.Summary = fmt.Sprintf("Erase the data of %d of %d aggregates", h.Items, len(out.Aggregates))
-	if others := out.Mentions + int64(len(out.DeadLetters)); others > 0 {
-		h.Summary += fmt.Sprintf(" and %d other records", others)
-	}
+	h := bulk.Header{Action: "erase", Items: out.Erasable(), Summary: out.Summary()}
 	return preview{h, h, func(w io.Writer) { printErasurePlan(w, out) }}
 }
 

@@ -18,11 +18,13 @@ import (
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/doctor"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/provision"
 	"github.com/ebbline/ebb/ops/reconcile"
 	"github.com/ebbline/ebb/ops/recovery"
 	"github.com/ebbline/ebb/ops/resolve"
+	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/saga/service"
@@ -52,13 +54,13 @@ func exitCode(err error) int {
 		cmderr.Is[*connector.ValidationError](err), cmderr.Is[*reconcile.TooManyRowsError](err), cmderr.Is[*relay.TableError](err),
 		cmderr.Is[*auth.SettingError](err), cmderr.Is[*service.ConfigError](err), cmderr.Is[*config.Problems](err),
 		cmderr.Is[*sources.FileError](err), errors.Is(err, sagastore.ErrEmptyPlan),
-		cmderr.Is[*inspect.AmbiguousError](err), errors.Is(err, inspect.ErrInvalidFilter),
+		cmderr.Is[*inspect.AmbiguousError](err), errors.Is(err, inspect.ErrInvalidFilter), errors.Is(err, recovery.ErrInvalid),
 		errors.Is(err, bulk.ErrInvalid), errors.Is(err, resolve.ErrInvalid), errors.Is(err, demo.ErrInvalidURL),
 		cmderr.Is[*provision.MappingError](err), errors.Is(err, provision.ErrNoEbb):
 		return exitUsage
 	case cmderr.Is[*cmderr.UnreachableError](err), cmderr.Is[*pgconn.ConnectError](err), cmderr.Is[*schemas.UnavailableError](err),
 		cmderr.Is[*connector.UnreachableError](err), cmderr.Is[*auth.RejectedError](err), cmderr.Is[*auth.UnreachableError](err),
-		errors.Is(err, dbidentity.ErrNotVerified), cmderr.Is[*demo.UnreachableError](err):
+		errors.Is(err, dbidentity.ErrNotVerified), errors.Is(err, doctor.ErrUnreachable), cmderr.Is[*demo.UnreachableError](err):
 		return exitUnreachable
 	case cmderr.Is[*notFoundError](err), cmderr.Is[*connector.NotFoundError](err),
 		cmderr.Is[*reconcile.NoSlotError](err), bulk.IsNotFound(err),
@@ -66,7 +68,7 @@ func exitCode(err error) int {
 		return exitNotFound
 	case bulk.IsRejected(err), cmderr.Is[*dbidentity.RejectedError](err), cmderr.Is[*dbidentity.BusyError](err),
 		errors.Is(err, provision.ErrRejected), cmderr.Is[*cdc.GapError](err),
-		errors.Is(err, recovery.ErrContradicted), errors.Is(err, errNotErased), cmderr.Is[*cmderr.RejectedError](err):
+		errors.Is(err, recovery.ErrContradicted), errors.Is(err, retention.ErrIncomplete), cmderr.Is[*cmderr.RejectedError](err):
 		return exitRejected
 	}
 	return exitFailed

@@ -1,17 +1,15 @@
 package main
 
 import (
-	"context"
+	"errors"
 	"time"
 
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/debezium/connector"
-	"github.com/ebbline/ebb/debezium/monitor"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/kafka/auth"
-	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -22,6 +20,9 @@ type monitorCmd struct {
 	connectFlags
 	slotFlag
 	Frozen time.Duration `help:"Restart the connector if its slot has unread WAL and does not advance for this long. Must exceed the longest transaction." default:"2m" name:"frozen-after"`
+
+	CompareEvery  time.Duration `help:"Look up recent outbox rows in Kafka at this interval, like ebb recover --dry-run. Off by default, because it reads the topics." env:"EBB_COMPARE_EVERY" placeholder:"DURATION"`
+	CompareWindow time.Duration `help:"Age of the oldest rows that --compare-every looks up." default:"24h" env:"EBB_COMPARE_WINDOW" placeholder:"DURATION"`
 }
 
 func (monitorCmd) Help() string {
@@ -31,13 +32,14 @@ func (monitorCmd) Help() string {
   - Delivery of a canary event from the outbox to Kafka
   - Each registered destination's backlog, even if no consumer is running
   - The Debezium connectors, including those of sources, if the Kafka Connect URL is set
+  - Outbox rows that are missing from Kafka, with --compare-every
 
 The monitor creates the canary topic, [NAMESPACE.]outbox.event.canary. It restarts a connector task with backoff if it fails
 or stalls with unread WAL. After the third failure with the same error at the same position, restarts stop and /readyz
 reports the required action. It stops the connector of a source whose database was restored or replaced.
 
 It also deletes expired data every hour, like "ebb admin retention", so its database role must own the tables. If
-OTEL_EXPORTER_OTLP_ENDPOINT is set, it exports traces of finished orders to that collector. Run a single instance. "ebb
+OTEL_EXPORTER_OTLP_ENDPOINT is set, it exports traces of finished sagas to that collector. Run a single instance. "ebb
 up" does not need a separate monitor.
 
 Examples:
@@ -47,6 +49,9 @@ Examples:
 }
 
 func (c *monitorCmd) Run(e *env) error {
+	if c.CompareEvery < 0 || c.CompareWindow <= 0 {
+		return cmderr.Usage(errors.New("--compare-every and --compare-window must be positive"))
+	}
 	if err := c.resolveAddrs(true, services.TracingEnabled()); err != nil {
 		return err
 	}
@@ -62,35 +67,20 @@ func (c *monitorCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	var g lifecycle.Group
-	ops := lifecycle.NewOps()
-	ops.Check("postgres", func(ctx context.Context) error { return auth.ExplainPostgres(env.Pool.Ping(ctx)) })
-	services.AddMonitor(&g, ops, env, store)
-	services.AddSourceWatcher(&g, &health.SourceWatcher{Env: env, Sources: store.SourceFollower(), WatchTopics: true, Ops: ops})
-	g.Add("lag tracking", services.TrackLag(ops, env))
-	if err := services.AddCanary(&g, ops, env); err != nil {
-		return err
+	cfg := services.MonitorConfig{
+		Env: env, Store: store, Conn: conn, Keep: c.Keep,
+		Connector: c.mainConnector(c.Namespace), Rules: connector.Rules{FrozenAfter: c.Frozen},
+		CompareEvery: c.CompareEvery, CompareWindow: c.CompareWindow,
 	}
 	if c.Connect != "" {
-		client, err := c.client()
+		cfg.Connect, err = c.client()
 		if err != nil {
 			return err
 		}
-		w := monitor.NewConnector(monitor.ConnectorConfig{
-			Env: env, Client: client, Name: c.mainConnector(c.Namespace), Rules: connector.Rules{FrozenAfter: c.Frozen}, Registerer: ops.Registry,
-		})
-		ops.Check(heartbeat.CheckConnector, func(context.Context) error { return w.Healthy() })
-		g.Add("connector", w.Run)
-		g.Add("source connectors", func(ctx context.Context) error {
-			return monitor.WatchSources(ctx, monitor.SourcesConfig{
-				Env: env, Client: client, Load: store.Sources, Rules: connector.Rules{FrozenAfter: c.Frozen}, Ops: ops,
-			})
-		})
 	}
-	if err := services.AddRetention(&g, env, store, c.retentionConfig(env)); err != nil {
-		return err
-	}
-	if err := services.AddTraces(&g, env, conn); err != nil {
+	var g lifecycle.Group
+	ops := lifecycle.NewOps()
+	if err := services.AddStandaloneMonitor(&g, ops, cfg); err != nil {
 		return err
 	}
 	if err := c.serveOps(e, &g, ops); err != nil {

@@ -1,19 +1,12 @@
 package main
 
 import (
-	"cmp"
 	"errors"
-	"fmt"
-	"io"
-	"maps"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/debezium/connector"
-	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/recovery"
 	"github.com/ebbline/ebb/ops/republish"
 	"github.com/ebbline/ebb/saga/service"
@@ -24,10 +17,10 @@ type recoverCmd struct {
 	connFlags
 	connectFlags
 	slotFlag
-	Source      string        `help:"Recover only this source, while services keep running." placeholder:"NAME"`
-	DryRun      bool          `help:"Report what was lost without changing anything. Some losses are found only while applying." name:"dry-run" xor:"dry"`
+	Source      string        `help:"Recover only this source, while services keep running." placeholder:"NAME" nonempty:""`
+	DryRun      bool          `help:"Report what was lost, and look up recent outbox rows in Kafka, without changing anything. Some losses are found only while applying." name:"dry-run" xor:"dry"`
 	Reason      string        `help:"Reason to record in the audit log." placeholder:"TEXT"`
-	Since       time.Time     `help:"Republish events since this time, even if no loss is detected. Applies to Ebb's own database unless --source is set. Accepts ${times}." placeholder:"TIME"`
+	Since       time.Time     `help:"Republish events since this time, even if no loss is detected. Applies to Ebb's own database unless --source is set. With --dry-run, also compare the rows of all outboxes since this time. Accepts ${times}." placeholder:"TIME"`
 	Backfill    []string      `help:"Also send the rows written before this source was added. Destinations are called as for new events." placeholder:"SOURCE"`
 	Release     []string      `help:"Send held outbox rows. Name a source to send all of its rows, or list rows in the order to send them." placeholder:"SOURCE[:ID]"`
 	SkipHeld    bool          `help:"Permanently skip the held outbox rows that --release does not select."`
@@ -60,11 +53,17 @@ If the Kafka Connect URL is set, the connector is stopped and its offsets are de
 afterward. Pass --connect= to skip this when the relay is streaming.
 
 Exits 0 if everything was restored or accepted, 1 if losses or held rows are listed, and 5 if the database is rejected,
-services are still running, or Kafka contradicts --nothing-lost. With --dry-run, exits 1 if recovery is required.
+services are still running, or Kafka contradicts --nothing-lost.
+
+--dry-run also works while services are running. Unless Ebb's database requires recovery, it verifies that every outbox
+row of the last 24 hours has a Kafka record. It exits 1 if recovery is required, or if rows are missing that Kafka
+retention does not explain. A source is listed as not compared if it is an external topic, deletes its rows, or has
+unpublished rows and no reader. That fails the command only if you select the source with --source.
 
 Examples:
 
   ebb recover --dry-run
+  ebb recover --dry-run --since 7d --json | jq -r '.comparison.missing[].eventId'
   ebb recover --reason "disk failure, restored to Monday 09:00"
   ebb recover --accept-loss --reason "reconciled with the payment provider"
   ebb recover --nothing-lost --reason "switchover to the standby in zone b"
@@ -76,6 +75,9 @@ Examples:
 func (c *recoverCmd) Run(e *env) error {
 	if c.InFlight <= 0 {
 		return cmderr.Usage(errors.New("--in-flight must be positive"))
+	}
+	if c.Source != "" && (c.Takeover || c.Name != "") {
+		return cmderr.Usage(errors.New("--takeover and --name apply to Ebb's database and cannot be combined with --source"))
 	}
 	c.bar = e.newProgressBar()
 	stop, err := c.startInfra(e)
@@ -107,27 +109,21 @@ func (c *recoverCmd) Run(e *env) error {
 }
 
 func (c *recoverCmd) recoverAll(e *env, cfg recovery.Config) error {
-	if err := cfg.Stream.Validate(cfg.Stream.SourceSpecs()); err != nil {
-		return cmderr.Usage(err)
-	}
 	out, err := recovery.Run(e.ctx, cfg)
 	c.bar.clear()
 	if err != nil {
 		return e.dialer(c.connFlags).KafkaError(err)
 	}
-	if err := printOne(e, out, c.print); err != nil {
-		return err
+	return errors.Join(printOne(e, out, c.print), out.Err())
+}
+
+func (c *recoverCmd) recoverSource(e *env, cfg recovery.Config) error {
+	out, err := recovery.RunSource(e.ctx, cfg, c.Source)
+	c.bar.clear()
+	if err != nil {
+		return e.dialer(c.connFlags).KafkaError(err)
 	}
-	if c.DryRun && (out.Reason != "" || len(out.Stream.Reasons) > 0) {
-		return errors.New("recovery is required: rerun the command without --dry-run")
-	}
-	problems := []error{out.Err()}
-	for _, s := range out.Sources {
-		if s.Err() != nil { // Ebb's database is recovered, so the cause must not determine the exit code
-			problems = append(problems, errors.New(s.Err().Error()))
-		}
-	}
-	return errors.Join(problems...)
+	return errors.Join(printOne(e, out, c.printSource), out.Err())
 }
 
 // startInfra resolves the server addresses. If they belong to an `ebb up` that has exited, it
@@ -178,98 +174,4 @@ func (c *recoverCmd) config(e *env, s *service.Session) (cfg recovery.Config, er
 		},
 	}
 	return cfg, nil
-}
-
-func (c *recoverCmd) print(w io.Writer, r recovery.Result) {
-	printRecovery(w, r.Report)
-	for _, reason := range r.Stream.Reasons {
-		fmt.Fprintf(w, "events missing from Kafka: %s\n", reason)
-	}
-	if len(r.Stream.Reasons) > 0 {
-		since := "all events"
-		if !r.Stream.Since.IsZero() {
-			since = "since " + formatTime(r.Stream.Since)
-		}
-		verb := "republished"
-		if c.DryRun {
-			verb = "to republish"
-		}
-		fmt.Fprintf(w, "outbox events %s: %d (%s)\n", verb, r.Stream.Events, since)
-		if !r.Stream.ExpiredBefore.IsZero() {
-			fmt.Fprintf(w, "Ebb's own events before %s were published and have expired from ebb.outbox; they cannot be republished\n",
-				formatTime(r.Stream.ExpiredBefore))
-		}
-	}
-	printConnectorState(w, r)
-	for _, s := range r.Sources {
-		c.printSource(w, s)
-	}
-}
-
-func printConnectorState(w io.Writer, r recovery.Result) {
-	lost := r.Reason != "" || len(r.Stream.Reasons) > 0
-	switch c := r.Connector; {
-	case c == nil, !lost && c.State != connector.Stopped:
-	case !lost: // a prior recovery was killed just before exiting, or the relay is streaming
-		fmt.Fprintf(w, "connector %s is stopped: run `ebb admin connector restart` to resume it, unless you use the relay\n", c.Name)
-	case c.OffsetsDeleted:
-		fmt.Fprintf(w,
-			"connector %s is stopped and its offsets were deleted: run `ebb admin connector restart` to resume it, unless you use the relay\n", c.Name)
-	default:
-		fmt.Fprintf(w, "connector %s is %s: it will be stopped and its offsets deleted\n", c.Name, c.State)
-	}
-}
-
-func printRecovery(w io.Writer, r *recovery.Report) {
-	if r.Reason == "" {
-		fmt.Fprintf(w, "the database matches Kafka (%s); no data was lost\n", r.Server)
-		return
-	}
-	var events []string
-	for _, topic := range slices.Sorted(maps.Keys(r.Events)) {
-		events = append(events, fmt.Sprintf("%d in %s", r.Events[topic], topic))
-	}
-	fmt.Fprintf(w, "reason      %s\n", r.Reason)
-	if !r.From.IsZero() {
-		fmt.Fprintf(w, "period      %s to %s\n", formatTime(r.From), formatTime(r.To))
-	}
-	found := cmp.Or(strings.Join(events, ", "), "0")
-	if len(r.Losses) == 0 {
-		fmt.Fprintf(w, "events lost %s\n", found)
-	} else {
-		fmt.Fprintf(w, "events lost unknown (found in Kafka: %s)\n", found)
-	}
-	for _, loss := range r.Losses {
-		fmt.Fprintf(w, "LOSS        %s  %s\n", formatTime(loss.From), loss.Description)
-	}
-	d := r.Changes
-	if d == nil {
-		return
-	}
-	fmt.Fprintf(w, "in doubt    %d steps, of which %d require operator action\n", d.InDoubt, d.Parked)
-	for _, decision := range d.Decisions {
-		fmt.Fprintf(w, "restored    %s\n", decision)
-	}
-	printManualSteps(w, d.Manual)
-	if r.Err() == nil {
-		fmt.Fprintf(w, "services can be started; run %s to list sagas that require operator action\n",
-			suggest.ListSagasNeedingAttention().Code())
-	}
-}
-
-// printManualSteps lists the steps that require operator action. Undos that depend on a future
-// cancel are only counted, since there can be one for every restored aggregate.
-func printManualSteps(w io.Writer, steps []recovery.ManualStep) {
-	ifCanceled := map[string]int{}
-	for _, t := range steps {
-		if t.IfCanceled {
-			ifCanceled[t.Destination]++
-		} else {
-			fmt.Fprintf(w, "operator    %s/%s: %s %s requires operator action: %s\n",
-				t.Source, escape(t.AggregateID), t.Destination, t.Direction, t.Reason)
-		}
-	}
-	for _, dest := range slices.Sorted(maps.Keys(ifCanceled)) {
-		fmt.Fprintf(w, "operator    %s undo steps that will require operator action if their aggregate is canceled: %d\n", dest, ifCanceled[dest])
-	}
 }

@@ -22,7 +22,7 @@ func (k retentionFlags) retentionConfig(env process.Env) retention.Config {
 }
 
 type retentionCmd struct {
-	connFlags
+	kafkaFlags
 	retentionFlags
 	slotFlag
 }
@@ -42,10 +42,11 @@ Examples:
 }
 
 func (c *retentionCmd) Run(e *env) error {
-	if err := c.resolveAddrs(false, false); err != nil {
+	conn := c.conn()
+	if err := conn.resolveAddrs(false, false); err != nil {
 		return err
 	}
-	env, err := e.dialer(c.withSlot(c.connFlags)).Connect(e.ctx, 2)
+	env, err := e.dialer(c.withSlot(conn)).Connect(e.ctx, 2)
 	if err != nil {
 		return err
 	}

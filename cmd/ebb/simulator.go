@@ -136,11 +136,11 @@ func printEffects(w io.Writer, effects []simulator.Effect) {
 	rows := make([][]string, len(effects))
 	for i, f := range effects {
 		rows[i] = []string{
-			strconv.FormatInt(f.Seq, 10), formatTime(f.At), f.Aggregate, f.Destination, string(f.Direction), string(f.Kind), f.Resource,
+			f.Aggregate, strconv.FormatInt(f.Seq, 10), formatTime(f.At), f.Destination, string(f.Direction), string(f.Kind), f.Resource,
 			orDash(strings.TrimSpace(f.Amount + " " + f.Currency)),
 		}
 	}
-	printTable(w, "effects", []string{"SEQ", "AT", "ORDER", "DESTINATION", "DIRECTION", "KIND", "RESOURCE", "AMOUNT"}, rows)
+	printTable(w, "effects", []string{"AGGREGATE", "SEQ", "AT", "DESTINATION", "DIRECTION", "KIND", "RESOURCE", "AMOUNT"}, rows)
 }
 
 type simulatorRatesCmd struct {

@@ -1,13 +1,15 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"strconv"
-	"time"
+	"strings"
 
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/provision"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
@@ -16,6 +18,7 @@ import (
 type sourceCmd struct {
 	Add    sourceAddCmd    `cmd:"" help:"Inspect an outbox table and write its source file, or write one for a topic."`
 	List   sourceListCmd   `cmd:"" help:"List the registered sources."`
+	Show   sourceShowCmd   `cmd:"" help:"Show a source's stream, its destinations and its registered file."`
 	Remove sourceRemoveCmd `cmd:"" help:"Unregister a source and drop its replication slot and publication."`
 }
 
@@ -49,7 +52,7 @@ func (e *env) loadSources(w connFlags) (sources.Set, error) {
 }
 
 type sourceListCmd struct {
-	connFlags
+	dbFlags
 	slotFlag
 }
 
@@ -59,44 +62,63 @@ func (sourceListCmd) Help() string {
   ebb source list`
 }
 
-// listedSource is a row of `ebb source list`.
-type listedSource struct {
-	Source    string    `json:"source"`
-	Version   int       `json:"version"`
-	Table     string    `json:"table,omitempty"`
-	Database  string    `json:"database,omitempty"` // a reference, never the connection string
-	Topic     string    `json:"topic"`
-	Slot      string    `json:"slot,omitempty"`
-	File      string    `json:"file"`
-	AppliedAt time.Time `json:"appliedAt"`
-}
-
 func (c *sourceListCmd) Run(e *env) error {
-	if err := c.resolveAddrs(false, false); err != nil {
-		return err
-	}
-	set, err := e.registeredSources(c.connFlags)
+	r, err := e.openReader(c.dbFlags)
 	if err != nil {
 		return err
 	}
-	var list []listedSource
-	for _, v := range set.Active() {
-		s := listedSource{Source: v.Aggregate, Version: v.Number, Topic: v.Topic(c.Namespace), File: v.File, AppliedAt: v.AppliedAt}
-		if v.Outbox != nil {
-			s.Table, s.Database, s.Slot = v.Outbox.Table, v.Outbox.Database, c.slot(c.connFlags)
-		}
-		if v.HasStream() {
-			s.Slot = v.Stream(s.Slot).Slot
-		}
-		list = append(list, s)
+	defer r.Close()
+	r.Slot = cmp.Or(c.Slot, r.Slot)
+	list, err := inspect.RegisteredSources(e.ctx, r.Env)
+	if err != nil {
+		return err
 	}
-	return printList(e, list, func(w io.Writer, list []listedSource) {
-		rows := make([][]string, len(list))
-		for i, s := range list {
-			rows[i] = []string{s.Source, strconv.Itoa(s.Version), orDash(s.Table), orDash(s.Database), s.Topic, orDash(s.Slot), s.File}
-		}
-		printTable(w, "sources", []string{"SOURCE", "VERSION", "TABLE", "DATABASE", "TOPIC", "SLOT", "FILE"}, rows)
-	})
+	return printList(e, list, printSourceList)
+}
+
+func printSourceList(w io.Writer, list []inspect.RegisteredSource) {
+	rows := make([][]string, len(list))
+	for i, s := range list {
+		rows[i] = []string{s.Name, strconv.Itoa(s.Version), orDash(s.Table), orDash(s.Database), s.Topic, orDash(s.Slot)}
+	}
+	printTable(w, "sources", []string{"SOURCE", "VERSION", "TABLE", "DATABASE", "TOPIC", "SLOT"}, rows)
+}
+
+type sourceShowCmd struct {
+	Name string `arg:"" help:"Source name."`
+	dbFlags
+	slotFlag
+}
+
+func (sourceShowCmd) Help() string {
+	return `Example:
+
+  ebb source show booking`
+}
+
+func (c *sourceShowCmd) Run(e *env) error {
+	r, err := e.openReader(c.dbFlags)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	r.Slot = cmp.Or(c.Slot, r.Slot)
+	s, err := inspect.SourceByName(e.ctx, inspectConfig(r.Env, r.Store), c.Name)
+	if err != nil {
+		return err
+	}
+	return printOne(e, s, printSource)
+}
+
+func printSource(w io.Writer, s inspect.SourceDetail) {
+	fmt.Fprintf(w, "source %s, version %d, applied %s\n", s.Name, s.Version, formatTime(s.AppliedAt))
+	printLine(w, "  ", "file", s.File)
+	printLine(w, "  ", "table", s.Table)
+	printLine(w, "  ", "database", s.Database)
+	printLine(w, "  ", "slot", s.Slot)
+	printLine(w, "  ", "topic", s.Topic)
+	printLine(w, "  ", "destinations", strings.Join(s.Destinations, ", "))
+	printDefinition(w, s.Definition)
 }
 
 type sourceRemoveCmd struct {

@@ -10,21 +10,16 @@ import (
 	"strings"
 	"time"
 
+	"github.com/alecthomas/kong"
+
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/process"
-	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
-
-// statusFlags holds the flags that locate the pipeline to inspect.
-type statusFlags struct {
-	connFlags
-	slotFlag
-}
 
 // inspectConfig returns the configuration for a command's queries. Whoever runs a command has access
 // to the database, and so counts as an admin.
@@ -32,17 +27,17 @@ func inspectConfig(env process.Env, store *sagastore.Store) inspect.StatusConfig
 	return inspect.StatusConfig{Env: env, Store: store, Admin: true}
 }
 
-// open opens the saga store and returns the configuration for reading the pipeline's status.
-func (c *statusFlags) open(e *env) (*dial.Reader, inspect.StatusConfig, error) {
-	if err := c.resolveAddrs(false, false); err != nil {
+// openStatus opens the saga store and returns the configuration for reading the pipeline's status.
+func (e *env) openStatus(ctx context.Context, w connFlags) (*dial.Reader, inspect.StatusConfig, error) {
+	if err := w.resolveAddrs(false, false); err != nil {
 		return nil, inspect.StatusConfig{}, err
 	}
-	r, err := e.dialer(c.withSlot(c.connFlags)).Reader(e.ctx)
+	r, err := e.dialer(w).Reader(ctx)
 	if err != nil {
 		return nil, inspect.StatusConfig{}, err
 	}
 	cfg := inspectConfig(r.Env, r.Store)
-	if len(c.Brokers) > 0 {
+	if len(w.Brokers) > 0 {
 		r.KafkaClient, err = r.Kafka.NewMetadataClient()
 		if err != nil {
 			r.Close()
@@ -55,34 +50,46 @@ func (c *statusFlags) open(e *env) (*dial.Reader, inspect.StatusConfig, error) {
 }
 
 type statusCmd struct {
-	statusFlags
+	connFlags
+	slotFlag
 	connectFlags
-	All          bool   `help:"Also check the setup, and list the checks that pass."`
-	CDCRole      string `help:"Database role that streams the outboxes, if different from the role in --dsn." name:"cdc-role" env:"EBB_CDC_USER" placeholder:"ROLE"`
-	Destinations string `help:"Directory of destination files." default:"${destinations}" type:"path"`
-	Prune        bool   `help:"Stop reporting dead services that will not be restarted."`
-	Watch        bool   `help:"Refresh every 2 seconds until interrupted, then exit 0. With --json, print one line per refresh." short:"w"`
+	All          bool   `help:"Also check the setup, and list the checks that pass." xor:"prune,watch"`
+	CDCRole      string `help:"With --all, the database role that streams the outboxes, if different from the role in --dsn." name:"cdc-role" env:"EBB_CDC_USER" placeholder:"ROLE"`
+	Destinations string `help:"With --all, the directory of destination files." env:"EBB_DESTINATIONS" default:"${destinations}" type:"path"`
+	Prune        bool   `help:"Stop reporting dead services that will not be restarted." xor:"prune"`
+	Watch        bool   `help:"Refresh every 2 seconds until interrupted, then exit 0. With --json, print one line per refresh." short:"w" xor:"watch"`
 }
 
 func (statusCmd) Help() string {
-	return `Groups blocked orders by destination and cause, showing their count, age, total value and a suggested command. It then
-shows the status of each component and the order latency.
+	return `Groups blocked aggregates by destination and cause, showing their count, age, total value and a suggested command. It then
+shows the status of each component and the saga latency.
 
 Also reports dead, frozen or unready services, stalled consumer backlogs, required or unfinished recoveries, and checks
 that could not run. Exits 0 if there are no problems, 1 if there are any, and 3 if the database is unreachable.
 
+With --all, it also runs read-only checks on the database (publication, replication slot and outboxes), Kafka and its
+topics, the schema registry, Kafka Connect and the destination files. It lists each finding with an ID, a level (ok,
+warn, error or skip) and a suggested fix. Components without an address are skipped. Every problem is an error, and so
+is a check that cannot run. Warnings do not affect the exit code.
+
 Examples:
 
   ebb status
+  ebb status --all --connect http://127.0.0.1:8083 --cdc-role cdc
   ebb status --watch
   ebb status --json | jq -r '.problems[].next'`
 }
 
-func (c *statusCmd) Run(e *env) error {
+func (c *statusCmd) Run(e *env, command *kong.Context) error {
 	if c.All {
 		return c.runAll(e)
 	}
-	r, cfg, err := c.open(e)
+	for _, p := range command.Path { // unlike the environment, which all commands share
+		if p.Flag != nil && slices.Contains([]string{"connect", "name", "cdc-role", "destinations"}, p.Flag.Name) {
+			return cmderr.Usage(fmt.Errorf("--%s requires --all", p.Flag.Name))
+		}
+	}
+	r, cfg, err := e.openStatus(e.ctx, c.withSlot(c.connFlags))
 	if err != nil {
 		return err
 	}
@@ -101,10 +108,13 @@ func (c *statusCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	if err := printOne(e, s, printStatus); err != nil || len(s.Problems) == 0 {
+	if err := printOne(e, s, printStatus); err != nil {
 		return err
 	}
-	return fmt.Errorf("problems found: %d", len(s.Problems))
+	if len(s.Problems) > 0 {
+		return fmt.Errorf("problems found: %d", len(s.Problems))
+	}
+	return nil
 }
 
 func readStatus(ctx context.Context, cfg inspect.StatusConfig) (inspect.Status, error) {
@@ -195,49 +205,3 @@ func destinationState(p inspect.DestinationState) string {
 }
 
 func seconds(s float64) time.Duration { return roundMillis(time.Duration(s * float64(time.Second))) }
-
-type whyCmd struct {
-	statusFlags
-	ID string `arg:"" help:"Aggregate (TYPE/ID or ID), customer, search, event or call ID, a client's Idempotency-Key, or an ID from a destination request or response."`
-}
-
-func (whyCmd) Help() string {
-	return `Examples:
-
-  ebb why 21
-  ebb why booking/77
-  ebb why customer-7
-  ebb why CHARGE-1-2`
-}
-
-func (c *whyCmd) Run(e *env) error {
-	r, cfg, err := c.open(e)
-	if err != nil {
-		return err
-	}
-	defer r.Close()
-	a, err := inspect.Why(e.ctx, cfg, c.ID)
-	if err != nil {
-		return err
-	}
-	err = printOne(e, a, func(w io.Writer, a inspect.Explanation) {
-		fmt.Fprintln(w, escape(a.Why))
-		printLine(w, "  ", "next", a.Next)
-		printLine(w, "  ", "event", a.Event)
-		if a.AggregateID != "" {
-			printLine(w, "  ", "more", suggest.ShowSaga(a.Ref()).String())
-		}
-		if len(a.Matches) > 1 {
-			for _, m := range a.Matches {
-				printLine(w, "  ", "match", m.Ref()+", "+m.Location())
-			}
-		}
-		if a.Incomplete {
-			printLine(w, "  ", "note", "the search reached its time or result limit, or lacks an encryption key; others may match too")
-		}
-	})
-	if err == nil && a.Ambiguous() {
-		return cmderr.Usage(fmt.Errorf("the ID is ambiguous; specify the type, as in %s", suggest.Why(a.Matches[0].Ref()).Code()))
-	}
-	return err
-}

@@ -12,7 +12,6 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/cmd/internal/setup"
-	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/ops/doctor"
@@ -32,29 +31,11 @@ func (c *statusCmd) runAll(e *env) error {
 	} else if err != nil {
 		return cmderr.Usage(err)
 	}
-	d := doctor.New(config)
-	defer d.Close(e.ctx)
-	findings := doctor.Run(e.ctx,
-		append(d.Groups(), doctor.Group{ID: "destinations", Where: "destination files in " + c.Destinations, Checks: []doctor.Check{
-			{
-				ID: "destinations.applied", OKMessage: "registered destinations match their files",
-				Run: func(ctx context.Context) ([]doctor.Finding, error) { return c.checkDestinations(ctx, e) },
-			},
-		}}, doctor.Group{ID: "status", Where: "running pipeline", Checks: []doctor.Check{
-			{ID: "status", OKMessage: "ebb status reports no problems", Run: func(ctx context.Context) ([]doctor.Finding, error) {
-				return c.status(ctx, e)
-			}},
-		}}))
+	findings := doctor.Diagnose(e.ctx, config)
 	if err := e.ctx.Err(); err != nil {
 		return err
 	}
-	if err := printList(e, findings, printFindings); err != nil {
-		return err
-	}
-	if n := countLevel(findings, doctor.Error); n > 0 {
-		return fmt.Errorf("%d of %d checks failed", n, len(findings))
-	}
-	return nil
+	return errors.Join(printList(e, findings, printFindings), doctor.Err(findings))
 }
 
 // resolveKnownAddrs sets missing addresses from the run file. Checks without an address are
@@ -93,7 +74,14 @@ func (c *statusCmd) config(e *env) (doctor.Config, error) {
 	}
 	cfg := doctor.Config{
 		Env: env, Tables: []string{cdc.OwnOutbox}, CDCRole: c.CDCRole, Sources: set, Topics: setup.Retentions(c.Namespace, set),
-		Connect: c.Connect, Connector: c.mainConnector(c.Namespace),
+		Connect: c.Connect, Connector: c.mainConnector(c.Namespace), DestinationDir: c.Destinations,
+		OpenStore: func(ctx context.Context) (inspect.StatusConfig, func(), error) {
+			r, cfg, err := e.openStatus(ctx, c.withSlot(c.connFlags))
+			if err != nil {
+				return cfg, nil, err
+			}
+			return cfg, r.Close, nil
+		},
 	}
 	if c.DSN != "" && len(c.Brokers) > 0 {
 		cfg.Identity = services.IdentityCheck(env)
@@ -106,52 +94,6 @@ func (c *statusCmd) config(e *env) (doctor.Config, error) {
 	cfg.Registry.URLs, cfg.Registry.Timeout, cfg.Registry.Logger = c.Registry, 5*time.Second, e.log
 	cfg.Registry.Namespace = c.Namespace
 	return cfg, nil
-}
-
-// checkDestinations compares the destination files with the registered versions.
-func (c *statusCmd) checkDestinations(ctx context.Context, e *env) ([]doctor.Finding, error) {
-	files, err := config.ReadDir(c.Destinations)
-	if errors.Is(err, os.ErrNotExist) || c.DSN == "" {
-		return nil, doctor.Skipped("a destination directory (--destinations) and a database are required")
-	}
-	if err != nil {
-		return nil, err
-	}
-	r, err := e.openReader(c.dbFlags)
-	if err != nil {
-		return nil, err
-	}
-	defer r.Close()
-	versions, err := r.Store.Versions(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return doctor.CompareDestinations(c.Destinations, files, versions), nil
-}
-
-// status returns the problems of `ebb status` as findings.
-func (c *statusCmd) status(ctx context.Context, e *env) ([]doctor.Finding, error) {
-	if c.DSN == "" {
-		return nil, doctor.Skipped("a database is required")
-	}
-	bounded := *e
-	bounded.ctx = ctx
-	r, cfg, err := (&statusFlags{c.connFlags, c.slotFlag}).open(&bounded)
-	if err != nil {
-		return nil, err
-	}
-	defer r.Close()
-	s, err := inspect.ReadStatus(ctx, cfg)
-	return doctor.StatusFindings(s, len(c.Brokers) > 0), err
-}
-
-func countLevel(findings []doctor.Finding, level doctor.Level) (n int) {
-	for _, f := range findings {
-		if f.Level == level {
-			n++
-		}
-	}
-	return n
 }
 
 func printFindings(w io.Writer, findings []doctor.Finding) {
@@ -167,5 +109,6 @@ func printFindings(w io.Writer, findings []doctor.Finding) {
 		}
 	}
 	fmt.Fprintf(w, "%d ok, %d warnings, %d errors, %d skipped\n",
-		countLevel(findings, doctor.OK), countLevel(findings, doctor.Warn), countLevel(findings, doctor.Error), countLevel(findings, doctor.Skip))
+		doctor.Count(findings, doctor.OK), doctor.Count(findings, doctor.Warn),
+		doctor.Count(findings, doctor.Error), doctor.Count(findings, doctor.Skip))
 }

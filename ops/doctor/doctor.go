@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -15,6 +17,7 @@ import (
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/process"
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
 )
@@ -160,6 +163,12 @@ type Config struct {
 	// Connect is the URL of the Kafka Connect REST API, and Connector is the connector's name. If
 	// Connect is empty, the relay is checked instead.
 	Connect, Connector string
+
+	// DestinationDir holds the destination files to compare with the registered versions.
+	DestinationDir string
+	// OpenStore connects to the saga store, and returns a function that disconnects. Diagnose requires
+	// it.
+	OpenStore func(ctx context.Context) (inspect.StatusConfig, func(), error)
 }
 
 // Doctor holds the configuration and connections shared by all groups.
@@ -170,6 +179,39 @@ type Doctor struct {
 	admin    *kadm.Client
 	registry *schemas.Client
 	connect  *connector.Client
+}
+
+// Diagnose runs every check, including those of `ebb status`.
+func Diagnose(ctx context.Context, cfg Config) []Finding {
+	d := New(cfg)
+	defer d.Close(ctx)
+	return Run(ctx, append(d.Groups(), d.pipelineGroups()...))
+}
+
+// Count returns the number of findings with the given level.
+func Count(findings []Finding, level Level) (n int) {
+	for _, f := range findings {
+		if f.Level == level {
+			n++
+		}
+	}
+	return n
+}
+
+// ErrUnreachable means that the checks could not connect to Ebb's database.
+var ErrUnreachable = errors.New("the database is unreachable")
+
+// Err returns an error if any finding is one. It may wrap ErrUnreachable.
+func Err(findings []Finding) error {
+	failed := Count(findings, Error)
+	if failed == 0 {
+		return nil
+	}
+	err := fmt.Errorf("%d of %d checks failed", failed, len(findings))
+	if slices.ContainsFunc(findings, func(f Finding) bool { return f.ID == "postgres.reachable" && f.Level == Error }) {
+		return fmt.Errorf("%w: %w", err, ErrUnreachable)
+	}
+	return err
 }
 
 // New returns a Doctor. It does not connect.

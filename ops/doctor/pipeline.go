@@ -1,7 +1,10 @@
 package doctor
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 
@@ -52,21 +55,58 @@ func CompareDestinations(dir string, files []config.File, versions []*sagastore.
 	return out
 }
 
-// StatusFindings converts the problems of `ebb status` to findings. Waiting orders and services
-// that have not been started are warnings, because the doctor also runs before the first
-// deployment.
-func StatusFindings(s inspect.Status, hasBrokers bool) (findings []Finding) {
-	for _, p := range s.Problems {
-		findings = append(findings, Finding{ID: "status." + string(p.Kind), Level: statusLevel(p.Kind, hasBrokers), What: p.What, Fix: p.Next})
+// pipelineGroups returns the checks that read the saga store.
+func (d *Doctor) pipelineGroups() []Group {
+	return []Group{
+		{ID: "destinations", Where: "destination files in " + d.cfg.DestinationDir, Checks: []Check{
+			{"destinations.applied", "registered destinations match their files", d.checkDestinations},
+		}},
+		{ID: "status", Where: "running pipeline", Checks: []Check{{"status", "ebb status reports no problems", d.checkStatus}}},
 	}
-	return findings
 }
 
-// statusLevel returns the level of a status problem. Without brokers, Kafka is not expected to be
-// checked.
-func statusLevel(kind inspect.Kind, hasBrokers bool) Level {
-	if kind == inspect.Service || kind == inspect.Stalled || kind == inspect.Recovery || kind == inspect.Unchecked && hasBrokers {
-		return Error
+func (d *Doctor) checkDestinations(ctx context.Context) ([]Finding, error) {
+	files, err := config.ReadDir(d.cfg.DestinationDir)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, Skipped("a destination directory (--destinations) is required")
 	}
-	return Warn
+	if err != nil {
+		return nil, err
+	}
+	cfg, closeStore, err := d.openStore(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer closeStore()
+	versions, err := cfg.Store.Versions(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return CompareDestinations(d.cfg.DestinationDir, files, versions), nil
+}
+
+// checkStatus reports each problem of `ebb status` as an error, so that --all never succeeds where
+// the plain command fails.
+func (d *Doctor) checkStatus(ctx context.Context) ([]Finding, error) {
+	cfg, closeStore, err := d.openStore(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer closeStore()
+	s, err := inspect.ReadStatus(ctx, cfg)
+	if err != nil {
+		return nil, err
+	}
+	var findings []Finding
+	for _, p := range s.Problems {
+		findings = append(findings, Finding{ID: "status." + string(p.Kind), Level: Error, What: p.What, Fix: p.Next})
+	}
+	return findings, nil
+}
+
+func (d *Doctor) openStore(ctx context.Context) (inspect.StatusConfig, func(), error) {
+	if d.cfg.DSN == "" {
+		return inspect.StatusConfig{}, nil, Skipped("a database is required")
+	}
+	return d.cfg.OpenStore(ctx)
 }

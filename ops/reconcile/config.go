@@ -11,6 +11,9 @@ import (
 	"github.com/ebbline/ebb/saga/inbox"
 )
 
+// DefaultWindow is how far back commands compare unless told otherwise.
+const DefaultWindow = 24 * time.Hour
+
 // Config configures a comparison. Its Env needs a pool and brokers.
 type Config struct {
 	process.Env
@@ -20,6 +23,9 @@ type Config struct {
 	Decoder inbox.Decoder
 	// Wait is how long to wait for the slot to confirm the rows. It defaults to 1 minute.
 	Wait time.Duration
+	// SkipUnread does not wait for a slot that has no reader. If its stream has unpublished rows, the
+	// stream is listed in Report.Skipped.
+	SkipUnread bool
 	// MaxRows limits the number of rows held in memory. It defaults to 5 million.
 	MaxRows int
 }

@@ -93,14 +93,21 @@ func (c Config) compareOwn(ctx context.Context, report *Report) error {
 	if err != nil {
 		return err
 	}
-	if err := c.confirmed(ctx, c.Pool, c.Slot, w.behind); err != nil {
+	err = c.confirmed(ctx, c.Pool, c.Slot, w.behind)
+	unread, isUnread := errors.AsType[incomparable](err)
+	if err != nil && !isUnread {
 		return err
 	}
-	report.To, report.Rows = w.to, len(w.rows)
+	report.To = w.to
 	kept, err := c.scan(ctx, w, report)
 	if err != nil {
 		return err
 	}
+	if isUnread && slices.Contains(slices.Collect(maps.Values(w.rows)), false) {
+		report.Skipped = append(report.Skipped, Skipped{Reason: unread.Error()})
+		return nil
+	}
+	report.Rows = len(w.rows)
 	return c.describe(ctx, w, kept, report)
 }
 
@@ -141,10 +148,10 @@ func (c Config) confirmed(ctx context.Context, db pgsession.Database, slot, lsn 
 	limit := time.NewTimer(c.Wait)
 	defer limit.Stop()
 	for pause := 10 * time.Millisecond; ; pause = min(2*pause, time.Second) {
-		var passed bool
+		var passed, active bool
 		err := db.QueryRow(ctx, "SELECT coalesce(confirmed_flush_lsn >= $2::text::pg_lsn, "+
-			"false) FROM pg_replication_slots WHERE slot_name = $1 AND database = current_database()",
-			slot, lsn).Scan(&passed)
+			"false), active FROM pg_replication_slots WHERE slot_name = $1 AND database = current_database()",
+			slot, lsn).Scan(&passed, &active)
 		switch {
 		case errors.Is(err, pgx.ErrNoRows):
 			return &NoSlotError{slot}
@@ -152,6 +159,8 @@ func (c Config) confirmed(ctx context.Context, db pgsession.Database, slot, lsn 
 			return fmt.Errorf("read slot %s: %w", slot, err)
 		case passed:
 			return nil
+		case !active && c.SkipUnread:
+			return incomparable("slot " + slot + " has no reader, so the latest rows are not published yet; start the relay or the connector")
 		}
 		select {
 		case <-ctx.Done():

@@ -16,9 +16,9 @@ import (
 	"github.com/ebbline/ebb/sources"
 )
 
-// Skipped is a source that was not compared. Its rows may or may not be in Kafka.
+// Skipped is a stream that was not compared. Its rows may or may not be in Kafka.
 type Skipped struct {
-	Source string `json:"source"`
+	Source string `json:"source,omitempty"` // empty for Ebb's own outbox
 	Reason string `json:"reason"`
 	// Failed reports whether the comparison was attempted and failed, rather than being impossible
 	// with this source or environment.

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/ebbline/ebb/ops/republish"
 	"github.com/ebbline/ebb/saga/dbidentity"
+	"github.com/ebbline/ebb/sources"
 )
 
 // Result is what [Run] found and restored.
@@ -16,12 +18,46 @@ type Result struct {
 	Connector *Connector      `json:"connector,omitempty"`
 	// Sources lists the sources that required a recovery or could not be checked.
 	Sources []*SourceResult `json:"sources"`
+	Comparison
+
+	required bool // a dry run found that Ebb's database or its stream must be recovered
+}
+
+// ErrInvalid is returned for options that do not apply to the installation. Nothing was changed.
+var ErrInvalid = errors.New("invalid options")
+
+var errRequired = republish.PendingError("recovery is required: rerun the command without --dry-run")
+
+// Err returns an error if a recovery is still required, or if something could not be checked.
+func (r Result) Err() error {
+	if r.required {
+		return errRequired
+	}
+	problems := []error{r.Report.Err(), r.failure}
+	for _, s := range r.Sources {
+		if s.Err() != nil { // Ebb's database is recovered, so callers must not take the cause for its own
+			problems = append(problems, errors.New(s.Err().Error()))
+		}
+	}
+	return errors.Join(problems...)
+}
+
+func (c Config) validate(specs []*sources.Spec) error {
+	if c.Stream.Since.After(time.Now()) {
+		return fmt.Errorf("%w: --since must be in the past", ErrInvalid)
+	}
+	if err := c.Stream.Validate(specs); err != nil {
+		return fmt.Errorf("%w: %w", ErrInvalid, err)
+	}
+	return nil
 }
 
 // Run restores the database, the change stream and then the sources that require it, or only inspects
-// them if cfg.DryRun is set. Losses that cannot be restored are reported by the Err methods of the
-// result and its sources.
+// them if cfg.DryRun is set. Losses that cannot be restored are reported by Result.Err.
 func Run(ctx context.Context, cfg Config) (Result, error) {
+	if err := cfg.validate(cfg.Stream.SourceSpecs()); err != nil {
+		return Result{}, err
+	}
 	cfg.progress(0, 0, "comparing the database with Kafka")
 	r, err := Open(ctx, cfg)
 	if err != nil {
@@ -38,11 +74,22 @@ func Run(ctx context.Context, cfg Config) (Result, error) {
 	if r.streamLoss, err = cfg.Connector.find(ctx, cfg.Stream); err != nil {
 		return out, err
 	}
-	if out.Report, err = r.run(ctx); err != nil || !cfg.DryRun && out.Err() != nil {
+	out.Report, err = r.run(ctx)
+	if err != nil {
 		return out, err
 	}
+	if !cfg.DryRun && out.Report.Err() != nil {
+		return out, nil
+	}
 	out.Sources, err = r.recoverSources(ctx)
-	return out, err
+	if err != nil {
+		return out, err
+	}
+	out.required = cfg.DryRun && (out.Reason != "" || out.Stream.Detected())
+	if cfg.DryRun && !out.required { // otherwise the rows or the slot cannot be trusted
+		out.Comparison = compareRows(ctx, cfg, "")
+	}
+	return out, nil
 }
 
 func (r *Recovery) run(ctx context.Context) (*Report, error) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ebbline/ebb/debezium/connector"
@@ -20,16 +21,23 @@ type SourceResult struct {
 	Connector *Connector `json:"connector,omitempty"`
 	// Error explains why the recovery is unfinished.
 	Error string `json:"error,omitempty"`
+	// Comparison is set only by RunSource.
+	Comparison
 
 	err error
 }
 
 // Err returns an error if the source still requires a recovery or could not be checked.
-func (out *SourceResult) Err() error { return out.err }
+func (out *SourceResult) Err() error { return errors.Join(out.err, out.failure) }
 
 // RunSource recovers one source while services keep running, or only inspects it if cfg.DryRun is
-// set. An error means that Ebb's own database must be recovered first, or could not be checked.
-func RunSource(ctx context.Context, cfg Config, spec *sources.Spec) (*SourceResult, error) {
+// set. It may return sagastore.ErrNoSource or ErrInvalid. Any other error means that Ebb's own
+// database must be recovered first, or could not be checked.
+func RunSource(ctx context.Context, cfg Config, source string) (*SourceResult, error) {
+	spec, err := cfg.validateSource(source)
+	if err != nil {
+		return nil, err
+	}
 	r, err := Open(ctx, cfg)
 	if err != nil {
 		return nil, err
@@ -44,7 +52,27 @@ func RunSource(ctx context.Context, cfg Config, spec *sources.Spec) (*SourceResu
 		return nil, state.Rejected
 	}
 	cfg.Stream.NothingLost, cfg.Stream.AcceptLoss = cfg.NothingLost, cfg.AcceptLoss
-	return recoverSource(ctx, cfg, spec, true), nil
+	out := recoverSource(ctx, cfg, spec, true)
+	if !spec.HasStream() {
+		out.Notes = append(out.Notes, fmt.Sprintf("it is the external topic %s: Ebb has no slot to renew, no rows to republish and no table in "+
+			"which to find lost events; recover the topic's own publisher instead", spec.ExternalTopic))
+	}
+	if cfg.DryRun {
+		out.Comparison = compareRows(ctx, cfg, source)
+	}
+	return out, nil
+}
+
+// validateSource returns the named source if the options apply to it.
+func (c Config) validateSource(name string) (*sources.Spec, error) {
+	v := c.Stream.Sources.Get(name)
+	switch {
+	case !slices.Contains(c.Stream.Sources.Active(), v):
+		return nil, fmt.Errorf("%w: %s", sagastore.ErrNoSource, name)
+	case !c.Stream.Since.IsZero() && (!v.HasStream() || v.Outbox.RowsDeleted()):
+		return nil, fmt.Errorf("%w: --since does not apply to source %s, because it has no rows to republish", ErrInvalid, name)
+	}
+	return v.Spec, c.validate([]*sources.Spec{v.Spec})
 }
 
 // recoverSources recovers the sources that require it. A failure does not affect the others.
@@ -104,7 +132,10 @@ func (out *SourceResult) run(ctx context.Context, cfg Config, s *republish.Sourc
 		if err := s.Preview(ctx); err != nil {
 			return err
 		}
-		return republish.PendingError("recovery is required: rerun the command without --dry-run")
+		if s.Report.Detected() {
+			return errRequired
+		}
+		return nil
 	}
 	cfg.progress(1, 2, "restoring source "+spec.Aggregate)
 	if err := s.Run(ctx, func() error { return out.Connector.reset(ctx) }); err != nil {

@@ -46,7 +46,7 @@ func (s *Source) Find(ctx context.Context, connectorLSN uint64) (err error) {
 		if !s.outbox.Start.IsZero() { // otherwise every row requires a decision
 			s.since = s.cfg.Since
 		}
-		s.lose(cdc.Gap{Reason: "republishing was requested", Unbounded: true})
+		s.lose(cdc.Gap{Reason: reasonRequested, Unbounded: true})
 	}
 	return nil
 }

@@ -78,3 +78,17 @@ func (r *SourceReport) pending(acceptLoss bool) error {
 	}
 	return PendingError("nothing was republished, and the source stays stopped; " + strings.Join(steps, "; "))
 }
+
+// reasonRequested is the reason that Config.Since adds.
+const reasonRequested = "republishing was requested"
+
+func onlyRequested(reasons []string) bool { return len(reasons) == 1 && reasons[0] == reasonRequested }
+
+// Detected reports whether a loss was found, as opposed to republishing having only been requested.
+func (l *Loss) Detected() bool { return len(l.Reasons) > 0 && !onlyRequested(l.Reasons) }
+
+// Detected reports whether a loss was found or rows require a decision, as opposed to republishing
+// having only been requested.
+func (r *SourceReport) Detected() bool {
+	return len(r.Reasons) > 0 && !onlyRequested(r.Reasons) || len(r.Lost)+len(r.Held) > 0
+}

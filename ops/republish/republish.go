@@ -117,7 +117,7 @@ func Find(ctx context.Context, cfg Config) (Loss, error) {
 		if len(l.Reasons) == 0 || cfg.Since.Before(l.Since) {
 			l.Since = cfg.Since
 		}
-		l.Reasons = append(l.Reasons, "republishing was requested")
+		l.Reasons = append(l.Reasons, reasonRequested)
 	}
 	err = l.findExpired(ctx, cfg.Pool)
 	return l, err

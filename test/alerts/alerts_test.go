@@ -151,13 +151,14 @@ func (s *stack) serviceFaults() []fault {
 // loss returns a fault that manually advances the replication slot past an event, so that only `ebb
 // recover` can publish it.
 func (s *stack) loss() fault {
-	comparison := harness.NewService(s.t, s.infra, "reconcile", "--every", "1s")
+	comparison := harness.NewService(s.t, s.infra, "monitor", "--compare-every", "1s")
 	return fault{"EbbEventsMissing", "", func() {
 		s.services["relay"].Kill()
 		s.order("kim")
+		s.services["monitor"].Stop()
 		comparison.Restart()
 		s.mu.Lock()
-		s.services["reconcile"] = comparison
+		s.services["monitor"] = comparison
 		s.mu.Unlock()
 		testkit.Eventually(s.t, func() (bool, string) {
 			_, err := s.infra.DB().Exec(testkit.Context(s.t), "SELECT pg_replication_slot_advance($1, pg_current_wal_lsn())", s.infra.Slot())

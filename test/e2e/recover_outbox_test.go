@@ -208,7 +208,7 @@ func TestRecoverSource_HoldsRowsOfUnknownOrder(t *testing.T) {
 	id := s.text("SELECT id::text FROM public.outbox WHERE body ->> 'name' = 'released'")
 	s.recover(0, "--release", "shop:"+id, "--skip-held")
 	s.requireCalls("live", "e1", "e2", "e3", "e4", "e5", "e6", "next", "released", "last")
-	require.Contains(t, s.recover(exitFailed, "--dry-run", "--since", "1h"), "0 new events")
+	require.Contains(t, s.recover(0, "--dry-run", "--since", "1h"), "0 new events")
 }
 
 func TestRecoverSource_SendsGapOfRecreatedOutbox(t *testing.T) {

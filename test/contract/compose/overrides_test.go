@@ -109,10 +109,10 @@ func TestScale(t *testing.T) {
 	s.run(t, "docker compose kill kafka "+active)
 	d.verify(t)
 	eventually(t, func() (bool, string) { return s.runsConnector(t, standby), standby + " has not taken over" })
-	var report map[string]any
+	var report struct{ Comparison map[string]any }
 	s.decode(t, "docker compose exec -T monitor ebb recover --dry-run --json", &report)
-	require.Contains(t, report, "missing")
-	require.Empty(t, report["missing"])
+	require.Contains(t, report.Comparison, "missing")
+	require.Empty(t, report.Comparison["missing"])
 
 	s.up(t, "kafka", active)
 	s.up(t, "--scale consumers=3")

@@ -2,7 +2,6 @@ package services
 
 import (
 	"context"
-	"log/slog"
 	"sync/atomic"
 	"time"
 
@@ -12,13 +11,23 @@ import (
 	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/reconcile"
+	"github.com/ebbline/ebb/schemas"
 )
 
-// Reconciler returns an actor that calls compare at the given interval. It exports the number of
-// lost rows and fails the readiness check while comparisons fail.
-func Reconciler(
-	ops *lifecycle.Ops, interval time.Duration, compare func(context.Context) (*reconcile.Report, error), log *slog.Logger,
-) func(context.Context) error {
+// addComparison adds a task that compares the recent outbox rows with Kafka at the configured
+// interval. It exports the number of lost rows and fails the readiness check while comparisons fail.
+func addComparison(g *lifecycle.Group, ops *lifecycle.Ops, cfg MonitorConfig) error {
+	compare := reconcile.Config{Env: cfg.Env, SkipUnread: true}
+	closeRegistry := func() {}
+	if len(cfg.Conn.Registry) > 0 {
+		registry, err := cfg.Conn.RegistryClient()
+		if err != nil {
+			return err
+		}
+		closeRegistry = registry.Close
+		compare.Decoder = schemas.NewCodec(registry)
+	}
+	log := cfg.Logger
 	missing := prometheus.NewGauge(prometheus.GaugeOpts{
 		Name: "ebb_reconcile_missing", Help: "Number of committed outbox rows in the comparison window that are missing from Kafka.",
 	})
@@ -26,16 +35,20 @@ func Reconciler(
 	var failure atomic.Pointer[error] // error from the latest comparison
 	failure.Store(new(error))
 	ops.Check("comparison", func(context.Context) error { return *failure.Load() })
-	comparisons := loop.Loop{Name: "compare outboxes with Kafka", Interval: interval, Timeout: 24 * time.Hour, LogOnly: true, Logger: log}
-	return func(ctx context.Context) error {
+	comparisons := loop.Loop{
+		Name:     "compare outboxes with Kafka",
+		Interval: cfg.CompareEvery, Timeout: 24 * time.Hour, LogOnly: true, Logger: log,
+	}
+	g.Add("comparison", func(ctx context.Context) error {
+		defer closeRegistry()
 		comparisons.Run(ctx, func(ctx context.Context) error {
-			report, err := compare(ctx)
+			report, err := reconcile.Run(ctx, compare, time.Now().Add(-cfg.CompareWindow))
 			failure.Store(&err)
 			if err != nil {
 				return err
 			}
 			for _, s := range report.Skipped {
-				log.WarnContext(ctx, "source was not compared with Kafka", "source", s.Source, "reason", s.Reason)
+				log.WarnContext(ctx, "outbox was not compared with Kafka", "stream", s.Stream(), "reason", s.Reason)
 			}
 			n := report.Lost()
 			missing.Set(float64(n))
@@ -46,5 +59,6 @@ func Reconciler(
 			return nil
 		})
 		return nil
-	}
+	})
+	return nil
 }

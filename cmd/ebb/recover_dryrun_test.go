@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -8,17 +9,18 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// TestReconcile_RunningPipeline checks that rows published by the relay are found, and that a row
+// TestRecoverDryRun_ComparesRows checks that rows published by the relay are found, and that a row
 // the slot never delivered is reported as missing.
-func TestReconcile_RunningPipeline(t *testing.T) {
+func TestRecoverDryRun_ComparesRows(t *testing.T) {
 	t.Parallel()
 	p := startPipeline(t, "testdata/destinations")
 	p.finishOrder("c", "10.00")
 	slot := "--slot=" + p.slot
 	require.Contains(t, p.mustRun("recover", "--dry-run", slot), "no missing rows")
-	report := p.runJSON("recover", "--dry-run", slot)[0]
-	require.NotEqual(t, "0", report["rows"])
+	report := p.runJSON("recover", "--dry-run", slot)[0]["comparison"].(map[string]any)
+	require.NotEqual(t, json.Number("0"), report["rows"])
 	require.Empty(t, report["missing"])
+	require.Contains(t, p.mustRun("recover", "--dry-run", "--since", "7d", slot), "no missing rows")
 
 	// Hide the row from the relay by inserting it while its table is out of the publication.
 	pool := testkit.Pool(t, p.run.DSN)
@@ -35,8 +37,5 @@ func TestReconcile_RunningPipeline(t *testing.T) {
 	require.Contains(t, stdout, "lost")
 	require.Contains(t, stderr, "1 rows are missing")
 
-	p.requireExit(exitNotFound, "recover", "--dry-run", "--slot", "none")
-	for _, args := range [][]string{{"--every", "-1m"}, {"--since", "0s"}} {
-		p.requireExit(exitUsage, append([]string{"recover", "--dry-run"}, args...)...)
-	}
+	p.requireExit(exitUsage, "recover", "--dry-run", "--since", "2999-01-01")
 }

@@ -1,0 +1,202 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/ops/reconcile"
+	"github.com/ebbline/ebb/ops/recovery"
+)
+
+func (c *recoverCmd) print(w io.Writer, r recovery.Result) {
+	printRecovery(w, r.Report)
+	for _, reason := range r.Stream.Reasons {
+		fmt.Fprintf(w, "events missing from Kafka: %s\n", reason)
+	}
+	if len(r.Stream.Reasons) > 0 {
+		since := "all events"
+		if !r.Stream.Since.IsZero() {
+			since = "since " + formatTime(r.Stream.Since)
+		}
+		verb := "republished"
+		if c.DryRun {
+			verb = "to republish"
+		}
+		fmt.Fprintf(w, "outbox events %s: %d (%s)\n", verb, r.Stream.Events, since)
+		if !r.Stream.ExpiredBefore.IsZero() {
+			fmt.Fprintf(w, "Ebb's own events before %s were published and have expired from ebb.outbox; they cannot be republished\n",
+				formatTime(r.Stream.ExpiredBefore))
+		}
+	}
+	printConnectorState(w, r)
+	for _, s := range r.Sources {
+		c.printSource(w, s)
+	}
+	printComparison(w, r.Rows)
+}
+
+func printConnectorState(w io.Writer, r recovery.Result) {
+	lost := r.Reason != "" || len(r.Stream.Reasons) > 0
+	switch c := r.Connector; {
+	case c == nil, !lost && c.State != connector.Stopped:
+	case !lost: // a prior recovery was killed just before exiting, or the relay is streaming
+		fmt.Fprintf(w, "connector %s is stopped: run `ebb admin connector restart` to resume it, unless you use the relay\n", c.Name)
+	case c.OffsetsDeleted:
+		fmt.Fprintf(w,
+			"connector %s is stopped and its offsets were deleted: run `ebb admin connector restart` to resume it, unless you use the relay\n", c.Name)
+	default:
+		fmt.Fprintf(w, "connector %s is %s: it will be stopped and its offsets deleted\n", c.Name, c.State)
+	}
+}
+
+func printRecovery(w io.Writer, r *recovery.Report) {
+	if r.Reason == "" {
+		fmt.Fprintf(w, "the database matches Kafka (%s); no data was lost\n", r.Server)
+		return
+	}
+	var events []string
+	for _, topic := range slices.Sorted(maps.Keys(r.Events)) {
+		events = append(events, fmt.Sprintf("%d in %s", r.Events[topic], topic))
+	}
+	fmt.Fprintf(w, "reason      %s\n", r.Reason)
+	if !r.From.IsZero() {
+		fmt.Fprintf(w, "period      %s to %s\n", formatTime(r.From), formatTime(r.To))
+	}
+	found := cmp.Or(strings.Join(events, ", "), "0")
+	if len(r.Losses) == 0 {
+		fmt.Fprintf(w, "events lost %s\n", found)
+	} else {
+		fmt.Fprintf(w, "events lost unknown (found in Kafka: %s)\n", found)
+	}
+	for _, loss := range r.Losses {
+		fmt.Fprintf(w, "LOSS        %s  %s\n", formatTime(loss.From), loss.Description)
+	}
+	d := r.Changes
+	if d == nil {
+		return
+	}
+	fmt.Fprintf(w, "in doubt    %d steps, of which %d require operator action\n", d.InDoubt, d.Parked)
+	for _, decision := range d.Decisions {
+		fmt.Fprintf(w, "restored    %s\n", decision)
+	}
+	printManualSteps(w, d.Manual)
+	if r.Err() == nil {
+		fmt.Fprintf(w, "services can be started; run %s to list sagas that require operator action\n",
+			suggest.ListSagasNeedingAttention().Code())
+	}
+}
+
+// printManualSteps lists the steps that require operator action. Undos that depend on a future
+// cancel are only counted, since there can be one for every restored aggregate.
+func printManualSteps(w io.Writer, steps []recovery.ManualStep) {
+	ifCanceled := map[string]int{}
+	for _, t := range steps {
+		if t.IfCanceled {
+			ifCanceled[t.Destination]++
+		} else {
+			fmt.Fprintf(w, "operator    %s/%s: %s %s requires operator action: %s\n",
+				t.Source, escape(t.AggregateID), t.Destination, t.Direction, t.Reason)
+		}
+	}
+	for _, dest := range slices.Sorted(maps.Keys(ifCanceled)) {
+		fmt.Fprintf(w, "operator    %s undo steps that will require operator action if their aggregate is canceled: %d\n", dest, ifCanceled[dest])
+	}
+}
+
+func (c *recoverCmd) printSource(w io.Writer, s *recovery.SourceResult) {
+	if len(s.Reasons) > 0 {
+		fmt.Fprintf(w, "source %s: %s\n", s.Source, strings.Join(s.Reasons, "; "))
+	} else if s.Err() == nil {
+		fmt.Fprintf(w, "source %s: nothing to recover\n", s.Source)
+	}
+	if s.Planned() {
+		verb := "to republish"
+		if s.Finished {
+			verb = "republished"
+		}
+		fmt.Fprintf(w, "rows %s: %d, of which %d new events that can cause calls; not sent: %d from before the source, %d past retention, "+
+			"%d skipped, %d held\n", verb, s.Events, s.New, s.Prior, s.Expired, s.Skipped, len(s.Held))
+	}
+	for _, row := range s.Held { // all of them, because --release and --skip-held apply to all
+		fmt.Fprintf(w, "HELD        %s:%s  %s/%s  %s\n", s.Source, row.ID, row.Source, escape(row.AggregateID), row.Reason)
+	}
+	printSourceLosses(w, s)
+	for _, note := range s.Notes {
+		fmt.Fprintf(w, "note        %s\n", note)
+	}
+	if s.Outcomes > 0 {
+		fmt.Fprintf(w, "outcomes resent: %d\n", s.Outcomes)
+	}
+	if con := s.Connector; con != nil && con.State == connector.Stopped && s.Err() == nil {
+		fmt.Fprintf(w, "connector %s is stopped: run %s to resume it, unless you use the relay\n",
+			con.Name, suggest.RestartConnector(s.Source).Code())
+	}
+	printComparison(w, s.Rows)
+}
+
+func printSourceLosses(w io.Writer, s *recovery.SourceResult) {
+	for _, lost := range s.Lost {
+		fmt.Fprintf(w, "LOST        %s  event %s  %s/%s  %s  %s  %s\n", formatTime(lost.Time), lost.ID, lost.Source, escape(lost.AggregateID),
+			lost.Type,
+			cmp.Or(strings.TrimSpace(lost.Amount+" "+lost.Currency), "amount unknown"), cmp.Or(lost.State, "no saga"))
+	}
+	if s.HighestEventID > 0 {
+		fmt.Fprintf(w, "highest event ID: %d\n", s.HighestEventID)
+	}
+	if s.HighestAggregateID > 0 {
+		fmt.Fprintf(w, "highest %s ID: %d; the service must not issue it or a lower one again\n", s.Source, s.HighestAggregateID)
+	}
+	if s.SQL != "" {
+		fmt.Fprintf(w, "run this in the service's database, so that new events do not reuse IDs:\n  %s\n", s.SQL)
+	}
+	for _, p := range s.Periods {
+		from := "an unknown time"
+		if !p.From.IsZero() {
+			from = formatTime(p.From)
+		}
+		fmt.Fprintf(w, "LOSS        from %s to %s  %s\n", from, formatTime(p.To), p.Reason)
+	}
+}
+
+// maxPrintedRows is the maximum number of rows to print. It does not apply to --json.
+const maxPrintedRows = 50
+
+// printComparison prints the rows that a dry run did not find in Kafka. c is nil if it did not look.
+func printComparison(w io.Writer, c *reconcile.Report) {
+	if c == nil {
+		return
+	}
+	fmt.Fprintf(w, "%d rows from %s to %s, %d records read\n", c.Rows, formatTime(c.From), formatTime(c.To), c.Records)
+	scope := ""
+	for _, s := range c.Skipped {
+		fmt.Fprintf(w, "%s was not compared: %s\n", s.Stream(), s.Reason)
+		scope = " in the compared outboxes"
+	}
+	if len(c.Missing) == 0 {
+		fmt.Fprintln(w, "no missing rows"+scope)
+		return
+	}
+	rows := [][]string{}
+	for _, m := range c.Missing[:min(maxPrintedRows, len(c.Missing))] {
+		note := "lost"
+		if m.Deleted {
+			note = "past Kafka retention"
+		}
+		written := "unknown"
+		if !m.CreatedAt.IsZero() {
+			written = formatTime(m.CreatedAt)
+		}
+		rows = append(rows, []string{m.AggregateType + "/" + m.AggregateID, m.ID, m.Type, written, note})
+	}
+	printTable(w, "missing rows", []string{"AGGREGATE", "EVENT ID", "EVENT", "WRITTEN", "NOTE"}, rows)
+	if more := len(c.Missing) - maxPrintedRows; more > 0 {
+		fmt.Fprintf(w, "and %d more; use --json to list all\n", more)
+	}
+	fmt.Fprintf(w, "%d missing, %d confirmed lost\n", len(c.Missing), c.Lost())
+}

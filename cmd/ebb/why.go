@@ -1,0 +1,57 @@
+package main
+
+import (
+	"fmt"
+	"io"
+
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/ops/inspect"
+)
+
+type whyCmd struct {
+	kafkaFlags
+	slotFlag
+	ID string `arg:"" help:"Aggregate (SOURCE/ID or ID), customer, search, event or call ID, a client's Idempotency-Key, or an ID from a destination request or response."`
+}
+
+func (whyCmd) Help() string {
+	return `Examples:
+
+  ebb why 21
+  ebb why booking/77
+  ebb why customer-7
+  ebb why CHARGE-1-2`
+}
+
+func (c *whyCmd) Run(e *env) error {
+	r, cfg, err := e.openStatus(e.ctx, c.withSlot(c.conn()))
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	a, err := inspect.Why(e.ctx, cfg, c.ID)
+	if err != nil {
+		return err
+	}
+	err = printOne(e, a, func(w io.Writer, a inspect.Explanation) {
+		fmt.Fprintln(w, escape(a.Why))
+		printLine(w, "  ", "next", a.Next)
+		printLine(w, "  ", "event", a.Event)
+		if a.AggregateID != "" {
+			printLine(w, "  ", "more", suggest.ShowSaga(a.Ref()).String())
+		}
+		if len(a.Matches) > 1 {
+			for _, m := range a.Matches {
+				printLine(w, "  ", "match", m.Ref()+", "+m.Location())
+			}
+		}
+		if a.Incomplete {
+			printLine(w, "  ", "note", "the search reached its time or result limit, or lacks an encryption key; others may match too")
+		}
+	})
+	if err == nil && a.Ambiguous() {
+		return cmderr.Usage(fmt.Errorf("the ID is ambiguous; specify the type, as in %s", suggest.Why(a.Matches[0].Ref()).Code()))
+	}
+	return err
+}

@@ -1,0 +1,75 @@
+package services
+
+import (
+	"context"
+	"time"
+
+	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/debezium/monitor"
+	"github.com/ebbline/ebb/internal/heartbeat"
+	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/process"
+	"github.com/ebbline/ebb/kafka/auth"
+	"github.com/ebbline/ebb/ops/health"
+	"github.com/ebbline/ebb/ops/retention"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/saga/service"
+)
+
+// MonitorConfig configures the monitor as a service of its own.
+type MonitorConfig struct {
+	process.Env
+	Store *sagastore.Store
+	// Conn locates the schema registry, which only traces and comparisons use.
+	Conn service.Config
+	// Keep is the retention period.
+	Keep time.Duration
+
+	// Connect is the client for Kafka Connect. If it is nil, connectors are not watched.
+	Connect *connector.Client
+	// Connector names the connector of Ebb's own stream.
+	Connector string
+	Rules     connector.Rules
+
+	// CompareEvery is the interval at which the outbox rows of the last CompareWindow are compared
+	// with Kafka, or 0 for never.
+	CompareEvery, CompareWindow time.Duration
+}
+
+// AddStandaloneMonitor adds everything that `ebb run monitor` does.
+func AddStandaloneMonitor(g *lifecycle.Group, ops *lifecycle.Ops, cfg MonitorConfig) error {
+	env := cfg.Env
+	store := cfg.Store
+	ops.Check("postgres", func(ctx context.Context) error { return auth.ExplainPostgres(env.Pool.Ping(ctx)) })
+	AddMonitor(g, ops, env, store)
+	AddSourceWatcher(g, &health.SourceWatcher{Env: env, Sources: store.SourceFollower(), WatchTopics: true, Ops: ops})
+	g.Add("lag tracking", TrackLag(ops, env))
+	if err := AddCanary(g, ops, env); err != nil {
+		return err
+	}
+	if cfg.Connect != nil {
+		addConnectorWatchers(g, ops, cfg)
+	}
+	if cfg.CompareEvery > 0 {
+		if err := addComparison(g, ops, cfg); err != nil {
+			return err
+		}
+	}
+	if err := AddRetention(g, env, store, retention.Config{Env: env, Keep: cfg.Keep}); err != nil {
+		return err
+	}
+	return AddTraces(g, env, cfg.Conn)
+}
+
+func addConnectorWatchers(g *lifecycle.Group, ops *lifecycle.Ops, cfg MonitorConfig) {
+	own := monitor.NewConnector(monitor.ConnectorConfig{
+		Env: cfg.Env, Client: cfg.Connect, Name: cfg.Connector, Rules: cfg.Rules, Registerer: ops.Registry,
+	})
+	ops.Check(heartbeat.CheckConnector, func(context.Context) error { return own.Healthy() })
+	g.Add("connector", own.Run)
+	g.Add("source connectors", func(ctx context.Context) error {
+		return monitor.WatchSources(ctx, monitor.SourcesConfig{
+			Env: cfg.Env, Client: cfg.Connect, Load: cfg.Store.Sources, Rules: cfg.Rules, Ops: ops,
+		})
+	})
+}
