@@ -93,13 +93,16 @@ func (c *upCmd) addDemo(e *env, g *lifecycle.Group, servers *infra.Servers, saga
 	ready := make(chan struct{})
 	e.onReady = func() { close(ready) }
 	g.Add("demo", func(ctx context.Context) error {
-		if err := d.Run(ctx); err != nil || c.Exit {
-			return err
-		}
 		select {
 		case <-ready:
 		case <-time.After(5 * time.Second): // the console explains why Ebb is not ready
 		case <-ctx.Done():
+			return nil
+		}
+		if err := d.Run(ctx); err != nil {
+			return err
+		}
+		if c.Exit {
 			return nil
 		}
 		fmt.Fprintf(e.stdout, "\nConsole: %s\nOrders:  %s\nPress Ctrl-C to stop.\n", servers.RunFile.HTTP, samplePagesURL(servers))

@@ -18,7 +18,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/embedded/simulator"
-	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -61,7 +60,7 @@ func TestG12_OrdersMatchLedger(t *testing.T) {
 	sim := harness.StartSim(t)
 	a, env := startAPI(t, s, sim)
 	b := startBookings(t)
-	dir := harness.WriteDestinations(t, map[string]string{"orders": string(sources.Sample().Text), "booking": bookingSource})
+	dir := harness.WriteDestinations(t, map[string]string{"orders": harness.SampleSourceFile(t), "booking": bookingSource})
 	p := startPipeline(t, s, b, harness.Options{
 		Embedded: true, Destinations: destinations(t), Env: append(env, b.env()...), Args: []string{"--sources", dir},
 	})
@@ -196,7 +195,7 @@ func (p *pipeline) killUntilDone(c *clients) {
 func (p *pipeline) finished() (n int, err error) {
 	ctx, cancel := context.WithTimeout(p.t.Context(), 5*time.Second)
 	defer cancel()
-	err = p.infra.DB().QueryRow(ctx,
+	err = p.infra.OrdersDB().QueryRow(ctx,
 		"SELECT count(*) FROM orders.orders WHERE attention IS NOT NULL OR status NOT IN ('PENDING', 'CANCELING')").Scan(&n)
 	return n, err
 }
@@ -219,7 +218,7 @@ func verify(p *pipeline, sim *harness.Sim, a *api, c *clients, handler fileLedge
 	report(p.t, sim, a, problems)
 }
 
-// orderStepsSQL returns each order with its parked steps, those of them that should not be parked,
+// orderStepsSQL returns each order ($4) with its parked steps, those of them that should not be parked,
 // and whether a step ran out of attempts that a lookup proved to have had no effect. A kill can use
 // up an attempt, and leave it in doubt, before the API has received it. A parked step must be one of:
 //   - a repeated call to shipping ($1), which has no lookup, in doubt
@@ -234,7 +233,8 @@ const orderStepsSQL = `SELECT o.id::text, o.status, coalesce(o.attention, ''),
 	coalesce(bool_or(t.state = 'REJECTED' AND t.destination <> $2 AND t.attempt >= $3 AND EXISTS (SELECT FROM ebb.calls c
 		WHERE (c.saga_id, c.destination, c.direction, c.epoch) = (t.saga_id, t.destination, t.direction, t.epoch)
 		AND c.outcome = 'NOT_FOUND')), false)
-FROM orders.orders o LEFT JOIN ebb.steps t ON t.saga_id = o.created_event GROUP BY o.id ORDER BY o.id`
+FROM jsonb_to_recordset($4) AS o (id bigint, status text, attention text, created_event uuid)
+LEFT JOIN ebb.steps t ON t.saga_id = o.created_event GROUP BY o.id, o.status, o.attention ORDER BY o.id`
 
 // checkOrders checks each order against the customer's actions, the destinations' responses and the
 // handler's effects. It also counts the orders by how they ended.
@@ -244,7 +244,9 @@ func checkOrders(t *testing.T, e *harness.Ebb, c *clients, handlerEffects map[st
 	for n, id := range c.ids {
 		rejected[id] = c.seed.order(n).rejected
 	}
-	rows, err := e.DB().Query(testkit.Context(t), orderStepsSQL, simulator.Shipping, harness.HandlerDestination, maxAttempts)
+	var orders []byte
+	require.NoError(t, e.OrdersDB().QueryRow(testkit.Context(t), "SELECT coalesce(jsonb_agg(o), '[]') FROM orders.orders o").Scan(&orders))
+	rows, err := e.DB().Query(testkit.Context(t), orderStepsSQL, simulator.Shipping, harness.HandlerDestination, maxAttempts, orders)
 	require.NoError(t, err)
 	ends = map[string]int{}
 	var id, status, attention, parked, unexpected string

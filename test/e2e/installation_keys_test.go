@@ -17,12 +17,14 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// migrateAgain replaces Ebb's database with a newly migrated one.
+// migrateAgain replaces the databases of Ebb and the sample with newly migrated ones.
 func (s *databaseServer) migrateAgain() {
-	s.onServer("SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots", "DROP DATABASE ebb WITH (FORCE)", "CREATE DATABASE ebb")
-	require.NoError(s.t, postgres.Migrate(testkit.Context(s.t), s.DSN()))
+	for _, name := range databases {
+		s.drop(name)
+		s.onServer("CREATE DATABASE " + name)
+	}
+	require.NoError(s.t, postgres.Migrate(testkit.Context(s.t), s.current.DSN("orders")))
 	require.NoError(s.t, sagastore.Migrate(testkit.Context(s.t), s.DSN()))
-	require.NoError(s.t, testkit.OrderSource(testkit.Context(s.t), s.DSN()))
 }
 
 func TestKeys_NewInstallationChargesReusedEventID(t *testing.T) {
@@ -40,7 +42,7 @@ func TestKeys_NewInstallationChargesReusedEventID(t *testing.T) {
 		s := &stack{t: t, ebb: harness.Start(t, harness.Options{
 			DSN: server.DSN(), Destinations: dir, Partitions: 1, Env: []string{"FIELD_TOKEN=" + canary, "WORLD_URL=" + api.url},
 		})}
-		require.NoError(t, pgx.BeginFunc(t.Context(), s.ebb.DB(), func(tx pgx.Tx) error {
+		require.NoError(t, pgx.BeginFunc(t.Context(), s.ebb.OrdersDB(), func(tx pgx.Tx) error {
 			_, err := outbox.Table{}.Write(t.Context(), tx, event)
 			return err
 		}))
@@ -65,6 +67,7 @@ func TestKeys_SurviveLossOfDatabase(t *testing.T) {
 	s.clearFaults()
 
 	server.migrateAgain()
+	s.recoverOrders()
 	s.exits(0, "recover", "--takeover", "--accept-loss", "--in-flight", "1ms", "--reason", "no backup")
 	s.ebb.Restart()
 

@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 
@@ -49,10 +50,10 @@ func TestRegistry_LosesSchemasUnderLoad(t *testing.T) {
 	s.until(func() (bool, string) {
 		create()
 		var steps, orders int
+		pending := s.ordersText("SELECT coalesce(array_agg(created_event), '{}')::text FROM orders.orders WHERE status = 'PENDING'")
 		require.NoError(t, s.ebb.DB().QueryRow(testkit.Context(t), `SELECT
 			(SELECT count(*) FROM ebb.steps WHERE reason LIKE 'failed to decode event: schema ID%' AND epoch > 1),
-			(SELECT count(*) FROM orders.orders o JOIN ebb.sagas s ON s.id = o.created_event
-				WHERE o.status = 'PENDING' AND s.state IN ('COMPLETED', 'COMPENSATED'))`).
+			(SELECT count(*) FROM ebb.sagas WHERE id = ANY ($1::text::uuid[]) AND state IN ('COMPLETED', 'COMPENSATED'))`, pending).
 			Scan(&steps, &orders))
 		requests := registry.Requests() - withLookup
 		return steps >= 20 && orders >= 20 && requests >= 50,
@@ -64,14 +65,14 @@ func TestRegistry_LosesSchemasUnderLoad(t *testing.T) {
 	}
 	s.oracle()
 	require.Equal(t, "0", s.text(`SELECT count(*)::text FROM ebb.dead_letters`))
-	require.Equal(t, "0", s.text(`SELECT count(*)::text FROM orders.orders WHERE attention IS NOT NULL`))
+	require.Equal(t, "0", s.ordersText(`SELECT count(*)::text FROM orders.orders WHERE attention IS NOT NULL`))
 }
 
 // nextRelease registers schemas with the same fields but different text, so that they get new IDs.
 // It returns the URL of a registry whose clients write with those schemas.
 func (s *stack) nextRelease(front *testkit.Proxy) string {
 	s.t.Helper()
-	for _, m := range schemas.OwnEvents().Messages() {
+	for _, m := range slices.Concat(schemas.OwnEvents().Messages(), schemas.OrderEvents().Messages()) {
 		s.register(m.Subject(names.Default), strings.Replace(m.Schema, "{", `{"release": 2,`, 1))
 	}
 	behind, err := url.Parse(front.URL)

@@ -35,10 +35,10 @@ func TestNamespaces_ShareServers(t *testing.T) {
 
 	sim := harness.StartSim(t)
 	up := harness.Start(t, harness.Options{
-		Sim: sim, DSN: testkit.DB(t), Args: []string{"--namespace", first, "--slot="}, Env: []string{traces},
+		Sim: sim, DSN: testkit.DB(t), Args: []string{"--namespace", first, "--slot="}, Env: []string{traces, "SAMPLE_DSN=" + testkit.DB(t)},
 	})
 	at, _ := up.Addresses()
-	other := harness.NewInstallation(t, traces, "EBB_NAMESPACE="+second, "EBB_DSN="+dsn,
+	other := harness.NewInstallation(t, traces, "EBB_NAMESPACE="+second, "EBB_DSN="+dsn, "SAMPLE_DSN="+testkit.DB(t),
 		"EBB_BROKERS="+at.Brokers[0], "EBB_REGISTRY_URL="+at.Registry[0])
 	db := testkit.Pool(t, dsn)
 	addTripSource(t, other, db, sink.URL)
@@ -57,10 +57,10 @@ func TestNamespaces_ShareServers(t *testing.T) {
 	t.Run("every name is qualified", func(t *testing.T) {
 		topics := []string{"ebb.database-identity", "ebb.relay.state", "outbox.event.compensation", "outbox.event.ebb-journal",
 			"outbox.event.order", "outbox.event.saga", "outbox.event.step"}
-		groups := []string{"ebb-traces", "ebb.compensator", "ebb.ends", "ebb.identity.presence", "ebb.producer",
+		groups := []string{"ebb-traces", "ebb.compensator", "ebb.compensator.order", "ebb.ends", "ebb.identity.presence", "ebb.producer",
 			"ebb.billing", "ebb.fraudCheck", "ebb.inventory", "ebb.notifications", "ebb.shipping"}
 		var subjects []string
-		for _, m := range schemas.OwnEvents().Messages() {
+		for _, m := range slices.Concat(schemas.OwnEvents().Messages(), schemas.OrderEvents().Messages()) {
 			subjects = append(subjects, "outbox.event."+m.AggregateType+"-"+m.FullName)
 		}
 		qualified := func(ofBoth []string, ofSecond ...string) (out []string) {
@@ -91,7 +91,9 @@ func TestNamespaces_ShareServers(t *testing.T) {
 		rows, _ := db.Query(t.Context(), "SELECT slot_name::text FROM pg_replication_slots WHERE starts_with(slot_name, $1)", first)
 		slots, err := pgx.CollectRows(rows, pgx.RowTo[string])
 		require.NoError(t, err)
-		require.ElementsMatch(t, []string{first + "_ebb_outbox", second + "_ebb_outbox", second + "_ebb_outbox_trip"}, slots)
+		require.ElementsMatch(t, []string{
+			first + "_ebb_outbox", first + "_ebb_outbox_order", second + "_ebb_outbox", second + "_ebb_outbox_order", second + "_ebb_outbox_trip",
+		}, slots)
 	})
 
 	// For `ebb up`, commands take the namespace from the run file.

@@ -18,8 +18,10 @@ func TestPgBouncer(t *testing.T) {
 	s.ebb = harness.StartInfra(t, harness.Options{Sim: s.sim, Destinations: s.dir, Partitions: 1, Env: []string{"FIELD_TOKEN=" + canary}})
 	session, transaction := testkit.PgBouncer(t, s.ebb.DSN()), testkit.PgBouncer(t, s.ebb.DSN(), "pool_mode = transaction")
 
-	services := []*harness.Service{s.service("relay")}
-	for _, name := range []string{"producer", "consumer", "compensator"} {
+	services := []*harness.Service{
+		s.service("relay"), s.service("producer", "--sample-dsn", testkit.PgBouncer(t, s.ebb.OrdersDSN()), "--pool-size", "2"),
+	}
+	for _, name := range []string{"consumer", "compensator"} {
 		services = append(services, s.service(name, "--dsn", session, "--pool-size", "2"))
 	}
 	for _, r := range services {

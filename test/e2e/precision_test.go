@@ -60,7 +60,7 @@ routes:
 	require.Equal(t, `{"charge":634866135153775564,"amount":12345678.90,"jpy":5800,"kwd":1.234}`, calls[1].Body)
 
 	// Repeat the check end to end from the order API, where amounts have their currency's scale.
-	_, err := s.ebb.DB().Exec(testkit.Context(t), `ALTER TABLE orders.orders ALTER COLUMN id RESTART WITH 9007199254740993`)
+	_, err := s.ebb.OrdersDB().Exec(testkit.Context(t), `ALTER TABLE orders.orders ALTER COLUMN id RESTART WITH 9007199254740993`)
 	require.NoError(t, err)
 	for _, c := range []struct{ amount, currency, sent string }{
 		{"12345678.90", "USD", "12345678.90"}, {"5800", "JPY", "5800"}, {"1.234", "KWD", "1.234"}, {"10000000", "USD", "10000000.00"},

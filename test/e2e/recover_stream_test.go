@@ -1,11 +1,14 @@
 package e2e
 
 import (
+	"io"
+	"net/http"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -14,13 +17,12 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-const publication = "CREATE PUBLICATION ebb_outbox_pub FOR TABLE orders.outbox, " +
-	"ebb.outbox WITH (publish = 'insert', publish_via_partition_root = true)"
+const createPublication = "CREATE PUBLICATION {publication} FOR TABLE {table} WITH (publish = 'insert', publish_via_partition_root = true)"
 
 // loss describes a loss of state between the outboxes and the consumers.
 type loss struct {
 	name string
-	sql  []string
+	sql  []string // runs once for Ebb's own stream and once for the sample's
 	more func(s *stack, admin *kadm.Client)
 }
 
@@ -37,12 +39,13 @@ var streamLosses = []loss{
 			"SELECT pg_switch_wal()", "CHECKPOINT",
 			"ALTER SYSTEM RESET max_slot_wal_keep_size", "SELECT pg_reload_conf()"}},
 	{name: "slot advanced", sql: []string{"SELECT pg_replication_slot_advance('{slot}', pg_current_wal_lsn())"}},
-	{name: "publication dropped", sql: []string{"DROP PUBLICATION ebb_outbox_pub"}},
-	{name: "publication recreated manually", sql: []string{"DROP PUBLICATION ebb_outbox_pub", publication}},
+	{name: "publication dropped", sql: []string{"DROP PUBLICATION {publication}"}},
+	{name: "publication recreated manually", sql: []string{"DROP PUBLICATION {publication}", createPublication}},
 	{name: "order topic deleted", more: func(s *stack, admin *kadm.Client) { s.delete(admin, testkit.TopicOrder) }},
-	{name: "saga topic deleted with an unread outcome",
-		sql:  []string{"UPDATE orders.orders SET status = 'PENDING', saga_revision = 0 WHERE id = 1"},
-		more: func(s *stack, admin *kadm.Client) { s.delete(admin, testkit.TopicSaga) }},
+	{name: "saga topic deleted with an unread outcome", more: func(s *stack, admin *kadm.Client) {
+		s.ordersText("UPDATE orders.orders SET status = 'PENDING', saga_revision = 0 WHERE id = 1 RETURNING status")
+		s.delete(admin, testkit.TopicSaga)
+	}},
 	{name: "all topics deleted", more: func(s *stack, admin *kadm.Client) { s.delete(admin) }},
 	{name: "group offsets deleted", more: func(s *stack, admin *kadm.Client) {
 		_, err := admin.DeleteGroups(s.t.Context(), "ebb.billing", "ebb.compensator")
@@ -96,9 +99,15 @@ func (s *stack) lose(t *testing.T, l loss) {
 		s.n++
 		last = harness.OrdersAt(infra, producer).Create(harness.ClientKey("order", s.n), harness.Order{})
 		require.Zero(t, producer.Stop(), "the event must be in the outbox but not in Kafka")
-		for _, sql := range l.sql {
-			_, err := s.ebb.DB().Exec(t.Context(), strings.ReplaceAll(sql, "{slot}", s.ebb.Slot()))
-			require.NoError(t, err)
+		own, orders := s.ebb.Slot(), s.ebb.Slot()+"_order"
+		for db, names := range map[*pgxpool.Pool]*strings.Replacer{
+			infra.DB():       strings.NewReplacer("{slot}", own, "{publication}", "ebb_outbox_pub", "{table}", "ebb.outbox"),
+			infra.OrdersDB(): strings.NewReplacer("{slot}", orders, "{publication}", orders, "{table}", "orders.outbox"),
+		} {
+			for _, sql := range l.sql {
+				_, err := db.Exec(t.Context(), names.Replace(sql))
+				require.NoError(t, err)
+			}
 		}
 		if l.more != nil {
 			_, admin := infra.Kafka()
@@ -112,24 +121,44 @@ func (s *stack) lose(t *testing.T, l loss) {
 // commandPattern matches a command in a message.
 var commandPattern = regexp.MustCompile("`ebb ([^`]+)`")
 
+// readiness returns the result of the readiness checks, or "" if Ebb is not listening.
+func (s *stack) readiness() string {
+	resp, err := http.Get(s.ebb.Ops() + "/readyz")
+	if err != nil {
+		return ""
+	}
+	defer resp.Body.Close()
+	text, _ := io.ReadAll(resp.Body) // Ebb may exit at any moment
+	return string(text)
+}
+
+// sourceRecovery is the command that Ebb suggests, while it keeps running, for the sample's stream.
+const sourceRecovery = "`ebb recover --source order`"
+
 // runSuggestedCommands restarts Ebb until the order is confirmed, running the suggested command
-// each time Ebb exits.
+// each time Ebb exits or reports that the sample's stream has stopped.
 func (s *stack) runSuggestedCommands(t *testing.T, order string) {
 	t.Helper()
-	for range 3 {
+	for range 4 {
 		s.ebb.Launch()
 		done := false
 		s.until(func() (bool, string) {
-			done = s.text("SELECT coalesce((SELECT status FROM orders.orders WHERE id = $1::bigint), 'lost')", order) == "CONFIRMED"
-			return done || !s.ebb.Running(), "order " + order + " is not confirmed, and Ebb suggests no command"
+			done = s.ordersText("SELECT coalesce((SELECT status FROM orders.orders WHERE id = $1::bigint), 'lost')", order) == "CONFIRMED"
+			return done || !s.ebb.Running() || strings.Contains(s.readiness(), sourceRecovery),
+				"order " + order + " is not confirmed, and Ebb suggests no command"
 		})
 		if done {
 			s.ebb.AwaitReady()
 			s.awaitStatus(0, `kafka +0 unread records`)
 			return
 		}
-		lines := strings.Split(strings.TrimSpace(s.ebb.Output()), "\n")
-		output := lines[len(lines)-1]
+		output := sourceRecovery
+		if s.ebb.Running() {
+			s.ebb.Stop() // its own stream may be rejected meanwhile, which the next round shows
+		} else {
+			lines := strings.Split(strings.TrimSpace(s.ebb.Output()), "\n")
+			output = lines[len(lines)-1]
+		}
 		command := commandPattern.FindStringSubmatch(output)
 		require.NotNil(t, command, output)
 		out, code := s.ebb.CLI(strings.Fields(command[1])...)

@@ -167,7 +167,7 @@ func TestRecover_FencesStaleCopy(t *testing.T) {
 	s.await(s.create(), "CONFIRMED")
 	copied := server.StartCopy(backup)
 	for _, service := range [][]string{
-		{"compensator"}, {"consumer", "--destination", "billing", "--destinations", s.dir}, {"producer"}, {"relay"},
+		{"compensator"}, {"consumer", "--destination", "billing", "--destinations", s.dir}, {"relay"},
 	} {
 		out, code := s.run(append([]string{"run"}, append(service, "--dsn", copied)...)...)
 		require.Equal(t, exitRejected, code, "%s: %s", service[0], out)
@@ -255,7 +255,7 @@ func (s *stack) statuses() map[string]string {
 	out := map[string]string{}
 	for i := range s.n {
 		id := strconv.Itoa(i + 1)
-		out[id] = s.text("SELECT coalesce((SELECT status FROM orders.orders WHERE id = $1::bigint), 'none')", id)
+		out[id] = s.ordersText("SELECT coalesce((SELECT status FROM orders.orders WHERE id = $1::bigint), 'none')", id)
 	}
 	return out
 }
@@ -291,6 +291,13 @@ func (s *stack) recover(known bool) {
 		require.Zero(s.t, code, out)
 		s.t.Log(out)
 	})
+}
+
+// recoverOrders rebuilds the sample's lost orders, and returns the command's output. `ebb up` does so
+// itself when it stops because of a restore.
+func (s *stack) recoverOrders() string {
+	s.t.Helper()
+	return s.exits(0, "run", "producer", "recover")
 }
 
 // requireNewOrderCompletes checks that a new order completes and does not reuse an ID.

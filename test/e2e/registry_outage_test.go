@@ -39,8 +39,8 @@ func TestRegistryOutage(t *testing.T) {
 			var rejected *harness.APIError
 			require.True(t, errors.As(err, &rejected), "%v", err)
 			require.Equal(t, http.StatusServiceUnavailable, rejected.Status)
-			require.Contains(t, rejected.Body, "Schema registry unavailable")
-			require.Equal(t, "0", s.text(`SELECT count(*)::text FROM orders.orders`))
+			require.Contains(t, rejected.Body, "waiting for the schema registry")
+			require.Equal(t, "0", s.ordersText(`SELECT count(*)::text FROM orders.orders`))
 			registry.Restore()
 			for _, r := range s.all() {
 				s.awaitReadiness(r, http.StatusOK, "")

@@ -33,7 +33,8 @@ type databaseServer struct {
 // databaseFiles is a copy of a server's files.
 type databaseFiles struct{ dir string }
 
-// startServer starts a server with Ebb's empty tables and stops it when the test finishes.
+// startServer starts a server with the empty tables of Ebb and the sample. It stops when the test
+// finishes.
 func startServer(t testing.TB) *databaseServer {
 	t.Helper()
 	s := &databaseServer{t: t, root: testkit.ServerDir(t), port: testkit.Port(t)}
@@ -60,7 +61,8 @@ func templateDir(t testing.TB) string {
 		s.start(databaseFiles{dir})
 		defer s.stop()
 		s.onServer("CREATE DATABASE ebb")
-		require.NoError(t, postgres.Migrate(testkit.Context(t), s.DSN()))
+		s.onServer("CREATE DATABASE orders")
+		require.NoError(t, postgres.Migrate(testkit.Context(t), s.current.DSN("orders")))
 		require.NoError(t, sagastore.Migrate(testkit.Context(t), s.DSN()))
 		serverTemplate.dir = dir
 	})
@@ -117,23 +119,44 @@ func (s *databaseServer) Restore(f databaseFiles) {
 	s.start(f)
 }
 
-// Dump simulates a dump by copying the database within the server. It terminates the database's
-// sessions so that no writes are missed.
+// databases lists the databases of Ebb and the sample.
+var databases = []string{"ebb", "orders"}
+
+// Dump simulates a dump by copying the databases within the server. It terminates their sessions so
+// that no writes are missed.
 func (s *databaseServer) Dump() databaseFiles {
 	s.t.Helper()
-	s.onServer("ALTER DATABASE ebb ALLOW_CONNECTIONS false",
-		"SELECT pg_terminate_backend(pid, 30000) FROM pg_stat_activity WHERE datname = 'ebb'",
-		"CREATE DATABASE dump TEMPLATE ebb", "ALTER DATABASE ebb ALLOW_CONNECTIONS true")
+	for _, name := range databases {
+		s.disconnect(name)
+		s.onServer("CREATE DATABASE "+name+"_dump TEMPLATE "+name, "ALTER DATABASE "+name+" ALLOW_CONNECTIONS true")
+	}
 	return databaseFiles{}
 }
 
-// Load drops the database and its replication slots, and recreates the database from the dump.
+// Load drops the databases and their replication slots, and recreates the databases from the dump.
 func (s *databaseServer) Load(databaseFiles) {
 	s.t.Helper()
-	s.onServer("ALTER DATABASE ebb ALLOW_CONNECTIONS false",
-		"SELECT pg_terminate_backend(pid, 30000) FROM pg_stat_activity WHERE datname = 'ebb'",
-		"SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE database = 'ebb'",
-		"DROP DATABASE ebb", "ALTER DATABASE dump RENAME TO ebb")
+	for _, name := range databases {
+		s.disconnect(name)
+	}
+	for _, name := range databases {
+		s.drop(name)
+	}
+	for _, name := range databases {
+		s.onServer("ALTER DATABASE " + name + "_dump RENAME TO " + name)
+	}
+}
+
+func (s *databaseServer) disconnect(database string) {
+	s.t.Helper()
+	s.onServer("ALTER DATABASE "+database+" ALLOW_CONNECTIONS false",
+		"SELECT pg_terminate_backend(pid, 30000) FROM pg_stat_activity WHERE datname = '"+database+"'")
+}
+
+func (s *databaseServer) drop(database string) {
+	s.t.Helper()
+	s.onServer("SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE database = '"+database+"'",
+		"DROP DATABASE "+database+" WITH (FORCE)")
 }
 
 func (s *databaseServer) onServer(statements ...string) {

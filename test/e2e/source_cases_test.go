@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -49,7 +48,7 @@ func (s *databaseServer) exec(sql string, args ...any) {
 
 func sampleSource(s *sourceSuite) sourceCase {
 	return sourceCase{
-		aggregate: "order", createdBy: "OrderCreated", file: string(sources.Sample().Text),
+		aggregate: "order", createdBy: "OrderCreated", file: harness.SampleSourceFile(s.t),
 		started: func() { s.orders = s.ebb.Orders() },
 		place: func(key, customer string) string {
 			return s.orders.Create("key-"+key, harness.Order{Customer: customer, Amount: "12.50", Currency: "EUR"})

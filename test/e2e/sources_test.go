@@ -49,8 +49,8 @@ func TestSources_SupportEveryFeature(t *testing.T) {
 				t.Log("feature:", feature.name)
 				feature.run()
 			}
-			hasSample := s.text("SELECT (to_regnamespace('orders') IS NOT NULL)::text")
-			require.Equal(t, strconv.FormatBool(name == "sample"), hasSample, "only the sample needs the orders schema")
+			hasSample := s.text("SELECT EXISTS (SELECT FROM pg_database WHERE datname = 'orders')::text")
+			require.Equal(t, strconv.FormatBool(name == "sample"), hasSample, "only the sample needs the orders database")
 		})
 	}
 }

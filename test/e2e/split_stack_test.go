@@ -115,7 +115,7 @@ func (s *stack) requireIdenticalRetries() map[string]int {
 func (s *stack) awaitAllConfirmed(effects int) {
 	s.t.Helper()
 	s.orders.AwaitAllFinished(s.n)
-	require.Equal(s.t, fmt.Sprint(s.n), s.text(`SELECT count(*)::text FROM orders.orders WHERE status = 'CONFIRMED' AND attention IS NULL`))
+	require.Equal(s.t, fmt.Sprint(s.n), s.ordersText(`SELECT count(*)::text FROM orders.orders WHERE status = 'CONFIRMED' AND attention IS NULL`))
 	byOrder, byKey := map[string]int{}, map[string]int{}
 	for _, e := range s.sim.Effects(simulator.Filter{}) {
 		require.Equal(s.t, simulator.Do, e.Direction)

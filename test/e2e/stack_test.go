@@ -183,6 +183,14 @@ func (s *stack) text(sql string, args ...any) string {
 	return out
 }
 
+// ordersText is like text, for the database of the sample order service.
+func (s *stack) ordersText(sql string, args ...any) string {
+	s.t.Helper()
+	var out string
+	require.NoError(s.t, s.ebb.OrdersDB().QueryRow(testkit.Context(s.t), sql, args...).Scan(&out))
+	return out
+}
+
 // lease returns the time at which a forward step's lease expires.
 func (s *stack) lease(id, destination string) time.Time {
 	s.t.Helper()

@@ -97,3 +97,11 @@ func ShippedDestinations(t testing.TB) string {
 	require.NoError(t, os.CopyFS(dir, shipped))
 	return dir
 }
+
+// SampleSourceFile returns the source file of the sample order service.
+func SampleSourceFile(t testing.TB) string {
+	t.Helper()
+	text, err := ebb.SampleFiles.ReadFile("sources/orders.yaml")
+	require.NoError(t, err)
+	return string(text)
+}

@@ -16,21 +16,23 @@ import (
 // other installations. It calls its own simulated destinations.
 type Installation struct {
 	Sim *Sim
-	// Destinations is the directory of destination files.
-	Destinations string
+	// Sources and Destinations are the directories of its files.
+	Sources, Destinations string
 
 	t        testing.TB
 	env      []string
 	services []*Service
 }
 
-// NewInstallation migrates an installation and registers the shipped destinations. env holds its
-// addresses and its namespace.
+// NewInstallation migrates an installation and applies the sample's files. env holds its namespace
+// and its addresses, including SAMPLE_DSN.
 func NewInstallation(t testing.TB, env ...string) *Installation {
 	t.Helper()
 	i := &Installation{t: t, Sim: StartSim(t), Destinations: ShippedDestinations(t)}
-	i.env = slices.Concat(env, i.Sim.URLs(), []string{"EBB_DESTINATIONS=" + i.Destinations, "EBB_HTTP=127.0.0.1:0"})
+	i.Sources = WriteDestinations(t, map[string]string{"orders": SampleSourceFile(t)})
+	i.env = slices.Concat(env, i.Sim.URLs(), []string{"EBB_SOURCES=" + i.Sources, "EBB_DESTINATIONS=" + i.Destinations, "EBB_HTTP=127.0.0.1:0"})
 	i.Run(0, "admin", "migrate", "--partitions", "1")
+	i.Run(0, "run", "producer", "migrate")
 	i.Run(0, "apply", "--partitions", "1")
 	return i
 }

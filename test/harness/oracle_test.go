@@ -36,18 +36,21 @@ func TestOracle_ReportsViolations(t *testing.T) {
 	_, admin := e.Kafka()
 	ahead := kadm.Offsets{} // for an unused group; services stop if their offsets are lost
 	ahead.AddOffset(testkit.TopicOrder, 0, 1, -1)
-	const ofOrder = ` WHERE saga_id = (SELECT created_event FROM orders.orders WHERE id = $1::bigint)`
+	const ofOrder = ` WHERE saga_id = (SELECT id FROM ebb.sagas WHERE aggregate_id = $1)`
 	step := func(set, id, destination, direction string) func() {
 		return func() {
 			exec("UPDATE ebb.steps SET "+set+ofOrder+" AND destination = $2 AND direction = $3", id, destination, direction)
 		}
 	}
 	status := func(id, status string) func() {
-		return func() { exec("UPDATE orders.orders SET status = $2 WHERE id = $1::bigint", id, status) }
+		return func() {
+			_, err := e.OrdersDB().Exec(testkit.Context(t), "UPDATE orders.orders SET status = $2 WHERE id = $1::bigint", id, status)
+			require.NoError(t, err)
+		}
 	}
 	state := func(id, state string) func() {
 		return func() {
-			exec("UPDATE ebb.sagas SET state = $2 WHERE id = (SELECT created_event FROM orders.orders WHERE id = $1::bigint)", id, state)
+			exec("UPDATE ebb.sagas SET state = $2 WHERE aggregate_id = $1", id, state)
 		}
 	}
 	for _, tt := range []struct {
