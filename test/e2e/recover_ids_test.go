@@ -81,6 +81,7 @@ func TestRecover_KeepsCallTimes(t *testing.T) {
 	require.Zero(t, s.ebb.Stop())
 	crash := time.Now().Format(time.RFC3339Nano)
 	server.Restore(backup)
+	s.recoverOrders()
 	s.exits(0, "recover", "--in-flight", "1ms")
 	s.ebb.Restart()
 	require.Contains(t, s.exits(0, "replay", simulator.Billing, "--mode", "resend", "--since", "1h", "--until", crash, "--dry-run"), "Resend 2 calls")

@@ -52,11 +52,12 @@ func TestRecover_ReportsMissingHistory(t *testing.T) {
 			require.Zero(t, s.ebb.Stop())
 			c.damage(s)
 			restore(backup)
+			s.recoverOrders()
 
 			for range 2 { // the first run must not destroy the evidence
 				out := s.exits(exitFailed, "recover", "--in-flight", "1ms")
 				require.Regexp(t, affectedPeriod, out)
-				require.NotContains(t, out, "orders lost 0")
+				require.Contains(t, out, "events lost unknown")
 				s.ebb.Launch()
 				require.NotZero(t, s.ebb.Wait(), "services stay stopped")
 			}
@@ -98,7 +99,8 @@ func TestRecover_DetectsRestoreWithoutCommittedOffsets(t *testing.T) {
 		require.NoError(t, err)
 		_, err = admin.DeleteGroups(t.Context(), groups.Groups()...)
 		require.NoError(t, err)
-		require.Contains(t, s.exits(0, "recover", "--in-flight", "1ms"), "orders lost 1")
+		require.Contains(t, s.recoverOrders(), "restored 1 orders")
+		require.Contains(t, s.exits(0, "recover", "--in-flight", "1ms"), "1 in "+testkit.TopicOrder)
 	})
 	s.ebb.Restart()
 	s.await("2", "CONFIRMED")
@@ -152,7 +154,11 @@ func TestRecover_RejectsCopyOfRunningDatabaseWithoutTakeover(t *testing.T) {
 		require.Contains(t, s.exits(exitRejected, "recover", "--dsn", copied), "running on another copy")
 		s.exits(0, "recover", "--dry-run") // the original still owns Kafka
 
-		require.Contains(t, s.exits(0, "recover", "--dsn", copied, "--takeover"), "orders lost 1")
+		out, code := infra.CLIWith(onCopy(copied), "run", "producer", "recover")
+		require.Zero(t, code, out)
+		out, code = infra.CLIWith(onCopy(copied), "recover", "--dsn", copied, "--takeover")
+		require.Zero(t, code, out)
+		require.Contains(t, out, "1 in "+testkit.TopicOrder)
 		require.Equal(t, exitRejected, relay.Wait())
 	})
 	s.requireNoDuplicateEffects()

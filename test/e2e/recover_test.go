@@ -167,17 +167,21 @@ func TestRecover_FencesStaleCopy(t *testing.T) {
 	s.await(s.create(), "CONFIRMED")
 	copied := server.StartCopy(backup)
 	for _, service := range [][]string{
-		{"compensator"}, {"consumer", "--destination", "billing", "--destinations", s.dir}, {"relay"},
+		{"compensator"}, {"consumer", "--destination", "billing"}, {"relay"},
 	} {
 		out, code := s.run(append([]string{"run"}, append(service, "--dsn", copied)...)...)
 		require.Equal(t, exitRejected, code, "%s: %s", service[0], out)
 		require.Contains(t, out, "ebb recover")
 	}
+	out, code := s.ebb.CLIWith(onCopy(copied), "run", "producer")
+	require.Equal(t, exitRejected, code, out)
 	s.await(s.create(), "CONFIRMED")
 
 	require.Zero(t, s.ebb.Stop())
 	s.ebb.Infrastructure(func(infra *harness.Ebb) {
-		out, code := infra.CLI("recover", "--dsn", copied, "--reason", "the copy takes over", "--in-flight", "1ms")
+		out, code := infra.CLIWith(onCopy(copied), "run", "producer", "recover")
+		require.Zero(t, code, out)
+		out, code = infra.CLIWith(onCopy(copied), "recover", "--dsn", copied, "--reason", "the copy takes over", "--in-flight", "1ms")
 		require.Zero(t, code, out)
 	})
 	s.ebb.Launch()
@@ -204,7 +208,7 @@ func TestRecover_PlannedSwitchover(t *testing.T) {
 		require.Contains(t, out, "no data was lost")
 	})
 	s.ebb.Restart()
-	s.await(s.create(), "CONFIRMED")
+	s.requireNewOrderCompletes()
 	s.oracleAfterLoss()
 }
 
@@ -285,7 +289,7 @@ func (s *stack) recover(known bool) {
 		require.Equal(s.t, exitFailed, code, out)
 		require.Contains(s.t, out, "reason ")
 		if known {
-			require.Contains(s.t, out, "orders lost 3")
+			require.Regexp(s.t, `events lost .*\d in `+testkit.TopicOrder, out)
 		}
 		out, code = infra.CLI("recover", "--reason", "the disk was lost", "--in-flight", "1ms")
 		require.Zero(s.t, code, out)
