@@ -46,7 +46,6 @@ type connFlags struct {
 	// authentication.
 	embedded struct{ postgres, kafka, registry bool }
 	app      string // application_name, if not the service's
-	lenient  bool   // start even if Kafka is unreachable
 }
 
 // namespaceFlag selects the installation among those that share servers.
@@ -134,7 +133,7 @@ func (w *connFlags) serviceConfig(log *slog.Logger) service.Config {
 	return service.Config{
 		DSN: w.DSN, DSNSource: settingSource("--dsn", "EBB_DSN", w.DSN), Brokers: w.Brokers, Registry: w.Registry, SchemaFile: w.schemaFile,
 		Namespace: w.Namespace, EmbeddedKafka: w.embedded.kafka, EmbeddedRegistry: w.embedded.registry,
-		Slot: slotFlag{w.slotName}.slot(*w), App: w.app, PoolSize: w.poolSize, Lenient: w.lenient, Logger: log,
+		Slot: slotFlag{w.slotName}.slot(*w), App: w.app, PoolSize: w.poolSize, Logger: log,
 	}
 }
 

@@ -66,15 +66,12 @@ var errNoSample = cmderr.Usage(errors.New("the sample order service is not a sou
 // sampleConfig returns the order service's configuration. w.DSN is its database.
 func (e *env) sampleConfig(w connFlags) (orderservice.Config, error) {
 	conn := w.serviceConfig(e.log)
-	env, err := conn.Env()
-	if len(w.Brokers) > 0 {
-		env, err = conn.CheckedEnv(e.ctx)
-	}
+	env, err := conn.CheckedEnv(e.ctx)
 	if err != nil {
 		return orderservice.Config{}, err
 	}
 	registry, err := conn.RegistryConfig()
-	return orderservice.Config{DSN: w.DSN, Kafka: env.Kafka, Namespace: w.Namespace, Registry: registry, Logger: e.log}, err
+	return orderservice.Config{Env: env, Registry: registry}, err
 }
 
 type producerServeCmd struct {

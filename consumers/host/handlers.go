@@ -25,7 +25,7 @@ func (h *host) addHandlers(g *lifecycle.Group) {
 	h.ops.Check("handler calls", func(context.Context) error { return h.hung.Err() })
 	g.Add("handlers", func(ctx context.Context) error {
 		if err := h.checkRegistered(ctx); err != nil {
-			h.log.WarnContext(ctx, "waiting for destination files", "error", err)
+			h.session.Logger.WarnContext(ctx, "waiting for destination files", "error", err)
 		}
 		<-ctx.Done()
 		stop()

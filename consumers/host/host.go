@@ -46,14 +46,14 @@ func Run(ctx context.Context, svc service.Service, cfg Config) error {
 		p := NewProcess(g, s, worker.ProcessConfig{
 			Worker: cfg.Worker, Batch: cfg.Batch, Grace: svc.Grace, Metrics: worker.NewMetrics(ops.Registry), MemoryBudget: cfg.MemoryBudget,
 		})
-		Add(g, ops, s, p, cfg, svc.Logger)
+		Add(g, ops, s, p, cfg)
 		return nil
 	})
 }
 
 // Add adds the consumers to an existing service.
-func Add(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session, p *worker.Process, cfg Config, log *slog.Logger) {
-	h := &host{Config: cfg, session: s, process: p, ops: ops, log: log}
+func Add(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session, p *worker.Process, cfg Config) {
+	h := &host{Config: cfg, session: s, process: p, ops: ops}
 	runner := destinations.New(destinations.Config{Env: s.Env, Versions: s.Store, Only: cfg.Only, Run: h.consume})
 	ops.Check("destinations", func(context.Context) error { return runner.Err() })
 	if len(cfg.Handlers) > 0 {
@@ -69,7 +69,6 @@ type host struct {
 	session *service.Session
 	process *worker.Process
 	ops     *lifecycle.Ops
-	log     *slog.Logger
 
 	locks    *gocall.Locks
 	hung     gocall.Hung
@@ -90,12 +89,12 @@ func (h *host) consume(ctx context.Context, d destinations.Destination) error {
 	if err := checkEncryptionKey(ctx, s); err != nil {
 		return err
 	}
-	ep, err := endpoint.New(endpoint.Config{Live: d.File, Store: s.Store, Handler: handler, Lookup: h.Lookup, Logger: h.log})
+	ep, err := endpoint.New(endpoint.Config{Live: d.File, Store: s.Store, Handler: handler, Lookup: h.Lookup, Logger: h.session.Logger})
 	if err != nil {
 		return err
 	}
 	defer ep.Close()
-	warnUnresolved(h.log, d.File, h.Lookup)
+	warnUnresolved(h.session.Logger, d.File, h.Lookup)
 	c, err := worker.NewConsumer(worker.ConsumerConfig{
 		Process: h.process, Destination: ep.Calls(), Decoder: s.Codec,
 	})

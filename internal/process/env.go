@@ -15,9 +15,10 @@ import (
 // process, and tests use testkit.Env. A component embeds it in its configuration, applies no
 // defaults to it and never closes its pool.
 type Env struct {
-	// Pool connects to Ebb's database.
+	// Pool connects to Ebb's database. It is nil in a process that does not pool connections to it.
 	Pool *pgxpool.Pool
-	// DSN locates the same database, for sessions that cannot be pooled.
+	// DSN locates the same database, for sessions that cannot be pooled. In the sample order service,
+	// it locates that service's own.
 	DSN string
 	// Kafka creates the Kafka clients.
 	Kafka Kafka

@@ -16,12 +16,10 @@ package orderservice
 import (
 	"context"
 	"fmt"
-	"log/slog"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/producer/postgres"
@@ -33,15 +31,12 @@ import (
 // database.
 const DSNVariable = "SAMPLE_DSN"
 
-// Config locates the service's servers. All fields are required.
+// Config locates the service's servers. DSN is that of the service's own database, to which the
+// service opens its own pools.
 type Config struct {
-	// DSN is the connection string of the service's own database.
-	DSN       string
-	Kafka     process.Kafka
-	Namespace names.Namespace
+	process.Env
 	// Registry locates the schema registry. Its Events field is ignored.
 	Registry schemas.ClientConfig
-	Logger   *slog.Logger
 }
 
 // Migrate creates the service's tables and registers its event schemas. It is idempotent and does
@@ -98,5 +93,5 @@ func (c Config) openPool(ctx context.Context, size int32, admit func(context.Con
 
 func (c Config) recoveryConfig(pool *pgxpool.Pool, codec *schemas.Codec) (recovery.Config, error) {
 	store, err := postgres.New(postgres.Config{Pool: pool, Encoder: codec, Logger: c.Logger})
-	return recovery.Config{Store: store, Kafka: c.Kafka, Namespace: c.Namespace, Decoder: codec}, err
+	return recovery.Config{Env: c.Env, Store: store, Decoder: codec}, err
 }

@@ -150,9 +150,7 @@ func (s *Service) apiUser(r *http.Request) (string, error) {
 }
 
 func (s *Service) applyOutcomes(ctx context.Context) error {
-	return outcome.Run(ctx, outcome.Config{
-		Kafka: s.cfg.Kafka, Namespace: s.cfg.Namespace, Store: s.store, Decoder: s.codec, Logger: s.cfg.Logger,
-	})
+	return outcome.Run(ctx, outcome.Config{Env: s.cfg.Env, Store: s.store, Decoder: s.codec})
 }
 
 func (s *Service) maintain(ctx context.Context) error {

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"sync"
 	"testing"
@@ -19,7 +18,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/producer/order"
 	"github.com/ebbline/ebb/producer/outcome"
 	"github.com/ebbline/ebb/producer/postgres"
@@ -160,12 +158,9 @@ func setupOn(t *testing.T, brokers []string) *bundle {
 }
 
 func (b *bundle) config() outcome.Config {
-	return outcome.Config{
-		Kafka: process.Kafka{
-			Brokers: b.brokers, Options: []kgo.Opt{kgo.MetadataMinAge(10 * time.Millisecond), kgo.FetchMaxWait(100 * time.Millisecond)},
-		},
-		Store: b.store, Decoder: b.decoder, Logger: slog.New(slog.DiscardHandler),
-	}
+	env := testkit.Env(nil, b.brokers...)
+	env.Kafka.Options = []kgo.Opt{kgo.MetadataMinAge(10 * time.Millisecond), kgo.FetchMaxWait(100 * time.Millisecond)}
+	return outcome.Config{Env: env, Store: b.store, Decoder: b.decoder}
 }
 
 func (b *bundle) deadLetters() []deadLetter {

@@ -3,7 +3,6 @@ package outcome_test
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"os"
 	"os/exec"
 	"syscall"
@@ -13,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/internal/failpoint"
-	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/producer/order"
 	"github.com/ebbline/ebb/producer/outcome"
 	"github.com/ebbline/ebb/producer/postgres"
@@ -39,9 +37,7 @@ func crashChild() int {
 	if err != nil {
 		panic(err)
 	}
-	err = outcome.Run(context.Background(), outcome.Config{
-		Kafka: process.Kafka{Brokers: []string{broker}}, Store: store, Decoder: &decoder{}, Logger: slog.New(slog.DiscardHandler),
-	})
+	err = outcome.Run(context.Background(), outcome.Config{Env: testkit.Env(pool, broker), Store: store, Decoder: &decoder{}})
 	fmt.Fprintln(os.Stderr, err)
 	return 1
 }

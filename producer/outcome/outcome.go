@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"strconv"
 	"strings"
 	"time"
@@ -49,11 +48,9 @@ type Decoder interface {
 
 // Config configures Run. All fields are required.
 type Config struct {
-	Kafka     process.Kafka
-	Namespace names.Namespace
-	Store     Store
-	Decoder   Decoder
-	Logger    *slog.Logger
+	process.Env
+	Store   Store
+	Decoder Decoder
 }
 
 // Group returns the consumer group in which the service reads outcomes.
@@ -64,8 +61,7 @@ func Group(ns names.Namespace) string { return ns.Group("producer") }
 func Run(ctx context.Context, cfg Config) error {
 	c := &consumer{cfg: cfg, missing: map[int]time.Time{}}
 	group, err := groupconsumer.New(groupconsumer.Config{
-		Env:   process.Env{Kafka: process.Kafka{Brokers: cfg.Kafka.Brokers, Options: cfg.Kafka.Options}, Logger: cfg.Logger},
-		Group: Group(cfg.Namespace), Topics: []string{cfg.Namespace.Topic(schemas.AggregateSaga)},
+		Env: cfg.Env, Group: Group(cfg.Namespace), Topics: []string{cfg.Namespace.Topic(schemas.AggregateSaga)},
 		Handle: c.handle, Skip: irrelevant,
 		Ready: func(ctx context.Context) error { sleep.For(ctx, time.Until(c.next)); return ctx.Err() },
 		// The group's committed offsets are sufficient, because applying an outcome is idempotent.

@@ -2,7 +2,6 @@ package outcome
 
 import (
 	"context"
-	"log/slog"
 	"testing"
 	"time"
 
@@ -10,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 type countingStore struct {
@@ -27,10 +27,7 @@ func (s *countingStore) SaveDeadLetter(context.Context, *kgo.Record, error) erro
 func TestConsumer_WaitsOncePerMissingSchema(t *testing.T) {
 	t.Parallel()
 	store := &countingStore{}
-	c := &consumer{missing: map[int]time.Time{7: time.Now().Add(-schemaWait)}, cfg: Config{
-		Logger: slog.New(slog.DiscardHandler),
-		Store:  store,
-	}}
+	c := &consumer{missing: map[int]time.Time{7: time.Now().Add(-schemaWait)}, cfg: Config{Env: testkit.Env(nil), Store: store}}
 	for range 2 {
 		require.NoError(t, c.undecodable(t.Context(), &kgo.Record{}, &schemas.UnknownSchemaError{ID: 7}))
 		require.Error(t, c.undecodable(t.Context(), &kgo.Record{}, &schemas.UnknownSchemaError{ID: 8}))

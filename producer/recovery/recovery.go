@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/failpoint"
-	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/kafka/topics"
@@ -21,11 +20,10 @@ import (
 
 // Config configures Run and Verify. All fields are required.
 type Config struct {
+	process.Env
 	// Store must accept connections to an unverified database.
-	Store     *postgres.Store
-	Kafka     process.Kafka
-	Namespace names.Namespace
-	Decoder   outcome.Decoder
+	Store   *postgres.Store
+	Decoder outcome.Decoder
 }
 
 // Report is the result of Run.

@@ -28,8 +28,6 @@ type Config struct {
 	StopTimeout time.Duration
 	// ReadOnly admits a new database without claiming it.
 	ReadOnly bool
-	// Lenient admits a server with an accepted identity even if Kafka is unreachable.
-	Lenient bool
 }
 
 func (c Config) withDefaults() Config {
@@ -268,10 +266,6 @@ func (c *Checker) compareAll(ctx context.Context) (Server, *Identity, error) {
 			c.disconnect()
 		}
 		return server, nil, err
-	}
-	if kafkaErr != nil && c.cfg.Lenient && id != nil && id.Done && id.Server.same(server) && (c.number == 0 || c.number == id.Number) {
-		c.cfg.Logger.WarnContext(ctx, "database identity not verified: Kafka is unreachable", "error", kafkaErr)
-		return server, id, nil
 	}
 	if kafkaErr != nil {
 		return server, id, kafkaErr

@@ -43,8 +43,6 @@ type Config struct {
 	// PoolSize is the maximum number of pooled connections, at least MinPoolSize. Zero selects the
 	// service's default.
 	PoolSize int32
-	// Lenient allows the process to start while Kafka is unreachable.
-	Lenient bool
 	// Logger is required.
 	Logger *slog.Logger
 }
@@ -122,7 +120,7 @@ func (c Config) CheckedEnv(ctx context.Context) (process.Env, error) {
 	if err != nil {
 		return env, err
 	}
-	if c.EmbeddedKafka {
+	if c.EmbeddedKafka || len(c.Brokers) == 0 {
 		return env, nil
 	}
 	return env, auth.Check(ctx, env.Kafka)

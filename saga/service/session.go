@@ -55,7 +55,8 @@ func (s *Session) open(ctx context.Context, cfg Config, conns int32) error {
 		return err
 	}
 	if len(cfg.Brokers) > 0 {
-		if s.Guard, err = dbidentity.New(dbidentity.Config{Env: s.Env, Lenient: cfg.Lenient}); err != nil {
+		s.Guard, err = dbidentity.New(dbidentity.Config{Env: s.Env})
+		if err != nil {
 			return err
 		}
 		s.OnClose(s.Guard.Close)

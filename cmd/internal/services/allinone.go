@@ -104,7 +104,7 @@ func (a AllInOne) Run(ctx context.Context, s *service.Session, run func(*lifecyc
 }
 
 func (a AllInOne) addServices(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.ServeMux, s *service.Session) error {
-	addrs, log := a.Servers.RunFile, a.Conn.Logger
+	addrs := a.Servers.RunFile
 	if a.Extra != nil {
 		if err := a.Extra(g, ops, mux); err != nil {
 			return err
@@ -128,7 +128,7 @@ func (a AllInOne) addServices(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.
 	if err := AddCompensator(g, ops, s, p, addresses); err != nil {
 		return err
 	}
-	host.Add(g, ops, s, p, host.Config{Worker: "up", Lookup: addresses}, log)
+	host.Add(g, ops, s, p, host.Config{Worker: "up", Lookup: addresses})
 	g.Add("wake-ups", func(ctx context.Context) error {
 		s.Store.Listen(ctx)
 		return nil

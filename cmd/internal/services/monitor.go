@@ -115,17 +115,3 @@ func AddTraces(g *lifecycle.Group, env process.Env, conn service.Config) error {
 	})
 	return nil
 }
-
-// every calls f immediately and then at interval d until ctx is canceled.
-func every(ctx context.Context, d time.Duration, f func()) {
-	tick := time.NewTicker(d)
-	defer tick.Stop()
-	for {
-		f()
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
-	}
-}
