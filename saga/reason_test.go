@@ -48,3 +48,20 @@ func TestRestore_ReplacesReasonOfParkedStep(t *testing.T) {
 	require.Contains(t, s.Attention, "in doubt")
 	require.Equal(t, saga.UnmatchedRepeat, step.Response.Kind, "reclassifying it as a rejection must not clear the doubt")
 }
+
+// The Reason of a parked step decorates the destination's, which must come back unchanged.
+func TestCompensate_KeepsReasonOfParkedRejection(t *testing.T) {
+	t.Parallel()
+	a, s, env := done(t, saga.Rules{})
+	step := s.Step("A", saga.Do)
+	s.State = saga.Running
+	*step = saga.Step{Dest: "A", Dir: saga.Do, State: saga.Ready, Rules: step.Rules, ParkRejection: true}
+	epoch, err := a.Claim(env, s.ID, "A", saga.Do, "w", env.Now)
+	require.NoError(t, err)
+	const reason = "too late (saga is past its pivot)"
+	require.NoError(t, a.Record(env, s.ID, "A", saga.Do, epoch, saga.Result{Outcome: saga.OutcomeRejected, Reason: reason}))
+	require.Equal(t, "A do parked: rejected: "+reason, s.Attention)
+
+	require.NoError(t, a.Compensate(env, s.ID, "the rejection is valid"))
+	require.Equal(t, "A: "+reason, s.Reason)
+}

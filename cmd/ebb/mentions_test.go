@@ -222,6 +222,9 @@ func TestMentionedCommands_Exist(t *testing.T) {
 			}
 			assert.NoError(t, m.check(ebb), "%s: ebb %s", p.where, strings.Join(m.words, " "))
 		}
+		if p.message && filepath.Dir(p.where) == "../../saga" {
+			assert.Empty(t, findMentions(p.text), "%s: package saga stores facts, not commands", p.where)
+		}
 		command := builtByHand.FindString(notCommand.ReplaceAllString(p.text, ""))
 		if p.message && !strings.HasSuffix(command, "--help") {
 			assert.Empty(t, command, "%s: build the command with package suggest", p.where)

@@ -2,6 +2,7 @@ package bulk
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -55,4 +56,20 @@ func TestStatus_SuggestsResolvingRejectedResend(t *testing.T) {
 	problem := b.problems(inspect.Decision)[0]
 	require.Contains(t, problem.Reason, "an earlier attempt is in doubt")
 	require.Regexp(t, `^ebb saga resolve \S+ billing --happened .* --not-happened or --rejected$`, problem.Next)
+}
+
+func TestStatus_SuggestsKeepingResultOfParkedResend(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.repeatsResponses()
+	b.read("billing", 1, 2)
+	b.answerDue(saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoNone})
+	id, err := b.start(Selection{Action: Resend, Filter: inspect.Filter{Destination: "billing", Since: time.Now().Add(-time.Hour)}}, 0)
+	require.NoError(t, err)
+	b.run()
+	b.await(id, func(o Operation) bool { return o.Released == 1 })
+	b.answerDue(reject(0))
+
+	problem := b.problems(inspect.Decision)[0]
+	require.Regexp(t, `to keep the result from before the resend: ebb saga resolve \S+ billing --skip`, problem.Next)
 }
