@@ -12,6 +12,7 @@ import (
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/dryrun"
 	"github.com/ebbline/ebb/consumers/render"
+	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/saga"
 )
 
@@ -19,7 +20,9 @@ func TestSampleFiles_AreValid(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir() // the source directory may also contain user files
 	require.NoError(t, os.CopyFS(dir, ebb.SampleFiles))
-	specs, err := config.LoadDir(filepath.Join(dir, "consumers"))
+	files, err := yamlfile.ReadDir(filepath.Join(dir, "consumers"))
+	require.NoError(t, err)
+	specs, err := config.ParseSet(files)
 	require.NoError(t, err)
 	shipped := map[string][]string{
 		"inventory": nil, "fraudCheck": nil, "shipping": {"inventory"},
@@ -41,10 +44,12 @@ func TestSampleFiles_AreValid(t *testing.T) {
 func TestSampleFiles_PassTheirTests(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"billing", "fraudCheck", "inventory", "notifications", "shipping"} {
-		report, err := dryrun.Run("consumers/" + name + ".yaml")
+		spec, err := dryrun.ReadSpec("consumers/" + name + ".yaml")
 		require.NoError(t, err)
-		for _, c := range report.Cases {
-			require.Empty(t, c.Failures, "run `ebb config test %s`", c.File)
+		cases, err := dryrun.Run(spec, yamlfile.Read("consumers/"+name+".test.yaml"))
+		require.NoError(t, err)
+		for _, c := range cases {
+			require.Empty(t, c.Failures, "run `ebb check %s`", c.File)
 		}
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/goccy/go-yaml/ast"
 	"github.com/theory/jsonpath"
 )
 
@@ -68,22 +67,6 @@ func ParseField(text string) (Field, error) {
 		return Field{}, fmt.Errorf("path %s may select several values; use only member names and indexes", f.pathText)
 	}
 	return f, nil
-}
-
-// UnmarshalYAML implements yaml.NodeUnmarshaler.
-func (f *Field) UnmarshalYAML(n ast.Node) (err error) {
-	switch n := n.(type) {
-	case *ast.StringNode:
-		*f, err = ParseField(n.Value)
-	case *ast.MappingNode:
-		if len(n.Values) == 1 && n.Values[0].Key.GetToken().Value == "const" {
-			f.Const = scalar(n.Values[0].Value)
-		}
-	}
-	if err == nil && f.IsZero() {
-		err = errors.New("expected a name, a JSONPath or {const: VALUE}")
-	}
-	return atNode(n, err)
 }
 
 // Document is a JSON value with exact numbers. The zero value is null.

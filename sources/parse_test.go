@@ -1,8 +1,6 @@
 package sources_test
 
 import (
-	"os"
-	"path/filepath"
 	"testing"
 	"time"
 
@@ -41,23 +39,23 @@ retention: 90d
 
 func TestParse_RejectsInvalidFiles(t *testing.T) {
 	for text, want := range map[string]string{
-		"":                                      "b.yaml:1: expected one YAML document",
+		"":                                      "b.yaml:1:1: file is empty",
 		"aggregate: booking":                    "outbox or topic is required",
-		"aggregate: saga\ntopic: t":             "b.yaml:1: aggregate is reserved",
-		table + "topic: t":                      "b.yaml:3: topic cannot be combined",
-		table + "cancelled: x":                  `b.yaml:3: unknown field "cancelled"`, //nolint:misspell // a likely mistake
+		"aggregate: saga\ntopic: t":             "b.yaml:1:1: aggregate is reserved",
+		table + "topic: t":                      "b.yaml:3:1: topic cannot be combined",
+		table + "cancelled: x":                  `b.yaml:3:1: unknown key "cancelled"`, //nolint:misspell // a likely mistake
 		table + "aggregate: other":              "b.yaml:3:",
-		table + "fields: {kye: a}":              `unknown field "kye"`,
-		table + "fields: {key: '$.a[*]'}":       "b.yaml:3: path $.a[*] may select several values",
-		table + "fields: {id: {const: 1}}":      "b.yaml:3: fields.id cannot be a constant",
-		table + "fields: {id: [a]}":             "b.yaml:3: expected a name",
-		table + "customer: $.guest":             "b.yaml:3: customer requires created_by",
-		table + "created_by: A\namount: $.a":    "b.yaml:4: amount and currency must be set together",
-		table + "created_by: A\ncanceled_by: A": "b.yaml:4: canceled_by lists A",
-		table + "retention: 90":                 "b.yaml:3: expected a duration such as 36h or 90d",
-		table + "retention: 0.5d":               "b.yaml:3: retention must be at least 24h",
-		table + "sample: true":                  "sample is valid only for the bundled order service",
-		"aggregate: b\noutbox:\n  table: a.b\n  database: postgres://u:hunter2@h/d": "b.yaml:4: outbox.database must be ${env:NAME}",
+		table + "fields: {kye: a}":              `unknown key "kye" in fields (did you mean "key"?)`,
+		table + "fields: {key: '$.a[*]'}":       "b.yaml:3:15: fields.key: path $.a[*] may select several values",
+		table + "fields: {id: {const: 1}}":      "b.yaml:3:10: fields.id cannot be a constant",
+		table + "fields: {id: [a]}":             "b.yaml:3:14: fields.id: expected a name",
+		table + "customer: $.guest":             "b.yaml:3:1: customer requires created_by",
+		table + "created_by: A\namount: $.a":    "b.yaml:4:1: amount and currency must be set together",
+		table + "created_by: A\ncanceled_by: A": "b.yaml:4:1: canceled_by lists A",
+		table + "retention: 90":                 "b.yaml:3:12: retention: expected a duration such as 36h or 90d",
+		table + "retention: 0.5d":               "b.yaml:3:1: retention must be at least 24h",
+		table + "sample: true":                  `unknown key "sample"`,
+		"aggregate: b\noutbox:\n  table: a.b\n  database: postgres://u:hunter2@h/d": "b.yaml:4:3: outbox.database must be ${env:NAME}",
 	} {
 		_, err := sources.Parse("b.yaml", []byte(text))
 		require.ErrorContains(t, err, want, text)
@@ -77,14 +75,17 @@ func TestField_KeepsEveryDigit(t *testing.T) {
 	}
 }
 
-func TestReadDir_ReturnsValidFilesWithErrors(t *testing.T) {
-	dir := t.TempDir()
-	for name, text := range map[string]string{"a.yaml": table, "b.yml": table, "c.yaml": "aggregate: c\ntopic: c", "d.yaml": "{"} {
-		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
-	}
-	specs, err := sources.ReadDir(dir)
-	require.ErrorContains(t, err, "also declared in another file")
-	require.ErrorContains(t, err, "d.yaml:1:")
-	require.Len(t, specs, 1)
-	require.Equal(t, "c", specs[0].Aggregate)
+func TestParse_ReportsEveryProblemWithPosition(t *testing.T) {
+	_, err := sources.Parse("b.yaml", []byte(`aggregate: booking
+outbox:
+  tabel: hotel.outbox
+  rows: delete
+creatd_by: Placed
+fields: {id: [a]}
+`))
+	require.EqualError(t, err, `b.yaml:3:3: outbox.table must have the form schema.table, without quotes
+b.yaml:3:3: unknown key "tabel" in outbox (did you mean "table"?)
+b.yaml:4:9: outbox.rows cannot be "delete" (did you mean "deleted"?)
+b.yaml:5:1: unknown key "creatd_by" (did you mean "created_by"?)
+b.yaml:6:14: fields.id: expected a name, a JSONPath or {const: VALUE}`)
 }

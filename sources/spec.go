@@ -5,53 +5,55 @@ import (
 	"os"
 	"regexp"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/secretfile"
+	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/schemas"
 )
 
 // Spec is a parsed source file. It is immutable. docs/reference/source-files.md describes each key.
 type Spec struct {
 	// File is the file's name, for messages, and Text is its content.
-	File string `yaml:"-"`
-	Text []byte `yaml:"-"`
+	File string
+	Text []byte
 
-	Aggregate string `yaml:"aggregate"`
+	Aggregate string
 	// AggregateValue is the value of Fields.Aggregate in this source's events. See Owns.
-	AggregateValue string `yaml:"aggregate_value"`
+	AggregateValue string
 	// Sample marks the bundled order service, which Ebb migrates and runs itself.
-	Sample bool `yaml:"sample"`
+	Sample bool
 
 	// Exactly one of Outbox and ExternalTopic is set in a file. See also Topic.
-	Outbox        *Outbox `yaml:"outbox"`
-	ExternalTopic string  `yaml:"topic"`
-	Format        Format  `yaml:"format"`
+	Outbox        *Outbox
+	ExternalTopic string
+	Format        Format
 	// Fields is the mapping as written, with the defaults of an outbox table applied.
-	Fields Fields `yaml:"fields"`
+	Fields Fields
 
-	CreatedBy       List[string] `yaml:"created_by"`
-	CanceledBy      List[string] `yaml:"canceled_by"`
-	OperatorsCancel bool         `yaml:"operators_cancel"`
+	CreatedBy       []string
+	CanceledBy      []string
+	OperatorsCancel bool
 
 	// These are constants or paths into the payload. CancelReason applies to cancel events, and the
 	// others to create events.
-	CancelReason Field       `yaml:"cancel_reason"`
-	Amount       Field       `yaml:"amount"`
-	AmountUnit   AmountUnit  `yaml:"amount_unit"`
-	Currency     Field       `yaml:"currency"`
-	Customer     Field       `yaml:"customer"`
-	Search       List[Field] `yaml:"search"`
+	CancelReason Field
+	Amount       Field
+	AmountUnit   AmountUnit
+	Currency     Field
+	Customer     Field
+	Search       []Field
 
 	// Retention is the minimum time for which finished aggregates are kept, or zero. It applies if it
 	// exceeds the retention period of the installation.
-	Retention Duration `yaml:"retention"`
+	Retention time.Duration
 
 	// Outcomes is the webhook section, or nil. It has the syntax of a destination file, so package
 	// consumers/config parses it from Text.
-	Outcomes any `yaml:"outcomes"`
+	Outcomes *yamlfile.Node
 }
 
 // Format is the event format of an external topic.
@@ -72,24 +74,24 @@ const (
 
 // Fields maps the parts of an event to a row or record.
 type Fields struct {
-	ID          Field `yaml:"id"`
-	Key         Field `yaml:"key"` // the aggregate ID
-	Type        Field `yaml:"type"`
-	Payload     Field `yaml:"payload"`
-	Aggregate   Field `yaml:"aggregate"` // the aggregate type, if the table or topic has several
-	Version     Field `yaml:"version"`
-	Time        Field `yaml:"time"`
-	TraceParent Field `yaml:"traceparent"`
+	ID          Field
+	Key         Field // the aggregate ID
+	Type        Field
+	Payload     Field
+	Aggregate   Field // the aggregate type, if the table or topic has several
+	Version     Field
+	Time        Field
+	TraceParent Field
 }
 
 // Outbox locates an outbox table.
 type Outbox struct {
 	// Database is a reference to a connection string, or "" for Ebb's database. See DSN.
-	Database string `yaml:"database"`
+	Database string
 	// Table has the form schema.table. Names are case-sensitive and unquoted.
-	Table string `yaml:"table"`
+	Table string
 	// Rows is "deleted" if the service deletes each row right after inserting it.
-	Rows string `yaml:"rows"`
+	Rows string
 }
 
 // Identifier returns the table name quoted for SQL.

@@ -15,12 +15,6 @@ import (
 	"github.com/ebbline/ebb/saga/service"
 )
 
-// Default directories of a project. They need not exist.
-const (
-	defaultSourceDir      = "sources"
-	defaultDestinationDir = "consumers"
-)
-
 // dirFlags locates the files of a project.
 type dirFlags struct {
 	Sources      string `help:"Directory of source files." default:"${sources}" env:"EBB_SOURCES" placeholder:"DIR"`
@@ -28,11 +22,18 @@ type dirFlags struct {
 }
 
 func (f dirFlags) sourceDir() apply.Dir {
-	return apply.Dir{Path: f.Sources, Optional: f.Sources == defaultSourceDir}
+	return apply.Dir{Path: f.Sources, Optional: f.Sources == apply.SourceDir}
+}
+
+// projectSources returns the sources that `ebb up` would use in a new installation.
+func projectSources(path string) apply.Dir {
+	dir := dirFlags{Sources: path}.sourceDir()
+	dir.Defaults = services.BundledFiles(apply.SourceDir)
+	return dir
 }
 
 func (f dirFlags) destinationDir() apply.Dir {
-	return apply.Dir{Path: f.Destinations, Optional: f.Destinations == defaultDestinationDir}
+	return apply.Dir{Path: f.Destinations, Optional: f.Destinations == apply.DestinationDir}
 }
 
 type applyCmd struct {

@@ -156,12 +156,12 @@ func TestCLI_UsageErrorAsJSON(t *testing.T) {
 	require.Contains(t, parseJSONLines(t, stderr)[0]["error"], "--bogus")
 }
 
-func TestConfigCheck_JSON(t *testing.T) {
+func TestCheck_JSON(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	path := filepath.Join(dir, "x.yaml")
 	require.NoError(t, os.WriteFile(path, []byte("destination: x\nurll: y\n"), 0o600))
-	status, stdout, stderr := ebb(t, "config", "check", dir, "--json")
+	status, stdout, stderr := ebb(t, "check", dir, "--json")
 	require.Equal(t, exitUsage, status)
 	docs := parseJSONLines(t, stdout)
 	require.Greater(t, len(docs), 1, "each problem is a separate JSON document")
@@ -170,7 +170,7 @@ func TestConfigCheck_JSON(t *testing.T) {
 		require.NotEmpty(t, d["message"])
 	}
 	require.Contains(t, stderr, fmt.Sprintf(`%d problems`, len(docs)))
-	status, stdout, stderr = ebb(t, "config", "check", "testdata/destinations", "--json")
+	status, stdout, stderr = ebb(t, "check", "testdata/destinations", "--json")
 	require.Equal(t, exitOK, status, stderr)
 	require.Equal(t, "billing", parseJSONLines(t, stdout)[0]["destination"])
 }

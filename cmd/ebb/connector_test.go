@@ -31,7 +31,7 @@ func TestConnectorApply_IdempotentWithDiff(t *testing.T) {
 	require.Contains(t, stdout, "+ database.password = ${env:EBB_CDC_PASSWORD}")
 	status, _, stderr = ebb(t, append([]string{"admin", "connector", "restart"}, at...)...)
 	require.Equal(t, exitNotFound, status)
-	require.Contains(t, stderr, "run `ebb admin connector apply` to create it")
+	require.Contains(t, stderr, "run `ebb apply` to create it")
 
 	fake.Lock()
 	fake.NotFoundCount, fake.Rebalancing = 2, 1

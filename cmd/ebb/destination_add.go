@@ -8,9 +8,10 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/consumers/catalog"
 	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/internal/yamlfile"
+	"github.com/ebbline/ebb/ops/apply"
 )
 
 type destinationAddCmd struct {
@@ -87,14 +88,11 @@ func (c *destinationAddCmd) aggregate() (string, error) {
 	if c.Aggregate != "" {
 		return c.Aggregate, nil
 	}
-	files, err := setup.ReadSources(c.Sources)
+	set, err := apply.ReadSources(projectSources(c.Sources))
 	if err != nil {
-		return "", err
+		return "", cmderr.Usage(fmt.Errorf("--aggregate is required, because the source files cannot be used: %w", err))
 	}
-	if files.Invalid != nil {
-		return "", cmderr.Usage(fmt.Errorf("--aggregate is required, because a source file is invalid: %w", files.Invalid))
-	}
-	names := files.Set().Names()
+	names := set.Names()
 	if len(names) != 1 {
 		return "", cmderr.Usage(fmt.Errorf("--aggregate is required, because %s has %d sources", c.Sources, len(names)))
 	}
@@ -103,7 +101,7 @@ func (c *destinationAddCmd) aggregate() (string, error) {
 
 // existing returns the names of the valid destinations in the directory, which may not exist yet.
 func (c *destinationAddCmd) existing() (names []string) {
-	files, _ := config.ReadDir(c.Dir)
+	files, _ := yamlfile.ReadDir(c.Dir)
 	for _, f := range files {
 		if s, err := config.Parse(f.Path, f.Data); err == nil {
 			names = append(names, s.Name)
@@ -122,7 +120,7 @@ func printTemplates(w io.Writer, templates []catalog.Template) {
 
 func (c *destinationAddCmd) print(w io.Writer, d addedDestination) {
 	fmt.Fprintf(w, "wrote %s\n", strings.Join(d.Files, "\nwrote "))
-	fmt.Fprintf(w, "next: review the files, then run `ebb config test %s`\n", c.Dir)
+	fmt.Fprintf(w, "next: review the files, then run `ebb check %s`\n", c.Dir)
 	if len(d.Variables) > 0 {
 		fmt.Fprintf(w, "next: set %s, then start or restart Ebb\n", strings.Join(d.Variables, ", "))
 		fmt.Fprintf(w, "warning: a running Ebb that watches %s loads the files now; new events may wait until it has these variables\n", c.Dir)

@@ -11,11 +11,11 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/demo"
-	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/doctor"
@@ -29,7 +29,6 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/saga/service"
 	"github.com/ebbline/ebb/schemas"
-	"github.com/ebbline/ebb/sources"
 )
 
 // Exit codes, documented in docs/reference/cli.md.
@@ -52,8 +51,8 @@ func exitCode(err error) int {
 	switch {
 	case cmderr.Is[*cmderr.UsageError](err), cmderr.Is[*lifecycle.AddrInUseError](err),
 		cmderr.Is[*connector.ValidationError](err), cmderr.Is[*reconcile.TooManyRowsError](err), cmderr.Is[*relay.TableError](err),
-		cmderr.Is[*auth.SettingError](err), cmderr.Is[*service.ConfigError](err), cmderr.Is[*config.Problems](err),
-		cmderr.Is[*sources.FileError](err), errors.Is(err, sagastore.ErrEmptyPlan),
+		cmderr.Is[*auth.SettingError](err), cmderr.Is[*service.ConfigError](err), cmderr.Is[*yamlfile.Problems](err),
+		errors.Is(err, sagastore.ErrEmptyPlan),
 		cmderr.Is[*inspect.AmbiguousError](err), errors.Is(err, inspect.ErrInvalidFilter), errors.Is(err, recovery.ErrInvalid),
 		errors.Is(err, bulk.ErrInvalid), errors.Is(err, resolve.ErrInvalid), errors.Is(err, demo.ErrInvalidURL),
 		cmderr.Is[*provision.MappingError](err), errors.Is(err, provision.ErrNoEbb):

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -105,4 +106,28 @@ func createFiles(files []newFile) error {
 		}
 	}
 	return nil
+}
+
+// withModeline prepends the comment that selects a JSON Schema, if the file's project has the schema.
+func withModeline(f newFile, kind string) newFile {
+	if _, err := os.Stat(filepath.Join(filepath.Dir(f.path), "..", jsonschema.Dir, kind+".json")); err == nil {
+		f.text = append([]byte(jsonschema.Modeline(kind)), f.text...)
+	}
+	return f
+}
+
+// embeddedFiles returns the files below root in fsys, with paths below dir.
+func embeddedFiles(fsys fs.FS, root, dir string) (files []newFile, err error) {
+	if fsys, err = fs.Sub(fsys, root); err != nil {
+		return nil, err
+	}
+	err = fs.WalkDir(fsys, ".", func(path string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return err
+		}
+		text, err := fs.ReadFile(fsys, path)
+		files = append(files, newFile{filepath.Join(dir, path), text})
+		return err
+	})
+	return files, err
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/timetext"
+	"github.com/ebbline/ebb/ops/apply"
 )
 
 type cli struct {
@@ -34,8 +35,8 @@ type cli struct {
 
 	Init       initCmd       `cmd:"" group:"Setup" help:"Create a minimal project with one source and one destination."`
 	Up         upCmd         `cmd:"" group:"Setup" help:"Run all services in one process, with an embedded database, broker, schema registry and relay."`
+	Check      checkCmd      `cmd:"" group:"Setup" help:"Validate source and destination files and run their test cases, offline."`
 	Apply      applyCmd      `cmd:"" group:"Setup" help:"Make the registered sources, connectors and destinations match the files."`
-	Config     configCmd     `cmd:"" group:"Setup" help:"Validate, test and apply destination files."`
 	Completion completionCmd `cmd:"" group:"Setup" help:"Print a shell completion script."`
 
 	Status  statusCmd  `cmd:"" group:"Diagnosis and repair" help:"Show current problems, the affected aggregates and their value, and suggested fixes."`
@@ -164,7 +165,7 @@ func newParser(c *cli, stdout, stderr io.Writer, exit func(status int)) (*kong.K
 		typeMapper(parseTime),
 		typeMapper(timetext.ParseDuration),
 		kong.Vars{
-			"version": "ebb " + version(), "sources": defaultSourceDir, "destinations": defaultDestinationDir,
+			"version": "ebb " + version(), "sources": apply.SourceDir, "destinations": apply.DestinationDir,
 			"connector": "[NAMESPACE-]" + names.Default.Connector(),
 			"slot":      "[NAMESPACE_]" + names.Default.Slot(), "times": "1d, '2h ago', 09:00 or 2026-12-24 (UTC)",
 		},

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/internal/yamlfile"
+	"github.com/ebbline/ebb/ops/apply"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -36,11 +37,11 @@ func TestCLI_UsageErrorHints(t *testing.T) {
 	}{
 		"unknown command": {[]string{"upp"}, "see `ebb --help`"},
 		"file instead of a directory": {
-			[]string{"config", "check", "../../consumers/billing.yaml"}, "billing.yaml is not a directory: pass ../../consumers instead,",
+			[]string{"check", "../../consumers/billing.yaml"}, "billing.yaml is not a directory: pass ../../consumers instead,",
 		},
 		"unknown flag":         {[]string{"up", "--demoo", "3"}, "--demoo"},
 		"exit without demo":    {[]string{"up", "--exit"}, "--exit requires --demo N"},
-		"bad destination file": {[]string{"config", "check", bad}, "x.yaml:2:1"},
+		"bad destination file": {[]string{"check", bad}, "x.yaml:2:1"},
 		"missing address":      {[]string{"admin", "migrate", "--data", dir}, "set EBB_DSN"},
 		"unknown log level":    {[]string{"saga", "list", "--log-level", "loud"}, "log-level"},
 	} {
@@ -55,7 +56,7 @@ func TestCLI_UsageErrorHints(t *testing.T) {
 
 func TestBundledFiles_MatchDirectory(t *testing.T) {
 	t.Parallel()
-	bundled := services.BundledFiles(defaultDestinationDir)
+	bundled := services.BundledFiles(apply.DestinationDir)
 	require.Len(t, bundled, 5)
 	dir := harness.ShippedDestinations(t)
 	for _, file := range bundled {

@@ -126,7 +126,7 @@ func TestRecover_RequiresConnector(t *testing.T) {
 		says   string
 	}{
 		{[]string{"--connect", "http://127.0.0.1:1"}, exitUnreachable, "nothing was changed. Run `ebb recover` again"},
-		{[]string{"--connect", fake.URL}, exitNotFound, "`ebb admin connector apply --stopped`"},
+		{[]string{"--connect", fake.URL}, exitNotFound, "`ebb apply --stopped`"},
 	} {
 		status, _, stderr := ebb(t, slices.Concat([]string{"recover", "--reason", "x"}, r.args, c.args)...)
 		require.Equal(t, c.status, status, stderr)

@@ -24,7 +24,7 @@ type sourceCmd struct {
 
 // sourceDirFlag locates the source files.
 type sourceDirFlag struct {
-	Sources string `help:"Directory of source files. The sample order service is used if the default directory does not exist." default:"sources" env:"EBB_SOURCES" placeholder:"DIR"`
+	Sources string `help:"Directory of source files." default:"sources" env:"EBB_SOURCES" placeholder:"DIR"`
 }
 
 // sourceResult is the result of adding or removing a source.

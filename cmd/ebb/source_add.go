@@ -13,6 +13,7 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/ops/apply"
 	"github.com/ebbline/ebb/ops/provision"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
@@ -158,10 +159,10 @@ func (c *sourceAddCmd) draft(e *env, cfg provision.Config) (*sources.Spec, error
 	if err != nil {
 		return nil, cmderr.Usage(fmt.Errorf("the flags describe an invalid file, which was not written: %w", err))
 	}
-	existing, _ := sources.ReadDir(c.Sources) // other files may be invalid
-	if i := slices.IndexFunc(existing, func(s *sources.Spec) bool { return s.Aggregate == spec.Aggregate }); i >= 0 {
+	existing, _ := apply.ReadSources(c.sourceDir()) // other files may be invalid
+	if other := existing.Get(spec.Aggregate); other.HasFile() {
 		return nil, cmderr.Usage(fmt.Errorf("%s already declares %s: edit it, or pass another --aggregate with --aggregate-value",
-			existing[i].File, spec.Aggregate))
+			other.File, spec.Aggregate))
 	}
 	return spec, nil
 }
@@ -191,7 +192,7 @@ func (c *sourceAddCmd) write(spec *sources.Spec, out *addedSource) error {
 
 // hasDestination reports whether a destination file subscribes to the aggregate type.
 func (c *sourceAddCmd) hasDestination(aggregate string) bool {
-	set, _ := config.LoadDir(c.Destinations) // only a hint depends on it
+	set, _ := config.ParseSet(c.destinationDir().Files()) // only a hint depends on it
 	return slices.ContainsFunc(set, func(s *config.Spec) bool { return s.Aggregate == aggregate })
 }
 

@@ -140,8 +140,8 @@ func (c *upCmd) dirs(servers *infra.Servers) (sourceDir, destinationDir apply.Di
 	sourceDir = c.sourceDir()
 	destinationDir = c.destinationDir()
 	if c.runsSample(servers) {
-		sourceDir.Defaults = services.BundledFiles(defaultSourceDir)
-		destinationDir.Defaults = services.BundledFiles(defaultDestinationDir)
+		sourceDir.Defaults = services.BundledFiles(apply.SourceDir)
+		destinationDir.Defaults = services.BundledFiles(apply.DestinationDir)
 	}
 	return sourceDir, destinationDir
 }

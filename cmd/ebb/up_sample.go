@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/cmd/internal/infra"
-	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/yamlfile"
@@ -27,8 +26,7 @@ const sampleReference = "${env:" + orderservice.DSNVariable + "}"
 // hasSampleFile reports whether a source file refers to the sample's database. The bundled file
 // replaces a default directory that does not exist.
 func (c *upCmd) hasSampleFile() bool {
-	dir := c.sourceDir()
-	dir.Defaults = services.BundledFiles(defaultSourceDir)
+	dir := projectSources(c.Sources)
 	return slices.ContainsFunc(dir.Files(), func(f yamlfile.File) bool { return bytes.Contains(f.Data, []byte(sampleReference)) })
 }
 

@@ -8,15 +8,19 @@ import (
 
 	"github.com/ebbline/ebb/consumers/catalog"
 	"github.com/ebbline/ebb/consumers/dryrun"
+	"github.com/ebbline/ebb/internal/yamlfile"
 )
 
 func TestTemplates_PassTheirTests(t *testing.T) {
 	t.Parallel()
-	report, err := dryrun.Run(".")
+	all, err := catalog.Load(catalog.Files)
 	require.NoError(t, err)
-	require.Empty(t, report.Untested)
-	for _, c := range report.Cases {
-		require.Empty(t, c.Failures, "run `ebb config test consumers/catalog/%s`", c.File)
+	for _, template := range all {
+		cases, err := dryrun.Run(template.Spec, yamlfile.File{Path: template.Name + ".test.yaml", Data: template.Tests})
+		require.NoError(t, err)
+		for _, c := range cases {
+			require.Empty(t, c.Failures, "run `ebb check consumers/catalog/%s`", c.File)
+		}
 	}
 }
 

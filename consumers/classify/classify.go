@@ -1,5 +1,5 @@
 // Package classify determines what a response means. It is pure, and is shared by live calls,
-// reclassification and `ebb config test`.
+// reclassification and `ebb check`.
 //
 // Only a rule of the destination file makes a response a success or a rejection. A response that
 // matches no rule is classified by HTTP's own semantics, which can delay or park a step but never

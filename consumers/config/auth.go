@@ -11,6 +11,8 @@ import (
 
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/clientcredentials"
+
+	"github.com/ebbline/ebb/internal/yamlfile"
 )
 
 // AuthKind is an authentication method.
@@ -158,15 +160,15 @@ func (a Auth) setsHeader(name string) bool {
 
 var authKinds = []string{"bearer", "basic", "header", "oauth2", "aws", "standard_webhooks"}
 
-func (p *fileParser) auth(n *node) Auth {
+func (p *fileParser) auth(n *yamlfile.Node) Auth {
 	if n == nil {
 		return Auth{}
 	}
-	m := p.fields(n, "auth", authKinds...)
+	m := p.Fields(n, "auth", authKinds...)
 	var a Auth
 	kinds := 0
 	for _, kind := range authKinds {
-		val := m.get(kind)
+		val := m.Get(kind)
 		if val == nil {
 			continue
 		}
@@ -174,13 +176,13 @@ func (p *fileParser) auth(n *node) Auth {
 			a = p.authKind(AuthKind(kind), val)
 		}
 	}
-	if n.kind == kindMap && (kinds > 1 || len(m.pairs) == 0) {
-		p.add(n.pos, fmt.Sprintf("auth must have one method, found %d", kinds), "use one of "+strings.Join(authKinds, ", "))
+	if n.Kind == yamlfile.Map && (kinds > 1 || len(m.Pairs) == 0) {
+		p.Add(n.Pos, fmt.Sprintf("auth must have one method, found %d", kinds), "use one of "+strings.Join(authKinds, ", "))
 	}
 	return a
 }
 
-func (p *fileParser) authKind(kind AuthKind, val *node) Auth {
+func (p *fileParser) authKind(kind AuthKind, val *yamlfile.Node) Auth {
 	switch kind {
 	case AuthBearer:
 		return Auth{Kind: AuthBearer, Value: p.credential(val, "auth.bearer")}
@@ -191,42 +193,42 @@ func (p *fileParser) authKind(kind AuthKind, val *node) Auth {
 	case AuthWebhooks:
 		return Auth{Kind: AuthWebhooks, Value: p.credential(val, "auth.standard_webhooks")}
 	case AuthHeader:
-		h := p.fields(val, "auth.header", "name", "value")
-		p.requireKeys(h, val.pos, "auth.header", "name", "value")
-		name, _ := p.text(h.get("name"), "auth.header.name")
+		h := p.Fields(val, "auth.header", "name", "value")
+		p.requireKeys(h, val.Pos, "auth.header", "name", "value")
+		name, _ := p.Text(h.Get("name"), "auth.header.name")
 		if name != "" && (!validHeaderName(name) || isStandardHeader(name)) {
-			p.add(h.get("name").pos, fmt.Sprintf("auth.header.name cannot be %q", truncate(name)),
+			p.Add(h.Get("name").Pos, fmt.Sprintf("auth.header.name cannot be %q", yamlfile.Truncate(name)),
 				"use the header that the API expects, such as X-Api-Key")
 		}
-		return Auth{Kind: AuthHeader, Header: name, Value: p.credential(h.get("value"), "auth.header.value")}
+		return Auth{Kind: AuthHeader, Header: name, Value: p.credential(h.Get("value"), "auth.header.value")}
 	}
 	return p.oauth2(val)
 }
 
-func (p *fileParser) basic(n *node) Auth {
-	m := p.fields(n, "auth.basic", "user", "password")
-	p.requireKeys(m, n.pos, "auth.basic", "user")
-	password := m.get("password")
-	if password == nil || password.kind == kindString && password.text == "" {
-		return Auth{Kind: AuthBasic, User: p.credential(m.get("user"), "auth.basic.user without a password")}
+func (p *fileParser) basic(n *yamlfile.Node) Auth {
+	m := p.Fields(n, "auth.basic", "user", "password")
+	p.requireKeys(m, n.Pos, "auth.basic", "user")
+	password := m.Get("password")
+	if password == nil || password.Kind == yamlfile.String && password.Text == "" {
+		return Auth{Kind: AuthBasic, User: p.credential(m.Get("user"), "auth.basic.user without a password")}
 	}
-	return Auth{Kind: AuthBasic, User: p.secret(m.get("user"), "auth.basic.user"), Value: p.credential(password, "auth.basic.password")}
+	return Auth{Kind: AuthBasic, User: p.secret(m.Get("user"), "auth.basic.user"), Value: p.credential(password, "auth.basic.password")}
 }
 
-func (p *fileParser) oauth2(n *node) Auth {
+func (p *fileParser) oauth2(n *yamlfile.Node) Auth {
 	const keyPath = "auth.oauth2"
-	m := p.fields(n, keyPath, "token_url", "client_id", "client_secret", "scope", "audience", "send")
-	p.requireKeys(m, n.pos, keyPath, "token_url", "client_id", "client_secret")
+	m := p.Fields(n, keyPath, "token_url", "client_id", "client_secret", "scope", "audience", "send")
+	p.requireKeys(m, n.Pos, keyPath, "token_url", "client_id", "client_secret")
 	a := Auth{
-		Kind: AuthOAuth2, User: p.secret(m.get("client_id"), keyPath+".client_id"),
-		Value: p.credential(m.get("client_secret"), keyPath+".client_secret"),
+		Kind: AuthOAuth2, User: p.secret(m.Get("client_id"), keyPath+".client_id"),
+		Value: p.credential(m.Get("client_secret"), keyPath+".client_secret"),
 	}
-	a.OAuth2.TokenURL = p.address(m.get("token_url"), keyPath+".token_url", "https://login.example.com/oauth2/token")
-	a.OAuth2.InBody = choice(p.reader, m.get("send"), keyPath+".send", "header", "body") == "body"
-	for _, s := range p.names(m.get("scope"), keyPath+".scope", nameRule{validScope, "use printable ASCII characters, as in orders:write"}) {
+	a.OAuth2.TokenURL = p.address(m.Get("token_url"), keyPath+".token_url", "https://login.example.com/oauth2/token")
+	a.OAuth2.InBody = yamlfile.Choice(p.Reader, m.Get("send"), keyPath+".send", "header", "body") == "body"
+	for _, s := range p.names(m.Get("scope"), keyPath+".scope", nameRule{validScope, "use printable ASCII characters, as in orders:write"}) {
 		a.OAuth2.Scopes = append(a.OAuth2.Scopes, s.name)
 	}
-	a.OAuth2.Audience, _ = p.text(m.get("audience"), keyPath+".audience")
+	a.OAuth2.Audience, _ = p.Text(m.Get("audience"), keyPath+".audience")
 	return a
 }
 
@@ -242,61 +244,61 @@ func validScope(text string) bool {
 
 // credential parses a secret that must be a reference. Error messages omit the text because it may
 // be the credential itself.
-func (p *fileParser) credential(n *node, keyPath string) Secret {
+func (p *fileParser) credential(n *yamlfile.Node, keyPath string) Secret {
 	s := p.secret(n, keyPath)
-	if n != nil && n.kind == kindString && n.text != "" && !s.hasReference() {
-		p.add(n.pos, keyPath+" must not be a hardcoded secret", "use ${env:NAME} or ${file:PATH}")
+	if n != nil && n.Kind == yamlfile.String && n.Text != "" && !s.hasReference() {
+		p.Add(n.Pos, keyPath+" must not be a hardcoded secret", "use ${env:NAME} or ${file:PATH}")
 	}
 	return s
 }
 
-func (p *fileParser) secret(n *node, keyPath string) Secret {
+func (p *fileParser) secret(n *yamlfile.Node, keyPath string) Secret {
 	if n == nil {
 		return Secret{}
 	}
-	if n.kind != kindString || n.text == "" {
-		p.add(n.pos, fmt.Sprintf("%s must be a string, not %s", keyPath, describeSecret(n)), "use ${env:NAME} or ${file:PATH}")
+	if n.Kind != yamlfile.String || n.Text == "" {
+		p.Add(n.Pos, fmt.Sprintf("%s must be a string, not %s", keyPath, describeSecret(n)), "use ${env:NAME} or ${file:PATH}")
 		return Secret{}
 	}
-	s, message := parseSecret(n.text)
+	s, message := parseSecret(n.Text)
 	if message != "" {
-		p.add(n.pos, keyPath+" "+message, "use ${env:NAME} or ${file:PATH}")
+		p.Add(n.Pos, keyPath+" "+message, "use ${env:NAME} or ${file:PATH}")
 		return Secret{}
 	}
 	return s
 }
 
-func describeSecret(n *node) string {
-	if n.kind == kindString {
+func describeSecret(n *yamlfile.Node) string {
+	if n.Kind == yamlfile.String {
 		return "empty"
 	}
-	return n.kind.String()
+	return n.Kind.String()
 }
 
-func (p *fileParser) requireKeys(m *node, pos Pos, keyPath string, keys ...string) {
-	p.catalog.require(keyPath, keys)
+func (p *fileParser) requireKeys(m *yamlfile.Node, pos yamlfile.Pos, keyPath string, keys ...string) {
+	p.Catalog.Require(keyPath, keys)
 	for _, key := range keys {
-		if m.get(key) == nil {
-			p.add(pos, fmt.Sprintf("%s.%s is required", keyPath, key), "add the "+key+" key")
+		if m.Get(key) == nil {
+			p.Add(pos, fmt.Sprintf("%s.%s is required", keyPath, key), "add the "+key+" key")
 		}
 	}
 }
 
-func (p *fileParser) baseURL(root *node) Secret {
-	n := root.get("base_url")
+func (p *fileParser) baseURL(root *yamlfile.Node) Secret {
+	n := root.Get("base_url")
 	if n == nil {
-		p.add(root.pos, "base_url is required", `example: base_url: "${env:`+strings.ToUpper(envName(p.spec.Name))+`_URL}"`)
+		p.Add(root.Pos, "base_url is required", `example: base_url: "${env:`+strings.ToUpper(envName(p.spec.Name))+`_URL}"`)
 		return Secret{}
 	}
 	return p.address(n, "base_url", "https://api.example.com/v1")
 }
 
 // address parses a URL, and validates it immediately if it has no references.
-func (p *fileParser) address(n *node, keyPath, example string) Secret {
+func (p *fileParser) address(n *yamlfile.Node, keyPath, example string) Secret {
 	s := p.secret(n, keyPath)
 	if s.text != "" && !s.hasReference() {
 		if _, reason := checkBaseURL(s.text); reason != "" {
-			p.add(n.pos, keyPath+" "+reason, "example: "+example)
+			p.Add(n.Pos, keyPath+" "+reason, "example: "+example)
 		}
 	}
 	return s

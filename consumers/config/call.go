@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/consumers/expr"
+	"github.com/ebbline/ebb/internal/yamlfile"
 )
 
 // Encoding says how the JSON value of a body is sent.
@@ -33,46 +34,46 @@ var callKeys = []string{"method", "url", "query", "headers", "content_type", "bo
 
 // call parses the callKeys of m. Except for url and headers, those that m lacks are inherited from
 // base, the top-level request mapping, which may be nil. common holds the inherited headers.
-func (p *fileParser) call(m, base *node, defaultMethod string, common []Header, in scope) Call {
-	inherit := func(key string) (*node, scope) {
-		overridden := m.get("body") != nil && strings.HasPrefix(key, "form") || m.get("form") != nil && key == "body"
-		if n := m.get(key); n != nil || base == nil || overridden {
+func (p *fileParser) call(m, base *yamlfile.Node, defaultMethod string, common []Header, in scope) Call {
+	inherit := func(key string) (*yamlfile.Node, scope) {
+		overridden := m.Get("body") != nil && strings.HasPrefix(key, "form") || m.Get("form") != nil && key == "body"
+		if n := m.Get(key); n != nil || base == nil || overridden {
 			return n, in.at(key)
 		}
-		return base.get(key), scope{"request." + key, in.variables}
+		return base.Get(key), scope{"request." + key, in.variables}
 	}
 	var c Call
 	method, at := inherit("method")
 	c.Method = p.method(method, at.keyPath, defaultMethod)
-	if m.get("url") == nil && method != nil && c.Method == "DELETE" {
-		p.add(m.pos, in.keyPath+".url is required with DELETE", `set url: "" to delete base_url itself`)
+	if m.Get("url") == nil && method != nil && c.Method == "DELETE" {
+		p.Add(m.Pos, in.keyPath+".url is required with DELETE", `set url: "" to delete base_url itself`)
 	}
-	c.URL = p.url(m.get("url"), in.at("url"))
+	c.URL = p.url(m.Get("url"), in.at("url"))
 	c.URL.Params = p.query(inherit("query"))
-	c.Headers = p.headers(m.get("headers"), common, in.at("headers"))
+	c.Headers = p.headers(m.Get("headers"), common, in.at("headers"))
 	p.payload(&c, inherit)
-	if n := m.get("content_type"); n != nil && c.Body == nil {
-		p.add(n.pos, in.keyPath+".content_type requires body or form", "remove it")
+	if n := m.Get("content_type"); n != nil && c.Body == nil {
+		p.Add(n.Pos, in.keyPath+".content_type requires body or form", "remove it")
 	}
 	return c
 }
 
 // payload parses the keys that describe the body.
-func (p *fileParser) payload(c *Call, get func(key string) (*node, scope)) {
+func (p *fileParser) payload(c *Call, get func(key string) (*yamlfile.Node, scope)) {
 	contentType, typeAt := get("content_type")
 	c.ContentType = p.contentType(contentType, c.Headers, typeAt.keyPath)
 	media := c.MediaType()
 	body, bodyAt := get("body")
 	form, formAt := get("form")
 	lists, listsAt := get("form_lists")
-	repeat := choice(p.reader, lists, listsAt.keyPath, "indexed", "repeated") == "repeated"
+	repeat := yamlfile.Choice(p.Reader, lists, listsAt.keyPath, "indexed", "repeated") == "repeated"
 	switch {
 	case form != nil:
 		if body != nil {
-			p.add(form.pos, formAt.keyPath+" cannot be combined with body", "remove one of them")
+			p.Add(form.Pos, formAt.keyPath+" cannot be combined with body", "remove one of them")
 		}
 		if media != "" && media != formMediaType {
-			p.add(form.pos, formAt.keyPath+" cannot be sent as "+truncate(media), "remove the content type, or use body")
+			p.Add(form.Pos, formAt.keyPath+" cannot be sent as "+yamlfile.Truncate(media), "remove the content type, or use body")
 		}
 		c.Body, c.Encoding, c.ContentType = p.body(form, c.Method, formAt), EncodingForm, cmp.Or(c.ContentType, formMediaType)
 		if repeat {
@@ -81,7 +82,7 @@ func (p *fileParser) payload(c *Call, get func(key string) (*node, scope)) {
 		p.checkForm(form, c.Body, formAt.keyPath)
 		return
 	case lists != nil:
-		p.add(lists.pos, listsAt.keyPath+" requires form", "remove it")
+		p.Add(lists.Pos, listsAt.keyPath+" requires form", "remove it")
 	}
 	c.Body = p.body(body, c.Method, bodyAt)
 	switch {
@@ -89,7 +90,7 @@ func (p *fileParser) payload(c *Call, get func(key string) (*node, scope)) {
 	case c.Body.Kind == ValueText:
 		c.Encoding = EncodingText
 	case !strings.Contains(media, "json"): // such as application/x-amz-json-1.0
-		p.add(body.pos, fmt.Sprintf("%s must be a string to be sent as %s", bodyAt.keyPath, truncate(media)),
+		p.Add(body.Pos, fmt.Sprintf("%s must be a string to be sent as %s", bodyAt.keyPath, yamlfile.Truncate(media)),
 			"write the body as text, or use form")
 	}
 }
@@ -106,20 +107,20 @@ func (c *Call) MediaType() string {
 	return media
 }
 
-func (p *fileParser) checkForm(n *node, v *Value, keyPath string) {
-	if v != nil && v.Kind != ValueObject && v.Text.Whole() == nil && (n.kind != kindString || len(v.Text.Parts) > 0) {
-		p.add(n.pos, fmt.Sprintf("%s must be a mapping, not %s", keyPath, n.kind), "example: name: value")
+func (p *fileParser) checkForm(n *yamlfile.Node, v *Value, keyPath string) {
+	if v != nil && v.Kind != ValueObject && v.Text.Whole() == nil && (n.Kind != yamlfile.String || len(v.Text.Parts) > 0) {
+		p.Add(n.Pos, fmt.Sprintf("%s must be a mapping, not %s", keyPath, n.Kind), "example: name: value")
 	}
-	var check func(n *node)
-	check = func(n *node) {
-		if n.kind == kindNull {
-			p.add(n.pos, keyPath+" cannot contain null", `write "" for an empty value`)
+	var check func(n *yamlfile.Node)
+	check = func(n *yamlfile.Node) {
+		if n.Kind == yamlfile.Null {
+			p.Add(n.Pos, keyPath+" cannot contain null", `write "" for an empty value`)
 		}
-		for _, item := range n.items {
+		for _, item := range n.Items {
 			check(item)
 		}
-		for _, pair := range n.pairs {
-			check(pair.val)
+		for _, pair := range n.Pairs {
+			check(pair.Value)
 		}
 	}
 	if v != nil {
@@ -162,30 +163,30 @@ func (c *Call) Reads(variable string) bool {
 
 var methods = []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"}
 
-func (p *fileParser) method(n *node, keyPath, fallback string) string {
+func (p *fileParser) method(n *yamlfile.Node, keyPath, fallback string) string {
 	if n == nil {
 		return fallback
 	}
-	text, ok := p.text(n, keyPath)
+	text, ok := p.Text(n, keyPath)
 	if !ok {
 		return fallback
 	}
 	if upper := strings.ToUpper(text); slices.Contains(methods, upper) {
 		return upper
 	}
-	p.add(n.pos, fmt.Sprintf("%s cannot be %q", keyPath, truncate(text)), didYouMean(text, methods))
+	p.Add(n.Pos, fmt.Sprintf("%s cannot be %q", keyPath, yamlfile.Truncate(text)), yamlfile.DidYouMean(text, methods))
 	return fallback
 }
 
-func (p *fileParser) body(n *node, method string, in scope) *Value {
+func (p *fileParser) body(n *yamlfile.Node, method string, in scope) *Value {
 	switch {
 	case n == nil:
 		return nil
-	case n.kind == kindNull:
-		p.add(n.pos, in.keyPath+" is empty", "remove the key to send no body")
+	case n.Kind == yamlfile.Null:
+		p.Add(n.Pos, in.keyPath+" is empty", "remove the key to send no body")
 		return nil
 	case method == "GET" || method == "HEAD":
-		p.add(n.pos, fmt.Sprintf("%s is not allowed with %s", in.keyPath, method), "use query parameters instead")
+		p.Add(n.Pos, fmt.Sprintf("%s is not allowed with %s", in.keyPath, method), "use query parameters instead")
 		return nil
 	}
 	v := p.value(n, in)

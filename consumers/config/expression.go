@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/consumers/expr"
+	"github.com/ebbline/ebb/internal/yamlfile"
 )
 
 // MetaFields lists the fields of the variable meta.
@@ -45,73 +46,73 @@ type Ref struct {
 var RecordID = &Ref{Name: "response.id", Path: simplePath("response.id", []Step{{Name: "id"}})}
 
 // condition parses a boolean expression. It returns nil if n is nil or invalid.
-func (p *fileParser) condition(n *node, in scope) *expr.Expr {
+func (p *fileParser) condition(n *yamlfile.Node, in scope) *expr.Expr {
 	e := p.expression(n, in)
 	if e != nil && !e.MayBeBool() {
 		suggestion := "compare the value with something"
 		if e.IsOptional() {
 			suggestion = "add .orValue(false) or .hasValue()"
 		}
-		p.add(p.posIn(n, 0), in.keyPath+" must be true or false", suggestion)
+		p.Add(p.PosIn(n, 0), in.keyPath+" must be true or false", suggestion)
 		return nil
 	}
 	return e
 }
 
 // expression parses an expression without braces. It returns nil if n is nil or invalid.
-func (p *fileParser) expression(n *node, in scope) *expr.Expr {
+func (p *fileParser) expression(n *yamlfile.Node, in scope) *expr.Expr {
 	switch {
 	case n == nil:
 		return nil
-	case n.kind == kindNumber && slices.Contains(in.variables, expr.Status):
-		p.add(n.pos, in.keyPath+" must be a CEL expression, not a number", "to match a status, write status == "+truncate(n.text))
+	case n.Kind == yamlfile.Number && slices.Contains(in.variables, expr.Status):
+		p.Add(n.Pos, in.keyPath+" must be a CEL expression, not a number", "to match a status, write status == "+yamlfile.Truncate(n.Text))
 		return nil
-	case n.kind != kindString && n.kind != kindBool:
-		p.add(n.pos, fmt.Sprintf("%s must be a CEL expression, not %s", in.keyPath, n.kind), `quote it if it has ": " or starts with a bracket`)
+	case n.Kind != yamlfile.String && n.Kind != yamlfile.Bool:
+		p.Add(n.Pos, fmt.Sprintf("%s must be a CEL expression, not %s", in.keyPath, n.Kind), `quote it if it has ": " or starts with a bracket`)
 		return nil
-	case strings.HasPrefix(n.text, "{{"):
-		p.add(n.pos, in.keyPath+" is an expression, not a template", "remove the {{ }}")
+	case strings.HasPrefix(n.Text, "{{"):
+		p.Add(n.Pos, in.keyPath+" is an expression, not a template", "remove the {{ }}")
 		return nil
 	}
-	return p.compile(n, 0, len(n.text), in)
+	return p.compile(n, 0, len(n.Text), in)
 }
 
 // compile compiles n.text[start:end] and records what it reads.
-func (p *fileParser) compile(n *node, start, end int, in scope) *expr.Expr {
-	if !p.countExpressions(n, 1) || len(p.problems) >= maxProblems {
+func (p *fileParser) compile(n *yamlfile.Node, start, end int, in scope) *expr.Expr {
+	if !p.countExpressions(n, 1) || len(p.Problems) >= maxProblems {
 		return nil
 	}
-	e, err := expr.Compile(n.text[start:end], in.variables)
+	e, err := expr.Compile(n.Text[start:end], in.variables)
 	if bad, ok := errors.AsType[*expr.CompileError](err); ok {
 		suggestion := bad.Suggestion
 		if bad.Unknown != "" {
 			suggestion = "variables: " + strings.Join(in.variables, ", ")
-			if best := Nearest(bad.Unknown, slices.Concat(in.variables, expr.Functions())); best != "" && best != bad.Unknown {
+			if best := yamlfile.Nearest(bad.Unknown, slices.Concat(in.variables, expr.Functions())); best != "" && best != bad.Unknown {
 				suggestion = fmt.Sprintf("did you mean %q?", best)
 			}
 		}
-		p.add(p.posIn(n, start+bad.Offset), in.keyPath+": "+bad.Message, suggestion)
+		p.Add(p.PosIn(n, start+bad.Offset), in.keyPath+": "+bad.Message, suggestion)
 		return nil
 	}
 	if !p.countExpressions(n, len(e.Paths())/2) { // locating each path takes time too
 		return nil
 	}
 	for _, read := range e.Paths() {
-		p.recordRead(read, p.posIn(n, start+read.Offset), in.keyPath)
+		p.recordRead(read, p.PosIn(n, start+read.Offset), in.keyPath)
 	}
 	return e
 }
 
 // countExpressions reports whether the file is still within maxExpressions.
-func (p *fileParser) countExpressions(n *node, count int) bool {
+func (p *fileParser) countExpressions(n *yamlfile.Node, count int) bool {
 	if p.expressions <= maxExpressions && p.expressions+count > maxExpressions {
-		p.add(n.pos, "file has too many expressions", "simplify the file")
+		p.Add(n.Pos, "file has too many expressions", "simplify the file")
 	}
 	p.expressions += count
 	return p.expressions <= maxExpressions
 }
 
-func (p *fileParser) recordRead(read expr.Read, pos Pos, keyPath string) {
+func (p *fileParser) recordRead(read expr.Read, pos yamlfile.Pos, keyPath string) {
 	first := ""
 	if len(read.Steps) > 0 {
 		first = read.Steps[0].Name
@@ -119,18 +120,18 @@ func (p *fileParser) recordRead(read expr.Read, pos Pos, keyPath string) {
 	switch read.Variable {
 	case expr.From:
 		if !validName(first) {
-			p.add(pos, keyPath+": from must be followed by the name of a destination", `write from.inventory or from["my-name"]`)
+			p.Add(pos, keyPath+": from must be followed by the name of a destination", `write from.inventory or from["my-name"]`)
 			return
 		}
 		p.spec.from = append(p.spec.from, named{first, pos})
 		p.spec.reads = append(p.spec.reads, upstreamRead{named{first, pos}, simplePath(read.String(), read.Steps[1:]), read.Shallow})
 	case expr.Meta:
 		if len(read.Steps) > 0 && !slices.Contains(MetaFields, first) {
-			p.add(pos, fmt.Sprintf("%s: meta has no field %q", keyPath, truncate(first)), didYouMean(first, MetaFields))
+			p.Add(pos, fmt.Sprintf("%s: meta has no field %q", keyPath, yamlfile.Truncate(first)), yamlfile.DidYouMean(first, MetaFields))
 		}
 	case expr.Header:
 		if len(read.Steps) > 0 && !validHeaderName(first) {
-			p.add(pos, fmt.Sprintf("%s: %q is not a header name", keyPath, truncate(first)), `example: header["location"]`)
+			p.Add(pos, fmt.Sprintf("%s: %q is not a header name", keyPath, yamlfile.Truncate(first)), `example: header["location"]`)
 		}
 	}
 }

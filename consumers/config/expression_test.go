@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/internal/yamlfile"
 )
 
 // expressionFile completes a file that has only the keys under test.
@@ -75,13 +76,13 @@ func TestParse_LocatesExpressionErrors(t *testing.T) {
 		`request: { ^method: DELETE }`:                                                 "url is required with DELETE",
 	} {
 		before, _, _ := strings.Cut(marked, "^")
-		at := config.Pos{Line: 1 + strings.Count(before, "\n"), Column: 1 + utf8.RuneCountInString(before[strings.LastIndex(before, "\n")+1:])}
+		at := yamlfile.Pos{Line: 1 + strings.Count(before, "\n"), Column: 1 + utf8.RuneCountInString(before[strings.LastIndex(before, "\n")+1:])}
 		_, err := config.Parse("t.yaml", expressionFile("a", strings.Replace(marked, "^", "", 1)))
-		problems, ok := errors.AsType[*config.Problems](err)
+		problems, ok := errors.AsType[*yamlfile.Problems](err)
 		if assert.True(t, ok, marked) && assert.Len(t, problems.List, 1, marked) {
 			p := problems.List[0]
 			assert.Contains(t, p.String(), want, marked)
-			assert.Equal(t, at, config.Pos{Line: p.Line, Column: p.Column}, marked)
+			assert.Equal(t, at, yamlfile.Pos{Line: p.Line, Column: p.Column}, marked)
 		}
 	}
 }

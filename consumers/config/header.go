@@ -5,6 +5,8 @@ import (
 	"mime"
 	"slices"
 	"strings"
+
+	"github.com/ebbline/ebb/internal/yamlfile"
 )
 
 // standardHeaders are set by Ebb or by the HTTP transport.
@@ -35,88 +37,88 @@ func validHeaderName(name string) bool {
 }
 
 // headers parses a header mapping and merges it over common.
-func (p *fileParser) headers(n *node, common []Header, in scope) []Header {
+func (p *fileParser) headers(n *yamlfile.Node, common []Header, in scope) []Header {
 	out := slices.Clone(common)
 	if n == nil {
 		return out
 	}
 	keyPath := in.keyPath
-	if n.kind != kindMap {
-		p.add(n.pos, fmt.Sprintf("%s must be a mapping, not %s", keyPath, n.kind), "example: X-Name: value")
+	if n.Kind != yamlfile.Map {
+		p.Add(n.Pos, fmt.Sprintf("%s must be a mapping, not %s", keyPath, n.Kind), "example: X-Name: value")
 		return out
 	}
 	var own []string
-	for _, pair := range n.pairs {
-		lower := strings.ToLower(pair.key)
+	for _, pair := range n.Pairs {
+		lower := strings.ToLower(pair.Key)
 		if slices.Contains(own, lower) {
-			p.add(pair.pos, fmt.Sprintf("duplicate header %q in %s", truncate(pair.key), keyPath), "header names are case-insensitive")
+			p.Add(pair.Pos, fmt.Sprintf("duplicate header %q in %s", yamlfile.Truncate(pair.Key), keyPath), "header names are case-insensitive")
 			continue
 		}
 		own = append(own, lower)
 		if !p.headerName(pair, keyPath) {
 			continue
 		}
-		in.keyPath = keyPath + "." + pair.key
-		value, ok := p.headerValue(pair.val, in)
+		in.keyPath = keyPath + "." + pair.Key
+		value, ok := p.headerValue(pair.Value, in)
 		if !ok {
 			continue
 		}
-		out = slices.DeleteFunc(out, func(h Header) bool { return strings.EqualFold(h.Name, pair.key) })
-		out = append(out, Header{Name: pair.key, Value: value})
+		out = slices.DeleteFunc(out, func(h Header) bool { return strings.EqualFold(h.Name, pair.Key) })
+		out = append(out, Header{Name: pair.Key, Value: value})
 	}
 	return out
 }
 
 // contentType parses the body's media type.
-func (p *fileParser) contentType(n *node, headers []Header, keyPath string) string {
+func (p *fileParser) contentType(n *yamlfile.Node, headers []Header, keyPath string) string {
 	if n == nil {
 		return ""
 	}
-	text, ok := p.text(n, keyPath)
+	text, ok := p.Text(n, keyPath)
 	if !ok {
 		return ""
 	}
 	media, _, err := mime.ParseMediaType(text)
 	if err != nil || !strings.Contains(media, "/") || strings.ContainsFunc(text, isControl) {
-		p.add(n.pos, fmt.Sprintf("%s %q is not a media type", keyPath, truncate(text)), "example: application/json")
+		p.Add(n.Pos, fmt.Sprintf("%s %q is not a media type", keyPath, yamlfile.Truncate(text)), "example: application/json")
 		return ""
 	}
 	for _, h := range headers {
 		if strings.EqualFold(h.Name, "Content-Type") {
-			p.add(n.pos, keyPath+" conflicts with the Content-Type header", "remove one of them")
+			p.Add(n.Pos, keyPath+" conflicts with the Content-Type header", "remove one of them")
 		}
 	}
 	return text
 }
 
-func (p *fileParser) headerName(pair pair, keyPath string) bool {
-	lower := strings.ToLower(pair.key)
+func (p *fileParser) headerName(pair yamlfile.Pair, keyPath string) bool {
+	lower := strings.ToLower(pair.Key)
 	switch {
-	case !validHeaderName(pair.key):
-		p.add(pair.pos, fmt.Sprintf("invalid header name %q in %s", truncate(pair.key), keyPath), "use letters, digits and -, as in X-Tenant")
+	case !validHeaderName(pair.Key):
+		p.Add(pair.Pos, fmt.Sprintf("invalid header name %q in %s", yamlfile.Truncate(pair.Key), keyPath), "use letters, digits and -, as in X-Tenant")
 	case slices.Contains(standardHeaders, lower):
-		p.add(pair.pos, fmt.Sprintf("header %s in %s is set by Ebb", pair.key, keyPath), "remove it")
+		p.Add(pair.Pos, fmt.Sprintf("header %s in %s is set by Ebb", pair.Key, keyPath), "remove it")
 	case slices.Contains(credentialHeaders, lower):
-		p.add(pair.pos, fmt.Sprintf("header %s in %s would store a credential in the database", pair.key, keyPath), "use auth with ${env:NAME}")
-	case p.spec.Auth.setsHeader(pair.key):
-		p.add(pair.pos, fmt.Sprintf("header %s in %s is set by auth", pair.key, keyPath), "remove it")
+		p.Add(pair.Pos, fmt.Sprintf("header %s in %s would store a credential in the database", pair.Key, keyPath), "use auth with ${env:NAME}")
+	case p.spec.Auth.setsHeader(pair.Key):
+		p.Add(pair.Pos, fmt.Sprintf("header %s in %s is set by auth", pair.Key, keyPath), "remove it")
 	default:
 		return true
 	}
 	return false
 }
 
-func (p *fileParser) headerValue(n *node, in scope) (Template, bool) {
-	switch n.kind {
-	case kindNumber, kindBool:
-		return Template{Parts: []Part{{Literal: n.text}}}, true
+func (p *fileParser) headerValue(n *yamlfile.Node, in scope) (Template, bool) {
+	switch n.Kind {
+	case yamlfile.Number, yamlfile.Bool:
+		return Template{Parts: []Part{{Literal: n.Text}}}, true
 	}
-	if _, ok := p.text(n, in.keyPath); !ok {
+	if _, ok := p.Text(n, in.keyPath); !ok {
 		return Template{}, false
 	}
 	t := p.template(n, in, false)
 	if strings.ContainsFunc(sample(t), isControl) {
-		p.add(n.pos, in.keyPath+" contains a control character", "use a single line of text")
+		p.Add(n.Pos, in.keyPath+" contains a control character", "use a single line of text")
 		return Template{}, false
 	}
 	return t, true

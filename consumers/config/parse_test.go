@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/saga"
 )
 
@@ -33,9 +34,9 @@ undo:
   result: [ { succeeded: status == 204 } ]
 `
 
-func problems(t *testing.T, err error) []config.Problem {
+func problems(t *testing.T, err error) []yamlfile.Problem {
 	t.Helper()
-	var all *config.Problems
+	var all *yamlfile.Problems
 	require.ErrorAs(t, err, &all)
 	return all.List
 }

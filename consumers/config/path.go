@@ -4,10 +4,11 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/ebbline/ebb/consumers/expr"
-
 	"github.com/theory/jsonpath"
 	pathspec "github.com/theory/jsonpath/spec"
+
+	"github.com/ebbline/ebb/consumers/expr"
+	"github.com/ebbline/ebb/internal/yamlfile"
 )
 
 // Path is an RFC 9535 JSONPath.
@@ -41,14 +42,14 @@ func (p Path) Simple() ([]Step, bool) { return p.steps, p.simple }
 // parsePath parses a JSONPath. On failure it returns a message and a suggestion.
 func parsePath(text string) (p Path, message, suggestion string) {
 	if !strings.HasPrefix(text, "$") {
-		return Path{}, "JSONPath must start with $", "use $." + truncate(strings.TrimPrefix(text, "."))
+		return Path{}, "JSONPath must start with $", "use $." + yamlfile.Truncate(strings.TrimPrefix(text, "."))
 	}
 	if len(text) > maxExpression {
 		return Path{}, fmt.Sprintf("JSONPath is longer than %d bytes", maxExpression), "shorten it"
 	}
 	query, err := jsonpath.Parse(text)
 	if err != nil {
-		return Path{}, "JSONPath " + truncate(text) + ": " + strings.TrimPrefix(err.Error(),
+		return Path{}, "JSONPath " + yamlfile.Truncate(text) + ": " + strings.TrimPrefix(err.Error(),
 			"jsonpath: "), "use RFC 9535 syntax, such as $.lines[0].id"
 	}
 	if tooComplex(query.String()) {
@@ -135,35 +136,35 @@ func literalAfter(text string) bool {
 }
 
 // paths parses a JSONPath or a list of them.
-func (p *fileParser) paths(n *node, keyPath string) []Path {
-	items := n.asList()
+func (p *fileParser) paths(n *yamlfile.Node, keyPath string) []Path {
+	items := n.AsList()
 	var out []Path
 	for _, item := range items {
-		text, ok := p.text(item, keyPath)
+		text, ok := p.Text(item, keyPath)
 		if !ok {
 			continue
 		}
 		path, message, suggestion := parsePath(text)
 		if message != "" {
-			p.add(item.pos, keyPath+": "+message, suggestion)
+			p.Add(item.Pos, keyPath+": "+message, suggestion)
 			continue
 		}
 		out = append(out, path)
 	}
 	if len(items) == 0 {
-		p.add(n.pos, keyPath+" is an empty list", "add a JSONPath, such as [ $.id ]")
+		p.Add(n.Pos, keyPath+" is an empty list", "add a JSONPath, such as [ $.id ]")
 	}
 	return out
 }
 
 // path parses exactly one JSONPath.
-func (p *fileParser) path(n *node, keyPath string) Path {
+func (p *fileParser) path(n *yamlfile.Node, keyPath string) Path {
 	if n == nil {
 		return Path{}
 	}
 	list := p.paths(n, keyPath)
 	if len(list) > 1 {
-		p.add(n.pos, keyPath+" must be a single JSONPath", "remove the others")
+		p.Add(n.Pos, keyPath+" must be a single JSONPath", "remove the others")
 	}
 	if len(list) == 0 {
 		return Path{}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/consumers/expr"
+	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/saga"
 )
 
@@ -24,7 +25,7 @@ type Query struct {
 	// Until then, "not found" is inconclusive. It applies only to lookups.
 	ConsistencyDelay time.Duration
 
-	pos Pos
+	pos yamlfile.Pos
 }
 
 // Callback describes the results that the user's webhook handler delivers.
@@ -46,83 +47,83 @@ var (
 
 var queryKeys = slices.Concat(callKeys, []string{"read_only", "record", "result"})
 
-func (p *fileParser) poll(n *node, keyPath string, common []Header) *Query {
-	m := p.fields(n, keyPath, queryKeys...)
+func (p *fileParser) poll(n *yamlfile.Node, keyPath string, common []Header) *Query {
+	m := p.Fields(n, keyPath, queryKeys...)
 	q := p.queryCall(n, m, common, scope{keyPath, responseVariables})
-	q.Record = p.expression(m.get("record"), scope{keyPath + ".record", pollVariables})
-	q.Result = p.resultRules(m.get("result"), asyncResults, scope{keyPath + ".result", pollVariables})
+	q.Record = p.expression(m.Get("record"), scope{keyPath + ".record", pollVariables})
+	q.Result = p.resultRules(m.Get("result"), asyncResults, scope{keyPath + ".result", pollVariables})
 	return q
 }
 
 // lookup parses a call's lookup. It returns nil if n is nil.
-func (p *fileParser) lookup(n *node, keyPath string, common []Header) *Query {
+func (p *fileParser) lookup(n *yamlfile.Node, keyPath string, common []Header) *Query {
 	if n == nil {
 		return nil
 	}
-	m := p.fields(n, keyPath, append(slices.Clip(queryKeys), "consistency_delay")...)
+	m := p.Fields(n, keyPath, append(slices.Clip(queryKeys), "consistency_delay")...)
 	earlier := expr.Response // of the call that is being undone
 	if keyPath == "lookup" {
 		earlier = expr.From
 	}
 	q := p.queryCall(n, m, common, scope{keyPath, append(slices.Clip(requestVariables), earlier)})
-	q.Record = p.expression(m.get("record"), scope{keyPath + ".record", responseVariables})
-	q.Result = p.resultRules(m.get("result"), lookupResults, scope{keyPath + ".result", responseVariables})
-	q.ConsistencyDelay = p.duration(m.get("consistency_delay"), keyPath+".consistency_delay", 30*time.Second, 0, 24*time.Hour)
+	q.Record = p.expression(m.Get("record"), scope{keyPath + ".record", responseVariables})
+	q.Result = p.resultRules(m.Get("result"), lookupResults, scope{keyPath + ".result", responseVariables})
+	q.ConsistencyDelay = p.Duration(m.Get("consistency_delay"), keyPath+".consistency_delay", 30*time.Second, 0, 24*time.Hour)
 	if q.ConsistencyDelay < time.Second {
-		p.warn(keyPos(m, "consistency_delay"), fmt.Sprintf("%s.consistency_delay is %s: an in-flight request could be mistaken for a lost one",
+		p.warn(yamlfile.KeyPos(m, "consistency_delay"), fmt.Sprintf("%s.consistency_delay is %s: an in-flight request could be mistaken for a lost one",
 			keyPath, q.ConsistencyDelay), "set it to at least the destination's maximum processing time")
 	}
 	if q.Record == nil && !q.Result.Declares(saga.OutcomeNotFound) {
-		p.warn(n.pos, keyPath+` never reports "not found", so a request that did not arrive stays in doubt`,
+		p.warn(n.Pos, keyPath+` never reports "not found", so a request that did not arrive stays in doubt`,
 			"add a rule with the API's error code to "+keyPath+`.result, such as - not_found: status == 404 && response.code == "not_found"`)
 	}
 	return q
 }
 
 // queryCall parses the request of a poll or lookup. m holds the fields of n.
-func (p *fileParser) queryCall(n, m *node, common []Header, in scope) *Query {
-	if n.kind == kindMap {
-		p.requireKeys(m, n.pos, in.keyPath, "url")
+func (p *fileParser) queryCall(n, m *yamlfile.Node, common []Header, in scope) *Query {
+	if n.Kind == yamlfile.Map {
+		p.requireKeys(m, n.Pos, in.keyPath, "url")
 	}
-	q := &Query{Name: in.keyPath, Call: p.call(m, nil, "GET", common, in), pos: n.pos}
-	switch method, readOnly := q.Call.Method, p.boolean(m.get("read_only"), in.keyPath+".read_only"); {
+	q := &Query{Name: in.keyPath, Call: p.call(m, nil, "GET", common, in), pos: n.Pos}
+	switch method, readOnly := q.Call.Method, p.Boolean(m.Get("read_only"), in.keyPath+".read_only"); {
 	case method != "GET" && method != "POST":
-		p.add(keyPos(m, "method"), fmt.Sprintf("%s.method cannot be %s: it must only read", in.keyPath, method), "use GET or POST")
+		p.Add(yamlfile.KeyPos(m, "method"), fmt.Sprintf("%s.method cannot be %s: it must only read", in.keyPath, method), "use GET or POST")
 	case method == "POST" && !readOnly:
-		p.add(keyPos(m, "method"), in.keyPath+" uses POST, and is sent any number of times", "add read_only: true if it changes nothing")
+		p.Add(yamlfile.KeyPos(m, "method"), in.keyPath+" uses POST, and is sent any number of times", "add read_only: true if it changes nothing")
 	}
 	return q
 }
 
-func (p *fileParser) callback(n *node, keyPath string) *Callback {
-	m := p.fields(n, keyPath, "id", "payload_id", "record", "result")
-	if n.kind == kindMap {
-		p.requireKeys(m, n.pos, keyPath, "result")
+func (p *fileParser) callback(n *yamlfile.Node, keyPath string) *Callback {
+	m := p.Fields(n, keyPath, "id", "payload_id", "record", "result")
+	if n.Kind == yamlfile.Map {
+		p.requireKeys(m, n.Pos, keyPath, "result")
 	}
 	c := &Callback{
-		ID:        p.expression(m.get("id"), scope{keyPath + ".id", responseVariables}),
-		PayloadID: p.expression(m.get("payload_id"), scope{keyPath + ".payload_id", callbackVariables}),
-		Record:    p.expression(m.get("record"), scope{keyPath + ".record", callbackVariables}),
-		Result:    p.resultRules(m.get("result"), asyncResults, scope{keyPath + ".result", callbackVariables}),
+		ID:        p.expression(m.Get("id"), scope{keyPath + ".id", responseVariables}),
+		PayloadID: p.expression(m.Get("payload_id"), scope{keyPath + ".payload_id", callbackVariables}),
+		Record:    p.expression(m.Get("record"), scope{keyPath + ".record", callbackVariables}),
+		Result:    p.resultRules(m.Get("result"), asyncResults, scope{keyPath + ".result", callbackVariables}),
 	}
 	p.checkPayloadID(c, n, m, keyPath)
 	return c
 }
 
 // checkPayloadID reports a callback whose payloads cannot be matched with their requests.
-func (p *fileParser) checkPayloadID(c *Callback, n, m *node, keyPath string) {
+func (p *fileParser) checkPayloadID(c *Callback, n, m *yamlfile.Node, keyPath string) {
 	switch {
-	case n.kind != kindMap:
-	case m.get("id") == nil && m.get("payload_id") != nil:
-		p.add(keyPos(m, "payload_id"), keyPath+".payload_id has no ID to be compared with",
+	case n.Kind != yamlfile.Map:
+	case m.Get("id") == nil && m.Get("payload_id") != nil:
+		p.Add(yamlfile.KeyPos(m, "payload_id"), keyPath+".payload_id has no ID to be compared with",
 			"add "+keyPath+".id; use `id: key` if the payload contains the idempotency key")
-	case m.get("id") == nil:
-		p.warn(n.pos, keyPath+" has no id, so a payload that belongs to another request would be applied",
+	case m.Get("id") == nil:
+		p.warn(n.Pos, keyPath+" has no id, so a payload that belongs to another request would be applied",
 			"add "+keyPath+".id; use `id: key` with payload_id if the payload contains only the idempotency key")
 	case c.PayloadID != nil && !c.PayloadID.Reads(expr.Response):
-		p.add(keyPos(m, "payload_id"), keyPath+".payload_id does not read the payload", "read a field of response")
-	case c.ID != nil && m.get("payload_id") == nil && !c.ID.Reads(expr.Response):
-		p.add(keyPos(m, "id"), keyPath+".id cannot read the ID in a payload", "add "+keyPath+".payload_id, such as response.id")
+		p.Add(yamlfile.KeyPos(m, "payload_id"), keyPath+".payload_id does not read the payload", "read a field of response")
+	case c.ID != nil && m.Get("payload_id") == nil && !c.ID.Reads(expr.Response):
+		p.Add(yamlfile.KeyPos(m, "id"), keyPath+".id cannot read the ID in a payload", "add "+keyPath+".payload_id, such as response.id")
 	}
 }
 

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/ebbline/ebb/internal/yamlfile"
 )
 
 // Redact lists the fields that are encrypted at rest and masked for display.
@@ -35,26 +37,26 @@ type upstreamRead struct {
 	shallow bool
 }
 
-func (p *fileParser) redact(root *node) {
-	n := root.get("redact")
+func (p *fileParser) redact(root *yamlfile.Node) {
+	n := root.Get("redact")
 	if n == nil {
 		return
 	}
-	m := p.fields(n, "redact", "headers", "body")
-	p.spec.redactPos = keyPos(root, "redact")
-	if n.kind == kindMap && len(m.pairs) == 0 {
-		p.add(n.pos, "redact is empty", "example: redact: { headers: [X-Card], body: [ $.card ] }")
+	m := p.Fields(n, "redact", "headers", "body")
+	p.spec.redactPos = yamlfile.KeyPos(root, "redact")
+	if n.Kind == yamlfile.Map && len(m.Pairs) == 0 {
+		p.Add(n.Pos, "redact is empty", "example: redact: { headers: [X-Card], body: [ $.card ] }")
 	}
-	if list := m.get("headers"); list != nil {
+	if list := m.Get("headers"); list != nil {
 		for _, h := range p.names(list, "redact.headers", nameRule{validHeaderName, "use a header name, such as X-Card"}) {
 			if isStandardHeader(h.name) {
-				p.add(h.pos, fmt.Sprintf("redact.headers: %s is set by Ebb and is not sensitive", h.name), "remove it")
+				p.Add(h.pos, fmt.Sprintf("redact.headers: %s is set by Ebb and is not sensitive", h.name), "remove it")
 				continue
 			}
 			p.spec.Redact.Headers = append(p.spec.Redact.Headers, h.name)
 		}
 	}
-	if list := m.get("body"); list != nil {
+	if list := m.Get("body"); list != nil {
 		p.spec.Redact.Body = p.paths(list, "redact.body")
 	}
 }
@@ -70,13 +72,13 @@ func (r upstreamRead) needs(path Path) bool {
 // CheckEncrypted rejects every file that uses redact. Call it when no encryption key is configured.
 // The error is a *Problems.
 func CheckEncrypted(specs []*Spec) error {
-	var problems []Problem
+	var problems []yamlfile.Problem
 	for _, s := range specs {
 		if !s.Redact.IsZero() {
-			problems = append(problems, Problem{s.File, s.redactPos.Line, s.redactPos.Column,
+			problems = append(problems, yamlfile.Problem{s.File, s.redactPos.Line, s.redactPos.Column,
 				"redact requires an encryption key to protect stored requests",
 				"set EBB_ENCRYPTION_KEY to the output of `openssl rand -base64 32`"})
 		}
 	}
-	return asError(problems)
+	return yamlfile.AsError(problems)
 }

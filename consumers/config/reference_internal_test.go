@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/yamlfile"
 )
 
 var update = flag.Bool("update", false, "update docs/reference/destination-files.md; new keys have no description")
@@ -60,14 +62,14 @@ find: { consistency_delay: 1s }
 func parserKeys() map[string]string {
 	out := map[string]string{}
 	for _, text := range allKeyFiles {
-		c := &catalog{keys: map[string][]string{}, values: map[string]string{}}
-		p := &fileParser{reader: &reader{file: "all.yaml", catalog: c}, spec: &Spec{}}
-		p.document(p.tree([]byte(text)))
-		for keyPath, keys := range c.keys {
+		c := &yamlfile.Catalog{Keys: map[string][]string{}, Values: map[string]string{}}
+		p := &fileParser{Reader: &yamlfile.Reader{File: "all.yaml", Catalog: c}, spec: &Spec{}}
+		p.document(p.Parse([]byte(text)))
+		for keyPath, keys := range c.Keys {
 			for _, key := range keys {
 				place := strings.TrimPrefix(keyPath+"."+key, ".")
 				name := documentedAs(index.ReplaceAllString(keyPath, "[]"), key)
-				out[name] = cmp.Or(out[name], c.values[place])
+				out[name] = cmp.Or(out[name], c.Values[place])
 			}
 		}
 	}

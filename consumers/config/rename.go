@@ -8,14 +8,16 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/ebbline/ebb/internal/yamlfile"
 )
 
-func (p *fileParser) renames(root *node) {
+func (p *fileParser) renames(root *yamlfile.Node) {
 	listed := []string{p.spec.Name}
 	read := func(key string) (names []string) {
-		for _, n := range p.names(root.get(key), key, nameLike("billing")) {
+		for _, n := range p.names(root.Get(key), key, nameLike("billing")) {
 			if slices.Contains(listed, n.name) {
-				p.add(n.pos, fmt.Sprintf("%s cannot include %q", key, n.name), "use a name in only one of destination, renamed_from and distinct_from")
+				p.Add(n.pos, fmt.Sprintf("%s cannot include %q", key, n.name), "use a name in only one of destination, renamed_from and distinct_from")
 			}
 			names = append(names, n.name)
 		}

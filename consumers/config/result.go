@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/consumers/expr"
+	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/saga"
 )
 
@@ -16,7 +17,7 @@ type Rule struct {
 	When *expr.Expr
 	// Name identifies the rule in messages, such as "undo.result[1]".
 	Name string
-	Pos  Pos
+	Pos  yamlfile.Pos
 }
 
 // String returns the rule as it is written.
@@ -74,16 +75,16 @@ var resultKeys = []string{"result", "poll", "callback"}
 const resultExample = `example: result: [ { succeeded: 'response.status == "paid"' } ]`
 
 // resultRules parses a result list. It returns nil if n is nil, and a non-nil list otherwise.
-func (p *fileParser) resultRules(n *node, outcomes []string, in scope) Rules {
+func (p *fileParser) resultRules(n *yamlfile.Node, outcomes []string, in scope) Rules {
 	if n == nil {
 		return nil
 	}
-	if n.kind != kindList || len(n.items) == 0 {
-		p.add(n.pos, in.keyPath+" must be a list of rules", resultExample)
+	if n.Kind != yamlfile.List || len(n.Items) == 0 {
+		p.Add(n.Pos, in.keyPath+" must be a list of rules", resultExample)
 		return Rules{}
 	}
-	before, rules := len(p.problems), Rules{}
-	for i, item := range n.items {
+	before, rules := len(p.Problems), Rules{}
+	for i, item := range n.Items {
 		if rule := p.rule(item, fmt.Sprintf("%s[%d]", in.keyPath, i), outcomes, in.variables); rule.When != nil {
 			p.checkReachable(rules, rule)
 			p.checkServerErrors(rules, rule)
@@ -91,32 +92,32 @@ func (p *fileParser) resultRules(n *node, outcomes []string, in scope) Rules {
 		}
 	}
 	deferred := slices.Equal(outcomes, callResults) && rules.Declares(saga.OutcomePending) // a poll, lookup or callback reports the success
-	if len(p.problems) == before && !rules.Declares(saga.OutcomeSucceeded) && !deferred {
-		p.add(n.pos, in.keyPath+" has no succeeded rule", "add one, such as - succeeded: status == 201")
+	if len(p.Problems) == before && !rules.Declares(saga.OutcomeSucceeded) && !deferred {
+		p.Add(n.Pos, in.keyPath+" has no succeeded rule", "add one, such as - succeeded: status == 201")
 	}
 	return rules
 }
 
-func (p *fileParser) rule(n *node, name string, outcomes, variables []string) Rule {
-	m := p.fields(n, name, outcomes...)
-	if n.kind != kindMap {
+func (p *fileParser) rule(n *yamlfile.Node, name string, outcomes, variables []string) Rule {
+	m := p.Fields(n, name, outcomes...)
+	if n.Kind != yamlfile.Map {
 		return Rule{}
 	}
-	if len(m.pairs) != 1 {
-		p.add(n.pos, name+" must have exactly one key", `write one rule per item, each starting with "- "`)
+	if len(m.Pairs) != 1 {
+		p.Add(n.Pos, name+" must have exactly one key", `write one rule per item, each starting with "- "`)
 		return Rule{}
 	}
-	entry := m.pairs[0]
-	if !slices.Contains(outcomes, entry.key) {
+	entry := m.Pairs[0]
+	if !slices.Contains(outcomes, entry.Key) {
 		return Rule{}
 	}
-	return Rule{As: outcomesByName[entry.key], When: p.condition(entry.val, scope{name + "." + entry.key, variables}), Name: name, Pos: n.pos}
+	return Rule{As: outcomesByName[entry.Key], When: p.condition(entry.Value, scope{name + "." + entry.Key, variables}), Name: name, Pos: n.Pos}
 }
 
 func (p *fileParser) checkReachable(earlier Rules, rule Rule) {
 	for _, e := range earlier {
 		if covers(e.When, rule.When) {
-			p.add(rule.Pos, fmt.Sprintf("%s is never reached: %s at line %d has the same condition", rule.Name, e.Name, e.Pos.Line), "remove one")
+			p.Add(rule.Pos, fmt.Sprintf("%s is never reached: %s at line %d has the same condition", rule.Name, e.Name, e.Pos.Line), "remove one")
 			return
 		}
 	}
@@ -146,37 +147,37 @@ func (c *Call) inheritResults(from Call) {
 }
 
 // pendingTimeout parses the deadline of pending steps. It must run after the routes are parsed.
-func (p *fileParser) pendingTimeout(root *node) {
+func (p *fileParser) pendingTimeout(root *yamlfile.Node) {
 	const key = "pending_timeout"
-	p.spec.Rules.PendingTimeout = p.duration(root.get(key), key, 0, time.Second, 90*24*time.Hour)
+	p.spec.Rules.PendingTimeout = p.Duration(root.Get(key), key, 0, time.Second, 90*24*time.Hour)
 	mayBePending := func(c *Call) bool {
 		return c != nil && (c.Result.Declares(saga.OutcomePending) || c.Lookup != nil && c.Lookup.Result.Declares(saga.OutcomePending))
 	}
 	used := slices.ContainsFunc(p.spec.Routes, func(r Route) bool { return mayBePending(&r.Call) || mayBePending(r.Undo) })
-	if len(p.problems) == 0 && !used {
+	if len(p.Problems) == 0 && !used {
 		p.forbid(root, "has no effect without a pending rule", key)
 	}
 }
 
 // results parses the resultKeys of m, whose key path is prefix, into c. Missing keys keep their
 // values, so that a route inherits those of the file.
-func (p *fileParser) results(c *Call, m *node, prefix string, common []Header) {
-	if n := m.get("result"); n != nil {
+func (p *fileParser) results(c *Call, m *yamlfile.Node, prefix string, common []Header) {
+	if n := m.Get("result"); n != nil {
 		c.Result = p.resultRules(n, callResults, scope{prefix + "result", responseVariables})
 	}
-	if n := m.get("poll"); n != nil {
+	if n := m.Get("poll"); n != nil {
 		c.Poll = p.poll(n, prefix+"poll", common)
 	}
-	if n := m.get("callback"); n != nil {
+	if n := m.Get("callback"); n != nil {
 		c.Callback = p.callback(n, prefix+"callback")
 	}
 }
 
 // checkResults checks that the result of c can be determined, and lets its queries inherit its
 // rules. pos and prefix locate the mapping that should hold the rules.
-func (p *fileParser) checkResults(c *Call, pos Pos, prefix string) {
+func (p *fileParser) checkResults(c *Call, pos yamlfile.Pos, prefix string) {
 	if c.Result == nil {
-		p.add(pos, prefix+"result is required: Ebb does not guess what a response means", resultExample)
+		p.Add(pos, prefix+"result is required: Ebb does not guess what a response means", resultExample)
 	}
 	if !c.Result.Declares(saga.OutcomeSucceeded) && !c.Result.Declares(saga.OutcomePending) {
 		return // already reported
@@ -196,8 +197,8 @@ func (p *fileParser) checkResults(c *Call, pos Pos, prefix string) {
 }
 
 // addOnce reports a problem in a section that several routes may share.
-func (p *fileParser) addOnce(pos Pos, message, suggestion string) {
-	if !slices.ContainsFunc(p.problems, func(other Problem) bool { return other.Message == message }) {
-		p.add(pos, message, suggestion)
+func (p *fileParser) addOnce(pos yamlfile.Pos, message, suggestion string) {
+	if !slices.ContainsFunc(p.Problems, func(other yamlfile.Problem) bool { return other.Message == message }) {
+		p.Add(pos, message, suggestion)
 	}
 }

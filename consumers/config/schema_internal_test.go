@@ -12,9 +12,11 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -92,7 +94,7 @@ func bySuffix[T any](m map[string]T, path string) (v T, ok bool) {
 // a list of mappings or a typed scalar. Key paths have [0] for a list item.
 type generator struct {
 	t     *testing.T
-	parse func(r *reader, data []byte)
+	parse func(r *yamlfile.Reader, data []byte)
 	// contexts holds documents that between them let the parser reach every key.
 	contexts []schema
 	meanings map[string]string
@@ -105,8 +107,8 @@ type generator struct {
 }
 
 // probe parses documents that have a mapping at path.
-func (g *generator) probe(path string) *catalog {
-	c := &catalog{keys: map[string][]string{}, required: maps.Clone(g.required), values: map[string]string{}}
+func (g *generator) probe(path string) *yamlfile.Catalog {
+	c := &yamlfile.Catalog{Keys: map[string][]string{}, Required: maps.Clone(g.required), Values: map[string]string{}}
 	var value any = schema{"probe": true}
 	for _, segment := range slices.Backward(strings.Split(path, ".")) {
 		key, isList := strings.CutSuffix(segment, "[0]")
@@ -120,32 +122,32 @@ func (g *generator) probe(path string) *catalog {
 		maps.Copy(document, value.(schema))
 		data, err := json.Marshal(document)
 		require.NoError(g.t, err)
-		g.parse(&reader{catalog: c}, data)
+		g.parse(&yamlfile.Reader{Catalog: c}, data)
 	}
 	return c
 }
 
 func (g *generator) schema(path string) schema {
 	c := g.probe(path)
-	if s, ok := bySuffix(g.types, path); ok && c.values[path] == "" {
+	if s, ok := bySuffix(g.types, path); ok && c.Values[path] == "" {
 		return s
 	}
-	if c.keys[path] == nil {
-		if g.probe(path + "[0]").keys[path+"[0]"] != nil {
+	if c.Keys[path] == nil {
+		if g.probe(path + "[0]").Keys[path+"[0]"] != nil {
 			return listOf(g.schema(path + "[0]"))
 		}
-		return scalarSchema(c.values[path])
+		return scalarSchema(c.Values[path])
 	}
 	properties := schema{}
-	for _, key := range c.keys[path] {
+	for _, key := range c.Keys[path] {
 		child := strings.TrimPrefix(path+"."+key, ".")
 		s := g.schema(child)
-		if size := len(fmt.Sprint(s)); path != "" && size > 300 && slices.Contains(c.keys[""], key) && reflect.DeepEqual(s, g.schema(key)) {
+		if size := len(fmt.Sprint(s)); path != "" && size > 300 && slices.Contains(c.Keys[""], key) && reflect.DeepEqual(s, g.schema(key)) {
 			s = schema{"allOf": []schema{{"$ref": "#/properties/" + key}}} // draft 7 ignores the siblings of $ref
 		}
 		properties[key] = describeKey(g.t, s, g.meanings, child)
 	}
-	s := objectOf(properties, c.required[path]...)
+	s := objectOf(properties, c.Required[path]...)
 	if strings.HasSuffix(path, "result[0]") {
 		s["minProperties"], s["maxProperties"] = 1, 1
 	}
@@ -234,9 +236,9 @@ func destinationSchema(t *testing.T) schema {
 	names := oneOrList(typed("string"))
 	g := &generator{
 		t: t, meanings: meanings(t, "destination-files.md"),
-		parse: func(r *reader, data []byte) {
-			p := &fileParser{reader: r, spec: &Spec{}}
-			p.document(p.tree(data))
+		parse: func(r *yamlfile.Reader, data []byte) {
+			p := &fileParser{Reader: r, spec: &Spec{}}
+			p.document(p.Parse(data))
 		},
 		contexts:     []schema{{"request": schema{}}, {"handler": "go"}},
 		required:     map[string][]string{"": {"destination", "on"}},
@@ -261,7 +263,7 @@ func testSchema(t *testing.T) schema {
 	object := typed("object")
 	g := &generator{
 		t: t, meanings: meanings(t, "destination-tests.md"), contexts: []schema{{}},
-		parse:    func(r *reader, data []byte) { r.testFile(data) },
+		parse:    func(r *yamlfile.Reader, data []byte) { testReader{r}.testFile(data) },
 		required: map[string][]string{"": {"cases"}, "cases[0]": {"name", "calls"}},
 		types: map[string]schema{
 			"event": object, "from": object, "query": object, "form": object, "body": {},
@@ -291,7 +293,7 @@ func sourceSchema(t *testing.T, destination schema) schema {
 			return types[path]
 		case typ == reflect.TypeFor[sources.Field]():
 			return anyOf(typed("string"), objectOf(schema{"const": typed("string", "number")}, "const"))
-		case typ == reflect.TypeFor[sources.Duration]():
+		case typ == reflect.TypeFor[time.Duration]():
 			return durationSchema
 		case typ.Kind() == reflect.Pointer:
 			return build(typ.Elem(), path)
@@ -300,11 +302,11 @@ func sourceSchema(t *testing.T, destination schema) schema {
 		case typ.Kind() == reflect.Bool:
 			return typed("boolean")
 		case typ.Kind() == reflect.String:
-			return scalarOr() // the YAML library converts scalars
+			return scalarOr() // the parser converts scalars
 		}
 		properties := schema{}
 		for field := range typ.Fields() {
-			if key := field.Tag.Get("yaml"); key != "-" {
+			if key := sourceKey(field.Name); key != "" {
 				child := strings.TrimPrefix(path+"."+key, ".")
 				properties[key] = describeKey(t, build(field.Type, child), described, child)
 			}
@@ -312,4 +314,15 @@ func sourceSchema(t *testing.T, destination schema) schema {
 		return objectOf(properties, map[string][]string{"": {"aggregate"}, "outbox": {"table"}}[path]...)
 	}
 	return build(reflect.TypeFor[sources.Spec](), "")
+}
+
+var wordStart = regexp.MustCompile(`([a-z])([A-Z])`)
+
+// sourceKey returns the key that sets a field of a source, or "" if there is none.
+func sourceKey(field string) string {
+	irregular := map[string]string{"File": "", "Text": "", "Sample": "", "ExternalTopic": "topic", "TraceParent": "traceparent"}
+	if key, ok := irregular[field]; ok {
+		return key
+	}
+	return strings.ToLower(wordStart.ReplaceAllString(field, "${1}_$2"))
 }

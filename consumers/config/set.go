@@ -2,24 +2,24 @@ package config
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/ebbline/ebb/internal/yamlfile"
 )
 
 // CheckSet validates destinations against each other. It reports duplicate names, unknown names in
 // "after" or "from", "from" references to a destination with no event type in common, and cycles.
 // The error is a *Problems.
 func CheckSet(specs []*Spec) error {
-	return asError(checkSet(specs))
+	return yamlfile.AsError(checkSet(specs))
 }
 
-func checkSet(specs []*Spec) []Problem {
+func checkSet(specs []*Spec) []yamlfile.Problem {
 	c := &setChecker{byName: map[string]*Spec{}}
 	for _, s := range specs {
 		if first, duplicate := c.byName[s.Name]; duplicate {
-			c.add(s, Pos{1, 1}, fmt.Sprintf("destination %q is defined twice", s.Name), "first defined in "+first.File)
+			c.add(s, yamlfile.Pos{1, 1}, fmt.Sprintf("destination %q is defined twice", s.Name), "first defined in "+first.File)
 			continue
 		}
 		c.byName[s.Name] = s
@@ -35,19 +35,19 @@ func checkSet(specs []*Spec) []Problem {
 type setChecker struct {
 	byName   map[string]*Spec
 	names    []string
-	problems []Problem
+	problems []yamlfile.Problem
 }
 
-func (c *setChecker) add(s *Spec, pos Pos, message, suggestion string) {
-	c.problems = append(c.problems, Problem{s.File, pos.Line, pos.Column, message, suggestion})
+func (c *setChecker) add(s *Spec, pos yamlfile.Pos, message, suggestion string) {
+	c.problems = append(c.problems, yamlfile.Problem{s.File, pos.Line, pos.Column, message, suggestion})
 }
 
 func (c *setChecker) references(s *Spec) {
 	for _, name := range s.RenamedFrom {
 		if old := c.byName[name]; old != nil && old != s {
 			message := fmt.Sprintf("%q was renamed to %q, but both are defined: every call would be made twice", name, s.Name)
-			c.add(old, Pos{1, 1}, message, "remove this file")
-			c.add(s, Pos{1, 1}, message, "delete the other file, or remove renamed_from")
+			c.add(old, yamlfile.Pos{1, 1}, message, "remove this file")
+			c.add(s, yamlfile.Pos{1, 1}, message, "delete the other file, or remove renamed_from")
 		}
 	}
 	for _, n := range s.after {
@@ -95,7 +95,7 @@ func (s *Spec) ReadFrom(destination string) []*Ref {
 func (c *setChecker) resolveName(s *Spec, n named, key string) *Spec {
 	other, ok := c.byName[n.name]
 	if !ok {
-		c.add(s, n.pos, fmt.Sprintf("%s refers to unknown destination %q", key, n.name), didYouMean(n.name, c.names))
+		c.add(s, n.pos, fmt.Sprintf("%s refers to unknown destination %q", key, n.name), yamlfile.DidYouMean(n.name, c.names))
 	}
 	return other
 }
@@ -139,7 +139,7 @@ func (c *setChecker) cycle(names []string) {
 	first := slices.Index(names, slices.Min(names))
 	cycle := append(slices.Clone(names[first:]), names[:first]...)
 	s, next := c.byName[cycle[0]], cycle[1%len(cycle)]
-	pos := Pos{1, 1}
+	pos := yamlfile.Pos{1, 1}
 	for _, n := range append(slices.Clone(s.after), s.from...) {
 		if n.name == next {
 			pos = n.pos
@@ -149,80 +149,35 @@ func (c *setChecker) cycle(names []string) {
 	c.add(s, pos, "dependency cycle: "+strings.Join(append(cycle, cycle[0]), " after "), "remove one of these dependencies")
 }
 
-// File is an unparsed destination file.
-type File struct {
-	Path string
-	Data []byte
-}
-
-// IsYAML reports whether a file name ends in .yaml or .yml and is not that of a dotfile.
-func IsYAML(name string) bool {
-	ext := filepath.Ext(name)
-	return (ext == ".yaml" || ext == ".yml") && !strings.HasPrefix(name, ".")
-}
-
 // IsTestFile reports whether path names the test cases of a destination file.
 func IsTestFile(path string) bool {
 	return strings.HasSuffix(path, ".test.yaml") || strings.HasSuffix(path, ".test.yml")
 }
 
-// ReadDir reads the *.yaml and *.yml files in dir, sorted by name. It skips test files, and
-// dotfiles, which editors often create.
-func ReadDir(dir string) ([]File, error) {
-	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
-		return nil, fmt.Errorf("%s is not a directory: pass %s instead, because destination files are validated together", dir, filepath.Dir(dir))
-	}
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return nil, fmt.Errorf("read destination directory: %w", err)
-	}
-	var files []File
-	for _, entry := range entries {
-		name := entry.Name()
-		if entry.IsDir() || !IsYAML(name) || IsTestFile(name) {
-			continue
-		}
-		path := filepath.Join(dir, name)
-		data, err := os.ReadFile(path)
-		if err != nil {
-			return nil, fmt.Errorf("read destination file: %w", err)
-		}
-		files = append(files, File{path, data})
-	}
-	if len(files) == 0 {
-		return nil, fmt.Errorf("no destination files (*.yaml) in %s", dir)
-	}
-	return files, nil
+// WithoutTests returns the files that are not test files.
+func WithoutTests(files []yamlfile.File) []yamlfile.File {
+	return slices.DeleteFunc(slices.Clone(files), func(f yamlfile.File) bool { return IsTestFile(f.Path) })
 }
 
-// LoadDir reads dir like ReadDir and validates the files individually and as a set. The set
-// includes any of others that have no file in dir. All validation problems are returned in one
-// *Problems; any other error comes from the file system.
-func LoadDir(dir string, others ...*Spec) ([]*Spec, error) {
-	files, err := ReadDir(dir)
-	if err != nil {
-		return nil, err
-	}
-	var specs []*Spec
-	var problems []Problem
-	named := true
+// ParseSet parses destination files, and validates them individually and as a set. It returns the
+// files that are valid on their own, even with an error. The error is a *yamlfile.Problems.
+func ParseSet(files []yamlfile.File) ([]*Spec, error) {
+	var all, valid []*Spec
+	var problems []yamlfile.Problem
 	for _, f := range files {
 		s, found := parse(f.Path, f.Data)
-		specs, problems = append(specs, s), append(problems, found...)
-		named = named && s.Name != ""
+		if f.Err != nil {
+			found = yamlfile.ProblemsOf(f.Path, f.Err)
+		}
+		all = append(all, s)
+		problems = append(problems, found...)
+		if len(found) == 0 {
+			valid = append(valid, s)
+		}
 	}
 	// If a destination name failed to parse, every reference to it would be reported as unknown.
-	if named {
-		all := slices.Clone(specs)
-		for _, o := range others {
-			if !slices.ContainsFunc(specs, func(s *Spec) bool { return s.Name == o.Name || slices.Contains(s.RenamedFrom, o.Name) }) {
-				all = append(all, o)
-			}
-		}
+	if !slices.ContainsFunc(all, func(s *Spec) bool { return s.Name == "" }) {
 		problems = append(problems, checkSet(all)...)
 	}
-	if err := asError(problems); err != nil {
-		return nil, err
-	}
-	return specs, nil
+	return valid, yamlfile.AsError(problems)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/internal/yamlfile"
 )
 
 func file(name, on, extra string) string {
@@ -21,7 +22,7 @@ func load(t *testing.T, files map[string]string) error {
 	for name, text := range files {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
-	specs, err := config.LoadDir(dir)
+	specs, err := parseDir(t, dir)
 	if err == nil {
 		require.Len(t, specs, len(files))
 	}
@@ -82,10 +83,9 @@ func TestCheckSet(t *testing.T) {
 	}
 }
 
-func TestLoadDirWithoutFiles(t *testing.T) {
-	t.Parallel()
-	_, err := config.LoadDir(t.TempDir())
-	require.ErrorContains(t, err, "no destination file")
-	_, err = config.LoadDir(filepath.Join(t.TempDir(), "none"))
-	require.ErrorIs(t, err, os.ErrNotExist)
+func parseDir(t *testing.T, dir string) ([]*config.Spec, error) {
+	t.Helper()
+	files, err := yamlfile.ReadDir(dir)
+	require.NoError(t, err)
+	return config.ParseSet(files)
 }

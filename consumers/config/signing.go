@@ -4,6 +4,8 @@ import (
 	"encoding/base64"
 	"regexp"
 	"strings"
+
+	"github.com/ebbline/ebb/internal/yamlfile"
 )
 
 // AWS configures AWS Signature Version 4.
@@ -17,18 +19,18 @@ var awsName = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
 
 const invalidAWSName = "must contain only letters, digits, dots, hyphens and underscores"
 
-func (p *fileParser) aws(n *node) Auth {
+func (p *fileParser) aws(n *yamlfile.Node) Auth {
 	const keyPath = "auth.aws"
-	m := p.fields(n, keyPath, "region", "service", "access_key_id", "secret_access_key", "session_token")
-	p.requireKeys(m, n.pos, keyPath, "region", "service")
-	id, secret, token := m.get("access_key_id"), m.get("secret_access_key"), m.get("session_token")
+	m := p.Fields(n, keyPath, "region", "service", "access_key_id", "secret_access_key", "session_token")
+	p.requireKeys(m, n.Pos, keyPath, "region", "service")
+	id, secret, token := m.Get("access_key_id"), m.Get("secret_access_key"), m.Get("session_token")
 	if id != nil || secret != nil || token != nil {
-		p.requireKeys(m, n.pos, keyPath, "access_key_id", "secret_access_key")
+		p.requireKeys(m, n.Pos, keyPath, "access_key_id", "secret_access_key")
 	}
 	name := func(key, example string) Secret {
-		s := p.secret(m.get(key), keyPath+"."+key)
+		s := p.secret(m.Get(key), keyPath+"."+key)
 		if !s.IsZero() && !s.hasReference() && !awsName.MatchString(s.text) {
-			p.add(m.get(key).pos, keyPath+"."+key+" "+invalidAWSName, "example: "+example)
+			p.Add(m.Get(key).Pos, keyPath+"."+key+" "+invalidAWSName, "example: "+example)
 		}
 		return s
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/consumers/expr"
-
+	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/saga"
 )
 
@@ -59,12 +59,12 @@ type Spec struct {
 	// RetryAfter configures how the retry delay is read from a response.
 	RetryAfter RetryAfter
 	// Warnings lists settings that are valid but should be reviewed.
-	Warnings []Problem
+	Warnings []yamlfile.Problem
 
 	after     []named        // entries of "after"
 	from      []named        // referenced in conditions and placeholders
 	reads     []upstreamRead // values read from upstream responses
-	redactPos Pos
+	redactPos yamlfile.Pos
 }
 
 // Limits apply to all calls to a destination, in all processes and both directions.
@@ -91,7 +91,7 @@ type Route struct {
 	// Undo is nil for undo: none.
 	Undo *Call
 	// Pos is the route's position in the file.
-	Pos Pos
+	Pos yamlfile.Pos
 }
 
 // Call is a request template.

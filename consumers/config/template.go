@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/consumers/expr"
+	"github.com/ebbline/ebb/internal/yamlfile"
 )
 
 // Part is a piece of a template: literal text, or the expression of a {{ }} placeholder.
@@ -50,12 +51,12 @@ func (t Template) appendExpressions(out []*expr.Expr) []*expr.Expr {
 
 // template parses text with placeholders. asJSON indicates that a placeholder that is the whole text
 // may have any type.
-func (p *fileParser) template(n *node, in scope, asJSON bool) Template {
+func (p *fileParser) template(n *yamlfile.Node, in scope, asJSON bool) Template {
 	var t Template
-	for at := 0; at < len(n.text); {
-		literal, rest, found := strings.Cut(n.text[at:], "{{")
+	for at := 0; at < len(n.Text); {
+		literal, rest, found := strings.Cut(n.Text[at:], "{{")
 		if i := strings.Index(literal, "${"); i >= 0 {
-			p.add(p.posIn(n, at+i), in.keyPath+" holds a ${…} reference, which would be stored with each request",
+			p.Add(p.PosIn(n, at+i), in.keyPath+" holds a ${…} reference, which would be stored with each request",
 				"references belong in base_url and auth")
 			return Template{}
 		}
@@ -67,18 +68,18 @@ func (p *fileParser) template(n *node, in scope, asJSON bool) Template {
 		}
 		open, length := at+len(literal), placeholderLength(rest)
 		if length < 0 {
-			p.add(p.posIn(n, open), in.keyPath+" has {{ without }}", "check the quotes and braces, or write {{ '{{' }} for literal braces")
+			p.Add(p.PosIn(n, open), in.keyPath+" has {{ without }}", "check the quotes and braces, or write {{ '{{' }} for literal braces")
 			return Template{}
 		}
 		at = open + len("{{") + length + len("}}")
 		e := p.compile(n, open+len("{{"), at-len("}}"), in)
-		switch whole := open == 0 && at == len(n.text); {
+		switch whole := open == 0 && at == len(n.Text); {
 		case e == nil:
 			continue
 		case e.IsOptional() && !whole:
-			p.add(p.posIn(n, open), in.keyPath+": an optional cannot be part of a longer text", "add .orValue(default)")
+			p.Add(p.PosIn(n, open), in.keyPath+": an optional cannot be part of a longer text", "add .orValue(default)")
 		case !e.MayBeText() && (!whole || !asJSON):
-			p.add(p.posIn(n, open), in.keyPath+": the value must be a string, number or boolean", "convert it with json(), string() or join()")
+			p.Add(p.PosIn(n, open), in.keyPath+": the value must be a string, number or boolean", "convert it with json(), string() or join()")
 		}
 		t.Parts = append(t.Parts, Part{Expr: e})
 	}
@@ -163,30 +164,30 @@ func (v Value) appendExpressions(out []*expr.Expr) []*expr.Expr {
 
 const loopKey = "$for"
 
-func (p *fileParser) value(n *node, in scope) Value {
-	switch n.kind {
-	case kindNull:
+func (p *fileParser) value(n *yamlfile.Node, in scope) Value {
+	switch n.Kind {
+	case yamlfile.Null:
 		return Value{Kind: ValueRaw, Raw: "null"}
-	case kindBool, kindNumber:
-		return Value{Kind: ValueRaw, Raw: n.text}
-	case kindList:
+	case yamlfile.Bool, yamlfile.Number:
+		return Value{Kind: ValueRaw, Raw: n.Text}
+	case yamlfile.List:
 		v := Value{Kind: ValueList}
-		for _, item := range n.items {
+		for _, item := range n.Items {
 			v.Items = append(v.Items, p.listItem(item, in))
 		}
 		return v
-	case kindMap:
+	case yamlfile.Map:
 		v := Value{Kind: ValueObject}
-		for _, pair := range n.pairs {
+		for _, pair := range n.Pairs {
 			switch {
-			case pair.key == loopKey:
-				p.add(pair.pos, loopKey+" in "+in.keyPath+" must be a key of a list item", `start the line with "- "`)
+			case pair.Key == loopKey:
+				p.Add(pair.Pos, loopKey+" in "+in.keyPath+" must be a key of a list item", `start the line with "- "`)
 				return v
-			case strings.Contains(pair.key, "{{"):
-				p.add(pair.pos, fmt.Sprintf("key %q in %s has a placeholder", truncate(pair.key), in.keyPath),
+			case strings.Contains(pair.Key, "{{"):
+				p.Add(pair.Pos, fmt.Sprintf("key %q in %s has a placeholder", yamlfile.Truncate(pair.Key), in.keyPath),
 					"placeholders are allowed in values only")
 			default:
-				v.Fields = append(v.Fields, Field{Name: pair.key, Value: p.value(pair.val, in)})
+				v.Fields = append(v.Fields, Field{Name: pair.Key, Value: p.value(pair.Value, in)})
 			}
 		}
 		return v
@@ -197,31 +198,31 @@ func (p *fileParser) value(n *node, in scope) Value {
 var loopHeader = regexp.MustCompile(`^\s*(\S+)\s+in\s`)
 
 // listItem parses a list item, which repeats if it has a $for key.
-func (p *fileParser) listItem(n *node, in scope) Value {
-	header := n.get(loopKey)
+func (p *fileParser) listItem(n *yamlfile.Node, in scope) Value {
+	header := n.Get(loopKey)
 	if header == nil {
 		return p.value(n, in)
 	}
-	match := loopHeader.FindStringSubmatch(header.text)
+	match := loopHeader.FindStringSubmatch(header.Text)
 	switch {
 	case match == nil:
-		p.add(header.pos, loopKey+" in "+in.keyPath+" must be NAME in LIST", "example: $for: line in event.lines")
+		p.Add(header.Pos, loopKey+" in "+in.keyPath+" must be NAME in LIST", "example: $for: line in event.lines")
 		return Value{}
 	case !expr.IsLoopVariable(match[1]) || slices.Contains(in.variables, match[1]):
-		p.add(header.pos, fmt.Sprintf("%s in %s cannot use the name %q", loopKey, in.keyPath, truncate(match[1])), "choose another, such as item")
+		p.Add(header.Pos, fmt.Sprintf("%s in %s cannot use the name %q", loopKey, in.keyPath, yamlfile.Truncate(match[1])), "choose another, such as item")
 		return Value{}
-	case len(n.pairs) == 1:
-		p.add(n.pos, loopKey+" in "+in.keyPath+" has no keys to repeat", `for a list of scalars, write "{{ event.lines.map(l, l.sku) }}"`)
+	case len(n.Pairs) == 1:
+		p.Add(n.Pos, loopKey+" in "+in.keyPath+" has no keys to repeat", `for a list of scalars, write "{{ event.lines.map(l, l.sku) }}"`)
 		return Value{}
 	}
-	list := p.compile(header, len(match[0]), len(header.text), in)
+	list := p.compile(header, len(match[0]), len(header.Text), in)
 	item := *n
-	item.pairs = slices.DeleteFunc(slices.Clone(n.pairs), func(p pair) bool { return p.key == loopKey })
+	item.Pairs = slices.DeleteFunc(slices.Clone(n.Pairs), func(p yamlfile.Pair) bool { return p.Key == loopKey })
 	v := p.value(&item, scope{in.keyPath, append(slices.Clip(in.variables), match[1])})
 	if list != nil {
 		v.For = &Loop{Variable: match[1], List: list}
 		if !list.MayBeList() {
-			p.add(p.posIn(header, len(match[0])), loopKey+" in "+in.keyPath+" requires a list", "example: $for: line in event.lines")
+			p.Add(p.PosIn(header, len(match[0])), loopKey+" in "+in.keyPath+" requires a list", "example: $for: line in event.lines")
 		}
 	}
 	return v

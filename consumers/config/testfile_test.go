@@ -8,16 +8,18 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/internal/yamlfile"
 )
 
-func TestReadDir_SkipsTestFiles(t *testing.T) {
+func TestWithoutTests(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	for _, name := range []string{"a.yaml", "a.test.yaml", "test.yml", "test.test.yml"} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), nil, 0o600))
 	}
-	files, err := config.ReadDir(dir)
+	files, err := yamlfile.ReadDir(dir)
 	require.NoError(t, err)
+	files = config.WithoutTests(files)
 	require.Len(t, files, 2)
 	require.Equal(t, []string{"a.yaml", "test.yml"}, []string{filepath.Base(files[0].Path), filepath.Base(files[1].Path)})
 }

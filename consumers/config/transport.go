@@ -4,6 +4,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/ebbline/ebb/internal/yamlfile"
 )
 
 // TLS holds the CA certificates that verify the destination, and a client certificate with its key.
@@ -13,31 +15,31 @@ type TLS struct{ CA, Cert, Key Secret }
 // empty Cert means no client certificate.
 type Certificates struct{ CA, Cert, Key string }
 
-func (p *fileParser) tls(root *node) TLS {
-	n := root.get("tls")
+func (p *fileParser) tls(root *yamlfile.Node) TLS {
+	n := root.Get("tls")
 	if n == nil {
 		return TLS{}
 	}
-	m := p.fields(n, "tls", "ca", "cert", "key")
-	if n.kind == kindMap && len(m.pairs) == 0 {
-		p.add(n.pos, "tls is empty", "set ca, or cert and key")
+	m := p.Fields(n, "tls", "ca", "cert", "key")
+	if n.Kind == yamlfile.Map && len(m.Pairs) == 0 {
+		p.Add(n.Pos, "tls is empty", "set ca, or cert and key")
 	}
-	if m.get("cert") != nil || m.get("key") != nil {
-		p.requireKeys(m, n.pos, "tls", "cert", "key")
+	if m.Get("cert") != nil || m.Get("key") != nil {
+		p.requireKeys(m, n.Pos, "tls", "cert", "key")
 	}
 	if strings.HasPrefix(p.spec.BaseURL.text, "http://") {
-		p.add(keyPos(root, "tls"), "tls is set, but base_url starts with http://", "use https://")
+		p.Add(yamlfile.KeyPos(root, "tls"), "tls is set, but base_url starts with http://", "use https://")
 	}
-	return TLS{CA: p.pem(m.get("ca"), "tls.ca"), Cert: p.pem(m.get("cert"), "tls.cert"), Key: p.pem(m.get("key"), "tls.key")}
+	return TLS{CA: p.pem(m.Get("ca"), "tls.ca"), Cert: p.pem(m.Get("cert"), "tls.cert"), Key: p.pem(m.Get("key"), "tls.key")}
 }
 
 // pem parses the location of PEM data, given as a file path or a reference.
-func (p *fileParser) pem(n *node, keyPath string) Secret {
+func (p *fileParser) pem(n *yamlfile.Node, keyPath string) Secret {
 	s := p.secret(n, keyPath)
 	switch {
 	case s.text == "" || s.hasReference():
 	case strings.Contains(s.text, "-----BEGIN"):
-		p.add(n.pos, keyPath+" must not contain inline PEM data", "use a file path, ${file:PATH} or ${env:NAME}")
+		p.Add(n.Pos, keyPath+" must not contain inline PEM data", "use a file path, ${file:PATH} or ${env:NAME}")
 	default:
 		s.parts = []secretPart{{source: "file", name: s.text}}
 	}
@@ -54,16 +56,16 @@ func (r *resolver) tls(s *Spec, base *url.URL) Certificates {
 	return Certificates{CA: r.pem(s.TLS.CA, "tls.ca"), Cert: r.pem(s.TLS.Cert, "tls.cert"), Key: r.pem(s.TLS.Key, "tls.key")}
 }
 
-func (p *fileParser) proxy(n *node) Secret {
+func (p *fileParser) proxy(n *yamlfile.Node) Secret {
 	const example = `example: "http://ebb:${env:PROXY_PASSWORD}@proxy.internal:3128"`
 	s := p.secret(n, "proxy")
 	switch {
 	case s.IsZero():
 	case hardcodesCredential(s):
-		p.add(n.pos, "proxy must not contain a hardcoded secret", example)
+		p.Add(n.Pos, "proxy must not contain a hardcoded secret", example)
 	case !s.hasReference():
 		if _, reason := checkProxyURL(s.text); reason != "" {
-			p.add(n.pos, "proxy "+reason, example)
+			p.Add(n.Pos, "proxy "+reason, example)
 		}
 	}
 	return s

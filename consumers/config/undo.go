@@ -6,37 +6,38 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/saga"
 )
 
 // undo parses a call's undo. The key is required because accidentally omitting an undo would be
 // costly.
-func (p *fileParser) undo(n *node, pos Pos, keyPath string, common []Header) *Call {
+func (p *fileParser) undo(n *yamlfile.Node, pos yamlfile.Pos, keyPath string, common []Header) *Call {
 	const hint = "add an undo with a method and url, or set undo: none"
 	if n == nil {
-		p.add(pos, keyPath+" is required", hint)
+		p.Add(pos, keyPath+" is required", hint)
 		return nil
 	}
-	if n.kind == kindString && n.text == "none" {
+	if n.Kind == yamlfile.String && n.Text == "none" {
 		return nil
 	}
-	if n.kind != kindMap {
-		p.add(n.pos, fmt.Sprintf("%s cannot be %s", keyPath, describe(n)), hint)
+	if n.Kind != yamlfile.Map {
+		p.Add(n.Pos, fmt.Sprintf("%s cannot be %s", keyPath, yamlfile.Describe(n)), hint)
 		return nil
 	}
-	m := p.fields(n, keyPath, slices.Concat([]string{"lookup", "by_key", "idempotent"}, callKeys, resultKeys)...)
-	p.requireKeys(m, n.pos, keyPath, "method")
+	m := p.Fields(n, keyPath, slices.Concat([]string{"lookup", "by_key", "idempotent"}, callKeys, resultKeys)...)
+	p.requireKeys(m, n.Pos, keyPath, "method")
 	c := new(p.call(m, nil, "DELETE", common, scope{keyPath, responseVariables}))
 	c.ReadsResponse = responseRefs(c.expressions())
-	if c.ByKey = p.boolean(m.get("by_key"), keyPath+".by_key"); c.ByKey {
-		p.checkUndoByKey(keyPos(m, "by_key"), *c, keyPath)
+	if c.ByKey = p.Boolean(m.Get("by_key"), keyPath+".by_key"); c.ByKey {
+		p.checkUndoByKey(yamlfile.KeyPos(m, "by_key"), *c, keyPath)
 	}
-	c.Lookup = p.lookup(m.get("lookup"), keyPath+".lookup", common)
-	if idempotent := m.get("idempotent"); idempotent != nil {
+	c.Lookup = p.lookup(m.Get("lookup"), keyPath+".lookup", common)
+	if idempotent := m.Get("idempotent"); idempotent != nil {
 		c.KeyPolicy = new(p.keyPolicy(idempotent, keyPath+".idempotent"))
 	}
 	p.results(c, m, keyPath+".", common)
-	p.checkResults(c, n.pos, keyPath+".")
+	p.checkResults(c, n.Pos, keyPath+".")
 	return c
 }
 
@@ -61,7 +62,7 @@ func (p *fileParser) checkUndos() {
 			continue
 		}
 		if route.Undo == nil || (route.Undo.Lookup != nil) != r.UndoLookup || route.Undo.ByKey != r.UndoByKey {
-			p.add(route.Pos, "routes have inconsistent undo.lookup or undo.by_key settings", "set each in all routes or in none")
+			p.Add(route.Pos, "routes have inconsistent undo.lookup or undo.by_key settings", "set each in all routes or in none")
 			return
 		}
 		if l := route.Undo.Lookup; l != nil {
@@ -82,7 +83,7 @@ func (p *fileParser) setUndoRules() {
 		}
 		policy := *cmp.Or(route.Undo.KeyPolicy, &inherited)
 		if !r.UndoNone && policy != r.KeyPolicy(saga.Undo) {
-			p.add(route.Pos, "routes have inconsistent undo.idempotent settings", "set the same value in every undo")
+			p.Add(route.Pos, "routes have inconsistent undo.idempotent settings", "set the same value in every undo")
 			return
 		}
 		r.UndoNone = false
@@ -92,11 +93,11 @@ func (p *fileParser) setUndoRules() {
 
 // checkUndoByKey rejects an undo by key that reads the response, because it runs when no response
 // is available.
-func (p *fileParser) checkUndoByKey(pos Pos, c Call, keyPath string) {
+func (p *fileParser) checkUndoByKey(pos yamlfile.Pos, c Call, keyPath string) {
 	for _, e := range c.expressions() {
 		for _, read := range e.Paths() {
 			if !slices.Contains(requestVariables, read.Variable) {
-				p.add(pos, fmt.Sprintf("%s.by_key: the undo must work without a response, but reads %s", keyPath, read),
+				p.Add(pos, fmt.Sprintf("%s.by_key: the undo must work without a response, but reads %s", keyPath, read),
 					"use only "+strings.Join(requestVariables, ", "))
 				return
 			}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
+
+	"github.com/ebbline/ebb/internal/yamlfile"
 )
 
 // URL is a request target relative to the base URL: a path that is empty or has a leading slash, and
@@ -17,42 +19,42 @@ type URL struct {
 	Params []Header
 }
 
-func (p *fileParser) url(n *node, in scope) URL {
-	if n == nil || n.kind == kindString && n.text == "" {
+func (p *fileParser) url(n *yamlfile.Node, in scope) URL {
+	if n == nil || n.Kind == yamlfile.String && n.Text == "" {
 		return URL{}
 	}
-	text, ok := p.text(n, in.keyPath)
+	text, ok := p.Text(n, in.keyPath)
 	if !ok {
 		return URL{}
 	}
 	if !strings.HasPrefix(text, "/") || strings.HasPrefix(text, "//") {
-		p.add(n.pos, in.keyPath+" must start with a single slash", "put the scheme, host and path prefix in base_url")
+		p.Add(n.Pos, in.keyPath+" must start with a single slash", "put the scheme, host and path prefix in base_url")
 		return URL{}
 	}
 	t := p.template(n, in, false)
 	u, reason := splitURL(t)
 	if reason != "" {
-		p.add(n.pos, in.keyPath+" "+reason, "percent-encode special characters, and use placeholders only in path segments and query values")
+		p.Add(n.Pos, in.keyPath+" "+reason, "percent-encode special characters, and use placeholders only in path segments and query values")
 	}
 	return u
 }
 
 // query parses a mapping of query parameters.
-func (p *fileParser) query(n *node, in scope) []Header {
+func (p *fileParser) query(n *yamlfile.Node, in scope) []Header {
 	if n == nil {
 		return nil
 	}
-	if n.kind != kindMap || len(n.pairs) == 0 {
-		p.add(n.pos, fmt.Sprintf("%s must be a mapping, not %s", in.keyPath, n.kind), `example: name: "{{ event.id }}"`)
+	if n.Kind != yamlfile.Map || len(n.Pairs) == 0 {
+		p.Add(n.Pos, fmt.Sprintf("%s must be a mapping, not %s", in.keyPath, n.Kind), `example: name: "{{ event.id }}"`)
 		return nil
 	}
 	var params []Header
-	for _, pair := range n.pairs {
-		if pair.key == "" || strings.Contains(pair.key, "{{") {
-			p.add(pair.pos, fmt.Sprintf("key %q in %s is empty or has a placeholder", truncate(pair.key), in.keyPath),
+	for _, pair := range n.Pairs {
+		if pair.Key == "" || strings.Contains(pair.Key, "{{") {
+			p.Add(pair.Pos, fmt.Sprintf("key %q in %s is empty or has a placeholder", yamlfile.Truncate(pair.Key), in.keyPath),
 				"placeholders are allowed in values only")
-		} else if value, ok := p.headerValue(pair.val, in.at(pair.key)); ok {
-			params = append(params, Header{pair.key, value})
+		} else if value, ok := p.headerValue(pair.Value, in.at(pair.Key)); ok {
+			params = append(params, Header{pair.Key, value})
 		}
 	}
 	return params

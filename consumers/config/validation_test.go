@@ -17,7 +17,7 @@ func loadCase(t *testing.T, path string) error {
 	info, err := os.Stat(path)
 	require.NoError(t, err)
 	if info.IsDir() {
-		_, err = config.LoadDir(path)
+		_, err = parseDir(t, path)
 		return err
 	}
 	data, err := os.ReadFile(path)

@@ -3,6 +3,9 @@ package config
 import (
 	"net/http"
 	"time"
+
+	"github.com/ebbline/ebb/internal/yamlfile"
+	"github.com/ebbline/ebb/sources"
 )
 
 // Webhook is the validated outcomes section of a source file.
@@ -21,38 +24,40 @@ var webhookKeys = []string{"base_url", "url", "auth", "tls", "proxy", "headers",
 // if there is none. The error is a *Problems.
 func ParseWebhook(name string, data []byte) (*Webhook, error) {
 	const key = "outcomes"
-	p := &fileParser{reader: &reader{file: name}, spec: &Spec{Name: key, File: name}}
-	root := p.tree(data)
-	section := root.get(key)
-	m := p.fields(section, key, webhookKeys...)
-	if section == nil || section.kind != kindMap {
-		return nil, asError(p.problems)
+	r := sources.NewReader(name)
+	r.Sensitive = holdsCredentials
+	p := &fileParser{Reader: r, spec: &Spec{Name: key, File: name}}
+	root := p.Parse(data)
+	section := root.Get(key)
+	m := p.Fields(section, key, webhookKeys...)
+	if section == nil || section.Kind != yamlfile.Map {
+		return nil, yamlfile.AsError(p.Problems)
 	}
 	p.connection(m)
-	p.spec.Timeout = p.duration(m.get("timeout"), key+".timeout", 10*time.Second, 10*time.Millisecond, time.Minute)
+	p.spec.Timeout = p.Duration(m.Get("timeout"), key+".timeout", 10*time.Second, 10*time.Millisecond, time.Minute)
 	p.spec.RetryAfter = RetryAfter{Header: "Retry-After", Format: WaitAuto, Cap: 10 * time.Minute}
 	w := &Webhook{Spec: p.spec, Header: http.Header{"Content-Type": {"application/json"}}}
-	p.requireKeys(m, keyPos(root, key), key, "url")
-	if n := m.get("url"); n != nil {
+	p.requireKeys(m, yamlfile.KeyPos(root, key), key, "url")
+	if n := m.Get("url"); n != nil {
 		u := p.url(n, scope{keyPath: key + ".url", variables: commonVariables})
-		if w.URL = p.constant(u.Path, n.pos, key+".url"); u.HasQuery {
-			w.URL += "?" + p.constant(u.Query, n.pos, key+".url")
+		if w.URL = p.constant(u.Path, n.Pos, key+".url"); u.HasQuery {
+			w.URL += "?" + p.constant(u.Query, n.Pos, key+".url")
 		}
 	}
-	for _, h := range p.headers(m.get("headers"), nil, scope{keyPath: key + ".headers", variables: commonVariables}) {
-		w.Header.Set(h.Name, p.constant(h.Value, keyPos(m.get("headers"), h.Name), key+".headers."+h.Name))
+	for _, h := range p.headers(m.Get("headers"), nil, scope{keyPath: key + ".headers", variables: commonVariables}) {
+		w.Header.Set(h.Name, p.constant(h.Value, yamlfile.KeyPos(m.Get("headers"), h.Name), key+".headers."+h.Name))
 	}
-	if err := asError(p.problems); err != nil {
+	if err := yamlfile.AsError(p.Problems); err != nil {
 		return nil, err
 	}
 	return w, nil
 }
 
 // constant returns the text of a template that must not have placeholders.
-func (p *fileParser) constant(t Template, pos Pos, keyPath string) string {
+func (p *fileParser) constant(t Template, pos yamlfile.Pos, keyPath string) string {
 	for _, part := range t.Parts {
 		if part.Expr != nil {
-			p.add(pos, keyPath+" cannot contain placeholders", "the request body identifies the aggregate and the event")
+			p.Add(pos, keyPath+" cannot contain placeholders", "the request body identifies the aggregate and the event")
 		}
 	}
 	return sample(t)

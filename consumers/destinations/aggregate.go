@@ -6,22 +6,23 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
 )
 
 // ResolveAggregates gives each file that omits its aggregate the only active source. The error is a
-// *config.Problems with the files for which that would be a guess: there is not exactly one source,
+// *yamlfile.Problems with the files for which that would be a guess: there is not exactly one source,
 // or the destination is active for another one. registered may be nil.
 func ResolveAggregates(files []*config.Spec, known sources.Set, registered []*sagastore.Version) error {
 	names := known.Names()
 	latest := sagastore.Latest(registered)
-	var problems []config.Problem
+	var problems []yamlfile.Problem
 	for _, file := range files {
 		if file.Aggregate != "" {
 			continue
 		}
-		problem := config.Problem{File: file.File, Line: 1, Column: 1}
+		problem := yamlfile.Problem{File: file.File, Line: 1, Column: 1}
 		current := latest[file.Name]
 		isActive := current != nil && !current.Removed
 		switch {
@@ -41,24 +42,24 @@ func ResolveAggregates(files []*config.Spec, known sources.Set, registered []*sa
 		problems = append(problems, problem)
 	}
 	if len(problems) > 0 {
-		return &config.Problems{List: problems}
+		return &yamlfile.Problems{List: problems}
 	}
 	return nil
 }
 
 // Warnings returns the parser's warnings for s, plus one if no source declares its aggregate. That
 // is not an error, because records that follow the event contract need no source file.
-func Warnings(s *config.Spec, known sources.Set) []config.Problem {
+func Warnings(s *config.Spec, known sources.Set) []yamlfile.Problem {
 	names := known.Names()
 	if slices.Contains(names, s.Aggregate) {
 		return s.Warnings
 	}
-	warning := config.Problem{
+	warning := yamlfile.Problem{
 		File: s.File, Line: 1, Column: 1,
 		Message:    "no source declares the aggregate " + s.Aggregate + ", so this destination may receive no events",
 		Suggestion: "add a source file for it, or set aggregate to the name of a source",
 	}
-	if nearest := config.Nearest(s.Aggregate, names); nearest != "" {
+	if nearest := yamlfile.Nearest(s.Aggregate, names); nearest != "" {
 		warning.Suggestion = fmt.Sprintf("did you mean %q?", nearest)
 	}
 	return append(slices.Clone(s.Warnings), warning)

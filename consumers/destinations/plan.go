@@ -51,7 +51,7 @@ type Entry struct {
 	Action sagastore.ChangeAction
 	// Version is the latest version once the plan is registered, or zero if there is none.
 	Version  int
-	Warnings []config.Problem
+	Warnings []yamlfile.Problem
 	// Err is the reason why the file or the removal is refused. Action is then Unchanged.
 	Err error
 }
@@ -109,11 +109,11 @@ func (p *planner) parseFiles() {
 		}
 		for i, spec := range specs {
 			other := specs[(i+1)%len(specs)]
-			problem := config.Problem{
+			problem := yamlfile.Problem{
 				File: spec.File, Line: 1, Column: 1,
 				Message: fmt.Sprintf("destination %q is defined twice", name), Suggestion: "also defined in " + other.File,
 			}
-			p.addInvalid(name, spec.File, &config.Problems{List: []config.Problem{problem}})
+			p.addInvalid(name, spec.File, &yamlfile.Problems{List: []yamlfile.Problem{problem}})
 		}
 	}
 }
@@ -127,7 +127,7 @@ func (p *planner) parse(file yamlfile.File) (*config.Spec, error) {
 		return nil, err
 	}
 	if spec.Aggregate == "" && p.SourcesIncomplete && !p.active(spec.Name) {
-		return nil, &config.Problems{List: []config.Problem{{
+		return nil, &yamlfile.Problems{List: []yamlfile.Problem{{
 			File: spec.File, Line: 1, Column: 1,
 			Message: "aggregate is required while a source file is invalid", Suggestion: "correct that file, or add `aggregate: NAME`",
 		}}}
@@ -234,9 +234,9 @@ func (p *planner) conflicts(changes changeSet) map[string]error {
 	}
 	culprits := map[string]error{}
 	for name, file := range changes {
-		own := slices.DeleteFunc(slices.Clone(problems), func(x config.Problem) bool { return file == nil || x.File != file.File })
+		own := slices.DeleteFunc(slices.Clone(problems), func(x yamlfile.Problem) bool { return file == nil || x.File != file.File })
 		if len(own) > 0 {
-			culprits[name] = &config.Problems{List: own}
+			culprits[name] = &yamlfile.Problems{List: own}
 		}
 	}
 	if len(culprits) > 0 {
@@ -247,27 +247,27 @@ func (p *planner) conflicts(changes changeSet) map[string]error {
 		others := maps.Clone(changes)
 		delete(others, name)
 		remaining := p.problems(others)
-		caused := slices.DeleteFunc(slices.Clone(problems), func(x config.Problem) bool {
-			return slices.ContainsFunc(remaining, func(y config.Problem) bool { return x.File == y.File && x.Message == y.Message })
+		caused := slices.DeleteFunc(slices.Clone(problems), func(x yamlfile.Problem) bool {
+			return slices.ContainsFunc(remaining, func(y yamlfile.Problem) bool { return x.File == y.File && x.Message == y.Message })
 		})
 		if len(caused) > 0 {
-			culprits[name] = &config.Problems{List: caused}
+			culprits[name] = &yamlfile.Problems{List: caused}
 		}
 	}
 	if len(culprits) > 0 {
 		return culprits
 	}
 	for name := range changes {
-		culprits[name] = &config.Problems{List: problems}
+		culprits[name] = &yamlfile.Problems{List: problems}
 	}
 	return culprits
 }
 
 // problems validates the destinations that would be active after the changes.
-func (p *planner) problems(changes changeSet) []config.Problem {
+func (p *planner) problems(changes changeSet) []yamlfile.Problem {
 	after := p.after(changes)
 	problems := duplicates(p.before, after, slices.Collect(maps.Values(p.files)), p.orphans(), p.latest)
-	if found, ok := errors.AsType[*config.Problems](config.CheckSet(after)); ok {
+	if found, ok := errors.AsType[*yamlfile.Problems](config.CheckSet(after)); ok {
 		problems = append(problems, found.List...)
 	}
 	return problems

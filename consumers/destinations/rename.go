@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -20,8 +21,8 @@ func specNamed(specs []*config.Spec, name string) *config.Spec {
 // duplicates reports the files that would start repeating the call of a destination that stays
 // active. The two would use different idempotency keys, so the API could not deduplicate them.
 // orphans holds the active destinations without a file.
-func duplicates(before, after, files, orphans []*config.Spec, latest map[string]*sagastore.Version) []config.Problem {
-	var problems []config.Problem
+func duplicates(before, after, files, orphans []*config.Spec, latest map[string]*sagastore.Version) []yamlfile.Problem {
+	var problems []yamlfile.Problem
 	for _, s := range after {
 		previous := specNamed(before, s.Name)
 		if previous != nil && previous.Hash == s.Hash {
@@ -49,7 +50,7 @@ func duplicates(before, after, files, orphans []*config.Spec, latest map[string]
 			default:
 				continue
 			}
-			problems = append(problems, config.Problem{
+			problems = append(problems, yamlfile.Problem{
 				File: s.File, Line: 1, Column: 1, Message: message,
 				Suggestion: fmt.Sprintf("add `renamed_from: %[1]s` and keep no file for %[1]s, or add `distinct_from: %[1]s` to call both", other.Name),
 			})

@@ -14,6 +14,7 @@ import (
 	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -163,7 +164,7 @@ func (r *Runner) Err() error {
 	defer r.mu.Unlock()
 	if len(r.running) == 0 && r.cfg.Only != "" {
 		message := "destination " + r.cfg.Only + " is not registered"
-		if nearest := config.Nearest(r.cfg.Only, r.registered); nearest != "" {
+		if nearest := yamlfile.Nearest(r.cfg.Only, r.registered); nearest != "" {
 			message += "; did you mean " + nearest + "?"
 		}
 		return errors.New(message)

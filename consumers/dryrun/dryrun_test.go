@@ -10,6 +10,7 @@ import (
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/dryrun"
+	"github.com/ebbline/ebb/internal/yamlfile"
 )
 
 const payFile = `destination: pay
@@ -63,10 +64,10 @@ func writeFiles(t *testing.T, files map[string]string) string {
 func failures(t *testing.T, file, testCase string) string {
 	t.Helper()
 	tests := "event: { id: 7, total: 99.90 }\ncases: [ { name: a, " + testCase + " } ]"
-	report, err := dryrun.Run(writeFiles(t, map[string]string{"pay.yaml": file, "pay.test.yaml": tests}))
+	cases, err := dryrun.Run(parse(t, file), yamlfile.File{Path: "pay.test.yaml", Data: []byte(tests)})
 	require.NoError(t, err, testCase)
 	var lines []string
-	for _, f := range report.Cases[0].Failures {
+	for _, f := range cases[0].Failures {
 		lines = append(lines, changeLines(f.Changes)...)
 		lines = append(lines, f.Note)
 	}
@@ -142,22 +143,6 @@ func TestRun_PollCannotReadRedactedValue(t *testing.T) {
 	file := strings.Replace(payFile, "/charges/{{ response.id }}", "/charges/{{ response.echo }}", 1)
 	require.Contains(t, failures(t, file, `calls: [ { response: { status: 200, body: { state: open, secret: hunter22, echo: hunter22 } }, `+
 		`result: pending }, { call: poll, request: { url: /charges/hunter22 } } ]`), "no request is sent: parked")
-}
-
-func TestRun_FindsTestFiles(t *testing.T) {
-	t.Parallel()
-	const tests = "event: { total: 0 }\ncases: [ { name: a, calls: [ { result: skipped } ] } ]"
-	dir := writeFiles(t, map[string]string{"a.yml": payFile, "a.test.yaml": tests, "b.yaml": payFile, ".a.test.yaml": "{"})
-	for _, name := range []string{"", "a.yml", "a.test.yaml"} {
-		report, err := dryrun.Run(filepath.Join(dir, name))
-		require.NoError(t, err)
-		require.Len(t, report.Cases, 1, name)
-		require.Equal(t, name == "", len(report.Untested) == 1)
-	}
-	_, err := dryrun.Run(filepath.Join(dir, "b.yaml"))
-	require.ErrorContains(t, err, "no test cases")
-	_, err = dryrun.Run(writeFiles(t, map[string]string{"a.yaml": payFile, "a.test.yaml": tests, "renamed.test.yaml": tests}))
-	require.ErrorContains(t, err, "renamed.test.yaml has no destination file")
 }
 
 func parse(t *testing.T, text string) *config.Spec {

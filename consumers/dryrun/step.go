@@ -1,6 +1,6 @@
 // Package dryrun runs a destination file without calling the destination: it renders requests with
 // package render and classifies given responses with package classify, as live calls do. It backs
-// `ebb config test`.
+// `ebb check`.
 //
 // Nothing is sent, and references to the environment are not resolved.
 package dryrun

@@ -2,19 +2,16 @@ package dryrun
 
 import (
 	"cmp"
-	"errors"
-	"fmt"
-	"io/fs"
 	"maps"
 	"net/http"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/render"
 	"github.com/ebbline/ebb/internal/jsondoc"
+	"github.com/ebbline/ebb/internal/yamlfile"
 )
 
 // CaseResult is the result of a test case.
@@ -36,91 +33,21 @@ type Failure struct {
 	Note string `json:"note,omitempty"`
 }
 
-// Report is the result of running test files.
-type Report struct {
-	Cases []CaseResult
-	// Untested lists the destination files that have no test file.
-	Untested []string
-}
-
-// Run runs the test cases of a destination file, a test file, or every file in a directory. It fails
-// if there are none. Invalid files are reported in one *config.Problems.
-func Run(path string) (Report, error) {
-	var report Report
-	pairs, err := findFiles(path)
-	if err != nil {
-		return report, err
+// Run runs the cases of a test file against a destination. An invalid file yields a
+// *yamlfile.Problems.
+func Run(s *config.Spec, tests yamlfile.File) ([]CaseResult, error) {
+	if tests.Err != nil {
+		return nil, tests.Err
 	}
-	var problems []config.Problem
-	for _, p := range pairs {
-		if err := report.add(p); err != nil {
-			found, invalid := errors.AsType[*config.Problems](err)
-			if !invalid {
-				return report, err
-			}
-			problems = append(problems, found.List...)
-		}
-	}
-	switch {
-	case len(problems) > 0:
-		return report, &config.Problems{List: problems}
-	case len(report.Cases) == 0:
-		return report, fmt.Errorf("no test cases for %s: write them in NAME.test.yaml beside NAME.yaml, or pass a file and --event", path)
-	}
-	return report, nil
-}
-
-// pair is a destination file and one of its test files, or "" if it has none.
-type pair struct{ destination, tests string }
-
-func findFiles(path string) ([]pair, error) {
-	info, err := os.Stat(path)
+	cases, err := config.ParseTests(tests.Path, tests.Data)
 	if err != nil {
 		return nil, err
 	}
-	paths := []string{path}
-	if info.IsDir() {
-		entries, err := os.ReadDir(path)
-		if err != nil {
-			return nil, err
-		}
-		paths = nil
-		for _, e := range entries {
-			if !e.IsDir() && config.IsYAML(e.Name()) {
-				paths = append(paths, filepath.Join(path, e.Name()))
-			}
-		}
+	var results []CaseResult
+	for _, c := range cases {
+		results = append(results, CaseResult{tests.Path, c.Name, runCase(s, c)})
 	}
-	var pairs []pair
-	for _, path := range paths {
-		stem := strings.TrimSuffix(path, filepath.Ext(path))
-		if config.IsTestFile(path) {
-			stem = strings.TrimSuffix(stem, ".test")
-			if len(existing(stem)) == 0 {
-				return nil, fmt.Errorf("%s has no destination file %s.yaml", path, stem)
-			}
-			if !info.IsDir() {
-				pairs = append(pairs, pair{existing(stem)[0], path})
-			}
-			continue
-		}
-		tests := existing(stem + ".test")
-		if len(tests) == 0 {
-			tests = []string{""}
-		}
-		for _, t := range tests {
-			pairs = append(pairs, pair{path, t})
-		}
-	}
-	return pairs, nil
-}
-
-// existing returns those of stem.yaml and stem.yml that exist.
-func existing(stem string) []string {
-	return slices.DeleteFunc([]string{stem + ".yaml", stem + ".yml"}, func(path string) bool {
-		_, err := os.Lstat(path)
-		return errors.Is(err, fs.ErrNotExist)
-	})
+	return results, nil
 }
 
 // ReadSpec parses the destination file at path.
@@ -130,26 +57,6 @@ func ReadSpec(path string) (*config.Spec, error) {
 		return nil, err
 	}
 	return config.Parse(path, data)
-}
-
-func (r *Report) add(p pair) error {
-	s, err := ReadSpec(p.destination)
-	if err != nil {
-		return err
-	}
-	if p.tests == "" {
-		r.Untested = append(r.Untested, p.destination)
-		return nil
-	}
-	data, err := os.ReadFile(p.tests)
-	if err != nil {
-		return err
-	}
-	cases, err := config.ParseTests(p.tests, data)
-	for _, c := range cases {
-		r.Cases = append(r.Cases, CaseResult{p.tests, c.Name, runCase(s, c)})
-	}
-	return err
 }
 
 func runCase(s *config.Spec, c config.TestCase) (failures []Failure) {

@@ -17,6 +17,7 @@ import (
 	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/internal/tracecontext"
+	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -243,7 +244,7 @@ func (h *HTTP) Attempt(ctx context.Context, c sagastore.Claimed) sagastore.Attem
 // specErrorResult returns the result of an attempt that was skipped because its spec failed to
 // load.
 func specErrorResult(err error) sagastore.AttemptResult {
-	if _, unreadable := errors.AsType[*config.Problems](err); unreadable {
+	if _, unreadable := errors.AsType[*yamlfile.Problems](err); unreadable {
 		return sagastore.AttemptResult{Result: saga.Result{Outcome: saga.OutcomeParked, Reason: err.Error()}}
 	}
 	return sagastore.AttemptResult{Released: true}
@@ -385,7 +386,7 @@ func claimOutdated(x httpcall.Exchange) bool {
 	return failed && !x.Sent && (e.Kind == httpcall.KindDeadline || e.Kind == httpcall.KindRotated)
 }
 
-// Destination converts a spec to the form that `ebb config apply` registers.
+// Destination converts a spec to the form that `ebb apply` registers.
 func Destination(s *config.Spec) sagastore.Destination {
 	return sagastore.Destination{
 		Name: s.Name, Hash: s.Hash, Source: s.Source, Aggregate: s.Aggregate, EventTypes: s.EventTypes, Rules: s.Rules,

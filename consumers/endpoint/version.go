@@ -14,7 +14,7 @@ type versionKey struct {
 	version int
 }
 
-// version returns the spec of version n. The error wraps a *config.Problems if this release cannot
+// version returns the spec of version n. The error wraps a *yamlfile.Problems if this release cannot
 // parse it.
 func (h *HTTP) version(ctx context.Context, n int) (*config.Spec, error) {
 	if s := h.cached(versionKey{h.cfg.Live.Name, n}); s != nil {

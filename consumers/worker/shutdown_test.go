@@ -131,7 +131,7 @@ func TestConsumer_RejectsUnregisteredDestination(t *testing.T) {
 	b := setup(t)
 	err := testkit.Receive(t, b.start(func(c *settings) { c.Name = "biling" }).done, "the consumer to exit")
 	require.ErrorIs(t, err, sagastore.ErrUnknownVersion)
-	require.ErrorContains(t, err, "ebb config apply")
+	require.ErrorContains(t, err, "ebb apply")
 }
 
 // A batch size of one follows the same protocol.

@@ -36,7 +36,7 @@ func TestClient_ConnectorLifecycle(t *testing.T) {
 	var unknown *connector.NotFoundError
 	_, err := c.Config(t.Context(), name)
 	require.ErrorAs(t, err, &unknown)
-	require.ErrorContains(t, err, "run `ebb admin connector apply` to create it")
+	require.ErrorContains(t, err, "run `ebb apply` to create it")
 	require.ErrorAs(t, c.Restart(t.Context(), name, true), &unknown)
 
 	require.NoError(t, c.Validate(t.Context(), name, config))

@@ -15,7 +15,7 @@ var update = flag.Bool("update", false, "write debezium/connector.json")
 
 const file = "../connector.json"
 
-// debezium/connector.json must match what `ebb admin connector apply` sends.
+// debezium/connector.json must match what `ebb apply` sends.
 func TestDocument_MatchesFile(t *testing.T) {
 	t.Parallel()
 	want, err := connector.Config{}.Document()

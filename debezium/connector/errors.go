@@ -34,7 +34,7 @@ func (e *APIError) Error() string {
 type NotFoundError struct{ Name string }
 
 func (e *NotFoundError) Error() string {
-	return fmt.Sprintf("Kafka Connect has no connector %s; run `ebb admin connector apply` to create it", e.Name)
+	return fmt.Sprintf("Kafka Connect has no connector %s; run `ebb apply` to create it", e.Name)
 }
 
 // MissingPluginError indicates that the connector plugin is not installed on the worker.

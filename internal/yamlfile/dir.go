@@ -1,4 +1,8 @@
-// Package yamlfile reads the YAML files of a project.
+// Package yamlfile reads the YAML files of a project: sources, destinations and their tests.
+//
+// A [Reader] turns a file into a tree of positioned nodes, and converts them to typed values. It
+// collects every [Problem] instead of stopping at the first, each with its line, its column and, where
+// possible, a suggestion.
 package yamlfile
 
 import (

@@ -112,8 +112,8 @@ func Failures(results []Result) error {
 	return errors.Join(errs...)
 }
 
-// ErrNoFiles indicates that neither directory exists, as when a command runs outside its project.
-var ErrNoFiles = errors.New("found no directory of source or destination files")
+// ErrNoFiles indicates that there is nothing to work on, as when a command runs outside its project.
+var ErrNoFiles = errors.New("found no source or destination files")
 
 // Run applies all files once. It returns the results in the order of their kinds, also with an
 // error. A file that fails is a result, so an error means that the pass could not finish, or that a

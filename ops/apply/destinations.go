@@ -1,7 +1,6 @@
 package apply
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -85,18 +84,18 @@ func (p *pass) planDestinations(ctx context.Context) (destinations.Plan, error) 
 // expectedSources returns the active sources and those whose files are not registered yet. In a dry
 // run, it reflects the changes that the pass would have made.
 func (p *pass) expectedSources(registered sources.Set) sources.Set {
-	byName := map[string]*sources.Version{}
+	byName := map[string]*sources.Spec{}
 	for _, v := range registered.Active() {
 		if p.results[key{kind: Source, name: v.Aggregate}].Action != Removed {
-			byName[v.Aggregate] = v
+			byName[v.Aggregate] = v.Spec
 		}
 	}
 	for _, spec := range p.specs {
 		if byName[spec.Aggregate] == nil || p.DryRun {
-			byName[spec.Aggregate] = &sources.Version{Spec: spec, Number: 1}
+			byName[spec.Aggregate] = spec
 		}
 	}
-	return slices.SortedFunc(maps.Values(byName), func(a, b *sources.Version) int { return cmp.Compare(a.Aggregate, b.Aggregate) })
+	return setOf(slices.Collect(maps.Values(byName)))
 }
 
 func (p *pass) destinationResult(e destinations.Entry) Result {

@@ -8,6 +8,8 @@
 // A file that fails does not stop the others. It is stored as a [Problem] until a later pass applies
 // it or no longer finds it. A slow source delays only its own connector and destinations.
 //
+// [Check] validates the same files offline.
+//
 // # Removal
 //
 // Only [Config.Prune] removes what has no file, and never while its directory is missing, is empty

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -23,6 +24,8 @@ type Dir struct {
 // listing is the content of a Dir.
 type listing struct {
 	files []yamlfile.File
+	// defaults is set if files holds the Defaults.
+	defaults bool
 	// absent is set for an optional directory that does not exist, and err for any other that cannot
 	// be listed.
 	absent bool
@@ -35,7 +38,7 @@ func (d Dir) read() listing {
 	}
 	files, err := yamlfile.ReadDir(d.Path)
 	if d.Optional && errors.Is(err, fs.ErrNotExist) {
-		return listing{files: slices.Clone(d.Defaults), absent: len(d.Defaults) == 0}
+		return listing{files: slices.Clone(d.Defaults), defaults: true, absent: len(d.Defaults) == 0}
 	}
 	return listing{files: files, err: err}
 }
@@ -52,7 +55,7 @@ type snapshot struct{ sources, destinations listing }
 
 func (c *Config) readFiles() snapshot {
 	s := snapshot{sources: c.Sources.read(), destinations: c.Destinations.read()}
-	s.destinations.files = slices.DeleteFunc(s.destinations.files, func(f yamlfile.File) bool { return config.IsTestFile(f.Path) })
+	s.destinations.files = config.WithoutTests(s.destinations.files)
 	return s
 }
 
@@ -84,11 +87,11 @@ func parseSources(files []yamlfile.File) (valid []*sources.Spec, invalid []inval
 			valid = append(valid, spec)
 			continue
 		}
-		problem := config.Problem{
+		problem := yamlfile.Problem{
 			File: spec.File, Line: 1, Column: 1,
 			Message: fmt.Sprintf("aggregate %s is also declared in %s", spec.Aggregate, parsed[i].File),
 		}
-		invalid = append(invalid, invalidFile{yamlfile.File{Path: spec.File}, &config.Problems{List: []config.Problem{problem}}})
+		invalid = append(invalid, invalidFile{yamlfile.File{Path: spec.File}, &yamlfile.Problems{List: []yamlfile.Problem{problem}}})
 	}
 	return valid, invalid
 }
@@ -98,11 +101,32 @@ func parseSource(file yamlfile.File) (*sources.Spec, error) {
 		return nil, file.Err
 	}
 	spec, err := sources.Parse(file.Path, file.Data)
-	if err != nil {
-		return nil, err
-	}
-	if _, err := config.ParseWebhook(spec.File, spec.Text); err != nil {
+	_, webhookErr := config.ParseWebhook(file.Path, file.Data)
+	problems := slices.Concat(yamlfile.ProblemsOf(file.Path, err), yamlfile.ProblemsOf(file.Path, webhookErr))
+	if err := yamlfile.AsError(problems); err != nil {
 		return nil, err
 	}
 	return spec, nil
+}
+
+// setOf returns the files as if they were registered.
+func setOf(specs []*sources.Spec) sources.Set {
+	var set sources.Set
+	for _, spec := range specs {
+		set = append(set, &sources.Version{Spec: spec, Number: 1})
+	}
+	slices.SortFunc(set, func(a, b *sources.Version) int { return cmp.Compare(a.Aggregate, b.Aggregate) })
+	return set
+}
+
+// ReadSources returns the valid source files in dir, as if they were registered. The error describes
+// the other files, or a directory that cannot be read.
+func ReadSources(dir Dir) (sources.Set, error) {
+	found := dir.read()
+	specs, invalid := parseSources(found.files)
+	errs := []error{found.err}
+	for _, file := range invalid {
+		errs = append(errs, file.reason)
+	}
+	return setOf(specs), errors.Join(errs...)
 }

@@ -92,7 +92,7 @@ func (d *Doctor) checkConnectorState(ctx context.Context) ([]Finding, error) {
 	case isNoConnector(err):
 		return []Finding{
 			{
-				Level: Error, What: fmt.Sprintf("connector %s does not exist, so no events are published", d.cfg.Connector), Fix: "ebb admin connector apply",
+				Level: Error, What: fmt.Sprintf("connector %s does not exist, so no events are published", d.cfg.Connector), Fix: "ebb apply",
 			},
 		}, nil
 	case err != nil || s.IsRunning():
@@ -121,7 +121,7 @@ func (d *Doctor) checkConnectorState(ctx context.Context) ([]Finding, error) {
 	}, nil
 }
 
-// checkConnectorConfig compares the connector's config with the one that `ebb admin connector apply`
+// checkConnectorConfig compares the connector's config with the one that `ebb apply`
 // generates for the published tables.
 func (d *Doctor) checkConnectorConfig(ctx context.Context) ([]Finding, error) {
 	have, err := d.connect.Config(ctx, d.cfg.Connector)
@@ -136,7 +136,7 @@ func (d *Doctor) checkConnectorConfig(ctx context.Context) ([]Finding, error) {
 	for _, ch := range want.UnsafeOptions(have) {
 		out = append(out, Finding{Level: Error,
 			What: fmt.Sprintf("%s is %q, expected %q: events may be lost, altered or delayed", ch.Key, ch.Before, ch.After),
-			Fix:  "ebb admin connector apply"})
+			Fix:  "ebb apply"})
 	}
 	return out, nil
 }

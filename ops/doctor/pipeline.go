@@ -9,18 +9,20 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 // CompareDestinations reports the files in dir that are not in effect because they are invalid,
 // unregistered or modified, and the registered destinations that have no file.
-func CompareDestinations(dir string, files []config.File, versions []*sagastore.Version) []Finding {
+func CompareDestinations(dir string, files []yamlfile.File, versions []*sagastore.Version) []Finding {
 	latest := sagastore.Latest(versions)
 	var out []Finding
 	var unregistered []string
 	report := func(level Level, fix, what string, args ...any) {
-		out = append(out, Finding{Level: level, What: fmt.Sprintf(what, args...), Fix: fix + " " + dir})
+		out = append(out, Finding{Level: level, What: fmt.Sprintf(what, args...), Fix: fix + " --destinations " + suggest.Quote(dir)})
 	}
 	for _, f := range files {
 		s, parseErr := config.Parse(f.Path, f.Data)
@@ -32,20 +34,20 @@ func CompareDestinations(dir string, files []config.File, versions []*sagastore.
 		delete(latest, name)
 		switch {
 		case parseErr != nil && v == nil:
-			report(Error, "ebb config check", "%s is invalid: the destination receives no orders", f.Path)
+			report(Error, "ebb check", "%s is invalid: the destination receives no orders", f.Path)
 		case parseErr != nil:
-			report(Error, "ebb config check", "%s is invalid: version %d is still in use", f.Path, v.Version)
+			report(Error, "ebb check", "%s is invalid: version %d is still in use", f.Path, v.Version)
 		case v == nil || v.Removed:
 			unregistered = append(unregistered, name)
 		case v.Hash != s.Hash:
-			report(Error, "ebb config apply", "%s has unapplied changes: version %d is still in use", f.Path, v.Version)
+			report(Error, "ebb apply", "%s has unapplied changes: version %d is still in use", f.Path, v.Version)
 		}
 	}
-	fix := "ebb config apply"
+	fix := "ebb apply"
 	for name, v := range latest {
 		if !v.Removed {
-			fix = "if it replaces a destination that has no file, add `renamed_from`; then run ebb config apply"
-			report(Warn, "add its file, or remove the destination with ebb config apply --prune",
+			fix = "if it replaces a destination that has no file, add `renamed_from`; then run ebb apply"
+			report(Warn, "add its file, or remove the destination with ebb apply --prune",
 				"%s has no file in this directory but is still registered and receives orders", name)
 		}
 	}
@@ -66,7 +68,7 @@ func (d *Doctor) pipelineGroups() []Group {
 }
 
 func (d *Doctor) checkDestinations(ctx context.Context) ([]Finding, error) {
-	files, err := config.ReadDir(d.cfg.DestinationDir)
+	files, err := yamlfile.ReadDir(d.cfg.DestinationDir)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, Skipped("a destination directory (--destinations) is required")
 	}
@@ -82,7 +84,7 @@ func (d *Doctor) checkDestinations(ctx context.Context) ([]Finding, error) {
 	if err != nil {
 		return nil, err
 	}
-	return CompareDestinations(d.cfg.DestinationDir, files, versions), nil
+	return CompareDestinations(d.cfg.DestinationDir, config.WithoutTests(files), versions), nil
 }
 
 // checkStatus reports each problem of `ebb status` as an error, so that --all never succeeds where

@@ -214,7 +214,7 @@ func (p Probe) checkTopic(ctx context.Context, spec *sources.Spec, s *Source) st
 		return "last event unknown"
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
 		s.fail(SourceTopic, "topic "+topic+" does not exist, and Ebb does not create it",
-			"create it or start its producer; if the name is wrong, correct "+spec.File+" and run `ebb source apply`")
+			"create it or start its producer; if the name is wrong, correct "+spec.File+" and run `ebb apply`")
 		return "missing"
 	case err != nil:
 		s.fail(SourceUnchecked, "failed to check topic "+topic+": "+err.Error(), "run "+suggest.StatusAll().Code())
@@ -245,7 +245,7 @@ func Unsubscribed(ctx context.Context, db pgsession.Database, spec *sources.Spec
 		if !slices.Contains(subscribed, event) {
 			problems = append(problems, monitor.Problem{
 				ID: SourceUnused, What: "no destination subscribes to " + event + ", so these events are not delivered",
-				Fix: fmt.Sprintf("add a destination file with `aggregate: %s` and `on: %s`, then run `ebb config apply`", spec.Aggregate, event),
+				Fix: fmt.Sprintf("add a destination file with `aggregate: %s` and `on: %s`, then run `ebb apply`", spec.Aggregate, event),
 			})
 		}
 	}

@@ -104,7 +104,7 @@ func (w *SourceWatcher) follow(set sources.Set) (due []*sources.Version) {
 
 func (w *SourceWatcher) probe(ctx context.Context, v *sources.Version) (s Source) {
 	if len(w.Only) > 0 && (v.Removed || !v.HasStream()) {
-		s.fail(SourceUnchecked, "not a registered source with a table of its own", "correct --source, or run `ebb source apply`")
+		s.fail(SourceUnchecked, "not a registered source with a table of its own", "correct --source, or run `ebb apply`")
 		return s
 	}
 	p := Probe{Env: w.Env, DB: w.Pool}

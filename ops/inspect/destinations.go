@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -101,7 +101,7 @@ func latestVersion(ctx context.Context, store *sagastore.Store, name string) (*s
 	if v := latest[name]; v != nil {
 		return v, nil
 	}
-	if similar := config.Nearest(name, slices.Sorted(maps.Keys(latest))); similar != "" {
+	if similar := yamlfile.Nearest(name, slices.Sorted(maps.Keys(latest))); similar != "" {
 		return nil, fmt.Errorf("%w: %q; did you mean %s?", sagastore.ErrNoDestination, name, similar)
 	}
 	return nil, fmt.Errorf("%w: %q", sagastore.ErrNoDestination, name)

@@ -123,7 +123,7 @@ func (s *Source) lock(ctx context.Context) (unlock func(), err error) {
 	return unlock, err
 }
 
-// excludeChanges blocks `ebb source apply` and `ebb source remove` until conn is closed, and verifies
+// excludeChanges blocks `ebb apply` and `ebb source remove` until conn is closed, and verifies
 // that neither has changed the source since it was read.
 func (s *Source) excludeChanges(ctx context.Context, conn *pgx.Conn) error {
 	if err := sources.Lock(ctx, conn, s.spec.Aggregate); err != nil {

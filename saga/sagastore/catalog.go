@@ -19,8 +19,8 @@ import (
 )
 
 // ErrUnknownVersion is returned if a step refers to an unregistered destination version. Either the
-// database was restored to a point before `ebb config apply`, or a row was edited manually.
-var ErrUnknownVersion = errors.New("destination version is not registered; run `ebb config apply`")
+// database was restored to a point before `ebb apply`, or a row was edited manually.
+var ErrUnknownVersion = errors.New("destination version is not registered; run `ebb apply`")
 
 // ErrNoDestination is returned for a destination that was never registered.
 var ErrNoDestination = errors.New("no such destination")

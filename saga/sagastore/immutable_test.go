@@ -19,6 +19,6 @@ func TestDestinationVersions_Immutable(t *testing.T) {
 		var rejected *pgconn.PgError
 		require.ErrorAs(t, err, &rejected, sql)
 		require.Equal(t, "23001", rejected.Code, sql)
-		require.Contains(t, rejected.Hint, "ebb config apply")
+		require.Contains(t, rejected.Hint, "ebb apply")
 	}
 }

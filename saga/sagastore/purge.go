@@ -102,7 +102,7 @@ func (p Purger) DeleteSagas(ctx context.Context, since time.Time) (deleted int64
 		lastTime: pgtype.Timestamptz{InfinityModifier: pgtype.NegativeInfinity, Valid: true}, lastID: pgtype.UUID{Valid: true},
 	}
 	for _, v := range p.Sources { // the latest version comes last
-		run.seconds[v.Aggregate] = int64(time.Duration(v.Retention) / time.Second)
+		run.seconds[v.Aggregate] = int64(v.Retention / time.Second)
 		if len(v.CreatedBy) > 0 {
 			run.whole = append(run.whole, v.Aggregate)
 		}

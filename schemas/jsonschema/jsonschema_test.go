@@ -17,6 +17,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/schemas/jsonschema"
 	"github.com/ebbline/ebb/sources"
 )
@@ -53,7 +54,7 @@ func TestTestFile_AgreesWithParser(t *testing.T) {
 }
 
 // fixtures returns the files that match the patterns, smallest first. tests selects test files.
-func fixtures(t *testing.T, tests bool, patterns ...string) (files []config.File) {
+func fixtures(t *testing.T, tests bool, patterns ...string) (files []yamlfile.File) {
 	t.Helper()
 	for _, pattern := range patterns {
 		paths, err := filepath.Glob("../../" + pattern)
@@ -61,11 +62,11 @@ func fixtures(t *testing.T, tests bool, patterns ...string) (files []config.File
 		for _, path := range slices.DeleteFunc(paths, func(path string) bool { return config.IsTestFile(path) != tests }) {
 			data, err := os.ReadFile(path)
 			require.NoError(t, err)
-			files = append(files, config.File{Path: path, Data: data})
+			files = append(files, yamlfile.File{Path: path, Data: data})
 		}
 	}
 	require.NotEmpty(t, files)
-	slices.SortStableFunc(files, func(a, b config.File) int { return len(a.Data) - len(b.Data) })
+	slices.SortStableFunc(files, func(a, b yamlfile.File) int { return len(a.Data) - len(b.Data) })
 	return files
 }
 
@@ -77,7 +78,7 @@ var lastTwoKeys = regexp.MustCompile(`(\.[^.]+){1,2}$`)
 // checkAgreement requires the schema to accept the valid files, and then mutates each of their keys.
 // The schema must accept every mutant that the parser accepts, and reject those with an unknown key
 // or a wrong structure. Rules between keys are left to the parser.
-func checkAgreement(t *testing.T, kind string, files []config.File, parse func([]byte) error) {
+func checkAgreement(t *testing.T, kind string, files []yamlfile.File, parse func([]byte) error) {
 	schema := compile(t, kind)
 	mutated := map[string]bool{}
 	for _, f := range files {

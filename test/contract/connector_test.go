@@ -36,7 +36,7 @@ func (b *fixture) connectorName() string {
 	return b.config.Name
 }
 
-// putConnector creates the connector as `ebb admin connector apply` does and waits until it is running.
+// putConnector creates the connector as `ebb apply` does and waits until it is running.
 func (b *fixture) putConnector(t *testing.T) {
 	t.Helper()
 	config, err := b.config.Render()

@@ -1,5 +1,5 @@
 // Package contract verifies that the relay produces the same output as Debezium. The relay and the
-// real connector, configured as by `ebb admin connector apply`, read the same database actions from one
+// real connector, configured as by `ebb apply`, read the same database actions from one
 // write-ahead log and write to a real Kafka. Every record must match byte for byte in topic,
 // partition, key, headers, header order and value. [Differences] lists the exceptions, and
 // docs/reference/kafka-records.md explains them.

@@ -79,7 +79,7 @@ func TestSSRFAndRedirects(t *testing.T) {
 	// A URL taken from the event is rejected during config validation.
 	dir := harness.WriteDestinations(t,
 		map[string]string{"callback": destinationFile("callback", "OrderCreated", "request: { url: \"{{ event.callbackUrl }}\" }\nundo: none\n")})
-	out, err := exec.CommandContext(testkit.Context(t), harness.Build(t), "config", "check", dir).CombinedOutput()
+	out, err := exec.CommandContext(testkit.Context(t), harness.Build(t), "check", dir).CombinedOutput()
 	require.Error(t, err)
 	require.Contains(t, string(out), fmt.Sprintf("%s/callback.yaml:9:17: request.url must start with a single slash", dir))
 }

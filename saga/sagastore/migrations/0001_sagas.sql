@@ -309,7 +309,7 @@ SET search_path = pg_catalog, pg_temp
 AS $ebb$
 BEGIN
 	RAISE EXCEPTION 'destination versions are immutable'
-		USING ERRCODE = 'restrict_violation', HINT = 'Change the file and run `ebb config apply`; a removed destination keeps its versions.';
+		USING ERRCODE = 'restrict_violation', HINT = 'Change the file and run `ebb apply`; a removed destination keeps its versions.';
 END
 $ebb$;
 CREATE TRIGGER immutable BEFORE UPDATE OR DELETE OR TRUNCATE ON ebb.destinations

@@ -1,6 +1,5 @@
 aggregate: booking
 aggregate_value: Booking
-sample: false
 outbox: { database: "${env:DSN}", table: hotel.outbox, rows: deleted }
 fields: { id: id, key: "meta:$.key", type: { const: Placed }, payload: data, aggregate: kind, version: seq, time: at, traceparent: trace }
 created_by: Placed

@@ -11,53 +11,102 @@ import (
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/dryrun"
 	"github.com/ebbline/ebb/consumers/render"
+	"github.com/ebbline/ebb/internal/yamlfile"
+	"github.com/ebbline/ebb/ops/apply"
 )
 
-type configTestCmd struct {
-	Path      string            `arg:"" help:"Destination file, test file or directory." default:"${destinations}"`
-	Event     string            `help:"Sample event payload: JSON, or a file that holds it. Prints the calls instead of running the test cases." placeholder:"JSON|FILE" nonempty:""`
+type checkCmd struct {
+	Paths []string `arg:"" optional:"" name:"path" help:"Files or directories to check. Defaults to --sources and --destinations."`
+	dirFlags
+	Event     string            `help:"Sample event payload: JSON, or a file that holds it. Prints the calls of one destination file instead of checking it." placeholder:"JSON|FILE" nonempty:""`
 	EventType string            `help:"Type of the sample event. Defaults to the first event type that the destination subscribes to." placeholder:"TYPE" nonempty:""`
 	From      map[string]string `help:"Response of an upstream destination: JSON, or a file that holds it. Repeatable." mapsep:"none" placeholder:"NAME=JSON|FILE"`
 	Response  []string          `help:"Sample response: '[CALL] STATUS [BODY]', 'callback BODY', or '[CALL] @FILE' with the output of curl -i. CALL is request (the default), poll, lookup, undo, undo.poll or undo.lookup. BODY may be @FILE. Repeatable, in call order." sep:"none" placeholder:"SAMPLE"`
 }
 
-func (configTestCmd) Help() string {
-	return `Works offline and needs no secrets. Without --event, it runs the cases in NAME.test.yaml beside each NAME.yaml, prints
-the differences, and exits 1 if a case fails. With --event, it prints the request, the result of each sample response,
-and the call that would follow, such as the undo. See docs/reference/destination-tests.md.
+func (checkCmd) Help() string {
+	return `Works offline and needs no secrets. Validates the files together, reports every problem with file:line:column, and runs
+the cases in NAME.test.yaml beside each NAME.yaml. Exits 2 if a file is invalid, and 1 if a case fails. To also check
+tables and topics, use "ebb apply --dry-run".
+
+With --event, it prints the request, the result of each sample response, and the call that would follow, such as the
+undo. See docs/reference/destination-tests.md.
 
 Examples:
 
-  ebb config test consumers
-  ebb config test consumers/fraudCheck.yaml --event order.json --response '200 {"riskScore": 10}'`
+  ebb check
+  ebb check consumers/billing.yaml
+  ebb check consumers/fraudCheck.yaml --event order.json --response '200 {"riskScore": 10}'`
 }
 
-func (c *configTestCmd) Run(e *env) error {
+func (c *checkCmd) Run(e *env) error {
 	if c.Event != "" {
 		return c.try(e)
 	}
 	if c.EventType != "" || len(c.From)+len(c.Response) > 0 {
 		return cmderr.Usage(errors.New("--event-type, --from and --response require --event"))
 	}
-	report, err := dryrun.Run(c.Path)
+	files, err := apply.Check(apply.CheckConfig{Paths: c.Paths, Sources: projectSources(c.Sources), Destinations: c.destinationDir()})
 	if err != nil {
+		if !e.json && len(files) > 0 {
+			printCheckedFiles(e.stdout, files)
+		}
 		return e.reportProblems(err)
 	}
-	failed := 0
-	for _, result := range report.Cases {
-		failed += min(len(result.Failures), 1)
+	if err := printList(e, files, printCheckedFiles); err != nil {
+		return err
 	}
-	err = printList(e, report.Cases, func(w io.Writer, cases []dryrun.CaseResult) {
-		printFailures(w, cases)
-		for _, path := range report.Untested {
-			fmt.Fprintf(w, "warning: %s has no test file\n", path)
+	if passed, failed := countCases(files); failed > 0 {
+		return fmt.Errorf("%d of %d test cases failed", failed, passed+failed)
+	}
+	return nil
+}
+
+// reportProblems converts err to a usage error. With --json, it prints each problem of a file as a
+// separate document.
+func (e *env) reportProblems(err error) error {
+	found, ok := errors.AsType[*yamlfile.Problems](err)
+	if !e.json || !ok {
+		return cmderr.Usage(err)
+	}
+	for _, p := range found.List {
+		if err := e.printJSON(p); err != nil {
+			return err
 		}
-		fmt.Fprintf(w, "%d passed, %d failed\n", len(cases)-failed, failed)
-	})
-	if err == nil && failed > 0 {
-		err = fmt.Errorf("%d of %d test cases failed", failed, len(report.Cases))
 	}
-	return err
+	return cmderr.Usage(fmt.Errorf("%d problems in the files", len(found.List)))
+}
+
+func countCases(files []apply.CheckedFile) (passed, failed int) {
+	for _, f := range files {
+		for _, c := range f.Cases {
+			if len(c.Failures) == 0 {
+				passed++
+			} else {
+				failed++
+			}
+		}
+	}
+	return passed, failed
+}
+
+func printCheckedFiles(w io.Writer, files []apply.CheckedFile) {
+	for _, f := range files {
+		if f.Destination == "" {
+			fmt.Fprintf(w, "%s: ok, %s from %s\n", f.File, f.Source, f.Origin)
+			continue
+		}
+		fmt.Fprintf(w, "%s: ok, on %v, after %v\n", f.File, f.On, f.After)
+		for _, p := range f.Warnings {
+			fmt.Fprintf(w, "warning: %s\n", p)
+		}
+		if len(f.Cases) == 0 {
+			fmt.Fprintf(w, "warning: %s has no test file\n", f.File)
+		}
+		printFailures(w, f.Cases)
+	}
+	passed, failed := countCases(files)
+	fmt.Fprintf(w, "%d passed, %d failed\n", passed, failed)
 }
 
 func printFailures(w io.Writer, cases []dryrun.CaseResult) {
@@ -86,11 +135,15 @@ func printSection(w io.Writer, title string, lines []string) {
 	}
 }
 
-func (c *configTestCmd) try(e *env) error {
-	if info, err := os.Stat(c.Path); err == nil && info.IsDir() || config.IsTestFile(c.Path) {
-		return cmderr.Usage(fmt.Errorf("--event requires a destination file, not %s", c.Path))
+func (c *checkCmd) try(e *env) error {
+	if len(c.Paths) != 1 {
+		return cmderr.Usage(errors.New("--event requires a destination file"))
 	}
-	spec, err := dryrun.ReadSpec(c.Path)
+	path := c.Paths[0]
+	if info, err := os.Stat(path); err == nil && info.IsDir() || config.IsTestFile(path) {
+		return cmderr.Usage(fmt.Errorf("--event requires a destination file, not %s", path))
+	}
+	spec, err := dryrun.ReadSpec(path)
 	if err != nil {
 		return e.reportProblems(err)
 	}
@@ -113,7 +166,7 @@ func (c *configTestCmd) try(e *env) error {
 	return nil
 }
 
-func (c *configTestCmd) sample() (sample config.TestCase, err error) {
+func (c *checkCmd) sample() (sample config.TestCase, err error) {
 	sample = config.TestCase{EventType: c.EventType, From: map[string][]byte{}}
 	if sample.Event, err = readJSON(c.Event); err != nil {
 		return sample, fmt.Errorf("--event: %w", err)

@@ -1,4 +1,4 @@
-package config
+package yamlfile
 
 import (
 	"errors"
@@ -14,58 +14,81 @@ import (
 	"github.com/goccy/go-yaml/token"
 )
 
-type kind uint8
+// Kind is the type of a YAML value.
+type Kind uint8
 
+// Kind values.
 const (
-	kindNull kind = iota
-	kindBool
-	kindNumber
-	kindString
-	kindList
-	kindMap
+	Null Kind = iota
+	Bool
+	Number
+	String
+	List
+	Map
 )
 
-func (k kind) String() string {
+// String returns the kind as it appears in messages, such as "a list".
+func (k Kind) String() string {
 	return [...]string{"null", "a boolean", "a number", "a string", "a list", "a mapping"}[k]
 }
 
-// node is a YAML value with aliases resolved. Numbers are kept as text to preserve every digit.
-type node struct {
-	kind  kind
-	text  string
-	pos   Pos
-	items []*node
-	pairs []pair
+// Node is a YAML value with aliases resolved. Numbers are kept as text to preserve every digit.
+type Node struct {
+	Kind  Kind
+	Text  string
+	Pos   Pos
+	Items []*Node
+	Pairs []Pair
 }
 
-type pair struct {
-	key string
-	pos Pos
-	val *node
+// Pair is an entry of a mapping. Pos is the position of its key.
+type Pair struct {
+	Key   string
+	Pos   Pos
+	Value *Node
 }
 
-// asList returns the items of a list, or else n as the only item.
-func (n *node) asList() []*node {
-	if n.kind == kindList {
-		return n.items
+// AsList returns the items of a list, or else n as the only item.
+func (n *Node) AsList() []*Node {
+	if n.Kind == List {
+		return n.Items
 	}
-	return []*node{n}
+	return []*Node{n}
 }
 
-func (n *node) get(key string) *node {
-	for _, p := range n.entries() {
-		if p.key == key {
-			return p.val
+// Get returns the value of a key, or nil. n may be nil.
+func (n *Node) Get(key string) *Node {
+	for _, p := range n.Entries() {
+		if p.Key == key {
+			return p.Value
 		}
 	}
 	return nil
 }
 
-// tree parses data. Unless data is a single YAML document with a top-level mapping, it reports a
+// Entries returns the pairs of a mapping. n may be nil.
+func (n *Node) Entries() []Pair {
+	if n == nil {
+		return nil
+	}
+	return n.Pairs
+}
+
+// KeyPos returns the position of a key in the mapping n, or that of n if it has no such key.
+func KeyPos(n *Node, key string) Pos {
+	for _, p := range n.Pairs {
+		if p.Key == key {
+			return p.Pos
+		}
+	}
+	return n.Pos
+}
+
+// Parse parses data. Unless data is a single YAML document with a top-level mapping, it reports a
 // problem and returns nil.
-func (r *reader) tree(data []byte) *node {
+func (r *Reader) Parse(data []byte) *Node {
 	if len(data) > r.limit(maxFileBytes) {
-		r.add(Pos{1, 1}, fmt.Sprintf("file is %d bytes, limit is %d", len(data), r.limit(maxFileBytes)), "use one file per destination")
+		r.Add(Pos{1, 1}, fmt.Sprintf("file is %d bytes, limit is %d", len(data), r.limit(maxFileBytes)), "use one file per "+r.Subject)
 		return nil
 	}
 	file := r.parseYAML(data)
@@ -77,25 +100,21 @@ func (r *reader) tree(data []byte) *node {
 		switch {
 		case doc.Body == nil:
 		case body != nil:
-			r.add(position(doc.Body.GetToken()), "file contains multiple YAML documents", "use one file per destination")
+			r.Add(position(doc.Body.GetToken()), "file contains multiple YAML documents", "use one file per "+r.Subject)
 			return nil
 		default:
 			body = doc.Body
 		}
 	}
-	what, suggestion := "destination file", "add destination: NAME"
-	if r.forTests {
-		what, suggestion = "test file", "add a list under cases"
-	}
 	if body == nil {
-		r.add(Pos{1, 1}, "file is empty", suggestion)
+		r.Add(Pos{1, 1}, "file is empty", r.Hint)
 		return nil
 	}
 	r.lines = strings.Split(string(data), "\n")
-	r.anchors = map[string]*node{}
+	r.anchors = map[string]*Node{}
 	root := r.node(body)
-	if root != nil && root.kind != kindMap {
-		r.add(root.pos, what+" must be a mapping, not "+root.kind.String(), suggestion)
+	if root != nil && root.Kind != Map {
+		r.Add(root.Pos, r.Subject+" file must be a mapping, not "+root.Kind.String(), r.Hint)
 		return nil
 	}
 	return root
@@ -103,14 +122,14 @@ func (r *reader) tree(data []byte) *node {
 
 // parseYAML parses data, or reports a problem and returns nil. It recovers from panics in the YAML
 // library so that a bad file cannot crash the process.
-func (r *reader) parseYAML(data []byte) *ast.File {
+func (r *Reader) parseYAML(data []byte) *ast.File {
 	defer func() {
 		if recover() != nil {
 			r.addSyntax(nil)
 		}
 	}()
 	if at := blankLines.FindIndex(data); at != nil {
-		r.add(Pos{2 + strings.Count(string(data[:at[0]]), "\n"), 1}, "too many consecutive blank lines", "remove them")
+		r.Add(Pos{2 + strings.Count(string(data[:at[0]]), "\n"), 1}, "too many consecutive blank lines", "remove them")
 		return nil
 	}
 	tokens := lexer.Tokenize(string(data))
@@ -125,7 +144,7 @@ func (r *reader) parseYAML(data []byte) *ast.File {
 	return file
 }
 
-func (r *reader) addSyntax(err error) {
+func (r *Reader) addSyntax(err error) {
 	pos, message := Pos{1, 1}, "invalid syntax"
 	suggestion := "check the brackets, quotes and indentation before this position"
 	var syntax yaml.Error
@@ -136,7 +155,7 @@ func (r *reader) addSyntax(err error) {
 			suggestion = "quote a value that starts with {{"
 		}
 	}
-	r.add(pos, "YAML: "+message, suggestion)
+	r.Add(pos, "YAML: "+message, suggestion)
 }
 
 func position(tk *token.Token) Pos {
@@ -147,9 +166,9 @@ func position(tk *token.Token) Pos {
 }
 
 // node converts a YAML AST node, or reports a problem and returns nil.
-func (r *reader) node(n ast.Node) *node {
+func (r *Reader) node(n ast.Node) *Node {
 	if n == nil || n.GetToken() == nil {
-		return &node{pos: Pos{1, 1}}
+		return &Node{Pos: Pos{1, 1}}
 	}
 	pos := position(n.GetToken())
 	switch v := n.(type) {
@@ -158,15 +177,15 @@ func (r *reader) node(n ast.Node) *node {
 	case *ast.MappingValueNode:
 		return r.mapping([]*ast.MappingValueNode{v}, pos)
 	case *ast.SequenceNode:
-		list := &node{kind: kindList, pos: pos}
+		list := &Node{Kind: List, Pos: pos}
 		for _, item := range v.Values {
 			if val := r.node(item); val != nil {
-				list.items = append(list.items, val)
+				list.Items = append(list.Items, val)
 			}
 		}
 		return list
 	case *ast.LiteralNode:
-		return &node{kind: kindString, text: v.Value.Value, pos: pos}
+		return &Node{Kind: String, Text: v.Value.Value, Pos: pos}
 	case *ast.AnchorNode:
 		val := r.node(v.Value)
 		r.anchors[v.Name.String()] = val // set after conversion to prevent cycles
@@ -174,57 +193,57 @@ func (r *reader) node(n ast.Node) *node {
 	case *ast.AliasNode:
 		return r.alias(v.Value.String(), pos)
 	case *ast.TagNode:
-		r.add(pos, "YAML tags are not supported", "quote the value to make it a string")
+		r.Add(pos, "YAML tags are not supported", "quote the value to make it a string")
 		return nil
 	}
 	return r.scalar(n, pos)
 }
 
-func (r *reader) alias(name string, pos Pos) *node {
+func (r *Reader) alias(name string, pos Pos) *Node {
 	val := r.anchors[name]
 	if val == nil {
-		r.add(pos, "alias refers to an undefined anchor", "define the anchor with &name before using it")
+		r.Add(pos, "alias refers to an undefined anchor", "define the anchor with &name before using it")
 		return nil
 	}
 	if r.aliased += size(val); r.aliased > r.limit(maxAliased) {
-		r.add(pos, "file is too large once aliases are expanded", "use fewer aliases")
+		r.Add(pos, "file is too large once aliases are expanded", "use fewer aliases")
 		return nil
 	}
 	return val
 }
 
 // size returns the cost of expanding an alias: one per node and per 16 bytes of text.
-func size(n *node) int {
-	total := 1 + len(n.text)/16
-	for _, item := range n.items {
+func size(n *Node) int {
+	total := 1 + len(n.Text)/16
+	for _, item := range n.Items {
 		total += size(item)
 	}
-	for _, p := range n.pairs {
-		total += len(p.key)/16 + size(p.val)
+	for _, p := range n.Pairs {
+		total += len(p.Key)/16 + size(p.Value)
 	}
 	return total
 }
 
-func (r *reader) mapping(values []*ast.MappingValueNode, pos Pos) *node {
-	m := &node{kind: kindMap, pos: pos}
+func (r *Reader) mapping(values []*ast.MappingValueNode, pos Pos) *Node {
+	m := &Node{Kind: Map, Pos: pos}
 	seen := map[string]Pos{}
 	for i, entry := range values {
 		keyPos := position(entry.Key.GetToken())
 		if i == 0 {
-			m.pos = keyPos
+			m.Pos = keyPos
 		}
 		key, ok := keyText(entry.Key)
 		if !ok {
-			r.add(keyPos, "key must be a string", "quote it")
+			r.Add(keyPos, "key must be a string", "quote it")
 			continue
 		}
 		if first, duplicate := seen[key]; duplicate {
-			r.add(keyPos, fmt.Sprintf("duplicate key %q", truncate(key)), fmt.Sprintf("first defined at line %d", first.Line))
+			r.Add(keyPos, fmt.Sprintf("duplicate key %q", Truncate(key)), fmt.Sprintf("first defined at line %d", first.Line))
 			continue
 		}
 		seen[key] = keyPos
 		if val := r.node(entry.Value); val != nil {
-			m.pairs = append(m.pairs, pair{key, keyPos, val})
+			m.Pairs = append(m.Pairs, Pair{key, keyPos, val})
 		}
 	}
 	return m
@@ -242,26 +261,26 @@ func keyText(key ast.MapKeyNode) (string, bool) {
 
 // scalar infers a value's kind from its text and quoting, following the YAML core schema. It
 // ignores the library's parsed numbers because they are rounded.
-func (r *reader) scalar(n ast.Node, pos Pos) *node {
+func (r *Reader) scalar(n ast.Node, pos Pos) *Node {
 	tk := n.GetToken()
 	text := tk.Value
 	switch tk.Type {
 	case token.SingleQuoteType, token.DoubleQuoteType:
-		return &node{kind: kindString, text: text, pos: pos}
+		return &Node{Kind: String, Text: text, Pos: pos}
 	case token.NullType, token.ImplicitNullType:
-		return &node{kind: kindNull, pos: pos}
+		return &Node{Kind: Null, Pos: pos}
 	}
 	switch text {
 	case "true", "True", "TRUE", "false", "False", "FALSE":
-		return &node{kind: kindBool, text: strings.ToLower(text), pos: pos}
+		return &Node{Kind: Bool, Text: strings.ToLower(text), Pos: pos}
 	case "~", "null", "Null", "NULL", "":
-		return &node{kind: kindNull, pos: pos}
+		return &Node{Kind: Null, Pos: pos}
 	}
 	if jsondoc.IsNumber(text) {
-		return &node{kind: kindNumber, text: text, pos: pos}
+		return &Node{Kind: Number, Text: text, Pos: pos}
 	}
 	if _, isText := n.(*ast.StringNode); !isText {
-		r.add(pos, fmt.Sprintf("%q is not a valid JSON number", truncate(text)), "use decimal notation, or quote it to make it a string")
+		r.Add(pos, fmt.Sprintf("%q is not a valid JSON number", Truncate(text)), "use decimal notation, or quote it to make it a string")
 	}
-	return &node{kind: kindString, text: text, pos: pos}
+	return &Node{Kind: String, Text: text, Pos: pos}
 }

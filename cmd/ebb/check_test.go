@@ -22,8 +22,8 @@ func requireExit(t *testing.T, want int, args ...string) (stdout, stderr string)
 
 var shellWord = regexp.MustCompile(`'[^']*'|[^\s\\]+`)
 
-// TestConfigTest_ReferenceExamples runs the commands and the test file of the reference page.
-func TestConfigTest_ReferenceExamples(t *testing.T) {
+// TestCheck_ReferenceExamples runs the commands and the test file of the reference page.
+func TestCheck_ReferenceExamples(t *testing.T) {
 	page, err := os.ReadFile("../../docs/reference/destination-tests.md")
 	require.NoError(t, err)
 	t.Chdir(t.TempDir())
@@ -51,10 +51,10 @@ func TestConfigTest_ReferenceExamples(t *testing.T) {
 
 	broken := strings.Replace(string(tests), "tx-1/refund", "tx-2/refund", 1)
 	require.NoError(t, os.WriteFile("consumers/billing.test.yaml", []byte(broken), 0o600))
-	stdout, _ := requireExit(t, exitFailed, "config", "test")
+	stdout, _ := requireExit(t, exitFailed, "check")
 	require.Contains(t, stdout, "consumers/billing.test.yaml:9: FAIL charged, then refunded: undo (- expected, + actual)\n"+
 		"    - url: /api/billing/tx-2/refund\n    + url: /api/billing/tx-1/refund\n")
-	stdout, _ = requireExit(t, exitFailed, "config", "test", "--json")
+	stdout, _ = requireExit(t, exitFailed, "check", "--json")
 	require.Len(t, parseJSONLines(t, stdout), 2)
 }
 
@@ -68,14 +68,14 @@ func TestDestinationAdd_ReferenceExample(t *testing.T) {
 	require.FileExists(t, "consumers/stripe.test.yaml")
 }
 
-func TestConfigTest_ExitCodes(t *testing.T) {
+func TestCheck_ExitCodes(t *testing.T) {
 	t.Parallel()
 	const file = "../../consumers/fraudCheck.yaml"
 	event := filepath.Join(t.TempDir(), "order.json")
 	require.NoError(t, os.WriteFile(event, []byte(`{"orderId":1,"customerId":"c","totalAmount":1.50,"currency":"USD"}`), 0o600))
-	stdout, _ := requireExit(t, exitOK, "config", "test", file, "--event", event, "--response", `200 {"riskScore": 10}`, "--json")
+	stdout, _ := requireExit(t, exitOK, "check", file, "--event", event, "--response", `200 {"riskScore": 10}`, "--json")
 	require.Contains(t, stdout, `\"totalAmount\":1.50`)
-	stdout, _ = requireExit(t, exitFailed, "config", "test", file, "--event", "{}")
+	stdout, _ = requireExit(t, exitFailed, "check", file, "--event", "{}")
 	require.Contains(t, stdout, "request: parked\n    body.orderId")
 	for want, args := range map[string][]string{
 		"no test cases":               {t.TempDir()},
@@ -85,7 +85,7 @@ func TestConfigTest_ExitCodes(t *testing.T) {
 		"expected [CALL] STATUS":      {file, "--event", event, "--response", "{}"},
 		"the file has no poll":        {file, "--event", event, "--response", "poll 200"},
 	} {
-		_, stderr := requireExit(t, exitUsage, append([]string{"config", "test"}, args...)...)
+		_, stderr := requireExit(t, exitUsage, append([]string{"check"}, args...)...)
 		require.Contains(t, stderr, want)
 	}
 }
@@ -93,7 +93,7 @@ func TestConfigTest_ExitCodes(t *testing.T) {
 func TestDestinationAdd_WritesTestedFiles(t *testing.T) {
 	t.Chdir(t.TempDir())
 	requireExit(t, exitOK, "init", ".")
-	requireExit(t, exitOK, "config", "test")
+	requireExit(t, exitOK, "check")
 	list, _ := requireExit(t, exitOK, "destination", "add")
 	require.Contains(t, list, "\nstripe-capture ")
 	_, stderr := requireExit(t, exitNotFound, "destination", "add", "strype")
@@ -102,9 +102,9 @@ func TestDestinationAdd_WritesTestedFiles(t *testing.T) {
 	stdout, _ := requireExit(t, exitOK, "destination", "add", "stripe-capture", "--aggregate", "example", "--on", "example.created")
 	require.Contains(t, stdout, "wrote consumers/stripe-authorize.test.yaml")
 	require.Contains(t, stdout, "STRIPE_KEY, EBB_ENCRYPTION_KEY")
-	requireExit(t, exitOK, "config", "test", "consumers")
+	requireExit(t, exitOK, "check", "consumers")
 	t.Setenv("EBB_ENCRYPTION_KEY", "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=")
-	requireExit(t, exitOK, "config", "check", "consumers")
+	requireExit(t, exitOK, "check", "consumers")
 	for _, name := range []string{"consumers/echo", "consumers/stripe-capture", "consumers/stripe-capture.test", "sources/example"} {
 		path := name + ".yaml"
 		text, err := os.ReadFile(path)
@@ -122,5 +122,5 @@ func TestDestinationAdd_WritesTestedFiles(t *testing.T) {
 
 	requireExit(t, exitOK, "destination", "add", "twilio", "--dir", "drafts", "--name", "sms",
 		"--aggregate", "booking", "--on", "booking.placed")
-	requireExit(t, exitOK, "config", "test", "drafts/sms.yaml")
+	requireExit(t, exitOK, "check", "drafts/sms.yaml")
 }

@@ -23,9 +23,9 @@ func caseDir(t *testing.T, path string) string {
 	return dir
 }
 
-// TestConfigCheck_GoldenFiles runs the test cases of package config. An invalid file must produce a
+// TestCheck_GoldenFiles runs the test cases of package config. An invalid file must produce a
 // position, a message, a suggestion and a nonzero exit code.
-func TestConfigCheck_GoldenFiles(t *testing.T) {
+func TestCheck_GoldenFiles(t *testing.T) {
 	t.Setenv("EBB_ENCRYPTION_KEY", "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=")
 	const cases = "../../consumers/config/testdata/"
 	golden, err := filepath.Glob(cases + "broken/*.golden")
@@ -38,42 +38,42 @@ func TestConfigCheck_GoldenFiles(t *testing.T) {
 		}
 		want, err := os.ReadFile(path)
 		require.NoError(t, err)
-		status, _, stderr := ebb(t, "config", "check", caseDir(t, cases+"broken/"+name))
+		status, _, stderr := ebb(t, "check", caseDir(t, cases+"broken/"+name))
 		require.Equal(t, exitUsage, status, name)
 		require.Contains(t, strings.ReplaceAll(stderr, "../../consumers/config/", ""), strings.TrimSpace(string(want)), name)
 
-		status, stdout, stderr := ebb(t, "config", "check", caseDir(t, cases+"fixed/"+name))
+		status, stdout, stderr := ebb(t, "check", caseDir(t, cases+"fixed/"+name))
 		require.Equal(t, exitOK, status, "%s: %s", name, stderr)
 		require.Contains(t, stdout, ": ok, on ", name)
 	}
 }
 
-func TestConfigCheck_RedactRequiresKey(t *testing.T) {
+func TestCheck_RedactRequiresKey(t *testing.T) {
 	t.Setenv("EBB_ENCRYPTION_KEY", "")
 	dir := caseDir(t, "../../consumers/config/testdata/fixed/62-empty-redact.yaml")
-	status, _, stderr := ebb(t, "config", "check", dir)
+	status, _, stderr := ebb(t, "check", dir)
 	require.Equal(t, exitUsage, status)
 	require.Contains(t, stderr, ".yaml:5:1: redact requires an encryption key")
 	t.Setenv("EBB_ENCRYPTION_KEY", "canary")
-	status, _, stderr = ebb(t, "config", "check", dir)
+	status, _, stderr = ebb(t, "check", dir)
 	require.Equal(t, exitUsage, status)
 	require.Contains(t, stderr, "key 1 must be 32 bytes in base64")
 	require.NotContains(t, stderr, "canary")
 }
 
 // A destination that subscribes to an event type that is never published would never be called.
-func TestConfigCheck_WarnsOnUnknownEventType(t *testing.T) {
+func TestCheck_WarnsOnUnknownEventType(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	const result = "result: [{ succeeded: status == 200 }]\n"
 	text := "destination: x\non: OrderCreate\nbase_url: http://h\nidempotent: true\nrequest: { url: /a }\nundo: none\n" + result
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "x.yaml"), []byte(text), 0o600))
-	status, _, stderr := ebb(t, "config", "check", dir)
+	status, _, stderr := ebb(t, "check", dir)
 	require.Equal(t, exitUsage, status, "`ebb up` rejects it")
 	require.Contains(t, stderr, "no destination subscribes to a create event: OrderCreated")
 	text = "destination: y\non: OrderCreated\nbase_url: http://h\nidempotent: true\nrequest: { url: /a }\nundo: none\n" + result
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "y.yaml"), []byte(text), 0o600))
-	status, stdout, _ := ebb(t, "config", "check", dir)
+	status, stdout, _ := ebb(t, "check", dir)
 	require.Equal(t, exitOK, status)
 	require.Contains(t, stdout, `x.yaml:2:5: unknown event type "OrderCreate" (did you mean "OrderCreated"?)`)
 }

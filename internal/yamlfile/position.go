@@ -1,4 +1,4 @@
-package config
+package yamlfile
 
 import (
 	"strconv"
@@ -7,19 +7,19 @@ import (
 	"unicode/utf8"
 )
 
-// posIn returns the position in the file of a byte of a scalar's text. YAML changes only whitespace
+// PosIn returns the position in the file of a byte of a scalar's text. YAML changes only whitespace
 // and escapes when it reads a scalar, so the other characters can be counted off in the source.
-func (r *reader) posIn(n *node, offset int) Pos {
+func (r *Reader) PosIn(n *Node, offset int) Pos {
 	before := 0
-	for _, c := range n.text[:min(offset, len(n.text))] {
+	for _, c := range n.Text[:min(offset, len(n.Text))] {
 		if !unicode.IsSpace(c) {
 			before++
 		}
 	}
-	if n.pos.Line > len(r.lines) {
-		return n.pos
+	if n.Pos.Line > len(r.lines) {
+		return n.Pos
 	}
-	pos, line := n.pos, r.lines[n.pos.Line-1]
+	pos, line := n.Pos, r.lines[n.Pos.Line-1]
 	for i := 1; i < pos.Column && line != ""; i++ {
 		_, size := utf8.DecodeRuneInString(line)
 		line = line[size:]
@@ -31,11 +31,11 @@ func (r *reader) posIn(n *node, offset int) Pos {
 	case '|', '>':
 		line = ""
 	}
-	atEnd := strings.TrimSpace(n.text[min(offset, len(n.text)):]) == ""
+	atEnd := strings.TrimSpace(n.Text[min(offset, len(n.Text)):]) == ""
 	for before > 0 || !atEnd {
 		if line == "" {
 			if pos.Line++; pos.Line > len(r.lines) {
-				return n.pos
+				return n.Pos
 			}
 			line, pos.Column = r.lines[pos.Line-1], 1
 			continue

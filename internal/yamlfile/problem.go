@@ -1,19 +1,20 @@
-package config
+package yamlfile
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 )
 
-// Pos is a 1-based position in a destination file.
+// Pos is a 1-based position in a file.
 type Pos struct {
 	Line   int
 	Column int
 }
 
-// Problem is an error or warning in a destination file.
+// Problem is an error or warning in a file.
 type Problem struct {
 	File    string `json:"file"`
 	Line    int    `json:"line"`
@@ -32,8 +33,7 @@ func (p Problem) String() string {
 	return text
 }
 
-// Problems is the error returned by Parse, LoadDir and CheckSet. It lists every problem, sorted by
-// file, line and column.
+// Problems is the error for invalid files. It lists every problem, sorted by file, line and column.
 type Problems struct {
 	List []Problem
 }
@@ -47,8 +47,8 @@ func (p *Problems) Error() string {
 	return strings.Join(lines, "\n")
 }
 
-// asError wraps list in a *Problems. It returns an untyped nil for an empty list.
-func asError(list []Problem) error {
+// AsError wraps list in a *Problems. It returns an untyped nil for an empty list.
+func AsError(list []Problem) error {
 	if len(list) == 0 {
 		return nil
 	}
@@ -58,6 +58,17 @@ func asError(list []Problem) error {
 	})
 	// Deduplicate, because every use of a YAML anchor reports the same problems.
 	return &Problems{List: slices.Compact(list)}
+}
+
+// ProblemsOf returns the problems in err. Any other error becomes one problem at the start of file.
+func ProblemsOf(file string, err error) []Problem {
+	if err == nil {
+		return nil
+	}
+	if found, ok := errors.AsType[*Problems](err); ok {
+		return found.List
+	}
+	return []Problem{{File: file, Line: 1, Column: 1, Message: err.Error()}}
 }
 
 // Nearest returns the known word closest to word, or "" if none is within an edit distance of a
@@ -75,8 +86,8 @@ func Nearest(word string, known []string) string {
 	return best
 }
 
-// didYouMean returns a suggestion from Nearest, or lists the allowed words.
-func didYouMean(word string, known []string) string {
+// DidYouMean returns a suggestion from Nearest, or lists the allowed words.
+func DidYouMean(word string, known []string) string {
 	if best := Nearest(word, known); best != "" {
 		return fmt.Sprintf("did you mean %q?", best)
 	}
@@ -114,8 +125,8 @@ func distance(a, b string) int {
 	return last[len(b)]
 }
 
-// truncate truncates text for use in a message.
-func truncate(text string) string {
+// Truncate truncates text for use in a message.
+func Truncate(text string) string {
 	const limit = 60
 	if len(text) <= limit {
 		return text

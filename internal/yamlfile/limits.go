@@ -1,0 +1,86 @@
+package yamlfile
+
+import (
+	"fmt"
+	"regexp"
+
+	"github.com/goccy/go-yaml/token"
+)
+
+// Limits on a file, which the console accepts from its users. A real one has a few kilobytes and a few
+// hundred tokens.
+const (
+	maxFileBytes = 64 << 10
+	maxTokens    = 4096
+	maxDepth     = 32
+	maxKeyBytes  = 256
+	maxAliased   = 10_000 // see size
+)
+
+// largeScale multiplies the size limits of a large file.
+const largeScale = 32
+
+// limit returns the size limit n as it applies to the file being read.
+func (r *Reader) limit(n int) int {
+	if r.Large {
+		return n * largeScale
+	}
+	return n
+}
+
+// blankLines matches more than 32 consecutive blank lines. The YAML lexer copies a block scalar
+// once for each blank line at its end.
+var blankLines = regexp.MustCompile(`(\n[ \t\r]*){34}|([\r\n][ \t]*){68}`)
+
+// withinLimits checks the tokens before they are parsed. The YAML parser stores the full path with
+// every node, so its memory grows with the product of node count, depth and key length.
+func (r *Reader) withinLimits(tokens token.Tokens) bool {
+	var (
+		count, flow int
+		columns     []int // of the open block collections
+		previous    = &token.Token{}
+	)
+	open := func(tk *token.Token) {
+		if flow > 0 {
+			return
+		}
+		column := position(tk).Column
+		for len(columns) > 0 && columns[len(columns)-1] >= column {
+			columns = columns[:len(columns)-1]
+		}
+		columns = append(columns, column)
+	}
+	for _, tk := range tokens {
+		problem := ""
+		switch tk.Type {
+		case token.CommentType:
+			continue
+		case token.SequenceStartType, token.MappingStartType:
+			flow++
+		case token.SequenceEndType, token.MappingEndType:
+			flow = max(0, flow-1)
+		case token.SequenceEntryType:
+			open(tk)
+		case token.MappingKeyType:
+			r.Add(position(tk), "key must be a string", "quote it")
+			return false
+		case token.MappingValueType:
+			open(previous)
+			if len(previous.Value) > maxKeyBytes {
+				problem = fmt.Sprintf("key is longer than %d bytes", maxKeyBytes)
+			}
+		}
+		switch count++; {
+		case count > r.limit(maxTokens):
+			problem = fmt.Sprintf("file has more than %d YAML tokens", r.limit(maxTokens))
+		case flow+len(columns) > maxDepth:
+			problem = fmt.Sprintf("file is nested more than %d levels deep", maxDepth)
+		}
+		if problem != "" {
+			r.Add(position(tk), problem, "simplify the file")
+			return false
+		}
+		previous = tk
+	}
+	return true
+}

@@ -1,0 +1,168 @@
+package apply
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/destinations"
+	"github.com/ebbline/ebb/consumers/dryrun"
+	"github.com/ebbline/ebb/consumers/endpoint"
+	"github.com/ebbline/ebb/internal/keyring"
+	"github.com/ebbline/ebb/internal/yamlfile"
+	"github.com/ebbline/ebb/ops/provision"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/sources"
+)
+
+// CheckConfig selects the files for [Check].
+type CheckConfig struct {
+	// Paths lists the files and directories to check. Without it, Check uses Sources and Destinations.
+	Paths []string
+	// Sources also supplies the sources of the destinations in Paths, unless Paths leads to some.
+	Sources, Destinations Dir
+}
+
+// CheckedFile is a valid source or destination file.
+type CheckedFile struct {
+	File string `json:"file"`
+	// Source is the source that the file declares, or that the destination subscribes to.
+	Source string `json:"source"`
+	// Origin is set for a source file, and Destination, On and After for a destination file.
+	Origin      string             `json:"origin,omitempty"`
+	Destination string             `json:"destination,omitempty"`
+	On          []string           `json:"on,omitempty"`
+	After       []string           `json:"after,omitempty"`
+	Warnings    []yamlfile.Problem `json:"warnings,omitempty"`
+	// Cases holds the results of a destination's test cases.
+	Cases []dryrun.CaseResult `json:"cases,omitempty"`
+}
+
+// Check validates source and destination files together, and runs the destinations' test cases. It
+// contacts no server and resolves no reference. A file is validated with the others in its directory.
+//
+// It returns the valid files, even with an error of type *yamlfile.Problems that describes the others.
+// A failed test case is not an error.
+func Check(cfg CheckConfig) ([]CheckedFile, error) {
+	c := &checker{selected: map[string]bool{}}
+	if err := c.read(cfg); err != nil {
+		return nil, err
+	}
+	keys, err := keyring.Load(os.LookupEnv, os.ReadFile)
+	if err != nil {
+		return nil, err
+	}
+	c.checkSources()
+	c.checkDestinations(!keys.IsZero())
+	c.checkTestFiles()
+	return c.valid, yamlfile.AsError(c.problems)
+}
+
+type checker struct {
+	project
+	// selected holds the paths of the files to report on.
+	selected map[string]bool
+
+	known             sources.Set
+	sourcesIncomplete bool
+	valid             []CheckedFile
+	problems          []yamlfile.Problem
+}
+
+// report records the problems of selected files.
+func (c *checker) report(problems []yamlfile.Problem) {
+	for _, p := range problems {
+		if c.selected[p.File] {
+			c.problems = append(c.problems, p)
+		}
+	}
+}
+
+func (c *checker) isInvalid(path string) bool {
+	return slices.ContainsFunc(c.problems, func(p yamlfile.Problem) bool { return p.File == path })
+}
+
+func (c *checker) checkSources() {
+	specs, invalid := parseSources(c.sources)
+	for _, file := range invalid {
+		c.report(yamlfile.ProblemsOf(file.Path, file.reason))
+	}
+	c.sourcesIncomplete = len(invalid) > 0
+	c.known = setOf(specs)
+	for _, spec := range specs {
+		if c.selected[spec.File] {
+			c.valid = append(c.valid, CheckedFile{File: spec.File, Source: spec.Aggregate, Origin: provision.Origin(spec)})
+		}
+	}
+}
+
+func (c *checker) checkDestinations(canEncrypt bool) {
+	specs, err := config.ParseSet(c.destinations)
+	c.report(yamlfile.ProblemsOf("", err))
+	complete := err == nil && !c.sourcesIncomplete
+	if !c.sourcesIncomplete { // otherwise the invalid source's problem explains the rest
+		err := destinations.ResolveAggregates(specs, c.known, nil)
+		c.report(yamlfile.ProblemsOf("", err))
+	}
+	if complete {
+		c.checkSubscriptions(specs)
+	}
+	for _, spec := range specs {
+		if c.selected[spec.File] && !c.isInvalid(spec.File) {
+			c.test(spec, canEncrypt)
+		}
+	}
+}
+
+// checkSubscriptions reports the destinations of a source whose create event none of them receives.
+func (c *checker) checkSubscriptions(specs []*config.Spec) {
+	var set []sagastore.Destination
+	for _, spec := range specs {
+		set = append(set, endpoint.Destination(spec))
+	}
+	for _, spec := range specs {
+		err := sagastore.CheckPlans([]*sources.Version{c.known.Get(spec.Aggregate)}, set, nil)
+		c.report(yamlfile.ProblemsOf(spec.File, err))
+	}
+}
+
+// test runs the test cases of a valid destination.
+func (c *checker) test(spec *config.Spec, canEncrypt bool) {
+	file := CheckedFile{
+		File: spec.File, Source: spec.Aggregate, Destination: spec.Name, On: spec.EventTypes, After: spec.Rules.After, Warnings: spec.Warnings,
+	}
+	if !c.sourcesIncomplete {
+		file.Warnings = destinations.Warnings(spec, c.known)
+	}
+	if !canEncrypt { // only a warning, because a check needs no secrets
+		file.Warnings = slices.Concat(file.Warnings, yamlfile.ProblemsOf(spec.File, config.CheckEncrypted([]*config.Spec{spec})))
+	}
+	for _, tests := range c.tests {
+		if testedStem(tests.Path) != stem(spec.File) {
+			continue
+		}
+		cases, err := dryrun.Run(spec, tests)
+		c.problems = append(c.problems, yamlfile.ProblemsOf(tests.Path, err)...)
+		file.Cases = append(file.Cases, cases...)
+	}
+	c.valid = append(c.valid, file)
+}
+
+// checkTestFiles reports the test files whose cases would never run.
+func (c *checker) checkTestFiles() {
+	for _, tests := range c.tests {
+		want := testedStem(tests.Path)
+		if !slices.ContainsFunc(c.destinations, func(f yamlfile.File) bool { return stem(f.Path) == want }) {
+			c.report(yamlfile.ProblemsOf(tests.Path, errors.New("the test file has no destination file "+want+".yaml")))
+		}
+	}
+}
+
+// stem returns a path without its extension.
+func stem(path string) string { return strings.TrimSuffix(path, filepath.Ext(path)) }
+
+// testedStem returns the stem of the destination file that a test file belongs to.
+func testedStem(path string) string { return strings.TrimSuffix(stem(path), ".test") }
