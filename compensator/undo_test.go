@@ -75,7 +75,7 @@ func (b *fixture) files(l *ledger, names ...string) []*config.Spec {
 	var set []sagastore.Destination
 	after := ""
 	for _, name := range names {
-		text := fmt.Sprintf("destination: %[1]s\non: OrderCreated\nafter: [%[2]s]\nbase_url: %[3]s\nidempotent: true\n"+
+		text := fmt.Sprintf("destination: %[1]s\naggregate: order\non: OrderCreated\nafter: [%[2]s]\nbase_url: %[3]s\nidempotent: true\n"+
 			"concurrency: 2\nrequest: { method: POST, url: /%[1]s }\nresult: &ok [ { succeeded: status == 200 } ]\n"+
 			"undo: { method: DELETE, url: /%[1]s, result: *ok }\n", name, after, server.URL)
 		file, err := config.Parse(name+".yaml", []byte(text))
