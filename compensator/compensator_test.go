@@ -108,7 +108,7 @@ func TestG07_CancelWithCallInFlight(t *testing.T) {
 	b.do("billing", saga.Undo, saga.OutcomeSucceeded)
 	b.do("stock", saga.Undo, saga.OutcomeSucceeded)
 	b.await(1, "COMPENSATED")
-	require.Equal(t, "canceled by ada: changed their mind", b.saga(1).Reason)
+	require.Equal(t, "canceled: changed their mind", b.saga(1).Reason)
 }
 
 // G11: Canceling a completed order undoes its steps in reverse. Duplicate cancels during or after
@@ -211,10 +211,12 @@ func TestG11_ReplayIsNoOp(t *testing.T) {
 	run.end()
 	published := b.count("SELECT count(*) FROM ebb.outbox")
 
-	_, err := b.kafka.Admin.DeleteGroups(t.Context(), group)
-	require.NoError(t, err)
-	_, err = b.pool.Exec(t.Context(), "DELETE FROM ebb.offsets WHERE consumer_group = $1", group)
-	require.NoError(t, err)
+	for _, group := range groups {
+		_, err := b.kafka.Admin.DeleteGroups(t.Context(), group)
+		require.NoError(t, err)
+		_, err = b.pool.Exec(t.Context(), "DELETE FROM ebb.offsets WHERE consumer_group = $1", group)
+		require.NoError(t, err)
+	}
 	run = b.start(longInterval)
 	b.awaitConsumed()
 	run.end()

@@ -21,7 +21,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
-const group = "ebb.compensator"
+// groups holds the compensator's consumer groups, by topic.
+var groups = map[string]string{testkit.TopicCompensation: "ebb.compensator", testkit.TopicOrder: "ebb.compensator.order"}
 
 // fixture is a fixture with a stream and a saga store whose destinations are stock and then
 // billing. The test ingests events and records calls on their behalf.
@@ -244,9 +245,9 @@ func (b *fixture) awaitConsumed() {
 	testkit.Eventually(b.t, func() (bool, string) {
 		ends, err := b.kafka.Admin.ListEndOffsets(context.Background(), testkit.TopicOrder, testkit.TopicCompensation)
 		require.NoError(b.t, err)
-		places, err := b.store.Offsets(context.Background(), group)
-		require.NoError(b.t, err)
 		for topic, partitions := range ends {
+			places, err := b.store.Offsets(context.Background(), groups[topic])
+			require.NoError(b.t, err)
 			for p, end := range partitions {
 				if at := places[sagastore.TopicPartition{Topic: topic, Partition: p}].Next; at < end.Offset {
 					return false, fmt.Sprintf("%s/%d is at %d of %d", topic, p, at, end.Offset)

@@ -13,7 +13,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// Sources are added while the compensator runs, without the sample. Two share a topic, and the topic
+// Sources are added while the compensator runs. Two share a topic, and the topic
 // of the third is missing at first.
 func TestCompensator_ReadsCancelsOfEverySource(t *testing.T) {
 	t.Parallel()

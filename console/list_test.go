@@ -19,6 +19,7 @@ import (
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/inbox"
+	"github.com/ebbline/ebb/test/testkit/storetest"
 )
 
 // withOutcomes returns a console with the bookings done, parked, rejected and retrying, in that
@@ -151,7 +152,7 @@ func TestViewer_GetsNoForbiddenLinks(t *testing.T) {
 		b.parked("Gateway timeout")
 	}
 	record := &kgo.Record{Topic: bookingTopic, Value: []byte("x")}
-	require.NoError(t, b.sagas.SaveDeadLetter(t.Context(), inbox.PositionOf(record), inbox.DeadLetter(record, "no header id")))
+	storetest.SaveDeadLetter(t, b.sagas, inbox.PositionOf(record), inbox.DeadLetter(record, "no header id"))
 	_, err := b.pool.Exec(t.Context(), "INSERT INTO ebb.compensation_holds VALUES ('inventory', true, 'too many failures')")
 	require.NoError(t, err)
 	viewer, link := signin.WithUser(t.Context(), signin.User{Role: signin.Viewer}), regexp.MustCompile(`<a [^>]*href="(/[^"#]*)`)

@@ -13,6 +13,7 @@ import (
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/test/testkit/storetest"
 )
 
 const (
@@ -63,7 +64,7 @@ func withSecrets(t *testing.T, s secrets, late bool) (b fixture, sagaID string) 
 	_, err = b.sagas.Sweep(t.Context(), 0, 100)
 	require.NoError(t, err)
 	record := &kgo.Record{Topic: bookingTopic, Key: []byte("9"), Value: []byte(event)}
-	require.NoError(t, b.sagas.SaveDeadLetter(t.Context(), inbox.PositionOf(record), inbox.DeadLetter(record, "no header id")))
+	storetest.SaveDeadLetter(t, b.sagas, inbox.PositionOf(record), inbox.DeadLetter(record, "no header id"))
 	b.registerFile(payFile + payRedact)
 	return b, id.String()
 }

@@ -160,7 +160,7 @@ type planView struct {
 const maxUndoPreviews = 20
 
 // UndoPreviews returns up to maxUndoPreviews aggregates with steps that would be undone.
-func (v planView) UndoPreviews() []bulk.UndoneOrder {
+func (v planView) UndoPreviews() []bulk.UndoneAggregate {
 	return v.Plan.Undone[:min(len(v.Plan.Undone), maxUndoPreviews)]
 }
 

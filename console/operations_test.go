@@ -12,6 +12,7 @@ import (
 
 	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/saga/inbox"
+	"github.com/ebbline/ebb/test/testkit/storetest"
 )
 
 func TestOperation_Lifecycle(t *testing.T) {
@@ -80,7 +81,7 @@ func TestDeadLetters_ShowAndDismiss(t *testing.T) {
 			Topic: bookingTopic, Offset: offset, Key: []byte("<7>"), Value: []byte("\x00\x01<script>"),
 			Headers: []kgo.RecordHeader{{Key: "eventType", Value: []byte("placed")}},
 		}
-		require.NoError(t, b.sagas.SaveDeadLetter(t.Context(), inbox.PositionOf(r), inbox.DeadLetter(r, "no header id")))
+		storetest.SaveDeadLetter(t, b.sagas, inbox.PositionOf(r), inbox.DeadLetter(r, "no header id"))
 	}
 	list := b.get("/deadletters").text
 	require.Contains(t, list, "no header id")

@@ -33,7 +33,7 @@
 //	}
 //
 // Declare the destination next to the other destination files, in consumers/payments.yaml. A
-// running `ebb up` or `ebb run consumer` registers the file, and new orders then wait for the handler.
+// running `ebb up` or `ebb run consumer` registers the file, and new events then wait for the handler.
 //
 //	destination: payments
 //	aggregate: order # optional if the project has exactly one source
@@ -99,7 +99,7 @@
 //     is compensated.
 //   - Accept any key. Ebb trusts an output or a rejection only if Find also returns ErrNotFound for
 //     a key that was never used. It trusts ErrNotFound only if Find also locates a successful call
-//     that has not been undone. If there is none, as on the first order, ErrNotFound is trusted
+//     that has not been undone. If there is none, as on the first event, ErrNotFound is trusted
 //     unchecked.
 //   - Honor the context. Each Find has the full timeout. An overdue one occupies a concurrency slot
 //     until it returns, and its result is discarded.

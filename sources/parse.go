@@ -2,11 +2,9 @@ package sources
 
 import (
 	"cmp"
-	_ "embed"
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/ebbline/ebb/internal/names"
@@ -91,8 +89,6 @@ func (p *fileParser) checkOrigin() {
 	p.reject(s.Format != "" && s.Outbox != nil, "format", "applies only to a topic; map a table with fields")
 	p.reject(s.Retention != 0 && s.Retention < 24*time.Hour, "retention", "must be at least 24h")
 	o := s.Outbox
-	p.reject(s.Sample && (s.Aggregate != schemas.AggregateOrder || o == nil || *o != Outbox{Table: sampleTable}), "sample",
-		"is valid only for the bundled order service")
 	if o == nil {
 		return
 	}
@@ -141,19 +137,3 @@ func (p *fileParser) checkFact(key string, f Field) {
 	p.reject(f.Name != "" || f.Const != "" && key != "currency", key, "must be a path into the payload, such as $."+key)
 	p.reject(!f.IsZero() && len(p.spec.CreatedBy) == 0, key, "requires created_by, because it is read from the create event")
 }
-
-const sampleTable = "orders.outbox"
-
-//go:embed orders.yaml
-var sampleFile []byte
-
-// Sample returns the source file of the bundled order service. The caller must not modify it.
-func Sample() *Spec { return parsedSample() }
-
-var parsedSample = sync.OnceValue(func() *Spec {
-	s, err := Parse("orders.yaml", sampleFile)
-	if err != nil { // the file is a constant
-		panic(err)
-	}
-	return s
-})

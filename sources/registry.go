@@ -141,20 +141,6 @@ func (s Set) FirstWithCancels(ns names.Namespace, v *Version) *Version {
 	return s.First(v.Aggregate, func(x *Spec) bool { return len(x.CanceledBy) > 0 && x.Topic(ns) == v.Topic(ns) })
 }
 
-// ActiveSample returns the latest version of the bundled order service, or nil if it is not an
-// active source.
-func (s Set) ActiveSample() *Version {
-	for _, v := range s.Active() {
-		if v.Sample {
-			return v
-		}
-	}
-	return nil
-}
-
-// HasSample reports whether the bundled order service is an active source.
-func (s Set) HasSample() bool { return s.ActiveSample() != nil }
-
 // WebhookSince returns the time since which a source has had an outcome webhook without
 // interruption. It returns false if the source has none now.
 func (s Set) WebhookSince(aggregate string) (since time.Time, enabled bool) {

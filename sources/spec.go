@@ -24,8 +24,6 @@ type Spec struct {
 	Aggregate string
 	// AggregateValue is the value of Fields.Aggregate in this source's events. See Owns.
 	AggregateValue string
-	// Sample marks the bundled order service, which Ebb migrates and runs itself.
-	Sample bool
 
 	// Exactly one of Outbox and ExternalTopic is set in a file. See also Topic.
 	Outbox        *Outbox

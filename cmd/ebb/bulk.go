@@ -95,7 +95,7 @@ func printPlan(w io.Writer, plan bulk.Plan) {
 	}
 	printTable(w, "steps selected", []string{"DESTINATION", "EFFECT", "STEPS", "REASON"}, rows)
 	for _, o := range plan.Undone {
-		fmt.Fprintf(w, "%s %s: %s\n", o.Aggregate, escape(o.Order), escape(strings.Join(o.Calls, ", ")))
+		fmt.Fprintf(w, "%s %s: %s\n", o.Aggregate, escape(o.AggregateID), escape(strings.Join(o.Calls, ", ")))
 	}
 	for _, x := range plan.Totals {
 		fmt.Fprintf(w, "%s: %d  %s\n", plan.Noun(), x.Aggregates, cmp.Or(strings.TrimSpace(x.Amount+" "+x.Currency), "amount unknown"))

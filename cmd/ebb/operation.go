@@ -101,7 +101,7 @@ func printItems(w io.Writer, o bulk.Progress) {
 	}
 	for _, i := range o.Examples {
 		step := strings.TrimSpace(i.Destination + " " + i.Direction + " " + i.State)
-		fmt.Fprintf(w, "  %s %s: %s: %s\n", i.Aggregate, escape(i.Order), step, escape(i.Reason))
+		fmt.Fprintf(w, "  %s %s: %s: %s\n", i.Aggregate, escape(i.AggregateID), step, escape(i.Reason))
 	}
 }
 

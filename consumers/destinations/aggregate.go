@@ -47,20 +47,42 @@ func ResolveAggregates(files []*config.Spec, known sources.Set, registered []*sa
 	return nil
 }
 
-// Warnings returns the parser's warnings for s, plus one if no source declares its aggregate. That
-// is not an error, because records that follow the event contract need no source file.
+// Warnings returns the parser's warnings for s, plus those that depend on its source. They are not
+// errors, because records that follow the event contract need no source file, and a source file
+// lists only its create and cancel events.
 func Warnings(s *config.Spec, known sources.Set) []yamlfile.Problem {
-	names := known.Names()
-	if slices.Contains(names, s.Aggregate) {
-		return s.Warnings
+	warnings := slices.Clone(s.Warnings)
+	warn := func(message, suggestion string) {
+		warnings = append(warnings, yamlfile.Problem{File: s.File, Line: 1, Column: 1, Message: message, Suggestion: suggestion})
 	}
-	warning := yamlfile.Problem{
-		File: s.File, Line: 1, Column: 1,
-		Message:    "no source declares the aggregate " + s.Aggregate + ", so this destination may receive no events",
-		Suggestion: "add a source file for it, or set aggregate to the name of a source",
+	if names := known.Names(); !slices.Contains(names, s.Aggregate) {
+		suggestion := "add a source file for it, or set aggregate to the name of a source"
+		if nearest := yamlfile.Nearest(s.Aggregate, names); nearest != "" {
+			suggestion = fmt.Sprintf("did you mean %q?", nearest)
+		}
+		warn("no source declares the aggregate "+s.Aggregate+", so this destination may receive no events", suggestion)
+		return warnings
 	}
-	if nearest := yamlfile.Nearest(s.Aggregate, names); nearest != "" {
-		warning.Suggestion = fmt.Sprintf("did you mean %q?", nearest)
+	source := known.Get(s.Aggregate)
+	declared := slices.Concat(source.CreatedBy, source.CanceledBy)
+	for _, eventType := range s.EventTypes {
+		i := slices.IndexFunc(declared, func(name string) bool { return differsByOneByte(name, eventType) })
+		if i >= 0 && !slices.Contains(declared, eventType) {
+			warn(fmt.Sprintf("unknown event type %q", eventType), fmt.Sprintf("did you mean %q?", declared[i]))
+		}
 	}
-	return append(slices.Clone(s.Warnings), warning)
+	return warnings
+}
+
+// differsByOneByte reports whether adding, removing or replacing at most one byte turns a into b,
+// ignoring case. A looser match would take OrderUpdated for a misspelling of OrderCreated.
+func differsByOneByte(a, b string) bool {
+	a = strings.ToLower(a)
+	b = strings.ToLower(b)
+	common := 0
+	for common < min(len(a), len(b)) && a[common] == b[common] {
+		common++
+	}
+	rest := max(len(a), len(b)) - common - 1
+	return rest <= 0 || rest <= min(len(a), len(b))-common && a[len(a)-rest:] == b[len(b)-rest:]
 }

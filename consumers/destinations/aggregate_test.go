@@ -79,3 +79,14 @@ func TestWarnings_UndeclaredAggregate(t *testing.T) {
 	require.Equal(t, `billing.yaml:1:1: no source declares the aggregate bookings, so this destination may receive no events `+
 		`(did you mean "booking"?)`, warnings[0].String())
 }
+
+func TestWarnings_MisspelledEventType(t *testing.T) {
+	t.Parallel()
+	known := activeSources("order")
+	known[0].CreatedBy = []string{"OrderCreated"}
+	file := &config.Spec{File: "billing.yaml", Aggregate: "order", EventTypes: []string{"OrderCreated", "OrderUpdated", "OrderCreate"}}
+
+	warnings := Warnings(file, known)
+	require.Len(t, warnings, 1, "a source does not list its change events")
+	require.Equal(t, `billing.yaml:1:1: unknown event type "OrderCreate" (did you mean "OrderCreated"?)`, warnings[0].String())
+}

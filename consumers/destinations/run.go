@@ -33,7 +33,7 @@ type Versions interface {
 type Destination struct {
 	File    *config.Spec
 	Version int
-	// Removed indicates that the destination receives no new orders. Steps that have already
+	// Removed indicates that the destination receives no new events. Steps that have already
 	// started are still finished or undone.
 	Removed bool
 }

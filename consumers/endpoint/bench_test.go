@@ -19,8 +19,8 @@ import (
 )
 
 // BenchmarkStep measures a step's first attempt, from rendering the request to building the result
-// to store. It covers a destination with routes and one that uses redaction, response conditions and
-// authentication. The server does not allocate, so all allocations are the client's.
+// to store. It covers a destination with routes and one that uses redaction, response conditions
+// and authentication. The server does not allocate, so all allocations are the client's.
 func BenchmarkStep(b *testing.B) {
 	for _, c := range []struct{ name, response string }{
 		{"billing", `{"status":"success","message":"payment processed","transaction":{"id":"TXN-1","status":"completed"}}`},

@@ -106,7 +106,7 @@ func getenv(from config.Lookup, name string) string {
 // Close closes idle connections.
 func (h *HTTP) Close() { h.sender.Close() }
 
-// claimAhead exceeds the time a step waits for a slot with a thousand open orders. It is less than
+// claimAhead exceeds the time a step waits for a slot with a thousand open sagas. It is less than
 // leaseMargin, half of which is reserved for acquiring a slot.
 const claimAhead = time.Second
 

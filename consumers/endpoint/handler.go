@@ -85,8 +85,8 @@ func (h *HTTP) find(ctx context.Context, s *config.Spec, c sagastore.Claimed, ca
 	release()
 	r := h.cfg.Handler.Find(ctx, call)
 	if r.Outcome == saga.OutcomeSucceeded || r.Outcome == saga.OutcomeRejected {
-		// A Find that ignores its key reports another order's result. Comparing outputs would not
-		// show that: they may be constant or masked, and the first order has nothing to compare
+		// A Find that ignores its key reports another step's result. Comparing outputs would not
+		// show that: they may be constant or masked, and the first step has nothing to compare
 		// with.
 		unused := c.Saga
 		_, _ = rand.Read(unused[9:]) // keeps the UUID version and variant

@@ -1,5 +1,5 @@
-// Package host assembles the consumer service. [Run] is the entry point of both `ebb run consumer` and
-// programs that serve Go handlers.
+// Package host assembles the consumer service. [Run] is the entry point of both `ebb run consumer`
+// and programs that serve Go handlers.
 package host
 
 import (
@@ -145,7 +145,7 @@ func checkEncryptionKey(ctx context.Context, s *service.Session) error {
 }
 
 // ResolveCheck returns a check that fails while a destination's file has an unresolved reference.
-// Until it resolves, the destination cannot be called and its orders wait.
+// Until it resolves, the destination cannot be called and its steps wait.
 func ResolveCheck(store *sagastore.Store, from config.Lookup, only string) func(ctx context.Context) error {
 	return func(ctx context.Context) error {
 		versions, err := store.Versions(ctx)
@@ -159,7 +159,7 @@ func ResolveCheck(store *sagastore.Store, from config.Lookup, only string) func(
 }
 
 // warnUnresolved warns about an unresolved reference in a destination file at startup, before it
-// blocks any orders. References are still resolved on every call.
+// blocks any steps. References are still resolved on every call.
 func warnUnresolved(log *slog.Logger, file *config.Spec, from config.Lookup) {
 	var missing *config.ResolveError
 	if _, err := file.Resolve(from); !errors.As(err, &missing) {

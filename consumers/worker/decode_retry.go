@@ -29,7 +29,7 @@ func (c *caller) retryDecode(ctx context.Context, list []sagastore.UndecodedStep
 		return // canceled; not a registry failure
 	}
 	if unreadable != nil {
-		c.log.WarnContext(ctx, "failed to decode events; their orders are blocked", "events", len(list), "error", unreadable)
+		c.log.WarnContext(ctx, "failed to decode events; their aggregates are blocked", "events", len(list), "error", unreadable)
 	}
 	if err := c.cfg.Store.StoreDecoded(ctx, list); err != nil {
 		c.claims.Observe(ctx, c.log, err, "failed to claim steps")

@@ -53,7 +53,8 @@
 //
 // An event that cannot be decoded, whether because of the schema registry, its schema or its
 // payload, is stored without a body. Its step is retried as if the destination were down, and is
-// parked with the reason if decoding keeps failing. Later events of the same order wait behind it.
+// parked with the reason if decoding keeps failing. Later events of the same aggregate wait
+// behind it.
 // A record without a valid ID, type or key is stored verbatim as a dead letter. A null value is
 // skipped and counted.
 package worker

@@ -145,15 +145,6 @@ func CreatePublicationSQL(publication string, tables ...string) string {
 		pgx.Identifier{publication}.Sanitize(), sanitizeTables(tables), publicationOptions)
 }
 
-// Unpublish removes a table from a publication, if the publication lists it.
-func Unpublish(ctx context.Context, conn *pgx.Conn, publication, table string) error {
-	_, err := conn.Exec(ctx, "ALTER PUBLICATION "+pgx.Identifier{publication}.Sanitize()+" DROP TABLE "+sanitizeTables([]string{table}))
-	if e, ok := errors.AsType[*pgconn.PgError](err); err == nil || ok && e.Code == "42704" { // undefined_object
-		return nil
-	}
-	return fmt.Errorf("remove %s from publication %q: %w", table, publication, err)
-}
-
 func ensurePublication(ctx context.Context, conn *pgx.Conn, cfg Config, slotExists bool, result *Result) error {
 	name := pgx.Identifier{cfg.Publication}.Sanitize()
 	var allTables, valid bool

@@ -81,9 +81,6 @@ func (n Namespace) CancelGroup(aggregate string) string { return n.Group("compen
 // OutcomeGroup returns the consumer group of a source's outcome webhook.
 func (n Namespace) OutcomeGroup(aggregate string) string { return n.Group("outcomes." + aggregate) }
 
-// OrderServiceGroup returns the consumer group in which the sample order service reads outcomes.
-func (n Namespace) OrderServiceGroup() string { return n.Group("producer") }
-
 // EndOffsetsGroup returns the consumer group that records the end offsets of topics that no other
 // group reads.
 func (n Namespace) EndOffsetsGroup() string { return n.Group("ends") }

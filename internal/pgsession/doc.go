@@ -2,7 +2,7 @@
 //
 // A killed process closes its connections, but one that freezes or loses power or network does not.
 // The server then keeps its transaction and locks until TCP times out, which takes 15 minutes with
-// a response in flight and 2 hours otherwise. This blocks the orders in that transaction and
+// a response in flight and 2 hours otherwise. This blocks the sagas in that transaction and
 // everything waiting for the same locks. Likewise, a client hangs if its server disappears.
 //
 //   - The server terminates a session that is idle in a transaction for [IdleInTransaction]. Ebb

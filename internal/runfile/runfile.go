@@ -106,7 +106,7 @@ func Find(data string) (File, error) {
 	}
 	for dir := filepath.Dir(here); ; dir = filepath.Dir(dir) {
 		path := Path(filepath.Join(dir, ".ebb"))
-		// Another user's file, for example in /tmp, must not control where orders are sent.
+		// Another user's file, for example in /tmp, must not control where events are sent.
 		if info, err := os.Stat(path); err == nil && Owned(info) {
 			return Read(path)
 		}

@@ -193,7 +193,7 @@ func (p *planner) checkCancel(ctx context.Context, s Selection, named inspect.Ta
 func (p *planner) simulateCancels(ctx context.Context, steps []sagastore.SelectedStep) ([]sagastore.Released, error) {
 	var sagas []saga.ID
 	for _, t := range steps {
-		source := p.sources.Get(p.orders[t.Saga].Type)
+		source := p.sources.Get(p.aggregates[t.Saga].Type)
 		if reason := sagastore.CancelRejection(source); reason != "" {
 			p.count(PlannedSteps{Effect: Skip, Reason: reason}, 1)
 			p.skipped[t] = true

@@ -62,7 +62,7 @@ func (d Decision) newPlan(ctx context.Context, cfg inspect.StatusConfig) (Plan, 
 		return Plan{}, err
 	}
 	p := newPlanner(cfg, Selection{Action: Decide, Resolution: d.Request})
-	p.orders = map[saga.ID]sagastore.Key{d.Saga: v.Key()}
+	p.aggregates = map[saga.ID]sagastore.Key{d.Saga: v.Key()}
 	if err := p.add(ctx, []sagastore.Released{result}); err != nil {
 		return Plan{}, err
 	}

@@ -74,7 +74,7 @@ func (b *bundle) requireSkippedAsChanged(o Operation, order string) {
 	skipped, err := Items(b.Context(), b.pool, o.ID, "SKIPPED", 10)
 	require.NoError(b, err)
 	require.Len(b, skipped, 1)
-	require.Equal(b, order, skipped[0].Order)
+	require.Equal(b, order, skipped[0].AggregateID)
 	require.Equal(b, ErrChanged.Error(), skipped[0].Reason)
 	progress, err := GetProgress(b.Context(), b.pool, b.store, o.ID)
 	require.NoError(b, err)
@@ -210,7 +210,7 @@ func TestDecision_AppliesOnlyWhatWasPreviewed(t *testing.T) {
 	plan, err := compensate(101).Preview(t.Context(), b.config())
 	require.NoError(t, err)
 	require.Equal(t, "Compensate the placed saga of booking 7", plan.Summary)
-	require.Equal(t, []UndoneOrder{{"booking", "7", []string{"refund 9.90 USD (TXN-1)"}}}, plan.Undone)
+	require.Equal(t, []UndoneAggregate{{"booking", "7", []string{"refund 9.90 USD (TXN-1)"}}}, plan.Undone)
 	b.book(102, "moved", "7", `{}`)
 
 	require.ErrorIs(t, compensate(101).Apply(t.Context(), b.config(), plan.ID, by), ErrChanged)

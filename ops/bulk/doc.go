@@ -1,6 +1,6 @@
 // Package bulk previews and executes operator actions. An operation retries or resolves parked
-// steps, resends events or cancels orders. It can cover thousands of orders, but affects only a few
-// until one has succeeded.
+// steps, resends events or cancels aggregates. It can cover thousands of aggregates, but affects
+// only a few until one has succeeded.
 //
 // # Model
 //
@@ -11,9 +11,9 @@
 // A preview applies the transition and discards it. Each item keeps the fingerprint of its
 // saga.Impact, which must be the same when the transition is applied under the aggregate's lock.
 //
-// An operation is a row in ebb.operations with one item per step or order in ebb.operation_items,
-// which Start copies from the plan. A [Runner] then executes it, so the command may exit. The
-// compensator hosts the runner.
+// An operation is a row in ebb.operations with one item per step or aggregate in
+// ebb.operation_items, which Start copies from the plan. A [Runner] then executes it, so the
+// command may exit. The compensator hosts the runner.
 //
 //	PENDING ──release──▶ RELEASED ──▶ SUCCEEDED
 //	   │                    ├───────▶ FAILED    parked again, or requires operator action
@@ -31,7 +31,7 @@
 //   - Only previewed items are affected. Every filter is applied or rejected.
 //   - An operation stops if its first three items fail, or if a later batch fails without any
 //     success. Another retry starts with the steps that it did not reach.
-//   - A rejected step is parked again, so it never causes its order to be compensated.
+//   - A rejected step is parked again, so it never causes its aggregate to be compensated.
 //   - Every item is in exactly one state and finishes once, so the counts always add up.
 //   - A step that has had another attempt since it was selected is skipped, and so is an item whose
 //     impact has changed.
@@ -39,7 +39,7 @@
 // # Failure behavior
 //
 // An item is updated in the transaction that retries its step, so the two changes are atomic. An
-// order is canceled after its item is marked as released. The cancel is idempotent and is repeated
-// after a crash. Any number of runners may run concurrently, because the operation's revision
-// allows only one of them to make the next change.
+// aggregate is canceled after its item is marked as released. The cancel is idempotent and is
+// repeated after a crash. Any number of runners may run concurrently, because the operation's
+// revision allows only one of them to make the next change.
 package bulk

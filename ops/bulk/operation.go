@@ -51,7 +51,7 @@ type Operation struct {
 type Item struct {
 	Saga        string `json:"sagaId"`
 	Aggregate   string `json:"source"`      // type
-	Order       string `json:"aggregateId"` // ID
+	AggregateID string `json:"aggregateId"` // ID
 	Destination string `json:"destination"`
 	Direction   string `json:"direction"`
 	State       string `json:"state"`
@@ -170,8 +170,8 @@ func waitReason(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store,
 		return "", err
 	}
 	v, err := store.SagaOf(ctx, id)
-	if errors.Is(err, sagastore.ErrNoSaga) { // an unread order
-		return "for " + item.Aggregate + " " + item.Order, nil
+	if errors.Is(err, sagastore.ErrNoSaga) { // retention has deleted it
+		return "for " + item.Aggregate + " " + item.AggregateID, nil
 	}
 	if err != nil {
 		return "", err
@@ -182,10 +182,10 @@ func waitReason(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store,
 	}
 	for _, t := range sagas[0].Steps {
 		if t.Waits != "" && (item.Destination == "" || t.Destination == item.Destination && t.Direction == item.Direction) {
-			return "for " + item.Aggregate + " " + item.Order + ": " + t.Waits, nil
+			return "for " + item.Aggregate + " " + item.AggregateID + ": " + t.Waits, nil
 		}
 	}
-	return "for " + item.Aggregate + " " + item.Order, nil
+	return "for " + item.Aggregate + " " + item.AggregateID, nil
 }
 
 const itemsSQL = `SELECT i.saga_id::text, i.aggregate_type, i.aggregate_id,

@@ -11,7 +11,7 @@ const (
 type batchResults struct {
 	succeeded, failed int
 	// pending counts items that can be sent and have no response yet. It excludes items blocked by
-	// other steps of the same order.
+	// other steps of the same aggregate.
 	pending int
 }
 

@@ -33,24 +33,24 @@ const (
 	Repeat      Effect = "call, without undo" // the earlier call stays in effect
 	InDoubt     Effect = "in doubt"           // looked up, or resent under the same key
 	Reclassify  Effect = "reclassify"         // the latest rules apply to the stored response
-	Manual      Effect = "manual"             // the order is affected, but this part is not undone automatically
+	Manual      Effect = "manual"             // the aggregate is affected, but this part is not undone automatically
 	Record      Effect = "record"             // an operator's resolution is stored
 	Skip        Effect = "skip"
 )
 
 // PlannedSteps counts a destination's steps that share the same effect.
 type PlannedSteps struct {
-	Destination string `json:"destination,omitempty"` // empty for a whole order
+	Destination string `json:"destination,omitempty"` // empty for a whole aggregate
 	Effect      Effect `json:"effect"`
 	// Reason explains why the steps are skipped, or how they are reclassified or resolved.
 	Reason string `json:"reason,omitempty"`
 	Steps  int    `json:"steps"`
 }
 
-// UndoneOrder is an order with steps that would be undone.
-type UndoneOrder struct {
-	Aggregate string `json:"source"`      // type
-	Order     string `json:"aggregateId"` // ID
+// UndoneAggregate is an aggregate with steps that would be undone.
+type UndoneAggregate struct {
+	Aggregate   string `json:"source"`      // type
+	AggregateID string `json:"aggregateId"` // ID
 	// Calls describes the undo calls in execution order, such as "refund 467.48 USD (TXN-1)".
 	Calls []string `json:"what"`
 }
@@ -61,9 +61,9 @@ type Total = inspect.Total
 // Plan describes what an operation would do.
 type Plan struct {
 	Header
-	Steps  []PlannedSteps `json:"steps"`
-	Undone []UndoneOrder  `json:"undone,omitempty"`
-	// Totals sums the affected orders by currency.
+	Steps  []PlannedSteps    `json:"steps"`
+	Undone []UndoneAggregate `json:"undone,omitempty"`
+	// Totals sums the affected aggregates by currency.
 	Totals []Total `json:"totals"`
 	// Seconds is the minimum duration under the operation's and the destinations' rate limits, or 0
 	// if there are no limits.
@@ -80,7 +80,7 @@ func (p Plan) Noun() string { return p.noun }
 // Aggregate returns the aggregate that the selection names, if any.
 func (p Plan) Aggregate() sagastore.Key { return p.named.Key }
 
-// Blocked returns ErrBlocked with the reason if the plan is for one order or saga and its state
+// Blocked returns ErrBlocked with the reason if the plan is for one aggregate or saga and its state
 // forbids the action. That differs from having nothing to do.
 func (p Plan) Blocked() error {
 	for _, step := range p.Steps {
@@ -166,7 +166,7 @@ func (p *planner) build(ctx context.Context, args pgx.NamedArgs) error {
 	if err := p.countExcluded(ctx, args); err != nil {
 		return err
 	}
-	if p.orders, err = p.store.AggregatesOf(ctx, sagaIDs(steps)); err != nil {
+	if p.aggregates, err = p.store.AggregatesOf(ctx, sagaIDs(steps)); err != nil {
 		return err
 	}
 	for _, chunk := range p.chunks(steps) {
@@ -212,15 +212,15 @@ func (p *planner) countRenamed(ctx context.Context, args pgx.NamedArgs) error {
 	return nil
 }
 
-// chunks splits steps without separating those of one order: each chunk is simulated and rolled
+// chunks splits steps without separating those of one aggregate: each chunk is simulated and rolled
 // back on its own, and a step may be possible only after an earlier one.
 func (p *planner) chunks(steps []sagastore.SelectedStep) (out [][]sagastore.SelectedStep) {
 	index := map[sagastore.Key]int{}
 	for _, t := range steps {
-		at, known := index[p.orders[t.Saga]]
+		at, known := index[p.aggregates[t.Saga]]
 		if !known {
 			at = len(index) / chunkSize
-			index[p.orders[t.Saga]] = at
+			index[p.aggregates[t.Saga]] = at
 		}
 		if at == len(out) {
 			out = append(out, nil)
@@ -234,10 +234,10 @@ func (p *planner) chunks(steps []sagastore.SelectedStep) (out [][]sagastore.Sele
 func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) (err error) {
 	var stored [][16]byte
 	var types []string
-	orders := map[sagastore.Key]bool{}
+	aggregates := map[sagastore.Key]bool{}
 	p.plan.Items, p.plan.items = len(steps), make([]planItem, len(steps))
 	for i, t := range steps {
-		key := p.orders[t.Saga]
+		key := p.aggregates[t.Saga]
 		p.plan.items[i] = planItem{
 			Number: i + 1, Saga: t.Saga.String(), Destination: t.Dest, Direction: t.Dir.String(), Epoch: t.Epoch,
 			AggregateType: key.Type, AggregateID: key.ID, Fingerprint: p.fingerprints[t],
@@ -246,7 +246,7 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 			p.plan.items[i].Version = v.Version
 		}
 		stored = append(stored, t.Saga)
-		orders[key], types = true, append(types, key.Type)
+		aggregates[key], types = true, append(types, key.Type)
 	}
 	if len(types) > 0 {
 		p.types = types
@@ -257,8 +257,8 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 		Resend:     "Resend " + plural(len(steps), "call") + " to " + p.plan.target,
 		Redo:       "Undo and redo " + plural(len(steps), "call") + " to " + p.plan.target,
 		Resolve:    "Resolve " + plural(len(steps), "step"),
-		Cancel:     "Cancel " + inspect.Count(len(orders), p.types),
-		Compensate: "Release the hold and compensate " + inspect.Count(len(orders), p.types),
+		Cancel:     "Cancel " + inspect.Count(len(aggregates), p.types),
+		Compensate: "Release the hold and compensate " + inspect.Count(len(aggregates), p.types),
 	}[p.action]
 	if at, ok := p.counts[PlannedSteps{Destination: p.plan.target, Effect: Repeat}]; ok {
 		p.plan.Summary += fmt.Sprintf(" (%d cannot be undone and will take effect twice)", p.plan.Steps[at].Steps)
@@ -287,18 +287,18 @@ func sagaIDs(steps []sagastore.SelectedStep) []saga.ID {
 
 // planner builds a Plan.
 type planner struct {
-	cfg     inspect.StatusConfig
-	sources sources.Set
-	types   []string // the aggregate types that the selection can match, and later those that it did
-	pool    *pgxpool.Pool
-	store   *sagastore.Store
-	action  Action
-	plan    Plan
-	latest  map[string]*sagastore.Version
-	counts  map[PlannedSteps]int  // index in plan.Steps
-	undone  map[sagastore.Key]int // index in plan.Undone
-	orders  map[saga.ID]sagastore.Key
-	skipped map[sagastore.SelectedStep]bool
+	cfg        inspect.StatusConfig
+	sources    sources.Set
+	types      []string // the aggregate types that the selection can match, and later those that it did
+	pool       *pgxpool.Pool
+	store      *sagastore.Store
+	action     Action
+	plan       Plan
+	latest     map[string]*sagastore.Version
+	counts     map[PlannedSteps]int  // index in plan.Steps
+	undone     map[sagastore.Key]int // index in plan.Undone
+	aggregates map[saga.ID]sagastore.Key
+	skipped    map[sagastore.SelectedStep]bool
 
 	predicate    inspect.Predicate
 	resolution   resolve.Request

@@ -171,8 +171,8 @@ const streamDownSQL = `SELECT coalesce(
 		FROM pg_replication_slots WHERE database = current_database()), false)`
 
 // awaitsStream reports whether an action must wait because nothing is reading the
-// replication slot. Calls for finished orders need no incoming event, so they could otherwise be
-// made without any record in Kafka, and a restore would lose them unnoticed.
+// replication slot. Calls for finished aggregates need no incoming event, so they could otherwise
+// be made without any record in Kafka, and a restore would lose them unnoticed.
 func awaitsStream(ctx context.Context, pool *pgxpool.Pool, a Action) (down bool, err error) {
 	if !a.replays() {
 		return false, nil

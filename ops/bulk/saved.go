@@ -27,7 +27,7 @@ type Header struct {
 	Action Action `json:"action"`
 	// Selection describes the filters.
 	Selection string `json:"selection,omitempty"`
-	// Summary is the action with its size, such as "Cancel 351 orders".
+	// Summary is the action with its size, such as "Cancel 351 bookings".
 	Summary string `json:"summary"`
 	// Items is the number of steps, sagas or dead letters that the plan affects.
 	Items int `json:"items"`
@@ -113,9 +113,9 @@ func TargetOf(ctx context.Context, pool *pgxpool.Pool, id string) (string, error
 }
 
 // Preview plans an action and saves the plan for Start or ReleaseHold, unless there is nothing to
-// do. rate is the maximum number of items per second, or 0 for no limit. Only Replay needs backfill.
-// Preview may return ErrInvalid, ErrBlocked, sagastore.ErrNoDestination, sagastore.ErrNoSource,
-// sagastore.ErrUnknownVersion or an error from inspect.Resolve.
+// do. rate is the maximum number of items per second, or 0 for no limit. Only Replay needs
+// backfill. Preview may return ErrInvalid, ErrBlocked, sagastore.ErrNoDestination,
+// sagastore.ErrNoSource, sagastore.ErrUnknownVersion or an error from inspect.Resolve.
 func Preview(ctx context.Context, cfg inspect.StatusConfig, s Selection, rate int, backfill Backfill) (Plan, error) {
 	if err := s.Validate(); err != nil {
 		return Plan{}, err

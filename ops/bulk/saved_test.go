@@ -20,6 +20,7 @@ import (
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/storetest"
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
@@ -359,7 +360,7 @@ func TestRedriver_AffectsOnlyPreviewedDeadLetters(t *testing.T) {
 				Topic: testkit.TopicOrder, Offset: int64(n), Key: []byte(strconv.Itoa(n)), Value: []byte("{}"), Timestamp: time.Now().Add(time.Second),
 				Headers: stream.Headers(fmt.Sprint("e-", n), "OrderCreated", 1),
 			}
-			require.NoError(t, b.store.SaveDeadLetter(t.Context(), inbox.PositionOf(record), inbox.DeadLetter(record, fmt.Sprint("cause ", n))))
+			storetest.SaveDeadLetter(t, b.store, inbox.PositionOf(record), inbox.DeadLetter(record, fmt.Sprint("cause ", n)))
 		}
 		add(1)
 		add(2)

@@ -20,15 +20,15 @@ const (
 	// Retry resumes parked steps.
 	Retry Action = "retry"
 	// Replay backfills subscribed events that a destination never received. It excludes compensated
-	// orders.
+	// aggregates.
 	Replay Action = "replay"
 	// Resend resends calls to a destination that lost its data for a period. It covers the calls
-	// that succeeded in that period and later events of the same orders.
+	// that succeeded in that period and later events of the same aggregates.
 	Resend Action = "resend"
-	// Redo undoes a destination's steps for completed orders and reruns them with the latest
+	// Redo undoes a destination's steps for completed aggregates and reruns them with the latest
 	// destination file.
 	Redo Action = "redo"
-	// Cancel cancels orders.
+	// Cancel cancels aggregates.
 	Cancel Action = "cancel"
 	// Resolve records the same resolution for steps that are parked or have a conflict.
 	Resolve Action = "resolve"
@@ -44,8 +44,8 @@ const (
 // Selection specifies an action and the sagas that it applies to. The action affects those of the
 // sagas, or of their steps, whose state allows it.
 //
-// For Replay, Resend and Redo, Destination is the receiver. For Resend, the time range is the period
-// that the destination lost, so it applies to the calls rather than to their events.
+// For Replay, Resend and Redo, Destination is the receiver. For Resend, the time range is the
+// period that the destination lost, so it applies to the calls rather than to their events.
 type Selection struct {
 	Action Action
 	inspect.Filter

@@ -129,7 +129,7 @@ func (p *planner) addUndos(ctx context.Context, calls []inspect.Call, planned ma
 	for i, call := range calls {
 		sagas[i] = call.Saga
 	}
-	orders, err := p.store.AggregatesOf(ctx, sagas)
+	aggregates, err := p.store.AggregatesOf(ctx, sagas)
 	if err != nil {
 		return err
 	}
@@ -138,12 +138,12 @@ func (p *planner) addUndos(ctx context.Context, calls []inspect.Call, planned ma
 		return err
 	}
 	for _, call := range calls {
-		order := orders[call.Saga]
-		at, known := p.undone[order]
+		aggregate := aggregates[call.Saga]
+		at, known := p.undone[aggregate]
 		if !known {
 			at = len(p.plan.Undone)
-			p.undone[order] = at
-			p.plan.Undone = append(p.plan.Undone, UndoneOrder{Aggregate: order.Type, Order: order.ID})
+			p.undone[aggregate] = at
+			p.plan.Undone = append(p.plan.Undone, UndoneAggregate{Aggregate: aggregate.Type, AggregateID: aggregate.ID})
 		}
 		description, stored := descriptions[call]
 		if !stored { // a call in flight has no undo request yet

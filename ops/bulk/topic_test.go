@@ -15,6 +15,7 @@ import (
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/storetest"
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
@@ -135,7 +136,7 @@ fields: {id: $.id, type: $.type, aggregate: $.of}}`))
 	old, fresh := record(3, "order", "Gone", "gone"), record(5, "order", "Gone", "kept")
 	fresh.Offset, fresh.Timestamp = 4, time.Now().Add(time.Minute)
 	for _, r := range []*kgo.Record{old, fresh} {
-		require.NoError(t, b.store.SaveDeadLetter(t.Context(), inbox.PositionOf(r), inbox.DeadLetter(r, "header id is missing")))
+		storetest.SaveDeadLetter(t, b.store, inbox.PositionOf(r), inbox.DeadLetter(r, "header id is missing"))
 	}
 	r := Redriver{Env: testkit.Env(b.pool), Store: b.store, Decoder: kafka.Codec}
 	plan, err := r.Preview(t.Context(), Redrive, inspect.DeadLetterFilter{})

@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// maxHorizonAge is the number of transactions by which the xmin horizon may lag. An order takes
+// maxHorizonAge is the number of transactions by which the xmin horizon may lag. A saga takes
 // between one and ten, depending on batching.
 const maxHorizonAge = 10_000
 

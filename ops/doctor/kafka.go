@@ -70,7 +70,7 @@ func (d *Doctor) checkTopics(ctx context.Context) ([]Finding, error) {
 			}
 		}
 		report(strings.Contains(settings["cleanup.policy"], "compact"), "compacted", Error, "cleanup.policy=delete",
-			"is compacted: later events for an order overwrite earlier ones")
+			"is compacted: later events for an aggregate overwrite earlier ones")
 		report(settings["unclean.leader.election.enable"] == "true", "unclean", Error, "unclean.leader.election.enable=false",
 			"allows unclean leader election: acknowledged records can be lost")
 		minRetention, ms := d.cfg.Topics[c.Name], parseSetting(settings["retention.ms"])

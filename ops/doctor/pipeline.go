@@ -34,7 +34,7 @@ func CompareDestinations(dir string, files []yamlfile.File, versions []*sagastor
 		delete(latest, name)
 		switch {
 		case parseErr != nil && v == nil:
-			report(Error, "ebb check", "%s is invalid: the destination receives no orders", f.Path)
+			report(Error, "ebb check", "%s is invalid: the destination receives no events", f.Path)
 		case parseErr != nil:
 			report(Error, "ebb check", "%s is invalid: version %d is still in use", f.Path, v.Version)
 		case v == nil || v.Removed:
@@ -48,11 +48,11 @@ func CompareDestinations(dir string, files []yamlfile.File, versions []*sagastor
 		if !v.Removed {
 			fix = "if it replaces a destination that has no file, add `renamed_from`; then run ebb apply"
 			report(Warn, "add its file, or remove the destination with ebb apply --prune",
-				"%s has no file in this directory but is still registered and receives orders", name)
+				"%s has no file in this directory but is still registered and receives events", name)
 		}
 	}
 	for _, name := range unregistered {
-		report(Error, fix, "%s is not registered and receives no orders", name)
+		report(Error, fix, "%s is not registered and receives no events", name)
 	}
 	return out
 }

@@ -88,7 +88,7 @@ func checkSettings(has map[string]string) []Finding {
 	locks := parseSetting(has["max_locks_per_transaction"]) * (parseSetting(has["max_connections"]) +
 		parseSetting(has["max_prepared_transactions"]))
 	report(locks < minConcurrentBatches*locksPerBatch, Warn, "max_locks_per_transaction", "128", restart,
-		fmt.Sprintf("transactions that lock %d orders can fail under load", locksPerBatch))
+		fmt.Sprintf("transactions that lock %d aggregates can fail under load", locksPerBatch))
 	return out
 }
 

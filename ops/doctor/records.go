@@ -42,7 +42,7 @@ WHERE state = 'PARKED' AND reason_code IN ($1, $2) GROUP BY 1, 2 ORDER BY 1, 2`,
 			fix = "run ebb status for the command that skips the event"
 		}
 		out = append(out, Finding{ID: "records.unread", Level: Warn,
-			What: fmt.Sprintf("%d orders are parked at %s: %s", steps, destination, reason), Fix: fix})
+			What: fmt.Sprintf("%d steps are parked at %s: %s", steps, destination, reason), Fix: fix})
 		return nil
 	})
 	return out, err

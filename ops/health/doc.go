@@ -5,6 +5,6 @@
 //
 // All ages are measured with the database's clock. Package inspect derives problems from this data.
 //
-// The package also checks sources. [Probe] is the one check behind `ebb status`, `ebb status --all`, and the
-// readiness checks and metrics of [SourceWatcher].
+// The package also checks sources. [Probe] is the one check behind `ebb status`, `ebb status
+// --all`, and the readiness checks and metrics of [SourceWatcher].
 package health

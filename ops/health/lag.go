@@ -125,7 +125,7 @@ func ownTopics(ns names.Namespace, set sources.Set) []string {
 	return own
 }
 
-// ReadLag returns the unread records of every destination, the compensator and the order service.
+// ReadLag returns the unread records of every destination, the compensator and outcome webhooks.
 // It fails if the offsets of any partition are unavailable.
 func ReadLag(ctx context.Context, pool *pgxpool.Pool, client *kgo.Client, ns names.Namespace) (s Snapshot, err error) {
 	set, err := sources.Load(ctx, pool)

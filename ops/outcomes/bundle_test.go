@@ -39,7 +39,7 @@ const secret = "whsec_c2lnbmluZy1rZXk="
 
 var by = sagastore.Action{Who: "ada", Reason: "guest called"}
 
-// bundle is a saga store without the sample. The test plays the destinations and the relay.
+// bundle is a saga store. The test plays the destinations and the relay.
 type bundle struct {
 	*testing.T
 	pool   *pgxpool.Pool

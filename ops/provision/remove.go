@@ -29,8 +29,8 @@ func (e *CleanupError) Error() string {
 		e.Reason, strings.Join(e.SQL, "\n  "))
 }
 
-// Remove unregisters a source, and drops its connector, slot and publication. Unless force is set, it
-// changes nothing if the slot may hold rows that were not streamed. It returns the version that
+// Remove unregisters a source, and drops its connector, slot and publication. Unless force is set,
+// it changes nothing if the slot may hold rows that were not streamed. It returns the version that
 // records the removal, also with a [*CleanupError]. Repeating it completes the cleanup.
 func Remove(ctx context.Context, cfg Config, aggregate string, force bool) (*sources.Version, error) {
 	unlock, err := lock(ctx, cfg, aggregate)

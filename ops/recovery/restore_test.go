@@ -14,6 +14,7 @@ import (
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/storetest"
 )
 
 // run performs space-separated actions. Operator actions apply to billing's forward step, or to its
@@ -338,7 +339,7 @@ func TestRecovery_KeepsDeadLettersClosed(t *testing.T) {
 	b.run("billing")
 	read := func() {
 		for offset := range int64(3) {
-			require.NoError(t, b.store.SaveDeadLetter(ctx, sagastore.Position{Offset: offset}, &sagastore.DeadLetter{Value: []byte("x")}))
+			storetest.SaveDeadLetter(t, b.store, sagastore.Position{Offset: offset}, &sagastore.DeadLetter{Value: []byte("x")})
 		}
 	}
 	unread := b.snapshot()

@@ -52,8 +52,8 @@ func (c Config) validate(specs []*sources.Spec) error {
 	return nil
 }
 
-// Run restores the database, the change stream and then the sources that require it, or only inspects
-// them if cfg.DryRun is set. Losses that cannot be restored are reported by Result.Err.
+// Run restores the database, the change stream and then the sources that require it, or only
+// inspects them if cfg.DryRun is set. Losses that cannot be restored are reported by Result.Err.
 func Run(ctx context.Context, cfg Config) (Result, error) {
 	if err := cfg.validate(cfg.Stream.SourceSpecs()); err != nil {
 		return Result{}, err

@@ -207,7 +207,8 @@ func MarkSources(ctx context.Context, cfg Config, restored bool) error {
 	return nil
 }
 
-// SourceSpecs returns the active sources, each of which is recovered separately from Ebb's own stream.
+// SourceSpecs returns the active sources, each of which is recovered separately from Ebb's own
+// stream.
 func (c Config) SourceSpecs() (specs []*sources.Spec) {
 	for _, v := range c.Sources.Active() {
 		specs = append(specs, v.Spec)

@@ -17,6 +17,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/storetest"
 )
 
 const (
@@ -109,8 +110,8 @@ func (b *team) deliver(events ...*sagastore.Event) (calls int) {
 
 func (b *team) deadLetter(e *sagastore.Event, offset int64) {
 	b.t.Helper()
-	require.NoError(b.t, b.store.SaveDeadLetter(b.t.Context(), sagastore.Position{Topic: e.Aggregate.Type + ".events", Offset: offset},
-		&sagastore.DeadLetter{Reason: "no ID", Key: []byte(e.Aggregate.ID), Value: e.Payload}))
+	storetest.SaveDeadLetter(b.t, b.store, sagastore.Position{Topic: e.Aggregate.Type + ".events", Offset: offset},
+		&sagastore.DeadLetter{Reason: "no ID", Key: []byte(e.Aggregate.ID), Value: e.Payload})
 }
 
 func (b *team) plan(s retention.Selection) *retention.Plan {
@@ -213,7 +214,7 @@ func TestErase_SelectsOneSource(t *testing.T) {
 	left := func() []string {
 		return b.texts("SELECT aggregate_type || '/' || aggregate_id FROM ebb.events WHERE body IS NOT NULL ORDER BY 1")
 	}
-	require.Equal(t, []string{"booking/1", "booking/2 has unfinished steps; see ebb saga show booking/2"},
+	require.Equal(t, []string{"booking/1", "booking/2 has unfinished steps; see `ebb saga show booking/2`"},
 		b.erase(retention.Selection{Customer: "7", Source: "booking"}))
 	require.Equal(t, []string{"booking/2", "order/1"}, left())
 	require.Equal(t, []string{"order/1"}, b.erase(retention.Selection{Aggregate: "order/1"}))

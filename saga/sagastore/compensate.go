@@ -79,8 +79,8 @@ func requestedSagaIDs(signals []Signal) []saga.ID {
 
 // beginCompensation applies one request. It skips a request for an unknown saga unless the request
 // is fresh. A saga can be unknown because the saga store was restored, or because the transaction
-// that created it reached the WAL, and thus Kafka, just before becoming visible. In the latter case,
-// Sweep picks it up.
+// that created it reached the WAL, and thus Kafka, just before becoming visible. In the latter
+// case, Sweep picks it up.
 func (u *unitOfWork) beginCompensation(ctx context.Context, request *Begin, owners map[saga.ID]Key) error {
 	key, known := owners[request.Saga]
 	if !known && request.Fresh {

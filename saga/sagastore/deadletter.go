@@ -75,22 +75,6 @@ func DecodeHeaders(column []byte) ([]Header, error) {
 	return out, nil
 }
 
-// SaveDeadLetter stores a dead letter outside Ingest, for consumers that store their offsets
-// elsewhere. It is idempotent.
-func (s *Store) SaveDeadLetter(ctx context.Context, p Position, d *DeadLetter) error {
-	var r rows
-	r.deadLetter(p, [16]byte{}, d)
-	conn, err := s.acquire(ctx)
-	if err == nil {
-		defer conn.Release()
-		_, err = conn.Exec(ctx, insertDeadLetters, &r.deadLetters)
-	}
-	if err != nil {
-		return fmt.Errorf("save dead letter: %w", err)
-	}
-	return nil
-}
-
 // ErrDeadLetterClosed is returned for a dead letter that does not exist or is already closed.
 var ErrDeadLetterClosed = errors.New("no such open dead letter")
 

@@ -20,7 +20,8 @@ func TestRedrive_OnceForAllConsumers(t *testing.T) {
 	}}
 	_, err := b.Ingest(t.Context(), Poll{Reader: reader("a"), Records: []Record{letter}}, Poll{Reader: reader("b"), Records: []Record{letter}})
 	require.NoError(t, err)
-	require.NoError(t, b.SaveDeadLetter(t.Context(), letter.Position, letter.DeadLetter))
+	_, err = b.Ingest(t.Context(), Poll{Reader: Reader{Name: "ebb.compensator.order"}, Records: []Record{letter}})
+	require.NoError(t, err)
 	var id int64
 	var column []byte
 	require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT id, headers FROM ebb.dead_letters").Scan(&id, &column))

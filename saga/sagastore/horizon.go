@@ -71,13 +71,3 @@ func (u *unitOfWork) countIgnored(ctx context.Context) error {
 	_, err := u.tx.Exec(ctx, "UPDATE ebb.retention SET ignored = ignored + $1, ignored_at = clock_timestamp()", u.ignored)
 	return err
 }
-
-// IsPurged reports whether the saga of an event written at the given time has been purged.
-func IsPurged(ctx context.Context, tx pgx.Tx, event string, at time.Time) (gone bool, err error) {
-	err = tx.QueryRow(ctx, `SELECT horizon > $2 AND NOT EXISTS (SELECT FROM ebb.sagas WHERE id = $1::text::uuid) FROM ebb.retention`,
-		event, at).Scan(&gone)
-	if err != nil {
-		return false, fmt.Errorf("check whether saga was purged: %w", err)
-	}
-	return gone, nil
-}

@@ -38,7 +38,7 @@ const (
 // IsRegistration reports whether the entry registers a source or destination file.
 func (k EntryKind) IsRegistration() bool { return k == SourceRegistered || k == DestinationRegistered }
 
-// Entry is a journal entry: a change that cannot be derived from order, step and saga events.
+// Entry is a journal entry: a change that cannot be derived from source, step and saga events.
 type Entry struct {
 	ID   saga.ID   `json:"-"`
 	Kind EntryKind `json:"-"`

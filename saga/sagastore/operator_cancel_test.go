@@ -39,14 +39,6 @@ func TestCancelSaga_DefersPastPivot(t *testing.T) {
 	require.ErrorIs(t, b.CancelSaga(t.Context(), eventID(1), canceler), saga.ErrAlreadyCompensated)
 }
 
-func TestCancelSaga_RefusesSampleOrders(t *testing.T) {
-	t.Parallel()
-	b := setup(t, dest("billing"))
-	b.read("billing", event(1, "OrderCreated", "7", 1))
-	require.ErrorIs(t, b.CancelSaga(t.Context(), eventID(1), canceler), ErrCancelRejected)
-	require.Equal(t, "RUNNING", b.saga(1).State)
-}
-
 // A recovery ingests events before it applies the journal, including one that the lost database had
 // not consumed yet.
 func TestCancelSaga_SurvivesRestore(t *testing.T) {

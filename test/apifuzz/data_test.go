@@ -21,6 +21,7 @@ import (
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/orders"
+	"github.com/ebbline/ebb/test/testkit/storetest"
 )
 
 // walletFile is a destination that reports its results by webhook.
@@ -132,7 +133,7 @@ func (p pipeline) seedDeadLetters() {
 	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(p.DB()), Encoder: orders.Encoder{}})
 	require.NoError(p.t, err)
 	for _, record := range []*kgo.Record{fetches.Records()[0], {Topic: testkit.TopicOrder, Offset: 1000, Value: []byte("\x00\xff")}} {
-		require.NoError(p.t, store.SaveDeadLetter(ctx, inbox.PositionOf(record), inbox.DeadLetter(record, "unknown schema")))
+		storetest.SaveDeadLetter(p.t, store, inbox.PositionOf(record), inbox.DeadLetter(record, "unknown schema"))
 	}
 }
 

@@ -1,8 +1,12 @@
 package docs
 
 import (
+	"io/fs"
+	"os"
+	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -14,5 +18,35 @@ func TestArchitecture_LinkedFilesExist(t *testing.T) {
 	require.NotEmpty(t, links)
 	for _, link := range links {
 		require.FileExists(t, filepath.Join(root, link[1]))
+	}
+}
+
+// sampleReference matches the ways in which code can depend on the sample order service.
+var sampleReference = regexp.MustCompile(`ebbline/ebb(/producer/\w+|/test/harness)?"` + // packages and embedded files
+	`|schemas\.(Order|EventOrder|AggregateOrder)\w*` + // event types
+	`|SAMPLE_DSN|orders\.orders` + // database
+	`|(\.\./|consumers/|sources/)(orders|billing|fraudCheck|inventory|notifications|shipping|\*)\.yaml`)
+
+// The sample is an ordinary source, so it can be deleted without changing the engine or its tests.
+func TestArchitecture_EngineDoesNotKnowTheSample(t *testing.T) {
+	t.Parallel()
+	const outboxLibrary = `ebbline/ebb/producer/outbox"`
+	engine := []string{"compensator", "console", "consumers", "debezium", "internal", "kafka", "ops", "saga", "sources", "test/testkit"}
+	for _, dir := range engine {
+		err := fs.WalkDir(os.DirFS(root), dir, func(name string, _ fs.DirEntry, err error) error {
+			if err != nil {
+				return err
+			}
+			if !slices.Contains([]string{".go", ".sql", ".html"}, path.Ext(name)) {
+				return nil
+			}
+			for _, reference := range sampleReference.FindAllString(read(t, name), -1) {
+				if reference != outboxLibrary {
+					t.Errorf("%s depends on the sample: %s", name, reference)
+				}
+			}
+			return nil
+		})
+		require.NoError(t, err)
 	}
 }

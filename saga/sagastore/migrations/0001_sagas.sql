@@ -379,7 +379,7 @@ CREATE TABLE ebb.revoked_sessions (
 	id         text        PRIMARY KEY,
 	revoked_at timestamptz NOT NULL DEFAULT clock_timestamp()
 );
-COMMENT ON TABLE ebb.revoked_sessions IS 'Signed-out console and order API sessions.';
+COMMENT ON TABLE ebb.revoked_sessions IS 'Signed-out console sessions.';
 
 -- Not journaled: a restore reads the topics again.
 CREATE TABLE ebb.cancels (

@@ -1,5 +1,5 @@
 
--- The journal publishes state that cannot be derived from order, step and saga events, so that
+-- The journal publishes state that cannot be derived from source, step and saga events, so that
 -- `ebb recover` can restore it. Entries are outbox rows, written in the transaction that makes the
 -- change. journal.go applies them.
 

@@ -1,4 +1,4 @@
-// Package orders provides fakes for Avro and the schema registry in order service tests.
+// Package orders provides fakes for Avro and the schema registry in tests that need neither.
 package orders
 
 import (

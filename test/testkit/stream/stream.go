@@ -31,7 +31,8 @@ type Stream struct {
 	Brokers []string
 	Client  *kgo.Client
 	Admin   *kadm.Client
-	// Codec encodes Ebb's own events. It connects directly to the registry, so Away does not affect it.
+	// Codec encodes Ebb's own events. It connects directly to the registry, so Away does not affect
+	// it.
 	Codec *schemas.Codec
 
 	*testkit.Proxy // registry proxy

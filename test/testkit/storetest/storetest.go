@@ -1,0 +1,18 @@
+// Package storetest seeds a saga store for the tests of the packages that read it.
+package storetest
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// SaveDeadLetter stores a dead letter as a consumer does.
+func SaveDeadLetter(t testing.TB, store *sagastore.Store, at sagastore.Position, letter *sagastore.DeadLetter) {
+	t.Helper()
+	records := []sagastore.Record{{Position: at, DeadLetter: letter}}
+	_, err := store.Ingest(t.Context(), sagastore.Poll{Reader: sagastore.Reader{Name: "storetest"}, Records: records})
+	require.NoError(t, err)
+}
