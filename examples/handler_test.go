@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -125,12 +126,14 @@ func TestHandler_EndToEnd(t *testing.T) {
 	ids := map[string]string{}
 	expect := func(customer, status, want string) {
 		t.Helper()
-		p.await(status, "SELECT status FROM orders.orders WHERE id::text = $1", ids[customer])
+		p.awaitIn(p.orders, status, "SELECT status FROM orders.orders WHERE id::text = $1", ids[customer])
 		require.Equal(t, want, p.query(entries, customer), customer)
 	}
 	create := func(customer, currency string) {
 		p.post("", fmt.Sprintf(`{"customerId":%q,"totalAmount":99.90,"currency":%q,"shippingType":"domestic"}`, customer, currency))
-		ids[customer] = p.query("SELECT max(id)::text FROM orders.orders")
+		var id string
+		require.NoError(t, p.orders.QueryRow(t.Context(), "SELECT max(id)::text FROM orders.orders").Scan(&id))
+		ids[customer] = id
 	}
 	cancel := func(customer string) { p.post("/"+ids[customer]+"/cancel", `{"reason":"test"}`) }
 
@@ -207,7 +210,7 @@ func TestHandler_ParksEventThatKillsItsProcess(t *testing.T) {
 	p.await("PARKED", "SELECT state FROM ebb.steps"+poisonStep)
 	require.Contains(t, p.ebb("status"), "worker died or froze")
 
-	p.await("CONFIRMED", "SELECT status FROM orders.orders WHERE customer_id = 'ada'")
+	p.awaitIn(p.orders, "CONFIRMED", "SELECT status FROM orders.orders WHERE customer_id = 'ada'")
 	require.Equal(t, "1", p.query(entries, "ada"))
 	require.Equal(t, "0", p.query(entries, "poison"))
 }
@@ -215,8 +218,12 @@ func TestHandler_ParksEventThatKillsItsProcess(t *testing.T) {
 // pipeline is a running `ebb up`.
 type pipeline struct {
 	*script
-	addr struct{ DSN, HTTP string }
-	db   *pgx.Conn
+	addr struct {
+		DSN, HTTP string
+		Variables map[string]string
+	}
+	db     *pgx.Conn // Ebb's database
+	orders *pgx.Conn // the sample's
 }
 
 func startPipeline(t *testing.T) *pipeline {
@@ -236,6 +243,9 @@ func startPipeline(t *testing.T) *pipeline {
 	p.db, err = pgx.Connect(t.Context(), p.addr.DSN)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = p.db.Close(context.Background()) })
+	p.orders, err = pgx.Connect(t.Context(), p.addr.Variables["SAMPLE_DSN"])
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = p.orders.Close(context.Background()) })
 	_, err = p.db.Exec(t.Context(), "CREATE TABLE payments (key text, customer text, entry text, at timestamptz DEFAULT now())")
 	require.NoError(t, err)
 	return p
@@ -264,10 +274,13 @@ func (p *pipeline) post(path, body string) {
 	require.NoError(p.t, err)
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("Idempotency-Key", fmt.Sprint(time.Now().UnixNano()))
-	resp, err := http.DefaultClient.Do(req)
-	require.NoError(p.t, err)
-	defer resp.Body.Close()
-	require.Less(p.t, resp.StatusCode, 300)
+	require.EventuallyWithT(p.t, func(c *assert.CollectT) { // the service responds with 503 while it starts
+		req.Body = io.NopCloser(strings.NewReader(body))
+		resp, err := http.DefaultClient.Do(req)
+		require.NoError(c, err)
+		defer resp.Body.Close()
+		require.Less(c, resp.StatusCode, 300)
+	}, limit/3, 50*time.Millisecond)
 }
 
 func (p *pipeline) query(sql string, args ...any) (value string) {
@@ -278,9 +291,14 @@ func (p *pipeline) query(sql string, args ...any) (value string) {
 
 func (p *pipeline) await(want, sql string, args ...any) {
 	p.t.Helper()
+	p.awaitIn(p.db, want, sql, args...)
+}
+
+func (p *pipeline) awaitIn(db *pgx.Conn, want, sql string, args ...any) {
+	p.t.Helper()
 	require.EventuallyWithT(p.t, func(c *assert.CollectT) {
 		var got string
-		require.NoError(c, p.db.QueryRow(p.t.Context(), sql, args...).Scan(&got))
+		require.NoError(c, db.QueryRow(p.t.Context(), sql, args...).Scan(&got))
 		require.Equal(c, want, got)
 	}, limit/3, 50*time.Millisecond)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/producer/order"
 	"github.com/ebbline/ebb/producer/postgres"
@@ -80,6 +81,12 @@ func TestProducerRole_HasRequiredPrivileges(t *testing.T) {
 	mine.applyOutcome(t, o.ID, order.SagaCompensated)
 	require.NoError(t, store.SoftDelete(t.Context(), o.ID))
 	require.NoError(t, store.Maintain(t.Context()))
+	require.NoError(t, store.BeginRecovery(t.Context()))
+	require.NoError(t, store.SaveDeadLetter(t.Context(), &kgo.Record{Topic: "t"}, errors.New("unreadable")))
+	require.NoError(t, store.DeleteDeadLetters(t.Context(), "t", 0, 0))
+	require.NoError(t, store.SkipIDs(t.Context(), 0, 1))
+	_, err = limited.Exec(t.Context(), "SELECT orders.outbox_delete_before('2020-01-01')")
+	require.NoError(t, err)
 	_, err = limited.Exec(t.Context(), "DELETE FROM orders.outbox")
 	require.Error(t, err)
 }

@@ -161,7 +161,8 @@ func (s *stack) loss() fault {
 		s.services["monitor"] = comparison
 		s.mu.Unlock()
 		testkit.Eventually(s.t, func() (bool, string) {
-			_, err := s.infra.DB().Exec(testkit.Context(s.t), "SELECT pg_replication_slot_advance($1, pg_current_wal_lsn())", s.infra.Slot())
+			_, err := s.infra.OrdersDB().Exec(testkit.Context(s.t), "SELECT pg_replication_slot_advance($1, pg_current_wal_lsn())",
+				s.infra.Slot()+"_order")
 			return len(s.prometheus.query("ebb_reconcile_missing > 0")) > 0, fmt.Sprint("no row is missing: ", err)
 		})
 	}, func(a alert) {

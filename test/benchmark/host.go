@@ -84,18 +84,28 @@ func (h *host) startPostgres(ctx context.Context, statistics bool) (err error) {
 	}
 	h.cleanup(func() { _ = pg.Stop(context.WithoutCancel(ctx)) })
 	h.dsn = pg.DSN("postgres")
-	cfg, err := pgsession.Pool(h.dsn, sessionName, 64)
+	h.db, err = h.openPool(ctx, h.dsn)
 	if err != nil {
 		return err
 	}
-	if h.db, err = pgxpool.NewWithConfig(ctx, cfg); err != nil {
-		return err
-	}
-	h.cleanup(h.db.Close)
 	if statistics {
 		_, err = h.db.Exec(ctx, "CREATE EXTENSION pg_stat_statements")
 	}
 	return err
+}
+
+// openPool returns a pool that is closed when the run finishes.
+func (h *host) openPool(ctx context.Context, dsn string) (*pgxpool.Pool, error) {
+	cfg, err := pgsession.Pool(dsn, sessionName, 64)
+	if err != nil {
+		return nil, err
+	}
+	pool, err := pgxpool.NewWithConfig(ctx, cfg)
+	if err != nil {
+		return nil, err
+	}
+	h.cleanup(pool.Close)
+	return pool, nil
 }
 
 func (h *host) command(ctx context.Context, args ...string) *exec.Cmd {
@@ -146,6 +156,8 @@ type addresses struct {
 	HTTP     string   `json:"http"`
 	Brokers  []string `json:"brokers"`
 	Registry []string `json:"registry"`
+
+	Variables map[string]string `json:"variables"`
 }
 
 // up starts all services in one process and waits until they are ready.

@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/ebbline/ebb/internal/sleep"
 )
 
@@ -17,9 +19,9 @@ type program interface {
 	order(ctx context.Context, customer string) error
 	// open returns the number of orders in flight at full load.
 	open() int
-	// table returns the name of the orders table, which has the columns status, created_at and
-	// updated_at.
-	table() string
+	// table returns the database and name of the orders table, which has the columns status,
+	// created_at and updated_at.
+	table() (db *pgxpool.Pool, name string)
 	// totals returns the ledger according to the program's tables.
 	totals(ctx context.Context) (ledger, error)
 }
@@ -143,14 +145,21 @@ func observe(ctx context.Context, h *host, p program, rate int, length time.Dura
 	sleep.For(ctx, length/4)
 	from, before := time.Now(), h.cpu(ctx)
 	sleep.For(ctx, length)
-	ended := p.table() + " WHERE status <> 'PENDING' AND updated_at >= $1"
-	if err := until(ctx, "finished orders", func() bool { return h.count(ctx, ended, from) > 0 }); err != nil {
+	db, table := p.table()
+	ended := table + " WHERE status <> 'PENDING' AND updated_at >= $1"
+	anyEnded := func() (exists bool) {
+		if err := db.QueryRow(ctx, "SELECT EXISTS (SELECT FROM "+ended+")", from).Scan(&exists); err != nil {
+			h.fail(fmt.Errorf("look for finished orders: %w", err))
+		}
+		return exists
+	}
+	if err := until(ctx, "finished orders", anyEnded); err != nil {
 		return window{}, err
 	}
 	to := time.Now()
 	w := window{seconds: to.Sub(from).Seconds(), cpu: h.cpu(ctx).since(before)}
 	l.stop()
-	err := h.db.QueryRow(ctx, `SELECT count(*), percentile_cont(0.5) WITHIN GROUP (ORDER BY took),
+	err := db.QueryRow(ctx, `SELECT count(*), percentile_cont(0.5) WITHIN GROUP (ORDER BY took),
 	percentile_cont(0.99) WITHIN GROUP (ORDER BY took)
 FROM (SELECT extract(epoch FROM updated_at - created_at)::float8 * 1000 AS took FROM `+ended+` AND updated_at < $2) AS ended`,
 		from, to).Scan(&w.orders, &w.p50, &w.p99)

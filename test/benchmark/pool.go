@@ -73,8 +73,9 @@ func startPool(ctx context.Context, h *host, api string) (program, error) {
 	return p, nil
 }
 
-func (*pool) open() int     { return 96 }
-func (*pool) table() string { return "orders" }
+func (*pool) open() int { return 96 }
+
+func (p *pool) table() (*pgxpool.Pool, string) { return p.db, "orders" }
 
 func (p *pool) totals(ctx context.Context) (l ledger, err error) {
 	err = p.db.QueryRow(ctx, `SELECT count(*) FILTER (WHERE status = 'REJECTED'), count(*) FILTER (WHERE status <> 'REJECTED'),

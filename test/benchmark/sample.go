@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/producer/order"
+	"github.com/ebbline/ebb/producer/orderservice"
 	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -20,7 +22,8 @@ import (
 // sample is Ebb with the sample order service and its destinations. It creates orders as a service
 // would, writing the order and its event in one transaction.
 type sample struct {
-	db       *pgxpool.Pool
+	db       *pgxpool.Pool // Ebb's
+	orders   *pgxpool.Pool // the order service's
 	store    *postgres.Store
 	sagas    *kgo.Client   // consumes the saga topic
 	finished chan struct{} // receives one value per finished saga
@@ -65,7 +68,7 @@ func setDestinationURLs(h *host, api string) {
 }
 
 func connectSample(ctx context.Context, h *host, at addresses) (program, error) {
-	registry, err := schemas.NewClient(schemas.ClientConfig{URLs: at.Registry})
+	registry, err := schemas.NewClient(schemas.ClientConfig{URLs: at.Registry, Events: schemas.OrderEvents()})
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +77,13 @@ func connectSample(ctx context.Context, h *host, at addresses) (program, error) 
 		return nil, err
 	}
 	s := &sample{db: h.db, finished: make(chan struct{})}
-	if s.store, err = postgres.New(postgres.Config{Pool: h.db, Encoder: schemas.NewCodec(registry)}); err != nil {
+	// A baseline may keep the sample in Ebb's database.
+	s.orders, err = h.openPool(ctx, cmp.Or(at.Variables[orderservice.DSNVariable], h.dsn))
+	if err != nil {
+		return nil, err
+	}
+	s.store, err = postgres.New(postgres.Config{Pool: s.orders, Encoder: schemas.NewCodec(registry)})
+	if err != nil {
 		return nil, err
 	}
 	// Large fetches use less CPU on the machine being measured.
@@ -131,13 +140,18 @@ func (s *sample) order(ctx context.Context, customer string) error {
 	}
 }
 
-func (*sample) open() int     { return 1000 }
-func (*sample) table() string { return "orders.orders" }
+func (*sample) open() int { return 1000 }
+
+func (s *sample) table() (*pgxpool.Pool, string) { return s.orders, "orders.orders" }
 
 func (s *sample) totals(ctx context.Context) (l ledger, err error) {
-	err = s.db.QueryRow(ctx,
-		`SELECT count(*) FILTER (WHERE s.state = 'COMPENSATED'), count(*) FILTER (WHERE s.state IS DISTINCT FROM 'COMPENSATED'),
+	var orders int
+	if err := s.orders.QueryRow(ctx, "SELECT count(*) FROM orders.orders").Scan(&orders); err != nil {
+		return l, err
+	}
+	err = s.db.QueryRow(ctx, `SELECT compensated, $1 - compensated,
 	(SELECT count(*) FROM ebb.calls WHERE sent), (SELECT count(*) FROM ebb.calls WHERE settled AND direction = 'undo')
-FROM orders.orders o LEFT JOIN ebb.sagas s ON s.id = o.created_event`).Scan(&l.Rejected, &l.Charged, &l.Calls, &l.Undone)
+FROM (SELECT count(*) AS compensated FROM ebb.sagas WHERE kind = 'create' AND state = 'COMPENSATED') s`, orders).
+		Scan(&l.Rejected, &l.Charged, &l.Calls, &l.Undone)
 	return l, err
 }
