@@ -182,7 +182,7 @@ func (s *stack) event(aggregate, eventType, body string) string {
 func (s *stack) versionedEvent(aggregate, eventType string, version int, body string) (id string) {
 	s.t.Helper()
 	ctx := testkit.Context(s.t)
-	require.NoError(s.t, pgx.BeginFunc(ctx, s.ebb.DB(), func(tx pgx.Tx) error {
+	require.NoError(s.t, pgx.BeginFunc(ctx, s.ebb.OrdersDB(), func(tx pgx.Tx) error {
 		ids, err := outbox.Table{}.Write(ctx, tx, outbox.Event{
 			AggregateType: schemas.AggregateOrder, AggregateID: aggregate, Type: eventType,
 			Payload: []byte(body), Version: int64(version), SchemaVersion: 1,
