@@ -176,7 +176,7 @@ func (h *host) upSplit(ctx context.Context, services ...string) (addresses, erro
 	if err != nil {
 		return at, err
 	}
-	if err := h.run(ctx, "config", "apply", "consumers"); err != nil {
+	if err := h.run(ctx, "apply"); err != nil {
 		return at, err
 	}
 	for _, name := range services {

@@ -74,6 +74,7 @@ func (d *file) text(name string) string {
 		return v
 	}
 	line("destination: %s", name)
+	line("aggregate: order")
 	line("on: OrderCreated")
 	if d.after != "" {
 		line("after: %s", d.after)

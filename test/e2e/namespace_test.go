@@ -118,9 +118,9 @@ func TestNamespaces_ShareServers(t *testing.T) {
 func requireOtherNamespacesRejected(t *testing.T, i *harness.Installation, own, foreign, connectURL string) {
 	t.Helper()
 	for _, command := range []string{
-		"admin migrate", "run consumer", "run relay", "run monitor", "status", "status --all", "admin retention", "source apply",
+		"admin migrate", "run consumer", "run relay", "run monitor", "status", "status --all", "admin retention", "apply",
 		"recover --takeover",
-		"admin connector apply --connect " + connectURL, "admin connector restart --connect " + connectURL,
+		"apply --connect " + connectURL, "admin connector restart --connect " + connectURL,
 	} {
 		out := i.Run(exitRejected, append(strings.Fields(command), "--namespace", foreign)...)
 		require.Contains(t, out, fmt.Sprintf("belongs to namespace %q, but this process uses namespace %q", own, foreign), command)
@@ -148,9 +148,9 @@ func addTripSource(t *testing.T, i *harness.Installation, db *pgxpool.Pool, url 
 	require.NoError(t, err)
 	dir := harness.WriteDestinations(t, map[string]string{"trip": fmt.Sprintf(`{aggregate: trip, outbox: {table: public.trips},
   created_by: booked, canceled_by: canceled, outcomes: {base_url: %q, url: /o}}`, url)})
-	i.Run(0, "source", "apply", "--partitions", "1", filepath.Join(dir, "trip.yaml"))
+	require.NoError(t, os.CopyFS(i.Sources, os.DirFS(dir)))
 	require.NoError(t, os.WriteFile(filepath.Join(i.Destinations, "hotel.yaml"), fmt.Appendf(nil, hotelFile, url), 0o600))
-	i.Run(0, "config", "apply", i.Destinations)
+	i.Run(0, "apply", "--partitions", "1")
 	_, err = db.Exec(t.Context(), "INSERT INTO public.trips VALUES (7007, 'rome', 'booked', '{}')")
 	require.NoError(t, err)
 }

@@ -63,7 +63,7 @@ func startShopWith(t *testing.T, o shopOptions) (shop, string) {
 	file := filepath.Join(t.TempDir(), "shop.yaml")
 	require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, "aggregate: shop\noutbox: {%s}\nfields: {%s}\n"+
 		"created_by: Placed\namount: $.total\ncurrency: {const: EUR}\n", outbox, fields), 0o600))
-	out := s.exits(0, "source", "apply", file)
+	out := s.applySource(file)
 	save(t, s.dir, "psp", fmt.Sprintf("destination: psp\naggregate: shop\non: [Placed, Due]\nbase_url: %s\nidempotent: false\nundo: none\n"+
 		"request: { url: \"/{{ event.name }}\" }\n%s\n", s.api.url, okResult))
 	s.awaitRows(1, "ebb.destinations WHERE name = 'psp'")
@@ -286,7 +286,7 @@ func TestRecoverSource_RepublishesRowsOfWrongMapping(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "shop.yaml")
 		require.NoError(t, os.WriteFile(file, []byte("aggregate: shop\noutbox: {table: public.outbox}\ncreated_by: Placed\n"+
 			"fields: {key: cart, type: "+field+", payload: body, aggregate: entity}\n"), 0o600))
-		s.exits(0, "source", "apply", file)
+		s.applySource(file)
 	}
 	mapType("$.absent")
 	// The relay switches to the new mapping asynchronously, so write until a record lacks the header.

@@ -19,7 +19,7 @@ func TestRecover_RestoresSourcesAfterKafkaLoss(t *testing.T) {
 	require.NoError(t, err)
 	file := filepath.Join(t.TempDir(), "trip.yaml")
 	require.NoError(t, os.WriteFile(file, []byte("aggregate: trip\ntopic: trips\n"), 0o600))
-	s.exits(0, "source", "apply", file)
+	s.applySource(file)
 	require.Contains(t, s.exits(0, "recover", "--source", "trip"), "it is the external topic trips")
 	require.Contains(t, s.exits(exitFailed, "recover", "--dry-run", "--source", "trip"), "it is an external topic")
 

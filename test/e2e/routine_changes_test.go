@@ -49,7 +49,7 @@ func TestRename_AcrossConsumerRestart(t *testing.T) {
 	a.requireChargedOnceBy(a.create(), "billing")
 	out, _ := a.run("status")
 	require.Contains(t, out, "renamed_from: billing")
-	out, code := a.run("config", "apply", a.dir)
+	out, code := a.run("apply", "--destinations", a.dir)
 	require.Equal(t, exitUsage, code, out)
 
 	// An order that is published before the rename is finished by the consumer of the new name.

@@ -29,7 +29,7 @@ outbox: {database: "${env:BOOKINGS_DSN}", table: public.events}
 fields: {key: ref, type: name, payload: body, time: at}`), 0o600))
 	s := &stack{t: t, dir: flat().write(t), sim: harness.StartSim(t)}
 	s.ebb = harness.StartInfra(t, harness.Options{Sim: s.sim, Destinations: s.dir, Partitions: 1, Env: []string{"BOOKINGS_DSN=" + dsn}})
-	s.exits(0, "source", "apply", file)
+	s.applySource(file)
 	relay := harness.StartService(t, s.ebb, "relay", "--source", "booking")
 	_, admin := s.ebb.Kafka()
 	awaitRecords := func(n int64) {

@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -309,6 +310,12 @@ const exitUsage = 2
 func (s *stack) run(args ...string) (out string, code int) {
 	s.t.Helper()
 	return s.ebb.CLI(args...)
+}
+
+// applySource applies a source file that is alone in its directory, and returns the command's output.
+func (s *stack) applySource(file string) string {
+	s.t.Helper()
+	return s.exits(0, "apply", "--sources", filepath.Dir(file), "--destinations=")
 }
 
 // metrics returns the metrics of the first instance.

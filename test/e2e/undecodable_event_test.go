@@ -153,8 +153,7 @@ func TestRedrive_ProcessesDeadLettersOnce(t *testing.T) {
 
 	file := filepath.Join(t.TempDir(), "fee.yaml")
 	require.NoError(t, os.WriteFile(file, []byte("aggregate: fee\ntopic: "+topic+"\nfields: {id: event_id}\n"), 0o600))
-	out, code = s.run("source", "apply", file)
-	require.Zero(t, code, out)
+	s.applySource(file)
 	redrive := []string{"dlq", "retry", "--yes", "--reason", "custom header name"}
 	out, code = s.run("dlq", "retry", "--dry-run")
 	require.Zero(t, code, out)
