@@ -170,7 +170,7 @@ func (b *fixture) insert(t *testing.T, rows int) []string {
 			payloads[i][j] = byte(rand.Uint32())
 		}
 	}
-	_, err := b.conn.Exec(t.Context(), `INSERT INTO orders.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version)
+	_, err := b.conn.Exec(t.Context(), `INSERT INTO ebb.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version)
 		SELECT id, 'order', key, 'OrderCreated', payload, 1, 1 FROM unnest($1::uuid[], $2::text[], $3::bytea[]) AS row(id, key, payload)`,
 		ids, keys, payloads)
 	require.NoError(t, err)

@@ -129,8 +129,7 @@ func (b *fixture) ordersAndCrash(t *testing.T) []string {
 	return events
 }
 
-// writer writes events for its own seven keys, one to three per transaction, alternating between
-// two outboxes.
+// writer writes events for its own seven keys, one to three per transaction.
 type writer struct {
 	conn   *pgx.Conn
 	key    string
@@ -147,11 +146,10 @@ func (w *writer) run(ctx context.Context, killed *atomic.Bool) error {
 		if err != nil {
 			return err
 		}
-		for i := range 1 + n%3 {
+		for range 1 + n%3 {
 			var id string
-			table := []string{"orders.outbox", "ebb.outbox"}[(n+i)%2]
-			err := tx.QueryRow(ctx, "INSERT INTO "+table+` (id, aggregatetype, aggregateid, type, payload, version, schema_version)
-				VALUES (orders.uuid7(), 'order', $1, 'OrderCreated', $2, $3, 1) RETURNING id::text`,
+			err := tx.QueryRow(ctx, `INSERT INTO ebb.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version)
+				VALUES (ebb.uuid7(), 'order', $1, 'OrderCreated', $2, $3, 1) RETURNING id::text`,
 				fmt.Sprintf("%s %d", w.key, n%7), fmt.Appendf(nil, "payload %d", len(w.events)), len(w.events)).Scan(&id)
 			if err != nil {
 				return errors.Join(err, tx.Rollback(ctx))

@@ -21,7 +21,6 @@ import (
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/topics"
-	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -70,9 +69,6 @@ func migrate(ctx context.Context, s *stack) error {
 	if err != nil {
 		return err
 	}
-	if err := postgres.Migrate(ctx, dsn); err != nil {
-		return err
-	}
 	if err := sagastore.Migrate(ctx, dsn); err != nil {
 		return err
 	}
@@ -97,8 +93,7 @@ type source struct {
 	crash   bool // kill Debezium and the relay mid-stream
 }
 
-// Compares the output for Ebb's own outboxes, using the unmodified configuration from `ebb
-// connector apply`.
+// Compares the output for Ebb's own outbox, using the unmodified configuration from `ebb apply`.
 func TestG12_RelayMatchesDebezium(t *testing.T) {
 	compare(t, source{topics: []string{"order", "saga"}, actions: ebbActions(), crash: true})
 }

@@ -15,9 +15,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -32,14 +34,15 @@ func TestG12_RecoveryLeavesOtherNamespaceUntouched(t *testing.T) {
 	restored.start()
 	other.start()
 	restored.confirm("before the backup")
-	inPostgres(t, "pg_dump -U postgres -f /tmp/backup.sql "+restored.namespace)
+	inPostgres(t, fmt.Sprintf("for db in %s; do pg_dump -U postgres -f /tmp/$db.sql $db; done", strings.Join(restored.databases(), " ")))
 	lost := restored.confirm("after the backup")
 	other.confirm("before the restore")
 
 	restored.Stop()
 	restored.awaitPublished(t)
-	restored.Run(0, "admin", "connector", "stop")
-	restored.restore(t, "/tmp/backup.sql")
+	restored.runWithConnect("admin", "connector", "stop")
+	restored.runWithConnect("admin", "connector", "stop", "--source", "order")
+	restored.restore(t)
 	restored.Run(exitRejected, "run", "compensator")
 	require.Contains(t, restored.Run(exitRejected, "recover", "--takeover", "--namespace", other.namespace), "belongs to namespace")
 	other.confirm("during the outage")
@@ -49,10 +52,12 @@ func TestG12_RecoveryLeavesOtherNamespaceUntouched(t *testing.T) {
 	other.awaitPublished(t)
 	before := other.snapshot(t)
 	require.Contains(t, before, "group eu_1.ebb.billing eu_1.outbox.event.order/0")
-	require.Contains(t, restored.Run(0, "recover", "--reason", "restored", "--in-flight", "1ms"), "orders lost 1\n")
+	require.Contains(t, restored.Run(0, "run", "producer", "recover"), "restored 1 orders")
+	restored.runWithConnect("recover", "--reason", "restored", "--in-flight", "1ms")
 	require.Equal(t, before, other.snapshot(t))
 
-	restored.Run(0, "admin", "connector", "restart")
+	restored.runWithConnect("admin", "connector", "restart")
+	restored.runWithConnect("admin", "connector", "restart", "--source", "order")
 	restored.start()
 	other.start()
 	other.confirm("after the recovery")
@@ -65,10 +70,12 @@ func TestG12_RecoveryLeavesOtherNamespaceUntouched(t *testing.T) {
 
 const exitRejected = 5
 
-// installation is a namespace whose database has the same name and is streamed by Debezium.
+// installation is a namespace whose databases are named after it and are streamed by Debezium.
 type installation struct {
 	*harness.Installation
-	namespace, dsn string
+	namespace      string
+	dsn, sampleDSN string
+	connectURL     string
 	orders         *harness.Orders
 	admin          *kadm.Client
 	connect        *connector.Client
@@ -77,7 +84,6 @@ type installation struct {
 func install(t *testing.T, namespace string) *installation {
 	t.Helper()
 	ctx := t.Context()
-	inPostgres(t, "createdb -U postgres "+namespace)
 	dsn, err := containers.dsn(ctx, admin)
 	require.NoError(t, err)
 	connectURL, err := containers.connect.PortEndpoint(ctx, "8083/tcp", "http")
@@ -88,16 +94,51 @@ func install(t *testing.T, namespace string) *installation {
 	require.NoError(t, err)
 	t.Cleanup(kafka.Close)
 
-	i := &installation{namespace: namespace, dsn: strings.Replace(dsn, "/"+database+"?", "/"+namespace+"?", 1), admin: kadm.NewClient(kafka)}
+	i := &installation{namespace: namespace, connectURL: connectURL, admin: kadm.NewClient(kafka)}
+	var dsns []string
+	for _, name := range i.databases() {
+		inPostgres(t, "createdb -U postgres "+name)
+		dsns = append(dsns, strings.Replace(dsn, "/"+database+"?", "/"+name+"?", 1))
+	}
+	i.dsn = dsns[0]
+	i.sampleDSN = dsns[1]
 	i.connect, err = connector.NewClient(connectURL, http.DefaultClient)
 	require.NoError(t, err)
-	i.Installation = harness.NewInstallation(t, "EBB_NAMESPACE="+namespace, "EBB_DSN="+i.dsn, "EBB_BROKERS="+containers.brokers,
-		"EBB_REGISTRY_URL="+registry+"/apis/ccompat/v7", "EBB_CONNECT_URL="+connectURL)
-	i.Run(0, "admin", "connector", "apply")
-	t.Cleanup(func() {
-		require.NoError(t, i.connect.Delete(context.Background(), names.Namespace(namespace).Connector()))
-	})
+	i.Installation = harness.NewInstallation(t, "EBB_NAMESPACE="+namespace, "EBB_DSN="+i.dsn, "SAMPLE_DSN="+i.sampleDSN,
+		"EBB_BROKERS="+containers.brokers, "EBB_REGISTRY_URL="+registry+"/apis/ccompat/v7")
+	i.createConnectors(t)
 	return i
+}
+
+// databases returns the names of Ebb's database and of the sample's.
+func (i *installation) databases() []string { return []string{i.namespace, i.namespace + "_orders"} }
+
+// createConnectors does what `ebb apply` would, except that the worker reaches the sample's database
+// at another address than the host does.
+func (i *installation) createConnectors(t *testing.T) {
+	t.Helper()
+	t.Setenv("SAMPLE_DSN", "postgres://"+admin+"@postgres:5432/"+i.databases()[1]+"?sslmode=disable")
+	spec, err := sources.Parse("orders.yaml", []byte(harness.SampleSourceFile(t)))
+	require.NoError(t, err)
+	layout, err := cdc.ReadLayout(t.Context(), connect(t, i.sampleDSN), spec)
+	require.NoError(t, err)
+	main := connector.Config{Namespace: names.Namespace(i.namespace)}
+	sample, err := main.ForSource(layout)
+	require.NoError(t, err)
+	for name, config := range map[string]connector.Config{main.NameOf(""): main, sample.Name: sample} {
+		options, err := config.Render()
+		require.NoError(t, err)
+		applied, err := connector.Apply(t.Context(), i.connect, name, options, connector.ApplyOptions{})
+		require.NoError(t, err)
+		t.Cleanup(func() { require.NoError(t, i.connect.Delete(context.Background(), name)) })
+		_, err = connector.AwaitRunning(t.Context(), i.connect, applied, waitTimeout)
+		require.NoError(t, err)
+	}
+}
+
+// runWithConnect runs a command that uses Kafka Connect, and requires it to succeed.
+func (i *installation) runWithConnect(args ...string) {
+	i.Run(0, append(args, "--connect", i.connectURL)...)
 }
 
 func (i *installation) start() { i.orders = i.Start() }
@@ -112,33 +153,36 @@ func (i *installation) confirm(what string) string {
 // awaitPublished waits until every outbox row is in Kafka.
 func (i *installation) awaitPublished(t *testing.T) {
 	t.Helper()
-	rows, _ := connect(t, i.dsn).Query(t.Context(), `SELECT aggregatetype, count(*)
-		FROM (SELECT aggregatetype FROM ebb.outbox UNION ALL SELECT aggregatetype FROM orders.outbox) o GROUP BY 1`)
-	var aggregate string
-	var want int64
-	_, err := pgx.ForEachRow(rows, []any{&aggregate, &want}, func() error {
-		topic := names.Namespace(i.namespace).Topic(aggregate)
-		testkit.Eventually(t, func() (bool, string) {
-			ends, err := i.admin.ListEndOffsets(t.Context(), topic)
-			end, _ := ends.Lookup(topic, 0)
-			return end.Offset >= want, fmt.Sprintf("%s has %d of %d records: %v", topic, end.Offset, want, err)
+	for table, dsn := range map[string]string{"ebb.outbox": i.dsn, "orders.outbox": i.sampleDSN} {
+		rows, _ := connect(t, dsn).Query(t.Context(), "SELECT aggregatetype, count(*) FROM "+table+" GROUP BY 1")
+		var aggregate string
+		var want int64
+		_, err := pgx.ForEachRow(rows, []any{&aggregate, &want}, func() error {
+			topic := names.Namespace(i.namespace).Topic(aggregate)
+			testkit.Eventually(t, func() (bool, string) {
+				ends, err := i.admin.ListEndOffsets(t.Context(), topic)
+				end, _ := ends.Lookup(topic, 0)
+				return end.Offset >= want, fmt.Sprintf("%s has %d of %d records: %v", topic, end.Offset, want, err)
+			})
+			return nil
 		})
-		return nil
-	})
-	require.NoError(t, err)
+		require.NoError(t, err)
+	}
 }
 
-// restore replaces the database and its slots with a dump.
-func (i *installation) restore(t *testing.T, dump string) {
+// restore replaces each database and its slot with its dump in /tmp.
+func (i *installation) restore(t *testing.T) {
 	t.Helper()
 	dsn, err := containers.dsn(t.Context(), admin)
 	require.NoError(t, err)
 	conn := connect(t, dsn)
-	testkit.Eventually(t, func() (bool, string) { // the stopped connector releases its slot asynchronously
-		_, err := conn.Exec(t.Context(), "DROP DATABASE "+i.namespace+" WITH (FORCE)")
-		return err == nil, fmt.Sprint(err)
-	})
-	inPostgres(t, fmt.Sprintf("createdb -U postgres %s && psql -q -U postgres -v ON_ERROR_STOP=1 -f %s %[1]s", i.namespace, dump))
+	for _, name := range i.databases() {
+		testkit.Eventually(t, func() (bool, string) { // the stopped connector releases its slot asynchronously
+			_, err := conn.Exec(t.Context(), "DROP DATABASE "+name+" WITH (FORCE)")
+			return err == nil, fmt.Sprint(err)
+		})
+		inPostgres(t, fmt.Sprintf("createdb -U postgres %s && psql -q -U postgres -v ON_ERROR_STOP=1 -f /tmp/%[1]s.sql %[1]s", name))
+	}
 }
 
 // snapshot describes the installation's topics, groups, slot, connector and calls.

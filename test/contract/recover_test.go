@@ -155,7 +155,7 @@ func (b *fixture) write(t *testing.T, n int) {
 	t.Helper()
 	for i := range n {
 		id := newID(t)
-		_, err := b.conn.Exec(t.Context(), `INSERT INTO orders.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version)
+		_, err := b.conn.Exec(t.Context(), `INSERT INTO ebb.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version)
 			VALUES ($1, $2, $3, 'Written', '\x01', 1, 1)`, id, b.config.Name, fmt.Sprint("key", i%5))
 		require.NoError(t, err)
 		b.want = append(b.want, id)

@@ -145,6 +145,7 @@ func databaseVariables(prefix, database string) testcontainers.CustomizeRequestO
 	return testcontainers.WithEnv(map[string]string{
 		prefix + "EBB_CDC_HOST": "postgres", prefix + "EBB_CDC_PORT": "5432", prefix + "EBB_CDC_DATABASE": database,
 		prefix + "EBB_CDC_USER": cdcUser, prefix + "EBB_CDC_PASSWORD": password, prefix + "EBB_CDC_SSLMODE": "disable",
+		prefix + "EBB_CDC_PASSWORD_ORDER": password,
 	})
 }
 

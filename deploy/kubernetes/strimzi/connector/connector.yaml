@@ -1,4 +1,4 @@
-# Mirrors debezium/connector.json. The manifest test checks that they match.
+# Mirrors debezium/connector.json. A test compares it with what `ebb apply` creates.
 apiVersion: kafka.strimzi.io/v1
 kind: KafkaConnector
 metadata:

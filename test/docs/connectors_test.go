@@ -1,0 +1,68 @@
+package docs
+
+import (
+	"encoding/json"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"go.yaml.in/yaml/v3"
+
+	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/producer/postgres"
+	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+func TestMain(m *testing.M) { testkit.Main(m) }
+
+// sampleConnector returns the options of the connector for sources/orders.yaml and the sample's real
+// table.
+func sampleConnector(t *testing.T) map[string]string {
+	t.Helper()
+	spec, err := sources.Parse("orders.yaml", []byte(read(t, "sources/orders.yaml")))
+	require.NoError(t, err)
+	layout, err := cdc.ReadLayout(t.Context(), testkit.Pool(t, testkit.DB(t, postgres.Migrate)), spec)
+	require.NoError(t, err)
+	t.Setenv("SAMPLE_DSN", "postgres://orders_cdc@postgres:5432/orders?sslmode=require")
+	config, err := connector.Config{}.ForSource(layout)
+	require.NoError(t, err)
+	options, err := config.Render()
+	require.NoError(t, err)
+	return options
+}
+
+func TestSampleConnector_UsesEventRouter(t *testing.T) {
+	require.Subset(t, sampleConnector(t), map[string]string{
+		"database.dbname":        "orders",
+		"slot.name":              "ebb_outbox_order",
+		"transforms":             "outbox",
+		"transforms.outbox.type": "io.debezium.transforms.outbox.EventRouter",
+		"transforms.outbox.route.topic.replacement": "outbox.event.order",
+		"value.converter": "io.debezium.converters.BinaryDataConverter", // passes the Avro bytes through
+	})
+}
+
+func TestStrimziConnectors_MatchApply(t *testing.T) {
+	var main struct{ Config map[string]string }
+	require.NoError(t, json.Unmarshal([]byte(read(t, "debezium/connector.json")), &main))
+	sample := sampleConnector(t)
+	for _, key := range []string{"database.hostname", "database.port", "database.sslmode"} { // it shares Ebb's server
+		sample[key] = main.Config[key]
+	}
+
+	for file, want := range map[string]map[string]string{"connector.yaml": main.Config, "order.yaml": sample} {
+		var resource struct {
+			Spec struct {
+				Class    string
+				TasksMax string `yaml:"tasksMax"`
+				Config   map[string]string
+			}
+		}
+		require.NoError(t, yaml.Unmarshal([]byte(read(t, "deploy/kubernetes/strimzi/connector/"+file)), &resource))
+		have := resource.Spec.Config
+		have["connector.class"] = resource.Spec.Class
+		have["tasks.max"] = resource.Spec.TasksMax
+		require.Equal(t, want, have, file)
+	}
+}
