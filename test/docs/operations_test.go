@@ -75,7 +75,10 @@ func TestAccessGuide_PrintsTokenAndItsHash(t *testing.T) {
 func TestKubernetesGuide_RefersToExistingResources(t *testing.T) {
 	t.Parallel()
 	page := read(t, "docs/guides/kubernetes.md")
-	manifests := read(t, "deploy/kubernetes/base/setup.yaml") + read(t, "deploy/kubernetes/base/console.yaml")
+	var manifests string
+	for _, file := range []string{"setup.yaml", "apply.yaml", "console.yaml"} {
+		manifests += read(t, "deploy/kubernetes/base/"+file)
+	}
 	matches := func(pattern string) [][]string {
 		found := regexp.MustCompile(pattern).FindAllStringSubmatch(page, -1)
 		require.NotEmpty(t, found, pattern)
