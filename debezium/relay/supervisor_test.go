@@ -20,10 +20,17 @@ import (
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
-	"github.com/ebbline/ebb/test/testkit/orders"
 )
+
+// noEncoder is the encoder of a store that only registers sources.
+type noEncoder struct{}
+
+func (noEncoder) Encode(context.Context, schemas.Event) ([]byte, error) {
+	return nil, errors.New("unexpected event")
+}
 
 func TestSupervisor_FollowsAndIsolatesSources(t *testing.T) {
 	t.Parallel()
@@ -31,7 +38,7 @@ func TestSupervisor_FollowsAndIsolatesSources(t *testing.T) {
 	b := setup(t, goldenTable, map[string]int32{"outbox.event.a": 1, "outbox.event.b": 1}) // the services' database
 	ownDSN := testkit.DB(t, sagastore.Migrate)
 	own := testkit.Pool(t, ownDSN)
-	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(own), Encoder: orders.Encoder{}})
+	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(own), Encoder: noEncoder{}})
 	require.NoError(t, err)
 	dir := t.TempDir()
 	resolve := func(name string) { require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(b.dsn), 0o600)) }

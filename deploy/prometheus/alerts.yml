@@ -85,3 +85,10 @@ groups:
         annotations:
           summary: "{{ $value }} records were dead-lettered: run `ebb dlq list --groups`"
           runbook: docs/reference/monitoring.md#ebbdeadletters
+      - alert: EbbFileNotApplied
+        expr: max by (kind) (ebb_apply_problems) > 0
+        for: 2m
+        labels: { severity: ticket }
+        annotations:
+          summary: "A {{ $labels.kind }} could not be applied: run `ebb status` for the file and the reason"
+          runbook: docs/reference/monitoring.md#ebbfilenotapplied

@@ -107,6 +107,10 @@ func (s *stack) destinationFaults() []fault {
 			require.Contains(s.t, s.ebb("EBB_OPS="+s.find()[a.Labels["service"]]+" "+s.command(a)), "${env:NEW_URL}")
 			s.save("new", fmt.Sprintf(file, "new", ""))
 		}},
+		{"EbbFileNotApplied", "destination", func() { s.save("invalid", "destination: [") }, func(a alert) {
+			require.Contains(s.t, s.follow(a), "invalid.yaml")
+			s.save("invalid", fmt.Sprintf(file, "invalid", ""))
+		}},
 		{"EbbDeadLetters", "", func() {
 			client, _ := s.infra.Kafka()
 			require.NoError(s.t, client.ProduceSync(testkit.Context(s.t), &kgo.Record{Topic: testkit.TopicOrder, Value: []byte("{}")}).FirstErr())
@@ -268,10 +272,12 @@ func (s *stack) respond(destination string, status int) {
 	s.responses[destination] = status
 }
 
-// save writes a destination file to the directory that the consumers read.
+// save writes a destination file and applies it.
 func (s *stack) save(destination, text string) {
 	s.t.Helper()
-	require.NoError(s.t, os.WriteFile(filepath.Join(s.infra.Destinations(), destination+".yaml"), []byte(text), 0o600))
+	dir := s.infra.Destinations()
+	require.NoError(s.t, os.WriteFile(filepath.Join(dir, destination+".yaml"), []byte(text), 0o600))
+	s.ebb("ebb apply --sources= --destinations " + dir + " || true") // an invalid file is one of the faults
 }
 
 func (s *stack) order(customer string) {
