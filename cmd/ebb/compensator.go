@@ -19,8 +19,8 @@ type compensatorCmd struct {
 
 func (compensatorCmd) Help() string {
 	return `Sends undo calls to all registered destinations, in reverse order of step completion. Like the consumers, it needs the
-environment variables and files that the destination files reference. While it is down, order processing continues and
-failed orders wait for compensation.`
+environment variables and files that the destination files reference. While it is down, events are still delivered and
+failed sagas wait for compensation.`
 }
 
 func (c *compensatorCmd) Run(e *env) error {

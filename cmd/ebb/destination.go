@@ -12,9 +12,9 @@ import (
 )
 
 type destinationCmd struct {
-	Add    destinationAddCmd    `cmd:"" help:"Write a ready-made destination file and its test cases."`
 	List   destinationListCmd   `cmd:"" help:"List the registered destinations and their state."`
 	Show   destinationShowCmd   `cmd:"" help:"Show a destination's state, why its steps are waiting, and its registered file."`
+	Add    destinationAddCmd    `cmd:"" help:"Write a ready-made destination file and its test cases."`
 	Pause  destinationPauseCmd  `cmd:"" help:"Stop sending calls from all processes, and let in-flight calls finish."`
 	Resume destinationResumeCmd `cmd:"" help:"Resume sending calls to a paused destination."`
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -19,4 +20,22 @@ func TestDestinationList(t *testing.T) {
 	status, stdout, stderr = ebb(t, "destination", "list", "--json", "--dsn", c.dsn)
 	require.Equal(t, exitOK, status, stderr)
 	require.Regexp(t, `(?m)^\{"destination":"crm","version":1,"source":"order",.*"state":"paused","waiting":0,"parked":1,`, stdout)
+}
+
+func TestShow_PrintsStateAndRegisteredFile(t *testing.T) {
+	t.Parallel()
+	c := newWhyFixture(t)
+	c.parkOrder("1")
+	for command, want := range map[string]string{
+		"destination show crm": `(?s)^destination crm, version 1, .*source: order.*0 waiting, 1 parked.*\n\ndestination: crm\n`,
+		"source show order":    `(?s)^source order, version 1, .*topic: outbox.event.order.*destinations: [^\n]*crm.*aggregate: order`,
+	} {
+		status, stdout, stderr := ebb(t, append(strings.Fields(command), "--dsn", c.dsn)...)
+		require.Equal(t, exitOK, status, stderr)
+		require.Regexp(t, want, stdout)
+	}
+	for _, kind := range []string{"destination", "source"} {
+		status, _, stderr := ebb(t, kind, "show", "nobody", "--dsn", c.dsn)
+		require.Equal(t, exitNotFound, status, stderr)
+	}
 }

@@ -46,7 +46,7 @@ to reprocess or dismiss dead letters.
 Examples:
 
   ebb dlq list --groups
-  ebb dlq list --topic outbox.event.order --json | jq -r .reason`
+  ebb dlq list --topic outbox.event.booking --json | jq -r .reason`
 }
 
 func (c *dlqListCmd) Run(e *env) error {

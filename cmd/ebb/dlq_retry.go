@@ -34,7 +34,7 @@ Dismissing it releases the later outcomes of its aggregate.
 Examples:
 
   ebb dlq retry --dry-run
-  ebb dlq retry --topic outbox.event.order --reason "corrected fields.id"`
+  ebb dlq retry --topic outbox.event.booking --reason "corrected fields.id"`
 }
 
 func (c *dlqRetryCmd) Run(e *env) error { return c.run(e, bulk.Redrive) }

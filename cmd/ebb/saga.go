@@ -18,7 +18,7 @@ type sagaCmd struct {
 	List sagaListCmd `cmd:"" help:"List sagas and what they are waiting for, most recent first."`
 	Show sagaShowCmd `cmd:"" help:"Show the steps, attempts and blockers of a saga, or of all sagas for an aggregate."`
 
-	Retry   sagaRetryCmd   `cmd:"" help:"Retry parked steps."`
+	Retry   sagaRetryCmd   `cmd:"" help:"Retry the parked steps of the selected sagas."`
 	Cancel  sagaCancelCmd  `cmd:"" help:"Cancel aggregates and compensate their sagas."`
 	Resolve sagaResolveCmd `cmd:"" help:"Record the outcome of blocked steps, or decide whether to keep or compensate sagas."`
 }
@@ -128,7 +128,7 @@ type sagaRetryCmd struct {
 }
 
 func (sagaRetryCmd) Help() string {
-	return `Retries the parked steps of the sagas that "ebb saga list" shows for the same filters.
+	return `To see the selected sagas, run "ebb saga list" with the same filters.
 
 The compensator runs the operation in the background. It retries one step at a time until one succeeds, then increases
 the batch size. If the first three fail, or an entire later batch fails, the operation stops and skips the rest. A step

@@ -16,9 +16,9 @@ import (
 )
 
 type sourceCmd struct {
-	Add    sourceAddCmd    `cmd:"" help:"Inspect an outbox table and write its source file, or write one for a topic."`
 	List   sourceListCmd   `cmd:"" help:"List the registered sources."`
 	Show   sourceShowCmd   `cmd:"" help:"Show a source's stream, its destinations and its registered file."`
+	Add    sourceAddCmd    `cmd:"" help:"Inspect an outbox table and write its source file, or write one for a topic."`
 	Remove sourceRemoveCmd `cmd:"" help:"Unregister a source and drop its replication slot and publication."`
 }
 

@@ -1,0 +1,75 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/process"
+	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+// runOperations runs bulk operations until the test ends. No consumer makes their calls.
+func (c *whyFixture) runOperations() {
+	ctx, cancel := context.WithCancel(c.Context())
+	runner := bulk.New(bulk.Config{
+		Env: process.Env{Pool: c.pool, Logger: slog.New(slog.DiscardHandler)}, Store: c.store, PollInterval: 10 * time.Millisecond,
+	})
+	stopped := make(chan error)
+	go func() { stopped <- runner.Run(ctx) }()
+	c.Cleanup(func() {
+		cancel()
+		require.NoError(c, <-stopped)
+	})
+}
+
+func TestWait_ExitCodeReportsFailedItems(t *testing.T) {
+	t.Parallel()
+	c := newWhyFixture(t)
+	c.parkOrder("1")
+	c.parkOrder("2")
+	c.runOperations()
+
+	status, stdout, stderr := ebb(t, "saga", "resolve", "1", "--skip", "--yes", "--wait", "--json", "--reason", "test",
+		"--dsn", c.dsn, "--registry", c.kafka.Registry())
+	require.Equal(t, exitOK, status, stderr)
+	var skipped bulk.Progress
+	require.NoError(t, json.Unmarshal([]byte(stdout), &skipped), "the output is one document")
+	require.Equal(t, 1, skipped.Succeeded)
+
+	canceled := make(chan int, 1)
+	go func() {
+		status, _, _ := ebb(t, "saga", "cancel", "2", "--yes", "--wait", "--reason", "test", "--dsn", c.dsn)
+		canceled <- status
+	}()
+	testkit.Eventually(t, func() (bool, string) {
+		tag, err := c.pool.Exec(t.Context(),
+			"UPDATE ebb.sagas SET attention = 'the refund was declined' WHERE aggregate_id = '2' AND state = 'FAILING'")
+		require.NoError(t, err)
+		return tag.RowsAffected() == 1, "the compensation has not started"
+	})
+	require.Equal(t, exitFailed, <-canceled)
+
+	for id, want := range map[string]int{"1": exitOK, "2": exitFailed, "3": exitNotFound} {
+		status, _, stderr := ebb(t, "operation", "wait", id, "--dsn", c.dsn)
+		require.Equal(t, want, status, "operation %s: %s", id, stderr)
+	}
+}
+
+func TestWait_FailsIfDeadLetterRemains(t *testing.T) {
+	t.Parallel()
+	c := newWhyFixture(t)
+	c.exec("INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers) VALUES ('t', 0, 0, 'no id', '[]')")
+	flags := []string{"--yes", "--wait", "--reason", "test", "--dsn", c.dsn, "--registry", c.kafka.Registry()}
+
+	status, _, stderr := ebb(t, append([]string{"dlq", "retry"}, flags...)...)
+	require.Equal(t, exitFailed, status, stderr)
+	require.Contains(t, stderr, "dead letters skipped: 1")
+	status, _, stderr = ebb(t, append([]string{"dlq", "dismiss"}, flags...)...)
+	require.Equal(t, exitOK, status, stderr)
+}

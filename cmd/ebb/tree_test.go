@@ -1,0 +1,103 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/alecthomas/kong"
+	"github.com/stretchr/testify/require"
+)
+
+func subcommands(t *testing.T, n *kong.Node) string {
+	t.Helper()
+	var names []string
+	for _, child := range n.Children {
+		require.False(t, child.Hidden, child.Path())
+		require.Empty(t, child.Aliases, child.Path())
+		names = append(names, child.Name)
+	}
+	return strings.Join(names, " ")
+}
+
+// Every command is a cost to users, so adding one requires a change here.
+func TestCommandTree(t *testing.T) {
+	t.Parallel()
+	want := map[string]string{
+		"init": "", "up": "", "check": "", "apply": "", "completion": "", "status": "", "why": "", "replay": "", "recover": "",
+		"saga":        "list show retry cancel resolve",
+		"destination": "list show add pause resume",
+		"source":      "list show add remove",
+		"dlq":         "list show retry dismiss",
+		"operation":   "list show wait pause resume stop",
+		"run":         "producer consumer compensator relay console monitor simulator demo",
+		"admin":       "migrate connector erase retention ready",
+	}
+	root := model(t).Node
+	require.Len(t, strings.Fields(subcommands(t, root)), 16)
+	got := map[string]string{}
+	for _, n := range root.Children {
+		got[n.Name] = subcommands(t, n)
+	}
+	require.Equal(t, want, got)
+}
+
+// flagsOf returns the help texts of a command's own flags by name, limited to a group unless it is
+// empty.
+func flagsOf(t *testing.T, path, group string) map[string]string {
+	t.Helper()
+	flags := map[string]string{}
+	for _, n := range model(t).Leaves(false) {
+		for _, f := range n.Flags {
+			if n.Path() == path && (group == "" || f.Group != nil && f.Group.Key == group) {
+				flags[f.Name] = f.Help
+			}
+		}
+	}
+	require.NotEmpty(t, flags, path)
+	return flags
+}
+
+func TestActions_HaveWaitAndFiltersOfTheirList(t *testing.T) {
+	t.Parallel()
+	for list, actions := range map[string][]string{
+		"saga list": {"saga retry", "saga cancel", "saga resolve", "replay"},
+		"dlq list":  {"dlq retry", "dlq dismiss"},
+	} {
+		for _, action := range actions {
+			require.Equal(t, flagsOf(t, list, "Filters"), flagsOf(t, action, "Filters"), action)
+			require.Contains(t, flagsOf(t, action, ""), "wait", action)
+		}
+	}
+}
+
+func TestHelp_ShowsConnectionAndGlobalFlagsLast(t *testing.T) {
+	t.Parallel()
+	status, stdout, stderr := ebb(t, "saga", "retry", "--help")
+	require.Equal(t, exitOK, status, stderr)
+	require.Regexp(t, `(?s)\nFlags:.*--wait.*\nFilters:.*--since.*\nConnection flags:.*--dsn.*\nGlobal flags:.*--json`, stdout)
+	require.NotContains(t, stdout, "--brokers")
+	require.NotContains(t, stdout, "--registry")
+}
+
+func TestCommands_RejectOptionsThatDoNotApply(t *testing.T) {
+	t.Parallel()
+	for command, want := range map[string]string{
+		"saga retry 1 --dry-run --wait":                      "can't be used together",
+		"saga retry --step rejected --dry-run":               "does not apply to steps that are REJECTED",
+		"saga cancel --destination crm --dry-run":            "add a step filter",
+		"saga resolve --keep --attention --dry-run":          "--keep requires an ID",
+		"saga resolve --compensate --attention --dry-run":    "--destination NAME --step HELD",
+		"saga resolve --compensate --step held --dry-run":    "requires a destination",
+		"saga resolve 1 crm --compensate --dry-run":          "applies to the whole saga",
+		"replay crm --cause timeout --dry-run":               "does not support",
+		"replay crm --destination mail --since 1h --dry-run": "first argument",
+		"dlq list --groups --after 7":                        "can't be used together",
+		"operation list --limit 0":                           "between 1 and 1000",
+		"status --all --watch":                               "can't be used together",
+		"status --cdc-role cdc":                              "--cdc-role requires --all",
+	} {
+		status, _, stderr := ebb(t, append(strings.Fields(command), "--dsn", "postgres://"+unreachableAddr)...)
+		require.Equal(t, exitUsage, status, "%s: %s", command, stderr)
+		require.Contains(t, stderr, want, command)
+	}
+}
