@@ -10,6 +10,7 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/consumers/catalog"
 	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/ops/apply"
 )
@@ -120,7 +121,7 @@ func printTemplates(w io.Writer, templates []catalog.Template) {
 
 func (c *destinationAddCmd) print(w io.Writer, d addedDestination) {
 	fmt.Fprintf(w, "wrote %s\n", strings.Join(d.Files, "\nwrote "))
-	fmt.Fprintf(w, "next: review the files, then run `ebb check %s`\n", c.Dir)
+	fmt.Fprintf(w, "next: review the files, then run %s\n", suggest.Check().Destinations(c.Dir).Code())
 	if len(d.Variables) > 0 {
 		fmt.Fprintf(w, "next: set %s, then start or restart Ebb\n", strings.Join(d.Variables, ", "))
 		fmt.Fprintf(w, "warning: a running Ebb that watches %s loads the files now; new events may wait until it has these variables\n", c.Dir)

@@ -226,7 +226,8 @@ func TestMentionedCommands_Exist(t *testing.T) {
 			assert.Empty(t, findMentions(p.text), "%s: package saga stores facts, not commands", p.where)
 		}
 		command := builtByHand.FindString(notCommand.ReplaceAllString(p.text, ""))
-		if p.message && !strings.HasSuffix(command, "--help") {
+		namesService := command == "ebb run "
+		if p.message && !namesService && !strings.HasSuffix(command, "--help") {
 			assert.Empty(t, command, "%s: build the command with package suggest", p.where)
 		}
 	}

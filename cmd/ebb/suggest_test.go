@@ -72,6 +72,8 @@ func suggestions(text string) map[string][]suggest.Command {
 		"ForceRemoveSource":  {suggest.ForceRemoveSource("booking")},
 		"RestartConnector":   forEachStream(suggest.RestartConnector),
 		"Apply":              {suggest.Apply()},
+		"Check":              {suggest.Check()},
+		"Destinations":       {suggest.Check().Destinations("consumers"), suggest.Prune().Destinations("my files")},
 		"Prune":              {suggest.Prune()},
 		"StopConnector":      forEachStream(suggest.StopConnector),
 		"Erase":              {suggest.Erase(text)},

@@ -424,7 +424,7 @@ func TestWhy_OrderWithoutSaga(t *testing.T) {
 		c.requireWhy("1", "^order 1 .created"+at+". is PENDING, and no consumer has read its event yet"+want,
 			next, append(flags, "--slot", slot)...)
 	}
-	want(": publication ebb_outbox_pub does not exist", "run ebb admin migrate")
+	want(": publication ebb_outbox_pub does not exist", "run `ebb admin migrate`")
 	conn, err := c.pool.Acquire(t.Context())
 	require.NoError(t, err)
 	_, err = cdc.Setup(t.Context(), conn.Conn(), cdc.Config{Slot: slot})
@@ -433,7 +433,7 @@ func TestWhy_OrderWithoutSaga(t *testing.T) {
 	c.requireWhy("1", "replication slot none does not exist", "run `ebb recover` to create the slot")
 	want(": replication slot .* has no reader", "start the relay")
 	c.exec("ALTER PUBLICATION ebb_outbox_pub DROP TABLE orders.outbox")
-	want(": publication ebb_outbox_pub does not include orders.outbox", "run ebb admin migrate, then ebb recover")
+	want(": publication ebb_outbox_pub does not include orders.outbox", "run `ebb admin migrate`, then `ebb recover")
 	c.exec("ALTER PUBLICATION ebb_outbox_pub ADD TABLE orders.outbox")
 	c.stream(slot)
 	want(": events are not reaching destinations", "start Kafka", "--brokers", "127.0.0.1:1")

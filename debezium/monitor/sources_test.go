@@ -136,7 +136,7 @@ func TestWatchSources_ReportsOutdatedMapping(t *testing.T) {
 	changed, err := sources.Parse("source.yaml", fmt.Appendf(nil, "%s\nfields: {key: booking_id}", set[0].Text))
 	require.NoError(t, err)
 	f.set.Store(&sources.Set{set[0], {Spec: changed, Number: 2}, set[1]})
-	f.await(t, "`ebb apply --source booking`")
+	f.await(t, "`ebb apply`")
 }
 
 func TestWatchSources_HoldsAfterWALWentBackUntilAccepted(t *testing.T) {

@@ -29,7 +29,7 @@ const (
 // Violation is a rule violation found in the ledger's effects.
 type Violation struct {
 	Rule      Rule    `json:"rule"`
-	Aggregate string  `json:"aggregate"`
+	Aggregate string  `json:"aggregateId"`
 	Effects   []int64 `json:"effects"` // sequence numbers, in order
 	Detail    string  `json:"detail"`
 }

@@ -52,7 +52,7 @@ type Effect struct {
 	Kind        Kind      `json:"kind"`
 	// Aggregate is the order that the effect belongs to. An undo belongs to the order for which the
 	// resource was created.
-	Aggregate string `json:"aggregate"`
+	Aggregate string `json:"aggregateId"`
 	// Caller is the order named by an undo call, if it differs from Aggregate.
 	Caller   string `json:"caller,omitempty"`
 	Resource string `json:"resource"`         // ID of the created or undone resource
@@ -71,7 +71,7 @@ type Call struct {
 	Body        RawBody     `json:"body"`
 	Destination string      `json:"destination,omitempty"`
 	Direction   Direction   `json:"direction,omitempty"`
-	Aggregate   string      `json:"aggregate,omitempty"`
+	Aggregate   string      `json:"aggregateId,omitempty"`
 	Key         string      `json:"key,omitempty"`
 	// Attempt numbers the calls with the same key, starting at 1. It is 0 for lookups and calls
 	// without a key.

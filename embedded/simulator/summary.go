@@ -8,7 +8,7 @@ type Count struct {
 
 // Summary counts an order's created and live resources across all destinations.
 type Summary struct {
-	Aggregate     string `json:"aggregate"`
+	Aggregate     string `json:"aggregateId"`
 	Charges       Count  `json:"charges"`
 	Holds         Count  `json:"holds"`
 	Shipments     Count  `json:"shipments"`

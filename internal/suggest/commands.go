@@ -166,6 +166,12 @@ func StopConnector(source string) Command {
 // Apply applies the source and destination files, and the connectors.
 func Apply() Command { return command("apply") }
 
+// Check validates the source and destination files.
+func Check() Command { return command("check") }
+
+// Destinations returns c for the destination files in dir. It applies to [Apply] and [Check].
+func (c Command) Destinations(dir string) Command { return c.withValue("--destinations", dir) }
+
 // Prune is like [Apply], and also removes the sources and destinations that have no file.
 func Prune() Command { return Apply().with("--prune") }
 

@@ -74,7 +74,7 @@ type Result struct {
 	// Err, its text Reason, and Fix are set if the action is Failed.
 	Err    error  `json:"-"`
 	Reason string `json:"reason,omitempty"`
-	Fix    string `json:"fix,omitempty"`
+	Fix    string `json:"next,omitempty"`
 }
 
 // failed returns r as a failure.

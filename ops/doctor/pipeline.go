@@ -21,8 +21,10 @@ func CompareDestinations(dir string, files []yamlfile.File, versions []*sagastor
 	latest := sagastore.Latest(versions)
 	var out []Finding
 	var unregistered []string
+	check := suggest.Check().Destinations(dir).String()
+	apply := suggest.Apply().Destinations(dir)
 	report := func(level Level, fix, what string, args ...any) {
-		out = append(out, Finding{Level: level, What: fmt.Sprintf(what, args...), Fix: fix + " --destinations " + suggest.Quote(dir)})
+		out = append(out, Finding{Level: level, What: fmt.Sprintf(what, args...), Fix: fix})
 	}
 	for _, f := range files {
 		s, parseErr := config.Parse(f.Path, f.Data)
@@ -34,20 +36,20 @@ func CompareDestinations(dir string, files []yamlfile.File, versions []*sagastor
 		delete(latest, name)
 		switch {
 		case parseErr != nil && v == nil:
-			report(Error, "ebb check", "%s is invalid: the destination receives no events", f.Path)
+			report(Error, check, "%s is invalid: the destination receives no events", f.Path)
 		case parseErr != nil:
-			report(Error, "ebb check", "%s is invalid: version %d is still in use", f.Path, v.Version)
+			report(Error, check, "%s is invalid: version %d is still in use", f.Path, v.Version)
 		case v == nil || v.Removed:
 			unregistered = append(unregistered, name)
 		case v.Hash != s.Hash:
-			report(Error, "ebb apply", "%s has unapplied changes: version %d is still in use", f.Path, v.Version)
+			report(Error, apply.String(), "%s has unapplied changes: version %d is still in use", f.Path, v.Version)
 		}
 	}
-	fix := "ebb apply"
+	fix := apply.String()
 	for name, v := range latest {
 		if !v.Removed {
-			fix = "if it replaces a destination that has no file, add `renamed_from`; then run ebb apply"
-			report(Warn, "add its file, or remove the destination with ebb apply --prune",
+			fix = "if it replaces a destination that has no file, add `renamed_from`; then run " + apply.Code()
+			report(Warn, "add its file, or remove the destination with "+suggest.Prune().Destinations(dir).Code(),
 				"%s has no file in this directory but is still registered and receives events", name)
 		}
 	}
