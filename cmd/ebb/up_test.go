@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/cmd/internal/infra"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/runfile"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -122,4 +123,11 @@ func TestUp_StatusAgreesWithReadyMessage(t *testing.T) {
 	_, stdout, stderr := runChild(t, child(testkit.Context(t), t, "status", "--data", dir))
 	require.Contains(t, stdout, "1 of 1 ready", stderr)
 	require.NotContains(t, log.String(), "failed to read destination files", "the built-in files need no directory")
+}
+
+func TestSampleDatabase_IsUniquePerInstallation(t *testing.T) {
+	t.Parallel()
+	require.Equal(t, "orders", sampleDatabase(names.Default.Slot()))
+	require.Equal(t, "eu_orders", sampleDatabase(names.Namespace("eu").Slot()))
+	require.Equal(t, "staging_orders", sampleDatabase("staging"))
 }

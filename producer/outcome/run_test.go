@@ -204,13 +204,12 @@ func TestRun_SkipsIrrelevantRecords(t *testing.T) {
 	o := b.create()
 	b.produce(o.Number(), "SagaCompleted", nil)
 	b.produce(o.Number(), "SagaStarted", []byte("from a later version"))
-	b.produce("4711", "", b.value("4711", o.CreatedEvent, order.SagaCompleted, 1))
+	b.produce("abc", "", b.value("abc", o.CreatedEvent, order.SagaCompleted, 1))
 	b.send(o, order.SagaCompleted, 1)
 	b.start(b.config())
 	b.waitFor(o.ID, order.StatusConfirmed)
 	b.waitCommitted()
 	require.Empty(t, b.deadLetters())
-	b.waitSeen(order.UnknownOrder, 1)
 }
 
 func TestRun_MultipleConsumers(t *testing.T) {

@@ -2,6 +2,9 @@ package e2e
 
 import (
 	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -9,6 +12,7 @@ import (
 
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 const outboxRowsSQL = `SELECT string_agg(concat_ws(' ', id, aggregateid, type, version, md5(payload)), ', ' ORDER BY id) FROM orders.outbox`
@@ -70,4 +74,30 @@ func TestProducerRecover_RestoresLostOrdersWithoutDuplicateCharges(t *testing.T)
 // a copy of Ebb's database.
 func onCopy(dsn string) []string {
 	return []string{"SAMPLE_DSN=" + strings.Replace(dsn, "/ebb?", "/orders?", 1)}
+}
+
+// A crash without --sync can lose the latest commits of both embedded databases.
+func TestUp_NeedsOnlyRecoverAfterLostCommits(t *testing.T) {
+	t.Parallel()
+	s := startWith(t, chain(), harness.Options{Embedded: true, Partitions: 1})
+	s.await(s.create(), "CONFIRMED")
+	at, _ := s.ebb.Addresses()
+	backup := filepath.Join(testkit.ServerDir(t), "backup")
+	require.Zero(t, s.ebb.Stop())
+	require.NoError(t, exec.CommandContext(t.Context(), "cp", "-a", at.Postgres, backup).Run())
+	s.ebb.Restart()
+	lost := s.create()
+	s.await(lost, "CONFIRMED")
+	require.Zero(t, s.ebb.Stop())
+	require.NoError(t, os.RemoveAll(at.Postgres))
+	require.NoError(t, os.Rename(backup, at.Postgres))
+
+	s.ebb.Launch()
+	s.awaitDatabaseRejected()
+	s.exits(0, "recover", "--in-flight", "1ms")
+	s.ebb.Restart()
+
+	s.await(lost, "CONFIRMED")
+	s.requireNewOrderCompletes()
+	s.oracleAfterLoss()
 }
