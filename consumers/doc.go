@@ -32,8 +32,8 @@
 //		return p.sdk.Refund(ctx, call.IdempotencyKey, c.ID)
 //	}
 //
-// Declare the destination next to the other destination files, in consumers/payments.yaml. A
-// running `ebb up` or `ebb run consumer` registers the file, and new events then wait for the handler.
+// Declare the destination next to the other destination files, in consumers/payments.yaml.
+// `ebb up` or `ebb apply` registers the file, and new events then wait for the handler.
 //
 //	destination: payments
 //	aggregate: order # optional if the project has exactly one source

@@ -48,14 +48,14 @@ func TestCheck_GoldenFiles(t *testing.T) {
 	}
 }
 
-func TestCheck_RedactRequiresKey(t *testing.T) {
+func TestCheck_WarnsOfRedactWithoutKey(t *testing.T) {
 	t.Setenv("EBB_ENCRYPTION_KEY", "")
 	dir := caseDir(t, "../../consumers/config/testdata/fixed/62-empty-redact.yaml")
-	status, _, stderr := ebb(t, "check", dir)
-	require.Equal(t, exitUsage, status)
-	require.Contains(t, stderr, ".yaml:5:1: redact requires an encryption key")
+	status, stdout, _ := ebb(t, "check", dir)
+	require.Equal(t, exitOK, status, "`ebb apply` refuses the file, but a check needs no secrets")
+	require.Contains(t, stdout, ".yaml:5:1: redact requires an encryption key")
 	t.Setenv("EBB_ENCRYPTION_KEY", "canary")
-	status, _, stderr = ebb(t, "check", dir)
+	status, _, stderr := ebb(t, "check", dir)
 	require.Equal(t, exitUsage, status)
 	require.Contains(t, stderr, "key 1 must be 32 bytes in base64")
 	require.NotContains(t, stderr, "canary")

@@ -44,7 +44,6 @@ func TestCheck_ReferenceExamples(t *testing.T) {
 	for _, want := range []string{
 		"request\n    POST ${env:BILLING_URL}/api/billing\n", `"amount": 99.90`, "response 200: succeeded\n    matched result[0] at line",
 		"undo\n    POST ${env:BILLING_URL}/api/billing/tx-1/refund\n", "shipping.yaml has no test file", "2 passed, 0 failed",
-		`"title": "Ebb destination file"`,
 	} {
 		require.Contains(t, out, want)
 	}
@@ -55,7 +54,7 @@ func TestCheck_ReferenceExamples(t *testing.T) {
 	require.Contains(t, stdout, "consumers/billing.test.yaml:9: FAIL charged, then refunded: undo (- expected, + actual)\n"+
 		"    - url: /api/billing/tx-2/refund\n    + url: /api/billing/tx-1/refund\n")
 	stdout, _ = requireExit(t, exitFailed, "check", "--json")
-	require.Len(t, parseJSONLines(t, stdout), 2)
+	require.Len(t, parseJSONLines(t, stdout)[0]["cases"], 2)
 }
 
 func TestDestinationAdd_ReferenceExample(t *testing.T) {
@@ -78,12 +77,12 @@ func TestCheck_ExitCodes(t *testing.T) {
 	stdout, _ = requireExit(t, exitFailed, "check", file, "--event", "{}")
 	require.Contains(t, stdout, "request: parked\n    body.orderId")
 	for want, args := range map[string][]string{
-		"no test cases":               {t.TempDir()},
-		"require --event":             {file, "--response", "200"},
-		"requires a destination file": {"../../consumers", "--event", "{}"},
-		"--event: invalid JSON":       {file, "--event", "{a}"},
-		"expected [CALL] STATUS":      {file, "--event", event, "--response", "{}"},
-		"the file has no poll":        {file, "--event", event, "--response", "poll 200"},
+		"found no source or destination files": {t.TempDir()},
+		"require --event":                      {file, "--response", "200"},
+		"requires a destination file":          {"../../consumers", "--event", "{}"},
+		"--event: invalid JSON":                {file, "--event", "{a}"},
+		"expected [CALL] STATUS":               {file, "--event", event, "--response", "{}"},
+		"the file has no poll":                 {file, "--event", event, "--response", "poll 200"},
 	} {
 		_, stderr := requireExit(t, exitUsage, append([]string{"check"}, args...)...)
 		require.Contains(t, stderr, want)
@@ -102,7 +101,8 @@ func TestDestinationAdd_WritesTestedFiles(t *testing.T) {
 	stdout, _ := requireExit(t, exitOK, "destination", "add", "stripe-capture", "--aggregate", "example", "--on", "example.created")
 	require.Contains(t, stdout, "wrote consumers/stripe-authorize.test.yaml")
 	require.Contains(t, stdout, "STRIPE_KEY, EBB_ENCRYPTION_KEY")
-	requireExit(t, exitOK, "check", "consumers")
+	stdout, _ = requireExit(t, exitOK, "check", "consumers")
+	require.Contains(t, stdout, "redact requires an encryption key")
 	t.Setenv("EBB_ENCRYPTION_KEY", "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=")
 	requireExit(t, exitOK, "check", "consumers")
 	for _, name := range []string{"consumers/echo", "consumers/stripe-capture", "consumers/stripe-capture.test", "sources/example"} {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -24,13 +23,13 @@ func TestCLI_FailsFastOnUnreachableServer(t *testing.T) {
 		commands []string
 	}{
 		"PostgreSQL": {map[string]string{"EBB_DSN": "postgres://ebb:secret@" + unreachableAddr + "/ebb"}, []string{
-			"saga list", "admin migrate", "config apply", "recover --dry-run", "admin retention", "saga retry 21 --reason x", "status", "why 21",
+			"saga list", "admin migrate", "recover --dry-run", "admin retention", "saga retry 21 --reason x", "status", "why 21",
 			"destination pause billing --reason x",
 		}},
 		"the schema registry": {map[string]string{"EBB_REGISTRY_URL": "http://" + unreachableAddr}, []string{
-			"config apply", "admin migrate --dsn= --brokers=", "recover --dry-run",
+			"admin migrate --dsn= --brokers=", "recover --dry-run",
 		}},
-		"Kafka":         {map[string]string{"EBB_BROKERS": unreachableAddr}, []string{"admin migrate --dsn="}},
+		"Kafka":         {map[string]string{"EBB_BROKERS": unreachableAddr}, []string{"admin migrate --dsn=", "apply"}},
 		"the simulator": {map[string]string{"EBB_SIMULATOR_URL": "http://" + unreachableAddr}, []string{"simulator rates", "simulator ledger"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -44,9 +43,6 @@ func TestCLI_FailsFastOnUnreachableServer(t *testing.T) {
 			}
 			for _, command := range c.commands {
 				args := strings.Fields(command)
-				if command == "config apply" {
-					args = append(args, harness.ShippedDestinations(t))
-				}
 				status, _, stderr := ebb(t, args...)
 				require.Equal(t, exitUnreachable, status, "%s: %s", command, stderr)
 				for variable := range c.set {

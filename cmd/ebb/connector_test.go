@@ -2,6 +2,7 @@ package main
 
 import (
 	"net/http"
+	"slices"
 	"testing"
 	"time"
 
@@ -17,17 +18,24 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
+// applyArgs returns the arguments of `ebb apply` for a new installation without files.
+func applyArgs(t *testing.T, fake *connecttest.Server) []string {
+	t.Helper()
+	return []string{"apply", "--connect", fake.URL, "--dsn", testkit.DB(t, sagastore.Migrate), "--brokers", testkit.Kafka(t, nil)[0]}
+}
+
 func TestConnectorApply_IdempotentWithDiff(t *testing.T) {
 	t.Parallel()
 	fake := connecttest.Start(t)
-	at, dsn := []string{"--connect", fake.URL}, testkit.DB(t)
+	at := []string{"--connect", fake.URL}
+	base := applyArgs(t, fake)
 	apply := func(args ...string) (int, string, string) {
-		return ebb(t, append(append([]string{"admin", "connector", "apply", "--dsn", dsn}, at...), args...)...)
+		return ebb(t, slices.Concat(base, args)...)
 	}
 
 	status, stdout, stderr := apply("--dry-run")
 	require.Equal(t, exitOK, status, stderr)
-	require.Contains(t, stdout, "would be created")
+	require.Contains(t, stdout, "would be added")
 	require.Contains(t, stdout, "+ database.password = ${env:EBB_CDC_PASSWORD}")
 	status, _, stderr = ebb(t, append([]string{"admin", "connector", "restart"}, at...)...)
 	require.Equal(t, exitNotFound, status)
@@ -38,7 +46,7 @@ func TestConnectorApply_IdempotentWithDiff(t *testing.T) {
 	fake.Unlock()
 	status, stdout, stderr = apply()
 	require.Equal(t, exitOK, status, stderr)
-	require.Contains(t, stdout, "connector ebb-outbox: created, RUNNING")
+	require.Contains(t, stdout, "connector ebb-outbox added, RUNNING")
 	require.NotContains(t, stdout, "database.password")
 
 	invalid := func(options map[string]string) {
@@ -71,9 +79,9 @@ func TestConnectorApply_RejectsInvalidConfig(t *testing.T) {
 	fake.Lock()
 	fake.Invalid = map[string]string{"database.hostname": "unknown host"}
 	fake.Unlock()
-	status, stdout, stderr := ebb(t, "admin", "connector", "apply", "--connect", fake.URL, "--dsn", testkit.DB(t))
+	status, stdout, stderr := ebb(t, applyArgs(t, fake)...)
 	require.Equal(t, exitUsage, status)
-	require.Empty(t, stdout)
+	require.Equal(t, "connector ebb-outbox failed\n", stdout)
 	require.Contains(t, stderr, "database.hostname: unknown host")
 	require.Zero(t, fake.Called("PUT /connectors/ebb-outbox/config"))
 
@@ -83,9 +91,9 @@ func TestConnectorApply_RejectsInvalidConfig(t *testing.T) {
 		"set EBB_CONNECT_URL":          nil,
 		"invalid Kafka Connect URL":    {"--connect", "connect:8083"},
 		"set EBB_DSN":                  {"--connect", fake.URL},
-		"cannot be combined":           {"--name", "other", "--source", "booking"},
+		"cannot be combined":           {"--connect", fake.URL, "--name", "other", "--source", "booking"},
 	} {
-		status, _, stderr := ebb(t, append([]string{"admin", "connector", "apply"}, args...)...)
+		status, _, stderr := ebb(t, append([]string{"admin", "connector", "stop"}, args...)...)
 		require.Equal(t, exitUsage, status)
 		require.Contains(t, stderr, want)
 		require.NotContains(t, stderr, "hunter2")
@@ -102,7 +110,7 @@ func TestConnector_ReportsFailureCause(t *testing.T) {
 	run := func(args ...string) (int, string, string) {
 		return ebb(t, append(append([]string{"admin", "connector"}, args...), at...)...)
 	}
-	status, stdout, stderr := run("apply", "--json", "--dsn", testkit.DB(t))
+	status, stdout, stderr := ebb(t, append(applyArgs(t, fake), "--json")...)
 	require.Equal(t, exitFailed, status)
 	require.Equal(t, "FAILED", parseJSONLines(t, stdout)[0]["state"])
 	require.Contains(t, stderr, "slot is gone; fix the cause, then run `ebb admin connector restart`")
@@ -141,9 +149,12 @@ func TestConnectorApply_FollowsSources(t *testing.T) {
 		require.Equal(t, want, status, stderr)
 		return stdout + stderr
 	}
+	broker := testkit.Kafka(t, nil)[0]
 	apply := func(want int, args ...string) string {
 		t.Helper()
-		return run(want, append([]string{"apply", "--dsn", dsn}, args...)...)
+		status, stdout, stderr := ebb(t, append([]string{"apply", "--dsn", dsn, "--brokers", broker, "--connect", fake.URL, "--slot", slot}, args...)...)
+		require.Equal(t, want, status, stderr)
+		return stdout + stderr
 	}
 	tables := func(name string) string {
 		fake.Lock()
@@ -165,38 +176,40 @@ func TestConnectorApply_FollowsSources(t *testing.T) {
 		require.NoError(t, cdc.RecordGap(t.Context(), pool, "booking", cdc.Gap{Reason: "rows are held"}))
 	}
 	setGap()
-	require.Contains(t, apply(exitRejected, "--source", "booking"), "rows are held")
+	require.Contains(t, apply(exitRejected), "rows are held")
 	require.NoError(t, cdc.CloseGap(t.Context(), pool, "booking"))
 
 	out := apply(exitFailed)
-	require.Contains(t, out, "source a: outbox.database")
+	require.Contains(t, out, "_a: outbox.database")
 	require.Contains(t, out, "`ebb recover --source b`", "Debezium must not create a missing slot")
-	require.Contains(t, out, "of source booking: created, RUNNING")
+	require.Contains(t, out, name+" added, RUNNING")
 	require.NotContains(t, out, "theirs")
 	require.Equal(t, `ebb\.outbox`, tables(names.Default.Connector()))
 	require.Equal(t, `hotel\.outbox`, tables(name))
 
-	require.NoError(t, testkit.OrderSource(t.Context(), dsn))
-	require.Contains(t, apply(exitOK, "--keep-going", "--stopped"), "of source booking: unchanged, RUNNING")
+	out = run(exitOK, "stop", "--dsn", dsn)
+	require.Contains(t, out, "connector ebb-outbox: unchanged, STOPPED")
+	require.Contains(t, out, "of source a: failed", "one source must not prevent a recovery")
+	require.Contains(t, out, "of source booking: unchanged\n")
 	for _, source := range []string{"a", "b"} {
 		register("aggregate: "+source+"\noutbox: {table: a.outbox}", true)
 	}
-	require.Equal(t, `ebb\.outbox,orders\.outbox`, tables(names.Default.Connector()))
 	setGap()
-	apply(exitRejected, "--source", "booking", "--set", "max.batch.size=7")
-	require.Contains(t, apply(exitOK, "--source", "booking", "--stopped"), "`ebb admin connector restart --source booking`")
+	apply(exitRejected, "--set", "max.batch.size=7")
+	require.Contains(t, run(exitOK, "stop", "--dsn", dsn, "--source", "booking"), "of source booking: unchanged, STOPPED")
+	require.Contains(t, apply(exitOK), "`ebb admin connector restart --source booking`")
 	require.Contains(t, run(exitRejected, "restart", "--source", "booking", "--dsn", dsn), "`ebb recover --source booking`")
 	require.NoError(t, cdc.CloseGap(t.Context(), pool, "booking"))
 	require.Contains(t, run(exitOK, "restart", "--source", "booking", "--dsn", dsn), name+": resume")
-	apply(exitNotFound, "--source", "theirs")
+	run(exitNotFound, "stop", "--dsn", dsn, "--source", "theirs")
 
 	register(booking+"fields: {key: $.id}", false)
-	require.Contains(t, apply(exitOK, "--source", "booking"), "after `ebb recover --source booking`")
+	require.Contains(t, apply(exitOK), "after `ebb recover --source booking`")
 	require.Equal(t, 2, fake.Called("PUT /connectors/"+name+"/stop"))
 
 	register(booking, true)
-	require.Contains(t, apply(exitOK, "--keep-going", "--dry-run"), "of source booking: would be deleted")
-	require.Contains(t, apply(exitOK, "--keep-going"), "of source booking: deleted")
+	require.Contains(t, apply(exitOK, "--dry-run"), name+" would be removed")
+	require.Contains(t, apply(exitOK), name+" removed")
 	require.Equal(t, 1, fake.Called("DELETE /connectors/"+name+"/offsets"))
 	require.Empty(t, tables(name))
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"github.com/ebbline/ebb/kafka/auth"
-	"github.com/ebbline/ebb/test/harness"
 )
 
 // TestKafkaAuth_FailsFast checks that commands and services exit with an error that names the fix.
@@ -22,9 +21,9 @@ func TestKafkaAuth_FailsFast(t *testing.T) {
 	t.Setenv("EBB_DSN", "postgres://nobody@127.0.0.1:1/none")
 	t.Setenv("EBB_REGISTRY_URL", "http://127.0.0.1:1")
 	for _, args := range [][]string{
-		{"admin", "migrate", "--dsn="}, {"config", "apply", harness.ShippedDestinations(t)}, {"run", "producer"},
+		{"admin", "migrate", "--dsn="}, {"apply"}, {"run", "producer"},
 		{"run", "compensator"}, {"run", "relay"}, {"run", "monitor"}, {"recover", "--dry-run"},
-		{"run", "consumer", "--destination", "billing", "--destinations", harness.ShippedDestinations(t)},
+		{"run", "consumer", "--destination", "billing"},
 	} {
 		status, _, stderr := ebb(t, args...)
 		require.Equal(t, exitUnreachable, status, "%v: %s", args, stderr)

@@ -35,10 +35,8 @@ func TestCLI_UsageErrorHints(t *testing.T) {
 		args []string
 		want string
 	}{
-		"unknown command": {[]string{"upp"}, "see `ebb --help`"},
-		"file instead of a directory": {
-			[]string{"check", "../../consumers/billing.yaml"}, "billing.yaml is not a directory: pass ../../consumers instead,",
-		},
+		"unknown command":      {[]string{"upp"}, "see `ebb --help`"},
+		"missing path":         {[]string{"check", filepath.Join(dir, "none")}, "no such file"},
 		"unknown flag":         {[]string{"up", "--demoo", "3"}, "--demoo"},
 		"exit without demo":    {[]string{"up", "--exit"}, "--exit requires --demo N"},
 		"bad destination file": {[]string{"check", bad}, "x.yaml:2:1"},

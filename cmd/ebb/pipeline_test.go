@@ -314,7 +314,7 @@ $`, p.mustRun("saga", "cancel", "1", "--dry-run"))
 	t.Run("rates", func(t *testing.T) { p.testSimulator(t) })
 	t.Run("setup is idempotent", func(t *testing.T) {
 		for name, args := range map[string][]string{
-			"migrate": {"admin", "migrate", "--slot", p.slot, "--partitions", "1"}, "config-apply": {"config", "apply", "testdata/destinations"},
+			"migrate": {"admin", "migrate", "--slot", p.slot, "--partitions", "1"}, "apply": {"apply", "--destinations", "testdata/destinations"},
 		} {
 			docs := p.runJSON(args...)
 			golden(t, name+".shape", shape(docs...))
@@ -323,17 +323,17 @@ $`, p.mustRun("saga", "cancel", "1", "--dry-run"))
 			require.NotContains(t, text, "created")
 			require.NotContains(t, text, "added")
 		}
-		require.Equal(t, "unchanged", p.runJSON("config", "apply", "testdata/destinations", "--dry-run")[0]["action"])
+		require.Equal(t, "unchanged", p.runJSON("apply", "--destinations", "testdata/destinations", "--dry-run")[0]["action"])
 	})
 	t.Run("missing destination file", func(t *testing.T) {
 		part := t.TempDir()
 		text, err := os.ReadFile("testdata/destinations/inventory.yaml")
 		require.NoError(t, err)
 		require.NoError(t, os.WriteFile(filepath.Join(part, "inventory.yaml"), text, 0o600))
-		require.Len(t, p.runJSON("config", "apply", part), 1, "other destinations stay active")
-		require.NotContains(t, p.mustRun("config", "apply", "--dry-run", part), "removed")
-		require.Contains(t, p.mustRun("config", "apply", "--prune", "--dry-run", part), "removed")
-		require.Equal(t, "unchanged", p.runJSON("config", "apply", "testdata/destinations")[0]["action"])
+		require.Contains(t, p.mustRun("apply", "--destinations", part), "destination billing has no file and stays active")
+		require.NotContains(t, p.mustRun("apply", "--dry-run", "--destinations", part), "be removed")
+		require.Contains(t, p.mustRun("apply", "--prune", "--dry-run", "--destinations", part), "billing would be removed")
+		require.Equal(t, "unchanged", p.runJSON("apply", "--destinations", "testdata/destinations")[0]["action"])
 	})
 	t.Run("operator guides", func(t *testing.T) { p.testOperatorGuides(t) })
 	t.Run("nothing to do", func(*testing.T) {

@@ -35,11 +35,11 @@ func TestRecover_ReportsStalledConnect(t *testing.T) {
 	require.NotRegexp(t, "address (is )?from", stderr, "the error must not blame the broker address")
 }
 
-func TestConnectorApply_StoppedNeverStartsTheConnector(t *testing.T) {
+func TestConnectorStop_NeverStartsTheConnector(t *testing.T) {
 	t.Parallel()
 	fake, dsn := connecttest.Start(t), testkit.DB(t)
 	for _, want := range []string{"created, STOPPED", "unchanged, STOPPED"} {
-		status, stdout, stderr := ebb(t, "admin", "connector", "apply", "--stopped", "--connect", fake.URL, "--dsn", dsn)
+		status, stdout, stderr := ebb(t, "admin", "connector", "stop", "--connect", fake.URL, "--dsn", dsn)
 		require.Equal(t, exitOK, status, stderr)
 		require.Contains(t, stdout, want)
 	}

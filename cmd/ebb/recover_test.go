@@ -41,7 +41,7 @@ func newRecoveryFixture(t *testing.T) *recoveryFixture {
 	}
 	for _, args := range [][]string{
 		{"admin", "migrate", "--dsn", dsn, "--slot", slot, "--brokers", brokers[0], "--registry", registry.URL()},
-		{"admin", "connector", "apply", "--connect", r.connect.URL, "--dsn", dsn},
+		{"apply", "--connect", r.connect.URL, "--dsn", dsn, "--slot", slot, "--brokers", brokers[0]},
 	} {
 		status, _, stderr := ebb(t, args...)
 		require.Equal(t, exitOK, status, stderr)
@@ -126,7 +126,7 @@ func TestRecover_RequiresConnector(t *testing.T) {
 		says   string
 	}{
 		{[]string{"--connect", "http://127.0.0.1:1"}, exitUnreachable, "nothing was changed. Run `ebb recover` again"},
-		{[]string{"--connect", fake.URL}, exitNotFound, "`ebb apply --stopped`"},
+		{[]string{"--connect", fake.URL}, exitNotFound, "`ebb admin connector stop`"},
 	} {
 		status, _, stderr := ebb(t, slices.Concat([]string{"recover", "--reason", "x"}, r.args, c.args)...)
 		require.Equal(t, c.status, status, stderr)

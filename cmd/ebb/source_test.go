@@ -42,6 +42,12 @@ func writeTemp(t *testing.T, text string) string {
 	return path
 }
 
+// dirWith returns a new directory with one file.
+func dirWith(t *testing.T, text string) string {
+	t.Helper()
+	return filepath.Dir(writeTemp(t, text))
+}
+
 func TestSourceAdd_InfersMapping(t *testing.T) {
 	t.Parallel()
 	dsn := testkit.DB(t)
@@ -161,11 +167,25 @@ func TestInit_ProjectRunsWithoutSample(t *testing.T) {
 	require.NoError(t, os.WriteFile(broken, []byte("aggregate: broken\noutbox: {table: public.none}"), 0o600))
 	p.awaitStatus("broken.yaml")
 	require.NoError(t, os.Remove(broken))
+	p.awaitStatus("no problems found")
+	p.checkUnsetVariables()
 	p.checkOwnerSQL()
 	p.checkOrdering()
 	p.checkLifecycle()
-	require.Contains(t, p.mustRun("source", "apply", "../../sources/orders.yaml"), "source order added")
-	require.True(t, queryBool(t, p.db, "SELECT to_regclass('orders.outbox') IS NOT NULL"))
+}
+
+func (p *projectTest) checkUnsetVariables() {
+	echo := string(echoDestination("unset", "example", "example.updated"))
+	for path, text := range map[string]string{
+		"sources/unset.yaml":   "aggregate: unset\noutbox: {table: public.outbox, database: '${env:EBB_TEST_UNSET}'}",
+		"consumers/unset.yaml": strings.Replace(echo, "SIMULATOR_URL", "EBB_TEST_UNSET", 1),
+	} {
+		require.NoError(p.t, os.WriteFile(filepath.Join(p.dir, path), []byte(text), 0o600))
+		p.awaitStatus("${env:EBB_TEST_UNSET} is not set")
+		p.requireExit(exitFailed, "status")
+		require.NoError(p.t, os.Remove(filepath.Join(p.dir, path)))
+		p.awaitStatus("no problems found")
+	}
 }
 
 func (p *projectTest) checkOwnerSQL() {
@@ -176,15 +196,16 @@ func (p *projectTest) checkOwnerSQL() {
 	dsn, err := url.Parse(p.dsn)
 	require.NoError(t, err)
 	dsn.User = url.UserPassword(role, "x")
-	file := writeTemp(t, "aggregate: app\noutbox: {table: app.t, database: \"${file:"+writeTemp(t, dsn.String())+"}\"}")
-	_, stderr := p.requireExit(exitFailed, "source", "apply", file)
+	file := dirWith(t, "aggregate: app\noutbox: {table: app.t, database: \"${file:"+writeTemp(t, dsn.String())+"}\"}")
+	_, stderr := p.requireExit(exitFailed, "apply", "--sources", file)
 	require.NotContains(t, p.mustRun("source", "list"), "app.t")
 	_, sql, _ := strings.Cut(stderr, "\n\n")
+	sql, _, _ = strings.Cut(sql, "fix:")
 	execSQL(t, p.service, sql)
-	require.Contains(t, p.mustRun("source", "apply", file), "source app added")
-	require.Contains(t, p.mustRun("source", "apply", file), "source app unchanged")
+	require.Contains(t, p.mustRun("apply", "--sources", file), "source app added")
+	require.Contains(t, p.mustRun("apply", "--sources", file), "source app unchanged")
 	execSQL(t, p.service, "ALTER ROLE "+role+" NOBYPASSRLS")
-	for _, args := range [][]string{{"source", "check", file}, {"recover", "--source", "app"}, {"recover", "--dry-run", "--source", "app"}, {"status", "--all"}} {
+	for _, args := range [][]string{{"apply", "--dry-run", "--sources", file}, {"recover", "--source", "app"}, {"recover", "--dry-run", "--source", "app"}, {"status", "--all"}} {
 		stdout, stderr := p.requireExit(exitFailed, args...)
 		require.Contains(t, stdout+stderr, "ALTER ROLE "+role+" BYPASSRLS", args)
 	}
@@ -198,13 +219,13 @@ func (p *projectTest) checkOrdering() {
 	execSQL(t, p.service, "ALTER TABLE outbox ADD seq bigint")
 	outbox := "\noutbox: {table: public.outbox, database: \"${file:" + writeTemp(t, p.dsn) + "}\"}\n" +
 		"fields: {key: aggregate_id, type: event_type, payload: event_data"
-	versioned := writeTemp(t, "aggregate: booking"+outbox+", version: seq}")
-	_, stderr := p.requireExit(exitRejected, "source", "apply", versioned)
+	versioned := dirWith(t, "aggregate: booking"+outbox+", version: seq}")
+	_, stderr := p.requireExit(exitRejected, "apply", "--sources", versioned)
 	require.Contains(t, stderr, "fields.version cannot be added or removed")
 	p.mustRun("source", "remove", "booking")
-	p.requireExit(exitRejected, "source", "apply", versioned)
-	p.mustRun("source", "apply", writeTemp(t, "aggregate: stay"+outbox+", version: seq}"))
-	p.mustRun("source", "apply", writeTemp(t, "aggregate: stay"+outbox+"}")) // it has no events yet
+	p.requireExit(exitRejected, "apply", "--sources", versioned)
+	p.mustRun("apply", "--sources", dirWith(t, "aggregate: stay"+outbox+", version: seq}"))
+	p.mustRun("apply", "--sources", dirWith(t, "aggregate: stay"+outbox+"}")) // it has no events yet
 }
 
 func (p *projectTest) checkRecoveryAwaitsLock(source string) {
@@ -233,29 +254,29 @@ func (p *projectTest) checkRecoveryAwaitsLock(source string) {
 func (p *projectTest) checkLifecycle() {
 	t, slot := p.t, p.slot+"_trip"
 	head := "aggregate: trip\noutbox:\n  database: \"${file:" + writeTemp(t, p.dsn) + "}\"\n  table: "
-	file := writeTemp(t, head+"public.a")
+	file := dirWith(t, head+"public.a")
 	execSQL(t, p.service, "CREATE TABLE a (id int, aggregateid int, type text, payload json); CREATE TABLE b (LIKE a); "+
 		"CREATE PUBLICATION "+slot+" FOR TABLE a")
 	execSQL(t, p.service, "SELECT pg_create_logical_replication_slot('"+slot+"', 'pgoutput')")
 	execSQL(t, p.service, "INSERT INTO a VALUES (1)")
-	_, stderr := p.requireExit(exitRejected, "source", "apply", file)
+	_, stderr := p.requireExit(exitRejected, "apply", "--sources", file)
 	execSQL(t, p.service, regexp.MustCompile(`SELECT pg_drop.*?;`).FindString(stderr))
-	p.mustRun("source", "apply", file)
+	p.mustRun("apply", "--sources", file)
 
-	moved := writeTemp(t, head+"public.b")
-	_, stderr = p.requireExit(exitRejected, "source", "apply", moved)
+	moved := dirWith(t, head+"public.b")
+	_, stderr = p.requireExit(exitRejected, "apply", "--sources", moved)
 	require.Contains(t, stderr, "`ebb source remove trip`")
 	p.mustRun("source", "remove", "trip")
-	p.mustRun("source", "apply", moved)
+	p.mustRun("apply", "--sources", moved)
 
 	// A recovery needs a mapping that matches the table, so a gap must not block the corrected file.
 	execSQL(t, p.service, "DROP TABLE b; CREATE TABLE b (id int, aggregateid int, type text, body json)")
-	moved = writeTemp(t, head+"public.b\nfields: {payload: body}")
-	require.Contains(t, p.mustRun("source", "apply", moved), "`ebb recover --source trip`")
+	moved = dirWith(t, head+"public.b\nfields: {payload: body}")
+	require.Contains(t, p.mustRun("apply", "--sources", moved), "`ebb recover --source trip`")
 	p.checkRecoveryAwaitsLock("trip")
 
 	execSQL(t, p.service, "DROP PUBLICATION "+slot)
-	_, stderr = p.requireExit(exitRejected, "source", "apply", moved)
+	_, stderr = p.requireExit(exitRejected, "apply", "--dry-run", "--sources", moved)
 	require.Contains(t, stderr, "`ebb recover --source trip`")
 	p.requireExit(exitRejected, "source", "remove", "trip")
 	p.mustRun("source", "remove", "trip", "--force")

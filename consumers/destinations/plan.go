@@ -267,10 +267,7 @@ func (p *planner) conflicts(changes changeSet) map[string]error {
 func (p *planner) problems(changes changeSet) []yamlfile.Problem {
 	after := p.after(changes)
 	problems := duplicates(p.before, after, slices.Collect(maps.Values(p.files)), p.orphans(), p.latest)
-	if found, ok := errors.AsType[*yamlfile.Problems](config.CheckSet(after)); ok {
-		problems = append(problems, found.List...)
-	}
-	return problems
+	return slices.Concat(problems, undeclaredRenames(p.before, after, p.latest), yamlfile.ProblemsOf("", config.CheckSet(after)))
 }
 
 // emptyPlans returns the changes that would leave a source's create event without a destination.

@@ -196,13 +196,14 @@ func TestNewPlan_RenameKeepsOneDestinationActive(t *testing.T) {
 		"other event":     {{keep, files{edited(moved, "OrderCreated", "OrderUpdated")}, "pay payments", accepted}},
 		"old file kept":   {{keep, files{pay, moved}, "pay payments", accepted}},
 		"abandoned":       {{keep, files{payments}, "pay", refused}, {keep, files{pay}, "pay", accepted}},
-		"pruned":          {{prune, files{payments}, "payments", accepted}, {prune, files{pay}, "pay", accepted}},
+		"pruned":          {{prune, files{payments}, "pay", refused}, {prune, files{declared}, "payments", accepted}},
+		"replaced":        {{prune, files{moved}, "payments", accepted}},
 		"copy, then delete": {
-			{prune, files{pay, payments}, "pay", refused}, {prune, files{payments}, "payments", accepted},
+			{prune, files{pay, payments}, "pay", refused}, {prune, files{declared}, "payments", accepted},
 		},
 		"declared, old file kept": {{prune, files{pay, declared}, "pay", refused}},
 		"invalid new file": {
-			{prune, files{charge("payments", "after: typo")}, "pay", refused}, {prune, files{payments}, "payments", accepted},
+			{prune, files{charge("payments", "after: typo")}, "pay", refused}, {prune, files{declared}, "payments", accepted},
 		},
 		"beside a refused file": {{prune, files{moved, destinationFile("crm", "/deals", "after: typo")}, "pay", refused}},
 		"undone": {
@@ -220,8 +221,8 @@ func TestNewPlan_RenameKeepsOneDestinationActive(t *testing.T) {
 		},
 		"dependent updated late": {
 			{prune, files{pay, ship("pay")}, "pay ship", accepted},
-			{prune, files{payments, ship("pay")}, "pay ship", refused},
-			{prune, files{payments, ship("payments")}, "payments ship", accepted},
+			{prune, files{declared, ship("pay")}, "pay ship", refused},
+			{prune, files{declared, ship("payments")}, "payments ship", accepted},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -50,13 +50,32 @@ func duplicates(before, after, files, orphans []*config.Spec, latest map[string]
 			default:
 				continue
 			}
-			problems = append(problems, yamlfile.Problem{
-				File: s.File, Line: 1, Column: 1, Message: message,
-				Suggestion: fmt.Sprintf("add `renamed_from: %[1]s` and keep no file for %[1]s, or add `distinct_from: %[1]s` to call both", other.Name),
-			})
+			problems = append(problems, renameProblem(s, other, message))
 		}
 	}
 	return problems
+}
+
+// undeclaredRenames reports the new files that resemble a destination that is being removed. A wrong
+// guess would make a replay repeat or skip calls. Restoring a former name needs no declaration.
+func undeclaredRenames(before, after []*config.Spec, latest map[string]*sagastore.Version) []yamlfile.Problem {
+	var problems []yamlfile.Problem
+	for _, s := range after {
+		for _, old := range before {
+			replaces := specNamed(before, s.Name) == nil && specNamed(after, old.Name) == nil
+			if replaces && s.Resembles(old) && !related(s, old, latest) {
+				problems = append(problems, renameProblem(s, old, fmt.Sprintf("%q appears to be a rename of %q, which has no file", s.Name, old.Name)))
+			}
+		}
+	}
+	return problems
+}
+
+func renameProblem(s, other *config.Spec, message string) yamlfile.Problem {
+	return yamlfile.Problem{
+		File: s.File, Line: 1, Column: 1, Message: message,
+		Suggestion: fmt.Sprintf("add `renamed_from: %[1]s` and keep no file for %[1]s, or add `distinct_from: %[1]s` if they are separate", other.Name),
+	}
 }
 
 // lineage returns the lineages of a file's name and of its renamed_from. Names may repeat.
@@ -76,7 +95,7 @@ func related(a, b *config.Spec, latest map[string]*sagastore.Version) bool {
 }
 
 // formerNames returns the inactive names that a file takes over: its lineage and, if the file is
-// being added, the lineage of every similar destination that is or has been removed.
+// being added, the lineage of every similar destination that has been removed.
 func formerNames(file *config.Spec, before, after []*config.Spec, latest map[string]*sagastore.Version) []string {
 	names := lineage(file, latest)
 	for name, v := range latest {

@@ -46,11 +46,8 @@ func TestUndo_SurvivesDefinitionChange(t *testing.T) {
 	s.await(after, "CONFIRMED")
 	require.Equal(t, map[string]string{"inventory do": "SUCCEEDED", "fraudCheck do": "SUCCEEDED", "billing do": "SUCCEEDED"}, s.states(after))
 
-	// A dedicated consumer is valid for a removed destination, but not for one that never existed.
+	// A removed destination can still have a dedicated consumer.
 	s.startSecond(simulator.Shipping)
-	out, code := s.run("run", "consumer", "--destination", "warehouse", "--destinations", s.dir)
-	require.Equal(t, 2, code)
-	require.Contains(t, out, "no file in")
 
 	// A version cannot go missing, because the database retains the versions that steps are pinned
 	// to.

@@ -3,12 +3,11 @@ package e2e
 import (
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/ebbline/ebb/test/harness"
 )
 
 // extra returns the file for an additional destination that receives notifications.
@@ -31,42 +30,28 @@ func (s *stack) registered(name string) string {
 		FROM ebb.destinations WHERE name = $1`, name)
 }
 
-// During a rolling deploy, processes with the old and the new file may coexist indefinitely. Orders
-// use the new file as soon as its process starts.
-func TestDestinationFiles_NewVersionWinsDuringRollout(t *testing.T) {
+// Consumers follow the watcher's files without a restart, and restoring a file rolls back.
+func TestDestinationFiles_ConsumersFollowWatcher(t *testing.T) {
 	t.Parallel()
 	const before, after = "/api/notifications/status-update", "/api/notifications/review-request"
 	a := startSplit(t, chain(), 1)
-	dirs := map[string]string{}
-	for which, path := range map[string]string{"old": before, "new": after} {
-		files := chain().texts()
-		files["crm.yaml"] = extra("crm", path)
-		dirs[which] = harness.WriteDestinations(t, files)
+	watcher := a.service("apply", "--destinations", a.dir)
+	watcher.AwaitReady()
+	a.service("consumer").AwaitReady()
+	var versions []string
+	for _, path := range []string{before, after, before} {
+		save(t, a.dir, "crm", extra("crm", path))
+		versions = append(versions, path)
+		a.until(func() (bool, string) {
+			got := a.registered("crm")
+			return got == strings.Join(versions, " "), "crm is registered as " + got
+		})
+		id := a.create()
+		a.until(func() (bool, string) { return a.states(id)["crm do"] == "SUCCEEDED", "crm: " + a.states(id)["crm do"] })
+		require.Equal(t, strconv.Itoa(len(versions)),
+			a.text(`SELECT spec_version::text FROM ebb.steps WHERE destination = 'crm' AND saga_id = $1::uuid`, a.sagaID(id)))
 	}
-	registered := func(want string) {
-		t.Helper()
-		a.until(func() (bool, string) { got := a.registered("crm"); return got == want, "crm is registered as " + got })
-	}
-	old := a.service("consumer", "--destinations", dirs["old"])
-	registered(before)
-	a.service("consumer", "--destinations", dirs["new"]).AwaitReady()
-	registered(before + " " + after)
-
-	// Restart the old process after both kill -9 and a graceful stop. Each time it logs that its
-	// file is outdated.
-	old.Kill()
-	old.Restart()
-	old.WaitLine("ignoring outdated destination file")
-	require.Zero(t, old.Stop())
-	old.Restart()
-	old.WaitLine("ignoring outdated destination file")
-
-	id := a.create()
-	a.await(id, "CONFIRMED")
-	a.until(func() (bool, string) { return a.states(id)["crm do"] == "SUCCEEDED", "crm: " + a.states(id)["crm do"] })
-	require.Equal(t, before+" "+after, a.registered("crm"))
-	require.Equal(t, after, a.text(`SELECT substring(convert_from(spec, 'UTF8') FROM 'url: (/[^,]*)') FROM ebb.destinations d JOIN ebb.steps s
-		ON s.destination = d.name AND s.spec_version = d.version WHERE d.name = 'crm' AND s.saga_id = $1::uuid`, a.sagaID(id)))
+	require.Zero(t, watcher.Stop())
 }
 
 // Saving a file adds a destination, starting with the next order. Deleting the file removes the

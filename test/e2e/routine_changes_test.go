@@ -44,19 +44,20 @@ func TestRename_AcrossConsumerRestart(t *testing.T) {
 		require.Zero(t, list[0].Stop())
 	}
 	a.renameBilling("payments", "")
+	out, code := a.run("apply", "--destinations", a.dir)
+	require.Equal(t, exitUsage, code, out)
 	all := a.service("consumer")
 	all.AwaitReady()
 	a.requireChargedOnceBy(a.create(), "billing")
-	out, _ := a.run("status")
+	out, _ = a.run("status")
 	require.Contains(t, out, "renamed_from: billing")
-	out, code := a.run("apply", "--destinations", a.dir)
-	require.Equal(t, exitUsage, code, out)
 
 	// An order that is published before the rename is finished by the consumer of the new name.
 	require.Zero(t, all.Stop())
 	waiting := a.create()
 	a.until(func() (bool, string) { return a.currentLag(harness.Group("billing")) > 0, "the order is not in Kafka" })
 	a.renameBilling("payments", "renamed_from: billing")
+	a.ebb.ApplyDestinations()
 	for _, name := range []string{"payments", "inventory", "fraudCheck", "shipping"} {
 		a.consumer(name).AwaitReady()
 	}

@@ -1,0 +1,173 @@
+package apply_test
+
+import (
+	"net/http"
+	"os"
+	"path/filepath"
+	"sync"
+	"testing"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/debezium/connector/connecttest"
+	"github.com/ebbline/ebb/ops/apply"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+func TestRun_AppliesInOrderAndRollsBack(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	connect := connecttest.Start(t)
+	var err error
+	p.cfg.Connect, err = connector.NewClient(connect.URL, http.DefaultClient)
+	require.NoError(t, err)
+	p.cfg.Connector.Slot = p.cfg.Slot
+	p.saveSource("booking", tableSource("booking"))
+	p.saveDestination("room", "booking", "/old")
+	plan := []string{
+		"source booking added", "connector ebb-outbox added", "connector " + p.cfg.Slot + "_booking added", "destination room added",
+	}
+
+	p.cfg.DryRun = true
+	require.Equal(t, plan, p.apply())
+	require.Empty(t, p.active())
+	require.Zero(t, connect.Called("PUT /connectors/ebb-outbox/config"))
+	p.cfg.DryRun = false
+	require.Equal(t, plan, p.apply())
+	require.Equal(t, "booking:1 room:1", p.active())
+
+	p.saveSource("booking", tableSource("booking")+"retention: 90d\n")
+	p.saveDestination("room", "booking", "/new")
+	p.apply()
+	p.saveSource("booking", tableSource("booking"))
+	p.saveDestination("room", "booking", "/old")
+	p.apply()
+	require.Equal(t, "booking:3 room:3", p.active())
+	require.Empty(t, p.problems())
+}
+
+func TestRun_StoresFailuresUntilFixedOrDeleted(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	p.saveSource("booking", tableSource("booking"))
+	p.saveSource("trip", "aggregate: trip\noutbox: {table: public.trip, database: '${env:EBB_TEST_UNSET}'}")
+	p.saveDestination("room", "booking", "/rooms")
+	save(t, p.cfg.Destinations, "mail", "destination: mail\n\x00: [")
+
+	p.cfg.DryRun = true
+	p.apply()
+	require.Empty(t, p.problems())
+	p.cfg.DryRun = false
+	require.Equal(t, []string{"source booking added", "source trip failed", "destination mail failed", "destination room added"}, p.apply())
+	require.Regexp(t, `^source trip \(.*trip.yaml\) was not applied: .*EBB_TEST_UNSET} is not set \| set EBB_TEST_UNSET .*`+
+		`\ndestination mail \(.*mail.yaml\) was not applied: .*mail.yaml:2:`, p.problems())
+
+	metrics := prometheus.NewRegistry()
+	metrics.MustRegister(apply.Collector{Pool: p.cfg.Pool})
+	families, err := metrics.Gather()
+	require.NoError(t, err)
+	counts := map[string]float64{}
+	for _, m := range families[0].GetMetric() {
+		counts[m.GetLabel()[0].GetValue()] = m.GetGauge().GetValue()
+	}
+	require.Equal(t, map[string]float64{"source": 1, "connector": 0, "destination": 1}, counts)
+
+	p.saveSource("trip", tableSource("trip"))
+	p.delete(p.cfg.Destinations, "mail")
+	p.apply()
+	require.Empty(t, p.problems())
+}
+
+func TestRun_ConnectorFailureDoesNotBlockDestinations(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	connect := connecttest.Start(t)
+	connect.Lock()
+	connect.Invalid = map[string]string{"database.hostname": "unknown host"}
+	connect.Unlock()
+	var err error
+	p.cfg.Connect, err = connector.NewClient(connect.URL, http.DefaultClient)
+	require.NoError(t, err)
+	p.saveDestination("room", "booking", "/rooms")
+	require.Equal(t, []string{"connector ebb-outbox failed", "destination room added"}, p.apply())
+	require.Contains(t, p.problems(), "database.hostname: unknown host")
+}
+
+func TestRun_PrunesOnlyOnRequestAndOnlyWhenSure(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	p.saveSource("booking", tableSource("booking"))
+	p.saveSource("trip", tableSource("trip"))
+	p.saveDestination("room", "booking", "/rooms")
+	p.saveDestination("seat", "trip", "/seats")
+	p.apply()
+	const all = "booking:1 trip:1 room:1 seat:1"
+	p.delete(p.cfg.Sources, "trip")
+	p.delete(p.cfg.Destinations, "seat")
+	require.Subset(t, p.apply(), []string{"source trip kept", "destination seat kept"})
+	require.Empty(t, p.problems())
+
+	p.cfg.Prune = true
+	files := p.cfg
+	p.cfg.Sources.Path = t.TempDir()
+	p.cfg.Destinations.Path = t.TempDir()
+	p.apply()
+	require.Equal(t, all, p.active(), "empty directories")
+	p.cfg.Destinations.Path = filepath.Join(t.TempDir(), "missing")
+	_, err := apply.Run(t.Context(), p.cfg)
+	require.ErrorIs(t, err, os.ErrNotExist)
+
+	p.cfg = files
+	p.saveSource("half", "aggre")
+	save(t, p.cfg.Destinations, "half", "")
+	require.Subset(t, p.apply(), []string{"source trip failed", "destination seat failed"})
+	require.Equal(t, all, p.active(), "half-written files")
+
+	p.delete(p.cfg.Sources, "half")
+	p.delete(p.cfg.Destinations, "half")
+	require.Subset(t, p.apply(), []string{"source trip removed", "destination seat removed"})
+	require.Equal(t, "booking:1 room:1", p.active())
+	require.Empty(t, p.problems())
+	var slots int
+	require.NoError(t, p.cfg.Pool.QueryRow(t.Context(),
+		"SELECT count(*) FROM pg_replication_slots WHERE database = current_database()").Scan(&slots))
+	require.Equal(t, 1, slots)
+}
+
+func TestRun_KeepsSourceWithUnstreamedRows(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	p.saveSource("booking", tableSource("booking"))
+	p.saveSource("trip", tableSource("trip"))
+	p.apply()
+	_, err := p.cfg.Pool.Exec(t.Context(), "INSERT INTO trip VALUES (1); CHECKPOINT")
+	require.NoError(t, err)
+	p.delete(p.cfg.Sources, "trip")
+	p.cfg.Prune = true
+	require.Contains(t, p.apply(), "source trip failed")
+	require.Contains(t, p.problems(), "rows that were not streamed")
+}
+
+func TestRun_ConcurrentPassesTakeTurns(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	p.saveSource("booking", tableSource("booking"))
+	p.saveDestination("room", "booking", "/first")
+	release := p.blockSource("booking")
+	second := &project{t, p.cfg}
+	second.cfg.Sources = apply.Dir{}
+	second.cfg.Destinations.Path = t.TempDir()
+	second.saveDestination("room", "booking", "/second")
+
+	var passes sync.WaitGroup
+	var results []string
+	passes.Go(func() { p.apply() })
+	p.awaitLockWaiters(1)
+	passes.Go(func() { results = second.apply() })
+	p.awaitLockWaiters(2)
+	release()
+	testkit.Wait(t, &passes, "both passes")
+	require.Equal(t, []string{"destination room changed"}, results)
+}
