@@ -71,7 +71,7 @@ func TestSagaCommands_AcceptOrderID(t *testing.T) {
 	require.Contains(t, out, "not found in any of the 2 sagas of order 42; see `ebb saga show order/42`")
 	status, out = skip("44", "mail")
 	require.Equal(t, exitNotFound, status, out)
-	require.Contains(t, out, "for this saga, order or aggregate ID")
+	require.Contains(t, out, "for this saga or aggregate ID")
 
 	connect := []string{"--dsn", dsn, "--registry", kafka.Registry()}
 	for command, want := range map[string]string{

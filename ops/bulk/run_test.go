@@ -244,6 +244,7 @@ func TestStart_NoMatches(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.parked(3)
+	b.applyVersion("2", "billing", "shipping")
 	for _, f := range []inspect.Filter{{Destination: "shipping"}, {Cause: "rejected"}, {Since: time.Now().Add(time.Hour)}} {
 		_, err := b.start(Selection{Action: Retry, Filter: f}, 0)
 		require.ErrorIs(t, err, ErrEmptyPlan, f)

@@ -130,8 +130,11 @@ func Preview(ctx context.Context, cfg inspect.StatusConfig, s Selection, rate in
 		return Plan{}, err
 	}
 	plan, err := NewPlan(ctx, cfg, s, rate)
-	if err != nil || plan.Items == 0 && s.Action != Compensate {
+	if err != nil {
 		return plan, err
+	}
+	if plan.Items == 0 && (s.Action != Compensate || s.HasFilters()) {
+		return plan, nil
 	}
 	if plan.Items == 0 { // an empty hold still has to be lifted
 		if backlog, err := cfg.Store.BacklogOf(ctx, s.Destination); err != nil || !backlog.OnHold {

@@ -9,7 +9,6 @@ import (
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -46,9 +45,9 @@ func TestTrackSagas_FailsIfSagaRequiresOperatorAgain(t *testing.T) {
 	require.NoError(t, skipped.Err())
 
 	resent, err := decide(2, inspect.NotHappened).Wait(testkit.Context(t), time.Millisecond, func(Progress) {
-		b.claim("billing", saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "no address"})
+		b.answerDue(saga.Result{Outcome: saga.OutcomeUnknown, Reason: "connection reset"})
 	})
 	require.NoError(t, err)
 	require.EqualError(t, resent.Err(), "1 of 1 items failed")
-	require.Contains(t, resent.Examples[0].Reason, "no address")
+	require.Contains(t, resent.Examples[0].Reason, "connection reset")
 }
