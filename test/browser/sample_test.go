@@ -279,7 +279,7 @@ func TestOrder_ShipAndDeliver(t *testing.T) {
 }
 
 func TestSimulator_SetRateAndReadLedger(t *testing.T) {
-	ebb := harness.Start(t, harness.Options{Destinations: harness.ShippedDestinations(t)}) // with its own simulator
+	ebb := harness.Start(t, harness.Options{Args: []string{"--no-simulator=false", "--simulator-http", "127.0.0.1:0", "--quiet"}})
 	b := openTab(t, ebb.API())
 	b.open("/sample/")
 	b.click(`nav a[href="/sample/simulator"]`)
