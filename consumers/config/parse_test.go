@@ -45,7 +45,8 @@ func TestParseValid(t *testing.T) {
 	t.Parallel()
 	s, err := config.Parse("stock.yaml", []byte(valid))
 	require.NoError(t, err)
-	require.Equal(t, []string{"stock", "order", "OrderCreated"}, []string{s.Name, s.Aggregate, s.EventTypes[0]})
+	require.Equal(t, []string{"stock", "OrderCreated"}, []string{s.Name, s.EventTypes[0]})
+	require.Empty(t, s.Aggregate, "only the sources can tell")
 	require.Equal(t, saga.Rules{
 		Idempotency: saga.Idempotent, MaxAttempts: 4, BackoffBase: 2 * time.Second, BackoffMax: 5 * time.Minute, MaxElapsed: 24 * time.Hour,
 		Hold: saga.HoldPolicy{Count: 50, Window: time.Minute, Percent: 50},

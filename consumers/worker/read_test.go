@@ -18,6 +18,18 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
+func TestConsumer_ReadsFactsFromAvro(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.start()
+	b.kafka.Created(1)
+	b.awaitCompleted(1)
+
+	var facts string
+	require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT concat_ws(' ', amount, currency, customer) FROM ebb.events").Scan(&facts))
+	require.Equal(t, "10.50 USD customer-1", facts)
+}
+
 // G2: the group's committed offset never exceeds the stored offset, and every record below it is in
 // the saga store, regardless of its call's outcome.
 func TestG02_CommitsOffsetAfterStore(t *testing.T) {

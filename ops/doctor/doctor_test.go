@@ -80,9 +80,9 @@ func TestRun_DetectsProblems(t *testing.T) {
 			"publication includes updates": {func(b *bundle) { b.exec("ALTER PUBLICATION ebb_outbox_pub SET (publish = 'insert, update')") },
 				"publication", doctor.Error, "only inserts"},
 			"published table is not an outbox": {func(b *bundle) {
-				b.exec("CREATE TABLE orders.prices (id int PRIMARY KEY, price numeric)")
-				b.exec("ALTER PUBLICATION ebb_outbox_pub ADD TABLE orders.prices")
-			}, "outbox.columns", doctor.Error, "orders.prices is published, but aggregatetype is missing"},
+				b.exec("CREATE TABLE public.prices (id int PRIMARY KEY, price numeric)")
+				b.exec("ALTER PUBLICATION ebb_outbox_pub ADD TABLE public.prices")
+			}, "outbox.columns", doctor.Error, "public.prices is published, but aggregatetype is missing"},
 			"events without a subscriber": {
 				func(b *bundle) {
 					_, err := b.kafka.Admin.CreateTopic(b.t.Context(), 2, 1, nil, "outbox.event.shop")
@@ -105,7 +105,7 @@ func TestRun_DetectsProblems(t *testing.T) {
 			"unknown event schema": {func(b *bundle) {
 				b.exec(`INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, spec_version, state, reason_code, reason)
 					VALUES (gen_random_uuid(), 'billing', 'do', 0, 1, 'PARKED', 'unreadable_event', 'failed to decode event: schema id 7')`)
-			}, "records.unread", doctor.Warn, "1 orders are parked at billing: failed to decode event: schema id 7"},
+			}, "records.unread", doctor.Warn, "1 steps are parked at billing: failed to decode event: schema id 7"},
 			"compacted topic":       {func(b *bundle) { b.alter(order, "cleanup.policy", "compact") }, "topics.compacted", doctor.Error, order},
 			"low record size limit": {func(b *bundle) { b.alter(order, "max.message.bytes", "1000") }, "topics.size", doctor.Error, "1000 bytes"},
 			"recreated topic":       {func(b *bundle) { b.exec(offset, order, [16]byte{1}, 0, 0) }, "readers.topics", doctor.Error, "was recreated"},
@@ -234,7 +234,7 @@ func TestRun_SuggestsMigrateForEmptyDatabase(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.cfg.Tables = append(b.cfg.Tables, "x.y")
-	b.exec("DROP SCHEMA ebb, orders CASCADE")
+	b.exec("DROP SCHEMA ebb CASCADE")
 	all := b.runChecks()
 	require.Equal(t, "ebb admin migrate", found(all, "postgres.migrated")[0].Fix)
 	require.Equal(t, doctor.Skip, found(all, "slot.gap")[0].Level)
