@@ -58,6 +58,22 @@ func (w *connFlags) resolveAddrs(needBrokers, needRegistry bool) error {
 	if w.DSN != "" && (len(w.Brokers) > 0 || !needBrokers) && (len(w.Registry) > 0 || !needRegistry) {
 		return nil
 	}
+	if err := w.fillFromRunFile(); err != nil {
+		return err
+	}
+	switch {
+	case w.DSN == "":
+		return w.missingAddrError("--dsn", "EBB_DSN")
+	case needBrokers && len(w.Brokers) == 0:
+		return w.missingAddrError("--brokers", "EBB_BROKERS")
+	case needRegistry && len(w.Registry) == 0:
+		return w.missingAddrError("--registry", "EBB_REGISTRY_URL")
+	}
+	return nil
+}
+
+// fillFromRunFile sets the missing addresses that the run file has, if there is one.
+func (w *connFlags) fillFromRunFile() error {
 	r, err := w.findRunFile()
 	if err != nil {
 		return err
@@ -74,14 +90,6 @@ func (w *connFlags) resolveAddrs(needBrokers, needRegistry bool) error {
 	}
 	if len(w.Registry) == 0 {
 		w.Registry, w.embedded.registry = r.Registry, true
-	}
-	switch {
-	case w.DSN == "":
-		return w.missingAddrError("--dsn", "EBB_DSN")
-	case needBrokers && len(w.Brokers) == 0:
-		return w.missingAddrError("--brokers", "EBB_BROKERS")
-	case needRegistry && len(w.Registry) == 0:
-		return w.missingAddrError("--registry", "EBB_REGISTRY_URL")
 	}
 	return nil
 }

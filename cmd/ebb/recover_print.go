@@ -16,8 +16,10 @@ import (
 
 func (c *recoverCmd) print(w io.Writer, r recovery.Result) {
 	printRecovery(w, r.Report)
-	for _, reason := range r.Stream.Reasons {
-		fmt.Fprintf(w, "events missing from Kafka: %s\n", reason)
+	if r.Stream.Detected() {
+		for _, reason := range r.Stream.Reasons {
+			fmt.Fprintf(w, "events missing from Kafka: %s\n", reason)
+		}
 	}
 	if len(r.Stream.Reasons) > 0 {
 		since := "all events"

@@ -1,12 +1,12 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
@@ -22,13 +22,17 @@ import (
 
 // runAll runs every check and lists the passing ones too.
 func (c *statusCmd) runAll(e *env) error {
-	if err := c.resolveKnownAddrs(); err != nil {
+	if err := c.fillFromRunFile(); err != nil {
 		return err
+	}
+	if c.DSN == "" && len(c.Brokers) == 0 && len(c.Registry) == 0 && c.Connect == "" { // otherwise some checks can run
+		return c.missingAddrError("--dsn", "EBB_DSN")
 	}
 	config, err := c.config(e)
 	if cmderr.Is[*dbidentity.RejectedError](err) { // the checks would report on another installation
 		return err
-	} else if err != nil {
+	}
+	if err != nil {
 		return cmderr.Usage(err)
 	}
 	findings := doctor.Diagnose(e.ctx, config)
@@ -36,28 +40,6 @@ func (c *statusCmd) runAll(e *env) error {
 		return err
 	}
 	return errors.Join(printList(e, findings, printFindings), doctor.Err(findings))
-}
-
-// resolveKnownAddrs sets missing addresses from the run file. Checks without an address are
-// skipped.
-func (c *statusCmd) resolveKnownAddrs() error {
-	r, err := c.findRunFile()
-	if err != nil {
-		return err
-	}
-	if c.DSN == "" {
-		c.DSN, c.Namespace, c.runFile = r.DSN, cmp.Or(c.Namespace, r.Namespace), r
-	}
-	if len(c.Brokers) == 0 {
-		c.Brokers, c.embedded.kafka = r.Brokers, true
-	}
-	if len(c.Registry) == 0 {
-		c.Registry, c.embedded.registry = r.Registry, true
-	}
-	if c.DSN == "" && len(c.Brokers) == 0 && len(c.Registry) == 0 && c.Connect == "" {
-		return c.missingAddrError("--dsn", "EBB_DSN")
-	}
-	return nil
 }
 
 func (c *statusCmd) config(e *env) (doctor.Config, error) {
@@ -103,12 +85,20 @@ func printFindings(w io.Writer, findings []doctor.Finding) {
 			section = f.Where
 			fmt.Fprintf(w, "%s\n", escape(section))
 		}
-		fmt.Fprintf(w, "  %-5s  %-30s %s\n", f.Level, f.ID, escape(f.What))
+		printWrapped(w, fmt.Sprintf("  %-5s  %-22s ", f.Level, f.ID), f.What)
 		if f.Fix != "" {
-			fmt.Fprintf(w, "  %-5s  %-30s → %s\n", "", "", escape(f.Fix))
+			printWrapped(w, "         → ", f.Fix)
 		}
 	}
 	fmt.Fprintf(w, "%d ok, %d warnings, %d errors, %d skipped\n",
 		doctor.Count(findings, doctor.OK), doctor.Count(findings, doctor.Warn),
 		doctor.Count(findings, doctor.Error), doctor.Count(findings, doctor.Skip))
+}
+
+// printWrapped prints text after prefix, and continues it below itself so that it fits tableWidth.
+func printWrapped(w io.Writer, prefix, text string) {
+	for _, line := range wrapText(escape(text), tableWidth-length(prefix)) {
+		fmt.Fprintln(w, prefix+line)
+		prefix = strings.Repeat(" ", length(prefix))
+	}
 }
