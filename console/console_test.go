@@ -2,6 +2,7 @@ package console_test
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -22,12 +23,17 @@ import (
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
-	"github.com/ebbline/ebb/test/testkit/orders"
 )
 
 func TestMain(m *testing.M) { testkit.Main(m) }
+
+// encoder encodes Ebb's own events as JSON, so that the tests need no schema registry.
+type encoder struct{}
+
+func (encoder) Encode(_ context.Context, e schemas.Event) ([]byte, error) { return json.Marshal(e) }
 
 type fixture struct {
 	*testing.T
@@ -40,7 +46,7 @@ type fixture struct {
 func withoutSources(t *testing.T, keys keyring.Keyring) fixture {
 	t.Helper()
 	pool := testkit.Pool(t, testkit.DB(t, sagastore.Migrate))
-	sagas, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: orders.Encoder{}, Keyring: keys})
+	sagas, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: encoder{}, Keyring: keys})
 	require.NoError(t, err)
 	return fixture{t, pool, sagas, newConsole(t, console.Config{StatusConfig: inspect.StatusConfig{Env: testkit.Env(pool), Store: sagas}})}
 }

@@ -21,7 +21,6 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
-	"github.com/ebbline/ebb/test/testkit/orders"
 )
 
 // manySagas maps each table to a statement that fills it with 30 days of bookings. Only the oldest
@@ -100,7 +99,7 @@ func BenchmarkManySagas(b *testing.B) {
 	_, err = pool.Exec(b.Context(), "VACUUM ANALYZE") // cannot mark pages visible while an older insert is running
 	require.NoError(b, err)
 
-	sagas, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: orders.Encoder{}})
+	sagas, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: encoder{}})
 	require.NoError(b, err)
 	spec, err := sources.Parse("booking.yaml", []byte("aggregate: booking\ntopic: "+bookingTopic+"\n"+guestFacts))
 	require.NoError(b, err)

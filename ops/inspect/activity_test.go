@@ -9,13 +9,12 @@ import (
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
-	"github.com/ebbline/ebb/test/testkit/orders"
 )
 
 func emptyStore(t *testing.T) inspect.StatusConfig {
 	t.Helper()
 	pool := testkit.Pool(t, testkit.DB(t, sagastore.Migrate))
-	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: orders.Encoder{}})
+	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: encoder{}})
 	require.NoError(t, err)
 	return inspect.StatusConfig{Env: testkit.Env(pool), Store: store}
 }

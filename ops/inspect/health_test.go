@@ -21,7 +21,6 @@ import (
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
-	"github.com/ebbline/ebb/test/testkit/orders"
 )
 
 // healthFixture provides a broker and a database with a billing destination. No services are
@@ -42,7 +41,7 @@ func newHealthFixture(t *testing.T) *healthFixture {
 	}).ListenAddrs()
 	f.Pool, f.KafkaClient, f.Slot = testkit.Pool(t, f.dsn), f.client(), "none"
 	var err error
-	f.Store, err = sagastore.Open(sagastore.Config{Env: testkit.Env(f.Pool), Encoder: orders.Encoder{}})
+	f.Store, err = sagastore.Open(sagastore.Config{Env: testkit.Env(f.Pool), Encoder: encoder{}})
 	require.NoError(t, err)
 	f.tracker = &health.LagTracker{Env: testkit.Env(f.Pool, f.brokers...)}
 	f.exec(`INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules)

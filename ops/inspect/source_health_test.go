@@ -21,7 +21,6 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
-	"github.com/ebbline/ebb/test/testkit/orders"
 )
 
 // newSourceFixture returns a fixture without sources or destinations.
@@ -33,7 +32,7 @@ func newSourceFixture(t *testing.T, files ...string) *healthFixture {
 	}).ListenAddrs()
 	f.Pool, f.KafkaClient, f.Slot = testkit.Pool(t, f.dsn), f.client(), testkit.Name(t, "slot")
 	var err error
-	f.Store, err = sagastore.Open(sagastore.Config{Env: testkit.Env(f.Pool), Encoder: orders.Encoder{}})
+	f.Store, err = sagastore.Open(sagastore.Config{Env: testkit.Env(f.Pool), Encoder: encoder{}})
 	require.NoError(t, err)
 	f.exec("CREATE PUBLICATION " + cdc.DefaultPublication + " FOR TABLE ebb.outbox")
 	for _, text := range files {

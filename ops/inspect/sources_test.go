@@ -17,7 +17,6 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
-	"github.com/ebbline/ebb/test/testkit/orders"
 )
 
 // twoSources is a store with the sources booking and order.
@@ -31,7 +30,7 @@ func newTwoSources(t *testing.T, key, redact string) twoSources {
 	pool := testkit.Pool(t, testkit.DB(t, sagastore.Migrate))
 	keys, err := keyring.Parse(key)
 	require.NoError(t, err)
-	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: orders.Encoder{}, Keyring: keys})
+	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: encoder{}, Keyring: keys})
 	require.NoError(t, err)
 	for _, name := range []string{"booking", "order"} {
 		spec, err := sources.Parse("source.yaml", fmt.Appendf(nil,

@@ -10,7 +10,6 @@ import (
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
-	"github.com/ebbline/ebb/test/testkit/orders"
 )
 
 // Failing sagas are reported while no compensator is running, and dead letters until they are
@@ -18,7 +17,7 @@ import (
 func TestStatus_ReportsFailingSagasAndDeadLetters(t *testing.T) {
 	t.Parallel()
 	pool := testkit.Pool(t, testkit.DB(t, sagastore.Migrate, testkit.OrderSource))
-	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: orders.Encoder{}})
+	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: encoder{}})
 	require.NoError(t, err)
 	exec := func(sql string, args ...any) {
 		t.Helper()
