@@ -18,6 +18,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/storetest"
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
@@ -51,7 +52,7 @@ func setup(t *testing.T) *fixture {
 			EventTypes: []string{"OrderCreated"}, Rules: after,
 		},
 	}
-	_, err = store.Apply(t.Context(), set, sagastore.Replace)
+	_, err = storetest.Replace(t.Context(), store, set)
 	require.NoError(t, err)
 	return b
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/storetest"
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
@@ -82,7 +83,7 @@ func (b *fixture) files(l *ledger, names ...string) []*config.Spec {
 		require.NoError(b.t, err)
 		files, set, after = append(files, file), append(set, endpoint.Destination(file)), name
 	}
-	_, err := b.store.Apply(b.t.Context(), set, sagastore.Replace)
+	_, err := storetest.Replace(b.t.Context(), b.store, set)
 	require.NoError(b.t, err)
 	return files
 }

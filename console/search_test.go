@@ -17,6 +17,7 @@ import (
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/test/testkit/storetest"
 )
 
 const (
@@ -28,7 +29,7 @@ func (b fixture) registerFile(source string) *config.Spec {
 	b.Helper()
 	file, err := config.Parse("destination.yaml", []byte(source))
 	require.NoError(b, err)
-	_, err = b.sagas.Apply(b.Context(), []sagastore.Destination{endpoint.Destination(file)}, sagastore.Replace)
+	_, err = storetest.Replace(b.Context(), b.sagas, []sagastore.Destination{endpoint.Destination(file)})
 	require.NoError(b, err)
 	return file
 }

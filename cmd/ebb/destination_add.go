@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/cmd/internal/project"
 	"github.com/ebbline/ebb/consumers/catalog"
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/internal/suggest"
@@ -70,14 +71,15 @@ func (c *destinationAddCmd) Run(e *env) error {
 		return cmderr.Usage(fmt.Errorf("nothing was written to %s: %w", c.Dir, err))
 	}
 	out := addedDestination{Destination: selected[len(selected)-1].Spec.Name, Variables: catalog.Variables(selected)}
-	var files []newFile
+	var files []project.File
 	for _, t := range selected { // dependencies come first, so a watcher never sees an incomplete set
 		path := filepath.Join(c.Dir, t.Name)
 		files = append(files,
-			withModeline(newFile{path + ".yaml", t.Spec.Source}, "destination"), withModeline(newFile{path + ".test.yaml", t.Tests}, "test"))
+			project.WithModeline(project.File{Path: path + ".yaml", Text: t.Spec.Source}, "destination"),
+			project.WithModeline(project.File{Path: path + ".test.yaml", Text: t.Tests}, "test"))
 		out.Files = append(out.Files, path+".yaml", path+".test.yaml")
 	}
-	if err := createFiles(files); err != nil {
+	if err := project.Create(files); err != nil {
 		return err
 	}
 	return printOne(e, out, c.print)

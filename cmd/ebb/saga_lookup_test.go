@@ -13,6 +13,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/storetest"
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
@@ -27,9 +28,9 @@ func TestSagaCommands_AcceptOrderID(t *testing.T) {
 			Name: name, Hash: name, Source: []byte(name), Aggregate: "order", EventTypes: on, Rules: saga.Rules{MaxAttempts: 1},
 		}
 	}
-	_, err = store.Apply(t.Context(),
+	_, err = storetest.Replace(t.Context(), store,
 		[]sagastore.Destination{dest("billing", "OrderCreated"), dest("mail", "OrderCreated", "OrderStatusUpdated")},
-		sagastore.Replace)
+	)
 	require.NoError(t, err)
 	const uuidOrder = "00000000-0000-7000-8000-0000000000aa"
 	var offset int64
@@ -117,9 +118,9 @@ func TestCommands_ListAmbiguousID(t *testing.T) {
 		require.NoError(t, err)
 		_, err = store.RegisterSource(t.Context(), spec)
 		require.NoError(t, err)
-		_, err = store.Apply(t.Context(), []sagastore.Destination{{
+		_, err = storetest.Add(t.Context(), store, []sagastore.Destination{{
 			Name: name, Hash: name, Source: []byte(name), Aggregate: name, EventTypes: []string{"opened"}, Rules: saga.Rules{MaxAttempts: 1},
-		}}, sagastore.Extend)
+		}})
 		require.NoError(t, err)
 		event := &sagastore.Event{ID: saga.ID{byte(i + 1)}, Type: "opened", Aggregate: sagastore.Key{Type: name, ID: "7"}, Version: 1}
 		_, err = store.Ingest(t.Context(), sagastore.Poll{

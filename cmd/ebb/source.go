@@ -27,10 +27,9 @@ type sourceDirFlag struct {
 	Sources string `help:"Directory of source files." default:"sources" env:"EBB_SOURCES" placeholder:"DIR"`
 }
 
-// sourceResult is the result of adding or removing a source.
+// sourceResult is the result of removing a source.
 type sourceResult struct {
 	Source   string   `json:"source"`
-	File     string   `json:"file,omitempty"`
 	Action   string   `json:"action"`
 	Version  int      `json:"version,omitempty"`
 	Warnings []string `json:"warnings,omitempty"`

@@ -1,21 +1,15 @@
 package main
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/ops/apply"
+	"github.com/ebbline/ebb/cmd/internal/project"
 	"github.com/ebbline/ebb/ops/provision"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -58,14 +52,6 @@ Examples:
   ebb source add --topic Booking.events --aggregate booking`
 }
 
-// addedSource is the output of `ebb source add`.
-type addedSource struct {
-	sourceResult
-	Text        string   `json:"text"`
-	Destination string   `json:"destination,omitempty"` // the file written for --echo
-	Next        []string `json:"next,omitempty"`
-}
-
 func (c *sourceAddCmd) Run(e *env) error {
 	if err := c.validate(); err != nil {
 		return cmderr.Usage(err)
@@ -75,34 +61,13 @@ func (c *sourceAddCmd) Run(e *env) error {
 		return err
 	}
 	defer closeAll()
-	spec, err := c.draft(e, cfg)
-	if err != nil {
+	added, err := project.AddSource(e.ctx, cfg, project.SourceOptions{
+		Draft: c.draft(), Sources: c.sourceDir(), Destinations: c.destinationDir(), Echo: c.Echo, DryRun: c.DryRun,
+	})
+	if added == nil {
 		return err
 	}
-	r := provision.Check(e.ctx, cfg, spec)
-	if c.Topic != "" && errors.Is(r.Err, provision.ErrNoEbb) { // the topic is checked when the file is applied
-		r.Err = nil
-	}
-	if r.Err != nil && !cmderr.Is[*provision.PrivilegeError](r.Err) {
-		return r.Err
-	}
-	if r.Action == sagastore.Changed {
-		return cmderr.Usage(fmt.Errorf("source %s is already registered; edit its file and run `ebb apply`", spec.Aggregate))
-	}
-	out := addedSource{sourceResult: sourceResult{spec.Aggregate, spec.File, "checked", 0, r.Warnings}, Text: string(spec.Text)}
-	if !c.DryRun {
-		if err := c.write(spec, &out); err != nil {
-			return err
-		}
-		if r.Err == nil && cfg.Store == nil {
-			out.Next = append(out.Next, "run `ebb up` or `ebb apply` to apply the file")
-		} else if r.Err == nil {
-			if r = provision.Apply(e.ctx, cfg, spec); r.Err == nil {
-				out.Action, out.Version = string(sagastore.Added), r.Version
-			}
-		}
-	}
-	return errors.Join(printOne(e, out, printAddedSource), r.Err)
+	return errors.Join(printOne(e, added, printAddedSource), err)
 }
 
 func (c *sourceAddCmd) validate() error {
@@ -118,14 +83,15 @@ func (c *sourceAddCmd) validate() error {
 		return errors.New("--database-env, --database-file and --rows-deleted apply only to a table")
 	case c.Topic != "" && c.Aggregate == "":
 		return errors.New("--topic requires --aggregate NAME")
+	case strings.ContainsAny(c.DatabaseEnv, ":= ") || strings.Contains(c.DatabaseFile, "://"):
+		return errors.New("pass the name of the variable or file that holds the connection string, not its value")
 	case c.Echo && len(c.CreatedBy) == 0:
 		return errors.New("--echo requires --created-by TYPE")
 	}
 	return nil
 }
 
-// draft returns the new file, which is not written yet.
-func (c *sourceAddCmd) draft(e *env, cfg provision.Config) (*sources.Spec, error) {
+func (c *sourceAddCmd) draft() provision.Draft {
 	d := provision.Draft{
 		Aggregate: c.Aggregate, AggregateValue: c.AggregateValue, Outbox: sources.Outbox{Table: c.Table}, Topic: c.Topic, Format: c.Format,
 		Fields: c.Field, CreatedBy: c.CreatedBy, CanceledBy: c.CanceledBy, Search: c.Search,
@@ -136,68 +102,14 @@ func (c *sourceAddCmd) draft(e *env, cfg provision.Config) (*sources.Spec, error
 	} else if c.DatabaseFile != "" {
 		d.Outbox.Database = "${file:" + c.DatabaseFile + "}"
 	}
-	if strings.ContainsAny(c.DatabaseEnv, ":= ") || strings.Contains(c.DatabaseFile, "://") {
-		return nil, cmderr.Usage(errors.New("pass the name of the variable or file that holds the connection string, not its value"))
-	}
 	if c.RowsDeleted {
 		d.Outbox.Rows = "deleted"
 	}
-	if c.Table != "" {
-		conn, _, err := provision.Connect(e.ctx, &d.Outbox, cfg.DSN)
-		if errors.Is(err, provision.ErrNoEbb) {
-			err = fmt.Errorf("%w; for a table in your own database, pass --database-env NAME", err)
-		}
-		if err != nil {
-			return nil, err
-		}
-		defer conn.Close(e.ctx)
-		if err := d.Infer(e.ctx, conn); err != nil {
-			return nil, err
-		}
-	}
-	spec, err := sources.Parse(filepath.Join(c.Sources, d.Aggregate+".yaml"), d.Text())
-	if err != nil {
-		return nil, cmderr.Usage(fmt.Errorf("the flags describe an invalid file, which was not written: %w", err))
-	}
-	existing, _ := apply.ReadSources(c.sourceDir()) // other files may be invalid
-	if other := existing.Get(spec.Aggregate); other.HasFile() {
-		return nil, cmderr.Usage(fmt.Errorf("%s already declares %s: edit it, or pass another --aggregate with --aggregate-value",
-			other.File, spec.Aggregate))
-	}
-	return spec, nil
+	return d
 }
 
-func (c *sourceAddCmd) write(spec *sources.Spec, out *addedSource) error {
-	if _, err := os.Stat(c.Sources); errors.Is(err, fs.ErrNotExist) {
-		out.Warnings = append(out.Warnings, "created "+c.Sources+" without the sample's file: Ebb now starts without the sample order service")
-	}
-	files := []newFile{{spec.File, spec.Text}}
-	if c.Echo {
-		name := strings.NewReplacer(".", "", "-", "", "_", "").Replace(spec.Aggregate) + "Echo"
-		on, _ := json.Marshal(spec.CreatedBy) // strings always encode
-		echo := newFile{filepath.Join(c.Destinations, name+".yaml"), echoDestination(name, spec.Aggregate, string(on))}
-		if _, err := config.Parse(echo.path, echo.text); err != nil {
-			return cmderr.Usage(fmt.Errorf("--echo: %w", err))
-		}
-		files, out.Destination = append(files, echo), echo.path
-	} else if !c.hasDestination(spec.Aggregate) {
-		out.Next = append(out.Next, "add a destination file with `aggregate: "+spec.Aggregate+"` to "+c.Destinations)
-	}
-	if len(spec.CreatedBy) == 0 {
-		out.Next = append(out.Next, "set created_by and canceled_by in "+spec.File+" to enable cancels, amounts and erasure")
-	}
-	out.Action = "written"
-	return createFiles(files)
-}
-
-// hasDestination reports whether a destination file subscribes to the aggregate type.
-func (c *sourceAddCmd) hasDestination(aggregate string) bool {
-	set, _ := config.ParseSet(c.destinationDir().Files()) // only a hint depends on it
-	return slices.ContainsFunc(set, func(s *config.Spec) bool { return s.Aggregate == aggregate })
-}
-
-func printAddedSource(w io.Writer, s addedSource) {
-	if s.Action == "checked" {
+func printAddedSource(w io.Writer, s *project.AddedSource) {
+	if s.Action == project.Checked {
 		fmt.Fprintf(w, "%s\n", s.Text)
 	} else {
 		fmt.Fprintf(w, "wrote %s\n", s.File)

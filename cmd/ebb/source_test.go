@@ -17,6 +17,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/cmd/internal/project"
 	"github.com/ebbline/ebb/internal/runfile"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/sources"
@@ -175,7 +176,7 @@ func TestInit_ProjectRunsWithoutSample(t *testing.T) {
 }
 
 func (p *projectTest) checkUnsetVariables() {
-	echo := string(echoDestination("unset", "example", "example.updated"))
+	echo := string(project.EchoDestination("unset", "example", "example.updated"))
 	for path, text := range map[string]string{
 		"sources/unset.yaml":   "aggregate: unset\noutbox: {table: public.outbox, database: '${env:EBB_TEST_UNSET}'}",
 		"consumers/unset.yaml": strings.Replace(echo, "SIMULATOR_URL", "EBB_TEST_UNSET", 1),

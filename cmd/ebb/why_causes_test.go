@@ -30,6 +30,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/storetest"
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
@@ -76,9 +77,9 @@ func (c *whyFixture) apply(name, eventType, limits string, rules saga.Rules) {
 	if rules.MaxAttempts == 0 {
 		rules.MaxAttempts = 4
 	}
-	_, err := c.store.Apply(c.Context(), []sagastore.Destination{{
+	_, err := storetest.Add(c.Context(), c.store, []sagastore.Destination{{
 		Name: name, Hash: name, Source: []byte(source), Aggregate: schemas.AggregateOrder, EventTypes: []string{eventType}, Rules: rules,
-	}}, sagastore.Extend)
+	}})
 	require.NoError(c, err)
 	c.exec("INSERT INTO ebb.workers (id, worker_group, host, pid, seen_at) SELECT d || ' ' || $1, d || ' ' || $1, "+
 		"'', 1, now() + interval '1 h' FROM unnest('{do,undo}'::text[]) d", name)

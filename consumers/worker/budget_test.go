@@ -12,6 +12,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/storetest"
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
@@ -60,7 +61,7 @@ func TestConsumer_DecodesOnlySubscribedEvents(t *testing.T) {
 	require.NoError(t, err)
 	next := first.Destination
 	next.Hash, next.EventTypes = "v2", []string{"OrderCreated", "OrderStatusUpdated"}
-	_, err = other.Apply(t.Context(), []sagastore.Destination{next}, sagastore.Replace)
+	_, err = storetest.Replace(t.Context(), other, []sagastore.Destination{next})
 	require.NoError(t, err)
 	shipped := stream.OrderStatusUpdated{OrderID: 1, OldStatus: "CONFIRMED", NewStatus: "SHIPPED", At: time.Now()}
 	b.kafka.Event(stream.EventID(2), 2, shipped, 1)

@@ -10,16 +10,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ebbline/ebb/consumers/config"
-
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/storetest"
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
@@ -61,7 +61,7 @@ func setupOn(t *testing.T, partitions int32, change ...func(*sagastore.Destinati
 	for _, f := range change {
 		f(&d)
 	}
-	_, err = store.Apply(t.Context(), []sagastore.Destination{d}, sagastore.Replace)
+	_, err = storetest.Replace(t.Context(), store, []sagastore.Destination{d})
 	require.NoError(t, err)
 	return b
 }

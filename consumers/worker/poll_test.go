@@ -15,6 +15,7 @@ import (
 	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/storetest"
 )
 
 // statementLog counts heartbeats, and the statements that are about a single destination.
@@ -72,7 +73,7 @@ func TestProcess_IdleDestinationsCostNoStatements(t *testing.T) {
 		files[i] = first.Destination
 		files[i].Name = fmt.Sprint("idle", i)
 	}
-	_, err = b.store.Apply(t.Context(), files, sagastore.Replace)
+	_, err = storetest.Replace(t.Context(), b.store, files)
 	require.NoError(t, err)
 
 	ctx, stop := context.WithCancel(t.Context())

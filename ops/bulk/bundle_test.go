@@ -20,6 +20,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/storetest"
 )
 
 func TestMain(m *testing.M) {
@@ -86,7 +87,7 @@ func (b *bundle) applyVersion(hash string, names ...string) {
 			Rules: saga.Rules{Idempotency: b.idempotency, MaxAttempts: 4, BackoffBase: time.Hour},
 		})
 	}
-	_, err := b.store.Apply(b.Context(), set, sagastore.Replace)
+	_, err := storetest.Replace(b.Context(), b.store, set)
 	require.NoError(b, err)
 }
 

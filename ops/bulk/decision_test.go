@@ -14,6 +14,7 @@ import (
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/storetest"
 )
 
 // ledger holds the charges that the destinations have made and not refunded, by event number.
@@ -110,10 +111,10 @@ undo: { method: POST, url: "/charges/{{ response.id }}/refund", result: [{ succe
 func setupInDoubt(t *testing.T, n int) *bundle {
 	t.Helper()
 	b := setup(t)
-	_, err := b.store.Apply(t.Context(), []sagastore.Destination{{
+	_, err := storetest.Replace(t.Context(), b.store, []sagastore.Destination{{
 		Name: "billing", Hash: "2", Source: []byte(refundableSource), Aggregate: "order", EventTypes: b.events,
 		Rules: saga.Rules{Idempotency: saga.NotIdempotent, MaxAttempts: 4},
-	}}, sagastore.Replace)
+	}})
 	require.NoError(t, err)
 	b.read("billing", 1, n+1)
 	b.loseResponses()

@@ -12,6 +12,7 @@ import (
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/storetest"
 )
 
 // fakeVendor is a fake destination that repeats its response for a known idempotency key. Its
@@ -133,7 +134,7 @@ func TestPreview_ListsCallsBeforeRenameAsSkipped(t *testing.T) {
 	require.NoError(t, err)
 	renamed := old.Destination
 	renamed.Name, renamed.FormerNames = "payments", []string{"billing"}
-	_, err = b.store.Apply(t.Context(), []sagastore.Destination{renamed}, sagastore.Extend)
+	_, err = storetest.Add(t.Context(), b.store, []sagastore.Destination{renamed})
 	require.NoError(t, err)
 	want := []PlannedSteps{{Destination: "billing", Effect: Skip, Reason: "the call was made before the rename to payments", Steps: 2}}
 	for _, action := range []Action{Resend, Redo} {

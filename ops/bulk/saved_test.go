@@ -103,9 +103,9 @@ func TestPreview_AppliesOrRejectsEveryFilter(t *testing.T) {
 			} else {
 				all, _ = b.eligible(action, 4)
 			}
-			_, err := b.store.Apply(t.Context(), []sagastore.Destination{{
+			_, err := storetest.Add(t.Context(), b.store, []sagastore.Destination{{
 				Name: "crm", Hash: "1", Source: fmt.Appendf(nil, source, "crm"), Aggregate: "invoice", EventTypes: []string{"Issued"},
-			}}, sagastore.Extend)
+			}})
 			require.NoError(t, err)
 			b.addSource("{aggregate: invoice, topic: invoices, created_by: Issued}")
 			require.Equal(t, 4, b.preview(all).Items)

@@ -16,6 +16,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/storetest"
 )
 
 const bookings = `{aggregate: booking, topic: bookings, created_by: placed, amount: $.cents, amount_unit: minor, currency: {const: eur},
@@ -33,10 +34,10 @@ func (b *bundle) addSource(file string) {
 func (b *bundle) addBookings() {
 	b.Helper()
 	b.addSource(bookings + "}")
-	_, err := b.store.Apply(b.Context(), []sagastore.Destination{{
+	_, err := storetest.Add(b.Context(), b.store, []sagastore.Destination{{
 		Name: "shipping", Hash: "1", Source: fmt.Appendf(nil, source, "shipping"), Aggregate: "booking", EventTypes: []string{"placed", "moved"},
 		Rules: saga.Rules{Idempotency: saga.Idempotent, MaxAttempts: 4},
-	}}, sagastore.Extend)
+	}})
 	require.NoError(b, err)
 }
 

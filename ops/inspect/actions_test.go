@@ -19,6 +19,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/storetest"
 )
 
 type encoder struct{}
@@ -188,10 +189,10 @@ func newHistory(t *testing.T) *history {
 		types := []string{"OrderCreated", "OrderStatusUpdated"}
 		return sagastore.Destination{Name: name, Hash: name, Source: []byte(name), Aggregate: "order", EventTypes: types, Rules: rules}
 	}
-	_, err = h.store.Apply(t.Context(), []sagastore.Destination{
+	_, err = storetest.Replace(t.Context(), h.store, []sagastore.Destination{
 		dest("once", saga.Rules{Idempotency: saga.SameResponse}), dest("twice", saga.Rules{After: []string{"once"}}),
 		dest("pivot", saga.Rules{Pivot: true, Idempotency: saga.Idempotent}),
-	}, sagastore.Replace)
+	})
 	require.NoError(t, err)
 	return h
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/storetest"
 )
 
 // twoSources is a store with the sources booking and order.
@@ -38,11 +39,11 @@ func newTwoSources(t *testing.T, key, redact string) twoSources {
 		require.NoError(t, err)
 		_, err = store.RegisterSource(t.Context(), spec)
 		require.NoError(t, err)
-		_, err = store.Apply(t.Context(), []sagastore.Destination{{
+		_, err = storetest.Add(t.Context(), store, []sagastore.Destination{{
 			Name: name, Hash: name, Aggregate: name, EventTypes: []string{"placed", "moved"}, Rules: saga.Rules{MaxAttempts: 1},
 			Source: fmt.Appendf(nil, "destination: %s\non: placed\nbase_url: http://partner.example\nidempotent: true\nundo: none\n"+
 				"result: [{succeeded: status == 200}]\nrequest: {method: POST, url: /calls, body: {guest: \"{{ event.guest }}\"}}\n%s", name, redact),
-		}}, sagastore.Extend)
+		}})
 		require.NoError(t, err)
 	}
 	return twoSources{t, inspect.StatusConfig{Env: testkit.Env(pool), Store: store}}

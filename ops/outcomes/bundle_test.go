@@ -30,6 +30,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/storetest"
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
@@ -75,7 +76,7 @@ func (b *bundle) destination(name, aggregate, more string) {
 	for _, d := range b.destinations {
 		all = append(all, d)
 	}
-	_, err = b.store.Apply(b.Context(), all, sagastore.Replace)
+	_, err = storetest.Replace(b.Context(), b.store, all)
 	require.NoError(b, err)
 }
 

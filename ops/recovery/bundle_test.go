@@ -19,6 +19,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/storetest"
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
@@ -140,10 +141,10 @@ func (b *testBundle) recover(records []*kgo.Record) *Report {
 
 func (b *testBundle) register(name string, rules saga.Rules) {
 	rules.MaxAttempts = 3
-	_, err := b.store.Apply(b.t.Context(), []sagastore.Destination{{
+	_, err := storetest.Add(b.t.Context(), b.store, []sagastore.Destination{{
 		Name: name, Hash: uuid.NewString(), Source: []byte(name), Aggregate: orderKey.Type,
 		EventTypes: []string{"OrderCreated"}, Rules: rules,
-	}}, sagastore.Extend)
+	}})
 	require.NoError(b.t, err)
 }
 

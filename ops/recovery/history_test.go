@@ -14,6 +14,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/storetest"
 )
 
 // record returns a record that has the order's key and is not in any outbox.
@@ -95,10 +96,10 @@ func TestRecovery_ErasureDoesNotHideOtherAggregates(t *testing.T) {
 	invoice := b.record(schemas.StepEvent{Type: schemas.EventStepSucceeded, SagaID: uuid.New(), Destination: "accounting"})
 	require.Len(t, b.compare(invoice).all, 1, "even if the invoice's destination was lost")
 
-	_, err := b.store.Apply(t.Context(), []sagastore.Destination{{
+	_, err := storetest.Add(t.Context(), b.store, []sagastore.Destination{{
 		Name: "accounting", Hash: "1", Source: []byte("x"), Aggregate: "invoice", EventTypes: []string{"InvoiceCreated"},
 		Rules: saga.Rules{MaxAttempts: 3},
-	}}, sagastore.Extend)
+	}})
 	require.NoError(t, err)
 	lost = append(lost, b.restore(backup, b.snapshot())...)
 	requireLosses(t, b.recover(append(lost, invoice)), "StepSucceeded .*destination accounting")

@@ -59,7 +59,7 @@ func (h *hotel) addDestinations() {
 	h.t.Helper()
 	pay, crm, books := dest("pay").on("Placed"), dest("crm").on("Moved"), dest("books").on("Placed")
 	pay.Aggregate, crm.Aggregate, books.Aggregate = "booking", "booking", "invoice"
-	_, err := h.Apply(h.t.Context(), []Destination{pay, crm, books}, Replace)
+	_, err := h.replace(h.t.Context(), []Destination{pay, crm, books})
 	require.NoError(h.t, err)
 }
 

@@ -188,7 +188,7 @@ func TestDeliver_FindsStepAfterRename(t *testing.T) {
 	c := b.pendingOrder(1, "psp-1")
 	renamed := pay()
 	renamed.Name, renamed.FormerNames = "adyen", []string{"pay"}
-	_, err := b.Apply(t.Context(), []Destination{renamed}, Replace)
+	_, err := b.replace(t.Context(), []Destination{renamed})
 	require.NoError(t, err)
 	key, id := byKey(c), byID("psp-1")
 	key.Dest, id.Dest = "adyen", "adyen"
@@ -237,7 +237,7 @@ func TestDeliver_StaleResultNeverFinishesCurrentRequest(t *testing.T) {
 			if fileChanges {
 				corrected := pay()
 				corrected.Hash, stale = "corrected", byKey(first)
-				_, err := b.Apply(t.Context(), []Destination{corrected}, Replace)
+				_, err := b.replace(t.Context(), []Destination{corrected})
 				require.NoError(t, err)
 			}
 			require.NotEqual(t, first.Key, b.accept("psp-2").Key)
@@ -265,7 +265,7 @@ func TestDeliver_SuccessUndoneByRedoIsDuplicate(t *testing.T) {
 	b.requireDelivery(byKey(first), saga.OutcomeSucceeded, saga.DeliveryApplied)
 	corrected := pay()
 	corrected.Hash = "corrected"
-	_, err := b.Apply(t.Context(), []Destination{corrected}, Replace)
+	_, err := b.replace(t.Context(), []Destination{corrected})
 	require.NoError(t, err)
 	require.NoError(t, b.RedoAll(t.Context(), []SelectedStep{{first.Saga, "pay", saga.Do, first.Epoch}}, 1, operatorKim,
 		func(_ context.Context, _ pgx.Tx, results []Released) error { return results[0].Err }))

@@ -21,7 +21,7 @@ amount: $.price.cents, amount_unit: minor, currency: $.price.in, customer: $.gue
 	require.NoError(t, err)
 	pay := dest("pay").on("placed", "moved")
 	pay.Aggregate = "booking"
-	_, err = b.Apply(t.Context(), []Destination{pay}, Replace)
+	_, err = b.replace(t.Context(), []Destination{pay})
 	require.NoError(t, err)
 	return b
 }

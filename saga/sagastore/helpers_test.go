@@ -1,6 +1,7 @@
 package sagastore
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -43,7 +44,7 @@ func setup(t *testing.T, dests ...Destination) *testBundle {
 	require.NoError(t, err)
 	b := &testBundle{Store: s, t: t, pool: pool}
 	if len(dests) > 0 {
-		_, err := s.Apply(t.Context(), dests, Replace)
+		_, err := s.replace(t.Context(), dests)
 		require.NoError(t, err)
 	}
 	return b
@@ -203,4 +204,27 @@ func (sameFile) CorrectUndo(context.Context, OpenStep, OpenStep, Exchange) (*Cor
 
 func (sameFile) RenewUndo(_ context.Context, undo, _ OpenStep, _ Exchange) (*CorrectedUndo, error) {
 	return &CorrectedUndo{Version: undo.SpecVersion, Route: undo.Route, Content: undo.Content}, nil
+}
+
+// replace registers the destinations that are new or changed, and removes all others.
+func (s *Store) replace(ctx context.Context, set []Destination) ([]Change, error) {
+	versions, err := s.Versions(ctx)
+	if err != nil {
+		return nil, err
+	}
+	latest := Latest(versions)
+	var next []*Version
+	for _, d := range set {
+		v := cmp.Or(latest[d.Name], &Version{Removed: true})
+		if !v.Same(d) {
+			next = append(next, &Version{Destination: d, Version: v.Version + 1})
+		}
+		delete(latest, d.Name)
+	}
+	for _, v := range latest {
+		if !v.Removed {
+			next = append(next, &Version{Destination: v.Destination, Version: v.Version + 1, Removed: true})
+		}
+	}
+	return s.Register(ctx, next)
 }

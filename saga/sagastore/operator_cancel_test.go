@@ -20,7 +20,7 @@ func TestCancelSaga_DefersPastPivot(t *testing.T) {
 	pay.Aggregate, pay.Hash, pay.Rules.Pivot = "booking", "pivot", true
 	mail := dest("mail").on("moved")
 	mail.Aggregate = "booking"
-	_, err := b.Apply(t.Context(), []Destination{pay, mail}, Replace)
+	_, err := b.replace(t.Context(), []Destination{pay, mail})
 	require.NoError(t, err)
 	b.read("pay", bookingEvent(1, "placed", "7", "{}"))
 	b.do("pay", succeeded)

@@ -38,7 +38,7 @@ func TestOutcomeTime_IgnoresCancelsAndReplays(t *testing.T) {
 	b.read("a", event(3, "OrderCreated", "canceled while running", 1))
 	require.NoError(t, b.CompensateSaga(t.Context(), eventID(3), by))
 	sweep()
-	_, err := b.Apply(t.Context(), []Destination{dest("a"), dest("b")}, Replace)
+	_, err := b.replace(t.Context(), []Destination{dest("a"), dest("b")})
 	require.NoError(t, err)
 	replay(1)
 	require.NoError(t, b.CompensateSaga(t.Context(), eventID(1), by))

@@ -14,7 +14,7 @@ func TestG11_RepublishedEventKeepsOriginalPlan(t *testing.T) {
 	b := setup(t, dest("old"), dest("other"))
 	created := b.versionOf("old", 1).AppliedAt
 	for _, set := range [][]Destination{{dest("new"), dest("other")}, {dest("new"), dest("other"), dest("late")}} {
-		_, err := b.Apply(t.Context(), set, Replace)
+		_, err := b.replace(t.Context(), set)
 		require.NoError(t, err)
 	}
 	at := func(dest string, topic byte, n int, offset int64) Poll {

@@ -216,7 +216,7 @@ func TestRetry_PinsUnsentStepToLatestVersion(t *testing.T) {
 	require.NoError(t, err)
 	v2 := dest("a")
 	v2.Hash = "a-v2"
-	_, err = b.Apply(t.Context(), []Destination{v2}, Replace)
+	_, err = b.replace(t.Context(), []Destination{v2})
 	require.NoError(t, err)
 	by := Action{Who: "ops", Reason: "template fixed"}
 	require.ErrorIs(t, b.Retry(t.Context(), eventID(1), "a", saga.Do, Action{}), ErrNoReason)
@@ -230,20 +230,17 @@ func TestRetry_PinsUnsentStepToLatestVersion(t *testing.T) {
 	require.Equal(t, 1, actions)
 }
 
-func TestApply_Versions(t *testing.T) {
+func TestRegister_Versions(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	_, err := b.Apply(t.Context(), []Destination{dest("n").on("OrderStatusUpdated")}, Replace)
+	_, err := b.replace(t.Context(), []Destination{dest("n").on("OrderStatusUpdated")})
 	require.ErrorIs(t, err, ErrEmptyPlan)
-	changes, err := b.Apply(t.Context(), []Destination{dest("a"), dest("z")}, Replace)
+	changes, err := b.replace(t.Context(), []Destination{dest("a"), dest("z")})
 	require.NoError(t, err)
 	require.Equal(t, []Change{{"a", Added, 1}, {"z", Added, 1}}, changes)
-	changes, err = b.Apply(t.Context(), []Destination{dest("z").on("OrderStatusUpdated")}, Extend)
-	require.NoError(t, err, "a takes the orders on")
-	require.Equal(t, []Change{{"z", Unchanged, 1}}, changes)
 	changed := dest("a")
 	changed.Hash = "other"
-	changes, err = b.Apply(t.Context(), []Destination{changed, dest("b")}, Replace)
+	changes, err = b.replace(t.Context(), []Destination{changed, dest("b")})
 	require.NoError(t, err)
 	require.Equal(t, []Change{{"a", Changed, 2}, {"b", Added, 1}, {"z", Removed, 2}}, changes)
 	first, second := b.versionOf("a", 1).AppliedAt, b.versionOf("a", 2).AppliedAt
@@ -256,9 +253,9 @@ func TestApply_Versions(t *testing.T) {
 		}
 		require.Equal(t, want, trim(got), "plan of an event of %s", at)
 	}
-	changes, err = b.Apply(t.Context(), []Destination{changed, dest("b")}, Replace)
+	changes, err = b.replace(t.Context(), []Destination{changed, dest("b")})
 	require.NoError(t, err)
-	require.Equal(t, []Change{{"a", Unchanged, 2}, {"b", Unchanged, 1}}, changes)
+	require.Empty(t, changes)
 }
 
 func trim(s string) string {

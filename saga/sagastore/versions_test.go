@@ -16,7 +16,7 @@ func (b *testBundle) applyVersions(set ...Destination) {
 	for i := range set {
 		set[i].Hash += "-mended"
 	}
-	_, err := b.Apply(b.t.Context(), set, Replace)
+	_, err := b.replace(b.t.Context(), set)
 	require.NoError(b.t, err)
 }
 
@@ -27,16 +27,16 @@ func TestPlan_MatchesAggregateType(t *testing.T) {
 	b := setup(t)
 	books := dest("books").on("Created")
 	books.Aggregate = "invoice"
-	_, err := b.Apply(t.Context(), []Destination{books}, Replace)
+	_, err := b.replace(t.Context(), []Destination{books})
 	require.NoError(t, err, "a pipeline without orders needs no destination for them")
-	_, err = b.Apply(t.Context(), []Destination{books, dest("mail").on("Created", "OrderCreated")}, Replace)
+	_, err = b.replace(t.Context(), []Destination{books, dest("mail").on("Created", "OrderCreated")})
 	require.NoError(t, err)
 	for aggregate, want := range map[string]string{"invoice": "books", "order": "mail"} {
 		plan := b.catalog.plan(&Event{Type: "Created", Aggregate: Key{Type: aggregate}})
 		require.Len(t, plan, 1)
 		require.Equal(t, want, plan[0].Dest)
 	}
-	_, err = b.Apply(t.Context(), []Destination{books}, Replace)
+	_, err = b.replace(t.Context(), []Destination{books})
 	require.ErrorIs(t, err, ErrEmptyPlan, "orders would wait forever")
 }
 

@@ -2,13 +2,13 @@ package sagastore
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -34,7 +34,7 @@ const (
 	Unchanged ChangeAction = "unchanged"
 )
 
-// Errors returned by Apply and Register. Nothing is written in either case.
+// Errors returned by Register. Nothing is written in either case.
 var (
 	// ErrEmptyPlan is returned if no destination would receive an aggregate's create events, which
 	// would leave its service waiting for an outcome forever.
@@ -44,77 +44,16 @@ var (
 	ErrOutdated = errors.New("another process has registered a newer version")
 )
 
-// Mode controls which changes Apply makes.
-type Mode uint8
-
-// Mode values.
-const (
-	Replace Mode = 0      // remove destinations missing from the set
-	Extend  Mode = 1 << 0 // keep destinations missing from the set
-	DryRun  Mode = 1 << 1 // combined with Replace or Extend: only report the changes
-)
-
-// configLock is held in shared mode by Ingest and exclusively by Apply. It prevents ingestion
+// configLock is held in shared mode by Ingest and exclusively by Register. It prevents ingestion
 // between a version's timestamp and its commit, so an event's plan is a function of its time.
 const configLock = 0x6562622d636f6e66 // "ebb-conf"
 
 const lockConfigSQL = "SELECT clock_timestamp() FROM pg_advisory_xact_lock($1)"
 
-// Apply registers a set of destinations in one transaction. New and changed destinations get a new
-// version, which applies to subsequent events. Missing destinations are removed, depending on mode.
-// Apply is idempotent.
-func (s *Store) Apply(ctx context.Context, set []Destination, mode Mode) ([]Change, error) {
-	var unchanged []Change
-	changes, err := s.register(ctx, mode&DryRun != 0, func(latest map[string]*Version) ([]*Version, error) {
-		var next []*Version
-		for _, d := range set {
-			switch v := latest[d.Name]; {
-			case v == nil:
-				next = append(next, &Version{Destination: d, Version: 1})
-			case v.Same(d):
-				unchanged = append(unchanged, Change{d.Name, Unchanged, v.Version})
-			default:
-				next = append(next, &Version{Destination: d, Version: v.Version + 1})
-			}
-		}
-		for name, v := range latest {
-			renamed := slices.ContainsFunc(set, func(d Destination) bool { return slices.Contains(d.FormerNames, name) })
-			if (mode&Extend == 0 || renamed) && !v.Removed && !slices.ContainsFunc(set, func(d Destination) bool { return d.Name == name }) {
-				next = append(next, &Version{Destination: v.Destination, Version: v.Version + 1, Removed: true})
-			}
-		}
-		return next, nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	changes = append(changes, unchanged...)
-	slices.SortFunc(changes, func(x, y Change) int { return strings.Compare(x.Name, y.Name) })
-	return changes, nil
-}
-
 // Register registers versions for subsequent events in one transaction. Each version number must be
 // one greater than the latest that the caller read. For a removal, only the name and number are
 // used. Other destinations are unchanged.
 func (s *Store) Register(ctx context.Context, next []*Version) ([]Change, error) {
-	return s.register(ctx, false, func(latest map[string]*Version) ([]*Version, error) {
-		for _, n := range next {
-			known := 0
-			if v := latest[n.Name]; v != nil {
-				if known = v.Version; n.Removed {
-					n.Destination = v.Destination
-				}
-			}
-			if n.Version != known+1 {
-				return nil, fmt.Errorf("%w: %s version %d", ErrOutdated, n.Name, known)
-			}
-		}
-		return next, nil
-	})
-}
-
-// register calls decide with the latest versions and writes the versions it returns.
-func (s *Store) register(ctx context.Context, dry bool, decide func(latest map[string]*Version) ([]*Version, error)) ([]Change, error) {
 	var changes []Change
 	err := pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
 		var at time.Time // shared by all changes
@@ -131,8 +70,7 @@ func (s *Store) register(ctx context.Context, dry bool, decide func(latest map[s
 			}
 		}
 		latest := Latest(known)
-		next, err := decide(latest)
-		if err != nil {
+		if err := follow(next, latest); err != nil {
 			return err
 		}
 		changes = changesOf(next, latest)
@@ -145,7 +83,7 @@ func (s *Store) register(ctx context.Context, dry bool, decide func(latest map[s
 				return v.Aggregate == source.Aggregate || latest[v.Name] != nil && latest[v.Name].Aggregate == source.Aggregate
 			})
 		})
-		if err := CheckPlans(affected, activeAfter(next, latest), latest); err != nil || dry {
+		if err := CheckPlans(affected, activeAfter(next, latest), latest); err != nil {
 			return err
 		}
 		watermarks := s.watermarks(ctx, registered, next)
@@ -175,6 +113,21 @@ VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)`,
 		return nil, fmt.Errorf("register destinations: %w", err)
 	}
 	return changes, s.refresh(ctx)
+}
+
+// follow verifies that each of next succeeds the latest version, and gives a removal the content of
+// that version.
+func follow(next []*Version, latest map[string]*Version) error {
+	for _, n := range next {
+		previous := cmp.Or(latest[n.Name], &Version{Destination: n.Destination})
+		if n.Version != previous.Version+1 {
+			return fmt.Errorf("%w: %s version %d", ErrOutdated, n.Name, previous.Version)
+		}
+		if n.Removed {
+			n.Destination = previous.Destination
+		}
+	}
+	return nil
 }
 
 // allFormerNames returns a version's former names, including those from earlier renames.

@@ -1,4 +1,4 @@
-package main
+package project
 
 import (
 	"testing"
@@ -10,7 +10,7 @@ import (
 
 func TestEchoDestination_HasNoWarnings(t *testing.T) {
 	t.Parallel()
-	s, err := config.Parse("echo.yaml", echoDestination("echo", "example", "example.created"))
+	s, err := config.Parse("echo.yaml", EchoDestination("echo", "example", "example.created"))
 	require.NoError(t, err)
 	require.Empty(t, s.Warnings)
 }

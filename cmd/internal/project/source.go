@@ -1,0 +1,147 @@
+package project
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/ops/apply"
+	"github.com/ebbline/ebb/ops/provision"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/sources"
+)
+
+// SourceOptions configures [AddSource].
+type SourceOptions struct {
+	// Draft holds what the user has specified. The rest is inferred from the table.
+	Draft                 provision.Draft
+	Sources, Destinations apply.Dir
+	// Echo also writes a destination that sends the create events to the simulator.
+	Echo bool
+	// DryRun writes and applies nothing.
+	DryRun bool
+}
+
+// What AddSource has done with a file, short of registering it.
+const (
+	Checked = "checked"
+	Written = "written"
+)
+
+// AddedSource is the result of [AddSource].
+type AddedSource struct {
+	Source string `json:"source"`
+	File   string `json:"file"`
+	// Action is checked, written or added. Version is set for an added source.
+	Action      string   `json:"action"`
+	Version     int      `json:"version,omitempty"`
+	Warnings    []string `json:"warnings,omitempty"`
+	Text        string   `json:"text"`
+	Destination string   `json:"destination,omitempty"` // the file written for Echo
+	Next        []string `json:"next,omitempty"`
+}
+
+// AddSource writes the file of a new source, and applies it if the installation is running. If
+// privileges are missing or the file cannot be applied, it returns a result together with the error.
+func AddSource(ctx context.Context, installation provision.Config, opts SourceOptions) (*AddedSource, error) {
+	spec, err := draftSource(ctx, installation, opts)
+	if err != nil {
+		return nil, err
+	}
+	checked := provision.Check(ctx, installation, spec)
+	if spec.IsExternal() && errors.Is(checked.Err, provision.ErrNoEbb) { // the topic is checked when the file is applied
+		checked.Err = nil
+	}
+	if checked.Err != nil && !cmderr.Is[*provision.PrivilegeError](checked.Err) {
+		return nil, checked.Err
+	}
+	if checked.Action == sagastore.Changed {
+		return nil, cmderr.Usage(fmt.Errorf("source %s is already registered; edit its file and run `ebb apply`", spec.Aggregate))
+	}
+	out := &AddedSource{Source: spec.Aggregate, File: spec.File, Action: Checked, Warnings: checked.Warnings, Text: string(spec.Text)}
+	if opts.DryRun {
+		return out, checked.Err
+	}
+	if err := writeSource(spec, opts, out); err != nil {
+		return nil, err
+	}
+	if checked.Err != nil || installation.Store == nil {
+		out.Next = append(out.Next, "run `ebb up` or `ebb apply` to apply the file")
+		return out, checked.Err
+	}
+	applied := provision.Apply(ctx, installation, spec)
+	if applied.Err != nil {
+		return out, applied.Err
+	}
+	out.Action = string(sagastore.Added)
+	out.Version = applied.Version
+	return out, nil
+}
+
+// draftSource returns the new file, which is not written yet.
+func draftSource(ctx context.Context, installation provision.Config, opts SourceOptions) (*sources.Spec, error) {
+	d := opts.Draft
+	if d.Outbox.Table != "" {
+		conn, _, err := provision.Connect(ctx, &d.Outbox, installation.DSN)
+		if errors.Is(err, provision.ErrNoEbb) {
+			return nil, fmt.Errorf("%w; for a table in your own database, pass --database-env NAME", err)
+		}
+		if err != nil {
+			return nil, err
+		}
+		defer conn.Close(ctx)
+		if err := d.Infer(ctx, conn); err != nil {
+			return nil, err
+		}
+	}
+	spec, err := sources.Parse(filepath.Join(opts.Sources.Path, d.Aggregate+".yaml"), d.Text())
+	if err != nil {
+		return nil, fmt.Errorf("the flags describe an invalid file, which was not written: %w", err)
+	}
+	existing, _ := apply.ReadSources(opts.Sources) // other files may be invalid
+	if other := existing.Get(spec.Aggregate); other.HasFile() {
+		return nil, cmderr.Usage(fmt.Errorf("%s already declares %s: edit it, or pass another --aggregate with --aggregate-value",
+			other.File, spec.Aggregate))
+	}
+	return spec, nil
+}
+
+// writeSource creates the files, and records them and the next steps in out.
+func writeSource(spec *sources.Spec, opts SourceOptions, out *AddedSource) error {
+	if _, err := os.Stat(opts.Sources.Path); errors.Is(err, fs.ErrNotExist) {
+		out.Warnings = append(out.Warnings,
+			"created "+opts.Sources.Path+" without the sample's file: Ebb now starts without the sample order service")
+	}
+	files := []File{{spec.File, spec.Text}}
+	if opts.Echo {
+		name := strings.NewReplacer(".", "", "-", "", "_", "").Replace(spec.Aggregate) + "Echo"
+		on, _ := json.Marshal(spec.CreatedBy) // strings always encode
+		echo := File{filepath.Join(opts.Destinations.Path, name+".yaml"), EchoDestination(name, spec.Aggregate, string(on))}
+		if _, err := config.Parse(echo.Path, echo.Text); err != nil {
+			return fmt.Errorf("--echo: %w", err)
+		}
+		files = append(files, echo)
+		out.Destination = echo.Path
+	} else if !hasDestination(opts.Destinations, spec.Aggregate) {
+		out.Next = append(out.Next, "add a destination file with `aggregate: "+spec.Aggregate+"` to "+opts.Destinations.Path)
+	}
+	if len(spec.CreatedBy) == 0 {
+		out.Next = append(out.Next, "set created_by and canceled_by in "+spec.File+" to enable cancels, amounts and erasure")
+	}
+	out.Action = Written
+	return Create(files)
+}
+
+// hasDestination reports whether a destination file subscribes to the aggregate type.
+func hasDestination(dir apply.Dir, aggregate string) bool {
+	set, _ := config.ParseSet(config.WithoutTests(dir.Files())) // only a hint depends on it
+	return slices.ContainsFunc(set, func(s *config.Spec) bool { return s.Aggregate == aggregate })
+}
