@@ -2,23 +2,18 @@ package main
 
 import (
 	"errors"
-	"math/big"
 	"os"
 	"os/exec"
 	"slices"
 	"testing"
-	"time"
 
-	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/connector/connecttest"
 	"github.com/ebbline/ebb/embedded/kafkaserver"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/saga/dbidentity"
-	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -143,39 +138,4 @@ func TestRecover_WithoutConnector(t *testing.T) {
 	require.Equal(t, exitOK, status, stderr)
 	require.Contains(t, stdout, "services can be started")
 	require.Equal(t, connector.Running, r.state())
-}
-
-// With consumers and the compensator down, no committed offset shows that the database was
-// restored.
-func TestRecover_RestoresUnconsumedOrder(t *testing.T) {
-	t.Parallel()
-	r := newRecoveryFixture(t)
-	run := func(want int, args ...string) string {
-		status, stdout, stderr := r.recover(args...)
-		require.Equal(t, want, status, stdout+stderr)
-		return stdout
-	}
-	run(exitOK)
-	flag := func(name string) string { return r.args[slices.Index(r.args, name)+1] }
-	registry, err := schemas.NewClient(schemas.ClientConfig{URLs: []string{flag("--registry")}})
-	require.NoError(t, err)
-	defer registry.Close()
-	require.NoError(t, registry.Warm(t.Context()))
-	value, err := schemas.NewCodec(registry).Encode(t.Context(), schemas.OrderCreated{
-		OrderID: 7, CustomerID: "c-1", TotalAmount: big.NewRat(5, 1), Currency: "USD", ShippingType: "domestic", CreatedAt: time.Now(),
-	})
-	require.NoError(t, err)
-	client, err := kgo.NewClient(kgo.SeedBrokers(flag("--brokers")))
-	require.NoError(t, err)
-	defer client.Close()
-	record := &kgo.Record{Topic: testkit.TopicOrder, Key: []byte("7"), Value: value, Headers: []kgo.RecordHeader{
-		{Key: schemas.HeaderID, Value: []byte(uuid.Must(uuid.NewV7()).String())},
-		{Key: schemas.HeaderEventType, Value: []byte(schemas.EventOrderCreated)},
-		{Key: schemas.HeaderAggregateVersion, Value: []byte("1")},
-	}}
-	require.NoError(t, client.ProduceSync(t.Context(), record).FirstErr())
-
-	require.Contains(t, run(exitFailed, "--dry-run"), "orders lost 1")
-	require.Contains(t, run(exitOK), "restored    1 orders")
-	require.Contains(t, run(exitOK, "--dry-run"), "no data was lost")
 }

@@ -46,7 +46,8 @@ func TestConsumer_DecodesOnlySubscribedEvents(t *testing.T) {
 	b := setupOn(t, 1)
 	decoder := &countingDecoder{Decoder: b.kafka.Codec}
 	for n := range int64(10) {
-		b.kafka.Canceled(stream.EventID(100+n), 100+n, 2)
+		unsubscribed := stream.OrderStatusUpdated{OrderID: 100 + n, At: time.Now()}
+		b.kafka.Event(stream.EventID(100+n), 2, unsubscribed, 100+n)
 	}
 	b.create(1, 1)
 	run := b.start(func(s *settings) { s.Decoder = decoder })

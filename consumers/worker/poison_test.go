@@ -42,7 +42,10 @@ func without(i int) func(*kgo.Record) {
 func poisons() []poison {
 	const skipped, event, dead = "skipped", "event", "dead_letter"
 	return []poison{
-		{"null", func(r *kgo.Record) { r.Value = nil }, "null", ""},
+		{"tombstone", func(r *kgo.Record) {
+			r.Value = nil
+			r.Headers = nil
+		}, "null", ""},
 		{"null without key or headers", func(r *kgo.Record) { r.Key, r.Value, r.Headers = nil, nil, nil }, "null", ""},
 		{"truncated, unsubscribed type", func(r *kgo.Record) {
 			value(`{"a"`)(r)
@@ -78,7 +81,7 @@ func poisons() []poison {
 }
 
 // A record without a valid ID, type or key is stored verbatim as a dead letter. An undecodable body
-// parks the step, and a null value is skipped and counted. None of them blocks later records.
+// parks the step, and a tombstone is skipped and counted. None of them blocks later records.
 func TestConsumer_StoresPoisonRecordsAndContinues(t *testing.T) {
 	t.Parallel()
 	b := setupOn(t, 1)

@@ -80,9 +80,9 @@ func TestRun_DetectsProblems(t *testing.T) {
 			"publication includes updates": {func(b *bundle) { b.exec("ALTER PUBLICATION ebb_outbox_pub SET (publish = 'insert, update')") },
 				"publication", doctor.Error, "only inserts"},
 			"published table is not an outbox": {func(b *bundle) {
-				b.exec("CREATE TABLE public.prices (id int PRIMARY KEY, price numeric)")
-				b.exec("ALTER PUBLICATION ebb_outbox_pub ADD TABLE public.prices")
-			}, "outbox.columns", doctor.Error, "public.prices is published, but aggregatetype is missing"},
+				b.exec("CREATE TABLE prices (id int PRIMARY KEY, price numeric)")
+				b.exec("ALTER PUBLICATION ebb_outbox_pub ADD TABLE prices")
+			}, "outbox.columns", doctor.Error, "prices is published, but aggregatetype is missing"},
 			"events without a subscriber": {
 				func(b *bundle) {
 					_, err := b.kafka.Admin.CreateTopic(b.t.Context(), 2, 1, nil, "outbox.event.shop")
