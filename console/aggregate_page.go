@@ -197,5 +197,5 @@ func (c *Console) cancelPreview(r *http.Request) (v confirmView, err error) {
 func (c *Console) cancel(r *http.Request, in planInput, by sagastore.Action) (actionResult, error) {
 	k := keyOf(r)
 	err := bulk.CancelAggregate(r.Context(), c.StatusConfig, k, in.Plan, by)
-	return actionResult{Result: map[string]string{"aggregate": k.Type, "id": k.ID}, Page: aggregatePath(k.Type, k.ID)}, err
+	return actionResult{Result: map[string]string{"source": k.Type, "aggregateId": k.ID}, Page: aggregatePath(k.Type, k.ID)}, err
 }

@@ -48,6 +48,7 @@ func TestAPI_AcceptsJSON(t *testing.T) {
 	}
 	plan := planIn(t, b.get("/api/plan?action=retry&destination=inventory").text)
 	b.parked("parked after the preview")
+	cancel := planIn(t, b.get("/api/plan?action=cancel&id=booking/3").text)
 	for _, c := range []struct {
 		path, body, want string
 		status           int
@@ -59,6 +60,7 @@ func TestAPI_AcceptsJSON(t *testing.T) {
 		{"/api/operations", `{"plan":"` + plan + `","reason":"the gateway is back"}`, `"items":2`, 200},
 		{"/api/operations/1/pause", `{"reason":"too fast"}`, `"state":"PAUSED"`, 200},
 		{"/api/operations", `{"action":"retry","reason":"everything"}`, `unknown field`, 400},
+		{"/api/aggregates/booking/3/cancel", `{"plan":"` + cancel + `","reason":"the guest called"}`, `"aggregateId":"3"`, 200},
 		{"/api/deadletters/redrive", `{"reason":"the header is right now"}`, `preview`, 400},
 	} {
 		r := httptest.NewRequestWithContext(signin.WithUser(t.Context(), signin.User{Name: "kim", Role: signin.Admin}),
