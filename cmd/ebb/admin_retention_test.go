@@ -28,10 +28,10 @@ func TestRetention_KeepsUnstreamedRows(t *testing.T) {
 	require.Equal(t, "no expired data\n", once())
 	pool := testkit.Pool(t, dsn)
 	for _, sql := range []string{
-		`CREATE TABLE orders.outbox_20200101 PARTITION OF orders.outbox FOR
+		`CREATE TABLE ebb.outbox_20200101 PARTITION OF ebb.outbox FOR
 			VALUES FROM ('016f5e66-e800-0000-0000-000000000000') TO ('016f638d-4400-0000-0000-000000000000')`,
-		`INSERT INTO orders.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version)
-			VALUES ('016f5e66-e801-7000-8000-000000000000', 'order', '1', 'OrderCreated', '\x00', 1, 1)`,
+		`INSERT INTO ebb.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version)
+			VALUES ('016f5e66-e801-7000-8000-000000000000', 'saga', '1', 'SagaCompleted', '\x00', 1, 1)`,
 		`SELECT pg_drop_replication_slot('` + slot + `')`,
 	} {
 		_, err := pool.Exec(t.Context(), sql)

@@ -29,8 +29,10 @@ func TestCLI_FailsFastOnUnreachableServer(t *testing.T) {
 		"the schema registry": {map[string]string{"EBB_REGISTRY_URL": "http://" + unreachableAddr}, []string{
 			"admin migrate --dsn= --brokers=", "recover --dry-run",
 		}},
-		"Kafka":         {map[string]string{"EBB_BROKERS": unreachableAddr}, []string{"admin migrate --dsn=", "apply"}},
-		"the simulator": {map[string]string{"EBB_SIMULATOR_URL": "http://" + unreachableAddr}, []string{"simulator rates", "simulator ledger"}},
+		"Kafka": {map[string]string{"EBB_BROKERS": unreachableAddr}, []string{"admin migrate --dsn=", "apply"}},
+		"the simulator": {map[string]string{"EBB_SIMULATOR_URL": "http://" + unreachableAddr}, []string{
+			"run simulator rates", "run simulator ledger",
+		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for variable, value := range map[string]string{

@@ -21,8 +21,8 @@ func TestKafkaAuth_FailsFast(t *testing.T) {
 	t.Setenv("EBB_DSN", "postgres://nobody@127.0.0.1:1/none")
 	t.Setenv("EBB_REGISTRY_URL", "http://127.0.0.1:1")
 	for _, args := range [][]string{
-		{"admin", "migrate", "--dsn="}, {"apply"}, {"run", "producer"},
-		{"run", "compensator"}, {"run", "relay"}, {"run", "monitor"}, {"recover", "--dry-run"},
+		{"admin", "migrate", "--dsn="}, {"apply"}, {"run", "producer", "--sample-dsn", "postgres://nobody@127.0.0.1:1/none"},
+		{"run", "compensator"}, {"run", "relay"}, {"run", "monitor"}, {"admin", "erase", "--customer", "c-1", "--dry-run"},
 		{"run", "consumer", "--destination", "billing"},
 	} {
 		status, _, stderr := ebb(t, args...)
@@ -40,8 +40,8 @@ func TestKafkaAuth_FailsFast(t *testing.T) {
 	t.Setenv("EBB_KAFKA_PASSWORD_FILE", password)
 	status, stdout, stderr := ebb(t, "admin", "migrate", "--dsn=", "--registry=", "--partitions", "1")
 	require.Equal(t, exitOK, status, stderr)
-	require.Contains(t, stdout, "outbox.event.order")
+	require.Contains(t, stdout, "outbox.event.saga")
 	status, stdout, _ = ebb(t, "status", "--all", "--json", "--destinations", t.TempDir())
-	require.Equal(t, exitFailed, status, "there is no database")
+	require.Equal(t, exitUnreachable, status, "there is no database")
 	require.Contains(t, stdout, `{"id":"kafka.reachable","level":"ok"`)
 }

@@ -71,6 +71,9 @@ func (c *upCmd) Run(e *env, command *kong.Context) error {
 	if c.Infra {
 		return c.runInfra(e)
 	}
+	if err := c.checkDirs(); err != nil {
+		return err
+	}
 	gate, err := c.newGate(e, c.HTTP)
 	if err != nil {
 		return err
@@ -114,6 +117,19 @@ func (c *upCmd) Run(e *env, command *kong.Context) error {
 		return ignoreInterrupt(e.ctx, c.serveWithSample(e, servers, serve))
 	}
 	return ignoreInterrupt(e.ctx, serve(nil))
+}
+
+// checkDirs rejects a mistyped directory before the slow start of the servers.
+func (c *upCmd) checkDirs() error {
+	for _, dir := range []apply.Dir{c.sourceDir(), c.destinationDir()} {
+		if dir.Optional || dir.Path == "" {
+			continue
+		}
+		if _, err := os.Stat(dir.Path); err != nil {
+			return cmderr.Usage(fmt.Errorf("%w; check --sources and --destinations", err))
+		}
+	}
+	return nil
 }
 
 // ignoreInterrupt returns nil if err was caused by a shutdown signal, including during startup, and
