@@ -5,7 +5,10 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 	"strings"
+
+	"github.com/alecthomas/kong"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/services"
@@ -65,10 +68,13 @@ Examples:
   ebb apply --connect http://127.0.0.1:8083 --set max.batch.size=4096`
 }
 
-func (c *applyCmd) Run(e *env) error {
+func (c *applyCmd) Run(e *env, command *kong.Context) error {
 	cfg := apply.Config{Sources: c.sourceDir(), Destinations: c.destinationDir(), Prune: c.Prune, DryRun: c.DryRun}
 	if c.Watch {
 		return c.watch(e, cfg)
+	}
+	if err := rejectServerFlags(command); err != nil {
+		return err
 	}
 	open := e.openInstallation
 	if c.DryRun {
@@ -86,6 +92,17 @@ func (c *applyCmd) Run(e *env) error {
 	}
 	printErr := printList(e, results, func(w io.Writer, results []apply.Result) { printApplyResults(w, results, c.DryRun) })
 	return errors.Join(err, printErr, apply.Failures(results))
+}
+
+// rejectServerFlags fails if the command line has a flag that only a watcher uses. Their environment
+// variables are allowed, because a deployment sets them for all of its processes.
+func rejectServerFlags(command *kong.Context) error {
+	for _, element := range command.Path {
+		if element.Flag != nil && slices.Contains([]string{"ops", "hosts", "pool-size", "grace"}, element.Flag.Name) {
+			return cmderr.Usage(fmt.Errorf("--%s requires --watch", element.Flag.Name))
+		}
+	}
+	return nil
 }
 
 func (c *applyCmd) watch(e *env, cfg apply.Config) error {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -17,7 +18,7 @@ const unreachableAddr = "127.0.0.1:1"
 
 // One-shot commands must not wait for an unreachable server.
 func TestCLI_FailsFastOnUnreachableServer(t *testing.T) {
-	data, dsn := t.TempDir(), testkit.DB(t)
+	data, dsn := t.TempDir(), testkit.DB(t, sagastore.Migrate)
 	for name, c := range map[string]struct {
 		set      map[string]string
 		commands []string

@@ -35,13 +35,14 @@ func TestCLI_UsageErrorHints(t *testing.T) {
 		args []string
 		want string
 	}{
-		"unknown command":      {[]string{"upp"}, "see `ebb --help`"},
-		"missing path":         {[]string{"check", filepath.Join(dir, "none")}, "no such file"},
-		"unknown flag":         {[]string{"up", "--demoo", "3"}, "--demoo"},
-		"exit without demo":    {[]string{"up", "--exit"}, "--exit requires --demo N"},
-		"bad destination file": {[]string{"check", bad}, "x.yaml:2:1"},
-		"missing address":      {[]string{"admin", "migrate", "--data", dir}, "set EBB_DSN"},
-		"unknown log level":    {[]string{"saga", "list", "--log-level", "loud"}, "log-level"},
+		"unknown command":           {[]string{"upp"}, "see `ebb --help`"},
+		"missing path":              {[]string{"check", filepath.Join(dir, "none")}, "no such file"},
+		"server flag without watch": {[]string{"apply", "--ops", "127.0.0.1:0"}, "--ops requires --watch"},
+		"unknown flag":              {[]string{"up", "--demoo", "3"}, "--demoo"},
+		"exit without demo":         {[]string{"up", "--exit"}, "--exit requires --demo N"},
+		"bad destination file":      {[]string{"check", bad}, "x.yaml:2:1"},
+		"missing address":           {[]string{"admin", "migrate", "--data", dir}, "set EBB_DSN"},
+		"unknown log level":         {[]string{"saga", "list", "--log-level", "loud"}, "log-level"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

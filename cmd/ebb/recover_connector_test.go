@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/cmd/internal/project"
 	"github.com/ebbline/ebb/debezium/connector/connecttest"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -65,4 +66,16 @@ func TestRecover_ComparesSlotWithConnectorOffsets(t *testing.T) {
 		status, stdout, stderr := r.recover("--dry-run")
 		require.Equal(t, want, status, stdout+stderr)
 	}
+}
+
+// A restored database may not know the latest versions, so new ones would reuse their numbers.
+func TestApply_RefusesUnrecoveredDatabase(t *testing.T) {
+	t.Parallel()
+	r := newRecoveryFixture(t)
+	dir := dirWith(t, string(project.EchoDestination("echo", "example", "example.created")))
+	for _, mode := range []string{"--prune", "--watch"} {
+		_, stderr := requireExit(t, exitRejected, append([]string{"apply", mode, "--destinations", dir}, r.args...)...)
+		require.Contains(t, stderr, "ebb recover")
+	}
+	require.False(t, queryBool(t, testkit.Pool(t, r.args[1]), "SELECT EXISTS (SELECT FROM ebb.destinations)"))
 }
