@@ -206,7 +206,10 @@ func (p *projectTest) checkOwnerSQL() {
 	require.Contains(t, p.mustRun("apply", "--sources", file), "source app added")
 	require.Contains(t, p.mustRun("apply", "--sources", file), "source app unchanged")
 	execSQL(t, p.service, "ALTER ROLE "+role+" NOBYPASSRLS")
-	for _, args := range [][]string{{"apply", "--dry-run", "--sources", file}, {"recover", "--source", "app"}, {"recover", "--dry-run", "--source", "app"}, {"status", "--all"}} {
+	for _, args := range [][]string{
+		{"apply", "--dry-run", "--sources", file}, {"recover", "--source", "app"},
+		{"recover", "--dry-run", "--source", "app"}, {"status", "--all"},
+	} {
 		stdout, stderr := p.requireExit(exitFailed, args...)
 		require.Contains(t, stdout+stderr, "ALTER ROLE "+role+" BYPASSRLS", args)
 	}

@@ -95,7 +95,8 @@ func (p *fileParser) headerName(pair yamlfile.Pair, keyPath string) bool {
 	lower := strings.ToLower(pair.Key)
 	switch {
 	case !validHeaderName(pair.Key):
-		p.Add(pair.Pos, fmt.Sprintf("invalid header name %q in %s", yamlfile.Truncate(pair.Key), keyPath), "use letters, digits and -, as in X-Tenant")
+		p.Add(pair.Pos, fmt.Sprintf("invalid header name %q in %s", yamlfile.Truncate(pair.Key), keyPath),
+			"use letters, digits and -, as in X-Tenant")
 	case slices.Contains(standardHeaders, lower):
 		p.Add(pair.Pos, fmt.Sprintf("header %s in %s is set by Ebb", pair.Key, keyPath), "remove it")
 	case slices.Contains(credentialHeaders, lower):

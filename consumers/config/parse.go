@@ -243,7 +243,8 @@ func (p *fileParser) keyPolicy(n *yamlfile.Node, keyPath string) saga.KeyPolicy 
 		}
 		policy.Window = p.Duration(m.Get("window"), keyPath+".window", 0, time.Second, 365*24*time.Hour)
 	default:
-		p.Add(n.Pos, fmt.Sprintf("%s cannot be %s", keyPath, yamlfile.Describe(n)), "allowed: true, false, { same_response: true }, { window: 24h }")
+		p.Add(n.Pos, fmt.Sprintf("%s cannot be %s", keyPath, yamlfile.Describe(n)),
+			"allowed: true, false, { same_response: true }, { window: 24h }")
 	}
 	return policy
 }

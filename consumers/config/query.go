@@ -70,8 +70,9 @@ func (p *fileParser) lookup(n *yamlfile.Node, keyPath string, common []Header) *
 	q.Result = p.resultRules(m.Get("result"), lookupResults, scope{keyPath + ".result", responseVariables})
 	q.ConsistencyDelay = p.Duration(m.Get("consistency_delay"), keyPath+".consistency_delay", 30*time.Second, 0, 24*time.Hour)
 	if q.ConsistencyDelay < time.Second {
-		p.warn(yamlfile.KeyPos(m, "consistency_delay"), fmt.Sprintf("%s.consistency_delay is %s: an in-flight request could be mistaken for a lost one",
-			keyPath, q.ConsistencyDelay), "set it to at least the destination's maximum processing time")
+		p.warn(yamlfile.KeyPos(m, "consistency_delay"),
+			fmt.Sprintf("%s.consistency_delay is %s: an in-flight request could be mistaken for a lost one",
+				keyPath, q.ConsistencyDelay), "set it to at least the destination's maximum processing time")
 	}
 	if q.Record == nil && !q.Result.Declares(saga.OutcomeNotFound) {
 		p.warn(n.Pos, keyPath+` never reports "not found", so a request that did not arrive stays in doubt`,

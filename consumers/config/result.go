@@ -111,7 +111,8 @@ func (p *fileParser) rule(n *yamlfile.Node, name string, outcomes, variables []s
 	if !slices.Contains(outcomes, entry.Key) {
 		return Rule{}
 	}
-	return Rule{As: outcomesByName[entry.Key], When: p.condition(entry.Value, scope{name + "." + entry.Key, variables}), Name: name, Pos: n.Pos}
+	when := p.condition(entry.Value, scope{name + "." + entry.Key, variables})
+	return Rule{As: outcomesByName[entry.Key], When: when, Name: name, Pos: n.Pos}
 }
 
 func (p *fileParser) checkReachable(earlier Rules, rule Rule) {

@@ -209,7 +209,8 @@ func (p *fileParser) listItem(n *yamlfile.Node, in scope) Value {
 		p.Add(header.Pos, loopKey+" in "+in.keyPath+" must be NAME in LIST", "example: $for: line in event.lines")
 		return Value{}
 	case !expr.IsLoopVariable(match[1]) || slices.Contains(in.variables, match[1]):
-		p.Add(header.Pos, fmt.Sprintf("%s in %s cannot use the name %q", loopKey, in.keyPath, yamlfile.Truncate(match[1])), "choose another, such as item")
+		p.Add(header.Pos, fmt.Sprintf("%s in %s cannot use the name %q", loopKey, in.keyPath, yamlfile.Truncate(match[1])),
+			"choose another, such as item")
 		return Value{}
 	case len(n.Pairs) == 1:
 		p.Add(n.Pos, loopKey+" in "+in.keyPath+" has no keys to repeat", `for a list of scalars, write "{{ event.lines.map(l, l.sku) }}"`)

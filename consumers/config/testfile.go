@@ -216,7 +216,8 @@ func (r testReader) expectedRequest(n *yamlfile.Node, keyPath string) *ExpectedR
 		}
 	}
 	switch {
-	case n.Kind == yamlfile.Map && len(out.Headers) == 0 && !slices.ContainsFunc(m.Pairs, func(p yamlfile.Pair) bool { return p.Key != "headers" }):
+	case n.Kind == yamlfile.Map && len(out.Headers) == 0 &&
+		!slices.ContainsFunc(m.Pairs, func(p yamlfile.Pair) bool { return p.Key != "headers" }):
 		r.Add(n.Pos, keyPath+" checks nothing", "add method, url, query, headers, body or form")
 	case out.Path != nil && strings.Contains(*out.Path, "?"):
 		r.Add(m.Get("url").Pos, keyPath+".url must not have a query", "move the parameters to query")

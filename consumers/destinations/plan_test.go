@@ -188,9 +188,12 @@ func TestNewPlan_RenameKeepsOneDestinationActive(t *testing.T) {
 		refused bool
 	}
 	for name, steps := range map[string][]step{
-		"undeclared":      {{keep, files{payments}, "pay", refused}, {keep, files{declared}, "payments", accepted}},
-		"other address":   {{keep, files{edited(destinationFile("payments", "/charges/"), "http://api", "${env:PSP}/api/v2")}, "pay", refused}},
-		"other path":      {{keep, files{moved}, "pay", refused}, {keep, files{edited(moved, "undo:", "renamed_from: pay\nundo:")}, "payments", accepted}},
+		"undeclared":    {{keep, files{payments}, "pay", refused}, {keep, files{declared}, "payments", accepted}},
+		"other address": {{keep, files{edited(destinationFile("payments", "/charges/"), "http://api", "${env:PSP}/api/v2")}, "pay", refused}},
+		"other path": {
+			{keep, files{moved}, "pay", refused},
+			{keep, files{destinationFile("payments", "/intents", "renamed_from: pay")}, "payments", accepted},
+		},
 		"to a Go handler": {{keep, files{handler}, "pay", refused}},
 		"distinct":        {{keep, files{charge("payments", "distinct_from: pay")}, "pay payments", accepted}},
 		"other event":     {{keep, files{edited(moved, "OrderCreated", "OrderUpdated")}, "pay payments", accepted}},

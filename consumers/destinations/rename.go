@@ -74,7 +74,8 @@ func undeclaredRenames(before, after []*config.Spec, latest map[string]*sagastor
 func renameProblem(s, other *config.Spec, message string) yamlfile.Problem {
 	return yamlfile.Problem{
 		File: s.File, Line: 1, Column: 1, Message: message,
-		Suggestion: fmt.Sprintf("add `renamed_from: %[1]s` and keep no file for %[1]s, or add `distinct_from: %[1]s` if they are separate", other.Name),
+		Suggestion: fmt.Sprintf("add `renamed_from: %[1]s` and keep no file for %[1]s, or add `distinct_from: %[1]s` if they are separate",
+			other.Name),
 	}
 }
 
