@@ -87,7 +87,7 @@ func printFindings(w io.Writer, findings []doctor.Finding) {
 		}
 		printWrapped(w, fmt.Sprintf("  %-5s  %-22s ", f.Level, f.ID), f.What)
 		if f.Fix != "" {
-			printWrapped(w, "         → ", f.Fix)
+			fmt.Fprintf(w, "         → %s\n", escape(f.Fix)) // a wrapped command could not be pasted
 		}
 	}
 	fmt.Fprintf(w, "%d ok, %d warnings, %d errors, %d skipped\n",

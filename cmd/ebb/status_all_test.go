@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -35,7 +36,8 @@ func TestDoctor_RunningPipeline(t *testing.T) {
 	other := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(other, "crm.yaml"), []byte("destination: crm\n"), 0o600))
 	stdout, _ = p.requireExit(exitFailed, "status", "--all", "--slot", p.slot, "--destinations", other)
-	require.Contains(t, stdout, "crm.yaml is invalid: the destination receives no orders")
+	require.Contains(t, strings.Join(strings.Fields(stdout), " "), "crm.yaml is invalid: the destination receives no events")
+	require.Contains(t, stdout, "→ ebb check --destinations "+other+"\n")
 
 	// No service watches this directory, so the modified file is never applied.
 	require.NoError(t, os.CopyFS(other, os.DirFS("testdata/destinations")))

@@ -297,9 +297,10 @@ func TestWhy_Causes(t *testing.T) {
 			c.call(name, saga.Do, done)
 			c.cancel(name, 2)
 		},
-			want: "is waiting: operator action required: changed my mind, after the pivot", next: "ebb saga resolve %s --keep --reason TEXT"},
+			want: "is waiting: operator action required: canceled: changed my mind, after the pivot",
+			next: "ebb saga resolve %s --keep --reason TEXT"},
 		{name: "undo", plant: func(c *whyFixture, name string) { c.call(name, saga.Do, done); c.cancel(name, 2) },
-			want: "is being compensated .changed my mind. and is waiting: the undo call to %s is queued"},
+			want: "is being compensated .canceled: changed my mind. and is waiting: the undo call to %s is queued"},
 		{name: "noundo", plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoBroken})
 			c.cancel(name, 2)
@@ -320,7 +321,7 @@ func TestWhy_Causes(t *testing.T) {
 			c.call(name, saga.Do, rejected)
 			c.sweep()
 		}, want: "was compensated at" + at + " .undone: status 422.$"},
-		{name: "early", plant: func(c *whyFixture, name string) { c.cancel(name, 2) }, want: "was compensated at" + at + " .changed my mind.$"},
+		{name: "early", plant: func(c *whyFixture, name string) { c.cancel(name, 2) }, want: "was compensated at" + at + " .canceled: changed my mind.$"},
 		{name: "skip", plant: func(c *whyFixture, name string) {
 			c.claim(name, saga.Do, sagastore.Prepared{Outcome: saga.OutcomeSkipped, Reason: "when is false"})
 		}, want: "completed at" + at + ": no calls were needed$"},

@@ -80,7 +80,7 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 			}
 			return found != nil, text
 		})
-		require.Regexp(t, sentence, p.mustRun("saga", "list"))
+		require.Regexp(t, sentence, strings.Join(strings.Fields(p.mustRun("saga", "list")), " "))
 		require.Regexp(t, sentence, p.mustRun("why", id))
 		require.Regexp(t, sentence+`.* USD\n  next: `+regexp.QuoteMeta(next), p.status())
 		return next
