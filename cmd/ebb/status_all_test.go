@@ -49,7 +49,7 @@ func TestDoctor_RunningPipeline(t *testing.T) {
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(other, "billing.yaml"), append(text, change...), 0o600))
 		stdout, _ = p.requireExit(exitFailed, "status", "--all", "--slot", p.slot, "--destinations", other)
-		require.Regexp(t, says, stdout)
+		require.Contains(t, strings.Join(strings.Fields(stdout), " "), says)
 	}
 
 	resp, err := http.Get(p.run.Ops + "/metrics")

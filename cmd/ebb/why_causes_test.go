@@ -321,7 +321,8 @@ func TestWhy_Causes(t *testing.T) {
 			c.call(name, saga.Do, rejected)
 			c.sweep()
 		}, want: "was compensated at" + at + " .undone: status 422.$"},
-		{name: "early", plant: func(c *whyFixture, name string) { c.cancel(name, 2) }, want: "was compensated at" + at + " .canceled: changed my mind.$"},
+		{name: "early", plant: func(c *whyFixture, name string) { c.cancel(name, 2) },
+			want: "was compensated at" + at + " .canceled: changed my mind.$"},
 		{name: "skip", plant: func(c *whyFixture, name string) {
 			c.claim(name, saga.Do, sagastore.Prepared{Outcome: saga.OutcomeSkipped, Reason: "when is false"})
 		}, want: "completed at" + at + ": no calls were needed$"},

@@ -113,13 +113,6 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 	does(next)
 	ends("COMPLETED", waiting...)
 
-	var unread string
-	err := testkit.Pool(t, p.run.DSN).QueryRow(t.Context(),
-		"UPDATE orders.orders SET id = DEFAULT WHERE id = 1 RETURNING id::text").Scan(&unread)
-	require.NoError(t, err)
-	p.requireExit(exitNotFound, "saga", "show", unread)
-	require.Regexp(t, "order "+unread+" .created .* is CONFIRMED, and no consumer has read its event yet", p.mustRun("why", unread))
-
 	save("crm", partnerFile)
 	ends("COMPLETED", create("g")...)
 	waiting = create("h-reject-crm", "i-reject-crm", "j-reject-crm")

@@ -27,11 +27,11 @@ func ListSagasNeedingAttention() Command { return command("saga list").with("--a
 func Cancel(aggregate string) Command { return command("saga cancel", aggregate).withReason() }
 
 // Keep dismisses the cancellation or rejection of a saga that is past its pivot.
-func Keep(sagaID string) Command { return command("saga resolve --keep", sagaID).withReason() }
+func Keep(sagaID string) Command { return command("saga resolve", sagaID).with("--keep").withReason() }
 
 // Compensate undoes a saga's completed steps.
 func Compensate(sagaID string) Command {
-	return command("saga resolve --compensate", sagaID).withReason()
+	return command("saga resolve", sagaID).with("--compensate").withReason()
 }
 
 // Retry retries a saga's parked step at a destination.
@@ -92,7 +92,7 @@ func ResumeDestination(name string) Command { return command("destination resume
 
 // CompensateHeld compensates the sagas that a destination's compensation hold has parked.
 func CompensateHeld(destination string) Command {
-	return command("saga resolve --compensate").withValue("--destination", destination).withValue("--step", "HELD").withReason()
+	return command("saga resolve").with("--compensate").withValue("--destination", destination).withValue("--step", "HELD").withReason()
 }
 
 // RetryHeld retries the steps that a destination's compensation hold has parked.
