@@ -39,7 +39,7 @@ var (
 	mentionStart = regexp.MustCompile("(?m)(^[ \t]*(?:\\$ )?(?:[A-Z_]+=\\S* )*|[ `\"(>])(?:\\./)?(?:bin/)?ebb ([a-z]+)")
 	// commandWord matches an argument, or an operator that ends the command.
 	commandWord = regexp.MustCompile(`(?:"[^"]*"|'[^']*'|[^\s"'])+`)
-	// notCommand matches "ebb" as the name of the binary, a schema, a namespace, a session or a salt.
+	// notCommand matches "ebb" as the name of the binary, a schema, a namespace or a session.
 	notCommand = regexp.MustCompile(`(?i)(schema|-n) ebb |` +
 		`\bebb (binary|cdc|command|cookies|credential|ebb|handler|instance|keyed|process|schema|service)`)
 	templateAction = regexp.MustCompile(`\{\{.*?\}\}`)

@@ -1,9 +1,9 @@
 // Package suggest builds the commands that Ebb suggests to operators.
 //
 // A message that names a command with arguments or flags takes it from this package, and the tests
-// of cmd/ebb run every constructor's result through the parser. Uppercase words are placeholders for
-// values that only the operator knows: TEXT is a reason, FILE holds a destination's response, WHERE
-// refers to the record of manual work, and TIME is the start of a period.
+// of cmd/ebb run every constructor's result through the parser. Uppercase words are placeholders
+// for values that only the operator knows: TEXT is a reason, FILE holds a destination's response,
+// WHERE refers to the record of manual work, and TIME is the start of a period.
 package suggest
 
 import (
@@ -84,8 +84,8 @@ func (c Command) Code() string { return "`" + c.String() + "`" }
 
 var safe = regexp.MustCompile(`^[A-Za-z0-9_./:@+=,-]+$`)
 
-// Quote returns text as one argument of a POSIX shell, quoted only if necessary. IDs come from other
-// services and may contain anything.
+// Quote returns text as one argument of a POSIX shell, quoted only if necessary. IDs come from
+// other services and may contain anything.
 func Quote(text string) string {
 	switch {
 	case safe.MatchString(text):
@@ -115,7 +115,7 @@ func quoteEscaped(text string) string {
 // commented matches a command as Quote writes it, followed by a shell comment.
 var commented = regexp.MustCompile(`(?s)^((?:'[^']*'|\\'|[^'\\])*?) # (.*)$`)
 
-// CutComment splits a line into a command and the text of the shell comment that follows it, if any.
+// CutComment splits a line into a command and the text of its shell comment, if any.
 func CutComment(line string) (command, comment string) {
 	m := commented.FindStringSubmatch(line)
 	if m == nil {

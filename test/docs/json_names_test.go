@@ -101,8 +101,8 @@ func TestJSON_UsesOneNamePerConcept(t *testing.T) {
 	}
 }
 
-// TestOpenAPI_NamesExistInCode finds fields that were renamed in the code only. Validating responses
-// does not, if the field is optional.
+// TestOpenAPI_NamesExistInCode finds fields that were renamed in the code only. Validating
+// responses does not, if the field is optional.
 func TestOpenAPI_NamesExistInCode(t *testing.T) {
 	t.Parallel()
 	// These are declared outside jsonFiles, or come from RFC 9457.
