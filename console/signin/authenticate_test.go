@@ -69,6 +69,15 @@ func TestSignOut_RevokesSessionInEveryProcess(t *testing.T) {
 	require.Empty(t, expect(503, first, "POST", "/signout", other).Get("Set-Cookie"))
 }
 
+func TestGate_RejectsSessionsWithoutRevocations(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	cfg := s.config(t)
+	cfg.Revocations = nil
+	status, text, _ := send(protectedBy(t, cfg), "GET", "/", "Cookie", s.newSession(t))
+	require.Equal(t, http.StatusUnauthorized, status, text)
+}
+
 func TestGate_LogsFailuresWithoutSecrets(t *testing.T) {
 	t.Parallel()
 	s := start(t)

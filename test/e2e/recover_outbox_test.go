@@ -57,7 +57,11 @@ func startShopWith(t *testing.T, o shopOptions) (shop, string) {
 	if strings.Contains(o.columns, "created_at") {
 		fields += ", time: created_at"
 	}
-	s.stack = startWith(t, chain(), harness.Options{DSN: own.DSN(), Partitions: 1, Env: []string{"SHOP_DSN=" + s.server.DSN()}})
+	sourceDir := harness.WriteDestinations(t, map[string]string{"orders": harness.SampleSourceFile(t)})
+	s.stack = startWith(t, chain(), harness.Options{
+		DSN: own.DSN(), Partitions: 1, Env: []string{"SHOP_DSN=" + s.server.DSN(), "EBB_SOURCES=" + sourceDir},
+	})
+	s.sourceDir = sourceDir
 	s.sql("CREATE TABLE public.outbox (" + o.columns + ", entity text NOT NULL, cart text, kind text, body jsonb)")
 	s.write(o.prior...)
 	file := filepath.Join(t.TempDir(), "shop.yaml")

@@ -138,7 +138,7 @@ func TestRecover_ResumesAfterKill(t *testing.T) {
 	server.FailOver(backup)
 	s.awaitDatabaseRejected()
 	s.ebb.Infrastructure(func(infra *harness.Ebb) {
-		for _, failpointName := range []string{"begun", "stream", "ids", "orders", "destinations", "sagas", "decisions", "results", "groups"} {
+		for _, failpointName := range []string{"begun", "stream", "ids", "destinations", "sagas", "decisions", "results", "groups"} {
 			out, code := infra.CLIWith([]string{"EBB_FAILPOINTS=recover." + failpointName + "=kill@1"},
 				"recover", "--reason", "failed over", "--in-flight", "1ms")
 			require.Equal(t, -1, code, "at %s: %s", failpointName, out)
@@ -289,7 +289,7 @@ func (s *stack) recover(known bool) {
 		require.Equal(s.t, exitFailed, code, out)
 		require.Contains(s.t, out, "reason ")
 		if known {
-			require.Regexp(s.t, `events lost .*\d in `+testkit.TopicOrder, out)
+			require.Regexp(s.t, `events lost .*\d in `+testkit.TopicSaga, out)
 		}
 		out, code = infra.CLI("recover", "--reason", "the disk was lost", "--in-flight", "1ms")
 		require.Zero(s.t, code, out)

@@ -77,6 +77,7 @@ func TestProducer_StartsWithCachedSchemas(t *testing.T) {
 	for _, r := range s.all() {
 		r.AwaitReady()
 	}
+	s.awaitCompleted(s.create(), 1) // the consumers load an event's schema when they first need it
 	file := t.TempDir() + "/schemas.json"
 	args := []string{"--registry", registry.URL, "--schema-file", file}
 	require.Zero(t, s.producer.Stop())

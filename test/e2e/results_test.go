@@ -185,7 +185,9 @@ func TestUnmatched_MaskedDataIsLookedUpOrStaysParked(t *testing.T) {
 		p.update(redact + lookup + settled)
 		p.run("saga", "retry", id, "--yes", "--reason", "test")
 		if lookup == "" {
-			p.awaitSagaState(id, "RUNNING", "masked or truncated", "--happened")
+			p.awaitSagaState(id, "RUNNING", "masked or truncated")
+			out, _ := p.ebb.CLI("why", id)
+			require.Contains(t, out, "--happened")
 		} else {
 			p.awaitSagaState(id, "COMPLETED")
 			p.operate("saga", "resolve", "--compensate", id)

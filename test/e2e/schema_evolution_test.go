@@ -103,7 +103,7 @@ func TestSchemaEvolution(t *testing.T) {
 		&kgo.Record{Topic: testkit.TopicSaga, Key: []byte(id), Value: parked, Headers: cdcHeaders(stream.EventID(4604), schemas.EventSagaParked)},
 	)
 	s.awaitCompleted(s.create(), 1)
-	for _, group := range []string{"ebb.pricing", harness.CompensatorGroup} {
+	for _, group := range []string{"ebb.pricing", harness.CancelGroup} {
 		s.awaitCaughtUp(group)
 	}
 
@@ -118,7 +118,7 @@ func TestSchemaEvolution(t *testing.T) {
 	require.Equal(t, "canceled", s.text(`SELECT reason FROM ebb.cancel_markers WHERE aggregate_id = $1 AND version = 1`, id),
 		"a cancel needs only its headers, and version 1 has no predecessor")
 	s.until(func() (bool, string) {
-		got := s.text(`SELECT coalesce((SELECT reason FROM ebb.dead_letters WHERE topic = $1), '')`, testkit.TopicSaga)
+		got := s.ordersText(`SELECT coalesce(string_agg(reason, ', '), '') FROM orders.dead_letters WHERE key = $1`, []byte(id))
 		return contains(got, fmt.Sprintf("schema ID %d", parkedID)), got
 	})
 	require.Equal(t, "CONFIRMED", s.order(id).Status, "an undecodable outcome must not affect the order")

@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -37,6 +38,8 @@ type stack struct {
 	orders *harness.Orders
 	n      int // number of orders created, and the latest order's ID
 	others []*harness.Process
+	// sourceDir is the directory of source files that `ebb up` watches, unless it uses the bundled file.
+	sourceDir string
 }
 
 // canary is the credential sent with every call. It must not appear anywhere else (I4).
@@ -315,7 +318,11 @@ func (s *stack) run(args ...string) (out string, code int) {
 // applySource applies a source file that is alone in its directory, and returns the command's output.
 func (s *stack) applySource(file string) string {
 	s.t.Helper()
-	return s.exits(0, "apply", "--sources", filepath.Dir(file), "--destinations=")
+	out := s.exits(0, "apply", "--sources", filepath.Dir(file), "--destinations=")
+	if s.sourceDir != "" { // otherwise Ebb would report that the source has no file
+		require.NoError(s.t, os.Rename(file, filepath.Join(s.sourceDir, filepath.Base(file))))
+	}
+	return out
 }
 
 // metrics returns the metrics of the first instance.

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/test/harness"
 )
 
 // awaitStatus waits until `ebb status` exits with the code and its output matches the pattern.
@@ -27,7 +28,7 @@ func TestStatus_SeparateServices(t *testing.T) {
 	a := startSplit(t, f, 1)
 	monitor, replica := a.service("monitor"), a.consumer(simulator.Billing)
 	a.await(a.create(), "CONFIRMED")
-	a.awaitStatus(0, `services +7 of 7 ready`)
+	a.awaitStatus(0, `services +6 of 6 ready`)
 
 	require.Zero(t, replica.Stop())
 	out, code := a.run("status")
@@ -35,11 +36,11 @@ func TestStatus_SeparateServices(t *testing.T) {
 
 	a.relay.Pause()
 	monitor.Kill()
-	a.producer.Kill()
-	a.awaitStatus(1, `(?s)ebb run monitor \([^)]+\) has died.*ebb run producer \([^)]+\) has died.*ebb run relay \([^)]+\) is not responding`)
+	a.compensator.Kill()
+	a.awaitStatus(1, `(?s)ebb run compensator \([^)]+\) has died.*ebb run monitor \([^)]+\) has died.*ebb run relay \([^)]+\) is not responding`)
 	a.relay.Resume()
-	a.producer.Restart()
-	a.awaitStatus(1, `services +5 of 6 ready`)
+	a.compensator.Restart()
+	a.awaitStatus(1, `services +4 of 5 ready`)
 	out, code = a.run("status", "--prune")
 	require.Zero(t, code, out)
 
@@ -53,7 +54,7 @@ func TestStatus_SeparateServices(t *testing.T) {
 // consumer hangs, which no readiness check reports.
 func TestStatus_StuckConsumers(t *testing.T) {
 	t.Parallel()
-	s := start(t, flat(), "groupconsumer.before-handle.ebb.compensator=pause@1")
+	s := start(t, flat(), "groupconsumer.before-handle."+harness.CancelGroup+"=pause@1")
 	exec := func(sql string) {
 		_, err := s.ebb.DB().Exec(t.Context(), sql)
 		require.NoError(t, err)
@@ -63,10 +64,10 @@ func TestStatus_StuckConsumers(t *testing.T) {
 	id := s.create()
 	s.awaitStatus(1, `ebb up .* is not ready: .*records for billing: .*"broken"`)
 	s.until(func() (bool, string) {
-		return s.text("SELECT count(*)::text FROM ebb.consumer_lag WHERE consumer_group = 'ebb.compensator'") == "1", "the lag was not sampled"
+		return s.text("SELECT count(*)::text FROM ebb.consumer_lag WHERE consumer_group = $1", harness.CancelGroup) == "1", "the lag was not sampled"
 	})
 	exec("UPDATE ebb.consumer_lag SET since = since - interval '1 min'")
-	s.awaitStatus(1, "consumer group ebb.compensator has made no progress")
+	s.awaitStatus(1, "consumer group "+harness.CancelGroup+" has made no progress")
 	out, code := s.run("status", "--all", "--destinations", s.dir)
 	require.Equal(t, 1, code, out)
 	require.Regexp(t, `(?s)error +status.service.*error +status.stalled`, out)
