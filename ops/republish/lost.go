@@ -78,7 +78,10 @@ func (h *history) compareUpdated(rows []row, start time.Time, restored bool) com
 // may have been streamed since, so any remaining event counts. Otherwise only the latest does, which
 // tolerates a service that deletes single rows.
 func (h *history) compare(rows []row, start time.Time, restored bool) (c comparison) {
-	events := slices.DeleteFunc(slices.Clone(h.events), func(e *event) bool { return !e.inTable && (e.accepted || e.at.Before(start)) })
+	events := slices.DeleteFunc(slices.Clone(h.events), func(e *event) bool {
+		foreign := e.ID == "" && e.AggregateID == "" // anyone can write to the topic
+		return !e.inTable && (e.accepted || foreign || e.at.Before(start))
+	})
 	slices.SortStableFunc(events, func(a, b *event) int {
 		if c := a.at.Compare(b.at); c != 0 || !h.serial {
 			return cmp.Or(c, a.Time.Compare(b.Time))

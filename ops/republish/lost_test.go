@@ -1,6 +1,7 @@
 package republish
 
 import (
+	"cmp"
 	"strconv"
 	"testing"
 	"time"
@@ -18,7 +19,7 @@ import (
 func TestHistory_Compare(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		events          string // oldest first: k is in the table, - is not, and a is an accepted loss
+		events          string // oldest first: k is in the table, - is not, a is an accepted loss, and ? has no IDs
 		prior, restored bool
 		lost            string
 	}{
@@ -31,6 +32,7 @@ func TestHistory_Compare(t *testing.T) {
 		"all pruned or lost":              {events: "---", restored: true, lost: "012"},
 		"only prior rows remain":          {events: "--", prior: true, lost: "01"},
 		"prior rows and newly added rows": {events: "--k", prior: true, restored: true, lost: "01"},
+		"foreign record":                  {events: "k?k", restored: true},
 		"accepted":                        {events: "kaak-", restored: true, lost: "4"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -40,10 +42,13 @@ func TestHistory_Compare(t *testing.T) {
 				h.events = append(h.events, &event{
 					Event: reconcile.Event{ID: strconv.Itoa(i)}, at: time.Unix(int64(i), 0), inTable: state == 'k', accepted: state == 'a',
 				})
+				if state == '?' {
+					h.events[i].ID = ""
+				}
 			}
 			var lost string
 			for _, e := range h.compare([]row{{Row: reconcile.Row{Prior: c.prior}}}, time.Time{}, c.restored).lost {
-				lost += e.ID
+				lost += cmp.Or(e.ID, "?")
 			}
 			require.Equal(t, c.lost, lost)
 		})

@@ -96,7 +96,7 @@ func (s *stack) statusUpdated(order int64) string {
 	s.t.Helper()
 	a, ok := s.ebb.Addresses()
 	require.True(s.t, ok)
-	registry, err := schemas.NewClient(schemas.ClientConfig{URLs: a.Registry})
+	registry, err := schemas.NewClient(schemas.ClientConfig{URLs: a.Registry, Events: schemas.OrderEvents()})
 	require.NoError(s.t, err)
 	defer registry.Close()
 	payload, err := schemas.NewCodec(registry).Encode(testkit.Context(s.t), schemas.OrderStatusUpdated{

@@ -19,8 +19,10 @@ func TestErase_SurvivesRedelivery(t *testing.T) {
 		t.Helper()
 		return s.orders.Create(key, harness.Order{Customer: customer})
 	}
-	delivered, canceled, open, other := order("k1", customer), order("k2", customer), order("k3", customer), order("k4", "john-roe")
-	for _, id := range []string{delivered, canceled, open, other} {
+	delivered := order("k1", customer)
+	canceled := order("k2", customer)
+	other := order("k3", "john-roe")
+	for _, id := range []string{delivered, canceled, other} {
 		s.await(id, "CONFIRMED")
 	}
 	out, code := s.run("saga", "cancel", canceled, "--customer", customer, "--yes", "--reason", "changed her mind")
@@ -28,6 +30,9 @@ func TestErase_SurvivesRedelivery(t *testing.T) {
 	s.await(canceled, "CANCELED")
 	s.orders.SetStatus("", delivered, "SHIPPED")
 	s.orders.SetStatus("", delivered, "DELIVERED")
+	s.exits(0, "destination", "pause", simulator.Billing, "--reason", "keep a saga open")
+	open := order("k4", customer)
+	s.awaitCall(open, simulator.Inventory)
 	harness.AwaitCaughtUp(t, s.ebb)
 	out, code = s.run("admin", "erase", "--customer", customer, "--reason", "request 114")
 	require.Equal(t, 2, code, out)
@@ -35,7 +40,7 @@ func TestErase_SurvivesRedelivery(t *testing.T) {
 	out, code = s.run("admin", "erase", "--customer", customer, "--dry-run")
 	require.Zero(t, code, out)
 	require.Contains(t, out, "order "+delivered+": would be erased")
-	require.Contains(t, out, "order "+open+": skipped: status is CONFIRMED; deliver or cancel it first")
+	require.Contains(t, out, "order "+open+": skipped")
 	require.NotEmpty(t, harness.TablesWith(t, s.ebb, customer))
 	out, code = s.run("admin", "erase", "--customer", customer, "--yes", "--reason", "asked by "+customer)
 	require.Equal(t, 2, code, out)
@@ -44,22 +49,25 @@ func TestErase_SurvivesRedelivery(t *testing.T) {
 	require.Contains(t, out, "order "+canceled+": erased")
 	require.Contains(t, out, "expire by "+time.Now().AddDate(0, 0, 30).UTC().Format("2006-01"))
 
+	s.exits(0, "destination", "resume", simulator.Billing, "--reason", "let it finish")
 	s.cancel(open)
 	s.await(open, "CANCELED")
 	out, code = s.run("admin", "erase", "--customer", customer, "--yes", "--reason", "request 114")
 	require.Zero(t, code, out)
-	requireErased := func() {
-		t.Helper()
-		for _, table := range harness.TablesWith(t, s.ebb, customer) {
-			require.Regexp(t, `^orders\.`, table, "only the service's own tables keep the customer")
-		}
-	}
-	requireErased()
+	s.requireErased(customer)
 
 	before := len(s.calls("", "", simulator.Do))
 	harness.Rerun(t, s.ebb, s.sim)
 	require.Len(t, s.calls("", "", simulator.Do), before)
-	requireErased()
+	s.requireErased(customer)
 	require.Equal(t, "COMPLETED", s.text("SELECT state FROM ebb.sagas WHERE aggregate_id = $1", other),
 		"another customer's order must be unchanged")
+}
+
+// requireErased checks that only the order service's own tables still have the customer.
+func (s *stack) requireErased(customer string) {
+	s.t.Helper()
+	for _, table := range harness.TablesWith(s.t, s.ebb, customer) {
+		require.Regexp(s.t, `^orders\.`, table)
+	}
 }

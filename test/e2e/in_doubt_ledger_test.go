@@ -174,13 +174,15 @@ func TestUnmatched_ClientErrorStaysInDoubt(t *testing.T) {
 	retried := b.order("retried", gatewayTimeout)
 	invalid := b.order("invalid", invalidRequest)
 	for _, id := range []string{canceled, retried, invalid} {
-		b.awaitSagaState(id, "RUNNING", "no result rule matches", "--not-happened")
+		b.awaitSagaState(id, "RUNNING", "no result rule matches")
+		b.requireSuggestion(id, "--not-happened")
 	}
 	b.fail("canceled", "refund", invalidRequest)
 	b.operate("saga", "resolve", "--compensate", canceled)
 	b.awaitSagaState(canceled, "COMPENSATING", "no result rule matches")
 	b.operate("saga", "resolve", canceled, "bank", "--happened")
-	b.awaitSagaState(canceled, "COMPENSATING", "bank undo parked", "--not-happened")
+	b.awaitSagaState(canceled, "COMPENSATING", "bank undo parked")
+	b.requireSuggestion(canceled, "--not-happened")
 
 	// The corrected requests have new keys.
 	b.update(strings.NewReplacer("/charge", `"/charge?v=2"`, "/refund", `"/refund?v=2"`).Replace(ledgerFile(ledgerUndo)))

@@ -68,7 +68,8 @@ func TestAgain_RemembersFirstCharge(t *testing.T) {
 	b.requireRefunded("declined-twice", id)
 
 	id = chargeAndResend("skipped", declinedCard)
-	b.awaitSagaState(id, "COMPLETED", "--skip")
+	b.awaitSagaState(id, "COMPLETED", "rejected")
+	b.requireSuggestion(id, "--skip")
 	b.operate("saga", "resolve", id, "bank", "--skip")
 	b.operate("saga", "resolve", "--compensate", id)
 	b.requireRefunded("skipped", id)

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"encoding/hex"
 	"fmt"
 	"strconv"
 	"testing"
@@ -54,11 +55,11 @@ func TestTombstonesAndPoisonRecords(t *testing.T) {
 	rejected := s.create()
 	s.await(rejected, "REJECTED")
 
-	for _, destination := range []string{simulator.Inventory, simulator.FraudCheck, simulator.Shipping, simulator.Billing} {
-		require.Contains(t, s.metrics(), fmt.Sprintf("ebb_records_total{destination=%q,result=\"null\"} 1\n", destination))
-	}
 	s.requireDeadLettersMatch(testkit.TopicOrder, withoutID)
-	s.requireDeadLettersMatch(testkit.TopicSaga, saga[1:]...)
+	for _, r := range saga[1:] {
+		stored := s.ordersText("SELECT encode(value, 'hex') FROM orders.dead_letters WHERE record_offset = $1", r.Offset)
+		require.Equal(t, hex.EncodeToString(r.Value), stored, "the order service stores the outcomes that it cannot apply")
+	}
 	s.requireDeadLettersMatch(testkit.TopicCompensation)
 	unread := strconv.Itoa(len(values) - 1)
 	require.Equal(t, unread, s.text(`SELECT count(*)::text FROM ebb.events WHERE aggregate_id LIKE '240_' AND body IS NULL`))

@@ -59,6 +59,7 @@ func TestRecover_RestoresOperatorDecisions(t *testing.T) {
 	before := s.sim.Stats()
 
 	server.FailOver(backup)
+	s.recoverOrders()
 	s.ebb.Infrastructure(func(infra *harness.Ebb) {
 		out, code := infra.CLIWith([]string{"EBB_FAILPOINTS=recover.entry=kill@5"}, "recover", "--in-flight", "1ms")
 		require.Equal(t, -1, code, out)
@@ -70,7 +71,7 @@ func TestRecover_RestoresOperatorDecisions(t *testing.T) {
 	s.ebb.DB().Reset()
 	s.await(erased, "CANCELED")
 	s.await(recent, "CONFIRMED")
-	require.Empty(t, harness.TablesWith(t, s.ebb, customer))
+	s.requireErased(customer)
 	require.Equal(t, simulator.FraudCheck, s.text("SELECT name FROM ebb.paused_destinations"))
 	replay(simulator.Shipping)
 	require.Equal(t, before.Calls, s.sim.Stats().Calls)

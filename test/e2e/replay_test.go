@@ -48,8 +48,8 @@ func (s *stack) operation(inProgress func() bool, args ...string) {
 	s.kill()
 	s.restart()
 	s.until(func() (bool, string) {
-		out, _ := s.run("operation", "list")
-		return strings.Count(out, "FINISHED") == strings.Count(out, "\n")-1, out
+		out, _ := s.run("operation", "list", "--json")
+		return strings.Count(out, `"FINISHED"`) == strings.Count(out, "\n"), out
 	})
 }
 

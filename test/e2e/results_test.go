@@ -186,8 +186,7 @@ func TestUnmatched_MaskedDataIsLookedUpOrStaysParked(t *testing.T) {
 		p.run("saga", "retry", id, "--yes", "--reason", "test")
 		if lookup == "" {
 			p.awaitSagaState(id, "RUNNING", "masked or truncated")
-			out, _ := p.ebb.CLI("why", id)
-			require.Contains(t, out, "--happened")
+			p.requireSuggestion(id, "--happened")
 		} else {
 			p.awaitSagaState(id, "COMPLETED")
 			p.operate("saga", "resolve", "--compensate", id)

@@ -351,8 +351,8 @@ func (s *stack) admin() *kadm.Client {
 // lag returns the group's total lag across its topics, in records.
 func (s *stack) lag(admin *kadm.Client, group string) (int64, error) {
 	topics := []string{testkit.TopicOrder}
-	if group == "ebb.compensator" {
-		topics = append(topics, testkit.TopicCompensation)
+	if group == harness.CompensatorGroup {
+		topics = []string{testkit.TopicCompensation}
 	}
 	ends, err := admin.ListEndOffsets(testkit.Context(s.t), topics...)
 	if err != nil {
