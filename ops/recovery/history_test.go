@@ -90,7 +90,7 @@ func TestRecovery_ErasureDoesNotHideOtherAggregates(t *testing.T) {
 	b := setup(t)
 	b.run("billing create")
 	backup := b.snapshot()
-	b.run("call again call")
+	b.run("call resend call")
 	lost := b.snapshot().records[len(backup.records):]
 	b.erase()
 	invoice := b.record(schemas.StepEvent{Type: schemas.EventStepSucceeded, SagaID: uuid.New(), Destination: "accounting"})
