@@ -292,7 +292,7 @@ func sourceSchema(t *testing.T, destination schema) schema {
 		case types[path] != nil:
 			return types[path]
 		case typ == reflect.TypeFor[sources.Field]():
-			return anyOf(typed("string"), objectOf(schema{"const": typed("string", "number")}, "const"))
+			return anyOf(typed("string"), objectOf(schema{"const": scalarOr()}, "const"))
 		case typ == reflect.TypeFor[time.Duration]():
 			return durationSchema
 		case typ.Kind() == reflect.Pointer:
