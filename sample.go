@@ -2,13 +2,16 @@
 // producer/outbox.
 package ebb
 
-import "embed"
+import (
+	"embed"
+	"io/fs"
+)
 
-// SampleFiles holds the sample's source and destination files under their paths in the repository,
-// so that `ebb up` runs the sample from any directory. They are listed explicitly because those
-// directories may also contain user files.
+// The build uses copies, because users delete the sample's files from sources and consumers.
 //
-//go:embed sources/orders.yaml
-//go:embed consumers/billing.yaml consumers/fraudCheck.yaml consumers/inventory.yaml
-//go:embed consumers/notifications.yaml consumers/shipping.yaml
-var SampleFiles embed.FS
+//go:embed producer/project
+var sampleProject embed.FS
+
+// SampleFiles holds the sample's source and destination files, such as sources/orders.yaml, so that
+// `ebb up` runs the sample from any directory.
+var SampleFiles, _ = fs.Sub(sampleProject, "producer/project") // fails only for an invalid path

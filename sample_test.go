@@ -1,6 +1,7 @@
 package ebb_test
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,9 +17,23 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
+func TestSampleFiles_MatchProject(t *testing.T) {
+	t.Parallel()
+	paths, err := fs.Glob(ebb.SampleFiles, "*/*")
+	require.NoError(t, err)
+	require.NotEmpty(t, paths)
+	for _, path := range paths {
+		want, err := os.ReadFile(path)
+		require.NoError(t, err)
+		embedded, err := fs.ReadFile(ebb.SampleFiles, path)
+		require.NoError(t, err)
+		require.Equal(t, string(want), string(embedded), "copy %s to producer/project/%[1]s", path)
+	}
+}
+
 func TestSampleFiles_AreValid(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir() // the source directory may also contain user files
+	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, ebb.SampleFiles))
 	files, err := yamlfile.ReadDir(filepath.Join(dir, "consumers"))
 	require.NoError(t, err)
@@ -57,7 +72,7 @@ func TestSampleFiles_PassTheirTests(t *testing.T) {
 func TestSampleFiles_RenderCallsAndUndos(t *testing.T) {
 	t.Parallel()
 	load := func(name string) *config.Spec {
-		data, err := ebb.SampleFiles.ReadFile("consumers/" + name + ".yaml")
+		data, err := fs.ReadFile(ebb.SampleFiles, "consumers/"+name+".yaml")
 		require.NoError(t, err)
 		s, err := config.Parse(name+".yaml", data)
 		require.NoError(t, err)

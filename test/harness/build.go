@@ -101,7 +101,7 @@ func ShippedDestinations(t testing.TB) string {
 // SampleSourceFile returns the source file of the sample order service.
 func SampleSourceFile(t testing.TB) string {
 	t.Helper()
-	text, err := ebb.SampleFiles.ReadFile("sources/orders.yaml")
+	text, err := fs.ReadFile(ebb.SampleFiles, "sources/orders.yaml")
 	require.NoError(t, err)
 	return string(text)
 }

@@ -1,6 +1,7 @@
 package services
 
 import (
+	"io/fs"
 	"strings"
 
 	"github.com/ebbline/ebb"
@@ -16,11 +17,11 @@ const SimulatorVariable = "SIMULATOR_URL"
 // BundledFiles returns the sample's files in its directory sources or consumers, so that the binary
 // runs anywhere.
 func BundledFiles(dir string) []yamlfile.File {
-	entries, _ := ebb.SampleFiles.ReadDir(dir) // any other directory has no files
+	entries, _ := fs.ReadDir(ebb.SampleFiles, dir) // any other directory has no files
 	var files []yamlfile.File
 	for _, entry := range entries {
 		path := dir + "/" + entry.Name()
-		data, err := ebb.SampleFiles.ReadFile(path)
+		data, err := fs.ReadFile(ebb.SampleFiles, path)
 		files = append(files, yamlfile.File{Path: path, Data: data, Err: err})
 	}
 	return files

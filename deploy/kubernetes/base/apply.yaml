@@ -20,6 +20,8 @@ spec:
           env:
             - name: EBB_DSN
               valueFrom: { secretKeyRef: { name: ebb-database, key: owner-dsn } }
+            - name: EBB_ENCRYPTION_KEY # a destination that needs encryption is rejected without it
+              valueFrom: { secretKeyRef: { name: ebb-destinations, key: EBB_ENCRYPTION_KEY, optional: true } }
           volumeMounts:
             - { name: sources, mountPath: /etc/ebb/sources, readOnly: true }
             - { name: destinations, mountPath: /etc/ebb/consumers, readOnly: true }

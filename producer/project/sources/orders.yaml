@@ -1,0 +1,15 @@
+# The sample order service. Delete this file to run Ebb without it.
+aggregate: order
+outbox:
+  database: "${env:SAMPLE_DSN}"
+  table: orders.outbox
+fields:
+  version: version
+  time: created_at
+  traceparent: traceparent
+created_by: OrderCreated
+canceled_by: OrderCanceled
+cancel_reason: $.reason
+amount: $.totalAmount
+currency: $.currency
+customer: $.customerId
