@@ -49,8 +49,7 @@ func TestSources_SupportEveryFeature(t *testing.T) {
 				t.Log("feature:", feature.name)
 				feature.run()
 			}
-			hasSample := s.text("SELECT EXISTS (SELECT FROM pg_database WHERE datname = 'orders')::text")
-			require.Equal(t, strconv.FormatBool(name == "sample"), hasSample, "only the sample needs the orders database")
+			require.Equal(t, name == "sample", s.ebb.OrdersDSN() != "", "only the sample needs the orders database")
 		})
 	}
 }
@@ -73,6 +72,9 @@ func startSourceSuite(t *testing.T, start func(*sourceSuite) sourceCase) *source
 	})
 	s.started()
 	s.ebb.AwaitReady()
+	s.until(func() (bool, string) { // the files wait for a topic that started has just created
+		return s.text("SELECT count(*)::text FROM ebb.destinations") == "2", "the files are not applied"
+	})
 	return s
 }
 
