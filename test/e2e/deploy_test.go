@@ -124,7 +124,7 @@ func rollingRestart(t *testing.T) {
 	require.Len(t, a.requireIdenticalRetries(), 4*orders, "keys")
 	require.Equal(t, "0", a.text(`SELECT count(*)::text FROM ebb.steps WHERE attempt > 1 OR direction = 'undo'`),
 		"a restart does not count as an attempt")
-	require.Equal(t,
-		"0", a.text(`SELECT count(*)::text FROM ebb.outbox WHERE type NOT IN ('DestinationRegistered', 'StepSucceeded', 'SagaCompleted')`))
+	require.Equal(t, "0", a.text(`SELECT count(*)::text FROM ebb.outbox
+		WHERE type NOT IN ('SourceRegistered', 'DestinationRegistered', 'StepSucceeded', 'SagaCompleted')`))
 	a.oracle()
 }

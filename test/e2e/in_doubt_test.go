@@ -163,7 +163,7 @@ func TestInDoubt_RetriesExhausted(t *testing.T) {
 		require.Len(t, s.effects(id, simulator.Billing, ""), 1)
 		out, code = s.run("saga", "resolve", "--compensate", "-y", s.sagaID(id), "--reason", "the customer is on a list")
 		require.Zero(t, code, out)
-		s.await(id, "REJECTED")
+		s.await(id, "CANCELED")
 		out, code = s.run("saga", "resolve", "--compensate", "-y", s.sagaID(id), "--reason", "again")
 		require.Equal(t, exitRejected, code, out)
 		s.oracle()

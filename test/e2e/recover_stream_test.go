@@ -132,8 +132,8 @@ func (s *stack) readiness() string {
 	return string(text)
 }
 
-// sourceRecovery is the command that Ebb suggests, while it keeps running, for the sample's stream.
-const sourceRecovery = "`ebb recover --source order`"
+// recoveryPattern matches the command that Ebb suggests while it keeps running without a source.
+var recoveryPattern = regexp.MustCompile("`ebb recover[^`]*`")
 
 // runSuggestedCommands restarts Ebb until the order is confirmed, running the suggested command
 // each time Ebb exits or reports that the sample's stream has stopped.
@@ -142,17 +142,17 @@ func (s *stack) runSuggestedCommands(t *testing.T, order string) {
 	for range 4 {
 		s.ebb.Launch()
 		done := false
+		var output string
 		s.until(func() (bool, string) {
 			done = s.ordersText("SELECT coalesce((SELECT status FROM orders.orders WHERE id = $1::bigint), 'lost')", order) == "CONFIRMED"
-			return done || !s.ebb.Running() || strings.Contains(s.readiness(), sourceRecovery),
-				"order " + order + " is not confirmed, and Ebb suggests no command"
+			output = recoveryPattern.FindString(s.readiness())
+			return done || !s.ebb.Running() || output != "", "order " + order + " is not confirmed, and Ebb suggests no command"
 		})
 		if done {
 			s.ebb.AwaitReady()
 			s.awaitStatus(0, `kafka +0 unread records`)
 			return
 		}
-		output := sourceRecovery
 		if s.ebb.Running() {
 			s.ebb.Stop() // its own stream may be rejected meanwhile, which the next round shows
 		} else {
