@@ -152,7 +152,8 @@ func TestConnectorApply_FollowsSources(t *testing.T) {
 	broker := testkit.Kafka(t, nil)[0]
 	apply := func(want int, args ...string) string {
 		t.Helper()
-		status, stdout, stderr := ebb(t, append([]string{"apply", "--dsn", dsn, "--brokers", broker, "--connect", fake.URL, "--slot", slot}, args...)...)
+		status, stdout, stderr := ebb(t,
+			append([]string{"apply", "--dsn", dsn, "--brokers", broker, "--connect", fake.URL, "--slot", slot}, args...)...)
 		require.Equal(t, want, status, stderr)
 		return stdout + stderr
 	}

@@ -22,6 +22,7 @@ func TestErase_NamesWhatRemains(t *testing.T) {
 		INSERT INTO ebb.events (id, type, aggregate_type, aggregate_id, aggregate_version, schema_id, body, encrypted, customer)
 		SELECT gen_random_uuid(), '', t, '77', 1, 0, '{}', false, 'c-1' FROM unnest('{booking,ticket}'::text[]) AS t`)
 	require.NoError(t, err)
+	erase := []string{"admin", "erase", "--dsn", dsn, "--brokers", brokers[0], "--yes", "--reason", "request 114"}
 	for _, c := range []struct {
 		args   string
 		status int
@@ -35,8 +36,7 @@ func TestErase_NamesWhatRemains(t *testing.T) {
 		{"--customer c-1 --source booking", exitOK, []string{"booking 77: erased", "table hotel.events", "topic outbox.event.booking: records"}},
 		{"--customer c-1", exitRejected, []string{"ticket 77: erased", "topic Tickets: records", "visit: the source has no `customer` key"}},
 	} {
-		status, stdout, stderr := ebb(t, append([]string{"admin", "erase", "--dsn", dsn, "--brokers", brokers[0], "--yes", "--reason", "request 114"},
-			strings.Fields(c.args)...)...)
+		status, stdout, stderr := ebb(t, append(erase, strings.Fields(c.args)...)...)
 		require.Equal(t, c.status, status, "%s: %s%s", c.args, stdout, stderr)
 		for _, want := range c.want {
 			require.Contains(t, stdout+stderr, want, c.args)

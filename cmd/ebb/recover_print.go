@@ -50,8 +50,8 @@ func printConnectorState(w io.Writer, r recovery.Result) {
 	case !lost: // a prior recovery was killed just before exiting, or the relay is streaming
 		fmt.Fprintf(w, "connector %s is stopped: run `ebb admin connector restart` to resume it, unless you use the relay\n", c.Name)
 	case c.OffsetsDeleted:
-		fmt.Fprintf(w,
-			"connector %s is stopped and its offsets were deleted: run `ebb admin connector restart` to resume it, unless you use the relay\n", c.Name)
+		fmt.Fprintf(w, "connector %s is stopped and its offsets were deleted: run %s to resume it, unless you use the relay\n",
+			c.Name, suggest.RestartConnector("").Code())
 	default:
 		fmt.Fprintf(w, "connector %s is %s: it will be stopped and its offsets deleted\n", c.Name, c.State)
 	}

@@ -96,7 +96,8 @@ func TestSagaCommands_AcceptOrderID(t *testing.T) {
 	status, stdout, stderr = ebb(t, append(strings.Fields("saga resolve 43 --compensate --yes --reason fraud --plan "+plan[1]), connect...)...)
 	require.Equal(t, exitOK, status, stderr)
 	require.Contains(t, stdout, "saga "+single+" is being compensated")
-	status, _, stderr = ebb(t, "saga", "resolve", "--compensate", "42", "--reason", "customer request", "--dsn", dsn, "--registry", kafka.Registry())
+	status, _, stderr = ebb(t, "saga", "resolve", "--compensate", "42", "--reason", "customer request",
+		"--dsn", dsn, "--registry", kafka.Registry())
 	require.Equal(t, exitUsage, status)
 	require.Contains(t, stderr, "has 2 sagas")
 	status, stdout, stderr = ebb(t, "saga", "resolve", "--compensate", uuidOrder, "--yes", "--reason",

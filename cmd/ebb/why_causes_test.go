@@ -275,7 +275,8 @@ func TestWhy_Causes(t *testing.T) {
 			want: "is waiting: %s requires operator action: in doubt", next: "ebb saga resolve %s doubt --happened --response FILE --reason TEXT"},
 		{name: "render", plant: func(c *whyFixture, name string) {
 			c.claim(name, saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "the event has no address"})
-		}, want: "is waiting: %s requires operator action: the event has no address", next: "ebb saga retry %s --destination render --reason TEXT"},
+		}, want: "is waiting: %s requires operator action: the event has no address",
+			next: "ebb saga retry %s --destination render --reason TEXT"},
 		{name: "patien", rules: saga.Rules{MaxElapsed: time.Nanosecond}, plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, failed(saga.OutcomeNotSent, httpcall.KindConnect))
 		},

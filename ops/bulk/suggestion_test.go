@@ -38,7 +38,8 @@ func TestStatus_SuggestsResolvingAllStepsInDoubt(t *testing.T) {
 
 			charges := b.keepLedger()
 			b.finish(b.preview(Selection{
-				Action: Resolve, Filter: inspect.Filter{Destination: "billing", Cause: problem.Reason, Direction: "do"}, Resolution: resolve.Request{Action: inspect.NotHappened},
+				Action: Resolve, Filter: inspect.Filter{Destination: "billing", Cause: problem.Reason, Direction: "do"},
+				Resolution: resolve.Request{Action: inspect.NotHappened},
 			}))
 			require.Equal(t, []int{1, 1, 1}, charges.of(1, 2, 3))
 		})

@@ -35,7 +35,9 @@ func isNotRegistered(err error) bool {
 func (d *Doctor) checkSchemas(ctx context.Context) ([]Finding, error) {
 	oneLine := func(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }
 	if err := d.registry.Warm(ctx); isNotRegistered(err) {
-		return []Finding{{Level: Error, What: "schemas are missing, so events cannot be published: " + oneLine(err), Fix: "ebb admin migrate"}}, nil
+		return []Finding{{
+			Level: Error, What: "schemas are missing, so events cannot be published: " + oneLine(err), Fix: "ebb admin migrate",
+		}}, nil
 	}
 	err := d.registry.Check(ctx)
 	var conflict *schemas.IncompatibleError

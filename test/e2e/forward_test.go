@@ -134,7 +134,8 @@ func TestCompensationHold(t *testing.T) {
 		failed := s.text(`SELECT count(*)::text FROM ebb.steps WHERE destination = 'charge' AND state IN ('REJECTED', 'PARKED')`)
 		return failed == "6", failed + " sagas have failed"
 	})
-	out, code = s.run("saga", "resolve", "--destination", "charge", "--step", "HELD", "--compensate", "--yes", "--reason", "the rejections are valid")
+	out, code = s.run("saga", "resolve", "--destination", "charge", "--step", "HELD", "--compensate",
+		"--yes", "--reason", "the rejections are valid")
 	require.Zero(t, code, out)
 	for _, id := range ids {
 		s.awaitSagaState(id, "COMPENSATED")

@@ -84,5 +84,6 @@ func TestRecover_KeepsCallTimes(t *testing.T) {
 	s.recoverOrders()
 	s.exits(0, "recover", "--in-flight", "1ms")
 	s.ebb.Restart()
-	require.Contains(t, s.exits(0, "replay", simulator.Billing, "--mode", "resend", "--since", "1h", "--until", crash, "--dry-run"), "Resend 2 calls")
+	plan := s.exits(0, "replay", simulator.Billing, "--mode", "resend", "--since", "1h", "--until", crash, "--dry-run")
+	require.Contains(t, plan, "Resend 2 calls")
 }
