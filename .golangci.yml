@@ -29,8 +29,6 @@ linters:
           msg: wait for a condition, or use internal/sleep, which honors the context
         - pattern: ^time\.ParseDuration$
           msg: use internal/timetext, which also accepts days
-        - pattern: ^testing\.Short$
-          msg: test tiers are defined in the Makefile; a test that skips under -short may run in neither
         - pattern: ^(pgx\.(Connect|ParseConfig)|pgxpool\.(New|ParseConfig)|sql\.Open)$
           msg: use internal/pgsession, which detects dead peers
         - pattern: ^kgo\.NewClient$
@@ -93,6 +91,9 @@ linters:
           deny: [{pkg: github.com/ebbline/ebb/test, desc: only tests import test helpers}]
 
         # Additional rules.
+        sample-files:
+          files: ["!${base-path}/{cmd,test}/**", "!$test"]
+          deny: [{pkg: github.com/ebbline/ebb$, desc: only commands use the sample's files}]
         order-service:
           files: ["${base-path}/{console,ops,compensator,consumers,saga,debezium,sources}/**", "!$test"]
           list-mode: lax
@@ -131,9 +132,6 @@ linters:
       - path: ^internal/timetext/
         linters: [forbidigo]
         text: timetext
-      - path: ^saga/model_test\.go
-        linters: [forbidigo]
-        text: test tiers
       - source: 'help:"' # struct tags cannot be wrapped
         linters: [lll]
       - path: _test\.go

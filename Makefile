@@ -1,6 +1,6 @@
 # Run `make` to list the targets.
 GO            ?= go
-GO_TEST_FLAGS ?= -count=1 -timeout 20m
+GO_TEST_FLAGS ?= -count=1 -timeout 30m
 # All packages share one PostgreSQL server and one binary. Parallelism exceeds the core count by one
 # because tests often wait for leases and child processes. `make lint` runs vet.
 TESTS          = $(GO) run ./test/setup $(GO) run gotest.tools/gotestsum@v1.13.0 --format pkgname --format-hide-empty-pkg -- -vet=off -p $$(( $$(getconf _NPROCESSORS_ONLN) + 1 )) $(GO_TEST_FLAGS)
@@ -78,32 +78,16 @@ compose-scale-test: ## Test the stack with three brokers and two Connect workers
 failure-matrix: ## Fail each stack component under load and record order outcomes; COMPOSE_TEST_FLAGS='-orders 500 -seed 2'
 	$(COMPOSE_TESTS) -run TestFailureMatrix -timeout 8h -update $(COMPOSE_TEST_FLAGS)
 
-# Test tiers. `make test` runs every package that is not in E2E_PACKAGES. Within E2E_PACKAGES it runs
-# the tests that match FAST_TESTS, and `make test-e2e` skips the same pattern, so each test is in
-# exactly one tier. The model check runs bounded (-short) in the first and exhaustively in the second.
-E2E_PACKAGES := ./test/e2e ./producer/outcome ./embedded/kafkaserver ./consumers/worker ./cmd/ebb ./debezium/relay \
-                ./embedded/pgserver ./test/harness ./test/chaos
-# End-to-end smoke tests: compensation, kill -9 and replay.
-SMOKE_FILES  := $(patsubst %,test/e2e/%_test.go,undo_order crash replay)
-UNIT_FILES   := $(patsubst %,cmd/ebb/%_test.go,cli config_files configcheck connector health pprof reference saga_print) \
-                $(patsubst %,consumers/worker/%_test.go,breaker in_flight semaphore *_internal) \
-                $(patsubst %,debezium/relay/%_test.go,convert decode tracker) \
-                embedded/kafkaserver/*_internal_test.go embedded/pgserver/find_test.go
-# tests-in expands to a pattern that matches the tests declared in the given files.
-tests-in      = '^($(shell sed -n 's/^func \(Test[A-Za-z0-9_]*\).*/\1/p' $(1) | paste -sd '|' -))$$'
-FAST_TESTS    = $(call tests-in,$(SMOKE_FILES) $(UNIT_FILES))
-
 .PHONY: test
 test: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
-test: $(SMOKE_FILES) $(UNIT_FILES) build ## Run the unit, PostgreSQL and smoke tests
+test: build ## Run the unit, PostgreSQL and smoke tests
 	@echo 'The first run takes a few minutes to compile. Each package is listed when it finishes.'
-	@$(TESTS) -short ./kafka/groupconsumer $(filter-out $(shell $(GO) list $(VCS) $(E2E_PACKAGES)),$(shell $(GO) list $(VCS) ./... || echo ./...))
-	@$(TESTS) -run $(FAST_TESTS) $(E2E_PACKAGES)
+	@$(TESTS) -short ./...
 
 .PHONY: test-e2e
-test-e2e: ## Run the end-to-end tests and the exhaustive model check
-	@$(TESTS) -skip $(FAST_TESTS) $(E2E_PACKAGES)
-	@$(GO) test -vet=off $(GO_TEST_FLAGS) -run $(call tests-in,$$(grep -lE 'check(All)?.t,' saga/*_test.go)) ./saga
+test-e2e: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
+test-e2e: build ## Run those tests and the slow ones: end-to-end tests and the exhaustive model check
+	@$(TESTS) ./...
 
 .PHONY: quickstart
 quickstart: ## Follow the README's quickstart and check each result
@@ -164,6 +148,7 @@ alerts: ## Trigger each deploy/prometheus alert, resolve it as documented and ch
 
 .PHONY: lint
 lint: ## Check style and import rules in every module
+	$(GO) run ./test/style
 	for module in $(MODULES); do (cd $$module && $(GO) run $(LINT) run --build-tags browser,compose,containers,bench,prometheus,schemathesis ./...) || exit 1; done
 	@if git grep -nE '[<>]=? *clock_timestamp\(\)' -- '*.go' '*.sql' ':!*_test.go'; then echo 'PostgreSQL uses no index to compare with clock_timestamp(): write statement_timestamp()' >&2; exit 1; fi
 
