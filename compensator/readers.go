@@ -63,7 +63,8 @@ func (c *Compensator) followSources(ctx context.Context, set sources.Set, reader
 	defer c.mu.Unlock()
 	next := map[string]*cancelReader{}
 	for _, v := range set.WithCancelGroup() {
-		if next[v.Aggregate] = c.cancels[v.Aggregate]; next[v.Aggregate] != nil {
+		next[v.Aggregate] = c.cancels[v.Aggregate]
+		if next[v.Aggregate] != nil {
 			continue
 		}
 		own, stop := context.WithCancel(ctx)
@@ -96,7 +97,8 @@ func (c *Compensator) supervise(ctx context.Context, r *cancelReader) {
 func (c *Compensator) setError(r *cancelReader, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if r.err = err; err != nil {
+	r.err = err
+	if err != nil {
 		r.err = fmt.Errorf("source %s: failed to read cancels: %w", r.follower.Aggregate, err)
 	}
 }
@@ -125,7 +127,8 @@ func (c *Compensator) readCancels(ctx context.Context, r *cancelReader, source *
 		if err == nil {
 			_, err = c.cfg.Store.Ingest(ctx, sagastore.Poll{Reader: sagastore.Reader{Name: cfg.Group, TopicIDs: ids}, Records: list, Source: source})
 		}
-		if err = inbox.AwaitRestart(ctx, err); ctx.Err() == nil {
+		err = inbox.AwaitRestart(ctx, err)
+		if ctx.Err() == nil {
 			c.setError(r, err)
 		}
 		return err

@@ -101,7 +101,8 @@ func (c *Console) aggregatePage(r *http.Request) (v aggregateView, err error) {
 	if !state.BeingCompensated() && state != saga.Compensated {
 		v.CancelRejection = rejection
 	}
-	if v.ActionForms, err = c.actionForms(ctx, v, sagas, rejection == ""); err != nil {
+	v.ActionForms, err = c.actionForms(ctx, v, sagas, rejection == "")
+	if err != nil {
 		return v, err
 	}
 	if len(v.ActionForms) > 0 && v.ActionForms[0].First { // the form already shows the command

@@ -20,7 +20,8 @@ func (c *Console) audit(r *http.Request) (v auditView, err error) {
 		return v, err
 	}
 	v.After = in.After
-	if v.Entries, err = inspect.Audit(r.Context(), c.Pool, in.After, pageSize+1); len(v.Entries) > pageSize {
+	v.Entries, err = inspect.Audit(r.Context(), c.Pool, in.After, pageSize+1)
+	if len(v.Entries) > pageSize {
 		v.Entries, v.Older = v.Entries[:pageSize], v.Entries[pageSize-1].Cursor
 	}
 	return v, err

@@ -29,7 +29,8 @@ func (c *Console) recentCalls(r *http.Request) (v callsView, err error) {
 		return v, err
 	}
 	name := r.PathValue("name")
-	if _, err = c.Store.VersionOf(r.Context(), name, 1); errors.Is(err, sagastore.ErrUnknownVersion) {
+	_, err = c.Store.VersionOf(r.Context(), name, 1)
+	if errors.Is(err, sagastore.ErrUnknownVersion) {
 		return v, errNotFound
 	} else if err != nil {
 		return v, err
@@ -40,7 +41,8 @@ func (c *Console) recentCalls(r *http.Request) (v callsView, err error) {
 }
 
 func (c *Console) destinationPage(r *http.Request) (v fileView, err error) {
-	if v, err = c.destination(r); err == nil {
+	v, err = c.destination(r)
+	if err == nil {
 		v.Calls, err = c.recentCalls(r)
 	}
 	return v, err

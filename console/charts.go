@@ -115,7 +115,8 @@ func (s latencySeries) figure(b inspect.Bucket) figure {
 }
 
 func (c *Console) activityView(ctx context.Context, name string) (v activityView, err error) {
-	if v.Activity, err = inspect.ReadActivity(ctx, c.StatusConfig, name); err != nil {
+	v.Activity, err = inspect.ReadActivity(ctx, c.StatusConfig, name)
+	if err != nil {
 		return v, err
 	}
 	v.Ranges = inspect.Ranges

@@ -75,10 +75,12 @@ func (c *Console) deadLetter(r *http.Request) (v deadLetterView, err error) {
 	if err != nil {
 		return v, err
 	}
-	if v.FullDeadLetter, err = inspect.DeadLetterByID(r.Context(), c.Pool, id); err != nil {
+	v.FullDeadLetter, err = inspect.DeadLetterByID(r.Context(), c.Pool, id)
+	if err != nil {
 		return v, err
 	}
-	if v.Withheld, err = inspect.Redacts(r.Context(), c.Store); v.Withheld {
+	v.Withheld, err = inspect.Redacts(r.Context(), c.Store)
+	if v.Withheld {
 		v.Size, v.Value = 0, nil
 	}
 	return v, err
@@ -117,7 +119,8 @@ func (c *Console) redriver() bulk.Redriver {
 }
 
 func (c *Console) planRedrive(r *http.Request) (v redriveView, err error) {
-	if v.Redrive, err = c.previewDeadLetters(r, bulk.Redrive, &v.deadLetterFilter); err == nil {
+	v.Redrive, err = c.previewDeadLetters(r, bulk.Redrive, &v.deadLetterFilter)
+	if err == nil {
 		v.Dismiss, err = c.previewDeadLetters(r, bulk.Dismiss, &v.deadLetterFilter)
 	}
 	return v, err

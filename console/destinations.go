@@ -151,7 +151,8 @@ func (c *Console) changeDestination(r *http.Request, in destinationInput, by sag
 	case "pause":
 		var duration time.Duration
 		if in.For != "" {
-			if duration, err = timetext.ParseDuration(in.For); err != nil || duration <= 0 {
+			duration, err = timetext.ParseDuration(in.For)
+			if err != nil || duration <= 0 {
 				return actionResult{}, &inputError{errors.New(`"for" must be a positive duration, such as 30m, 2h or 1d`)}
 			}
 		}

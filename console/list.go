@@ -124,7 +124,8 @@ func (c *Console) list(r *http.Request) (v listView, err error) {
 	}
 	v.Filter = v.Normalize()
 	f := v.listFilter
-	if v.Aggregates, err = c.aggregates(r, f, pageSize+1); err != nil {
+	v.Aggregates, err = c.aggregates(r, f, pageSize+1)
+	if err != nil {
 		return v, err
 	}
 	if len(v.Aggregates) > pageSize {
@@ -132,7 +133,8 @@ func (c *Console) list(r *http.Request) (v listView, err error) {
 		f.After = v.Aggregates[pageSize-1].Cursor
 		v.Older = f.path()
 	}
-	if f.After = ""; v.After != "" {
+	f.After = ""
+	if v.After != "" {
 		v.Latest = f.path()
 	}
 	v.Filtered, v.Export, v.States, v.Steps = f != listFilter{}, "/aggregates.csv"+f.query(), inspect.FilterStates, inspect.FilterSteps

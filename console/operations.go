@@ -57,16 +57,19 @@ type itemsView struct {
 }
 
 func (c *Console) operationItems(r *http.Request) (v itemsView, err error) {
-	if v.ID, err = parseID(r.PathValue("id")); err != nil {
+	v.ID, err = parseID(r.PathValue("id"))
+	if err != nil {
 		return v, err
 	}
-	if v.State = r.PathValue("state"); !slices.Contains([]string{"PENDING", "RELEASED", "SUCCEEDED", "FAILED", "SKIPPED"}, v.State) {
+	v.State = r.PathValue("state")
+	if !slices.Contains([]string{"PENDING", "RELEASED", "SUCCEEDED", "FAILED", "SKIPPED"}, v.State) {
 		return v, errNotFound
 	}
 	if _, err := bulk.Get(r.Context(), c.Pool, v.ID); err != nil {
 		return v, err
 	}
-	if v.Items, err = bulk.Items(r.Context(), c.Pool, v.ID, v.State, maxItems+1); len(v.Items) > maxItems {
+	v.Items, err = bulk.Items(r.Context(), c.Pool, v.ID, v.State, maxItems+1)
+	if len(v.Items) > maxItems {
 		v.Items, v.Truncated = v.Items[:maxItems], true
 	}
 	return v, err
@@ -180,7 +183,8 @@ func (c *Console) newOperation(r *http.Request) (v planView, err error) {
 	if err := readQuery(r, &v.selectionInput); err != nil {
 		return v, err
 	}
-	if v.Sources, v.Destinations, err = c.filterChoices(r); err != nil {
+	v.Sources, v.Destinations, err = c.filterChoices(r)
+	if err != nil {
 		return v, err
 	}
 	if v.Action == "" {

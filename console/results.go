@@ -40,11 +40,13 @@ func (in resultInput) parse() (c sagastore.Callback, payload []byte, err error) 
 	case len(payload) == 0:
 		return c, nil, errors.New("payload is required")
 	}
-	if c.Dir, err = saga.ParseDirection(in.Direction); err != nil {
+	c.Dir, err = saga.ParseDirection(in.Direction)
+	if err != nil {
 		return c, nil, errors.New("direction must be do or undo")
 	}
 	if in.Key != "" {
-		if c.Key, err = saga.ParseID(in.Key); err != nil {
+		c.Key, err = saga.ParseID(in.Key)
+		if err != nil {
 			return c, nil, fmt.Errorf("key: %w", err)
 		}
 	}

@@ -134,7 +134,8 @@ func (c Config) service() (svc service.Service, err error) {
 	if svc.Grace < 0 {
 		return svc, errInvalidGrace
 	}
-	if svc.Namespace, err = names.Parse(cmp.Or(c.Namespace, os.Getenv("EBB_NAMESPACE"))); err != nil {
+	svc.Namespace, err = names.Parse(cmp.Or(c.Namespace, os.Getenv("EBB_NAMESPACE")))
+	if err != nil {
 		return svc, err
 	}
 	size, err := strconv.ParseInt(cmp.Or(os.Getenv("EBB_POOL_SIZE"), "0"), 10, 32)

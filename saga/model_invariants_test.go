@@ -168,7 +168,8 @@ func (w *world) deliverDo(e, d int) {
 	// outcome may take effect only to be undone.
 	again := w.loss == lossHappened && w.saga(e) != nil && w.saga(e).State.BeingCompensated()
 	for x := range maxDests {
-		if me, p := (undoUnit{e, d}), (undoUnit{e, x}); w.undid[e][x] > 0 && w.dependsOn(me, p) && !again {
+		me, p := (undoUnit{e, d}), (undoUnit{e, x})
+		if w.undid[e][x] > 0 && w.dependsOn(me, p) && !again {
 			w.violate("G7: %s was done after %s, which it depended on, was undone", me, p)
 		}
 	}

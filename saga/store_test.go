@@ -135,7 +135,8 @@ func (w *world) checkStore() {
 	w.checkJournal()
 	w.copyOf(at)
 	w.repeats()
-	if w.intern(); w.at != at {
+	w.intern()
+	if w.at != at {
 		w.violate("G11: a duplicate changed the state")
 	}
 	w.enter(at)

@@ -50,10 +50,12 @@ func CanRead(reader, writer Source) error {
 }
 
 func compilePair(reader, writer *twmb.Schema) (r, w *node, err error) {
-	if r, err = compile(reader.Root()); err != nil {
+	r, err = compile(reader.Root())
+	if err != nil {
 		return nil, nil, fmt.Errorf("reader: %w", err)
 	}
-	if w, err = compile(writer.Root()); err != nil {
+	w, err = compile(writer.Root())
+	if err != nil {
 		return nil, nil, fmt.Errorf("writer: %w", err)
 	}
 	return r, w, nil
@@ -93,7 +95,8 @@ func (m *semanticChecker) sameNode(reader, writer *node, path string) error {
 	if reader.kind == "union" || writer.kind == "union" {
 		return sameOrder(reader, writer, path)
 	}
-	if a, b := unit(reader), unit(writer); a != b {
+	a, b := unit(reader), unit(writer)
+	if a != b {
 		return fmt.Errorf("%s: logical type changed from %q to %q", path, b, a)
 	}
 	if reader.money != writer.money {
@@ -120,7 +123,8 @@ func sameOrder(reader, writer *node, path string) error {
 		}
 		return out
 	}
-	if a, b := shared(reader, writer), shared(writer, reader); !slices.Equal(a, b) {
+	a, b := shared(reader, writer), shared(writer, reader)
+	if !slices.Equal(a, b) {
 		return fmt.Errorf("%s: union branches were reordered", path)
 	}
 	return nil

@@ -98,7 +98,8 @@ func TestDecode_CorruptPayloads(t *testing.T) {
 				if err != nil {
 					require.ErrorAs(t, err, &decode)
 				}
-				if _, err = codec.DecodeMessage(ctx, broken); err != nil {
+				_, err = codec.DecodeMessage(ctx, broken)
+				if err != nil {
 					require.ErrorAs(t, err, &decode)
 				}
 			})

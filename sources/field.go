@@ -60,7 +60,8 @@ func ParseField(text string) (Field, error) {
 		return f, nil
 	}
 	var err error
-	if f.Path, err = jsonpath.Parse(f.pathText); err != nil {
+	f.Path, err = jsonpath.Parse(f.pathText)
+	if err != nil {
 		return Field{}, fmt.Errorf("invalid path %s: %w", f.pathText, err)
 	}
 	if f.Path.Query().Singular() == nil {

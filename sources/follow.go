@@ -61,7 +61,8 @@ func (f *Follower) Follow(ctx context.Context) iter.Seq[Set] {
 func (f *Follower) join(ctx context.Context, sets chan Set) (leave func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.followers[sets] = true; len(f.followers) == 1 {
+	f.followers[sets] = true
+	if len(f.followers) == 1 {
 		ctx, f.stop = context.WithCancel(context.WithoutCancel(ctx))
 		f.joined = make(chan struct{}, 1)
 		go f.run(ctx, f.joined)
@@ -73,7 +74,8 @@ func (f *Follower) join(ctx context.Context, sets chan Set) (leave func()) {
 	return func() {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		if delete(f.followers, sets); len(f.followers) == 0 {
+		delete(f.followers, sets)
+		if len(f.followers) == 0 {
 			f.stop()
 		}
 	}

@@ -131,7 +131,8 @@ func (o *Outbox) DSN(own string) (string, error) {
 		}
 		dsn = string(data)
 	}
-	if dsn = strings.TrimSpace(dsn); dsn == "" {
+	dsn = strings.TrimSpace(dsn)
+	if dsn == "" {
 		return "", &UnsetError{Reference: o.Database}
 	}
 	return dsn, nil

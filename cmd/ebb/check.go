@@ -168,11 +168,13 @@ func (c *checkCmd) try(e *env) error {
 
 func (c *checkCmd) sample() (sample config.TestCase, err error) {
 	sample = config.TestCase{EventType: c.EventType, From: map[string][]byte{}}
-	if sample.Event, err = readJSON(c.Event); err != nil {
+	sample.Event, err = readJSON(c.Event)
+	if err != nil {
 		return sample, fmt.Errorf("--event: %w", err)
 	}
 	for name, text := range c.From {
-		if sample.From[name], err = readJSON(text); err != nil {
+		sample.From[name], err = readJSON(text)
+		if err != nil {
 			return sample, fmt.Errorf("--from %s: %w", name, err)
 		}
 	}
@@ -189,7 +191,8 @@ func (c *checkCmd) sample() (sample config.TestCase, err error) {
 // readJSON returns text if it starts like a JSON object or array, and reads the file that it names
 // otherwise. As in --response, the name may start with @.
 func readJSON(text string) (data []byte, err error) {
-	if data = bytes.TrimSpace([]byte(text)); !bytes.HasPrefix(data, []byte("{")) && !bytes.HasPrefix(data, []byte("[")) {
+	data = bytes.TrimSpace([]byte(text))
+	if !bytes.HasPrefix(data, []byte("{")) && !bytes.HasPrefix(data, []byte("[")) {
 		data, err = os.ReadFile(string(bytes.TrimPrefix(data, []byte("@"))))
 	}
 	if err == nil && !render.IsJSON(data) {

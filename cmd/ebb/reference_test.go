@@ -84,7 +84,8 @@ func commandsText(app *kong.Application) string {
 		writeFlags(&b, n.Flags)
 		if n.Detail != "" {
 			detail, examples, _ := strings.Cut(n.Detail, "Example")
-			if detail = strings.TrimSpace(detail); detail != "" {
+			detail = strings.TrimSpace(detail)
+			if detail != "" {
 				fmt.Fprintf(&b, "%s\n\n", detail)
 			}
 			if examples == "" {
@@ -108,7 +109,8 @@ func writeFlags(b *strings.Builder, list []*kong.Flag) {
 		if f.Hidden {
 			continue
 		}
-		if rows++; rows == 1 {
+		rows++
+		if rows == 1 {
 			b.WriteString("| flag | default | environment | meaning |\n|---|---|---|---|\n")
 		}
 		given := ""

@@ -32,7 +32,8 @@ func (p dataDirFlag) resolveURL(server, url, variable string, field func(runfile
 		return url, addressHint(variable, url), nil
 	}
 	r, err := p.findRunFile()
-	switch base = field(r); {
+	base = field(r)
+	switch {
 	case err != nil:
 		return "", "", err
 	case base == "":

@@ -45,7 +45,8 @@ func (c *sagaListCmd) Run(e *env) error {
 	var after saga.ID
 	if c.After != "" {
 		var err error
-		if after, err = saga.ParseID(c.After); err != nil {
+		after, err = saga.ParseID(c.After)
+		if err != nil {
 			return cmderr.Usage(fmt.Errorf("--after: %w; use the last ID from the previous page", err))
 		}
 	}

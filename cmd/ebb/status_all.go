@@ -46,7 +46,8 @@ func (c *statusCmd) config(e *env) (doctor.Config, error) {
 	var set sources.Set
 	if c.DSN != "" {
 		var err error // the database checks report any other
-		if set, err = e.loadSources(c.connFlags); cmderr.Is[*dbidentity.RejectedError](err) {
+		set, err = e.loadSources(c.connFlags)
+		if cmderr.Is[*dbidentity.RejectedError](err) {
 			return doctor.Config{}, err
 		}
 	}
@@ -69,7 +70,8 @@ func (c *statusCmd) config(e *env) (doctor.Config, error) {
 		cfg.Identity = services.IdentityCheck(env)
 	}
 	if !c.embedded.registry {
-		if cfg.Registry, err = auth.Registry(c.Registry, os.LookupEnv); err != nil {
+		cfg.Registry, err = auth.Registry(c.Registry, os.LookupEnv)
+		if err != nil {
 			return cfg, err
 		}
 	}

@@ -51,7 +51,8 @@ func TestWatchStatus_ContinuesAfterErrorUntilInterrupted(t *testing.T) {
 		e.ctx, e.stdout, e.stderr = ctx, &out, &errs
 		reads := 0
 		require.NoError(t, watchStatus(&e, time.Nanosecond, func() (inspect.Status, error) {
-			switch reads++; reads {
+			reads++
+			switch reads {
 			case 1:
 				return inspect.Status{Problems: []inspect.Cause{{What: "billing is down"}}}, nil
 			case 2:

@@ -173,14 +173,17 @@ func (c *upCmd) simulates() bool {
 }
 
 func (c *upCmd) listen(ctx context.Context, simulator bool) (l services.Listeners, err error) {
-	if l.API, err = listen(ctx, c.HTTP, "127.0.0.1:8080", "--http"); err != nil {
+	l.API, err = listen(ctx, c.HTTP, "127.0.0.1:8080", "--http")
+	if err != nil {
 		return l, err
 	}
-	if l.Ops, err = lifecycle.Listen(ctx, c.Ops, "--ops"); err != nil {
+	l.Ops, err = lifecycle.Listen(ctx, c.Ops, "--ops")
+	if err != nil {
 		return l, err
 	}
 	if simulator {
-		if l.Simulator, err = listen(ctx, c.SimulatorHTTP, "127.0.0.1:8090", "--simulator-http"); err != nil {
+		l.Simulator, err = listen(ctx, c.SimulatorHTTP, "127.0.0.1:8090", "--simulator-http")
+		if err != nil {
 			return l, err
 		}
 	}

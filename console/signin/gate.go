@@ -43,7 +43,8 @@ func NewGate(cfg Config) (*Gate, error) {
 		return g, nil
 	}
 	var err error
-	if g.loadedInfo, err = os.Stat(g.UsersFile); err != nil {
+	g.loadedInfo, err = os.Stat(g.UsersFile)
+	if err != nil {
 		return nil, err
 	}
 	g.users, err = readUsers(g.UsersFile, false)

@@ -194,7 +194,8 @@ func (o *openID) discover() (*oidc.Provider, *oauth2.Config, error) {
 	defer o.mu.Unlock()
 	if o.provider == nil {
 		var err error
-		if o.provider, err = oidc.NewProvider(oidc.ClientContext(context.Background(), client), o.Issuer); err != nil {
+		o.provider, err = oidc.NewProvider(oidc.ClientContext(context.Background(), client), o.Issuer)
+		if err != nil {
 			return nil, nil, err
 		}
 	}

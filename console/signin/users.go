@@ -83,7 +83,8 @@ func check(ok bool, format string, args ...any) error {
 func (e *entry) parse(field string) error {
 	e.role = roleOf(e.Role)
 	var err error
-	if e.token, err = hex.DecodeString(e.TokenSHA256); err == nil && len(e.token) != 0 && len(e.token) != sha256.Size {
+	e.token, err = hex.DecodeString(e.TokenSHA256)
+	if err == nil && len(e.token) != 0 && len(e.token) != sha256.Size {
 		err = hex.ErrLength
 	}
 	return errors.Join(

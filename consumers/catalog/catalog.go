@@ -50,10 +50,12 @@ func Load(fsys fs.FS) (Catalog, error) {
 		}
 		first, _, _ := strings.Cut(string(text), "\n")
 		t := Template{Name: strings.TrimSuffix(path, ".yaml"), Summary: strings.TrimPrefix(first, "# ")}
-		if t.Spec, err = config.Parse(path, text); err != nil {
+		t.Spec, err = config.Parse(path, text)
+		if err != nil {
 			return nil, err
 		}
-		if t.Tests, err = fs.ReadFile(fsys, t.Name+".test.yaml"); err != nil {
+		t.Tests, err = fs.ReadFile(fsys, t.Name+".test.yaml")
+		if err != nil {
 			return nil, err
 		}
 		out = append(out, t)

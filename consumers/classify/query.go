@@ -101,7 +101,8 @@ func byRecord(record *expr.Expr, rules config.Rules, scope render.Scope) Verdict
 		v.Record = render.NewResponse(scope.Response.Status(), scope.Response.Header(), body)
 		scope.Response = v.Record
 	}
-	switch v.Rule, v.Err = match(rules, scope); {
+	v.Rule, v.Err = match(rules, scope)
+	switch {
 	case v.Rule == nil && v.Record.IsHTML():
 		v.Result = unknown(reasonHTMLPage)
 	case v.Rule == nil:
@@ -128,7 +129,8 @@ func withoutRecord(rules config.Rules, scope render.Scope) saga.Result {
 
 // from prefixes the reason with the kind of query and its status.
 func (v Verdict) from(query string, scope render.Scope) Verdict {
-	if v.Result = withStatus(v.Result, scope.Response.Status()); v.Reason != "" {
+	v.Result = withStatus(v.Result, scope.Response.Status())
+	if v.Reason != "" {
 		v.Reason = query + ": " + v.Reason
 	}
 	return v

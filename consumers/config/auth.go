@@ -172,7 +172,8 @@ func (p *fileParser) auth(n *yamlfile.Node) Auth {
 		if val == nil {
 			continue
 		}
-		if kinds++; kinds == 1 {
+		kinds++
+		if kinds == 1 {
 			a = p.authKind(AuthKind(kind), val)
 		}
 	}

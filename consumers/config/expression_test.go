@@ -112,7 +112,8 @@ func TestCheckSet_FollowsExpressions(t *testing.T) {
 		s, err := config.Parse("a.yaml", expressionFile("a", "when: "+source))
 		require.NoError(t, err)
 		require.Equal(t, []string{"my-vault"}, s.Rules.After)
-		if err = config.CheckSet([]*config.Spec{vault, s}); redacted {
+		err = config.CheckSet([]*config.Spec{vault, s})
+		if redacted {
 			require.ErrorContains(t, err, "vault.yaml redacts", source)
 		} else {
 			require.NoError(t, err, source)

@@ -83,7 +83,8 @@ func suffixes(path string) (out []string) {
 // bySuffix returns the entry of the longest ending of path.
 func bySuffix[T any](m map[string]T, path string) (v T, ok bool) {
 	for _, suffix := range suffixes(path) {
-		if v, ok = m[suffix]; ok {
+		v, ok = m[suffix]
+		if ok {
 			break
 		}
 	}

@@ -121,7 +121,8 @@ func (r testReader) testInput(m *yamlfile.Node, prefix string, in testInput) tes
 	}
 	if text, ok := r.Text(meta.Get("createdAt"), prefix+"meta.createdAt"); ok {
 		var err error
-		if in.meta.CreatedAt, err = time.Parse(time.RFC3339, text); err != nil {
+		in.meta.CreatedAt, err = time.Parse(time.RFC3339, text)
+		if err != nil {
 			r.Add(meta.Get("createdAt").Pos, prefix+"meta.createdAt must be an RFC 3339 time", "example: 2026-01-01T00:00:00Z")
 		}
 	}
@@ -211,7 +212,8 @@ func (r testReader) expectedRequest(n *yamlfile.Node, keyPath string) *ExpectedR
 		Body: toJSON(m.Get("body")), Headers: map[string]*string{},
 	}
 	for _, p := range r.object(m.Get("headers"), keyPath+".headers").Entries() {
-		if out.Headers[p.Key] = nil; p.Value.Kind != yamlfile.Null {
+		out.Headers[p.Key] = nil
+		if p.Value.Kind != yamlfile.Null {
 			out.Headers[p.Key] = r.scalarText(p.Value, keyPath+".headers."+p.Key)
 		}
 	}
@@ -246,7 +248,8 @@ func (r testReader) sampleResponse(n *yamlfile.Node, keyPath string, callback bo
 		return out
 	}
 	status := cmp.Or(m.Get("status"), &yamlfile.Node{Pos: n.Pos})
-	if out.Status, _ = strconv.Atoi(status.Text); status.Kind != yamlfile.Number || out.Status < 200 || out.Status > 599 {
+	out.Status, _ = strconv.Atoi(status.Text)
+	if status.Kind != yamlfile.Number || out.Status < 200 || out.Status > 599 {
 		r.Add(status.Pos, keyPath+".status must be an HTTP status from 200 to 599", "example: status: 200")
 	}
 	for _, p := range r.object(m.Get("headers"), keyPath+".headers").Entries() {

@@ -76,7 +76,8 @@ func hardcodesCredential(s Secret) bool {
 	const reference = "\x00"
 	text := ""
 	for _, part := range s.parts {
-		if text += part.literal; part.source != "" {
+		text += part.literal
+		if part.source != "" {
 			text += reference
 		}
 	}

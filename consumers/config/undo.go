@@ -29,7 +29,8 @@ func (p *fileParser) undo(n *yamlfile.Node, pos yamlfile.Pos, keyPath string, co
 	p.requireKeys(m, n.Pos, keyPath, "method")
 	c := new(p.call(m, nil, "DELETE", common, scope{keyPath, responseVariables}))
 	c.ReadsResponse = responseRefs(c.expressions())
-	if c.ByKey = p.Boolean(m.Get("by_key"), keyPath+".by_key"); c.ByKey {
+	c.ByKey = p.Boolean(m.Get("by_key"), keyPath+".by_key")
+	if c.ByKey {
 		p.checkUndoByKey(yamlfile.KeyPos(m, "by_key"), *c, keyPath)
 	}
 	c.Lookup = p.lookup(m.Get("lookup"), keyPath+".lookup", common)

@@ -40,7 +40,8 @@ func ParseWebhook(name string, data []byte) (*Webhook, error) {
 	p.requireKeys(m, yamlfile.KeyPos(root, key), key, "url")
 	if n := m.Get("url"); n != nil {
 		u := p.url(n, scope{keyPath: key + ".url", variables: commonVariables})
-		if w.URL = p.constant(u.Path, n.Pos, key+".url"); u.HasQuery {
+		w.URL = p.constant(u.Path, n.Pos, key+".url")
+		if u.HasQuery {
 			w.URL += "?" + p.constant(u.Query, n.Pos, key+".url")
 		}
 	}

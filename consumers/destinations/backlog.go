@@ -147,7 +147,8 @@ func unread(
 ) (n int64, err error) {
 	var starts kadm.ListedOffsets
 	if len(read) < len(ends[topic]) {
-		if starts, err = admin.ListOffsetsAfterMilli(ctx, added.UnixMilli(), topic); err != nil {
+		starts, err = admin.ListOffsetsAfterMilli(ctx, added.UnixMilli(), topic)
+		if err != nil {
 			return 0, err
 		}
 	}

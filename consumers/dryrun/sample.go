@@ -34,7 +34,8 @@ func Try(s *config.Spec, c config.TestCase) ([]Call, error) {
 		if err != nil {
 			return calls, fmt.Errorf("%s: %w", sample.Kind, err)
 		}
-		if calls = append(calls, call); step.request.Outcome != 0 {
+		calls = append(calls, call)
+		if step.request.Outcome != 0 {
 			break
 		}
 	}
@@ -73,15 +74,18 @@ func ParseSample(text string) (config.TestCall, error) {
 		call.Kind, text = word, rest
 	}
 	var err error
-	switch word, rest = cutWord(text); {
+	word, rest = cutWord(text)
+	switch {
 	case strings.HasSuffix(call.Kind, "callback"):
-		if call.Response.Body, err = ReadArgument(text); err == nil && !render.IsJSON(call.Response.Body) {
+		call.Response.Body, err = ReadArgument(text)
+		if err == nil && !render.IsJSON(call.Response.Body) {
 			err = errors.New("expected a JSON payload, without a status")
 		}
 	case strings.HasPrefix(word, "@"):
 		err = readHTTPResponse(call.Response, strings.TrimSpace(text)[1:])
 	default:
-		if call.Response.Status, err = parseStatus(word); err == nil {
+		call.Response.Status, err = parseStatus(word)
+		if err == nil {
 			call.Response.Body, err = ReadArgument(rest)
 		}
 	}
@@ -112,7 +116,8 @@ func readHTTPResponse(out *config.SampleResponse, path string) error {
 	line, _ := r.ReadLine()
 	protocol, rest := cutWord(line)
 	status, _ := cutWord(rest)
-	if out.Status, err = parseStatus(status); err != nil || !strings.HasPrefix(protocol, "HTTP/") {
+	out.Status, err = parseStatus(status)
+	if err != nil || !strings.HasPrefix(protocol, "HTTP/") {
 		return fmt.Errorf("%s does not start with a final HTTP status line; if it holds only the body, write '200 @%[1]s'", path)
 	}
 	header, err := r.ReadMIMEHeader()

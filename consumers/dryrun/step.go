@@ -142,7 +142,8 @@ func (s *step) call(kind string, response *render.Response) (Call, error) {
 	scope := s.scope(dir, rendered.Request)
 	out := Call{Kind: kind}
 	if what != "request" {
-		if rendered, err = s.followUp(&out, call, &scope); err != nil {
+		rendered, err = s.followUp(&out, call, &scope)
+		if err != nil {
 			return Call{}, err
 		}
 	}

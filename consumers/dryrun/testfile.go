@@ -73,7 +73,8 @@ func runCase(s *config.Spec, c config.TestCase) (failures []Failure) {
 		case got.unsent != 0 && (want.Request != nil || want.Response != nil):
 			f.Note = "no request is sent: " + got.Result + ": " + got.Reason
 		default:
-			if f.Changes = check(want, got); len(f.Changes) > 0 {
+			f.Changes = check(want, got)
+			if len(f.Changes) > 0 {
 				f.Note = got.Explanation()
 			} else if f.Note = step.brokenUndo(got); f.Note == "" || i+1 < len(c.Calls) && c.Calls[i+1].Kind == "undo" {
 				continue // the next call may expect the failure

@@ -87,7 +87,8 @@ func New(cfg Config) (*HTTP, error) {
 		return nil, err
 	}
 	c := httpcall.FromSpec(cfg.Live, cfg.Lookup, cfg.Logger)
-	if c.AllowPrivate, err = httpcall.ParseAllowPrivate(getenv(cfg.Lookup, httpcall.EnvAllowPrivate)); err != nil {
+	c.AllowPrivate, err = httpcall.ParseAllowPrivate(getenv(cfg.Lookup, httpcall.EnvAllowPrivate))
+	if err != nil {
 		return nil, err
 	}
 	traced := tracecontext.Collector(func(name string) string { return getenv(cfg.Lookup, name) }) != ""
@@ -146,7 +147,8 @@ func (h *HTTP) Prepare(ctx context.Context, c sagastore.Claimed, responses map[s
 	out := sagastore.Prepared{Content: content, Rendered: renderedRequest(r.Request), Route: r.Request.Route}
 	if s.Rules.UndoByKey {
 		var reason string
-		if _, out.Undo, reason = h.undo(ctx, s, c, r.Request, render.Response{}, redactor); out.Undo == nil {
+		_, out.Undo, reason = h.undo(ctx, s, c, r.Request, render.Response{}, redactor)
+		if out.Undo == nil {
 			return sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "undo.by_key: " + reason}
 		}
 	}
@@ -355,7 +357,8 @@ func (h *HTTP) undo(
 		return saga.UndoNone, nil, ""
 	case 0:
 		var err error
-		if content, err = h.encodeRequest(out.Request, redactor, c, saga.Undo); err == nil {
+		content, err = h.encodeRequest(out.Request, redactor, c, saga.Undo)
+		if err == nil {
 			return saga.UndoPinned, content, ""
 		}
 		reason = err.Error()
@@ -426,7 +429,8 @@ func (h *HTTP) Resolve(ctx context.Context, step sagastore.OpenStep, response *s
 	}
 	var request render.Request
 	if step.Sent {
-		if request, err = h.decodeRequest(step.Claimed); err != nil {
+		request, err = h.decodeRequest(step.Claimed)
+		if err != nil {
 			return out
 		}
 	}

@@ -58,7 +58,8 @@ func (h *HTTP) callHandler(ctx context.Context, s *config.Spec, c sagastore.Clai
 		return h.cfg.Handler.Do(ctx, call)
 	}
 	var ok bool
-	if call.Input, call.Output, ok = request.UndoArguments(); !ok {
+	call.Input, call.Output, ok = request.UndoArguments()
+	if !ok {
 		return gocall.Park("the output of Do is unknown")
 	}
 	return h.cfg.Handler.Undo(ctx, call)

@@ -58,7 +58,8 @@ func (h *HTTP) openTarget(ctx context.Context, step sagastore.OpenStep) (target,
 	}
 	var request render.Request
 	if step.Sent {
-		if request, err = h.decodeRequest(step.Claimed); err != nil {
+		request, err = h.decodeRequest(step.Claimed)
+		if err != nil {
 			return target{}, err
 		}
 	}
@@ -280,7 +281,8 @@ func ClassifyPayload(ctx context.Context, store Store, step sagastore.OpenStep, 
 		return nil, fmt.Errorf("%w: the destination file has no callback section for this call", sagastore.ErrUnusablePayload)
 	}
 	scope := t.scope(render.NewResponse(http.StatusOK, nil, payload))
-	if scope.Accepted, err = h.accepted(ctx, t); err != nil {
+	scope.Accepted, err = h.accepted(ctx, t)
+	if err != nil {
 		return nil, err
 	}
 	v, now := classify.Callback(t.callback(), scope), time.Now()

@@ -148,12 +148,14 @@ func in(c *call, ev *Evaluator, args []ref.Val) ref.Val {
 		at, bad = ev.position(t, v)
 	case isMap(container):
 		var n *jsondoc.Node
-		if n, bad = ev.child(container.(document), v); n == nil {
+		n, bad = ev.child(container.(document), v)
+		if n == nil {
 			at = -1
 		}
 	case isList(container):
 		var items []ref.Val
-		if items, bad = ev.items(container); bad == nil {
+		items, bad = ev.items(container)
+		if bad == nil {
 			at, bad = ev.search(items, v)
 		}
 	default:
@@ -211,7 +213,8 @@ func loopRange(_ *call, ev *Evaluator, args []ref.Val) ref.Val {
 	var bad ref.Val
 	if isMap(args[0]) {
 		var t *table
-		if t, bad = ev.entries(args[0]); bad == nil {
+		t, bad = ev.entries(args[0])
+		if bad == nil {
 			items = t.keys
 		}
 	} else {

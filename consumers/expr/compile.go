@@ -117,7 +117,8 @@ func Compile(source string, variables []string) (*Expr, error) {
 	}
 	c := newCompiler(source, variables, parsed.NativeRep())
 	root := parsed.NativeRep().Expr()
-	if c.prepare(root, nil, use{}); c.err != nil {
+	c.prepare(root, nil, use{})
+	if c.err != nil {
 		return nil, c.err
 	}
 	checked, issues := env.Check(parsed)
@@ -130,7 +131,8 @@ func Compile(source string, variables []string) (*Expr, error) {
 	// The program is planned without the checker's results: they describe the tree before it was
 	// lowered, and take every number for an int.
 	var err error
-	if e.program, err = env.PlanProgram(ast.NewAST(root, nil), cel.CustomDecoratorV2(c.decorator(root.ID()))); err != nil {
+	e.program, err = env.PlanProgram(ast.NewAST(root, nil), cel.CustomDecoratorV2(c.decorator(root.ID())))
+	if err != nil {
 		return nil, &CompileError{Message: err.Error()}
 	}
 	return e, nil

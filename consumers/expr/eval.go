@@ -217,7 +217,8 @@ func (c *call) Exec(frame *interpreter.ExecutionFrame) ref.Val {
 	ev := found.(*Evaluator)
 	args := make([]ref.Val, len(c.args))
 	for i, arg := range c.args {
-		if args[i] = arg.Exec(frame); types.IsError(args[i]) {
+		args[i] = arg.Exec(frame)
+		if types.IsError(args[i]) {
 			return args[i]
 		}
 		ev.spend(byteCost(args[i]))

@@ -107,7 +107,8 @@ func (ev *Evaluator) operands(a, b ref.Val) (x, y *apd.Decimal, bad ref.Val) {
 	if !ev.spend(decimalCost) {
 		return nil, nil, tooCostly()
 	}
-	if x, bad = toDecimal(a); bad == nil {
+	x, bad = toDecimal(a)
+	if bad == nil {
 		y, bad = toDecimal(b)
 	}
 	return x, y, bad
@@ -127,7 +128,8 @@ func (ev *Evaluator) compareNumbers(a, b ref.Val) (order int, bad ref.Val) {
 }
 
 func arithmetic(c *call, ev *Evaluator, args []ref.Val) ref.Val {
-	switch a, b := args[0], args[1]; {
+	a, b := args[0], args[1]
+	switch {
 	case isNumber(a) || isNumber(b):
 		return ev.compute(c.name, a, b)
 	case c.name == operators.Add && isList(a):
@@ -177,7 +179,8 @@ func sum(_ *call, ev *Evaluator, args []ref.Val) ref.Val {
 	}
 	var total ref.Val = types.IntZero
 	for _, item := range items {
-		if total = ev.compute(operators.Add, total, item); types.IsError(total) {
+		total = ev.compute(operators.Add, total, item)
+		if types.IsError(total) {
 			break
 		}
 	}
@@ -246,7 +249,8 @@ func fixed(_ *call, ev *Evaluator, args []ref.Val) ref.Val {
 // scaled returns the amount of a call to minor or fixed with exactly the required decimal places.
 func (ev *Evaluator) scaled(args []ref.Val, needsCurrency bool) (d *apd.Decimal, bad ref.Val) {
 	ev.spend(decimalCost)
-	if d, bad = toDecimal(toNumber(args[0])); bad != nil {
+	d, bad = toDecimal(toNumber(args[0]))
+	if bad != nil {
 		return nil, bad
 	}
 	places, bad := ev.decimalPlaces(args[1:], needsCurrency)

@@ -157,7 +157,8 @@ func TestNumbers_AgreeWithBigRat(t *testing.T) {
 			mayFail["A / B"] = !q.IsInt()
 		}
 		cents := new(big.Rat).Mul(x, big.NewRat(100, 1))
-		if _, err = run("minor(A, 'USD')"); cents.IsInt() {
+		_, err = run("minor(A, 'USD')")
+		if cents.IsInt() {
 			want["minor(A, 'USD')"], want["number(fixed(A, 2))"] = cents, x
 		} else {
 			require.ErrorContains(t, err, "rounded")

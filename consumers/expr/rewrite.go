@@ -183,7 +183,8 @@ func (c *compiler) path(e ast.Expr, bound []string) (Read, bool) {
 // prepareKey hides the type of a computed map key from the checker. Otherwise each .map(x, {x: x})
 // would double the size of the type, and the time to check it.
 func (c *compiler) prepareKey(e ast.Expr, bound []string, u use) {
-	if c.prepare(e, bound, u); e.Kind() == ast.LiteralKind {
+	c.prepare(e, bound, u)
+	if e.Kind() == ast.LiteralKind {
 		return
 	}
 	key := c.NewUnspecifiedExpr(c.id())
@@ -216,7 +217,8 @@ func (c *compiler) prepareLiteral(e ast.Expr) {
 		// The parsed value is rounded, so only its sign is used.
 		digits := doubleLiteral.FindString(c.source[c.offset(e):])
 		if !jsondoc.IsNumber(digits) { // .5 or 01.5
-			if digits = strings.TrimLeft(digits, "0"); !jsondoc.IsNumber(digits) {
+			digits = strings.TrimLeft(digits, "0")
+			if !jsondoc.IsNumber(digits) {
 				digits = "0" + digits
 			}
 		}

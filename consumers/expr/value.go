@@ -318,7 +318,8 @@ func (ev *Evaluator) appendList(out []byte, list ref.Val) (_ []byte, bad ref.Val
 	out = append(out, '[')
 	for _, item := range items {
 		if item, present := unwrap(item); present {
-			if out, bad = ev.appendJSON(jsondoc.AppendComma(out), item); bad != nil {
+			out, bad = ev.appendJSON(jsondoc.AppendComma(out), item)
+			if bad != nil {
 				return nil, bad
 			}
 		}
@@ -339,10 +340,12 @@ func (ev *Evaluator) appendMap(out []byte, t *table) (_ []byte, bad ref.Val) {
 		if key.Type() != types.StringType {
 			return nil, expected("a string as a JSON key", key)
 		}
-		if out, bad = ev.appendJSON(jsondoc.AppendComma(out), key); bad != nil {
+		out, bad = ev.appendJSON(jsondoc.AppendComma(out), key)
+		if bad != nil {
 			return nil, bad
 		}
-		if out, bad = ev.appendJSON(append(out, ':'), value); bad != nil {
+		out, bad = ev.appendJSON(append(out, ':'), value)
+		if bad != nil {
 			return nil, bad
 		}
 	}

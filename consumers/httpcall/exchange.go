@@ -42,7 +42,8 @@ func (s *Sender) exchange(ctx context.Context, a Attempt, x *Exchange) *Error {
 	}
 	token := ""
 	if live.OAuth2 != nil {
-		if token, failure = s.tokens.get(ctx, via.token, live.OAuth2); failure != nil {
+		token, failure = s.tokens.get(ctx, via.token, live.OAuth2)
+		if failure != nil {
 			return failure
 		}
 		live.Header, live.Value, live.Secrets = "Authorization", "Bearer "+token, append(live.Secrets, token)
@@ -60,7 +61,8 @@ func (s *Sender) exchange(ctx context.Context, a Attempt, x *Exchange) *Error {
 	}
 	host := request.URL.Host
 	response, sent, err := roundTrip(ctx, via.api, request, body, a.Deadline)
-	if x.Sent = sent; err != nil {
+	x.Sent = sent
+	if err != nil {
 		failure := toError(ctx, host, err)
 		// A server that aborts the handshake does not read the request, although with TLS 1.3 it
 		// may already have been written.
@@ -73,7 +75,8 @@ func (s *Sender) exchange(ctx context.Context, a Attempt, x *Exchange) *Error {
 		x.Sent = false
 		return toError(ctx, host, proxyStatusError(response.StatusCode))
 	}
-	if failure = s.receive(ctx, response, newScrubber(live.Secrets), x); failure != nil {
+	failure = s.receive(ctx, response, newScrubber(live.Secrets), x)
+	if failure != nil {
 		failure.Host = host
 	}
 	// Drop the token on 403 too, because an existing token does not gain scopes that are granted

@@ -43,7 +43,8 @@ func HasRetryAfter(r render.Response, rule config.RetryAfter) bool {
 }
 
 func (w *retryHint) add(value string, format config.WaitFormat, now time.Time) {
-	if value = strings.TrimSpace(value); value != "" {
+	value = strings.TrimSpace(value)
+	if value != "" {
 		w.present = true
 		w.wait = max(w.wait, readWait(value, format, now))
 	}

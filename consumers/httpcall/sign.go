@@ -31,7 +31,8 @@ func (s *Sender) sign(ctx context.Context, r *http.Request, body []byte, key str
 	c := aws.Credentials{AccessKeyID: live.AWS.AccessKeyID, SecretAccessKey: live.AWS.SecretAccessKey, SessionToken: live.AWS.SessionToken}
 	if c.AccessKeyID == "" {
 		var err error
-		if c, err = s.aws.retrieve(ctx, live.AWS.Region); err != nil && ctx.Err() != nil {
+		c, err = s.aws.retrieve(ctx, live.AWS.Region)
+		if err != nil && ctx.Err() != nil {
 			failure := toError(ctx, r.URL.Host, err)
 			failure.Detail = "waiting for AWS credentials"
 			return failure

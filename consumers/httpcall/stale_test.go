@@ -19,7 +19,8 @@ func TestSender_LeavesRetiredServer(t *testing.T) {
 	var env sync.Map
 	env.Store("TOKEN", "token")
 	env.Store("URL", serve(t, func(w http.ResponseWriter, r *http.Request) {
-		if first.CompareAndSwap(nil, r.RemoteAddr); first.Load() == r.RemoteAddr {
+		first.CompareAndSwap(nil, r.RemoteAddr)
+		if first.Load() == r.RemoteAddr {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
 	}).URL)

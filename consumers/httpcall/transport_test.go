@@ -46,7 +46,8 @@ func (a *oauthAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.WriteString(w, `{"access_token":"t-1","token_type":"Bearer"}`)
 		return
 	}
-	if a.calls.Add(1); r.URL.Path == "/drop" {
+	a.calls.Add(1)
+	if r.URL.Path == "/drop" {
 		panic(http.ErrAbortHandler)
 	}
 	_, _ = fmt.Fprintf(w, "%q", r.Header.Get("Authorization")+r.Header.Get("Proxy-Authorization"))

@@ -43,7 +43,8 @@ func (r *renderer) appendValue(out []byte, v config.Value) (_ []byte, present bo
 	case config.ValueList:
 		out = append(out, '[')
 		for i, item := range v.Items {
-			if out, err = r.appendItem(out, item); err != nil {
+			out, err = r.appendItem(out, item)
+			if err != nil {
 				return nil, false, within(fmt.Sprintf("[%d]", i), err)
 			}
 		}
@@ -53,7 +54,8 @@ func (r *renderer) appendValue(out []byte, v config.Value) (_ []byte, present bo
 		for _, field := range v.Fields {
 			start := len(out)
 			out = append(jsondoc.AppendString(jsondoc.AppendComma(out), field.Name), ':')
-			if out, present, err = r.appendValue(out, field.Value); err != nil {
+			out, present, err = r.appendValue(out, field.Value)
+			if err != nil {
 				return nil, false, within("."+field.Name, err)
 			}
 			if !present {
@@ -107,11 +109,13 @@ func (r *renderer) expand(t config.Template, filter func(string) (string, error)
 		case !present:
 			return "", false, emptyOptional(part.Expr)
 		case filter != nil:
-			if value, err = filter(value); err != nil {
+			value, err = filter(value)
+			if err != nil {
 				return "", false, fmt.Errorf("%s: %w", part.Expr, err)
 			}
 		}
-		if b.WriteString(value); b.Len() > expr.MaxOutput {
+		b.WriteString(value)
+		if b.Len() > expr.MaxOutput {
 			return "", false, errTooLarge
 		}
 	}

@@ -134,7 +134,8 @@ func within(outer string, err error) error {
 func (r *renderer) request(file *config.Spec, call *config.Call, route int) Rendered {
 	out := Request{Method: call.Method, Base: file.BaseURL.String(), Route: route}
 	var err error
-	if out.URL, err = r.url(call.URL); err == nil && call.Body != nil {
+	out.URL, err = r.url(call.URL)
+	if err == nil && call.Body != nil {
 		out.Body, out.Encoding, err = r.body(call)
 	}
 	if err == nil {

@@ -131,7 +131,8 @@ func (b *breaker) recordResponse() {
 	case BreakerOpen:
 		b.state, b.slots = BreakerRamping, 1
 	case BreakerRamping:
-		if b.slots++; b.slots >= b.capacity {
+		b.slots++
+		if b.slots >= b.capacity {
 			b.state = BreakerClosed
 		}
 	}

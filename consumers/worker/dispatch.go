@@ -43,7 +43,8 @@ func (c *caller) dispatch(ctx context.Context) {
 		}
 		// Widen the search after a miss, so that the single probe of a recovering destination does
 		// not depend on the first due step.
-		if maxCandidates = 0; batch.More && len(batch.Claimed)+batch.Settled == 0 {
+		maxCandidates = 0
+		if batch.More && len(batch.Claimed)+batch.Settled == 0 {
 			maxCandidates = candidatesAfterMiss
 		}
 		if batch.More {
@@ -170,7 +171,8 @@ func (c *caller) attempt(ctx context.Context, m sagastore.Claimed, from claimSou
 		result = c.call(ctx, m)
 		c.slots.release()
 		interrupted := ctx.Err() != nil && !processed(result.Result.Outcome)
-		if result.Released = result.Released || interrupted; result.Released {
+		result.Released = result.Released || interrupted
+		if result.Released {
 			logLost(ctx, c.log, &m, "claim released")
 		}
 	}

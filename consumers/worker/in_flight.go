@@ -50,7 +50,8 @@ func (f *inFlight) free(now time.Time, by claimSource, wanted, ahead, allowed in
 	defer f.mu.Unlock()
 	capacity := f.capacity + ahead
 	n := min(wanted, capacity-f.total(), f.share(now, by, capacity)-f.calling[by], f.share(now, by, allowed))
-	if f.blocked[by] = n <= 0; n > 0 && by != fromResult {
+	f.blocked[by] = n <= 0
+	if n > 0 && by != fromResult {
 		f.nextLeftover = fromQueue + fromUndo - by
 	}
 	return max(n, 0)
@@ -110,7 +111,8 @@ func (f *inFlight) noteDemand(now time.Time, by claimSource) {
 func (f *inFlight) add(by claimSource, n int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.calling[by] += n; n < 0 {
+	f.calling[by] += n
+	if n < 0 {
 		f.wake()
 	}
 }

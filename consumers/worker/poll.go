@@ -53,7 +53,8 @@ func (p *Process) checkLeases(ctx context.Context, within time.Duration) error {
 	defer cancel()
 	sent := time.Now()
 	leases, err := p.cfg.Store.CheckLeases(bounded)
-	if p.record.db.observe(err); err != nil {
+	p.record.db.observe(err)
+	if err != nil {
 		return err
 	}
 	p.record.db.observeClock(leases.At, sent, time.Now())

@@ -88,7 +88,8 @@ func (s *shared) leave(ctx context.Context, dir saga.Direction) {
 	s.sharing.Lock()
 	defer s.sharing.Unlock()
 	i := slices.Index(s.running, dir)
-	if s.running = slices.Delete(s.running, i, i+1); slices.Contains(s.running, dir) {
+	s.running = slices.Delete(s.running, i, i+1)
+	if slices.Contains(s.running, dir) {
 		return // a newer version's caller is still running
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.grace)

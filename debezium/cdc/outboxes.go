@@ -68,7 +68,8 @@ FROM ` + "(SELECT " + pgsession.TableOID("$2::text") + ") c (oid) LEFT JOIN pg_p
 // ReadOutbox inspects a source's table through conn and compares it with the record in ebb, which is
 // Ebb's database. slot is the slot of Ebb's own stream. It requires no privileges on the table.
 func ReadOutbox(ctx context.Context, ebb, conn pgsession.Database, spec *sources.Spec, slot string) (o Outbox, err error) {
-	if o.Layout, err = ReadLayout(ctx, conn, spec); err != nil {
+	o.Layout, err = ReadLayout(ctx, conn, spec)
+	if err != nil {
 		return o, err
 	}
 	now := &o.current
@@ -77,7 +78,8 @@ func ReadOutbox(ctx context.Context, ebb, conn pgsession.Database, spec *sources
 	if err != nil {
 		return o, fmt.Errorf("read publication of %s: %w", spec.Outbox.Table, err)
 	}
-	if o.Defect, err = readDefect(ctx, conn, spec, spec.Stream(slot).Publication); err != nil {
+	o.Defect, err = readDefect(ctx, conn, spec, spec.Stream(slot).Publication)
+	if err != nil {
 		return o, err
 	}
 	var was placement

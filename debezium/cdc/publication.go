@@ -50,7 +50,8 @@ func readDefect(ctx context.Context, conn pgsession.Database, spec *sources.Spec
 	if filtered {
 		reasons = append(reasons, "has a row filter")
 	}
-	if d.OmitsColumns = len(omitted) > 0; d.OmitsColumns {
+	d.OmitsColumns = len(omitted) > 0
+	if d.OmitsColumns {
 		reasons = append(reasons, "omits column "+strings.Join(omitted, ", "))
 	}
 	if filtered || d.OmitsColumns {

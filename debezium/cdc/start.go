@@ -151,7 +151,8 @@ func (o Outbox) excludeRows(ctx context.Context, tx pgx.Tx, snapshot *pgx.Conn) 
 	// ForEachRow returns the error
 	rows, _ := snapshot.Query(ctx, "SELECT "+RowKeySQL(o.Spec)+" FROM "+o.Spec.Outbox.Identifier())
 	_, err := pgx.ForEachRow(rows, []any{&key}, func() error {
-		if keys = append(keys, key); len(keys) < batchSize {
+		keys = append(keys, key)
+		if len(keys) < batchSize {
 			return nil
 		}
 		return flush()

@@ -162,7 +162,8 @@ func (c *Client) doOnce(ctx context.Context, method, path string, body, into any
 	var text []byte
 	if body != nil {
 		var err error
-		if text, err = json.Marshal(body); err != nil {
+		text, err = json.Marshal(body)
+		if err != nil {
 			return 0, err
 		}
 	}

@@ -51,7 +51,8 @@ func ApplySource(ctx context.Context, client *Client, main Config, dsn string, v
 	}
 	starts := absent
 	if !absent {
-		if starts, err = cfg.restartsTask(ctx, client, current); err != nil {
+		starts, err = cfg.restartsTask(ctx, client, current)
+		if err != nil {
 			return result, err
 		}
 	}

@@ -74,7 +74,8 @@ func (c Config) ForSource(layout cdc.Layout) (Config, error) {
 	if err != nil {
 		return Config{}, err
 	}
-	if out.Set, err = databaseOptions(dsn); err != nil {
+	out.Set, err = databaseOptions(dsn)
+	if err != nil {
 		return Config{}, fmt.Errorf("outbox.database: %s %w", spec.Outbox.Database, err)
 	}
 	out.Set["database.password"] = "${env:" + PasswordVariable(c.Namespace, spec.Aggregate) + "}"
@@ -127,7 +128,8 @@ func databaseOptions(dsn string) (map[string]string, error) {
 
 // sslMode recovers the sslmode from the TLS settings into which pgconn has translated it.
 func sslMode(cfg *pgconn.Config) string {
-	switch tls, fallback := cfg.TLSConfig, len(cfg.Fallbacks) > 0; {
+	tls, fallback := cfg.TLSConfig, len(cfg.Fallbacks) > 0
+	switch {
 	case tls == nil && fallback:
 		return "allow"
 	case tls == nil:

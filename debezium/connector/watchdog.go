@@ -202,7 +202,8 @@ func (w *Watchdog) recordFailure(o Observation, cause string) {
 func (w *Watchdog) restartAfterBackoff(o Observation, cause string) Decision {
 	pause := w.rules.Backoff
 	for range w.restarts {
-		if pause = min(2*pause, w.rules.MaxBackoff); pause == w.rules.MaxBackoff {
+		pause = min(2*pause, w.rules.MaxBackoff)
+		if pause == w.rules.MaxBackoff {
 			break
 		}
 	}

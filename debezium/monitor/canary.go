@@ -152,7 +152,8 @@ func (c *Canary) recordArrival(ctx context.Context, r *kgo.Record) {
 	id, problem := verifyRecord(r)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.problem = problem; problem != nil {
+	c.problem = problem
+	if problem != nil {
 		c.cfg.Logger.ErrorContext(ctx, "canary: record does not match the event", "topic", r.Topic,
 			"partition", r.Partition, "offset", r.Offset, "error", problem)
 	}

@@ -99,7 +99,8 @@ func (w *Monitor) check(ctx context.Context) error {
 func (w *Monitor) report(ctx context.Context, problems []Problem, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.err = err; err != nil {
+	w.err = err
+	if err != nil {
 		return
 	}
 	for _, p := range problems {

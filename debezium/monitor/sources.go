@@ -128,7 +128,8 @@ func (w *sourceWatch) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if w.pool, err = pgxpool.NewWithConfig(context.WithoutCancel(ctx), cfg); err != nil {
+	w.pool, err = pgxpool.NewWithConfig(context.WithoutCancel(ctx), cfg)
+	if err != nil {
 		witness.Close()
 		return err
 	}
@@ -157,7 +158,8 @@ func (w *sourceWatch) verify(ctx context.Context, status connector.Status) (conn
 	var offset uint64
 	if !stopped {
 		var err error
-		if offset, err = w.cfg.Client.Position(ctx, w.cfg.Name); err != nil {
+		offset, err = w.cfg.Client.Position(ctx, w.cfg.Name)
+		if err != nil {
 			return connector.NoAction, err
 		}
 	}

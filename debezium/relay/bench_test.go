@@ -25,7 +25,8 @@ func BenchmarkDrain(b *testing.B) {
 	acked := make(chan struct{})
 	left := b.N
 	env.cfg.OnRecord = func(time.Duration) { // called from a single goroutine
-		if left--; left == 0 {
+		left--
+		if left == 0 {
 			close(acked)
 		}
 	}

@@ -62,7 +62,8 @@ func (c Config) ForSource(spec *sources.Spec) (_ Config, err error) {
 	if !spec.HasStream() {
 		return Config{}, fmt.Errorf("source %s has no replication slot of its own", spec.Aggregate)
 	}
-	if c.DSN, err = spec.Outbox.DSN(c.DSN); err != nil {
+	c.DSN, err = spec.Outbox.DSN(c.DSN)
+	if err != nil {
 		return Config{}, err
 	}
 	stream := spec.Stream(c.Slot)

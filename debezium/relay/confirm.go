@@ -106,7 +106,8 @@ func (s *stream) report() {
 	e := s.engine
 	var p Progress
 	var since time.Time
-	if p.Records, since = e.tracker.waiting(); !since.IsZero() {
+	p.Records, since = e.tracker.waiting()
+	if !since.IsZero() {
 		p.Oldest = time.Since(since)
 	}
 	e.relay.setProgress(p, e.tracker.position())

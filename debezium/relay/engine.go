@@ -53,11 +53,13 @@ func newEngine(ctx context.Context, r *Relay) (*engine, error) {
 		time.AfterFunc(r.cfg.Grace, e.cancel)
 	})
 	var err error
-	if e.events, err = newProducer(r.cfg); err != nil {
+	e.events, err = newProducer(r.cfg)
+	if err != nil {
 		e.close()
 		return nil, fmt.Errorf("kafka client: %w", err)
 	}
-	if e.state, err = newState(r.cfg); err != nil {
+	e.state, err = newState(r.cfg)
+	if err != nil {
 		e.close()
 		return nil, err
 	}

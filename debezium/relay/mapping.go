@@ -127,7 +127,8 @@ func newPlan(
 		if !ok {
 			missing = append(missing, f.Name)
 		}
-		switch c.header = f.header; f.key {
+		c.header = f.header
+		switch f.key {
 		case fieldKey:
 			p.key = c
 		case fieldPayload:
@@ -189,7 +190,8 @@ func (s *stream) sourceRelation(ctx context.Context, m *pglogrepl.RelationMessag
 	for i, c := range m.Columns {
 		columns[i] = tableColumn{Name: c.Name, OID: c.DataType, Modifier: c.TypeModifier}
 		if c.DataType >= firstUserOID {
-			if columns[i].OID, err = s.baseType(c.DataType); err != nil {
+			columns[i].OID, err = s.baseType(c.DataType)
+			if err != nil {
 				return fmt.Errorf("read type of column %s: %w", c.Name, err)
 			}
 		}

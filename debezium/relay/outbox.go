@@ -91,7 +91,8 @@ func readTable(ctx context.Context, conn pgsession.Database, name string) (*tabl
 	// CollectRows returns the error
 	rows, _ := conn.Query(ctx, `SELECT attname, atttypid, atttypmod, attnum, format_type(atttypid, atttypmod), attgenerated <> ''
 		FROM pg_attribute WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped ORDER BY attnum`, t.oid)
-	if t.columns, err = pgx.CollectRows(rows, pgx.RowToStructByPos[tableColumn]); err != nil {
+	t.columns, err = pgx.CollectRows(rows, pgx.RowToStructByPos[tableColumn])
+	if err != nil {
 		return nil, fmt.Errorf("read columns of %s: %w", name, err)
 	}
 	for i, c := range t.columns {

@@ -74,7 +74,8 @@ func Republish(ctx context.Context, cfg Config, since time.Time, selections ...S
 	r := &republisher{cfg, conn, client, kgo.AbortingFirstErrPromise(client.Client), map[string]bool{}}
 	if cfg.Source != nil {
 		n, err := r.sendSource(ctx, selections)
-		if err = errors.Join(err, r.acked.Err()); err != nil {
+		err = errors.Join(err, r.acked.Err())
+		if err != nil {
 			return n, fmt.Errorf("republish events from %s: %w", cfg.Source.Outbox.Table, err)
 		}
 		return n, nil
@@ -87,7 +88,8 @@ func Republish(ctx context.Context, cfg Config, since time.Time, selections ...S
 	for _, o := range outboxes {
 		n, err := r.send(ctx, o, since)
 		total += n
-		if err = errors.Join(err, r.acked.Err()); err != nil {
+		err = errors.Join(err, r.acked.Err())
+		if err != nil {
 			return total, fmt.Errorf("republish events from %s.%s: %w", o.Namespace, o.RelationName, err)
 		}
 	}

@@ -113,7 +113,8 @@ func (r *router) column(columns []*pglogrepl.RelationMessageColumn, name string,
 	oid := columns[index].DataType
 	if oid >= firstUserOID {
 		var err error
-		if oid, err = r.baseType(oid); err != nil {
+		oid, err = r.baseType(oid)
+		if err != nil {
 			return column{}, fmt.Errorf("read type of column %s: %w", name, err)
 		}
 	}
@@ -140,7 +141,8 @@ func (r *router) record(insert []byte) (*kgo.Record, error) {
 		return nil, nil
 	}
 	var err error
-	if _, r.row, err = decodeInsert(bytes.Clone(insert), r.row[:0]); err != nil {
+	_, r.row, err = decodeInsert(bytes.Clone(insert), r.row[:0])
+	if err != nil {
 		return nil, err
 	}
 	if len(r.row) != p.columns {

@@ -86,7 +86,8 @@ func (s *Supervisor) follow(ctx context.Context, set sources.Set) {
 		stream := s.streams[v.Aggregate]
 		if stream == nil || stream.key != key {
 			stream = s.start(ctx, cfg, err, stream)
-			if stream.key = key; stream.err != nil {
+			stream.key = key
+			if stream.err != nil {
 				s.Config.Logger.ErrorContext(ctx, "relay: source is stopped", "source", v.Aggregate, "error", stream.err)
 			}
 		}
@@ -160,7 +161,8 @@ func (s *Supervisor) keepRunning(ctx context.Context, r *Relay) {
 		if err == nil {
 			return
 		}
-		if wait = min(2*wait, 5*s.Interval); err.Error() != logged || time.Since(start) > time.Minute {
+		wait = min(2*wait, 5*s.Interval)
+		if err.Error() != logged || time.Since(start) > time.Minute {
 			logged, wait = err.Error(), s.Interval
 			r.cfg.Logger.ErrorContext(ctx, "relay: source is stopped", "error", err)
 		}

@@ -41,7 +41,8 @@ func (w *Witness) Close() { w.state.client.Close() }
 func (w *Witness) Check(ctx context.Context, db pgsession.Database, offset uint64) (reason string, err error) {
 	reason, system, err := w.compare(ctx, db, offset)
 	if err == nil && (reason != "" || w.stored == nil) {
-		if w.stored, _, err = w.state.load(ctx, w.cfg.Slot); err == nil {
+		w.stored, _, err = w.state.load(ctx, w.cfg.Slot)
+		if err == nil {
 			reason, system, err = w.compare(ctx, db, offset)
 		}
 	}
@@ -82,7 +83,8 @@ func (w *Witness) compare(ctx context.Context, db pgsession.Database, offset uin
 	system.ID = strconv.FormatUint(uint64(id), 10)
 	streamed := pglogrepl.LSN(offset)
 	if s := w.stored; s != nil {
-		switch streamed = max(streamed, s.LSN); {
+		streamed = max(streamed, s.LSN)
+		switch {
 		case s.System != system:
 			return fmt.Sprintf("the slot was streamed from %s, but the server is now %s", s.System, system), system, nil
 		case s.Restored:

@@ -105,7 +105,8 @@ func startBroker(cfg BrokerConfig) (*Broker, error) {
 	if err := b.start(cfg, ln); err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
-	if b.reaper, err = startReaper(b.cluster, b.addr, time.Second, cfg.Logger); err != nil {
+	b.reaper, err = startReaper(b.cluster, b.addr, time.Second, cfg.Logger)
+	if err != nil {
 		b.cluster.Close()
 		return nil, errors.Join(err, lock.Close())
 	}
@@ -129,7 +130,8 @@ func (b *Broker) start(cfg BrokerConfig, ln net.Listener) (err error) {
 		ln, b.synced = flushedListener{ln, f}, data
 		opts = append(opts, kfake.MaxVersions(namedTopics()))
 	}
-	if b.cluster, err = kfake.NewCluster(opts...); err != nil {
+	b.cluster, err = kfake.NewCluster(opts...)
+	if err != nil {
 		err = errors.Join(fmt.Errorf("data directory %s: %w", cfg.DataDir, err), ln.Close())
 	}
 	if f != nil {

@@ -132,7 +132,8 @@ func (f *flusher) run() {
 		f.mu.Lock()
 		now := f.waiting
 		f.waiting = nil
-		if f.running = now != nil; !f.running {
+		f.running = now != nil
+		if !f.running {
 			f.mu.Unlock()
 			return
 		}

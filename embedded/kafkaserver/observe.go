@@ -18,7 +18,8 @@ func observe(cluster *kfake.Cluster, key int16, fn func(kmsg.Request)) {
 	seen := 0
 	cluster.ControlKey(key, func(req kmsg.Request) (kmsg.Response, error, bool) {
 		fn(req)
-		if seen++; seen == renewAfter {
+		seen++
+		if seen == renewAfter {
 			cluster.DropControl()
 			observe(cluster, key, fn)
 		}

@@ -86,10 +86,12 @@ func startRegistry(cfg RegistryConfig) (_ *Registry, err error) {
 	if err := os.MkdirAll(filepath.Dir(cfg.Path), 0o700); err != nil {
 		return nil, err
 	}
-	if r.lock, err = lockFile(cfg.Path + ".lock"); err != nil {
+	r.lock, err = lockFile(cfg.Path + ".lock")
+	if err != nil {
 		return nil, err
 	}
-	if r.file, err = openChanges(cfg.Path, cfg.Logger, r.replay); err != nil {
+	r.file, err = openChanges(cfg.Path, cfg.Logger, r.replay)
+	if err != nil {
 		return nil, errors.Join(err, r.lock.Close())
 	}
 	ln, err := listen(cfg.Addr, cfg.Path+".port", cfg.Logger)

@@ -178,7 +178,8 @@ func install(ctx context.Context, cfg Config, f directory) (installation, error)
 		return inst, nil
 	}
 	cfg.Logger.DebugContext(ctx, "pgserver: no usable PostgreSQL is installed", "searched", missing.Searched)
-	if inst, err = fetch(ctx, cfg, f.account, major); err != nil {
+	inst, err = fetch(ctx, cfg, f.account, major)
+	if err != nil {
 		missing.Fetch = err
 		return installation{}, missing
 	}

@@ -157,7 +157,8 @@ func openLedger(path string, fsync bool, each func(line)) (*ledger, error) {
 		return nil, err
 	}
 	l := &ledger{f: f, fsync: fsync}
-	if l.size, err = readLines(f, each); err == nil {
+	l.size, err = readLines(f, each)
+	if err == nil {
 		err = f.Truncate(l.size)
 	}
 	if err != nil {
@@ -194,7 +195,8 @@ func (l *ledger) append(next line) (int64, error) {
 		return 0, l.err
 	}
 	text := append(encode(next), '\n')
-	if _, l.err = l.f.Write(text); l.err != nil {
+	_, l.err = l.f.Write(text)
+	if l.err != nil {
 		return 0, l.err
 	}
 	l.size += int64(len(text))

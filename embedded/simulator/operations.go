@@ -113,7 +113,8 @@ func route(method, path string) (op *operation, destination, id string) {
 		if !ok || method != op.method {
 			continue
 		}
-		if rest, ok = strings.CutSuffix(rest, after); ok && (rest != "") == strings.Contains(op.path, "{id}") && !strings.Contains(rest, "/") {
+		rest, ok = strings.CutSuffix(rest, after)
+		if ok && (rest != "") == strings.Contains(op.path, "{id}") && !strings.Contains(rest, "/") {
 			return op, op.destination, rest
 		}
 	}

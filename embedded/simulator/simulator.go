@@ -57,7 +57,8 @@ func Open(cfg Config) (*Simulator, error) {
 		s.logger = slog.New(slog.DiscardHandler)
 	}
 	var err error
-	if s.ledger, err = openLedger(cfg.LedgerPath, !cfg.NoSync, s.state.apply); err != nil {
+	s.ledger, err = openLedger(cfg.LedgerPath, !cfg.NoSync, s.state.apply)
+	if err != nil {
 		return nil, fmt.Errorf("simulator: ledger %s: %w", cfg.LedgerPath, err)
 	}
 	s.closed, s.close = context.WithCancel(context.Background())
@@ -128,7 +129,8 @@ func (s *Simulator) Effects(f Filter) []Effect {
 	var out []Effect
 	for _, e := range slices.Backward(effects) {
 		if f.matches(e.Aggregate, e.Destination, e.Direction) {
-			if out = append(out, e); len(out) == f.Latest {
+			out = append(out, e)
+			if len(out) == f.Latest {
 				break
 			}
 		}

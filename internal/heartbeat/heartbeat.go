@@ -209,7 +209,8 @@ func (r *Reporter) exec(ctx context.Context, sql string, args ...any) (rows int6
 		}
 		r.disconnect(ctx)
 	}
-	if r.conn, err = pgsession.Connect(ctx, r.DSN, appPrefix+r.id); err != nil {
+	r.conn, err = pgsession.Connect(ctx, r.DSN, appPrefix+r.id)
+	if err != nil {
 		return 0, err
 	}
 	tag, err := r.conn.Exec(ctx, sql, args...)

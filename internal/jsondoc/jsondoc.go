@@ -70,7 +70,8 @@ func ParsePartial(data []byte) *Node {
 
 func parse(s scanner) Node {
 	n := s.value()
-	if s.peek(); s.pos < len(s.data) {
+	s.peek()
+	if s.pos < len(s.data) {
 		n.Invalid = true
 	}
 	return n

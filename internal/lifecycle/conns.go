@@ -51,7 +51,8 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 	}
 	c := &limitedConn{Conn: conn, listener: l}
 	for !l.admit(c) {
-		if <-time.After(evictAfter / 25); l.closed.Load() {
+		<-time.After(evictAfter / 25)
+		if l.closed.Load() {
 			_ = conn.Close()
 			return nil, net.ErrClosed
 		}

@@ -179,7 +179,8 @@ func TestServe_GracefulShutdown(t *testing.T) {
 				r, err := http.NewRequestWithContext(context.Background(), http.MethodGet, "http://"+ln.Addr().String(), nil)
 				if err == nil {
 					var resp *http.Response
-					if resp, err = client.Do(r); err == nil {
+					resp, err = client.Do(r)
+					if err == nil {
 						err = resp.Body.Close()
 					}
 				}

@@ -58,7 +58,8 @@ func Pool(dsn, app string, conns int32) (*pgxpool.Config, error) {
 	if err != nil {
 		return nil, ErrInvalidDSN
 	}
-	if cfg.ConnConfig, err = Parse(dsn, app); err != nil {
+	cfg.ConnConfig, err = Parse(dsn, app)
+	if err != nil {
 		return nil, err
 	}
 	cfg.MaxConns, cfg.MaxConnIdleTime, cfg.HealthCheckPeriod = conns, idleTimeout, idleTimeout

@@ -71,7 +71,8 @@ func checkPooler(ctx context.Context, cfg pgconn.Config, conn *pgconn.PgConn) er
 				return err
 			}
 			previous := backends[c]
-			if backends[c] = pid; previous != "" && previous != pid || backends[conn] == backends[other] {
+			backends[c] = pid
+			if previous != "" && previous != pid || backends[conn] == backends[other] {
 				return ErrSharedSession
 			}
 		}

@@ -70,7 +70,8 @@ func (r *Reader) withinLimits(tokens token.Tokens) bool {
 				problem = fmt.Sprintf("key is longer than %d bytes", maxKeyBytes)
 			}
 		}
-		switch count++; {
+		count++
+		switch {
 		case count > r.limit(maxTokens):
 			problem = fmt.Sprintf("file has more than %d YAML tokens", r.limit(maxTokens))
 		case flow+len(columns) > maxDepth:

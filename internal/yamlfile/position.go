@@ -34,7 +34,8 @@ func (r *Reader) PosIn(n *Node, offset int) Pos {
 	atEnd := strings.TrimSpace(n.Text[min(offset, len(n.Text)):]) == ""
 	for before > 0 || !atEnd {
 		if line == "" {
-			if pos.Line++; pos.Line > len(r.lines) {
+			pos.Line++
+			if pos.Line > len(r.lines) {
 				return n.Pos
 			}
 			line, pos.Column = r.lines[pos.Line-1], 1
@@ -42,7 +43,8 @@ func (r *Reader) PosIn(n *Node, offset int) Pos {
 		}
 		c, size := nextRune(line, style)
 		if !unicode.IsSpace(c) {
-			if before--; before < 0 {
+			before--
+			if before < 0 {
 				break
 			}
 		}

@@ -151,7 +151,8 @@ func (r *Reader) addSyntax(err error) {
 	if errors.As(err, &syntax) {
 		message = syntax.GetMessage()
 		tk := syntax.GetToken()
-		if pos = position(tk); tk != nil && tk.Type == token.MappingStartType && tk.PreviousType() == token.MappingStartType {
+		pos = position(tk)
+		if tk != nil && tk.Type == token.MappingStartType && tk.PreviousType() == token.MappingStartType {
 			suggestion = "quote a value that starts with {{"
 		}
 	}
@@ -205,7 +206,8 @@ func (r *Reader) alias(name string, pos Pos) *Node {
 		r.Add(pos, "alias refers to an undefined anchor", "define the anchor with &name before using it")
 		return nil
 	}
-	if r.aliased += size(val); r.aliased > r.limit(maxAliased) {
+	r.aliased += size(val)
+	if r.aliased > r.limit(maxAliased) {
 		r.Add(pos, "file is too large once aliases are expanded", "use fewer aliases")
 		return nil
 	}

@@ -32,7 +32,8 @@ func rootCause(err error) string {
 	}
 	var lines []string
 	for line := range strings.Lines(err.Error()) {
-		if line = strings.TrimSpace(line); !slices.Contains(lines, line) {
+		line = strings.TrimSpace(line)
+		if !slices.Contains(lines, line) {
 			lines = append(lines, line)
 		}
 	}

@@ -358,7 +358,8 @@ func (c *Consumer) handle(ctx context.Context, records []*kgo.Record, release fu
 		}
 		sleep.For(ctx, wait)
 		wait = min(2*wait, maxWait)
-		if release, err = c.cfg.Budget.acquire(ctx, sizeOf(records)); err != nil {
+		release, err = c.cfg.Budget.acquire(ctx, sizeOf(records))
+		if err != nil {
 			return
 		}
 	}

@@ -100,10 +100,12 @@ const maxClockSkew = 10 * time.Minute
 type bounds struct{ start, end, since kadm.ListedOffsets }
 
 func (c *Consumer) bounds(ctx context.Context, admin *kadm.Client) (b bounds, err error) {
-	if b.start, err = admin.ListStartOffsets(ctx, c.cfg.Topics...); err != nil {
+	b.start, err = admin.ListStartOffsets(ctx, c.cfg.Topics...)
+	if err != nil {
 		return b, fmt.Errorf("list start offsets: %w", err)
 	}
-	if b.end, err = admin.ListEndOffsets(ctx, c.cfg.Topics...); err != nil {
+	b.end, err = admin.ListEndOffsets(ctx, c.cfg.Topics...)
+	if err != nil {
 		return b, fmt.Errorf("list end offsets: %w", err)
 	}
 	b.since = b.start
@@ -115,7 +117,8 @@ func (c *Consumer) bounds(ctx context.Context, admin *kadm.Client) (b bounds, er
 		return b, err
 	}
 	from := max(0, since.Add(-maxClockSkew).UnixMilli()) // negative timestamps have special meanings
-	if b.since, err = admin.ListOffsetsAfterMilli(ctx, from, c.cfg.Topics...); err != nil {
+	b.since, err = admin.ListOffsetsAfterMilli(ctx, from, c.cfg.Topics...)
+	if err != nil {
 		return b, fmt.Errorf("list offsets for %s: %w", since.Format(time.RFC3339), err)
 	}
 	return b, nil

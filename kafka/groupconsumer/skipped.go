@@ -35,7 +35,8 @@ func (c *Consumer) deferSkipped(records []*kgo.Record, now time.Time) []*kgo.Rec
 		for _, rec := range records {
 			p.latest[TopicPartition{rec.Topic, rec.Partition}] = rec
 		}
-		if records = nil; now.Before(p.until) {
+		records = nil
+		if now.Before(p.until) {
 			return nil
 		}
 	}

@@ -29,7 +29,8 @@ func Offsets(
 			maps.DeleteFunc(listed, func(_ string, partitions map[int32]kadm.ListedOffset) bool {
 				return errors.Is(partitions[-1].Err, kerr.UnknownTopicOrPartition) // no such topic
 			})
-			if err = listed.Error(); err == nil {
+			err = listed.Error()
+			if err == nil {
 				return listed, nil
 			}
 		}

@@ -29,7 +29,8 @@ func Retention(ctx context.Context, admin *kadm.Client, name string) (time.Durat
 			deletes = strings.Contains(s.MaybeValue(), "delete")
 		}
 	}
-	if err = errors.Join(topic.Err, err); err != nil {
+	err = errors.Join(topic.Err, err)
+	if err != nil {
 		return 0, fmt.Errorf("read retention of topic %s: %w", name, err)
 	}
 	if ms["retention.ms"] < 0 || !deletes {

@@ -87,7 +87,8 @@ func EnsureDefault(ctx context.Context, client *kgo.Client, names ...string) err
 }
 
 func createMissing(ctx context.Context, admin *kadm.Client, specs []Spec) (existing kadm.TopicDetails, created map[string]bool, err error) {
-	if existing, err = listTopics(ctx, admin, specs); err != nil {
+	existing, err = listTopics(ctx, admin, specs)
+	if err != nil {
 		return nil, nil, err
 	}
 	created = map[string]bool{}
@@ -95,7 +96,8 @@ func createMissing(ctx context.Context, admin *kadm.Client, specs []Spec) (exist
 		if existing.Has(spec.Name) {
 			continue
 		}
-		if created[spec.Name], err = createTopic(ctx, admin, spec); err != nil {
+		created[spec.Name], err = createTopic(ctx, admin, spec)
+		if err != nil {
 			return nil, nil, err
 		}
 	}
@@ -198,7 +200,8 @@ func waitVisible(ctx context.Context, admin *kadm.Client, specs []Spec, have kad
 			}
 		}
 		var err error
-		if have, err = listTopics(ctx, admin, specs); err != nil {
+		have, err = listTopics(ctx, admin, specs)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -133,7 +133,8 @@ const maxExamples = 20
 
 // GetProgress returns an operation with its progress, or ErrNoOperation.
 func GetProgress(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, id int64) (p Progress, err error) {
-	if p.Operation, err = Get(ctx, pool, id); err != nil {
+	p.Operation, err = Get(ctx, pool, id)
+	if err != nil {
 		return p, err
 	}
 	for _, state := range []string{"FAILED", "SKIPPED"} {

@@ -139,7 +139,8 @@ func NewPlan(ctx context.Context, cfg inspect.StatusConfig, s Selection, rate in
 // loadScope loads the sources and the aggregate types that the selection can match. aggregate is
 // the only such type, or "" for all.
 func (p *planner) loadScope(ctx context.Context, aggregate string) (err error) {
-	if p.sources, err = p.store.Sources(ctx); err != nil {
+	p.sources, err = p.store.Sources(ctx)
+	if err != nil {
 		return err
 	}
 	p.types = []string{aggregate}
@@ -166,7 +167,8 @@ func (p *planner) build(ctx context.Context, args pgx.NamedArgs) error {
 	if err := p.countExcluded(ctx, args); err != nil {
 		return err
 	}
-	if p.aggregates, err = p.store.AggregatesOf(ctx, sagaIDs(steps)); err != nil {
+	p.aggregates, err = p.store.AggregatesOf(ctx, sagaIDs(steps))
+	if err != nil {
 		return err
 	}
 	for _, chunk := range p.chunks(steps) {
@@ -263,7 +265,8 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 	if at, ok := p.counts[PlannedSteps{Destination: p.plan.target, Effect: Repeat}]; ok {
 		p.plan.Summary += fmt.Sprintf(" (%d cannot be undone and will take effect twice)", p.plan.Steps[at].Steps)
 	}
-	if p.plan.Totals, err = inspect.Totals(ctx, p.pool, "SELECT unnest($1::uuid[])", stored); err != nil {
+	p.plan.Totals, err = inspect.Totals(ctx, p.pool, "SELECT unnest($1::uuid[])", stored)
+	if err != nil {
 		return err
 	}
 	p.plan.Seconds, err = p.seconds(ctx, len(steps), p.plan.rate)

@@ -94,7 +94,8 @@ func (r Redriver) Preview(ctx context.Context, action Action, l inspect.DeadLett
 	if err != nil {
 		return plan, err
 	}
-	if plan.Results, ids, err = r.applyAll(ctx, action, ids, true, sagastore.Action{}); err != nil {
+	plan.Results, ids, err = r.applyAll(ctx, action, ids, true, sagastore.Action{})
+	if err != nil {
 		return plan, err
 	}
 	plan.Items, plan.Summary = len(ids), verb+" "+plural(len(ids), "dead letter")

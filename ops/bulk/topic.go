@@ -55,7 +55,8 @@ func (t Topic) Backfill(ctx context.Context, destination *sagastore.Version, fro
 			return
 		}
 		var e *sagastore.Event
-		if e, err = readEvent(ctx, mapping, r); e == nil || e.NoPayload != nil || !slices.Contains(destination.EventTypes, e.Type) ||
+		e, err = readEvent(ctx, mapping, r)
+		if e == nil || e.NoPayload != nil || !slices.Contains(destination.EventTypes, e.Type) ||
 			e.CreatedAt.Before(from) || !until.IsZero() && !e.CreatedAt.Before(until) {
 			return
 		}
@@ -85,7 +86,8 @@ func (t Topic) ignoredCancels(ctx context.Context, m inbox.Mapping, mark *sagast
 			return
 		}
 		var e *sagastore.Event
-		if e, err = readEvent(ctx, m, r); e == nil || !slices.Contains(m.Source().CanceledBy, e.Type) {
+		e, err = readEvent(ctx, m, r)
+		if e == nil || !slices.Contains(m.Source().CanceledBy, e.Type) {
 			return
 		}
 		e.Origin.TopicID, e.Payload = mark.TopicID, nil

@@ -18,10 +18,12 @@ func (d *Doctor) openRegistry(ctx context.Context) (err error) {
 	if len(d.cfg.Registry.URLs) == 0 {
 		return Skipped("no schema registry configured (--registry)")
 	}
-	if d.registry, err = schemas.NewClient(d.cfg.Registry); err != nil {
+	d.registry, err = schemas.NewClient(d.cfg.Registry)
+	if err != nil {
 		return err
 	}
-	if err = d.registry.Warm(ctx); isNotRegistered(err) {
+	err = d.registry.Warm(ctx)
+	if isNotRegistered(err) {
 		return nil
 	}
 	return err
@@ -56,7 +58,8 @@ func (d *Doctor) openConnect(ctx context.Context) (err error) {
 	if d.cfg.Connect == "" {
 		return Skipped("no Kafka Connect URL configured (--connect)")
 	}
-	if d.connect, err = connector.NewClient(d.cfg.Connect, &http.Client{Timeout: 5 * time.Second}); err != nil {
+	d.connect, err = connector.NewClient(d.cfg.Connect, &http.Client{Timeout: 5 * time.Second})
+	if err != nil {
 		return err
 	}
 	_, err = d.connect.Status(ctx, d.cfg.Connector)

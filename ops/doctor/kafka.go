@@ -30,8 +30,9 @@ func (d *Doctor) openKafka(ctx context.Context) (err error) {
 	if len(d.cfg.Kafka.Brokers) == 0 {
 		return Skipped("no brokers configured (--brokers)")
 	}
-	if d.kafka, err = d.cfg.Kafka.NewClient(kgo.ClientID("ebb-doctor"), kgo.KeepControlRecords(),
-		kgo.RetryTimeout(5*time.Second), kgo.RequestRetries(2)); err != nil {
+	d.kafka, err = d.cfg.Kafka.NewClient(kgo.ClientID("ebb-doctor"), kgo.KeepControlRecords(),
+		kgo.RetryTimeout(5*time.Second), kgo.RequestRetries(2))
+	if err != nil {
 		return err
 	}
 	d.admin = kadm.NewClient(d.kafka)
@@ -142,7 +143,8 @@ func (d *Doctor) checkOffsets(ctx context.Context) ([]Finding, error) {
 		}
 		k, ok := retained[o.Topic]
 		if !ok {
-			if k, err = d.retainedRange(ctx, o.Topic); err != nil {
+			k, err = d.retainedRange(ctx, o.Topic)
+			if err != nil {
 				return out, err
 			}
 			retained[o.Topic] = k
@@ -172,12 +174,14 @@ func (d *Doctor) retainedRange(ctx context.Context, topic string) (k retainedRan
 	}
 	for _, c := range configs[0].Configs {
 		if ms := parseSetting(c.MaybeValue()); c.Key == "retention.ms" && ms > 0 {
-			if k.fresh, err = d.admin.ListOffsetsAfterMilli(ctx, time.Now().UnixMilli()-ms/4*3, topic); err != nil {
+			k.fresh, err = d.admin.ListOffsetsAfterMilli(ctx, time.Now().UnixMilli()-ms/4*3, topic)
+			if err != nil {
 				return k, err
 			}
 		}
 	}
-	if k.start, err = topics.Offsets(ctx, d.admin.ListStartOffsets, topic); err != nil {
+	k.start, err = topics.Offsets(ctx, d.admin.ListStartOffsets, topic)
+	if err != nil {
 		return k, err
 	}
 	k.end, err = topics.Offsets(ctx, d.admin.ListEndOffsets, topic)

@@ -25,7 +25,8 @@ func (d *Doctor) checkRecords(ctx context.Context) ([]Finding, error) {
 			Fix: "fix the cause, then run " + suggest.RetryDeadLetters(g.Topic).Code() + "; list them with `ebb dlq list`"})
 	}
 	cancels, err := d.checkCancels(ctx)
-	if out = append(out, cancels...); err != nil {
+	out = append(out, cancels...)
+	if err != nil {
 		return out, err
 	}
 	rows, err := d.conn.Query(ctx, `SELECT destination, reason_code = $2, count(*), min(reason) FROM ebb.steps

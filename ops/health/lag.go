@@ -152,16 +152,20 @@ func ReadLag(ctx context.Context, pool *pgxpool.Pool, client *kgo.Client, ns nam
 	all := slices.Sorted(maps.Keys(required))
 	o := offsets{admin: kadm.NewClient(client)}
 	// Positions are read first, so that one beyond its end offset always means lost records.
-	if o.positions, err = positions(ctx, pool); err != nil {
+	o.positions, err = positions(ctx, pool)
+	if err != nil {
 		return s, err
 	}
-	if o.ends, err = topics.Offsets(ctx, o.admin.ListEndOffsets, all...); err != nil {
+	o.ends, err = topics.Offsets(ctx, o.admin.ListEndOffsets, all...)
+	if err != nil {
 		return s, err
 	}
-	if o.starts, err = topics.Offsets(ctx, o.admin.ListStartOffsets, all...); err != nil {
+	o.starts, err = topics.Offsets(ctx, o.admin.ListStartOffsets, all...)
+	if err != nil {
 		return s, err
 	}
-	if o.topics, err = o.admin.ListTopics(ctx, all...); err != nil {
+	o.topics, err = o.admin.ListTopics(ctx, all...)
+	if err != nil {
 		return s, fmt.Errorf("list topics: %w", err)
 	}
 	s.Missing = slices.DeleteFunc(all, func(topic string) bool { return !required[topic] || len(o.ends[topic]) > 0 })
@@ -182,7 +186,8 @@ func (o offsets) limits(ctx context.Context, sub subscription) (limits map[int32
 		if sub.EndWatermark.Covers(uuid.UUID(o.topics[sub.Topic].ID)) {
 			return sub.EndWatermark.Ends, nil
 		}
-		if ends, err = topics.OffsetsSince(ctx, o.admin, *sub.Until, sub.Topic); err != nil {
+		ends, err = topics.OffsetsSince(ctx, o.admin, *sub.Until, sub.Topic)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -212,7 +217,8 @@ func (s *Snapshot) add(ctx context.Context, o offsets, sub subscription) error {
 		end = min(end, limits[partition])
 		if !known && sub.Since != nil && start < end {
 			if since == nil {
-				if since, err = topics.OffsetsSince(ctx, o.admin, *sub.Since, p.Topic); err != nil {
+				since, err = topics.OffsetsSince(ctx, o.admin, *sub.Since, p.Topic)
+				if err != nil {
 					return err
 				}
 			}

@@ -103,7 +103,8 @@ func (t *LagTracker) Sample(ctx context.Context, client *kgo.Client) error {
 		if unchanged && c == unfetched && l.End-l.Next <= maxMarkers {
 			c = t.fetch(ctx, l)
 		}
-		if current[l] = c; c != onlyMarkers {
+		current[l] = c
+		if c != onlyMarkers {
 			groups, topics = append(groups, l.Group), append(topics, l.Topic)
 			partitions, next = append(partitions, l.Partition), append(next, l.Next)
 		}
@@ -158,12 +159,13 @@ func Stalls(ctx context.Context, pool *pgxpool.Pool, lags []Lag) (stalls []Stall
 	rows, _ := pool.Query(ctx, `SELECT consumer_group, topic, partition, next_offset, since FROM ebb.consumer_lag
 		WHERE since < statement_timestamp() - $1::interval ORDER BY since`, StallTimeout) // ForEachRow returns the error
 	var s Stall
-	if _, err = pgx.ForEachRow(rows, []any{&s.Group, &s.Topic, &s.Partition, &s.Next, &s.Since}, func() error {
+	_, err = pgx.ForEachRow(rows, []any{&s.Group, &s.Topic, &s.Partition, &s.Next, &s.Since}, func() error {
 		if l, ok := current[s.GroupPartition]; ok && l.Next == s.Next {
 			stalls = append(stalls, Stall{l, s.Since.UTC()})
 		}
 		return nil
-	}); err != nil {
+	})
+	if err != nil {
 		return nil, fmt.Errorf("read consumer lag: %w", err)
 	}
 	return stalls, nil

@@ -135,7 +135,8 @@ func (w *SourceWatcher) record(ctx context.Context, v *sources.Version, state So
 			w.Logger.WarnContext(ctx, "source problem: "+p.What, "source", v.Aggregate, "problem", p.ID, "fix", p.Fix)
 		}
 	}
-	if s.state, s.probing, s.next = state, false, time.Now(); state.Err() == nil {
+	s.state, s.probing, s.next = state, false, time.Now()
+	if state.Err() == nil {
 		s.next = s.next.Add(probeInterval)
 	}
 }

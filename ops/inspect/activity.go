@@ -159,7 +159,8 @@ func (a *Activity) sampleWeight(ctx context.Context, tx pgx.Tx, rowsOfWeight str
 }
 
 func (a *Activity) readSagas(ctx context.Context, tx pgx.Tx) (err error) {
-	if a.SampledOneIn, err = a.sampleWeight(ctx, tx, eventsOfWeight, sagaSampleSize); err != nil {
+	a.SampledOneIn, err = a.sampleWeight(ctx, tx, eventsOfWeight, sagaSampleSize)
+	if err != nil {
 		return err
 	}
 	events, args := "(SELECT id, created_at FROM ebb.events WHERE created_at >= $1 AND created_at < $2) e", []any{a.Total.From, a.Total.Until}
@@ -190,7 +191,8 @@ func (a *Activity) readSagas(ctx context.Context, tx pgx.Tx) (err error) {
 
 // readFailures selects sagas by their own creation time, which follows that of their events.
 func (a *Activity) readFailures(ctx context.Context, tx pgx.Tx) (err error) {
-	if a.FailuresSampledOneIn, err = a.sampleWeight(ctx, tx, failuresOfWeight, failureSampleSize); err != nil {
+	a.FailuresSampledOneIn, err = a.sampleWeight(ctx, tx, failuresOfWeight, failureSampleSize)
+	if err != nil {
 		return err
 	}
 	selected := []int64{a.FailuresSampledOneIn}

@@ -105,7 +105,8 @@ func RecentCalls(ctx context.Context, cfg StatusConfig, destination, only string
 		out.Since = c.FinishedAt
 		switch c.group() {
 		case CallErrors:
-			if out.Errors++; out.Errors == i+1 {
+			out.Errors++
+			if out.Errors == i+1 {
 				out.ConsecutiveErrors++
 			}
 		case CallRejections:

@@ -140,7 +140,8 @@ func subject(ctx context.Context, cfg StatusConfig, v sagastore.SagaView, sagas 
 		return name, nil
 	}
 	if len(sagas) == 1 { // it may have been selected by its own ID
-		if sagas, err = cfg.Store.SagasOf(ctx, v.Key()); err != nil {
+		sagas, err = cfg.Store.SagasOf(ctx, v.Key())
+		if err != nil {
 			return "", err
 		}
 	}

@@ -64,7 +64,8 @@ func changes(before, after []byte) string {
 		out = append(out, was.State+" → "+is.State)
 	}
 	for _, step := range slices.Sorted(maps.Keys(is.Steps)) {
-		if from, to := was.Steps[step], is.Steps[step]; from != to {
+		from, to := was.Steps[step], is.Steps[step]
+		if from != to {
 			out = append(out, strings.Join(strings.Fields(step+" "+from+" → "+to), " "))
 		}
 	}

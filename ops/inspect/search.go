@@ -204,7 +204,8 @@ func (s *search) payloads(ctx context.Context) error {
 			if err != nil {
 				return fmt.Errorf("search events, requests and responses: %w", err)
 			}
-			if before = from; len(ids) == scanBatch {
+			before = from
+			if len(ids) == scanBatch {
 				before = ids[scanBatch-1].Bytes
 			}
 		}

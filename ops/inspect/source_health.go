@@ -16,7 +16,8 @@ func sourceHealth(ctx context.Context, cfg StatusConfig, set sources.Set, kafka 
 	if kafka.checked {
 		probe.KafkaClient = cfg.KafkaClient
 	}
-	if probe.Services, err = heartbeat.Instances(ctx, cfg.Pool); err != nil {
+	probe.Services, err = heartbeat.Instances(ctx, cfg.Pool)
+	if err != nil {
 		return nil, nil, err
 	}
 	active := set.Active()

@@ -94,7 +94,8 @@ func ReadStatus(ctx context.Context, cfg StatusConfig) (s Status, err error) {
 	if first := slices.IndexFunc(s.Problems, func(c Cause) bool { return c.Destination != "" || c.Kind == Decision }); first >= 0 {
 		slices.SortStableFunc(s.Problems[first:], func(x, y Cause) int { return cmp.Compare(y.Aggregates, x.Aggregates) })
 	}
-	if s.Destinations, err = destinationComponents(ctx, cfg, causes); err != nil {
+	s.Destinations, err = destinationComponents(ctx, cfg, causes)
+	if err != nil {
 		return s, err
 	}
 	s.Sagas, err = readSagaStats(ctx, cfg.Pool)
@@ -210,10 +211,11 @@ func decisions(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause, 
 	var reason string
 	var id saga.ID
 	c := Cause{Kind: Decision}
-	if _, err = pgx.ForEachRow(rows, []any{&c.Destination, &reason, &c.Aggregates, &c.Since, (*[16]byte)(&id)}, func() error {
+	_, err = pgx.ForEachRow(rows, []any{&c.Destination, &reason, &c.Aggregates, &c.Since, (*[16]byte)(&id)}, func() error {
 		out, reasons, ids = append(out, c), append(reasons, reason), append(ids, id)
 		return nil
-	}); err != nil {
+	})
+	if err != nil {
 		return nil, fmt.Errorf("read aggregates requiring operator action: %w", err)
 	}
 	for _, id := range ids {

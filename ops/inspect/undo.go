@@ -58,7 +58,8 @@ func Undos(ctx context.Context, db Database, versions Versions, sagas []saga.ID,
 	}
 	var stored map[stepKey]*exchange
 	if masked.redacts() {
-		if stored, err = exchanges(ctx, db, ids); err != nil {
+		stored, err = exchanges(ctx, db, ids)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -269,7 +269,8 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	if r.failing != "" && regexp.MustCompile(r.failing).Match(body) {
 		status = http.StatusInternalServerError
 	}
-	if r.keys = append(r.keys, req.Header.Get("Idempotency-Key")); status/100 == 2 {
+	r.keys = append(r.keys, req.Header.Get("Idempotency-Key"))
+	if status/100 == 2 {
 		r.accepted = append(r.accepted, string(body))
 	}
 	if r.wait != "" {

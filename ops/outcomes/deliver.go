@@ -54,7 +54,8 @@ func (w *webhook) deliver(ctx context.Context, poll []*kgo.Record) error {
 	queues := map[sagastore.Key][]int{}
 	for i, e := range events {
 		k := sagastore.Key{Type: e.AggregateType, ID: e.AggregateID}
-		if queues[k] = append(queues[k], i); len(queues[k]) == 1 {
+		queues[k] = append(queues[k], i)
+		if len(queues[k]) == 1 {
 			keys = append(keys, k)
 		}
 	}
@@ -206,7 +207,8 @@ func (w *webhook) send(ctx context.Context, r *kgo.Record, o *Outcome) (a attemp
 		return a, nil
 	}
 	request := w.request
-	if request.Body, err = json.Marshal(o); err != nil {
+	request.Body, err = json.Marshal(o)
+	if err != nil {
 		return a, fmt.Errorf("encode outcome: %w", err)
 	}
 	if err := failpoint.HitIn("outcomes.before-send", w.source.Aggregate); err != nil {

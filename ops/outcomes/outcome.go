@@ -90,7 +90,8 @@ func loadDetails(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store
 		ids[i] = pgtype.UUID{Bytes: e.SagaID, Valid: true}
 	}
 	// Responses are read first, so that a concurrent erasure drops the outcome instead of emptying it.
-	if d.responses, err = inspect.FinalResponses(ctx, pool, store, ids); err != nil {
+	d.responses, err = inspect.FinalResponses(ctx, pool, store, ids)
+	if err != nil {
 		return d, err
 	}
 	d.eventIDs = map[saga.ID]string{}

@@ -83,7 +83,8 @@ func (w *webhook) setup() error {
 	c := httpcall.FromSpec(section.Spec, w.cfg.Lookup, w.cfg.Logger)
 	c.Concurrency = concurrency
 	allowed, _ := w.cfg.Lookup.Env(httpcall.EnvAllowPrivate)
-	if c.AllowPrivate, err = httpcall.ParseAllowPrivate(allowed); err != nil {
+	c.AllowPrivate, err = httpcall.ParseAllowPrivate(allowed)
+	if err != nil {
 		return err
 	}
 	w.spec, w.sender, w.request = section.Spec, httpcall.NewSender(c), render.Request{Method: "POST", URL: section.URL}
@@ -152,7 +153,8 @@ func (w *webhook) storeProgress(ctx context.Context, topicIDs map[string][16]byt
 	for _, r := range records {
 		at := inbox.PositionOf(r)
 		letter, finished := w.finished[at]
-		if blocked[r.Partition] = blocked[r.Partition] || !finished; !blocked[r.Partition] {
+		blocked[r.Partition] = blocked[r.Partition] || !finished
+		if !blocked[r.Partition] {
 			poll.Records = append(poll.Records, sagastore.Record{Position: at, DeadLetter: letter, Skip: letter == nil})
 		}
 	}

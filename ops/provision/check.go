@@ -26,7 +26,8 @@ func (j *job) check(ctx context.Context) (err error) {
 	}
 	var set sources.Set
 	if j.Pool != nil {
-		if set, err = sources.Load(ctx, j.Pool); err != nil {
+		set, err = sources.Load(ctx, j.Pool)
+		if err != nil {
 			return err
 		}
 	}

@@ -56,7 +56,8 @@ type table struct {
 // Infer completes the draft from its table's columns and a sample of its rows. It keeps what is
 // already set, and never decides which events create or cancel. It changes nothing in the database.
 func (d *Draft) Infer(ctx context.Context, conn *pgx.Conn) (err error) {
-	if d.Outbox.Table, err = findTable(ctx, conn, d.Outbox.Table); err != nil {
+	d.Outbox.Table, err = findTable(ctx, conn, d.Outbox.Table)
+	if err != nil {
 		return err
 	}
 	t, err := readTable(ctx, conn, &d.Outbox)

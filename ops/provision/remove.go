@@ -49,7 +49,8 @@ func Remove(ctx context.Context, cfg Config, aggregate string, force bool) (*sou
 	}
 	var unreachable error
 	if j.spec.HasStream() {
-		if unreachable = j.connect(ctx); unreachable == nil {
+		unreachable = j.connect(ctx)
+		if unreachable == nil {
 			unreachable = j.readStream(ctx)
 		}
 		if j.active() && !force {
@@ -114,7 +115,8 @@ func (j *job) dropStream(ctx context.Context, err error) error {
 	statements := []string{dropSlotSQL(stream.Slot), "DROP PUBLICATION IF EXISTS " + stream.Publication + ";"}
 	if err == nil && j.slot.ours {
 		var released bool
-		if released, err = j.await(ctx, func() (bool, error) { return j.tryDropSlot(ctx) }); err == nil && !released {
+		released, err = j.await(ctx, func() (bool, error) { return j.tryDropSlot(ctx) })
+		if err == nil && !released {
 			err = errors.New("the slot is still in use; with Debezium, set EBB_CONNECT_URL so that its connector is deleted")
 		}
 	}
@@ -130,7 +132,8 @@ func (j *job) dropStream(ctx context.Context, err error) error {
 // tryDropSlot drops the slot unless it has a reader.
 func (j *job) tryDropSlot(ctx context.Context) (bool, error) {
 	_, err := j.conn.Exec(ctx, dropSlotSQL(j.spec.Stream(j.Slot).Slot))
-	if j.slot.active = slotInUse(err); j.slot.active {
+	j.slot.active = slotInUse(err)
+	if j.slot.active {
 		return false, nil
 	}
 	return err == nil, err

@@ -94,12 +94,14 @@ func (c Config) findRows(ctx context.Context, l cdc.Layout, rows []Row, from tim
 	if l.Zoneless() {
 		margin = cdc.MaxZoneOffset
 	}
-	if from = from.Add(-margin); slices.ContainsFunc(rows, func(r Row) bool { return r.Time.IsZero() }) {
+	from = from.Add(-margin)
+	if slices.ContainsFunc(rows, func(r Row) bool { return r.Time.IsZero() }) {
 		from = time.Time{}
 	}
 	published := map[Identity]time.Time{}
 	err = c.ReadTopic(ctx, l, from, func(e Event, r *kgo.Record) {
-		if out.Records++; published[e.Identity].IsZero() {
+		out.Records++
+		if published[e.Identity].IsZero() {
 			published[e.Identity] = r.Timestamp
 		} else {
 			out.Copies++

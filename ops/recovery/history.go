@@ -93,7 +93,8 @@ func (r *Recovery) read(
 	if errors.Is(topics[topic].Err, kerr.UnknownTopicOrPartition) {
 		return nil
 	}
-	if err = errors.Join(err, topics.Error()); err != nil {
+	err = errors.Join(err, topics.Error())
+	if err != nil {
 		return fmt.Errorf("look up topic %s: %w", topic, err)
 	}
 	start := func(_ string, partition int32, start, end int64) int64 {
@@ -112,7 +113,8 @@ func (r *Recovery) read(
 		records = nil
 	}
 	err = topicread.Each(ctx, r.client, start, func(rec *kgo.Record) {
-		if records = append(records, rec); len(records) == batch {
+		records = append(records, rec)
+		if len(records) == batch {
 			flush()
 		}
 	}, topic)

@@ -152,7 +152,8 @@ func (r *Recovery) Inspect(ctx context.Context) (*Report, error) {
 	if state.Latest == 0 {
 		return out, nil // no service has ever run
 	}
-	if out.lost, err = r.lost(ctx); err != nil {
+	out.lost, err = r.lost(ctx)
+	if err != nil {
 		return nil, err
 	}
 	switch {
@@ -188,7 +189,8 @@ func (r *Recovery) assessLoss(ctx context.Context, out *Report) error {
 		starts = append(starts, out.state.Identity.From)
 	}
 	out.From = slices.MinFunc(slices.DeleteFunc(starts, time.Time.IsZero), time.Time.Compare)
-	if out.gaps, err = r.gaps(ctx, out.state); err != nil {
+	out.gaps, err = r.gaps(ctx, out.state)
+	if err != nil {
 		return err
 	}
 	for _, gap := range out.gaps {
@@ -214,7 +216,8 @@ func (r *Recovery) Apply(ctx context.Context) (*Report, error) {
 	if err := r.CheckOwner(ctx); err != nil { // a service may have started during the wait
 		return nil, err
 	}
-	if out, err = r.Inspect(ctx); err != nil || out.Reason == "" { // includes the last writes of the services
+	out, err = r.Inspect(ctx)
+	if err != nil || out.Reason == "" { // includes the last writes of the services
 		return out, err
 	}
 	if len(out.Losses) > 0 && !out.provesLoss() && !r.cfg.AcceptLoss {

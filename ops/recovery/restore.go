@@ -36,7 +36,8 @@ func (r *Recovery) restoreSagas(ctx context.Context, _ *Report, _ *dbidentity.Id
 	bySource := map[string][]reader{}
 	for name, v := range sagastore.Latest(versions) {
 		d := reader{destination: name, group: r.cfg.Namespace.Group(name)}
-		if d.stored, err = r.cfg.Store.Offsets(ctx, d.group); err != nil {
+		d.stored, err = r.cfg.Store.Offsets(ctx, d.group)
+		if err != nil {
 			return err
 		}
 		bySource[v.Aggregate] = append(bySource[v.Aggregate], d)
@@ -174,7 +175,8 @@ func (r *Recovery) withUndo(ctx context.Context, p sagastore.LostStep) sagastore
 	if p.Kind != saga.StepSucceeded {
 		return p
 	}
-	if p.UndoMode = saga.UndoPinned; p.Undo != nil {
+	p.UndoMode = saga.UndoPinned
+	if p.Undo != nil {
 		return p
 	}
 	p.UndoMode = saga.UndoBroken

@@ -71,7 +71,8 @@ func Run(ctx context.Context, cfg Config) (Result, error) {
 		}
 		return out, err
 	}
-	if r.streamLoss, err = cfg.Connector.find(ctx, cfg.Stream); err != nil {
+	r.streamLoss, err = cfg.Connector.find(ctx, cfg.Stream)
+	if err != nil {
 		return out, err
 	}
 	out.Report, err = r.run(ctx)

@@ -30,7 +30,8 @@ func (s *Source) Find(ctx context.Context, connectorLSN uint64) (err error) {
 	}
 	s.lose(s.outbox.Gap)
 	reason, err := lostSourceTopic(ctx, s.cfg, s.spec)
-	if s.lose(cdc.Gap{Reason: reason, Unbounded: true}); err != nil || s.conn == nil {
+	s.lose(cdc.Gap{Reason: reason, Unbounded: true})
+	if err != nil || s.conn == nil {
 		return err
 	}
 	if err := s.findRestore(ctx, connectorLSN); err != nil {
@@ -67,7 +68,8 @@ func (s *Source) lose(loss cdc.Gap) {
 }
 
 func (s *Source) findTable(ctx context.Context) (err error) {
-	if s.outbox, err = cdc.ReadOutbox(ctx, s.cfg.Pool, s.conn, s.spec, s.cfg.Slot); err != nil {
+	s.outbox, err = cdc.ReadOutbox(ctx, s.cfg.Pool, s.conn, s.spec, s.cfg.Slot)
+	if err != nil {
 		return err
 	}
 	o := s.outbox
@@ -118,7 +120,8 @@ func (s *Source) findSlot(ctx context.Context, connectorLSN uint64) error {
 	}
 	// A slot cannot decode rows from a time at which its publication did not exist, nor the columns
 	// that it omitted.
-	if s.dropSlot = unusable != "" || s.outbox.PublicationReplaced || s.outbox.Defect.OmitsColumns; unusable != "" {
+	s.dropSlot = unusable != "" || s.outbox.PublicationReplaced || s.outbox.Defect.OmitsColumns
+	if unusable != "" {
 		lose("is unusable: " + unusable)
 		return nil
 	}

@@ -93,7 +93,8 @@ func (h *history) compare(rows []row, start time.Time, restored bool) (c compari
 		missing[e.Event.Event] = missing[e.Event.Event] || !e.inTable
 	}
 	for _, r := range rows {
-		if c.anchored = c.anchored || r.Prior; h.serial && !r.stored && missing[r.Event.Event] {
+		c.anchored = c.anchored || r.Prior
+		if h.serial && !r.stored && missing[r.Event.Event] {
 			c.reused, restored = append(c.reused, r.ID), true
 		}
 	}

@@ -40,7 +40,8 @@ func resetOffsets(ctx context.Context, cfg Config, include func(topic string) bo
 	if err != nil {
 		return fmt.Errorf("read stored offsets: %w", err)
 	}
-	if stored = slices.DeleteFunc(stored, func(o offset) bool { return !include(o.Topic) }); len(stored) == 0 {
+	stored = slices.DeleteFunc(stored, func(o offset) bool { return !include(o.Topic) })
+	if len(stored) == 0 {
 		return nil
 	}
 	var read, lost, groups []string

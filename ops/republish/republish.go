@@ -230,7 +230,8 @@ func restore(ctx context.Context, cfg Config, loss *Loss) (err error) {
 	if err := failpoint.Hit("republish.slot"); err != nil {
 		return err
 	}
-	if loss.Events, err = relay.Republish(ctx, relay.Config{Env: cfg.Env}, loss.Since); err != nil {
+	loss.Events, err = relay.Republish(ctx, relay.Config{Env: cfg.Env}, loss.Since)
+	if err != nil {
 		return err
 	}
 	return resetOffsets(ctx, cfg, func(string) bool { return true }) // last, because the offsets are the evidence of a lost topic

@@ -156,7 +156,8 @@ func (s *Source) readRows(ctx context.Context, h *history) ([]row, error) {
 		rows[i] = row{Row: r, ignored: !slices.Contains(used, r.Type)}
 		if e := h.find(r.Event); e != nil {
 			e.inTable = true
-			if rows[i].unmapped = e.unmapped && r.Type != ""; rows[i].unmapped {
+			rows[i].unmapped = e.unmapped && r.Type != ""
+			if rows[i].unmapped {
 				continue // an earlier mapping left a column out of the record, so only the row can supply the event
 			}
 			rows[i].stored, rows[i].storedAt, rows[i].published = true, e.at, e.inTopic || !s.outbox.Gap.Unbounded

@@ -47,7 +47,8 @@ func OpenSource(ctx context.Context, cfg Config, spec *sources.Spec) (s *Source,
 	if err != nil {
 		return nil, err
 	}
-	if s.conn, err = pgsession.Connect(ctx, s.relay.DSN, "ebb-recover"); err != nil {
+	s.conn, err = pgsession.Connect(ctx, s.relay.DSN, "ebb-recover")
+	if err != nil {
 		return nil, fmt.Errorf("connect to its database: %w", err)
 	}
 	return s, nil
@@ -229,7 +230,8 @@ func (s *Source) Preview(ctx context.Context) error {
 		return err
 	}
 	rows = slices.DeleteFunc(rows, func(r row) bool { return !r.Time.IsZero() && r.Time.Before(s.since) })
-	if rows, err = s.omitPending(ctx, rows); err != nil {
+	rows, err = s.omitPending(ctx, rows)
+	if err != nil {
 		return err
 	}
 	r.Plan, err = newPlan(s.outbox, rows, horizon, s.cfg.Decisions)
@@ -281,7 +283,8 @@ func (s *Source) findDeletedPeriod(h *history, horizon time.Time) {
 // resume republishes the planned rows and lets the stream continue from the slot.
 func (s *Source) resume(ctx context.Context) (err error) {
 	r := &s.Report
-	if r.Events, err = relay.Republish(ctx, s.relay, time.Time{}, relay.Selection{Table: s.spec.Outbox.Table, Rows: r.send}); err != nil {
+	r.Events, err = relay.Republish(ctx, s.relay, time.Time{}, relay.Selection{Table: s.spec.Outbox.Table, Rows: r.send})
+	if err != nil {
 		return err
 	}
 	if err := s.resetOffsets(ctx); err != nil {
@@ -292,7 +295,8 @@ func (s *Source) resume(ctx context.Context) (err error) {
 		if !since.IsZero() {
 			since = since.Add(-commitMargin)
 		}
-		if r.Outcomes, err = s.cfg.Store.ResendOutcomes(ctx, s.spec.Aggregate, since); err != nil {
+		r.Outcomes, err = s.cfg.Store.ResendOutcomes(ctx, s.spec.Aggregate, since)
+		if err != nil {
 			return err
 		}
 	}

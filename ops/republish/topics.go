@@ -57,7 +57,8 @@ func lostTopics(ctx context.Context, cfg Config) (deleted, changed []string, err
 	if err != nil {
 		return nil, nil, err
 	}
-	if deleted, err = withEvents(ctx, cfg.Pool, cfg.Namespace, missing); err != nil {
+	deleted, err = withEvents(ctx, cfg.Pool, cfg.Namespace, missing)
+	if err != nil {
 		return nil, nil, err
 	}
 	for _, t := range others { // their publisher is unknown, so assume that they had events
@@ -133,7 +134,8 @@ func longestRetention(specs []topics.Spec) (longest time.Duration) {
 
 // missingTopics returns the names of the topics that do not exist, and the details of all.
 func missingTopics(ctx context.Context, admin *kadm.Client, names []string) (missing []string, listed kadm.TopicDetails, err error) {
-	if listed, err = admin.ListTopics(ctx, names...); err != nil {
+	listed, err = admin.ListTopics(ctx, names...)
+	if err != nil {
 		return nil, nil, fmt.Errorf("list topics: %w", err)
 	}
 	for _, t := range listed.Sorted() {

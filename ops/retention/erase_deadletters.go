@@ -116,7 +116,8 @@ func (p *Plan) addDeadLetterAggregates(ctx context.Context, tx pgx.Tx) error {
 func (p *Plan) addDeadLetters(ctx context.Context, tx pgx.Tx) error {
 	return forEachDeadLetter(ctx, tx, func(d deadLetter) {
 		if a := p.ownerOf(d); a != nil {
-			if a.deadLetters = append(a.deadLetters, d.id); a.SkipReason == "" {
+			a.deadLetters = append(a.deadLetters, d.id)
+			if a.SkipReason == "" {
 				p.DeadLetters = append(p.DeadLetters, d.id)
 			}
 		} else if p.customer != "" && p.isStray(d) {

@@ -30,7 +30,8 @@ func TestAwaitVisible_WaitsForEventRevision(t *testing.T) {
 
 	polls := 0
 	commitOnThirdPoll := querierFunc(func(ctx context.Context, sql string, args ...any) pgx.Row {
-		if polls++; polls == 3 {
+		polls++
+		if polls == 3 {
 			_, err := pool.Exec(ctx, "UPDATE ebb.sagas SET revision = 2")
 			require.NoError(t, err)
 		}

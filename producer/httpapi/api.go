@@ -214,7 +214,8 @@ func (a *API) cancel(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if request.By, err = a.user(r); err != nil {
+	request.By, err = a.user(r)
+	if err != nil {
 		return err
 	}
 	result, err := a.store.Cancel(r.Context(), id, reason, request)

@@ -90,7 +90,8 @@ var nestedField = regexp.MustCompile(`(?s)^(?:lines\[(\d+)\]|metadata)(?:\.(.*))
 func pointer(field string) string {
 	tokens := []string{field}
 	if m := nestedField.FindStringSubmatch(field); m != nil {
-		if tokens = []string{"metadata"}; m[1] != "" {
+		tokens = []string{"metadata"}
+		if m[1] != "" {
 			tokens = []string{"lines", m[1]}
 		}
 		if strings.Contains(field, ".") {

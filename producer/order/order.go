@@ -88,7 +88,8 @@ func (n New) Validate() error {
 	if n.ShippingType != Domestic && n.ShippingType != International {
 		report("shippingType", "must be %q or %q", Domestic, International)
 	}
-	if problems = slices.Concat(problems, checkLines(n.Lines), checkMetadata(n.Metadata)); len(problems) > 0 {
+	problems = slices.Concat(problems, checkLines(n.Lines), checkMetadata(n.Metadata))
+	if len(problems) > 0 {
 		return &InvalidError{Problems: problems}
 	}
 	return nil

@@ -67,7 +67,8 @@ func crashWork(ctx context.Context, store *postgres.Store, what string, id int64
 		_, err = store.Cancel(ctx, id, "crash", keyed("crash", "a"))
 	case "outcome":
 		var o order.Order
-		if o, err = store.Get(ctx, id); err == nil {
+		o, err = store.Get(ctx, id)
+		if err == nil {
 			_, err = store.ApplyOutcomes(ctx, []order.Outcome{newOutcome(o, order.SagaCompleted, 1)})
 		}
 	}

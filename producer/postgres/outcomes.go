@@ -86,7 +86,8 @@ func (s *Store) applyOutcomes(ctx context.Context, outcomes []order.Outcome) ([]
 	}
 	err := s.inTx(ctx, outcomeStep, prepare, func(_ pgx.Tx, last *pgx.Batch) (err error) {
 		before = maps.Clone(orders)
-		if effects, changed, err = apply(orders, outcomes); err == nil {
+		effects, changed, err = apply(orders, outcomes)
+		if err == nil {
 			queueOutcomes(last, orders, changed)
 		}
 		return err

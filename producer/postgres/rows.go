@@ -30,10 +30,12 @@ func scanOrder(row pgx.CollectableRow) (order.Order, error) {
 	if err != nil {
 		return o, err
 	}
-	if o.Amount, err = order.ParseAmount(amount, scale); err != nil {
+	o.Amount, err = order.ParseAmount(amount, scale)
+	if err != nil {
 		return o, fmt.Errorf("order %d: %w", o.ID, err)
 	}
-	if o.Lines, err = parseLines(lines, scale); err != nil {
+	o.Lines, err = parseLines(lines, scale)
+	if err != nil {
 		return o, fmt.Errorf("order %d: %w", o.ID, err)
 	}
 	o.CreatedAt, o.UpdatedAt = o.CreatedAt.UTC(), o.UpdatedAt.UTC()

@@ -126,7 +126,8 @@ func (s *Store) inTx(ctx context.Context, at step, prepare func(*pgx.Batch), wor
 	prepare(first)
 	results := conn.SendBatch(ctx, first)
 	tx := results.Tx()
-	if err = results.Close(); err == nil {
+	err = results.Close()
+	if err == nil {
 		err = work(tx, last)
 	}
 	err = classify(err)
@@ -310,7 +311,8 @@ func (s *Store) command(id int64, t order.Trigger, r order.Request, event func(b
 		if t == order.Cancel && time.Since(before.CreatedAt) > order.CancelPeriod {
 			return before, false, &order.TransitionError{OrderID: id, Status: before.Status, Trigger: t, TooOld: true}
 		}
-		if after.UpdatedAt, err = storeStatus(ctx, tx, after); err != nil {
+		after.UpdatedAt, err = storeStatus(ctx, tx, after)
+		if err != nil {
 			return after, false, err
 		}
 		return after, true, s.publish(ctx, last, after, r, uuid.Nil, event(before, after))

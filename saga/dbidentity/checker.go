@@ -271,7 +271,8 @@ func (c *Checker) compareAll(ctx context.Context) (Server, *Identity, error) {
 		return server, id, kafkaErr
 	}
 	if id == nil && known == nil {
-		if id, err = c.claimDatabase(ctx, server); err != nil || id == nil {
+		id, err = c.claimDatabase(ctx, server)
+		if err != nil || id == nil {
 			return server, id, err
 		}
 		topic = id.Kafka

@@ -65,7 +65,8 @@ const serverSQL = `SELECT (SELECT system_identifier::text FROM pg_control_system
 
 // ReadServer returns the server's identity. It fails on a standby that has not been promoted.
 func ReadServer(ctx context.Context, db pgsession.Database) (s Server, err error) {
-	if err = db.QueryRow(ctx, serverSQL).Scan(&s.SystemID, &s.Timeline, &s.Started, &s.Database); err != nil {
+	err = db.QueryRow(ctx, serverSQL).Scan(&s.SystemID, &s.Timeline, &s.Started, &s.Database)
+	if err != nil {
 		return s, fmt.Errorf("identify server: %w", err)
 	}
 	return s, nil

@@ -82,7 +82,8 @@ func (k *kafka) servicesOnOtherDatabases(ctx context.Context, ns names.Namespace
 	name := ns.PresenceGroup()
 	groups, err := kadm.NewClient(k.client).DescribeGroups(ctx, name)
 	group := groups[name]
-	if err = errors.Join(err, group.Err); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+	err = errors.Join(err, group.Err)
+	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
 		return nil, fmt.Errorf("describe consumer group %s: %w", name, err)
 	}
 	var services []string

@@ -74,7 +74,8 @@ func OpenRecovery(ctx context.Context, cfg Config) (*Recovery, error) {
 	if err != nil {
 		return nil, err
 	}
-	if c.conn, err = pgsession.Connect(ctx, cfg.DSN, "ebb-recover"); err != nil {
+	c.conn, err = pgsession.Connect(ctx, cfg.DSN, "ebb-recover")
+	if err != nil {
 		c.Close()
 		return nil, err
 	}
@@ -91,10 +92,12 @@ func (r *Recovery) Close() { r.checker.Close() }
 // Inspect returns the current state without modifying anything.
 func (r *Recovery) Inspect(ctx context.Context) (s State, err error) {
 	c := r.checker
-	if s.Server, err = ReadServer(ctx, c.conn); err != nil {
+	s.Server, err = ReadServer(ctx, c.conn)
+	if err != nil {
 		return s, err
 	}
-	if s.Identity, err = ReadIdentity(ctx, c.conn); err != nil {
+	s.Identity, err = ReadIdentity(ctx, c.conn)
+	if err != nil {
 		return s, err
 	}
 	known, topic, err := c.readKafka(ctx)
@@ -112,7 +115,8 @@ func (r *Recovery) Inspect(ctx context.Context) (s State, err error) {
 	if s.Identity != nil {
 		s.Latest = max(s.Latest, s.Identity.Number)
 	}
-	if s.History, err = c.readHistory(ctx, s.Server); err != nil {
+	s.History, err = c.readHistory(ctx, s.Server)
+	if err != nil {
 		return s, err
 	}
 	rolledBack := c.checkOffsets(ctx)

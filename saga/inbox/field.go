@@ -139,7 +139,8 @@ func (p *parser) key(ctx context.Context) (string, error) {
 		ctx, cancel := context.WithTimeout(ctx, RegistryTimeout)
 		defer cancel()
 		var err error
-		if key, err = p.Decoder.DecodeKey(ctx, key); err != nil {
+		key, err = p.Decoder.DecodeKey(ctx, key)
+		if err != nil {
 			return "", p.decodeFailure("record key", err)
 		}
 	}

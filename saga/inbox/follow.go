@@ -49,7 +49,8 @@ func (f *Follower) Run(ctx context.Context) error {
 			var err error
 			source, err = f.prepare(ctx, set.Get(f.Aggregate))
 			f.blocked.Store(&err)
-			if failures.Observe(ctx, f.Logger, err, "failed to read source", "source", f.Aggregate); source != nil {
+			failures.Observe(ctx, f.Logger, err, "failed to read source", "source", f.Aggregate)
+			if source != nil {
 				break
 			}
 		}
@@ -83,7 +84,8 @@ func (f *Follower) prepare(ctx context.Context, source *sources.Version) (*sourc
 		return source, nil
 	}
 	details, err := kadm.NewClient(client).ListTopics(ctx, topic)
-	switch err = cmp.Or(err, details[topic].Err); {
+	err = cmp.Or(err, details[topic].Err)
+	switch {
 	case err == nil:
 		return source, nil
 	case source.Removed:

@@ -135,7 +135,8 @@ func (m Mapping) records(ctx context.Context, records []*kgo.Record, wanted func
 	var events []*sagastore.Event
 	for i, r := range records {
 		out[i].Position = PositionOf(r)
-		if out[i].Skip = !wanted(r); out[i].Skip {
+		out[i].Skip = !wanted(r)
+		if out[i].Skip {
 			continue
 		}
 		event, err := m.Event(ctx, r)
@@ -149,7 +150,8 @@ func (m Mapping) records(ctx context.Context, records []*kgo.Record, wanted func
 		default:
 			out[i].Event = event
 			out[i].Reject = func(reason string) *sagastore.DeadLetter { return DeadLetter(r, reason) }
-			if event.BodyOmitted = m.NeedsBody != nil && !m.NeedsBody(event); !event.BodyOmitted {
+			event.BodyOmitted = m.NeedsBody != nil && !m.NeedsBody(event)
+			if !event.BodyOmitted {
 				events = append(events, event)
 			}
 		}

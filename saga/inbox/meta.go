@@ -109,7 +109,8 @@ func (p *parser) meta(ctx context.Context) (m Meta, err error) {
 		return m, err
 	}
 	f := p.fields
-	if m.PublishedID, err = p.required(ctx, f.ID, "event ID"); err != nil {
+	m.PublishedID, err = p.required(ctx, f.ID, "event ID")
+	if err != nil {
 		return m, err
 	}
 	if n := len(m.PublishedID); n > MaxID {
@@ -119,17 +120,21 @@ func (p *parser) meta(ctx context.Context) (m Meta, err error) {
 	if err != nil {
 		return m, err
 	}
-	if m.Type, err = p.printable(ctx, f.Type, "event type"); err != nil {
+	m.Type, err = p.printable(ctx, f.Type, "event type")
+	if err != nil {
 		return m, err
 	}
 	// This rejects the literal "null", which unrelated aggregates would share.
-	if m.Key, err = p.printable(ctx, f.Key, "aggregate ID"); err != nil {
+	m.Key, err = p.printable(ctx, f.Key, "aggregate ID")
+	if err != nil {
 		return m, err
 	}
-	if m.Version, m.Unversioned, err = p.version(ctx); err != nil {
+	m.Version, m.Unversioned, err = p.version(ctx)
+	if err != nil {
 		return m, err
 	}
-	if m.OccurredAt, err = p.occurredAt(ctx); err != nil {
+	m.OccurredAt, err = p.occurredAt(ctx)
+	if err != nil {
 		return m, err
 	}
 	m.Time = p.recordTime(m.ID)
@@ -188,7 +193,8 @@ func (p *parser) version(ctx context.Context) (n int64, unversioned bool, err er
 	if err != nil {
 		return 0, false, err
 	}
-	if n, err = strconv.ParseInt(v, 10, 64); err != nil || n < 0 {
+	n, err = strconv.ParseInt(v, 10, 64)
+	if err != nil || n < 0 {
 		return 0, false, invalidf("%s is not a number (%d characters)", p.describe(f), len(v))
 	}
 	return n, false, nil

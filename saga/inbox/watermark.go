@@ -19,7 +19,8 @@ import (
 func Watermark(ctx context.Context, client *kgo.Client, topic string) (*sagastore.Watermark, error) {
 	admin := kadm.NewClient(client)
 	details, err := admin.ListTopics(ctx, topic)
-	if err = cmp.Or(err, details[topic].Err); errors.Is(err, kerr.UnknownTopicOrPartition) {
+	err = cmp.Or(err, details[topic].Err)
+	if errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return &sagastore.Watermark{}, nil
 	} else if err != nil {
 		return nil, fmt.Errorf("describe topic %s: %w", topic, err)

@@ -106,7 +106,8 @@ func (c *catalog) refresh(ctx context.Context, from pgsession.Database, stale in
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if revision += latest + latestSource; revision >= c.revision || c.revision == stale {
+	revision += latest + latestSource
+	if revision >= c.revision || c.revision == stale {
 		c.names, c.versions, c.sources, c.revision = slices.Sorted(maps.Keys(byName)), byName, set, revision
 		c.sourceVersions = versionsByTopic(c.ns, set)
 	}

@@ -58,7 +58,8 @@ func (u *unitOfWork) stepsAfter(results []AttemptResult) []StepAfter {
 		if t == nil {
 			continue
 		}
-		if out[i].State = t.State; t.Due > u.env.Now {
+		out[i].State = t.State
+		if t.Due > u.env.Now {
 			out[i].Wait = time.Duration(t.Due-u.env.Now) * time.Microsecond
 		}
 	}

@@ -42,7 +42,8 @@ func (s *Store) Expire(ctx context.Context, destination string, dir saga.Directi
 	late := false
 	start := time.Now()
 	errs, err := applyEach(ctx, s, "expire", found, func(e *expired) *Claimed { return &e.Claimed }, func(u *unitOfWork, e *expired) error {
-		if late = late || time.Since(start) > within; late {
+		late = late || time.Since(start) > within
+		if late {
 			return errDatabaseStalled
 		}
 		return u.expire(e)

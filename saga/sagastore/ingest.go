@@ -148,7 +148,8 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error
 	var canceled []Key
 	roles := make([][]role, len(polls))
 	for i, p := range polls {
-		if plans[i], err = s.planAll(ctx, conn, p); err != nil {
+		plans[i], err = s.planAll(ctx, conn, p)
+		if err != nil {
 			return nil, fmt.Errorf("ingest: %w", err)
 		}
 		roles[i] = s.catalog.roles(p, plans[i])
@@ -182,7 +183,8 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error
 	polls = slices.Clone(polls)
 	for i, p := range polls {
 		u.addScope(p.Reader.Destination)
-		if polls[i].Records, err = u.admit(ctx, p, roles[i], prior); err == nil {
+		polls[i].Records, err = u.admit(ctx, p, roles[i], prior)
+		if err == nil {
 			err = u.applyRecords(ctx, polls[i], plans[i], &got[i])
 		}
 		if err != nil {

@@ -202,10 +202,11 @@ func registerTypes(ctx context.Context, conn *pgx.Conn) error {
 	var found []*pgtype.Type
 	var name string
 	var oid, array uint32
-	if _, err = pgx.ForEachRow(rows, []any{&name, &oid, &array}, func() error {
+	_, err = pgx.ForEachRow(rows, []any{&name, &oid, &array}, func() error {
 		found = append(found, &pgtype.Type{Name: name, OID: array, Codec: packed{&pgtype.ByteaCodec{}, name, oid}})
 		return nil
-	}); err != nil {
+	})
+	if err != nil {
 		return fmt.Errorf("load types of schema ebb: %w", err)
 	}
 	if len(found) < len(types) {

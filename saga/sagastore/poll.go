@@ -57,7 +57,8 @@ func (s *Store) WakeDue(ctx context.Context, within time.Duration) error {
 	heads := make(map[queue]time.Time, len(queues))
 	rows, _ := s.pool.Query(ctx, dueQueuesSQL, destinations, directions, within.Microseconds()) // ForEachRow returns the error
 	_, err := pgx.ForEachRow(rows, []any{&i, &head, &isDue}, func() error {
-		if heads[queues[i-1]] = head; isDue {
+		heads[queues[i-1]] = head
+		if isDue {
 			due = append(due, queues[i-1])
 		}
 		return nil

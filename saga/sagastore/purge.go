@@ -111,7 +111,8 @@ func (p Purger) DeleteSagas(ctx context.Context, since time.Time) (deleted int64
 		start := time.Now()
 		err := pgx.BeginFunc(ctx, p.Pool, func(tx pgx.Tx) (err error) {
 			var ids []pgtype.UUID
-			if ids, scanned, err = run.next(ctx, tx); err != nil || len(ids) == 0 {
+			ids, scanned, err = run.next(ctx, tx)
+			if err != nil || len(ids) == 0 {
 				return err
 			}
 			done, err := tx.Exec(ctx, deleteSagasSQL, since, run.seconds, ids, run.whole) // sees all commits that preceded the locks
@@ -139,7 +140,8 @@ func (p *purge) next(ctx context.Context, tx pgx.Tx) (ids []pgtype.UUID, scanned
 	var k Key
 	var locked bool
 	_, err = pgx.ForEachRow(rows, []any{&p.lastTime, &p.lastID, &k.Type, &k.ID, &locked}, func() error {
-		if scanned++; locked {
+		scanned++
+		if locked {
 			events[k] = append(events[k], p.lastID)
 		}
 		return nil

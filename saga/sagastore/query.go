@@ -279,7 +279,8 @@ FROM unnest($1::text[]) AS d (name)`, destinations)
 	var oldest *time.Time
 	var now time.Time
 	if _, err := pgx.ForEachRow(rows, []any{&name, &b.Ready, &b.Calling, &b.Parked, &oldest, &now, &b.Paused, &b.OnHold}, func() error {
-		if b.Oldest = 0; oldest != nil {
+		b.Oldest = 0
+		if oldest != nil {
 			b.Oldest = now.Sub(*oldest)
 		}
 		out[name] = b

@@ -96,7 +96,8 @@ func applyEach[T any](
 		for i := range results {
 			c := of(&results[i])
 			u.addScope(c.Dest)
-			if errs[i] = u.aggs[c.Aggregate].err; errs[i] == nil {
+			errs[i] = u.aggs[c.Aggregate].err
+			if errs[i] == nil {
 				errs[i] = transition(u, &results[i])
 			}
 		}

@@ -64,7 +64,8 @@ WHERE s.id = $1 ORDER BY r.since_epoch DESC, r.spec_version DESC, r.renewed_epoc
 	case err != nil:
 		return out, fmt.Errorf("saga %s: %w", id, err)
 	}
-	if out.Stored.Kind, err = saga.ParseResponseKind(responseKind); err != nil {
+	out.Stored.Kind, err = saga.ParseResponseKind(responseKind)
+	if err != nil {
 		return out, fmt.Errorf("saga %s: %w", id, err)
 	}
 	secret, err := s.KeySecret(ctx)
@@ -74,7 +75,8 @@ WHERE s.id = $1 ORDER BY r.since_epoch DESC, r.spec_version DESC, r.renewed_epoc
 	out.Successor = s.catalog.successor(dest)
 	out.Key = secret.Key(id, dest, dir, requests)
 	out.UndoKey = secret.Key(id, dest, saga.Undo, undos+1)
-	if out.Sent = route != nil; out.Sent {
+	out.Sent = route != nil
+	if out.Sent {
 		out.Route = *route
 	}
 	out.EventBody, err = s.decryptEvent(out.EventBody, isEncrypted, id)

@@ -135,7 +135,8 @@ func (s *Store) samePayload(ctx context.Context, db eventReader, k knownEvent, e
 	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
 		return false, fmt.Errorf("read stored event: %w", err)
 	}
-	if body, err = s.decryptEvent(body, encrypted, k.id); err != nil {
+	body, err = s.decryptEvent(body, encrypted, k.id)
+	if err != nil {
 		return false, ErrNotComparable
 	}
 	return sameJSON(body, e.Body)

@@ -108,7 +108,8 @@ func TestG05_ClaimsAreExclusive(t *testing.T) {
 				Prepare: func(_ context.Context, c Claimed, _ map[string]Response) Prepared {
 					return Prepared{Content: []byte(c.Dest)}
 				}})
-			if errs[w] = err; err != nil {
+			errs[w] = err
+			if err != nil {
 				return
 			}
 			mu.Lock()

@@ -72,7 +72,8 @@ func (s *Store) registerSource(ctx context.Context, aggregate string, spec *sour
 		if !next.AppliedAt.After(latest.AppliedAt) { // the clock was set back
 			next.AppliedAt = latest.AppliedAt.Add(time.Microsecond)
 		}
-		if next.Watermark, err = s.sourceWatermark(ctx, next.Topic(s.cfg.Namespace)); err != nil {
+		next.Watermark, err = s.sourceWatermark(ctx, next.Topic(s.cfg.Namespace))
+		if err != nil {
 			return err
 		}
 		return sources.Insert(ctx, tx, s.cfg.Namespace, next)

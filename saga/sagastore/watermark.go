@@ -68,7 +68,8 @@ func (s *Store) watermarks(ctx context.Context, registered sources.Set, next []*
 			continue
 		}
 		var err error
-		if marks[v.Aggregate], err = s.cfg.Watermark(ctx, registered.Get(v.Aggregate).Topic(s.cfg.Namespace)); err != nil {
+		marks[v.Aggregate], err = s.cfg.Watermark(ctx, registered.Get(v.Aggregate).Topic(s.cfg.Namespace))
+		if err != nil {
 			s.log.WarnContext(ctx, "failed to read end offsets; falling back to event timestamps", "aggregate", v.Aggregate, "error", err)
 		}
 	}

@@ -84,7 +84,8 @@ func (c Config) RegistryConfig() (schemas.ClientConfig, error) {
 	cfg := schemas.ClientConfig{URLs: c.Registry}
 	if !c.EmbeddedRegistry {
 		var err error
-		if cfg, err = auth.Registry(c.Registry, os.LookupEnv); err != nil {
+		cfg, err = auth.Registry(c.Registry, os.LookupEnv)
+		if err != nil {
 			return cfg, &ConfigError{err}
 		}
 	}

@@ -62,15 +62,18 @@ func (s *Session) open(ctx context.Context, cfg Config, conns int32) error {
 		s.OnClose(s.Guard.Close)
 		s.Guard.GuardPool(pool)
 	}
-	if s.Pool, err = pgxpool.NewWithConfig(ctx, pool); err != nil {
+	s.Pool, err = pgxpool.NewWithConfig(ctx, pool)
+	if err != nil {
 		return fmt.Errorf("connect to PostgreSQL: %w", err)
 	}
 	s.OnClose(s.Pool.Close)
-	if s.Registry, err = cfg.RegistryClient(); err != nil {
+	s.Registry, err = cfg.RegistryClient()
+	if err != nil {
 		return err
 	}
 	s.OnClose(s.Registry.Close)
-	if s.Keyring, err = keyring.Load(os.LookupEnv, os.ReadFile); err != nil {
+	s.Keyring, err = keyring.Load(os.LookupEnv, os.ReadFile)
+	if err != nil {
 		return &ConfigError{err}
 	}
 	s.Codec = schemas.NewCodec(s.Registry)

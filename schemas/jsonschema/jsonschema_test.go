@@ -97,7 +97,8 @@ func checkAgreement(t *testing.T, kind string, files []yamlfile.File, parse func
 				t.Errorf("%s with %s: only the parser rejects it: %v", f.Path, mutation, parse(data))
 			}
 		}
-		if check("no change", true); t.Failed() {
+		check("no change", true)
+		if t.Failed() {
 			return
 		}
 		walk(root, "", func(m map[string]any, key, path string) {

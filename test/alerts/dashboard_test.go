@@ -32,7 +32,8 @@ func (s *stack) dashboard() {
 		for _, target := range panel.Targets {
 			var found []sample
 			testkit.Eventually(s.t, func() (bool, string) {
-				if found = s.prometheus.query(target.Expr); len(found) == 0 {
+				found = s.prometheus.query(target.Expr)
+				if len(found) == 0 {
 					s.order("kim")
 				}
 				return len(found) > 0, fmt.Sprintf("%s %s returned no data", panel.Title, target.Expr)

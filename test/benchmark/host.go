@@ -68,7 +68,8 @@ const (
 func (h *host) cleanup(f func()) { h.cleanups = append(h.cleanups, f) }
 
 func (h *host) startPostgres(ctx context.Context, statistics bool) (err error) {
-	if h.dir, err = os.MkdirTemp("", "ebb-benchmark-"); err != nil {
+	h.dir, err = os.MkdirTemp("", "ebb-benchmark-")
+	if err != nil {
 		return err
 	}
 	h.cleanup(func() { _ = os.RemoveAll(h.dir) })

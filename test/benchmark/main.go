@@ -66,7 +66,8 @@ func parseOptions(args []string) (o options, err error) {
 		o.rounds = 1
 		_ = flags.Parse(args) // restores an explicit --rounds
 	}
-	if o.scenarios, err = selectScenarios(flags.Args()); err != nil {
+	o.scenarios, err = selectScenarios(flags.Args())
+	if err != nil {
 		return o, err
 	}
 	if o.rounds < 1 {
@@ -81,7 +82,8 @@ func parseOptions(args []string) (o options, err error) {
 // binaryFlag parses the name of an executable into an absolute path.
 func binaryFlag(path *string) func(string) error {
 	return func(name string) (err error) {
-		if name, err = exec.LookPath(name); err == nil {
+		name, err = exec.LookPath(name)
+		if err == nil {
 			*path, err = filepath.Abs(name)
 		}
 		return err

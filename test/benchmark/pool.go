@@ -207,7 +207,8 @@ func (p *pool) send(ctx context.Context, c call, key, body string) (status int, 
 		return 0, nil, err
 	}
 	defer func() { _ = resp.Body.Close() }()
-	if response, err = io.ReadAll(resp.Body); err != nil {
+	response, err = io.ReadAll(resp.Body)
+	if err != nil {
 		return 0, nil, err
 	}
 	if resp.StatusCode != http.StatusOK && resp.StatusCode != http.StatusUnprocessableEntity {

@@ -155,7 +155,8 @@ func (s shop) settle(ctx context.Context, n int) error {
 	if err := s.awaitRows(ctx, n, accepted); err != nil {
 		return err
 	}
-	if steps, effects := s.count(ctx, accepted), s.api.effects(); steps != n || effects != n {
+	steps, effects := s.count(ctx, accepted), s.api.effects()
+	if steps != n || effects != n {
 		return fmt.Errorf("want %d accepted requests, but Ebb recorded %d and the API %d", n, steps, effects)
 	}
 	return nil

@@ -46,7 +46,8 @@ func measureSpeed(ctx context.Context, b *bench, name, binary string, start star
 	err := b.withHost(ctx, withoutStatistics, func(ctx context.Context, h *host) error {
 		h.ebb = binary
 		return runProgram(ctx, h, start, func(p program) (err error) {
-			if steady, err = observe(ctx, h, p, steadyRate, length); err != nil {
+			steady, err = observe(ctx, h, p, steadyRate, length)
+			if err != nil {
 				return err
 			}
 			full, err = observe(ctx, h, p, fullLoad, length)

@@ -87,7 +87,8 @@ func (a *api) receive(r *http.Request) *call {
 		Request: r, body: body, aggregate: r.Header.Get("X-Aggregate-Id"), destination: r.Header.Get("X-Destination"),
 		key: r.Header.Get("Idempotency-Key"),
 	}
-	if c.direction = "do"; r.Header.Get("X-Undo-Destination") != "" {
+	c.direction = "do"
+	if r.Header.Get("X-Undo-Destination") != "" {
 		c.direction = "undo"
 	}
 	if _, key, ok := strings.Cut(r.URL.Path, "/by-key/"); ok {

@@ -175,7 +175,8 @@ func (p *pipeline) killUntilDone(c *clients) {
 		testkit.Eventually(p.t, func() (bool, string) {
 			p.keepAlive()
 			var err error
-			if finished, err = p.finished(); err != nil {
+			finished, err = p.finished()
+			if err != nil {
 				return false, err.Error()
 			}
 			c.allowed.Store(int64(finished + concurrency))
@@ -291,7 +292,8 @@ func report(t *testing.T, sim *harness.Sim, a *api, problems []string) {
 	for _, problem := range problems {
 		what, details, explained := strings.Cut(problem, "\n")
 		kind := ids.ReplaceAllString(what, "N")
-		if kinds[kind]++; kinds[kind] <= 2 {
+		kinds[kind]++
+		if kinds[kind] <= 2 {
 			id, _, _ := strings.Cut(strings.TrimPrefix(what, "order "), ":")
 			if !explained {
 				details = sim.History(id)

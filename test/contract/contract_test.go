@@ -38,7 +38,8 @@ func TestMain(m *testing.M) {
 func run(m *testing.M) int {
 	ctx := context.Background()
 	var err error
-	if dir, err = os.MkdirTemp("", "ebb-contract-"); err != nil {
+	dir, err = os.MkdirTemp("", "ebb-contract-")
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "contract:", err)
 		return 1
 	}

@@ -41,10 +41,12 @@ func startStack(ctx context.Context) (*stack, error) {
 		return nil, err
 	}
 	s := &stack{}
-	if s.docker, err = testcontainers.NewDockerClientWithOpts(ctx); err != nil {
+	s.docker, err = testcontainers.NewDockerClientWithOpts(ctx)
+	if err != nil {
 		return nil, fmt.Errorf("find a container engine: %w", err)
 	}
-	if s.network, err = network.New(ctx); err != nil {
+	s.network, err = network.New(ctx)
+	if err != nil {
 		return nil, fmt.Errorf("create network: %w", err)
 	}
 	var g errgroup.Group

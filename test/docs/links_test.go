@@ -49,7 +49,8 @@ func anchors(page string) (ids []string) {
 	for _, m := range headingLine.FindAllStringSubmatch(codeBlock.ReplaceAllString(page, ""), -1) {
 		title := strings.ToLower(link.ReplaceAllString(m[1], ""))
 		id := strings.ReplaceAll(notInAnchor.ReplaceAllString(title, ""), " ", "-")
-		if seen[id]++; seen[id] > 1 {
+		seen[id]++
+		if seen[id] > 1 {
 			id += "-" + strconv.Itoa(seen[id]-1)
 		}
 		ids = append(ids, id)

@@ -171,7 +171,8 @@ func (p *Process) WaitLine(text string) (line string) {
 	p.t.Helper()
 	testkit.Eventually(p.t, func() (ok bool, message string) {
 		running := p.Running()
-		if line, ok = p.find(text); !ok && !running {
+		line, ok = p.find(text)
+		if !ok && !running {
 			p.t.Fatalf("%s exited with code %d without printing %q", p.name, p.Wait(), text)
 		}
 		return ok, fmt.Sprintf("%s has not printed %q", p.name, text)
@@ -195,7 +196,8 @@ func (p *Process) find(text string) (line string, ok bool) {
 	require.NoError(p.t, err)
 	defer func() { _ = log.Close() }()
 	for in := bufio.NewReader(log); err == nil; {
-		if line, err = in.ReadString('\n'); err == nil && strings.Contains(line, text) {
+		line, err = in.ReadString('\n')
+		if err == nil && strings.Contains(line, text) {
 			return strings.TrimSuffix(line, "\n"), true
 		}
 	}

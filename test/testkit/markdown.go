@@ -13,7 +13,8 @@ func ShellLines(markdown string) []string {
 	for _, block := range shellFence.FindAllStringSubmatch(markdown, -1) {
 		for line := range strings.Lines(block[1]) {
 			line, _, _ = strings.Cut(line, " #")
-			if line = strings.TrimSpace(line); line != "" {
+			line = strings.TrimSpace(line)
+			if line != "" {
 				lines = append(lines, line)
 			}
 		}

@@ -21,7 +21,8 @@ func PgBouncer(t testing.TB, dsn string, settings ...string) string {
 	t.Helper()
 	binary, err := osexec.LookPath("pgbouncer")
 	if err != nil {
-		if binary, err = osexec.LookPath("/usr/sbin/pgbouncer"); err != nil {
+		binary, err = osexec.LookPath("/usr/sbin/pgbouncer")
+		if err != nil {
 			t.Skip("pgbouncer is not installed")
 		}
 	}

@@ -62,7 +62,8 @@ func (d *Demo) Run(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("order %d: %w", o.ID, err)
 		}
-		switch results[n] = result; {
+		results[n] = result
+		switch {
 		case result.Saga.Attention != "":
 			parked++
 		case result.Saga.State == "COMPLETED":

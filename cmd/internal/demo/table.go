@@ -48,7 +48,8 @@ func (t table) printRow(id, state, duration, steps string) {
 }
 
 func formatDuration(d time.Duration) string {
-	switch d = max(d, 0).Round(time.Millisecond); {
+	d = max(d, 0).Round(time.Millisecond)
+	switch {
 	case d >= time.Minute:
 		d = d.Round(time.Second)
 	case d >= time.Second:

@@ -102,7 +102,8 @@ func (d Dialer) Pool(ctx context.Context, conns int32) (*pgxpool.Pool, error) {
 	defer cancel()
 	pool, err := pgxpool.NewWithConfig(bounded, cfg)
 	if err == nil {
-		if err = pool.Ping(bounded); err == nil {
+		err = pool.Ping(bounded)
+		if err == nil {
 			err = dbidentity.CheckNamespace(bounded, pool, d.Namespace)
 		}
 		if err == nil {

@@ -98,13 +98,15 @@ func (s *Servers) start(ctx context.Context, cfg Config) (err error) {
 			return fmt.Errorf("--fresh: %w", err)
 		}
 	}
-	if s.RunFile.DSN, err = s.startPostgres(ctx, cfg); err != nil {
+	s.RunFile.DSN, err = s.startPostgres(ctx, cfg)
+	if err != nil {
 		return err
 	}
-	if s.broker, err = kafkaserver.StartBroker(kafkaserver.BrokerConfig{
+	s.broker, err = kafkaserver.StartBroker(kafkaserver.BrokerConfig{
 		DataDir: filepath.Join(cfg.Dir, "kafka"), Sync: cfg.Sync, Logger: cfg.Logger,
 		Republishable: func(topic string) bool { return strings.HasPrefix(topic, cfg.Namespace.Topic("")) }, // the relay resends these
-	}); err != nil {
+	})
+	if err != nil {
 		return err
 	}
 	s.registry, err = kafkaserver.StartRegistry(kafkaserver.RegistryConfig{

@@ -35,8 +35,9 @@ func certificates(files map[string][]byte) error {
 		return err
 	}
 	files[dirKafka+"/kafka.pem"] = slices.Concat(kafkaKey, kafkaCert)
-	if files[dirPostgres+"/server.crt"], files[dirPostgres+"/server.key"], err = ca.sign("postgres",
-		"postgres", "localhost", "127.0.0.1"); err != nil {
+	files[dirPostgres+"/server.crt"], files[dirPostgres+"/server.key"], err = ca.sign("postgres",
+		"postgres", "localhost", "127.0.0.1")
+	if err != nil {
 		return err
 	}
 	files[dirGrants+"/admin.crt"], files[dirGrants+"/admin.key"], err = ca.sign("admin")
