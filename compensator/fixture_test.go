@@ -155,7 +155,9 @@ func (b *fixture) end(c sagastore.Claimed, outcome saga.Outcome) {
 		Exchange: sagastore.Exchange{Sent: true, Status: 200},
 	}
 	if outcome == saga.OutcomeSucceeded {
-		m.Result.Reason, m.Result.UndoMode, m.Undo = "", saga.UndoPinned, []byte("undo "+c.Dest)
+		m.Result.Reason = ""
+		m.Result.UndoMode = saga.UndoPinned
+		m.Undo = []byte("undo " + c.Dest)
 	}
 	errs, err := b.store.Record(b.t.Context(), []sagastore.AttemptResult{m})
 	require.NoError(b.t, err)

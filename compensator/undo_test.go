@@ -49,7 +49,8 @@ func (l *ledger) hold() (release func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	held := make(chan struct{})
-	l.held, l.most = held, 0
+	l.held = held
+	l.most = 0
 	return func() { close(held) }
 }
 
@@ -81,7 +82,9 @@ func (b *fixture) files(l *ledger, names ...string) []*config.Spec {
 			"undo: { method: DELETE, url: /%[1]s, result: *ok }\n", name, after, server.URL)
 		file, err := config.Parse(name+".yaml", []byte(text))
 		require.NoError(b.t, err)
-		files, set, after = append(files, file), append(set, endpoint.Destination(file)), name
+		files = append(files, file)
+		set = append(set, endpoint.Destination(file))
+		after = name
 	}
 	_, err := storetest.Replace(b.t.Context(), b.store, set)
 	require.NoError(b.t, err)

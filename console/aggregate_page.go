@@ -165,7 +165,8 @@ func omitExplained(sagas []sagastore.SagaView) {
 	v.Reason = ""
 	for i := range v.Steps {
 		if t := &v.Steps[i]; t.Waits != "" && t.Waits == v.Waits {
-			t.Waits, t.Reason = "", ""
+			t.Waits = ""
+			t.Reason = ""
 		}
 	}
 }

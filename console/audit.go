@@ -22,7 +22,8 @@ func (c *Console) audit(r *http.Request) (v auditView, err error) {
 	v.After = in.After
 	v.Entries, err = inspect.Audit(r.Context(), c.Pool, in.After, pageSize+1)
 	if len(v.Entries) > pageSize {
-		v.Entries, v.Older = v.Entries[:pageSize], v.Entries[pageSize-1].Cursor
+		v.Older = v.Entries[pageSize-1].Cursor
+		v.Entries = v.Entries[:pageSize]
 	}
 	return v, err
 }

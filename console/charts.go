@@ -174,8 +174,10 @@ func (v *activityView) barChart(c chart, series []countSeries) chart {
 		highest = max(highest, sum)
 	}
 	top := axisTop(float64(highest))
-	c.XTicks, c.YTicks = v.timeTicks(), valueTicks(top, compact)
-	slot, stacked := 1/percent(len(v.Buckets)), make([]percent, len(v.Buckets))
+	c.XTicks = v.timeTicks()
+	c.YTicks = valueTicks(top, compact)
+	slot := 1 / percent(len(v.Buckets))
+	stacked := make([]percent, len(v.Buckets))
 	for _, s := range series {
 		c.Totals = append(c.Totals, s.figure(v.Total))
 		for i, b := range v.Buckets {
@@ -197,17 +199,20 @@ func (v *activityView) lineChart(c chart, series []latencySeries) chart {
 	}
 	unit, size := latencyUnit(highest)
 	top := axisTop(highest / size)
-	c.XTicks, c.YTicks = v.timeTicks(), valueTicks(top, func(n float64) string { return compact(n) + "\u00a0" + unit })
+	c.XTicks = v.timeTicks()
+	c.YTicks = valueTicks(top, func(n float64) string { return compact(n) + "\u00a0" + unit })
 	for _, s := range series {
 		c.Totals = append(c.Totals, s.figure(v.Total))
 		for i, b := range v.Buckets {
 			if b.Latency == nil {
 				continue
 			}
-			x, y := (percent(i)+0.5)/percent(len(v.Buckets)), percent(1-s.value(b.Latency)/size/top)
+			x := (percent(i) + 0.5) / percent(len(v.Buckets))
+			y := percent(1 - s.value(b.Latency)/size/top)
 			p := point{s.figure(b), v.label(b), x, y, x, y}
 			if i > 0 && v.Buckets[i-1].Latency != nil {
-				p.FromX, p.FromY = c.Points[len(c.Points)-1].X, c.Points[len(c.Points)-1].Y
+				p.FromX = c.Points[len(c.Points)-1].X
+				p.FromY = c.Points[len(c.Points)-1].Y
 			}
 			c.Points = append(c.Points, p)
 		}
@@ -245,12 +250,14 @@ func valueTicks(top float64, format func(float64) string) []tick {
 
 // timeTicks labels three or four round times.
 func (v *activityView) timeTicks() (ticks []tick) {
-	every, layout := 6*time.Hour, "15:04"
+	every := 6 * time.Hour
+	layout := "15:04"
 	switch length := v.Total.Until.Sub(v.Total.From); {
 	case length <= time.Hour:
 		every = 15 * time.Minute
 	case length > 24*time.Hour:
-		every, layout = 48*time.Hour, "Jan 2"
+		every = 48 * time.Hour
+		layout = "Jan 2"
 	}
 	for t := v.Total.From.Truncate(every).Add(every); t.Before(v.Total.Until); t = t.Add(every) {
 		ticks = append(ticks, tick{percent(t.Sub(v.Total.From)) / percent(v.Total.Until.Sub(v.Total.From)), t.Format(layout)})

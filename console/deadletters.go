@@ -52,7 +52,8 @@ func (c *Console) deadLettersOf(r *http.Request, in deadLetterFilter) (deadLette
 	redacts, err := inspect.Redacts(r.Context(), c.Store)
 	if redacts {
 		for i := range v.Latest {
-			v.Latest[i].Size, v.Latest[i].Withheld = 0, true
+			v.Latest[i].Size = 0
+			v.Latest[i].Withheld = true
 		}
 	}
 	return v, err
@@ -81,7 +82,8 @@ func (c *Console) deadLetter(r *http.Request) (v deadLetterView, err error) {
 	}
 	v.Withheld, err = inspect.Redacts(r.Context(), c.Store)
 	if v.Withheld {
-		v.Size, v.Value = 0, nil
+		v.Size = 0
+		v.Value = nil
 	}
 	return v, err
 }

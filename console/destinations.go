@@ -73,7 +73,8 @@ func (c *Console) destinations(r *http.Request) ([]destinationView, error) {
 			return nil, err
 		}
 		v := destinationView{Name: name, Version: latest.Version, Removed: latest.Removed, Parked: b.Parked, Paused: b.Paused, OnHold: b.OnHold}
-		v.Source, v.After = latest.Aggregate, latest.Rules.After
+		v.Source = latest.Aggregate
+		v.After = latest.Rules.After
 		for _, cause := range causes {
 			if cause.Destination == name {
 				v.Causes = append(v.Causes, cause)
@@ -83,7 +84,8 @@ func (c *Console) destinations(r *http.Request) ([]destinationView, error) {
 			}
 		}
 		if file, err := config.Parse(name, latest.Source); err == nil && !latest.Removed {
-			v.Concurrency, v.Rate = file.Limits.Concurrency, perSecond(file.Limits.RateInterval)
+			v.Concurrency = file.Limits.Concurrency
+			v.Rate = perSecond(file.Limits.RateInterval)
 		}
 		out = append(out, v)
 	}
@@ -139,7 +141,8 @@ type destinationInput struct {
 
 // changeDestination pauses or resumes a destination.
 func (c *Console) changeDestination(r *http.Request, in destinationInput, by sagastore.Action) (actionResult, error) {
-	name, action := r.PathValue("name"), r.PathValue("action")
+	name := r.PathValue("name")
+	action := r.PathValue("action")
 	if in.For != "" && action != "pause" {
 		return actionResult{}, &inputError{errors.New(`"for" applies only to pause`)}
 	}

@@ -37,10 +37,12 @@ type graphNode struct {
 
 // graphsOf returns one graph per source, sorted by name.
 func graphsOf(s inspect.Status, latest map[string]*sagastore.Version) []graph {
-	bySource, health := map[string][]graphNode{}, map[string]inspect.Component{}
+	bySource := map[string][]graphNode{}
+	health := map[string]inspect.Component{}
 	for _, c := range s.Pipeline {
 		if name := sourceOf(c); name != "" {
-			bySource[name], health[name] = nil, c
+			bySource[name] = nil
+			health[name] = c
 		}
 	}
 	for _, d := range s.Destinations {
@@ -78,7 +80,8 @@ func columnsOf(nodes []graphNode) (columns []graphColumn) {
 			}
 		}
 		if len(column) == 0 { // a removed destination with unfinished steps can close a cycle
-			column, later = later, nil
+			column = later
+			later = nil
 		}
 		for _, n := range later {
 			for _, name := range n.After {
@@ -87,7 +90,8 @@ func columnsOf(nodes []graphNode) (columns []graphColumn) {
 				}
 			}
 		}
-		columns, nodes = append(columns, graphColumn{Nodes: column}), later
+		columns = append(columns, graphColumn{Nodes: column})
+		nodes = later
 	}
 	return columns
 }
@@ -109,7 +113,8 @@ func (g *graph) connect() {
 		return ys
 	}
 	for i := range g.Columns {
-		c, placed := &g.Columns[i], map[string]int{}
+		c := &g.Columns[i]
+		placed := map[string]int{}
 		slices.SortStableFunc(c.Nodes, func(a, b graphNode) int { return cmp.Compare(mean(origins(a)), mean(origins(b))) })
 		for row, n := range c.Nodes {
 			y := (g.Height-graphRow*len(c.Nodes))/2 + graphRow*row + graphRow/2

@@ -67,7 +67,8 @@ func (f listFilter) query() string {
 // listPath returns the list of a source's or a customer's aggregates.
 func listPath(source, customer string) string {
 	var f listFilter
-	f.Source, f.Customer = source, customer
+	f.Source = source
+	f.Customer = customer
 	return f.path()
 }
 
@@ -77,13 +78,16 @@ func affectedPath(c inspect.Cause) string {
 	f.Destination = c.Destination
 	switch {
 	case c.Kind == inspect.Decision && c.Destination == "":
-		f.Attention, f.Cause = true, c.Reason
+		f.Attention = true
+		f.Cause = c.Reason
 	case c.Kind == inspect.Decision:
-		f.Step, f.Cause = inspect.StepParked, c.Reason
+		f.Step = inspect.StepParked
+		f.Cause = c.Reason
 	case c.Kind == inspect.Held:
 		f.Step = inspect.StepHeld
 	case c.Kind == inspect.Rejecting:
-		f.Step, f.RejectedText = inspect.StepRejected, iso(c.Since)
+		f.Step = inspect.StepRejected
+		f.RejectedText = iso(c.Since)
 	case c.Destination != "":
 		f.Step = inspect.StepActive
 	case c.Kind == inspect.Unattended: // no compensator
@@ -137,7 +141,10 @@ func (c *Console) list(r *http.Request) (v listView, err error) {
 	if v.After != "" {
 		v.Latest = f.path()
 	}
-	v.Filtered, v.Export, v.States, v.Steps = f != listFilter{}, "/aggregates.csv"+f.query(), inspect.FilterStates, inspect.FilterSteps
+	v.Filtered = f != listFilter{}
+	v.Export = "/aggregates.csv" + f.query()
+	v.States = inspect.FilterStates
+	v.Steps = inspect.FilterSteps
 	v.Sources, v.Destinations, err = c.filterChoices(r)
 	return v, err
 }

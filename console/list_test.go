@@ -155,7 +155,8 @@ func TestViewer_GetsNoForbiddenLinks(t *testing.T) {
 	storetest.SaveDeadLetter(t, b.sagas, inbox.PositionOf(record), inbox.DeadLetter(record, "no header id"))
 	_, err := b.pool.Exec(t.Context(), "INSERT INTO ebb.compensation_holds VALUES ('inventory', true, 'too many failures')")
 	require.NoError(t, err)
-	viewer, link := signin.WithUser(t.Context(), signin.User{Role: signin.Viewer}), regexp.MustCompile(`<a [^>]*href="(/[^"#]*)`)
+	viewer := signin.WithUser(t.Context(), signin.User{Role: signin.Viewer})
+	link := regexp.MustCompile(`<a [^>]*href="(/[^"#]*)`)
 	paths := []string{"/"}
 	for i := 0; i < len(paths); i++ {
 		w := httptest.NewRecorder()

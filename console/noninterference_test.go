@@ -113,7 +113,8 @@ func TestResponses_IndependentOfRedactedValues(t *testing.T) {
 				b, sagaID := withSecrets(t, s, late)
 				return b.observe(sagaID, guesses)
 			}
-			want, got := observe(a), observe(other)
+			want := observe(a)
+			got := observe(other)
 			require.Contains(t, want["/aggregates/booking/3"], "/refund/")
 			for request := range want {
 				require.Equal(t, want[request], got[request], request)

@@ -70,7 +70,8 @@ func (c *Console) operationItems(r *http.Request) (v itemsView, err error) {
 	}
 	v.Items, err = bulk.Items(r.Context(), c.Pool, v.ID, v.State, maxItems+1)
 	if len(v.Items) > maxItems {
-		v.Items, v.Truncated = v.Items[:maxItems], true
+		v.Items = v.Items[:maxItems]
+		v.Truncated = true
 	}
 	return v, err
 }
@@ -179,7 +180,8 @@ func (v planView) Count(n int) string {
 }
 
 func (c *Console) newOperation(r *http.Request) (v planView, err error) {
-	v.Choices, v.Submit = choices, "/api/operations"
+	v.Choices = choices
+	v.Submit = "/api/operations"
 	if err := readQuery(r, &v.selectionInput); err != nil {
 		return v, err
 	}

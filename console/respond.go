@@ -142,7 +142,8 @@ func actionOf(r *http.Request, reason string) (sagastore.Action, error) {
 const maxInput = 64 << 10
 
 var formDecoder, formEncoder = func() (*form.Decoder, *form.Encoder) {
-	d, e := form.NewDecoder(), form.NewEncoder()
+	d := form.NewDecoder()
+	e := form.NewEncoder()
 	d.SetTagName("json")
 	e.SetTagName("json")
 	return d, e

@@ -25,7 +25,9 @@ type resultInput struct {
 // parse returns the request that the result belongs to, and the payload's exact bytes. A JSON
 // string stands for its content, so that a handler can forward a body without parsing it.
 func (in resultInput) parse() (c sagastore.Callback, payload []byte, err error) {
-	c.Dest, c.VendorID, payload = in.Destination, in.ID, in.Payload
+	c.Dest = in.Destination
+	c.VendorID = in.ID
+	payload = in.Payload
 	var text string
 	if json.Unmarshal(payload, &text) == nil { // also for null
 		payload = []byte(text)

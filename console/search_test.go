@@ -58,7 +58,8 @@ func (b fixture) charge(file *config.Spec, event string, status int, response st
 	require.Len(b, got.Claimed, 1)
 	result := ep.Attempt(ctx, got.Claimed[0])
 	require.Equal(b, status, result.Exchange.Status, result.Result.Reason)
-	result.Claimed, result.Worker = got.Claimed[0], "w"
+	result.Claimed = got.Claimed[0]
+	result.Worker = "w"
 	_, err = b.sagas.Record(ctx, []sagastore.AttemptResult{result})
 	require.NoError(b, err)
 	return e.ID

@@ -109,7 +109,8 @@ func laneOf(t sagastore.StepView, start time.Time, length time.Duration) lane {
 	}
 	axisEnd := start.Add(length)
 	if n := len(t.Attempts); n > 0 {
-		first, last := t.Attempts[0].StartedAt, endOf(t.Attempts[n-1])
+		first := t.Attempts[0].StartedAt
+		last := endOf(t.Attempts[n-1])
 		l.Duration = last.Sub(first)
 		add("wait", first, last)
 		if !isTerminal(t) {

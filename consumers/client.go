@@ -166,13 +166,16 @@ func discover(cfg *service.Config, dir string) error {
 		return fmt.Errorf("%s not found: start `ebb up`, or set EBB_DSN, EBB_BROKERS and EBB_REGISTRY_URL", runfile.Path(dir))
 	}
 	if cfg.DSN == "" {
-		cfg.DSN, cfg.Namespace = local.DSN, cmp.Or(cfg.Namespace, local.Namespace)
+		cfg.DSN = local.DSN
+		cfg.Namespace = cmp.Or(cfg.Namespace, local.Namespace)
 	}
 	if len(cfg.Brokers) == 0 {
-		cfg.Brokers, cfg.EmbeddedKafka = local.Brokers, true
+		cfg.Brokers = local.Brokers
+		cfg.EmbeddedKafka = true
 	}
 	if len(cfg.Registry) == 0 {
-		cfg.Registry, cfg.EmbeddedRegistry = local.Registry, true
+		cfg.Registry = local.Registry
+		cfg.EmbeddedRegistry = true
 	}
 	return nil
 }

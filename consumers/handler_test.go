@@ -170,7 +170,8 @@ func TestUndo_RequiresKnownOutput(t *testing.T) {
 func TestFind_NotFoundRequiresIdleKeyAndWorkingFinder(t *testing.T) {
 	t.Parallel()
 	f := setup(t, &fake{})
-	f.step.LookingUp, f.knownErr = true, saga.ErrNoStep
+	f.step.LookingUp = true
+	f.knownErr = saga.ErrNoStep
 	require.True(t, f.Attempt(t.Context(), f.step).Result.InDoubt, "Do is running")
 	f.idle = true
 	require.False(t, f.Attempt(t.Context(), f.step).Result.InDoubt)
@@ -269,7 +270,10 @@ func TestFind_ResultRequiresFinishedDoAndMatchingKey(t *testing.T) {
 			}
 			return record{ID: 1}, c.other
 		}))
-		f.step.Key, f.step.LookingUp, f.knownErr, f.lockErr = "own", true, saga.ErrNoStep, c.lock
+		f.step.Key = "own"
+		f.step.LookingUp = true
+		f.knownErr = saga.ErrNoStep
+		f.lockErr = c.lock
 		require.Equal(t, c.want, f.Attempt(t.Context(), f.step).Result.Outcome, name)
 	}
 }
@@ -278,7 +282,8 @@ func TestFind_LeaseCoversEveryCall(t *testing.T) {
 	t.Parallel()
 	calls := 0
 	f := setup(t, findFunc[record](func(string) (record, error) { calls++; return record{ID: 1}, nil }))
-	f.step.LookingUp, f.idle = true, true
+	f.step.LookingUp = true
+	f.idle = true
 	f.Attempt(t.Context(), f.step)
 	require.Greater(t, f.Calls().LookupLease, time.Duration(calls)*f.Calls().Timeout)
 }

@@ -254,7 +254,8 @@ func startPipeline(t *testing.T) *pipeline {
 // serve starts a handler program, which is killed when the test finishes.
 func (p *pipeline) serve(program string) *exec.Cmd {
 	cmd := exec.CommandContext(p.t.Context(), program)
-	cmd.Env, cmd.Stderr = p.cmd.Env, p.t.Output()
+	cmd.Env = p.cmd.Env
+	cmd.Stderr = p.t.Output()
 	require.NoError(p.t, cmd.Start())
 	p.t.Cleanup(func() { _ = cmd.Wait() })
 	return cmd

@@ -76,7 +76,8 @@ func start(t *testing.T, dir, commands string) *script {
 		build(t, "..", filepath.Join(bin, "ebb"), "./cmd/ebb")
 	}
 	s := &script{t: t, bin: bin, cmd: exec.Command("bash", "-e", "-c", commands), stderr: &strings.Builder{}}
-	s.cmd.Dir, s.cmd.Stderr = dir, s.stderr
+	s.cmd.Dir = dir
+	s.cmd.Stderr = s.stderr
 	s.cmd.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "EBB_DSN=", "EBB_BROKERS=",
 		"EBB_REGISTRY_URL=", "EBB_DATA="+filepath.Join(dir, ".ebb"))
 	s.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // so that no process outlives a failed test

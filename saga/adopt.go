@@ -14,7 +14,8 @@ func (a *Aggregate) Adopt(id ID, dest string, version int, rules *Rules) bool {
 	if t == nil || s.reaches(rules.After, dest, len(s.Steps)) || s.replacesDependency(t.Rules.After, rules.After) {
 		return false
 	}
-	t.SpecVersion, t.Rules = version, rules
+	t.SpecVersion = version
+	t.Rules = rules
 	return true
 }
 
@@ -55,7 +56,10 @@ func (a *Aggregate) CorrectUndo(env Env, id ID, dest string, version int, rules 
 	case !s.CanCorrectUndo(t):
 		return ErrNotParked
 	}
-	t.SpecVersion, t.Rules, t.FirstSent, t.Response = version, rules, 0, StoredResponse{}
+	t.SpecVersion = version
+	t.Rules = rules
+	t.FirstSent = 0
+	t.Response = StoredResponse{}
 	s.Step(dest, Do).UndoMode = UndoPinned
 	return a.Retry(env, id, dest, Undo)
 }

@@ -284,7 +284,8 @@ func (e Env) paused(dest string) bool { return e.Paused != nil && e.Paused(dest)
 // Clone returns a copy that is suitable for a dry run of a transition.
 func (a *Aggregate) Clone() *Aggregate {
 	c := *a
-	c.emissions, c.Sagas = nil, make([]*Saga, len(a.Sagas))
+	c.emissions = nil
+	c.Sagas = make([]*Saga, len(a.Sagas))
 	for i, s := range a.Sagas {
 		clone := s.snapshot()
 		c.Sagas[i] = &clone

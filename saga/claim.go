@@ -51,7 +51,10 @@ func (a *Aggregate) Claim(env Env, id ID, dest string, dir Direction, worker str
 	}
 	t.State = Calling
 	t.Epoch++
-	t.Worker, t.Lease, t.Due, t.LookingUp = worker, lease, 0, isLookup
+	t.Worker = worker
+	t.Lease = lease
+	t.Due = 0
+	t.LookingUp = isLookup
 	if t.FirstAttempt == 0 {
 		t.FirstAttempt = env.Now
 	}
@@ -156,6 +159,7 @@ func (a *Aggregate) findStep(id ID, dest string, dir Direction) (*Saga, *Step) {
 }
 
 func (t *Step) park(reason string) {
-	t.State, t.Due = Parked, 0
+	t.State = Parked
+	t.Due = 0
 	t.setReason(reason)
 }

@@ -61,7 +61,11 @@ const CreateRejected = "the aggregate's create event was rejected"
 func (s *Saga) isForward() bool { return s.State == Running || s.State == Completed }
 
 func (a *Aggregate) startFailing(env Env, s *Saga, cause Step, c Outcome, reason string) {
-	s.State, s.Reason, s.FailingSince, s.Cause, s.PendingDecision = Failing, reason, env.Now, cause.Dest, ""
+	s.State = Failing
+	s.Reason = reason
+	s.FailingSince = env.Now
+	s.Cause = cause.Dest
+	s.PendingDecision = ""
 	a.fence(env, s)
 	a.emitStep(CompensationRequested, s, &cause, c)
 }

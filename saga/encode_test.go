@@ -67,19 +67,32 @@ func (w *world) decode(in []byte) {
 	w.environment = environment{now: early}
 	w.enter(w.visited.all[binary.LittleEndian.Uint32(in)])
 	in = in[4:]
-	w.faults, w.parks, w.retries, w.canceled = in[0]&7, in[0]>>3&3, in[0]>>5&3, in[0]>>7 != 0
-	w.throttles, w.outages, w.overdue, w.paused = in[1]&7, in[1]>>3&7, in[1]>>6&1 != 0, in[1]>>7 != 0
-	w.resolutions, w.compensations, w.putOnHold, w.onHold = in[2]&15, in[2]>>4&3, in[2]>>6&1, in[2]>>7 != 0
+	w.faults = in[0] & 7
+	w.parks = in[0] >> 3 & 3
+	w.retries = in[0] >> 5 & 3
+	w.canceled = in[0]>>7 != 0
+	w.throttles = in[1] & 7
+	w.outages = in[1] >> 3 & 7
+	w.overdue = in[1]>>6&1 != 0
+	w.paused = in[1]>>7 != 0
+	w.resolutions = in[2] & 15
+	w.compensations = in[2] >> 4 & 3
+	w.putOnHold = in[2] >> 6 & 1
+	w.onHold = in[2]>>7 != 0
 	if w.overdue {
 		w.now = overdue
 	}
 	in = in[3:]
 	if w.b.losses > 0 {
-		w.loss, w.backup, in = in[0], binary.LittleEndian.Uint32(in[1:]), in[5:]
+		w.loss = in[0]
+		w.backup = binary.LittleEndian.Uint32(in[1:])
+		in = in[5:]
 	}
 	if w.b.resends+w.b.redos > 0 {
 		w.kept = binary.LittleEndian.Uint16(in[1:])
-		w.resends, w.redos, in = in[0]&15, in[0]>>4, in[3:]
+		w.resends = in[0] & 15
+		w.redos = in[0] >> 4
+		in = in[3:]
 	}
 	if w.b.rotates {
 		w.rotated = in[0] != 0
@@ -93,7 +106,8 @@ func (w *world) decode(in []byte) {
 		for d := range w.read[e] {
 			w.read[e][d] = in[0]>>d&1 != 0
 		}
-		w.msg[e], w.compensated[e] = in[0]>>4&3, in[0]>>6&1 != 0
+		w.msg[e] = in[0] >> 4 & 3
+		w.compensated[e] = in[0]>>6&1 != 0
 		in = in[1:]
 		for _, d := range w.b.plans[e] {
 			w.decodePart(in, e, d)
@@ -103,7 +117,9 @@ func (w *world) decode(in []byte) {
 }
 
 func (w *world) decodePart(in []byte, e, d int) {
-	w.effect[e][d], w.did[e][d], w.undid[e][d] = in[0]&3, in[0]>>2&3, in[0]>>4&1
+	w.effect[e][d] = in[0] & 3
+	w.did[e][d] = in[0] >> 2 & 3
+	w.undid[e][d] = in[0] >> 4 & 1
 	w.declined[e][d] = in[0]>>5&1 != 0
 	w.skipped[e][d] = [2]bool{in[0]>>6&1 != 0, in[0]>>7 != 0}
 	for dir := range directions {
@@ -239,7 +255,8 @@ func (w *world) decodeJournal(in string) (sagas []*saga.Saga, cancelMarker int64
 			s.Cause = "set"
 		}
 		if in[1]>>1&1 != 0 {
-			s.LostFrom, s.LostUntil = early, early
+			s.LostFrom = early
+			s.LostUntil = early
 		}
 		in = in[2:]
 		steps := make([]saga.Step, 0, 2*len(w.b.plans[e]))
@@ -269,14 +286,18 @@ func (w *world) decodeStep(in string, e, d int, dir saga.Direction) saga.Step {
 		Seq: int64(in[2] & 31), Response: saga.StoredResponse{Kind: saga.ResponseKind(in[2] >> 5)}, SpecVersion: 1, Rules: &w.rules[d],
 	}
 	if t.State == flagUndoByKey {
-		t.State, t.UndoByKey = saga.Abandoned, true
+		t.State = saga.Abandoned
+		t.UndoByKey = true
 	}
 	if dir == saga.Do && in[1]&flagUndoable != 0 {
 		t.UndoMode = w.undoMode(e, d)
 	}
 	t.Since = int64(in[1]>>5) * generation
 	if in[1]&flagClaimed != 0 {
-		t.Epoch, t.Attempt, t.FirstAttempt, t.FirstSent = t.Since+2, 1, early, early
+		t.Epoch = t.Since + 2
+		t.Attempt = 1
+		t.FirstAttempt = early
+		t.FirstSent = early
 	}
 	if t.InDoubt {
 		t.FirstSent = early

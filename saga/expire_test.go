@@ -80,7 +80,8 @@ func TestG09_RetryWhilePausedTimesOut(t *testing.T) {
 				state = saga.Compensating
 			}
 			a, step := parked(state, dir, func(step *saga.Step) {
-				step.InDoubt, step.Rules = true, &saga.Rules{Idempotency: saga.SameResponse, MaxElapsed: time.Minute}
+				step.InDoubt = true
+				step.Rules = &saga.Rules{Idempotency: saga.SameResponse, MaxElapsed: time.Minute}
 			})
 			env := saga.Env{Now: overdue, Paused: func(string) bool { return true }}
 			require.NoError(t, a.Retry(env, a.Sagas[0].ID, step.Dest, dir))

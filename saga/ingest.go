@@ -34,7 +34,8 @@ func (a *Aggregate) Ingest(env Env, ev Event, plan []Planned, dest string, expec
 		s = a.createSaga(env, ev, plan, expectBy)
 	}
 	if t := s.Step(dest, Do); t != nil && t.State == Expected {
-		t.State, t.ExpectBy = Waiting, 0
+		t.State = Waiting
+		t.ExpectBy = 0
 		if later := a.claimedAfter(s, t); later != nil {
 			t.park("superseded: a later event for the aggregate was sent first")
 			t.Superseded = true
@@ -53,7 +54,8 @@ func (a *Aggregate) createSaga(env Env, ev Event, plan []Planned, expectBy Insta
 	}
 	a.insert(s)
 	if reason, cancel := a.cancellation(s); reason != "" {
-		s.Reason, s.CancelVersion = reason, cancel
+		s.Reason = reason
+		s.CancelVersion = cancel
 		a.fence(env, s)
 		s.State = Compensated
 		a.emitSaga(SagaCompensated, s)

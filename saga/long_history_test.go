@@ -14,7 +14,8 @@ import (
 // completed returns an aggregate whose events have succeeded at every destination. Each destination
 // depends on all that precede it.
 func completed(events, destinations int) *saga.Aggregate {
-	a, seq := &saga.Aggregate{}, int64(0)
+	a := &saga.Aggregate{}
+	seq := int64(0)
 	for e := range events {
 		s := &saga.Saga{Kind: saga.Change, Version: int64(e + 1), State: saga.Completed}
 		binary.BigEndian.PutUint32(s.ID[:], uint32(e+1))
@@ -36,7 +37,8 @@ func completed(events, destinations int) *saga.Aggregate {
 func TestG07_UndoesLongHistoryInReverse(t *testing.T) {
 	t.Parallel()
 	for _, size := range []struct{ events, destinations int }{{100, 2}, {2, 40}} {
-		a, env := completed(size.events, size.destinations), saga.Env{Now: early}
+		a := completed(size.events, size.destinations)
+		env := saga.Env{Now: early}
 		a.Cancel(env, int64(size.events+1), "canceled")
 		for _, s := range a.Sagas {
 			a.StartCompensation(env, s.ID)
@@ -59,7 +61,8 @@ func onlyReady(t *testing.T, a *saga.Aggregate) (of *saga.Saga, ready *saga.Step
 		for _, step := range s.Steps {
 			if step.State == saga.Ready {
 				require.Nil(t, ready)
-				of, ready = s, step
+				of = s
+				ready = step
 			}
 		}
 	}

@@ -80,14 +80,18 @@ func (w *world) pivots() bool {
 }
 
 // backUp copies the store.
-func (w *world) backUp() { w.backup, w.loss = w.at.id, lossPossible }
+func (w *world) backUp() {
+	w.backup = w.at.id
+	w.loss = lossPossible
+}
 
 // restore rolls the store back to the backup, stops all workers and runs recovery. All groups
 // reread the events consumed so far, and the published history is applied to the store.
 func (w *world) restore(level uint8) {
 	past := w.known(level)
 	w.copyOf(w.visited.all[w.backup])
-	w.backup, w.loss = 0, lossHappened
+	w.backup = 0
+	w.loss = lossHappened
 	read := -1
 	for e := range w.b.plans {
 		if w.reads(e) != 0 {
@@ -132,13 +136,17 @@ func (w *world) known(level uint8) saga.PublishedHistory {
 			p := saga.PublishedStep{Saga: s.ID, Dest: t.Dest, Since: t.Since}
 			if t.Dir == saga.Do && t.Since > 0 && t.Seq != 0 && w.resends > 0 {
 				stale := p // the success that Again invalidated
-				stale.Kind, stale.Since = saga.StepSucceeded, t.Since-generation
-				stale.Seq, stale.UndoMode = t.Seq, w.undoMode(eventIndex(s), destIndex(t.Dest))
+				stale.Kind = saga.StepSucceeded
+				stale.Since = t.Since - generation
+				stale.Seq = t.Seq
+				stale.UndoMode = w.undoMode(eventIndex(s), destIndex(t.Dest))
 				out.Steps = append(out.Steps, stale)
 			}
 			switch {
 			case t.Dir == saga.Undo && t.State == saga.Succeeded && level == publishedAll:
-				p.Kind, p.Seq, p.Redo = saga.StepUndone, t.Seq, t.Code == saga.ReasonUndoneByRedo
+				p.Kind = saga.StepUndone
+				p.Seq = t.Seq
+				p.Redo = t.Code == saga.ReasonUndoneByRedo
 				if p.Redo { // between two successes
 					done := saga.PublishedStep{
 						Saga: s.ID, Dest: t.Dest, Kind: saga.StepSucceeded, Seq: t.Seq, UndoMode: w.undoMode(eventIndex(s), destIndex(t.Dest)),
@@ -147,9 +155,12 @@ func (w *world) known(level uint8) saga.PublishedHistory {
 					continue
 				}
 			case t.Dir == saga.Do && t.State == saga.Succeeded && level >= publishedSuccesses:
-				p.Kind, p.Seq, p.UndoMode = saga.StepSucceeded, t.Seq, w.undoMode(eventIndex(s), destIndex(t.Dest))
+				p.Kind = saga.StepSucceeded
+				p.Seq = t.Seq
+				p.UndoMode = w.undoMode(eventIndex(s), destIndex(t.Dest))
 			case t.Dir == saga.Do && t.State == saga.Rejected && level >= publishedSuccesses:
-				p.Kind, p.Reason = saga.StepFailed, "no"
+				p.Kind = saga.StepFailed
+				p.Reason = "no"
 			default:
 				continue
 			}

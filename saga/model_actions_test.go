@@ -258,7 +258,8 @@ func (w *world) compensatorActions(out []action, s *saga.Saga, e int) []action {
 func (w *world) stepActions(out []action, t *saga.Step, m action) []action {
 	fault := int(w.faults) < w.b.faults
 	add := func(k actionKind, healthy bool) {
-		m.kind, m.healthy = k, healthy
+		m.kind = k
+		m.healthy = healthy
 		out = append(out, m)
 	}
 	c := &w.calls[m.e][m.d][m.dir]

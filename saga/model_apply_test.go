@@ -24,7 +24,8 @@ func (w *world) apply(m action) {
 		w.msg[e] = messageLost
 		return
 	case actOverdue:
-		w.overdue, w.now = true, overdue
+		w.overdue = true
+		w.now = overdue
 	case actWait:
 		w.waits++
 		w.now = w.now.Add(2 * time.Minute)
@@ -106,7 +107,9 @@ func (w *world) apply(m action) {
 // resend simulates an operator resending a successful step. If m.i is 1, the destination has
 // lost the effect.
 func (w *world) resend(m action) {
-	e, d, dir := int(m.e), int(m.d), int(m.dir)
+	e := int(m.e)
+	d := int(m.d)
+	dir := int(m.dir)
 	if !w.applyTransition(m, callNone) {
 		return
 	}
@@ -119,7 +122,8 @@ func (w *world) resend(m action) {
 		w.undid[e][d] = 0
 		w.exemptAll(undoUnit{e, d})
 	default:
-		w.effect[e][d], w.did[e][d] = unseen, 0
+		w.effect[e][d] = unseen
+		w.did[e][d] = 0
 		w.kept &^= undoUnit{e, d}.bit()
 	}
 }
@@ -149,19 +153,26 @@ func (w *world) dropWorkers(e, d, dir int) {
 // redone resets the API's state for an undone step, because its next request and undo use new keys.
 // The old keys have no further effect.
 func (w *world) redone(m action) {
-	e, d := m.e, m.d
+	e := m.e
+	d := m.d
 	if w.undid[e][d] == 0 && w.undoMode(int(e), int(d)) != saga.UndoNone && m.kind != actManual {
 		w.violate("%s was rerun before it was undone", undoUnit{int(e), int(d)})
 	}
-	w.effect[e][d], w.did[e][d], w.undid[e][d], w.exemptions[e][d] = unseen, 0, 0, 0
+	w.effect[e][d] = unseen
+	w.did[e][d] = 0
+	w.undid[e][d] = 0
+	w.exemptions[e][d] = 0
 	w.declined[e][d] = false
 	w.kept &^= undoUnit{int(e), int(d)}.bit()
-	w.net[e][d], w.calls[e][d], w.skipped[e][d] = [2]uint8{}, [2][2]call{}, [2]bool{}
+	w.net[e][d] = [2]uint8{}
+	w.calls[e][d] = [2][2]call{}
+	w.skipped[e][d] = [2]bool{}
 }
 
 // operate simulates an operator resolving a step.
 func (w *world) operate(m action) {
-	e, d := int(m.e), int(m.d)
+	e := int(m.e)
+	d := int(m.d)
 	renews := m.kind == actNotHappened && renewsAtOnce(w.step(e, d, int(m.dir)))
 	made := w.applyTransition(m, callNone)
 	switch {
@@ -182,7 +193,8 @@ func (w *world) operate(m action) {
 			w.effect[e][d] = undoneByKey
 		}
 	case m.kind == actManual:
-		w.effect[e][d], w.did[e][d] = applied, 1
+		w.effect[e][d] = applied
+		w.did[e][d] = 1
 	}
 	if t := w.step(e, d, int(m.dir)); t.State != saga.Succeeded {
 		w.violate("G5: %s %s succeeded but is %s", undoUnit{e, d}, t.Dir, t.State)
@@ -200,7 +212,9 @@ func (w *world) checkSkipReported(e, d, dir int) {
 }
 
 func (w *world) claim(m action) {
-	e, d, dir := int(m.e), int(m.d), int(m.dir)
+	e := int(m.e)
+	d := int(m.d)
+	dir := int(m.dir)
 	// Check the state before the claim.
 	why, exemptions := w.claimAllowed(e, d, dir)
 	if !w.applyTransition(m, callNone) {
@@ -226,7 +240,8 @@ func (w *world) claim(m action) {
 
 // endCall finishes or advances the call in the move's slot.
 func (w *world) endCall(m action) {
-	slot, net := &w.calls[m.e][m.d][m.dir][m.i], &w.net[m.e][m.d][m.dir]
+	slot := &w.calls[m.e][m.d][m.dir][m.i]
+	net := &w.net[m.e][m.d][m.dir]
 	was := *slot
 	*slot = callNone
 	switch m.kind {
@@ -269,7 +284,8 @@ func (w *world) endCall(m action) {
 
 // deliver delivers a request for the move's step to the API.
 func (w *world) deliver(m action, yes bool) {
-	e, d := int(m.e), int(m.d)
+	e := int(m.e)
+	d := int(m.d)
 	switch {
 	case m.dir == undo && yes:
 		w.deliverUndo(e, d)

@@ -27,7 +27,9 @@ func orders(changes ...func(*bounds)) bounds {
 // must precede options that modify rules.
 func plans(rules []saga.Rules, plans ...[]int) func(*bounds) {
 	return func(b *bounds) {
-		b.rules, b.plans, b.kinds = slices.Clone(rules), plans, []saga.EventKind{saga.Create}
+		b.rules = slices.Clone(rules)
+		b.plans = plans
+		b.kinds = []saga.EventKind{saga.Create}
 		for len(b.kinds) < len(plans) {
 			b.kinds = append(b.kinds, saga.Change)
 		}

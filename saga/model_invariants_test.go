@@ -8,7 +8,8 @@ import (
 // at or downstream of q's destination. A step known to have completed before q does not depend on
 // it.
 func (w *world) dependsOn(p, q undoUnit) bool {
-	pt, qt := w.step(p.e, p.d, do), w.step(q.e, q.d, do)
+	pt := w.step(p.e, p.d, do)
+	qt := w.step(q.e, q.d, do)
 	if p == q || p.e < q.e || pt == nil || qt == nil || pt.Seq > 0 && qt.Seq > 0 && pt.Seq < qt.Seq {
 		return false
 	}
@@ -69,7 +70,8 @@ func (w *world) held(p undoUnit, t, u *saga.Step) bool {
 // the units that the undo may overtake.
 func (w *world) claimAllowed(e, d, dir int) (why string, exemptions uint16) {
 	me := undoUnit{e, d}
-	s, t := w.saga(e), w.step(e, d, dir)
+	s := w.saga(e)
+	t := w.step(e, d, dir)
 	if dir == do {
 		if t.State == saga.Ready {
 			return w.doAllowed(s, me), 0
@@ -168,7 +170,8 @@ func (w *world) deliverDo(e, d int) {
 	// outcome may take effect only to be undone.
 	again := w.loss == lossHappened && w.saga(e) != nil && w.saga(e).State.BeingCompensated()
 	for x := range maxDests {
-		me, p := (undoUnit{e, d}), (undoUnit{e, x})
+		me := (undoUnit{e, d})
+		p := (undoUnit{e, x})
 		if w.undid[e][x] > 0 && w.dependsOn(me, p) && !again {
 			w.violate("G7: %s was done after %s, which it depended on, was undone", me, p)
 		}
@@ -297,7 +300,8 @@ func (w *world) checkReleased(s *saga.Saga, e int) {
 func (w *world) checkNoEffect(s *saga.Saga, e int) {
 	for _, t := range s.Steps {
 		w.checkKeptEffect(t, e)
-		d, dir := destIndex(t.Dest), int(t.Dir-saga.Do)
+		d := destIndex(t.Dest)
+		dir := int(t.Dir - saga.Do)
 		if t.InDoubt || t.UndoByKey || t.State == saga.Calling || t.State == saga.Succeeded || t.State == saga.Skipped && w.skipped[e][d][dir] {
 			continue
 		}

@@ -84,7 +84,8 @@ func (w *world) retry(m action) {
 // forgetKey resets the API's state for a step that gets a new key, and checks that the old key has
 // no effect and can have none.
 func (w *world) forgetKey(m action) {
-	e, d := m.e, m.d
+	e := m.e
+	d := m.d
 	happened := w.effect[e][d] == applied
 	rejected := w.effect[e][d] == keyRejected
 	if m.dir == undo {
@@ -129,7 +130,8 @@ func (w *world) isQuiet(e, d int) bool {
 
 // reverse simulates the API reversing a step's result, and an operator accepting that.
 func (w *world) reverse(m action) {
-	e, d := m.e, m.d
+	e := m.e
+	d := m.d
 	failed := w.step(int(e), int(d), int(m.dir)).State == saga.Succeeded
 	w.applyTransition(m, callNone)
 	w.declined[e][d] = false
@@ -151,7 +153,8 @@ func (w *world) reverse(m action) {
 
 // acceptReversal opens a conflict with the opposite of the step's result and accepts it.
 func (w *world) acceptReversal(m action) error {
-	t, id := w.step(int(m.e), int(m.d), int(m.dir)), eventID(int(m.e))
+	t := w.step(int(m.e), int(m.d), int(m.dir))
+	id := eventID(int(m.e))
 	w.agg.OpenConflict(w.env(), id, t.Dest, t.Dir)
 	if t.State == saga.Succeeded {
 		return w.agg.AcceptFailure(w.env(), id, t.Dest, t.Dir, "failed later")

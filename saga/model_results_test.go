@@ -99,10 +99,12 @@ func (w *world) encodeUnmatched(out []byte) []byte {
 }
 
 func (w *world) decodeUnmatched(in []byte) []byte {
-	w.unmatched, in = in[0], in[1:]
+	w.unmatched = in[0]
+	in = in[1:]
 	for e, plan := range w.b.plans {
 		for _, d := range plan {
-			w.stored[e][d], in = [2]call{call(in[0] & 15), call(in[0] >> 4)}, in[1:]
+			w.stored[e][d] = [2]call{call(in[0] & 15), call(in[0] >> 4)}
+			in = in[1:]
 		}
 	}
 	return in

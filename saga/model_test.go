@@ -62,10 +62,14 @@ func TestG09_FinishesOrRequiresOperator(t *testing.T) {
 // recreated plans a create at A and then B, a second create at A, and a change at B.
 func recreated(b *bounds) {
 	plans([]saga.Rules{after(), after("A")}, []int{0, 1}, []int{0}, []int{1})(b)
-	b.kinds[1], b.lifecycle = saga.Create, true
+	b.kinds[1] = saga.Create
+	b.lifecycle = true
 }
 
-func strayCancel(b *bounds) { b.cancel, b.lifecycle = 5, true }
+func strayCancel(b *bounds) {
+	b.cancel = 5
+	b.lifecycle = true
+}
 
 // A new create runs once a rejected or canceled one has been undone. After a cancel of no create, it
 // requires an operator.
@@ -84,7 +88,11 @@ func TestG08_NewCreateStartsAfresh(t *testing.T) {
 func TestG09_OperatorCancels(t *testing.T) {
 	t.Parallel()
 	cancels := func(n int) func(*bounds) {
-		return func(b *bounds) { b.operatorCancels, b.compensations, b.cancel = true, n, 0 }
+		return func(b *bounds) {
+			b.operatorCancels = true
+			b.compensations = n
+			b.cancel = 0
+		}
 	}
 	checkAll(t, map[string]bounds{
 		"1 fault":                  orders(faults(1), cancels(1)),
@@ -182,8 +190,11 @@ func TestG03_NoResendAfterKeyExpiry(t *testing.T) {
 func TestG10_OutagesAndExhaustedRetries(t *testing.T) {
 	t.Parallel()
 	checkAll(t, map[string]bounds{
-		"1 fault, 2 outages, max_elapsed exceeded": orders(faults(1), func(b *bounds) { b.outages, b.maxElapsedExpires = 2, true }),
-		"1 fault, 2 throttled, one attempt":        orders(faults(1), oneAttempt, func(b *bounds) { b.throttles = 2 }),
+		"1 fault, 2 outages, max_elapsed exceeded": orders(faults(1), func(b *bounds) {
+			b.outages = 2
+			b.maxElapsedExpires = true
+		}),
+		"1 fault, 2 throttled, one attempt": orders(faults(1), oneAttempt, func(b *bounds) { b.throttles = 2 }),
 		"2 faults, 1 throttled, one attempt, rejects resends": orders(faults(2), oneAttempt, idempotency(saga.Idempotent),
 			func(b *bounds) { b.throttles = 1 }),
 	})
@@ -191,7 +202,12 @@ func TestG10_OutagesAndExhaustedRetries(t *testing.T) {
 
 func TestG09_LateSteps(t *testing.T) {
 	t.Parallel()
-	late := func(d int) func(*bounds) { return func(b *bounds) { b.late[d], b.throttles = true, 1 } }
+	late := func(d int) func(*bounds) {
+		return func(b *bounds) {
+			b.late[d] = true
+			b.throttles = 1
+		}
+	}
 	checkAll(t, map[string]bounds{
 		"C joins late, two events": orders(faults(1), plans([]saga.Rules{after(), after(), after("A")}, []int{0, 2}, []int{0, 2}),
 			late(2), oneAttempt),

@@ -10,7 +10,11 @@ import (
 // transition calls the Aggregate method for a move, which may finish a worker's call. It reports
 // whether the aggregate accepted the move.
 func (w *world) transition(m action, finished call) bool {
-	a, env, id, dest, dir := &w.agg, w.env(), eventID(int(m.e)), destNames[m.d], directions[m.dir]
+	a := &w.agg
+	env := w.env()
+	id := eventID(int(m.e))
+	dest := destNames[m.d]
+	dir := directions[m.dir]
 	switch m.kind {
 	case actRead:
 		w.ingest(int(m.e), int(m.d))
@@ -137,7 +141,9 @@ func (w *world) result(m action, finished call) saga.Result {
 // record records the result of a call and checks fencing (G5).
 func (w *world) record(m action, finished call) error {
 	t := w.step(int(m.e), int(m.d), int(m.dir))
-	r, before, was := w.result(m, finished), *t, w.saga(int(m.e)).State
+	r := w.result(m, finished)
+	before := *t
+	was := w.saga(int(m.e)).State
 	err := w.agg.Record(w.env(), eventID(int(m.e)), t.Dest, t.Dir, w.epoch(m, finished), r)
 	current := finished.current() && before.State == saga.Calling
 	switch {

@@ -92,7 +92,10 @@ func (a *Aggregate) RetryAndPark(env Env, id ID, dest string, dir Direction) err
 // restart returns the step to WAITING and resets its attempt count and retry timeout.
 func (t *Step) restart(env Env) {
 	t.State = Waiting
-	t.Attempt, t.FirstAttempt, t.Outage, t.Due = 0, 0, false, env.Now
+	t.Attempt = 0
+	t.FirstAttempt = 0
+	t.Outage = false
+	t.Due = env.Now
 	t.ExpiredLeases = 0
 	t.setReason("")
 }

@@ -36,7 +36,8 @@ func (a *Aggregate) cancelOneByOperator(env Env, s *Saga, reason string) {
 		s.CancelVersion = OperatorCancel
 		a.startFailing(env, s, Step{}, 0, reason)
 	case s.PendingDecision == "":
-		s.PendingDecision, s.PendingCancelVersion = reason, OperatorCancel
+		s.PendingDecision = reason
+		s.PendingCancelVersion = OperatorCancel
 	}
 }
 

@@ -12,7 +12,9 @@ import (
 // parked returns an aggregate with one parked step at destination A.
 func parked(state saga.State, dir saga.Direction, change func(*saga.Step)) (*saga.Aggregate, *saga.Step) {
 	a, step := attempt(state, dir, &saga.Rules{Idempotency: saga.SameResponse, MaxAttempts: 3}, false, 3)
-	step.State, step.Reason, step.Outage = saga.Parked, "why", true
+	step.State = saga.Parked
+	step.Reason = "why"
+	step.Outage = true
 	if change != nil {
 		change(step)
 	}
@@ -47,12 +49,19 @@ func TestRetry(t *testing.T) {
 		"superseded step": {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) { t.Superseded = true },
 			err: saga.ErrSuperseded, want: saga.Parked},
 		"in doubt, not idempotent": {state: saga.Running, dir: saga.Do,
-			change: func(t *saga.Step) { t.InDoubt, t.Rules = true, notIdempotent }, err: saga.ErrUnresolved, want: saga.Parked},
+			change: func(t *saga.Step) {
+				t.InDoubt = true
+				t.Rules = notIdempotent
+			}, err: saga.ErrUnresolved, want: saga.Parked},
 		"undo in doubt, not idempotent": {state: saga.Compensating, dir: saga.Undo,
-			change: func(t *saga.Step) { t.InDoubt, t.Rules = true, notIdempotent }, err: saga.ErrUnresolved, want: saga.Parked},
+			change: func(t *saga.Step) {
+				t.InDoubt = true
+				t.Rules = notIdempotent
+			}, err: saga.ErrUnresolved, want: saga.Parked},
 		"unmatched": {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) { t.Response.Kind = saga.Unmatched }, want: saga.Ready},
 		"idempotency key expired": {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) {
-			t.InDoubt, t.FirstSent = true, early
+			t.InDoubt = true
+			t.FirstSent = early
 			t.Rules = &saga.Rules{Idempotency: saga.SameResponse, Window: time.Microsecond}
 		}, err: saga.ErrUnresolved, want: saga.Parked},
 		"later event already sent": {state: saga.Running, dir: saga.Do, change: pass,
@@ -125,7 +134,8 @@ func TestG11_CancelIsIdempotent(t *testing.T) {
 
 	w.agg.Cancel(w.env(), 15, "the customer changed their mind")
 	require.Equal(t, []saga.EmissionKind{saga.CompensationRequested}, kinds(w.agg.TakeEmissions()))
-	first, second := w.saga(0), w.saga(1)
+	first := w.saga(0)
+	second := w.saga(1)
 	require.Equal(t, saga.Failing, first.State)
 	require.Equal(t, int64(15), first.CancelVersion)
 	require.Equal(t, "the customer changed their mind", first.Reason)
@@ -278,7 +288,12 @@ func skipStep(a *saga.Aggregate, dir saga.Direction) error {
 func TestResolve_OperatorActions(t *testing.T) {
 	t.Parallel()
 	inDoubt := func(t *saga.Step) { t.InDoubt = true }
-	in := func(s saga.StepState) func(*saga.Step) { return func(t *saga.Step) { t.State, t.InDoubt = s, true } }
+	in := func(s saga.StepState) func(*saga.Step) {
+		return func(t *saga.Step) {
+			t.State = s
+			t.InDoubt = true
+		}
+	}
 	for name, c := range map[string]struct {
 		look     resolution
 		state    saga.State
@@ -309,7 +324,10 @@ func TestResolve_OperatorActions(t *testing.T) {
 		},
 		"undo not happened":          {resolveNotHappened, saga.Compensating, saga.Undo, inDoubt, nil, saga.Ready, ""},
 		"not happened, not in doubt": {resolveNotHappened, saga.Running, saga.Do, nil, saga.ErrNotInDoubt, saga.Parked, ""},
-		"not happened, superseded": {resolveNotHappened, saga.Running, saga.Do, func(t *saga.Step) { t.InDoubt, t.Superseded = true, true },
+		"not happened, superseded": {resolveNotHappened, saga.Running, saga.Do, func(t *saga.Step) {
+			t.InDoubt = true
+			t.Superseded = true
+		},
 			nil, saga.Parked, ""},
 		"not happened, attempt in flight": {resolveNotHappened, saga.Running, saga.Do, in(saga.Calling), saga.ErrInProgress, saga.Calling, ""},
 

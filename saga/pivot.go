@@ -26,7 +26,8 @@ func (s *Saga) deferToOperator(cancel int64, reason string) {
 	if cancel != 0 && cancel <= s.PendingCancelVersion {
 		return
 	}
-	s.PendingDecision, s.PendingCancelVersion = reason, max(s.PendingCancelVersion, cancel)
+	s.PendingDecision = reason
+	s.PendingCancelVersion = max(s.PendingCancelVersion, cancel)
 }
 
 // Keep records the decision not to compensate a saga that is past its pivot. If a cancel was

@@ -74,7 +74,8 @@ func drawWorld(t *rapid.T) bounds {
 	}
 	b.cancel = rapid.SampledFrom([]int64{0, 15, 25, 99, 99}).Draw(t, "cancel")
 	b.repartitioned, b.messages = coin("grown"), coin("messages")
-	b.unmatched, b.async = rapid.IntRange(0, 2).Draw(t, "unmatched"), async(rapid.IntRange(0, 3).Draw(t, "async"))
+	b.unmatched = rapid.IntRange(0, 2).Draw(t, "unmatched")
+	b.async = async(rapid.IntRange(0, 3).Draw(t, "async"))
 	b.responses = responses(rapid.IntRange(0, 1).Draw(t, "answers"))
 	return b
 }
@@ -142,7 +143,12 @@ func (h *longHistory) repeat() {
 // quiesce disables failures and applies moves in random order until only optional ones remain.
 func (h *longHistory) quiesce() {
 	b := *h.b
-	b.faults, b.parks, b.retries, b.throttles, b.outages, b.waits = 0, 0, 0, 0, 0, 0
+	b.faults = 0
+	b.parks = 0
+	b.retries = 0
+	b.throttles = 0
+	b.outages = 0
+	b.waits = 0
 	h.world.b = &b
 	for idle := 0; idle < 3; {
 		h.moved = slices.DeleteFunc(h.actions(h.moved[:0]), action.optional)

@@ -9,12 +9,21 @@ func (w *world) before() {
 	for e := range w.b.plans {
 		s := w.saga(e)
 		was := &w.was[e]
-		was.state, was.attention, was.revision, was.inDoubt, was.past, was.held = 0, false, 0, 0, false, false
+		was.state = 0
+		was.attention = false
+		was.revision = 0
+		was.inDoubt = 0
+		was.past = false
+		was.held = false
 		was.rejected = false
 		if s == nil {
 			continue
 		}
-		was.state, was.attention, was.revision, was.past, was.held = s.State, s.Attention != "", s.Revision, w.past(s), s.PendingDecision != ""
+		was.state = s.State
+		was.attention = s.Attention != ""
+		was.revision = s.Revision
+		was.past = w.past(s)
+		was.held = s.PendingDecision != ""
 		for _, t := range s.Steps {
 			was.rejected = was.rejected || s.State == saga.Running && t.Dir == saga.Do && isRejected(t)
 			if t.InDoubt {

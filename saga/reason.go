@@ -40,7 +40,11 @@ const (
 // setReason sets a reason that has no code, and clears the previous code.
 func (t *Step) setReason(text string) { t.setReasonFrom(Result{Reason: text}) }
 
-func (t *Step) setReasonFrom(r Result) { t.Reason, t.Code, t.CodeArg = r.Reason, r.Code, r.CodeArg }
+func (t *Step) setReasonFrom(r Result) {
+	t.Reason = r.Reason
+	t.Code = r.Code
+	t.CodeArg = r.CodeArg
+}
 
 func (t *Step) markUndoneByRedo() {
 	t.setReasonFrom(Result{Code: ReasonUndoneByRedo, Reason: "undone for a redo"})

@@ -21,7 +21,8 @@ func TestRecord_CodeFollowsReason(t *testing.T) {
 		epoch, err := a.Claim(env, s.ID, "A", saga.Do, "w", env.Now)
 		require.NoError(t, err)
 		step := s.Step("A", saga.Do)
-		step.Code, step.CodeArg = saga.ReasonHTTPStatus, "stale"
+		step.Code = saga.ReasonHTTPStatus
+		step.CodeArg = "stale"
 		result := saga.Result{Outcome: outcome, Reason: "any text", Code: saga.ReasonInvalidEnv, CodeArg: "URL"}
 		require.NoError(t, a.Record(env, s.ID, "A", saga.Do, epoch, result))
 		if !kept {
@@ -41,7 +42,11 @@ func TestRestore_ReplacesReasonOfParkedStep(t *testing.T) {
 	t.Parallel()
 	a, s, env := done(t, saga.Rules{Idempotency: saga.NotIdempotent})
 	step := s.Step("A", saga.Do)
-	s.State, step.State, step.Seq, step.Response.Kind, step.Reason = saga.Running, saga.Parked, 0, saga.Unmatched, "status 400"
+	s.State = saga.Running
+	step.State = saga.Parked
+	step.Seq = 0
+	step.Response.Kind = saga.Unmatched
+	step.Reason = "status 400"
 	a.Restore(env, saga.PublishedHistory{From: env.Now, Until: env.Now})
 	require.Equal(t, saga.Parked, step.State)
 	require.Contains(t, step.Reason, "in doubt")

@@ -89,7 +89,8 @@ func (a *Aggregate) applyResponse(env Env, s *Saga, t *Step, epoch int64, r Resu
 		return
 	}
 	if r.InDoubt && r.Outcome == OutcomeMisconfigured {
-		r.Outcome, r.Outage = OutcomeUnknown, true
+		r.Outcome = OutcomeUnknown
+		r.Outage = true
 	}
 	t.keepResponse(epoch, r)
 	a.handleCallFailure(env, s, t, r)
@@ -116,7 +117,8 @@ func (a *Aggregate) succeed(s *Saga, t *Step, r Result) {
 	if t.Seq == 0 {
 		t.Seq = a.nextSeq()
 	}
-	t.UndoByKey, t.UndoMode = false, r.UndoMode
+	t.UndoByKey = false
+	t.UndoMode = r.UndoMode
 	a.emitStep(StepSucceeded, s, t, r.Outcome)
 	switch {
 	case s.State == Compensated:
@@ -128,12 +130,21 @@ func (a *Aggregate) succeed(s *Saga, t *Step, r Result) {
 
 // finish moves the step to a terminal state.
 func (t *Step) finish(st StepState, outcome string) {
-	t.State, t.Resolution = st, outcome
+	t.State = st
+	t.Resolution = outcome
 	t.setReason("")
-	t.InDoubt, t.Outage, t.Superseded, t.ParkRejection, t.Response = false, false, false, false, StoredResponse{}
+	t.InDoubt = false
+	t.Outage = false
+	t.Superseded = false
+	t.ParkRejection = false
+	t.Response = StoredResponse{}
 	t.PriorSuccess = false
 	t.ResendInDoubt = false
-	t.Worker, t.Lease, t.Due, t.ExpectBy, t.LookingUp = "", 0, 0, 0, false
+	t.Worker = ""
+	t.Lease = 0
+	t.Due = 0
+	t.ExpectBy = 0
+	t.LookingUp = false
 }
 
 // handleCallFailure handles an unsuccessful call. A failed undo is always retried or parked,
@@ -172,7 +183,12 @@ func (a *Aggregate) handleCallFailure(env Env, s *Saga, t *Step, r Result) {
 }
 
 // release removes the claim from the step.
-func (t *Step) release() { t.Worker, t.Lease, t.Outage, t.LookingUp = "", 0, false, false }
+func (t *Step) release() {
+	t.Worker = ""
+	t.Lease = 0
+	t.Outage = false
+	t.LookingUp = false
+}
 
 // resolve schedules an attempt to determine whether the step took effect. A step that awaits a
 // callback is due only at its deadline.

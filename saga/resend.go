@@ -97,7 +97,9 @@ func (a *Aggregate) redo(env Env, s *Saga) bool {
 			changed = true
 		case u.State == Succeeded && t.State == Succeeded && t.Seq == u.Seq:
 			t.reopen(env)
-			t.Seq, t.FirstSent, t.SentUntil = 0, 0, 0
+			t.Seq = 0
+			t.FirstSent = 0
+			t.SentUntil = 0
 			if s.LostUntil != 0 {
 				t.markInDoubt(s.LostFrom, s.LostUntil)
 			}
@@ -111,7 +113,9 @@ func (a *Aggregate) redo(env Env, s *Saga) bool {
 func (t *Step) reopen(env Env) {
 	t.restart(env)
 	t.Epoch++
-	t.Since, t.Resolution, t.ParkRejection = t.Epoch, "", t.Dir == Do
+	t.Since = t.Epoch
+	t.Resolution = ""
+	t.ParkRejection = t.Dir == Do
 }
 
 // isResent reports whether the unfinished step t is a do step that Resend has reopened.

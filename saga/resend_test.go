@@ -13,7 +13,8 @@ import (
 func done(t *testing.T, r saga.Rules) (*saga.Aggregate, *saga.Saga, saga.Env) {
 	t.Helper()
 	r.MaxAttempts = 3
-	a, env := &saga.Aggregate{}, saga.Env{Now: early}
+	a := &saga.Aggregate{}
+	env := saga.Env{Now: early}
 	a.Ingest(env, saga.Event{ID: eventID(0), Kind: saga.Create, Version: 10},
 		[]saga.Planned{{Dest: "A", SpecVersion: 1, Rules: &r}}, "A", deadline)
 	claimAndRecord(t, a, env, saga.Do, saga.OutcomeSucceeded)

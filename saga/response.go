@@ -101,7 +101,8 @@ func (t *Step) handlePending(env Env, r Result) {
 func (t *Step) awaitResult(env Env) {
 	switch t.Response.Kind {
 	case Polled:
-		t.State, t.Due = Resolving, env.Now
+		t.State = Resolving
+		t.Due = env.Now
 	case Awaited:
 		t.resolve(env, Result{})
 	}
@@ -145,7 +146,8 @@ func (a *Aggregate) Reclassify(env Env, id ID, dest string, dir Direction, epoch
 	if t.Response.Kind == Unmatched {
 		t.clearDoubt() // any doubt came from this response
 	}
-	t.Attempt, t.FirstAttempt = 1, env.Now
+	t.Attempt = 1
+	t.FirstAttempt = env.Now
 	a.applyResponse(env, s, t, epoch, r)
 	a.advance(env)
 	return nil

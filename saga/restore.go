@@ -129,7 +129,8 @@ func (a *Aggregate) applyResults(env Env, results []PublishedStep, indexes []int
 		_, do := a.findStep(p.Saga, p.Dest, Do)
 		resent := do != nil && do.Seq != 0 && do.Seq == p.Seq && p.Since > 0
 		if t := apply(env, p); t != nil {
-			t.Since, t.Epoch = max(t.Since, p.Since), max(t.Epoch, p.Since)
+			t.Since = max(t.Since, p.Since)
+			t.Epoch = max(t.Epoch, p.Since)
 			out = append(out, RestoredStep{Index: i, Step: *t, Resent: resent && t.Dir == Do})
 		}
 	}
@@ -171,7 +172,9 @@ func (s *Saga) isUndone(p PublishedStep) bool {
 func (a *Aggregate) restoreSuccess(s *Saga, t *Step, p PublishedStep) {
 	u := s.undoOf(t)
 	t.finish(Succeeded, "succeeded")
-	t.UndoByKey, t.Seq, t.UndoMode = false, p.Seq, p.UndoMode
+	t.UndoByKey = false
+	t.Seq = p.Seq
+	t.UndoMode = p.UndoMode
 	if t.Seq == 0 {
 		t.Seq = a.nextSeq()
 	}
@@ -251,7 +254,9 @@ func (a *Aggregate) restoreUndo(env Env, p PublishedStep) *Step {
 	}
 	if !t.needsUndo() {
 		t.finish(Abandoned, "in doubt: undone by idempotency key")
-		t.UndoByKey, t.Seq, t.UndoMode = true, a.nextSeq(), UndoPinned
+		t.UndoByKey = true
+		t.Seq = a.nextSeq()
+		t.UndoMode = UndoPinned
 	}
 	a.createUndos(s)
 	u := s.Step(p.Dest, Undo)
@@ -264,7 +269,8 @@ func (a *Aggregate) restoreUndo(env Env, p PublishedStep) *Step {
 
 // markInDoubt marks the steps that may have been sent in the lost period.
 func (s *Saga) markInDoubt(env Env, history PublishedHistory) {
-	s.LostFrom, s.LostUntil = history.From, max(s.LostUntil, history.Until)
+	s.LostFrom = history.From
+	s.LostUntil = max(s.LostUntil, history.Until)
 	for _, t := range s.Steps {
 		if t.State.Terminal() {
 			continue
@@ -281,10 +287,12 @@ func (s *Saga) markInDoubt(env Env, history PublishedHistory) {
 			t.awaitResult(env)
 		case t.Dir == Undo || !s.State.BeingCompensated():
 			t.release()
-			t.State, t.Due = Waiting, 0
+			t.State = Waiting
+			t.Due = 0
 		case t.Rules.resolvable(Do):
 			t.release()
-			t.State, t.Due = Resolving, max(t.Due, env.Now)
+			t.State = Resolving
+			t.Due = max(t.Due, env.Now)
 		default:
 			t.release()
 			t.park(reasonHistoryLost)

@@ -60,7 +60,8 @@ func explore(b *bounds, limit int) outcome {
 		if violation := w.checkInvariants(); violation != "" {
 			return s.fail(w, out, i, violation)
 		}
-		now, at := w.environment, w.at
+		now := w.environment
+		at := w.at
 		list = w.actions(list[:0])
 		rest := true
 		for _, m := range list {
@@ -128,7 +129,8 @@ func (s *search) append(key []byte, from, by uint32) int {
 
 // fail reports the shortest history that leads to state i.
 func (s *search) fail(w *world, out outcome, i int, violation string) outcome {
-	out.violation, out.states = violation, len(s.from)
+	out.violation = violation
+	out.states = len(s.from)
 	w.decode(s.key(i))
 	out.trace = append(out.trace, "final state: "+strings.ReplaceAll(strings.TrimSpace(w.String()), "\n", "\n    "))
 	for i != 0 {

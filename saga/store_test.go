@@ -28,15 +28,19 @@ type stores struct {
 
 // enter makes j the world's current store.
 func (w *world) enter(j *store) {
-	w.at, w.agg.Sagas, w.agg.CancelMarker = j, j.sagas, j.cancelMarker
+	w.at = j
+	w.agg.Sagas = j.sagas
+	w.agg.CancelMarker = j.cancelMarker
 }
 
 // copyOf loads a mutable copy of j into the world's aggregate. The copy is valid until the next
 // call.
 func (w *world) copyOf(j *store) {
-	w.agg.Sagas, w.agg.CancelMarker = w.order[:0], j.cancelMarker
+	w.agg.Sagas = w.order[:0]
+	w.agg.CancelMarker = j.cancelMarker
 	for i, from := range j.sagas {
-		s, steps := &w.sagas[i], &w.steps[i]
+		s := &w.sagas[i]
+		steps := &w.steps[i]
 		*s = *from
 		s.Steps = w.lists[i][:0]
 		for n, t := range from.Steps {
@@ -55,7 +59,8 @@ func (w *world) intern() {
 		form := string(w.visited.form)
 		j = &store{id: uint32(len(w.visited.all))}
 		j.sagas, j.cancelMarker = w.decodeJournal(form)
-		w.visited.all, w.visited.byForm[form] = append(w.visited.all, j), j
+		w.visited.all = append(w.visited.all, j)
+		w.visited.byForm[form] = j
 	}
 	w.enter(j)
 }
@@ -64,7 +69,8 @@ func (w *world) intern() {
 // emissions. It reports whether the store accepted the move.
 func (w *world) applyTransition(m action, finished call) (applied bool) {
 	if w.b.redos > 0 {
-		e, d := int(m.e), int(m.d)
+		e := int(m.e)
+		d := int(m.d)
 		if t := w.step(e, d, do); t != nil && t.State == saga.Succeeded && m.kind != actReverse {
 			defer func() {
 				if w.step(e, d, do).Seq == 0 {
@@ -94,13 +100,15 @@ func (w *world) applyTransition(m action, finished call) (applied bool) {
 
 func (w *world) make(m action, finished call) transition {
 	w.before()
-	omitted, rejected := w.omitQueued(m), w.rejectedCreates()
+	omitted := w.omitQueued(m)
+	rejected := w.rejectedCreates()
 	applied := w.transition(m, finished)
 	if len(omitted) > 0 && w.rejectedCreates() > rejected { // the store repeats the transaction with all sagas
 		w.agg.TakeEmissions()
 		w.copyOf(w.at)
 		w.before()
-		omitted, applied = nil, w.transition(m, finished)
+		omitted = nil
+		applied = w.transition(m, finished)
 	}
 	if len(omitted) > 0 {
 		w.agg.Sagas = append(w.agg.Sagas, omitted...)

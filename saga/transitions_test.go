@@ -57,10 +57,14 @@ func attempt(state saga.State, dir saga.Direction, r *saga.Rules, inDoubt bool, 
 	s := &saga.Saga{ID: eventID(0), Kind: saga.Create, Version: 10, State: state}
 	other := &saga.Step{Dest: "Z", Dir: saga.Do, State: saga.Expected, Rules: &saga.Rules{}}
 	if state == saga.Completed {
-		other.State, other.Seq, other.UndoMode = saga.Succeeded, 1, saga.UndoNone
+		other.State = saga.Succeeded
+		other.Seq = 1
+		other.UndoMode = saga.UndoNone
 	} else if state.BeingCompensated() {
 		// Z is never resolved, so the saga cannot finish.
-		other.State, other.InDoubt, other.Reason = saga.Parked, true, "kept"
+		other.State = saga.Parked
+		other.InDoubt = true
+		other.Reason = "kept"
 	}
 	t := &saga.Step{Dest: "A", Dir: dir, State: saga.Calling, InDoubt: inDoubt, Attempt: attempts, Epoch: 5, Rules: r, FirstAttempt: early}
 	t.ParkRejection = state == saga.Completed
@@ -76,7 +80,8 @@ func attempt(state saga.State, dir saga.Direction, r *saga.Rules, inDoubt bool, 
 // state.
 func finishAttempt(t *testing.T, state saga.State, dir saga.Direction, r saga.Rules, inDoubt bool, end attemptResult) string {
 	t.Helper()
-	r.MaxAttempts, r.MaxElapsed = 4, 1_000_000_000
+	r.MaxAttempts = 4
+	r.MaxElapsed = 1_000_000_000
 	attempts := 2
 	if end.exhausted {
 		attempts = r.Attempts(dir)

@@ -320,7 +320,8 @@ func (w *world) step(e, d, dir int) *saga.Step {
 
 // undoOf returns the step that undoes the latest success at the destination, or nil.
 func undoOf(s *saga.Saga, d int) *saga.Step {
-	t, u := stepOf(s, d, do), stepOf(s, d, undo)
+	t := stepOf(s, d, do)
+	u := stepOf(s, d, undo)
 	if t != nil && u != nil && u.Seq == t.Seq {
 		return u
 	}

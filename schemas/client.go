@@ -131,7 +131,8 @@ func NewClient(cfg ClientConfig) (*Client, error) {
 	}
 	cfg = cfg.withDefaults()
 	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.TLSClientConfig, transport.DialTLSContext = cfg.TLS, cfg.DialTLS
+	transport.TLSClientConfig = cfg.TLS
+	transport.DialTLSContext = cfg.DialTLS
 	hc := &http.Client{
 		Timeout:   cfg.Timeout,
 		Transport: limitedTransport{transport},

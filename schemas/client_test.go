@@ -177,7 +177,8 @@ func TestClient_CoalescesRequests(t *testing.T) {
 	t.Parallel()
 	registry := newRegistry(t)
 	registry.seed(t, 1, listSchema)
-	arrived, release := make(chan struct{}, 64), make(chan struct{})
+	arrived := make(chan struct{}, 64)
+	release := make(chan struct{})
 	letGo := sync.OnceFunc(func() { close(release) })
 	defer letGo()
 	registry.failWith(func(w http.ResponseWriter, r *http.Request) {

@@ -134,7 +134,8 @@ func TestOrderCreated_LinesAndMetadata(t *testing.T) {
 	codec, _ := newCodec(t)
 	for currency, amount := range map[string]string{"USD": "12.50", "JPY": "1250", "KWD": "1.250"} {
 		o := orderCreated(t)
-		o.Currency, o.TotalAmount = currency, rat(t, amount)
+		o.Currency = currency
+		o.TotalAmount = rat(t, amount)
 		o.Lines = []schemas.OrderLine{{SKU: "a-1", Name: "Tea", Quantity: 2, Price: rat(t, amount)}}
 		o.Metadata = map[string]string{"phone": "+15005550006", "city": "Zürich"}
 		payload, err := codec.Encode(t.Context(), o)
@@ -186,7 +187,10 @@ func TestGoldenBytes(t *testing.T) {
 	require.Equal(t, "00"+"00000002"+"02"+"0241"+"044243"+"8001", hex.EncodeToString(payload))
 
 	order := orderCreated(t)
-	order.OrderID, order.CustomerID, order.ShippingType, order.CreatedAt = 1, "c", "d", time.UnixMicro(1).UTC()
+	order.OrderID = 1
+	order.CustomerID = "c"
+	order.ShippingType = "d"
+	order.CreatedAt = time.UnixMicro(1).UTC()
 	order.TotalAmount = rat(t, "12.34")
 	payload, err = codec.Encode(t.Context(), order)
 	require.NoError(t, err)

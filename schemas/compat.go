@@ -18,7 +18,8 @@ type Source struct {
 // the other. Applied to every earlier version, this corresponds to the registry's FULL_TRANSITIVE
 // level.
 func Compatible(oldSchema, newSchema string) error {
-	o, n := Source{Text: oldSchema}, Source{Text: newSchema}
+	o := Source{Text: oldSchema}
+	n := Source{Text: newSchema}
 	if err := CanRead(n, o); err != nil {
 		return fmt.Errorf("the new schema cannot read old data: %w", err)
 	}
@@ -95,7 +96,8 @@ func (m *semanticChecker) sameNode(reader, writer *node, path string) error {
 	if reader.kind == "union" || writer.kind == "union" {
 		return sameOrder(reader, writer, path)
 	}
-	a, b := unit(reader), unit(writer)
+	a := unit(reader)
+	b := unit(writer)
 	if a != b {
 		return fmt.Errorf("%s: logical type changed from %q to %q", path, b, a)
 	}
@@ -123,7 +125,8 @@ func sameOrder(reader, writer *node, path string) error {
 		}
 		return out
 	}
-	a, b := shared(reader, writer), shared(writer, reader)
+	a := shared(reader, writer)
+	b := shared(writer, reader)
 	if !slices.Equal(a, b) {
 		return fmt.Errorf("%s: union branches were reordered", path)
 	}

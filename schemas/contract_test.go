@@ -64,7 +64,8 @@ func checkStruct(t *testing.T, path string, s *twmb.SchemaNode, goType reflect.T
 	fields := slices.DeleteFunc(reflect.VisibleFields(goType), func(f reflect.StructField) bool { return f.Tag.Get("avro") == "-" })
 	require.Len(t, fields, len(s.Fields), path)
 	for i, f := range s.Fields {
-		schema, tag := &f.Type, f.Name
+		schema := &f.Type
+		tag := f.Name
 		if schema.Type == "union" {
 			schema = &schema.Branches[1]
 			if schema.Type == "string" {

@@ -178,7 +178,8 @@ func TestEvolutions(t *testing.T) {
 }
 
 func avroAllows(before, after string) bool {
-	o, n := twmb.MustParse(before), twmb.MustParse(after)
+	o := twmb.MustParse(before)
+	n := twmb.MustParse(after)
 	return twmb.CheckCompatibility(o, n) == nil && twmb.CheckCompatibility(n, o) == nil
 }
 
@@ -308,7 +309,9 @@ func TestDecodeMessage_RejectsChangedSemantics(t *testing.T) {
 			registry.seed(t, id, foreign)
 			w := twmb.MustParse(foreign)
 			value := map[string]any{"orderId": int64(1), "customerId": "c", "shippingType": "x", "createdAt": at.UnixMilli()}
-			value["totalAmount"], value["currency"], value["coin"] = rat(t, "12.34"), "USD", "USD"
+			value["totalAmount"] = rat(t, "12.34")
+			value["currency"] = "USD"
+			value["coin"] = "USD"
 			if c.name == "amount without logical type" {
 				value["totalAmount"] = []byte{1}
 			}

@@ -94,7 +94,8 @@ func ambiguous(text []byte) string {
 			if stack[top].keys[key] {
 				return "duplicate object key"
 			}
-			stack[top].keys[key], stack[top].key = true, false
+			stack[top].keys[key] = true
+			stack[top].key = false
 			continue
 		}
 		switch token {

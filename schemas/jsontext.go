@@ -110,7 +110,8 @@ func (w *jsonWalk) open(object bool) *DecodeError {
 
 // string skips a string, and records it if it is a key. Keys are compared after unescaping.
 func (w *jsonWalk) string() *DecodeError {
-	begin, escaped := w.at, false
+	begin := w.at
+	escaped := false
 	for w.at++; w.text[w.at] != '"'; w.at++ {
 		if w.text[w.at] == '\\' {
 			escaped = true

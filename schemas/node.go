@@ -60,7 +60,8 @@ func (c *compiler) compile(s *twmb.SchemaNode, namespace string) (*node, error) 
 		return n, nil
 	case "enum", "fixed":
 		c.define(n, s)
-		n.symbols, n.fallback = s.Symbols, s.EnumDefault
+		n.symbols = s.Symbols
+		n.fallback = s.EnumDefault
 		return n, nil
 	case "record", "error":
 		n.kind = "record"

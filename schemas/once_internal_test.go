@@ -12,7 +12,8 @@ import (
 func TestClient_DoesNotWaitForOverdueRequest(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c, respond := &Client{timeout: time.Minute}, make(chan struct{})
+		c := &Client{timeout: time.Minute}
+		respond := make(chan struct{})
 		ask := func(context.Context) (any, error) {
 			<-respond
 			return "schema", nil

@@ -11,14 +11,16 @@ import (
 // the registry was rebuilt with different IDs. If it fails with a [NotRegisteredError] or an
 // [UnavailableError], the cached IDs remain in use.
 func (c *Client) Refresh(ctx context.Context) error {
-	ids, changed := map[*message]int{}, false
+	ids := map[*message]int{}
+	changed := false
 	for _, m := range c.events.messages {
 		cached, ok := c.ids.Load(m)
 		id, err := c.lookup(ctx, m)
 		if err != nil {
 			return err
 		}
-		ids[m], changed = id, changed || ok && cached != id
+		ids[m] = id
+		changed = changed || ok && cached != id
 	}
 	if !changed {
 		return nil

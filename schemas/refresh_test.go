@@ -10,7 +10,8 @@ import (
 
 func TestRefresh_AdoptsIDsOfRebuiltRegistry(t *testing.T) {
 	t.Parallel()
-	registry, rebuilt := newRegistry(t), newRegistry(t)
+	registry := newRegistry(t)
+	rebuilt := newRegistry(t)
 	rebuilt.seed(t, 1, `"string"`) // shifts every ID by one
 	client := newClient(t, registry.url)
 	_, err := client.Register(t.Context())

@@ -36,7 +36,8 @@ func (s *Spec) Facts(body []byte) (f Facts) {
 	code, _ := s.Currency.Text(doc)
 	if scale, ok := schemas.CurrencyScale(strings.ToUpper(code)); ok {
 		amount, _ := s.Amount.Text(doc)
-		f.Amount, f.Currency = majorUnits(amount, s.AmountUnit, scale), strings.ToUpper(code)
+		f.Amount = majorUnits(amount, s.AmountUnit, scale)
+		f.Currency = strings.ToUpper(code)
 	}
 	f.Customer = idIn(doc, s.Customer)
 	for _, field := range s.Search {

@@ -49,9 +49,11 @@ func (f Field) String() string {
 func ParseField(text string) (Field, error) {
 	f := Field{Name: text}
 	if name, path, ok := strings.Cut(text, ":$"); ok && (name == RecordKey || !strings.HasPrefix(name, "$")) {
-		f.Name, f.pathText = name, "$"+path
+		f.Name = name
+		f.pathText = "$" + path
 	} else if text != RecordKey && strings.HasPrefix(text, "$") {
-		f.Name, f.pathText = "", text
+		f.Name = ""
+		f.pathText = text
 	}
 	if f.pathText == "" {
 		if text == "" {

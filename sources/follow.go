@@ -129,7 +129,8 @@ func (c *setCache) refresh(ctx context.Context, db pgsession.Database) error {
 	}
 	set, err := Load(ctx, db)
 	if err == nil {
-		c.set, c.revision = set, revision
+		c.set = set
+		c.revision = revision
 	}
 	return err
 }

@@ -151,7 +151,8 @@ func (s Set) WebhookSince(aggregate string) (since time.Time, enabled bool) {
 		if v.Removed || v.Outcomes == nil {
 			break
 		}
-		since, enabled = v.AppliedAt, true
+		since = v.AppliedAt
+		enabled = true
 	}
 	return since, enabled
 }

@@ -203,6 +203,7 @@ func (s *Spec) RecordFields() Fields {
 			h.field.Name = h.name
 		}
 	}
-	f.Key, f.Payload.Name = Field{}, "" // the stream has evaluated the key
+	f.Key = Field{}
+	f.Payload.Name = "" // the stream has evaluated the key
 	return f
 }

@@ -42,7 +42,8 @@ func TestConnectorApply_IdempotentWithDiff(t *testing.T) {
 	require.Contains(t, stderr, "run `ebb apply` to create it")
 
 	fake.Lock()
-	fake.NotFoundCount, fake.Rebalancing = 2, 1
+	fake.NotFoundCount = 2
+	fake.Rebalancing = 1
 	fake.Unlock()
 	status, stdout, stderr = apply()
 	require.Equal(t, exitOK, status, stderr)
@@ -132,8 +133,11 @@ func TestConnector_ReportsFailureCause(t *testing.T) {
 
 func TestConnectorApply_FollowsSources(t *testing.T) {
 	t.Parallel()
-	fake, dsn, slot := connecttest.Start(t), testkit.DB(t, sagastore.Migrate), testkit.Name(t, "slot")
-	pool, versions := testkit.Pool(t, dsn), 0
+	fake := connecttest.Start(t)
+	dsn := testkit.DB(t, sagastore.Migrate)
+	slot := testkit.Name(t, "slot")
+	pool := testkit.Pool(t, dsn)
+	versions := 0
 	register := func(text string, removed bool) {
 		spec, err := sources.Parse("source.yaml", []byte(text))
 		require.NoError(t, err)

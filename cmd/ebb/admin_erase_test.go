@@ -13,7 +13,8 @@ import (
 // Package retention tests what is erased. This test covers output and exit codes, without the sample.
 func TestErase_NamesWhatRemains(t *testing.T) {
 	t.Parallel()
-	dsn, brokers := testkit.DB(t, sagastore.Migrate), testkit.Kafka(t, map[string]int32{"outbox.event.booking": 1, "Tickets": 1})
+	dsn := testkit.DB(t, sagastore.Migrate)
+	brokers := testkit.Kafka(t, map[string]int32{"outbox.event.booking": 1, "Tickets": 1})
 	_, err := testkit.Pool(t, dsn).Exec(t.Context(), `INSERT INTO ebb.sources (aggregate, version, file, spec, topic, removed, applied_at)
 		VALUES
 		('booking', 1, '', '{aggregate: booking, outbox: {table: hotel.events}, created_by: placed, customer: $.guest}', '', false, 'epoch'),

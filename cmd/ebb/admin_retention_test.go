@@ -12,7 +12,8 @@ import (
 // A slot created by `ebb admin migrate` does not stream preexisting rows.
 func TestRetention_KeepsUnstreamedRows(t *testing.T) {
 	t.Parallel()
-	dsn, slot := testkit.DB(t), testkit.Name(t, "slot")
+	dsn := testkit.DB(t)
+	slot := testkit.Name(t, "slot")
 	migrate := func() {
 		t.Helper()
 		status, _, stderr := ebb(t, "admin", "migrate", "--dsn", dsn, "--slot", slot)

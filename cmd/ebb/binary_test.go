@@ -31,7 +31,8 @@ func TestBinary_SubdirectoryAndTimeZone(t *testing.T) {
 	binary := harness.Build(t)
 	child := func(dir string, args ...string) *exec.Cmd {
 		cmd := exec.CommandContext(testkit.Context(t), binary, args...)
-		cmd.Dir, cmd.Env = dir, []string{"TZ=Asia/Tokyo", "HOME=" + root, "PATH=" + os.Getenv("PATH")}
+		cmd.Dir = dir
+		cmd.Env = []string{"TZ=Asia/Tokyo", "HOME=" + root, "PATH=" + os.Getenv("PATH")}
 		return cmd
 	}
 	sim := child(root, "run", "simulator", "--http", "127.0.0.1:0", "--ledger", filepath.Join(root, "ledger"), "--log-json")

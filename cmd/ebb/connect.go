@@ -80,16 +80,20 @@ func (w *connFlags) fillFromRunFile() error {
 	}
 	w.runFile = r
 	if w.DSN == "" {
-		w.DSN, w.Namespace, w.embedded.postgres = r.DSN, cmp.Or(w.Namespace, r.Namespace), true
+		w.DSN = r.DSN
+		w.Namespace = cmp.Or(w.Namespace, r.Namespace)
+		w.embedded.postgres = true
 		if err := r.ExportVariables(); err != nil {
 			return err
 		}
 	}
 	if len(w.Brokers) == 0 {
-		w.Brokers, w.embedded.kafka = r.Brokers, true
+		w.Brokers = r.Brokers
+		w.embedded.kafka = true
 	}
 	if len(w.Registry) == 0 {
-		w.Registry, w.embedded.registry = r.Registry, true
+		w.Registry = r.Registry
+		w.embedded.registry = true
 	}
 	return nil
 }

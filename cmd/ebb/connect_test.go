@@ -18,7 +18,8 @@ const unreachableAddr = "127.0.0.1:1"
 
 // One-shot commands must not wait for an unreachable server.
 func TestCLI_FailsFastOnUnreachableServer(t *testing.T) {
-	data, dsn := t.TempDir(), testkit.DB(t, sagastore.Migrate)
+	data := t.TempDir()
+	dsn := testkit.DB(t, sagastore.Migrate)
 	for name, c := range map[string]struct {
 		set      map[string]string
 		commands []string

@@ -123,6 +123,7 @@ func (c *upCmd) applySources(e *env, servers *infra.Servers) error {
 func embeddedConn(servers *infra.Servers) connFlags {
 	conn := connFlags{dbFlags: dbFlags{DSN: servers.RunFile.DSN}, Brokers: servers.RunFile.Brokers, Registry: servers.RunFile.Registry}
 	conn.Namespace = servers.RunFile.Namespace
-	conn.embedded.kafka, conn.embedded.registry = true, true
+	conn.embedded.kafka = true
+	conn.embedded.registry = true
 	return conn
 }

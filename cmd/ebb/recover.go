@@ -98,7 +98,8 @@ func (c *recoverCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	cfg.Connect, cfg.Connector = client, ownConnector
+	cfg.Connect = client
+	cfg.Connector = ownConnector
 	if e.live {
 		cfg.Progress = c.bar.update
 	}

@@ -38,7 +38,8 @@ func TestRecover_ReportsStalledConnect(t *testing.T) {
 
 func TestConnectorStop_NeverStartsTheConnector(t *testing.T) {
 	t.Parallel()
-	fake, dsn := connecttest.Start(t), testkit.DB(t)
+	fake := connecttest.Start(t)
+	dsn := testkit.DB(t)
 	for _, want := range []string{"created, STOPPED", "unchanged, STOPPED"} {
 		status, stdout, stderr := ebb(t, "admin", "connector", "stop", "--connect", fake.URL, "--dsn", dsn)
 		require.Equal(t, exitOK, status, stderr)
@@ -52,7 +53,8 @@ func TestRecover_ComparesSlotWithConnectorOffsets(t *testing.T) {
 	r := newRecoveryFixture(t)
 	status, _, stderr := r.recover("--accept-loss")
 	require.Equal(t, exitOK, status, stderr)
-	db, slot := testkit.Pool(t, r.args[1]), r.args[3]
+	db := testkit.Pool(t, r.args[1])
+	slot := r.args[3]
 	_, err := db.Exec(t.Context(), "CHECKPOINT") // flushes WAL for the slot to advance over
 	require.NoError(t, err)
 	var confirmed uint64

@@ -27,7 +27,9 @@ type recoveryFixture struct {
 
 func newRecoveryFixture(t *testing.T) *recoveryFixture {
 	t.Helper()
-	dsn, slot, brokers := testkit.DB(t), testkit.Name(t, "slot"), testkit.Kafka(t, nil)
+	dsn := testkit.DB(t)
+	slot := testkit.Name(t, "slot")
+	brokers := testkit.Kafka(t, nil)
 	registry, err := kafkaserver.StartRegistry(kafkaserver.RegistryConfig{Path: t.TempDir() + "/registry.jsonl"})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = registry.Close() })
@@ -114,7 +116,8 @@ func TestRecover_StopsConnector(t *testing.T) {
 // Connector problems must be reported before anything is changed.
 func TestRecover_RequiresConnector(t *testing.T) {
 	t.Parallel()
-	r, fake := newRecoveryFixture(t), connecttest.Start(t)
+	r := newRecoveryFixture(t)
+	fake := connecttest.Start(t)
 	for _, c := range []struct {
 		args   []string
 		status int

@@ -49,7 +49,8 @@ func (c *simulatorServeCmd) Run(e *env) error {
 		return err
 	}
 	defer s.Close()
-	ops, mux := lifecycle.NewOps(), http.NewServeMux()
+	ops := lifecycle.NewOps()
+	mux := http.NewServeMux()
 	ops.Check("ledger", func(context.Context) error { return s.Err() })
 	mux.Handle("GET /healthz", ops.Handler())
 	mux.Handle("GET /readyz", ops.Handler())
@@ -190,7 +191,8 @@ func (c *simulatorRatesCmd) change() (simulator.Settings, error) {
 		Rates: map[string]simulator.Rate{}, Rejections: map[string]simulator.Rate{}, Latency: map[string]simulator.Duration{},
 	}
 	if c.Quiet {
-		out.Rates["*"], out.Rejections["*"] = 0, 0
+		out.Rates["*"] = 0
+		out.Rejections["*"] = 0
 	}
 	for _, pair := range c.Set {
 		key, text, _ := strings.Cut(pair, "=")

@@ -21,7 +21,8 @@ func findSaga(ctx context.Context, cfg inspect.StatusConfig, name string, match 
 	if err != nil {
 		return saga.ID{}, err
 	}
-	key, matches := views[0].Key(), views
+	key := views[0].Key()
+	matches := views
 	if len(views) > 1 {
 		matches = slices.DeleteFunc(slices.Clone(views), func(v sagastore.SagaView) bool { return !match(v) })
 	}

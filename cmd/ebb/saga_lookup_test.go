@@ -20,7 +20,8 @@ import (
 // Commands accept an order ID only if the order has exactly one matching saga.
 func TestSagaCommands_AcceptOrderID(t *testing.T) {
 	t.Parallel()
-	dsn, kafka := testkit.DB(t, sagastore.Migrate, testkit.OrderSource), stream.New(t, 1)
+	dsn := testkit.DB(t, sagastore.Migrate, testkit.OrderSource)
+	kafka := stream.New(t, 1)
 	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(testkit.Pool(t, dsn)), Encoder: kafka.Codec})
 	require.NoError(t, err)
 	dest := func(name string, on ...string) sagastore.Destination {
@@ -50,7 +51,8 @@ func TestSagaCommands_AcceptOrderID(t *testing.T) {
 		}
 		return id.String()
 	}
-	created, updated := ingest(1, "OrderCreated", "42", 1), ingest(2, "OrderStatusUpdated", "42", 2)
+	created := ingest(1, "OrderCreated", "42", 1)
+	updated := ingest(2, "OrderStatusUpdated", "42", 2)
 	single := ingest(3, "OrderCreated", "43", 1)
 	named := ingest(4, "OrderCreated", uuidOrder, 1)
 

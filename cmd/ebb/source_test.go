@@ -52,7 +52,8 @@ func dirWith(t *testing.T, text string) string {
 func TestSourceAdd_InfersMapping(t *testing.T) {
 	t.Parallel()
 	dsn := testkit.DB(t)
-	db, dsnFile := testkit.Pool(t, dsn), writeTemp(t, dsn)
+	db := testkit.Pool(t, dsn)
+	dsnFile := writeTemp(t, dsn)
 	execSQL(t, db, `
 		CREATE TABLE "Outbox" ("Id" uuid, "AggregateType" text, "AggregateId" int, "Type" text,
 			"Content" bytea, "Version" int, "OccurredOn" timestamptz);
@@ -256,7 +257,8 @@ func (p *projectTest) checkRecoveryAwaitsLock(source string) {
 }
 
 func (p *projectTest) checkLifecycle() {
-	t, slot := p.t, p.slot+"_trip"
+	t := p.t
+	slot := p.slot + "_trip"
 	head := "aggregate: trip\noutbox:\n  database: \"${file:" + writeTemp(t, p.dsn) + "}\"\n  table: "
 	file := dirWith(t, head+"public.a")
 	execSQL(t, p.service, "CREATE TABLE a (id int, aggregateid int, type text, payload json); CREATE TABLE b (LIKE a); "+

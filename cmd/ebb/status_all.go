@@ -75,7 +75,9 @@ func (c *statusCmd) config(e *env) (doctor.Config, error) {
 			return cfg, err
 		}
 	}
-	cfg.Registry.URLs, cfg.Registry.Timeout, cfg.Registry.Logger = c.Registry, 5*time.Second, e.log
+	cfg.Registry.URLs = c.Registry
+	cfg.Registry.Timeout = 5 * time.Second
+	cfg.Registry.Logger = e.log
 	cfg.Registry.Namespace = c.Namespace
 	return cfg, nil
 }

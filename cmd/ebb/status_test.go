@@ -48,7 +48,9 @@ func TestWatchStatus_ContinuesAfterErrorUntilInterrupted(t *testing.T) {
 		ctx, interrupt := context.WithCancel(t.Context())
 		defer interrupt()
 		var out, errs strings.Builder
-		e.ctx, e.stdout, e.stderr = ctx, &out, &errs
+		e.ctx = ctx
+		e.stdout = &out
+		e.stderr = &errs
 		reads := 0
 		require.NoError(t, watchStatus(&e, time.Nanosecond, func() (inspect.Status, error) {
 			reads++

@@ -107,7 +107,8 @@ func (c *upCmd) Run(e *env, command *kong.Context) error {
 	if c.Demo > 0 && !sample {
 		return fmt.Errorf("--demo: %w", errNoSample)
 	}
-	servers.RunFile.HTTP, servers.RunFile.Ops = "http://"+listeners.API.Addr().String(), "http://"+listeners.Ops.Addr().String()
+	servers.RunFile.HTTP = "http://" + listeners.API.Addr().String()
+	servers.RunFile.Ops = "http://" + listeners.Ops.Addr().String()
 	if listeners.Simulator != nil {
 		servers.RunFile.Simulator = "http://" + listeners.Simulator.Addr().String()
 		servers.RunFile.Variables[services.SimulatorVariable] = cmp.Or(os.Getenv(services.SimulatorVariable), servers.RunFile.Simulator)

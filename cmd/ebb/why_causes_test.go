@@ -468,7 +468,8 @@ func (c *whyFixture) stream(slot string) {
 	c.Helper()
 	cfg, err := pgconn.ParseConfig(c.dsn)
 	require.NoError(c, err)
-	cfg.RuntimeParams["replication"], cfg.RuntimeParams["wal_sender_timeout"] = "database", "0" // this client never acknowledges
+	cfg.RuntimeParams["replication"] = "database"
+	cfg.RuntimeParams["wal_sender_timeout"] = "0" // this client never acknowledges
 	conn, err := pgconn.ConnectConfig(c.Context(), cfg)
 	require.NoError(c, err)
 	c.Cleanup(func() { require.NoError(c, conn.Close(context.Background())) })

@@ -34,7 +34,8 @@ func (g *Gate) tokenUser(r *http.Request, u *users) (User, error) {
 	method := "basic"
 	name, token, basic := r.BasicAuth()
 	if !basic {
-		method, token = "bearer", strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
+		method = "bearer"
+		token = strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
 	}
 	if user, ok := u.byToken(token); ok && (!basic || name == user.Name) {
 		return user, nil

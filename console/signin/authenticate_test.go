@@ -40,7 +40,8 @@ openid: { issuer: "%s", client: ebb, secret_file: %s, url: "%s" }`, hash("SECRET
 func TestSignOut_RevokesSessionInEveryProcess(t *testing.T) {
 	t.Parallel()
 	s := start(t)
-	cookie, other := s.newSession(t), s.newSession(t)
+	cookie := s.newSession(t)
+	other := s.newSession(t)
 	// the least privileged service
 	pool := testkit.Pool(t, testkit.DB(t, sagastore.Migrate)+"&role=ebb_pipeline")
 	cfg := s.config(t)
@@ -51,7 +52,8 @@ func TestSignOut_RevokesSessionInEveryProcess(t *testing.T) {
 		require.Equal(t, want, status, text)
 		return header
 	}
-	first, replica := protectedBy(t, cfg), protectedBy(t, cfg)
+	first := protectedBy(t, cfg)
+	replica := protectedBy(t, cfg)
 	for _, foreign := range [][]string{{"Origin", "https://evil.example"}, {"Origin", "null"}, {"Sec-Fetch-Site", "same-site"}} {
 		require.Empty(t, expect(403, first, "POST", "/signout", cookie, foreign...).Get("Set-Cookie"))
 		expect(200, replica, "GET", "/", cookie)

@@ -67,7 +67,9 @@ func (g *Gate) current() *users {
 	}
 	switch {
 	case err == nil:
-		g.users, g.loadedInfo, g.failure = changed, info, ""
+		g.users = changed
+		g.loadedInfo = info
+		g.failure = ""
 		g.Logger.Info("users file reloaded", "file", g.UsersFile)
 	case err.Error() != g.failure:
 		g.failure = err.Error()

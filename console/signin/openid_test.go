@@ -51,7 +51,8 @@ func start(t *testing.T) *stack {
 	mux.Handle("/", discovery)
 	mux.HandleFunc("/auth", func(w http.ResponseWriter, r *http.Request) {
 		q := r.URL.Query()
-		p.challenge, p.nonce = q.Get("code_challenge"), q.Get("nonce")
+		p.challenge = q.Get("code_challenge")
+		p.nonce = q.Get("nonce")
 		http.Redirect(w, r, q.Get("redirect_uri")+"?code=code&state="+q.Get("state"), http.StatusFound)
 	})
 	provider := httptest.NewServer(mux)

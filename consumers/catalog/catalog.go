@@ -88,7 +88,8 @@ func (c Catalog) Select(name string, o Options) ([]Template, error) {
 		return nil, err
 	}
 	var out []Template
-	o.Name, o.Existing = "", slices.Clone(o.Existing)
+	o.Name = ""
+	o.Existing = slices.Clone(o.Existing)
 	for _, upstream := range c {
 		if !slices.Contains(t.Spec.Rules.After, upstream.Spec.Name) || slices.Contains(o.Existing, upstream.Spec.Name) {
 			continue
@@ -98,7 +99,8 @@ func (c Catalog) Select(name string, o Options) ([]Template, error) {
 			return nil, err
 		}
 		for _, added := range more {
-			out, o.Existing = append(out, added), append(o.Existing, added.Spec.Name)
+			out = append(out, added)
+			o.Existing = append(o.Existing, added.Spec.Name)
 		}
 	}
 	if slices.Contains(o.Existing, t.Spec.Name) {
@@ -117,7 +119,8 @@ func (t Template) adapt(o Options) (_ Template, err error) {
 		text = setKey(text, "aggregate", quote(o.Aggregate)[0])
 	}
 	if o.Name != "" {
-		t.Name, text = o.Name, setKey(text, "destination", quote(o.Name)[0])
+		t.Name = o.Name
+		text = setKey(text, "destination", quote(o.Name)[0])
 	}
 	t.Spec, err = config.Parse(t.Name+".yaml", []byte(text))
 	return t, err

@@ -89,7 +89,8 @@ func (s *Spec) Resolve(from Lookup) (*Connection, error) {
 	r := &resolver{Lookup: from, destination: s.Name}
 	a := s.Auth
 	c := &Connection{BaseURL: r.address(s.BaseURL, "base_url", a.Kind != AuthNone)}
-	c.TLS, c.Proxy = r.tls(s, c.BaseURL), r.proxy(s.Proxy)
+	c.TLS = r.tls(s, c.BaseURL)
+	c.Proxy = r.proxy(s.Proxy)
 	switch a.Kind {
 	case AuthNone:
 	case AuthOAuth2:
@@ -100,7 +101,8 @@ func (s *Spec) Resolve(from Lookup) (*Connection, error) {
 	case AuthWebhooks:
 		c.WebhookKeys, c.Secrets = r.webhookKeys(a.Value)
 	default:
-		user, value := r.text(a.User, "auth"), r.text(a.Value, "auth")
+		user := r.text(a.User, "auth")
+		value := r.text(a.Value, "auth")
 		c.authenticate(a, user, value)
 	}
 	if r.err != nil {
@@ -115,14 +117,16 @@ func (s *Spec) Resolve(from Lookup) (*Connection, error) {
 }
 
 func (c *Connection) authenticate(a Auth, user, value string) {
-	c.Header, c.Secrets = "Authorization", []string{value}
+	c.Header = "Authorization"
+	c.Secrets = []string{value}
 	switch a.Kind {
 	case AuthBearer:
 		c.Value = "Bearer " + value
 	case AuthBasic:
 		c.Value, c.Secrets = basic(user, value)
 	case AuthHeader:
-		c.Header, c.Value = a.Header, value
+		c.Header = a.Header
+		c.Value = value
 	}
 }
 
@@ -138,7 +142,8 @@ func (r *resolver) oauth2(a Auth) *clientcredentials.Config {
 	if u := r.address(a.OAuth2.TokenURL, "auth.oauth2.token_url", true); u != nil {
 		c.TokenURL = u.String()
 	}
-	c.ClientID, c.ClientSecret = r.text(a.User, "auth.oauth2.client_id"), r.text(a.Value, "auth.oauth2.client_secret")
+	c.ClientID = r.text(a.User, "auth.oauth2.client_id")
+	c.ClientSecret = r.text(a.Value, "auth.oauth2.client_secret")
 	if a.OAuth2.Audience != "" {
 		c.EndpointParams.Set("audience", a.OAuth2.Audience)
 	}

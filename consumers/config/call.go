@@ -75,7 +75,9 @@ func (p *fileParser) payload(c *Call, get func(key string) (*yamlfile.Node, scop
 		if media != "" && media != formMediaType {
 			p.Add(form.Pos, formAt.keyPath+" cannot be sent as "+yamlfile.Truncate(media), "remove the content type, or use body")
 		}
-		c.Body, c.Encoding, c.ContentType = p.body(form, c.Method, formAt), EncodingForm, cmp.Or(c.ContentType, formMediaType)
+		c.Body = p.body(form, c.Method, formAt)
+		c.Encoding = EncodingForm
+		c.ContentType = cmp.Or(c.ContentType, formMediaType)
 		if repeat {
 			c.Encoding = EncodingFormRepeat
 		}

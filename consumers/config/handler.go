@@ -17,7 +17,8 @@ const (
 func (p *fileParser) handler(root *yamlfile.Node) {
 	s := p.spec
 	yamlfile.Choice(p.Reader, root.Get("handler"), "handler", "go")
-	s.Handler, s.Single = true, true
+	s.Handler = true
+	s.Single = true
 	const httpOnly = "does not apply to a Go handler"
 	p.forbid(root, httpOnly, "base_url", "auth", "tls", "proxy", "headers", "request", "routes", "otherwise", "lookup")
 	p.forbid(root, httpOnly, "result", "poll", "callback", "pending_timeout")

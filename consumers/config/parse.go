@@ -208,9 +208,11 @@ func (p *fileParser) retry(n *yamlfile.Node) {
 func (p *fileParser) idempotent(root *yamlfile.Node) {
 	r := &p.spec.Rules
 	n := root.Get("idempotent")
-	suggestion, hasLookup := "set idempotent: true if it honors Idempotency-Key, or add a lookup", root.Get("lookup") != nil
+	suggestion := "set idempotent: true if it honors Idempotency-Key, or add a lookup"
+	hasLookup := root.Get("lookup") != nil
 	if p.spec.Handler {
-		suggestion, hasLookup = "set idempotent: true if the handler deduplicates by key, or implement Find and set find: true", r.Lookup
+		suggestion = "set idempotent: true if the handler deduplicates by key, or implement Find and set find: true"
+		hasLookup = r.Lookup
 	}
 	policy := p.keyPolicy(n, "idempotent")
 	r.Idempotency = policy.Idempotency
@@ -276,7 +278,8 @@ func (p *fileParser) routes(root *yamlfile.Node) {
 	request := p.Fields(root.Get("request"), "request", callKeys...)
 	results := Call{Lookup: p.lookup(root.Get("lookup"), "lookup", common)}
 	if results.Lookup != nil {
-		p.spec.Rules.Lookup, p.spec.Rules.ConsistencyDelay = true, results.Lookup.ConsistencyDelay
+		p.spec.Rules.Lookup = true
+		p.spec.Rules.ConsistencyDelay = results.Lookup.ConsistencyDelay
 	}
 	p.results(&results, root, "", common)
 	list := root.Get("routes")

@@ -290,7 +290,8 @@ func TestParseRouteProblems(t *testing.T) {
 		}
 		return "  - { " + when + "url: /a, undo: none }\n"
 	}
-	lt50, lt40 := "event.a < 50", "event.a < 40.0"
+	lt50 := "event.a < 50"
+	lt40 := "event.a < 40.0"
 	cases := map[string]struct {
 		routes  string
 		reached bool

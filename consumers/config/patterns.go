@@ -18,7 +18,8 @@ func patternsBounded(canonical string) bool {
 	for i := 0; i < len(canonical); i++ {
 		switch last := len(takesPattern) - 1; {
 		case canonical[i] == '"':
-			literal, i = i, skipString(canonical, i)
+			literal = i
+			i = skipString(canonical, i)
 		case canonical[i] == '(':
 			takesPattern = append(takesPattern, strings.HasSuffix(canonical[:i], "match") || strings.HasSuffix(canonical[:i], "search"))
 		case canonical[i] == ')' && last >= 0:

@@ -87,7 +87,8 @@ func (p *fileParser) queryCall(n, m *yamlfile.Node, common []Header, in scope) *
 		p.requireKeys(m, n.Pos, in.keyPath, "url")
 	}
 	q := &Query{Name: in.keyPath, Call: p.call(m, nil, "GET", common, in), pos: n.Pos}
-	method, readOnly := q.Call.Method, p.Boolean(m.Get("read_only"), in.keyPath+".read_only")
+	method := q.Call.Method
+	readOnly := p.Boolean(m.Get("read_only"), in.keyPath+".read_only")
 	switch {
 	case method != "GET" && method != "POST":
 		p.Add(yamlfile.KeyPos(m, "method"), fmt.Sprintf("%s.method cannot be %s: it must only read", in.keyPath, method), "use GET or POST")

@@ -34,7 +34,8 @@ func (p *fileParser) renames(root *yamlfile.Node) {
 // distinct_from.
 func (s *Spec) Resembles(other *Spec) bool {
 	return s.matchesRoute(other, func(a, b Route) bool {
-		x, y := s.normalizedPath(a), other.normalizedPath(b)
+		x := s.normalizedPath(a)
+		y := other.normalizedPath(b)
 		return x == y || x != "" && y != "" && (strings.HasSuffix(x, y) || strings.HasSuffix(y, x))
 	})
 }

@@ -83,7 +83,8 @@ func (p *fileParser) resultRules(n *yamlfile.Node, outcomes []string, in scope) 
 		p.Add(n.Pos, in.keyPath+" must be a list of rules", resultExample)
 		return Rules{}
 	}
-	before, rules := len(p.Problems), Rules{}
+	before := len(p.Problems)
+	rules := Rules{}
 	for i, item := range n.Items {
 		if rule := p.rule(item, fmt.Sprintf("%s[%d]", in.keyPath, i), outcomes, in.variables); rule.When != nil {
 			p.checkReachable(rules, rule)
@@ -144,7 +145,10 @@ func (p *fileParser) checkServerErrors(earlier Rules, rule Rule) {
 }
 
 func (c *Call) inheritResults(from Call) {
-	c.Result, c.Poll, c.Lookup, c.Callback = from.Result, from.Poll, from.Lookup, from.Callback
+	c.Result = from.Result
+	c.Poll = from.Poll
+	c.Lookup = from.Lookup
+	c.Callback = from.Callback
 }
 
 // pendingTimeout parses the deadline of pending steps. It must run after the routes are parsed.
@@ -183,7 +187,8 @@ func (p *fileParser) checkResults(c *Call, pos yamlfile.Pos, prefix string) {
 	if !c.Result.Declares(saga.OutcomeSucceeded) && !c.Result.Declares(saga.OutcomePending) {
 		return // already reported
 	}
-	c.Poll, c.Lookup = p.inherit(c.Poll, c.Result, false), p.inherit(c.Lookup, c.Result, true)
+	c.Poll = p.inherit(c.Poll, c.Result, false)
+	c.Lookup = p.inherit(c.Lookup, c.Result, true)
 	pending := slices.IndexFunc(c.Result, func(r Rule) bool { return r.As == saga.OutcomePending })
 	if pending >= 0 {
 		p.checkLookupOfPending(c.Lookup)

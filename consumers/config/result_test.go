@@ -40,7 +40,9 @@ routes:
 	require.Empty(t, s.Warnings)
 	require.Equal(t, 2*time.Hour, s.Rules.PendingTimeout)
 
-	a, b, undo := s.Routes[0].Call, s.Routes[1].Call, s.Routes[0].Undo
+	a := s.Routes[0].Call
+	b := s.Routes[1].Call
+	undo := s.Routes[0].Undo
 	require.Equal(t, []string{"result[0]", "result[1]", "result[2]"}, ruleNames(a.Result))
 	require.Equal(t, "retry: status == 402", a.Result[0].String())
 	require.Equal(t, []string{"result[1]", "result[2]"}, ruleNames(a.Poll.Result), "rules that read status are not inherited")

@@ -26,7 +26,8 @@ func TestReference_JSONSchemas(t *testing.T) {
 	t.Parallel()
 	destination := destinationSchema(t)
 	for name, s := range map[string]schema{"destination": destination, "source": sourceSchema(t, destination), "test": testSchema(t)} {
-		s["$schema"], s["title"] = "http://json-schema.org/draft-07/schema#", "Ebb "+name+" file"
+		s["$schema"] = "http://json-schema.org/draft-07/schema#"
+		s["title"] = "Ebb " + name + " file"
 		var want strings.Builder
 		enc := json.NewEncoder(&want)
 		enc.SetEscapeHTML(false)
@@ -150,7 +151,8 @@ func (g *generator) schema(path string) schema {
 	}
 	s := objectOf(properties, c.Required[path]...)
 	if strings.HasSuffix(path, "result[0]") {
-		s["minProperties"], s["maxProperties"] = 1, 1
+		s["minProperties"] = 1
+		s["maxProperties"] = 1
 	}
 	if other, ok := bySuffix(g.alternatives, path); ok {
 		return anyOf(other, s)

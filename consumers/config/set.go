@@ -138,7 +138,8 @@ func (c *setChecker) cycles(specs []*Spec) {
 func (c *setChecker) cycle(names []string) {
 	first := slices.Index(names, slices.Min(names))
 	cycle := append(slices.Clone(names[first:]), names[:first]...)
-	s, next := c.byName[cycle[0]], cycle[1%len(cycle)]
+	s := c.byName[cycle[0]]
+	next := cycle[1%len(cycle)]
 	pos := yamlfile.Pos{1, 1}
 	for _, n := range append(slices.Clone(s.after), s.from...) {
 		if n.name == next {

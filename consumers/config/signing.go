@@ -23,7 +23,9 @@ func (p *fileParser) aws(n *yamlfile.Node) Auth {
 	const keyPath = "auth.aws"
 	m := p.Fields(n, keyPath, "region", "service", "access_key_id", "secret_access_key", "session_token")
 	p.requireKeys(m, n.Pos, keyPath, "region", "service")
-	id, secret, token := m.Get("access_key_id"), m.Get("secret_access_key"), m.Get("session_token")
+	id := m.Get("access_key_id")
+	secret := m.Get("secret_access_key")
+	token := m.Get("session_token")
 	if id != nil || secret != nil || token != nil {
 		p.requireKeys(m, n.Pos, keyPath, "access_key_id", "secret_access_key")
 	}
@@ -69,7 +71,8 @@ func (r *resolver) webhookKeys(s Secret) (keys [][]byte, secrets []string) {
 		if err != nil || len(key) == 0 {
 			r.fail(field, s.text, "must be whsec_ followed by a base64 key, or several such secrets separated by spaces")
 		}
-		keys, secrets = append(keys, key), append(secrets, encoded)
+		keys = append(keys, key)
+		secrets = append(secrets, encoded)
 	}
 	return keys, secrets
 }

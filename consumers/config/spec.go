@@ -185,13 +185,16 @@ func (s *Spec) SameRoute(other *Spec, route int) int {
 	if s.Hash == other.Hash || len(s.Routes) == 1 && len(other.Routes) == 1 {
 		return route
 	}
-	old, found, n := other.Routes[route], -1, 0
+	old := other.Routes[route]
+	found := -1
+	n := 0
 	for i, r := range s.Routes {
 		if covers(r.When, old.When) && covers(old.When, r.When) {
 			return i
 		}
 		if r.Call.SameEndpoint(&old.Call) {
-			found, n = i, n+1
+			found = i
+			n = n + 1
 		}
 	}
 	if n != 1 {

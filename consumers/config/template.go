@@ -66,7 +66,8 @@ func (p *fileParser) template(n *yamlfile.Node, in scope, asJSON bool) Template 
 		if !found {
 			break
 		}
-		open, length := at+len(literal), placeholderLength(rest)
+		open := at + len(literal)
+		length := placeholderLength(rest)
 		if length < 0 {
 			p.Add(p.PosIn(n, open), in.keyPath+" has {{ without }}", "check the quotes and braces, or write {{ '{{' }} for literal braces")
 			return Template{}

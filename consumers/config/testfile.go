@@ -158,7 +158,9 @@ func (r testReader) testCase(n *yamlfile.Node, keyPath string, defaults testInpu
 	m := r.Fields(n, keyPath, "name", "event", "from", "meta", "calls")
 	in := r.testInput(m, keyPath+".", defaults)
 	c := in.meta
-	c.Pos, c.Event, c.From = n.Pos, toJSON(in.event), map[string][]byte{}
+	c.Pos = n.Pos
+	c.Event = toJSON(in.event)
+	c.From = map[string][]byte{}
 	if m.Get("name") == nil {
 		r.Add(n.Pos, keyPath+".name is required", "add the name key")
 	}

@@ -56,7 +56,8 @@ func (p *fileParser) checkUndos() {
 	if reference == nil {
 		return
 	}
-	r.UndoByKey, r.UndoLookup = reference.Undo.ByKey, reference.Undo.Lookup != nil
+	r.UndoByKey = reference.Undo.ByKey
+	r.UndoLookup = reference.Undo.Lookup != nil
 	for i := range p.spec.Routes {
 		route := &p.spec.Routes[i]
 		if route.Undo == nil && !r.UndoByKey {

@@ -82,7 +82,9 @@ func splitURL(t Template) (u URL, reason string) {
 		if c := strings.IndexFunc(part.Literal, invalidURLRune); c >= 0 {
 			return u, fmt.Sprintf("contains invalid character %q", []rune(part.Literal[c:])[0])
 		}
-		path, query, cut := part.Literal, "", false
+		path := part.Literal
+		query := ""
+		cut := false
 		if !u.HasQuery {
 			path, query, cut = strings.Cut(part.Literal, "?")
 		}
@@ -101,7 +103,8 @@ func splitURL(t Template) (u URL, reason string) {
 
 // checkSegments validates u with "x" substituted for each placeholder.
 func checkSegments(u URL) string {
-	path, query := sample(u.Path), sample(u.Query)
+	path := sample(u.Path)
+	query := sample(u.Query)
 	decoded, err := url.PathUnescape(path)
 	if err != nil {
 		return "has invalid percent-encoding"

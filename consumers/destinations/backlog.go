@@ -106,7 +106,8 @@ func (b Backlog) collectUnread(ctx context.Context, all history, gauge func(desc
 		return
 	}
 	defer client.Close()
-	admin, ns := kadm.NewClient(client), b.Namespace
+	admin := kadm.NewClient(client)
+	ns := b.Namespace
 	ends, err := admin.ListOffsetsAfterMilli(ctx, time.Now().Add(-10*time.Second).UnixMilli(), all.topics(ns, set)...)
 	if err != nil {
 		return

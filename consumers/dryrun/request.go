@@ -75,7 +75,8 @@ func diff(before, after []field) (changes []Change) {
 	}
 	take := func(name string) (value *string) {
 		if values := unpaired[name]; len(values) > 0 {
-			value, unpaired[name] = &values[0], values[1:]
+			value = &values[0]
+			unpaired[name] = values[1:]
 		}
 		return value
 	}

@@ -71,7 +71,8 @@ func ParseSample(text string) (config.TestCall, error) {
 	call := config.TestCall{Kind: "request", Response: &config.SampleResponse{Header: http.Header{}}}
 	word, rest := cutWord(text)
 	if slices.Contains(config.CallKinds, word) {
-		call.Kind, text = word, rest
+		call.Kind = word
+		text = rest
 	}
 	var err error
 	word, rest = cutWord(text)

@@ -148,7 +148,9 @@ func (s *step) call(kind string, response *render.Response) (Call, error) {
 		}
 	}
 	if rendered.Outcome != 0 {
-		out.Result, out.Reason, out.unsent = resultName(rendered.Outcome), rendered.Reason, rendered.Outcome
+		out.Result = resultName(rendered.Outcome)
+		out.Reason = rendered.Reason
+		out.unsent = rendered.Outcome
 		return out, nil
 	}
 	if what != "callback" {
@@ -193,7 +195,8 @@ func (s *step) followUp(out *Call, call *config.Call, scope *render.Scope) (rend
 	case s.pending[dir] == nil:
 		return render.Rendered{}, fmt.Errorf("%s needs an earlier response that is pending", out.Kind)
 	default:
-		scope.Response, scope.Accepted = *s.pending[dir], *s.pending[dir]
+		scope.Response = *s.pending[dir]
+		scope.Accepted = *s.pending[dir]
 	}
 	if query != nil {
 		return scope.Render(s.spec, &query.Call), nil
@@ -220,7 +223,8 @@ func (s *step) classify(kind string, call *config.Call, scope render.Scope) clas
 	if undo := s.spec.Undo(scope.Request.Route); v.Outcome == saga.OutcomeSucceeded && dir == saga.Do && undo != nil {
 		if what := scope.Response.Unreadable(undo.ReadsResponse); what != "" {
 			reason := "unreadable response, required for " + what + " in the undo"
-			v.Result, v.Rule = classify.Inconclusive(first, scope.Response.Status(), reason), nil
+			v.Result = classify.Inconclusive(first, scope.Response.Status(), reason)
+			v.Rule = nil
 		}
 	}
 	return v
@@ -252,7 +256,8 @@ func (s *step) record(out *Call, v classify.Verdict, scope render.Scope) {
 }
 
 func (c *Call) setVerdict(v classify.Verdict) {
-	c.Result, c.Reason = resultName(v.Outcome), v.Reason
+	c.Result = resultName(v.Outcome)
+	c.Reason = v.Reason
 	if v.Rule != nil {
 		c.Rule = fmt.Sprintf("%s at line %d: %s", v.Rule.Name, v.Rule.Pos.Line, v.Rule.When)
 	}

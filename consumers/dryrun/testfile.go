@@ -107,14 +107,17 @@ func checkRequest(want config.ExpectedRequest, got Request) []Change {
 	var expected, actual []field
 	path, query, _ := strings.Cut(got.URL, "?")
 	if want.Method != nil {
-		expected, actual = append(expected, field{"method", *want.Method}), append(actual, field{"method", got.Method})
+		expected = append(expected, field{"method", *want.Method})
+		actual = append(actual, field{"method", got.Method})
 	}
 	if want.Path != nil {
-		expected, actual = append(expected, field{"url", *want.Path}), append(actual, field{"url", path})
+		expected = append(expected, field{"url", *want.Path})
+		actual = append(actual, field{"url", path})
 	}
 	if want.Query != nil {
 		encoded := render.Request{Body: want.Query, Encoding: config.EncodingFormRepeat}.Payload()
-		expected, actual = append(expected, formFields("query.", string(encoded))...), append(actual, formFields("query.", query)...)
+		expected = append(expected, formFields("query.", string(encoded))...)
+		actual = append(actual, formFields("query.", query)...)
 	}
 	for _, name := range slices.Sorted(maps.Keys(want.Headers)) {
 		label := "header " + http.CanonicalHeaderKey(name)
@@ -124,14 +127,16 @@ func checkRequest(want config.ExpectedRequest, got Request) []Change {
 		actual = append(actual, slices.DeleteFunc(got.headerFields(), func(f field) bool { return f.name != label })...)
 	}
 	if want.Body != nil {
-		expected, actual = appendJSONFields(expected, "body", jsondoc.Parse(want.Body)), append(actual, got.bodyFields()...)
+		expected = appendJSONFields(expected, "body", jsondoc.Parse(want.Body))
+		actual = append(actual, got.bodyFields()...)
 	}
 	if want.Form != nil {
 		form := Request{render.Request{Body: want.Form, Encoding: config.EncodingForm}}
 		if got.Encoding.IsForm() {
 			form.Encoding = got.Encoding
 		}
-		expected, actual = append(expected, form.bodyFields()...), append(actual, got.bodyFields()...)
+		expected = append(expected, form.bodyFields()...)
+		actual = append(actual, got.bodyFields()...)
 	}
 	return diff(expected, actual)
 }

@@ -68,7 +68,12 @@ func benchmarkStep(b *testing.B, text []byte, address string) {
 	for b.Loop() {
 		p := h.Prepare(b.Context(), c, responses)
 		m := c
-		m.Dir, m.Attempt, m.Route, m.Content, m.Key, m.Rendered = saga.Do, 1, p.Route, p.Content, c.Saga.String(), p.Rendered
+		m.Dir = saga.Do
+		m.Attempt = 1
+		m.Route = p.Route
+		m.Content = p.Content
+		m.Key = c.Saga.String()
+		m.Rendered = p.Rendered
 		m.Deadline = time.Now().Add(time.Minute)
 		end := h.Attempt(b.Context(), m)
 		if end.Result.Outcome != saga.OutcomeSucceeded || end.Result.UndoMode == saga.UndoBroken {

@@ -79,7 +79,9 @@ func (v versions) VersionOf(_ context.Context, name string, version int) (*sagas
 		return nil, v.err
 	}
 	out := &sagastore.Version{}
-	out.Name, out.Version, out.Source = name, version, []byte(v.text)
+	out.Name = name
+	out.Version = version
+	out.Source = []byte(v.text)
 	return out, nil
 }
 

@@ -31,12 +31,16 @@ func (h *HTTP) attemptHandler(ctx context.Context, s *config.Spec, c sagastore.C
 	if r.Stack != nil {
 		h.cfg.Logger.ErrorContext(ctx, "handler panicked", "destination", c.Dest, "key", c.Key, "error", r.Reason, "stack", string(r.Stack))
 	}
-	x.Result, x.Sent, x.Ended = r.Result, r.Outcome != saga.OutcomeNotSent && r.Outcome != saga.OutcomeParked, time.Now()
+	x.Result = r.Result
+	x.Sent = r.Outcome != saga.OutcomeNotSent && r.Outcome != saga.OutcomeParked
+	x.Ended = time.Now()
 	if r.Reason != "" {
 		x.Err = errors.New(r.Reason)
 	}
 	if r.Outcome == saga.OutcomeSucceeded {
-		x.Status, x.Body, x.Response = http.StatusOK, r.Output, render.NewResponse(http.StatusOK, nil, r.Output)
+		x.Status = http.StatusOK
+		x.Body = r.Output
+		x.Response = render.NewResponse(http.StatusOK, nil, r.Output)
 	}
 	out := h.result(ctx, newTarget(s, h.cfg.Live, c, request), x)
 	out.Fault = out.Fault || r.Fault
@@ -94,12 +98,14 @@ func (h *HTTP) find(ctx context.Context, s *config.Spec, c sagastore.Claimed, ca
 		call.Key = unused.String()
 		if control := h.cfg.Handler.Find(ctx, call); control.Outcome != saga.OutcomeNotFound {
 			got := inconclusive("Find must return ErrNotFound for an unused key, got: " + cmp.Or(control.Reason, "a record"))
-			got.RetryAfter, got.Stack = control.RetryAfter, control.Stack
+			got.RetryAfter = control.RetryAfter
+			got.Stack = control.Stack
 			return got
 		}
 	}
 	if doubt != "" && (r.Outcome == saga.OutcomeNotFound || r.Outcome == saga.OutcomeRejected) {
-		r.InDoubt, r.Reason = true, r.Reason+", but "+doubt
+		r.InDoubt = true
+		r.Reason = r.Reason + ", but " + doubt
 	}
 	return r
 }
@@ -130,7 +136,8 @@ func renderUndo(s *config.Spec, in render.Input, do render.Request, response ren
 	if !render.IsJSON(do.Body) || !render.IsJSON(response.Body()) {
 		return render.Rendered{Outcome: saga.OutcomeParked, Reason: "the input or output of Do is unknown"}
 	}
-	do.Method, do.Body = config.MethodUndo, render.UndoBody(do.Body, response.Body())
+	do.Method = config.MethodUndo
+	do.Body = render.UndoBody(do.Body, response.Body())
 	return render.Rendered{Request: do}
 }
 

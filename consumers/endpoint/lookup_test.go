@@ -25,7 +25,9 @@ func (b *fixture) lookUp(keys string) saga.Result {
 	text := vault + `lookup: { url: "/cards/{{ key }}"` + keys + " }\n"
 	h := b.endpoint(versions{text: text, latest: text})
 	c := attempt(saga.Do, b.prepare(h))
-	c.LookingUp, c.InDoubt, c.SinceSent = true, true, time.Hour
+	c.LookingUp = true
+	c.InDoubt = true
+	c.SinceSent = time.Hour
 	return h.Attempt(b.t.Context(), c).Result
 }
 
@@ -98,7 +100,9 @@ func TestLookup_ParksOnlyIfRequestWasAcknowledged(t *testing.T) {
 		require.NoError(t, err)
 		defer h.Close()
 		c := attempt(saga.Do, b.prepare(h))
-		c.LookingUp, c.InDoubt, c.Stored.Kind = true, true, saga.Unmatched
+		c.LookingUp = true
+		c.InDoubt = true
+		c.Stored.Kind = saga.Unmatched
 		return h.Attempt(t.Context(), c)
 	}
 	require.Equal(t, saga.OutcomeParked, lookUp(202, nil).Result.Outcome)
@@ -139,7 +143,9 @@ func TestLookup_MasksShortValuesInRecordAndEnvelope(t *testing.T) {
 			text := strings.Replace(vault, "[ $.card ]", "[ $.card, "+path+" ]", 1) + "lookup: { url: /cards, record: response.data" + byOK + " }\n"
 			h := b.endpoint(versions{text: text, latest: text})
 			c := attempt(saga.Do, b.prepare(h))
-			c.LookingUp, c.InDoubt, c.SinceSent = true, true, time.Hour
+			c.LookingUp = true
+			c.InDoubt = true
+			c.SinceSent = time.Hour
 			b.respondWith(200, `{"data":{"ok":`+ok+`,"ref":"7","cvc":"123"}}`)
 			require.Contains(t, string(h.Attempt(t.Context(), c).Exchange.Body), `"ref":"7","cvc":"***"`, path)
 		}

@@ -131,7 +131,9 @@ func (h *HTTP) query(
 	}
 	scope.Response = x.Response
 	v := verdict(q, scope)
-	a.Result, a.record, a.RetryAfter = v.Result, v.Record, x.RetryAfter
+	a.Result = v.Result
+	a.record = v.Record
+	a.RetryAfter = x.RetryAfter
 	a.unusable = v.Outcome == saga.OutcomeUnknown && (!x.Response.IsComplete() || x.Status/100 != 2 && !gone)
 	return a
 }
@@ -147,7 +149,8 @@ func (h *HTTP) sendLookup(ctx context.Context, t, step target) answer {
 		responses, err := h.cfg.Store.Responses(ctx, step.Saga)
 		if err != nil {
 			a := unsent("lookup: " + err.Error())
-			a.Outcome, a.unusable = saga.OutcomeUnknown, true
+			a.Outcome = saga.OutcomeUnknown
+			a.unusable = true
 			return a
 		}
 		scope.Input = Input(step.Claimed, responses)
@@ -166,7 +169,8 @@ func (h *HTTP) queryResult(ctx context.Context, t target, a answer) sagastore.At
 // recordResult is like maskedResult, but stores the record of a final or pending result instead of the
 // whole response, because the undo, polls and later steps read it.
 func (h *HTTP) recordResult(ctx context.Context, t target, x httpcall.Exchange, record render.Response) sagastore.AttemptResult {
-	redactor, dropped := h.redactor(t.spec), record.Body()
+	redactor := h.redactor(t.spec)
+	dropped := record.Body()
 	if x.Outcome == saga.OutcomeSucceeded || x.Outcome == saga.OutcomePending {
 		x.Response, x.Body, dropped = record, record.Body(), x.Body
 	}
@@ -196,7 +200,8 @@ func (h *HTTP) findKnown(ctx context.Context, t target, known sagastore.OpenStep
 		return unsent(err.Error())
 	}
 	step := t
-	step.Claimed, step.request = known.Claimed, request
+	step.Claimed = known.Claimed
+	step.request = request
 	if other, err := h.openTarget(ctx, known); err == nil && other.Route != t.Route && other.pinned != nil && other.lookup() != nil {
 		step = other // another route's record needs that route's rules
 	}

@@ -77,7 +77,8 @@ func FuzzJSON(f *testing.F) {
 			require.NoError(t, json.Unmarshal(appendStored(nil, s), &got))
 			require.Equal(t, s, got)
 		}
-		header, got := http.Header{a: {b, a}, b: {}, "Z": {a}, "A": {b}}, http.Header{}
+		header := http.Header{a: {b, a}, b: {}, "Z": {a}, "A": {b}}
+		got := http.Header{}
 		require.NoError(t, json.Unmarshal(appendHeader(nil, header), &got))
 		require.Equal(t, header, got)
 	})

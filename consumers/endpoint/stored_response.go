@@ -107,12 +107,15 @@ func (r *Reviser) CorrectUndo(
 		return nil, err
 	}
 	forward, err := h.openTarget(ctx, do)
-	live, route := h.cfg.Live, h.cfg.Live.SameRoute(old.spec, undo.Route)
+	live := h.cfg.Live
+	route := h.cfg.Live.SameRoute(old.spec, undo.Route)
 	if err != nil || live.Undo(route) == nil {
 		return nil, err
 	}
 	scope := forward.scope(storedExchange(stored).Response)
-	scope.Undo, scope.Request.Route, scope.Input.Key = true, route, undo.UndoKey
+	scope.Undo = true
+	scope.Request.Route = route
+	scope.Input.Key = undo.UndoKey
 	corrected := scope.Render(live, live.Undo(route))
 	if corrected.Outcome != 0 {
 		return nil, nil
@@ -257,7 +260,8 @@ func (r *Reviser) Reclassify(ctx context.Context, step sagastore.OpenStep, store
 		out.Result = unavailable
 	}
 	// The copy must stay as usable as the original, whose Err marks it as truncated.
-	out.Exchange.Header, out.Exchange.Body = stored.Header, stored.Body
+	out.Exchange.Header = stored.Header
+	out.Exchange.Body = stored.Body
 	if out.Result.Outcome != saga.OutcomeSucceeded {
 		out.Exchange.Err = stored.Err
 	}
@@ -285,7 +289,8 @@ func ClassifyPayload(ctx context.Context, store Store, step sagastore.OpenStep, 
 	if err != nil {
 		return nil, err
 	}
-	v, now := classify.Callback(t.callback(), scope), time.Now()
+	v := classify.Callback(t.callback(), scope)
+	now := time.Now()
 	id, err := classify.PayloadID(t.callback(), scope, v.Record)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", sagastore.ErrUnusablePayload, err)

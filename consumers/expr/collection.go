@@ -90,7 +90,8 @@ func (ev *Evaluator) search(items []ref.Val, v ref.Val) (_ int, bad ref.Val) {
 
 // selectElement implements a.b and a[b].
 func selectElement(c *call, ev *Evaluator, args []ref.Val) ref.Val {
-	container, key := args[0], args[1]
+	container := args[0]
+	key := args[1]
 	if isOptional(container) {
 		return selectOptional(c, ev, args)
 	}
@@ -140,7 +141,8 @@ func has(c *call, ev *Evaluator, args []ref.Val) ref.Val {
 }
 
 func in(c *call, ev *Evaluator, args []ref.Val) ref.Val {
-	v, container := args[0], args[1]
+	v := args[0]
+	container := args[1]
 	var at int
 	var bad ref.Val
 	switch t, isTable := container.(*table); {
@@ -189,7 +191,9 @@ func size(c *call, ev *Evaluator, args []ref.Val) ref.Val {
 func newMap(_ *call, ev *Evaluator, args []ref.Val) ref.Val {
 	t := &table{}
 	for ; len(args) >= 3; args = args[3:] {
-		key, value, present := args[0], args[1], true
+		key := args[0]
+		value := args[1]
+		present := true
 		if !isNumber(key) && key.Type() != types.StringType && key.Type() != types.BoolType {
 			return expected("a string, number or boolean as a key", key)
 		}

@@ -164,7 +164,8 @@ func firstIssue(source string, issues *cel.Issues) *CompileError {
 	}
 	switch name := undeclared.FindStringSubmatch(e.Message); {
 	case name != nil:
-		e.Message, e.Unknown = fmt.Sprintf("%q is not defined", name[1]), name[1]
+		e.Message = fmt.Sprintf("%q is not defined", name[1])
+		e.Unknown = name[1]
 	case e.Message != issue.Message:
 		e.Message, _, _ = strings.Cut("syntax error: "+e.Message, " expecting {")
 	case strings.Contains(e.Message, "optional_type"):

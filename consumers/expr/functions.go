@@ -18,7 +18,9 @@ import (
 // declarations returns the signatures of the functions that this package adds. To the type checker,
 // every number is an int.
 func declarations() []cel.EnvOption {
-	dyn, number, text := cel.DynType, cel.IntType, cel.StringType
+	dyn := cel.DynType
+	number := cel.IntType
+	text := cel.StringType
 	exceptions := cel.MapType(text, number)
 	declare := func(name string, result *cel.Type, signatures ...[]*cel.Type) cel.EnvOption {
 		var options []cel.FunctionOpt

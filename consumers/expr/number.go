@@ -128,7 +128,8 @@ func (ev *Evaluator) compareNumbers(a, b ref.Val) (order int, bad ref.Val) {
 }
 
 func arithmetic(c *call, ev *Evaluator, args []ref.Val) ref.Val {
-	a, b := args[0], args[1]
+	a := args[0]
+	b := args[1]
 	switch {
 	case isNumber(a) || isNumber(b):
 		return ev.compute(c.name, a, b)

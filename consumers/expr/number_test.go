@@ -138,8 +138,11 @@ func operand(t *rapid.T, field, value string) string {
 func TestNumbers_AgreeWithBigRat(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		a, b := numbers.Draw(t, "a"), numbers.Draw(t, "b")
-		x, y, event := rat(t, a), rat(t, b), fmt.Sprintf(`{"a":%s,"b":%s}`, a, b)
+		a := numbers.Draw(t, "a")
+		b := numbers.Draw(t, "b")
+		x := rat(t, a)
+		y := rat(t, b)
+		event := fmt.Sprintf(`{"a":%s,"b":%s}`, a, b)
 		run := func(template string) (string, error) {
 			return evaluate(t, strings.NewReplacer("A", operand(t, "a", a), "B", operand(t, "b", b)).Replace(template), event)
 		}
@@ -153,13 +156,16 @@ func TestNumbers_AgreeWithBigRat(t *testing.T) {
 		if y.Sign() != 0 {
 			q := new(big.Rat).Quo(x, y)
 			whole := new(big.Rat).SetInt(new(big.Int).Quo(q.Num(), q.Denom()))
-			want["A / B"], want["A % B"], want["A * B / B"] = q, new(big.Rat).Sub(x, whole.Mul(whole, y)), x
+			want["A / B"] = q
+			want["A % B"] = new(big.Rat).Sub(x, whole.Mul(whole, y))
+			want["A * B / B"] = x
 			mayFail["A / B"] = !q.IsInt()
 		}
 		cents := new(big.Rat).Mul(x, big.NewRat(100, 1))
 		_, err = run("minor(A, 'USD')")
 		if cents.IsInt() {
-			want["minor(A, 'USD')"], want["number(fixed(A, 2))"] = cents, x
+			want["minor(A, 'USD')"] = cents
+			want["number(fixed(A, 2))"] = x
 		} else {
 			require.ErrorContains(t, err, "rounded")
 		}

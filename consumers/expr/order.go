@@ -13,7 +13,8 @@ func ordering(holds func(order int) bool) builtin {
 	return func(c *call, ev *Evaluator, args []ref.Val) ref.Val {
 		var order int
 		var bad ref.Val
-		a, b := args[0], args[1]
+		a := args[0]
+		b := args[1]
 		switch {
 		case isNumber(a) || isNumber(b):
 			order, bad = ev.compareNumbers(a, b)

@@ -110,7 +110,8 @@ type use struct{ optional, shallow bool }
 // int and double from the type checker. bound lists the variables of the enclosing macros.
 func (c *compiler) prepare(e ast.Expr, bound []string, u use) {
 	if read, ok := c.path(e, bound); ok {
-		read.Optional, read.Shallow = read.Optional || u.optional, u.shallow
+		read.Optional = read.Optional || u.optional
+		read.Shallow = u.shallow
 		c.reads = append(c.reads, read)
 		return
 	}
@@ -122,7 +123,9 @@ func (c *compiler) prepare(e ast.Expr, bound []string, u use) {
 		c.prepareLiteral(e)
 	case ast.SelectKind:
 		if read, ok := c.path(e.AsSelect().Operand(), bound); ok { // has(), or path would have matched
-			read.Steps, read.Optional, read.Shallow = append(read.Steps, Step{Name: e.AsSelect().FieldName()}), true, true
+			read.Steps = append(read.Steps, Step{Name: e.AsSelect().FieldName()})
+			read.Optional = true
+			read.Shallow = true
 			c.reads = append(c.reads, read)
 			return
 		}
@@ -160,14 +163,16 @@ func (c *compiler) path(e ast.Expr, bound []string) (Read, bool) {
 		ok := variableTypes[name] != nil && slices.Contains(c.variables, name) && !slices.Contains(bound, name)
 		return Read{Variable: name, Offset: c.offset(e)}, ok
 	case e.Kind() == ast.SelectKind && !e.AsSelect().IsTestOnly():
-		operand, step.Name = e.AsSelect().Operand(), e.AsSelect().FieldName()
+		operand = e.AsSelect().Operand()
+		step.Name = e.AsSelect().FieldName()
 	case name == operators.Index || name == operators.OptIndex || name == operators.OptSelect:
 		operand = e.AsCall().Args()[0]
 		switch key := e.AsCall().Args()[1].AsLiteral().(type) {
 		case types.String:
 			step.Name = string(key)
 		case types.Int:
-			step.Index, step.IsIndex = int(key), true
+			step.Index = int(key)
+			step.IsIndex = true
 		default:
 			return Read{}, false
 		}
@@ -191,7 +196,8 @@ func (c *compiler) prepareKey(e ast.Expr, bound []string, u use) {
 	key.SetKindCase(e)
 	at, _ := c.info.GetOffsetRange(e.ID())
 	c.info.SetOffsetRange(key.ID(), at)
-	c.patterns[key.ID()], c.patterns[e.ID()] = c.patterns[e.ID()], nil
+	c.patterns[key.ID()] = c.patterns[e.ID()]
+	c.patterns[e.ID()] = nil
 	c.replace(e, overloads.TypeConvertDyn, key)
 }
 
@@ -234,7 +240,8 @@ func (c *compiler) prepareLiteral(e ast.Expr) {
 
 func (c *compiler) prepareCall(e ast.Expr, bound []string, u use) {
 	call := e.AsCall()
-	name, args := call.FunctionName(), call.Args()
+	name := call.FunctionName()
+	args := call.Args()
 	if call.IsMemberFunction() {
 		args = append([]ast.Expr{call.Target()}, args...)
 	}
@@ -311,7 +318,8 @@ func (c *compiler) lower(root ast.Expr) {
 	ast.PostOrderVisit(root, ast.NewExprVisitor(func(e ast.Expr) {
 		switch e.Kind() {
 		case ast.SelectKind:
-			s, function := e.AsSelect(), fnSelect
+			s := e.AsSelect()
+			function := fnSelect
 			if s.IsTestOnly() {
 				function = fnHas
 			}
@@ -331,7 +339,8 @@ func (c *compiler) lower(root ast.Expr) {
 			}
 			c.replace(e, fnMap, append(args, c.text(""))...) // the planner rejects unknown calls without arguments
 		case ast.ComprehensionKind:
-			loop, nodes := e.AsComprehension(), 0
+			loop := e.AsComprehension()
+			nodes := 0
 			ast.PostOrderVisit(loop.LoopStep(), ast.NewExprVisitor(func(ast.Expr) { nodes++ }))
 			items := c.NewCall(c.id(), fnRange, loop.IterRange(), c.NewLiteral(c.id(), types.Int(nodes)))
 			e.SetKindCase(c.NewComprehension(e.ID(), items, loop.IterVar(), loop.AccuVar(), loop.AccuInit(),

@@ -136,7 +136,8 @@ func (*table) Type() ref.Type { return types.MapType }
 func (t *table) IsZeroValue() bool { return len(t.keys) == 0 }
 
 func (t *table) add(key, value ref.Val) {
-	t.keys, t.values = append(t.keys, key), append(t.values, value)
+	t.keys = append(t.keys, key)
+	t.values = append(t.values, value)
 }
 
 func isList(v ref.Val) bool { return v.Type() == types.ListType }
@@ -185,7 +186,8 @@ func (ev *Evaluator) entries(v ref.Val) (t *table, bad ref.Val) {
 		t = &table{}
 		seen := make(map[string]int, len(d.Members))
 		for i := range d.Members {
-			name, value := string(d.Members[i].Name), fromJSON(&d.Members[i].Value, d.redacted)
+			name := string(d.Members[i].Name)
+			value := fromJSON(&d.Members[i].Value, d.redacted)
 			ev.spend(len(name)/bytesPerUnit + byteCost(value))
 			if at, duplicate := seen[name]; duplicate {
 				ev.spend(1)

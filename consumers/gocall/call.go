@@ -180,7 +180,8 @@ func (c *Caller) invoke(ctx context.Context, f Func, call Call, release func()) 
 		r := outcome(saga.OutcomeUnknown, "handler called runtime.Goexit")
 		defer func() {
 			if p := recover(); p != nil {
-				r.Reason, r.Fault = "panic: "+call.describe(p), true
+				r.Reason = "panic: " + call.describe(p)
+				r.Fault = true
 				r.Stack = stackArguments.ReplaceAll(debug.Stack(), []byte("(...)"))
 			}
 			cancel()

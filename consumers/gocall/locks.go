@@ -149,7 +149,8 @@ func (l *Locks) query(sql string, args ...any) (result bool, err error) {
 	}
 	if err != nil {
 		l.disconnect()
-		l.err, l.failedAt = err, time.Now()
+		l.err = err
+		l.failedAt = time.Now()
 	}
 	return result, err
 }

@@ -223,7 +223,9 @@ func (a *authority) issue(t *testing.T, name string, until time.Time) (cert, key
 
 func TestMutualTLS(t *testing.T) {
 	t.Parallel()
-	ours, theirs, other := newAuthority(t, "ours"), newAuthority(t, "theirs"), newAuthority(t, "other")
+	ours := newAuthority(t, "ours")
+	theirs := newAuthority(t, "theirs")
+	other := newAuthority(t, "other")
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, _ = fmt.Fprintf(w, `{"cn":%q}`, r.TLS.PeerCertificates[0].Subject.CommonName)
 	}))

@@ -31,7 +31,8 @@ func resultOf(a Attempt, x Exchange) saga.Result {
 	if x.Err != nil && r.Outcome != saga.OutcomeSucceeded {
 		r.Reason = x.Err.Error()
 		if unresolved, ok := errors.AsType[*config.ResolveError](x.Err); ok && unresolved.EnvVar() != "" {
-			r.Code, r.CodeArg = saga.ReasonInvalidEnv, unresolved.EnvVar()
+			r.Code = saga.ReasonInvalidEnv
+			r.CodeArg = unresolved.EnvVar()
 		}
 	}
 	if r.Outcome == saga.OutcomeRetry || x.HasRetryAfter {

@@ -34,7 +34,8 @@ func fakeResolver(t *testing.T, addrs ...string) *net.Resolver {
 			const typeA, end = 1, 12
 			name := end + strings.IndexByte(string(question[end:n]), 0) + 1
 			reply := append([]byte(nil), question[:name+4]...)
-			reply[2], reply[3] = 0x81, 0x80 // response, recursion available
+			reply[2] = 0x81
+			reply[3] = 0x80 // response, recursion available
 			copy(reply[6:12], make([]byte, 6))
 			if binary.BigEndian.Uint16(question[name:]) == typeA && len(addrs) > 0 {
 				reply[7] = 1

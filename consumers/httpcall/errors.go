@@ -80,7 +80,8 @@ func toError(ctx context.Context, host string, err error) *Error {
 		e.Detail = rejected.Error()
 	}
 	if status, ok := errors.AsType[proxyStatusError](err); ok {
-		e.Kind, e.Detail = status.kind(), status.Error()
+		e.Kind = status.kind()
+		e.Detail = status.Error()
 		return e
 	}
 	e.Kind = kindOf(ctx, err)

@@ -46,7 +46,9 @@ func (s *Sender) exchange(ctx context.Context, a Attempt, x *Exchange) *Error {
 		if failure != nil {
 			return failure
 		}
-		live.Header, live.Value, live.Secrets = "Authorization", "Bearer "+token, append(live.Secrets, token)
+		live.Header = "Authorization"
+		live.Value = "Bearer " + token
+		live.Secrets = append(live.Secrets, token)
 	}
 	request, failure := build(a, live)
 	if failure != nil {
@@ -134,7 +136,8 @@ func build(a Attempt, live *config.Connection) (*http.Request, *Error) {
 	within := prefix + "/"
 	toBase := a.Request.URL == "" || a.Request.URL[0] == '?'
 	if toBase {
-		prefix, within = base.EscapedPath(), base.EscapedPath()
+		prefix = base.EscapedPath()
+		within = base.EscapedPath()
 	}
 	target, err := url.Parse(base.Scheme + "://" + base.Host + prefix + a.Request.URL)
 	if err != nil || target.Scheme != base.Scheme || target.Host != base.Host || target.User != nil || target.Fragment != "" ||
@@ -150,7 +153,8 @@ func build(a Attempt, live *config.Connection) (*http.Request, *Error) {
 // headerOf returns the attempt's headers. Their values share one backing array.
 func headerOf(a Attempt, live *config.Connection) http.Header {
 	size := len(a.Request.Header) + 4
-	header, values := make(http.Header, size), make([]string, 0, size)
+	header := make(http.Header, size)
+	values := make([]string, 0, size)
 	set := func(name, value string) {
 		values = append(values, value)
 		header[name] = values[len(values)-1 : len(values) : len(values)]
@@ -238,9 +242,11 @@ func (s *Sender) receive(ctx context.Context, response *http.Response, clean scr
 		// be enough.
 		x.Body = x.Body[:min(len(x.Body), MaxBody)]
 	}
-	x.Complete, x.Response = true, render.NewResponse(x.Status, x.Header, x.Body)
+	x.Complete = true
+	x.Response = render.NewResponse(x.Status, x.Header, x.Body)
 	hint := readRetryHint(response.Header, x.Response, s.cfg.RetryAfter, time.Now())
-	x.HasRetryAfter, x.RetryAfter = hint.present, hint.bounded(s.cfg.RetryAfter)
+	x.HasRetryAfter = hint.present
+	x.RetryAfter = hint.bounded(s.cfg.RetryAfter)
 	if tooLarge {
 		return &Error{Kind: KindTooLarge}
 	}

@@ -105,7 +105,8 @@ func (r *Redactor) Response(header http.Header, body []byte) (http.Header, []byt
 // Related masks in body the values that only the redacted paths of other select, however short they
 // are. Use it if one document was selected from the other, so that a path fits only one of them.
 func (r *Redactor) Related(body, other []byte) []byte {
-	own, values := render.Selected(body, r.rule.Body), render.Selected(other, r.rule.Body)
+	own := render.Selected(body, r.rule.Body)
+	values := render.Selected(other, r.rule.Body)
 	r.learn(values...)
 	return render.MaskValues(body, slices.DeleteFunc(values, func(v string) bool { return slices.Contains(own, v) }))
 }

@@ -57,7 +57,8 @@ func TestBasicAuth_WithoutPassword(t *testing.T) {
 func TestStandardWebhooks(t *testing.T) {
 	t.Parallel()
 	secret := func(key string) string { return "whsec_" + base64.StdEncoding.EncodeToString([]byte(key)) }
-	old, next := secret("the old signing key, 32 bytes..."), secret("the new signing key")
+	old := secret("the old signing key, 32 bytes...")
+	next := secret("the new signing key")
 	api := serve(t, func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		for _, secret := range []string{old, next} {

@@ -45,7 +45,8 @@ func (t *tokenCache) get(ctx context.Context, transport *http.Transport, c *clie
 		}
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		t.cacheKey, t.token = cacheKey, token
+		t.cacheKey = cacheKey
+		t.token = token
 		return token.AccessToken, nil
 	})
 	select {

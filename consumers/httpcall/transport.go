@@ -43,7 +43,9 @@ func (s *Sender) transportsFor(live *config.Connection) (transports, *Error) {
 	if t := &s.transports; t.api != nil && t.certificates == live.TLS && t.proxy == proxy {
 		if age := time.Since(s.created); age > maxConnAge || s.suspect && age > minConnAge {
 			t.api.CloseIdleConnections()
-			t.api, s.created, s.suspect = t.api.Clone(), time.Now(), false
+			t.api = t.api.Clone()
+			s.created = time.Now()
+			s.suspect = false
 		}
 		return *t, nil
 	}
@@ -54,7 +56,8 @@ func (s *Sender) transportsFor(live *config.Connection) (transports, *Error) {
 	s.transports.closeIdle()
 	s.transports = transports{s.cfg.transport(api, live.Proxy), s.cfg.transport(token, live.Proxy), live.TLS, proxy}
 	s.transports.token.DisableKeepAlives = true
-	s.created, s.suspect = time.Now(), false
+	s.created = time.Now()
+	s.suspect = false
 	return s.transports, nil
 }
 
@@ -87,7 +90,8 @@ func (c Config) transport(config *tls.Config, proxy *url.URL) *http.Transport {
 // the system roots and does not get the client certificate.
 func (c Config) tlsConfigs(pem config.Certificates) (api, token *tls.Config, reason string) {
 	base := cmp.Or(c.TLS, &tls.Config{MinVersion: tls.VersionTLS12})
-	api, token = base.Clone(), base.Clone()
+	api = base.Clone()
+	token = base.Clone()
 	if pem.Cert != "" {
 		pair, err := tls.X509KeyPair([]byte(pem.Cert), []byte(pem.Key))
 		if err != nil {

@@ -120,7 +120,8 @@ func addressOf(s *httptest.Server) string { return s.Listener.Addr().String() }
 
 func TestPrivateCA(t *testing.T) {
 	t.Parallel()
-	ca, api := newAuthority(t, "ours"), &oauthAPI{}
+	ca := newAuthority(t, "ours")
+	api := &oauthAPI{}
 	url := serveTLS(t, ca, api).URL
 	s, env := senderWith(t, withCA+withOAuth, "URL", url, "TOKEN_URL", url+"/token", "PASSWORD", "s")
 	send := func(trusted string) httpcall.Exchange {
@@ -140,14 +141,19 @@ func TestProxy_ForwardsOneRequestPerAttempt(t *testing.T) {
 	for _, name := range []string{"tunnel", "tunnel through TLS", "plain"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			api, p := &oauthAPI{}, &proxy{}
-			server, via, settings := serveTLS(t, ca, api), serve(t, p.ServeHTTP), withProxy+withOAuth+withCA
+			api := &oauthAPI{}
+			p := &proxy{}
+			server := serveTLS(t, ca, api)
+			via := serve(t, p.ServeHTTP)
+			settings := withProxy + withOAuth + withCA
 			want := []string{"CONNECT " + addressOf(server), "CONNECT " + addressOf(server)} // the API's tunnel is reused
 			switch name {
 			case "tunnel through TLS":
-				via, settings = serveTLS(t, ca, p), strings.Replace(settings, "http:", "https:", 1)
+				via = serveTLS(t, ca, p)
+				settings = strings.Replace(settings, "http:", "https:", 1)
 			case "plain":
-				server, settings = serve(t, api.ServeHTTP), withProxy+withOAuth
+				server = serve(t, api.ServeHTTP)
+				settings = withProxy + withOAuth
 				want = []string{"POST " + server.URL + "/token", "POST " + server.URL + "/a", "GET " + server.URL + "/drop"}
 			}
 			s, _ := senderWith(t, settings,

@@ -177,7 +177,8 @@ func TestTransport_ResendsByDefault(t *testing.T) {
 			response(conn, "HTTP/1.1 204 No Content\r\n\r\n")
 			return true
 		})
-		transport, sent := &http.Transport{}, 0
+		transport := &http.Transport{}
+		sent := 0
 		t.Cleanup(transport.CloseIdleConnections)
 		testkit.Eventually(t, func() (bool, string) { // until a connection is reused; see TestReuse
 			r, err := http.NewRequestWithContext(t.Context(), method, w.url(), strings.NewReader(`{}`))
@@ -258,7 +259,8 @@ func TestSend_ReplacesStaleConnection(t *testing.T) {
 func TestReuse(t *testing.T) {
 	t.Parallel()
 	var mu sync.Mutex
-	requests, most := map[net.Conn]int{}, 0
+	requests := map[net.Conn]int{}
+	most := 0
 	w := serveWire(t, func(_ int, conn net.Conn) bool {
 		mu.Lock()
 		requests[conn]++

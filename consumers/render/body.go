@@ -14,7 +14,8 @@ var errTooLarge = fmt.Errorf("the result is larger than %d MiB", expr.MaxOutput>
 // body renders the JSON value of a call's body, and checks that Request.Payload can encode it.
 func (r *renderer) body(call *config.Call) (_ []byte, _ config.Encoding, err error) {
 	out, present, err := r.appendValue(make([]byte, 0, 256), *call.Body)
-	key, encoding := "body", call.Encoding
+	key := "body"
+	encoding := call.Encoding
 	if encoding.IsForm() {
 		key = "form"
 	}

@@ -71,7 +71,8 @@ func appendForm(out []byte, name string, n *jsondoc.Node, repeat bool) (_ []byte
 		return out, err
 	case jsondoc.Array:
 		for i := 0; i < len(n.Items) && err == nil; i++ {
-			key, item := name, &n.Items[i]
+			key := name
+			item := &n.Items[i]
 			if !repeat || item.Kind == jsondoc.Object || item.Kind == jsondoc.Array {
 				key += open + strconv.Itoa(i) + end
 			}

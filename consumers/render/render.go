@@ -80,8 +80,10 @@ func Do(s *config.Spec, in Input) Rendered {
 func (r *renderer) route(s *config.Spec) Rendered {
 	var reasons []string
 	for i := range s.Routes {
-		route, name := &s.Routes[i], "when"
-		matches, err := true, error(nil)
+		route := &s.Routes[i]
+		name := "when"
+		matches := true
+		err := error(nil)
 		if route.When != nil {
 			matches, err = r.Test(route.When)
 		}

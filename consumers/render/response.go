@@ -35,7 +35,8 @@ func StoredResponse(status int, header http.Header, body []byte, truncated bool)
 }
 
 func (r Response) parsed() Response {
-	body, truncated := r.body, r.truncated
+	body := r.body
+	truncated := r.truncated
 	r.parse = sync.OnceValue(func() *jsondoc.Node {
 		root := jsondoc.ParsePartial(body)
 		if root != nil && truncated {

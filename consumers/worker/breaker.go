@@ -120,7 +120,9 @@ func (b *breaker) recordFailure(now time.Time, id saga.ID) {
 }
 
 func (b *breaker) open(now time.Time, wait time.Duration) {
-	b.state, b.failures, b.wait = BreakerOpen, nil, wait
+	b.state = BreakerOpen
+	b.failures = nil
+	b.wait = wait
 	b.next = now.Add(wait)
 }
 
@@ -129,7 +131,8 @@ func (b *breaker) recordResponse() {
 	switch b.state {
 	case BreakerClosed:
 	case BreakerOpen:
-		b.state, b.slots = BreakerRamping, 1
+		b.state = BreakerRamping
+		b.slots = 1
 	case BreakerRamping:
 		b.slots++
 		if b.slots >= b.capacity {
@@ -222,7 +225,8 @@ func (l *dbConnectivity) observeClock(clock, sent, received time.Time) {
 	if !l.clock.IsZero() && clock.Sub(l.clock) > received.Sub(l.clockSent)+time.Second {
 		l.since = received
 	}
-	l.clock, l.clockSent = clock, sent
+	l.clock = clock
+	l.clockSent = sent
 }
 
 func (l *dbConnectivity) connectedFor(now time.Time) time.Duration {

@@ -137,7 +137,8 @@ func TestHealth_CountsResponsesAfterFirstFailure(t *testing.T) {
 		return at
 	}
 	h := newHealth()
-	a, b := stepID{id(1), saga.Do}, stepID{id(2), saga.Do}
+	a := stepID{id(1), saga.Do}
+	b := stepID{id(2), saga.Do}
 	h.recordResponse(b, tick())
 	require.False(t, h.recordFailure(a, tick()), "the response predates the failure")
 	require.False(t, h.recordFailure(a, tick()))

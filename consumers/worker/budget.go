@@ -41,7 +41,8 @@ func (s *claimSize) get() int64 {
 // observe adds the mean size of a batch. The estimate rises immediately and falls gradually.
 func (s *claimSize) observe(total, count int) {
 	if count > 0 {
-		mean, before := int64(total/count)+1, s.bytes.Load()
+		mean := int64(total/count) + 1
+		before := s.bytes.Load()
 		s.bytes.Store(max(mean, before-(before-mean)/4))
 	}
 }
@@ -57,10 +58,12 @@ func (s *claimSize) observeClaims(claimed []sagastore.Claimed) {
 
 // observeEvents assumes that each request is as large as its event.
 func (s *claimSize) observeEvents(records []sagastore.Record) {
-	total, count := 0, 0
+	total := 0
+	count := 0
 	for i := range records {
 		if e := records[i].Event; e != nil && e.Body != nil {
-			total, count = total+3*len(e.Body), count+1
+			total = total + 3*len(e.Body)
+			count = count + 1
 		}
 	}
 	s.observe(total, count)
@@ -69,11 +72,14 @@ func (s *claimSize) observeEvents(records []sagastore.Record) {
 // affordable returns how many more claims fit in the process's budget. So that a slow destination
 // cannot starve the others, a caller may always use an equal share, and always hold one claim.
 func (c *caller) affordable() int {
-	size, held := c.size.get(), c.unstored.Load()
-	others, busy := int64(0), int64(1)
+	size := c.size.get()
+	held := c.unstored.Load()
+	others := int64(0)
+	busy := int64(1)
 	for _, peer := range c.peers.all() {
 		if n := peer.unstored.Load(); n > 0 && peer != c {
-			others, busy = others+n*peer.size.get(), busy+1
+			others = others + n*peer.size.get()
+			busy = busy + 1
 		}
 	}
 	return int(max(max(c.budget-others, c.budget/busy)/size, 1) - held)

@@ -16,7 +16,8 @@ func TestCaller_Affordable(t *testing.T) {
 		"next claim over the budget":  {5000, 1, 0, 0},
 	} {
 		peers := &callerSet{}
-		c, other := &caller{peers: peers, budget: 1000}, &caller{}
+		c := &caller{peers: peers, budget: 1000}
+		other := &caller{}
 		for _, peer := range []*caller{c, other, {}} {
 			peers.add(peer)
 		}

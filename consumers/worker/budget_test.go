@@ -61,7 +61,8 @@ func TestConsumer_DecodesOnlySubscribedEvents(t *testing.T) {
 	first, err := other.VersionOf(t.Context(), destination, 1)
 	require.NoError(t, err)
 	next := first.Destination
-	next.Hash, next.EventTypes = "v2", []string{"OrderCreated", "OrderStatusUpdated"}
+	next.Hash = "v2"
+	next.EventTypes = []string{"OrderCreated", "OrderStatusUpdated"}
 	_, err = storetest.Replace(t.Context(), other, []sagastore.Destination{next})
 	require.NoError(t, err)
 	shipped := stream.OrderStatusUpdated{OrderID: 1, OldStatus: "CONFIRMED", NewStatus: "SHIPPED", At: time.Now()}

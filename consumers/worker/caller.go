@@ -56,7 +56,9 @@ type caller struct {
 
 func (p *Process) caller(d Destination, dir saga.Direction) *caller {
 	c := &caller{shared: p.sharedBy(d), cfg: p.cfg, dest: d, dir: dir, record: p.record, log: p.cfg.Logger.With("destination", d.Name)}
-	c.peers, c.budget, c.expired = p.callers, p.claims, make(chan struct{})
+	c.peers = p.callers
+	c.budget = p.claims
+	c.expired = make(chan struct{})
 	c.attempts = make(goroutines)
 	c.calling = &p.calling
 	if dir == saga.Undo {
@@ -89,7 +91,8 @@ func (c *caller) run(ctx context.Context, read func(context.Context) error) erro
 	defer stop(nil)
 	calls, cancelCalls := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer cancelCalls(nil)
-	c.calls, c.stopping = calls, ctx.Done()
+	c.calls = calls
+	c.stopping = ctx.Done()
 
 	var loops sync.WaitGroup
 	defer c.peers.add(c)()

@@ -18,7 +18,8 @@ func claimedAhead(t *testing.T, change func(*settings)) (*fixture, *running) {
 	t.Helper()
 	b := setup(t)
 	run := b.start(func(c *settings) {
-		c.Concurrency, c.ClaimAhead = 2, time.Minute
+		c.Concurrency = 2
+		c.ClaimAhead = time.Minute
 		change(c)
 	})
 	b.create(1, 1)
@@ -61,7 +62,10 @@ func TestClaimAhead_WaitsForSlot(t *testing.T) {
 // G10: steps that are waiting for a slot at shutdown are not sent, and the attempt is not counted.
 func TestG10_ReleasesWaitingClaimsOnShutdown(t *testing.T) {
 	t.Parallel()
-	b, run := claimedAhead(t, func(c *settings) { c.LeaseMargin, c.Grace = time.Hour, time.Minute })
+	b, run := claimedAhead(t, func(c *settings) {
+		c.LeaseMargin = time.Hour
+		c.Grace = time.Minute
+	})
 	b.awaitAllClaimed()
 	run.stop()
 	b.until(func() (bool, string) {

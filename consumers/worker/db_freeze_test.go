@@ -19,7 +19,8 @@ import (
 func TestRecorder_KeepsResultsAcrossDatabaseFreeze(t *testing.T) {
 	t.Parallel()
 	b := setup(t, func(d *sagastore.Destination) {
-		d.Rules.Idempotency, d.Rules.IgnoreRejections = saga.NotIdempotent, true
+		d.Rules.Idempotency = saga.NotIdempotent
+		d.Rules.IgnoreRejections = true
 	})
 	freezeProxy, through := newFreezeProxy(t, b.pool.Config().ConnString())
 	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(testkit.Pool(t, through)), Encoder: b.kafka.Codec})
@@ -51,7 +52,11 @@ END $$; CREATE TRIGGER prolong BEFORE INSERT OR UPDATE ON ebb.steps FOR EACH ROW
 	lease := 2 * time.Second
 	start := time.Now()
 	b.start(func(c *settings) {
-		c.Store, c.Timeout, c.LeaseMargin, c.Concurrency, c.Batch = store, lease/2, lease/2, orders, 10
+		c.Store = store
+		c.Timeout = lease / 2
+		c.LeaseMargin = lease / 2
+		c.Concurrency = orders
+		c.Batch = 10
 	})
 	// Wait until the process has been connected for a full lease and may expire claims.
 	b.until(func() (bool, string) { return time.Since(start) > lease+lease/4, "not connected long enough" })

@@ -20,10 +20,12 @@ func (c *caller) retryDecode(ctx context.Context, list []sagastore.UndecodedStep
 		decoded, err := c.decoder.Decode(within, u.Payload)
 		if err != nil {
 			unreadable = err
-			u.Reason, u.Failure = err.Error(), faultOf(err)
+			u.Reason = err.Error()
+			u.Failure = faultOf(err)
 			continue
 		}
-		u.SchemaID, u.Body = decoded.SchemaID, decoded.JSON
+		u.SchemaID = decoded.SchemaID
+		u.Body = decoded.JSON
 	}
 	if ctx.Err() != nil {
 		return // canceled; not a registry failure

@@ -124,7 +124,8 @@ func (c *caller) freeSlots(by claimSource, limit int) (int, time.Duration) {
 	allowed, wait := c.breaker.allow(now, c.inFlight.count())
 	if c.limiter != nil {
 		if tokens := max(int(c.limiter.Tokens()), 0); tokens < allowed {
-			allowed, wait = tokens, c.limits.RateInterval
+			allowed = tokens
+			wait = c.limits.RateInterval
 		}
 	}
 	slots := c.inFlight.slots()
@@ -176,7 +177,8 @@ func (c *caller) attempt(ctx context.Context, m sagastore.Claimed, from claimSou
 			logLost(ctx, c.log, &m, "claim released")
 		}
 	}
-	result.Claimed, result.Worker = m, c.cfg.Worker
+	result.Claimed = m
+	result.Worker = c.cfg.Worker
 	if !result.Released {
 		c.reportHealth(ctx, &result)
 		result.TruncateResponse()
@@ -265,7 +267,8 @@ func processed(c saga.Outcome) bool {
 // reportHealth feeds the result to the breaker and health tracker, and marks a failure as
 // step-specific or part of an outage.
 func (c *caller) reportHealth(ctx context.Context, result *sagastore.AttemptResult) {
-	now, id := time.Now(), stepID{result.Saga, result.Dir}
+	now := time.Now()
+	id := stepID{result.Saga, result.Dir}
 	healthy := false
 	if processed(result.Result.Outcome) {
 		c.health.recordResponse(id, now)

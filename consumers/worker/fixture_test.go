@@ -91,7 +91,8 @@ func (b *fixture) settings() settings {
 func (b *fixture) consumer(ctx context.Context, s settings) (*worker.Consumer, func()) {
 	b.t.Helper()
 	p := worker.NewProcess(s.ProcessConfig)
-	s.ConsumerConfig.Process, s.ConsumerConfig.Destination = p, s.Destination
+	s.ConsumerConfig.Process = p
+	s.ConsumerConfig.Destination = s.Destination
 	c, err := worker.NewConsumer(s.ConsumerConfig)
 	require.NoError(b.t, err)
 	return c, p.Start(ctx)

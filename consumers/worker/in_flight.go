@@ -60,7 +60,8 @@ func (f *inFlight) free(now time.Time, by claimSource, wanted, ahead, allowed in
 // share returns the cause's fair share of n slots. Leftover slots alternate between fromQueue and
 // fromUndo, and go to fromResult last.
 func (f *inFlight) share(now time.Time, by claimSource, n int) int {
-	parts, before := 1, 0
+	parts := 1
+	before := 0
 	for c := range numSources {
 		if c == by || !f.wants(now, c, by) {
 			continue

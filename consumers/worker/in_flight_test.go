@@ -56,13 +56,15 @@ func TestInFlight_AlternatesDirections(t *testing.T) {
 			f := newInFlight(limits.places)
 			var made [numSources]int
 			for range 20 {
-				out, who := 0, claimSource(0)
+				out := 0
+				who := claimSource(0)
 				for _, by := range []claimSource{fromResult, fromQueue, fromUndo} {
 					f.noteDemand(now, by) // unlimited backlog
 					if n := f.free(now, by, 9, 0, limits.allowed-out); n > 0 {
 						require.Equal(t, 1, n)
 						f.add(by, n)
-						out, who = out+n, by
+						out = out + n
+						who = by
 						made[by]++
 					}
 				}

@@ -71,8 +71,14 @@ func TestConsumer_LogsEachFailedAttempt(t *testing.T) {
 			require.Positive(t, got["wait"])
 			want["wait"] = got["wait"]
 		}
-		want["msg"], want["destination"], want["saga"], want["aggregate"] = "attempt finished", destination, stream.EventID(1), "1"
-		want["direction"], want["attempt"], want["lookup"], want["reason"] = "do", float64(i+1), false, "status"
+		want["msg"] = "attempt finished"
+		want["destination"] = destination
+		want["saga"] = stream.EventID(1)
+		want["aggregate"] = "1"
+		want["direction"] = "do"
+		want["attempt"] = float64(i + 1)
+		want["lookup"] = false
+		want["reason"] = "status"
 		require.Equal(t, want, got)
 	}
 	require.Len(t, b.attemptLogs(), 3, "a success is not logged")

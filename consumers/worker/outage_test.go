@@ -55,7 +55,10 @@ func TestG10_OutageDoesNotFailSagas(t *testing.T) {
 				})
 				return fault()
 			})
-			run := b.start(func(c *settings) { c.Concurrency, c.ClaimAhead = 8, ahead })
+			run := b.start(func(c *settings) {
+				c.Concurrency = 8
+				c.ClaimAhead = ahead
+			})
 			b.create(1, orders)
 			b.awaitCompleted(orders)
 			run.end()

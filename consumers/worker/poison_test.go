@@ -46,7 +46,11 @@ func poisons() []poison {
 			r.Value = nil
 			r.Headers = nil
 		}, "null", ""},
-		{"null without key or headers", func(r *kgo.Record) { r.Key, r.Value, r.Headers = nil, nil, nil }, "null", ""},
+		{"null without key or headers", func(r *kgo.Record) {
+			r.Key = nil
+			r.Value = nil
+			r.Headers = nil
+		}, "null", ""},
 		{"truncated, unsubscribed type", func(r *kgo.Record) {
 			value(`{"a"`)(r)
 			header(schemas.HeaderEventType, []byte("SomethingElse"))(r)

@@ -150,7 +150,8 @@ func (p *Process) updateShares(ctx context.Context) error {
 		c.sharing.Lock() // so that the heartbeat does not register a caller again after it has left
 		defer c.sharing.Unlock()
 		if len(c.running) > 0 {
-			running, callers = append(running, c.shared), append(callers, c.asCaller())
+			running = append(running, c.shared)
+			callers = append(callers, c.asCaller())
 		}
 	}
 	if len(running) == 0 {

@@ -69,7 +69,8 @@ func (c *Consumer) ready(ctx context.Context) error {
 	if c.since.events <= c.cfg.MaxDue/10 && time.Since(c.since.checkedAt) < checkInterval {
 		return ctx.Err()
 	}
-	store, name := c.calls.cfg.Store, c.calls.dest.Name
+	store := c.calls.cfg.Store
+	name := c.calls.dest.Name
 	for {
 		due, err := store.CountDue(ctx, name, c.cfg.MaxDue+1)
 		c.since = intakeStats{checkedAt: time.Now()}

@@ -50,7 +50,8 @@ func TestG02_CommitsOffsetAfterStore(t *testing.T) {
 	b.until(func() (bool, string) {
 		all := true
 		for p, end := range ends {
-			committed, next := b.kafka.Committed(group, testkit.TopicOrder, p), b.storedOffset(p)
+			committed := b.kafka.Committed(group, testkit.TopicOrder, p)
+			next := b.storedOffset(p)
 			require.LessOrEqual(t, committed, next)
 			all = all && committed == end
 		}
@@ -143,7 +144,10 @@ func TestConsumer_AppliesBackpressure(t *testing.T) {
 		_ = b.fakeEndpoint.block(ctx)
 		return b.fakeEndpoint.succeed(c)
 	})
-	run := b.start(func(c *settings) { c.Concurrency, c.MaxDue = 4, 3 })
+	run := b.start(func(c *settings) {
+		c.Concurrency = 4
+		c.MaxDue = 3
+	})
 	orders := int64(0)
 	b.until(func() (bool, string) {
 		orders++

@@ -34,9 +34,11 @@ func TestG05_CallsSurviveRebalance(t *testing.T) {
 			})
 			with := func(name string) func(c *settings) {
 				return func(c *settings) {
-					c.Worker, c.Concurrency = name, 5
+					c.Worker = name
+					c.Concurrency = 5
 					c.Kafka.Options = append(c.Kafka.Options, kgo.Balancers(balancer))
-					c.Timeout, c.LeaseMargin = time.Minute, time.Minute // leases are expired manually
+					c.Timeout = time.Minute
+					c.LeaseMargin = time.Minute // leases are expired manually
 				}
 			}
 			a := b.start(with("a"))

@@ -105,7 +105,8 @@ func (r *recorder) ingest(ctx context.Context, polls []*poll) ([]error, error) {
 
 // submitPoll submits a poll and waits until it is durable.
 func (r *recorder) submitPoll(ctx context.Context, in sagastore.Poll) (sagastore.IngestResult, error) {
-	p, done := &poll{Poll: in}, make(chan error, 1)
+	p := &poll{Poll: in}
+	done := make(chan error, 1)
 	if err := r.polls.Submit(ctx, p, func(err error) { done <- err }); err != nil {
 		return sagastore.IngestResult{}, err
 	}

@@ -19,7 +19,10 @@ func isGranted(in chan struct{}) bool {
 func TestSemaphore_GrantsInOrder(t *testing.T) {
 	t.Parallel()
 	g := newSemaphore(1)
-	a, b, c, d := g.acquire(), g.acquire(), g.acquire(), g.acquire()
+	a := g.acquire()
+	b := g.acquire()
+	c := g.acquire()
+	d := g.acquire()
 	require.True(t, isGranted(a))
 	require.False(t, isGranted(b))
 	require.True(t, g.cancel(b))

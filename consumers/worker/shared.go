@@ -134,7 +134,8 @@ func shareOf(slots int, running []saga.Direction, seen sagastore.Callers) int {
 // An idle direction keeps one slot for new work, unless that would cost a saturated direction more
 // than a sixteenth of the slots.
 func slotsForUndo(slots int, seen sagastore.Callers) int {
-	forward, undo := seen.Forward.Work, seen.Undo.Work
+	forward := seen.Forward.Work
+	undo := seen.Undo.Work
 	idle := func(other int) int {
 		if other < slots-1 || slots >= 16 {
 			return 1

@@ -19,7 +19,10 @@ func TestConcurrency_SharedAcrossReplicas(t *testing.T) {
 		return b.fakeEndpoint.succeed(c)
 	})
 	replica := func(name string) func(*settings) {
-		return func(c *settings) { c.Worker, c.Concurrency = name, 3 }
+		return func(c *settings) {
+			c.Worker = name
+			c.Concurrency = 3
+		}
 	}
 	first := b.start(replica("w1"))
 	b.until(func() (bool, string) {

@@ -174,13 +174,17 @@ func TestRateLimit_BoundsClaims(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	const every, burst, orders = 10 * time.Millisecond, 4, 40
-	run := b.start(func(c *settings) { c.RateInterval, c.RateBurst = every, burst })
+	run := b.start(func(c *settings) {
+		c.RateInterval = every
+		c.RateBurst = burst
+	})
 	b.create(1, orders)
 	b.awaitCompleted(orders)
 	run.end()
 	calls := b.fakeEndpoint.all()
 	slices.SortFunc(calls, func(x, y sagastore.Claimed) int { return x.Deadline.Compare(y.Deadline) }) // claim order
-	first, last := calls[0].Deadline, calls[orders-1].Deadline
+	first := calls[0].Deadline
+	last := calls[orders-1].Deadline
 	require.GreaterOrEqual(t, int(last.Sub(first)/every), orders-2*burst-1)
 }
 
@@ -209,7 +213,10 @@ func TestG11_ReclaimsExpiredLease(t *testing.T) {
 	})
 	require.NoError(t, err)
 	require.Len(t, got[0].Claimed, 1)
-	run = b.start(func(c *settings) { c.Timeout, c.LeaseMargin = time.Second, time.Second })
+	run = b.start(func(c *settings) {
+		c.Timeout = time.Second
+		c.LeaseMargin = time.Second
+	})
 	b.awaitCompleted(2)
 	run.end()
 	takenOver := b.fakeEndpoint.all()[1]

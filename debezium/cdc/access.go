@@ -48,7 +48,8 @@ func CheckReadable(ctx context.Context, conn pgsession.Database, o *sources.Outb
 		sql = append(sql, "GRANT USAGE ON SCHEMA "+pgx.Identifier{schema}.Sanitize()+" TO "+role, "GRANT SELECT ON "+o.Identifier()+" TO "+role)
 	}
 	if bypass != "" {
-		causes, sql = append(causes, "row-level security"), append(sql, bypass)
+		causes = append(causes, "row-level security")
+		sql = append(sql, bypass)
 	}
 	if len(sql) == 0 {
 		return nil

@@ -28,7 +28,8 @@ type guest struct {
 
 func newGuest(t *testing.T) guest {
 	t.Helper()
-	dsn, g := testkit.DB(t), guest{t: t, role: testkit.Name(t, "role")}
+	dsn := testkit.DB(t)
+	g := guest{t: t, role: testkit.Name(t, "role")}
 	connect := func() *pgx.Conn {
 		conn, err := pgx.Connect(t.Context(), dsn)
 		require.NoError(t, err)
@@ -62,7 +63,9 @@ func (g guest) fix(err error) {
 
 func TestCheckReadable_RejectsPartialReads(t *testing.T) {
 	t.Parallel()
-	ctx, g, n := t.Context(), newGuest(t), 0
+	ctx := t.Context()
+	g := newGuest(t)
+	n := 0
 	read := func() error {
 		return relay.ReadRecords(ctx, g.conn, names.Default, g.spec, relay.Query{},
 			func(*kgo.Record, []pgtype.Text) error { n++; return nil })
@@ -79,7 +82,9 @@ func TestCheckReadable_RejectsPartialReads(t *testing.T) {
 
 func TestOutbox_RepairPublication(t *testing.T) {
 	t.Parallel()
-	ctx, g, ebb := t.Context(), newGuest(t), testkit.Pool(t, testkit.DB(t, sagastore.Migrate))
+	ctx := t.Context()
+	g := newGuest(t)
+	ebb := testkit.Pool(t, testkit.DB(t, sagastore.Migrate))
 	publication := g.spec.Stream("ebb").Publication
 	g.exec(cdc.CreatePublicationSQL(publication, "public.log"))
 	changes := map[string]string{"SET (publish = 'update')": "does not publish"}

@@ -96,7 +96,8 @@ func ReadOutbox(ctx context.Context, ebb, conn pgsession.Database, spec *sources
 		was = *now
 	}
 	o.Interrupted = now.membership == 0 || now.membership != was.membership
-	o.Moved, o.PublicationReplaced = now.server != was.server, now.publication != was.publication
+	o.Moved = now.server != was.server
+	o.PublicationReplaced = now.publication != was.publication
 	if rowKey == RowKeySQL(spec) && (table == spec.Outbox.Table || !o.Interrupted) { // a rename keeps the membership
 		o.Start = start.Time
 	}

@@ -24,7 +24,8 @@ func PendingRows(ctx context.Context, conn pgsession.Database, spec *sources.Spe
 	rows, _ := conn.Query(ctx, `SELECT data FROM pg_replication_slots s,
 		pg_logical_slot_peek_binary_changes(s.slot_name, NULL, NULL, 'proto_version', '1', 'publication_names', $2)
 		WHERE s.slot_name = $1 AND NOT s.active`, stream.Slot, pgx.Identifier{stream.Publication}.Sanitize())
-	keys, relations := map[string]bool{}, map[uint32]*pglogrepl.RelationMessage{}
+	keys := map[string]bool{}
+	relations := map[uint32]*pglogrepl.RelationMessage{}
 	var data []byte
 	_, err := pgx.ForEachRow(rows, []any{&data}, func() error {
 		message, err := pglogrepl.Parse(data)

@@ -45,7 +45,8 @@ func readDefect(ctx context.Context, conn pgsession.Database, spec *sources.Spec
 	}
 	alter := "ALTER PUBLICATION " + pgx.Identifier{publication}.Sanitize()
 	if !inserts {
-		reasons, sql = append(reasons, "does not publish the table's inserts"), append(sql, alter+" SET "+publicationOptions)
+		reasons = append(reasons, "does not publish the table's inserts")
+		sql = append(sql, alter+" SET "+publicationOptions)
 	}
 	if filtered {
 		reasons = append(reasons, "has a row filter")
@@ -58,7 +59,8 @@ func readDefect(ctx context.Context, conn pgsession.Database, spec *sources.Spec
 		sql = append(sql, alter+" SET TABLE "+spec.Outbox.Identifier())
 	}
 	if len(reasons) > 0 {
-		d.Reason, d.SQL = "publication "+publication+" "+strings.Join(reasons, " and "), strings.Join(sql, "; ")
+		d.Reason = "publication " + publication + " " + strings.Join(reasons, " and ")
+		d.SQL = strings.Join(sql, "; ")
 	}
 	return d, nil
 }

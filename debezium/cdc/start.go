@@ -40,7 +40,8 @@ func StartSource(ctx context.Context, ebb Writer, spec *sources.Spec, dsn, slot 
 	if err != nil {
 		return false, err
 	}
-	old, name := set.Get(spec.Aggregate), spec.Stream(slot).Slot
+	old := set.Get(spec.Aggregate)
+	name := spec.Stream(slot).Slot
 	registered := !old.Removed && old.HasStream() && old.Outbox.Database == spec.Outbox.Database
 	exists, err := checkSlot(ctx, conn, name)
 	_, lost := errors.AsType[*SlotLostError](err)
@@ -80,7 +81,9 @@ func (o Outbox) start(ctx context.Context, ebb Writer, conn *pgx.Conn, dsn, slot
 		return err
 	}
 	cfg.DefaultQueryExecMode = pgx.QueryExecModeSimpleProtocol
-	cfg.RuntimeParams["replication"], cfg.RuntimeParams["client_encoding"], cfg.RuntimeParams["statement_timeout"] = "database", "UTF8", "0"
+	cfg.RuntimeParams["replication"] = "database"
+	cfg.RuntimeParams["client_encoding"] = "UTF8"
+	cfg.RuntimeParams["statement_timeout"] = "0"
 	replication, err := pgx.ConnectConfig(ctx, cfg)
 	if err != nil {
 		return fmt.Errorf("open replication connection: %w", err)
@@ -112,7 +115,8 @@ func createSlotWithSnapshot(ctx context.Context, replication, conn *pgx.Conn, sl
 	if err := conn.QueryRow(ctx, "SELECT current_setting('server_version_num')::int").Scan(&version); err != nil {
 		return fmt.Errorf("read server version: %w", err)
 	}
-	options, wait := "USE_SNAPSHOT", Config{}.withDefaults().SlotWait
+	options := "USE_SNAPSHOT"
+	wait := Config{}.withDefaults().SlotWait
 	if version >= 170000 {
 		options = "(SNAPSHOT 'use', FAILOVER true)"
 	}

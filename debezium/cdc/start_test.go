@@ -15,8 +15,11 @@ import (
 
 func TestStartSource_RecordsOrStreamsEachRow(t *testing.T) {
 	t.Parallel()
-	ctx, dsn, slot := t.Context(), testkit.DB(t), testkit.Name(t, "slot")
-	ebb, service := testkit.Pool(t, testkit.DB(t, sagastore.Migrate)), testkit.Pool(t, dsn)
+	ctx := t.Context()
+	dsn := testkit.DB(t)
+	slot := testkit.Name(t, "slot")
+	ebb := testkit.Pool(t, testkit.DB(t, sagastore.Migrate))
+	service := testkit.Pool(t, dsn)
 	spec, err := sources.Parse("trip.yaml",
 		[]byte("aggregate: trip\noutbox: {table: public.Log}\nfields: {id: No, key: $.trip, payload: body}"))
 	require.NoError(t, err)

@@ -57,7 +57,8 @@ func Apply(ctx context.Context, client *Client, name string, config map[string]s
 	if err := client.Validate(ctx, name, config); err != nil {
 		return result, err
 	}
-	result.Changes, result.Action = changes, "changed"
+	result.Changes = changes
+	result.Action = "changed"
 	if unknown {
 		result.Action = "created"
 	}

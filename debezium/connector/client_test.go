@@ -30,7 +30,8 @@ func rendered(t *testing.T) map[string]string {
 func TestClient_ConnectorLifecycle(t *testing.T) {
 	t.Parallel()
 	fake := connecttest.Start(t)
-	c, config := client(t, fake.URL), rendered(t)
+	c := client(t, fake.URL)
+	config := rendered(t)
 	name := names.Default.Connector()
 
 	var unknown *connector.NotFoundError
@@ -74,7 +75,8 @@ func TestClient_ConnectorLifecycle(t *testing.T) {
 func TestClient_ValidationErrors(t *testing.T) {
 	t.Parallel()
 	fake := connecttest.Start(t)
-	c, config := client(t, fake.URL), rendered(t)
+	c := client(t, fake.URL)
+	config := rendered(t)
 	fake.Lock()
 	fake.Invalid = map[string]string{"database.hostname": "Error while validating connector config: password authentication failed"}
 	fake.Unlock()

@@ -88,9 +88,12 @@ func TestUnsafeOptions(t *testing.T) {
 	have, err := c.Render()
 	require.NoError(t, err)
 	require.Empty(t, c.UnsafeOptions(have))
-	have["database.hostname"], have["max.batch.size"] = "db", "4096"
+	have["database.hostname"] = "db"
+	have["max.batch.size"] = "4096"
 	require.Empty(t, c.UnsafeOptions(have))
-	have["snapshot.mode"], have["database.password"], have["transforms.outbox.table.expand.json.payload"] = "initial", "hunter2", "true"
+	have["snapshot.mode"] = "initial"
+	have["database.password"] = "hunter2"
+	have["transforms.outbox.table.expand.json.payload"] = "true"
 	delete(have, "tombstones.on.delete")
 	require.Equal(t, []connector.Change{
 		{Key: "database.password", Before: "***", After: "${env:EBB_CDC_PASSWORD}"},

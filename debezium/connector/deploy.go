@@ -32,7 +32,8 @@ func ApplySource(ctx context.Context, client *Client, main Config, dsn string, v
 		return result, unlessDryRun(ctx, opts, func(ctx context.Context) error { return remove(ctx, client, name) })
 	}
 	if err := CheckSource(v.Spec); err != nil {
-		result.Action, result.Note = "skipped", err.Error()
+		result.Action = "skipped"
+		result.Note = err.Error()
 		if absent {
 			return result, nil
 		}

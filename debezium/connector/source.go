@@ -128,7 +128,8 @@ func databaseOptions(dsn string) (map[string]string, error) {
 
 // sslMode recovers the sslmode from the TLS settings into which pgconn has translated it.
 func sslMode(cfg *pgconn.Config) string {
-	tls, fallback := cfg.TLSConfig, len(cfg.Fallbacks) > 0
+	tls := cfg.TLSConfig
+	fallback := len(cfg.Fallbacks) > 0
 	switch {
 	case tls == nil && fallback:
 		return "allow"

@@ -115,7 +115,8 @@ func (w *Watchdog) Observe(o Observation) Decision {
 		}
 		return Decision{Hold, "the slot was lost, dropped or recreated, so Kafka is missing events; " + fix}
 	case o.Status.Halted():
-		w.failing, w.advancedAt = nil, o.At
+		w.failing = nil
+		w.advancedAt = o.At
 		return Decision{NoAction, "paused or stopped by an operator; run " + w.restartCommand() + " to resume"}
 	case trace != "":
 		return w.handleFailure(o, trace)
@@ -134,7 +135,8 @@ func (w *Watchdog) restartCommand() string { return suggest.RestartConnector(w.r
 // Restarted records that the caller performed the restart requested by Observe.
 func (w *Watchdog) Restarted(at time.Time) {
 	if w.failing != nil {
-		w.last, w.failing = *w.failing, nil
+		w.last = *w.failing
+		w.failing = nil
 	}
 	w.restarts++
 	w.advancedAt = at
@@ -148,7 +150,9 @@ func (w *Watchdog) trackProgress(o Observation) {
 			w.advancedAt = o.At
 		}
 	case o.Slot.Confirmed != w.confirmed:
-		w.confirmed, w.advancedAt, w.restarts = o.Slot.Confirmed, o.At, 0
+		w.confirmed = o.Slot.Confirmed
+		w.advancedAt = o.At
+		w.restarts = 0
 	case o.Slot.Confirmed >= o.Slot.Current:
 		w.advancedAt = o.At
 	}

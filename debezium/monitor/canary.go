@@ -56,7 +56,8 @@ type Canary struct {
 
 // NewCanary creates the client and registers the metrics.
 func NewCanary(cfg CanaryConfig) (*Canary, error) {
-	cfg.Interval, cfg.MaxLatency = cmp.Or(cfg.Interval, 10*time.Second), cmp.Or(cfg.MaxLatency, time.Minute)
+	cfg.Interval = cmp.Or(cfg.Interval, 10*time.Second)
+	cfg.MaxLatency = cmp.Or(cfg.MaxLatency, time.Minute)
 	// Consume from the start of the topic, which is small. By the time the client fetched the end
 	// offset, it could already be past the first event.
 	client, err := cfg.Kafka.NewClient(

@@ -106,7 +106,8 @@ func (w *Connector) check(ctx context.Context) {
 	default:
 		log.WarnContext(ctx, "connector is not running", "action", action.String(), "error", err)
 	}
-	w.last, w.err = action, err
+	w.last = action
+	w.err = err
 }
 
 // reconcile observes the connector once and applies the watchdog's decision. It returns an error if

@@ -20,7 +20,8 @@ import (
 // With a real slot, a task fails repeatedly at the same position until the cause is fixed.
 func TestConnector_HoldsAfterRepeatedFailures(t *testing.T) {
 	t.Parallel()
-	pool, slot := testkit.Pool(t, testkit.DB(t)), testkit.Name(t, "slot")
+	pool := testkit.Pool(t, testkit.DB(t))
+	slot := testkit.Name(t, "slot")
 	_, err := pool.Exec(t.Context(), "SELECT pg_create_logical_replication_slot($1, 'pgoutput')", slot)
 	require.NoError(t, err)
 	fake := connecttest.Start(t)

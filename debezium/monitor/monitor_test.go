@@ -33,7 +33,8 @@ func exec(t *testing.T, pool *pgxpool.Pool, sql string, args ...any) {
 
 func TestRead_ReturnsSlotState(t *testing.T) {
 	t.Parallel()
-	pool, name := testkit.Pool(t, testkit.DB(t)), testkit.Name(t, "slot")
+	pool := testkit.Pool(t, testkit.DB(t))
+	name := testkit.Name(t, "slot")
 	s, err := monitor.Read(t.Context(), pool, name)
 	require.NoError(t, err)
 	require.False(t, s.Exists)
@@ -193,7 +194,8 @@ func TestCanary_DetectsAlteredRecords(t *testing.T) {
 // it is still absent at a later poll.
 func TestMonitor_ToleratesStartingReader(t *testing.T) {
 	t.Parallel()
-	pool, name := testkit.Pool(t, testkit.DB(t)), testkit.Name(t, "slot")
+	pool := testkit.Pool(t, testkit.DB(t))
+	name := testkit.Name(t, "slot")
 	exec(t, pool, "SELECT pg_create_logical_replication_slot($1, 'pgoutput')", name)
 	watch := func(every time.Duration) *testkit.Log {
 		logs := &testkit.Log{}

@@ -99,9 +99,11 @@ func reason(s Slot) string {
 // formatBytes formats a byte count in human-readable units.
 func formatBytes(n uint64) string {
 	units := []string{"bytes", "KiB", "MiB", "GiB", "TiB"}
-	v, i := float64(n), 0
+	v := float64(n)
+	i := 0
 	for v >= 1024 && i < len(units)-1 {
-		v, i = v/1024, i+1
+		v = v / 1024
+		i = i + 1
 	}
 	if i == 0 {
 		return fmt.Sprintf("%d %s", n, units[0])

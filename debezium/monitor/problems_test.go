@@ -31,31 +31,40 @@ func TestFindProblems(t *testing.T) {
 		fatal  bool
 		says   string
 	}{
-		"missing":        {func(s *Slot, _ *Progress) { *s = Slot{Name: "s"} }, Missing, true, "does not exist"},
-		"wrong plugin":   {func(s *Slot, _ *Progress) { s.Plugin = "wal2json" }, Foreign, true, "wal2json"},
-		"wrong database": {func(s *Slot, _ *Progress) { s.SameDatabase, s.Database = false, "other" }, Foreign, true, "other"},
-		"lost":           {func(s *Slot, _ *Progress) { s.Status = "lost" }, Lost, true, "wal_status lost"},
-		"invalidated":    {func(s *Slot, _ *Progress) { s.Reason = "idle_timeout" }, Lost, true, "idle_timeout"},
-		"no reader":      {func(s *Slot, _ *Progress) { s.ActivePID = 0 }, Inactive, false, "has no reader"},
-		"far behind":     {func(s *Slot, _ *Progress) { s.Current = s.Confirmed + 3<<30 }, Lagging, false, "3.0 GiB behind"},
-		"still":          {func(_ *Slot, m *Progress) { m.Stalled = 6 * time.Minute }, Stalled, false, "6m0s"},
-		"unreserved":     {func(s *Slot, _ *Progress) { s.Status = "unreserved" }, AtRisk, false, "next checkpoint"},
+		"missing":      {func(s *Slot, _ *Progress) { *s = Slot{Name: "s"} }, Missing, true, "does not exist"},
+		"wrong plugin": {func(s *Slot, _ *Progress) { s.Plugin = "wal2json" }, Foreign, true, "wal2json"},
+		"wrong database": {func(s *Slot, _ *Progress) {
+			s.SameDatabase = false
+			s.Database = "other"
+		}, Foreign, true, "other"},
+		"lost":        {func(s *Slot, _ *Progress) { s.Status = "lost" }, Lost, true, "wal_status lost"},
+		"invalidated": {func(s *Slot, _ *Progress) { s.Reason = "idle_timeout" }, Lost, true, "idle_timeout"},
+		"no reader":   {func(s *Slot, _ *Progress) { s.ActivePID = 0 }, Inactive, false, "has no reader"},
+		"far behind":  {func(s *Slot, _ *Progress) { s.Current = s.Confirmed + 3<<30 }, Lagging, false, "3.0 GiB behind"},
+		"still":       {func(_ *Slot, m *Progress) { m.Stalled = 6 * time.Minute }, Stalled, false, "6m0s"},
+		"unreserved":  {func(s *Slot, _ *Progress) { s.Status = "unreserved" }, AtRisk, false, "next checkpoint"},
 		"half the limit used": {func(s *Slot, _ *Progress) {
-			s.SafeBytes, s.Current = bytes(1<<20), s.Confirmed+2<<20
+			s.SafeBytes = bytes(1 << 20)
+			s.Current = s.Confirmed + 2<<20
 		}, AtRisk, false, "another 1.0 MiB"},
 		"ample headroom, fast growth": {func(s *Slot, m *Progress) {
-			s.SafeBytes, m.TimeToLoss = bytes(2<<30), time.Minute
+			s.SafeBytes = bytes(2 << 30)
+			m.TimeToLoss = time.Minute
 		}, AtRisk, false, "in 1m0s"},
-		"long transaction":            {func(s *Slot, _ *Progress) { s.OldestTransaction = time.Hour }, Transaction, false, "1h0m0s"},
-		"nothing":                     {func(*Slot, *Progress) {}, "", false, ""},
-		"ample headroom, slow growth": {func(s *Slot, m *Progress) { s.SafeBytes, m.TimeToLoss = bytes(2<<30), 2*time.Hour }, "", false, ""},
-		"little headroom, caught up":  {func(s *Slot, _ *Progress) { s.SafeBytes = bytes(1 << 20) }, "", false, ""},
-		"briefly stalled":             {func(_ *Slot, m *Progress) { m.Stalled = time.Minute }, "", false, ""},
+		"long transaction": {func(s *Slot, _ *Progress) { s.OldestTransaction = time.Hour }, Transaction, false, "1h0m0s"},
+		"nothing":          {func(*Slot, *Progress) {}, "", false, ""},
+		"ample headroom, slow growth": {func(s *Slot, m *Progress) {
+			s.SafeBytes = bytes(2 << 30)
+			m.TimeToLoss = 2 * time.Hour
+		}, "", false, ""},
+		"little headroom, caught up": {func(s *Slot, _ *Progress) { s.SafeBytes = bytes(1 << 20) }, "", false, ""},
+		"briefly stalled":            {func(_ *Slot, m *Progress) { m.Stalled = time.Minute }, "", false, ""},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s, m := healthySlot(), Progress{}
+			s := healthySlot()
+			m := Progress{}
 			test.change(&s, &m)
 			problems := FindProblems(s, m)
 			if test.want == "" {
@@ -106,7 +115,8 @@ func TestProgress_TimeToLoss(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var m progressTracker
-			s, left := healthySlot(), int64(1<<30)
+			s := healthySlot()
+			left := int64(1 << 30)
 			s.SafeBytes = &left
 			if !test.reader {
 				s.ActivePID = 0
@@ -114,7 +124,8 @@ func TestProgress_TimeToLoss(t *testing.T) {
 			start := time.Unix(0, 0)
 			var last Progress
 			for second := uint64(0); second <= 300; second += 10 {
-				s.Current, s.Retained = 100<<30+second*mib, test.keeps(second)
+				s.Current = 100<<30 + second*mib
+				s.Retained = test.keeps(second)
 				last = m.observe(s, start.Add(time.Duration(second)*time.Second))
 				if test.want == 0 {
 					require.Zero(t, last.TimeToLoss, "after %d s", second)

@@ -40,7 +40,8 @@ func (m *progressTracker) observe(s Slot, now time.Time) Progress {
 	if first || s.ActivePID != 0 {
 		m.read = now
 	}
-	m.confirmed, m.samples = s.Confirmed, append(m.samples, sample{now, s.Current, s.Retained})
+	m.confirmed = s.Confirmed
+	m.samples = append(m.samples, sample{now, s.Current, s.Retained})
 	for len(m.samples) > 2 && now.Sub(m.samples[1].at) >= window {
 		m.samples = m.samples[1:]
 	}
@@ -51,7 +52,8 @@ func (m *progressTracker) observe(s Slot, now time.Time) Progress {
 // It returns 0 if the lag is not growing or the reader has passed the WAL position at the start of
 // the window.
 func (m *progressTracker) timeToLoss(s Slot) time.Duration {
-	from, to := m.samples[0], m.samples[len(m.samples)-1]
+	from := m.samples[0]
+	to := m.samples[len(m.samples)-1]
 	elapsed := to.at.Sub(from.at)
 	caughtUp := s.ActivePID != 0 && (elapsed < window/2 || to.current-min(to.retained, to.current) >= from.current)
 	if s.SafeBytes == nil || *s.SafeBytes <= 0 || elapsed <= 0 || caughtUp || to.retained <= from.retained {

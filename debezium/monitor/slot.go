@@ -76,7 +76,9 @@ func Read(ctx context.Context, db Querier, name string) (Slot, error) {
 		return s, fmt.Errorf("read replication slot %s: %w", name, err)
 	}
 	s.Exists = true
-	s.Confirmed, s.Current, s.Retained, s.OldestTransaction = uint64(confirmed), uint64(current),
-		uint64(max(retained, 0)), time.Duration(oldest)*time.Second
+	s.Confirmed = uint64(confirmed)
+	s.Current = uint64(current)
+	s.Retained = uint64(max(retained, 0))
+	s.OldestTransaction = time.Duration(oldest) * time.Second
 	return s, nil
 }

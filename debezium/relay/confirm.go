@@ -51,7 +51,8 @@ type idleTimer struct {
 func (s *stream) checkIdle(q *idleTimer) error {
 	received := s.received.Load()
 	if received != q.received || q.since.IsZero() || !s.reading.Load() {
-		q.received, q.since = received, time.Now()
+		q.received = received
+		q.since = time.Now()
 		return nil
 	}
 	switch silent := time.Since(q.since); {

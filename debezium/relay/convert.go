@@ -67,7 +67,10 @@ func uuidText(v []byte) ([]byte, error) {
 	hex.Encode(out[14:18], v[6:8])
 	hex.Encode(out[19:23], v[8:10])
 	hex.Encode(out[24:36], v[10:16])
-	out[8], out[13], out[18], out[23] = '-', '-', '-', '-'
+	out[8] = '-'
+	out[13] = '-'
+	out[18] = '-'
+	out[23] = '-'
 	return out, nil
 }
 

@@ -55,7 +55,8 @@ func mappedFields(spec *sources.Spec, columns []tableColumn) []mappedField {
 	}
 	for _, h := range cdc.Headers(spec, columnNames) {
 		field := byHeader[h.Name]
-		field.Name, field.header = h.Column, h.Name
+		field.Name = h.Column
+		field.header = h.Name
 		out = append(out, field)
 	}
 	return out
@@ -185,7 +186,8 @@ func formerName(name string, then, now []tableColumn) string {
 // sourceRelation builds the plan for a relation in a source's stream. The message describes the
 // table as it was when the next row was written.
 func (s *stream) sourceRelation(ctx context.Context, m *pglogrepl.RelationMessage) (err error) {
-	cfg, name := s.engine.relay.cfg, m.Namespace+"."+m.RelationName
+	cfg := s.engine.relay.cfg
+	name := m.Namespace + "." + m.RelationName
 	columns := make([]tableColumn, len(m.Columns))
 	for i, c := range m.Columns {
 		columns[i] = tableColumn{Name: c.Name, OID: c.DataType, Modifier: c.TypeModifier}

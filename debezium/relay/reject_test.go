@@ -134,7 +134,8 @@ func TestRun_KeepsConnectionWhileKafkaBlocked(t *testing.T) {
 	const timeout = 5 * time.Second // server timeout; allows for 1-2s stalls on a busy machine
 	b := setup(t, goldenTable, map[string]int32{"outbox.event.o": 1})
 	b.cfg.DSN += fmt.Sprintf("&wal_sender_timeout=%d", timeout.Milliseconds())
-	b.cfg.MaxRecordBytes, b.cfg.MaxBufferedBytes = 1<<16, 1<<16
+	b.cfg.MaxRecordBytes = 1 << 16
+	b.cfg.MaxBufferedBytes = 1 << 16
 	b.cfg.StatusInterval = 100 * time.Millisecond
 	reader := func() (pid int) {
 		require.NoError(t,

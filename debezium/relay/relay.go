@@ -143,7 +143,8 @@ func (r *Relay) Healthy() error {
 func (r *Relay) setDown(err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.health.streaming, r.health.last = false, err
+	r.health.streaming = false
+	r.health.last = err
 }
 
 // setRowError records the row that is blocking the stream and logs it once.
@@ -168,7 +169,9 @@ func (r *Relay) clearRowError() {
 func (r *Relay) setProgress(p Progress, acked pglogrepl.LSN) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.health.streaming, r.health.progress, r.health.at = true, p, time.Now()
+	r.health.streaming = true
+	r.health.progress = p
+	r.health.at = time.Now()
 	if r.health.rowErr != nil && acked > r.health.rowErr.LSN {
 		r.health.rowErr = nil
 	}

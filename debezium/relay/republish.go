@@ -164,7 +164,8 @@ func readRows(ctx context.Context, conn *pgx.Conn, table string, columns []strin
 		return err
 	}
 	defer rows.Close()
-	row, extra := make([]cell, len(columns)), make([]pgtype.Text, len(q.Extra))
+	row := make([]cell, len(columns))
+	extra := make([]pgtype.Text, len(q.Extra))
 	for rows.Next() {
 		for i, value := range rows.RawValues() {
 			switch {
@@ -230,7 +231,8 @@ func (r *republisher) send(ctx context.Context, outbox *pglogrepl.RelationMessag
 	}
 	q := Query{Tail: "ORDER BY " + RowOrder(outbox.Namespace, columns)}
 	if slices.Contains(columns, "created_at") {
-		q.Tail, q.Args = "WHERE created_at >= $1 "+q.Tail, []any{since}
+		q.Tail = "WHERE created_at >= $1 " + q.Tail
+		q.Args = []any{since}
 	}
 	table := pgx.Identifier{outbox.Namespace, outbox.RelationName}.Sanitize()
 	err = readRows(ctx, r.conn, table, columns, q, func(row []cell, extra []pgtype.Text) error {

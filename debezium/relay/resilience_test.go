@@ -113,7 +113,8 @@ func TestShutdown_ConfirmsSentRecords(t *testing.T) {
 
 func TestBrokerRestart(t *testing.T) {
 	t.Parallel()
-	dir, port := t.TempDir(), testkit.Port(t)
+	dir := t.TempDir()
+	port := testkit.Port(t)
 	b := setup(t, goldenTable, map[string]int32{"outbox.event.o": 4}, kfake.DataDir(dir), kfake.Ports(port))
 	r := b.start(t)
 	var writing sync.WaitGroup
@@ -133,7 +134,8 @@ func TestBrokerRestart(t *testing.T) {
 // Shutdown completes while Kafka is down, and the slot retains the unacknowledged rows.
 func TestShutdown_BoundedWhileKafkaDown(t *testing.T) {
 	t.Parallel()
-	dir, port := t.TempDir(), testkit.Port(t)
+	dir := t.TempDir()
+	port := testkit.Port(t)
 	b := setup(t, goldenTable, map[string]int32{"outbox.event.o": 1}, kfake.DataDir(dir), kfake.Ports(port))
 	b.cfg.Grace = 50 * time.Millisecond
 	r := b.start(t)
@@ -159,7 +161,8 @@ func TestShutdown_BoundedWhileKafkaDown(t *testing.T) {
 // restarts it on the same port.
 func (b *fixture) onOwnServer(t *testing.T) (server *pgserver.Server, start func() *pgserver.Server) {
 	t.Helper()
-	dir, port := testkit.ServerDir(t), testkit.Port(t)
+	dir := testkit.ServerDir(t)
+	port := testkit.Port(t)
 	start = func() *pgserver.Server {
 		s, err := pgserver.Start(context.Background(), pgserver.Config{
 			DataDir: dir, Port: port, Logger: slog.New(slog.DiscardHandler), Settings: map[string]string{"shared_buffers": "32MB"}})
@@ -170,7 +173,8 @@ func (b *fixture) onOwnServer(t *testing.T) (server *pgserver.Server, start func
 		return s
 	}
 	server = start()
-	b.dir, b.cfg.DSN = dir, b.dsn
+	b.dir = dir
+	b.cfg.DSN = b.dsn
 	b.exec(t, goldenTable)
 	b.exec(t, "CREATE PUBLICATION pub FOR TABLE outbox WITH (publish = 'insert')")
 	b.exec(t, "SELECT pg_create_logical_replication_slot($1, 'pgoutput')", b.cfg.Slot)

@@ -138,7 +138,8 @@ func TestSource_ResumesAfterSchemaChange(t *testing.T) {
 		b.exec(t, insert)
 		b.exec(t, "ALTER TABLE outbox DROP payload, ADD body varchar, ALTER type TYPE text; DROP TYPE kind")
 		b.exec(t, insert)
-		b.cfg.Source, b.cfg.Earlier = source(t, "public.outbox", "payload: body"), []*sources.Spec{source(t, "public.outbox", "")}
+		b.cfg.Source = source(t, "public.outbox", "payload: body")
+		b.cfg.Earlier = []*sources.Spec{source(t, "public.outbox", "")}
 		b.start(t)
 		require.Equal(t, []string{"k p id=1 eventType=t", complete}, describe(b.read(t, topic, 2)))
 	})
@@ -148,7 +149,8 @@ func TestSource_ResumesAfterSchemaChange(t *testing.T) {
 func TestSource_OversizedHeaderDoesNotBlock(t *testing.T) {
 	t.Parallel()
 	b := setup(t, sourceTable, map[string]int32{topic: 1})
-	b.cfg.Source, b.cfg.MaxRecordBytes = source(t, "public.outbox", "type: 'payload:$.type'"), 600_000
+	b.cfg.Source = source(t, "public.outbox", "type: 'payload:$.type'")
+	b.cfg.MaxRecordBytes = 600_000
 	b.start(t)
 	b.exec(t, "INSERT INTO outbox VALUES (1, 'k', 't', repeat('x', 400000)), (2, 'k', 't', 'p')")
 	got := describe(b.read(t, topic, 2))

@@ -329,7 +329,8 @@ func (s *stream) change(ctx context.Context, data []byte) error {
 		}
 		e.tracker.commit(s.tx, m.TransactionEndLSN)
 		e.received = m.TransactionEndLSN
-		s.tx, s.promise = nil, nil
+		s.tx = nil
+		s.promise = nil
 	case *pglogrepl.TypeMessage:
 		s.types[m.DataType] = m
 	case *pglogrepl.RelationMessage:

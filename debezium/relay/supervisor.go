@@ -163,7 +163,8 @@ func (s *Supervisor) keepRunning(ctx context.Context, r *Relay) {
 		}
 		wait = min(2*wait, 5*s.Interval)
 		if err.Error() != logged || time.Since(start) > time.Minute {
-			logged, wait = err.Error(), s.Interval
+			logged = err.Error()
+			wait = s.Interval
 			r.cfg.Logger.ErrorContext(ctx, "relay: source is stopped", "error", err)
 		}
 	}

@@ -61,7 +61,8 @@ func TestSupervisor_FollowsAndIsolatesSources(t *testing.T) {
 	s := &relay.Supervisor{Config: b.cfg, Interval: 20 * time.Millisecond}
 	s.Config.Pool = own
 	s.Sources = sources.NewFollower(own, s.Interval, slog.New(slog.DiscardHandler))
-	s.Config.DSN, s.Config.Admit = ownDSN, func(context.Context) error {
+	s.Config.DSN = ownDSN
+	s.Config.Admit = func(context.Context) error {
 		if !admitted.Load() {
 			return errors.New("not admitted")
 		}

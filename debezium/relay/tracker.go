@@ -66,7 +66,8 @@ func (t *tracker) ack(tx *transaction) {
 func (t *tracker) commit(tx *transaction, end pglogrepl.LSN) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	tx.end, tx.ended = end, true
+	tx.end = end
+	tx.ended = true
 	t.advance()
 }
 

@@ -58,13 +58,16 @@ func TestTracker_MatchesModel(t *testing.T) {
 				if open != nil {
 					next += pglogrepl.LSN(rapid.IntRange(1, 9).Draw(t, "size"))
 					tracker.commit(open.tx, next)
-					open.end, open.ended, open = next, true, nil
+					open.end = next
+					open.ended = true
+					open = nil
 				}
 			},
 			"break": func(t *rapid.T) {
 				if open != nil {
 					tracker.abandon(open.tx)
-					open.ended, open = true, nil
+					open.ended = true
+					open = nil
 				}
 			},
 			"keepalive": func(t *rapid.T) {

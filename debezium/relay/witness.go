@@ -57,7 +57,8 @@ func (w *Witness) Check(ctx context.Context, db pgsession.Database, offset uint6
 	case s.Restored, s.System != system:
 		return reason, nil
 	case next.Restored:
-		next.LSN, next.At = s.LSN, s.At
+		next.LSN = s.LSN
+		next.At = s.At
 	case next.LSN <= s.LSN || next.At.Sub(s.At).Abs() < witnessInterval:
 		return "", nil
 	}

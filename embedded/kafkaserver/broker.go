@@ -127,7 +127,8 @@ func (b *Broker) start(cfg BrokerConfig, ln net.Listener) (err error) {
 			return errors.Join(err, ln.Close())
 		}
 		f = newFlusher(cfg, data)
-		ln, b.synced = flushedListener{ln, f}, data
+		ln = flushedListener{ln, f}
+		b.synced = data
 		opts = append(opts, kfake.MaxVersions(namedTopics()))
 	}
 	b.cluster, err = kfake.NewCluster(opts...)

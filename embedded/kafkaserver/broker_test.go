@@ -208,7 +208,8 @@ func TestEnsureTopics(t *testing.T) {
 	require.Empty(t, results[0].Differences())
 
 	changed := spec
-	changed.Partitions, changed.Configs = 6, map[string]string{"retention.ms": "7", "cleanup.policy": "delete"}
+	changed.Partitions = 6
+	changed.Configs = map[string]string{"retention.ms": "7", "cleanup.policy": "delete"}
 	results = ensure(t, b.Addr(), changed)
 	require.Equal(t, []topics.Result{{
 		Name: "a", Partitions: 3, Wanted: 6, Configs: []topics.ConfigResult{{Key: "retention.ms", Wanted: "7", Have: "3600000"}},
@@ -224,7 +225,8 @@ func TestEnsureTopics_Concurrent(t *testing.T) {
 	for i := range specs {
 		specs[i] = topics.Spec{Name: fmt.Sprintf("t%d", i), Partitions: 2}
 	}
-	results, errs := make([][]topics.Result, 4), make([]error, 4)
+	results := make([][]topics.Result, 4)
+	errs := make([]error, 4)
 	testkit.Concurrently(t, len(errs), func(i int) {
 		results[i], errs[i] = topics.Ensure(t.Context(), process.Kafka{Brokers: []string{b.Addr()}}, specs)
 	})

@@ -137,7 +137,8 @@ func (f *flusher) run() {
 			f.mu.Unlock()
 			return
 		}
-		seen, dirs := f.seen, slices.Collect(maps.Keys(f.written))
+		seen := f.seen
+		dirs := slices.Collect(maps.Keys(f.written))
 		f.mu.Unlock()
 		err := f.cfg.flush(dirs)
 		f.mu.Lock()
@@ -186,7 +187,8 @@ func flushDirs(dirs []string) error {
 		if err != nil {
 			return err
 		}
-		paths[dir], paths[filepath.Dir(dir)] = true, true
+		paths[dir] = true
+		paths[filepath.Dir(dir)] = true
 		for _, e := range entries {
 			if e.Type().IsRegular() {
 				paths[filepath.Join(dir, e.Name())] = true

@@ -46,7 +46,8 @@ func (d *disk) stop() (resume func()) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	stopped := make(chan struct{})
-	d.stopped, d.flushed = stopped, nil
+	d.stopped = stopped
+	d.flushed = nil
 	return sync.OnceFunc(func() {
 		d.mu.Lock()
 		d.stopped = nil

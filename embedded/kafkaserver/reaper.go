@@ -104,7 +104,8 @@ func (r *reaper) recordRequest(req kmsg.Request, now time.Time) {
 }
 
 func (r *reaper) track(m groupMember, p memberDeadline, now time.Time, timeout time.Duration) {
-	p.at, p.timeout = now, timeout
+	p.at = now
+	p.timeout = timeout
 	r.deadlines[m] = p
 }
 
@@ -144,7 +145,9 @@ func (r *reaper) keepAlive(ctx context.Context, m groupMember) {
 		return
 	}
 	req := kmsg.NewPtrHeartbeatRequest()
-	req.Group, req.MemberID, req.Generation = m.group, m.id, group.Epoch
+	req.Group = m.group
+	req.MemberID = m.id
+	req.Generation = group.Epoch
 	req.UnknownTags.Set(0, nil)
 	if _, err := req.RequestWith(ctx, r.client); err != nil && ctx.Err() == nil {
 		r.log.Warn("kafkaserver: failed to send heartbeat for a waiting member", "group", m.group, "member", m.id, "error", err)
@@ -169,7 +172,8 @@ func (r *reaper) expired(now time.Time) []groupMember {
 // remove evicts m from its group. The member has usually left already, which is not an error.
 func (r *reaper) remove(ctx context.Context, m groupMember) {
 	req := kmsg.NewPtrLeaveGroupRequest()
-	req.Group, req.MemberID = m.group, m.id
+	req.Group = m.group
+	req.MemberID = m.id
 	member := kmsg.NewLeaveGroupRequestMember()
 	member.MemberID = m.id
 	req.Members = append(req.Members, member)

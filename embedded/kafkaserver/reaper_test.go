@@ -58,7 +58,8 @@ func TestReaper_KeepsFollowerOfDeadLeader(t *testing.T) {
 	t.Parallel()
 	ctx := testkit.Context(t)
 	addr := startBroker(t, t.TempDir()).Addr()
-	leader, follower := newKafka(t, addr), newKafka(t, addr)
+	leader := newKafka(t, addr)
+	follower := newKafka(t, addr)
 	first := joinRequest(t, leader, 15*time.Second, time.Minute)
 	_, err := first.RequestWith(ctx, leader)
 	require.NoError(t, err)
@@ -77,7 +78,9 @@ func TestReaper_KeepsFollowerOfDeadLeader(t *testing.T) {
 	leader.Close()
 
 	sync := kmsg.NewPtrSyncGroupRequest()
-	sync.Group, sync.MemberID, sync.Generation = second.Group, second.MemberID, resp.Generation
+	sync.Group = second.Group
+	sync.MemberID = second.MemberID
+	sync.Generation = resp.Generation
 	notified, err := sync.RequestWith(ctx, follower)
 	require.NoError(t, err)
 	require.Equal(t, kerr.RebalanceInProgress.Code, notified.ErrorCode)
@@ -106,12 +109,15 @@ func joinAndDie(t *testing.T, addr string, members int) {
 func joinRequest(t *testing.T, client *kgo.Client, session, rebalance time.Duration) *kmsg.JoinGroupRequest {
 	t.Helper()
 	join := kmsg.NewPtrJoinGroupRequest()
-	join.Group, join.ProtocolType = "g", "consumer"
-	join.SessionTimeoutMillis, join.RebalanceTimeoutMillis = int32(session.Milliseconds()), int32(rebalance.Milliseconds())
+	join.Group = "g"
+	join.ProtocolType = "consumer"
+	join.SessionTimeoutMillis = int32(session.Milliseconds())
+	join.RebalanceTimeoutMillis = int32(rebalance.Milliseconds())
 	metadata := kmsg.NewConsumerMemberMetadata()
 	metadata.Topics = []string{"two"}
 	protocol := kmsg.NewJoinGroupRequestProtocol()
-	protocol.Name, protocol.Metadata = "roundrobin", metadata.AppendTo(nil)
+	protocol.Name = "roundrobin"
+	protocol.Metadata = metadata.AppendTo(nil)
 	join.Protocols = append(join.Protocols, protocol)
 	resp, err := join.RequestWith(testkit.Context(t), client)
 	require.NoError(t, err)

@@ -199,7 +199,8 @@ func TestRegistry_ConcurrentRegistration(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "registry.jsonl")
 	r, err := kafkaserver.StartRegistry(kafkaserver.RegistryConfig{Path: path})
 	require.NoError(t, err)
-	results, errs := make([][]schemas.Registration, 8), make([]error, 8)
+	results := make([][]schemas.Registration, 8)
+	errs := make([]error, 8)
 	testkit.Concurrently(t, len(errs), func(i int) { results[i], errs[i] = newClient(t, r.URL()).Register(t.Context()) })
 	require.NoError(t, errors.Join(errs...))
 	want := results[0]

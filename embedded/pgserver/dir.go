@@ -153,7 +153,8 @@ func (f directory) initdb(ctx context.Context, inst installation, sync bool) err
 	cmd.Env = serverEnv()
 	cmd.SysProcAttr = initAttr(f.account)
 	var out bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &out
+	cmd.Stdout = &out
+	cmd.Stderr = &out
 	if err := cmd.Run(); err != nil {
 		return fmt.Errorf("initdb in %s: %w\n%s", inst.bin, err, tail(out.String(), 10))
 	}

@@ -27,10 +27,13 @@ type NotFoundError struct {
 }
 
 func (e *NotFoundError) Error() string {
-	release, debian, homebrew := fmt.Sprintf("%d or newer", MinMajor), "postgresql", "postgresql@18"
+	release := fmt.Sprintf("%d or newer", MinMajor)
+	debian := "postgresql"
+	homebrew := "postgresql@18"
 	if e.Major > 0 {
 		release = fmt.Sprintf("%d (required by the data directory)", e.Major)
-		debian, homebrew = fmt.Sprintf("postgresql-%d", e.Major), fmt.Sprintf("postgresql@%d", e.Major)
+		debian = fmt.Sprintf("postgresql-%d", e.Major)
+		homebrew = fmt.Sprintf("postgresql@%d", e.Major)
 	}
 	fetch := ""
 	if e.Fetch != nil {

@@ -238,7 +238,9 @@ func (s *Server) launch(cfg Config, inst installation) error {
 	cmd.Env = append(serverEnv(), superviseEnv+"=1")
 	// Do not inherit standard streams, or a reader of this process's output would not see EOF until
 	// the server exits.
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = orders, reporting, log
+	cmd.Stdin = orders
+	cmd.Stdout = reporting
+	cmd.Stderr = log
 	cmd.SysProcAttr = detached()
 	err = cmd.Start()
 	_ = reporting.Close()

@@ -112,7 +112,8 @@ func startServer(o supervisorConfig) (*exec.Cmd, error) {
 	cmd := exec.Command(o.Postgres, "-D", o.PGData)
 	cmd.Dir = o.PGData
 	cmd.Env = serverEnv()
-	cmd.Stdout, cmd.Stderr = log, log
+	cmd.Stdout = log
+	cmd.Stderr = log
 	cmd.SysProcAttr = serverAttr(account{dropPrivileges: o.Drop, uid: o.UID, gid: o.GID})
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start %s: %w", o.Postgres, err)

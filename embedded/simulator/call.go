@@ -54,7 +54,8 @@ func (x *exchange) describe(body []byte) {
 	switch {
 	case x.call.Destination == "":
 	case x.req.op == nil:
-		x.call.Direction, x.call.Key = Lookup, x.req.id
+		x.call.Direction = Lookup
+		x.call.Key = x.req.id
 	case x.req.op.undoes != "":
 		x.call.Direction = Undo
 	default:
@@ -88,7 +89,8 @@ func (x *exchange) run() {
 
 func (x *exchange) latency() bool {
 	x.mu.Lock()
-	longest, changed := uint64(x.settings.Latency[x.call.Destination]), x.changed
+	longest := uint64(x.settings.Latency[x.call.Destination])
+	changed := x.changed
 	x.mu.Unlock()
 	if longest == 0 {
 		return true
@@ -124,7 +126,8 @@ func (x *exchange) process() {
 // claim reserves the idempotency key for this call and reports whether it succeeded. If not, it has
 // already sent the response.
 func (x *exchange) claim() bool {
-	id, hash := responseID(x.call.Destination, x.call.Key), hashOf(&x.call)
+	id := responseID(x.call.Destination, x.call.Key)
+	hash := hashOf(&x.call)
 	x.mu.Lock()
 	first, busy := x.inFlight[id]
 	before := x.state.responses[id]
@@ -261,7 +264,8 @@ func (x *exchange) wait(d time.Duration, over <-chan struct{}) bool {
 	if d > 0 {
 		t := time.NewTimer(d)
 		defer t.Stop()
-		timer, gone = t.C, nil
+		timer = t.C
+		gone = nil
 	}
 	select {
 	case <-timer:

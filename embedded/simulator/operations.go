@@ -158,7 +158,8 @@ func (s *state) process(r *request) (status int, body any, effect *Effect) {
 		Aggregate: c.Aggregate, Key: c.Key,
 	}
 	if families[r.op.kind] == money {
-		effect.Amount, effect.Currency = r.text("amount"), r.text("currency")
+		effect.Amount = r.text("amount")
+		effect.Currency = r.text("currency")
 	}
 	if r.op.undoes != "" {
 		return s.undo(r, effect)
@@ -182,10 +183,12 @@ func (s *state) undo(r *request, effect *Effect) (int, any, *Effect) {
 	}
 	effect.Resource = r.id
 	if effect.Aggregate != made.Aggregate {
-		effect.Aggregate, effect.Caller = made.Aggregate, effect.Aggregate
+		effect.Caller = effect.Aggregate
+		effect.Aggregate = made.Aggregate
 	}
 	if effect.Amount == "" {
-		effect.Amount, effect.Currency = made.Amount, made.Currency
+		effect.Amount = made.Amount
+		effect.Currency = made.Currency
 	}
 	return http.StatusOK, object{"status": "undone", "id": r.id}, effect
 }

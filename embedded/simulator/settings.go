@@ -53,7 +53,9 @@ func DefaultSettings() Settings {
 		s.Rates[operations[i].name] = operations[i].rate
 	}
 	for _, d := range Destinations() {
-		s.Rejections[d], s.Latency[d], s.Reject[d] = 0, 0, []string{}
+		s.Rejections[d] = 0
+		s.Latency[d] = 0
+		s.Reject[d] = []string{}
 	}
 	return s
 }

@@ -166,7 +166,8 @@ func (s *Simulator) work(r *request, response Response) (*storedResponse, int64,
 	var body any
 	var effect *Effect
 	if s.rejects(r) {
-		response.Status, body = http.StatusUnprocessableEntity, problem{
+		response.Status = http.StatusUnprocessableEntity
+		body = problem{
 			rejections[r.call.Destination], r.call.Destination + " rejected this order",
 		}
 	} else {
@@ -200,7 +201,8 @@ var rejections = map[string]string{
 // rejects reports whether the destination rejects the order. Random rejection depends on the order
 // and event type, so every attempt gets the same response.
 func (s *Simulator) rejects(r *request) bool {
-	d, order := r.call.Destination, r.call.Aggregate
+	d := r.call.Destination
+	order := r.call.Aggregate
 	return r.call.Direction == Do && (slices.Contains(s.settings.Reject[d], order) || slices.Contains(s.state.rejected[order], d) ||
 		s.settings.Rejections[d].sample(s.seed, "reject", d, order, r.call.Header.Get("X-Event-Type")))
 }

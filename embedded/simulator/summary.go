@@ -29,7 +29,8 @@ func Summarize(effects []Effect) []Summary {
 		i, ok := at[e.Aggregate]
 		if !ok {
 			i = len(out)
-			at[e.Aggregate], out = i, append(out, Summary{Aggregate: e.Aggregate})
+			at[e.Aggregate] = i
+			out = append(out, Summary{Aggregate: e.Aggregate})
 		}
 		s := &out[i]
 		count := map[family]*Count{money: &s.Charges, stock: &s.Holds, transport: &s.Shipments, deals: &s.Deals}[families[e.Kind]]

@@ -105,7 +105,8 @@ func (s *scanner) peek() byte {
 func (s *scanner) value() Node {
 	var n Node
 	first := s.peek()
-	start, invalidCount := s.pos, s.invalidCount
+	start := s.pos
+	invalidCount := s.invalidCount
 	switch first {
 	case '{':
 		n = s.object()
@@ -117,7 +118,8 @@ func (s *scanner) value() Node {
 	default:
 		n.Kind = s.word()
 	}
-	n.Raw, n.At = s.data[start:s.pos], start
+	n.Raw = s.data[start:s.pos]
+	n.At = start
 	n.Invalid = s.bad || s.invalidCount > invalidCount
 	return n
 }

@@ -10,7 +10,8 @@ import (
 
 func TestKeyring_FollowsKeyFile(t *testing.T) {
 	t.Parallel()
-	oldKey, newKey := strings.Repeat("A", 43), strings.Repeat("E", 43)
+	oldKey := strings.Repeat("A", 43)
+	newKey := strings.Repeat("E", 43)
 	content := oldKey
 	env := func(name string) (string, bool) { return map[string]string{FileEnv: "keys"}[name], true }
 	keyring, err := Load(env, func(string) ([]byte, error) { return []byte(content), nil })

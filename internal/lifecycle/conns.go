@@ -75,7 +75,8 @@ func (l *limitedListener) admit(c *limitedConn) bool {
 		for other := range l.conns {
 			waiting := !other.serving.Load() || other.writing.Load()
 			if since := other.since.Load(); waiting && since < oldest {
-				victim, oldest = other, since
+				victim = other
+				oldest = since
 			}
 		}
 		if victim == nil {

@@ -27,7 +27,8 @@ func TestLimitConns_StalledClientsDoNotBlockOthers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			started, release := make(chan bool, 2), make(chan bool)
+			started := make(chan bool, 2)
+			release := make(chan bool)
 			srv := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				switch r.URL.Path {
 				case "/read":

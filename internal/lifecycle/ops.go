@@ -183,7 +183,8 @@ func (c *cached[T]) get(compute func() (T, error)) (T, error) {
 	}
 	value, err := compute()
 	if err == nil {
-		c.value, c.at = value, time.Now()
+		c.value = value
+		c.at = time.Now()
 	}
 	return value, err
 }

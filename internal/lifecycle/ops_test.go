@@ -47,7 +47,8 @@ func TestOps_ReportsFailingChecks(t *testing.T) {
 // API clients see readiness but not database errors.
 func TestOps_StatusOmitsDetails(t *testing.T) {
 	t.Parallel()
-	o, mux := NewOps(), http.NewServeMux()
+	o := NewOps()
+	mux := http.NewServeMux()
 	o.Status(mux)
 	o.Check("database", func(context.Context) error { return errors.New("host=10.0.0.7 user=owner") })
 	for path, want := range map[string]int{
@@ -165,7 +166,8 @@ func TestServe_GracefulShutdown(t *testing.T) {
 			ln, err := Listen(t.Context(), fmt.Sprint("127.0.0.1:", testkit.Port(t)), "--http")
 			require.NoError(t, err)
 			ctx, stop := context.WithCancel(t.Context())
-			entered, release := make(chan struct{}), make(chan struct{})
+			entered := make(chan struct{})
+			release := make(chan struct{})
 			h := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 				close(entered)
 				<-release

@@ -35,10 +35,12 @@ func (s *Failure) Log(ctx context.Context, log *slog.Logger, err error, msg stri
 	case err == nil:
 		log.InfoContext(ctx, "resolved: "+msg,
 			append(args, "duration", time.Since(s.since).Round(time.Millisecond).String(), "failures", s.failures)...)
-		s.since, s.failures = time.Time{}, 0
+		s.since = time.Time{}
+		s.failures = 0
 	case s.since.IsZero():
 		log.WarnContext(ctx, msg+"; retrying", append(args, "error", err)...)
-		s.since, s.failures = time.Now(), 1
+		s.since = time.Now()
+		s.failures = 1
 	default:
 		s.failures++
 	}

@@ -20,7 +20,8 @@ func TestRegistry_ListsOnlyPersistentFailures(t *testing.T) {
 		var claims, calls loop.Failure
 		ctx, cancel := context.WithCancel(loop.WithRegistry(t.Context(), &registry))
 		defer cancel()
-		log, denied := slog.New(slog.DiscardHandler), errors.New("denied")
+		log := slog.New(slog.DiscardHandler)
+		denied := errors.New("denied")
 		observe := func(err error) []string {
 			claims.Observe(ctx, log, err, "claim")
 			calls.Log(ctx, log, err, "call")

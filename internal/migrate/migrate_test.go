@@ -29,9 +29,11 @@ func release(migrations int) migrate.Schema {
 
 func TestSchema_UpgradeAndRollback(t *testing.T) {
 	t.Parallel()
-	ctx, dsn := t.Context(), testkit.DB(t)
+	ctx := t.Context()
+	dsn := testkit.DB(t)
 	pool := testkit.Pool(t, dsn)
-	previous, next := release(1), release(3)
+	previous := release(1)
+	next := release(3)
 
 	require.NoError(t, previous.Up(ctx, dsn))
 	require.Equal(t, &migrate.PendingError{Schema: "shop", Have: 1, Want: 3}, next.Check(ctx, pool))

@@ -62,7 +62,9 @@ func Pool(dsn, app string, conns int32) (*pgxpool.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	cfg.MaxConns, cfg.MaxConnIdleTime, cfg.HealthCheckPeriod = conns, idleTimeout, idleTimeout
+	cfg.MaxConns = conns
+	cfg.MaxConnIdleTime = idleTimeout
+	cfg.HealthCheckPeriod = idleTimeout
 	reloadCredentials(cfg, dsn)
 	discardStale(cfg)
 	return cfg, nil

@@ -51,7 +51,8 @@ func discardStale(cfg *pgxpool.Config) {
 		return onError(conn, err)
 	}
 	cfg.PrepareConn = func(_ context.Context, conn *pgx.Conn) (bool, error) {
-		data, current := conn.PgConn().CustomData(), generation.Load()
+		data := conn.PgConn().CustomData()
+		current := generation.Load()
 		if data[key] == nil {
 			data[key] = current
 		}
@@ -64,8 +65,11 @@ func reloadCredentials(cfg *pgxpool.Config, dsn string) {
 	cfg.BeforeConnect = func(_ context.Context, conn *pgx.ConnConfig) error {
 		// Parsing can fail while a file is being replaced. The initial credentials may still work.
 		if latest, err := pgx.ParseConfig(dsn); err == nil {
-			conn.Host, conn.Port, conn.Fallbacks = latest.Host, latest.Port, latest.Fallbacks
-			conn.Password, conn.TLSConfig = latest.Password, latest.TLSConfig
+			conn.Host = latest.Host
+			conn.Port = latest.Port
+			conn.Fallbacks = latest.Fallbacks
+			conn.Password = latest.Password
+			conn.TLSConfig = latest.TLSConfig
 			conn.AfterConnect = afterConnect(conn) // it may open a second session
 		}
 		return nil

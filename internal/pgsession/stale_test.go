@@ -47,7 +47,8 @@ func failures(t *testing.T, pool *pgxpool.Pool) (n int) {
 func TestPool_ReplacesStaleSessions(t *testing.T) {
 	t.Parallel()
 	dsn := testkit.DB(t)
-	admin, pool := testkit.Pool(t, dsn), openPool(t, dsn)
+	admin := testkit.Pool(t, dsn)
+	pool := openPool(t, dsn)
 	mustExec(t, admin, "CREATE TABLE t (n int)")
 	setReadOnly := "ALTER DATABASE " + pgx.Identifier{admin.Config().ConnConfig.Database}.Sanitize() + " SET default_transaction_read_only = "
 
@@ -68,9 +69,11 @@ func TestPool_ReadsRotatedPassword(t *testing.T) {
 	dsn, err := url.Parse(testkit.DB(t))
 	require.NoError(t, err)
 	password, _ := dsn.User.Password()
-	path, query := filepath.Join(t.TempDir(), "pgpass"), dsn.Query()
+	path := filepath.Join(t.TempDir(), "pgpass")
+	query := dsn.Query()
 	query.Set("passfile", path)
-	dsn.User, dsn.RawQuery = url.User(dsn.User.Username()), query.Encode()
+	dsn.User = url.User(dsn.User.Username())
+	dsn.RawQuery = query.Encode()
 
 	require.NoError(t, os.WriteFile(path, []byte("*:*:*:*:expired"), 0o600))
 	pool := openPool(t, dsn.String())

@@ -19,7 +19,8 @@ func (r *Reader) PosIn(n *Node, offset int) Pos {
 	if n.Pos.Line > len(r.lines) {
 		return n.Pos
 	}
-	pos, line := n.Pos, r.lines[n.Pos.Line-1]
+	pos := n.Pos
+	line := r.lines[n.Pos.Line-1]
 	for i := 1; i < pos.Column && line != ""; i++ {
 		_, size := utf8.DecodeRuneInString(line)
 		line = line[size:]
@@ -27,7 +28,8 @@ func (r *Reader) PosIn(n *Node, offset int) Pos {
 	style, _ := utf8.DecodeRuneInString(line)
 	switch style {
 	case '"', '\'':
-		line, pos.Column = line[1:], pos.Column+1
+		line = line[1:]
+		pos.Column = pos.Column + 1
 	case '|', '>':
 		line = ""
 	}
@@ -38,7 +40,8 @@ func (r *Reader) PosIn(n *Node, offset int) Pos {
 			if pos.Line > len(r.lines) {
 				return n.Pos
 			}
-			line, pos.Column = r.lines[pos.Line-1], 1
+			line = r.lines[pos.Line-1]
+			pos.Column = 1
 			continue
 		}
 		c, size := nextRune(line, style)

@@ -74,13 +74,15 @@ func ProblemsOf(file string, err error) []Problem {
 // Nearest returns the known word closest to word, or "" if none is within an edit distance of a
 // third of its length.
 func Nearest(word string, known []string) string {
-	best, bestDistance := "", 1+max(1, len(word)/3)
+	best := ""
+	bestDistance := 1 + max(1, len(word)/3)
 	for _, candidate := range known {
 		if max(len(word), len(candidate)) > 64 {
 			continue // distance is quadratic
 		}
 		if d := distance(strings.ToLower(word), strings.ToLower(candidate)); d < bestDistance {
-			best, bestDistance = candidate, d
+			best = candidate
+			bestDistance = d
 		}
 	}
 	return best
@@ -120,7 +122,8 @@ func distance(a, b string) int {
 				row[j] = min(row[j], before[j-2]+1)
 			}
 		}
-		before, last = last, row
+		before = last
+		last = row
 	}
 	return last[len(b)]
 }

@@ -145,7 +145,8 @@ func (r *Reader) parseYAML(data []byte) *ast.File {
 }
 
 func (r *Reader) addSyntax(err error) {
-	pos, message := Pos{1, 1}, "invalid syntax"
+	pos := Pos{1, 1}
+	message := "invalid syntax"
 	suggestion := "check the brackets, quotes and indentation before this position"
 	var syntax yaml.Error
 	if errors.As(err, &syntax) {

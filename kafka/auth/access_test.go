@@ -74,7 +74,8 @@ func (a *authority) server(t *testing.T, ip string, clients *authority) *tls.Con
 	require.NoError(t, err)
 	config := &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS12}
 	if clients != nil {
-		config.ClientAuth, config.ClientCAs = tls.RequireAndVerifyClientCert, x509.NewCertPool()
+		config.ClientAuth = tls.RequireAndVerifyClientCert
+		config.ClientCAs = x509.NewCertPool()
 		config.ClientCAs.AddCert(clients.cert)
 	}
 	return config
@@ -128,7 +129,8 @@ func rejection(t *testing.T, brokers []string, pairs ...string) (err error) {
 
 func TestKafka_Authenticates(t *testing.T) {
 	t.Parallel()
-	ca, clients := newAuthority(t), newAuthority(t)
+	ca := newAuthority(t)
+	clients := newAuthority(t)
 	password := write(t, "password", []byte("let me in\n"))
 	scram := kfake.Superuser(auth.ScramSHA512, "ebb", "let me in")
 	ownCert, ownKey := clients.sign(t, "127.0.0.1")
@@ -174,7 +176,9 @@ func TestKafka_Authenticates(t *testing.T) {
 // Every rejection error must suggest a fix.
 func TestCheck_ExplainsRejection(t *testing.T) {
 	t.Parallel()
-	ca, other, clients := newAuthority(t), newAuthority(t), newAuthority(t)
+	ca := newAuthority(t)
+	other := newAuthority(t)
+	clients := newAuthority(t)
 	tlsOnly := kfake.TLS(ca.server(t, "127.0.0.1", nil))
 	scram := []kfake.Opt{kfake.EnableSASL(), kfake.Superuser(auth.ScramSHA512, "ebb", "let me in")}
 

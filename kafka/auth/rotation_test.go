@@ -17,7 +17,8 @@ import (
 
 func TestKafka_ReadsRotatedCA(t *testing.T) {
 	t.Parallel()
-	old, next := newAuthority(t), newAuthority(t)
+	old := newAuthority(t)
+	next := newAuthority(t)
 	opts, err := auth.KafkaOptions(environment(auth.KafkaCA, old.file))
 	require.NoError(t, err)
 	brokers := cluster(t, kfake.TLS(next.server(t, "127.0.0.1", nil)))
@@ -31,7 +32,9 @@ func TestKafka_ReadsRotatedCA(t *testing.T) {
 
 func TestRegistry_ReadsRotatedCAAndPassword(t *testing.T) {
 	t.Parallel()
-	old, next, path := newAuthority(t), newAuthority(t), write(t, "password", []byte("old"))
+	old := newAuthority(t)
+	next := newAuthority(t)
+	path := write(t, "password", []byte("old"))
 	var received atomic.Value
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, password, _ := r.BasicAuth()

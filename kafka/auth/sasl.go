@@ -51,7 +51,8 @@ func (k Kafka) checkSASL() error {
 	}
 	known := []string{ScramSHA512, ScramSHA256, Plain, OAuthBearer, MSKIAM}
 	hasUser := mechanism != MSKIAM && k.TokenFile == ""
-	bearer, token := mechanism == OAuthBearer, k.TokenFile != "" || k.TokenURL != ""
+	bearer := mechanism == OAuthBearer
+	token := k.TokenFile != "" || k.TokenURL != ""
 	return errors.Join(
 		check(!slices.Contains(known, mechanism), KafkaSASL,
 			fmt.Sprintf("unknown mechanism (%d characters)", len(mechanism)), "set it to one of "+strings.Join(known, ", ")),
@@ -79,14 +80,17 @@ func isSecureURL(address string) bool {
 // sasl returns the SASL mechanism, or nil if SASL is disabled. It reads the secret file eagerly so
 // that a missing file fails at startup.
 func (k Kafka) sasl() (sasl.Mechanism, error) {
-	mechanism, variable, path := k.mechanism(), KafkaPassword, k.PasswordFile
+	mechanism := k.mechanism()
+	variable := KafkaPassword
+	path := k.PasswordFile
 	switch {
 	case mechanism == "":
 		return nil, nil
 	case mechanism == MSKIAM:
 		return awsMechanism()
 	case k.TokenFile != "":
-		variable, path = KafkaToken, k.TokenFile
+		variable = KafkaToken
+		path = k.TokenFile
 	}
 	read := func() (string, error) { return readSecret(variable, path) }
 	if _, err := read(); err != nil {

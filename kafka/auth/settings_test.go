@@ -21,7 +21,8 @@ func TestKafkaOptions_InvalidSettings(t *testing.T) {
 	ca := newAuthority(t)
 	cert, key := ca.sign(t, "127.0.0.1")
 	_, another := ca.sign(t, "127.0.0.1")
-	password, empty := write(t, "password", []byte("hunter2")), write(t, "empty", []byte("\n"))
+	password := write(t, "password", []byte("hunter2"))
+	empty := write(t, "empty", []byte("\n"))
 
 	for want, env := range map[string][]string{
 		"EBB_KAFKA_TLS: invalid boolean (3 characters)":    {auth.KafkaTLS, "yes"},
@@ -68,7 +69,8 @@ func TestKafkaOptions_InvalidSettings(t *testing.T) {
 
 func TestRegistry_Authenticates(t *testing.T) {
 	t.Parallel()
-	ca, other := newAuthority(t), newAuthority(t)
+	ca := newAuthority(t)
+	other := newAuthority(t)
 	password := write(t, "password", []byte("let me in\n"))
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		user, pass, _ := r.BasicAuth()

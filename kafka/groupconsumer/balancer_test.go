@@ -33,7 +33,8 @@ func TestBalancer_AssignsPartitionToSameProcessInEveryGroup(t *testing.T) {
 		}
 	}
 	testkit.Eventually(t, func() (bool, string) {
-		billing, shipping := b.owners("ebb.billing"), b.owners("ebb.shipping")
+		billing := b.owners("ebb.billing")
+		shipping := b.owners("ebb.shipping")
 		counts := map[string]int{}
 		for _, process := range billing {
 			counts[process]++

@@ -112,7 +112,10 @@ func (f *fetchBuffer) resize(client *kgo.Client) {
 	if f.compressed > 0 {
 		f.ratio = (f.uncompressed + f.compressed - 1) / f.compressed
 	}
-	f.brokers, f.batches, f.compressed, f.uncompressed = brokers, 0, 0, 0
+	f.brokers = brokers
+	f.batches = 0
+	f.compressed = 0
+	f.uncompressed = 0
 	limit := int32(min(max(f.share()/brokers/max(f.ratio, 1), 1), maxFetchBytes))
 	client.UpdateFetchMaxBytes(limit, min(limit, maxPartitionBytes))
 }

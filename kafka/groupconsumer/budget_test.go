@@ -34,7 +34,8 @@ func (g *gauge) OnFetchRecordUnbuffered(*kgo.Record, bool) { g.add(-1) }
 // inGroup makes a consumer read the topic from the start, in its own group.
 func inGroup(name string, budget *groupconsumer.Budget) func(*groupconsumer.Config) {
 	return func(c *groupconsumer.Config) {
-		c.Group, c.Budget = name, budget
+		c.Group = name
+		c.Budget = budget
 		c.Offsets = func(context.Context) (map[groupconsumer.TopicPartition]groupconsumer.Offset, error) { return nil, nil }
 	}
 }

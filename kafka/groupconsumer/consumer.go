@@ -260,7 +260,8 @@ func (c *Consumer) join() error {
 	if err != nil {
 		return fmt.Errorf("create Kafka client for %s: %w", c.cfg.Group, err)
 	}
-	c.client, c.admin = client, kadm.NewClient(client)
+	c.client = client
+	c.admin = kadm.NewClient(client)
 	clear(c.skipped.latest)
 	return nil
 }
@@ -309,7 +310,8 @@ func (c *Consumer) poll(ctx context.Context) {
 	c.report(ctx, fetches)
 	fetches.EachRecord(func(r *kgo.Record) {
 		if r.Attrs.IsControl() {
-			r.Key, r.Value = nil, nil
+			r.Key = nil
+			r.Value = nil
 		}
 	})
 	if records := c.deferSkipped(fetches.Records(), time.Now()); len(records) > 0 {
@@ -340,7 +342,8 @@ const msgHandleFailed = "failed to process records"
 // handle retries Handle until the records are stored or the consumer stops. It releases the budget
 // between attempts, so that a failing consumer does not block the others.
 func (c *Consumer) handle(ctx context.Context, records []*kgo.Record, release func()) {
-	wait, start := c.cfg.RetryBackoff, time.Now()
+	wait := c.cfg.RetryBackoff
+	start := time.Now()
 	for {
 		err := c.handleOnce(ctx, records)
 		release()

@@ -251,7 +251,8 @@ func TestConsumer_BackpressureKeepsMembership(t *testing.T) {
 	t.Parallel()
 	b := setup(t, 2)
 	b.produce(0, 3)
-	open, asked := make(chan struct{}), make(chan struct{}, 1)
+	open := make(chan struct{})
+	asked := make(chan struct{}, 1)
 	run := b.start(func(c *groupconsumer.Config) {
 		c.Ready = func(ctx context.Context) error {
 			select {

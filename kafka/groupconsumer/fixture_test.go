@@ -51,7 +51,8 @@ func setup(t *testing.T, partitions int32) *fixture {
 		kgo.MetadataMinAge(50*time.Millisecond))
 	require.NoError(t, err)
 	t.Cleanup(client.Close)
-	b.client, b.admin = client, kadm.NewClient(client)
+	b.client = client
+	b.admin = kadm.NewClient(client)
 	return b
 }
 

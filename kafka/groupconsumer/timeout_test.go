@@ -22,7 +22,8 @@ func TestConsumer_LeavesGroupAfterFailureTimeout(t *testing.T) {
 	var cut atomic.Bool
 	gone := errors.New("connection refused")
 	b.start(func(c *groupconsumer.Config) {
-		take, offsets := c.Handle, c.Offsets
+		take := c.Handle
+		offsets := c.Offsets
 		c.FailureTimeout = 300 * time.Millisecond
 		c.Handle = func(ctx context.Context, ids map[string][16]byte, records []*kgo.Record) error {
 			if cut.Load() {

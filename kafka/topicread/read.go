@@ -55,14 +55,17 @@ func Each(
 	if err != nil {
 		return err
 	}
-	left, begin := map[string]map[int32]int64{}, map[string]map[int32]kgo.Offset{}
+	left := map[string]map[int32]int64{}
+	begin := map[string]map[int32]kgo.Offset{}
 	ends.Each(func(end kadm.ListedOffset) {
 		start, _ := starts.Lookup(end.Topic, end.Partition) // missing if the topic was just deleted; the read then fails
 		if first := from(end.Topic, end.Partition, start.Offset, end.Offset); first < end.Offset {
 			if left[end.Topic] == nil {
-				left[end.Topic], begin[end.Topic] = map[int32]int64{}, map[int32]kgo.Offset{}
+				left[end.Topic] = map[int32]int64{}
+				begin[end.Topic] = map[int32]kgo.Offset{}
 			}
-			left[end.Topic][end.Partition], begin[end.Topic][end.Partition] = end.Offset, kgo.NewOffset().At(first)
+			left[end.Topic][end.Partition] = end.Offset
+			begin[end.Topic][end.Partition] = kgo.NewOffset().At(first)
 		}
 	})
 	if len(left) == 0 {

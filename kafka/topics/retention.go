@@ -19,12 +19,14 @@ func Retention(ctx context.Context, admin *kadm.Client, name string) (time.Durat
 		return 0, fmt.Errorf("describe topic configs: %w", err)
 	}
 	topic, err := configs.On(name, nil)
-	ms, deletes := map[string]int64{}, true
+	ms := map[string]int64{}
+	deletes := true
 	for _, s := range topic.Configs {
 		switch s.Key {
 		case "retention.ms", "segment.ms":
 			n, parseErr := strconv.ParseInt(s.MaybeValue(), 10, 64)
-			ms[s.Key], err = n, errors.Join(err, parseErr)
+			ms[s.Key] = n
+			err = errors.Join(err, parseErr)
 		case "cleanup.policy":
 			deletes = strings.Contains(s.MaybeValue(), "delete")
 		}

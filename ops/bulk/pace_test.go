@@ -10,7 +10,8 @@ import (
 // released. answer supplies the outcome of item n.
 func simulatePace(t *testing.T, items int, answer func(n int) (succeeded, failed bool)) (released int, stopped bool) {
 	t.Helper()
-	batch, a := 0, batchResults{}
+	batch := 0
+	a := batchResults{}
 	for released < items {
 		nextBatch, n, stop := pace(batch, a)
 		if stop {
@@ -18,7 +19,8 @@ func simulatePace(t *testing.T, items int, answer func(n int) (succeeded, failed
 		}
 		require.Positive(t, n, "no responses are pending")
 		if nextBatch != batch {
-			batch, a = nextBatch, batchResults{}
+			batch = nextBatch
+			a = batchResults{}
 		}
 		for range min(n, items-released) {
 			succeeded, failed := answer(released)

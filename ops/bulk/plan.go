@@ -237,7 +237,8 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 	var stored [][16]byte
 	var types []string
 	aggregates := map[sagastore.Key]bool{}
-	p.plan.Items, p.plan.items = len(steps), make([]planItem, len(steps))
+	p.plan.Items = len(steps)
+	p.plan.items = make([]planItem, len(steps))
 	for i, t := range steps {
 		key := p.aggregates[t.Saga]
 		p.plan.items[i] = planItem{
@@ -248,7 +249,8 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 			p.plan.items[i].Version = v.Version
 		}
 		stored = append(stored, t.Saga)
-		aggregates[key], types = true, append(types, key.Type)
+		aggregates[key] = true
+		types = append(types, key.Type)
 	}
 	if len(types) > 0 {
 		p.types = types
@@ -321,7 +323,8 @@ func (p *planner) count(entry PlannedSteps, steps int) {
 	at, known := p.counts[entry]
 	if !known && steps > 0 {
 		at = len(p.plan.Steps)
-		p.counts[entry], p.plan.Steps = at, append(p.plan.Steps, entry)
+		p.counts[entry] = at
+		p.plan.Steps = append(p.plan.Steps, entry)
 	}
 	if steps > 0 {
 		p.plan.Steps[at].Steps += steps
@@ -338,7 +341,8 @@ func (p *planner) seconds(ctx context.Context, items, rate int) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	latest, calls := sagastore.Latest(versions), map[string]int{}
+	latest := sagastore.Latest(versions)
+	calls := map[string]int{}
 	for _, entry := range p.plan.Steps {
 		switch entry.Effect {
 		case Call, Undo, InDoubt:

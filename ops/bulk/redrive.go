@@ -98,7 +98,8 @@ func (r Redriver) Preview(ctx context.Context, action Action, l inspect.DeadLett
 	if err != nil {
 		return plan, err
 	}
-	plan.Items, plan.Summary = len(ids), verb+" "+plural(len(ids), "dead letter")
+	plan.Items = len(ids)
+	plan.Summary = verb + " " + plural(len(ids), "dead letter")
 	if len(ids) > 0 {
 		err = plan.save(ctx, r.Pool, ids)
 	}
@@ -133,11 +134,14 @@ func (r Redriver) applyAll(ctx context.Context, action Action, ids []int64, dryR
 		result.Topic, result.Result, err = r.apply(ctx, action, id, dryRun, by)
 		switch reason, unreadable := errors.AsType[skipError](err); {
 		case unreadable:
-			result.Action, result.Result = "skip", string(reason)
+			result.Action = "skip"
+			result.Result = string(reason)
 		case errors.Is(err, sagastore.ErrNotComparable):
-			result.Action, result.Result = "skip", sagastore.ErrNotComparable.Error()
+			result.Action = "skip"
+			result.Result = sagastore.ErrNotComparable.Error()
 		case errors.Is(err, sagastore.ErrDeadLetterClosed):
-			result.Action, result.Result = "skip", "already redriven or dismissed"
+			result.Action = "skip"
+			result.Result = "already redriven or dismissed"
 		case err != nil:
 			return out, nil, fmt.Errorf("dead letter %d: %w", id, err)
 		default:

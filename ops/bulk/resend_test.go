@@ -133,7 +133,8 @@ func TestPreview_ListsCallsBeforeRenameAsSkipped(t *testing.T) {
 	old, err := b.store.Latest(t.Context(), "billing")
 	require.NoError(t, err)
 	renamed := old.Destination
-	renamed.Name, renamed.FormerNames = "payments", []string{"billing"}
+	renamed.Name = "payments"
+	renamed.FormerNames = []string{"billing"}
 	_, err = storetest.Add(t.Context(), b.store, []sagastore.Destination{renamed})
 	require.NoError(t, err)
 	want := []PlannedSteps{{Destination: "billing", Effect: Skip, Reason: "the call was made before the rename to payments", Steps: 2}}

@@ -157,7 +157,8 @@ func (r *Runner) advance(ctx context.Context, o operation) (progressed bool, err
 		case items == 0:
 			return false, nil
 		}
-		o.batch, o.unreleased = batch, items
+		o.batch = batch
+		o.unreleased = items
 	}
 	return true, r.actions[o.action].release(ctx, o)
 }

@@ -210,7 +210,8 @@ func TestStart_AffectsOnlyPreviewedItems(t *testing.T) {
 			b.cancel(6)
 			b.awaitSagas("state = 'COMPENSATED'", 1)
 			p.mu.Lock()
-			p.responses, p.ledger = map[string]string{}, nil // from now on, any call has an effect
+			p.responses = map[string]string{}
+			p.ledger = nil // from now on, any call has an effect
 			p.mu.Unlock()
 
 			var submits errgroup.Group
@@ -225,7 +226,8 @@ func TestStart_AffectsOnlyPreviewedItems(t *testing.T) {
 			require.Equal(t, 3, b.await(ids[0], finished).Items)
 			want := map[string]int{}
 			for _, c := range calls {
-				want[b.key(eventID(2), c.dest, c.dir, c.version)], want[b.key(eventID(4), c.dest, c.dir, c.version)] = 1, 1
+				want[b.key(eventID(2), c.dest, c.dir, c.version)] = 1
+				want[b.key(eventID(4), c.dest, c.dir, c.version)] = 1
 			}
 			require.Equal(t, want, p.effects())
 			history, err := inspect.OperatorActions(t.Context(), b.pool, sagastore.Key{Type: "order", ID: "2"},
@@ -398,7 +400,8 @@ func TestStart_RejectsPlanAfterDestinationChange(t *testing.T) {
 			t.Parallel()
 			b := setup(t)
 			s, _ := b.eligible(action, 1)
-			started, stale := b.preview(s), b.preview(s)
+			started := b.preview(s)
+			stale := b.preview(s)
 			id, err := Start(t.Context(), b.pool, started.ID, by)
 			require.NoError(t, err)
 			b.applyVersion("3", "billing", "shipping")

@@ -88,7 +88,8 @@ func (b *bundle) drive(s Selection, runners ...Config) Operation {
 	return b.await(id, func(o Operation) bool {
 		ctx := context.WithoutCancel(b.Context())
 		for _, cfg := range runners {
-			cfg.Pool, cfg.Logger = cmp.Or(cfg.Pool, b.pool), slog.New(slog.DiscardHandler)
+			cfg.Pool = cmp.Or(cfg.Pool, b.pool)
+			cfg.Logger = slog.New(slog.DiscardHandler)
 			_, err := New(cfg).runOnce(ctx)
 			require.NoError(b, err)
 		}
@@ -108,7 +109,8 @@ func TestCancel_SameIDInTwoSources(t *testing.T) {
 		b.book(101+n, "placed", id, `{"cents":1250,"guest":"c-0"}`)
 	}
 	compensator := Config{Env: testkit.Env(b.poolAs("ebb_pipeline")), Store: b.store}
-	completed, compensated := []string{"COMPLETED"}, []string{"COMPENSATED"}
+	completed := []string{"COMPLETED"}
+	compensated := []string{"COMPENSATED"}
 
 	for _, action := range []Action{Cancel, Retry} {
 		_, err := NewPlan(t.Context(), b.config(), Selection{Action: action, Filter: inspect.Filter{ID: "1"}}, 0)

@@ -42,7 +42,8 @@ func collectSteps(rows pgx.Rows) (steps []sagastore.SelectedStep, numbers []int3
 	var dir string
 	_, err = pgx.ForEachRow(rows, []any{&number, (*[16]byte)(&t.Saga), &t.Dest, &dir, &t.Epoch}, func() error {
 		t.Dir, err = saga.ParseDirection(dir)
-		steps, numbers = append(steps, t), append(numbers, number)
+		steps = append(steps, t)
+		numbers = append(numbers, number)
 		return err
 	})
 	return steps, numbers, err

@@ -48,7 +48,9 @@ func (t Topic) Backfill(ctx context.Context, destination *sagastore.Version, fro
 	var found []*sagastore.Event
 	store := func() {
 		n, failed := t.store(ctx, found)
-		stored, found, err = stored+n, nil, errors.Join(err, failed)
+		stored = stored + n
+		found = nil
+		err = errors.Join(err, failed)
 	}
 	readErr := topicread.Since(ctx, t.Client, from, func(r *kgo.Record) {
 		if err != nil {
@@ -90,7 +92,8 @@ func (t Topic) ignoredCancels(ctx context.Context, m inbox.Mapping, mark *sagast
 		if e == nil || !slices.Contains(m.Source().CanceledBy, e.Type) {
 			return
 		}
-		e.Origin.TopicID, e.Payload = mark.TopicID, nil
+		e.Origin.TopicID = mark.TopicID
+		e.Payload = nil
 		if known := latest[e.Aggregate]; t.Store.KindOf(e) != saga.Canceling && (known == nil || known.ID != e.ID && precedes(known, e)) {
 			latest[e.Aggregate] = e
 		}

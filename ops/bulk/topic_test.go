@@ -133,8 +133,10 @@ fields: {id: $.id, type: $.type, aggregate: $.of}}`))
 	require.Equal(t, 1, n)
 	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.events WHERE aggregate_id = 'kept'"))
 
-	old, fresh := record(3, "order", "Gone", "gone"), record(5, "order", "Gone", "kept")
-	fresh.Offset, fresh.Timestamp = 4, time.Now().Add(time.Minute)
+	old := record(3, "order", "Gone", "gone")
+	fresh := record(5, "order", "Gone", "kept")
+	fresh.Offset = 4
+	fresh.Timestamp = time.Now().Add(time.Minute)
 	for _, r := range []*kgo.Record{old, fresh} {
 		storetest.SaveDeadLetter(t, b.store, inbox.PositionOf(r), inbox.DeadLetter(r, "header id is missing"))
 	}

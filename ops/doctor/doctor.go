@@ -105,7 +105,8 @@ func (c Check) run(ctx context.Context, where string) []Finding {
 		found = []Finding{{Level: OK, What: c.OKMessage}}
 	}
 	for i := range found {
-		found[i].ID, found[i].Where = cmp.Or(found[i].ID, c.ID), where
+		found[i].ID = cmp.Or(found[i].ID, c.ID)
+		found[i].Where = where
 	}
 	return found
 }
@@ -219,7 +220,8 @@ func New(cfg Config) *Doctor { return &Doctor{cfg: cfg} }
 
 // Groups returns all checks, ordered so that root causes come first.
 func (d *Doctor) Groups() []Group {
-	postgres, kafka := address(d.cfg.DSN), "kafka "+strings.Join(d.cfg.Kafka.Brokers, ",")
+	postgres := address(d.cfg.DSN)
+	kafka := "kafka " + strings.Join(d.cfg.Kafka.Brokers, ",")
 	return append([]Group{
 		{"postgres", postgres, d.openPostgres, "check that PostgreSQL is running and that --dsn or EBB_DSN is correct", []Check{
 			{"postgres.settings", "logical replication and durable commits are enabled", d.checkServer},

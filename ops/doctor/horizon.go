@@ -69,7 +69,8 @@ func (h holder) finding() Finding {
 		fix = fmt.Sprintf("have its coordinator finish it, or run in database %s as %s or a superuser: ROLLBACK PREPARED %s",
 			h.Database, h.Role, literal)
 	case "standby":
-		who, fix = fmt.Sprintf("feedback from standby %q (session %s, user %s)", h.App, h.Name, h.Role), feedback
+		who = fmt.Sprintf("feedback from standby %q (session %s, user %s)", h.App, h.Name, h.Role)
+		fix = feedback
 	case "slot":
 		who = "replication slot " + h.Name
 		fix = fmt.Sprintf("%s; if the standby no longer exists, run here: SELECT pg_drop_replication_slot(%s)", feedback, literal)

@@ -74,7 +74,8 @@ func (d *Doctor) checkTopics(ctx context.Context) ([]Finding, error) {
 			"is compacted: later events for an aggregate overwrite earlier ones")
 		report(settings["unclean.leader.election.enable"] == "true", "unclean", Error, "unclean.leader.election.enable=false",
 			"allows unclean leader election: acknowledged records can be lost")
-		minRetention, ms := d.cfg.Topics[c.Name], parseSetting(settings["retention.ms"])
+		minRetention := d.cfg.Topics[c.Name]
+		ms := parseSetting(settings["retention.ms"])
 		report(ms >= 0 && ms < minRetention.Milliseconds(), "retention", Warn, fmt.Sprintf("retention.ms=%d", minRetention.Milliseconds()),
 			"retains records for %s instead of %s, which limits replay and recovery", time.Duration(ms)*time.Millisecond, minRetention)
 		report(parseSetting(settings["max.message.bytes"]) < maxRecordSize, "size", Error, "max.message.bytes=1048588",

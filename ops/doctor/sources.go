@@ -86,7 +86,8 @@ func (d *Doctor) checkSourceServer(ctx context.Context, spec *sources.Spec) (out
 		if err != nil {
 			return nil, err
 		}
-		role, out = "", slices.DeleteFunc(settings, func(f Finding) bool { return !slices.Contains(sourceSettings, f.ID) })
+		role = ""
+		out = slices.DeleteFunc(settings, func(f Finding) bool { return !slices.Contains(sourceSettings, f.ID) })
 	}
 	bypass, err := cdc.RowSecurityFix(ctx, conn, spec.Outbox.Table)
 	if err != nil {

@@ -16,8 +16,10 @@ import (
 func TestRun_ChecksEachSource(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	b.cfg.Connect, b.cfg.CDCRole = "", "pg_monitor"
-	dir, dsn := t.TempDir(), testkit.DB(t)
+	b.cfg.Connect = ""
+	b.cfg.CDCRole = "pg_monitor"
+	dir := t.TempDir()
+	dsn := testkit.DB(t)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "dsn"), []byte(dsn), 0o600))
 	const table = `CREATE TABLE public."Events" (id int, aggregateid text, type text, payload text)`
 	b.exec(table)

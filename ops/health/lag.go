@@ -206,7 +206,8 @@ func (s *Snapshot) add(ctx context.Context, o offsets, sub subscription) error {
 	var since kadm.ListedOffsets
 	for _, partition := range slices.Sorted(maps.Keys(o.ends[sub.Topic])) {
 		p := GroupPartition{sub.Group, sub.Topic, partition}
-		start, end := o.starts[p.Topic][partition].Offset, o.ends[p.Topic][partition].Offset
+		start := o.starts[p.Topic][partition].Offset
+		end := o.ends[p.Topic][partition].Offset
 		at, known := o.positions[p]
 		if at.topicID != [16]byte{} && (at.topicID != o.topics[p.Topic].ID || at.next > end) {
 			if sub.Until == nil {

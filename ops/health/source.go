@@ -191,9 +191,11 @@ func (p Probe) reports(aggregate string) (reader, monitored string, covered bool
 		switch {
 		case in.Silent || in.ExitError != "":
 		case heartbeat.Streams(in.Service, aggregate):
-			reader, covered = cmp.Or(failure(heartbeat.CheckSource(aggregate)), reader), true
+			reader = cmp.Or(failure(heartbeat.CheckSource(aggregate)), reader)
+			covered = true
 		case in.Service == heartbeat.Monitor:
-			reader, covered = cmp.Or(reader, failure(heartbeat.CheckConnector+" "+aggregate)), true
+			reader = cmp.Or(reader, failure(heartbeat.CheckConnector+" "+aggregate))
+			covered = true
 			monitored = failure(heartbeat.CheckSource(aggregate))
 		}
 	}
@@ -204,7 +206,8 @@ func (p Probe) reports(aggregate string) (reader, monitored string, covered bool
 func (p Probe) checkTopic(ctx context.Context, spec *sources.Spec, s *Source) string {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	topic, admin := spec.Topic(p.Namespace), kadm.NewClient(p.KafkaClient)
+	topic := spec.Topic(p.Namespace)
+	admin := kadm.NewClient(p.KafkaClient)
 	details, err := admin.ListTopics(ctx, topic)
 	if err == nil {
 		err = details[topic].Err

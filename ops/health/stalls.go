@@ -105,8 +105,10 @@ func (t *LagTracker) Sample(ctx context.Context, client *kgo.Client) error {
 		}
 		current[l] = c
 		if c != onlyMarkers {
-			groups, topics = append(groups, l.Group), append(topics, l.Topic)
-			partitions, next = append(partitions, l.Partition), append(next, l.Next)
+			groups = append(groups, l.Group)
+			topics = append(topics, l.Topic)
+			partitions = append(partitions, l.Partition)
+			next = append(next, l.Next)
 		}
 	}
 	t.previous = current

@@ -90,7 +90,9 @@ func (w *SourceWatcher) follow(set sources.Set) (due []*sources.Version) {
 			w.Ops.Check(heartbeat.CheckSource(aggregate), func(context.Context) error { return w.healthy(aggregate) })
 		}
 		if !s.probing && (s.version.Number != v.Number || !time.Now().Before(s.next)) {
-			s.version, s.probing, due = v, true, append(due, v)
+			s.version = v
+			s.probing = true
+			due = append(due, v)
 		}
 		w.watched[aggregate] = s
 	}
@@ -135,7 +137,9 @@ func (w *SourceWatcher) record(ctx context.Context, v *sources.Version, state So
 			w.Logger.WarnContext(ctx, "source problem: "+p.What, "source", v.Aggregate, "problem", p.ID, "fix", p.Fix)
 		}
 	}
-	s.state, s.probing, s.next = state, false, time.Now()
+	s.state = state
+	s.probing = false
+	s.next = time.Now()
 	if state.Err() == nil {
 		s.next = s.next.Add(probeInterval)
 	}

@@ -143,10 +143,14 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step) []
 	}
 	name := t.Dest
 	retryText := "Resends the request. Fix the cause first, or the step will be parked again."
-	happened, notHappened, manual := "Mark as processed by ", "Mark as not processed by ", "Mark as completed manually at "
+	happened := "Mark as processed by "
+	notHappened := "Mark as not processed by "
+	manual := "Mark as completed manually at "
 	if t.Dir == saga.Undo {
 		name = "the undo of " + t.Dest
-		happened, notHappened, manual = "Mark as undone by ", "Mark as not undone by ", "Mark as undone manually at "
+		happened = "Mark as undone by "
+		notHappened = "Mark as not undone by "
+		manual = "Mark as undone manually at "
 	} else if s.State.BeingCompensated() {
 		retryText = "Determines whether the call took effect, and undoes it if so."
 	}
@@ -163,7 +167,8 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step) []
 	case t.Pending():
 		retryText = "Resumes waiting for the result. The request is not resent."
 	case t.Reclassifiable() && t.Code == saga.ReasonUnmatched:
-		retryText, err = "Applies the latest result rules to the stored response. If none matches, retries the call where that is safe.", nil
+		retryText = "Applies the latest result rules to the stored response. If none matches, retries the call where that is safe."
+		err = nil
 	}
 	add(Retry, "Retry "+name, retryText, suggest.Retry(s.ID.String(), t.Dest), err)
 	if t.InDoubt || t.Dir == saga.Do && t.EffectRemains() { // otherwise it definitely had no effect

@@ -163,9 +163,11 @@ func (a *Activity) readSagas(ctx context.Context, tx pgx.Tx) (err error) {
 	if err != nil {
 		return err
 	}
-	events, args := "(SELECT id, created_at FROM ebb.events WHERE created_at >= $1 AND created_at < $2) e", []any{a.Total.From, a.Total.Until}
+	events := "(SELECT id, created_at FROM ebb.events WHERE created_at >= $1 AND created_at < $2) e"
+	args := []any{a.Total.From, a.Total.Until}
 	if a.SampledOneIn > 1 {
-		events, args = "(SELECT $3::bigint) weight (w), LATERAL ("+eventsOfWeight+") e", append(args, a.SampledOneIn)
+		events = "(SELECT $3::bigint) weight (w), LATERAL (" + eventsOfWeight + ") e"
+		args = append(args, a.SampledOneIn)
 	}
 	// OFFSET forces one lookup per event. ForEachRow returns the error.
 	rows, _ := tx.Query(ctx, "SELECT e.created_at, s.state IN ('COMPLETED', 'COMPENSATED'), coalesce("+latencySQL+", -1) FROM "+events+

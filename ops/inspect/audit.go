@@ -69,7 +69,8 @@ func MaskSelection(selection string) string {
 // entry, without its items. after is the Cursor of the last entry on the previous page, or "". Audit
 // returns ErrInvalidFilter if after is malformed.
 func Audit(ctx context.Context, db Database, after string, limit int) ([]AuditEntry, error) {
-	at, id := pgtype.Timestamptz{InfinityModifier: pgtype.Infinity, Valid: true}, int64(math.MaxInt64)
+	at := pgtype.Timestamptz{InfinityModifier: pgtype.Infinity, Valid: true}
+	id := int64(math.MaxInt64)
 	if after != "" {
 		timeText, idText, _ := strings.Cut(after, "_")
 		t, timeErr := time.Parse(time.RFC3339Nano, timeText)
@@ -77,14 +78,17 @@ func Audit(ctx context.Context, db Database, after string, limit int) ([]AuditEn
 		if timeErr != nil || idErr != nil {
 			return nil, fmt.Errorf("%w: malformed cursor", ErrInvalidFilter)
 		}
-		at, id = pgtype.Timestamptz{Time: t, Valid: true}, n
+		at = pgtype.Timestamptz{Time: t, Valid: true}
+		id = n
 	}
 	rows, _ := db.Query(ctx, auditSQL, at, id, limit) // CollectRows returns the error
 	list, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (e AuditEntry, err error) {
 		var id int64
 		var was, is []byte
 		err = row.Scan(&id, &e.At, &e.Who, &e.Action, &e.Reason, &e.Target, &was, &is, &e.Aggregate, &e.ID)
-		e.At, e.Result, e.Operation = e.At.UTC(), changes(was, is), max(-id, 0)
+		e.At = e.At.UTC()
+		e.Result = changes(was, is)
+		e.Operation = max(-id, 0)
 		e.Target = MaskSelection(e.Target)
 		e.Cursor = e.At.Format(time.RFC3339Nano) + "_" + strconv.FormatInt(id, 10)
 		return e, err

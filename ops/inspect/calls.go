@@ -93,7 +93,8 @@ func RecentCalls(ctx context.Context, cfg StatusConfig, destination, only string
 	rows, _ := cfg.Pool.Query(ctx, recentCallsSQL, destination, callWindow) // CollectRows returns the error
 	calls, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (c RecentCall, err error) {
 		err = row.Scan((*[16]byte)(&c.id), &c.Direction, &c.epoch, &c.Queried, &c.sent, &c.Outcome, &c.Status, &c.FinishedAt, &c.Seconds)
-		c.Saga, c.FinishedAt = c.id.String(), c.FinishedAt.UTC()
+		c.Saga = c.id.String()
+		c.FinishedAt = c.FinishedAt.UTC()
 		return c, err
 	})
 	if err != nil {
@@ -142,7 +143,8 @@ func describeCalls(ctx context.Context, cfg StatusConfig, destination string, ca
 		err = Details(ctx, cfg.Pool, cfg.Store, false, sagas)
 	}
 	for i, c := range calls {
-		calls[i].Aggregate, calls[i].AggregateID = owners[c.id].Type, owners[c.id].ID
+		calls[i].Aggregate = owners[c.id].Type
+		calls[i].AggregateID = owners[c.id].ID
 		if at := slices.IndexFunc(sagas, func(v sagastore.SagaView) bool { return v.ID == c.Saga }); at >= 0 && c.group() != "" {
 			calls[i].Error = c.errorIn(sagas[at], destination)
 		}

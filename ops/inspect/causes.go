@@ -234,7 +234,8 @@ func rejections(ctx context.Context, db Database) (out []Cause, err error) {
 	var aggregate string
 	_, err = pgx.ForEachRow(rows, []any{&c.Destination, &aggregate, &c.Aggregates, &c.Since, &c.Reason}, func() error {
 		noun := Noun([]string{aggregate})
-		c.Since, c.Reason = c.Since.UTC(), strings.TrimPrefix(c.Reason, c.Destination+": ")
+		c.Since = c.Since.UTC()
+		c.Reason = strings.TrimPrefix(c.Reason, c.Destination+": ")
 		why := fmt.Sprintf("%s has rejected every %s since %s: %s", c.Destination, noun, formatTime(&c.Since), c.Reason)
 		c.describe(why, fmt.Sprintf("%d %ss", c.Aggregates, noun))
 		c.Next = "if this is unexpected, run " + suggest.PauseDestination(c.Destination).Code() + " to queue new " + noun + "s"
@@ -252,7 +253,9 @@ func (w *backlogRow) cause() Cause {
 	c := Cause{Destination: w.name, Aggregates: w.aggregates, Late: w.late}
 	oldest := fmt.Sprintf("the oldest %s has been waiting since", Noun([]string{w.aggregate}))
 	newCause := func(kind Kind, since *time.Time, next, format string, args ...any) Cause {
-		c.Kind, c.Since, c.Next = kind, since.UTC(), next
+		c.Kind = kind
+		c.Since = since.UTC()
+		c.Next = next
 		c.describe(fmt.Sprintf(format, args...), countWaiting(w.aggregates, w.aggregate))
 		return c
 	}
@@ -295,14 +298,17 @@ func (w *backlogRow) cause() Cause {
 		return newCause(Busy, w.failing, "wait for the calls to be retried, or check the limits of the destination's API",
 			"%s has been rate limiting some calls since %s with %s", w.name, formatTime(w.failing), w.reason)
 	}
-	busy, limit := "is busy", "`concurrency` or `rate_limit`"
+	busy := "is busy"
+	limit := "`concurrency` or `rate_limit`"
 	file, err := config.Parse(w.name, w.file)
 	switch {
 	case err != nil: // the file is from a different release
 	case w.calling >= int64(file.Limits.Concurrency):
-		busy, limit = fmt.Sprintf("is at its concurrency limit (%d in flight)", w.calling), "`concurrency`"
+		busy = fmt.Sprintf("is at its concurrency limit (%d in flight)", w.calling)
+		limit = "`concurrency`"
 	case file.Limits.RateInterval > 0:
-		busy, limit = fmt.Sprintf("is limited to %.3g calls per second", 1/file.Limits.RateInterval.Seconds()), "`rate_limit`"
+		busy = fmt.Sprintf("is limited to %.3g calls per second", 1/file.Limits.RateInterval.Seconds())
+		limit = "`rate_limit`"
 	}
 	return newCause(Busy, w.since, "wait for the backlog to drain, or raise "+limit+" in the destination file",
 		"%s %s; %s %s", w.name, busy, oldest, formatTime(w.since))

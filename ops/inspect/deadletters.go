@@ -164,7 +164,8 @@ func DeadLetterGroups(ctx context.Context, db Database, f DeadLetterFilter) ([]D
 	}
 	out, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (g DeadLetterGroup, err error) {
 		err = row.Scan(&g.Topic, &g.Reason, &g.Count, &g.First, &g.Last, &g.delayed)
-		g.First, g.Last = g.First.UTC(), g.Last.UTC()
+		g.First = g.First.UTC()
+		g.Last = g.Last.UTC()
 		return g, err
 	})
 	if err != nil {

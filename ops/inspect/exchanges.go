@@ -101,7 +101,8 @@ func exchanges(ctx context.Context, db Database, ids []pgtype.UUID) (map[stepKey
 				&a.Delivered, &a.Queried, &a.Error, &a.Worker, &a.StartedAt, &a.Micros, &b.content, &b.size}, func() error {
 				a.StartedAt = a.StartedAt.UTC()
 				x := current()
-				x.attempts, x.responseBodies = append(x.attempts, a), append(x.responseBodies, b)
+				x.attempts = append(x.attempts, a)
+				x.responseBodies = append(x.responseBodies, b)
 				return nil
 			})
 	}

@@ -56,22 +56,27 @@ func Why(ctx context.Context, cfg StatusConfig, id string) (Explanation, error) 
 	if len(s.matches) == 0 {
 		return s.withoutMatch(ctx)
 	}
-	list, prefix := Explanation{Matches: s.matches, Incomplete: s.incomplete || s.missingKey != nil}, ""
+	list := Explanation{Matches: s.matches, Incomplete: s.incomplete || s.missingKey != nil}
+	prefix := ""
 	switch first := s.matches[0]; {
 	case list.Ambiguous():
 		list.Why = "found several aggregates with the ID " + id
 		return list, nil
 	case first.Kind == MatchID:
 	case list.Only(MatchCustomer):
-		prefix, id = "latest "+first.Aggregate+" for customer "+id+": ", first.Ref()
+		prefix = "latest " + first.Aggregate + " for customer " + id + ": "
+		id = first.Ref()
 	case len(s.matches) == 1:
-		prefix, id = "matched "+first.Location()+": ", first.Ref()
+		prefix = "matched " + first.Location() + ": "
+		id = first.Ref()
 	default:
 		list.Why = fmt.Sprintf("found %s that match %s", Count(len(s.matches), s.types()), id)
 		return list, nil
 	}
 	a, err := whyTarget(ctx, cfg, id)
-	a.Why, a.Matches, a.Incomplete = prefix+a.Why, s.matches, list.Incomplete
+	a.Why = prefix + a.Why
+	a.Matches = s.matches
+	a.Incomplete = list.Incomplete
 	return a, err
 }
 

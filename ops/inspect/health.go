@@ -137,7 +137,8 @@ func instanceProblem(in heartbeat.Instance) (c Cause, unhealthy bool) {
 	case in.ExitError != "":
 		c.What = fmt.Sprintf("%s exited at %s: %s", name, formatTime(&in.SeenAt), in.ExitError)
 	case in.Silent && in.Connected:
-		c.What, c.Next = name+" is not responding: no heartbeat since "+formatTime(&in.SeenAt), "restart it"
+		c.What = name + " is not responding: no heartbeat since " + formatTime(&in.SeenAt)
+		c.Next = "restart it"
 	case in.Silent:
 		c.What = name + " has died or cannot reach the database: no heartbeat since " + formatTime(&in.SeenAt)
 	case len(in.Failures) > 0:
@@ -193,7 +194,8 @@ func stalls(ctx context.Context, cfg StatusConfig, lags []health.Lag) (problems 
 	if err != nil {
 		return nil, err
 	}
-	oldest, unread := map[string]health.Stall{}, map[string]int64{}
+	oldest := map[string]health.Stall{}
+	unread := map[string]int64{}
 	for _, s := range slices.Backward(stalled) {
 		oldest[s.Group] = s
 		unread[s.Group] += s.End - s.Next

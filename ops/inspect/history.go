@@ -40,7 +40,8 @@ func OperatorActions(ctx context.Context, db Database, key sagastore.Key, sagas 
 	list, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (a OperatorAction, err error) {
 		var before, after []byte
 		err = row.Scan(&a.At, &a.Who, &a.Action, &a.Reason, &before, &after)
-		a.At, a.Result = a.At.UTC(), changes(before, after)
+		a.At = a.At.UTC()
+		a.Result = changes(before, after)
 		return a, err
 	})
 	if err != nil {
@@ -64,7 +65,8 @@ func changes(before, after []byte) string {
 		out = append(out, was.State+" → "+is.State)
 	}
 	for _, step := range slices.Sorted(maps.Keys(is.Steps)) {
-		from, to := was.Steps[step], is.Steps[step]
+		from := was.Steps[step]
+		to := is.Steps[step]
 		if from != to {
 			out = append(out, strings.Join(strings.Fields(step+" "+from+" → "+to), " "))
 		}

@@ -20,7 +20,9 @@ func TestExplainer_StepWaitReasons(t *testing.T) {
 	t.Parallel()
 	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	later := step("billing", "do", "READY", 0)
-	later.Attempt, later.DueAt, later.Reason = 2, &at, "status 503"
+	later.Attempt = 2
+	later.DueAt = &at
+	later.Reason = "status 503"
 	inDoubt := step("billing", "do", "RESOLVING", 0)
 	inDoubt.DueAt = &at
 	inDoubtUndo := step("billing", "undo", "RESOLVING", 0)

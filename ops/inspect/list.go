@@ -94,9 +94,11 @@ func List(ctx context.Context, cfg StatusConfig, f ListFilter) ([]Summary, error
 	if f.Key != (sagastore.Key{}) {
 		p.Target = Target{Key: f.Key}
 	}
-	matches, sagas := p.sagaConditions(), "ebb.sagas o"
+	matches := p.sagaConditions()
+	sagas := "ebb.sagas o"
 	if during := p.timeConditions("oe"); during != "" {
-		matches, sagas = matches+during, "ebb.sagas o JOIN ebb.events oe ON oe.id = o.id"
+		matches = matches + during
+		sagas = "ebb.sagas o JOIN ebb.events oe ON oe.id = o.id"
 	}
 	where := p.sourceCondition() + when(!f.Until.IsZero(), "e.created_at < @until") + // skips later aggregates by index
 		p.aggregateConditions("s") +
@@ -116,7 +118,8 @@ func List(ctx context.Context, cfg StatusConfig, f ListFilter) ([]Summary, error
 		state, err := saga.ParseState(s.State)
 		s.State = state.Report(len(s.RemainingEffects) > 0)
 		if s.Customer != "" && (encrypted || redacts) {
-			s.Customer, s.CustomerMasked = render.Mask, true
+			s.Customer = render.Mask
+			s.CustomerMasked = true
 		}
 		s.Cursor = s.CreatedAt.UTC().Format(time.RFC3339Nano) + "_" + event
 		return s, err
@@ -133,7 +136,8 @@ func ExplainList(ctx context.Context, cfg StatusConfig, list []Summary) error {
 	index := map[sagastore.Key]int{}
 	for i, s := range list {
 		if s.waiting.Valid {
-			ids, index[sagastore.Key{Type: s.Aggregate, ID: s.ID}] = append(ids, s.waiting.Bytes), i
+			ids = append(ids, s.waiting.Bytes)
+			index[sagastore.Key{Type: s.Aggregate, ID: s.ID}] = i
 		}
 	}
 	sagas, err := explained(ctx, cfg, ids)
@@ -153,7 +157,8 @@ func (f ListFilter) pageArgs() (pgx.NamedArgs, error) {
 		if timeErr != nil || idErr != nil {
 			return nil, fmt.Errorf("%w: malformed cursor", ErrInvalidFilter)
 		}
-		args["time"], args["event"] = at, event.String()
+		args["time"] = at
+		args["event"] = event.String()
 	}
 	return args, nil
 }

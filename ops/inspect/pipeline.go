@@ -152,7 +152,8 @@ func queryKafka(ctx context.Context, cfg StatusConfig) kafkaState {
 	}
 	out := kafkaState{Snapshot: snapshot, checked: true, state: fmt.Sprintf("%d unread records", unread)}
 	for _, topic := range snapshot.Missing {
-		what, fix := "topic "+topic+" is missing: streaming will stop at the first event for this topic", "ebb admin migrate"
+		what := "topic " + topic + " is missing: streaming will stop at the first event for this topic"
+		fix := "ebb admin migrate"
 		if !slices.Contains(snapshot.Own, topic) {
 			what = "topic " + topic + " is missing: a destination subscribes to it, but no source writes to it"
 			fix = "correct the destination's `aggregate`, or add the source; see `ebb source add --help`"

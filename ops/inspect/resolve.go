@@ -133,7 +133,8 @@ func byAggregate(ctx context.Context, cfg StatusConfig, ref string) (out []Targe
 		return nil, err
 	}
 	if aggregate, id, ok := strings.Cut(ref, "/"); ok && slices.Contains(types, aggregate) {
-		types, ref = []string{aggregate}, id
+		types = []string{aggregate}
+		ref = id
 	}
 	// CollectRows returns the error
 	rows, _ := cfg.Pool.Query(ctx, `SELECT t FROM unnest($1::text[]) AS t

@@ -187,7 +187,8 @@ func (s *search) payloads(ctx context.Context) error {
 		return err
 	}
 	now := time.Now()
-	deadline, before := now.Add(searchTimeout), saga.ID(slices.Repeat([]byte{0xff}, 16))
+	deadline := now.Add(searchTimeout)
+	before := saga.ID(slices.Repeat([]byte{0xff}, 16))
 	for _, from := range []saga.ID{firstID(now.Add(-time.Hour)), firstID(now.Add(-24 * time.Hour)), {}} {
 		for before != from && !s.incomplete {
 			if len(s.matches) > 0 && time.Until(deadline) > searchTimeoutAfterMatch {
@@ -229,7 +230,8 @@ func (s *search) candidates(ctx context.Context, deadline time.Time, events bool
 	var contains, forms []string
 	for _, form := range encodings(s.value) {
 		digits := hex.EncodeToString([]byte(form))
-		forms, contains = append(forms, digits), append(contains, "position(decode('"+digits+"', 'hex') IN data) > 0")
+		forms = append(forms, digits)
+		contains = append(contains, "position(decode('"+digits+"', 'hex') IN data) > 0")
 	}
 	// The pattern runs on hex digits because a body need not be text.
 	delimiter := strings.ReplaceAll(fmt.Sprintf("% x", delimiters), " ", "|")

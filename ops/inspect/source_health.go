@@ -32,7 +32,8 @@ func sourceHealth(ctx context.Context, cfg StatusConfig, set sources.Set, kafka 
 		if err != nil {
 			return nil, nil, err
 		}
-		name, problems := "source "+v.Aggregate, slices.Concat(states[i].Problems, unsubscribed)
+		name := "source " + v.Aggregate
+		problems := slices.Concat(states[i].Problems, unsubscribed)
 		parts = append(parts, Component{Name: name, State: states[i].Summary, Unhealthy: len(problems) > 0})
 		for _, p := range problems {
 			c := Cause{Kind: Stream, What: name + ": " + p.What, Next: p.Fix}

@@ -77,7 +77,8 @@ func ReadStatus(ctx context.Context, cfg StatusConfig) (s Status, err error) {
 	if err != nil {
 		return s, err
 	}
-	s.Pipeline, s.Problems = parts, append([]Cause{}, problems...) // never null in JSON
+	s.Pipeline = parts
+	s.Problems = append([]Cause{}, problems...) // never null in JSON
 	causes, err := Causes(ctx, cfg.Pool)
 	if err != nil {
 		return s, err
@@ -170,12 +171,14 @@ const waitingSQL = `SELECT saga_id FROM ebb.steps WHERE destination = $1 AND sta
 func waitingAggregates(ctx context.Context, cfg StatusConfig, causes []Cause) (_ []Cause, err error) {
 	causes = slices.DeleteFunc(slices.Clone(causes), func(c Cause) bool { return !c.Late && (c.Kind == Busy || c.Kind == Unattended) })
 	for i, c := range causes {
-		sagas, args := waitingSQL, []any{c.Destination}
+		sagas := waitingSQL
+		args := []any{c.Destination}
 		switch c.Kind {
 		case Held:
 			sagas = "SELECT saga_id FROM (" + sagastore.HeldStepsSQL + " AND destination = $1) AS held"
 		case Rejecting:
-			sagas, args = "SELECT id FROM ebb.sagas WHERE cause = $1 AND cause <> '' AND failing_since >= $2", append(args, c.Since)
+			sagas = "SELECT id FROM ebb.sagas WHERE cause = $1 AND cause <> '' AND failing_since >= $2"
+			args = append(args, c.Since)
 		}
 		if err := causes[i].setAmounts(ctx, cfg.Pool, sagas, args...); err != nil {
 			return nil, err
@@ -212,7 +215,9 @@ func decisions(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause, 
 	var id saga.ID
 	c := Cause{Kind: Decision}
 	_, err = pgx.ForEachRow(rows, []any{&c.Destination, &reason, &c.Aggregates, &c.Since, (*[16]byte)(&id)}, func() error {
-		out, reasons, ids = append(out, c), append(reasons, reason), append(ids, id)
+		out = append(out, c)
+		reasons = append(reasons, reason)
+		ids = append(ids, id)
 		return nil
 	})
 	if err != nil {
@@ -229,13 +234,21 @@ func decisions(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause, 
 		return nil, err
 	}
 	for i := range out {
-		c, v := &out[i], examples[i]
-		what, sagas, args := "operator action required", "SELECT id FROM ebb.sagas WHERE attention = $1", []any{reasons[i]}
-		c.Next, c.OldestAggregate, c.Oldest, c.oldestSaga, c.Reason = v.Next, v.Aggregate, v.AggregateID, ids[i], reasons[i]
+		c := &out[i]
+		v := examples[i]
+		what := "operator action required"
+		sagas := "SELECT id FROM ebb.sagas WHERE attention = $1"
+		args := []any{reasons[i]}
+		c.Next = v.Next
+		c.OldestAggregate = v.Aggregate
+		c.Oldest = v.AggregateID
+		c.oldestSaga = ids[i]
+		c.Reason = reasons[i]
 		noun := "saga" // without a destination, the group may span sources
 		if c.Destination != "" {
-			noun, what, sagas = v.Aggregate, c.Destination+" requires operator action",
-				"SELECT saga_id FROM ebb.steps WHERE state = 'PARKED' AND reason = $1 AND destination = $2"
+			noun = v.Aggregate
+			what = c.Destination + " requires operator action"
+			sagas = "SELECT saga_id FROM ebb.steps WHERE state = 'PARKED' AND reason = $1 AND destination = $2"
 			args = append(args, c.Destination)
 			parked := slices.IndexFunc(v.Steps, func(t sagastore.StepView) bool {
 				return t.Destination == c.Destination && isParked(t) && t.Reason == reasons[i]
@@ -249,7 +262,8 @@ func decisions(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause, 
 				if v.Steps[parked].Direction == saga.Undo.String() {
 					what = "the undo of " + what
 				}
-				sagas, args = sagas+" AND direction = $3", append(args, v.Steps[parked].Direction)
+				sagas = sagas + " AND direction = $3"
+				args = append(args, v.Steps[parked].Direction)
 			}
 		}
 		c.describe(fmt.Sprintf("%s (since %s): %s", what, formatTime(&c.Since), reasons[i]), countWaiting(c.Aggregates, noun))
@@ -300,7 +314,8 @@ func destinationComponents(ctx context.Context, cfg StatusConfig, causes []Cause
 		case Rejecting:
 			p.addState("rejecting all requests")
 		default:
-			p.State, p.Waiting = string(c.Kind), c.Aggregates
+			p.State = string(c.Kind)
+			p.Waiting = c.Aggregates
 		}
 		p.Unhealthy = p.Unhealthy || c.Kind != Busy && (c.Kind != Unattended || c.Late)
 	}
@@ -340,7 +355,9 @@ func readSagaStats(ctx context.Context, pool *pgxpool.Pool) (o SagaStats, err er
 	if err := pool.QueryRow(ctx, sagaStatsSQL).Scan(&o.Finished, &o.Compensated, &o.Since, &o.PerSecond, &latency); err != nil {
 		return o, fmt.Errorf("read finished sagas: %w", err)
 	}
-	o.Since, o.Median, o.P99 = o.Since.UTC(), latency[0], latency[1]
+	o.Since = o.Since.UTC()
+	o.Median = latency[0]
+	o.P99 = latency[1]
 	var since pgtype.Timestamptz
 	err = pool.QueryRow(ctx, `SELECT count(*), min(created_at), coalesce((array_agg(aggregate_type ORDER BY created_at, id))[1], ''),
 		coalesce((array_agg(aggregate_id ORDER BY created_at, id))[1], '') FROM ebb.sagas

@@ -135,7 +135,8 @@ func (b *bundle) respond(dest string, dir saga.Direction, outcome saga.Outcome, 
 	if outcome != saga.OutcomeSucceeded {
 		result.Result.Reason = fmt.Sprint("status ", status)
 	} else if dir == saga.Do {
-		result.Result.UndoMode, result.Undo = saga.UndoPinned, request
+		result.Result.UndoMode = saga.UndoPinned
+		result.Undo = request
 	}
 	failures, err := b.store.Record(b.Context(), []sagastore.AttemptResult{result})
 	require.NoError(b, err)

@@ -43,7 +43,8 @@ func TestOf_ReportsResults(t *testing.T) {
 func TestWebhook_DeliversBacklogInOrderAfterOutage(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	down, up := newReceiver(t, 401, 403, 404, 408, 429, 503), newReceiver(t, 200)
+	down := newReceiver(t, 401, 403, 404, 408, 429, 503)
+	up := newReceiver(t, 200)
 	b.source("booking", down)
 	b.source("ride", up)
 	b.destination("pay", "booking", "")

@@ -87,7 +87,9 @@ func (w *webhook) setup() error {
 	if err != nil {
 		return err
 	}
-	w.spec, w.sender, w.request = section.Spec, httpcall.NewSender(c), render.Request{Method: "POST", URL: section.URL}
+	w.spec = section.Spec
+	w.sender = httpcall.NewSender(c)
+	w.request = render.Request{Method: "POST", URL: section.URL}
 	for name := range section.Header {
 		w.request.Header = append(w.request.Header, render.Header{Name: name, Value: section.Header.Get(name)})
 	}
@@ -212,7 +214,8 @@ func (w *webhook) throttled() error {
 func (w *webhook) observe(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.failure, w.failedAt = err, time.Now()
+	w.failure = err
+	w.failedAt = time.Now()
 }
 
 // err returns the reason outcomes cannot be delivered, or nil.

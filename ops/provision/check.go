@@ -31,7 +31,8 @@ func (j *job) check(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	j.previous, j.unchanged = set.Get(j.spec.Aggregate), set.Unchanged(j.spec)
+	j.previous = set.Get(j.spec.Aggregate)
+	j.unchanged = set.Unchanged(j.spec)
 	if j.Pool != nil {
 		if err := j.checkOrigin(); err != nil {
 			return err
@@ -132,13 +133,15 @@ func (j *job) tolerateGap(err error) error {
 	if _, gap := errors.AsType[*cdc.GapError](err); !j.fixesMapping || !gap && !errors.Is(err, ErrRejected) {
 		return err
 	}
-	j.hasGap, j.warnings = true, append(j.warnings, err.Error())
+	j.hasGap = true
+	j.warnings = append(j.warnings, err.Error())
 	return nil
 }
 
 // checkRegisteredStream verifies that the stream of an active source has no gap.
 func (j *job) checkRegisteredStream(ctx context.Context) error {
-	stream, problem := j.spec.Stream(j.Slot), ""
+	stream := j.spec.Stream(j.Slot)
+	problem := ""
 	switch {
 	case !j.slot.ours && j.previous.Outbox.Database != j.spec.Outbox.Database:
 		return moveError(j.previous, "the registered database", "one without the source's slot")
@@ -168,7 +171,8 @@ func (j *job) checkTopic(ctx context.Context) error {
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(ctx, serverTimeout)
 	defer cancel()
-	admin, topic := kadm.NewClient(client), j.spec.Topic(j.Namespace)
+	admin := kadm.NewClient(client)
+	topic := j.spec.Topic(j.Namespace)
 	switch exists, err := topicExists(ctx, admin, topic); {
 	case err != nil:
 		return err

@@ -54,8 +54,10 @@ FROM pg_publication p WHERE pubname = $1`
 
 func (j *job) readStream(ctx context.Context) error {
 	stream := j.spec.Stream(j.Slot)
-	j.slot, j.publication = slotState{}, publicationState{}
-	s, p := &j.slot, &j.publication
+	j.slot = slotState{}
+	j.publication = publicationState{}
+	s := &j.slot
+	p := &j.publication
 	err := j.conn.QueryRow(ctx, slotSQL, stream.Slot).Scan(&s.exists, &s.ours, &s.lost, &s.active)
 	if err == nil || errors.Is(err, pgx.ErrNoRows) {
 		err = j.conn.QueryRow(ctx, publicationSQL, stream.Publication, j.spec.Outbox.Table).Scan(&p.exists, &p.complete, &p.owned)
@@ -189,7 +191,8 @@ func (j *job) checkPrivileges(ctx context.Context) error {
 			e.SQL = append(e.SQL, sql+";")
 		}
 	}
-	role, publication := pgx.Identifier{e.Role}.Sanitize(), j.spec.Stream(j.Slot).Publication
+	role := pgx.Identifier{e.Role}.Sanitize()
+	publication := j.spec.Stream(j.Slot).Publication
 	schema, _, _ := strings.Cut(o.Table, ".")
 	need(!replicates && !rds, "ALTER ROLE "+role+" REPLICATION")
 	need(!replicates && rds, "GRANT rds_replication TO "+role)

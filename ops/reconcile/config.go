@@ -32,7 +32,8 @@ type Config struct {
 
 // validate validates the configuration and returns it with defaults applied.
 func (c Config) validate() (Config, error) {
-	c.Wait, c.MaxRows = cmp.Or(c.Wait, time.Minute), cmp.Or(c.MaxRows, 5_000_000)
+	c.Wait = cmp.Or(c.Wait, time.Minute)
+	c.MaxRows = cmp.Or(c.MaxRows, 5_000_000)
 	var problems []error
 	report := func(bad bool, what string) {
 		if bad {

@@ -78,7 +78,8 @@ func (c Config) ReadRows(ctx context.Context, conn *pgx.Conn, l cdc.Layout, sinc
 	// propose an order to the operator.
 	q := relay.Query{Extra: []string{"encode(" + cdc.RowKeySQL(l.Spec) + ", 'hex')"}, Tail: "ORDER BY age(xmin) DESC, ctid"}
 	if column := l.Spec.Fields.Time.Name; l.Columns[column] == "timestamptz" || l.Zoneless() {
-		q.Tail, q.Args = "WHERE coalesce("+pgx.Identifier{column}.Sanitize()+" >= $1, true) "+q.Tail, []any{since.UTC()}
+		q.Tail = "WHERE coalesce(" + pgx.Identifier{column}.Sanitize() + " >= $1, true) " + q.Tail
+		q.Args = []any{since.UTC()}
 	}
 	var rows []Row
 	err := relay.ReadRecords(ctx, conn, c.Namespace, l.Spec, q, func(r *kgo.Record, extra []pgtype.Text) error {
@@ -130,7 +131,8 @@ func sortRows(rows []Row, serial bool) {
 	}
 	for i, r := range rows {
 		if own := versioned[r.AggregateID]; r.Version != 0 {
-			rows[i], versioned[r.AggregateID] = own[0], own[1:]
+			rows[i] = own[0]
+			versioned[r.AggregateID] = own[1:]
 		}
 	}
 }
@@ -146,7 +148,8 @@ func (c Config) markExcluded(ctx context.Context, aggregate string, rows []Row) 
 	var i int
 	var prior bool
 	_, err := pgx.ForEachRow(found, []any{&i, &prior}, func() error {
-		rows[i].Prior, rows[i].Skipped = prior, !prior
+		rows[i].Prior = prior
+		rows[i].Skipped = !prior
 		return nil
 	})
 	return err

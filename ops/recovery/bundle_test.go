@@ -49,7 +49,9 @@ type external struct {
 }
 
 func (e external) clone() external {
-	e.ledger, e.responses, e.results = slices.Clone(e.ledger), maps.Clone(e.responses), maps.Clone(e.results)
+	e.ledger = slices.Clone(e.ledger)
+	e.responses = maps.Clone(e.responses)
+	e.results = maps.Clone(e.results)
 	return e
 }
 
@@ -58,7 +60,8 @@ func setup(t *testing.T) *testBundle {
 	b := &testBundle{
 		t: t, pool: testkit.Pool(t, testkit.DB(t, sagastore.Migrate, testkit.OrderSource)), codec: stream.New(t, 1).Codec,
 	}
-	b.responses, b.results = map[string]string{}, map[string]saga.Result{}
+	b.responses = map[string]string{}
+	b.results = map[string]saga.Result{}
 	b.open()
 	return b
 }
@@ -117,7 +120,8 @@ func (b *testBundle) restore(backup, crash snapshot) []*kgo.Record {
 
 // recover runs the phases that apply events twice, and requires the same losses both times.
 func (b *testBundle) recover(records []*kgo.Record) *Report {
-	ctx, r := b.t.Context(), &Recovery{cfg: Config{Env: testkit.Env(b.pool), Store: b.store, Codec: b.codec}}
+	ctx := b.t.Context()
+	r := &Recovery{cfg: Config{Env: testkit.Env(b.pool), Store: b.store, Codec: b.codec}}
 	id := &dbidentity.Identity{From: time.Now().Add(-time.Hour), Until: time.Now()}
 	run := func() *Report {
 		out := &Report{lost: newHistory(), Changes: &Changes{}}
@@ -134,7 +138,8 @@ func (b *testBundle) recover(records []*kgo.Record) *Report {
 		out.Losses = out.lost.takeLosses()
 		return out
 	}
-	first, second := run(), run()
+	first := run()
+	second := run()
 	require.Equal(b.t, first.Losses, second.Losses)
 	return second
 }

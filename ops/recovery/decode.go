@@ -23,7 +23,8 @@ func (r *Recovery) addRecord(ctx context.Context, h *history, rec *kgo.Record) e
 		id: meta.ID, eventType: meta.Type, key: meta.Key,
 		subject: fmt.Sprintf("key %s at %s partition %d offset %d", meta.Key, rec.Topic, rec.Partition, rec.Offset),
 	}
-	h.all, h.byID[e.id] = append(h.all, e), e
+	h.all = append(h.all, e)
+	h.byID[e.id] = e
 	h.count(rec)
 	err := r.decode(ctx, h, e, rec)
 	if unavailable, ok := errors.AsType[*schemas.UnavailableError](err); ok {
@@ -85,7 +86,8 @@ func (h *history) addStep(e *lostEvent, m *schemas.StepEvent) {
 	if m.ResponseStatus != 0 || m.Response != nil {
 		step.Response = &sagastore.Response{Status: int(m.ResponseStatus), Body: m.Response}
 	}
-	h.steps[step.Saga], h.seq = append(h.steps[step.Saga], step), max(h.seq, m.Seq)
+	h.steps[step.Saga] = append(h.steps[step.Saga], step)
+	h.seq = max(h.seq, m.Seq)
 }
 
 var sagaKinds = map[string]saga.EmissionKind{

@@ -58,7 +58,8 @@ func recordEndOffsets(
 	if err != nil {
 		return nil, fmt.Errorf("list end offsets: %w", err)
 	}
-	now, ids := map[sagastore.Position]bool{}, map[string][16]byte{}
+	now := map[sagastore.Position]bool{}
+	ids := map[string][16]byte{}
 	var records []sagastore.Record
 	commit := kadm.Offsets{}
 	ends.Each(func(o kadm.ListedOffset) {
@@ -66,7 +67,8 @@ func recordEndOffsets(
 			return
 		}
 		p := sagastore.Position{Topic: o.Topic, Partition: o.Partition, Offset: o.Offset - 1} // offset of the last record
-		now[p], ids[o.Topic] = true, topics[o.Topic].ID
+		now[p] = true
+		ids[o.Topic] = topics[o.Topic].ID
 		records = append(records, sagastore.Record{Position: p, Skip: true})
 		commit.Add(kadm.Offset{
 			Topic: o.Topic, Partition: o.Partition, At: o.Offset, LeaderEpoch: -1, Metadata: groupconsumer.Metadata(topics[o.Topic].ID),

@@ -279,7 +279,9 @@ func (r *Recovery) start(ctx context.Context, out *Report) (*Report, *dbidentity
 	if err != nil {
 		return nil, nil, err
 	}
-	latest.Reason, plan.From, plan.Gaps = out.Reason, latest.From, latest.gaps
+	latest.Reason = out.Reason
+	plan.From = latest.From
+	plan.Gaps = latest.gaps
 	id, err = r.identity.Begin(ctx, latest.state, plan)
 	return latest, id, err
 }

@@ -75,7 +75,8 @@ func (r *Recovery) ingest(
 	polls := make([]sagastore.Poll, len(readers))
 	for i, d := range readers {
 		polls[i] = sagastore.Poll{Reader: sagastore.Reader{Name: d.group, Destination: d.destination, TopicIDs: ids}, Records: list}
-		polls[i].Source, polls[i].DeferCancels = source, true
+		polls[i].Source = source
+		polls[i].DeferCancels = true
 	}
 	_, err = r.cfg.Store.Ingest(ctx, polls...)
 	return err
@@ -185,12 +186,15 @@ func (r *Recovery) withUndo(ctx context.Context, p sagastore.LostStep) sagastore
 		return p
 	}
 	if p.Request != nil { // not stored yet; its route determines the undo
-		step.Sent, step.Content, step.Route = true, p.Request, p.Route
+		step.Sent = true
+		step.Content = p.Request
+		step.Route = p.Route
 	}
 	proof, err := endpoint.ResolutionOf(ctx, r.cfg.Store, step, p.Response)
 	if err != nil {
 		return p // an operator has to undo the step
 	}
-	p.UndoMode, p.Undo = proof.UndoMode, proof.Undo
+	p.UndoMode = proof.UndoMode
+	p.Undo = proof.Undo
 	return p
 }

@@ -57,7 +57,8 @@ func (b *testBundle) perform(action string) error {
 }
 
 func (b *testBundle) operate(action string, dir saga.Direction) error {
-	ctx, id := b.t.Context(), b.order.ID
+	ctx := b.t.Context()
+	id := b.order.ID
 	resolution := sagastore.Resolution{UndoMode: saga.UndoPinned, Undo: []byte("refund resolved")}
 	clear(b.results) // a request that the decision should have prevented would now take effect
 	switch action {
@@ -217,7 +218,8 @@ func TestRecovery_ListsUnappliedEvents(t *testing.T) {
 	b.run("billing")
 	backup := b.snapshot()
 	b.run("create call")
-	charged, id := b.snapshot(), b.order.ID.String()
+	charged := b.snapshot()
+	id := b.order.ID.String()
 	b.run("crm replay call")
 	replayed := b.snapshot()
 
@@ -272,7 +274,8 @@ func TestRecovery_ReportsUndosThatNeedAnOperator(t *testing.T) {
 
 func TestRecovery_RestoresPauses(t *testing.T) {
 	t.Parallel()
-	b, ctx := setup(t), t.Context()
+	b := setup(t)
+	ctx := t.Context()
 	b.run("billing crm")
 	require.NoError(t, b.store.Pause(ctx, "crm", 0, by))
 	backup := b.snapshot()
@@ -335,7 +338,8 @@ func TestRecovery_KeepsSessionsRevoked(t *testing.T) {
 
 func TestRecovery_KeepsDeadLettersClosed(t *testing.T) {
 	t.Parallel()
-	b, ctx := setup(t), t.Context()
+	b := setup(t)
+	ctx := t.Context()
 	b.run("billing")
 	read := func() {
 		for offset := range int64(3) {

@@ -51,7 +51,8 @@ func RunSource(ctx context.Context, cfg Config, source string) (*SourceResult, e
 	if state.Rejected != nil {
 		return nil, state.Rejected
 	}
-	cfg.Stream.NothingLost, cfg.Stream.AcceptLoss = cfg.NothingLost, cfg.AcceptLoss
+	cfg.Stream.NothingLost = cfg.NothingLost
+	cfg.Stream.AcceptLoss = cfg.AcceptLoss
 	out := recoverSource(ctx, cfg, spec, true)
 	if !spec.HasStream() {
 		out.Notes = append(out.Notes, fmt.Sprintf("it is the external topic %s: Ebb has no slot to renew, no rows to republish and no table in "+
@@ -111,7 +112,8 @@ func recoverSource(ctx context.Context, cfg Config, spec *sources.Spec, verify b
 	if _, pending := errors.AsType[republish.PendingError](err); !pending && !verify {
 		err = fmt.Errorf("%w; then run %s", err, suggest.Recover(spec.Aggregate).Code())
 	}
-	out.err, out.Error = fmt.Errorf("source %s: %w", spec.Aggregate, err), err.Error()
+	out.err = fmt.Errorf("source %s: %w", spec.Aggregate, err)
+	out.Error = err.Error()
 	return out
 }
 
@@ -163,6 +165,7 @@ func (c *Connector) reset(ctx context.Context) error {
 	if err := connector.ResetOffsets(ctx, c.client, c.Name); err != nil {
 		return err
 	}
-	c.State, c.OffsetsDeleted = connector.Stopped, true
+	c.State = connector.Stopped
+	c.OffsetsDeleted = true
 	return nil
 }

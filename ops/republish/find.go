@@ -57,14 +57,17 @@ func (s *Source) lose(loss cdc.Gap) {
 	if loss.Reason == "" {
 		return
 	}
-	r, gap := &s.Report, &s.outbox.Gap
+	r := &s.Report
+	gap := &s.outbox.Gap
 	for reason := range strings.SplitSeq(loss.Reason, "; ") {
 		if !slices.Contains(r.Reasons, reason) {
 			r.Reasons = append(r.Reasons, reason)
 		}
 	}
 	gap.Reason = strings.Join(r.Reasons, "; ")
-	gap.Restored, gap.Unbounded, gap.Bypassed = gap.Restored || loss.Restored, gap.Unbounded || loss.Unbounded, gap.Bypassed || loss.Bypassed
+	gap.Restored = gap.Restored || loss.Restored
+	gap.Unbounded = gap.Unbounded || loss.Unbounded
+	gap.Bypassed = gap.Bypassed || loss.Bypassed
 }
 
 func (s *Source) findTable(ctx context.Context) (err error) {

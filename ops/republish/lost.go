@@ -53,14 +53,18 @@ func (h *history) compareUpdated(rows []row, start time.Time, restored bool) com
 	for i, r := range rows {
 		for _, e := range slices.Backward(h.byID[r.Identity]) {
 			if !r.stored && !e.inTable && !e.accepted && (r.Type == e.Type || r.Type == "") {
-				ids, updated[&rows[i]] = append(ids, r.ID), e
+				ids = append(ids, r.ID)
+				updated[&rows[i]] = e
 				break
 			}
 		}
 	}
 	mark := func(same bool) {
 		for r, e := range updated { // resending such a row would only make a dead letter
-			e.inTable, r.stored, r.published, r.storedAt = same, same, same, e.at
+			e.inTable = same
+			r.stored = same
+			r.published = same
+			r.storedAt = e.at
 		}
 	}
 	mark(!restored)
@@ -95,7 +99,8 @@ func (h *history) compare(rows []row, start time.Time, restored bool) (c compari
 	for _, r := range rows {
 		c.anchored = c.anchored || r.Prior
 		if h.serial && !r.stored && missing[r.Event.Event] {
-			c.reused, restored = append(c.reused, r.ID), true
+			c.reused = append(c.reused, r.ID)
+			restored = true
 		}
 	}
 	for _, e := range events {
@@ -103,7 +108,9 @@ func (h *history) compare(rows []row, start time.Time, restored bool) (c compari
 		case !e.inTable:
 			c.lost = append(c.lost, e)
 		case !c.anchored || !restored || len(c.lost) == 0:
-			c.lost, c.anchored, c.intactUntil = nil, true, e.at
+			c.lost = nil
+			c.anchored = true
+			c.intactUntil = e.at
 		}
 	}
 	if !c.anchored && !restored {
@@ -152,7 +159,8 @@ func (s *Source) sequence(ctx context.Context) (name string, last int64, err err
 
 // findLost adds the events that the table has lost to the report.
 func (s *Source) findLost(ctx context.Context, h *history, rows []row) error {
-	r, o := &s.Report, s.outbox
+	r := &s.Report
+	o := s.outbox
 	sequence, last, err := s.sequence(ctx)
 	if err != nil {
 		return err

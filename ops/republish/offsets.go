@@ -55,7 +55,8 @@ func resetOffsets(ctx context.Context, cfg Config, include func(topic string) bo
 	}
 	for _, o := range stored {
 		if end, _ := ends.Lookup(o.Topic, o.Partition); listed[o.Topic].ID != o.ID || o.Next > end.Offset {
-			lost, groups = append(lost, o.Topic), append(groups, o.Reader)
+			lost = append(lost, o.Topic)
+			groups = append(groups, o.Reader)
 		}
 	}
 	if len(lost) == 0 {

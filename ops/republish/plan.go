@@ -73,7 +73,8 @@ func newPlan(o cdc.Outbox, rows []row, horizon time.Time, d Decisions) (Plan, er
 		case position(r) >= 0 || slices.Contains(d.Release, o.Spec.Aggregate):
 			p.add(r)
 		case d.SkipHeld:
-			p.Skipped, p.skipped = p.Skipped+1, append(p.skipped, r.Key)
+			p.Skipped = p.Skipped + 1
+			p.skipped = append(p.skipped, r.Key)
 		default:
 			p.Held = append(p.Held, HeldRow{ID: r.ID, Source: o.Spec.Aggregate, AggregateID: r.AggregateID, Reason: doubts[r.AggregateID]})
 		}
@@ -138,7 +139,8 @@ func (p *Plan) add(r row) {
 
 // findDoubts returns, by aggregate, why its new rows are not safe to send.
 func findDoubts(o cdc.Outbox, rows []row, horizon time.Time) map[string]string {
-	doubts, last := map[string]string{}, map[string]row{}
+	doubts := map[string]string{}
+	last := map[string]row{}
 	for _, r := range rows {
 		name := r.AggregateID
 		prev, several := last[name]

@@ -43,9 +43,14 @@ func TestNewPlan(t *testing.T) {
 	table := func(id, createdAt string) cdc.Outbox {
 		return outbox(day(5), id, createdAt)
 	}
-	plain, serial, timed, zoneless := table("uuid", ""), table("int8", ""), table("uuid", "timestamptz"), table("uuid", "timestamp")
-	manual, readded := serial, serial
-	manual.Start, readded.Gap.Unbounded = time.Time{}, true
+	plain := table("uuid", "")
+	serial := table("int8", "")
+	timed := table("uuid", "timestamptz")
+	zoneless := table("uuid", "timestamp")
+	manual := serial
+	readded := serial
+	manual.Start = time.Time{}
+	readded.Gap.Unbounded = true
 	three := []testRow{{id: "1"}, {id: "2"}, {id: "3"}}
 	for name, c := range map[string]struct {
 		outbox     cdc.Outbox

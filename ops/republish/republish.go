@@ -89,7 +89,8 @@ func Find(ctx context.Context, cfg Config) (Loss, error) {
 		changed = append(changed, "missing topics: "+strings.Join(deleted, ", "))
 	}
 	if len(changed) > 0 {
-		l.Reasons, l.Since = append(l.Reasons, changed...), time.Now().Add(-longestRetention(cfg.Topics))
+		l.Reasons = append(l.Reasons, changed...)
+		l.Since = time.Now().Add(-longestRetention(cfg.Topics))
 	}
 	ahead, err := aheadOfConnector(ctx, cfg.Pool, cfg.Slot, cfg.ConnectorLSN)
 	if err != nil {

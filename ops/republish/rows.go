@@ -60,7 +60,8 @@ func (h *history) find(e reconcile.Event) *event {
 }
 
 func (h *history) add(e *event) *event {
-	h.events, h.byID[e.Identity] = append(h.events, e), append(h.byID[e.Identity], e)
+	h.events = append(h.events, e)
+	h.byID[e.Identity] = append(h.byID[e.Identity], e)
 	return e
 }
 
@@ -78,7 +79,8 @@ func (s *Source) readHistory(ctx context.Context) (*history, error) {
 	targets := []any{&id, &next.AggregateID, &next.ID, &next.Type, &digest, &next.at, &next.amount, &next.currency, &next.state}
 	_, err := pgx.ForEachRow(rows, targets, func() error {
 		e := next
-		e.Event.Event, e.Digest = saga.ID(id), string(digest)
+		e.Event.Event = saga.ID(id)
+		e.Digest = string(digest)
 		h.add(&e)
 		return nil
 	})
@@ -90,12 +92,14 @@ func (s *Source) readHistory(ctx context.Context) (*history, error) {
 		return nil, err
 	}
 	err = s.reader().ReadTopic(ctx, s.outbox.Layout, time.Time{}, func(e reconcile.Event, r *kgo.Record) {
-		known, unmapped := h.find(e), e.Type == "" && open[position{r.Partition, r.Offset}]
+		known := h.find(e)
+		unmapped := e.Type == "" && open[position{r.Partition, r.Offset}]
 		if known == nil {
 			known = h.add(&event{Event: e, at: r.Timestamp, unmapped: unmapped})
 		}
 		known.unmapped = known.unmapped && unmapped
-		known.inTopic, known.Time = true, e.Time
+		known.inTopic = true
+		known.Time = e.Time
 	})
 	if err != nil {
 		return nil, err
@@ -160,7 +164,9 @@ func (s *Source) readRows(ctx context.Context, h *history) ([]row, error) {
 			if rows[i].unmapped {
 				continue // an earlier mapping left a column out of the record, so only the row can supply the event
 			}
-			rows[i].stored, rows[i].storedAt, rows[i].published = true, e.at, e.inTopic || !s.outbox.Gap.Unbounded
+			rows[i].stored = true
+			rows[i].storedAt = e.at
+			rows[i].published = e.inTopic || !s.outbox.Gap.Unbounded
 		}
 	}
 	return rows, nil

@@ -160,10 +160,12 @@ func (s *Source) renew(ctx context.Context) error {
 		return err
 	}
 	s.dropSlot = false
-	gap, replaced := s.outbox.Gap, s.outbox.PublicationReplaced
+	gap := s.outbox.Gap
+	replaced := s.outbox.PublicationReplaced
 	var err error
 	s.outbox, err = cdc.ReadOutbox(ctx, s.cfg.Pool, s.conn, s.spec, s.cfg.Slot)
-	s.outbox.Gap, s.outbox.PublicationReplaced = gap, replaced
+	s.outbox.Gap = gap
+	s.outbox.PublicationReplaced = replaced
 	if reason := s.outbox.Defect.Reason; err == nil && reason != "" {
 		err = errors.New(reason + "; repeat the command")
 	}
@@ -264,7 +266,8 @@ func (s *Source) omitPending(ctx context.Context, rows []row) ([]row, error) {
 
 // findDeletedPeriod reports the period whose rows existed only in the WAL or the topic.
 func (s *Source) findDeletedPeriod(h *history, horizon time.Time) {
-	gap, from := s.outbox.Gap, s.outbox.Start
+	gap := s.outbox.Gap
+	from := s.outbox.Start
 	if s.cfg.NothingLost && !s.slotLost && !gap.Unbounded {
 		return
 	}

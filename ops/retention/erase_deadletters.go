@@ -121,7 +121,8 @@ func (p *Plan) addDeadLetters(ctx context.Context, tx pgx.Tx) error {
 				p.DeadLetters = append(p.DeadLetters, d.id)
 			}
 		} else if p.customer != "" && p.isStray(d) {
-			p.strays, p.DeadLetters = append(p.strays, d.id), append(p.DeadLetters, d.id)
+			p.strays = append(p.strays, d.id)
+			p.DeadLetters = append(p.DeadLetters, d.id)
 		}
 	})
 }
@@ -158,7 +159,8 @@ func (p *Plan) isStray(d deadLetter) (found bool) {
 			continue
 		}
 		if customer := d.customer(v); customer == p.customer || customer == "" && d.contains(p.customer) {
-			p.matched, found = append(p.matched, v.Aggregate), true
+			p.matched = append(p.matched, v.Aggregate)
+			found = true
 		}
 	}
 	return found || d.isOwn(p.ns) && d.contains(p.customer)

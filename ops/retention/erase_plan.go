@@ -265,7 +265,8 @@ func (p *Plan) complete(ctx context.Context, tx pgx.Tx) error {
 func (p *Plan) addEvents(ctx context.Context, tx pgx.Tx) error {
 	var types, ids []string
 	for _, a := range p.Aggregates {
-		types, ids = append(types, a.Type), append(ids, a.ID)
+		types = append(types, a.Type)
+		ids = append(ids, a.ID)
 	}
 	// ForEachRow returns the error
 	rows, _ := tx.Query(ctx, `SELECT aggregate_type, aggregate_id, id FROM ebb.events

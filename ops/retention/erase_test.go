@@ -38,8 +38,10 @@ func TestErase_ResumesAfterKill(t *testing.T) {
 	require.Equal(t, []string{"4"},
 		b.texts("SELECT count(*)::text FROM ebb.operator_actions WHERE action = 'erase' AND reason = 'request 114'"))
 	require.Zero(t, b.read(store, events...), "redelivery must not restore erased events")
-	note, other := oldEvent("1", 2, 1), oldEvent("77", 2, 1)
-	note.Type, other.Type = "OrderNoted", "OrderNoted" // no destination subscribes to it
+	note := oldEvent("1", 2, 1)
+	other := oldEvent("77", 2, 1)
+	note.Type = "OrderNoted"
+	other.Type = "OrderNoted" // no destination subscribes to it
 	missing, err := store.MissingEvents(t.Context(), []*sagastore.Event{note, other})
 	require.NoError(t, err)
 	require.Equal(t, []*sagastore.Event{other}, missing, "a replay from the topic must skip erased events")

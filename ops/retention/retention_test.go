@@ -133,7 +133,8 @@ func (b *bundle) exists(table string) bool {
 func TestCleaner_DropsExpiredConfirmedPartition(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	old, recent := b.day("ebb.outbox", 9), b.day("ebb.outbox", 6)
+	old := b.day("ebb.outbox", 9)
+	recent := b.day("ebb.outbox", 6)
 	require.NoError(t, b.insert(9))
 	require.NoError(t, b.insert(6))
 	require.NoError(t, b.insert(400), "the row belongs in the default partition")
@@ -353,7 +354,8 @@ func TestCleaner_RequiresTableOwner(t *testing.T) {
 func TestCleaner_ContinuesAfterTableError(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	first, second := b.day("ebb.outbox", 9), b.day("ebb.outbox", 8)
+	first := b.day("ebb.outbox", 9)
+	second := b.day("ebb.outbox", 8)
 	b.exec("DROP FUNCTION ebb.reject_closed() CASCADE")
 	j, err := retention.New(b.cfg)
 	require.NoError(t, err)

@@ -59,7 +59,8 @@ func (b *team) source(name, keys string) {
 // event returns an event of a guest, with an ID that is not a UUIDv7. Version 1 is the create event.
 func event(ref string, version, guest int) *sagastore.Event {
 	aggregate, id, _ := strings.Cut(ref, "/")
-	name, kind := "Bob", "changed"
+	name := "Bob"
+	kind := "changed"
 	if guest == 7 {
 		name = secret
 	}
@@ -146,7 +147,9 @@ func TestErase_RemovesCopiesAndKeepsAggregateAlive(t *testing.T) {
 	t.Parallel()
 	b := setupTeam(t, keyring.Keyring{})
 	b.source("booking", facts)
-	placed, changed, unrouted := event("booking/77", 1, 7), event("booking/77", 2, 7), event("booking/77", 3, 7)
+	placed := event("booking/77", 1, 7)
+	changed := event("booking/77", 2, 7)
+	unrouted := event("booking/77", 3, 7)
 	unrouted.Type = "noted"
 	require.Equal(t, 3, b.deliver(placed, changed, event("booking/78", 1, 8)))
 	require.NoError(t, b.store.StoreEvents(t.Context(), []*sagastore.Event{unrouted}))
@@ -169,7 +172,8 @@ func TestErase_RemovesCopiesAndKeepsAggregateAlive(t *testing.T) {
 	require.Zero(t, b.deliver(placed, changed))
 	deadLetters()
 	older := event("booking/77", 3, 7)
-	older.Type, older.CreatedAt = "noted", unrouted.CreatedAt
+	older.Type = "noted"
+	older.CreatedAt = unrouted.CreatedAt
 	missing, err := b.store.MissingEvents(t.Context(), []*sagastore.Event{unrouted, older})
 	require.NoError(t, err)
 	require.Empty(t, missing)
@@ -231,8 +235,10 @@ func TestErase_ReportsWhatItCannotSearch(t *testing.T) {
 	require.Contains(t, unsearched(), "(such as booking/old), because the source has no `customer` key")
 
 	b.source("booking", facts)
-	anonymous, undecoded := event("booking/anonymous", 1, 0), event("booking/undecoded", 1, 7)
-	anonymous.Body, undecoded.Body = []byte("{}"), nil
+	anonymous := event("booking/anonymous", 1, 0)
+	undecoded := event("booking/undecoded", 1, 7)
+	anonymous.Body = []byte("{}")
+	undecoded.Body = nil
 	b.deliver(anonymous, undecoded, event("booking/new", 1, 8))
 	require.Contains(t, unsearched(), "2 aggregates is unknown (such as booking/old, booking/undecoded)")
 	b.erase(retention.Selection{Aggregate: "booking/old"})
@@ -242,10 +248,13 @@ func TestErase_ReportsWhatItCannotSearch(t *testing.T) {
 // The journal entry suffices to erase again, whether or not the restored database has the event.
 func TestEraser_Restore(t *testing.T) {
 	t.Parallel()
-	b, restored := setupTeam(t, keyring.Keyring{}), setupTeam(t, keyring.Keyring{})
+	b := setupTeam(t, keyring.Keyring{})
+	restored := setupTeam(t, keyring.Keyring{})
 	b.source("booking", facts)
 	restored.source("booking", facts)
-	placed, lost, later := event("booking/77", 1, 7), event("booking/77", 2, 7), event("booking/77", 3, 0)
+	placed := event("booking/77", 1, 7)
+	lost := event("booking/77", 2, 7)
+	later := event("booking/77", 3, 0)
 	b.deliver(placed, lost)
 	b.erase(retention.Selection{Customer: "7"})
 	restored.deliver(placed, later)

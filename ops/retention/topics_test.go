@@ -22,7 +22,8 @@ func TestCleaner_OwnOutboxExpiresWithItsTopics(t *testing.T) {
 	client, err := b.cfg.Kafka.NewClient()
 	require.NoError(t, err)
 	t.Cleanup(client.Close)
-	admin, own := kadm.NewClient(client), schemas.OwnTopics(b.cfg.Namespace)
+	admin := kadm.NewClient(client)
+	own := schemas.OwnTopics(b.cfg.Namespace)
 	retain := func(days int64, names ...string) {
 		ms := strconv.FormatInt(max(days*24*time.Hour.Milliseconds(), -1), 10)
 		_, err := admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "retention.ms", Value: &ms}}, names...)
@@ -33,7 +34,8 @@ func TestCleaner_OwnOutboxExpiresWithItsTopics(t *testing.T) {
 		require.NoError(t, err)
 		retain(10, names...)
 	}
-	old, recent := b.day("ebb.outbox", 20), b.day("ebb.outbox", 9)
+	old := b.day("ebb.outbox", 20)
+	recent := b.day("ebb.outbox", 9)
 	require.NoError(t, b.insert(20))
 
 	create(own[1:]...)

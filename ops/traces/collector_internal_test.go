@@ -46,7 +46,8 @@ func TestCollectorSettings(t *testing.T) {
 // temporary and return an error.
 func TestCollector_DropsInvalidSpans(t *testing.T) {
 	t.Parallel()
-	status, requests := http.StatusBadRequest, 0
+	status := http.StatusBadRequest
+	requests := 0
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)
 		requests++

@@ -50,9 +50,11 @@ type step struct {
 
 // readSpans returns the spans of the sagas that are still stored and whose traces are sampled.
 func readSpans(ctx context.Context, pool *pgxpool.Pool, ends []end) ([]*tracepb.Span, error) {
-	ids, revisions := make([]uuid.UUID, len(ends)), make([]int64, len(ends))
+	ids := make([]uuid.UUID, len(ends))
+	revisions := make([]int64, len(ends))
 	for i, e := range ends {
-		ids[i], revisions[i] = e.SagaID, e.Revision
+		ids[i] = e.SagaID
+		revisions[i] = e.Revision
 	}
 	if err := awaitVisible(ctx, pool, ids, revisions); err != nil {
 		return nil, err
@@ -178,7 +180,8 @@ func (t *trace) addAttempt(c call, key string) {
 		s.Status = errorStatus(c.problem)
 	}
 	if !t.step.done { // resending after a success must not change the exported span
-		t.step.span.EndTimeUnixNano, t.step.span.Status = s.EndTimeUnixNano, s.Status
+		t.step.span.EndTimeUnixNano = s.EndTimeUnixNano
+		t.step.span.Status = s.Status
 	}
 	t.step.done = t.step.done || done
 }

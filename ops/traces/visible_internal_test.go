@@ -22,7 +22,8 @@ func (f querierFunc) QueryRow(ctx context.Context, sql string, args ...any) pgx.
 
 func TestAwaitVisible_WaitsForEventRevision(t *testing.T) {
 	t.Parallel()
-	pool, id := testkit.Pool(t, testkit.DB(t, sagastore.Migrate, testkit.OrderSource)), uuid.New()
+	pool := testkit.Pool(t, testkit.DB(t, sagastore.Migrate, testkit.OrderSource))
+	id := uuid.New()
 	_, err := pool.Exec(t.Context(), `INSERT INTO ebb.sagas (id, event_type, kind, aggregate_type, aggregate_id, aggregate_version,
 		state, revision, lock_key, topic, partition, record_offset)
 		VALUES ($1, 'OrderCreated', 'create', 'order', '1', 1, 'RUNNING', 1, 0, 'orders', 0, 0)`, id)

@@ -155,7 +155,8 @@ func (a *API) newOrder(b *body) (order.New, error) {
 		scale = order.MaxScale // still validate the rest of the amount
 	}
 	n.Amount = b.amount("totalAmount", scale)
-	n.Lines, n.Metadata = b.lines(scale), b.metadata()
+	n.Lines = b.lines(scale)
+	n.Metadata = b.metadata()
 	b.rejectUnknown("customerId", "totalAmount", "currency", "shippingType", "lines", "metadata")
 	b.merge(n.Validate())
 	return n, b.err(true)
@@ -264,7 +265,8 @@ func (a *API) list(w http.ResponseWriter, r *http.Request) error {
 	}
 	if next != 0 {
 		path := nextPath(r.URL.Query(), next)
-		page.NextBefore, page.Next = &next, &path
+		page.NextBefore = &next
+		page.Next = &path
 		w.Header().Set("Link", "<"+path+`>; rel="next"`)
 	}
 	return writeJSON(w, http.StatusOK, page)

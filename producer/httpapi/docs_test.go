@@ -68,7 +68,8 @@ func TestReference_Examples(t *testing.T) {
 	require.NotEmpty(t, blocks)
 	require.Zero(t, len(blocks)%2, "a request without a response")
 	for i := 0; i < len(blocks); i += 2 {
-		request, want := parseExchange(blocks[i][1]), parseExchange(blocks[i+1][1])
+		request := parseExchange(blocks[i][1])
+		want := parseExchange(blocks[i+1][1])
 		method, path, _ := strings.Cut(request.first, " ")
 		var headers []string
 		for name := range request.header {

@@ -131,7 +131,8 @@ func (o Order) Command(t Trigger) (_ Order, changed bool, err error) {
 	}
 	switch c := transitions[o.Status][t]; c.ruleKind {
 	case transition:
-		o.Status, o.Version = c.to, o.Version+1
+		o.Status = c.to
+		o.Version = o.Version + 1
 		return o, true, nil
 	case keep:
 		return o, false, nil

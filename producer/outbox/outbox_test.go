@@ -76,9 +76,13 @@ func TestWrite_PreservesContentAndOrder(t *testing.T) {
 	t.Parallel()
 	pool := setup(t, outbox.Table{})
 	own := uuid.Must(uuid.NewV7())
-	a, b, c := event(1), event(2), event(3)
+	a := event(1)
+	b := event(2)
+	c := event(3)
 	a.TraceParent = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
-	b.ID, b.AggregateID, b.Payload = own, "bestellung-ü", []byte{}
+	b.ID = own
+	b.AggregateID = "bestellung-ü"
+	b.Payload = []byte{}
 	c.Version = 9007199254740993
 
 	ids, err := write(t, pool, outbox.Table{}, a, b, c)
@@ -193,7 +197,8 @@ func TestWrite_FieldLimits(t *testing.T) {
 	largest.Type = strings.Repeat("y", outbox.MaxType)
 	largest.Payload = make([]byte, outbox.MaxPayload)
 	largest.TraceParent = strings.Repeat("p", outbox.MaxTraceParent)
-	largest.Version, largest.SchemaVersion = 1<<63-1, 1<<31-1
+	largest.Version = 1<<63 - 1
+	largest.SchemaVersion = 1<<31 - 1
 	_, err := write(t, pool, outbox.Table{}, largest)
 	require.NoError(t, err)
 
@@ -305,7 +310,8 @@ func TestMakePartitions(t *testing.T) {
 	require.NoError(t, err)
 	require.Zero(t, created, "the DDL already created them")
 
-	results, failures := make([]int, 4), make([]error, 4)
+	results := make([]int, 4)
+	failures := make([]error, 4)
 	testkit.Concurrently(t, len(results), func(i int) { results[i], failures[i] = outbox.Table{}.MakePartitions(t.Context(), pool, 20) })
 	require.NoError(t, errors.Join(failures...))
 	require.Equal(t, 6, results[0]+results[1]+results[2]+results[3], "concurrent calls create each partition once")
@@ -340,8 +346,10 @@ func TestPartitions_SplitAtMidnightUTC(t *testing.T) {
 	var now time.Time
 	require.NoError(t, pool.QueryRow(t.Context(), "SELECT clock_timestamp()").Scan(&now))
 	day := now.UTC().Truncate(24*time.Hour).AddDate(0, 0, 5)
-	last, first := event(1), event(2)
-	last.ID, first.ID = idAt(day.Add(-time.Millisecond)), idAt(day)
+	last := event(1)
+	first := event(2)
+	last.ID = idAt(day.Add(-time.Millisecond))
+	first.ID = idAt(day)
 	_, err = write(t, pool, outbox.Table{}, last, first)
 	require.NoError(t, err)
 	got := rows(t, pool, "orders.outbox")

@@ -120,16 +120,22 @@ func values(e *Event) []any {
 func columns(events []Event) []any {
 	n := len(events)
 	ids := make([]pgtype.UUID, n)
-	types, keys, kinds := make([]string, n), make([]string, n), make([]string, n)
+	types := make([]string, n)
+	keys := make([]string, n)
+	kinds := make([]string, n)
 	payloads := make([][]byte, n)
-	versions, schemas := make([]int64, n), make([]int32, n)
+	versions := make([]int64, n)
+	schemas := make([]int32, n)
 	traces := make([]pgtype.Text, n)
 	for i := range events {
 		e := &events[i]
 		ids[i] = pgtype.UUID{Bytes: e.ID, Valid: e.ID != uuid.Nil}
-		types[i], keys[i], kinds[i] = e.AggregateType, e.AggregateID, e.Type
+		types[i] = e.AggregateType
+		keys[i] = e.AggregateID
+		kinds[i] = e.Type
 		payloads[i] = e.Payload
-		versions[i], schemas[i] = e.Version, int32(e.SchemaVersion)
+		versions[i] = e.Version
+		schemas[i] = int32(e.SchemaVersion)
 		traces[i] = pgtype.Text{String: e.TraceParent, Valid: e.TraceParent != ""}
 	}
 	return []any{ids, types, keys, kinds, payloads, versions, schemas, traces}

@@ -95,7 +95,8 @@ func (c *consumer) handle(ctx context.Context, _ map[string][16]byte, records []
 				return err
 			}
 		} else if out.OrderID != 0 { // the store would wait for an unknown order to become visible
-			decoded, outcomes = append(decoded, r), append(outcomes, out)
+			decoded = append(decoded, r)
+			outcomes = append(outcomes, out)
 		}
 	}
 	c.next = time.Now().Add(min(time.Duration(len(outcomes)-1)*delayPerOutcome, maxDelay))

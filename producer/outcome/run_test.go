@@ -45,7 +45,8 @@ func TestRun_AppliesOutcomes(t *testing.T) {
 func TestRun_ResumesAfterRestart(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	first, second := b.create(), b.create()
+	first := b.create()
+	second := b.create()
 	b.send(first, order.SagaCompleted, 1)
 	stop := b.start(b.config())
 	b.waitFor(first.ID, order.StatusConfirmed)

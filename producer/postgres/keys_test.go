@@ -104,7 +104,8 @@ func TestIdempotency_WaitsForInFlightRequest(t *testing.T) {
 		t.Run(fmt.Sprint("first fails: ", firstFails), func(t *testing.T) {
 			t.Parallel()
 			b := setup(t)
-			inside, proceed := make(chan struct{}), make(chan struct{})
+			inside := make(chan struct{})
+			proceed := make(chan struct{})
 			var calls atomic.Int32
 			request := keyed("k", "a")
 			respond := request.Respond

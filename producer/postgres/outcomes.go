@@ -40,7 +40,8 @@ func (s *Store) ApplyOutcomes(ctx context.Context, outcomes []order.Outcome) ([]
 	}
 	for i, effect := range effects {
 		if effect == order.UnknownOrder {
-			effects[i], again = again[0], again[1:]
+			effects[i] = again[0]
+			again = again[1:]
 		}
 	}
 	return effects, nil
@@ -151,11 +152,14 @@ func queueOutcomes(b *pgx.Batch, orders map[int64]order.Order, changed []int64) 
 	if len(changed) == 0 {
 		return
 	}
-	statuses, attentions := make([]string, len(changed)), make([]string, len(changed))
+	statuses := make([]string, len(changed))
+	attentions := make([]string, len(changed))
 	revisions := make([]int64, len(changed))
 	for i, id := range changed {
 		o := orders[id]
-		statuses[i], attentions[i], revisions[i] = string(o.Status), o.Attention, o.SagaRevision
+		statuses[i] = string(o.Status)
+		attentions[i] = o.Attention
+		revisions[i] = o.SagaRevision
 	}
 	b.Queue(`UPDATE orders.orders AS o
 		SET status = n.status, attention = nullif(n.attention, ''), saga_revision = n.revision,

@@ -25,7 +25,9 @@ func newOutcome(o order.Order, kind order.Trigger, revision int64) order.Outcome
 func TestApplyOutcomes_Batch(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	first, second, third := b.create(t), b.create(t), b.create(t)
+	first := b.create(t)
+	second := b.create(t)
+	third := b.create(t)
 	canceled, err := b.store.Cancel(t.Context(), third.ID, "x", order.Request{})
 	require.NoError(t, err)
 	require.True(t, canceled.Changed)

@@ -38,7 +38,8 @@ func scanOrder(row pgx.CollectableRow) (order.Order, error) {
 	if err != nil {
 		return o, fmt.Errorf("order %d: %w", o.ID, err)
 	}
-	o.CreatedAt, o.UpdatedAt = o.CreatedAt.UTC(), o.UpdatedAt.UTC()
+	o.CreatedAt = o.CreatedAt.UTC()
+	o.UpdatedAt = o.UpdatedAt.UTC()
 	if o.DeletedAt != nil {
 		*o.DeletedAt = o.DeletedAt.UTC()
 	}
@@ -93,7 +94,8 @@ func scanNew(rows pgx.Rows, n order.New, o *order.Order) (created bool, err erro
 		CustomerID: n.CustomerID, Amount: n.Amount, Currency: n.Currency, ShippingType: n.ShippingType, Lines: n.Lines, Metadata: n.Metadata,
 	}
 	_, err = pgx.ForEachRow(rows, []any{&o.ID, &o.Status, &o.Version, &o.CreatedEvent, &o.CreatedAt, &o.UpdatedAt}, func() error {
-		o.CreatedAt, o.UpdatedAt = o.CreatedAt.UTC(), o.UpdatedAt.UTC()
+		o.CreatedAt = o.CreatedAt.UTC()
+		o.UpdatedAt = o.UpdatedAt.UTC()
 		created = true
 		return nil
 	})

@@ -121,7 +121,8 @@ func (s *Store) inTx(ctx context.Context, at step, prepare func(*pgx.Batch), wor
 		return classify(fmt.Errorf("begin transaction: %w", err))
 	}
 	defer conn.Release()
-	first, last := &pgx.Batch{}, &pgx.Batch{}
+	first := &pgx.Batch{}
+	last := &pgx.Batch{}
 	first.BeginTx(pgx.TxOptions{})
 	prepare(first)
 	results := conn.SendBatch(ctx, first)
@@ -186,7 +187,8 @@ func (s *Store) call(ctx context.Context, at step, r order.Request, do change) (
 		return order.Result{}, err
 	}
 	var result order.Result
-	prepare, taken := do.prepare, false
+	prepare := do.prepare
+	taken := false
 	if r.Key != "" {
 		prepare = func(b *pgx.Batch) { queueKey(b, r, &taken) }
 		if do.prepareWithKey != nil {

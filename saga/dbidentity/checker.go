@@ -227,19 +227,22 @@ func (c *Checker) verify(ctx context.Context) error {
 	switch {
 	case err == nil:
 		if id != nil && c.number == 0 {
-			c.number, c.token = id.Number, id.Token
+			c.number = id.Number
+			c.token = id.Token
 		}
 		if c.verified == nil {
 			c.cfg.Logger.Info("database identity verified", "server", server.String(), "identity", c.number)
 		}
-		c.verified, c.last = &server, nil
+		c.verified = &server
+		c.last = nil
 		select {
 		case <-c.firstVerified:
 		default:
 			close(c.firstVerified)
 		}
 	case errors.As(err, &rejected), c.conn == nil:
-		c.verified, c.last = nil, err
+		c.verified = nil
+		c.last = err
 	default:
 		c.last = err // an admitted server stays admitted
 	}

@@ -88,6 +88,9 @@ func ReadIdentity(ctx context.Context, db pgsession.Database) (*Identity, error)
 	if err != nil {
 		return nil, fmt.Errorf("read ebb.database_identities: %w", err)
 	}
-	id.Token, id.Kafka, id.From, id.Until = token.Bytes, topic.Bytes, from.Time, until.Time
+	id.Token = token.Bytes
+	id.Kafka = topic.Bytes
+	id.From = from.Time
+	id.Until = until.Time
 	return &id, nil
 }

@@ -52,7 +52,9 @@ func (p *presence) join(server Server) error {
 		return fmt.Errorf("create Kafka client: %w", err)
 	}
 	client.PauseFetchTopics(p.cfg.Namespace.IdentityTopic())
-	p.instance, p.client, p.cancel = server.instance(), client, cancel
+	p.instance = server.instance()
+	p.client = client
+	p.cancel = cancel
 	return nil
 }
 
@@ -65,7 +67,8 @@ func (p *presence) leave() {
 	_ = p.client.LeaveGroupContext(ctx)
 	p.cancel()
 	p.client.Close()
-	p.instance, p.client = "", nil
+	p.instance = ""
+	p.client = nil
 }
 
 // OnGroupManageError implements kgo.HookGroupManageError. A missing ACL is fatal because it would

@@ -60,7 +60,8 @@ func (s State) Intact() bool {
 
 // superseded reports whether Kafka has an identity that the database has never had.
 func (s State) superseded() bool {
-	known, id := s.published, s.Identity
+	known := s.published
+	id := s.Identity
 	return known != nil && (id == nil || known.Number >= id.Number && known.Token != id.Token)
 }
 
@@ -157,7 +158,8 @@ func (r *Recovery) WaitForServices(ctx context.Context, server Server) error {
 // Lock acquires exclusive access to the database. It returns a [*BusyError] if services are still
 // using it.
 func (r *Recovery) Lock(ctx context.Context) error {
-	conn, timeout := r.checker.conn, r.checker.cfg.StopTimeout
+	conn := r.checker.conn
+	timeout := r.checker.cfg.StopTimeout
 	if _, err := conn.Exec(ctx, fmt.Sprintf("SET lock_timeout = %d", timeout.Milliseconds())); err != nil {
 		return err
 	}
@@ -206,7 +208,8 @@ func (r *Recovery) Begin(ctx context.Context, s State, p Plan) (*Identity, error
 			return nil, fmt.Errorf("restore key secret: %w", err)
 		}
 	}
-	number, installation := s.Latest+1, uuid.New()
+	number := s.Latest + 1
+	installation := uuid.New()
 	if s.Identity != nil {
 		installation = s.Identity.Installation
 	}

@@ -183,7 +183,8 @@ func (p *parser) decodeFailure(what string, err error) error {
 
 // payload returns the payload in a form that Decoder.Decode accepts.
 func (p *parser) payload(ctx context.Context) ([]byte, error) {
-	f, value := p.fields.Payload, p.record.Value
+	f := p.fields.Payload
+	value := p.record.Value
 	switch {
 	case value == nil, len(value) == 0 && p.source.Format == sources.CloudEvents:
 		return []byte("{}"), nil

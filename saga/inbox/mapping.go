@@ -90,7 +90,8 @@ func (m Mapping) Event(ctx context.Context, r *kgo.Record) (*sagastore.Event, er
 		err = p.checkSelected(ctx, e.Payload)
 	}
 	if _, invalid := errors.AsType[InvalidError](err); invalid {
-		e.NoPayload, err = err, nil
+		e.NoPayload = err
+		err = nil
 	}
 	if err != nil {
 		return nil, err

@@ -21,7 +21,9 @@ import (
 // record returns a record with the given key, value and "name=value" headers. "" stands for null.
 func record(key, value string, headers ...string) *kgo.Record {
 	r := withHeaders(headers...)
-	r.Key, r.Value, r.Timestamp = nil, nil, time.Now()
+	r.Key = nil
+	r.Value = nil
+	r.Timestamp = time.Now()
 	if key != "" {
 		r.Key = []byte(key)
 	}

@@ -120,7 +120,8 @@ func TestMapping_Meta(t *testing.T) {
 			got, err := c.mapping.Meta(t.Context(), c.record)
 			require.NoError(t, err)
 			require.Equal(t, eventID, got.PublishedID)
-			c.want.PublishedID, c.want.Unversioned = eventID, c.want.Version == 42
+			c.want.PublishedID = eventID
+			c.want.Unversioned = c.want.Version == 42
 			require.Equal(t, c.want, got)
 		})
 	}
@@ -213,7 +214,8 @@ func TestRead_AcceptsNonUUIDEventIDs(t *testing.T) {
 		for _, topic := range []string{"outbox.event.order", "outbox.event.invoice"} {
 			for _, header := range []string{id, `"` + id + `"`} {
 				r := withHeaders("id="+header, "eventType=order.created")
-				r.Topic, r.Timestamp = topic, time.Unix(1_767_323_045, 0)
+				r.Topic = topic
+				r.Timestamp = time.Unix(1_767_323_045, 0)
 				got, reason := inbox.Read(r)
 				require.Empty(t, reason)
 				require.Equal(t, inbox.EventID(names.Default, strings.TrimPrefix(topic, "outbox.event."), id), got.ID, "the ID is deterministic")

@@ -29,7 +29,8 @@ func DecodeBodies(ctx context.Context, d Decoder, events []*sagastore.Event) {
 	defer cancel()
 	for _, e := range events {
 		if decoded, err := d.Decode(ctx, e.Payload); err == nil {
-			e.SchemaID, e.Body = decoded.SchemaID, decoded.JSON
+			e.SchemaID = decoded.SchemaID
+			e.Body = decoded.JSON
 		}
 	}
 }

@@ -79,7 +79,8 @@ func queuePriorEvents(b *pgx.Batch, events []*Event, canceled []Key) priorEvents
 // admit returns a copy of a poll's records in which only the events and cancels to apply are left,
 // with their final versions. The others are skipped or become dead letters.
 func (u *unitOfWork) admit(ctx context.Context, p Poll, roles []role, prior priorEvents) ([]Record, error) {
-	out, events := slices.Clone(p.Records), make([]*Event, len(p.Records))
+	out := slices.Clone(p.Records)
+	events := make([]*Event, len(p.Records))
 	for i := range out {
 		rec := &out[i]
 		if roles[i].needsBody() {
@@ -88,7 +89,8 @@ func (u *unitOfWork) admit(ctx context.Context, p Poll, roles []role, prior prio
 			}
 			e := *rec.Event
 			e.Origin.TopicID = p.Reader.TopicIDs[rec.Topic]
-			rec.Event, events[i] = &e, &e
+			rec.Event = &e
+			events[i] = &e
 		} else if !roles[i].reports {
 			rec.DeadLetter = nil
 			rec.skip()
@@ -164,13 +166,17 @@ func (u *unitOfWork) admitNew(ctx context.Context, rec *Record, prior priorEvent
 	return nil
 }
 
-func (r *Record) skip() { r.Event, r.Skip = nil, true }
+func (r *Record) skip() {
+	r.Event = nil
+	r.Skip = true
+}
 
 // reject turns the record into a dead letter.
 func (r *Record) reject(reason error) error {
 	if r.Reject == nil {
 		return reason
 	}
-	r.Event, r.DeadLetter = nil, r.Reject(reason.Error())
+	r.Event = nil
+	r.DeadLetter = r.Reject(reason.Error())
 	return nil
 }

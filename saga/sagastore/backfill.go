@@ -28,7 +28,8 @@ func (s *Store) MissingEvents(ctx context.Context, events []*Event) ([]*Event, e
 	for i, e := range events {
 		ids[i] = pgtype.UUID{Bytes: e.ID, Valid: true}
 	}
-	known, since := map[saga.ID]bool{}, time.Time{}
+	known := map[saga.ID]bool{}
+	since := time.Time{}
 	rows, err := s.pool.Query(ctx, `SELECT r.horizon, e.id FROM ebb.retention r LEFT JOIN ebb.events e ON e.id = ANY ($1::uuid[])`, ids)
 	if err != nil {
 		return nil, fmt.Errorf("find events: %w", err)
@@ -56,7 +57,8 @@ func (s *Store) StoreEvents(ctx context.Context, events []*Event) error {
 		}
 	}
 	return s.transact(ctx, "store events", needs, func(u *unitOfWork) error {
-		lines, b := timelines{}, &pgx.Batch{}
+		lines := timelines{}
+		b := &pgx.Batch{}
 		lines.queue(b, events)
 		if err := u.tx.SendBatch(ctx, b).Close(); err != nil {
 			return err

@@ -137,7 +137,8 @@ func (s *Store) releaseAll(ctx context.Context, action string, steps []SelectedS
 			}
 			if result.Err == nil {
 				t := step(l.agg, p.Saga, p.Dest, p.Dir)
-				result.State, result.InDoubt = t.State, t.InDoubt
+				result.State = t.State
+				result.InDoubt = t.InDoubt
 				result.Undo = u.renderedUndo
 				done.add(action+" "+p.Dest+" "+p.Dir.String(), p.Saga, before, snapshot(l.agg, p.Saga))
 			}
@@ -183,8 +184,10 @@ type actions struct {
 }
 
 func (a *actions) add(name string, target saga.ID, before, after []byte) {
-	a.names, a.targets = append(a.names, name), append(a.targets, target.String())
-	a.before, a.after = append(a.before, before), append(a.after, after)
+	a.names = append(a.names, name)
+	a.targets = append(a.targets, target.String())
+	a.before = append(a.before, before)
+	a.after = append(a.after, after)
 }
 
 func (a *actions) save(ctx context.Context, tx pgx.Tx, by Action) error {

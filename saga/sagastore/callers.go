@@ -73,8 +73,10 @@ func (s *Store) CountCallers(ctx context.Context, worker string, within time.Dur
 	var maxWork []int
 	for _, c := range callers {
 		for _, dir := range []saga.Direction{saga.Do, saga.Undo} {
-			destinations, directions = append(destinations, c.Destination), append(directions, dir.String())
-			running, maxWork = append(running, slices.Contains(c.Directions, dir)), append(maxWork, c.MaxWork)
+			destinations = append(destinations, c.Destination)
+			directions = append(directions, dir.String())
+			running = append(running, slices.Contains(c.Directions, dir))
+			maxWork = append(maxWork, c.MaxWork)
 		}
 	}
 	host, _ := os.Hostname()

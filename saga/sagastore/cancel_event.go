@@ -62,9 +62,12 @@ JOIN ebb.cancels c ON c.aggregate_type = k.t AND c.aggregate_id = k.i ORDER BY c
 // placeCancel returns the version of a cancel event and reports whether it is new. A repeated cancel
 // keeps its first position. If the version is doubtful, it also returns the reason.
 func (p priorEvents) placeCancel(e *Event, at saga.Instant, sagas []*saga.Saga) (placed *Event, isNew bool, doubt error) {
-	line, out := p.timelines[e.Aggregate], *e
+	line := p.timelines[e.Aggregate]
+	out := *e
 	if !e.Unversioned && len(line) > 0 && e.Origin.Topic != "" {
-		out.Unversioned, out.Version, doubt = true, e.Origin.Offset+1, errMixedCancel
+		out.Unversioned = true
+		out.Version = e.Origin.Offset + 1
+		doubt = errMixedCancel
 	}
 	for _, known := range slices.Backward(p.cancels[e.Aggregate]) {
 		if known.event != e.ID || !out.Unversioned && known.version != e.Version {
@@ -84,7 +87,8 @@ func (p priorEvents) placeCancel(e *Event, at saga.Instant, sagas []*saga.Saga) 
 	if placed.Unversioned && len(sagas) > 0 {
 		// A saga beyond the timeline has a mapped version, which an offset cannot be compared with.
 		if last := sagas[len(sagas)-1].Version; last >= placed.Version && (len(line) == 0 || last > line[len(line)-1].version) {
-			placed.Version, doubt = (last/baseStep+1)*baseStep+out.Version, errUnversionedCancel
+			placed.Version = (last/baseStep+1)*baseStep + out.Version
+			doubt = errUnversionedCancel
 		}
 	}
 	return placed, true, doubt

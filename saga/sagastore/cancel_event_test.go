@@ -57,15 +57,21 @@ func (h *hotel) register(aggregate, keys string) {
 
 func (h *hotel) addDestinations() {
 	h.t.Helper()
-	pay, crm, books := dest("pay").on("Placed"), dest("crm").on("Moved"), dest("books").on("Placed")
-	pay.Aggregate, crm.Aggregate, books.Aggregate = "booking", "booking", "invoice"
+	pay := dest("pay").on("Placed")
+	crm := dest("crm").on("Moved")
+	books := dest("books").on("Placed")
+	pay.Aggregate = "booking"
+	crm.Aggregate = "booking"
+	books.Aggregate = "invoice"
 	_, err := h.replace(h.t.Context(), []Destination{pay, crm, books})
 	require.NoError(h.t, err)
 }
 
 // write appends event n of a booking to the topic.
 func (h *hotel) write(n int, eventType, booking string) *Event {
-	offset, now, body := int64(len(h.log)), time.Now(), []byte(`{"why":"sick"}`)
+	offset := int64(len(h.log))
+	now := time.Now()
+	body := []byte(`{"why":"sick"}`)
 	e := &Event{
 		ID: eventID(n), Type: eventType, Aggregate: Key{"booking", booking}, Version: offset + 1, Unversioned: true, Payload: body, Body: body,
 		CreatedAt: now, Origin: Origin{Position: Position{h.topic, 0, offset}, Timestamp: now},
@@ -140,7 +146,8 @@ func TestCancel_FollowsAggregateToAnotherPartition(t *testing.T) {
 	h.write(9, "Other", "other")
 	h.charged(1, "bk")
 	e := h.write(2, "Canceled", "bk")
-	e.Version, e.Origin.Position = 1, Position{"hotel", 1, 0}
+	e.Version = 1
+	e.Origin.Position = Position{"hotel", 1, 0}
 	require.Zero(t, h.consume(""))
 	require.Equal(t, []string{"FAILING"}, h.states())
 }
@@ -150,7 +157,8 @@ func TestCancel_WithoutVersionAfterVersionedEventsIsDeadLetter(t *testing.T) {
 	t.Parallel()
 	h := startHotel(t)
 	placed := h.write(1, "Placed", "bk")
-	placed.Unversioned, placed.Version = false, 7
+	placed.Unversioned = false
+	placed.Version = 7
 	h.consume("pay")
 	h.do("pay", succeeded)
 	cancel := h.write(2, "Canceled", "bk")
@@ -287,7 +295,8 @@ func TestPurge_KeepsCancelAsLongAsItsMarker(t *testing.T) {
 	purge(time.Now().Add(-time.Hour))
 
 	moved := h.write(2, "Moved", "bk")
-	moved.Version, moved.Origin.Position = 1, Position{h.topic, 1, 0}
+	moved.Version = 1
+	moved.Origin.Position = Position{h.topic, 1, 0}
 	h.log = []*Event{moved}
 	h.consume("crm")
 	require.Equal(t, []string{"RUNNING"}, h.states())

@@ -94,7 +94,8 @@ func (c *catalog) refresh(ctx context.Context, from pgsession.Database, stale in
 	if err != nil {
 		return err
 	}
-	byName, revision := map[string][]*Version{}, int64(len(set))
+	byName := map[string][]*Version{}
+	revision := int64(len(set))
 	var latest, latestSource int64
 	for _, v := range set {
 		latestSource = max(latestSource, v.AppliedAt.UnixMicro())
@@ -108,7 +109,10 @@ func (c *catalog) refresh(ctx context.Context, from pgsession.Database, stale in
 	defer c.mu.Unlock()
 	revision += latest + latestSource
 	if revision >= c.revision || c.revision == stale {
-		c.names, c.versions, c.sources, c.revision = slices.Sorted(maps.Keys(byName)), byName, set, revision
+		c.names = slices.Sorted(maps.Keys(byName))
+		c.versions = byName
+		c.sources = set
+		c.revision = revision
 		c.sourceVersions = versionsByTopic(c.ns, set)
 	}
 	return nil

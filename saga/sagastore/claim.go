@@ -331,7 +331,9 @@ func (s *Store) queueInputs(b *pgx.Batch, req ClaimRequest, ids []pgtype.UUID, i
 				return err
 			}
 			at := inputs[sagaID]
-			at.at, at.traceparent, at.unread = m.at.UTC(), m.traceparent, m.unread
+			at.at = m.at.UTC()
+			at.traceparent = m.traceparent
+			at.unread = m.unread
 			at.body, at.err = s.decryptEvent(m.body, isEncrypted, sagaID)
 		}
 		return rows.Err()
@@ -385,7 +387,8 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 		u.store.log.ErrorContext(ctx, "step cannot be claimed", "saga", c.saga.String(), "destination", req.Destination, "error", l.err)
 		return
 	}
-	s, t := l.agg.Find(c.saga), step(l.agg, c.saga, req.Destination, req.Direction)
+	s := l.agg.Find(c.saga)
+	t := step(l.agg, c.saga, req.Destination, req.Direction)
 	if t == nil {
 		return
 	}
@@ -432,7 +435,8 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 			_ = l.agg.Record(u.env, c.saga, req.Destination, req.Direction, epoch, saga.Result{Outcome: p.Outcome, Reason: p.Reason})
 			return
 		}
-		stored, claimed.Rendered = &request{t.Since, t.SpecVersion, p.Route, p.Content}, p.Rendered
+		stored = &request{t.Since, t.SpecVersion, p.Route, p.Content}
+		claimed.Rendered = p.Rendered
 		u.rows.request(c.saga, t, t.Dir, p.Route, p.Content)
 		if m.requests > 1 || t.Since > 0 || len(p.Content) > maxEventBody {
 			u.checkpoint(c.saga) // the step event alone cannot restore this request under its key
@@ -441,7 +445,8 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 			u.rows.request(c.saga, t, saga.Undo, p.Route, p.Undo)
 		}
 	}
-	claimed.Route, claimed.Content = stored.route, stored.content
+	claimed.Route = stored.route
+	claimed.Content = stored.content
 	out.Claimed = append(out.Claimed, claimed)
 }
 

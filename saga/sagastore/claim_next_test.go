@@ -23,7 +23,8 @@ func (o *fakeReserver) reserve(dest string, n int) ClaimRequest {
 	return ClaimRequest{
 		Destination: dest, Direction: saga.Do, Worker: "w2", Limit: min(n, o.slots), Lease: time.Minute,
 		Prepare: func(_ context.Context, c Claimed, responses map[string]Response) Prepared {
-			o.rendered, o.responses = append(o.rendered, c), append(o.responses, responses)
+			o.rendered = append(o.rendered, c)
+			o.responses = append(o.responses, responses)
 			if o.result.Outcome != 0 {
 				return o.result
 			}
@@ -98,20 +99,25 @@ func TestRecordAndClaimNext_MatchesClaim(t *testing.T) {
 	_, err := b.Claim(t.Context(), ClaimRequest{
 		Destination: "c", Direction: saga.Do, Worker: "w", Limit: 1, Lease: time.Minute,
 		Prepare: func(_ context.Context, c Claimed, of map[string]Response) Prepared {
-			byClaim, responses = append(byClaim, c), of
+			byClaim = append(byClaim, c)
+			responses = of
 			return Prepared{Content: []byte("call c")}
 		},
 	})
 	require.NoError(t, err)
 	require.Len(t, byClaim, 1)
-	want, got := byClaim[0], o.rendered[0]
+	want := byClaim[0]
+	got := o.rendered[0]
 	// c depends only on a, but Claim also loads b's response.
 	delete(responses, "b")
 	require.Equal(t, responses, o.responses[0])
 	require.Equal(t, starts[0].Saga, got.Saga)
 	require.Equal(t, starts[1].Saga, want.Saga)
-	want.Saga, want.Aggregate, want.EventBody, want.EventTime, want.SinceSent = got.Saga,
-		got.Aggregate, got.EventBody, got.EventTime, got.SinceSent
+	want.Saga = got.Saga
+	want.Aggregate = got.Aggregate
+	want.EventBody = got.EventBody
+	want.EventTime = got.EventTime
+	want.SinceSent = got.SinceSent
 	want.Key = b.keySecret.Load().Key(got.Saga, "c", saga.Do, 1)
 	want.UndoKey = b.keySecret.Load().Key(got.Saga, "c", saga.Undo, 1)
 	require.Equal(t, want, got)

@@ -19,7 +19,8 @@ func (b *testBundle) mustExec(sql string) {
 func TestPlan_IndependentOfClockSkew(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	now, topicID := time.Now(), uuid.New()
+	now := time.Now()
+	topicID := uuid.New()
 	mark := Watermark{TopicID: topicID, Ends: map[int32]int64{0: 10}, MaxTimestamp: now.Add(30 * time.Minute).UnixMilli()}
 	b.cfg.Watermark = func(context.Context, string) (*Watermark, error) { return &mark, nil }
 	b.applyVersions(dest("old"))
@@ -46,7 +47,8 @@ func TestPlan_IndependentOfClockSkew(t *testing.T) {
 		{"mirrored topic", 20, -5 * time.Hour, -5 * time.Hour, uuid.New(), ""},
 	} {
 		e := event(i+1, "OrderCreated", tc.name, 1)
-		e.CreatedAt, e.Origin = now.Add(tc.created), Origin{Position: Position{"orders", 0, tc.offset}, Timestamp: now.Add(tc.published)}
+		e.CreatedAt = now.Add(tc.created)
+		e.Origin = Origin{Position: Position{"orders", 0, tc.offset}, Timestamp: now.Add(tc.published)}
 		called := ""
 		for _, name := range []string{"old", "new"} {
 			r := reader(name)

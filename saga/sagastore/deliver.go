@@ -189,8 +189,12 @@ func (u *unitOfWork) deliver(ctx context.Context, d *delivery) (saga.Delivery, e
 // record returns the result as it is stored.
 func (d *delivery) record(t *saga.Step) *AttemptResult {
 	m := *d.result
-	m.Claimed, m.Worker, m.VendorID, m.delivered = d.step.Claimed, "callback "+d.Who, d.reference(), true
-	m.Epoch, m.Exchange.Sent = t.Epoch, false
+	m.Claimed = d.step.Claimed
+	m.Worker = "callback " + d.Who
+	m.VendorID = d.reference()
+	m.delivered = true
+	m.Epoch = t.Epoch
+	m.Exchange.Sent = false
 	return &m
 }
 
@@ -235,9 +239,11 @@ func (s *Store) findDeliveryTarget(ctx context.Context, c Callback, latest map[s
 	if latest[c.Dest] == nil {
 		return deliveryTarget{}, fmt.Errorf("%w: %s", ErrNoDestination, c.Dest)
 	}
-	find, missing := s.findByKey, ErrUnknownKey
+	find := s.findByKey
+	missing := ErrUnknownKey
 	if c.VendorID != "" {
-		find, missing = s.findByVendorID, fmt.Errorf("no response has this ID: %w", saga.ErrTooEarly)
+		find = s.findByVendorID
+		missing = fmt.Errorf("no response has this ID: %w", saga.ErrTooEarly)
 	}
 	found, err := find(ctx, c, names)
 	switch {
@@ -273,7 +279,9 @@ func (s *Store) findByKey(ctx context.Context, c Callback, names []string) ([]de
 	for _, name := range names {
 		for n := 1; n <= maxKeyedRequests; n++ {
 			id := secret.SagaID(c.Key, name, c.Dir, n)
-			ids, dests, numbers = append(ids, id), append(dests, name), append(numbers, n)
+			ids = append(ids, id)
+			dests = append(dests, name)
+			numbers = append(numbers, n)
 		}
 	}
 	// CollectRows returns the error. A restore may have lost the first request.

@@ -187,11 +187,14 @@ func TestDeliver_FindsStepAfterRename(t *testing.T) {
 	b := setup(t, pay())
 	c := b.pendingOrder(1, "psp-1")
 	renamed := pay()
-	renamed.Name, renamed.FormerNames = "adyen", []string{"pay"}
+	renamed.Name = "adyen"
+	renamed.FormerNames = []string{"pay"}
 	_, err := b.replace(t.Context(), []Destination{renamed})
 	require.NoError(t, err)
-	key, id := byKey(c), byID("psp-1")
-	key.Dest, id.Dest = "adyen", "adyen"
+	key := byKey(c)
+	id := byID("psp-1")
+	key.Dest = "adyen"
+	id.Dest = "adyen"
 	key.Scope = []string{"ship"}
 	b.requireDeliveryError(key, saga.OutcomeSucceeded, ErrOutOfScope)
 	key.Scope = []string{"pay"}
@@ -232,11 +235,13 @@ func TestDeliver_StaleResultNeverFinishesCurrentRequest(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			b := setup(t, pay())
-			first, stale := b.pendingOrder(1, "psp-1"), byID("psp-1")
+			first := b.pendingOrder(1, "psp-1")
+			stale := byID("psp-1")
 			require.NoError(t, b.ResolveNotHappened(t.Context(), first.Saga, "pay", saga.Do, operatorKim))
 			if fileChanges {
 				corrected := pay()
-				corrected.Hash, stale = "corrected", byKey(first)
+				corrected.Hash = "corrected"
+				stale = byKey(first)
 				_, err := b.replace(t.Context(), []Destination{corrected})
 				require.NoError(t, err)
 			}

@@ -68,7 +68,8 @@ func (s *Store) expired(ctx context.Context, destination string, dir saga.Direct
 		return nil, err
 	}
 	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (e expired, err error) {
-		e.Dest, e.Dir = destination, dir
+		e.Dest = destination
+		e.Dir = dir
 		return e, row.Scan((*[16]byte)(&e.Saga), &e.Aggregate.Type, &e.Aggregate.ID, &e.Epoch, &e.Attempt, &e.worker)
 	})
 }

@@ -52,7 +52,8 @@ func TestFacts_StoredForCreateEvents(t *testing.T) {
 func TestFacts_HashedAcrossKeyRotation(t *testing.T) {
 	t.Parallel()
 	b := setupBookings(t)
-	first, second := strings.Repeat("A", 43), strings.Repeat("B", 42)+"A"
+	first := strings.Repeat("A", 43)
+	second := strings.Repeat("B", 42) + "A"
 	use := func(keys string) {
 		var err error
 		b.cfg.Keyring, err = keyring.Parse(keys)

@@ -176,7 +176,10 @@ func TestG10_HoldCountsRejectionsOfOneTransaction(t *testing.T) {
 
 func TestG03_LooksUpInDoubtUndo(t *testing.T) {
 	t.Parallel()
-	b := setup(t, with(dest("a"), func(r *saga.Rules) { r.Idempotency, r.UndoLookup = saga.NotIdempotent, true }), dest("b", "a"))
+	b := setup(t, with(dest("a"), func(r *saga.Rules) {
+		r.Idempotency = saga.NotIdempotent
+		r.UndoLookup = true
+	}), dest("b", "a"))
 	for _, d := range []string{"a", "b"} {
 		b.read(d, event(1, "OrderCreated", "o-1", 1))
 	}
@@ -202,7 +205,10 @@ func TestG03_LooksUpInDoubtUndo(t *testing.T) {
 // the saga is compensated.
 func TestG09_UndoByKey(t *testing.T) {
 	t.Parallel()
-	b := setup(t, with(dest("a"), func(r *saga.Rules) { r.Idempotency, r.UndoByKey = saga.NotIdempotent, true }))
+	b := setup(t, with(dest("a"), func(r *saga.Rules) {
+		r.Idempotency = saga.NotIdempotent
+		r.UndoByKey = true
+	}))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
 	got, err := b.Claim(t.Context(), ClaimRequest{Destination: "a", Direction: saga.Do, Worker: "w1", Limit: 1, Lease: time.Minute,
 		Prepare: func(context.Context, Claimed, map[string]Response) Prepared {

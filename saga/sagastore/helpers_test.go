@@ -71,7 +71,8 @@ func (d Destination) on(types ...string) Destination { d.EventTypes = types; ret
 func eventID(n int) saga.ID {
 	var id saga.ID
 	binary.BigEndian.PutUint64(id[8:], uint64(n))
-	id[6], id[8] = 0x70, 0x80
+	id[6] = 0x70
+	id[8] = 0x80
 	return id
 }
 

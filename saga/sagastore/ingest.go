@@ -274,7 +274,8 @@ func (u *unitOfWork) claimIngested(ctx context.Context, req ClaimRequest, record
 		u.claimedFor(req.Destination)
 		u.claim(ctx, req, candidate{e.ID, e.Aggregate}, &requestInput{body: e.Body, at: u.eventTime(e), traceparent: e.TraceParent}, &out)
 	}
-	got.Claimed, got.Settled = out.Claimed, out.Settled
+	got.Claimed = out.Claimed
+	got.Settled = out.Settled
 }
 
 func planned(plan []saga.Planned, dest string) bool {
@@ -324,7 +325,8 @@ func (u *unitOfWork) createdAt(e *Event) saga.Instant {
 }
 
 func (u *unitOfWork) saveEvent(e *Event, at saga.Instant) {
-	keys, payload := u.store.cfg.Keyring, e.Payload
+	keys := u.store.cfg.Keyring
+	payload := e.Payload
 	if e.Body != nil {
 		payload = nil
 	}

@@ -40,9 +40,11 @@ func lockOrder(keys []Key) ([]Key, []int64) {
 		return cmp.Or(cmp.Compare(x.hash, y.hash), cmp.Compare(x.key.Type, y.key.Type), cmp.Compare(x.key.ID, y.key.ID))
 	})
 	all = slices.Compact(all)
-	sorted, hashes := make([]Key, len(all)), make([]int64, len(all))
+	sorted := make([]Key, len(all))
+	hashes := make([]int64, len(all))
 	for i, h := range all {
-		sorted[i], hashes[i] = h.key, h.hash
+		sorted[i] = h.key
+		hashes[i] = h.hash
 	}
 	return sorted, slices.Compact(hashes)
 }

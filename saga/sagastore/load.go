@@ -222,15 +222,19 @@ type readerScopes struct {
 
 func (r *readerScopes) add(k Key, earliest map[string]int64) {
 	for dest, v := range earliest {
-		r.types, r.ids = append(r.types, k.Type), append(r.ids, k.ID)
-		r.destinations, r.from = append(r.destinations, dest), append(r.from, v)
+		r.types = append(r.types, k.Type)
+		r.ids = append(r.ids, k.ID)
+		r.destinations = append(r.destinations, dest)
+		r.from = append(r.from, v)
 	}
 }
 
 func columnsOf(keys []Key) (types, ids []string) {
-	types, ids = make([]string, len(keys)), make([]string, len(keys))
+	types = make([]string, len(keys))
+	ids = make([]string, len(keys))
 	for i, k := range keys {
-		types[i], ids[i] = k.Type, k.ID
+		types[i] = k.Type
+		ids[i] = k.ID
 	}
 	return types, ids
 }
@@ -290,7 +294,8 @@ func (l *load) collect(rows pgx.Rows) error {
 			}
 		}
 		in.at = firstStepColumn
-		row.step, row.position = readStep(&in), in.int16()
+		row.step = readStep(&in)
+		row.position = in.int16()
 		if in.err != nil {
 			return fmt.Errorf("saga %s: %w", id, in.err)
 		}

@@ -14,7 +14,8 @@ import (
 func TestG03_LooksUpInDoubtStep(t *testing.T) {
 	t.Parallel()
 	asked := dest("a")
-	asked.Rules.Idempotency, asked.Rules.Lookup = saga.NotIdempotent, true
+	asked.Rules.Idempotency = saga.NotIdempotent
+	asked.Rules.Lookup = true
 	b := setup(t, asked)
 	b.read("a", event(1, "OrderCreated", "7", 1))
 	require.False(t, b.do("a", saga.Result{Outcome: saga.OutcomeUnknown, Reason: "no answer"}).LookingUp)

@@ -89,7 +89,8 @@ func (t timelines) queue(b *pgx.Batch, events []*Event, others ...Key) {
 	types, ids := columnsOf(others)
 	for _, e := range events {
 		if e.Unversioned {
-			types, ids = append(types, e.Aggregate.Type), append(ids, e.Aggregate.ID)
+			types = append(types, e.Aggregate.Type)
+			ids = append(ids, e.Aggregate.ID)
 		}
 	}
 	if len(ids) == 0 {
@@ -117,7 +118,8 @@ func (t timelines) place(e *Event, at saga.Instant) (*Event, bool) {
 	if !e.Unversioned {
 		return e, true
 	}
-	out, ok := *e, false
+	out := *e
+	ok := false
 	out.Version, ok = t[e.Aggregate].place(slotOf(e, at))
 	return &out, ok
 }
@@ -144,7 +146,8 @@ func (u *unitOfWork) wasUnordered(ctx context.Context, e *Event) (found bool, er
 // mergeByTime returns the indexes of the non-nil events with the partitions merged by time, each in
 // its original order. Placing events in this order keeps a backlog across partitions in sequence.
 func mergeByTime(events []*Event) []int {
-	order, times := make([]int, 0, len(events)), make([]int64, len(events))
+	order := make([]int, 0, len(events))
+	times := make([]int64, len(events))
 	latest := map[int32]int64{}
 	for i, e := range events {
 		if e == nil {

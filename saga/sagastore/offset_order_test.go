@@ -17,7 +17,8 @@ type located struct {
 
 func (l located) event(start time.Time) *Event {
 	e := event(l.n, "OrderCreated", "1", l.offset+1)
-	e.Unversioned, e.CreatedAt = true, start.Add(time.Duration(l.n)*time.Second)
+	e.Unversioned = true
+	e.CreatedAt = start.Add(time.Duration(l.n) * time.Second)
 	e.Origin = Origin{Position: Position{"orders", l.partition, l.offset}, Timestamp: e.CreatedAt, TopicID: [16]byte{1, l.topic}}
 	return e
 }
@@ -78,7 +79,8 @@ func TestIngest_DeadLettersEventOfUnknownOrder(t *testing.T) {
 	b := setup(t, dest("a"))
 	b.poll(located{n: 3, partition: 1})
 	b.requireSent(3)
-	first, second := located{n: 1, offset: 70}, located{n: 2, offset: 71}
+	first := located{n: 1, offset: 70}
+	second := located{n: 2, offset: 71}
 	require.Equal(t, 2, b.poll(first, second))
 	b.requireSent()
 

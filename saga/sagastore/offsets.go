@@ -60,8 +60,10 @@ func Rewind(ctx context.Context, conn *pgx.Conn, ends map[TopicPartition]StoredO
 	var partitions []int32
 	var next []int64
 	for p, end := range ends {
-		topics, ids = append(topics, p.Topic), append(ids, pgtype.UUID{Bytes: end.TopicID, Valid: true})
-		partitions, next = append(partitions, p.Partition), append(next, end.Next)
+		topics = append(topics, p.Topic)
+		ids = append(ids, pgtype.UUID{Bytes: end.TopicID, Valid: true})
+		partitions = append(partitions, p.Partition)
+		next = append(next, end.Next)
 	}
 	done, err := conn.Exec(ctx, rewindSQL, topics, ids, partitions, next, republishing)
 	if err != nil {

@@ -17,7 +17,9 @@ func TestCancelSaga_DefersPastPivot(t *testing.T) {
 	t.Parallel()
 	b := setupBookings(t)
 	pay := dest("pay").on("placed")
-	pay.Aggregate, pay.Hash, pay.Rules.Pivot = "booking", "pivot", true
+	pay.Aggregate = "booking"
+	pay.Hash = "pivot"
+	pay.Rules.Pivot = true
 	mail := dest("mail").on("moved")
 	mail.Aggregate = "booking"
 	_, err := b.replace(t.Context(), []Destination{pay, mail})
@@ -43,7 +45,8 @@ func TestCancelSaga_DefersPastPivot(t *testing.T) {
 // not consumed yet.
 func TestCancelSaga_SurvivesRestore(t *testing.T) {
 	t.Parallel()
-	lost, restored := setupBookings(t), setupBookings(t)
+	lost := setupBookings(t)
+	restored := setupBookings(t)
 	for _, b := range []*testBundle{lost, restored} {
 		b.read("pay", bookingEvent(1, "placed", "7", bookingBody))
 		b.do("pay", succeeded)

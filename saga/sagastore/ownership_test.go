@@ -61,7 +61,8 @@ func TestSagaTables_HaveNoOtherWriter(t *testing.T) {
 			return nil
 		}
 		source, err := fs.ReadFile(root, file)
-		found, scanned = append(found, forbiddenWrites(file, string(source))...), append(scanned, path.Dir(file))
+		found = append(found, forbiddenWrites(file, string(source))...)
+		scanned = append(scanned, path.Dir(file))
 		return err
 	}))
 	require.Contains(t, scanned, "ops/retention")

@@ -49,7 +49,9 @@ func (t *table) empty() table { return table{rows: t.rows[:0]} }
 // row starts a new row. Values must be written in the type's column order.
 func (t *table) row(of string) *table {
 	t.end()
-	t.of, t.at, t.cols = of, len(t.rows), 0
+	t.of = of
+	t.at = len(t.rows)
+	t.cols = 0
 	t.n++
 	t.rows = append(t.rows, 0, 0, 0, 0, 0, 0, 0, 0) // placeholders for length and column count
 	return t

@@ -87,7 +87,10 @@ func TestG09_ParksInDoubtStepWhilePaused(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			b := setup(t, with(dest("a"), func(r *saga.Rules) { r.Lookup, r.MaxElapsed = tc.lookup, time.Hour }))
+			b := setup(t, with(dest("a"), func(r *saga.Rules) {
+				r.Lookup = tc.lookup
+				r.MaxElapsed = time.Hour
+			}))
 			b.read("a", event(1, "OrderCreated", "7", 1))
 			if tc.end != nil {
 				b.do("a", *tc.end)

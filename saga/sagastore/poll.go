@@ -37,7 +37,9 @@ func (h *hub) subscribed() (queues []queue, destinations, directions []string) {
 	defer h.mu.Unlock()
 	for q, subscribers := range h.waiting {
 		if len(subscribers) > 0 {
-			queues, destinations, directions = append(queues, q), append(destinations, q.destination), append(directions, q.direction.String())
+			queues = append(queues, q)
+			destinations = append(destinations, q.destination)
+			directions = append(directions, q.direction.String())
 		}
 	}
 	return queues, destinations, directions

@@ -125,7 +125,8 @@ func (s *Store) view(ctx context.Context, sql string, args ...any) ([]SagaView, 
 		var id saga.ID
 		err = row.Scan((*[16]byte)(&id), &v.EventType, &v.Aggregate, &v.AggregateID, &v.Version, &v.State,
 			&v.Attention, &v.Reason, &v.Cause, &v.CreatedAt, &v.UpdatedAt, &v.Kind)
-		v.ID, v.Steps = id.String(), []StepView{}
+		v.ID = id.String()
+		v.Steps = []StepView{}
 		index[id] = len(ids)
 		ids = append(ids, pgtype.UUID{Bytes: id, Valid: true})
 		return v, err
@@ -190,7 +191,8 @@ func sortForDisplay(steps []StepView) {
 		return 0
 	}
 	slices.SortStableFunc(steps, func(x, y StepView) int {
-		a, b := completed[x.Destination], completed[y.Destination]
+		a := completed[x.Destination]
+		b := completed[y.Destination]
 		switch {
 		case x.Direction != y.Direction:
 			return cmp.Compare(x.Direction, y.Direction)

@@ -228,7 +228,8 @@ func (u *unitOfWork) reclassify(a *saga.Aggregate, m *AttemptResult, by Action) 
 		return err
 	}
 	recorded := *m
-	recorded.Epoch, recorded.Worker = m.Stored.Epoch, "operator "+by.Who
+	recorded.Epoch = m.Stored.Epoch
+	recorded.Worker = "operator " + by.Who
 	t := step(a, m.Saga, m.Dest, m.Dir)
 	u.saveResult(&recorded, t, saga.Parked, false)
 	return nil
@@ -236,7 +237,8 @@ func (u *unitOfWork) reclassify(a *saga.Aggregate, m *AttemptResult, by Action) 
 
 // Responses returns the responses that finished a saga's do steps, by destination.
 func (s *Store) Responses(ctx context.Context, id saga.ID) (map[string]Response, error) {
-	b, in := &pgx.Batch{}, &requestInput{responses: map[string]Response{}}
+	b := &pgx.Batch{}
+	in := &requestInput{responses: map[string]Response{}}
 	queueResponses(b, []pgtype.UUID{{Bytes: id, Valid: true}}, map[saga.ID]*requestInput{id: in})
 	if err := s.pool.SendBatch(ctx, b).Close(); err != nil {
 		return nil, fmt.Errorf("load responses: %w", err)

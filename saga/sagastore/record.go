@@ -56,7 +56,8 @@ const maxRepeatedResponse = 4 << 10
 // TruncateResponse truncates the response body of an unsuccessful retry, unless the step stops at
 // that response and may read it later.
 func (m *AttemptResult) TruncateResponse() {
-	body, outcome := m.Exchange.Body, m.Result.Outcome
+	body := m.Exchange.Body
+	outcome := m.Result.Outcome
 	needed := outcome == saga.OutcomeSucceeded || outcome == saga.OutcomeUnmatched || outcome == saga.OutcomePending && !m.Polling()
 	if m.Epoch == 1 || needed || len(body) <= maxRepeatedResponse {
 		return
@@ -197,8 +198,12 @@ func (r *rows) call(env saga.Env, m *AttemptResult, settled, fenced bool) {
 func (m AttemptResult) Minimal() AttemptResult {
 	note := fmt.Sprintf("response not stored: status %d, %d bytes, sha256 %x",
 		m.Exchange.Status, len(m.Exchange.Body), sha256.Sum256(m.Exchange.Body))
-	m.Exchange.Body, m.Exchange.Header, m.Exchange.Err = nil, nil, note
-	m.Result.Reason, m.Result.Code, m.Result.CodeArg = "", "", ""
+	m.Exchange.Body = nil
+	m.Exchange.Header = nil
+	m.Exchange.Err = note
+	m.Result.Reason = ""
+	m.Result.Code = ""
+	m.Result.CodeArg = ""
 	m.Undo = nil
 	if m.Result.UndoMode == saga.UndoPinned {
 		m.Result.UndoMode = saga.UndoBroken

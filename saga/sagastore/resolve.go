@@ -194,7 +194,8 @@ func (u *unitOfWork) saveResolution(a *saga.Aggregate, id saga.ID, dest string, 
 	}
 	ev := callData{undo: p.Undo, route: p.Route}
 	if p.Response != nil {
-		ev.status, ev.response = p.Response.Status, p.Response.Body
+		ev.status = p.Response.Status
+		ev.response = p.Response.Body
 		u.rows.call(u.env, &AttemptResult{
 			Claimed: Claimed{Saga: id, Dest: dest, Dir: dir, Epoch: t.Epoch, Attempt: t.Attempt}, Worker: "operator " + by.Who,
 			Result:   saga.Result{Outcome: saga.OutcomeSucceeded},

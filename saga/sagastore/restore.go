@@ -122,7 +122,8 @@ func (u *unitOfWork) saveRestored(p LostStep, t *saga.Step) {
 		Result: saga.Result{Outcome: outcome}, Exchange: Exchange{Sent: true, Err: "restored from the step events topic"},
 	}
 	if p.Response != nil {
-		m.Exchange.Status, m.Exchange.Body = p.Response.Status, p.Response.Body
+		m.Exchange.Status = p.Response.Status
+		m.Exchange.Body = p.Response.Body
 	}
 	env := u.env
 	if id := uuid.UUID(p.Event); id.Version() == 7 {

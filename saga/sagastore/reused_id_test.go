@@ -12,7 +12,8 @@ import (
 // due returns an event with ID 1 and a plain JSON payload.
 func due(order, payload string) *Event {
 	e := event(1, "OrderCreated", order, 1)
-	e.Payload, e.Body = []byte(payload), []byte(payload)
+	e.Payload = []byte(payload)
+	e.Body = []byte(payload)
 	return e
 }
 
@@ -79,8 +80,10 @@ func TestRedrive_AdmitsReusedIDOnce(t *testing.T) {
 		b := setup(t, dest("a"))
 		b.offer(due("1", `{"sum":1}`))
 		first := b.do("a", succeeded)
-		second, reencoded := due(order, `{"sum":2}`), due(order, `{"sum": 2.0}`)
-		second.Version, reencoded.Version = 2, 3
+		second := due(order, `{"sum":2}`)
+		reencoded := due(order, `{"sum": 2.0}`)
+		second.Version = 2
+		reencoded.Version = 3
 		require.Equal(t, 2, b.offer(second, reencoded))
 
 		require.NoError(t, b.redriveOldest(second))

@@ -154,7 +154,8 @@ func (r *rows) publish(events []outbox.Event) error {
 	if err != nil {
 		return fmt.Errorf("publish: %w", err)
 	}
-	r.outboxSQL, r.outboxArgs = sql, args
+	r.outboxSQL = sql
+	r.outboxArgs = args
 	return nil
 }
 

@@ -55,7 +55,8 @@ func TestClaim_FindsStepsAfterPause(t *testing.T) {
 func TestScanStarts_RunningClaimDoesNotOverridePoll(t *testing.T) {
 	t.Parallel()
 	var s scanStarts
-	q, now := queue{"a", saga.Do}, time.Now()
+	q := queue{"a", saga.Do}
+	now := time.Now()
 	s.reset(map[queue]time.Time{q: now})
 	start := s.get(q)
 	s.reset(map[queue]time.Time{q: now.Add(-time.Hour)})

@@ -100,9 +100,11 @@ func TestG05_ClaimsAreExclusive(t *testing.T) {
 	other, err := Open(Config{Env: testkit.Env(b.pool), Encoder: typeEncoder{}})
 	require.NoError(t, err)
 	var mu sync.Mutex
-	by, errs := map[saga.ID][]string{}, make([]error, workers)
+	by := map[saga.ID][]string{}
+	errs := make([]error, workers)
 	testkit.Concurrently(t, workers, func(w int) {
-		store, name := []*Store{b.Store, other}[w%2], fmt.Sprint("w", w)
+		store := []*Store{b.Store, other}[w%2]
+		name := fmt.Sprint("w", w)
 		for all := false; !all; {
 			got, err := store.Claim(t.Context(), ClaimRequest{Destination: "a", Direction: saga.Do, Worker: name, Limit: 5, Lease: time.Minute,
 				Prepare: func(_ context.Context, c Claimed, _ map[string]Response) Prepared {

@@ -61,14 +61,18 @@ func (s *Store) registerSource(ctx context.Context, aggregate string, spec *sour
 		case spec == nil && !active:
 			return ErrNoSource
 		case spec == nil:
-			change.Action, next.Spec, next.Removed = Removed, latest.Spec, true
+			change.Action = Removed
+			next.Spec = latest.Spec
+			next.Removed = true
 		case set.Unchanged(spec):
-			change.Action, change.Version = Unchanged, latest.Number
+			change.Action = Unchanged
+			change.Version = latest.Number
 			return nil
 		case !active:
 			change.Action = Added
 		}
-		next.Number, change.Version = latest.Number+1, latest.Number+1
+		change.Version = latest.Number + 1
+		next.Number = latest.Number + 1
 		if !next.AppliedAt.After(latest.AppliedAt) { // the clock was set back
 			next.AppliedAt = latest.AppliedAt.Add(time.Microsecond)
 		}

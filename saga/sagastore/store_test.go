@@ -243,7 +243,8 @@ func TestRegister_Versions(t *testing.T) {
 	changes, err = b.replace(t.Context(), []Destination{changed, dest("b")})
 	require.NoError(t, err)
 	require.Equal(t, []Change{{"a", Changed, 2}, {"b", Added, 1}, {"z", Removed, 2}}, changes)
-	first, second := b.versionOf("a", 1).AppliedAt, b.versionOf("a", 2).AppliedAt
+	first := b.versionOf("a", 1).AppliedAt
+	second := b.versionOf("a", 2).AppliedAt
 	for at, want := range map[time.Time]string{
 		first.Add(-1): "", first: "a1 z1", second.Add(-1): "a1 z1", second.Add(time.Hour): "a2 b1", {}: "a2 b1",
 	} {

@@ -81,10 +81,12 @@ func (u *unitOfWork) postpone(r UndecodedStep) {
 		return // changed by another process, or not ready
 	}
 	t := step(l.agg, r.Saga, r.Dest, saga.Do)
-	outcome, code := saga.OutcomeNotSent, saga.ReasonUnreadableEvent
+	outcome := saga.OutcomeNotSent
+	code := saga.ReasonUnreadableEvent
 	switch {
 	case r.Failure == TooLarge:
-		outcome, code = saga.OutcomeParked, saga.ReasonEventTooLarge
+		outcome = saga.OutcomeParked
+		code = saga.ReasonEventTooLarge
 	case r.Failure == InvalidBody, r.Failure == SchemaMissing && (t.ParkRejection || u.env.Now.Sub(t.FirstAttempt) >= schemaWait):
 		outcome = saga.OutcomeParked
 	}

@@ -132,7 +132,8 @@ func (s *Store) loadSnapshot(ctx context.Context, sagas []saga.ID) (*unitOfWork,
 		return nil, nil, err
 	}
 	defer conn.Release()
-	u, b := s.newUnitOfWork(), &pgx.Batch{}
+	u := s.newUnitOfWork()
+	b := &pgx.Batch{}
 	b.BeginTx(pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly})
 	u.lockKeys(fullScopes(owners))
 	if err := u.load(ctx, conn, b, snapshotSQL); err != nil {

@@ -80,7 +80,8 @@ func (s *Store) watermarks(ctx context.Context, registered sources.Set, next []*
 // record's offset. Using one time for all destinations keeps a rename atomic. The caller must hold
 // c.mu.
 func (c *catalog) planTime(e *Event) time.Time {
-	at, o := e.CreatedAt, e.Origin
+	at := e.CreatedAt
+	o := e.Origin
 	if o.Topic == "" || at.IsZero() || e.republished() {
 		return at
 	}

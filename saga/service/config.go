@@ -89,7 +89,9 @@ func (c Config) RegistryConfig() (schemas.ClientConfig, error) {
 			return cfg, &ConfigError{err}
 		}
 	}
-	cfg.Namespace, cfg.CacheFile, cfg.Logger = c.Namespace, c.SchemaFile, c.Logger
+	cfg.Namespace = c.Namespace
+	cfg.CacheFile = c.SchemaFile
+	cfg.Logger = c.Logger
 	return cfg, nil
 }
 

@@ -107,7 +107,8 @@ func checkAgreement(t *testing.T, kind string, files []yamlfile.File, parse func
 				return
 			}
 			mutated[ending] = true
-			old, structural := m[key], !freeForm.MatchString(path)
+			old := m[key]
+			structural := !freeForm.MatchString(path)
 			for _, value := range []any{map[string]any{"unknown": []any{}}, []any{[]any{}}} {
 				m[key] = value
 				check(fmt.Sprintf("%s: %v", path, value), structural)
@@ -118,7 +119,8 @@ func checkAgreement(t *testing.T, kind string, files []yamlfile.File, parse func
 			}
 			delete(m, key)
 			check("no "+path, false)
-			m[key], m[key+"_typo"] = old, old
+			m[key] = old
+			m[key+"_typo"] = old
 			check(path+"_typo", structural)
 			delete(m, key+"_typo")
 		})

@@ -61,7 +61,9 @@ func startPrometheus(t *testing.T, find targets) *prometheus {
 	var log testkit.Log
 	cmd := exec.Command("prometheus", "--config.file="+filepath.Join(dir, "prometheus.yml"),
 		"--storage.tsdb.path="+dir, "--web.listen-address="+p.base)
-	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = &log, &log, harness.KillOnParentExit()
+	cmd.Stdout = &log
+	cmd.Stderr = &log
+	cmd.SysProcAttr = harness.KillOnParentExit()
 	require.NoError(t, cmd.Start())
 	t.Cleanup(func() {
 		_ = cmd.Process.Kill()

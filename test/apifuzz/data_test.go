@@ -48,7 +48,8 @@ type pipeline struct {
 
 func start(t *testing.T) pipeline {
 	t.Helper()
-	sim, dir := harness.StartSim(t), harness.ShippedDestinations(t)
+	sim := harness.StartSim(t)
+	dir := harness.ShippedDestinations(t)
 	sim.SkipCheck() // the fuzzer resolves steps arbitrarily
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "wallet.yaml"), []byte(walletFile), 0o644))
 	harness.RemoveLookup(t, dir, "inventory")

@@ -82,7 +82,9 @@ func fuzz(t *testing.T, baseURL string, document object) {
 	cmd := exec.CommandContext(t.Context(), "schemathesis", "run", "openapi.json", "--url", baseURL, "--checks", checks,
 		"--phases", "examples,coverage,fuzzing", "--seed", *seed, "--max-examples", *examples, "--generation-database", "none",
 		"--suppress-health-check", "all", "--warnings", "off", "--request-timeout", "60", "--report-har-path", "calls.har")
-	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, os.Stdout, os.Stderr
+	cmd.Dir = dir
+	cmd.Stdout = os.Stdout
+	cmd.Stderr = os.Stderr
 	assert.NoError(t, cmd.Run())
 	require.Empty(t, neverSucceeded(t, document, filepath.Join(dir, "calls.har")), "these operations need examples; see pipeline.seed")
 }
@@ -151,7 +153,8 @@ func neverSucceeded(t *testing.T, document object, archive string) (out []string
 	text, err := os.ReadFile(archive)
 	require.NoError(t, err)
 	require.NoError(t, json.Unmarshal(text, &har))
-	mux, succeeded := http.NewServeMux(), map[string]bool{}
+	mux := http.NewServeMux()
+	succeeded := map[string]bool{}
 	for path, methods := range document["paths"].(object) {
 		for method := range methods.(object) {
 			if pattern := strings.ToUpper(method) + " " + path; method != "parameters" {

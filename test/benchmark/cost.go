@@ -14,7 +14,8 @@ import (
 
 // idle measures `ebb up` after every destination has delivered one event.
 func idle(ctx context.Context, b *bench) error {
-	files, length := scaled(b, 200, 20), scaled(b, 30*time.Second, time.Second)
+	files := scaled(b, 200, 20)
+	length := scaled(b, 30*time.Second, time.Second)
 	return b.withShop(ctx, shopConfig{subscribers: files}, func(ctx context.Context, s shop) error {
 		if err := s.writeOrders(ctx, 1, padding{}); err != nil {
 			return err
@@ -23,9 +24,13 @@ func idle(ctx context.Context, b *bench) error {
 			return err
 		}
 		sleep.For(ctx, length/2)
-		started, cpu, statements := time.Now(), s.cpu(ctx), s.statements(ctx)
+		started := time.Now()
+		cpu := s.cpu(ctx)
+		statements := s.statements(ctx)
 		sleep.For(ctx, length)
-		seconds, cpu, statements := time.Since(started).Seconds(), s.cpu(ctx).since(cpu), s.statements(ctx).since(statements)
+		seconds := time.Since(started).Seconds()
+		cpu = s.cpu(ctx).since(cpu)
+		statements = s.statements(ctx).since(statements)
 		b.expect("statements/s", statements.calls/seconds, under, 60)
 		b.expect("CPU, % of a core", 100*(cpu.ebb+cpu.postgres)/seconds, under, 10)
 		b.record("CPU in Ebb and its broker, % of a core", 100*cpu.ebb/seconds)

@@ -111,7 +111,8 @@ func (h *host) openPool(ctx context.Context, dsn string) (*pgxpool.Pool, error) 
 
 func (h *host) command(ctx context.Context, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, h.ebb, append([]string{"--log-level", "warn"}, args...)...)
-	cmd.Dir, cmd.Env = h.dir, append(os.Environ(), h.env...)
+	cmd.Dir = h.dir
+	cmd.Env = append(os.Environ(), h.env...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.WaitDelay = 30 * time.Second
 	return cmd
@@ -135,7 +136,8 @@ func (h *host) start(ctx context.Context, args ...string) (pid int, err error) {
 	// Services stop in reverse order, so that the broker outlives its clients.
 	running, stop := context.WithCancel(context.WithoutCancel(ctx))
 	cmd := h.command(running, args...)
-	cmd.Stdout, cmd.Stderr = log, log
+	cmd.Stdout = log
+	cmd.Stderr = log
 	if err := cmd.Start(); err != nil {
 		stop()
 		return 0, fmt.Errorf("start ebb %s: %w", args[0], err)
@@ -231,13 +233,15 @@ const stallTimeout = 2 * time.Minute
 
 // await waits until count reaches want, for as long as it keeps increasing.
 func await(ctx context.Context, what string, want int, count func() int) error {
-	last, progressed := 0, time.Now()
+	last := 0
+	progressed := time.Now()
 	for {
 		switch got := count(); {
 		case got >= want:
 			return nil
 		case got > last:
-			last, progressed = got, time.Now()
+			last = got
+			progressed = time.Now()
 		case time.Since(progressed) > stallTimeout:
 			return fmt.Errorf("%s: stalled at %d of %d for %s", what, got, want, stallTimeout)
 		}

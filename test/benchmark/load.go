@@ -143,7 +143,8 @@ func observe(ctx context.Context, h *host, p program, rate int, length time.Dura
 		return window{}, err
 	}
 	sleep.For(ctx, length/4)
-	from, before := time.Now(), h.cpu(ctx)
+	from := time.Now()
+	before := h.cpu(ctx)
 	sleep.For(ctx, length)
 	db, table := p.table()
 	ended := table + " WHERE status <> 'PENDING' AND updated_at >= $1"

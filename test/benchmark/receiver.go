@@ -90,6 +90,7 @@ func (r *receiver) record(key string, d delivery) response {
 	if last := r.last[d.queue]; d.Number != last+1 {
 		r.fail(fmt.Errorf("%s received event %d of %s after event %d", d.Destination, d.Number, d.Aggregate, last))
 	}
-	r.keys[key], r.last[d.queue] = true, d.Number
+	r.keys[key] = true
+	r.last[d.queue] = d.Number
 	return resp
 }

@@ -103,7 +103,8 @@ func (r *result) add(name string, value float64, t target) {
 	}
 	i := slices.IndexFunc(r.Figures, func(f *figure) bool { return f.Name == name })
 	if i < 0 {
-		i, r.Figures = len(r.Figures), append(r.Figures, &figure{Name: name, Target: t})
+		i = len(r.Figures)
+		r.Figures = append(r.Figures, &figure{Name: name, Target: t})
 	}
 	r.Figures[i].Rounds = append(r.Figures[i].Rounds, value)
 }

@@ -78,7 +78,9 @@ func (b *bench) withShop(ctx context.Context, cfg shopConfig, run func(context.C
 func (cfg shopConfig) writeFiles(dir, url string) error {
 	files := map[string]string{"sources/purchase.yaml": shopSource}
 	for i := range cfg.subscribers + cfg.bystanders {
-		name, types, padding := fmt.Sprint("d", i), "[Created, Changed]", ""
+		name := fmt.Sprint("d", i)
+		types := "[Created, Changed]"
+		padding := ""
 		if i >= cfg.subscribers {
 			types = "Archived"
 		}
@@ -155,7 +157,8 @@ func (s shop) settle(ctx context.Context, n int) error {
 	if err := s.awaitRows(ctx, n, accepted); err != nil {
 		return err
 	}
-	steps, effects := s.count(ctx, accepted), s.api.effects()
+	steps := s.count(ctx, accepted)
+	effects := s.api.effects()
 	if steps != n || effects != n {
 		return fmt.Errorf("want %d accepted requests, but Ebb recorded %d and the API %d", n, steps, effects)
 	}

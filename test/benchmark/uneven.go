@@ -76,7 +76,8 @@ func longQueue(ctx context.Context, b *bench) error {
 		{"behind a parked event", scaled(b, 10_000, 300), shop.runParkedQueue},
 	} {
 		err := b.withShop(ctx, shopConfig{subscribers: destinations}, func(ctx context.Context, s shop) error {
-			cpu, statements := s.cpu(ctx), s.statements(ctx)
+			cpu := s.cpu(ctx)
+			statements := s.statements(ctx)
 			if err := v.run(s, ctx, v.events); err != nil {
 				return err
 			}
@@ -84,7 +85,8 @@ func longQueue(ctx context.Context, b *bench) error {
 			if err := s.settle(ctx, events*destinations); err != nil {
 				return err
 			}
-			cpu, statements = s.cpu(ctx).since(cpu), s.statements(ctx).since(statements)
+			cpu = s.cpu(ctx).since(cpu)
+			statements = s.statements(ctx).since(statements)
 			b.require(v.name+": step rows per event", statements.stepRows/float64(events), under, 100)
 			b.record(v.name+": pages per event", statements.pages/float64(events))
 			b.record(v.name+": CPU per event, ms", 1000*(cpu.ebb+cpu.postgres)/float64(events))

@@ -26,7 +26,8 @@ func (c cpu) since(earlier cpu) cpu {
 
 // cpu returns the CPU time that this process and its descendants have used.
 func (h *host) cpu(ctx context.Context) (c cpu) {
-	parents, ticks := map[int]int{}, map[int]int{}
+	parents := map[int]int{}
+	ticks := map[int]int{}
 	paths, _ := filepath.Glob("/proc/[0-9]*/stat")
 	if len(paths) == 0 {
 		return cpu{math.NaN(), math.NaN(), math.NaN()}

@@ -70,7 +70,8 @@ func startHotel(t *testing.T) hotel { t.Helper(); return startHotelWith(t, "$.wh
 func startHotelWith(t *testing.T, typePath string) hotel {
 	t.Helper()
 	h := hotel{stack: stack{sim: harness.StartSim(t)}, t: t, sources: t.TempDir()}
-	dsn, destinations := testkit.DB(t, sagastore.Migrate), t.TempDir()
+	dsn := testkit.DB(t, sagastore.Migrate)
+	destinations := t.TempDir()
 	_, err := testkit.Pool(t, dsn).Exec(t.Context(), hotelTable)
 	require.NoError(t, err)
 	h.writeSource(typePath)

@@ -92,7 +92,8 @@ func (a *api) receive(r *http.Request) *call {
 		c.direction = "undo"
 	}
 	if _, key, ok := strings.Cut(r.URL.Path, "/by-key/"); ok {
-		c.direction, c.key = "lookup", key
+		c.direction = "lookup"
+		c.key = key
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -102,7 +103,8 @@ func (a *api) receive(r *http.Request) *call {
 		a.numbers[c.aggregate] = n
 	}
 	a.attempts[c.direction+c.key]++
-	c.attempt, c.order = a.attempts[c.direction+c.key], a.numbers[c.aggregate]
+	c.attempt = a.attempts[c.direction+c.key]
+	c.order = a.numbers[c.aggregate]
 	return c
 }
 

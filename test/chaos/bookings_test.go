@@ -119,7 +119,8 @@ func (b *bookings) place(n int) {
 func (b *bookings) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	id, key := r.Header.Get("X-Aggregate-Id"), r.Header.Get("Idempotency-Key")
+	id := r.Header.Get("X-Aggregate-Id")
+	key := r.Header.Get("Idempotency-Key")
 	booking, _ := strconv.Atoi(id)
 	switch {
 	case r.URL.Path == "/outcomes":
@@ -135,7 +136,8 @@ func (b *bookings) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		response(w, http.StatusPaymentRequired, "application/json", "{}")
 		return
 	case !b.keys[key]:
-		b.keys[key], b.effects[id] = true, append(b.effects[id], r.URL.Path[1:])
+		b.keys[key] = true
+		b.effects[id] = append(b.effects[id], r.URL.Path[1:])
 	}
 	response(w, http.StatusOK, "application/json", "{}")
 }
@@ -144,12 +146,15 @@ func (b *bookings) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (b *bookings) verify(keepAlive func()) {
 	for booking := 1; booking <= b.placed; booking++ {
 		id := strconv.Itoa(booking)
-		state, valid := "COMPLETED", []string{"hold pay"}
+		state := "COMPLETED"
+		valid := []string{"hold pay"}
 		switch {
 		case declined(booking):
-			state, valid = "COMPENSATED", []string{"hold unhold"}
+			state = "COMPENSATED"
+			valid = []string{"hold unhold"}
 		case canceled(booking):
-			state, valid = "COMPENSATED", []string{"", "hold unhold", "hold pay unpay unhold"}
+			state = "COMPENSATED"
+			valid = []string{"", "hold unhold", "hold pay unpay unhold"}
 		}
 		var effects string
 		testkit.Eventually(b.t, func() (bool, string) {

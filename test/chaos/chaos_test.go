@@ -168,7 +168,8 @@ func (p *pipeline) kill(n int) {
 // killUntilDone kills a process after every 50 to 150 finished orders, until all orders have
 // finished.
 func (p *pipeline) killUntilDone(c *clients) {
-	finished, next := 0, 20
+	finished := 0
+	next := 20
 	over := func() bool { return c.running.Load() == 0 && finished >= int(c.created.Load()) }
 	for kills := 0; !over(); {
 		before := finished

@@ -45,7 +45,8 @@ func (l fileLedger) append(key, effect string, order int64) error {
 }
 
 func (l fileLedger) Do(ctx context.Context, call consumers.Call[handlerOrder]) (string, error) {
-	key, fault := call.IdempotencyKey, call.Input.OrderID%25
+	key := call.IdempotencyKey
+	fault := call.Input.OrderID % 25
 	if os.Mkdir(l.path(key), 0o700) != nil { // only the first attempt fails
 		fault = 0
 	}

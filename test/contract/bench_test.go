@@ -163,9 +163,13 @@ func (b *fixture) backlog(t *testing.T, rows int) (ids []string) {
 // insert writes rows with incompressible payloads in one transaction and returns their IDs.
 func (b *fixture) insert(t *testing.T, rows int) []string {
 	t.Helper()
-	ids, keys, payloads := make([]string, rows), make([]string, rows), make([][]byte, rows)
+	ids := make([]string, rows)
+	keys := make([]string, rows)
+	payloads := make([][]byte, rows)
 	for i := range rows {
-		ids[i], keys[i], payloads[i] = newID(t), strconv.Itoa(rand.IntN(10_000)), make([]byte, payloadBytes)
+		ids[i] = newID(t)
+		keys[i] = strconv.Itoa(rand.IntN(10_000))
+		payloads[i] = make([]byte, payloadBytes)
 		for j := range payloads[i] {
 			payloads[i][j] = byte(rand.Uint32())
 		}
@@ -325,7 +329,8 @@ func table(all []measurement) {
 	}
 	fmt.Printf("| medians of %d rounds | Debezium | relay | relay / Debezium |\n|---|---:|---:|---:|\n", benchRounds)
 	for _, r := range rows {
-		d, own := median(r.what, "debezium", r.of), median(r.what, "relay", r.of)
+		d := median(r.what, "debezium", r.of)
+		own := median(r.what, "relay", r.of)
 		fmt.Printf("| %s | %s | %s | %.2f |\n", r.title, figure(d), figure(own), own/d)
 	}
 }

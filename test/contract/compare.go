@@ -21,7 +21,8 @@ func Compare(debezium, relay Stream, crashed bool) []string {
 	for _, s := range []Stream{debezium, relay} {
 		problems = append(problems, s.checkDuplicates(crashed)...)
 	}
-	want, have := debezium.deduplicated(), relay.deduplicated()
+	want := debezium.deduplicated()
+	have := relay.deduplicated()
 	known := map[string]*kgo.Record{}
 	for _, r := range have {
 		known[eventID(r)] = r
@@ -119,7 +120,8 @@ func unequal(a, b *kgo.Record) []string {
 	add(same(a.Value, b.Value), "value (%s, %s)", formatValue(a.Value), formatValue(b.Value))
 	add(len(a.Headers) == len(b.Headers), "number of headers (%d, %d)", len(a.Headers), len(b.Headers))
 	for i := range min(len(a.Headers), len(b.Headers)) {
-		h, k := a.Headers[i], b.Headers[i]
+		h := a.Headers[i]
+		k := b.Headers[i]
 		add(h.Key == k.Key, "name of header %d (%q, %q)", i, h.Key, k.Key)
 		add(same(h.Value, k.Value), "header %s (%s, %s)", h.Key, formatValue(h.Value), formatValue(k.Value))
 	}
@@ -148,7 +150,8 @@ type topicPartition struct {
 
 // compareOrder compares the order of events in each partition, ignoring events without a key.
 func compareOrder(want, have []*kgo.Record) []string {
-	a, b := ids(want), ids(have)
+	a := ids(want)
+	b := ids(have)
 	var problems []string
 	for p, list := range a {
 		if !slices.Equal(list, b[p]) {

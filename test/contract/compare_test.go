@@ -50,7 +50,8 @@ var mutations = map[string]func(s []*kgo.Record) []*kgo.Record{
 		for i, a := range s {
 			for j, b := range s[i+1:] {
 				if a.Key != nil && same(a.Key, b.Key) && a.Topic == b.Topic && eventID(a) != eventID(b) {
-					s[i], s[i+1+j] = b, a
+					s[i] = b
+					s[i+1+j] = a
 					return s
 				}
 			}
@@ -81,7 +82,8 @@ func at(fits func(*kgo.Record) bool, change func(*kgo.Record)) func([]*kgo.Recor
 
 func clone(r *kgo.Record) *kgo.Record {
 	out := *r
-	out.Key, out.Value = slices.Clone(r.Key), slices.Clone(r.Value)
+	out.Key = slices.Clone(r.Key)
+	out.Value = slices.Clone(r.Value)
 	out.Headers = nil
 	for _, h := range r.Headers {
 		out.Headers = append(out.Headers, kgo.RecordHeader{Key: h.Key, Value: slices.Clone(h.Value)})
@@ -123,14 +125,16 @@ func TestCompare_DetectsEveryMutation(t *testing.T) {
 	records := []*kgo.Record{
 		record(1, []byte("42"), []byte{1, 2, 3}), record(2, []byte("42"), []byte{}), record(3, []byte("42"), nil), record(4, nil, []byte{4}),
 	}
-	debezium, relay := Stream{"debezium", records}, Stream{"relay", cloneAll(records)}
+	debezium := Stream{"debezium", records}
+	relay := Stream{"relay", cloneAll(records)}
 	requireMismatch(t, debezium, relay, false)
 	requireMismatch(t, debezium, relay, true)
 }
 
 func TestCompare_AllowsKnownDifferences(t *testing.T) {
 	t.Parallel()
-	a, b := record(1, nil, []byte{1}), record(1, nil, []byte{1})
+	a := record(1, nil, []byte{1})
+	b := record(1, nil, []byte{1})
 	b.Partition = 7
 	require.Empty(t, Compare(Stream{"debezium", []*kgo.Record{a}}, Stream{"relay", []*kgo.Record{b}}, false),
 		"a keyless record may be in any partition")
@@ -152,7 +156,8 @@ func TestRekeyed(t *testing.T) {
 
 func TestVerify(t *testing.T) {
 	t.Parallel()
-	one, two := record(1, []byte("k"), nil), record(2, []byte("k"), nil)
+	one := record(1, []byte("k"), nil)
+	two := record(2, []byte("k"), nil)
 	want := []string{eventID(one), eventID(two)}
 	require.Empty(t, Stream{"relay", []*kgo.Record{one, two, one, two}}.Verify(want))
 	for name, records := range map[string][]*kgo.Record{

@@ -165,9 +165,13 @@ func setup(t *testing.T, src source) *fixture {
 	if src.ddl != "" {
 		b.exec(t, src.ddl+"; GRANT SELECT ON "+pgx.Identifier(strings.Split(src.config.Tables[0], ".")).Sanitize()+" TO "+cdcUser)
 	}
-	slot, publication, tables := src.config.Slot, src.config.Publication, src.config.Tables
+	slot := src.config.Slot
+	publication := src.config.Publication
+	tables := src.config.Tables
 	if slot == "" {
-		slot, publication, tables = names.Default.Slot(), cdc.DefaultPublication, []string{cdc.OwnOutbox}
+		slot = names.Default.Slot()
+		publication = cdc.DefaultPublication
+		tables = []string{cdc.OwnOutbox}
 	}
 	for _, name := range []string{slot, slot + "_relay"} {
 		_, err := cdc.Setup(ctx, b.conn, cdc.Config{Publication: publication, Slot: name, Tables: tables})
@@ -236,7 +240,8 @@ func (b *fixture) act(t *testing.T, a action) []string {
 		})
 		conn := b.conn
 		if on, found := strings.CutPrefix(sql, "B: "); found {
-			conn, sql = b.other, on
+			conn = b.other
+			sql = on
 		}
 		_, err := conn.Exec(t.Context(), sql)
 		require.NoError(t, err, a.name)

@@ -30,7 +30,8 @@ func TestG12_RecoveryLeavesOtherNamespaceUntouched(t *testing.T) {
 	path, err := program()
 	require.NoError(t, err)
 	t.Setenv(harness.BinaryVariable, path)
-	restored, other := install(t, namespaces[0]), install(t, namespaces[1])
+	restored := install(t, namespaces[0])
+	other := install(t, namespaces[1])
 	restored.start()
 	other.start()
 	restored.confirm("before the backup")
@@ -188,7 +189,8 @@ func (i *installation) restore(t *testing.T) {
 // snapshot describes the installation's topics, groups, slot, connector and calls.
 func (i *installation) snapshot(t *testing.T) map[string]any {
 	t.Helper()
-	ctx, ns := t.Context(), names.Namespace(i.namespace)
+	ctx := t.Context()
+	ns := names.Namespace(i.namespace)
 	out := map[string]any{"calls": i.Sim.Calls(simulator.Filter{}), "effects": i.Sim.Effects(simulator.Filter{})}
 	topics, err := i.admin.ListTopics(ctx)
 	require.NoError(t, err)
@@ -213,7 +215,8 @@ func (i *installation) snapshot(t *testing.T) map[string]any {
 	require.NoError(t, err)
 	status, err := i.connect.Status(ctx, ns.Connector())
 	require.NoError(t, err)
-	out["slot reader"], out["connector"] = reader, status.OverallState()
+	out["slot reader"] = reader
+	out["connector"] = status.OverallState()
 	return out
 }
 

@@ -28,7 +28,8 @@ func newReader(t *testing.T, brokers, topics []string) *reader {
 	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.FetchMaxWait(100*time.Millisecond), kgo.MetadataMinAge(50*time.Millisecond))
 	require.NoError(t, err)
 	t.Cleanup(client.Close)
-	r.client, r.admin = client, kadm.NewClient(client)
+	r.client = client
+	r.admin = kadm.NewClient(client)
 	ends, err := r.admin.ListEndOffsets(t.Context(), topics...)
 	require.NoError(t, err)
 	require.NoError(t, ends.Error())

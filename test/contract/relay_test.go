@@ -101,7 +101,8 @@ func startProcess(t *testing.T, cmd *exec.Cmd, failpoints string) *relayProcess 
 	t.Helper()
 	p := &relayProcess{cmd: cmd, done: make(chan error, 1)}
 	p.cmd.Env = append(p.cmd.Environ(), failpoint.EnvVar+"="+failpoints)
-	p.cmd.Stdout, p.cmd.Stderr = &p.out, &p.out
+	p.cmd.Stdout = &p.out
+	p.cmd.Stderr = &p.out
 	require.NoError(t, p.cmd.Start())
 	go func() {
 		p.done <- p.cmd.Wait()

@@ -46,7 +46,8 @@ var (
 // An alert on a metric that is not exported would never fire.
 func TestMetrics_ExistAndAreDocumented(t *testing.T) {
 	t.Parallel()
-	exists, page := map[string]bool{}, read(t, "docs/reference/monitoring.md")
+	exists := map[string]bool{}
+	page := read(t, "docs/reference/monitoring.md")
 	for _, m := range reported.FindAllStringSubmatch(goSource(t, false), -1) {
 		exists[m[1]] = true
 		requireContains(t, "docs/reference/monitoring.md", page, "`"+m[1])
@@ -60,7 +61,8 @@ func TestMetrics_ExistAndAreDocumented(t *testing.T) {
 
 func TestAlerts_HaveRunbooks(t *testing.T) {
 	t.Parallel()
-	rules, page := read(t, "deploy/prometheus/alerts.yml"), read(t, "docs/reference/monitoring.md")
+	rules := read(t, "deploy/prometheus/alerts.yml")
+	page := read(t, "docs/reference/monitoring.md")
 	alerts := alert.FindAllStringSubmatch(rules, -1)
 	require.NotEmpty(t, alerts)
 	for _, m := range alerts {
@@ -75,7 +77,8 @@ var variable = regexp.MustCompile(`\$\{([A-Z_]+)`)
 // variables referenced by the connector are set on the Connect worker.
 func TestCompose_DefinesAllVariables(t *testing.T) {
 	t.Parallel()
-	compose, env := read(t, "docker-compose.yml"), read(t, ".env")
+	compose := read(t, "docker-compose.yml")
+	env := read(t, ".env")
 	for _, m := range variable.FindAllStringSubmatch(compose, -1) {
 		if m[1] == "EBB_CDC_" || m[1] == "VERSION" || m[1] == "USER" { // in a comment, or has a default
 			continue

@@ -19,7 +19,8 @@ func TestMakeRun_ReadsDestinationSettings(t *testing.T) {
 		make -s -o build run
 		echo "PAYMENTS_KEY='a b\$1'" >secrets/destinations.env
 		make -s -o build run`)
-	cmd.Dir, cmd.Env = dir, []string{"PATH=" + os.Getenv("PATH")}
+	cmd.Dir = dir
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH")}
 	out, err := cmd.Output()
 	require.NoError(t, err)
 	require.Equal(t, "up []\nup [a b$1]\n", string(out))

@@ -116,7 +116,8 @@ func (s *Shell) check(st step) {
 	defer cancel()
 	poll := time.NewTicker(pollInterval)
 	defer poll.Stop()
-	repeat, last := st.mode == "eventually", ""
+	repeat := st.mode == "eventually"
+	last := ""
 	for {
 		got, err := s.output(ctx, st.text)
 		if st.output == "" && err == nil || st.output != "" && matches(st.output, got) && (err == nil || repeat) {
@@ -148,7 +149,8 @@ func (s *Shell) start(script string) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cmd := s.command(ctx, script)
 	var out strings.Builder
-	cmd.Stdout, cmd.Stderr = &out, &out
+	cmd.Stdout = &out
+	cmd.Stderr = &out
 	require.NoError(s.t, cmd.Start())
 	stop := func() {
 		cancel()
@@ -165,7 +167,8 @@ func (s *Shell) start(script string) {
 
 func (s *Shell) command(ctx context.Context, script string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "bash", "-eo", "pipefail", "-c", script, "bash", s.state)
-	cmd.Dir, cmd.Env = s.Dir, s.Env
+	cmd.Dir = s.Dir
+	cmd.Env = s.Env
 	// Signal the whole process group, as a terminal does.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }

@@ -76,9 +76,13 @@ func (v *webhookVendor) request(order string, n int) apiRequest {
 
 // decide books a request if it succeeds, and returns the delivery of its webhook.
 func (v *webhookVendor) decide(r apiRequest, success bool) string {
-	direction, event, amount := "do", "AUTHORISATION", 1
+	direction := "do"
+	event := "AUTHORISATION"
+	amount := 1
 	if strings.HasSuffix(r.Target, "/refunds") {
-		direction, event, amount = "undo", "REFUND", -1
+		direction = "undo"
+		event = "REFUND"
+		amount = -1
 	}
 	if success {
 		v.ledger[r.Aggregate] += amount
@@ -144,7 +148,8 @@ func (v *webhookVendor) shell(script string) string {
 
 func TestCallback_StatesFollowTheVendorsLedger(t *testing.T) {
 	t.Parallel()
-	v, scripts := startWebhookVendor(t, "24h", ""), callbackDocs(t, "sh")
+	v := startWebhookVendor(t, "24h", "")
+	scripts := callbackDocs(t, "sh")
 
 	// The webhook overtakes the response, and is then delivered twice.
 	paid := v.create()

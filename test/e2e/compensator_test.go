@@ -37,7 +37,8 @@ func TestG12_CompensatorKilledDuringUndo(t *testing.T) {
 
 	a.compensator.Kill()
 	a.reject(simulator.Billing, "5")
-	rejected, next := a.create(), a.create()
+	rejected := a.create()
+	next := a.create()
 	a.await(next, "CONFIRMED")
 	a.until(func() (bool, string) { return a.saga(rejected).State == "FAILING", "not rejected" })
 	require.Empty(t, a.calls(rejected, "", simulator.Undo), "consumers must not run undo steps")

@@ -46,7 +46,8 @@ func TestG13_CredentialsDoNotLeak(t *testing.T) {
 		require.Zero(t, code, out)
 		require.NotContains(t, out, canary)
 	}
-	ops, api := s.ebb.Ops(), s.ebb.API()
+	ops := s.ebb.Ops()
+	api := s.ebb.API()
 	for _, path := range []string{
 		ops + "/metrics", ops + "/readyz", api + "/api/orders", api + "/api/orders/" + ids[0], api + "/api/orders/" + ids[1],
 	} {

@@ -33,7 +33,9 @@ func stopWithCallsInFlight(t *testing.T) {
 		Sim: s.sim, Destinations: s.dir, Partitions: 1, Args: []string{"--grace", "5s"}, Env: []string{"FIELD_TOKEN=" + canary},
 	})
 	s.orders = s.ebb.Orders()
-	quick, slow, waits := "1", "2", "3"
+	quick := "1"
+	slow := "2"
+	waits := "3"
 	s.addFaults(
 		simulator.Fault{ID: "quick", Destination: simulator.Billing, Aggregate: quick, Action: simulator.Hang, At: simulator.HangDuring, Next: 1},
 		simulator.Fault{ID: "slow", Destination: simulator.Billing, Aggregate: slow, Action: simulator.Hang, At: simulator.HangDuring, Next: 1},
@@ -46,8 +48,10 @@ func stopWithCallsInFlight(t *testing.T) {
 	require.Equal(t, slow, s.create())
 	require.Equal(t, waits, s.create())
 	s.until(func() (bool, string) {
-		a, b, c := s.calls(quick, simulator.Billing, simulator.Do), s.calls(slow, simulator.Billing,
-			simulator.Do), s.step(waits, simulator.Billing, "do")
+		a := s.calls(quick, simulator.Billing, simulator.Do)
+		b := s.calls(slow, simulator.Billing,
+			simulator.Do)
+		c := s.step(waits, simulator.Billing, "do")
 		return len(a) == 1 && len(b) == 1 && c.State == "READY" && c.Epoch == 1, fmt.Sprintf("%d and %d calls, %+v", len(a), len(b), c)
 	})
 	s.ebb.Signal(syscall.SIGTERM)

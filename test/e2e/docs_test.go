@@ -20,7 +20,8 @@ func newReader(t *testing.T) *doctest.Shell {
 	bin := t.TempDir()
 	require.NoError(t, os.Symlink(harness.Build(t), filepath.Join(bin, "ebb")))
 	sh := doctest.New(t, bin)
-	console, api := fmt.Sprint(testkit.Port(t)), fmt.Sprint(testkit.Port(t))
+	console := fmt.Sprint(testkit.Port(t))
+	api := fmt.Sprint(testkit.Port(t))
 	sh.Env = append(sh.Env, "EBB_HTTP=127.0.0.1:"+console)
 	sh.Replace = []string{"8080", console, "9000", api}
 	return sh
@@ -38,7 +39,8 @@ func TestDocs_Tutorial(t *testing.T) {
 func TestDocs_AddSource(t *testing.T) {
 	t.Parallel()
 	requirePrograms(t, "psql")
-	sh, server := newReader(t), startEmptyServer(t)
+	sh := newReader(t)
+	server := startEmptyServer(t)
 	sh.Replace = []string{"postgres://app@localhost/bookings", "'" + server.DSN() + "'"}
 	sh.Follow("../../docs/guides/add-a-source.md")
 	sh.Await(`psql "$BOOKINGS_DSN" -Atc 'SELECT count(*) FROM pg_replication_slots'`, "0")

@@ -61,7 +61,8 @@ func respondWith(status int, body string) apiResponse { return apiResponse{statu
 
 func startFakeAPI(t *testing.T, f func(apiRequest) apiResponse) *fakeAPI {
 	t.Helper()
-	w, done := &fakeAPI{apiResponse: f}, make(chan struct{})
+	w := &fakeAPI{apiResponse: f}
+	done := make(chan struct{})
 	server := httptest.NewServer(http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		call := apiRequest{

@@ -20,7 +20,8 @@ func TestCancel_AfterPivot(t *testing.T) {
 		"parcel": destinationFile("parcel", "OrderCreated",
 			"pivot: true\nrequest: { url: /parcels }\n"+undoAt("POST", "/parcels/back")),
 	})
-	kept, undone := s.create(), s.create()
+	kept := s.create()
+	undone := s.create()
 	for _, id := range []string{kept, undone} {
 		s.await(id, "CONFIRMED")
 		s.cancel(id)
@@ -68,7 +69,8 @@ undo:
 `), "idempotent: true", "idempotent: false", 1),
 		"last": destinationFile("last", "Charged", "after: charge\nrequest: { url: /last }\nundo: none\n"),
 	})
-	done, lost := s.event("done", "Charged", `{}`), s.event("lost", "Charged", `{}`)
+	done := s.event("done", "Charged", `{}`)
+	lost := s.event("lost", "Charged", `{}`)
 	s.awaitSagaState(done, "COMPENSATED")
 	s.until(func() (bool, string) { return len(w.calls("lost", "charge")) > 2, "not looked up" })
 	s.awaitSagaState(s.event("later", "Charged", `{}`), "COMPENSATED") // finding this one proves that the lookup works

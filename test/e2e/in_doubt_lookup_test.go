@@ -74,7 +74,8 @@ func TestInDoubt_ResolvedByLookup(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := start(t, chain().with(simulator.Billing, withQuickLookup), "")
-			c.fault.Destination, c.fault.Direction = simulator.Billing, simulator.Do
+			c.fault.Destination = simulator.Billing
+			c.fault.Direction = simulator.Do
 			s.addFaults(c.fault)
 			id := s.create()
 			s.until(func() (bool, string) { return pastConsistencyDelay(s, id), "not looked up" })

@@ -24,7 +24,10 @@ func inDoubtFaults(times int, beyondTimeout time.Duration) map[string]simulator.
 		"3": {Action: simulator.StallBody, Duration: hang},
 	}
 	for id, f := range out {
-		f.Destination, f.Direction, f.Aggregate, f.Next = simulator.Billing, simulator.Do, id, times
+		f.Destination = simulator.Billing
+		f.Direction = simulator.Do
+		f.Aggregate = id
+		f.Next = times
 		out[id] = f
 	}
 	return out
@@ -35,12 +38,18 @@ func inDoubtFaults(times int, beyondTimeout time.Duration) map[string]simulator.
 // and the saga is not COMPENSATED while the charge may exist (G9).
 func TestInDoubt_RetriesExhausted(t *testing.T) {
 	t.Parallel()
-	short := func(d *file) { d.timeout, d.attempts = "400ms", 3 }
+	short := func(d *file) {
+		d.timeout = "400ms"
+		d.attempts = 3
+	}
 	patient := func(d *file) {
 		short(d)
 		d.attempts = 20
 	}
-	never := func(d *file) { d.timeout, d.idempotent = "5s", "false" }
+	never := func(d *file) {
+		d.timeout = "5s"
+		d.idempotent = "false"
+	}
 
 	t.Run("retried until the outcome is known", func(t *testing.T) {
 		t.Parallel()

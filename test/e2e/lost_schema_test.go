@@ -77,7 +77,8 @@ func (s *stack) nextRelease(front *testkit.Proxy) string {
 	}
 	behind, err := url.Parse(front.URL)
 	require.NoError(s.t, err)
-	registry, mux := s.registry(), http.NewServeMux()
+	registry := s.registry()
+	mux := http.NewServeMux()
 	mux.Handle("/", httputil.NewSingleHostReverseProxy(behind))
 	mux.HandleFunc("POST /subjects/{subject}", func(w http.ResponseWriter, r *http.Request) {
 		const latest = -1

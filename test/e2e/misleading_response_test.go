@@ -73,7 +73,8 @@ func TestInDoubt_RejectedRetryDoesNotCompensate(t *testing.T) {
 	t.Parallel()
 	p := newChargeLedger()
 	w := startFakeAPI(t, func(c apiRequest) apiResponse {
-		lookup, refund := c.Method == http.MethodGet, strings.HasSuffix(c.Target, "/refunds")
+		lookup := c.Method == http.MethodGet
+		refund := strings.HasSuffix(c.Target, "/refunds")
 		lostRefund := strings.HasPrefix(c.Aggregate, "refund")
 		_, status, _ := strings.Cut(c.Aggregate, "-")
 		code, _ := strconv.Atoi(status)
@@ -281,7 +282,8 @@ func TestLookup_IgnoresAnotherOrdersCharge(t *testing.T) {
 		"page": respondWith(200, page), "lost": {lost: true},
 	}
 	w := startFakeAPI(t, func(c apiRequest) apiResponse {
-		good, lookup := strings.HasPrefix(c.Aggregate, "good"), c.Method == http.MethodGet
+		good := strings.HasPrefix(c.Aggregate, "good")
+		lookup := c.Method == http.MethodGet
 		switch {
 		case good && lookup:
 			return checks[c.Destination]
@@ -290,7 +292,8 @@ func TestLookup_IgnoresAnotherOrdersCharge(t *testing.T) {
 		}
 		return respondWith(500, `{}`) // no charge is made
 	})
-	files, ids := map[string]string{}, map[string]string{}
+	files := map[string]string{}
+	ids := map[string]string{}
 	for name := range checks {
 		files[name] = maxElapsed("6s", minimalFile(name, name,
 			"timeout: 5s\nlookup: { url: /charges, query: { reference: \"{{ meta.eventId }}\" }, consistency_delay: 1s }\n"+chargeAndRefund))
@@ -364,7 +367,8 @@ func TestShippedFiles_KeepPaidOrder(t *testing.T) {
 	}
 	s.ebb = harness.Start(t, harness.Options{Destinations: s.dir, Partitions: 1, Env: env})
 	s.orders = s.ebb.Orders()
-	found, lost := s.create(), s.create()
+	found := s.create()
+	lost := s.create()
 	s.await(found, "CONFIRMED")
 	s.until(func() (bool, string) { return len(w.calls(lost, "billing")) > 4, "not looked up" })
 	require.Equal(t, "PENDING", s.order(lost).Status)

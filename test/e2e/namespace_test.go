@@ -31,7 +31,8 @@ func TestNamespaces_ShareServers(t *testing.T) {
 	t.Cleanup(sink.Close)
 	traces := "OTEL_EXPORTER_OTLP_ENDPOINT=" + sink.URL
 	first := testkit.Name(t, "eu") // other tests share the PostgreSQL server
-	second, dsn := first+"_1", testkit.DB(t)
+	second := first + "_1"
+	dsn := testkit.DB(t)
 
 	sim := harness.StartSim(t)
 	up := harness.Start(t, harness.Options{

@@ -16,7 +16,8 @@ func TestPgBouncer(t *testing.T) {
 	t.Parallel()
 	s := &splitStack{stack: &stack{t: t, dir: chain().write(t), sim: harness.StartSim(t)}}
 	s.ebb = harness.StartInfra(t, harness.Options{Sim: s.sim, Destinations: s.dir, Partitions: 1, Env: []string{"FIELD_TOKEN=" + canary}})
-	session, transaction := testkit.PgBouncer(t, s.ebb.DSN()), testkit.PgBouncer(t, s.ebb.DSN(), "pool_mode = transaction")
+	session := testkit.PgBouncer(t, s.ebb.DSN())
+	transaction := testkit.PgBouncer(t, s.ebb.DSN(), "pool_mode = transaction")
 
 	services := []*harness.Service{
 		s.service("relay"), s.service("producer", "--sample-dsn", testkit.PgBouncer(t, s.ebb.OrdersDSN()), "--pool-size", "2"),

@@ -40,7 +40,8 @@ undo: { method: DELETE, url: "/stock/holds/{{ response.holdId }}", result: [ { s
 		"late": destinationFile("late", "Held", "after: hold\nrequest: { url: /late }\nundo: none\n"),
 	})
 	for name := range values {
-		forward, undo := s.event("do-"+name, "Released", member(name)), s.event("undo-"+name, "Held", `{}`)
+		forward := s.event("do-"+name, "Released", member(name))
+		undo := s.event("undo-"+name, "Held", `{}`)
 		if name == "odd" {
 			const one = "DELETE /stock/holds/a%2Fb%3Fx%3D1%23f"
 			s.awaitSagaState(forward, "COMPLETED")

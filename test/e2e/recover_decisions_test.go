@@ -16,7 +16,8 @@ import (
 func TestRecover_RestoresOperatorDecisions(t *testing.T) {
 	t.Parallel()
 	const customer = "jane-doe-7"
-	server, files := startServer(t), flat()
+	server := startServer(t)
+	files := flat()
 	delete(files.files, simulator.Billing)
 	delete(files.files, simulator.Shipping)
 	s := startWith(t, files, harness.Options{DSN: server.DSN(), Partitions: 1})

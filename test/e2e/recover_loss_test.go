@@ -42,9 +42,11 @@ func TestRecover_ReportsMissingHistory(t *testing.T) {
 			if !c.emptyBackup {
 				s.await(s.create(), "CONFIRMED")
 			}
-			backUp, restore := server.Copy, server.Restore
+			backUp := server.Copy
+			restore := server.Restore
 			if c.dump {
-				backUp, restore = server.Dump, server.Load
+				backUp = server.Dump
+				restore = server.Load
 			}
 			backup := backUp()
 			s.awaitReady()

@@ -47,9 +47,11 @@ func startShopWith(t *testing.T, o shopOptions) (shop, string) {
 	t.Helper()
 	own := startServer(t)
 	s := shop{server: own, api: startFakeAPI(t, func(apiRequest) apiResponse { return respondWith(http.StatusOK, "{}") })}
-	outbox, fields := "table: public.outbox", "key: cart, type: kind, payload: body, aggregate: entity"
+	outbox := "table: public.outbox"
+	fields := "key: cart, type: kind, payload: body, aggregate: entity"
 	if o.remote {
-		s.server, outbox = startServer(t), outbox+`, database: "${env:SHOP_DSN}"`
+		s.server = startServer(t)
+		outbox = outbox + `, database: "${env:SHOP_DSN}"`
 	}
 	if o.deleted {
 		outbox += ", rows: deleted"

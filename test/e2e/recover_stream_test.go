@@ -99,7 +99,8 @@ func (s *stack) lose(t *testing.T, l loss) {
 		s.n++
 		last = harness.OrdersAt(infra, producer).Create(harness.ClientKey("order", s.n), harness.Order{})
 		require.Zero(t, producer.Stop(), "the event must be in the outbox but not in Kafka")
-		own, orders := s.ebb.Slot(), s.ebb.Slot()+"_order"
+		own := s.ebb.Slot()
+		orders := s.ebb.Slot() + "_order"
 		for db, names := range map[*pgxpool.Pool]*strings.Replacer{
 			infra.DB():       strings.NewReplacer("{slot}", own, "{publication}", "ebb_outbox_pub", "{table}", "ebb.outbox"),
 			infra.OrdersDB(): strings.NewReplacer("{slot}", orders, "{publication}", orders, "{table}", "orders.outbox"),

@@ -42,7 +42,8 @@ func TestRecover(t *testing.T) {
 			for range 2 {
 				s.await(s.create(), "CONFIRMED")
 			}
-			late, canceled := s.createPendingOrder(), s.createPendingOrder()
+			late := s.createPendingOrder()
+			canceled := s.createPendingOrder()
 			backup := loss.keep(server)
 			s.awaitReady()
 			s.clearFaults()
@@ -58,7 +59,8 @@ func TestRecover(t *testing.T) {
 			s.await(withdrawn, "CONFIRMED")
 			s.cancel(withdrawn)
 			s.await(withdrawn, "CANCELED")
-			want, before := s.statuses(), s.sim.Stats()
+			want := s.statuses()
+			before := s.sim.Stats()
 
 			loss.lose(server, backup)
 			s.awaitDatabaseRejected()
@@ -134,7 +136,8 @@ func TestRecover_ResumesAfterKill(t *testing.T) {
 	s.clearFaults()
 	s.await(half, "CONFIRMED")
 	s.await(s.create(), "CONFIRMED")
-	want, before := s.statuses(), s.sim.Stats()
+	want := s.statuses()
+	before := s.sim.Stats()
 	server.FailOver(backup)
 	s.awaitDatabaseRejected()
 	s.ebb.Infrastructure(func(infra *harness.Ebb) {

@@ -68,7 +68,8 @@ redact: { headers: [X-Card], body: [ $.card, $.token, $.again ] }
 		"ebb.events.payload", "ebb.events.body", "ebb.requests.content", "ebb.calls.response_header",
 		"ebb.calls.response_body", "ebb.outbox.payload",
 	} {
-		table, name := column[:strings.LastIndexByte(column, '.')], column[strings.LastIndexByte(column, '.')+1:]
+		table := column[:strings.LastIndexByte(column, '.')]
+		name := column[strings.LastIndexByte(column, '.')+1:]
 		for _, secret := range []string{card, base64.StdEncoding.EncodeToString([]byte(card))[:12]} {
 			require.Equal(t,
 				"0", s.text(fmt.Sprintf(`SELECT count(*)::text FROM %s WHERE position(convert_to($1, 'UTF8') in %s) > 0`, table, name), secret), column)

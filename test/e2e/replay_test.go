@@ -67,7 +67,8 @@ func TestReplay_RedoAndResend(t *testing.T) {
 				undoAt("POST", "/charges/{{ response.id }}/refund"))
 	}
 	s := w.pipeline(t, map[string]string{"charge": file("100")})
-	ids, orders := []string{}, []string{}
+	ids := []string{}
+	orders := []string{}
 	for i := range n {
 		orders = append(orders, fmt.Sprint("order-", i))
 		ids = append(ids, s.event(orders[i], "Charged", `{}`))

@@ -105,7 +105,8 @@ func TestClockSkew_NewDestinationGetsOnlyLaterEvents(t *testing.T) {
 		s.ebb.ApplyDestinations()
 	}
 	add("pay")
-	behind, ahead := publish("behind", -3*time.Hour), publish("ahead", 30*time.Minute)
+	behind := publish("behind", -3*time.Hour)
+	ahead := publish("ahead", 30*time.Minute)
 	add("late")
 	harness.StartService(t, s.ebb, "consumer")
 	for key, id := range map[string]string{"behind": behind, "ahead": ahead} {

@@ -178,7 +178,8 @@ func (s *sourceSuite) testCompensation() {
 }
 
 func (s *sourceSuite) testCancel() {
-	byEvent, byOperator := s.completed(), s.completed()
+	byEvent := s.completed()
+	byOperator := s.completed()
 	s.cancelByEvent(byEvent)
 	s.exits(0, "saga", "cancel", s.ref(byOperator), "--reason", "duplicate", "--yes")
 	for _, id := range []string{byEvent, byOperator} {

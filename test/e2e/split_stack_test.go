@@ -97,7 +97,8 @@ func (s *stack) requireOneEffect(id, destination string, calls int) {
 // returns the number of calls by key.
 func (s *stack) requireIdenticalRetries() map[string]int {
 	s.t.Helper()
-	first, n := map[string]string{}, map[string]int{}
+	first := map[string]string{}
+	n := map[string]int{}
 	for _, c := range s.sim.Calls(simulator.Filter{}) {
 		require.Equal(s.t, []string{c.Key}, c.Header.Values("Idempotency-Key"))
 		request := c.Method + " " + c.Target + "\n" + string(c.Body)
@@ -116,7 +117,8 @@ func (s *stack) awaitAllConfirmed(effects int) {
 	s.t.Helper()
 	s.orders.AwaitAllFinished(s.n)
 	require.Equal(s.t, fmt.Sprint(s.n), s.ordersText(`SELECT count(*)::text FROM orders.orders WHERE status = 'CONFIRMED' AND attention IS NULL`))
-	byOrder, byKey := map[string]int{}, map[string]int{}
+	byOrder := map[string]int{}
+	byKey := map[string]int{}
 	for _, e := range s.sim.Effects(simulator.Filter{}) {
 		require.Equal(s.t, simulator.Do, e.Direction)
 		byOrder[e.Aggregate]++

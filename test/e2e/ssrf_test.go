@@ -35,7 +35,8 @@ func TestSSRFAndRedirects(t *testing.T) {
 		"metadata": "http://169.254.169.254/latest", "mapped": "http://[::ffff:169.254.169.254]", "unspecified": "http://0.0.0.0" + port,
 		"decimal": "http://2130706433" + port,
 	}
-	files, env := map[string]string{}, []string{}
+	files := map[string]string{}
+	env := []string{}
 	file := func(name, on string) {
 		files[name] = strings.Replace(maxElapsed("1s", destinationFile(name, on, "request: { url: /charges }\nundo: none\n")),
 			"WORLD_URL", strings.ToUpper(name)+"_URL", 1)

@@ -64,7 +64,9 @@ func startOn(t *testing.T, f *fixture, firstRun string, partitions int) *stack {
 func startWith(t *testing.T, f *fixture, o harness.Options) *stack {
 	t.Helper()
 	s := &stack{t: t, dir: f.write(t), sim: harness.StartSim(t)}
-	o.Sim, o.Destinations, o.Env = s.sim, s.dir, append(o.Env, "EBB_LOG_LEVEL=debug", "FIELD_TOKEN="+canary)
+	o.Sim = s.sim
+	o.Destinations = s.dir
+	o.Env = append(o.Env, "EBB_LOG_LEVEL=debug", "FIELD_TOKEN="+canary)
 	s.ebb = harness.Start(t, o)
 	s.orders = s.ebb.Orders()
 	return s

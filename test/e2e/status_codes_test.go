@@ -73,7 +73,8 @@ result:
 		switch c.then {
 		case again:
 			s.awaitSagaState(id, "COMPLETED")
-			calls, outcomes := w.calls(name, "charge"), c.outcome+" "+status
+			calls := w.calls(name, "charge")
+			outcomes := c.outcome + " " + status
 			if c.outcome != "SUCCEEDED" {
 				outcomes += ", SUCCEEDED 200"
 				require.Len(t, calls, 2, name)

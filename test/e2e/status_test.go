@@ -26,7 +26,8 @@ func TestStatus_SeparateServices(t *testing.T) {
 	delete(f.files, "inventory")
 	delete(f.files, "shipping")
 	a := startSplit(t, f, 1)
-	monitor, replica := a.service("monitor"), a.consumer(simulator.Billing)
+	monitor := a.service("monitor")
+	replica := a.consumer(simulator.Billing)
 	a.await(a.create(), "CONFIRMED")
 	a.awaitStatus(0, `services +6 of 6 ready`)
 

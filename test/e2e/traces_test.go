@@ -108,9 +108,11 @@ func requireSpansMatchCalls(t *testing.T, spans []*tracepb.Span, sim *harness.Si
 			attempts[fmt.Sprintf("00-%x-%x-01", s.TraceId, s.ParentSpanId)]++
 		}
 	}
-	seen, lookedUp := map[string]int{}, map[string]bool{}
+	seen := map[string]int{}
+	lookedUp := map[string]bool{}
 	for _, call := range calls {
-		step, isLookup := call.Header.Get("Traceparent"), call.Method == http.MethodGet
+		step := call.Header.Get("Traceparent")
+		isLookup := call.Method == http.MethodGet
 		if !isLookup || !lookedUp[step] { // one attempt may make several lookups
 			seen[step]++
 		}
@@ -121,7 +123,8 @@ func requireSpansMatchCalls(t *testing.T, spans []*tracepb.Span, sim *harness.Si
 
 func TestTraces_RejectedOrderIsOneTrace(t *testing.T) {
 	t.Parallel()
-	c, sim := startCollector(t), harness.StartSim(t)
+	c := startCollector(t)
+	sim := harness.StartSim(t)
 	sim.Change(simulator.Settings{Rejections: map[string]simulator.Rate{simulator.Billing: 10_000}})
 	ebb := harness.Start(t, harness.Options{Sim: sim, Env: c.env()})
 
@@ -140,7 +143,8 @@ func TestTraces_RejectedOrderIsOneTrace(t *testing.T) {
 	ids := []string{client}
 	var names []string
 	for _, s := range spans {
-		ids, names = append(ids, fmt.Sprintf("%x", s.SpanId)), append(names, s.Name)
+		ids = append(ids, fmt.Sprintf("%x", s.SpanId))
+		names = append(names, s.Name)
 	}
 	for _, s := range spans {
 		require.Equal(t, trace, fmt.Sprintf("%x", s.TraceId))
@@ -153,7 +157,8 @@ func TestTraces_RejectedOrderIsOneTrace(t *testing.T) {
 func TestTraces_SurviveCrash(t *testing.T) {
 	t.Parallel()
 	const orders = 20
-	c, sim := startCollector(t), harness.StartSim(t)
+	c := startCollector(t)
+	sim := harness.StartSim(t)
 	sim.Change(simulator.Settings{Rates: map[string]simulator.Rate{"billing.charge": 3000}})
 	c.down.Store(true)
 	ebb := harness.Start(t, harness.Options{Sim: sim, Env: c.env(), Failpoints: "groupconsumer.after-handle.ebb-traces=kill"})

@@ -134,11 +134,14 @@ func TestRedrive_ProcessesDeadLettersOnce(t *testing.T) {
 	var list []*kgo.Record
 	for order := 901; order <= 903; order++ {
 		r := feeEvent(order, 1, schema)
-		r.Topic, r.Headers[0].Key = topic, "event_id"
+		r.Topic = topic
+		r.Headers[0].Key = "event_id"
 		list = append(list, r)
 	}
 	lost := feeEvent(904, 1, schema)
-	lost.Topic, lost.Headers[0].Key, lost.Key = topic, "event_id", nil
+	lost.Topic = topic
+	lost.Headers[0].Key = "event_id"
+	lost.Key = nil
 	s.write(append(list, lost)...)
 	letters := func() string { return s.text(`SELECT count(*)::text FROM ebb.dead_letters WHERE resolution = ''`) }
 	s.until(func() (bool, string) { return letters() == "4", letters() + " dead letters" })

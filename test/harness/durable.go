@@ -75,8 +75,12 @@ func (j *checker) offsets(e *Ebb) {
 		h := headers(r)
 		all = append(all, h[schemas.HeaderID])
 		if r.Value != nil {
-			topics, partitions, offsets = append(topics, r.Topic), append(partitions, r.Partition), append(offsets, r.Offset)
-			keys, ids, types = append(keys, string(r.Key)), append(ids, h[schemas.HeaderID]), append(types, h[schemas.HeaderEventType])
+			topics = append(topics, r.Topic)
+			partitions = append(partitions, r.Partition)
+			offsets = append(offsets, r.Offset)
+			keys = append(keys, string(r.Key))
+			ids = append(ids, h[schemas.HeaderID])
+			types = append(types, h[schemas.HeaderEventType])
 		}
 	}
 	j.queryViolations(j.db, "I3", lostSQL, topics, partitions, offsets, keys, ids, types)

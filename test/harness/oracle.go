@@ -237,7 +237,8 @@ func (j *checker) checkStepEffect(e simulator.Effect, undone map[string]simulato
 // checkRequests checks G3 and G4 against the received requests. Every call must have a claimed
 // step, each claim may send at most one request, and requests with the same key must be identical.
 func (j *checker) checkRequests(calls []simulator.Call) {
-	first, count := map[string]simulator.Call{}, map[string]int64{}
+	first := map[string]simulator.Call{}
+	count := map[string]int64{}
 	for _, c := range calls {
 		if _, known := j.steps[c.Key]; !known {
 			j.describe(c.Aggregate, "G3: call %d with key %q has no step in the store", c.Seq, c.Key)

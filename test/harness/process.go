@@ -78,7 +78,8 @@ func (p *Process) Launch(env ...string) {
 	defer func() { _ = log.Close() }()
 	r.cmd.Env = slices.Concat(os.Environ(), p.env, env)
 	r.cmd.SysProcAttr = KillOnParentExit()
-	r.cmd.Stdout, r.cmd.Stderr = log, log
+	r.cmd.Stdout = log
+	r.cmd.Stderr = log
 	require.NoError(p.t, r.cmd.Start(), "start %s", p.name)
 	p.runs = append(p.runs, r)
 	go func() {

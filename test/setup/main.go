@@ -73,7 +73,9 @@ func runWithEnv(ctx context.Context, cmd *exec.Cmd) error {
 	}
 	defer func() { _ = server.Stop(context.Background()) }()
 	cmd.Env = append(os.Environ(), testkit.DSNVariable+"="+server.DSN("postgres"), harness.BinaryVariable+"="+binary)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
+	cmd.Stdin = os.Stdin
+	cmd.Stdout = os.Stdout
+	cmd.Stderr = os.Stderr
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	return cmd.Run()
 }

@@ -35,7 +35,8 @@ func PgBouncer(t testing.TB, dsn string, settings ...string) string {
 	if os.Geteuid() == 0 { // PgBouncer does not run as root
 		settings = append(settings, "user = nobody")
 	}
-	port, file := Port(t), filepath.Join(t.TempDir(), "pgbouncer.ini")
+	port := Port(t)
+	file := filepath.Join(t.TempDir(), "pgbouncer.ini")
 	require.NoError(t, os.WriteFile(file, fmt.Appendf(nil,
 		"[databases]\n* = %s\n[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = %d\nunix_socket_dir =\nauth_type = any\n%s\n",
 		server, port, strings.Join(settings, "\n")), 0o600))

@@ -15,7 +15,8 @@ func TestMain(m *testing.M) { testkit.Main(m) }
 func TestDB_IsEmptyAndIsolated(t *testing.T) {
 	t.Parallel()
 	ctx := context.Background()
-	a, b := testkit.Pool(t, testkit.DB(t)), testkit.Pool(t, testkit.DB(t))
+	a := testkit.Pool(t, testkit.DB(t))
+	b := testkit.Pool(t, testkit.DB(t))
 	_, err := a.Exec(ctx, "CREATE TABLE only_here (x int)")
 	require.NoError(t, err)
 	var tables int

@@ -172,7 +172,8 @@ func startShop(t *testing.T, files map[string]string) *shop {
 	s.client = &http.Client{Transport: proxy.Transport, Timeout: testkit.Timeout}
 
 	mux := http.NewServeMux()
-	s.mux, s.proxy = mux, proxy
+	s.mux = mux
+	s.proxy = proxy
 	mux.Handle("/v1/", proxy)
 	mux.HandleFunc("GET /v1/payment_intents/{id}", func(w http.ResponseWriter, r *http.Request) {
 		proxy.ServeHTTP(w, r)

@@ -147,7 +147,8 @@ func validate(t *testing.T, path string, next http.Handler) http.Handler {
 
 // authenticate checks that a request has the kind of credential that a security scheme requires.
 func authenticate(_ context.Context, in *openapi3filter.AuthenticationInput) error {
-	r, scheme := in.RequestValidationInput.Request, in.SecurityScheme
+	r := in.RequestValidationInput.Request
+	scheme := in.SecurityScheme
 	_, password, _ := r.BasicAuth()
 	switch {
 	case scheme.Type == "apiKey" && r.Header.Get(scheme.Name) == "secret":

@@ -52,7 +52,8 @@ func run(report io.Reader, out io.Writer) error {
 	for _, v := range found {
 		status := "exempt"
 		if !slices.Contains(exempt, v) {
-			status, err = "FAIL", errVulnerable
+			status = "FAIL"
+			err = errVulnerable
 		}
 		_, _ = fmt.Fprintf(out, "%s: %s in %s\n", status, v.id, v.module)
 	}

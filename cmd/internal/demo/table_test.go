@@ -22,7 +22,8 @@ func TestTable(t *testing.T) {
 			State: state, Attention: attention, CreatedAt: start, UpdatedAt: start.Add(d), Steps: steps,
 		}}
 	}
-	inventory, shipping := step("inventory", "do", "SUCCEEDED", 1), step("shipping", "do", "SUCCEEDED", 2)
+	inventory := step("inventory", "do", "SUCCEEDED", 1)
+	shipping := step("shipping", "do", "SUCCEEDED", 2)
 	long := strings.Repeat("x", 60)
 
 	var out strings.Builder

@@ -115,8 +115,11 @@ func (s *Servers) start(ctx context.Context, cfg Config) (err error) {
 	if err != nil {
 		return err
 	}
-	s.RunFile.PID, s.RunFile.Brokers, s.RunFile.Registry = os.Getpid(), []string{s.broker.Addr()}, []string{s.registry.URL()}
-	s.RunFile.Namespace, s.RunFile.Slot = cfg.Namespace, cfg.Slot
+	s.RunFile.PID = os.Getpid()
+	s.RunFile.Brokers = []string{s.broker.Addr()}
+	s.RunFile.Registry = []string{s.registry.URL()}
+	s.RunFile.Namespace = cfg.Namespace
+	s.RunFile.Slot = cfg.Slot
 	s.RunFile.Variables = map[string]string{}
 	return nil
 }
@@ -197,7 +200,8 @@ func (s *Servers) startPostgres(ctx context.Context, cfg Config) (string, error)
 	if err != nil {
 		return "", err
 	}
-	s.server, s.RunFile.Postgres = server, server.DataDir()
+	s.server = server
+	s.RunFile.Postgres = server.DataDir()
 	return EnsureDatabase(ctx, server.DSN("postgres"), Database)
 }
 

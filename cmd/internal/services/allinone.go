@@ -65,7 +65,8 @@ func (a AllInOne) Run(ctx context.Context, s *service.Session, run func(*lifecyc
 		return err
 	}
 	var g lifecycle.Group
-	ops, mux := lifecycle.NewOps(), http.NewServeMux()
+	ops := lifecycle.NewOps()
+	mux := http.NewServeMux()
 	service.AddIdentityCheck(&g, ops, s.Guard)
 	ops.Check("postgres", s.Writable)
 	AddWatcher(&g, ops, s, watcher)

@@ -58,7 +58,8 @@ func Start(t testing.TB) *Server {
 	mux.HandleFunc("PUT /connectors/{name}/resume", s.withConnector(s.transition(connector.Running)))
 	mux.HandleFunc("PUT /connectors/{name}/stop", s.withConnector(func(w http.ResponseWriter, _ *http.Request, name string) {
 		st := s.Statuses[name]
-		st.Connector.State, st.Tasks = connector.Stopped, nil
+		st.Connector.State = connector.Stopped
+		st.Tasks = nil
 		s.Statuses[name] = st
 		w.WriteHeader(http.StatusNoContent)
 	}))
@@ -181,7 +182,8 @@ func (s *Server) put(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	name, code := r.PathValue("name"), http.StatusOK
+	name := r.PathValue("name")
+	code := http.StatusOK
 	if _, exists := s.Configs[name]; !exists {
 		code = http.StatusCreated
 	}

@@ -50,7 +50,8 @@ func users(ns names.Namespace) []user {
 	identity := permission{topic: ns.IdentityTopic(), operations: operations(create, read, write, describe)}
 	// presence lets a service announce that it is running.
 	presence := permission{group: ns.PresenceGroup(), operations: operations(read)}
-	events, groups := ns.Topic(""), ns.Group("")
+	events := ns.Topic("")
+	groups := ns.Group("")
 	return []user{
 		{dirSetup, []permission{ // ebb admin migrate and ebb apply; ebb recover republishes events and resets offsets
 			{topic: events, prefix: true, operations: operations(create, read, write, describe, settings)},

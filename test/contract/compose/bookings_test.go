@@ -45,7 +45,8 @@ func (s *stack) testBookings(t *testing.T) {
 		placed = append(placed, b.ID)
 	}
 	require.Len(t, placed, 2)
-	kept, declined := placed[0], placed[1]
+	kept := placed[0]
+	declined := placed[1]
 	withdrawn := s.callBookings(t, http.MethodPost, "", `{"guest":"grace","total":99.90,"currency":"EUR"}`).ID
 	require.NotEmpty(t, s.awaitBooking(t, kept, "confirmed").PaymentID)
 	require.Empty(t, s.awaitBooking(t, declined, "declined").PaymentID)
@@ -57,7 +58,8 @@ func (s *stack) testBookings(t *testing.T) {
 		kind   simulator.Kind
 		amount string
 	}
-	hold, release := effect{kind: simulator.StockHold}, effect{kind: simulator.StockRelease}
+	hold := effect{kind: simulator.StockHold}
+	release := effect{kind: simulator.StockRelease}
 	for id, want := range map[string][]effect{
 		kept:      {hold, {simulator.Charge, "240.10"}},
 		declined:  {hold, release},

@@ -42,7 +42,8 @@ func (s *stack) startDemo(t *testing.T, first, orders int) *demo {
 	t.Helper()
 	d := &demo{stack: s, first: first, orders: orders, done: make(chan struct{})}
 	cmd := s.command(t, fmt.Sprintf("exec docker compose run --rm -T demo --first %d --orders %d --timeout %s", first, orders, demoTimeout))
-	cmd.Stdout, cmd.Stderr = &d.out, &d.out
+	cmd.Stdout = &d.out
+	cmd.Stderr = &d.out
 	require.NoError(t, cmd.Start())
 	go func() {
 		defer close(d.done)

@@ -159,7 +159,8 @@ func (s *stack) runCell(t *testing.T, cell string, orders int) cellResult {
 	require.NoError(t, err)
 	violations := simulator.Check(effects)
 	assert.Empty(t, violations)
-	r.Doubled, r.outcomes = len(violations), s.outcomes(t, first)
+	r.Doubled = len(violations)
+	r.outcomes = s.outcomes(t, first)
 	t.Logf("%+v", r)
 	return r
 }

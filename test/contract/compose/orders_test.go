@@ -116,13 +116,16 @@ func (s *shop) verify(t *testing.T) {
 	effects, err := s.simulator(t).Effects(testkit.Context(t), simulator.Filter{})
 	require.NoError(t, err)
 	require.Empty(t, simulator.Check(effects))
-	want, got, amounts := map[string][3]simulator.Count{}, map[string][3]simulator.Count{}, map[string]string{}
+	want := map[string][3]simulator.Count{}
+	got := map[string][3]simulator.Count{}
+	amounts := map[string]string{}
 	for id, status := range s.want {
 		count := simulator.Count{Made: 1, Live: 1}
 		if status == canceled {
 			count.Live = 0
 		}
-		want[id], amounts[id] = [3]simulator.Count{count, count, count}, amount
+		want[id] = [3]simulator.Count{count, count, count}
+		amounts[id] = amount
 	}
 	for _, order := range simulator.Summarize(effects) {
 		got[order.Aggregate] = [3]simulator.Count{order.Charges, order.Holds, order.Shipments}

@@ -99,7 +99,8 @@ func TestScale(t *testing.T) {
 	require.Contains(t, topic, "ReplicationFactor: 3")
 	require.Contains(t, topic, "min.insync.replicas=2")
 
-	active, standby := "connect", "connect-2"
+	active := "connect"
+	standby := "connect-2"
 	if !s.runsConnector(t, active) {
 		active, standby = standby, active
 	}

@@ -173,7 +173,9 @@ func (s *stack) command(t *testing.T, script string) *exec.Cmd {
 	ctx, cancel := context.WithTimeout(context.Background(), commandTimeout) // also used during cleanup
 	t.Cleanup(cancel)
 	cmd := exec.CommandContext(ctx, "sh", "-ec", script)
-	cmd.Dir, cmd.Env, cmd.WaitDelay = s.dir, s.env, 10*time.Second
+	cmd.Dir = s.dir
+	cmd.Env = s.env
+	cmd.WaitDelay = 10 * time.Second
 	return cmd
 }
 

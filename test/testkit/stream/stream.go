@@ -53,16 +53,19 @@ func New(t testing.TB, partitions int32) *Stream {
 		kgo.RecordPartitioner(partitioner()), kgo.MetadataMinAge(50*time.Millisecond))
 	require.NoError(t, err)
 	t.Cleanup(client.Close)
-	s.Client, s.Admin = client, kadm.NewClient(client)
+	s.Client = client
+	s.Admin = kadm.NewClient(client)
 	s.startRegistry()
 	return s
 }
 
 // partitioner uses a record's Partition if it is positive, and partitions by key otherwise.
 func partitioner() kgo.Partitioner {
-	byKey, manual := kgo.StickyKeyPartitioner(nil), kgo.ManualPartitioner()
+	byKey := kgo.StickyKeyPartitioner(nil)
+	manual := kgo.ManualPartitioner()
 	return kgo.BasicConsistentPartitioner(func(topic string) func(*kgo.Record, int) int {
-		k, m := byKey.ForTopic(topic), manual.ForTopic(topic)
+		k := byKey.ForTopic(topic)
+		m := manual.ForTopic(topic)
 		return func(r *kgo.Record, n int) int {
 			if r.Partition > 0 {
 				return m.Partition(r, n)
@@ -134,7 +137,8 @@ func EventID(n int64) string {
 	var id uuid.UUID
 	binary.BigEndian.PutUint64(id[:8], uint64(4_102_444_800_000+n)<<16)
 	binary.BigEndian.PutUint64(id[8:], uint64(n))
-	id[6], id[8] = 0x70, 0x80|id[8]&0x3f
+	id[8] = 0x80 | id[8]&0x3f
+	id[6] = 0x70
 	return id.String()
 }
 
