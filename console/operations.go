@@ -79,7 +79,10 @@ func (c *Console) operationItems(r *http.Request) (v itemsView, err error) {
 // parseID parses a numeric path parameter.
 func parseID(text string) (int64, error) {
 	n, err := strconv.ParseInt(text, 10, 64)
-	if err != nil || n < 1 {
+	if err != nil {
+		return 0, errNotFound
+	}
+	if n < 1 {
 		return 0, errNotFound
 	}
 	return n, nil

@@ -17,12 +17,18 @@ import (
 // validate rejects a request whose path, query or body is malformed or has text that PostgreSQL
 // cannot store. It runs before every handler and leaves the body readable.
 func validate(w http.ResponseWriter, r *http.Request) error {
-	if err := errors.Join(validateText("the path", r.URL.Path), validateForm(r.URL.RawQuery)); err != nil || r.Body == nil {
+	if err := errors.Join(validateText("the path", r.URL.Path), validateForm(r.URL.RawQuery)); err != nil {
 		return err
 	}
+	if r.Body == nil {
+		return nil
+	}
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxInput))
-	if err != nil || len(body) == 0 {
+	if err != nil {
 		return err
+	}
+	if len(body) == 0 {
+		return nil
 	}
 	r.Body = io.NopCloser(bytes.NewReader(body))
 	switch kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); kind {

@@ -144,8 +144,11 @@ func (c *recoverCmd) connector(e *env) (*connector.Client, *recovery.Connector, 
 		return nil, nil, nil
 	}
 	client, err := c.client()
-	if err != nil || c.Source != "" {
+	if err != nil {
 		return client, nil, err
+	}
+	if c.Source != "" {
+		return client, nil, nil
 	}
 	own, err := recovery.FindConnector(e.ctx, client, c.mainConnector(c.Namespace))
 	return client, own, err

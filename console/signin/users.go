@@ -127,7 +127,10 @@ func (p *proxy) user(r *http.Request) string {
 	}
 	sender, err := netip.ParseAddrPort(r.RemoteAddr)
 	names := r.Header.Values(p.Header)
-	if err != nil || len(names) != 1 || !slices.ContainsFunc(p.from, func(n netip.Prefix) bool { return n.Contains(sender.Addr().Unmap()) }) {
+	if err != nil {
+		return ""
+	}
+	if len(names) != 1 || !slices.ContainsFunc(p.from, func(n netip.Prefix) bool { return n.Contains(sender.Addr().Unmap()) }) {
 		return ""
 	}
 	return names[0]

@@ -79,8 +79,11 @@ func size(s stored) int {
 // decodeRequest decodes the stored request, decrypting it if necessary.
 func (h *HTTP) decodeRequest(c sagastore.Claimed) (render.Request, error) {
 	var in stored
-	if err := json.Unmarshal(c.Content, &in); err != nil || in.Encrypted == "" {
+	if err := json.Unmarshal(c.Content, &in); err != nil {
 		return in.Request, err
+	}
+	if in.Encrypted == "" {
+		return in.Request, nil
 	}
 	plain, err := h.keyring.Decrypt(in.Encrypted, stepName(c, c.Dir))
 	if err != nil {

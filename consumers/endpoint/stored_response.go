@@ -96,8 +96,11 @@ func (r *Reviser) CorrectUndo(
 	ctx context.Context, undo, do sagastore.OpenStep, stored sagastore.Exchange,
 ) (*sagastore.CorrectedUndo, error) {
 	h, err := r.endpoint(ctx, undo.Dest)
-	if err != nil || h.liveVersion <= undo.SpecVersion {
+	if err != nil {
 		return nil, err
+	}
+	if h.liveVersion <= undo.SpecVersion {
+		return nil, nil
 	}
 	if !undo.Sent {
 		undo.Route = do.Route
@@ -109,8 +112,11 @@ func (r *Reviser) CorrectUndo(
 	forward, err := h.openTarget(ctx, do)
 	live := h.cfg.Live
 	route := h.cfg.Live.SameRoute(old.spec, undo.Route)
-	if err != nil || live.Undo(route) == nil {
+	if err != nil {
 		return nil, err
+	}
+	if live.Undo(route) == nil {
+		return nil, nil
 	}
 	scope := forward.scope(storedExchange(stored).Response)
 	scope.Undo = true
@@ -233,8 +239,11 @@ func (r *Reviser) Reclassify(ctx context.Context, step sagastore.OpenStep, store
 		return nil, err
 	}
 	t, err := h.openTarget(ctx, step)
-	if err != nil || t.pinned == nil {
+	if err != nil {
 		return nil, err
+	}
+	if t.pinned == nil {
+		return nil, nil
 	}
 	x := storedExchange(stored)
 	v := t.classify(x.Response, false)

@@ -431,7 +431,10 @@ func FuzzEvaluate(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, source string) {
 		e, err := expr.Compile(source, variables)
-		if err != nil || strings.Contains(source, "canary") {
+		if err != nil {
+			return
+		}
+		if strings.Contains(source, "canary") {
 			return
 		}
 		out, present, err := evaluator(order).AppendJSON(nil, e)

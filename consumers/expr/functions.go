@@ -142,7 +142,10 @@ func basename(c *call, _ *Evaluator, args []ref.Val) ref.Val {
 	}
 	path := strings.TrimRight(u.EscapedPath(), "/")
 	last, err := url.PathUnescape(path[strings.LastIndexByte(path, '/')+1:])
-	if err != nil || last == "" {
+	if err != nil {
+		return fail("the URL has no path")
+	}
+	if last == "" {
 		return fail("the URL has no path")
 	}
 	return types.String(last)

@@ -70,7 +70,11 @@ func toDecimal(v ref.Val) (d *apd.Decimal, bad ref.Val) {
 		}
 		// apd computes a power of ten for the exponent, so it is bounded before parsing.
 		if i := strings.IndexAny(string(v), "eE"); i >= 0 {
-			if e, err := strconv.Atoi(string(v[i+1:])); err != nil || e > maxExponent || e < -maxExponent {
+			e, err := strconv.Atoi(string(v[i+1:]))
+			if err != nil {
+				return nil, outOfRange()
+			}
+			if e > maxExponent || e < -maxExponent {
 				return nil, outOfRange()
 			}
 		}

@@ -96,7 +96,10 @@ func units(text string, unit time.Duration) time.Duration {
 		return 0
 	}
 	n, err := strconv.ParseInt(whole, 10, 64)
-	if err != nil || n >= int64(maxDuration/unit) {
+	if err != nil {
+		return maxDuration
+	}
+	if n >= int64(maxDuration/unit) {
 		return maxDuration
 	}
 	if strings.Trim(fraction, "0") != "" {

@@ -98,7 +98,11 @@ func (g *freezeProxy) forward(from, to net.Conn) {
 		open := g.open
 		g.mu.Unlock()
 		<-open
-		if _, failed := to.Write(buffer[:n]); err != nil || failed != nil {
+		_, failed := to.Write(buffer[:n])
+		if err != nil {
+			return
+		}
+		if failed != nil {
 			return
 		}
 	}

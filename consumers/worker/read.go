@@ -32,8 +32,11 @@ func (c *Consumer) addedAt(ctx context.Context) (time.Time, error) {
 // is unknown.
 func (c *Consumer) addedOffset(ctx context.Context, topicID [16]byte, partition int32) (int64, error) {
 	v, err := c.calls.cfg.Store.VersionOf(ctx, c.calls.dest.Name, 1)
-	if err != nil || !v.Watermark.Covers(topicID) {
+	if err != nil {
 		return 0, err
+	}
+	if !v.Watermark.Covers(topicID) {
+		return 0, nil
 	}
 	return v.Watermark.Ends[partition], nil
 }
@@ -74,7 +77,10 @@ func (c *Consumer) ready(ctx context.Context) error {
 	for {
 		due, err := store.CountDue(ctx, name, c.cfg.MaxDue+1)
 		c.since = intakeStats{checkedAt: time.Now()}
-		if err != nil || due <= c.cfg.MaxDue {
+		if err != nil {
+			return ctx.Err()
+		}
+		if due <= c.cfg.MaxDue {
 			return ctx.Err() // ingestion will report a database outage
 		}
 		if time.Since(c.reportedAt) > reportInterval && store.ReportBackpressure(ctx, name) == nil {

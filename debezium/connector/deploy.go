@@ -82,8 +82,11 @@ func readLayout(ctx context.Context, spec *sources.Spec, own string) (cdc.Layout
 // restartsTask reports whether replacing the current options with c restarts the connector's task.
 func (c Config) restartsTask(ctx context.Context, client *Client, current map[string]string) (bool, error) {
 	options, err := c.Render()
-	if err != nil || len(Diff(current, options)) == 0 {
+	if err != nil {
 		return false, err
+	}
+	if len(Diff(current, options)) == 0 {
+		return false, nil
 	}
 	status, err := client.Status(ctx, c.Name)
 	return !status.Halted(), err

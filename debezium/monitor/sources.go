@@ -112,8 +112,11 @@ func watchSource(ctx context.Context, cfg SourcesConfig, v *sources.Version, res
 // open opens the connections. It resolves the DSN each time, because a file may have changed.
 func (w *sourceWatch) open(ctx context.Context) error {
 	dsn, err := w.source.Outbox.DSN(w.cfg.DSN)
-	if err != nil || dsn == w.dsn {
+	if err != nil {
 		return err
+	}
+	if dsn == w.dsn {
+		return nil
 	}
 	w.close()
 	cfg, err := pgsession.Pool(dsn, "ebb-monitor", 1)

@@ -160,8 +160,11 @@ func (e *engine) restore(ctx context.Context, system System, slot slotState) err
 // its WAL soon passes the stored position, and the rows below that position would be skipped.
 func (e *engine) markRestored(ctx context.Context, slot slotState) error {
 	stored, _, err := e.state.load(ctx, e.relay.cfg.Slot)
-	if err != nil || stored == nil || stored.Restored || slot.end >= stored.LSN {
+	if err != nil {
 		return err
+	}
+	if stored == nil || stored.Restored || slot.end >= stored.LSN {
+		return nil
 	}
 	stored.Restored = true
 	return e.state.store(ctx, *stored)

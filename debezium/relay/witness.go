@@ -46,8 +46,11 @@ func (w *Witness) Check(ctx context.Context, db pgsession.Database, offset uint6
 			reason, system, err = w.compare(ctx, db, offset)
 		}
 	}
-	if err != nil || offset == 0 {
+	if err != nil {
 		return reason, err
+	}
+	if offset == 0 {
+		return reason, nil
 	}
 	next := positionAt(w.cfg, system, pglogrepl.LSN(offset))
 	next.Restored = reason != ""

@@ -397,7 +397,10 @@ const maxLog = 16 << 20
 
 func rotateLog(path string) error {
 	info, err := os.Stat(path)
-	if err != nil || info.Size() < maxLog {
+	if err != nil {
+		return nil
+	}
+	if info.Size() < maxLog {
 		return nil // missing or below the limit
 	}
 	if err := os.Rename(path, path+".1"); err != nil {

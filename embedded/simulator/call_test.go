@@ -24,7 +24,10 @@ func TestIdempotency_ConcurrentCallsHaveOneEffect(t *testing.T) {
 			key := fmt.Sprint(i % 5)
 			for {
 				r, err := w.try("POST", "/api/billing", key, key, bill)
-				if err != nil || r.status != 409 {
+				if err != nil {
+					return
+				}
+				if r.status != 409 {
 					return
 				}
 			}

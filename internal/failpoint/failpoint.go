@@ -77,8 +77,11 @@ func HitIn(name, scope string) error {
 	if points.Load() == nil {
 		return nil
 	}
-	if err := Hit(name); err != nil || scope == "" {
+	if err := Hit(name); err != nil {
 		return err
+	}
+	if scope == "" {
+		return nil
 	}
 	return Hit(name + "." + scope)
 }

@@ -165,8 +165,11 @@ const replaceSQL = `DELETE FROM ebb.services WHERE id = (
 	ORDER BY seen_at DESC LIMIT 1 FOR UPDATE SKIP LOCKED)`
 
 func (r *Reporter) heartbeat(ctx context.Context, failures []string, exitError string) error {
-	if err := r.publish(ctx, failures, exitError); err != nil || r.replaced {
+	if err := r.publish(ctx, failures, exitError); err != nil {
 		return err
+	}
+	if r.replaced {
+		return nil
 	}
 	n, err := r.exec(ctx, replaceSQL, r.id, r.Service)
 	r.replaced = n > 0

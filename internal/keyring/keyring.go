@@ -167,7 +167,10 @@ func (r Keyring) Encrypt(plain []byte, row string) (string, error) {
 func (r Keyring) Decrypt(text, row string) ([]byte, error) {
 	id, encrypted, _ := strings.Cut(text, ":")
 	raw, err := base64.StdEncoding.DecodeString(encrypted)
-	if err != nil || id == "" {
+	if err != nil {
+		return nil, ErrCorrupt
+	}
+	if id == "" {
 		return nil, ErrCorrupt
 	}
 	for _, k := range r.current() {

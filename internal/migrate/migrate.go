@@ -80,8 +80,11 @@ func (s Schema) up(ctx context.Context, dsn string) error {
 		return err
 	}
 	have, want, err := provider.GetVersions(ctx)
-	if err != nil || have > want {
+	if err != nil {
 		return err
+	}
+	if have > want {
+		return nil
 	}
 	// Every service reads the version table. The lock serializes concurrent grants on it.
 	const readable = "SELECT pg_advisory_xact_lock(hashtextextended('ebb grants', 0)); GRANT SELECT ON %s TO PUBLIC;"

@@ -101,7 +101,10 @@ func Find(data string) (File, error) {
 		return r, err
 	}
 	here, err := os.Getwd()
-	if err != nil || data != filepath.Join(here, ".ebb") {
+	if err != nil {
+		return File{}, nil
+	}
+	if data != filepath.Join(here, ".ebb") {
 		return File{}, nil
 	}
 	for dir := filepath.Dir(here); ; dir = filepath.Dir(dir) {

@@ -180,8 +180,11 @@ func (p *planner) checkCancel(ctx context.Context, s Selection, named inspect.Ta
 	var created bool
 	err := p.pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.sagas WHERE aggregate_type = $1 AND aggregate_id = $2 AND kind = 'create')",
 		named.Key.Type, named.Key.ID).Scan(&created)
-	if err != nil || created {
+	if err != nil {
 		return err
+	}
+	if created {
+		return nil
 	}
 	reason, err := inspect.CancelRejection(ctx, p.cfg, named.Key)
 	p.count(PlannedSteps{Effect: Skip, Reason: reason}, 1)

@@ -162,8 +162,11 @@ func GetProgress(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store
 // waitReason explains why a released item has no response yet. It returns "" if no item is waiting.
 func waitReason(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, operation int64) (string, error) {
 	list, err := items(ctx, pool, itemsSQL+"AND i.response = '' ORDER BY i.number DESC LIMIT 1", operation, "RELEASED")
-	if err != nil || len(list) == 0 {
+	if err != nil {
 		return "", err
+	}
+	if len(list) == 0 {
+		return "", nil
 	}
 	item := list[0]
 	id, err := saga.ParseID(item.Saga)

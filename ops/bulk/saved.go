@@ -137,8 +137,12 @@ func Preview(ctx context.Context, cfg inspect.StatusConfig, s Selection, rate in
 		return plan, nil
 	}
 	if plan.Items == 0 { // an empty hold still has to be lifted
-		if backlog, err := cfg.Store.BacklogOf(ctx, s.Destination); err != nil || !backlog.OnHold {
+		backlog, err := cfg.Store.BacklogOf(ctx, s.Destination)
+		if err != nil {
 			return plan, err
+		}
+		if !backlog.OnHold {
+			return plan, nil
 		}
 	}
 	err = plan.save(ctx, cfg.Pool, plan.items)

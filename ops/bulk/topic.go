@@ -84,7 +84,10 @@ func (t Topic) ignoredCancels(ctx context.Context, m inbox.Mapping, mark *sagast
 		return latest, nil
 	}
 	readErr := topicread.Since(ctx, t.Client, from, func(r *kgo.Record) {
-		if err != nil || !m.MayCancel(r) {
+		if err != nil {
+			return
+		}
+		if !m.MayCancel(r) {
 			return
 		}
 		var e *sagastore.Event

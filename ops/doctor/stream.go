@@ -161,8 +161,11 @@ func (d *Doctor) checkRetention(ctx context.Context) ([]Finding, error) {
 	var ignored int64
 	var last *time.Time
 	err := d.conn.QueryRow(ctx, "SELECT horizon, ignored, ignored_at FROM ebb.retention").Scan(&since, &ignored, &last)
-	if err != nil || since.Unix() <= 0 {
+	if err != nil {
 		return nil, err
+	}
+	if since.Unix() <= 0 {
+		return nil, nil
 	}
 	what := "all events since " + since.UTC().Format(time.DateTime) + "Z are retained"
 	if last != nil {

@@ -155,8 +155,11 @@ func (w *SourceWatcher) healthy(aggregate string) error {
 }
 
 func (w *SourceWatcher) err(s *watched) error {
-	if err := s.state.Err(); err != nil || w.Stream == nil || !s.version.HasStream() {
+	if err := s.state.Err(); err != nil {
 		return err
+	}
+	if w.Stream == nil || !s.version.HasStream() {
+		return nil
 	}
 	return w.Stream(s.version.Aggregate)
 }

@@ -162,7 +162,10 @@ func (x *explainer) step(t sagastore.StepView) (waits, next string) {
 		return stepName(t) + " requires operator action: a delivered result contradicts the recorded one", x.conflict(t)
 	}
 	state, err := saga.ParseStepState(t.State)
-	if err != nil || state.Terminal() {
+	if err != nil {
+		return "", ""
+	}
+	if state.Terminal() {
 		return "", ""
 	}
 	cause := x.cause(t)

@@ -223,8 +223,11 @@ func drainingBacklog(ctx context.Context, cfg StatusConfig, destination string) 
 	var succeeding bool
 	err := cfg.Pool.QueryRow(ctx, `SELECT EXISTS (SELECT FROM ebb.calls WHERE destination = $1 AND direction = 'do' AND outcome = 'SUCCEEDED'
 		AND settled AND recorded_at > statement_timestamp() - $2::interval)`, destination, health.StallTimeout).Scan(&succeeding)
-	if err != nil || !succeeding {
+	if err != nil {
 		return false, err
+	}
+	if !succeeding {
+		return false, nil
 	}
 	due, err := cfg.Store.CountDue(ctx, destination, worker.DefaultMaxDue)
 	return due > worker.DefaultMaxDue*9/10, err

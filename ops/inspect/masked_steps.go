@@ -79,7 +79,11 @@ func Redacts(ctx context.Context, versions Versions) (bool, error) {
 
 func (m masks) redacts() bool {
 	for _, v := range m.all {
-		if rule, err := m.redact(v); err != nil || !rule.IsZero() {
+		rule, err := m.redact(v)
+		if err != nil {
+			return true
+		}
+		if !rule.IsZero() {
 			return true
 		}
 	}

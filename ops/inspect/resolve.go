@@ -121,8 +121,11 @@ func AggregateTypes(ctx context.Context, store *sagastore.Store) ([]string, erro
 // a typo in a filter is not reported as an empty result.
 func CheckSource(ctx context.Context, store *sagastore.Store, name string) error {
 	types, err := AggregateTypes(ctx, store)
-	if err != nil || name == "" || slices.Contains(types, name) {
+	if err != nil {
 		return err
+	}
+	if name == "" || slices.Contains(types, name) {
+		return nil
 	}
 	return fmt.Errorf("%w: %q; the aggregate types are: %s", sagastore.ErrNoSource, name, strings.Join(types, ", "))
 }

@@ -153,8 +153,11 @@ func failingSagas(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, er
 		AND failing_since < statement_timestamp() - interval '1 min'
 		AND NOT EXISTS (SELECT FROM ebb.workers WHERE worker_group LIKE 'undo %' AND seen_at > statement_timestamp() - $1::interval)`,
 		heartbeatTimeout).Scan(&c.Aggregates, &c.Since, &types)
-	if err != nil || c.Aggregates == 0 {
+	if err != nil {
 		return nil, err
+	}
+	if c.Aggregates == 0 {
+		return nil, nil
 	}
 	c.describe(fmt.Sprintf("no compensator is running; compensations have been pending since %s", formatTime(&c.Since)),
 		countWaiting(c.Aggregates, types...))

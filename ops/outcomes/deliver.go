@@ -47,8 +47,11 @@ const maxFailures = 2 * concurrency
 // starts no further calls.
 func (w *webhook) deliver(ctx context.Context, poll []*kgo.Record) error {
 	records, events, err := w.decode(ctx, poll)
-	if err != nil || len(events) == 0 {
+	if err != nil {
 		return err
+	}
+	if len(events) == 0 {
+		return nil
 	}
 	var keys []sagastore.Key
 	queues := map[sagastore.Key][]int{}

@@ -62,8 +62,11 @@ const Undone = "UNDONE"
 // aggregate has no sagas.
 func Of(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, k sagastore.Key) ([]*Outcome, error) {
 	states, err := store.SagaStates(ctx, k)
-	if err != nil || len(states) == 0 {
+	if err != nil {
 		return nil, err
+	}
+	if len(states) == 0 {
+		return nil, nil
 	}
 	d, err := loadDetails(ctx, pool, store, states)
 	if err != nil {

@@ -131,7 +131,10 @@ func (d *Draft) values(t *table, field string) []string {
 
 func (d *Draft) value(row map[string]string, field string) string {
 	f, err := sources.ParseField(d.Fields[field])
-	if err != nil || f.Path == nil {
+	if err != nil {
+		return row[f.Name]
+	}
+	if f.Path == nil {
 		return row[f.Name]
 	}
 	payload, _, _ := strings.Cut(d.Fields["payload"], ":$")

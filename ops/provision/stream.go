@@ -70,8 +70,11 @@ func (j *job) readStream(ctx context.Context) error {
 
 // checkNewStream verifies that createStream can succeed.
 func (j *job) checkNewStream(ctx context.Context) error {
-	if err := errors.Join(j.checkServer(ctx), j.checkPrivileges(ctx)); err != nil || !j.slot.exists {
+	if err := errors.Join(j.checkServer(ctx), j.checkPrivileges(ctx)); err != nil {
 		return err
+	}
+	if !j.slot.exists {
+		return nil
 	}
 	slot := j.spec.Stream(j.Slot).Slot
 	const rename = "if another Ebb installation uses it, give this one its own EBB_NAMESPACE"
@@ -82,11 +85,19 @@ func (j *job) checkNewStream(ctx context.Context) error {
 	if j.slot.active {
 		return reject("replication slot %s is in use: stop its relay or delete its connector; %s", slot, rename)
 	}
-	if interrupted, err := j.wasInterrupted(ctx); err != nil || interrupted {
+	interrupted, err := j.wasInterrupted(ctx)
+	if err != nil {
 		return err
 	}
-	if backlog, err := j.hasBacklog(ctx); err != nil || !backlog {
+	if interrupted {
+		return nil
+	}
+	backlog, err := j.hasBacklog(ctx)
+	if err != nil {
 		return err
+	}
+	if !backlog {
+		return nil
 	}
 	return reject("replication slot %s is left from an earlier source and may hold events that were never delivered. If Ebb's database was "+
 		"restored, run `ebb recover`. To skip those events, run `%s` in the service's database; %s", slot, dropSlotSQL(slot), rename)

@@ -133,8 +133,11 @@ func (r *Recovery) Close() {
 // before anything else. It changes nothing.
 func (r *Recovery) CheckOwner(ctx context.Context) error {
 	state, err := r.identity.Inspect(ctx)
-	if err != nil || r.cfg.Takeover {
+	if err != nil {
 		return err
+	}
+	if r.cfg.Takeover {
+		return nil
 	}
 	if state.Rejected != nil && state.Rejected.Code == dbidentity.OtherDatabase {
 		return state.Rejected
@@ -217,8 +220,11 @@ func (r *Recovery) Apply(ctx context.Context) (*Report, error) {
 		return nil, err
 	}
 	out, err = r.Inspect(ctx)
-	if err != nil || out.Reason == "" { // includes the last writes of the services
+	if err != nil {
 		return out, err
+	}
+	if out.Reason == "" { // includes the last writes of the services
+		return out, nil
 	}
 	if len(out.Losses) > 0 && !out.provesLoss() && !r.cfg.AcceptLoss {
 		return out, nil // change nothing, so that the operator can still choose --nothing-lost
@@ -269,8 +275,11 @@ func (r *Recovery) start(ctx context.Context, out *Report) (*Report, *dbidentity
 	if err == nil {
 		err = failpoint.Hit("recover.begun")
 	}
-	if err != nil || !r.cfg.Takeover {
+	if err != nil {
 		return out, id, err
+	}
+	if !r.cfg.Takeover {
+		return out, id, nil
 	}
 	if err := r.identity.WaitForServices(ctx, out.state.Server); err != nil {
 		return nil, nil, err

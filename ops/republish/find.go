@@ -31,8 +31,11 @@ func (s *Source) Find(ctx context.Context, connectorLSN uint64) (err error) {
 	s.lose(s.outbox.Gap)
 	reason, err := lostSourceTopic(ctx, s.cfg, s.spec)
 	s.lose(cdc.Gap{Reason: reason, Unbounded: true})
-	if err != nil || s.conn == nil {
+	if err != nil {
 		return err
+	}
+	if s.conn == nil {
+		return nil
 	}
 	if err := s.findRestore(ctx, connectorLSN); err != nil {
 		return err
@@ -182,15 +185,21 @@ func (s *Source) Verify(ctx context.Context) error {
 // have been created yet, so only stored offsets prove its loss.
 func lostSourceTopic(ctx context.Context, cfg Config, spec *sources.Spec) (string, error) {
 	deleted, changed, err := inspectTopics(ctx, cfg, spec.Topic(cfg.Namespace))
-	if err != nil || len(deleted) == 0 {
+	if err != nil {
 		return strings.Join(changed, "; "), err
+	}
+	if len(deleted) == 0 {
+		return strings.Join(changed, "; "), nil
 	}
 	lost := spec.HasStream()
 	if !lost {
 		err = cfg.Pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.offsets WHERE topic = $1)", spec.Topic(cfg.Namespace)).Scan(&lost)
 	}
-	if err != nil || !lost {
+	if err != nil {
 		return "", err
+	}
+	if !lost {
+		return "", nil
 	}
 	return "topic " + spec.Topic(cfg.Namespace) + " is missing", nil
 }

@@ -172,8 +172,11 @@ func (s *Source) findLost(ctx context.Context, h *history, rows []row) error {
 	c := h.compareUpdated(rows, o.Start, rewound || !s.cfg.NothingLost && (o.Gap.Restored || o.PublicationReplaced))
 	s.compared = c
 	r.noteChangedRows(c)
-	if err := s.findPruned(ctx, h, rows, last); err != nil || len(c.lost) == 0 {
+	if err := s.findPruned(ctx, h, rows, last); err != nil {
 		return err
+	}
+	if len(c.lost) == 0 {
+		return nil
 	}
 	if s.cfg.NothingLost {
 		return fmt.Errorf("the table has lost %d events; run %s without --nothing-lost", len(c.lost), suggest.Recover(r.Source).Code())

@@ -106,8 +106,11 @@ func (c *Cleaner) outboxKeep(ctx context.Context) (time.Duration, error) {
 	longest := sagastore.MinRetention
 	for _, topic := range schemas.OwnTopics(c.cfg.Namespace) {
 		keep, err := topics.Retention(ctx, kadm.NewClient(client), topic)
-		if err != nil || keep == 0 {
+		if err != nil {
 			return c.cfg.Keep, err
+		}
+		if keep == 0 {
+			return c.cfg.Keep, nil
 		}
 		longest = max(longest, keep)
 	}

@@ -191,7 +191,10 @@ func jsonType(raw json.RawMessage) string {
 // replace them and the stored text would differ from what was sent.
 func decodeString(raw json.RawMessage) (string, bool) {
 	var text *string
-	if err := json.Unmarshal(raw, &text); err != nil || text == nil {
+	if err := json.Unmarshal(raw, &text); err != nil {
+		return "", false
+	}
+	if text == nil {
 		return "", false
 	}
 	if strings.ContainsRune(*text, utf8.RuneError) && !bytes.ContainsRune(raw, utf8.RuneError) &&

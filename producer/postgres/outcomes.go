@@ -22,8 +22,11 @@ import (
 // *order.UnavailableError on a transient failure. Any other error indicates a misconfiguration.
 func (s *Store) ApplyOutcomes(ctx context.Context, outcomes []order.Outcome) ([]order.Effect, error) {
 	effects, err := s.applyOutcomes(ctx, outcomes)
-	if err != nil || !slices.Contains(effects, order.UnknownOrder) {
+	if err != nil {
 		return effects, err
+	}
+	if !slices.Contains(effects, order.UnknownOrder) {
+		return effects, nil
 	}
 	if err := s.awaitWriters(ctx); err != nil {
 		return nil, err

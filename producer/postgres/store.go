@@ -307,8 +307,11 @@ func (s *Store) command(id int64, t order.Trigger, r order.Request, event func(b
 	prepare := func(b *pgx.Batch) { queueLock(b, id, &before) }
 	return change{prepare, nil, func(ctx context.Context, tx pgx.Tx, last *pgx.Batch) (order.Order, bool, error) {
 		after, changed, err := before.Command(t)
-		if err != nil || !changed {
+		if err != nil {
 			return after, false, err
+		}
+		if !changed {
+			return after, false, nil
 		}
 		if t == order.Cancel && time.Since(before.CreatedAt) > order.CancelPeriod {
 			return before, false, &order.TransitionError{OrderID: id, Status: before.Status, Trigger: t, TooOld: true}

@@ -275,8 +275,11 @@ func (c *Checker) compareAll(ctx context.Context) (Server, *Identity, error) {
 	}
 	if id == nil && known == nil {
 		id, err = c.claimDatabase(ctx, server)
-		if err != nil || id == nil {
+		if err != nil {
 			return server, id, err
+		}
+		if id == nil {
+			return server, id, nil
 		}
 		topic = id.Kafka
 	}

@@ -14,8 +14,12 @@ import (
 // CheckNamespace returns a [*RejectedError] with the code [OtherNamespace] if the database was
 // migrated in another namespace. A database that has not been migrated has none.
 func CheckNamespace(ctx context.Context, db pgsession.Database, want names.Namespace) error {
-	if missing, err := pgsession.MissingTables(ctx, db, []string{"ebb.namespace"}); err != nil || len(missing) > 0 {
+	missing, err := pgsession.MissingTables(ctx, db, []string{"ebb.namespace"})
+	if err != nil {
 		return err
+	}
+	if len(missing) > 0 {
+		return nil
 	}
 	var have string
 	if err := db.QueryRow(ctx, "SELECT name FROM ebb.namespace").Scan(&have); err != nil {
@@ -32,8 +36,11 @@ func CheckNamespace(ctx context.Context, db pgsession.Database, want names.Names
 func GuardNamespace(cfg *pgxpool.Config, want names.Namespace) {
 	before := cfg.AfterConnect
 	cfg.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
-		if err := CheckNamespace(ctx, conn, want); err != nil || before == nil {
+		if err := CheckNamespace(ctx, conn, want); err != nil {
 			return err
+		}
+		if before == nil {
+			return nil
 		}
 		return before(ctx, conn)
 	}

@@ -102,8 +102,11 @@ func (r *Recovery) Inspect(ctx context.Context) (s State, err error) {
 		return s, err
 	}
 	known, topic, err := c.readKafka(ctx)
-	if err != nil || s.Identity == nil && known == nil {
+	if err != nil {
 		return s, err
+	}
+	if s.Identity == nil && known == nil {
+		return s, nil
 	}
 	if known != nil {
 		s.Latest = known.Number
@@ -140,8 +143,11 @@ func (r *Recovery) WaitForServices(ctx context.Context, server Server) error {
 	cfg := r.checker.cfg
 	for start, first := time.Now(), true; ; first = false {
 		services, err := r.checker.kafka.servicesOnOtherDatabases(ctx, cfg.Namespace, server)
-		if err != nil || len(services) == 0 {
+		if err != nil {
 			return err
+		}
+		if len(services) == 0 {
+			return nil
 		}
 		if time.Since(start) > cfg.StopTimeout {
 			return reject(InUse, "services are running on another copy of this database (%s)", strings.Join(services, ", "))

@@ -60,8 +60,11 @@ func (k *kafka) ensure(ctx context.Context) (uuid.UUID, error) {
 	}
 	for {
 		id, err := k.id(ctx, k.topic)
-		if err != nil || id != uuid.Nil {
+		if err != nil {
 			return id, err
+		}
+		if id != uuid.Nil {
+			return id, nil
 		}
 		if !sleep.For(ctx, 100*time.Millisecond) { // wait for metadata to propagate
 			return uuid.Nil, ctx.Err()

@@ -121,8 +121,11 @@ func (p *parser) text(ctx context.Context, f sources.Field) (text string, err er
 	default:
 		text = plainText(p.headers[f.Name])
 	}
-	if err != nil || f.Path == nil || text == "" {
+	if err != nil {
 		return text, err
+	}
+	if f.Path == nil || text == "" {
+		return text, nil
 	}
 	doc, err := sources.ParseDocument([]byte(text))
 	if err != nil {

@@ -202,8 +202,11 @@ func (p *parser) version(ctx context.Context) (n int64, unversioned bool, err er
 
 func (p *parser) occurredAt(ctx context.Context) (time.Time, error) {
 	v, err := p.text(ctx, p.fields.Time)
-	if err != nil || v == "" {
+	if err != nil {
 		return time.Time{}, err
+	}
+	if v == "" {
+		return time.Time{}, nil
 	}
 	at, ok := ParseTime(v)
 	if !ok {

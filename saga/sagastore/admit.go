@@ -106,8 +106,11 @@ func (u *unitOfWork) admit(ctx context.Context, p Poll, roles []role, prior prio
 
 func (u *unitOfWork) admitRecord(ctx context.Context, rec *Record, r role, prior priorEvents) error {
 	if r.cancels {
-		if err := u.admitCancel(ctx, rec, prior); err != nil || rec.cancel == nil {
+		if err := u.admitCancel(ctx, rec, prior); err != nil {
 			return err
+		}
+		if rec.cancel == nil {
+			return nil
 		}
 	}
 	if !r.starts {

@@ -197,8 +197,11 @@ func (s *Store) RestoreEntry(ctx context.Context, e Entry) error {
 	}
 	err := pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
 		tag, err := tx.Exec(ctx, "INSERT INTO ebb.restored_entries (id) VALUES ($1) ON CONFLICT DO NOTHING", [16]byte(e.ID))
-		if err != nil || tag.RowsAffected() == 0 {
+		if err != nil {
 			return err
+		}
+		if tag.RowsAffected() == 0 {
+			return nil
 		}
 		return r.run(ctx, tx, string(*e.Data))
 	})
@@ -223,8 +226,11 @@ func (r restorer) run(ctx context.Context, tx pgx.Tx, data string) error {
 			return err
 		})
 	}
-	if err := tx.SendBatch(ctx, b).Close(); err != nil || len(reasons) == 0 {
+	if err := tx.SendBatch(ctx, b).Close(); err != nil {
 		return err
+	}
+	if len(reasons) == 0 {
+		return nil
 	}
 	return &UnrestorableError{strings.Join(reasons, "; ")}
 }

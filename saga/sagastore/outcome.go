@@ -16,8 +16,11 @@ import (
 // would report it. The events have no Type. The list is empty for an unknown aggregate.
 func (s *Store) SagaStates(ctx context.Context, k Key) ([]schemas.SagaEvent, error) {
 	needs, err := s.findSagas(ctx, "aggregate_type = $1 AND aggregate_id = $2 LIMIT 1", k.Type, k.ID)
-	if err != nil || len(needs) == 0 {
+	if err != nil {
 		return nil, err
+	}
+	if len(needs) == 0 {
+		return nil, nil
 	}
 	u, _, err := s.loadSnapshot(ctx, []saga.ID{needs[0].saga})
 	if err != nil {

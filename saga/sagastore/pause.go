@@ -84,8 +84,11 @@ func (s *Store) setPaused(ctx context.Context, action, name string, by Action, c
 			return err
 		}
 		tag, err := change(tx)
-		if err != nil || tag.RowsAffected() == 0 {
+		if err != nil {
 			return err
+		}
+		if tag.RowsAffected() == 0 {
+			return nil
 		}
 		_, err = tx.Exec(ctx, `INSERT INTO ebb.operator_actions (who, action, target, reason) VALUES ($1, $2, $3, $4)`,
 			sanitize(by.Who), action+" destination", name, sanitize(by.Reason))

@@ -112,8 +112,11 @@ func (p Purger) DeleteSagas(ctx context.Context, since time.Time) (deleted int64
 		err := pgx.BeginFunc(ctx, p.Pool, func(tx pgx.Tx) (err error) {
 			var ids []pgtype.UUID
 			ids, scanned, err = run.next(ctx, tx)
-			if err != nil || len(ids) == 0 {
+			if err != nil {
 				return err
+			}
+			if len(ids) == 0 {
+				return nil
 			}
 			done, err := tx.Exec(ctx, deleteSagasSQL, since, run.seconds, ids, run.whole) // sees all commits that preceded the locks
 			deleted += done.RowsAffected()

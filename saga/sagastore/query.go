@@ -131,8 +131,11 @@ func (s *Store) view(ctx context.Context, sql string, args ...any) ([]SagaView, 
 		ids = append(ids, pgtype.UUID{Bytes: id, Valid: true})
 		return v, err
 	})
-	if err != nil || len(list) == 0 {
+	if err != nil {
 		return list, err
+	}
+	if len(list) == 0 {
+		return list, nil
 	}
 	secret, err := s.KeySecret(ctx)
 	if err != nil {

@@ -136,8 +136,11 @@ func (o *poolOrder) forward(ctx context.Context) (bool, error) {
 	if sent {
 		sent, err = o.undoable(ctx, ship, cancel)
 	}
-	if err := errors.Join(err, g.Wait()); err != nil || !sent || !harmless {
+	if err := errors.Join(err, g.Wait()); err != nil {
 		return false, err
+	}
+	if !sent || !harmless {
+		return false, nil
 	}
 	billed, _, err := o.do(ctx, bill)
 	return billed, err

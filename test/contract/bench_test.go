@@ -35,7 +35,10 @@ const (
 
 func setting(name string, otherwise int) int {
 	n, err := strconv.Atoi(os.Getenv(name))
-	if err != nil || n <= 0 {
+	if err != nil {
+		return otherwise
+	}
+	if n <= 0 {
 		return otherwise
 	}
 	return n

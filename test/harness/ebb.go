@@ -173,7 +173,10 @@ type Addresses struct {
 // Addresses reads run.json. ok is false until the latest run has written it.
 func (e *Ebb) Addresses() (a Addresses, ok bool) {
 	text, err := os.ReadFile(filepath.Join(e.data, "run.json"))
-	if err != nil || json.Unmarshal(text, &a) != nil {
+	if err != nil {
+		return a, false
+	}
+	if json.Unmarshal(text, &a) != nil {
 		return a, false
 	}
 	return a, a.PID == e.PID()

@@ -36,7 +36,10 @@ func Lock(dir string) (*os.File, error) {
 // is not listening yet.
 func lockHolder(dir string) string {
 	r, err := runfile.Read(runfile.Path(dir))
-	if err != nil || r.HTTP == "" || r.Exited() {
+	if err != nil {
+		return ""
+	}
+	if r.HTTP == "" || r.Exited() {
 		return ""
 	}
 	return fmt.Sprintf(" at %s (process %d)", r.HTTP, r.PID)
