@@ -296,7 +296,7 @@ func (b *fixture) relay(t *testing.T) Stream {
 	return Stream{"relay", b.reader.rest(t)}
 }
 
-var ownTopics = regexp.MustCompile(`^(__debezium-heartbeat\.(ebb|foreign|source_.*)|` + regexp.QuoteMeta(stateTopic) + `\..*)$`)
+var ownTopics = regexp.MustCompile(`^(__consumer_offsets|__debezium-heartbeat\.(ebb|foreign|source_.*)|` + regexp.QuoteMeta(stateTopic) + `\..*)$`)
 
 // onlyKnownTopics checks that, besides the event topics, Debezium and the relay created only their
 // known internal topics.
