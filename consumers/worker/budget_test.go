@@ -17,6 +17,7 @@ import (
 )
 
 func TestConsumer_ProgressesWhenEveryEventExceedsBudget(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t)
 	b.create(1, 12)
@@ -42,6 +43,7 @@ func (d *countingDecoder) Decode(ctx context.Context, payload []byte) (schemas.D
 }
 
 func TestConsumer_DecodesOnlySubscribedEvents(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setupOn(t, 1)
 	decoder := &countingDecoder{Decoder: b.kafka.Codec}

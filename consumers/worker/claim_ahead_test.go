@@ -10,6 +10,7 @@ import (
 
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 // claimedAhead sends ten orders to a consumer with two slots, whose previously fast destination now
@@ -47,6 +48,7 @@ func (b *fixture) awaitAllClaimed() {
 }
 
 func TestClaimAhead_WaitsForSlot(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b, run := claimedAhead(t, func(c *settings) { c.LeaseMargin = time.Hour })
 	b.awaitAllClaimed()
@@ -61,6 +63,7 @@ func TestClaimAhead_WaitsForSlot(t *testing.T) {
 
 // G10: steps that are waiting for a slot at shutdown are not sent, and the attempt is not counted.
 func TestG10_ReleasesWaitingClaimsOnShutdown(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b, run := claimedAhead(t, func(c *settings) {
 		c.LeaseMargin = time.Hour
@@ -79,6 +82,7 @@ func TestG10_ReleasesWaitingClaimsOnShutdown(t *testing.T) {
 
 // A claim that gets no slot in time is released so that another process can take it.
 func TestDispatcher_ReleasesUnusedClaims(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b, run := claimedAhead(t, func(c *settings) { c.LeaseMargin = 300 * time.Millisecond })
 	b.until(func() (bool, string) {

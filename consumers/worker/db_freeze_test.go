@@ -17,6 +17,7 @@ import (
 // Responses that arrive while the database is frozen for longer than a lease must not be discarded
 // (G3, G5). Otherwise, a step that can be neither retried nor looked up would require an operator.
 func TestRecorder_KeepsResultsAcrossDatabaseFreeze(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t, func(d *sagastore.Destination) {
 		d.Rules.Idempotency = saga.NotIdempotent

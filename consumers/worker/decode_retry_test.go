@@ -12,12 +12,14 @@ import (
 
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
 // Orders wait while the schema registry is unavailable, rejects the credentials or is missing a
 // schema. When it recovers, they resume automatically in event order.
 func TestG10_WaitsForSchemaRegistry(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	for name, status := range map[string]int{
 		"no response": 0, "503": http.StatusServiceUnavailable, "401": http.StatusUnauthorized, "schema lost": http.StatusNotFound,
@@ -61,6 +63,7 @@ func TestG10_WaitsForSchemaRegistry(t *testing.T) {
 // A manual retry parks it again immediately if the schema is still missing, and otherwise sends
 // everything in order.
 func TestMissingSchema_ParksUntilRetried(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t)
 	b.kafka.Fail(http.StatusNotFound)

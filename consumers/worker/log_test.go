@@ -11,6 +11,7 @@ import (
 
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
@@ -31,6 +32,7 @@ func (b *fixture) attemptLogs() (out []map[string]any) {
 // Each failed attempt produces one log record, with a fixed set of keys and no request or response
 // data.
 func TestConsumer_LogsEachFailedAttempt(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	const canary = "canary-4711"
 	b := setup(t)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ebbline/ebb/saga/sagastore"
 
+	"github.com/ebbline/ebb/test/testkit"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -16,6 +17,7 @@ import (
 // Calls that outlast the Kafka session timeout must not affect the group. The consumer keeps
 // consuming under the same member ID.
 func TestConsumer_StaysInGroupDuringLongCalls(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t)
 	const stuck, orders = 5, 60

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 // outages lists failures caused by the destination rather than by an order.
@@ -38,6 +39,7 @@ var outages = map[string]func() sagastore.AttemptResult{
 // G10: an outage under load does not reject or park steps or use up their attempts. The destination
 // is probed, and after it recovers each call is made once.
 func TestG10_OutageDoesNotFailSagas(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	for name, fault := range outages {
 		run := func(t *testing.T, ahead time.Duration) {
@@ -76,6 +78,7 @@ func TestG10_OutageDoesNotFailSagas(t *testing.T) {
 // An open breaker allows one probe at a time, and does not probe with the same order twice in a row
 // while others are waiting.
 func TestBreaker_ProbesOneAtATime(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t)
 	const orders = 12
@@ -108,6 +111,7 @@ func TestBreaker_ProbesOneAtATime(t *testing.T) {
 
 // If one order fails while others succeed, only its step is parked, and the rest continue.
 func TestConsumer_IsolatesFailingOrder(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	for name, tc := range map[string]struct {
 		fault  func() sagastore.AttemptResult

@@ -87,6 +87,7 @@ func poisons() []poison {
 // A record without a valid ID, type or key is stored verbatim as a dead letter. An undecodable body
 // parks the step, and a tombstone is skipped and counted. None of them blocks later records.
 func TestConsumer_StoresPoisonRecordsAndContinues(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setupOn(t, 1)
 	list := poisons()
@@ -202,6 +203,7 @@ func results(t *testing.T, registry *prometheus.Registry) map[string]int {
 // A third-party outbox uses plain JSON, custom headers and no version. Its records are ordered by
 // offset, and keep their exact numbers and creation time.
 func TestConsumer_ThirdPartyOutbox(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setupOn(t, 1)
 	b.register("aggregate: order\ntopic: outbox.event.order\nfields: {id: event_id, type: event_name, time: made}")
@@ -254,6 +256,7 @@ func (b *fixture) register(file string) {
 
 // A running consumer moves to the topic of a new source, and waits until that topic exists.
 func TestConsumer_FollowsSourceToItsTopic(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setupOn(t, 1)
 	run := b.start()
@@ -272,6 +275,7 @@ func TestConsumer_FollowsSourceToItsTopic(t *testing.T) {
 }
 
 func TestConsumer_CallsForCloudEventsThatDifferInSource(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setupOn(t, 1)
 	_, err := b.kafka.Admin.CreateTopic(t.Context(), 1, 1, nil, "shop")
@@ -289,6 +293,7 @@ func TestConsumer_CallsForCloudEventsThatDifferInSource(t *testing.T) {
 }
 
 func TestConsumer_IgnoresAbortedTransactions(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setupOn(t, 1)
 	client, err := kgo.NewClient(kgo.SeedBrokers(b.kafka.Brokers...), kgo.TransactionalID("shop"))
@@ -314,6 +319,7 @@ func TestConsumer_IgnoresAbortedTransactions(t *testing.T) {
 }
 
 func TestConsumer_CountsEventWithoutPayloadAsEvent(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setupOn(t, 1)
 	b.register("aggregate: order\noutbox: {table: shop.outbox}")

@@ -54,6 +54,7 @@ func (*statementLog) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEnd
 func (*statementLog) TraceBatchEnd(context.Context, *pgx.Conn, pgx.TraceBatchEndData) {}
 
 func TestProcess_IdleDestinationsCostNoStatements(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	const destinations, firstClaim = 20, 2
 	b := setup(t)

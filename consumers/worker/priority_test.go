@@ -10,9 +10,11 @@ import (
 
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 func TestDispatch_FirstAttemptsGoFirstWithoutStarvingOthers(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	const waiting, fresh = 12, 8
 	b := setup(t)

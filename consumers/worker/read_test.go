@@ -19,6 +19,7 @@ import (
 )
 
 func TestConsumer_ReadsFactsFromAvro(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t)
 	b.start()
@@ -33,6 +34,7 @@ func TestConsumer_ReadsFactsFromAvro(t *testing.T) {
 // G2: the group's committed offset never exceeds the stored offset, and every record below it is in
 // the saga store, regardless of its call's outcome.
 func TestG02_CommitsOffsetAfterStore(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t)
 	const orders = 40
@@ -70,6 +72,7 @@ func TestG02_CommitsOffsetAfterStore(t *testing.T) {
 // G2, G11: resetting, deleting or advancing the group's offsets neither repeats a call nor skips a
 // record.
 func TestG11_IgnoresGroupOffsetChanges(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	move := func(b *fixture, at int64) {
 		var o kadm.Offsets
@@ -106,6 +109,7 @@ func TestG11_IgnoresGroupOffsetChanges(t *testing.T) {
 }
 
 func TestG02_ExitsOnRecreatedOrTruncatedTopic(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	t.Run("recreated", func(t *testing.T) {
 		t.Parallel()
@@ -138,6 +142,7 @@ func TestG02_ExitsOnRecreatedOrTruncatedTopic(t *testing.T) {
 
 // Consumption pauses while too many steps are due, so that lag stays visible in Kafka.
 func TestConsumer_AppliesBackpressure(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setupOn(t, 1)
 	b.fakeEndpoint.on(func(ctx context.Context, c sagastore.Claimed, _ int) sagastore.AttemptResult {
@@ -168,6 +173,7 @@ func TestConsumer_AppliesBackpressure(t *testing.T) {
 
 // An aggregate with a long queue delays only itself.
 func TestConsumer_ReadsPastQueuedAggregate(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	const queued, others = 300, 20
 	b := setupOn(t, 1, func(d *sagastore.Destination) { d.EventTypes = append(d.EventTypes, "OrderStatusUpdated") })

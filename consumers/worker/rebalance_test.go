@@ -19,6 +19,7 @@ import (
 // expired lease is retried with the same key, and the late result is accepted or rejected without
 // creating a duplicate row.
 func TestG05_CallsSurviveRebalance(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	for name, balancer := range map[string]kgo.GroupBalancer{"cooperative": kgo.CooperativeStickyBalancer(), "eager": kgo.RangeBalancer()} {
 		t.Run(name, func(t *testing.T) {

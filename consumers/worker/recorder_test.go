@@ -10,12 +10,14 @@ import (
 
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
 // A result is stored regardless of the response's content. Bytes are kept verbatim, and text fields
 // are sanitized.
 func TestRecorder_StoresArbitraryResponses(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t)
 	bodies := []string{
@@ -54,6 +56,7 @@ func TestRecorder_StoresArbitraryResponses(t *testing.T) {
 // A call has still succeeded if the database rejects its full result. It is recorded without the
 // response, parks if it must be undone, and does not affect other results.
 func TestRecorder_FallsBackToMinimalSuccess(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t)
 	const orders, odd = 12, 5

@@ -7,11 +7,13 @@ import (
 
 	"github.com/ebbline/ebb/saga/sagastore"
 
+	"github.com/ebbline/ebb/test/testkit"
 	"github.com/stretchr/testify/require"
 )
 
 // Two replicas share the destination's slots, and when one stops the other gets them all.
 func TestConcurrency_SharedAcrossReplicas(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t)
 	b.fakeEndpoint.on(func(ctx context.Context, c sagastore.Claimed, _ int) sagastore.AttemptResult {

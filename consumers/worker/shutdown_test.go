@@ -19,6 +19,7 @@ import (
 // the consumer leaves the group. Interrupted calls are released without counting as attempts, and
 // are in doubt only if they were sent.
 func TestG10_ShutsDownGracefully(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t)
 	entered := make(chan string, 3)
@@ -74,6 +75,7 @@ func TestG10_ShutsDownGracefully(t *testing.T) {
 }
 
 func TestShutdown_LetsCallsUseTheirTimeoutByDefault(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t)
 	entered := make(chan struct{}, 1)
@@ -96,6 +98,7 @@ func TestShutdown_LetsCallsUseTheirTimeoutByDefault(t *testing.T) {
 
 // A pending retry is only a database row, so shutdown does not wait for it.
 func TestShutdown_DoesNotWaitForRetries(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t)
 	b.fakeEndpoint.on(func(context.Context, sagastore.Claimed, int) sagastore.AttemptResult {
@@ -116,6 +119,7 @@ func TestShutdown_DoesNotWaitForRetries(t *testing.T) {
 // A database outage must not block shutdown. Steps with unstored results are recovered when their
 // leases expire.
 func TestShutdown_DuringDatabaseOutage(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t)
 	run := b.start(func(c *settings) { c.Grace = 50 * time.Millisecond })
@@ -127,6 +131,7 @@ func TestShutdown_DuringDatabaseOutage(t *testing.T) {
 }
 
 func TestConsumer_RejectsUnregisteredDestination(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t)
 	err := testkit.Receive(t, b.start(func(c *settings) { c.Name = "biling" }).done, "the consumer to exit")
@@ -136,6 +141,7 @@ func TestConsumer_RejectsUnregisteredDestination(t *testing.T) {
 
 // A batch size of one follows the same protocol.
 func TestBatchOfOne(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t)
 	run := b.start(func(c *settings) { c.Batch = 1 })
@@ -147,6 +153,7 @@ func TestBatchOfOne(t *testing.T) {
 }
 
 func TestConcurrency_BoundsCallsInFlight(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t)
 	b.fakeEndpoint.on(func(ctx context.Context, c sagastore.Claimed, _ int) sagastore.AttemptResult {
@@ -171,6 +178,7 @@ func TestConcurrency_BoundsCallsInFlight(t *testing.T) {
 // call per interval. Both loops may count the same burst, in which case later calls are delayed to
 // make up for it.
 func TestRateLimit_BoundsClaims(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t)
 	const every, burst, orders = 10 * time.Millisecond, 4, 40
@@ -191,6 +199,7 @@ func TestRateLimit_BoundsClaims(t *testing.T) {
 // G11: when a dead worker's lease expires, its step is assumed sent and is reclaimed with the same
 // key.
 func TestG11_ReclaimsExpiredLease(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t)
 	run := b.start()

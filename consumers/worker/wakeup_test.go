@@ -20,6 +20,7 @@ func disablePolling(c *settings) { c.PollInterval = time.Hour }
 
 // A delayed retry runs when it is due, without polling.
 func TestDispatcher_WakesForDueRetry(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t)
 	b.fakeEndpoint.on(func(_ context.Context, c sagastore.Claimed, _ int) sagastore.AttemptResult {
@@ -41,6 +42,7 @@ func TestDispatcher_WakesForDueRetry(t *testing.T) {
 // Steps that another process makes due are discovered through NOTIFY, even after the listening
 // connection drops, or by polling if there is no listener.
 func TestDispatcher_FindsWorkFromOtherProcesses(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	for name, tc := range map[string]struct {
 		listens, cut bool

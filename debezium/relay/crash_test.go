@@ -21,6 +21,7 @@ import (
 // state differs from Kafka's or PostgreSQL's. Every committed row must arrive, in order per key,
 // and duplicates must be identical.
 func TestG12_NoLossAfterKill(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	const topic = "outbox.event.o"
 	for _, fault := range []string{

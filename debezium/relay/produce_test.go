@@ -9,9 +9,11 @@ import (
 
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 func TestRun_OmitsOnlyPayloadsThatKafkaRejects(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t, "CREATE TABLE outbox (id int, aggregatetype text, aggregateid text, payload bytea)", map[string]int32{topic: 1})
 	b.topicConfig(t, topic, "max.message.bytes", "1000000")
@@ -40,6 +42,7 @@ func TestRun_OmitsOnlyPayloadsThatKafkaRejects(t *testing.T) {
 
 // Kafka's size limit applies to a batch, so small rows must not be combined into one that exceeds it.
 func TestRun_PublishesBurstLargerThanTopicLimit(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t, "CREATE TABLE outbox (id int, aggregatetype text, aggregateid text, payload bytea)", map[string]int32{topic: 1})
 	b.topicConfig(t, topic, "max.message.bytes", "600000")

@@ -43,6 +43,7 @@ func requireRejection(t *testing.T, err error, want relay.Rejection) {
 }
 
 func TestRun_RejectsUnsafeState(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	topics := map[string]int32{"outbox.event.o": 1, names.Default.RelayStateTopic(): 1}
 	tests := map[string]struct {
@@ -93,6 +94,7 @@ func TestRun_RejectsUnsafeState(t *testing.T) {
 }
 
 func TestAccept_ClearsRejection(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t, goldenTable, map[string]int32{"outbox.event.o": 1})
 	b.runOnce(t)
@@ -104,6 +106,7 @@ func TestAccept_ClearsRejection(t *testing.T) {
 }
 
 func TestRun_WaitsForBusySlot(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t, goldenTable, map[string]int32{"outbox.event.o": 1})
 	holder, err := pgx.Connect(context.Background(), b.dsn+"&replication=database&default_query_exec_mode=simple_protocol")
@@ -130,6 +133,7 @@ func TestRun_WaitsForBusySlot(t *testing.T) {
 
 // TestRun_KeepsConnectionWhileKafkaBlocked blocks Kafka for longer than wal_sender_timeout.
 func TestRun_KeepsConnectionWhileKafkaBlocked(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	const timeout = 5 * time.Second // server timeout; allows for 1-2s stalls on a busy machine
 	b := setup(t, goldenTable, map[string]int32{"outbox.event.o": 1})
@@ -163,6 +167,7 @@ func TestRun_KeepsConnectionWhileKafkaBlocked(t *testing.T) {
 
 // Preflight returns the same error as Run and does not interfere with a running relay.
 func TestPreflight_MatchesRun(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	topics := map[string]int32{"outbox.event.o": 1}
 	tests := map[string]struct {

@@ -143,6 +143,7 @@ func (b *fixture) countAfterConfirm(t testing.TB, topic string) int64 {
 }
 
 func TestGoldenVector(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t, goldenTable, map[string]int32{"outbox.event.Order": 12})
 	b.start(t)
@@ -164,6 +165,7 @@ func TestGoldenVector(t *testing.T) {
 }
 
 func TestRun_MapsRowsToRecords(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	const topic = "outbox.event.o"
 	insert := func(id, key, payload string) string {

@@ -9,11 +9,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/debezium/relay"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 // Regardless of the outbox schema, Republish sends the same records as the relay, in the same
 // order.
 func TestRepublish_SendsIdenticalRecords(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	for name, ddl := range map[string]string{
 		"Ebb outbox": goldenTable,
@@ -55,6 +57,7 @@ func TestRepublish_SendsIdenticalRecords(t *testing.T) {
 
 // Rows older than the given time are skipped. An invalid row causes an error that includes its ID.
 func TestRepublish_Since(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t, goldenTable, map[string]int32{topic: 1})
 	b.exec(t, `INSERT INTO outbox (id, aggregatetype, aggregateid, type, payload, created_at) VALUES
@@ -71,6 +74,7 @@ func TestRepublish_Since(t *testing.T) {
 }
 
 func TestRepublish_KeepsVersionOrderWhenClockWentBackward(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t, goldenTable, map[string]int32{topic: 1})
 	b.exec(t, `INSERT INTO outbox (id, aggregatetype, aggregateid, type, payload, created_at, version)

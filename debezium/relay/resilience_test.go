@@ -40,6 +40,7 @@ func blockProduce(b *fixture) (release func()) {
 }
 
 func TestRun_PartitionsLikeJavaClient(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t, goldenTable, map[string]int32{"outbox.event.o": 12})
 	b.start(t)
@@ -52,6 +53,7 @@ func TestRun_PartitionsLikeJavaClient(t *testing.T) {
 
 // The slot must not retain WAL for writes to unpublished tables.
 func TestRun_AdvancesIdleSlot(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t, goldenTable, map[string]int32{"outbox.event.o": 1})
 	b.start(t)
@@ -62,6 +64,7 @@ func TestRun_AdvancesIdleSlot(t *testing.T) {
 // This scenario loses rows with Debezium 3.6: a transaction starts before the relay's last
 // position, writes again immediately after it, and commits after a restart.
 func TestRun_InterleavedTransactionsAcrossRestart(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	ctx := context.Background()
 	b := setup(t, goldenTable, map[string]int32{"outbox.event.o": 1})
@@ -88,6 +91,7 @@ func TestRun_InterleavedTransactionsAcrossRestart(t *testing.T) {
 
 // The first event of an aggregate type creates its topic.
 func TestRun_CreatesMissingTopic(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t, goldenTable, map[string]int32{"outbox.event.other": 1})
 	b.start(t)
@@ -96,6 +100,7 @@ func TestRun_CreatesMissingTopic(t *testing.T) {
 }
 
 func TestShutdown_ConfirmsSentRecords(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t, goldenTable, map[string]int32{"outbox.event.o": 1})
 	for range 3 {
@@ -112,6 +117,7 @@ func TestShutdown_ConfirmsSentRecords(t *testing.T) {
 }
 
 func TestBrokerRestart(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	dir := t.TempDir()
 	port := testkit.Port(t)
@@ -133,6 +139,7 @@ func TestBrokerRestart(t *testing.T) {
 
 // Shutdown completes while Kafka is down, and the slot retains the unacknowledged rows.
 func TestShutdown_BoundedWhileKafkaDown(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	dir := t.TempDir()
 	port := testkit.Port(t)
@@ -183,6 +190,7 @@ func (b *fixture) onOwnServer(t *testing.T) (server *pgserver.Server, start func
 
 // TestServerRestart restarts PostgreSQL under write load, first cleanly and then with kill -9.
 func TestServerRestart(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	ctx := context.Background()
 	b := setup(t, goldenTable, map[string]int32{"outbox.event.o": 4})
@@ -218,6 +226,7 @@ func postmaster(t *testing.T, dir string) int {
 
 // TestLostSlot makes the server remove WAL that the slot needs.
 func TestLostSlot(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t, goldenTable, map[string]int32{"outbox.event.o": 1})
 	b.onOwnServer(t)

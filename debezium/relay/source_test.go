@@ -35,6 +35,7 @@ func describe(records []*kgo.Record) (out []string) {
 }
 
 func TestSource_StreamsAndRepublishesMappedColumns(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	for name, test := range map[string]struct {
 		ddl, table, fields, rows string
@@ -103,6 +104,7 @@ func TestSource_StreamsAndRepublishesMappedColumns(t *testing.T) {
 const sourceTable = "CREATE TYPE kind AS ENUM ('t'); CREATE TABLE outbox (id serial, aggregateid text, type kind, payload text)"
 
 func TestSource_ResumesAfterSchemaChange(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	const rename, insert = "ALTER TABLE outbox RENAME payload TO body", "INSERT INTO outbox VALUES (DEFAULT, 'k', 't', 'p')"
 	const complete = "k p id=2 eventType=t"
@@ -147,6 +149,7 @@ func TestSource_ResumesAfterSchemaChange(t *testing.T) {
 
 // A column that is copied to a header as well can make a record too large although its payload is not.
 func TestSource_OversizedHeaderDoesNotBlock(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t, sourceTable, map[string]int32{topic: 1})
 	b.cfg.Source = source(t, "public.outbox", "type: 'payload:$.type'")
@@ -159,6 +162,7 @@ func TestSource_OversizedHeaderDoesNotBlock(t *testing.T) {
 }
 
 func TestSource_RestoreIsRejectedUntilAccepted(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t, sourceTable, map[string]int32{topic: 1, names.Default.RelayStateTopic(): 1})
 	b.cfg.Source = source(t, "public.outbox", "")

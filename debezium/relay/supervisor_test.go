@@ -33,6 +33,7 @@ func (noEncoder) Encode(context.Context, schemas.Event) ([]byte, error) {
 }
 
 func TestSupervisor_FollowsAndIsolatesSources(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	ctx := t.Context()
 	b := setup(t, goldenTable, map[string]int32{"outbox.event.a": 1, "outbox.event.b": 1}) // the services' database
@@ -144,6 +145,7 @@ func (b *fixture) awaitConfirmed(t *testing.T, slot string) {
 }
 
 func TestSource_LostTailIsRejectedUntilAccepted(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t, goldenTable, map[string]int32{topic: 1})
 	b.cfg.Source = source(t, "public.outbox", "")

@@ -24,6 +24,7 @@ func (r *running) awaitRowError(t *testing.T, parts ...string) {
 // A typical third-party outbox has integer IDs, a JSON payload and none of the Ebb-specific
 // columns.
 func TestRun_ThirdPartyOutbox(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t, `
 		CREATE TYPE kind AS ENUM ('order.created', 'order.paid');
@@ -42,6 +43,7 @@ func TestRun_ThirdPartyOutbox(t *testing.T) {
 // Rows from every published table reach Kafka, even if the table is altered while the relay is
 // running.
 func TestRun_NoRowsSkippedAcrossDDL(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	const shop = `CREATE TABLE shop (id text PRIMARY KEY, aggregatetype text, aggregateid text, type text, payload text)`
 	row := func(table, id string) string {
@@ -87,6 +89,7 @@ func TestRun_NoRowsSkippedAcrossDDL(t *testing.T) {
 
 // With FOR ALL TABLES, outboxes are streamed and rows from other tables are ignored.
 func TestRun_AllTablesPublication(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t, goldenTable, map[string]int32{topic: 1})
 	b.exec(t, "SELECT pg_drop_replication_slot($1)", b.cfg.Slot)
@@ -102,6 +105,7 @@ func TestRun_AllTablesPublication(t *testing.T) {
 // An unpublishable row is reported as an error until an operator applies the suggested fix. Later
 // rows are blocked but not lost.
 func TestRun_BadRowBlocksUntilTableUnpublished(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	for name, test := range map[string]struct{ table, row, want string }{
 		"not an outbox": {"id int", "1", "missing column aggregatetype"},
@@ -142,6 +146,7 @@ func TestRun_BadRowBlocksUntilTableUnpublished(t *testing.T) {
 
 // A rejected record and all later ones are held until the topic accepts it.
 func TestRun_RetriesRejectedRecord(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t, goldenTable, map[string]int32{topic: 1})
 	setLimit := func(bytes string) { b.topicConfig(t, topic, "max.message.bytes", bytes) }

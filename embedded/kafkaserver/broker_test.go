@@ -106,6 +106,7 @@ func TestBroker_SurvivesRestart(t *testing.T) {
 }
 
 func TestBroker_SurvivesKill(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	dir := dirWithPort(t)
 	running := startChild(t, "broker", dir)

@@ -148,6 +148,7 @@ func TestFlusher_BatchesFlushes(t *testing.T) {
 }
 
 func TestFlusher_FailureIsPermanent(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	d := &disk{}
 	_, c := startOnDisk(t, d)

@@ -8,9 +8,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 func TestObserve_ExactlyOnceAcrossRenewal(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	cluster, err := kfake.NewCluster(kfake.NumBrokers(1))
 	require.NoError(t, err)

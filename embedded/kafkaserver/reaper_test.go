@@ -17,6 +17,7 @@ import (
 // A client that dies while waiting for its join response is assigned partitions, which must then be
 // revoked.
 func TestReaper_EvictsMemberKilledDuringJoin(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	addr := startBroker(t, t.TempDir()).Addr()
 	ensure(t, addr, topics.Spec{Name: "two", Partitions: 2, ReplicationFactor: 1})
@@ -55,6 +56,7 @@ func TestReaper_EvictsMemberKilledDuringJoin(t *testing.T) {
 // A member that is waiting for a sync response when the leader dies stays in the group and is told
 // to rejoin.
 func TestReaper_KeepsFollowerOfDeadLeader(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	ctx := testkit.Context(t)
 	addr := startBroker(t, t.TempDir()).Addr()

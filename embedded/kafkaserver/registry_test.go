@@ -113,6 +113,7 @@ func fileSize(t *testing.T, path string) int64 {
 }
 
 func TestRegistry_SurvivesKill(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "registry.jsonl")
 	running := startChild(t, "registry", path)

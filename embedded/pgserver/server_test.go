@@ -22,6 +22,9 @@ import (
 // root.
 func newDir(t *testing.T) string {
 	t.Helper()
+	if testing.Short() { // testkit.Slow would be an import cycle
+		t.Skip("slow; run make test-e2e")
+	}
 	dir, err := os.MkdirTemp("", "ebb-pgrun-")
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, os.RemoveAll(dir)) })

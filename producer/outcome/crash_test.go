@@ -46,6 +46,7 @@ func crashChild() int {
 // offset may be committed, and the next consumer must reach the same state as an uninterrupted one
 // (G2, G11, G12).
 func TestRun_KilledAroundCommit(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	for where, afterwards := range map[string]order.Status{
 		"before-commit": order.StatusPending,

@@ -15,6 +15,7 @@ import (
 )
 
 func TestRun_AppliesOutcomes(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t)
 	var orders []order.Order
@@ -43,6 +44,7 @@ func TestRun_AppliesOutcomes(t *testing.T) {
 }
 
 func TestRun_ResumesAfterRestart(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t)
 	first := b.create()
@@ -64,6 +66,7 @@ func TestRun_ResumesAfterRestart(t *testing.T) {
 }
 
 func TestRun_CommitsOffsetAfterStore(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t)
 	o := b.create()
@@ -83,6 +86,7 @@ func TestRun_CommitsOffsetAfterStore(t *testing.T) {
 }
 
 func TestRun_RetriesUnknownStoreError(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t)
 	o := b.create()
@@ -96,6 +100,7 @@ func TestRun_RetriesUnknownStoreError(t *testing.T) {
 }
 
 func TestRun_DeadLettersPoisonRecord(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t)
 	o := b.create()
@@ -115,6 +120,7 @@ func TestRun_DeadLettersPoisonRecord(t *testing.T) {
 }
 
 func TestRun_DeadLettersOutcomeOfUnknownOrder(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t)
 	b.produce("99", "SagaCompleted", b.value("99", b.create().CreatedEvent, order.SagaCompleted, 1))
@@ -126,6 +132,7 @@ func TestRun_DeadLettersOutcomeOfUnknownOrder(t *testing.T) {
 }
 
 func TestRun_LearnsOfOperatorCancel(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t)
 	o := b.create()
@@ -140,6 +147,7 @@ func TestRun_LearnsOfOperatorCancel(t *testing.T) {
 }
 
 func TestRun_RetriesDuringRegistryOutage(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	for name, failure := range map[string]error{
 		"unavailable": &schemas.UnavailableError{Op: "schema id 7"}, "without the schema": &schemas.UnknownSchemaError{ID: 7},
@@ -167,6 +175,7 @@ func TestRun_RetriesDuringRegistryOutage(t *testing.T) {
 }
 
 func TestRun_IsolatesUnstorableOutcome(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t)
 	var orders []order.Order
@@ -200,6 +209,7 @@ func TestRun_IsolatesUnstorableOutcome(t *testing.T) {
 }
 
 func TestRun_SkipsIrrelevantRecords(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t)
 	o := b.create()
@@ -214,6 +224,7 @@ func TestRun_SkipsIrrelevantRecords(t *testing.T) {
 }
 
 func TestRun_MultipleConsumers(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t)
 	var orders []order.Order

@@ -49,6 +49,7 @@ var files embed.FS
 
 // TestG12_OrdersMatchLedger is described in the package documentation.
 func TestG12_OrdersMatchLedger(t *testing.T) {
+	testkit.Slow(t)
 	if *orderCount == 0 {
 		t.Skip("run it with: make chaos")
 	}

@@ -27,10 +27,14 @@ import (
 // processes to start.
 const parallelism = "8"
 
+// smokeTests matches the tests that run with -short. They cover compensation, kill -9 and replay.
+const smokeTests = "^(TestUndo_OrderIgnoresClocks|TestCrash_AroundCall|TestReplay_RedoAndResend)$"
+
 func TestMain(m *testing.M) {
 	flag.Parse()
-	if f := flag.Lookup("test.parallel"); f.Value.String() == f.DefValue {
-		_ = f.Value.Set(parallelism)
+	setDefault("test.parallel", parallelism)
+	if testing.Short() {
+		setDefault("test.run", smokeTests)
 	}
 	// Use a dedicated server. These tests freeze processes mid-transaction, and creating a
 	// replication slot waits for every open transaction on the server, so they would block tests in
@@ -39,4 +43,12 @@ func TestMain(m *testing.M) {
 	code := harness.Run(m)
 	_ = os.RemoveAll(serverTemplate.dir)
 	os.Exit(code)
+}
+
+// setDefault sets a flag that has its default value.
+func setDefault(name, value string) {
+	f := flag.Lookup(name)
+	if f.Value.String() == f.DefValue {
+		_ = f.Value.Set(value)
+	}
 }

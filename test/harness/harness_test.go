@@ -7,9 +7,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 func TestEbb_PauseAndKillWithPostgres(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	s := harness.StartSim(t)
 	e := harness.Start(t, harness.Options{Sim: s, Embedded: true, Partitions: 1})

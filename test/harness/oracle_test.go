@@ -16,6 +16,7 @@ import (
 // Each case bypasses the pipeline to violate one invariant, checks that the oracle reports it, and
 // restores the state.
 func TestOracle_ReportsViolations(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	s := harness.StartSim(t)
 	s.SkipCheck()
