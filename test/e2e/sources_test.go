@@ -72,8 +72,8 @@ func startSourceSuite(t *testing.T, start func(*sourceSuite) sourceCase) *source
 	})
 	s.started()
 	s.ebb.AwaitReady()
-	s.until(func() (bool, string) { // the files wait for a topic that started has just created
-		return s.text("SELECT count(*)::text FROM ebb.destinations") == "2", "the files are not applied"
+	s.until(func() (bool, string) { // the source may wait for a topic that started has just created
+		return s.text("SELECT count(*)::text FROM ebb.sources") == "1", "the source is not applied"
 	})
 	return s
 }
