@@ -152,12 +152,9 @@ func (c *Console) changeDestination(r *http.Request, in destinationInput, by sag
 	}
 	switch action {
 	case "pause":
-		var duration time.Duration
-		if in.For != "" {
-			duration, err = timetext.ParseDuration(in.For)
-			if err != nil || duration <= 0 {
-				return actionResult{}, &inputError{errors.New(`"for" must be a positive duration, such as 30m, 2h or 1d`)}
-			}
+		duration, ok := parsePauseDuration(in.For)
+		if !ok {
+			return actionResult{}, &inputError{errors.New(`"for" must be a positive duration, such as 30m, 2h or 1d`)}
 		}
 		err = c.Store.Pause(r.Context(), name, duration, by)
 	case "resume":
@@ -170,6 +167,15 @@ func (c *Console) changeDestination(r *http.Request, in destinationInput, by sag
 		Action      string `json:"action"`
 	}{name, action}
 	return actionResult{Result: result, Page: "/destinations/" + name}, err
+}
+
+// parsePauseDuration parses a positive duration. Empty text yields 0, a pause without an end.
+func parsePauseDuration(text string) (d time.Duration, ok bool) {
+	if text == "" {
+		return 0, true
+	}
+	d, err := timetext.ParseDuration(text)
+	return d, err == nil && d > 0
 }
 
 // planHold previews the release of a destination's compensation hold.

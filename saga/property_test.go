@@ -73,7 +73,8 @@ func drawWorld(t *rapid.T) bounds {
 		b.never[rapid.IntRange(0, dests-1).Draw(t, "neverDest")] = true
 	}
 	b.cancel = rapid.SampledFrom([]int64{0, 15, 25, 99, 99}).Draw(t, "cancel")
-	b.repartitioned, b.messages = coin("grown"), coin("messages")
+	b.repartitioned = coin("grown")
+	b.messages = coin("messages")
 	b.unmatched = rapid.IntRange(0, 2).Draw(t, "unmatched")
 	b.async = async(rapid.IntRange(0, 3).Draw(t, "async"))
 	b.responses = responses(rapid.IntRange(0, 1).Draw(t, "answers"))
@@ -83,9 +84,15 @@ func drawWorld(t *rapid.T) bounds {
 // addFaults adds random budgets for failures and operator actions.
 func addFaults(t *rapid.T, b *bounds) {
 	n := func(label string, most int) int { return rapid.IntRange(0, most).Draw(t, label) }
-	b.faults, b.parks, b.retries = n("faults", 6), n("parks", 2), n("retries", 3)
-	b.throttles, b.outages, b.waits = n("throttles", 4), n("outages", 5), 20
-	b.resolutions, b.compensations, b.holds = n("looks", 2), n("reversals", 1), n("holds", 1)
+	b.faults = n("faults", 6)
+	b.parks = n("parks", 2)
+	b.retries = n("retries", 3)
+	b.throttles = n("throttles", 4)
+	b.outages = n("outages", 5)
+	b.waits = 20
+	b.resolutions = n("looks", 2)
+	b.compensations = n("reversals", 1)
+	b.holds = n("holds", 1)
 	b.pausable = rapid.IntRange(0, 3).Draw(t, "pausable") == 0
 }
 

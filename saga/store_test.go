@@ -135,7 +135,8 @@ func (w *world) request(n transition) (applied bool) {
 // checkStore checks the store's own invariants, including that replayed transitions leave it
 // unchanged (G11).
 func (w *world) checkStore() {
-	at, done := w.at, &w.at.checked[w.envMask()]
+	at := w.at
+	done := &at.checked[w.envMask()]
 	if *done {
 		return
 	}

@@ -59,8 +59,11 @@ func FuzzDecode(f *testing.F) {
 			return
 		}
 		var object map[string]json.RawMessage
-		if err := json.Unmarshal(got.JSON, &object); err != nil || object == nil {
+		if err := json.Unmarshal(got.JSON, &object); err != nil {
 			t.Fatalf("not a JSON object: %v: %q", err, got.JSON)
+		}
+		if object == nil {
+			t.Fatal("decoded to null")
 		}
 		wrapped := payload[0] == 0 || bytes.Contains(payload, []byte(`"payload"`)) || bytes.HasPrefix(bytes.TrimSpace(payload), []byte(`"`))
 		if !wrapped && string(got.JSON) != string(payload) {

@@ -186,10 +186,15 @@ func (w *jsonWalk) number() *DecodeError {
 	if exponent < 0 {
 		return nil
 	}
-	if e, err := strconv.Atoi(string(w.text[exponent:w.at])); err != nil || e > MaxExponent || e < -MaxExponent {
+	if !exponentInRange(w.text[exponent:w.at]) {
 		return &DecodeError{
 			Reason: ReasonTooLarge, Offset: begin, Detail: fmt.Sprintf("exponent must be between -%d and %d", MaxExponent, MaxExponent),
 		}
 	}
 	return nil
+}
+
+func exponentInRange(text []byte) bool {
+	e, err := strconv.Atoi(string(text))
+	return err == nil && e >= -MaxExponent && e <= MaxExponent
 }

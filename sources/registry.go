@@ -33,8 +33,12 @@ type Set []*Version
 
 // Load reads the registered sources. The set is empty if the database has not been migrated.
 func Load(ctx context.Context, db pgsession.Database) (Set, error) {
-	if missing, err := pgsession.MissingTables(ctx, db, []string{"ebb.sources"}); err != nil || len(missing) > 0 {
+	missing, err := pgsession.MissingTables(ctx, db, []string{"ebb.sources"})
+	if err != nil {
 		return nil, err
+	}
+	if len(missing) > 0 {
+		return nil, nil
 	}
 	// CollectRows returns the error
 	rows, _ := db.Query(ctx, "SELECT file, spec, version, removed, applied_at, watermark FROM ebb.sources ORDER BY aggregate, version")

@@ -74,11 +74,16 @@ func onlySourcesFail(checks map[string]string) bool {
 	return len(checks) > 0
 }
 
+var errNoOpsAddress = errors.New("missing address or port: set EBB_OPS or --ops to the service's address, such as 0.0.0.0:8081")
+
 // readyURL returns the local readiness URL of a service listening on addr.
 func readyURL(addr string) (string, error) {
 	host, port, err := net.SplitHostPort(addr)
-	if err != nil || port == "0" || port == "" {
-		return "", errors.New("missing address or port: set EBB_OPS or --ops to the service's address, such as 0.0.0.0:8081")
+	if err != nil {
+		return "", errNoOpsAddress
+	}
+	if port == "0" || port == "" {
+		return "", errNoOpsAddress
 	}
 	if ip := net.ParseIP(host); host == "" || ip.IsUnspecified() {
 		host = "127.0.0.1"

@@ -191,7 +191,8 @@ func (p *projectTest) checkUnsetVariables() {
 }
 
 func (p *projectTest) checkOwnerSQL() {
-	t, role := p.t, testkit.Name(p.t, "reader")
+	t := p.t
+	role := testkit.Name(t, "reader")
 	execSQL(t, p.service,
 		"CREATE ROLE "+role+" LOGIN PASSWORD 'x'; CREATE SCHEMA app; CREATE TABLE app.t (id int, aggregateid int, type text, payload json); "+
 			"ALTER TABLE app.t ENABLE ROW LEVEL SECURITY")

@@ -75,9 +75,12 @@ func (o *openID) parse() error {
 		return problems
 	}
 	text, err := os.ReadFile(o.SecretFile)
+	if err != nil {
+		return fmt.Errorf("openid.secret_file: file is unreadable: %w", secretfile.Explain(err))
+	}
 	o.secret = strings.TrimSpace(string(text))
-	if err != nil || o.secret == "" {
-		return fmt.Errorf("openid.secret_file: file is unreadable or empty: %w", cmp.Or(secretfile.Explain(err), errors.New(o.SecretFile)))
+	if o.secret == "" {
+		return fmt.Errorf("openid.secret_file: file is empty: %s", o.SecretFile)
 	}
 	o.key, err = hkdf.Key(sha256.New, []byte(o.secret), nil, "ebb cookies", sha256.Size)
 	return err

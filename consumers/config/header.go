@@ -78,8 +78,7 @@ func (p *fileParser) contentType(n *yamlfile.Node, headers []Header, keyPath str
 	if !ok {
 		return ""
 	}
-	media, _, err := mime.ParseMediaType(text)
-	if err != nil || !strings.Contains(media, "/") || strings.ContainsFunc(text, isControl) {
+	if !isMediaType(text) {
 		p.Add(n.Pos, fmt.Sprintf("%s %q is not a media type", keyPath, yamlfile.Truncate(text)), "example: application/json")
 		return ""
 	}
@@ -89,6 +88,11 @@ func (p *fileParser) contentType(n *yamlfile.Node, headers []Header, keyPath str
 		}
 	}
 	return text
+}
+
+func isMediaType(text string) bool {
+	media, _, err := mime.ParseMediaType(text)
+	return err == nil && strings.Contains(media, "/") && !strings.ContainsFunc(text, isControl)
 }
 
 func (p *fileParser) headerName(pair yamlfile.Pair, keyPath string) bool {

@@ -95,7 +95,8 @@ func (p *fileParser) connection(root *yamlfile.Node) {
 	if u, reason := checkBaseURL(p.spec.BaseURL.text); reason == "" && p.spec.Auth.Kind != AuthNone && checkTLS(u) != "" {
 		p.Add(yamlfile.KeyPos(root, "base_url"), "base_url "+checkTLS(u), "single-label hostnames, such as cluster services, count as private")
 	}
-	p.spec.TLS, p.spec.Proxy = p.tls(root), p.proxy(root.Get("proxy"))
+	p.spec.TLS = p.tls(root)
+	p.spec.Proxy = p.proxy(root.Get("proxy"))
 }
 
 func (p *fileParser) identity(root *yamlfile.Node) {

@@ -67,12 +67,18 @@ func (r *resolver) webhookKeys(s Secret) (keys [][]byte, secrets []string) {
 	const field = "auth.standard_webhooks"
 	for _, secret := range strings.Fields(r.text(s, field)) {
 		encoded := strings.TrimRight(strings.TrimPrefix(secret, "whsec_"), "=")
-		key, err := base64.RawStdEncoding.DecodeString(encoded)
-		if err != nil || len(key) == 0 {
+		key, ok := decodeWebhookKey(encoded)
+		if !ok {
 			r.fail(field, s.text, "must be whsec_ followed by a base64 key, or several such secrets separated by spaces")
 		}
 		keys = append(keys, key)
 		secrets = append(secrets, encoded)
 	}
 	return keys, secrets
+}
+
+// decodeWebhookKey decodes unpadded base64. An empty key is invalid.
+func decodeWebhookKey(encoded string) (key []byte, ok bool) {
+	key, err := base64.RawStdEncoding.DecodeString(encoded)
+	return key, err == nil && len(key) > 0
 }

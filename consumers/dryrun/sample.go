@@ -99,12 +99,18 @@ func cutWord(text string) (word, rest string) {
 }
 
 func parseStatus(text string) (int, error) {
-	status, err := strconv.Atoi(text)
-	if err != nil || status < 200 || status > 599 {
+	status, ok := finalStatus(text)
+	if !ok {
 		return 0, fmt.Errorf("expected [CALL] STATUS [BODY], with a status from 200 to 599 and one of the calls %s",
 			strings.Join(config.CallKinds, ", "))
 	}
 	return status, nil
+}
+
+// finalStatus parses an HTTP status code other than an informational one.
+func finalStatus(text string) (status int, ok bool) {
+	status, err := strconv.Atoi(text)
+	return status, err == nil && status >= 200 && status <= 599
 }
 
 // readHTTPResponse does not use http.ReadResponse, because curl prints "HTTP/2" and decodes the body.
@@ -116,15 +122,16 @@ func readHTTPResponse(out *config.SampleResponse, path string) error {
 	r := textproto.NewReader(bufio.NewReader(bytes.NewReader(data)))
 	line, _ := r.ReadLine()
 	protocol, rest := cutWord(line)
-	status, _ := cutWord(rest)
-	out.Status, err = parseStatus(status)
-	if err != nil || !strings.HasPrefix(protocol, "HTTP/") {
+	code, _ := cutWord(rest)
+	status, ok := finalStatus(code)
+	if !ok || !strings.HasPrefix(protocol, "HTTP/") {
 		return fmt.Errorf("%s does not start with a final HTTP status line; if it holds only the body, write '200 @%[1]s'", path)
 	}
 	header, err := r.ReadMIMEHeader()
 	if err != nil && !errors.Is(err, io.EOF) {
 		return fmt.Errorf("%s: %w", path, err)
 	}
+	out.Status = status
 	out.Header = http.Header(header)
 	out.Body, err = io.ReadAll(r.R)
 	return err

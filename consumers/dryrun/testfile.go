@@ -76,7 +76,11 @@ func runCase(s *config.Spec, c config.TestCase) (failures []Failure) {
 			f.Changes = check(want, got)
 			if len(f.Changes) > 0 {
 				f.Note = got.Explanation()
-			} else if f.Note = step.brokenUndo(got); f.Note == "" || i+1 < len(c.Calls) && c.Calls[i+1].Kind == "undo" {
+				break
+			}
+			f.Note = step.brokenUndo(got)
+			undoIsNext := i+1 < len(c.Calls) && c.Calls[i+1].Kind == "undo"
+			if f.Note == "" || undoIsNext {
 				continue // the next call may expect the failure
 			}
 		}

@@ -172,7 +172,9 @@ func (h *HTTP) recordResult(ctx context.Context, t target, x httpcall.Exchange, 
 	redactor := h.redactor(t.spec)
 	dropped := record.Body()
 	if x.Outcome == saga.OutcomeSucceeded || x.Outcome == saga.OutcomePending {
-		x.Response, x.Body, dropped = record, record.Body(), x.Body
+		dropped = x.Body
+		x.Response = record
+		x.Body = record.Body()
 	}
 	x.Body = redactor.Related(x.Body, dropped)
 	return h.maskedResult(ctx, t, x, redactor)

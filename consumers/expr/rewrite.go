@@ -306,7 +306,11 @@ func (c *compiler) preparePattern(call int64, e ast.Expr) {
 		return
 	}
 	program, err := syntax.Compile(tree.Simplify())
-	if err != nil || len(program.Inst) > maxPattern {
+	if err != nil {
+		c.reject(e, err.Error(), "use RE2 syntax")
+		return
+	}
+	if len(program.Inst) > maxPattern {
 		c.reject(e, "the pattern is too large", "use smaller repetition counts")
 		return
 	}

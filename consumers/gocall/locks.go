@@ -101,8 +101,7 @@ func (l *Locks) Acquire(key string) (release func(), err error) {
 func (l *Locks) Idle(key string, sinceLease, period time.Duration) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	_, running := l.running[key]
-	if free, err := l.query(probeSQL, key); running || err != nil || !free {
+	if !l.probeFree(key) {
 		delete(l.idle, key)
 		return false
 	}
@@ -112,6 +111,14 @@ func (l *Locks) Idle(key string, sinceLease, period time.Duration) bool {
 		return false
 	}
 	return time.Since(first) >= max(period, minIdle)
+}
+
+// probeFree reports whether no process holds the key. A failed probe proves nothing, so it reports
+// false.
+func (l *Locks) probeFree(key string) bool {
+	_, running := l.running[key]
+	free, err := l.query(probeSQL, key)
+	return err == nil && free && !running
 }
 
 // maintain reacquires the locks of a lost connection. It reports false after the final disconnect.

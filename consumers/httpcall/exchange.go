@@ -132,22 +132,35 @@ func build(a Attempt, live *config.Connection) (*http.Request, *Error) {
 	case !a.Deadline.IsZero() && !monotonic(a.Deadline):
 		return nil, &Error{Kind: KindSetup, Host: base.Host, Detail: "the deadline has no monotonic clock reading; derive it from time.Now"}
 	}
-	prefix := strings.TrimSuffix(base.EscapedPath(), "/")
-	within := prefix + "/"
-	toBase := a.Request.URL == "" || a.Request.URL[0] == '?'
-	if toBase {
-		prefix = base.EscapedPath()
-		within = base.EscapedPath()
-	}
-	target, err := url.Parse(base.Scheme + "://" + base.Host + prefix + a.Request.URL)
-	if err != nil || target.Scheme != base.Scheme || target.Host != base.Host || target.User != nil || target.Fragment != "" ||
-		!toBase && a.Request.URL[0] != '/' || !strings.HasPrefix(target.EscapedPath(), within) {
+	target, ok := resolveWithin(base, a.Request.URL)
+	if !ok {
 		return nil, &Error{Kind: KindSetup, Host: base.Host, Detail: "the stored URL is outside base_url"}
 	}
 	return &http.Request{
 		Method: a.Request.Method, URL: target, Host: target.Host, Header: headerOf(a, live),
 		Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1,
 	}, nil
+}
+
+// resolveWithin appends ref, a path or a query, to base. It reports false if the result is
+// malformed or outside base.
+func resolveWithin(base *url.URL, ref string) (target *url.URL, ok bool) {
+	prefix := base.EscapedPath()
+	within := prefix
+	switch {
+	case ref == "" || ref[0] == '?':
+	case ref[0] == '/':
+		prefix = strings.TrimSuffix(prefix, "/")
+		within = prefix + "/"
+	default:
+		return nil, false
+	}
+	target, err := url.Parse(base.Scheme + "://" + base.Host + prefix + ref)
+	if err != nil {
+		return nil, false
+	}
+	sameOrigin := target.Scheme == base.Scheme && target.Host == base.Host
+	return target, sameOrigin && target.User == nil && target.Fragment == "" && strings.HasPrefix(target.EscapedPath(), within)
 }
 
 // headerOf returns the attempt's headers. Their values share one backing array.

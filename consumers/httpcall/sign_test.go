@@ -99,7 +99,10 @@ func serveAWS(t *testing.T, c aws.Credentials) string {
 		delete(expected.Header, "x-amz-security-token")
 		at, _ := time.Parse("20060102T150405Z", r.Header.Get("X-Amz-Date"))
 		err := v4.NewSigner().SignHTTP(r.Context(), c, expected, fmt.Sprintf("%x", sha256.Sum256(body)), "sqs", "eu-west-1", at)
-		if err != nil || expected.Header.Get("Authorization") != received {
+		if err != nil {
+			t.Errorf("sign the expected request: %v", err)
+		}
+		if expected.Header.Get("Authorization") != received {
 			w.WriteHeader(http.StatusForbidden)
 		}
 		_, _ = fmt.Fprintln(w, r.URL.Query(), r.Header.Get("Traceparent"), received, r.Header.Get("X-Amz-Security-Token"))

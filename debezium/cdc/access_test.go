@@ -36,7 +36,8 @@ func newGuest(t *testing.T) guest {
 		t.Cleanup(func() { _ = conn.Close(context.Background()) })
 		return conn
 	}
-	g.owner, g.conn = connect(), connect()
+	g.owner = connect()
+	g.conn = connect()
 	g.exec("CREATE TABLE log (id int, aggregateid text, type text, payload jsonb, extra text); INSERT INTO log VALUES (1, 'a', 'T', '{}');" +
 		"CREATE ROLE " + g.role)
 	t.Cleanup(func() { g.exec("DROP OWNED BY " + g.role + "; DROP ROLE " + g.role) })

@@ -2,6 +2,7 @@ package connector
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -31,11 +32,19 @@ type Client struct {
 
 // NewClient returns a client for the worker at base, such as http://127.0.0.1:8083.
 func NewClient(base string, client *http.Client) (*Client, error) {
-	u, err := url.Parse(base)
-	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" || u.RawQuery != "" || u.User != nil {
+	if !isWorkerURL(base) {
 		return nil, errors.New("invalid Kafka Connect URL: expected a URL such as http://127.0.0.1:8083")
 	}
 	return &Client{base: strings.TrimRight(base, "/"), http: client, pause: 500 * time.Millisecond}, nil
+}
+
+// isWorkerURL reports whether text is an HTTP or HTTPS URL without a query or credentials.
+func isWorkerURL(text string) bool {
+	u, err := url.Parse(text)
+	if err != nil {
+		return false
+	}
+	return (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" && u.RawQuery == "" && u.User == nil
 }
 
 // Validate asks the worker to validate a configuration, which includes connecting to the database.
@@ -200,8 +209,8 @@ func parseAPIError(op string, status int, response []byte) error {
 	var message struct {
 		Message string `json:"message"`
 	}
-	if err := json.Unmarshal(response, &message); err != nil || message.Message == "" {
-		message.Message = http.StatusText(status)
+	if err := json.Unmarshal(response, &message); err != nil {
+		return &APIError{Op: op, Status: status, Message: http.StatusText(status)}
 	}
-	return &APIError{Op: op, Status: status, Message: message.Message}
+	return &APIError{Op: op, Status: status, Message: cmp.Or(message.Message, http.StatusText(status))}
 }

@@ -172,7 +172,7 @@ func verifyRecord(r *kgo.Record) (id string, err error) {
 		have[h.Key] = string(h.Value)
 	}
 	id = have[schemas.HeaderID]
-	if parsed, err := uuid.Parse(id); err != nil || parsed.String() != id {
+	if !isCanonicalUUID(id) {
 		return id, fmt.Errorf("header %s (%d bytes) is not a UUID string: set header.converter to SimpleHeaderConverter",
 			schemas.HeaderID, len(id))
 	}
@@ -189,4 +189,9 @@ func verifyRecord(r *kgo.Record) (id string, err error) {
 			"set value.converter to BinaryDataConverter and binary.handling.mode to bytes", len(r.Value))
 	}
 	return id, nil
+}
+
+func isCanonicalUUID(text string) bool {
+	id, err := uuid.Parse(text)
+	return err == nil && id.String() == text
 }

@@ -93,7 +93,8 @@ func watchSource(ctx context.Context, cfg SourcesConfig, v *sources.Version, res
 		Env: cfg.WithLogAttrs("source", v.Aggregate), Client: cfg.Client, Name: stream.Connector, Rules: cfg.Rules,
 	}, restarts)}
 	w.slot = stream.Slot
-	w.guard, w.audit = w.verify, w.checkOptions
+	w.guard = w.verify
+	w.audit = w.checkOptions
 	cfg.Ops.Check(SourceCheck(v.Aggregate), func(context.Context) error { return w.Healthy() })
 	ctx, cancel := context.WithCancel(ctx)
 	var done sync.WaitGroup

@@ -174,12 +174,17 @@ func (r *Registry) register(w http.ResponseWriter, req *http.Request) {
 
 // level handles a request to set a subject's compatibility level. Only FULL_TRANSITIVE is accepted.
 func (r *Registry) level(w http.ResponseWriter, req *http.Request) {
+	unsupported := rejection{42203, "the embedded registry only supports the FULL_TRANSITIVE compatibility level"}
 	var want struct {
 		Level sr.CompatibilityLevel `json:"compatibility"`
 	}
-	if err := json.NewDecoder(req.Body).Decode(&want); err != nil || want.Level != sr.CompatFullTransitive {
-		response(w, http.StatusUnprocessableEntity,
-			rejection{42203, "the embedded registry only supports the FULL_TRANSITIVE compatibility level"})
+	if err := json.NewDecoder(req.Body).Decode(&want); err != nil { // includes unknown levels
+		response(w, http.StatusUnprocessableEntity, unsupported)
+		return
+	}
+
+	if want.Level != sr.CompatFullTransitive {
+		response(w, http.StatusUnprocessableEntity, unsupported)
 		return
 	}
 	response(w, http.StatusOK, want)

@@ -104,7 +104,11 @@ func (f directory) password() (string, error) {
 	if !errors.Is(err, os.ErrNotExist) {
 		return "", fmt.Errorf("read password: %w", err)
 	}
-	if n, err := f.major(); err != nil || n != 0 {
+	major, err := f.major()
+	if err != nil {
+		return "", err
+	}
+	if major != 0 {
 		return "", fmt.Errorf("%s is missing, but the data directory is initialized: restore the file, or remove %s to start over",
 			f.file("password"), f.path)
 	}

@@ -131,11 +131,14 @@ func (c *checker) do(e Effect) {
 	}
 	c.live[k] = append(c.live[k], h)
 	c.resources[e.Resource] = h
-	if k.family == money {
-		if amount, err := parseDecimal(e.Amount); err != nil || amount.Sign() <= 0 {
-			c.addViolation(WrongAmount, e.Aggregate, fmt.Sprintf("%s of %q", e.Kind, e.Amount), e.Seq)
-		}
+	if k.family == money && !isPositiveAmount(e.Amount) {
+		c.addViolation(WrongAmount, e.Aggregate, fmt.Sprintf("%s of %q", e.Kind, e.Amount), e.Seq)
 	}
+}
+
+func isPositiveAmount(text string) bool {
+	amount, err := parseDecimal(text)
+	return err == nil && amount.Sign() > 0
 }
 
 func (c *checker) undo(e Effect) {

@@ -91,8 +91,11 @@ func (d Duration) MarshalText() ([]byte, error) { return []byte(time.Duration(d)
 // UnmarshalText implements [encoding.TextUnmarshaler].
 func (d *Duration) UnmarshalText(text []byte) error {
 	v, err := timetext.ParseDuration(string(text))
-	if err != nil || v < 0 {
-		return fmt.Errorf("invalid duration %q: expected a non-negative value with a unit, such as 250ms", text)
+	if err != nil {
+		return fmt.Errorf("invalid duration %q: expected a value with a unit, such as 250ms", text)
+	}
+	if v < 0 {
+		return fmt.Errorf("invalid duration %q: expected a non-negative value, such as 250ms", text)
 	}
 	*d = Duration(v)
 	return nil

@@ -158,7 +158,10 @@ func parseEntry(entry string) (*point, error) {
 	}
 	if counted {
 		n, err := strconv.ParseInt(count, 10, 64)
-		if err != nil || n < 1 {
+		if err != nil {
+			return nil, fmt.Errorf("entry %q: hit number %q is not an integer", entry, count)
+		}
+		if n < 1 {
 			return nil, fmt.Errorf("entry %q: hit number %q must be a positive integer", entry, count)
 		}
 		p.at = n

@@ -125,8 +125,8 @@ func Parse(text string) (Keyring, error) {
 		return r, nil
 	}
 	for i, entry := range strings.Split(strings.ReplaceAll(strings.TrimSpace(text), "\n", ","), ",") {
-		raw, err := decode(strings.TrimSpace(entry))
-		if err != nil || len(raw) != keyBytes {
+		raw, ok := parseKey(entry)
+		if !ok {
 			return Keyring{}, fmt.Errorf("%s: key %d must be %d bytes in base64; generate one with: openssl rand -base64 %d",
 				Env, i+1, keyBytes, keyBytes)
 		}
@@ -142,6 +142,12 @@ func Parse(text string) (Keyring, error) {
 		r.keys = append(r.keys, key{hex.EncodeToString(sum[:4]), aead, mac(raw, "ebb keyed hash")})
 	}
 	return r, nil
+}
+
+// parseKey decodes one key and checks its length.
+func parseKey(entry string) (raw []byte, ok bool) {
+	raw, err := decode(strings.TrimSpace(entry))
+	return raw, err == nil && len(raw) == keyBytes
 }
 
 func decode(text string) ([]byte, error) {

@@ -51,7 +51,8 @@ func (r *Reader) PosIn(n *Node, offset int) Pos {
 				break
 			}
 		}
-		line, pos.Column = line[size:], pos.Column+utf8.RuneCountInString(line[:size])
+		pos.Column += utf8.RuneCountInString(line[:size])
+		line = line[size:]
 	}
 	return pos
 }

@@ -130,8 +130,8 @@ func (r *Reader) Integer(n *Node, keyPath string, fallback, maxValue int) int {
 	if n == nil {
 		return fallback
 	}
-	value, err := strconv.Atoi(n.Text)
-	if n.Kind != Number || err != nil {
+	value, ok := n.asInteger()
+	if !ok {
 		r.Add(n.Pos, fmt.Sprintf("%s must be an integer, not %s", keyPath, Describe(n)),
 			fmt.Sprintf("example: %s: %d", LastSegment(keyPath), fallback))
 		return fallback
@@ -144,6 +144,11 @@ func (r *Reader) Integer(n *Node, keyPath string, fallback, maxValue int) int {
 	return value
 }
 
+func (n *Node) asInteger() (value int, ok bool) {
+	value, err := strconv.Atoi(n.Text)
+	return value, err == nil && n.Kind == Number
+}
+
 // Duration parses a duration with a unit in the range [low, high].
 func (r *Reader) Duration(n *Node, keyPath string, fallback, low, high time.Duration) time.Duration {
 	r.Catalog.duration(keyPath, fallback, low, high)
@@ -154,8 +159,8 @@ func (r *Reader) Duration(n *Node, keyPath string, fallback, low, high time.Dura
 		r.Add(n.Pos, keyPath+" has no unit", fmt.Sprintf("add ms, s, m or h, as in %ss", Truncate(n.Text)))
 		return fallback
 	}
-	value, err := timetext.ParseDuration(n.Text)
-	if n.Kind != String || err != nil {
+	value, ok := n.asDuration()
+	if !ok {
 		r.Add(n.Pos, fmt.Sprintf("%s must be a duration, not %s", keyPath, Describe(n)), "use a value such as 500ms, 5s, 10m, 2h or 1d")
 		return fallback
 	}
@@ -165,6 +170,11 @@ func (r *Reader) Duration(n *Node, keyPath string, fallback, low, high time.Dura
 		return fallback
 	}
 	return value
+}
+
+func (n *Node) asDuration() (value time.Duration, ok bool) {
+	value, err := timetext.ParseDuration(n.Text)
+	return value, err == nil && n.Kind == String
 }
 
 // Describe quotes a string or a number for a message, and names the kind of any other value.

@@ -1,7 +1,6 @@
 package bulk
 
 import (
-	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -236,8 +235,11 @@ func (b *bundle) run() (stop func()) {
 func (b *bundle) start(s Selection, rate int) (int64, error) {
 	b.Helper()
 	plan, err := NewPlan(b.Context(), b.config(), s, rate)
-	if err != nil || plan.Items == 0 {
-		return 0, cmp.Or(err, ErrEmptyPlan)
+	if err != nil {
+		return 0, err
+	}
+	if plan.Items == 0 {
+		return 0, ErrEmptyPlan
 	}
 	require.NoError(b, plan.save(b.Context(), b.pool, plan.items))
 	return Start(b.Context(), b.pool, plan.ID, by)

@@ -150,9 +150,13 @@ func GetProgress(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store
 		return p, fmt.Errorf("count changed items of operation %d: %w", id, err)
 	}
 	if p.State == Running && p.Pending > 0 {
-		if down, err := awaitsStream(ctx, pool, Action(p.Action)); down || err != nil {
-			p.WaitingFor = "for the change stream: start the relay or the connector"
+		down, err := awaitsStream(ctx, pool, Action(p.Action))
+		if err != nil {
 			return p, err
+		}
+		if down {
+			p.WaitingFor = "for the change stream: start the relay or the connector"
+			return p, nil
 		}
 	}
 	p.WaitingFor, err = waitReason(ctx, pool, store, id)

@@ -141,8 +141,12 @@ func (r *Runner) advance(ctx context.Context, o operation) (progressed bool, err
 	if o.state != Running || !o.due {
 		return false, nil
 	}
-	if down, err := awaitsStream(ctx, r.cfg.Pool, o.action); down || err != nil {
+	down, err := awaitsStream(ctx, r.cfg.Pool, o.action)
+	if err != nil {
 		return false, err
+	}
+	if down {
+		return false, nil
 	}
 	if o.unreleased == 0 {
 		var a batchResults

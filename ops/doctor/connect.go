@@ -83,9 +83,15 @@ func (d *Doctor) checkPlugin(ctx context.Context) ([]Finding, error) {
 			{Level: Error, What: err.Error(), Fix: "install debezium-connector-postgres in the worker's plugin.path and restart the worker"},
 		}, nil
 	}
+	if err != nil {
+		return nil, err
+	}
 	var major, minor int
-	if _, scanErr := fmt.Sscanf(version, "%d.%d", &major, &minor); err != nil || scanErr != nil || major > 3 || major == 3 && minor >= 7 {
-		return nil, errors.Join(err, scanErr)
+	if _, err := fmt.Sscanf(version, "%d.%d", &major, &minor); err != nil {
+		return nil, fmt.Errorf("parse Debezium version %q: %w", version, err)
+	}
+	if major > 3 || major == 3 && minor >= 7 {
+		return nil, nil
 	}
 	return []Finding{{Level: Error, What: fmt.Sprintf("Debezium %s loses rows from interleaved transactions on restart", version),
 		Fix: "install Debezium 3.7.0.Final or later, then run " + suggest.RecoverSince("", time.Time{}).Code()}}, nil

@@ -52,8 +52,12 @@ func (d *Doctor) checkSource(ctx context.Context, spec *sources.Spec) ([]Finding
 	if i := slices.IndexFunc(s.Problems, func(p monitor.Problem) bool { return p.ID == monitor.Inactive }); i >= 0 {
 		s.Problems[i].Fatal = false
 	}
-	if out := findings(append(s.Problems, unsubscribed...)); len(out) > 0 || err != nil {
+	out := findings(append(s.Problems, unsubscribed...))
+	if err != nil {
 		return out, err
+	}
+	if len(out) > 0 {
+		return out, nil
 	}
 	return []Finding{{Level: OK, What: s.Summary}}, nil
 }

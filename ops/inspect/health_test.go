@@ -39,7 +39,9 @@ func newHealthFixture(t *testing.T) *healthFixture {
 	f.brokers = testkit.KafkaCluster(t, map[string]int32{
 		testkit.TopicOrder: 2, testkit.TopicCompensation: 1, testkit.TopicSaga: 1, testkit.TopicStep: 1, testkit.TopicJournal: 1,
 	}).ListenAddrs()
-	f.Pool, f.KafkaClient, f.Slot = testkit.Pool(t, f.dsn), f.client(), "none"
+	f.Pool = testkit.Pool(t, f.dsn)
+	f.KafkaClient = f.client()
+	f.Slot = "none"
 	var err error
 	f.Store, err = sagastore.Open(sagastore.Config{Env: testkit.Env(f.Pool), Encoder: encoder{}})
 	require.NoError(t, err)

@@ -109,8 +109,12 @@ func (s *search) run(ctx context.Context) error {
 	if s.value == "" || !storable(s.value) {
 		return nil
 	}
-	if unique, err := s.ids(ctx); unique || err != nil {
+	unique, err := s.ids(ctx)
+	if err != nil {
 		return err
+	}
+	if unique {
+		return nil
 	}
 	if err := s.facts(ctx); err != nil {
 		return fmt.Errorf("search customer and search IDs: %w", err)
@@ -161,11 +165,14 @@ const factsSQL = `SELECT e.aggregate_type, e.aggregate_id, e.kind FROM (
 // because a match confirms a guess.
 func (s *search) facts(ctx context.Context) error {
 	forms := []string{s.value}
-	if redacts, err := Redacts(ctx, s.Store); err != nil || redacts && !s.Admin {
+	redacts, err := Redacts(ctx, s.Store)
+	if err != nil {
 		return err
 	}
+	if redacts && !s.Admin {
+		return nil
+	}
 	if s.Admin {
-		var err error
 		forms, err = s.Store.StoredForms(ctx, s.value)
 		if _, missing := errors.AsType[*keyring.KeyError](err); missing {
 			s.missingKey = err
@@ -175,7 +182,7 @@ func (s *search) facts(ctx context.Context) error {
 	}
 	rows, _ := s.Pool.Query(ctx, factsSQL, forms, s.Admin, 2*maxMatches) // ForEachRow returns the error
 	var m Match
-	_, err := pgx.ForEachRow(rows, []any{&m.Aggregate, &m.AggregateID, &m.Kind}, func() error { s.add(m); return nil })
+	_, err = pgx.ForEachRow(rows, []any{&m.Aggregate, &m.AggregateID, &m.Kind}, func() error { s.add(m); return nil })
 	return err
 }
 

@@ -30,7 +30,9 @@ func newSourceFixture(t *testing.T, files ...string) *healthFixture {
 	f.brokers = testkit.KafkaCluster(t, map[string]int32{
 		"outbox.event.booking": 1, "Trips": 1, testkit.TopicCompensation: 1, testkit.TopicSaga: 1, testkit.TopicStep: 1, testkit.TopicJournal: 1,
 	}).ListenAddrs()
-	f.Pool, f.KafkaClient, f.Slot = testkit.Pool(t, f.dsn), f.client(), testkit.Name(t, "slot")
+	f.Pool = testkit.Pool(t, f.dsn)
+	f.KafkaClient = f.client()
+	f.Slot = testkit.Name(t, "slot")
 	var err error
 	f.Store, err = sagastore.Open(sagastore.Config{Env: testkit.Env(f.Pool), Encoder: encoder{}})
 	require.NoError(t, err)

@@ -200,8 +200,12 @@ func topicExists(ctx context.Context, admin *kadm.Client, topic string) (bool, e
 
 // checkDrained verifies that destinations have read the topic that they are about to leave.
 func (j *job) checkDrained(ctx context.Context, admin *kadm.Client, topic string) error {
-	if exists, err := topicExists(ctx, admin, topic); err != nil || !exists {
+	exists, err := topicExists(ctx, admin, topic)
+	if err != nil {
 		return err
+	}
+	if !exists {
+		return nil
 	}
 	ends, err := topics.Offsets(ctx, admin.ListEndOffsets, topic)
 	if err != nil {

@@ -98,8 +98,12 @@ func (j *job) checkStreamed(ctx context.Context, unreachable error) error {
 // await polls done for as long as the slot has a reader, up to readerTimeout.
 func (j *job) await(ctx context.Context, done func() (bool, error)) (bool, error) {
 	for deadline := time.Now().Add(readerTimeout); ; {
-		if ok, err := done(); ok || err != nil || !j.slot.active || time.Now().After(deadline) {
+		ok, err := done()
+		if err != nil {
 			return ok, err
+		}
+		if ok || !j.slot.active || time.Now().After(deadline) {
+			return ok, nil
 		}
 		if !sleep.For(ctx, 250*time.Millisecond) {
 			return false, ctx.Err()

@@ -94,13 +94,23 @@ func (s *Source) Run(ctx context.Context, stopConnector func() error) error {
 	if err := s.Report.pending(s.cfg.AcceptLoss); err != nil {
 		return err
 	}
-	if s.conn != nil {
-		err = s.resume(ctx)
-	} else if err = s.resetOffsets(ctx); err == nil {
-		err = cdc.CloseGap(ctx, s.cfg.Pool, s.spec.Aggregate)
+	if err := s.finish(ctx); err != nil {
+		return err
 	}
-	s.Report.Finished = err == nil
-	return err
+	s.Report.Finished = true
+	return nil
+}
+
+// finish resumes the source's stream. A source without a database has no stream, so finish resets
+// its offsets and closes the gap.
+func (s *Source) finish(ctx context.Context) error {
+	if s.conn != nil {
+		return s.resume(ctx)
+	}
+	if err := s.resetOffsets(ctx); err != nil {
+		return err
+	}
+	return cdc.CloseGap(ctx, s.cfg.Pool, s.spec.Aggregate)
 }
 
 // lock excludes a second recovery of the source, which could republish after the stream has resumed.

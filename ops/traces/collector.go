@@ -39,7 +39,7 @@ func NewCollector(getenv func(name string) string) (*Collector, error) {
 	if c.url == "" {
 		return nil, nil
 	}
-	if u, err := url.Parse(c.url); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+	if !isHTTPURL(c.url) {
 		return nil, fmt.Errorf("OTEL_EXPORTER_OTLP_ENDPOINT must be an http or https URL, such as http://tempo:4318")
 	}
 	service := cmp.Or(getenv("OTEL_SERVICE_NAME"), "ebb")
@@ -61,6 +61,11 @@ func NewCollector(getenv func(name string) string) (*Collector, error) {
 	}
 	c.header.Set("Content-Type", "application/x-protobuf")
 	return c, nil
+}
+
+func isHTTPURL(text string) bool {
+	u, err := url.Parse(text)
+	return err == nil && u.Host != "" && (u.Scheme == "http" || u.Scheme == "https")
 }
 
 // eachPair calls f for each name-value pair in a variable such as a=1,b=two%20words.

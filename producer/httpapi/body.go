@@ -58,12 +58,19 @@ func checkContentType(h http.Header) error {
 	if coding := h.Get("Content-Encoding"); coding != "" && !strings.EqualFold(coding, "identity") {
 		return mediaType.problem("the body must not have a Content-Encoding")
 	}
-	name, params, err := mime.ParseMediaType(h.Get("Content-Type"))
-	charset := params["charset"]
-	if err != nil || name != "application/json" || charset != "" && !strings.EqualFold(charset, "utf-8") {
+	if !isUTF8JSON(h.Get("Content-Type")) {
 		return mediaType.problem("the Content-Type must be application/json in UTF-8")
 	}
 	return nil
+}
+
+func isUTF8JSON(contentType string) bool {
+	name, params, err := mime.ParseMediaType(contentType)
+	if err != nil {
+		return false
+	}
+	charset := params["charset"]
+	return name == "application/json" && (charset == "" || strings.EqualFold(charset, "utf-8"))
 }
 
 func (b *body) parse() error {

@@ -13,11 +13,16 @@ import (
 
 func pathID(r *http.Request) (int64, error) {
 	text := r.PathValue("id")
-	id, err := strconv.ParseInt(text, 10, 64)
-	if err != nil || id < 1 || strconv.FormatInt(id, 10) != text {
+	id, ok := parsePositive(text)
+	if !ok || strconv.FormatInt(id, 10) != text {
 		return 0, invalid(false, []order.Problem{{Field: "id", Detail: "must be an order ID (a positive integer)"}})
 	}
 	return id, nil
+}
+
+func parsePositive(text string) (n int64, ok bool) {
+	n, err := strconv.ParseInt(text, 10, 64)
+	return n, err == nil && n > 0
 }
 
 // parseFilter parses the query string of a list request.
@@ -37,8 +42,8 @@ func parseFilter(raw string) (order.Filter, error) {
 		return f, bad.err(false)
 	}
 	number := func(name string, maxLen int64) int64 {
-		n, err := strconv.ParseInt(query.Get(name), 10, 64)
-		if err != nil || n < 1 || n > maxLen {
+		n, ok := parsePositive(query.Get(name))
+		if !ok || n > maxLen {
 			bad.report(name, "must be an integer from 1 to %d", maxLen)
 		}
 		return n

@@ -71,13 +71,18 @@ func decimalDigits(text string) (whole, fraction string, err error) {
 	if !hasExponent {
 		return whole, fraction, nil
 	}
-	// Reject malformed exponents such as "+-1". Beyond ±99, no input of reasonable length is a
-	// valid amount.
-	exponent, err := strconv.Atoi(exponentText)
-	if err != nil || exponent < -99 || exponent > 99 {
+	exponent, ok := parseExponent(exponentText)
+	if !ok {
 		return "", "", &AmountError{Detail: "must have an exponent between -99 and 99"}
 	}
 	return shift(whole, fraction, exponent)
+}
+
+// parseExponent rejects malformed exponents such as "+-1", and those beyond ±99, with which no
+// input of reasonable length is a valid amount.
+func parseExponent(text string) (exponent int, ok bool) {
+	exponent, err := strconv.Atoi(text)
+	return exponent, err == nil && exponent >= -99 && exponent <= 99
 }
 
 func shift(whole, fraction string, by int) (string, string, error) {

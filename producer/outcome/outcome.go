@@ -198,15 +198,23 @@ func FromMessage(message schemas.Event) (order.Outcome, error) {
 	if !ok {
 		return order.Outcome{}, fmt.Errorf("expected a saga event, got %T", message)
 	}
-	id, err := strconv.ParseInt(event.AggregateID, 10, 64)
-	if err != nil || isForeign(event) {
-		id = 0
-	}
 	return order.Outcome{
-		OrderID: id, SagaID: event.SagaID.String(), Kind: order.Trigger(event.Type),
+		OrderID: orderID(event), SagaID: event.SagaID.String(), Kind: order.Trigger(event.Type),
 		Revision: event.Revision, Reason: event.Reason, Canceled: event.Canceled,
 		RemainingEffects: strings.Join(event.RemainingEffects, ", "),
 	}, nil
+}
+
+// orderID returns the ID of the saga's order, or 0 if its aggregate is not an order.
+func orderID(event *schemas.SagaEvent) int64 {
+	if isForeign(event) {
+		return 0
+	}
+	id, err := strconv.ParseInt(event.AggregateID, 10, 64)
+	if err != nil {
+		return 0
+	}
+	return id
 }
 
 // isForeign reports whether the event belongs to another source. Events written before the field

@@ -310,8 +310,11 @@ func (c *Checker) readIdentities(ctx context.Context) (id *Identity, known *iden
 	for {
 		known, topic, kafkaErr = c.readKafka(ctx)
 		id, err = ReadIdentity(ctx, c.conn)
-		if kafkaErr != nil || err != nil || id == nil || topic != uuid.Nil {
+		if errors.Join(kafkaErr, err) != nil {
 			return id, known, topic, kafkaErr, err
+		}
+		if id == nil || topic != uuid.Nil {
+			return id, known, topic, nil, nil
 		}
 		if deadline.IsZero() {
 			deadline = time.Now().Add(claimTimeout)

@@ -193,11 +193,16 @@ func (p *parser) version(ctx context.Context) (n int64, unversioned bool, err er
 	if err != nil {
 		return 0, false, err
 	}
-	n, err = strconv.ParseInt(v, 10, 64)
-	if err != nil || n < 0 {
+	n, ok := parseVersion(v)
+	if !ok {
 		return 0, false, invalidf("%s is not a number (%d characters)", p.describe(f), len(v))
 	}
 	return n, false, nil
+}
+
+func parseVersion(text string) (n int64, ok bool) {
+	n, err := strconv.ParseInt(text, 10, 64)
+	return n, err == nil && n >= 0
 }
 
 func (p *parser) occurredAt(ctx context.Context) (time.Time, error) {

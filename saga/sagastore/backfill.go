@@ -92,8 +92,12 @@ func (u *unitOfWork) loadStoredEvent(ctx context.Context, a *saga.Aggregate, ev 
 		return err
 	}
 	ev.Kind = u.store.catalog.kind(aggregate, ev.Type)
-	if purged, err := u.isPurged(ctx, saga.At(at)); purged || err != nil {
+	purged, err := u.isPurged(ctx, saga.At(at))
+	if err != nil {
 		return errors.Join(ErrNoSaga, err)
+	}
+	if purged {
+		return ErrNoSaga
 	}
 	return nil
 }

@@ -99,9 +99,13 @@ func (u *unitOfWork) admitCancel(ctx context.Context, rec *Record, prior priorEv
 	at := u.createdAt(rec.Event)
 	e, isNew, doubt := prior.placeCancel(rec.Event, at, u.aggs[rec.Event.Aggregate].agg.Sagas)
 	if isNew {
-		if purged, err := u.isPurged(ctx, at); purged || err != nil {
-			rec.skip()
+		purged, err := u.isPurged(ctx, at)
+		if err != nil {
 			return err
+		}
+		if purged {
+			rec.skip()
+			return nil
 		}
 		switch rejected, err := u.wasUnordered(ctx, e); {
 		case err != nil:

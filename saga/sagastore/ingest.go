@@ -296,8 +296,12 @@ func (u *unitOfWork) applyEvent(ctx context.Context, dest string, rec Record, pl
 	}
 	agg := l.agg
 	if agg.Find(e.ID) == nil {
-		if purged, err := u.isPurged(ctx, u.createdAt(e)); purged || err != nil {
+		purged, err := u.isPurged(ctx, u.createdAt(e))
+		if err != nil {
 			return err
+		}
+		if purged {
+			return nil
 		}
 		u.saveEvent(e, u.createdAt(e))
 		if u.rows.positions == nil {

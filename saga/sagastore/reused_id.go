@@ -147,7 +147,8 @@ func (s *Store) samePayload(ctx context.Context, db eventReader, k knownEvent, e
 func (e *Event) withNewID() *Event {
 	hash := sha256.Sum256(fmt.Appendf(nil, "%s\x00%s\x00%s\x00%s\x00%x", e.ID, e.Aggregate.Type, e.Aggregate.ID, e.Type, e.digest()))
 	out := *e
-	out.ID, out.reusedID = HashID(hash), e.ID
+	out.ID = HashID(hash)
+	out.reusedID = e.ID
 	return &out
 }
 

@@ -135,8 +135,11 @@ func (s *Store) listen(ctx context.Context) error {
 		token, rest, _ := strings.Cut(n.Payload, " ")
 		direction, destination, _ := strings.Cut(rest, " ")
 		dir, err := saga.ParseDirection(direction)
-		if token == s.hub.token || err != nil {
+		if err != nil {
 			continue
+		}
+		if token == s.hub.token {
+			continue // sent by this process
 		}
 		s.hub.mu.Lock()
 		s.hub.wake(queue{destination, dir})

@@ -89,7 +89,9 @@ func (b *tab) watch(event any) {
 	case *page.EventJavascriptDialogOpening:
 		b.recordError("dialog: %s", e.Message)
 	case *network.EventRequestWillBeSent:
-		if u, err := url.Parse(e.Request.URL); err != nil || u.Scheme+"://"+u.Host != b.base {
+		if u, err := url.Parse(e.Request.URL); err != nil {
+			b.recordError("request with a malformed URL: %v", err)
+		} else if u.Scheme+"://"+u.Host != b.base {
 			b.recordError("request to an external host: %s", e.Request.URL)
 		}
 	}

@@ -77,7 +77,8 @@ func startWithRegistryProxy(t *testing.T, f *fixture, before *testkit.Proxy) *sp
 	require.True(t, ok)
 	before.SetTarget(addresses.Registry[0])
 	a := &splitStack{stack: s, consumers: map[string][]*harness.Service{}}
-	a.producer, a.relay = a.service("producer", "--registry", before.URL), a.service("relay")
+	a.producer = a.service("producer", "--registry", before.URL)
+	a.relay = a.service("relay")
 	a.compensator = a.service("compensator", "--registry", before.URL)
 	for name := range f.files {
 		a.consumers[name] = append(a.consumers[name], a.service("consumer", "--destination", name, "--registry", before.URL))

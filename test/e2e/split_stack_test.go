@@ -30,7 +30,9 @@ func startSplit(t *testing.T, f *fixture, partitions int) *splitStack {
 		Sim: s.sim, Destinations: s.dir, Partitions: partitions, Env: []string{"EBB_LOG_LEVEL=debug", "FIELD_TOKEN=" + canary},
 	})
 	a := &splitStack{stack: s, consumers: map[string][]*harness.Service{}}
-	a.producer, a.relay, a.compensator = a.service("producer"), a.service("relay"), a.service("compensator")
+	a.producer = a.service("producer")
+	a.relay = a.service("relay")
+	a.compensator = a.service("compensator")
 	for name := range f.files {
 		a.consumer(name)
 	}

@@ -35,14 +35,21 @@ func startCollector(t *testing.T) *collector {
 	c := &collector{t: t, spans: map[string]*tracepb.Span{}}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
-		if c.down.Load() || err != nil {
+		if err != nil { // the sender was killed or gave up
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
+		if c.down.Load() {
 			c.tried.Add(1)
 			w.WriteHeader(http.StatusServiceUnavailable)
 			return
 		}
 		var data tracepb.TracesData
-		if err := proto.Unmarshal(body, &data); err != nil || r.URL.Path != "/v1/traces" || r.Header.Get("X-Tenant") != "a b" {
-			t.Errorf("%s %v: %v", r.URL, r.Header, err)
+		if err := proto.Unmarshal(body, &data); err != nil {
+			t.Errorf("decode traces: %v", err)
+		}
+		if r.URL.Path != "/v1/traces" || r.Header.Get("X-Tenant") != "a b" {
+			t.Errorf("unexpected request: %s %v", r.URL, r.Header)
 		}
 		c.keep(&data)
 	}))

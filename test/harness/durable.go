@@ -2,6 +2,7 @@ package harness
 
 import (
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"maps"
 	"os/exec"
@@ -147,8 +148,9 @@ func deleteOffsets(t testing.TB, e *Ebb) {
 			if group == names.Default.PresenceGroup() {
 				continue // it has no offsets
 			}
-			if got, err := admin.DeleteGroup(testkit.Context(t), group); err != nil || got.Err != nil {
-				left += fmt.Sprintf("%s: %v %v; ", group, err, got.Err) // the group still has a killed member
+			got, err := admin.DeleteGroup(testkit.Context(t), group)
+			if err := errors.Join(err, got.Err); err != nil {
+				left += fmt.Sprintf("%s: %v; ", group, err) // the group still has a killed member
 			}
 		}
 		return left == "", left

@@ -91,8 +91,11 @@ func (a Client) call(ctx context.Context, method, path, key string, in any) (o O
 	var problem struct{ Title, Detail string }
 	if resp.StatusCode < 300 {
 		err = json.Unmarshal(text, &o)
-	} else if err = json.Unmarshal(text, &problem); problem.Title+problem.Detail == "" {
-		err = errors.New("response is not a problem document")
+	} else {
+		err = json.Unmarshal(text, &problem)
+		if problem.Title+problem.Detail == "" {
+			err = errors.New("response is not a problem document")
+		}
 	}
 	switch {
 	case err != nil: // during restarts, another container may briefly have this address

@@ -199,7 +199,11 @@ func (s *Server) create(w http.ResponseWriter, r *http.Request) {
 		Config map[string]string `json:"config"`
 		State  connector.State   `json:"initial_state"`
 	}
-	if err := json.NewDecoder(r.Body).Decode(&req); err != nil || req.State != connector.Stopped {
+	if err := json.NewDecoder(r.Body).Decode(&req); err != nil {
+		writeError(w, http.StatusBadRequest, err.Error())
+		return
+	}
+	if req.State != connector.Stopped {
 		writeError(w, http.StatusBadRequest, "the fake only supports initial_state STOPPED")
 		return
 	}
