@@ -41,7 +41,7 @@ type dlqListCmd struct {
 
 func (dlqListCmd) Help() string {
 	return `A dead letter is a record whose ID, type or key cannot be read. It is stored once for all consumers. Use "ebb dlq retry"
-to reprocess or dismiss dead letters.
+to reprocess dead letters, or "ebb dlq dismiss" to discard them.
 
 Examples:
 

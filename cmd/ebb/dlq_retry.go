@@ -5,6 +5,8 @@ import (
 	"io"
 	"strconv"
 
+	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
 )
@@ -14,7 +16,7 @@ type deadLetterArgs struct {
 	ID              *int64 `arg:"" optional:"" help:"Dead letter ID."`
 	deadLetterFlags `group:"Filters"`
 	changeFlags
-	Wait bool `help:"Exit 1 if a selected record is skipped. The command always waits until the records are processed." xor:"dry-run"`
+	Wait bool `help:"Also wait for delayed outcomes, and exit 1 if a selected record is still a dead letter." xor:"dry-run"`
 	connFlags
 }
 
@@ -23,7 +25,7 @@ type dlqRetryCmd struct{ deadLetterArgs }
 func (dlqRetryCmd) Help() string {
 	return `Each record is reprocessed once for all destinations that should have received it. It is read with the current version
 of its source file, so correct that first. Records that are still unreadable remain dead letters. Rerunning the
-command does not send duplicates.
+command does not send duplicates. --wait does not wait for the sagas that the records start.
 
 A record that reuses the ID of an event but has different content is sent as a new event, with its own idempotency keys.
 If it is only another copy of that event, dismiss it instead.
@@ -77,7 +79,7 @@ func (c *deadLetterArgs) run(e *env, action bulk.Action) error {
 		return err
 	}
 	if plan == "" {
-		return c.checkSkipped(skipped)
+		return c.checkRemaining(skipped)
 	}
 	r.Progress = func(done, total int) { bar.update(done, total, "processing dead letters") }
 	results, err := r.Execute(e.ctx, action, plan, e.auditInfo(c.Reason))
@@ -88,13 +90,31 @@ func (c *deadLetterArgs) run(e *env, action bulk.Action) error {
 	if err := printList(e, results, printRedriveResults); err != nil {
 		return err
 	}
-	return c.checkSkipped(skipped + bulk.CountSkipped(results))
+	if !c.Wait {
+		return nil
+	}
+	failed, err := e.awaitDeadLetters(s.Pool, plan)
+	if err != nil {
+		return fmt.Errorf("the dead letters were processed, but their outcome is unknown: %w; see `ebb dlq list`", err)
+	}
+	return c.checkRemaining(skipped + failed)
 }
 
-// checkSkipped applies --wait.
-func (c *deadLetterArgs) checkSkipped(n int) error {
+// awaitDeadLetters waits until no dead letter of an executed plan is being retried, and returns the
+// number that are still open.
+func (e *env) awaitDeadLetters(pool *pgxpool.Pool, plan string) (int, error) {
+	track, err := bulk.TrackDeadLetters(e.ctx, pool, plan)
+	if err != nil {
+		return 0, err
+	}
+	p, err := e.follow(track)
+	return p.Failed, err
+}
+
+// checkRemaining returns the error of --wait if n selected records are still dead letters.
+func (c *deadLetterArgs) checkRemaining(n int) error {
 	if c.Wait && n > 0 {
-		return fmt.Errorf("dead letters skipped: %d; see `ebb dlq list`", n)
+		return fmt.Errorf("dead letters remaining: %d; see `ebb dlq list`", n)
 	}
 	return nil
 }

@@ -69,7 +69,7 @@ func TestWait_FailsIfDeadLetterRemains(t *testing.T) {
 
 	status, _, stderr := ebb(t, append([]string{"dlq", "retry"}, flags...)...)
 	require.Equal(t, exitFailed, status, stderr)
-	require.Contains(t, stderr, "dead letters skipped: 1")
+	require.Contains(t, stderr, "dead letters remaining: 1")
 	status, _, stderr = ebb(t, append([]string{"dlq", "dismiss"}, flags...)...)
 	require.Equal(t, exitOK, status, stderr)
 }

@@ -97,6 +97,39 @@ func TrackSagas(ctx context.Context, pool *pgxpool.Pool, plan string) (Tracker, 
 	}, nil
 }
 
+// deadLetterCountsSQL counts the open dead letters among some, and the delayed outcomes among those.
+const deadLetterCountsSQL = `SELECT count(*), count(*) FILTER (WHERE webhook <> '') FROM ebb.dead_letters
+WHERE id = ANY ($1) AND resolution = ''`
+
+// TrackDeadLetters tracks the dead letters of a plan after Redriver.Execute. A delayed outcome is in
+// progress for as long as its webhook retries it. Any other dead letter that is still open has
+// failed. TrackDeadLetters may return ErrNoPlan.
+func TrackDeadLetters(ctx context.Context, pool *pgxpool.Pool, plan string) (Tracker, error) {
+	h, encoded, err := load(ctx, pool, plan)
+	if err != nil {
+		return nil, err
+	}
+	var ids []int64
+	if err := json.Unmarshal(encoded, &ids); err != nil {
+		return nil, fmt.Errorf("decode plan: %w", err)
+	}
+	return func(ctx context.Context) (Progress, error) {
+		var open, delayed int
+		if err := pool.QueryRow(ctx, deadLetterCountsSQL, ids).Scan(&open, &delayed); err != nil {
+			return Progress{}, fmt.Errorf("count dead letters: %w", err)
+		}
+		p := Progress{Operation: Operation{Action: string(h.Action), State: Finished, Items: len(ids)}}
+		p.Succeeded = len(ids) - open
+		p.Failed = open - delayed
+		p.Released = delayed
+		if delayed > 0 {
+			p.State = Running
+			p.WaitingFor = "for the webhook to accept " + plural(delayed, "outcome")
+		}
+		return p, nil
+	}, nil
+}
+
 func progressOf(h Header, items []Item) Progress {
 	p := Progress{Operation: Operation{Action: string(h.Action), Selection: h.Selection, State: Finished, Items: len(items)}}
 	for _, item := range items {
