@@ -541,7 +541,7 @@ components:
         oldestAggregateId: { type: string, description: Its ID }
         what: { type: string }
         next: { type: string, description: The suggested command or fix }
-    ActionType: { enum: [retry, happened, not happened, rejected, manual, skip, accept conflict, dismiss conflict, keep, compensate, cancel] }
+    ActionType: { enum: [retry, happened, not-happened, rejected, manual, skip, accept-conflict, dismiss-conflict, keep, compensate, cancel] }
     Decision:
       type: object
       required: [action, sagaId]
@@ -589,7 +589,7 @@ components:
         steps:
           type: [array, "null"]
           items: { type: object, required: [effect, steps], properties: { destination: { type: string }, effect: { type: string }, reason: { type: string }, steps: { type: integer } } }
-        undone: { type: array, items: { type: object, required: [source, aggregateId, what] } }
+        undone: { type: array, items: { type: object, required: [source, aggregateId, calls] } }
         totals: { type: array, items: { type: object, required: [aggregates], properties: { aggregates: { type: integer }, currency: { type: string }, amount: { type: string } } } }
         seconds: { type: integer, description: Minimum duration at the current rate limits }
     Operation:

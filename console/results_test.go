@@ -138,7 +138,7 @@ func TestResults_ConflictIsShownAndDismissed(t *testing.T) {
 	page := b.get("/aggregates/booking/1").text
 	require.Regexp(t, `(?s)not applied \(conflict\).*account closed`, page)
 
-	fields := actionFields(t, page, "dismiss conflict")
+	fields := actionFields(t, page, "dismiss-conflict")
 	require.Equal(t, http.StatusSeeOther, b.act(fields).status)
 	require.Equal(t, http.StatusConflict, b.act(fields).status)
 	require.Contains(t, b.get("/api/why/1").text, "booking 1 completed")
@@ -153,7 +153,7 @@ func TestResults_ConflictIsPreviewedAndAccepted(t *testing.T) {
 	page := b.get("/aggregates/booking/1").text
 	require.Contains(t, page, "Accept late failure at pay")
 
-	fields := actionFields(t, page, "accept conflict")
+	fields := actionFields(t, page, "accept-conflict")
 	require.Equal(t, http.StatusBadRequest, b.post("/api/actions", fields).status, "no plan")
 	require.Equal(t, http.StatusSeeOther, b.act(fields).status)
 	require.Regexp(t, `"requiresAction":true.*"pay":{"state":"PARKED"`, b.get("/api/aggregates/booking/1").text)

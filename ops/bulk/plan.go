@@ -52,7 +52,7 @@ type UndoneAggregate struct {
 	Aggregate   string `json:"source"`      // type
 	AggregateID string `json:"aggregateId"` // ID
 	// Calls describes the undo calls in execution order, such as "refund 467.48 USD (TXN-1)".
-	Calls []string `json:"what"`
+	Calls []string `json:"calls"`
 }
 
 // Total is the total value of the aggregates in one currency.

@@ -10,19 +10,19 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// Action is the kind of a Move.
+// Action is the kind of an AvailableAction. It is spelled like the command or flag that performs it.
 type Action string
 
 // Action values. Those before Keep apply to a step, and the rest to a saga.
 const (
 	Retry           Action = "retry"
 	Happened        Action = "happened"
-	NotHappened     Action = "not happened"
+	NotHappened     Action = "not-happened"
 	Rejected        Action = "rejected"
 	Manual          Action = "manual"
 	Skip            Action = "skip"
-	AcceptConflict  Action = "accept conflict"
-	DismissConflict Action = "dismiss conflict"
+	AcceptConflict  Action = "accept-conflict"
+	DismissConflict Action = "dismiss-conflict"
 	Keep            Action = "keep"
 	Compensate      Action = "compensate"
 	Cancel          Action = "cancel"
@@ -35,7 +35,7 @@ type AvailableAction struct {
 	// Destination and Direction identify the step. They are empty for an action on the whole saga.
 	Destination string `json:"destination,omitempty"`
 	Direction   string `json:"direction,omitempty"`
-	// Title is a short label, and Does describes the effect in one sentence.
+	// Title is a short label, and Description describes the effect in one sentence.
 	Title       string `json:"title"`
 	Description string `json:"description"`
 	// Command performs the action. Package suggest describes its placeholders.
