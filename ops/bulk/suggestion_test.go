@@ -72,5 +72,5 @@ func TestStatus_SuggestsKeepingResultOfParkedResend(t *testing.T) {
 	b.answerDue(reject(0))
 
 	problem := b.problems(inspect.Decision)[0]
-	require.Regexp(t, `to keep the result from before the resend: ebb saga resolve \S+ billing --skip`, problem.Next)
+	require.Regexp(t, "to keep the result from before the resend: `ebb saga resolve \\S+ billing --skip", problem.Next)
 }

@@ -263,13 +263,13 @@ func (x *explainer) parked(t sagastore.StepView) string {
 	case step.Code == saga.ReasonUnmatched && !t.InDoubt:
 		return retry + ", or fixing the request"
 	case step.Pending() && x.command(t, Rejected) != "":
-		return retry + "; if " + t.Destination + " declined it: " + x.command(t, Rejected)
+		return retry + "; if " + t.Destination + " declined it: `" + x.command(t, Rejected) + "`"
 	case x.command(t, NotHappened) != "":
-		return retry + "; or, if " + t.Destination + " did not process the call: " + x.command(t, NotHappened) + "; if it did, use --happened"
+		return retry + "; or, if " + t.Destination + " did not process the call: `" + x.command(t, NotHappened) + "`; if it did, use --happened"
 	case t.Direction == saga.Do.String() && step.NeedsNewKey() && x.stored.AwaitsCompensation():
-		return retry + "; if the rejection is valid: " + suggest.Compensate(x.saga.ID).String()
+		return retry + "; if the rejection is valid: " + suggest.Compensate(x.saga.ID).Code()
 	case t.Direction == saga.Undo.String() && x.command(t, Manual) != "":
-		return retry + "; if it was already undone: " + x.command(t, Manual)
+		return retry + "; if it was already undone: `" + x.command(t, Manual) + "`"
 	}
 	return retry
 }
@@ -281,7 +281,7 @@ func (x *explainer) dropResend(t sagastore.StepView) string {
 	if skip == "" || !x.storedStep(t).PriorSuccess {
 		return ""
 	}
-	return "; to keep the result from before the resend: " + skip
+	return "; to keep the result from before the resend: `" + skip + "`"
 }
 
 // parkedForAll is like parked, for all steps that are parked for the same reason as t. An action
@@ -289,7 +289,7 @@ func (x *explainer) dropResend(t sagastore.StepView) string {
 func (x *explainer) parkedForAll(t sagastore.StepView) string {
 	step := x.storedStep(t)
 	resolve := func(v suggest.Verdict) string {
-		return suggest.ResolveAll(t.Destination, t.Direction, t.Reason, v).String()
+		return suggest.ResolveAll(t.Destination, t.Direction, t.Reason, v).Code()
 	}
 	var next string
 	switch x.bestAction(t).Action {
