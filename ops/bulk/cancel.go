@@ -49,7 +49,7 @@ WHERE i.operation = $1 AND i.number = x.number AND i.state = 'RELEASED' AND (i.r
 )
 
 // releaseCancels only marks items as released, so that a stop can tell which aggregates may have
-// been canceled. observeCancels sends the cancels.
+// been canceled. sendCancels sends the cancels.
 func (r *Runner) releaseCancels(ctx context.Context, o operation) error {
 	return pgx.BeginFunc(ctx, r.cfg.Pool, func(tx pgx.Tx) error {
 		done, err := tx.Exec(ctx, releaseCancelsSQL, o.id, o.batch, o.releaseLimit())
@@ -69,8 +69,8 @@ type unsentCancel struct {
 	Creates     int64 // the aggregate's create sagas at the time of the preview
 }
 
-// observeCancels cancels the aggregates of released items and records the outcomes.
-func (r *Runner) observeCancels(ctx context.Context, o operation) error {
+// sendCancels cancels the aggregates of released items and records the outcomes.
+func (r *Runner) sendCancels(ctx context.Context, o operation) error {
 	rows, err := r.cfg.Pool.Query(ctx, unsentSQL, o.id)
 	if err != nil {
 		return err

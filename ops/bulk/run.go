@@ -48,7 +48,7 @@ type action struct {
 // New returns a runner.
 func New(cfg Config) *Runner {
 	r := &Runner{cfg: cfg, actions: map[Action]action{}}
-	r.actions[Cancel] = action{r.observeCancels, r.releaseCancels}
+	r.actions[Cancel] = action{r.sendCancels, r.releaseCancels}
 	r.actions[Resolve] = action{r.observeSteps, r.releaseResolutions}
 	for name, transition := range transitions(cfg.Store) {
 		r.actions[name] = action{r.observeSteps, r.releaseSteps(transition)}
