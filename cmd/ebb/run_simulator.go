@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/runfile"
@@ -44,19 +44,7 @@ func (c *simulatorServeCmd) Run(e *env) error {
 		return err
 	}
 	defer ln.Close()
-	s, err := simulator.Open(simulatorConfig(e, c.Ledger, c.Quiet, true))
-	if err != nil {
-		return err
-	}
-	defer s.Close()
-	ops := lifecycle.NewOps()
-	mux := http.NewServeMux()
-	ops.Check("ledger", func(context.Context) error { return s.Err() })
-	mux.Handle("GET /healthz", ops.Handler())
-	mux.Handle("GET /readyz", ops.Handler())
-	mux.Handle("/", s.Handler())
-	e.log.Info("simulator listening", "http", "http://"+ln.Addr().String())
-	return lifecycle.Serve(e.ctx, ln, mux, shutdownTimeout, c.Hosts...)
+	return services.ServeSimulator(e.ctx, ln, simulatorConfig(e, c.Ledger, c.Quiet, true), shutdownTimeout, c.Hosts)
 }
 
 func simulatorConfig(e *env, ledger string, quiet, sync bool) simulator.Config {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
+	"strings"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
@@ -147,9 +147,9 @@ func (c *sagaResolveCmd) decide(e *env, r resolve.Request) error {
 	}
 	defer s.Close()
 	cfg := inspectConfig(s.Env, s.Store)
-	id, err := findSaga(e.ctx, cfg, c.ID, c.hasStep)
+	id, err := inspect.ResolveSaga(e.ctx, cfg, c.ID, r.Destination, r.Direction)
 	if err != nil {
-		return err
+		return withSagaChoices(err)
 	}
 	d := bulk.Decision{Saga: id, Request: r}
 	plan, err := c.approve(e, s.Pool, bulk.Decide, d.Target(), func() (preview, error) {
@@ -172,11 +172,20 @@ func (c *sagaResolveCmd) decide(e *env, r resolve.Request) error {
 	return c.awaitSagas(e, s.Pool, plan)
 }
 
-// hasStep reports whether s contains the step that the arguments name, if any.
-func (c *sagaResolveCmd) hasStep(s sagastore.SagaView) bool {
-	return c.StepDestination == "" || slices.ContainsFunc(s.Steps, func(t sagastore.StepView) bool {
-		return t.Destination == c.StepDestination && t.Direction == c.StepDirection
-	})
+// withSagaChoices lists the sagas to choose from if err reports that several match.
+func withSagaChoices(err error) error {
+	multiple, ok := errors.AsType[*inspect.MultipleSagasError](err)
+	if !ok {
+		return err
+	}
+	var choices strings.Builder
+	for _, s := range multiple.Matches {
+		fmt.Fprintf(&choices, "\n  %s  %s, version %d  %s", s.ID, s.EventType, s.Version, s.State)
+		if s.Attention != "" {
+			fmt.Fprintf(&choices, "  attention: %s", escape(s.Attention))
+		}
+	}
+	return cmderr.Usage(fmt.Errorf("%w; nothing was changed: specify a saga ID%s", err, choices.String()))
 }
 
 func printDecision(w io.Writer, d bulk.Decision) {

@@ -243,6 +243,40 @@ func (t Target) Sagas(ctx context.Context, store *sagastore.Store) ([]sagastore.
 	return views, err
 }
 
+// MultipleSagasError is returned by ResolveSaga for an aggregate with several matching sagas.
+type MultipleSagasError struct {
+	Key     sagastore.Key
+	Matches []sagastore.SagaView
+}
+
+func (e *MultipleSagasError) Error() string {
+	return fmt.Sprintf("%s %s has %d sagas", e.Key.Type, suggest.Quote(e.Key.ID), len(e.Matches))
+}
+
+// ResolveSaga returns the one saga that a reference identifies. If destination is set, it chooses
+// among an aggregate's sagas those with a step at that destination in the given direction. It may
+// return saga.ErrNoStep, a *MultipleSagasError or an error of Resolve.
+func ResolveSaga(ctx context.Context, cfg StatusConfig, ref, destination, direction string) (saga.ID, error) {
+	sagas, err := Sagas(ctx, cfg, ref)
+	if err != nil {
+		return saga.ID{}, err
+	}
+	key := sagas[0].Key()
+	total := len(sagas)
+	if total > 1 && destination != "" {
+		isStep := func(t sagastore.StepView) bool { return t.Destination == destination && t.Direction == direction }
+		sagas = slices.DeleteFunc(sagas, func(s sagastore.SagaView) bool { return !slices.ContainsFunc(s.Steps, isStep) })
+	}
+	switch len(sagas) {
+	case 0:
+		return saga.ID{}, fmt.Errorf("%w: not found in any of the %d sagas of %s %s; see %s",
+			saga.ErrNoStep, total, key.Type, suggest.Quote(key.ID), suggest.ShowSaga(key.String()).Code())
+	case 1:
+		return saga.ParseID(sagas[0].ID)
+	}
+	return saga.ID{}, &MultipleSagasError{Key: key, Matches: sagas}
+}
+
 // regularNoun matches the aggregate types that form their plural with "s".
 var regularNoun = regexp.MustCompile(`^[a-z]*[^hsxyz]$`)
 
