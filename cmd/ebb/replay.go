@@ -13,7 +13,7 @@ import (
 
 type replayCmd struct {
 	Receiver string `arg:"" name:"destination" help:"Destination to send to."`
-	Mode     string `help:"What to send: missed events, the same calls again (resend), or an undo and a corrected call (redo)." enum:"missed,resend,redo" default:"missed" placeholder:"MODE"`
+	Mode     string `help:"What to send: missed events, the same calls again (resend), or an undo and a corrected call (redo). With resend, --since and --until apply to the calls instead of their events." enum:"missed,resend,redo" default:"missed" placeholder:"MODE"`
 	sagaFilter
 	bulkFlags
 	connFlags

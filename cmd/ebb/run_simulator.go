@@ -81,15 +81,15 @@ func (e *env) simulator(flags simulatorFlags) (*simulator.Client, error) {
 
 type simulatorLedgerCmd struct {
 	simulatorFlags
-	Order       string `help:"Filter by order ID." placeholder:"ID"`
-	Destination string `help:"Filter by destination." placeholder:"NAME"`
+	ID          string `arg:"" optional:"" help:"Aggregate ID." nonempty:""`
+	Destination string `help:"Select the actions of this destination." placeholder:"NAME" nonempty:""`
 	Check       bool   `help:"List only duplicate actions and incorrect undos. Exits 1 if any are found."`
 }
 
 func (simulatorLedgerCmd) Help() string {
 	return `Examples:
 
-  ebb run simulator ledger --order 21
+  ebb run simulator ledger 21
   ebb run simulator ledger --destination billing --json | jq -r .amount
   ebb run simulator ledger --check`
 }
@@ -99,7 +99,7 @@ func (c *simulatorLedgerCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	effects, err := client.Effects(e.ctx, simulator.Filter{Aggregate: c.Order, Destination: c.Destination})
+	effects, err := client.Effects(e.ctx, simulator.Filter{Aggregate: c.ID, Destination: c.Destination})
 	if err != nil {
 		return err
 	}

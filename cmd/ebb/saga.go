@@ -32,7 +32,8 @@ type sagaListCmd struct {
 
 func (sagaListCmd) Help() string {
 	return `The filters mean the same for "ebb saga retry", "cancel" and "resolve", and for "ebb replay". Each of those acts on the
-listed sagas whose state allows it. --destination, --direction, --step and --cause must match the same step.
+listed sagas whose state allows it. --destination, --direction, --step and --cause must match the same step. The
+exception is "ebb replay --mode resend", whose time range selects calls instead of events.
 
 Examples:
 

@@ -147,7 +147,7 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 	// Any related ID resolves to the order.
 	done := p.finishOrder("kim", "7")
 	order := strconv.FormatInt(done.Order.ID, 10)
-	effects := p.runJSON("run", "simulator", "ledger", "--order", order, "--destination", "billing")
+	effects := p.runJSON("run", "simulator", "ledger", order, "--destination", "billing")
 	is := "order " + order + ` completed at .* \(.*billing.*\n  event: OrderCreated, committed at `
 	for id, says := range map[string]string{
 		order: "^" + is, done.Saga.ID: "^" + is, done.Saga.Steps[0].Key: "^" + is, "kim": "^latest order for customer kim: " + is,
