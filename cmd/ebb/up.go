@@ -152,12 +152,18 @@ func (c *upCmd) openLog() (*os.File, error) {
 }
 
 // dirs returns the directories to apply. With the sample, its bundled files replace a default
-// directory that does not exist.
+// directory that does not exist at startup. One that disappears later is reported instead, so that
+// moving it does not roll its destinations back to the bundled files.
 func (c *upCmd) dirs(servers *infra.Servers) (sourceDir, destinationDir apply.Dir) {
 	sourceDir = c.sourceDir()
 	destinationDir = c.destinationDir()
-	if c.runsSample(servers) {
+	if !c.runsSample(servers) {
+		return sourceDir, destinationDir
+	}
+	if !sourceDir.Exists() {
 		sourceDir.Defaults = services.BundledFiles(apply.SourceDir)
+	}
+	if !destinationDir.Exists() {
 		destinationDir.Defaults = services.BundledFiles(apply.DestinationDir)
 	}
 	return sourceDir, destinationDir

@@ -93,6 +93,10 @@ func TestRun_ConnectorFailureDoesNotBlockDestinations(t *testing.T) {
 	p.saveDestination("room", "booking", "/rooms")
 	require.Equal(t, []string{"connector ebb-outbox failed", "destination room added"}, p.apply())
 	require.Contains(t, p.problems(), "database.hostname: unknown host")
+
+	p.cfg.Connect = nil
+	p.apply()
+	require.Empty(t, p.problems(), "an installation without Kafka Connect has no connectors")
 }
 
 func TestRun_PrunesOnlyOnRequestAndOnlyWhenSure(t *testing.T) {

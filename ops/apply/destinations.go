@@ -73,7 +73,7 @@ func (p *pass) planDestinations(ctx context.Context) (destinations.Plan, error) 
 		Registered:        versions,
 		Sources:           p.expectedSources(registered),
 		SourcesIncomplete: slices.ContainsFunc(p.invalid, func(f invalidFile) bool { return registeredFrom(registered, f.Path) == nil }),
-		Prune:             p.Prune,
+		Prune:             p.Prune && !p.files.destinations.usesDefaults(),
 		CanEncrypt:        !keys.IsZero(),
 		Skip: func(s *config.Spec) bool {
 			return p.sourcePending(s.Aggregate) || p.isSettled(key{Destination, s.Name, s.File})

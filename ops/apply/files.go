@@ -43,8 +43,15 @@ func (d Dir) read() listing {
 	return listing{files: files, err: err}
 }
 
+// Exists reports whether the directory exists now.
+func (d Dir) Exists() bool { return isDir(d.Path) }
+
 // Files returns the files that are in the directory now, or none if it cannot be read.
 func (d Dir) Files() []yamlfile.File { return d.read().files }
+
+// usesDefaults reports whether default files stand in for a missing directory. They say nothing about
+// the files that the directory had, so they must not cause a removal.
+func (l listing) usesDefaults() bool { return l.defaults && !l.absent }
 
 func (l listing) equal(other listing) bool {
 	return l.absent == other.absent && (l.err == nil) == (other.err == nil) && slices.EqualFunc(l.files, other.files, yamlfile.File.Equal)

@@ -26,6 +26,8 @@ type pass struct {
 	settled map[key]Result
 	// onResult, if set, is called with each new result.
 	onResult func(Result)
+	// onSlow, if set, is called for each result that is still pending after slowAfter.
+	onSlow func(key)
 
 	specs   []*sources.Spec // the valid source files
 	invalid []invalidFile
@@ -79,6 +81,7 @@ func (p *pass) applyAll(ctx context.Context) error {
 				p.receive(ctx, r)
 			case <-slow:
 				slow = nil
+				p.announcePending()
 			}
 		}
 		if err := ctx.Err(); err != nil {
@@ -99,6 +102,15 @@ func (p *pass) applyAll(ctx context.Context) error {
 	}
 }
 
+func (p *pass) announcePending() {
+	if p.onSlow == nil {
+		return
+	}
+	for k := range p.pending {
+		p.onSlow(k)
+	}
+}
+
 func (p *pass) receive(ctx context.Context, r report) {
 	delete(p.pending, r.key)
 	if r.result != nil && ctx.Err() == nil {
@@ -114,7 +126,8 @@ func (p *pass) add(r Result) {
 }
 
 // covers reports whether the pass is responsible for a kind. A single pass leaves a kind alone if
-// its directory is absent, whereas a watcher reports what is left without files.
+// its directory is absent, whereas a watcher reports what is left without files. Connectors follow
+// sources even without Kafka Connect, or the problems of a mistaken address could never be cleared.
 func (p *pass) covers(kind Kind) bool {
 	switch kind {
 	case Source:
@@ -122,7 +135,7 @@ func (p *pass) covers(kind Kind) bool {
 	case Destination:
 		return p.Destinations.Path != "" && (p.watching || !p.files.destinations.absent)
 	}
-	return p.Connect != nil
+	return p.Connect != nil || p.covers(Source)
 }
 
 func (p *pass) isSettled(k key) bool {

@@ -114,7 +114,11 @@ func (w *Watcher) runPass(ctx context.Context, files snapshot, earlier []Result)
 		return earlier, err
 	}
 	defer unlock()
-	p := &pass{Config: w.cfg, files: files, watching: true, settled: map[key]Result{}, onResult: func(r Result) { w.logResult(ctx, r) }}
+	p := &pass{
+		Config: w.cfg, files: files, watching: true, settled: map[key]Result{},
+		onResult: func(r Result) { w.logResult(ctx, r) },
+		onSlow:   func(k key) { w.logSlow(ctx, k) },
+	}
 	for _, r := range earlier {
 		if r.Action != Failed {
 			p.settled[r.key()] = r
@@ -127,6 +131,13 @@ func (w *Watcher) runPass(ctx context.Context, files snapshot, earlier []Result)
 	w.applied.Store(true)
 	maps.DeleteFunc(w.logged, func(k key, _ Result) bool { return p.results[k].Action == "" })
 	return results, nil
+}
+
+// logSlow explains a slow start. It is silent for a retry, whose failure has been logged.
+func (w *Watcher) logSlow(ctx context.Context, k key) {
+	if w.logged[k].Action != Failed {
+		w.cfg.Logger.InfoContext(ctx, "waiting for "+string(k.kind), "name", k.name, "file", k.file)
+	}
 }
 
 func (w *Watcher) logResult(ctx context.Context, r Result) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/ops/apply"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -62,6 +63,22 @@ func TestWatcher_NeverRemovesSourcesOrFollowsLostDirectory(t *testing.T) {
 	require.Equal(t, "booking:1 trip:1 room:1", p.active())
 }
 
+func TestWatcher_DefaultFilesRemoveNothing(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	p.cfg.Prune = true
+	p.saveDestination("room", "booking", "/rooms")
+	p.saveDestination("mail", "booking", "/mail")
+	p.apply()
+
+	require.NoError(t, os.RemoveAll(p.cfg.Destinations.Path))
+	p.cfg.Destinations.Optional = true
+	p.cfg.Destinations.Defaults = []yamlfile.File{{Path: "room.yaml", Data: []byte(destination("room", "booking", "/rooms"))}}
+	p.watch()
+	p.awaitProblems("^destination mail: it is still active, but has no file")
+	require.Equal(t, "mail:1 room:1", p.active())
+}
+
 func TestWatcher_SlowSourceDelaysOnlyItsOwnDestinations(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
@@ -82,7 +99,7 @@ func TestWatcher_SlowSourceDelaysOnlyItsOwnDestinations(t *testing.T) {
 	require.Empty(t, p.problems())
 }
 
-// Retries must not undo a change from elsewhere, or orders would alternate between two versions.
+// Retries must not undo a change from elsewhere, or a destination would alternate between two versions.
 func TestWatcher_RetriesOnlyWhatFailed(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
