@@ -42,8 +42,6 @@ const (
 	// AllInOne is `ebb up`, which runs all services in one process.
 	AllInOne    = "up"
 	Compensator = "compensator"
-	// Producer is needed only while a bulk cancel is running.
-	Producer = "producer"
 )
 
 // Consumer returns the service name of a destination's consumer, or of the consumer of all

@@ -91,8 +91,6 @@ BEGIN
 	RETURN NULL;
 END
 $ebb$;
--- Firing a trigger needs no privilege. With EXECUTE, a role could attach the function to a
--- temporary table and forge entries.
 
 CREATE TRIGGER journal AFTER INSERT ON ebb.sources FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('SourceRegistered');
 CREATE TRIGGER journal AFTER INSERT ON ebb.destinations FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('DestinationRegistered');
