@@ -17,8 +17,7 @@ const PartitionDays = 14
 // schema (or create the schema itself). The schema and table names are expected to be constants, so
 // DDL panics if either is not a plain lowercase identifier of at most 40 characters.
 func (t Table) DDL() string {
-	t, err := t.withDefaults()
-	if err != nil {
+	if err := t.validate(); err != nil {
 		panic(err)
 	}
 	return strings.NewReplacer(

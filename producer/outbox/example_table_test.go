@@ -51,7 +51,8 @@ func ExampleTable_Write() {
 
 // Write and Insert validate events before any statement runs, and report every problem.
 func ExampleInvalidError() {
-	_, _, err := outbox.Table{}.Insert(outbox.Event{AggregateType: "invoice", Type: "InvoiceIssued"})
+	table := outbox.Table{Schema: "billing", Name: "outbox"}
+	_, _, err := table.Insert(outbox.Event{AggregateType: "invoice", Type: "InvoiceIssued"})
 	if invalid, ok := errors.AsType[*outbox.InvalidError](err); ok {
 		for _, problem := range invalid.Problems {
 			fmt.Printf("event %d: %s\n", invalid.Index, problem)

@@ -28,6 +28,8 @@ func setup(t *testing.T, table outbox.Table) *pgxpool.Pool {
 	return pool
 }
 
+var orderOutbox = outbox.Table{Schema: "orders", Name: "outbox"}
+
 func event(n int) outbox.Event {
 	return outbox.Event{
 		AggregateType: "order", AggregateID: fmt.Sprint(n), Type: "OrderCreated",
@@ -74,7 +76,7 @@ func write(t *testing.T, pool *pgxpool.Pool, table outbox.Table, events ...outbo
 
 func TestWrite_PreservesContentAndOrder(t *testing.T) {
 	t.Parallel()
-	pool := setup(t, outbox.Table{})
+	pool := setup(t, orderOutbox)
 	own := uuid.Must(uuid.NewV7())
 	a := event(1)
 	b := event(2)
@@ -85,7 +87,7 @@ func TestWrite_PreservesContentAndOrder(t *testing.T) {
 	b.Payload = []byte{}
 	c.Version = 9007199254740993
 
-	ids, err := write(t, pool, outbox.Table{}, a, b, c)
+	ids, err := write(t, pool, orderOutbox, a, b, c)
 	require.NoError(t, err)
 	require.Len(t, ids, 3)
 	require.Equal(t, own, ids[1])
@@ -111,10 +113,10 @@ func TestWrite_PreservesContentAndOrder(t *testing.T) {
 
 func TestG01_RollbackDiscardsEvents(t *testing.T) {
 	t.Parallel()
-	pool := setup(t, outbox.Table{})
+	pool := setup(t, orderOutbox)
 	tx, err := pool.Begin(t.Context())
 	require.NoError(t, err)
-	_, err = outbox.Table{}.Write(t.Context(), tx, event(1))
+	_, err = orderOutbox.Write(t.Context(), tx, event(1))
 	require.NoError(t, err)
 	require.NoError(t, tx.Rollback(t.Context()))
 	require.Empty(t, rows(t, pool, "orders.outbox"))
@@ -122,12 +124,12 @@ func TestG01_RollbackDiscardsEvents(t *testing.T) {
 
 func TestWrite_LargeBatchPreservesOrder(t *testing.T) {
 	t.Parallel()
-	pool := setup(t, outbox.Table{})
+	pool := setup(t, orderOutbox)
 	events := make([]outbox.Event, 3000)
 	for i := range events {
 		events[i] = event(i + 1)
 	}
-	ids, err := write(t, pool, outbox.Table{}, events...)
+	ids, err := write(t, pool, orderOutbox, events...)
 	require.NoError(t, err)
 	require.Len(t, ids, len(events))
 	got, err := pool.Query(t.Context(), "SELECT version, id::text FROM orders.outbox ORDER BY version")
@@ -143,27 +145,27 @@ func TestWrite_LargeBatchPreservesOrder(t *testing.T) {
 
 func TestWrite_PreservesExplicitIDs(t *testing.T) {
 	t.Parallel()
-	pool := setup(t, outbox.Table{})
+	pool := setup(t, orderOutbox)
 	events := []outbox.Event{event(1), event(2), event(3)}
 	want := make([]uuid.UUID, len(events))
 	for i := range events {
 		want[i] = uuid.Must(uuid.NewV7())
 		events[i].ID = want[i]
 	}
-	ids, err := write(t, pool, outbox.Table{}, events...)
+	ids, err := write(t, pool, orderOutbox, events...)
 	require.NoError(t, err)
 	require.Equal(t, want, ids)
 	for i, r := range rows(t, pool, "orders.outbox") {
 		require.Equal(t, want[i], r.ID)
 		require.Equal(t, events[i].AggregateID, r.AggregateID)
 	}
-	_, err = write(t, pool, outbox.Table{}, events...)
+	_, err = write(t, pool, orderOutbox, events...)
 	require.ErrorIs(t, err, outbox.ErrDuplicate)
 }
 
 func TestWrite_InvalidEventsDoNotAbortTransaction(t *testing.T) {
 	t.Parallel()
-	pool := setup(t, outbox.Table{})
+	pool := setup(t, orderOutbox)
 	tx, err := pool.Begin(t.Context())
 	require.NoError(t, err)
 	defer func() { _ = tx.Rollback(context.Background()) }()
@@ -174,7 +176,7 @@ func TestWrite_InvalidEventsDoNotAbortTransaction(t *testing.T) {
 	}
 	big := event(3)
 	big.Payload = make([]byte, outbox.MaxPayload+1)
-	_, err = outbox.Table{}.Write(t.Context(), tx, event(1), bad, big)
+	_, err = orderOutbox.Write(t.Context(), tx, event(1), bad, big)
 	var invalid *outbox.InvalidError
 	require.ErrorAs(t, err, &invalid)
 	require.Equal(t, 1, invalid.Index)
@@ -182,7 +184,7 @@ func TestWrite_InvalidEventsDoNotAbortTransaction(t *testing.T) {
 	require.ErrorContains(t, err, "event 2")
 	require.ErrorContains(t, err, "524289 bytes")
 
-	_, err = outbox.Table{}.Write(t.Context(), tx, event(1))
+	_, err = orderOutbox.Write(t.Context(), tx, event(1))
 	require.NoError(t, err)
 	require.NoError(t, tx.Commit(t.Context()))
 	require.Len(t, rows(t, pool, "orders.outbox"), 1)
@@ -190,7 +192,7 @@ func TestWrite_InvalidEventsDoNotAbortTransaction(t *testing.T) {
 
 func TestWrite_FieldLimits(t *testing.T) {
 	t.Parallel()
-	pool := setup(t, outbox.Table{})
+	pool := setup(t, orderOutbox)
 	largest := event(1)
 	largest.AggregateType = strings.Repeat("t", 200)
 	largest.AggregateID = strings.Repeat("i", outbox.MaxAggregateID)
@@ -199,7 +201,7 @@ func TestWrite_FieldLimits(t *testing.T) {
 	largest.TraceParent = strings.Repeat("p", outbox.MaxTraceParent)
 	largest.Version = 1<<63 - 1
 	largest.SchemaVersion = 1<<31 - 1
-	_, err := write(t, pool, outbox.Table{}, largest)
+	_, err := write(t, pool, orderOutbox, largest)
 	require.NoError(t, err)
 
 	edits := map[string]func(*outbox.Event){
@@ -215,33 +217,33 @@ func TestWrite_FieldLimits(t *testing.T) {
 	for text, edit := range edits {
 		bad := largest
 		edit(&bad)
-		_, err := write(t, pool, outbox.Table{}, bad)
+		_, err := write(t, pool, orderOutbox, bad)
 		var invalid *outbox.InvalidError
 		require.ErrorAs(t, err, &invalid, text)
 		require.Contains(t, strings.Join(invalid.Problems, ";"), text)
 	}
-	_, err = write(t, pool, outbox.Table{}, make([]outbox.Event, outbox.MaxEvents+1)...)
+	_, err = write(t, pool, orderOutbox, make([]outbox.Event, outbox.MaxEvents+1)...)
 	require.ErrorContains(t, err, "10001 events")
-	_, err = write(t, pool, outbox.Table{})
+	_, err = write(t, pool, orderOutbox)
 	require.NoError(t, err)
 }
 
 func TestWrite_DuplicateID(t *testing.T) {
 	t.Parallel()
-	pool := setup(t, outbox.Table{})
+	pool := setup(t, orderOutbox)
 	e := event(1)
 	e.ID = uuid.Must(uuid.NewV7())
-	_, err := write(t, pool, outbox.Table{}, e)
+	_, err := write(t, pool, orderOutbox, e)
 	require.NoError(t, err)
-	_, err = write(t, pool, outbox.Table{}, e)
+	_, err = write(t, pool, orderOutbox, e)
 	require.ErrorIs(t, err, outbox.ErrDuplicate)
 	require.Len(t, rows(t, pool, "orders.outbox"), 1)
 }
 
 func TestTable_RejectsUpdatesAndMalformedRows(t *testing.T) {
 	t.Parallel()
-	pool := setup(t, outbox.Table{})
-	_, err := write(t, pool, outbox.Table{}, event(1))
+	pool := setup(t, orderOutbox)
+	_, err := write(t, pool, orderOutbox, event(1))
 	require.NoError(t, err)
 	for _, sql := range []string{
 		"UPDATE orders.outbox SET type = 'other'",
@@ -278,7 +280,7 @@ func requireCode(t *testing.T, err error, code, what string) {
 
 func TestDDL_IdempotentInSharedSchema(t *testing.T) {
 	t.Parallel()
-	pool := setup(t, outbox.Table{Schema: "ebb"})
+	pool := setup(t, outbox.Table{Schema: "ebb", Name: "outbox"})
 	for _, ddl := range []string{
 		outbox.Table{Schema: "ebb", Name: "outbox"}.DDL(), outbox.Table{Schema: "ebb", Name: "other"}.DDL(),
 		outbox.Table{Schema: "ebb", Name: "other"}.DDL(),
@@ -294,10 +296,10 @@ func TestDDL_IdempotentInSharedSchema(t *testing.T) {
 
 func TestTable_ValidatesNames(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"Orders", `a"b`, "a b", strings.Repeat("x", 41), "1a"} {
+	for _, name := range []string{"", "Orders", `a"b`, "a b", strings.Repeat("x", 41), "1a"} {
 		require.Panics(t, func() { outbox.Table{Schema: "orders", Name: name}.DDL() }, name)
 		require.Panics(t, func() { outbox.Table{Schema: name, Name: "outbox"}.DDL() }, name)
-		_, _, err := outbox.Table{Name: name}.Insert(event(1))
+		_, _, err := outbox.Table{Schema: "orders", Name: name}.Insert(event(1))
 		require.Error(t, err)
 	}
 }
@@ -305,34 +307,34 @@ func TestTable_ValidatesNames(t *testing.T) {
 func TestMakePartitions(t *testing.T) {
 	t.Parallel()
 	testkit.AvoidMidnight(t)
-	pool := setup(t, outbox.Table{})
-	created, err := outbox.Table{}.MakePartitions(t.Context(), pool, 14)
+	pool := setup(t, orderOutbox)
+	created, err := orderOutbox.MakePartitions(t.Context(), pool, 14)
 	require.NoError(t, err)
 	require.Zero(t, created, "the DDL already created them")
 
 	results := make([]int, 4)
 	failures := make([]error, 4)
-	testkit.Concurrently(t, len(results), func(i int) { results[i], failures[i] = outbox.Table{}.MakePartitions(t.Context(), pool, 20) })
+	testkit.Concurrently(t, len(results), func(i int) { results[i], failures[i] = orderOutbox.MakePartitions(t.Context(), pool, 20) })
 	require.NoError(t, errors.Join(failures...))
 	require.Equal(t, 6, results[0]+results[1]+results[2]+results[3], "concurrent calls create each partition once")
 
-	_, err = outbox.Table{}.MakePartitions(t.Context(), pool, 367)
+	_, err = orderOutbox.MakePartitions(t.Context(), pool, 367)
 	requireCode(t, errors.Unwrap(err), "22023", "too many days")
 }
 
 func TestMakePartitions_SkipsDaysInDefaultPartition(t *testing.T) {
 	t.Parallel()
 	testkit.AvoidMidnight(t)
-	pool := setup(t, outbox.Table{})
+	pool := setup(t, orderOutbox)
 	var now time.Time
 	require.NoError(t, pool.QueryRow(t.Context(), "SELECT clock_timestamp()").Scan(&now))
 	e := event(1)
 	e.ID = idAt(now.UTC().AddDate(0, 0, 16))
-	_, err := write(t, pool, outbox.Table{}, e)
+	_, err := write(t, pool, orderOutbox, e)
 	require.NoError(t, err)
 	require.Equal(t, "orders.outbox_default", rows(t, pool, "orders.outbox")[0].Part)
 
-	created, err := outbox.Table{}.MakePartitions(t.Context(), pool, 18)
+	created, err := orderOutbox.MakePartitions(t.Context(), pool, 18)
 	require.NoError(t, err)
 	require.Equal(t, 3, created, "days 15, 17 and 18")
 	require.Len(t, rows(t, pool, "orders.outbox"), 1)
@@ -340,7 +342,7 @@ func TestMakePartitions_SkipsDaysInDefaultPartition(t *testing.T) {
 
 func TestPartitions_SplitAtMidnightUTC(t *testing.T) {
 	t.Parallel()
-	pool := setup(t, outbox.Table{})
+	pool := setup(t, orderOutbox)
 	_, err := pool.Exec(t.Context(), "SET timezone = 'America/New_York'")
 	require.NoError(t, err)
 	var now time.Time
@@ -350,7 +352,7 @@ func TestPartitions_SplitAtMidnightUTC(t *testing.T) {
 	first := event(2)
 	last.ID = idAt(day.Add(-time.Millisecond))
 	first.ID = idAt(day)
-	_, err = write(t, pool, outbox.Table{}, last, first)
+	_, err = write(t, pool, orderOutbox, last, first)
 	require.NoError(t, err)
 	got := rows(t, pool, "orders.outbox")
 	require.Equal(t, "orders.outbox_"+day.AddDate(0, 0, -1).Format("20060102"), got[0].Part)
@@ -369,10 +371,10 @@ func idAt(at time.Time) uuid.UUID {
 
 func TestIDs_OrderedByDatabaseClock(t *testing.T) {
 	t.Parallel()
-	pool := setup(t, outbox.Table{})
+	pool := setup(t, orderOutbox)
 	var before, after time.Time
 	require.NoError(t, pool.QueryRow(t.Context(), "SELECT clock_timestamp()").Scan(&before))
-	ids, err := write(t, pool, outbox.Table{}, event(1), event(2))
+	ids, err := write(t, pool, orderOutbox, event(1), event(2))
 	require.NoError(t, err)
 	require.NoError(t, pool.QueryRow(t.Context(), "SELECT clock_timestamp()").Scan(&after))
 	for _, id := range ids {
@@ -396,7 +398,7 @@ func TestLeastPrivilegeWriter(t *testing.T) {
 	t.Parallel()
 	dsn := testkit.DB(t)
 	pool := testkit.Pool(t, dsn)
-	_, err := pool.Exec(t.Context(), outbox.Table{Schema: "orders", Name: "outbox"}.DDL())
+	_, err := pool.Exec(t.Context(), orderOutbox.DDL())
 	require.NoError(t, err)
 	role := testkit.Name(t, "writer")
 	_, err = pool.Exec(t.Context(),
@@ -410,9 +412,9 @@ func TestLeastPrivilegeWriter(t *testing.T) {
 	err = pgx.BeginFunc(t.Context(), pool, func(tx pgx.Tx) error {
 		_, err := tx.Exec(t.Context(), "SET LOCAL ROLE "+role)
 		require.NoError(t, err)
-		_, err = outbox.Table{}.Write(t.Context(), tx, event(1), event(2))
+		_, err = orderOutbox.Write(t.Context(), tx, event(1), event(2))
 		require.NoError(t, err)
-		_, err = outbox.Table{}.MakePartitions(t.Context(), tx, 15)
+		_, err = orderOutbox.MakePartitions(t.Context(), tx, 15)
 		require.NoError(t, err)
 		_, err = tx.Exec(t.Context(), "UPDATE orders.outbox SET type = 'x'")
 		requireCode(t, err, "42501", "update")

@@ -13,23 +13,15 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// Default schema and table names, used by the zero Table.
-const (
-	DefaultSchema = "orders"
-	DefaultTable  = "outbox"
-)
-
 // ErrDuplicate is returned when an event with the same ID already exists in the table. The
 // transaction is aborted.
 var ErrDuplicate = errors.New("outbox: duplicate event ID; roll back and check whether the existing event is the intended one")
 
-// Table is an outbox table. The zero value is orders.outbox.
+// Table is an outbox table. Both names are required, and must be plain lowercase identifiers of at
+// most 40 characters.
 type Table struct {
-	// Schema is the schema name, a plain lowercase identifier of at most 40 characters. Defaults to
-	// DefaultSchema.
 	Schema string
-	// Name is the table name, with the same restrictions as Schema. Defaults to DefaultTable.
-	Name string
+	Name   string
 }
 
 // Write inserts the events in order with a single statement and returns their IDs in the same
@@ -70,8 +62,7 @@ func (t Table) Write(ctx context.Context, tx pgx.Tx, events ...Event) ([]uuid.UU
 // IDs. At least one event is required. Use Insert to send the statement in a pgx.Batch with others
 // from the same transaction; otherwise use Write.
 func (t Table) Insert(events ...Event) (sql string, args []any, err error) {
-	t, err = t.withDefaults()
-	if err != nil {
+	if err := t.validate(); err != nil {
 		return "", nil, err
 	}
 	if len(events) == 0 || len(events) > MaxEvents {
@@ -169,8 +160,7 @@ type Querier interface {
 // through today plus days, and returns the number created. days must be between 0 and 366.
 // Concurrent calls are serialized.
 func (t Table) MakePartitions(ctx context.Context, db Querier, days int) (int, error) {
-	t, err := t.withDefaults()
-	if err != nil {
+	if err := t.validate(); err != nil {
 		return 0, err
 	}
 	var created int
@@ -184,17 +174,11 @@ func (t Table) MakePartitions(ctx context.Context, db Querier, days int) (int, e
 // PostgreSQL's 63-byte limit and need no quoting.
 var identifier = regexp.MustCompile(`^[a-z_][a-z0-9_]{0,39}$`)
 
-func (t Table) withDefaults() (Table, error) {
-	if t.Schema == "" {
-		t.Schema = DefaultSchema
-	}
-	if t.Name == "" {
-		t.Name = DefaultTable
-	}
+func (t Table) validate() error {
 	if !identifier.MatchString(t.Schema) || !identifier.MatchString(t.Name) {
-		return t, fmt.Errorf("outbox: table %s.%s: schema and name must match %s", truncate(t.Schema), truncate(t.Name), identifier)
+		return fmt.Errorf("outbox: table %s.%s: schema and name must match %s", truncate(t.Schema), truncate(t.Name), identifier)
 	}
-	return t, nil
+	return nil
 }
 
 func (t Table) quoted() string { return pgx.Identifier{t.Schema, t.Name}.Sanitize() }

@@ -22,7 +22,7 @@ const outboxDays = 30
 // Call it at startup and then hourly. If outbox rows have expired, it waits until ctx is done for
 // the replication slot to confirm them. It is safe to call concurrently from multiple processes.
 func (s *Store) Maintain(ctx context.Context) error {
-	created, err := outbox.Table{}.MakePartitions(ctx, s.pool, outbox.PartitionDays)
+	created, err := outboxTable.MakePartitions(ctx, s.pool, outbox.PartitionDays)
 	if err != nil {
 		return classify(fmt.Errorf("maintain orders: %w", err))
 	}

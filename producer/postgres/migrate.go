@@ -15,11 +15,13 @@ var (
 	grants string
 )
 
+var outboxTable = outbox.Table{Schema: "orders", Name: "outbox"}
+
 // Schema returns the "orders" schema.
 func Schema() migrate.Schema {
 	return migrate.Schema{
 		Name: "orders", Table: "public.ebb_order_versions", Files: migrations, Grants: grants,
-		Placeholders: []string{"{{outbox}}", outbox.Table{}.DDL()},
+		Placeholders: []string{"{{outbox}}", outboxTable.DDL()},
 	}
 }
 

@@ -238,7 +238,7 @@ func (s *Store) publish(ctx context.Context, last *pgx.Batch, o order.Order, r o
 	if err != nil {
 		return fmt.Errorf("encode %s: %w", message.EventType, err)
 	}
-	sql, args, err := outbox.Table{}.Insert(outbox.Event{
+	sql, args, err := outboxTable.Insert(outbox.Event{
 		ID: id, AggregateType: message.AggregateType, AggregateID: o.Number(), Type: message.EventType, Payload: payload,
 		Version: o.Version, SchemaVersion: schemas.Version, TraceParent: r.TraceParent,
 	})

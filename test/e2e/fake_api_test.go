@@ -184,7 +184,7 @@ func (s *stack) versionedEvent(aggregate, eventType string, version int, body st
 	s.t.Helper()
 	ctx := testkit.Context(s.t)
 	require.NoError(s.t, pgx.BeginFunc(ctx, s.ebb.OrdersDB(), func(tx pgx.Tx) error {
-		ids, err := outbox.Table{}.Write(ctx, tx, outbox.Event{
+		ids, err := outbox.Table{Schema: "orders", Name: "outbox"}.Write(ctx, tx, outbox.Event{
 			AggregateType: schemas.AggregateOrder, AggregateID: aggregate, Type: eventType,
 			Payload: []byte(body), Version: int64(version), SchemaVersion: 1,
 		})

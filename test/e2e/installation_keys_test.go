@@ -43,7 +43,7 @@ func TestKeys_NewInstallationChargesReusedEventID(t *testing.T) {
 			DSN: server.DSN(), Destinations: dir, Partitions: 1, Env: []string{"FIELD_TOKEN=" + canary, "WORLD_URL=" + api.url},
 		})}
 		require.NoError(t, pgx.BeginFunc(t.Context(), s.ebb.OrdersDB(), func(tx pgx.Tx) error {
-			_, err := outbox.Table{}.Write(t.Context(), tx, event)
+			_, err := outbox.Table{Schema: "orders", Name: "outbox"}.Write(t.Context(), tx, event)
 			return err
 		}))
 		s.awaitSagaState(event.ID.String(), "COMPLETED")
