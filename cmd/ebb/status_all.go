@@ -12,7 +12,6 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/cmd/internal/setup"
-	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/ops/doctor"
 	"github.com/ebbline/ebb/ops/inspect"
@@ -56,7 +55,7 @@ func (c *statusCmd) config(e *env) (doctor.Config, error) {
 		return doctor.Config{}, err
 	}
 	cfg := doctor.Config{
-		Env: env, Tables: []string{cdc.OwnOutbox}, CDCRole: c.CDCRole, Sources: set, Topics: setup.Retentions(c.Namespace, set),
+		Env: env, CDCRole: c.CDCRole, Sources: set, Topics: setup.Retentions(c.Namespace, set),
 		Connect: c.Connect, Connector: c.mainConnector(c.Namespace), DestinationDir: c.Destinations,
 		OpenStore: func(ctx context.Context) (inspect.StatusConfig, func(), error) {
 			r, cfg, err := e.openStatus(ctx, c.withSlot(c.connFlags))

@@ -13,7 +13,7 @@ import (
 // Default names.
 const (
 	DefaultPublication = names.Publication
-	// DefaultReader is the group role with read access to the outboxes. The migrations create it if
+	// DefaultReader is the group role with read access to Ebb's outbox. The migrations create it if
 	// they have sufficient privileges.
 	DefaultReader = "ebb_cdc"
 )
@@ -28,10 +28,9 @@ type Config struct {
 	// Slot is the replication slot name, which may contain lowercase letters, digits and
 	// underscores. Defaults to the slot of the empty namespace.
 	Slot string
-	// Tables lists the tables to publish, in schema.table form. All must exist. Defaults to
-	// OwnOutbox.
-	Tables []string
-	// Reader is the role that is granted read access to the tables. It is ignored if the role does
+	// Table is the table to publish, in schema.table form. It must exist. Defaults to OwnOutbox.
+	Table string
+	// Reader is the role that is granted read access to the table. It is ignored if the role does
 	// not exist. Defaults to DefaultReader.
 	Reader string
 	// NoGrants skips the grants to Reader, for a database that is not Ebb's.
@@ -51,8 +50,8 @@ func (c Config) withDefaults() Config {
 	if c.Reader == "" {
 		c.Reader = DefaultReader
 	}
-	if len(c.Tables) == 0 {
-		c.Tables = []string{OwnOutbox}
+	if c.Table == "" {
+		c.Table = OwnOutbox
 	}
 	if c.SlotWait == 0 {
 		c.SlotWait = time.Minute
@@ -73,11 +72,9 @@ func (c Config) validate() error {
 	if c.SlotWait < time.Millisecond {
 		problems = append(problems, fmt.Errorf("SlotWait must be at least 1ms, got %s", c.SlotWait))
 	}
-	for _, table := range c.Tables {
-		schema, name, ok := strings.Cut(table, ".")
-		if !ok || schema == "" || name == "" || strings.Contains(name, ".") {
-			problems = append(problems, fmt.Errorf("invalid table name %q: expected schema.table", table))
-		}
+	schema, name, ok := strings.Cut(c.Table, ".")
+	if !ok || schema == "" || name == "" || strings.Contains(name, ".") {
+		problems = append(problems, fmt.Errorf("invalid table name %q: expected schema.table", c.Table))
 	}
 	if len(problems) > 0 {
 		return fmt.Errorf("cdc config: %w", errors.Join(problems...))

@@ -1,5 +1,5 @@
 // Package cdc creates the publication and the replication slot from which Debezium or the relay
-// reads the outboxes.
+// reads an outbox.
 //
 // # Creation order
 //
@@ -12,7 +12,7 @@
 //
 // Setup is safe to run on every deploy and from concurrent processes, which are serialized by a
 // session lock. It repairs a publication that publishes more than inserts, does not publish via the
-// partition root or is missing a table, and it grants the reader role access to the tables. Other
+// partition root or is missing the table, and it grants the reader role access to the table. Other
 // tables in the publication are left in place. Setup never drops a slot, because dropping an
 // unusable one would hide that some events were never streamed. Recovery detects this case with
 // [UnusableReason] and republishes the events.
@@ -20,7 +20,7 @@
 // # Errors
 //
 // Failures that require operator action have their own types: [WALLevelError],
-// [MissingTablesError], [SlotPredatesPublicationError], [SlotLostError], [SlotError] and
+// [MissingTableError], [SlotPredatesPublicationError], [SlotLostError], [SlotError] and
 // [SlotWaitError]. Creating a slot blocks until every running transaction on the server has
 // finished; Config.SlotWait limits the wait.
 package cdc

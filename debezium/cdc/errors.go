@@ -13,11 +13,11 @@ func (e *WALLevelError) Error() string {
 	return fmt.Sprintf("wal_level is %q: set wal_level=logical in postgresql.conf and restart the server", e.Level)
 }
 
-// MissingTablesError lists the configured tables that do not exist.
-type MissingTablesError struct{ Tables []string }
+// MissingTableError indicates that the table to publish does not exist.
+type MissingTableError struct{ Table string }
 
-func (e *MissingTablesError) Error() string {
-	return fmt.Sprintf("missing tables to publish: %s; create them with the statements from outbox.Table.DDL", strings.Join(e.Tables, ", "))
+func (e *MissingTableError) Error() string {
+	return fmt.Sprintf("table %s does not exist; create it with the statements from outbox.Table.DDL", e.Table)
 }
 
 // SlotPredatesPublicationError indicates that a slot predates its publication, so it cannot decode

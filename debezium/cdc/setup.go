@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -16,17 +15,17 @@ import (
 
 // Result describes the changes made by Setup, for deployment logs. The zero value means no changes.
 type Result struct {
-	PublicationCreated bool     `json:"publicationCreated"`
-	PublicationAltered bool     `json:"publicationAltered"`  // options were corrected
-	TablesAdded        []string `json:"published,omitempty"` // to an existing publication
-	SlotCreated        bool     `json:"slotCreated"`
-	Granted            []string `json:"granted,omitempty"` // tables granted to the reader
+	PublicationCreated bool `json:"publicationCreated"`
+	PublicationAltered bool `json:"publicationAltered"` // options were corrected
+	TableAdded         bool `json:"tableAdded"`         // to an existing publication
+	SlotCreated        bool `json:"slotCreated"`
+	ReaderGranted      bool `json:"readerGranted"`
 }
 
 // setupLock is the key of the session lock: "ebb cdc" in ASCII.
 const setupLock = 0x65626220636463
 
-// Setup creates the publication and then the slot in conn's database. The role must own the tables
+// Setup creates the publication and then the slot in conn's database. The role must own the table
 // and have the REPLICATION attribute and CREATE on the database. conn must not be in a transaction,
 // because a slot cannot be created in a transaction that has performed writes.
 func Setup(ctx context.Context, conn *pgx.Conn, cfg Config) (Result, error) {
@@ -51,7 +50,7 @@ func Setup(ctx context.Context, conn *pgx.Conn, cfg Config) (Result, error) {
 }
 
 func setup(ctx context.Context, conn *pgx.Conn, cfg Config) (Result, error) {
-	if err := checkTables(ctx, conn, cfg.Tables); err != nil {
+	if err := checkTable(ctx, conn, cfg.Table); err != nil {
 		return Result{}, err
 	}
 	slotExists, err := checkSlot(ctx, conn, cfg.Slot)
@@ -85,20 +84,15 @@ func checkWALLevel(ctx context.Context, conn *pgx.Conn) error {
 	return nil
 }
 
-func checkTables(ctx context.Context, conn *pgx.Conn, tables []string) error {
-	rows, err := conn.Query(ctx, `
-		SELECT t FROM unnest($1::text[]) AS t WHERE NOT EXISTS (
-			SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
-			WHERE n.nspname || '.' || c.relname = t AND c.relkind IN ('r', 'p') AND c.relpersistence = 'p')`, tables)
+func checkTable(ctx context.Context, conn *pgx.Conn, table string) error {
+	var exists bool
+	err := conn.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+		WHERE n.nspname || '.' || c.relname = $1 AND c.relkind IN ('r', 'p') AND c.relpersistence = 'p')`, table).Scan(&exists)
 	if err != nil {
-		return fmt.Errorf("look up tables to publish: %w", err)
+		return fmt.Errorf("look up table %s: %w", table, err)
 	}
-	missing, err := pgx.CollectRows(rows, pgx.RowTo[string])
-	if err != nil {
-		return fmt.Errorf("look up tables to publish: %w", err)
-	}
-	if len(missing) > 0 {
-		return &MissingTablesError{Tables: missing}
+	if !exists {
+		return &MissingTableError{Table: table}
 	}
 	return nil
 }
@@ -140,9 +134,9 @@ func Publish(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 }
 
 // CreatePublicationSQL returns the statement with which Setup creates a publication.
-func CreatePublicationSQL(publication string, tables ...string) string {
+func CreatePublicationSQL(publication, table string) string {
 	return fmt.Sprintf("CREATE PUBLICATION %s FOR TABLE %s WITH %s",
-		pgx.Identifier{publication}.Sanitize(), sanitizeTables(tables), publicationOptions)
+		pgx.Identifier{publication}.Sanitize(), pgsession.QuoteTable(table), publicationOptions)
 }
 
 func ensurePublication(ctx context.Context, conn *pgx.Conn, cfg Config, slotExists bool, result *Result) error {
@@ -155,7 +149,7 @@ func ensurePublication(ctx context.Context, conn *pgx.Conn, cfg Config, slotExis
 		if slotExists {
 			return &SlotPredatesPublicationError{Slot: cfg.Slot, Publication: cfg.Publication}
 		}
-		if _, err := conn.Exec(ctx, CreatePublicationSQL(cfg.Publication, cfg.Tables...)); err != nil {
+		if _, err := conn.Exec(ctx, CreatePublicationSQL(cfg.Publication, cfg.Table)); err != nil {
 			return fmt.Errorf("create publication %q: %w", cfg.Publication, err)
 		}
 		result.PublicationCreated = true
@@ -174,78 +168,55 @@ func ensurePublication(ctx context.Context, conn *pgx.Conn, cfg Config, slotExis
 	if allTables {
 		return nil
 	}
-	return addTables(ctx, conn, cfg, name, result)
+	return addTable(ctx, conn, cfg, name, result)
 }
 
-func addTables(ctx context.Context, conn *pgx.Conn, cfg Config, name string, result *Result) error {
-	rows, err := conn.Query(ctx, `
-		SELECT n.nspname || '.' || c.relname FROM pg_publication p
+func addTable(ctx context.Context, conn *pgx.Conn, cfg Config, name string, result *Result) error {
+	var published bool
+	err := conn.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_publication p
 		JOIN pg_publication_rel r ON r.prpubid = p.oid
 		JOIN pg_class c ON c.oid = r.prrelid JOIN pg_namespace n ON n.oid = c.relnamespace
-		WHERE p.pubname = $1`, cfg.Publication)
+		WHERE p.pubname = $1 AND n.nspname || '.' || c.relname = $2)`, cfg.Publication, cfg.Table).Scan(&published)
 	if err != nil {
 		return fmt.Errorf("list tables of publication %q: %w", cfg.Publication, err)
 	}
-	have, err := pgx.CollectRows(rows, pgx.RowTo[string])
-	if err != nil {
-		return fmt.Errorf("list tables of publication %q: %w", cfg.Publication, err)
-	}
-	var missing []string
-	for _, table := range cfg.Tables {
-		if !slices.Contains(have, table) {
-			missing = append(missing, table)
-		}
-	}
-	if len(missing) == 0 {
+	if published {
 		return nil
 	}
-	sql := fmt.Sprintf("ALTER PUBLICATION %s ADD TABLE %s", name, sanitizeTables(missing))
+	sql := fmt.Sprintf("ALTER PUBLICATION %s ADD TABLE %s", name, pgsession.QuoteTable(cfg.Table))
 	if _, err := conn.Exec(ctx, sql); err != nil {
-		return fmt.Errorf("add tables to publication %q: %w", cfg.Publication, err)
+		return fmt.Errorf("add table %s to publication %q: %w", cfg.Table, cfg.Publication, err)
 	}
-	result.TablesAdded = missing
+	result.TableAdded = true
 	return nil
 }
 
-// grantReader grants the reader role access to every published table. It skips tables that the role
-// can already read, so the caller does not need to own those.
+// grantReader grants the reader role access to the table. It does nothing if the role can already
+// read it, so the caller then does not need to own it.
 func grantReader(ctx context.Context, conn *pgx.Conn, cfg Config, result *Result) error {
 	if cfg.NoGrants {
 		return nil
 	}
-	rows, err := conn.Query(ctx, `
-		SELECT t FROM unnest($1::text[]) AS t, pg_roles r JOIN pg_class c ON true JOIN pg_namespace n ON n.oid = c.relnamespace
-		WHERE r.rolname = $2 AND n.nspname || '.' || c.relname = t
-			AND NOT (has_schema_privilege(r.oid, n.oid, 'USAGE') AND has_table_privilege(r.oid, c.oid, 'SELECT'))`, cfg.Tables, cfg.Reader)
+	var lacksAccess bool
+	err := conn.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_roles r, pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+		WHERE r.rolname = $2 AND n.nspname || '.' || c.relname = $1
+			AND NOT (has_schema_privilege(r.oid, n.oid, 'USAGE') AND has_table_privilege(r.oid, c.oid, 'SELECT')))`,
+		cfg.Table, cfg.Reader).Scan(&lacksAccess)
 	if err != nil {
 		return fmt.Errorf("check privileges of role %q: %w", cfg.Reader, err)
 	}
-	missing, err := pgx.CollectRows(rows, pgx.RowTo[string])
-	if err != nil {
-		return fmt.Errorf("check privileges of role %q: %w", cfg.Reader, err)
-	}
-	if len(missing) == 0 {
+	if !lacksAccess {
 		return nil
 	}
 	reader := pgx.Identifier{cfg.Reader}.Sanitize()
-	for _, table := range missing {
-		schema, _, _ := strings.Cut(table, ".")
-		sql := fmt.Sprintf("GRANT USAGE ON SCHEMA %s TO %s; GRANT SELECT ON %s TO %s",
-			pgx.Identifier{schema}.Sanitize(), reader, sanitizeTables([]string{table}), reader)
-		if _, err := conn.Exec(ctx, sql); err != nil {
-			return fmt.Errorf("grant role %q read access to %s: %w", cfg.Reader, table, err)
-		}
+	schema, _, _ := strings.Cut(cfg.Table, ".")
+	sql := fmt.Sprintf("GRANT USAGE ON SCHEMA %s TO %s; GRANT SELECT ON %s TO %s",
+		pgx.Identifier{schema}.Sanitize(), reader, pgsession.QuoteTable(cfg.Table), reader)
+	if _, err := conn.Exec(ctx, sql); err != nil {
+		return fmt.Errorf("grant role %q read access to %s: %w", cfg.Reader, cfg.Table, err)
 	}
-	result.Granted = missing
+	result.ReaderGranted = true
 	return nil
-}
-
-func sanitizeTables(tables []string) string {
-	quoted := make([]string, len(tables))
-	for i, table := range tables {
-		quoted[i] = pgsession.QuoteTable(table)
-	}
-	return strings.Join(quoted, ", ")
 }
 
 // createSlot creates the slot using SQL, because the client library's replication command does not

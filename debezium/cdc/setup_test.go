@@ -25,7 +25,7 @@ func setup(t *testing.T) fixture {
 	t.Helper()
 	dsn := testkit.DB(t)
 	b := fixture{dsn: dsn, conn: connect(t, dsn), cfg: cdc.Config{
-		Publication: "pub", Slot: testkit.Name(t, "slot"), Tables: []string{"a.outbox", "b.outbox"},
+		Publication: "pub", Slot: testkit.Name(t, "slot"), Table: "a.outbox",
 		Reader: testkit.Name(t, "reader"), // a role that does not exist
 	}}
 	b.exec(t, `CREATE SCHEMA a; CREATE SCHEMA b;
@@ -94,27 +94,24 @@ func TestSetup_Concurrent(t *testing.T) {
 func TestSetup_RepairsPublication(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	b.exec(t, "CREATE PUBLICATION pub FOR TABLE a.outbox")
+	b.exec(t, "CREATE PUBLICATION pub FOR TABLE b.outbox")
 	result, err := cdc.Setup(context.Background(), b.conn, b.cfg)
 	require.NoError(t, err)
-	require.Equal(t, cdc.Result{PublicationAltered: true, TablesAdded: []string{"b.outbox"}, SlotCreated: true}, result)
+	require.Equal(t, cdc.Result{PublicationAltered: true, TableAdded: true, SlotCreated: true}, result)
 }
 
-// The reader can read every outbox, including those owned by other roles. Existing grants are
-// skipped.
 func TestSetup_GrantsReadAccess(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	role := pgx.Identifier{b.cfg.Reader}.Sanitize()
 	b.exec(t, "CREATE ROLE "+role)
 	t.Cleanup(func() { b.exec(t, "DROP OWNED BY "+role+"; DROP ROLE "+role) })
-	b.exec(t, "GRANT USAGE ON SCHEMA a TO "+role+"; GRANT SELECT ON a.outbox TO "+role)
 	result, err := cdc.Setup(context.Background(), b.conn, b.cfg)
 	require.NoError(t, err)
-	require.Equal(t, []string{"b.outbox"}, result.Granted)
+	require.True(t, result.ReaderGranted)
 	b.exec(t, "SET ROLE "+role)
-	b.exec(t, "SELECT FROM a.outbox; SELECT FROM b.outbox")
-	_, err = b.conn.Exec(context.Background(), "INSERT INTO b.outbox VALUES (gen_random_uuid())")
+	b.exec(t, "SELECT FROM a.outbox")
+	_, err = b.conn.Exec(context.Background(), "INSERT INTO a.outbox VALUES (gen_random_uuid())")
 	require.ErrorContains(t, err, "permission denied")
 	b.exec(t, "RESET ROLE")
 	result, err = cdc.Setup(context.Background(), b.conn, b.cfg)
@@ -129,8 +126,8 @@ func TestSetup_Errors(t *testing.T) {
 		want    any
 	}{
 		"missing table": {
-			prepare: func(_ *testing.T, b *fixture) { b.cfg.Tables = append(b.cfg.Tables, "c.outbox") },
-			want:    new(*cdc.MissingTablesError),
+			prepare: func(_ *testing.T, b *fixture) { b.cfg.Table = "c.outbox" },
+			want:    new(*cdc.MissingTableError),
 		},
 		"slot predates publication": {
 			prepare: func(t *testing.T, b *fixture) {
@@ -176,7 +173,7 @@ func TestSetup_Errors(t *testing.T) {
 
 func TestConfig_ReportsAllErrors(t *testing.T) {
 	t.Parallel()
-	_, err := cdc.Setup(context.Background(), nil, cdc.Config{Slot: "No-Good", Tables: []string{"outbox"}})
+	_, err := cdc.Setup(context.Background(), nil, cdc.Config{Slot: "No-Good", Table: "outbox"})
 	require.ErrorContains(t, err, "No-Good")
 	require.ErrorContains(t, err, "schema.table")
 }

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/names"
@@ -20,7 +19,7 @@ const Class = "io.debezium.connector.postgresql.PostgresConnector"
 const eventRouterClass = "io.debezium.transforms.outbox.EventRouter"
 
 // Config configures a connector. The zero value is the main connector, which streams Ebb's own
-// outboxes. See also [Config.ForSource].
+// outbox. See also [Config.ForSource].
 type Config struct {
 	// Namespace qualifies the topics and the worker's variables, and provides the default names.
 	Namespace names.Namespace
@@ -30,8 +29,8 @@ type Config struct {
 	Prefix string
 	// Slot and Publication name the objects created by `ebb admin migrate`.
 	Slot, Publication string
-	// Tables lists the outbox tables in schema.table form. Defaults to cdc.OwnOutbox.
-	Tables []string
+	// Table is the outbox table in schema.table form. Defaults to cdc.OwnOutbox.
+	Table string
 	// Set overrides performance and connection options. Secrets must be given as references, which
 	// the worker resolves.
 	Set map[string]string
@@ -44,10 +43,7 @@ func (c Config) withDefaults() Config {
 	c.Prefix = cmp.Or(c.Prefix, c.Namespace.ConnectorPrefix())
 	c.Slot = cmp.Or(c.Slot, c.Namespace.Slot())
 	c.Publication = cmp.Or(c.Publication, cdc.DefaultPublication)
-	if len(c.Tables) == 0 {
-		c.Tables = []string{cdc.OwnOutbox}
-	}
-	c.Tables = slices.Compact(slices.Sorted(slices.Values(c.Tables)))
+	c.Table = cmp.Or(c.Table, cdc.OwnOutbox)
 	return c
 }
 
@@ -75,9 +71,7 @@ func (c Config) validate() error {
 	}
 	add(!validName.MatchString(c.Name), "invalid name %q: use only letters, digits, - and _", c.Name)
 	add(!validName.MatchString(c.Prefix), "invalid topic prefix %q: use only letters, digits, - and _", c.Prefix)
-	for _, t := range c.Tables {
-		add(!tableName.MatchString(t), "invalid table name %q: expected schema.table", t)
-	}
+	add(!tableName.MatchString(c.Table), "invalid table name %q: expected schema.table", c.Table)
 	for _, key := range slices.Sorted(maps.Keys(c.Set)) {
 		add(secret(key) && !configReference.MatchString(c.Set[key]), "%s is a literal value (%d characters) and would be readable in Connect; "+
 			"set it in the worker's environment and use ${env:NAME}", key, len(c.Set[key]))
@@ -161,7 +155,7 @@ func (c Config) source() map[string]string {
 		// After a crash the server keeps the dead reader's session for up to wal_sender_timeout.
 		"slot.max.retries": "6", "slot.retry.delay.ms": "10000",
 
-		"table.include.list": quoted(c.Tables, ","), "skipped.operations": "u,d,t", "tombstones.on.delete": "false",
+		"table.include.list": regexp.QuoteMeta(c.Table), "skipped.operations": "u,d,t", "tombstones.on.delete": "false",
 		"snapshot.mode": "no_data", "offset.mismatch.strategy": "no_validation", "lsn.flush.mode": "connector",
 		"binary.handling.mode": "bytes", "time.precision.mode": "adaptive",
 		"provide.transaction.metadata": "false", "extended.headers.enabled": "false",
@@ -179,7 +173,7 @@ func (c Config) source() map[string]string {
 	}
 }
 
-// router returns the options that route the rows of Ebb's own outboxes by aggregate type.
+// router returns the options that route the rows of Ebb's own outbox by aggregate type.
 func (c Config) router() map[string]string {
 	return map[string]string{
 		"transforms":                                "outbox",
@@ -192,7 +186,7 @@ func (c Config) router() map[string]string {
 		// These columns are optional.
 		"transforms.outbox.table.field.additional.missing": "ignore",
 		"transforms.outbox.table.op.invalid.behavior":      "warn",
-		"predicates.isOutbox.pattern":                      regexp.QuoteMeta(c.Prefix+".") + "(" + quoted(c.Tables, "|") + ")",
+		"predicates.isOutbox.pattern":                      regexp.QuoteMeta(c.Prefix + "." + c.Table),
 	}
 }
 
@@ -228,12 +222,4 @@ func (c Config) producer() map[string]string {
 		"topic.creation.heartbeat.retention.ms":       "86400000",
 		"topic.creation.heartbeat.replication.factor": "-1",
 	}
-}
-
-func quoted(names []string, by string) string {
-	out := make([]string, len(names))
-	for i, n := range names {
-		out[i] = regexp.QuoteMeta(n)
-	}
-	return strings.Join(out, by)
 }

@@ -28,19 +28,19 @@ func TestDocument_MatchesFile(t *testing.T) {
 	require.Equal(t, string(want), string(have), "run go test ./debezium/connector -run File -update to regenerate it")
 }
 
-// The router must receive the records of every outbox, but no heartbeats.
-func TestRender_PredicateMatchesOnlyOutboxes(t *testing.T) {
+// The router must receive the records of the outbox, but no heartbeats.
+func TestRender_PredicateMatchesOnlyOutbox(t *testing.T) {
 	t.Parallel()
-	config, err := connector.Config{Prefix: "shop", Tables: []string{"a.outbox", "b.out_box"}}.Render()
+	config, err := connector.Config{Prefix: "shop", Table: "a.outbox"}.Render()
 	require.NoError(t, err)
 	pattern := regexp.MustCompile("^(?:" + config["predicates.isOutbox.pattern"] + ")$")
 	for topic, want := range map[string]bool{
-		"shop.a.outbox": true, "shop.b.out_box": true, "__debezium-heartbeat.shop": false,
+		"shop.a.outbox": true, "shop.b.outbox": false, "__debezium-heartbeat.shop": false,
 		"shop.message": false, "shop.a_outbox": false, "shop.a.outbox2": false,
 	} {
 		require.Equal(t, want, pattern.MatchString(topic), topic)
 	}
-	require.Equal(t, `a\.outbox,b\.out_box`, config["table.include.list"])
+	require.Equal(t, `a\.outbox`, config["table.include.list"])
 }
 
 func TestRender_AppliesSettings(t *testing.T) {
@@ -71,7 +71,7 @@ func TestRender_RejectsUnsafeConfig(t *testing.T) {
 		"producer.override.sasl.jaas.config is a literal value (7 characters)": {
 			Set: map[string]string{"producer.override.sasl.jaas.config": secret},
 		},
-		`invalid table name "outbox"`:         {Tables: []string{"outbox"}},
+		`invalid table name "outbox"`:         {Table: "outbox"},
 		`invalid name "a/b"`:                  {Name: "a/b"},
 		`invalid topic prefix "a.b"`:          {Prefix: "a.b"},
 		`heartbeat.interval.ms cannot be "0"`: {Set: map[string]string{"heartbeat.interval.ms": "0"}},
@@ -84,7 +84,7 @@ func TestRender_RejectsUnsafeConfig(t *testing.T) {
 
 func TestUnsafeOptions(t *testing.T) {
 	t.Parallel()
-	c := connector.Config{Tables: []string{"shop.outbox", "ebb.outbox"}}
+	c := connector.Config{Table: "shop.outbox"}
 	have, err := c.Render()
 	require.NoError(t, err)
 	require.Empty(t, c.UnsafeOptions(have))

@@ -65,7 +65,7 @@ func (c Config) ForSource(layout cdc.Layout) (Config, error) {
 	stream := spec.Stream(c.withDefaults().Slot)
 	out := Config{
 		Name: stream.Connector, Prefix: stream.ConnectorPrefix, Slot: stream.Slot, Publication: stream.Publication,
-		Namespace: c.Namespace, Tables: []string{spec.Outbox.Table}, Set: c.Set, layout: &layout,
+		Namespace: c.Namespace, Table: spec.Outbox.Table, Set: c.Set, layout: &layout,
 	}
 	if spec.Outbox.Database == "" {
 		return out, nil

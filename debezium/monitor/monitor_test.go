@@ -95,7 +95,7 @@ func newPath(t *testing.T) path {
 	require.NoError(t, err)
 	defer conn.Release()
 	slot := testkit.Name(t, "slot")
-	_, err = cdc.Setup(t.Context(), conn.Conn(), cdc.Config{Publication: "pub", Slot: slot, Tables: []string{"o.outbox"}})
+	_, err = cdc.Setup(t.Context(), conn.Conn(), cdc.Config{Publication: "pub", Slot: slot, Table: "o.outbox"})
 	require.NoError(t, err)
 	env := testkit.Env(p.pool, p.brokers...)
 	env.Slot = slot

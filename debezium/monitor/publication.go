@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -17,14 +16,12 @@ import (
 const Publication = "publication"
 
 // PublicationProblems returns the problems that prevent the named publication from streaming
-// tables, which are in schema.table form.
-func PublicationProblems(ctx context.Context, db pgsession.Database, name string, tables []string) ([]Problem, error) {
-	var right bool
-	var missing []string
-	err := db.QueryRow(ctx, `SELECT pubinsert AND pubviaroot AND NOT (pubupdate OR pubdelete OR pubtruncate), ARRAY(
-			SELECT t FROM unnest($2::text[]) t WHERE NOT EXISTS (SELECT FROM pg_publication_tables
-				WHERE pubname = $1 AND schemaname || '.' || tablename = t))
-		FROM pg_publication WHERE pubname = $1`, name, tables).Scan(&right, &missing)
+// the table, which is in schema.table form.
+func PublicationProblems(ctx context.Context, db pgsession.Database, name, table string) ([]Problem, error) {
+	var right, published bool
+	err := db.QueryRow(ctx, `SELECT pubinsert AND pubviaroot AND NOT (pubupdate OR pubdelete OR pubtruncate),
+			EXISTS (SELECT FROM pg_publication_tables WHERE pubname = $1 AND schemaname || '.' || tablename = $2)
+		FROM pg_publication WHERE pubname = $1`, name, table).Scan(&right, &published)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return []Problem{
 			{
@@ -42,9 +39,9 @@ func PublicationProblems(ctx context.Context, db pgsession.Database, name string
 		out = append(out, Problem{Publication, true, fmt.Sprintf(
 			"publication %s must publish only inserts, via the partition root; otherwise rows are skipped or block the stream", name), fix})
 	}
-	if len(missing) > 0 {
+	if !published {
 		out = append(out, Problem{
-			Publication, true, fmt.Sprintf("publication %s does not include %s: their events are not streamed", name, strings.Join(missing, ", ")),
+			Publication, true, fmt.Sprintf("publication %s does not include %s: its events are not streamed", name, table),
 			fix,
 		})
 	}

@@ -53,7 +53,7 @@ func setup(t testing.TB, ddl string, topics map[string]int32, opts ...kfake.Opt)
 	b.cfg = relay.Config{Env: env, Publication: "pub", StatusInterval: 20 * time.Millisecond, Grace: testkit.Timeout / 2}
 	conn, err := pgx.Connect(ctx, b.dsn)
 	require.NoError(t, err)
-	_, err = cdc.Setup(ctx, conn, cdc.Config{Publication: "pub", Slot: b.cfg.Slot, Tables: []string{"public.outbox"}})
+	_, err = cdc.Setup(ctx, conn, cdc.Config{Publication: "pub", Slot: b.cfg.Slot, Table: "public.outbox"})
 	require.NoError(t, err)
 	require.NoError(t, conn.Close(ctx))
 	return b

@@ -48,7 +48,7 @@ func setup(t *testing.T) *bundle {
 	env.DSN = dsn
 	env.Slot = slot
 	b.cfg = doctor.Config{
-		Env: env, Tables: []string{cdc.OwnOutbox}, Topics: map[string]time.Duration{testkit.TopicOrder: 24 * time.Hour},
+		Env: env, Topics: map[string]time.Duration{testkit.TopicOrder: 24 * time.Hour},
 		Registry: schemas.ClientConfig{URLs: []string{b.kafka.Registry()}}, Connect: b.connect.URL, Connector: names.Default.Connector(),
 	}
 	for _, m := range schemas.OwnEvents().Messages() {

@@ -142,7 +142,7 @@ func (d *Doctor) checkConnectorConfig(ctx context.Context) ([]Finding, error) {
 	if err != nil {
 		return nil, err
 	}
-	want := connector.Config{Namespace: d.cfg.Namespace, Prefix: have["topic.prefix"], Slot: d.cfg.Slot, Tables: d.cfg.Tables}
+	want := connector.Config{Namespace: d.cfg.Namespace, Prefix: have["topic.prefix"], Slot: d.cfg.Slot}
 	var out []Finding
 	for _, ch := range want.UnsafeOptions(have) {
 		out = append(out, Finding{Level: Error,

@@ -144,8 +144,6 @@ func Skipped(reason string) error { return &skipError{reason} }
 // Config configures the checks. Systems without an address are skipped.
 type Config struct {
 	process.Env
-	// Tables lists the slot's outbox tables as schema.table.
-	Tables []string
 	// Sources holds the registered sources.
 	Sources sources.Set
 	// CDCRole is the database role that reads the slot. It defaults to the DSN's role.
@@ -228,7 +226,7 @@ func (d *Doctor) Groups() []Group {
 			{"postgres.direct", "no connection pooler detected", d.checkPooler},
 			{"postgres.horizon", "no old snapshot holds back VACUUM", d.checkHorizon},
 			{"postgres.migrated", "all tables exist", d.checkTables},
-			{"publication", "the publication includes all outboxes and publishes only inserts", d.checkPublication},
+			{"publication", "the publication includes the outbox and publishes only inserts", d.checkPublication},
 			{"outbox.columns", "published tables have the required columns", d.checkColumns},
 			{"outbox.partitions", "partitions exist for the next week", d.checkPartitions},
 			{"role", "the CDC role has the required privileges", d.checkRole},

@@ -72,9 +72,6 @@ func TestRun_DetectsProblems(t *testing.T) {
 			"asynchronous commit": {func(b *bundle) {
 				b.exec("ALTER DATABASE " + pgx.Identifier{b.pool.Config().ConnConfig.Database}.Sanitize() + " SET synchronous_commit = off")
 			}, "postgres.synchronous_commit", doctor.Error, "G12"},
-			"missing table": {func(b *bundle) {
-				b.cfg.Tables = append(b.cfg.Tables, "invoices.outbox")
-			}, "postgres.migrated", doctor.Error, "invoices.outbox"},
 			"unpublished outbox": {func(b *bundle) { b.exec("ALTER PUBLICATION ebb_outbox_pub DROP TABLE ebb.outbox") },
 				"publication", doctor.Error, "ebb.outbox"},
 			"publication includes updates": {func(b *bundle) { b.exec("ALTER PUBLICATION ebb_outbox_pub SET (publish = 'insert, update')") },
@@ -233,9 +230,9 @@ func sep(dsn string) string {
 func TestRun_SuggestsMigrateForEmptyDatabase(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	b.cfg.Tables = append(b.cfg.Tables, "x.y")
 	b.exec("DROP SCHEMA ebb CASCADE")
 	all := b.runChecks()
+	require.Equal(t, "tables are missing: ebb.outbox", found(all, "postgres.migrated")[0].What)
 	require.Equal(t, "ebb admin migrate", found(all, "postgres.migrated")[0].Fix)
 	require.Equal(t, doctor.Skip, found(all, "slot.gap")[0].Level)
 }
@@ -244,7 +241,7 @@ func TestPendingMigration_StopsServicesAndIsReported(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.exec("DELETE FROM public.ebb_saga_versions WHERE version_id > 1")
-	require.ErrorContains(t, service.CheckDatabase(t.Context(), b.pool, b.cfg.Tables), "schema ebb is at version 1")
+	require.ErrorContains(t, service.CheckDatabase(t.Context(), b.pool, []string{"ebb.outbox"}), "schema ebb is at version 1")
 	require.ErrorContains(t, service.CheckSchema(t.Context(), b.pool.Config().ConnString()), "schema ebb is at version 1")
 	require.Equal(t, "ebb admin migrate", found(b.runChecks(), "postgres.migrated")[0].Fix)
 }
@@ -252,9 +249,9 @@ func TestPendingMigration_StopsServicesAndIsReported(t *testing.T) {
 func TestCheckDatabase_MatchesDoctor(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	require.NoError(t, service.CheckDatabase(t.Context(), b.pool, b.cfg.Tables))
+	require.NoError(t, service.CheckDatabase(t.Context(), b.pool, []string{"ebb.outbox"}))
 	require.ErrorContains(t, service.CheckDatabase(t.Context(), b.pool, []string{"ebb.outbox", "x.y"}), "x.y; run `ebb admin migrate`")
 	b.exec("ALTER DATABASE " + pgx.Identifier{b.pool.Config().ConnConfig.Database}.Sanitize() + " SET synchronous_commit = off")
 	b.pool.Reset()
-	require.ErrorContains(t, service.CheckDatabase(t.Context(), b.pool, b.cfg.Tables), "synchronous_commit is off")
+	require.ErrorContains(t, service.CheckDatabase(t.Context(), b.pool, []string{"ebb.outbox"}), "synchronous_commit is off")
 }

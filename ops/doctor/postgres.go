@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/migrate"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/pgsession"
@@ -102,7 +103,7 @@ func (d *Doctor) checkPooler(ctx context.Context) ([]Finding, error) {
 }
 
 func (d *Doctor) checkTables(ctx context.Context) ([]Finding, error) {
-	missing, err := pgsession.MissingTables(ctx, d.conn, d.cfg.Tables)
+	missing, err := pgsession.MissingTables(ctx, d.conn, []string{cdc.OwnOutbox})
 	if err != nil {
 		return nil, err
 	}

@@ -101,7 +101,7 @@ func (d *Doctor) checkSourceServer(ctx context.Context, spec *sources.Spec) (out
 		out = append(out, Finding{ID: "role.row_security", Level: Error, Fix: bypass,
 			What: "row-level security applies to " + spec.Outbox.Table + ", so `ebb recover` cannot read it with this role"})
 	}
-	privileges, err := roleFindings(ctx, conn, role, []string{spec.Outbox.Table}, func(role string) string {
+	privileges, err := roleFindings(ctx, conn, role, spec.Outbox.Table, func(role string) string {
 		schema, _, _ := strings.Cut(spec.Outbox.Table, ".")
 		return fmt.Sprintf("GRANT USAGE ON SCHEMA %s TO %s; GRANT SELECT ON %s TO %[2]s",
 			pgx.Identifier{schema}.Sanitize(), role, spec.Outbox.Identifier())

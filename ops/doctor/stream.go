@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -16,7 +15,7 @@ import (
 )
 
 func (d *Doctor) checkPublication(ctx context.Context) ([]Finding, error) {
-	problems, err := monitor.PublicationProblems(ctx, d.conn, cdc.DefaultPublication, d.cfg.Tables)
+	problems, err := monitor.PublicationProblems(ctx, d.conn, cdc.DefaultPublication, cdc.OwnOutbox)
 	return findings(problems), err
 }
 
@@ -55,13 +54,13 @@ func (d *Doctor) checkColumns(ctx context.Context) ([]Finding, error) {
 	return out, err
 }
 
-// checkPartitions checks that the outboxes and ebb.calls have partitions for the next week. An
+// checkPartitions checks that the outbox and ebb.calls have partitions for the next week. An
 // hourly job creates them two weeks ahead.
 func (d *Doctor) checkPartitions(ctx context.Context) ([]Finding, error) {
 	rows, err := d.conn.Query(ctx,
 		`SELECT t, min(day) FROM unnest($1::text[]) t JOIN pg_class c ON c.relkind = 'p' AND c.oid = `+pgsession.TableOID("t")+`
 		CROSS JOIN LATERAL (SELECT to_char((clock_timestamp() AT TIME ZONE 'UTC')::date + i, 'YYYYMMDD') AS day FROM generate_series(0, 7) i) days
-		WHERE `+pgsession.TableOID("t || '_' || day")+` IS NULL GROUP BY t ORDER BY t`, append([]string{"ebb.calls"}, d.cfg.Tables...))
+		WHERE `+pgsession.TableOID("t || '_' || day")+` IS NULL GROUP BY t ORDER BY t`, []string{"ebb.calls", cdc.OwnOutbox})
 	if err != nil {
 		return nil, err
 	}
@@ -77,25 +76,24 @@ func (d *Doctor) checkPartitions(ctx context.Context) ([]Finding, error) {
 }
 
 func (d *Doctor) checkRole(ctx context.Context) ([]Finding, error) {
-	return roleFindings(ctx, d.conn, d.cfg.CDCRole, d.cfg.Tables, func(role string) string {
+	return roleFindings(ctx, d.conn, d.cfg.CDCRole, cdc.OwnOutbox, func(role string) string {
 		return fmt.Sprintf("GRANT %s TO %s", cdc.DefaultReader, role)
 	})
 }
 
-// roleFindings checks that a role, or the connection's if it is empty, can stream and read tables.
+// roleFindings checks that a role, or the connection's if it is empty, can stream and read a table.
 // grant returns the SQL that gives a quoted role read access.
-func roleFindings(ctx context.Context, conn *pgx.Conn, role string, tables []string, grant func(role string) string) ([]Finding, error) {
+func roleFindings(ctx context.Context, conn *pgx.Conn, role, table string, grant func(role string) string) ([]Finding, error) {
 	var name string
 	var replicate bool
-	var unreadable []string
+	var unreadable bool
 	err := conn.QueryRow(ctx, `
 		SELECT r.rolname::text, r.rolreplication OR r.rolsuper OR
 				EXISTS (SELECT FROM pg_roles m WHERE m.rolname = 'rds_replication' AND pg_has_role(r.oid, m.oid, 'member')),
-			ARRAY(SELECT t FROM unnest($2::text[]) t WHERE `+pgsession.TableOID("t")+` IS NOT NULL AND
+			EXISTS (SELECT FROM (VALUES ($2::text)) AS outbox (t) WHERE `+pgsession.TableOID("t")+` IS NOT NULL AND
 				(NOT has_table_privilege(r.oid, `+pgsession.TableOID("t")+`, 'SELECT')
 					OR NOT has_schema_privilege(r.oid, split_part(t, '.', 1), 'USAGE')))
-		FROM pg_roles r WHERE r.rolname = coalesce(nullif($1, ''), current_user)`, role, tables).Scan(&name,
-		&replicate, &unreadable)
+		FROM pg_roles r WHERE r.rolname = coalesce(nullif($1, ''), current_user)`, role, table).Scan(&name, &replicate, &unreadable)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return []Finding{{ID: "role.missing", Level: Error, What: fmt.Sprintf("role %s does not exist", role),
 			Fix: fmt.Sprintf("CREATE ROLE %s LOGIN REPLICATION PASSWORD '…' IN ROLE %s",
@@ -107,9 +105,9 @@ func roleFindings(ctx context.Context, conn *pgx.Conn, role string, tables []str
 		out = append(out, Finding{ID: "role.replication", Level: Error, What: fmt.Sprintf("role %s lacks the REPLICATION attribute", name),
 			Fix: fmt.Sprintf("ALTER ROLE %s REPLICATION; or specify the CDC role with --cdc-role", quoted)})
 	}
-	if len(unreadable) > 0 {
+	if unreadable {
 		out = append(out, Finding{ID: "role.select", Level: Error,
-			What: fmt.Sprintf("role %s cannot read %s", name, strings.Join(unreadable, ", ")),
+			What: fmt.Sprintf("role %s cannot read %s", name, table),
 			Fix:  grant(quoted)})
 	}
 	return out, err

@@ -56,7 +56,7 @@ func streamHealth(ctx context.Context, cfg StatusConfig, k kafkaState) (parts []
 	if err != nil {
 		return nil, nil, err
 	}
-	problems, err := monitor.PublicationProblems(ctx, cfg.Pool, cdc.DefaultPublication, []string{cdc.OwnOutbox})
+	problems, err := monitor.PublicationProblems(ctx, cfg.Pool, cdc.DefaultPublication, cdc.OwnOutbox)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -243,7 +243,7 @@ func (j *job) createStream(ctx context.Context) error {
 			return fmt.Errorf("drop old publication %s: %w", stream.Publication, err)
 		}
 	}
-	setup := cdc.Config{Publication: stream.Publication, Tables: []string{j.spec.Outbox.Table}, NoGrants: j.spec.Outbox.Database != ""}
+	setup := cdc.Config{Publication: stream.Publication, Table: j.spec.Outbox.Table, NoGrants: j.spec.Outbox.Database != ""}
 	if err := cdc.Publish(ctx, j.conn, setup); err != nil {
 		return err
 	}

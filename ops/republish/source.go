@@ -185,7 +185,7 @@ func (s *Source) renew(ctx context.Context) error {
 func (s *Source) ensureSlot(ctx context.Context) error {
 	table := s.spec.Outbox.Table
 	_, err := cdc.Setup(ctx, s.conn, cdc.Config{
-		Slot: s.relay.Slot, Publication: s.relay.Publication, Tables: []string{table}, NoGrants: s.spec.Outbox.Database != "",
+		Slot: s.relay.Slot, Publication: s.relay.Publication, Table: table, NoGrants: s.spec.Outbox.Database != "",
 	})
 	if !isDenied(err) || !s.outbox.Interrupted {
 		return err

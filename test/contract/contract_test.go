@@ -104,7 +104,7 @@ func TestG12_RelayMatchesDebezium(t *testing.T) {
 func TestRelay_MatchesDebeziumOnForeignOutbox(t *testing.T) {
 	compare(t, source{
 		config: connector.Config{
-			Name: "foreign", Prefix: "foreign", Slot: "foreign", Publication: "foreign_pub", Tables: []string{"public.outbox"},
+			Name: "foreign", Prefix: "foreign", Slot: "foreign", Publication: "foreign_pub", Table: "public.outbox",
 		},
 		ddl: foreignTable, widen: true, rekeyed: 1,
 		topics: []string{"Order", "Invoice.v2_x-y"}, actions: foreignActions(),
@@ -163,18 +163,18 @@ func setup(t *testing.T, src source) *fixture {
 	require.NoError(t, err)
 	b := &fixture{source: src, dsn: dsn, conn: connect(t, dsn), other: connect(t, dsn), names: map[string]string{}}
 	if src.ddl != "" {
-		b.exec(t, src.ddl+"; GRANT SELECT ON "+pgx.Identifier(strings.Split(src.config.Tables[0], ".")).Sanitize()+" TO "+cdcUser)
+		b.exec(t, src.ddl+"; GRANT SELECT ON "+pgx.Identifier(strings.Split(src.config.Table, ".")).Sanitize()+" TO "+cdcUser)
 	}
 	slot := src.config.Slot
 	publication := src.config.Publication
-	tables := src.config.Tables
+	table := src.config.Table
 	if slot == "" {
 		slot = names.Default.Slot()
 		publication = cdc.DefaultPublication
-		tables = []string{cdc.OwnOutbox}
+		table = cdc.OwnOutbox
 	}
 	for _, name := range []string{slot, slot + "_relay"} {
-		_, err := cdc.Setup(ctx, b.conn, cdc.Config{Publication: publication, Slot: name, Tables: tables})
+		_, err := cdc.Setup(ctx, b.conn, cdc.Config{Publication: publication, Slot: name, Table: table})
 		require.NoError(t, err)
 	}
 	if src.widen {

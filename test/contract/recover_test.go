@@ -29,7 +29,7 @@ import (
 func TestG12_RecoveredConnectorSkipsNoEvents(t *testing.T) {
 	b := setup(t, source{
 		config: connector.Config{
-			Name: "restored", Prefix: "restored", Slot: "restored", Publication: cdc.DefaultPublication, Tables: []string{cdc.OwnOutbox},
+			Name: "restored", Prefix: "restored", Slot: "restored", Publication: cdc.DefaultPublication, Table: cdc.OwnOutbox,
 		},
 		topics: []string{"restored"},
 	})

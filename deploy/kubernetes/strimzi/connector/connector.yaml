@@ -34,7 +34,7 @@ spec:
     plugin.name: "pgoutput"
     poll.interval.ms: "10"
     predicates: "isOutbox"
-    predicates.isOutbox.pattern: "ebb\\.(ebb\\.outbox)"
+    predicates.isOutbox.pattern: "ebb\\.ebb\\.outbox"
     predicates.isOutbox.type: "org.apache.kafka.connect.transforms.predicates.TopicNameMatches"
     producer.override.acks: "all"
     producer.override.batch.size: "131072"
