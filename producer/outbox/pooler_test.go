@@ -11,11 +11,10 @@ import (
 
 func TestWrite_ThroughTransactionPooler(t *testing.T) {
 	t.Parallel()
-	var table outbox.Table
-	direct := setup(t, table)
+	direct := setup(t, orderOutbox)
 	dsn := testkit.PgBouncer(t, direct.Config().ConnString(), "pool_mode = transaction")
 	for _, events := range [][]outbox.Event{{event(1)}, {event(2), event(3)}} {
-		_, err := write(t, testkit.Pool(t, dsn+"&default_query_exec_mode=exec"), table, events...)
+		_, err := write(t, testkit.Pool(t, dsn+"&default_query_exec_mode=exec"), orderOutbox, events...)
 		require.NoError(t, err)
 	}
 	written := rows(t, direct, "orders.outbox")
