@@ -76,7 +76,7 @@ func TestAuth_EnforcesRoles(t *testing.T) {
 	require.Equal(t, http.StatusOK, send("a", "POST", "/api/orders/1/cancel", reason))
 	testkit.Eventually(t, func() (bool, string) {
 		text := p.mustRun("saga", "show", "1")
-		return strings.Contains(text, "canceled: double bookings"), text
+		return strings.Contains(text, "canceled: double bookings (by ada)"), text
 	})
 	require.Equal(t, http.StatusOK, send("a", "POST", "/api/destinations/billing/pause", reason))
 	p.mustRun("destination", "resume", "billing", "--reason", "issue resolved", "--by", "eve")

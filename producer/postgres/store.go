@@ -296,6 +296,9 @@ func (s *Store) Cancel(ctx context.Context, id int64, reason string, r order.Req
 	if err := order.CheckReason(reason); err != nil {
 		return order.Result{}, err
 	}
+	if r.By != "" { // the reason is all that Ebb shows of a cancel event
+		reason += " (by " + r.By + ")"
+	}
 	return s.call(ctx, cancelStep, r, s.command(id, order.Cancel, r, func(_, after order.Order) schemas.Event {
 		return schemas.OrderCanceled{OrderID: id, Version: after.Version, Reason: reason, By: r.By, At: after.UpdatedAt}
 	}))

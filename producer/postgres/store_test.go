@@ -195,7 +195,7 @@ func TestCancel(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	o := b.create(t)
-	result, err := b.store.Cancel(t.Context(), o.ID, "changed my mind", order.Request{})
+	result, err := b.store.Cancel(t.Context(), o.ID, "changed my mind", order.Request{By: "ada"})
 	require.NoError(t, err)
 	require.True(t, result.Changed)
 	require.Equal(t, order.StatusCanceling, result.Order.Status)
@@ -209,7 +209,7 @@ func TestCancel(t *testing.T) {
 	require.Equal(t, "OrderCanceled", rows[1].Type)
 	require.Equal(t, int64(2), rows[1].Version)
 	require.EqualValues(t, 2, rows[1].Payload["Version"])
-	require.Equal(t, "changed my mind", rows[1].Payload["Reason"])
+	require.Equal(t, "changed my mind (by ada)", rows[1].Payload["Reason"])
 	require.Equal(t, order.StatusCanceled, b.applyOutcome(t, o.ID, order.SagaCompensated).Status)
 
 	_, err = b.store.Cancel(t.Context(), 4711, "x", order.Request{})
