@@ -83,9 +83,9 @@ func (c Config) compareSource(ctx context.Context, spec *sources.Spec, report *R
 		return incomparable(fmt.Sprintf("%d rows have no record, but it is unknown which rows predate the source; "+
 			"run %s to decide on them", len(found.Missing), suggest.RecoverSince(spec.Aggregate, report.From).Code()))
 	}
-	report.Rows = report.Rows + len(rows)
-	report.Records = report.Records + found.Records
-	report.Copies = report.Copies + found.Copies
+	report.Rows += len(rows)
+	report.Records += found.Records
+	report.Copies += found.Copies
 	report.Missing = append(report.Missing, found.Missing...)
 	return nil
 }
