@@ -194,7 +194,7 @@ func (s *Spec) SameRoute(other *Spec, route int) int {
 		}
 		if r.Call.SameEndpoint(&old.Call) {
 			found = i
-			n = n + 1
+			n++
 		}
 	}
 	if n != 1 {

@@ -105,7 +105,7 @@ func (h *HTTP) find(ctx context.Context, s *config.Spec, c sagastore.Claimed, ca
 	}
 	if doubt != "" && (r.Outcome == saga.OutcomeNotFound || r.Outcome == saga.OutcomeRejected) {
 		r.InDoubt = true
-		r.Reason = r.Reason + ", but " + doubt
+		r.Reason += ", but " + doubt
 	}
 	return r
 }

@@ -62,8 +62,8 @@ func (s *claimSize) observeEvents(records []sagastore.Record) {
 	count := 0
 	for i := range records {
 		if e := records[i].Event; e != nil && e.Body != nil {
-			total = total + 3*len(e.Body)
-			count = count + 1
+			total += 3 * len(e.Body)
+			count++
 		}
 	}
 	s.observe(total, count)
@@ -78,8 +78,8 @@ func (c *caller) affordable() int {
 	busy := int64(1)
 	for _, peer := range c.peers.all() {
 		if n := peer.unstored.Load(); n > 0 && peer != c {
-			others = others + n*peer.size.get()
-			busy = busy + 1
+			others += n * peer.size.get()
+			busy++
 		}
 	}
 	return int(max(max(c.budget-others, c.budget/busy)/size, 1) - held)

@@ -63,7 +63,7 @@ func TestInFlight_AlternatesDirections(t *testing.T) {
 					if n := f.free(now, by, 9, 0, limits.allowed-out); n > 0 {
 						require.Equal(t, 1, n)
 						f.add(by, n)
-						out = out + n
+						out += n
 						who = by
 						made[by]++
 					}

@@ -103,7 +103,7 @@ func formatBytes(n uint64) string {
 	i := 0
 	for v >= 1024 && i < len(units)-1 {
 		v = v / 1024
-		i = i + 1
+		i++
 	}
 	if i == 0 {
 		return fmt.Sprintf("%d %s", n, units[0])

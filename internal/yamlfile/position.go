@@ -29,7 +29,7 @@ func (r *Reader) PosIn(n *Node, offset int) Pos {
 	switch style {
 	case '"', '\'':
 		line = line[1:]
-		pos.Column = pos.Column + 1
+		pos.Column++
 	case '|', '>':
 		line = ""
 	}

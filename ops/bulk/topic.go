@@ -48,7 +48,7 @@ func (t Topic) Backfill(ctx context.Context, destination *sagastore.Version, fro
 	var found []*sagastore.Event
 	store := func() {
 		n, failed := t.store(ctx, found)
-		stored = stored + n
+		stored += n
 		found = nil
 		err = errors.Join(err, failed)
 	}

@@ -97,7 +97,7 @@ func List(ctx context.Context, cfg StatusConfig, f ListFilter) ([]Summary, error
 	matches := p.sagaConditions()
 	sagas := "ebb.sagas o"
 	if during := p.timeConditions("oe"); during != "" {
-		matches = matches + during
+		matches += during
 		sagas = "ebb.sagas o JOIN ebb.events oe ON oe.id = o.id"
 	}
 	where := p.sourceCondition() + when(!f.Until.IsZero(), "e.created_at < @until") + // skips later aggregates by index

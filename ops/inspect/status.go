@@ -265,7 +265,7 @@ func decisions(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause, 
 				if v.Steps[parked].Direction == saga.Undo.String() {
 					what = "the undo of " + what
 				}
-				sagas = sagas + " AND direction = $3"
+				sagas += " AND direction = $3"
 				args = append(args, v.Steps[parked].Direction)
 			}
 		}

@@ -73,7 +73,7 @@ func newPlan(o cdc.Outbox, rows []row, horizon time.Time, d Decisions) (Plan, er
 		case position(r) >= 0 || slices.Contains(d.Release, o.Spec.Aggregate):
 			p.add(r)
 		case d.SkipHeld:
-			p.Skipped = p.Skipped + 1
+			p.Skipped++
 			p.skipped = append(p.skipped, r.Key)
 		default:
 			p.Held = append(p.Held, HeldRow{ID: r.ID, Source: o.Spec.Aggregate, AggregateID: r.AggregateID, Reason: doubts[r.AggregateID]})

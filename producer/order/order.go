@@ -132,7 +132,7 @@ func (o Order) Command(t Trigger) (_ Order, changed bool, err error) {
 	switch c := transitions[o.Status][t]; c.ruleKind {
 	case transition:
 		o.Status = c.to
-		o.Version = o.Version + 1
+		o.Version++
 		return o, true, nil
 	case keep:
 		return o, false, nil

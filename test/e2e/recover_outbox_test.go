@@ -51,7 +51,7 @@ func startShopWith(t *testing.T, o shopOptions) (shop, string) {
 	fields := "key: cart, type: kind, payload: body, aggregate: entity"
 	if o.remote {
 		s.server = startServer(t)
-		outbox = outbox + `, database: "${env:SHOP_DSN}"`
+		outbox += `, database: "${env:SHOP_DSN}"`
 	}
 	if o.deleted {
 		outbox += ", rows: deleted"
