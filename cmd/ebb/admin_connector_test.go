@@ -25,6 +25,7 @@ func applyArgs(t *testing.T, fake *connecttest.Server) []string {
 }
 
 func TestConnectorApply_IdempotentWithDiff(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	fake := connecttest.Start(t)
 	at := []string{"--connect", fake.URL}
@@ -75,6 +76,7 @@ func TestConnectorApply_IdempotentWithDiff(t *testing.T) {
 }
 
 func TestConnectorApply_RejectsInvalidConfig(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	fake := connecttest.Start(t)
 	fake.Lock()
@@ -102,6 +104,7 @@ func TestConnectorApply_RejectsInvalidConfig(t *testing.T) {
 }
 
 func TestConnector_ReportsFailureCause(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	fake := connecttest.Start(t)
 	fake.Lock()
@@ -132,6 +135,7 @@ func TestConnector_ReportsFailureCause(t *testing.T) {
 }
 
 func TestConnectorApply_FollowsSources(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	fake := connecttest.Start(t)
 	dsn := testkit.DB(t, sagastore.Migrate)

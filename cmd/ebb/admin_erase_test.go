@@ -12,6 +12,7 @@ import (
 
 // Package retention tests what is erased. This test covers output and exit codes, without the sample.
 func TestErase_NamesWhatRemains(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	dsn := testkit.DB(t, sagastore.Migrate)
 	brokers := testkit.Kafka(t, map[string]int32{"outbox.event.booking": 1, "Tickets": 1})

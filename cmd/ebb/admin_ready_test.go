@@ -14,6 +14,7 @@ import (
 )
 
 func TestHealth(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	ops := lifecycle.NewOps()
 	role := httptest.NewServer(ops.Handler())

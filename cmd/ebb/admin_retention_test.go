@@ -11,6 +11,7 @@ import (
 
 // A slot created by `ebb admin migrate` does not stream preexisting rows.
 func TestRetention_KeepsUnstreamedRows(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	dsn := testkit.DB(t)
 	slot := testkit.Name(t, "slot")

@@ -16,6 +16,7 @@ import (
 )
 
 func TestAuth_RequiresLoopbackWithoutUsers(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	for _, addr := range []string{"0.0.0.0:0", ":8080", "192.0.2.1:8080", "ebb.example.com:8080"} {
 		status, _, stderr := ebb(t, "up", "--data", t.TempDir(), "--http", addr)
@@ -30,6 +31,7 @@ func TestAuth_RequiresLoopbackWithoutUsers(t *testing.T) {
 // TestAuth_EnforcesRoles checks that unauthenticated clients cannot read, viewers cannot write, and
 // changes are attributed to the user who made them.
 func TestAuth_EnforcesRoles(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "users.yaml")
 	require.NoError(t, os.WriteFile(file,

@@ -21,6 +21,7 @@ import (
 // TestBinary_SubdirectoryAndTimeZone runs the binary as a child process to check that commands find
 // a running Ebb from a subdirectory and that times are in UTC.
 func TestBinary_SubdirectoryAndTimeZone(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	if _, err := time.LoadLocation("Asia/Tokyo"); err != nil {
 		t.Skip("time zone data is not installed")

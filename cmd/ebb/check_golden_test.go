@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 // caseDir returns a directory that contains only the test case at path. A single-file case is
@@ -26,6 +28,7 @@ func caseDir(t *testing.T, path string) string {
 // TestCheck_GoldenFiles runs the test cases of package config. An invalid file must produce a
 // position, a message, a suggestion and a nonzero exit code.
 func TestCheck_GoldenFiles(t *testing.T) {
+	testkit.Slow(t)
 	t.Setenv("EBB_ENCRYPTION_KEY", "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=")
 	const cases = "../../consumers/config/testdata/"
 	golden, err := filepath.Glob(cases + "broken/*.golden")
@@ -49,6 +52,7 @@ func TestCheck_GoldenFiles(t *testing.T) {
 }
 
 func TestCheck_WarnsOfRedactWithoutKey(t *testing.T) {
+	testkit.Slow(t)
 	t.Setenv("EBB_ENCRYPTION_KEY", "")
 	dir := caseDir(t, "../../consumers/config/testdata/fixed/62-empty-redact.yaml")
 	status, stdout, _ := ebb(t, "check", dir)
@@ -63,6 +67,7 @@ func TestCheck_WarnsOfRedactWithoutKey(t *testing.T) {
 
 // A destination that subscribes to an event type that is never published would never be called.
 func TestCheck_WarnsOnUnknownEventType(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	dir := t.TempDir()
 	const result = "result: [{ succeeded: status == 200 }]\n"

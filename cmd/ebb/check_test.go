@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	sample "github.com/ebbline/ebb"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 func requireExit(t *testing.T, want int, args ...string) (stdout, stderr string) {
@@ -24,6 +25,7 @@ var shellWord = regexp.MustCompile(`'[^']*'|[^\s\\]+`)
 
 // TestCheck_ReferenceExamples runs the commands and the test file of the reference page.
 func TestCheck_ReferenceExamples(t *testing.T) {
+	testkit.Slow(t)
 	page, err := os.ReadFile("../../docs/reference/destination-tests.md")
 	require.NoError(t, err)
 	t.Chdir(t.TempDir())
@@ -58,6 +60,7 @@ func TestCheck_ReferenceExamples(t *testing.T) {
 }
 
 func TestDestinationAdd_ReferenceExample(t *testing.T) {
+	testkit.Slow(t)
 	page, err := os.ReadFile("../../docs/reference/ready-made-destinations.md")
 	require.NoError(t, err)
 	t.Chdir(t.TempDir())
@@ -68,6 +71,7 @@ func TestDestinationAdd_ReferenceExample(t *testing.T) {
 }
 
 func TestCheck_ExitCodes(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	const file = "../../consumers/fraudCheck.yaml"
 	event := filepath.Join(t.TempDir(), "order.json")
@@ -90,6 +94,7 @@ func TestCheck_ExitCodes(t *testing.T) {
 }
 
 func TestDestinationAdd_WritesTestedFiles(t *testing.T) {
+	testkit.Slow(t)
 	t.Chdir(t.TempDir())
 	requireExit(t, exitOK, "init", ".")
 	requireExit(t, exitOK, "check")

@@ -16,6 +16,7 @@ import (
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 func TestExitCodes(t *testing.T) {
@@ -35,6 +36,7 @@ func TestExitCodes(t *testing.T) {
 
 // TestCLI_UnreachableAddress covers unreachable addresses from a flag and from the run file.
 func TestCLI_UnreachableAddress(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	data := t.TempDir()
 	stale := runfile.File{
@@ -61,6 +63,7 @@ func TestCLI_UnreachableAddress(t *testing.T) {
 }
 
 func TestCLI_MissingAddressHint(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	data := t.TempDir()
 	for variable, args := range map[string][]string{
@@ -149,6 +152,7 @@ func TestPrintAttempts_Truncates(t *testing.T) {
 }
 
 func TestCLI_UsageErrorAsJSON(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	status, stdout, stderr := ebb(t, "saga", "list", "--json", "--bogus")
 	require.Equal(t, exitUsage, status)
@@ -157,6 +161,7 @@ func TestCLI_UsageErrorAsJSON(t *testing.T) {
 }
 
 func TestCheck_JSON(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	dir := t.TempDir()
 	path := filepath.Join(dir, "x.yaml")

@@ -5,10 +5,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 // TestCompletion sets environment variables, so it cannot run in parallel.
 func TestCompletion(t *testing.T) {
+	testkit.Slow(t)
 	status, stdout, stderr := ebb(t, "completion", "bash")
 	require.Equal(t, exitOK, status, stderr)
 	require.Contains(t, stdout, "-C ebb ebb")

@@ -13,6 +13,7 @@ import (
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 func (c *whyFixture) parkOrder(order string) {
@@ -29,6 +30,7 @@ func (c *whyFixture) requireOperationItems(want int) {
 }
 
 func TestBulkCommands_WithoutTerminal(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	c := newWhyFixture(t)
 	c.parkOrder("1")
@@ -76,6 +78,7 @@ type readerFunc func() string
 func (f readerFunc) Read(p []byte) (int, error) { return copy(p, f()), io.EOF }
 
 func TestBulkCommands_Prompt(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	c := newWhyFixture(t)
 	c.parkOrder("1")

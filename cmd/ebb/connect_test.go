@@ -18,6 +18,7 @@ const unreachableAddr = "127.0.0.1:1"
 
 // One-shot commands must not wait for an unreachable server.
 func TestCLI_FailsFastOnUnreachableServer(t *testing.T) {
+	testkit.Slow(t)
 	data := t.TempDir()
 	dsn := testkit.DB(t, sagastore.Migrate)
 	for name, c := range map[string]struct {
@@ -71,6 +72,7 @@ func TestCLI_ReportsInterrupt(t *testing.T) {
 
 // An invalid DSN must not be printed because it may contain a password.
 func TestCLI_HidesInvalidDSN(t *testing.T) {
+	testkit.Slow(t)
 	t.Setenv("EBB_DSN", "secret:5432")
 	status, _, stderr := ebb(t, "saga", "list")
 	require.Equal(t, exitUsage, status)

@@ -5,9 +5,12 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 func TestDestinationList(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	c := newWhyFixture(t)
 	c.parkOrder("1")
@@ -23,6 +26,7 @@ func TestDestinationList(t *testing.T) {
 }
 
 func TestShow_PrintsStateAndRegisteredFile(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	c := newWhyFixture(t)
 	c.parkOrder("1")

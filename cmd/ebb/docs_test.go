@@ -45,6 +45,7 @@ func (p *pipeline) testOperatorGuides(t *testing.T) {
 var inlineCommand = regexp.MustCompile("`ebb ([^`]+)`")
 
 func TestOperatorGuides_MentionValidCommands(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	for _, page := range strings.Fields(`reference/monitoring guides/troubleshoot guides/replay guides/retention
 		guides/backup-and-recovery guides/deploy guides/kubernetes guides/managed-services`) {

@@ -6,9 +6,12 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 func TestFlags_TimesAndDurations(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	parse := func(args ...string) *cli {
 		var c cli

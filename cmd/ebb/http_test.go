@@ -6,11 +6,14 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 // A web page open in the operator's browser can reach 127.0.0.1, either under its own host name
 // (DNS rebinding) or with a cross-origin request. No server may let it read or write.
 func TestHTTP_RejectsCrossSiteRequests(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	p := startPipeline(t, "testdata/destinations")
 	send := func(method, url, host string, header ...string) int {

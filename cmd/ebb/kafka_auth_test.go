@@ -9,11 +9,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"github.com/ebbline/ebb/kafka/auth"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 // TestKafkaAuth_FailsFast checks that commands and services exit with an error that names the fix.
 // The cases share one test because environment variables are global.
 func TestKafkaAuth_FailsFast(t *testing.T) {
+	testkit.Slow(t)
 	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.EnableSASL(), kfake.Superuser(auth.ScramSHA512, "setup", "let me in"))
 	require.NoError(t, err)
 	t.Cleanup(cluster.Close)

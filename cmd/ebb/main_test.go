@@ -26,6 +26,7 @@ func ebb(t *testing.T, args ...string) (status int, stdout, stderr string) {
 }
 
 func TestCLI_UsageErrorHints(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	dir := t.TempDir()
 	bad := filepath.Join(dir, "bad")
@@ -64,6 +65,7 @@ func TestBundledFiles_MatchDirectory(t *testing.T) {
 }
 
 func TestHelpAndVersion(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	status, stdout, _ := ebb(t, "--help")
 	require.Equal(t, exitOK, status)

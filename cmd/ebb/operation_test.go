@@ -29,6 +29,7 @@ func (c *whyFixture) runOperations() {
 }
 
 func TestWait_ExitCodeReportsFailedItems(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	c := newWhyFixture(t)
 	c.parkOrder("1")
@@ -62,6 +63,7 @@ func TestWait_ExitCodeReportsFailedItems(t *testing.T) {
 }
 
 func TestWait_FailsIfDeadLetterRemains(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	c := newWhyFixture(t)
 	c.exec("INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers) VALUES ('t', 0, 0, 'no id', '[]')")

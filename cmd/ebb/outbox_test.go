@@ -18,6 +18,7 @@ import (
 // Publishes the outbox of a service that was not built for Ebb while `ebb up` is running. The
 // outbox has numeric IDs, dotted event types and JSON payloads.
 func TestUp_DeliversExternalOutbox(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	calls := make(chan string, 10)
 	crm := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

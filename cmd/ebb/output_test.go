@@ -36,6 +36,7 @@ func TestPrintJSON_EmptyLists(t *testing.T) {
 
 // Lists are JSON Lines, so a jq filter such as .sagaId must not see a placeholder for an empty list.
 func TestListCommands_PrintNoJSONIfEmpty(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	dsn := testkit.DB(t, sagastore.Migrate)
 	for _, command := range []string{"saga list", "source list", "destination list", "operation list", "dlq list"} {

@@ -268,6 +268,7 @@ func shapeOf(at string, v any, into map[string]string) {
 }
 
 func TestCLI_RunningPipeline(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	p := startPipeline(t, "testdata/destinations")
 

@@ -46,6 +46,7 @@ type writerFunc func(string)
 func (f writerFunc) Write(p []byte) (int, error) { f(string(p)); return len(p), nil }
 
 func TestBulkCommands_InterruptLeavesOperationRunning(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	c := newWhyFixture(t)
 	c.parkOrder("1")
@@ -70,6 +71,7 @@ func TestBulkCommands_InterruptLeavesOperationRunning(t *testing.T) {
 }
 
 func TestRecover_ShowsPhasesOnTerminal(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	r := newRecoveryFixture(t)
 	var c cli
@@ -86,6 +88,7 @@ func TestRecover_ShowsPhasesOnTerminal(t *testing.T) {
 }
 
 func TestRedrive_ShowsProgressOnTerminal(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	f := newWhyFixture(t)
 	f.exec(`INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers)

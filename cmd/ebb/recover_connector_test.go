@@ -15,6 +15,7 @@ import (
 
 // After Kafka loses its data, Connect reports the cached status but fails every change.
 func TestRecover_ReportsStalledConnect(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	r := newRecoveryFixture(t)
 	stalled := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
@@ -37,6 +38,7 @@ func TestRecover_ReportsStalledConnect(t *testing.T) {
 }
 
 func TestConnectorStop_NeverStartsTheConnector(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	fake := connecttest.Start(t)
 	dsn := testkit.DB(t)
@@ -49,6 +51,7 @@ func TestConnectorStop_NeverStartsTheConnector(t *testing.T) {
 }
 
 func TestRecover_ComparesSlotWithConnectorOffsets(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	r := newRecoveryFixture(t)
 	status, _, stderr := r.recover("--accept-loss")
@@ -72,6 +75,7 @@ func TestRecover_ComparesSlotWithConnectorOffsets(t *testing.T) {
 
 // A restored database may not know the latest versions, so new ones would reuse their numbers.
 func TestApply_RefusesUnrecoveredDatabase(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	r := newRecoveryFixture(t)
 	dir := dirWith(t, string(project.EchoDestination("echo", "example", "example.created")))

@@ -12,6 +12,7 @@ import (
 // TestRecoverDryRun_ComparesRows checks that rows published by the relay are found, and that a row
 // the slot never delivered is reported as missing.
 func TestRecoverDryRun_ComparesRows(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	p := startPipeline(t, "testdata/destinations")
 	p.finishOrder("c", "10.00")

@@ -80,6 +80,7 @@ func (r *recoveryFixture) state() connector.State {
 // before the slot changes and its offsets are deleted before any service starts. It stays stopped
 // until an operator resumes it.
 func TestRecover_StopsConnector(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	r := newRecoveryFixture(t)
 	forgotten := func() int { return r.connect.Called("DELETE /connectors/ebb-outbox/offsets") }
@@ -115,6 +116,7 @@ func TestRecover_StopsConnector(t *testing.T) {
 
 // Connector problems must be reported before anything is changed.
 func TestRecover_RequiresConnector(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	r := newRecoveryFixture(t)
 	fake := connecttest.Start(t)
@@ -135,6 +137,7 @@ func TestRecover_RequiresConnector(t *testing.T) {
 // EBB_CONNECT_URL applies to every command, even when the relay is streaming instead of Kafka
 // Connect, so --connect= must override it.
 func TestRecover_WithoutConnector(t *testing.T) {
+	testkit.Slow(t)
 	t.Setenv("EBB_CONNECT_URL", "http://127.0.0.1:1")
 	r := newRecoveryFixture(t)
 	status, stdout, stderr := ebb(t, append([]string{"recover", "--connect=", "--reason", "restored"}, r.args...)...)

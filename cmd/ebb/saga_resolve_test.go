@@ -19,6 +19,7 @@ import (
 
 // Commands accept an order ID only if the order has exactly one matching saga.
 func TestSagaCommands_AcceptOrderID(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	dsn := testkit.DB(t, sagastore.Migrate, testkit.OrderSource)
 	kafka := stream.New(t, 1)
@@ -112,6 +113,7 @@ func TestSagaCommands_AcceptOrderID(t *testing.T) {
 }
 
 func TestCommands_ListAmbiguousID(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	dsn := testkit.DB(t, sagastore.Migrate)
 	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(testkit.Pool(t, dsn)), Encoder: dial.NoEncoder{}})

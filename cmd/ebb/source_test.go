@@ -50,6 +50,7 @@ func dirWith(t *testing.T, text string) string {
 }
 
 func TestSourceAdd_InfersMapping(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	dsn := testkit.DB(t)
 	db := testkit.Pool(t, dsn)
@@ -140,6 +141,7 @@ func (p *projectTest) awaitStatus(want string) {
 }
 
 func TestInit_ProjectRunsWithoutSample(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	p := &projectTest{pipeline: &pipeline{t: t, data: testkit.ServerDir(t), slot: testkit.Name(t, "s")}, dir: t.TempDir(), dsn: testkit.DB(t)}
 	p.service = testkit.Pool(t, p.dsn)

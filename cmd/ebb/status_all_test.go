@@ -16,6 +16,7 @@ import (
 // TestDoctor_RunningPipeline checks that a healthy `ebb up` has no errors, and that a problem
 // produces exit code 1 and a suggested fix.
 func TestDoctor_RunningPipeline(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	p := startPipeline(t, "testdata/destinations")
 	files := "--destinations=testdata/destinations"
@@ -62,6 +63,7 @@ func TestDoctor_RunningPipeline(t *testing.T) {
 
 // At startup, a service reports the same problem as `ebb status --all`.
 func TestService_RejectsUnmigratedDatabase(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	s := testkit.DB(t)
 	status, _, stderr := ebb(t, "run", "compensator", "--dsn", s, "--brokers", "127.0.0.1:1",

@@ -16,6 +16,7 @@ import (
 )
 
 func TestStatus_ReportsFailuresThatReadinessOmits(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	users := filepath.Join(t.TempDir(), "users.yaml")
 	require.NoError(t, os.WriteFile(users, []byte("users: [{ name: ada, role: admin }]"), 0o600))

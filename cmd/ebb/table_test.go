@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 func requireFits(t *testing.T, table string) {
@@ -33,6 +35,7 @@ func TestPrintTable_WrapsAllButIDs(t *testing.T) {
 }
 
 func TestListCommands_FitAndStartWithID(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	c := newWhyFixture(t)
 	id := strings.Repeat("1", 90)

@@ -6,6 +6,8 @@ import (
 
 	"github.com/alecthomas/kong"
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 func subcommands(t *testing.T, n *kong.Node) string {
@@ -71,6 +73,7 @@ func TestActions_HaveWaitAndFiltersOfTheirList(t *testing.T) {
 }
 
 func TestHelp_ShowsConnectionAndGlobalFlagsLast(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	status, stdout, stderr := ebb(t, "saga", "retry", "--help")
 	require.Equal(t, exitOK, status, stderr)
@@ -80,6 +83,7 @@ func TestHelp_ShowsConnectionAndGlobalFlagsLast(t *testing.T) {
 }
 
 func TestCommands_RejectOptionsThatDoNotApply(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	for command, want := range map[string]string{
 		"saga retry 1 --dry-run --wait":                      "can't be used together",

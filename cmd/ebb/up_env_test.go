@@ -6,9 +6,12 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 func TestUp_RejectsUnusedSettings(t *testing.T) {
+	testkit.Slow(t)
 	for _, name := range []string{
 		"EBB_DSN", "EBB_BROKERS", "EBB_REGISTRY_URL", "EBB_REGISTRY_CA", "EBB_KAFKA_TLS", "EBB_CONNECT_URL", "EBB_DESTINATION",
 		"EBB_SCHEMA_FILE", "EBB_SIMULATOR_URL", "EBB_URL", "EBB_CDC_USER",
@@ -24,6 +27,7 @@ func TestUp_RejectsUnusedSettings(t *testing.T) {
 }
 
 func TestUp_ReadsServiceSettings(t *testing.T) {
+	testkit.Slow(t)
 	for name, value := range map[string]string{
 		"EBB_HTTP": occupiedAddr(t), "EBB_OPS": occupiedAddr(t), "EBB_GRACE": "soon", "EBB_DESTINATIONS": "/nowhere",
 	} {
@@ -37,6 +41,7 @@ func TestUp_ReadsServiceSettings(t *testing.T) {
 }
 
 func TestUp_AppliesHostsAndLedger(t *testing.T) {
+	testkit.Slow(t)
 	ledger := filepath.Join(t.TempDir(), "ledger")
 	t.Setenv("EBB_SIMULATOR_LEDGER", ledger)
 	t.Setenv("EBB_HOSTS", "a.example.com, Ebb.Example.com:8443")

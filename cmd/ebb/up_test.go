@@ -28,6 +28,7 @@ func occupiedAddr(t *testing.T) string {
 }
 
 func TestUp_PortInUseNamesFlag(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	addr := occupiedAddr(t)
 	for _, flag := range []string{"--http", "--simulator-http"} {
@@ -60,6 +61,7 @@ func TestUp_ExitsCleanlyDuringStartup(t *testing.T) {
 }
 
 func TestUp_ReportsLockHolder(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	dir := t.TempDir()
 	lock, err := infra.Lock(dir)
@@ -78,6 +80,7 @@ func TestUp_ReportsLockHolder(t *testing.T) {
 }
 
 func TestUp_RejectsOtherUsersDirectory(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	if os.Getuid() != 0 {
 		t.Skip("changing file ownership requires root")
@@ -94,6 +97,7 @@ func TestUp_RejectsOtherUsersDirectory(t *testing.T) {
 
 // Each demo run creates new orders and prints only those.
 func TestUp_DemoCreatesNewOrders(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	dir := t.TempDir()
 	args := []string{
@@ -116,6 +120,7 @@ func TestUp_DemoCreatesNewOrders(t *testing.T) {
 }
 
 func TestUp_StatusAgreesWithReadyMessage(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	dir := t.TempDir()
 	log := &startUp(t, dir, "--simulator-http", "127.0.0.1:0", "--postgres", testkit.DB(t), "--slot", testkit.Name(t, "slot")).log

@@ -191,6 +191,7 @@ const at = ` \d{4}-\d\d-\d\d \d\d:\d\d:\d\dZ`
 // Covers orders that are blocked on a destination, on other work or on an operator, as well as
 // finished orders.
 func TestWhy_Causes(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	c := newWhyFixture(t)
 	done := saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoPinned}
@@ -418,6 +419,7 @@ func (c *whyFixture) change(name string, change func(context.Context, *pgxpool.P
 
 // Covers orders whose saga does not exist yet or has been deleted.
 func TestWhy_OrderWithoutSaga(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	c := newWhyFixture(t)
 	c.exec(`INSERT INTO orders.orders (id, customer_id, total_amount, amount_scale, currency, shipping_type, status) OVERRIDING SYSTEM VALUE

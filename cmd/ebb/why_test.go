@@ -46,6 +46,7 @@ compensation_hold: { count: 1, percent: 1 }
 // test triggers each cause externally, then checks that `ebb saga show`, `ebb saga list`, `ebb why`
 // and `ebb status` give the same explanation and that the suggested command resolves it.
 func TestWhy_ExplainsWaitingOrders(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	files := t.TempDir()
 	require.NoError(t, os.CopyFS(files, os.DirFS("testdata/destinations")))
