@@ -72,9 +72,10 @@ func (c *Console) destinations(r *http.Request) ([]destinationView, error) {
 		if err != nil {
 			return nil, err
 		}
-		v := destinationView{Name: name, Version: latest.Version, Removed: latest.Removed, Parked: b.Parked, Paused: b.Paused, OnHold: b.OnHold}
-		v.Source = latest.Aggregate
-		v.After = latest.Rules.After
+		v := destinationView{
+			Name: name, Source: latest.Aggregate, After: latest.Rules.After, Version: latest.Version, Removed: latest.Removed,
+			Parked: b.Parked, Paused: b.Paused, OnHold: b.OnHold,
+		}
 		for _, cause := range causes {
 			if cause.Destination == name {
 				v.Causes = append(v.Causes, cause)

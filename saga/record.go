@@ -133,18 +133,15 @@ func (t *Step) finish(st StepState, outcome string) {
 	t.State = st
 	t.Resolution = outcome
 	t.setReason("")
+	t.release()
 	t.InDoubt = false
-	t.Outage = false
 	t.Superseded = false
 	t.ParkRejection = false
 	t.Response = StoredResponse{}
 	t.PriorSuccess = false
 	t.ResendInDoubt = false
-	t.Worker = ""
-	t.Lease = 0
 	t.Due = 0
 	t.ExpectBy = 0
-	t.LookingUp = false
 }
 
 // handleCallFailure handles an unsuccessful call. A failed undo is always retried or parked,

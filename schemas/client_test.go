@@ -140,7 +140,9 @@ func TestRegistryTimeout(t *testing.T) {
 		case <-r.Context().Done():
 		}
 	})
-	c, err := schemas.NewClient(schemas.ClientConfig{Events: schemas.AllEvents(), URLs: []string{registry.url}, Timeout: 20 * time.Millisecond})
+	c, err := schemas.NewClient(schemas.ClientConfig{
+		Events: schemas.AllEvents(), URLs: []string{registry.url}, Timeout: 20 * time.Millisecond,
+	})
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	var down *schemas.UnavailableError
@@ -304,7 +306,9 @@ func TestClient_SendsCredentials(t *testing.T) {
 		seen <- r.Header.Get("Authorization")
 		w.WriteHeader(http.StatusForbidden)
 	})
-	client, err := schemas.NewClient(schemas.ClientConfig{Events: schemas.AllEvents(), URLs: []string{registry.url}, Username: "u", Password: password("p")})
+	client, err := schemas.NewClient(schemas.ClientConfig{
+		Events: schemas.AllEvents(), URLs: []string{registry.url}, Username: "u", Password: password("p"),
+	})
 	require.NoError(t, err)
 	t.Cleanup(client.Close)
 	require.Error(t, client.Warm(t.Context()))

@@ -203,7 +203,7 @@ func (s *Spec) RecordFields() Fields {
 			h.field.Name = h.name
 		}
 	}
-	f.Key = Field{}
-	f.Payload.Name = "" // the stream has evaluated the key
+	f.Key = Field{} // the stream has evaluated the key
+	f.Payload.Name = ""
 	return f
 }

@@ -116,7 +116,10 @@ func (c *upCmd) serveWithSample(e *env, servers *infra.Servers, serve func(regis
 	}
 	e.log.Warn("rebuilt the sample's orders", "orders", report.Orders, "events", report.Events, "dead_letters", report.DeadLetters)
 	if errors.Is(stopped, recovery.ErrRequired) {
-		return &dbidentity.RejectedError{Code: dbidentity.RolledBack, What: "the sample's database had lost events, which were rebuilt from Kafka"}
+		return &dbidentity.RejectedError{
+			Code: dbidentity.RolledBack,
+			What: "the sample's database had lost events, which were rebuilt from Kafka",
+		}
 	}
 	return stopped
 }

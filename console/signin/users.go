@@ -126,11 +126,12 @@ func (p *proxy) user(r *http.Request) string {
 		return ""
 	}
 	sender, err := netip.ParseAddrPort(r.RemoteAddr)
-	names := r.Header.Values(p.Header)
 	if err != nil {
 		return ""
 	}
-	if len(names) != 1 || !slices.ContainsFunc(p.from, func(n netip.Prefix) bool { return n.Contains(sender.Addr().Unmap()) }) {
+	trusted := slices.ContainsFunc(p.from, func(n netip.Prefix) bool { return n.Contains(sender.Addr().Unmap()) })
+	names := r.Header.Values(p.Header)
+	if !trusted || len(names) != 1 {
 		return ""
 	}
 	return names[0]

@@ -58,8 +58,7 @@ func (s *claimSize) observeClaims(claimed []sagastore.Claimed) {
 
 // observeEvents assumes that each request is as large as its event.
 func (s *claimSize) observeEvents(records []sagastore.Record) {
-	total := 0
-	count := 0
+	var total, count int
 	for i := range records {
 		if e := records[i].Event; e != nil && e.Body != nil {
 			total += 3 * len(e.Body)
@@ -74,8 +73,8 @@ func (s *claimSize) observeEvents(records []sagastore.Record) {
 func (c *caller) affordable() int {
 	size := c.size.get()
 	held := c.unstored.Load()
-	others := int64(0)
-	busy := int64(1)
+	var others int64
+	busy := int64(1) // includes c
 	for _, peer := range c.peers.all() {
 		if n := peer.unstored.Load(); n > 0 && peer != c {
 			others += n * peer.size.get()

@@ -55,12 +55,19 @@ type caller struct {
 }
 
 func (p *Process) caller(d Destination, dir saga.Direction) *caller {
-	c := &caller{shared: p.sharedBy(d), cfg: p.cfg, dest: d, dir: dir, record: p.record, log: p.cfg.Logger.With("destination", d.Name)}
-	c.peers = p.callers
-	c.budget = p.claims
-	c.expired = make(chan struct{})
-	c.attempts = make(goroutines)
-	c.calling = &p.calling
+	c := &caller{
+		shared:   p.sharedBy(d),
+		cfg:      p.cfg,
+		dest:     d,
+		dir:      dir,
+		record:   p.record,
+		log:      p.cfg.Logger.With("destination", d.Name),
+		calling:  &p.calling,
+		peers:    p.callers,
+		budget:   p.claims,
+		expired:  make(chan struct{}),
+		attempts: make(goroutines),
+	}
 	if dir == saga.Undo {
 		c.queue = fromUndo
 	}

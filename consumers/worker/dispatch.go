@@ -43,9 +43,10 @@ func (c *caller) dispatch(ctx context.Context) {
 		}
 		// Widen the search after a miss, so that the single probe of a recovering destination does
 		// not depend on the first due step.
-		maxCandidates = 0
-		if batch.More && len(batch.Claimed)+batch.Settled == 0 {
+		if missed := batch.More && len(batch.Claimed)+batch.Settled == 0; missed {
 			maxCandidates = candidatesAfterMiss
+		} else {
+			maxCandidates = 0
 		}
 		if batch.More {
 			c.inFlight.noteDemand(time.Now(), c.queue)

@@ -78,10 +78,10 @@ func (c *Consumer) ready(ctx context.Context) error {
 		due, err := store.CountDue(ctx, name, c.cfg.MaxDue+1)
 		c.since = intakeStats{checkedAt: time.Now()}
 		if err != nil {
-			return ctx.Err()
+			return ctx.Err() // ingestion will report a database outage
 		}
 		if due <= c.cfg.MaxDue {
-			return ctx.Err() // ingestion will report a database outage
+			return ctx.Err()
 		}
 		if time.Since(c.reportedAt) > reportInterval && store.ReportBackpressure(ctx, name) == nil {
 			c.reportedAt = time.Now()

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -44,6 +46,31 @@ type Gap struct {
 	Unbounded bool
 	// Bypassed reports whether rows may have bypassed the slot, because it or the publication was defective.
 	Bypassed bool
+}
+
+// reasonSeparator joins the reasons of merged gaps.
+const reasonSeparator = "; "
+
+// Reasons returns the individual reasons that make up Reason.
+func (g *Gap) Reasons() []string {
+	if g.Reason == "" {
+		return nil
+	}
+	return strings.Split(g.Reason, reasonSeparator)
+}
+
+// Merge widens g to cover other as well. Each reason is listed once.
+func (g *Gap) Merge(other Gap) {
+	var reasons []string
+	for _, reason := range slices.Concat(g.Reasons(), other.Reasons()) {
+		if !slices.Contains(reasons, reason) {
+			reasons = append(reasons, reason)
+		}
+	}
+	g.Reason = strings.Join(reasons, reasonSeparator)
+	g.Restored = g.Restored || other.Restored
+	g.Unbounded = g.Unbounded || other.Unbounded
+	g.Bypassed = g.Bypassed || other.Bypassed
 }
 
 // MovedReason describes a table whose server has changed or lost commits.

@@ -56,7 +56,9 @@ func (w *Witness) Check(ctx context.Context, db pgsession.Database, offset uint6
 	next.Restored = reason != ""
 	switch s := w.stored; {
 	case s == nil:
-		err = w.state.ensure(ctx)
+		if err := w.state.ensure(ctx); err != nil {
+			return reason, err
+		}
 	case s.Restored, s.System != system:
 		return reason, nil
 	case next.Restored:
@@ -65,13 +67,11 @@ func (w *Witness) Check(ctx context.Context, db pgsession.Database, offset uint6
 	case next.LSN <= s.LSN || next.At.Sub(s.At).Abs() < witnessInterval:
 		return "", nil
 	}
-	if err == nil {
-		err = w.state.store(ctx, next)
+	if err := w.state.store(ctx, next); err != nil {
+		return reason, err
 	}
-	if err == nil {
-		w.stored = &next
-	}
-	return reason, err
+	w.stored = &next
+	return reason, nil
 }
 
 // compare compares the server with the cached entry and the reader's offset.

@@ -398,10 +398,10 @@ const maxLog = 16 << 20
 func rotateLog(path string) error {
 	info, err := os.Stat(path)
 	if err != nil {
-		return nil
+		return nil // there is no log yet
 	}
 	if info.Size() < maxLog {
-		return nil // missing or below the limit
+		return nil
 	}
 	if err := os.Rename(path, path+".1"); err != nil {
 		return fmt.Errorf("rotate server log: %w", err)

@@ -172,11 +172,11 @@ func (r Keyring) Encrypt(plain []byte, row string) (string, error) {
 // Decrypt decrypts text that was encrypted for row.
 func (r Keyring) Decrypt(text, row string) ([]byte, error) {
 	id, encrypted, _ := strings.Cut(text, ":")
-	raw, err := base64.StdEncoding.DecodeString(encrypted)
-	if err != nil {
+	if id == "" {
 		return nil, ErrCorrupt
 	}
-	if id == "" {
+	raw, err := base64.StdEncoding.DecodeString(encrypted)
+	if err != nil {
 		return nil, ErrCorrupt
 	}
 	for _, k := range r.current() {

@@ -85,7 +85,7 @@ func (t Topic) ignoredCancels(ctx context.Context, m inbox.Mapping, mark *sagast
 	}
 	readErr := topicread.Since(ctx, t.Client, from, func(r *kgo.Record) {
 		if err != nil {
-			return
+			return // an earlier record failed
 		}
 		if !m.MayCancel(r) {
 			return

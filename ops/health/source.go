@@ -224,10 +224,7 @@ func (p Probe) checkTopic(ctx context.Context, spec *sources.Spec, s *Source) st
 		return "not checked"
 	}
 	latest, err := admin.ListMaxTimestampOffsets(ctx, topic) // needs Kafka 3.0 (KIP-734)
-	if err != nil {
-		return "last event unknown"
-	}
-	if latest.Error() != nil {
+	if errors.Join(err, latest.Error()) != nil {
 		return "last event unknown"
 	}
 	var last int64

@@ -219,11 +219,11 @@ func (r *Recovery) Apply(ctx context.Context) (*Report, error) {
 	if err := r.CheckOwner(ctx); err != nil { // a service may have started during the wait
 		return nil, err
 	}
-	out, err = r.Inspect(ctx)
+	out, err = r.Inspect(ctx) // includes the last writes of the services
 	if err != nil {
 		return out, err
 	}
-	if out.Reason == "" { // includes the last writes of the services
+	if out.Reason == "" {
 		return out, nil
 	}
 	if len(out.Losses) > 0 && !out.provesLoss() && !r.cfg.AcceptLoss {

@@ -74,9 +74,12 @@ func (r *Recovery) ingest(
 	}
 	polls := make([]sagastore.Poll, len(readers))
 	for i, d := range readers {
-		polls[i] = sagastore.Poll{Reader: sagastore.Reader{Name: d.group, Destination: d.destination, TopicIDs: ids}, Records: list}
-		polls[i].Source = source
-		polls[i].DeferCancels = true
+		polls[i] = sagastore.Poll{
+			Reader:       sagastore.Reader{Name: d.group, Destination: d.destination, TopicIDs: ids},
+			Records:      list,
+			Source:       source,
+			DeferCancels: true,
+		}
 	}
 	_, err = r.cfg.Store.Ingest(ctx, polls...)
 	return err

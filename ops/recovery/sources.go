@@ -79,8 +79,8 @@ func (c Config) validateSource(name string) (*sources.Spec, error) {
 // recoverSources recovers the sources that require it. A failure does not affect the others.
 func (r *Recovery) recoverSources(ctx context.Context) (out []*SourceResult, err error) {
 	cfg := r.cfg
-	cfg.Stream.Sources, err = sources.Load(ctx, cfg.Pool)
-	if err != nil { // the journal may have restored some
+	cfg.Stream.Sources, err = sources.Load(ctx, cfg.Pool) // the journal may have restored some
+	if err != nil {
 		return nil, err
 	}
 	// The operator has not yet seen a source's losses, so AcceptLoss does not apply to them. Since

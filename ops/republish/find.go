@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -60,17 +59,8 @@ func (s *Source) lose(loss cdc.Gap) {
 	if loss.Reason == "" {
 		return
 	}
-	r := &s.Report
-	gap := &s.outbox.Gap
-	for reason := range strings.SplitSeq(loss.Reason, "; ") {
-		if !slices.Contains(r.Reasons, reason) {
-			r.Reasons = append(r.Reasons, reason)
-		}
-	}
-	gap.Reason = strings.Join(r.Reasons, "; ")
-	gap.Restored = gap.Restored || loss.Restored
-	gap.Unbounded = gap.Unbounded || loss.Unbounded
-	gap.Bypassed = gap.Bypassed || loss.Bypassed
+	s.outbox.Gap.Merge(loss)
+	s.Report.Reasons = s.outbox.Gap.Reasons()
 }
 
 func (s *Source) findTable(ctx context.Context) (err error) {
@@ -185,11 +175,12 @@ func (s *Source) Verify(ctx context.Context) error {
 // have been created yet, so only stored offsets prove its loss.
 func lostSourceTopic(ctx context.Context, cfg Config, spec *sources.Spec) (string, error) {
 	deleted, changed, err := inspectTopics(ctx, cfg, spec.Topic(cfg.Namespace))
+	changes := strings.Join(changed, "; ")
 	if err != nil {
-		return strings.Join(changed, "; "), err
+		return changes, err
 	}
 	if len(deleted) == 0 {
-		return strings.Join(changed, "; "), nil
+		return changes, nil
 	}
 	lost := spec.HasStream()
 	if !lost {

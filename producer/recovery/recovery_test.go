@@ -55,7 +55,8 @@ func setup(t *testing.T) (original, restored *database, client *kgo.Client) {
 		pool := testkit.Pool(t, testkit.DB(t, postgres.Migrate))
 		store, err := postgres.New(postgres.Config{Pool: pool, Encoder: orders.Encoder{}})
 		require.NoError(t, err)
-		return &database{t: t, pool: pool, Config: recovery.Config{Env: testkit.Env(pool, kafka.Brokers...), Store: store, Decoder: jsonDecoder{}}}
+		cfg := recovery.Config{Env: testkit.Env(pool, kafka.Brokers...), Store: store, Decoder: jsonDecoder{}}
+		return &database{t: t, pool: pool, Config: cfg}
 	}
 	client, err := kafka.NewClient()
 	require.NoError(t, err)

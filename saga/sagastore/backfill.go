@@ -29,7 +29,7 @@ func (s *Store) MissingEvents(ctx context.Context, events []*Event) ([]*Event, e
 		ids[i] = pgtype.UUID{Bytes: e.ID, Valid: true}
 	}
 	known := map[saga.ID]bool{}
-	since := time.Time{}
+	var since time.Time
 	rows, err := s.pool.Query(ctx, `SELECT r.horizon, e.id FROM ebb.retention r LEFT JOIN ebb.events e ON e.id = ANY ($1::uuid[])`, ids)
 	if err != nil {
 		return nil, fmt.Errorf("find events: %w", err)

@@ -118,9 +118,9 @@ func (t timelines) place(e *Event, at saga.Instant) (*Event, bool) {
 	if !e.Unversioned {
 		return e, true
 	}
+	version, ok := t[e.Aggregate].place(slotOf(e, at))
 	out := *e
-	ok := false
-	out.Version, ok = t[e.Aggregate].place(slotOf(e, at))
+	out.Version = version
 	return &out, ok
 }
 

@@ -71,8 +71,8 @@ func (s *Store) registerSource(ctx context.Context, aggregate string, spec *sour
 		case !active:
 			change.Action = Added
 		}
-		change.Version = latest.Number + 1
 		next.Number = latest.Number + 1
+		change.Version = next.Number
 		if !next.AppliedAt.After(latest.AppliedAt) { // the clock was set back
 			next.AppliedAt = latest.AppliedAt.Add(time.Microsecond)
 		}

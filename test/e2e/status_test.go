@@ -65,7 +65,8 @@ func TestStatus_StuckConsumers(t *testing.T) {
 	id := s.create()
 	s.awaitStatus(1, `ebb up .* is not ready: .*records for billing: .*"broken"`)
 	s.until(func() (bool, string) {
-		return s.text("SELECT count(*)::text FROM ebb.consumer_lag WHERE consumer_group = $1", harness.CancelGroup) == "1", "the lag was not sampled"
+		samples := s.text("SELECT count(*)::text FROM ebb.consumer_lag WHERE consumer_group = $1", harness.CancelGroup)
+		return samples == "1", "the lag was not sampled"
 	})
 	exec("UPDATE ebb.consumer_lag SET since = since - interval '1 min'")
 	s.awaitStatus(1, "consumer group "+harness.CancelGroup+" has made no progress")

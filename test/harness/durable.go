@@ -98,7 +98,8 @@ WHERE NOT EXISTS (SELECT FROM unnest($1::text[]) AS k WHERE k = id::text)`
 		got, err := admin.FetchOffsets(testkit.Context(j.t), group)
 		require.NoError(j.t, err)
 		got.Each(func(o kadm.OffsetResponse) {
-			j.queryViolations(j.db, "I3", `SELECT $1 || ': Kafka has ' || $4::bigint || ' of ' || $2 || '/' || $3::int || ', the saga store ' || stored
+			j.queryViolations(j.db, "I3",
+				`SELECT $1 || ': Kafka has ' || $4::bigint || ' of ' || $2 || '/' || $3::int || ', the saga store ' || stored
 FROM (SELECT coalesce((SELECT next_offset FROM ebb.offsets WHERE consumer_group = $1 AND topic = $2 AND partition = $3), 0) AS stored) s
 WHERE stored < $4`, group, o.Topic, o.Partition, o.At)
 		})

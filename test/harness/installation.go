@@ -30,7 +30,9 @@ func NewInstallation(t testing.TB, env ...string) *Installation {
 	t.Helper()
 	i := &Installation{t: t, Sim: StartSim(t), Destinations: ShippedDestinations(t)}
 	i.Sources = WriteDestinations(t, map[string]string{"orders": SampleSourceFile(t)})
-	i.env = slices.Concat(env, i.Sim.URLs(), []string{"EBB_SOURCES=" + i.Sources, "EBB_DESTINATIONS=" + i.Destinations, "EBB_HTTP=127.0.0.1:0"})
+	i.env = slices.Concat(env, i.Sim.URLs(), []string{
+		"EBB_SOURCES=" + i.Sources, "EBB_DESTINATIONS=" + i.Destinations, "EBB_HTTP=127.0.0.1:0",
+	})
 	i.Run(0, "admin", "migrate", "--partitions", "1")
 	i.Run(0, "run", "producer", "migrate")
 	i.Run(0, "apply", "--partitions", "1")
