@@ -55,7 +55,8 @@ func NewLocks(env process.Env) *Locks {
 	ctx, stop := context.WithCancel(context.Background())
 	checks := loop.Loop{Name: "keep handler locks", Interval: relockInterval, Timeout: queryTimeout, Wake: l.closing, Logger: env.Logger}
 	go checks.Run(ctx, func(context.Context) error {
-		if !l.maintain() {
+		open := l.maintain()
+		if !open {
 			stop()
 		}
 		return nil // Acquire reports a lost connection

@@ -132,7 +132,7 @@ func (c *caller) freeSlots(by claimSource, limit int) (int, time.Duration) {
 	slots := c.inFlight.slots()
 	ahead := c.latency.within(c.dest.ClaimAhead, slots, 2*c.cfg.Batch)
 	unstored := slots + ahead + c.cfg.Batch - int(c.unstored.Load()) // allow one batch of unstored results
-	return c.inFlight.free(now, by, min(limit, c.cfg.Batch, unstored, c.affordable()), ahead, allowed), wait
+	return c.inFlight.grant(now, by, min(limit, c.cfg.Batch, unstored, c.affordable()), ahead, allowed), wait
 }
 
 // sleep waits up to d for a wakeup or, if wakes is nil, for a free slot.
@@ -169,7 +169,8 @@ func (c *caller) start(from claimSource, claimed []sagastore.Claimed, started ti
 // attempt makes one call and submits its result, or releases the claim.
 func (c *caller) attempt(ctx context.Context, m sagastore.Claimed, from claimSource) {
 	result := sagastore.AttemptResult{Released: true}
-	if c.acquireSlot(m.Deadline) {
+	acquired := c.acquireSlot(m.Deadline)
+	if acquired {
 		result = c.call(ctx, m)
 		c.slots.release()
 		interrupted := ctx.Err() != nil && !processed(result.Result.Outcome)
@@ -240,7 +241,8 @@ func (c *caller) awaitSlot(deadline time.Time) bool {
 // releaseLate stops waiting for a slot, releases it if it has just been acquired, and returns
 // false.
 func (c *caller) releaseLate(in chan struct{}) bool {
-	if !c.slots.cancel(in) {
+	withdrawn := c.slots.cancel(in)
+	if !withdrawn {
 		c.slots.release()
 	}
 	return false

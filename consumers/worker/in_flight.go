@@ -43,9 +43,10 @@ func newInFlight(capacity int) *inFlight {
 	return f
 }
 
-// free returns how many of the wanted claims the cause may make now. ahead is the number of claims
-// permitted beyond capacity, and allowed is the limit set by the breaker and rate limiter.
-func (f *inFlight) free(now time.Time, by claimSource, wanted, ahead, allowed int) int {
+// grant returns how many of the wanted claims the cause may make now, and records whether it was
+// blocked or has had its turn. ahead is the number of claims permitted beyond capacity, and allowed
+// is the limit set by the breaker and rate limiter.
+func (f *inFlight) grant(now time.Time, by claimSource, wanted, ahead, allowed int) int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	capacity := f.capacity + ahead

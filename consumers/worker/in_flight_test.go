@@ -20,20 +20,20 @@ func TestInFlight_SharesSlotsUnderContention(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	f := newInFlight(5)
-	require.Equal(t, 5, f.free(now, fromQueue, 9, 0, unlimited), "an uncontended cause gets every slot")
-	require.Equal(t, 5, f.free(now, fromResult, 9, 0, unlimited))
+	require.Equal(t, 5, f.grant(now, fromQueue, 9, 0, unlimited), "an uncontended cause gets every slot")
+	require.Equal(t, 5, f.grant(now, fromResult, 9, 0, unlimited))
 	f.add(fromQueue, 5)
-	require.Zero(t, f.free(now, fromResult, 1, 0, unlimited))
+	require.Zero(t, f.grant(now, fromResult, 1, 0, unlimited))
 	f.noteDemand(now, fromResult)
 	f.add(fromQueue, -1)
-	require.Zero(t, f.free(now, fromQueue, 1, 0, unlimited), "the queue holds 4 slots, above its share of 3")
-	require.Equal(t, 1, f.free(now, fromResult, 2, 0, unlimited))
+	require.Zero(t, f.grant(now, fromQueue, 1, 0, unlimited), "the queue holds 4 slots, above its share of 3")
+	require.Equal(t, 1, f.grant(now, fromResult, 2, 0, unlimited))
 	f.add(fromResult, 1)
 	f.add(fromQueue, -2)
-	require.Equal(t, 1, f.free(now, fromQueue, 9, 0, unlimited))
+	require.Equal(t, 1, f.grant(now, fromQueue, 9, 0, unlimited))
 	f.noteDemand(now, fromQueue)
-	require.Equal(t, 1, f.free(now, fromResult, 9, 0, unlimited), "results hold 1 of their 2 slots")
-	require.Equal(t, 2, f.free(now.Add(demandWindow), fromResult, 9, 0, unlimited), "demand expires")
+	require.Equal(t, 1, f.grant(now, fromResult, 9, 0, unlimited), "results hold 1 of their 2 slots")
+	require.Equal(t, 2, f.grant(now.Add(demandWindow), fromResult, 9, 0, unlimited), "demand expires")
 }
 
 func TestInFlight_SingleSlotGoesToQueue(t *testing.T) {
@@ -42,8 +42,8 @@ func TestInFlight_SingleSlotGoesToQueue(t *testing.T) {
 	f := newInFlight(1)
 	f.noteDemand(now, fromQueue)
 	f.noteDemand(now, fromResult)
-	require.Equal(t, 1, f.free(now, fromQueue, 1, 0, unlimited))
-	require.Zero(t, f.free(now, fromResult, 1, 0, unlimited))
+	require.Equal(t, 1, f.grant(now, fromQueue, 1, 0, unlimited))
+	require.Zero(t, f.grant(now, fromResult, 1, 0, unlimited))
 }
 
 // Neither direction may starve the other, even with a single slot or a single rate limit token.
@@ -60,7 +60,7 @@ func TestInFlight_AlternatesDirections(t *testing.T) {
 				who := claimSource(0)
 				for _, by := range []claimSource{fromResult, fromQueue, fromUndo} {
 					f.noteDemand(now, by) // unlimited backlog
-					if n := f.free(now, by, 9, 0, limits.allowed-out); n > 0 {
+					if n := f.grant(now, by, 9, 0, limits.allowed-out); n > 0 {
 						require.Equal(t, 1, n)
 						f.add(by, n)
 						out += n
@@ -111,5 +111,5 @@ func TestClaimAhead_AdaptsToLatency(t *testing.T) {
 		p.observe(8 * time.Second)
 	}
 	require.Zero(t, p.within(time.Second, 4, 99), "a slow destination does not claim ahead")
-	require.Equal(t, 7, newInFlight(2).free(time.Now(), fromQueue, 7, 5, unlimited))
+	require.Equal(t, 7, newInFlight(2).grant(time.Now(), fromQueue, 7, 5, unlimited))
 }

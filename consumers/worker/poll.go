@@ -157,7 +157,7 @@ func (p *Process) updateShares(ctx context.Context) error {
 	if len(running) == 0 {
 		return nil
 	}
-	seen, err := p.cfg.Store.CountCallers(ctx, p.cfg.Worker, heartbeatTimeout, callers...)
+	seen, err := p.cfg.Store.Heartbeat(ctx, p.cfg.Worker, heartbeatTimeout, callers...)
 	for i := range seen {
 		running[i].updateShare(ctx, seen[i])
 	}

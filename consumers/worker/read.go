@@ -83,8 +83,10 @@ func (c *Consumer) ready(ctx context.Context) error {
 		if due <= c.cfg.MaxDue {
 			return ctx.Err()
 		}
-		if time.Since(c.reportedAt) > reportInterval && store.ReportBackpressure(ctx, name) == nil {
-			c.reportedAt = time.Now()
+		if time.Since(c.reportedAt) > reportInterval {
+			if err := store.ReportBackpressure(ctx, name); err == nil {
+				c.reportedAt = time.Now()
+			}
 		}
 		if !sleep.For(ctx, retryInterval) {
 			return ctx.Err()

@@ -69,7 +69,7 @@ func (s *shared) join(ctx context.Context, dir saga.Direction) {
 	s.running = append(s.running, dir)
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout) // heartbeats wait for the lock
 	defer cancel()
-	seen, err := s.store.CountCallers(ctx, s.worker, heartbeatTimeout, s.asCaller())
+	seen, err := s.store.Heartbeat(ctx, s.worker, heartbeatTimeout, s.asCaller())
 	if err != nil {
 		s.log.DebugContext(ctx, "failed to register process; the next heartbeat will retry", "error", err)
 		return

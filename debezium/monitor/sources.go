@@ -167,7 +167,7 @@ func (w *sourceWatch) verify(ctx context.Context, status connector.Status) (conn
 			return connector.NoAction, err
 		}
 	}
-	reason, err := w.witness.Check(ctx, w.pool, offset)
+	reason, err := w.witness.Track(ctx, w.pool, offset)
 	if reason == "" {
 		return connector.NoAction, err
 	}

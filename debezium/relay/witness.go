@@ -33,12 +33,12 @@ func NewWitness(cfg Config) (*Witness, error) {
 // Close closes the Kafka client.
 func (w *Witness) Close() { w.state.client.Close() }
 
-// Check returns a reason if db is not the server from which the slot was streamed, or if its WAL
+// Track returns a reason if db is not the server from which the slot was streamed, or if its WAL
 // has gone back. It keeps returning one until [Accept] is called, even after the WAL has caught up.
 //
 // offset is the reader's position, read before the call, or 0 if the reader is stopped or has none.
-// Check stores it if the server is unchanged. A reason may be accompanied by an error.
-func (w *Witness) Check(ctx context.Context, db pgsession.Database, offset uint64) (reason string, err error) {
+// Track stores it if the server is unchanged. A reason may be accompanied by an error.
+func (w *Witness) Track(ctx context.Context, db pgsession.Database, offset uint64) (reason string, err error) {
 	reason, system, err := w.compare(ctx, db, offset)
 	if err == nil && (reason != "" || w.stored == nil) {
 		w.stored, _, err = w.state.load(ctx, w.cfg.Slot)

@@ -166,8 +166,11 @@ func (r *Registry) register(w http.ResponseWriter, req *http.Request) {
 		response(w, http.StatusUnprocessableEntity, rejection{42201, err.Error()})
 		return
 	}
-	if version > len(before) && !r.write(w, change{Subject: subject, ID: id, Schema: schema}) {
-		return
+	if version > len(before) {
+		written := r.write(w, change{Subject: subject, ID: id, Schema: schema})
+		if !written {
+			return
+		}
 	}
 	response(w, http.StatusOK, map[string]int{"id": id, "version": version})
 }

@@ -115,8 +115,11 @@ func (x *exchange) process() {
 		x.respond(http.StatusBadRequest, problem{"invalid_request", "the body is not a JSON object"}, 0)
 		return
 	}
-	if x.call.Key != "" && !x.claim() {
-		return
+	if x.call.Key != "" {
+		claimed := x.claim()
+		if !claimed {
+			return
+		}
 	}
 	if a := x.processAndSync(); a != nil {
 		x.deliver(a)

@@ -28,7 +28,7 @@ WHERE operation = $1 AND number = $2 AND state = 'RELEASED' AND response = ''`
 
 	// A cancel's response is the first response to one of its undo calls. An aggregate with nothing
 	// to undo has none.
-	observeCancelsSQL = `UPDATE ebb.operation_items i SET response = x.response, state = x.state, reason = x.reason
+	cancelOutcomesSQL = `UPDATE ebb.operation_items i SET response = x.response, state = x.state, reason = x.reason
 FROM (
 	SELECT i.number, CASE WHEN i.response = 'ACCEPTED' THEN coalesce(c.response, i.response) ELSE i.response END AS response,
 		CASE WHEN s.state = 'COMPENSATED' THEN 'SUCCEEDED' WHEN s.state IS NULL THEN 'SKIPPED'
@@ -69,7 +69,7 @@ type unsentCancel struct {
 	Creates     int64 // the aggregate's create sagas at the time of the preview
 }
 
-// sendCancels cancels the aggregates of released items and records the outcomes.
+// sendCancels cancels the aggregates of released items.
 func (r *Runner) sendCancels(ctx context.Context, o operation) error {
 	rows, err := r.cfg.Pool.Query(ctx, unsentSQL, o.id)
 	if err != nil {
@@ -91,7 +91,11 @@ func (r *Runner) sendCancels(ctx context.Context, o operation) error {
 			return err
 		}
 	}
-	_, err = r.cfg.Pool.Exec(ctx, observeCancelsSQL, o.id)
+	return nil
+}
+
+func (r *Runner) recordCancelOutcomes(ctx context.Context, o operation) error {
+	_, err := r.cfg.Pool.Exec(ctx, cancelOutcomesSQL, o.id)
 	return err
 }
 

@@ -38,8 +38,10 @@ type Runner struct {
 
 // action holds the behavior specific to one kind of operation.
 type action struct {
-	// observe records the first response and the outcome of each released item.
-	observe func(context.Context, operation) error
+	// send carries out released items. It is nil if releasing an item is enough.
+	send func(context.Context, operation) error
+	// record stores the first response and the outcome of each released item.
+	record func(context.Context, operation) error
 	// release releases the next items of the current batch, as many as one transaction and the rate
 	// allow.
 	release func(context.Context, operation) error
@@ -48,10 +50,10 @@ type action struct {
 // New returns a runner.
 func New(cfg Config) *Runner {
 	r := &Runner{cfg: cfg, actions: map[Action]action{}}
-	r.actions[Cancel] = action{r.sendCancels, r.releaseCancels}
-	r.actions[Resolve] = action{r.observeSteps, r.releaseResolutions}
+	r.actions[Cancel] = action{send: r.sendCancels, record: r.recordCancelOutcomes, release: r.releaseCancels}
+	r.actions[Resolve] = action{record: r.recordStepOutcomes, release: r.releaseResolutions}
 	for name, transition := range transitions(cfg.Store) {
-		r.actions[name] = action{r.observeSteps, r.releaseSteps(transition)}
+		r.actions[name] = action{record: r.recordStepOutcomes, release: r.releaseSteps(transition)}
 	}
 	return r
 }
@@ -131,7 +133,13 @@ var errConflict = errors.New("operation was modified concurrently")
 
 // advance makes an operation's next transition, if any.
 func (r *Runner) advance(ctx context.Context, o operation) (progressed bool, err error) {
-	if err := r.actions[o.action].observe(ctx, o); err != nil {
+	act := r.actions[o.action]
+	if act.send != nil {
+		if err := act.send(ctx, o); err != nil {
+			return false, err
+		}
+	}
+	if err := act.record(ctx, o); err != nil {
 		return false, err
 	}
 	if !o.pending {
@@ -164,7 +172,7 @@ func (r *Runner) advance(ctx context.Context, o operation) (progressed bool, err
 		o.batch = batch
 		o.unreleased = items
 	}
-	return true, r.actions[o.action].release(ctx, o)
+	return true, act.release(ctx, o)
 }
 
 // streamDownSQL checks the slots that the monitor has seen, which may since have been dropped. If

@@ -50,11 +50,11 @@ func collectSteps(rows pgx.Rows) (steps []sagastore.SelectedStep, numbers []int3
 }
 
 const (
-	// observeSQL records the first response and the step outcome of each released item. An empty
+	// stepOutcomesSQL records the first response and the step outcome of each released item. An empty
 	// lookup and a call interrupted by a worker's death (which has no duration) do not count as
 	// responses, because another call follows. A step being redone stays SUCCEEDED until its undo u
 	// succeeds.
-	observeSQL = `UPDATE ebb.operation_items i SET response = x.response, state = x.state, reason = x.reason
+	stepOutcomesSQL = `UPDATE ebb.operation_items i SET response = x.response, state = x.state, reason = x.reason
 FROM (
 	SELECT i.number, coalesce(nullif(i.response, ''), c.response, '') AS response,
 		CASE WHEN u.state = 'PARKED' THEN 'FAILED' WHEN u.state = 'SKIPPED' THEN 'SKIPPED' WHEN u.state IS NOT NULL THEN 'RELEASED'
@@ -86,8 +86,8 @@ WHERE i.operation = $1 AND i.fingerprint <> x.fingerprint`
 WHERE operation = $1 AND number = ANY ($2) AND state = 'PENDING'`
 )
 
-func (r *Runner) observeSteps(ctx context.Context, o operation) error {
-	_, err := r.cfg.Pool.Exec(ctx, observeSQL, o.id, o.action == Redo)
+func (r *Runner) recordStepOutcomes(ctx context.Context, o operation) error {
+	_, err := r.cfg.Pool.Exec(ctx, stepOutcomesSQL, o.id, o.action == Redo)
 	return err
 }
 

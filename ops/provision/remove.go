@@ -85,7 +85,7 @@ func (j *job) checkStreamed(ctx context.Context, unreachable error) error {
 		return err
 	}
 	streamed, err := j.await(ctx, func() (bool, error) {
-		backlog, err := j.hasBacklog(ctx)
+		backlog, err := j.peekBacklog(ctx)
 		return !backlog, err
 	})
 	if err == nil && !streamed {

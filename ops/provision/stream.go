@@ -92,7 +92,7 @@ func (j *job) checkNewStream(ctx context.Context) error {
 	if interrupted {
 		return nil
 	}
-	backlog, err := j.hasBacklog(ctx)
+	backlog, err := j.peekBacklog(ctx)
 	if err != nil {
 		return err
 	}
@@ -119,8 +119,9 @@ func (j *job) wasInterrupted(ctx context.Context) (found bool, err error) {
 	return found, err
 }
 
-// hasBacklog reports whether the slot may hold rows that its reader has not confirmed.
-func (j *job) hasBacklog(ctx context.Context) (backlog bool, err error) {
+// peekBacklog reports whether the slot may hold rows that its reader has not confirmed. If the
+// slot is in use, it reads a temporary copy.
+func (j *job) peekBacklog(ctx context.Context) (backlog bool, err error) {
 	if j.slot.lost || !j.publication.exists {
 		return true, nil
 	}
@@ -140,7 +141,7 @@ func (j *job) hasBacklog(ctx context.Context) (backlog bool, err error) {
 		slot, stream.Publication, limit, insertMessage).Scan(&backlog)
 	if slotInUse(err) && !j.slot.active { // a reader has just connected
 		j.slot.active = true
-		return j.hasBacklog(ctx)
+		return j.peekBacklog(ctx)
 	}
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == "42704" { // the rows predate the publication
 		return true, nil

@@ -90,10 +90,12 @@ func (r *Recovery) restoreResults(ctx context.Context, out *Report, id *dbidenti
 	if id.From.IsZero() {
 		return nil
 	}
-	known, err := r.byAggregate(ctx, out.lost)
+	owners, err := r.cfg.Store.AggregatesOf(ctx, out.lost.sagaIDs())
 	if err != nil {
 		return err
 	}
+	out.lost.markOrphans(owners)
+	known := r.groupResults(ctx, out.lost, owners)
 	for after := (sagastore.Key{}); ; {
 		open, err := r.cfg.Store.OpenAggregates(ctx, after, 1000)
 		if err != nil {
@@ -149,15 +151,14 @@ func (r *Report) addRestored(restored sagastore.RestoreResult) {
 	}
 }
 
-// byAggregate groups the lost results by aggregate, and fills in undo requests that step events
-// lack.
-func (r *Recovery) byAggregate(ctx context.Context, h *history) (map[sagastore.Key]*sagastore.Lost, error) {
-	ids := slices.AppendSeq(slices.Collect(maps.Keys(h.steps)), maps.Keys(h.sagas))
-	owners, err := r.cfg.Store.AggregatesOf(ctx, ids)
-	if err != nil {
-		return nil, err
-	}
-	h.markOrphans(owners)
+// sagaIDs returns the sagas that have step events or saga events. It may list a saga twice.
+func (h *history) sagaIDs() []saga.ID {
+	return slices.AppendSeq(slices.Collect(maps.Keys(h.steps)), maps.Keys(h.sagas))
+}
+
+// groupResults returns the lost results of each aggregate in owners, with the undo requests that
+// step events lack.
+func (r *Recovery) groupResults(ctx context.Context, h *history, owners map[saga.ID]sagastore.Key) map[sagastore.Key]*sagastore.Lost {
 	known := map[sagastore.Key]*sagastore.Lost{}
 	at := func(k sagastore.Key) *sagastore.Lost {
 		if known[k] == nil {
@@ -171,7 +172,7 @@ func (r *Recovery) byAggregate(ctx context.Context, h *history) (map[sagastore.K
 		}
 		at(k).Sagas = append(at(k).Sagas, h.sagas[id]...)
 	}
-	return known, nil
+	return known
 }
 
 // withUndo returns p with its undo filled in if the step succeeded.

@@ -91,7 +91,7 @@ func (s *Source) findRestore(ctx context.Context, connectorLSN uint64) error {
 		return err
 	}
 	defer witness.Close()
-	reason, err := witness.Check(ctx, s.conn, 0) // stores nothing without an offset
+	reason, err := witness.Track(ctx, s.conn, 0) // stores nothing without an offset
 	if err != nil {
 		return err
 	}

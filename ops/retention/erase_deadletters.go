@@ -120,7 +120,7 @@ func (p *Plan) addDeadLetters(ctx context.Context, tx pgx.Tx) error {
 			if a.SkipReason == "" {
 				p.DeadLetters = append(p.DeadLetters, d.id)
 			}
-		} else if p.customer != "" && p.isStray(d) {
+		} else if p.customer != "" && p.matchStray(d) {
 			p.strays = append(p.strays, d.id)
 			p.DeadLetters = append(p.DeadLetters, d.id)
 		}
@@ -151,9 +151,9 @@ func (p *Plan) ownerOf(d deadLetter) *Aggregate {
 	return nil
 }
 
-// isStray reports whether a dead letter without a known aggregate names the customer, and notes its
-// source as a match.
-func (p *Plan) isStray(d deadLetter) (found bool) {
+// matchStray reports whether a dead letter without a known aggregate names the customer, and notes
+// its source as a match.
+func (p *Plan) matchStray(d deadLetter) (found bool) {
 	for _, v := range p.scope {
 		if !d.belongsTo(p.ns, v) {
 			continue

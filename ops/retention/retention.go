@@ -76,7 +76,7 @@ func (c *Cleaner) Run(ctx context.Context) (out []Outcome, err error) {
 // cleanOutbox closes and drops expired partitions of Ebb's outbox. The tables of sources belong to
 // their services.
 func (c *Cleaner) cleanOutbox(ctx context.Context, add func(Outcome, error)) {
-	s, err := c.readSlot(ctx)
+	s, err := c.trackSlot(ctx)
 	if err != nil {
 		add(Outcome{Table: "ebb.slot_state"}, err)
 		return

@@ -18,10 +18,10 @@ type slot struct {
 	gap    string // why rows that the slot has passed may be missing from Kafka
 }
 
-// readSlot compares the slot and its server with their stored state, and stores the current state.
+// trackSlot compares the slot and its server with their stored state, and stores the current state.
 // If the slot was dropped, lost or rewound, or the server changed, it records a gap that lasts
 // until CloseGap.
-func (c *Cleaner) readSlot(ctx context.Context) (s slot, err error) {
+func (c *Cleaner) trackSlot(ctx context.Context) (s slot, err error) {
 	err = pgx.BeginFunc(ctx, c.cfg.Pool, func(tx pgx.Tx) error {
 		var lost bool
 		var confirmed string

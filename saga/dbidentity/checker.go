@@ -220,7 +220,7 @@ func (c *Checker) verify(ctx context.Context) error {
 	defer c.verifying.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
 	defer cancel()
-	server, id, err := c.compareAll(ctx)
+	server, id, err := c.verifyOrClaim(ctx)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var rejected *RejectedError
@@ -249,8 +249,9 @@ func (c *Checker) verify(ctx context.Context) error {
 	return err
 }
 
-// compareAll compares the database with Kafka. On success, the advisory lock is held.
-func (c *Checker) compareAll(ctx context.Context) (Server, *Identity, error) {
+// verifyOrClaim compares the database with Kafka. It claims a database that has no identity yet,
+// and publishes an identity that Kafka lacks. On success, the advisory lock is held.
+func (c *Checker) verifyOrClaim(ctx context.Context) (Server, *Identity, error) {
 	if err := c.connect(ctx); err != nil {
 		return Server{}, nil, err
 	}
@@ -289,7 +290,7 @@ func (c *Checker) compareAll(ctx context.Context) (Server, *Identity, error) {
 	if err := c.checkOffsets(ctx); err != nil {
 		return server, id, err
 	}
-	if err := c.checkHistory(ctx, server); err != nil {
+	if err := c.checkAndSaveHistory(ctx, server); err != nil {
 		return server, id, err
 	}
 	if known == nil && !c.cfg.ReadOnly {

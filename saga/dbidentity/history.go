@@ -42,8 +42,8 @@ func (h History) check() error {
 		strings.Join(h.Lost, ", "))
 }
 
-// checkHistory runs the check and records its success.
-func (c *Checker) checkHistory(ctx context.Context, server Server) error {
+// checkAndSaveHistory runs the check and records its success.
+func (c *Checker) checkAndSaveHistory(ctx context.Context, server Server) error {
 	h, err := c.readHistory(ctx, server)
 	if err != nil {
 		return err

@@ -136,7 +136,7 @@ func (u *unitOfWork) admitEvent(ctx context.Context, rec *Record, plan []saga.Pl
 		return nil
 	}
 	// A copy of an erased or purged event must neither run nor be kept as a dead letter.
-	switch purged, err := u.isPurged(ctx, u.createdAt(e)); {
+	switch purged, err := u.ignoreIfPurged(ctx, u.createdAt(e)); {
 	case purged || err != nil:
 		rec.skip()
 		return err

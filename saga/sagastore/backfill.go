@@ -92,7 +92,7 @@ func (u *unitOfWork) loadStoredEvent(ctx context.Context, a *saga.Aggregate, ev 
 		return err
 	}
 	ev.Kind = u.store.catalog.kind(aggregate, ev.Type)
-	purged, err := u.isPurged(ctx, saga.At(at))
+	purged, err := u.ignoreIfPurged(ctx, saga.At(at))
 	if err != nil {
 		return errors.Join(ErrNoSaga, err)
 	}

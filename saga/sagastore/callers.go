@@ -37,9 +37,9 @@ type CallerCount struct {
 	Work int
 }
 
-// countCallersSQL takes the process name as $1. Each process has one row per destination and
+// heartbeatSQL takes the process name as $1. Each process has one row per destination and
 // direction.
-const countCallersSQL = `WITH queues AS (
+const heartbeatSQL = `WITH queues AS (
 	SELECT *, direction || ' ' || destination AS name
 	FROM unnest($2::text[], $3::text[], $4::bool[], $5::int[]) WITH ORDINALITY AS q (destination, direction, running, max_work, i)
 ), me AS (
@@ -65,9 +65,9 @@ CROSS JOIN LATERAL (
 ) work
 ORDER BY i`
 
-// CountCallers records a heartbeat of worker for each of callers, in one statement. For each, it
+// Heartbeat records a heartbeat of worker for each of callers, in one statement. For each, it
 // counts the destination's callers that sent a heartbeat within the given duration.
-func (s *Store) CountCallers(ctx context.Context, worker string, within time.Duration, callers ...Caller) ([]Callers, error) {
+func (s *Store) Heartbeat(ctx context.Context, worker string, within time.Duration, callers ...Caller) ([]Callers, error) {
 	var destinations, directions []string
 	var running []bool
 	var maxWork []int
@@ -82,7 +82,7 @@ func (s *Store) CountCallers(ctx context.Context, worker string, within time.Dur
 	host, _ := os.Hostname()
 	var at time.Time
 	// CollectRows returns the error
-	rows, _ := s.pool.Query(ctx, countCallersSQL, worker, destinations, directions, running, maxWork, host, os.Getpid(), within.Microseconds())
+	rows, _ := s.pool.Query(ctx, heartbeatSQL, worker, destinations, directions, running, maxWork, host, os.Getpid(), within.Microseconds())
 	counts, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (n CallerCount, err error) {
 		return n, row.Scan(&n.Index, &n.Workers, &n.Work, &at)
 	})

@@ -10,12 +10,12 @@ import (
 )
 
 // All processes that see each other agree on their positions and on the amount of work.
-func TestCountCallers(t *testing.T) {
+func TestHeartbeat_CountsCallers(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), dest("b"))
 	beat := func(worker, destination string, directions ...saga.Direction) [2]CallerCount {
 		c := Caller{destination, directions, 2}
-		all, err := b.CountCallers(t.Context(), worker, time.Minute, Caller{"other", []saga.Direction{saga.Do}, 9}, c, c)
+		all, err := b.Heartbeat(t.Context(), worker, time.Minute, Caller{"other", []saga.Direction{saga.Do}, 9}, c, c)
 		require.NoError(t, err)
 		require.Equal(t, all[1], all[2], "two versions of a destination overlap while one drains")
 		got := all[1]

@@ -99,7 +99,7 @@ func (u *unitOfWork) admitCancel(ctx context.Context, rec *Record, prior priorEv
 	at := u.createdAt(rec.Event)
 	e, isNew, doubt := prior.placeCancel(rec.Event, at, u.aggs[rec.Event.Aggregate].agg.Sagas)
 	if isNew {
-		purged, err := u.isPurged(ctx, at)
+		purged, err := u.ignoreIfPurged(ctx, at)
 		if err != nil {
 			return err
 		}

@@ -13,13 +13,13 @@ import (
 // MinRetention is the minimum retention period for finished sagas.
 const MinRetention = 24 * time.Hour
 
-// isPurged reports whether an unknown event may belong to a deleted saga, because it predates the
-// retention horizon. Such an event is not stored and triggers no calls, regardless of the topic it
-// is redelivered on.
+// ignoreIfPurged reports whether an unknown event may belong to a deleted saga, because it predates
+// the retention horizon, and if so counts it as ignored. Such an event is not stored and triggers
+// no calls, regardless of the topic it is redelivered on.
 //
 // A concurrent purge cannot make an old event look new, because retention advances the horizon
 // before deleting anything and takes the same aggregate lock as this transaction.
-func (u *unitOfWork) isPurged(ctx context.Context, at saga.Instant) (bool, error) {
+func (u *unitOfWork) ignoreIfPurged(ctx context.Context, at saga.Instant) (bool, error) {
 	if at <= 0 || at > u.env.Now.Add(-MinRetention) { // a missing timestamp reads as 1970
 		return false, nil
 	}
@@ -62,8 +62,8 @@ func (s *Store) erasedUntil(ctx context.Context, events []*Event) (map[Key]time.
 	return out, nil
 }
 
-// countIgnored updates the count of ignored records that `ebb status --all` reports.
-func (u *unitOfWork) countIgnored(ctx context.Context) error {
+// saveIgnoredCount updates the count of ignored records that `ebb status --all` reports.
+func (u *unitOfWork) saveIgnoredCount(ctx context.Context) error {
 	if u.ignored == 0 {
 		return nil
 	}

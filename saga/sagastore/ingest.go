@@ -192,7 +192,7 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error
 			return nil, fmt.Errorf("ingest: %w", err)
 		}
 	}
-	if err := u.countIgnored(ctx); err != nil {
+	if err := u.saveIgnoredCount(ctx); err != nil {
 		u.rollback(ctx)
 		return nil, fmt.Errorf("ingest: %w", err)
 	}
@@ -296,7 +296,7 @@ func (u *unitOfWork) applyEvent(ctx context.Context, dest string, rec Record, pl
 	}
 	agg := l.agg
 	if agg.Find(e.ID) == nil {
-		purged, err := u.isPurged(ctx, u.createdAt(e))
+		purged, err := u.ignoreIfPurged(ctx, u.createdAt(e))
 		if err != nil {
 			return err
 		}
