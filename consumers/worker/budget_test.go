@@ -20,7 +20,7 @@ func TestConsumer_ProgressesWhenEveryEventExceedsBudget(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t)
-	b.create(1, 12)
+	b.createOrders(1, 12)
 	var claimed atomic.Int64
 	b.fakeEndpoint.on(func(_ context.Context, c sagastore.Claimed, _ int) sagastore.AttemptResult {
 		claimed.Add(int64(b.count("SELECT count(*) FROM ebb.steps WHERE state = 'CALLING'")))
@@ -51,7 +51,7 @@ func TestConsumer_DecodesOnlySubscribedEvents(t *testing.T) {
 		unsubscribed := stream.OrderStatusUpdated{OrderID: 100 + n, At: time.Now()}
 		b.kafka.Event(stream.EventID(100+n), 2, unsubscribed, 100+n)
 	}
-	b.create(1, 1)
+	b.createOrders(1, 1)
 	run := b.start(func(s *settings) { s.Decoder = decoder })
 	b.awaitCompleted(1)
 	require.EqualValues(t, 11, b.storedOffset(0))

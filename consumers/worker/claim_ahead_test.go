@@ -23,7 +23,7 @@ func claimedAhead(t *testing.T, change func(*settings)) (*fixture, *running) {
 		c.ClaimAhead = time.Minute
 		change(c)
 	})
-	b.create(1, 1)
+	b.createOrders(1, 1)
 	b.awaitCompleted(1)
 	b.fakeEndpoint.on(func(ctx context.Context, c sagastore.Claimed, _ int) sagastore.AttemptResult {
 		if b.fakeEndpoint.block(ctx) != nil {
@@ -34,7 +34,7 @@ func claimedAhead(t *testing.T, change func(*settings)) (*fixture, *running) {
 		}
 		return b.fakeEndpoint.succeed(c)
 	})
-	b.create(2, 11)
+	b.createOrders(2, 11)
 	return b, run
 }
 

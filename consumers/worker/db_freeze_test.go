@@ -61,7 +61,7 @@ END $$; CREATE TRIGGER prolong BEFORE INSERT OR UPDATE ON ebb.steps FOR EACH ROW
 	})
 	// Wait until the process has been connected for a full lease and may expire claims.
 	b.until(func() (bool, string) { return time.Since(start) > lease+lease/4, "not connected long enough" })
-	b.create(1, orders)
+	b.createOrders(1, orders)
 	b.until(func() (bool, string) {
 		return b.fakeEndpoint.count() == orders, fmt.Sprintf("%d calls", b.fakeEndpoint.count())
 	})

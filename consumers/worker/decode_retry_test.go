@@ -29,7 +29,7 @@ func TestG10_WaitsForSchemaRegistry(t *testing.T) {
 			b := setup(t, func(d *sagastore.Destination) { d.EventTypes = append(d.EventTypes, "OrderStatusUpdated") })
 			b.kafka.Fail(status)
 			run := b.start(func(c *settings) { c.Decoder = b.kafka.NewCodec() })
-			b.create(1, 3)
+			b.createOrders(1, 3)
 			for order := range int64(3) {
 				b.kafka.Event(stream.EventID(order+11),
 					2, stream.OrderStatusUpdated{OrderID: order + 1, OldStatus: "A", NewStatus: "B", At: time.Now().UTC()}, order+1)
@@ -45,7 +45,7 @@ func TestG10_WaitsForSchemaRegistry(t *testing.T) {
 			require.Zero(t, b.count("SELECT count(*) FROM ebb.dead_letters"))
 
 			b.kafka.Fail(status) // cached schemas need no registry
-			b.create(4, 5)
+			b.createOrders(4, 5)
 			b.awaitCompleted(8)
 			run.end()
 			require.Equal(t, 8, b.fakeEndpoint.count())
@@ -68,7 +68,7 @@ func TestMissingSchema_ParksUntilRetried(t *testing.T) {
 	b := setup(t)
 	b.kafka.Fail(http.StatusNotFound)
 	run := b.start(func(c *settings) { c.Decoder = b.kafka.NewCodec() })
-	b.create(1, 1)
+	b.createOrders(1, 1)
 	tried := func(epoch int) func() (bool, string) {
 		return func() (bool, string) {
 			s := b.step(1)

@@ -137,8 +137,8 @@ func (r *running) end() {
 	require.NoError(r.t, testkit.Receive(r.t, r.done, "the consumer to exit"))
 }
 
-// create publishes OrderCreated for each order in [from, to].
-func (b *fixture) create(from, to int64) {
+// createOrders publishes OrderCreated for each order in [from, to].
+func (b *fixture) createOrders(from, to int64) {
 	b.t.Helper()
 	for n := from; n <= to; n++ {
 		b.kafka.Created(n)

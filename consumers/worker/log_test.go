@@ -59,9 +59,9 @@ func TestConsumer_LogsEachFailedAttempt(t *testing.T) {
 		cfg.Logger = slog.New(slog.NewJSONHandler(b.logs, nil))
 		cfg.Endpoint = &secretEndpoint{b.fakeEndpoint, canary}
 	})
-	b.create(1, 1)
+	b.createOrders(1, 1)
 	b.until(func() (bool, string) { return len(b.attemptLogs()) == 3, b.logs.String() })
-	b.create(2, 2)
+	b.createOrders(2, 2)
 	b.awaitCompleted(1)
 	for i, want := range []map[string]any{
 		{"level": "WARN", "outcome": "RETRY", "status": 429., "state": "READY"},

@@ -32,7 +32,7 @@ func TestConsumer_StaysInGroupDuringLongCalls(t *testing.T) {
 		c.Concurrency = 8
 		c.Kafka.Options = append(c.Kafka.Options, kgo.SessionTimeout(session), kgo.RebalanceTimeout(session), kgo.HeartbeatInterval(session/30))
 	})
-	b.create(1, stuck)
+	b.createOrders(1, stuck)
 	b.until(func() (bool, string) { n, _ := b.fakeEndpoint.inFlight(); return n == stuck, fmt.Sprintf("%d out", n) })
 	out := time.Now()
 	members := b.members()
@@ -40,7 +40,7 @@ func TestConsumer_StaysInGroupDuringLongCalls(t *testing.T) {
 	next := int64(stuck + 1)
 	b.until(func() (bool, string) {
 		if next <= orders {
-			b.create(next, next)
+			b.createOrders(next, next)
 			next++
 		}
 		return next > orders && b.fakeEndpoint.done() == orders-stuck && time.Since(out) > session+session/2, fmt.Sprintf("%d done",

@@ -61,7 +61,7 @@ func TestG10_OutageDoesNotFailSagas(t *testing.T) {
 				c.Concurrency = 8
 				c.ClaimAhead = ahead
 			})
-			b.create(1, orders)
+			b.createOrders(1, orders)
 			b.awaitCompleted(orders)
 			run.end()
 			require.Equal(t, orders, b.fakeEndpoint.done())
@@ -86,7 +86,7 @@ func TestBreaker_ProbesOneAtATime(t *testing.T) {
 		return outages["status 503, come back later"]()
 	})
 	run := b.start(func(c *settings) { c.Concurrency = 4 })
-	b.create(1, orders)
+	b.createOrders(1, orders)
 	b.until(func() (bool, string) {
 		return b.fakeEndpoint.count() > 20, fmt.Sprintf("%d calls", b.fakeEndpoint.count())
 	})
@@ -131,10 +131,10 @@ func TestConsumer_IsolatesFailingOrder(t *testing.T) {
 				return b.fakeEndpoint.succeed(c)
 			})
 			b.start()
-			b.create(1, 1)
+			b.createOrders(1, 1)
 			b.until(func() (bool, string) { return b.fakeEndpoint.count() > 0, "not called" })
 			for n := int64(2); ; n++ {
-				b.create(n, n)
+				b.createOrders(n, n)
 				b.until(func() (bool, string) { return b.fakeEndpoint.done() == int(n-1), fmt.Sprintf("order %d", n) })
 				if got := b.step(1); got.State == tc.state {
 					require.Contains(t, got.Reason, tc.reason)

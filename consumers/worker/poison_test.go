@@ -103,7 +103,7 @@ func TestConsumer_StoresPoisonRecordsAndContinues(t *testing.T) {
 		records[i] = r
 		want[p.result]++
 	}
-	b.create(2, 2)
+	b.createOrders(2, 2)
 	registry := prometheus.NewRegistry()
 	run := b.start(func(c *settings) { c.Metrics = worker.NewMetrics(registry) })
 	b.awaitCompleted(1)
@@ -133,7 +133,7 @@ func TestConsumer_StoresPoisonRecordsAndContinues(t *testing.T) {
 	_, err = b.pool.Exec(t.Context(), "DELETE FROM ebb.offsets")
 	require.NoError(t, err)
 	run = b.start()
-	b.create(3, 3)
+	b.createOrders(3, 3)
 	b.awaitCompleted(2)
 	run.end()
 	require.Equal(t, want["dead_letter"], b.count("SELECT count(*) FROM ebb.dead_letters"))
@@ -219,7 +219,7 @@ func TestConsumer_ThirdPartyOutbox(t *testing.T) {
 	write(1, body)
 	write(2, `"{\"orderId\":2}"`)
 	write(3, "order 3")
-	b.create(4, 4) // uses the default header names
+	b.createOrders(4, 4) // uses the default header names
 	write(5, `{"orderId":5}`)
 	b.kafka.Fail(503)
 	run := b.start(func(c *settings) {
@@ -260,7 +260,7 @@ func TestConsumer_FollowsSourceToItsTopic(t *testing.T) {
 	t.Parallel()
 	b := setupOn(t, 1)
 	run := b.start()
-	b.create(1, 1)
+	b.createOrders(1, 1)
 	b.awaitCompleted(1)
 	b.register("aggregate: order\ntopic: shop\nformat: cloudevents")
 	testkit.Eventually(t, func() (bool, string) {

@@ -22,12 +22,12 @@ func TestDispatch_FirstAttemptsGoFirstWithoutStarvingOthers(t *testing.T) {
 		return sagastore.AttemptResult{Result: saga.Result{Outcome: saga.OutcomeRetry, RetryAfter: time.Hour}}
 	})
 	run := b.start()
-	b.create(1, waiting)
+	b.createOrders(1, waiting)
 	b.until(func() (bool, string) {
 		return b.count("SELECT count(*) FROM ebb.steps WHERE state = 'READY' AND epoch = 1") == waiting, "not tried"
 	})
 	require.NoError(t, b.store.Pause(t.Context(), destination, 0, sagastore.Action{Who: "kim", Reason: "build a backlog"}))
-	b.create(waiting+1, waiting+fresh)
+	b.createOrders(waiting+1, waiting+fresh)
 	b.until(func() (bool, string) { return b.count("SELECT count(*) FROM ebb.steps") == waiting+fresh, "not read" })
 	run.end()
 	// The retries become due just before the new calls.

@@ -47,7 +47,7 @@ func TestG02_CommitsOffsetAfterStore(t *testing.T) {
 	run := b.start(func(c *settings) {
 		c.Kafka.Options = append(c.Kafka.Options, kgo.AutoCommitInterval(100_000_000))
 	})
-	b.create(1, orders)
+	b.createOrders(1, orders)
 	ends := b.endOffsets()
 	b.until(func() (bool, string) {
 		all := true
@@ -94,12 +94,12 @@ func TestG11_IgnoresGroupOffsetChanges(t *testing.T) {
 			t.Parallel()
 			b := setup(t)
 			run := b.start()
-			b.create(1, 10)
+			b.createOrders(1, 10)
 			b.awaitCompleted(10)
 			run.end()
 			change(b)
 			run = b.start()
-			b.create(11, 13)
+			b.createOrders(11, 13)
 			b.awaitCompleted(13)
 			run.end()
 			require.Equal(t, 13, b.fakeEndpoint.count())
@@ -115,7 +115,7 @@ func TestG02_ExitsOnRecreatedOrTruncatedTopic(t *testing.T) {
 		t.Parallel()
 		b := setup(t)
 		run := b.start()
-		b.create(1, 3)
+		b.createOrders(1, 3)
 		b.awaitCompleted(3)
 		run.end()
 		_, err := b.kafka.Admin.DeleteTopics(t.Context(), testkit.TopicOrder)
@@ -131,7 +131,7 @@ func TestG02_ExitsOnRecreatedOrTruncatedTopic(t *testing.T) {
 		t.Parallel()
 		b := setup(t)
 		run := b.start()
-		b.create(1, 3)
+		b.createOrders(1, 3)
 		b.awaitCompleted(3)
 		run.end()
 		_, err := b.pool.Exec(t.Context(), "UPDATE ebb.offsets SET next_offset = 500")
@@ -156,7 +156,7 @@ func TestConsumer_AppliesBackpressure(t *testing.T) {
 	orders := int64(0)
 	b.until(func() (bool, string) {
 		orders++
-		b.create(orders, orders)
+		b.createOrders(orders, orders)
 		lag := orders - max(b.storedOffset(0), 0)
 		return lag >= 50, fmt.Sprintf("%d orders, lag %d", orders, lag)
 	})
@@ -188,7 +188,7 @@ func TestConsumer_ReadsPastQueuedAggregate(t *testing.T) {
 		event := stream.OrderStatusUpdated{OrderID: 1, OldStatus: "A", NewStatus: "B", At: time.Now()}
 		b.kafka.Event(stream.EventID(1000+n), n+1, event, 1)
 	}
-	b.create(2, others+1)
+	b.createOrders(2, others+1)
 	b.awaitCompleted(others)
 	b.fakeEndpoint.unblock()
 	b.awaitCompleted(queued + others)

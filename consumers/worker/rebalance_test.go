@@ -43,14 +43,14 @@ func TestG05_CallsSurviveRebalance(t *testing.T) {
 				}
 			}
 			a := b.start(with("a"))
-			b.create(1, 5)
+			b.createOrders(1, 5)
 			b.until(func() (bool, string) {
 				now, _ := b.fakeEndpoint.inFlight()
 				return now == 5, fmt.Sprintf("%d in flight", now)
 			})
 			other := b.start(with("b"))
 			b.until(func() (bool, string) { return b.kafka.Members(group) == 2, "not joined" })
-			b.create(6, 30)
+			b.createOrders(6, 30)
 			b.awaitCompleted(25)
 			_, err := b.pool.Exec(t.Context(), `UPDATE ebb.steps SET lease_until = clock_timestamp() - interval '1 s'
 				WHERE state = 'CALLING' AND saga_id IN (SELECT id FROM ebb.sagas WHERE aggregate_id IN ('4', '5'))`)

@@ -40,7 +40,7 @@ func TestRecorder_StoresArbitraryResponses(t *testing.T) {
 		return end
 	})
 	run := b.start()
-	b.create(0, int64(len(bodies)-1))
+	b.createOrders(0, int64(len(bodies)-1))
 	b.awaitCompleted(len(bodies))
 	run.end()
 	for n, body := range bodies {
@@ -63,7 +63,7 @@ func TestRecorder_FallsBackToMinimalSuccess(t *testing.T) {
 	_, err := b.pool.Exec(t.Context(), `ALTER TABLE ebb.calls ADD CHECK (position('ch-5"' IN encode(response_body, 'escape')) = 0)`)
 	require.NoError(t, err)
 	run := b.start()
-	b.create(1, orders)
+	b.createOrders(1, orders)
 	b.awaitCompleted(orders)
 	require.Equal(t, orders, b.fakeEndpoint.count(), "the request must not be resent")
 	require.Equal(t, step{State: "SUCCEEDED", Attempt: 1, Epoch: 1}, b.step(odd))

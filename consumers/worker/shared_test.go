@@ -34,7 +34,7 @@ func TestConcurrency_SharedAcrossReplicas(t *testing.T) {
 	b.until(func() (bool, string) {
 		return b.logged("slots=1 total=3")*b.logged("slots=2 total=3") > 0, "the replicas have not rebalanced"
 	})
-	b.create(1, 12)
+	b.createOrders(1, 12)
 	b.until(func() (bool, string) {
 		n, _ := b.fakeEndpoint.inFlight()
 		return n == 3 && b.count("SELECT count(*) FROM ebb.events") == 12, fmt.Sprintf("%d in flight", n)

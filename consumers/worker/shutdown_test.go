@@ -42,7 +42,7 @@ func TestG10_ShutsDownGracefully(t *testing.T) {
 		return sagastore.AttemptResult{Result: saga.Result{Outcome: saga.OutcomeNotSent, Reason: ctx.Err().Error()}, Fault: true}
 	})
 	run := b.start(func(c *settings) { c.Grace = 5 * time.Second })
-	b.create(1, 3)
+	b.createOrders(1, 3)
 	for range 3 {
 		testkit.Receive(t, entered, "three calls")
 	}
@@ -50,7 +50,7 @@ func TestG10_ShutsDownGracefully(t *testing.T) {
 	b.until(func() (bool, string) {
 		return b.kafka.Members(group) == 0, "the consumer must leave the group promptly"
 	})
-	b.create(4, 4) // not consumed during shutdown
+	b.createOrders(4, 4) // not consumed during shutdown
 	b.fakeEndpoint.unblock()
 	require.NoError(t, testkit.Receive(t, run.done, "the consumer to exit"))
 
@@ -90,7 +90,7 @@ func TestShutdown_LetsCallsUseTheirTimeoutByDefault(t *testing.T) {
 		c.Grace = 0
 		c.Timeout = time.Minute
 	})
-	b.create(1, 1)
+	b.createOrders(1, 1)
 	testkit.Receive(t, entered, "the call")
 	run.end()
 	require.Equal(t, step{State: "SUCCEEDED", Attempt: 1, Epoch: 1}, b.step(1))
@@ -108,7 +108,7 @@ func TestShutdown_DoesNotWaitForRetries(t *testing.T) {
 		}
 	})
 	run := b.start()
-	b.create(1, 1)
+	b.createOrders(1, 1)
 	b.until(func() (bool, string) {
 		return b.count("SELECT count(*) FROM ebb.steps WHERE state = 'READY' AND epoch = 1") == 1, "not tried"
 	})
@@ -123,7 +123,7 @@ func TestShutdown_DuringDatabaseOutage(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	run := b.start(func(c *settings) { c.Grace = 50 * time.Millisecond })
-	b.create(1, 1)
+	b.createOrders(1, 1)
 	b.awaitCompleted(1)
 	b.pool.Close()
 	run.stop()
@@ -145,7 +145,7 @@ func TestBatchOfOne(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	run := b.start(func(c *settings) { c.Batch = 1 })
-	b.create(1, 20)
+	b.createOrders(1, 20)
 	b.awaitCompleted(20)
 	run.end()
 	require.Equal(t, 20, b.fakeEndpoint.count())
@@ -161,7 +161,7 @@ func TestConcurrency_BoundsCallsInFlight(t *testing.T) {
 		return b.fakeEndpoint.succeed(c)
 	})
 	run := b.start(func(c *settings) { c.Concurrency = 3 })
-	b.create(1, 12)
+	b.createOrders(1, 12)
 	b.until(func() (bool, string) {
 		now, _ := b.fakeEndpoint.inFlight()
 		return now == 3, fmt.Sprintf("%d in flight", now)
@@ -186,7 +186,7 @@ func TestRateLimit_BoundsClaims(t *testing.T) {
 		c.RateInterval = every
 		c.RateBurst = burst
 	})
-	b.create(1, orders)
+	b.createOrders(1, orders)
 	b.awaitCompleted(orders)
 	run.end()
 	calls := b.fakeEndpoint.all()
@@ -203,7 +203,7 @@ func TestG11_ReclaimsExpiredLease(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	run := b.start()
-	b.create(1, 1)
+	b.createOrders(1, 1)
 	b.awaitCompleted(1)
 	run.end()
 	// The next order is claimed by a worker that never reports a result.

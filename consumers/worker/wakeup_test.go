@@ -33,7 +33,7 @@ func TestDispatcher_WakesForDueRetry(t *testing.T) {
 		return b.fakeEndpoint.succeed(c)
 	})
 	run := b.start(disablePolling)
-	b.create(1, 3)
+	b.createOrders(1, 3)
 	b.awaitCompleted(3)
 	run.end()
 	require.Equal(t, 12, b.fakeEndpoint.count())
@@ -72,7 +72,7 @@ func TestDispatcher_FindsWorkFromOtherProcesses(t *testing.T) {
 				}
 			})
 			run := b.start(tc.config)
-			b.create(1, 1)
+			b.createOrders(1, 1)
 			b.until(func() (bool, string) {
 				return b.count("SELECT count(*) FROM ebb.steps WHERE state = 'PARKED'") == 1, "not parked"
 			})

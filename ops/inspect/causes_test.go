@@ -22,18 +22,24 @@ func TestCauses(t *testing.T) {
 		_, err := pool.Exec(t.Context(), sql, args...)
 		require.NoError(t, err)
 	}
+	type steps struct {
+		count            int
+		state, direction string
+		outage           bool
+		reason           string
+	}
 	// seed registers a destination with live workers and steps that have waited for an hour.
-	seed := func(name string, steps int, state, direction string, outage bool, reason string) {
+	seed := func(name string, s steps) {
 		t.Helper()
 		exec(`INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules)
 			VALUES ($1, 1, 'x', '', 'order', '{OrderCreated}', '{}')`, name)
 		exec(`INSERT INTO ebb.workers (id, worker_group, host, pid) SELECT 'w ' || d || $1, d || ' ' || $1, '', 1
 			FROM unnest('{do,undo}'::text[]) d`, name)
-		for range steps {
+		for range s.count {
 			exec(`INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, state, spec_version,
 				outage, reason, created_at, updated_at, next_attempt_at)
 				VALUES ($1, $2, $3, 0, $4, 1, $5, $6, now() - interval '1 h', now() - interval '1 min', now() - interval '50 min')`,
-				uuid.Must(uuid.NewV7()), name, direction, state, outage, reason)
+				uuid.Must(uuid.NewV7()), name, s.direction, s.state, s.outage, s.reason)
 		}
 	}
 	recordCall := func(name, direction, outcome, ago string) {
@@ -42,35 +48,39 @@ func TestCauses(t *testing.T) {
 			SELECT saga_id, destination, $2, 1, 1, 'w', true, $3 = 'SUCCEEDED', false, $3, now(), 1, now() - $4::interval
 				FROM ebb.steps WHERE destination = $1`, name, direction, outcome, ago)
 	}
-	seed("quiet", 0, "", "", false, "")
-	seed("crm", 3, "READY", "do", false, "")
+	seed("quiet", steps{})
+	seed("crm", steps{count: 3, state: "READY", direction: "do"})
 	exec("INSERT INTO ebb.paused_destinations (name, who, reason) VALUES ('crm', 'kim', 'it double-books')")
-	seed("mail", 1, "READY", "do", true, "status 503")
+	seed("mail", steps{count: 1, state: "READY", direction: "do", outage: true, reason: "status 503"})
 	exec("UPDATE ebb.steps SET reason_code = 'http_status' WHERE destination = 'mail'")
 	recordCall("mail", "do", "SUCCEEDED", "30 min")
-	seed("fax", 1, "CALLING", "do", true, "connection refused")
-	seed("lone", 1, "READY", "do", true, "status 429") // other calls succeed
+	seed("fax", steps{count: 1, state: "CALLING", direction: "do", outage: true, reason: "connection refused"})
+	// Other calls succeed.
+	seed("lone", steps{count: 1, state: "READY", direction: "do", outage: true, reason: "status 429"})
 	recordCall("lone", "do", "SUCCEEDED", "10 s")
-	seed("hot", 4, "READY", "do", true, "status 429") // no success yet, but too few to blame the destination
-	seed("quota", 5, "READY", "do", true, "status 429")
-	seed("keyed", 5, "READY", "do", true, "status 429") // a later saga has succeeded
+	// No success yet, but too few to blame the destination.
+	seed("hot", steps{count: 4, state: "READY", direction: "do", outage: true, reason: "status 429"})
+	seed("quota", steps{count: 5, state: "READY", direction: "do", outage: true, reason: "status 429"})
+	// A later saga has succeeded.
+	seed("keyed", steps{count: 5, state: "READY", direction: "do", outage: true, reason: "status 429"})
 	recordCall("keyed", "do", "SUCCEEDED", "2 min")
-	seed("spent", 5, "READY", "do", true, "status 429") // the quota ran out during a backlog
+	// The quota ran out during a backlog.
+	seed("spent", steps{count: 5, state: "READY", direction: "do", outage: true, reason: "status 429"})
 	recordCall("spent", "do", "SUCCEEDED", "30 min")
 	exec(`INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules)
 		VALUES ('hot', 2, 'y', '', 'booking', '{placed}', '{}')`)
-	seed("deals", 2, "READY", "do", false, "")
-	seed("stamps", 1, "EXPECTED", "do", false, "")
-	seed("gifts", 2, "READY", "undo", false, "")
+	seed("deals", steps{count: 2, state: "READY", direction: "do"})
+	seed("stamps", steps{count: 1, state: "EXPECTED", direction: "do"})
+	seed("gifts", steps{count: 2, state: "READY", direction: "undo"})
 	exec("UPDATE ebb.workers SET seen_at = now() - interval '1 min' WHERE worker_group IN ('do stamps', 'undo gifts')")
-	seed("tax", 2, "PARKED", "do", false, "rejected: status 422")
-	seed("loyalty", 2, "READY", "undo", true, "base_url ${env:LOYALTY_URL} is not set")
+	seed("tax", steps{count: 2, state: "PARKED", direction: "do", reason: "rejected: status 422"})
+	seed("loyalty", steps{count: 2, state: "READY", direction: "undo", outage: true, reason: "base_url ${env:LOYALTY_URL} is not set"})
 	exec("UPDATE ebb.steps SET reason_code = 'invalid_env', reason_arg = 'LOYALTY_URL' WHERE destination = 'loyalty'")
 	recordCall("loyalty", "undo", "MISCONFIGURED", "0 s")
-	seed("bank", 0, "", "", false, "")
+	seed("bank", steps{})
 	exec("INSERT INTO ebb.compensation_holds (destination, active, reason) VALUES ('bank', true, '9 sagas failed because of bank')")
 	for i, name := range []string{"picky", "strict"} { // strict has accepted an order since
-		seed(name, 1, "SUCCEEDED", "do", false, "")
+		seed(name, steps{count: 1, state: "SUCCEEDED", direction: "do"})
 		recordCall(name, "do", "SUCCEEDED", []string{"30 min", "10 s"}[i])
 		exec(`INSERT INTO ebb.sagas (id, event_type, kind, aggregate_type, aggregate_id, aggregate_version, state,
 			revision, failing_since, cause, reason, lock_key, topic, partition, record_offset)

@@ -67,17 +67,29 @@ func (h *hotel) addDestinations() {
 	require.NoError(h.t, err)
 }
 
-// write appends event n of a booking to the topic.
-func (h *hotel) write(n int, eventType, booking string) *Event {
+// hotelEvent describes an event to publish. Its ID is eventID(id).
+type hotelEvent struct {
+	id        int
+	eventType string
+	booking   string
+}
+
+// publish appends an event to the topic.
+func (h *hotel) publish(b hotelEvent) *Event {
 	offset := int64(len(h.log))
 	now := time.Now()
 	body := []byte(`{"why":"sick"}`)
 	e := &Event{
-		ID: eventID(n), Type: eventType, Aggregate: Key{"booking", booking}, Version: offset + 1, Unversioned: true, Payload: body, Body: body,
-		CreatedAt: now, Origin: Origin{Position: Position{h.topic, 0, offset}, Timestamp: now},
+		ID: eventID(b.id), Type: b.eventType, Aggregate: Key{"booking", b.booking}, Version: offset + 1, Unversioned: true,
+		Payload: body, Body: body, CreatedAt: now, Origin: Origin{Position: Position{h.topic, 0, offset}, Timestamp: now},
 	}
 	h.log = append(h.log, e)
 	return e
+}
+
+// publishUnrelated takes up an offset with another booking's event, which has no subscriber.
+func (h *hotel) publishUnrelated() {
+	h.publish(hotelEvent{id: 9, eventType: "Other", booking: "other"})
 }
 
 func (h *hotel) poll(dest, aggregate string) Poll {
@@ -103,9 +115,10 @@ func (h *hotel) states() []string {
 	return h.texts("SELECT state FROM ebb.sagas ORDER BY id")
 }
 
-func (h *hotel) charged(n int, booking string) {
+// placeAndCharge publishes the Placed event eventID(n) and completes its step at pay.
+func (h *hotel) placeAndCharge(n int, booking string) {
 	h.t.Helper()
-	h.write(n, "Placed", booking)
+	h.publish(hotelEvent{id: n, eventType: "Placed", booking: booking})
 	h.consume("pay")
 	h.do("pay", succeeded)
 }
@@ -118,9 +131,9 @@ func (h *hotel) startCompensation(n int) {
 func TestCancel_FirstPositionCounts(t *testing.T) {
 	t.Parallel()
 	h := startHotel(t)
-	h.charged(1, "bk")
-	h.write(2, "Canceled", "bk")
-	h.write(3, "Placed", "bk")
+	h.placeAndCharge(1, "bk")
+	h.publish(hotelEvent{id: 2, eventType: "Canceled", booking: "bk"})
+	h.publish(hotelEvent{id: 3, eventType: "Placed", booking: "bk"})
 	h.consume("pay") // the compensator lags
 	require.Equal(t, "canceled: sick", h.saga(1).Reason)
 	require.Empty(t, h.claim("pay"), "the new create waits for the undo")
@@ -128,11 +141,11 @@ func TestCancel_FirstPositionCounts(t *testing.T) {
 	require.Equal(t, saga.Undo, h.do("pay", succeeded).Dir)
 	require.Equal(t, eventID(3), h.do("pay", succeeded).Saga)
 
-	h.write(2, "Canceled", "bk")
+	h.publish(hotelEvent{id: 2, eventType: "Canceled", booking: "bk"})
 	require.Zero(t, h.consume("")+h.consume("pay"))
 	require.Equal(t, []string{"COMPENSATED", "COMPLETED"}, h.states())
 
-	reused := h.write(2, "Canceled", "bk")
+	reused := h.publish(hotelEvent{id: 2, eventType: "Canceled", booking: "bk"})
 	reused.Payload = []byte(`{"why":"other"}`)
 	require.Equal(t, 1, h.consume(""))
 	require.Equal(t, []string{"COMPENSATED", "COMPLETED"}, h.states())
@@ -143,9 +156,9 @@ func TestCancel_FirstPositionCounts(t *testing.T) {
 func TestCancel_FollowsAggregateToAnotherPartition(t *testing.T) {
 	t.Parallel()
 	h := startHotel(t)
-	h.write(9, "Other", "other")
-	h.charged(1, "bk")
-	e := h.write(2, "Canceled", "bk")
+	h.publishUnrelated()
+	h.placeAndCharge(1, "bk")
+	e := h.publish(hotelEvent{id: 2, eventType: "Canceled", booking: "bk"})
 	e.Version = 1
 	e.Origin.Position = Position{"hotel", 1, 0}
 	require.Zero(t, h.consume(""))
@@ -156,17 +169,17 @@ func TestCancel_FollowsAggregateToAnotherPartition(t *testing.T) {
 func TestCancel_WithoutVersionAfterVersionedEventsIsDeadLetter(t *testing.T) {
 	t.Parallel()
 	h := startHotel(t)
-	placed := h.write(1, "Placed", "bk")
+	placed := h.publish(hotelEvent{id: 1, eventType: "Placed", booking: "bk"})
 	placed.Unversioned = false
 	placed.Version = 7
 	h.consume("pay")
 	h.do("pay", succeeded)
-	cancel := h.write(2, "Canceled", "bk")
+	cancel := h.publish(hotelEvent{id: 2, eventType: "Canceled", booking: "bk"})
 	require.Equal(t, 1, h.consume(""))
 	require.Equal(t, []string{"COMPLETED"}, h.states())
 
 	require.NoError(t, h.redriveOldest(cancel))
-	h.write(3, "Placed", "bk")
+	h.publish(hotelEvent{id: 3, eventType: "Placed", booking: "bk"})
 	require.Zero(t, h.consume("pay"))
 	require.Equal(t, []string{"FAILING", "RUNNING"}, h.states())
 }
@@ -174,8 +187,8 @@ func TestCancel_WithoutVersionAfterVersionedEventsIsDeadLetter(t *testing.T) {
 func TestCancel_BeforeAnyCreateParksTheCreate(t *testing.T) {
 	t.Parallel()
 	h := startHotel(t)
-	h.write(1, "Canceled", "bk")
-	h.write(2, "Placed", "bk")
+	h.publish(hotelEvent{id: 1, eventType: "Canceled", booking: "bk"})
+	h.publish(hotelEvent{id: 2, eventType: "Placed", booking: "bk"})
 	h.consume("pay")
 	require.Contains(t, h.saga(2).Attention, "canceled before it was created")
 	require.Empty(t, h.claim("pay"))
@@ -188,18 +201,18 @@ func TestIngest_RejectedCreateVoidsEventsUntilNextCreate(t *testing.T) {
 	for _, whole := range []int{longHistory, 0} {
 		h := startHotel(t)
 		h.histories.whole = whole
-		h.write(1, "Placed", "bk")
+		h.publish(hotelEvent{id: 1, eventType: "Placed", booking: "bk"})
 		h.consume("pay")
 		h.do("pay", saga.Result{Outcome: saga.OutcomeRejected})
 		h.startCompensation(1)
-		h.write(2, "Moved", "bk")
-		h.write(3, "Placed", "bk")
-		h.write(4, "Moved", "bk")
+		h.publish(hotelEvent{id: 2, eventType: "Moved", booking: "bk"})
+		h.publish(hotelEvent{id: 3, eventType: "Placed", booking: "bk"})
+		h.publish(hotelEvent{id: 4, eventType: "Moved", booking: "bk"})
 		h.consume("crm") // before pay has read the new create
 		require.Equal(t, eventID(4), h.do("crm", succeeded).Saga)
 		h.consume("pay")
 		h.do("pay", succeeded)
-		h.log = []*Event{h.write(5, "Moved", "bk")}
+		h.log = []*Event{h.publish(hotelEvent{id: 5, eventType: "Moved", booking: "bk"})}
 		h.consume("crm")
 		require.Equal(t, []string{"COMPENSATED", "COMPENSATED", "COMPLETED", "COMPLETED", "RUNNING"}, h.states())
 	}
@@ -210,17 +223,17 @@ func TestCancel_AppliesFromRegistration(t *testing.T) {
 	h := setupHotel(t)
 	h.register("booking", "created_by: Placed")
 	h.addDestinations()
-	h.charged(1, "bk")
-	old := h.write(2, "Canceled", "bk")
+	h.placeAndCharge(1, "bk")
+	old := h.publish(hotelEvent{id: 2, eventType: "Canceled", booking: "bk"})
 	h.register("booking", bookingLifecycle)
 	require.Zero(t, h.consume("")+h.consume("pay"))
 	require.False(t, h.RedriveCancels(old))
 
-	h.write(2, "Canceled", "bk").Origin.RowTime = time.Now().Add(-time.Minute)
+	h.publish(hotelEvent{id: 2, eventType: "Canceled", booking: "bk"}).Origin.RowTime = time.Now().Add(-time.Minute)
 	require.Equal(t, 1, h.consume(""), "a republished old cancel")
 	require.Equal(t, []string{"COMPLETED"}, h.states())
 
-	h.write(3, "Canceled", "bk")
+	h.publish(hotelEvent{id: 3, eventType: "Canceled", booking: "bk"})
 	h.consume("")
 	require.Equal(t, []string{"FAILING"}, h.states())
 }
@@ -232,11 +245,11 @@ func TestIngest_SkipsRecordsThatPredateSource(t *testing.T) {
 		if !sourceFirst {
 			h.addDestinations()
 		}
-		old := h.write(1, "Placed", "old")
+		old := h.publish(hotelEvent{id: 1, eventType: "Placed", booking: "old"})
 		old.CreatedAt = old.CreatedAt.Add(time.Minute)
 		h.register("booking", bookingLifecycle)
 		h.addDestinations()
-		fresh := h.write(2, "Placed", "fresh")
+		fresh := h.publish(hotelEvent{id: 2, eventType: "Placed", booking: "fresh"})
 		fresh.CreatedAt = fresh.CreatedAt.Add(-time.Minute)
 
 		p := h.poll("pay", "booking")
@@ -261,14 +274,14 @@ func TestIngest_KeepsBacklogWhenSourceGetsFirstFile(t *testing.T) {
 	t.Parallel()
 	h := setupHotel(t)
 	h.topic = "outbox.event.booking"
-	h.write(1, "Placed", "history")
+	h.publish(hotelEvent{id: 1, eventType: "Placed", booking: "history"})
 	h.addDestinations()
-	h.write(2, "Placed", "unread")
-	invalid := h.write(3, "Canceled", "unread")
+	h.publish(hotelEvent{id: 2, eventType: "Placed", booking: "unread"})
+	invalid := h.publish(hotelEvent{id: 3, eventType: "Canceled", booking: "unread"})
 	h.register("booking", bookingLifecycle)
 	_, err := h.RemoveSource(t.Context(), "booking")
 	require.NoError(t, err)
-	h.write(4, "Placed", "while removed")
+	h.publish(hotelEvent{id: 4, eventType: "Placed", booking: "while removed"})
 	h.register("booking", bookingLifecycle)
 
 	p := h.poll("pay", "booking")
@@ -284,8 +297,8 @@ func TestIngest_KeepsBacklogWhenSourceGetsFirstFile(t *testing.T) {
 func TestPurge_KeepsCancelAsLongAsItsMarker(t *testing.T) {
 	t.Parallel()
 	h := startHotel(t)
-	h.write(9, "Other", "other")
-	h.write(1, "Canceled", "bk")
+	h.publishUnrelated()
+	h.publish(hotelEvent{id: 1, eventType: "Canceled", booking: "bk"})
 	h.consume("")
 	_, err := h.pool.Exec(t.Context(), "UPDATE ebb.cancels SET created_at = now() - interval '2 hours'") // it was applied late
 	require.NoError(t, err)
@@ -294,14 +307,14 @@ func TestPurge_KeepsCancelAsLongAsItsMarker(t *testing.T) {
 	}
 	purge(time.Now().Add(-time.Hour))
 
-	moved := h.write(2, "Moved", "bk")
+	moved := h.publish(hotelEvent{id: 2, eventType: "Moved", booking: "bk"})
 	moved.Version = 1
 	moved.Origin.Position = Position{h.topic, 1, 0}
 	h.log = []*Event{moved}
 	h.consume("crm")
 	require.Equal(t, []string{"RUNNING"}, h.states())
 
-	h.write(3, "Canceled", "expired")
+	h.publish(hotelEvent{id: 3, eventType: "Canceled", booking: "expired"})
 	h.consume("")
 	purge(time.Now().Add(time.Hour))
 	require.Equal(t, []string{"bk"}, h.texts("SELECT aggregate_id FROM ebb.cancels"))
@@ -310,11 +323,11 @@ func TestPurge_KeepsCancelAsLongAsItsMarker(t *testing.T) {
 func TestErase_KeepsOutcomeOfRejectedCreate(t *testing.T) {
 	t.Parallel()
 	h := startHotel(t)
-	key := h.write(1, "Placed", "bk").Aggregate
+	key := h.publish(hotelEvent{id: 1, eventType: "Placed", booking: "bk"}).Aggregate
 	h.consume("pay")
 	h.do("pay", saga.Result{Outcome: saga.OutcomeRejected})
 	h.startCompensation(1)
-	h.write(2, "Moved", "bk")
+	h.publish(hotelEvent{id: 2, eventType: "Moved", booking: "bk"})
 	h.consume("crm")
 
 	b := &pgx.Batch{}
@@ -331,7 +344,7 @@ func TestIngest_DoesNotTrustTimeField(t *testing.T) {
 	t.Parallel()
 	h := startHotel(t)
 	for n, skew := range []time.Duration{-12 * time.Hour, 14 * time.Hour, -30 * 24 * time.Hour} {
-		h.write(n+1, "Placed", fmt.Sprint(n)).OccurredAt = time.Now().Add(skew)
+		h.publish(hotelEvent{id: n + 1, eventType: "Placed", booking: fmt.Sprint(n)}).OccurredAt = time.Now().Add(skew)
 	}
 	require.Equal(t, 1, h.consume("pay"))
 	claimed := h.claim("pay")
@@ -353,17 +366,17 @@ func TestIngest_KeepsSourcesApart(t *testing.T) {
 		require.NoError(t, err)
 		return got[0].DeadLetters
 	}
-	h.charged(1, "7")
-	invoice := h.write(1, "Placed", "7")
+	h.placeAndCharge(1, "7")
+	invoice := h.publish(hotelEvent{id: 1, eventType: "Placed", booking: "7"})
 	invoice.Aggregate.Type = "invoice"
 	require.Equal(t, 1, consumeInvoices(), "the ID determines the idempotency keys")
 	require.NoError(t, h.redriveOldest(invoice))
 	require.NotEqual(t, eventID(1), h.do("books", succeeded).Saga)
 
-	h.write(2, "Canceled", "7").Aggregate.Type = "invoice"
+	h.publish(hotelEvent{id: 2, eventType: "Canceled", booking: "7"}).Aggregate.Type = "invoice"
 	require.Zero(t, consumeInvoices()+h.consume(""))
 	require.Equal(t, []string{"COMPLETED", "FAILING"}, h.states())
-	h.write(2, "Canceled", "7")
+	h.publish(hotelEvent{id: 2, eventType: "Canceled", booking: "7"})
 	require.Zero(t, h.consume(""))
 	require.Equal(t, []string{"FAILING", "FAILING"}, h.states())
 }
@@ -372,10 +385,10 @@ func TestIngest_KeepsSourcesApart(t *testing.T) {
 func TestRestore_AppliesDeferredCancels(t *testing.T) {
 	t.Parallel()
 	h := startHotel(t)
-	h.charged(1, "done")
-	h.write(2, "Canceled", "done")
-	h.write(3, "Placed", "lost")
-	h.write(4, "Canceled", "lost")
+	h.placeAndCharge(1, "done")
+	h.publish(hotelEvent{id: 2, eventType: "Canceled", booking: "done"})
+	h.publish(hotelEvent{id: 3, eventType: "Placed", booking: "lost"})
+	h.publish(hotelEvent{id: 4, eventType: "Canceled", booking: "lost"})
 	p := h.poll("pay", "booking")
 	p.DeferCancels = true
 	_, err := h.Ingest(t.Context(), p)

@@ -74,6 +74,9 @@ func (v *webhookVendor) request(order string, n int) apiRequest {
 	return v.api.calls(order, "")[n]
 }
 
+func (v *webhookVendor) approve(r apiRequest) string { return v.decide(r, true) }
+func (v *webhookVendor) decline(r apiRequest) string { return v.decide(r, false) }
+
 // decide books a request if it succeeds, and returns the delivery of its webhook.
 func (v *webhookVendor) decide(r apiRequest, success bool) string {
 	direction := "do"
@@ -126,12 +129,15 @@ func (v *webhookVendor) awaitStep(order, step, state string) {
 	v.until(func() (bool, string) { return v.states(order)[step] == state, fmt.Sprint(v.states(order)) })
 }
 
+// vendorTotals is what the vendor has recorded for an order.
+type vendorTotals struct{ balance, requests int }
+
 // requireLedger waits for the order's status, and checks its balance and number of requests.
-func (v *webhookVendor) requireLedger(order, status string, balance, requests int) {
+func (v *webhookVendor) requireLedger(order, status string, want vendorTotals) {
 	v.t.Helper()
 	v.await(order, status)
-	require.Equal(v.t, balance, v.ledger[order])
-	require.Len(v.t, v.api.calls(order, ""), requests)
+	require.Equal(v.t, want.balance, v.ledger[order])
+	require.Len(v.t, v.api.calls(order, ""), want.requests)
 }
 
 // shell runs a script from the reference.
@@ -153,33 +159,33 @@ func TestCallback_StatesFollowTheVendorsLedger(t *testing.T) {
 
 	// The webhook overtakes the response, and is then delivered twice.
 	paid := v.create()
-	webhook := v.decide(v.request(paid, 0), true)
+	webhook := v.approve(v.request(paid, 0))
 	status, detail := v.post(webhook)
 	require.Equal(t, http.StatusServiceUnavailable, status, detail)
 	close(v.respond)
 	v.awaitStep(paid, "payments do", "RESOLVING")
 	require.Contains(t, v.shell(scripts[0]), `"applied"`)
 	v.deliver(webhook, "duplicate")
-	v.requireLedger(paid, "CONFIRMED", 1, 1)
+	v.requireLedger(paid, "CONFIRMED", vendorTotals{balance: 1, requests: 1})
 
 	// A contradiction alerts an operator and changes nothing else.
-	v.deliver(v.decide(v.request(paid, 0), false), "conflict")
+	v.deliver(v.decline(v.request(paid, 0)), "conflict")
 	v.awaitAttention(paid, "contradicts")
 	require.Contains(t, v.metrics(), `ebb_sagas{state="attention"} 1`)
 	for _, command := range [][]string{{"status"}, {"why", paid}} {
 		out, _ := v.run(command...)
 		require.Contains(t, out, "payments --accept-conflict")
 	}
-	v.requireLedger(paid, "CONFIRMED", 1, 1)
+	v.requireLedger(paid, "CONFIRMED", vendorTotals{balance: 1, requests: 1})
 	require.Regexp(t, `not applied \(conflict\)\s+response: .*"success": ?false`, v.shell(scripts[1]))
 	v.until(func() (bool, string) { return v.order(paid).Attention == nil, "the order still requires attention" })
 
 	declined := v.create()
-	v.deliver(v.decide(v.request(declined, 0), false), "applied")
-	v.requireLedger(declined, "REJECTED", 0, 1)
-	v.deliver(v.decide(v.request(declined, 0), true), "conflict")
+	v.deliver(v.decline(v.request(declined, 0)), "applied")
+	v.requireLedger(declined, "REJECTED", vendorTotals{balance: 0, requests: 1})
+	v.deliver(v.approve(v.request(declined, 0)), "conflict")
 	v.awaitAttention(declined, "contradicts")
-	v.requireLedger(declined, "REJECTED", 1, 1)
+	v.requireLedger(declined, "REJECTED", vendorTotals{balance: 1, requests: 1})
 
 	// A cancel waits for the payment, and then for the refund.
 	canceled := v.create()
@@ -191,19 +197,19 @@ func TestCallback_StatesFollowTheVendorsLedger(t *testing.T) {
 		status, detail = v.post(strings.Replace(webhook, `"id":"psp-1`, named, 1)) // would refund the first order
 		require.Equal(t, http.StatusConflict, status, detail)
 	}
-	v.deliver(v.decide(payment, true), "applied")
+	v.deliver(v.approve(payment), "applied")
 	refund := v.request(canceled, 1)
 	require.Equal(t, "/payments/"+v.idOf(payment)+"/refunds", refund.Target)
 	v.awaitStep(canceled, "payments undo", "RESOLVING")
 	require.Equal(t, "COMPENSATING", v.saga(canceled).State)
-	v.deliver(v.decide(refund, true), "applied")
-	v.requireLedger(canceled, "CANCELED", 0, 2)
+	v.deliver(v.approve(refund), "applied")
+	v.requireLedger(canceled, "CANCELED", vendorTotals{balance: 0, requests: 2})
 
 	// A failed refund leaves the money with the vendor.
 	v.cancel(paid)
-	v.deliver(v.decide(v.request(paid, 1), false), "applied")
+	v.deliver(v.decline(v.request(paid, 1)), "applied")
 	v.awaitAttention(paid, "undo rejected")
-	v.requireLedger(paid, "CANCELING", 1, 2)
+	v.requireLedger(paid, "CANCELING", vendorTotals{balance: 1, requests: 2})
 }
 
 func TestCallback_LateResultSurvivesCrash(t *testing.T) {
@@ -214,7 +220,7 @@ func TestCallback_LateResultSurvivesCrash(t *testing.T) {
 	id := v.create()
 	v.awaitAttention(id, "still pending")
 
-	webhook := v.decide(v.request(id, 0), true)
+	webhook := v.approve(v.request(id, 0))
 	v.post(webhook)
 	v.awaitKilled(beforeCommit)
 	v.restart(afterCommit + "=kill@1")
@@ -226,5 +232,5 @@ func TestCallback_LateResultSurvivesCrash(t *testing.T) {
 	v.awaitKilled(afterCommit)
 	v.restart()
 	v.deliver(webhook, "duplicate")
-	v.requireLedger(id, "CONFIRMED", 1, 1)
+	v.requireLedger(id, "CONFIRMED", vendorTotals{balance: 1, requests: 1})
 }

@@ -165,19 +165,19 @@ func TestResolve_RejectsPendingStepAndAcceptsLateResults(t *testing.T) {
 	payment := v.request(order, 0)
 	v.awaitStep(order, "payments do", "RESOLVING")
 	v.confirm("saga", "resolve", v.sagaID(order), "payments", "--rejected")
-	v.requireLedger(order, "REJECTED", 0, 1)
-	v.deliver(v.decide(payment, true), "conflict")
+	v.requireLedger(order, "REJECTED", vendorTotals{balance: 0, requests: 1})
+	v.deliver(v.approve(payment), "conflict")
 	require.Contains(t, accept(order, "do"), "refunds "+v.idOf(payment), "the preview shows the refund")
 	refund := v.request(order, 1)
 	require.Equal(t, "/payments/"+v.idOf(payment)+"/refunds", refund.Target)
-	refunded := v.decide(refund, true)
+	refunded := v.approve(refund)
 	v.deliver(refunded, "applied")
 	v.awaitSagaState(v.sagaID(order), "COMPENSATED")
-	v.requireLedger(order, "REJECTED", 0, 2)
+	v.requireLedger(order, "REJECTED", vendorTotals{balance: 0, requests: 2})
 
 	// The bank returns that refund. Its webhooks say nothing about the next one.
 	v.ledger[order]++
-	returned := v.decide(refund, false)
+	returned := v.decline(refund)
 	v.deliver(returned, "conflict")
 	accept(order, "undo")
 	second := v.request(order, 2)
@@ -187,44 +187,44 @@ func TestResolve_RejectsPendingStepAndAcceptsLateResults(t *testing.T) {
 	require.Equal(t, "COMPENSATING", v.saga(order).State)
 
 	// The second refund is reported as failed, and later as successful.
-	v.deliver(v.decide(second, false), "applied")
-	v.deliver(v.decide(second, true), "conflict")
+	v.deliver(v.decline(second), "applied")
+	v.deliver(v.approve(second), "conflict")
 	accept(order, "undo")
 	v.awaitSagaState(v.sagaID(order), "COMPENSATED")
-	v.requireLedger(order, "REJECTED", 0, 3)
+	v.requireLedger(order, "REJECTED", vendorTotals{balance: 0, requests: 3})
 
 	// A payment fails after its order was confirmed, and is charged again.
 	order = v.create()
 	payment = v.request(order, 0)
-	v.deliver(v.decide(payment, true), "applied")
+	v.deliver(v.approve(payment), "applied")
 	v.ledger[order]--
-	v.deliver(v.decide(payment, false), "conflict")
+	v.deliver(v.decline(payment), "conflict")
 	accept(order, "do")
 	v.awaitAttention(order, "payments do parked: rejected")
 	v.confirm("saga", "retry", v.sagaID(order))
 	payment = v.request(order, 1)
 	require.Equal(t, "RUNNING", v.saga(order).State, "the order is unpaid")
-	v.deliver(v.decide(payment, true), "applied")
+	v.deliver(v.approve(payment), "applied")
 	v.awaitSagaState(v.sagaID(order), "COMPLETED")
-	v.requireLedger(order, "CONFIRMED", 1, 2)
+	v.requireLedger(order, "CONFIRMED", vendorTotals{balance: 1, requests: 2})
 
 	// The second payment fails too, so the order is rejected without a refund.
 	v.ledger[order]--
-	v.deliver(v.decide(v.request(order, 1), false), "conflict")
+	v.deliver(v.decline(v.request(order, 1)), "conflict")
 	accept(order, "do")
 	v.confirm("saga", "resolve", "--compensate", v.sagaID(order))
 	v.awaitSagaState(v.sagaID(order), "COMPENSATED")
-	v.requireLedger(order, "REJECTED", 0, 2)
+	v.requireLedger(order, "REJECTED", vendorTotals{balance: 0, requests: 2})
 
 	// A failed refund is made by bank transfer, and then succeeds as well.
 	order = v.create()
-	v.deliver(v.decide(v.request(order, 0), true), "applied")
+	v.deliver(v.approve(v.request(order, 0)), "applied")
 	v.cancel(order)
 	refund = v.request(order, 1)
-	v.deliver(v.decide(refund, false), "applied")
+	v.deliver(v.decline(refund), "applied")
 	v.ledger[order]--
 	v.confirm("saga", "resolve", v.sagaID(order), "payments", "undo", "--manual", "bank transfer 1")
-	v.deliver(v.decide(refund, true), "conflict")
+	v.deliver(v.approve(refund), "conflict")
 	v.awaitSagaState(v.sagaID(order), "COMPENSATED", contradiction)
-	v.requireLedger(order, "CANCELED", -1, 2)
+	v.requireLedger(order, "CANCELED", vendorTotals{balance: -1, requests: 2})
 }

@@ -36,31 +36,31 @@ func TestLocalstripe_Charge(t *testing.T) {
 
 	s.run(t, "paid", validCard, "", func(t *testing.T, o order) {
 		o.await("CONFIRMED", "COMPLETED")
-		o.requireRecords(t, "succeeded", 9990, 0)
+		o.requireRecords(t, "succeeded", cents{charged: 9990, refunded: 0})
 		harness.RequireNoLeak(t, s.ebb, o.intent(t).ClientSecret)
 	})
 	s.run(t, "declined", declinedCard, "", func(t *testing.T, o order) {
 		require.Equal(t, "stripe", o.await("REJECTED", "COMPENSATED").Saga().Cause)
-		o.requireRecords(t, "requires_payment_method", 0, 0)
+		o.requireRecords(t, "requires_payment_method", cents{charged: 0, refunded: 0})
 	})
 	s.run(t, "refunded after a later rejection", validCard, "shipping", func(t *testing.T, o order) {
 		require.Equal(t, "shipping", o.await("REJECTED", "COMPENSATED").Saga().Cause)
-		o.requireRecords(t, "succeeded", 9990, 9990)
+		o.requireRecords(t, "succeeded", cents{charged: 9990, refunded: 9990})
 	})
 	s.run(t, "3-D Secure passed", secureCard, "", func(t *testing.T, o order) {
 		o.awaitPolls(t)
 		require.Equal(t, "RUNNING", o.orders.Get(o.id).Saga().State)
-		o.requireRecords(t, "requires_action", 0, 0)
+		o.requireRecords(t, "requires_action", cents{charged: 0, refunded: 0})
 
 		o.authenticate(t, true)
 		o.await("CONFIRMED", "COMPLETED")
-		o.requireRecords(t, "succeeded", 9990, 0)
+		o.requireRecords(t, "succeeded", cents{charged: 9990, refunded: 0})
 	})
 	s.run(t, "3-D Secure failed", secureCard, "", func(t *testing.T, o order) {
 		o.awaitPolls(t)
 		o.authenticate(t, false)
 		o.await("REJECTED", "COMPENSATED")
-		o.requireRecords(t, "requires_payment_method", 0, 0)
+		o.requireRecords(t, "requires_payment_method", cents{charged: 0, refunded: 0})
 	})
 	s.run(t, "canceled during 3-D Secure", secureCard, "", func(t *testing.T, o order) {
 		o.awaitPolls(t)
@@ -71,7 +71,7 @@ func TestLocalstripe_Charge(t *testing.T) {
 
 		o.authenticate(t, true)
 		o.await("CANCELED", "COMPENSATED")
-		o.requireRecords(t, "succeeded", 9990, 9990)
+		o.requireRecords(t, "succeeded", cents{charged: 9990, refunded: 9990})
 	})
 }
 
@@ -85,19 +85,19 @@ func TestLocalstripe_AuthorizeAndCapture(t *testing.T) {
 
 	s.run(t, "captured", validCard, "", func(t *testing.T, o order) {
 		o.await("CONFIRMED", "COMPLETED")
-		o.requireRecords(t, "succeeded", 9990, 0)
+		o.requireRecords(t, "succeeded", cents{charged: 9990, refunded: 0})
 	})
 	s.run(t, "declined", declinedCard, "", func(t *testing.T, o order) {
 		o.await("REJECTED", "COMPENSATED")
-		o.requireRecords(t, "requires_payment_method", 0, 0)
+		o.requireRecords(t, "requires_payment_method", cents{charged: 0, refunded: 0})
 	})
 	s.run(t, "rejected before the capture", validCard, "inventory", func(t *testing.T, o order) {
 		o.await("REJECTED", "COMPENSATED")
-		o.requireRecords(t, "canceled", 0, 0)
+		o.requireRecords(t, "canceled", cents{charged: 0, refunded: 0})
 	})
 	s.run(t, "rejected after the capture", validCard, "shipping", func(t *testing.T, o order) {
 		o.await("REJECTED", "COMPENSATED")
-		o.requireRecords(t, "succeeded", 9990, 9990)
+		o.requireRecords(t, "succeeded", cents{charged: 9990, refunded: 9990})
 	})
 	s.run(t, "captured elsewhere and not refunded", validCard, held, func(t *testing.T, o order) {
 		s.call(t, http.MethodPost, "/v1/payment_intents/"+o.intent(t).ID+"/capture", nil, nil)
@@ -106,7 +106,7 @@ func TestLocalstripe_AuthorizeAndCapture(t *testing.T) {
 		v := o.orders.AwaitOrder(o.id, harness.Attention)
 		require.Equal(t, "PARKED", v.Step("stripe-authorize", "undo").State, "%s", v)
 		require.NotEqual(t, "COMPENSATED", v.Saga().State)
-		o.requireRecords(t, "succeeded", 9990, 0)
+		o.requireRecords(t, "succeeded", cents{charged: 9990, refunded: 0})
 	})
 }
 
@@ -129,7 +129,7 @@ func TestLocalstripe_CaptureInDoubt(t *testing.T) {
 	s.run(t, "found and refunded", validCard, "shipping", func(t *testing.T, o order) {
 		require.Equal(t, "shipping", o.await("REJECTED", "COMPENSATED").Saga().Cause)
 		require.True(t, lost.Load())
-		o.requireRecords(t, "succeeded", 9990, 9990)
+		o.requireRecords(t, "succeeded", cents{charged: 9990, refunded: 9990})
 	})
 }
 
@@ -280,15 +280,18 @@ func (o order) intent(t *testing.T) intent {
 	return own[0]
 }
 
+type cents struct{ charged, refunded int64 }
+
 // requireRecords checks the payment intent's status, and the cents charged and refunded.
-func (o order) requireRecords(t *testing.T, status string, charged, refunded int64) {
+func (o order) requireRecords(t *testing.T, status string, want cents) {
 	t.Helper()
 	i := o.intent(t)
 	var got int64
 	if i.Charge.Paid && i.Charge.Captured {
 		got = i.Charge.Amount
 	}
-	require.Equal(t, []any{status, int64(9990), "usd", charged, refunded}, []any{i.Status, i.Amount, i.Currency, got, i.Charge.Refunded})
+	require.Equal(t, []any{status, int64(9990), "usd", want.charged, want.refunded},
+		[]any{i.Status, i.Amount, i.Currency, got, i.Charge.Refunded})
 }
 
 // awaitPolls waits for two more polls, which shows that Ebb has recorded the result of the first.

@@ -33,8 +33,8 @@ func (s *stack) testBookings(t *testing.T) {
 	require.True(t, found)
 	s.run(t, setup+"chmod go+r sources/*.yaml consumers/*.yaml")
 	s.up(t)
-	s.awaitDestination(t, "room", true)
-	s.awaitDestination(t, "payment", true)
+	s.awaitActive(t, "room")
+	s.awaitActive(t, "payment")
 	_, err := s.simulator(t).ChangeSettings(testkit.Context(t), simulator.Quiet())
 	require.NoError(t, err)
 

@@ -228,7 +228,7 @@ func (s *stack) testGoHandler(t *testing.T) {
 	s.addFiles(t, "examples/compose.yml")
 	s.run(t, "docker compose build ledger") // before the next line invalidates the build cache
 	s.writeFile(t, "consumers/ledger.yaml", readFile(t, "examples/ledger/ledger.yaml"))
-	s.awaitDestination(t, "ledger", true)
+	s.awaitActive(t, "ledger")
 	s.up(t, "ledger")
 
 	id := s.createOrder(t)

@@ -41,8 +41,8 @@ func (s *stack) testAddDestinations(t *testing.T) {
 	s.awaitSuccess(t, doctor)
 
 	s.run(t, "rm consumers/crm.yaml consumers/audit.yaml")
-	s.awaitDestination(t, "crm", false)
-	s.awaitDestination(t, "audit", false)
+	s.awaitRemoved(t, "crm")
+	s.awaitRemoved(t, "audit")
 	s.exec(t, "monitor", "ebb", "run", "simulator", "ledger", "--check")
 }
 
@@ -59,7 +59,7 @@ func (s *stack) addAndBackfill(t *testing.T) {
 	d := s.startDemo(t, next, 300)
 	d.awaitAccepted(t, 40)
 	s.writeFile(t, "consumers/crm.yaml", fmt.Sprintf(destinationFile, "crm"))
-	s.awaitDestination(t, "crm", true)
+	s.awaitActive(t, "crm")
 	d.verify(t)
 
 	s.exec(t, "monitor", "ebb", "replay", "crm", "--since", "2000-01-01T00:00:00Z", "--yes", "--reason", "backfill")
@@ -78,7 +78,7 @@ func (s *stack) addAndBackfill(t *testing.T) {
 func (s *stack) addWithoutBackfill(t *testing.T) {
 	next := s.nextOrder(t)
 	s.writeFile(t, "consumers/audit.yaml", fmt.Sprintf(destinationFile, "audit")+"distinct_from: crm\n") // same request as crm
-	s.awaitDestination(t, "audit", true)
+	s.awaitActive(t, "audit")
 	s.startDemo(t, next, 60).verify(t)
 	s.awaitSQL(t, ebbDB, "60", "SELECT count(*) FROM ebb.steps WHERE destination = 'audit' AND direction = 'do'")
 	s.awaitSteps(t, "audit")
@@ -86,6 +86,16 @@ func (s *stack) addWithoutBackfill(t *testing.T) {
 	delivered := s.delivered(t, "audit")
 	require.NotEmpty(t, delivered)
 	require.Subset(t, strings.Fields(s.sql(t, ordersDB, "SELECT id FROM orders.orders WHERE id >= "+strconv.Itoa(next))), delivered)
+}
+
+func (s *stack) awaitActive(t *testing.T, destination string) {
+	t.Helper()
+	s.awaitDestination(t, destination, true)
+}
+
+func (s *stack) awaitRemoved(t *testing.T, destination string) {
+	t.Helper()
+	s.awaitDestination(t, destination, false)
 }
 
 // awaitDestination waits until the latest version of a destination is active or removed.

@@ -51,7 +51,7 @@ func (s *stack) testHostAPI(t *testing.T) {
 	s.writeFile(t, "secrets/destinations.env", strings.ReplaceAll(settings, "9000", port))
 	s.up(t)
 	s.writeFile(t, "consumers/payments.yaml", hostDestination)
-	s.awaitDestination(t, "payments", true)
+	s.awaitActive(t, "payments")
 
 	id := s.createOrder(t)
 	awaitCall := func(path string) {
@@ -72,5 +72,5 @@ func (s *stack) testHostAPI(t *testing.T) {
 		require.NotContains(t, strings.Join(info.Config.Env, "\n"), "PAYMENTS_KEY", service)
 	}
 	s.run(t, "rm consumers/payments.yaml")
-	s.awaitDestination(t, "payments", false)
+	s.awaitRemoved(t, "payments")
 }
