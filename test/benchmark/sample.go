@@ -14,7 +14,6 @@ import (
 
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/producer/order"
-	"github.com/ebbline/ebb/producer/orderservice"
 	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -78,7 +77,7 @@ func connectSample(ctx context.Context, h *host, at addresses) (program, error) 
 	}
 	s := &sample{db: h.db, finished: make(chan struct{})}
 	// A baseline may keep the sample in Ebb's database.
-	s.orders, err = h.openPool(ctx, cmp.Or(at.Variables[orderservice.DSNVariable], h.dsn))
+	s.orders, err = h.openPool(ctx, cmp.Or(at.Variables["SAMPLE_DSN"], h.dsn))
 	if err != nil {
 		return nil, err
 	}

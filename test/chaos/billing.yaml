@@ -1,4 +1,5 @@
 destination: billing
+aggregate: order
 on: OrderCreated
 after: [fraudCheck, shipping]
 base_url: "${env:BILLING_URL}"

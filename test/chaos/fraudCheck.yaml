@@ -1,4 +1,5 @@
 destination: fraudCheck
+aggregate: order
 on: OrderCreated
 base_url: "${env:FRAUDCHECK_URL}"
 idempotent: true

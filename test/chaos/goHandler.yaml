@@ -1,5 +1,6 @@
 # A Go handler that does not deduplicate: only Find prevents a duplicate.
 destination: goHandler
+aggregate: order
 on: OrderCreated
 handler: go
 find: { consistency_delay: 1s }

@@ -1,4 +1,5 @@
 destination: inventory
+aggregate: order
 on: OrderCreated
 base_url: "${env:INVENTORY_URL}"
 idempotent: true

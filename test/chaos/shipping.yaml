@@ -1,5 +1,6 @@
 # This API has no lookup endpoint.
 destination: shipping
+aggregate: order
 on: OrderCreated
 after: inventory
 base_url: "${env:SHIPPING_URL}"
