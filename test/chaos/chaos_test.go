@@ -221,9 +221,10 @@ func verify(p *pipeline, sim *harness.Sim, a *api, c *clients, handler fileLedge
 	report(p.t, sim, a, problems)
 }
 
-// orderStepsSQL returns each order ($4) with its parked steps, those of them that should not be parked,
-// and whether a step ran out of attempts that a lookup proved to have had no effect. A kill can use
-// up an attempt, and leave it in doubt, before the API has received it. A parked step must be one of:
+// orderStepsSQL returns each order ($4) with its parked steps, those of them that should not be
+// parked, and whether a step ran out of attempts that a lookup proved to have had no effect. A kill
+// can use up an attempt, and leave it in doubt, before the API has received it. A parked step must
+// be one of:
 //   - a repeated call to shipping ($1), which has no lookup, in doubt
 //   - the handler's ($2) Undo, which is not idempotent, in doubt
 //   - an undo that has used all of its attempts, twice maxAttempts ($3)

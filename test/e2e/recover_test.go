@@ -300,8 +300,8 @@ func (s *stack) recover(known bool) {
 	})
 }
 
-// recoverOrders rebuilds the sample's lost orders, and returns the command's output. `ebb up` does so
-// itself when it stops because of a restore.
+// recoverOrders rebuilds the sample's lost orders, and returns the command's output. `ebb up` does
+// so itself when it stops because of a restore.
 func (s *stack) recoverOrders() string {
 	s.t.Helper()
 	return s.exits(0, "run", "producer", "recover")

@@ -118,7 +118,8 @@ func (s *stack) requireIdenticalRetries() map[string]int {
 func (s *stack) awaitAllConfirmed(effects int) {
 	s.t.Helper()
 	s.orders.AwaitAllFinished(s.n)
-	require.Equal(s.t, fmt.Sprint(s.n), s.ordersText(`SELECT count(*)::text FROM orders.orders WHERE status = 'CONFIRMED' AND attention IS NULL`))
+	require.Equal(s.t, fmt.Sprint(s.n),
+		s.ordersText(`SELECT count(*)::text FROM orders.orders WHERE status = 'CONFIRMED' AND attention IS NULL`))
 	byOrder := map[string]int{}
 	byKey := map[string]int{}
 	for _, e := range s.sim.Effects(simulator.Filter{}) {

@@ -38,7 +38,7 @@ type stack struct {
 	orders *harness.Orders
 	n      int // number of orders created, and the latest order's ID
 	others []*harness.Process
-	// sourceDir is the directory of source files that `ebb up` watches, unless it uses the bundled file.
+	// sourceDir is the directory of source files that `ebb up` watches, or "" for the bundled file.
 	sourceDir string
 }
 
@@ -317,7 +317,7 @@ func (s *stack) run(args ...string) (out string, code int) {
 	return s.ebb.CLI(args...)
 }
 
-// applySource applies a source file that is alone in its directory, and returns the command's output.
+// applySource applies a source file that is alone in its directory, and returns the output.
 func (s *stack) applySource(file string) string {
 	s.t.Helper()
 	out := s.exits(0, "apply", "--sources", filepath.Dir(file), "--destinations=")

@@ -38,7 +38,8 @@ func TestStatus_SeparateServices(t *testing.T) {
 	a.relay.Pause()
 	monitor.Kill()
 	a.compensator.Kill()
-	a.awaitStatus(1, `(?s)ebb run compensator \([^)]+\) has died.*ebb run monitor \([^)]+\) has died.*ebb run relay \([^)]+\) is not responding`)
+	a.awaitStatus(1,
+		`(?s)ebb run compensator \([^)]+\) has died.*ebb run monitor \([^)]+\) has died.*ebb run relay \([^)]+\) is not responding`)
 	a.relay.Resume()
 	a.compensator.Restart()
 	a.awaitStatus(1, `services +4 of 5 ready`)

@@ -246,8 +246,8 @@ func RequireNoLeak(t testing.TB, e *Ebb, secret string, written ...*Process) {
 	}
 }
 
-// TablesWith returns the tables of Ebb and of the sample that contain secret in any column, including
-// bytea columns.
+// TablesWith returns the tables of Ebb and of the sample that contain secret in any column,
+// including bytea columns.
 func TablesWith(t testing.TB, e *Ebb, secret string) []string {
 	found := tablesWith(t, e.DB(), "ebb", secret)
 	if e.OrdersDSN() == "" {
