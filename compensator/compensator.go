@@ -67,8 +67,8 @@ func (c Config) validate() error {
 		{c.Process == nil, "Process is nil"},
 		{c.Decoder == nil, "Decoder is nil"},
 		{len(c.Kafka.Brokers) == 0, "Kafka.Brokers is empty"},
-		{c.SweepInterval < 0, "SweepEvery is negative"},
-		{c.StalledAfter < 0, "FailingFor is negative"},
+		{c.SweepInterval < 0, "SweepInterval is negative"},
+		{c.StalledAfter < 0, "StalledAfter is negative"},
 	} {
 		if p.bad {
 			problems = append(problems, errors.New("compensator: Config."+p.what))

@@ -18,7 +18,7 @@ import (
 func TestNew_ReportsAllConfigErrors(t *testing.T) {
 	t.Parallel()
 	_, err := compensator.New(compensator.Config{SweepInterval: -1, StalledAfter: -1})
-	for _, field := range []string{"Store", "Process", "Decoder", "Kafka.Brokers", "SweepEvery", "FailingFor"} {
+	for _, field := range []string{"Store", "Process", "Decoder", "Kafka.Brokers", "SweepInterval", "StalledAfter"} {
 		require.ErrorContains(t, err, "Config."+field)
 	}
 }
