@@ -110,3 +110,16 @@ func TestDecidingSaga_PrefersCompensatedCreate(t *testing.T) {
 		require.Equal(t, want, inspect.DecidingSaga(sagas[:known+1]).Version)
 	}
 }
+
+func TestStatus_ShowsFileThatWasNotApplied(t *testing.T) {
+	t.Parallel()
+	b := withoutSources(t, keyring.Keyring{})
+	_, err := b.pool.Exec(t.Context(), `INSERT INTO ebb.apply_problems (kind, name, file, version, reason, fix)
+		VALUES ('source', 'trip', 'sources/trip.yaml', 0, 'TRIP_DSN is not set', 'set TRIP_DSN')`)
+	require.NoError(t, err)
+	page := b.get("/").text
+	require.Contains(t, page, "trip (sources/trip.yaml) was not applied")
+	require.Contains(t, page, "TRIP_DSN is not set")
+	require.Contains(t, page, "set TRIP_DSN")
+	require.NotContains(t, page, "No problems found")
+}
