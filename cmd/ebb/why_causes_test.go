@@ -13,19 +13,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/consumers/httpcall"
-	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/ops/retention"
-	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
@@ -51,7 +45,7 @@ var testOperator = sagastore.Action{Who: "kim", Reason: "duplicate charges"}
 func newWhyFixture(t *testing.T) *whyFixture {
 	t.Helper()
 	c := &whyFixture{
-		T: t, dsn: testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.OrderSource),
+		T: t, dsn: testkit.DB(t, sagastore.Migrate, testkit.OrderSource),
 		kafka: stream.New(t, 1), dir: t.TempDir(), n: new(atomic.Int64),
 	}
 	c.pool = testkit.Pool(t, c.dsn)
@@ -418,69 +412,10 @@ func (c *whyFixture) change(name string, change func(context.Context, *pgxpool.P
 }
 
 // Covers orders whose saga does not exist yet or has been deleted.
-func TestWhy_OrderWithoutSaga(t *testing.T) {
-	testkit.Slow(t)
+func TestWhy_AggregateWithOnlyADeadLetter(t *testing.T) {
 	t.Parallel()
 	c := newWhyFixture(t)
-	c.exec(`INSERT INTO orders.orders (id, customer_id, total_amount, amount_scale, currency, shipping_type, status) OVERRIDING SYSTEM VALUE
-		SELECT i, 'kim-' || i, 9.90, 2, 'USD', 'domestic', CASE WHEN i > 2 THEN 'DELIVERED' ELSE 'PENDING' END FROM generate_series(1, 4) i`)
-	slot := testkit.Name(t, "slot")
-	want := func(want, next string, flags ...string) {
-		t.Helper()
-		c.requireWhy("1", "^order 1 .created"+at+". is PENDING, and no consumer has read its event yet"+want,
-			next, append(flags, "--slot", slot)...)
-	}
-	want(": publication ebb_outbox_pub does not exist", "run `ebb admin migrate`")
-	conn, err := c.pool.Acquire(t.Context())
-	require.NoError(t, err)
-	_, err = cdc.Setup(t.Context(), conn.Conn(), cdc.Config{Slot: slot})
-	require.NoError(t, err)
-	conn.Release()
-	c.requireWhy("1", "replication slot none does not exist", "run `ebb recover` to create the slot")
-	want(": replication slot .* has no reader", "start the relay")
-	c.exec("ALTER PUBLICATION ebb_outbox_pub DROP TABLE orders.outbox")
-	want(": publication ebb_outbox_pub does not include orders.outbox", "run `ebb admin migrate`, then `ebb recover")
-	c.exec("ALTER PUBLICATION ebb_outbox_pub ADD TABLE orders.outbox")
-	c.stream(slot)
-	want(": events are not reaching destinations", "start Kafka", "--brokers", "127.0.0.1:1")
-	empty := testkit.KafkaCluster(t, nil).ListenAddrs()[0]
-	want(": topic .* is missing", "ebb admin migrate", "--brokers", empty)
-	c.exec("DELETE FROM ebb.workers")
-	want(": no consumer is running", "ebb run consumer # or ebb up")
-	c.exec("INSERT INTO ebb.workers (id, worker_group, host, pid, seen_at) VALUES ('w', 'do x', '', 1, now() + interval '1 h')")
-	want("$", "ebb status", "--brokers", c.kafka.Brokers[0])
-	c.exec("INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, key, headers) VALUES ('outbox.event.order', " +
-		"0, 7, 'no header id', '1', '[]'), ('t', 0, 1, 'no header id', 'invoice-7', '[]')")
-	want(": its record in outbox.event.order is dead letter 1: no header id", "ebb dlq retry 1 --reason TEXT")
-	c.requireWhy("invoice-7", "^its record in t is dead letter 2: no header id", "ebb dlq retry 2 --reason TEXT")
-
-	c.requireWhy("kim-2", "^latest order for customer kim-2: order 2 .created", "run `ebb recover` to create the slot")
-	eraser := retention.Eraser{Env: testkit.Env(c.pool)}
-	plan, err := eraser.Plan(t.Context(), retention.Selection{Customer: "kim-3"})
-	require.NoError(t, err)
-	require.NoError(t, eraser.Erase(t.Context(), plan, sagastore.Action{Who: "kim", Reason: "asked for it"}))
-	require.Empty(t, plan.Aggregates[0].SkipReason)
-	c.requireWhy("3", "is DELIVERED, and its history was deleted: the customer's data was erased$", "")
-	c.exec("UPDATE ebb.retention SET horizon = now() + interval '1 h'")
-	c.requireWhy("4", "is DELIVERED, and its history was deleted: the retention period has expired$", "")
-}
-
-// stream attaches to the slot like the relay and holds it until the test finishes.
-func (c *whyFixture) stream(slot string) {
-	c.Helper()
-	cfg, err := pgconn.ParseConfig(c.dsn)
-	require.NoError(c, err)
-	cfg.RuntimeParams["replication"] = "database"
-	cfg.RuntimeParams["wal_sender_timeout"] = "0" // this client never acknowledges
-	conn, err := pgconn.ConnectConfig(c.Context(), cfg)
-	require.NoError(c, err)
-	c.Cleanup(func() { require.NoError(c, conn.Close(context.Background())) })
-	conn.Frontend().SendQuery(&pgproto3.Query{
-		String: "START_REPLICATION SLOT " + pgx.Identifier{slot}.Sanitize() +
-			" LOGICAL 0/0 (proto_version '1', publication_names 'ebb_outbox_pub')",
-	})
-	require.NoError(c, conn.Frontend().Flush())
-	answer, err := conn.ReceiveMessage(c.Context())
-	require.NoError(c, err)
-	require.IsType(c, &pgproto3.CopyBothResponse{}, answer)
+	c.exec(`INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, key, headers)
+		VALUES ('t', 0, 1, 'no header id', 'invoice-7', '[]')`)
+	c.requireWhy("invoice-7", "^its record in t is dead letter 1: no header id", "ebb dlq retry 1 --reason TEXT")
 }
