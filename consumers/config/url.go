@@ -83,8 +83,8 @@ func splitURL(t Template) (u URL, reason string) {
 			return u, fmt.Sprintf("contains invalid character %q", []rune(part.Literal[c:])[0])
 		}
 		path := part.Literal
-		query := ""
-		cut := false
+		var query string
+		var cut bool
 		if !u.HasQuery {
 			path, query, cut = strings.Cut(part.Literal, "?")
 		}

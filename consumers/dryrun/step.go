@@ -286,7 +286,8 @@ func (s *step) next(c Call) string {
 	dir, _ := splitKind(c.Kind)
 	call, rendered, err := s.primary(dir)
 	switch {
-	case err != nil || rendered.Outcome != 0:
+	case err != nil:
+	case rendered.Outcome != 0:
 	case c.Result == "succeeded" && dir == saga.Do:
 		return "undo"
 	case c.Result == "pending" && call.Poll != nil && (call.Lookup == nil || s.canPoll(dir)):

@@ -38,8 +38,10 @@ func UnusableReason(ctx context.Context, dsn string, cfg Config) (reason string,
 	switch {
 	case errors.As(err, &lost):
 		return lost.Reason, nil
-	case err != nil || !exists:
+	case err != nil:
 		return "", err
+	case !exists:
+		return "", nil
 	}
 	return checkSlotAge(ctx, conn, cfg, &skipped)
 }

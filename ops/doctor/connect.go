@@ -106,8 +106,10 @@ func (d *Doctor) checkConnectorState(ctx context.Context) ([]Finding, error) {
 				Level: Error, What: fmt.Sprintf("connector %s does not exist, so no events are published", d.cfg.Connector), Fix: "ebb apply",
 			},
 		}, nil
-	case err != nil || s.IsRunning():
+	case err != nil:
 		return nil, err
+	case s.IsRunning():
+		return nil, nil
 	case s.Halted():
 		return []Finding{
 			{

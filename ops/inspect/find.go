@@ -83,8 +83,10 @@ func Why(ctx context.Context, cfg StatusConfig, id string) (Explanation, error) 
 func (s *search) withoutMatch(ctx context.Context) (Explanation, error) {
 	a, err := explainDeadLetter(ctx, s.StatusConfig, s.value)
 	switch {
-	case err != nil || a.Why != "":
+	case err != nil:
 		return a, err
+	case a.Why != "":
+		return a, nil
 	case s.missingKey != nil:
 		return a, fmt.Errorf("%w for this ID, but the search is incomplete: %s", sagastore.ErrNoSaga, s.missingKey.Error())
 	case s.incomplete:

@@ -192,9 +192,12 @@ func (c Config) scan(ctx context.Context, w *window, report *Report) (map[string
 		report.Records++
 		// If the header is repeated, the last value wins, as in the consumers.
 		id, err := uuid.ParseBytes(topicread.Header(r, schemas.HeaderID))
+		if err != nil {
+			return
+		}
 		seen, known := w.rows[id]
 		switch {
-		case err != nil || !known:
+		case !known:
 		case seen:
 			report.Copies++
 		default:

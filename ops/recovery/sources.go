@@ -127,8 +127,10 @@ func (out *SourceResult) run(ctx context.Context, cfg Config, s *republish.Sourc
 		err = s.Verify(ctx)
 	}
 	switch {
-	case err != nil || len(s.Report.Reasons) == 0:
+	case err != nil:
 		return err
+	case len(s.Report.Reasons) == 0:
+		return nil
 	case missing != nil:
 		return missing
 	case cfg.DryRun:

@@ -181,8 +181,10 @@ func (r *Recovery) Lock(ctx context.Context) error {
 		err := conn.QueryRow(ctx, `SELECT count(*) FROM pg_stat_activity
 			WHERE datname = current_database() AND (application_name = 'ebb' OR application_name LIKE 'ebb %')`).Scan(&sessions)
 		switch {
-		case err != nil || sessions == 0:
+		case err != nil:
 			return err
+		case sessions == 0:
+			return nil
 		case time.Since(start) > timeout:
 			return &BusyError{sessions}
 		case !sleep.For(ctx, 100*time.Millisecond):

@@ -136,10 +136,13 @@ func (u *unitOfWork) admitEvent(ctx context.Context, rec *Record, plan []saga.Pl
 		return nil
 	}
 	// A copy of an erased or purged event must neither run nor be kept as a dead letter.
-	switch purged, err := u.ignoreIfPurged(ctx, u.createdAt(e)); {
-	case purged || err != nil:
-		rec.skip()
+	purged, err := u.ignoreIfPurged(ctx, u.createdAt(e))
+	switch {
+	case err != nil:
 		return err
+	case purged:
+		rec.skip()
+		return nil
 	case undecided:
 		return rec.reject(ErrNotComparable)
 	case m == ReusedID:

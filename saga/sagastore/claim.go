@@ -418,10 +418,8 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 		Saga: c.saga, Aggregate: c.key, Dest: req.Destination, Dir: req.Direction, Epoch: epoch, Attempt: t.Attempt, InDoubt: t.InDoubt,
 		LookingUp: t.LookingUp, SinceSent: time.Duration(u.env.Now-t.SentUntil) * time.Microsecond, SpecVersion: t.SpecVersion,
 		EventType: s.EventType, EventBody: m.body, EventTime: m.at, TraceParent: m.traceparent, Stored: t.Response,
-		Credential: req.Credential,
+		Credential: req.Credential, LatestVersion: u.store.catalog.latestFile(t.Dest), Successor: u.store.catalog.successor(t.Dest),
 	}
-	claimed.LatestVersion = u.store.catalog.latestFile(t.Dest)
-	claimed.Successor = u.store.catalog.successor(t.Dest)
 	if stored == nil {
 		m.requests++
 	}

@@ -115,8 +115,10 @@ func (s *Store) match(ctx context.Context, db eventReader, known []knownEvent, e
 		switch same, err := s.samePayload(ctx, db, k, e); {
 		case errors.Is(err, ErrNotComparable):
 			undecided = err
-		case same || err != nil:
+		case err != nil:
 			return Duplicate, k, err
+		case same:
+			return Duplicate, k, nil
 		}
 	}
 	return ReusedID, knownEvent{}, undecided
