@@ -57,9 +57,12 @@ func openFileCache(ctx context.Context, path string, urls []string, ns names.Nam
 	}
 	text, err := os.ReadFile(path)
 	var data cacheData
+	if err == nil {
+		err = json.Unmarshal(text, &data)
+	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-	case err != nil || json.Unmarshal(text, &data) != nil:
+	case err != nil:
 		log.WarnContext(ctx, "schemas: replacing unreadable schema cache file", "path", path, "error", err)
 	case data.Registry == registry:
 		maps.Copy(k.data.Subjects, data.Subjects)

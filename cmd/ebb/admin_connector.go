@@ -73,9 +73,9 @@ func (p connectorFlags) configure(cfg provision.Config, ns names.Namespace, slot
 // because `ebb up` has no connectors.
 type connectorSelector struct {
 	namespaceFlag
-	DSN    string `help:"PostgreSQL connection string, used to verify the namespace and read the sources." env:"EBB_DSN" placeholder:"DSN"`
+	DSN    string `help:"PostgreSQL connection string, used to verify the namespace and read the sources." env:"EBB_DSN" placeholder:"DSN" group:"Connection"`
 	Source string `help:"Use the connector of this source instead of the main one." placeholder:"NAME"`
-	Slot   string `help:"Replication slot of Ebb's database. Source connector names are derived from it. Defaults to ${slot}." placeholder:"NAME"`
+	Slot   string `help:"Replication slot of Ebb's database. Source connector names are derived from it. Defaults to ${slot}." placeholder:"NAME" group:"Connection"`
 }
 
 // sources reads the registered sources, and verifies that the selected one has a connector.

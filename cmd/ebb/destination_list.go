@@ -37,7 +37,7 @@ func (c *destinationListCmd) Run(e *env) error {
 func printDestinationList(w io.Writer, list []inspect.Destination) {
 	rows := make([][]string, len(list))
 	for i, d := range list {
-		if d.Removed {
+		if d.Removed && d.State != "removed" {
 			d.State += " (removed)"
 		}
 		rows[i] = []string{

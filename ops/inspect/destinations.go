@@ -46,6 +46,9 @@ func Destinations(ctx context.Context, cfg StatusConfig) ([]Destination, error) 
 }
 
 func destinationOf(v *sagastore.Version, s DestinationState) Destination {
+	if v.Removed && s.State == stateOK {
+		s.State = "removed"
+	}
 	return Destination{
 		Name: v.Name, Version: v.Version, Source: v.Aggregate, EventTypes: v.EventTypes,
 		State: s.State, Removed: v.Removed, Waiting: s.Waiting, Parked: s.Parked, AppliedAt: v.AppliedAt,
