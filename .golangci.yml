@@ -91,9 +91,6 @@ linters:
           deny: [{pkg: github.com/ebbline/ebb/test, desc: only tests import test helpers}]
 
         # Additional rules.
-        sample-files:
-          files: ["!${base-path}/{cmd,test}/**", "!$test"]
-          deny: [{pkg: github.com/ebbline/ebb$, desc: only commands use the sample's files}]
         order-service:
           files: ["${base-path}/{console,ops,compensator,consumers,saga,debezium,sources}/**", "!$test"]
           list-mode: lax

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	sample "github.com/ebbline/ebb"
+	"github.com/ebbline/ebb/producer/project"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -29,7 +29,7 @@ func TestCheck_ReferenceExamples(t *testing.T) {
 	page, err := os.ReadFile("../../docs/reference/destination-tests.md")
 	require.NoError(t, err)
 	t.Chdir(t.TempDir())
-	shipped, err := fs.Sub(sample.SampleFiles, "consumers")
+	shipped, err := fs.Sub(project.Files, "consumers")
 	require.NoError(t, err)
 	require.NoError(t, os.CopyFS("consumers", shipped))
 	tests := regexp.MustCompile("(?s)```yaml\n(event:.*?)```").FindSubmatch(page)[1]

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb"
+	"github.com/ebbline/ebb/producer/project"
 )
 
 // goSource returns the concatenated source of all Go test files, or of all non-test files if tests
@@ -96,7 +96,7 @@ func TestCompose_DefinesAllVariables(t *testing.T) {
 // variable and that Prometheus discovers every service by name.
 func TestCompose_ConfiguresDestinationsAndServices(t *testing.T) {
 	t.Parallel()
-	files, err := fs.Glob(ebb.SampleFiles, "consumers/*.yaml")
+	files, err := fs.Glob(project.Files, "consumers/*.yaml")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
 	compose := read(t, "docker-compose.yml")

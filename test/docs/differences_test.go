@@ -38,9 +38,6 @@ var namedTest = regexp.MustCompile("`([a-z0-9/]+)\\.(Test[A-Za-z0-9_]+)`")
 // dirHasTest reports whether the directory contains the named test function.
 func dirHasTest(t *testing.T, dir, name string) bool {
 	t.Helper()
-	if dir == "ebb" { // the root package
-		dir = "."
-	}
 	files, err := filepath.Glob(filepath.Join(root, dir, "*_test.go"))
 	require.NoError(t, err)
 	for _, file := range files {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb"
+	"github.com/ebbline/ebb/producer/project"
 )
 
 // BinaryVariable is the environment variable that specifies a prebuilt binary to use.
@@ -92,7 +92,7 @@ func moduleRoot() (string, error) {
 func ShippedDestinations(t testing.TB) string {
 	t.Helper()
 	dir := t.TempDir()
-	shipped, err := fs.Sub(ebb.SampleFiles, "consumers")
+	shipped, err := fs.Sub(project.Files, "consumers")
 	require.NoError(t, err)
 	require.NoError(t, os.CopyFS(dir, shipped))
 	return dir
@@ -101,7 +101,7 @@ func ShippedDestinations(t testing.TB) string {
 // SampleSourceFile returns the source file of the sample order service.
 func SampleSourceFile(t testing.TB) string {
 	t.Helper()
-	text, err := fs.ReadFile(ebb.SampleFiles, "sources/orders.yaml")
+	text, err := fs.ReadFile(project.Files, "sources/orders.yaml")
 	require.NoError(t, err)
 	return string(text)
 }

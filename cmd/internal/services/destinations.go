@@ -4,10 +4,10 @@ import (
 	"io/fs"
 	"strings"
 
-	"github.com/ebbline/ebb"
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/internal/yamlfile"
+	"github.com/ebbline/ebb/producer/project"
 )
 
 // SimulatorVariable is the environment variable through which a destination file refers to the
@@ -17,11 +17,11 @@ const SimulatorVariable = "SIMULATOR_URL"
 // BundledFiles returns the sample's files in its directory sources or consumers, so that the binary
 // runs anywhere.
 func BundledFiles(dir string) []yamlfile.File {
-	entries, _ := fs.ReadDir(ebb.SampleFiles, dir) // any other directory has no files
+	entries, _ := fs.ReadDir(project.Files, dir) // any other directory has no files
 	var files []yamlfile.File
 	for _, entry := range entries {
 		path := dir + "/" + entry.Name()
-		data, err := fs.ReadFile(ebb.SampleFiles, path)
+		data, err := fs.ReadFile(project.Files, path)
 		files = append(files, yamlfile.File{Path: path, Data: data, Err: err})
 	}
 	return files

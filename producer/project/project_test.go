@@ -1,4 +1,4 @@
-package ebb_test
+package project_test
 
 import (
 	"io/fs"
@@ -9,32 +9,34 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb"
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/dryrun"
 	"github.com/ebbline/ebb/consumers/render"
 	"github.com/ebbline/ebb/internal/yamlfile"
+	"github.com/ebbline/ebb/producer/project"
 	"github.com/ebbline/ebb/saga"
 )
 
-func TestSampleFiles_MatchProject(t *testing.T) {
+const repository = "../.."
+
+func TestFiles_MatchProject(t *testing.T) {
 	t.Parallel()
-	paths, err := fs.Glob(ebb.SampleFiles, "*/*")
+	paths, err := fs.Glob(project.Files, "*/*")
 	require.NoError(t, err)
 	require.NotEmpty(t, paths)
 	for _, path := range paths {
-		want, err := os.ReadFile(path)
+		want, err := os.ReadFile(filepath.Join(repository, path))
 		require.NoError(t, err)
-		embedded, err := fs.ReadFile(ebb.SampleFiles, path)
+		embedded, err := fs.ReadFile(project.Files, path)
 		require.NoError(t, err)
 		require.Equal(t, string(want), string(embedded), "copy %s to producer/project/%[1]s", path)
 	}
 }
 
-func TestSampleFiles_AreValid(t *testing.T) {
+func TestFiles_AreValid(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	require.NoError(t, os.CopyFS(dir, ebb.SampleFiles))
+	require.NoError(t, os.CopyFS(dir, project.Files))
 	files, err := yamlfile.ReadDir(filepath.Join(dir, "consumers"))
 	require.NoError(t, err)
 	specs, err := config.ParseSet(files)
@@ -56,12 +58,12 @@ func TestSampleFiles_AreValid(t *testing.T) {
 	require.Equal(t, shipped, after)
 }
 
-func TestSampleFiles_PassTheirTests(t *testing.T) {
+func TestFiles_PassTheirTests(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"billing", "fraudCheck", "inventory", "notifications", "shipping"} {
-		spec, err := dryrun.ReadSpec("consumers/" + name + ".yaml")
+		spec, err := dryrun.ReadSpec(repository + "/consumers/" + name + ".yaml")
 		require.NoError(t, err)
-		cases, err := dryrun.Run(spec, yamlfile.Read("consumers/"+name+".test.yaml"))
+		cases, err := dryrun.Run(spec, yamlfile.Read(repository+"/consumers/"+name+".test.yaml"))
 		require.NoError(t, err)
 		for _, c := range cases {
 			require.Empty(t, c.Failures, "run `ebb check %s`", c.File)
@@ -69,10 +71,10 @@ func TestSampleFiles_PassTheirTests(t *testing.T) {
 	}
 }
 
-func TestSampleFiles_RenderCallsAndUndos(t *testing.T) {
+func TestFiles_RenderCallsAndUndos(t *testing.T) {
 	t.Parallel()
 	load := func(name string) *config.Spec {
-		data, err := fs.ReadFile(ebb.SampleFiles, "consumers/"+name+".yaml")
+		data, err := fs.ReadFile(project.Files, "consumers/"+name+".yaml")
 		require.NoError(t, err)
 		s, err := config.Parse(name+".yaml", data)
 		require.NoError(t, err)
