@@ -56,8 +56,8 @@ func (applyCmd) Help() string {
 destinations. Running services pick up the changes without a restart. The files always win, so applying old files rolls
 back. Events written before a source or destination was added are not delivered to it.
 
-A file that fails does not stop the others. The command then exits nonzero, and "ebb status" reports the file until it
-is applied or deleted. Nothing is removed without --prune, or while a directory is missing, is empty or has an invalid
+A file that fails does not stop the others. The command then exits nonzero, and "ebb status" reports the file until
+the next apply. Nothing is removed without --prune, or while a directory is missing, is empty or has an invalid
 file. With --watch, "ebb status" also reports what is still active without a file.
 
 Examples:

@@ -5,10 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 
+	"github.com/ebbline/ebb/ops/apply"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/provision"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -130,7 +131,7 @@ type sourceRemoveCmd struct {
 
 func (sourceRemoveCmd) Help() string {
 	return `Pause the service's writes first: later rows are not delivered. The table, the topic and stored events remain, and sagas
-in progress still finish. Also delete the source's file, or the next "ebb apply" adds it again.
+in progress still finish. Delete the source's file first, or a watcher or the next "ebb apply" adds it again.
 
 Exits 1 and prints the SQL if the slot or publication could not be dropped. Until the slot is dropped, it retains WAL.
 
@@ -150,8 +151,9 @@ func (c *sourceRemoveCmd) Run(e *env) error {
 		return err
 	}
 	result := sourceResult{Source: c.Name, Action: string(sagastore.Removed), Version: removed.Number}
-	if _, statErr := os.Stat(removed.File); statErr == nil {
-		result.Warnings = []string{"delete " + removed.File + ", or the next `ebb apply` adds the source again"}
+	dir := apply.Dir{Path: filepath.Dir(removed.File)}
+	if file := dir.SourceFile(c.Name); file != "" {
+		result.Warnings = []string{file + " still declares the source, so a watcher or the next `ebb apply` adds it again"}
 	}
 	return errors.Join(printList(e, []sourceResult{result}, printSourceResults), err)
 }

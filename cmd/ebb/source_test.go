@@ -230,7 +230,9 @@ func (p *projectTest) checkOrdering() {
 	versioned := dirWith(t, "aggregate: booking"+outbox+", version: seq}")
 	_, stderr := p.requireExit(exitRejected, "apply", "--sources", versioned)
 	require.Contains(t, stderr, "fields.version cannot be added or removed")
-	p.mustRun("source", "remove", "booking")
+	require.NoError(t, os.Remove(p.dir+"/sources/booking.yaml"))
+	p.awaitStatus("source booking: it is still active, but has no file")
+	require.NotContains(t, p.mustRun("source", "remove", "booking"), "warning")
 	p.requireExit(exitRejected, "apply", "--sources", versioned)
 	p.mustRun("apply", "--sources", dirWith(t, "aggregate: stay"+outbox+", version: seq}"))
 	p.mustRun("apply", "--sources", dirWith(t, "aggregate: stay"+outbox+"}")) // it has no events yet

@@ -153,7 +153,8 @@ func (c *upCmd) openLog() (*os.File, error) {
 
 // dirs returns the directories to apply. With the sample, its bundled files replace a default
 // directory that does not exist at startup. One that disappears later is reported instead, so that
-// moving it does not roll its destinations back to the bundled files.
+// moving it does not roll its destinations back to the bundled files. Bundled destinations stay in
+// effect beside the user's first files, so that orders do not complete without them.
 func (c *upCmd) dirs(servers *infra.Servers) (sourceDir, destinationDir apply.Dir) {
 	sourceDir = c.sourceDir()
 	destinationDir = c.destinationDir()
@@ -165,6 +166,9 @@ func (c *upCmd) dirs(servers *infra.Servers) (sourceDir, destinationDir apply.Di
 	}
 	if !destinationDir.Exists() {
 		destinationDir.Defaults = services.BundledFiles(apply.DestinationDir)
+	}
+	if destinationDir.Optional && (!sourceDir.Exists() || !destinationDir.Exists()) {
+		destinationDir.Retained = services.BundledFiles(apply.DestinationDir)
 	}
 	return sourceDir, destinationDir
 }

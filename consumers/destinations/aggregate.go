@@ -31,7 +31,7 @@ func ResolveAggregates(files []*config.Spec, known sources.Set, registered []*sa
 			problem.Suggestion = "add `aggregate: " + current.Aggregate + "` to keep receiving its events"
 		case len(names) == 0:
 			problem.Message = "aggregate is required, because there is no source"
-			problem.Suggestion = "add a source file, or add `aggregate: NAME`"
+			problem.Suggestion = "add a source file"
 		case len(names) > 1:
 			problem.Message = "aggregate is required, because there are several sources"
 			problem.Suggestion = "add `aggregate: NAME` with one of " + strings.Join(names, ", ")
@@ -47,28 +47,37 @@ func ResolveAggregates(files []*config.Spec, known sources.Set, registered []*sa
 	return nil
 }
 
-// Warnings returns the parser's warnings for s, plus those that depend on its source. They are not
-// errors, because records that follow the event contract need no source file, and a source file
-// lists only its create and cancel events.
+// CheckSource returns a *yamlfile.Problems if the aggregate of s is not one of the active sources.
+// Sagas would otherwise complete without the destination.
+func CheckSource(s *config.Spec, known sources.Set) error {
+	names := known.Names()
+	if slices.Contains(names, s.Aggregate) {
+		return nil
+	}
+	problem := yamlfile.Problem{
+		File: s.File, Line: 1, Column: 1,
+		Message:    "no source declares the aggregate " + s.Aggregate,
+		Suggestion: "add a source file for it, or set aggregate to the name of a source",
+	}
+	if nearest := yamlfile.Nearest(s.Aggregate, names); nearest != "" {
+		problem.Suggestion = fmt.Sprintf("did you mean %q?", nearest)
+	}
+	return &yamlfile.Problems{List: []yamlfile.Problem{problem}}
+}
+
+// Warnings returns the parser's warnings for s, plus one for each event type that looks misspelled.
+// That is not an error, because a source file lists only its create and cancel events.
 func Warnings(s *config.Spec, known sources.Set) []yamlfile.Problem {
 	warnings := slices.Clone(s.Warnings)
-	warn := func(message, suggestion string) {
-		warnings = append(warnings, yamlfile.Problem{File: s.File, Line: 1, Column: 1, Message: message, Suggestion: suggestion})
-	}
-	if names := known.Names(); !slices.Contains(names, s.Aggregate) {
-		suggestion := "add a source file for it, or set aggregate to the name of a source"
-		if nearest := yamlfile.Nearest(s.Aggregate, names); nearest != "" {
-			suggestion = fmt.Sprintf("did you mean %q?", nearest)
-		}
-		warn("no source declares the aggregate "+s.Aggregate+", so this destination may receive no events", suggestion)
-		return warnings
-	}
 	source := known.Get(s.Aggregate)
 	declared := slices.Concat(source.CreatedBy, source.CanceledBy)
 	for _, eventType := range s.EventTypes {
 		i := slices.IndexFunc(declared, func(name string) bool { return differsByOneByte(name, eventType) })
 		if i >= 0 && !slices.Contains(declared, eventType) {
-			warn(fmt.Sprintf("unknown event type %q", eventType), fmt.Sprintf("did you mean %q?", declared[i]))
+			warnings = append(warnings, yamlfile.Problem{
+				File: s.File, Line: 1, Column: 1,
+				Message: fmt.Sprintf("unknown event type %q", eventType), Suggestion: fmt.Sprintf("did you mean %q?", declared[i]),
+			})
 		}
 	}
 	return warnings

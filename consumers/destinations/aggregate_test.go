@@ -69,15 +69,12 @@ func TestActiveSpecs_KeepResolvedAggregate(t *testing.T) {
 	require.Equal(t, "booking", specs[0].Aggregate)
 }
 
-func TestWarnings_UndeclaredAggregate(t *testing.T) {
+func TestCheckSource(t *testing.T) {
 	t.Parallel()
 	file := &config.Spec{File: "billing.yaml", Aggregate: "bookings"}
-	require.Empty(t, Warnings(file, activeSources("bookings")))
-
-	warnings := Warnings(file, activeSources("booking"))
-	require.Len(t, warnings, 1)
-	require.Equal(t, `billing.yaml:1:1: no source declares the aggregate bookings, so this destination may receive no events `+
-		`(did you mean "booking"?)`, warnings[0].String())
+	require.NoError(t, CheckSource(file, activeSources("bookings")))
+	require.EqualError(t, CheckSource(file, activeSources("booking")),
+		`billing.yaml:1:1: no source declares the aggregate bookings (did you mean "booking"?)`)
 }
 
 func TestWarnings_MisspelledEventType(t *testing.T) {

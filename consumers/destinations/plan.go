@@ -20,8 +20,10 @@ type PlanConfig struct {
 	Files []yamlfile.File
 	// Registered holds all registered versions.
 	Registered []*sagastore.Version
-	// Sources holds the sources that the destinations may subscribe to.
+	// Sources holds the sources that are active or have a file. A destination of any other is refused.
 	Sources sources.Set
+	// InactiveSources names the Sources that only have a file. Their destinations are refused too.
+	InactiveSources []string
 	// SourcesIncomplete indicates that Sources lacks one whose file is invalid. A new destination must
 	// then name its aggregate.
 	SourcesIncomplete bool
@@ -55,6 +57,9 @@ type Entry struct {
 	// Err is the reason why the file or the removal is refused. Action is then Unchanged.
 	Err error
 }
+
+// ErrInactiveSource refuses a destination of one of [PlanConfig.InactiveSources].
+var ErrInactiveSource = errors.New("its source was not applied")
 
 // Reasons for which a destination without a file is not pruned.
 var (
@@ -165,7 +170,14 @@ func (p *planner) orphans() []*config.Spec {
 func (p *planner) proposeChanges() changeSet {
 	changes := changeSet{}
 	for name, file := range p.files {
-		if p.skips(file) || p.active(name) && p.latest[name].Same(endpoint.Destination(file)) {
+		if p.skips(file) {
+			continue
+		}
+		if err := p.checkSource(file); err != nil {
+			p.refused[name] = err
+			continue
+		}
+		if p.active(name) && p.latest[name].Same(endpoint.Destination(file)) {
 			continue
 		}
 		if err := config.CheckEncrypted([]*config.Spec{file}); err != nil && !p.CanEncrypt {
@@ -189,6 +201,13 @@ func (p *planner) proposeChanges() changeSet {
 		}
 	}
 	return changes
+}
+
+func (p *planner) checkSource(file *config.Spec) error {
+	if slices.Contains(p.InactiveSources, file.Aggregate) {
+		return fmt.Errorf("%w: %s", ErrInactiveSource, file.Aggregate)
+	}
+	return CheckSource(file, p.Sources)
 }
 
 // refusesNewFile reports whether the file of a new destination is refused. It may be meant to

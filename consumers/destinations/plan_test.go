@@ -114,6 +114,10 @@ func TestNewPlan_RefusesOnlyWhatIsAtFault(t *testing.T) {
 			files{billing, shipping, mail, crm, destinationFile("sms", "/sms", "after: nobody")},
 			"crm added 1, sms refused", `sms.yaml:9:8: after refers to unknown destination "nobody"`,
 		},
+		"unknown source": {
+			files{billing, shipping, edited(mail, "aggregate: order", "aggregate: orders"), crm},
+			"crm added 1, mail refused", `did you mean "order"?`,
+		},
 		"removal of a dependency": {files{shipping}, "billing refused, mail removed 2", `shipping.yaml:9:8: after refers to unknown`},
 		"cycle": {
 			files{destinationFile("billing", "/charges", "after: shipping"), shipping, mail, crm}, "billing refused, crm added 1", "cycle",

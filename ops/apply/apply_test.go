@@ -13,6 +13,7 @@ import (
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/connector/connecttest"
 	"github.com/ebbline/ebb/ops/apply"
+	"github.com/ebbline/ebb/ops/provision"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -90,8 +91,10 @@ func TestRun_ConnectorFailureDoesNotBlockDestinations(t *testing.T) {
 	var err error
 	p.cfg.Connect, err = connector.NewClient(connect.URL, http.DefaultClient)
 	require.NoError(t, err)
+	p.cfg.Connector.Slot = p.cfg.Slot
+	p.saveSource("booking", tableSource("booking"))
 	p.saveDestination("room", "booking", "/rooms")
-	require.Equal(t, []string{"connector ebb-outbox failed", "destination room added"}, p.apply())
+	require.Subset(t, p.apply(), []string{"connector ebb-outbox failed", "destination room added"})
 	require.Contains(t, p.problems(), "database.hostname: unknown host")
 
 	p.cfg.Connect = nil
@@ -150,8 +153,54 @@ func TestRun_KeepsSourceWithUnstreamedRows(t *testing.T) {
 	require.NoError(t, err)
 	p.delete(p.cfg.Sources, "trip")
 	p.cfg.Prune = true
-	require.Contains(t, p.apply(), "source trip failed")
-	require.Contains(t, p.problems(), "rows that were not streamed")
+	p.cfg.DryRun = true
+	predicted := p.apply()
+	require.Contains(t, predicted, "source trip failed")
+	p.cfg.DryRun = false
+	require.Equal(t, predicted, p.apply())
+	require.Regexp(t, "rows that were not streamed.* \\| let its stream catch up .*`ebb apply --prune` again$", p.problems())
+
+	_, err = p.cfg.Pool.Exec(t.Context(), "SELECT pg_replication_slot_advance($1, pg_current_wal_lsn())", p.cfg.Slot+"_trip")
+	require.NoError(t, err)
+	require.Contains(t, p.apply(), "source trip removed")
+}
+
+func TestRun_RefusesDestinationWithoutActiveSource(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	p.saveSource("booking", tableSource("booking"))
+	p.saveDestination("room", "booking", "/rooms")
+	p.apply()
+	p.saveSource("stay", tableSource("stay")) // it has no table
+	p.saveDestination("bed", "stay", "/beds")
+	p.saveDestination("room", "bookings", "/rooms")
+	for _, dryRun := range []bool{true, false} {
+		p.cfg.DryRun = dryRun
+		require.Subset(t, p.apply(), []string{"source stay failed", "destination bed failed", "destination room failed"})
+	}
+	require.Equal(t, "booking:1 room:1", p.active())
+	require.Regexp(t, `version 1 remains in effect: .*did you mean "booking"\?`, p.problems())
+}
+
+func TestStatus_ReportsDestinationOfRemovedSource(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	p.saveSource("booking", tableSource("booking"))
+	p.saveDestination("room", "booking", "/rooms")
+	p.apply()
+	_, err := provision.Remove(t.Context(), p.cfg.Config, "booking", false)
+	require.NoError(t, err)
+	require.Contains(t, p.status(), "destination room receives no new events, because its source booking was removed")
+	p.apply()
+	require.NotContains(t, p.status(), "destination room")
+}
+
+func TestDir_SourceFile(t *testing.T) {
+	t.Parallel()
+	dir := apply.Dir{Path: t.TempDir()}
+	save(t, dir, "trip", tableSource("booking"))
+	require.Equal(t, filepath.Join(dir.Path, "trip.yaml"), dir.SourceFile("booking"))
+	require.Empty(t, dir.SourceFile("trip"))
 }
 
 func TestRun_ConcurrentPassesTakeTurns(t *testing.T) {
@@ -160,9 +209,7 @@ func TestRun_ConcurrentPassesTakeTurns(t *testing.T) {
 	p.saveSource("booking", tableSource("booking"))
 	p.saveDestination("room", "booking", "/first")
 	release := p.blockSource("booking")
-	second := &project{t, p.cfg}
-	second.cfg.Sources = apply.Dir{}
-	second.cfg.Destinations.Path = t.TempDir()
+	second := p.withOtherFiles()
 	second.saveDestination("room", "booking", "/second")
 
 	var passes sync.WaitGroup

@@ -66,6 +66,8 @@ type checker struct {
 	// selected holds the paths of the files to report on.
 	selected map[string]bool
 
+	// defaultSources is set if the source files are the defaults, which may not be the project's.
+	defaultSources    bool
 	known             sources.Set
 	sourcesIncomplete bool
 	valid             []CheckedFile
@@ -107,6 +109,13 @@ func (c *checker) checkDestinations(canEncrypt bool) {
 		err := destinations.ResolveAggregates(specs, c.known, nil)
 		c.report(yamlfile.ProblemsOf("", err))
 	}
+	if c.seesSources() {
+		for _, spec := range specs {
+			if spec.Aggregate != "" {
+				c.report(yamlfile.ProblemsOf(spec.File, destinations.CheckSource(spec, c.known)))
+			}
+		}
+	}
 	if complete {
 		c.checkSubscriptions(specs)
 	}
@@ -115,6 +124,11 @@ func (c *checker) checkDestinations(canEncrypt bool) {
 			c.test(spec, canEncrypt)
 		}
 	}
+}
+
+// seesSources reports whether all sources of the project are known.
+func (c *checker) seesSources() bool {
+	return len(c.sources) > 0 && !c.defaultSources && !c.sourcesIncomplete
 }
 
 // checkSubscriptions reports the destinations of a source whose create event none of them receives.
@@ -135,7 +149,8 @@ func (c *checker) test(spec *config.Spec, canEncrypt bool) {
 		File: spec.File, Source: spec.Aggregate, Destination: spec.Name, On: spec.EventTypes, After: spec.Rules.After, Warnings: spec.Warnings,
 	}
 	if !c.sourcesIncomplete {
-		file.Warnings = destinations.Warnings(spec, c.known)
+		unknownSource := yamlfile.ProblemsOf(spec.File, destinations.CheckSource(spec, c.known)) // an error if seesSources
+		file.Warnings = slices.Concat(destinations.Warnings(spec, c.known), unknownSource)
 	}
 	if !canEncrypt { // only a warning, because a check needs no secrets
 		file.Warnings = slices.Concat(file.Warnings, yamlfile.ProblemsOf(spec.File, config.CheckEncrypted([]*config.Spec{spec})))

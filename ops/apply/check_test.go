@@ -81,3 +81,17 @@ sources/b.yaml:1:1: aggregate booking is also declared in sources/a.yaml
 sources/trip.yaml:3:1: unknown key "retension" (did you mean "retention"?)
 sources/trip.yaml:4:54: unknown key "timout" in outcomes (did you mean "timeout"?)`, strings.ReplaceAll(err.Error(), root+"/", ""))
 }
+
+func TestCheck_RequiresSourceIfItSeesSources(t *testing.T) {
+	t.Parallel()
+	root := writeProject(t, map[string]string{
+		"sources/booking.yaml": tableSource("booking"),
+		"consumers/room.yaml":  destination("room", "bookings", "/rooms"),
+	})
+	_, err := apply.Check(apply.CheckConfig{Paths: []string{root}})
+	require.ErrorContains(t, err, `no source declares the aggregate bookings (did you mean "booking"?)`)
+
+	files, err := apply.Check(apply.CheckConfig{Paths: []string{filepath.Join(root, "consumers")}})
+	require.NoError(t, err)
+	require.Len(t, files[0].Warnings, 1)
+}

@@ -1,7 +1,9 @@
 package apply
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -11,15 +13,13 @@ import (
 	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
 )
 
 // applyDestinations registers the destinations whose source is not pending. A pass calls it again
 // after each slow task.
-//
-// A destination is registered even if its source has failed, so that it misses no event once the
-// source is applied.
 func (p *pass) applyDestinations(ctx context.Context) error {
 	if !p.covers(Destination) {
 		return nil
@@ -69,9 +69,10 @@ func (p *pass) planDestinations(ctx context.Context) (destinations.Plan, error) 
 		}
 	}
 	return destinations.NewPlan(destinations.PlanConfig{
-		Files:             p.files.destinations.files,
+		Files:             slices.Concat(p.files.destinations.files, p.retainedFiles(versions)),
 		Registered:        versions,
 		Sources:           p.expectedSources(registered),
+		InactiveSources:   p.inactiveSources(registered),
 		SourcesIncomplete: slices.ContainsFunc(p.invalid, func(f invalidFile) bool { return registeredFrom(registered, f.Path) == nil }),
 		Prune:             p.Prune && !p.files.destinations.usesDefaults(),
 		CanEncrypt:        !keys.IsZero(),
@@ -98,6 +99,39 @@ func (p *pass) expectedSources(registered sources.Set) sources.Set {
 	return setOf(slices.Collect(maps.Values(byName)))
 }
 
+// inactiveSources returns the sources that have a valid file but are not active. In a dry run, it
+// omits those that the pass would have added.
+func (p *pass) inactiveSources(registered sources.Set) []string {
+	var names []string
+	for _, spec := range p.specs {
+		wouldAdd := p.DryRun && p.results[key{Source, spec.Aggregate, spec.File}].Action != Failed
+		if !wouldAdd && !slices.Contains(registered.Names(), spec.Aggregate) {
+			names = append(names, spec.Aggregate)
+		}
+	}
+	return names
+}
+
+// retainedFiles returns the files of [Dir.Retained] that are in effect and that no file replaces.
+func (p *pass) retainedFiles(versions []*sagastore.Version) []yamlfile.File {
+	own := p.files.destinations.files
+	if len(own) == 0 { // they would hide that the directory is missing or empty
+		return nil
+	}
+	latest := sagastore.Latest(versions)
+	var retained []yamlfile.File
+	for _, file := range p.Destinations.Retained {
+		name := config.NameIn(file.Data)
+		v := latest[name]
+		inEffect := v != nil && !v.Removed && bytes.Equal(v.Source, file.Data)
+		replaced := slices.ContainsFunc(own, func(f yamlfile.File) bool { return f.Stem() == file.Stem() || config.NameIn(f.Data) == name })
+		if inEffect && !replaced {
+			retained = append(retained, file)
+		}
+	}
+	return retained
+}
+
 func (p *pass) destinationResult(e destinations.Entry) Result {
 	r := Result{Kind: Destination, Name: e.Name, File: e.File, Action: Action(e.Action), Version: e.Version}
 	for _, w := range e.Warnings {
@@ -107,8 +141,10 @@ func (p *pass) destinationResult(e destinations.Entry) Result {
 		r.Warnings = append(r.Warnings, "it was removed before, and starts again with the next event")
 	}
 	switch {
+	case errors.Is(e.Err, destinations.ErrInactiveSource):
+		return r.failed(e.Err, p.fix("solve the source's problem"))
 	case e.Err != nil && e.File != "":
-		return r.failed(e.Err, p.fix("correct the file"))
+		return r.failed(e.Err, p.fix("correct or delete the file"))
 	case e.Err != nil:
 		return r.failed(fmt.Errorf("it has no file, but was not removed: %w", e.Err), p.fix("restore its file, or correct the cause"))
 	case e.File != "" || r.Action == Removed:

@@ -2,8 +2,9 @@
 // that registers files: services run the registered versions and read no directory.
 //
 // A pass compares all files with the registered state, and applies sources, then their Debezium
-// connectors, then destinations. [Run] makes one pass, and a [Watcher] makes one after each change.
-// The files always win, so applying old files rolls back. Passes of all processes take turns.
+// connectors, then destinations. [Run] makes one pass, and a [Watcher] makes one after each change
+// to the files or the registered state. The files always win, so applying old files rolls back.
+// Passes of all processes take turns.
 //
 // A file that fails does not stop the others. It is stored as a [Problem] until a later pass applies
 // it or no longer finds it. A slow source delays only its own connector and destinations.

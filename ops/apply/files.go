@@ -19,6 +19,9 @@ type Dir struct {
 	// Optional indicates that the directory need not exist. Defaults then takes its place.
 	Optional bool
 	Defaults []yamlfile.File
+	// Retained holds destination files that count as part of the directory for as long as they are in
+	// effect. A first file in a directory thus joins the Defaults instead of replacing them all.
+	Retained []yamlfile.File
 }
 
 // listing is the content of a Dir.
@@ -136,4 +139,15 @@ func ReadSources(dir Dir) (sources.Set, error) {
 		errs = append(errs, file.reason)
 	}
 	return setOf(specs), errors.Join(errs...)
+}
+
+// SourceFile returns the path of the valid file in d that declares a source, or "" if there is none.
+func (d Dir) SourceFile(aggregate string) string {
+	specs, _ := parseSources(d.Files())
+	for _, spec := range specs {
+		if spec.Aggregate == aggregate {
+			return spec.File
+		}
+	}
+	return ""
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/ops/apply"
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/provision"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/saga/service"
@@ -89,12 +90,38 @@ func (p *project) apply() []string {
 }
 
 // watch runs a watcher until the test ends.
-func (p *project) watch() *apply.Watcher {
+func (p *project) watch() *apply.Watcher { return p.watchUntil(p.t.Context()) }
+
+// watchUntil runs a watcher until ctx is canceled.
+func (p *project) watchUntil(ctx context.Context) *apply.Watcher {
 	watcher := apply.NewWatcher(p.cfg)
 	var done sync.WaitGroup
-	done.Go(func() { require.NoError(p.t, watcher.Run(p.t.Context())) })
+	done.Go(func() { require.NoError(p.t, watcher.Run(ctx)) })
 	p.t.Cleanup(func() { testkit.Wait(p.t, &done, "the watcher to stop") })
 	return watcher
+}
+
+// withOtherFiles returns the same installation with an empty directory of destination files and no
+// source files.
+func (p *project) withOtherFiles() *project {
+	other := &project{p.t, p.cfg}
+	other.cfg.Sources = apply.Dir{}
+	other.cfg.Destinations = apply.Dir{Path: p.t.TempDir()}
+	return other
+}
+
+// status returns one line for each problem of configuration that `ebb status` shows, with its fix.
+func (p *project) status() string {
+	p.t.Helper()
+	status, err := inspect.ReadStatus(p.t.Context(), inspect.StatusConfig{Env: p.cfg.Env, Store: p.cfg.Store})
+	require.NoError(p.t, err)
+	var lines []string
+	for _, cause := range status.Problems {
+		if cause.Kind == inspect.Misconfigured {
+			lines = append(lines, cause.What+" | "+cause.Next)
+		}
+	}
+	return strings.Join(lines, "\n")
 }
 
 // active returns NAME:VERSION for each active source, and then for each active destination.

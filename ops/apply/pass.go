@@ -22,7 +22,7 @@ type pass struct {
 	// watching is set in the passes of a Watcher.
 	watching bool
 	// settled holds the results that a retry does not repeat. It would otherwise undo the changes of
-	// other processes for as long as one file keeps failing.
+	// another watcher for as long as one file keeps failing.
 	settled map[key]Result
 	// onResult, if set, is called with each new result.
 	onResult func(Result)

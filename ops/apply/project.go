@@ -73,6 +73,8 @@ func (c *checker) readDir(kind Kind, dir Dir) error {
 		c.add(kind, file)
 		if !found.defaults {
 			c.selected[file.Path] = true
+		} else if kind == Source {
+			c.defaultSources = true
 		}
 	}
 	return found.err

@@ -53,7 +53,7 @@ func (p *pass) readSources(registered sources.Set) {
 			r.Name = v.Aggregate
 			r.Version = v.Number
 		}
-		p.add(r.failed(file.reason, p.fix("correct the file")))
+		p.add(r.failed(file.reason, p.fix("correct or delete the file")))
 	}
 	for _, v := range p.orphanedSources(registered) {
 		r := Result{Kind: Source, Name: v.Aggregate, Action: Kept, Version: v.Number}
@@ -198,10 +198,17 @@ func sourceRemedy(err error) string {
 }
 
 func (p *pass) pruneSource(ctx context.Context, r Result) Result {
-	if !p.DryRun {
-		if _, err := provision.Remove(ctx, p.Config.Config, r.Name, false); err != nil {
-			return r.failed(err, "restore its file, or run "+suggest.RemoveSource(r.Name).Code())
-		}
+	var err error
+	if p.DryRun {
+		err = provision.CheckRemove(ctx, p.Config.Config, r.Name)
+	} else {
+		_, err = provision.Remove(ctx, p.Config.Config, r.Name, false)
+	}
+	if _, ok := errors.AsType[*provision.CleanupError](err); ok {
+		return r.failed(err, "complete the cleanup, then run "+suggest.Apply().Code())
+	}
+	if err != nil {
+		return r.failed(err, "let its stream catch up or restore its file, then run "+suggest.Prune().Code()+" again")
 	}
 	r.Action = Removed
 	r.Version++

@@ -3,6 +3,7 @@ package apply
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -21,31 +22,43 @@ const (
 	passTimeout = 2 * (sourceTimeout + connectorTimeout)
 )
 
-// Watcher applies the files when it starts and whenever they change, and retries what has failed.
-// While they are unchanged, it leaves the changes of other processes in effect.
+// Watcher applies the files when it starts, whenever they change, and whenever another process
+// changes the registered state. It also retries what has failed.
+//
+// While several Watchers run, none undoes the changes of other processes, or they would register
+// their versions in turn without end. [Watchers] reveals that state.
 type Watcher struct {
-	cfg Config
-	// first and results are the files and the results of ApplyFirst.
-	first   *snapshot
-	results []Result
+	cfg      Config
+	presence presence
+	// first is the pass of ApplyFirst, if any.
+	first *progress
 	// applied is set when a pass has finished, even if files failed.
 	applied atomic.Bool
 	// logged holds the latest result of each subject, so that a repeated failure is logged once.
 	logged map[key]Result
 }
 
+// progress is what a Watcher has achieved with one snapshot of the files.
+type progress struct {
+	files   snapshot
+	results []Result
+	// registered is the state before the latest pass over all files. The state after it could include
+	// a concurrent change that the pass has missed.
+	registered string
+	// done is set if the latest pass has left nothing to retry.
+	done bool
+}
+
 // NewWatcher returns a Watcher. cfg.DryRun must be false.
 func NewWatcher(cfg Config) *Watcher {
-	return &Watcher{cfg: cfg, logged: map[key]Result{}}
+	return &Watcher{cfg: cfg, presence: presence{dsn: cfg.DSN}, logged: map[key]Result{}}
 }
 
 // ApplyFirst makes the first pass, for a process that must not start its services before. It is
 // optional, and must precede Run.
-func (w *Watcher) ApplyFirst(ctx context.Context) (err error) {
-	files := w.cfg.readFiles()
-	w.first = &files
-	w.results, err = w.runPass(ctx, files, nil)
-	return err
+func (w *Watcher) ApplyFirst(ctx context.Context) error {
+	w.first = &progress{files: w.cfg.readFiles()}
+	return w.runPass(ctx, w.first)
 }
 
 // Check is a readiness check that fails until the first pass has finished, even if files failed.
@@ -58,11 +71,12 @@ func (w *Watcher) Check(context.Context) error {
 
 // Run watches the files until ctx is canceled, and returns nil. It must be called only once.
 func (w *Watcher) Run(ctx context.Context) error {
-	var previous *snapshot
-	current := w.first
+	defer w.presence.close(ctx)
+	var previous, current *snapshot
 	stop := func() {}
-	if current != nil && hasFailure(w.results) {
-		stop = w.start(ctx, *current, w.results)
+	if w.first != nil {
+		current = &w.first.files
+		stop = w.start(ctx, w.first)
 	}
 	poll := loop.Loop{Name: "watch files", Interval: pollInterval, Timeout: time.Minute, Logger: w.cfg.Logger}
 	poll.Run(ctx, func(context.Context) error {
@@ -72,7 +86,7 @@ func (w *Watcher) Run(ctx context.Context) error {
 		if stable && (current == nil || !files.equal(*current)) {
 			stop() // a slow source must not delay the change, and its setup can be repeated
 			current = &files
-			stop = w.start(ctx, files, nil)
+			stop = w.start(ctx, &progress{files: files})
 		}
 		return nil
 	})
@@ -80,22 +94,13 @@ func (w *Watcher) Run(ctx context.Context) error {
 	return nil
 }
 
-// start applies files in the background until nothing fails or stop is called. results holds those
-// of an earlier pass over the same files, if any.
-func (w *Watcher) start(ctx context.Context, files snapshot, results []Result) (stop func()) {
+// start keeps files in effect in the background until stop is called.
+func (w *Watcher) start(ctx context.Context, state *progress) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	running.Go(func() {
-		retry := loop.Loop{Name: "apply files", Interval: retryInterval, Timeout: passTimeout, WaitFirst: results != nil, Logger: w.cfg.Logger}
-		finished := false
-		retry.Run(ctx, func(ctx context.Context) (err error) {
-			if finished {
-				return nil
-			}
-			results, err = w.runPass(ctx, files, results)
-			finished = err == nil && !hasFailure(results)
-			return err
-		})
+		retry := loop.Loop{Name: "apply files", Interval: retryInterval, Timeout: passTimeout, Logger: w.cfg.Logger}
+		retry.Run(ctx, func(ctx context.Context) error { return w.reconcile(ctx, state) })
 	})
 	return func() {
 		cancel()
@@ -103,34 +108,82 @@ func (w *Watcher) start(ctx context.Context, files snapshot, results []Result) (
 	}
 }
 
+// reconcile makes a pass if the registered state has changed or something is left to retry.
+func (w *Watcher) reconcile(ctx context.Context, state *progress) error {
+	if err := w.presence.announce(ctx); err != nil {
+		return err
+	}
+	// This order ensures that a watcher is counted if the state includes its changes.
+	registered, err := w.registeredState(ctx)
+	if err != nil {
+		return err
+	}
+	watchers, _, err := Watchers(ctx, w.cfg.Pool)
+	if err != nil {
+		return err
+	}
+	if registered != state.registered && watchers == 1 {
+		state.results = nil
+		state.done = false
+	}
+	if state.done {
+		return nil
+	}
+	return w.runPass(ctx, state)
+}
+
+// registeredState returns a text that changes with every version of a source or destination.
+func (w *Watcher) registeredState(ctx context.Context) (string, error) {
+	set, err := w.cfg.Store.Sources(ctx)
+	if err != nil {
+		return "", err
+	}
+	versions, err := w.cfg.Store.Versions(ctx)
+	if err != nil {
+		return "", err
+	}
+	latest := map[string]int{}
+	for _, v := range set {
+		latest[v.Aggregate] = v.Number
+	}
+	return fmt.Sprint(latest, len(versions)), nil // maps are printed in key order
+}
+
 func hasFailure(results []Result) bool {
 	return slices.ContainsFunc(results, func(r Result) bool { return r.Action == Failed })
 }
 
-// runPass applies the files, except those that have succeeded according to earlier.
-func (w *Watcher) runPass(ctx context.Context, files snapshot, earlier []Result) ([]Result, error) {
+// runPass applies the files, except those that have succeeded according to state, and updates state.
+func (w *Watcher) runPass(ctx context.Context, state *progress) error {
 	unlock, err := lock(ctx, w.cfg)
 	if err != nil {
-		return earlier, err
+		return err
 	}
 	defer unlock()
+	if state.results == nil {
+		state.registered, err = w.registeredState(ctx)
+		if err != nil {
+			return err
+		}
+	}
 	p := &pass{
-		Config: w.cfg, files: files, watching: true, settled: map[key]Result{},
+		Config: w.cfg, files: state.files, watching: true, settled: map[key]Result{},
 		onResult: func(r Result) { w.logResult(ctx, r) },
 		onSlow:   func(k key) { w.logSlow(ctx, k) },
 	}
-	for _, r := range earlier {
+	for _, r := range state.results {
 		if r.Action != Failed {
 			p.settled[r.key()] = r
 		}
 	}
-	results, err := p.run(ctx)
+	state.results, err = p.run(ctx)
 	if err != nil {
-		return results, err
+		return err
 	}
+	state.done = !hasFailure(state.results)
 	w.applied.Store(true)
 	maps.DeleteFunc(w.logged, func(k key, _ Result) bool { return p.results[k].Action == "" })
-	return results, nil
+	return nil
 }
 
 // logSlow explains a slow start. It is silent for a retry, whose failure has been logged.

@@ -1,6 +1,7 @@
 package apply_test
 
 import (
+	"context"
 	"os"
 	"testing"
 
@@ -8,6 +9,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/ops/apply"
+	"github.com/ebbline/ebb/ops/provision"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -36,10 +38,11 @@ func TestWatcher_FollowsChanges(t *testing.T) {
 func TestWatcher_ReportsWhatItKeepsWithoutFile(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
+	p.saveSource("booking", tableSource("booking"))
 	p.saveDestination("room", "booking", "/rooms")
 	p.saveDestination("mail", "booking", "/mail")
 	p.watch()
-	p.awaitActive("mail:1 room:1")
+	p.awaitActive("booking:1 mail:1 room:1")
 	p.delete(p.cfg.Destinations, "mail")
 	p.awaitProblems("^destination mail: it is still active, but has no file .*`ebb apply --prune`$")
 
@@ -67,6 +70,7 @@ func TestWatcher_DefaultFilesRemoveNothing(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
 	p.cfg.Prune = true
+	p.saveSource("booking", tableSource("booking"))
 	p.saveDestination("room", "booking", "/rooms")
 	p.saveDestination("mail", "booking", "/mail")
 	p.apply()
@@ -76,7 +80,7 @@ func TestWatcher_DefaultFilesRemoveNothing(t *testing.T) {
 	p.cfg.Destinations.Defaults = []yamlfile.File{{Path: "room.yaml", Data: []byte(destination("room", "booking", "/rooms"))}}
 	p.watch()
 	p.awaitProblems("^destination mail: it is still active, but has no file")
-	require.Equal(t, "mail:1 room:1", p.active())
+	require.Equal(t, "booking:1 mail:1 room:1", p.active())
 }
 
 func TestWatcher_SlowSourceDelaysOnlyItsOwnDestinations(t *testing.T) {
@@ -99,22 +103,70 @@ func TestWatcher_SlowSourceDelaysOnlyItsOwnDestinations(t *testing.T) {
 	require.Empty(t, p.problems())
 }
 
-// Retries must not undo a change from elsewhere, or a destination would alternate between two versions.
-func TestWatcher_RetriesOnlyWhatFailed(t *testing.T) {
+func TestWatcher_FirstFileJoinsRetainedFiles(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
+	p.cfg.Prune = true
+	p.saveSource("booking", tableSource("booking"))
+	bundled := []yamlfile.File{{Path: "room.yaml", Data: []byte(destination("room", "booking", "/rooms"))}}
+	p.cfg.Destinations = apply.Dir{Path: p.cfg.Destinations.Path + "/new", Optional: true, Defaults: bundled, Retained: bundled}
+	p.watch()
+	p.awaitActive("booking:1 room:1")
+	require.NoError(t, os.Mkdir(p.cfg.Destinations.Path, 0o700))
+	p.saveDestination("mail", "booking", "/mail")
+	p.awaitActive("booking:1 mail:1 room:1")
+
+	p.cfg.Destinations.Retained = nil
+	require.Contains(t, p.apply(), "destination room removed")
+	p.saveDestination("mail", "booking", "/letters")
+	p.awaitActive("booking:1 mail:2")
+}
+
+func TestWatcher_UndoesChangesOfOtherProcesses(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	p.saveSource("booking", tableSource("booking"))
+	p.saveDestination("room", "booking", "/rooms")
+	p.saveDestination("mail", "booking", "/mail")
+	p.watch()
+	p.awaitActive("booking:1 mail:1 room:1")
+
+	other := p.withOtherFiles()
+	other.cfg.Prune = true
+	other.saveDestination("room", "booking", "/old")
+	other.apply()
+	p.awaitActive("booking:1 mail:3 room:3")
+
+	_, err := provision.Remove(t.Context(), p.cfg.Config, "booking", false)
+	require.NoError(t, err)
+	p.awaitActive("booking:3 mail:3 room:3")
+}
+
+// If two watchers undid each other's changes, a destination would alternate between two versions.
+func TestWatcher_YieldsWhileAnotherRuns(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	p.saveSource("booking", tableSource("booking"))
 	p.saveSource("stay", tableSource("stay"))
-	p.saveDestination("room", "stay", "/old")
+	p.saveDestination("room", "booking", "/old")
 	p.watch()
 	p.awaitProblems("^source stay ")
-	other := &project{t, p.cfg}
-	other.cfg.Sources = apply.Dir{}
-	other.cfg.Destinations.Path = t.TempDir()
-	other.saveDestination("room", "stay", "/new")
-	other.apply()
+	p.awaitActive("booking:1 room:1")
+	other := p.withOtherFiles()
+	other.saveDestination("room", "booking", "/new")
+	ctx, stopOther := context.WithCancel(t.Context())
+	defer stopOther()
+	other.watchUntil(ctx)
+	p.awaitActive("booking:1 room:2")
+	require.Contains(t, p.status(), "2 processes are watching files")
 
+	// The first watcher's retry shows that it has taken a turn.
 	_, err := p.cfg.Pool.Exec(t.Context(), "CREATE TABLE public.stay (LIKE booking)")
 	require.NoError(t, err)
 	p.awaitProblems(`^$`)
-	require.Equal(t, "stay:1 room:2", p.active())
+	require.Equal(t, "booking:1 stay:1 room:2", p.active())
+
+	stopOther()
+	p.awaitActive("booking:1 stay:1 room:3")
+	require.NotContains(t, p.status(), "watching files")
 }

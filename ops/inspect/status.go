@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -84,7 +85,8 @@ func ReadStatus(ctx context.Context, cfg StatusConfig) (s Status, err error) {
 		return s, err
 	}
 	for _, read := range []func(context.Context, StatusConfig, []Cause) ([]Cause, error){
-		unreadable, delayedOutcomes, unappliedFiles, failingSagas, skippedCancels, waitingAggregates, callsInDoubt, decisions,
+		unreadable, delayedOutcomes, unappliedFiles, competingWatchers, removedSources,
+		failingSagas, skippedCancels, waitingAggregates, callsInDoubt, decisions,
 	} {
 		found, err := read(ctx, cfg, causes)
 		if err != nil {
@@ -138,6 +140,49 @@ func unappliedFiles(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, 
 	var causes []Cause
 	for _, p := range problems {
 		causes = append(causes, Cause{Kind: Misconfigured, What: p.String(), Next: p.Fix, Since: p.Since.UTC()})
+	}
+	return causes, nil
+}
+
+// competingWatchers reports that several processes watch files, so that none of them enforces its own.
+func competingWatchers(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
+	count, since, err := apply.Watchers(ctx, cfg.Pool)
+	if err != nil {
+		return nil, err
+	}
+	if count < 2 {
+		return nil, nil
+	}
+	return []Cause{{
+		Kind: Misconfigured, Since: since.UTC(),
+		What: fmt.Sprintf("%d processes are watching files, so the files of some may not be in effect", count),
+		Next: "stop all but one `ebb up` or `ebb apply --watch`",
+	}}, nil
+}
+
+// removedSources reports the active destinations whose source was removed.
+func removedSources(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
+	set, err := cfg.Store.Sources(ctx)
+	if err != nil {
+		return nil, err
+	}
+	versions, err := cfg.Store.Versions(ctx)
+	if err != nil {
+		return nil, err
+	}
+	latest := sagastore.Latest(versions)
+	var causes []Cause
+	for _, name := range slices.Sorted(maps.Keys(latest)) {
+		source := set.Get(latest[name].Aggregate)
+		if latest[name].Removed || !source.Removed {
+			continue
+		}
+		causes = append(causes, Cause{
+			Kind: Misconfigured, Since: source.AppliedAt.UTC(),
+			What: fmt.Sprintf("destination %s receives no new events, because its source %s was removed", name, source.Aggregate),
+			Next: "restore the source's file and run " + suggest.Apply().Code() +
+				", or delete the destination's file and run " + suggest.Prune().Code(),
+		})
 	}
 	return causes, nil
 }

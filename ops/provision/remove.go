@@ -38,25 +38,15 @@ func Remove(ctx context.Context, cfg Config, aggregate string, force bool) (*sou
 		return nil, err
 	}
 	defer unlock()
-	set, err := sources.Load(ctx, cfg.Pool)
+	j, err := newRemoval(ctx, cfg, aggregate)
 	if err != nil {
 		return nil, err
 	}
-	j := &job{Config: cfg, previous: set.Get(aggregate), spec: set.Get(aggregate).Spec}
 	defer j.close(ctx)
-	if j.previous.Number == 0 {
-		return nil, fmt.Errorf("%w: %s; see `ebb source list`", sagastore.ErrNoSource, aggregate)
-	}
-	var unreachable error
-	if j.spec.HasStream() {
-		unreachable = j.connect(ctx)
-		if unreachable == nil {
-			unreachable = j.readStream(ctx)
-		}
-		if j.active() && !force {
-			if err := j.checkStreamed(ctx, unreachable); err != nil {
-				return nil, fmt.Errorf("%w; to discard unstreamed rows, run %s", err, suggest.ForceRemoveSource(aggregate).Code())
-			}
+	unreachable := j.openStream(ctx)
+	if !force {
+		if err := j.checkRemoval(ctx, unreachable); err != nil {
+			return nil, err
 		}
 	}
 	removed := &sources.Version{Spec: j.spec, Number: j.previous.Number, Removed: true}
@@ -75,6 +65,51 @@ func Remove(ctx context.Context, cfg Config, aggregate string, force bool) (*sou
 		unreachable = errors.Join(unreachable, err)
 	}
 	return removed, j.dropStream(ctx, unreachable)
+}
+
+// CheckRemove returns the error with which [Remove] would refuse a source without force. It changes
+// nothing.
+func CheckRemove(ctx context.Context, cfg Config, aggregate string) error {
+	j, err := newRemoval(ctx, cfg, aggregate)
+	if err != nil {
+		return err
+	}
+	defer j.close(ctx)
+	return j.checkRemoval(ctx, j.openStream(ctx))
+}
+
+func newRemoval(ctx context.Context, cfg Config, aggregate string) (*job, error) {
+	set, err := sources.Load(ctx, cfg.Pool)
+	if err != nil {
+		return nil, err
+	}
+	previous := set.Get(aggregate)
+	if previous.Number == 0 {
+		return nil, fmt.Errorf("%w: %s; see `ebb source list`", sagastore.ErrNoSource, aggregate)
+	}
+	return &job{Config: cfg, previous: previous, spec: previous.Spec}, nil
+}
+
+// openStream connects to the source's database and reads the state of its stream, if it has one.
+func (j *job) openStream(ctx context.Context) error {
+	if !j.spec.HasStream() {
+		return nil
+	}
+	if err := j.connect(ctx); err != nil {
+		return err
+	}
+	return j.readStream(ctx)
+}
+
+// checkRemoval fails if the removal could lose rows. unreachable is the error of openStream.
+func (j *job) checkRemoval(ctx context.Context, unreachable error) error {
+	if !j.spec.HasStream() || !j.active() {
+		return nil
+	}
+	if err := j.checkStreamed(ctx, unreachable); err != nil {
+		return fmt.Errorf("%w; to discard unstreamed rows, run %s", err, suggest.ForceRemoveSource(j.spec.Aggregate).Code())
+	}
+	return nil
 }
 
 func (j *job) checkStreamed(ctx context.Context, unreachable error) error {

@@ -321,7 +321,7 @@ func (s *stack) run(args ...string) (out string, code int) {
 func (s *stack) applySource(file string) string {
 	s.t.Helper()
 	out := s.exits(0, "apply", "--sources", filepath.Dir(file), "--destinations=")
-	if s.sourceDir != "" { // otherwise Ebb would report that the source has no file
+	if s.sourceDir != "" { // otherwise Ebb would report that the source has no file, or restore its old one
 		require.NoError(s.t, os.Rename(file, filepath.Join(s.sourceDir, filepath.Base(file))))
 	}
 	return out

@@ -43,8 +43,9 @@ func startFees(t *testing.T, lines ...string) *stack {
 	files := f.texts()
 	files["fees.yaml"] = fees + strings.Join(lines, "\n")
 	s.dir = harness.WriteDestinations(t, files)
-	s.ebb = harness.Start(t,
-		harness.Options{Sim: s.sim, Destinations: s.dir, Partitions: 1, Env: []string{"EBB_LOG_LEVEL=debug", "FIELD_TOKEN=" + canary}})
+	s.sourceDir = harness.WriteDestinations(t, map[string]string{"orders": harness.SampleSourceFile(t)})
+	env := []string{"EBB_LOG_LEVEL=debug", "FIELD_TOKEN=" + canary, "EBB_SOURCES=" + s.sourceDir}
+	s.ebb = harness.Start(t, harness.Options{Sim: s.sim, Destinations: s.dir, Partitions: 1, Env: env})
 	s.orders = s.ebb.Orders()
 	return s
 }
@@ -130,6 +131,10 @@ func TestRedrive_ProcessesDeadLettersOnce(t *testing.T) {
 	const topic = "outbox.event.fee"
 	client, _ := s.ebb.Kafka()
 	require.NoError(t, topics.EnsureDefault(t.Context(), client, topic))
+	save(t, s.sourceDir, "fee", "aggregate: fee\ntopic: "+topic)
+	s.until(func() (bool, string) {
+		return s.text("SELECT count(*)::text FROM ebb.destinations WHERE name = 'fees'") == "1", "fees is not registered"
+	})
 	schema := s.register("fees", feeDue)
 	var list []*kgo.Record
 	for order := 901; order <= 903; order++ {
