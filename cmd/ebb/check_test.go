@@ -127,5 +127,8 @@ func TestDestinationAdd_WritesTestedFiles(t *testing.T) {
 
 	requireExit(t, exitOK, "destination", "add", "twilio", "--dir", "drafts", "--name", "sms",
 		"--aggregate", "booking", "--on", "booking.placed")
+	_, stderr = requireExit(t, exitUsage, "check", "drafts/sms.yaml")
+	require.Contains(t, stderr, "no source declares the aggregate booking")
+	require.NoError(t, os.WriteFile("sources/booking.yaml", []byte("aggregate: booking\ntopic: bookings"), 0o600))
 	requireExit(t, exitOK, "check", "drafts/sms.yaml")
 }

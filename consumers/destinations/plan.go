@@ -20,7 +20,8 @@ type PlanConfig struct {
 	Files []yamlfile.File
 	// Registered holds all registered versions.
 	Registered []*sagastore.Version
-	// Sources holds the sources that are active or have a file. A destination of any other is refused.
+	// Sources holds the sources that are active or have a file. Unless it is empty, a destination
+	// of any other source is refused.
 	Sources sources.Set
 	// InactiveSources names the Sources that only have a file. Their destinations are refused too.
 	InactiveSources []string
@@ -203,7 +204,14 @@ func (p *planner) proposeChanges() changeSet {
 	return changes
 }
 
+func (p *planner) hasNoSources() bool { return len(p.Sources.Active()) == 0 && !p.SourcesIncomplete }
+
+// checkSource refuses a file whose source is not active. A project may start with its destinations,
+// because they cannot miss a saga while there is no source at all.
 func (p *planner) checkSource(file *config.Spec) error {
+	if p.hasNoSources() {
+		return nil
+	}
 	if slices.Contains(p.InactiveSources, file.Aggregate) {
 		return fmt.Errorf("%w: %s", ErrInactiveSource, file.Aggregate)
 	}
@@ -366,6 +374,9 @@ func (p *planner) entries(next []*sagastore.Version) []Entry {
 		if p.files[s.Name] != nil {
 			e.File = s.File
 			e.Warnings = Warnings(s, p.Sources)
+			if p.hasNoSources() {
+				e.Warnings = append(e.Warnings, yamlfile.ProblemsOf(s.File, CheckSource(s, p.Sources))...)
+			}
 		}
 		i := slices.IndexFunc(next, func(v *sagastore.Version) bool { return v.Name == s.Name })
 		switch {

@@ -42,7 +42,9 @@ func TestRename_CarriesLineagePauseAndHold(t *testing.T) {
 			require.NoError(t, err)
 			var versions []*sagastore.Version
 			register := func(set files) {
-				plan := NewPlan(PlanConfig{Files: append(set, destinationFile("mail", "/mail")), Registered: versions, Prune: true})
+				plan := NewPlan(PlanConfig{
+					Files: append(set, destinationFile("mail", "/mail")), Registered: versions, Sources: activeSources("order"), Prune: true,
+				})
 				require.NoError(t, refusals(plan))
 				_, err := store.Register(ctx, plan.Next)
 				require.NoError(t, err)

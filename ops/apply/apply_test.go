@@ -190,9 +190,21 @@ func TestStatus_ReportsDestinationOfRemovedSource(t *testing.T) {
 	p.apply()
 	_, err := provision.Remove(t.Context(), p.cfg.Config, "booking", false)
 	require.NoError(t, err)
-	require.Contains(t, p.status(), "destination room receives no new events, because its source booking was removed")
+	require.Contains(t, p.status(), "destination room receives no new events, because its source booking is not active")
 	p.apply()
 	require.NotContains(t, p.status(), "destination room")
+}
+
+func TestRun_AcceptsDestinationsBeforeFirstSource(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	p.saveDestination("room", "bookings", "/rooms")
+	require.Equal(t, []string{"destination room added"}, p.apply())
+	require.NotContains(t, p.status(), "destination room")
+
+	p.saveSource("booking", tableSource("booking"))
+	require.Contains(t, p.apply(), "destination room failed")
+	require.Contains(t, p.status(), "its source bookings is not active")
 }
 
 func TestDir_SourceFile(t *testing.T) {

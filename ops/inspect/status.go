@@ -85,7 +85,7 @@ func ReadStatus(ctx context.Context, cfg StatusConfig) (s Status, err error) {
 		return s, err
 	}
 	for _, read := range []func(context.Context, StatusConfig, []Cause) ([]Cause, error){
-		unreadable, delayedOutcomes, unappliedFiles, competingWatchers, removedSources,
+		unreadable, delayedOutcomes, unappliedFiles, competingWatchers, missingSources,
 		failingSagas, skippedCancels, waitingAggregates, callsInDoubt, decisions,
 	} {
 		found, err := read(ctx, cfg, causes)
@@ -160,11 +160,15 @@ func competingWatchers(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Caus
 	}}, nil
 }
 
-// removedSources reports the active destinations whose source was removed.
-func removedSources(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
+// missingSources reports the active destinations whose source is not active, except in a project
+// that has yet to add its first source.
+func missingSources(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
 	set, err := cfg.Store.Sources(ctx)
 	if err != nil {
 		return nil, err
+	}
+	if len(set) == 0 {
+		return nil, nil
 	}
 	versions, err := cfg.Store.Versions(ctx)
 	if err != nil {
@@ -174,14 +178,14 @@ func removedSources(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, 
 	var causes []Cause
 	for _, name := range slices.Sorted(maps.Keys(latest)) {
 		source := set.Get(latest[name].Aggregate)
-		if latest[name].Removed || !source.Removed {
+		if latest[name].Removed || slices.Contains(set.Names(), source.Aggregate) {
 			continue
 		}
 		causes = append(causes, Cause{
 			Kind: Misconfigured, Since: source.AppliedAt.UTC(),
-			What: fmt.Sprintf("destination %s receives no new events, because its source %s was removed", name, source.Aggregate),
-			Next: "restore the source's file and run " + suggest.Apply().Code() +
-				", or delete the destination's file and run " + suggest.Prune().Code(),
+			What: fmt.Sprintf("destination %s receives no new events, because its source %s is not active", name, source.Aggregate),
+			Next: "add the source's file and run " + suggest.Apply().Code() +
+				", or correct or delete the destination's file and run " + suggest.Prune().Code(),
 		})
 	}
 	return causes, nil
