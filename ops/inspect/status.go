@@ -144,7 +144,7 @@ func unappliedFiles(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, 
 	return causes, nil
 }
 
-// competingWatchers reports that several processes watch files, so that none of them enforces its own.
+// competingWatchers reports that several processes watch files, so that none enforces its own.
 func competingWatchers(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
 	count, since, err := apply.Watchers(ctx, cfg.Pool)
 	if err != nil {
