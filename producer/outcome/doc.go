@@ -8,6 +8,9 @@
 //   - An offset is committed only after its record has been stored, dead-lettered or found to be
 //     irrelevant (G2). A crash before the offset commit causes redelivery, and the store ignores
 //     revisions that it has already applied (G11).
+//   - The offsets are also stored in the order database, and the consumer never starts beyond them,
+//     so a restore rewinds it. If the database is restarted or restored while the consumer runs, it
+//     starts again from the stored offsets.
 //   - Records within a partition are applied in order.
 //
 // # Error handling

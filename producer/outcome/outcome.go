@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/names"
@@ -37,8 +39,12 @@ type Store interface {
 	// SaveDeadLetter stores a record that cannot be applied. It may be called more than once for the
 	// same record.
 	SaveDeadLetter(ctx context.Context, r *kgo.Record, cause error) error
-	// Ping returns an error if the database is unavailable.
-	Ping(ctx context.Context) error
+	// Instance returns a nonempty value that changes whenever the database may have lost commits.
+	Instance(ctx context.Context) (string, error)
+	// OutcomeOffsets returns the next offset to read, by partition of the given topic.
+	OutcomeOffsets(ctx context.Context, topicID [16]byte) (map[int32]int64, error)
+	// SaveOutcomeOffsets stores such offsets, unless the database is no longer the given instance.
+	SaveOutcomeOffsets(ctx context.Context, instance string, topicID [16]byte, offsets map[int32]int64) error
 }
 
 // Decoder decodes record values. It is implemented by *schemas.Codec.
@@ -59,30 +65,56 @@ func Group(ns names.Namespace) string { return ns.Group("producer") }
 // Run applies outcomes until ctx is canceled and then returns nil. It returns an error on an
 // unrecoverable failure.
 func Run(ctx context.Context, cfg Config) error {
-	c := &consumer{cfg: cfg, missing: map[int]time.Time{}}
+	client, err := cfg.Kafka.NewClient()
+	if err != nil {
+		return fmt.Errorf("outcomes: %w", err)
+	}
+	defer client.Close()
+	c := &consumer{cfg: cfg, admin: kadm.NewClient(client), topic: cfg.Namespace.Topic(schemas.AggregateSaga), missing: map[int]time.Time{}}
+	for {
+		c.instance = awaitOtherInstance(ctx, cfg.Store, "")
+		if ctx.Err() != nil {
+			return nil
+		}
+		if err := c.consume(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+type consumer struct {
+	cfg      Config
+	admin    *kadm.Client
+	topic    string
+	instance string            // of the database from whose offsets the consumer started
+	next     time.Time         // earliest start of the next transaction
+	missing  map[int]time.Time // when each schema ID was first found missing
+}
+
+// consume applies outcomes, starting at the stored offsets, until ctx is canceled or the database's
+// instance changes.
+func (c *consumer) consume(ctx context.Context) error {
 	group, err := groupconsumer.New(groupconsumer.Config{
-		Env: cfg.Env, Group: Group(cfg.Namespace), Topics: []string{cfg.Namespace.Topic(schemas.AggregateSaga)},
-		Handle: c.handle, Skip: irrelevant,
+		Env: c.cfg.Env, Group: Group(c.cfg.Namespace), Topics: []string{c.topic},
+		Offsets: c.storedOffsets, Handle: c.handle, Skip: irrelevant,
 		Ready: func(ctx context.Context) error { sleep.For(ctx, time.Until(c.next)); return ctx.Err() },
-		// The group's committed offsets are sufficient, because applying an outcome is idempotent.
-		Offsets: func(ctx context.Context) (map[groupconsumer.TopicPartition]groupconsumer.Offset, error) {
-			return nil, cfg.Store.Ping(ctx)
-		},
 	})
 	if err != nil {
 		return fmt.Errorf("outcomes: %w", err)
 	}
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	watcher.Go(func() {
+		awaitOtherInstance(ctx, c.cfg.Store, c.instance)
+		stop()
+	})
 	return group.Run(ctx)
 }
 
-type consumer struct {
-	cfg     Config
-	next    time.Time         // earliest start of the next transaction
-	missing map[int]time.Time // when each schema ID was first found missing
-}
-
-// handle applies the records' outcomes in a single transaction.
-func (c *consumer) handle(ctx context.Context, _ map[string][16]byte, records []*kgo.Record) error {
+// handle applies the records' outcomes in a single transaction, and then stores their offsets.
+func (c *consumer) handle(ctx context.Context, topicIDs map[string][16]byte, records []*kgo.Record) error {
 	var decoded []*kgo.Record
 	var outcomes []order.Outcome
 	for _, r := range records {
@@ -100,7 +132,10 @@ func (c *consumer) handle(ctx context.Context, _ map[string][16]byte, records []
 		}
 	}
 	c.next = time.Now().Add(min(time.Duration(len(outcomes)-1)*delayPerOutcome, maxDelay))
-	return c.apply(ctx, decoded, outcomes)
+	if err := c.apply(ctx, decoded, outcomes); err != nil {
+		return err
+	}
+	return c.saveOffsets(ctx, topicIDs[c.topic], records)
 }
 
 // undecodable dead-letters the record, or returns err if a retry might succeed.

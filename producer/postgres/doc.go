@@ -5,11 +5,12 @@
 //
 // The service has its own database. Migrate creates these tables in its "orders" schema:
 //
-//	orders          the current state of each order
-//	outbox          the events; see package outbox
-//	request_keys    the original response for each Idempotency-Key
-//	dead_letters    the Kafka records that could not be applied
-//	server          the server instance that was last compared with Kafka
+//	orders            the current state of each order
+//	outbox            the events; see package outbox
+//	request_keys      the original response for each Idempotency-Key
+//	dead_letters      the Kafka records that could not be applied
+//	outcome_offsets   the position in the outcome topic
+//	server            the server instance that was last compared with Kafka
 //
 // Store changes orders in these transactions:
 //

@@ -15,7 +15,7 @@ BEGIN
 
 	IF EXISTS (SELECT FROM pg_roles WHERE rolname = 'ebb_producer') THEN
 		GRANT USAGE ON SCHEMA orders TO ebb_producer;
-		GRANT SELECT, INSERT, UPDATE ON orders.orders TO ebb_producer;
+		GRANT SELECT, INSERT, UPDATE ON orders.orders, orders.outcome_offsets TO ebb_producer;
 		GRANT SELECT, INSERT ON orders.outbox TO ebb_producer;
 		GRANT SELECT ON orders.outbox_default TO ebb_producer;
 		GRANT SELECT, INSERT, UPDATE, DELETE ON orders.request_keys TO ebb_producer;

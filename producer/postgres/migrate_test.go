@@ -81,6 +81,7 @@ func TestProducerRole_HasRequiredPrivileges(t *testing.T) {
 	mine.applyOutcome(t, o.ID, order.SagaCompensated)
 	require.NoError(t, store.SoftDelete(t.Context(), o.ID))
 	require.NoError(t, store.Maintain(t.Context()))
+	require.NoError(t, store.SaveOutcomeOffsets(t.Context(), "", [16]byte{1}, map[int32]int64{0: 1}))
 	require.NoError(t, store.BeginRecovery(t.Context()))
 	require.NoError(t, store.SaveDeadLetter(t.Context(), &kgo.Record{Topic: "t"}, errors.New("unreadable")))
 	require.NoError(t, store.DeleteDeadLetters(t.Context(), "t", 0, 0))

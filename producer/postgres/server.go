@@ -16,6 +16,9 @@ type Server struct {
 	Instance string
 	// Verified reports whether this instance is known to have all events of the order topic.
 	Verified bool
+	// TopicID identifies the order topic with which the database was last compared. It is empty if
+	// there was none.
+	TopicID string
 	// Recovering reports whether a recovery has started but not finished.
 	Recovering bool
 }
@@ -25,17 +28,23 @@ const verifiedSQL = "verified_instance = orders.server_instance() AND NOT recove
 // Server returns the state of the running instance.
 func (s *Store) Server(ctx context.Context) (Server, error) {
 	var server Server
-	err := s.pool.QueryRow(ctx, "SELECT orders.server_instance(), "+verifiedSQL+", recovering FROM orders.server").
-		Scan(&server.Instance, &server.Verified, &server.Recovering)
+	err := s.pool.QueryRow(ctx, "SELECT orders.server_instance(), "+verifiedSQL+", topic_id, recovering FROM orders.server").
+		Scan(&server.Instance, &server.Verified, &server.TopicID, &server.Recovering)
 	if err != nil {
 		return server, fmt.Errorf("read server instance: %w", classify(err))
 	}
 	return server, nil
 }
 
+// Instance returns [Server.Instance].
+func (s *Store) Instance(ctx context.Context) (string, error) {
+	server, err := s.Server(ctx)
+	return server.Instance, err
+}
+
 // MarkVerified records that an instance has all events of the order topic.
-func (s *Store) MarkVerified(ctx context.Context, instance string) error {
-	return s.updateServer(ctx, "verified_instance = $1", instance)
+func (s *Store) MarkVerified(ctx context.Context, instance, topicID string) error {
+	return s.updateServer(ctx, "verified_instance = $1, topic_id = $2", instance, topicID)
 }
 
 // BeginRecovery keeps the service from using the database until FinishRecovery is called.
@@ -44,8 +53,8 @@ func (s *Store) BeginRecovery(ctx context.Context) error {
 }
 
 // FinishRecovery records that the lost events were restored to an instance.
-func (s *Store) FinishRecovery(ctx context.Context, instance string) error {
-	return s.updateServer(ctx, "recovering = false, verified_instance = $1", instance)
+func (s *Store) FinishRecovery(ctx context.Context, instance, topicID string) error {
+	return s.updateServer(ctx, "recovering = false, verified_instance = $1, topic_id = $2", instance, topicID)
 }
 
 func (s *Store) updateServer(ctx context.Context, assignments string, args ...any) error {

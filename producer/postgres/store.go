@@ -342,9 +342,6 @@ func (s *Store) SoftDelete(ctx context.Context, id int64) error {
 	})
 }
 
-// Ping returns an *order.UnavailableError if the database is unavailable.
-func (s *Store) Ping(ctx context.Context) error { return classify(s.pool.Ping(ctx)) }
-
 // Get returns the order with the given ID, or an *order.NotFoundError.
 func (s *Store) Get(ctx context.Context, id int64) (order.Order, error) {
 	o, err := readOrder(ctx, s.pool, id)

@@ -4,10 +4,10 @@
 // [Verify] compares a restarted database with the end of the order topic, and the service does not
 // use the database before that. [Run] repairs it:
 //
-//	outcomes   rewind the service's consumer group, so that it applies all retained outcomes again
+//	outcomes   rewind the service's consumer group, so that it retries its dead letters
 //	begin      mark the database, so that the service does not start after an interrupted run
 //	events     replay the order topic, and reinsert each lost order and outbox row
-//	IDs        advance the sequence past the highest order in the topic
+//	IDs        advance the sequence past the highest order in the topic, or past every possible ID
 //	finish     clear the mark
 //
 // Every step is idempotent. The outbox rows get their original IDs and bytes, so `ebb recover` then

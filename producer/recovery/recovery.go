@@ -35,14 +35,6 @@ type Report struct {
 	DeadLetters int `json:"deadLetters"`
 }
 
-// After a restore, the sequence skips this many IDs past the highest known one.
-const (
-	// unpublishedIDs covers the orders whose events never reached Kafka.
-	unpublishedIDs = 1000
-	// unknownIDs applies if the topic is lost or empty, which can hide any number of orders.
-	unknownIDs = 10_000_000
-)
-
 // Run rebuilds the orders that the database has lost. The service must be stopped. It is safe to
 // interrupt and to repeat, and to call on a database that has lost nothing.
 func Run(ctx context.Context, cfg Config) (Report, error) {
@@ -59,23 +51,26 @@ func Run(ctx context.Context, cfg Config) (Report, error) {
 	if err := r.begin(ctx); err != nil {
 		return Report{}, err
 	}
-	read, err := cfg.readLost(ctx, client, math.MaxInt64, func(e event) error { return r.restore(ctx, e) })
+	creates, err := cfg.readLost(ctx, client, math.MaxInt64, func(e event) error { return r.restore(ctx, e) })
 	if err != nil {
 		return r.report, err
 	}
 	if err := failpoint.Hit("producer.recover.replayed"); err != nil {
 		return r.report, err
 	}
+	topic, err := cfg.describeTopic(ctx, client)
+	if err != nil {
+		return r.report, err
+	}
 	if !server.Verified || r.highestID > 0 {
-		gap := int64(unpublishedIDs)
-		if read == 0 {
-			gap = unknownIDs
+		if !topic.showsHighestID(server.TopicID, creates) {
+			r.highestID = max(r.highestID, idCeiling())
 		}
-		if err := cfg.Store.SkipIDs(ctx, r.highestID, gap); err != nil {
+		if err := cfg.Store.SkipIDs(ctx, r.highestID, unpublishedIDs); err != nil {
 			return r.report, err
 		}
 	}
-	return r.report, cfg.Store.FinishRecovery(ctx, server.Instance)
+	return r.report, cfg.Store.FinishRecovery(ctx, server.Instance, topic.id)
 }
 
 // run holds the state of one recovery.
@@ -87,8 +82,8 @@ type run struct {
 	failedIDs map[int64]bool // of the lost orders that could not be inserted
 }
 
-// begin rewinds the outcomes, marks the database, and deletes the dead letters of the records that
-// will be read again.
+// begin rewinds the outcomes to retry their dead letters, which fails while the service is running.
+// It then marks the database, and deletes the dead letters of the records that will be read again.
 func (r *run) begin(ctx context.Context) error {
 	admin := kadm.NewClient(r.client)
 	outcomeTopic := r.Namespace.Topic(schemas.AggregateSaga)

@@ -162,7 +162,91 @@ func TestRun_SkipsManyIDsIfTopicIsEmpty(t *testing.T) {
 	t.Parallel()
 	_, restored, _ := setup(t)
 	restored.run()
-	require.EqualValues(t, 10_000_001, restored.create("ada").ID)
+	require.Greater(t, restored.create("ada").ID, int64(manyIDs))
+}
+
+// manyIDs exceeds the number of orders that a restore can lose.
+const manyIDs = 1_000_000_000_000
+
+// restart makes the database a new instance, as a restart or a restore does.
+func (d *database) restart() {
+	d.t.Helper()
+	_, err := d.pool.Exec(d.t.Context(), "VACUUM FULL orders.orders")
+	require.NoError(d.t, err)
+}
+
+func TestVerify_SkipsIDsUnlessTopicShowsHighest(t *testing.T) {
+	t.Parallel()
+	replaceKafka := func(d *database, topics map[string]int32) *kgo.Client {
+		d.Kafka.Brokers = testkit.Kafka(d.t, topics)
+		client, err := d.Kafka.NewClient()
+		require.NoError(d.t, err)
+		d.t.Cleanup(client.Close)
+		return client
+	}
+	for name, test := range map[string]struct {
+		change func(*database, *kgo.Client)
+		skips  bool
+	}{
+		"intact": {change: func(*database, *kgo.Client) {}},
+		"missing": {skips: true, change: func(d *database, _ *kgo.Client) {
+			replaceKafka(d, map[string]int32{testkit.TopicSaga: 1})
+		}},
+		"refilled from the outbox": {skips: true, change: func(d *database, _ *kgo.Client) {
+			publish(d.t, replaceKafka(d, map[string]int32{testkit.TopicOrder: 2}), d.outbox()...)
+		}},
+		"expired": {skips: true, change: func(d *database, client *kgo.Client) {
+			admin := kadm.NewClient(client)
+			ends, err := admin.ListEndOffsets(d.t.Context(), testkit.TopicOrder)
+			require.NoError(d.t, err)
+			_, err = admin.DeleteRecords(d.t.Context(), ends.Offsets())
+			require.NoError(d.t, err)
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			d, _, client := setup(t)
+			require.NoError(t, d.verify())
+			d.create("ada")
+			publish(t, client, d.outbox()...)
+			test.change(d, client)
+			d.restart()
+
+			require.NoError(t, d.verify())
+
+			id := d.create("bob").ID
+			require.Equal(t, test.skips, id > manyIDs, "ID %d", id)
+		})
+	}
+}
+
+func TestVerify_SkipsNoIDsInNewInstallation(t *testing.T) {
+	t.Parallel()
+	d, _, client := setup(t)
+	admin := kadm.NewClient(client)
+	_, err := admin.DeleteTopic(t.Context(), testkit.TopicOrder)
+	require.NoError(t, err)
+	require.NoError(t, d.verify())
+	_, err = admin.CreateTopic(t.Context(), 1, 1, nil, testkit.TopicOrder)
+	require.NoError(t, err)
+	require.NoError(t, d.verify())
+	server, err := d.Store.Server(t.Context())
+	require.NoError(t, err)
+	require.NotEmpty(t, server.TopicID, "a later loss of the topic must be detected")
+	d.restart()
+
+	require.NoError(t, d.verify())
+
+	require.EqualValues(t, 1, d.create("ada").ID)
+}
+
+func TestRun_RepeatsNoIDsIfSameBackupIsRestoredTwice(t *testing.T) {
+	t.Parallel()
+	first, second, _ := setup(t)
+	first.run()
+	used := first.create("ada").ID
+	second.run()
+	require.Greater(t, second.create("bob").ID, used)
 }
 
 func TestRun_RewindsOutcomes(t *testing.T) {
@@ -195,7 +279,7 @@ func TestRun_LeavesOrderWithReusedIDUnchanged(t *testing.T) {
 	got, err := restored.Store.Get(t.Context(), lost.ID)
 	require.NoError(t, err)
 	require.Equal(t, other, got)
-	require.NoError(t, restored.Store.MarkVerified(t.Context(), "before a restart"))
+	require.NoError(t, restored.Store.MarkVerified(t.Context(), "before a restart", ""))
 	require.NoError(t, restored.verify(), "a known loss does not stop the service again")
 }
 

@@ -47,8 +47,8 @@ func parseEvent(r *kgo.Record) (event, bool) {
 }
 
 // readLost reads up to limit records from the end of each partition of the order topic, and calls
-// each for the events that the database lacks. It returns the number of events that it read.
-func (c Config) readLost(ctx context.Context, client *kgo.Client, limit int64, each func(event) error) (read int, err error) {
+// each for the events that the database lacks. It returns the number of create events that it read.
+func (c Config) readLost(ctx context.Context, client *kgo.Client, limit int64, each func(event) error) (creates int, err error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	var batch []event
@@ -64,7 +64,9 @@ func (c Config) readLost(ctx context.Context, client *kgo.Client, limit int64, e
 		if !ok {
 			return
 		}
-		read++
+		if e.Version == 1 {
+			creates++
+		}
 		batch = append(batch, e)
 		if len(batch) == batchSize {
 			flush()
@@ -72,10 +74,10 @@ func (c Config) readLost(ctx context.Context, client *kgo.Client, limit int64, e
 	}, c.orderTopic())
 	if err != nil {
 		stop(err)
-		return read, context.Cause(ctx)
+		return creates, context.Cause(ctx)
 	}
 	flush()
-	return read, context.Cause(ctx)
+	return creates, context.Cause(ctx)
 }
 
 func (c Config) eachLost(ctx context.Context, events []event, each func(event) error) error {

@@ -16,8 +16,12 @@ var ErrRequired = errors.New("stop the order service, run `ebb run producer reco
 const tailRecords = 100
 
 // Verify marks the running instance of the database as verified if it has the latest events of the
-// order topic. Otherwise, it returns an error that matches [ErrRequired]. It needs Kafka only once
-// per instance, so the service can start while Kafka is unreachable.
+// order topic. Otherwise, it returns an error that matches [ErrRequired]. If the topic no longer
+// shows the highest order ID, a restore cannot be ruled out, so Verify first advances the sequence
+// past every possible ID.
+//
+// Once the topic exists, Verify needs Kafka only once per instance, so the service can start while
+// Kafka is unreachable.
 func Verify(ctx context.Context, cfg Config) error {
 	server, err := cfg.Store.Server(ctx)
 	switch {
@@ -25,7 +29,7 @@ func Verify(ctx context.Context, cfg Config) error {
 		return err
 	case server.Recovering:
 		return fmt.Errorf("the recovery of the order database has not finished: %w", ErrRequired)
-	case server.Verified:
+	case server.Verified && server.TopicID != "":
 		return nil
 	}
 	client, err := cfg.newClient()
@@ -33,10 +37,25 @@ func Verify(ctx context.Context, cfg Config) error {
 		return err
 	}
 	defer client.Close()
-	if _, err := cfg.readLost(ctx, client, tailRecords, func(e event) error { return cfg.rejectLost(ctx, e) }); err != nil {
+	creates, err := cfg.readLost(ctx, client, tailRecords, func(e event) error { return cfg.rejectLost(ctx, e) })
+	if err != nil {
 		return err
 	}
-	return cfg.Store.MarkVerified(ctx, server.Instance)
+	topic, err := cfg.describeTopic(ctx, client)
+	if err != nil {
+		return err
+	}
+	if server.Verified && topic.id == "" { // the source has not been applied yet
+		return nil
+	}
+	// A database that has never seen the topic is new, and starts at the first ID.
+	if server.TopicID != "" && !topic.showsHighestID(server.TopicID, creates) {
+		if err := cfg.Store.SkipIDs(ctx, idCeiling(), unpublishedIDs); err != nil {
+			return err
+		}
+		cfg.Logger.InfoContext(ctx, "skipped order IDs, because Kafka no longer shows which were used", "topic", cfg.orderTopic())
+	}
+	return cfg.Store.MarkVerified(ctx, server.Instance, topic.id)
 }
 
 // rejectLost returns an error if an event that the database lacks proves a restore.

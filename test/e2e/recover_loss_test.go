@@ -118,8 +118,8 @@ func TestRecover_RequiresConfirmationAfterRestart(t *testing.T) {
 	require.Contains(t, s.exits(exitFailed, "recover"), "`ebb recover --nothing-lost`")
 	s.exits(0, "recover", "--nothing-lost")
 	s.ebb.Restart()
-	s.await(s.create(), "CONFIRMED")
-	require.Len(t, s.sim.Calls(simulator.Filter{Destination: simulator.Billing}), s.n)
+	s.requireNewOrderCompletes()
+	require.Len(t, s.sim.Calls(simulator.Filter{Destination: simulator.Billing}), s.n+1)
 }
 
 func TestRecover_RejectsAnotherInstallation(t *testing.T) {

@@ -86,6 +86,13 @@ CREATE TABLE orders.dead_letters (
 );
 COMMENT ON TABLE orders.dead_letters IS 'Outcomes and lost events that could not be applied. `ebb run producer recover` retries them.';
 
+CREATE TABLE orders.outcome_offsets (
+	partition   int    PRIMARY KEY,
+	topic_id    uuid   NOT NULL, -- a recreated topic reuses offsets
+	next_offset bigint NOT NULL
+);
+COMMENT ON TABLE orders.outcome_offsets IS 'Position in the outcome topic. A restore rewinds it together with the orders.';
+
 -- A restore restarts the server or rewrites the tables, so it always changes this value.
 CREATE FUNCTION orders.server_instance() RETURNS text
 LANGUAGE sql STABLE
@@ -97,6 +104,7 @@ $ebb$;
 CREATE TABLE orders.server (
 	one_row           boolean PRIMARY KEY DEFAULT true CHECK (one_row),
 	verified_instance text    NOT NULL DEFAULT '', -- server_instance() when the database last had all events of its topic
+	topic_id          text    NOT NULL DEFAULT '', -- Kafka's ID of that topic; empty if it did not exist
 	recovering        boolean NOT NULL DEFAULT false
 );
 COMMENT ON TABLE orders.server IS 'Keeps a restored database from serving before its lost orders have been recovered.';

@@ -1,0 +1,70 @@
+package outcome
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/kafka/groupconsumer"
+	"github.com/ebbline/ebb/kafka/topics"
+)
+
+// awaitOtherInstance returns the database's instance once it differs from known, or "" if ctx is
+// done first. It waits out errors, which the service's readiness check reports.
+func awaitOtherInstance(ctx context.Context, store Store, known string) string {
+	for {
+		instance, err := store.Instance(ctx)
+		if err == nil && instance != known {
+			return instance
+		}
+		if !sleep.For(ctx, time.Second) {
+			return ""
+		}
+	}
+}
+
+// storedOffsets returns an offset for every partition, so that the group's offset never applies
+// alone. Without a stored offset that is valid in the current topic, it is the partition's start.
+func (c *consumer) storedOffsets(ctx context.Context) (map[groupconsumer.TopicPartition]groupconsumer.Offset, error) {
+	details, err := c.admin.ListTopics(ctx, c.topic)
+	if err != nil {
+		return nil, fmt.Errorf("describe topic %s: %w", c.topic, err)
+	}
+	if err := details.Error(); err != nil {
+		return nil, fmt.Errorf("describe topic %s: %w", c.topic, err)
+	}
+	topicID := details[c.topic].ID
+	stored, err := c.cfg.Store.OutcomeOffsets(ctx, topicID)
+	if err != nil {
+		return nil, err
+	}
+	starts, err := topics.Offsets(ctx, c.admin.ListStartOffsets, c.topic)
+	if err != nil {
+		return nil, err
+	}
+	ends, err := topics.Offsets(ctx, c.admin.ListEndOffsets, c.topic)
+	if err != nil {
+		return nil, err
+	}
+	offsets := map[groupconsumer.TopicPartition]groupconsumer.Offset{}
+	for partition, start := range starts[c.topic] {
+		next, known := stored[partition]
+		if !known || next > ends[c.topic][partition].Offset {
+			next = start.Offset
+		}
+		offsets[groupconsumer.TopicPartition{Topic: c.topic, Partition: partition}] = groupconsumer.Offset{TopicID: topicID, Next: next}
+	}
+	return offsets, nil
+}
+
+// saveOffsets stores the offsets that follow the records.
+func (c *consumer) saveOffsets(ctx context.Context, topicID [16]byte, records []*kgo.Record) error {
+	offsets := map[int32]int64{}
+	for _, r := range records {
+		offsets[r.Partition] = r.Offset + 1
+	}
+	return c.cfg.Store.SaveOutcomeOffsets(ctx, c.instance, topicID, offsets)
+}
