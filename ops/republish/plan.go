@@ -132,7 +132,7 @@ func (p *Plan) add(r row) {
 	if !r.published {
 		p.send = append(p.send, selected)
 	}
-	if !r.stored && !r.ignored {
+	if !r.stored && !r.ignored && !r.applied {
 		p.New++
 	}
 }

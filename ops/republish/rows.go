@@ -22,6 +22,7 @@ type row struct {
 	published bool      // resending it is unnecessary
 	unmapped  bool      // the row matches the mapping, but its only record is an open dead letter
 	ignored   bool      // no destination or cancel rule has its type
+	applied   bool      // Ebb has applied the row as a cancel, which it stores apart from other events
 }
 
 // event is an event of a source that Ebb has stored or that is in the source's topic.
@@ -107,6 +108,23 @@ func (s *Source) readHistory(ctx context.Context) (*history, error) {
 	return h, s.markAccepted(ctx, h)
 }
 
+// readCancels reads the source's applied cancels. Only their identities and digests are set.
+func (s *Source) readCancels(ctx context.Context) (*history, error) {
+	h := &history{byID: map[reconcile.Identity][]*event{}, serial: s.outbox.Serial()}
+	// ForEachRow returns the error
+	rows, _ := s.cfg.Pool.Query(ctx, "SELECT event_id, aggregate_id, digest FROM ebb.cancels WHERE aggregate_type = $1", s.spec.Aggregate)
+	var identity reconcile.Identity
+	var digest []byte
+	_, err := pgx.ForEachRow(rows, []any{(*[16]byte)(&identity.Event), &identity.AggregateID, &digest}, func() error {
+		h.add(&event{Event: reconcile.Event{Identity: identity, Digest: string(digest)}})
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("read stored cancels: %w", err)
+	}
+	return h, nil
+}
+
 type position struct {
 	partition int32
 	offset    int64
@@ -155,9 +173,13 @@ func (s *Source) readRows(ctx context.Context, h *history) ([]row, error) {
 			used = append(used, v.EventTypes...)
 		}
 	}
+	cancels, err := s.readCancels(ctx)
+	if err != nil {
+		return nil, err
+	}
 	rows := make([]row, len(found))
 	for i, r := range found {
-		rows[i] = row{Row: r, ignored: !slices.Contains(used, r.Type)}
+		rows[i] = row{Row: r, ignored: !slices.Contains(used, r.Type), applied: cancels.find(r.Event) != nil}
 		if e := h.find(r.Event); e != nil {
 			e.inTable = true
 			rows[i].unmapped = e.unmapped && r.Type != ""

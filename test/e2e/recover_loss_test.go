@@ -122,6 +122,22 @@ func TestRecover_RequiresConfirmationAfterRestart(t *testing.T) {
 	require.Len(t, s.sim.Calls(simulator.Filter{Destination: simulator.Billing}), s.n+1)
 }
 
+func TestRecover_DoesNotCountAppliedCancelAsNew(t *testing.T) {
+	t.Parallel()
+	s := startWith(t, chain(), harness.Options{DSN: startServer(t).DSN(), Partitions: 1})
+	id := s.create()
+	s.await(id, "CONFIRMED")
+	s.cancel(id)
+	s.await(id, "CANCELED")
+	require.Zero(t, s.ebb.Stop())
+	s.loseKafka()
+	// A remaining slot might deliver the cancel again, and the recovery would then not republish it.
+	_, err := s.ebb.OrdersDB().Exec(t.Context(), "SELECT pg_drop_replication_slot($1)", s.ebb.Slot()+"_order")
+	require.NoError(t, err)
+
+	require.Contains(t, s.exits(0, "recover", "--nothing-lost"), "rows republished: 2, of which 0 new events")
+}
+
 func TestRecover_RejectsAnotherInstallation(t *testing.T) {
 	t.Parallel()
 	s := start(t, chain(), "")
