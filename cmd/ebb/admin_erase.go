@@ -138,7 +138,7 @@ func printErasure(w io.Writer, out eraseResult) {
 	for _, r := range out.Remains {
 		switch {
 		case r.Table != "" && r.Database != "":
-			fmt.Fprintf(w, "  table %s in %s: the service must delete its rows\n", escape(r.Table), escape(r.Database))
+			fmt.Fprintf(w, "  table %s in the database of source %s: the service must delete its rows\n", escape(r.Table), r.Source)
 		case r.Table != "":
 			fmt.Fprintf(w, "  table %s: the service must delete its rows\n", escape(r.Table))
 		case r.Error != "":

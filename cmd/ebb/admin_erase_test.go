@@ -18,7 +18,8 @@ func TestErase_NamesWhatRemains(t *testing.T) {
 	brokers := testkit.Kafka(t, map[string]int32{"outbox.event.booking": 1, "Tickets": 1})
 	_, err := testkit.Pool(t, dsn).Exec(t.Context(), `INSERT INTO ebb.sources (aggregate, version, file, spec, topic, removed, applied_at)
 		VALUES
-		('booking', 1, '', '{aggregate: booking, outbox: {table: hotel.events}, created_by: placed, customer: $.guest}', '', false, 'epoch'),
+		('booking', 1, '', '{aggregate: booking, outbox: {database: "${env:HOTEL_DSN}", table: hotel.events},
+			created_by: placed, customer: $.guest}', '', false, 'epoch'),
 		('ticket', 1, '', '{aggregate: ticket, topic: Tickets, created_by: sold, customer: $.buyer}', '', false, 'epoch'),
 		('visit', 1, '', '{aggregate: visit, topic: Visits}', '', false, 'epoch');
 		INSERT INTO ebb.events (id, type, aggregate_type, aggregate_id, aggregate_version, schema_id, body, encrypted, customer)
@@ -35,7 +36,9 @@ func TestErase_NamesWhatRemains(t *testing.T) {
 		{"77", exitUsage, []string{"booking, ticket"}},
 		{"booking/78", exitNotFound, []string{"nothing was erased"}},
 		{"--customer c-1 --source hotel", exitNotFound, []string{"no such source"}},
-		{"--customer c-1 --source booking", exitOK, []string{"booking 77: erased", "table hotel.events", "topic outbox.event.booking: records"}},
+		{"--customer c-1 --source booking", exitOK, []string{
+			"booking 77: erased", "table hotel.events in the database of source booking:", "topic outbox.event.booking: records",
+		}},
 		{"--customer c-1", exitRejected, []string{"ticket 77: erased", "topic Tickets: records", "visit: the source has no `customer` key"}},
 	} {
 		status, stdout, stderr := ebb(t, append(erase, strings.Fields(c.args)...)...)

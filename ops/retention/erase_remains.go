@@ -19,6 +19,7 @@ import (
 type Remainder struct {
 	Table    string `json:"table,omitempty"`
 	Database string `json:"database,omitempty"` // the reference in the source file; empty for Ebb's
+	Source   string `json:"source,omitempty"`   // the source that writes to Table
 	Topic    string `json:"topic,omitempty"`
 	// Expires is when the topic's last affected record expires. It is nil if that never happens or
 	// if Error explains why it is unknown.
@@ -42,7 +43,7 @@ func (x Eraser) Remains(ctx context.Context, p *Plan) ([]Remainder, error) {
 	var names []string
 	for _, v := range p.Sources() {
 		if v.HasStream() && !v.Outbox.RowsDeleted() {
-			out = append(out, Remainder{Table: v.Outbox.Table, Database: v.Outbox.Database})
+			out = append(out, Remainder{Table: v.Outbox.Table, Database: v.Outbox.Database, Source: v.Aggregate})
 		}
 		names = append(names, v.Topic(x.Namespace))
 	}
