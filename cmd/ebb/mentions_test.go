@@ -208,7 +208,7 @@ func goPassages(t *testing.T, path string) []passage {
 }
 
 // builtByHand matches a command whose arguments are written, formatted or appended in a string.
-var builtByHand = regexp.MustCompile("\\bebb( [a-z]+)+ (--[a-z-]+|%|$)")
+var builtByHand = regexp.MustCompile(`\bebb( [a-z]+)+ (--[a-z-]+|%|$)`)
 
 func TestMentionedCommands_Exist(t *testing.T) {
 	t.Parallel()

@@ -253,7 +253,7 @@ func (p *fileParser) keyPolicy(n *yamlfile.Node, keyPath string) saga.KeyPolicy 
 }
 
 func (p *fileParser) warn(pos yamlfile.Pos, message, suggestion string) {
-	p.spec.Warnings = append(p.spec.Warnings, yamlfile.Problem{p.spec.File, pos.Line, pos.Column, message, suggestion})
+	p.spec.Warnings = append(p.spec.Warnings, yamlfile.ProblemAt(p.spec.File, pos, message, suggestion))
 }
 
 // after collects the upstream destinations. It must run after all conditions and placeholders have

@@ -75,9 +75,9 @@ func CheckEncrypted(specs []*Spec) error {
 	var problems []yamlfile.Problem
 	for _, s := range specs {
 		if !s.Redact.IsZero() {
-			problems = append(problems, yamlfile.Problem{s.File, s.redactPos.Line, s.redactPos.Column,
+			problems = append(problems, yamlfile.ProblemAt(s.File, s.redactPos,
 				"redact requires an encryption key to protect stored requests",
-				"set EBB_ENCRYPTION_KEY to the output of `openssl rand -base64 32`"})
+				"set EBB_ENCRYPTION_KEY to the output of `openssl rand -base64 32`"))
 		}
 	}
 	return yamlfile.AsError(problems)

@@ -19,7 +19,7 @@ func checkSet(specs []*Spec) []yamlfile.Problem {
 	c := &setChecker{byName: map[string]*Spec{}}
 	for _, s := range specs {
 		if first, duplicate := c.byName[s.Name]; duplicate {
-			c.add(s, yamlfile.Pos{1, 1}, fmt.Sprintf("destination %q is defined twice", s.Name), "first defined in "+first.File)
+			c.add(s, yamlfile.Pos{Line: 1, Column: 1}, fmt.Sprintf("destination %q is defined twice", s.Name), "first defined in "+first.File)
 			continue
 		}
 		c.byName[s.Name] = s
@@ -39,15 +39,15 @@ type setChecker struct {
 }
 
 func (c *setChecker) add(s *Spec, pos yamlfile.Pos, message, suggestion string) {
-	c.problems = append(c.problems, yamlfile.Problem{s.File, pos.Line, pos.Column, message, suggestion})
+	c.problems = append(c.problems, yamlfile.ProblemAt(s.File, pos, message, suggestion))
 }
 
 func (c *setChecker) references(s *Spec) {
 	for _, name := range s.RenamedFrom {
 		if old := c.byName[name]; old != nil && old != s {
 			message := fmt.Sprintf("%q was renamed to %q, but both are defined: every call would be made twice", name, s.Name)
-			c.add(old, yamlfile.Pos{1, 1}, message, "remove this file")
-			c.add(s, yamlfile.Pos{1, 1}, message, "delete the other file, or remove renamed_from")
+			c.add(old, yamlfile.Pos{Line: 1, Column: 1}, message, "remove this file")
+			c.add(s, yamlfile.Pos{Line: 1, Column: 1}, message, "delete the other file, or remove renamed_from")
 		}
 	}
 	for _, n := range s.after {
@@ -140,7 +140,7 @@ func (c *setChecker) cycle(names []string) {
 	cycle := append(slices.Clone(names[first:]), names[:first]...)
 	s := c.byName[cycle[0]]
 	next := cycle[1%len(cycle)]
-	pos := yamlfile.Pos{1, 1}
+	pos := yamlfile.Pos{Line: 1, Column: 1}
 	for _, n := range append(slices.Clone(s.after), s.from...) {
 		if n.name == next {
 			pos = n.pos

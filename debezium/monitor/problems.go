@@ -102,7 +102,7 @@ func formatBytes(n uint64) string {
 	v := float64(n)
 	i := 0
 	for v >= 1024 && i < len(units)-1 {
-		v = v / 1024
+		v /= 1024
 		i++
 	}
 	if i == 0 {

@@ -24,6 +24,11 @@ type Problem struct {
 	Suggestion string `json:"suggestion,omitempty"`
 }
 
+// ProblemAt returns a problem at pos in a file. suggestion may be empty.
+func ProblemAt(file string, pos Pos, message, suggestion string) Problem {
+	return Problem{File: file, Line: pos.Line, Column: pos.Column, Message: message, Suggestion: suggestion}
+}
+
 // String returns "file:line:column: message (suggestion)".
 func (p Problem) String() string {
 	text := fmt.Sprintf("%s:%d:%d: %s", p.File, p.Line, p.Column, p.Message)

@@ -80,7 +80,7 @@ func (s *Store) StoreEvents(ctx context.Context, events []*Event) error {
 
 // loadStoredEvent loads the type and version of an event stored by StoreEvents. It returns
 // ErrNoSaga if the event is unknown or its saga may have been purged.
-func (u *unitOfWork) loadStoredEvent(ctx context.Context, a *saga.Aggregate, ev *saga.Event) error {
+func (u *unitOfWork) loadStoredEvent(ctx context.Context, ev *saga.Event) error {
 	var at time.Time
 	var aggregate string
 	err := u.tx.QueryRow(ctx, "SELECT type, aggregate_type, aggregate_version, created_at FROM ebb.events WHERE id = $1",

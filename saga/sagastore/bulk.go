@@ -47,7 +47,7 @@ func (s *Store) JoinAll(ctx context.Context, steps []SelectedStep, limit int, by
 		found := a.Find(p.Saga)
 		if found != nil {
 			ev.Type = found.EventType
-		} else if err := u.loadStoredEvent(ctx, a, &ev); err != nil {
+		} else if err := u.loadStoredEvent(ctx, &ev); err != nil {
 			return err
 		}
 		v := u.store.catalog.latest(p.Dest, ev.Type)
