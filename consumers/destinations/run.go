@@ -45,6 +45,7 @@ type Runner struct {
 	running map[string]*running
 	// registered lists the names of all registered destinations.
 	registered []string
+	loaded     bool // set once the versions have been read
 	all        sync.WaitGroup
 }
 
@@ -100,6 +101,7 @@ func (r *Runner) Run(ctx context.Context) error {
 func (r *Runner) update(ctx context.Context, versions map[string]*sagastore.Version) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.loaded = true
 	r.registered = slices.Sorted(maps.Keys(versions))
 	for name, d := range r.running {
 		if versions[name] == nil { // lost in a restore
@@ -158,19 +160,20 @@ func (r *Runner) setError(d *running, err error) {
 	d.err = err
 }
 
-// Err returns an error if no destination is registered or one that should be running is not.
+// Err returns an error if a destination that should be running is not. Having none is not an error,
+// so that a new installation becomes ready.
 func (r *Runner) Err() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if !r.loaded {
+		return errors.New("the destinations are not loaded yet")
+	}
 	if len(r.running) == 0 && r.cfg.Only != "" {
 		message := "destination " + r.cfg.Only + " is not registered"
 		if nearest := yamlfile.Nearest(r.cfg.Only, r.registered); nearest != "" {
 			message += "; did you mean " + nearest + "?"
 		}
 		return errors.New(message)
-	}
-	if len(r.running) == 0 {
-		return errors.New("no destination is registered yet")
 	}
 	var stopped []error
 	for _, d := range r.running {

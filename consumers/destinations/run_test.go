@@ -101,6 +101,12 @@ func TestRunner_FollowsRegisteredVersions(t *testing.T) {
 	f.awaitRunning("billing", "version 1, removed false")
 }
 
+func TestRunner_IsReadyWithoutDestinations(t *testing.T) {
+	t.Parallel()
+	require.Error(t, New(Config{}).Err(), "nothing is loaded before Run")
+	startRunner(t, "").awaitErr("<nil>")
+}
+
 func TestRunner_RestartsFailedDestination(t *testing.T) {
 	t.Parallel()
 	f := startRunner(t, "")

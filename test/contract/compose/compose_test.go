@@ -99,13 +99,13 @@ func (s *stack) testSampleIsAnOrdinarySource(t *testing.T) {
 		"transforms.outbox.type": "io.debezium.transforms.outbox.EventRouter",
 	})
 	require.Equal(t, "orders|t", s.sql(t, ordersDB, "SELECT database, active FROM pg_replication_slots WHERE slot_name = 'ebb_outbox_order'"))
-	// A zero byte starts the schema registry's wire format.
-	require.Equal(t, "0", s.sql(t, ebbDB, "SELECT DISTINCT get_byte(payload, 0) FROM ebb.events WHERE aggregate_type = 'order'"))
+	// Only an Avro event has a schema ID.
+	require.Equal(t, "t", s.sql(t, ebbDB, "SELECT bool_and(schema_id > 0) FROM ebb.events WHERE aggregate_type = 'order'"))
 	require.Equal(t, "f", s.sql(t, ebbDB, "SELECT has_database_privilege('producer', 'ebb', 'CONNECT')"))
 }
 
-// TestStack_WithoutSample starts the stack as a user who has deleted the sample's files would.
-func TestStack_WithoutSample(t *testing.T) {
+// TestRecover_WithoutSample starts and recovers the stack as a user who has deleted the sample's files would.
+func TestRecover_WithoutSample(t *testing.T) {
 	s := newStack(t)
 	s.run(t, "rm sources/orders.yaml consumers/*.yaml")
 	s.start(t)
