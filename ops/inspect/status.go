@@ -156,7 +156,7 @@ func competingWatchers(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Caus
 	return []Cause{{
 		Kind: Misconfigured, Since: since.UTC(),
 		What: fmt.Sprintf("%d processes are watching files, so the files of some may not be in effect", count),
-		Next: "stop all but one `ebb up` or `ebb apply --watch`",
+		Next: "stop all but one of them; each is an `ebb up` or an `ebb apply`",
 	}}, nil
 }
 
