@@ -7,23 +7,29 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/kafka/topics"
 )
 
 // awaitOtherInstance returns the database's instance once it differs from known, or "" if ctx is
-// done first. It waits out errors, which the service's readiness check reports.
-func awaitOtherInstance(ctx context.Context, store Store, known string) string {
-	for {
-		instance, err := store.Instance(ctx)
-		if err == nil && instance != known {
-			return instance
+// done first.
+func (c *consumer) awaitOtherInstance(ctx context.Context, known string) (other string) {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	l := loop.Loop{Name: "watch the order database", Interval: time.Second, Timeout: 10 * time.Second, LogOnly: true, Logger: c.cfg.Logger}
+	l.Run(ctx, func(ctx context.Context) error {
+		instance, err := c.cfg.Store.Instance(ctx)
+		if err != nil {
+			return err
 		}
-		if !sleep.For(ctx, time.Second) {
-			return ""
+		if instance != known {
+			other = instance
+			stop()
 		}
-	}
+		return nil
+	})
+	return other
 }
 
 // storedOffsets returns an offset for every partition, so that the group's offset never applies

@@ -72,7 +72,7 @@ func Run(ctx context.Context, cfg Config) error {
 	defer client.Close()
 	c := &consumer{cfg: cfg, admin: kadm.NewClient(client), topic: cfg.Namespace.Topic(schemas.AggregateSaga), missing: map[int]time.Time{}}
 	for {
-		c.instance = awaitOtherInstance(ctx, cfg.Store, "")
+		c.instance = c.awaitOtherInstance(ctx, "")
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -107,7 +107,7 @@ func (c *consumer) consume(ctx context.Context) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	watcher.Go(func() {
-		awaitOtherInstance(ctx, c.cfg.Store, c.instance)
+		c.awaitOtherInstance(ctx, c.instance)
 		stop()
 	})
 	return group.Run(ctx)
