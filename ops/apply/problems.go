@@ -59,19 +59,27 @@ func (p *pass) storeProblems(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	failures := map[key]Result{}
+	for _, r := range p.results {
+		if r.Action == Failed {
+			failures[key{r.Kind, validText(r.Name), validText(r.File)}] = r
+		}
+	}
 	var batch pgx.Batch
 	for _, old := range stored {
 		k := key{old.Kind, old.Name, old.File}
-		if p.covers(k.kind) && !p.pending[k] && p.results[k].Action != Failed {
+		r, failing := failures[k]
+		switch {
+		case failing && old.Version == r.Version && old.Reason == validText(r.Reason) && old.Fix == r.Fix:
+			delete(failures, k) // it is already stored
+		case !failing && p.covers(k.kind) && !p.pending[k]:
 			batch.Queue("DELETE FROM ebb.apply_problems WHERE kind = $1 AND name = $2 AND file = $3", k.kind, k.name, k.file)
 		}
 	}
-	for _, r := range p.results {
-		if r.Action == Failed {
-			batch.Queue(`INSERT INTO ebb.apply_problems (kind, name, file, version, reason, fix) VALUES ($1, $2, $3, $4, $5, $6)
-				ON CONFLICT (kind, name, file) DO UPDATE SET version = $4, reason = $5, fix = $6`,
-				r.Kind, validText(r.Name), validText(r.File), r.Version, validText(r.Reason), r.Fix)
-		}
+	for k, r := range failures {
+		batch.Queue(`INSERT INTO ebb.apply_problems (kind, name, file, version, reason, fix) VALUES ($1, $2, $3, $4, $5, $6)
+			ON CONFLICT (kind, name, file) DO UPDATE SET version = $4, reason = $5, fix = $6`,
+			k.kind, k.name, k.file, r.Version, validText(r.Reason), r.Fix)
 	}
 	if err := p.Pool.SendBatch(ctx, &batch).Close(); err != nil {
 		return fmt.Errorf("store the problems of files: %w", err)
