@@ -180,6 +180,7 @@ func TestConsumer_RetriesLoadingOffsets(t *testing.T) {
 // Continuing on a recreated topic would skip records or mistake them for ones already consumed
 // (G2).
 func TestG02_FailsOnRecreatedTopic(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	again := func(b *fixture) {
 		_, err := b.admin.DeleteTopics(b.t.Context(), topic)

@@ -84,6 +84,7 @@ func TestWatcher_DefaultFilesRemoveNothing(t *testing.T) {
 }
 
 func TestWatcher_SlowSourceDelaysOnlyItsOwnDestinations(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	p := newProject(t)
 	release := p.blockSource("trip")
@@ -123,6 +124,7 @@ func TestWatcher_FirstFileJoinsRetainedFiles(t *testing.T) {
 }
 
 func TestWatcher_UndoesChangesOfOtherProcesses(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	p := newProject(t)
 	p.saveSource("booking", tableSource("booking"))
@@ -144,6 +146,7 @@ func TestWatcher_UndoesChangesOfOtherProcesses(t *testing.T) {
 
 // If two watchers undid each other's changes, a destination would alternate between two versions.
 func TestWatcher_YieldsWhileAnotherRuns(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	p := newProject(t)
 	p.saveSource("booking", tableSource("booking"))

@@ -41,6 +41,7 @@ func TestOf_ReportsResults(t *testing.T) {
 }
 
 func TestWebhook_DeliversBacklogInOrderAfterOutage(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t)
 	down := newReceiver(t, 401, 403, 404, 408, 429, 503)

@@ -130,6 +130,7 @@ func (b *testBundle) finish() []string {
 // For every pair of backup and crash points, the ledger must end as it would have without a
 // restore. There is no such point between actions joined by "+".
 func TestRecovery_PreservesLedgerAcrossOperatorActions(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	for _, script := range []string{
 		"billing crm create call call",

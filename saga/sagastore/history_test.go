@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 // twin runs the same actions on two stores. One loads aggregates in full, and the other loads only
@@ -50,6 +51,7 @@ func shape(t *testing.T, b *testBundle) string {
 // Loading only part of a long history must not affect any transition, so the same random actions
 // must yield the same result on both stores.
 func TestG08G09_PartialLoadMatchesFullLoad(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	types := []string{"OrderCreated", "OrderStatusUpdated"}
 	for seed := range uint64(12) {
