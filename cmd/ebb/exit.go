@@ -17,11 +17,11 @@ import (
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/kafka/auth"
+	"github.com/ebbline/ebb/ops/audit"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/doctor"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/provision"
-	"github.com/ebbline/ebb/ops/reconcile"
 	"github.com/ebbline/ebb/ops/recovery"
 	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/ops/retention"
@@ -50,7 +50,7 @@ func (e *notFoundError) Unwrap() error { return e.error }
 func exitCode(err error) int {
 	switch {
 	case cmderr.Is[*cmderr.UsageError](err), cmderr.Is[*lifecycle.AddrInUseError](err),
-		cmderr.Is[*connector.ValidationError](err), cmderr.Is[*reconcile.TooManyRowsError](err), cmderr.Is[*relay.TableError](err),
+		cmderr.Is[*connector.ValidationError](err), cmderr.Is[*audit.TooManyRowsError](err), cmderr.Is[*relay.TableError](err),
 		cmderr.Is[*auth.SettingError](err), cmderr.Is[*service.ConfigError](err), cmderr.Is[*yamlfile.Problems](err),
 		errors.Is(err, sagastore.ErrEmptyPlan),
 		cmderr.Is[*inspect.AmbiguousError](err), errors.Is(err, inspect.ErrInvalidFilter), errors.Is(err, recovery.ErrInvalid),
@@ -62,7 +62,7 @@ func exitCode(err error) int {
 		errors.Is(err, dbidentity.ErrNotVerified), errors.Is(err, doctor.ErrUnreachable), cmderr.Is[*demo.UnreachableError](err):
 		return exitUnreachable
 	case cmderr.Is[*notFoundError](err), cmderr.Is[*connector.NotFoundError](err),
-		cmderr.Is[*reconcile.NoSlotError](err), bulk.IsNotFound(err),
+		cmderr.Is[*audit.NoSlotError](err), bulk.IsNotFound(err),
 		cmderr.Is[*recovery.NoConnectorError](err):
 		return exitNotFound
 	case bulk.IsRejected(err), cmderr.Is[*dbidentity.RejectedError](err), cmderr.Is[*dbidentity.BusyError](err),

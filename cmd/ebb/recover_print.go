@@ -10,7 +10,7 @@ import (
 
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/suggest"
-	"github.com/ebbline/ebb/ops/reconcile"
+	"github.com/ebbline/ebb/ops/audit"
 	"github.com/ebbline/ebb/ops/recovery"
 )
 
@@ -170,7 +170,7 @@ func printSourceLosses(w io.Writer, s *recovery.SourceResult) {
 const maxPrintedRows = 50
 
 // printComparison prints the rows that a dry run did not find in Kafka. c is nil if it did not look.
-func printComparison(w io.Writer, c *reconcile.Report) {
+func printComparison(w io.Writer, c *audit.Report) {
 	if c == nil {
 		return
 	}

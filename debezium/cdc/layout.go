@@ -57,7 +57,7 @@ func (l Layout) Limitations() (out []string) {
 	const addTime = "add `created_at timestamptz DEFAULT clock_timestamp()` and map it as fields.time"
 	switch {
 	case l.Spec.Outbox.RowsDeleted():
-		out = append(out, "rows are deleted: reconcile cannot compare them, and after a lost slot or topic the service must publish them again; "+
+		out = append(out, "rows are deleted: Ebb cannot audit them, and after a lost slot or topic the service must publish them again; "+
 			"keep rows for a few days and remove outbox.rows")
 	case !l.Timed():
 		out = append(out, "no time column: a recovery cannot tell lost rows from those past retention and will hold them; "+addTime)

@@ -12,7 +12,7 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/suggest"
-	"github.com/ebbline/ebb/ops/reconcile"
+	"github.com/ebbline/ebb/ops/audit"
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -155,10 +155,10 @@ func (s *Source) Verify(ctx context.Context) error {
 	if r.Events+len(r.Held)+len(r.skipped) == 0 || len(r.Lost) > 0 {
 		return nil
 	}
-	// The rows may only be in flight, and reconcile waits for the slot to confirm them.
+	// The rows may only be in flight, and the audit waits for the slot to confirm them.
 	cfg := s.reader()
 	cfg.Wait = 10 * time.Second
-	report, err := reconcile.Run(ctx, cfg, r.horizon)
+	report, err := audit.Run(ctx, cfg, r.horizon)
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/internal/suggest"
-	"github.com/ebbline/ebb/ops/reconcile"
+	"github.com/ebbline/ebb/ops/audit"
 	"github.com/ebbline/ebb/saga"
 )
 
@@ -90,7 +90,7 @@ func (h *history) compare(rows []row, start time.Time, restored bool) (c compari
 		if c := a.at.Compare(b.at); c != 0 || !h.serial {
 			return cmp.Or(c, a.Time.Compare(b.Time))
 		}
-		return reconcile.CompareIDs(a.ID, b.ID)
+		return audit.CompareIDs(a.ID, b.ID)
 	})
 	missing := map[saga.ID]bool{}
 	for _, e := range events {

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/debezium/cdc"
-	"github.com/ebbline/ebb/ops/reconcile"
+	"github.com/ebbline/ebb/ops/audit"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
@@ -40,14 +40,14 @@ func TestHistory_Compare(t *testing.T) {
 			var h history
 			for i, state := range c.events {
 				h.events = append(h.events, &event{
-					Event: reconcile.Event{ID: strconv.Itoa(i)}, at: time.Unix(int64(i), 0), inTable: state == 'k', accepted: state == 'a',
+					Event: audit.Event{ID: strconv.Itoa(i)}, at: time.Unix(int64(i), 0), inTable: state == 'k', accepted: state == 'a',
 				})
 				if state == '?' {
 					h.events[i].ID = ""
 				}
 			}
 			var lost string
-			for _, e := range h.compare([]row{{Row: reconcile.Row{Prior: c.prior}}}, time.Time{}, c.restored).lost {
+			for _, e := range h.compare([]row{{Row: audit.Row{Prior: c.prior}}}, time.Time{}, c.restored).lost {
 				lost += cmp.Or(e.ID, "?")
 			}
 			require.Equal(t, c.lost, lost)
@@ -71,16 +71,16 @@ func TestHistory_CompareUpdated(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			h := history{byID: map[reconcile.Identity][]*event{}, serial: true}
+			h := history{byID: map[audit.Identity][]*event{}, serial: true}
 			var rows []row
 			for i, state := range c.rows {
-				e := reconcile.Event{Identity: reconcile.Identity{Event: saga.ID{byte(i)}}, ID: strconv.Itoa(i), Type: "Placed"}
+				e := audit.Event{Identity: audit.Identity{Event: saga.ID{byte(i)}}, ID: strconv.Itoa(i), Type: "Placed"}
 				h.add(&event{Event: e, at: time.Unix(int64(i), 0), inTable: state == 'k'})
 				if state == 't' {
 					e.Type = "Paid"
 				}
 				if state != '-' {
-					rows = append(rows, row{Row: reconcile.Row{Event: e}, stored: state == 'k'})
+					rows = append(rows, row{Row: audit.Row{Event: e}, stored: state == 'k'})
 				}
 			}
 			got := h.compareUpdated(rows, time.Time{}, c.restored)
@@ -119,7 +119,7 @@ func TestSource_FindPruned(t *testing.T) {
 	} {
 		s := Source{conn: conn, spec: spec, compared: comparison{anchored: true}}
 		s.lose(c.gap)
-		require.NoError(t, s.findPruned(ctx, &history{serial: true, events: []*event{{Event: reconcile.Event{ID: c.known}}}}, nil, c.last))
+		require.NoError(t, s.findPruned(ctx, &history{serial: true, events: []*event{{Event: audit.Event{ID: c.known}}}}, nil, c.last))
 		require.NoError(t, s.Report.pending(true))
 		if c.want == "" {
 			require.Empty(t, s.Report.Periods)

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/debezium/cdc"
-	"github.com/ebbline/ebb/ops/reconcile"
+	"github.com/ebbline/ebb/ops/audit"
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -28,9 +28,9 @@ type testRow struct {
 
 func rowsOf(rows []testRow) (out []row) {
 	for _, r := range rows {
-		event := reconcile.Event{Identity: reconcile.Identity{AggregateID: r.aggregate}, ID: r.id, Version: r.version, Time: r.at}
+		event := audit.Event{Identity: audit.Identity{AggregateID: r.aggregate}, ID: r.id, Version: r.version, Time: r.at}
 		out = append(out, row{
-			Row:    reconcile.Row{Event: event, Key: []byte(r.id), Prior: r.prior, Skipped: r.skipped},
+			Row:    audit.Row{Event: event, Key: []byte(r.id), Prior: r.prior, Skipped: r.skipped},
 			stored: r.stored, storedAt: r.storedAt,
 		})
 	}

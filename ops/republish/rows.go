@@ -10,13 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/debezium/cdc"
-	"github.com/ebbline/ebb/ops/reconcile"
+	"github.com/ebbline/ebb/ops/audit"
 	"github.com/ebbline/ebb/saga"
 )
 
 // row is an outbox row and what Ebb knows about it.
 type row struct {
-	reconcile.Row
+	audit.Row
 	stored    bool      // Ebb or the topic has the event, so consumers deduplicate it
 	storedAt  time.Time // the stored event's time
 	published bool      // resending it is unnecessary
@@ -27,7 +27,7 @@ type row struct {
 
 // event is an event of a source that Ebb has stored or that is in the source's topic.
 type event struct {
-	reconcile.Event
+	audit.Event
 	at                      time.Time // record time
 	amount, currency, state string
 	inTopic                 bool
@@ -45,13 +45,13 @@ func (e *event) key() []byte {
 // history holds a source's events. Several share an identity if a serial ID was reused.
 type history struct {
 	events []*event
-	byID   map[reconcile.Identity][]*event
+	byID   map[audit.Identity][]*event
 	serial bool
 }
 
 // find returns the event with the same identity and content as e, or nil. Content is compared only
 // for serial IDs, since no others are reused.
-func (h *history) find(e reconcile.Event) *event {
+func (h *history) find(e audit.Event) *event {
 	for _, known := range h.byID[e.Identity] {
 		if !h.serial || known.Digest == "" || e.Digest == "" || known.Digest == e.Digest {
 			return known
@@ -68,7 +68,7 @@ func (h *history) add(e *event) *event {
 
 // readHistory reads the source's stored events and its topic.
 func (s *Source) readHistory(ctx context.Context) (*history, error) {
-	h := &history{byID: map[reconcile.Identity][]*event{}, serial: s.outbox.Serial()}
+	h := &history{byID: map[audit.Identity][]*event{}, serial: s.outbox.Serial()}
 	// ForEachRow returns the error
 	rows, _ := s.cfg.Pool.Query(ctx,
 		`SELECT coalesce(e.reused_id, e.id), e.aggregate_id, coalesce(nullif(e.published_id, ''), e.id::text), e.type,
@@ -92,7 +92,7 @@ func (s *Source) readHistory(ctx context.Context) (*history, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = s.reader().ReadTopic(ctx, s.outbox.Layout, time.Time{}, func(e reconcile.Event, r *kgo.Record) {
+	err = s.reader().ReadTopic(ctx, s.outbox.Layout, time.Time{}, func(e audit.Event, r *kgo.Record) {
 		known := h.find(e)
 		unmapped := e.Type == "" && open[position{r.Partition, r.Offset}]
 		if known == nil {
@@ -110,13 +110,13 @@ func (s *Source) readHistory(ctx context.Context) (*history, error) {
 
 // readCancels reads the source's applied cancels. Only their identities and digests are set.
 func (s *Source) readCancels(ctx context.Context) (*history, error) {
-	h := &history{byID: map[reconcile.Identity][]*event{}, serial: s.outbox.Serial()}
+	h := &history{byID: map[audit.Identity][]*event{}, serial: s.outbox.Serial()}
 	// ForEachRow returns the error
 	rows, _ := s.cfg.Pool.Query(ctx, "SELECT event_id, aggregate_id, digest FROM ebb.cancels WHERE aggregate_type = $1", s.spec.Aggregate)
-	var identity reconcile.Identity
+	var identity audit.Identity
 	var digest []byte
 	_, err := pgx.ForEachRow(rows, []any{(*[16]byte)(&identity.Event), &identity.AggregateID, &digest}, func() error {
-		h.add(&event{Event: reconcile.Event{Identity: identity, Digest: string(digest)}})
+		h.add(&event{Event: audit.Event{Identity: identity, Digest: string(digest)}})
 		return nil
 	})
 	if err != nil {
@@ -194,8 +194,8 @@ func (s *Source) readRows(ctx context.Context, h *history) ([]row, error) {
 	return rows, nil
 }
 
-func (s *Source) reader() reconcile.Config {
-	return reconcile.Config{
+func (s *Source) reader() audit.Config {
+	return audit.Config{
 		Env: s.cfg.Env, Decoder: s.cfg.Decoder, Source: s.spec.Aggregate,
 	}
 }
@@ -207,7 +207,7 @@ func (r row) follows(prev row, o cdc.Outbox) bool {
 		return true
 	}
 	if o.Serial() { // false if the IDs contradict the times
-		return reconcile.CompareIDs(r.ID, prev.ID) > 0
+		return audit.CompareIDs(r.ID, prev.ID) > 0
 	}
 	return !prev.Time.IsZero() && r.Time.After(prev.Time)
 }

@@ -10,14 +10,14 @@ import (
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/suggest"
-	"github.com/ebbline/ebb/ops/reconcile"
+	"github.com/ebbline/ebb/ops/audit"
 	"github.com/ebbline/ebb/schemas"
 )
 
 // addComparison adds a task that compares the recent outbox rows with Kafka at the configured
 // interval. It exports the number of lost rows and fails the readiness check while comparisons fail.
 func addComparison(g *lifecycle.Group, ops *lifecycle.Ops, cfg MonitorConfig) error {
-	compare := reconcile.Config{Env: cfg.Env, SkipUnread: true}
+	compare := audit.Config{Env: cfg.Env, SkipUnread: true}
 	closeRegistry := func() {}
 	if len(cfg.Conn.Registry) > 0 {
 		registry, err := cfg.Conn.RegistryClient()
@@ -42,7 +42,7 @@ func addComparison(g *lifecycle.Group, ops *lifecycle.Ops, cfg MonitorConfig) er
 	g.Add("comparison", func(ctx context.Context) error {
 		defer closeRegistry()
 		comparisons.Run(ctx, func(ctx context.Context) error {
-			report, err := reconcile.Run(ctx, compare, time.Now().Add(-cfg.CompareWindow))
+			report, err := audit.Run(ctx, compare, time.Now().Add(-cfg.CompareWindow))
 			failure.Store(&err)
 			if err != nil {
 				return err

@@ -1,4 +1,4 @@
-package reconcile_test
+package audit_test
 
 import (
 	"context"
@@ -16,7 +16,7 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/names"
-	"github.com/ebbline/ebb/ops/reconcile"
+	"github.com/ebbline/ebb/ops/audit"
 	"github.com/ebbline/ebb/producer/outbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
@@ -30,7 +30,7 @@ type bundle struct {
 	pool   *pgxpool.Pool
 	client *kgo.Client
 	relay  relay.Config
-	cfg    reconcile.Config
+	cfg    audit.Config
 	from   time.Time
 }
 
@@ -51,7 +51,7 @@ func setup(t *testing.T) *bundle {
 	env := testkit.Env(b.pool, brokers...)
 	env.Slot = slot
 	b.relay = relay.Config{Env: env}
-	b.cfg = reconcile.Config{Env: env, Wait: time.Minute}
+	b.cfg = audit.Config{Env: env, Wait: time.Minute}
 	return b
 }
 
@@ -104,14 +104,14 @@ func (b *bundle) exec(sql string, args ...any) {
 	require.NoError(b.t, err, sql)
 }
 
-func (b *bundle) run() *reconcile.Report {
+func (b *bundle) run() *audit.Report {
 	b.t.Helper()
-	report, err := reconcile.Run(b.t.Context(), b.cfg, b.from)
+	report, err := audit.Run(b.t.Context(), b.cfg, b.from)
 	require.NoError(b.t, err)
 	return report
 }
 
-func missingIDs(missing []reconcile.Missing) (out []uuid.UUID) {
+func missingIDs(missing []audit.Missing) (out []uuid.UUID) {
 	for _, m := range missing {
 		out = append(out, uuid.MustParse(m.ID))
 	}
@@ -169,12 +169,12 @@ func TestRun_LaggingOrMissingSlot(t *testing.T) {
 	b := setup(t)
 	b.write(1)
 	b.cfg.Wait = 10 * time.Millisecond
-	_, err := reconcile.Run(t.Context(), b.cfg, b.from)
-	var behind *reconcile.SlotBehindError
+	_, err := audit.Run(t.Context(), b.cfg, b.from)
+	var behind *audit.SlotBehindError
 	require.ErrorAs(t, err, &behind)
 	b.cfg.Slot = testkit.Name(t, "none")
-	_, err = reconcile.Run(t.Context(), b.cfg, b.from)
-	var none *reconcile.NoSlotError
+	_, err = audit.Run(t.Context(), b.cfg, b.from)
+	var none *audit.NoSlotError
 	require.ErrorAs(t, err, &none)
 }
 
@@ -197,10 +197,10 @@ func TestRun_RejectsOversizedWindow(t *testing.T) {
 	b := setup(t)
 	b.write(2)
 	b.cfg.MaxRows = 3
-	_, err := reconcile.Run(t.Context(), b.cfg, b.from)
-	var many *reconcile.TooManyRowsError
+	_, err := audit.Run(t.Context(), b.cfg, b.from)
+	var many *audit.TooManyRowsError
 	require.ErrorAs(t, err, &many)
-	_, err = reconcile.Run(t.Context(), reconcile.Config{}, b.from)
+	_, err = audit.Run(t.Context(), audit.Config{}, b.from)
 	for _, want := range []string{"missing Pool", "missing Brokers"} {
 		require.ErrorContains(t, err, want)
 	}

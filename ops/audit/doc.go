@@ -1,4 +1,4 @@
-// Package reconcile verifies that every committed outbox row has a record in Kafka. The stream
+// Package audit verifies that every committed outbox row has a record in Kafka. The stream
 // itself gives no sign when a connector loses rows on restart, a slot is dropped or lost, or a
 // topic is truncated. Package republish publishes the missing rows.
 //
@@ -20,4 +20,4 @@
 //
 // Rows older than a topic's retention cannot be distinguished from lost ones, so they are reported
 // with [Missing.Deleted] set.
-package reconcile
+package audit

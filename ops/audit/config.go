@@ -1,4 +1,4 @@
-package reconcile
+package audit
 
 import (
 	"cmp"
@@ -43,7 +43,7 @@ func (c Config) validate() (Config, error) {
 	report(c.Pool == nil, "missing Pool")
 	report(len(c.Kafka.Brokers) == 0, "missing Brokers")
 	if len(problems) > 0 {
-		return c, fmt.Errorf("reconcile: %w", errors.Join(problems...))
+		return c, fmt.Errorf("audit: %w", errors.Join(problems...))
 	}
 	return c, nil
 }

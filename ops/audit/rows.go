@@ -1,4 +1,4 @@
-package reconcile
+package audit
 
 import (
 	"cmp"
@@ -179,7 +179,7 @@ func (c Config) ReadTopic(ctx context.Context, l cdc.Layout, since time.Time, ea
 
 func (c Config) client() (*kgo.Client, error) {
 	client, err := c.Kafka.NewClient(
-		kgo.ClientID("ebb-reconcile"), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(),
+		kgo.ClientID("ebb-audit"), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(),
 		kgo.ConsumeResetOffset(kgo.NoResetOffset()),
 	)
 	if err != nil {

@@ -1,4 +1,4 @@
-package reconcile
+package audit
 
 import (
 	"context"
@@ -49,7 +49,7 @@ func (c Config) compareSource(ctx context.Context, spec *sources.Spec, report *R
 	if err != nil {
 		return incomparable(err.Error())
 	}
-	conn, err := pgsession.Connect(ctx, dsn, "ebb-reconcile")
+	conn, err := pgsession.Connect(ctx, dsn, "ebb-audit")
 	if err != nil {
 		return err
 	}
