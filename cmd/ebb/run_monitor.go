@@ -29,14 +29,13 @@ func (monitorCmd) Help() string {
 	return `Reports on the following through metrics, readiness checks and logs:
 
   - The replication slot
-  - Delivery of a canary event from the outbox to Kafka
   - Each registered destination's backlog, even if no consumer is running
   - The Debezium connectors, including those of sources, if the Kafka Connect URL is set
   - Outbox rows that are missing from Kafka, with --compare-every
 
-The monitor creates the canary topic, [NAMESPACE.]outbox.event.canary. It restarts a connector task with backoff if it fails
-or stalls with unread WAL. After the third failure with the same error at the same position, restarts stop and /readyz
-reports the required action. It stops the connector of a source whose database was restored or replaced.
+The monitor restarts a connector task with backoff if it fails or stalls with unread WAL. After the third failure with the
+same error at the same position, restarts stop and /readyz reports the required action.
+It stops the connector of a source whose database was restored or replaced.
 
 It also deletes expired data every hour, like "ebb admin retention", so its database role must own the tables. If
 OTEL_EXPORTER_OTLP_ENDPOINT is set, it exports traces of finished sagas to that collector. Run a single instance. "ebb

@@ -7,10 +7,6 @@
 // appears or is resolved. [Connector] restarts a failed or stalled connector, and
 // [WatchSources] does the same for the connectors of sources.
 //
-// [Canary] sends a test event from an outbox to Kafka every few seconds and measures its latency.
-// It detects failures that status checks miss, such as a running task that makes no progress,
-// headers changed by an upgrade, or payloads altered by a converter.
-//
 // # Error handling
 //
 // If the database or Kafka is unreachable, the error is handled like any other problem: it is

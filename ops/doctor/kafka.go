@@ -16,7 +16,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/debezium/monitor"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/kafka/topicread"
@@ -239,7 +238,7 @@ func (d *Doctor) checkSubscriptions(ctx context.Context) ([]Finding, error) {
 	if err != nil {
 		return nil, err
 	}
-	internalTopics := append(schemas.OwnTopics(d.cfg.Namespace), d.cfg.Namespace.Topic(monitor.CanaryAggregate))
+	internalTopics := schemas.OwnTopics(d.cfg.Namespace)
 	var out []Finding
 	for _, topic := range topics.Names() {
 		aggregate, isEvents := strings.CutPrefix(topic, d.cfg.Namespace.Topic(""))

@@ -282,7 +282,7 @@ func TestStatus_NamesWhySlotHasNoReader(t *testing.T) {
 	_, err = cdc.Setup(t.Context(), conn.Conn(), cdc.Config{Slot: f.Slot})
 	conn.Release()
 	require.NoError(t, err)
-	f.startService("monitor", "ebb_pipeline", "canary: late", "connector: RecordTooLargeException")
+	f.startService("monitor", "ebb_pipeline", "lag tracking: late", "connector: RecordTooLargeException")
 	f.awaitServiceProblems("is not ready", 1)
 
 	s, err := inspect.ReadStatus(t.Context(), f.StatusConfig)

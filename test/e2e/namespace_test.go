@@ -81,7 +81,7 @@ func TestNamespaces_ShareServers(t *testing.T) {
 		})
 		testkit.Eventually(t, func() (bool, string) {
 			listed, err := admin.ListTopics(t.Context())
-			return slices.Equal(qualified(topics, "outbox.event.canary", "outbox.event.trip"), listed.Names()), fmt.Sprint(listed.Names(), err)
+			return slices.Equal(qualified(topics, "outbox.event.trip"), listed.Names()), fmt.Sprint(listed.Names(), err)
 		})
 		registry, err := sr.NewClient(sr.URLs(at.Registry...), sr.HTTPClient(sink.Client()))
 		require.NoError(t, err)

@@ -12,9 +12,7 @@ import (
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/process"
-	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/internal/tracecontext"
-	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/ops/apply"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/retention"
@@ -31,33 +29,6 @@ func AddMonitor(g *lifecycle.Group, ops *lifecycle.Ops, env process.Env, store *
 	ops.Registry.MustRegister(destinations.Backlog{Env: env, Store: store}, apply.Collector{Pool: env.Pool})
 	ops.Check("slot", func(context.Context) error { return w.Healthy() })
 	g.Add("slot", w.Run)
-}
-
-// AddCanary adds the canary, which checks that events travel from the outbox to Kafka.
-func AddCanary(g *lifecycle.Group, ops *lifecycle.Ops, env process.Env) error {
-	canary, err := monitor.NewCanary(monitor.CanaryConfig{Env: env, Table: sagastore.Outbox, Registerer: ops.Registry})
-	if err != nil {
-		return err
-	}
-	ops.Check("canary", func(context.Context) error { return canary.Healthy() })
-	topic := topics.Spec{
-		Name: env.Namespace.Topic(monitor.CanaryAggregate), Partitions: 1,
-		Configs: map[string]string{"retention.ms": "86400000", "cleanup.policy": "delete"},
-	}
-	g.Add("canary", func(ctx context.Context) error {
-		var failure loop.Failure
-		for {
-			_, err := topics.Ensure(ctx, env.Kafka, []topics.Spec{topic})
-			failure.Observe(ctx, env.Logger, err, "failed to create canary topic", "topic", topic.Name)
-			if err == nil {
-				return canary.Run(ctx)
-			}
-			if !sleep.For(ctx, 5*time.Second) {
-				return nil
-			}
-		}
-	})
-	return nil
 }
 
 // TrackLag returns an actor that records consumer lag for `ebb status`. A tracker that fails makes

@@ -44,9 +44,6 @@ func AddStandaloneMonitor(g *lifecycle.Group, ops *lifecycle.Ops, cfg MonitorCon
 	AddMonitor(g, ops, env, store)
 	AddSourceWatcher(g, &health.SourceWatcher{Env: env, Sources: store.SourceFollower(), WatchTopics: true, Ops: ops})
 	g.Add("lag tracking", TrackLag(ops, env))
-	if err := AddCanary(g, ops, env); err != nil {
-		return err
-	}
 	if cfg.Connect != nil {
 		addConnectorWatchers(g, ops, cfg)
 	}

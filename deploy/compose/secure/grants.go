@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/ebbline/ebb/debezium/monitor"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/auth"
@@ -75,8 +74,7 @@ func users(ns names.Namespace) []user {
 			identity, presence,
 			{group: groups, prefix: true, operations: operations(describe)},
 		}},
-		{dirMonitor, []permission{ // canary, ebb status --all and traces
-			{topic: ns.Topic(monitor.CanaryAggregate), operations: operations(create)},
+		{dirMonitor, []permission{ // the audit, ebb status --all and traces
 			{topic: ns.RelayStateTopic(), operations: operations(create, read, write, describe)}, // positions of the sources' connectors
 			{topic: ns.IdentityTopic(), operations: operations(read, describe)},
 			{topic: events, prefix: true, operations: operations(read, describe, settings)},
