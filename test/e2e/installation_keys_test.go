@@ -19,11 +19,11 @@ import (
 
 // migrateAgain replaces the databases of Ebb and the sample with newly migrated ones.
 func (s *databaseServer) migrateAgain() {
+	s.Drop(databases...)
 	for _, name := range databases {
-		s.drop(name)
-		s.onServer("CREATE DATABASE " + name)
+		s.Exec("postgres", "CREATE DATABASE "+name)
 	}
-	require.NoError(s.t, postgres.Migrate(testkit.Context(s.t), s.current.DSN("orders")))
+	require.NoError(s.t, postgres.Migrate(testkit.Context(s.t), s.Cluster.DSN("orders")))
 	require.NoError(s.t, sagastore.Migrate(testkit.Context(s.t), s.DSN()))
 }
 

@@ -40,9 +40,7 @@ func TestMain(m *testing.M) {
 	// replication slot waits for every open transaction on the server, so they would block tests in
 	// other packages.
 	_ = os.Unsetenv(testkit.DSNVariable)
-	code := harness.Run(m)
-	_ = os.RemoveAll(serverTemplate.dir)
-	os.Exit(code)
+	os.Exit(harness.Run(m))
 }
 
 // setDefault sets a flag that has its default value.

@@ -30,7 +30,7 @@ func TestRecover_RestoresOperatorDecisions(t *testing.T) {
 	}
 	old := s.create()
 	s.await(old, "CONFIRMED")
-	backup := server.Standby()
+	promote := server.keepStandby()
 
 	save(t, s.dir, simulator.Shipping, (&file{}).text(simulator.Shipping))
 	awaitCount("3", "ebb.destinations")
@@ -59,7 +59,7 @@ func TestRecover_RestoresOperatorDecisions(t *testing.T) {
 	require.Zero(t, s.ebb.Stop())
 	before := s.sim.Stats()
 
-	server.FailOver(backup)
+	promote()
 	s.recoverOrders()
 	s.ebb.Infrastructure(func(infra *harness.Ebb) {
 		out, code := infra.CLIWith([]string{"EBB_FAILPOINTS=recover.entry=kill@5"}, "recover", "--in-flight", "1ms")

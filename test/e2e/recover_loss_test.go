@@ -42,18 +42,16 @@ func TestRecover_ReportsMissingHistory(t *testing.T) {
 			if !c.emptyBackup {
 				s.await(s.create(), "CONFIRMED")
 			}
-			backUp := server.Copy
-			restore := server.Restore
+			keep := server.keepSnapshot
 			if c.dump {
-				backUp = server.Dump
-				restore = server.Load
+				keep = server.keepDump
 			}
-			backup := backUp()
+			restore := keep()
 			s.awaitReady()
 			s.await(s.create(), "CONFIRMED")
 			require.Zero(t, s.ebb.Stop())
 			c.damage(s)
-			restore(backup)
+			restore()
 			s.recoverOrders()
 
 			for range 2 { // the first run must not destroy the evidence
@@ -114,7 +112,7 @@ func TestRecover_RequiresConfirmationAfterRestart(t *testing.T) {
 	s, server, _ := startWithBackup(t)
 	require.Zero(t, s.ebb.Stop())
 	s.loseKafka()
-	server.Copy() // restarts the server
+	server.Snapshot() // restarts the server
 	require.Contains(t, s.exits(exitFailed, "recover"), "`ebb recover --nothing-lost`")
 	s.exits(0, "recover", "--nothing-lost")
 	s.ebb.Restart()
@@ -166,7 +164,7 @@ func TestRecover_RejectsCopyOfRunningDatabaseWithoutTakeover(t *testing.T) {
 	t.Parallel()
 	s, server, backup := startWithBackup(t)
 	require.Zero(t, s.ebb.Stop())
-	copied := server.StartCopy(backup)
+	copied := server.StartCopy(backup).DSN("ebb")
 	s.ebb.Infrastructure(func(infra *harness.Ebb) {
 		relay := harness.StartService(t, infra, "relay")
 		require.Contains(t, s.exits(exitRejected, "recover", "--dsn", copied), "running on another copy")
@@ -183,12 +181,12 @@ func TestRecover_RejectsCopyOfRunningDatabaseWithoutTakeover(t *testing.T) {
 }
 
 // startWithBackup returns a pipeline that confirmed order 1 before the backup and order 2 after it.
-func startWithBackup(t *testing.T) (*stack, *databaseServer, databaseFiles) {
+func startWithBackup(t *testing.T) (*stack, *databaseServer, testkit.Backup) {
 	t.Helper()
 	server := startServer(t)
 	s := startWith(t, chain(), harness.Options{DSN: server.DSN(), Partitions: 1})
 	s.await(s.create(), "CONFIRMED")
-	backup := server.Copy()
+	backup := server.Snapshot()
 	s.awaitReady()
 	s.await(s.create(), "CONFIRMED")
 	return s, server, backup

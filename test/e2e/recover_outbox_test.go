@@ -155,8 +155,8 @@ func TestRecoverSource_SendsPriorRowsOnlyAsBackfill(t *testing.T) {
 func TestRecoverSource_ListsEventsLostInRestore(t *testing.T) {
 	t.Parallel()
 	for name, backUp := range map[string]func(*databaseServer) (restore func()){
-		"files": func(db *databaseServer) func() { f := db.Copy(); return func() { db.Restore(f) } },
-		"dump":  func(db *databaseServer) func() { f := db.Dump(); return func() { db.Load(f) } },
+		"files": (*databaseServer).keepSnapshot,
+		"dump":  (*databaseServer).keepDump,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -77,7 +77,7 @@ func TestRecover_SuggestedCommandFixesEachLoss(t *testing.T) {
 		s := startWith(t, chain(), harness.Options{DSN: server.DSN(), Partitions: 1})
 		s.await(s.create(), "CONFIRMED")
 		require.Zero(t, s.ebb.Stop())
-		backup := server.Copy()
+		backup := server.Snapshot()
 		s.ebb.Restart()
 		last := s.create()
 		s.await(last, "CONFIRMED")

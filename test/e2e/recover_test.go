@@ -20,13 +20,10 @@ import (
 const exitFailed = 1
 
 // losses lists the ways in which a database can lose its latest commits.
-var losses = map[string]struct {
-	keep func(*databaseServer) databaseFiles
-	lose func(*databaseServer, databaseFiles)
-}{
-	"restored copy on the same timeline":     {(*databaseServer).Copy, (*databaseServer).Restore},
-	"asynchronous standby on a new timeline": {(*databaseServer).Standby, (*databaseServer).FailOver},
-	"dump loaded into the same server":       {(*databaseServer).Dump, (*databaseServer).Load},
+var losses = map[string]func(*databaseServer) (lose func()){
+	"restored copy on the same timeline":     (*databaseServer).keepSnapshot,
+	"asynchronous standby on a new timeline": (*databaseServer).keepStandby,
+	"dump loaded into the same server":       (*databaseServer).keepDump,
 }
 
 // TestRecover covers a database that loses its latest commits after calls were made and records
@@ -34,7 +31,7 @@ var losses = map[string]struct {
 // it with Kafka. Afterward, nothing is duplicated or lost (G3, G9, G11, G12).
 func TestRecover(t *testing.T) {
 	t.Parallel()
-	for name, loss := range losses {
+	for name, keep := range losses {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			server := startServer(t)
@@ -44,7 +41,7 @@ func TestRecover(t *testing.T) {
 			}
 			late := s.createPendingOrder()
 			canceled := s.createPendingOrder()
-			backup := loss.keep(server)
+			lose := keep(server)
 			s.awaitReady()
 			s.clearFaults()
 			s.await(late, "CONFIRMED")
@@ -62,7 +59,7 @@ func TestRecover(t *testing.T) {
 			want := s.statuses()
 			before := s.sim.Stats()
 
-			loss.lose(server, backup)
+			lose()
 			s.awaitDatabaseRejected()
 			s.until(func() (bool, string) { // recovery must not rely on timestamps; stale connections fail once
 				_, err := s.ebb.DB().Exec(t.Context(), "UPDATE ebb.offsets SET updated_at = clock_timestamp()")
@@ -98,7 +95,7 @@ func TestRecover_UnrecordedCall(t *testing.T) {
 			server := startServer(t)
 			s := startWith(t, chain().with(simulator.Billing, c.billing), harness.Options{DSN: server.DSN(), Partitions: 1})
 			s.await(s.create(), "CONFIRMED")
-			backup := server.Copy()
+			backup := server.Snapshot()
 			s.awaitReady()
 			s.await(s.create(), "CONFIRMED")
 			s.awaitCaughtUp(harness.Group(simulator.Billing)) // the committed offset reveals the restore
@@ -132,13 +129,13 @@ func TestRecover_ResumesAfterKill(t *testing.T) {
 	server := startServer(t)
 	s := startWith(t, manyAttempts(), harness.Options{DSN: server.DSN(), Partitions: 1})
 	half := s.createPendingOrder()
-	backup := server.Standby()
+	promote := server.keepStandby()
 	s.clearFaults()
 	s.await(half, "CONFIRMED")
 	s.await(s.create(), "CONFIRMED")
 	want := s.statuses()
 	before := s.sim.Stats()
-	server.FailOver(backup)
+	promote()
 	s.awaitDatabaseRejected()
 	s.ebb.Infrastructure(func(infra *harness.Ebb) {
 		for _, failpointName := range []string{"begun", "stream", "ids", "destinations", "sagas", "decisions", "results", "groups"} {
@@ -165,10 +162,10 @@ func TestRecover_FencesStaleCopy(t *testing.T) {
 	server := startServer(t)
 	s := startWith(t, chain(), harness.Options{DSN: server.DSN(), Partitions: 1})
 	s.await(s.create(), "CONFIRMED")
-	backup := server.Copy()
+	backup := server.Snapshot()
 	s.awaitReady()
 	s.await(s.create(), "CONFIRMED")
-	copied := server.StartCopy(backup)
+	copied := server.StartCopy(backup).DSN("ebb")
 	for _, service := range [][]string{
 		{"compensator"}, {"consumer", "--destination", "billing"}, {"relay"},
 	} {
@@ -200,7 +197,7 @@ func TestRecover_PlannedSwitchover(t *testing.T) {
 	s := startWith(t, chain(), harness.Options{DSN: server.DSN(), Partitions: 1})
 	s.await(s.create(), "CONFIRMED")
 	require.Zero(t, s.ebb.Stop())
-	server.FailOver(server.Standby())
+	server.StartStandby(testkit.Asynchronous).Promote()
 	s.ebb.Launch()
 	s.awaitDatabaseRejected()
 	s.ebb.Infrastructure(func(infra *harness.Ebb) {

@@ -33,14 +33,14 @@ type sourceCase struct {
 func startEmptyServer(t *testing.T) *databaseServer {
 	t.Helper()
 	server := startServer(t)
-	server.onServer("DROP DATABASE ebb", "CREATE DATABASE ebb")
+	server.Exec("postgres", "DROP DATABASE ebb", "CREATE DATABASE ebb")
 	return server
 }
 
 // exec runs a statement on a new connection, because the server may have been restarted.
 func (s *databaseServer) exec(sql string, args ...any) {
 	s.t.Helper()
-	conn := s.connect("ebb")
+	conn := s.Connect("ebb")
 	_, err := conn.Exec(s.t.Context(), sql, args...)
 	require.NoError(s.t, err, sql)
 	require.NoError(s.t, conn.Close(s.t.Context()))

@@ -235,7 +235,7 @@ func (s *sourceSuite) testHealth() {
 // canceled.
 func (s *sourceSuite) testRecover() {
 	canceled := s.completed()
-	backup := s.server.Copy()
+	backup := s.server.Snapshot()
 	s.awaitReady()
 	created := s.completed()
 	s.cancelByEvent(canceled)

@@ -10,6 +10,8 @@
 //
 // `go run ./test/setup go test ./...` starts one server for all packages.
 //
+// A test that restores or replaces its server starts a private [Cluster] instead.
+//
 // # External Kafka and registry
 //
 // EBB_TEST_BROKERS (comma-separated host:port addresses) and EBB_TEST_REGISTRY (a URL) make

@@ -1,6 +1,7 @@
 package testkit
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"testing"
@@ -17,7 +18,7 @@ func Main(m *testing.M, opts ...goleak.Option) { os.Exit(Run(m, opts...)) }
 // Run is like Main but returns the exit code, for a TestMain that has its own cleanup.
 func Run(m *testing.M, opts ...goleak.Option) int {
 	code := m.Run()
-	if err := stopServer(); err != nil {
+	if err := errors.Join(stopServer(), removeClusterTemplates()); err != nil {
 		fmt.Fprintln(os.Stderr, "testkit: stop PostgreSQL:", err)
 		code = max(code, 1)
 	}
