@@ -71,9 +71,12 @@ func (c Command) Args() []string {
 }
 
 // String returns the command as one line for a POSIX shell.
-func (c Command) String() string {
+func (c Command) String() string { return Line(c.Args()) }
+
+// Line returns the result of [Command.Args] as one line for a POSIX shell.
+func Line(args []string) string {
 	words := []string{"ebb"}
-	for _, arg := range c.Args() {
+	for _, arg := range args {
 		words = append(words, Quote(arg))
 	}
 	return strings.Join(words, " ")

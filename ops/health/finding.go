@@ -1,0 +1,75 @@
+package health
+
+import (
+	"strings"
+	"time"
+
+	"github.com/ebbline/ebb/internal/suggest"
+)
+
+// Code identifies a kind of problem, such as slot.inactive. The monitoring reference lists them all.
+type Code string
+
+// Severity tells how urgent a finding is.
+type Severity string
+
+// Severities.
+const (
+	// Error means that events or effects are lost, blocked or unchecked, now or at the next crash.
+	Error Severity = "error"
+	// Warning means that work proceeds, but something may become an error.
+	Warning Severity = "warning"
+)
+
+// Finding is a problem, with the action that solves it.
+type Finding struct {
+	Code Code `json:"code"`
+	// Subject is what has the problem, such as "source booking". It is a metric label, so it names
+	// no aggregate and no time.
+	Subject  string   `json:"subject"`
+	Severity Severity `json:"severity"`
+	// Message is a sentence that makes sense without the other fields.
+	Message string `json:"message"`
+	Fix     Fix    `json:"fix"`
+	// Since is when the problem began, or zero if that is unknown.
+	Since time.Time `json:"since,omitzero"`
+}
+
+// Fix is the action that solves a problem. At least one field is set.
+type Fix struct {
+	// Args is an ebb command, without the program name. It may contain the placeholders of package
+	// suggest.
+	Args []string `json:"args,omitempty"`
+	// SQL holds statements for the subject's database, one per line. They precede Args.
+	SQL string `json:"sql,omitempty"`
+	// Note is a manual step or a condition.
+	Note string `json:"note,omitempty"`
+}
+
+// Run returns the fix that runs a command.
+func Run(c suggest.Command) Fix { return Fix{Args: c.Args()} }
+
+// WithNote returns f with a note.
+func (f Fix) WithNote(note string) Fix {
+	f.Note = note
+	return f
+}
+
+// String returns the fix as one line, in which a note that follows a command is a comment.
+func (f Fix) String() string {
+	var steps []string
+	if f.SQL != "" {
+		steps = append(steps, strings.ReplaceAll(f.SQL, "\n", " "))
+	}
+	if len(f.Args) > 0 {
+		steps = append(steps, suggest.Line(f.Args))
+	}
+	action := strings.Join(steps, " then run: ")
+	switch {
+	case action == "" || f.Note == "":
+		return action + f.Note
+	case len(f.Args) == 0:
+		return action + " -- " + f.Note
+	}
+	return action + " # " + f.Note
+}
