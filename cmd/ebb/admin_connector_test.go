@@ -182,11 +182,11 @@ func TestConnectorApply_FollowsSources(t *testing.T) {
 	register("aggregate: theirs\ntopic: their.events", false)
 
 	setGap := func() {
-		require.NoError(t, cdc.RecordGap(t.Context(), pool, "booking", cdc.Gap{Reason: "rows are held"}))
+		require.NoError(t, cdc.RecordGap(t.Context(), pool, cdc.Gap{Source: "booking", Cause: cdc.SlotLost, Reason: "rows are held"}))
 	}
 	setGap()
 	require.Contains(t, apply(exitRejected), "rows are held")
-	require.NoError(t, cdc.CloseGap(t.Context(), pool, "booking"))
+	require.NoError(t, cdc.CloseGapsOf(t.Context(), pool, "booking", cdc.Repaired))
 
 	out := apply(exitFailed)
 	require.Contains(t, out, "_a: outbox.database")
@@ -208,7 +208,7 @@ func TestConnectorApply_FollowsSources(t *testing.T) {
 	require.Contains(t, run(exitOK, "stop", "--dsn", dsn, "--source", "booking"), "of source booking: unchanged, STOPPED")
 	require.Contains(t, apply(exitOK), "`ebb admin connector restart --source booking`")
 	require.Contains(t, run(exitRejected, "restart", "--source", "booking", "--dsn", dsn), "`ebb recover --source booking`")
-	require.NoError(t, cdc.CloseGap(t.Context(), pool, "booking"))
+	require.NoError(t, cdc.CloseGapsOf(t.Context(), pool, "booking", cdc.Repaired))
 	require.Contains(t, run(exitOK, "restart", "--source", "booking", "--dsn", dsn), name+": resume")
 	run(exitNotFound, "stop", "--dsn", dsn, "--source", "theirs")
 

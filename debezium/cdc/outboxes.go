@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -31,46 +30,11 @@ type Outbox struct {
 	PublicationReplaced bool
 	// Defect is what the publication currently withholds.
 	Defect Defect
-	// Gap is the loss that an unfinished recovery has recorded.
-	Gap Gap
+	// Gaps holds the source's open gaps.
+	Gaps Gaps
 
-	current placement
-}
-
-// Gap describes why a source's topic may lack rows. The zero value means that there is none.
-type Gap struct {
-	Reason string
-	// Restored reports whether the table's database may have lost commits.
-	Restored bool
-	// Unbounded reports whether rows may be missing from before the last one that was streamed.
-	Unbounded bool
-	// Bypassed reports whether rows may have bypassed the slot, because it or the publication was defective.
-	Bypassed bool
-}
-
-// reasonSeparator joins the reasons of merged gaps.
-const reasonSeparator = "; "
-
-// Reasons returns the individual reasons that make up Reason.
-func (g *Gap) Reasons() []string {
-	if g.Reason == "" {
-		return nil
-	}
-	return strings.Split(g.Reason, reasonSeparator)
-}
-
-// Merge widens g to cover other as well. Each reason is listed once.
-func (g *Gap) Merge(other Gap) {
-	var reasons []string
-	for _, reason := range slices.Concat(g.Reasons(), other.Reasons()) {
-		if !slices.Contains(reasons, reason) {
-			reasons = append(reasons, reason)
-		}
-	}
-	g.Reason = strings.Join(reasons, reasonSeparator)
-	g.Restored = g.Restored || other.Restored
-	g.Unbounded = g.Unbounded || other.Unbounded
-	g.Bypassed = g.Bypassed || other.Bypassed
+	current  placement
+	starting bool // the slot may exist, but the rows that predate it are not recorded yet
 }
 
 // MovedReason describes a table whose server has changed or lost commits.
@@ -112,14 +76,18 @@ func ReadOutbox(ctx context.Context, ebb, conn pgsession.Database, spec *sources
 	var was placement
 	var table, rowKey string
 	var start pgtype.Timestamptz
-	err = ebb.QueryRow(ctx, `SELECT name, row_key, server, publication, membership, started_at, gap, restored, unbounded, bypassed
+	err = ebb.QueryRow(ctx, `SELECT name, row_key, server, publication, membership, started_at, starting
 		FROM ebb.outboxes WHERE aggregate = $1`, spec.Aggregate).
-		Scan(&table, &rowKey, &was.server, &was.publication, &was.membership, &start, &o.Gap.Reason, &o.Gap.Restored,
-			&o.Gap.Unbounded, &o.Gap.Bypassed)
+		Scan(&table, &rowKey, &was.server, &was.publication, &was.membership, &start, &o.starting)
 	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
 		return o, fmt.Errorf("read record of source %s: %w", spec.Aggregate, err)
 	}
-	if was.server == "" { // there is no record, or only a gap
+	open, err := OpenGaps(ctx, ebb)
+	if err != nil {
+		return o, err
+	}
+	o.Gaps = open.Of(spec.Aggregate)
+	if was.server == "" { // there is no record
 		was = *now
 	}
 	o.Interrupted = now.membership == 0 || now.membership != was.membership
@@ -139,8 +107,10 @@ func (o Outbox) Problem() string {
 	switch table := o.Spec.Outbox.Table; {
 	case !o.Exists():
 		return "table " + table + " does not exist"
-	case o.Gap.Reason != "":
-		return o.Gap.Reason
+	case len(o.Gaps.Stopping()) > 0:
+		return strings.Join(o.Gaps.Stopping().Reasons(), "; ")
+	case o.starting:
+		return "its setup was interrupted"
 	case o.Moved:
 		return MovedReason
 	case o.Defect.Reason != "":
@@ -199,41 +169,11 @@ type Writer interface {
 	Begin(ctx context.Context) (pgx.Tx, error)
 }
 
-// RecordGap stops the source's stream until [Outbox.Recovered] is called. It adds to an earlier gap,
-// and does not require the source's database.
-func RecordGap(ctx context.Context, ebb Writer, aggregate string, gap Gap) error {
-	_, err := ebb.Exec(ctx, `INSERT INTO ebb.outboxes AS o (aggregate, gap, restored, unbounded, bypassed) VALUES ($1, $2, $3, $4, $5)
-		ON CONFLICT (aggregate) DO UPDATE SET gap = $2, restored = o.restored OR $3, unbounded = o.unbounded OR $4, bypassed = o.bypassed OR $5`,
-		aggregate, gap.Reason, gap.Restored, gap.Unbounded, gap.Bypassed)
-	if err != nil {
-		return fmt.Errorf("record gap of source %s: %w", aggregate, err)
-	}
-	return nil
-}
-
-// ReadGap returns the gap that RecordGap has recorded for a source, if any.
-func ReadGap(ctx context.Context, ebb pgsession.Database, aggregate string) (gap Gap, err error) {
-	err = ebb.QueryRow(ctx, "SELECT gap, restored, unbounded, bypassed FROM ebb.outboxes WHERE aggregate = $1", aggregate).
-		Scan(&gap.Reason, &gap.Restored, &gap.Unbounded, &gap.Bypassed)
-	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
-		return gap, fmt.Errorf("read gap of source %s: %w", aggregate, err)
-	}
-	return gap, nil
-}
-
-// CloseGap clears the gap of a source that has no table.
-func CloseGap(ctx context.Context, ebb Writer, aggregate string) error {
-	if _, err := ebb.Exec(ctx, "DELETE FROM ebb.outboxes WHERE aggregate = $1", aggregate); err != nil {
-		return fmt.Errorf("close gap of source %s: %w", aggregate, err)
-	}
-	return nil
-}
-
-// save records the table's current placement and clears its gap.
+// save records the table's current placement.
 func (o Outbox) save(ctx context.Context, ebb Writer, start time.Time) error {
 	_, err := ebb.Exec(ctx, `INSERT INTO ebb.outboxes (aggregate, name, row_key, server, publication, membership, started_at)
 		VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT (aggregate) DO UPDATE SET name = $2, row_key = $3, server = $4, publication = $5,
-			membership = $6, started_at = $7, gap = '', restored = false, unbounded = false, bypassed = false`,
+			membership = $6, started_at = $7, starting = false`,
 		o.Spec.Aggregate, o.Spec.Outbox.Table, RowKeySQL(o.Spec), o.current.server, o.current.publication, o.current.membership,
 		pgtype.Timestamptz{Time: start, Valid: !start.IsZero()})
 	return err
@@ -249,6 +189,9 @@ func (o Outbox) Recovered(ctx context.Context, ebb Writer, excluded [][]byte, ba
 	}
 	err := pgx.BeginFunc(ctx, ebb, func(tx pgx.Tx) error {
 		if err := o.save(ctx, tx, start); err != nil {
+			return err
+		}
+		if err := CloseGapsOf(ctx, tx, o.Spec.Aggregate, Repaired); err != nil {
 			return err
 		}
 		var b pgx.Batch

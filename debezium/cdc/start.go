@@ -14,9 +14,6 @@ import (
 	"github.com/ebbline/ebb/sources"
 )
 
-// starting is the gap of a source whose slot may exist but whose prior rows are not yet recorded.
-const starting = "its setup was interrupted"
-
 // StartSource creates a source's slot in the database at dsn, and records in ebb which rows predate it.
 // Each row is either recorded or streamed, never both. slot is the slot of Ebb's own stream.
 //
@@ -50,15 +47,18 @@ func StartSource(ctx context.Context, ebb Writer, spec *sources.Spec, dsn, slot 
 		return false, err
 	case registered && !exists:
 		return false, &GapError{Source: spec.Aggregate, Reason: "slot " + name + " is missing or lost"}
-	case exists && (registered || o.Gap.Reason != starting):
+	case exists && (registered || !o.starting):
 		return false, o.adopt(ctx, ebb)
 	case exists || lost:
 		if _, err := conn.Exec(ctx, "SELECT pg_drop_replication_slot($1)", name); err != nil {
 			return false, fmt.Errorf("drop slot %q: %w", name, err)
 		}
 	}
-	if err := RecordGap(ctx, ebb, spec.Aggregate, Gap{Reason: starting}); err != nil {
-		return false, err
+	_, err = ebb.Exec(ctx,
+		"INSERT INTO ebb.outboxes (aggregate, starting) VALUES ($1, true) ON CONFLICT (aggregate) DO UPDATE SET starting = true",
+		spec.Aggregate)
+	if err != nil {
+		return false, fmt.Errorf("record source %s: %w", spec.Aggregate, err)
 	}
 	return true, o.start(ctx, ebb, conn, dsn, name)
 }
@@ -98,6 +98,10 @@ func (o Outbox) start(ctx context.Context, ebb Writer, conn *pgx.Conn, dsn, slot
 	}
 	err = pgx.BeginFunc(ctx, ebb, func(tx pgx.Tx) error {
 		if err := o.save(ctx, tx, start); err != nil {
+			return err
+		}
+		// The rows that an earlier stream missed now predate the source.
+		if err := CloseGaps(ctx, tx, o.Gaps, Accepted); err != nil {
 			return err
 		}
 		return o.excludeRows(ctx, tx, replication)

@@ -110,11 +110,11 @@ func TestSupervisor_FollowsAndIsolatesSources(t *testing.T) {
 	received("b")
 
 	b.awaitConfirmed(t, slot("b"))
-	require.NoError(t, cdc.RecordGap(ctx, own, "b", cdc.Gap{Reason: "a recovery is unfinished"}))
+	require.NoError(t, cdc.RecordGap(ctx, own, cdc.Gap{Source: "b", Cause: cdc.Requested, Reason: "a recovery is unfinished"}))
 	b.exec(t, "SELECT pg_terminate_backend(active_pid, 60000) FROM pg_replication_slots WHERE slot_name = $1", slot("b"))
 	await("b", "a recovery is unfinished")
 	b.exec(t, "SELECT pg_drop_replication_slot($1)", slot("b"))
-	_, err = own.Exec(ctx, "DELETE FROM ebb.outboxes")
+	_, err = own.Exec(ctx, "DELETE FROM ebb.gaps")
 	require.NoError(t, err)
 	await("b", "`ebb recover --source b` to create it")
 	insert("a")

@@ -92,8 +92,7 @@ func TestRun_DetectsProblems(t *testing.T) {
 			"role lacks SELECT": {func(b *bundle) { b.cfg.CDCRole = "pg_monitor" }, "role.select", doctor.Error, "ebb.outbox"},
 			"inactive slot":     {func(*bundle) {}, "slot.inactive", doctor.Warn, "has no reader"},
 			"slot gap": {func(b *bundle) {
-				b.exec("INSERT INTO ebb.slot_state (slot, confirmed, system_id, timeline, gap) VALUES ($1, '0/0', '1', 1, 'the slot was dropped')",
-					b.cfg.Slot)
+				b.exec("INSERT INTO ebb.gaps (source, cause, reason) VALUES ('', 'slot-lost', 'the slot was dropped')")
 			}, "slot.gap", doctor.Error, "the slot was dropped"},
 			"dead letter": {func(b *bundle) {
 				b.exec("INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, "+

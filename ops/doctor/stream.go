@@ -12,6 +12,7 @@ import (
 	"github.com/ebbline/ebb/debezium/monitor"
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/ops/retention"
 )
 
 func (d *Doctor) checkPublication(ctx context.Context) ([]Finding, error) {
@@ -122,13 +123,12 @@ func (d *Doctor) checkSlot(ctx context.Context) ([]Finding, error) {
 }
 
 func (d *Doctor) checkGap(ctx context.Context) ([]Finding, error) {
-	var gap string
-	err := d.conn.QueryRow(ctx, "SELECT gap FROM ebb.slot_state WHERE slot = $1 AND gap <> ''", d.cfg.Slot).Scan(&gap)
-	if errors.Is(err, pgx.ErrNoRows) {
-		return nil, nil
-	}
+	gap, _, err := retention.Gap(ctx, d.conn, d.cfg.Slot)
 	if err != nil {
 		return nil, err
+	}
+	if gap == "" {
+		return nil, nil
 	}
 	return []Finding{{Level: Error, What: gap + ": events may be missing from Kafka, so expired partitions are retained until recovery",
 		Fix: recoverFix}}, nil

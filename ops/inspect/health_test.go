@@ -221,7 +221,7 @@ func TestStatus_ReportsRecovery(t *testing.T) {
 	require.Empty(t, f.problems(inspect.Recovery))
 	f.storeOffset(0, 5)
 	require.Contains(t, f.problems(inspect.Recovery), "topic outbox.event.order was recreated or has lost records")
-	f.exec("INSERT INTO ebb.slot_state (slot, confirmed, system_id, timeline, gap) VALUES ('none', '0/0', '1', 1, 'the slot was dropped')")
+	f.exec("INSERT INTO ebb.gaps (source, cause, reason) VALUES ('', 'slot-lost', 'the slot was dropped')")
 	require.Contains(t, f.problems(inspect.Recovery), "the slot was dropped")
 	f.Identity = func(context.Context) error {
 		return &dbidentity.RejectedError{Code: dbidentity.RolledBack, What: "it was restored"}

@@ -20,16 +20,17 @@ import (
 // changes nothing. connectorLSN is the offset of the source's Debezium connector, or 0.
 func (s *Source) Find(ctx context.Context, connectorLSN uint64) (err error) {
 	if s.conn == nil {
-		s.outbox.Gap, err = cdc.ReadGap(ctx, s.cfg.Pool, s.spec.Aggregate)
+		s.outbox.Gaps, err = cdc.OpenGaps(ctx, s.cfg.Pool)
+		s.outbox.Gaps = s.outbox.Gaps.Of(s.spec.Aggregate)
 	} else {
 		err = s.findTable(ctx)
 	}
 	if err != nil {
 		return err
 	}
-	s.lose(s.outbox.Gap)
+	s.Report.Reasons = s.outbox.Gaps.Reasons()
 	reason, err := lostSourceTopic(ctx, s.cfg, s.spec)
-	s.lose(cdc.Gap{Reason: reason, Unbounded: true})
+	s.lose(cdc.Gap{Cause: cdc.TopicLost, Reason: reason})
 	if err != nil {
 		return err
 	}
@@ -43,13 +44,13 @@ func (s *Source) Find(ctx context.Context, connectorLSN uint64) (err error) {
 		return err
 	}
 	if s.backfill() {
-		s.lose(cdc.Gap{Reason: "a backfill was requested"})
+		s.lose(cdc.Gap{Cause: cdc.Requested, Reason: "a backfill was requested"})
 	}
 	if !s.cfg.Since.IsZero() && len(s.Report.Reasons) == 0 {
 		if !s.outbox.Start.IsZero() { // otherwise every row requires a decision
 			s.since = s.cfg.Since
 		}
-		s.lose(cdc.Gap{Reason: reasonRequested, Unbounded: true})
+		s.lose(cdc.Gap{Cause: cdc.TopicLost, Reason: reasonRequested})
 	}
 	return nil
 }
@@ -59,8 +60,9 @@ func (s *Source) lose(loss cdc.Gap) {
 	if loss.Reason == "" {
 		return
 	}
-	s.outbox.Gap.Merge(loss)
-	s.Report.Reasons = s.outbox.Gap.Reasons()
+	loss.Source = s.spec.Aggregate
+	s.outbox.Gaps = append(s.outbox.Gaps, loss)
+	s.Report.Reasons = s.outbox.Gaps.Reasons()
 }
 
 func (s *Source) findTable(ctx context.Context) (err error) {
@@ -73,13 +75,16 @@ func (s *Source) findTable(ctx context.Context) (err error) {
 		return fmt.Errorf("table %s does not exist; recreate it, or run %s if it is retired",
 			s.spec.Outbox.Table, suggest.ForceRemoveSource(s.spec.Aggregate).Code())
 	}
-	s.lose(o.Gap)
 	if o.Moved {
-		s.lose(cdc.Gap{Reason: cdc.MovedReason, Restored: true})
+		s.lose(cdc.Gap{Cause: cdc.Moved, Reason: cdc.MovedReason})
 	}
-	s.lose(cdc.Gap{Reason: o.Defect.Reason, Unbounded: true, Bypassed: true})
+	s.lose(cdc.Gap{Cause: cdc.Unpublished, Reason: o.Defect.Reason})
 	if o.Interrupted {
-		s.lose(cdc.Gap{Reason: "table " + s.spec.Outbox.Table + " left its publication", Unbounded: !o.Moved, Bypassed: true})
+		cause := cdc.Unpublished
+		if o.Moved {
+			cause = cdc.SlotLost
+		}
+		s.lose(cdc.Gap{Cause: cause, Reason: "table " + s.spec.Outbox.Table + " left its publication"})
 	}
 	return relay.CheckTable(ctx, s.conn, s.spec)
 }
@@ -100,7 +105,7 @@ func (s *Source) findRestore(ctx context.Context, connectorLSN uint64) error {
 		return fmt.Errorf("read WAL position: %w", err)
 	}
 	if reason != "" || behind {
-		s.lose(cdc.Gap{Reason: cdc.MovedReason, Restored: true})
+		s.lose(cdc.Gap{Cause: cdc.Moved, Reason: cdc.MovedReason})
 	}
 	return nil
 }
@@ -108,7 +113,7 @@ func (s *Source) findRestore(ctx context.Context, connectorLSN uint64) error {
 func (s *Source) findSlot(ctx context.Context, connectorLSN uint64) error {
 	lose := func(reason string) {
 		s.slotLost = true
-		s.lose(cdc.Gap{Reason: "slot " + s.relay.Slot + " " + reason, Bypassed: true})
+		s.lose(cdc.Gap{Cause: cdc.SlotLost, Reason: "slot " + s.relay.Slot + " " + reason})
 	}
 	unusable, err := cdc.UnusableReason(ctx, s.relay.DSN, cdc.Config{Slot: s.relay.Slot, Publication: s.relay.Publication})
 	if err != nil {
@@ -150,7 +155,7 @@ func (s *Source) Verify(ctx context.Context) error {
 	r := s.Report
 	s.resetReport()
 	if len(r.Lost) > 0 {
-		s.lose(cdc.Gap{Reason: "the table has lost events", Restored: true})
+		s.lose(cdc.Gap{Cause: cdc.RowsVanished, Reason: "the table has lost events"})
 	}
 	if r.Events+len(r.Held)+len(r.skipped) == 0 || len(r.Lost) > 0 {
 		return nil
@@ -166,7 +171,7 @@ func (s *Source) Verify(ctx context.Context) error {
 		s.Report.note("its rows were not compared with its topic: %s", skipped.Reason)
 	}
 	if report.Lost() > 0 {
-		s.lose(cdc.Gap{Reason: "rows are missing from topic " + s.spec.Topic(s.relay.Namespace), Unbounded: true})
+		s.lose(cdc.Gap{Cause: cdc.TopicLost, Reason: "rows are missing from topic " + s.spec.Topic(s.relay.Namespace)})
 	}
 	return nil
 }
@@ -201,10 +206,10 @@ func MarkSources(ctx context.Context, cfg Config, restored bool) error {
 	for _, spec := range cfg.SourceSpecs() {
 		reason, err := lostSourceTopic(ctx, cfg, spec)
 		if err == nil && reason != "" {
-			err = cdc.RecordGap(ctx, cfg.Pool, spec.Aggregate, cdc.Gap{Reason: reason, Unbounded: true})
+			err = cdc.RecordGap(ctx, cfg.Pool, cdc.Gap{Source: spec.Aggregate, Cause: cdc.TopicLost, Reason: reason})
 		}
 		if err == nil && restored && spec.HasStream() && spec.Outbox.Database == "" {
-			err = cdc.RecordGap(ctx, cfg.Pool, spec.Aggregate, cdc.Gap{Reason: cdc.MovedReason, Restored: true})
+			err = cdc.RecordGap(ctx, cfg.Pool, cdc.Gap{Source: spec.Aggregate, Cause: cdc.Moved, Reason: cdc.MovedReason})
 		}
 		if err != nil {
 			return err

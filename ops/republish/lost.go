@@ -169,7 +169,7 @@ func (s *Source) findLost(ctx context.Context, h *history, rows []row) error {
 		n, _ := strconv.ParseInt(e.ID, 10, 64)
 		return n > last && !e.inTable && !e.accepted
 	})
-	c := h.compareUpdated(rows, o.Start, rewound || !s.cfg.NothingLost && (o.Gap.Restored || o.PublicationReplaced))
+	c := h.compareUpdated(rows, o.Start, rewound || !s.cfg.NothingLost && (o.Gaps.Restored() || o.PublicationReplaced))
 	s.compared = c
 	r.noteChangedRows(c)
 	if err := s.findPruned(ctx, h, rows, last); err != nil {
@@ -225,8 +225,8 @@ func abbreviate(items []string) string {
 // findPruned reports if the service may have pruned rows that were never streamed. last is the latest
 // value of the ID sequence, or -1.
 func (s *Source) findPruned(ctx context.Context, h *history, rows []row, last int64) error {
-	allPruned := s.outbox.Gap.Reason != "" && !s.compared.anchored && len(h.events) > 0 && len(s.compared.lost) == 0
-	if !allPruned && !s.outbox.Gap.Bypassed {
+	allPruned := len(s.outbox.Gaps) > 0 && !s.compared.anchored && len(h.events) > 0 && len(s.compared.lost) == 0
+	if !allPruned && !s.outbox.Gaps.Bypassed() {
 		return nil
 	}
 	since := h.latest(s.outbox.Start)

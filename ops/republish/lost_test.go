@@ -103,7 +103,7 @@ func TestSource_FindPruned(t *testing.T) {
 	require.NoError(t, err)
 	spec, err := sources.Parse("trip.yaml", []byte("aggregate: trip\noutbox: {table: public.log}\nfields: {id: No}"))
 	require.NoError(t, err)
-	lostSlot := cdc.Gap{Reason: "the slot is missing", Bypassed: true}
+	lostSlot := cdc.Gap{Cause: cdc.SlotLost, Reason: "the slot is missing"}
 	for _, c := range []struct {
 		gap   cdc.Gap
 		known string
@@ -115,7 +115,7 @@ func TestSource_FindPruned(t *testing.T) {
 		{lostSlot, "3", 9, "IDs 5, 7 to 9 are"},
 		{lostSlot, "6", 7, "IDs 7 are"},
 		{lostSlot, "5", 6, ""},
-		{cdc.Gap{Reason: "a backfill was requested"}, "3", 9, ""},
+		{cdc.Gap{Cause: cdc.Requested, Reason: "a backfill was requested"}, "3", 9, ""},
 	} {
 		s := Source{conn: conn, spec: spec, compared: comparison{anchored: true}}
 		s.lose(c.gap)

@@ -146,7 +146,7 @@ func findDoubts(o cdc.Outbox, rows []row, horizon time.Time) map[string]string {
 		prev, several := last[name]
 		if r.stored {
 			// The earlier row is being backfilled or was a dead letter, or the stream continued after the gap.
-			if several && (prev.Prior || prev.unmapped || o.Gap.Unbounded) && !o.Versioned() {
+			if several && (prev.Prior || prev.unmapped || o.Gaps.Unbounded()) && !o.Versioned() {
 				doubts[name] = cmp.Or(doubts[name], "a later event of the aggregate has been processed")
 			}
 			continue

@@ -50,7 +50,7 @@ func TestNewPlan(t *testing.T) {
 	manual := serial
 	readded := serial
 	manual.Start = time.Time{}
-	readded.Gap.Unbounded = true
+	readded.Gaps = cdc.Gaps{{Cause: cdc.Unpublished}}
 	three := []testRow{{id: "1"}, {id: "2"}, {id: "3"}}
 	for name, c := range map[string]struct {
 		outbox     cdc.Outbox

@@ -167,7 +167,7 @@ func (l *Loss) store(ctx context.Context, cfg Config) error {
 	if !until.IsZero() {
 		until = until.Add(commitMargin)
 	}
-	return retention.RecordGap(ctx, cfg.Pool, cfg.Slot, strings.Join(l.Reasons, "; "), until)
+	return cdc.RecordGap(ctx, cfg.Pool, cdc.Gap{Cause: cdc.SlotLost, Reason: strings.Join(l.Reasons, "; "), From: until})
 }
 
 // createTopics creates missing topics, including those for which the outboxes have no events.

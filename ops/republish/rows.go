@@ -188,7 +188,7 @@ func (s *Source) readRows(ctx context.Context, h *history) ([]row, error) {
 			}
 			rows[i].stored = true
 			rows[i].storedAt = e.at
-			rows[i].published = e.inTopic || !s.outbox.Gap.Unbounded
+			rows[i].published = e.inTopic || !s.outbox.Gaps.Unbounded()
 		}
 	}
 	return rows, nil

@@ -77,8 +77,14 @@ func (s *Source) Run(ctx context.Context, stopConnector func() error) error {
 		return err
 	}
 	defer unlock()
-	if err := cdc.RecordGap(ctx, s.cfg.Pool, s.spec.Aggregate, s.outbox.Gap); err != nil {
-		return err
+	gaps := s.outbox.Gaps
+	if len(gaps.Stopping()) == 0 {
+		gaps = append(gaps, cdc.Gap{Source: s.spec.Aggregate, Cause: cdc.Requested, Reason: "a recovery is unfinished"})
+	}
+	for _, gap := range gaps {
+		if err := cdc.RecordGap(ctx, s.cfg.Pool, gap); err != nil {
+			return err
+		}
 	}
 	if s.conn != nil {
 		if err := stopConnector(); err != nil {
@@ -110,7 +116,7 @@ func (s *Source) finish(ctx context.Context) error {
 	if err := s.resetOffsets(ctx); err != nil {
 		return err
 	}
-	return cdc.CloseGap(ctx, s.cfg.Pool, s.spec.Aggregate)
+	return cdc.CloseGapsOf(ctx, s.cfg.Pool, s.spec.Aggregate, cdc.Accepted)
 }
 
 // lock excludes a second recovery of the source, which could republish after the stream has resumed.
@@ -170,11 +176,11 @@ func (s *Source) renew(ctx context.Context) error {
 		return err
 	}
 	s.dropSlot = false
-	gap := s.outbox.Gap
+	gaps := s.outbox.Gaps
 	replaced := s.outbox.PublicationReplaced
 	var err error
 	s.outbox, err = cdc.ReadOutbox(ctx, s.cfg.Pool, s.conn, s.spec, s.cfg.Slot)
-	s.outbox.Gap = gap
+	s.outbox.Gaps = gaps
 	s.outbox.PublicationReplaced = replaced
 	if reason := s.outbox.Defect.Reason; err == nil && reason != "" {
 		err = errors.New(reason + "; repeat the command")
@@ -276,19 +282,19 @@ func (s *Source) omitPending(ctx context.Context, rows []row) ([]row, error) {
 
 // findDeletedPeriod reports the period whose rows existed only in the WAL or the topic.
 func (s *Source) findDeletedPeriod(h *history, horizon time.Time) {
-	gap := s.outbox.Gap
+	gaps := s.outbox.Gaps
 	from := s.outbox.Start
-	if s.cfg.NothingLost && !s.slotLost && !gap.Unbounded {
+	if s.cfg.NothingLost && !s.slotLost && !gaps.Unbounded() {
 		return
 	}
 	if horizon.After(from) { // consumers no longer recognize earlier events as duplicates
 		from = horizon
 	}
-	if !gap.Unbounded {
+	if !gaps.Unbounded() {
 		from = h.latest(from)
 	}
 	s.Report.addPeriod("the table keeps no rows to republish", from)
-	if gap.Restored {
+	if gaps.Restored() {
 		s.Report.note("Ebb cannot list the events that the service has lost; compare the sagas since its restore point with its records")
 	}
 }
@@ -303,7 +309,7 @@ func (s *Source) resume(ctx context.Context) (err error) {
 	if err := s.resetOffsets(ctx); err != nil {
 		return err
 	}
-	if len(r.Lost) > 0 || s.outbox.Gap.Restored && !s.cfg.NothingLost {
+	if len(r.Lost) > 0 || s.outbox.Gaps.Restored() && !s.cfg.NothingLost {
 		since := s.compared.intactUntil
 		if !since.IsZero() {
 			since = since.Add(-commitMargin)

@@ -233,7 +233,7 @@ func (c *Cleaner) close(ctx context.Context, p partition) (Action, string, error
 // expireCalls drops a daily partition of ebb.calls once all of its sagas are deleted. Until then,
 // it deletes only orphaned calls.
 func (c *Cleaner) expireCalls(ctx context.Context, p partition) (Action, string, error) {
-	unused := func(db Database) error {
+	unused := func(db pgsession.Database) error {
 		var kept bool
 		err := db.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.sagas WHERE id >= $1::uuid AND id < $2::uuid)", p.low, p.high).Scan(&kept)
 		if kept {
@@ -257,7 +257,7 @@ var errHasSagas = errors.New("the partition has calls for sagas that are open or
 
 // drop drops the partition unless the optional check fails. It locks the partition first, which has
 // no writers, to avoid waiting for that lock while its lock on the parent table blocks writers.
-func (c *Cleaner) drop(ctx context.Context, p partition, check func(Database) error) (Action, string, error) {
+func (c *Cleaner) drop(ctx context.Context, p partition, check func(pgsession.Database) error) (Action, string, error) {
 	err := c.withLockTimeout(ctx, func(tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, "LOCK TABLE "+pgsession.QuoteTable(p.name)+" IN ACCESS EXCLUSIVE MODE"); err != nil {
 			return err

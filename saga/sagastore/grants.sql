@@ -23,14 +23,16 @@ BEGIN
 		GRANT SELECT, INSERT ON ALL TABLES IN SCHEMA ebb TO ebb_pipeline;
 		GRANT USAGE ON ALL SEQUENCES IN SCHEMA ebb TO ebb_pipeline;
 		GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA ebb TO ebb_pipeline;
+		REVOKE EXECUTE ON FUNCTION ebb.journal_gap() FROM ebb_pipeline; -- or it could attach the trigger to a table of its own
 		-- All tables except the insert-only ones.
 		FOR t IN SELECT format('ebb.%I', relname) FROM pg_class
 			WHERE relnamespace = 'ebb'::regnamespace AND relkind IN ('r', 'p') AND NOT relispartition
 				AND relname NOT IN ('outbox', 'events', 'requests', 'calls', 'operator_actions', 'database_identities',
-					'namespace', 'key_secret', 'sources', 'outboxes', 'excluded_rows')
+					'namespace', 'key_secret', 'sources', 'outboxes', 'excluded_rows', 'gaps')
 		LOOP
 			EXECUTE format('GRANT UPDATE, DELETE ON %s TO ebb_pipeline', t);
 		END LOOP;
+		GRANT UPDATE ON ebb.gaps TO ebb_pipeline;
 		-- For events that are decoded later.
 		GRANT UPDATE (payload, body, encrypted, schema_id, amount, currency, customer, search) ON ebb.events TO ebb_pipeline;
 	END IF;
@@ -38,6 +40,8 @@ BEGIN
 		GRANT USAGE ON SCHEMA ebb TO ebb_cdc;
 		GRANT SELECT ON ebb.database_identities, ebb.verified_topics, ebb.offsets, ebb.destinations, ebb.sources, ebb.outboxes,
 			ebb.excluded_rows, ebb.namespace TO ebb_cdc;
+		-- The relay records and widens gaps, but does not close them.
+		GRANT SELECT, INSERT, UPDATE (revision, reason, period, aggregates) ON ebb.gaps TO ebb_cdc;
 		GRANT SELECT, INSERT, UPDATE, DELETE ON ebb.services TO ebb_cdc; -- the relay's heartbeat
 	END IF;
 END

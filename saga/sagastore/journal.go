@@ -29,6 +29,7 @@ const (
 	OperationChanged      EntryKind = "OperationChanged"
 	ActionRecorded        EntryKind = "ActionRecorded"
 	SessionRevoked        EntryKind = "SessionRevoked"
+	GapChanged            EntryKind = "GapChanged"
 	// SagaCheckpoint holds the complete state of a saga, and acts as a newer backup of it.
 	SagaCheckpoint EntryKind = "SagaCheckpoint"
 	// AggregateErased holds an Erasure. Package retention writes and applies it.
@@ -57,11 +58,11 @@ func ParseEntry(id saga.ID, eventType string, value []byte) (Entry, error) {
 	return e, err
 }
 
-// Compact sorts entries into apply order and drops superseded saga and operation states and lifted
-// pauses.
+// Compact sorts entries into apply order and drops superseded saga, operation and gap states and
+// lifted pauses.
 func Compact(entries []Entry) []Entry {
 	entries = slices.SortedFunc(slices.Values(entries), func(x, y Entry) int { return cmp.Compare(x.Seq, y.Seq) })
-	latest := map[EntryKind]map[string]int64{SagaCheckpoint: {}, OperationChanged: {}, DestinationPaused: {}}
+	latest := map[EntryKind]map[string]int64{SagaCheckpoint: {}, OperationChanged: {}, GapChanged: {}, DestinationPaused: {}}
 	for _, e := range entries {
 		if e.Kind == DestinationResumed {
 			latest[DestinationPaused][e.Subject] = e.Seq
@@ -115,6 +116,17 @@ var restorers = map[EntryKind]restorer{
 		`INSERT INTO ebb.compensation_holds SELECT * FROM jsonb_populate_record(NULL::ebb.compensation_holds, $1)`,
 	}},
 	SessionRevoked: insertRow("revoked_sessions"),
+	// If the same gap was found again after the restore, the two are merged.
+	GapChanged: {apply: []string{
+		`UPDATE ebb.gaps g SET (revision, reason, period, aggregates, resolution, closed_at)
+				= (j.revision, j.reason, range_merge(g.period, j.period), j.aggregates, j.resolution, j.closed_at)
+			FROM jsonb_populate_record(NULL::ebb.gaps, $1) j WHERE g.id = j.id AND g.resolution IS NULL AND g.revision <= j.revision
+				AND (j.resolution IS NULL OR j.period @> g.period)`,
+		`INSERT INTO ebb.gaps AS g SELECT * FROM jsonb_populate_record(NULL::ebb.gaps, $1) j
+			WHERE NOT EXISTS (SELECT FROM ebb.gaps WHERE id = j.id)
+			ON CONFLICT (source, cause, key) WHERE resolution IS NULL
+			DO UPDATE SET revision = g.revision + 1, period = range_merge(g.period, excluded.period)`,
+	}},
 	// If the record has not been read again yet, a row without content keeps it from reopening.
 	DeadLetterClosed: {apply: []string{
 		`INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers, record_time, resolution, created_at, digest,

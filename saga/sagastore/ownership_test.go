@@ -25,6 +25,7 @@ var otherWriters = map[string]string{
 	"closed_partitions":   "ops/retention",
 	"slot_state":          "ops/retention",
 	"outboxes":            "debezium/cdc",
+	"gaps":                "debezium/cdc",
 	"excluded_rows":       "debezium/cdc",
 	"database_identities": "saga/dbidentity",
 	"key_secret":          "saga/dbidentity",

@@ -549,8 +549,7 @@ CREATE TABLE ebb.slot_state (
 	timeline       int         NOT NULL,
 	mark           pg_lsn      NOT NULL DEFAULT pg_current_wal_insert_lsn(), -- end of the WAL at marked_at
 	marked_at      timestamptz NOT NULL DEFAULT clock_timestamp(),
-	streamed_until timestamptz NOT NULL DEFAULT '-infinity', -- everything committed before this time is in Kafka
-	gap            text        NOT NULL DEFAULT '' -- why Kafka may lack rows; blocks dropping outbox partitions until `ebb recover`
+	streamed_until timestamptz NOT NULL DEFAULT '-infinity' -- everything committed before this time is in Kafka
 );
 COMMENT ON TABLE ebb.slot_state IS 'The last observed state of each replication slot.';
 
@@ -563,12 +562,26 @@ CREATE TABLE ebb.outboxes (
 	publication oid     NOT NULL DEFAULT 0,
 	membership  oid     NOT NULL DEFAULT 0, -- the table's entry in the publication; changes if the table is removed and added back
 	started_at  timestamptz, -- null if the rows that predate the source are unknown
-	gap         text    NOT NULL DEFAULT '', -- why the topic may lack rows; stops the stream until a recovery finishes
-	restored    boolean NOT NULL DEFAULT false, -- the table's database may have lost commits
-	unbounded   boolean NOT NULL DEFAULT false, -- the gap may start before the last streamed row
-	bypassed    boolean NOT NULL DEFAULT false -- rows may have bypassed the slot
+	starting    boolean NOT NULL DEFAULT false -- the slot may exist, but the rows that predate it are not recorded yet
 );
 COMMENT ON TABLE ebb.outboxes IS 'The outbox table of each source, as of its start or its last recovery.';
+
+CREATE TABLE ebb.gaps (
+	id         uuid        PRIMARY KEY DEFAULT gen_random_uuid(),
+	revision   int         NOT NULL DEFAULT 1, -- increases with each change
+	source     text        NOT NULL, -- '' for Ebb's own outbox
+	cause      text        NOT NULL,
+	key        text        NOT NULL DEFAULT '', -- tells the gaps of one cause apart
+	reason     text        NOT NULL,
+	period     tstzrange   NOT NULL DEFAULT '(,)', -- when the affected events were written; unbounded where that is unknown
+	aggregates text[]      NOT NULL DEFAULT '{}', -- IDs of some affected aggregates
+	found_at   timestamptz NOT NULL DEFAULT clock_timestamp(),
+	resolution text        CHECK (resolution IN ('repaired', 'accepted')), -- null while the gap is open
+	closed_at  timestamptz,
+	CHECK ((resolution IS NULL) = (closed_at IS NULL))
+);
+COMMENT ON TABLE ebb.gaps IS 'Evidence that a stream may have lost events. A gap stays open until `ebb recover` closes it.';
+CREATE UNIQUE INDEX gaps_open ON ebb.gaps (source, cause, key) WHERE resolution IS NULL;
 
 -- Exempt from retention, because an outbox may keep its rows forever.
 CREATE TABLE ebb.excluded_rows (

@@ -92,6 +92,19 @@ BEGIN
 END
 $ebb$;
 
+-- Runs as its owner, because the relay's role records gaps but must not write to the outbox.
+CREATE FUNCTION ebb.journal_gap() RETURNS trigger
+LANGUAGE plpgsql SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $ebb$
+BEGIN
+	PERFORM ebb.journal('GapChanged', format('gap %s (%s)', NEW.id, concat_ws(', ', NEW.cause, nullif(NEW.source, ''))), to_jsonb(NEW));
+	RETURN NULL;
+END
+$ebb$;
+REVOKE EXECUTE ON FUNCTION ebb.journal_gap() FROM PUBLIC;
+
+CREATE TRIGGER journal AFTER INSERT OR UPDATE ON ebb.gaps FOR EACH ROW EXECUTE FUNCTION ebb.journal_gap();
 CREATE TRIGGER journal AFTER INSERT ON ebb.sources FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('SourceRegistered');
 CREATE TRIGGER journal AFTER INSERT ON ebb.destinations FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('DestinationRegistered');
 CREATE TRIGGER journal AFTER INSERT ON ebb.paused_destinations FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('DestinationPaused');
