@@ -84,6 +84,9 @@ func (p *project) apply() []string {
 	require.NoError(p.t, err)
 	var lines []string
 	for _, r := range results {
+		if r.Err != nil {
+			p.t.Logf("%s %s: %v", r.Kind, r.Name, r.Err)
+		}
 		lines = append(lines, fmt.Sprintf("%s %s %s", r.Kind, r.Name, r.Action))
 	}
 	return lines

@@ -67,8 +67,8 @@ func StartServer(ctx context.Context) (*pgserver.Server, error) {
 		Ephemeral: true,
 		Settings: map[string]string{
 			"max_connections":       "400",
-			"max_replication_slots": "64",
-			"max_wal_senders":       "64",
+			"max_replication_slots": "256",
+			"max_wal_senders":       "128",
 			"max_wal_size":          "256MB",
 			"shared_buffers":        "128MB",
 			"statement_timeout":     strconv.FormatInt(Timeout.Milliseconds(), 10), // fail at the blocked statement instead of hanging
