@@ -18,7 +18,7 @@ func TestConnect_SetsTCPUserTimeout(t *testing.T) {
 	conn, err := pgsession.Connect(t.Context(), testkit.DB(t), "ebb-test")
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close(t.Context()) })
-	raw, err := conn.PgConn().Conn().(syscall.Conn).SyscallConn()
+	raw, err := pgsession.Socket(conn).(syscall.Conn).SyscallConn()
 	require.NoError(t, err)
 	var user, idle int
 	require.NoError(t, raw.Control(func(fd uintptr) {

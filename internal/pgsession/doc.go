@@ -12,6 +12,11 @@
 //     transaction, so package sagastore terminates those.
 //   - Both server and client close a connection whose peer has been unresponsive for about
 //     [PeerTimeout].
+//   - A proxy answers at the TCP level for a server that is gone. So a client that has heard nothing
+//     for [ResponseTimeout] asks the server, in a new session, whether it is still working on the
+//     statement. If not, the statement fails as after any lost connection, its server process is
+//     terminated, and its pool replaces all sessions. A slow statement or a wait for a lock is not
+//     interrupted. A session that waits for notifications must ping the server more often.
 //
 // A connection string can override these values, for example with
 // ?idle_in_transaction_session_timeout=30s. Only the isolation level is fixed, regardless of role

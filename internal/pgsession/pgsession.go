@@ -1,6 +1,7 @@
 package pgsession
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -21,6 +22,9 @@ const (
 	IdleInTransaction = 10 * time.Second
 	// PeerTimeout is how long a peer may be unresponsive at the TCP level.
 	PeerTimeout = keepaliveIdle + keepaliveCount*keepaliveInterval
+	// ConnectTimeout is how long it may take to connect, unless the connection string sets
+	// connect_timeout.
+	ConnectTimeout = 10 * time.Second
 )
 
 // TCP keepalive idle time, probe interval and probe count.
@@ -95,24 +99,47 @@ func DB(dsn, app string) (*sql.DB, error) {
 // setTimeouts sets the timeouts that let the client and server detect a dead peer.
 func setTimeouts(cfg *pgx.ConnConfig, app string) {
 	cfg.RuntimeParams["application_name"] = app
+	cfg.ConnectTimeout = cmp.Or(cfg.ConnectTimeout, ConnectTimeout)
 	cfg.AfterConnect = afterConnect(cfg)
+	cfg.BuildFrontend = buildFrontend
 	dialer := &net.Dialer{
 		KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: keepaliveIdle, Interval: keepaliveInterval, Count: keepaliveCount},
 		Control:         control,
 	}
-	cfg.DialFunc = dialer.DialContext
+	cfg.DialFunc = dialWatched(dialer.DialContext)
 }
 
 // afterConnect returns the hook that checks and configures a session opened with cfg.
 func afterConnect(cfg *pgx.ConnConfig) pgconn.AfterConnectFunc {
 	return func(ctx context.Context, conn *pgconn.PgConn) error {
+		// pgx does not apply its connect timeout to this hook.
+		ctx, cancel := context.WithTimeout(ctx, cfg.ConnectTimeout+probeTimeout)
+		defer cancel()
 		if err := checkPooler(ctx, cfg.Config, conn); err != nil {
 			return err
 		}
 		// Use SET because connection poolers reject unknown startup parameters.
-		_, err := conn.Exec(ctx, settings(cfg.RuntimeParams)).ReadAll()
+		results, err := conn.Exec(ctx, settings(cfg.RuntimeParams)+identifySQL).ReadAll()
+		if err != nil {
+			return err
+		}
+		return watchResponses(&cfg.Config, conn, results[len(results)-1])
+	}
+}
+
+// watchResponses applies [ResponseTimeout] to a session. A replication session is exempt, because its
+// server waits for WAL, and its reader asks for keepalive messages instead.
+func watchResponses(cfg *pgconn.Config, conn *pgconn.PgConn, identity *pgconn.Result) error {
+	watched := watchedConnOf(conn.Conn())
+	if watched == nil || cfg.RuntimeParams["replication"] != "" {
+		return nil
+	}
+	b, err := newBackend(cfg, identity)
+	if err != nil {
 		return err
 	}
+	watched.watch(b, ResponseTimeout)
+	return nil
 }
 
 // settings returns SET statements for the settings that the connection string omits, and for those

@@ -3,7 +3,9 @@ package pgsession
 import (
 	"context"
 	"errors"
+	"net"
 	"sync/atomic"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -39,7 +41,8 @@ func Stale(code string) bool {
 	return false
 }
 
-// discardStale replaces all sessions of a pool once one of them turns out to be stale.
+// discardStale replaces all sessions of a pool once one of them turns out to be stale or
+// dead, so that a proxy with dead connections costs one timeout.
 func discardStale(cfg *pgxpool.Config) {
 	const key = "ebb.generation"
 	var generation atomic.Int64
@@ -49,6 +52,18 @@ func discardStale(cfg *pgxpool.Config) {
 			generation.Add(1)
 		}
 		return onError(conn, err)
+	}
+	dial := cfg.ConnConfig.DialFunc
+	cfg.ConnConfig.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := dial(ctx, network, address)
+		if watched := watchedConnOf(conn); watched != nil {
+			watched.onAbandon = func() { generation.Add(1) }
+		}
+		return conn, err
+	}
+	// The pool pings an idle session before it calls PrepareConn.
+	cfg.ShouldPing = func(_ context.Context, p pgxpool.ShouldPingParams) bool {
+		return p.IdleDuration > time.Second && p.Conn.PgConn().CustomData()[key] == generation.Load()
 	}
 	cfg.PrepareConn = func(_ context.Context, conn *pgx.Conn) (bool, error) {
 		data := conn.PgConn().CustomData()

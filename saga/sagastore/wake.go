@@ -9,8 +9,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/saga"
 )
@@ -128,7 +131,7 @@ func (s *Store) listen(ctx context.Context) error {
 	s.listenFailures.Observe(ctx, s.log, nil, msgListenFailed)
 	s.hub.wakeAll()
 	for {
-		n, err := conn.WaitForNotification(ctx)
+		n, err := awaitNotification(ctx, conn)
 		if err != nil {
 			return fmt.Errorf("listen: %w", err)
 		}
@@ -144,6 +147,22 @@ func (s *Store) listen(ctx context.Context) error {
 		s.hub.mu.Lock()
 		s.hub.wake(queue{destination, dir})
 		s.hub.mu.Unlock()
+	}
+}
+
+// awaitNotification returns the next notification. It pings the server while it waits, because a dead
+// connection is as silent as an idle one.
+func awaitNotification(ctx context.Context, conn *pgx.Conn) (*pgconn.Notification, error) {
+	for {
+		brief, cancel := context.WithTimeout(ctx, pgsession.ResponseTimeout/2)
+		n, err := conn.WaitForNotification(brief)
+		cancel()
+		if !pgconn.Timeout(err) || ctx.Err() != nil {
+			return n, err
+		}
+		if err := conn.Ping(ctx); err != nil {
+			return nil, err
+		}
 	}
 }
 

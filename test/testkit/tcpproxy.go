@@ -25,9 +25,10 @@ type TCPProxy struct {
 
 // link is a client's connection and its counterpart to the server.
 type link struct {
-	client net.Conn
-	server net.Conn // nil if the link was dead from the start
-	dead   atomic.Bool
+	client  net.Conn
+	server  net.Conn // nil if the link was dead from the start
+	dead    atomic.Bool
+	stalled atomic.Bool
 }
 
 // NewTCPProxy starts a proxy for the server at target, a host:port address. It stops when the test
@@ -71,6 +72,17 @@ func (p *TCPProxy) FreezeOpen() {
 	for l := range p.links {
 		l.dead.Store(true)
 		l.closeServer()
+	}
+}
+
+// StallOpen is like FreezeOpen, but the server's side stays open too, even after the client has
+// closed its own. A database session therefore keeps its locks.
+func (p *TCPProxy) StallOpen() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for l := range p.links {
+		l.dead.Store(true)
+		l.stalled.Store(true)
 	}
 }
 
@@ -128,6 +140,9 @@ func (p *TCPProxy) serve(client net.Conn) {
 		p.running.Go(l.forwardResponses)
 	}
 	l.forward(l.server, l.client)
+	if l.stalled.Load() {
+		return
+	}
 	l.closeServer()
 	p.mu.Lock()
 	defer p.mu.Unlock()
