@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/kafka/topicread"
+	"github.com/ebbline/ebb/kafka/topics"
 )
 
 // System identifies a server and its timeline. Positions are comparable only within one System.
@@ -119,21 +120,13 @@ func (s *state) load(ctx context.Context, slot string) (found *Position, known [
 	return found, slices.Sorted(maps.Keys(seen)), nil
 }
 
-// store writes a position and waits until Kafka acknowledges it or ctx is canceled. It checks ctx
-// itself because the client ignores cancellation once a request is in flight.
+// store writes a position and waits until Kafka acknowledges it.
 func (s *state) store(ctx context.Context, p Position) error {
 	record, err := p.record(s.topic)
 	if err != nil {
 		return err
 	}
-	done := make(chan error, 1)
-	s.client.Produce(ctx, record, func(_ *kgo.Record, err error) { done <- err })
-	select {
-	case err = <-done:
-	case <-ctx.Done():
-		err = ctx.Err()
-	}
-	if err != nil {
+	if err := topics.Produce(ctx, s.client, record); err != nil {
 		return fmt.Errorf("write to state topic %q: %w", s.topic, err)
 	}
 	return nil

@@ -16,6 +16,7 @@ import (
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/topicread"
+	"github.com/ebbline/ebb/kafka/topics"
 )
 
 // topicKey is the only key of the topic.
@@ -114,7 +115,7 @@ func (k *kafka) publish(ctx context.Context, db pgsession.Database, id Identity)
 	if err != nil {
 		return err
 	}
-	if err := k.client.ProduceSync(ctx, &kgo.Record{Topic: k.topic, Key: []byte(topicKey), Value: value}).FirstErr(); err != nil {
+	if err := topics.Produce(ctx, k.client, &kgo.Record{Topic: k.topic, Key: []byte(topicKey), Value: value}); err != nil {
 		return fmt.Errorf("write to topic %s: %w", k.topic, err)
 	}
 	return nil
