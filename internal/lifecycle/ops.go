@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -13,12 +14,17 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	dto "github.com/prometheus/client_model/go"
+
+	"github.com/ebbline/ebb/internal/loop"
 )
 
 // Ops holds a service's metrics and readiness checks. Create it with NewOps.
 type Ops struct {
 	// Registry holds the service's metrics.
 	Registry *prometheus.Registry
+	// Loops holds the service's loops. One that is stuck fails /healthz. One that returns errors does
+	// not, or an outage of the database would restart every process.
+	Loops loop.Registry
 
 	mu     sync.Mutex
 	checks map[string]func(ctx context.Context) error
@@ -28,10 +34,11 @@ type Ops struct {
 	metrics cached[[]*dto.MetricFamily]
 }
 
-// NewOps returns an Ops with Go runtime, process and readiness metrics registered.
+// NewOps returns an Ops with Go runtime, process, readiness and loop metrics registered.
 func NewOps() *Ops {
 	o := &Ops{Registry: prometheus.NewRegistry(), checks: map[string]func(context.Context) error{}, changed: make(chan struct{}, 1)}
 	o.Registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), readiness{o})
+	o.Registry.MustRegister(&o.Loops)
 	return o
 }
 
@@ -102,7 +109,11 @@ func (o *Ops) Status(mux *http.ServeMux) {
 
 func (o *Ops) route(mux *http.ServeMux, body func(checks map[string]string) any) {
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
-		writeJSON(w, http.StatusOK, map[string]string{"status": "ok"})
+		if stuck := o.Loops.Stuck(); len(stuck) > 0 {
+			writeJSON(w, http.StatusServiceUnavailable, map[string]string{"status": strings.Join(stuck, "; ")})
+			return
+		}
+		writeJSON(w, http.StatusOK, map[string]string{"status": ok})
 	})
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
 		checks, _ := o.ready.get(o.runChecks)

@@ -6,15 +6,18 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -45,6 +48,27 @@ func TestOps_ReportsFailingChecks(t *testing.T) {
 }
 
 // API clients see readiness but not database errors.
+func TestOps_FailsLivenessWhileALoopIsStuck(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		ops := NewOps()
+		ctx := loop.WithRegistry(t.Context(), &ops.Loops)
+		sweeper := loop.Loop{Name: "sweep sagas", Interval: time.Second, Timeout: time.Minute, Logger: slog.New(slog.DiscardHandler)}
+		go sweeper.Run(ctx, func(context.Context) error {
+			<-ctx.Done() // ignores the deadline
+			return nil
+		})
+		code, _ := get(t, ops.Handler(), "/healthz")
+		require.Equal(t, http.StatusOK, code)
+
+		<-time.After(2 * time.Minute)
+
+		code, body := get(t, ops.Handler(), "/healthz")
+		require.Equal(t, http.StatusServiceUnavailable, code)
+		require.Contains(t, body["status"], "sweep sagas")
+	})
+}
+
 func TestOps_StatusOmitsDetails(t *testing.T) {
 	t.Parallel()
 	o := NewOps()

@@ -20,7 +20,7 @@ type Loop struct {
 	// Interval is the pause after a turn. A turn may change it.
 	Interval time.Duration
 	// Timeout limits a turn, so that a dead connection cannot stop the loop. It must exceed the
-	// duration of the longest legitimate turn.
+	// duration of the longest legitimate turn. A turn that ignores it is listed by [Registry.Stuck].
 	Timeout time.Duration
 	// WaitFirst makes the loop pause before its first turn too.
 	WaitFirst bool
@@ -35,7 +35,7 @@ type Loop struct {
 // Run calls runOnce repeatedly until ctx is canceled. The context of a turn ends with that turn, so
 // work that outlives it must use ctx.
 func (l *Loop) Run(ctx context.Context, runOnce func(ctx context.Context) error) {
-	lastTurn, untrack := track(ctx, l.Name)
+	progress, untrack := track(ctx, l.Name)
 	defer untrack()
 	if l.WaitFirst {
 		l.pause(ctx)
@@ -46,8 +46,7 @@ func (l *Loop) Run(ctx context.Context, runOnce func(ctx context.Context) error)
 		observe = failure.Log
 	}
 	for ctx.Err() == nil {
-		again, err := l.turn(ctx, runOnce)
-		lastTurn.Store(time.Now().UnixMilli())
+		again, err := l.turn(ctx, progress, runOnce)
 		observe(ctx, l.Logger, err, "failed to "+l.Name)
 		if !again {
 			l.pause(ctx)
@@ -55,10 +54,14 @@ func (l *Loop) Run(ctx context.Context, runOnce func(ctx context.Context) error)
 	}
 }
 
-func (l *Loop) turn(ctx context.Context, runOnce func(ctx context.Context) error) (again bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, l.Timeout)
+func (l *Loop) turn(ctx context.Context, p *progress, runOnce func(ctx context.Context) error) (again bool, err error) {
+	deadline := time.Now().Add(l.Timeout)
+	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
+	p.deadline.Store(&deadline)
 	err = runOnce(ctx)
+	p.deadline.Store(nil)
+	p.lastTurn.Store(time.Now().UnixMilli())
 	if errors.Is(err, ErrAgain) {
 		return true, nil
 	}

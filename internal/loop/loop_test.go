@@ -138,6 +138,37 @@ func TestLoop_ReportsAPersistentFailureUnlessLogOnly(t *testing.T) {
 	})
 }
 
+func TestRegistry_ListsOnlyLoopsThatIgnoreTheirDeadlineAsStuck(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var registry loop.Registry
+		ctx := loop.WithRegistry(t.Context(), &registry)
+		timingOut := sweeper()
+		timingOut.Name = "delete expired data"
+		timingOut.LogOnly = true
+		go timingOut.Run(ctx, func(ctx context.Context) error {
+			<-ctx.Done()
+			return ctx.Err()
+		})
+		release := make(chan struct{})
+		go sweeper().Run(ctx, func(context.Context) error {
+			<-release
+			return nil
+		})
+
+		<-time.After(sweeper().Timeout)
+		require.Empty(t, registry.Stuck())
+
+		<-time.After(time.Minute)
+		require.Equal(t, []string{"stuck trying to sweep sagas: restart the process"}, registry.Stuck())
+		require.Equal(t, registry.Stuck(), registry.Failures())
+
+		close(release)
+		synctest.Wait()
+		require.Empty(t, registry.Stuck())
+	})
+}
+
 func TestRegistry_ExportsTheOldestLastTurnOfRunningLoops(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -16,6 +16,8 @@ const (
 	persistentAfter = 5 * time.Second
 	// abandonedAfter is how long a failure stays listed without another attempt.
 	abandonedAfter = 2 * time.Minute
+	// stuckAfter is how long a turn may ignore its deadline before its loop counts as stuck.
+	stuckAfter = 30 * time.Second
 )
 
 // Registry collects the persistent failures of a service, so that a retry loop cannot fail without
@@ -23,7 +25,15 @@ const (
 // loop's last turn. The zero value is ready to use.
 type Registry struct {
 	failing sync.Map // *Failure to *attempt
-	running sync.Map // *atomic.Int64, a loop's last turn in Unix milliseconds, to the loop's name
+	running sync.Map // set of *progress
+}
+
+// progress is the state of a running loop.
+type progress struct {
+	name     string
+	lastTurn atomic.Int64 // Unix milliseconds
+	// deadline is nil between turns. It has a monotonic reading, so that setting the clock has no effect.
+	deadline atomic.Pointer[time.Time]
 }
 
 // attempt is the latest failed attempt of an operation.
@@ -40,8 +50,22 @@ func WithRegistry(ctx context.Context, r *Registry) context.Context {
 	return context.WithValue(ctx, registryKey{}, r)
 }
 
-// Failures returns one message for each distinct persistent failure, sorted.
-func (r *Registry) Failures() (messages []string) {
+// Stuck returns one message for each loop whose turn has long passed its deadline, sorted. Only a
+// restart of the process helps such a loop.
+func (r *Registry) Stuck() (messages []string) {
+	for key := range r.running.Range {
+		p, _ := key.(*progress)
+		if deadline := p.deadline.Load(); deadline != nil && time.Since(*deadline) > stuckAfter {
+			messages = append(messages, "stuck trying to "+p.name+": restart the process")
+		}
+	}
+	slices.Sort(messages)
+	return slices.Compact(messages)
+}
+
+// Failures returns one message for each distinct persistent failure and each stuck loop, sorted.
+func (r *Registry) Failures() []string {
+	messages := r.Stuck()
 	for key, value := range r.failing.Range {
 		if a, ok := value.(*attempt); ok && a.stopped() == nil && time.Since(a.at) < abandonedAfter {
 			messages = append(messages, a.message)
@@ -67,17 +91,17 @@ func (s *Failure) report(ctx context.Context, err error, msg string) {
 	}
 }
 
-// track lists a loop in the context's registry, if any, until untrack is called. lastTurn starts at
-// the current time, so that a loop that hangs in its first turn shows too.
-func track(ctx context.Context, name string) (lastTurn *atomic.Int64, untrack func()) {
-	lastTurn = new(atomic.Int64)
-	lastTurn.Store(time.Now().UnixMilli())
+// track lists a loop in the context's registry, if any, until untrack is called. The last turn
+// starts at the current time, so that a loop that hangs in its first turn shows too.
+func track(ctx context.Context, name string) (p *progress, untrack func()) {
+	p = &progress{name: name}
+	p.lastTurn.Store(time.Now().UnixMilli())
 	r, ok := ctx.Value(registryKey{}).(*Registry)
 	if !ok {
-		return lastTurn, func() {}
+		return p, func() {}
 	}
-	r.running.Store(lastTurn, name)
-	return lastTurn, func() { r.running.Delete(lastTurn) }
+	r.running.Store(p, nil)
+	return p, func() { r.running.Delete(p) }
 }
 
 var lastTurnDesc = prometheus.NewDesc("ebb_loop_last_turn_timestamp_seconds",
@@ -90,12 +114,11 @@ func (*Registry) Describe(ch chan<- *prometheus.Desc) { ch <- lastTurnDesc }
 // sources, it reports the one that has waited longest.
 func (r *Registry) Collect(ch chan<- prometheus.Metric) {
 	oldest := map[string]int64{}
-	for key, value := range r.running.Range {
-		lastTurn, _ := key.(*atomic.Int64)
-		name, _ := value.(string)
-		at := lastTurn.Load()
-		if other, ok := oldest[name]; !ok || at < other {
-			oldest[name] = at
+	for key := range r.running.Range {
+		p, _ := key.(*progress)
+		at := p.lastTurn.Load()
+		if other, ok := oldest[p.name]; !ok || at < other {
+			oldest[p.name] = at
 		}
 	}
 	for name, at := range oldest {

@@ -93,10 +93,8 @@ func (v Service) Listen(ctx context.Context, g *lifecycle.Group, name, addr stri
 // loops are published too. They do not affect /readyz, because the service can still serve
 // requests.
 func (v Service) RunGroup(ctx context.Context, env process.Env, g *lifecycle.Group, ops *lifecycle.Ops) error {
-	var loops loop.Registry
-	ops.Registry.MustRegister(&loops)
 	failures := func() []string {
-		all := slices.Concat(ops.Failures(), loops.Failures())
+		all := slices.Concat(ops.Failures(), ops.Loops.Failures())
 		if v.Problems != nil {
 			all = append(all, v.Problems()...)
 		}
@@ -110,7 +108,7 @@ func (v Service) RunGroup(ctx context.Context, env process.Env, g *lifecycle.Gro
 		}
 	}
 	g.Add("health", reporter.Run)
-	return g.Run(loop.WithRegistry(ctx, &loops))
+	return g.Run(loop.WithRegistry(ctx, &ops.Loops))
 }
 
 const preflightTimeout = 3 * time.Second
