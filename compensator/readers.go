@@ -25,6 +25,7 @@ func (c *Compensator) readerConfig(group string, topics ...string) groupconsumer
 	return groupconsumer.Config{
 		Env: c.cfg.Env, Group: group, Topics: topics,
 		Budget: c.cfg.Process.Budget(),
+		Losses: inbox.Losses{Store: c.cfg.Store, Group: group},
 		Offsets: func(ctx context.Context) (map[groupconsumer.TopicPartition]groupconsumer.Offset, error) {
 			return inbox.Offsets(ctx, c.cfg.Store, group)
 		},
@@ -62,7 +63,7 @@ func (c *Compensator) followSources(ctx context.Context, set sources.Set, reader
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	next := map[string]*cancelReader{}
-	for _, v := range set.WithCancelGroup() {
+	for _, v := range set.Active() {
 		next[v.Aggregate] = c.cancels[v.Aggregate]
 		if next[v.Aggregate] != nil {
 			continue
@@ -103,7 +104,7 @@ func (c *Compensator) setError(r *cancelReader, err error) {
 	}
 }
 
-// readCancels consumes a source's topic, starting at the registration of its first canceled_by.
+// readCancels consumes a source's topic, starting at the source's registration.
 func (c *Compensator) readCancels(ctx context.Context, r *cancelReader, source *sources.Version) error {
 	set, err := c.cfg.Store.Sources(ctx)
 	if err != nil {
@@ -112,14 +113,13 @@ func (c *Compensator) readCancels(ctx context.Context, r *cancelReader, source *
 	ns := c.cfg.Namespace
 	mapping := inbox.NewMapping(ns, source.Spec, c.cfg.Decoder)
 	cfg := c.readerConfig(ns.CancelGroup(source.Aggregate), source.Topic(ns))
-	if first := set.FirstWithCancels(ns, source); first != nil {
-		cfg.Since = func(context.Context) (time.Time, error) { return first.AppliedAt, nil }
-		cfg.MaxStartOffset = func(_ context.Context, topicID [16]byte, partition int32) (int64, error) {
-			if w := sagastore.WatermarkOf(first); w.Covers(topicID) {
-				return w.Ends[partition], nil
-			}
-			return 0, nil
+	added := set.LastAdded(ns, source)
+	cfg.Since = func(context.Context) (time.Time, error) { return added.AppliedAt, nil }
+	cfg.MaxStartOffset = func(_ context.Context, topicID [16]byte, partition int32) (int64, error) {
+		if w := sagastore.WatermarkOf(added); w.Covers(topicID) {
+			return w.Ends[partition], nil
 		}
+		return 0, nil
 	}
 	cfg.Skip = func(r *kgo.Record) bool { return !mapping.MayCancel(r) }
 	cfg.Handle = func(ctx context.Context, ids map[string][16]byte, records []*kgo.Record) error {

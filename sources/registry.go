@@ -125,11 +125,6 @@ func (s Set) OnTopic(ns names.Namespace, topic string) []*Version {
 	return active
 }
 
-// WithCancelGroup returns the active sources whose cancels are read in their own group.
-func (s Set) WithCancelGroup() []*Version {
-	return slices.DeleteFunc(s.Active(), func(v *Version) bool { return len(v.CanceledBy) == 0 })
-}
-
 // First returns the first version of a source that matches, or nil.
 func (s Set) First(aggregate string, match func(*Spec) bool) *Version {
 	for _, v := range s {
@@ -140,9 +135,19 @@ func (s Set) First(aggregate string, match func(*Spec) bool) *Version {
 	return nil
 }
 
-// FirstWithCancels returns the first version with canceled_by on the topic of v, or nil.
-func (s Set) FirstWithCancels(ns names.Namespace, v *Version) *Version {
-	return s.First(v.Aggregate, func(x *Spec) bool { return len(x.CanceledBy) > 0 && x.Topic(ns) == v.Topic(ns) })
+// LastAdded returns the version since which an active source has read its topic without interruption.
+func (s Set) LastAdded(ns names.Namespace, latest *Version) *Version {
+	added := latest
+	for _, v := range slices.Backward(s) {
+		if v.Aggregate != latest.Aggregate {
+			continue
+		}
+		if v.Removed || v.Topic(ns) != latest.Topic(ns) {
+			break
+		}
+		added = v
+	}
+	return added
 }
 
 // WebhookSince returns the time since which a source has had an outcome webhook without

@@ -66,6 +66,7 @@ func (c *Consumer) newReader(source *sources.Version) (*groupconsumer.Consumer, 
 		Groups:  c.calls.cfg.Store.DestinationCount(),
 		Topics:  []string{source.Topic(c.env.Namespace)},
 		Offsets: c.storedOffsets, Since: c.addedAt, MaxStartOffset: c.addedOffset, Ready: c.ready, Budget: c.cfg.Process.Budget(),
+		Losses: inbox.Losses{Store: c.calls.cfg.Store, Group: c.group},
 		Handle: func(ctx context.Context, ids map[string][16]byte, records []*kgo.Record) error {
 			err := inbox.AwaitRestart(ctx, c.handleRecords(ctx, source, ids, records))
 			if ctx.Err() == nil {

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/failpoint"
@@ -27,6 +26,8 @@ type TopicPartition struct {
 type Offset struct {
 	TopicID [16]byte
 	Next    int64
+	// Invalid is set once the offset has been passed to [Losses.Invalidate].
+	Invalid bool
 }
 
 // Config configures a Consumer.
@@ -52,6 +53,8 @@ type Config struct {
 	// MaxStartOffset returns the highest offset at which a partition without a stored offset may
 	// start, regardless of record timestamps. If nil, there is no limit.
 	MaxStartOffset func(ctx context.Context, topicID [16]byte, partition int32) (int64, error)
+	// Losses stores the evidence of lost records. If nil, a loss is only logged.
+	Losses Losses
 	// Handle receives records in per-partition order and returns nil once it has stored them.
 	// A transaction marker has a null key and value. Required.
 	Handle func(ctx context.Context, ids map[string][16]byte, records []*kgo.Record) error
@@ -117,6 +120,8 @@ type Consumer struct {
 	admin   *kadm.Client
 	ids     map[string][16]byte // topic IDs as of the last assignment
 	skipped skippedRecords
+	// positions holds the offset that follows the last polled record of each partition.
+	positions map[TopicPartition]int64
 
 	handleFailures, startFailures loop.Failure
 }
@@ -138,7 +143,7 @@ func New(cfg Config) (*Consumer, error) {
 		return nil, err
 	}
 	r := &Consumer{cfg: cfg.withDefaults(), ids: map[string][16]byte{}, marked: make(chan struct{}, 1),
-		skipped: skippedRecords{latest: map[TopicPartition]*kgo.Record{}}}
+		skipped: skippedRecords{latest: map[TopicPartition]*kgo.Record{}}, positions: map[TopicPartition]int64{}}
 	if err := cfg.Kafka.Validate(r.options()...); err != nil {
 		return nil, fmt.Errorf("create Kafka client for %s: %w", r.cfg.Group, err)
 	}
@@ -308,6 +313,9 @@ func (c *Consumer) poll(ctx context.Context) {
 		return
 	}
 	c.report(ctx, fetches)
+	if !c.storeLosses(ctx, fetches, release) {
+		return
+	}
 	fetches.EachRecord(func(r *kgo.Record) {
 		if r.Attrs.IsControl() {
 			r.Key = nil
@@ -328,9 +336,6 @@ func (c *Consumer) report(ctx context.Context, fetches kgo.Fetches) {
 		}
 		failed = true
 		c.cfg.Logger.WarnContext(ctx, "fetch failed", "group", c.cfg.Group, "topic", topic, "partition", partition, "error", err)
-		if errors.Is(err, kerr.UnknownTopicID) {
-			c.checkTopicIDs(ctx)
-		}
 	})
 	if failed && ctx.Err() == nil && len(fetches.Records()) == 0 {
 		sleep.For(ctx, c.cfg.RetryBackoff)

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/kafka/groupconsumer"
@@ -198,6 +197,7 @@ func TestG02_FailsOnRecreatedTopic(t *testing.T) {
 		b.read(3)
 		again(b)
 		require.ErrorIs(t, b.start().err(), groupconsumer.ErrTopicRecreated)
+		require.Equal(t, []string{"invalid 3"}, b.storedLosses())
 		require.Equal(t, 3, b.count())
 	})
 	t.Run("while running", func(t *testing.T) {
@@ -208,6 +208,7 @@ func TestG02_FailsOnRecreatedTopic(t *testing.T) {
 		b.awaitCount(3)
 		again(b)
 		require.ErrorIs(t, run.err(), groupconsumer.ErrTopicRecreated)
+		require.Equal(t, []string{"invalid 3"}, b.storedLosses())
 		require.Equal(t, 3, b.count())
 	})
 }
@@ -229,23 +230,10 @@ func TestG02_FailsOnOffsetBeyondEnd(t *testing.T) {
 
 	b.commit(0, 0) // a lower group offset must not mask the error
 	require.ErrorIs(t, b.start().err(), groupconsumer.ErrBeyondEnd)
-	require.Equal(t, 3, b.count())
-}
 
-func TestConsumer_ReportsDeletedRecords(t *testing.T) {
-	t.Parallel()
-	b := setup(t, 1)
-	b.produce(0, 2)
-	b.read(2)
-	b.produce(0, 4)
-	var to kadm.Offsets
-	to.Add(kadm.Offset{Topic: topic, Partition: 0, At: 5})
-	_, err := b.admin.DeleteRecords(t.Context(), to)
-	require.NoError(t, err)
-	b.read(3)
-	require.Equal(t, []int64{5}, b.offsets(0, 2))
-	require.Contains(t, b.logs.String(), "records were deleted before they were read")
-	require.Contains(t, b.logs.String(), "from=2 to=5")
+	b.produce(0, 50) // nor must new records that reuse the lost offsets
+	require.ErrorIs(t, b.start().err(), groupconsumer.ErrBeyondEnd)
+	require.Equal(t, 3, b.count())
 }
 
 func TestConsumer_BackpressureKeepsMembership(t *testing.T) {

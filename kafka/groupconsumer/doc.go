@@ -24,7 +24,8 @@
 // keeps failing leaves its group until it recovers, because another member may be able to reach the
 // store.
 //
-// If a topic is recreated, even during consumption, or a stored offset is beyond the end offset,
-// continuing would skip or repeat events, so Run returns an error that names the fix. If records
-// were deleted before they were consumed, the consumer logs an error and resumes after them.
+// The consumer never skips records silently. At startup and while reading, it passes the evidence
+// to [Config.Losses] first. If records were deleted before they were read, it then resumes after
+// them. If a topic was recreated, or truncated below a stored offset, the same offsets refer to other
+// records, so Run returns an error that names the fix.
 package groupconsumer

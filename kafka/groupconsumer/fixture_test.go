@@ -36,6 +36,7 @@ type fixture struct {
 	mu       sync.Mutex
 	stored   map[groupconsumer.TopicPartition]groupconsumer.Offset
 	handled  []*kgo.Record
+	losses   []string
 	attempts int
 	// fail is called before records are stored. If it returns an error, nothing is stored.
 	fail func(try int) error
@@ -78,7 +79,7 @@ func (b *fixture) config() groupconsumer.Config {
 			defer b.mu.Unlock()
 			return maps.Clone(b.stored), nil
 		},
-		Handle: b.handle,
+		Handle: b.handle, Losses: b,
 	}
 }
 

@@ -14,14 +14,8 @@ import (
 	"github.com/ebbline/ebb/internal/sleep"
 )
 
-// Fatal errors returned by Run.
-var (
-	// ErrTopicRecreated indicates that a topic was deleted and recreated, so its stored offsets
-	// refer to different records.
-	ErrTopicRecreated = errors.New("topic was deleted and recreated")
-	// ErrBeyondEnd indicates that a stored offset exceeds its partition's end offset.
-	ErrBeyondEnd = errors.New("stored offset is past the end of the topic")
-)
+// TopicID returns the ID of a topic as of the latest assignment. It may be called from Config.Skip.
+func (c *Consumer) TopicID(topic string) [16]byte { return c.topicIDs()[topic] }
 
 func (c *Consumer) topicIDs() map[string][16]byte {
 	c.mu.Lock()
@@ -33,14 +27,15 @@ func (c *Consumer) topicIDs() map[string][16]byte {
 func (c *Consumer) adjustOffsets(ctx context.Context, assigned map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
 	for started := time.Now(); ; {
 		out, err := c.startOffsets(ctx, assigned)
-		if !errors.Is(err, ErrTopicRecreated) && !errors.Is(err, ErrBeyondEnd) {
+		if !isFatal(err) {
 			c.startFailures.Observe(ctx, c.cfg.Logger, err, "failed to determine start offsets", "group", c.cfg.Group)
 		}
 		switch {
 		case err == nil:
 			c.clearSkipped(assigned)
+			c.setPositions(out)
 			return out, nil
-		case errors.Is(err, ErrTopicRecreated), errors.Is(err, ErrBeyondEnd):
+		case isFatal(err):
 			c.stop(err)
 			return nil, err
 		case ctx.Err() != nil, c.timedOut(started):
@@ -71,7 +66,13 @@ func (c *Consumer) startOffsets(ctx context.Context, assigned map[string]map[int
 			p := TopicPartition{topic, partition}
 			offset, known := offsets[p]
 			if known {
-				if err := c.check(ctx, p, offset, ids[topic], bounds); err != nil {
+				if err := c.checkOffset(ctx, p, offset, ids[topic], bounds.end); err != nil {
+					return nil, err
+				}
+			}
+			first := Offset{TopicID: ids[topic], Next: bounds.start[topic][partition].Offset}
+			if offset.Next < first.Next {
+				if err := c.skipExpired(ctx, p, first, known); err != nil {
 					return nil, err
 				}
 			}
@@ -84,9 +85,9 @@ func (c *Consumer) startOffsets(ctx context.Context, assigned map[string]map[int
 				if err != nil {
 					return nil, err
 				}
-				start = min(start, max(limit, bounds.start[topic][partition].Offset))
+				start = min(start, limit)
 			}
-			out[topic][partition] = kgo.NewOffset().At(start).WithEpoch(-1)
+			out[topic][partition] = kgo.NewOffset().At(max(start, first.Next)).WithEpoch(-1)
 		}
 	}
 	return out, nil
@@ -124,24 +125,6 @@ func (c *Consumer) bounds(ctx context.Context, admin *kadm.Client) (b bounds, er
 	return b, nil
 }
 
-// check returns an error if a stored offset belongs to an earlier topic of the same name or exceeds
-// the end offset.
-func (c *Consumer) check(ctx context.Context, p TopicPartition, offset Offset, id [16]byte, b bounds) error {
-	if offset.TopicID != id {
-		return recreatedError(p.Topic)
-	}
-	if end, ok := b.end.Lookup(p.Topic, p.Partition); ok && end.Err == nil && offset.Next > end.Offset {
-		return fmt.Errorf("%w: %s partition %d ends at %d, but the stored offset is %d; restore the topic or run `ebb recover`",
-			ErrBeyondEnd, p.Topic, p.Partition, end.Offset, offset.Next)
-	}
-	if start, ok := b.start.Lookup(p.Topic, p.Partition); ok && start.Err == nil && offset.Next < start.Offset {
-		c.cfg.Logger.ErrorContext(ctx,
-			"records were deleted before they were read; compare the outbox with the saga store and increase topic retention",
-			"group", c.cfg.Group, "topic", p.Topic, "partition", p.Partition, "from", offset.Next, "to", start.Offset)
-	}
-	return nil
-}
-
 // startOf returns the lower of the stored and group offsets, or whichever exists. If neither
 // exists, it returns the first offset since Config.Since.
 func startOf(offset Offset, known bool, committed int64, b bounds, p TopicPartition) (int64, error) {
@@ -161,25 +144,6 @@ func startOf(offset Offset, known bool, committed int64, b bounds, p TopicPartit
 	// If no record is recent enough, the timestamp lookup returns the end offset, which may already
 	// be past a concurrently produced record. Cap it at the end offset listed earlier.
 	return min(first.Offset, end.Offset), nil
-}
-
-// checkTopicIDs makes Run fail if a topic was recreated during consumption.
-func (c *Consumer) checkTopicIDs(ctx context.Context) {
-	reading := c.topicIDs()
-	topics, err := c.adminClient().ListTopics(ctx, c.cfg.Topics...)
-	if err != nil {
-		return // retried on the next fetch
-	}
-	for name, t := range topics {
-		if t.Err == nil && t.ID != reading[name] {
-			c.stop(recreatedError(name))
-		}
-	}
-}
-
-func recreatedError(topic string) error {
-	return fmt.Errorf("%w: %s; its offsets were reset, so compare its records with the saga store and run `ebb recover`",
-		ErrTopicRecreated, topic)
 }
 
 func (c *Consumer) loadTopicIDs(ctx context.Context, admin *kadm.Client) (map[string][16]byte, error) {

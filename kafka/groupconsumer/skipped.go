@@ -25,10 +25,11 @@ func (c *Consumer) deferSkipped(records []*kgo.Record, now time.Time) []*kgo.Rec
 	if c.cfg.Skip == nil {
 		return records
 	}
+	relevant := slices.ContainsFunc(records, func(rec *kgo.Record) bool { return !c.cfg.Skip(rec) })
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p := &c.skipped
-	if !slices.ContainsFunc(records, func(rec *kgo.Record) bool { return !c.cfg.Skip(rec) }) {
+	if !relevant {
 		if len(p.latest) == 0 {
 			p.until = now.Add(skipFlushAfter)
 		}

@@ -72,8 +72,8 @@ func subscriptions(ctx context.Context, pool *pgxpool.Pool, ns names.Namespace, 
 		return nil, fmt.Errorf("read subscriptions: %w", err)
 	}
 	subs = append(subs, subscription{Group: ns.CompensatorGroup(), Topic: ns.Topic(schemas.AggregateCompensation)})
-	for _, v := range set.WithCancelGroup() {
-		first := set.FirstWithCancels(ns, v)
+	for _, v := range set.Active() {
+		first := set.LastAdded(ns, v)
 		subs = append(subs, subscription{
 			Group: ns.CancelGroup(v.Aggregate), Topic: v.Topic(ns), Since: &first.AppliedAt, Watermark: sagastore.WatermarkOf(first),
 		})

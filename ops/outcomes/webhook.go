@@ -117,7 +117,8 @@ func (w *webhook) run(ctx context.Context) {
 			Env: env, Group: w.group,
 			Topics:  []string{env.Namespace.Topic(schemas.AggregateSaga)},
 			MaxPoll: maxPoll, Skip: w.predates, Handle: w.handle,
-			Since: func(context.Context) (time.Time, error) { return w.since, nil },
+			Losses: inbox.Losses{Store: w.cfg.Store, Group: w.group},
+			Since:  func(context.Context) (time.Time, error) { return w.since, nil },
 			Offsets: func(ctx context.Context) (map[groupconsumer.TopicPartition]groupconsumer.Offset, error) {
 				return inbox.Offsets(ctx, w.cfg.Store, w.group)
 			},

@@ -33,9 +33,10 @@ func resetOffsets(ctx context.Context, cfg Config, include func(topic string) bo
 		ID            [16]byte
 		Partition     int32
 		Next          int64
+		Invalid       bool
 	}
 	// CollectRows returns the error
-	rows, _ := cfg.Pool.Query(ctx, "SELECT consumer_group, topic, topic_id, partition, next_offset FROM ebb.offsets")
+	rows, _ := cfg.Pool.Query(ctx, "SELECT consumer_group, topic, topic_id, partition, next_offset, invalid FROM ebb.offsets")
 	stored, err := pgx.CollectRows(rows, pgx.RowToStructByPos[offset])
 	if err != nil {
 		return fmt.Errorf("read stored offsets: %w", err)
@@ -54,7 +55,7 @@ func resetOffsets(ctx context.Context, cfg Config, include func(topic string) bo
 		return err
 	}
 	for _, o := range stored {
-		if end, _ := ends.Lookup(o.Topic, o.Partition); listed[o.Topic].ID != o.ID || o.Next > end.Offset {
+		if end, _ := ends.Lookup(o.Topic, o.Partition); listed[o.Topic].ID != o.ID || o.Next > end.Offset || o.Invalid {
 			lost = append(lost, o.Topic)
 			groups = append(groups, o.Reader)
 		}

@@ -57,7 +57,7 @@ func Offsets(ctx context.Context, s *sagastore.Store, reader string) (map[groupc
 	}
 	out := make(map[groupconsumer.TopicPartition]groupconsumer.Offset, len(stored))
 	for p, at := range stored {
-		out[groupconsumer.TopicPartition(p)] = groupconsumer.Offset{TopicID: at.TopicID, Next: at.Next}
+		out[groupconsumer.TopicPartition(p)] = groupconsumer.Offset(at)
 	}
 	return out, nil
 }

@@ -13,6 +13,8 @@ import (
 type StoredOffset struct {
 	TopicID [16]byte
 	Next    int64
+	// Invalid is set by [Store.InvalidateOffset].
+	Invalid bool
 }
 
 // Offsets returns the offsets up to which the consumer's records are durable, by partition.
@@ -28,12 +30,12 @@ func (s *Store) OffsetsOf(ctx context.Context, readers ...string) (map[string]ma
 		out[reader] = map[TopicPartition]StoredOffset{}
 	}
 	// ForEachRow returns the error
-	rows, _ := s.pool.Query(ctx, `SELECT consumer_group, topic, topic_id, partition, next_offset FROM ebb.offsets
+	rows, _ := s.pool.Query(ctx, `SELECT consumer_group, topic, topic_id, partition, next_offset, invalid FROM ebb.offsets
 WHERE consumer_group = ANY ($1)`, readers)
 	var reader string
 	var p TopicPartition
 	var at StoredOffset
-	if _, err := pgx.ForEachRow(rows, []any{&reader, &p.Topic, &at.TopicID, &p.Partition, &at.Next}, func() error {
+	if _, err := pgx.ForEachRow(rows, []any{&reader, &p.Topic, &at.TopicID, &p.Partition, &at.Next, &at.Invalid}, func() error {
 		out[reader][p] = at
 		return nil
 	}); err != nil {
@@ -46,7 +48,7 @@ WHERE consumer_group = ANY ($1)`, readers)
 // data loss that an operator must investigate. Either $5 indicates that the records are being
 // republished, or nothing has been read for an hour, in which case the records were kept for their
 // retention period.
-const rewindSQL = `UPDATE ebb.offsets o SET next_offset = e.next, updated_at = clock_timestamp()
+const rewindSQL = `UPDATE ebb.offsets o SET next_offset = e.next, invalid = false, updated_at = clock_timestamp()
 FROM unnest($1::text[], $2::uuid[], $3::integer[], $4::bigint[]) AS e (topic, topic_id, partition, next)
 WHERE o.topic = e.topic AND o.topic_id = e.topic_id AND o.partition = e.partition AND o.next_offset > e.next
 	AND ($5 OR o.updated_at < statement_timestamp() - interval '1 hour')`

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -76,7 +77,7 @@ func (s *Store) registerSource(ctx context.Context, aggregate string, spec *sour
 		if !next.AppliedAt.After(latest.AppliedAt) { // the clock was set back
 			next.AppliedAt = latest.AppliedAt.Add(time.Microsecond)
 		}
-		next.Watermark, err = s.sourceWatermark(ctx, next.Topic(s.cfg.Namespace))
+		next.Watermark, err = s.sourceWatermark(ctx, next.Spec)
 		if err != nil {
 			return err
 		}
@@ -90,13 +91,22 @@ func (s *Store) registerSource(ctx context.Context, aggregate string, spec *sour
 
 // sourceWatermark has no fallback to timestamps, because a topic's history must never be mistaken
 // for new events.
-func (s *Store) sourceWatermark(ctx context.Context, topic string) (json.RawMessage, error) {
+func (s *Store) sourceWatermark(ctx context.Context, source *sources.Spec) (json.RawMessage, error) {
 	if s.cfg.Watermark == nil {
 		return nil, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, watermarkTimeout)
 	defer cancel()
+	topic := source.Topic(s.cfg.Namespace)
 	w, err := s.cfg.Watermark(ctx, topic)
+	if err != nil {
+		return nil, fmt.Errorf("read end offsets of %s: %w", topic, err)
+	}
+	if w == nil || source.Outcomes == nil {
+		return json.Marshal(w)
+	}
+	topic = s.cfg.Namespace.Topic(schemas.AggregateSaga)
+	w.Outcomes, err = s.cfg.Watermark(ctx, topic)
 	if err != nil {
 		return nil, fmt.Errorf("read end offsets of %s: %w", topic, err)
 	}

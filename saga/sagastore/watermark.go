@@ -31,6 +31,8 @@ type Watermark struct {
 	// MaxTimestamp is the highest record timestamp in Unix milliseconds, or zero if unknown. It
 	// identifies new records that reuse offsets after a partition was truncated.
 	MaxTimestamp int64 `json:"maxTimestamp"`
+	// Outcomes is the watermark of the saga topic. Only a source with an outcome webhook has one.
+	Outcomes *Watermark `json:"outcomes,omitempty"`
 }
 
 // Covers reports whether the offsets apply to the topic with the given ID. A zero ID matches any

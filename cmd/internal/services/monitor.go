@@ -17,6 +17,7 @@ import (
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/ops/traces"
+	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/saga/service"
 	"github.com/ebbline/ebb/schemas"
@@ -29,6 +30,7 @@ func AddMonitor(g *lifecycle.Group, ops *lifecycle.Ops, env process.Env, store *
 	ops.Registry.MustRegister(destinations.Backlog{Env: env, Store: store}, apply.Collector{Pool: env.Pool})
 	ops.Check("slot", func(context.Context) error { return w.Healthy() })
 	g.Add("slot", w.Run)
+	g.Add("unread records", func(ctx context.Context) error { return inbox.WatchLosses(ctx, env, store) })
 }
 
 // TrackLag returns an actor that records consumer lag for `ebb status`. A tracker that fails makes

@@ -346,6 +346,7 @@ CREATE TABLE ebb.offsets (
 	topic_id       uuid        NOT NULL,
 	partition      int         NOT NULL,
 	next_offset    bigint      NOT NULL,
+	invalid        boolean     NOT NULL DEFAULT false, -- the topic was recreated or truncated; stops the group until a recovery
 	updated_at     timestamptz NOT NULL DEFAULT clock_timestamp(),
 	PRIMARY KEY (consumer_group, topic, partition)
 );
