@@ -16,7 +16,7 @@ func (w *world) encode(out []byte) []byte {
 		w.throttles|w.outages<<3|bit(w.overdue, 6)|bit(w.paused, 7),
 		w.resolutions|w.compensations<<4|w.putOnHold<<6|bit(w.onHold, 7))
 	if w.b.losses > 0 {
-		out = binary.LittleEndian.AppendUint32(append(out, w.loss), w.backup)
+		out = binary.LittleEndian.AppendUint32(append(out, w.loss|w.lostEvents<<2), w.backup)
 	}
 	if w.b.resends+w.b.redos > 0 {
 		out = binary.LittleEndian.AppendUint16(append(out, w.resends|w.redos<<4), w.kept)
@@ -84,7 +84,8 @@ func (w *world) decode(in []byte) {
 	}
 	in = in[3:]
 	if w.b.losses > 0 {
-		w.loss = in[0]
+		w.loss = in[0] & 3
+		w.lostEvents = in[0] >> 2
 		w.backup = binary.LittleEndian.Uint32(in[1:])
 		in = in[5:]
 	}

@@ -11,6 +11,8 @@ type Event struct {
 	Type    string
 	Kind    EventKind
 	Version int64
+	// Lost is set if the event may have been processed in a period of which no record remains.
+	Lost LostPeriod
 }
 
 // Planned is one destination of an event's plan.
@@ -28,6 +30,9 @@ type Planned struct {
 // A saga below CancelMarker, or after a create that was rejected or that an operator canceled,
 // starts as COMPENSATED and makes no calls.
 // A new create starts afresh, unless it follows a cancel that canceled no create: then its steps park.
+//
+// The steps of an event with a lost period start in doubt (G3). If the event is already canceled, its
+// saga starts as FAILING, because it may have effects to undo.
 func (a *Aggregate) Ingest(env Env, ev Event, plan []Planned, dest string, expectBy Instant) {
 	s := a.Find(ev.ID)
 	if s == nil {
@@ -53,13 +58,22 @@ func (a *Aggregate) createSaga(env Env, ev Event, plan []Planned, expectBy Insta
 		s.Steps = append(s.Steps, &Step{Dest: p.Dest, Dir: Do, State: Expected, ExpectBy: expectBy, SpecVersion: p.SpecVersion, Rules: p.Rules})
 	}
 	a.insert(s)
-	if reason, cancel := a.cancellation(s); reason != "" {
-		s.Reason = reason
-		s.CancelVersion = cancel
-		a.fence(env, s)
-		s.State = Compensated
-		a.emitSaga(SagaCompensated, s)
+	if !ev.Lost.IsZero() {
+		s.markInDoubt(env, ev.Lost)
 	}
+	reason, cancel := a.cancellation(s)
+	if reason == "" {
+		return s
+	}
+	s.CancelVersion = cancel
+	if !ev.Lost.IsZero() {
+		a.startFailing(env, s, Step{}, 0, reason)
+		return s
+	}
+	s.Reason = reason
+	a.fence(env, s)
+	s.State = Compensated
+	a.emitSaga(SagaCompensated, s)
 	return s
 }
 

@@ -14,13 +14,18 @@ const (
 	publishedNone = iota
 	publishedSuccesses
 	publishedAll
+	topicsLost // not even the source's events; they are republished after the recovery
 )
+
+var lostPeriod = saga.LostPeriod{From: early, Until: early}
 
 func (w *world) lossActions(out []action) []action {
 	switch {
 	case w.b.losses == 0 || w.loss == lossHappened:
 	case w.loss == noLoss:
 		out = append(out, action{kind: actBackup})
+	case w.b.losesTopics:
+		out = append(out, action{kind: actRestore, i: topicsLost})
 	case w.resends+w.retries > 0 && generations(w.visited.all[w.backup]) != generations(w.at):
 		// Again and a retry with a new key publish a checkpoint, which is equivalent to a later
 		// backup.
@@ -88,6 +93,10 @@ func (w *world) backUp() {
 // restore rolls the store back to the backup, stops all workers and runs recovery. All groups
 // reread the events consumed so far, and the published history is applied to the store.
 func (w *world) restore(level uint8) {
+	if level == topicsLost {
+		w.restoreWithoutTopics()
+		return
+	}
 	past := w.known(level)
 	w.copyOf(w.visited.all[w.backup])
 	w.backup = 0
@@ -114,6 +123,36 @@ func (w *world) restore(level uint8) {
 	w.intern()
 }
 
+// restoreWithoutTopics is like restore, but the groups read the lost events only afterward, in any
+// order. A lost cancel overtakes them.
+func (w *world) restoreWithoutTopics() {
+	w.copyOf(w.visited.all[w.backup])
+	w.backup = 0
+	w.loss = lossHappened
+	for e := range w.b.plans {
+		w.lostEvents |= bit(w.reads(e) != 0, e)
+		for _, d := range w.b.plans[e] {
+			w.stopWorkers(e, d)
+			t := w.step(e, d, do)
+			w.read[e][d] = w.read[e][d] && t != nil && t.State != saga.Expected
+		}
+	}
+	w.agg.Restore(w.env(), saga.PublishedHistory{Lost: lostPeriod})
+	if w.canceled {
+		w.agg.CancelInDoubt(w.env(), w.b.cancel, "canceled", lostPeriod)
+	}
+	w.agg.ClearEmissions() // the history has diverged
+	w.intern()
+}
+
+// lostPeriodOf returns the lost period in which event e was written, if any.
+func (w *world) lostPeriodOf(e int) saga.LostPeriod {
+	if w.lostEvents>>e&1 == 0 {
+		return saga.LostPeriod{}
+	}
+	return lostPeriod
+}
+
 // stopWorkers stops all workers with a call for event e at destination d. Undelivered requests may
 // still be in flight.
 func (w *world) stopWorkers(e, d int) {
@@ -127,7 +166,7 @@ func (w *world) stopWorkers(e, d int) {
 
 // known returns the history that the topics hold for the lost period.
 func (w *world) known(level uint8) saga.PublishedHistory {
-	out := saga.PublishedHistory{From: early, Until: early}
+	out := saga.PublishedHistory{Lost: lostPeriod}
 	if w.canceled {
 		out.Cancels = append(out.Cancels, saga.PublishedCancel{Version: w.b.cancel, Reason: "canceled"})
 	}

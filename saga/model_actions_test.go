@@ -97,7 +97,7 @@ func (m action) String() string {
 	case actCancel, actOverdue, actWait, actHold, actReleaseHold, actPause, actResume, actRotate, actBackup:
 		return what
 	case actRestore:
-		return what + [...]string{" nothing", " successes", " everything"}[m.i]
+		return what + [...]string{" nothing", " successes", " everything", " nothing, and the source's topic is lost"}[m.i]
 	case actRead:
 		return fmt.Sprintf("%s reads e%d", destName(int(m.d)), m.e+1)
 	case actStartCompensation, actStartAndRedeliver, actLoseMessage, actCompensate, actKeep:

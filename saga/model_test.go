@@ -416,6 +416,26 @@ func TestG12_LostHistory(t *testing.T) {
 	})
 }
 
+func lossOfTopics(b *bounds) {
+	b.losses = 1
+	b.losesTopics = true
+}
+
+// Events that are republished after the loss of both the store and the topics repeat no effect (G3).
+func TestG12_LostTopics(t *testing.T) {
+	t.Parallel()
+	ab := func(b *bounds) { plans([]saga.Rules{after(), after("A")}, []int{0, 1})(b) }
+	twoEvents := func(b *bounds) { plans([]saga.Rules{after()}, []int{0}, []int{0})(b) }
+	checkAll(t, map[string]bounds{
+		"idempotent":                 orders(lossOfTopics, ab),
+		"not idempotent":             orders(lossOfTopics, ab, idempotency(saga.NotIdempotent)),
+		"not idempotent, two events": orders(lossOfTopics, twoEvents, idempotency(saga.NotIdempotent)),
+		"not idempotent, 1 retry":    orders(lossOfTopics, ab, idempotency(saga.NotIdempotent), retries(1)),
+		"lookups":                    orders(lossOfTopics, ab, idempotency(saga.NotIdempotent), lookup, undoLookup),
+		"undone by key":              orders(lossOfTopics, ab, idempotency(saga.NotIdempotent), undoByKey),
+	})
+}
+
 func resends(n int) func(*bounds) { return func(b *bounds) { b.resends = n } }
 func redos(n int) func(*bounds)   { return func(b *bounds) { b.redos = n } }
 

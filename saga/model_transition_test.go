@@ -84,7 +84,7 @@ func (w *world) ingest(e, d int) {
 	}
 	for x := range e + 1 {
 		if x == e || w.b.lifecycle && w.b.kinds[x] == saga.Create {
-			ev := saga.Event{ID: eventID(x), Type: "Event", Kind: w.b.kinds[x], Version: version(x)}
+			ev := saga.Event{ID: eventID(x), Type: "Event", Kind: w.b.kinds[x], Version: version(x), Lost: w.lostPeriodOf(x)}
 			w.agg.Ingest(w.env(), ev, w.plan[x][d], destNames[d], deadline)
 		}
 	}

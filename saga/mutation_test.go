@@ -118,7 +118,13 @@ func mutations() []mutation {
 			{"rejection.go", "env.isOnHold(t)", "!MUTATED && $0"},
 		}},
 		{"a lost step record is treated as no effect", orders(loss, oneStep, idempotency(saga.NotIdempotent)), []edit{
-			{"restore.go", "s.markInDoubt(env, history)", "if !MUTATED { $0 }"},
+			{"restore.go", "s.markInDoubt(env, history.Lost)", "if !MUTATED { $0 }"},
+		}},
+		{"an event from a lost period is treated as new", orders(lossOfTopics, oneStep, idempotency(saga.NotIdempotent)), []edit{
+			{"ingest.go", "s.markInDoubt(env, ev.Lost)", "if !MUTATED { $0 }"},
+		}},
+		{"a cancel from a lost period is treated as new", orders(lossOfTopics, oneStep, idempotency(saga.NotIdempotent)), []edit{
+			{"restore.go", "s.markInDoubt(env, lost)", "if !MUTATED { $0 }"},
 		}},
 		{"an undo by key is skipped", orders(faults(1), undoByKey, idempotency(saga.NotIdempotent)), []edit{
 			{"undo_by_key.go", "t.UndoByKey = true", "t.UndoByKey = !MUTATED"},

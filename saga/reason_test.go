@@ -47,7 +47,7 @@ func TestRestore_ReplacesReasonOfParkedStep(t *testing.T) {
 	step.Seq = 0
 	step.Response.Kind = saga.Unmatched
 	step.Reason = "status 400"
-	a.Restore(env, saga.PublishedHistory{From: env.Now, Until: env.Now})
+	a.Restore(env, saga.PublishedHistory{Lost: saga.LostPeriod{From: env.Now, Until: env.Now}})
 	require.Equal(t, saga.Parked, step.State)
 	require.Contains(t, step.Reason, "in doubt")
 	require.Contains(t, s.Attention, "in doubt")

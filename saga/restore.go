@@ -2,14 +2,24 @@ package saga
 
 import "slices"
 
+// LostPeriod is a period for which the saga store has lost data. The zero value means none.
+type LostPeriod struct {
+	// From is the start of the period. Until is the time after which no request sent in the period can
+	// take effect.
+	From, Until Instant
+}
+
+// IsZero reports whether there is no lost period.
+func (p LostPeriod) IsZero() bool { return p.Until == 0 }
+
 // PublishedHistory holds the published events of an aggregate whose saga store has lost data.
 type PublishedHistory struct {
-	// From is the start of the lost period. Until is the time after which no request sent in that
-	// period can take effect.
-	From, Until Instant
-	Steps       []PublishedStep
-	Sagas       []PublishedSaga
-	Cancels     []PublishedCancel
+	Lost LostPeriod
+	// Later lists the sagas whose events were written after the lost period, and so were never sent.
+	Later   []ID
+	Steps   []PublishedStep
+	Sagas   []PublishedSaga
+	Cancels []PublishedCancel
 }
 
 // PublishedStep is a published step result: StepSucceeded, StepFailed or StepUndone.
@@ -85,7 +95,9 @@ func (a *Aggregate) Restore(env Env, history PublishedHistory) []RestoredStep {
 	}
 	// Mark in-doubt steps first, because fencing the compensated sagas below depends on it.
 	for _, s := range a.Sagas {
-		s.markInDoubt(env, history)
+		if !slices.Contains(history.Later, s.ID) {
+			s.markInDoubt(env, history.Lost)
+		}
 	}
 	for _, p := range history.Cancels {
 		a.CancelMarker = max(a.CancelMarker, p.Version)
@@ -267,16 +279,27 @@ func (a *Aggregate) restoreUndo(env Env, p PublishedStep) *Step {
 	return u
 }
 
+// CancelInDoubt is like Cancel, for a cancel that may have been processed in a period of which no
+// record remains. Its undo steps start in doubt (G3).
+func (a *Aggregate) CancelInDoubt(env Env, version int64, reason string, lost LostPeriod) {
+	for _, s := range a.Sagas {
+		if s.Version < version && s.isForward() && s.LostUntil < lost.Until {
+			s.markInDoubt(env, lost)
+		}
+	}
+	a.Cancel(env, version, reason)
+}
+
 // markInDoubt marks the steps that may have been sent in the lost period.
-func (s *Saga) markInDoubt(env Env, history PublishedHistory) {
-	s.LostFrom = history.From
-	s.LostUntil = max(s.LostUntil, history.Until)
+func (s *Saga) markInDoubt(env Env, lost LostPeriod) {
+	s.LostFrom = lost.From
+	s.LostUntil = max(s.LostUntil, lost.Until)
 	for _, t := range s.Steps {
 		if t.State.Terminal() {
 			continue
 		}
 		wasInDoubt := t.InDoubt
-		t.markInDoubt(history.From, history.Until)
+		t.markInDoubt(lost.From, lost.Until)
 		switch {
 		case t.State == Parked && !t.Rules.resolvable(t.Dir) && !wasInDoubt:
 			// The old reason implies that the step had no effect and can be retried.

@@ -84,7 +84,7 @@ func (w *world) applyTransition(m action, finished call) (applied bool) {
 	}
 	// The key covers every input of the transition. The call slot is irrelevant.
 	m.i = 0
-	key := uint64(w.at.id)<<32 | uint64(m.pack()|uint32(finished)<<20|w.envMask()<<24)
+	key := uint64(w.at.id)<<32 | uint64(m.pack()|uint32(finished)<<20|w.envMask()<<24|uint32(w.lostEvents)<<28)
 	n, known := w.visited.next[key]
 	if known {
 		w.enter(w.visited.all[n.to])

@@ -97,6 +97,8 @@ type bounds struct {
 	// reversals lets the API reverse a final result and report that by callback, which counts as a
 	// fault. Accepting the new result counts as a resolution.
 	reversals bool
+	// losesTopics makes a restore lose Kafka's records as well.
+	losesTopics bool
 	// losses limits how often the store is restored from a backup. It is at most 1.
 	losses int
 	// headsOnly omits from each transition the running sagas that Aggregate.Sagas does not require.
@@ -194,6 +196,8 @@ type environment struct {
 	// restored.
 	backup uint32
 	loss   uint8
+	// lostEvents has a bit for each event that was read before the topics were lost.
+	lostEvents uint8
 
 	canceled, overdue, onHold, paused bool
 	now                               saga.Instant

@@ -89,7 +89,7 @@ func (s *Store) Restore(ctx context.Context, loss Loss, lost []*Lost) (RestoreRe
 }
 
 func (u *unitOfWork) restore(loss Loss, l *Lost, cancels []Cancel, a *saga.Aggregate) {
-	history := saga.PublishedHistory{From: saga.At(loss.From), Until: saga.At(loss.Until)}
+	history := saga.PublishedHistory{Lost: saga.LostPeriod{From: saga.At(loss.From), Until: saga.At(loss.Until)}}
 	for _, c := range cancels {
 		history.Cancels = append(history.Cancels, saga.PublishedCancel{Version: c.Version, Reason: c.Reason})
 		u.saveCancelMarker(&c)
