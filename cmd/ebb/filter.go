@@ -1,6 +1,7 @@
 package main
 
 import (
+	"os"
 	"time"
 
 	"github.com/ebbline/ebb/ops/inspect"
@@ -9,17 +10,28 @@ import (
 // filterFlags selects sagas. Every command that lists sagas or acts on them has the same flags, so
 // that a list previews an action.
 type filterFlags struct {
-	Source        string    `help:"Select the sagas of this source." placeholder:"NAME" nonempty:""`
-	Customer      string    `help:"Select the aggregates of this customer." placeholder:"ID" nonempty:""`
-	State         string    `help:"Select sagas in this state: RUNNING, FAILING, COMPENSATING, COMPLETED, COMPENSATED or PARTIALLY_COMPENSATED. OPEN matches the first three, and FINISHED the rest." placeholder:"STATE" nonempty:""`
-	Attention     bool      `help:"Select sagas that require operator action."`
-	EffectRemains bool      `help:"Select sagas in which an operator skipped an undo, or a call that was in doubt."`
-	Destination   string    `help:"Select sagas with a step at this destination." placeholder:"NAME" nonempty:""`
-	Direction     string    `help:"Select sagas with a step in this direction: do or undo." placeholder:"DIRECTION" nonempty:""`
-	Step          string    `help:"Select sagas with a step in this state: ACTIVE, PARKED, HELD (parked by a compensation hold) or REJECTED." placeholder:"STATE" nonempty:""`
-	Cause         string    `help:"Select sagas whose reason for a retry, operator action or compensation contains this text." placeholder:"TEXT" nonempty:""`
-	Since         time.Time `help:"Select sagas whose event occurred at or after this time, such as ${times}." placeholder:"TIME" nonempty:""`
-	Until         time.Time `help:"Select sagas whose event occurred before this time." placeholder:"TIME" nonempty:""`
+	Source        string          `help:"Select the sagas of this source." placeholder:"NAME" nonempty:""`
+	IDs           *inspect.IDList `help:"Select the aggregates, sagas or idempotency keys listed in this file, one per line." name:"ids" placeholder:"FILE"`
+	ExceptIDs     *inspect.IDList `help:"Omit the aggregates, sagas or idempotency keys listed in this file, one per line." name:"except-ids" placeholder:"FILE"`
+	Customer      string          `help:"Select the aggregates of this customer." placeholder:"ID" nonempty:""`
+	State         string          `help:"Select sagas in this state: RUNNING, FAILING, COMPENSATING, COMPLETED, COMPENSATED or PARTIALLY_COMPENSATED. OPEN matches the first three, and FINISHED the rest." placeholder:"STATE" nonempty:""`
+	Attention     bool            `help:"Select sagas that require operator action."`
+	EffectRemains bool            `help:"Select sagas in which an operator skipped an undo, or a call that was in doubt."`
+	Destination   string          `help:"Select sagas with a step at this destination." placeholder:"NAME" nonempty:""`
+	Direction     string          `help:"Select sagas with a step in this direction: do or undo." placeholder:"DIRECTION" nonempty:""`
+	Step          string          `help:"Select sagas with a step in this state: ACTIVE, PARKED, HELD (parked by a compensation hold) or REJECTED." placeholder:"STATE" nonempty:""`
+	Cause         string          `help:"Select sagas whose reason for a retry, operator action or compensation contains this text." placeholder:"TEXT" nonempty:""`
+	Since         time.Time       `help:"Select sagas whose event occurred at or after this time, such as ${times}." placeholder:"TIME" nonempty:""`
+	Until         time.Time       `help:"Select sagas whose event occurred before this time." placeholder:"TIME" nonempty:""`
+}
+
+// readIDList reads the file of --ids or --except-ids.
+func readIDList(path string) (*inspect.IDList, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	return inspect.ParseIDList(string(text)), nil
 }
 
 // sagaFilter is an optional ID argument and the filter flags.
@@ -31,6 +43,7 @@ type sagaFilter struct {
 func (f sagaFilter) filter() inspect.Filter {
 	return inspect.Filter{
 		ID: f.ID, Source: f.Source, Customer: f.Customer, State: f.State, Attention: f.Attention, EffectRemains: f.EffectRemains,
+		IDs: f.IDs, ExceptIDs: f.ExceptIDs,
 		Destination: f.Destination, Direction: f.Direction, Step: f.Step, Cause: f.Cause, Since: f.Since, Until: f.Until,
 	}.Normalize()
 }

@@ -163,6 +163,7 @@ func newParser(c *cli, stdout, stderr io.Writer, exit func(status int)) (*kong.K
 		kong.Help(printHelp),
 		kong.Groups{"Filters": "Filters:", "Connection": "Connection flags:", "Global": "Global flags:"},
 		typeMapper(parseTime),
+		typeMapper(readIDList),
 		typeMapper(timetext.ParseDuration),
 		kong.Vars{
 			"version": "ebb " + version(), "sources": apply.SourceDir, "destinations": apply.DestinationDir,

@@ -44,7 +44,8 @@ func (sagaResolveCmd) Help() string {
 prints what it would record and send, and asks for confirmation.
 
 Without a destination argument, it resolves every step that matches the filters and is parked or has a conflict. That
-operation runs in the background, in growing batches like "ebb saga retry".
+operation runs in the background, in growing batches like "ebb saga retry". To reconcile with a destination's ledger, list
+the calls that it has in a file, and pass that to --ids with --happened and to --except-ids with --not-happened.
 
 --keep and --compensate apply to a whole saga. A saga that is canceled after its pivot requires one of them. If the
 source has operators_cancel: false, only a saga that a destination rejected, or whose service canceled it after the

@@ -80,6 +80,8 @@ func TestPreview_AppliesOrRejectsEveryFilter(t *testing.T) {
 	}{
 		"ID":            {"2", each(1)},
 		"Source":        {"invoice", each(0)},
+		"IDs":           {inspect.ParseIDList("1\n3"), each(2)},
+		"ExceptIDs":     {inspect.ParseIDList("1"), each(3)},
 		"Customer":      {"c-1", each(2)},
 		"State":         {"compensating", each(0)},
 		"EffectRemains": {true, each(0)},
@@ -158,6 +160,10 @@ func TestPreview_SelectsListedSagas(t *testing.T) {
 		{inspect.Filter{ID: eventID(3).String()}, 1},
 		{inspect.Filter{Source: "order", State: "open", Attention: true}, 6},
 		{inspect.Filter{Customer: "c-1"}, 3},
+		{inspect.Filter{IDs: inspect.ParseIDList("order/2\r\n\n 3\n" + eventID(4).String())}, 3},
+		{inspect.Filter{IDs: inspect.ParseIDList("")}, 0},
+		{inspect.Filter{Cause: "timeout", ExceptIDs: inspect.ParseIDList("2\n" + eventID(4).String())}, 2},
+		{inspect.Filter{Cause: "timeout", ExceptIDs: inspect.ParseIDList("")}, 4},
 		{inspect.Filter{Cause: "NO ADDRESS"}, 2},
 		{inspect.Filter{Destination: "billing", Direction: "do", Step: "parked", Cause: "timeout"}, 4},
 		{inspect.Filter{Direction: "undo", Step: "parked"}, 0},
@@ -182,6 +188,20 @@ func TestPreview_SelectsListedSagas(t *testing.T) {
 			require.ElementsMatch(t, listed, selected, "%+v", s)
 		}
 	}
+}
+
+func TestPreview_RejectsUnsafeExceptions(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.parked(2)
+	s := Selection{Action: Resolve, Resolution: resolve.Request{Action: inspect.NotHappened}}
+	s.ExceptIDs = inspect.ParseIDList("1\n2,10.00")
+	require.ErrorContains(t, s.Validate(), "matches everything")
+
+	s.Destination = "billing"
+	_, err := NewPlan(t.Context(), b.config(), s, 0)
+	require.ErrorIs(t, err, inspect.ErrInvalidFilter)
+	require.ErrorContains(t, err, `"2,10.00"`)
 }
 
 // Orders 2, 4 and 6 are previewed. Then the other orders start to match and order 6 is canceled.

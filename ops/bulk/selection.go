@@ -66,7 +66,7 @@ func (s Selection) checkFilters() error {
 		problem = string(s.Action) + " does not support the direction, step and cause filters"
 	case s.Action != Cancel && (step == inspect.StepActive || step == inspect.StepRejected):
 		problem = string(s.Action) + " does not apply to steps that are " + step
-	case s.Action == Cancel && s.Destination+s.Direction != "" && s.ID+s.Step+s.Cause == "":
+	case s.Action == Cancel && s.Destination+s.Direction != "" && s.ID+s.Step+s.Cause == "" && s.IDs == nil:
 		// Almost every saga has a step at a destination, so this is probably not what the operator means.
 		problem = "a destination or direction alone also matches steps that succeeded; add a step filter, such as " + inspect.StepParked
 	default:
@@ -114,10 +114,12 @@ func (s Selection) Validate() error {
 	if err := s.checkFilters(); err != nil {
 		return err
 	}
+	bounds := s
+	bounds.ExceptIDs = nil
 	switch {
 	case s.Action.needsDestination() && s.Destination == "":
 		return fmt.Errorf("%w: %s requires a destination", ErrInvalid, s.Action)
-	case !s.HasFilters() && s.Action != Compensate:
+	case !bounds.HasFilters() && s.Action != Compensate:
 		return fmt.Errorf("%w: the selection matches everything; specify an ID or a filter, such as a customer or time range", ErrInvalid)
 	case s.Action == Resolve:
 		return validateResolution(s.Resolution)
@@ -157,7 +159,7 @@ func (s Selection) backfill(ctx context.Context, store *sagastore.Store, backfil
 // compile returns the selection's filter as SQL conditions.
 func (s Selection) compile(ctx context.Context, cfg inspect.StatusConfig) (inspect.Predicate, error) {
 	if s.Action == Cancel {
-		return s.compileCancel(ctx, cfg)
+		return s.Compile(ctx, cfg, resolveCancelable)
 	}
 	p, err := s.Compile(ctx, cfg, inspect.Resolve)
 	if err != nil {
@@ -169,24 +171,24 @@ func (s Selection) compile(ctx context.Context, cfg inspect.StatusConfig) (inspe
 	return p, err
 }
 
-// compileCancel is like compile, but requires ID to name a whole aggregate.
-func (s Selection) compileCancel(ctx context.Context, cfg inspect.StatusConfig) (inspect.Predicate, error) {
-	p, err := s.Compile(ctx, cfg, inspect.ResolveAggregate)
+// resolveCancelable is an [inspect.Lookup] that accepts only an aggregate or its create event.
+func resolveCancelable(ctx context.Context, cfg inspect.StatusConfig, ref string) (inspect.Target, error) {
+	t, err := inspect.ResolveAggregate(ctx, cfg, ref)
 	if err != nil {
-		return p, err
+		return t, err
 	}
-	if p.Target.Saga == (saga.ID{}) {
-		return p, nil
+	if t.Saga == (saga.ID{}) {
+		return t, nil
 	}
 	var isCreate bool
-	err = cfg.Pool.QueryRow(ctx, "SELECT kind = 'create' FROM ebb.sagas WHERE id = $1", [16]byte(p.Target.Saga)).Scan(&isCreate)
+	err = cfg.Pool.QueryRow(ctx, "SELECT kind = 'create' FROM ebb.sagas WHERE id = $1", [16]byte(t.Saga)).Scan(&isCreate)
 	if err != nil {
-		return p, err
+		return t, err
 	}
 	if !isCreate {
-		return p, fmt.Errorf("%w: %q is not an aggregate or its create event; it belongs to %s", ErrInvalid, s.ID, p.Target.Key)
+		return t, fmt.Errorf("%w: %q is not an aggregate or its create event; it belongs to %s", ErrInvalid, ref, t.Key)
 	}
-	return p, nil
+	return t, nil
 }
 
 // describe describes the selection, given the plural noun for its aggregates.
@@ -204,6 +206,7 @@ func (s Selection) describe(aggregates string) string {
 	f := s.Normalize()
 	for _, part := range []struct{ text, value string }{
 		{" of ", f.ID}, {" in source ", f.Source}, {" in state ", f.State}, {" with a step ", f.Step}, {" at ", f.Destination},
+		{" in ", f.IDs.String()}, {" not in ", f.ExceptIDs.String()},
 		{" in direction ", f.Direction}, {" as ", string(s.Resolution.Action)}, {" with cause ", f.Cause},
 		{" since ", formatTime(f.Since)}, {" until ", formatTime(f.Until)}, {" rejected since ", formatTime(f.RejectedSince)},
 		{" for" + sagastore.CustomerLabel, f.Customer}, // last, because inspect.MaskSelection drops what follows

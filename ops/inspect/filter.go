@@ -21,6 +21,8 @@ type Filter struct {
 	// ID refers to an aggregate or a saga; see Resolve.
 	ID     string `json:"id,omitempty"`
 	Source string `json:"source,omitempty"`
+	// IDs selects the listed aggregates and sagas, and ExceptIDs all others.
+	IDs, ExceptIDs *IDList `json:"-"`
 	// Customer selects the aggregates that have an event of this customer.
 	Customer  string `json:"customer,omitempty"`
 	State     string `json:"state,omitempty"`     // one of FilterStates, in any case
@@ -103,7 +105,8 @@ type Predicate struct {
 	// Target is what ID refers to, or zero.
 	Target Target
 
-	customerForms []string // the values of ebb.events.customer that match Customer
+	customerForms    []string // the values of ebb.events.customer that match Customer
+	listed, excepted targets  // of IDs and ExceptIDs
 }
 
 // Compile validates the filter and looks up what it refers to. It may return ErrConfidential, or an
@@ -123,7 +126,15 @@ func (f Filter) Compile(ctx context.Context, cfg StatusConfig, lookup Lookup) (P
 	if err != nil {
 		return Predicate{}, err
 	}
-	return Predicate{Filter: f.Normalize(), Target: target, customerForms: forms}, nil
+	listed, err := f.lookUpList(ctx, cfg, lookup, f.IDs)
+	if err != nil {
+		return Predicate{}, err
+	}
+	excepted, err := f.lookUpList(ctx, cfg, lookup, f.ExceptIDs)
+	if err != nil {
+		return Predicate{}, err
+	}
+	return Predicate{Filter: f.Normalize(), Target: target, customerForms: forms, listed: listed, excepted: excepted}, nil
 }
 
 func (f Filter) target(ctx context.Context, cfg StatusConfig, lookup Lookup) (Target, error) {
@@ -165,11 +176,14 @@ func (f Filter) storedCustomer(ctx context.Context, cfg StatusConfig) ([]string,
 
 // Args returns the arguments that the conditions refer to.
 func (p Predicate) Args() pgx.NamedArgs {
-	return pgx.NamedArgs{
+	args := pgx.NamedArgs{
 		"type": p.Target.Key.Type, "id": p.Target.Key.ID, "saga": p.Target.Saga.String(), "source": p.Source, "customer": p.customerForms,
 		"destination": p.Destination, "direction": p.Direction, "cause": p.Cause,
 		"since": p.Since, "until": p.Until, "rejected": p.RejectedSince,
 	}
+	p.listed.addArgs(args, "listed")
+	p.excepted.addArgs(args, "excepted")
+	return args
 }
 
 // Sagas returns the conditions on a saga o and its event e.
@@ -211,6 +225,7 @@ func (p Predicate) sourceCondition() string {
 func (p Predicate) aggregateConditions(alias string) string {
 	key := "(" + alias + ".aggregate_type, " + alias + ".aggregate_id)"
 	return when(p.Target.Key != sagastore.Key{}, key+" = (@type, @id)") +
+		when(p.IDs != nil, listCondition(alias, "listed")) + when(p.ExceptIDs != nil, "NOT "+listCondition(alias, "excepted")) +
 		when(p.Customer != "", key+" IN (SELECT aggregate_type, aggregate_id FROM ebb.events WHERE customer = ANY (@customer))")
 }
 
@@ -312,7 +327,7 @@ func when(applies bool, condition string) string {
 func (f Filter) sparse() bool {
 	state, err := saga.ParseState(f.State)
 	return err == nil && state.Open() || f.State == "OPEN" || f.Attention || f.Cause != "" || f.Step != "" && f.Step != StepRejected ||
-		f.ID != "" || f.Customer != "" || !f.RejectedSince.IsZero() || f.requiresRemainingEffect()
+		f.ID != "" || f.IDs != nil || f.Customer != "" || !f.RejectedSince.IsZero() || f.requiresRemainingEffect()
 }
 
 // sortKey returns the expression that sorts events e by time.
