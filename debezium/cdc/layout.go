@@ -20,15 +20,29 @@ type Layout struct {
 	Columns map[string]string
 	// NotNull lists the columns that have a NOT NULL constraint.
 	NotNull []string
+	// Sequenced lists the columns whose default is the next value of an uncached sequence, and Clocked
+	// those whose default is clock_timestamp(). Both are evaluated at the insert, and so after the
+	// service has locked the aggregate. In contrast, now() is the start of the transaction.
+	Sequenced, Clocked []string
 }
+
+// Each session takes its own range from a cached sequence, and so does an ORM from one with a larger
+// increment.
+var layoutSQL = `SELECT jsonb_object_agg(attname, coalesce(b.typname, t.typname)),
+	array_agg(attname::text) FILTER (WHERE attnotnull),
+	array_agg(attname::text) FILTER (WHERE EXISTS (SELECT FROM pg_sequence WHERE seqcache = 1 AND seqincrement = 1 AND (
+		pg_get_expr(adbin, adrelid) = format('nextval(%L::regclass)', seqrelid::regclass)
+		OR attidentity <> '' AND seqrelid IN (SELECT objid FROM pg_depend
+			WHERE classid = 'pg_class'::regclass AND refobjid = attrelid AND refobjsubid = attnum AND deptype = 'i')))),
+	array_agg(attname::text) FILTER (WHERE pg_get_expr(adbin, adrelid) = 'clock_timestamp()')
+FROM pg_attribute JOIN pg_type t ON t.oid = atttypid LEFT JOIN pg_type b ON b.oid = t.typbasetype
+	LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
+WHERE attnum > 0 AND attrelid = ` + pgsession.TableOID("$1")
 
 // ReadLayout reads the columns of a source's table. It requires no privileges.
 func ReadLayout(ctx context.Context, conn pgsession.Database, spec *sources.Spec) (Layout, error) {
 	l := Layout{Spec: spec}
-	err := conn.QueryRow(ctx, `SELECT jsonb_object_agg(attname, coalesce(b.typname, t.typname)),
-			array_agg(attname::text) FILTER (WHERE attnotnull)
-		FROM pg_attribute JOIN pg_type t ON t.oid = atttypid LEFT JOIN pg_type b ON b.oid = t.typbasetype
-		WHERE attnum > 0 AND attrelid = `+pgsession.TableOID("$1"), spec.Outbox.Table).Scan(&l.Columns, &l.NotNull)
+	err := conn.QueryRow(ctx, layoutSQL, spec.Outbox.Table).Scan(&l.Columns, &l.NotNull, &l.Sequenced, &l.Clocked)
 	if err != nil {
 		return l, fmt.Errorf("read columns of %s: %w", spec.Outbox.Table, err)
 	}
@@ -44,9 +58,21 @@ func (l Layout) Timed() bool { return !l.Spec.Fields.Time.IsZero() }
 // Zoneless reports whether times are in an unknown time zone.
 func (l Layout) Zoneless() bool { return l.Columns[l.Spec.Fields.Time.Name] == "timestamp" }
 
-// Serial reports whether IDs are integers, which are assumed to increase within an aggregate.
+// Serial reports whether IDs are integers, which a restored database may issue again.
 func (l Layout) Serial() bool {
 	return slices.Contains([]string{"int2", "int4", "int8"}, l.Columns[l.Spec.Fields.ID.Name])
+}
+
+// OrderedByID reports whether IDs increase in the commit order of an aggregate's rows.
+func (l Layout) OrderedByID() bool {
+	return l.Serial() && slices.Contains(l.Sequenced, l.Spec.Fields.ID.Name)
+}
+
+// OrderedByTime reports whether times increase in the commit order of an aggregate's rows. A time
+// without a zone does not, because it depends on the session and goes back in the fall.
+func (l Layout) OrderedByTime() bool {
+	column := l.Spec.Fields.Time.Name
+	return l.Columns[column] == "timestamptz" && slices.Contains(l.Clocked, column)
 }
 
 // Versioned reports whether rows carry their aggregate's version.
@@ -61,12 +87,17 @@ func (l Layout) Limitations() (out []string) {
 			"keep rows for a few days and remove outbox.rows")
 	case !l.Timed():
 		out = append(out, "no time column: a recovery cannot tell lost rows from those past retention and will hold them; "+addTime)
-		if !l.Serial() && !l.Versioned() {
-			out = append(out, "no column orders the rows: a recovery will hold aggregates that lost several events; "+addTime)
-		}
 	case l.Zoneless():
 		out = append(out, "the time column has no time zone: a recovery will hold rows within a day of the retention horizon; "+
 			"change its type to timestamptz")
+	}
+	if !l.Spec.Outbox.RowsDeleted() && !l.Versioned() && !l.OrderedByID() && !l.OrderedByTime() {
+		remedy := addTime
+		if column := l.Spec.Fields.Time.Name; l.Columns[column] == "timestamptz" {
+			remedy = fmt.Sprintf("run `ALTER TABLE %s ALTER %s SET DEFAULT clock_timestamp()`, and let the default supply the time",
+				l.Spec.Outbox.Identifier(), pgx.Identifier{column}.Sanitize())
+		}
+		out = append(out, "no column orders the rows: a recovery will hold aggregates that lost several events; "+remedy)
 	}
 	if f := l.Spec.Fields; !l.Spec.Outbox.RowsDeleted() && (f.ID.Path != nil || f.Key.Path != nil) {
 		out = append(out, "the ID or key is a path: if its column is updated in a row that predates the source, a recovery will send that row; "+

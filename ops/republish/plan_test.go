@@ -16,7 +16,9 @@ func outbox(start time.Time, idType, timeType string) cdc.Outbox {
 	if timeType != "" {
 		spec.Fields.Time.Name = "at"
 	}
-	return cdc.Outbox{Start: start, Layout: cdc.Layout{Spec: spec, Columns: map[string]string{"n": idType, "at": timeType}}}
+	return cdc.Outbox{Start: start, Layout: cdc.Layout{
+		Spec: spec, Columns: map[string]string{"n": idType, "at": timeType}, Sequenced: []string{"n"}, Clocked: []string{"at"},
+	}}
 }
 
 type testRow struct {
@@ -47,6 +49,10 @@ func TestNewPlan(t *testing.T) {
 	serial := table("int8", "")
 	timed := table("uuid", "timestamptz")
 	zoneless := table("uuid", "timestamp")
+	transactionTimes := timed
+	transactionTimes.Clocked = nil
+	cachedIDs := serial
+	cachedIDs.Sequenced = nil
 	manual := serial
 	readded := serial
 	manual.Start = time.Time{}
@@ -73,6 +79,9 @@ func TestNewPlan(t *testing.T) {
 		"published manually":       {outbox: manual, rows: three, held: "123"},
 		"no order":                 {outbox: plain, rows: []testRow{{id: "1"}, {id: "2", aggregate: "b"}, {id: "3"}}, sent: "2", held: "13"},
 		"equal times":              {outbox: timed, rows: []testRow{{id: "1", at: day(6)}, {id: "2", at: day(6)}}, held: "12"},
+		"insert times":             {outbox: timed, rows: []testRow{{id: "1", at: day(6)}, {id: "2", at: day(7)}}, sent: "12"},
+		"transaction times":        {outbox: transactionTimes, rows: []testRow{{id: "1", at: day(6)}, {id: "2", at: day(7)}}, held: "12"},
+		"cached IDs":               {outbox: cachedIDs, rows: three, held: "123"},
 		"IDs contradict times": {
 			outbox: table("int8", "timestamptz"), rows: []testRow{{id: "2", at: day(6)}, {id: "1", at: day(7)}}, held: "21",
 		},

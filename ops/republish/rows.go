@@ -206,10 +206,10 @@ func (r row) follows(prev row, o cdc.Outbox) bool {
 	if r.Version != prev.Version {
 		return true
 	}
-	if o.Serial() { // false if the IDs contradict the times
+	if o.OrderedByID() { // false if the IDs contradict the times
 		return audit.CompareIDs(r.ID, prev.ID) > 0
 	}
-	return !prev.Time.IsZero() && r.Time.After(prev.Time)
+	return o.OrderedByTime() && !prev.Time.IsZero() && r.Time.After(prev.Time)
 }
 
 // timeBounds returns the earliest and latest time at which the row may have been written, or zero
