@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/ops/retention"
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -40,8 +40,8 @@ func TestRetention_KeepsUnstreamedRows(t *testing.T) {
 		require.NoError(t, err, sql)
 	}
 	migrate()
-	require.Contains(t, once(), "already had rows")
-	require.NoError(t, retention.CloseGap(t.Context(), pool, slot))
+	require.Contains(t, once(), "replication slot "+slot+" does not exist")
+	require.NoError(t, cdc.CloseGapsOf(t.Context(), pool, "", cdc.Repaired))
 	require.Contains(t, once(), "closed")
 	require.Contains(t, once(), "has not yet confirmed all rows")
 	_, err := pool.Exec(t.Context(), "SELECT pg_replication_slot_advance($1, pg_current_wal_lsn())", slot)

@@ -86,8 +86,10 @@ func TestOutbox_RepairPublication(t *testing.T) {
 	ctx := t.Context()
 	g := newGuest(t)
 	ebb := testkit.Pool(t, testkit.DB(t, sagastore.Migrate))
-	publication := g.spec.Stream("ebb").Publication
+	slot := testkit.Name(t, "slot")
+	publication := g.spec.Stream(slot).Publication
 	g.exec(cdc.CreatePublicationSQL(publication, "public.log"))
+	g.exec("SELECT pg_create_logical_replication_slot('" + g.spec.Stream(slot).Slot + "', 'pgoutput')")
 	changes := map[string]string{"SET (publish = 'update')": "does not publish"}
 	if !strings.HasPrefix(g.owner.PgConn().ParameterStatus("server_version"), "14") {
 		changes["SET TABLE log WHERE (type <> 'Canceled')"] = "has a row filter"
@@ -96,12 +98,12 @@ func TestOutbox_RepairPublication(t *testing.T) {
 	}
 	for change, want := range changes {
 		g.exec("ALTER PUBLICATION " + publication + " " + change)
-		o, err := cdc.ReadOutbox(ctx, ebb, g.conn, g.spec, "ebb")
+		o, err := cdc.ReadOutbox(ctx, ebb, g.conn, g.spec, slot)
 		require.NoError(t, err)
 		if want != "" {
 			require.ErrorContains(t, o.Err(), want)
 			g.fix(o.RepairPublication(ctx, g.conn))
 		}
-		require.NoError(t, cdc.CheckSource(ctx, ebb, g.conn, g.spec, "ebb"), change)
+		require.NoError(t, cdc.CheckSource(ctx, ebb, g.conn, g.spec, slot), change)
 	}
 }

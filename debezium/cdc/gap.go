@@ -91,6 +91,11 @@ func (gs Gaps) Stopping() Gaps {
 	return slices.DeleteFunc(slices.Clone(gs), func(g Gap) bool { return !g.Cause.StopsStream() })
 }
 
+// With returns the gaps that have one of the causes.
+func (gs Gaps) With(causes ...Cause) Gaps {
+	return slices.DeleteFunc(slices.Clone(gs), func(g Gap) bool { return !slices.Contains(causes, g.Cause) })
+}
+
 // Has reports whether any gap has one of the causes.
 func (gs Gaps) Has(causes ...Cause) bool {
 	return slices.ContainsFunc(gs, func(g Gap) bool { return slices.Contains(causes, g.Cause) })

@@ -2,17 +2,57 @@ package cdc
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/internal/pgsession"
-	"github.com/ebbline/ebb/sources"
 )
 
-// Defect describes how a publication withholds a source's events. The zero value means that it does not.
+// PublicationVersion identifies one unchanged state of a publication and of a table's place in it. The
+// catalog rows reveal a change even after it was reverted. OIDs are zero for missing objects.
+type PublicationVersion struct {
+	// OID changes when the publication is dropped and created again.
+	OID uint32
+	// Xmin is the transaction that last set the publication's options, name or owner. Freezing keeps it.
+	Xmin  uint32
+	Owner uint32
+	// Membership is the OID of the table's row in pg_publication_rel, which is replaced when the table
+	// is added again or its row filter or column list changes. For a table that is published implicitly,
+	// it is the table's own OID.
+	Membership uint32
+}
+
+// Publication is the state of a stream's publication, and of the stream's table in it.
+type Publication struct {
+	PublicationVersion
+	// Members holds the OIDs of all of the publication's rows in pg_publication_rel.
+	Members     []uint32
+	TableExists bool
+	// Owned reports whether the observing role may alter the publication.
+	Owned     bool
+	AllTables bool
+	// InsertsOnly reports whether the publication has the options that Setup gives it.
+	InsertsOnly bool
+	// Restricted reports whether the table has a row filter or a column list.
+	Restricted bool
+	Defect     Defect
+}
+
+// Exists reports whether the publication exists.
+func (p Publication) Exists() bool { return p.OID != 0 }
+
+// Includes reports whether the publication includes the stream's table.
+func (p Publication) Includes() bool { return p.Membership != 0 }
+
+// Exact reports whether the publication publishes all inserts into the table, and nothing else.
+func (p Publication) Exact() bool {
+	return p.InsertsOnly && !p.Restricted && len(p.Members) == 1 && p.Members[0] == p.Membership
+}
+
+// Defect describes how a publication withholds the events of a table that it includes. The zero value
+// means that it does not.
 type Defect struct {
 	Reason string
 	// SQL repairs the publication. It requires owning the publication and the table.
@@ -21,29 +61,36 @@ type Defect struct {
 	OmitsColumns bool
 }
 
-// Row filters (prqual) and column lists (prattrs) do not exist before PostgreSQL 15.
-var defectSQL = `SELECT p.pubinsert AND (p.pubviaroot OR c.relkind <> 'p'), to_jsonb(r) ->> 'prqual' IS NOT NULL,
+// publicationSQL returns one row. Row filters (prqual) and column lists (prattrs) do not exist before
+// PostgreSQL 15.
+var publicationSQL = `SELECT coalesce(p.oid, 0), coalesce(p.xmin::text::bigint, 0), coalesce(p.pubowner, 0),
+	coalesce(r.oid, (SELECT c.oid FROM pg_publication_tables WHERE pubname = p.pubname AND schemaname || '.' || tablename = $2), 0),
+	ARRAY(SELECT oid FROM pg_publication_rel WHERE prpubid = p.oid), c.oid IS NOT NULL,
+	coalesce(pg_has_role(p.pubowner, 'USAGE'), false), coalesce(p.puballtables, false),
+	coalesce(p.pubinsert AND p.pubviaroot AND NOT (p.pubupdate OR p.pubdelete OR p.pubtruncate), false),
+	coalesce(p.pubinsert AND (p.pubviaroot OR c.relkind <> 'p'), true),
+	to_jsonb(r) ->> 'prqual' IS NOT NULL, to_jsonb(r) ->> 'prattrs' IS NOT NULL,
 	ARRAY(SELECT attname::text FROM pg_attribute WHERE attrelid = c.oid AND attname = ANY ($3)
 		AND NOT (to_jsonb(r) -> 'prattrs' = 'null' OR to_jsonb(r) -> 'prattrs' @> to_jsonb(attnum)) ORDER BY attnum)
-FROM pg_publication p JOIN pg_class c ON c.oid = ` + pgsession.TableOID("$2") + `
-LEFT JOIN pg_publication_rel r ON r.prpubid = p.oid AND r.prrelid = c.oid WHERE p.pubname = $1`
+FROM (SELECT) one LEFT JOIN pg_publication p ON p.pubname = $1 LEFT JOIN pg_class c ON c.oid = ` + pgsession.TableOID("$2::text") + `
+LEFT JOIN pg_publication_rel r ON r.prpubid = p.oid AND r.prrelid = c.oid`
 
-// readDefect reports no defect if the publication or the table is missing.
-func readDefect(ctx context.Context, conn pgsession.Database, spec *sources.Spec, publication string) (d Defect, err error) {
-	mapped := []string{spec.Fields.Key.Name, spec.Fields.Payload.Name}
-	for _, h := range spec.Headers() {
-		mapped = append(mapped, h.Column)
-	}
-	var inserts, filtered bool
-	var omitted, reasons, sql []string
-	err = conn.QueryRow(ctx, defectSQL, publication, spec.Outbox.Table, mapped).Scan(&inserts, &filtered, &omitted)
-	if errors.Is(err, pgx.ErrNoRows) {
-		return d, nil
-	}
+func readPublication(ctx context.Context, db pgsession.Database, s Stream) (p Publication, err error) {
+	var inserts, filtered, listed bool
+	var omitted []string
+	err = db.QueryRow(ctx, publicationSQL, s.Publication, s.Table, s.columns()).Scan(&p.OID, &p.Xmin, &p.Owner, &p.Membership,
+		&p.Members, &p.TableExists, &p.Owned, &p.AllTables, &p.InsertsOnly, &inserts, &filtered, &listed, &omitted)
 	if err != nil {
-		return d, fmt.Errorf("read publication %s: %w", publication, err)
+		return p, fmt.Errorf("read publication %s: %w", s.Publication, err)
 	}
-	alter := "ALTER PUBLICATION " + pgx.Identifier{publication}.Sanitize()
+	p.Restricted = filtered || listed
+	p.Defect = describeDefect(s, inserts, filtered, omitted)
+	return p, nil
+}
+
+func describeDefect(s Stream, inserts, filtered bool, omitted []string) (d Defect) {
+	var reasons, sql []string
+	alter := "ALTER PUBLICATION " + pgx.Identifier{s.Publication}.Sanitize()
 	if !inserts {
 		reasons = append(reasons, "does not publish the table's inserts")
 		sql = append(sql, alter+" SET "+publicationOptions)
@@ -56,25 +103,28 @@ func readDefect(ctx context.Context, conn pgsession.Database, spec *sources.Spec
 		reasons = append(reasons, "omits column "+strings.Join(omitted, ", "))
 	}
 	if filtered || d.OmitsColumns {
-		sql = append(sql, alter+" SET TABLE "+spec.Outbox.Identifier())
+		// SET TABLE would remove the publication's other tables.
+		table := pgsession.QuoteTable(s.Table)
+		sql = append(sql, alter+" DROP TABLE "+table, alter+" ADD TABLE "+table)
 	}
 	if len(reasons) > 0 {
-		d.Reason = "publication " + publication + " " + strings.Join(reasons, " and ")
+		d.Reason = "publication " + s.Publication + " " + strings.Join(reasons, " and ")
 		d.SQL = strings.Join(sql, "; ")
 	}
-	return d, nil
+	return d
 }
 
 const publicationOptions = "(publish = 'insert', publish_via_partition_root = true)"
 
-// RepairPublication removes the publication's [Defect], if any. If that fails, the error has the SQL for
-// its owner.
-func (o Outbox) RepairPublication(ctx context.Context, conn Writer) error {
-	if o.Defect.SQL == "" {
+// RepairPublication removes the publication's [Defect], if any, through a connection to the table's
+// database. If that fails, the error has the SQL for its owner.
+func (o Observation) RepairPublication(ctx context.Context, conn pgsession.Execer) error {
+	defect := o.Publication.Defect
+	if defect.SQL == "" {
 		return nil
 	}
-	if _, err := conn.Exec(ctx, o.Defect.SQL); err != nil {
-		return fmt.Errorf("%s: %w; have the table's owner run this, then repeat the command: %s", o.Defect.Reason, err, o.Defect.SQL)
+	if _, err := conn.Exec(ctx, defect.SQL); err != nil {
+		return fmt.Errorf("%s: %w; have the table's owner run this, then repeat the command: %s", defect.Reason, err, defect.SQL)
 	}
 	return nil
 }

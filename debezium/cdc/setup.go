@@ -49,6 +49,41 @@ func Setup(ctx context.Context, conn *pgx.Conn, cfg Config) (Result, error) {
 	return result, err
 }
 
+// StartOwn is [Setup] for Ebb's own outbox, and starts the stream's record. It first stores any gap,
+// because Setup removes the evidence. conn is a connection to Ebb's database.
+func StartOwn(ctx context.Context, conn *pgx.Conn, slot string) (Result, error) {
+	cfg := Config{Slot: slot}.withDefaults()
+	stream := OwnStream(cfg.Slot)
+	before, err := Track(ctx, conn, conn, stream, nil)
+	if err != nil {
+		return Result{}, err
+	}
+	result, err := Setup(ctx, conn, cfg)
+	if err != nil {
+		return result, err
+	}
+	if before.Record.Slot == stream.Slot {
+		return result, nil
+	}
+	now, err := Observe(ctx, conn, stream)
+	if err != nil {
+		return result, err
+	}
+	return result, pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
+		var hasRows bool
+		if err := tx.QueryRow(ctx, "SELECT EXISTS (SELECT FROM "+OwnOutbox+")").Scan(&hasRows); err != nil {
+			return fmt.Errorf("check for rows older than slot %s: %w", stream.Slot, err)
+		}
+		if hasRows && len(before.Found) > 0 {
+			reason := fmt.Sprintf("replication slot %s was set up when %s already had rows", stream.Slot, OwnOutbox)
+			if err := RecordGap(ctx, tx, Gap{Cause: SlotLost, Reason: reason, From: before.Record.StreamedUntil}); err != nil {
+				return err
+			}
+		}
+		return replaceRecord(ctx, tx, now)
+	})
+}
+
 func setup(ctx context.Context, conn *pgx.Conn, cfg Config) (Result, error) {
 	if err := checkTable(ctx, conn, cfg.Table); err != nil {
 		return Result{}, err
@@ -100,28 +135,29 @@ func checkTable(ctx context.Context, conn *pgx.Conn, table string) error {
 // checkSlot reports whether the slot exists. It returns an error if the slot has another owner or
 // is unusable.
 func checkSlot(ctx context.Context, conn *pgx.Conn, name string) (bool, error) {
-	var plugin, database, lost string
-	var sameDB bool
-	err := conn.QueryRow(ctx, `
-		SELECT coalesce(plugin, ''), coalesce(database, ''), CASE WHEN wal_status = 'lost' THEN 'wal_status lost'
-			ELSE coalesce(to_jsonb(s) ->> 'invalidation_reason', '') END,
-			database = current_database()
-		FROM pg_replication_slots s WHERE slot_name = $1`, name).Scan(&plugin, &database, &lost, &sameDB)
-	switch {
-	case errors.Is(err, pgx.ErrNoRows):
-		return false, nil
-	case err != nil:
-		return false, fmt.Errorf("look up slot %q: %w", name, err)
-	case plugin != "pgoutput":
-		return false, &SlotError{Slot: name, Reason: fmt.Sprintf("its output plugin is %q, not pgoutput: choose another slot name", plugin)}
-	case !sameDB:
-		return false, &SlotError{
-			Slot: name, Reason: fmt.Sprintf("it belongs to database %q; slot names are server-wide, so choose a different name", database),
-		}
-	case lost != "":
-		return false, &SlotLostError{Slot: name, Reason: lost}
+	slot, err := ReadSlot(ctx, conn, name)
+	if err != nil {
+		return false, err
 	}
-	return true, nil
+	if err := slot.checkOwner(); err != nil {
+		return false, err
+	}
+	if slot.Lost() {
+		return false, &SlotLostError{Slot: name, Reason: slot.invalidation()}
+	}
+	return slot.Exists, nil
+}
+
+// checkOwner returns a [*SlotError] if the slot is foreign.
+func (s Slot) checkOwner() error {
+	switch {
+	case !s.Foreign():
+		return nil
+	case s.Plugin != "pgoutput":
+		return &SlotError{Slot: s.Name, Reason: fmt.Sprintf("its output plugin is %q, not pgoutput: choose another slot name", s.Plugin)}
+	}
+	reason := fmt.Sprintf("it belongs to database %q; slot names are server-wide, so choose a different name", s.Database)
+	return &SlotError{Slot: s.Name, Reason: reason}
 }
 
 // Publish does the part of Setup that precedes the slot, for a slot that does not exist yet.

@@ -40,24 +40,19 @@ func StartSource(ctx context.Context, ebb Writer, spec *sources.Spec, dsn, slot 
 	old := set.Get(spec.Aggregate)
 	name := spec.Stream(slot).Slot
 	registered := !old.Removed && old.HasStream() && old.Outbox.Database == spec.Outbox.Database
-	exists, err := checkSlot(ctx, conn, name)
-	_, lost := errors.AsType[*SlotLostError](err)
-	switch {
-	case err != nil && !lost:
+	if err := o.Slot.checkOwner(); err != nil {
 		return false, err
-	case registered && !exists:
-		return false, &GapError{Source: spec.Aggregate, Reason: "slot " + name + " is missing or lost"}
-	case exists && (registered || !o.starting):
-		return false, o.adopt(ctx, ebb)
-	case exists || lost:
-		if _, err := conn.Exec(ctx, "SELECT pg_drop_replication_slot($1)", name); err != nil {
-			return false, fmt.Errorf("drop slot %q: %w", name, err)
-		}
 	}
-	_, err = ebb.Exec(ctx,
-		"INSERT INTO ebb.outboxes (aggregate, starting) VALUES ($1, true) ON CONFLICT (aggregate) DO UPDATE SET starting = true",
-		spec.Aggregate)
-	if err != nil {
+	switch {
+	case registered && !o.Slot.Usable():
+		return false, errors.Join(o.Err(), o.RecordGaps(ctx, ebb))
+	case o.Slot.Usable() && (registered || !o.Record.starting):
+		return false, o.adopt(ctx, ebb)
+	}
+	if err := DropSlot(ctx, conn, name); err != nil {
+		return false, err
+	}
+	if err := o.markStarting(ctx, ebb); err != nil {
 		return false, fmt.Errorf("record source %s: %w", spec.Aggregate, err)
 	}
 	return true, o.start(ctx, ebb, conn, dsn, name)
@@ -65,13 +60,34 @@ func StartSource(ctx context.Context, ebb Writer, spec *sources.Spec, dsn, slot 
 
 // adopt updates the record of a source that has a slot, unless that would hide a gap.
 func (o Outbox) adopt(ctx context.Context, ebb Writer) error {
-	if o.Problem() != "" {
-		return nil
+	if o.Err() != nil {
+		return o.RecordGaps(ctx, ebb)
 	}
-	if err := o.save(ctx, ebb, o.Start); err != nil {
+	err := pgx.BeginFunc(ctx, ebb, func(tx pgx.Tx) error {
+		if !o.Record.Exists() {
+			if err := replaceRecord(ctx, tx, o.Observation); err != nil {
+				return err
+			}
+		}
+		return o.storeStart(ctx, tx, o.Start)
+	})
+	if err != nil {
 		return fmt.Errorf("record source %s: %w", o.Spec.Aggregate, err)
 	}
 	return nil
+}
+
+// markStarting replaces the record of any earlier stream of the source, before the slot is created.
+func (o Outbox) markStarting(ctx context.Context, ebb Writer) error {
+	now := o.Observation
+	now.Slot.Confirmed = 0
+	return pgx.BeginFunc(ctx, ebb, func(tx pgx.Tx) error {
+		if err := replaceRecord(ctx, tx, now); err != nil {
+			return err
+		}
+		_, err := tx.Exec(ctx, "UPDATE ebb.streams SET starting = true, streamed_until = $2 WHERE source = $1", o.Spec.Aggregate, now.At)
+		return err
+	})
 }
 
 // start creates the slot and records the rows that are visible in its snapshot.
@@ -90,18 +106,18 @@ func (o Outbox) start(ctx context.Context, ebb Writer, conn *pgx.Conn, dsn, slot
 	}
 	defer func() { _ = replication.Close(context.WithoutCancel(ctx)) }()
 	start := time.Now()
-	if err := createSlotWithSnapshot(ctx, replication, conn, slot); err != nil {
+	if err := createSlotWithSnapshot(ctx, replication, conn, slot, o.Settings.Version); err != nil {
 		return err
 	}
 	if err := failpoint.Hit("source.slot"); err != nil {
 		return err
 	}
 	err = pgx.BeginFunc(ctx, ebb, func(tx pgx.Tx) error {
-		if err := o.save(ctx, tx, start); err != nil {
+		if err := o.storeStart(ctx, tx, start); err != nil {
 			return err
 		}
 		// The rows that an earlier stream missed now predate the source.
-		if err := CloseGaps(ctx, tx, o.Gaps, Accepted); err != nil {
+		if err := CloseGapsOf(ctx, tx, o.Spec.Aggregate, Accepted); err != nil {
 			return err
 		}
 		return o.excludeRows(ctx, tx, replication)
@@ -114,11 +130,7 @@ func (o Outbox) start(ctx context.Context, ebb Writer, conn *pgx.Conn, dsn, slot
 
 // createSlotWithSnapshot leaves replication in a transaction that sees exactly the rows that the
 // slot will not deliver.
-func createSlotWithSnapshot(ctx context.Context, replication, conn *pgx.Conn, slot string) error {
-	var version int
-	if err := conn.QueryRow(ctx, "SELECT current_setting('server_version_num')::int").Scan(&version); err != nil {
-		return fmt.Errorf("read server version: %w", err)
-	}
+func createSlotWithSnapshot(ctx context.Context, replication, conn *pgx.Conn, slot string, version int) error {
 	options := "USE_SNAPSHOT"
 	wait := Config{}.withDefaults().SlotWait
 	if version >= 170000 {

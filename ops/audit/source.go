@@ -70,7 +70,7 @@ func (c Config) compareSource(ctx context.Context, spec *sources.Spec, report *R
 	found, err := c.findRows(ctx, o.Layout, rows, report.From)
 	// The slot of a quiet database may confirm rarely, so wait only if a row could be in flight.
 	// Nothing is in flight while the source requires a recovery.
-	if err == nil && len(found.Missing) > 0 && o.Problem() == "" {
+	if err == nil && len(found.Missing) > 0 && o.Err() == nil {
 		err = c.confirmed(ctx, conn, spec.Stream(c.Slot).Slot, end)
 		if _, noSlot := errors.AsType[*NoSlotError](err); err == nil || noSlot {
 			found, err = c.findRows(ctx, o.Layout, rows, report.From)

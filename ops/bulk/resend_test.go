@@ -183,7 +183,7 @@ func TestAgain_WaitsForChangeStream(t *testing.T) {
 		// A temporary slot is active for as long as its session lasts.
 		"active source slot": `SELECT pg_create_logical_replication_slot(current_database(), 'pgoutput', true);
 			DO $$ BEGIN EXECUTE format('CREATE PUBLICATION %I', current_database()); END $$`,
-		"dropped slot": "INSERT INTO ebb.slot_state (slot, confirmed, system_id, timeline) VALUES ('dropped', '0/0', '', 1)",
+		"dropped slot": "INSERT INTO ebb.streams VALUES ('', 1, 'dropped', '1', 1, 1, 1, 1, 1, 1, 0, 0, now())",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -179,7 +179,7 @@ func (r *Runner) advance(ctx context.Context, o operation) (progressed bool, err
 // the monitor has never run, it checks all slots of the database. A source's slot, which is named
 // like its publication, does not count as active.
 const streamDownSQL = `SELECT coalesce(
-	(SELECT NOT bool_or(active IS TRUE) FROM ebb.slot_state LEFT JOIN pg_replication_slots ON slot_name = slot),
+	(SELECT NOT bool_or(active IS TRUE) FROM ebb.streams LEFT JOIN pg_replication_slots ON slot_name = slot WHERE source = ''),
 	(SELECT NOT bool_or(active AND slot_name NOT IN (SELECT pubname FROM pg_publication WHERE pubname <> '` + names.Publication + `'))
 		FROM pg_replication_slots WHERE database = current_database()), false)`
 

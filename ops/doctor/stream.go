@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -12,7 +13,6 @@ import (
 	"github.com/ebbline/ebb/debezium/monitor"
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/pgsession"
-	"github.com/ebbline/ebb/ops/retention"
 )
 
 func (d *Doctor) checkPublication(ctx context.Context) ([]Finding, error) {
@@ -123,10 +123,11 @@ func (d *Doctor) checkSlot(ctx context.Context) ([]Finding, error) {
 }
 
 func (d *Doctor) checkGap(ctx context.Context) ([]Finding, error) {
-	gap, _, err := retention.Gap(ctx, d.conn, d.cfg.Slot)
+	open, err := cdc.OpenGaps(ctx, d.conn)
 	if err != nil {
 		return nil, err
 	}
+	gap := strings.Join(open.Of("").Reasons(), "; ")
 	if gap == "" {
 		return nil, nil
 	}

@@ -10,10 +10,10 @@ import (
 
 	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/consumers/worker"
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/health"
-	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
@@ -96,8 +96,8 @@ func identityProblems(ctx context.Context, cfg StatusConfig, kafka kafkaState) (
 
 // lostRecords reports events that never reached Kafka or that Kafka has lost.
 func lostRecords(ctx context.Context, cfg StatusConfig, kafka kafkaState) (problems []Cause, err error) {
-	gap, _, err := retention.Gap(ctx, cfg.Pool, cfg.Slot)
-	if gap != "" {
+	open, err := cdc.OpenGaps(ctx, cfg.Pool)
+	for _, gap := range open.Of("").Reasons() {
 		problems = append(problems, Cause{Kind: Recovery, What: "events may be missing from Kafka: " + gap, Next: runRecover})
 	}
 	for _, topic := range kafka.Reset {

@@ -101,7 +101,7 @@ func (r *Recovery) run(ctx context.Context) (*Report, error) {
 		return r.Inspect(ctx)
 	}
 	out, err := r.Apply(ctx)
-	if err == nil && out.Reason == "" && len(r.streamLoss.Reasons) > 0 {
+	if err == nil && out.Reason == "" && (len(r.streamLoss.Reasons) > 0 || r.streamLoss.Moved) {
 		r.cfg.progress(0, 1, "restoring stream")
 		err = r.restoreStream(ctx, false) // only the stream needs recovery
 	}

@@ -57,7 +57,7 @@ func (s *Source) Find(ctx context.Context, connectorLSN uint64) (err error) {
 
 // lose adds a loss to the gap, unless its reason is empty.
 func (s *Source) lose(loss cdc.Gap) {
-	if loss.Reason == "" {
+	if loss.Reason == "" || loss.Cause != cdc.Requested && s.outbox.Gaps.Has(loss.Cause) {
 		return
 	}
 	loss.Source = s.spec.Aggregate
@@ -74,17 +74,6 @@ func (s *Source) findTable(ctx context.Context) (err error) {
 	if !o.Exists() {
 		return fmt.Errorf("table %s does not exist; recreate it, or run %s if it is retired",
 			s.spec.Outbox.Table, suggest.ForceRemoveSource(s.spec.Aggregate).Code())
-	}
-	if o.Moved {
-		s.lose(cdc.Gap{Cause: cdc.Moved, Reason: cdc.MovedReason})
-	}
-	s.lose(cdc.Gap{Cause: cdc.Unpublished, Reason: o.Defect.Reason})
-	if o.Interrupted {
-		cause := cdc.Unpublished
-		if o.Moved {
-			cause = cdc.SlotLost
-		}
-		s.lose(cdc.Gap{Cause: cause, Reason: "table " + s.spec.Outbox.Table + " left its publication"})
 	}
 	return relay.CheckTable(ctx, s.conn, s.spec)
 }
@@ -121,7 +110,7 @@ func (s *Source) findSlot(ctx context.Context, connectorLSN uint64) error {
 	}
 	// A slot cannot decode rows from a time at which its publication did not exist, nor the columns
 	// that it omitted.
-	s.dropSlot = unusable != "" || s.outbox.PublicationReplaced || s.outbox.Defect.OmitsColumns
+	s.dropSlot = unusable != "" || s.outbox.PublicationReplaced() || s.outbox.Publication.Defect.OmitsColumns
 	if unusable != "" {
 		lose("is unusable: " + unusable)
 		return nil

@@ -169,7 +169,7 @@ func (s *Source) findLost(ctx context.Context, h *history, rows []row) error {
 		n, _ := strconv.ParseInt(e.ID, 10, 64)
 		return n > last && !e.inTable && !e.accepted
 	})
-	c := h.compareUpdated(rows, o.Start, rewound || !s.cfg.NothingLost && (o.Gaps.Restored() || o.PublicationReplaced))
+	c := h.compareUpdated(rows, o.Start, rewound || !s.cfg.NothingLost && (o.Gaps.Restored() || o.PublicationReplaced()))
 	s.compared = c
 	r.noteChangedRows(c)
 	if err := s.findPruned(ctx, h, rows, last); err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,7 +14,6 @@ import (
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/topics"
-	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
@@ -54,6 +54,9 @@ type Loss struct {
 	// Events is the number of events republished.
 	Events int `json:"events"`
 
+	// Moved reports whether the stream must be accepted on another server, even if nothing was lost.
+	Moved bool `json:"-"`
+
 	slot bool // the slot has to be dropped
 }
 
@@ -63,16 +66,21 @@ const commitMargin = 24 * time.Hour
 // Find returns what was lost. It changes nothing.
 func Find(ctx context.Context, cfg Config) (Loss, error) {
 	l := Loss{Reasons: []string{}}
-	gap, until, err := retention.Gap(ctx, cfg.Pool, cfg.Slot)
+	stream, err := cdc.Check(ctx, cfg.Pool, cfg.Pool, cdc.OwnStream(cfg.Slot), nil)
 	if err != nil {
 		return l, err
+	}
+	until := stream.Record.StreamedUntil
+	if len(stream.Gaps) > 0 && stream.Gaps.From().Before(until) {
+		until = stream.Gaps.From()
 	}
 	if !until.IsZero() {
 		l.Since = until.Add(-commitMargin)
 	}
-	if gap != "" {
-		l.Reasons = append(l.Reasons, gap)
-	}
+	// A slot that moved with its database still holds the unpublished rows.
+	l.Moved = stream.Gaps.Has(cdc.Moved)
+	l.Reasons = slices.DeleteFunc(stream.Gaps, func(g cdc.Gap) bool { return g.Cause == cdc.Moved }).Reasons()
+	l.slot = stream.PublicationReplaced() || stream.Publication.Defect.OmitsColumns
 	unusable, err := cdc.UnusableReason(ctx, cfg.DSN, cdc.Config{Slot: cfg.Slot})
 	if err != nil {
 		return l, err
@@ -153,12 +161,11 @@ func aheadOfConnector(ctx context.Context, db pgsession.Database, slot string, l
 	if lsn == 0 {
 		return false, nil
 	}
-	err = db.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_replication_slots
-		WHERE slot_name = $1 AND NOT active AND confirmed_flush_lsn - '0/0' > $2)`, slot, lsn).Scan(&ahead)
+	state, err := cdc.ReadSlot(ctx, db, slot)
 	if err != nil {
-		return false, fmt.Errorf("compare slot %s with the connector's offsets: %w", slot, err)
+		return false, err
 	}
-	return ahead, nil
+	return !state.Active() && state.Confirmed > lsn, nil
 }
 
 // store persists the loss, so that Find still reports it if the recovery is killed.
@@ -201,18 +208,23 @@ func Run(ctx context.Context, cfg Config, loss *Loss) error {
 	if err := relay.Accept(ctx, relay.Config{Env: cfg.Env}); err != nil {
 		return err
 	}
-	return retention.CloseGap(ctx, cfg.Pool, cfg.Slot)
+	now, err := cdc.Observe(ctx, cfg.Pool, cdc.OwnStream(cfg.Slot))
+	if err != nil {
+		return err
+	}
+	if err := cdc.Accept(ctx, cfg.Pool, now, cdc.Repaired); err != nil {
+		return err
+	}
+	return cdc.CloseGapsOf(ctx, cfg.Pool, "", cdc.Repaired)
 }
 
 func restore(ctx context.Context, cfg Config, loss *Loss) (err error) {
-	var busy bool
-	err = cfg.Pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = $1 AND active)",
-		cfg.Slot).Scan(&busy)
-	if err == nil && busy {
-		err = errors.New("the replication slot is in use; stop all services and retry")
-	}
+	stream, err := cdc.Observe(ctx, cfg.Pool, cdc.OwnStream(cfg.Slot))
 	if err != nil {
 		return err
+	}
+	if stream.Slot.Active() {
+		return errors.New("the replication slot is in use; stop all services and retry")
 	}
 	if err := loss.store(ctx, cfg); err != nil {
 		return err
@@ -221,9 +233,12 @@ func restore(ctx context.Context, cfg Config, loss *Loss) (err error) {
 		return err
 	}
 	if loss.slot {
-		if _, err := cfg.Pool.Exec(ctx, "SELECT pg_drop_replication_slot($1)", cfg.Slot); err != nil {
-			return fmt.Errorf("drop slot %s: %w", cfg.Slot, err)
+		if err := cdc.DropSlot(ctx, cfg.Pool, cfg.Slot); err != nil {
+			return err
 		}
+	}
+	if err := stream.RepairPublication(ctx, cfg.Pool); err != nil {
+		return err
 	}
 	if err := ensureSlot(ctx, cfg); err != nil {
 		return err

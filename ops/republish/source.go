@@ -164,9 +164,8 @@ func (s *Source) renew(ctx context.Context) error {
 		return err
 	}
 	if s.dropSlot {
-		if _, err := s.conn.Exec(ctx, "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = $1",
-			s.relay.Slot); err != nil {
-			return fmt.Errorf("drop slot %s: %w", s.relay.Slot, err)
+		if err := cdc.DropSlot(ctx, s.conn, s.relay.Slot); err != nil {
+			return err
 		}
 	}
 	if err := s.outbox.RepairPublication(ctx, s.conn); err != nil {
@@ -177,12 +176,10 @@ func (s *Source) renew(ctx context.Context) error {
 	}
 	s.dropSlot = false
 	gaps := s.outbox.Gaps
-	replaced := s.outbox.PublicationReplaced
 	var err error
 	s.outbox, err = cdc.ReadOutbox(ctx, s.cfg.Pool, s.conn, s.spec, s.cfg.Slot)
 	s.outbox.Gaps = gaps
-	s.outbox.PublicationReplaced = replaced
-	if reason := s.outbox.Defect.Reason; err == nil && reason != "" {
+	if reason := s.outbox.Publication.Defect.Reason; err == nil && reason != "" {
 		err = errors.New(reason + "; repeat the command")
 	}
 	return errors.Join(err, failpoint.Hit("republish.slot"))
@@ -193,11 +190,11 @@ func (s *Source) ensureSlot(ctx context.Context) error {
 	_, err := cdc.Setup(ctx, s.conn, cdc.Config{
 		Slot: s.relay.Slot, Publication: s.relay.Publication, Table: table, NoGrants: s.spec.Outbox.Database != "",
 	})
-	if !isDenied(err) || !s.outbox.Interrupted {
+	if !isDenied(err) || s.outbox.Publication.Includes() {
 		return err
 	}
 	sql := cdc.CreatePublicationSQL(s.relay.Publication, table)
-	if s.outbox.HasPublication() {
+	if s.outbox.Publication.Exists() {
 		sql = "ALTER PUBLICATION " + pgx.Identifier{s.relay.Publication}.Sanitize() + " ADD TABLE " + s.spec.Outbox.Identifier()
 	}
 	return fmt.Errorf("%w; have the table's owner run this, then repeat the command: %s", err, sql)
@@ -208,12 +205,11 @@ func (s *Source) releaseSlot(ctx context.Context) error {
 	waiting, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
 	for {
-		tag, err := s.conn.Exec(ctx, "SELECT pg_terminate_backend(active_pid) FROM pg_replication_slots WHERE slot_name = $1 AND active",
-			s.relay.Slot)
+		found, err := cdc.DisconnectReader(ctx, s.conn, s.relay.Slot)
 		switch {
 		case err != nil && !isDenied(err):
-			return fmt.Errorf("disconnect the reader of slot %s: %w", s.relay.Slot, err)
-		case err == nil && tag.RowsAffected() == 0:
+			return err
+		case err == nil && !found:
 			return nil
 		case !sleep.For(waiting, 100*time.Millisecond):
 			return fmt.Errorf("slot %s is still in use; stop the relay, or pass --connect if Debezium reads it", s.relay.Slot)

@@ -31,9 +31,8 @@
 // its partitions advances ebb.retention.outbox_horizon, so that a record without a row is not
 // mistaken for evidence of a restore.
 //
-// A lost, dropped or recreated slot has skipped rows that it never delivered. Cleaner tracks the
-// slot's state in ebb.slot_state. After such a gap, it drops no outbox partition until `ebb
-// recover` has republished the rows ([CloseGap]). It also drops none while the slot does not exist.
+// A slot may have passed rows that it never delivered. Cleaner therefore checks Ebb's own stream with
+// package cdc, and drops no outbox partition while the stream has a gap.
 //
 // Calls are not published, so a daily partition of calls is dropped as soon as no saga from that
 // day remains.

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/topics"
@@ -76,20 +78,20 @@ func (c *Cleaner) Run(ctx context.Context) (out []Outcome, err error) {
 // cleanOutbox closes and drops expired partitions of Ebb's outbox. The tables of sources belong to
 // their services.
 func (c *Cleaner) cleanOutbox(ctx context.Context, add func(Outcome, error)) {
-	s, err := c.trackSlot(ctx)
+	stream, err := cdc.Track(ctx, c.cfg.Pool, c.cfg.Pool, cdc.OwnStream(c.cfg.Slot), nil)
 	if err != nil {
-		add(Outcome{Table: "ebb.slot_state"}, err)
+		add(Outcome{Table: ownOutbox}, err)
 		return
 	}
 	keep, err := c.outboxKeep(ctx)
 	if err != nil {
 		add(Outcome{Table: ownOutbox, Action: Held, Reason: fmt.Sprintf("kept for %s: %v", keep, err)}, nil)
 	}
-	expire := func(p partition) (Action, string, error) { return c.expireOutbox(ctx, s, p) }
+	expire := func(p partition) (Action, string, error) { return c.expireOutbox(ctx, stream, p) }
 	c.forEachExpired(ctx, ownOutbox, keep, add, expire)
 }
 
-const ownOutbox = "ebb.outbox"
+const ownOutbox = cdc.OwnOutbox
 
 // outboxKeep returns how long rows of ebb.outbox are kept. They exist to refill a lost topic, so
 // they are of no use once the topic would have deleted their records. It returns Keep with any
@@ -180,14 +182,11 @@ func (c *Cleaner) expiredPartitions(ctx context.Context, table string, keep time
 }
 
 // expireOutbox closes a partition of an outbox, or drops it once the slot has confirmed its rows.
-func (c *Cleaner) expireOutbox(ctx context.Context, s slot, p partition) (Action, string, error) {
-	switch {
-	case s.gap != "":
-		return Held, s.gap + "; run `ebb recover` to republish the missing events", nil
-	case !s.exists:
-		return Held, fmt.Sprintf("slot %s does not exist; run ebb recover to create it", c.cfg.Slot), nil
+func (c *Cleaner) expireOutbox(ctx context.Context, stream cdc.Assessment, p partition) (Action, string, error) {
+	if len(stream.Gaps) > 0 { // its repair may need the rows
+		return Held, strings.Join(stream.Gaps.Reasons(), "; ") + "; run `ebb recover` to republish the missing events", nil
 	}
-	closed, confirmed, err := c.confirmed(ctx, p)
+	closed, confirmed, err := c.confirmed(ctx, stream.Slot, p)
 	switch {
 	case err != nil:
 		return "", "", err
@@ -202,11 +201,9 @@ func (c *Cleaner) expireOutbox(ctx context.Context, s slot, p partition) (Action
 // confirmed reports whether the partition is closed, and whether the slot has confirmed the
 // position at which it was closed. A position that the server has not reached must come from
 // another server, so the partition then counts as open.
-func (c *Cleaner) confirmed(ctx context.Context, p partition) (closed, confirmed bool, err error) {
-	err = c.cfg.Pool.QueryRow(ctx, `
-		SELECT c.lsn <= pg_current_wal_insert_lsn(), coalesce(s.confirmed_flush_lsn >= c.lsn AND coalesce(s.wal_status, '') <> 'lost', false)
-		FROM ebb.closed_partitions c LEFT JOIN pg_replication_slots s ON s.slot_name = $2 AND s.database = current_database()
-		WHERE c.name = $1`, p.name, c.cfg.Slot).Scan(&closed, &confirmed)
+func (c *Cleaner) confirmed(ctx context.Context, slot cdc.Slot, p partition) (closed, confirmed bool, err error) {
+	err = c.cfg.Pool.QueryRow(ctx, `SELECT lsn <= pg_current_wal_insert_lsn(), lsn - '0/0' <= $2::bigint
+		FROM ebb.closed_partitions WHERE name = $1`, p.name, slot.Confirmed).Scan(&closed, &confirmed)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return false, false, nil
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/producer/outbox"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -53,7 +54,20 @@ func setupWith(t *testing.T, migrations ...testkit.Migration) *bundle {
 
 func (b *bundle) createSlot() {
 	b.t.Helper()
-	b.exec("SELECT pg_create_logical_replication_slot($1, 'pgoutput')", b.cfg.Slot)
+	conn, err := b.pool.Acquire(b.t.Context())
+	require.NoError(b.t, err)
+	defer conn.Release()
+	_, err = cdc.StartOwn(b.t.Context(), conn.Conn(), b.cfg.Slot)
+	require.NoError(b.t, err)
+}
+
+// recoverStream closes the gaps of Ebb's own stream, as `ebb recover` would.
+func (b *bundle) recoverStream() {
+	b.t.Helper()
+	now, err := cdc.Observe(b.t.Context(), b.pool, cdc.OwnStream(b.cfg.Slot))
+	require.NoError(b.t, err)
+	require.NoError(b.t, cdc.Accept(b.t.Context(), b.pool, now, cdc.Repaired))
+	require.NoError(b.t, cdc.CloseGapsOf(b.t.Context(), b.pool, "", cdc.Repaired))
 }
 
 // confirm advances the slot to the end of the WAL, as its consumer would.
@@ -233,24 +247,15 @@ func TestCleaner_KeepsPartitionsWithoutSlot(t *testing.T) {
 func TestCleaner_KeepsPartitionsUntilGapIsClosed(t *testing.T) {
 	t.Parallel()
 	gaps := map[string]func(b *bundle){
-		"dropped and recreated": func(b *bundle) {
-			b.run()
-			b.exec("SELECT pg_drop_replication_slot($1)", b.cfg.Slot)
-			b.run()
-			b.createSlot()
-		},
-		"created by migrate": func(b *bundle) {
+		"slot dropped and recreated": func(b *bundle) {
 			b.exec("SELECT pg_drop_replication_slot($1)", b.cfg.Slot)
 			b.createSlot()
-			require.NoError(b.t, retention.SlotCreated(b.t.Context(), b.pool, b.cfg.Slot))
 		},
-		"another server": func(b *bundle) {
-			b.run()
-			b.exec("UPDATE ebb.slot_state SET timeline = timeline - 1")
+		"table left its publication and returned": func(b *bundle) {
+			b.exec("ALTER PUBLICATION ebb_outbox_pub DROP TABLE ebb.outbox; ALTER PUBLICATION ebb_outbox_pub ADD TABLE ebb.outbox")
 		},
-		"moved backward": func(b *bundle) {
-			b.run()
-			b.exec("UPDATE ebb.slot_state SET confirmed = 'FFFFFFFF/0'")
+		"rows are missing": func(b *bundle) {
+			require.NoError(b.t, cdc.RecordGap(b.t.Context(), b.pool, cdc.Gap{Cause: cdc.RowsMissing, Reason: "rows are missing"}))
 		},
 	}
 	for name, happens := range gaps {
@@ -265,47 +270,13 @@ func TestCleaner_KeepsPartitionsUntilGapIsClosed(t *testing.T) {
 			held := b.run()[old]
 			require.Equal(t, retention.Held, held.Action)
 			require.Contains(t, held.Reason, "ebb recover")
-			require.NoError(t, retention.CloseGap(t.Context(), b.pool, b.cfg.Slot))
+			b.recoverStream()
 			b.run() // closes the partition if the gap prevented it
 			b.confirm()
 			b.run()
 			require.False(t, b.exists(old))
 		})
 	}
-}
-
-// Commits before a mark count as streamed once the slot passes the mark. The streamed time stops
-// advancing after a gap.
-func TestStreamedUntil(t *testing.T) {
-	t.Parallel()
-	b := setup(t)
-	until := func() time.Time {
-		b.run()
-		_, until, err := retention.Gap(t.Context(), b.pool, b.cfg.Slot)
-		require.NoError(t, err)
-		return until
-	}
-	b.exec("CREATE TABLE something ()") // otherwise the slot may already be at the end of the WAL
-	for range 2 {
-		require.Zero(t, until(), "the slot has not moved")
-	}
-	b.confirm()
-	passed := until()
-	require.NotZero(t, passed)
-	b.exec("SELECT pg_drop_replication_slot($1)", b.cfg.Slot)
-	require.Equal(t, passed, until())
-	b.createSlot()
-	b.confirm()
-	require.Equal(t, passed, until())
-}
-
-// Creating the first slot while the outbox is empty is not a gap.
-func TestSlotCreated_NoGapForEmptyOutbox(t *testing.T) {
-	t.Parallel()
-	b := setup(t)
-	require.NoError(t, retention.SlotCreated(t.Context(), b.pool, b.cfg.Slot))
-	old := b.day("ebb.outbox", 8)
-	require.Equal(t, retention.Closed, b.run()[old].Action)
 }
 
 // After a restore to a new server, the old WAL position is meaningless, so the partition is closed

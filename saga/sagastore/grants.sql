@@ -28,17 +28,17 @@ BEGIN
 		FOR t IN SELECT format('ebb.%I', relname) FROM pg_class
 			WHERE relnamespace = 'ebb'::regnamespace AND relkind IN ('r', 'p') AND NOT relispartition
 				AND relname NOT IN ('outbox', 'events', 'requests', 'calls', 'operator_actions', 'database_identities',
-					'namespace', 'key_secret', 'sources', 'outboxes', 'excluded_rows', 'gaps')
+					'namespace', 'key_secret', 'sources', 'streams', 'excluded_rows', 'gaps')
 		LOOP
 			EXECUTE format('GRANT UPDATE, DELETE ON %s TO ebb_pipeline', t);
 		END LOOP;
-		GRANT UPDATE ON ebb.gaps TO ebb_pipeline;
+		GRANT UPDATE ON ebb.streams, ebb.gaps TO ebb_pipeline;
 		-- For events that are decoded later.
 		GRANT UPDATE (payload, body, encrypted, schema_id, amount, currency, customer, search) ON ebb.events TO ebb_pipeline;
 	END IF;
 	IF EXISTS (SELECT FROM pg_roles WHERE rolname = 'ebb_cdc') THEN
 		GRANT USAGE ON SCHEMA ebb TO ebb_cdc;
-		GRANT SELECT ON ebb.database_identities, ebb.verified_topics, ebb.offsets, ebb.destinations, ebb.sources, ebb.outboxes,
+		GRANT SELECT ON ebb.database_identities, ebb.verified_topics, ebb.offsets, ebb.destinations, ebb.sources, ebb.streams,
 			ebb.excluded_rows, ebb.namespace TO ebb_cdc;
 		-- The relay records and widens gaps, but does not close them.
 		GRANT SELECT, INSERT, UPDATE (revision, reason, period, aggregates) ON ebb.gaps TO ebb_cdc;

@@ -230,7 +230,7 @@ func TestRecoverSource_SendsGapOfRecreatedOutbox(t *testing.T) {
 	s.awaitStatus(0, "")
 
 	// A restore of Ebb's database to before the source was added loses the record of its start.
-	s.sql("DELETE FROM ebb.outboxes")
+	s.sql("DELETE FROM ebb.streams WHERE source <> ''")
 	s.dropSlot()
 	require.Regexp(t, "HELD .* may predate the source", s.recover(exitFailed))
 	s.sql("DROP TABLE public.outbox")

@@ -3,7 +3,6 @@ package setup
 
 import (
 	"context"
-	"errors"
 	"strconv"
 	"time"
 
@@ -12,7 +11,6 @@ import (
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/ops/provision"
-	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
@@ -36,11 +34,7 @@ func Migrate(ctx context.Context, dsn string, ns names.Namespace, slot string) (
 	if err := sagastore.Schema(ns).Up(ctx, dsn); err != nil {
 		return d, err
 	}
-	d, err = cdc.Setup(ctx, conn, cdc.Config{Slot: slot})
-	if d.SlotCreated {
-		err = errors.Join(err, retention.SlotCreated(ctx, conn, slot))
-	}
-	return d, err
+	return cdc.StartOwn(ctx, conn, slot)
 }
 
 // OwnTopics returns the topics that the main slot writes to. Events are retained for a week, and the

@@ -543,29 +543,29 @@ BEGIN
 END
 $ebb$;
 
-CREATE TABLE ebb.slot_state (
-	slot           text        PRIMARY KEY,
-	confirmed      pg_lsn      NOT NULL,
-	system_id      text        NOT NULL,
-	timeline       int         NOT NULL,
-	mark           pg_lsn      NOT NULL DEFAULT pg_current_wal_insert_lsn(), -- end of the WAL at marked_at
-	marked_at      timestamptz NOT NULL DEFAULT clock_timestamp(),
-	streamed_until timestamptz NOT NULL DEFAULT '-infinity' -- everything committed before this time is in Kafka
-);
-COMMENT ON TABLE ebb.slot_state IS 'The last observed state of each replication slot.';
-
 -- Not journaled: if a restore loses a source's record, a recovery holds its rows.
-CREATE TABLE ebb.outboxes (
-	aggregate   text    PRIMARY KEY,
-	name        text    NOT NULL DEFAULT '', -- schema.table
-	row_key     text    NOT NULL DEFAULT '', -- the expression that produced the keys in excluded_rows
-	server      text    NOT NULL DEFAULT '', -- system identifier, timeline and database OID
-	publication oid     NOT NULL DEFAULT 0,
-	membership  oid     NOT NULL DEFAULT 0, -- the table's entry in the publication; changes if the table is removed and added back
-	started_at  timestamptz, -- null if the rows that predate the source are unknown
-	starting    boolean NOT NULL DEFAULT false -- the slot may exist, but the rows that predate it are not recorded yet
+CREATE TABLE ebb.streams (
+	source            text        PRIMARY KEY, -- '' for Ebb's own outbox
+	revision          int         NOT NULL DEFAULT 1, -- increases when the record is replaced
+	slot              text        NOT NULL,
+	system_id         text        NOT NULL,
+	timeline          bigint      NOT NULL,
+	database          oid         NOT NULL,
+	publication       oid         NOT NULL,
+	publication_xmin  bigint      NOT NULL, -- changes when the publication is altered
+	publication_owner oid         NOT NULL,
+	membership        oid         NOT NULL, -- the table's entry in the publication; changes if the table is removed and added back
+	confirmed         bigint      NOT NULL, -- a WAL position that the slot has confirmed
+	mark              bigint      NOT NULL, -- the end of the WAL at marked_at
+	marked_at         timestamptz NOT NULL,
+	streamed_until    timestamptz, -- everything committed before this time is in Kafka
+	-- The remaining columns describe the rows that predate a source.
+	table_name        text        NOT NULL DEFAULT '', -- schema.table
+	row_key           text        NOT NULL DEFAULT '', -- the expression that produced the keys in excluded_rows
+	started_at        timestamptz, -- null if those rows are unknown
+	starting          boolean     NOT NULL DEFAULT false -- the slot may exist, but those rows are not recorded yet
 );
-COMMENT ON TABLE ebb.outboxes IS 'The outbox table of each source, as of its start or its last recovery.';
+COMMENT ON TABLE ebb.streams IS 'The last state in which the stream of each outbox was known to be complete.';
 
 CREATE TABLE ebb.gaps (
 	id         uuid        PRIMARY KEY DEFAULT gen_random_uuid(),
@@ -586,7 +586,7 @@ CREATE UNIQUE INDEX gaps_open ON ebb.gaps (source, cause, key) WHERE resolution 
 
 -- Exempt from retention, because an outbox may keep its rows forever.
 CREATE TABLE ebb.excluded_rows (
-	aggregate text    NOT NULL REFERENCES ebb.outboxes ON DELETE CASCADE,
+	aggregate text    NOT NULL REFERENCES ebb.streams ON DELETE CASCADE,
 	key       bytea   NOT NULL, -- SHA-256 of a row's ID and key, or the ID, digest and key of an event whose loss was accepted
 	prior     boolean NOT NULL, -- the row predates the source; otherwise an operator excluded it
 	PRIMARY KEY (aggregate, key)

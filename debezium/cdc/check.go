@@ -1,0 +1,216 @@
+package cdc
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/sources"
+)
+
+// Reader returns the current position of a stream's reader. A nil Reader has an unknown position.
+type Reader func(ctx context.Context) (Position, error)
+
+// Assessment is what is known about a stream's completeness.
+type Assessment struct {
+	Observation
+	Record Record
+	Reader Position
+	// Found holds the gaps that [Assess] has found in the observation.
+	Found Gaps
+	// Gaps holds the stream's open gaps, followed by those in Found whose cause is new.
+	Gaps Gaps
+}
+
+var errReaderMoved = errors.New("the stream's reader moved during the check; try again")
+
+// Check observes a stream in db, the database of its table, and assesses it against its record in
+// ebb, which is Ebb's database. If ebb is nil, the stream has no record and no stored gaps. Check
+// changes nothing. An error means only that the stream could not be checked.
+func Check(ctx context.Context, ebb, db pgsession.Database, s Stream, reader Reader) (a Assessment, err error) {
+	if ebb != nil {
+		a.Record, err = ReadRecord(ctx, ebb, s.Source())
+		if err != nil {
+			return a, err
+		}
+		open, err := OpenGaps(ctx, ebb)
+		if err != nil {
+			return a, err
+		}
+		a.Gaps = open.Of(s.Source())
+	}
+	if reader != nil {
+		a.Reader, err = reader(ctx)
+		if err != nil {
+			return a, err
+		}
+	}
+	a.Observation, err = Observe(ctx, db, s)
+	if err != nil {
+		return a, err
+	}
+	found := Assess(a.Record, a.Observation, a.Reader)
+	// A reader that advanced the slot after its position was read would look like a slot that skipped.
+	if len(found) > len(Assess(a.Record, a.Observation, Position{})) {
+		again, err := reader(ctx)
+		if err != nil {
+			return a, err
+		}
+		if again != a.Reader {
+			return a, errReaderMoved
+		}
+	}
+	a.Add(found...)
+	return a, nil
+}
+
+// Add adds evidence that the caller has found elsewhere, such as in Kafka.
+func (a *Assessment) Add(found ...Gap) {
+	for _, g := range found {
+		a.Found = append(a.Found, g)
+		if !a.Gaps.Has(g.Cause) {
+			a.Gaps = append(a.Gaps, g)
+		}
+	}
+}
+
+// PublicationReplaced reports whether the publication was dropped, as by the restore of a dump. The
+// slot cannot decode the rows from a time at which its publication did not exist.
+func (a Assessment) PublicationReplaced() bool {
+	return a.Record.Exists() && a.Publication.OID != a.Record.Publication.OID
+}
+
+// Err returns a [*GapError] if the stream must not be read.
+func (a Assessment) Err() error {
+	stopping := a.Gaps.Stopping()
+	switch source := a.Stream.Source(); {
+	case source != "" && !a.Publication.TableExists:
+		return &GapError{Source: source, Reason: "table " + a.Stream.Table + " does not exist", Gaps: stopping, NoTable: true}
+	case len(stopping) > 0:
+		return newGapError(a.Stream, stopping)
+	case a.Record.starting:
+		return &GapError{Source: source, Reason: "its setup was interrupted"}
+	}
+	return nil
+}
+
+// RecordGaps stores the gaps in Found in Ebb's database. It stores nothing if a recovery, `ebb apply`
+// or a removal has made the assessment obsolete, or if the stream was never set up with this slot.
+func (a Assessment) RecordGaps(ctx context.Context, ebb Writer) error {
+	if len(a.Found) == 0 {
+		return nil
+	}
+	// The schema exists before the slot does, so services may see Ebb's own stream before its setup.
+	if a.Stream.Spec == nil && !a.Record.Exists() && a.Reader == (Position{}) {
+		return nil
+	}
+	return a.ifCurrent(ctx, ebb, func(tx pgx.Tx) error {
+		if a.Stream.Spec != nil {
+			registered, err := isRegistered(ctx, tx, a.Stream.Spec)
+			if err != nil {
+				return err
+			}
+			if !registered {
+				return nil
+			}
+		}
+		for _, g := range a.Found {
+			if err := RecordGap(ctx, tx, g); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// isRegistered reports whether spec is still its source's latest version. A source is unregistered
+// before its slot is dropped, so the answer is valid for any earlier observation.
+func isRegistered(ctx context.Context, ebb pgsession.Database, spec *sources.Spec) (bool, error) {
+	set, err := sources.Load(ctx, ebb)
+	if err != nil {
+		return false, err
+	}
+	return set.Unchanged(spec), nil
+}
+
+// ifCurrent calls change while the stream's record is locked, provided that it is still the one that
+// was assessed, and that it describes the assessed slot.
+func (a Assessment) ifCurrent(ctx context.Context, ebb Writer, change func(pgx.Tx) error) error {
+	if a.Record.Exists() && a.Record.Slot != a.Stream.Slot {
+		return nil
+	}
+	return pgx.BeginFunc(ctx, ebb, func(tx pgx.Tx) error {
+		if err := lockRecord(ctx, tx, a.Stream.Source()); err != nil {
+			return err
+		}
+		latest, err := ReadRecord(ctx, tx, a.Stream.Source())
+		if err != nil {
+			return err
+		}
+		if latest.revision != a.Record.revision || latest.starting {
+			return nil
+		}
+		return change(tx)
+	})
+}
+
+// Track is like [Check], but it stores what it finds: the gaps, or else the stream's progress. It
+// starts a record for a complete stream that has none. If only storing fails, it returns the
+// assessment with the error.
+func Track(ctx context.Context, ebb Writer, db pgsession.Database, s Stream, reader Reader) (Assessment, error) {
+	a, err := Check(ctx, ebb, db, s, reader)
+	if err != nil {
+		return Assessment{}, err
+	}
+	if a.Err() != nil {
+		return a, a.RecordGaps(ctx, ebb)
+	}
+	if !a.Record.Exists() {
+		return a, a.ifCurrent(ctx, ebb, func(tx pgx.Tx) error { return replaceRecord(ctx, tx, a.Observation) })
+	}
+	next := a.Record.advance(a.Observation)
+	if next == a.Record {
+		return a, nil
+	}
+	return a, a.ifCurrent(ctx, ebb, func(tx pgx.Tx) error { return storeProgress(ctx, tx, s.Source(), next) })
+}
+
+// GapError means that a stream must not be read, because new rows would overtake missed ones.
+type GapError struct {
+	// Source is "" for Ebb's own outbox.
+	Source, Reason string
+	// Gaps holds the gaps that stop the stream. It may be empty if the table is missing or the source's
+	// setup was interrupted.
+	Gaps Gaps
+	// NoTable reports whether the table is missing, so that a recovery cannot run yet.
+	NoTable bool
+}
+
+func newGapError(s Stream, gaps Gaps) *GapError {
+	return &GapError{Source: s.Source(), Reason: strings.Join(gaps.Reasons(), "; "), Gaps: slices.Clone(gaps)}
+}
+
+func (e *GapError) Error() string {
+	if e.Source == "" {
+		return fmt.Sprintf("%s: %s; %s", OwnOutbox, e.Reason, e.Fix())
+	}
+	return fmt.Sprintf("source %s: %s; %s", e.Source, e.Reason, e.Fix())
+}
+
+// Fix returns the operator's next step.
+func (e *GapError) Fix() string {
+	fix := "run " + suggest.Recover(e.Source).Code() + " to send the missed events"
+	if e.NoTable {
+		return fmt.Sprintf("recreate it and %s, or run %s if it is retired", fix, suggest.ForceRemoveSource(e.Source).Code())
+	}
+	return fix
+}
+
+// IsRejected reports that retrying does not help until an operator acts.
+func (*GapError) IsRejected() bool { return true }
