@@ -50,3 +50,11 @@ func OwnTopics(ns names.Namespace) []string {
 // HeaderRowTime is the creation time of a republished outbox row, in RFC 3339 format. Only
 // `ebb recover` sets it.
 const HeaderRowTime = "ebbRowTime"
+
+// HeaderInDoubt marks a republished outbox row that may have been sent before Ebb's database and the
+// topic were lost. Its value is "true".
+const HeaderInDoubt = "ebbInDoubt"
+
+// HeaderHoldReason marks a republished outbox row that waits for an operator's decision. Its value is
+// the reason.
+const HeaderHoldReason = "ebbHoldReason"

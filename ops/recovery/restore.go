@@ -72,6 +72,9 @@ func (r *Recovery) ingest(
 	if err != nil {
 		return err
 	}
+	if err := r.cfg.Store.Hold(ctx, ids[source.Topic(r.cfg.Namespace)], list); err != nil {
+		return err
+	}
 	polls := make([]sagastore.Poll, len(readers))
 	for i, d := range readers {
 		polls[i] = sagastore.Poll{

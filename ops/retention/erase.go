@@ -37,6 +37,7 @@ type Aggregate struct {
 
 	events      []uuid.UUID
 	deadLetters []int64
+	held        bool // it has events that wait for an operator
 }
 
 func (a *Aggregate) key() sagastore.Key { return sagastore.Key{Type: a.Type, ID: a.ID} }
@@ -110,14 +111,15 @@ func (a *Aggregate) erase(ctx context.Context, tx pgx.Tx, by sagastore.Action) e
 }
 
 const sagasSQL = `SELECT coalesce(array_agg(id), '{}'), coalesce(max(updated_at), 'epoch'),
-	coalesce(bool_or(state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR attention <> '' OR reopened), false)
+	coalesce(bool_or(state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR attention <> '' OR reopened), false),
+	EXISTS (SELECT FROM ebb.held_events WHERE aggregate_type = $1 AND aggregate_id = $2 AND resolution = '')
 FROM ebb.sagas WHERE aggregate_type = $1 AND aggregate_id = $2`
 
 // refresh reads the aggregate's current state into a.
 func (a *Aggregate) refresh(ctx context.Context, tx pgx.Tx) error {
 	var sagas []uuid.UUID
 	var open bool
-	if err := tx.QueryRow(ctx, sagasSQL, a.Type, a.ID).Scan(&sagas, &a.Last, &open); err != nil {
+	if err := tx.QueryRow(ctx, sagasSQL, a.Type, a.ID).Scan(&sagas, &a.Last, &open, &a.held); err != nil {
 		return err
 	}
 	a.events = append(a.events, sagas...)
@@ -125,6 +127,9 @@ func (a *Aggregate) refresh(ctx context.Context, tx pgx.Tx) error {
 	a.events = slices.Compact(a.events)
 	if open {
 		a.SkipReason = "has unfinished steps; see " + suggest.ShowSaga(a.key().String()).Code()
+	}
+	if a.held { // erasing a held cancel would leave its charge in place
+		a.SkipReason = "has held events; release or skip them with " + suggest.Recover(a.Type).Code()
 	}
 	return nil
 }

@@ -147,8 +147,10 @@ func (p *Plan) addCustomer(ctx context.Context, tx pgx.Tx, keys keyring.Keyring)
 	}
 	for _, v := range p.scope {
 		// CollectRows returns the error
-		rows, _ := tx.Query(ctx, "SELECT aggregate_id FROM ebb.events WHERE customer = ANY ($1) AND aggregate_type = $2 ORDER BY created_at",
-			forms, v.Aggregate)
+		rows, _ := tx.Query(ctx, `SELECT aggregate_id FROM (
+				SELECT aggregate_type, aggregate_id, customer, created_at FROM ebb.events
+				UNION ALL SELECT aggregate_type, aggregate_id, customer, held_at FROM ebb.held_events
+			) AS e WHERE customer = ANY ($1) AND aggregate_type = $2 ORDER BY created_at`, forms, v.Aggregate)
 		ids, err := pgx.CollectRows(rows, pgx.RowTo[string])
 		if err != nil {
 			return err
@@ -251,7 +253,7 @@ func (p *Plan) complete(ctx context.Context, tx pgx.Tx) error {
 	if err := p.addDeadLetters(ctx, tx); err != nil {
 		return err
 	}
-	p.Aggregates = slices.DeleteFunc(p.Aggregates, func(a *Aggregate) bool { return len(a.events)+len(a.deadLetters) == 0 })
+	p.Aggregates = slices.DeleteFunc(p.Aggregates, func(a *Aggregate) bool { return len(a.events)+len(a.deadLetters) == 0 && !a.held })
 	slices.SortStableFunc(p.Aggregates, func(x, y *Aggregate) int { return cmp.Compare(x.Type, y.Type) })
 	for _, a := range p.Aggregates {
 		p.matched = append(p.matched, a.Type)

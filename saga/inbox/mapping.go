@@ -85,6 +85,8 @@ func (m Mapping) Event(ctx context.Context, r *kgo.Record) (*sagastore.Event, er
 		Origin: sagastore.Origin{Position: PositionOf(r), Timestamp: r.Timestamp},
 	}
 	e.Origin.RowTime = p.rowTime()
+	e.Origin.InDoubt = p.headers[schemas.HeaderInDoubt] != ""
+	e.Origin.HoldReason = p.headers[schemas.HeaderHoldReason]
 	e.Payload, err = p.payload(ctx)
 	if err == nil && p.fields.Payload.Path != nil {
 		err = p.checkSelected(ctx, e.Payload)

@@ -64,12 +64,15 @@ type priorEvents struct {
 	byID      knownEvents
 	cancels   knownCancels
 	timelines timelines
+	// holds and lost are loaded only for Ingest.
+	holds knownHolds
+	lost  lostPeriods
 }
 
 // queuePriorEvents queues the statements that fill the result, for events and for the aggregates of
 // cancels.
 func queuePriorEvents(b *pgx.Batch, events []*Event, canceled []Key) priorEvents {
-	p := priorEvents{knownEvents{}, knownCancels{}, timelines{}}
+	p := priorEvents{knownEvents{}, knownCancels{}, timelines{}, knownHolds{}, lostPeriods{}}
 	p.byID.queue(b, events)
 	p.cancels.queue(b, canceled)
 	p.timelines.queue(b, events, canceled...)
@@ -89,6 +92,7 @@ func (u *unitOfWork) admit(ctx context.Context, p Poll, roles []role, prior prio
 			}
 			e := *rec.Event
 			e.Origin.TopicID = p.Reader.TopicIDs[rec.Topic]
+			prior.lost.mark(&e)
 			rec.Event = &e
 			events[i] = &e
 		} else if !roles[i].reports {
@@ -105,6 +109,10 @@ func (u *unitOfWork) admit(ctx context.Context, p Poll, roles []role, prior prio
 }
 
 func (u *unitOfWork) admitRecord(ctx context.Context, rec *Record, r role, prior priorEvents) error {
+	if prior.holds.withholds(rec.Event) {
+		rec.skip()
+		return nil
+	}
 	if r.cancels {
 		if err := u.admitCancel(ctx, rec, prior); err != nil {
 			return err
@@ -165,6 +173,8 @@ func (u *unitOfWork) admitNew(ctx context.Context, rec *Record, prior priorEvent
 		return fmt.Errorf("find dead letter: %w", err)
 	case rejected || !ordered:
 		return rec.reject(errUnordered)
+	case prior.holds.mustHold(rec.Event):
+		return u.holdRecord(ctx, rec, prior.holds)
 	}
 	rec.Event = e
 	prior.byID.add(e)

@@ -116,6 +116,8 @@ func (u *unitOfWork) admitCancel(ctx context.Context, rec *Record, prior priorEv
 			return rec.reject(errUnorderedCancel)
 		case u.store.catalog.isOldCancel(e):
 			return rec.reject(errOldCancel)
+		case prior.holds.mustHold(rec.Event):
+			return u.holdRecord(ctx, rec, prior.holds)
 		}
 		if err := u.saveCancel(ctx, e, prior); err != nil {
 			return err
@@ -154,7 +156,7 @@ func (u *unitOfWork) saveCancel(ctx context.Context, e *Event, prior priorEvents
 // cancelOf returns the cancel of a placed event. The body supplies only the reason, so it need not be
 // decoded.
 func (c *catalog) cancelOf(e *Event) *Cancel {
-	out := &Cancel{Event: e.ID, Aggregate: e.Aggregate, Version: e.Version, Reason: "canceled"}
+	out := &Cancel{Event: e.ID, Aggregate: e.Aggregate, Version: e.Version, Reason: "canceled", lost: e.lost}
 	body, _ := sources.ParseDocument(e.Body)
 	if reason, _ := c.sourceSet().Get(e.Aggregate.Type).CancelReason.Text(body); reason != "" {
 		out.Reason += ": " + strings.ToValidUTF8(reason[:min(len(reason), maxCancelReason)], "")
@@ -169,7 +171,11 @@ func (u *unitOfWork) applyCancel(c *Cancel) error {
 		return l.err
 	}
 	u.addScope("cancel")
-	l.agg.Cancel(u.env, c.Version, c.Reason)
+	if c.lost.IsZero() {
+		l.agg.Cancel(u.env, c.Version, c.Reason)
+	} else {
+		l.agg.CancelInDoubt(u.env, c.Version, c.Reason, c.lost)
+	}
 	u.saveCancelMarker(c)
 	return nil
 }
@@ -181,13 +187,22 @@ func (u *unitOfWork) redriveCancel(ctx context.Context, e *Event) error {
 	if err := u.tx.SendBatch(ctx, b).Close(); err != nil {
 		return fmt.Errorf("find cancels: %w", err)
 	}
+	cancel, err := u.approveCancel(ctx, e, prior)
+	if err != nil {
+		return err
+	}
+	return u.applyCancel(cancel)
+}
+
+// approveCancel stores a cancel event whatever its version, and returns the cancel to apply.
+func (u *unitOfWork) approveCancel(ctx context.Context, e *Event, prior priorEvents) (*Cancel, error) {
 	e, isNew, _ := prior.placeCancel(e, u.createdAt(e), u.aggs[e.Aggregate].agg.Sagas)
 	if isNew {
 		if err := u.saveCancel(ctx, e, prior); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return u.applyCancel(u.store.catalog.cancelOf(e))
+	return u.store.catalog.cancelOf(e), nil
 }
 
 // deferredCancelSQL matches the rows of ebb.cancels that were stored with Poll.DeferCancels and have

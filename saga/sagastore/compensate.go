@@ -26,6 +26,9 @@ type Cancel struct {
 	Aggregate Key
 	Version   int64
 	Reason    string
+
+	// lost is the period in which the cancel may have been applied without a record, if any.
+	lost saga.LostPeriod
 }
 
 // Begin requests compensation of a FAILING saga.

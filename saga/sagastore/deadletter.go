@@ -136,9 +136,15 @@ func (s *Store) Redrive(ctx context.Context, id int64, p Position, by Action, ev
 	}
 	err := s.transact(ctx, "redrive", needs, func(u *unitOfWork) error {
 		u.byOperator = true
+		periods, err := readLostPeriods(ctx, u.tx)
+		if err != nil {
+			return err
+		}
 		stored := map[saga.ID]bool{}
 		for _, e := range events {
-			if err := u.redrive(ctx, p, e.asRedriven(), stored); err != nil {
+			e = e.asRedriven()
+			periods.mark(e)
+			if err := u.redrive(ctx, p, e, stored); err != nil {
 				return err
 			}
 		}

@@ -353,7 +353,8 @@ func (b *testBundle) restored(d Destination) *testBundle {
 		require.NoError(b.t, err)
 		require.NoError(b.t, r.RestoreEntry(b.t.Context(), e))
 	}
-	_, err := r.Restore(b.t.Context(), Loss{time.Now().Add(-time.Hour), time.Now().Add(time.Hour)}, []*Lost{{Aggregate: Key{"order", "1"}}})
+	_, err := r.Restore(b.t.Context(), Loss{From: time.Now().Add(-time.Hour), Until: time.Now().Add(time.Hour)},
+		[]*Lost{{Aggregate: Key{"order", "1"}}})
 	require.NoError(b.t, err)
 	return r
 }

@@ -20,6 +20,14 @@ const MinRetention = 24 * time.Hour
 // A concurrent purge cannot make an old event look new, because retention advances the horizon
 // before deleting anything and takes the same aggregate lock as this transaction.
 func (u *unitOfWork) ignoreIfPurged(ctx context.Context, at saga.Instant) (bool, error) {
+	purged, err := u.predatesHorizon(ctx, at)
+	if purged {
+		u.ignored++
+	}
+	return purged, err
+}
+
+func (u *unitOfWork) predatesHorizon(ctx context.Context, at saga.Instant) (bool, error) {
 	if at <= 0 || at > u.env.Now.Add(-MinRetention) { // a missing timestamp reads as 1970
 		return false, nil
 	}
@@ -30,11 +38,7 @@ func (u *unitOfWork) ignoreIfPurged(ctx context.Context, at saga.Instant) (bool,
 		}
 		u.horizon = max(saga.At(since), 1)
 	}
-	if at >= u.horizon {
-		return false, nil
-	}
-	u.ignored++
-	return true, nil
+	return at < u.horizon, nil
 }
 
 // AdvanceOutboxHorizon records that tx drops the rows of ebb.outbox that are older than until.

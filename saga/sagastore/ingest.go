@@ -64,6 +64,8 @@ type Event struct {
 	reusedID saga.ID
 	// redriven is set for the event of a dead letter.
 	redriven bool
+	// lost is the period in which the event may have been sent without a record, if any.
+	lost saga.LostPeriod
 }
 
 // Reader identifies a consumer group, whose offsets are kept in the saga store.
@@ -167,7 +169,13 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error
 	var prior priorEvents
 	u, err := s.begin(ctx, conn, needs, func(b *pgx.Batch) {
 		b.Queue("SELECT pg_advisory_xact_lock_shared($1)", int64(configLock))
-	}, func(b *pgx.Batch) { prior = queuePriorEvents(b, events, canceled) })
+	}, func(b *pgx.Batch) {
+		prior = queuePriorEvents(b, events, canceled)
+		if len(needs) > 0 {
+			prior.holds.queue(b, needs)
+			prior.lost.queue(b)
+		}
+	})
 	if err != nil {
 		return nil, fmt.Errorf("ingest: %w", err)
 	}
@@ -310,7 +318,7 @@ func (u *unitOfWork) applyEvent(ctx context.Context, dest string, rec Record, pl
 		u.rows.positions[e.ID] = rec.Position
 	}
 	kind := u.store.catalog.kindOf(e)
-	agg.Ingest(u.env, saga.Event{ID: e.ID, Type: e.Type, Kind: kind, Version: e.Version},
+	agg.Ingest(u.env, saga.Event{ID: e.ID, Type: e.Type, Kind: kind, Version: e.Version, Lost: e.lost},
 		plan, dest, u.env.Now.Add(u.store.cfg.ConsumeTimeout))
 	return nil
 }

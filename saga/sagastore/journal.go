@@ -32,6 +32,8 @@ const (
 	GapChanged            EntryKind = "GapChanged"
 	// SagaCheckpoint holds the complete state of a saga, and acts as a newer backup of it.
 	SagaCheckpoint EntryKind = "SagaCheckpoint"
+	// HeldEventsDecided holds a HeldDecision.
+	HeldEventsDecided EntryKind = "HeldEventsDecided"
 	// AggregateErased holds an Erasure. Package retention writes and applies it.
 	AggregateErased EntryKind = "AggregateErased"
 )
@@ -202,6 +204,8 @@ func checkpointRows(table string) string {
 func (s *Store) RestoreEntry(ctx context.Context, e Entry) error {
 	r, known := restorers[e.Kind]
 	switch {
+	case e.Kind == HeldEventsDecided && e.Data != nil:
+		return s.restoreHeldDecision(ctx, *e.Data)
 	case !known:
 		return &UnrestorableError{"unknown entry type"}
 	case e.Data == nil:

@@ -42,9 +42,13 @@ type LostStep struct {
 	Undo     []byte
 }
 
-// Loss is the period for which data was lost. A request sent during that period may take effect as
-// late as Until.
-type Loss struct{ From, Until time.Time }
+// Loss is the period for which data was lost.
+type Loss struct {
+	// From and To bound the period. Events written after To were never sent. To is zero if it is unknown.
+	From, To time.Time
+	// Until is the latest time at which a request sent in the period may take effect.
+	Until time.Time
+}
 
 // RestoreResult is the result of Restore.
 type RestoreResult struct {
@@ -78,7 +82,14 @@ func (s *Store) Restore(ctx context.Context, loss Loss, lost []*Lost) (RestoreRe
 			if err != nil {
 				return err
 			}
-			u.restore(loss, l, cancels, at.agg)
+			history := saga.PublishedHistory{Lost: loss.period()}
+			if !loss.To.IsZero() {
+				history.Later, err = u.sagasWrittenAfter(ctx, l.Aggregate, loss.To)
+				if err != nil {
+					return err
+				}
+			}
+			u.restore(history, l, cancels, at.agg)
 			out.countInDoubt(at.agg)
 			out.verify(l, at.agg, versions)
 			out.Manual[l.Aggregate] = at.agg.ManualSteps(u.env)
@@ -88,8 +99,7 @@ func (s *Store) Restore(ctx context.Context, loss Loss, lost []*Lost) (RestoreRe
 	return out, err
 }
 
-func (u *unitOfWork) restore(loss Loss, l *Lost, cancels []Cancel, a *saga.Aggregate) {
-	history := saga.PublishedHistory{Lost: saga.LostPeriod{From: saga.At(loss.From), Until: saga.At(loss.Until)}}
+func (u *unitOfWork) restore(history saga.PublishedHistory, l *Lost, cancels []Cancel, a *saga.Aggregate) {
 	for _, c := range cancels {
 		history.Cancels = append(history.Cancels, saga.PublishedCancel{Version: c.Version, Reason: c.Reason})
 		u.saveCancelMarker(&c)

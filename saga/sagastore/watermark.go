@@ -50,6 +50,10 @@ type Origin struct {
 	TopicID uuid.UUID
 	// RowTime is set if `ebb recover` published the record, having checked the age of its row.
 	RowTime time.Time
+	// InDoubt is set if that recovery found that the row may have been sent; see [LostPeriod].
+	InDoubt bool
+	// HoldReason is set if that recovery found that the row requires an operator's decision.
+	HoldReason string
 
 	recent bool // the event is at most MaxSkew old by the database's clock
 }

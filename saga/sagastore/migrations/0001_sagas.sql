@@ -376,6 +376,39 @@ CREATE UNIQUE INDEX dead_letters_record ON ebb.dead_letters
 CREATE INDEX dead_letters_delayed ON ebb.dead_letters (webhook, key, id) WHERE webhook <> '' AND resolution = '';
 CREATE INDEX dead_letters_due ON ebb.dead_letters (webhook, retry_at) WHERE webhook <> '' AND resolution = '';
 
+-- Only decisions are journaled: a restore reads the topics again, and the records carry the hold.
+CREATE TABLE ebb.held_events (
+	number         bigint      GENERATED ALWAYS AS IDENTITY,
+	aggregate_type text        NOT NULL,
+	aggregate_id   text        NOT NULL,
+	event_id       uuid        NOT NULL,
+	digest         bytea       NOT NULL, -- SHA-256 of the payload
+	published_id   text        NOT NULL,
+	type           text        NOT NULL,
+	reason         text        NOT NULL, -- why a recovery held it; empty if it only waits behind such an event
+	content        bytea, -- the event as JSON; null once decided
+	encrypted      boolean     NOT NULL,
+	customer       text        COLLATE "C", -- as in ebb.events; null once decided
+	topic_id       uuid        NOT NULL, -- zero if unknown
+	partition      int         NOT NULL,
+	record_offset  bigint      NOT NULL,
+	resolution     text        NOT NULL DEFAULT '', -- released or skipped; empty until decided
+	held_at        timestamptz NOT NULL DEFAULT clock_timestamp(),
+	decided_at     timestamptz,
+	PRIMARY KEY (aggregate_type, aggregate_id, event_id, digest)
+);
+COMMENT ON TABLE ebb.held_events IS 'Events that are not safe to send without an operator, and the later events of their aggregates.';
+
+-- Not journaled: a restore to before the recovery finds the topic replaced again.
+CREATE TABLE ebb.lost_periods (
+	source      text        PRIMARY KEY,
+	lost_from   timestamptz NOT NULL,
+	lost_to     timestamptz NOT NULL, -- events written later were never sent
+	lost_until  timestamptz NOT NULL, -- no request from the period takes effect later
+	republished boolean     NOT NULL DEFAULT false -- a recovery has sent the rows of the period
+);
+COMMENT ON TABLE ebb.lost_periods IS 'The latest period that both this database and the topic of a source have lost. Its events start in doubt.';
+
 CREATE TABLE ebb.revoked_sessions (
 	id         text        PRIMARY KEY,
 	revoked_at timestamptz NOT NULL DEFAULT clock_timestamp()

@@ -1,0 +1,256 @@
+package sagastore
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/saga"
+)
+
+// A recovery publishes a row that is not safe to send like any other, but with Origin.HoldReason. Such
+// an event, and every later one of its aggregate, is stored in ebb.held_events instead of being
+// applied. Because the hold is part of the record, reading the topic again after a restore repeats it.
+
+// Resolutions of a held event. It is empty until an operator decides.
+const (
+	heldReleased = "released"
+	heldSkipped  = "skipped"
+)
+
+// HeldID identifies a held event within its aggregate.
+type HeldID struct {
+	Event saga.ID `json:"event"`
+	// Digest tells apart events that reuse an ID.
+	Digest [32]byte `json:"digest"`
+}
+
+func heldIDOf(e *Event) HeldID { return HeldID{Event: e.ID, Digest: [32]byte(e.digest())} }
+
+// HeldEvent is an event that waits for an operator's decision.
+type HeldEvent struct {
+	HeldID
+	Aggregate         Key
+	PublishedID, Type string
+	// Reason is why a recovery held the event. It is empty if the event only waits behind such events.
+	Reason string
+	// Body is the event as JSON. It is nil if the event is encrypted or has not been decoded.
+	Body   []byte
+	HeldAt time.Time
+}
+
+// heldRow is a row of ebb.held_events.
+type heldRow struct {
+	HeldEvent
+	resolution string
+	content    []byte
+	encrypted  bool
+	// lost covers the restores since the event was held, which may have lost its release.
+	lost saga.LostPeriod
+}
+
+// heldContent is the content column of ebb.held_events.
+type heldContent struct {
+	Event Event
+	// NoPayload stands for Event.NoPayload, because an error cannot be decoded.
+	NoPayload string
+}
+
+// heldOrder sorts the rows h of ebb.held_events in the order of their records.
+const heldOrder = `min(h.number) OVER (PARTITION BY h.aggregate_type, h.aggregate_id, h.topic_id, h.partition), h.record_offset, h.number`
+
+// readHeld returns the rows h that match a condition, in order and grouped by aggregate.
+func readHeld(ctx context.Context, db pgsession.Database, condition string, args ...any) ([]heldRow, error) {
+	// CollectRows returns the error
+	rows, _ := db.Query(ctx, `SELECT aggregate_type, aggregate_id, event_id, digest, published_id, type, reason, held_at, resolution,
+			content, encrypted, restores.*
+		FROM ebb.held_events h, LATERAL (SELECT min(lost_from), max(lost_until) FROM ebb.database_identities
+			WHERE lost_from IS NOT NULL AND finished_at >= h.held_at) AS restores
+		WHERE `+condition+` ORDER BY aggregate_type, aggregate_id, `+heldOrder, args...)
+	list, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (heldRow, error) {
+		var h heldRow
+		var digest []byte
+		var from, until pgtype.Timestamptz
+		err := row.Scan(&h.Aggregate.Type, &h.Aggregate.ID, (*[16]byte)(&h.Event), &digest, &h.PublishedID, &h.Type, &h.Reason, &h.HeldAt,
+			&h.resolution, &h.content, &h.encrypted, &from, &until)
+		copy(h.Digest[:], digest)
+		h.lost = saga.LostPeriod{From: instant(from), Until: instant(until)}
+		return h, err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("read held events: %w", err)
+	}
+	return list, nil
+}
+
+// eventOf decodes the event of an undecided row.
+func (s *Store) eventOf(h heldRow) (*Event, error) {
+	plain, err := s.decryptEvent(h.content, h.encrypted, h.Event)
+	if err != nil {
+		return nil, err
+	}
+	var content heldContent
+	if err := json.Unmarshal(plain, &content); err != nil {
+		return nil, fmt.Errorf("decode held event %s: %w", h.PublishedID, err)
+	}
+	if content.NoPayload != "" {
+		content.Event.NoPayload = errors.New(content.NoPayload)
+	}
+	return &content.Event, nil
+}
+
+// HeldEvents returns the undecided events of a source, grouped by aggregate and in their most likely
+// order.
+func (s *Store) HeldEvents(ctx context.Context, source string) ([]HeldEvent, error) {
+	rows, err := readHeld(ctx, s.pool, "aggregate_type = $1 AND resolution = ''", source)
+	if err != nil {
+		return nil, err
+	}
+	out := make([]HeldEvent, len(rows))
+	for i, h := range rows {
+		out[i] = h.HeldEvent
+		if h.encrypted {
+			continue
+		}
+		e, err := s.eventOf(h)
+		if err != nil {
+			return nil, err
+		}
+		out[i].Body = e.Body
+	}
+	return out, nil
+}
+
+// Hold stores the events among records that have a hold reason, and ignores the rest. Consumers do
+// the same, but only for the types that they need. Hold is idempotent.
+func (s *Store) Hold(ctx context.Context, topicID [16]byte, records []Record) error {
+	var events []Event
+	var needs []loadScope
+	for _, rec := range records {
+		if rec.Event == nil || rec.Event.Origin.HoldReason == "" {
+			continue
+		}
+		e := *rec.Event
+		e.Origin.TopicID = topicID
+		events = append(events, e)
+		needs = append(needs, scopeForSaga(e.Aggregate, e.ID))
+	}
+	if len(events) == 0 {
+		return nil
+	}
+	return s.transact(ctx, "hold", needs, func(u *unitOfWork) error {
+		for _, e := range events {
+			if e.NoPayload != nil && s.catalog.kindOf(&e) != saga.Canceling {
+				continue // it becomes a dead letter
+			}
+			if err := u.saveHeld(ctx, &e); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func (u *unitOfWork) saveHeld(ctx context.Context, e *Event) error {
+	content := heldContent{Event: *e}
+	if e.NoPayload != nil {
+		content.NoPayload = e.NoPayload.Error()
+		content.Event.NoPayload = nil
+	}
+	plain, err := json.Marshal(content)
+	if err != nil {
+		return fmt.Errorf("encode held event: %w", err)
+	}
+	keys := u.store.cfg.Keyring
+	_, err = u.tx.Exec(ctx, `INSERT INTO ebb.held_events (aggregate_type, aggregate_id, event_id, digest, published_id, type, reason,
+			content, encrypted, customer, topic_id, partition, record_offset)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13) ON CONFLICT DO NOTHING`,
+		e.Aggregate.Type, e.Aggregate.ID, [16]byte(e.ID), e.digest(), sanitize(e.PublishedID), e.Type, sanitize(e.Origin.HoldReason),
+		encryptEvent(keys, plain, e.ID), !keys.IsZero(), u.store.factsOf(e.Aggregate.Type, e.Body).customer,
+		[16]byte(e.Origin.TopicID), e.Origin.Partition, e.Origin.Offset)
+	if err != nil {
+		return fmt.Errorf("save held event: %w", err)
+	}
+	return nil
+}
+
+// knownHold is what ingestion needs to know about a row of ebb.held_events.
+type knownHold struct {
+	HeldID
+	resolution string
+	position   slot // its version is the offset
+}
+
+// knownHolds holds the held events of aggregates, including those that were decided.
+type knownHolds map[Key][]knownHold
+
+// queue queues the statement that loads the held events of the aggregates.
+func (k knownHolds) queue(b *pgx.Batch, needs []loadScope) {
+	keys := make([]Key, len(needs))
+	for i, n := range needs {
+		keys[i] = n.key
+	}
+	types, ids := columnsOf(keys)
+	b.Queue(`SELECT aggregate_type, aggregate_id, event_id, digest, resolution, topic_id, partition, record_offset
+FROM unnest($1::text[], $2::text[]) AS k (t, i)
+JOIN ebb.held_events ON aggregate_type = k.t AND aggregate_id = k.i`, types, ids).Query(func(rows pgx.Rows) error {
+		var key Key
+		var h knownHold
+		var digest []byte
+		at := &h.position
+		into := []any{&key.Type, &key.ID, (*[16]byte)(&h.Event), &digest, &h.resolution, (*[16]byte)(&at.topicID), &at.partition, &at.version}
+		_, err := pgx.ForEachRow(rows, into, func() error {
+			copy(h.Digest[:], digest)
+			k[key] = append(k[key], h)
+			return nil
+		})
+		return err
+	})
+}
+
+// find returns the row of an event, or nil.
+func (k knownHolds) find(e *Event) *knownHold {
+	holds := k[e.Aggregate]
+	for i := range holds {
+		if holds[i].Event == e.ID && holds[i].HeldID == heldIDOf(e) {
+			return &holds[i]
+		}
+	}
+	return nil
+}
+
+// withholds reports whether the event is held already, or was skipped.
+func (k knownHolds) withholds(e *Event) bool {
+	h := k.find(e)
+	return h != nil && h.resolution != heldReleased
+}
+
+func positionOf(e *Event) slot {
+	return slot{version: e.Origin.Offset, topicID: e.Origin.TopicID, partition: e.Origin.Partition}
+}
+
+// mustHold reports whether a new event has a hold reason, or may follow an event that is held.
+func (k knownHolds) mustHold(e *Event) bool {
+	if k.find(e) != nil {
+		return false
+	}
+	at := positionOf(e)
+	return e.Origin.HoldReason != "" || slices.ContainsFunc(k[e.Aggregate], func(h knownHold) bool {
+		return h.resolution == "" && (!h.position.samePartition(at) || h.position.version < at.version)
+	})
+}
+
+// holdRecord stores the record's event as held, and skips the record.
+func (u *unitOfWork) holdRecord(ctx context.Context, rec *Record, holds knownHolds) error {
+	e := rec.Event
+	holds[e.Aggregate] = append(holds[e.Aggregate], knownHold{HeldID: heldIDOf(e), position: positionOf(e)})
+	rec.skip()
+	return u.saveHeld(ctx, e)
+}

@@ -1,0 +1,220 @@
+package sagastore
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/ebbline/ebb/saga"
+)
+
+// HeldDecision is an operator's decision on the held events of one aggregate. It is the data of a
+// HeldEventsDecided entry.
+type HeldDecision struct {
+	Aggregate Key `json:"aggregate"`
+	// Release lists the events to apply, in that order. The events that only waited behind others follow,
+	// and need not be listed.
+	Release []HeldID `json:"release"`
+	// Skip lists the events that are never applied, even if they are published again.
+	Skip []HeldID `json:"skip"`
+}
+
+// Errors returned by DecideHeld.
+var (
+	ErrHeldChanged  = errors.New("the decision does not match the aggregate's held events")
+	ErrVersionOrder = errors.New("the events have versions, so they cannot be released in another order")
+)
+
+// DecideHeld applies a decision atomically. It ignores the events that were decided before. It may
+// return ErrNoReason, ErrHeldChanged, ErrVersionOrder or ErrNotComparable.
+func (s *Store) DecideHeld(ctx context.Context, d HeldDecision, by Action) error {
+	if by.Who == "" || by.Reason == "" {
+		return ErrNoReason
+	}
+	data, _ := json.Marshal(d) // all of its fields encode
+	err := s.transact(ctx, "release", []loadScope{{key: d.Aggregate, from: wholeHistory}}, func(u *unitOfWork) error {
+		if err := u.decideHeld(ctx, d, false); err != nil {
+			return err
+		}
+		action := fmt.Sprintf("release %d and skip %d held events", len(d.Release), len(d.Skip))
+		if err := RecordActionIn(ctx, u.tx, action, d.Aggregate.Type+" "+d.Aggregate.ID, by); err != nil {
+			return err
+		}
+		_, err := u.tx.Exec(ctx, "SELECT ebb.journal($1, $2, $3::text::jsonb)", string(HeldEventsDecided), d.Aggregate.String(), string(data))
+		return err
+	})
+	if err == nil {
+		s.notifyNow(ctx)
+	}
+	return err
+}
+
+// restoreHeldDecision repeats a decision once the topic has been read again. Like that ingestion, it
+// leaves cancels to Restore.
+func (s *Store) restoreHeldDecision(ctx context.Context, data []byte) error {
+	var d HeldDecision
+	if err := json.Unmarshal(data, &d); err != nil {
+		return &UnrestorableError{"invalid data: " + err.Error()}
+	}
+	err := s.transact(ctx, "release", []loadScope{{key: d.Aggregate, from: wholeHistory}}, func(u *unitOfWork) error {
+		return u.decideHeld(ctx, d, true)
+	})
+	if errors.Is(err, ErrHeldChanged) {
+		return &UnrestorableError{"the held events are missing"}
+	}
+	return err
+}
+
+func (u *unitOfWork) decideHeld(ctx context.Context, d HeldDecision, deferCancels bool) error {
+	rows, err := readHeld(ctx, u.tx, "aggregate_type = $1 AND aggregate_id = $2", d.Aggregate.Type, d.Aggregate.ID)
+	if err != nil {
+		return err
+	}
+	decided, err := d.selectRows(rows)
+	if err != nil {
+		return err
+	}
+	events, err := u.arrangeHeld(ctx, d, decided)
+	if err != nil {
+		return err
+	}
+	b := &pgx.Batch{}
+	prior := queuePriorEvents(b, events, []Key{d.Aggregate})
+	for _, h := range decided {
+		resolution := heldReleased
+		if slices.Contains(d.Skip, h.HeldID) {
+			resolution = heldSkipped
+		}
+		b.Queue(`UPDATE ebb.held_events SET resolution = $5, content = NULL, customer = NULL, decided_at = clock_timestamp()
+			WHERE (aggregate_type, aggregate_id, event_id, digest) = ($1, $2, $3, $4)`,
+			d.Aggregate.Type, d.Aggregate.ID, [16]byte(h.Event), h.Digest[:], resolution)
+	}
+	if err := u.tx.SendBatch(ctx, b).Close(); err != nil {
+		return fmt.Errorf("update held events: %w", err)
+	}
+	for _, e := range events {
+		if err := u.releaseEvent(ctx, e, prior, deferCancels); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// selectRows returns the undecided rows up to the first one that requires another decision.
+func (d HeldDecision) selectRows(rows []heldRow) ([]heldRow, error) {
+	named := slices.Concat(d.Release, d.Skip)
+	var selected []heldRow
+	covered := map[HeldID]bool{}
+	blocked := false
+	for _, h := range rows {
+		if h.resolution != "" {
+			covered[h.HeldID] = true
+			continue
+		}
+		blocked = blocked || h.Reason != "" && !slices.Contains(named, h.HeldID)
+		if !blocked {
+			covered[h.HeldID] = true
+			selected = append(selected, h)
+		}
+	}
+	if slices.ContainsFunc(named, func(id HeldID) bool { return !covered[id] }) {
+		return nil, ErrHeldChanged
+	}
+	return selected, nil
+}
+
+// arrangeHeld returns the events to apply, in order. They trade the positions of their records, which
+// are after those of the aggregate's earlier events and before those of any later ones.
+func (u *unitOfWork) arrangeHeld(ctx context.Context, d HeldDecision, rows []heldRow) ([]*Event, error) {
+	periods, err := readLostPeriods(ctx, u.tx)
+	if err != nil {
+		return nil, err
+	}
+	var records []Event
+	var events []*Event
+	for _, h := range rows {
+		e, err := u.store.eventOf(h)
+		if err != nil {
+			return nil, err
+		}
+		e.lost = h.lost
+		periods.mark(e)
+		records = append(records, *e)
+		events = append(events, e)
+	}
+	named := slices.Concat(d.Release, d.Skip)
+	rank := func(e *Event) int {
+		if i := slices.Index(named, heldIDOf(e)); i >= 0 {
+			return i
+		}
+		return len(named)
+	}
+	slices.SortStableFunc(events, func(x, y *Event) int { return rank(x) - rank(y) })
+	for i, e := range events {
+		if e.Unversioned && records[i].Unversioned {
+			e.Version = records[i].Version
+			e.Origin.Position = records[i].Origin.Position
+			e.Origin.TopicID = records[i].Origin.TopicID
+		}
+	}
+	events = slices.DeleteFunc(events, func(e *Event) bool { return slices.Contains(d.Skip, heldIDOf(e)) })
+	for i := 1; i < len(events) && rank(events[i]) < len(named); i++ {
+		if !events[i].Unversioned && events[i].Version < events[i-1].Version {
+			return nil, ErrVersionOrder
+		}
+	}
+	return events, nil
+}
+
+// releaseEvent applies a held event for all of its destinations.
+func (u *unitOfWork) releaseEvent(ctx context.Context, e *Event, prior priorEvents, deferCancel bool) error {
+	expired, err := u.predatesHorizon(ctx, u.createdAt(e))
+	if err != nil {
+		return err
+	}
+	if expired { // it has waited that long, and was never sent
+		e.CreatedAt = u.env.Now.Time()
+	}
+	if u.store.catalog.kindOf(e) == saga.Canceling {
+		cancel, err := u.approveCancel(ctx, e, prior)
+		if err != nil {
+			return err
+		}
+		if !deferCancel {
+			if err := u.applyCancel(cancel); err != nil {
+				return err
+			}
+		}
+	}
+	plan := u.store.catalog.plan(e)
+	if e.NoPayload != nil || len(plan) == 0 {
+		return nil
+	}
+	return u.startReleased(ctx, e, plan, prior)
+}
+
+// startReleased starts the saga of a released event, unless it is a copy of a stored one.
+func (u *unitOfWork) startReleased(ctx context.Context, e *Event, plan []saga.Planned, prior priorEvents) error {
+	m, _, err := u.store.match(ctx, u.tx, prior.byID[e.ID], e)
+	switch {
+	case err != nil:
+		return err
+	case m == Duplicate:
+		return nil
+	case m == ReusedID:
+		e = e.withNewID()
+	}
+	e, _ = prior.timelines.place(e, u.createdAt(e))
+	prior.byID.add(e)
+	prior.timelines.add(e, u.createdAt(e))
+	for _, d := range plan {
+		if err := u.applyEvent(ctx, d.Dest, Record{Position: e.Origin.Position, Event: e}, plan); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,158 @@
+package sagastore
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/saga"
+)
+
+var heldBooking = Key{"booking", "bk"}
+
+// publishHeld publishes an event of heldBooking as a recovery does if it cannot order it.
+func (h *hotel) publishHeld(id int, eventType string) HeldID {
+	e := h.publish(hotelEvent{id: id, eventType: eventType, booking: heldBooking.ID})
+	e.Origin.HoldReason = "order unknown"
+	return heldIDOf(e)
+}
+
+func (h *hotel) heldTypes() []string {
+	h.t.Helper()
+	events, err := h.HeldEvents(h.t.Context(), "booking")
+	require.NoError(h.t, err)
+	var types []string
+	for _, e := range events {
+		types = append(types, e.Type)
+	}
+	return types
+}
+
+// holdReversedCancel charges heldBooking, and holds a cancel and a later create that the operator puts in
+// order. The booking then moves, and another one is placed.
+func (h *hotel) holdReversedCancel() HeldDecision {
+	h.t.Helper()
+	h.placeAndCharge(1, "bk")
+	placed := h.publishHeld(3, "Placed")
+	canceled := h.publishHeld(2, "Canceled")
+	require.NoError(h.t, h.Hold(h.t.Context(), hotelTopicID, h.poll("", "booking").Records))
+	h.publish(hotelEvent{id: 4, eventType: "Moved", booking: "bk"})
+	h.publish(hotelEvent{id: 5, eventType: "Placed", booking: "other"})
+	require.Zero(h.t, h.consume("pay")+h.consume("crm")+h.consume(""))
+	return HeldDecision{Aggregate: heldBooking, Release: []HeldID{canceled, placed}}
+}
+
+func TestHeld_StopOnlyTheirAggregateAndRunInTheChosenOrder(t *testing.T) {
+	t.Parallel()
+	h := startHotel(t)
+	decision := h.holdReversedCancel()
+	require.Equal(t, []string{"Placed", "Canceled", "Moved"}, h.heldTypes())
+	require.Equal(t, eventID(5), h.do("pay", succeeded).Saga)
+	require.Empty(t, h.claim("crm"))
+
+	partial := HeldDecision{Aggregate: heldBooking, Release: decision.Release[:1]}
+	require.ErrorIs(t, h.DecideHeld(t.Context(), partial, by), ErrHeldChanged)
+	for range 2 {
+		require.NoError(t, h.DecideHeld(t.Context(), decision, by))
+	}
+	h.publish(hotelEvent{id: 6, eventType: "Moved", booking: "bk"})
+	require.Zero(t, h.consume("pay")+h.consume("crm")+h.consume(""))
+	require.Empty(t, h.heldTypes())
+	h.startCompensation(1)
+	require.Equal(t, saga.Undo, h.do("pay", succeeded).Dir)
+	require.Equal(t, eventID(3), h.do("pay", succeeded).Saga)
+	require.Equal(t, eventID(4), h.do("crm", succeeded).Saga)
+	require.Equal(t, eventID(6), h.do("crm", succeeded).Saga)
+	require.Equal(t, []string{"COMPENSATED", "COMPLETED", "COMPLETED", "COMPLETED", "COMPLETED"}, h.states())
+	require.Empty(t, h.texts("SELECT type FROM ebb.held_events WHERE content IS NOT NULL"))
+}
+
+func TestHeld_SkippedEventNeverRuns(t *testing.T) {
+	t.Parallel()
+	h := startHotel(t)
+	h.publish(hotelEvent{id: 1, eventType: "Moved", booking: "bk"})
+	placed := h.publishHeld(2, "Placed")
+	h.consume("pay")
+	h.consume("crm")
+	require.Equal(t, eventID(1), h.do("crm", succeeded).Saga, "it precedes the hold")
+
+	require.NoError(t, h.DecideHeld(t.Context(), HeldDecision{Aggregate: heldBooking, Skip: []HeldID{placed}}, by))
+	h.publish(hotelEvent{id: 2, eventType: "Placed", booking: "bk"})
+	require.Zero(t, h.consume("pay"))
+	require.Empty(t, h.claim("pay"))
+	require.Empty(t, h.heldTypes())
+}
+
+func TestHeld_DecisionSurvivesRestore(t *testing.T) {
+	t.Parallel()
+	lost := startHotel(t)
+	require.NoError(t, lost.DecideHeld(t.Context(), lost.holdReversedCancel(), by))
+	payloads := lost.texts("SELECT convert_from(payload, 'UTF8') FROM ebb.outbox WHERE type = 'HeldEventsDecided'")
+	entry, err := ParseEntry(eventID(99), string(HeldEventsDecided), []byte(payloads[0]))
+	require.NoError(t, err)
+
+	h := startHotel(t)
+	require.ErrorContains(t, h.RestoreEntry(t.Context(), entry), "the held events are missing")
+	h.holdReversedCancel()
+	require.NoError(t, h.RestoreEntry(t.Context(), entry))
+	_, err = h.Restore(t.Context(), Loss{From: time.Now().Add(-time.Minute), Until: time.Now()}, []*Lost{{Aggregate: heldBooking}})
+	require.NoError(t, err)
+	require.Empty(t, h.heldTypes())
+	require.Equal(t, lost.states(), h.states())
+}
+
+// The release may have happened in the lost period without reaching the journal.
+func TestHeld_ReleaseAfterRestoreIsInDoubt(t *testing.T) {
+	t.Parallel()
+	h := startHotel(t)
+	placed := h.publishHeld(1, "Placed")
+	h.consume("pay")
+	_, err := h.pool.Exec(t.Context(), `INSERT INTO ebb.database_identities (number, token, system_id, timeline, kafka, lost_from, lost_until,
+		finished_at) VALUES (1, gen_random_uuid(), '', 1, gen_random_uuid(), now(), now(), now())`)
+	require.NoError(t, err)
+	require.NoError(t, h.DecideHeld(t.Context(), HeldDecision{Aggregate: heldBooking, Release: []HeldID{placed}}, by))
+	require.Equal(t, []string{"bk do"}, h.inDoubt())
+}
+
+// inDoubt returns the aggregate ID and direction of each step that is in doubt.
+func (h *hotel) inDoubt() []string {
+	return h.texts(`SELECT aggregate_id || ' ' || direction FROM ebb.steps JOIN ebb.sagas ON id = saga_id WHERE in_doubt ORDER BY id`)
+}
+
+func TestLostPeriod_StartsItsEventsInDoubt(t *testing.T) {
+	t.Parallel()
+	h := startHotel(t)
+	h.placeAndCharge(1, "canceled")
+	end := time.Now().Add(-time.Minute).Truncate(time.Second)
+	require.NoError(t, h.SaveLostPeriod(t.Context(), "booking", Loss{From: end.Add(-time.Hour), To: end, Until: end}))
+	place := func(id int, booking string) *Event {
+		e := h.publish(hotelEvent{id: id, eventType: "Placed", booking: booking})
+		e.ID[6] = 0x40 // version 4 has no time
+		return e
+	}
+	h.publish(hotelEvent{id: 2, eventType: "Canceled", booking: "canceled"}).Origin.InDoubt = true
+	place(3, "marked").Origin.InDoubt = true
+	place(4, "old").OccurredAt = end
+	place(5, "later").OccurredAt = end.Add(time.Second)
+	place(6, "timeless")
+	backfilled := place(7, "backfilled")
+	backfilled.OccurredAt = end
+	backfilled.Origin.RowTime = time.Now()
+	require.Zero(t, h.consume("pay"))
+	h.startCompensation(1)
+	require.ElementsMatch(t, []string{"canceled undo", "marked do", "old do"}, h.inDoubt())
+}
+
+func TestRestore_LeavesLaterEventsAlone(t *testing.T) {
+	t.Parallel()
+	h := startHotel(t)
+	stopped := time.Now().Add(-time.Minute)
+	h.publish(hotelEvent{id: 1, eventType: "Placed", booking: "before"}).OccurredAt = stopped
+	h.publish(hotelEvent{id: 2, eventType: "Placed", booking: "after"})
+	h.consume("pay")
+	_, err := h.Restore(t.Context(), Loss{From: stopped.Add(-time.Hour), To: stopped, Until: time.Now()},
+		[]*Lost{{Aggregate: Key{"booking", "before"}}, {Aggregate: Key{"booking", "after"}}})
+	require.NoError(t, err)
+	require.Equal(t, []string{"before do"}, h.inDoubt())
+}
