@@ -123,11 +123,12 @@ func (c *recoverCmd) printSource(w io.Writer, s *recovery.SourceResult) {
 			verb = "republished"
 		}
 		fmt.Fprintf(w, "rows %s: %d, of which %d new events that can cause calls; not sent: %d from before the source, %d past retention, "+
-			"%d skipped, %d held\n", verb, s.Events, s.New, s.Prior, s.Expired, s.Skipped, len(s.Held))
+			"%d skipped, %d held\n", verb, s.Events, s.New, s.Prior, s.Expired, s.Skipped, s.HeldCount)
 	}
 	for _, row := range s.Held { // all of them, because --release and --skip-held apply to all
 		fmt.Fprintf(w, "HELD        %s:%s  %s/%s  %s\n", s.Source, row.ID, row.Source, escape(row.AggregateID), row.Reason)
 	}
+	printUnlisted(w, "held rows", s.HeldCount-len(s.Held))
 	printSourceLosses(w, s)
 	for _, note := range s.Notes {
 		fmt.Fprintf(w, "note        %s\n", note)
@@ -142,12 +143,19 @@ func (c *recoverCmd) printSource(w io.Writer, s *recovery.SourceResult) {
 	printComparison(w, s.Rows)
 }
 
+func printUnlisted(w io.Writer, what string, n int) {
+	if n > 0 {
+		fmt.Fprintf(w, "and %d more %s\n", n, what)
+	}
+}
+
 func printSourceLosses(w io.Writer, s *recovery.SourceResult) {
 	for _, lost := range s.Lost {
 		fmt.Fprintf(w, "LOST        %s  event %s  %s/%s  %s  %s  %s\n", formatTime(lost.Time), lost.ID, lost.Source, escape(lost.AggregateID),
 			lost.Type,
 			cmp.Or(strings.TrimSpace(lost.Amount+" "+lost.Currency), "amount unknown"), cmp.Or(lost.State, "no saga"))
 	}
+	printUnlisted(w, "lost events", s.LostCount-len(s.Lost))
 	if s.HighestEventID > 0 {
 		fmt.Fprintf(w, "highest event ID: %d\n", s.HighestEventID)
 	}

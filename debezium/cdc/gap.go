@@ -105,7 +105,9 @@ func (gs Gaps) Has(causes ...Cause) bool {
 func (gs Gaps) Restored() bool { return gs.Has(Moved, RowsVanished) }
 
 // Unbounded reports whether rows may be missing from before the last one that was streamed.
-func (gs Gaps) Unbounded() bool { return gs.Has(Unpublished, TopicLost, RowsMissing, RecordsExpired) }
+func (gs Gaps) Unbounded() bool {
+	return gs.Has(Unpublished, TopicLost, RowsMissing, RecordsExpired, Requested)
+}
 
 // Bypassed reports whether rows may have bypassed the slot, because it or the publication was defective.
 func (gs Gaps) Bypassed() bool { return gs.Has(SlotLost, Unpublished) }

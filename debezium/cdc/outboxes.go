@@ -57,9 +57,9 @@ func (o Outbox) storeStart(ctx context.Context, tx pgx.Tx, start time.Time) erro
 }
 
 // Recovered is [Accept] for a source, and closes all of its gaps. Later recoveries ignore the rows and
-// lost events with the excluded keys. If backfilled is set, the rows that predate the source are no
-// longer excluded.
-func (o Outbox) Recovered(ctx context.Context, ebb Writer, excluded [][]byte, backfilled bool) error {
+// lost events whose keys the query excluded returns. If backfilled is set, the rows that predate the
+// source are no longer excluded.
+func (o Outbox) Recovered(ctx context.Context, ebb Writer, excluded string, backfilled bool) error {
 	start := o.Start
 	if start.IsZero() { // an operator has now decided on every row, but their ages remain unknown
 		start = time.Unix(0, 0)
@@ -75,8 +75,8 @@ func (o Outbox) Recovered(ctx context.Context, ebb Writer, excluded [][]byte, ba
 			return err
 		}
 		var b pgx.Batch
-		b.Queue(`INSERT INTO ebb.excluded_rows (aggregate, key, prior) SELECT DISTINCT $1, unnest($2::bytea[]), false
-			ON CONFLICT (aggregate, key) DO UPDATE SET prior = false`, o.Spec.Aggregate, excluded)
+		b.Queue(`INSERT INTO ebb.excluded_rows (aggregate, key, prior) SELECT DISTINCT $1, key, false FROM (`+excluded+`) e (key)
+			ON CONFLICT (aggregate, key) DO UPDATE SET prior = false`, o.Spec.Aggregate)
 		b.Queue("DELETE FROM ebb.excluded_rows WHERE aggregate = $1 AND prior AND $2", o.Spec.Aggregate, backfilled)
 		return tx.SendBatch(ctx, &b).Close()
 	})

@@ -58,13 +58,13 @@ func TestStartSource_RecordsOrStreamsEachRow(t *testing.T) {
 	// Decoding stops at the flushed position.
 	_, err = service.Exec(ctx, "SET LOCAL synchronous_commit = on; CREATE TABLE flushed ()")
 	require.NoError(t, err)
-	pending, err := cdc.PendingRows(ctx, service, spec, slot)
-	require.NoError(t, err)
+	var pending []string
+	require.NoError(t, cdc.PendingRows(ctx, service, spec, slot, func(key []byte) error {
+		pending = append(pending, string(key))
+		return nil
+	}))
 	require.NotEmpty(t, pending)
-	got := keys(ebb.Query(ctx, "SELECT key FROM ebb.excluded_rows WHERE prior"))
-	for key := range pending {
-		got = append(got, key)
-	}
+	got := append(keys(ebb.Query(ctx, "SELECT key FROM ebb.excluded_rows WHERE prior")), pending...)
 	require.ElementsMatch(t, keys(service.Query(ctx, "SELECT "+cdc.RowKeySQL(spec)+` FROM "Log"`)), got)
 
 	require.NoError(t, cdc.CheckSource(ctx, ebb, service, spec, slot))

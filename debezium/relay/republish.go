@@ -23,16 +23,12 @@ import (
 	"github.com/ebbline/ebb/sources"
 )
 
-// Selection lists the rows to republish from one table, in the order in which they are sent.
-type Selection struct {
-	Table string // schema.table
-	Rows  []SelectedRow
-}
-
 // SelectedRow is a row to republish.
 type SelectedRow struct {
 	// Key is the row's value of [cdc.RowKeySQL].
 	Key []byte
+	// Location is the row's ctid.
+	Location string
 	// Time is sent in the header [schemas.HeaderRowTime], unless it is zero.
 	Time time.Time
 }
@@ -45,10 +41,7 @@ type SelectedRow struct {
 // every committed row is either visible or captured by the slot. It returns an error if the slot is
 // in use, because concurrent streaming could reorder an aggregate's events. It does not modify the
 // database and is safe to repeat.
-//
-// With Config.Source, the selected rows are sent instead. Its table
-// requires a selection, because it may hold rows that predate the source.
-func Republish(ctx context.Context, cfg Config, since time.Time, selections ...Selection) (int, error) {
+func Republish(ctx context.Context, cfg Config, since time.Time) (int, error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
 		return 0, err
@@ -66,20 +59,11 @@ func Republish(ctx context.Context, cfg Config, since time.Time, selections ...S
 	if !errors.Is(err, pgx.ErrNoRows) {
 		return 0, fmt.Errorf("read slot %q: %w", cfg.Slot, err)
 	}
-	client, err := newProducer(cfg)
+	r, err := NewRepublisher(cfg, conn)
 	if err != nil {
-		return 0, fmt.Errorf("kafka client: %w", err)
+		return 0, err
 	}
-	defer client.Close()
-	r := &republisher{cfg, conn, client, kgo.AbortingFirstErrPromise(client.Client), map[string]bool{}}
-	if cfg.Source != nil {
-		n, err := r.sendSource(ctx, selections)
-		err = errors.Join(err, r.acked.Err())
-		if err != nil {
-			return n, fmt.Errorf("republish events from %s: %w", cfg.Source.Outbox.Table, err)
-		}
-		return n, nil
-	}
+	defer r.Close()
 	outboxes, err := publishedOutboxes(ctx, conn, cfg.Publication)
 	if err != nil {
 		return 0, err
@@ -96,14 +80,36 @@ func Republish(ctx context.Context, cfg Config, since time.Time, selections ...S
 	return total, nil
 }
 
-// republisher sends outbox rows to Kafka.
-type republisher struct {
+// Republisher sends outbox rows to Kafka, as the records that the relay and Debezium write. Nothing may
+// read the slot meanwhile, because that could reorder an aggregate's events.
+type Republisher struct {
 	cfg    Config
 	conn   *pgx.Conn
 	client *producer
 	acked  *kgo.FirstErrPromise // shared by all records
 	topics map[string]bool      // topics known to exist
 }
+
+// NewRepublisher returns a Republisher that reads rows through conn.
+func NewRepublisher(cfg Config, conn *pgx.Conn) (*Republisher, error) {
+	cfg = cfg.withDefaults()
+	if err := cfg.validate(); err != nil {
+		return nil, err
+	}
+	cfg.MaxBufferedBytes = min(cfg.MaxBufferedBytes, maxRepublishedBytes)
+	client, err := newProducer(cfg)
+	if err != nil {
+		return nil, fmt.Errorf("kafka client: %w", err)
+	}
+	return &Republisher{cfg, conn, client, kgo.AbortingFirstErrPromise(client.Client), map[string]bool{}}, nil
+}
+
+// maxRepublishedBytes limits the unacknowledged records of a Republisher, which reads faster than any
+// service writes.
+const maxRepublishedBytes = 16 << 20
+
+// Close closes the Kafka client.
+func (r *Republisher) Close() { r.client.Close() }
 
 // Query selects rows for ReadRecords.
 type Query struct {
@@ -184,42 +190,43 @@ func readRows(ctx context.Context, conn *pgx.Conn, table string, columns []strin
 	return rows.Err()
 }
 
-// selected returns the query for a table's selected rows and their row time headers, or false if the
-// table has no selection.
-func selected(spec *sources.Spec, selections []Selection) (Query, bool) {
-	i := slices.IndexFunc(selections, func(s Selection) bool { return s.Table == spec.Outbox.Table })
-	if i < 0 {
-		return Query{}, false
-	}
+// SendRows sends rows of the table of Config.Source in order, and waits for Kafka to acknowledge them.
+// The connection must still have the snapshot in which their locations were read.
+func (r *Republisher) SendRows(ctx context.Context, rows []SelectedRow) error {
 	var keys [][]byte
+	var locations []string
 	var times []pgtype.Text
-	for _, row := range selections[i].Rows {
+	for _, row := range rows {
 		keys = append(keys, row.Key)
+		locations = append(locations, row.Location)
 		times = append(times, pgtype.Text{String: row.Time.UTC().Format(time.RFC3339Nano), Valid: !row.Time.IsZero()})
 	}
-	return Query{
+	// Locations avoid a scan of the table. The partitions of a table share them, so keys are compared too.
+	spec := r.cfg.Source
+	ctid := spec.Outbox.Identifier() + ".ctid"
+	q := Query{
 		Extra: []string{"ebb_time"},
-		Tail: "JOIN unnest($1::bytea[], $2::text[]) WITH ORDINALITY AS ebb_selected (ebb_key, ebb_time, ebb_n) ON ebb_key = " +
-			cdc.RowKeySQL(spec) + " ORDER BY ebb_n",
-		Args: []any{keys, times},
-	}, true
-}
-
-func (r *republisher) sendSource(ctx context.Context, selections []Selection) (sent int, err error) {
-	table := r.cfg.Source.Outbox.Table
-	q, ok := selected(r.cfg.Source, selections)
-	if !ok {
-		return 0, errors.New("a source requires a selection of rows")
+		Tail: `JOIN unnest($1::bytea[], $2::text[]::tid[], $3::text[]) WITH ORDINALITY AS ebb_selected (ebb_key, ebb_ctid, ebb_time, ebb_n)
+			ON ebb_ctid = ` + ctid + " AND ebb_key = " + cdc.RowKeySQL(spec) + " WHERE " + ctid + " = ANY ($2::text[]::tid[]) ORDER BY ebb_n",
+		Args: []any{keys, locations, times},
 	}
-	err = ReadRecords(ctx, r.conn, r.cfg.Namespace, r.cfg.Source, q, func(record *kgo.Record, extra []pgtype.Text) error {
-		return r.publish(ctx, table, record, extra, &sent)
+	sent := 0
+	err := ReadRecords(ctx, r.conn, r.cfg.Namespace, spec, q, func(record *kgo.Record, extra []pgtype.Text) error {
+		return r.publish(ctx, spec.Outbox.Table, record, extra, &sent)
 	})
-	return sent, err
+	err = errors.Join(err, r.acked.Err())
+	if err != nil {
+		return fmt.Errorf("republish events from %s: %w", spec.Outbox.Table, err)
+	}
+	if sent < len(rows) {
+		return fmt.Errorf("republish events from %s: %d of the rows are gone", spec.Outbox.Table, len(rows)-sent)
+	}
+	return nil
 }
 
 // send sends the rows of an outbox with the fixed layout that were created since the given time, oldest
 // first, or all rows if there is no created_at column.
-func (r *republisher) send(ctx context.Context, outbox *pglogrepl.RelationMessage, since time.Time) (sent int, err error) {
+func (r *Republisher) send(ctx context.Context, outbox *pglogrepl.RelationMessage, since time.Time) (sent int, err error) {
 	router := newRouter(r.cfg, r.baseType)
 	if err := router.relation(outbox); err != nil {
 		return 0, err
@@ -246,7 +253,7 @@ func (r *republisher) send(ctx context.Context, outbox *pglogrepl.RelationMessag
 }
 
 // publish sends a record and counts it in sent. rowTime holds at most one value.
-func (r *republisher) publish(ctx context.Context, table string, record *kgo.Record, rowTime []pgtype.Text, sent *int) error {
+func (r *Republisher) publish(ctx context.Context, table string, record *kgo.Record, rowTime []pgtype.Text, sent *int) error {
 	if len(rowTime) > 0 && rowTime[0].Valid {
 		record.Headers = append(record.Headers, kgo.RecordHeader{Key: schemas.HeaderRowTime, Value: []byte(rowTime[0].String)})
 	}
@@ -261,7 +268,7 @@ func (r *republisher) publish(ctx context.Context, table string, record *kgo.Rec
 	return failpoint.Hit("relay.republished")
 }
 
-func (r *republisher) baseType(oid uint32) (base uint32, err error) {
+func (r *Republisher) baseType(oid uint32) (base uint32, err error) {
 	err = r.conn.QueryRow(context.Background(), baseTypeSQL, oid, uint32(pgtype.TextOID)).Scan(&base)
 	return base, err
 }

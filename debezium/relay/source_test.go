@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -89,13 +88,16 @@ func TestSource_StreamsAndRepublishesMappedColumns(t *testing.T) {
 			require.Equal(t, test.want, describe(b.read(t, topic, len(test.want))))
 			require.NoError(t, r.stop())
 
-			_, err := relay.Republish(t.Context(), b.cfg, time.Time{})
-			require.ErrorContains(t, err, "requires a selection")
-			var first relay.SelectedRow
-			require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT "+cdc.RowKeySQL(b.cfg.Source)+" FROM "+table+" WHERE n = 1").Scan(&first.Key))
-			sent, err := relay.Republish(t.Context(), b.cfg, time.Time{}, relay.Selection{Table: test.table, Rows: []relay.SelectedRow{first}})
+			conn, err := b.pool.Acquire(t.Context())
 			require.NoError(t, err)
-			require.Equal(t, 1, sent)
+			defer conn.Release()
+			var first relay.SelectedRow
+			require.NoError(t, conn.QueryRow(t.Context(), "SELECT "+cdc.RowKeySQL(b.cfg.Source)+", ctid::text FROM "+table+" WHERE n = 1").
+				Scan(&first.Key, &first.Location))
+			publisher, err := relay.NewRepublisher(b.cfg, conn.Conn())
+			require.NoError(t, err)
+			defer publisher.Close()
+			require.NoError(t, publisher.SendRows(t.Context(), []relay.SelectedRow{first}))
 			require.Equal(t, append(test.want, test.want[0]), describe(b.read(t, topic, len(test.want)+1)))
 		})
 	}

@@ -51,8 +51,8 @@ type Row struct {
 	Prior, Skipped bool
 }
 
-// eventOf returns inbox.ErrNoEvent for a record of another aggregate type.
-func eventOf(ctx context.Context, m inbox.Mapping, r *kgo.Record) (Event, error) {
+// EventOf describes a source's record. It returns inbox.ErrNoEvent for a record of another aggregate type.
+func EventOf(ctx context.Context, m inbox.Mapping, r *kgo.Record) (Event, error) {
 	e, err := m.Event(ctx, r)
 	if _, invalid := errors.AsType[inbox.InvalidError](err); invalid {
 		id := string(topicread.Header(r, schemas.HeaderID))
@@ -83,7 +83,7 @@ func (c Config) ReadRows(ctx context.Context, conn *pgx.Conn, l cdc.Layout, sinc
 	}
 	var rows []Row
 	err := relay.ReadRecords(ctx, conn, c.Namespace, l.Spec, q, func(r *kgo.Record, extra []pgtype.Text) error {
-		e, err := eventOf(ctx, inbox.NewMapping(c.Namespace, l.Spec, c.Decoder), r)
+		e, err := EventOf(ctx, inbox.NewMapping(c.Namespace, l.Spec, c.Decoder), r)
 		switch {
 		case errors.Is(err, inbox.ErrNoEvent), !e.Time.IsZero() && e.Time.Before(since):
 			return nil
@@ -168,7 +168,7 @@ func (c Config) ReadTopic(ctx context.Context, l cdc.Layout, since time.Time, ea
 		if failed != nil {
 			return
 		}
-		if e, err := eventOf(ctx, inbox.NewMapping(c.Namespace, l.Spec, c.Decoder), r); err == nil {
+		if e, err := EventOf(ctx, inbox.NewMapping(c.Namespace, l.Spec, c.Decoder), r); err == nil {
 			each(e, r)
 		} else if !errors.Is(err, inbox.ErrNoEvent) {
 			failed = err

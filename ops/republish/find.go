@@ -50,7 +50,7 @@ func (s *Source) Find(ctx context.Context, connectorLSN uint64) (err error) {
 		if !s.outbox.Start.IsZero() { // otherwise every row requires a decision
 			s.since = s.cfg.Since
 		}
-		s.lose(cdc.Gap{Cause: cdc.TopicLost, Reason: reasonRequested})
+		s.lose(cdc.Gap{Cause: cdc.Requested, Reason: reasonRequested})
 	}
 	return nil
 }
@@ -101,7 +101,6 @@ func (s *Source) findRestore(ctx context.Context, connectorLSN uint64) error {
 
 func (s *Source) findSlot(ctx context.Context, connectorLSN uint64) error {
 	lose := func(reason string) {
-		s.slotLost = true
 		s.lose(cdc.Gap{Cause: cdc.SlotLost, Reason: "slot " + s.relay.Slot + " " + reason})
 	}
 	unusable, err := cdc.UnusableReason(ctx, s.relay.DSN, cdc.Config{Slot: s.relay.Slot, Publication: s.relay.Publication})
@@ -146,12 +145,11 @@ func (s *Source) Verify(ctx context.Context) error {
 	if len(r.Lost) > 0 {
 		s.lose(cdc.Gap{Cause: cdc.RowsVanished, Reason: "the table has lost events"})
 	}
-	if r.Events+len(r.Held)+len(r.skipped) == 0 || len(r.Lost) > 0 {
+	if r.Events+len(r.Held) == 0 || len(r.Lost) > 0 {
 		return nil
 	}
 	// The rows may only be in flight, and the audit waits for the slot to confirm them.
-	cfg := s.reader()
-	cfg.Wait = 10 * time.Second
+	cfg := audit.Config{Env: s.cfg.Env, Decoder: s.cfg.Decoder, Source: s.spec.Aggregate, Wait: 10 * time.Second}
 	report, err := audit.Run(ctx, cfg, r.horizon)
 	if err != nil {
 		return err
@@ -160,7 +158,7 @@ func (s *Source) Verify(ctx context.Context) error {
 		s.Report.note("its rows were not compared with its topic: %s", skipped.Reason)
 	}
 	if report.Lost() > 0 {
-		s.lose(cdc.Gap{Cause: cdc.TopicLost, Reason: "rows are missing from topic " + s.spec.Topic(s.relay.Namespace)})
+		s.lose(cdc.Gap{Cause: cdc.RowsMissing, Reason: "rows are missing from topic " + s.spec.Topic(s.relay.Namespace)})
 	}
 	return nil
 }

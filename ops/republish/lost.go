@@ -1,19 +1,15 @@
 package republish
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/ebbline/ebb/internal/suggest"
-	"github.com/ebbline/ebb/ops/audit"
-	"github.com/ebbline/ebb/saga"
 )
 
 // LostEvent is an event that reached Ebb and that the service's table no longer has.
@@ -30,14 +26,27 @@ type LostEvent struct {
 	State string `json:"state,omitempty"`
 }
 
-// comparison is the result of comparing a source's events with its table.
-type comparison struct {
-	lost []*event
-	// reused lists the IDs of rows that differ from the event with their ID.
-	reused []string
-	// updated lists the IDs of rows that differ from their event only in the payload. They count as
-	// that event unless they are also in reused.
-	updated []string
+// missingSQL matches the events e that the table should have and does not.
+const missingSQL = "e.expected AND NOT EXISTS (SELECT FROM pg_temp.matches WHERE event_n = e.n)"
+
+// priorRowSQL is true if the table still has a row that predates source $1.
+const priorRowSQL = "EXISTS (SELECT FROM pg_temp.table_rows JOIN ebb.excluded_rows x USING (key) WHERE x.aggregate = $1 AND x.prior)"
+
+// integerSQL returns an expression for the value of a text column as a bigint, or null if it is none.
+func integerSQL(column string) string {
+	return fmt.Sprintf("CASE WHEN %s ~ '^[0-9]{1,19}$' THEN CASE WHEN %[1]s::numeric < 2::numeric ^ 63 THEN %[1]s::bigint END END", column)
+}
+
+// losses describes the events that a table has lost.
+type losses struct {
+	// count is the number of lost events. They are the missing ones that follow position after.
+	count int
+	after int64
+	// reused lists the rows that differ from the missing event with their ID.
+	reused excerpt
+	// updated lists the rows that differ from their event only in the payload. They count as that event
+	// unless there is evidence of a restore.
+	updated excerpt
 	// anchored reports whether the table still has a row that Ebb knows. Without one, lost events
 	// cannot be told from pruned ones.
 	anchored bool
@@ -45,101 +54,110 @@ type comparison struct {
 	intactUntil time.Time
 }
 
-// compareUpdated is like compare, but takes a row with the ID, aggregate and type of a missing event as
-// that event, updated in place, unless there is evidence of a restore. It marks those rows as stored.
-func (h *history) compareUpdated(rows []row, start time.Time, restored bool) comparison {
-	var ids []string
-	updated := map[*row]*event{}
-	for i, r := range rows {
-		for _, e := range slices.Backward(h.byID[r.Identity]) {
-			if !r.stored && !e.inTable && !e.accepted && (r.Type == e.Type || r.Type == "") {
-				ids = append(ids, r.ID)
-				updated[&rows[i]] = e
-				break
-			}
-		}
-	}
-	mark := func(same bool) {
-		for r, e := range updated { // resending such a row would only make a dead letter
-			e.inTable = same
-			r.stored = same
-			r.published = same
-			r.storedAt = e.at
-		}
-	}
-	mark(!restored)
-	c := h.compare(rows, start, restored)
-	if !restored && len(c.lost)+len(c.reused) > 0 {
-		mark(false)
-		c = h.compare(rows, start, false)
-	}
-	c.updated = ids
-	return c
+// excerpt is the start of a list that may be long.
+type excerpt struct {
+	first []string
+	total int
 }
 
-// compare finds the events that the table has lost. Pruning removes the oldest rows and a restore
-// the latest, so a missing event is lost only if an earlier one remains. If restored is set, new rows
-// may have been streamed since, so any remaining event counts. Otherwise only the latest does, which
+func (e excerpt) String() string {
+	text := strings.Join(e.first, ", ")
+	if more := e.total - len(e.first); more > 0 {
+		text += fmt.Sprintf(" and %d more", more)
+	}
+	return text
+}
+
+// readExcerpt runs a query with the columns item and n, and returns the first items in the order of n.
+func readExcerpt(ctx context.Context, conn *pgx.Conn, query string, args ...any) (e excerpt, err error) {
+	// ForEachRow returns the error
+	rows, _ := conn.Query(ctx, "SELECT item, count(*) OVER () FROM ("+query+") items ORDER BY n LIMIT 10", args...)
+	var item string
+	_, err = pgx.ForEachRow(rows, []any{&item, &e.total}, func() error {
+		e.first = append(e.first, item)
+		return nil
+	})
+	return e, err
+}
+
+// findLosses finds the events that the table has lost. It drops the inexact matches if there is
+// evidence of a restore, because their rows may then be new events that reuse IDs.
+func (c *comparison) findLosses(ctx context.Context, restored bool) (l losses, err error) {
+	updated, err := readExcerpt(ctx, c.db.Conn,
+		"SELECT id AS item, n FROM pg_temp.table_rows WHERE n IN (SELECT row_n FROM pg_temp.matches WHERE NOT exact)")
+	if err != nil {
+		return l, err
+	}
+	if !restored {
+		l, err = c.countLosses(ctx, false)
+		if err != nil {
+			return l, err
+		}
+	}
+	if restored || updated.total > 0 && l.count+l.reused.total > 0 {
+		if _, err := c.db.Exec(ctx, "DELETE FROM pg_temp.matches WHERE NOT exact"); err != nil {
+			return l, err
+		}
+		l, err = c.countLosses(ctx, restored)
+	}
+	l.updated = updated
+	return l, err
+}
+
+// countLosses tells lost events from pruned ones. Pruning removes the oldest rows and a restore the
+// latest, so a missing event is lost only if an earlier one remains. If restored is set, new rows may
+// have been streamed since, so any remaining event counts. Otherwise only the latest does, which
 // tolerates a service that deletes single rows.
-func (h *history) compare(rows []row, start time.Time, restored bool) (c comparison) {
-	events := slices.DeleteFunc(slices.Clone(h.events), func(e *event) bool {
-		foreign := e.ID == "" && e.AggregateID == "" // anyone can write to the topic
-		return !e.inTable && (e.accepted || foreign || e.at.Before(start))
-	})
-	slices.SortStableFunc(events, func(a, b *event) int {
-		if c := a.at.Compare(b.at); c != 0 || !h.serial {
-			return cmp.Or(c, a.Time.Compare(b.Time))
-		}
-		return audit.CompareIDs(a.ID, b.ID)
-	})
-	missing := map[saga.ID]bool{}
-	for _, e := range events {
-		missing[e.Event.Event] = missing[e.Event.Event] || !e.inTable
-	}
-	for _, r := range rows {
-		c.anchored = c.anchored || r.Prior
-		if h.serial && !r.stored && missing[r.Event.Event] {
-			c.reused = append(c.reused, r.ID)
-			restored = true
+func (c *comparison) countLosses(ctx context.Context, restored bool) (l losses, err error) {
+	if c.outbox.Serial() {
+		l.reused, err = readExcerpt(ctx, c.db.Conn, `SELECT id AS item, n FROM pg_temp.table_rows r
+			WHERE NOT EXISTS (SELECT FROM pg_temp.matches WHERE row_n = r.n)
+				AND EXISTS (SELECT FROM pg_temp.events e WHERE e.event = r.event AND `+missingSQL+")")
+		if err != nil {
+			return l, err
 		}
 	}
-	for _, e := range events {
-		switch {
-		case !e.inTable:
-			c.lost = append(c.lost, e)
-		case !c.anchored || !restored || len(c.lost) == 0:
-			c.lost = nil
-			c.anchored = true
-			c.intactUntil = e.at
-		}
+	restored = restored || l.reused.total > 0
+	var hasPrior bool
+	var firstKept, lastKept int64
+	err = c.db.QueryRow(ctx, "SELECT "+priorRowSQL+", coalesce(min(event_n), 0), coalesce(max(event_n), 0) FROM pg_temp.matches",
+		c.outbox.Spec.Aggregate).Scan(&hasPrior, &firstKept, &lastKept)
+	if err != nil {
+		return l, err
 	}
-	if !c.anchored && !restored {
-		c.lost = nil
+	l.anchored = hasPrior || lastKept > 0
+	switch {
+	case !restored && !l.anchored:
+		return l, nil
+	case !restored:
+		l.after = lastKept
+	case !hasPrior:
+		l.after = firstKept
 	}
-	return c
+	var intactUntil pgtype.Timestamptz
+	err = c.db.QueryRow(ctx, `WITH lost AS (SELECT count(*), min(n) AS first FROM pg_temp.events e WHERE n > $1 AND `+missingSQL+`)
+		SELECT count, (SELECT max(at) FROM pg_temp.events JOIN pg_temp.matches ON event_n = n WHERE coalesce(n < first, true)) FROM lost`,
+		l.after).Scan(&l.count, &intactUntil)
+	l.intactUntil = intactUntil.Time
+	return l, err
 }
 
-// highest returns the highest integer among the IDs of the events and of their aggregates, or zero.
-func (h *history) highest() (eventID, aggregateID int64) {
-	for _, e := range h.events {
-		if n, err := strconv.ParseInt(e.ID, 10, 64); err == nil {
-			eventID = max(eventID, n)
-		}
-		if n, err := strconv.ParseInt(e.AggregateID, 10, 64); err == nil {
-			aggregateID = max(aggregateID, n)
-		}
+// listLost returns the first [MaxListed] lost events, and adds all of them to the table exclusions.
+func (c *comparison) listLost(ctx context.Context, l losses) ([]LostEvent, error) {
+	_, err := c.db.Exec(ctx, "INSERT INTO pg_temp.exclusions SELECT key FROM pg_temp.events e WHERE n > $1 AND "+missingSQL, l.after)
+	if err != nil {
+		return nil, err
 	}
-	return eventID, aggregateID
-}
-
-// latest returns the time of the latest event, or start if there is none.
-func (h *history) latest(start time.Time) time.Time {
-	for _, e := range h.events {
-		if e.at.After(start) {
-			start = e.at
-		}
-	}
-	return start
+	// CollectRows returns the error
+	rows, _ := c.db.Query(ctx, `SELECT lost.id, $2::text, lost.aggregate_id, lost.type, lost.at,
+			coalesce(stored.amount::text, ''), coalesce(stored.currency, ''), coalesce(stored.state, '')
+		FROM (SELECT * FROM pg_temp.events e WHERE n > $1 AND `+missingSQL+` ORDER BY n LIMIT $3) lost
+		LEFT JOIN LATERAL (
+			SELECT v.amount, v.currency, s.state FROM ebb.events v LEFT JOIN ebb.sagas s USING (id)
+			WHERE (v.id = lost.event OR v.reused_id = lost.event) AND v.aggregate_id = lost.aggregate_id COLLATE "default"
+			ORDER BY v.digest IS NOT DISTINCT FROM lost.digest DESC LIMIT 1
+		) stored ON true ORDER BY lost.n`, l.after, c.outbox.Spec.Aggregate, MaxListed)
+	return pgx.CollectRows(rows, pgx.RowToStructByPos[LostEvent])
 }
 
 // sequence returns the quoted name of the sequence of the ID column, or "". last is its latest value,
@@ -157,40 +175,41 @@ func (s *Source) sequence(ctx context.Context) (name string, last int64, err err
 	return name, last, nil
 }
 
-// findLost adds the events that the table has lost to the report.
-func (s *Source) findLost(ctx context.Context, h *history, rows []row) error {
+// findLost adds the events that the table has lost to the report. sequence and last are the results of
+// [Source.sequence].
+func (s *Source) findLost(ctx context.Context, c *comparison, sequence string, last int64) error {
 	r := &s.Report
-	o := s.outbox
-	sequence, last, err := s.sequence(ctx)
+	restored := !s.cfg.NothingLost && (s.outbox.Gaps.Restored() || s.outbox.PublicationReplaced())
+	var rewound bool
+	err := c.db.QueryRow(ctx, "SELECT $1::bigint >= 0 AND EXISTS (SELECT FROM pg_temp.events e WHERE e.expected AND "+integerSQL("id")+` > $1
+		AND NOT EXISTS (SELECT FROM pg_temp.matches WHERE event_n = e.n AND exact))`, last).Scan(&rewound)
 	if err != nil {
 		return err
 	}
-	rewound := last >= 0 && slices.ContainsFunc(h.events, func(e *event) bool {
-		n, _ := strconv.ParseInt(e.ID, 10, 64)
-		return n > last && !e.inTable && !e.accepted
-	})
-	c := h.compareUpdated(rows, o.Start, rewound || !s.cfg.NothingLost && (o.Gaps.Restored() || o.PublicationReplaced()))
-	s.compared = c
-	r.noteChangedRows(c)
-	if err := s.findPruned(ctx, h, rows, last); err != nil {
+	s.lost, err = c.findLosses(ctx, restored || rewound)
+	if err != nil {
 		return err
 	}
-	if len(c.lost) == 0 {
+	r.noteChangedRows(s.lost)
+	r.LostCount = s.lost.count
+	if r.LostCount == 0 {
 		return nil
 	}
 	if s.cfg.NothingLost {
-		return fmt.Errorf("the table has lost %d events; run %s without --nothing-lost", len(c.lost), suggest.Recover(r.Source).Code())
+		return fmt.Errorf("the table has lost %d events; run %s without --nothing-lost", r.LostCount, suggest.Recover(r.Source).Code())
 	}
-	for _, e := range c.lost {
-		r.Lost = append(r.Lost, LostEvent{
-			ID: e.ID, Source: r.Source, AggregateID: e.AggregateID, Type: e.Type, Time: e.at,
-			Amount: e.amount, Currency: e.currency, State: e.state,
-		})
+	r.Lost, err = c.listLost(ctx, s.lost)
+	if err != nil {
+		return err
 	}
-	if !c.anchored {
+	if !s.lost.anchored {
 		r.note("the table has none of the rows that Ebb knows, so the list may include events that the service pruned")
 	}
-	r.HighestEventID, r.HighestAggregateID = h.highest()
+	err = c.db.QueryRow(ctx, "SELECT coalesce(max("+integerSQL("id")+"), 0), coalesce(max("+integerSQL("aggregate_id")+"), 0) "+
+		"FROM pg_temp.events").Scan(&r.HighestEventID, &r.HighestAggregateID)
+	if err != nil {
+		return err
+	}
 	if sequence != "" {
 		literal := "'" + strings.ReplaceAll(sequence, "'", "''") + "'"
 		r.SQL = fmt.Sprintf("SELECT setval(%s, greatest(nextval(%[1]s), %d));", literal, r.HighestEventID)
@@ -198,73 +217,17 @@ func (s *Source) findLost(ctx context.Context, h *history, rows []row) error {
 	return nil
 }
 
-func (r *SourceReport) noteChangedRows(c comparison) {
-	if len(c.reused) > 0 {
-		r.note("rows %s reuse the IDs of lost events and become dead letters; `ebb dlq retry` sends them as new events",
-			strings.Join(c.reused, ", "))
+func (r *SourceReport) noteChangedRows(l losses) {
+	if l.reused.total > 0 {
+		r.note("rows %s reuse the IDs of lost events and become dead letters; `ebb dlq retry` sends them as new events", l.reused)
 	}
 	switch {
-	case len(c.updated) == 0:
-	case len(c.reused) == 0:
-		r.note("rows %s were updated after they were streamed, and are not sent again", abbreviate(c.updated))
+	case l.updated.total == 0:
+	case l.reused.total == 0:
+		r.note("rows %s were updated after they were streamed, and are not sent again", l.updated)
 	default:
 		r.note("rows %s have the ID, aggregate and type of a known event, so each may be the same event with an updated payload; "+
 			"sending it with `ebb dlq retry` would repeat its calls, so dismiss its dead letter unless the service confirms that it is new",
-			strings.Join(c.updated, ", "))
+			l.updated)
 	}
-}
-
-func abbreviate(items []string) string {
-	const limit = 10
-	if len(items) <= limit {
-		return strings.Join(items, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(items[:limit], ", "), len(items)-limit)
-}
-
-// findPruned reports if the service may have pruned rows that were never streamed. last is the latest
-// value of the ID sequence, or -1.
-func (s *Source) findPruned(ctx context.Context, h *history, rows []row, last int64) error {
-	allPruned := len(s.outbox.Gaps) > 0 && !s.compared.anchored && len(h.events) > 0 && len(s.compared.lost) == 0
-	if !allPruned && !s.outbox.Gaps.Bypassed() {
-		return nil
-	}
-	since := h.latest(s.outbox.Start)
-	advice := fmt.Sprintf("if it pruned rows written after %s, it must publish them again", since.UTC().Format(time.RFC3339))
-	if !h.serial {
-		if allPruned {
-			s.Report.note("the service has pruned every row that was streamed before the gap; %s", advice)
-		}
-		return nil
-	}
-	known, _ := h.highest()
-	for _, r := range rows {
-		if n, _ := strconv.ParseInt(r.ID, 10, 64); r.Prior {
-			known = max(known, n)
-		}
-	}
-	holes, err := s.missingIDs(ctx, known, last)
-	if len(holes) > 0 {
-		s.Report.addPeriod("possible loss: IDs "+abbreviate(holes)+" are unaccounted for; "+
-			"the service either pruned them before they were streamed, or never committed them", since)
-	}
-	if last < 0 {
-		s.Report.note("this role cannot read a sequence for the IDs, so Ebb cannot tell whether the service pruned its latest rows; %s", advice)
-	}
-	return err
-}
-
-// missingIDs returns the ranges of IDs above known that the table lacks, up to last or its highest ID. It
-// includes the rows of all aggregate types, which share the sequence.
-func (s *Source) missingIDs(ctx context.Context, known, last int64) ([]string, error) {
-	// CollectRows returns the error
-	rows, _ := s.conn.Query(ctx, fmt.Sprintf(`SELECT concat_ws(' to ', previous + 1, nullif(id - 1, previous + 1)) FROM (
-			SELECT id, lag(id, 1, $1::int8) OVER (ORDER BY id) AS previous
-			FROM (SELECT %s::int8 FROM %s UNION ALL SELECT $2::int8 + 1) ids (id) WHERE id > $1::int8
-		) pairs WHERE id - 1 > previous ORDER BY id`, pgx.Identifier{s.spec.Fields.ID.Name}.Sanitize(), s.spec.Outbox.Identifier()), known, last)
-	holes, err := pgx.CollectRows(rows, pgx.RowTo[string])
-	if err != nil {
-		return nil, fmt.Errorf("look for missing IDs: %w", err)
-	}
-	return holes, nil
 }

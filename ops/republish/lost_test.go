@@ -10,14 +10,54 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/debezium/cdc"
-	"github.com/ebbline/ebb/ops/audit"
-	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-func TestHistory_Compare(t *testing.T) {
+// fixture is a comparison whose tables a test fills directly. Event and row n were written at second n.
+type fixture struct {
+	*comparison
+	t *testing.T
+}
+
+func newFixture(t *testing.T, dsn, idType string) fixture {
+	t.Helper()
+	db, err := openScratch(t.Context(), dsn, comparisonTables)
+	require.NoError(t, err)
+	f := fixture{&comparison{db: db, outbox: outbox(time.Unix(0, 0), idType, "timestamptz")}, t}
+	t.Cleanup(f.close)
+	f.exec("BEGIN; SET LOCAL session_replication_role = replica") // never committed, and needs no record of the source
+	return f
+}
+
+func (f fixture) exec(sql string, args ...any) {
+	f.t.Helper()
+	_, err := f.db.Exec(f.t.Context(), sql, args...)
+	require.NoError(f.t, err)
+}
+
+func (f fixture) addEvent(n int) {
+	f.exec(`INSERT INTO sightings (event, aggregate_id, id, type, digest, at, place)
+		VALUES (md5($1::int::text)::uuid, 'a', $1, 'Placed', 'payload', to_timestamp($1), 'topic')`, n)
+}
+
+func (f fixture) addRow(n int, eventType, payload string) {
+	f.exec(`INSERT INTO table_rows VALUES ($1::int, $1::text::bytea, '(0,1)', 0, md5($1::text)::uuid, 'a', $1, $2, 0, to_timestamp($1), $3)`,
+		n, eventType, []byte(payload))
+}
+
+// addPriorRow records a row that predates the source, and adds it to the table if kept is set.
+func (f fixture) addPriorRow(kept bool) {
+	f.exec("INSERT INTO ebb.excluded_rows VALUES ('shop', '-1', true)")
+	if kept {
+		f.addRow(-1, "Placed", "payload")
+	}
+}
+
+func TestComparison_FindLosses(t *testing.T) {
 	t.Parallel()
+	dsn := testkit.DB(t, sagastore.Migrate)
 	for name, c := range map[string]struct {
 		events          string // oldest first: k is in the table, - is not, a is an accepted loss, and ? has no IDs
 		prior, restored bool
@@ -36,18 +76,32 @@ func TestHistory_Compare(t *testing.T) {
 		"accepted":                        {events: "kaak-", restored: true, lost: "4"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			var h history
+			f := newFixture(t, dsn, "int8")
 			for i, state := range c.events {
-				h.events = append(h.events, &event{
-					Event: audit.Event{ID: strconv.Itoa(i)}, at: time.Unix(int64(i), 0), inTable: state == 'k', accepted: state == 'a',
-				})
-				if state == '?' {
-					h.events[i].ID = ""
+				f.addEvent(i)
+				switch state {
+				case 'k':
+					f.addRow(i, "Placed", "payload")
+				case 'a':
+					f.exec("INSERT INTO ebb.excluded_rows VALUES ('shop', decode(md5($1), 'hex') || 'payloada', false)", strconv.Itoa(i))
+				case '?':
+					f.exec("UPDATE sightings SET id = '', aggregate_id = '' WHERE id = $1", strconv.Itoa(i))
 				}
 			}
+			if c.prior {
+				f.addPriorRow(true)
+			}
+			require.NoError(t, f.match(t.Context()))
+			found, err := f.findLosses(t.Context(), c.restored)
+			require.NoError(t, err)
+			require.Equal(t, len(c.lost), found.count)
+			if found.count == 0 {
+				return
+			}
+			events, err := f.listLost(t.Context(), found)
+			require.NoError(t, err)
 			var lost string
-			for _, e := range h.compare([]row{{Row: audit.Row{Prior: c.prior}}}, time.Time{}, c.restored).lost {
+			for _, e := range events {
 				lost += cmp.Or(e.ID, "?")
 			}
 			require.Equal(t, c.lost, lost)
@@ -55,8 +109,9 @@ func TestHistory_Compare(t *testing.T) {
 	}
 }
 
-func TestHistory_CompareUpdated(t *testing.T) {
+func TestComparison_FindLossesOfUpdatedRows(t *testing.T) {
 	t.Parallel()
+	dsn := testkit.DB(t, sagastore.Migrate)
 	for name, c := range map[string]struct {
 		rows     string // by event: k is kept, u has another payload, t has another type, and - is missing
 		restored bool
@@ -70,62 +125,120 @@ func TestHistory_CompareUpdated(t *testing.T) {
 		"a later event is lost": {rows: "ku-", lost: 2, note: "would repeat its calls"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			h := history{byID: map[audit.Identity][]*event{}, serial: true}
-			var rows []row
+			f := newFixture(t, dsn, "int8")
 			for i, state := range c.rows {
-				e := audit.Event{Identity: audit.Identity{Event: saga.ID{byte(i)}}, ID: strconv.Itoa(i), Type: "Placed"}
-				h.add(&event{Event: e, at: time.Unix(int64(i), 0), inTable: state == 'k'})
-				if state == 't' {
-					e.Type = "Paid"
-				}
-				if state != '-' {
-					rows = append(rows, row{Row: audit.Row{Event: e}, stored: state == 'k'})
+				f.addEvent(i)
+				switch state {
+				case 'k':
+					f.addRow(i, "Placed", "payload")
+				case 'u':
+					f.addRow(i, "Placed", "updated")
+				case 't':
+					f.addRow(i, "Paid", "other")
 				}
 			}
-			got := h.compareUpdated(rows, time.Time{}, c.restored)
-			require.Len(t, got.lost, c.lost)
+			require.NoError(t, f.match(t.Context()))
+			found, err := f.findLosses(t.Context(), c.restored)
+			require.NoError(t, err)
+			require.Equal(t, c.lost, found.count)
 			var r SourceReport
-			r.noteChangedRows(got)
+			r.noteChangedRows(found)
 			require.Contains(t, r.Notes[len(r.Notes)-1], c.note)
-			require.Equal(t, name == "updated", rows[1].published)
+			plan := newPlan(f.outbox, time.Time{}, Decisions{})
+			p := planner{Plan: &plan}
+			require.NoError(t, p.run(t.Context(), f.comparison))
+			require.Equal(t, name == "updated", p.sent == 0)
 		})
 	}
 }
 
+func TestPlanner_RejectsUnknownRelease(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, testkit.DB(t, sagastore.Migrate), "int8")
+	f.addRow(1, "Placed", "payload")
+	plan := newPlan(f.outbox, time.Time{}, Decisions{Release: []string{"shop:11"}, SkipHeld: true})
+	p := planner{Plan: &plan}
+	require.ErrorContains(t, p.run(t.Context(), f.comparison), "shop:11")
+}
+
+func TestPlanner_OrdersByVersionAndDecidesPerAggregate(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, testkit.DB(t, sagastore.Migrate), "uuid")
+	f.outbox.Spec.Fields.Version.Name = "v"
+	for n := 1; n <= 5; n++ {
+		f.addRow(n, "Placed", "payload")
+	}
+	f.exec(`UPDATE table_rows SET version = 10 - n, aggregate_id = 'clock went back' WHERE n IN (1, 3);
+		UPDATE table_rows SET written_at = to_timestamp(4), aggregate_id = 'unordered' WHERE n IN (4, 5)`)
+	plan := newPlan(f.outbox, time.Time{}, Decisions{})
+	p := planner{Plan: &plan, usedTypes: []string{"Placed"}}
+	require.NoError(t, p.run(t.Context(), f.comparison))
+	var sent string
+	require.NoError(t, f.db.QueryRow(t.Context(), "SELECT string_agg(encode(key, 'escape'), '' ORDER BY position, n) FROM sends").Scan(&sent))
+	require.Equal(t, "231", sent)
+	require.Equal(t, 2, plan.HeldCount)
+}
+
 func TestSource_FindPruned(t *testing.T) {
 	t.Parallel()
-	ctx := t.Context()
-	conn, err := pgx.Connect(ctx, testkit.DB(t))
+	dsn := testkit.DB(t, sagastore.Migrate)
+	conn, err := pgx.Connect(t.Context(), dsn)
 	require.NoError(t, err)
-	defer conn.Close(ctx)
-	_, err = conn.Exec(ctx, `CREATE TABLE log ("No" int); INSERT INTO log VALUES (1), (4), (6)`)
+	defer conn.Close(t.Context())
+	_, err = conn.Exec(t.Context(), "CREATE TABLE public.log (n int); INSERT INTO public.log VALUES (0), (2)")
 	require.NoError(t, err)
-	spec, err := sources.Parse("trip.yaml", []byte("aggregate: trip\noutbox: {table: public.log}\nfields: {id: No}"))
-	require.NoError(t, err)
-	lostSlot := cdc.Gap{Cause: cdc.SlotLost, Reason: "the slot is missing"}
-	for _, c := range []struct {
-		gap   cdc.Gap
-		known string
-		last  int64
-		want  string
+	slotLost := cdc.Gap{Cause: cdc.SlotLost}
+	expired := cdc.Gap{Cause: cdc.RecordsExpired, From: time.Unix(2, 0)}
+	const allPruned = "pruned every row"
+	for name, c := range map[string]struct {
+		gap    cdc.Gap
+		events string // oldest first: k is known and kept, p is known and pruned, n is a new row, and - is a pruned new row
+		serial bool   // the table log has the IDs 0 and 2
+		last   int64
+		prior  string // kept or pruned
+		want   string
 	}{
-		{lostSlot, "3", 6, "IDs 5 are"},
-		{lostSlot, "3", -1, "IDs 5 are"},
-		{lostSlot, "3", 9, "IDs 5, 7 to 9 are"},
-		{lostSlot, "6", 7, "IDs 7 are"},
-		{lostSlot, "5", 6, ""},
-		{cdc.Gap{Cause: cdc.Requested, Reason: "a backfill was requested"}, "3", 9, ""},
+		"never pruned":                 {gap: slotLost, events: "kn"},
+		"nothing known":                {gap: slotLost, events: "nn"},
+		"pruned before the gap":        {gap: slotLost, events: "pkn"},
+		"pruned into the gap":          {gap: slotLost, events: "pp-n", want: allPruned},
+		"prior row kept":               {gap: slotLost, events: "n", prior: "kept"},
+		"prior row pruned":             {gap: slotLost, events: "-n", prior: "pruned", want: allPruned},
+		"slot survived":                {gap: cdc.Gap{Cause: cdc.Moved}, events: "pp"},
+		"backfill":                     {gap: cdc.Gap{Cause: cdc.Requested}, events: "pp", serial: true, last: 9},
+		"expired rows kept":            {gap: expired, events: "pknk"},
+		"expired rows pruned":          {gap: expired, events: "pp-k", want: allPruned},
+		"missing row deleted":          {gap: cdc.Gap{Cause: cdc.RowsMissing, Aggregates: []string{"a", "b"}}, events: "kn", want: " b were"},
+		"ID is missing":                {gap: slotLost, events: "k-n", serial: true, last: 2, want: "IDs 1 are"},
+		"latest IDs are missing":       {gap: slotLost, events: "k-n", serial: true, last: 5, want: "IDs 1, 3 to 5 are"},
+		"sequence accounts for all":    {gap: slotLost, events: "ppn", serial: true, last: 2},
+		"sequence cannot be consulted": {gap: slotLost, events: "ppn", serial: true, last: -1, want: allPruned},
 	} {
-		s := Source{conn: conn, spec: spec, compared: comparison{anchored: true}}
-		s.lose(c.gap)
-		require.NoError(t, s.findPruned(ctx, &history{serial: true, events: []*event{{Event: audit.Event{ID: c.known}}}}, nil, c.last))
-		require.NoError(t, s.Report.pending(true))
-		if c.want == "" {
-			require.Empty(t, s.Report.Periods)
-			continue
-		}
-		require.ErrorContains(t, s.Report.pending(false), "--accept-loss")
-		require.Contains(t, s.Report.Periods[0].Reason, c.want)
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t, dsn, map[bool]string{true: "int8", false: "uuid"}[c.serial])
+			for i, state := range c.events {
+				if state == 'k' || state == 'p' {
+					f.addEvent(i)
+				}
+				if state == 'k' || state == 'n' {
+					f.addRow(i, "Placed", "payload")
+				}
+			}
+			if c.prior != "" {
+				f.addPriorRow(c.prior == "kept")
+			}
+			require.NoError(t, f.match(t.Context()))
+			f.outbox.Spec.Outbox = &sources.Outbox{Table: "public.log"}
+			f.outbox.Gaps = cdc.Gaps{c.gap}
+			s := Source{conn: conn, spec: f.outbox.Spec, outbox: f.outbox}
+			require.NoError(t, s.findPruned(t.Context(), f.comparison, c.last))
+			require.NoError(t, s.Report.pending(true))
+			if c.want == "" {
+				require.Empty(t, s.Report.Periods)
+				return
+			}
+			require.ErrorContains(t, s.Report.pending(false), "--accept-loss")
+			require.Contains(t, s.Report.Periods[0].Reason, c.want)
+		})
 	}
 }

@@ -1,13 +1,13 @@
 package republish
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/debezium/cdc"
-	"github.com/ebbline/ebb/ops/audit"
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -22,7 +22,7 @@ func outbox(start time.Time, idType, timeType string) cdc.Outbox {
 }
 
 type testRow struct {
-	id, aggregate          string
+	id                     string
 	version                int64
 	at, storedAt           time.Time
 	stored, prior, skipped bool
@@ -30,16 +30,21 @@ type testRow struct {
 
 func rowsOf(rows []testRow) (out []row) {
 	for _, r := range rows {
-		event := audit.Event{Identity: audit.Identity{AggregateID: r.aggregate}, ID: r.id, Version: r.version, Time: r.at}
 		out = append(out, row{
-			Row:    audit.Row{Event: event, Key: []byte(r.id), Prior: r.prior, Skipped: r.skipped},
-			stored: r.stored, storedAt: r.storedAt,
+			ID: r.id, Version: r.version, Time: r.at, Prior: r.prior, Skipped: r.skipped, stored: r.stored, storedAt: r.storedAt,
 		})
 	}
 	return out
 }
 
-func TestNewPlan(t *testing.T) {
+func idsOf(rows []row) (ids string) {
+	for _, r := range rows {
+		ids += r.ID
+	}
+	return ids
+}
+
+func TestPlan_Decide(t *testing.T) {
 	t.Parallel()
 	day := func(n int) time.Time { return time.Date(2026, 1, n, 0, 0, 0, 0, time.UTC) }
 	table := func(id, createdAt string) cdc.Outbox {
@@ -77,7 +82,7 @@ func TestNewPlan(t *testing.T) {
 		"no time, nothing purged":  {outbox: serial, rows: three, horizon: day(4), sent: "123"},
 		"no time, possibly purged": {outbox: serial, rows: []testRow{{id: "1", stored: true}, {id: "2"}}, horizon: day(10), sent: "1", held: "2"},
 		"published manually":       {outbox: manual, rows: three, held: "123"},
-		"no order":                 {outbox: plain, rows: []testRow{{id: "1"}, {id: "2", aggregate: "b"}, {id: "3"}}, sent: "2", held: "13"},
+		"no order":                 {outbox: plain, rows: []testRow{{id: "1"}, {id: "3"}}, held: "13"},
 		"equal times":              {outbox: timed, rows: []testRow{{id: "1", at: day(6)}, {id: "2", at: day(6)}}, held: "12"},
 		"insert times":             {outbox: timed, rows: []testRow{{id: "1", at: day(6)}, {id: "2", at: day(7)}}, sent: "12"},
 		"transaction times":        {outbox: transactionTimes, rows: []testRow{{id: "1", at: day(6)}, {id: "2", at: day(7)}}, held: "12"},
@@ -99,40 +104,21 @@ func TestNewPlan(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			p, err := newPlan(c.outbox, rowsOf(c.rows), c.horizon, c.decisions)
-			require.NoError(t, err)
-			var sent, held string
-			for _, r := range p.send {
-				sent += string(r.Key)
-			}
-			for _, r := range p.Held {
-				held += r.ID
-			}
-			require.Equal(t, c.sent, sent, "sent")
-			require.Equal(t, c.held, held, "held")
+			p := newPlan(c.outbox, c.horizon, c.decisions)
+			v := p.decide(slices.DeleteFunc(rowsOf(c.rows), p.exclude))
+			require.Equal(t, c.sent, idsOf(v.send), "sent")
+			require.Equal(t, c.held, idsOf(v.hold), "held")
 		})
 	}
 }
 
-func TestNewPlan_RejectsUnknownRelease(t *testing.T) {
-	t.Parallel()
-	_, err := newPlan(outbox(time.Time{}, "int8", ""), rowsOf([]testRow{{id: "1"}}), time.Time{},
-		Decisions{Release: []string{"shop:11"}, SkipHeld: true})
-	require.ErrorContains(t, err, "shop:11")
-}
-
-func TestNewPlan_RecordTimes(t *testing.T) {
+func TestRowTimes(t *testing.T) {
 	t.Parallel()
 	day := func(n int) time.Time { return time.Date(2026, 1, n, 0, 0, 0, 0, time.UTC) }
-	p, err := newPlan(outbox(day(1), "int8", "timestamptz"), rowsOf([]testRow{
+	times := rowTimes(outbox(day(1), "int8", "timestamptz"), rowsOf([]testRow{
 		{id: "1", at: day(2), stored: true, storedAt: day(4)},
 		{id: "2", at: day(3)}, // written before its predecessor was published
-		{id: "3", aggregate: "reused ID", at: day(9), stored: true, storedAt: day(2)},
-	}), time.Time{}, Decisions{})
-	require.NoError(t, err)
-	var times []time.Time
-	for _, r := range p.send {
-		times = append(times, r.Time)
-	}
+		{id: "3", at: day(9), stored: true, storedAt: day(2)}, // may reuse the ID
+	}))
 	require.Equal(t, []time.Time{day(4), day(4), day(9)}, times)
 }

@@ -1,6 +1,7 @@
 package republish
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -16,8 +17,9 @@ type SourceReport struct {
 	Plan
 	// Events is the number of rows that were, or would be, republished.
 	Events int `json:"events"`
-	// Lost lists the events that the table no longer has, oldest first.
-	Lost []LostEvent `json:"lost"`
+	// LostCount counts the events that the table no longer has. Lost lists the first [MaxListed].
+	LostCount int         `json:"lostCount"`
+	Lost      []LostEvent `json:"lost"`
 	// HighestEventID and HighestAggregateID are the highest integer IDs that Ebb has seen. They are set
 	// only together with Lost.
 	HighestEventID     int64 `json:"highestEventId,omitempty"`
@@ -45,8 +47,9 @@ func (r *SourceReport) note(format string, args ...any) {
 	r.Notes = append(r.Notes, fmt.Sprintf(format, args...))
 }
 
-func (r *SourceReport) addPeriod(reason string, from time.Time) {
-	r.Periods = append(r.Periods, Period{Reason: reason, From: from, To: time.Now()})
+// addPeriod lists a period that ends at to, or now if that is zero.
+func (r *SourceReport) addPeriod(reason string, from, to time.Time) {
+	r.Periods = append(r.Periods, Period{Reason: reason, From: from, To: cmp.Or(to, time.Now())})
 }
 
 // Planned reports whether the source's rows were examined.
@@ -63,11 +66,11 @@ func (r *SourceReport) pending(acceptLoss bool) error {
 	if len(r.Held) > 0 {
 		steps = append(steps, fmt.Sprintf("%d rows are held: run %s to send them in the listed order, "+
 			"or pass --release %[3]s:ID,%[3]s:ID to choose the rows and their order, and --skip-held to never send the rest",
-			len(r.Held), suggest.ReleaseHeldRows(r.Source).Code(), r.Source))
+			r.HeldCount, suggest.ReleaseHeldRows(r.Source).Code(), r.Source))
 	}
 	if len(r.Lost) > 0 && !acceptLoss {
 		steps = append(steps, fmt.Sprintf("the service has lost %d events, and Ebb undoes none of them: reconcile them and advance the "+
-			"service's sequences, then run %s", len(r.Lost), suggest.AcceptLoss(r.Source).Code()))
+			"service's sequences, then run %s", r.LostCount, suggest.AcceptLoss(r.Source).Code()))
 	}
 	if len(r.Periods) > 0 && !acceptLoss {
 		steps = append(steps, fmt.Sprintf("have the service publish the events of the listed period again with their original IDs, "+

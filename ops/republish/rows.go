@@ -7,162 +7,103 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/ebbline/ebb/debezium/cdc"
-	"github.com/ebbline/ebb/ops/audit"
-	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/debezium/relay"
 )
 
 // row is an outbox row and what Ebb knows about it.
 type row struct {
-	audit.Row
+	// ID is the event ID as the service wrote it. Type is empty if the row does not match the mapping.
+	ID, AggregateID, Type string
+	// Version and Time are the values of the source's fields, or zero.
+	Version int64
+	Time    time.Time
+	// Key is the row's value of [cdc.RowKeySQL].
+	Key []byte
+	// Prior reports whether the row predates the source, and Skipped whether an operator excluded it.
+	Prior, Skipped bool
+
+	location  string    // ctid in the comparison's snapshot
+	position  int64     // in the most likely commit order of the whole table
 	stored    bool      // Ebb or the topic has the event, so consumers deduplicate it
 	storedAt  time.Time // the stored event's time
 	published bool      // resending it is unnecessary
+	pending   bool      // the slot has yet to deliver it
 	unmapped  bool      // the row matches the mapping, but its only record is an open dead letter
 	ignored   bool      // no destination or cancel rule has its type
-	applied   bool      // Ebb has applied the row as a cancel, which it stores apart from other events
 }
 
-// event is an event of a source that Ebb has stored or that is in the source's topic.
-type event struct {
-	audit.Event
-	at                      time.Time // record time
-	amount, currency, state string
-	inTopic                 bool
-	accepted                bool // an operator has accepted its loss
-	inTable                 bool
-	// unmapped is set if the event's only record is an open dead letter that does not match the mapping.
-	unmapped bool
-}
-
-// key identifies the event in ebb.excluded_rows.
-func (e *event) key() []byte {
-	return slices.Concat(e.Event.Event[:], []byte(e.Digest), []byte(e.AggregateID))
-}
-
-// history holds a source's events. Several share an identity if a serial ID was reused.
-type history struct {
-	events []*event
-	byID   map[audit.Identity][]*event
-	serial bool
-}
-
-// find returns the event with the same identity and content as e, or nil. Content is compared only
-// for serial IDs, since no others are reused.
-func (h *history) find(e audit.Event) *event {
-	for _, known := range h.byID[e.Identity] {
-		if !h.serial || known.Digest == "" || e.Digest == "" || known.Digest == e.Digest {
-			return known
-		}
+// rowsSQL returns the query for the rows of each aggregate in their most likely commit order. Rows are
+// ordered by time and serial ID, and then by transaction ID, which is assigned at the first write and is
+// only good enough to propose an order. A row never precedes a lower version of its aggregate, even if
+// the writer's clock went backward.
+func (c *comparison) rowsSQL() string {
+	order := "written_at NULLS FIRST, age DESC, location::tid"
+	if c.outbox.Serial() {
+		order = "written_at NULLS FIRST, length(id), id, age DESC, location::tid"
 	}
-	return nil
+	position := "rank"
+	if c.outbox.Versioned() {
+		position = "max(rank) OVER (PARTITION BY aggregate_id, version = 0 ORDER BY version, rank)"
+	}
+	return `SELECT id, aggregate_id, type, version, written_at, r.key, location, ` + position + ` AS position,
+		x.prior, e.at, coalesce(e.published, false), coalesce(e.unmapped, false), p.key IS NOT NULL
+	FROM (SELECT *, row_number() OVER (ORDER BY ` + order + `) AS rank FROM pg_temp.table_rows) r
+	LEFT JOIN (
+		SELECT row_n, min(at) AS at, bool_or(in_topic OR NOT exact) AS published, bool_and(unmapped) AS unmapped
+		FROM pg_temp.matches JOIN pg_temp.events ON n = event_n GROUP BY row_n
+	) e ON e.row_n = r.n
+	LEFT JOIN ebb.excluded_rows x ON x.aggregate = $1 AND x.key = r.key
+	LEFT JOIN (SELECT DISTINCT key FROM pg_temp.pending) p ON p.key = r.key
+	ORDER BY aggregate_id, position, version, rank`
 }
 
-func (h *history) add(e *event) *event {
-	h.events = append(h.events, e)
-	h.byID[e.Identity] = append(h.byID[e.Identity], e)
-	return e
+func scanRow(from pgx.CollectableRow) (r row, err error) {
+	var writtenAt, storedAt pgtype.Timestamptz
+	var prior pgtype.Bool
+	err = from.Scan(&r.ID, &r.AggregateID, &r.Type, &r.Version, &writtenAt, &r.Key, &r.location, &r.position,
+		&prior, &storedAt, &r.published, &r.unmapped, &r.pending)
+	r.Time = writtenAt.Time
+	r.Prior = prior.Valid && prior.Bool
+	r.Skipped = prior.Valid && !prior.Bool
+	r.storedAt = storedAt.Time
+	// If an earlier mapping left a column out of the record, only the row can supply the event.
+	r.unmapped = r.unmapped && r.Type != ""
+	r.stored = storedAt.Valid && !r.unmapped
+	r.published = r.published && r.stored
+	return r, err
 }
 
-// readHistory reads the source's stored events and its topic.
-func (s *Source) readHistory(ctx context.Context) (*history, error) {
-	h := &history{byID: map[audit.Identity][]*event{}, serial: s.outbox.Serial()}
-	// ForEachRow returns the error
-	rows, _ := s.cfg.Pool.Query(ctx,
-		`SELECT coalesce(e.reused_id, e.id), e.aggregate_id, coalesce(nullif(e.published_id, ''), e.id::text), e.type,
-			e.digest, e.created_at, coalesce(e.amount::text, ''), coalesce(e.currency, ''), coalesce(s.state, '')
-		FROM ebb.events e LEFT JOIN ebb.sagas s ON s.id = e.id WHERE e.aggregate_type = $1`, s.spec.Aggregate)
-	var next event
-	var id [16]byte
-	var digest []byte
-	targets := []any{&id, &next.AggregateID, &next.ID, &next.Type, &digest, &next.at, &next.amount, &next.currency, &next.state}
-	_, err := pgx.ForEachRow(rows, targets, func() error {
-		e := next
-		e.Event.Event = saga.ID(id)
-		e.Digest = string(digest)
-		h.add(&e)
-		return nil
-	})
+// planner applies a [Plan] to one aggregate after another, and writes the result to the tables sends
+// and exclusions. It holds only the rows of one aggregate, from the last one that needs no decision.
+type planner struct {
+	*Plan
+	since     time.Time // of the oldest row to consider
+	usedTypes []string
+
+	sends, exclusions *tableWriter
+	sent              int64
+	aggregate         []row
+	unseen            []string // released IDs that no row has had so far
+}
+
+// plan decides on the compared rows.
+func (s *Source) plan(ctx context.Context, c *comparison, horizon time.Time) error {
+	used, err := s.usedTypes(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("read stored events: %w", err)
+		return err
 	}
-	open, err := s.openDeadLetters(ctx)
-	if err != nil {
-		return nil, err
-	}
-	err = s.reader().ReadTopic(ctx, s.outbox.Layout, time.Time{}, func(e audit.Event, r *kgo.Record) {
-		known := h.find(e)
-		unmapped := e.Type == "" && open[position{r.Partition, r.Offset}]
-		if known == nil {
-			known = h.add(&event{Event: e, at: r.Timestamp, unmapped: unmapped})
-		}
-		known.unmapped = known.unmapped && unmapped
-		known.inTopic = true
-		known.Time = e.Time
-	})
-	if err != nil {
-		return nil, err
-	}
-	return h, s.markAccepted(ctx, h)
+	s.Report.Plan = newPlan(s.outbox, horizon, s.cfg.Decisions)
+	p := &planner{Plan: &s.Report.Plan, since: s.since, usedTypes: used}
+	err = p.run(ctx, c)
+	s.Report.Events = int(p.sent)
+	return err
 }
 
-// readCancels reads the source's applied cancels. Only their identities and digests are set.
-func (s *Source) readCancels(ctx context.Context) (*history, error) {
-	h := &history{byID: map[audit.Identity][]*event{}, serial: s.outbox.Serial()}
-	// ForEachRow returns the error
-	rows, _ := s.cfg.Pool.Query(ctx, "SELECT event_id, aggregate_id, digest FROM ebb.cancels WHERE aggregate_type = $1", s.spec.Aggregate)
-	var identity audit.Identity
-	var digest []byte
-	_, err := pgx.ForEachRow(rows, []any{(*[16]byte)(&identity.Event), &identity.AggregateID, &digest}, func() error {
-		h.add(&event{Event: audit.Event{Identity: identity, Digest: string(digest)}})
-		return nil
-	})
-	if err != nil {
-		return nil, fmt.Errorf("read stored cancels: %w", err)
-	}
-	return h, nil
-}
-
-type position struct {
-	partition int32
-	offset    int64
-}
-
-// openDeadLetters returns the positions of the source's dead letters that are neither redriven nor
-// dismissed. A recreated topic reuses offsets, so a position can have several.
-func (s *Source) openDeadLetters(ctx context.Context) (map[position]bool, error) {
-	rows, _ := s.cfg.Pool.Query(ctx, `SELECT partition, record_offset FROM ebb.dead_letters WHERE topic = $1
-		GROUP BY 1, 2 HAVING bool_and(resolution = '')`, s.spec.Topic(s.relay.Namespace))
-	open := map[position]bool{}
-	var p position
-	if _, err := pgx.ForEachRow(rows, []any{&p.partition, &p.offset}, func() error { open[p] = true; return nil }); err != nil {
-		return nil, fmt.Errorf("read dead letters: %w", err)
-	}
-	return open, nil
-}
-
-func (s *Source) markAccepted(ctx context.Context, h *history) error {
-	rows, _ := s.cfg.Pool.Query(ctx, "SELECT key FROM ebb.excluded_rows WHERE aggregate = $1 AND NOT prior", s.spec.Aggregate)
-	accepted := map[string]bool{}
-	var key []byte
-	if _, err := pgx.ForEachRow(rows, []any{&key}, func() error { accepted[string(key)] = true; return nil }); err != nil {
-		return fmt.Errorf("read accepted losses: %w", err)
-	}
-	for _, e := range h.events {
-		e.accepted = accepted[string(e.key())]
-	}
-	return nil
-}
-
-// readRows returns the table's rows in their most likely commit order, and marks their events in h.
-// h must have been read first, so that each of its events was committed before the rows are read.
-func (s *Source) readRows(ctx context.Context, h *history) ([]row, error) {
-	found, err := s.reader().ReadRows(ctx, s.conn, s.outbox.Layout, time.Time{})
-	if err != nil {
-		return nil, err
-	}
+// usedTypes returns the event types that can cause calls.
+func (s *Source) usedTypes(ctx context.Context) ([]string, error) {
 	versions, err := s.cfg.Store.Versions(ctx)
 	if err != nil {
 		return nil, err
@@ -173,31 +114,121 @@ func (s *Source) readRows(ctx context.Context, h *history) ([]row, error) {
 			used = append(used, v.EventTypes...)
 		}
 	}
-	cancels, err := s.readCancels(ctx)
-	if err != nil {
-		return nil, err
-	}
-	rows := make([]row, len(found))
-	for i, r := range found {
-		rows[i] = row{Row: r, ignored: !slices.Contains(used, r.Type), applied: cancels.find(r.Event) != nil}
-		if e := h.find(r.Event); e != nil {
-			e.inTable = true
-			rows[i].unmapped = e.unmapped && r.Type != ""
-			if rows[i].unmapped {
-				continue // an earlier mapping left a column out of the record, so only the row can supply the event
-			}
-			rows[i].stored = true
-			rows[i].storedAt = e.at
-			rows[i].published = e.inTopic || !s.outbox.Gaps.Unbounded()
-		}
-	}
-	return rows, nil
+	return used, nil
 }
 
-func (s *Source) reader() audit.Config {
-	return audit.Config{
-		Env: s.cfg.Env, Decoder: s.cfg.Decoder, Source: s.spec.Aggregate,
+func (p *planner) run(ctx context.Context, c *comparison) error {
+	source := c.outbox.Spec.Aggregate
+	p.sends = c.db.writer("sends", "position", "n", "key", "location", "row_time")
+	p.exclusions = c.db.writer("exclusions", "key")
+	p.unseen = p.decisions.releasedIDs(source)
+	err := eachBatch(ctx, c.db, c.rowsSQL(), []any{source}, scanRow, func(rows []row) error {
+		for _, r := range rows {
+			if err := p.add(ctx, r); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("plan the rows: %w", err)
 	}
+	if err := p.settle(ctx); err != nil {
+		return err
+	}
+	if len(p.unseen) > 0 { // SkipHeld would turn a mistyped ID into a lost event
+		return fmt.Errorf("cannot release %s:%s: no such row is being recovered", source, p.unseen[0])
+	}
+	if err := p.sends.finish(ctx); err != nil {
+		return err
+	}
+	return p.exclusions.finish(ctx)
+}
+
+// add takes the next row, after settling the earlier ones unless their fate depends on it.
+func (p *planner) add(ctx context.Context, r row) error {
+	if !r.Time.IsZero() && r.Time.Before(p.since) {
+		return nil
+	}
+	p.unseen = slices.DeleteFunc(p.unseen, func(id string) bool { return id == r.ID })
+	r.ignored = !slices.Contains(p.usedTypes, r.Type)
+	r.published = r.published || r.stored && !mayBeUnread(p.outbox.Gaps, r.storedAt)
+	if p.exclude(r) {
+		return nil
+	}
+	held := p.aggregate
+	if len(held) > 0 && (held[0].AggregateID != r.AggregateID || len(held) == 1 && held[0].stored && r.stored) {
+		if err := p.settle(ctx); err != nil {
+			return err
+		}
+	}
+	p.aggregate = append(p.aggregate, r)
+	return nil
+}
+
+// mayBeUnread reports whether a consumer may have missed a stored event whose record is gone.
+func mayBeUnread(gaps cdc.Gaps, storedAt time.Time) bool {
+	return slices.ContainsFunc(gaps, func(g cdc.Gap) bool {
+		return g.Cause == cdc.TopicLost || g.Cause == cdc.RecordsExpired && storedAt.After(g.From.Add(-commitMargin))
+	})
+}
+
+// settle decides on the rows that were added since the last call.
+func (p *planner) settle(ctx context.Context) error {
+	v := p.decide(omitPending(p.aggregate))
+	p.aggregate = p.aggregate[:0]
+	p.count(v)
+	var position int64
+	for i, at := range rowTimes(p.outbox, v.send) {
+		r := v.send[i]
+		if r.published {
+			continue
+		}
+		position = max(position, r.position) // an operator may have reordered the rows
+		p.sent++
+		if err := p.sends.add(ctx, position, p.sent, r.Key, r.location, nullIfZero(at)); err != nil {
+			return err
+		}
+	}
+	for _, r := range v.skip {
+		if err := p.exclusions.add(ctx, r.Key); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// omitPending removes the rows of an aggregate that the slot will deliver in commit order, so that rows
+// written during a recovery are never held or skipped. It keeps those that a missed row follows.
+func omitPending(rows []row) []row {
+	var kept []row
+	missed := false
+	for _, r := range slices.Backward(rows) {
+		if !r.stored && r.pending && !missed {
+			continue
+		}
+		missed = missed || !r.stored && !r.Prior
+		kept = append(kept, r)
+	}
+	slices.Reverse(kept)
+	return kept
+}
+
+// send publishes the planned rows in order.
+func (c *comparison) send(ctx context.Context, stream relay.Config) error {
+	publisher, err := relay.NewRepublisher(stream, c.snapshot)
+	if err != nil {
+		return err
+	}
+	defer publisher.Close()
+	scan := func(from pgx.CollectableRow) (r relay.SelectedRow, err error) {
+		var at pgtype.Timestamptz
+		err = from.Scan(&r.Key, &r.Location, &at)
+		r.Time = at.Time
+		return r, err
+	}
+	return eachBatch(ctx, c.db, "SELECT key, location, row_time FROM pg_temp.sends ORDER BY position, n", nil, scan,
+		func(rows []relay.SelectedRow) error { return publisher.SendRows(ctx, rows) })
 }
 
 // follows reports whether the table's columns show that r was written after prev, the preceding
@@ -207,7 +238,7 @@ func (r row) follows(prev row, o cdc.Outbox) bool {
 		return true
 	}
 	if o.OrderedByID() { // false if the IDs contradict the times
-		return audit.CompareIDs(r.ID, prev.ID) > 0
+		return len(r.ID) > len(prev.ID) || len(r.ID) == len(prev.ID) && r.ID > prev.ID
 	}
 	return o.OrderedByTime() && !prev.Time.IsZero() && r.Time.After(prev.Time)
 }

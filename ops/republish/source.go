@@ -31,9 +31,9 @@ type Source struct {
 	outbox cdc.Outbox
 
 	dropSlot bool
-	slotLost bool      // the slot cannot deliver every row
 	since    time.Time // of the oldest row to republish
-	compared comparison
+	compared *comparison
+	lost     losses
 }
 
 // OpenSource connects to a source's database. cfg describes Ebb's own stream.
@@ -54,11 +54,19 @@ func OpenSource(ctx context.Context, cfg Config, spec *sources.Spec) (s *Source,
 	return s, nil
 }
 
-// Close closes the connection to the source's database.
+// Close closes the connections.
 func (s *Source) Close() {
+	s.closeComparison()
 	if s.conn != nil {
 		_ = s.conn.Close(context.Background())
 	}
+}
+
+func (s *Source) closeComparison() {
+	if s.compared != nil {
+		s.compared.close()
+	}
+	s.compared = nil
 }
 
 func (s *Source) resetReport() {
@@ -86,6 +94,7 @@ func (s *Source) Run(ctx context.Context, stopConnector func() error) error {
 			return err
 		}
 	}
+	s.closeComparison() // its snapshot holds a lock on the table
 	if s.conn != nil {
 		if err := stopConnector(); err != nil {
 			return err
@@ -222,15 +231,17 @@ func (s *Source) Preview(ctx context.Context) error {
 	s.resetReport()
 	r := &s.Report
 	if s.conn == nil {
-		r.addPeriod("Ebb cannot republish the records of external topic "+s.spec.ExternalTopic, time.Time{})
+		r.addPeriod("Ebb cannot republish the records of external topic "+s.spec.ExternalTopic, time.Time{}, time.Time{})
 		return nil
 	}
-	h, err := s.readHistory(ctx)
+	s.closeComparison()
+	db, err := openScratch(ctx, s.cfg.DSN, comparisonTables)
 	if err != nil {
 		return err
 	}
-	rows, err := s.readRows(ctx, h)
-	if err != nil {
+	c := &comparison{db: db, outbox: s.outbox}
+	s.compared = c
+	if err := s.load(ctx, c); err != nil {
 		return err
 	}
 	// Read last: retention advances the horizon before it deletes events.
@@ -238,75 +249,38 @@ func (s *Source) Preview(ctx context.Context) error {
 	if err := s.cfg.Pool.QueryRow(ctx, "SELECT horizon FROM ebb.retention").Scan(&horizon); err != nil {
 		return fmt.Errorf("read retention horizon: %w", err)
 	}
+	if err := s.findLosses(ctx, c, horizon); err != nil {
+		return err
+	}
+	return s.plan(ctx, c, horizon)
+}
+
+// findLosses adds what cannot be republished to the report.
+func (s *Source) findLosses(ctx context.Context, c *comparison, horizon time.Time) error {
 	if s.spec.Outbox.RowsDeleted() {
-		s.findDeletedPeriod(h, horizon)
-	} else if err := s.findLost(ctx, h, rows); err != nil {
-		return err
+		return s.findDeletedPeriod(ctx, c, horizon)
 	}
-	rows = slices.DeleteFunc(rows, func(r row) bool { return !r.Time.IsZero() && r.Time.Before(s.since) })
-	rows, err = s.omitPending(ctx, rows)
+	sequence, last, err := s.sequence(ctx)
 	if err != nil {
 		return err
 	}
-	r.Plan, err = newPlan(s.outbox, rows, horizon, s.cfg.Decisions)
-	r.Events = len(r.send)
-	return err
-}
-
-// omitPending removes the rows that the slot will deliver in commit order, so that rows written during a
-// recovery are never held or skipped. It keeps those that a missed row of their aggregate follows.
-func (s *Source) omitPending(ctx context.Context, rows []row) ([]row, error) {
-	if s.dropSlot || !slices.ContainsFunc(rows, func(r row) bool { return !r.stored }) {
-		return rows, nil
+	if err := s.findLost(ctx, c, sequence, last); err != nil {
+		return err
 	}
-	pending, err := cdc.PendingRows(ctx, s.conn, s.spec, s.cfg.Slot)
-	if err != nil {
-		return nil, err
-	}
-	var kept []row
-	missed := map[string]bool{}
-	for _, r := range slices.Backward(rows) {
-		if !r.stored && pending[string(r.Key)] && !missed[r.AggregateID] {
-			continue
-		}
-		missed[r.AggregateID] = missed[r.AggregateID] || !r.stored && !r.Prior && !r.Skipped
-		kept = append(kept, r)
-	}
-	slices.Reverse(kept)
-	return kept, nil
-}
-
-// findDeletedPeriod reports the period whose rows existed only in the WAL or the topic.
-func (s *Source) findDeletedPeriod(h *history, horizon time.Time) {
-	gaps := s.outbox.Gaps
-	from := s.outbox.Start
-	if s.cfg.NothingLost && !s.slotLost && !gaps.Unbounded() {
-		return
-	}
-	if horizon.After(from) { // consumers no longer recognize earlier events as duplicates
-		from = horizon
-	}
-	if !gaps.Unbounded() {
-		from = h.latest(from)
-	}
-	s.Report.addPeriod("the table keeps no rows to republish", from)
-	if gaps.Restored() {
-		s.Report.note("Ebb cannot list the events that the service has lost; compare the sagas since its restore point with its records")
-	}
+	return s.findPruned(ctx, c, last)
 }
 
 // resume republishes the planned rows and lets the stream continue from the slot.
 func (s *Source) resume(ctx context.Context) (err error) {
 	r := &s.Report
-	r.Events, err = relay.Republish(ctx, s.relay, time.Time{}, relay.Selection{Table: s.spec.Outbox.Table, Rows: r.send})
-	if err != nil {
+	if err := s.compared.send(ctx, s.relay); err != nil {
 		return err
 	}
 	if err := s.resetOffsets(ctx); err != nil {
 		return err
 	}
 	if len(r.Lost) > 0 || s.outbox.Gaps.Restored() && !s.cfg.NothingLost {
-		since := s.compared.intactUntil
+		since := s.lost.intactUntil
 		if !since.IsZero() {
 			since = since.Add(-commitMargin)
 		}
@@ -321,11 +295,7 @@ func (s *Source) resume(ctx context.Context) (err error) {
 	if err := relay.Accept(ctx, s.relay); err != nil {
 		return err
 	}
-	excluded := r.skipped
-	for _, e := range s.compared.lost {
-		excluded = append(excluded, e.key())
-	}
-	return s.outbox.Recovered(ctx, s.cfg.Pool, excluded, s.backfill())
+	return s.outbox.Recovered(ctx, s.compared.db, "SELECT key FROM pg_temp.exclusions", s.backfill())
 }
 
 func (s *Source) backfill() bool { return slices.Contains(s.cfg.Backfill, s.spec.Aggregate) }

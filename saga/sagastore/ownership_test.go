@@ -38,7 +38,11 @@ const writeVerb = `\b(?:INSERT\s+INTO|UPDATE|DELETE\s+FROM|MERGE\s+INTO|TRUNCATE
 // writeStatement matches a write to a table in schema ebb, or to one whose name is computed.
 var writeStatement = regexp.MustCompile(`(?i:` + writeVerb + `"?ebb"?\."?(\w*))|` + writeVerb + "(?:%|[\"`]\\s*\\+)|\\.CopyFrom\\(")
 
+// temporaryCopy matches a COPY into a temporary table.
+var temporaryCopy = regexp.MustCompile(`\.CopyFrom\(ctx, pgx\.Identifier\{"pg_temp",`)
+
 func forbiddenWrites(file, source string) (found []string) {
+	source = temporaryCopy.ReplaceAllString(source, "")
 	for _, m := range writeStatement.FindAllStringSubmatch(source, -1) {
 		if otherWriters[m[1]] != path.Dir(file) {
 			found = append(found, file+": "+m[0])

@@ -1,0 +1,193 @@
+package republish
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/internal/pgsession"
+)
+
+// needsRows reports whether only the table can supply the events of a gap. The other gaps leave them in
+// the slot or the topic.
+func needsRows(g cdc.Gap) bool {
+	return g.Cause != cdc.Moved && g.Cause != cdc.RowsVanished && g.Cause != cdc.Requested
+}
+
+// streamedBefore returns a time such that a row that was written earlier and that Ebb knows precedes the
+// gap's rows.
+func streamedBefore(g cdc.Gap) time.Time {
+	found := cmp.Or(g.FoundAt, time.Now())
+	if g.Cause == cdc.SlotLost || g.Cause == cdc.TopicLost { // nothing was read after the loss
+		return found
+	}
+	return cmp.Or(g.From, found)
+}
+
+// findPruned adds a period to the report for each gap whose rows the service may have deleted. last is
+// the latest value of the ID sequence, or -1.
+func (s *Source) findPruned(ctx context.Context, c *comparison, last int64) error {
+	gaps := s.outbox.Gaps
+	bySequence := s.outbox.Serial() && gaps.Bypassed()
+	if bySequence {
+		if err := s.findMissingIDs(ctx, c, last); err != nil {
+			return err
+		}
+	}
+	for _, g := range gaps {
+		// After a lost slot, the sequence accounts for every row. The latest rows of a restored table
+		// are listed as lost events.
+		if !needsRows(g) || g.Cause == cdc.SlotLost && (bySequence && last >= 0 || s.Report.LostCount > 0) {
+			continue
+		}
+		reason, err := s.prunedDuring(ctx, c, g)
+		if err != nil {
+			return fmt.Errorf("look for pruned rows: %w", err)
+		}
+		if reason != "" {
+			s.Report.addPeriod("possible loss: "+reason, g.From, g.To)
+		}
+	}
+	return nil
+}
+
+// prunedDuring returns the evidence that rows of a gap were deleted, or "". Pruning removes the oldest
+// rows first, so a table that is pruned still has the gap's rows if it has an earlier one.
+func (s *Source) prunedDuring(ctx context.Context, c *comparison, g cdc.Gap) (string, error) {
+	if g.Cause == cdc.RowsMissing {
+		gone, err := c.aggregatesWithoutRows(ctx, g)
+		if err != nil {
+			return "", err
+		}
+		if gone.total > 0 {
+			return fmt.Sprintf("the missing rows of %s %s were deleted", g.Source, gone), nil
+		}
+	}
+	var hasEarlierRow, lacksKnownRow bool
+	err := c.db.QueryRow(ctx, `SELECT `+priorRowSQL+` OR EXISTS (SELECT FROM pg_temp.table_rows WHERE written_at < $3)
+			OR EXISTS (SELECT FROM pg_temp.matches JOIN pg_temp.events e ON e.n = event_n JOIN pg_temp.table_rows r ON r.n = row_n
+				WHERE least(e.at, r.written_at + $4::interval) < $2),
+		EXISTS (SELECT FROM pg_temp.events e WHERE `+missingSQL+`) OR EXISTS (SELECT FROM ebb.excluded_rows WHERE aggregate = $1 AND prior)`,
+		c.outbox.Spec.Aggregate, streamedBefore(g), g.From.Add(-c.zoneError()), c.zoneError()).Scan(&hasEarlierRow, &lacksKnownRow)
+	if err != nil {
+		return "", err
+	}
+	if hasEarlierRow {
+		return "", nil
+	}
+	pruned := lacksKnownRow
+	if !pruned {
+		pruned, err = s.deletedUnknownRows(ctx, c)
+		if err != nil {
+			return "", err
+		}
+	}
+	if !pruned {
+		return "", nil
+	}
+	return "the service has pruned every row from before the gap, so it may have pruned rows that Ebb never received", nil
+}
+
+// zoneError returns by how much the rows' times may be off.
+func (c *comparison) zoneError() time.Duration {
+	if c.outbox.Zoneless() {
+		return cdc.MaxZoneOffset
+	}
+	return 0
+}
+
+// deletedUnknownRows consults the server's statistics if Ebb knows no event whose absence would show
+// that the table is pruned.
+func (s *Source) deletedUnknownRows(ctx context.Context, c *comparison) (deleted bool, err error) {
+	var knowsEvents bool
+	if err := c.db.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_temp.events WHERE expected)").Scan(&knowsEvents); err != nil {
+		return false, err
+	}
+	if knowsEvents {
+		return false, nil
+	}
+	err = s.conn.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_stat_all_tables, (SELECT `+pgsession.TableOID("$1")+`) t (oid)
+		WHERE n_tup_del > 0 AND (relid = t.oid OR relid IN (SELECT relid FROM pg_partition_tree(t.oid))))`, s.spec.Outbox.Table).Scan(&deleted)
+	return deleted, err
+}
+
+// aggregatesWithoutRows returns the aggregates that a gap names and that have no row in its period.
+func (c *comparison) aggregatesWithoutRows(ctx context.Context, g cdc.Gap) (excerpt, error) {
+	return readExcerpt(ctx, c.db.Conn, `SELECT item, n FROM unnest($1::text[]) WITH ORDINALITY named (item, n)
+		WHERE NOT EXISTS (SELECT FROM pg_temp.table_rows WHERE aggregate_id = item
+			AND coalesce(written_at + $4::interval >= $2, true) AND coalesce(written_at - $4::interval <= $3, true))`,
+		g.Aggregates, nullIfZero(g.From), nullIfZero(g.To), c.zoneError())
+}
+
+// findMissingIDs reports the IDs above the highest known one that the table lacks, up to last or its
+// highest ID. It includes the rows of all aggregate types, which share the sequence.
+func (s *Source) findMissingIDs(ctx context.Context, c *comparison, last int64) error {
+	var known int64
+	err := c.db.QueryRow(ctx, `SELECT coalesce(max(`+integerSQL("id")+`), 0) FROM (SELECT id FROM pg_temp.events
+		UNION ALL SELECT id FROM pg_temp.table_rows JOIN ebb.excluded_rows x USING (key) WHERE x.aggregate = $1 AND x.prior) ids`,
+		s.spec.Aggregate).Scan(&known)
+	if err != nil {
+		return fmt.Errorf("read the highest known ID: %w", err)
+	}
+	column := pgx.Identifier{s.spec.Fields.ID.Name}.Sanitize()
+	holes, err := readExcerpt(ctx, s.conn, fmt.Sprintf(`SELECT concat_ws(' to ', previous + 1, nullif(id - 1, previous + 1)) AS item, id AS n
+		FROM (
+			SELECT id, lag(id, 1, $1::int8) OVER (ORDER BY id) AS previous
+			FROM (SELECT %s::int8 FROM %s UNION ALL SELECT $2::int8 + 1) ids (id) WHERE id > $1::int8
+		) pairs WHERE id - 1 > previous`, column, s.spec.Outbox.Identifier()), known, last)
+	if err != nil {
+		return fmt.Errorf("look for missing IDs: %w", err)
+	}
+	if holes.total == 0 {
+		return nil
+	}
+	since, err := c.latest(ctx, s.outbox.Start)
+	if err != nil {
+		return err
+	}
+	s.Report.addPeriod(fmt.Sprintf("possible loss: IDs %s are unaccounted for; "+
+		"the service either pruned them before they were streamed, or never committed them", holes), since, time.Time{})
+	return nil
+}
+
+// latest returns the time of the latest event, or start if there is none since.
+func (c *comparison) latest(ctx context.Context, start time.Time) (time.Time, error) {
+	var latest pgtype.Timestamptz
+	err := c.db.QueryRow(ctx, "SELECT greatest(max(at), $1) FROM pg_temp.events", nullIfZero(start)).Scan(&latest)
+	if err != nil {
+		return time.Time{}, fmt.Errorf("read the time of the latest event: %w", err)
+	}
+	return latest.Time, nil
+}
+
+// findDeletedPeriod reports the period whose rows existed only in the WAL or the topic.
+func (s *Source) findDeletedPeriod(ctx context.Context, c *comparison, horizon time.Time) (err error) {
+	gaps := s.outbox.Gaps
+	if s.cfg.NothingLost && !slices.ContainsFunc(gaps, needsRows) {
+		return nil
+	}
+	from := s.outbox.Start
+	if horizon.After(from) { // consumers no longer recognize earlier events as duplicates
+		from = horizon
+	}
+	switch {
+	case !gaps.Unbounded():
+		from, err = c.latest(ctx, from)
+	case !gaps.Has(cdc.TopicLost) && gaps.From().After(from):
+		from = gaps.From()
+	}
+	if err != nil {
+		return err
+	}
+	s.Report.addPeriod("the table keeps no rows to republish", from, time.Time{})
+	if gaps.Restored() {
+		s.Report.note("Ebb cannot list the events that the service has lost; compare the sagas since its restore point with its records")
+	}
+	return nil
+}
