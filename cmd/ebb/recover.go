@@ -24,7 +24,8 @@ type recoverCmd struct {
 	Backfill    []string      `help:"Also send the rows written before this source was added. Destinations are called as for new events." placeholder:"SOURCE"`
 	Release     []string      `help:"Send held outbox rows. Name a source to send all of its rows, or list rows in the order to send them." placeholder:"SOURCE[:ID]"`
 	SkipHeld    bool          `help:"Permanently skip the held outbox rows that --release does not select."`
-	NothingLost bool          `help:"Assert that no commits were lost, as after a planned switchover, so no step is in doubt. Rejected if Kafka shows otherwise." xor:"loss"`
+	StoppedAt   time.Time     `help:"Time by which all of Ebb's processes had stopped before the restore. Events written later are not in doubt. Rejected if Kafka shows later activity." placeholder:"TIME" xor:"stopped"`
+	NothingLost bool          `help:"Assert that no commits were lost, as after a planned switchover, so no step is in doubt. Rejected if Kafka shows otherwise." xor:"loss,stopped"`
 	AcceptLoss  bool          `help:"Acknowledge the listed losses and let services resume." xor:"loss,dry"`
 	Takeover    bool          `help:"Take over Kafka from another installation or a running copy of this database, causing its services to exit."`
 	InFlight    time.Duration `help:"Maximum time that a sent request can remain in flight." default:"2m"`
@@ -40,6 +41,9 @@ its idempotency key, or parked. The command is safe to interrupt and rerun.
 Anything that cannot be restored is listed with the affected period, and services remain stopped until you pass
 --accept-loss. The command refuses to run on another installation's database, or on a copy while services still use the
 original.
+
+If a source's topic has lost records too, every row that the database does not know starts in doubt, and is listed. That
+applies to the rows written until the recovery, or until --stopped-at.
 
 With --source, the command repairs one source after the loss of its slot, publication or topic, or a restore of its
 database. It lists the events that the service has lost, undoes none of them, and keeps the source stopped until you pass
@@ -76,8 +80,8 @@ func (c *recoverCmd) Run(e *env) error {
 	if c.InFlight <= 0 {
 		return cmderr.Usage(errors.New("--in-flight must be positive"))
 	}
-	if c.Source != "" && (c.Takeover || c.Name != "") {
-		return cmderr.Usage(errors.New("--takeover and --name apply to Ebb's database and cannot be combined with --source"))
+	if c.Source != "" && (c.Takeover || c.Name != "" || !c.StoppedAt.IsZero()) {
+		return cmderr.Usage(errors.New("--takeover, --name and --stopped-at apply to Ebb's database and cannot be combined with --source"))
 	}
 	c.bar = e.newProgressBar()
 	stop, err := c.startInfra(e)
@@ -170,7 +174,7 @@ func (c *recoverCmd) config(e *env, s *service.Session) (cfg recovery.Config, er
 	cfg = recovery.Config{
 		Env: s.Env, Store: s.Store, Codec: s.Codec,
 		DryRun: c.DryRun, InFlight: c.InFlight, NothingLost: c.NothingLost, AcceptLoss: c.AcceptLoss, Takeover: c.Takeover,
-		Who: e.operator, Reason: c.Reason,
+		Who: e.operator, Reason: c.Reason, StoppedAt: c.StoppedAt,
 		Stream: republish.Config{
 			Env: s.Env, Store: s.Store, Decoder: s.Codec, Sources: set, Since: c.Since,
 			Topics:    setup.OwnTopics(c.Namespace, c.partitions(), 0),

@@ -79,6 +79,10 @@ func printRecovery(w io.Writer, r *recovery.Report) {
 	for _, loss := range r.Losses {
 		fmt.Fprintf(w, "LOSS        %s  %s\n", formatTime(loss.From), loss.Description)
 	}
+	for _, source := range r.SourcesInDoubt {
+		fmt.Fprintf(w, "in doubt    unknown events of source %s written until %s; each call is looked up, resent if idempotent, or parked\n",
+			source, formatTime(r.To))
+	}
 	d := r.Changes
 	if d == nil {
 		return

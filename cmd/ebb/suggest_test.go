@@ -67,6 +67,8 @@ func suggestions(text string) map[string][]suggest.Command {
 		"RecoverSince":       {suggest.RecoverSince("booking", time.Now().Add(-time.Hour)), suggest.RecoverSince("", time.Time{})},
 		"AcceptLoss":         forEachStream(suggest.AcceptLoss),
 		"RecoverNothingLost": {suggest.RecoverNothingLost()},
+		"AcceptLossUntil":    {suggest.AcceptLossUntil(time.Time{}), suggest.AcceptLossUntil(time.Now())},
+		"SkipHeldRows":       {suggest.SkipHeldRows("booking")},
 		"ReleaseHeldRows":    {suggest.ReleaseHeldRows("booking")},
 		"RemoveSource":       {suggest.RemoveSource("booking")},
 		"ForceRemoveSource":  {suggest.ForceRemoveSource("booking")},

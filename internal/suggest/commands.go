@@ -141,11 +141,22 @@ func RecoverSince(source string, since time.Time) Command {
 // AcceptLoss is like [Recover], and acknowledges a loss that the operator has reconciled.
 func AcceptLoss(source string) Command { return Recover(source).with("--accept-loss") }
 
+// AcceptLossUntil is like [AcceptLoss] for Ebb's database. It repeats --stopped-at unless that is zero.
+func AcceptLossUntil(stoppedAt time.Time) Command {
+	if stoppedAt.IsZero() {
+		return AcceptLoss("")
+	}
+	return AcceptLoss("").withValue("--stopped-at", stoppedAt.UTC().Format(time.RFC3339Nano))
+}
+
 // RecoverNothingLost is like [Recover], and asserts that Ebb's database has every commit.
 func RecoverNothingLost() Command { return Recover("").with("--nothing-lost") }
 
 // ReleaseHeldRows is like [Recover], and sends all held outbox rows of the source.
 func ReleaseHeldRows(source string) Command { return Recover(source).withValue("--release", source) }
+
+// SkipHeldRows is like [Recover], and discards all held outbox rows of the source.
+func SkipHeldRows(source string) Command { return Recover(source).with("--skip-held") }
 
 // RemoveSource unregisters a source whose rows have all been streamed.
 func RemoveSource(source string) Command { return command("source remove", source) }

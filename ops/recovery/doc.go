@@ -8,6 +8,7 @@
 //	begin     insert a row into ebb.database_identities, which prevents services from starting
 //	stream    recreate a lost slot or topics, and republish missing events (package republish)
 //	ids       advance the completion sequence past the numbers in Kafka
+//	doubt     store the lost period of each source whose topic has lost records too
 //	sagas     store all destinations' events up to the end offsets, without claiming steps
 //	decisions apply journal entries: saga checkpoints, pauses, holds and erasures
 //	          (destination versions are applied before the sagas)
@@ -31,6 +32,6 @@
 //
 // # Failpoints
 //
-// recover.begun, recover.stream, recover.ids, recover.sagas, recover.results,
+// recover.begun, recover.stream, recover.ids, recover.doubt, recover.sagas, recover.results,
 // recover.groups (package failpoint).
 package recovery

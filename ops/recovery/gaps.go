@@ -15,9 +15,9 @@ import (
 
 // gaps describes the parts of Kafka's history that the database may be missing and that can no
 // longer be read. It includes the gaps that an unfinished recovery found, because recreating topics
-// and advancing offsets destroys the evidence.
-func (r *Recovery) gaps(ctx context.Context, state dbidentity.State) ([]string, error) {
-	var gaps []string
+// and advancing offsets destroys the evidence. It also returns the topics that have a gap now.
+func (r *Recovery) gaps(ctx context.Context, state dbidentity.State) (gaps, damaged []string, err error) {
+	damaged = slices.Clone(state.History.Lost)
 	if state.Unfinished() {
 		gaps = slices.Clone(state.Identity.Gaps)
 	}
@@ -29,15 +29,15 @@ func (r *Recovery) gaps(ctx context.Context, state dbidentity.State) ([]string, 
 	}
 	seen, err := r.seenOffsets(ctx)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	starts, err := topics.Offsets(ctx, r.admin.ListStartOffsets, state.History.Topics...)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	ends, err := topics.Offsets(ctx, r.admin.ListEndOffsets, state.History.Topics...)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	ends.Each(func(end kadm.ListedOffset) {
 		start, _ := starts.Lookup(end.Topic, end.Partition)
@@ -46,12 +46,14 @@ func (r *Recovery) gaps(ctx context.Context, state dbidentity.State) ([]string, 
 		case slices.Contains(state.History.Lost, end.Topic):
 		case next < start.Offset:
 			gaps = append(gaps, fmt.Sprintf("%s no longer has offsets %d to %d", at, next, start.Offset-1))
+			damaged = append(damaged, end.Topic)
 		case next > end.Offset:
 			gaps = append(gaps, fmt.Sprintf("%s was truncated at offset %d", at, end.Offset))
+			damaged = append(damaged, end.Topic)
 		}
 	})
 	slices.Sort(gaps)
-	return slices.Compact(gaps), nil
+	return slices.Compact(gaps), damaged, nil
 }
 
 // seenOffsets returns the highest stored offset of each partition, or else its end offset when its

@@ -24,13 +24,15 @@ type LossError struct {
 	From, To time.Time
 	// Unproven is true if there is no evidence either way that the database lost commits.
 	Unproven bool
+	// StoppedAt is Config.StoppedAt.
+	StoppedAt time.Time
 }
 
 func (e *LossError) Error() string {
 	const layout = time.DateTime + "Z"
 	msg := fmt.Sprintf("cannot account for all events between %s and %s; services remain stopped. "+
 		"Reconcile that period with your external systems, then run %s",
-		e.From.UTC().Format(layout), e.To.Add(time.Second-1).UTC().Format(layout), suggest.AcceptLoss("").Code())
+		e.From.UTC().Format(layout), e.To.Add(time.Second-1).UTC().Format(layout), suggest.AcceptLossUntil(e.StoppedAt).Code())
 	if e.Unproven {
 		msg += ". If you are certain that the database has every commit, run " + suggest.RecoverNothingLost().Code() + " instead"
 	}
@@ -42,7 +44,7 @@ func (r *Report) Err() error {
 	if len(r.Losses) == 0 || r.Accepted {
 		return nil
 	}
-	e := &LossError{From: r.Losses[0].From, To: r.Losses[0].To, Unproven: r.Changes == nil && !r.provesLoss()}
+	e := &LossError{From: r.Losses[0].From, To: r.Losses[0].To, Unproven: r.Changes == nil && !r.provesLoss(), StoppedAt: r.stoppedAt}
 	for _, l := range r.Losses {
 		if l.From.Before(e.From) {
 			e.From = l.From

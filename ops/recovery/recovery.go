@@ -36,6 +36,9 @@ type Config struct {
 	DryRun bool
 	// InFlight is how long a request that was sent may still take effect.
 	InFlight time.Duration
+	// StoppedAt is when Ebb's last process stopped before the restore. Events written later were never
+	// sent. If it is zero, the lost period ends at the recovery.
+	StoppedAt time.Time
 	// NothingLost asserts that the server kept every commit, so no step is in doubt. Apply rejects
 	// it if Kafka shows otherwise.
 	NothingLost bool
@@ -71,6 +74,9 @@ type Report struct {
 	// were lost.
 	From time.Time `json:"since,omitzero"`
 	To   time.Time `json:"until,omitzero"`
+	// SourcesInDoubt lists the sources whose topic has lost records too. Their events start in doubt if
+	// they are unknown and were written before To.
+	SourcesInDoubt []string `json:"sourcesInDoubt,omitempty"`
 	// Losses lists what cannot be restored.
 	Losses []Loss `json:"losses"`
 	// Accepted reports whether the recovery finished despite the losses.
@@ -80,6 +86,9 @@ type Report struct {
 	state dbidentity.State
 	lost  *history
 	gaps  []string
+	// damagedTopics lists the topics that have gaps.
+	damagedTopics []string
+	stoppedAt     time.Time // see Config.StoppedAt
 }
 
 // Changes summarizes the changes that Apply made.
@@ -147,6 +156,17 @@ func (r *Recovery) CheckOwner(ctx context.Context) error {
 
 // Inspect compares the database with Kafka. It changes nothing.
 func (r *Recovery) Inspect(ctx context.Context) (*Report, error) {
+	out, err := r.compare(ctx)
+	if err != nil {
+		return out, err
+	}
+	if out.From.IsZero() && !r.cfg.StoppedAt.IsZero() {
+		return nil, fmt.Errorf("%w: --stopped-at does not apply, because Ebb's database has lost nothing", ErrInvalid)
+	}
+	return out, nil
+}
+
+func (r *Recovery) compare(ctx context.Context) (*Report, error) {
 	state, err := r.identity.Inspect(ctx)
 	if err != nil {
 		return nil, err
@@ -192,8 +212,14 @@ func (r *Recovery) assessLoss(ctx context.Context, out *Report) error {
 		starts = append(starts, out.state.Identity.From)
 	}
 	out.From = slices.MinFunc(slices.DeleteFunc(starts, time.Time.IsZero), time.Time.Compare)
-	out.gaps, err = r.gaps(ctx, out.state)
+	if err := r.endLostPeriod(out); err != nil {
+		return err
+	}
+	out.gaps, out.damagedTopics, err = r.gaps(ctx, out.state)
 	if err != nil {
+		return err
+	}
+	if err := r.findSourcesInDoubt(ctx, out); err != nil {
 		return err
 	}
 	for _, gap := range out.gaps {
@@ -249,7 +275,7 @@ func (r *Recovery) restore(ctx context.Context, out *Report, id *dbidentity.Iden
 		{"stream", func(ctx context.Context, _ *Report, id *dbidentity.Identity) error {
 			return r.restoreStream(ctx, !id.From.IsZero())
 		}},
-		{"ids", r.advanceSequence}, {"destinations", r.restoreDestinations},
+		{"ids", r.advanceSequence}, {"destinations", r.restoreDestinations}, {"doubt", r.restoreDoubt},
 		{"sagas", r.restoreSagas}, {"decisions", r.restoreDecisions},
 		{"results", r.restoreResults}, {"groups", r.resetGroups},
 	}
@@ -270,6 +296,9 @@ func (r *Recovery) restore(ctx context.Context, out *Report, id *dbidentity.Iden
 // start records the recovery. After a takeover it waits for the displaced services to exit and
 // returns a new report, which includes what they published in the meantime.
 func (r *Recovery) start(ctx context.Context, out *Report) (*Report, *dbidentity.Identity, error) {
+	if err := r.saveLostPeriods(ctx, out); err != nil { // before Begin accepts the current topics
+		return nil, nil, err
+	}
 	plan := dbidentity.Plan{From: out.From, Gaps: out.gaps, InFlight: r.cfg.InFlight, Who: r.cfg.Who, Reason: r.cfg.Reason}
 	id, err := r.identity.Begin(ctx, out.state, plan)
 	if err == nil {

@@ -114,7 +114,7 @@ func (r *Recovery) restoreResults(ctx context.Context, out *Report, id *dbidenti
 		}
 		after = open[len(open)-1]
 	}
-	loss := sagastore.Loss{From: id.From, Until: id.Until}
+	loss := sagastore.Loss{From: id.From, To: out.stoppedAt, Until: id.Until}
 	for list := range slices.Chunk(slices.Collect(maps.Values(known)), 50) {
 		restored, err := r.cfg.Store.Restore(ctx, loss, list)
 		if err != nil {
