@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"hash/maphash"
 	"sync"
 	"sync/atomic"
@@ -38,7 +39,8 @@ type recentPayload struct {
 // maxRecent is the maximum size in bytes of a cached payload and of its JSON.
 const maxRecent = 4 << 10
 
-// NewCodec returns a codec that finds schemas through client.
+// NewCodec returns a codec that finds schemas through client. If client is nil, the codec can only
+// decode JSON.
 func NewCodec(client *Client) *Codec { return &Codec{client: client, seed: maphash.MakeSeed()} }
 
 // Decoded is a payload converted to JSON.
@@ -61,7 +63,10 @@ func (c *Codec) Decode(ctx context.Context, payload []byte) (Decoded, error) {
 		return c.decode(ctx, bytes.Clone(payload), 0)
 	}
 	at := &c.recent[maphash.Bytes(c.seed, payload)%uint64(len(c.recent))]
-	generation := c.client.generation.Load()
+	var generation int64
+	if c.client != nil {
+		generation = c.client.generation.Load()
+	}
 	if r := at.Load(); r != nil && r.generation == generation && bytes.Equal(r.payload, payload) {
 		return r.decoded, nil
 	}
@@ -168,6 +173,9 @@ func (c *Codec) writerOf(ctx context.Context, payload []byte) (*writer, []byte, 
 	id := binary.BigEndian.Uint32(payload[1:headerLen])
 	if id == 0 || id > 1<<31-1 {
 		return nil, nil, &DecodeError{Reason: ReasonFormat, Offset: 1, Detail: "schema ID must be between 1 and 2147483647"}
+	}
+	if c.client == nil {
+		return nil, nil, &UnavailableError{Op: fmt.Sprint("schema ID ", id), Err: errors.New("no registry is configured")}
 	}
 	w, err := c.client.writerByID(ctx, int(id))
 	if err != nil {

@@ -13,16 +13,26 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
+// auditFlag configures the delivery audit.
+type auditFlag struct {
+	AuditInterval time.Duration `help:"Pause between two comparisons of an outbox table's new rows with Kafka. Each row is compared again after 120 intervals, so a shorter interval can miss the rows of a long transaction." default:"30s" env:"EBB_AUDIT_INTERVAL" placeholder:"DURATION"`
+}
+
+func (f auditFlag) checkAuditInterval() error {
+	if f.AuditInterval <= 0 {
+		return cmderr.Usage(errors.New("--audit-interval must be positive"))
+	}
+	return nil
+}
+
 type monitorCmd struct {
 	connFlags
 	serverFlags
 	retentionFlags
 	connectFlags
 	slotFlag
+	auditFlag
 	Frozen time.Duration `help:"Restart the connector if its slot has unread WAL and does not advance for this long. Must exceed the longest transaction." default:"2m" name:"frozen-after"`
-
-	CompareEvery  time.Duration `help:"Look up recent outbox rows in Kafka at this interval, like ebb recover --dry-run. Off by default, because it reads the topics." env:"EBB_COMPARE_EVERY" placeholder:"DURATION"`
-	CompareWindow time.Duration `help:"Age of the oldest rows that --compare-every looks up." default:"24h" env:"EBB_COMPARE_WINDOW" placeholder:"DURATION"`
 }
 
 func (monitorCmd) Help() string {
@@ -31,7 +41,7 @@ func (monitorCmd) Help() string {
   - The replication slot
   - Each registered destination's backlog, even if no consumer is running
   - The Debezium connectors, including those of sources, if the Kafka Connect URL is set
-  - Outbox rows that are missing from Kafka, with --compare-every
+  - Outbox rows that are missing from Kafka
 
 The monitor restarts a connector task with backoff if it fails or stalls with unread WAL. After the third failure with the
 same error at the same position, restarts stop and /readyz reports the required action.
@@ -48,8 +58,8 @@ Examples:
 }
 
 func (c *monitorCmd) Run(e *env) error {
-	if c.CompareEvery < 0 || c.CompareWindow <= 0 {
-		return cmderr.Usage(errors.New("--compare-every and --compare-window must be positive"))
+	if err := c.checkAuditInterval(); err != nil {
+		return err
 	}
 	if err := c.resolveAddrs(true, services.TracingEnabled()); err != nil {
 		return err
@@ -69,7 +79,7 @@ func (c *monitorCmd) Run(e *env) error {
 	cfg := services.MonitorConfig{
 		Env: env, Store: store, Conn: conn, Keep: c.Keep,
 		Connector: c.mainConnector(c.Namespace), Rules: connector.Rules{FrozenAfter: c.Frozen},
-		CompareEvery: c.CompareEvery, CompareWindow: c.CompareWindow,
+		AuditInterval: c.AuditInterval,
 	}
 	if c.Connect != "" {
 		cfg.Connect, err = c.client()

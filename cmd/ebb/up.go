@@ -34,6 +34,7 @@ type upCmd struct {
 	poolFlag
 	dirFlags
 	memoryFlag
+	auditFlag
 	Partitions    int32         `help:"Partition count for new topics, which limits the number of consumers per destination. A single process needs only one." default:"1"`
 	Infra         bool          `help:"Run only the database, broker and schema registry, for use with services in separate processes."`
 	HTTP          string        `help:"Listen address for the console and API. Defaults to 127.0.0.1:8080, or a free port if that one is in use." name:"http" env:"EBB_HTTP" placeholder:"HOST:PORT"`
@@ -51,6 +52,9 @@ type upCmd struct {
 
 func (c *upCmd) Run(e *env, command *kong.Context) error {
 	if err := rejectUnusedSettings(command, os.Environ()); err != nil {
+		return err
+	}
+	if err := c.checkAuditInterval(); err != nil {
 		return err
 	}
 	if c.Exit && c.Demo == 0 {
@@ -229,7 +233,7 @@ func (c *upCmd) serve(e *env, servers *infra.Servers, listeners services.Listene
 	sourceDir, destinationDir := c.dirs(servers)
 	all := services.AllInOne{
 		Conn: conn.serviceConfig(e.log), Servers: servers, Listeners: listeners, Gate: gate, Hosts: c.Hosts, Grace: c.Grace, Batch: c.Batch,
-		Retention: c.retentionFlags.retentionConfig(s.Env), Extra: sample,
+		Retention: c.retentionFlags.retentionConfig(s.Env), AuditInterval: c.AuditInterval, Extra: sample,
 		Sources: sourceDir, Destinations: destinationDir, Partitions: c.Partitions, MemoryBudget: c.MemoryBudget.bytes(),
 		Simulator: simulatorConfig(e, cmp.Or(c.Ledger, filepath.Join(c.Data, "simulator.ledger")), c.Quiet, c.Sync),
 	}

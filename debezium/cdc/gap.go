@@ -72,6 +72,8 @@ type Gap struct {
 	Aggregates []string `json:"aggregates,omitempty"`
 	// FoundAt is when the gap was first stored. RecordGap ignores it.
 	FoundAt time.Time `json:"foundAt,omitzero"`
+	// ClosedAt is zero while the gap is open. RecordGap ignores it.
+	ClosedAt time.Time `json:"closedAt,omitzero"`
 
 	// id and revision identify the stored state from which the gap was read.
 	id       uuid.UUID
@@ -177,16 +179,26 @@ func AcceptedGaps(ctx context.Context, db pgsession.Database) (Gaps, error) {
 	return readGaps(ctx, db, "resolution = 'accepted'")
 }
 
+// LastClosed returns when a gap of a source was last closed, or the zero time.
+func LastClosed(ctx context.Context, db pgsession.Database, source string) (time.Time, error) {
+	var closed pgtype.Timestamptz
+	if err := db.QueryRow(ctx, "SELECT max(closed_at) FROM ebb.gaps WHERE source = $1", source).Scan(&closed); err != nil {
+		return time.Time{}, fmt.Errorf("read closed gaps: %w", err)
+	}
+	return closed.Time, nil
+}
+
 func readGaps(ctx context.Context, db pgsession.Database, condition string) (Gaps, error) {
 	// CollectRows returns the error
-	rows, _ := db.Query(ctx, `SELECT id, revision, source, cause, key, reason, lower(period), upper(period), aggregates, found_at
+	rows, _ := db.Query(ctx, `SELECT id, revision, source, cause, key, reason, lower(period), upper(period), aggregates, found_at, closed_at
 		FROM ebb.gaps WHERE `+condition+` ORDER BY found_at, id`)
 	gaps, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (Gap, error) {
 		var g Gap
-		var from, to pgtype.Timestamptz
-		err := row.Scan(&g.id, &g.revision, &g.Source, &g.Cause, &g.Key, &g.Reason, &from, &to, &g.Aggregates, &g.FoundAt)
+		var from, to, closed pgtype.Timestamptz
+		err := row.Scan(&g.id, &g.revision, &g.Source, &g.Cause, &g.Key, &g.Reason, &from, &to, &g.Aggregates, &g.FoundAt, &closed)
 		g.From = from.Time
 		g.To = to.Time
+		g.ClosedAt = closed.Time
 		return g, err
 	})
 	if err != nil {

@@ -141,7 +141,6 @@ func TestRun_FindsLostRows(t *testing.T) {
 	b.stream()
 	report = b.run()
 	require.Empty(t, report.Missing)
-	require.Equal(t, len(there), report.Copies)
 }
 
 // A row whose record Kafka has deleted is not necessarily lost.
@@ -192,16 +191,50 @@ func TestRun_MissingTopic(t *testing.T) {
 	require.Len(t, b.run().Missing, 1)
 }
 
-func TestRun_RejectsOversizedWindow(t *testing.T) {
+func TestAuditor_FindsLostRowsOfOwnOutbox(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
+	auditor, err := audit.New(b.cfg, time.Hour)
+	require.NoError(t, err)
+	stop := b.stream()
 	b.write(2)
-	b.cfg.MaxRows = 3
-	_, err := audit.Run(t.Context(), b.cfg, b.from)
-	var many *audit.TooManyRowsError
-	require.ErrorAs(t, err, &many)
-	_, err = audit.Run(t.Context(), audit.Config{}, b.from)
-	for _, want := range []string{"missing Pool", "missing Brokers"} {
-		require.ErrorContains(t, err, want)
+	require.Empty(t, b.run().Missing)
+	require.NoError(t, auditor.RunOnce(t.Context(), ""))
+	stop()
+	b.write(1)
+	b.lose()
+	b.stream()
+	var gaps cdc.Gaps
+	testkit.Eventually(t, func() (bool, string) {
+		require.NoError(t, auditor.RunOnce(t.Context(), ""))
+		gaps, err = cdc.OpenGaps(t.Context(), b.pool)
+		require.NoError(t, err)
+		return len(gaps) > 0, "no gap"
+	})
+	require.Equal(t, cdc.RowsMissing, gaps[0].Cause)
+	require.Empty(t, gaps[0].Source)
+	require.Equal(t, []string{"0"}, gaps[0].Aggregates)
+}
+
+// A dry run also compares a table that the continuous audit cannot follow.
+func TestRun_ComparesSources(t *testing.T) {
+	t.Parallel()
+	for name, l := range map[string]layout{"ordered": indexedTime, "serial": serialID, "unordered": randomID} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newService(t, l.with("INSERT INTO trips (aggregateid) VALUES ('prior')", ""))
+			s.deliver("a", "b", "c")
+			s.insert("lost")
+			s.deliver("d", "e", "f")
+			defer s.confirm()()
+			s.cfg.Source = source
+			report, err := audit.Run(t.Context(), s.cfg, time.Now().Add(-time.Hour))
+			require.NoError(t, err)
+			require.Empty(t, report.Skipped)
+			require.Equal(t, 7, report.Rows)
+			require.Len(t, report.Missing, 1)
+			require.Equal(t, "lost", report.Missing[0].AggregateID)
+			require.Empty(t, s.gaps())
+		})
 	}
 }

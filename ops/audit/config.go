@@ -26,14 +26,17 @@ type Config struct {
 	// SkipUnread does not wait for a slot that has no reader. If its stream has unpublished rows, the
 	// stream is listed in Report.Skipped.
 	SkipUnread bool
-	// MaxRows limits the number of rows held in memory. It defaults to 5 million.
+	// MaxRows limits the number of rows held in memory. It defaults to 1 million.
 	MaxRows int
+	// BatchSize is the number of rows that one statement reads. It defaults to 10,000.
+	BatchSize int
 }
 
 // validate validates the configuration and returns it with defaults applied.
 func (c Config) validate() (Config, error) {
 	c.Wait = cmp.Or(c.Wait, time.Minute)
-	c.MaxRows = cmp.Or(c.MaxRows, 5_000_000)
+	c.MaxRows = cmp.Or(c.MaxRows, 1_000_000)
+	c.BatchSize = cmp.Or(c.BatchSize, 10_000)
 	var problems []error
 	report := func(bad bool, what string) {
 		if bad {
@@ -53,9 +56,14 @@ func (c Config) validate() (Config, error) {
 type SlotBehindError struct {
 	Slot   string
 	Waited time.Duration
+	// Unread is set if Config.SkipUnread prevented the wait.
+	Unread bool
 }
 
 func (e *SlotBehindError) Error() string {
+	if e.Unread {
+		return "slot " + e.Slot + " has no reader, so the latest rows are not published yet; start the relay or the connector"
+	}
 	return fmt.Sprintf("slot %s did not confirm the latest rows within %s; start the relay or connector and retry, or run %s",
 		e.Slot, e.Waited, suggest.StatusAll().Code())
 }
@@ -67,9 +75,9 @@ func (e *NoSlotError) Error() string {
 	return fmt.Sprintf("replication slot %s does not exist; run ebb recover to create it", e.Slot)
 }
 
-// TooManyRowsError means that the window has more than Config.MaxRows rows.
+// TooManyRowsError means that more than Config.MaxRows rows are missing, or share one position.
 type TooManyRowsError struct{ Max int }
 
 func (e *TooManyRowsError) Error() string {
-	return fmt.Sprintf("the time range has more than %d rows; split it into shorter ranges", e.Max)
+	return fmt.Sprintf("more than %d rows are missing or have the same time", e.Max)
 }

@@ -1,23 +1,36 @@
-// Package audit verifies that every committed outbox row has a record in Kafka. The stream
-// itself gives no sign when a connector loses rows on restart, a slot is dropped or lost, or a
-// topic is truncated. Package republish publishes the missing rows.
+// Package audit verifies that every committed outbox row has a record in Kafka, whatever the cause of a
+// loss may be. Package republish publishes the missing rows.
+//
+// [Auditor] does so continuously and records what it finds as gaps, and [ReadCoverage] reports how far it
+// has come. [Run] compares a period once, and [Verify] checks a source after a failover.
 //
 // # Model
 //
-//	read     the rows in a time window, and the WAL position after them
-//	wait     until the slot has confirmed that position
-//	scan     the topics, from the start of the window to their end offsets
-//	report   the rows whose ID appears in no record
+//	read     a batch of rows after the cursor
+//	match    their IDs with the records near the cursor
+//	wait     for the slot to confirm the end of the WAL, if rows are left
+//	search   the new records, the saga store and then the whole topic
+//	report   the rows that are still left
 //
-// A row is lost if the slot has confirmed it but it has no record. Rows are selected by their
-// UUIDv7 timestamp, which comes from the database's clock. Records are matched only by their "id"
-// header.
+// A row is lost if the slot has passed it and it has no record. It is unaudited instead if Kafka may
+// have expired or compacted its record. Rows that predate the source, that an operator has excluded or
+// accepted as lost, or that belong to another source need no record.
 //
-// A source's rows and records are both read through its mapping, and matched by event ID and aggregate
-// ID. Rows without a time are always compared, and rows that predate the source never are.
+// # Cursors
 //
-// # Deleted records
+// A cursor follows an integer ID, a time column or a UUIDv7 ID, and never passes the database's clock.
+// A transaction may commit after the head cursor has passed its rows, so a tail cursor reads each range
+// again at least 120 intervals later. Neither finds a row that is deleted before it is read, or that is
+// committed behind the tail.
 //
-// Rows older than a topic's retention cannot be distinguished from lost ones, so they are reported
-// with [Missing.Deleted] set.
+// # Lost commits
+//
+// The audit also remembers the last row that it found, the anchor. If the table's server has been
+// restarted or replaced, the anchor and the row of every later record must still exist, unless all older
+// rows have been pruned as well.
+//
+// # Concurrency
+//
+// A cursor is stored in the same transaction as the gap that it has passed, and only if no other auditor
+// has stored one since it was loaded.
 package audit

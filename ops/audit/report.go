@@ -45,9 +45,4 @@ func (r *Report) Err(all bool) error {
 }
 
 // Stream names what was skipped, as in "source booking".
-func (s Skipped) Stream() string {
-	if s.Source == "" {
-		return "Ebb's own outbox"
-	}
-	return "source " + s.Source
-}
+func (s Skipped) Stream() string { return StreamName(s.Source) }

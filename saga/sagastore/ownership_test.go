@@ -21,6 +21,7 @@ var otherWriters = map[string]string{
 	"source_setups":       "ops/provision",
 	"apply_problems":      "ops/apply",
 	"services":            "internal/heartbeat",
+	"audits":              "ops/audit",
 	"consumer_lag":        "ops/health",
 	"closed_partitions":   "ops/retention",
 	"streams":             "debezium/cdc",

@@ -45,6 +45,7 @@ type AllInOne struct {
 	Sources, Destinations apply.Dir
 	Partitions            int32 // of the sources' topics
 	Retention             retention.Config
+	AuditInterval         time.Duration
 	Simulator             simulator.Config // ignored if Listeners.Simulator is nil
 
 	// Extra, if not nil, adds a service that is not part of Ebb. It starts after the files are applied.
@@ -119,6 +120,9 @@ func (a AllInOne) addServices(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.
 		return err
 	}
 	AddMonitor(g, ops, s.Env, s.Store)
+	if err := addAudit(g, ops, s.Env, s.Store, a.Conn, a.AuditInterval); err != nil {
+		return err
+	}
 	if err := AddRetention(g, s.Env, s.Store, a.Retention); err != nil {
 		return err
 	}

@@ -31,9 +31,8 @@ type MonitorConfig struct {
 	Connector string
 	Rules     connector.Rules
 
-	// CompareEvery is the interval at which the outbox rows of the last CompareWindow are compared
-	// with Kafka, or 0 for never.
-	CompareEvery, CompareWindow time.Duration
+	// AuditInterval is the pause between two turns of the delivery audit.
+	AuditInterval time.Duration
 }
 
 // AddStandaloneMonitor adds everything that `ebb run monitor` does.
@@ -47,10 +46,8 @@ func AddStandaloneMonitor(g *lifecycle.Group, ops *lifecycle.Ops, cfg MonitorCon
 	if cfg.Connect != nil {
 		addConnectorWatchers(g, ops, cfg)
 	}
-	if cfg.CompareEvery > 0 {
-		if err := addComparison(g, ops, cfg); err != nil {
-			return err
-		}
+	if err := addAudit(g, ops, env, store, cfg.Conn, cfg.AuditInterval); err != nil {
+		return err
 	}
 	if err := AddRetention(g, env, store, retention.Config{Env: env, Keep: cfg.Keep}); err != nil {
 		return err

@@ -617,6 +617,19 @@ CREATE TABLE ebb.gaps (
 COMMENT ON TABLE ebb.gaps IS 'Evidence that a stream may have lost events. A gap stays open until `ebb recover` closes it.';
 CREATE UNIQUE INDEX gaps_open ON ebb.gaps (source, cause, key) WHERE resolution IS NULL;
 
+CREATE TABLE ebb.audits (
+	source         text        PRIMARY KEY, -- '' for Ebb's own outbox
+	revision       bigint      NOT NULL DEFAULT 0, -- increases with each change of state, so that monitors can run concurrently
+	state          jsonb       NOT NULL DEFAULT '{}', -- the cursors; see package ops/audit
+	through        timestamptz, -- earlier rows were found in Kafka, or are in a gap
+	expired_before timestamptz, -- some earlier rows were passed over because their records may have expired
+	auditable      boolean     NOT NULL DEFAULT true,
+	problem        text        NOT NULL DEFAULT '', -- why the last turn did not finish
+	fix            text        NOT NULL DEFAULT '', -- SQL that makes the table auditable
+	stalls_at      timestamptz NOT NULL -- each step forward postpones it
+);
+COMMENT ON TABLE ebb.audits IS 'How far the outbox rows of each stream have been compared with Kafka.';
+
 -- Exempt from retention, because an outbox may keep its rows forever.
 CREATE TABLE ebb.excluded_rows (
 	aggregate text    NOT NULL REFERENCES ebb.streams ON DELETE CASCADE,

@@ -1,0 +1,41 @@
+package services
+
+import (
+	"context"
+	"time"
+
+	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/process"
+	"github.com/ebbline/ebb/ops/audit"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/saga/service"
+	"github.com/ebbline/ebb/schemas"
+)
+
+// addAudit adds the delivery audit of every stream, and exports its coverage as a metric. conn may
+// lack a schema registry, which only a source that maps a field into an Avro payload needs.
+func addAudit(
+	g *lifecycle.Group, ops *lifecycle.Ops, env process.Env, store *sagastore.Store, conn service.Config, interval time.Duration,
+) error {
+	var registry *schemas.Client
+	if len(conn.Registry) > 0 {
+		var err error
+		registry, err = conn.RegistryClient()
+		if err != nil {
+			return err
+		}
+	}
+	auditor, err := audit.New(audit.Config{Env: env, Decoder: schemas.NewCodec(registry)}, interval)
+	if err != nil {
+		return err
+	}
+	ops.Registry.MustRegister(audit.Collector{DB: env.Pool})
+	g.Add("audit", func(ctx context.Context) error {
+		if registry != nil {
+			defer registry.Close()
+		}
+		auditor.Run(ctx, store.SourceFollower())
+		return nil
+	})
+	return nil
+}
