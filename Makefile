@@ -14,6 +14,8 @@ MODULES       := . deploy/kubernetes/check examples test/benchmark test/browser 
 DEMO          ?= 20
 ORDERS        ?= 100
 CHAOS_FLAGS   ?=
+FAULTS_FLAGS  ?=
+SCHEDULES     ?= 20
 UP_FLAGS      ?=
 # Not read from the environment: --accept-loss and --takeover must be given explicitly each time.
 RECOVER_FLAGS :=
@@ -103,9 +105,19 @@ race: ## Test concurrent code with the race detector; requires a C compiler
 examples: ## Test the examples module
 	cd examples && $(GO) test $(GO_TEST_FLAGS) ./...
 
+# The cases mostly wait for Ebb's deadlines and intervals.
+FAULT_TESTS = $(GO) run ./test/setup $(GO) test -vet=off -count=1 -timeout 3h -parallel $$(( 4 * $$(getconf _NPROCESSORS_ONLN) )) ./test/faults -faults
+
+.PHONY: faults
+faults: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
+faults: build ## Cause each fault of the table, and repair it as Ebb suggests; FAULTS_FLAGS='-run Table/source_slot'
+	$(FAULT_TESTS) $(FAULTS_FLAGS)
+
 .PHONY: chaos
-chaos: ## Send 10,000 orders to faulty APIs while killing processes; CHAOS_FLAGS='-for 5m -seed 42'
+chaos: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
+chaos: build ## Send 10,000 orders to faulty APIs while killing processes, then overlap faults; CHAOS_FLAGS='-for 5m -seed 42' SCHEDULES=5
 	$(GO) test -v -count=1 -timeout 3h ./test/chaos -orders 10000 $(CHAOS_FLAGS)
+	[ $(SCHEDULES) = 0 ] || $(FAULT_TESTS) -run Overlap -seed 0 -schedules $(SCHEDULES) -overlap 3 $(FAULTS_FLAGS)
 
 .PHONY: contract
 contract: ## Run relay and client contract tests against Debezium, Kafka and Schema Registry containers

@@ -24,6 +24,9 @@ type BrokerConfig struct {
 	// previous run's port if it is free, and otherwise picks any free port.
 	Addr string
 
+	// Advertised is the address that clients are told to use, if they must go through a proxy.
+	Advertised net.Addr
+
 	// Sync makes acknowledged records survive power loss. Concurrent writes share an fsync. Without
 	// Sync, records survive only a process crash, such as kill -9.
 	Sync bool
@@ -116,6 +119,9 @@ func startBroker(cfg BrokerConfig) (*Broker, error) {
 // start starts the cluster on an existing listener, so that a port in use is
 // reported as a AddrInUseError.
 func (b *Broker) start(cfg BrokerConfig, ln net.Listener) (err error) {
+	if cfg.Advertised != nil {
+		ln = advertisedListener{ln, cfg.Advertised}
+	}
 	data := filepath.Join(cfg.DataDir, "log")
 	opts := []kfake.Opt{
 		kfake.NumBrokers(1), kfake.DataDir(data), kfake.WithLogger(brokerLog{cfg.Logger}),

@@ -85,6 +85,15 @@ func listenOn(addr string) (net.Listener, error) {
 	return ln, err
 }
 
+// advertisedListener reports another address than it listens on, because kfake advertises the
+// address of its listener.
+type advertisedListener struct {
+	net.Listener
+	addr net.Addr
+}
+
+func (l advertisedListener) Addr() net.Addr { return l.addr }
+
 // writeFile atomically replaces a file.
 func writeFile(path string, data []byte) error {
 	tmp, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*")

@@ -63,6 +63,14 @@ func StartProgram(t testing.TB, program string, args []string, env ...string) *P
 	return p
 }
 
+// StartCommand starts ebb with the given arguments. It is killed when the test finishes.
+func StartCommand(t testing.TB, args []string, env ...string) *Process {
+	t.Helper()
+	p := newProcess(t, strings.Join(args, " "), args, env)
+	p.Launch()
+	return p
+}
+
 // Launch starts a run. env applies only to this run and overrides the process's environment.
 func (p *Process) Launch(env ...string) {
 	p.t.Helper()

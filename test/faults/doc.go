@@ -1,0 +1,37 @@
+// Package faults checks that no fault loses or repeats work without Ebb saying so, and that Ebb's
+// own advice repairs the damage.
+//
+// Each case gets an installation of its own: two PostgreSQL servers, a broker and a registry behind
+// proxies, and one process per service. A booking service writes to its own database. Ebb charges
+// each booking at an idempotent API with refunds, and issues a voucher at an API without
+// idempotency. The test uses only the binary, the service's SQL, the servers' administration and the
+// APIs' ledger.
+//
+// # The check
+//
+// When the faults have ended:
+//
+//  1. The ledger agrees with the service's database, or `ebb status` names each wrong booking or
+//     its period.
+//  2. A scripted operator runs the commands that Ebb suggests. It answers questions from the ledger,
+//     and accepts only losses that the test caused.
+//  3. The ledger is then right, also for new bookings, and status is clean.
+//
+// No effect may be repeated at any time. A harmless fault must report no loss, and neither it nor a
+// transient fault may need a repair.
+//
+// # Running
+//
+//	make faults                                              # each fault, and a few pairs
+//	make faults FAULTS_FLAGS='-run Table/source_slot'        # some faults
+//	make faults FAULTS_FLAGS='-run Overlap -seed 7 -schedules 1 -overlap 3'
+//	make faults FAULTS_FLAGS='-run Healthy -healthy 10m'
+//
+// A seed determines the faults of a schedule and their order. It does not reproduce timing. A failure
+// prints the schedule and the operator's transcript.
+//
+// # Adding a fault
+//
+// Add a row to the table in table_test.go. Schedules combine it with any other, so it must work while
+// the installation is already damaged.
+package faults

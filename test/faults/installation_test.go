@@ -1,0 +1,314 @@
+package faults
+
+import (
+	"context"
+	"embed"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/embedded/kafkaserver"
+	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+//go:embed testdata
+var testdata embed.FS
+
+// The services of an installation.
+const (
+	relay       = "relay"
+	consumer    = "consumer"
+	compensator = "compensator"
+	monitor     = "monitor"
+)
+
+var allServices = []string{relay, consumer, compensator, monitor}
+
+// partitions is the partition count of the topics.
+const partitions = 2
+
+// restartDelay is the minimum time between two starts of a service that exits by itself.
+const restartDelay = 2 * time.Second
+
+// stream is an outbox with its server and its path to Kafka.
+type stream struct {
+	cluster  *testkit.Cluster
+	proxy    *testkit.TCPProxy // between Ebb and the cluster
+	database string
+	table    string
+	topics   []string
+	readers  []string // the services that consume the topics
+}
+
+// service is a process that is restarted when it exits, as under an orchestrator.
+type service struct {
+	*harness.Process
+	holds   int // reasons to keep it stopped
+	started time.Time
+}
+
+// installation is Ebb with everything around it. Only the test's goroutine may use it.
+type installation struct {
+	t     *testing.T
+	api   *api
+	hotel *hotel
+
+	source, own   *stream
+	broker        *kafkaserver.Broker
+	kafka         *kadm.Client
+	kafkaProxy    *testkit.TCPProxy
+	registryProxy *testkit.TCPProxy
+
+	dir      string // of the project's files
+	env      []string
+	services map[string]*service
+
+	// overlapping is set if another fault may have stopped what a fault waits for.
+	overlapping bool
+	harm        harm // of the worst fault
+
+	transcript   []string
+	lastFindings string
+}
+
+// newInstallation starts the servers and writes the project's files. Call start to run Ebb.
+func newInstallation(t *testing.T) *installation {
+	in := &installation{t: t, api: startAPI(t), dir: t.TempDir(), services: map[string]*service{}}
+	in.env = []string{"API_URL=" + in.api.url, "EBB_ALLOW_PRIVATE=1", "EBB_AUDIT_INTERVAL=500ms"}
+	in.env = append(in.env, "EBB_SOURCES="+filepath.Join(in.dir, "sources"), "EBB_DESTINATIONS="+filepath.Join(in.dir, "consumers"))
+	in.source = &stream{
+		cluster: testkit.StartCluster(t, testkit.Databases{"hotel": createHotelTables}), database: "hotel", table: "hotel.message_log",
+		topics: []string{testkit.TopicPrefix + "booking"}, readers: []string{consumer, compensator},
+	}
+	in.own = &stream{
+		cluster: testkit.StartCluster(t, testkit.Databases{"ebb": migrate}), database: "ebb", table: "ebb.outbox",
+		topics: []string{testkit.TopicCompensation, testkit.TopicSaga, testkit.TopicStep}, readers: []string{compensator},
+	}
+	in.connectThroughProxy(in.source, "HOTEL_DSN")
+	in.connectThroughProxy(in.own, "EBB_DSN")
+	in.kafkaProxy = testkit.NewTCPProxy(t, "")
+	in.env = append(in.env, "EBB_BROKERS="+in.kafkaProxy.Addr())
+	in.replaceBroker()
+	in.startRegistry()
+
+	db, err := pgxpool.New(t.Context(), in.source.cluster.DSN(in.source.database))
+	require.NoError(t, err)
+	t.Cleanup(db.Close)
+	in.hotel = &hotel{t: t, db: db, placedType: placedType}
+
+	in.addFile("sources/booking.yaml")
+	in.addFile("consumers/payment.yaml")
+	in.addFile("consumers/voucher.yaml")
+	return in
+}
+
+// migrate creates Ebb's tables once, for all installations to copy.
+func migrate(ctx context.Context, dsn string) error {
+	binary, err := harness.Binary()
+	if err != nil {
+		return err
+	}
+	output, err := exec.CommandContext(ctx, binary, "admin", "migrate", "--dsn", dsn).CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("migrate: %w: %s", err, output)
+	}
+	return nil
+}
+
+func (in *installation) connectThroughProxy(s *stream, variable string) {
+	proxy, dsn := testkit.ProxyDSN(in.t, s.cluster.DSN(s.database))
+	s.proxy = proxy
+	in.env = append(in.env, variable+"="+dsn)
+}
+
+// replaceBroker starts an empty broker behind the proxy, in place of the current one.
+func (in *installation) replaceBroker() {
+	advertised, err := net.ResolveTCPAddr("tcp", in.kafkaProxy.Addr())
+	require.NoError(in.t, err)
+	broker, err := kafkaserver.StartBroker(kafkaserver.BrokerConfig{DataDir: in.t.TempDir(), Advertised: advertised})
+	require.NoError(in.t, err)
+	in.t.Cleanup(func() { _ = broker.Close() })
+	in.kafkaProxy.SetTarget(broker.Addr())
+	if in.broker != nil {
+		require.NoError(in.t, in.broker.Close())
+	}
+	in.broker = broker
+
+	bypassProxy := func(_ context.Context, network, _ string) (net.Conn, error) { return net.Dial(network, broker.Addr()) }
+	client, err := kgo.NewClient(kgo.SeedBrokers(broker.Addr()), kgo.Dialer(bypassProxy), kgo.MetadataMinAge(10*time.Millisecond))
+	require.NoError(in.t, err)
+	in.t.Cleanup(client.Close)
+	in.kafka = kadm.NewClient(client)
+}
+
+func (in *installation) startRegistry() {
+	registry, err := kafkaserver.StartRegistry(kafkaserver.RegistryConfig{Path: filepath.Join(in.t.TempDir(), "schemas")})
+	require.NoError(in.t, err)
+	in.t.Cleanup(func() { _ = registry.Close() })
+	proxy, url := testkit.ProxyDSN(in.t, registry.URL())
+	in.registryProxy = proxy
+	in.env = append(in.env, "EBB_REGISTRY_URL="+url)
+}
+
+// start sets Ebb up and starts its services.
+func (in *installation) start() {
+	in.mustRun("admin", "migrate", "--partitions", strconv.Itoa(partitions))
+	in.mustRun("apply", "--partitions", strconv.Itoa(partitions))
+	for _, name := range allServices {
+		in.services[name] = &service{Process: harness.StartCommand(in.t, []string{"run", name}, in.env...), started: time.Now()}
+	}
+}
+
+// addFile copies a file from testdata to a path in the project.
+func (in *installation) addFile(path string) {
+	text, err := testdata.ReadFile("testdata/" + filepath.Base(path))
+	require.NoError(in.t, err)
+	path = filepath.Join(in.dir, path)
+	require.NoError(in.t, os.MkdirAll(filepath.Dir(path), 0o755))
+	require.NoError(in.t, os.WriteFile(path, text, 0o644))
+}
+
+// editFiles replaces text in the project's files that match a pattern.
+func (in *installation) editFiles(pattern, from, to string) {
+	paths, err := filepath.Glob(filepath.Join(in.dir, pattern))
+	require.NoError(in.t, err)
+	for _, path := range paths {
+		text, err := os.ReadFile(path)
+		require.NoError(in.t, err)
+		require.NoError(in.t, os.WriteFile(path, []byte(strings.ReplaceAll(string(text), from, to)), 0o644))
+	}
+}
+
+// result is the outcome of a command.
+type result struct {
+	stdout, stderr string
+	code           int
+}
+
+func (r result) output() string { return r.stdout + r.stderr }
+
+// run runs an ebb command.
+func (in *installation) run(args ...string) result {
+	in.t.Helper()
+	var stdout, stderr strings.Builder
+	cmd := exec.CommandContext(testkit.Context(in.t), harness.Build(in.t), args...)
+	cmd.Env = slices.Concat(os.Environ(), in.env)
+	cmd.Stdout = &stdout
+	cmd.Stderr = &stderr
+	err := cmd.Run()
+	if _, exited := errors.AsType[*exec.ExitError](err); !exited {
+		require.NoError(in.t, err)
+	}
+	r := result{stdout: stdout.String(), stderr: stderr.String(), code: cmd.ProcessState.ExitCode()}
+	require.NotEqual(in.t, -1, r.code, "ebb %s did not return: %s", strings.Join(args, " "), r.output())
+	return r
+}
+
+// runAndRecord is like run, and adds the command and its output to the transcript.
+func (in *installation) runAndRecord(args ...string) result {
+	in.t.Helper()
+	in.record("$ ebb %s", strings.Join(args, " "))
+	r := in.run(args...)
+	in.record("%s(exit code %d)", r.output(), r.code)
+	return r
+}
+
+func (in *installation) mustRun(args ...string) {
+	in.t.Helper()
+	r := in.run(args...)
+	require.Zero(in.t, r.code, "ebb %s: %s", strings.Join(args, " "), r.output())
+}
+
+// record adds an entry to the transcript.
+func (in *installation) record(format string, args ...any) {
+	text := strings.ReplaceAll(fmt.Sprintf(format, args...), "\n", "\n             ")
+	in.transcript = append(in.transcript, time.Now().UTC().Format("15:04:05.000 ")+text)
+}
+
+// stopServices keeps services stopped until the returned function is called.
+func (in *installation) stopServices(names ...string) (release func()) {
+	for _, name := range names {
+		in.services[name].holds++
+		in.services[name].Signal(syscall.SIGTERM)
+	}
+	const gracePeriod = 5 * time.Second
+	in.waitAtMost(gracePeriod, func() bool {
+		return !slices.ContainsFunc(names, func(name string) bool { return in.services[name].Running() })
+	})
+	for _, name := range names {
+		in.services[name].Kill()
+	}
+	return func() {
+		for _, name := range names {
+			in.services[name].holds--
+			in.services[name].started = time.Time{}
+		}
+		in.restartExitedServices()
+	}
+}
+
+func (in *installation) restartExitedServices() {
+	for _, name := range allServices {
+		s := in.services[name]
+		if s.holds == 0 && !s.Running() && time.Since(s.started) > restartDelay {
+			s.started = time.Now()
+			s.Launch()
+		}
+	}
+}
+
+// waitAtMost polls a condition and reports whether it came true. Meanwhile, it restarts services
+// that exit. A costly condition is polled less often.
+func (in *installation) waitAtMost(limit time.Duration, cond func() bool) bool {
+	deadline := time.Now().Add(limit)
+	for {
+		in.restartExitedServices()
+		began := time.Now()
+		if cond() {
+			return true
+		}
+		if began.After(deadline) {
+			return false
+		}
+		<-time.After(min(50*time.Millisecond+5*time.Since(began), 2*time.Second))
+	}
+}
+
+// waitFor waits until objection returns "", and fails the test with its last result otherwise.
+func (in *installation) waitFor(what string, objection func() string) {
+	in.t.Helper()
+	var last string
+	met := in.waitAtMost(*patience, func() bool {
+		last = objection()
+		return last == ""
+	})
+	if !met {
+		in.t.Fatalf("%s:\n%s", what, last)
+	}
+}
+
+// reach waits for the state in which a fault does its damage, and reports whether it was reached. If
+// faults overlap, that state may never come.
+func (in *installation) reach(state string, objection func() string) bool {
+	in.t.Helper()
+	if in.overlapping {
+		return in.waitAtMost(3*time.Second, func() bool { return objection() == "" })
+	}
+	in.waitFor("the fault needs "+state, objection)
+	return true
+}

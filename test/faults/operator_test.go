@@ -1,0 +1,306 @@
+package faults
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+)
+
+// operator repairs an installation by following Ebb's advice. It knows the ledger, the service's
+// history and what was destroyed, but no command of its own that changes anything.
+type operator struct {
+	*installation
+	destroyed   destruction
+	corrections []func(*installation) // edits to the project's files that have yet to be made
+	began       time.Time             // before the first fault
+	tried       []string              // fixes
+}
+
+// work applies one fix, and returns what was wrong before. It takes the findings in the listed order,
+// but returns to a fix only after it has tried the others.
+func (o *operator) work() (objection string) {
+	o.t.Helper()
+	wrong := o.wrongAccounts()
+	s := o.readStatus()
+	actionable := slices.DeleteFunc(slices.Clone(s.Findings), func(f finding) bool { return !o.mayFix(f) })
+	untried := slices.IndexFunc(actionable, func(f finding) bool { return !slices.Contains(o.tried, fmt.Sprint(f.Fix)) })
+	if untried < 0 {
+		o.tried = nil
+	} else {
+		o.tried = append(o.tried, fmt.Sprint(actionable[untried].Fix))
+		o.fix(actionable[untried])
+	}
+	return strings.TrimSpace(wrong + "\n" + s.objections())
+}
+
+// commands returns the commands of a fix. It omits those that start a service, which the orchestrator does.
+func (f finding) commands() [][]string {
+	startsService := func(args []string) bool { return args[0] == "run" || args[0] == "up" }
+	if len(f.Fix.Args) > 0 && !startsService(f.Fix.Args) {
+		return [][]string{f.Fix.Args}
+	}
+	return slices.DeleteFunc(commandsIn(f.Fix.Note), startsService)
+}
+
+// mayFix reports whether a finding has a fix that the faults justify.
+func (o *operator) mayFix(f finding) bool {
+	commands := f.commands()
+	if o.harm == repairable {
+		return len(commands) > 0 || f.Fix.SQL != "" || f.concernsFiles()
+	}
+	forgetsProcess := len(commands) > 0 && slices.Equal(commands[0], []string{"status", "--prune"})
+	return forgetsProcess || f.concernsSagas()
+}
+
+func (f finding) concernsSagas() bool { return len(f.Fix.Args) > 0 && f.Fix.Args[0] == "saga" }
+
+func (f finding) concernsFiles() bool { return strings.Contains(f.Message, renamedType) }
+
+func (o *operator) fix(f finding) {
+	o.t.Helper()
+	if f.concernsSagas() {
+		o.answerParkedSteps()
+		return
+	}
+	if f.concernsFiles() && len(o.corrections) > 0 {
+		o.record("the operator corrects the files")
+		for _, correct := range o.corrections {
+			correct(o.installation)
+		}
+		o.corrections = nil
+		o.follow([]string{"apply"}, "")
+	}
+	if f.Fix.SQL != "" {
+		o.runSQL(f)
+	}
+	for _, command := range f.commands() {
+		o.follow(command, f.Fix.Note)
+	}
+}
+
+func (o *operator) runSQL(f finding) {
+	s := o.own
+	if strings.Contains(f.Subject, "booking") {
+		s = o.source
+	}
+	o.record("%s=# %s", s.database, f.Fix.SQL)
+	s.cluster.Exec(s.database, strings.Split(f.Fix.SQL, "\n")...)
+}
+
+var stopServicesPattern = regexp.MustCompile(`(?i)stop (all|the|Ebb's) services`)
+
+// follow runs a command, and then whichever command its output suggests, until one succeeds. advice is
+// the text that came with the command.
+func (o *operator) follow(args []string, advice string) {
+	o.t.Helper()
+	const maxCommands = 6
+	stopped := false
+	for range maxCommands {
+		if !stopped && stopServicesPattern.MatchString(advice) {
+			o.record("the operator stops the services")
+			stopped = true
+			defer o.stopServices(allServices...)()
+		}
+		r := o.runAndRecord(o.complete(args)...)
+		advice = r.output()
+		next := o.choose(args, r)
+		if next == nil {
+			return
+		}
+		args = next
+	}
+}
+
+// complete fills in a command's placeholders, and confirms it in advance.
+func (o *operator) complete(args []string) []string {
+	args = slices.Clone(args)
+	if i := slices.Index(args, "TIME"); i >= 0 {
+		args[i] = o.began.UTC().Format(time.RFC3339)
+	}
+	switch {
+	case slices.Contains(args, "--dry-run"):
+	case args[0] == "recover":
+		args = append(args, "--in-flight", "1s") // the APIs answer at once
+	case slices.Contains(args, "--reason"):
+		args = append(args, "--yes")
+	}
+	return args
+}
+
+// choose returns the command to run after another, or nil.
+func (o *operator) choose(last []string, r result) []string {
+	o.t.Helper()
+	suggested := commandsIn(r.output())
+	with := func(flag string) []string {
+		i := slices.IndexFunc(suggested, func(args []string) bool { return slices.Contains(args, flag) })
+		if i < 0 {
+			return nil
+		}
+		return suggested[i]
+	}
+	preview := slices.Index(last, "--dry-run")
+	switch {
+	case preview >= 0 && with("recover") != nil:
+		return with("recover")
+	case preview >= 0 && last[0] != "recover":
+		return append(slices.Delete(slices.Clone(last), preview, preview+1), "--reason", "TEXT")
+	case r.code == 0:
+		return nil
+	case with("--release") != nil:
+		return o.orderHeldRows(with("--release"), r.output())
+	case with("--nothing-lost") != nil && o.destroyed&ownCommits == 0:
+		return with("--nothing-lost")
+	case with("--accept-loss") != nil:
+		require.True(o.t, o.causedLoss(with("--accept-loss")), "Ebb asks to accept a loss, but nothing was lost:\n%s", r.output())
+		o.reconcile(r.output())
+		return with("--accept-loss")
+	}
+	return with("recover")
+}
+
+// causedLoss reports whether the faults justify a command that accepts a loss.
+func (o *operator) causedLoss(args []string) bool {
+	const unrecoverableRows = sourceRows | sourceRecords
+	inSource := o.destroyed&sourceCommits != 0 || o.destroyed&unrecoverableRows == unrecoverableRows
+	inEbb := o.destroyed&ownCommits != 0
+	return inSource || inEbb
+}
+
+// reconcile does what the recovery guide asks before a loss is accepted. It touches only the events
+// that the report lists, or that are wrong in the ledger and in a period that it states.
+func (o *operator) reconcile(report string) {
+	times := timesIn(report)
+	inPeriod := func(e *event) bool {
+		return strings.Contains(report, "unknown time") || slices.ContainsFunc(times, e.at.Add(time.Second).After)
+	}
+	reserved := o.hotel.reservations()
+	ledger := o.api.ledger()
+	for _, e := range o.hotel.events {
+		b := e.booking
+		got := ledger[b.reference]
+		listed := strings.Contains(report, e.id)
+		wrong := inPeriod(e) && reserved.objection(b, got) != ""
+		tookEffect := got.refunds > 0 || got.charges > 0 && !e.cancels()
+		switch {
+		case !reserved.reflects(e) && (listed || wrong && tookEffect):
+			o.record("the operator reenters %s of %s in the service", e.name, b.reference)
+			o.hotel.reenter(e)
+		case reserved.reflects(e) && e.pruned && wrong && !tookEffect:
+			o.record("the service publishes %s of %s again", e.name, b.reference)
+			o.hotel.commit(func(tx pgx.Tx) { o.hotel.publish(tx, e) })
+		}
+	}
+}
+
+// orderHeldRows makes a --release command list the held rows in the order in which the service wrote them.
+func (o *operator) orderHeldRows(args []string, report string) []string {
+	var rows []string
+	for _, e := range o.hotel.events {
+		if strings.Contains(report, "booking:"+e.id) {
+			rows = append(rows, "booking:"+e.id)
+		}
+	}
+	require.NotEmpty(o.t, rows, "Ebb holds rows without listing them:\n%s", report)
+	args = slices.Clone(args)
+	args[slices.Index(args, "--release")+1] = strings.Join(rows, ",")
+	return args
+}
+
+// sagaView is a line of `ebb saga list --json`.
+type sagaView struct {
+	ID        string     `json:"sagaId"`
+	Reference string     `json:"aggregateId"`
+	Steps     []stepView `json:"steps"`
+}
+
+type stepView struct {
+	Destination string `json:"destination"`
+	Direction   string `json:"direction"`
+	State       string `json:"state"`
+	InDoubt     bool   `json:"inDoubt"`
+	Next        string `json:"next"`
+}
+
+func (in *installation) parkedSagas() (sagas []sagaView) {
+	for line := range strings.Lines(in.run("saga", "list", "--attention", "--limit", "1000", "--json").stdout) {
+		var v sagaView
+		require.NoError(in.t, json.Unmarshal([]byte(line), &v))
+		sagas = append(sagas, v)
+	}
+	return sagas
+}
+
+// answerParkedSteps runs the command that Ebb suggests for each parked step.
+func (o *operator) answerParkedSteps() {
+	for _, v := range o.parkedSagas() {
+		for _, step := range v.Steps {
+			if step.State == "PARKED" {
+				o.record("%s %s of %s is parked: %s", step.Destination, step.Direction, v.Reference, step.Next)
+				o.runAndRecord(o.complete(o.answer(v, step))...)
+			}
+		}
+	}
+}
+
+// answer returns the suggested command for a step, with the verdict that the ledger supports.
+func (o *operator) answer(v sagaView, step stepView) []string {
+	got := o.api.ledger()[v.Reference]
+	effects := map[string]int{"payment do": got.charges, "payment undo": got.refunds, "voucher do": got.vouchers, "email do": got.emails}
+	happened := effects[step.Destination+" "+step.Direction] > 0
+	command, _, _ := strings.Cut(step.Next, " # ")
+	args := splitCommand(command)
+	require.NotEmpty(o.t, args, "Ebb suggests nothing for the parked step")
+	resolve := []string{"saga", "resolve", v.ID, step.Destination, step.Direction, "--reason", "see the ledger"}
+	switch {
+	case slices.Contains(args, "--manual") && step.Direction == "undo" && !happened:
+		o.record("the operator refunds %s manually", v.Reference)
+		o.api.update(v.Reference, func(to *account) { to.refunds++ })
+		return args
+	case !step.InDoubt:
+		return args
+	case !happened:
+		require.Contains(o.t, step.Next, "--not-happened")
+		return append(resolve, "--not-happened")
+	}
+	require.Contains(o.t, step.Next, "--happened")
+	if step.Direction == "undo" {
+		return append(resolve, "--happened")
+	}
+	response := filepath.Join(o.dir, "response.json")
+	require.NoError(o.t, os.WriteFile(response, successBody(v.Reference), 0o600))
+	return append(resolve, "--happened", "--response", response)
+}
+
+var (
+	commandPattern = regexp.MustCompile("`(ebb [^`]+)`")
+	wordPattern    = regexp.MustCompile(`'([^']*)'|(\S+)`)
+)
+
+// commandsIn returns the arguments of the commands that a text quotes.
+func commandsIn(text string) (commands [][]string) {
+	for _, match := range commandPattern.FindAllStringSubmatch(text, -1) {
+		commands = append(commands, splitCommand(match[1]))
+	}
+	return commands
+}
+
+// splitCommand returns the arguments of a command line that starts with ebb, or nil.
+func splitCommand(line string) (args []string) {
+	rest, isCommand := strings.CutPrefix(line, "ebb ")
+	if !isCommand {
+		return nil
+	}
+	for _, word := range wordPattern.FindAllStringSubmatch(rest, -1) {
+		args = append(args, cmp.Or(word[1], word[2]))
+	}
+	return args
+}

@@ -1,0 +1,107 @@
+package faults
+
+import (
+	"slices"
+
+	"github.com/stretchr/testify/require"
+)
+
+const renamedType = "BookingPlaced"
+
+func renameEvent(in *installation) func() {
+	in.hotel.placedType = renamedType
+	return nil
+}
+
+func mapRenamedEvent(in *installation) {
+	in.editFiles("*/*.yaml", "["+placedType+"]", "["+placedType+", "+renamedType+"]")
+}
+
+// runBesideFaults runs a command and reports whether it succeeded. Only another fault may prevent that.
+func (in *installation) runBesideFaults(args ...string) bool {
+	in.t.Helper()
+	r := in.runAndRecord(args...)
+	if !in.overlapping {
+		require.Zero(in.t, r.code, r.output())
+	}
+	return r.code == 0
+}
+
+// mapWrongColumn deploys a source file that reads the event type from a field that does not exist,
+// and then rolls it back.
+func mapWrongColumn(in *installation) func() {
+	const right, wrong = "type: name,", "type: $.name,"
+	in.editFiles("sources/*", right, wrong)
+	in.runBesideFaults("apply")
+	in.stopServices(relay, consumer, compensator)() // they would otherwise switch at an unknown time
+	return func() {
+		in.reach("published bookings", in.unpublished)
+		in.editFiles("sources/*", wrong, right)
+		in.runBesideFaults("apply")
+	}
+}
+
+func addDestination(in *installation) func() {
+	in.addFile("consumers/email.yaml")
+	in.hotel.emails = in.runBesideFaults("apply")
+	return nil
+}
+
+func addDestinationWhileFrozen(in *installation) func() {
+	in.own.proxy.FreezeOpen()
+	return addDestination(in)
+}
+
+// killDuringCall kills every service between the issue of a voucher and the API's response.
+func killDuringCall(in *installation) func() {
+	issued := make(chan struct{})
+	killed := make(chan struct{})
+	in.api.interruptNextVoucher(func() {
+		close(issued)
+		select {
+		case <-killed:
+		case <-in.t.Context().Done():
+		}
+	})
+	return func() {
+		defer close(killed)
+		in.reach("a call in flight", func() string {
+			select {
+			case <-issued:
+				return ""
+			default:
+				return "no voucher was issued"
+			}
+		})
+		for _, s := range in.services {
+			s.Kill()
+		}
+	}
+}
+
+// expireAggregates makes Ebb delete every finished aggregate, which can then no longer be canceled.
+func expireAggregates(in *installation) func() {
+	return func() {
+		in.reach("delivered bookings", in.wrongAccounts)
+		for _, b := range in.hotel.bookings {
+			b.final = true
+		}
+		in.reach("expired aggregates", func() string {
+			in.mustRun("admin", "retention", "--keep", "1s")
+			return in.run("saga", "list", "--json").stdout
+		})
+	}
+}
+
+// eraseCustomer erases the guest of an open booking. Ebb could not refund it afterward.
+func eraseCustomer(in *installation) func() {
+	return func() {
+		i := slices.IndexFunc(in.hotel.bookings, func(b *booking) bool { return !b.final })
+		if i < 0 || !in.reach("delivered bookings", in.wrongAccounts) {
+			return
+		}
+		b := in.hotel.bookings[i]
+		b.final = true
+		in.runBesideFaults("admin", "erase", "--customer", "guest-"+b.reference, "--yes", "--reason", "the guest asked")
+	}
+}

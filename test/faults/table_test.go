@@ -1,0 +1,105 @@
+package faults
+
+// fault is a row of the table.
+type fault struct {
+	name string
+	// begin starts the fault and returns the function that ends it, or nil. The service takes
+	// bookings in between.
+	begin func(*installation) (end func())
+	// prepare, if set, runs before Ebb is set up.
+	prepare func(*installation)
+	// correct, if set, edits the project's files as a developer would after status has pointed at them.
+	correct func(*installation)
+
+	harm     harm
+	destroys destruction
+	// Faults that have a group in common are never combined.
+	group string
+	// alone keeps the fault out of schedules.
+	alone bool
+}
+
+// harm is the most that a fault may cost the operator.
+type harm int
+
+const (
+	// repairable faults may need any command that Ebb suggests.
+	repairable harm = iota
+	// unattended faults need no repair, but may leave calls in doubt.
+	unattended
+	// harmless faults are unattended, and must never be reported as a loss.
+	harmless
+)
+
+// destruction is a set of things that faults have destroyed. It decides which losses are real.
+type destruction uint
+
+const (
+	sourceCommits destruction = 1 << iota
+	sourceRows                // rows of the source's outbox
+	sourceRecords             // events on their way to the source's topic, or in it
+	ownCommits
+)
+
+// table lists the faults.
+var table = append(append(streamFaults("source", sourceStream), streamFaults("own", ownStream)...), otherFaults...)
+
+func sourceStream(in *installation) *stream { return in.source }
+func ownStream(in *installation) *stream    { return in.own }
+
+// streamFaults returns the faults that apply to any stream.
+func streamFaults(kind string, pick func(*installation) *stream) []fault {
+	commits := ownCommits
+	var records destruction // Ebb never prunes what it could not resend
+	if kind == "source" {
+		commits = sourceCommits
+		records = sourceRecords
+	}
+	on := func(begin func(*installation, *stream) func()) func(*installation) func() {
+		return func(in *installation) func() { return begin(in, pick(in)) }
+	}
+	server := kind + " server"
+	publication := kind + " publication"
+	faults := []fault{
+		{name: "slot dropped", begin: on(dropSlot), destroys: records},
+		{name: "slot recreated", begin: on(recreateSlot), destroys: records},
+		{name: "slot advanced", begin: on(advanceSlot), destroys: records},
+		{name: "table leaves its publication and returns", begin: on(unpublishTable), destroys: records, group: publication},
+		{name: "publication omits inserts for a while", begin: on(unpublishInserts), destroys: records, group: publication},
+		{name: "publication dropped", begin: on(dropPublication), destroys: records, group: publication},
+		{name: "unread records deleted", begin: on(deleteUnreadRecords), destroys: records},
+		{name: "topics deleted", begin: on(deleteTopics), destroys: records},
+		{name: "topics recreated", begin: on(recreateTopics), destroys: records},
+		{name: "base backup restored", begin: on(restoreBaseBackup), destroys: commits | records, group: server},
+		{name: "snapshot restored", begin: on(restoreSnapshot), destroys: commits | records, group: server},
+		{name: "dump restored", begin: on(restoreDump), destroys: commits | records, group: server},
+		{name: "lagging standby promoted", begin: on(promoteLaggingStandby), destroys: commits | records, group: server},
+		{name: "switchover", begin: on(switchOver), destroys: records, group: server, harm: unattended},
+		{name: "server crashes", begin: on(crashServer), group: server, harm: harmless},
+		{name: "proxy keeps dead connections", begin: on(freezeConnections), harm: harmless},
+	}
+	for i := range faults {
+		faults[i].name = kind + " " + faults[i].name
+	}
+	return faults
+}
+
+var otherFaults = []fault{
+	{name: "event renamed", begin: renameEvent, correct: mapRenamedEvent, group: "files"},
+	{name: "file maps the wrong column", begin: mapWrongColumn, group: "files"},
+	{name: "destination added behind dead connections", begin: addDestinationWhileFrozen, harm: harmless, group: "files"},
+	{name: "database and Kafka lost", begin: loseDatabaseAndKafka, destroys: ownCommits | sourceRecords, group: "own server"},
+	{name: "Kafka lost", begin: loseKafka, destroys: sourceRecords},
+	{name: "slot lost during overlapping transactions", prepare: useTransactionTime, begin: dropSlotDuringOverlap, destroys: sourceRecords},
+	{name: "slot lost and rows pruned", begin: dropSlotAndPrune, destroys: sourceRecords | sourceRows},
+	{name: "Kafka proxy keeps dead connections", begin: freezeKafka, harm: harmless},
+	{name: "registry hangs", begin: freezeRegistry, harm: harmless},
+	{name: "services killed during a call", begin: killDuringCall, harm: harmless},
+
+	{name: "Ebb's data expires", begin: expireAggregates, harm: harmless, alone: true},
+	{name: "read records expire", begin: expireReadRecords, harm: harmless, destroys: sourceRecords},
+	{name: "customer erased", begin: eraseCustomer, harm: harmless},
+	{name: "destination added", begin: addDestination, harm: harmless, group: "files"},
+	{name: "slow transaction", begin: commitSlowly, harm: harmless},
+	{name: "delivered rows pruned", begin: pruneDeliveredRows, harm: harmless, destroys: sourceRows},
+}
