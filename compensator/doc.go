@@ -7,9 +7,9 @@
 //
 //   - signals.go consumes outbox.event.compensation. A CompensationRequested moves the saga to
 //     COMPENSATING.
-//   - readers.go consumes the topic of every source with canceled_by, each in its own consumer
-//     group. A cancel marks the aggregate's earlier sagas FAILING and leaves a cancel marker for
-//     events not yet consumed.
+//   - readers.go consumes the topic of every source, each in its own consumer group. A cancel
+//     marks the aggregate's earlier sagas FAILING and leaves a cancel marker for events not yet
+//     consumed. As the only group that every source has, it also counts the ignored events.
 //   - undo.go makes each destination's undo calls as package saga releases them, until the saga is
 //     COMPENSATED.
 //   - A sweeper runs every second and applies the same transitions to sagas that have been FAILING

@@ -104,7 +104,8 @@ func (c *Compensator) setError(r *cancelReader, err error) {
 	}
 }
 
-// readCancels consumes a source's topic, starting at the source's registration.
+// readCancels consumes a source's topic, starting at the source's registration. It applies the
+// cancels and counts the ignored events.
 func (c *Compensator) readCancels(ctx context.Context, r *cancelReader, source *sources.Version) error {
 	set, err := c.cfg.Store.Sources(ctx)
 	if err != nil {
@@ -121,11 +122,24 @@ func (c *Compensator) readCancels(ctx context.Context, r *cancelReader, source *
 		}
 		return 0, nil
 	}
-	cfg.Skip = func(r *kgo.Record) bool { return !mapping.MayCancel(r) }
+	var reader *groupconsumer.Consumer
+	undecoded := inbox.NewMapping(ns, source.Spec, nil)
+	cfg.Skip = func(r *kgo.Record) bool {
+		if mapping.MayCancel(r) {
+			return false
+		}
+		label, err := undecoded.Label(ctx, r)
+		if err != nil {
+			return false
+		}
+		return label == nil || !c.cfg.Store.Ignores(source.Aggregate, label, reader.TopicID(r.Topic))
+	}
 	cfg.Handle = func(ctx context.Context, ids map[string][16]byte, records []*kgo.Record) error {
 		list, err := mapping.Cancels(ctx, records)
 		if err == nil {
-			_, err = c.cfg.Store.Ingest(ctx, sagastore.Poll{Reader: sagastore.Reader{Name: cfg.Group, TopicIDs: ids}, Records: list, Source: source})
+			_, err = c.cfg.Store.Ingest(ctx, sagastore.Poll{
+				Reader: sagastore.Reader{Name: cfg.Group, TopicIDs: ids}, Records: list, Source: source, CountIgnored: true,
+			})
 		}
 		err = inbox.AwaitRestart(ctx, err)
 		if ctx.Err() == nil {
@@ -133,7 +147,7 @@ func (c *Compensator) readCancels(ctx context.Context, r *cancelReader, source *
 		}
 		return err
 	}
-	reader, err := groupconsumer.New(cfg)
+	reader, err = groupconsumer.New(cfg)
 	if err != nil {
 		return err
 	}

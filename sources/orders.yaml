@@ -9,6 +9,7 @@ fields:
   traceparent: traceparent
 created_by: OrderCreated
 canceled_by: OrderCanceled
+ignore: OrderStatusUpdated # no warning if no destination subscribes to it
 cancel_reason: $.reason
 amount: $.totalAmount
 currency: $.currency

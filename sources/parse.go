@@ -120,6 +120,11 @@ func (p *fileParser) checkEvents() {
 	for _, event := range s.CanceledBy {
 		p.reject(slices.Contains(s.CreatedBy, event), "canceled_by", "lists "+event+", which is also in created_by")
 	}
+	for _, name := range s.Ignore {
+		p.reject(slices.Contains(s.CreatedBy, name), "ignore", "lists "+name+", which is also in created_by")
+		p.reject(slices.Contains(s.CanceledBy, name), "ignore", "lists "+name+", which is also in canceled_by")
+		p.reject(strings.Contains(strings.TrimSuffix(name, "*"), "*"), "ignore", "lists "+name+", but * is allowed only at the end")
+	}
 	p.reject(len(s.CanceledBy) > 0 && len(s.CreatedBy) == 0, "canceled_by", "requires created_by")
 	p.reject(!s.CancelReason.IsZero() && len(s.CanceledBy) == 0, "cancel_reason", "requires canceled_by")
 	p.reject(s.CancelReason.Name != "", "cancel_reason", "must be a path into the payload, such as $.reason")

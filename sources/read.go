@@ -20,7 +20,7 @@ func (p *fileParser) readDocument() {
 	p.unreadable = map[string]bool{}
 	s := p.spec
 	m := p.Fields(p.root, "", "aggregate", "aggregate_value", "outbox", "topic", "format", "fields", "created_by", "canceled_by",
-		"operators_cancel", "cancel_reason", "amount", "amount_unit", "currency", "customer", "search", "retention", "outcomes")
+		"ignore", "operators_cancel", "cancel_reason", "amount", "amount_unit", "currency", "customer", "search", "retention", "outcomes")
 	s.Aggregate = p.scalar(m.Get("aggregate"), "aggregate")
 	s.AggregateValue = p.scalar(m.Get("aggregate_value"), "aggregate_value")
 	s.Outbox = p.outbox(m.Get("outbox"))
@@ -31,6 +31,7 @@ func (p *fileParser) readDocument() {
 	s.Fields = p.mapping(m.Get("fields"))
 	s.CreatedBy = listOf(m.Get("created_by"), "created_by", p.scalar)
 	s.CanceledBy = listOf(m.Get("canceled_by"), "canceled_by", p.scalar)
+	s.Ignore = listOf(m.Get("ignore"), "ignore", p.scalar)
 	s.OperatorsCancel = m.Get("operators_cancel") == nil || p.Boolean(m.Get("operators_cancel"), "operators_cancel")
 	s.CancelReason = p.field(m.Get("cancel_reason"), "cancel_reason")
 	s.Amount = p.field(m.Get("amount"), "amount")

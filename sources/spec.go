@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -35,6 +36,8 @@ type Spec struct {
 	CreatedBy       []string
 	CanceledBy      []string
 	OperatorsCancel bool
+	// Ignore lists event types and values of Fields.Aggregate that need no delivery. See Ignores.
+	Ignore []string
 
 	// These are constants or paths into the payload. CancelReason applies to cancel events, and the
 	// others to create events.
@@ -162,6 +165,24 @@ func (s *Spec) Stream(slot string) names.Stream { return names.SourceStream(slot
 // Owns reports whether an event whose Fields.Aggregate has the given value belongs to this source.
 // Case is ignored.
 func (s *Spec) Owns(value string) bool { return strings.EqualFold(value, s.AggregateValue) }
+
+// Ignores reports whether Ignore lists an event type or aggregate value. Case is ignored, and an
+// entry that ends in an asterisk matches every name that starts with the rest of it.
+func (s *Spec) Ignores(name string) bool {
+	name = strings.ToLower(name)
+	return name != "" && slices.ContainsFunc(s.Ignore, func(entry string) bool {
+		prefix, wildcard := strings.CutSuffix(strings.ToLower(entry), "*")
+		return name == prefix || wildcard && strings.HasPrefix(name, prefix)
+	})
+}
+
+// SharesOrigin reports whether two sources name the same table or topic.
+func (s *Spec) SharesOrigin(other *Spec) bool {
+	if s.Outbox == nil || other.Outbox == nil {
+		return s.ExternalTopic == other.ExternalTopic
+	}
+	return s.Outbox.Database == other.Outbox.Database && s.Outbox.Table == other.Outbox.Table
+}
 
 // Header is a column that a stream copies to a record header.
 type Header struct{ Column, Name string }

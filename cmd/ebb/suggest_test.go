@@ -61,6 +61,8 @@ func suggestions(text string) map[string][]suggest.Command {
 		"ShowDeadLetter":     {suggest.ShowDeadLetter(7)},
 		"RetryDeadLetter":    {suggest.RetryDeadLetter(7)},
 		"DismissDeadLetter":  {suggest.DismissDeadLetter(7)},
+		"ReplayIgnored":      {suggest.ReplayIgnored("booking")},
+		"DismissIgnored":     {suggest.DismissIgnored("booking")},
 		"RetryDeadLetters":   {suggest.RetryDeadLetters(""), suggest.RetryDeadLetters("outbox.event.booking")},
 		"DismissDeadLetters": {suggest.DismissDeadLetters()},
 		"Recover":            forEachStream(suggest.Recover),

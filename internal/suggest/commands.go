@@ -158,6 +158,12 @@ func ReleaseHeldRows(source string) Command { return Recover(source).withValue("
 // SkipHeldRows is like [Recover], and discards all held outbox rows of the source.
 func SkipHeldRows(source string) Command { return Recover(source).with("--skip-held") }
 
+// ReplayIgnored delivers the events that a source ignored before its files were corrected.
+func ReplayIgnored(source string) Command { return command("source replay", source).withReason() }
+
+// DismissIgnored gives up on the events that a source ignored.
+func DismissIgnored(source string) Command { return ReplayIgnored(source).with("--dismiss") }
+
 // RemoveSource unregisters a source whose rows have all been streamed.
 func RemoveSource(source string) Command { return command("source remove", source) }
 

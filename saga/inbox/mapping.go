@@ -122,23 +122,76 @@ func (m Mapping) MayCancel(r *kgo.Record) bool {
 	return err != nil || eventType == "" || p.fields.Type.Name == sources.RecordKey || slices.Contains(m.source.CanceledBy, eventType)
 }
 
+// Label returns the label of a record, or nil if the record names neither an event type nor an
+// aggregate type. It needs no other field to be valid, and its only error is that of the registry.
+func (m Mapping) Label(ctx context.Context, r *kgo.Record) (*sagastore.Label, error) {
+	if r.Attrs.IsControl() {
+		return nil, nil
+	}
+	p := m.parser(r)
+	label := &sagastore.Label{Origin: sagastore.Origin{Position: PositionOf(r), Timestamp: r.Timestamp}}
+	var err error
+	label.Aggregate, err = p.optional(ctx, p.fields.Aggregate)
+	if err != nil {
+		return nil, err
+	}
+	label.Type, err = p.optional(ctx, p.fields.Type)
+	if err != nil {
+		return nil, err
+	}
+	if label.EventName == (sagastore.EventName{}) {
+		return nil, nil
+	}
+	id, _ := p.text(ctx, p.fields.ID) // the ID only refines the time
+	parsed, _ := saga.ParseID(id)
+	label.CreatedAt = p.recordTime(parsed)
+	return label, nil
+}
+
+// optional returns a printable field, or "" if it is missing or invalid.
+func (p *parser) optional(ctx context.Context, f sources.Field) (string, error) {
+	if f.IsZero() {
+		return "", nil
+	}
+	v, err := p.printable(ctx, f, "name")
+	if _, invalid := errors.AsType[InvalidError](err); invalid {
+		return "", nil
+	}
+	return v, err
+}
+
 // Records converts Kafka records to saga store records. If only an event's body cannot be decoded
 // yet, the event is returned without it, and its steps wait until decoding succeeds.
 func (m Mapping) Records(ctx context.Context, records []*kgo.Record) ([]sagastore.Record, error) {
-	return m.records(ctx, records, func(*kgo.Record) bool { return true })
+	return m.records(ctx, records, func(int) bool { return true })
 }
 
-// Cancels is like Records, but skips the records that cannot be cancels.
+// Cancels is like Records, but skips the records that cannot be cancels. It labels all records, for
+// sagastore.Poll.CountIgnored.
 func (m Mapping) Cancels(ctx context.Context, records []*kgo.Record) ([]sagastore.Record, error) {
-	return m.records(ctx, records, m.MayCancel)
+	labels := make([]*sagastore.Label, len(records))
+	for i, r := range records {
+		label, err := m.Label(ctx, r)
+		if err != nil {
+			return nil, err
+		}
+		labels[i] = label
+	}
+	out, err := m.records(ctx, records, func(i int) bool {
+		return labels[i] == nil || labels[i].Type == "" || slices.Contains(m.source.CanceledBy, labels[i].Type)
+	})
+	for i := range out {
+		out[i].Label = labels[i]
+	}
+	return out, err
 }
 
-func (m Mapping) records(ctx context.Context, records []*kgo.Record, wanted func(*kgo.Record) bool) ([]sagastore.Record, error) {
+func (m Mapping) records(ctx context.Context, records []*kgo.Record, wanted func(index int) bool) ([]sagastore.Record, error) {
 	out := make([]sagastore.Record, len(records))
 	var events []*sagastore.Event
 	for i, r := range records {
 		out[i].Position = PositionOf(r)
-		out[i].Skip = !wanted(r)
+		out[i].Skip = !wanted(i)
 		if out[i].Skip {
 			continue
 		}
@@ -148,6 +201,10 @@ func (m Mapping) records(ctx context.Context, records []*kgo.Record, wanted func
 			out[i].Skip = true
 		case invalid:
 			out[i].DeadLetter = DeadLetter(r, string(reason))
+			out[i].Label, err = m.Label(ctx, r)
+			if err != nil {
+				return nil, err
+			}
 		case err != nil:
 			return nil, err
 		default:

@@ -40,6 +40,7 @@ func (c *catalog) roles(p Poll, plans [][]saga.Planned) []role {
 	for i, rec := range p.Records {
 		topicID := p.Reader.TopicIDs[rec.Topic]
 		switch {
+		case rec.DeadLetter != nil && p.Source != nil && rec.Label != nil && c.treatment(p.Source.Aggregate, rec.Label.EventName) == excused:
 		case rec.DeadLetter != nil:
 			out[i].reports = p.Source == nil || !c.predatesSource(p.Source.Aggregate,
 				Origin{Position: rec.Position, Timestamp: rec.DeadLetter.Time, TopicID: topicID})

@@ -279,15 +279,25 @@ func (c *catalog) at() int64 {
 }
 
 // plan returns the event's destinations as of its planTime, sorted by name. An event that predates
-// its source has none.
+// its source has none. A redriven event that had none gets the current ones.
 func (c *catalog) plan(e *Event) []saga.Planned {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	if !e.redriven && c.isHistory(e.Aggregate.Type, e.Origin) {
+	history := c.isHistory(e.Aggregate.Type, e.Origin)
+	if history && !e.redriven {
 		return nil
 	}
+	plan := c.planAt(e, c.planTime(e))
+	if len(plan) == 0 && e.redriven && !history {
+		return c.planAt(e, time.Time{})
+	}
+	return plan
+}
+
+// planAt returns the destinations that subscribed to the event at a time; see activeAt. The caller
+// must hold c.mu.
+func (c *catalog) planAt(e *Event, at time.Time) []saga.Planned {
 	var out []saga.Planned
-	at := c.planTime(e)
 	for _, name := range c.names {
 		v := activeAt(c.versions[name], at)
 		if v != nil && !v.Removed && v.Aggregate == e.Aggregate.Type && slices.Contains(v.EventTypes, e.Type) {

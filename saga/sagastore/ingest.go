@@ -26,6 +26,9 @@ type Record struct {
 	// Reject converts the record to a dead letter. If Reject is nil, Ingest fails on an event that
 	// it cannot accept.
 	Reject func(reason string) *DeadLetter
+	// Label is needed for a dead letter and for Poll.CountIgnored. It is nil if the record has no
+	// readable name.
+	Label *Label
 
 	// cancel is set on admission if the record is a cancel to apply.
 	cancel *Cancel
@@ -66,6 +69,8 @@ type Event struct {
 	redriven bool
 	// lost is the period in which the event may have been sent without a record, if any.
 	lost saga.LostPeriod
+	// replayed is set, along with redriven, for an event that was ignored.
+	replayed bool
 }
 
 // Reader identifies a consumer group, whose offsets are kept in the saga store.
@@ -114,6 +119,9 @@ type Poll struct {
 	// DeferCancels stores cancels without applying them. Restore applies them once it has marked the
 	// steps that may have been sent.
 	DeferCancels bool
+	// CountIgnored counts the records that [Store.Ignores] selects. It requires Source, and only one
+	// of the source's readers may set it.
+	CountIgnored bool
 	// Claim requests claims on steps that are due immediately and depend on no other destination. A
 	// zero Limit claims nothing.
 	Claim ClaimRequest
@@ -194,6 +202,9 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error
 		polls[i].Records, err = u.admit(ctx, p, roles[i], prior)
 		if err == nil {
 			err = u.applyRecords(ctx, polls[i], plans[i], &got[i])
+		}
+		if err == nil && p.CountIgnored {
+			err = u.countIgnored(ctx, p)
 		}
 		if err != nil {
 			u.rollback(ctx)

@@ -86,7 +86,10 @@ func (s *Store) registerSource(ctx context.Context, aggregate string, spec *sour
 	if err != nil {
 		return Change{}, fmt.Errorf("register source %s: %w", aggregate, err)
 	}
-	return change, s.refresh(ctx)
+	if err := s.refresh(ctx); err != nil {
+		return change, err
+	}
+	return change, s.deleteExcused(ctx)
 }
 
 // sourceWatermark has no fallback to timestamps, because a topic's history must never be mistaken

@@ -352,6 +352,18 @@ CREATE TABLE ebb.offsets (
 );
 COMMENT ON TABLE ebb.offsets IS 'Stored offsets per consumer group (G2). The offset committed to Kafka is never ahead.';
 
+-- Not journaled: the counts are committed with the offsets, so a restore counts the records again.
+CREATE TABLE ebb.ignored_events (
+	source          text        NOT NULL,
+	aggregate_value text        NOT NULL, -- empty if the source maps none
+	type            text        NOT NULL, -- both names are empty in the row for those beyond the limit
+	events          bigint      NOT NULL,
+	first_at        timestamptz NOT NULL, -- range of the record timestamps
+	last_at         timestamptz NOT NULL,
+	PRIMARY KEY (source, aggregate_value, type)
+);
+COMMENT ON TABLE ebb.ignored_events IS 'Counts of the events that no file mentioned, until they are replayed, dismissed or listed under ignore.';
+
 CREATE TABLE ebb.dead_letters (
 	id            bigint      GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
 	topic         text        NOT NULL,
