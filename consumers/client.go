@@ -93,9 +93,9 @@ func Add[In, Out any](c *Client, name string, h Handler[In, Out]) {
 // Run serves the registered handlers until ctx is canceled. It then waits for running calls and
 // returns nil. Calls that outlast their timeout or [Config.Grace] become in doubt.
 //
-// Run waits out PostgreSQL, Kafka and registry outages. It returns an error if the configuration is
-// invalid, credentials are rejected, or the database needs `ebb admin migrate` or `ebb recover`. Exit the
-// process after an error.
+// Run waits out PostgreSQL, Kafka and registry outages, and the recovery after a failover or restore.
+// It returns an error if the configuration is invalid, credentials are rejected, or the database
+// needs `ebb admin migrate`. Exit the process after an error.
 func (c *Client) Run(ctx context.Context) error {
 	if c.err != nil {
 		return c.err

@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"net/http"
 	"os"
 	"runtime/debug"
 	"time"
@@ -57,11 +56,6 @@ func (m mebibytes) Validate() error {
 
 func (m mebibytes) bytes() int64 { return int64(m) << 20 }
 
-// serveOps adds the service's health and metrics server to g.
-func (v serverFlags) serveOps(e *env, g *lifecycle.Group, ops *lifecycle.Ops) error {
-	return v.listen(e, g, "ops", v.Ops, ops.Handler())
-}
-
 // lowerGCPercent lowers the GC target to half of Go's default, unless GOGC is set. A deployment
 // runs many single-service processes with small live heaps, and at the default half of their memory
 // was garbage.
@@ -100,9 +94,4 @@ func (e *env) runService(name string, env process.Env, g *lifecycle.Group, ops *
 		return err
 	}
 	return e.service(name, connFlags{}, serverFlags{}).RunGroup(e.ctx, env, g, ops)
-}
-
-// listen adds an HTTP server to the group. name is the flag that sets its address.
-func (v serverFlags) listen(e *env, g *lifecycle.Group, name, addr string, h http.Handler) error {
-	return e.service(name, connFlags{}, v).Listen(e.ctx, g, name, addr, h)
 }

@@ -35,12 +35,19 @@ func (c *consoleCmd) Run(e *env) error {
 			})
 		}
 	}
-	return e.runWithSession("console", c.withSlot(c.withSchemaFile(c.connFlags)), c.serverFlags,
-		8, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
-			mux := http.NewServeMux()
-			if err := services.AddConsole(mux, s, gate); err != nil {
-				return err
-			}
-			return c.listen(e, g, "http", c.HTTP, services.PublicHandler(gate, ops, mux))
-		})
+	lowerGCPercent()
+	svc := e.service("console", c.withSlot(c.withSchemaFile(c.connFlags)), c.serverFlags)
+	svc.API, err = svc.Listen(e.ctx, "http", c.HTTP)
+	if err != nil {
+		return err
+	}
+	defer svc.API.Close()
+	return svc.Run(e.ctx, 8, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
+		mux := http.NewServeMux()
+		if err := services.AddConsole(mux, s, gate); err != nil {
+			return err
+		}
+		svc.Serve(g, "http", svc.API, services.PublicHandler(gate, ops, mux))
+		return nil
+	})
 }

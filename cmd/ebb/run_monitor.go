@@ -11,6 +11,7 @@ import (
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/saga/service"
 )
 
 // auditFlag configures the delivery audit.
@@ -66,7 +67,18 @@ func (c *monitorCmd) Run(e *env) error {
 	}
 	lowerGCPercent()
 	w := c.withSlot(c.withPool(c.connFlags))
-	conn := w.serviceConfig(e.log)
+	svc := e.service(heartbeat.Monitor, w, c.serverFlags)
+	env, err := svc.CheckedEnv(e.ctx)
+	if err != nil {
+		return err
+	}
+	return svc.Supervise(e.ctx, service.Task{
+		Run:   func(g *lifecycle.Group, ops *lifecycle.Ops) error { return c.monitor(e, svc.Config, g, ops) },
+		Check: services.IdentityCheck(env),
+	})
+}
+
+func (c *monitorCmd) monitor(e *env, conn service.Config, g *lifecycle.Group, ops *lifecycle.Ops) error {
 	env, err := conn.OpenEnv(e.ctx, 4)
 	if err != nil {
 		return err
@@ -87,13 +99,18 @@ func (c *monitorCmd) Run(e *env) error {
 			return err
 		}
 	}
-	var g lifecycle.Group
-	ops := lifecycle.NewOps()
-	if err := services.AddStandaloneMonitor(&g, ops, cfg); err != nil {
+	// The guard does not restrict the pool, so that the monitor also works while Kafka is down.
+	guard, err := services.ReadOnlyGuard(env)
+	if err != nil {
 		return err
 	}
-	if err := c.serveOps(e, &g, ops); err != nil {
+	defer guard.Close()
+	if err := guard.Start(e.ctx); err != nil {
 		return err
 	}
-	return e.runService(heartbeat.Monitor, env, &g, ops)
+	service.AddIdentityCheck(g, ops, guard)
+	if err := services.AddStandaloneMonitor(g, ops, cfg); err != nil {
+		return err
+	}
+	return e.runService(heartbeat.Monitor, env, g, ops)
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -101,6 +102,23 @@ func (c *producerServeCmd) Run(e *env) error {
 		return err
 	}
 	lowerGCPercent()
+	svc := e.service("", connFlags{}, c.serverFlags) // the sample cannot write heartbeats to Ebb's database
+	svc.API, err = svc.Listen(e.ctx, "http", c.HTTP)
+	if err != nil {
+		return err
+	}
+	defer svc.API.Close()
+	return svc.Supervise(e.ctx, service.Task{
+		Run: func(g *lifecycle.Group, ops *lifecycle.Ops) error {
+			mux := http.NewServeMux()
+			svc.Serve(g, "http", svc.API, services.PublicHandler(gate, ops, mux))
+			return c.serve(e, cfg, g, ops, mux)
+		},
+		Check: func(ctx context.Context) error { return orderservice.Verify(ctx, cfg) },
+	})
+}
+
+func (c *producerServeCmd) serve(e *env, cfg orderservice.Config, g *lifecycle.Group, ops *lifecycle.Ops, mux *http.ServeMux) error {
 	sample, err := orderservice.New(e.ctx, cfg, orderservice.Options{
 		PoolSize: c.PoolSize, ConsoleURL: c.ConsoleURL, SimulatorURL: c.Simulator, Authorize: authorizeSample,
 	})
@@ -108,24 +126,11 @@ func (c *producerServeCmd) Run(e *env) error {
 		return err
 	}
 	defer sample.Close()
-	var g lifecycle.Group
-	ops := lifecycle.NewOps()
-	mux := http.NewServeMux()
 	mux.Handle("GET /{$}", http.RedirectHandler(orderpages.Path, http.StatusFound))
-	if err := sample.Register(&g, ops, mux); err != nil {
+	if err := sample.Register(g, ops, mux); err != nil {
 		return err
 	}
-	if err := c.listen(e, &g, "http", c.HTTP, services.PublicHandler(gate, ops, mux)); err != nil {
-		return err
-	}
-	if err := c.serveOps(e, &g, ops); err != nil {
-		return err
-	}
-	err = g.Run(e.ctx)
-	if errors.Is(err, recovery.ErrRequired) {
-		return cmderr.Rejected(err)
-	}
-	return err
+	return g.Run(e.ctx)
 }
 
 // sampleRoles holds the minimum role for each permission of the order service.
@@ -172,8 +177,8 @@ type producerRecoverCmd struct{ sampleFlags }
 
 func (producerRecoverCmd) Help() string {
 	return `Replays the order topic, and reinserts the lost orders and their outbox rows. The service then rereads all outcomes, and
-skips the order IDs that may have been used. Stop the service first, and run "ebb recover" afterward. The command is safe
-to interrupt and rerun.
+skips the order IDs that may have been used. The service waits until then. Run "ebb recover" afterward. The command is
+safe to interrupt and rerun.
 
 An event that cannot be applied is stored in the table orders.dead_letters, and "ebb recover" lists it as lost.`
 }

@@ -21,7 +21,19 @@ func (c *relayCmd) Run(e *env) error {
 	}
 	w := c.withSlot(c.withPool(c.connFlags))
 	w.app = "ebb-relay"
-	env, err := w.serviceConfig(e.log).OpenEnv(e.ctx, 2)
+	svc := e.service(heartbeat.Relay(c.Source), w, c.serverFlags)
+	env, err := svc.CheckedEnv(e.ctx)
+	if err != nil {
+		return err
+	}
+	return svc.Supervise(e.ctx, service.Task{
+		Run:   func(g *lifecycle.Group, ops *lifecycle.Ops) error { return c.stream(e, svc, g, ops) },
+		Check: services.IdentityCheck(env),
+	})
+}
+
+func (c *relayCmd) stream(e *env, svc service.Service, g *lifecycle.Group, ops *lifecycle.Ops) error {
+	env, err := svc.OpenEnv(e.ctx, 2)
 	if err != nil {
 		return err
 	}
@@ -31,18 +43,13 @@ func (c *relayCmd) Run(e *env) error {
 		return err
 	}
 	defer guard.Close()
-	var g lifecycle.Group
-	ops := lifecycle.NewOps()
-	service.AddIdentityCheck(&g, ops, guard)
+	service.AddIdentityCheck(g, ops, guard)
 	streams := services.RelayConfig{Env: env, Guard: guard, Sources: c.Source}
 	streams.Follower = sources.NewFollower(env.Pool, sources.FollowInterval, env.Logger)
-	if err := services.AddRelay(&g, ops, streams); err != nil {
+	if err := services.AddRelay(g, ops, streams); err != nil {
 		return err
 	}
-	if err := c.serveOps(e, &g, ops); err != nil {
-		return err
-	}
-	return e.runService(heartbeat.Relay(c.Source), env, &g, ops)
+	return e.runService(svc.Name, env, g, ops)
 }
 
 func (relayCmd) Help() string {

@@ -17,13 +17,9 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/infra"
 	"github.com/ebbline/ebb/cmd/internal/services"
-	"github.com/ebbline/ebb/console/signin"
-	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/internal/runfile"
 	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/ops/apply"
-	"github.com/ebbline/ebb/saga/service"
 )
 
 type upCmd struct {
@@ -107,8 +103,7 @@ func (c *upCmd) Run(e *env, command *kong.Context) error {
 			e.log.Warn("failed to stop embedded servers", "error", err)
 		}
 	}()
-	sample := c.runsSample(servers)
-	if c.Demo > 0 && !sample {
+	if c.Demo > 0 && !c.runsSample(servers) {
 		return fmt.Errorf("--demo: %w", errNoSample)
 	}
 	servers.RunFile.HTTP = "http://" + listeners.API.Addr().String()
@@ -117,11 +112,7 @@ func (c *upCmd) Run(e *env, command *kong.Context) error {
 		servers.RunFile.Simulator = "http://" + listeners.Simulator.Addr().String()
 		servers.RunFile.Variables[services.SimulatorVariable] = cmp.Or(os.Getenv(services.SimulatorVariable), servers.RunFile.Simulator)
 	}
-	serve := func(extra registerFunc) error { return c.serve(e, servers, listeners, gate, extra) }
-	if sample {
-		return ignoreInterrupt(e.ctx, c.serveWithSample(e, servers, serve))
-	}
-	return ignoreInterrupt(e.ctx, serve(nil))
+	return ignoreInterrupt(e.ctx, c.serve(e, servers, listeners, gate))
 }
 
 // checkDirs rejects a mistyped directory before the slow start of the servers.
@@ -218,55 +209,4 @@ func listen(ctx context.Context, addr, fallback, flag string) (net.Listener, err
 		return ln, nil
 	}
 	return lifecycle.Listen(ctx, "127.0.0.1:0", flag)
-}
-
-// serve runs all services on the running infrastructure until a signal arrives, the demo finishes,
-// or a component fails. sample is nil without the sample order service.
-func (c *upCmd) serve(e *env, servers *infra.Servers, listeners services.Listeners, gate *signin.Gate, sample registerFunc) error {
-	conn := embeddedConn(servers)
-	conn.slotName = servers.RunFile.Slot
-	s, err := e.openSession(e.ctx, c.withPool(conn), 24)
-	if err != nil {
-		return err
-	}
-	defer s.Close()
-	sourceDir, destinationDir := c.dirs(servers)
-	all := services.AllInOne{
-		Conn: conn.serviceConfig(e.log), Servers: servers, Listeners: listeners, Gate: gate, Hosts: c.Hosts, Grace: c.Grace, Batch: c.Batch,
-		Retention: c.retentionFlags.retentionConfig(s.Env), AuditInterval: c.AuditInterval, Extra: sample,
-		Sources: sourceDir, Destinations: destinationDir, Partitions: c.Partitions, MemoryBudget: c.MemoryBudget.bytes(),
-		Simulator: simulatorConfig(e, cmp.Or(c.Ledger, filepath.Join(c.Data, "simulator.ledger")), c.Quiet, c.Sync),
-	}
-	return all.Run(e.ctx, s, func(g *lifecycle.Group, ops *lifecycle.Ops) error {
-		if err := servers.RunFile.Write(c.Data); err != nil {
-			return err
-		}
-		links := []any{"console", servers.RunFile.HTTP}
-		if sample != nil {
-			links = append(links, "sample", samplePagesURL(servers))
-		}
-		e.log.Info("starting", append(links, "ops", servers.RunFile.Ops, "simulator", servers.RunFile.Simulator,
-			"addresses", runfile.Path(c.Data))...)
-		c.addDemo(e, g, servers, s.Store)
-		err := e.runService(heartbeat.AllInOne, s.Env, g, ops)
-		c.printOpenSagas(e, s)
-		return err
-	})
-}
-
-// printOpenSagas prints, at shutdown, the number of unfinished sagas that will resume on the next
-// start.
-func (c *upCmd) printOpenSagas(e *env, s *service.Session) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(e.ctx), shutdownTimeout)
-	defer cancel()
-	open, parked, err := s.Store.Unfinished(ctx)
-	if err != nil {
-		e.log.Warn("failed to count open sagas", "error", err)
-		return
-	}
-	next := ""
-	if open > 0 {
-		next = "; they will resume on the next start"
-	}
-	fmt.Fprintf(e.stderr, "stopped: %d sagas open, %d parked%s\n", open, parked, next)
 }

@@ -2,21 +2,16 @@ package main
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"slices"
 	"strings"
 
 	"github.com/ebbline/ebb/cmd/internal/infra"
-	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/producer/orderpages"
 	"github.com/ebbline/ebb/producer/orderservice"
-	"github.com/ebbline/ebb/producer/recovery"
-	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -88,46 +83,3 @@ func sampleConn(servers *infra.Servers) connFlags {
 }
 
 func samplePagesURL(servers *infra.Servers) string { return servers.RunFile.HTTP + orderpages.Path }
-
-// registerFunc adds a service to the group, the checks and the routes of `ebb up`.
-type registerFunc = func(*lifecycle.Group, *lifecycle.Ops, *http.ServeMux) error
-
-// serveWithSample calls serve with the sample order service. If serve stops because the server has
-// lost commits, it rebuilds the sample's orders, so that only `ebb recover` remains to be run.
-func (c *upCmd) serveWithSample(e *env, servers *infra.Servers, serve func(registerFunc) error) error {
-	cfg, err := e.sampleConfig(sampleConn(servers))
-	if err != nil {
-		return err
-	}
-	sample, err := orderservice.New(e.ctx, cfg, orderservice.Options{
-		PoolSize: c.PoolSize, ConsoleURL: "/", SimulatorURL: servers.RunFile.Simulator, Authorize: authorizeSample,
-	})
-	if err != nil {
-		return err
-	}
-	defer sample.Close()
-	stopped := serve(sample.Register)
-	if !lostCommits(stopped) {
-		return stopped
-	}
-	report, err := orderservice.Recover(e.ctx, cfg)
-	if err != nil {
-		return errors.Join(stopped, fmt.Errorf("rebuild the sample's orders: %w; run `ebb run producer recover`", err))
-	}
-	e.log.Warn("rebuilt the sample's orders", "orders", report.Orders, "events", report.Events, "dead_letters", report.DeadLetters)
-	if errors.Is(stopped, recovery.ErrRequired) {
-		return &dbidentity.RejectedError{
-			Code: dbidentity.RolledBack,
-			What: "the sample's database had lost events, which were rebuilt from Kafka",
-		}
-	}
-	return stopped
-}
-
-// lostCommits reports whether services stopped because a database may have lost commits.
-func lostCommits(err error) bool {
-	if rejected, ok := errors.AsType[*dbidentity.RejectedError](err); ok {
-		return slices.Contains([]dbidentity.Code{dbidentity.RolledBack, dbidentity.ServerChanged, dbidentity.Unverifiable}, rejected.Code)
-	}
-	return errors.Is(err, recovery.ErrRequired)
-}

@@ -11,7 +11,10 @@ const hungAfter = 15 * time.Second
 
 // Hung counts the calls that ignore their timeout. Each holds a concurrency slot until it returns,
 // so enough of them stop a destination. The zero value is ready to use.
-type Hung struct{ calls atomic.Int64 }
+type Hung struct{ calls, running atomic.Int64 }
+
+// Running reports whether any call has not returned, however long it has run.
+func (h *Hung) Running() bool { return h.running.Load() > 0 }
 
 // Err returns an error while any call is hung.
 func (h *Hung) Err() error {
@@ -28,8 +31,10 @@ func (h *Hung) watch(timeout time.Duration) (done func()) {
 	if h == nil {
 		return func() {}
 	}
+	h.running.Add(1)
 	timer := time.AfterFunc(timeout+hungAfter, func() { h.calls.Add(1) })
 	return func() {
+		h.running.Add(-1)
 		if !timer.Stop() {
 			h.calls.Add(-1)
 		}

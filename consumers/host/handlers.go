@@ -78,7 +78,7 @@ func (h *host) handlerFor(ctx context.Context, d destinations.Destination) (*goc
 		case handler.Find == nil && d.File.Rules.Lookup:
 			return nil, errors.New("the destination file sets `find`, but the handler does not implement consumers.Finder")
 		}
-		return &gocall.Caller{Handler: handler, Locks: h.locks, Abandon: h.abandonAfter(cmp.Or(h.grace, d.File.Timeout)), Hung: &h.hung}, nil
+		return &gocall.Caller{Handler: handler, Locks: h.locks, Abandon: h.abandonAfter(cmp.Or(h.grace, d.File.Timeout)), Hung: h.hung}, nil
 	}
 	return nil, nil
 }

@@ -37,12 +37,17 @@ type Config struct {
 	Lookup config.Lookup
 
 	grace time.Duration
+	hung  *gocall.Hung
 }
 
 // Run runs the consumer service until ctx is canceled or the service fails.
 func Run(ctx context.Context, svc service.Service, cfg Config) error {
 	cfg.grace = svc.Grace
+	cfg.hung = new(gocall.Hung)
 	return svc.Run(ctx, 8, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
+		if cfg.hung.Running() { // it has lost its lock, so only an exit keeps it from overlapping with the next attempt
+			return errors.New("cannot resume after the recovery, because an earlier handler call has not returned")
+		}
 		p := NewProcess(g, s, worker.ProcessConfig{
 			Worker: cfg.Worker, Batch: cfg.Batch, Grace: svc.Grace, Metrics: worker.NewMetrics(ops.Registry), MemoryBudget: cfg.MemoryBudget,
 		})
@@ -71,7 +76,6 @@ type host struct {
 	ops     *lifecycle.Ops
 
 	locks    *gocall.Locks
-	hung     gocall.Hung
 	stopping context.Context // canceled when shutdown starts
 }
 

@@ -78,6 +78,28 @@ func Serve(ctx context.Context, ln net.Listener, h http.Handler, grace time.Dura
 	return nil
 }
 
+// ServeAndKeep is like Serve, but leaves ln open, so that the next server has the same address and
+// receives the connections that arrive in between. It returns nil if ln is already closed.
+func ServeAndKeep(ctx context.Context, ln net.Listener, h http.Handler, grace time.Duration, names ...string) error {
+	tcp, ok := ln.(*net.TCPListener)
+	if !ok {
+		return fmt.Errorf("cannot share a listener of type %T", ln)
+	}
+	socket, err := tcp.File()
+	if errors.Is(err, net.ErrClosed) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	duplicate, err := net.FileListener(socket)
+	_ = socket.Close()
+	if err != nil {
+		return err
+	}
+	return Serve(ctx, duplicate, h, grace, names...)
+}
+
 // RestrictHosts protects against DNS rebinding by rejecting requests for hosts that an attacker
 // could control. Browsers treat a site that resolves to this address as same-origin, but its
 // requests still carry the site's name in the Host header. RestrictHosts accepts IP addresses, the

@@ -55,25 +55,39 @@ func Migrate(ctx context.Context, cfg Config) ([]schemas.Registration, error) {
 
 // Recover rebuilds the orders that the service's database has lost; see package recovery. The
 // service must be stopped.
-func Recover(ctx context.Context, cfg Config) (recovery.Report, error) {
-	pool, err := cfg.openPool(ctx, 1, nil)
+func Recover(ctx context.Context, cfg Config) (report recovery.Report, err error) {
+	err = cfg.withRecovery(ctx, func(r recovery.Config) error {
+		report, err = recovery.Run(ctx, r)
+		return err
+	})
+	return report, err
+}
+
+// Verify returns an error that matches [recovery.ErrRequired] if the database awaits [Recover].
+func Verify(ctx context.Context, cfg Config) error {
+	return cfg.withRecovery(ctx, func(r recovery.Config) error { return recovery.Verify(ctx, r) })
+}
+
+// withRecovery calls f with connections that are closed when it returns.
+func (c Config) withRecovery(ctx context.Context, f func(recovery.Config) error) error {
+	pool, err := c.openPool(ctx, 1, nil)
 	if err != nil {
-		return recovery.Report{}, err
+		return err
 	}
 	defer pool.Close()
 	if err := checkMigrated(ctx, pool); err != nil {
-		return recovery.Report{}, err
+		return err
 	}
-	registry, err := cfg.openRegistry()
+	registry, err := c.openRegistry()
 	if err != nil {
-		return recovery.Report{}, err
+		return err
 	}
 	defer registry.Close()
-	recoveryConfig, err := cfg.recoveryConfig(pool, schemas.NewCodec(registry))
+	recoveryConfig, err := c.recoveryConfig(pool, schemas.NewCodec(registry))
 	if err != nil {
-		return recovery.Report{}, err
+		return err
 	}
-	return recovery.Run(ctx, recoveryConfig)
+	return f(recoveryConfig)
 }
 
 func (c Config) openRegistry() (*schemas.Client, error) {

@@ -9,7 +9,14 @@ import (
 )
 
 // ErrRequired matches the errors for a database that must not be used until [Run] has finished.
-var ErrRequired = errors.New("stop the order service, run `ebb run producer recover` and then `ebb recover`")
+var ErrRequired error = requiredError{}
+
+type requiredError struct{}
+
+func (requiredError) Error() string { return "run `ebb run producer recover` and then `ebb recover`" }
+
+// AwaitsRecovery makes the service wait instead of exiting.
+func (requiredError) AwaitsRecovery() bool { return true }
 
 // tailRecords is how many records Verify reads per partition. Lost events are among the last,
 // because the service has not written since the restore.

@@ -24,7 +24,7 @@ type Config struct {
 	process.Env
 	// Interval is the check interval. The default is 10s.
 	Interval time.Duration
-	// StopTimeout is how long a recovery waits for running services to exit. The default is 30s.
+	// StopTimeout is how long a recovery waits for running services to stop. The default is 30s.
 	StopTimeout time.Duration
 	// ReadOnly admits a new database without claiming it.
 	ReadOnly bool
@@ -390,13 +390,25 @@ func (c *Checker) claimDatabase(ctx context.Context, server Server) (*Identity, 
 	return ReadIdentity(ctx, c.conn)
 }
 
-// connect ensures that c.conn is open and holds the lock.
+// recoveryWaitsSQL reports whether a recovery is waiting for the lock. pg_locks shows the halves of
+// a 64-bit key in classid and objid.
+const recoveryWaitsSQL = `SELECT EXISTS (SELECT FROM pg_locks WHERE locktype = 'advisory' AND NOT granted
+	AND database = (SELECT oid FROM pg_database WHERE datname = current_database()) AND (classid::int8 << 32 | objid::int8) = $1)`
+
+// connect ensures that c.conn is open and holds the lock. It rejects the database if a recovery
+// wants the lock.
 func (c *Checker) connect(ctx context.Context) error {
 	if c.conn != nil {
-		if err := c.conn.Ping(ctx); err == nil {
+		var recoveryWaits bool
+		err := c.conn.QueryRow(ctx, recoveryWaitsSQL, int64(lockKey)).Scan(&recoveryWaits)
+		switch {
+		case err != nil:
+			c.disconnect()
+		case recoveryWaits:
+			return errRecovering // the lock is held until the service has stopped and calls Close
+		default:
 			return nil
 		}
-		c.disconnect()
 	}
 	conn, err := pgsession.Connect(ctx, c.cfg.DSN, "ebb-identity")
 	if err != nil {

@@ -210,7 +210,7 @@ func TestG12_PoolIsFenced(t *testing.T) {
 	require.Error(t, g.Verified())
 }
 
-// A recovery waits for running services to exit, and new services wait for the recovery.
+// A recovery makes running services stop and waits for them, and new services wait for the recovery.
 func TestG12_RecoveryExcludesServices(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -228,8 +228,9 @@ func TestG12_RecoveryExcludesServices(t *testing.T) {
 		}
 		waiting = b.guard()
 		err := waiting.Verify(t.Context())
-		return err != nil && strings.Contains(err.Error(), "ebb recover is running"), fmt.Sprint(err)
+		return err != nil && strings.Contains(err.Error(), "a recovery is running"), fmt.Sprint(err)
 	})
+	rejectedWith(t, role.Verify(t.Context()), dbidentity.Unfinished)
 	require.Empty(t, locked, "the first service is still running")
 	role.Close()
 	require.NoError(t, testkit.Receive(t, locked, "the lock"))
@@ -253,9 +254,9 @@ func TestG12_RecoveryExcludesServices(t *testing.T) {
 	require.NoError(t, waiting.Verify(t.Context()))
 }
 
-// A running service exits if the database is recovered, because its in-memory state belongs to the
+// A running service stops if the database is recovered, because its in-memory state belongs to the
 // old history.
-func TestG12_ServiceExitsAfterRecovery(t *testing.T) {
+func TestG12_ServiceStopsAfterRecovery(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	role := b.guard(func(c *dbidentity.Config) { c.Interval = 20 * time.Millisecond })

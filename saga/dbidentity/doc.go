@@ -15,14 +15,14 @@
 //
 // A [Checker] compares these at startup, every few seconds, and whenever its service connects to a
 // new server instance, such as after a restart. It either admits the database or rejects it with a
-// [RejectedError], which stops the service. Inconclusive checks are retried. Arbitrary records are
+// [RejectedError], which stops the service until a recovery has finished. Inconclusive checks are retried. Arbitrary records are
 // not treated as evidence, because any producer can write them. The exception is the latest step
 // and journal events, which are compared with the outbox after a restart.
 //
 //	closed ──check passes──▶ admitted (this server instance) ──new instance──▶ closed
 //	   │ rejected                │ rejected
 //	   ▼                         ▼
-//	service exits            service exits
+//	service stops            service stops
 //
 // # Invariants
 //
@@ -30,11 +30,11 @@
 //     server instance, so no transaction runs between a restore and the next check.
 //   - A checker that has admitted its server holds a shared advisory lock, which a [Recovery] takes
 //     exclusively, so services never run concurrently with a recovery. A checker that loses the
-//     lock rejects connections.
-//   - A checker never admits a second identity number, because its process has in-memory state from
-//     the earlier history.
+//     lock rejects connections, and one that sees a recovery waiting for it stops its service.
+//   - A checker never admits a second identity number, because its service has in-memory state from
+//     the earlier history. The service starts again with a new checker.
 //   - The number in Kafka never decreases. A recovery publishes it at the start, so that services
-//     using other copies of the database exit.
+//     using other copies of the database stop.
 //   - Every admitted service is a member of the presence group, so a recovery can detect services
 //     that use another copy.
 //

@@ -1,7 +1,6 @@
 package dbidentity
 
 import (
-	"errors"
 	"fmt"
 )
 
@@ -39,7 +38,7 @@ const (
 )
 
 // RejectedError reports that using the database could duplicate calls or lose events. The condition
-// is not transient.
+// lasts until a recovery has finished.
 type RejectedError struct {
 	Code Code
 	What string
@@ -53,7 +52,7 @@ func (e *RejectedError) Error() string {
 func (e *RejectedError) Fix() string {
 	switch e.Code {
 	case Recovered:
-		return "restart this process"
+		return "it restarts with the new state"
 	case OtherDatabase:
 		return "check --dsn and --brokers, or restore a backup of that installation: installations that share Kafka need different values " +
 			"of EBB_NAMESPACE"
@@ -63,6 +62,12 @@ func (e *RejectedError) Fix() string {
 		return "check --dsn, or stop those services if this database replaces theirs"
 	}
 	return "services cannot use this database until `ebb recover` has finished"
+}
+
+// AwaitsRecovery reports whether a service should wait for a recovery. Otherwise it was given the
+// wrong database, and exits.
+func (e *RejectedError) AwaitsRecovery() bool {
+	return e.Code != OtherDatabase && e.Code != OtherNamespace
 }
 
 // IsRejected marks the error as permanent, which stops the relay.
@@ -87,5 +92,5 @@ func (notVerifiedError) Timeout() bool { return true }
 // Temporary implements net.Error.
 func (notVerifiedError) Temporary() bool { return true }
 
-// errRecovering indicates that a recovery is in progress. Services wait for it to finish.
-var errRecovering = errors.New("ebb recover is running on this database")
+// errRecovering makes services give way to a recovery that holds the lock or waits for it.
+var errRecovering = reject(Unfinished, "a recovery is running")

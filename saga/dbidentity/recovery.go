@@ -21,9 +21,9 @@ type BusyError struct{ Sessions int }
 
 func (e *BusyError) Error() string {
 	if e.Sessions == 0 {
-		return "the database is in use by services or another recovery; stop all services, then rerun `ebb recover`"
+		return "another recovery is running, or services are still finishing their calls; rerun `ebb recover`"
 	}
-	return fmt.Sprintf("%d service sessions are connected to the database; stop all services, then rerun `ebb recover`", e.Sessions)
+	return fmt.Sprintf("%d sessions of Ebb are still connected to the database; end their processes, then rerun `ebb recover`", e.Sessions)
 }
 
 // State is the result of comparing the database with Kafka.
@@ -137,7 +137,7 @@ func (r *Recovery) Inspect(ctx context.Context) (s State, err error) {
 }
 
 // WaitForServices waits until no service is running on another copy of the database. After an
-// ordinary restore, services exit on their own. It returns a [*RejectedError] with the code [InUse]
+// ordinary restore, services stop on their own. It returns a [*RejectedError] with the code [InUse]
 // if some are still running after Config.StopTimeout.
 func (r *Recovery) WaitForServices(ctx context.Context, server Server) error {
 	cfg := r.checker.cfg
@@ -153,7 +153,7 @@ func (r *Recovery) WaitForServices(ctx context.Context, server Server) error {
 			return reject(InUse, "services are running on another copy of this database (%s)", strings.Join(services, ", "))
 		}
 		if first {
-			cfg.Logger.InfoContext(ctx, "waiting for services to exit", "services", services, "timeout", cfg.StopTimeout)
+			cfg.Logger.InfoContext(ctx, "waiting for services to stop", "services", services, "timeout", cfg.StopTimeout)
 		}
 		if !sleep.For(ctx, 200*time.Millisecond) {
 			return ctx.Err()
@@ -161,8 +161,8 @@ func (r *Recovery) WaitForServices(ctx context.Context, server Server) error {
 	}
 }
 
-// Lock acquires exclusive access to the database. It returns a [*BusyError] if services are still
-// using it.
+// Lock makes the services stop, and acquires exclusive access to the database. It returns a
+// [*BusyError] if they are still using it after Config.StopTimeout.
 func (r *Recovery) Lock(ctx context.Context) error {
 	conn := r.checker.conn
 	timeout := r.checker.cfg.StopTimeout

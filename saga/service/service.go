@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -18,16 +19,20 @@ import (
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/auth"
+	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 // Service is a long-running process.
 type Service struct {
 	Config
-	// Name identifies the service in `ebb status`.
+	// Name identifies the service in `ebb status`. It is empty if the service sends no heartbeats.
 	Name string
 	// Ops is the listen address for health checks and metrics.
 	Ops string
+	// API is the listener for clients, if there is one. It answers 503 while the service awaits a
+	// recovery.
+	API net.Listener
 	// Hosts lists additional host names that the HTTP servers accept.
 	Hosts []string
 	// Grace is how long in-flight work may continue after shutdown starts. Zero selects the
@@ -35,19 +40,28 @@ type Service struct {
 	Grace time.Duration
 	// Problems optionally returns failures to report that do not affect readiness.
 	Problems func() []string
-	// OnReady, if set, is called once, when `ebb status` first reports the service as ready.
+	// OnReady, if set, is called when `ebb status` first reports the service as ready, and again
+	// after each recovery.
 	OnReady func()
 }
 
 // Setup adds a service's own actors and readiness checks.
 type Setup func(g *lifecycle.Group, ops *lifecycle.Ops, s *Session) error
 
-// Run opens a session, verifies the database, and runs the service until ctx is canceled or an
-// actor fails.
+// Run verifies the database, and runs the service until ctx is canceled or an actor fails. After a
+// recovery, it calls setup again with a new session. See [Service.Supervise].
 func (v Service) Run(ctx context.Context, conns int32, setup Setup) error {
-	if _, err := v.CheckedEnv(ctx); err != nil {
+	env, err := v.CheckedEnv(ctx)
+	if err != nil {
 		return err
 	}
+	return v.Supervise(ctx, Task{
+		Run:   func(g *lifecycle.Group, ops *lifecycle.Ops) error { return v.runSession(ctx, conns, setup, g, ops) },
+		Check: func(ctx context.Context) error { return CheckIdentity(ctx, dbidentity.Config{Env: env}) },
+	})
+}
+
+func (v Service) runSession(ctx context.Context, conns int32, setup Setup, g *lifecycle.Group, ops *lifecycle.Ops) error {
 	s, err := Open(ctx, v.Config, conns)
 	if err != nil {
 		return err
@@ -59,34 +73,35 @@ func (v Service) Run(ctx context.Context, conns int32, setup Setup) error {
 	if err := s.Admit(ctx); err != nil {
 		return err
 	}
-	var g lifecycle.Group
-	ops := lifecycle.NewOps()
-	AddIdentityCheck(&g, ops, s.Guard)
+	AddIdentityCheck(g, ops, s.Guard)
 	ops.Check("postgres", s.Writable)
 	ops.Check("schema registry", s.Schemas.current)
 	g.Add("schemas", s.Schemas.actor)
-	if err := setup(&g, ops, s); err != nil {
-		return err
-	}
-	if err := v.Listen(ctx, &g, "ops", v.Ops, ops.Handler()); err != nil {
+	if err := setup(g, ops, s); err != nil {
 		return err
 	}
 	g.Add("wake-ups", func(ctx context.Context) error {
 		s.Store.Listen(ctx)
 		return nil
 	})
-	return v.RunGroup(ctx, s.Env, &g, ops)
+	return v.RunGroup(ctx, s.Env, g, ops)
 }
 
-// Listen adds an HTTP server to the group. name is the flag that sets its address.
-func (v Service) Listen(ctx context.Context, g *lifecycle.Group, name, addr string, h http.Handler) error {
+// Listen opens a listener that is closed when ctx is canceled. name is the flag that sets its
+// address.
+func (v Service) Listen(ctx context.Context, name, addr string) (net.Listener, error) {
 	ln, err := lifecycle.Listen(ctx, addr, "--"+name)
 	if err != nil {
-		return err
+		return nil, err
 	}
+	context.AfterFunc(ctx, func() { _ = ln.Close() })
 	v.Logger.InfoContext(ctx, "listening", name, "http://"+ln.Addr().String())
-	g.Add(name, func(ctx context.Context) error { return lifecycle.Serve(ctx, ln, h, v.Grace, v.Hosts...) })
-	return nil
+	return ln, nil
+}
+
+// Serve adds an HTTP server to the group. The listener stays open when the group stops.
+func (v Service) Serve(g *lifecycle.Group, name string, ln net.Listener, h http.Handler) {
+	g.Add(name, func(ctx context.Context) error { return lifecycle.ServeAndKeep(ctx, ln, h, v.Grace, v.Hosts...) })
 }
 
 // RunGroup runs the group and publishes its heartbeat and readiness for `ebb status`. Failing retry

@@ -125,8 +125,10 @@ func (s *Session) Ready(run func(ctx context.Context) error) func(ctx context.Co
 	return s.Guard.WhenVerified(s.Schemas.after(run))
 }
 
+const identityCheck = "database identity"
+
 // AddIdentityCheck runs guard in the group and registers its readiness check.
 func AddIdentityCheck(g *lifecycle.Group, ops *lifecycle.Ops, guard *dbidentity.Checker) {
-	ops.Check("database identity", func(context.Context) error { return guard.Verified() })
-	g.Add("database identity", guard.Run)
+	ops.Check(identityCheck, func(context.Context) error { return guard.Verified() })
+	g.Add(identityCheck, guard.Run)
 }

@@ -44,7 +44,7 @@ func TestG12_RecoveryLeavesOtherNamespaceUntouched(t *testing.T) {
 	restored.runWithConnect("admin", "connector", "stop")
 	restored.runWithConnect("admin", "connector", "stop", "--source", "order")
 	restored.restore(t)
-	restored.Run(exitRejected, "run", "compensator")
+	restored.NewService("compensator").Rejection()
 	require.Contains(t, restored.Run(exitRejected, "recover", "--takeover", "--namespace", other.namespace), "belongs to namespace")
 	other.confirm("during the outage")
 

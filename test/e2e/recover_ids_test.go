@@ -70,7 +70,7 @@ func TestRecover_DetectsRestoreThatLostOnlyAPause(t *testing.T) {
 	server.Restore(backup)
 
 	s.ebb.Launch()
-	require.Equal(t, exitRejected, s.ebb.Wait())
+	s.awaitDatabaseRejected()
 	require.Contains(t, s.exits(0, "recover"), "DestinationPaused billing")
 	s.ebb.Restart()
 }

@@ -59,7 +59,7 @@ func TestRecover_ReportsMissingHistory(t *testing.T) {
 				require.Regexp(t, affectedPeriod, out)
 				require.Contains(t, out, "events lost unknown")
 				s.ebb.Launch()
-				require.NotZero(t, s.ebb.Wait(), "services stay stopped")
+				s.awaitDatabaseRejected()
 			}
 			s.exits(0, "recover", "--accept-loss", "--in-flight", "1ms", "--reason", "reconciled")
 			require.Contains(t, s.exits(0, "recover"), "no data was lost")
@@ -175,7 +175,7 @@ func TestRecover_RejectsCopyOfRunningDatabaseWithoutTakeover(t *testing.T) {
 		out, code = infra.CLIWith(onCopy(copied), "recover", "--dsn", copied, "--takeover")
 		require.Zero(t, code, out)
 		require.Contains(t, out, "1 in "+testkit.TopicSaga)
-		require.Equal(t, exitRejected, relay.Wait())
+		relay.AwaitRejection()
 	})
 	s.requireNoDuplicateEffects()
 }

@@ -44,11 +44,11 @@ func TestProducerRecover_RestoresLostOrdersWithoutDuplicateCharges(t *testing.T)
 	s.ebb.OrdersDB().Reset()
 	s.ebb.DB().Reset()
 	s.ebb.Infrastructure(func(infra *harness.Ebb) {
-		require.Contains(t, s.exits(exitRejected, "run", "producer"), "`ebb run producer recover`")
+		require.Contains(t, harness.NewService(t, infra, "producer").Rejection(), "`ebb run producer recover`")
 		for _, point := range []string{"begun", "replayed"} {
 			out, code := infra.CLIWith([]string{"EBB_FAILPOINTS=producer.recover." + point + "=kill@1"}, "run", "producer", "recover")
 			require.Equal(t, -1, code, out)
-			require.Contains(t, s.exits(exitRejected, "run", "producer"), "has not finished", point)
+			require.Contains(t, harness.NewService(t, infra, "producer").Rejection(), "has not finished", point)
 		}
 		s.recoverOrders()
 		require.Equal(t, rows, s.ordersText(outboxRowsSQL), "the rows have their original IDs and bytes")
@@ -93,9 +93,9 @@ func TestUp_NeedsOnlyRecoverAfterLostCommits(t *testing.T) {
 	require.NoError(t, os.Rename(backup, at.Postgres))
 
 	s.ebb.Launch()
-	s.awaitDatabaseRejected()
+	s.ebb.AwaitRejection()
 	s.exits(0, "recover", "--in-flight", "1ms")
-	s.ebb.Restart()
+	s.awaitReady() // without a restart
 
 	s.await(lost, "CONFIRMED")
 	s.requireNewOrderCompletes()

@@ -142,8 +142,7 @@ func TestRecover_ResumesAfterKill(t *testing.T) {
 			out, code := infra.CLIWith([]string{"EBB_FAILPOINTS=recover." + failpointName + "=kill@1"},
 				"recover", "--reason", "failed over", "--in-flight", "1ms")
 			require.Equal(t, -1, code, "at %s: %s", failpointName, out)
-			out, code = infra.CLI("run", "compensator")
-			require.Equal(t, exitRejected, code, "no service may start before the recovery finishes, at %s: %s", failpointName, out)
+			harness.NewService(t, infra, "compensator").Rejection() // no service may start before the recovery finishes
 		}
 	})
 	s.recover(false)
@@ -169,12 +168,10 @@ func TestRecover_FencesStaleCopy(t *testing.T) {
 	for _, service := range [][]string{
 		{"compensator"}, {"consumer", "--destination", "billing"}, {"relay"},
 	} {
-		out, code := s.run(append([]string{"run"}, append(service, "--dsn", copied)...)...)
-		require.Equal(t, exitRejected, code, "%s: %s", service[0], out)
-		require.Contains(t, out, "ebb recover")
+		onTheCopy := harness.NewService(t, s.ebb, service[0], append(service[1:], "--dsn", copied)...)
+		require.Contains(t, onTheCopy.Rejection(), "ebb recover")
 	}
-	out, code := s.ebb.CLIWith(onCopy(copied), "run", "producer")
-	require.Equal(t, exitRejected, code, out)
+	harness.NewService(t, s.ebb, "producer").Rejection(onCopy(copied)...)
 	s.await(s.create(), "CONFIRMED")
 
 	require.Zero(t, s.ebb.Stop())
@@ -273,12 +270,12 @@ func (s *stack) awaitStatuses(want map[string]string) {
 	})
 }
 
-// awaitDatabaseRejected waits until the pipeline rejects its database and exits, suggesting `ebb
-// recover`.
+// awaitDatabaseRejected waits until the pipeline rejects its database, suggesting `ebb recover`, and
+// then stops it.
 func (s *stack) awaitDatabaseRejected() {
 	s.t.Helper()
-	s.ebb.WaitLine("ebb recover")
-	require.Equal(s.t, exitRejected, s.ebb.Wait())
+	require.Contains(s.t, s.ebb.AwaitRejection(), "ebb recover")
+	require.Zero(s.t, s.ebb.Stop())
 }
 
 // recover performs a dry run and then a recovery, with only the infrastructure running.

@@ -64,7 +64,7 @@ func (i *Installation) CLI(args ...string) (string, int) {
 func (i *Installation) Start(further ...string) *Orders {
 	i.t.Helper()
 	for _, name := range append([]string{"producer", "consumer", "compensator"}, further...) {
-		s := &Service{Process: newProcess(i.t, name, []string{"run", name}, i.env), http: client(i.t)}
+		s := i.NewService(name)
 		s.Launch()
 		i.services = append(i.services, s)
 	}
@@ -72,6 +72,11 @@ func (i *Installation) Start(further ...string) *Orders {
 		s.AwaitReady()
 	}
 	return &Orders{t: i.t, base: i.services[0].API, http: client(i.t)}
+}
+
+// NewService returns an unstarted service.
+func (i *Installation) NewService(name string) *Service {
+	return &Service{Process: newProcess(i.t, name, []string{"run", name}, i.env), http: client(i.t)}
 }
 
 // Stop stops the services.

@@ -189,6 +189,13 @@ func (p *Process) WaitLine(text string) (line string) {
 	return line
 }
 
+// AwaitRejection waits until the current run has stopped its work to await a recovery of its
+// database, and returns the log line with the reason.
+func (p *Process) AwaitRejection() string {
+	p.t.Helper()
+	return p.WaitLine("stopped until the database is recovered")
+}
+
 // HasLine reports whether the current run has written a line containing text.
 func (p *Process) HasLine(text string) bool {
 	_, ok := p.find(text)

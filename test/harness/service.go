@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 // Service is a service running in its own process.
@@ -42,6 +44,15 @@ func NewService(t testing.TB, infra *Ebb, name string, args ...string) *Service 
 		all = append(all, "--slot", infra.slot)
 	}
 	return &Service{Process: newProcess(t, title, all, infra.env), http: client(t)}
+}
+
+// Rejection starts a service that must reject its database, stops it again and returns the reason.
+func (r *Service) Rejection(env ...string) string {
+	r.t.Helper()
+	r.Launch(env...)
+	reason := r.AwaitRejection()
+	require.Zero(r.t, r.Stop())
+	return reason
 }
 
 // Restart launches the service and waits until it is ready. env applies to this run only.

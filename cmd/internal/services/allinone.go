@@ -33,28 +33,65 @@ func (l Listeners) Close() {
 
 // AllInOne runs every service in one process on the embedded servers.
 type AllInOne struct {
-	Conn         service.Config
+	Service      service.Service
 	Servers      *infra.Servers
 	Listeners    Listeners
 	Gate         *signin.Gate
-	Hosts        []string      // additional hostnames that the HTTP servers accept
-	Grace        time.Duration // shutdown grace period
-	Batch        int           // maximum claims or results per transaction
-	MemoryBudget int64         // see worker.ProcessConfig
+	Batch        int   // maximum claims or results per transaction
+	MemoryBudget int64 // see worker.ProcessConfig
 
 	Sources, Destinations apply.Dir
-	Partitions            int32 // of the sources' topics
-	Retention             retention.Config
 	AuditInterval         time.Duration
+	Partitions            int32            // of the sources' topics
+	Retention             retention.Config // without its Env
 	Simulator             simulator.Config // ignored if Listeners.Simulator is nil
 
-	// Extra, if not nil, adds a service that is not part of Ebb. It starts after the files are applied.
-	Extra func(*lifecycle.Group, *lifecycle.Ops, *http.ServeMux) error
+	simulator *simulator.Simulator
 }
 
-// Run verifies the database, applies the files and assembles the services. It then calls
-// run, which may add further actors and must run the group.
-func (a AllInOne) Run(ctx context.Context, s *service.Session, run func(*lifecycle.Group, *lifecycle.Ops) error) error {
+// Run starts what outlives a recovery: the simulator, the profiler and the check of the embedded
+// servers. It then calls supervise, which must run the services with [AllInOne.Add].
+func (a *AllInOne) Run(ctx context.Context, supervise func(ctx context.Context) error) error {
+	var g lifecycle.Group
+	a.Servers.Watch(&g)
+	if a.Listeners.Simulator != nil {
+		var err error
+		a.simulator, err = simulator.Open(a.Simulator)
+		if err != nil {
+			return err
+		}
+		defer a.simulator.Close()
+		// The simulator outlives the services that call it, so that in-flight calls get a response.
+		stopSimulator := background(ctx, a.Service.Logger, "simulator", func(ctx context.Context) error {
+			return lifecycle.Serve(ctx, a.Listeners.Simulator, a.simulator.Handler(), time.Second, a.Service.Hosts...)
+		})
+		defer stopSimulator()
+	}
+	if a.Listeners.Pprof != nil {
+		g.Add("pprof", func(ctx context.Context) error {
+			return lifecycle.Serve(ctx, a.Listeners.Pprof, pprofHandler(), time.Second)
+		})
+	}
+	var stopped error
+	g.Add("services", func(ctx context.Context) error {
+		context.AfterFunc(ctx, func() { // refuse new connections during the shutdown
+			_ = a.Listeners.API.Close()
+			_ = a.Listeners.Ops.Close()
+		})
+		stopped = supervise(ctx)
+		return nil
+	})
+	if err := g.Run(ctx); err != nil {
+		return err
+	}
+	return stopped
+}
+
+// Extra adds a service that is not part of Ebb to the group, the checks and the routes.
+type Extra = func(*lifecycle.Group, *lifecycle.Ops, *http.ServeMux) error
+
+// Add verifies the database, applies the files and adds the services to g. extra may be nil.
+func (a *AllInOne) Add(ctx context.Context, g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session, extra Extra) error {
 	if err := s.Admit(ctx); err != nil {
 		return err
 	}
@@ -65,53 +102,27 @@ func (a AllInOne) Run(ctx context.Context, s *service.Session, run func(*lifecyc
 	if err := watcher.ApplyFirst(ctx); err != nil { // events written before it would not be delivered
 		return err
 	}
-	var g lifecycle.Group
-	ops := lifecycle.NewOps()
 	mux := http.NewServeMux()
-	service.AddIdentityCheck(&g, ops, s.Guard)
+	service.AddIdentityCheck(g, ops, s.Guard)
 	ops.Check("postgres", s.Writable)
-	AddWatcher(&g, ops, s, watcher)
-	a.Servers.Watch(&g)
-	if a.Listeners.Simulator != nil {
-		sim, err := simulator.Open(a.Simulator)
-		if err != nil {
+	AddWatcher(g, ops, s, watcher)
+	if a.simulator != nil {
+		ops.Check("simulator", func(context.Context) error { return a.simulator.Err() })
+	}
+	if extra != nil {
+		if err := extra(g, ops, mux); err != nil {
 			return err
 		}
-		defer sim.Close()
-		ops.Check("simulator", func(context.Context) error { return sim.Err() })
-		// The simulator outlives the services that call it, so that in-flight calls get a response.
-		stopSimulator := background(ctx, a.Conn.Logger, "simulator", func(ctx context.Context) error {
-			return lifecycle.Serve(ctx, a.Listeners.Simulator, sim.Handler(), time.Second, a.Hosts...)
-		})
-		defer stopSimulator()
 	}
-	if err := a.addServices(&g, ops, mux, s); err != nil {
+	if err := a.addServices(g, ops, mux, s); err != nil {
 		return err
 	}
-	if err := AddTraces(&g, s.Env, a.Conn); err != nil {
-		return err
-	}
-	g.Add("http", func(ctx context.Context) error {
-		return lifecycle.Serve(ctx, a.Listeners.API, PublicHandler(a.Gate, ops, mux), a.Grace, a.Hosts...)
-	})
-	g.Add("ops", func(ctx context.Context) error {
-		return lifecycle.Serve(ctx, a.Listeners.Ops, ops.Handler(), a.Grace, a.Hosts...)
-	})
-	if a.Listeners.Pprof != nil {
-		g.Add("pprof", func(ctx context.Context) error {
-			return lifecycle.Serve(ctx, a.Listeners.Pprof, pprofHandler(), time.Second)
-		})
-	}
-	return run(&g, ops)
+	a.Service.Serve(g, "http", a.Listeners.API, PublicHandler(a.Gate, ops, mux))
+	return AddTraces(g, s.Env, a.Service.Config)
 }
 
-func (a AllInOne) addServices(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.ServeMux, s *service.Session) error {
+func (a *AllInOne) addServices(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.ServeMux, s *service.Session) error {
 	addrs := a.Servers.RunFile
-	if a.Extra != nil {
-		if err := a.Extra(g, ops, mux); err != nil {
-			return err
-		}
-	}
 	if err := AddConsole(mux, s, a.Gate); err != nil {
 		return err
 	}
@@ -120,14 +131,15 @@ func (a AllInOne) addServices(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.
 		return err
 	}
 	AddMonitor(g, ops, s.Env, s.Store)
-	if err := addAudit(g, ops, s.Env, s.Store, a.Conn, a.AuditInterval); err != nil {
+	if err := addAudit(g, ops, s.Env, s.Store, a.Service.Config, a.AuditInterval); err != nil {
 		return err
 	}
+	a.Retention.Env = s.Env
 	if err := AddRetention(g, s.Env, s.Store, a.Retention); err != nil {
 		return err
 	}
 	p := host.NewProcess(g, s, worker.ProcessConfig{
-		Worker: "up", Batch: a.Batch, MemoryBudget: a.MemoryBudget, Grace: a.Grace, Metrics: worker.NewMetrics(ops.Registry),
+		Worker: "up", Batch: a.Batch, MemoryBudget: a.MemoryBudget, Grace: a.Service.Grace, Metrics: worker.NewMetrics(ops.Registry),
 	})
 	addresses := simulatorLookup(addrs.Simulator)
 	if err := AddCompensator(g, ops, s, p, addresses); err != nil {

@@ -2,10 +2,10 @@ package services
 
 import (
 	"context"
-	"log/slog"
 
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/saga/dbidentity"
+	"github.com/ebbline/ebb/saga/service"
 )
 
 // ReadOnlyGuard returns an identity checker for database roles, such as the relay's, without write
@@ -16,13 +16,7 @@ func ReadOnlyGuard(env process.Env) (*dbidentity.Checker, error) {
 
 // IdentityCheck returns a read-only check of whether services would accept the database.
 func IdentityCheck(env process.Env) func(ctx context.Context) error {
-	env.Logger = slog.New(slog.DiscardHandler) // the caller reports the result
 	return func(ctx context.Context) error {
-		guard, err := ReadOnlyGuard(env)
-		if err != nil {
-			return err
-		}
-		defer guard.Close()
-		return guard.Verify(ctx)
+		return service.CheckIdentity(ctx, dbidentity.Config{Env: env, ReadOnly: true})
 	}
 }

@@ -44,7 +44,7 @@ func AddRelay(g *lifecycle.Group, ops *lifecycle.Ops, c RelayConfig) error {
 		g.Add("relay", r.Run)
 	}
 	// A broken source is retried often, so it uses the guard's last result instead of querying Kafka.
-	// The guard stops the process if it rejects the database later.
+	// The guard stops the service if it rejects the database later.
 	cfg.Admit = func(context.Context) error { return c.Guard.Verified() }
 	supervisor := &relay.Supervisor{Config: cfg, Sources: c.Follower, Only: c.Sources}
 	g.Add("source streams", supervisor.Run)

@@ -1,0 +1,181 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"github.com/ebbline/ebb/cmd/internal/infra"
+	"github.com/ebbline/ebb/cmd/internal/services"
+	"github.com/ebbline/ebb/console/signin"
+	"github.com/ebbline/ebb/internal/heartbeat"
+	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/process"
+	"github.com/ebbline/ebb/internal/runfile"
+	"github.com/ebbline/ebb/producer/orderservice"
+	"github.com/ebbline/ebb/producer/recovery"
+	"github.com/ebbline/ebb/saga/dbidentity"
+	"github.com/ebbline/ebb/saga/service"
+)
+
+// upServices runs the services of `ebb up`, and starts them again after each recovery.
+type upServices struct {
+	*upCmd
+	all     services.AllInOne
+	conn    connFlags
+	servers *infra.Servers
+	// sample is nil without the sample order service.
+	sample *orderservice.Config
+	// ordersLost reports whether the sample's orders must be rebuilt before the services resume.
+	ordersLost bool
+}
+
+// serve runs all services on the running infrastructure until a signal arrives, the demo finishes,
+// or a component fails.
+func (c *upCmd) serve(e *env, servers *infra.Servers, listeners services.Listeners, gate *signin.Gate) error {
+	u := &upServices{upCmd: c, servers: servers, conn: c.withPool(embeddedConn(servers))}
+	u.conn.slotName = servers.RunFile.Slot
+	svc := e.service(heartbeat.AllInOne, u.conn, serverFlags{hostsFlag: c.hostsFlag, poolFlag: c.poolFlag, Grace: c.Grace})
+	svc.API = listeners.API
+	env, err := svc.Env()
+	if err != nil {
+		return err
+	}
+	if c.runsSample(servers) {
+		cfg, err := e.sampleConfig(sampleConn(servers))
+		if err != nil {
+			return err
+		}
+		u.sample = &cfg
+	}
+	sourceDir, destinationDir := c.dirs(servers)
+	u.all = services.AllInOne{
+		Service: svc, Servers: servers, Listeners: listeners, Gate: gate, Batch: c.Batch, Retention: c.retentionFlags.retentionConfig(env),
+		Sources: sourceDir, Destinations: destinationDir, Partitions: c.Partitions, MemoryBudget: c.MemoryBudget.bytes(),
+		Simulator:     simulatorConfig(e, cmp.Or(c.Ledger, filepath.Join(c.Data, "simulator.ledger")), c.Quiet, c.Sync),
+		AuditInterval: c.AuditInterval,
+	}
+	return u.all.Run(e.ctx, func(ctx context.Context) error {
+		running := *e
+		running.ctx = ctx
+		return svc.Supervise(ctx, service.Task{
+			Run:   func(g *lifecycle.Group, ops *lifecycle.Ops) error { return u.run(&running, g, ops) },
+			Check: func(ctx context.Context) error { return u.recover(ctx, env) },
+			Ops:   listeners.Ops,
+		})
+	})
+}
+
+// run runs the services until they stop, and prepares for a recovery if they await one.
+func (u *upServices) run(e *env, g *lifecycle.Group, ops *lifecycle.Ops) error {
+	stopped := u.runSession(e, g, ops)
+	if !service.AwaitsRecovery(stopped) {
+		return stopped
+	}
+	u.ordersLost = u.sample != nil && lostCommits(stopped)
+	_ = u.rebuildLostOrders(e.ctx) // before the operator is told to recover; recover retries and reports a failure
+	if u.Demo > 0 {                // its logs are not on the terminal
+		fmt.Fprintln(e.stderr, "waiting:", stopped)
+	}
+	if err := u.servers.RunFile.Write(u.Data); err != nil { // `ebb recover` needs the addresses
+		return err
+	}
+	return stopped
+}
+
+func (u *upServices) runSession(e *env, g *lifecycle.Group, ops *lifecycle.Ops) error {
+	var registerSample services.Extra
+	if u.sample != nil {
+		sample, err := orderservice.New(e.ctx, *u.sample, orderservice.Options{
+			PoolSize: u.PoolSize, ConsoleURL: "/", SimulatorURL: u.servers.RunFile.Simulator, Authorize: authorizeSample,
+		})
+		if err != nil {
+			return err
+		}
+		defer sample.Close()
+		registerSample = sample.Register
+	}
+	s, err := e.openSession(e.ctx, u.conn, 24)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	if err := u.all.Add(e.ctx, g, ops, s, registerSample); err != nil {
+		return err
+	}
+	if err := u.announce(e); err != nil {
+		return err
+	}
+	u.addDemo(e, g, u.servers, s.Store)
+	err = e.runService(heartbeat.AllInOne, s.Env, g, ops)
+	if !service.AwaitsRecovery(err) {
+		printOpenSagas(e, s)
+	}
+	return err
+}
+
+// announce writes the run file and logs the addresses.
+func (u *upServices) announce(e *env) error {
+	addrs := u.servers.RunFile
+	if err := addrs.Write(u.Data); err != nil {
+		return err
+	}
+	links := []any{"console", addrs.HTTP}
+	if u.sample != nil {
+		links = append(links, "sample", samplePagesURL(u.servers))
+	}
+	e.log.Info("starting", append(links, "ops", addrs.Ops, "simulator", addrs.Simulator, "addresses", runfile.Path(u.Data))...)
+	return nil
+}
+
+// recover returns nil once the services can resume.
+func (u *upServices) recover(ctx context.Context, env process.Env) error {
+	if err := u.rebuildLostOrders(ctx); err != nil {
+		return err
+	}
+	return service.CheckIdentity(ctx, dbidentity.Config{Env: env})
+}
+
+// rebuildLostOrders recovers the sample if it may have lost commits, so that only `ebb recover`
+// remains to be run.
+func (u *upServices) rebuildLostOrders(ctx context.Context) error {
+	if !u.ordersLost {
+		return nil
+	}
+	report, err := orderservice.Recover(ctx, *u.sample)
+	if err != nil {
+		return fmt.Errorf("rebuild the sample's orders: %w", err)
+	}
+	u.ordersLost = false
+	u.sample.Logger.WarnContext(ctx, "rebuilt the sample's orders",
+		"orders", report.Orders, "events", report.Events, "dead_letters", report.DeadLetters)
+	return nil
+}
+
+// lostCommits reports whether services stopped because a database may have lost commits.
+func lostCommits(err error) bool {
+	if rejected, ok := errors.AsType[*dbidentity.RejectedError](err); ok {
+		return slices.Contains([]dbidentity.Code{dbidentity.RolledBack, dbidentity.ServerChanged, dbidentity.Unverifiable}, rejected.Code)
+	}
+	return errors.Is(err, recovery.ErrRequired)
+}
+
+// printOpenSagas prints, at shutdown, the number of unfinished sagas that will resume on the next
+// start.
+func printOpenSagas(e *env, s *service.Session) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(e.ctx), shutdownTimeout)
+	defer cancel()
+	open, parked, err := s.Store.Unfinished(ctx)
+	if err != nil {
+		e.log.Warn("failed to count open sagas", "error", err)
+		return
+	}
+	next := ""
+	if open > 0 {
+		next = "; they will resume on the next start"
+	}
+	fmt.Fprintf(e.stderr, "stopped: %d sagas open, %d parked%s\n", open, parked, next)
+}
