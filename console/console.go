@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/inbox"
 )
@@ -15,6 +16,8 @@ import (
 type Config struct {
 	// StatusConfig provides access to the saga store. Required.
 	inspect.StatusConfig
+	// Checks finds the problems to show. It defaults to a checker that has only StatusConfig.
+	Checks *health.Checker
 	// Backfill loads the missing events for a replay. Required.
 	Backfill bulk.Backfill
 	// Decoder reads the dead letters that are redriven.
@@ -36,6 +39,9 @@ func New(cfg Config) (*Console, error) {
 	templates, err := loadTemplates()
 	if err != nil {
 		return nil, fmt.Errorf("console: %w", err)
+	}
+	if cfg.Checks == nil {
+		cfg.Checks = health.NewChecker(health.Config{StatusConfig: cfg.StatusConfig})
 	}
 	c := &Console{Config: cfg, templates: templates}
 	c.handler = c.routes()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -17,7 +18,7 @@ const graphRow, graphGap = 76, 48
 // those that it runs after.
 type graph struct {
 	Source  string
-	Health  inspect.Component // zero if no source file is registered for the aggregate type
+	Health  health.Component // zero if no source file is registered for the aggregate type
 	Height  int
 	Columns []graphColumn
 }
@@ -36,13 +37,13 @@ type graphNode struct {
 }
 
 // graphsOf returns one graph per source, sorted by name.
-func graphsOf(s inspect.Status, latest map[string]*sagastore.Version) []graph {
+func graphsOf(s health.Status, latest map[string]*sagastore.Version) []graph {
 	bySource := map[string][]graphNode{}
-	health := map[string]inspect.Component{}
+	components := map[string]health.Component{}
 	for _, c := range s.Pipeline {
 		if name := sourceOf(c); name != "" {
 			bySource[name] = nil
-			health[name] = c
+			components[name] = c
 		}
 	}
 	for _, d := range s.Destinations {
@@ -52,7 +53,7 @@ func graphsOf(s inspect.Status, latest map[string]*sagastore.Version) []graph {
 	}
 	var out []graph
 	for name, nodes := range bySource {
-		g := graph{Source: name, Health: health[name], Columns: columnsOf(nodes)}
+		g := graph{Source: name, Health: components[name], Columns: columnsOf(nodes)}
 		g.connect()
 		out = append(out, g)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -24,7 +25,7 @@ func TestGraph_FollowsAfter(t *testing.T) {
 		"s: 1 a; t: 1 b":                   {"t b a", "s a removed"},
 		"s: 2 a b":                         {"s a b", "s b a"},
 	} {
-		var status inspect.Status
+		var status health.Status
 		latest := map[string]*sagastore.Version{}
 		for _, d := range destinations {
 			f := strings.Fields(d)

@@ -16,20 +16,31 @@ paths:
   /api/status:
     get:
       tags: [status]
-      summary: List current problems by cause, with suggested fixes
+      summary: List current problems, each with the action that solves it
       x-role: viewer
       responses:
         "200":
-          description: The status; `problems` is empty if the system is healthy
+          description: The status; `findings` is empty if the system is healthy
           content:
             application/json:
               schema:
                 type: object
-                required: [checkedAt, problems, pipeline, destinations, sagas]
+                required: [checkedAt, findings, pipeline, destinations, sagas]
                 properties:
                   checkedAt: { type: string, format: date-time, description: Database time of the check }
                   pipeline: { type: array, items: { type: object, required: [name, state], properties: { name: { type: string }, state: { type: string }, unhealthy: { type: boolean } } } }
-                  problems: { type: array, items: { $ref: "#/components/schemas/Cause" } }
+                  findings: { type: array, description: "Errors, then warnings", items: { $ref: "#/components/schemas/Finding" } }
+                  checks:
+                    type: array
+                    items:
+                      type: object
+                      required: [check, subject, state, checkedAt]
+                      properties:
+                        check: { type: string }
+                        subject: { type: string }
+                        state: { enum: [ok, skipped, warning, error] }
+                        detail: { type: string }
+                        checkedAt: { type: string, format: date-time, description: Earlier than the status if the result is cached or comes from the monitor }
                   destinations: { type: array, items: { type: object, required: [destination], properties: { destination: { type: string }, waiting: { type: integer }, parked: { type: integer } } } }
                   sagas:
                     type: object
@@ -527,6 +538,33 @@ components:
               response: { description: The masked response if it is JSON }
               responseText: { type: string }
               responseWithheld: { type: string }
+    Finding:
+      type: object
+      required: [code, subject, severity, message, fix]
+      properties:
+        code: { type: string, description: "The kind of problem, such as slot.inactive. The monitoring reference lists all codes." }
+        subject: { type: string, description: "What has the problem, such as `source booking`" }
+        severity: { enum: [error, warning] }
+        message: { type: string }
+        fix:
+          type: object
+          properties:
+            args: { type: array, items: { type: string }, description: "An ebb command, without the program name. Uppercase words are placeholders." }
+            sql: { type: string, description: "Statements for the subject's database, one per line" }
+            note: { type: string, description: A manual step or a condition }
+        since: { type: string, format: date-time }
+        checkedAt: { type: string, format: date-time }
+        impact:
+          type: object
+          description: The aggregates that the problem blocks
+          required: [aggregates]
+          properties:
+            destination: { type: string }
+            aggregates: { type: integer }
+            amounts: { type: object, description: "Total value by currency", additionalProperties: { type: string } }
+            unknownAmounts: { type: integer, description: The number of aggregates that amounts omits }
+            oldestSource: { type: string, description: The type of the longest-waiting aggregate }
+            oldestAggregateId: { type: string, description: Its ID }
     Cause:
       type: object
       required: [kind, aggregates, what, next]

@@ -10,18 +10,20 @@ import (
 
 	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 // status returns the pipeline's current status and problems.
-func (c *Console) status(r *http.Request) (inspect.Status, error) {
-	return inspect.ReadStatus(r.Context(), c.StatusConfig)
+func (c *Console) status(r *http.Request) (health.Status, error) {
+	return c.Checks.Status(r.Context())
 }
 
 // statusView is the status with the API's own error for each problem.
 type statusView struct {
-	inspect.Status
+	health.Status
+	Causes    []inspect.Cause // of each finding; zero for one that has no impact
 	APIErrors []string
 	Activity  *activityView // nil if it could not be read
 	Graphs    []graph
@@ -52,12 +54,18 @@ func (c *Console) statusPage(r *http.Request) (v statusView, err error) {
 		return v, err
 	}
 	v.Graphs = graphsOf(v.Status, sagastore.Latest(versions))
-	v.APIErrors, err = inspect.APIErrors(r.Context(), c.StatusConfig, v.Problems)
+	v.Causes = make([]inspect.Cause, len(v.Findings))
+	for i, f := range v.Findings {
+		if f.Impact != nil {
+			v.Causes[i] = f.Impact.Cause
+		}
+	}
+	v.APIErrors, err = inspect.APIErrors(r.Context(), c.StatusConfig, v.Causes)
 	return v, err
 }
 
 // sourceOf returns the source that a pipeline component stands for, or "".
-func sourceOf(c inspect.Component) string {
+func sourceOf(c health.Component) string {
 	if name, ok := strings.CutPrefix(c.Name, "source "); ok {
 		return name
 	}

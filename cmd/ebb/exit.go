@@ -19,7 +19,6 @@ import (
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/ops/audit"
 	"github.com/ebbline/ebb/ops/bulk"
-	"github.com/ebbline/ebb/ops/doctor"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/provision"
 	"github.com/ebbline/ebb/ops/recovery"
@@ -59,7 +58,7 @@ func exitCode(err error) int {
 		return exitUsage
 	case cmderr.Is[*cmderr.UnreachableError](err), cmderr.Is[*pgconn.ConnectError](err), cmderr.Is[*schemas.UnavailableError](err),
 		cmderr.Is[*connector.UnreachableError](err), cmderr.Is[*auth.RejectedError](err), cmderr.Is[*auth.UnreachableError](err),
-		errors.Is(err, dbidentity.ErrNotVerified), errors.Is(err, doctor.ErrUnreachable), cmderr.Is[*demo.UnreachableError](err):
+		errors.Is(err, dbidentity.ErrNotVerified), cmderr.Is[*demo.UnreachableError](err):
 		return exitUnreachable
 	case cmderr.Is[*notFoundError](err), cmderr.Is[*connector.NotFoundError](err),
 		cmderr.Is[*audit.NoSlotError](err), bulk.IsNotFound(err),

@@ -43,7 +43,7 @@ func TestKafkaAuth_FailsFast(t *testing.T) {
 	status, stdout, stderr := ebb(t, "admin", "migrate", "--dsn=", "--registry=", "--partitions", "1")
 	require.Equal(t, exitOK, status, stderr)
 	require.Contains(t, stdout, "outbox.event.saga")
-	status, stdout, _ = ebb(t, "status", "--all", "--json", "--destinations", t.TempDir())
+	status, stdout, _ = ebb(t, "status", "--json", "--dsn", "postgres://"+unreachableAddr)
 	require.Equal(t, exitUnreachable, status, "there is no database")
-	require.Contains(t, stdout, `{"id":"kafka.reachable","level":"ok"`)
+	require.Contains(t, stdout, `"code":"database.unreachable"`)
 }

@@ -307,7 +307,7 @@ $`, p.mustRun("saga", "cancel", "1", "--dry-run"))
 		text, _ = p.requireExit(exitFailed, "status")
 		require.Regexp(t,
 			`billing requires operator action \(since .*\): no route matches.*; 1 order waiting, 7.00 USD\n  next: ebb saga retry \S+ --destination billing --reason TEXT`, text)
-		require.Regexp(t, `\ndatabase +reachable\nslot +`+p.slot+
+		require.Regexp(t, `\ndatabase +reachable\noutbox +slot `+p.slot+
 			` is active, .*\nkafka +\d+ unread records\nservices +1 of 1 ready\nsource order .*\ndestinations  billing .1 parked., inventory\nsagas +1 open, 2 finished since .*; oldest open order is 3, since `, text)
 		require.Contains(t, p.status("--brokers", unreachableAddr), "events are not reaching destinations: ")
 	})

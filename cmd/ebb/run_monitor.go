@@ -32,21 +32,19 @@ type monitorCmd struct {
 	retentionFlags
 	connectFlags
 	slotFlag
+	cdcRoleFlag
 	auditFlag
 	Frozen time.Duration `help:"Restart the connector if its slot has unread WAL and does not advance for this long. Must exceed the longest transaction." default:"2m" name:"frozen-after"`
 }
 
 func (monitorCmd) Help() string {
-	return `Reports on the following through metrics, readiness checks and logs:
+	return `Runs the checks of "ebb status" every few seconds, and exports their findings and each destination's backlog as
+metrics. It publishes the results of the checks that need its access, such as those of a source's database or Kafka
+Connect, for "ebb status" and the console. It audits each outbox for rows that are missing from Kafka.
 
-  - The replication slot
-  - Each registered destination's backlog, even if no consumer is running
-  - The Debezium connectors, including those of sources, if the Kafka Connect URL is set
-  - Outbox rows that are missing from Kafka
-
-The monitor restarts a connector task with backoff if it fails or stalls with unread WAL. After the third failure with the
-same error at the same position, restarts stop and /readyz reports the required action.
-It stops the connector of a source whose database was restored or replaced.
+If the Kafka Connect URL is set, it restarts a connector task with backoff if it fails or stalls with unread WAL. After
+the third failure with the same error at the same position, restarts stop. It stops the connector of a source whose
+database was restored or replaced.
 
 It also deletes expired data every hour, like "ebb admin retention", so its database role must own the tables. If
 OTEL_EXPORTER_OTLP_ENDPOINT is set, it exports traces of finished sagas to that collector. Run a single instance. "ebb
@@ -89,7 +87,7 @@ func (c *monitorCmd) monitor(e *env, conn service.Config, g *lifecycle.Group, op
 		return err
 	}
 	cfg := services.MonitorConfig{
-		Env: env, Store: store, Conn: conn, Keep: c.Keep,
+		Env: env, Store: store, Conn: conn, Keep: c.Keep, CDCRole: c.CDCRole,
 		Connector: c.mainConnector(c.Namespace), Rules: connector.Rules{FrozenAfter: c.Frozen},
 		AuditInterval: c.AuditInterval,
 	}

@@ -10,13 +10,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/alecthomas/kong"
-
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/process"
+	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -44,52 +43,47 @@ func (e *env) openStatus(ctx context.Context, w connFlags) (*dial.Reader, inspec
 			return nil, cfg, err
 		}
 		cfg.KafkaClient = r.KafkaClient
-		cfg.Identity = services.IdentityCheck(r.Env)
 	}
 	return r, cfg, nil
+}
+
+// cdcRoleFlag names the role whose privileges are checked.
+type cdcRoleFlag struct {
+	CDCRole string `help:"Check the privileges of this role, which streams the outboxes in Ebb's database." name:"cdc-role" env:"EBB_CDC_USER" placeholder:"ROLE"`
 }
 
 type statusCmd struct {
 	connFlags
 	slotFlag
 	connectFlags
-	All          bool   `help:"Also check the setup, and list the checks that pass." xor:"prune,watch"`
-	CDCRole      string `help:"With --all, the database role that streams the outboxes, if different from the role in --dsn." name:"cdc-role" env:"EBB_CDC_USER" placeholder:"ROLE"`
-	Destinations string `help:"With --all, the directory of destination files." env:"EBB_DESTINATIONS" default:"${destinations}" type:"path"`
-	Prune        bool   `help:"Stop reporting dead services that will not be restarted." xor:"prune"`
-	Watch        bool   `help:"Refresh every 2 seconds until interrupted, then exit 0. With --json, print one line per refresh." short:"w" xor:"watch"`
+	cdcRoleFlag
+	All   bool `help:"Also list every check, including those that pass."`
+	Prune bool `help:"Stop reporting dead services that will not be restarted."`
+	Watch bool `help:"Refresh every 2 seconds until interrupted, then exit 0. With --json, print one line per refresh." short:"w"`
 }
 
 func (statusCmd) Help() string {
-	return `Groups blocked aggregates by destination and cause, showing their count, age, total value and a suggested command. It then
-shows the status of each component and the saga latency.
+	return `Checks the database, the streams, Kafka, the schema registry, Kafka Connect, the services, the files and the sagas.
+It prints each problem once, with the action that solves it, and then the state of each component. The console and the
+monitor's metrics show the same findings. Blocked aggregates are grouped by destination and cause, with their value.
 
-Also reports dead, frozen or unready services, stalled consumer backlogs, required or unfinished recoveries, and checks
-that could not run. Exits 0 if there are no problems, 1 if there are any, and 3 if the database is unreachable.
-
-With --all, it also runs read-only checks on the database (publication, replication slot and outboxes), Kafka and its
-topics, the schema registry, Kafka Connect and the destination files. It lists each finding with an ID, a level (ok,
-warn, error or skip) and a suggested fix. Components without an address are skipped. Every problem is an error, and so
-is a check that cannot run. Warnings do not affect the exit code.
+A check that cannot run is a problem. For a check that needs an address or a credential that this command lacks, it
+shows the monitor's result. Exits 0 if there are only warnings or no problems, 1 if there is an error, and 3 if the
+database is unreachable.
 
 Examples:
 
   ebb status
-  ebb status --all --connect http://127.0.0.1:8083 --cdc-role cdc
+  ebb status --all
   ebb status --watch
-  ebb status --json | jq -r '.problems[].next'`
+  ebb status --json | jq '.findings[].fix'`
 }
 
-func (c *statusCmd) Run(e *env, command *kong.Context) error {
-	if c.All {
-		return c.runAll(e)
+func (c *statusCmd) Run(e *env) error {
+	r, cfg, err := c.open(e)
+	if cmderr.Is[*cmderr.UnreachableError](err) {
+		return errors.Join(err, printOne(e, health.StatusOf(health.DatabaseFinding(err)), printStatus))
 	}
-	for _, p := range command.Path { // unlike the environment, which all commands share
-		if p.Flag != nil && slices.Contains([]string{"connect", "name", "cdc-role", "destinations"}, p.Flag.Name) {
-			return cmderr.Usage(fmt.Errorf("--%s requires --all", p.Flag.Name))
-		}
-	}
-	r, cfg, err := e.openStatus(e.ctx, c.withSlot(c.connFlags))
 	if err != nil {
 		return err
 	}
@@ -101,35 +95,66 @@ func (c *statusCmd) Run(e *env, command *kong.Context) error {
 			return err
 		}
 	}
-	if c.Watch {
-		return watchStatus(e, 2*time.Second, func() (inspect.Status, error) { return readStatus(e.ctx, cfg) })
+	checker := health.NewChecker(cfg)
+	read := func() (health.Status, error) {
+		s, err := checker.Status(e.ctx)
+		if !c.All {
+			s.Checks = nil
+		}
+		return s, err
 	}
-	s, err := readStatus(e.ctx, cfg)
+	if c.Watch {
+		return watchStatus(e, 2*time.Second, read)
+	}
+	s, err := read()
 	if err != nil {
 		return err
 	}
 	if err := printOne(e, s, printStatus); err != nil {
 		return err
 	}
-	if len(s.Problems) > 0 {
-		return fmt.Errorf("problems found: %d", len(s.Problems))
-	}
-	return nil
+	return statusError(s)
 }
 
-func readStatus(ctx context.Context, cfg inspect.StatusConfig) (inspect.Status, error) {
-	ctx, cancel := context.WithTimeout(ctx, dial.Timeout)
-	defer cancel()
-	s, err := inspect.ReadStatus(ctx, cfg)
-	if errors.Is(err, context.DeadlineExceeded) {
-		err = cmderr.Unreachable(fmt.Errorf("the database did not respond within %s: %w", dial.Timeout, err))
+// open connects to the database, and returns the configuration of the checks.
+func (c *statusCmd) open(e *env) (*dial.Reader, health.Config, error) {
+	w := c.withSlot(c.connFlags)
+	if err := w.resolveAddrs(false, false); err != nil {
+		return nil, health.Config{}, err
 	}
-	return s, err
+	r, status, err := e.openStatus(e.ctx, w)
+	if err != nil {
+		return nil, health.Config{}, err
+	}
+	cfg, err := services.HealthConfig(status, w.serviceConfig(e.log))
+	if err == nil && c.Connect != "" {
+		cfg.Connect, err = c.client()
+	}
+	if err != nil {
+		r.Close()
+		return nil, cfg, err
+	}
+	cfg.Connector = c.mainConnector(w.Namespace)
+	cfg.CDCRole = c.CDCRole
+	return r, cfg, nil
+}
+
+// statusError returns an error if any finding is one.
+func statusError(s health.Status) error {
+	failed := health.Count(s.Findings, health.Error)
+	if failed == 0 {
+		return nil
+	}
+	err := fmt.Errorf("problems found: %d", failed)
+	if s.Findings[0].Code == health.DatabaseUnreachable {
+		return cmderr.Unreachable(err)
+	}
+	return err
 }
 
 // watchStatus prints the status at each interval until the command is interrupted. It reports a
 // failed read and continues, because operators watch the status during outages.
-func watchStatus(e *env, interval time.Duration, read func() (inspect.Status, error)) error {
+func watchStatus(e *env, interval time.Duration, read func() (health.Status, error)) error {
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
 	for {
@@ -153,27 +178,74 @@ func watchStatus(e *env, interval time.Duration, read func() (inspect.Status, er
 	}
 }
 
-func printWatchedStatus(w io.Writer, s inspect.Status) {
+func printWatchedStatus(w io.Writer, s health.Status) {
 	fmt.Fprintf(w, "status at %s\n\n", formatTime(s.CheckedAt))
 	printStatus(w, s)
 	fmt.Fprintln(w)
 }
 
-func printStatus(w io.Writer, s inspect.Status) {
-	for _, p := range s.Problems {
-		what := p.What
-		for _, currency := range slices.Sorted(maps.Keys(p.Amounts)) {
-			what += ", " + p.Amounts[currency] + " " + currency
-		}
-		if p.UnknownAmounts > 0 {
-			what += fmt.Sprintf(", %d with unknown amount", p.UnknownAmounts)
-		}
-		fmt.Fprintf(w, "%s\n  next: %s\n", escape(what), escape(p.Next))
+func printStatus(w io.Writer, s health.Status) {
+	for _, f := range s.Findings {
+		fmt.Fprintf(w, "%s\n  next: %s\n", escape(describeFinding(f, s.CheckedAt)), escape(f.Fix.String()))
 	}
-	if len(s.Problems) == 0 {
+	if len(s.Findings) == 0 {
 		fmt.Fprintln(w, "no problems found")
 	}
-	fmt.Fprintln(w)
+	if len(s.Pipeline) > 0 {
+		fmt.Fprintln(w)
+		printComponents(w, s)
+	}
+	if len(s.Checks) > 0 {
+		fmt.Fprintln(w)
+		printChecks(w, s)
+	}
+}
+
+func describeFinding(f health.Finding, now time.Time) string {
+	text := f.Message
+	if f.Severity == health.Warning {
+		text = "warning: " + text
+	}
+	if impact := f.Impact; impact != nil {
+		for _, currency := range slices.Sorted(maps.Keys(impact.Amounts)) {
+			text += ", " + impact.Amounts[currency] + " " + currency
+		}
+		if impact.UnknownAmounts > 0 {
+			text += fmt.Sprintf(", %d with unknown amount", impact.UnknownAmounts)
+		}
+	}
+	return text + checkedAgo(f.CheckedAt, now)
+}
+
+// checkedAgo returns the age of a result that is cached or comes from the monitor, or else "".
+func checkedAgo(at, now time.Time) string {
+	age := now.Sub(at).Round(time.Second)
+	if at.IsZero() || age <= 0 {
+		return ""
+	}
+	return fmt.Sprintf(" (checked %s ago)", age)
+}
+
+// printChecks lists the checks by subject.
+func printChecks(w io.Writer, s health.Status) {
+	var subjects []string
+	for _, k := range s.Checks {
+		if !slices.Contains(subjects, k.Subject) {
+			subjects = append(subjects, k.Subject)
+		}
+	}
+	for _, subject := range subjects {
+		fmt.Fprintln(w, escape(subject))
+		for _, k := range s.Checks {
+			if k.Subject == subject {
+				line := fmt.Sprintf("  %-7s  %-14s  %s%s", k.State, k.Check, k.Detail, checkedAgo(k.CheckedAt, s.CheckedAt))
+				fmt.Fprintln(w, escape(strings.TrimRight(line, " ")))
+			}
+		}
+	}
+}
+
+func printComponents(w io.Writer, s health.Status) {
 	for _, p := range s.Pipeline {
 		fmt.Fprintf(w, "%-13s %s\n", p.Name, p.State)
 	}

@@ -1,67 +1,61 @@
 package main
 
 import (
+	"encoding/json"
 	"io"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// TestDoctor_RunningPipeline checks that a healthy `ebb up` has no errors, and that a problem
-// produces exit code 1 and a suggested fix.
-func TestDoctor_RunningPipeline(t *testing.T) {
+// A problem of the server's setup appears in the status, with or without --all, the console and the metrics.
+func TestStatus_AgreesWithConsoleAndMetrics(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
 	p := startPipeline(t, "testdata/destinations")
-	files := "--destinations=testdata/destinations"
-	out := p.mustRun("status", "--all", "--slot", p.slot, files)
-	require.Contains(t, out, " 0 errors")
-	require.Contains(t, out, "no Kafka Connect URL configured")
-
-	stdout, stderr := p.requireExit(exitFailed, "status", "--all", "--slot", "another", files, "--json")
-	require.Contains(t, stderr, "checks failed")
-	byID := map[string]map[string]any{}
-	for _, f := range parseJSONLines(t, stdout) {
-		byID[f["id"].(string)] = f
+	await := func(url, want string, present bool) {
+		t.Helper()
+		testkit.Eventually(t, func() (bool, string) {
+			resp, err := http.Get(url)
+			require.NoError(t, err)
+			defer resp.Body.Close()
+			body, err := io.ReadAll(resp.Body)
+			require.NoError(t, err)
+			return strings.Contains(string(body), want) == present, string(body)
+		})
 	}
-	require.Equal(t, "error", byID["slot.missing"]["level"])
-	require.Contains(t, byID["slot.missing"]["next"], "ebb recover")
-	require.Equal(t, "ok", byID["destinations.applied"]["level"])
+	testkit.Eventually(t, func() (bool, string) {
+		out := p.status("--all")
+		return strings.HasPrefix(out, "no problems found") && strings.Contains(out, "the relay streams it"), out
+	})
+	await(p.run.Ops+"/metrics", `ebb_slot_lag_bytes{subject="outbox"}`, true)
 
-	other := t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(other, "crm.yaml"), []byte("destination: crm\n"), 0o600))
-	stdout, _ = p.requireExit(exitFailed, "status", "--all", "--slot", p.slot, "--destinations", other)
-	require.Contains(t, strings.Join(strings.Fields(stdout), " "), "crm.yaml is invalid: the destination receives no events")
-	require.Contains(t, stdout, "→ ebb check --destinations "+other+"\n")
+	pool := testkit.Pool(t, p.run.DSN)
+	execSQL(t, pool, "ALTER SYSTEM SET synchronous_commit = off")
+	execSQL(t, pool, "SELECT pg_reload_conf()")
+	await(p.run.Ops+"/metrics", `ebb_findings{code="database.setting",severity="error",subject="database"} 1`, true)
+	await(p.run.HTTP+"/api/status", `"code":"database.setting"`, true)
+	await(p.run.HTTP+"/", "synchronous_commit is off", true)
+	await(p.run.Ops+"/readyz", "synchronous_commit", false)
+	require.Contains(t, p.status("--all"), "synchronous_commit is off")
+	stdout, _ := p.requireExit(exitFailed, "status", "--json")
+	var status health.Status
+	require.NoError(t, json.Unmarshal([]byte(stdout), &status))
+	require.Len(t, status.Findings, 1, stdout)
 
-	// No service watches this directory, so the modified file is never applied.
-	require.NoError(t, os.CopyFS(other, os.DirFS("testdata/destinations")))
-	text, err := os.ReadFile(filepath.Join(other, "billing.yaml"))
-	require.NoError(t, err)
-	for change, says := range map[string]string{
-		"concurrency: 3\n": `billing.yaml has unapplied changes: version 1 is still in use`,
-		"urll: x\n":        `billing.yaml is invalid: version 1 is still in use`,
-	} {
-		require.NoError(t, os.WriteFile(filepath.Join(other, "billing.yaml"), append(text, change...), 0o600))
-		stdout, _ = p.requireExit(exitFailed, "status", "--all", "--slot", p.slot, "--destinations", other)
-		require.Contains(t, strings.Join(strings.Fields(stdout), " "), says)
+	for statement := range strings.Lines(status.Findings[0].Fix.SQL) {
+		execSQL(t, pool, statement)
 	}
-
-	resp, err := http.Get(p.run.Ops + "/metrics")
-	require.NoError(t, err)
-	defer resp.Body.Close()
-	metrics, err := io.ReadAll(resp.Body)
-	require.NoError(t, err)
-	require.Contains(t, string(metrics), `ebb_ready{check="slot"} 1`)
+	await(p.run.Ops+"/metrics", "ebb_findings{", false)
+	p.mustRun("status")
 }
 
-// At startup, a service reports the same problem as `ebb status --all`.
+// At startup, a service reports the same problem as `ebb status`.
 func TestService_RejectsUnmigratedDatabase(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -53,17 +53,17 @@ func TestWatchStatus_ContinuesAfterErrorUntilInterrupted(t *testing.T) {
 		e.stdout = &out
 		e.stderr = &errs
 		reads := 0
-		require.NoError(t, watchStatus(&e, time.Nanosecond, func() (inspect.Status, error) {
+		require.NoError(t, watchStatus(&e, time.Nanosecond, func() (health.Status, error) {
 			reads++
 			switch reads {
 			case 1:
-				return inspect.Status{Problems: []inspect.Cause{{What: "billing is down"}}}, nil
+				return health.Status{Findings: []health.Finding{{Message: "billing is down"}}}, nil
 			case 2:
-				return inspect.Status{}, errors.New("connection lost")
+				return health.Status{}, errors.New("connection lost")
 			case 4:
 				interrupt()
 			}
-			return inspect.Status{}, ctx.Err()
+			return health.Status{}, ctx.Err()
 		}))
 		require.Contains(t, errs.String(), "connection lost")
 		require.NotContains(t, errs.String(), "interrupted")

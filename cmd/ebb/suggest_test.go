@@ -81,6 +81,8 @@ func suggestions(text string) map[string][]suggest.Command {
 		"Prune":              {suggest.Prune()},
 		"StopConnector":      forEachStream(suggest.StopConnector),
 		"Erase":              {suggest.Erase(text)},
+		"Migrate":            {suggest.Migrate()},
+		"Start":              {suggest.Start("up"), suggest.Start("apply --watch"), suggest.Start("consumer --destination billing")},
 		"RunRelay":           forEachStream(suggest.RunRelay),
 		"DryRun": {
 			suggest.Recover("").DryRun(), suggest.CompensateHeld("billing").DryRun(),

@@ -97,8 +97,6 @@ func TestCommands_RejectOptionsThatDoNotApply(t *testing.T) {
 		"replay crm --destination mail --since 1h --dry-run": "first argument",
 		"dlq list --groups --after 7":                        "can't be used together",
 		"operation list --limit 0":                           "between 1 and 1000",
-		"status --all --watch":                               "can't be used together",
-		"status --cdc-role cdc":                              "--cdc-role requires --all",
 	} {
 		status, _, stderr := ebb(t, append(strings.Fields(command), "--dsn", "postgres://"+unreachableAddr)...)
 		require.Equal(t, exitUsage, status, "%s: %s", command, stderr)

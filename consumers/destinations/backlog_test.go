@@ -19,7 +19,7 @@ func TestBacklog_OmitsSagasOnQueryError(t *testing.T) {
 	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: noEncoder{}})
 	require.NoError(t, err)
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(Backlog{Env: testkit.Env(pool, testkit.Kafka(t, nil)...), Store: store})
+	registry.MustRegister(Backlog{Store: store})
 	reported := func() (names []string) {
 		families, err := registry.Gather()
 		require.NoError(t, err)

@@ -4,12 +4,9 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"strings"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/debezium/monitor"
@@ -40,12 +37,9 @@ func TestRead_ReturnsSlotState(t *testing.T) {
 	require.True(t, s.SameDatabase)
 	require.Zero(t, s.ActivePID)
 	require.Positive(t, s.LagBytes())
-	problems := monitor.FindProblems(s, monitor.Progress{})
-	require.Len(t, problems, 1)
-	require.Equal(t, monitor.Inactive, problems[0].ID)
 	elsewhere, err := monitor.Read(t.Context(), testkit.Pool(t, testkit.DB(t)), name)
 	require.NoError(t, err)
-	require.Equal(t, monitor.Foreign, monitor.FindProblems(elsewhere, monitor.Progress{})[0].ID)
+	require.False(t, elsewhere.SameDatabase)
 }
 
 // This test exceeds the WAL retention limit, so it uses a dedicated server to avoid invalidating
@@ -70,7 +64,6 @@ func TestRead_DetectsInvalidatedSlot(t *testing.T) {
 		require.NoError(t, err)
 		return s.Lost(), fmt.Sprintf("%+v", s)
 	})
-	require.Equal(t, monitor.Lost, monitor.FindProblems(s, monitor.Progress{})[0].ID)
 }
 
 // start calls run in the background and cancels it when the test finishes.
@@ -83,27 +76,4 @@ func start(t *testing.T, run func(ctx context.Context) error) {
 		stop()
 		require.NoError(t, testkit.Receive(t, ended, "graceful shutdown"))
 	})
-}
-
-// `ebb up` starts the relay shortly after the monitor, so a reader is reported as missing only if
-// it is still absent at a later poll.
-func TestMonitor_ToleratesStartingReader(t *testing.T) {
-	t.Parallel()
-	pool := testkit.Pool(t, testkit.DB(t))
-	name := testkit.Name(t, "slot")
-	exec(t, pool, "SELECT pg_create_logical_replication_slot($1, 'pgoutput')", name)
-	watch := func(every time.Duration) *testkit.Log {
-		logs := &testkit.Log{}
-		env := testkit.Env(pool)
-		env.Slot = name
-		env.Logger = slog.New(slog.NewTextHandler(logs, nil))
-		g := monitor.New(monitor.Config{Env: env, Interval: every, Registerer: prometheus.NewRegistry()})
-		start(t, g.Run)
-		testkit.Eventually(t, func() (bool, string) { return g.Healthy() == nil, fmt.Sprint(g.Healthy()) })
-		return logs
-	}
-	once := watch(time.Hour)
-	often := watch(20 * time.Millisecond)
-	testkit.Eventually(t, func() (bool, string) { return strings.Contains(often.String(), "has no reader"), often.String() })
-	require.NotContains(t, once.String(), "has no reader")
 }

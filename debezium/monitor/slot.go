@@ -38,17 +38,6 @@ func (s Slot) Lost() bool { return s.Exists && (s.Status == "lost" || s.Reason !
 // LagBytes returns the number of unconfirmed WAL bytes.
 func (s Slot) LagBytes() uint64 { return s.Current - min(s.Confirmed, s.Current) }
 
-// String returns a summary of the slot's activity and lag.
-func (s Slot) String() string {
-	switch {
-	case !s.Exists:
-		return s.Name + " does not exist"
-	case s.ActivePID == 0:
-		return fmt.Sprintf("%s has no reader, %s of WAL behind", s.Name, formatBytes(s.LagBytes()))
-	}
-	return fmt.Sprintf("%s is active, %s of WAL behind", s.Name, formatBytes(s.LagBytes()))
-}
-
 // Querier is a connection, a pool or a transaction.
 type Querier interface {
 	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row

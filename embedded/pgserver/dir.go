@@ -189,6 +189,7 @@ func (f directory) configure(cfg Config, port int) error {
 		"idle_in_transaction_session_timeout": "5min",
 		"max_logical_replication_workers":     "0",
 		"autovacuum_naptime":                  "15s",
+		"cluster_name":                        "ebb-embedded", // exempts it from the warnings about production settings
 	}
 	for name, value := range cfg.Settings {
 		settings[name] = value

@@ -1,9 +1,10 @@
-// Package heartbeat maintains ebb.services, which has one row per process: its last heartbeat and
-// its failing readiness checks. Ages are measured with the database's clock.
+// Package heartbeat maintains ebb.services, which has one row per process: its last heartbeat, its
+// failing readiness checks and its report. Ages are measured with the database's clock.
 package heartbeat
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"os"
 	"slices"
@@ -107,6 +108,8 @@ type Reporter struct {
 	Service string
 	// Failures returns one message for each failing check.
 	Failures func() []string
+	// Report returns a JSON document to publish with each heartbeat, or nil. It may itself be nil.
+	Report func() json.RawMessage
 	// Changed triggers a heartbeat before the next interval. It may be nil.
 	Changed <-chan struct{}
 	// Ready is called once, after the first heartbeat without failures is stored. It may be nil.
@@ -149,12 +152,12 @@ func (r *Reporter) Run(ctx context.Context) error {
 }
 
 const heartbeatSQL = `WITH updated AS (
-	UPDATE ebb.services SET seen_at = clock_timestamp(), failures = $5, exit_error = $6 WHERE id = $1 RETURNING id
+	UPDATE ebb.services SET seen_at = clock_timestamp(), failures = $5, exit_error = $6, report = $7 WHERE id = $1 RETURNING id
 ), expired AS ( -- replicas that were scaled down without a clean shutdown
 	DELETE FROM ebb.services WHERE service = $2 AND seen_at < statement_timestamp() - interval '1 hour' AND NOT ` + connectedSQL + `
 )
-INSERT INTO ebb.services (id, service, host, pid, failures, exit_error)
-	SELECT $1, $2, $3, $4, $5, $6 WHERE NOT EXISTS (SELECT FROM updated)`
+INSERT INTO ebb.services (id, service, host, pid, failures, exit_error, report)
+	SELECT $1, $2, $3, $4, $5, $6, $7 WHERE NOT EXISTS (SELECT FROM updated)`
 
 // replaceSQL removes one instance that died before this one started.
 const replaceSQL = `DELETE FROM ebb.services WHERE id = (
@@ -188,8 +191,12 @@ func (r *Reporter) publish(ctx context.Context, failures []string, exitError str
 	for i, f := range failures {
 		messages[i] = sanitize(f)
 	}
+	var report json.RawMessage
+	if r.Report != nil {
+		report = r.Report()
+	}
 	host, _ := os.Hostname()
-	_, err := r.exec(ctx, heartbeatSQL, r.id, r.Service, host, os.Getpid(), messages, sanitize(exitError))
+	_, err := r.exec(ctx, heartbeatSQL, r.id, r.Service, host, os.Getpid(), messages, sanitize(exitError), []byte(report))
 	return err
 }
 
@@ -238,7 +245,12 @@ type Instance struct {
 	// Silent reports whether heartbeats have stopped. A silent process that is still Connected is
 	// frozen.
 	Silent, Connected bool
+	// Report is the JSON document of the last heartbeat, or nil.
+	Report []byte
 }
+
+// Alive reports whether the process is running.
+func (in Instance) Alive() bool { return !in.Silent && in.ExitError == "" }
 
 // Failure returns the entry of Failures for the named check, or "" if the check passes.
 func (in Instance) Failure(check string) string {
@@ -262,7 +274,7 @@ func CheckSource(aggregate string) string { return "source " + aggregate }
 // Instances returns all instances, ordered by service. It omits those last seen before a recovery,
 // because their rows came from a backup.
 func Instances(ctx context.Context, pool *pgxpool.Pool) ([]Instance, error) {
-	rows, _ := pool.Query(ctx, `SELECT DISTINCT service, host, pid, seen_at, failures, exit_error, `+silentSQL+`, `+connectedSQL+`
+	rows, _ := pool.Query(ctx, `SELECT DISTINCT service, host, pid, seen_at, failures, exit_error, `+silentSQL+`, `+connectedSQL+`, report
 		FROM ebb.services WHERE `+connectedSQL+`
 			OR NOT EXISTS (SELECT FROM ebb.database_identities WHERE number > 1 AND finished_at BETWEEN seen_at AND clock_timestamp())
 		ORDER BY service, host, pid`) // CollectRows returns the error

@@ -28,6 +28,7 @@ type Ops struct {
 
 	mu     sync.Mutex
 	checks map[string]func(ctx context.Context) error
+	report json.RawMessage
 
 	changed chan struct{}
 	ready   cached[map[string]string]

@@ -2,10 +2,11 @@ package suggest
 
 import (
 	"strconv"
+	"strings"
 	"time"
 )
 
-// StatusAll runs every check, and also lists those that pass.
+// StatusAll shows the status, and also lists the checks that pass.
 func StatusAll() Command { return command("status").with("--all") }
 
 // ForgetStoppedProcesses clears the problems about processes that were removed intentionally.
@@ -194,6 +195,17 @@ func Prune() Command { return Apply().with("--prune") }
 
 // Erase erases the data of an aggregate given as SOURCE/ID.
 func Erase(aggregate string) Command { return command("admin erase", aggregate).withReason() }
+
+// Migrate creates or upgrades Ebb's tables, topics and schemas.
+func Migrate() Command { return command("admin migrate") }
+
+// Start runs a service, given by the name in its heartbeat, until it is interrupted.
+func Start(service string) Command {
+	if name, _, _ := strings.Cut(service, " "); name == "up" || name == "apply" {
+		return command(service)
+	}
+	return command("run " + service)
+}
 
 // RunRelay streams the outbox of a source, or Ebb's own if source is empty.
 func RunRelay(source string) Command { return command("run relay").withValue("--source", source) }

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -113,6 +114,30 @@ func quoteEscaped(text string) string {
 		}
 	}
 	return "$'" + b.String() + "'"
+}
+
+// word matches one argument as Quote writes it, after a space.
+var word = regexp.MustCompile(`^ (?:([A-Za-z0-9_./:@+=,-]+)|\$'([^']*)'|'((?:'\\''|[^'])*)')`)
+
+// ParseLine is the inverse of [Line]. It reports false for any other text.
+func ParseLine(line string) (args []string, ok bool) {
+	rest, ok := strings.CutPrefix(line, "ebb")
+	if !ok {
+		return nil, false
+	}
+	for rest != "" {
+		m := word.FindStringSubmatch(rest)
+		if m == nil {
+			return nil, false
+		}
+		unescaped, err := strconv.Unquote(`"` + strings.ReplaceAll(m[2], `"`, `\"`) + `"`)
+		if err != nil {
+			return nil, false
+		}
+		args = append(args, m[1]+unescaped+strings.ReplaceAll(m[3], `'\''`, "'")) // only one is set
+		rest = rest[len(m[0]):]
+	}
+	return args, len(args) > 0
 }
 
 // commented matches a command as Quote writes it, followed by a shell comment.

@@ -48,3 +48,16 @@ func TestCutComment_IgnoresQuotedText(t *testing.T) {
 		require.Empty(t, comment)
 	}
 }
+
+func TestParseLine_InvertsLine(t *testing.T) {
+	t.Parallel()
+	for _, arg := range []string{"plain", "", "two words", "it's # 'quoted'", "'", "\xff\n\"\\'", "$'x'", "é"} {
+		args, ok := suggest.ParseLine(suggest.Line([]string{"why", arg, "--json"}))
+		require.True(t, ok, arg)
+		require.Equal(t, []string{"why", arg, "--json"}, args)
+	}
+	for _, text := range []string{"ebb", "restart it", "ebbs and flows", "ebb apply; then wait"} {
+		_, ok := suggest.ParseLine(text)
+		require.False(t, ok, text)
+	}
+}

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/debezium/connector"
@@ -64,16 +63,6 @@ func TestRun_StoresFailuresUntilFixedOrDeleted(t *testing.T) {
 	require.Equal(t, []string{"source booking added", "source trip failed", "destination mail failed", "destination room added"}, p.apply())
 	require.Regexp(t, `^source trip \(.*trip.yaml\) was not applied: .*EBB_TEST_UNSET} is not set \| set EBB_TEST_UNSET .*`+
 		`\ndestination mail \(.*mail.yaml\) was not applied: .*mail.yaml:2:`, p.problems())
-
-	metrics := prometheus.NewRegistry()
-	metrics.MustRegister(apply.Collector{Pool: p.cfg.Pool})
-	families, err := metrics.Gather()
-	require.NoError(t, err)
-	counts := map[string]float64{}
-	for _, m := range families[0].GetMetric() {
-		counts[m.GetLabel()[0].GetValue()] = m.GetGauge().GetValue()
-	}
-	require.Equal(t, map[string]float64{"source": 1, "connector": 0, "destination": 1}, counts)
 
 	p.saveSource("trip", tableSource("trip"))
 	p.delete(p.cfg.Destinations, "mail")

@@ -16,6 +16,7 @@ import (
 	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/ops/apply"
+	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/provision"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -116,12 +117,12 @@ func (p *project) withOtherFiles() *project {
 // status returns one line for each problem of configuration that `ebb status` shows, with its fix.
 func (p *project) status() string {
 	p.t.Helper()
-	status, err := inspect.ReadStatus(p.t.Context(), inspect.StatusConfig{Env: p.cfg.Env, Store: p.cfg.Store})
+	status, err := health.NewChecker(health.Config{StatusConfig: inspect.StatusConfig{Env: p.cfg.Env, Store: p.cfg.Store}}).Status(p.t.Context())
 	require.NoError(p.t, err)
 	var lines []string
-	for _, cause := range status.Problems {
-		if cause.Kind == inspect.Misconfigured {
-			lines = append(lines, cause.What+" | "+cause.Next)
+	for _, f := range status.Findings {
+		if strings.HasPrefix(string(f.Code), "file.") {
+			lines = append(lines, f.Message+" | "+f.Fix.String())
 		}
 	}
 	return strings.Join(lines, "\n")

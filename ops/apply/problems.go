@@ -8,7 +8,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
-	"github.com/prometheus/client_golang/prometheus"
 )
 
 // Problem is a stored failure of the latest pass. Its fields are those of the [Result].
@@ -90,30 +89,4 @@ func (p *pass) storeProblems(ctx context.Context) error {
 // validText replaces what PostgreSQL rejects in text. A reason may quote a corrupt file.
 func validText(text string) string {
 	return strings.ReplaceAll(strings.ToValidUTF8(text, "?"), "\x00", "?")
-}
-
-// Collector is a Prometheus collector that counts the stored problems on every scrape.
-type Collector struct{ Pool *pgxpool.Pool }
-
-var problemsDesc = prometheus.NewDesc("ebb_apply_problems",
-	"Number of sources, connectors or destinations that could not be applied.", []string{"kind"}, nil)
-
-// Describe implements prometheus.Collector.
-func (Collector) Describe(ch chan<- *prometheus.Desc) { ch <- problemsDesc }
-
-// Collect implements prometheus.Collector. It reports nothing while the database is unavailable.
-func (c Collector) Collect(ch chan<- prometheus.Metric) {
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-	defer cancel()
-	problems, err := Problems(ctx, c.Pool)
-	if err != nil {
-		return
-	}
-	counts := map[Kind]float64{}
-	for _, p := range problems {
-		counts[p.Kind]++
-	}
-	for _, kind := range kinds {
-		ch <- prometheus.MustNewConstMetric(problemsDesc, prometheus.GaugeValue, counts[kind], string(kind))
-	}
 }

@@ -85,9 +85,9 @@ func (b *bundle) requireSkippedAsChanged(o Operation, order string) {
 // problems returns the problems of one kind in the status.
 func (b *bundle) problems(kind inspect.Kind) []inspect.Cause {
 	b.Helper()
-	status, err := inspect.ReadStatus(b.Context(), b.config())
+	status, err := inspect.ReadWork(b.Context(), b.config())
 	require.NoError(b, err)
-	return slices.DeleteFunc(status.Problems, func(c inspect.Cause) bool { return c.Kind != kind })
+	return slices.DeleteFunc(status.Blocked, func(c inspect.Cause) bool { return c.Kind != kind })
 }
 
 // loseResponses answers the due billing calls with a timeout, which parks them in doubt unless the

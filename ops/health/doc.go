@@ -1,10 +1,21 @@
-// Package health stores observations from running services in the database, so that a status check
-// in any process can read them.
+// Package health finds an installation's problems. `ebb status`, the console and the monitor's
+// metrics all show the findings of a [Checker], which runs one catalog of checks.
 //
-//	ebb.consumer_lag   partitions with unread records, and how long they have made no progress
+// # Model
 //
-// All ages are measured with the database's clock. Package inspect derives problems from this data.
+// A [Finding] is a problem with the action that solves it. A check reports findings about one
+// subject, such as the database or a source, and may add to the line that summarizes that subject.
+// A finding that another one explains is omitted, so that a root cause appears once.
 //
-// The package also checks sources. [Probe] is the one check behind `ebb status`, `ebb status
-// --all`, and the readiness checks and metrics of [SourceWatcher].
+// A check that cannot run is a finding. Some checks need access that only the monitor is sure to
+// have, such as the credentials of a source's database. The monitor's [Watcher] publishes their
+// results in its heartbeat, and a process without that access uses those.
+//
+// Checks only read, except that the monitor stores the gaps that it finds. They make
+// catalog queries and metadata requests, and never scan finished sagas.
+//
+// # Adding a check
+//
+// Write a function that takes a probe, add it to the catalog, and describe each new [Code] in
+// docs/reference/monitoring.md.
 package health

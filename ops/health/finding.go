@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/ops/inspect"
 )
 
 // Code identifies a kind of problem, such as slot.inactive. The monitoring reference lists them all.
@@ -33,6 +34,24 @@ type Finding struct {
 	Fix     Fix    `json:"fix"`
 	// Since is when the problem began, or zero if that is unknown.
 	Since time.Time `json:"since,omitzero"`
+	// CheckedAt is when the problem was last seen.
+	CheckedAt time.Time `json:"checkedAt,omitzero"`
+	// Impact is set if the problem is one of certain aggregates.
+	Impact *Impact `json:"impact,omitempty"`
+}
+
+// Impact describes the aggregates that a problem blocks.
+type Impact struct {
+	Destination string `json:"destination,omitempty"`
+	Aggregates  int64  `json:"aggregates"`
+	// Amounts holds exact totals by currency, and UnknownAmounts counts the aggregates that they omit.
+	Amounts        map[string]string `json:"amounts,omitempty"`
+	UnknownAmounts int               `json:"unknownAmounts,omitempty"`
+	// OldestSource and OldestID identify the longest-waiting aggregate.
+	OldestSource string `json:"oldestSource,omitempty"`
+	OldestID     string `json:"oldestAggregateId,omitempty"`
+	// Cause is the wait reason that `ebb why` gives for these aggregates.
+	Cause inspect.Cause `json:"-"`
 }
 
 // Fix is the action that solves a problem. At least one field is set.
@@ -48,6 +67,17 @@ type Fix struct {
 
 // Run returns the fix that runs a command.
 func Run(c suggest.Command) Fix { return Fix{Args: c.Args()} }
+
+// parseFix returns the fix for a stored or explained suggestion, which is either a command with an
+// optional comment, or prose.
+func parseFix(next string) Fix {
+	line, comment := suggest.CutComment(next)
+	args, ok := suggest.ParseLine(line)
+	if !ok {
+		return Fix{Note: next}
+	}
+	return Fix{Args: args, Note: comment}
+}
 
 // WithNote returns f with a note.
 func (f Fix) WithNote(note string) Fix {

@@ -39,7 +39,7 @@ type Lag struct {
 type Snapshot struct {
 	Lags []Lag
 	// Missing lists topics that do not exist, except external ones. Reset lists those that were
-	// recreated, or that end before an offset that has been read.
+	// deleted or recreated, or that end before an offset that has been read.
 	Missing, Reset []string
 	// Own lists the topics that `ebb admin migrate` creates.
 	Own []string
@@ -146,7 +146,7 @@ func ReadLag(ctx context.Context, pool *pgxpool.Pool, client *kgo.Client, ns nam
 	}
 	for _, v := range set.Active() {
 		if v.Outbox == nil {
-			required[v.Topic(ns)] = false // Probe reports it
+			required[v.Topic(ns)] = false // checkSourceTopic reports it
 		}
 	}
 	all := slices.Sorted(maps.Keys(required))
@@ -169,6 +169,11 @@ func ReadLag(ctx context.Context, pool *pgxpool.Pool, client *kgo.Client, ns nam
 		return s, fmt.Errorf("list topics: %w", err)
 	}
 	s.Missing = slices.DeleteFunc(all, func(topic string) bool { return !required[topic] || len(o.ends[topic]) > 0 })
+	for p, at := range o.positions {
+		if at.next > 0 && slices.Contains(s.Missing, p.Topic) {
+			s.Reset = append(s.Reset, p.Topic)
+		}
+	}
 	for _, sub := range subs {
 		if err := s.add(ctx, o, sub); err != nil {
 			return s, err

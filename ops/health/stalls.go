@@ -3,35 +3,38 @@ package health
 import (
 	"context"
 	"fmt"
-	"sync/atomic"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/internal/loop"
+	"github.com/ebbline/ebb/consumers/worker"
+	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/topicread"
 )
 
+// ConsumerStalled is the code of a consumer group that does not read its records.
+const ConsumerStalled Code = "consumer.stalled"
+
 const (
 	// StallTimeout is how long a partition may have unread records without progress. It is longer
 	// than the rebalance after a consumer is killed.
-	StallTimeout   = 30 * time.Second
-	sampleInterval = 5 * time.Second
+	StallTimeout = 30 * time.Second
 	// maxMarkers is the largest lag that is fetched to see whether it contains only transaction
 	// markers.
 	maxMarkers = 16
 )
 
-// LagTracker records how long each partition has had unread records at the same offset. Multiple
+// lagTracker records how long each partition has had unread records at the same offset. Multiple
 // processes may run one concurrently.
-type LagTracker struct {
+type lagTracker struct {
 	process.Env
 
 	previous map[Lag]contents
-	err      atomic.Pointer[error]
 }
 
 // contents describes what a Lag's offset range is known to contain.
@@ -42,40 +45,6 @@ const (
 	hasRecords
 	onlyMarkers
 )
-
-// Run samples the lag until ctx is canceled.
-func (t *LagTracker) Run(ctx context.Context) error {
-	client, err := t.Kafka.NewMetadataClient()
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	succeeded := time.Now()
-	samples := loop.Loop{
-		Name: "sample consumer lag", Interval: sampleInterval, Timeout: writeTimeout, WaitFirst: true, LogOnly: true, Logger: t.Logger,
-	}
-	samples.Run(ctx, func(ctx context.Context) error {
-		err := t.Sample(ctx, client)
-		switch {
-		case err == nil:
-			succeeded = time.Now()
-			t.err.Store(nil)
-		case time.Since(succeeded) > StallTimeout:
-			t.err.Store(&err)
-		}
-		return err
-	})
-	return nil
-}
-
-// Err returns the last error if Run has failed to sample for so long that it may have missed a
-// stall.
-func (t *LagTracker) Err() error {
-	if err := t.err.Load(); err != nil {
-		return *err
-	}
-	return nil
-}
 
 // sampleSQL keeps the rows whose offset is unchanged and replaces the others. If the clock was set
 // back, it restarts the measurement.
@@ -88,12 +57,8 @@ INSERT INTO ebb.consumer_lag AS l (consumer_group, topic, partition, next_offset
 ON CONFLICT (consumer_group, topic, partition) DO UPDATE SET next_offset = excluded.next_offset, since = excluded.since
 WHERE l.next_offset <> excluded.next_offset OR l.since > excluded.since`
 
-// Sample records the current lag once. It must not be called concurrently.
-func (t *LagTracker) Sample(ctx context.Context, client *kgo.Client) error {
-	snapshot, err := ReadLag(ctx, t.Pool, client, t.Namespace)
-	if err != nil {
-		return err
-	}
+// record stores a sample of the lag. It must not be called concurrently.
+func (t *lagTracker) record(ctx context.Context, snapshot Snapshot) error {
 	var groups, topics []string
 	var partitions []int32
 	var next []int64
@@ -124,7 +89,7 @@ func (t *LagTracker) Sample(ctx context.Context, client *kgo.Client) error {
 // fetch reads the offsets of a lag. A transactional producer ends each transaction with a marker
 // that has an offset but is never delivered, so a consumer that has read everything still appears
 // to lag.
-func (t *LagTracker) fetch(ctx context.Context, l Lag) contents {
+func (t *lagTracker) fetch(ctx context.Context, l Lag) contents {
 	client, err := t.Kafka.NewClient(kgo.RequestRetries(1), kgo.KeepControlRecords())
 	if err != nil {
 		return unfetched
@@ -146,24 +111,24 @@ func (t *LagTracker) fetch(ctx context.Context, l Lag) contents {
 	return found
 }
 
-// Stall is a Lag whose offset has not advanced for at least StallTimeout.
-type Stall struct {
+// stall is a Lag whose offset has not advanced for at least StallTimeout.
+type stall struct {
 	Lag
 	Since time.Time
 }
 
-// Stalls returns the lags that are making no progress, longest stalled first.
-func Stalls(ctx context.Context, pool *pgxpool.Pool, lags []Lag) (stalls []Stall, err error) {
+// readStalls returns the lags that are making no progress, longest stalled first.
+func readStalls(ctx context.Context, pool *pgxpool.Pool, lags []Lag) (stalls []stall, err error) {
 	current := map[GroupPartition]Lag{}
 	for _, l := range lags {
 		current[l.GroupPartition] = l
 	}
 	rows, _ := pool.Query(ctx, `SELECT consumer_group, topic, partition, next_offset, since FROM ebb.consumer_lag
 		WHERE since < statement_timestamp() - $1::interval ORDER BY since`, StallTimeout) // ForEachRow returns the error
-	var s Stall
+	var s stall
 	_, err = pgx.ForEachRow(rows, []any{&s.Group, &s.Topic, &s.Partition, &s.Next, &s.Since}, func() error {
 		if l, ok := current[s.GroupPartition]; ok && l.Next == s.Next {
-			stalls = append(stalls, Stall{l, s.Since.UTC()})
+			stalls = append(stalls, stall{l, s.Since.UTC()})
 		}
 		return nil
 	})
@@ -173,5 +138,54 @@ func Stalls(ctx context.Context, pool *pgxpool.Pool, lags []Lag) (stalls []Stall
 	return stalls, nil
 }
 
-// writeTimeout bounds one update of the recorded lag.
-const writeTimeout = 10 * time.Second
+// checkStalls reports each consumer group with unread records that makes no progress, unless its
+// service is not running.
+func checkStalls(ctx context.Context, p *probe) error {
+	snapshot, err := p.lag()
+	if err != nil {
+		return err
+	}
+	stalled, err := readStalls(ctx, p.Pool, snapshot.Lags)
+	if err != nil {
+		return err
+	}
+	oldest := map[string]stall{}
+	unread := map[string]int64{}
+	for _, s := range slices.Backward(stalled) {
+		oldest[s.Group] = s
+		unread[s.Group] += s.End - s.Next
+	}
+	for _, group := range slices.Sorted(maps.Keys(oldest)) {
+		s := oldest[group]
+		busy, err := p.isDrainingBacklog(ctx, s.Destination)
+		if err != nil {
+			return err
+		}
+		if busy || !p.anyInstance(func(in heartbeat.Instance) bool { return in.Alive() && mayRead(in.Service, s.Destination) }) {
+			continue
+		}
+		p.report(Finding{
+			Code: ConsumerStalled, Subject: "group " + group, Since: s.Since,
+			Message: fmt.Sprintf("consumer group %s has made no progress since %s: %d unread, starting at %s partition %d offset %d",
+				group, formatTime(s.Since), unread[group], s.Topic, s.Partition, s.Next),
+			Fix: Fix{Note: "search its service's log for `" + group + "`, and fix the error or restart the service"},
+		})
+	}
+	return nil
+}
+
+// isDrainingBacklog reports whether a destination's consumer is applying backpressure while its calls
+// succeed. In that state the backlog hovers around the consumer's limit, so being near it counts.
+func (r *round) isDrainingBacklog(ctx context.Context, destination string) (bool, error) {
+	var succeeding bool
+	err := r.Pool.QueryRow(ctx, `SELECT EXISTS (SELECT FROM ebb.calls WHERE destination = $1 AND direction = 'do' AND outcome = 'SUCCEEDED'
+		AND settled AND recorded_at > statement_timestamp() - $2::interval)`, destination, StallTimeout).Scan(&succeeding)
+	if err != nil {
+		return false, err
+	}
+	if !succeeding {
+		return false, nil
+	}
+	due, err := r.Store.CountDue(ctx, destination, worker.DefaultMaxDue)
+	return due > worker.DefaultMaxDue*9/10, err
+}

@@ -2,193 +2,189 @@ package health
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
+	"log/slog"
+	"math"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/debezium/monitor"
-	"github.com/ebbline/ebb/internal/heartbeat"
-	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/internal/process"
-	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/internal/loop"
 )
 
-// SourceWatcher probes the registered sources and maintains a readiness check and metrics for each.
-type SourceWatcher struct {
-	process.Env
-	Sources *sources.Follower
-	// WatchTopics also checks the sources that are external topics.
-	WatchTopics bool
-	// Stream returns the health of a source's stream. It is nil unless this process is a relay.
-	Stream func(aggregate string) error
-	// Only limits the watcher to these aggregate types, unless it is empty. Each must have a stream.
-	Only []string
-	Ops  *lifecycle.Ops
+// The catalog runs more often while there are errors, so that a fix shows soon.
+const (
+	healthyInterval = 10 * time.Second
+	failingInterval = 3 * time.Second
+	roundTimeout    = time.Minute
+)
 
-	client *kgo.Client // nil unless WatchTopics is set
+// Watcher runs the catalog periodically for the monitor. It logs the findings, exports them as
+// metrics, and records the consumer lag from which any process can tell a stall.
+type Watcher struct {
+	checker *Checker
+	lags    lagTracker
+	publish func(json.RawMessage)
+	// seen counts the consecutive rounds in which each problem was found.
+	seen map[problem]int
 
-	mu      sync.Mutex
-	watched map[string]*watched // by aggregate type
+	mu       sync.Mutex
+	checked  bool
+	findings []Finding
+	unread   map[string]int64 // by destination
 }
 
-// watched is the latest probe of a source. Its fields are guarded by SourceWatcher.mu.
-type watched struct {
-	version *sources.Version
-	state   Source
-	next    time.Time // when the next probe is due
-	probing bool
+// problem identifies findings across rounds, and is the set of labels of their metric.
+type problem struct {
+	code     Code
+	subject  string
+	severity Severity
 }
 
-// probeInterval is how often a healthy source is probed. A failing one is probed after every poll.
-const probeInterval = 10 * time.Second
+func (f Finding) problem() problem { return problem{f.Code, f.Subject, f.Severity} }
 
-// Run watches the sources until ctx is canceled.
-func (w *SourceWatcher) Run(ctx context.Context) error {
-	if w.WatchTopics {
-		client, err := w.Kafka.NewMetadataClient()
-		if err != nil {
-			return err
+// NewWatcher returns a Watcher. After each round it calls publish with the report that the process's
+// heartbeat must carry.
+func NewWatcher(cfg Config, publish func(json.RawMessage)) *Watcher {
+	checker := NewChecker(cfg)
+	checker.slots = &slotHistory{}
+	return &Watcher{checker: checker, lags: lagTracker{Env: cfg.Env}, publish: publish}
+}
+
+// Run runs the catalog until ctx is canceled, and returns nil.
+func (w *Watcher) Run(ctx context.Context) error {
+	rounds := loop.Loop{Name: "run health checks", Timeout: roundTimeout, Logger: w.checker.cfg.Logger}
+	rounds.Run(ctx, func(ctx context.Context) error {
+		findings, err := w.RunOnce(ctx)
+		rounds.Interval = healthyInterval
+		if Count(findings, Error) > 0 {
+			rounds.Interval = failingInterval
 		}
-		defer client.Close()
-		w.client = client
+		return err
+	})
+	return nil
+}
+
+// RunOnce runs one round and returns its findings. It must not be called concurrently.
+func (w *Watcher) RunOnce(ctx context.Context) ([]Finding, error) {
+	r := w.checker.run(ctx)
+	if errors.Is(ctx.Err(), context.Canceled) {
+		return nil, ctx.Err()
 	}
-	var probes sync.WaitGroup
-	defer probes.Wait()
-	for set := range w.Sources.Follow(ctx) {
-		// Each probe has a goroutine, so that an unresponsive server does not delay the others.
-		for _, v := range w.follow(set) {
-			probes.Go(func() { w.record(ctx, v, w.probe(ctx, v)) })
+	findings := r.status().Findings
+	w.logChanges(ctx, findings)
+	report, err := json.Marshal(slices.DeleteFunc(slices.Clone(r.results), func(got result) bool { return !got.monitored }))
+	if err != nil {
+		return findings, err
+	}
+	w.publish(report)
+	unread, err := w.recordLag(ctx, r)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.checked = true
+	w.findings = findings
+	w.unread = unread
+	return findings, err
+}
+
+// recordLag stores the round's lag, and returns the unread records of each destination.
+func (w *Watcher) recordLag(ctx context.Context, r *round) (map[string]int64, error) {
+	if r.failure != nil {
+		return nil, nil
+	}
+	snapshot, err := r.lag()
+	if err != nil {
+		return nil, nil // a finding reports it
+	}
+	unread := map[string]int64{}
+	if work, err := r.work(); err == nil {
+		for _, d := range work.Destinations {
+			unread[d.Name] = 0
 		}
+	}
+	for _, l := range snapshot.Lags {
+		if l.Destination != "" {
+			unread[l.Destination] += l.End - l.Next
+		}
+	}
+	return unread, w.lags.record(ctx, snapshot)
+}
+
+// Ready returns an error until the first round has finished.
+func (w *Watcher) Ready(context.Context) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !w.checked {
+		return errors.New("the checks have not run yet")
 	}
 	return nil
 }
 
-// follow adds and removes readiness checks to match set, and returns the sources to probe now.
-func (w *SourceWatcher) follow(set sources.Set) (due []*sources.Version) {
-	wanted := map[string]*sources.Version{}
-	for _, aggregate := range w.Only {
-		wanted[aggregate] = set.Get(aggregate)
-	}
-	for _, v := range set.Active() {
-		if len(w.Only) == 0 && (v.HasStream() || v.Outbox == nil && w.WatchTopics) {
-			wanted[v.Aggregate] = v
-		}
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	previous := w.watched
-	w.watched = map[string]*watched{}
-	for aggregate, v := range wanted {
-		s := previous[aggregate]
-		if s == nil {
-			s = &watched{version: v, state: Source{Unchecked: true}}
-			s.state.fail(SourceUnchecked, "not checked yet", "wait for the first check")
-			w.Ops.Check(heartbeat.CheckSource(aggregate), func(context.Context) error { return w.healthy(aggregate) })
-		}
-		if !s.probing && (s.version.Number != v.Number || !time.Now().Before(s.next)) {
-			s.version = v
-			s.probing = true
-			due = append(due, v)
-		}
-		w.watched[aggregate] = s
-	}
-	for aggregate := range previous {
-		if wanted[aggregate] == nil {
-			w.Ops.Remove(heartbeat.CheckSource(aggregate))
-		}
-	}
-	return due
-}
+// roundsBeforeLog keeps the problems of services that are still starting out of the log.
+const roundsBeforeLog = 3
 
-func (w *SourceWatcher) probe(ctx context.Context, v *sources.Version) (s Source) {
-	if len(w.Only) > 0 && (v.Removed || !v.HasStream()) {
-		s.fail(SourceUnchecked, "not a registered source with a table of its own", "correct --source, or run `ebb apply`")
-		return s
-	}
-	p := Probe{Env: w.Env, DB: w.Pool}
-	switch {
-	case v.Outbox == nil:
-		p.KafkaClient = w.client
-	case w.Stream == nil:
-		// Without heartbeats, the probe reports an unresolved database as unchecked.
-		instances, _ := heartbeat.Instances(ctx, w.Pool)
-		p.Services = slices.DeleteFunc(instances, func(in heartbeat.Instance) bool { return in.Service == heartbeat.Monitor })
-	}
-	s = p.Check(ctx, v.Spec)
-	if w.Stream != nil { // the stream itself knows why it has no reader or no database
-		s.Problems = slices.DeleteFunc(s.Problems, func(p monitor.Problem) bool { return p.ID == monitor.Inactive || s.Unchecked })
-	}
-	return s
-}
-
-func (w *SourceWatcher) record(ctx context.Context, v *sources.Version, state Source) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	s := w.watched[v.Aggregate]
-	if s == nil || ctx.Err() != nil {
-		return
-	}
-	for _, p := range state.Problems {
-		if s.next.IsZero() || !slices.ContainsFunc(s.state.Problems, func(old monitor.Problem) bool { return old.ID == p.ID }) {
-			w.Logger.WarnContext(ctx, "source problem: "+p.What, "source", v.Aggregate, "problem", p.ID, "fix", p.Fix)
+// logChanges logs each lasting problem once, and its end.
+func (w *Watcher) logChanges(ctx context.Context, findings []Finding) {
+	log := w.checker.cfg.Logger
+	seen := map[problem]int{}
+	for _, f := range findings {
+		seen[f.problem()] = w.seen[f.problem()] + 1
+		if seen[f.problem()] == roundsBeforeLog {
+			log.Log(ctx, slog.LevelWarn, "problem found", "code", f.Code, "subject", f.Subject, "problem", f.Message, "fix", f.Fix.String())
 		}
 	}
-	s.state = state
-	s.probing = false
-	s.next = time.Now()
-	if state.Err() == nil {
-		s.next = s.next.Add(probeInterval)
+	for p, rounds := range w.seen {
+		if seen[p] == 0 && rounds >= roundsBeforeLog {
+			log.InfoContext(ctx, "problem resolved", "code", p.code, "subject", p.subject)
+		}
 	}
-}
-
-func (w *SourceWatcher) healthy(aggregate string) error {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if s := w.watched[aggregate]; s != nil {
-		return w.err(s)
-	}
-	return errors.New("source was removed")
-}
-
-func (w *SourceWatcher) err(s *watched) error {
-	if err := s.state.Err(); err != nil {
-		return err
-	}
-	if w.Stream == nil || !s.version.HasStream() {
-		return nil
-	}
-	return w.Stream(s.version.Aggregate)
+	w.seen = seen
 }
 
 var (
-	sourceUpDesc = prometheus.NewDesc("ebb_source_up",
-		"Whether the source's events can reach Kafka (1) or not (0).", []string{"source"}, nil)
-	sourceLagDesc = prometheus.NewDesc("ebb_source_slot_lag_bytes",
-		"Bytes of WAL that the reader of the source's replication slot has not confirmed.", []string{"source"}, nil)
+	findingsDesc = prometheus.NewDesc("ebb_findings",
+		"Number of problems that ebb status reports.", []string{"code", "subject", "severity"}, nil)
+	unreadDesc = prometheus.NewDesc("ebb_unread_records",
+		"Number of records that the destination's consumer has not read.", []string{"destination"}, nil)
+	slotLagDesc = prometheus.NewDesc("ebb_slot_lag_bytes",
+		"Bytes of WAL that the reader of a replication slot has not confirmed.", []string{"subject"}, nil)
+	slotLossDesc = prometheus.NewDesc("ebb_slot_seconds_to_loss",
+		"Estimated seconds until PostgreSQL invalidates a slot; +Inf if its lag is not growing.", []string{"subject"}, nil)
 )
 
 // Describe implements prometheus.Collector.
-func (*SourceWatcher) Describe(ch chan<- *prometheus.Desc) {
-	ch <- sourceUpDesc
-	ch <- sourceLagDesc
+func (*Watcher) Describe(ch chan<- *prometheus.Desc) {
+	for _, desc := range []*prometheus.Desc{findingsDesc, unreadDesc, slotLagDesc, slotLossDesc} {
+		ch <- desc
+	}
 }
 
-// Collect implements prometheus.Collector. It omits what this process has not checked.
-func (w *SourceWatcher) Collect(ch chan<- prometheus.Metric) {
+// Collect implements prometheus.Collector. It reports the latest round.
+func (w *Watcher) Collect(ch chan<- prometheus.Metric) {
+	gauge := func(desc *prometheus.Desc, value float64, labels ...string) {
+		ch <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, value, labels...)
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for aggregate, s := range w.watched {
-		if w.err(s) != nil {
-			ch <- prometheus.MustNewConstMetric(sourceUpDesc, prometheus.GaugeValue, 0, aggregate)
-		} else if !s.state.Unchecked {
-			ch <- prometheus.MustNewConstMetric(sourceUpDesc, prometheus.GaugeValue, 1, aggregate)
+	counts := map[problem]float64{}
+	for _, f := range w.findings {
+		counts[f.problem()]++
+	}
+	for p, n := range counts {
+		gauge(findingsDesc, n, string(p.code), p.subject, string(p.severity))
+	}
+	for destination, n := range w.unread {
+		gauge(unreadDesc, float64(n), destination)
+	}
+	for subject, latest := range w.checker.slots.recent(time.Now()) {
+		gauge(slotLagDesc, float64(latest.lag), subject)
+		seconds := math.Inf(1)
+		if latest.timeToLoss > 0 {
+			seconds = latest.timeToLoss.Seconds()
 		}
-		if slot := s.state.Slot; slot != nil && slot.Exists {
-			ch <- prometheus.MustNewConstMetric(sourceLagDesc, prometheus.GaugeValue, float64(slot.LagBytes()), aggregate)
-		}
+		gauge(slotLossDesc, seconds, subject)
 	}
 }

@@ -62,7 +62,7 @@ func TestActivity_ExactAtLowVolume(t *testing.T) {
 	}
 	require.Equal(t, [][]int64{{100, 0, 0, 0}, {7, 0, 0, 0}, {0, 3, 0, 2}}, used)
 
-	status, err := inspect.ReadStatus(t.Context(), cfg)
+	status, err := inspect.ReadWork(t.Context(), cfg)
 	require.NoError(t, err)
 	require.Equal(t, *a.Total.Latency, inspect.Latency{Median: status.Sagas.Median, P99: status.Sagas.P99})
 

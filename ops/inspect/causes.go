@@ -24,6 +24,7 @@ const (
 	Paused        Kind = "paused"        // an operator has paused the destination
 	Misconfigured Kind = "misconfigured" // calls fail because of a bad file, variable or credential
 	Failing       Kind = "failing"       // calls to the destination fail
+	Blocked       Kind = "blocked"       // events cannot be decoded without the schema registry
 	Unattended    Kind = "unattended"    // no process serves the destination
 	Busy          Kind = "busy"          // calls are queued behind others
 	Held          Kind = "held"          // compensation is on hold after too many failures
@@ -31,12 +32,7 @@ const (
 	InDoubt       Kind = "in_doubt"      // resends and lookups have not resolved some calls
 	Decision      Kind = "decision"      // an operator must decide
 	NotCanceled   Kind = "not_canceled"  // an operation skipped aggregates that changed after its preview
-	Stream        Kind = "stream"        // events do not arrive, or are about to be lost
 	Unreadable    Kind = "unreadable"    // records or outcomes were dead-lettered
-	Service       Kind = "service"       // a process is dead, frozen or not ready
-	Stalled       Kind = "stalled"       // a consumer group has unread records and makes no progress
-	Recovery      Kind = "recovery"      // a recovery is needed or unfinished
-	Unchecked     Kind = "unchecked"     // a check could not run
 )
 
 // Cause is a reason why aggregates are waiting.
@@ -46,13 +42,13 @@ type Cause struct {
 	Since       time.Time `json:"since,omitzero"` // by the database's clock
 	Aggregates  int64     `json:"aggregates"`
 	// Amounts holds exact totals by currency, and UnknownAmounts counts the aggregates that they
-	// omit. Both are set only in a Status.
+	// omit. Both are set only by ReadWork.
 	Amounts        map[string]string `json:"amounts,omitempty"`
 	UnknownAmounts int               `json:"unknownAmounts,omitempty"`
 	// OldestAggregate is the aggregate type of Oldest.
 	OldestAggregate string `json:"oldestSource,omitempty"`
 	// Oldest is the longest-waiting aggregate, and Reason explains why steps are parked. Both are
-	// filled in for a Status.
+	// filled in by ReadWork.
 	Oldest string `json:"oldestAggregateId,omitempty"`
 	Reason string `json:"reason,omitempty"`
 	// What states in one sentence how many aggregates are waiting, why, and since when.
@@ -163,6 +159,8 @@ const (
 	heartbeatTimeout = 15 * time.Second
 )
 
+const startHandler = "start the program that registers the handler with `consumers.Add`"
+
 // backlogRow is a row of causesSQL.
 type backlogRow struct {
 	name                  string
@@ -271,7 +269,7 @@ func (w *backlogRow) cause() Cause {
 		return newCause(Misconfigured, w.failing, w.suggestedFix(), "%s has been misconfigured since %s: %s",
 			w.name, formatTime(w.failing), w.reason)
 	case w.failing != nil && w.code == saga.ReasonUnreadableEvent:
-		return newCause(Stream, w.failing, "start the schema registry, or register the schema; calls resume automatically",
+		return newCause(Blocked, w.failing, "start the schema registry, or register the schema; calls resume automatically",
 			"%s has been blocked since %s: %s", w.name, formatTime(w.failing), w.reason)
 	case w.failing != nil && !w.throttled:
 		how := ": " + w.reason

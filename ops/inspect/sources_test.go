@@ -175,9 +175,9 @@ func TestStatus_TotalsCountUnknownAmounts(t *testing.T) {
 	s.ingest(4, "placed", "booking/c", `{"sum":"free","in":"EUR"}`)
 	s.ingest(5, "moved", "booking/d", `{}`)
 	require.NoError(t, s.Store.Pause(t.Context(), "booking", time.Duration(0), sagastore.Action{Who: "ops", Reason: "maintenance"}))
-	status, err := inspect.ReadStatus(t.Context(), s.StatusConfig)
+	status, err := inspect.ReadWork(t.Context(), s.StatusConfig)
 	require.NoError(t, err)
-	c := status.Problems[len(status.Problems)-1]
+	c := status.Blocked[len(status.Blocked)-1]
 	require.Equal(t, []any{map[string]string{"EUR": "0.30"}, 2, "booking", "a"},
 		[]any{c.Amounts, c.UnknownAmounts, c.OldestAggregate, c.Oldest})
 }

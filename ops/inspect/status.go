@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -17,23 +16,17 @@ import (
 
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/suggest"
-	"github.com/ebbline/ebb/ops/apply"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// Status reports current problems and saga statistics.
-type Status struct {
-	// CheckedAt is when the check started, by the database's clock.
-	CheckedAt time.Time `json:"checkedAt"`
-	// Problems lists pipeline problems in pipeline order, then those of aggregates with the
-	// largest group first. It is empty if the system is healthy.
-	Problems []Cause `json:"problems"`
-	// Pipeline lists the components that carry events to the destinations: database, slot, kafka,
-	// services, and "source NAME" for each source.
-	Pipeline     []Component        `json:"pipeline"`
-	Destinations []DestinationState `json:"destinations"` // sorted by name
-	Sagas        SagaStats          `json:"sagas"`
+// Work is the state of the unfinished sagas.
+type Work struct {
+	// Blocked lists why records and aggregates cannot proceed, with the largest group of aggregates
+	// first. It omits normal waits.
+	Blocked      []Cause
+	Destinations []DestinationState // sorted by name
+	Sagas        SagaStats
 }
 
 // SagaStats summarizes all open sagas and up to 2,000 of the latest sagas from the past hour.
@@ -54,55 +47,41 @@ type SagaStats struct {
 	OldestSince     *time.Time `json:"oldestSince,omitempty"`
 }
 
-// StatusConfig configures a status check. Env and Store are required.
+// StatusConfig configures the queries. Env and Store are required.
 type StatusConfig struct {
 	process.Env
 	Store *sagastore.Store
 	// Admin allows searches to match the customer and search IDs of confidential events.
 	Admin bool
-	// KafkaClient is kept open between checks. If it is nil, Kafka is not checked, which ReadStatus
-	// reports as a problem.
+	// KafkaClient is kept open between queries. It may be nil.
 	KafkaClient *kgo.Client
-	// Identity compares the database with Kafka, and returns a *dbidentity.RejectedError if
-	// services would reject it. It is optional.
-	Identity func(ctx context.Context) error
 }
 
-// ReadStatus returns the current status. It reads only open and recent data, so it is no slower
-// with ten million finished sagas.
-func ReadStatus(ctx context.Context, cfg StatusConfig) (s Status, err error) {
-	if err := cfg.Pool.QueryRow(ctx, "SELECT clock_timestamp() AT TIME ZONE 'UTC'").Scan(&s.CheckedAt); err != nil {
-		return s, fmt.Errorf("read database time: %w", err)
-	}
-	parts, problems, err := pipelineHealth(ctx, cfg)
-	if err != nil {
-		return s, err
-	}
-	s.Pipeline = parts
-	s.Problems = append([]Cause{}, problems...) // never null in JSON
+// ReadWork returns the state of the unfinished sagas. It reads only open and recent data, so it is no
+// slower with ten million finished sagas.
+func ReadWork(ctx context.Context, cfg StatusConfig) (w Work, err error) {
 	causes, err := Causes(ctx, cfg.Pool)
 	if err != nil {
-		return s, err
+		return w, err
 	}
 	for _, read := range []func(context.Context, StatusConfig, []Cause) ([]Cause, error){
-		unreadable, delayedOutcomes, unappliedFiles, competingWatchers, missingSources,
-		failingSagas, skippedCancels, waitingAggregates, callsInDoubt, decisions,
+		unreadable, delayedOutcomes, failingSagas, skippedCancels, waitingAggregates, callsInDoubt, decisions,
 	} {
 		found, err := read(ctx, cfg, causes)
 		if err != nil {
-			return s, err
+			return w, err
 		}
-		s.Problems = append(s.Problems, found...)
+		w.Blocked = append(w.Blocked, found...)
 	}
-	if first := slices.IndexFunc(s.Problems, func(c Cause) bool { return c.Destination != "" || c.Kind == Decision }); first >= 0 {
-		slices.SortStableFunc(s.Problems[first:], func(x, y Cause) int { return cmp.Compare(y.Aggregates, x.Aggregates) })
+	if first := slices.IndexFunc(w.Blocked, func(c Cause) bool { return c.Destination != "" || c.Kind == Decision }); first >= 0 {
+		slices.SortStableFunc(w.Blocked[first:], func(x, y Cause) int { return cmp.Compare(y.Aggregates, x.Aggregates) })
 	}
-	s.Destinations, err = destinationComponents(ctx, cfg, causes)
+	w.Destinations, err = destinationComponents(ctx, cfg, causes)
 	if err != nil {
-		return s, err
+		return w, err
 	}
-	s.Sagas, err = readSagaStats(ctx, cfg.Pool)
-	return s, err
+	w.Sagas, err = readSagaStats(ctx, cfg.Pool)
+	return w, err
 }
 
 // unreadable reports dead letters that are neither redriven nor dismissed.
@@ -115,7 +94,8 @@ func unreadable(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, erro
 	if len(groups) == 0 {
 		return nil, nil
 	}
-	c := Cause{Kind: Unreadable, Since: groups[0].First, Next: suggest.RetryDeadLetters("").DryRun().String() + afterFixHint}
+	c := Cause{Kind: Unreadable, Since: groups[0].First}
+	c.Next = suggest.RetryDeadLetters("").String() + afterFixHint + "; to give up on them: " + suggest.DismissDeadLetters().Code()
 	records := int64(0)
 	for _, g := range groups {
 		records += g.Count
@@ -129,66 +109,6 @@ func unreadable(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, erro
 	}
 	c.What = fmt.Sprintf("%d %s could not be read since %s: %s", records, noun, formatTime(&c.Since), groups[0].Reason)
 	return []Cause{c}, nil
-}
-
-// unappliedFiles reports what `ebb apply` could not apply.
-func unappliedFiles(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
-	problems, err := apply.Problems(ctx, cfg.Pool)
-	if err != nil {
-		return nil, err
-	}
-	var causes []Cause
-	for _, p := range problems {
-		causes = append(causes, Cause{Kind: Misconfigured, What: p.String(), Next: p.Fix, Since: p.Since.UTC()})
-	}
-	return causes, nil
-}
-
-// competingWatchers reports that several processes watch files, so that none enforces its own.
-func competingWatchers(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
-	count, since, err := apply.Watchers(ctx, cfg.Pool)
-	if err != nil {
-		return nil, err
-	}
-	if count < 2 {
-		return nil, nil
-	}
-	return []Cause{{
-		Kind: Misconfigured, Since: since.UTC(),
-		What: fmt.Sprintf("%d processes are watching files, so the files of some may not be in effect", count),
-		Next: "stop all but one of them; each is an `ebb up` or an `ebb apply`",
-	}}, nil
-}
-
-// missingSources reports the active destinations whose source is not active, except in a project
-// that has yet to add its first source.
-func missingSources(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
-	set, err := cfg.Store.Sources(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if len(set) == 0 {
-		return nil, nil
-	}
-	versions, err := cfg.Store.Versions(ctx)
-	if err != nil {
-		return nil, err
-	}
-	latest := sagastore.Latest(versions)
-	var causes []Cause
-	for _, name := range slices.Sorted(maps.Keys(latest)) {
-		source := set.Get(latest[name].Aggregate)
-		if latest[name].Removed || slices.Contains(set.Names(), source.Aggregate) {
-			continue
-		}
-		causes = append(causes, Cause{
-			Kind: Misconfigured, Since: source.AppliedAt.UTC(),
-			What: fmt.Sprintf("destination %s receives no new events, because its source %s is not active", name, source.Aggregate),
-			Next: "add the source's file and run " + suggest.Apply().Code() +
-				", or correct or delete the destination's file and run " + suggest.Prune().Code(),
-		})
-	}
-	return causes, nil
 }
 
 // failingSagas reports rejected or canceled aggregates that are stuck because no compensator is
@@ -335,7 +255,7 @@ func (p *DestinationState) addState(state string) {
 	p.State = state
 }
 
-// DestinationStates returns [Status.Destinations] without checking the rest of the pipeline.
+// DestinationStates returns only [Work.Destinations].
 func DestinationStates(ctx context.Context, cfg StatusConfig) ([]DestinationState, error) {
 	causes, err := Causes(ctx, cfg.Pool)
 	if err != nil {

@@ -26,12 +26,10 @@ func TestStatus_ReportsFailingSagasAndDeadLetters(t *testing.T) {
 	}
 	problems := func() (out []string) {
 		t.Helper()
-		s, err := inspect.ReadStatus(t.Context(), inspect.StatusConfig{Env: testkit.Env(pool), Store: store})
+		s, err := inspect.ReadWork(t.Context(), inspect.StatusConfig{Env: testkit.Env(pool), Store: store})
 		require.NoError(t, err)
-		for _, p := range s.Problems {
-			if p.Kind != inspect.Stream && p.Kind != inspect.Unchecked { // there is no publication, slot or broker
-				out = append(out, p.What+" "+p.Next)
-			}
+		for _, p := range s.Blocked {
+			out = append(out, p.What+" "+p.Next)
 		}
 		return out
 	}
@@ -44,7 +42,7 @@ func TestStatus_ReportsFailingSagasAndDeadLetters(t *testing.T) {
 	exec("INSERT INTO ebb.workers (id, worker_group, host, pid) VALUES ('w', 'undo billing', '', 1)")
 	require.Empty(t, problems())
 	exec("INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers) VALUES ('t', 0, 7, 'no header id', '[]')")
-	require.Regexp(t, `^1 record could not be read since .*: no header id ebb dlq retry --dry-run # after fixing`, problems()[0])
+	require.Regexp(t, `^1 record could not be read since .*: no header id ebb dlq retry --reason TEXT # after fixing`, problems()[0])
 }
 
 func TestStatus_ReportsCallsThatStayInDoubt(t *testing.T) {
@@ -57,9 +55,9 @@ func TestStatus_ReportsCallsThatStayInDoubt(t *testing.T) {
 	}
 	inDoubt := func() []inspect.Cause {
 		t.Helper()
-		s, err := inspect.ReadStatus(t.Context(), cfg)
+		s, err := inspect.ReadWork(t.Context(), cfg)
 		require.NoError(t, err)
-		return slices.DeleteFunc(s.Problems, func(c inspect.Cause) bool { return c.Kind != inspect.InDoubt })
+		return slices.DeleteFunc(s.Blocked, func(c inspect.Cause) bool { return c.Kind != inspect.InDoubt })
 	}
 	id := uuid.Must(uuid.NewV7())
 	exec(`INSERT INTO ebb.sagas (id, event_type, kind, aggregate_type, aggregate_id, aggregate_version,

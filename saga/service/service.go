@@ -115,7 +115,7 @@ func (v Service) RunGroup(ctx context.Context, env process.Env, g *lifecycle.Gro
 		}
 		return all
 	}
-	reporter := &heartbeat.Reporter{Env: env, Service: v.Name, Failures: failures, Changed: ops.Changed()}
+	reporter := &heartbeat.Reporter{Env: env, Service: v.Name, Failures: failures, Report: ops.Report, Changed: ops.Changed()}
 	reporter.Ready = func() {
 		v.Logger.InfoContext(ctx, "ready")
 		if v.OnReady != nil {

@@ -21,7 +21,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -42,7 +43,7 @@ func TestAlerts_FireAndResolve(t *testing.T) {
 	s := start(t)
 	s.quiet()
 	s.dashboard()
-	tested := []string{"EbbConnectorRestarts"} // connector.yml
+	tested := []string{"EbbConnectorRestarts", "EbbNotReady"} // connector.yml
 	for _, phase := range [][]fault{s.destinationFaults(), s.serviceFaults(), {s.finished("monitor")}, {s.loss()}} {
 		for _, f := range phase {
 			tested = append(tested, f.alert)
@@ -65,53 +66,41 @@ func TestAlerts_FireAndResolve(t *testing.T) {
 // destinationFaults returns the faults that affect individual orders and destinations.
 func (s *stack) destinationFaults() []fault {
 	return []fault{
-		{"EbbDestinationPaused", "paused", func() { s.ebb("ebb destination pause paused --reason TEXT") }, func(a alert) { s.follow(a) }},
-		{"EbbCompensationOnHold", "strict", func() {
+		{"EbbWarning", "destination.paused", func() { s.ebb("ebb destination pause paused --reason TEXT") }, s.runFixes},
+		{"EbbPipelineFailing", "destination.held", func() {
 			s.respond("strict", http.StatusUnprocessableEntity)
 			for range 3 {
 				s.order("rejected")
 			}
 		}, func(a alert) {
 			s.respond("strict", http.StatusOK)
-			s.follow(a)
+			s.runFixes(a)
 		}},
-		{"EbbDestinationBehind", "late", func() {
+		{"EbbActionNeeded", "destination late", func() {
 			s.respond("late", http.StatusServiceUnavailable)
 			s.order("kim")
 		}, func(a alert) {
 			require.Contains(s.t, s.follow(a), "late has been failing since")
 			s.respond("late", http.StatusOK)
 		}},
-		{"EbbDecisionNeeded", "", func() {
+		{"EbbActionNeeded", "saga.parked", func() {
 			s.respond("hasty", http.StatusServiceUnavailable)
 			s.order("kim")
 		}, func(a alert) {
 			s.respond("hasty", http.StatusOK)
-			testkit.Eventually(s.t, func() (bool, string) {
-				var status struct{ Problems []struct{ Kind, Next string } }
-				require.NoError(s.t, json.Unmarshal([]byte(s.ebb("ebb status --json 2>/dev/null")), &status))
-				decided := true
-				for _, p := range status.Problems {
-					if p.Kind == string(inspect.Decision) {
-						decided = false
-						command, _, _ := strings.Cut(p.Next, " #")
-						s.ebb(command)
-					}
-				}
-				return decided, fmt.Sprint(status.Problems)
-			})
+			s.runFixes(a)
 		}},
-		{"EbbNotReady", "destination settings", func() {
+		{"EbbPipelineFailing", "service.unready", func() {
 			s.save("new", strings.Replace(fmt.Sprintf(file, "new", ""), "DESTINATION_URL", "NEW_URL", 1))
 		}, func(a alert) {
-			require.Contains(s.t, s.ebb("EBB_OPS="+s.find()[a.Labels["service"]]+" "+s.command(a)), "${env:NEW_URL}")
+			require.Contains(s.t, s.follow(a), "${env:NEW_URL}")
 			s.save("new", fmt.Sprintf(file, "new", ""))
 		}},
-		{"EbbFileNotApplied", "destination", func() { s.save("invalid", "destination: [") }, func(a alert) {
+		{"EbbActionNeeded", "file.unapplied", func() { s.save("invalid", "destination: [") }, func(a alert) {
 			require.Contains(s.t, s.follow(a), "invalid.yaml")
 			s.save("invalid", fmt.Sprintf(file, "invalid", ""))
 		}},
-		{"EbbDeadLetters", "", func() {
+		{"EbbActionNeeded", "dlq.open", func() {
 			client, _ := s.infra.Kafka()
 			require.NoError(s.t, client.ProduceSync(testkit.Context(s.t), &kgo.Record{Topic: testkit.TopicOrder, Value: []byte("{}")}).FirstErr())
 		}, func(a alert) {
@@ -132,24 +121,34 @@ func (s *stack) finished(service string) fault {
 // serviceFaults returns the faults in which no events are read from PostgreSQL or Kafka.
 func (s *stack) serviceFaults() []fault {
 	return []fault{
-		s.finished("consumers"),
-		{"EbbNotReading", "late", func() {
-			client, _ := s.infra.Kafka()
-			before := len(harness.Records(s.t, client, testkit.TopicOrder))
-			s.order("kim")
-			testkit.Eventually(s.t, func() (bool, string) {
-				return len(harness.Records(s.t, client, testkit.TopicOrder)) > before, "the event is not in Kafka"
-			})
-		}, func(alert) {}}, // resolved by restarting the consumers
-		{"EbbSlotLag", "", func() {
-			s.services["relay"].Kill()
-			_, err := s.infra.DB().Exec(testkit.Context(s.t), "SELECT pg_logical_emit_message(false, 'drill', repeat('x', 20000000))")
-			require.NoError(s.t, err)
-		}, func(a alert) {
-			require.Contains(s.t, s.follow(a), "has no reader")
-			s.services["relay"].Restart()
-		}},
+		s.dead("consumers", "service consumer"),
+		s.dead("relay", "service relay"),
 	}
+}
+
+// dead returns a fault that kills a service on which the monitor reports.
+func (s *stack) dead(service, subject string) fault {
+	return fault{"EbbPipelineFailing", subject, func() { s.services[service].Kill() }, func(a alert) {
+		require.Contains(s.t, s.follow(a), "has died")
+		s.services[service].Restart()
+	}}
+}
+
+// runFixes runs the commands that the status suggests for an alert's code, until no finding has it.
+func (s *stack) runFixes(a alert) {
+	s.t.Helper()
+	testkit.Eventually(s.t, func() (bool, string) {
+		var status health.Status
+		require.NoError(s.t, json.Unmarshal([]byte(s.ebb("ebb status --json 2>/dev/null")), &status))
+		solved := true
+		for _, f := range status.Findings {
+			if string(f.Code) == a.Labels["code"] {
+				solved = false
+				s.ebb(suggest.Line(f.Fix.Args))
+			}
+		}
+		return solved, fmt.Sprint(status.Findings)
+	})
 }
 
 // loss returns a fault that manually advances the replication slot past an event, so that only `ebb
@@ -325,7 +324,7 @@ func (s *stack) follow(a alert) string {
 func (s *stack) alerts(f fault) []alert {
 	s.t.Helper()
 	return slices.DeleteFunc(s.prometheus.firing(), func(a alert) bool {
-		about := []string{a.Labels["service"], a.Labels["check"], a.Labels["destination"], ""}
+		about := []string{a.Labels["service"], a.Labels["code"], a.Labels["subject"], ""}
 		return a.Labels["alertname"] != f.alert || !slices.Contains(about, f.label)
 	})
 }

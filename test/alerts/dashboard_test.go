@@ -28,6 +28,8 @@ func (s *stack) dashboard() {
 		}
 	}
 	require.NoError(s.t, json.Unmarshal(text, &board))
+	s.ebb("ebb destination pause paused --reason TEXT") // a finding for its panel
+	defer s.ebb("ebb destination resume paused --reason TEXT")
 	for _, panel := range board.Panels {
 		for _, target := range panel.Targets {
 			var found []sample

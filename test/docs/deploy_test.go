@@ -107,7 +107,7 @@ func TestCompose_ConfiguresDestinationsAndServices(t *testing.T) {
 	for _, role := range []string{"apply", "producer", "console", "consumers", "compensator", "monitor"} {
 		requireContains(t, "docker-compose.yml", compose, "\n  "+role+":\n")
 		requireContains(t, "deploy/prometheus/prometheus.yml", read(t, "deploy/prometheus/prometheus.yml"), role)
-		if role != "console" && role != "apply" { // not needed to process events
+		if role == "producer" || role == "monitor" { // the monitor reports on the others
 			requireContains(t, "deploy/prometheus/alerts.yml", read(t, "deploy/prometheus/alerts.yml"), `{job="ebb", service="`+role+`"})`)
 		}
 		requireContains(t, "deploy/compose/scale.yml", read(t, "deploy/compose/scale.yml"), "\n  "+role+":\n    <<: *brokers\n")

@@ -27,11 +27,11 @@ var storedTypes = []string{"planItem"}
 var preferredNames = map[string]string{
 	"aggregate": "source and aggregateId", "aggregateType": "source", "sourceName": "source",
 	"saga": "sagaId", "type": "eventType", "dest": "destination", "destinationName": "destination", "dir": "direction",
-	"from": "since", "to": "until", "fix": "next",
+	"from": "since", "to": "until",
 }
 
 // typesWithOwnID may have a field named id, because it is not always an aggregate, saga or event.
-var typesWithOwnID = []string{"Operation", "DeadLetter", "deadLetterFilter", "Finding", "Filter", "selectionInput", "resultInput"}
+var typesWithOwnID = []string{"Operation", "DeadLetter", "deadLetterFilter", "Filter", "selectionInput", "resultInput"}
 
 type jsonField struct{ name, goType string }
 

@@ -45,7 +45,6 @@ func TestPgBouncer(t *testing.T) {
 		{"status", transaction, "set pool_mode = session"},
 		{"status --all", transaction, "transaction or statement mode"},
 		{"status --all", session, "pooler in session mode"},
-		{"status --all", session, "not checked: replication requires a direct connection"},
 	} {
 		out, _ := s.run(append(strings.Fields(test.command), "--dsn", test.dsn)...)
 		require.Contains(t, out, test.message, test.command)

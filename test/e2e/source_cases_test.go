@@ -83,7 +83,7 @@ customer: $.buyer
 			return id
 		},
 		cancelByEvent: func(id string) { write(id, "Withdrawn", "{}") },
-		reconciled:    "no missing rows", remains: `public\.outbox`, metric: `ebb_source_up{source="order"} 1`, restoredWithEbb: true,
+		reconciled:    "no missing rows", remains: `public\.outbox`, metric: `ebb_slot_lag_bytes{subject="source order"}`, restoredWithEbb: true,
 	}
 }
 
@@ -112,7 +112,7 @@ customer: $.guest.id
 			return id
 		},
 		cancelByEvent: func(id string) { write("Booking", id, "booking.expired", "{}") },
-		reconciled:    "no missing rows", remains: `hotel\.Outbox`, metric: `ebb_source_up{source="booking"} 1`,
+		reconciled:    "no missing rows", remains: `hotel\.Outbox`, metric: `ebb_slot_lag_bytes{subject="source booking"}`,
 	}
 }
 
@@ -148,6 +148,6 @@ customer: $.rider
 			return id
 		},
 		cancelByEvent: func(id string) { write(id, "ride.canceled", "{}") },
-		reconciled:    `ride.*topic`, remains: `Rides\.events`, metric: `ebb_source_up{source="ride"} 1`,
+		reconciled:    `ride.*topic`, remains: `Rides\.events`, metric: `ebb_unread_records{destination=`,
 	}
 }

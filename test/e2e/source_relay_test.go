@@ -40,15 +40,15 @@ fields: {key: ref, type: name, payload: body, time: at}`), 0o600))
 	}
 	exec(insert)
 	awaitRecords(1)
-	s.awaitStatus(1, `(?s)slot +\w+ has no reader.*source booking +table public.events, slot \w+ is active, [^\n]* last event 20`)
+	s.awaitStatus(1, `(?s)outbox +slot \w+ has no reader.*source booking +table public.events, slot \w+ is active, [^\n]* last event 20`)
 
 	exec("ALTER PUBLICATION " + s.ebb.Slot() + "_booking DROP TABLE public.events")
 	exec(insert)
-	s.awaitStatus(1, "source booking: table public.events left its publication\n +next: run `ebb recover --source booking`")
-	require.Contains(t, s.exits(exitFailed, "status", "--all"), "source.gap")
+	s.awaitStatus(1, "source booking: table public.events left its publication.*\n +next: ebb recover --source booking")
+	require.Contains(t, s.exits(exitFailed, "status", "--all"), "gap.unpublished")
 	s.until(func() (bool, string) {
 		out, _ := s.ebb.CLIWith([]string{"BOOKINGS_DSN="}, "status")
-		return strings.Contains(out, "not checked") && strings.Contains(out, "--source booking reports: table public.events left"), out
+		return strings.Contains(out, "failed to check source booking") && strings.Contains(out, "table public.events left"), out
 	})
 
 	s.exits(0, "recover", "--source", "booking")

@@ -43,8 +43,8 @@ func TestStatus_SeparateServices(t *testing.T) {
 	a.relay.Resume()
 	a.compensator.Restart()
 	a.awaitStatus(1, `services +4 of 5 ready`)
-	out, code = a.run("status", "--prune")
-	require.Zero(t, code, out)
+	out, _ = a.run("status", "--prune")
+	require.Regexp(t, "^no monitor is running.*\n  next: ebb run monitor\n\n", out)
 
 	a.text("UPDATE ebb.database_identities SET timeline = timeline + 1 RETURNING ''")
 	a.awaitStatus(1, "the database does not match Kafka")
@@ -71,9 +71,6 @@ func TestStatus_StuckConsumers(t *testing.T) {
 	})
 	exec("UPDATE ebb.consumer_lag SET since = since - interval '1 min'")
 	s.awaitStatus(1, "consumer group "+harness.CancelGroup+" has made no progress")
-	out, code := s.run("status", "--all", "--destinations", s.dir)
-	require.Equal(t, 1, code, out)
-	require.Regexp(t, `(?s)error +status.service.*error +status.stalled`, out)
 
 	exec("ALTER TABLE ebb.offsets DROP CONSTRAINT broken")
 	resume(s.ebb)

@@ -14,6 +14,7 @@ import (
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/ops/apply"
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/provision"
 	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/saga/service"
@@ -126,11 +127,18 @@ func (a *AllInOne) addServices(g *lifecycle.Group, ops *lifecycle.Ops, mux *http
 	if err := AddConsole(mux, s, a.Gate); err != nil {
 		return err
 	}
-	streams := RelayConfig{Env: s.Env, Follower: s.Store.SourceFollower(), Guard: s.Guard, WatchTopics: true}
+	streams := RelayConfig{Env: s.Env, Follower: s.Store.SourceFollower(), Guard: s.Guard}
 	if err := AddRelay(g, ops, streams); err != nil {
 		return err
 	}
-	AddMonitor(g, ops, s.Env, s.Store)
+	checks, err := HealthConfig(inspect.StatusConfig{Env: s.Env, Store: s.Store}, a.Service.Config)
+	if err != nil {
+		return err
+	}
+	checks.Identity = func(context.Context) error { return s.Guard.Verified() }
+	if err := AddHealthChecks(g, ops, checks); err != nil {
+		return err
+	}
 	if err := addAudit(g, ops, s.Env, s.Store, a.Service.Config, a.AuditInterval); err != nil {
 		return err
 	}

@@ -27,7 +27,6 @@ func AddCompensator(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session, 
 	webhooks := outcomes.NewRunner(outcomes.Config{Env: s.Env, Store: s.Store, Decoder: s.Codec, Lookup: lookup, Registry: ops.Registry})
 	ops.Check("outcome webhooks", func(context.Context) error { return webhooks.Err() })
 	g.Add("outcome webhooks", s.Ready(webhooks.Run))
-	g.Add("lag tracking", s.Ready(TrackLag(ops, s.Env)))
 	g.Add("compensator", s.Ready(c.Run))
 	g.Add("end offsets", s.Ready(func(ctx context.Context) error {
 		return recovery.TrackEndOffsets(ctx, s.Env, s.Store)

@@ -10,6 +10,7 @@ import (
 	"github.com/ebbline/ebb/console"
 	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/saga/service"
@@ -29,7 +30,9 @@ func AddConsole(mux *http.ServeMux, s *service.Session, gate *signin.Gate) error
 		Backfill:     TopicScanner(s),
 		Decoder:      s.Codec,
 	}
-	cfg.Identity = func(context.Context) error { return s.Guard.Verified() }
+	cfg.Checks = health.NewChecker(health.Config{
+		StatusConfig: cfg.StatusConfig, Identity: func(context.Context) error { return s.Guard.Verified() },
+	})
 	c, err := console.New(cfg)
 	if err != nil {
 		return err

@@ -7,39 +7,16 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/consumers/destinations"
-	"github.com/ebbline/ebb/debezium/monitor"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/tracecontext"
-	"github.com/ebbline/ebb/ops/apply"
-	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/ops/traces"
-	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/saga/service"
 	"github.com/ebbline/ebb/schemas"
 )
-
-// AddMonitor adds the replication slot and destination backlog monitors and registers their
-// metrics.
-func AddMonitor(g *lifecycle.Group, ops *lifecycle.Ops, env process.Env, store *sagastore.Store) {
-	w := monitor.New(monitor.Config{Env: env, Registerer: ops.Registry})
-	ops.Registry.MustRegister(destinations.Backlog{Env: env, Store: store}, apply.Collector{Pool: env.Pool})
-	ops.Check("slot", func(context.Context) error { return w.Healthy() })
-	g.Add("slot", w.Run)
-	g.Add("unread records", func(ctx context.Context) error { return inbox.WatchLosses(ctx, env, store) })
-}
-
-// TrackLag returns an actor that records consumer lag for `ebb status`. A tracker that fails makes
-// the service not ready, because stalls would go unreported.
-func TrackLag(ops *lifecycle.Ops, env process.Env) func(ctx context.Context) error {
-	tracker := &health.LagTracker{Env: env}
-	ops.Check("lag tracking", func(context.Context) error { return tracker.Err() })
-	return tracker.Run
-}
 
 // AddRetention adds an hourly task that creates partitions for the upcoming days and deletes
 // expired data.

@@ -2,6 +2,8 @@ package services
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -10,7 +12,6 @@ import (
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/process"
-	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/sources"
 )
@@ -22,8 +23,6 @@ type RelayConfig struct {
 	Guard    *dbidentity.Checker
 	// Sources, if not empty, lists the only sources to stream. Slot itself is then not streamed.
 	Sources []string
-	// WatchTopics adds the monitor's checks of external topics.
-	WatchTopics bool
 }
 
 // AddRelay adds the streams from Ebb's database and from the sources' tables to g, and registers
@@ -48,14 +47,41 @@ func AddRelay(g *lifecycle.Group, ops *lifecycle.Ops, c RelayConfig) error {
 	cfg.Admit = func(context.Context) error { return c.Guard.Verified() }
 	supervisor := &relay.Supervisor{Config: cfg, Sources: c.Follower, Only: c.Sources}
 	g.Add("source streams", supervisor.Run)
-	AddSourceWatcher(g, &health.SourceWatcher{
-		Env: c.Env, Sources: c.Follower, WatchTopics: c.WatchTopics, Stream: supervisor.Healthy, Only: c.Sources, Ops: ops,
+	g.Add("source readiness", func(ctx context.Context) error {
+		followStreams(ctx, ops, supervisor)
+		return nil
 	})
 	return nil
 }
 
-// AddSourceWatcher adds w to g and registers its metrics.
-func AddSourceWatcher(g *lifecycle.Group, w *health.SourceWatcher) {
-	w.Ops.Registry.MustRegister(w)
-	g.Add("source checks", w.Run)
+// followStreams keeps a readiness check for each stream that supervisor should run, until ctx is
+// canceled.
+func followStreams(ctx context.Context, ops *lifecycle.Ops, supervisor *relay.Supervisor) {
+	var checked []string
+	for set := range supervisor.Sources.Follow(ctx) {
+		var streams []string
+		for _, v := range set.Active() {
+			if v.HasStream() {
+				streams = append(streams, v.Aggregate)
+			}
+		}
+		wanted := streams
+		if len(supervisor.Only) > 0 {
+			wanted = supervisor.Only
+		}
+		for _, name := range wanted {
+			ops.Check(heartbeat.CheckSource(name), func(context.Context) error {
+				if !slices.Contains(streams, name) {
+					return errors.New("not a registered source with a table of its own; correct --source, or run `ebb apply`")
+				}
+				return supervisor.Healthy(name)
+			})
+		}
+		for _, name := range checked {
+			if !slices.Contains(wanted, name) {
+				ops.Remove(heartbeat.CheckSource(name))
+			}
+		}
+		checked = wanted
+	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/auth"
-	"github.com/ebbline/ebb/ops/health"
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/saga/service"
@@ -20,7 +20,7 @@ import (
 type MonitorConfig struct {
 	process.Env
 	Store *sagastore.Store
-	// Conn locates the schema registry, which only traces and comparisons use.
+	// Conn locates the schema registry.
 	Conn service.Config
 	// Keep is the retention period.
 	Keep time.Duration
@@ -30,6 +30,8 @@ type MonitorConfig struct {
 	// Connector names the connector of Ebb's own stream.
 	Connector string
 	Rules     connector.Rules
+	// CDCRole is the role that streams the outboxes in Ebb's database, or "" to leave it unchecked.
+	CDCRole string
 
 	// AuditInterval is the pause between two turns of the delivery audit.
 	AuditInterval time.Duration
@@ -40,9 +42,16 @@ func AddStandaloneMonitor(g *lifecycle.Group, ops *lifecycle.Ops, cfg MonitorCon
 	env := cfg.Env
 	store := cfg.Store
 	ops.Check("postgres", func(ctx context.Context) error { return auth.ExplainPostgres(env.Pool.Ping(ctx)) })
-	AddMonitor(g, ops, env, store)
-	AddSourceWatcher(g, &health.SourceWatcher{Env: env, Sources: store.SourceFollower(), WatchTopics: true, Ops: ops})
-	g.Add("lag tracking", TrackLag(ops, env))
+	checks, err := HealthConfig(inspect.StatusConfig{Env: env, Store: store}, cfg.Conn)
+	if err != nil {
+		return err
+	}
+	checks.Connect = cfg.Connect
+	checks.Connector = cfg.Connector
+	checks.CDCRole = cfg.CDCRole
+	if err := AddHealthChecks(g, ops, checks); err != nil {
+		return err
+	}
 	if cfg.Connect != nil {
 		addConnectorWatchers(g, ops, cfg)
 	}

@@ -474,6 +474,7 @@ CREATE TABLE ebb.services (
 	host       text        NOT NULL,
 	pid        int         NOT NULL,
 	failures   text[]      NOT NULL DEFAULT '{}', -- failing readiness checks
+	report     bytea, -- the monitor's results as JSON; unlike jsonb, it accepts any text in a message
 	exit_error text        NOT NULL DEFAULT '',
 	started_at timestamptz NOT NULL DEFAULT clock_timestamp(),
 	seen_at    timestamptz NOT NULL DEFAULT clock_timestamp()

@@ -207,7 +207,7 @@ func (s *stack) testObservability(t *testing.T) {
 	}
 	s.run(t, "docker compose --profile observability up --detach --wait "+services)
 
-	for query, want := range map[string]string{`sum(up{job="ebb"})`: "8", `count(ebb_ready{check="connector"} == 1)`: "1"} {
+	for query, want := range map[string]string{`sum(up{job="ebb"})`: "8", `count(ebb_slot_lag_bytes{subject="outbox"})`: "1"} {
 		eventually(t, func() (bool, string) {
 			body := s.get(t, "prometheus", "9090/tcp", "/api/v1/query?query="+url.QueryEscape(query))
 			var response struct {
@@ -217,7 +217,7 @@ func (s *stack) testObservability(t *testing.T) {
 			return len(response.Data.Result) == 1 && response.Data.Result[0].Value[1] == want, query + ": " + body
 		})
 	}
-	require.Contains(t, s.get(t, "prometheus", "9090/tcp", "/api/v1/rules"), `"EbbDecisionNeeded"`)
+	require.Contains(t, s.get(t, "prometheus", "9090/tcp", "/api/v1/rules"), `"EbbActionNeeded"`)
 
 	s.run(t, "docker compose --profile observability rm --force --stop "+services)
 	s.up(t, "--scale consumers=1")

@@ -1,8 +1,9 @@
-package inspect_test
+package health_test
 
 import (
 	"context"
 	"fmt"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,7 +18,6 @@ import (
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/ops/health"
-	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
@@ -30,12 +30,10 @@ func newSourceFixture(t *testing.T, files ...string) *healthFixture {
 	f.brokers = testkit.KafkaCluster(t, map[string]int32{
 		"outbox.event.booking": 1, "Trips": 1, testkit.TopicCompensation: 1, testkit.TopicSaga: 1, testkit.TopicStep: 1, testkit.TopicJournal: 1,
 	}).ListenAddrs()
-	f.Pool = testkit.Pool(t, f.dsn)
+	f.Env = testkit.Env(testkit.Pool(t, f.dsn), f.brokers...)
 	f.KafkaClient = f.client()
 	f.Slot = testkit.Name(t, "slot")
-	var err error
-	f.Store, err = sagastore.Open(sagastore.Config{Env: testkit.Env(f.Pool), Encoder: encoder{}})
-	require.NoError(t, err)
+	f.Store = openStore(t, f.Pool)
 	f.exec("CREATE PUBLICATION " + cdc.DefaultPublication + " FOR TABLE ebb.outbox")
 	for _, text := range files {
 		spec, err := sources.Parse("file.yaml", []byte(text))
@@ -49,17 +47,16 @@ func newSourceFixture(t *testing.T, files ...string) *healthFixture {
 // source returns the status line of a source, followed by its problems and their next steps.
 func (f *healthFixture) source(aggregate string) (text string) {
 	f.Helper()
-	s, err := inspect.ReadStatus(f.Context(), f.StatusConfig)
-	require.NoError(f, err)
+	s := f.status()
 	for _, part := range s.Pipeline {
 		if part.Name == "source "+aggregate {
 			text = fmt.Sprintf("%s unhealthy=%t\n", part.State, part.Unhealthy)
 		}
 	}
-	for _, p := range s.Problems {
-		require.NotContains(f, p.What, "order")
-		if strings.HasPrefix(p.What, "source "+aggregate+": ") {
-			text += p.What + " -> " + p.Next + "\n"
+	for _, p := range s.Findings {
+		require.NotContains(f, p.Message, "order")
+		if p.Subject == "source "+aggregate {
+			text += p.Message + " -> " + p.Fix.String() + "\n"
 		}
 	}
 	return text
@@ -76,42 +73,64 @@ func TestStatus_ReportsTableSource(t *testing.T) {
 	stream := f.Slot + "_booking"
 	f.exec(`CREATE TABLE public."Events" (id int, ref text, name text, body jsonb); CREATE PUBLICATION ` +
 		stream + ` FOR TABLE public."Events"`)
-	require.Regexp(t, "does not exist.*-> run `ebb recover --source booking`", f.source("booking"))
+	require.Regexp(t, "does not exist.*-> ebb recover --source booking", f.source("booking"))
 
 	f.exec("SELECT pg_create_logical_replication_slot($1, 'pgoutput')", stream)
-	require.Regexp(t, "(?s)^table public.Events, slot .* has no reader, .* behind, no events in Kafka.*`ebb run relay --source booking`",
+	require.Regexp(t, "(?s)^table public.Events, slot .* has no reader, .* behind, no events in Kafka.*-> ebb run relay --source booking",
 		f.source("booking"))
 
 	stop := f.startService(heartbeat.Relay([]string{"booking"}), "none", "source booking: the database was restored")
 	f.awaitSource("booking", "ebb run relay --source booking reports: the database was restored")
-	require.NotContains(t, f.source("booking"), "start `ebb run relay")
-	require.Empty(t, f.problems(inspect.Service), "the failure is reported once")
+	require.NotContains(t, f.source("booking"), "-> ebb run relay")
+	require.Empty(t, f.problems(health.ServiceUnready), "the failure is reported once")
 	stop(nil)
 
 	f.exec("ALTER PUBLICATION " + stream + ` DROP TABLE public."Events"`)
-	require.Contains(t, f.source("booking"), "left its publication -> run `ebb recover --source booking`")
+	require.Regexp(t, "left its publication.* -> ebb recover --source booking", f.source("booking"))
 	f.exec(`ALTER TABLE public."Events" DROP ref`)
 	require.Contains(t, f.source("booking"), "column ref (fields.key) does not exist -> change the table back")
 	f.exec(`ALTER TABLE public."Events" RENAME TO renamed`)
 	require.Contains(t, f.source("booking"), "rename it back to public.Events")
 }
 
-func TestStatus_ReliesOnHeartbeatsForUnresolvedDatabase(t *testing.T) {
+// Only the monitor can resolve the source's connection string.
+func TestStatus_UsesMonitorResultsWithoutAccess(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "dsn")
 	f := newSourceFixture(t, "aggregate: booking\noutbox: {table: public.t, database: '${file:"+path+"}'}")
-	f.startService(heartbeat.Relay([]string{"other"}), "none")
-	require.Contains(t, f.problems(inspect.Unchecked), "no running relay or monitor reports on it")
-	stop := f.startService(heartbeat.Relay(nil), "none")
-	f.awaitSource("booking", "unhealthy=false")
-	require.Contains(t, f.source("booking"), "not checked")
-	f.startService(heartbeat.Monitor, "none", "source booking: slot is lost")
-	f.awaitSource("booking", "ebb run monitor reports: slot is lost")
-	stop(nil)
+	require.Regexp(t, "^failed to check source booking: [^\n]*\n$", f.problems(health.CheckFailed))
 
 	require.NoError(t, os.WriteFile(path, []byte("postgres://u:secret@/db?host="+t.TempDir()), 0o600))
-	require.Contains(t, f.source("booking"), "its database is unreachable")
-	require.NotContains(t, f.source("booking"), "secret")
+	ops := lifecycle.NewOps()
+	watcher := health.NewWatcher(f.Config, ops.SetReport)
+	ops.Registry.MustRegister(watcher)
+	_, err := watcher.RunOnce(t.Context())
+	require.NoError(t, err)
+	require.NoError(t, os.Remove(path))
+	reporter := &heartbeat.Reporter{Env: f.Env, Service: heartbeat.Monitor, Failures: ops.Failures, Report: ops.Report}
+	reporter.DSN = f.dsn
+	ctx, stop := context.WithCancel(t.Context())
+	done := make(chan error, 1)
+	go func() { done <- reporter.Run(ctx) }()
+
+	f.awaitSource("booking", "its database is unreachable")
+	status := f.status()
+	found := withCode(status.Findings, health.SourceUnreachable)
+	require.Len(t, found, 1)
+	require.NotContains(t, found[0].Message, "secret")
+	require.True(t, found[0].CheckedAt.Before(status.CheckedAt), "the result shows its age")
+	require.Empty(t, withCode(status.Findings, health.CheckFailed))
+	require.Contains(t, scrape(t, ops), `ebb_findings{code="source.unreachable",severity="error",subject="source booking"} 1`)
+
+	stop()
+	require.NoError(t, testkit.Receive(t, done, "reporter exit"))
+	require.NotEmpty(t, f.problems(health.CheckFailed), "a stopped monitor vouches for nothing")
+}
+
+func scrape(t *testing.T, ops *lifecycle.Ops) string {
+	w := httptest.NewRecorder()
+	ops.Handler().ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), "GET", "/metrics", nil))
+	return w.Body.String()
 }
 
 func TestStatus_ReportsExternalTopic(t *testing.T) {
@@ -128,49 +147,6 @@ func TestStatus_ReportsExternalTopic(t *testing.T) {
 	snapshot, err := health.ReadLag(t.Context(), f.Pool, f.KafkaClient, names.Default)
 	require.NoError(t, err)
 	require.Empty(t, snapshot.Missing)
-	require.Len(t, snapshot.Lags, 1)
+	require.NotEmpty(t, snapshot.Lags)
 	require.Equal(t, "Trips", snapshot.Lags[0].Topic)
-}
-
-func TestSourceWatcher_KeepsCheckAndMetricsPerSource(t *testing.T) {
-	t.Parallel()
-	f := newSourceFixture(t, "aggregate: trip\ntopic: Trips", "aggregate: booking\noutbox: {table: public.t}")
-	f.exec("CREATE TABLE public.t (id int, aggregateid text, type text, payload text); CREATE PUBLICATION " +
-		f.Slot + "_booking FOR TABLE public.t")
-	f.exec("SELECT pg_create_logical_replication_slot($1, 'pgoutput')", f.Slot+"_booking")
-	env := testkit.Env(f.Pool, f.brokers...)
-	env.Slot = f.Slot
-	w := &health.SourceWatcher{Env: env, WatchTopics: true, Ops: lifecycle.NewOps()}
-	w.Sources = f.Store.SourceFollower()
-	w.Ops.Registry.MustRegister(w)
-	ctx, stop := context.WithCancel(t.Context())
-	done := make(chan error, 1)
-	go func() { done <- w.Run(ctx) }()
-	defer func() {
-		stop()
-		require.NoError(t, testkit.Receive(t, done, "watcher exit"))
-	}()
-	await := func(want string) {
-		t.Helper()
-		testkit.Eventually(t, func() (bool, string) {
-			families, err := w.Ops.Registry.Gather()
-			require.NoError(t, err)
-			var got []string
-			for _, family := range families {
-				for _, m := range family.GetMetric() {
-					if name := family.GetName(); name == "ebb_source_up" || name == "ebb_ready" {
-						got = append(got, fmt.Sprint(m.GetLabel()[0].GetValue(), "=", m.GetGauge().GetValue()))
-					} else if name == "ebb_source_slot_lag_bytes" {
-						got = append(got, "lag")
-					}
-				}
-			}
-			return strings.Join(got, ", ") == want, strings.Join(got, ", ")
-		})
-	}
-	await("source booking=0, source trip=1, lag, booking=0, trip=1")
-	require.Contains(t, w.Ops.Failures()[0], "has no reader")
-	_, err := f.Store.RemoveSource(t.Context(), "booking")
-	require.NoError(t, err)
-	await("source trip=1, trip=1")
 }

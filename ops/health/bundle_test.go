@@ -1,10 +1,11 @@
-package doctor_test
+package health_test
 
 import (
 	"context"
 	"fmt"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -20,9 +21,10 @@ import (
 	"github.com/ebbline/ebb/debezium/connector/connecttest"
 	"github.com/ebbline/ebb/embedded/kafkaserver"
 	"github.com/ebbline/ebb/internal/names"
-	"github.com/ebbline/ebb/ops/doctor"
+	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
@@ -36,7 +38,8 @@ type bundle struct {
 	pool    *pgxpool.Pool
 	kafka   *stream.Stream
 	connect *connecttest.Server
-	cfg     doctor.Config
+	topics  map[string]time.Duration
+	cfg     health.Config
 }
 
 func setup(t *testing.T) *bundle {
@@ -44,24 +47,40 @@ func setup(t *testing.T) *bundle {
 	dsn := testkit.DB(t, sagastore.Migrate, testkit.OrderSource)
 	b := &bundle{t: t, pool: testkit.Pool(t, dsn), kafka: stream.New(t, 2), connect: connecttest.Start(t)}
 	slot := testkit.Name(t, "slot")
-	env := testkit.Env(nil, b.kafka.Brokers...)
-	env.DSN = dsn
-	env.Slot = slot
-	b.cfg = doctor.Config{
-		Env: env, Topics: map[string]time.Duration{testkit.TopicOrder: 24 * time.Hour},
-		Registry: schemas.ClientConfig{URLs: []string{b.kafka.Registry()}}, Connect: b.connect.URL, Connector: names.Default.Connector(),
-	}
-	for _, m := range schemas.OwnEvents().Messages() {
-		b.cfg.Topics[names.Default.Topic(m.AggregateType)] = 24 * time.Hour
-	}
+	b.cfg.Env = testkit.Env(b.pool, b.kafka.Brokers...)
+	b.cfg.DSN = dsn
+	b.cfg.Slot = slot
+	b.cfg.Store = openStore(t, b.pool)
+	b.cfg.KafkaClient = b.kafka.Client
+	b.cfg.Registry = schemas.ClientConfig{URLs: []string{b.kafka.Registry()}}
+	b.cfg.Connector = names.Default.Connector()
+	b.topics = map[string]time.Duration{testkit.TopicOrder: 24 * time.Hour}
+	b.cfg.Topics = func(sources.Set) map[string]time.Duration { return b.topics }
 	b.setupCDC()
 	config, err := connector.Config{Slot: slot}.Render()
 	require.NoError(t, err)
-	client, err := connector.NewClient(b.connect.URL, http.DefaultClient)
-	require.NoError(t, err)
-	_, err = client.Put(t.Context(), names.Default.Connector(), config)
+	b.connectTo(b.connect.URL)
+	_, err = b.cfg.Connect.Put(t.Context(), names.Default.Connector(), config)
 	require.NoError(t, err)
 	return b
+}
+
+type encoder struct{}
+
+func (encoder) Encode(context.Context, schemas.Event) ([]byte, error) { return []byte{0}, nil }
+
+func openStore(t *testing.T, pool *pgxpool.Pool) *sagastore.Store {
+	t.Helper()
+	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: encoder{}})
+	require.NoError(t, err)
+	return store
+}
+
+func (b *bundle) connectTo(url string) {
+	b.t.Helper()
+	var err error
+	b.cfg.Connect, err = connector.NewClient(url, http.DefaultClient)
+	require.NoError(b.t, err)
 }
 
 func (b *bundle) setupCDC() {
@@ -89,42 +108,25 @@ func (b *bundle) alter(topic, key, value string) {
 	}
 }
 
-// runChecks runs all checks.
-func (b *bundle) runChecks() []doctor.Finding {
+func (b *bundle) status() health.Status {
 	b.t.Helper()
-	d := doctor.New(b.cfg)
-	defer d.Close(context.Background())
-	return doctor.Run(b.t.Context(), d.Groups())
+	s, err := health.NewChecker(b.cfg).Status(b.t.Context())
+	require.NoError(b.t, err)
+	return s
 }
 
-// found returns the findings with the given ID.
-func found(all []doctor.Finding, id string) (out []doctor.Finding) {
-	for _, f := range all {
-		if f.ID == id {
-			out = append(out, f)
-		}
-	}
-	return out
+// withCode returns the findings with a code.
+func withCode(all []health.Finding, code health.Code) []health.Finding {
+	return slices.DeleteFunc(slices.Clone(all), func(f health.Finding) bool { return f.Code != code })
 }
 
-// text formats the findings that are not OK.
-func text(all []doctor.Finding) string {
+// text formats findings, one per line.
+func text(all []health.Finding) string {
 	var b strings.Builder
 	for _, f := range all {
-		if f.Level != doctor.OK {
-			fmt.Fprintf(&b, "%+v\n", f)
-		}
+		fmt.Fprintf(&b, "%s %s [%s] %s -> %s\n", f.Severity, f.Code, f.Subject, f.Message, f.Fix)
 	}
 	return b.String()
-}
-
-// deleteRecords deletes all records of the topic.
-func (b *bundle) deleteRecords(topic string) {
-	b.t.Helper()
-	ends, err := b.kafka.Admin.ListEndOffsets(b.t.Context(), topic)
-	require.NoError(b.t, err)
-	_, err = b.kafka.Admin.DeleteRecords(b.t.Context(), ends.Offsets())
-	require.NoError(b.t, err)
 }
 
 // keyOf returns a key that maps to partition 0.

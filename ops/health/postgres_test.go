@@ -1,4 +1,4 @@
-package doctor
+package health
 
 import (
 	"fmt"
@@ -18,23 +18,24 @@ import (
 // Settings that need a restart are tested without a server.
 func TestSettings(t *testing.T) {
 	t.Parallel()
-	good := map[string]string{
+	good := settings{
 		"wal_level": "logical", "synchronous_commit": "on", "fsync": "on", "max_slot_wal_keep_size": "51200",
 		"max_locks_per_transaction": "64", "max_connections": "100", "max_prepared_transactions": "0",
 	}
-	require.Empty(t, checkSettings(good))
+	check := func(s settings) []Finding { return append(s.replicationFindings(), s.storeFindings()...) }
+	require.Empty(t, check(good))
 	for name, test := range map[string]struct {
-		value string
-		level Level
+		value    string
+		severity Severity
 	}{
-		"wal_level": {"replica", Error}, "synchronous_commit": {"off", Error}, "fsync": {"off", Warn}, "max_slot_wal_keep_size": {"-1", Warn},
-		"idle_replication_slot_timeout": {"3600", Warn}, "max_locks_per_transaction": {"10", Warn},
+		"wal_level": {"replica", Error}, "synchronous_commit": {"off", Error}, "fsync": {"off", Warning}, "max_slot_wal_keep_size": {"-1", Warning},
+		"idle_replication_slot_timeout": {"3600", Warning}, "max_locks_per_transaction": {"10", Warning},
 	} {
-		settings := maps.Clone(good)
-		settings[name] = test.value
-		found := checkSettings(settings)
+		changed := maps.Clone(good)
+		changed[name] = test.value
+		found := check(changed)
 		require.Len(t, found, 1, name)
-		require.Equal(t, test.level, found[0].Level, name)
+		require.Equal(t, test.severity, found[0].Severity, name)
 	}
 }
 
@@ -52,12 +53,12 @@ func TestHorizon_NamesSession(t *testing.T) {
 		return conn
 	}
 	dump := connect("pg_dump", "SET idle_in_transaction_session_timeout = 0", "BEGIN ISOLATION LEVEL REPEATABLE READ", "SELECT 1")
-	admin := connect("ebb-doctor", "SELECT pg_current_xact_id()")
+	admin := connect("ebb", "SELECT pg_current_xact_id()")
 	who := fmt.Sprintf(`session %d (user %s, application "pg_dump", `, dump.PgConn().PID(), dump.Config().User)
 	find := func(conn *pgx.Conn, minLag int) (f Finding) {
 		found, err := horizonFindings(t.Context(), conn, minLag)
 		require.NoError(t, err)
-		if i := slices.IndexFunc(found, func(f Finding) bool { return strings.HasPrefix(f.What, who) }); i >= 0 {
+		if i := slices.IndexFunc(found, func(f Finding) bool { return strings.HasPrefix(f.Message, who) }); i >= 0 {
 			return found[i]
 		}
 		return f
@@ -65,17 +66,17 @@ func TestHorizon_NamesSession(t *testing.T) {
 	// The snapshot is reported once the write transactions that preceded it have finished, including
 	// those of other tests.
 	await := func(conn *pgx.Conn) (f Finding) {
-		testkit.Eventually(t, func() (bool, string) { f = find(conn, 1); return f != Finding{}, "the session is not reported" })
+		testkit.Eventually(t, func() (bool, string) { f = find(conn, 1); return f.Code != "", "the session is not reported" })
 		return f
 	}
 	await(admin)
 	require.Zero(t, find(admin, math.MaxInt32), "a recent snapshot is not reported")
-	require.Contains(t, await(connect("ebb-doctor", "SET ROLE pg_signal_backend")).What, "not visible without pg_read_all_stats")
+	require.Contains(t, await(connect("ebb", "SET ROLE pg_signal_backend")).Message, "not visible without pg_read_all_stats")
 
 	found := await(admin)
-	require.Contains(t, found.What, who+"open for ")
-	_, command, _ := strings.Cut(found.Fix, ": ")
+	require.Contains(t, found.Message, who+"open for ")
+	_, command, _ := strings.Cut(found.Fix.Note, ": ")
 	_, err := admin.Exec(t.Context(), command)
 	require.NoError(t, err)
-	testkit.Eventually(t, func() (bool, string) { return find(admin, 1) == Finding{}, "the session is still reported" })
+	testkit.Eventually(t, func() (bool, string) { return find(admin, 1).Code == "", "the session is still reported" })
 }

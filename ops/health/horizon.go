@@ -1,4 +1,4 @@
-package doctor
+package health
 
 import (
 	"context"
@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/ebbline/ebb/internal/pgsession"
 )
 
 // maxHorizonAge is the number of transactions by which the xmin horizon may lag. A saga takes
@@ -40,18 +42,23 @@ type holder struct {
 	Lag                             int64 // in transactions
 }
 
-func (d *Doctor) checkHorizon(ctx context.Context) ([]Finding, error) {
-	return horizonFindings(ctx, d.conn, maxHorizonAge)
+func checkHorizon(ctx context.Context, p *probe) error {
+	found, err := horizonFindings(ctx, p.Pool, maxHorizonAge)
+	for _, f := range found {
+		p.report(f)
+	}
+	return err
 }
 
-func horizonFindings(ctx context.Context, conn *pgx.Conn, minLag int) ([]Finding, error) {
-	rows, _ := conn.Query(ctx, holdersSQL, minLag) // CollectRows returns the error
+func horizonFindings(ctx context.Context, db pgsession.Database, minLag int) ([]Finding, error) {
+	rows, _ := db.Query(ctx, holdersSQL, minLag) // CollectRows returns the error
 	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (Finding, error) {
 		h, err := pgx.RowToStructByPos[holder](row)
 		return h.finding(), err
 	})
 }
 
+// finding leaves its statements to the operator, because each discards someone else's work.
 func (h holder) finding() Finding {
 	const feedback = "end the long query on the standby, or run there: ALTER SYSTEM SET hot_standby_feedback = off; SELECT pg_reload_conf()"
 	age := "open for " + (time.Duration(h.Seconds) * time.Second).String()
@@ -75,6 +82,6 @@ func (h holder) finding() Finding {
 		who = "replication slot " + h.Name
 		fix = fmt.Sprintf("%s; if the standby no longer exists, run here: SELECT pg_drop_replication_slot(%s)", feedback, literal)
 	}
-	return Finding{Level: Warn, Fix: fix, What: fmt.Sprintf(
+	return Finding{Code: DatabaseVacuum, Severity: Warning, Fix: Fix{Note: fix}, Message: fmt.Sprintf(
 		"%s holds back the xmin horizon by %d transactions, so dead rows accumulate and slow down queries", who, h.Lag)}
 }

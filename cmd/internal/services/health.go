@@ -1,0 +1,48 @@
+package services
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/ebbline/ebb/cmd/internal/setup"
+	"github.com/ebbline/ebb/consumers/destinations"
+	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/ops/health"
+	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/saga/inbox"
+	"github.com/ebbline/ebb/saga/service"
+	"github.com/ebbline/ebb/sources"
+)
+
+// HealthConfig returns the configuration of the checks that conn has the addresses for, except those
+// of Kafka Connect.
+func HealthConfig(status inspect.StatusConfig, conn service.Config) (cfg health.Config, err error) {
+	cfg.StatusConfig = status
+	cfg.Identity = IdentityCheck(status.Env)
+	cfg.Topics = func(set sources.Set) map[string]time.Duration { return setup.Retentions(status.Namespace, set) }
+	if len(conn.Registry) > 0 {
+		cfg.Registry, err = conn.RegistryConfig()
+		cfg.Registry.Logger = slog.New(slog.DiscardHandler) // the check reports the result
+	}
+	return cfg, err
+}
+
+// AddHealthChecks runs the catalog of checks periodically, with a Kafka client of its own. It exports
+// the findings and the destinations' backlogs as metrics.
+func AddHealthChecks(g *lifecycle.Group, ops *lifecycle.Ops, cfg health.Config) error {
+	client, err := cfg.Kafka.NewMetadataClient()
+	if err != nil {
+		return err
+	}
+	cfg.KafkaClient = client
+	watcher := health.NewWatcher(cfg, ops.SetReport)
+	ops.Registry.MustRegister(watcher, destinations.Backlog{Store: cfg.Store})
+	g.Add("unread records", func(ctx context.Context) error { return inbox.WatchLosses(ctx, cfg.Env, cfg.Store) })
+	ops.Check("first checks", watcher.Ready)
+	g.Add("health checks", func(ctx context.Context) error {
+		defer client.Close()
+		return watcher.Run(ctx)
+	})
+	return nil
+}

@@ -1,0 +1,116 @@
+package health
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/ebbline/ebb/internal/heartbeat"
+)
+
+// Subjects of the findings about the installation. Others name a source, a destination, a service,
+// a topic or a consumer group.
+const (
+	subjectDatabase = "database"
+	subjectOutbox   = "outbox" // Ebb's own stream
+	subjectKafka    = "kafka"
+	subjectRegistry = "registry"
+	subjectServices = "services"
+	subjectFiles    = "files"
+	subjectSagas    = "sagas"
+)
+
+// These stand for several subjects in the catalog.
+const (
+	eachSource = "each source"
+	eachStream = "each stream" // Ebb's own outbox, and each source that has a table
+)
+
+// check looks for one kind of problem.
+type check struct {
+	name    string
+	subject string
+	run     func(context.Context, *probe) error
+	// maxAge is how long the result of a slow check is reused, unless it has an error.
+	maxAge time.Duration
+	// monitored marks a check that may need access which only the monitor has.
+	monitored bool
+}
+
+// catalog lists all checks. Findings appear in this order, so causes precede their effects.
+var catalog = []check{
+	{name: "identity", subject: subjectDatabase, run: checkIdentity},
+	{name: "settings", subject: subjectDatabase, run: checkSettings},
+	{name: "pooler", subject: subjectDatabase, run: checkPooler, maxAge: time.Minute},
+	{name: "vacuum", subject: subjectDatabase, run: checkHorizon, maxAge: time.Minute},
+	{name: "partitions", subject: subjectDatabase, run: checkPartitions, maxAge: time.Minute},
+
+	{name: "connection", subject: subjectKafka, run: checkKafka},
+	{name: "topics", subject: subjectKafka, run: checkTopics},
+	{name: "topic settings", subject: subjectKafka, run: checkTopicSettings, maxAge: time.Minute, monitored: true},
+	{name: "schemas", subject: subjectRegistry, run: checkSchemas, maxAge: time.Minute, monitored: true},
+
+	{name: "table", subject: eachSource, run: checkTable, monitored: true},
+	{name: "gaps", subject: subjectOutbox, run: checkGaps},
+	{name: "gaps", subject: eachSource, run: checkGaps},
+	{name: "slot", subject: eachStream, run: checkSlot, monitored: true},
+	{name: "progress", subject: eachStream, run: checkProgress, monitored: true},
+	{name: "server", subject: eachSource, run: checkSourceServer, maxAge: time.Minute, monitored: true},
+	{name: "role", subject: eachStream, run: checkRole, maxAge: time.Minute, monitored: true},
+	{name: "relay", subject: eachStream, run: checkRelay},
+	{name: "connector", subject: eachStream, run: checkConnector, monitored: true},
+	{name: "topic", subject: eachSource, run: checkSourceTopic},
+	{name: "subscribers", subject: eachSource, run: checkSubscribers},
+
+	{name: "processes", subject: subjectServices, run: checkServices},
+	{name: "consumers", subject: subjectKafka, run: checkStalls},
+	{name: "expiry", subject: subjectKafka, run: checkExpiry, maxAge: time.Minute, monitored: true},
+	{name: "files", subject: subjectFiles, run: checkFiles},
+	{name: "steps", subject: subjectSagas, run: checkSteps},
+	{name: "cancels", subject: subjectSagas, run: checkCancels, maxAge: time.Minute},
+	{name: "retention", subject: subjectSagas, run: describeRetention, maxAge: time.Minute},
+}
+
+// notStreaming lists the symptoms of a stream that does not deliver. Each explains the later ones.
+var notStreaming = []Code{RelayStopped, ConnectorStopped, SlotInactive, SlotStalled, SlotBehind}
+
+// noWork lists the symptoms of services that cannot work.
+var noWork = slices.Concat(notStreaming, []Code{ServiceUnready, ConsumerStalled, SagaUnattended})
+
+// explains reports whether cause accounts for f, so that solving it is the only useful action.
+func explains(cause, f Finding) bool {
+	isAny := func(codes ...Code) bool { return slices.Contains(codes, f.Code) }
+	switch cause.Code {
+	case DatabaseRejected, RecoveryUnfinished:
+		return isAny(noWork...) || isAny(ServiceDead, ServiceMissing, TopicReset, CheckFailed)
+	case KafkaUnreachable:
+		return isAny(noWork...)
+	case ConnectUnreachable:
+		return isAny(SlotInactive, SlotStalled, SlotBehind)
+	case ServiceMissing, ServiceDead:
+		return f.Code == SagaUnattended && (slices.Equal(cause.Fix.Args, f.Fix.Args) || cause.Subject == "service "+heartbeat.AllInOne)
+	case RegistryUnreachable:
+		return isAny(ServiceUnready, ConsumerStalled, DestinationBlocked)
+	}
+	if cause.Subject != f.Subject {
+		return false
+	}
+	if i := slices.Index(notStreaming, cause.Code); i >= 0 {
+		return isAny(notStreaming[i+1:]...)
+	}
+	stopsStream := cause.stopsStream() || slices.Contains([]Code{SourceUnreachable, SourceMapping, SourceUnfinished, ConnectorMissing}, cause.Code)
+	return stopsStream && isAny(notStreaming...)
+}
+
+// rootCauses returns the findings that no other one explains, without duplicates.
+func rootCauses(all []Finding) []Finding {
+	roots := []Finding{} // never null in JSON
+	for _, f := range all {
+		explained := slices.ContainsFunc(all, func(cause Finding) bool { return explains(cause, f) })
+		repeated := slices.ContainsFunc(roots, func(root Finding) bool { return root.Code == f.Code && root.Message == f.Message })
+		if !explained && !repeated {
+			roots = append(roots, f)
+		}
+	}
+	return roots
+}

@@ -1,0 +1,218 @@
+package health
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/saga/dbidentity"
+)
+
+// Codes of the findings about Ebb's database. DatabaseSetting also applies to a source's.
+const (
+	DatabaseUnreachable Code = "database.unreachable"
+	DatabaseUnmigrated  Code = "database.unmigrated"
+	DatabaseRejected    Code = "database.rejected"
+	RecoveryUnfinished  Code = "recovery.unfinished"
+	DatabaseSetting     Code = "database.setting"
+	DatabaseVacuum      Code = "database.vacuum"
+	DatabasePartitions  Code = "database.partitions"
+)
+
+func checkIdentity(_ context.Context, p *probe) error {
+	p.summarize("reachable")
+	rejection, err := p.rejection()
+	if rejection != nil {
+		p.report(*rejection)
+	}
+	return err
+}
+
+// readRejection returns why services cannot use the database, or nil if they can.
+func (r *round) readRejection(ctx context.Context) (*Finding, error) {
+	id, err := dbidentity.ReadIdentity(ctx, r.Pool)
+	switch {
+	case err != nil:
+		return nil, err
+	case id != nil && !id.Done:
+		return &Finding{
+			Code: RecoveryUnfinished, Message: "a recovery has not finished: services cannot work until it completes",
+			Fix: Run(suggest.Recover("")).WithNote("unless it is still running"),
+		}, nil
+	case r.Identity == nil || r.pingKafka() != nil:
+		return nil, errNoKafka
+	}
+	err = r.Identity(ctx)
+	rejected, ok := errors.AsType[*dbidentity.RejectedError](err)
+	if !ok {
+		return nil, err
+	}
+	f := &Finding{Code: DatabaseRejected, Message: "the database does not match Kafka: " + rejected.What, Fix: Run(suggest.Recover(""))}
+	switch rejected.Code {
+	case dbidentity.OtherDatabase, dbidentity.OtherNamespace, dbidentity.InUse: // no recovery helps
+		f.Fix = Fix{Note: rejected.Fix()}
+	}
+	return f, nil
+}
+
+// recoverFix returns the fix for the stream of a source, or for Ebb's own if source is "".
+func (r *round) recoverFix(source string) Fix {
+	if rejection, _ := r.rejection(); rejection != nil { // checkIdentity reports the error
+		return rejection.Fix // a source cannot be recovered on its own until then
+	}
+	if source == "" {
+		return Run(suggest.Recover("")).WithNote("after stopping all services")
+	}
+	return Run(suggest.Recover(source))
+}
+
+func checkSettings(ctx context.Context, p *probe) error {
+	has, err := readSettings(ctx, p.Pool)
+	if err != nil {
+		return err
+	}
+	for _, f := range append(has.replicationFindings(), has.storeFindings()...) {
+		p.report(f)
+	}
+	return nil
+}
+
+// settings holds the settings of a PostgreSQL session by name.
+type settings map[string]string
+
+func readSettings(ctx context.Context, db pgsession.Database) (settings, error) {
+	rows, _ := db.Query(ctx, "SELECT name, setting FROM pg_settings") // ForEachRow returns the error
+	has := settings{}
+	var name, value string
+	_, err := pgx.ForEachRow(rows, []any{&name, &value}, func() error {
+		has[name] = value
+		return nil
+	})
+	return has, err
+}
+
+// isDevelopment reports whether the server is that of `ebb up`, which is tuned for development.
+func (s settings) isDevelopment() bool { return s["cluster_name"] == "ebb-embedded" }
+
+// finding returns the finding that a setting should be want. note says what else to do.
+func (s settings) finding(severity Severity, name, want, effect, note string) Finding {
+	return Finding{
+		Code: DatabaseSetting, Severity: severity, Message: name + " is " + s[name] + ": " + effect,
+		Fix: Fix{SQL: fmt.Sprintf("ALTER SYSTEM SET %s = '%s';\nSELECT pg_reload_conf();", name, want), Note: note},
+	}
+}
+
+const thenRestart = "then restart the server"
+
+// replicationFindings checks the settings of a server that has an outbox.
+func (s settings) replicationFindings() (found []Finding) {
+	if s["wal_level"] != "logical" {
+		found = append(found, s.finding(Error, "wal_level", "logical", "logical replication is disabled", thenRestart))
+	}
+	if parseSetting(s["max_slot_wal_keep_size"]) < 0 && !s.isDevelopment() {
+		found = append(found, s.finding(Warning, "max_slot_wal_keep_size", "50GB",
+			"WAL retention is unlimited, so an inactive slot can fill the disk and stop the database", "choose a size that fits the disk"))
+	}
+	if parseSetting(s["idle_replication_slot_timeout"]) > 0 {
+		found = append(found, s.finding(Warning, "idle_replication_slot_timeout", "0", "a longer outage invalidates the slot", ""))
+	}
+	return found
+}
+
+// A transaction locks up to locksPerBatch aggregates. The lock table must fit minConcurrentBatches
+// such transactions, enough for a few destinations' consumers to claim and record concurrently.
+const (
+	locksPerBatch        = 256
+	minConcurrentBatches = 12
+)
+
+// storeFindings checks the settings of the server that has the saga store.
+func (s settings) storeFindings() (found []Finding) {
+	if s["synchronous_commit"] == "off" {
+		f := s.finding(Error, "synchronous_commit", "on", "a server crash can lose commits, leaving effects unrecorded (G12)",
+			"also remove any override from ALTER ROLE or the connection string")
+		f.Fix.SQL = resetDatabaseCommitSQL + "\n" + f.Fix.SQL
+		found = append(found, f)
+	}
+	if s.isDevelopment() {
+		return found
+	}
+	if s["fsync"] == "off" {
+		found = append(found, s.finding(Warning, "fsync", "on", "a power failure can corrupt the database", ""))
+	}
+	sessions := parseSetting(s["max_connections"]) + parseSetting(s["max_prepared_transactions"])
+	if parseSetting(s["max_locks_per_transaction"])*sessions < minConcurrentBatches*locksPerBatch {
+		effect := fmt.Sprintf("transactions that lock %d aggregates can fail under load", locksPerBatch)
+		found = append(found, s.finding(Warning, "max_locks_per_transaction", "128", effect, thenRestart))
+	}
+	return found
+}
+
+// resetDatabaseCommitSQL removes the database's override, which takes precedence over ALTER SYSTEM.
+const resetDatabaseCommitSQL = `DO $$ BEGIN EXECUTE format('ALTER DATABASE %I RESET synchronous_commit', current_database()); END $$;`
+
+// parseSetting parses a setting of PostgreSQL or Kafka, in which -1 means no limit.
+func parseSetting(setting string) int64 {
+	n, err := strconv.ParseInt(setting, 10, 64)
+	if err != nil {
+		return -1
+	}
+	return n
+}
+
+// checkPooler notes a connection pooler. It is in session mode, or the connection would have failed.
+func checkPooler(ctx context.Context, p *probe) error {
+	conn, err := p.Pool.Acquire(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Release()
+	pooled, err := pgsession.Pooled(ctx, conn.Conn().PgConn())
+	if pooled {
+		p.result.Detail = "this address is a connection pooler in session mode; the relay and the connector require a direct connection"
+	}
+	return err
+}
+
+// missingPartitionsSQL returns the first day of the next week for which each table has no partition.
+// An hourly job creates them two weeks ahead.
+var missingPartitionsSQL = `SELECT t, min(day) FROM unnest($1::text[]) t
+JOIN pg_class c ON c.relkind = 'p' AND c.oid = ` + pgsession.TableOID("t") + `
+CROSS JOIN LATERAL (SELECT to_char((clock_timestamp() AT TIME ZONE 'UTC')::date + i, 'YYYYMMDD') AS day FROM generate_series(0, 7) i) days
+WHERE ` + pgsession.TableOID("t || '_' || day") + ` IS NULL GROUP BY t ORDER BY t`
+
+func checkPartitions(ctx context.Context, p *probe) error {
+	rows, _ := p.Pool.Query(ctx, missingPartitionsSQL, []string{"ebb.calls", cdc.OwnOutbox}) // ForEachRow returns the error
+	var table, day string
+	_, err := pgx.ForEachRow(rows, []any{&table, &day}, func() error {
+		p.warn(DatabasePartitions, Fix{SQL: "SELECT " + table + "_make_partitions();", Note: "the monitor does this every hour"},
+			"%s has no partition for %s: rows go to the default partition, which cannot be dropped", table, day)
+		return nil
+	})
+	return err
+}
+
+// describeRetention notes how far back events are retained, and how many older ones were redelivered.
+func describeRetention(ctx context.Context, p *probe) error {
+	var since time.Time
+	var ignored int64
+	var last *time.Time
+	if err := p.Pool.QueryRow(ctx, "SELECT horizon, ignored, ignored_at FROM ebb.retention").Scan(&since, &ignored, &last); err != nil {
+		return err
+	}
+	if since.Unix() <= 0 {
+		return nil
+	}
+	p.result.Detail = "all events since " + formatTime(since) + " are retained"
+	if last != nil {
+		p.result.Detail += fmt.Sprintf("; %d older records were ignored, most recently at %s", ignored, formatTime(*last))
+	}
+	return nil
+}

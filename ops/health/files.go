@@ -1,0 +1,71 @@
+package health
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/ops/apply"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// Codes of the findings about source and destination files.
+const (
+	FileUnapplied Code = "file.unapplied"
+	FileWatchers  Code = "file.watchers"
+	FileNoSource  Code = "file.no-source"
+)
+
+func checkFiles(ctx context.Context, p *probe) error {
+	problems, err := apply.Problems(ctx, p.Pool)
+	if err != nil {
+		return err
+	}
+	for _, problem := range problems {
+		p.report(Finding{
+			Code: FileUnapplied, Subject: strings.TrimSpace(string(problem.Kind) + " " + problem.Name),
+			Message: problem.String(), Fix: parseFix(problem.Fix), Since: problem.Since,
+		})
+	}
+	watchers, since, err := apply.Watchers(ctx, p.Pool)
+	if err != nil {
+		return err
+	}
+	if watchers > 1 { // then none enforces its files
+		p.report(Finding{
+			Code: FileWatchers, Since: since,
+			Message: fmt.Sprintf("%d processes are watching files, so the files of some may not be in effect", watchers),
+			Fix:     Fix{Note: "stop all but one of them; each is an `ebb up` or an `ebb apply`"},
+		})
+	}
+	return p.reportMissingSources(ctx)
+}
+
+// reportMissingSources reports the active destinations whose source is not active, except in a
+// project that has yet to add its first source.
+func (p *probe) reportMissingSources(ctx context.Context) error {
+	if len(p.sources) == 0 {
+		return nil
+	}
+	versions, err := p.Store.Versions(ctx)
+	if err != nil {
+		return err
+	}
+	latest := sagastore.Latest(versions)
+	for _, name := range slices.Sorted(maps.Keys(latest)) {
+		source := p.sources.Get(latest[name].Aggregate)
+		if latest[name].Removed || slices.Contains(p.sources.Names(), source.Aggregate) {
+			continue
+		}
+		p.report(Finding{
+			Code: FileNoSource, Subject: "destination " + name, Since: source.AppliedAt,
+			Message: fmt.Sprintf("destination %s receives no new events, because its source %s is not active", name, source.Aggregate),
+			Fix: Fix{Note: "add the source's file and run " + suggest.Apply().Code() +
+				", or correct or delete the destination's file and run " + suggest.Prune().Code()},
+		})
+	}
+	return nil
+}

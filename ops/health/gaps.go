@@ -1,0 +1,45 @@
+package health
+
+import (
+	"context"
+	"strings"
+
+	"github.com/ebbline/ebb/debezium/cdc"
+)
+
+// gapPrefix and its cause form the code of a gap.
+const gapPrefix = "gap."
+
+// stopsStream reports whether f is a gap that stops its stream.
+func (f Finding) stopsStream() bool {
+	cause, isGap := strings.CutPrefix(string(f.Code), gapPrefix)
+	return isGap && cdc.Cause(cause).StopsStream()
+}
+
+// checkGaps reports each open gap.
+func checkGaps(_ context.Context, p *probe) error {
+	for _, g := range p.gaps.Of(p.sourceName()) {
+		p.report(p.gapFinding(g))
+	}
+	return nil
+}
+
+func (r *round) gapFinding(g cdc.Gap) Finding {
+	message := g.Reason + "; events" + describePeriod(g) + " may not have been delivered"
+	if len(g.Aggregates) > 0 {
+		message += ", including those of " + strings.Join(g.Aggregates, ", ")
+	}
+	return Finding{Code: gapPrefix + Code(g.Cause), Message: message, Fix: r.recoverFix(g.Source), Since: g.FoundAt}
+}
+
+func describePeriod(g cdc.Gap) string {
+	switch {
+	case g.From.IsZero() && g.To.IsZero():
+		return ""
+	case g.From.IsZero():
+		return " written until " + formatTime(g.To)
+	case g.To.IsZero():
+		return " written since " + formatTime(g.From)
+	}
+	return " written between " + formatTime(g.From) + " and " + formatTime(g.To)
+}

@@ -1,0 +1,155 @@
+package health
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/internal/heartbeat"
+	"github.com/ebbline/ebb/internal/suggest"
+)
+
+// Codes of the findings about the reader of a slot, which is the relay or a Debezium connector.
+const (
+	RelayStopped       Code = "relay.stopped"
+	ConnectUnreachable Code = "connect.unreachable"
+	ConnectPlugin      Code = "connect.plugin"
+	ConnectorMissing   Code = "connector.missing"
+	ConnectorStopped   Code = "connector.stopped"
+	ConnectorOptions   Code = "connector.options"
+)
+
+// relayCheck returns the name of the readiness check with which a relay reports on the stream of a
+// source, or on Ebb's own if source is "".
+func relayCheck(source string) string {
+	if source == "" {
+		return heartbeat.CheckRelay
+	}
+	return heartbeat.CheckSource(source)
+}
+
+// checkRelay reports why a running relay does not stream.
+func checkRelay(_ context.Context, p *probe) error {
+	name := relayCheck(p.sourceName())
+	for _, in := range p.instances {
+		if failure, ok := strings.CutPrefix(in.Failure(name), name+": "); ok && in.Alive() {
+			p.fail(RelayStopped, Fix{Note: "if the error persists, fix its cause; streaming resumes automatically"},
+				"%s reports: %s", heartbeat.Program(in.Service), failure)
+		}
+	}
+	return nil
+}
+
+// checkConnector checks Kafka Connect and the connector of a stream.
+func checkConnector(ctx context.Context, p *probe) error {
+	switch {
+	case p.anyInstance(func(in heartbeat.Instance) bool { return in.Alive() && heartbeat.Streams(in.Service, p.sourceName()) }):
+		return skip("the relay streams it")
+	case p.source != nil && connector.CheckSource(p.source.Spec) != nil:
+		return skip("only the relay can stream it")
+	case p.Connect == nil:
+		return unconfigured("no Kafka Connect URL is configured (--connect)")
+	}
+	name := p.Connector
+	if p.source != nil {
+		name = p.source.Stream(p.Slot).Connector
+	}
+	contact, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	status, err := p.Connect.Status(contact, name)
+	if _, missing := errors.AsType[*connector.NotFoundError](err); missing {
+		p.fail(ConnectorMissing, Run(suggest.Apply()), "connector %s does not exist, so no events are published", name)
+		return p.reportPlugin(ctx)
+	}
+	if err != nil {
+		p.result.Findings = append(p.result.Findings, Finding{ // the same for every stream
+			Code: ConnectUnreachable, Subject: "connect", Severity: Error, Message: oneLine(err), CheckedAt: p.now,
+			Fix: Fix{Note: "start Kafka Connect, or correct `--connect` or `EBB_CONNECT_URL`; events wait in their outboxes"},
+		})
+		return nil
+	}
+	p.reportConnectorState(name, status)
+	if err := p.reportPlugin(ctx); err != nil {
+		return err
+	}
+	return p.reportConnectorOptions(ctx, name)
+}
+
+func (p *probe) reportConnectorState(name string, s connector.Status) {
+	restart := Run(suggest.RestartConnector(p.sourceName()))
+	switch trace := s.Failure(); {
+	case s.IsRunning():
+	case s.Halted():
+		p.fail(ConnectorStopped, restart, "connector %s is %s; the slot retains new events until it resumes", name, s.OverallState())
+	case trace == "":
+		p.fail(ConnectorStopped, restart, "connector %s is not running (%s, %d tasks)", name, s.OverallState(), len(s.Tasks))
+	case connector.SlotGone(trace):
+		p.fail(ConnectorStopped, p.recoverFix(p.sourceName()), "connector %s has lost its slot: %s", name, connector.Cause(trace))
+	default:
+		p.fail(ConnectorStopped, restart.WithNote("after fixing the cause; the monitor gives up after three identical failures"),
+			"connector %s failed: %s", name, connector.Cause(trace))
+	}
+}
+
+// reportPlugin reports a Debezium release that is missing, or known to lose rows on restart. All
+// connectors share it, so only Ebb's own stream reports it.
+func (p *probe) reportPlugin(ctx context.Context) error {
+	if p.source != nil {
+		return nil
+	}
+	version, err := p.Connect.Version(ctx)
+	if _, missing := errors.AsType[*connector.MissingPluginError](err); missing {
+		p.fail(ConnectPlugin, Fix{Note: "install debezium-connector-postgres in the worker's plugin.path and restart the worker"}, "%s", err)
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	var major, minor int
+	if _, err := fmt.Sscanf(version, "%d.%d", &major, &minor); err != nil {
+		return fmt.Errorf("parse Debezium version %q: %w", version, err)
+	}
+	if major < 3 || major == 3 && minor < 7 {
+		p.fail(ConnectPlugin, Fix{Note: "install Debezium 3.7.0.Final or later, then run " + suggest.RecoverSince("", time.Time{}).Code()},
+			"Debezium %s loses rows from interleaved transactions on restart", version)
+	}
+	return nil
+}
+
+// reportConnectorOptions compares a connector's options with those that `ebb apply` generates.
+func (p *probe) reportConnectorOptions(ctx context.Context, name string) error {
+	have, err := p.Connect.Config(ctx, name)
+	if err != nil {
+		return err
+	}
+	want := connector.Config{Namespace: p.Namespace, Slot: p.Slot}
+	if p.source == nil {
+		want.Prefix = have["topic.prefix"]
+	} else {
+		want, err = p.sourceConnector(ctx, want)
+		if err != nil {
+			return err
+		}
+	}
+	for _, change := range want.UnsafeOptions(have) {
+		p.fail(ConnectorOptions, Run(suggest.Apply()), "option %s of connector %s is %q, expected %q: events may be lost, altered or delayed",
+			change.Key, name, change.Before, change.After)
+	}
+	return nil
+}
+
+func (p *probe) sourceConnector(ctx context.Context, own connector.Config) (connector.Config, error) {
+	db, err := p.database(ctx)
+	if err != nil {
+		return own, err
+	}
+	layout, err := cdc.ReadLayout(ctx, db, p.source.Spec)
+	if err != nil {
+		return own, err
+	}
+	return own.ForSource(layout)
+}

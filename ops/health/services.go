@@ -1,0 +1,138 @@
+package health
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/ebbline/ebb/consumers/destinations"
+	"github.com/ebbline/ebb/internal/heartbeat"
+	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// Codes of the findings about Ebb's processes.
+const (
+	ServiceMissing Code = "service.missing"
+	ServiceDead    Code = "service.dead"
+	ServiceUnready Code = "service.unready"
+)
+
+// checkServices reports processes that are dead, frozen or not ready, and required services that
+// have no process.
+func checkServices(ctx context.Context, p *probe) error {
+	ready := 0
+	for _, in := range p.instances {
+		f, unhealthy := instanceFinding(p.withoutStreamFailures(in))
+		if unhealthy {
+			p.report(f)
+		} else {
+			ready++
+		}
+	}
+	p.summarize("%d of %d ready", ready, len(p.instances))
+	versions, err := p.Store.Versions(ctx)
+	if err != nil {
+		return err
+	}
+	latest := sagastore.Latest(versions)
+	p.reportMissingHandlers(latest)
+	if len(latest) > 0 && !p.hasStarted(heartbeat.AllInOne) {
+		p.reportMissingServices(latest)
+	}
+	return nil
+}
+
+// withoutStreamFailures returns an instance without the failures that checkRelay reports.
+func (r *round) withoutStreamFailures(in heartbeat.Instance) heartbeat.Instance {
+	reported := []string{in.Failure(relayCheck(""))}
+	for _, v := range r.sources.Active() {
+		if v.HasStream() { // otherwise the relay's --source flag is wrong
+			reported = append(reported, in.Failure(relayCheck(v.Aggregate)))
+		}
+	}
+	in.Failures = slices.DeleteFunc(slices.Clone(in.Failures), func(f string) bool { return slices.Contains(reported, f) })
+	return in
+}
+
+func instanceFinding(in heartbeat.Instance) (f Finding, unhealthy bool) {
+	name := fmt.Sprintf("%s (host %s, pid %d)", heartbeat.Program(in.Service), in.Host, in.PID)
+	f = Finding{Code: ServiceDead, Subject: "service " + in.Service, Since: in.SeenAt, Fix: startFix(in.Service)}
+	f.Fix.Note = "check its log and restart it; if it was removed intentionally, run " + suggest.ForgetStoppedProcesses().Code()
+	switch {
+	case in.ExitError != "":
+		f.Message = fmt.Sprintf("%s exited at %s: %s", name, formatTime(in.SeenAt), in.ExitError)
+	case in.Silent && in.Connected:
+		f.Message = name + " is not responding: no heartbeat since " + formatTime(in.SeenAt)
+		f.Fix = Fix{Note: "restart it"}
+	case in.Silent:
+		f.Message = name + " has died or cannot reach the database: no heartbeat since " + formatTime(in.SeenAt)
+	case len(in.Failures) > 0:
+		f = Finding{Code: ServiceUnready, Subject: f.Subject, Fix: Fix{Note: "check its log and fix the error"}}
+		f.Message = name + " is not ready: " + strings.Join(in.Failures, "; ")
+	}
+	return f, f.Message != ""
+}
+
+// startFix returns the fix that starts a service.
+func startFix(service string) Fix {
+	if heartbeat.HandlersOf(service) != nil {
+		return Fix{Note: "start the program that registers the handler with `consumers.Add`"}
+	}
+	return Run(suggest.Start(service))
+}
+
+// hasStarted reports whether a service has a process, even a dead one.
+func (r *round) hasStarted(service string) bool {
+	return r.anyInstance(func(in heartbeat.Instance) bool { return in.Service == service })
+}
+
+// mayRead reports whether a service may consume for a destination, or for the compensator's groups if
+// destination is "". It errs toward true, because a process keeps a renamed destination's old name.
+func mayRead(service, destination string) bool {
+	switch {
+	case service == heartbeat.AllInOne:
+		return true
+	case destination == "":
+		return service == heartbeat.Compensator
+	}
+	return strings.HasPrefix(service, heartbeat.Consumer("")) || heartbeat.HandlersOf(service) != nil
+}
+
+func (p *probe) reportMissing(service, message string) {
+	p.report(Finding{Code: ServiceMissing, Subject: "service " + service, Message: message, Fix: startFix(service)})
+}
+
+func (p *probe) reportMissingServices(latest map[string]*sagastore.Version) {
+	unserved := slices.DeleteFunc(slices.Sorted(maps.Keys(latest)), func(name string) bool {
+		return latest[name].Removed || p.hasStarted(heartbeat.Consumer("")) || destinations.IsHandler(latest[name]) ||
+			slices.ContainsFunc(sagastore.Lineage(latest, name), func(alias string) bool { return p.hasStarted(heartbeat.Consumer(alias)) })
+	})
+	if len(unserved) > 0 {
+		p.reportMissing(heartbeat.Consumer(""), "no consumer is running for "+strings.Join(unserved, ", "))
+	}
+	if !p.hasStarted(heartbeat.Compensator) {
+		p.reportMissing(heartbeat.Compensator, "no compensator is running")
+	}
+	if !p.hasStarted(heartbeat.Monitor) && p.slots == nil { // the monitor's first heartbeat may follow its first round
+		p.reportMissing(heartbeat.Monitor, "no monitor is running, so lost events and stalled consumers go unnoticed")
+	}
+}
+
+// reportMissingHandlers reports the Go handlers that no live process serves.
+func (p *probe) reportMissingHandlers(latest map[string]*sagastore.Version) {
+	running := map[string]bool{}
+	for _, in := range p.instances {
+		for _, name := range heartbeat.HandlersOf(in.Service) {
+			running[name] = running[name] || in.Alive()
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(latest)) {
+		served := slices.ContainsFunc(destinations.HandlerNames(latest, name), func(handler string) bool { return running[handler] })
+		if v := latest[name]; !v.Removed && !served && destinations.IsHandler(v) {
+			p.reportMissing(heartbeat.Handlers([]string{name}), "no process serves the Go handler "+name)
+		}
+	}
+}
