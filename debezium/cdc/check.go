@@ -160,25 +160,30 @@ func (a Assessment) ifCurrent(ctx context.Context, ebb Writer, change func(pgx.T
 	})
 }
 
-// Track is like [Check], but it stores what it finds: the gaps, or else the stream's progress. It
-// starts a record for a complete stream that has none. If only storing fails, it returns the
-// assessment with the error.
+// Track calls [Check] and then [Assessment.Store]. If only the latter fails, it returns the assessment
+// with the error.
 func Track(ctx context.Context, ebb Writer, db pgsession.Database, s Stream, reader Reader) (Assessment, error) {
 	a, err := Check(ctx, ebb, db, s, reader)
 	if err != nil {
 		return Assessment{}, err
 	}
-	if a.Err() != nil {
-		return a, a.RecordGaps(ctx, ebb)
+	return a, a.Store(ctx, ebb)
+}
+
+// Store stores the gaps that were found, as [Assessment.RecordGaps] does, or else the stream's progress.
+// It starts a record for a complete stream that has none.
+func (a Assessment) Store(ctx context.Context, ebb Writer) error {
+	if len(a.Found) > 0 || a.Err() != nil {
+		return a.RecordGaps(ctx, ebb)
 	}
 	if !a.Record.Exists() {
-		return a, a.ifCurrent(ctx, ebb, func(tx pgx.Tx) error { return replaceRecord(ctx, tx, a.Observation) })
+		return a.ifCurrent(ctx, ebb, func(tx pgx.Tx) error { return replaceRecord(ctx, tx, a.Observation) })
 	}
 	next := a.Record.advance(a.Observation)
 	if next == a.Record {
-		return a, nil
+		return nil
 	}
-	return a, a.ifCurrent(ctx, ebb, func(tx pgx.Tx) error { return storeProgress(ctx, tx, s.Source(), next) })
+	return a.ifCurrent(ctx, ebb, func(tx pgx.Tx) error { return storeProgress(ctx, tx, a.Stream.Source(), next) })
 }
 
 // GapError means that a stream must not be read, because new rows would overtake missed ones.

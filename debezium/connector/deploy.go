@@ -140,11 +140,11 @@ func CheckResume(ctx context.Context, spec *sources.Spec, own, mainSlot string) 
 		return err
 	}
 	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
-	var exists bool
-	if err := conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = $1)", slot).Scan(&exists); err != nil {
-		return fmt.Errorf("check slot %s: %w", slot, err)
+	state, err := cdc.ReadSlot(ctx, conn, slot)
+	if err != nil {
+		return err
 	}
-	if !exists {
+	if !state.Exists {
 		return fmt.Errorf("slot %s does not exist, so events are not being captured; run %s, then %s",
 			slot, suggest.StopConnector(spec.Aggregate).Code(), suggest.Recover(spec.Aggregate).Code())
 	}

@@ -22,7 +22,6 @@
 //	RUNNING, slot stalled with WAL pending      restart
 //	FAILED                                      restart with backoff
 //	same failure at the same position 3 times   hold until something changes; report the fix
-//	slot lost                                   hold (a restart would hide lost events)
 //	PAUSED, STOPPED                             no action (requested by an operator)
 //
 // The connector writes a heartbeat to the WAL every few seconds, so a slot that does not advance

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/sleep"
 )
@@ -35,9 +36,6 @@ func slotActive(ctx context.Context, dsn, slot string) (busy bool, err error) {
 		return false, err
 	}
 	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
-	err = conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = $1 AND active)", slot).Scan(&busy)
-	if err != nil {
-		return false, fmt.Errorf("check slot %s: %w", slot, err)
-	}
-	return busy, nil
+	state, err := cdc.ReadSlot(ctx, conn, slot)
+	return state.Active(), err
 }

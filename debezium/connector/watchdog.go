@@ -12,7 +12,6 @@ import (
 type Slot struct {
 	Confirmed uint64 // confirmed_flush_lsn: everything before it is in Kafka
 	Current   uint64 // end of the WAL
-	Lost      bool   // the server has removed unread WAL
 }
 
 // Known reports whether the slot could be read.
@@ -80,7 +79,8 @@ func (r Rules) withDefaults() Rules {
 }
 
 // Watchdog decides when to restart the connector, based on successive observations. It performs no
-// I/O. The caller acts on each decision and reports restarts with Restarted.
+// I/O. The caller acts on each decision and reports restarts with Restarted. It must not consult
+// the watchdog while the stream has a gap.
 type Watchdog struct {
 	rules Rules
 
@@ -108,12 +108,6 @@ func NewWatchdog(rules Rules) *Watchdog { return &Watchdog{rules: rules.withDefa
 func (w *Watchdog) Observe(o Observation) Decision {
 	w.trackProgress(o)
 	switch trace := o.Status.Failure(); {
-	case o.Slot.Lost || SlotGone(trace):
-		fix := "run " + suggest.Recover(w.rules.Source).Code()
-		if w.rules.Source == "" {
-			fix = "stop all services and " + fix
-		}
-		return Decision{Hold, "the slot was lost, dropped or recreated, so Kafka is missing events; " + fix}
 	case o.Status.Halted():
 		w.failing = nil
 		w.advancedAt = o.At

@@ -18,7 +18,6 @@ type step struct {
 	trace string
 	at    uint64 // slot position, or 0 if unreadable
 	end   uint64
-	lost  bool
 	want  connector.Action
 }
 
@@ -37,7 +36,7 @@ func runSteps(t *testing.T, steps []step) (last connector.Decision) {
 		}
 		last = w.Observe(connector.Observation{At: at,
 			Status: connector.Status{Connector: part, Tasks: []connector.Task{{Component: task}}},
-			Slot:   connector.Slot{Confirmed: s.at, Current: s.end, Lost: s.lost},
+			Slot:   connector.Slot{Confirmed: s.at, Current: s.end},
 		})
 		require.Equal(t, s.want, last.Action, "step %d: %s", i+1, last.Reason)
 		if last.Action == connector.Restart {
@@ -103,11 +102,6 @@ func TestWatchdog(t *testing.T) {
 		},
 		"paused connector is ignored and its timer resets": {
 			run(0, 100, 200, leave), {after: time.Hour, state: connector.Paused, at: 100, end: 900, want: leave}, run(59*s, 100, 900, leave)},
-		"recreated slot prevents restart": {fail(0, "DebeziumException: reading from 0/12 is no longer available on the server", 100, hold)},
-		"lost slot prevents restart": {
-			{state: connector.Failed, trace: "x", at: 100, end: 900, lost: true, want: hold},
-			{after: time.Hour, state: connector.Running, at: 100, end: 900, lost: true, want: hold},
-		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

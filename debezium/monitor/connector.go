@@ -9,8 +9,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/loop"
+	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/process"
 )
 
@@ -24,17 +26,17 @@ type ConnectorConfig struct {
 	Registerer prometheus.Registerer
 }
 
-// Connector monitors the Debezium connector and restarts it as directed by a connector.Watchdog.
-// Use NewConnector to create one.
+// Connector monitors the Debezium connector and restarts it as directed by a connector.Watchdog. It
+// stops the connector if its stream has a gap. Use NewConnector to create one.
 type Connector struct {
 	cfg ConnectorConfig
-	// db and slot locate the connector's replication slot, which may be a source's.
-	db       Querier
-	slot     string
+	// stream is what the connector reads, and db the database of its table.
+	stream   cdc.Stream
+	db       pgsession.Database
 	watchdog *connector.Watchdog
 	restarts prometheus.Counter
-	// guard, if set, runs before the watchdog and preempts it by returning an error.
-	guard func(context.Context, connector.Status) (connector.Action, error)
+	// connect, if set, prepares db before each check.
+	connect func(context.Context) error
 	// audit, if set, checks a connector that the watchdog considers healthy.
 	audit func(context.Context) error
 
@@ -54,7 +56,7 @@ func NewConnector(cfg ConnectorConfig) *Connector {
 
 func newConnector(cfg ConnectorConfig, restarts prometheus.Counter) *Connector {
 	return &Connector{
-		cfg: cfg, db: cfg.Pool, slot: cfg.Slot, watchdog: connector.NewWatchdog(cfg.Rules), restarts: restarts,
+		cfg: cfg, db: cfg.Pool, stream: cdc.OwnStream(cfg.Slot), watchdog: connector.NewWatchdog(cfg.Rules), restarts: restarts,
 		err: errors.New("connector has not been checked yet"),
 	}
 }
@@ -117,16 +119,15 @@ func (w *Connector) reconcile(ctx context.Context) (connector.Action, error) {
 	if err != nil {
 		return connector.NoAction, err
 	}
-	if w.guard != nil {
-		if action, err := w.guard(ctx, status); err != nil {
-			return action, err
-		}
+	stream, err := w.track(ctx, status)
+	if err != nil { // a restart could resume the stream on an unknown server
+		return connector.NoAction, err
 	}
-	o := connector.Observation{At: time.Now(), Status: status}
-	if s, err := Read(ctx, w.db, w.slot); err == nil { // Monitor reports read errors
-		o.Slot = connector.Slot{Confirmed: s.Confirmed, Current: s.Current, Lost: s.Lost()}
+	if err := stream.Err(); err != nil {
+		return connector.Hold, errors.Join(err, w.stopAtGap(ctx, status))
 	}
-	d := w.watchdog.Observe(o)
+	slot := connector.Slot{Confirmed: stream.Slot.Confirmed, Current: stream.Slot.Current}
+	d := w.watchdog.Observe(connector.Observation{At: time.Now(), Status: status, Slot: slot})
 	if d.Action == connector.Restart {
 		if err := w.cfg.Client.Restart(ctx, w.cfg.Name, false); err != nil {
 			return d.Action, fmt.Errorf("%s; restart failed: %w", d.Reason, err)
@@ -141,4 +142,46 @@ func (w *Connector) reconcile(ctx context.Context) (connector.Action, error) {
 		return d.Action, err
 	}
 	return d.Action, errors.New(d.Reason)
+}
+
+// track assesses the stream with the connector's offsets and its failure, and stores any gap.
+func (w *Connector) track(ctx context.Context, status connector.Status) (cdc.Assessment, error) {
+	if w.connect != nil {
+		if err := w.connect(ctx); err != nil {
+			return cdc.Assessment{}, err
+		}
+	}
+	var reader cdc.Reader
+	// The offsets of a stopped connector are stale during a recovery, or while the relay streams.
+	if status.Connector.State != connector.Stopped {
+		reader = func(ctx context.Context) (cdc.Position, error) {
+			lsn, err := w.cfg.Client.Position(ctx, w.cfg.Name)
+			return cdc.Position{LSN: lsn}, err
+		}
+	}
+	a, err := cdc.Check(ctx, w.cfg.Pool, w.db, w.stream, reader)
+	if err != nil {
+		return a, err
+	}
+	if connector.SlotGone(status.Failure()) {
+		reason := "replication slot " + w.stream.Slot + " no longer has the WAL that follows the connector's offsets"
+		a.Add(cdc.Gap{Source: w.stream.Source(), Cause: cdc.SlotLost, Reason: reason, From: a.Record.StreamedUntil})
+	}
+	return a, a.Store(ctx, w.cfg.Pool)
+}
+
+// stopAtGap stops the connector if its stream has a stored gap, so that new rows cannot overtake the
+// missed ones. Evidence that was not stored, such as a misconfigured slot, is no reason to stop it.
+func (w *Connector) stopAtGap(ctx context.Context, status connector.Status) error {
+	if status.Connector.State == connector.Stopped {
+		return nil
+	}
+	open, err := cdc.OpenGaps(ctx, w.cfg.Pool)
+	if err != nil {
+		return err
+	}
+	if len(open.Of(w.stream.Source()).Stopping()) == 0 {
+		return nil
+	}
+	return w.cfg.Client.Stop(ctx, w.cfg.Name)
 }

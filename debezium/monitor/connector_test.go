@@ -11,18 +11,23 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/connector/connecttest"
 	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
 // With a real slot, a task fails repeatedly at the same position until the cause is fixed.
 func TestConnector_HoldsAfterRepeatedFailures(t *testing.T) {
 	t.Parallel()
-	pool := testkit.Pool(t, testkit.DB(t))
+	pool := testkit.Pool(t, testkit.DB(t, sagastore.Migrate))
 	slot := testkit.Name(t, "slot")
-	_, err := pool.Exec(t.Context(), "SELECT pg_create_logical_replication_slot($1, 'pgoutput')", slot)
+	conn, err := pool.Acquire(t.Context())
+	require.NoError(t, err)
+	_, err = cdc.StartOwn(t.Context(), conn.Conn(), slot)
+	conn.Release()
 	require.NoError(t, err)
 	fake := connecttest.Start(t)
 	client, err := connector.NewClient(fake.URL, http.DefaultClient)
@@ -60,4 +65,11 @@ func TestConnector_HoldsAfterRepeatedFailures(t *testing.T) {
 	fails("")
 	require.NoError(t, client.Restart(t.Context(), names.Default.Connector(), false))
 	says("<nil>")
+
+	fake.Fail(names.Default.Connector(), "DebeziumException: reading from 0/12 is no longer available on the server")
+	says("`ebb recover`")
+	status, err := client.Status(t.Context(), names.Default.Connector())
+	require.NoError(t, err)
+	require.Equal(t, connector.Stopped, status.OverallState())
+	says("`ebb recover`") // although the failure is gone
 }

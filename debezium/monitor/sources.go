@@ -2,7 +2,6 @@ package monitor
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
-	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/loop"
@@ -39,8 +37,8 @@ type SourcesConfig struct {
 func SourceCheck(aggregate string) string { return heartbeat.CheckConnector + " " + aggregate }
 
 // WatchSources monitors the connector of each registered source until ctx is canceled. It restarts
-// connectors as [Connector] does, and stops one whose database was restored or replaced. Each
-// source is polled independently, so an unreachable database delays no other source.
+// and stops connectors as [Connector] does. Each source is polled independently, so an unreachable
+// database delays no other source.
 func WatchSources(ctx context.Context, cfg SourcesConfig) error {
 	if cfg.Interval == 0 {
 		cfg.Interval = pollInterval
@@ -81,9 +79,8 @@ type sourceWatch struct {
 	source *sources.Version
 	stop   func()
 
-	dsn     string // of pool
-	pool    *pgxpool.Pool
-	witness *relay.Witness
+	dsn  string // of pool
+	pool *pgxpool.Pool
 }
 
 func watchSource(ctx context.Context, cfg SourcesConfig, v *sources.Version, restarts prometheus.Counter) *sourceWatch {
@@ -92,8 +89,8 @@ func watchSource(ctx context.Context, cfg SourcesConfig, v *sources.Version, res
 	w := &sourceWatch{source: v, Connector: newConnector(ConnectorConfig{
 		Env: cfg.WithLogAttrs("source", v.Aggregate), Client: cfg.Client, Name: stream.Connector, Rules: cfg.Rules,
 	}, restarts)}
-	w.slot = stream.Slot
-	w.guard = w.verify
+	w.stream = cdc.SourceStream(v.Spec, cfg.Slot)
+	w.connect = w.open
 	w.audit = w.checkOptions
 	cfg.Ops.Check(SourceCheck(v.Aggregate), func(context.Context) error { return w.Healthy() })
 	ctx, cancel := context.WithCancel(ctx)
@@ -110,7 +107,7 @@ func watchSource(ctx context.Context, cfg SourcesConfig, v *sources.Version, res
 	return w
 }
 
-// open opens the connections. It resolves the DSN each time, because a file may have changed.
+// open opens the pool. It resolves the DSN each time, because a file may have changed.
 func (w *sourceWatch) open(ctx context.Context) error {
 	dsn, err := w.source.Outbox.DSN(w.cfg.DSN)
 	if err != nil {
@@ -124,21 +121,11 @@ func (w *sourceWatch) open(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("outbox.database: %w", err)
 	}
-	stream, err := relay.Config{Env: w.cfg.Env}.ForSource(w.source.Spec)
-	if err != nil {
-		return err
-	}
-	witness, err := relay.NewWitness(stream)
-	if err != nil {
-		return err
-	}
 	w.pool, err = pgxpool.NewWithConfig(context.WithoutCancel(ctx), cfg)
 	if err != nil {
-		witness.Close()
 		return err
 	}
 	w.dsn = dsn
-	w.witness = witness
 	w.db = w.pool
 	return nil
 }
@@ -146,36 +133,8 @@ func (w *sourceWatch) open(ctx context.Context) error {
 func (w *sourceWatch) close() {
 	if w.dsn != "" {
 		w.pool.Close()
-		w.witness.Close()
 	}
 	w.dsn = ""
-}
-
-// verify stops the connector if its database was restored or replaced. If that cannot be
-// determined, it returns an error, so that the connector is not restarted on an unknown server.
-func (w *sourceWatch) verify(ctx context.Context, status connector.Status) (connector.Action, error) {
-	if err := w.open(ctx); err != nil {
-		return connector.NoAction, err
-	}
-	// The offsets of a stopped connector are stale during a recovery, or while the relay streams.
-	stopped := status.Connector.State == connector.Stopped
-	var offset uint64
-	if !stopped {
-		var err error
-		offset, err = w.cfg.Client.Position(ctx, w.cfg.Name)
-		if err != nil {
-			return connector.NoAction, err
-		}
-	}
-	reason, err := w.witness.Track(ctx, w.pool, offset)
-	if reason == "" {
-		return connector.NoAction, err
-	}
-	if !stopped {
-		err = errors.Join(err, w.cfg.Client.Stop(ctx, w.cfg.Name))
-	}
-	return connector.Hold, errors.Join(fmt.Errorf("the database was restored or replaced (%s), so the connector would skip events; "+
-		"it stays stopped until you run %s", reason, suggest.Recover(w.source.Aggregate).Code()), err)
 }
 
 // checkOptions returns an error if the connector does not use the registered mapping.

@@ -18,8 +18,8 @@ import (
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/connector/connecttest"
 	"github.com/ebbline/ebb/debezium/monitor"
-	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -34,14 +34,18 @@ type sourcesFixture struct {
 	stop    func()
 }
 
+type unusedEncoder struct{ sagastore.Encoder }
+
 func newSourcesFixture(t *testing.T) *sourcesFixture {
 	t.Helper()
 	f := &sourcesFixture{fake: connecttest.Start(t), dsnFile: filepath.Join(t.TempDir(), "dsn")}
-	f.fake.LSN = 1
 	var err error
 	f.client, err = connector.NewClient(f.fake.URL, http.DefaultClient)
 	require.NoError(t, err)
-	env := testkit.Env(testkit.Pool(t, testkit.DB(t)), testkit.Kafka(t, nil)...)
+	env := testkit.Env(testkit.Pool(t, testkit.DB(t, sagastore.Migrate)))
+	exec(t, env.Pool, "CREATE SCHEMA a; CREATE TABLE a.b (id int, aggregateid text, type text, payload json)")
+	store, err := sagastore.Open(sagastore.Config{Env: env, Encoder: unusedEncoder{}})
+	require.NoError(t, err)
 	env.Slot = testkit.Name(t, "slot")
 	f.cfg = monitor.SourcesConfig{
 		Env: env, Client: f.client, Load: func(context.Context) (sources.Set, error) { return *f.set.Load(), nil },
@@ -53,6 +57,12 @@ func newSourcesFixture(t *testing.T) *sourcesFixture {
 		"aggregate: booking\noutbox: {table: a.b, database: '${file:" + f.dsnFile + "}'}", "aggregate: invoice\noutbox: {table: a.b}",
 	} {
 		spec, err := sources.Parse("source.yaml", []byte(text))
+		require.NoError(t, err)
+		stream := cdc.SourceStream(spec, env.Slot)
+		exec(t, env.Pool, cdc.CreatePublicationSQL(stream.Publication, stream.Table))
+		_, err = cdc.StartSource(t.Context(), env.Pool, spec, env.DSN, env.Slot)
+		require.NoError(t, err)
+		_, err = store.RegisterSource(t.Context(), spec)
 		require.NoError(t, err)
 		set = append(set, &sources.Version{Spec: spec, Number: 1})
 		cfg, err := connector.Config{Slot: f.cfg.Slot}.ForSource(cdc.Layout{Spec: spec})
@@ -68,7 +78,7 @@ func newSourcesFixture(t *testing.T) *sourcesFixture {
 	return f
 }
 
-// start starts a monitor that knows only what is in Kafka, and waits for its readiness checks.
+// start starts a monitor, and waits for its readiness checks.
 func (f *sourcesFixture) start(t *testing.T) {
 	t.Helper()
 	f.cfg.Ops = lifecycle.NewOps()
@@ -154,14 +164,13 @@ func TestWatchSources_HoldsAfterWALWentBackUntilAccepted(t *testing.T) {
 	f.start(t)
 	f.await(t, recoverBooking)
 
-	setOffset(1) // as if the WAL had passed the offset
+	setOffset(0) // as if the WAL had passed the offset
 	require.NoError(t, f.client.Resume(t.Context(), f.connector("booking")))
 	f.awaitState(t, "booking", connector.Stopped)
 
-	cfg, err := relay.Config{Env: f.cfg.Env}.ForSource(booking.Spec)
+	now, err := cdc.Observe(t.Context(), f.cfg.Pool, cdc.SourceStream(booking.Spec, f.cfg.Slot))
 	require.NoError(t, err)
-	exec(t, testkit.Pool(t, cfg.DSN), "SELECT pg_create_logical_replication_slot($1, 'pgoutput')", cfg.Slot)
-	require.NoError(t, relay.Accept(t.Context(), cfg))
+	require.NoError(t, cdc.Accept(t.Context(), f.cfg.Pool, now, cdc.Repaired))
 	f.await(t, "`ebb admin connector restart --source booking`")
 	require.NoError(t, f.client.Resume(t.Context(), f.connector("booking")))
 	f.await(t, "")

@@ -10,13 +10,13 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/process"
-	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/sources"
 )
 
-// Config configures a Relay, which reads Slot in the database at DSN and uses no pool. The connection
-// must be direct, because poolers do not support replication, and the role must have the REPLICATION
-// attribute. The relay overrides the Kafka options that affect ordering or delivery.
+// Config configures a Relay, which reads Slot in the database at DSN. The connection must be direct,
+// because poolers do not support replication, and the role must have the REPLICATION attribute. Pool is
+// Ebb's database, also for a source, and holds the stream's record and gaps. Without it, the stream is
+// compared only with Kafka. The relay overrides the Kafka options that affect ordering or delivery.
 type Config struct {
 	process.Env
 	// Publication is the publication to stream. All of its tables are treated as outboxes. Defaults
@@ -67,19 +67,19 @@ func (c Config) ForSource(spec *sources.Spec) (_ Config, err error) {
 		return Config{}, err
 	}
 	stream := spec.Stream(c.Slot)
-	c.Pool = nil // it connects to Ebb's database
 	c.Source = spec
 	c.Slot = stream.Slot
 	c.Publication = stream.Publication
 	return c, nil
 }
 
-// recoverCommand returns the quoted command that repairs the stream.
-func (c Config) recoverCommand() string {
+// Stream returns the stream that the relay reads.
+func (c Config) Stream() cdc.Stream {
+	s := cdc.Stream{Spec: c.Source, Slot: c.Slot, Publication: cmp.Or(c.Publication, cdc.DefaultPublication), Table: cdc.OwnOutbox}
 	if c.Source != nil {
-		return suggest.Recover(c.Source.Aggregate).Code()
+		s.Table = c.Source.Outbox.Table
 	}
-	return suggest.Recover("").Code()
+	return s
 }
 
 // stallAfter is how long records may wait for Kafka, or the server may be silent, before Healthy

@@ -20,7 +20,7 @@
 // resumes after the last transaction read, without sending duplicates.
 //
 //	connecting ─admitted─▶ streaming ─connection lost, slot in use─▶ waiting ─▶ connecting
-//	                          │ ctx canceled                        │ Rejection
+//	                          │ ctx canceled                        │ rejected
 //	                          ▼                                     ▼
 //	                       draining ─▶ return nil                return an error
 //
@@ -47,13 +47,17 @@
 //
 // # Safety checks
 //
-// Before each stream, the relay checks the slot and the server against the state topic, because
-// PostgreSQL would otherwise fast-forward silently. The state is kept in Kafka so that a database
-// restore does not roll it back. Run exits on any [Rejection], or if the database is not the one
-// paired with the Kafka cluster (Config.Admit). On first start, when the state topic is empty, the
-// slot is accepted as is. [Accept] does the same once Kafka has been reconciled with the outbox.
-// All other failures (lost connections, restarts on either side, a slot in use, a topic that does
-// not exist yet) are retried indefinitely and reported by [Relay.Healthy].
+// Before each stream, the relay has package cdc compare the slot, the publication and the server with
+// their record and with the position in the state topic, because PostgreSQL would otherwise
+// fast-forward silently. The position is kept in Kafka so that a database restore does not roll it
+// back. On first start, when there is none, the slot is accepted as is. [Accept] does the same once
+// Kafka has been reconciled with the outbox.
+//
+// The relay stores any gap that it finds, and stops when it sees one that others have stored.
+// [Relay.Run] then returns, and [Relay.Serve] waits for a recovery. Both return if the database is not
+// the one paired with the Kafka cluster (Config.Admit). All other failures (lost connections, restarts
+// on either side, a slot in use, a topic that does not exist yet) are retried indefinitely and reported
+// by [Relay.Healthy].
 //
 // # Differences from Debezium
 //

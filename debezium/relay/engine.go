@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/topics"
@@ -36,7 +37,7 @@ type engine struct {
 	received pglogrepl.LSN // end of the last complete transaction; reader goroutine only
 
 	stored  atomic.Uint64 // position in the state topic, acknowledged by Kafka
-	system  System
+	server  cdc.Server
 	storing atomic.Bool   // a position is being stored
 	wakeup  chan struct{} // wakes the confirm goroutine
 
@@ -233,7 +234,7 @@ func (e *engine) storeProgress() {
 }
 
 func (e *engine) positionAt(lsn pglogrepl.LSN) Position {
-	p := positionAt(e.relay.cfg, e.system, lsn)
+	p := positionAt(e.relay.cfg, e.server, lsn)
 	p.Tails = e.tails.snapshot()
 	return p
 }

@@ -7,39 +7,11 @@ import (
 	"github.com/jackc/pglogrepl"
 )
 
-// Rejection identifies a condition that prevents the relay from streaming.
-type Rejection string
-
-// Rejection values. In most of these cases, streaming would silently lose events.
-const (
-	SlotMissing       Rejection = "slot missing"   // rows written since the drop were not captured
-	SlotLost          Rejection = "slot lost"      // the server has removed WAL that the slot needs
-	SlotForeign       Rejection = "foreign slot"   // slot belongs to another plugin or database
-	SlotAhead         Rejection = "slot ahead"     // confirmed past the position stored in Kafka
-	SlotUnknown       Rejection = "slot unknown"   // the state topic has other slots but not this one
-	SystemChanged     Rejection = "system changed" // different server or timeline; positions are invalid
-	WALBehind         Rejection = "WAL behind"     // WAL ends before the stored position (restored server)
-	NoPublication     Rejection = "no publication"
-	PublicationTooNew Rejection = "publication too new" // publication is newer than the slot's pending rows
-)
-
-// RejectedError is a non-retryable error that causes Run to exit.
-type RejectedError struct {
-	Rejection Rejection
-	message   string
-}
-
-func (e *RejectedError) Error() string { return e.message }
-
-func reject(r Rejection, format string, args ...any) error {
-	return &RejectedError{r, fmt.Sprintf(format, args...)}
-}
-
-// IsRejected reports whether an error from Run or Preflight is non-retryable.
+// IsRejected reports whether an error from Run or Preflight is non-retryable: a [*cdc.GapError], or a
+// rejection by Config.Admit.
 func IsRejected(err error) bool {
-	var own *RejectedError
-	var admit interface{ IsRejected() bool } // returned by Config.Admit
-	return errors.As(err, &own) || errors.As(err, &admit) && admit.IsRejected()
+	var rejection interface{ IsRejected() bool }
+	return errors.As(err, &rejection) && rejection.IsRejected()
 }
 
 // RowError indicates that a published row cannot be converted to a record. Later rows are blocked,

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/test/testkit"
@@ -26,6 +27,13 @@ func (b *fixture) runOnce(t *testing.T) {
 	require.NoError(t, r.stop())
 }
 
+func (b *fixture) walEnd(t *testing.T) uint64 {
+	t.Helper()
+	slot, err := cdc.ReadSlot(t.Context(), b.pool, b.cfg.Slot)
+	require.NoError(t, err)
+	return slot.Current
+}
+
 func (b *fixture) storeState(t *testing.T, slot, value string) {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(b.cfg.Kafka.Brokers...), kgo.AllowAutoTopicCreation())
@@ -35,11 +43,11 @@ func (b *fixture) storeState(t *testing.T, slot, value string) {
 		&kgo.Record{Topic: names.Default.RelayStateTopic(), Key: []byte(slot), Value: []byte(value)}).FirstErr())
 }
 
-func requireRejection(t *testing.T, err error, want relay.Rejection) {
+func requireGap(t *testing.T, err error, want cdc.Cause) {
 	t.Helper()
-	var rejected *relay.RejectedError
+	var rejected *cdc.GapError
 	require.ErrorAs(t, err, &rejected)
-	require.Equal(t, want, rejected.Rejection, err.Error())
+	require.True(t, rejected.Gaps.Has(want), err.Error())
 }
 
 func TestRun_RejectsUnsafeState(t *testing.T) {
@@ -48,47 +56,44 @@ func TestRun_RejectsUnsafeState(t *testing.T) {
 	topics := map[string]int32{"outbox.event.o": 1, names.Default.RelayStateTopic(): 1}
 	tests := map[string]struct {
 		prepare func(t *testing.T, b *fixture)
-		want    relay.Rejection
+		want    cdc.Cause
 	}{
 		"missing slot": {func(t *testing.T, b *fixture) {
 			b.cfg.Slot = testkit.Name(t, "other")
-		}, relay.SlotMissing},
+		}, cdc.SlotLost},
 		"recreated slot": {func(t *testing.T, b *fixture) {
 			b.runOnce(t)
 			b.exec(t, "SELECT pg_drop_replication_slot($1)", b.cfg.Slot)
 			b.exec(t, row)
 			b.exec(t, "SELECT pg_create_logical_replication_slot($1, 'pgoutput')", b.cfg.Slot)
-		}, relay.SlotAhead},
+		}, cdc.SlotLost},
 		"advanced slot": {func(t *testing.T, b *fixture) {
 			b.runOnce(t)
 			b.exec(t, row)
 			b.exec(t, "SELECT pg_replication_slot_advance($1, pg_current_wal_lsn())", b.cfg.Slot)
-		}, relay.SlotAhead},
+		}, cdc.SlotLost},
 		"wrong plugin": {func(t *testing.T, b *fixture) {
 			b.exec(t, "SELECT pg_drop_replication_slot($1)", b.cfg.Slot)
 			b.exec(t, "SELECT pg_create_logical_replication_slot($1, 'test_decoding')", b.cfg.Slot)
-		}, relay.SlotForeign},
+		}, cdc.SlotLost},
 		"different server": {func(t *testing.T, b *fixture) {
-			b.storeState(t, b.cfg.Slot, `{"slot":"s","systemId":"1","timeline":1,"database":"d","lsn":64424509440,"at":"2026-01-01T00:00:00Z"}`)
-		}, relay.SystemChanged},
-		"slot not in state topic": {func(t *testing.T, b *fixture) {
-			b.storeState(t, "some_slot", `{}`)
-		}, relay.SlotUnknown},
+			b.storeState(t, b.cfg.Slot, `{"slot":"s","systemId":"1","timeline":1,"databaseOid":1,"lsn":64424509440,"at":"2026-01-01T00:00:00Z"}`)
+		}, cdc.Moved},
 		"missing publication": {func(_ *testing.T, b *fixture) {
 			b.cfg.Publication = "none"
-		}, relay.NoPublication},
+		}, cdc.Unpublished},
 		"publication newer than rows": {func(t *testing.T, b *fixture) {
 			b.exec(t, "DROP PUBLICATION pub")
 			b.exec(t, row)
 			b.exec(t, "CREATE PUBLICATION pub FOR TABLE outbox WITH (publish = 'insert')")
-		}, relay.PublicationTooNew},
+		}, cdc.Unpublished},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			b := setup(t, goldenTable, topics)
 			test.prepare(t, b)
-			requireRejection(t, b.runToError(t), test.want)
+			requireGap(t, b.runToError(t), test.want)
 		})
 	}
 }
@@ -100,7 +105,10 @@ func TestAccept_ClearsRejection(t *testing.T) {
 	b.runOnce(t)
 	b.exec(t, row)
 	b.exec(t, "SELECT pg_replication_slot_advance($1, pg_current_wal_lsn())", b.cfg.Slot)
-	require.Error(t, b.runToError(t))
+	requireGap(t, relay.Preflight(t.Context(), b.cfg), cdc.SlotLost)
+	afterDebezium, err := relay.Check(t.Context(), b.cfg, b.walEnd(t))
+	require.NoError(t, err)
+	require.Empty(t, afterDebezium.Gaps, "a connector has published what the slot has passed")
 	require.NoError(t, relay.Accept(t.Context(), b.cfg))
 	b.runOnce(t)
 }
@@ -165,34 +173,10 @@ func TestRun_KeepsConnectionWhileKafkaBlocked(t *testing.T) {
 	require.Equal(t, first, reader(), "the same connection")
 }
 
-// Preflight returns the same error as Run and does not interfere with a running relay.
-func TestPreflight_MatchesRun(t *testing.T) {
+func TestPreflight_DoesNotDisturbRelay(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
 	topics := map[string]int32{"outbox.event.o": 1}
-	tests := map[string]struct {
-		prepare func(t *testing.T, b *fixture)
-		want    relay.Rejection
-	}{
-		"missing slot":        {func(t *testing.T, b *fixture) { b.cfg.Slot = testkit.Name(t, "other") }, relay.SlotMissing},
-		"missing publication": {func(_ *testing.T, b *fixture) { b.cfg.Publication = "none" }, relay.NoPublication},
-		"advanced slot": {func(t *testing.T, b *fixture) {
-			b.runOnce(t)
-			b.exec(t, row)
-			b.exec(t, "SELECT pg_replication_slot_advance($1, pg_current_wal_lsn())", b.cfg.Slot)
-		}, relay.SlotAhead},
-	}
-	for name, test := range tests {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			b := setup(t, goldenTable, topics)
-			test.prepare(t, b)
-			err := relay.Preflight(t.Context(), b.cfg)
-			requireRejection(t, err, test.want)
-			require.True(t, relay.IsRejected(err))
-			requireRejection(t, b.runToError(t), test.want)
-		})
-	}
 	b := setup(t, goldenTable, topics)
 	require.NoError(t, relay.Preflight(t.Context(), b.cfg), "before the first start")
 	r := b.start(t)

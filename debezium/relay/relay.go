@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pglogrepl"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/sleep"
 )
 
@@ -54,9 +55,9 @@ func Run(ctx context.Context, cfg Config) error {
 	return r.Run(ctx)
 }
 
-// Run streams until ctx is canceled or a RejectedError occurs. On cancellation, it waits up to
-// Config.Grace for acknowledgments, confirms them and returns nil. All other errors are retried
-// indefinitely and reported by Healthy. Run may be called again after it returns.
+// Run streams until ctx is canceled or the stream is rejected (see [IsRejected]). On cancellation, it
+// waits up to Config.Grace for acknowledgments, confirms them and returns nil. All other errors are
+// retried indefinitely and reported by Healthy. Run may be called again after it returns.
 func (r *Relay) Run(ctx context.Context) error {
 	var wait time.Duration
 	for {
@@ -73,6 +74,27 @@ func (r *Relay) Run(ctx context.Context) error {
 		}
 		r.retry(ctx, &wait, start, err)
 	}
+}
+
+// Serve is like Run, but waits while the stream has a gap. Each attempt reloads the state topic, so
+// the relay resumes once a recovery has closed the gap.
+func (r *Relay) Serve(ctx context.Context) error {
+	const shortest, longest = 500 * time.Millisecond, 5 * time.Second
+	var logged string
+	for wait := shortest; ctx.Err() == nil; sleep.For(ctx, wait) {
+		start := time.Now()
+		err := r.Run(ctx)
+		if _, gap := errors.AsType[*cdc.GapError](err); !gap {
+			return err
+		}
+		wait = min(2*wait, longest)
+		if err.Error() != logged || time.Since(start) > time.Minute {
+			logged = err.Error()
+			wait = shortest
+			r.cfg.Logger.ErrorContext(ctx, "relay: stream is stopped", "slot", r.cfg.Slot, "error", err)
+		}
+	}
+	return nil
 }
 
 // runEngine creates the Kafka clients and streams, reconnecting to PostgreSQL as needed. It returns

@@ -51,13 +51,12 @@ func Republish(ctx context.Context, cfg Config, since time.Time) (int, error) {
 		return 0, fmt.Errorf("connect to PostgreSQL: %w", err)
 	}
 	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
-	var holder int
-	err = conn.QueryRow(ctx, "SELECT active_pid FROM pg_replication_slots WHERE slot_name = $1 AND active", cfg.Slot).Scan(&holder)
-	if err == nil {
-		return 0, fmt.Errorf("republish events: stop the slot's reader first: %w", &slotBusyError{slot: cfg.Slot, holder: holder})
+	slot, err := cdc.ReadSlot(ctx, conn, cfg.Slot)
+	if err != nil {
+		return 0, err
 	}
-	if !errors.Is(err, pgx.ErrNoRows) {
-		return 0, fmt.Errorf("read slot %q: %w", cfg.Slot, err)
+	if slot.Active() {
+		return 0, fmt.Errorf("republish events: stop the slot's reader first: %w", &slotBusyError{slot: cfg.Slot, holder: slot.ActivePID})
 	}
 	r, err := NewRepublisher(cfg, conn)
 	if err != nil {
@@ -280,27 +279,22 @@ func publishedOutboxes(ctx context.Context, conn *pgx.Conn, publication string) 
 	for _, h := range headers {
 		names = append(names, h.column)
 	}
-	rows, err := conn.Query(ctx, `
-		SELECT c.oid, t.schemaname, t.tablename, array_agg(a.attname ORDER BY a.attnum), array_agg(a.atttypid ORDER BY a.attnum)
-		FROM pg_publication_tables t JOIN pg_namespace n ON n.nspname = t.schemaname
-			JOIN pg_class c ON c.relnamespace = n.oid AND c.relname = t.tablename
-		JOIN pg_attribute a ON a.attrelid = c.oid AND a.attname = ANY($2)
-		WHERE t.pubname = $1 GROUP BY 1, 2, 3 HAVING bool_or(a.attname = 'aggregatetype') ORDER BY 1`, publication, names)
+	tables, err := cdc.PublishedTables(ctx, conn, publication)
 	if err != nil {
-		return nil, fmt.Errorf("list tables of publication %q: %w", publication, err)
+		return nil, err
 	}
-	out, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (*pglogrepl.RelationMessage, error) {
-		m := new(pglogrepl.RelationMessage)
-		var columns []string
-		var types []uint32
-		err := row.Scan(&m.RelationID, &m.Namespace, &m.RelationName, &columns, &types)
-		for i := range types {
-			m.Columns = append(m.Columns, &pglogrepl.RelationMessageColumn{Name: columns[i], DataType: types[i]})
+	var out []*pglogrepl.RelationMessage
+	for _, t := range tables {
+		if !slices.Contains(t.Columns, "aggregatetype") {
+			continue
 		}
-		return m, err
-	})
-	if err != nil {
-		return nil, fmt.Errorf("list tables of publication %q: %w", publication, err)
+		m := &pglogrepl.RelationMessage{RelationID: t.OID, Namespace: t.Schema, RelationName: t.Name}
+		for i, name := range t.Columns {
+			if slices.Contains(names, name) {
+				m.Columns = append(m.Columns, &pglogrepl.RelationMessageColumn{Name: name, DataType: t.Types[i]})
+			}
+		}
+		out = append(out, m)
 	}
 	return out, nil
 }

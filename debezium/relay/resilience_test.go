@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/ebbline/ebb/debezium/relay"
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/embedded/pgserver"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -241,5 +241,5 @@ func TestLostSlot(t *testing.T) {
 		err := b.pool.QueryRow(context.Background(), "SELECT wal_status FROM pg_replication_slots").Scan(&status)
 		return err == nil && status == "lost", status
 	})
-	requireRejection(t, b.runToError(t), relay.SlotLost)
+	requireGap(t, b.runToError(t), cdc.SlotLost)
 }

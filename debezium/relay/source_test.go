@@ -10,7 +10,6 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/relay"
-	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -161,25 +160,4 @@ func TestSource_OversizedHeaderDoesNotBlock(t *testing.T) {
 	got := describe(b.read(t, topic, 2))
 	require.Contains(t, got[0], "id=1 eventType=-")
 	require.Equal(t, "k p id=2 eventType=p", got[1])
-}
-
-func TestSource_RestoreIsRejectedUntilAccepted(t *testing.T) {
-	testkit.Slow(t)
-	t.Parallel()
-	b := setup(t, sourceTable, map[string]int32{topic: 1, names.Default.RelayStateTopic(): 1})
-	b.cfg.Source = source(t, "public.outbox", "")
-	b.storeState(t, "main_slot", `{}`)
-	require.NoError(t, relay.Preflight(t.Context(), b.cfg), "a new source is not an unknown slot")
-
-	var position string
-	require.NoError(t,
-		b.pool.QueryRow(t.Context(), `SELECT json_build_object('slot', $1::text, 'systemId', system_identifier::text, 'timeline', timeline_id,
-		'database', current_database(), 'lsn', 1::bigint << 60) FROM pg_control_system(), pg_control_checkpoint()`, b.cfg.Slot).Scan(&position))
-	b.storeState(t, b.cfg.Slot, position)
-	err := b.runToError(t)
-	requireRejection(t, err, relay.WALBehind)
-	require.ErrorContains(t, err, "`ebb recover --source o`")
-	require.ErrorContains(t, relay.Preflight(t.Context(), b.cfg), "WAL went back", "the rejection no longer depends on the WAL's end")
-	require.NoError(t, relay.Accept(t.Context(), b.cfg))
-	require.NoError(t, relay.Preflight(t.Context(), b.cfg))
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -14,44 +13,27 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/kafka/topicread"
 	"github.com/ebbline/ebb/kafka/topics"
 )
-
-// System identifies a server and its timeline. Positions are comparable only within one System.
-type System struct {
-	ID       string `json:"systemId"` // system identifier, a decimal number
-	Timeline int32  `json:"timeline"`
-	Database string `json:"database"`
-}
-
-func (s System) String() string {
-	return fmt.Sprintf("system %s timeline %d database %q", s.ID, s.Timeline, s.Database)
-}
 
 // Position is a slot's entry in the state topic, recording that Kafka has all events up to LSN. It
 // is stored in Kafka so that a database restore does not roll it back.
 type Position struct {
 	Slot string `json:"slot"`
-	// Source is the aggregate type of the slot's source, or "" for the slot of Ebb's own database.
-	Source string `json:"source,omitempty"`
-	System
+	cdc.Server
 	LSN pglogrepl.LSN `json:"lsn"`
 	At  time.Time     `json:"at"` // write time, in UTC
-	// Restored reports that the server's WAL was seen to end before LSN. It keeps the slot rejected
-	// after the WAL has grown past LSN again.
-	Restored bool `json:"restored,omitempty"`
 	// Tails holds the last record of each partition of a source's topic, if the relay wrote it.
 	Tails map[int32]Tail `json:"tails,omitempty"`
 }
 
-func positionAt(cfg Config, system System, lsn pglogrepl.LSN) Position {
-	p := Position{Slot: cfg.Slot, System: system, LSN: lsn, At: time.Now().UTC()}
-	if cfg.Source != nil {
-		p.Source = cfg.Source.Aggregate
-	}
-	return p
+func positionAt(cfg Config, server cdc.Server, lsn pglogrepl.LSN) Position {
+	return Position{Slot: cfg.Slot, Server: server, LSN: lsn, At: time.Now().UTC()}
 }
+
+func (p Position) reader() cdc.Position { return cdc.Position{Server: p.Server, LSN: uint64(p.LSN)} }
 
 func (p Position) record(topic string) (*kgo.Record, error) {
 	value, err := json.Marshal(p)
@@ -92,32 +74,23 @@ func (s *state) ensure(ctx context.Context) error {
 	return nil
 }
 
-// load reads the state topic, if it exists, and returns the slot's latest position and the names of
-// all slots that do not belong to a source.
-func (s *state) load(ctx context.Context, slot string) (found *Position, known []string, err error) {
+// load reads the state topic, if it exists, and returns the slot's latest position, or nil.
+func (s *state) load(ctx context.Context, slot string) (*Position, error) {
 	records, err := topicread.All(ctx, s.client, s.topic)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	seen := map[string]bool{}
-	for _, r := range records {
-		if r.Value == nil {
+	for _, r := range slices.Backward(records) {
+		if r.Value == nil || string(r.Key) != slot {
 			continue
 		}
 		var p Position
-		err := json.Unmarshal(r.Value, &p)
-		if p.Source == "" {
-			seen[string(r.Key)] = true
+		if err := json.Unmarshal(r.Value, &p); err != nil {
+			return nil, fmt.Errorf("state topic %q: invalid position record (%d bytes): %w", s.topic, len(r.Value), err)
 		}
-		if string(r.Key) != slot {
-			continue
-		}
-		if err != nil {
-			return nil, nil, fmt.Errorf("state topic %q: invalid position record (%d bytes): %w", s.topic, len(r.Value), err)
-		}
-		found = &p
+		return &p, nil
 	}
-	return found, slices.Sorted(maps.Keys(seen)), nil
+	return nil, nil
 }
 
 // store writes a position and waits until Kafka acknowledges it.

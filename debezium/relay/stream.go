@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/sleep"
 )
 
@@ -90,86 +92,6 @@ func (e *engine) verifyDatabase(ctx context.Context) error {
 	return nil
 }
 
-// admit validates the server, slot and publication against the state topic and returns the position
-// to stream from. See the package documentation for its errors.
-func (e *engine) admit(ctx context.Context, conn *pgx.Conn) (pglogrepl.LSN, error) {
-	cfg := e.relay.cfg
-	if err := checkPublication(ctx, conn, cfg); err != nil {
-		return 0, err
-	}
-	system, slot, err := readSlot(ctx, conn, cfg)
-	if err != nil {
-		return 0, err
-	}
-	if slot.holder != 0 {
-		return 0, &slotBusyError{slot: cfg.Slot, holder: slot.holder}
-	}
-	if e.stored.Load() == 0 {
-		err = e.restore(ctx, system, slot)
-	} else {
-		stored := e.positionAt(pglogrepl.LSN(e.stored.Load()))
-		err = validateSlot(cfg, system, slot, &stored, nil)
-	}
-	if rejected, ok := errors.AsType[*RejectedError](err); ok && rejected.Rejection == WALBehind && cfg.Source != nil {
-		err = errors.Join(err, e.markRestored(ctx, slot))
-	}
-	if err != nil {
-		return 0, err
-	}
-	// Rows that this process has read were already passed to the Kafka client, so the server need
-	// not resend them.
-	e.received = max(e.received, e.tracker.position())
-	return e.received, nil
-}
-
-// restore loads the stored position on the first connection. If there is none, it stores one before
-// streaming, so that it can later detect that another reader has advanced the slot.
-func (e *engine) restore(ctx context.Context, system System, slot slotState) error {
-	cfg := e.relay.cfg
-	if err := e.state.ensure(ctx); err != nil {
-		return err
-	}
-	stored, known, err := e.state.load(ctx, cfg.Slot)
-	if err != nil {
-		return err
-	}
-	if err := validateSlot(cfg, system, slot, stored, known); err != nil {
-		return err
-	}
-	if err := checkTails(ctx, cfg, e.state.client, stored); err != nil {
-		return err
-	}
-	e.system = system
-	if stored == nil {
-		first := e.positionAt(slot.confirmed)
-		if err := e.state.store(ctx, first); err != nil {
-			return err
-		}
-		stored = &first
-		e.relay.cfg.Logger.InfoContext(ctx, "relay: no stored position for slot", "slot", cfg.Slot, "at", slot.confirmed.String())
-	}
-	for partition, tail := range stored.Tails {
-		e.tails.set(partition, tail)
-	}
-	e.stored.Store(uint64(stored.LSN))
-	e.tracker.start(stored.LSN)
-	return nil
-}
-
-// markRestored makes a WALBehind rejection last until Accept. A source's service keeps writing, so
-// its WAL soon passes the stored position, and the rows below that position would be skipped.
-func (e *engine) markRestored(ctx context.Context, slot slotState) error {
-	stored, _, err := e.state.load(ctx, e.relay.cfg.Slot)
-	if err != nil {
-		return err
-	}
-	if stored == nil || stored.Restored || slot.end >= stored.LSN {
-		return nil
-	}
-	stored.Restored = true
-	return e.state.store(ctx, *stored)
-}
-
 // start starts replication in binary mode, which halves the payload size and avoids parsing.
 func (s *stream) start(ctx context.Context, from pglogrepl.LSN) error {
 	cfg := s.engine.relay.cfg
@@ -204,6 +126,11 @@ func (s *stream) run(ctx context.Context) error {
 			interrupt()
 		}
 		confirmed <- err
+	}()
+	go func() {
+		if s.engine.relay.cfg.awaitGap(confirmCtx) {
+			interrupt() // the next connection is rejected
+		}
 	}()
 	go func() {
 		select {
@@ -269,10 +196,18 @@ func (s *stream) notice(msg *pgproto3.NoticeResponse) error {
 	return nil
 }
 
+// publicationTooNew stores a gap that only decoding reveals if the stream has no record.
 func (s *stream) publicationTooNew() error {
 	cfg := s.engine.relay.cfg
-	return reject(PublicationTooNew, "publication %q is newer than the pending WAL of slot %q; run %s to recreate the slot and "+
-		"publish the missed events", cfg.Publication, cfg.Slot, cfg.recoverCommand())
+	return s.withConn(func(ctx context.Context, conn *pgx.Conn) error {
+		a, err := cdc.Check(ctx, cfg.ebbDatabase(), conn, cfg.Stream(), nil)
+		if err != nil {
+			return err
+		}
+		reason := fmt.Sprintf("publication %s is newer than the pending WAL of slot %s", cfg.Publication, cfg.Slot)
+		a.Add(cdc.Gap{Source: a.Stream.Source(), Cause: cdc.Unpublished, Reason: reason, From: a.Record.StreamedUntil})
+		return cfg.reject(ctx, a)
+	})
 }
 
 // copyData handles a replication protocol message.
@@ -390,12 +325,16 @@ func (s *stream) skipRow(ctx context.Context, relation uint32, err error) error 
 	bad.fix = fmt.Sprintf("to skip these rows, run ALTER PUBLICATION %s DROP TABLE %s; then reinsert the skipped events, or stream "+
 		"the table as a source (see `ebb source add --help`)", cfg.Publication, bad.Table)
 	for {
-		var all, published bool
-		if err := s.queryRow(`SELECT puballtables, EXISTS (SELECT FROM pg_get_publication_tables(pubname::text) t WHERE t.relid = $2)
-			FROM pg_publication WHERE pubname = $1`, []any{cfg.Publication, relation}, &all, &published); err != nil {
+		var tables []cdc.PublishedTable
+		err := s.withConn(func(ctx context.Context, conn *pgx.Conn) (err error) {
+			tables, err = cdc.PublishedTables(ctx, conn, cfg.Publication)
+			return err
+		})
+		if err != nil {
 			return err
 		}
-		if !published || all && errors.Is(bad.Err, errNoOutbox) {
+		i := slices.IndexFunc(tables, func(t cdc.PublishedTable) bool { return t.OID == relation })
+		if i < 0 || tables[i].Implicit && errors.Is(bad.Err, errNoOutbox) {
 			cfg.Logger.WarnContext(ctx, "relay: skipped row from a table that is not a published outbox",
 				"table", bad.Table, "id", bad.ID, "reason", bad.Err)
 			return nil

@@ -6,11 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"time"
 
-	"github.com/ebbline/ebb/debezium/cdc"
-	"github.com/ebbline/ebb/internal/pgsession"
-	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -24,8 +20,6 @@ type Supervisor struct {
 	Sources *sources.Follower
 	// Only limits the supervisor to these aggregate types, unless it is empty.
 	Only []string
-	// Interval is the initial delay before a failed stream is restarted. Defaults to one second.
-	Interval time.Duration
 
 	mu      sync.Mutex
 	streams map[string]*supervised // by aggregate type; written only by Run
@@ -50,9 +44,6 @@ type streamKey struct {
 // Run supervises the streams until ctx is canceled, waits for them to drain, and returns nil.
 func (s *Supervisor) Run(ctx context.Context) error {
 	s.Config = s.Config.withDefaults()
-	if s.Interval == 0 {
-		s.Interval = time.Second
-	}
 	defer s.workers.Wait()
 	for set := range s.Sources.Follow(ctx) {
 		s.follow(ctx, set)
@@ -114,20 +105,6 @@ func (s *Supervisor) config(set sources.Set, v *sources.Version) (Config, error)
 			cfg.Earlier = append(cfg.Earlier, old.Spec)
 		}
 	}
-	dsn := cfg.DSN
-	cfg.Admit = func(ctx context.Context) error {
-		if s.Config.Admit != nil {
-			if err := s.Config.Admit(ctx); err != nil {
-				return err
-			}
-		}
-		conn, err := pgsession.Connect(ctx, dsn, "ebb-relay")
-		if err != nil {
-			return err
-		}
-		defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
-		return cdc.CheckSource(ctx, s.Config.Pool, conn, v.Spec, s.Config.Slot)
-	}
 	return cfg, nil
 }
 
@@ -145,27 +122,8 @@ func (s *Supervisor) start(ctx context.Context, cfg Config, invalid error, previ
 			<-previous.done
 		}
 		if stream.err == nil {
-			s.keepRunning(ctx, stream.relay)
+			_ = stream.relay.Serve(ctx) // Healthy reports the error
 		}
 	})
 	return stream
-}
-
-// keepRunning restarts a rejected relay. Each start reloads the state topic, so the relay resumes
-// once a recovery has accepted the slot.
-func (s *Supervisor) keepRunning(ctx context.Context, r *Relay) {
-	var logged string
-	for wait := s.Interval; ctx.Err() == nil; sleep.For(ctx, wait) {
-		start := time.Now()
-		err := r.Run(ctx)
-		if err == nil {
-			return
-		}
-		wait = min(2*wait, 5*s.Interval)
-		if err.Error() != logged || time.Since(start) > time.Minute {
-			logged = err.Error()
-			wait = s.Interval
-			r.cfg.Logger.ErrorContext(ctx, "relay: source is stopped", "error", err)
-		}
-	}
 }

@@ -59,9 +59,9 @@ func TestSupervisor_FollowsAndIsolatesSources(t *testing.T) {
 	}
 
 	var admitted atomic.Bool
-	s := &relay.Supervisor{Config: b.cfg, Interval: 20 * time.Millisecond}
+	s := &relay.Supervisor{Config: b.cfg}
 	s.Config.Pool = own
-	s.Sources = sources.NewFollower(own, s.Interval, slog.New(slog.DiscardHandler))
+	s.Sources = sources.NewFollower(own, 20*time.Millisecond, slog.New(slog.DiscardHandler))
 	s.Config.DSN = ownDSN
 	s.Config.Admit = func(context.Context) error {
 		if !admitted.Load() {
@@ -111,19 +111,23 @@ func TestSupervisor_FollowsAndIsolatesSources(t *testing.T) {
 
 	b.awaitConfirmed(t, slot("b"))
 	require.NoError(t, cdc.RecordGap(ctx, own, cdc.Gap{Source: "b", Cause: cdc.Requested, Reason: "a recovery is unfinished"}))
-	b.exec(t, "SELECT pg_terminate_backend(active_pid, 60000) FROM pg_replication_slots WHERE slot_name = $1", slot("b"))
 	await("b", "a recovery is unfinished")
+	b.exec(t, "SELECT pg_terminate_backend(active_pid, 60000) FROM pg_replication_slots WHERE slot_name = $1", slot("b"))
 	b.exec(t, "SELECT pg_drop_replication_slot($1)", slot("b"))
-	_, err = own.Exec(ctx, "DELETE FROM ebb.gaps")
-	require.NoError(t, err)
-	await("b", "`ebb recover --source b` to create it")
+	await("b", "does not exist; run `ebb recover --source b`")
 	insert("a")
 	received("a")
 	b.exec(t, "SELECT pg_create_logical_replication_slot($1, 'pgoutput')", slot("b"))
-	await("b", "events may be missing")
 	cfg, err := b.cfg.ForSource(spec)
 	require.NoError(t, err)
 	require.NoError(t, relay.Accept(ctx, cfg))
+	gaps, err := cdc.OpenGaps(ctx, own)
+	require.NoError(t, err)
+	require.True(t, gaps.Of("b").Has(cdc.SlotLost), "the relay has stored what it saw")
+	now, err := cdc.Observe(ctx, b.pool, cfg.Stream())
+	require.NoError(t, err)
+	require.NoError(t, cdc.Accept(ctx, own, now, cdc.Repaired))
+	require.NoError(t, cdc.CloseGaps(ctx, own, gaps, cdc.Repaired))
 	insert("b")
 	received("b")
 
@@ -160,7 +164,7 @@ func TestSource_LostTailIsRejectedUntilAccepted(t *testing.T) {
 	_, err = kadm.NewClient(client).CreateTopic(t.Context(), 1, 1, nil, topic)
 	require.NoError(t, err)
 	require.ErrorContains(t, relay.Preflight(t.Context(), b.cfg), "ends at offset 0")
-	requireRejection(t, b.runToError(t), relay.SlotAhead)
+	requireGap(t, b.runToError(t), cdc.TopicLost)
 	require.NoError(t, relay.Accept(t.Context(), b.cfg))
 	b.runOnce(t)
 }

@@ -2,6 +2,7 @@ package relay
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"sync"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/kafka/topics"
 )
 
@@ -43,23 +45,24 @@ func (t *tails) snapshot() map[int32]Tail {
 // eventRetention is the retention period of the topics that Ebb creates for sources.
 const eventRetention = 7 * 24 * time.Hour
 
-// checkTails rejects a source's slot if its topic has lost records that the position covers.
-func checkTails(ctx context.Context, cfg Config, client *kgo.Client, stored *Position) error {
+// lostTails returns a gap if a source's topic has lost records that the position covers.
+func lostTails(ctx context.Context, cfg Config, client *kgo.Client, stored *Position) (cdc.Gaps, error) {
 	if cfg.Source == nil || stored == nil || len(stored.Tails) == 0 {
-		return nil
+		return nil, nil
 	}
 	topic := cfg.Source.Topic(cfg.Namespace)
 	ends, err := topics.Offsets(ctx, kadm.NewClient(client).ListEndOffsets, topic)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	for partition, tail := range stored.Tails {
 		end := ends[topic][partition].Offset
 		// The embedded broker restarts a partition at offset 0 once all of its records have expired.
 		if expired := end == 0 && time.Since(tail.At) > eventRetention; end <= tail.Offset && !expired {
-			return reject(SlotAhead, "topic %s partition %d ends at offset %d, but Kafka had acknowledged offset %d: events were lost "+
-				"after slot %q had passed them; run %s to publish them", topic, partition, end, tail.Offset, cfg.Slot, cfg.recoverCommand())
+			reason := fmt.Sprintf("topic %s partition %d ends at offset %d, but Kafka had acknowledged offset %d",
+				topic, partition, end, tail.Offset)
+			return cdc.Gaps{{Source: cfg.Source.Aggregate, Cause: cdc.TopicLost, Reason: reason}}, nil
 		}
 	}
-	return nil
+	return nil, nil
 }

@@ -40,7 +40,7 @@ func AddRelay(g *lifecycle.Group, ops *lifecycle.Ops, c RelayConfig) error {
 	ops.Registry.MustRegister(latency)
 	if len(c.Sources) == 0 {
 		ops.Check(heartbeat.CheckRelay, func(context.Context) error { return r.Healthy() })
-		g.Add("relay", r.Run)
+		g.Add("relay", r.Serve)
 	}
 	// A broken source is retried often, so it uses the guard's last result instead of querying Kafka.
 	// The guard stops the service if it rejects the database later.
