@@ -39,6 +39,9 @@ type Slot struct {
 // Active reports whether the slot has a reader.
 func (s Slot) Active() bool { return s.ActivePID != 0 }
 
+// Ours reports whether the slot exists and is not foreign.
+func (s Slot) Ours() bool { return s.Exists && !s.Foreign() }
+
 // Foreign reports whether the slot belongs to another database or output plugin.
 func (s Slot) Foreign() bool { return s.Exists && (s.Plugin != "pgoutput" || !s.SameDatabase) }
 
@@ -46,7 +49,7 @@ func (s Slot) Foreign() bool { return s.Exists && (s.Plugin != "pgoutput" || !s.
 func (s Slot) Lost() bool { return s.Exists && (s.Status == "lost" || s.Reason != "") }
 
 // Usable reports whether the slot can be streamed.
-func (s Slot) Usable() bool { return s.Exists && !s.Foreign() && !s.Lost() }
+func (s Slot) Usable() bool { return s.Ours() && !s.Lost() }
 
 // LagBytes returns the number of unconfirmed WAL bytes.
 func (s Slot) LagBytes() uint64 { return s.Current - min(s.Confirmed, s.Current) }

@@ -180,17 +180,15 @@ func TestAgain_WaitsForChangeStream(t *testing.T) {
 	t.Parallel()
 	for name, sql := range map[string]string{
 		"inactive slot": "SELECT pg_create_logical_replication_slot(current_database(), 'pgoutput')",
-		// A temporary slot is active for as long as its session lasts.
-		"active source slot": `SELECT pg_create_logical_replication_slot(current_database(), 'pgoutput', true);
-			DO $$ BEGIN EXECUTE format('CREATE PUBLICATION %I', current_database()); END $$`,
-		"dropped slot": "INSERT INTO ebb.streams VALUES ('', 1, 'dropped', '1', 1, 1, 1, 1, 1, 1, 0, 0, now())",
+		"dropped slot":  "SELECT",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			b := setup(t)
 			b.repeatsResponses()
 			b.charged(1)
-			_, err := b.pool.Exec(t.Context(), sql)
+			_, err := b.pool.Exec(t.Context(),
+				sql+"; INSERT INTO ebb.streams VALUES ('', 1, current_database(), '1', 1, 1, 1, 1, 1, 1, 0, 0, now())")
 			require.NoError(t, err)
 			id, err := b.start(Selection{Action: Resend, Filter: inspect.Filter{Destination: "billing", Since: time.Now().Add(-time.Hour)}}, 0)
 			require.NoError(t, err)

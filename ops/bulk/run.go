@@ -11,8 +11,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/loop"
-	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -175,14 +175,6 @@ func (r *Runner) advance(ctx context.Context, o operation) (progressed bool, err
 	return true, act.release(ctx, o)
 }
 
-// streamDownSQL checks the slots that the monitor has seen, which may since have been dropped. If
-// the monitor has never run, it checks all slots of the database. A source's slot, which is named
-// like its publication, does not count as active.
-const streamDownSQL = `SELECT coalesce(
-	(SELECT NOT bool_or(active IS TRUE) FROM ebb.streams LEFT JOIN pg_replication_slots ON slot_name = slot WHERE source = ''),
-	(SELECT NOT bool_or(active AND slot_name NOT IN (SELECT pubname FROM pg_publication WHERE pubname <> '` + names.Publication + `'))
-		FROM pg_replication_slots WHERE database = current_database()), false)`
-
 // awaitsStream reports whether an action must wait because nothing is reading the
 // replication slot. Calls for finished aggregates need no incoming event, so they could otherwise
 // be made without any record in Kafka, and a restore would lose them unnoticed.
@@ -190,8 +182,18 @@ func awaitsStream(ctx context.Context, pool *pgxpool.Pool, a Action) (down bool,
 	if !a.replays() {
 		return false, nil
 	}
-	err = pool.QueryRow(ctx, streamDownSQL).Scan(&down)
-	return down, err
+	record, err := cdc.ReadRecord(ctx, pool, "")
+	if err != nil {
+		return false, err
+	}
+	if !record.Exists() {
+		return false, nil
+	}
+	slot, err := cdc.ReadSlot(ctx, pool, record.Slot)
+	if err != nil {
+		return false, err
+	}
+	return !slot.Active(), nil
 }
 
 const (

@@ -140,21 +140,10 @@ func (j *job) tolerateGap(err error) error {
 
 // checkRegisteredStream verifies that the stream of an active source has no gap.
 func (j *job) checkRegisteredStream(ctx context.Context) error {
-	stream := j.spec.Stream(j.Slot)
-	problem := ""
-	switch {
-	case !j.slot.ours && j.previous.Outbox.Database != j.spec.Outbox.Database:
+	if !j.stream.Slot.Ours() && j.previous.Outbox.Database != j.spec.Outbox.Database {
 		return moveError(j.previous, "the registered database", "one without the source's slot")
-	case !j.slot.ours:
-		problem = "replication slot " + stream.Slot + " does not exist"
-	case j.slot.lost:
-		problem = "replication slot " + stream.Slot + " has lost its WAL"
-	case !j.publication.exists:
-		problem = "publication " + stream.Publication + " does not exist"
-	default:
-		return cdc.CheckSource(ctx, j.Pool, j.conn, j.spec, j.Slot)
 	}
-	return reject("%s, so events may be missing; run %s", problem, suggest.Recover(j.spec.Aggregate).Code())
+	return cdc.CheckSource(ctx, j.Pool, j.conn, j.spec, j.Slot)
 }
 
 func (j *job) checkTopic(ctx context.Context) error {

@@ -109,10 +109,9 @@ type job struct {
 	warnings  []string
 
 	// These are set for a source with a stream.
-	dsn         string
-	conn        *pgx.Conn
-	slot        slotState
-	publication publicationState
+	dsn    string
+	conn   *pgx.Conn
+	stream cdc.Observation
 	// fixesMapping reports whether the table matches spec but no longer its registered version.
 	fixesMapping bool
 	hasGap       bool // see tolerateGap

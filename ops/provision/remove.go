@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/internal/suggest"
@@ -30,8 +31,9 @@ func (e *CleanupError) Error() string {
 }
 
 // Remove unregisters a source, and drops its connector, slot and publication. Unless force is set,
-// it changes nothing if the slot may hold rows that were not streamed. It returns the version that
-// records the removal, also with a [*CleanupError]. Repeating it completes the cleanup.
+// it changes nothing if the slot may hold rows that were not streamed, or the source has a gap. With
+// force, it accepts that loss. It returns the version that records the removal, also with a
+// [*CleanupError]. Repeating it completes the cleanup.
 func Remove(ctx context.Context, cfg Config, aggregate string, force bool) (*sources.Version, error) {
 	unlock, err := lock(ctx, cfg, aggregate)
 	if err != nil {
@@ -56,6 +58,9 @@ func Remove(ctx context.Context, cfg Config, aggregate string, force bool) (*sou
 			return nil, err
 		}
 		removed.Number = change.Version
+	}
+	if err := cdc.CloseGapsOf(ctx, cfg.Pool, aggregate, cdc.Accepted); err != nil { // no recovery could close them now
+		return nil, err
 	}
 	if !j.spec.HasStream() {
 		return removed, nil
@@ -103,7 +108,7 @@ func (j *job) openStream(ctx context.Context) error {
 
 // checkRemoval fails if the removal could lose rows. unreachable is the error of openStream.
 func (j *job) checkRemoval(ctx context.Context, unreachable error) error {
-	if !j.spec.HasStream() || !j.active() {
+	if !j.active() {
 		return nil
 	}
 	if err := j.checkStreamed(ctx, unreachable); err != nil {
@@ -116,11 +121,21 @@ func (j *job) checkStreamed(ctx context.Context, unreachable error) error {
 	if unreachable != nil {
 		return unreachable
 	}
+	open, err := cdc.OpenGaps(ctx, j.Pool)
+	if err != nil {
+		return err
+	}
+	if reasons := open.Of(j.spec.Aggregate).Reasons(); len(reasons) > 0 {
+		return reject("%s, so events may be missing; run %s", strings.Join(reasons, "; "), suggest.Recover(j.spec.Aggregate).Code())
+	}
+	if !j.spec.HasStream() {
+		return nil
+	}
 	if err := j.checkRegisteredStream(ctx); err != nil {
 		return err
 	}
 	streamed, err := j.await(ctx, func() (bool, error) {
-		backlog, err := j.peekBacklog(ctx)
+		backlog, err := j.stream.HasBacklog(ctx, j.conn)
 		return !backlog, err
 	})
 	if err == nil && !streamed {
@@ -137,14 +152,17 @@ func (j *job) await(ctx context.Context, done func() (bool, error)) (bool, error
 		if err != nil {
 			return ok, err
 		}
-		if ok || !j.slot.active || time.Now().After(deadline) {
+		if ok || time.Now().After(deadline) {
 			return ok, nil
-		}
-		if !sleep.For(ctx, 250*time.Millisecond) {
-			return false, ctx.Err()
 		}
 		if err := j.readStream(ctx); err != nil {
 			return false, err
+		}
+		if !j.stream.Slot.Active() {
+			return done()
+		}
+		if !sleep.For(ctx, 250*time.Millisecond) {
+			return false, ctx.Err()
 		}
 	}
 }
@@ -152,7 +170,7 @@ func (j *job) await(ctx context.Context, done func() (bool, error)) (bool, error
 func (j *job) dropStream(ctx context.Context, err error) error {
 	stream := j.spec.Stream(j.Slot)
 	statements := []string{dropSlotSQL(stream.Slot), "DROP PUBLICATION IF EXISTS " + stream.Publication + ";"}
-	if err == nil && j.slot.ours {
+	if err == nil && j.stream.Slot.Ours() {
 		var released bool
 		released, err = j.await(ctx, func() (bool, error) { return j.tryDropSlot(ctx) })
 		if err == nil && !released {
@@ -170,9 +188,8 @@ func (j *job) dropStream(ctx context.Context, err error) error {
 
 // tryDropSlot drops the slot unless it has a reader.
 func (j *job) tryDropSlot(ctx context.Context) (bool, error) {
-	_, err := j.conn.Exec(ctx, dropSlotSQL(j.spec.Stream(j.Slot).Slot))
-	j.slot.active = slotInUse(err)
-	if j.slot.active {
+	err := cdc.DropSlot(ctx, j.conn, j.stream.Slot.Name)
+	if cdc.IsSlotInUse(err) {
 		return false, nil
 	}
 	return err == nil, err

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/pgsession"
 )
 
@@ -57,18 +58,21 @@ type Identity struct {
 	Gaps []string
 }
 
-// serverSQL reads the timeline from the current WAL position, because the last checkpoint still has
-// the old timeline for a while after a promotion.
-const serverSQL = `SELECT (SELECT system_identifier::text FROM pg_control_system()),
-	('x' || substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8))::bit(32)::bigint, pg_postmaster_start_time(),
-	(SELECT oid FROM pg_database WHERE datname = current_database()) || '/' || coalesce(to_regclass('ebb.database_identities')::oid::text, '')`
-
 // ReadServer returns the server's identity. It fails on a standby that has not been promoted.
 func ReadServer(ctx context.Context, db pgsession.Database) (s Server, err error) {
-	err = db.QueryRow(ctx, serverSQL).Scan(&s.SystemID, &s.Timeline, &s.Started, &s.Database)
+	server, err := cdc.ReadServer(ctx, db)
+	if err != nil {
+		return s, err
+	}
+	var table string
+	err = db.QueryRow(ctx, "SELECT pg_postmaster_start_time(), coalesce(to_regclass('ebb.database_identities')::oid::text, '')").
+		Scan(&s.Started, &table)
 	if err != nil {
 		return s, fmt.Errorf("identify server: %w", err)
 	}
+	s.SystemID = server.SystemID
+	s.Timeline = server.Timeline
+	s.Database = fmt.Sprintf("%d/%s", server.Database, table)
 	return s, nil
 }
 
