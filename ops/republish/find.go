@@ -37,9 +37,6 @@ func (s *Source) Find(ctx context.Context, connectorLSN uint64) (err error) {
 	if s.conn == nil {
 		return nil
 	}
-	if err := s.findRestore(ctx, connectorLSN); err != nil {
-		return err
-	}
 	if err := s.findSlot(ctx, connectorLSN); err != nil {
 		return err
 	}
@@ -78,27 +75,6 @@ func (s *Source) findTable(ctx context.Context) (err error) {
 	return relay.CheckTable(ctx, s.conn, s.spec)
 }
 
-// findRestore compares the server with the position in Kafka, which is known even without a slot.
-func (s *Source) findRestore(ctx context.Context, connectorLSN uint64) error {
-	witness, err := relay.NewWitness(s.relay)
-	if err != nil {
-		return err
-	}
-	defer witness.Close()
-	reason, err := witness.Track(ctx, s.conn, 0) // stores nothing without an offset
-	if err != nil {
-		return err
-	}
-	var behind bool
-	if err := s.conn.QueryRow(ctx, "SELECT pg_current_wal_lsn() - '0/0' < $1", connectorLSN).Scan(&behind); err != nil {
-		return fmt.Errorf("read WAL position: %w", err)
-	}
-	if reason != "" || behind {
-		s.lose(cdc.Gap{Cause: cdc.Moved, Reason: cdc.MovedReason})
-	}
-	return nil
-}
-
 func (s *Source) findSlot(ctx context.Context, connectorLSN uint64) error {
 	lose := func(reason string) {
 		s.lose(cdc.Gap{Cause: cdc.SlotLost, Reason: "slot " + s.relay.Slot + " " + reason})
@@ -112,21 +88,13 @@ func (s *Source) findSlot(ctx context.Context, connectorLSN uint64) error {
 	s.dropSlot = unusable != "" || s.outbox.PublicationReplaced() || s.outbox.Publication.Defect.OmitsColumns
 	if unusable != "" {
 		lose("is unusable: " + unusable)
-		return nil
 	}
-	ahead, err := aheadOfConnector(ctx, s.conn, s.relay.Slot, connectorLSN)
+	stream, err := relay.Check(ctx, s.relay, connectorLSN)
 	if err != nil {
 		return err
 	}
-	err = relay.Preflight(ctx, s.relay)
-	rejected, ok := errors.AsType[*relay.RejectedError](err)
-	switch {
-	case !ok && err != nil:
-		return err
-	case ahead, ok && rejected.Rejection == relay.SlotAhead && connectorLSN == 0:
-		lose("has skipped rows that are not in Kafka")
-	case ok && (rejected.Rejection == relay.SlotMissing || rejected.Rejection == relay.NoPublication):
-		lose("or its publication is missing")
+	for _, g := range stream.Found {
+		s.lose(g)
 	}
 	return nil
 }

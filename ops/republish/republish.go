@@ -66,7 +66,7 @@ const commitMargin = 24 * time.Hour
 // Find returns what was lost. It changes nothing.
 func Find(ctx context.Context, cfg Config) (Loss, error) {
 	l := Loss{Reasons: []string{}}
-	stream, err := cdc.Check(ctx, cfg.Pool, cfg.Pool, cdc.OwnStream(cfg.Slot), nil)
+	stream, err := relay.Check(ctx, relay.Config{Env: cfg.Env}, cfg.ConnectorLSN)
 	if err != nil {
 		return l, err
 	}
@@ -100,28 +100,6 @@ func Find(ctx context.Context, cfg Config) (Loss, error) {
 		l.Reasons = append(l.Reasons, changed...)
 		l.Since = time.Now().Add(-longestRetention(cfg.Topics))
 	}
-	ahead, err := aheadOfConnector(ctx, cfg.Pool, cfg.Slot, cfg.ConnectorLSN)
-	if err != nil {
-		return l, err
-	}
-	if ahead {
-		l.Reasons = append(l.Reasons, "the slot is ahead of the connector's offsets")
-	}
-	var rejected *relay.RejectedError
-	err = relay.Preflight(ctx, relay.Config{Env: cfg.Env})
-	switch {
-	case !errors.As(err, &rejected):
-		if err != nil {
-			return l, err
-		}
-	case rejected.Rejection == relay.SystemChanged, rejected.Rejection == relay.WALBehind:
-		// The slot moved with the database, so it still holds the unpublished rows.
-	case rejected.Rejection == relay.SlotAhead && cfg.ConnectorLSN != 0:
-		// The connector does not update the relay's position. The connector's position was checked
-		// above.
-	case unusable == "":
-		l.Reasons = append(l.Reasons, string(rejected.Rejection))
-	}
 	if !cfg.Since.IsZero() {
 		if len(l.Reasons) == 0 || cfg.Since.Before(l.Since) {
 			l.Since = cfg.Since
@@ -153,19 +131,6 @@ func Preview(ctx context.Context, cfg Config, loss *Loss) error {
 		return fmt.Errorf("count rows of ebb.outbox: %w", err)
 	}
 	return nil
-}
-
-// aheadOfConnector reports whether the slot has skipped WAL that the connector never published, as
-// happens when a dropped slot is recreated. An active slot is moving and cannot be compared.
-func aheadOfConnector(ctx context.Context, db pgsession.Database, slot string, lsn uint64) (ahead bool, err error) {
-	if lsn == 0 {
-		return false, nil
-	}
-	state, err := cdc.ReadSlot(ctx, db, slot)
-	if err != nil {
-		return false, err
-	}
-	return !state.Active() && state.Confirmed > lsn, nil
 }
 
 // store persists the loss, so that Find still reports it if the recovery is killed.
