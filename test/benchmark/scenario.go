@@ -21,6 +21,7 @@ var scenarios = []scenario{
 	{"pending", "13,000 orders that are accepted with 202 and polled an hour later", pending},
 	{"outage", "a destination that is down for 15 minutes with 50,000 orders waiting", outage},
 	{"idle", "statements and CPU with 200 destination files and no events", idle},
+	{"large-source", "CPU of the audit, and memory to add and recover a source with 10 million rows", largeSource},
 	{"catch-up", "memory while 20 destinations catch up on 5,000 events of 20 KB", catchUp},
 	{"replicas", "CPU per order and database sessions with one and four consumer processes", replicas},
 	{"snapshot", "pages read per order during 31,000 orders, with and without an open snapshot", snapshot},
