@@ -26,6 +26,8 @@ func (c *Console) find(w http.ResponseWriter, r *http.Request) (err error) {
 		return c.render(w, r, http.StatusNotFound, "message", layoutData{View: problem{Title: "No results for " + v.Value, Detail: err.Error()}})
 	case err != nil:
 		return err
+	case len(v.Matches) == 0 && v.Next == "":
+		return c.render(w, r, http.StatusOK, "message", layoutData{View: problem{Title: v.Value, Detail: v.Why + "."}})
 	case len(v.Matches) == 0:
 		return c.render(w, r, http.StatusOK, "message", layoutData{View: problem{Title: v.Value, Detail: v.Why + ". Next: " + v.Next}})
 	case v.Only(inspect.MatchID) && !v.Ambiguous():

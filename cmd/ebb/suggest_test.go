@@ -61,6 +61,7 @@ func suggestions(text string) map[string][]suggest.Command {
 		"ShowDeadLetter":     {suggest.ShowDeadLetter(7)},
 		"RetryDeadLetter":    {suggest.RetryDeadLetter(7)},
 		"DismissDeadLetter":  {suggest.DismissDeadLetter(7)},
+		"Replay":             {suggest.Replay("crm", time.Unix(0, 0), time.Unix(60, 0))},
 		"ReplayIgnored":      {suggest.ReplayIgnored("booking")},
 		"DismissIgnored":     {suggest.DismissIgnored("booking")},
 		"RetryDeadLetters":   {suggest.RetryDeadLetters(""), suggest.RetryDeadLetters("outbox.event.booking")},

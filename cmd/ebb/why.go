@@ -16,7 +16,10 @@ type whyCmd struct {
 }
 
 func (whyCmd) Help() string {
-	return `Examples:
+	return `If Ebb has not stored an event with the ID, it looks in the latest records of each source's topic and in its table, and
+explains why the event was ignored or not delivered.
+
+Examples:
 
   ebb why 21
   ebb why booking/77

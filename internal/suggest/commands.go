@@ -159,6 +159,12 @@ func ReleaseHeldRows(source string) Command { return Recover(source).withValue("
 // SkipHeldRows is like [Recover], and discards all held outbox rows of the source.
 func SkipHeldRows(source string) Command { return Recover(source).with("--skip-held") }
 
+// Replay sends a destination the events of a period that it has missed. It truncates the times to seconds.
+func Replay(destination string, since, until time.Time) Command {
+	c := command("replay", destination).withValue("--since", since.UTC().Format(time.RFC3339))
+	return c.withValue("--until", until.UTC().Format(time.RFC3339)).withReason()
+}
+
 // ReplayIgnored delivers the events that a source ignored before its files were corrected.
 func ReplayIgnored(source string) Command { return command("source replay", source).withReason() }
 

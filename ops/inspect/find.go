@@ -18,8 +18,8 @@ import (
 type Explanation struct {
 	Why  string `json:"why"`
 	Next string `json:"next,omitempty"` // suggested command, if any
-	// Aggregate and AggregateID are the type and ID of the matching aggregate. They are empty for a
-	// dead letter or an ambiguous ID.
+	// Aggregate and AggregateID are the type and ID of the matching aggregate. They are empty for an
+	// event that is not stored, and for an ambiguous ID.
 	Aggregate   string `json:"source,omitempty"`
 	AggregateID string `json:"aggregateId,omitempty"`
 	Event       string `json:"event,omitempty"` // event type, commit time and read time
@@ -46,7 +46,8 @@ func (a Explanation) Only(kind MatchKind) bool {
 
 // Why searches for an exact value: the ID of an aggregate, event, saga, customer or call, or a
 // value in a masked request, a masked response or a non-confidential event. It explains the
-// aggregate that the value identifies, or only lists the matches if the value is ambiguous. It
+// aggregate that the value identifies, or only lists the matches if the value is ambiguous. If the
+// store has no match, it looks for an event or aggregate ID in the sources' topics and tables. It
 // returns sagastore.ErrNoSaga if nothing matches.
 func Why(ctx context.Context, cfg StatusConfig, id string) (Explanation, error) {
 	s := search{StatusConfig: cfg, value: id}
@@ -87,13 +88,20 @@ func (s *search) withoutMatch(ctx context.Context) (Explanation, error) {
 		return a, err
 	case a.Why != "":
 		return a, nil
+	}
+	a, caveats, err := explainUnstored(ctx, s.StatusConfig, s.value)
+	switch {
+	case err != nil:
+		return a, err
+	case a.Why != "":
+		return a, nil
 	case s.missingKey != nil:
 		return a, fmt.Errorf("%w for this ID, but the search is incomplete: %s", sagastore.ErrNoSaga, s.missingKey.Error())
 	case s.incomplete:
 		return a, fmt.Errorf("%w in recent data: the search timed out after %s", sagastore.ErrNoSaga, searchTimeout)
 	}
-	return a, fmt.Errorf("%w for this ID: search matches whole values, and skips redacted fields and the events that may contain them",
-		sagastore.ErrNoSaga)
+	return a, fmt.Errorf("%w for this ID: search matches whole values, and skips redacted fields and the events that may contain them%s",
+		sagastore.ErrNoSaga, strings.Join(append([]string{""}, caveats...), "; "))
 }
 
 // whyTarget explains an aggregate or saga without searching for other matches; see Resolve.
@@ -174,6 +182,9 @@ func WhySagas(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView)
 		if err := a.addOperation(ctx, cfg, v.ID); err != nil {
 			return a, err
 		}
+	}
+	if err := a.addUnstored(ctx, cfg); err != nil {
+		return a, err
 	}
 	committed := v.CreatedAt
 	if err := cfg.Pool.QueryRow(ctx, "SELECT created_at FROM ebb.events WHERE id = $1::text::uuid", v.ID).Scan(&committed); err != nil &&

@@ -148,6 +148,22 @@ func (m Mapping) Label(ctx context.Context, r *kgo.Record) (*sagastore.Label, er
 	return label, nil
 }
 
+// Identify returns a record's event ID and aggregate ID, and the ID that its saga would have. Unlike
+// Meta, it accepts the records of other aggregate types, and returns "" for an invalid ID.
+func (m Mapping) Identify(ctx context.Context, r *kgo.Record) (Meta, error) {
+	p := m.parser(r)
+	published, err := p.optional(ctx, p.fields.ID)
+	if err != nil {
+		return Meta{}, err
+	}
+	key, err := p.optional(ctx, p.fields.Key)
+	if err != nil {
+		return Meta{}, err
+	}
+	id, _ := p.sagaID(ctx, published) // the ID is usable without the CloudEvents source
+	return Meta{ID: id, PublishedID: published, Key: key}, nil
+}
+
 // optional returns a printable field, or "" if it is missing or invalid.
 func (p *parser) optional(ctx context.Context, f sources.Field) (string, error) {
 	if f.IsZero() {

@@ -103,7 +103,11 @@ func (s *Store) eventOf(h heldRow) (*Event, error) {
 	if content.NoPayload != "" {
 		content.Event.NoPayload = errors.New(content.NoPayload)
 	}
-	return &content.Event, nil
+	e := &content.Event
+	label := &Label{EventName: EventName{Type: e.Type}, CreatedAt: e.CreatedAt, Origin: e.Origin}
+	e.replayed = s.Ignores(e.Aggregate.Type, label, e.Origin.TopicID) // a replay leaves it to the release
+	e.redriven = e.replayed
+	return e, nil
 }
 
 // HeldEvents returns the undecided events of a source, grouped by aggregate and in their most likely

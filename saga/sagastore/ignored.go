@@ -31,6 +31,13 @@ type Label struct {
 	Origin    Origin
 }
 
+// event returns as much of the record's event as its plan and kind depend on.
+func (l *Label) event(source string, topicID [16]byte) *Event {
+	e := &Event{Type: l.Type, Aggregate: Key{Type: source}, CreatedAt: l.CreatedAt, Origin: l.Origin}
+	e.Origin.TopicID = topicID
+	return e
+}
+
 // treatment is what the latest files say about a name.
 type treatment int
 
@@ -82,9 +89,18 @@ func (c *catalog) excuses(source *sources.Spec, name EventName) bool {
 // It judges by the files that were in effect for the record, so correcting them does not change the
 // answer, but listing the name under ignore does. It uses the cached versions.
 func (s *Store) Ignores(source string, label *Label, topicID [16]byte) bool {
-	e := &Event{Type: label.Type, Aggregate: Key{Type: source}, CreatedAt: label.CreatedAt, Origin: label.Origin}
-	e.Origin.TopicID = topicID
+	e := label.event(source, topicID)
 	return s.catalog.passesOver(e, label.EventName) && s.catalog.treatment(source, label.EventName) != excused
+}
+
+// Delivers reports whether the files in effect for a record gave it a destination or made it a cancel.
+// It uses the cached versions.
+func (s *Store) Delivers(source string, label *Label, topicID [16]byte) bool {
+	e := label.event(source, topicID)
+	if label.isForeign(s.catalog.sourceSet().Get(source).Spec) {
+		return false
+	}
+	return s.catalog.kindOf(e) == saga.Canceling || len(s.catalog.plan(e)) > 0
 }
 
 // passesOver reports whether the files in effect for an event neither delivered nor excused it. That
@@ -217,6 +233,14 @@ func (s *Store) IgnoredEvents(ctx context.Context) ([]Ignored, error) {
 // cached versions.
 func (s *Store) Handles(source string, name EventName) bool {
 	return s.catalog.treatment(source, name) == handled
+}
+
+// Subscribers returns the sorted destinations of a new event. It uses the cached versions.
+func (s *Store) Subscribers(source, eventType string) (names []string) {
+	for _, p := range s.catalog.plan(&Event{Type: eventType, Aggregate: Key{Type: source}}) {
+		names = append(names, p.Dest)
+	}
+	return names
 }
 
 // Excuses reports whether the name needs no delivery, because it is listed under ignore or belongs to

@@ -1,0 +1,218 @@
+package inspect
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/sources"
+)
+
+// fate is why an event of a source is not in the store.
+type fate struct {
+	// what names the event, and why continues the sentence.
+	what, why string
+	next      string
+	// expected is set if the event's absence is no loss, or is reported elsewhere.
+	expected bool
+}
+
+// losses is what the store knows about events that it has not received.
+type losses struct {
+	gaps    cdc.Gaps
+	ignored []sagastore.Ignored
+}
+
+func readLosses(ctx context.Context, cfg StatusConfig) (l losses, err error) {
+	l.gaps, err = cdc.OpenGaps(ctx, cfg.Pool)
+	if err != nil {
+		return l, err
+	}
+	l.ignored, err = cfg.Store.IgnoredEvents(ctx)
+	return l, err
+}
+
+func (l losses) of(source string) losses {
+	return losses{l.gaps.Of(source), slices.DeleteFunc(slices.Clone(l.ignored), func(i sagastore.Ignored) bool { return i.Source != source })}
+}
+
+// explainUnstored explains an event or aggregate ID, optionally as TYPE/ID, that only a source's topic
+// or table has. If there is none, the explanation is empty, and caveats says where it may still be.
+func explainUnstored(ctx context.Context, cfg StatusConfig, ref string) (a Explanation, caveats []string, err error) {
+	if ref == "" || !storable(ref) {
+		return a, nil, nil
+	}
+	set, err := cfg.Store.Sources(ctx)
+	if err != nil {
+		return a, nil, err
+	}
+	known, err := readLosses(ctx, cfg)
+	if err != nil {
+		return a, nil, err
+	}
+	searched := set.Active()
+	if aggregate, id, ok := strings.Cut(ref, "/"); ok && slices.Contains(set.Names(), aggregate) {
+		searched = []*sources.Version{set.Get(aggregate)}
+		ref = id
+	}
+	var fates []fate
+	for _, source := range searched {
+		search := originSearch{StatusConfig: cfg, source: source, id: ref}
+		own := known.of(source.Aggregate)
+		found, err := search.fates(ctx, own)
+		if err != nil {
+			return a, nil, err
+		}
+		fates = append(fates, found...)
+		caveats = append(caveats, search.caveats...)
+		if len(own.gaps) > 0 {
+			caveats = append(caveats, fmt.Sprintf("source %s has an open gap that may contain it; see %s",
+				source.Aggregate, suggest.Recover(source.Aggregate).DryRun().Code()))
+		}
+	}
+	if len(fates) == 0 {
+		return a, caveats, nil
+	}
+	f := fates[max(slices.IndexFunc(fates, func(f fate) bool { return !f.expected }), 0)]
+	return Explanation{Why: f.what + " " + f.why, Next: f.next}, nil, nil
+}
+
+// addUnstored adds an event of the explained aggregate that was ignored or lost, such as its cancel.
+// It searches only if the source is known to have such events.
+func (a *Explanation) addUnstored(ctx context.Context, cfg StatusConfig) error {
+	known, err := readLosses(ctx, cfg)
+	if err != nil {
+		return err
+	}
+	own := known.of(a.Aggregate)
+	if len(own.gaps) == 0 && len(own.ignored) == 0 {
+		return nil
+	}
+	set, err := cfg.Store.Sources(ctx)
+	if err != nil {
+		return err
+	}
+	search := originSearch{StatusConfig: cfg, source: set.Get(a.Aggregate), id: a.AggregateID, keyOnly: true}
+	fates, err := search.fates(ctx, own)
+	if err != nil {
+		return err
+	}
+	if i := slices.IndexFunc(fates, func(f fate) bool { return !f.expected }); i >= 0 {
+		a.Why += "; " + fates[i].what + " " + fates[i].why
+		a.Next = fates[i].next
+	}
+	return nil
+}
+
+// fates runs the search, and returns the fate of each event that the store lacks.
+func (s *originSearch) fates(ctx context.Context, known losses) ([]fate, error) {
+	s.run(ctx)
+	var fates []fate
+	for _, seen := range s.found {
+		trace, err := s.readTrace(ctx, seen)
+		if err != nil {
+			return nil, err
+		}
+		if trace.stored {
+			continue
+		}
+		f := s.fateOf(seen, trace, known)
+		f.what = fmt.Sprintf("%s event %s of %s %s", seen.label.Type, seen.PublishedID, s.source.Aggregate, seen.Key)
+		f.what = strings.Join(strings.Fields(f.what), " ") // any of the names may be missing
+		fates = append(fates, f)
+	}
+	if i := slices.IndexFunc(known.gaps, func(g cdc.Gap) bool { return slices.Contains(g.Aggregates, s.id) }); i >= 0 {
+		fates = append(fates, fate{
+			what: s.source.Aggregate + " " + s.id, why: "is inside an open gap: " + known.gaps[i].Reason,
+			next: suggest.Recover(s.source.Aggregate).String(),
+		})
+	}
+	return fates, nil
+}
+
+// trace is what the store has of an event.
+type trace struct {
+	// stored is set if the event is stored, was applied as a cancel or was erased.
+	stored bool
+	held   bool
+	// deadLetter is the ID of its record's latest dead letter, or 0.
+	deadLetter int64
+	horizon    time.Time
+}
+
+const traceSQL = `SELECT
+	EXISTS (SELECT FROM ebb.events WHERE id = $1 AND type = $4) OR EXISTS (SELECT FROM ebb.erased_payloads WHERE id = $1)
+		OR EXISTS (SELECT FROM ebb.cancels WHERE (aggregate_type, aggregate_id, event_id) = ($2, $3, $1)),
+	EXISTS (SELECT FROM ebb.held_events WHERE (aggregate_type, aggregate_id, event_id) = ($2, $3, $1)),
+	(SELECT coalesce(max(id), 0) FROM ebb.dead_letters WHERE (topic, partition, record_offset, topic_id) = ($5, $6, $7, $8)),
+	horizon
+FROM ebb.retention`
+
+func (s *originSearch) readTrace(ctx context.Context, seen sighting) (t trace, err error) {
+	at := seen.label.Origin
+	err = s.Pool.QueryRow(ctx, traceSQL, [16]byte(seen.ID), s.source.Aggregate, seen.Key, seen.label.Type,
+		at.Topic, at.Partition, at.Offset, seen.topicID).Scan(&t.stored, &t.held, &t.deadLetter, &t.horizon)
+	if err != nil {
+		return t, fmt.Errorf("find event: %w", err)
+	}
+	return t, nil
+}
+
+func (s *originSearch) fateOf(seen sighting, t trace, known losses) fate {
+	source := s.source.Aggregate
+	name := seen.label.EventName
+	status := suggest.StatusAll().String()
+	switch {
+	case t.deadLetter != 0:
+		return fate{why: fmt.Sprintf("is dead letter %d", t.deadLetter), next: suggest.ShowDeadLetter(t.deadLetter).String(), expected: true}
+	case t.held:
+		return fate{why: "was held by a recovery", next: suggest.Recover(source).DryRun().String()}
+	case s.Store.Excuses(source, name):
+		return fate{why: "needs no delivery: it is listed under ignore in " + s.source.File + ", or belongs to another source", expected: true}
+	case !s.Store.Handles(source, name):
+		return fate{
+			why:  "was ignored: no file mentions its " + describeName(s.source, name),
+			next: suggest.ReplayIgnored(source).String() + " # after correcting and applying the files; or list the name under ignore",
+		}
+	case known.counts(name) && (!seen.inTopic() || s.Store.Ignores(source, seen.label, seen.topicID)):
+		return fate{why: "was ignored before the files were corrected", next: suggest.ReplayIgnored(source).String()}
+	case !seen.inTopic() && len(known.gaps) > 0:
+		return fate{
+			why:  "is in " + s.source.Outbox.Table + " but was never delivered: " + known.gaps[0].Reason,
+			next: suggest.Recover(source).String(),
+		}
+	case !seen.inTopic():
+		return fate{
+			why: "is in " + s.source.Outbox.Table + ", but neither stored nor among the topic's latest records: " +
+				"it has not been streamed yet, was lost, predates the source or is past retention",
+			next: suggest.Recover(source).DryRun().String(), expected: true,
+		}
+	case seen.label.CreatedAt.Before(t.horizon):
+		return fate{why: "is older than the retention period, so Ebb has no record of it", expected: true}
+	case s.Store.Ignores(source, seen.label, seen.topicID):
+		return fate{why: "was ignored before the files were corrected, and has been dismissed or not counted yet", next: status, expected: true}
+	case s.Store.Delivers(source, seen.label, seen.topicID):
+		return fate{why: "is in Kafka, but no consumer has read it yet", next: status}
+	}
+	f := fate{why: "was written before its source, or a file that handles its type, was added", expected: true}
+	if subscribers := s.Store.Subscribers(source, name.Type); len(subscribers) > 0 {
+		at := seen.label.CreatedAt
+		f.next = suggest.Replay(subscribers[0], at, at.Add(time.Second)).DryRun().String()
+	}
+	return f
+}
+
+// counts reports whether an open count of ignored events may include those with the name.
+func (l losses) counts(name sagastore.EventName) bool {
+	return slices.ContainsFunc(l.ignored, func(i sagastore.Ignored) bool { return i.EventName == name || i.EventName == sagastore.EventName{} })
+}
+
+func describeName(source *sources.Version, name sagastore.EventName) string {
+	foreign := name.Aggregate != "" && !source.Owns(name.Aggregate)
+	return sagastore.Ignored{EventName: name, Foreign: foreign}.Name()
+}
