@@ -32,13 +32,22 @@ func TestRecordLosses_StoresUnreadRecordsOnce(t *testing.T) {
 	require.Contains(t, gaps[0].Reason, "offsets 0 to 0 of partition 0, which ebb.payment had not read")
 	require.Equal(t, []string{"7"}, gaps[0].Aggregates)
 
+	sweep := func() []string {
+		_, err := h.store.Sweep(t.Context(), 0, 10)
+		require.NoError(t, err)
+		return h.steps()
+	}
+	require.Equal(t, []string{"7 payment EXPECTED", "7 room READY"}, sweep(), "a recovery may send earlier events again")
 	require.NoError(t, cdc.CloseGaps(t.Context(), h.pool, gaps, cdc.Accepted))
+	require.Equal(t, []string{"7 payment READY", "7 room READY"}, sweep(), "the stored event needs no record")
 	require.NoError(t, late[0].Record(t.Context(), h.store), "another process sees the same loss")
 	require.Empty(t, h.gaps())
 
 	h.publish("booking", "Placed", "8")
 	h.expire(hotelTopic)
-	require.Len(t, h.gaps(), 1, "a later loss is a new gap")
+	later := h.gaps()
+	require.Len(t, later, 1, "a later loss is a new gap")
+	require.True(t, later[0].From.After(gaps[0].From), "it starts at the preceding event")
 }
 
 func TestRecordLosses_IgnoresRecordsThatNoGroupNeeded(t *testing.T) {

@@ -168,7 +168,8 @@ WHERE t.state IN ('READY', 'RESOLVING') AND t.in_doubt AND t.next_attempt_at < s
 
 // Sweep runs the transitions that no message or call triggers. It handles sagas that have been
 // FAILING for failingFor and expired deadlines, resumes destinations whose pause has expired, and
-// ends the compensation holds of destinations that have recovered.
+// ends the compensation holds of destinations that have recovered. It also releases the steps whose
+// records were lost, failingFor after their gap was closed.
 //
 // As a result, no saga depends on a message that Kafka may delay or lose, and steps time out even
 // if their consumer is stopped or not allowed to claim (G9).
@@ -179,6 +180,9 @@ func (s *Store) Sweep(ctx context.Context, failingFor time.Duration, limit int) 
 	}
 	if _, err := s.pool.Exec(ctx, endRecoveredHoldsSQL); err != nil {
 		return got, fmt.Errorf("end compensation holds: %w", err)
+	}
+	if err := s.releaseStranded(ctx, failingFor, limit); err != nil {
+		return got, fmt.Errorf("release steps whose records were lost: %w", err)
 	}
 	late, err := s.sagaIDs(ctx, lateFailingSQL, failingFor, limit)
 	if err != nil {

@@ -6,10 +6,13 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/saga"
 )
 
 // SkipExpired moves a group's stored offset to start, the first record that Kafka still has, and
@@ -34,16 +37,16 @@ func (s *Store) SkipExpired(ctx context.Context, group string, p TopicPartition,
 		if from >= until {
 			return nil
 		}
+		reason := fmt.Sprintf("Kafka deleted records of %s before they were read, such as offsets %d to %d of partition %d, which %s had not read",
+			p.Topic, from, until-1, p.Partition, group)
+		if err := s.recordLoss(ctx, tx, sub, unread{p, start.TopicID, from, until}, reason); err != nil {
+			return err
+		}
 		_, err = tx.Exec(ctx, `INSERT INTO ebb.offsets AS o (consumer_group, topic, topic_id, partition, next_offset) VALUES ($1, $2, $3, $4, $5)
 			ON CONFLICT (consumer_group, topic, partition) DO UPDATE
 			SET next_offset = greatest(o.next_offset, excluded.next_offset), updated_at = clock_timestamp()`,
 			group, p.Topic, start.TopicID, p.Partition, start.Next)
-		if err != nil {
-			return err
-		}
-		return s.recordLoss(ctx, tx, sub, p, until, fmt.Sprintf(
-			"Kafka deleted records of %s before they were read, such as offsets %d to %d of partition %d, which %s had not read",
-			p.Topic, from, until-1, p.Partition, group))
+		return err
 	})
 	if err != nil {
 		return fmt.Errorf("skip expired records: %w", err)
@@ -87,7 +90,7 @@ func (s *Store) InvalidateOffset(ctx context.Context, group string, p TopicParti
 		if marked.RowsAffected() == 0 {
 			return nil
 		}
-		return s.recordLoss(ctx, tx, sub, p, math.MaxInt64, fmt.Sprintf(
+		return s.recordLoss(ctx, tx, sub, unread{p, stored.TopicID, stored.Next, math.MaxInt64}, fmt.Sprintf(
 			"topic %s was recreated or truncated after %s had read partition %d up to offset %d", p.Topic, group, p.Partition, stored.Next))
 	})
 	if err != nil {
@@ -123,20 +126,91 @@ func lockOffset(ctx context.Context, tx pgx.Tx, group string, p TopicPartition) 
 	return &stored, err
 }
 
-// recordLoss stores the gap of a group that has lost the unread records before an offset. It names
-// the aggregates of those that another group has read.
-//
-// A record's timestamp does not tell when its row was written, so the period is that of the whole
-// subscription.
-func (s *Store) recordLoss(ctx context.Context, tx pgx.Tx, sub Subscription, p TopicPartition, until int64, reason string) error {
-	gap := cdc.Gap{Source: sub.Source, Cause: cdc.RecordsExpired, Key: p.Topic, Reason: reason, From: sub.Since}
-	err := tx.QueryRow(ctx, `SELECT clock_timestamp(), ARRAY(
-		SELECT DISTINCT o.aggregate_id FROM ebb.steps t JOIN ebb.sagas o ON o.id = t.saga_id
-		WHERE t.state = 'EXPECTED' AND t.destination = $1 AND o.topic = $2 AND o.partition = $3 AND o.record_offset < $4 LIMIT $5)`,
-		sub.Destination, p.Topic, p.Partition, until, cdc.MaxGapAggregates).Scan(&gap.To, &gap.Aggregates)
+// lossSQL describes the unread records from offset @from up to @until. A record's timestamp does not tell
+// when its row was written, so the period starts at the event that precedes the records, or at an
+// earlier one among them. The limit bounds the search in a partition that has long been idle.
+const lossSQL = `WITH preceding AS (
+	SELECT least(e.created_at, e.occurred_at) AS at
+	FROM (SELECT id, created_at, occurred_at, aggregate_type, topic_id FROM ebb.events WHERE created_at <= (
+		SELECT updated_at FROM ebb.offsets WHERE (consumer_group, topic, partition) = (@group, @topic, @partition)
+	) ORDER BY created_at DESC LIMIT 10000) AS e JOIN ebb.sagas o ON o.id = e.id
+	WHERE (e.aggregate_type, e.topic_id, o.topic, o.partition) = (@source, @topic_id, @topic, @partition) AND o.record_offset < @from
+	ORDER BY e.created_at DESC LIMIT 1
+), half_read AS (
+	SELECT o.aggregate_id, least(e.created_at, e.occurred_at) AS at
+	FROM ebb.steps t JOIN ebb.sagas o ON o.id = t.saga_id JOIN ebb.events e ON e.id = o.id
+	WHERE t.state = 'EXPECTED' AND (t.destination, o.topic, o.partition) = (@destination, @topic, @partition) AND o.record_offset < @until
+)
+SELECT (SELECT least(at, (SELECT min(at) FROM half_read)) FROM preceding), clock_timestamp(),
+	ARRAY(SELECT DISTINCT aggregate_id FROM half_read LIMIT @limit)`
+
+// unread is a range of offsets that a group has lost.
+type unread struct {
+	TopicPartition
+	topicID     [16]byte
+	from, until int64
+}
+
+// recordLoss stores the gap for lost records. It names the aggregates of those that another group has
+// read. It must precede the update of the stored offset.
+func (s *Store) recordLoss(ctx context.Context, tx pgx.Tx, sub Subscription, lost unread, reason string) error {
+	gap := cdc.Gap{Source: sub.Source, Cause: cdc.RecordsExpired, Key: lost.Topic, Reason: reason, From: sub.Since}
+	var from pgtype.Timestamptz
+	err := tx.QueryRow(ctx, lossSQL, pgx.NamedArgs{
+		"group": sub.Group, "source": sub.Source, "destination": sub.Destination, "topic": lost.Topic, "topic_id": lost.topicID,
+		"partition": lost.Partition, "from": lost.from, "until": lost.until, "limit": cdc.MaxGapAggregates,
+	}).Scan(&from, &gap.To, &gap.Aggregates)
 	if err != nil {
 		return err
 	}
+	if from.Valid {
+		gap.From = from.Time
+	}
 	s.log.ErrorContext(ctx, "records were lost before they were read; see `ebb status`", "reason", reason)
 	return cdc.RecordGap(ctx, tx, gap)
+}
+
+// strandedSQL selects the steps that have waited for their consumer since before a loss of records was
+// repaired or accepted, at least $1 ago. The bound on expect_by lets it skip an ordinary backlog.
+const strandedSQL = `SELECT t.saga_id, t.destination
+FROM (
+	SELECT source, max(closed_at) AS closed_at FROM ebb.gaps WHERE cause IN ($4, $5) GROUP BY source
+	HAVING every(closed_at IS NOT NULL) AND max(closed_at) <= statement_timestamp() - $1::interval
+) AS g
+JOIN ebb.steps t ON t.state = 'EXPECTED' AND t.expect_by < g.closed_at + $2::interval AND t.created_at < g.closed_at
+JOIN ebb.sagas s ON s.id = t.saga_id AND s.aggregate_type = g.source
+ORDER BY s.aggregate_version LIMIT $3`
+
+// releaseStranded lets the steps proceed whose event another group stored, but whose own group will
+// never read it. They wait until the gap is closed, and for another grace period, so that they do not
+// overtake the events that the recovery has sent again.
+func (s *Store) releaseStranded(ctx context.Context, grace time.Duration, limit int) error {
+	// CollectRows returns the error
+	rows, _ := s.pool.Query(ctx, strandedSQL, grace, s.cfg.ConsumeTimeout, limit, string(cdc.RecordsExpired), string(cdc.TopicLost))
+	steps, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (t SelectedStep, err error) {
+		err = row.Scan((*[16]byte)(&t.Saga), &t.Dest)
+		return t, err
+	})
+	if err != nil {
+		return err
+	}
+	if len(steps) == 0 {
+		return nil
+	}
+	ids := make([]saga.ID, len(steps))
+	for i, t := range steps {
+		ids[i] = t.Saga
+	}
+	owners, err := s.AggregatesOf(ctx, ids)
+	if err != nil {
+		return err
+	}
+	return s.transact(ctx, "release stranded steps", fullScopes(owners), func(u *unitOfWork) error {
+		for _, t := range steps {
+			if l := u.aggs[owners[t.Saga]]; l != nil && l.err == nil && l.agg.Find(t.Saga) != nil {
+				l.agg.Ingest(u.env, saga.Event{ID: t.Saga}, nil, t.Dest, 0)
+			}
+		}
+		return nil
+	})
 }
