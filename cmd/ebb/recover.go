@@ -38,7 +38,8 @@ func (*recoverCmd) Help() string {
 system. Lost commits are rebuilt from Kafka. A step that may have run without leaving a record is looked up, resent with
 its idempotency key, or parked. The command is safe to interrupt and rerun.
 
-Anything that cannot be restored is listed with the affected period, and services remain stopped until you pass
+The command acts on every gap that "ebb status" lists. Services can keep running, unless Ebb's database was restored.
+Anything that cannot be restored is listed with the affected period, and remains a problem until you pass
 --accept-loss. The command refuses to run on another installation's database, or on a copy while services still use the
 original.
 
@@ -53,8 +54,8 @@ Rows written before their source was added, or older than the retention period, 
 its order within its aggregate is unknown, the row is listed as held, and nothing is republished until you pass
 --release or --skip-held.
 
-If the Kafka Connect URL is set, the connector is stopped and its offsets are deleted. Run "ebb admin connector restart"
-afterward. Pass --connect= to skip this when the relay is streaming.
+If the Kafka Connect URL is set, the stream's connector is stopped, its offsets are deleted, and it is started again
+afterward, unless it was paused or a relay is running. Pass --connect= if you use the relay.
 
 Exits 0 if everything was restored or accepted, 1 if losses or held rows are listed, and 5 if the database is rejected,
 services are still running, or Kafka contradicts --nothing-lost.

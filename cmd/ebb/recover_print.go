@@ -15,53 +15,54 @@ import (
 )
 
 func (c *recoverCmd) print(w io.Writer, r recovery.Result) {
-	printRecovery(w, r.Report)
-	if r.Stream.Detected() {
-		for _, reason := range r.Stream.Reasons {
-			fmt.Fprintf(w, "events missing from Kafka: %s\n", reason)
-		}
+	switch {
+	case r.Reason != "":
+		printRecovery(w, r.Report)
+	case r.Err() == nil && !c.AcceptLoss:
+		fmt.Fprintf(w, "the database matches Kafka (%s); no data was lost\n", r.Server)
+	default:
+		fmt.Fprintf(w, "the database matches Kafka (%s)\n", r.Server)
 	}
-	if len(r.Stream.Reasons) > 0 {
-		since := "all events"
-		if !r.Stream.Since.IsZero() {
-			since = "since " + formatTime(r.Stream.Since)
-		}
-		verb := "republished"
-		if c.DryRun {
-			verb = "to republish"
-		}
-		fmt.Fprintf(w, "outbox events %s: %d (%s)\n", verb, r.Stream.Events, since)
-		if !r.Stream.ExpiredBefore.IsZero() {
-			fmt.Fprintf(w, "Ebb's own events before %s were published and have expired from ebb.outbox; they cannot be republished\n",
-				formatTime(r.Stream.ExpiredBefore))
-		}
-	}
-	printConnectorState(w, r)
+	c.printOwnStream(w, r)
 	for _, s := range r.Sources {
 		c.printSource(w, s)
 	}
 	printComparison(w, r.Rows)
 }
 
-func printConnectorState(w io.Writer, r recovery.Result) {
-	lost := r.Reason != "" || len(r.Stream.Reasons) > 0
-	switch c := r.Connector; {
-	case c == nil, !lost && c.State != connector.Stopped:
-	case !lost: // a prior recovery was killed just before exiting, or the relay is streaming
-		fmt.Fprintf(w, "connector %s is stopped: run `ebb admin connector restart` to resume it, unless you use the relay\n", c.Name)
-	case c.OffsetsDeleted:
-		fmt.Fprintf(w, "connector %s is stopped and its offsets were deleted: run %s to resume it, unless you use the relay\n",
-			c.Name, suggest.RestartConnector("").Code())
-	default:
-		fmt.Fprintf(w, "connector %s is %s: it will be stopped and its offsets deleted\n", c.Name, c.State)
+func (c *recoverCmd) printOwnStream(w io.Writer, r recovery.Result) {
+	s := r.Stream
+	if len(s.Reasons) > 0 {
+		fmt.Fprintf(w, "%s: %s\n", audit.StreamName(""), strings.Join(s.Reasons, "; "))
+		fmt.Fprintf(w, "rows %s: %d\n", republishVerb(s), s.Events)
+	}
+	printLosses(w, s)
+	if con := s.Connector; con != nil && c.DryRun && (r.Reason != "" || len(s.Reasons) > 0) {
+		fmt.Fprintf(w, "connector %s is %s: it will be stopped and its offsets deleted\n", con.Name, con.State)
+	} else if r.Report.Err() == nil {
+		printConnectorState(w, s)
+	}
+}
+
+func republishVerb(s *recovery.StreamResult) string {
+	if s.Finished {
+		return "republished"
+	}
+	return "to republish"
+}
+
+func printConnectorState(w io.Writer, s *recovery.StreamResult) {
+	switch con := s.Connector; {
+	case con == nil:
+	case con.State == connector.Running && con.OffsetsDeleted:
+		fmt.Fprintf(w, "connector %s was restarted from its slot\n", con.Name)
+	case con.State == connector.Stopped && s.Err() == nil:
+		fmt.Fprintf(w, "connector %s is stopped: run %s to resume it, unless you use the relay\n",
+			con.Name, suggest.RestartConnector(s.Source).Code())
 	}
 }
 
 func printRecovery(w io.Writer, r *recovery.Report) {
-	if r.Reason == "" {
-		fmt.Fprintf(w, "the database matches Kafka (%s); no data was lost\n", r.Server)
-		return
-	}
 	var events []string
 	for _, topic := range slices.Sorted(maps.Keys(r.Events)) {
 		events = append(events, fmt.Sprintf("%d in %s", r.Events[topic], topic))
@@ -115,35 +116,25 @@ func printManualSteps(w io.Writer, steps []recovery.ManualStep) {
 	}
 }
 
-func (c *recoverCmd) printSource(w io.Writer, s *recovery.SourceResult) {
+func (c *recoverCmd) printSource(w io.Writer, s *recovery.StreamResult) {
 	if len(s.Reasons) > 0 {
 		fmt.Fprintf(w, "source %s: %s\n", s.Source, strings.Join(s.Reasons, "; "))
 	} else if s.Err() == nil {
 		fmt.Fprintf(w, "source %s: nothing to recover\n", s.Source)
 	}
-	if s.Planned() {
-		verb := "to republish"
-		if s.Finished {
-			verb = "republished"
-		}
+	if s.Planned {
 		fmt.Fprintf(w, "rows %s: %d, of which %d new events that can cause calls; not sent: %d from before the source, %d past retention, "+
-			"%d skipped, %d held\n", verb, s.Events, s.New, s.Prior, s.Expired, s.Skipped, s.HeldCount)
+			"%d skipped, %d held\n", republishVerb(s), s.Events, s.New, s.Prior, s.Expired, s.Skipped, s.HeldCount)
 	}
 	for _, row := range s.Held { // all of them, because --release and --skip-held apply to all
 		fmt.Fprintf(w, "HELD        %s:%s  %s/%s  %s\n", s.Source, row.ID, row.Source, escape(row.AggregateID), row.Reason)
 	}
 	printUnlisted(w, "held rows", s.HeldCount-len(s.Held))
-	printSourceLosses(w, s)
-	for _, note := range s.Notes {
-		fmt.Fprintf(w, "note        %s\n", note)
-	}
+	printLosses(w, s)
 	if s.Outcomes > 0 {
 		fmt.Fprintf(w, "outcomes resent: %d\n", s.Outcomes)
 	}
-	if con := s.Connector; con != nil && con.State == connector.Stopped && s.Err() == nil {
-		fmt.Fprintf(w, "connector %s is stopped: run %s to resume it, unless you use the relay\n",
-			con.Name, suggest.RestartConnector(s.Source).Code())
-	}
+	printConnectorState(w, s)
 	printComparison(w, s.Rows)
 }
 
@@ -153,7 +144,7 @@ func printUnlisted(w io.Writer, what string, n int) {
 	}
 }
 
-func printSourceLosses(w io.Writer, s *recovery.SourceResult) {
+func printLosses(w io.Writer, s *recovery.StreamResult) {
 	for _, lost := range s.Lost {
 		fmt.Fprintf(w, "LOST        %s  event %s  %s/%s  %s  %s  %s\n", formatTime(lost.Time), lost.ID, lost.Source, escape(lost.AggregateID),
 			lost.Type,
@@ -175,6 +166,9 @@ func printSourceLosses(w io.Writer, s *recovery.SourceResult) {
 			from = formatTime(p.From)
 		}
 		fmt.Fprintf(w, "LOSS        from %s to %s  %s\n", from, formatTime(p.To), p.Reason)
+	}
+	for _, note := range s.Notes {
+		fmt.Fprintf(w, "note        %s\n", note)
 	}
 }
 

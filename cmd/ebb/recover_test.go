@@ -77,8 +77,8 @@ func (r *recoveryFixture) state() connector.State {
 }
 
 // TestRecover_StopsConnector checks that, wherever the recovery is killed, the connector is stopped
-// before the slot changes and its offsets are deleted before any service starts. It stays stopped
-// until an operator resumes it.
+// before the slot changes and its offsets are deleted before any service starts. It resumes once
+// the recovery has finished.
 func TestRecover_StopsConnector(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
@@ -89,19 +89,22 @@ func TestRecover_StopsConnector(t *testing.T) {
 	require.Contains(t, stdout, "connector ebb-outbox is RUNNING: it will be stopped and its offsets deleted", stderr)
 	r.crashAt("recover.begun")
 	require.Equal(t, connector.Running, r.state())
-	r.crashAt("republish.sent")
-	require.Equal(t, connector.Stopped, r.state())
-	require.Zero(t, forgotten())
-	for n, point := range []string{"recover.stream", "recover.groups"} {
+	r.crashAt("republish.recorded")
+	require.Equal(t, connector.Running, r.state())
+	points := []string{"republish.stopped", "republish.slot", "republish.sent", "republish.accepted", "recover.stream", "recover.groups"}
+	for n, point := range points {
 		r.crashAt(point)
-		require.Equal(t, n+1, forgotten())
+		require.Equal(t, connector.Stopped, r.state(), point)
+		require.Equal(t, n+1, forgotten(), point)
 	}
 
 	status, stdout, stderr = r.recover("--reason", "restored")
 	require.Equal(t, exitOK, status, stderr)
-	require.Contains(t, stdout, "connector ebb-outbox is stopped and its offsets were deleted: run `ebb admin connector restart`")
-	require.Equal(t, connector.Stopped, r.state())
-	require.Equal(t, 3, forgotten())
+	require.Contains(t, stdout, "connector ebb-outbox was restarted")
+	require.Equal(t, connector.Running, r.state())
+
+	status, _, stderr = ebb(t, "admin", "connector", "stop", "--connect", r.connect.URL, "--dsn", r.args[1], "--slot", r.args[3])
+	require.Equal(t, exitOK, status, stderr)
 	status, stdout, stderr = r.recover("--reason", "killed just before exit")
 	require.Equal(t, exitOK, status, stderr)
 	require.Contains(t, stdout, "connector ebb-outbox is stopped: run `ebb admin connector restart`")
@@ -110,7 +113,7 @@ func TestRecover_StopsConnector(t *testing.T) {
 	status, stdout, stderr = r.recover("--reason", "again", "--json")
 	require.Equal(t, exitOK, status, stderr)
 	require.Equal(t, map[string]any{"name": "ebb-outbox", "state": "RUNNING", "offsetsDeleted": false},
-		parseJSONLines(t, stdout)[0]["connector"])
+		parseJSONLines(t, stdout)[0]["stream"].(map[string]any)["connector"])
 	require.Equal(t, connector.Running, r.state(), "the connector is untouched if the database is healthy")
 }
 

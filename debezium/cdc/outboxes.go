@@ -56,22 +56,19 @@ func (o Outbox) storeStart(ctx context.Context, tx pgx.Tx, start time.Time) erro
 	return err
 }
 
-// Recovered is [Accept] for a source, and closes all of its gaps. Later recoveries ignore the rows and
+// Recovered is [Accept] for a source. Later recoveries ignore the rows and
 // lost events whose keys the query excluded returns. If backfilled is set, the rows that predate the
 // source are no longer excluded.
-func (o Outbox) Recovered(ctx context.Context, ebb Writer, excluded string, backfilled bool) error {
+func (o Outbox) Recovered(ctx context.Context, ebb Writer, how Resolution, excluded string, backfilled bool) error {
 	start := o.Start
 	if start.IsZero() { // an operator has now decided on every row, but their ages remain unknown
 		start = time.Unix(0, 0)
 	}
 	err := pgx.BeginFunc(ctx, ebb, func(tx pgx.Tx) error {
-		if err := Accept(ctx, tx, o.Observation, Repaired); err != nil {
+		if err := Accept(ctx, tx, o.Observation, how); err != nil {
 			return err
 		}
 		if err := o.storeStart(ctx, tx, start); err != nil {
-			return err
-		}
-		if err := CloseGapsOf(ctx, tx, o.Spec.Aggregate, Repaired); err != nil {
 			return err
 		}
 		var b pgx.Batch

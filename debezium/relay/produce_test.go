@@ -3,11 +3,9 @@ package relay_test
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -24,7 +22,7 @@ func TestRun_OmitsOnlyPayloadsThatKafkaRejects(t *testing.T) {
 		b.exec(t, "INSERT INTO outbox SELECT $1, 'o', 'k', string_agg(uuid_send(gen_random_uuid()), '') FROM generate_series(1, $2::int)",
 			id, size/16)
 	}
-	_, err := relay.Republish(t.Context(), b.cfg, time.Time{})
+	_, err := b.republish(t, "true")
 	require.NoError(t, err)
 	b.start(t)
 	require.EqualValues(t, 2*len(sizes), b.countAfterConfirm(t, topic))

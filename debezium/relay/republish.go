@@ -17,7 +17,6 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/internal/names"
-	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
@@ -31,52 +30,6 @@ type SelectedRow struct {
 	Location string
 	// Time is sent in the header [schemas.HeaderRowTime], unless it is zero.
 	Time time.Time
-}
-
-// Republish resends to Kafka all events created in published outboxes since the given time, and
-// returns the number sent. The records and their IDs are identical to those written by Run and the
-// Debezium connector, so consumers can deduplicate them.
-//
-// Republish restores events lost from a slot or topic. Call it after creating the new slot, so that
-// every committed row is either visible or captured by the slot. It returns an error if the slot is
-// in use, because concurrent streaming could reorder an aggregate's events. It does not modify the
-// database and is safe to repeat.
-func Republish(ctx context.Context, cfg Config, since time.Time) (int, error) {
-	cfg = cfg.withDefaults()
-	if err := cfg.validate(); err != nil {
-		return 0, err
-	}
-	conn, err := pgsession.Connect(ctx, cfg.DSN, "ebb-republish")
-	if err != nil {
-		return 0, fmt.Errorf("connect to PostgreSQL: %w", err)
-	}
-	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
-	slot, err := cdc.ReadSlot(ctx, conn, cfg.Slot)
-	if err != nil {
-		return 0, err
-	}
-	if slot.Active() {
-		return 0, fmt.Errorf("republish events: stop the slot's reader first: %w", &slotBusyError{slot: cfg.Slot, holder: slot.ActivePID})
-	}
-	r, err := NewRepublisher(cfg, conn)
-	if err != nil {
-		return 0, err
-	}
-	defer r.Close()
-	outboxes, err := publishedOutboxes(ctx, conn, cfg.Publication)
-	if err != nil {
-		return 0, err
-	}
-	total := 0
-	for _, o := range outboxes {
-		n, err := r.send(ctx, o, since)
-		total += n
-		err = errors.Join(err, r.acked.Err())
-		if err != nil {
-			return total, fmt.Errorf("republish events from %s.%s: %w", o.Namespace, o.RelationName, err)
-		}
-	}
-	return total, nil
 }
 
 // Republisher sends outbox rows to Kafka, as the records that the relay and Debezium write. Nothing may
@@ -223,9 +176,26 @@ func (r *Republisher) SendRows(ctx context.Context, rows []SelectedRow) error {
 	return nil
 }
 
-// send sends the rows of an outbox with the fixed layout that were created since the given time, oldest
-// first, or all rows if there is no created_at column.
-func (r *Republisher) send(ctx context.Context, outbox *pglogrepl.RelationMessage, since time.Time) (sent int, err error) {
+// SendTable sends the rows of a published outbox with the fixed layout that satisfy an SQL condition,
+// oldest first, and returns their number once Kafka has acknowledged them. table is in schema.table form.
+func (r *Republisher) SendTable(ctx context.Context, table, condition string) (sent int, err error) {
+	outboxes, err := publishedOutboxes(ctx, r.conn, r.cfg.Publication)
+	if err != nil {
+		return 0, err
+	}
+	i := slices.IndexFunc(outboxes, func(o *pglogrepl.RelationMessage) bool { return o.Namespace+"."+o.RelationName == table })
+	if i < 0 {
+		return 0, fmt.Errorf("publication %s does not include outbox %s", r.cfg.Publication, table)
+	}
+	sent, err = r.send(ctx, outboxes[i], condition)
+	err = errors.Join(err, r.acked.Err())
+	if err != nil {
+		return sent, fmt.Errorf("republish events from %s: %w", table, err)
+	}
+	return sent, nil
+}
+
+func (r *Republisher) send(ctx context.Context, outbox *pglogrepl.RelationMessage, condition string) (sent int, err error) {
 	router := newRouter(r.cfg, r.baseType)
 	if err := router.relation(outbox); err != nil {
 		return 0, err
@@ -235,11 +205,7 @@ func (r *Republisher) send(ctx context.Context, outbox *pglogrepl.RelationMessag
 	for i, c := range outbox.Columns {
 		columns[i] = c.Name
 	}
-	q := Query{Tail: "ORDER BY " + RowOrder(outbox.Namespace, columns)}
-	if slices.Contains(columns, "created_at") {
-		q.Tail = "WHERE created_at >= $1 " + q.Tail
-		q.Args = []any{since}
-	}
+	q := Query{Tail: "WHERE " + condition + " ORDER BY " + RowOrder(outbox.Namespace, columns)}
 	table := pgx.Identifier{outbox.Namespace, outbox.RelationName}.Sanitize()
 	err = readRows(ctx, r.conn, table, columns, q, func(row []cell, extra []pgtype.Text) error {
 		record, err := router.validate(p, row)

@@ -3,7 +3,6 @@ package relay_test
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -12,7 +11,21 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// Regardless of the outbox schema, Republish sends the same records as the relay, in the same
+// republish sends the rows of the outbox that satisfy an SQL condition.
+func (b *fixture) republish(t *testing.T, condition string) (int, error) {
+	t.Helper()
+	conn, err := b.pool.Acquire(t.Context())
+	require.NoError(t, err)
+	defer conn.Release()
+	var table string
+	require.NoError(t, conn.QueryRow(t.Context(), "SELECT current_schema || '.outbox'").Scan(&table))
+	publisher, err := relay.NewRepublisher(b.cfg, conn.Conn())
+	require.NoError(t, err)
+	defer publisher.Close()
+	return publisher.SendTable(t.Context(), table, condition)
+}
+
+// Regardless of the outbox schema, a Republisher sends the same records as the relay, in the same
 // order.
 func TestRepublish_SendsIdenticalRecords(t *testing.T) {
 	testkit.Slow(t)
@@ -36,11 +49,9 @@ func TestRepublish_SendsIdenticalRecords(t *testing.T) {
 					SELECT 'o', i % 7, 'paid', '{"total": 12.30}' FROM generate_series(1, 50) i`)
 			}
 			require.EqualValues(t, n, b.countAfterConfirm(t, topic))
-			_, err := relay.Republish(t.Context(), b.cfg, time.Time{})
-			require.ErrorContains(t, err, "in use", "a later event could be published first")
 			require.NoError(t, r.stop())
 
-			sent, err := relay.Republish(t.Context(), b.cfg, time.Time{})
+			sent, err := b.republish(t, "true")
 			require.NoError(t, err)
 			require.Equal(t, n, sent)
 			byPartition := map[int32][]string{}
@@ -55,21 +66,21 @@ func TestRepublish_SendsIdenticalRecords(t *testing.T) {
 	}
 }
 
-// Rows older than the given time are skipped. An invalid row causes an error that includes its ID.
-func TestRepublish_Since(t *testing.T) {
+// Only the selected rows are sent. An invalid row causes an error that includes its ID.
+func TestRepublish_Condition(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
 	b := setup(t, goldenTable, map[string]int32{topic: 1})
 	b.exec(t, `INSERT INTO outbox (id, aggregatetype, aggregateid, type, payload, created_at) VALUES
 		('00000000-0000-0000-0000-000000000001', 'o', 'k', 't', '', now() - interval '2 days'),
 			('00000000-0000-0000-0000-000000000002', 'o', 'k', 't', '', now())`)
-	sent, err := relay.Republish(t.Context(), b.cfg, time.Now().Add(-24*time.Hour))
+	sent, err := b.republish(t, "created_at >= now() - interval '1 day'")
 	require.NoError(t, err)
 	require.Equal(t, 1, sent)
 	require.Equal(t, kgo.RecordHeader{Key: "id", Value: []byte("00000000-0000-0000-0000-000000000002")}, b.read(t, topic, 1)[0].Headers[0])
 	b.exec(t, `INSERT INTO outbox (id, aggregatetype, aggregateid, type, payload)
 		VALUES ('00000000-0000-0000-0000-000000000003', 'a b', 'k', 't', '')`)
-	_, err = relay.Republish(t.Context(), b.cfg, time.Time{})
+	_, err = b.republish(t, "true")
 	require.ErrorContains(t, err, "00000000-0000-0000-0000-000000000003")
 }
 
@@ -79,7 +90,7 @@ func TestRepublish_KeepsVersionOrderWhenClockWentBackward(t *testing.T) {
 	b := setup(t, goldenTable, map[string]int32{topic: 1})
 	b.exec(t, `INSERT INTO outbox (id, aggregatetype, aggregateid, type, payload, created_at, version)
 		SELECT gen_random_uuid(), 'o', 'k', 't', v::text::bytea, now() - v * interval '1 minute', v FROM generate_series(9, 11) v`)
-	_, err := relay.Republish(t.Context(), b.cfg, time.Time{})
+	_, err := b.republish(t, "true")
 	require.NoError(t, err)
 	var versions []string
 	for _, r := range b.read(t, topic, 3) {

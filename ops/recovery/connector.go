@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/internal/failpoint"
+	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/suggest"
-	"github.com/ebbline/ebb/ops/republish"
 )
 
 // Connector is the Debezium connector, whose offsets refer to a slot that may have been lost. A nil
@@ -21,6 +23,7 @@ type Connector struct {
 
 	client *connector.Client
 	lsn    uint64
+	paused bool // by an operator, before the recovery
 }
 
 // NoConnectorError means that Kafka Connect has no connector with the name.
@@ -59,7 +62,7 @@ func FindSourceConnector(ctx context.Context, client *connector.Client, name, so
 	if err != nil {
 		return nil, err
 	}
-	return &Connector{Name: name, State: status.OverallState(), client: client, lsn: lsn}, nil
+	return &Connector{Name: name, State: status.OverallState(), client: client, lsn: lsn, paused: status.Connector.State == connector.Paused}, nil
 }
 
 // Offset returns the WAL position up to which the connector had published when it was found, or 0.
@@ -70,41 +73,43 @@ func (c *Connector) Offset() uint64 {
 	return c.lsn
 }
 
-// find returns what the change stream has lost, taking the connector's offsets into account.
-func (c *Connector) find(ctx context.Context, stream republish.Config) (republish.Loss, error) {
-	stream.ConnectorLSN = c.Offset()
-	return republish.Find(ctx, stream)
-}
-
-// restore republishes the events that never reached Kafka.
-func (c *Connector) restore(ctx context.Context, stream republish.Config, loss *republish.Loss) error {
-	return c.Restore(ctx, stream.DSN, stream.Slot, func() error { return republish.Run(ctx, stream, loss) })
-}
-
-// Restore calls repair while the connector is stopped and its slot in the database at dsn is free,
-// and then deletes the connector's offsets. The connector stays stopped, because only the operator
-// knows whether it or the relay should stream next.
-func (c *Connector) Restore(ctx context.Context, dsn, slot string, repair func() error) error {
+// reset stops the connector and deletes its offsets, with which it would skip rows after a restore.
+func (c *Connector) reset(ctx context.Context) error {
 	if c == nil {
-		return repair()
+		return nil
 	}
-	stopping, cancel := context.WithTimeout(ctx, connector.TransitionTimeout)
+	ctx, cancel := context.WithTimeout(ctx, connector.TransitionTimeout)
 	defer cancel()
-	if err := connector.StopAndWait(stopping, c.client, c.Name); err != nil {
+	if err := connector.ResetOffsets(ctx, c.client, c.Name); err != nil {
 		return err
 	}
 	c.State = connector.Stopped
-	if err := connector.AwaitSlotFree(stopping, dsn, slot); err != nil {
-		return err
-	}
-	if err := repair(); err != nil {
-		return err
-	}
-	deleting, cancel := context.WithTimeout(ctx, connector.TransitionTimeout)
-	defer cancel()
-	if err := connector.ResetOffsets(deleting, c.client, c.Name); err != nil {
-		return err
-	}
 	c.OffsetsDeleted = true
+	c.lsn = 0
+	return nil
+}
+
+// resume starts a connector that reset has stopped, unless an operator had paused it or the relay streams
+// its source instead.
+func (c *Connector) resume(ctx context.Context, cfg Config, source string) error {
+	if c == nil || !c.OffsetsDeleted || c.paused || c.State != connector.Stopped {
+		return nil
+	}
+	if err := failpoint.Hit("recover.connector"); err != nil {
+		return err
+	}
+	instances, err := heartbeat.Instances(ctx, cfg.Pool)
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(instances, func(in heartbeat.Instance) bool { return !in.Silent && heartbeat.Streams(in.Service, source) }) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, connector.TransitionTimeout)
+	defer cancel()
+	if _, err := connector.RestartOrResume(ctx, c.client, c.Name); err != nil {
+		return fmt.Errorf("resume connector %s: %w; run %s", c.Name, err, suggest.RestartConnector(source).Code())
+	}
+	c.State = connector.Running
 	return nil
 }

@@ -33,5 +33,5 @@
 // # Failpoints
 //
 // recover.begun, recover.stream, recover.ids, recover.doubt, recover.sagas, recover.results,
-// recover.groups (package failpoint).
+// recover.groups, recover.connector (package failpoint).
 package recovery

@@ -111,7 +111,8 @@ type Recovery struct {
 	client   *kgo.Client
 	admin    *kadm.Client
 
-	streamLoss republish.Loss
+	// stream is the repair of Ebb's own stream.
+	stream *StreamResult
 }
 
 // Open connects to the database and to Kafka.
@@ -128,7 +129,7 @@ func Open(ctx context.Context, cfg Config) (*Recovery, error) {
 		client.Close()
 		return nil, err
 	}
-	return &Recovery{cfg: cfg, identity: identity, client: client, admin: kadm.NewClient(client)}, nil
+	return &Recovery{cfg: cfg, identity: identity, client: client, admin: kadm.NewClient(client), stream: &StreamResult{Connector: cfg.Connector}}, nil
 }
 
 // Close releases the lock on the database.

@@ -14,13 +14,13 @@ import (
 // Result is what [Run] found and restored.
 type Result struct {
 	*Report
-	Stream    *republish.Loss `json:"stream"`
-	Connector *Connector      `json:"connector,omitempty"`
+	// Stream describes the repair of Ebb's own stream.
+	Stream *StreamResult `json:"stream"`
 	// Sources lists the sources that required a recovery or could not be checked.
-	Sources []*SourceResult `json:"sources"`
+	Sources []*StreamResult `json:"sources"`
 	Comparison
 
-	required bool // a dry run found that Ebb's database or its stream must be recovered
+	required bool // a dry run found that Ebb's database must be recovered
 }
 
 // ErrInvalid is returned for options that do not apply to the installation. Nothing was changed.
@@ -34,7 +34,7 @@ func (r Result) Err() error {
 		return errRequired
 	}
 	problems := []error{r.Report.Err(), r.failure}
-	for _, s := range r.Sources {
+	for _, s := range append([]*StreamResult{r.Stream}, r.Sources...) {
 		if s.Err() != nil { // Ebb's database is recovered, so callers must not take the cause for its own
 			problems = append(problems, errors.New(s.Err().Error()))
 		}
@@ -67,54 +67,81 @@ func Run(ctx context.Context, cfg Config) (Result, error) {
 		return Result{}, err
 	}
 	defer r.Close()
-	out := Result{Stream: &r.streamLoss, Connector: cfg.Connector, Sources: []*SourceResult{}}
+	out := Result{Stream: r.stream, Sources: []*StreamResult{}}
 	if err := r.CheckOwner(ctx); err != nil {
 		if _, ok := errors.AsType[*dbidentity.RejectedError](err); ok {
 			err = fmt.Errorf("%w. Nothing was changed. To permanently fence off the other database, pass --takeover", err)
 		}
 		return out, err
 	}
-	r.streamLoss, err = cfg.Connector.find(ctx, cfg.Stream)
-	if err != nil {
-		return out, err
+	if cfg.DryRun {
+		out.Report, err = r.Inspect(ctx)
+	} else {
+		out.Report, err = r.Apply(ctx)
 	}
-	out.Report, err = r.run(ctx)
+	if isPending(err) { // the stream has lost events, so the later phases did not run
+		out.Changes = nil
+		out.Stream.fail(errors.Unwrap(err))
+		return out, nil
+	}
 	if err != nil {
 		return out, err
 	}
 	if !cfg.DryRun && out.Report.Err() != nil {
 		return out, nil
 	}
-	out.Sources, err = r.recoverSources(ctx)
+	restored := out.Reason != ""
+	if err := r.recoverOwnStream(ctx, restored); err != nil {
+		return out, err
+	}
+	out.Sources, err = r.recoverSources(ctx, restored)
 	if err != nil {
 		return out, err
 	}
-	out.required = cfg.DryRun && (out.Reason != "" || out.Stream.Detected())
-	if cfg.DryRun && !out.required { // otherwise the rows or the slot cannot be trusted
+	out.required = cfg.DryRun && restored
+	if cfg.DryRun && !restored && out.Stream.Err() == nil { // otherwise the rows or the slot cannot be trusted
 		out.Comparison = compareRows(ctx, cfg, "")
 	}
 	return out, nil
 }
 
-func (r *Recovery) run(ctx context.Context) (*Report, error) {
-	if r.cfg.DryRun {
-		if err := republish.Preview(ctx, r.cfg.Stream, &r.streamLoss); err != nil {
-			return nil, err
-		}
-		return r.Inspect(ctx)
-	}
-	out, err := r.Apply(ctx)
-	if err == nil && out.Reason == "" && (len(r.streamLoss.Reasons) > 0 || r.streamLoss.Moved) {
-		r.cfg.progress(0, 1, "restoring stream")
-		err = r.restoreStream(ctx, false) // only the stream needs recovery
-	}
-	return out, err
-}
-
-// restoreStream restores Ebb's own stream. restored reports whether the database has lost commits.
-func (r *Recovery) restoreStream(ctx context.Context, restored bool) error {
-	if err := republish.MarkSources(ctx, r.cfg.Stream, restored); err != nil {
+// restoreStream repairs Ebb's own stream as a phase of the database's recovery. lostCommits reports
+// whether the database has lost any.
+func (r *Recovery) restoreStream(ctx context.Context, lostCommits bool) error {
+	cfg := r.cfg
+	cfg.Stream.Restoring = true
+	cfg.Stream.AcceptLoss = cfg.AcceptLoss
+	if err := republish.MarkSources(ctx, cfg.Stream, lostCommits); err != nil {
 		return err
 	}
-	return r.cfg.Connector.restore(ctx, r.cfg.Stream, &r.streamLoss)
+	err := r.stream.repair(ctx, cfg, false)
+	if isPending(err) && r.stream.Finished { // the remaining gaps do not stop the stream
+		return nil
+	}
+	return err
+}
+
+// recoverOwnStream repairs Ebb's own stream while services may be running. If this run has recovered the
+// database, only the gaps that the journal has restored, or that restoreStream has left open, remain.
+func (r *Recovery) recoverOwnStream(ctx context.Context, restored bool) error {
+	cfg := r.cfg
+	cfg.Stream.AcceptLoss = cfg.AcceptLoss
+	cfg.Stream.Restoring = restored && cfg.DryRun
+	out := r.stream
+	earlier := out.Report
+	if earlier.Finished {
+		cfg.Stream.Since = time.Time{}
+	}
+	err := out.repair(ctx, cfg, false)
+	if isPending(err) {
+		out.fail(err)
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if earlier.Finished && len(out.Reasons) == 0 {
+		out.Report = earlier
+	}
+	return out.Connector.resume(ctx, cfg, "")
 }

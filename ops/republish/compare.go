@@ -72,7 +72,7 @@ func (c *comparison) close() {
 // load fills the comparison's tables. It reads the rows after the events, so that each event was
 // committed before the snapshot, and the slot after the rows, so that it has every row that it will
 // deliver.
-func (s *Source) load(ctx context.Context, c *comparison) error {
+func (s *Stream) load(ctx context.Context, c *comparison) error {
 	mapping := inbox.NewMapping(s.cfg.Namespace, s.spec, s.cfg.Decoder)
 	if err := c.loadStored(ctx); err != nil {
 		return err

@@ -1,24 +1,30 @@
-// Package republish repairs the change stream from the outboxes to Kafka after the replication slot
-// or a topic is lost.
+// Package republish repairs the stream from an outbox to Kafka. One sequence, [Stream.Run], serves every
+// cause of a [cdc.Gap], for sources and for Ebb's own outbox, while services keep running:
 //
-//	slot     dropped and recreated if it cannot deliver all rows
-//	topics   created if missing
-//	rows     resent from all outboxes, starting a day before the last commit known to be in Kafka
-//	relay    resumes from the slot
+//	record   the gaps in Ebb's database; this stops the relay's stream and survives a killed run
+//	stop     the connector, and disconnect the slot's reader
+//	renew    the topics, the publication and the slot
+//	compare  the table with the topic and the stored events
+//	resend   the rows that Kafka lacks; see [Plan] for those of a source
+//	accept   the slot's position, and close the gaps
 //
-// Resending needs no comparison with Kafka, because records keep their IDs and consumers ignore
-// duplicates. Per-aggregate order is preserved, because nothing streams from the slot during a run.
-// A killed run is repeated from the start.
+// Nothing reads the slot during a run, so new rows cannot overtake the missed ones. Records keep their
+// IDs and consumers ignore duplicates, so a killed run is repeated from the start.
 //
-// # Sources
+// # Losses
 //
-// Each source has its own stream, which a [Source] recovers while services run:
+// A gap is closed as repaired only if the table can still supply its events. That is not the case for a
+// topic without a table, a table whose rows are deleted, a table that a restore has rewound, or one that
+// was pruned past the start of the gap. Such a gap stays open until the operator accepts the loss. If it
+// has stopped the stream, nothing is resent until then, so that the service can publish the events in order.
 //
-//	record   the gap in Ebb's database; this stops the stream and survives a killed run
-//	renew    the topic, the publication and the slot
-//	compare  the table with the stored events and the topic
-//	resend   the rows that the [Plan] selects
-//	resume   by clearing the gap
+// # Memory
 //
-// A run stops before resending while rows are held or losses have not been accepted.
+// Rows, records and events are compared in temporary tables of Ebb's database. The process holds a batch
+// of them, and the missed rows of one aggregate.
+//
+// # Failpoints
+//
+// republish.recorded, republish.stopped, republish.slot, relay.republished, republish.sent,
+// republish.accepted (package failpoint).
 package republish

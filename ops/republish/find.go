@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,82 +14,142 @@ import (
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/audit"
+	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/sources"
 )
 
-// Find sets Report.Reasons from the state of the source's table, slot and topic. It reads no rows and
-// changes nothing. connectorLSN is the offset of the source's Debezium connector, or 0.
-func (s *Source) Find(ctx context.Context, connectorLSN uint64) (err error) {
-	if s.conn == nil {
-		s.outbox.Gaps, err = cdc.OpenGaps(ctx, s.cfg.Pool)
-		s.outbox.Gaps = s.outbox.Gaps.Of(s.spec.Aggregate)
-	} else {
-		err = s.findTable(ctx)
-	}
+// Keys of the gaps that an operator's request causes.
+const (
+	keySince    = "since"
+	keyBackfill = "backfill"
+)
+
+// requestedSince returns the time from which an operator has asked for rows to be republished, or zero.
+func requestedSince(gaps cdc.Gaps) time.Time {
+	return slices.DeleteFunc(gaps.With(cdc.Requested), func(g cdc.Gap) bool { return g.Key != keySince }).From()
+}
+
+// Find sets Report.Reasons from the stream's open gaps and the state of its table, slot and topics. It
+// reads no rows and changes nothing. connectorLSN is the offset of the stream's Debezium connector, or 0.
+func (s *Stream) Find(ctx context.Context, connectorLSN uint64) (err error) {
+	s.outbox, err = s.readOutbox(ctx)
 	if err != nil {
 		return err
 	}
 	s.Report.Reasons = s.outbox.Gaps.Reasons()
-	reason, err := lostSourceTopic(ctx, s.cfg, s.spec)
-	s.lose(cdc.Gap{Cause: cdc.TopicLost, Reason: reason})
-	if err != nil {
+	s.Report.Detected = len(s.outbox.Gaps) > 0
+	if err := s.findLostTopics(ctx); err != nil {
 		return err
 	}
-	if s.conn == nil {
+	if err := s.findExpiredRecords(ctx); err != nil {
+		return err
+	}
+	if !s.HasTable() {
 		return nil
 	}
-	if err := s.findSlot(ctx, connectorLSN); err != nil {
+	if err := s.checkTable(ctx); err != nil {
+		return err
+	}
+	if err := s.findUnusableSlot(ctx); err != nil {
+		return err
+	}
+	if err := s.compareWithReader(ctx, connectorLSN); err != nil {
 		return err
 	}
 	if s.backfill() {
-		s.lose(cdc.Gap{Cause: cdc.Requested, Reason: "a backfill was requested"})
+		s.lose(cdc.Gap{Cause: cdc.Requested, Key: keyBackfill, Reason: "a backfill was requested"})
 	}
-	if !s.cfg.Since.IsZero() && len(s.Report.Reasons) == 0 {
-		if !s.outbox.Start.IsZero() { // otherwise every row requires a decision
-			s.since = s.cfg.Since
-		}
-		s.lose(cdc.Gap{Cause: cdc.Requested, Reason: reasonRequested})
+	if !s.cfg.Since.IsZero() {
+		s.lose(cdc.Gap{Cause: cdc.Requested, Key: keySince, Reason: "republishing was requested", From: s.cfg.Since})
 	}
 	return nil
 }
 
-// lose adds a loss to the gap, unless its reason is empty.
-func (s *Source) lose(loss cdc.Gap) {
-	if loss.Reason == "" || loss.Cause != cdc.Requested && s.outbox.Gaps.Has(loss.Cause) {
+// lose adds a gap, unless its reason is empty or its cause is known already.
+func (s *Stream) lose(g cdc.Gap) {
+	if g.Reason == "" || g.Cause != cdc.Requested && s.outbox.Gaps.Has(g.Cause) {
 		return
 	}
-	loss.Source = s.spec.Aggregate
-	s.outbox.Gaps = append(s.outbox.Gaps, loss)
+	g.Source = s.Report.Source
+	s.outbox.Gaps = append(s.outbox.Gaps, g)
 	s.Report.Reasons = s.outbox.Gaps.Reasons()
+	s.Report.Detected = s.Report.Detected || g.Key != keySince
 }
 
-func (s *Source) findTable(ctx context.Context) (err error) {
-	s.outbox, err = cdc.ReadOutbox(ctx, s.cfg.Pool, s.conn, s.spec, s.cfg.Slot)
-	if err != nil {
-		return err
+func (s *Stream) readOutbox(ctx context.Context) (o cdc.Outbox, err error) {
+	switch {
+	case s.isOwn():
+		o.Assessment, err = cdc.Check(ctx, s.cfg.Pool, s.conn, cdc.OwnStream(s.cfg.Slot), nil)
+	case s.HasTable():
+		o, err = cdc.ReadOutbox(ctx, s.cfg.Pool, s.conn, s.spec, s.cfg.Slot)
+	default:
+		o.Gaps, err = s.openGaps(ctx)
 	}
-	o := s.outbox
-	if !o.Exists() {
+	return o, err
+}
+
+// checkTable returns an error if a source's table is missing or does not match its mapping.
+func (s *Stream) checkTable(ctx context.Context) error {
+	if s.isOwn() {
+		return nil
+	}
+	if !s.outbox.Exists() {
 		return fmt.Errorf("table %s does not exist; recreate it, or run %s if it is retired",
 			s.spec.Outbox.Table, suggest.ForceRemoveSource(s.spec.Aggregate).Code())
 	}
 	return relay.CheckTable(ctx, s.conn, s.spec)
 }
 
-func (s *Source) findSlot(ctx context.Context, connectorLSN uint64) error {
-	lose := func(reason string) {
-		s.lose(cdc.Gap{Cause: cdc.SlotLost, Reason: "slot " + s.relay.Slot + " " + reason})
+func (s *Stream) findLostTopics(ctx context.Context) (err error) {
+	var reason string
+	switch {
+	case s.isOwn():
+		reason, err = lostOwnTopics(ctx, s.cfg)
+	case s.registered():
+		reason, err = lostSourceTopic(ctx, s.cfg, s.spec)
 	}
-	unusable, err := cdc.UnusableReason(ctx, s.relay.DSN, cdc.Config{Slot: s.relay.Slot, Publication: s.relay.Publication})
+	s.lose(cdc.Gap{Cause: cdc.TopicLost, Reason: reason})
+	return err
+}
+
+// findExpiredRecords finds the records that Kafka has deleted while no service was running to see it.
+func (s *Stream) findExpiredRecords(ctx context.Context) error {
+	if s.cfg.Restoring || s.outbox.Gaps.Has(cdc.TopicLost) {
+		return nil
+	}
+	client, err := s.cfg.Kafka.NewClient()
+	if err != nil {
+		return fmt.Errorf("create Kafka client: %w", err)
+	}
+	defer client.Close()
+	losses, err := inbox.FindLosses(ctx, s.cfg.Store, client)
+	if err != nil {
+		return err
+	}
+	s.expired = slices.DeleteFunc(losses, func(l inbox.Loss) bool { return l.Source != s.Report.Source })
+	for _, l := range s.expired {
+		s.lose(cdc.Gap{Cause: cdc.RecordsExpired, Reason: "Kafka deleted records of " + l.Partition.Topic + " before they were read"})
+	}
+	return nil
+}
+
+func (s *Stream) findUnusableSlot(ctx context.Context) error {
+	o := s.outbox
+	unusable, err := cdc.UnusableReason(ctx, s.relay.DSN, cdc.Config{Slot: o.Stream.Slot, Publication: o.Stream.Publication})
 	if err != nil {
 		return err
 	}
 	// A slot cannot decode rows from a time at which its publication did not exist, nor the columns
 	// that it omitted.
-	s.dropSlot = unusable != "" || s.outbox.PublicationReplaced() || s.outbox.Publication.Defect.OmitsColumns
+	s.dropSlot = unusable != "" || o.PublicationReplaced() || o.Publication.Defect.OmitsColumns
 	if unusable != "" {
-		lose("is unusable: " + unusable)
+		s.lose(cdc.Gap{Cause: cdc.SlotLost, Reason: "slot " + o.Stream.Slot + " is unusable: " + unusable, From: o.Record.StreamedUntil})
 	}
+	return nil
+}
+
+// compareWithReader compares the server and the slot with the reader's position, which is kept in Kafka.
+func (s *Stream) compareWithReader(ctx context.Context, connectorLSN uint64) error {
 	stream, err := relay.Check(ctx, s.relay, connectorLSN)
 	if err != nil {
 		return err
@@ -101,8 +162,8 @@ func (s *Source) findSlot(ctx context.Context, connectorLSN uint64) error {
 
 // Verify compares the rows of a source in which Find saw nothing wrong with its events. It finds
 // losses that left no other trace, such as a restore after which the WAL has caught up.
-func (s *Source) Verify(ctx context.Context) error {
-	if s.conn == nil || s.spec.Outbox.RowsDeleted() || len(s.Report.Reasons) > 0 {
+func (s *Stream) Verify(ctx context.Context) error {
+	if s.isOwn() || !s.HasTable() || s.spec.Outbox.RowsDeleted() || len(s.Report.Reasons) > 0 {
 		return nil
 	}
 	if err := s.Preview(ctx); err != nil {
@@ -125,8 +186,9 @@ func (s *Source) Verify(ctx context.Context) error {
 	for _, skipped := range report.Skipped {
 		s.Report.note("its rows were not compared with its topic: %s", skipped.Reason)
 	}
-	if report.Lost() > 0 {
-		s.lose(cdc.Gap{Cause: cdc.RowsMissing, Reason: "rows are missing from topic " + s.spec.Topic(s.relay.Namespace)})
+	missing := slices.DeleteFunc(report.Missing, func(m audit.Missing) bool { return m.Deleted })
+	if len(missing) > 0 { // they are in order
+		s.lose(cdc.Gap{Cause: cdc.RowsMissing, Reason: "rows are missing from topic " + s.spec.Topic(s.cfg.Namespace), From: missing[0].CreatedAt})
 	}
 	return nil
 }
@@ -153,6 +215,15 @@ func lostSourceTopic(ctx context.Context, cfg Config, spec *sources.Spec) (strin
 		return "", nil
 	}
 	return "topic " + spec.Topic(cfg.Namespace) + " is missing", nil
+}
+
+// lostOwnTopics describes the loss of the topics that belong to no source, or returns "".
+func lostOwnTopics(ctx context.Context, cfg Config) (string, error) {
+	deleted, changed, err := lostTopics(ctx, cfg)
+	if len(deleted) > 0 {
+		changed = append(changed, "missing topics: "+strings.Join(deleted, ", "))
+	}
+	return strings.Join(changed, "; "), err
 }
 
 // MarkSources records the gaps of sources before a recovery of Ebb's database removes the evidence:

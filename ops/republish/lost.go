@@ -162,7 +162,7 @@ func (c *comparison) listLost(ctx context.Context, l losses) ([]LostEvent, error
 
 // sequence returns the quoted name of the sequence of the ID column, or "". last is its latest value,
 // or -1 if this role cannot read it.
-func (s *Source) sequence(ctx context.Context) (name string, last int64, err error) {
+func (s *Stream) sequence(ctx context.Context) (name string, last int64, err error) {
 	if !s.outbox.Serial() {
 		return "", -1, nil
 	}
@@ -176,8 +176,8 @@ func (s *Source) sequence(ctx context.Context) (name string, last int64, err err
 }
 
 // findLost adds the events that the table has lost to the report. sequence and last are the results of
-// [Source.sequence].
-func (s *Source) findLost(ctx context.Context, c *comparison, sequence string, last int64) error {
+// [Stream.sequence].
+func (s *Stream) findLost(ctx context.Context, c *comparison, sequence string, last int64) error {
 	r := &s.Report
 	restored := !s.cfg.NothingLost && (s.outbox.Gaps.Restored() || s.outbox.PublicationReplaced())
 	var rewound bool
@@ -217,7 +217,7 @@ func (s *Source) findLost(ctx context.Context, c *comparison, sequence string, l
 	return nil
 }
 
-func (r *SourceReport) noteChangedRows(l losses) {
+func (r *Report) noteChangedRows(l losses) {
 	if l.reused.total > 0 {
 		r.note("rows %s reuse the IDs of lost events and become dead letters; `ebb dlq retry` sends them as new events", l.reused)
 	}

@@ -141,7 +141,7 @@ func TestComparison_FindLossesOfUpdatedRows(t *testing.T) {
 			found, err := f.findLosses(t.Context(), c.restored)
 			require.NoError(t, err)
 			require.Equal(t, c.lost, found.count)
-			var r SourceReport
+			var r Report
 			r.noteChangedRows(found)
 			require.Contains(t, r.Notes[len(r.Notes)-1], c.note)
 			plan := newPlan(f.outbox, time.Time{}, Decisions{})
@@ -188,7 +188,7 @@ func TestSource_FindPruned(t *testing.T) {
 	_, err = conn.Exec(t.Context(), "CREATE TABLE public.log (n int); INSERT INTO public.log VALUES (0), (2)")
 	require.NoError(t, err)
 	slotLost := cdc.Gap{Cause: cdc.SlotLost}
-	expired := cdc.Gap{Cause: cdc.RecordsExpired, From: time.Unix(2, 0)}
+	expired := cdc.Gap{Cause: cdc.RecordsExpired, From: time.Unix(1, 0)}
 	const allPruned = "pruned every row"
 	for name, c := range map[string]struct {
 		gap    cdc.Gap
@@ -230,7 +230,7 @@ func TestSource_FindPruned(t *testing.T) {
 			require.NoError(t, f.match(t.Context()))
 			f.outbox.Spec.Outbox = &sources.Outbox{Table: "public.log"}
 			f.outbox.Gaps = cdc.Gaps{c.gap}
-			s := Source{conn: conn, spec: f.outbox.Spec, outbox: f.outbox}
+			s := Stream{conn: conn, spec: f.outbox.Spec, outbox: f.outbox}
 			require.NoError(t, s.findPruned(t.Context(), f.comparison, c.last))
 			require.NoError(t, s.Report.pending(true))
 			if c.want == "" {

@@ -50,6 +50,8 @@ type Plan struct {
 	outbox    cdc.Outbox
 	horizon   time.Time
 	decisions Decisions
+	// lastExpired is the time of the latest expired row that could have caused calls.
+	lastExpired time.Time
 }
 
 // HeldRow is a row that is not safe to send.
@@ -76,6 +78,9 @@ func (p *Plan) exclude(r row) bool {
 		p.Skipped++
 	case !latest.IsZero() && latest.Before(p.horizon):
 		p.Expired++
+		if !r.ignored && r.Time.After(p.lastExpired) {
+			p.lastExpired = r.Time
+		}
 	default:
 		return false
 	}

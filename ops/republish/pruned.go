@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -24,15 +23,18 @@ func needsRows(g cdc.Gap) bool {
 // gap's rows.
 func streamedBefore(g cdc.Gap) time.Time {
 	found := cmp.Or(g.FoundAt, time.Now())
-	if g.Cause == cdc.SlotLost || g.Cause == cdc.TopicLost { // nothing was read after the loss
+	switch g.Cause {
+	case cdc.SlotLost, cdc.TopicLost: // nothing was read after the loss
 		return found
+	case cdc.Unpublished: // little was, because the gap is found within seconds
+		return cmp.Or(g.From, found)
 	}
-	return cmp.Or(g.From, found)
+	return g.From
 }
 
 // findPruned adds a period to the report for each gap whose rows the service may have deleted. last is
 // the latest value of the ID sequence, or -1.
-func (s *Source) findPruned(ctx context.Context, c *comparison, last int64) error {
+func (s *Stream) findPruned(ctx context.Context, c *comparison, last int64) error {
 	gaps := s.outbox.Gaps
 	bySequence := s.outbox.Serial() && gaps.Bypassed()
 	if bySequence {
@@ -41,6 +43,11 @@ func (s *Source) findPruned(ctx context.Context, c *comparison, last int64) erro
 		}
 	}
 	for _, g := range gaps {
+		if g.Cause == cdc.RowsVanished && s.Report.LostCount == 0 {
+			if err := s.findVanished(ctx, c, g); err != nil {
+				return err
+			}
+		}
 		// After a lost slot, the sequence accounts for every row. The latest rows of a restored table
 		// are listed as lost events.
 		if !needsRows(g) || g.Cause == cdc.SlotLost && (bySequence && last >= 0 || s.Report.LostCount > 0) {
@@ -51,15 +58,29 @@ func (s *Source) findPruned(ctx context.Context, c *comparison, last int64) erro
 			return fmt.Errorf("look for pruned rows: %w", err)
 		}
 		if reason != "" {
-			s.Report.addPeriod("possible loss: "+reason, g.From, g.To)
+			s.Report.addPeriod("possible loss: "+reason, g)
 		}
+	}
+	return nil
+}
+
+// findVanished lists the period of a gap if the aggregates that it names still lack rows. The comparison
+// takes those for pruned if no earlier row remains.
+func (s *Stream) findVanished(ctx context.Context, c *comparison, g cdc.Gap) error {
+	named, err := readExcerpt(ctx, c.db.Conn, `SELECT aggregate_id AS item, min(n) AS n FROM pg_temp.events e
+		WHERE aggregate_id = ANY ($1) AND coalesce(at <= $2, true) AND `+missingSQL+" GROUP BY 1", g.Aggregates, nullIfZero(g.To))
+	if err != nil {
+		return fmt.Errorf("look for lost rows: %w", err)
+	}
+	if named.total > 0 {
+		s.Report.addPeriod(fmt.Sprintf("the table has lost events of %s %s", g.Source, named), g)
 	}
 	return nil
 }
 
 // prunedDuring returns the evidence that rows of a gap were deleted, or "". Pruning removes the oldest
 // rows first, so a table that is pruned still has the gap's rows if it has an earlier one.
-func (s *Source) prunedDuring(ctx context.Context, c *comparison, g cdc.Gap) (string, error) {
+func (s *Stream) prunedDuring(ctx context.Context, c *comparison, g cdc.Gap) (string, error) {
 	if g.Cause == cdc.RowsMissing {
 		gone, err := c.aggregatesWithoutRows(ctx, g)
 		if err != nil {
@@ -72,7 +93,7 @@ func (s *Source) prunedDuring(ctx context.Context, c *comparison, g cdc.Gap) (st
 	var hasEarlierRow, lacksKnownRow bool
 	err := c.db.QueryRow(ctx, `SELECT `+priorRowSQL+` OR EXISTS (SELECT FROM pg_temp.table_rows WHERE written_at < $3)
 			OR EXISTS (SELECT FROM pg_temp.matches JOIN pg_temp.events e ON e.n = event_n JOIN pg_temp.table_rows r ON r.n = row_n
-				WHERE least(e.at, r.written_at + $4::interval) < $2),
+				WHERE least(e.at, r.written_at + $4::interval) <= $2),
 		EXISTS (SELECT FROM pg_temp.events e WHERE `+missingSQL+`) OR EXISTS (SELECT FROM ebb.excluded_rows WHERE aggregate = $1 AND prior)`,
 		c.outbox.Spec.Aggregate, streamedBefore(g), g.From.Add(-c.zoneError()), c.zoneError()).Scan(&hasEarlierRow, &lacksKnownRow)
 	if err != nil {
@@ -104,7 +125,7 @@ func (c *comparison) zoneError() time.Duration {
 
 // deletedUnknownRows consults the server's statistics if Ebb knows no event whose absence would show
 // that the table is pruned.
-func (s *Source) deletedUnknownRows(ctx context.Context, c *comparison) (deleted bool, err error) {
+func (s *Stream) deletedUnknownRows(ctx context.Context, c *comparison) (deleted bool, err error) {
 	var knowsEvents bool
 	if err := c.db.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_temp.events WHERE expected)").Scan(&knowsEvents); err != nil {
 		return false, err
@@ -127,7 +148,7 @@ func (c *comparison) aggregatesWithoutRows(ctx context.Context, g cdc.Gap) (exce
 
 // findMissingIDs reports the IDs above the highest known one that the table lacks, up to last or its
 // highest ID. It includes the rows of all aggregate types, which share the sequence.
-func (s *Source) findMissingIDs(ctx context.Context, c *comparison, last int64) error {
+func (s *Stream) findMissingIDs(ctx context.Context, c *comparison, last int64) error {
 	var known int64
 	err := c.db.QueryRow(ctx, `SELECT coalesce(max(`+integerSQL("id")+`), 0) FROM (SELECT id FROM pg_temp.events
 		UNION ALL SELECT id FROM pg_temp.table_rows JOIN ebb.excluded_rows x USING (key) WHERE x.aggregate = $1 AND x.prior) ids`,
@@ -147,12 +168,13 @@ func (s *Source) findMissingIDs(ctx context.Context, c *comparison, last int64) 
 	if holes.total == 0 {
 		return nil
 	}
-	since, err := c.latest(ctx, s.outbox.Start)
+	g := s.outbox.Gaps.With(cdc.SlotLost, cdc.Unpublished)[0]
+	g.From, err = c.latest(ctx, s.outbox.Start)
 	if err != nil {
 		return err
 	}
 	s.Report.addPeriod(fmt.Sprintf("possible loss: IDs %s are unaccounted for; "+
-		"the service either pruned them before they were streamed, or never committed them", holes), since, time.Time{})
+		"the service either pruned them before they were streamed, or never committed them", holes), g)
 	return nil
 }
 
@@ -166,27 +188,29 @@ func (c *comparison) latest(ctx context.Context, start time.Time) (time.Time, er
 	return latest.Time, nil
 }
 
-// findDeletedPeriod reports the period whose rows existed only in the WAL or the topic.
-func (s *Source) findDeletedPeriod(ctx context.Context, c *comparison, horizon time.Time) (err error) {
+// findDeletedPeriods reports the periods whose rows existed only in the WAL or the topic.
+func (s *Stream) findDeletedPeriods(ctx context.Context, c *comparison, horizon time.Time) error {
 	gaps := s.outbox.Gaps
-	if s.cfg.NothingLost && !slices.ContainsFunc(gaps, needsRows) {
-		return nil
+	start := s.outbox.Start
+	if horizon.After(start) { // consumers no longer recognize earlier events as duplicates
+		start = horizon
 	}
-	from := s.outbox.Start
-	if horizon.After(from) { // consumers no longer recognize earlier events as duplicates
-		from = horizon
-	}
-	switch {
-	case !gaps.Unbounded():
-		from, err = c.latest(ctx, from)
-	case !gaps.Has(cdc.TopicLost) && gaps.From().After(from):
-		from = gaps.From()
-	}
+	latest, err := c.latest(ctx, start)
 	if err != nil {
 		return err
 	}
-	s.Report.addPeriod("the table keeps no rows to republish", from, time.Time{})
-	if gaps.Restored() {
+	for _, g := range gaps {
+		switch {
+		case g.Cause == cdc.Requested, s.cfg.NothingLost && !needsRows(g):
+			continue
+		case !gaps.With(g.Cause).Unbounded():
+			g.From = latest
+		case g.From.Before(start):
+			g.From = start
+		}
+		s.Report.addPeriod("the table keeps no rows to republish", g)
+	}
+	if gaps.Restored() && !s.cfg.NothingLost {
 		s.Report.note("Ebb cannot list the events that the service has lost; compare the sagas since its restore point with its records")
 	}
 	return nil

@@ -3,17 +3,24 @@ package republish
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/suggest"
 )
 
-// SourceReport describes the recovery of one source.
-type SourceReport struct {
+// Report describes the repair of one stream.
+type Report struct {
+	// Source is "" for Ebb's own outbox.
 	Source string `json:"source"`
-	// Reasons explains why the source requires a recovery. If it is empty, nothing was changed.
+	// Reasons explains why the stream requires a repair. If it is empty, nothing was changed.
 	Reasons []string `json:"reasons"`
+	// Detected is false if there is no reason other than a request to republish.
+	Detected bool `json:"-"`
+	// Planned reports whether the stream's rows were examined.
+	Planned bool `json:"-"`
 	Plan
 	// Events is the number of rows that were, or would be, republished.
 	Events int `json:"events"`
@@ -31,37 +38,62 @@ type SourceReport struct {
 	Notes   []string `json:"notes"`
 	// Outcomes is the number of outcomes that were resent.
 	Outcomes int `json:"outcomes"`
-	// Finished reports whether the source can be streamed again.
+	// Finished reports whether the stream may be read again.
 	Finished bool `json:"finished"`
 }
 
-// Period is a period whose events the service must publish again.
+// Period is a period whose events may be lost.
 type Period struct {
 	Reason string `json:"reason"`
 	// From is zero if the start is unknown.
 	From time.Time `json:"since,omitzero"`
 	To   time.Time `json:"until"`
+
+	gap cdc.Gap // the one that cannot be repaired
 }
 
-func (r *SourceReport) note(format string, args ...any) {
+func (r *Report) note(format string, args ...any) {
 	r.Notes = append(r.Notes, fmt.Sprintf(format, args...))
 }
 
-// addPeriod lists a period that ends at to, or now if that is zero.
-func (r *SourceReport) addPeriod(reason string, from, to time.Time) {
-	r.Periods = append(r.Periods, Period{Reason: reason, From: from, To: cmp.Or(to, time.Now())})
+// addPeriod lists the period of a gap that cannot be repaired.
+func (r *Report) addPeriod(reason string, g cdc.Gap) {
+	r.Periods = append(r.Periods, Period{Reason: reason, From: g.From, To: cmp.Or(g.To, time.Now()), gap: g})
 }
 
-// Planned reports whether the source's rows were examined.
-func (r *SourceReport) Planned() bool { return r.outbox.Exists() }
+// repairs reports whether resending the planned rows leaves nothing of a gap missing.
+func (r *Report) repairs(g cdc.Gap) bool {
+	if r.LostCount > 0 && (g.Cause == cdc.Moved || g.Cause == cdc.RowsVanished) {
+		return false
+	}
+	return !slices.ContainsFunc(r.Periods, func(p Period) bool { return p.gap.Cause == g.Cause && p.gap.Key == g.Key })
+}
 
-// PendingError means that a source's recovery requires an operator's decision. It names the command.
+// losesStoppedEvents reports whether a gap that stops the stream cannot be repaired.
+func (r *Report) losesStoppedEvents() bool {
+	return r.LostCount > 0 || slices.ContainsFunc(r.Periods, func(p Period) bool { return p.gap.Cause.StopsStream() })
+}
+
+// resolution returns how a finished run closes the gaps that stop the stream.
+func (r *Report) resolution() cdc.Resolution {
+	if r.losesStoppedEvents() {
+		return cdc.Accepted
+	}
+	return cdc.Repaired
+}
+
+// blocked reports whether the stream must stay stopped. A loss that did not stop it is no reason to.
+func (r *Report) blocked(acceptLoss bool) bool {
+	return len(r.Held) > 0 || r.losesStoppedEvents() && !acceptLoss
+}
+
+// PendingError means that a repair requires an operator's decision. It names the command.
 type PendingError string
 
 func (e PendingError) Error() string { return string(e) }
 
 // pending returns a [PendingError] that names the decisions that the recovery still requires, or nil.
-func (r *SourceReport) pending(acceptLoss bool) error {
+func (r *Report) pending(acceptLoss bool) error {
 	var steps []string
 	if len(r.Held) > 0 {
 		steps = append(steps, fmt.Sprintf("%d rows are held: run %s to send them in the listed order, "+
@@ -73,25 +105,17 @@ func (r *SourceReport) pending(acceptLoss bool) error {
 			"service's sequences, then run %s", r.LostCount, suggest.AcceptLoss(r.Source).Code()))
 	}
 	if len(r.Periods) > 0 && !acceptLoss {
-		steps = append(steps, fmt.Sprintf("have the service publish the events of the listed period again with their original IDs, "+
-			"then run %s", suggest.AcceptLoss(r.Source).Code()))
+		advice := "have the service publish the events of the listed period again with their original IDs, or reconcile them"
+		if r.Source == "" {
+			advice = "check that the services have the outcomes of the listed period"
+		}
+		steps = append(steps, fmt.Sprintf("events may be lost: %s, then run %s", advice, suggest.AcceptLoss(r.Source).Code()))
 	}
 	if len(steps) == 0 {
 		return nil
 	}
-	return PendingError("nothing was republished, and the source stays stopped; " + strings.Join(steps, "; "))
-}
-
-// reasonRequested is the reason that Config.Since adds.
-const reasonRequested = "republishing was requested"
-
-func onlyRequested(reasons []string) bool { return len(reasons) == 1 && reasons[0] == reasonRequested }
-
-// Detected reports whether a loss was found, as opposed to republishing having only been requested.
-func (l *Loss) Detected() bool { return len(l.Reasons) > 0 && !onlyRequested(l.Reasons) }
-
-// Detected reports whether a loss was found or rows require a decision, as opposed to republishing
-// having only been requested.
-func (r *SourceReport) Detected() bool {
-	return len(r.Reasons) > 0 && !onlyRequested(r.Reasons) || len(r.Lost)+len(r.Held) > 0
+	if r.Finished {
+		return PendingError(strings.Join(steps, "; "))
+	}
+	return PendingError("nothing was republished, and the stream stays stopped; " + strings.Join(steps, "; "))
 }

@@ -90,20 +90,20 @@ type planner struct {
 }
 
 // plan decides on the compared rows.
-func (s *Source) plan(ctx context.Context, c *comparison, horizon time.Time) error {
+func (s *Stream) plan(ctx context.Context, c *comparison, horizon time.Time) error {
 	used, err := s.usedTypes(ctx)
 	if err != nil {
 		return err
 	}
 	s.Report.Plan = newPlan(s.outbox, horizon, s.cfg.Decisions)
-	p := &planner{Plan: &s.Report.Plan, since: s.since, usedTypes: used}
+	p := &planner{Plan: &s.Report.Plan, since: s.since(), usedTypes: used}
 	err = p.run(ctx, c)
 	s.Report.Events = int(p.sent)
 	return err
 }
 
 // usedTypes returns the event types that can cause calls.
-func (s *Source) usedTypes(ctx context.Context) ([]string, error) {
+func (s *Stream) usedTypes(ctx context.Context) ([]string, error) {
 	versions, err := s.cfg.Store.Versions(ctx)
 	if err != nil {
 		return nil, err
@@ -169,7 +169,7 @@ func (p *planner) add(ctx context.Context, r row) error {
 // mayBeUnread reports whether a consumer may have missed a stored event whose record is gone.
 func mayBeUnread(gaps cdc.Gaps, storedAt time.Time) bool {
 	return slices.ContainsFunc(gaps, func(g cdc.Gap) bool {
-		return g.Cause == cdc.TopicLost || g.Cause == cdc.RecordsExpired && storedAt.After(g.From.Add(-commitMargin))
+		return g.Cause == cdc.TopicLost || (g.Cause == cdc.RecordsExpired || g.Key == keySince) && storedAt.After(g.From.Add(-commitMargin))
 	})
 }
 

@@ -35,6 +35,8 @@ func (l Losses) Invalidate(ctx context.Context, p groupconsumer.TopicPartition, 
 type Loss struct {
 	Group     string
 	Partition sagastore.TopicPartition
+	// Source is the Source of the gap that Record stores.
+	Source string
 
 	stored sagastore.StoredOffset // zero if there is none
 	// start is zero if the topic was recreated or truncated.
@@ -121,11 +123,11 @@ func (l logs) lossesOf(sub sagastore.Subscription, offsets map[sagastore.TopicPa
 			continue
 		}
 		if groupconsumer.Offset(stored).Check(groupconsumer.TopicPartition(p), topic.ID, l.ends) != nil {
-			losses = append(losses, Loss{Group: sub.Group, Partition: p, stored: stored})
+			losses = append(losses, Loss{Group: sub.Group, Source: sub.Source, Partition: p, stored: stored})
 		}
 	}
 	for partition, first := range l.starts[sub.Topic] {
-		loss := Loss{Group: sub.Group, Partition: sagastore.TopicPartition{Topic: sub.Topic, Partition: partition}}
+		loss := Loss{Group: sub.Group, Source: sub.Source, Partition: sagastore.TopicPartition{Topic: sub.Topic, Partition: partition}}
 		loss.start = sagastore.StoredOffset{TopicID: topic.ID, Next: first.Offset}
 		var known *sagastore.StoredOffset
 		if stored, ok := offsets[loss.Partition]; ok {

@@ -1,0 +1,160 @@
+package republish
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/debezium/relay"
+	"github.com/ebbline/ebb/kafka/topicread"
+	"github.com/ebbline/ebb/schemas"
+)
+
+// ownTables creates the temporary tables of a comparison of Ebb's own outbox. Its rows need no
+// decisions: their IDs are unique, and their readers ignore duplicates and tolerate any order.
+const ownTables = `
+CREATE TEMP TABLE records (id uuid, written_at timestamptz);
+CREATE TEMP TABLE sends (id uuid);`
+
+// planOwnSQL selects the rows since $1 that have no record, and all rows since $2. It adds the later rows
+// with the same key, so that the last record of a key is still the latest if its topic is compacted.
+const planOwnSQL = `INSERT INTO pg_temp.sends SELECT id FROM (
+	SELECT o.id, bool_or(r.id IS NULL OR o.created_at >= $2) OVER (PARTITION BY aggregatetype, aggregateid ORDER BY created_at, o.id) AS due
+	FROM ebb.outbox o LEFT JOIN (SELECT DISTINCT id FROM pg_temp.records) r ON r.id = o.id WHERE o.created_at >= $1
+) planned WHERE due`
+
+// compareOwn selects the rows of Ebb's own outbox to resend, and lists the gaps whose rows are gone.
+func (s *Stream) compareOwn(ctx context.Context) error {
+	r := &s.Report
+	r.Planned = true
+	since, needed := s.ownSince()
+	if !needed {
+		return nil
+	}
+	db, err := openScratch(ctx, s.cfg.DSN, ownTables)
+	if err != nil {
+		return err
+	}
+	s.compared = &comparison{db: db}
+	if err := loadOwnRecords(ctx, db, s.cfg, since); err != nil {
+		return err
+	}
+	planned, err := db.Exec(ctx, planOwnSQL, since, nullIfZero(requestedSince(s.outbox.Gaps)))
+	if err != nil {
+		return fmt.Errorf("compare ebb.outbox with Kafka: %w", err)
+	}
+	r.Events = int(planned.RowsAffected())
+	var horizon time.Time
+	if err := db.QueryRow(ctx, "SELECT outbox_horizon FROM ebb.retention").Scan(&horizon); err != nil {
+		return fmt.Errorf("read retention state: %w", err)
+	}
+	if horizon.Unix() > 0 && since.Before(horizon) {
+		r.note("events before %s were published and have expired from ebb.outbox; they cannot be republished",
+			horizon.UTC().Format(time.RFC3339))
+	}
+	for _, g := range s.outbox.Gaps {
+		deleted, err := s.ownRowsDeleted(ctx, g, horizon)
+		if err != nil {
+			return fmt.Errorf("look for deleted rows: %w", err)
+		}
+		if deleted {
+			r.addPeriod("possible loss: ebb.outbox no longer has the rows of this period, such as outcomes and compensation requests", g)
+		}
+	}
+	return nil
+}
+
+// ownSince returns the time of the oldest row that a gap may affect, or false if there is none.
+func (s *Stream) ownSince() (since time.Time, needed bool) {
+	var starts []time.Time
+	for _, g := range s.outbox.Gaps {
+		switch {
+		case g.Cause == cdc.Requested && g.Key == keySince:
+			starts = append(starts, g.From)
+		case !needsRows(g):
+		case g.Cause == cdc.TopicLost: // older records would have expired anyway
+			starts = append(starts, time.Now().Add(-longestRetention(s.cfg.Topics)))
+		case g.From.IsZero():
+			starts = append(starts, g.From)
+		default:
+			starts = append(starts, g.From.Add(-commitMargin))
+		}
+	}
+	if len(starts) == 0 {
+		return time.Time{}, false
+	}
+	return slices.MinFunc(starts, time.Time.Compare), true
+}
+
+func loadOwnRecords(ctx context.Context, db scratch, cfg Config, since time.Time) error {
+	w := db.writer("records", "id", "written_at")
+	err := readTopics(ctx, cfg, since, topicNames(cfg.Topics), func(r *kgo.Record) error {
+		id, err := uuid.ParseBytes(topicread.Header(r, schemas.HeaderID))
+		if err != nil {
+			return nil // anyone can write to a topic
+		}
+		var writtenAt time.Time
+		if id.Version() == 7 {
+			writtenAt = time.Unix(id.Time().UnixTime())
+		}
+		return w.add(ctx, [16]byte(id), nullIfZero(writtenAt))
+	})
+	if err != nil {
+		return err
+	}
+	return w.finish(ctx)
+}
+
+// ownRowsDeleted reports whether rows of a gap may be gone. Retention has dropped those before horizon.
+func (s *Stream) ownRowsDeleted(ctx context.Context, g cdc.Gap, horizon time.Time) (deleted bool, err error) {
+	db := s.compared.db
+	switch g.Cause {
+	case cdc.TopicLost:
+		// Only unread records matter. The end offsets are stored too, as those of another group.
+		err = db.QueryRow(ctx, `SELECT EXISTS (SELECT FROM ebb.offsets o JOIN ebb.offsets ahead USING (topic, topic_id, partition)
+			WHERE topic = ANY ($1) AND o.updated_at < $2 AND ahead.updated_at < $2 AND o.next_offset < ahead.next_offset)`,
+			topicNames(s.cfg.Topics), horizon).Scan(&deleted)
+	case cdc.RowsMissing, cdc.RecordsExpired:
+		// These gaps prove that their period had rows.
+		err = db.QueryRow(ctx, `SELECT $3::timestamptz > 'epoch' AND $1 < $3
+			OR NOT EXISTS (SELECT FROM ebb.outbox WHERE created_at >= $1 AND coalesce(created_at <= $2, true))
+			OR $4 AND NOT coalesce($5::text[], '{}') <@ ARRAY(SELECT DISTINCT aggregateid FROM ebb.outbox WHERE aggregateid = ANY ($5))`,
+			g.From.Add(-time.Second), nullIfZero(ownPeriodEnd(g)), horizon, g.Cause == cdc.RowsMissing, g.Aggregates).Scan(&deleted)
+	case cdc.SlotLost, cdc.Unpublished:
+		if s.cfg.Restoring {
+			return false, nil
+		}
+		// As for a source, a table that lacks the row of a record must still have one from before the gap.
+		err = db.QueryRow(ctx, `SELECT coalesce($1::timestamptz < $3, false)
+			OR EXISTS (SELECT FROM pg_temp.records r WHERE written_at >= $3 AND NOT EXISTS (SELECT FROM ebb.outbox WHERE id = r.id))
+			AND NOT EXISTS (SELECT FROM ebb.outbox WHERE created_at <= $1 OR created_at <= $2 AND id IN (SELECT id FROM pg_temp.records))`,
+			nullIfZero(g.From), streamedBefore(g), horizon).Scan(&deleted)
+	}
+	return deleted, err
+}
+
+// ownPeriodEnd returns the end of a gap's period, or zero. It allows for a time that was taken from an ID.
+func ownPeriodEnd(g cdc.Gap) time.Time {
+	if g.To.IsZero() {
+		return g.To
+	}
+	return g.To.Add(time.Second)
+}
+
+func (s *Stream) resendOwn(ctx context.Context) error {
+	if s.Report.Events == 0 {
+		return nil
+	}
+	publisher, err := relay.NewRepublisher(s.relay, s.compared.db.Conn)
+	if err != nil {
+		return err
+	}
+	defer publisher.Close()
+	s.Report.Events, err = publisher.SendTable(ctx, cdc.OwnOutbox, "id IN (SELECT id FROM pg_temp.sends)")
+	return err
+}
