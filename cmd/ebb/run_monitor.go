@@ -43,8 +43,8 @@ metrics. It publishes the results of the checks that need its access, such as th
 Connect, for "ebb status" and the console. It audits each outbox for rows that are missing from Kafka.
 
 If the Kafka Connect URL is set, it restarts a connector task with backoff if it fails or stalls with unread WAL. After
-the third failure with the same error at the same position, restarts stop. It stops the connector of a source whose
-database was restored or replaced.
+the third failure with the same error at the same position, restarts stop. It stops a connector whose stream has a gap
+that new events must not overtake.
 
 It also deletes expired data every hour, like "ebb admin retention", so its database role must own the tables. If
 OTEL_EXPORTER_OTLP_ENDPOINT is set, it exports traces of finished sagas to that collector. Run a single instance. "ebb

@@ -1,5 +1,27 @@
-// Package cdc creates the publication and the replication slot from which Debezium or the relay
-// reads an outbox.
+// Package cdc owns the streams through which Debezium or the relay reads an outbox. It creates their
+// publications and replication slots, and decides whether a stream may have lost events. Ebb's own
+// outbox is a [Stream] like a source's. No other package queries slots, publications or the identity of
+// a server.
+//
+// # Observing and assessing
+//
+// [Observe] reads the server, the slot and the publication. [Assess] is a pure function that compares
+// that observation with two earlier facts:
+//
+//   - The [Record] in ebb.streams, which is the last state in which the stream was complete. It holds
+//     the versions of the publication's catalog rows, so a change is found even after it was reverted.
+//   - The reader's [Position], which is kept in Kafka so that a restore cannot rewind it.
+//
+// [Check] reads all three in a safe order and changes nothing. [Track] also stores the result. A failure
+// to read is an error, never a gap.
+//
+// # Gaps
+//
+// A [Gap] is evidence that a stream may have lost events. Whoever sees such evidence stores it in
+// ebb.gaps, which is journaled. A gap stays open through restarts, restores and the healing of its
+// cause. While it is open, retention keeps the rows of Ebb's outbox, and for most causes the stream's
+// reader stays stopped ([Cause.StopsStream]). A recovery ends with [Accept], which replaces the record,
+// and [CloseGaps]. An assessment that began before the record was replaced stores nothing.
 //
 // # Creation order
 //
@@ -15,7 +37,8 @@
 // partition root or is missing the table, and it grants the reader role access to the table. Other
 // tables in the publication are left in place. Setup never drops a slot, because dropping an
 // unusable one would hide that some events were never streamed. Recovery detects this case with
-// [UnusableReason] and republishes the events.
+// [UnusableReason] and republishes the events. [StartOwn] and [StartSource] also start the stream's
+// record, and store any gap before they remove its cause.
 //
 // # Errors
 //

@@ -2,6 +2,9 @@
 // connector, and [WatchSources] does the same for the connectors of sources. Package health reports
 // their problems.
 //
+// Each check also gives package cdc the connector's offsets. If the stream has a gap, the gap is stored
+// and the connector is stopped, because it would skip rows or let new ones overtake the missed ones.
+//
 // # Error handling
 //
 // If the database or Kafka Connect is unreachable, the error is logged once and the check is retried.

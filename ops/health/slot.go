@@ -81,9 +81,9 @@ func (p *probe) reportAssessment(a cdc.Assessment) {
 		p.fail(PublicationDefect, Fix{SQL: defect.SQL, Note: "as the owner of the publication and the table"},
 			"only the owner of publication %s can repair it", a.Stream.Publication)
 	}
-	if pub := a.Publication; p.source == nil && pub.Includes() && !pub.Exact() && len(a.Found) == 0 {
+	if pub := a.Publication; p.source == nil && pub.Includes() && !pub.InsertsOnly && len(a.Found) == 0 {
 		p.fail(PublicationDefect, Run(suggest.Migrate()),
-			"publication %s must publish only the inserts into %s, or another change will block the stream", a.Stream.Publication, a.Stream.Table)
+			"publication %s must publish only inserts, or another change will block the stream", a.Stream.Publication)
 	}
 	for _, g := range a.Found {
 		if !p.gaps.Of(g.Source).Has(g.Cause) { // otherwise checkGaps reports it

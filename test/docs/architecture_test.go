@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -49,4 +50,39 @@ func TestArchitecture_EngineDoesNotKnowTheSample(t *testing.T) {
 		})
 		require.NoError(t, err)
 	}
+}
+
+// streamCatalog matches the ways in which code can read slots, publications or the identity of a server.
+var streamCatalog = regexp.MustCompile(
+	`pg_(replication_slots|(get_)?publication|control_|walfile_name|stat_replication|logical_slot_)\w*|IdentifySystem|IDENTIFY_SYSTEM`)
+
+// A second reader would soon have its own definition of a lost slot.
+func TestArchitecture_OnlyCDCObservesStreams(t *testing.T) {
+	t.Parallel()
+	exempt := []string{
+		"debezium/cdc",
+		"test",
+		"ops/health/horizon.go",         // lists what holds back VACUUM, which includes the slots of standbys
+		"producer/postgres/maintain.go", // the sample prunes its outbox as any service would, without Ebb's packages
+	}
+	scanned := 0
+	err := fs.WalkDir(os.DirFS(root), ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		if entry.IsDir() && name != "." && (slices.Contains(exempt, name) || strings.HasPrefix(entry.Name(), ".")) {
+			return fs.SkipDir
+		}
+		isCode := path.Ext(name) == ".sql" || path.Ext(name) == ".go" && !strings.HasSuffix(name, "_test.go")
+		if !isCode || slices.Contains(exempt, name) {
+			return nil
+		}
+		scanned++
+		for _, reference := range streamCatalog.FindAllString(read(t, name), -1) {
+			t.Errorf("%s uses %s; call package cdc instead", name, reference)
+		}
+		return nil
+	})
+	require.NoError(t, err)
+	require.Positive(t, scanned)
 }
