@@ -22,6 +22,8 @@ const (
 	rereadIntervals = 120
 	// minStall is the shortest time without progress after which an audit counts as stalled.
 	minStall = 5 * time.Minute
+	// slotWait allows for Kafka Connect, which by default confirms a slot once a minute.
+	slotWait = 3 * time.Minute
 	// turnTimeout allows for a search of a whole topic. A turn that runs out of time keeps its progress.
 	turnTimeout = time.Hour
 )
@@ -37,6 +39,7 @@ type Auditor struct {
 // zero. It ignores cfg.Source and cfg.SkipUnread.
 func New(cfg Config, interval time.Duration) (*Auditor, error) {
 	cfg.SkipUnread = true
+	cfg.Wait = cmp.Or(cfg.Wait, slotWait)
 	cfg, err := cfg.validate()
 	if err != nil {
 		return nil, err

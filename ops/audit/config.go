@@ -21,7 +21,8 @@ type Config struct {
 	Source string
 	// Decoder reads the fields that a source maps into its payload.
 	Decoder inbox.Decoder
-	// Wait is how long to wait for the slot to confirm the rows. It defaults to 1 minute.
+	// Wait is how long to wait for the slot to confirm the rows. It defaults to 1 minute, or to 3
+	// for an [Auditor].
 	Wait time.Duration
 	// SkipUnread does not wait for a slot that has no reader. If its stream has unpublished rows, the
 	// stream is listed in Report.Skipped.

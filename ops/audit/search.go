@@ -204,7 +204,8 @@ func (q *search) describePending(ctx context.Context, rows []*row, from cursor) 
 			previous = r.recordTime
 		}
 		earliest := q.earliestRecordTime(r, previous, from)
-		if q.pending[r.Event.Event] == nil || slices.ContainsFunc(accepted, func(g cdc.Gap) bool { return covers(g, r, earliest) }) {
+		isAccepted := func(g cdc.Gap) bool { return covers(g, r, latest(earliest, from.Through)) }
+		if q.pending[r.Event.Event] == nil || slices.ContainsFunc(accepted, isAccepted) {
 			continue
 		}
 		history, known := histories[r.topic]
