@@ -30,6 +30,20 @@ paths:
                   checkedAt: { type: string, format: date-time, description: Database time of the check }
                   pipeline: { type: array, items: { type: object, required: [name, state], properties: { name: { type: string }, state: { type: string }, unhealthy: { type: boolean } } } }
                   findings: { type: array, description: "Errors, then warnings", items: { $ref: "#/components/schemas/Finding" } }
+                  coverage:
+                    type: array
+                    description: How far Ebb's own outbox, whose `source` is empty, and each source have been compared with Kafka
+                    items:
+                      type: object
+                      required: [source, state]
+                      properties:
+                        source: { type: string }
+                        state: { enum: [auditing, stalled, not-started, unauditable] }
+                        until: { type: string, format: date-time, description: Earlier rows were found in Kafka or reported as a gap }
+                        expiredBefore: { type: string, format: date-time, description: Some earlier rows were not audited because their records had expired }
+                        reason: { type: string, description: Why the audit is not advancing }
+                        sql: { type: string, description: Adds the column or index that the table lacks }
+                        stalledAt: { type: string, format: date-time }
                   checks:
                     type: array
                     items:

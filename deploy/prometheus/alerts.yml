@@ -50,9 +50,3 @@ groups:
         annotations:
           summary: "The connector was restarted {{ $value | humanize }} times in 30 minutes: run `ebb status` for details"
           runbook: docs/reference/monitoring.md#ebbconnectorrestarts
-      - alert: EbbEventsMissing
-        expr: ebb_reconcile_missing > 0
-        labels: { severity: page }
-        annotations:
-          summary: "{{ $value }} committed events are missing from Kafka: run `ebb recover --dry-run`"
-          runbook: docs/reference/monitoring.md#ebbeventsmissing

@@ -151,7 +151,8 @@ func TestAuditor_ReportsNoLoss(t *testing.T) {
 		},
 		"only the store has the event": func(s *service) {
 			s.insert("stored")
-			_, err := s.env.Pool.Exec(s.t.Context(), `INSERT INTO ebb.events (id, type, aggregate_type, aggregate_id, aggregate_version, schema_id, encrypted)
+			_, err := s.env.Pool.Exec(s.t.Context(), `INSERT INTO ebb.events
+				(id, type, aggregate_type, aggregate_id, aggregate_version, schema_id, encrypted)
 				VALUES ($1, 'Booked', 'trip', 'stored', 1, 0, false)`, [16]byte(inbox.EventID(s.env.Namespace, source, "3")))
 			require.NoError(s.t, err)
 		},
@@ -223,12 +224,12 @@ func TestAuditor_WaitsForSlotAndRecovery(t *testing.T) {
 	_, err := s.env.Pool.Exec(t.Context(), "UPDATE ebb.audits SET stalls_at = now() - interval '1 s'")
 	require.NoError(t, err)
 	require.NoError(t, s.auditor().RunOnce(t.Context(), source))
-	require.Equal(t, audit.Stalled, s.coverage().Status)
+	require.Equal(t, audit.Stalled, s.coverage().State)
 
 	require.NoError(t, cdc.RecordGap(t.Context(), s.env.Pool, cdc.Gap{Source: source, Cause: cdc.SlotLost, Reason: "test"}))
 	s.audit()
 	s.requireGap(cdc.SlotLost)
-	require.Equal(t, audit.Auditing, s.coverage().Status, "the gap is the only problem")
+	require.Equal(t, audit.Auditing, s.coverage().State, "the gap is the only problem")
 
 	s.publish("in flight")
 	require.NoError(t, cdc.CloseGaps(t.Context(), s.env.Pool, s.gaps(), cdc.Repaired))
@@ -240,7 +241,7 @@ func TestAuditor_SuggestedSQLMakesTableAuditable(t *testing.T) {
 	t.Parallel()
 	applySQL := func(s *service) {
 		c := s.coverage()
-		require.Equal(s.t, audit.Unauditable, c.Status)
+		require.Equal(s.t, audit.Unauditable, c.State)
 		for statement := range strings.SplitSeq(c.SQL, ";") {
 			s.exec(statement)
 		}
@@ -277,7 +278,8 @@ func TestAuditor_SharesWorkAndIsolatesSources(t *testing.T) {
 	require.NoError(t, err)
 	defer silent.Close()
 	require.NoError(t, os.WriteFile(s.dsnFile+"2", fmt.Appendf(nil, "postgres://%s/db?connect_timeout=3600", silent.Addr()), 0o600))
-	unreachable, err := sources.Parse("a.yaml", fmt.Appendf(nil, "aggregate: a\noutbox: {table: public.a, database: '${file:%s2}'}", s.dsnFile))
+	text := fmt.Appendf(nil, "aggregate: a\noutbox: {table: public.a, database: '${file:%s2}'}", s.dsnFile)
+	unreachable, err := sources.Parse("a.yaml", text)
 	require.NoError(t, err)
 	_, err = s.store.RegisterSource(t.Context(), unreachable)
 	require.NoError(t, err)

@@ -23,9 +23,9 @@ type cursor struct {
 	// Position is that of the last row that was audited.
 	Position string `json:"position"`
 	// RecordTime is the timestamp near which the records of the next rows are expected, or zero.
-	RecordTime time.Time `json:"recordTime,omitzero"`
+	RecordTime time.Time `json:"recordedAt,omitzero"`
 	// Through is a time at which the table had no row after Position, or zero.
-	Through time.Time `json:"through,omitzero"`
+	Through time.Time `json:"until,omitzero"`
 }
 
 // batch is a run of rows that were read in one snapshot.

@@ -14,29 +14,29 @@ import (
 	"github.com/ebbline/ebb/sources"
 )
 
-// Status is the condition of a stream's audit.
-type Status string
+// Condition is the state of a stream's audit.
+type Condition string
 
-// Status values.
+// Condition values.
 const (
 	// Auditing means that the audit is running, or is waiting for something that is reported elsewhere.
-	Auditing Status = "auditing"
+	Auditing Condition = "auditing"
 	// Stalled means that the audit has made no progress for five minutes, or three intervals if that is longer.
-	Stalled Status = "stalled"
+	Stalled Condition = "stalled"
 	// NotStarted means that no monitor has looked at the stream yet.
-	NotStarted Status = "not-started"
+	NotStarted Condition = "not-started"
 	// Unauditable means that the source has no table that Ebb can follow.
-	Unauditable Status = "unauditable"
+	Unauditable Condition = "unauditable"
 )
 
 // Coverage states how far a stream has been audited.
 type Coverage struct {
 	// Source is the aggregate type of the stream's source, or "" for Ebb's own outbox.
-	Source string `json:"source"`
-	Status Status `json:"status"`
+	Source string    `json:"source"`
+	State  Condition `json:"state"`
 	// Through is the time before which every row was found, or was recorded in a gap. It is zero if
 	// nothing was audited.
-	Through time.Time `json:"through,omitzero"`
+	Through time.Time `json:"until,omitzero"`
 	// ExpiredBefore is set for a week after the audit passed rows whose records Kafka may have deleted.
 	// Those rows were written before it, and are neither audited nor known to be lost.
 	ExpiredBefore time.Time `json:"expiredBefore,omitzero"`
@@ -51,7 +51,7 @@ type Coverage struct {
 // Describe returns a phrase such as "audited through 12:03", given a function that formats times. It
 // does not include the SQL.
 func (c Coverage) Describe(format func(time.Time) string) string {
-	if c.Status == Unauditable {
+	if c.State == Unauditable {
 		return "not audited: " + c.Reason
 	}
 	text := "not audited yet"
@@ -90,13 +90,13 @@ func ReadCoverage(ctx context.Context, db pgsession.Database) ([]Coverage, error
 				return c
 			}
 		}
-		return Coverage{Source: source, Status: NotStarted}
+		return Coverage{Source: source, State: NotStarted}
 	}
 	coverage := []Coverage{find("")}
 	for _, v := range set.Active() {
 		c := find(v.Aggregate)
 		if unauditable, ok := errors.AsType[*UnauditableError](checkHasRows(v.Spec)); ok {
-			c = Coverage{Source: v.Aggregate, Status: Unauditable, Reason: unauditable.Reason}
+			c = Coverage{Source: v.Aggregate, State: Unauditable, Reason: unauditable.Reason}
 		}
 		coverage = append(coverage, c)
 	}
@@ -104,7 +104,7 @@ func ReadCoverage(ctx context.Context, db pgsession.Database) ([]Coverage, error
 }
 
 func scanCoverage(row pgx.CollectableRow) (Coverage, error) {
-	c := Coverage{Status: Auditing}
+	c := Coverage{State: Auditing}
 	var through, expiredBefore, stalledAt *time.Time
 	var auditable bool
 	if err := row.Scan(&c.Source, &through, &expiredBefore, &c.Reason, &c.SQL, &auditable, &stalledAt); err != nil {
@@ -114,9 +114,9 @@ func scanCoverage(row pgx.CollectableRow) (Coverage, error) {
 	c.ExpiredBefore = zeroIfNil(expiredBefore)
 	switch {
 	case !auditable:
-		c.Status = Unauditable
+		c.State = Unauditable
 	case stalledAt != nil:
-		c.Status = Stalled
+		c.State = Stalled
 		c.StalledAt = *stalledAt
 		c.Reason = cmp.Or(c.Reason, noMonitor)
 	}
@@ -145,7 +145,7 @@ func (c Collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	for _, stream := range coverage {
 		var seconds int64
-		if stream.Status != Unauditable && !stream.Through.IsZero() {
+		if stream.State != Unauditable && !stream.Through.IsZero() {
 			seconds = stream.Through.Unix()
 		}
 		ch <- prometheus.MustNewConstMetric(throughDesc, prometheus.GaugeValue, float64(seconds), stream.Source)

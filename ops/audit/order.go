@@ -193,8 +193,8 @@ func needsTime(l cdc.Layout, facts tableFacts) *UnauditableError {
 	var statements []string
 	if l.Columns[column] == "" {
 		// A volatile default in ADD COLUMN would rewrite the table, and date the old rows wrongly.
-		statements = append(statements, fmt.Sprintf("ALTER TABLE %s ADD COLUMN %s timestamptz, ALTER COLUMN %[2]s SET DEFAULT clock_timestamp();",
-			l.Spec.Outbox.Identifier(), column))
+		const addColumn = "ALTER TABLE %s ADD COLUMN %s timestamptz, ALTER COLUMN %[2]s SET DEFAULT clock_timestamp();"
+		statements = append(statements, fmt.Sprintf(addColumn, l.Spec.Outbox.Identifier(), column))
 	}
 	if !slices.Contains(facts.btree, column) && !slices.Contains(facts.brin, column) {
 		statements = append(statements, createIndexSQL(l, facts, column))

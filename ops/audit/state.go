@@ -24,10 +24,10 @@ type state struct {
 
 	// Anchor is the last row that was found in the topic, unless the service has deleted it since.
 	Anchor *anchor `json:"anchor,omitempty"`
-	// VerifiedUntil is the record time from which a record's row may yet be lost with its commit.
-	VerifiedUntil time.Time `json:"verifiedUntil,omitzero"`
+	// UnverifiedSince is the record time from which a record's row may yet be lost with its commit.
+	UnverifiedSince time.Time `json:"unverifiedSince,omitzero"`
 	// ServerStart is when the server that had the anchor was started.
-	ServerStart time.Time `json:"serverStart,omitzero"`
+	ServerStart time.Time `json:"serverStartedAt,omitzero"`
 	// RecoveredAt is when a recovery last closed a gap of the stream, as far as the audit has seen.
 	RecoveredAt time.Time `json:"recoveredAt,omitzero"`
 

@@ -108,7 +108,7 @@ func (s *stream) loadOrStart(ctx context.Context, since time.Time) (*state, erro
 		return nil, err
 	}
 	start := cursor{Position: position}
-	return &state{Basis: basis, Head: start, Tail: start, VerifiedUntil: latest(since, s.outbox.Start), revision: st.revision}, nil
+	return &state{Basis: basis, Head: start, Tail: start, UnverifiedSince: latest(since, s.outbox.Start), revision: st.revision}, nil
 }
 
 // rewindToTable moves back the cursors that are past the table's highest integer ID, because a restored
@@ -172,7 +172,7 @@ func (st *state) noteHead(b batch, missing []Missing, readAt time.Time) {
 	}
 	if r := b.lastFound(); r != nil && r.Key != nil {
 		st.Anchor = &anchor{Position: r.position, Key: r.Key}
-		st.VerifiedUntil = r.recordTime
+		st.UnverifiedSince = r.recordTime
 	}
 	if slices.ContainsFunc(missing, func(m Missing) bool { return m.Deleted }) {
 		st.expiredBefore = readAt

@@ -20,11 +20,11 @@ import (
 // Vanished is an event that reached its topic, and whose row the table has lost.
 type Vanished struct {
 	// ID, AggregateID and Type are empty if the event's record has expired.
-	ID          string `json:"eventId"`
-	AggregateID string `json:"aggregateId"`
-	Type        string `json:"eventType"`
+	ID          string
+	AggregateID string
+	Type        string
 	// RecordTime is the timestamp of the event's record.
-	RecordTime time.Time `json:"recordTime"`
+	RecordTime time.Time
 
 	position string
 }
@@ -151,7 +151,7 @@ func (t *turn) checkCommits(ctx context.Context) error {
 	}
 	if !exists {
 		st.Anchor = nil
-		st.VerifiedUntil = time.Now()
+		st.UnverifiedSince = time.Now()
 	}
 	return nil
 }
@@ -214,7 +214,7 @@ func (s *stream) unacceptedRange(ctx context.Context, st *state) (a *anchor, sin
 		return nil, time.Time{}, err
 	}
 	a = st.Anchor
-	since = st.VerifiedUntil
+	since = st.UnverifiedSince
 	for _, g := range accepted.Of(s.source) {
 		since = latest(since, g.ClosedAt)
 		if g.ClosedAt.After(st.RecoveredAt) {

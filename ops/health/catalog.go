@@ -61,6 +61,8 @@ var catalog = []check{
 	{name: "connector", subject: eachStream, run: checkConnector, monitored: true},
 	{name: "topic", subject: eachSource, run: checkSourceTopic},
 	{name: "subscribers", subject: eachSource, run: checkSubscribers},
+	{name: "audit", subject: subjectOutbox, run: checkAudit},
+	{name: "audit", subject: eachSource, run: checkAudit},
 
 	{name: "processes", subject: subjectServices, run: checkServices},
 	{name: "consumers", subject: subjectKafka, run: checkStalls},
@@ -72,7 +74,7 @@ var catalog = []check{
 }
 
 // notStreaming lists the symptoms of a stream that does not deliver. Each explains the later ones.
-var notStreaming = []Code{RelayStopped, ConnectorStopped, SlotInactive, SlotStalled, SlotBehind}
+var notStreaming = []Code{RelayStopped, ConnectorStopped, SlotInactive, SlotStalled, SlotBehind, AuditStalled}
 
 // noWork lists the symptoms of services that cannot work.
 var noWork = slices.Concat(notStreaming, []Code{ServiceUnready, ConsumerStalled, SagaUnattended})
@@ -88,6 +90,9 @@ func explains(cause, f Finding) bool {
 	case ConnectUnreachable:
 		return isAny(SlotInactive, SlotStalled, SlotBehind)
 	case ServiceMissing, ServiceDead:
+		if f.Code == AuditStalled {
+			return cause.Subject == "service "+heartbeat.Monitor || cause.Subject == "service "+heartbeat.AllInOne
+		}
 		return f.Code == SagaUnattended && (slices.Equal(cause.Fix.Args, f.Fix.Args) || cause.Subject == "service "+heartbeat.AllInOne)
 	case RegistryUnreachable:
 		return isAny(ServiceUnready, ConsumerStalled, DestinationBlocked)

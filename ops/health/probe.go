@@ -18,6 +18,7 @@ import (
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/kafka/auth"
+	"github.com/ebbline/ebb/ops/audit"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
@@ -37,6 +38,7 @@ type round struct {
 	pingKafka func() error
 	lag       func() (Snapshot, error)
 	rejection func() (*Finding, error)
+	coverage  func() ([]audit.Coverage, error)
 	work      func() (inspect.Work, error)
 
 	// failure is set if Ebb's database is unusable, in which case no check runs.
@@ -49,6 +51,7 @@ func newRound(ctx context.Context, c *Checker) *round {
 	r.pingKafka = sync.OnceValue(func() error { return r.ping(ctx) })
 	r.lag = once(ctx, r.readLag)
 	r.rejection = once(ctx, r.readRejection)
+	r.coverage = once(ctx, func(ctx context.Context) ([]audit.Coverage, error) { return audit.ReadCoverage(ctx, r.Pool) })
 	r.work = once(ctx, func(ctx context.Context) (inspect.Work, error) { return inspect.ReadWork(ctx, r.StatusConfig) })
 	if err := r.load(ctx); err != nil {
 		failure := DatabaseFinding(err)

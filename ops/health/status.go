@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ebbline/ebb/ops/audit"
 	"github.com/ebbline/ebb/ops/inspect"
 )
 
@@ -21,6 +22,8 @@ type Status struct {
 	Pipeline     []Component                `json:"pipeline"`
 	Destinations []inspect.DestinationState `json:"destinations"` // sorted by name
 	Sagas        inspect.SagaStats          `json:"sagas"`
+	// Coverage states how far Ebb's own outbox, and then each source, has been audited.
+	Coverage []audit.Coverage `json:"coverage,omitempty"`
 	// Checks lists every check, including those that pass.
 	Checks []CheckState `json:"checks,omitempty"`
 }
@@ -79,6 +82,7 @@ func (r *round) status() Status {
 	for _, subject := range subjects {
 		s.Pipeline = append(s.Pipeline, r.component(subject))
 	}
+	s.Coverage, _ = r.coverage()           // checkAudit reports the error
 	if work, err := r.work(); err == nil { // checkSteps reports the error
 		s.Destinations = work.Destinations
 		s.Sagas = work.Sagas

@@ -44,7 +44,7 @@ func TestAlerts_FireAndResolve(t *testing.T) {
 	s.quiet()
 	s.dashboard()
 	tested := []string{"EbbConnectorRestarts", "EbbNotReady"} // connector.yml
-	for _, phase := range [][]fault{s.destinationFaults(), s.serviceFaults(), {s.finished("monitor")}, {s.loss()}} {
+	for _, phase := range [][]fault{s.destinationFaults(), s.serviceFaults(), {s.finished("monitor")}} {
 		for _, f := range phase {
 			tested = append(tested, f.alert)
 			f.cause()
@@ -149,33 +149,6 @@ func (s *stack) runFixes(a alert) {
 		}
 		return solved, fmt.Sprint(status.Findings)
 	})
-}
-
-// loss returns a fault that manually advances the replication slot past an event, so that only `ebb
-// recover` can publish it.
-func (s *stack) loss() fault {
-	comparison := harness.NewService(s.t, s.infra, "monitor", "--compare-every", "1s")
-	return fault{"EbbEventsMissing", "", func() {
-		s.services["relay"].Kill()
-		s.order("kim")
-		s.services["monitor"].Stop()
-		comparison.Restart()
-		s.mu.Lock()
-		s.services["monitor"] = comparison
-		s.mu.Unlock()
-		testkit.Eventually(s.t, func() (bool, string) {
-			_, err := s.infra.OrdersDB().Exec(testkit.Context(s.t), "SELECT pg_replication_slot_advance($1, pg_current_wal_lsn())",
-				s.infra.Slot()+"_order")
-			return len(s.prometheus.query("ebb_reconcile_missing > 0")) > 0, fmt.Sprint("no row is missing: ", err)
-		})
-	}, func(a alert) {
-		require.Contains(s.t, s.follow(a), "recovery is required")
-		for _, r := range s.services {
-			r.Stop()
-		}
-		s.ebb("ebb recover")
-		s.run()
-	}}
 }
 
 // stack is a pipeline with one process per service and destinations with scripted responses.
