@@ -127,7 +127,7 @@ func (c *statusCmd) open(e *env) (*dial.Reader, health.Config, error) {
 		return nil, health.Config{}, err
 	}
 	cfg, err := services.HealthConfig(status, w.serviceConfig(e.log))
-	if err == nil && c.Connect != "" {
+	if err == nil && c.connectFlags != (connectFlags{}) {
 		cfg.Connect, err = c.client()
 	}
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/consumers/gocall"
 	"github.com/ebbline/ebb/consumers/worker"
+	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/saga/service"
@@ -105,7 +106,7 @@ func (h *host) consume(ctx context.Context, d destinations.Destination) error {
 	if err != nil {
 		return err
 	}
-	h.ops.Check("records for "+d.File.Name, func(context.Context) error { return c.IngestError() })
+	h.ops.Check(heartbeat.CheckRecords(d.File.Name), func(context.Context) error { return c.IngestError() })
 	if handler == nil {
 		return c.Run(ctx)
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -37,10 +36,8 @@ type Connector struct {
 	restarts prometheus.Counter
 	// connect, if set, prepares db before each check.
 	connect func(context.Context) error
-	// audit, if set, checks a connector that the watchdog considers healthy.
-	audit func(context.Context) error
 
-	mu   sync.Mutex
+	// last and err are the outcome of the previous check, so that only changes are logged.
 	last connector.Action
 	err  error
 }
@@ -82,22 +79,12 @@ func (w *Connector) poll(ctx context.Context, interval time.Duration) {
 	})
 }
 
-// Healthy returns an error if the connector is stalled or not running. If a restart will not help,
-// the error includes remediation steps.
-func (w *Connector) Healthy() error {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.err
-}
-
 // check runs reconcile once and logs any change in state.
 func (w *Connector) check(ctx context.Context) {
 	action, err := w.reconcile(ctx)
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
 	log := w.cfg.Logger.With("connector", w.cfg.Name)
 	switch changed := action != w.last || action == connector.Restart || (err == nil) != (w.err == nil); {
 	case !changed:
@@ -136,10 +123,7 @@ func (w *Connector) reconcile(ctx context.Context) (connector.Action, error) {
 		w.restarts.Inc()
 	}
 	if d.Action == connector.NoAction && status.IsRunning() {
-		if w.audit != nil {
-			err = w.audit(ctx)
-		}
-		return d.Action, err
+		return d.Action, nil
 	}
 	return d.Action, errors.New(d.Reason)
 }

@@ -55,7 +55,7 @@ func TestConnector_HoldsAfterRepeatedFailures(t *testing.T) {
 	says := func(want string) {
 		testkit.Eventually(t, func() (bool, string) {
 			w.check(t.Context())
-			err := fmt.Sprint(w.Healthy())
+			err := fmt.Sprint(w.err)
 			return strings.Contains(err, want), err
 		})
 	}

@@ -11,12 +11,9 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
-	"github.com/ebbline/ebb/internal/heartbeat"
-	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/process"
-	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -28,13 +25,9 @@ type SourcesConfig struct {
 	Load  func(context.Context) (sources.Set, error)
 	Rules connector.Rules
 	// Interval is the polling interval. Defaults to 5 seconds.
-	Interval time.Duration
-	// Ops receives the metrics, and one readiness check per connector.
-	Ops *lifecycle.Ops
+	Interval   time.Duration
+	Registerer prometheus.Registerer
 }
-
-// SourceCheck returns the name of the readiness check for a source's connector.
-func SourceCheck(aggregate string) string { return heartbeat.CheckConnector + " " + aggregate }
 
 // WatchSources monitors the connector of each registered source until ctx is canceled. It restarts
 // and stops connectors as [Connector] does. Each source is polled independently, so an unreachable
@@ -46,7 +39,7 @@ func WatchSources(ctx context.Context, cfg SourcesConfig) error {
 	restarts := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "ebb_source_connector_restarts_total", Help: "Number of restarts of a source's Debezium connector performed by ebb run monitor.",
 	}, []string{"source"})
-	cfg.Ops.Registry.MustRegister(restarts)
+	cfg.Registerer.MustRegister(restarts)
 	running := map[string]*sourceWatch{}
 	polls := loop.Loop{Name: "read sources", Interval: cfg.Interval, Timeout: 30 * time.Second, Logger: cfg.Logger}
 	polls.Run(ctx, func(turn context.Context) error {
@@ -91,8 +84,6 @@ func watchSource(ctx context.Context, cfg SourcesConfig, v *sources.Version, res
 	}, restarts)}
 	w.stream = cdc.SourceStream(v.Spec, cfg.Slot)
 	w.connect = w.open
-	w.audit = w.checkOptions
-	cfg.Ops.Check(SourceCheck(v.Aggregate), func(context.Context) error { return w.Healthy() })
 	ctx, cancel := context.WithCancel(ctx)
 	var done sync.WaitGroup
 	done.Go(func() {
@@ -102,7 +93,6 @@ func watchSource(ctx context.Context, cfg SourcesConfig, v *sources.Version, res
 	w.stop = func() {
 		cancel()
 		done.Wait()
-		cfg.Ops.Remove(SourceCheck(v.Aggregate))
 	}
 	return w
 }
@@ -135,25 +125,4 @@ func (w *sourceWatch) close() {
 		w.pool.Close()
 	}
 	w.dsn = ""
-}
-
-// checkOptions returns an error if the connector does not use the registered mapping.
-func (w *sourceWatch) checkOptions(ctx context.Context) error {
-	layout, err := cdc.ReadLayout(ctx, w.pool, w.source.Spec)
-	if err != nil {
-		return err
-	}
-	want, err := connector.Config{Namespace: w.cfg.Namespace, Slot: w.cfg.Slot}.ForSource(layout)
-	if err != nil {
-		return err
-	}
-	have, err := w.cfg.Client.Config(ctx, w.cfg.Name)
-	if err != nil {
-		return err
-	}
-	if changes := want.UnsafeOptions(have); len(changes) > 0 {
-		return fmt.Errorf("option %s does not match version %d of the source; run %s",
-			changes[0].Key, w.source.Number, suggest.Apply().Code())
-	}
-	return nil
 }

@@ -3,6 +3,7 @@ package monitor_test
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -12,13 +13,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/connector/connecttest"
 	"github.com/ebbline/ebb/debezium/monitor"
-	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
@@ -31,6 +32,7 @@ type sourcesFixture struct {
 	cfg     monitor.SourcesConfig
 	set     atomic.Pointer[sources.Set]
 	dsnFile string
+	log     *testkit.Log // of the latest monitor
 	stop    func()
 }
 
@@ -74,14 +76,16 @@ func newSourcesFixture(t *testing.T) *sourcesFixture {
 	}
 	f.set.Store(&set)
 	f.start(t)
-	f.await(t, "")
+	f.awaitLog(t, "connector is running")
 	return f
 }
 
-// start starts a monitor, and waits for its readiness checks.
+// start starts a monitor, and waits for its first check.
 func (f *sourcesFixture) start(t *testing.T) {
 	t.Helper()
-	f.cfg.Ops = lifecycle.NewOps()
+	f.cfg.Registerer = prometheus.NewRegistry()
+	f.log = &testkit.Log{}
+	f.cfg.Logger = slog.New(slog.NewTextHandler(f.log, nil))
 	ctx, cancel := context.WithCancel(t.Context())
 	var done sync.WaitGroup
 	cfg := f.cfg
@@ -98,18 +102,9 @@ func (f *sourcesFixture) connector(source string) string {
 	return f.set.Load().Get(source).Stream(f.cfg.Slot).Connector
 }
 
-// await waits until booking's check is the only one to fail and contains want, or, if want is
-// empty, until no check fails.
-func (f *sourcesFixture) await(t *testing.T, want string) {
+func (f *sourcesFixture) awaitLog(t *testing.T, want string) {
 	t.Helper()
-	testkit.Eventually(t, func() (bool, string) {
-		failures := f.cfg.Ops.Failures()
-		if want == "" {
-			return len(failures) == 0, fmt.Sprint(failures)
-		}
-		return len(failures) == 1 && strings.HasPrefix(failures[0], "connector booking: ") && strings.Contains(failures[0], want),
-			fmt.Sprint(failures)
-	})
+	testkit.Eventually(t, func() (bool, string) { return strings.Contains(f.log.String(), want), f.log.String() })
 }
 
 func (f *sourcesFixture) awaitState(t *testing.T, source string, want connector.State) {
@@ -128,25 +123,11 @@ func TestWatchSources_StopsOnlyTheReplacedSource(t *testing.T) {
 	f.stop()
 	require.NoError(t, os.WriteFile(f.dsnFile, []byte(testkit.DB(t)), 0o600))
 	f.start(t)
-	f.await(t, recoverBooking)
+	f.awaitLog(t, recoverBooking)
 	f.awaitState(t, "booking", connector.Stopped)
 
 	f.fake.Fail(f.connector("invoice"), "a transient error")
 	f.awaitState(t, "invoice", connector.Running)
-
-	set := *f.set.Load()
-	f.set.Store(&sources.Set{set[0], {Spec: set[0].Spec, Number: 2, Removed: true}, set[1]})
-	f.await(t, "")
-}
-
-func TestWatchSources_ReportsOutdatedMapping(t *testing.T) {
-	t.Parallel()
-	f := newSourcesFixture(t)
-	set := *f.set.Load()
-	changed, err := sources.Parse("source.yaml", fmt.Appendf(nil, "%s\nfields: {key: booking_id}", set[0].Text))
-	require.NoError(t, err)
-	f.set.Store(&sources.Set{set[0], {Spec: changed, Number: 2}, set[1]})
-	f.await(t, "`ebb apply`")
 }
 
 func TestWatchSources_HoldsAfterWALWentBackUntilAccepted(t *testing.T) {
@@ -162,7 +143,7 @@ func TestWatchSources_HoldsAfterWALWentBackUntilAccepted(t *testing.T) {
 	}
 	setOffset(1 << 60)
 	f.start(t)
-	f.await(t, recoverBooking)
+	f.awaitLog(t, recoverBooking)
 
 	setOffset(0) // as if the WAL had passed the offset
 	require.NoError(t, f.client.Resume(t.Context(), f.connector("booking")))
@@ -171,7 +152,8 @@ func TestWatchSources_HoldsAfterWALWentBackUntilAccepted(t *testing.T) {
 	now, err := cdc.Observe(t.Context(), f.cfg.Pool, cdc.SourceStream(booking.Spec, f.cfg.Slot))
 	require.NoError(t, err)
 	require.NoError(t, cdc.Accept(t.Context(), f.cfg.Pool, now, cdc.Repaired))
-	f.await(t, "`ebb admin connector restart --source booking`")
+	f.stop() // a check that began earlier could still stop the connector
 	require.NoError(t, f.client.Resume(t.Context(), f.connector("booking")))
-	f.await(t, "")
+	f.start(t)
+	f.awaitLog(t, "connector is running")
 }

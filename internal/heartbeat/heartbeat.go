@@ -262,14 +262,15 @@ func (in Instance) Failure(check string) string {
 	return ""
 }
 
-// Names of the readiness checks for the two readers of the replication slot.
-const (
-	CheckRelay     = "relay"
-	CheckConnector = "connector"
-)
+// CheckRelay is the name of the readiness check with which a relay reports on Ebb's own stream.
+const CheckRelay = "relay"
 
-// CheckSource returns the name of a source's readiness check.
+// CheckSource returns the name of the readiness check with which a relay reports on a source's stream.
 func CheckSource(aggregate string) string { return "source " + aggregate }
+
+// CheckRecords returns the name of the readiness check with which a consumer reports that it cannot
+// store a destination's records.
+func CheckRecords(destination string) string { return "records for " + destination }
 
 // Instances returns all instances, ordered by service. It omits those last seen before a recovery,
 // because their rows came from a backup.

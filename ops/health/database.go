@@ -68,7 +68,7 @@ func (r *round) recoverFix(source string) Fix {
 		return rejection.Fix // a source cannot be recovered on its own until then
 	}
 	if source == "" {
-		return Run(suggest.Recover("")).WithNote("after stopping all services")
+		return Run(suggest.Recover("")).WithNote("stop all services first")
 	}
 	return Run(suggest.Recover(source))
 }

@@ -73,6 +73,11 @@ func checkConnector(ctx context.Context, p *probe) error {
 		return nil
 	}
 	p.reportConnectorState(name, status)
+	if status.IsRunning() {
+		if _, err := p.Connect.Position(ctx, name); err != nil { // the monitor needs it to find gaps
+			return err
+		}
+	}
 	if err := p.reportPlugin(ctx); err != nil {
 		return err
 	}

@@ -64,8 +64,8 @@ func TestStatus_DetectsProblems(t *testing.T) {
 		{
 			{(*bundle).disableSynchronousCommit, "error database.setting .*synchronous_commit is off"},
 			{func(b *bundle) {
-				b.exec("CREATE TABLE prices (id int PRIMARY KEY, price numeric)")
-				b.exec("ALTER PUBLICATION ebb_outbox_pub ADD TABLE prices")
+				b.exec("DELETE FROM ebb.streams") // otherwise the change is a gap
+				b.exec("ALTER PUBLICATION ebb_outbox_pub SET (publish = 'insert, update')")
 			}, "error publication.defect .*-> ebb admin migrate"},
 			{func(b *bundle) {
 				b.exec("DROP TABLE ebb.calls_" + time.Now().UTC().AddDate(0, 0, 3).Format("20060102"))

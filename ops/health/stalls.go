@@ -138,8 +138,8 @@ func readStalls(ctx context.Context, pool *pgxpool.Pool, lags []Lag) (stalls []s
 	return stalls, nil
 }
 
-// checkStalls reports each consumer group with unread records that makes no progress, unless its
-// service is not running.
+// checkStalls reports each consumer group with unread records that makes no progress, unless
+// checkServices reports why.
 func checkStalls(ctx context.Context, p *probe) error {
 	snapshot, err := p.lag()
 	if err != nil {
@@ -161,7 +161,7 @@ func checkStalls(ctx context.Context, p *probe) error {
 		if err != nil {
 			return err
 		}
-		if busy || !p.anyInstance(func(in heartbeat.Instance) bool { return in.Alive() && mayRead(in.Service, s.Destination) }) {
+		if busy || p.isReportedAsService(s.Destination) {
 			continue
 		}
 		p.report(Finding{
@@ -172,6 +172,14 @@ func checkStalls(ctx context.Context, p *probe) error {
 		})
 	}
 	return nil
+}
+
+// isReportedAsService reports whether no process reads for a destination, or for the compensator if
+// destination is "", or whether one reports that it fails to.
+func (r *round) isReportedAsService(destination string) bool {
+	reads := func(in heartbeat.Instance) bool { return in.Alive() && mayRead(in.Service, destination) }
+	fails := func(in heartbeat.Instance) bool { return in.Failure(heartbeat.CheckRecords(destination)) != "" }
+	return !r.anyInstance(reads) || r.anyInstance(fails)
 }
 
 // isDrainingBacklog reports whether a destination's consumer is applying backpressure while its calls

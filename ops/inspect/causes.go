@@ -11,6 +11,7 @@ import (
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/destinations"
+	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -161,6 +162,11 @@ const (
 
 const startHandler = "start the program that registers the handler with `consumers.Add`"
 
+// startHint returns the suggestion to start a service.
+func startHint(service string) string {
+	return suggest.Start(service).String() + " # or " + suggest.Start(heartbeat.AllInOne).String()
+}
+
 // backlogRow is a row of causesSQL.
 type backlogRow struct {
 	name                  string
@@ -285,11 +291,11 @@ func (w *backlogRow) cause() Cause {
 			"no process serves the Go handler %s; %s %s", w.name, oldest, formatTime(w.since))
 	case w.unattended == "undo":
 		c.direction = w.unattended
-		return newCause(Unattended, w.since, "ebb run compensator # or ebb up",
+		return newCause(Unattended, w.since, startHint(heartbeat.Compensator),
 			"no compensator is running for %s; %s %s", w.name, oldest, formatTime(w.since))
 	case w.unattended != "":
 		c.direction = w.unattended
-		return newCause(Unattended, w.since, "ebb run consumer # or ebb up",
+		return newCause(Unattended, w.since, startHint(heartbeat.Consumer("")),
 			"no consumer is running for %s; %s %s", w.name, oldest, formatTime(w.since))
 	case w.failing != nil:
 		c.Late = c.Late || w.failingLong

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -151,7 +152,7 @@ func (x *explainer) sagaReason(steps []sagastore.StepView) (waits, next string) 
 	case x.saga.State != saga.Failing.String():
 		return "", ""
 	case x.noCompensator:
-		return "no compensator is running", "ebb run compensator # or ebb up"
+		return "no compensator is running", startHint(heartbeat.Compensator)
 	}
 	return "queued for compensation", ""
 }

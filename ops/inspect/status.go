@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/saga"
@@ -114,7 +115,7 @@ func unreadable(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, erro
 // failingSagas reports rejected or canceled aggregates that are stuck because no compensator is
 // running.
 func failingSagas(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
-	c := Cause{Kind: Unattended, Next: "ebb run compensator # or ebb up"}
+	c := Cause{Kind: Unattended, Next: startHint(heartbeat.Compensator)}
 	var types []string
 	err := cfg.Pool.QueryRow(ctx,
 		`SELECT count(*), coalesce(min(failing_since), 'epoch'), array_agg(DISTINCT aggregate_type) FROM ebb.sagas

@@ -6,7 +6,6 @@ import (
 
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/monitor"
-	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/auth"
@@ -68,11 +67,10 @@ func addConnectorWatchers(g *lifecycle.Group, ops *lifecycle.Ops, cfg MonitorCon
 	own := monitor.NewConnector(monitor.ConnectorConfig{
 		Env: cfg.Env, Client: cfg.Connect, Name: cfg.Connector, Rules: cfg.Rules, Registerer: ops.Registry,
 	})
-	ops.Check(heartbeat.CheckConnector, func(context.Context) error { return own.Healthy() })
 	g.Add("connector", own.Run)
 	g.Add("source connectors", func(ctx context.Context) error {
 		return monitor.WatchSources(ctx, monitor.SourcesConfig{
-			Env: cfg.Env, Client: cfg.Connect, Load: cfg.Store.Sources, Rules: cfg.Rules, Ops: ops,
+			Env: cfg.Env, Client: cfg.Connect, Load: cfg.Store.Sources, Rules: cfg.Rules, Registerer: ops.Registry,
 		})
 	})
 }
