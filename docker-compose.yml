@@ -67,7 +67,7 @@ x-service: &service
   # Covers the longest timeout that a call can have. An idle service exits at once.
   stop_grace_period: 11m
   healthcheck: &healthcheck
-    test: ["CMD", "/usr/local/bin/ebb", "admin", "ready", "--ignore-sources"]
+    test: ["CMD", "/usr/local/bin/ebb", "admin", "ready"]
     interval: 10s
     timeout: 5s
     retries: 6

@@ -9,7 +9,6 @@ import (
 	"maps"
 	"net"
 	"net/http"
-	"regexp"
 	"slices"
 	"time"
 
@@ -17,9 +16,8 @@ import (
 )
 
 type readyCmd struct {
-	Ops           string        `help:"Address of the service's readiness endpoint, as set by its --ops flag." env:"EBB_OPS" placeholder:"HOST:PORT"`
-	Timeout       time.Duration `help:"Maximum time to wait for a response." default:"4s"`
-	IgnoreSources bool          `help:"Succeed even if the checks of individual sources fail."`
+	Ops     string        `help:"Address of the service's readiness endpoint, as set by its --ops flag." env:"EBB_OPS" placeholder:"HOST:PORT"`
+	Timeout time.Duration `help:"Maximum time to wait for a response." default:"4s"`
 }
 
 func (readyCmd) Help() string {
@@ -56,22 +54,10 @@ func (c *readyCmd) Run(e *env) error {
 			fmt.Fprintf(w, "%s: %s\n", name, escape(checks[name]))
 		}
 	})
-	if err == nil && resp.StatusCode != http.StatusOK && !(c.IgnoreSources && onlySourcesFail(checks)) {
+	if err == nil && resp.StatusCode != http.StatusOK {
 		err = errors.New("service is not ready")
 	}
 	return err
-}
-
-// sourceCheck matches the names of the readiness checks that concern a single source.
-var sourceCheck = regexp.MustCompile(`^(source|connector) `)
-
-func onlySourcesFail(checks map[string]string) bool {
-	for name, result := range checks {
-		if result != "ok" && !sourceCheck.MatchString(name) {
-			return false
-		}
-	}
-	return len(checks) > 0
 }
 
 var errNoOpsAddress = errors.New("missing address or port: set EBB_OPS or --ops to the service's address, such as 0.0.0.0:8081")

@@ -37,12 +37,7 @@ func TestHealth(t *testing.T) {
 	require.Contains(t, stdout, "kafka: connection refused")
 	require.Contains(t, stderr, "not ready")
 
-	status, _, _ := ebb(t, "admin", "ready", "--ops", ":"+port, "--ignore-sources")
-	require.Equal(t, exitFailed, status)
-	require.True(t, onlySourcesFail(map[string]string{"connector": "ok", "connector booking": "stopped", "source booking": "down"}))
-	require.False(t, onlySourcesFail(map[string]string{"connector": "stopped"}))
-
-	status, _, _ = ebb(t, "admin", "ready", "--ops", unreachableAddr)
+	status, _, _ := ebb(t, "admin", "ready", "--ops", unreachableAddr)
 	require.Equal(t, exitUnreachable, status)
 	for _, addr := range []string{"", "localhost", "127.0.0.1:0"} {
 		status, _, stderr = ebb(t, "admin", "ready", "--ops", addr)

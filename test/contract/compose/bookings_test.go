@@ -76,7 +76,7 @@ func (s *stack) testBookings(t *testing.T) {
 
 	config := s.exec(t, "connect", "curl", "-fsS", "http://localhost:8083/connectors/ebb_outbox_booking/config")
 	require.Contains(t, config, `"database.password":"${env:EBB_CDC_PASSWORD_BOOKING}"`)
-	s.awaitSuccess(t, "docker compose exec -T monitor ebb admin ready | grep -x 'connector booking: ok'")
+	s.awaitSuccess(t, `docker compose exec -T monitor ebb status --all --json | grep -F '"connector","subject":"source booking","state":"ok"'`)
 	s.run(t, "rm sources/invalid.yaml sources/unset.yaml")
 }
 

@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	doctor     = "docker compose exec -T monitor ebb status --all --cdc-role cdc"
-	orderTopic = "outbox.event.order"
+	checkStatus = "docker compose exec -T monitor ebb status --all --cdc-role cdc"
+	orderTopic  = "outbox.event.order"
 )
 
 // TestStack tests the default stack, starting with the commands in the README. The subtests share
@@ -109,7 +109,7 @@ func TestRecover_WithoutSample(t *testing.T) {
 	s := newStack(t)
 	s.run(t, "rm sources/orders.yaml consumers/*.yaml")
 	s.start(t)
-	s.awaitSuccess(t, doctor)
+	s.awaitSuccess(t, checkStatus)
 	s.testBookings(t)
 	s.run(t, "make compose-recover")
 }
@@ -125,7 +125,7 @@ func (s *stack) testKillServices(t *testing.T) {
 }
 
 func (s *stack) testOperatorCommands(t *testing.T) {
-	s.awaitSuccess(t, doctor)
+	s.awaitSuccess(t, checkStatus)
 	s.exec(t, "monitor", "ebb", "recover", "--dry-run")
 	s.exec(t, "monitor", "ebb", "saga", "list", "--attention")
 	s.exec(t, "monitor", "ebb", "saga", "show", "21")
@@ -178,22 +178,21 @@ func (s *stack) testOversizedEvent(t *testing.T) {
 	alterTopic := func(flag, value string) {
 		s.kafkaTool(t, "kafka", "kafka-configs", "--entity-type", "topics", "--entity-name", orderTopic, "--alter", flag, value)
 	}
-	awaitConnectorCheck := func(pattern string) {
+	awaitStatus := func(pattern string) {
 		eventually(t, func() (bool, string) {
-			out, err := s.output(t, "docker compose exec -T monitor ebb admin ready --json") // exits 1 while a check fails
-			var checks map[string]any
-			ok := json.Unmarshal([]byte(out), &checks) == nil && regexp.MustCompile(pattern).MatchString(fmt.Sprint(checks["connector order"]))
-			return ok, fmt.Sprint(out, err)
+			out, err := s.output(t, "docker compose exec -T monitor ebb status --all --json") // exits 1 while there is an error
+			return regexp.MustCompile(pattern).MatchString(out), fmt.Sprint(out, err)
 		})
 	}
 	alterTopic("--add-config", "max.message.bytes=50")
 	id := s.createOrder(t)
-	awaitConnectorCheck(`(?s)\b3\b.*RecordTooLargeException.*ebb admin connector restart --source order`) // failure count, cause and fix
+	s.awaitSuccess(t, "docker compose logs monitor | grep 'automatic connector restarts suspended.*RecordTooLargeException'")
+	awaitStatus(`"connector.stopped".*RecordTooLargeException.*"admin","connector","restart","--source","order"`)
 
 	alterTopic("--delete-config", "max.message.bytes")
 	s.exec(t, "monitor", "ebb", "admin", "connector", "restart", "--source", "order")
 	s.awaitSQL(t, ordersDB, "f", "SELECT %s FROM orders.orders WHERE id = %s", orderIsOpen, id)
-	awaitConnectorCheck(`^ok$`)
+	awaitStatus(`"connector","subject":"source order","state":"ok"`)
 }
 
 // testObservability checks that Prometheus discovers every replica and loads the alert rules.

@@ -38,7 +38,7 @@ func (s *stack) testAddDestinations(t *testing.T) {
 	s.addAndBackfill(t)
 	s.addWithoutBackfill(t)
 	require.Equal(t, before, s.startTimes(t), "a container was restarted")
-	s.awaitSuccess(t, doctor)
+	s.awaitSuccess(t, checkStatus)
 
 	s.run(t, "rm consumers/crm.yaml consumers/audit.yaml")
 	s.awaitRemoved(t, "crm")

@@ -29,7 +29,7 @@ func TestSecure(t *testing.T) {
 		}
 	})
 	t.Run("Troubleshooting", func(t *testing.T) {
-		s.awaitSuccess(t, doctor)
+		s.awaitSuccess(t, checkStatus)
 		s.testTroubleshooting(t)
 	})
 	t.Run("RenewCertificates", func(t *testing.T) {

@@ -151,7 +151,7 @@ func (s *stack) logDiagnostics(t *testing.T) {
 	for _, script := range []string{
 		"docker compose logs --no-color --tail 15",
 		"uptime; docker compose ps --all",
-		doctor,
+		checkStatus,
 		psql + `-d ebb -c "SELECT s.aggregate_id, s.state, s.attention, t.destination, t.direction, t.state, t.attempt, t.in_doubt, t.next_attempt_at,
 			t.lease_until, t.reason FROM ebb.sagas s LEFT JOIN ebb.steps t ON t.saga_id = s.id AND t.state NOT IN ` + terminalSteps + `
 			WHERE s.state NOT IN ('COMPLETED', 'COMPENSATED') OR s.attention <> '' ORDER BY s.created_at LIMIT 40"`,

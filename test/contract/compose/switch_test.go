@@ -39,6 +39,6 @@ func TestRecover_SwitchReaders(t *testing.T) {
 		t.Log(s.run(t, toDebezium))
 		s.up(t)
 		s.verify(t)
-		s.awaitSuccess(t, doctor)
+		s.awaitSuccess(t, checkStatus)
 	}
 }
