@@ -283,13 +283,15 @@ services:
     <<: *caller
     command: [run, compensator]
     volumes: [*secret-files]
-  # Monitors the slot, the connector and the backlog. It also purges old data, which requires
-  # connecting as the table owner. Run CLI commands here: `docker compose exec monitor ebb status`.
+  # Monitors the slot, the connector and the backlog. It also recovers from failovers and purges old
+  # data, which require connecting as the table owner. Run CLI commands here:
+  # `docker compose exec monitor ebb status`.
   monitor:
     <<: *service
     command: [run, monitor]
     environment:
       <<: *owner-env
+      EBB_FAILOVER: # passed through from the host; see docs/guides/managed-services.md#failover
       EBB_BY: ${USER:-} # default operator name for CLI commands; override with --by NAME
     env_file: [*source-settings, *encryption-key]
     volumes: [*source-files, *destination-files, *secret-files] # also for `docker compose exec monitor ebb check`

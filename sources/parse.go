@@ -95,6 +95,8 @@ func (p *fileParser) checkOrigin() {
 	p.reject(!tableName.MatchString(o.Table), "outbox.table", "must have the form schema.table, without quotes")
 	p.reject(o.Database != "" && !databaseReference.MatchString(o.Database), "outbox.database",
 		"must be ${env:NAME} or ${file:PATH}, because source files are stored")
+	p.reject(o.Database == "" && o.Failover != "", "outbox.failover",
+		"requires outbox.database; for Ebb's database, pass --failover to the monitor")
 }
 
 func (p *fileParser) checkFields() {

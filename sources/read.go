@@ -47,11 +47,14 @@ func (p *fileParser) outbox(n *yamlfile.Node) *Outbox {
 	if n == nil {
 		return nil
 	}
-	m := p.Fields(n, "outbox", "database", "table", "rows")
+	m := p.Fields(n, "outbox", "database", "table", "rows", "failover")
 	p.unreadable["outbox.table"] = n.Kind != yamlfile.Map
 	o := &Outbox{Database: p.scalar(m.Get("database"), "outbox.database"), Table: p.scalar(m.Get("table"), "outbox.table")}
 	if rows := m.Get("rows"); rows != nil {
 		o.Rows = yamlfile.Choice(p.Reader, rows, "outbox.rows", "kept", "deleted")
+	}
+	if failover := m.Get("failover"); failover != nil {
+		o.Failover = yamlfile.Choice(p.Reader, failover, "outbox.failover", "lossy", "lossless")
 	}
 	return o
 }

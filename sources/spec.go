@@ -93,10 +93,15 @@ type Outbox struct {
 	Table string
 	// Rows is "deleted" if the service deletes each row right after inserting it.
 	Rows string
+	// Failover is "lossless" if the operator declares that the database's failovers lose no commits.
+	Failover string
 }
 
 // Identifier returns the table name quoted for SQL.
 func (o *Outbox) Identifier() string { return pgx.Identifier(strings.Split(o.Table, ".")).Sanitize() }
+
+// Lossless reports whether the database's failovers are declared to lose no commits.
+func (o *Outbox) Lossless() bool { return o.Failover == "lossless" }
 
 // RowsDeleted reports whether rows exist only in the write-ahead log.
 func (o *Outbox) RowsDeleted() bool { return o.Rows == "deleted" }

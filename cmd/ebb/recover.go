@@ -27,7 +27,7 @@ type recoverCmd struct {
 	StoppedAt   time.Time     `help:"Time by which all of Ebb's processes had stopped before the restore. Events written later are not in doubt. Rejected if Kafka shows later activity." placeholder:"TIME" xor:"stopped"`
 	NothingLost bool          `help:"Assert that no commits were lost, as after a planned switchover, so no step is in doubt. Rejected if Kafka shows otherwise." xor:"loss,stopped"`
 	AcceptLoss  bool          `help:"Acknowledge the listed losses and let services resume." xor:"loss,dry"`
-	Takeover    bool          `help:"Take over Kafka from another installation or a running copy of this database, causing its services to exit."`
+	Takeover    bool          `help:"Take over Kafka from another installation or a running copy of this database, causing its services to stop."`
 	InFlight    time.Duration `help:"Maximum time that a sent request can remain in flight." default:"2m"`
 
 	bar *progressBar
@@ -95,6 +95,13 @@ func (c *recoverCmd) Run(e *env) error {
 		return err
 	}
 	defer s.Close()
+	if !c.DryRun {
+		unlock, err := recovery.Lock(e.ctx, s.Env, c.Source)
+		if err != nil {
+			return err
+		}
+		defer unlock()
+	}
 	client, ownConnector, err := c.connector(e)
 	if err != nil {
 		return err

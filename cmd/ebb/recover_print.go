@@ -15,6 +15,10 @@ import (
 )
 
 func (c *recoverCmd) print(w io.Writer, r recovery.Result) {
+	for _, f := range r.Failovers {
+		fmt.Fprintf(w, "the monitor recovered from a failover; commits between %s and %s that had not reached Kafka may be lost, "+
+			"so check the operator actions of that period\n", formatTime(f.From), formatTime(f.To))
+	}
 	switch {
 	case r.Reason != "":
 		printRecovery(w, r.Report)

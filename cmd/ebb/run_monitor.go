@@ -7,9 +7,12 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/cmd/internal/services"
+	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/ops/failover"
+	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/saga/service"
 )
@@ -26,6 +29,16 @@ func (f auditFlag) checkAuditInterval() error {
 	return nil
 }
 
+// failoverFlag declares what a failover of Ebb's database can lose.
+type failoverFlag struct {
+	Failover string `help:"Whether a failover of Ebb's database can lose commits: lossy or lossless. Declare lossless only with strictly synchronous replication; no step is then in doubt after a failover." enum:"lossy,lossless" default:"lossy" env:"EBB_FAILOVER" placeholder:"KIND"`
+}
+
+// failoverConfig returns the configuration of automatic recoveries, without Kafka Connect.
+func (f failoverFlag) failoverConfig(w connFlags, conn service.Config) failover.Config {
+	return failover.Config{Conn: conn, Topics: setup.OwnTopics(w.Namespace, w.partitions(), 0), Lossless: f.Failover == "lossless"}
+}
+
 type monitorCmd struct {
 	connFlags
 	serverFlags
@@ -34,6 +47,7 @@ type monitorCmd struct {
 	slotFlag
 	cdcRoleFlag
 	auditFlag
+	failoverFlag
 	Frozen time.Duration `help:"Restart the connector if its slot has unread WAL and does not advance for this long. Must exceed the longest transaction." default:"2m" name:"frozen-after"`
 }
 
@@ -45,6 +59,9 @@ Connect, for "ebb status" and the console. It audits each outbox for rows that a
 If the Kafka Connect URL is set, it restarts a connector task with backoff if it fails or stalls with unread WAL. After
 the third failure with the same error at the same position, restarts stop. It stops a connector whose stream has a gap
 that new events must not overtake.
+
+After a failover of Ebb's database or a source's, it runs "ebb recover" and resumes the connector, unless the recovery
+needs a decision. It therefore needs that command's privileges.
 
 It also deletes expired data every hour, like "ebb admin retention", so its database role must own the tables. If
 OTEL_EXPORTER_OTLP_ENDPOINT is set, it exports traces of finished sagas to that collector. Run a single instance. "ebb
@@ -60,7 +77,7 @@ func (c *monitorCmd) Run(e *env) error {
 	if err := c.checkAuditInterval(); err != nil {
 		return err
 	}
-	if err := c.resolveAddrs(true, services.TracingEnabled()); err != nil {
+	if err := c.resolveAddrs(true, true); err != nil {
 		return err
 	}
 	lowerGCPercent()
@@ -70,32 +87,40 @@ func (c *monitorCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	return svc.Supervise(e.ctx, service.Task{
-		Run:   func(g *lifecycle.Group, ops *lifecycle.Ops) error { return c.monitor(e, svc.Config, g, ops) },
-		Check: services.IdentityCheck(env),
-	})
-}
-
-func (c *monitorCmd) monitor(e *env, conn service.Config, g *lifecycle.Group, ops *lifecycle.Ops) error {
-	env, err := conn.OpenEnv(e.ctx, 4)
-	if err != nil {
-		return err
-	}
-	defer env.Pool.Close()
-	store, err := sagastore.Open(sagastore.Config{Env: env, Encoder: dial.NoEncoder{}})
-	if err != nil {
-		return err
-	}
 	cfg := services.MonitorConfig{
-		Env: env, Store: store, Conn: conn, Keep: c.Keep, CDCRole: c.CDCRole,
+		Conn: svc.Config, Keep: c.Keep, CDCRole: c.CDCRole, AuditInterval: c.AuditInterval,
 		Connector: c.mainConnector(c.Namespace), Rules: connector.Rules{FrozenAfter: c.Frozen},
-		AuditInterval: c.AuditInterval,
 	}
 	if c.Connect != "" {
 		cfg.Connect, err = c.client()
 		if err != nil {
 			return err
 		}
+	}
+	recoveries := c.failoverConfig(w, svc.Config)
+	recoveries.Connect = cfg.Connect
+	recoveries.Connector = cfg.Connector
+	cfg.Failovers, err = failover.New(recoveries)
+	if err != nil {
+		return err
+	}
+	return svc.Supervise(e.ctx, service.Task{
+		Run:         func(g *lifecycle.Group, ops *lifecycle.Ops) error { return runMonitor(e, cfg, g, ops) },
+		Check:       services.RecoverAndCheck(cfg.Failovers, services.IdentityCheck(env)),
+		WaitMetrics: health.RejectionCollector(),
+	})
+}
+
+func runMonitor(e *env, cfg services.MonitorConfig, g *lifecycle.Group, ops *lifecycle.Ops) error {
+	env, err := cfg.Conn.OpenEnv(e.ctx, 4)
+	if err != nil {
+		return err
+	}
+	defer env.Pool.Close()
+	cfg.Env = env
+	cfg.Store, err = sagastore.Open(sagastore.Config{Env: env, Encoder: dial.NoEncoder{}})
+	if err != nil {
+		return err
 	}
 	// The guard does not restrict the pool, so that the monitor also works while Kafka is down.
 	guard, err := services.ReadOnlyGuard(env)

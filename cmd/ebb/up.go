@@ -31,6 +31,7 @@ type upCmd struct {
 	dirFlags
 	memoryFlag
 	auditFlag
+	failoverFlag
 	Partitions    int32         `help:"Partition count for new topics, which limits the number of consumers per destination. A single process needs only one." default:"1"`
 	Infra         bool          `help:"Run only the database, broker and schema registry, for use with services in separate processes."`
 	HTTP          string        `help:"Listen address for the console and API. Defaults to 127.0.0.1:8080, or a free port if that one is in use." name:"http" env:"EBB_HTTP" placeholder:"HOST:PORT"`

@@ -15,6 +15,8 @@ import (
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/runfile"
+	"github.com/ebbline/ebb/ops/failover"
+	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/producer/orderservice"
 	"github.com/ebbline/ebb/producer/recovery"
 	"github.com/ebbline/ebb/saga/dbidentity"
@@ -51,20 +53,25 @@ func (c *upCmd) serve(e *env, servers *infra.Servers, listeners services.Listene
 		}
 		u.sample = &cfg
 	}
+	failovers, err := failover.New(c.failoverConfig(u.conn, svc.Config))
+	if err != nil {
+		return err
+	}
 	sourceDir, destinationDir := c.dirs(servers)
 	u.all = services.AllInOne{
 		Service: svc, Servers: servers, Listeners: listeners, Gate: gate, Batch: c.Batch, Retention: c.retentionFlags.retentionConfig(env),
 		Sources: sourceDir, Destinations: destinationDir, Partitions: c.Partitions, MemoryBudget: c.MemoryBudget.bytes(),
 		Simulator:     simulatorConfig(e, cmp.Or(c.Ledger, filepath.Join(c.Data, "simulator.ledger")), c.Quiet, c.Sync),
-		AuditInterval: c.AuditInterval,
+		AuditInterval: c.AuditInterval, Failovers: failovers,
 	}
 	return u.all.Run(e.ctx, func(ctx context.Context) error {
 		running := *e
 		running.ctx = ctx
 		return svc.Supervise(ctx, service.Task{
-			Run:   func(g *lifecycle.Group, ops *lifecycle.Ops) error { return u.run(&running, g, ops) },
-			Check: func(ctx context.Context) error { return u.recover(ctx, env) },
-			Ops:   listeners.Ops,
+			Run:         func(g *lifecycle.Group, ops *lifecycle.Ops) error { return u.run(&running, g, ops) },
+			Check:       func(ctx context.Context) error { return u.recover(ctx, env) },
+			Ops:         listeners.Ops,
+			WaitMetrics: health.RejectionCollector(),
 		})
 	})
 }
@@ -131,12 +138,13 @@ func (u *upServices) announce(e *env) error {
 	return nil
 }
 
-// recover returns nil once the services can resume.
+// recover recovers what needs no operator, and returns nil once the services can resume.
 func (u *upServices) recover(ctx context.Context, env process.Env) error {
 	if err := u.rebuildLostOrders(ctx); err != nil {
 		return err
 	}
-	return service.CheckIdentity(ctx, dbidentity.Config{Env: env})
+	check := func(ctx context.Context) error { return service.CheckIdentity(ctx, dbidentity.Config{Env: env}) }
+	return services.RecoverAndCheck(u.all.Failovers, check)(ctx)
 }
 
 // rebuildLostOrders recovers the sample if it may have lost commits, so that only `ebb recover`

@@ -76,6 +76,9 @@ func slotProblem(was Record, now Observation, reader Position) string {
 		return fmt.Sprintf("%s is lost (%s; see max_slot_wal_keep_size)", name, slot.invalidation())
 	case was.Exists() && !was.Server.SharesCatalog(now.Server):
 		return name + " was not created with the database that Ebb knows"
+	// Debezium silently creates a missing slot, which then lacks the rows from before it.
+	case now.Server.Succeeds(was.Server) && !slot.Synced:
+		return name + " was not synchronized from the previous primary"
 	// A slot that is in use may have a reader other than the one whose position is known.
 	case reader.LSN != 0 && !slot.Active() && slot.Confirmed > reader.LSN:
 		return fmt.Sprintf("%s has skipped rows (it is at %s, but Kafka has events only up to %s)",

@@ -57,10 +57,14 @@ func TestAssess(t *testing.T) {
 			s.now.Publication.Membership = 0
 		}, nil},
 
-		"failover":                       {func(s *state) { s.now.Server.Timeline++ }, moved},
-		"restored along with the record": {func(s *state) { s.reader.Server.Timeline++ }, moved},
-		"the WAL ends before the reader": {func(s *state) { s.reader.LSN = 401 }, moved},
-		"the WAL ends before the record": {func(s *state) { s.was.Confirmed = 401 }, moved},
+		"failover": {func(s *state) {
+			s.now.Server.Timeline++
+			s.now.Slot.Synced = true
+		}, moved},
+		"failover to a server with a new slot": {func(s *state) { s.now.Server.Timeline++ }, []cdc.Cause{cdc.Moved, cdc.SlotLost}},
+		"restored along with the record":       {func(s *state) { s.reader.Server.Timeline++ }, moved},
+		"the WAL ends before the reader":       {func(s *state) { s.reader.LSN = 401 }, moved},
+		"the WAL ends before the record":       {func(s *state) { s.was.Confirmed = 401 }, moved},
 		"failover to a server without slot": {func(s *state) {
 			s.now.Server.Timeline++
 			s.now.Slot.Exists = false

@@ -33,6 +33,12 @@ func (s Server) SharesCatalog(other Server) bool {
 	return s.SystemID == other.SystemID && s.Database == other.Database
 }
 
+// Succeeds reports whether s continues an earlier server on a later timeline, as after the
+// promotion of a standby.
+func (s Server) Succeeds(earlier Server) bool {
+	return s.SharesCatalog(earlier) && s.Timeline > earlier.Timeline
+}
+
 // Settings holds the settings of a server that affect streaming and failovers.
 type Settings struct {
 	// Version is server_version_num, such as 170002.

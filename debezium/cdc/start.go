@@ -90,19 +90,28 @@ func (o Outbox) markStarting(ctx context.Context, ebb Writer) error {
 	})
 }
 
-// start creates the slot and records the rows that are visible in its snapshot.
-func (o Outbox) start(ctx context.Context, ebb Writer, conn *pgx.Conn, dsn, slot string) error {
-	cfg, err := pgsession.Parse(dsn, "ebb-source")
+// connectReplication opens a replication connection that also accepts SQL over the simple protocol.
+func connectReplication(ctx context.Context, dsn, app string) (*pgx.Conn, error) {
+	cfg, err := pgsession.Parse(dsn, app)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	cfg.DefaultQueryExecMode = pgx.QueryExecModeSimpleProtocol
 	cfg.RuntimeParams["replication"] = "database"
 	cfg.RuntimeParams["client_encoding"] = "UTF8"
 	cfg.RuntimeParams["statement_timeout"] = "0"
-	replication, err := pgx.ConnectConfig(ctx, cfg)
+	conn, err := pgx.ConnectConfig(ctx, cfg)
 	if err != nil {
-		return fmt.Errorf("open replication connection: %w", err)
+		return nil, fmt.Errorf("open replication connection: %w", err)
+	}
+	return conn, nil
+}
+
+// start creates the slot and records the rows that are visible in its snapshot.
+func (o Outbox) start(ctx context.Context, ebb Writer, conn *pgx.Conn, dsn, slot string) error {
+	replication, err := connectReplication(ctx, dsn, "ebb-source")
+	if err != nil {
+		return err
 	}
 	defer func() { _ = replication.Close(context.WithoutCancel(ctx)) }()
 	start := time.Now()

@@ -40,6 +40,7 @@ type check struct {
 // catalog lists all checks. Findings appear in this order, so causes precede their effects.
 var catalog = []check{
 	{name: "identity", subject: subjectDatabase, run: checkIdentity},
+	{name: "failovers", subject: subjectDatabase, run: checkFailovers},
 	{name: "settings", subject: subjectDatabase, run: checkSettings},
 	{name: "pooler", subject: subjectDatabase, run: checkPooler, maxAge: time.Minute},
 	{name: "vacuum", subject: subjectDatabase, run: checkHorizon, maxAge: time.Minute},
@@ -56,6 +57,7 @@ var catalog = []check{
 	{name: "slot", subject: eachStream, run: checkSlot, monitored: true},
 	{name: "progress", subject: eachStream, run: checkProgress, monitored: true},
 	{name: "server", subject: eachSource, run: checkSourceServer, maxAge: time.Minute, monitored: true},
+	{name: "lossless", subject: eachStream, run: checkLossless, maxAge: time.Minute, monitored: true},
 	{name: "role", subject: eachStream, run: checkRole, maxAge: time.Minute, monitored: true},
 	{name: "relay", subject: eachStream, run: checkRelay},
 	{name: "connector", subject: eachStream, run: checkConnector, monitored: true},

@@ -46,6 +46,9 @@ type Config struct {
 	Connector string
 	// CDCRole is the role that streams the outboxes in Ebb's database.
 	CDCRole string
+	// Lossless reports whether the failovers of Ebb's database are declared lossless. It is nil if that
+	// is unknown.
+	Lossless *bool
 }
 
 // Checker runs the catalog of checks. It is safe for concurrent use.

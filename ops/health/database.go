@@ -67,9 +67,6 @@ func (r *round) recoverFix(source string) Fix {
 	if rejection, _ := r.rejection(); rejection != nil { // checkIdentity reports the error
 		return rejection.Fix // a source cannot be recovered on its own until then
 	}
-	if source == "" {
-		return Run(suggest.Recover("")).WithNote("stop all services first")
-	}
 	return Run(suggest.Recover(source))
 }
 

@@ -45,8 +45,10 @@ type Config struct {
 	// AcceptLoss finishes the recovery even if the report lists losses.
 	AcceptLoss bool
 	// Takeover makes this database the owner of Kafka even if it belongs to another installation or
-	// services are running on another copy. Those services exit.
+	// services are running on another copy. Those services stop.
 	Takeover bool
+	// Unattended means that no operator sees the report. See [dbidentity.UnreviewedFailovers].
+	Unattended bool
 	// Who and Reason are recorded with the recovery.
 	Who, Reason string
 	// Progress, if set, is called at the start of each phase with the number of finished phases.
@@ -300,7 +302,9 @@ func (r *Recovery) start(ctx context.Context, out *Report) (*Report, *dbidentity
 	if err := r.saveLostPeriods(ctx, out); err != nil { // before Begin accepts the current topics
 		return nil, nil, err
 	}
-	plan := dbidentity.Plan{From: out.From, Gaps: out.gaps, InFlight: r.cfg.InFlight, Who: r.cfg.Who, Reason: r.cfg.Reason}
+	plan := dbidentity.Plan{
+		From: out.From, Gaps: out.gaps, InFlight: r.cfg.InFlight, Unattended: r.cfg.Unattended, Who: r.cfg.Who, Reason: r.cfg.Reason,
+	}
 	id, err := r.identity.Begin(ctx, out.state, plan)
 	if err == nil {
 		err = failpoint.Hit("recover.begun")

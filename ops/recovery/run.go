@@ -18,6 +18,8 @@ type Result struct {
 	Stream *StreamResult `json:"stream"`
 	// Sources lists the sources that required a recovery or could not be checked.
 	Sources []*StreamResult `json:"sources"`
+	// Failovers lists the earlier recoveries that ran without an operator, and that none had seen.
+	Failovers []dbidentity.Failover `json:"failovers,omitempty"`
 	Comparison
 
 	required bool // a dry run found that Ebb's database must be recovered
@@ -102,7 +104,12 @@ func Run(ctx context.Context, cfg Config) (Result, error) {
 	if cfg.DryRun && !restored && out.Stream.Err() == nil { // otherwise the rows or the slot cannot be trusted
 		out.Comparison = compareRows(ctx, cfg, "")
 	}
-	return out, nil
+	if cfg.DryRun || cfg.Unattended {
+		out.Failovers, err = dbidentity.UnreviewedFailovers(ctx, cfg.Pool)
+	} else {
+		out.Failovers, err = dbidentity.MarkFailoversReviewed(ctx, cfg.Pool)
+	}
+	return out, err
 }
 
 // restoreStream repairs Ebb's own stream as a phase of the database's recovery. lostCommits reports

@@ -36,7 +36,8 @@ func streamedBefore(g cdc.Gap) time.Time {
 // the latest value of the ID sequence, or -1.
 func (s *Stream) findPruned(ctx context.Context, c *comparison, last int64) error {
 	gaps := s.outbox.Gaps
-	bySequence := s.outbox.Serial() && gaps.Bypassed()
+	// A sequence skips up to 32 values in a failover, because PostgreSQL logs them in advance.
+	bySequence := s.outbox.Serial() && gaps.Bypassed() && !gaps.Has(cdc.Moved)
 	if bySequence {
 		if err := s.findMissingIDs(ctx, c, last); err != nil {
 			return err

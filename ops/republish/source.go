@@ -19,6 +19,15 @@ func (s *Stream) compareSource(ctx context.Context) error {
 	}
 	c := &comparison{db: db, outbox: s.outbox}
 	s.compared = c
+	intact, err := s.survivedFailover(ctx)
+	if err != nil {
+		return err
+	}
+	if intact {
+		s.lost = losses{intactUntil: s.outbox.Record.StreamedUntil}
+		s.Report.note("its slot and its latest rows survived the failover, so older rows were not compared")
+		return nil
+	}
 	if err := s.load(ctx, c); err != nil {
 		return err
 	}

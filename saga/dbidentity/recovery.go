@@ -43,6 +43,7 @@ type State struct {
 	OtherKeys bool
 
 	published *identityRecord
+	topic     uuid.UUID // the ID of the identity topic
 }
 
 // Unfinished reports whether a recovery has started and not finished.
@@ -131,6 +132,7 @@ func (r *Recovery) Inspect(ctx context.Context) (s State, err error) {
 		return s, rolledBack
 	}
 	s.published = known
+	s.topic = topic
 	s.Behind = rolledBack != nil || s.superseded()
 	s.Rejected, _ = errors.AsType[*RejectedError](cmp.Or(c.compare(s.Server, s.Identity, known, topic), rolledBack, s.History.check()))
 	return s, nil
@@ -193,10 +195,12 @@ func (r *Recovery) Lock(ctx context.Context) error {
 	}
 }
 
-// Plan describes the recovery that Begin records. From and Gaps are those of the [Identity].
+// Plan describes the recovery that Begin records. From, Gaps and Unattended are those of the
+// [Identity].
 type Plan struct {
-	From time.Time
-	Gaps []string
+	From       time.Time
+	Gaps       []string
+	Unattended bool
 	// InFlight is how long a request that was already sent may still take effect.
 	InFlight    time.Duration
 	Who, Reason string
@@ -225,12 +229,12 @@ func (r *Recovery) Begin(ctx context.Context, s State, p Plan) (*Identity, error
 		number = s.Identity.Number
 	}
 	_, err = c.conn.Exec(ctx, `INSERT INTO ebb.database_identities AS i
-			(number, token, installation, system_id, timeline, oids, kafka, lost_from, lost_until, gaps, who, reason)
-		VALUES ($1, gen_random_uuid(), $2::text::uuid, $3, $4, $5, $6::text::uuid, $7, clock_timestamp() + $8::interval, $9, $10, $11)
-		ON CONFLICT (number) DO UPDATE SET system_id = $3, timeline = $4, oids = $5, kafka = excluded.kafka, gaps = $9,
+			(number, token, installation, system_id, timeline, oids, kafka, lost_from, lost_until, gaps, who, reason, unattended)
+		VALUES ($1, gen_random_uuid(), $2::text::uuid, $3, $4, $5, $6::text::uuid, $7, clock_timestamp() + $8::interval, $9, $10, $11, $12)
+		ON CONFLICT (number) DO UPDATE SET system_id = $3, timeline = $4, oids = $5, kafka = excluded.kafka, gaps = $9, unattended = $12,
 			lost_from = least(i.lost_from, $7), lost_until = greatest(i.lost_until, excluded.lost_until)`,
 		number, installation.String(), s.Server.SystemID, s.Server.Timeline, s.Server.Database, topic.String(),
-		pgtype.Timestamptz{Time: p.From, Valid: !p.From.IsZero()}, p.InFlight, p.Gaps, p.Who, p.Reason)
+		pgtype.Timestamptz{Time: p.From, Valid: !p.From.IsZero()}, p.InFlight, p.Gaps, p.Who, p.Reason, p.Unattended)
 	if err != nil {
 		return nil, fmt.Errorf("start recovery: %w", err)
 	}

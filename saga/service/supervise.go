@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/process"
@@ -23,6 +25,8 @@ type Task struct {
 	// Check is polled while the service waits. It returns nil once Run may be called again. It may
 	// run the recovery itself.
 	Check func(ctx context.Context) error
+	// WaitMetrics, if not nil, is exported while the service waits.
+	WaitMetrics prometheus.Collector
 	// Ops is the listener for health checks and metrics. If it is nil, Service.Ops is opened.
 	Ops net.Listener
 }
@@ -70,6 +74,9 @@ func (v Service) awaitRecovery(ctx context.Context, task Task, rejection error) 
 	var g lifecycle.Group
 	ops := lifecycle.NewOps()
 	ops.Check(identityCheck, func(context.Context) error { return *reason.Load() })
+	if task.WaitMetrics != nil {
+		ops.Registry.MustRegister(task.WaitMetrics)
+	}
 	v.Serve(&g, "ops", task.Ops, ops.Handler())
 	if v.API != nil {
 		mux := http.NewServeMux()

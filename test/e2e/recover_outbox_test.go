@@ -30,10 +30,11 @@ const (
 
 // shopOptions describes a shop's outbox.
 type shopOptions struct {
-	columns string   // in addition to the required ones; created_at is mapped as the time
-	prior   []string // events written before the source is added
-	remote  bool     // the outbox is on another server than Ebb's database
-	deleted bool     // the source declares that rows are deleted
+	columns  string   // in addition to the required ones; created_at is mapped as the time
+	prior    []string // events written before the source is added
+	remote   bool     // the outbox is on another server than Ebb's database
+	deleted  bool     // the source declares that rows are deleted
+	lossless bool     // the source declares that its failovers are lossless
 }
 
 // startShop starts a shop whose outbox is in Ebb's database.
@@ -55,6 +56,9 @@ func startShopWith(t *testing.T, o shopOptions) (shop, string) {
 	}
 	if o.deleted {
 		outbox += ", rows: deleted"
+	}
+	if o.lossless {
+		outbox += ", failover: lossless"
 	}
 	if strings.Contains(o.columns, "created_at") {
 		fields += ", time: created_at"

@@ -21,9 +21,8 @@ const exitFailed = 1
 
 // losses lists the ways in which a database can lose its latest commits.
 var losses = map[string]func(*databaseServer) (lose func()){
-	"restored copy on the same timeline":     (*databaseServer).keepSnapshot,
-	"asynchronous standby on a new timeline": (*databaseServer).keepStandby,
-	"dump loaded into the same server":       (*databaseServer).keepDump,
+	"restored copy on the same timeline": (*databaseServer).keepSnapshot,
+	"dump loaded into the same server":   (*databaseServer).keepDump,
 }
 
 // TestRecover covers a database that loses its latest commits after calls were made and records
@@ -135,8 +134,9 @@ func TestRecover_ResumesAfterKill(t *testing.T) {
 	s.await(s.create(), "CONFIRMED")
 	want := s.statuses()
 	before := s.sim.Stats()
+	require.Zero(t, s.ebb.Stop()) // it would recover by itself
 	promote()
-	s.awaitDatabaseRejected()
+	s.recoverOrders()
 	s.ebb.Infrastructure(func(infra *harness.Ebb) {
 		for _, failpointName := range []string{"begun", "stream", "ids", "destinations", "sagas", "decisions", "results", "groups"} {
 			out, code := infra.CLIWith([]string{"EBB_FAILPOINTS=recover." + failpointName + "=kill@1"},
@@ -187,7 +187,8 @@ func TestRecover_FencesStaleCopy(t *testing.T) {
 	s.requireNoDuplicateEffects()
 }
 
-// TestRecover_PlannedSwitchover covers a switchover to a server that has all the data.
+// TestRecover_PlannedSwitchover covers a switchover to a server that has all the data, while no
+// monitor is running.
 func TestRecover_PlannedSwitchover(t *testing.T) {
 	t.Parallel()
 	server := startServer(t)
@@ -195,8 +196,6 @@ func TestRecover_PlannedSwitchover(t *testing.T) {
 	s.await(s.create(), "CONFIRMED")
 	require.Zero(t, s.ebb.Stop())
 	server.StartStandby(testkit.Asynchronous).Promote()
-	s.ebb.Launch()
-	s.awaitDatabaseRejected()
 	s.ebb.Infrastructure(func(infra *harness.Ebb) {
 		out, code := infra.CLI("recover", "--nothing-lost", "--reason", "switchover")
 		require.Zero(t, code, out)

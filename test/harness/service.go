@@ -40,7 +40,7 @@ func NewService(t testing.TB, infra *Ebb, name string, args ...string) *Service 
 		if i := slices.Index(args, "--destination"); i >= 0 && i+1 < len(args) {
 			title += " " + args[i+1]
 		}
-	case "relay", "apply":
+	case "relay", "apply", "monitor":
 		all = append(all, "--slot", infra.slot)
 	}
 	return &Service{Process: newProcess(t, title, all, infra.env), http: client(t)}

@@ -14,6 +14,7 @@ import (
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/ops/apply"
+	"github.com/ebbline/ebb/ops/failover"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/provision"
 	"github.com/ebbline/ebb/ops/retention"
@@ -42,6 +43,7 @@ type AllInOne struct {
 	MemoryBudget int64 // see worker.ProcessConfig
 
 	Sources, Destinations apply.Dir
+	Failovers             *failover.Recoverer
 	AuditInterval         time.Duration
 	Partitions            int32            // of the sources' topics
 	Retention             retention.Config // without its Env
@@ -136,9 +138,11 @@ func (a *AllInOne) addServices(g *lifecycle.Group, ops *lifecycle.Ops, mux *http
 		return err
 	}
 	checks.Identity = func(context.Context) error { return s.Guard.Verified() }
+	checks.Lossless = new(a.Failovers.Lossless())
 	if err := AddHealthChecks(g, ops, checks); err != nil {
 		return err
 	}
+	addFailovers(g, s.Env, a.Failovers)
 	if err := addAudit(g, ops, s.Env, s.Store, a.Service.Config, a.AuditInterval); err != nil {
 		return err
 	}

@@ -12,18 +12,13 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// addAudit adds the delivery audit of every stream, and exports its coverage as a metric. conn may
-// lack a schema registry, which only a source that maps a field into an Avro payload needs.
+// addAudit adds the delivery audit of every stream, and exports its coverage as a metric.
 func addAudit(
 	g *lifecycle.Group, ops *lifecycle.Ops, env process.Env, store *sagastore.Store, conn service.Config, interval time.Duration,
 ) error {
-	var registry *schemas.Client
-	if len(conn.Registry) > 0 {
-		var err error
-		registry, err = conn.RegistryClient()
-		if err != nil {
-			return err
-		}
+	registry, err := conn.RegistryClient()
+	if err != nil {
+		return err
 	}
 	auditor, err := audit.New(audit.Config{Env: env, Decoder: schemas.NewCodec(registry)}, interval)
 	if err != nil {
@@ -31,9 +26,7 @@ func addAudit(
 	}
 	ops.Registry.MustRegister(audit.Collector{DB: env.Pool})
 	g.Add("audit", func(ctx context.Context) error {
-		if registry != nil {
-			defer registry.Close()
-		}
+		defer registry.Close()
 		auditor.Run(ctx, store.SourceFollower())
 		return nil
 	})

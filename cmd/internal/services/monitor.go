@@ -10,7 +10,6 @@ import (
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/process"
-	"github.com/ebbline/ebb/internal/tracecontext"
 	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/ops/traces"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -42,9 +41,6 @@ func AddRetention(g *lifecycle.Group, env process.Env, store *sagastore.Store, c
 	})
 	return nil
 }
-
-// TracingEnabled reports whether traces are exported.
-func TracingEnabled() bool { return tracecontext.Collector(os.Getenv) != "" }
 
 // AddTraces adds a trace exporter for finished sagas if a collector is configured.
 func AddTraces(g *lifecycle.Group, env process.Env, conn service.Config) error {

@@ -9,6 +9,7 @@ import (
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/auth"
+	"github.com/ebbline/ebb/ops/failover"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -34,6 +35,8 @@ type MonitorConfig struct {
 
 	// AuditInterval is the pause between two turns of the delivery audit.
 	AuditInterval time.Duration
+	// Failovers recovers the sources that have failed over.
+	Failovers *failover.Recoverer
 }
 
 // AddStandaloneMonitor adds everything that `ebb run monitor` does.
@@ -48,12 +51,14 @@ func AddStandaloneMonitor(g *lifecycle.Group, ops *lifecycle.Ops, cfg MonitorCon
 	checks.Connect = cfg.Connect
 	checks.Connector = cfg.Connector
 	checks.CDCRole = cfg.CDCRole
+	checks.Lossless = new(cfg.Failovers.Lossless())
 	if err := AddHealthChecks(g, ops, checks); err != nil {
 		return err
 	}
 	if cfg.Connect != nil {
 		addConnectorWatchers(g, ops, cfg)
 	}
+	addFailovers(g, env, cfg.Failovers)
 	if err := addAudit(g, ops, env, store, cfg.Conn, cfg.AuditInterval); err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -51,14 +52,16 @@ func users(ns names.Namespace) []user {
 	presence := permission{group: ns.PresenceGroup(), operations: operations(read)}
 	events := ns.Topic("")
 	groups := ns.Group("")
+	// recovery lets `ebb recover` create topics, republish events and reset offsets.
+	recovery := []permission{
+		{topic: events, prefix: true, operations: operations(create, read, write, describe, settings)},
+		// The database identity and the slot's streamed position.
+		{topic: ns.Qualify("ebb."), prefix: true, operations: operations(create, read, write, describe)},
+		{group: groups, prefix: true, operations: operations(read, describe, remove)},
+		{group: ns.TracesGroup(), operations: operations(describe, remove)},
+	}
 	return []user{
-		{dirSetup, []permission{ // ebb admin migrate and ebb apply; ebb recover republishes events and resets offsets
-			{topic: events, prefix: true, operations: operations(create, read, write, describe, settings)},
-			// The database identity and the slot's streamed position.
-			{topic: ns.Qualify("ebb."), prefix: true, operations: operations(create, read, write, describe)},
-			{group: groups, prefix: true, operations: operations(read, describe, remove)},
-			{group: ns.TracesGroup(), operations: operations(describe, remove)},
-		}},
+		{dirSetup, recovery}, // also ebb admin migrate and ebb apply
 		{dirProducer, []permission{ // consumes saga outcomes, and compares its database with its own events
 			{topic: ns.Topic(schemas.AggregateSaga), operations: operations(read, describe)},
 			{topic: ns.Topic(schemas.AggregateOrder), operations: operations(read, describe)},
@@ -74,13 +77,8 @@ func users(ns names.Namespace) []user {
 			identity, presence,
 			{group: groups, prefix: true, operations: operations(describe)},
 		}},
-		{dirMonitor, []permission{ // the audit, ebb status --all and traces
-			{topic: ns.RelayStateTopic(), operations: operations(create, read, write, describe)}, // positions of the sources' connectors
-			{topic: ns.IdentityTopic(), operations: operations(read, describe)},
-			{topic: events, prefix: true, operations: operations(read, describe, settings)},
-			{group: groups, prefix: true, operations: operations(describe)},
-			{group: ns.TracesGroup(), operations: operations(read)},
-		}},
+		// The monitor recovers from failovers, and exports traces.
+		{dirMonitor, slices.Concat(recovery, []permission{{group: ns.TracesGroup(), operations: operations(read)}})},
 		{dirConnect, []permission{ // internal Connect topics, events and heartbeats
 			{topic: "ebb-connect-", prefix: true, operations: operations(create, read, write, describe, settings)},
 			{group: "ebb-connect", operations: operations(read, describe)},

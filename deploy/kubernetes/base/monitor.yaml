@@ -1,4 +1,5 @@
-# Monitors the pipeline and purges old data, which requires connecting as the table owner.
+# Monitors the pipeline, recovers from failovers and purges old data, which requires connecting as the
+# table owner. To declare failovers lossless, add EBB_FAILOVER=lossless to the ConfigMap.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -19,6 +20,8 @@ spec:
           env:
             - name: EBB_DSN
               valueFrom: { secretKeyRef: { name: ebb-database, key: owner-dsn } }
+            - name: EBB_ENCRYPTION_KEY # a recovery stores events and requests
+              valueFrom: { secretKeyRef: { name: ebb-destinations, key: EBB_ENCRYPTION_KEY, optional: true } }
 ---
 apiVersion: v1
 kind: Service

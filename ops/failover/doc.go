@@ -1,0 +1,19 @@
+// Package failover runs `ebb recover` without an operator after a standby was promoted.
+//
+// A database has failed over if its timeline has advanced and its system identifier is the same. A
+// point-in-time restore looks the same and is recovered in the same way. Any other change of server
+// waits for an operator.
+//
+//	Ebb's database   [Recoverer.RecoverDatabase], while the services wait
+//	a source         [Recoverer.WatchSources], while the services run
+//
+// A Recoverer never accepts a loss or releases a held row. If a recovery needs such a decision, the
+// database or source stays stopped, and the Recoverer leaves it to the operator.
+//
+// # Lossless failovers
+//
+// A new primary cannot prove that it has every commit. An operator can declare that it does, which
+// has the effect of --nothing-lost. The declaration applies only if the replication slot was
+// synchronized from the old primary, because a restored backup has no slot, and only if neither Kafka
+// nor the timeline's history contradicts it.
+package failover

@@ -1,0 +1,88 @@
+package health
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/saga/dbidentity"
+)
+
+// Codes of the findings about failovers.
+const (
+	FailoverUnreviewed Code = "failover.unreviewed"
+	FailoverUnsafe     Code = "failover.unsafe"
+)
+
+// checkFailovers reports the periods that the monitor's recoveries could not rule out as lost.
+func checkFailovers(ctx context.Context, p *probe) error {
+	failovers, err := dbidentity.UnreviewedFailovers(ctx, p.Pool)
+	for _, f := range failovers {
+		p.report(Finding{
+			Code: FailoverUnreviewed, Severity: Warning, Since: f.To,
+			Message: fmt.Sprintf("Ebb's database failed over and was recovered; commits between %s and %s that had not reached Kafka may be lost",
+				formatTime(f.From), formatTime(f.To)),
+			Fix: Run(suggest.Recover("")).WithNote("clears this warning; first check that the operator actions of that period are in effect"),
+		})
+	}
+	return err
+}
+
+// checkLossless checks the settings of a server whose failovers are declared lossless.
+func checkLossless(ctx context.Context, p *probe) error {
+	stream := cdc.OwnStream(p.Slot)
+	switch {
+	case p.source == nil && p.Lossless == nil:
+		return unconfigured("only the monitor knows whether failovers are declared lossless")
+	case p.source == nil && !*p.Lossless, p.source != nil && !p.source.Outbox.Lossless():
+		return skip("failovers are not declared lossless")
+	case p.source != nil:
+		stream = cdc.SourceStream(p.source.Spec, p.Slot)
+	}
+	db, err := p.database(ctx)
+	if err != nil {
+		return err
+	}
+	now, err := cdc.Observe(ctx, db, stream)
+	if err != nil {
+		return err
+	}
+	if risks := failoverRisks(now); len(risks) > 0 {
+		p.warn(FailoverUnsafe, Fix{Note: "set up synchronous replication with slot synchronization, or remove the declaration"},
+			"failovers are declared lossless, but %s", strings.Join(risks, "; "))
+	}
+	return nil
+}
+
+// failoverRisks lists the settings with which a failover can lose commits or the slot.
+func failoverRisks(now cdc.Observation) (risks []string) {
+	set := now.Settings
+	if set.SynchronousStandbyNames == "" {
+		risks = append(risks, "synchronous_standby_names is empty, so commits wait for no standby")
+	}
+	if set.SynchronousCommit == "local" || set.SynchronousCommit == "off" {
+		risks = append(risks, "synchronous_commit is "+set.SynchronousCommit+", so commits wait for no standby")
+	}
+	if set.Version < 170000 {
+		return append(risks, "the declaration has no effect before PostgreSQL 17, whose standbys synchronize slots")
+	}
+	if set.SynchronizedStandbySlots == "" {
+		risks = append(risks, "synchronized_standby_slots is empty, so Kafka can receive commits that no standby has")
+	}
+	if now.Slot.Exists && !now.Slot.Failover {
+		risks = append(risks, "replication slot "+now.Slot.Name+" was created without the failover option")
+	}
+	return risks
+}
+
+// RejectionCollector exports the one finding of a monitor that waits for a recovery, and that
+// therefore runs no checks.
+func RejectionCollector() prometheus.Collector {
+	return prometheus.CollectorFunc(func(ch chan<- prometheus.Metric) {
+		ch <- prometheus.MustNewConstMetric(findingsDesc, prometheus.GaugeValue, 1, string(DatabaseRejected), subjectDatabase, string(Error))
+	})
+}

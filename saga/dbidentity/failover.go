@@ -1,0 +1,58 @@
+package dbidentity
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/ebbline/ebb/internal/pgsession"
+)
+
+// FailedOver reports whether the database may be recovered without an operator. It must be the
+// latest one that Kafka knows, and either be on a later timeline of the same server or have an
+// unfinished recovery that no operator has touched.
+func (s State) FailedOver() bool {
+	id := s.Identity
+	if id == nil || s.Rejected == nil || s.superseded() || id.Kafka != s.topic {
+		return false
+	}
+	if id.Server.SystemID != s.Server.SystemID || id.Server.Database != s.Server.Database {
+		return false
+	}
+	if !id.Done {
+		return id.Unattended && s.Server.Timeline >= id.Server.Timeline
+	}
+	return s.Server.Timeline > id.Server.Timeline
+}
+
+// Failover is a recovery that ran without an operator, although commits may have been lost.
+type Failover struct {
+	// From and To bound the period whose commits may have been lost.
+	From time.Time `json:"since"`
+	To   time.Time `json:"until"`
+}
+
+const unreviewedSQL = "unattended AND lost_from IS NOT NULL AND finished_at IS NOT NULL"
+
+// UnreviewedFailovers returns the failovers that no operator has seen, oldest first.
+func UnreviewedFailovers(ctx context.Context, db pgsession.Database) ([]Failover, error) {
+	return queryFailovers(ctx, db, "SELECT lost_from, started_at FROM ebb.database_identities WHERE "+unreviewedSQL+" ORDER BY number")
+}
+
+// MarkFailoversReviewed is like [UnreviewedFailovers], but later calls omit the failovers that it
+// returns.
+func MarkFailoversReviewed(ctx context.Context, db pgsession.Database) ([]Failover, error) {
+	return queryFailovers(ctx, db, `WITH reviewed AS (UPDATE ebb.database_identities SET unattended = false WHERE `+unreviewedSQL+`
+		RETURNING number, lost_from, started_at) SELECT lost_from, started_at FROM reviewed ORDER BY number`)
+}
+
+func queryFailovers(ctx context.Context, db pgsession.Database, sql string) ([]Failover, error) {
+	rows, _ := db.Query(ctx, sql) // CollectRows returns the error
+	failovers, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Failover])
+	if err != nil {
+		return nil, fmt.Errorf("list failovers: %w", err)
+	}
+	return failovers, nil
+}

@@ -1,0 +1,261 @@
+package e2e
+
+import (
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+// reviewNotice is how `ebb recover` reports a failover that may have lost commits.
+const reviewNotice = "the monitor recovered from a failover"
+
+// requireSlotSynchronization skips a test before PostgreSQL 17. To run it, put 17 first in PATH.
+func requireSlotSynchronization(t *testing.T, server *databaseServer) {
+	t.Helper()
+	if !server.SynchronizesSlots() {
+		t.Skip("slots survive a failover only on PostgreSQL 17")
+	}
+}
+
+// timeResumption logs how long resume takes.
+func timeResumption(t *testing.T, resume func()) {
+	t.Helper()
+	promoted := time.Now()
+	resume()
+	t.Logf("delivery resumed %s after the promotion", time.Since(promoted).Round(100*time.Millisecond))
+}
+
+// awaitResumed waits until `ebb up` has stopped for a recovery and is ready again.
+func (s *stack) awaitResumed() {
+	s.t.Helper()
+	s.ebb.WaitLine("resuming after the recovery")
+	s.awaitReady()
+}
+
+// The standby misses orders that were confirmed, canceled and rejected. Kafka has all of them, so no
+// operator is needed, even though the declaration is false.
+func TestFailover_RestoresLostCommitsFromKafka(t *testing.T) {
+	t.Parallel()
+	server := startServer(t)
+	s := startWith(t, manyAttempts(), harness.Options{DSN: server.DSN(), Partitions: 1, Args: []string{"--failover=lossless"}})
+	s.await(s.create(), "CONFIRMED")
+	late := s.createPendingOrder()
+	standby := server.StartStandby(testkit.Asynchronous)
+	standby.CatchUp()
+	standby.Disconnect()
+	s.clearFaults()
+	s.await(late, "CONFIRMED")
+	s.cancel("1")
+	s.await("1", "CANCELED")
+	s.reject(simulator.Billing, strconv.Itoa(s.n+1))
+	s.await(s.create(), "REJECTED")
+	s.await(s.create(), "CONFIRMED")
+	want := s.statuses()
+	before := s.sim.Stats()
+
+	standby.Promote()
+	timeResumption(t, s.awaitResumed)
+
+	s.awaitStatuses(want)
+	require.Equal(t, before.Calls, s.sim.Stats().Calls, "results restored from Kafka need no call")
+	s.requireNewOrderCompletes()
+	s.oracleAfterLoss()
+	status, _ := s.ebb.CLI("status", "--json")
+	require.Contains(t, status, "failover.unsafe")
+	require.Contains(t, status, "failover.unreviewed")
+	require.Contains(t, s.exits(0, "recover"), reviewNotice)
+	status, _ = s.ebb.CLI("status", "--json")
+	require.NotContains(t, status, "failover.unreviewed")
+}
+
+// A call to an API without idempotency is waiting for its next attempt. The old primary may have
+// committed that attempt, unless the failover is known to be lossless.
+func TestFailover_OpenStepIsInDoubtUnlessLossless(t *testing.T) {
+	t.Parallel()
+	promote := func(replication testkit.Replication) func(*databaseServer) {
+		return func(server *databaseServer) {
+			standby := server.StartStandby(replication)
+			standby.CatchUp()
+			standby.Promote()
+		}
+	}
+	for name, c := range map[string]struct {
+		declared string
+		failOver func(*databaseServer)
+		inDoubt  bool
+	}{
+		"synchronous standby":  {declared: "lossless", failOver: promote(testkit.Synchronous)},
+		"asynchronous standby": {declared: "lossy", failOver: promote(testkit.Asynchronous), inDoubt: true},
+		"restored backup, which has no slot": {
+			declared: "lossless", inDoubt: true,
+			failOver: func(server *databaseServer) { server.RestoreToNewTimeline(server.BaseBackup()) },
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			server := startServer(t)
+			requireSlotSynchronization(t, server)
+			f := chain().with(simulator.Billing, func(d *file) { d.idempotent = "false" })
+			s := startWith(t, f, harness.Options{DSN: server.DSN(), Partitions: 1, Args: []string{"--failover", c.declared}})
+			s.await(s.create(), "CONFIRMED")
+			s.exits(0, "destination", "pause", simulator.Billing, "--reason", "keeps a step open")
+			open := s.create()
+			s.awaitCall(open, simulator.Shipping)
+
+			c.failOver(server)
+			timeResumption(t, s.awaitResumed)
+
+			s.exits(0, "destination", "resume", simulator.Billing, "--reason", "failed over")
+			if c.inDoubt {
+				s.awaitAttention(open, "in doubt after a restore")
+				require.Empty(t, s.calls(open, simulator.Billing, simulator.Do))
+				require.Contains(t, s.exits(0, "recover"), reviewNotice)
+			} else {
+				s.await(open, "CONFIRMED")
+				require.NotContains(t, s.exits(0, "recover"), reviewNotice)
+			}
+			s.requireNewOrderCompletes()
+			s.requireNoDuplicateEffects()
+		})
+	}
+}
+
+// Each service is a process of its own, and none of them is restarted.
+func TestFailover_ServicesResumeWithTwoMonitors(t *testing.T) {
+	t.Parallel()
+	server := startServer(t)
+	s := &stack{t: t, dir: chain().write(t), sim: harness.StartSim(t)}
+	s.ebb = harness.StartInfra(t, harness.Options{
+		Sim: s.sim, Destinations: s.dir, Partitions: 1, DSN: server.DSN(), Env: []string{"FIELD_TOKEN=" + canary},
+	})
+	split := &splitStack{stack: s}
+	services := []*harness.Service{
+		split.service("relay"), split.service("consumer"), split.service("compensator"), split.service("monitor"), split.service("monitor"),
+	}
+	producer := split.service("producer")
+	for _, service := range append(services, producer) {
+		service.AwaitReady()
+	}
+	s.orders = harness.OrdersAt(s.ebb, producer)
+	s.await(s.create(), "CONFIRMED")
+	standby := server.StartStandby(testkit.Synchronous)
+	standby.CatchUp()
+
+	server.Stop()
+	standby.Promote()
+	timeResumption(t, func() {
+		for _, service := range services {
+			service.WaitLine("resuming after the recovery")
+			service.AwaitReady()
+		}
+	})
+
+	s.ebb.DB().Reset()
+	s.ebb.OrdersDB().Reset()
+	s.await(s.create(), "CONFIRMED")
+	s.cancel("1")
+	s.await("1", "CANCELED")
+	s.requireNoDuplicateEffects()
+	require.Equal(t, "2", s.text("SELECT count(*)::text FROM ebb.database_identities"), "only one monitor ran the recovery")
+}
+
+func TestFailover_LeavesALossToTheOperator(t *testing.T) {
+	t.Parallel()
+	server := startServer(t)
+	s := startWith(t, chain(), harness.Options{DSN: server.DSN(), Partitions: 1})
+	s.await(s.create(), "CONFIRMED")
+	promote := server.keepStandby()
+	s.await(s.create(), "CONFIRMED")
+	require.Zero(t, s.ebb.Stop())
+	s.withKafka(func(admin *kadm.Client) {
+		ends, err := admin.ListEndOffsets(t.Context(), testkit.TopicStep)
+		require.NoError(t, err)
+		_, err = admin.DeleteRecords(t.Context(), ends.Offsets())
+		require.NoError(t, err)
+	})
+	promote()
+
+	s.ebb.Launch()
+	require.Contains(t, s.ebb.WaitLine("the failover needs an operator"), "ebb recover --accept-loss")
+	s.ebb.DB().Reset()
+	require.Equal(t, "1", s.text("SELECT count(*)::text FROM ebb.database_identities"), "the old primary is not fenced off")
+	require.Contains(t, s.exits(exitFailed, "status"), "ebb recover")
+
+	s.exits(0, "recover", "--accept-loss", "--in-flight", "1ms")
+	s.awaitResumed()
+	s.requireNewOrderCompletes()
+	s.requireNoDuplicateEffects()
+}
+
+func TestFailover_SourceResumes(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		shop        shopOptions
+		replication testkit.Replication
+	}{
+		"asynchronous standby":            {shopOptions{columns: serialID}, testkit.Asynchronous},
+		"synchronous standby":             {shopOptions{columns: randomID + ", created_at timestamptz DEFAULT clock_timestamp()"}, testkit.Synchronous},
+		"deleted rows, declared lossless": {shopOptions{columns: randomID, deleted: true, lossless: true}, testkit.Synchronous},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			if c.replication == testkit.Synchronous {
+				requireSlotSynchronization(t, startServer(t))
+			}
+			c.shop.remote = true
+			s, _ := startShopWith(t, c.shop)
+			s.requireCalls("delivered")
+			standby := s.server.StartStandby(c.replication)
+			standby.CatchUp()
+			s.ebb.Pause() // the row reaches the standby, but not Kafka
+			s.write("unread")
+			standby.CatchUp()
+
+			standby.Promote()
+			s.ebb.Resume()
+			timeResumption(t, func() { s.requireCalls("delivered", "unread", "new") })
+
+			s.until(func() (bool, string) {
+				out, code := s.ebb.CLI("status")
+				return code == 0, out
+			})
+		})
+	}
+}
+
+func TestFailover_SourceThatLostCommitsWaitsForTheOperator(t *testing.T) {
+	t.Parallel()
+	for name, options := range map[string]shopOptions{
+		"kept rows": {columns: randomID + ", created_at timestamptz DEFAULT clock_timestamp()", remote: true},
+		"deleted rows, falsely declared lossless": {columns: randomID, remote: true, deleted: true, lossless: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			if options.lossless {
+				requireSlotSynchronization(t, startServer(t))
+			}
+			s, _ := startShopWith(t, options)
+			s.requireCalls("kept")
+			standby := s.server.StartStandby(testkit.Asynchronous)
+			standby.CatchUp()
+			standby.Disconnect()
+			s.requireCalls("kept", "lost")
+
+			standby.Promote()
+			s.write("new")
+			require.Contains(t, s.ebb.WaitLine("needs an operator"), "ebb recover --source shop --accept-loss")
+			require.Contains(t, s.exits(exitFailed, "status"), "ebb recover --source shop")
+			require.Equal(t, []string{"kept", "lost"}, s.charges())
+
+			s.recover(0, "--accept-loss")
+			s.requireCalls("kept", "lost", "new", "last")
+		})
+	}
+}
