@@ -29,7 +29,7 @@ type event struct {
 	pruned  bool
 }
 
-func (e *event) cancels() bool { return e.name == canceledType }
+func (e *event) cancels() bool { return e.name == canceledType || e.name == renamedCancel }
 
 // booking is what the test knows about a reservation. Whether it exists, and whether it is canceled,
 // is up to the service's database.
@@ -43,12 +43,13 @@ type booking struct {
 
 // hotel is the booking service.
 type hotel struct {
-	t          testing.TB
-	db         *pgxpool.Pool
-	placedType string
-	emails     bool
-	bookings   []*booking
-	events     []*event // in commit order within each booking
+	t            testing.TB
+	db           *pgxpool.Pool
+	placedType   string
+	canceledType string
+	emails       bool
+	bookings     []*booking
+	events       []*event // in commit order within each booking
 }
 
 func createHotelTables(ctx context.Context, dsn string) error {
@@ -120,7 +121,7 @@ func (h *hotel) cancel(tx pgx.Tx, b *booking) {
 	h.t.Helper()
 	b.final = true
 	if h.exec(tx, "UPDATE hotel.reservations SET canceled = true WHERE reference = $1", b.reference) > 0 {
-		h.publish(tx, h.newEvent(b, canceledType))
+		h.publish(tx, h.newEvent(b, h.canceledType))
 	}
 }
 

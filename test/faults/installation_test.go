@@ -109,7 +109,7 @@ func newInstallation(t *testing.T) *installation {
 	db, err := pgxpool.New(t.Context(), in.source.cluster.DSN(in.source.database))
 	require.NoError(t, err)
 	t.Cleanup(db.Close)
-	in.hotel = &hotel{t: t, db: db, placedType: placedType}
+	in.hotel = &hotel{t: t, db: db, placedType: placedType, canceledType: canceledType}
 
 	in.addFile("sources/booking.yaml")
 	in.addFile("consumers/payment.yaml")

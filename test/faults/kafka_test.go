@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -64,6 +65,32 @@ func withUnreadRecords(in *installation, s *stream, damage func()) (end func()) 
 
 func deleteUnreadRecords(in *installation, s *stream) func() {
 	return withUnreadRecords(in, s, func() { in.deleteRecords(in.endOffsets(s.topics...)) })
+}
+
+// deleteHalfReadRecords deletes records that the payment destination has read, but no other group.
+func deleteHalfReadRecords(in *installation) func() {
+	return withHalfReadRecords(in, func([]*event) {})
+}
+
+// deleteHalfReadEvents also prunes their rows, so that only Ebb has the events.
+func deleteHalfReadEvents(in *installation) func() { return withHalfReadRecords(in, in.hotel.prune) }
+
+func withHalfReadRecords(in *installation, damage func([]*event)) (end func()) {
+	earlier := len(in.hotel.events)
+	return withUnreadRecords(in, in.source, func() {
+		payments := harness.StartCommand(in.t, []string{"run", consumer, "--destination", "payment"}, in.env...)
+		events := in.hotel.events[earlier:]
+		in.reach("charges for the bookings", func() string {
+			ledger := in.api.ledger()
+			if slices.ContainsFunc(events, func(e *event) bool { return ledger[e.booking.reference].charges == 0 }) {
+				return "some are missing"
+			}
+			return ""
+		})
+		payments.Kill()
+		in.deleteRecords(in.endOffsets(in.source.topics...))
+		damage(events)
+	})
 }
 
 func (in *installation) deleteTopics(topics ...string) {

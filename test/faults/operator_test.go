@@ -63,7 +63,9 @@ func (o *operator) mayFix(f finding) bool {
 
 func (f finding) concernsSagas() bool { return len(f.Fix.Args) > 0 && f.Fix.Args[0] == "saga" }
 
-func (f finding) concernsFiles() bool { return strings.Contains(f.Message, renamedType) }
+func (f finding) concernsFiles() bool {
+	return strings.Contains(f.Message, renamedType) || strings.Contains(f.Message, renamedCancel)
+}
 
 func (o *operator) fix(f finding) {
 	o.t.Helper()

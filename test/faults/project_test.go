@@ -6,7 +6,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const renamedType = "BookingPlaced"
+const (
+	renamedType   = "BookingPlaced"
+	renamedCancel = "BookingCanceled"
+)
 
 func renameEvent(in *installation) func() {
 	in.hotel.placedType = renamedType
@@ -15,6 +18,15 @@ func renameEvent(in *installation) func() {
 
 func mapRenamedEvent(in *installation) {
 	in.editFiles("*/*.yaml", "["+placedType+"]", "["+placedType+", "+renamedType+"]")
+}
+
+func renameCancel(in *installation) func() {
+	in.hotel.canceledType = renamedCancel
+	return nil
+}
+
+func mapRenamedCancel(in *installation) {
+	in.editFiles("sources/*", "canceled_by: "+canceledType, "canceled_by: ["+canceledType+", "+renamedCancel+"]")
 }
 
 // runBesideFaults runs a command and reports whether it succeeded. Only another fault may prevent that.

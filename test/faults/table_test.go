@@ -86,6 +86,9 @@ func streamFaults(kind string, pick func(*installation) *stream) []fault {
 
 var otherFaults = []fault{
 	{name: "event renamed", begin: renameEvent, correct: mapRenamedEvent, group: "files"},
+	{name: "cancel renamed", begin: renameCancel, correct: mapRenamedCancel, group: "files"},
+	{name: "half-read records deleted", begin: deleteHalfReadRecords, destroys: sourceRecords, alone: true},
+	{name: "half-read records deleted and rows pruned", begin: deleteHalfReadEvents, destroys: sourceRecords | sourceRows, alone: true},
 	{name: "file maps the wrong column", begin: mapWrongColumn, group: "files"},
 	{name: "destination added behind dead connections", begin: addDestinationWhileFrozen, harm: harmless, group: "files"},
 	{name: "database and Kafka lost", begin: loseDatabaseAndKafka, destroys: ownCommits | sourceRecords, group: "own server"},
