@@ -135,11 +135,12 @@ func (s Set) First(aggregate string, match func(*Spec) bool) *Version {
 	return nil
 }
 
-// LastAdded returns the version since which an active source has read its topic without interruption.
+// LastAdded returns the version since which a source has read its topic without interruption, given
+// its latest version.
 func (s Set) LastAdded(ns names.Namespace, latest *Version) *Version {
 	added := latest
 	for _, v := range slices.Backward(s) {
-		if v.Aggregate != latest.Aggregate {
+		if v.Aggregate != latest.Aggregate || v == latest {
 			continue
 		}
 		if v.Removed || v.Topic(ns) != latest.Topic(ns) {

@@ -45,7 +45,7 @@ func (r *round) readLag(ctx context.Context) (Snapshot, error) {
 	if r.pingKafka() != nil {
 		return Snapshot{}, errNoKafka
 	}
-	return ReadLag(ctx, r.Pool, r.KafkaClient, r.Namespace)
+	return ReadLag(ctx, r.Env, r.Store, r.KafkaClient)
 }
 
 // admin returns a client for Kafka's metadata. A check returns its error unchanged.
@@ -84,9 +84,10 @@ func checkTopics(_ context.Context, p *probe) error {
 		}
 	}
 	for _, topic := range snapshot.Reset {
-		if !slices.Contains(snapshot.Missing, topic) {
+		source := p.sourceOfTopic(topic)
+		if !slices.Contains(snapshot.Missing, topic) && !p.gaps.Of(source).Has(cdc.TopicLost, cdc.RecordsExpired) {
 			p.report(Finding{
-				Code: TopicReset, Subject: "topic " + topic, Message: "topic " + topic + " was recreated or has lost records", Fix: p.recoverFix(""),
+				Code: TopicReset, Subject: "topic " + topic, Message: "topic " + topic + " was recreated or has lost records", Fix: p.recoverFix(source),
 			})
 		}
 	}

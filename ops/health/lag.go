@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
@@ -43,47 +44,6 @@ type Snapshot struct {
 	Missing, Reset []string
 	// Own lists the topics that `ebb admin migrate` creates.
 	Own []string
-}
-
-// subscription is a topic that a group is expected to read.
-type subscription struct {
-	Group, Topic, Destination string
-	// Since is when the destination was added. Nil means that the group reads from the start.
-	Since     *time.Time
-	Watermark *sagastore.Watermark
-	// Until is when the destination was removed, or nil. It still has to read the earlier records.
-	Until        *time.Time
-	EndWatermark *sagastore.Watermark
-}
-
-// subscriptionsSQL does not use ebb.offsets, because a group that fails on its first record has no
-// row there.
-const subscriptionsSQL = `SELECT $2 || name, ebb.topic_of(aggregate, $1), name, added, watermark, until, end_watermark FROM (
-	SELECT DISTINCT ON (name) name, aggregate, min(applied_at) OVER (PARTITION BY name) AS added,
-		first_value(watermark) OVER (PARTITION BY name ORDER BY version) AS watermark,
-		CASE WHEN removed THEN applied_at END AS until, watermark AS end_watermark
-	FROM ebb.destinations ORDER BY name, version DESC
-) latest ORDER BY name`
-
-func subscriptions(ctx context.Context, pool *pgxpool.Pool, ns names.Namespace, set sources.Set) ([]subscription, error) {
-	rows, _ := pool.Query(ctx, subscriptionsSQL, ns.Topic(""), ns.Group("")) // CollectRows returns the error
-	subs, err := pgx.CollectRows(rows, pgx.RowToStructByPos[subscription])
-	if err != nil {
-		return nil, fmt.Errorf("read subscriptions: %w", err)
-	}
-	subs = append(subs, subscription{Group: ns.CompensatorGroup(), Topic: ns.Topic(schemas.AggregateCompensation)})
-	for _, v := range set.Active() {
-		first := set.LastAdded(ns, v)
-		subs = append(subs, subscription{
-			Group: ns.CancelGroup(v.Aggregate), Topic: v.Topic(ns), Since: &first.AppliedAt, Watermark: sagastore.WatermarkOf(first),
-		})
-	}
-	for _, v := range set.Active() {
-		if since, enabled := set.WebhookSince(v.Aggregate); enabled {
-			subs = append(subs, subscription{Group: ns.OutcomeGroup(v.Aggregate), Topic: ns.Topic(schemas.AggregateSaga), Since: &since})
-		}
-	}
-	return subs, nil
 }
 
 // position is the next offset that a group reads.
@@ -127,12 +87,13 @@ func ownTopics(ns names.Namespace, set sources.Set) []string {
 
 // ReadLag returns the unread records of every destination, the compensator and outcome webhooks.
 // It fails if the offsets of any partition are unavailable.
-func ReadLag(ctx context.Context, pool *pgxpool.Pool, client *kgo.Client, ns names.Namespace) (s Snapshot, err error) {
-	set, err := sources.Load(ctx, pool)
+func ReadLag(ctx context.Context, env process.Env, store *sagastore.Store, client *kgo.Client) (s Snapshot, err error) {
+	ns := env.Namespace
+	set, err := store.Sources(ctx)
 	if err != nil {
 		return s, err
 	}
-	subs, err := subscriptions(ctx, pool, ns, set)
+	subs, err := store.Subscriptions(ctx)
 	if err != nil {
 		return s, err
 	}
@@ -142,7 +103,7 @@ func ReadLag(ctx context.Context, pool *pgxpool.Pool, client *kgo.Client, ns nam
 		required[topic] = true
 	}
 	for _, sub := range subs {
-		required[sub.Topic] = required[sub.Topic] || sub.Until == nil
+		required[sub.Topic] = required[sub.Topic] || sub.Until.IsZero()
 	}
 	for _, v := range set.Active() {
 		if v.Outbox == nil {
@@ -152,7 +113,7 @@ func ReadLag(ctx context.Context, pool *pgxpool.Pool, client *kgo.Client, ns nam
 	all := slices.Sorted(maps.Keys(required))
 	o := offsets{admin: kadm.NewClient(client)}
 	// Positions are read first, so that one beyond its end offset always means lost records.
-	o.positions, err = positions(ctx, pool)
+	o.positions, err = positions(ctx, env.Pool)
 	if err != nil {
 		return s, err
 	}
@@ -184,55 +145,50 @@ func ReadLag(ctx context.Context, pool *pgxpool.Pool, client *kgo.Client, ns nam
 	return s, nil
 }
 
-// limits returns the offset in each partition at which a subscription ends.
-func (o offsets) limits(ctx context.Context, sub subscription) (limits map[int32]int64, err error) {
-	ends := o.ends
-	if sub.Until != nil && len(ends[sub.Topic]) > 0 {
-		if sub.EndWatermark.Covers(uuid.UUID(o.topics[sub.Topic].ID)) {
-			return sub.EndWatermark.Ends, nil
-		}
-		ends, err = topics.OffsetsSince(ctx, o.admin, *sub.Until, sub.Topic)
+// rangeOf returns the offsets of a partition that a group has to read. Where a watermark is missing,
+// it goes by the record timestamps. It looks up the first offset only if findFirst is set.
+func (o offsets) rangeOf(ctx context.Context, sub sagastore.Subscription, partition int32, findFirst bool) (first, limit int64, err error) {
+	first, limit = sub.Range(uuid.UUID(o.topics[sub.Topic].ID), partition)
+	if first < 0 && findFirst {
+		first, err = o.offsetAt(ctx, sub.Topic, partition, sub.Since)
 		if err != nil {
-			return nil, err
+			return 0, 0, err
 		}
 	}
-	limits = map[int32]int64{}
-	for partition, end := range ends[sub.Topic] {
-		limits[partition] = end.Offset
+	if limit < 0 {
+		limit, err = o.offsetAt(ctx, sub.Topic, partition, sub.Until)
 	}
-	return limits, nil
+	return first, limit, err
 }
 
-func (s *Snapshot) add(ctx context.Context, o offsets, sub subscription) error {
-	limits, err := o.limits(ctx, sub)
-	if err != nil {
-		return err
-	}
-	var since kadm.ListedOffsets
+func (o offsets) offsetAt(ctx context.Context, topic string, partition int32, at time.Time) (int64, error) {
+	since, err := topics.OffsetsSince(ctx, o.admin, at, topic)
+	return since[topic][partition].Offset, err
+}
+
+func (s *Snapshot) add(ctx context.Context, o offsets, sub sagastore.Subscription) error {
 	for _, partition := range slices.Sorted(maps.Keys(o.ends[sub.Topic])) {
 		p := GroupPartition{sub.Group, sub.Topic, partition}
 		start := o.starts[p.Topic][partition].Offset
 		end := o.ends[p.Topic][partition].Offset
 		at, known := o.positions[p]
 		if at.topicID != [16]byte{} && (at.topicID != o.topics[p.Topic].ID || at.next > end) {
-			if sub.Until == nil {
+			if sub.Until.IsZero() {
 				s.Reset = append(s.Reset, p.Topic)
 			}
 			continue
 		}
-		end = min(end, limits[partition])
-		if !known && sub.Since != nil && start < end {
-			if since == nil {
-				since, err = topics.OffsetsSince(ctx, o.admin, *sub.Since, p.Topic)
-				if err != nil {
-					return err
-				}
-			}
-			at.next = since[p.Topic][partition].Offset
-			if sub.Watermark.Covers(uuid.UUID(o.topics[p.Topic].ID)) { // record timestamps may be skewed
-				at.next = min(at.next, sub.Watermark.Ends[partition])
-			}
+		if max(at.next, start) >= end {
+			continue
 		}
+		first, limit, err := o.rangeOf(ctx, sub, partition, !known)
+		if err != nil {
+			return err
+		}
+		if !known {
+			at.next = first
+		}
+		end = min(end, limit)
 		if next := max(at.next, start); next < end {
 			s.Lags = append(s.Lags, Lag{GroupPartition: p, Next: next, End: end, Destination: sub.Destination})
 		}

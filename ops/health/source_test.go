@@ -16,7 +16,6 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
@@ -144,7 +143,7 @@ func TestStatus_ReportsExternalTopic(t *testing.T) {
 	record := &kgo.Record{Topic: "Trips", Timestamp: time.Now().Add(time.Hour)}
 	require.NoError(t, f.KafkaClient.ProduceSync(t.Context(), record).FirstErr())
 	require.Equal(t, "topic Trips, last event "+record.Timestamp.UTC().Format(time.DateTime)+"Z unhealthy=false\n", f.source("trip"))
-	snapshot, err := health.ReadLag(t.Context(), f.Pool, f.KafkaClient, names.Default)
+	snapshot, err := health.ReadLag(t.Context(), f.Env, f.Store, f.KafkaClient)
 	require.NoError(t, err)
 	require.Empty(t, snapshot.Missing)
 	require.NotEmpty(t, snapshot.Lags)

@@ -11,7 +11,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/inspect"
@@ -183,7 +182,7 @@ func TestWebhook_LeavesBacklogInKafkaWhileUnreachable(t *testing.T) {
 	require.ErrorContains(t, runner.Err(), "outcomes of source booking are delayed")
 	require.NotContains(t, runner.Err().Error(), "ride")
 	b.awaitDeadLetters(0)
-	lag, err := health.ReadLag(t.Context(), b.pool, b.stream.Client, names.Default)
+	lag, err := health.ReadLag(t.Context(), testkit.Env(b.pool), b.store, b.stream.Client)
 	require.NoError(t, err)
 	require.True(t, slices.ContainsFunc(lag.Lags, func(l health.Lag) bool { return l.Group == "ebb.outcomes.booking" }))
 }

@@ -119,7 +119,7 @@ func (l logs) lossesOf(sub sagastore.Subscription, offsets map[sagastore.TopicPa
 		return nil // a missing topic is a problem of its own, and a loss once it is recreated
 	}
 	for p, stored := range offsets {
-		if p.Topic != sub.Topic || stored.Invalid || sub.Removed {
+		if p.Topic != sub.Topic || stored.Invalid || !sub.Active() {
 			continue
 		}
 		if groupconsumer.Offset(stored).Check(groupconsumer.TopicPartition(p), topic.ID, l.ends) != nil {

@@ -59,7 +59,7 @@ func (s *Store) SkipExpired(ctx context.Context, group string, p TopicPartition,
 func (s Subscription) Expired(partition int32, stored *StoredOffset, start StoredOffset) (from, until int64) {
 	first, limit := s.Range(start.TopicID, partition)
 	switch {
-	case stored == nil && first < 0:
+	case s.SourceRemoved, stored == nil && first < 0:
 		return 0, 0
 	case stored == nil:
 		return first, min(start.Next, limit)
@@ -77,7 +77,7 @@ func (s *Store) InvalidateOffset(ctx context.Context, group string, p TopicParti
 	if err != nil {
 		return err
 	}
-	if !subscribed || sub.Removed {
+	if !subscribed || !sub.Active() {
 		return nil
 	}
 	err = pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {

@@ -23,8 +23,11 @@ type Subscription struct {
 	Destination string
 	// Since is when the group was last added, or zero if it has always existed.
 	Since time.Time
-	// Removed is set for a removed destination, which still has to read the earlier records.
-	Removed bool
+	// Until is when the destination was removed, or zero. It still has to read the earlier records.
+	Until time.Time
+	// SourceRemoved is set for a destination whose source was removed. It may still read the last
+	// events, but no recovery could repair their loss.
+	SourceRemoved bool
 
 	// starts holds the watermarks of the registrations that began the subscription, and end that of
 	// the removal. Any of them is nil if Kafka was unavailable.
@@ -32,8 +35,11 @@ type Subscription struct {
 	end    *Watermark
 }
 
+// Active reports whether neither the destination nor the source has been removed.
+func (s Subscription) Active() bool { return s.Until.IsZero() && !s.SourceRemoved }
+
 // Range returns the offsets of a partition that the group has to read: from first up to, but not
-// including, limit. first is -1 if it is unknown.
+// including, limit. Either is -1 if it is unknown.
 func (s Subscription) Range(topicID uuid.UUID, partition int32) (first, limit int64) {
 	for _, w := range s.starts {
 		if w == nil {
@@ -45,16 +51,16 @@ func (s Subscription) Range(topicID uuid.UUID, partition int32) (first, limit in
 		}
 	}
 	switch {
-	case !s.Removed:
+	case s.Until.IsZero():
 		return first, math.MaxInt64
 	case s.end.Covers(topicID):
 		return first, s.end.Ends[partition]
 	}
-	return first, 0
+	return first, -1
 }
 
 // Subscriptions returns the subscriptions of the destinations, the compensator and the outcome
-// webhooks. It omits the topics of removed sources.
+// webhooks.
 func (s *Store) Subscriptions(ctx context.Context) ([]Subscription, error) {
 	versions, err := s.Versions(ctx)
 	if err != nil {
@@ -62,30 +68,31 @@ func (s *Store) Subscriptions(ctx context.Context) ([]Subscription, error) {
 	}
 	ns := s.cfg.Namespace
 	set := s.catalog.sourceSet()
-	subs := []Subscription{{Group: ns.CompensatorGroup(), Topic: ns.Topic(schemas.AggregateCompensation)}}
-	for _, v := range set.Active() {
-		subs = append(subs, sourceSubscription(ns, set, v, ns.CancelGroup(v.Aggregate)))
-		if since, enabled := set.WebhookSince(v.Aggregate); enabled {
-			subs = append(subs, outcomeSubscription(ns, set, v, since))
-		}
-	}
+	var subs []Subscription
 	latest := Latest(versions)
 	for _, name := range slices.Sorted(maps.Keys(latest)) {
 		d := latest[name]
 		source := set.Get(d.Aggregate)
-		if source.Removed {
-			continue
-		}
 		sub := sourceSubscription(ns, set, source, ns.Group(name))
 		sub.Destination = name
-		sub.Removed = d.Removed
-		sub.end = d.Watermark
+		sub.SourceRemoved = source.Removed
+		if d.Removed {
+			sub.Until = d.AppliedAt
+			sub.end = d.Watermark
+		}
 		added := lastAdded(versions, d)
 		sub.starts = append(sub.starts, added.Watermark)
 		if added.AppliedAt.After(sub.Since) {
 			sub.Since = added.AppliedAt
 		}
 		subs = append(subs, sub)
+	}
+	subs = append(subs, Subscription{Group: ns.CompensatorGroup(), Topic: ns.Topic(schemas.AggregateCompensation)})
+	for _, v := range set.Active() {
+		subs = append(subs, sourceSubscription(ns, set, v, ns.CancelGroup(v.Aggregate)))
+		if since, enabled := set.WebhookSince(v.Aggregate); enabled {
+			subs = append(subs, outcomeSubscription(ns, set, v, since))
+		}
 	}
 	return subs, nil
 }

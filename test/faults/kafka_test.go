@@ -89,7 +89,7 @@ func withHalfReadRecords(in *installation, damage func([]*event)) (end func()) {
 		})
 		payments.Kill()
 		in.deleteRecords(in.endOffsets(in.source.topics...))
-		damage(events)
+		damage(in.hotel.events)
 	})
 }
 

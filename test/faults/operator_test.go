@@ -128,6 +128,9 @@ func (o *operator) complete(args []string) []string {
 	if i := slices.Index(args, "TIME"); i >= 0 {
 		args[i] = o.began.UTC().Format(time.RFC3339)
 	}
+	if i := slices.Index(args, "TEXT"); i >= 0 {
+		args[i] = "as status suggests"
+	}
 	switch {
 	case slices.Contains(args, "--dry-run"):
 	case args[0] == "recover":
