@@ -70,6 +70,7 @@ type installation struct {
 
 	source, own   *stream
 	broker        *kafkaserver.Broker
+	brokerDir     string
 	kafka         *kadm.Client
 	kafkaProxy    *testkit.TCPProxy
 	registryProxy *testkit.TCPProxy
@@ -103,7 +104,7 @@ func newInstallation(t *testing.T) *installation {
 	in.connectThroughProxy(in.own, "EBB_DSN")
 	in.kafkaProxy = testkit.NewTCPProxy(t, "")
 	in.env = append(in.env, "EBB_BROKERS="+in.kafkaProxy.Addr())
-	in.replaceBroker()
+	in.replaceBroker(t.TempDir())
 	in.startRegistry()
 
 	db, err := pgxpool.New(t.Context(), in.source.cluster.DSN(in.source.database))
@@ -136,18 +137,19 @@ func (in *installation) connectThroughProxy(s *stream, variable string) {
 	in.env = append(in.env, variable+"="+dsn)
 }
 
-// replaceBroker starts an empty broker behind the proxy, in place of the current one.
-func (in *installation) replaceBroker() {
-	advertised, err := net.ResolveTCPAddr("tcp", in.kafkaProxy.Addr())
-	require.NoError(in.t, err)
-	broker, err := kafkaserver.StartBroker(kafkaserver.BrokerConfig{DataDir: in.t.TempDir(), Advertised: advertised})
-	require.NoError(in.t, err)
-	in.t.Cleanup(func() { _ = broker.Close() })
-	in.kafkaProxy.SetTarget(broker.Addr())
+// replaceBroker stops the current broker, if any, and starts one with the data in dir behind the proxy.
+func (in *installation) replaceBroker(dir string) {
 	if in.broker != nil {
 		require.NoError(in.t, in.broker.Close())
 	}
+	advertised, err := net.ResolveTCPAddr("tcp", in.kafkaProxy.Addr())
+	require.NoError(in.t, err)
+	broker, err := kafkaserver.StartBroker(kafkaserver.BrokerConfig{DataDir: dir, Advertised: advertised})
+	require.NoError(in.t, err)
+	in.t.Cleanup(func() { _ = broker.Close() })
+	in.kafkaProxy.SetTarget(broker.Addr())
 	in.broker = broker
+	in.brokerDir = dir
 
 	bypassProxy := func(_ context.Context, network, _ string) (net.Conn, error) { return net.Dial(network, broker.Addr()) }
 	client, err := kgo.NewClient(kgo.SeedBrokers(broker.Addr()), kgo.Dialer(bypassProxy), kgo.MetadataMinAge(10*time.Millisecond))

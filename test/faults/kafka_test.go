@@ -2,6 +2,7 @@ package faults
 
 import (
 	"fmt"
+	"os"
 	"slices"
 
 	"github.com/stretchr/testify/require"
@@ -113,7 +114,39 @@ func recreateTopics(in *installation, s *stream) func() {
 
 // loseKafka replaces the broker with an empty one.
 func loseKafka(in *installation) func() {
-	return in.replaceBroker
+	return func() { in.replaceBroker(in.t.TempDir()) }
+}
+
+// rewindKafka makes the broker lose its latest records, as after an unclean leader election. New
+// records then reuse their offsets.
+func rewindKafka(in *installation) func() {
+	backup := in.t.TempDir()
+	require.NoError(in.t, in.broker.Close())
+	require.NoError(in.t, os.CopyFS(backup, os.DirFS(in.brokerDir)))
+	in.replaceBroker(in.brokerDir)
+	return withUnreadRecords(in, in.own, func() { in.replaceBroker(backup) })
+}
+
+// skipUnreadRecords moves the consumer groups to the end, as kafka-consumer-groups --to-latest does.
+func skipUnreadRecords(in *installation) func() {
+	return withUnreadRecords(in, in.source, func() {
+		groups, err := in.kafka.ListGroups(testkit.Context(in.t))
+		require.NoError(in.t, err)
+		for _, group := range groups.Groups() {
+			committed, err := in.kafka.FetchOffsets(testkit.Context(in.t), group)
+			require.NoError(in.t, err)
+			if topics := committed.Partitions().Topics(); len(topics) > 0 {
+				_, err = in.kafka.CommitOffsets(testkit.Context(in.t), group, in.endOffsets(topics...))
+				require.NoError(in.t, err)
+			}
+		}
+	})
+}
+
+func addPartitions(in *installation) func() {
+	_, err := in.kafka.CreatePartitions(testkit.Context(in.t), 1, slices.Concat(in.source.topics, in.own.topics)...)
+	require.NoError(in.t, err)
+	return nil
 }
 
 func loseDatabaseAndKafka(in *installation) func() {
@@ -121,7 +154,7 @@ func loseDatabaseAndKafka(in *installation) func() {
 	return in.afterDelivery(func() {
 		release := in.stopServices(allServices...)
 		in.own.cluster.Restore(backup)
-		in.replaceBroker()
+		in.replaceBroker(in.t.TempDir())
 		release()
 	})
 }

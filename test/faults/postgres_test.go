@@ -97,6 +97,24 @@ func unpublishInserts(in *installation, s *stream) func() {
 	}
 }
 
+// filterRows needs PostgreSQL 15.
+func filterRows(in *installation, s *stream) func() {
+	onPublication(s, "ALTER PUBLICATION %I SET TABLE "+s.table+" WHERE (false)")
+	return func() {
+		in.reachWrites(s)
+		onPublication(s, "ALTER PUBLICATION %I SET TABLE "+s.table)
+	}
+}
+
+// rebuildOutbox replaces the source's table with a copy, as some migration tools do.
+func rebuildOutbox(in *installation) func() {
+	in.source.cluster.Exec(in.source.database, `CREATE TABLE hotel.copy (LIKE hotel.message_log INCLUDING ALL);
+		INSERT INTO hotel.copy SELECT * FROM hotel.message_log;
+		DROP TABLE hotel.message_log;
+		ALTER TABLE hotel.copy RENAME TO message_log`)
+	return nil
+}
+
 func dropPublication(_ *installation, s *stream) func() {
 	onPublication(s, "DROP PUBLICATION %I")
 	return nil
