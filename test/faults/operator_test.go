@@ -98,7 +98,7 @@ func (o *operator) runSQL(f finding) {
 	s.cluster.Exec(s.database, strings.Split(f.Fix.SQL, "\n")...)
 }
 
-var stopServicesPattern = regexp.MustCompile(`(?i)stop (all|the|Ebb's) services`)
+var stopServicesPattern = regexp.MustCompile(`(?i)stop(ping)? (all|the|Ebb's) services`)
 
 // follow runs a command, and then whichever command its output suggests, until one succeeds. advice is
 // the text that came with the command.
