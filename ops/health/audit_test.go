@@ -1,6 +1,7 @@
 package health_test
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/jackc/pglogrepl"
@@ -30,17 +31,21 @@ func TestStatus_StatesAuditCoverage(t *testing.T) {
 func TestStatus_ReportsStalledAudit(t *testing.T) {
 	t.Parallel()
 	f := newSourceFixture(t)
-	f.exec("ALTER PUBLICATION " + cdc.DefaultPublication + " SET (publish_via_partition_root = true)")
+	f.exec("ALTER PUBLICATION " + cdc.DefaultPublication + " SET (publish = 'insert', publish_via_partition_root = true)")
 	f.exec("SELECT pg_create_logical_replication_slot($1, 'pgoutput')", f.Slot)
 	reader, err := pgconn.Connect(t.Context(), f.dsn+"&replication=database")
 	require.NoError(t, err)
 	defer reader.Close(t.Context())
-	options := pglogrepl.StartReplicationOptions{PluginArgs: []string{"proto_version '1'", "publication_names 'none'"}}
+	publication := "publication_names '" + cdc.DefaultPublication + "'"
+	options := pglogrepl.StartReplicationOptions{PluginArgs: []string{"proto_version '1'", publication}}
 	require.NoError(t, pglogrepl.StartReplication(t.Context(), reader, f.Slot, 0, options))
 	f.exec("INSERT INTO ebb.audits (source, through, stalls_at) VALUES ('', '2026-01-02 12:03Z', now() - interval '1 min')")
 	require.Equal(t, audit.Stalled, f.status().Coverage[0].State)
-	require.Empty(t, f.problems(health.AuditStalled), "the missing monitor explains it")
-
-	f.pretendRunning(heartbeat.AllInOne)
 	require.Contains(t, f.problems(health.AuditStalled), "audited through 2026-01-02 12:03:00Z")
+
+	stop := f.startService(heartbeat.Monitor, "none")
+	f.pretendRunning(heartbeat.Compensator)
+	stop(errors.New("disk full"))
+	f.awaitServiceProblems("disk full", 1)
+	require.Empty(t, f.problems(health.AuditStalled), "the dead monitor explains it")
 }
