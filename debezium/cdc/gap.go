@@ -213,6 +213,10 @@ func CloseGaps(ctx context.Context, db pgsession.Execer, gaps []Gap, how Resolut
 	var ids []uuid.UUID
 	var revisions []int
 	for _, g := range gaps {
+		// A check locks the record and then the gap. The opposite order would deadlock with it.
+		if err := lockRecord(ctx, db, g.Source); err != nil {
+			return err
+		}
 		ids = append(ids, g.id)
 		revisions = append(revisions, g.revision)
 	}

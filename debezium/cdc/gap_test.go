@@ -114,3 +114,19 @@ func TestGaps_AreRestoredFromTheJournal(t *testing.T) {
 }
 
 type unusedEncoder struct{ sagastore.Encoder }
+
+// A recovery closes gaps and then accepts the stream, while a check locks the stream and then records gaps.
+func TestCloseGaps_LocksTheStreamFirst(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	db := testkit.Pool(t, testkit.DB(t, sagastore.Migrate))
+	require.NoError(t, cdc.RecordGap(ctx, db, cdc.Gap{Source: "trip", Cause: cdc.SlotLost, Reason: "the slot is missing"}))
+	tx, err := db.Begin(ctx)
+	require.NoError(t, err)
+	defer func() { _ = tx.Rollback(ctx) }()
+	require.NoError(t, cdc.CloseGaps(ctx, tx, openGaps(t, db), cdc.Repaired))
+
+	var free bool
+	require.NoError(t, db.QueryRow(ctx, "SELECT pg_try_advisory_xact_lock(hashtextextended('ebb stream trip', 0))").Scan(&free))
+	require.False(t, free)
+}

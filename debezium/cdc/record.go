@@ -86,7 +86,7 @@ func ReadRecord(ctx context.Context, ebb pgsession.Database, source string) (r R
 
 // lockRecord serializes the changes to a stream's record and the gaps that were derived from it, until
 // tx ends. A row lock would require a privilege that the relay's role lacks.
-func lockRecord(ctx context.Context, tx pgx.Tx, source string) error {
+func lockRecord(ctx context.Context, tx pgsession.Execer, source string) error {
 	if _, err := tx.Exec(ctx, "SELECT pg_advisory_xact_lock(hashtextextended('ebb stream ' || $1, 0))", source); err != nil {
 		return fmt.Errorf("lock ebb.streams: %w", err)
 	}
