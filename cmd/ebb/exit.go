@@ -38,7 +38,11 @@ const (
 	exitUnreachable = 3 // a server is unreachable or rejects the connection
 	exitNotFound    = 4 // the named object does not exist
 	exitRejected    = 5 // not allowed in the object's current state
+	exitHeld        = 6 // a recovery has finished, but events wait for a decision
 )
+
+// heldError indicates that a recovery has finished, except that events are held.
+type heldError struct{ error }
 
 // notFoundError indicates that the named object does not exist.
 type notFoundError struct{ error }
@@ -68,6 +72,8 @@ func exitCode(err error) int {
 		errors.Is(err, provision.ErrRejected), cmderr.Is[*cdc.GapError](err),
 		errors.Is(err, recovery.ErrContradicted), errors.Is(err, retention.ErrIncomplete), cmderr.Is[*cmderr.RejectedError](err):
 		return exitRejected
+	case cmderr.Is[*heldError](err):
+		return exitHeld
 	}
 	return exitFailed
 }

@@ -51,14 +51,14 @@ database. It lists the events that the service has lost, undoes none of them, an
 --accept-loss. Without --source, it also recovers each source that requires it.
 
 Rows written before their source was added, or older than the retention period, are not republished. If a row's age or
-its order within its aggregate is unknown, the row is listed as held, and nothing is republished until you pass
---release or --skip-held.
+its order within its aggregate is unknown, the row is held. Its aggregate then waits, with any new events, until you pass
+--release or --skip-held. The rest of the source resumes.
 
 If the Kafka Connect URL is set, the stream's connector is stopped, its offsets are deleted, and it is started again
 afterward, unless it was paused or a relay is running. Pass --connect= if you use the relay.
 
-Exits 0 if everything was restored or accepted, 1 if losses or held rows are listed, and 5 if the database is rejected,
-services are still running, or Kafka contradicts --nothing-lost.
+Exits 0 if everything was restored or accepted, 1 if losses are listed, and 5 if the database is rejected, services are
+still running, or Kafka contradicts --nothing-lost. Exits 6 if only held events remain; services can then run.
 
 --dry-run also works while services are running. Unless Ebb's database requires recovery, it verifies that every outbox
 row of the last 24 hours has a Kafka record. It exits 1 if recovery is required, or if rows are missing that Kafka
@@ -127,7 +127,7 @@ func (c *recoverCmd) recoverAll(e *env, cfg recovery.Config) error {
 	if err != nil {
 		return e.dialer(c.connFlags).KafkaError(err)
 	}
-	return errors.Join(printOne(e, out, c.print), out.Err())
+	return errors.Join(printOne(e, out, c.print), recoveryError(out))
 }
 
 func (c *recoverCmd) recoverSource(e *env, cfg recovery.Config) error {
@@ -136,7 +136,21 @@ func (c *recoverCmd) recoverSource(e *env, cfg recovery.Config) error {
 	if err != nil {
 		return e.dialer(c.connFlags).KafkaError(err)
 	}
-	return errors.Join(printOne(e, out, c.printSource), out.Err())
+	return errors.Join(printOne(e, out, c.printSource), recoveryError(out))
+}
+
+// recoveryResult is the result of recovering the installation or one source.
+type recoveryResult interface {
+	Err() error
+	OnlyHeld() bool
+}
+
+// recoveryError returns the result's error, as a *heldError if services may run regardless.
+func recoveryError(result recoveryResult) error {
+	if result.OnlyHeld() {
+		return &heldError{result.Err()}
+	}
+	return result.Err()
 }
 
 // startInfra resolves the server addresses. If they belong to an `ebb up` that has exited, it

@@ -12,6 +12,7 @@ import (
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/audit"
 	"github.com/ebbline/ebb/ops/recovery"
+	"github.com/ebbline/ebb/ops/republish"
 )
 
 func (c *recoverCmd) print(w io.Writer, r recovery.Result) {
@@ -60,7 +61,7 @@ func printConnectorState(w io.Writer, s *recovery.StreamResult) {
 	case con == nil:
 	case con.State == connector.Running && con.OffsetsDeleted:
 		fmt.Fprintf(w, "connector %s was restarted from its slot\n", con.Name)
-	case con.State == connector.Stopped && s.Err() == nil:
+	case con.State == connector.Stopped && (s.Err() == nil || s.OnlyHeld()):
 		fmt.Fprintf(w, "connector %s is stopped: run %s to resume it, unless you use the relay\n",
 			con.Name, suggest.RestartConnector(s.Source).Code())
 	}
@@ -130,9 +131,9 @@ func (c *recoverCmd) printSource(w io.Writer, s *recovery.StreamResult) {
 		fmt.Fprintf(w, "rows %s: %d, of which %d new events that can cause calls; not sent: %d from before the source, %d past retention, "+
 			"%d skipped, %d held\n", republishVerb(s), s.Events, s.New, s.Prior, s.Expired, s.Skipped, s.HeldCount)
 	}
-	for _, row := range s.Held { // all of them, because --release and --skip-held apply to all
-		fmt.Fprintf(w, "HELD        %s:%s  %s/%s  %s\n", s.Source, row.ID, row.Source, escape(row.AggregateID), row.Reason)
-	}
+	printRows(w, "IN DOUBT", s.InDoubt)
+	printUnlisted(w, "rows in doubt", s.InDoubtCount-len(s.InDoubt))
+	printRows(w, "HELD", s.Held)
 	printUnlisted(w, "held rows", s.HeldCount-len(s.Held))
 	printLosses(w, s)
 	if s.Outcomes > 0 {
@@ -145,6 +146,14 @@ func (c *recoverCmd) printSource(w io.Writer, s *recovery.StreamResult) {
 func printUnlisted(w io.Writer, what string, n int) {
 	if n > 0 {
 		fmt.Fprintf(w, "and %d more %s\n", n, what)
+	}
+}
+
+// printRows prints all listed rows, because the operator's decision applies to all.
+func printRows(w io.Writer, label string, rows []republish.ListedRow) {
+	for _, r := range rows {
+		line := fmt.Sprintf("%-11s %s:%s  %s/%s  %s  %s  %s", label, r.Source, r.ID, r.Source, r.AggregateID, r.Type, r.Excerpt, r.Reason)
+		fmt.Fprintln(w, escape(strings.TrimSpace(line)))
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -30,6 +31,25 @@ type SelectedRow struct {
 	Location string
 	// Time is sent in the header [schemas.HeaderRowTime], unless it is zero.
 	Time time.Time
+	// InDoubt and HoldReason are sent in the headers [schemas.HeaderInDoubt] and
+	// [schemas.HeaderHoldReason], unless they are zero.
+	InDoubt    bool
+	HoldReason string
+}
+
+// headers returns the headers that a recovery adds to the row's record.
+func (r SelectedRow) headers() []kgo.RecordHeader {
+	var headers []kgo.RecordHeader
+	if !r.Time.IsZero() {
+		headers = append(headers, kgo.RecordHeader{Key: schemas.HeaderRowTime, Value: []byte(r.Time.UTC().Format(time.RFC3339Nano))})
+	}
+	if r.InDoubt {
+		headers = append(headers, kgo.RecordHeader{Key: schemas.HeaderInDoubt, Value: []byte("true")})
+	}
+	if r.HoldReason != "" {
+		headers = append(headers, kgo.RecordHeader{Key: schemas.HeaderHoldReason, Value: []byte(r.HoldReason)})
+	}
+	return headers
 }
 
 // Republisher sends outbox rows to Kafka, as the records that the relay and Debezium write. Nothing may
@@ -147,24 +167,27 @@ func readRows(ctx context.Context, conn *pgx.Conn, table string, columns []strin
 func (r *Republisher) SendRows(ctx context.Context, rows []SelectedRow) error {
 	var keys [][]byte
 	var locations []string
-	var times []pgtype.Text
 	for _, row := range rows {
 		keys = append(keys, row.Key)
 		locations = append(locations, row.Location)
-		times = append(times, pgtype.Text{String: row.Time.UTC().Format(time.RFC3339Nano), Valid: !row.Time.IsZero()})
 	}
 	// Locations avoid a scan of the table. The partitions of a table share them, so keys are compared too.
 	spec := r.cfg.Source
 	ctid := spec.Outbox.Identifier() + ".ctid"
 	q := Query{
-		Extra: []string{"ebb_time"},
-		Tail: `JOIN unnest($1::bytea[], $2::text[]::tid[], $3::text[]) WITH ORDINALITY AS ebb_selected (ebb_key, ebb_ctid, ebb_time, ebb_n)
+		Extra: []string{"ebb_n"},
+		Tail: `JOIN unnest($1::bytea[], $2::text[]::tid[]) WITH ORDINALITY AS ebb_selected (ebb_key, ebb_ctid, ebb_n)
 			ON ebb_ctid = ` + ctid + " AND ebb_key = " + cdc.RowKeySQL(spec) + " WHERE " + ctid + " = ANY ($2::text[]::tid[]) ORDER BY ebb_n",
-		Args: []any{keys, locations, times},
+		Args: []any{keys, locations},
 	}
 	sent := 0
 	err := ReadRecords(ctx, r.conn, r.cfg.Namespace, spec, q, func(record *kgo.Record, extra []pgtype.Text) error {
-		return r.publish(ctx, spec.Outbox.Table, record, extra, &sent)
+		n, err := strconv.Atoi(extra[0].String)
+		if err != nil {
+			return err
+		}
+		record.Headers = append(record.Headers, rows[n-1].headers()...)
+		return r.publish(ctx, spec.Outbox.Table, record, &sent)
 	})
 	err = errors.Join(err, r.acked.Err())
 	if err != nil {
@@ -207,21 +230,18 @@ func (r *Republisher) send(ctx context.Context, outbox *pglogrepl.RelationMessag
 	}
 	q := Query{Tail: "WHERE " + condition + " ORDER BY " + RowOrder(outbox.Namespace, columns)}
 	table := pgx.Identifier{outbox.Namespace, outbox.RelationName}.Sanitize()
-	err = readRows(ctx, r.conn, table, columns, q, func(row []cell, extra []pgtype.Text) error {
+	err = readRows(ctx, r.conn, table, columns, q, func(row []cell, _ []pgtype.Text) error {
 		record, err := router.validate(p, row)
 		if err != nil {
 			return err
 		}
-		return r.publish(ctx, p.table, record, extra, &sent)
+		return r.publish(ctx, p.table, record, &sent)
 	})
 	return sent, err
 }
 
-// publish sends a record and counts it in sent. rowTime holds at most one value.
-func (r *Republisher) publish(ctx context.Context, table string, record *kgo.Record, rowTime []pgtype.Text, sent *int) error {
-	if len(rowTime) > 0 && rowTime[0].Valid {
-		record.Headers = append(record.Headers, kgo.RecordHeader{Key: schemas.HeaderRowTime, Value: []byte(rowTime[0].String)})
-	}
+// publish sends a record and counts it in sent.
+func (r *Republisher) publish(ctx context.Context, table string, record *kgo.Record, sent *int) error {
 	if !r.topics[record.Topic] {
 		if err := topics.EnsureDefault(ctx, r.client.Client, record.Topic); err != nil {
 			return err

@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -148,4 +149,30 @@ func (r *Recovery) restoreDoubt(ctx context.Context, out *Report, id *dbidentity
 		}
 	}
 	return nil
+}
+
+// previewSourcesInDoubt lists the rows that will start in doubt once the operator accepts the loss.
+func (r *Recovery) previewSourcesInDoubt(ctx context.Context, out *Report) ([]*StreamResult, error) {
+	set, err := sources.Load(ctx, r.cfg.Pool) // the journal may have restored some
+	if err != nil {
+		return nil, err
+	}
+	cfg := r.cfg
+	cfg.DryRun = true
+	cfg.Stream.Sources = set
+	cfg.Stream.Since = time.Time{}
+	cfg.Stream.LostPeriods = r.lostPeriods(out)
+	results := []*StreamResult{}
+	for _, v := range set.Active() {
+		if !slices.Contains(out.SourcesInDoubt, v.Aggregate) {
+			continue
+		}
+		s := recoverSource(ctx, cfg, v.Aggregate, false)
+		if errors.Is(s.err, errRequired) { // the report's own error names the next step
+			s.err = nil
+			s.Error = ""
+		}
+		results = append(results, s)
+	}
+	return results, nil
 }

@@ -84,13 +84,18 @@ func Run(ctx context.Context, cfg Config) (Result, error) {
 	if isPending(err) { // the stream has lost events, so the later phases did not run
 		out.Changes = nil
 		out.Stream.fail(errors.Unwrap(err))
-		return out, nil
+		out.Sources, err = r.previewSourcesInDoubt(ctx, out.Report)
+		return out, err
 	}
 	if err != nil {
 		return out, err
 	}
 	if !cfg.DryRun && out.Report.Err() != nil {
-		return out, nil
+		out.Sources, err = r.previewSourcesInDoubt(ctx, out.Report)
+		return out, err
+	}
+	if cfg.DryRun {
+		r.cfg.Stream.LostPeriods = r.lostPeriods(out.Report)
 	}
 	restored := out.Reason != ""
 	if err := r.recoverOwnStream(ctx, restored); err != nil {

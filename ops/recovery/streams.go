@@ -1,7 +1,6 @@
 package recovery
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,10 +26,12 @@ type StreamResult struct {
 	Comparison
 
 	err error
+	// held is set if events are held, or the decision on them has failed.
+	held error
 }
 
 // Err returns an error if the stream still requires a recovery or could not be checked.
-func (out *StreamResult) Err() error { return errors.Join(out.err, out.failure) }
+func (out *StreamResult) Err() error { return errors.Join(out.err, out.held, out.failure) }
 
 func (out *StreamResult) fail(err error) {
 	out.err = fmt.Errorf("%s: %w", audit.StreamName(out.Source), err)
@@ -60,6 +61,7 @@ func RunSource(ctx context.Context, cfg Config, source string) (*StreamResult, e
 	cfg.Stream.NothingLost = cfg.NothingLost
 	cfg.Stream.AcceptLoss = cfg.AcceptLoss
 	out := recoverSource(ctx, cfg, source, true)
+	out.settleHeld(ctx, cfg)
 	if v := cfg.Stream.Sources.Get(source); v.ExternalTopic != "" {
 		out.Notes = append(out.Notes, fmt.Sprintf("it is the external topic %s: Ebb has no slot to renew, no rows to republish and no table in "+
 			"which to find lost events; recover the topic's own publisher instead", v.ExternalTopic))
@@ -82,17 +84,28 @@ func (c Config) validateSource(ctx context.Context, name string) error {
 		return fmt.Errorf("%w: %s", sagastore.ErrNoSource, name)
 	case !c.Stream.Since.IsZero() && (v.Removed || !v.HasStream() || v.Outbox.RowsDeleted()):
 		return fmt.Errorf("%w: --since does not apply to source %s, because it has no rows to republish", ErrInvalid, name)
+	case len(c.Stream.Backfill) > 0 && v.Removed:
+		return fmt.Errorf("%w: --backfill does not apply to source %s, because it was removed", ErrInvalid, name)
 	}
-	return c.validate(slices.DeleteFunc(c.Stream.SourceSpecs(), func(s *sources.Spec) bool { return s.Aggregate != name }))
+	return c.validate([]*sources.Spec{v.Spec})
 }
 
-// sourceNames returns the active sources, and any others that have an open gap.
+// sourceNames returns the active sources, and any others that have an open gap or held events.
 func (c Config) sourceNames(ctx context.Context) ([]string, error) {
 	open, err := cdc.OpenGaps(ctx, c.Pool)
 	if err != nil {
 		return nil, err
 	}
+	holds, err := sagastore.CountHeld(ctx, c.Pool)
+	if err != nil {
+		return nil, err
+	}
 	names := c.Stream.Sources.Names()
+	for _, h := range holds {
+		if !slices.Contains(names, h.Source) {
+			names = append(names, h.Source)
+		}
+	}
 	for _, g := range open {
 		if g.Source != "" && !slices.Contains(names, g.Source) {
 			names = append(names, g.Source)
@@ -120,7 +133,9 @@ func (r *Recovery) recoverSources(ctx context.Context, restored bool) (out []*St
 	for _, name := range names {
 		v := cfg.Stream.Sources.Get(name)
 		cfg.Stream.NothingLost = cfg.NothingLost && v.HasStream() && v.Outbox.Database == ""
-		if s := recoverSource(ctx, cfg, name, false); len(s.Reasons) > 0 || s.err != nil {
+		s := recoverSource(ctx, cfg, name, false)
+		s.settleHeld(ctx, cfg)
+		if len(s.Reasons) > 0 || s.Err() != nil {
 			out = append(out, s)
 		}
 	}
@@ -209,8 +224,7 @@ func recordRepair(ctx context.Context, cfg Config, r republish.Report) error {
 	if r.Source == "" {
 		target = cdc.OwnOutbox
 	}
-	by := sagastore.Action{Who: cmp.Or(cfg.Who, "unknown"), Reason: cmp.Or(cfg.Reason, "no reason given")}
-	if err := cfg.Store.RecordAction(ctx, action, target, by); err != nil {
+	if err := cfg.Store.RecordAction(ctx, action, target, cfg.action()); err != nil {
 		return fmt.Errorf("the stream was recovered, but the audit log does not show it: %w", err)
 	}
 	return nil

@@ -48,8 +48,8 @@ CREATE TEMP TABLE table_rows (
 CREATE TEMP TABLE matches (row_n bigint, event_n bigint, exact boolean);
 -- The rows that the slot has yet to deliver.
 CREATE TEMP TABLE pending (key bytea);
--- The rows to send, and the keys of the rows and events to exclude from later recoveries.
-CREATE TEMP TABLE sends (position bigint, n bigint, key bytea, location text, row_time timestamptz);
+-- The rows to send, and the keys of the events to exclude from later recoveries.
+CREATE TEMP TABLE sends (position bigint, n bigint, key bytea, location text, row_time timestamptz, in_doubt boolean, hold_reason text);
 CREATE TEMP TABLE exclusions (key bytea);`
 
 // comparison matches the rows of a source's table with the events that Ebb knows. It keeps both in

@@ -56,6 +56,9 @@ func (s *Stream) Find(ctx context.Context, connectorLSN uint64) (err error) {
 	if err := s.compareWithReader(ctx, connectorLSN); err != nil {
 		return err
 	}
+	if _, lost := s.cfg.LostPeriods[s.Report.Source]; lost {
+		s.lose(cdc.Gap{Cause: cdc.TopicLost, Reason: "its topic has lost records that Ebb's database lacks too"})
+	}
 	if s.backfill() {
 		s.lose(cdc.Gap{Cause: cdc.Requested, Key: keyBackfill, Reason: "a backfill was requested"})
 	}

@@ -152,15 +152,6 @@ func TestComparison_FindLossesOfUpdatedRows(t *testing.T) {
 	}
 }
 
-func TestPlanner_RejectsUnknownRelease(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t, testkit.DB(t, sagastore.Migrate), "int8")
-	f.addRow(1, "Placed", "payload")
-	plan := newPlan(f.outbox, time.Time{}, Decisions{Release: []string{"shop:11"}, SkipHeld: true})
-	p := planner{Plan: &plan}
-	require.ErrorContains(t, p.run(t.Context(), f.comparison), "shop:11")
-}
-
 func TestPlanner_OrdersByVersionAndDecidesPerAggregate(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, testkit.DB(t, sagastore.Migrate), "uuid")
@@ -174,7 +165,8 @@ func TestPlanner_OrdersByVersionAndDecidesPerAggregate(t *testing.T) {
 	p := planner{Plan: &plan, usedTypes: []string{"Placed"}}
 	require.NoError(t, p.run(t.Context(), f.comparison))
 	var sent string
-	require.NoError(t, f.db.QueryRow(t.Context(), "SELECT string_agg(encode(key, 'escape'), '' ORDER BY position, n) FROM sends").Scan(&sent))
+	require.NoError(t, f.db.QueryRow(t.Context(),
+		"SELECT string_agg(encode(key, 'escape'), '' ORDER BY position, n) FROM sends WHERE hold_reason = ''").Scan(&sent))
 	require.Equal(t, "231", sent)
 	require.Equal(t, 2, plan.HeldCount)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 // Decisions are an operator's instructions for rows that a recovery does not send on its own.
@@ -16,7 +17,8 @@ type Decisions struct {
 	// Release lists held rows to send: "source:id" in the order given, or "source" for
 	// all of a source's held rows in the order in which they are listed.
 	Release []string
-	// SkipHeld permanently excludes the held rows that are not released.
+	// SkipHeld permanently excludes the held rows that are not released. It spares the later events that
+	// only wait behind them.
 	SkipHeld bool
 }
 
@@ -30,7 +32,7 @@ func (d Decisions) releasedIDs(source string) (ids []string) {
 	return ids
 }
 
-// MaxListed is the number of held rows, and of lost events, that a report lists. It counts all.
+// MaxListed is the number of held rows, of rows in doubt and of lost events that a report lists. It counts all.
 const MaxListed = 10_000
 
 // Plan describes what a recovery does with the rows of a source's table.
@@ -44,26 +46,23 @@ type Plan struct {
 	Skipped int `json:"skipped"`
 	// HeldCount counts the rows that require an operator's decision. Held lists up to [MaxListed] of
 	// them, those of each aggregate in their most likely order.
-	HeldCount int       `json:"heldCount"`
-	Held      []HeldRow `json:"held"`
+	HeldCount int         `json:"heldCount"`
+	Held      []ListedRow `json:"held"`
+	// InDoubtCount counts the rows that may have been sent in a lost period, and InDoubt lists up to
+	// [MaxListed] of them. See [sagastore.LostPeriod].
+	InDoubtCount int         `json:"inDoubtCount"`
+	InDoubt      []ListedRow `json:"inDoubtRows,omitempty"`
 
 	outbox    cdc.Outbox
 	horizon   time.Time
 	decisions Decisions
+	lost      sagastore.LostPeriod
 	// lastExpired is the time of the latest expired row that could have caused calls.
 	lastExpired time.Time
 }
 
-// HeldRow is a row that is not safe to send.
-type HeldRow struct {
-	ID          string `json:"eventId"`
-	Source      string `json:"source"`
-	AggregateID string `json:"aggregateId"`
-	Reason      string `json:"reason"`
-}
-
 func newPlan(o cdc.Outbox, horizon time.Time, d Decisions) Plan {
-	return Plan{Held: []HeldRow{}, outbox: o, horizon: horizon, decisions: d}
+	return Plan{Held: []ListedRow{}, outbox: o, horizon: horizon, decisions: d}
 }
 
 // exclude reports whether the row must not be sent, and if so counts it.
@@ -87,66 +86,82 @@ func (p *Plan) exclude(r row) bool {
 	return true
 }
 
-// verdict is what happens to the rows of one aggregate.
-type verdict struct {
-	send, hold, skip []row
-	// doubt is why the aggregate's new rows are not safe to send, or "".
-	doubt string
+// mayHaveBeenSent reports whether a row that Ebb does not know may have been sent in the lost period.
+func (p *Plan) mayHaveBeenSent(r row) bool {
+	earliest, _ := r.timeBounds(p.outbox)
+	if earliest.After(time.Now()) { // the column does not tell when the row was written
+		earliest = time.Time{}
+	}
+	return !r.stored && !r.Prior && p.lost.Covers(earliest)
 }
 
-// decide returns the verdict on the rows of one aggregate, which are in their most likely order and not
-// excluded. If one new row is in doubt, all of them are held, so that none overtakes another. decide has
-// no side effects.
-func (p *Plan) decide(rows []row) verdict {
-	v := verdict{doubt: findDoubt(p.outbox, rows, p.horizon)}
-	var doubted []row
-	for _, r := range rows {
-		if !r.stored && v.doubt != "" {
-			doubted = append(doubted, r)
-		} else {
-			v.send = append(v.send, r)
+// decide sets holdReason in the rows of one aggregate, which are in their most likely order and not
+// excluded. If one new row is not safe to send, all of them are held, so that none overtakes another.
+func (p *Plan) decide(rows []row) {
+	reason := findHoldReason(p.outbox, rows, p.horizon)
+	for i, r := range rows {
+		if !r.stored {
+			rows[i].holdReason = reason
 		}
 	}
-	source := p.outbox.Spec.Aggregate
-	d := p.decisions
-	position := func(r row) int { return slices.Index(d.Release, source+":"+r.ID) }
-	slices.SortStableFunc(doubted, func(a, b row) int { return cmp.Compare(uint(position(a)), uint(position(b))) }) // unnamed rows last
-	for _, r := range doubted {
-		switch {
-		case position(r) >= 0 || slices.Contains(d.Release, source):
-			v.send = append(v.send, r)
-		case d.SkipHeld:
-			v.skip = append(v.skip, r)
-		default:
-			v.hold = append(v.hold, r)
-		}
-	}
-	return v
-}
-
-// count adds a verdict to the plan.
-func (p *Plan) count(v verdict) {
-	for _, r := range v.send {
-		if !r.stored && !r.ignored {
-			p.New++
-		}
-	}
-	p.Skipped += len(v.skip)
-	p.HeldCount += len(v.hold)
-	for _, r := range v.hold[:min(len(v.hold), MaxListed-len(p.Held))] {
-		p.Held = append(p.Held, HeldRow{ID: r.ID, Source: p.outbox.Spec.Aggregate, AggregateID: r.AggregateID, Reason: v.doubt})
+	if reason == reasonUnordered && !p.outbox.OrderedByID() {
+		proposeOrder(rows)
 	}
 }
 
-// findDoubt returns why the new rows of one aggregate are not safe to send, or "".
-func findDoubt(o cdc.Outbox, rows []row, horizon time.Time) (doubt string) {
+const reasonUnordered = "the commit order of the aggregate's rows is unknown"
+
+// proposeOrder sorts the held rows among themselves by transaction ID. That is assigned at the first
+// write, which is closer to the aggregate's lock than the start of the transaction.
+func proposeOrder(rows []row) {
+	held := slices.DeleteFunc(slices.Clone(rows), func(r row) bool { return r.holdReason == "" })
+	slices.SortStableFunc(held, func(x, y row) int { return cmp.Compare(y.age, x.age) })
+	for i, r := range rows {
+		if r.holdReason != "" {
+			rows[i] = held[0]
+			rows[i].position = r.position
+			held = held[1:]
+		}
+	}
+}
+
+// count adds a row that is sent to the plan.
+func (p *Plan) count(r row) {
+	switch {
+	case r.holdReason != "":
+		p.HeldCount++
+		p.Held = p.list(p.Held, r, r.holdReason)
+	case !r.stored && !r.ignored:
+		p.New++
+	}
+}
+
+// countInDoubt adds a row to the plan if it is in doubt and can cause calls.
+func (p *Plan) countInDoubt(r row) {
+	if r.inDoubt && !r.ignored {
+		p.InDoubtCount++
+		p.InDoubt = p.list(p.InDoubt, r, "")
+	}
+}
+
+func (p *Plan) list(rows []ListedRow, r row, reason string) []ListedRow {
+	if len(rows) == MaxListed {
+		return rows
+	}
+	return append(rows, ListedRow{
+		ID: r.ID, Source: p.outbox.Spec.Aggregate, AggregateID: r.AggregateID, Type: r.Type, Reason: reason, key: r.Key, location: r.location,
+	})
+}
+
+// findHoldReason returns why the new rows of one aggregate are not safe to send, or "".
+func findHoldReason(o cdc.Outbox, rows []row, horizon time.Time) (reason string) {
 	var prev row // the last new row
 	several := false
 	for _, r := range rows {
 		if r.stored {
 			// The earlier row is being backfilled or was a dead letter, or the stream continued after the gap.
 			if several && (prev.Prior || prev.unmapped || o.Gaps.Unbounded()) && !o.Versioned() {
-				doubt = cmp.Or(doubt, "a later event of the aggregate has been processed")
+				reason = cmp.Or(reason, "a later event of the aggregate has been processed")
 			}
 			continue
 		}
@@ -155,16 +170,16 @@ func findDoubt(o cdc.Outbox, rows []row, horizon time.Time) (doubt string) {
 		}
 		switch earliest, _ := r.timeBounds(o); {
 		case o.Start.IsZero():
-			doubt = "may predate the source"
+			reason = "may predate the source"
 		case !r.Prior && horizon.After(o.Start) && earliest.Before(horizon):
-			doubt = "may have been delivered before the retention horizon"
-		case several && !r.follows(prev, o) && doubt == "":
-			doubt = "the commit order of the aggregate's rows is unknown"
+			reason = "may have been delivered before the retention horizon"
+		case several && !r.follows(prev, o) && reason == "":
+			reason = reasonUnordered
 		}
 		prev = r
 		several = true
 	}
-	return doubt
+	return reason
 }
 
 // rowTimes returns the time with which each of an aggregate's rows is sent. A time may be zero.

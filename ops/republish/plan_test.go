@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -37,9 +38,11 @@ func rowsOf(rows []testRow) (out []row) {
 	return out
 }
 
-func idsOf(rows []row) (ids string) {
+func idsOf(rows []row, match func(row) bool) (ids string) {
 	for _, r := range rows {
-		ids += r.ID
+		if match(r) {
+			ids += r.ID
+		}
 	}
 	return ids
 }
@@ -90,25 +93,72 @@ func TestPlan_Decide(t *testing.T) {
 		"IDs contradict times": {
 			outbox: table("int8", "timestamptz"), rows: []testRow{{id: "2", at: day(6)}, {id: "1", at: day(7)}}, held: "21",
 		},
-		"versions":        {outbox: plain, rows: []testRow{{id: "2", version: 1}, {id: "1", version: 2}}, sent: "21"},
-		"overtaken":       {outbox: readded, rows: []testRow{{id: "1"}, {id: "2", stored: true}}, sent: "2", held: "1"},
-		"release table":   {outbox: plain, rows: three, decisions: Decisions{Release: []string{"shop"}}, sent: "123"},
-		"release one row": {outbox: plain, rows: three, decisions: Decisions{Release: []string{"shop:2"}}, sent: "2", held: "13"},
+		"versions":  {outbox: plain, rows: []testRow{{id: "2", version: 1}, {id: "1", version: 2}}, sent: "21"},
+		"overtaken": {outbox: readded, rows: []testRow{{id: "1"}, {id: "2", stored: true}}, sent: "2", held: "1"},
 		"backfill after a processed event": {
 			outbox: serial, rows: []testRow{{id: "1", prior: true}, {id: "2", stored: true}},
 			decisions: Decisions{Backfill: []string{"shop"}}, sent: "2", held: "1",
-		},
-		"release and skip": {
-			outbox: plain, rows: three, decisions: Decisions{Release: []string{"shop:3", "shop:1"}, SkipHeld: true}, sent: "31",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			p := newPlan(c.outbox, c.horizon, c.decisions)
-			v := p.decide(slices.DeleteFunc(rowsOf(c.rows), p.exclude))
-			require.Equal(t, c.sent, idsOf(v.send), "sent")
-			require.Equal(t, c.held, idsOf(v.hold), "held")
+			rows := slices.DeleteFunc(rowsOf(c.rows), p.exclude)
+			p.decide(rows)
+			require.Equal(t, c.sent, idsOf(rows, func(r row) bool { return r.holdReason == "" }), "sent")
+			require.Equal(t, c.held, idsOf(rows, func(r row) bool { return r.holdReason != "" }), "held")
 		})
+	}
+}
+
+func TestPlan_MayHaveBeenSent(t *testing.T) {
+	t.Parallel()
+	end := time.Now().Add(-48 * time.Hour)
+	rows := rowsOf([]testRow{
+		{id: "1", at: end}, {id: "2", at: end.Add(time.Second)}, {id: "3"}, {id: "4", at: end.AddDate(1, 0, 0)},
+		{id: "5", at: end, stored: true}, {id: "6", at: end, prior: true},
+	})
+	p := newPlan(outbox(time.Time{}, "uuid", "timestamptz"), time.Time{}, Decisions{})
+	require.Empty(t, idsOf(rows, p.mayHaveBeenSent), "the topic is intact")
+	p.lost.To = end
+	require.Equal(t, "134", idsOf(rows, p.mayHaveBeenSent))
+	p.lost.Republished = true
+	require.Equal(t, "1", idsOf(rows, p.mayHaveBeenSent), "a later recovery")
+	p.outbox = outbox(time.Time{}, "uuid", "timestamp")
+	require.Equal(t, "12", idsOf(rows, p.mayHaveBeenSent), "the time zone is unknown")
+}
+
+func TestDecisions_OnHeld(t *testing.T) {
+	t.Parallel()
+	held := func(id byte, aggregate, reason string) sagastore.HeldEvent {
+		e := sagastore.HeldEvent{Aggregate: sagastore.Key{Type: "shop", ID: aggregate}, PublishedID: string(id), Reason: reason}
+		e.Event[0] = id
+		return e
+	}
+	events := []sagastore.HeldEvent{held('1', "a", "order"), held('2', "a", "order"), held('3', "a", ""), held('4', "b", "age")}
+	for want, d := range map[string]Decisions{
+		"+1+2+3+4":              {Release: []string{"shop"}},
+		"+2+1":                  {Release: []string{"shop:2", "shop:1"}},
+		"+2-1-4":                {Release: []string{"shop:2"}, SkipHeld: true},
+		"-1-2-4":                {SkipHeld: true},
+		"held event shop:1":     {Release: []string{"shop:2"}},
+		"no such event is held": {Release: []string{"shop:11"}, SkipHeld: true},
+	} {
+		decisions, err := d.onHeld("shop", events)
+		if err != nil {
+			require.ErrorContains(t, err, want)
+			continue
+		}
+		got := ""
+		for _, decision := range decisions {
+			for _, id := range decision.Release {
+				got += "+" + string(id.Event[0])
+			}
+			for _, id := range decision.Skip {
+				got += "-" + string(id.Event[0])
+			}
+		}
+		require.Equal(t, want, got)
 	}
 }
 

@@ -84,7 +84,7 @@ func (r *Report) resolution() cdc.Resolution {
 
 // blocked reports whether the stream must stay stopped. A loss that did not stop it is no reason to.
 func (r *Report) blocked(acceptLoss bool) bool {
-	return len(r.Held) > 0 || r.losesStoppedEvents() && !acceptLoss
+	return r.losesStoppedEvents() && !acceptLoss
 }
 
 // PendingError means that a repair requires an operator's decision. It names the command.
@@ -95,11 +95,6 @@ func (e PendingError) Error() string { return string(e) }
 // pending returns a [PendingError] that names the decisions that the recovery still requires, or nil.
 func (r *Report) pending(acceptLoss bool) error {
 	var steps []string
-	if len(r.Held) > 0 {
-		steps = append(steps, fmt.Sprintf("%d rows are held: run %s to send them in the listed order, "+
-			"or pass --release %[3]s:ID,%[3]s:ID to choose the rows and their order, and --skip-held to never send the rest",
-			r.HeldCount, suggest.ReleaseHeldRows(r.Source).Code(), r.Source))
-	}
 	if len(r.Lost) > 0 && !acceptLoss {
 		steps = append(steps, fmt.Sprintf("the service has lost %d events, and Ebb undoes none of them: reconcile them and advance the "+
 			"service's sequences, then run %s", r.LostCount, suggest.AcceptLoss(r.Source).Code()))

@@ -36,6 +36,9 @@ type Config struct {
 	// Since, unless it is zero, requests that rows from this time on be republished even without a gap.
 	Since time.Time
 	Decisions
+	// LostPeriods replaces the stored periods of these sources, to preview a recovery that has not stored
+	// them yet.
+	LostPeriods map[string]sagastore.LostPeriod
 	// NothingLost asserts that the table's database has kept every commit, and AcceptLoss finishes the
 	// repair despite the listed losses.
 	NothingLost, AcceptLoss bool
@@ -111,7 +114,7 @@ func (s *Stream) closeComparison() {
 
 func (s *Stream) resetReport() {
 	s.Report = Report{
-		Source: s.Report.Source, Reasons: s.Report.Reasons, Detected: s.Report.Detected, Plan: Plan{Held: []HeldRow{}},
+		Source: s.Report.Source, Reasons: s.Report.Reasons, Detected: s.Report.Detected, Plan: Plan{Held: []ListedRow{}},
 		Lost: []LostEvent{}, Periods: []Period{}, Notes: []string{},
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/relay"
+	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 // row is an outbox row and what Ebb knows about it.
@@ -25,30 +26,35 @@ type row struct {
 	// Prior reports whether the row predates the source, and Skipped whether an operator excluded it.
 	Prior, Skipped bool
 
-	location  string    // ctid in the comparison's snapshot
-	position  int64     // in the most likely commit order of the whole table
-	stored    bool      // Ebb or the topic has the event, so consumers deduplicate it
-	storedAt  time.Time // the stored event's time
-	published bool      // resending it is unnecessary
-	pending   bool      // the slot has yet to deliver it
-	unmapped  bool      // the row matches the mapping, but its only record is an open dead letter
-	ignored   bool      // no destination or cancel rule has its type
+	location   string    // ctid in the comparison's snapshot
+	age        int       // of the transaction that wrote it
+	position   int64     // in the most likely commit order of the whole table
+	stored     bool      // Ebb or the topic has the event, so consumers deduplicate it
+	storedAt   time.Time // the stored event's time
+	published  bool      // resending it is unnecessary
+	pending    bool      // the slot has yet to deliver it
+	unmapped   bool      // the row matches the mapping, but its only record is an open dead letter
+	ignored    bool      // no destination or cancel rule has its type
+	inDoubt    bool      // it may have been sent in the lost period
+	holdReason string    // why it requires an operator's decision, or ""
 }
 
 // rowsSQL returns the query for the rows of each aggregate in their most likely commit order. Rows are
-// ordered by time and serial ID, and then by transaction ID, which is assigned at the first write and is
-// only good enough to propose an order. A row never precedes a lower version of its aggregate, even if
-// the writer's clock went backward.
+// ordered by time and serial ID, or by ID alone if only that can be trusted, and then by transaction ID.
+// A row never precedes a lower version of its aggregate, even if the writer's clock went backward.
 func (c *comparison) rowsSQL() string {
 	order := "written_at NULLS FIRST, age DESC, location::tid"
-	if c.outbox.Serial() {
+	switch {
+	case c.outbox.OrderedByID() && !c.outbox.OrderedByTime():
+		order = "length(id), id, age DESC, location::tid"
+	case c.outbox.OrderedByID():
 		order = "written_at NULLS FIRST, length(id), id, age DESC, location::tid"
 	}
 	position := "rank"
 	if c.outbox.Versioned() {
 		position = "max(rank) OVER (PARTITION BY aggregate_id, version = 0 ORDER BY version, rank)"
 	}
-	return `SELECT id, aggregate_id, type, version, written_at, r.key, location, ` + position + ` AS position,
+	return `SELECT id, aggregate_id, type, version, written_at, r.key, location, age, ` + position + ` AS position,
 		x.prior, e.at, coalesce(e.published, false), coalesce(e.unmapped, false), p.key IS NOT NULL
 	FROM (SELECT *, row_number() OVER (ORDER BY ` + order + `) AS rank FROM pg_temp.table_rows) r
 	LEFT JOIN (
@@ -63,7 +69,7 @@ func (c *comparison) rowsSQL() string {
 func scanRow(from pgx.CollectableRow) (r row, err error) {
 	var writtenAt, storedAt pgtype.Timestamptz
 	var prior pgtype.Bool
-	err = from.Scan(&r.ID, &r.AggregateID, &r.Type, &r.Version, &writtenAt, &r.Key, &r.location, &r.position,
+	err = from.Scan(&r.ID, &r.AggregateID, &r.Type, &r.Version, &writtenAt, &r.Key, &r.location, &r.age, &r.position,
 		&prior, &storedAt, &r.published, &r.unmapped, &r.pending)
 	r.Time = writtenAt.Time
 	r.Prior = prior.Valid && prior.Bool
@@ -76,17 +82,16 @@ func scanRow(from pgx.CollectableRow) (r row, err error) {
 	return r, err
 }
 
-// planner applies a [Plan] to one aggregate after another, and writes the result to the tables sends
-// and exclusions. It holds only the rows of one aggregate, from the last one that needs no decision.
+// planner applies a [Plan] to one aggregate after another, and writes the result to the table sends.
+// It holds only the rows of one aggregate, from the last one that needs no decision.
 type planner struct {
 	*Plan
 	since     time.Time // of the oldest row to consider
 	usedTypes []string
 
-	sends, exclusions *tableWriter
-	sent              int64
-	aggregate         []row
-	unseen            []string // released IDs that no row has had so far
+	sends     *tableWriter
+	sent      int64
+	aggregate []row
 }
 
 // plan decides on the compared rows.
@@ -96,10 +101,25 @@ func (s *Stream) plan(ctx context.Context, c *comparison, horizon time.Time) err
 		return err
 	}
 	s.Report.Plan = newPlan(s.outbox, horizon, s.cfg.Decisions)
+	s.Report.lost, err = s.cfg.lostPeriod(ctx, s.spec.Aggregate)
+	if err != nil {
+		return err
+	}
 	p := &planner{Plan: &s.Report.Plan, since: s.since(), usedTypes: used}
 	err = p.run(ctx, c)
 	s.Report.Events = int(p.sent)
-	return err
+	if err != nil {
+		return err
+	}
+	return c.addExcerpts(ctx, s.cfg, p.Held, p.InDoubt)
+}
+
+// lostPeriod returns a source's lost period, which is zero if it has none.
+func (c Config) lostPeriod(ctx context.Context, source string) (sagastore.LostPeriod, error) {
+	if period, found := c.LostPeriods[source]; found {
+		return period, nil
+	}
+	return c.Store.LostPeriod(ctx, source)
 }
 
 // usedTypes returns the event types that can cause calls.
@@ -119,9 +139,7 @@ func (s *Stream) usedTypes(ctx context.Context) ([]string, error) {
 
 func (p *planner) run(ctx context.Context, c *comparison) error {
 	source := c.outbox.Spec.Aggregate
-	p.sends = c.db.writer("sends", "position", "n", "key", "location", "row_time")
-	p.exclusions = c.db.writer("exclusions", "key")
-	p.unseen = p.decisions.releasedIDs(source)
+	p.sends = c.db.writer("sends", "position", "n", "key", "location", "row_time", "in_doubt", "hold_reason")
 	err := eachBatch(ctx, c.db, c.rowsSQL(), []any{source}, scanRow, func(rows []row) error {
 		for _, r := range rows {
 			if err := p.add(ctx, r); err != nil {
@@ -136,13 +154,7 @@ func (p *planner) run(ctx context.Context, c *comparison) error {
 	if err := p.settle(ctx); err != nil {
 		return err
 	}
-	if len(p.unseen) > 0 { // SkipHeld would turn a mistyped ID into a lost event
-		return fmt.Errorf("cannot release %s:%s: no such row is being recovered", source, p.unseen[0])
-	}
-	if err := p.sends.finish(ctx); err != nil {
-		return err
-	}
-	return p.exclusions.finish(ctx)
+	return p.sends.finish(ctx)
 }
 
 // add takes the next row, after settling the earlier ones unless their fate depends on it.
@@ -150,14 +162,18 @@ func (p *planner) add(ctx context.Context, r row) error {
 	if !r.Time.IsZero() && r.Time.Before(p.since) {
 		return nil
 	}
-	p.unseen = slices.DeleteFunc(p.unseen, func(id string) bool { return id == r.ID })
 	r.ignored = !slices.Contains(p.usedTypes, r.Type)
 	r.published = r.published || r.stored && !mayBeUnread(p.outbox.Gaps, r.storedAt)
 	if p.exclude(r) {
 		return nil
 	}
-	held := p.aggregate
-	if len(held) > 0 && (held[0].AggregateID != r.AggregateID || len(held) == 1 && held[0].stored && r.stored) {
+	r.inDoubt = p.mayHaveBeenSent(r)
+	p.countInDoubt(r)
+	if r.inDoubt && (r.Time.IsZero() || !p.lost.Covers(r.Time)) {
+		r.pending = false // consumers would not recognize the slot's copy as being in doubt
+	}
+	earlier := p.aggregate
+	if len(earlier) > 0 && (earlier[0].AggregateID != r.AggregateID || len(earlier) == 1 && earlier[0].stored && r.stored) {
 		if err := p.settle(ctx); err != nil {
 			return err
 		}
@@ -175,23 +191,17 @@ func mayBeUnread(gaps cdc.Gaps, storedAt time.Time) bool {
 
 // settle decides on the rows that were added since the last call.
 func (p *planner) settle(ctx context.Context) error {
-	v := p.decide(omitPending(p.aggregate))
+	rows := omitPending(p.aggregate)
 	p.aggregate = p.aggregate[:0]
-	p.count(v)
-	var position int64
-	for i, at := range rowTimes(p.outbox, v.send) {
-		r := v.send[i]
+	p.decide(rows)
+	for i, at := range rowTimes(p.outbox, rows) {
+		r := rows[i]
+		p.count(r)
 		if r.published {
 			continue
 		}
-		position = max(position, r.position) // an operator may have reordered the rows
 		p.sent++
-		if err := p.sends.add(ctx, position, p.sent, r.Key, r.location, nullIfZero(at)); err != nil {
-			return err
-		}
-	}
-	for _, r := range v.skip {
-		if err := p.exclusions.add(ctx, r.Key); err != nil {
+		if err := p.sends.add(ctx, r.position, p.sent, r.Key, r.location, nullIfZero(at), r.inDoubt, r.holdReason); err != nil {
 			return err
 		}
 	}
@@ -214,8 +224,21 @@ func omitPending(rows []row) []row {
 	return kept
 }
 
-// send publishes the planned rows in order.
-func (c *comparison) send(ctx context.Context, stream relay.Config) error {
+// send publishes the planned rows in order, and stores those that are held.
+func (c *comparison) send(ctx context.Context, cfg Config, stream relay.Config, plan *Plan) error {
+	began := time.Now()
+	if err := c.publish(ctx, stream); err != nil {
+		return err
+	}
+	if plan.HeldCount > 0 {
+		if err := c.storeHeld(ctx, cfg, began); err != nil {
+			return err
+		}
+	}
+	return cfg.Store.MarkRepublished(ctx, c.outbox.Spec.Aggregate)
+}
+
+func (c *comparison) publish(ctx context.Context, stream relay.Config) error {
 	publisher, err := relay.NewRepublisher(stream, c.snapshot)
 	if err != nil {
 		return err
@@ -223,11 +246,11 @@ func (c *comparison) send(ctx context.Context, stream relay.Config) error {
 	defer publisher.Close()
 	scan := func(from pgx.CollectableRow) (r relay.SelectedRow, err error) {
 		var at pgtype.Timestamptz
-		err = from.Scan(&r.Key, &r.Location, &at)
+		err = from.Scan(&r.Key, &r.Location, &at, &r.InDoubt, &r.HoldReason)
 		r.Time = at.Time
 		return r, err
 	}
-	return eachBatch(ctx, c.db, "SELECT key, location, row_time FROM pg_temp.sends ORDER BY position, n", nil, scan,
+	return eachBatch(ctx, c.db, "SELECT key, location, row_time, in_doubt, hold_reason FROM pg_temp.sends ORDER BY position, n", nil, scan,
 		func(rows []relay.SelectedRow) error { return publisher.SendRows(ctx, rows) })
 }
 

@@ -68,7 +68,7 @@ func (s *Stream) findLosses(ctx context.Context, c *comparison, horizon time.Tim
 // resendSource sends the planned rows, and the outcomes that a restored service may have lost.
 func (s *Stream) resendSource(ctx context.Context) (err error) {
 	r := &s.Report
-	if err := s.compared.send(ctx, s.relay); err != nil {
+	if err := s.compared.send(ctx, s.cfg, s.relay, &r.Plan); err != nil {
 		return err
 	}
 	if r.LostCount == 0 && (s.cfg.NothingLost || !s.outbox.Gaps.Restored()) {

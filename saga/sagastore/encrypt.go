@@ -31,3 +31,6 @@ func (s *Store) decryptEvent(data []byte, isEncrypted bool, event saga.ID) ([]by
 	}
 	return plain, nil
 }
+
+// EncryptsEvents reports whether new events are stored encrypted.
+func (s *Store) EncryptsEvents() bool { return !s.cfg.Keyring.IsZero() }

@@ -258,3 +258,24 @@ func (u *unitOfWork) holdRecord(ctx context.Context, rec *Record, holds knownHol
 	rec.skip()
 	return u.saveHeld(ctx, e)
 }
+
+// HeldCount summarizes the undecided events of a source.
+type HeldCount struct {
+	Source string
+	Events int
+	// Aggregates holds the IDs of up to 20 of the aggregates that wait.
+	Aggregates []string
+	Since      time.Time
+}
+
+// CountHeld returns a summary for each source that has undecided events.
+func CountHeld(ctx context.Context, db pgsession.Database) ([]HeldCount, error) {
+	// CollectRows returns the error
+	rows, _ := db.Query(ctx, `SELECT aggregate_type, count(*), (array_agg(DISTINCT aggregate_id))[:20], min(held_at)
+		FROM ebb.held_events WHERE resolution = '' GROUP BY 1 ORDER BY 1`)
+	counts, err := pgx.CollectRows(rows, pgx.RowToStructByPos[HeldCount])
+	if err != nil {
+		return nil, fmt.Errorf("count held events: %w", err)
+	}
+	return counts, nil
+}

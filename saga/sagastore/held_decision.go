@@ -141,6 +141,7 @@ func (u *unitOfWork) arrangeHeld(ctx context.Context, d HeldDecision, rows []hel
 		if err != nil {
 			return nil, err
 		}
+		e.heldAt = e.Origin
 		e.lost = h.lost
 		periods.mark(e)
 		records = append(records, *e)
@@ -212,9 +213,28 @@ func (u *unitOfWork) startReleased(ctx context.Context, e *Event, plan []saga.Pl
 	prior.byID.add(e)
 	prior.timelines.add(e, u.createdAt(e))
 	for _, d := range plan {
-		if err := u.applyEvent(ctx, d.Dest, Record{Position: e.Origin.Position, Event: e}, plan); err != nil {
+		reader := d.Dest
+		unread, err := u.isUnread(ctx, d.Dest, e.heldAt)
+		if err != nil {
+			return err
+		}
+		if unread && m != ReusedID { // the step stays EXPECTED, so that it cannot overtake earlier records
+			reader = ""
+		}
+		if err := u.applyEvent(ctx, reader, Record{Position: e.Origin.Position, Event: e}, plan); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// isUnread reports whether a destination's consumer has yet to read a record.
+func (u *unitOfWork) isUnread(ctx context.Context, dest string, o Origin) (unread bool, err error) {
+	err = u.tx.QueryRow(ctx, `SELECT NOT EXISTS (SELECT FROM ebb.offsets
+		WHERE (consumer_group, topic, partition) = ($1, $2, $3) AND (next_offset > $4 OR topic_id <> $5))`,
+		u.store.cfg.Namespace.Group(dest), o.Topic, o.Partition, o.Offset, [16]byte(o.TopicID)).Scan(&unread)
+	if err != nil {
+		return false, fmt.Errorf("read offset of %s: %w", dest, err)
+	}
+	return unread, nil
 }

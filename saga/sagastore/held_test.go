@@ -84,6 +84,19 @@ func TestHeld_SkippedEventNeverRuns(t *testing.T) {
 	require.Empty(t, h.heldTypes())
 }
 
+func TestHeld_ReleasedEventWaitsForALaggingConsumer(t *testing.T) {
+	t.Parallel()
+	h := startHotel(t)
+	h.publish(hotelEvent{id: 1, eventType: "Moved", booking: "bk"})
+	moved := h.publishHeld(2, "Moved")
+	require.NoError(t, h.Hold(t.Context(), hotelTopicID, h.poll("", "booking").Records))
+	require.NoError(t, h.DecideHeld(t.Context(), HeldDecision{Aggregate: heldBooking, Release: []HeldID{moved}}, by))
+	require.Empty(t, h.claim("crm"))
+	h.consume("crm")
+	require.Equal(t, eventID(1), h.do("crm", succeeded).Saga)
+	require.Equal(t, eventID(2), h.do("crm", succeeded).Saga)
+}
+
 func TestHeld_DecisionSurvivesRestore(t *testing.T) {
 	t.Parallel()
 	lost := startHotel(t)

@@ -69,6 +69,8 @@ type Event struct {
 	redriven bool
 	// lost is the period in which the event may have been sent without a record, if any.
 	lost saga.LostPeriod
+	// heldAt is the record of a released event, whose Origin may now be that of another.
+	heldAt Origin
 	// replayed is set, along with redriven, for an event that was ignored.
 	replayed bool
 }

@@ -21,6 +21,7 @@ type shop struct {
 	*stack
 	api    *fakeAPI
 	server *databaseServer // holds the outbox
+	own    *databaseServer // holds Ebb's database
 }
 
 const (
@@ -47,7 +48,7 @@ func startShop(t *testing.T, columns string, prior ...string) (shop, string) {
 func startShopWith(t *testing.T, o shopOptions) (shop, string) {
 	t.Helper()
 	own := startServer(t)
-	s := shop{server: own, api: startFakeAPI(t, func(apiRequest) apiResponse { return respondWith(http.StatusOK, "{}") })}
+	s := shop{server: own, own: own, api: startFakeAPI(t, func(apiRequest) apiResponse { return respondWith(http.StatusOK, "{}") })}
 	outbox := "table: public.outbox"
 	fields := "key: cart, type: kind, payload: body, aggregate: entity"
 	if o.remote {
@@ -151,7 +152,7 @@ func TestRecoverSource_SendsPriorRowsOnlyAsBackfill(t *testing.T) {
 	s.recover(0)
 	s.requireCalls("live", "lost1", "lost2", "meanwhile", "next")
 
-	require.Contains(t, s.recover(exitFailed, "--backfill", "shop"), "a later event of the aggregate has been processed")
+	require.Contains(t, s.recover(exitHeld, "--backfill", "shop"), "a later event of the aggregate has been processed")
 	s.recover(0, "--backfill", "shop", "--release", "shop")
 	s.requireCalls("live", "lost1", "lost2", "meanwhile", "next", "old1", "old2", "last")
 }
@@ -207,17 +208,19 @@ func TestRecoverSource_HoldsRowsOfUnknownOrder(t *testing.T) {
 	s.requireCalls("live")
 	s.dropSlot()
 	s.write("e1", "e2", "e3", "e4", "e5")
-	require.Equal(t, 5, strings.Count(s.recover(exitFailed), "HELD"))
+	require.Equal(t, 5, strings.Count(s.recover(exitHeld), "HELD"))
 	s.write("e6") // must not overtake the held rows
-	s.await(s.create(), "CONFIRMED")
-	require.Contains(t, s.recover(0, "--release", "shop"), "rows republished: 5")
-	s.requireCalls("live", "e1", "e2", "e3", "e4", "e5", "e6", "next")
+	s.charge("b", "other")
+	s.awaitCharges(2)
+	require.Regexp(t, `HELD .* shop/a  Due  {"name":"e6"}  waits`, s.recover(exitHeld, "--dry-run"))
+	s.recover(0, "--release", "shop")
+	s.requireCalls("live", "other", "e1", "e2", "e3", "e4", "e5", "e6", "next")
 
 	s.dropSlot()
 	s.write("released", "skipped")
 	id := s.text("SELECT id::text FROM public.outbox WHERE body ->> 'name' = 'released'")
 	s.recover(0, "--release", "shop:"+id, "--skip-held")
-	s.requireCalls("live", "e1", "e2", "e3", "e4", "e5", "e6", "next", "released", "last")
+	s.requireCalls("live", "other", "e1", "e2", "e3", "e4", "e5", "e6", "next", "released", "last")
 	require.Contains(t, s.recover(0, "--dry-run", "--since", "1h"), "0 new events")
 }
 
@@ -236,7 +239,7 @@ func TestRecoverSource_SendsGapOfRecreatedOutbox(t *testing.T) {
 	// A restore of Ebb's database to before the source was added loses the record of its start.
 	s.sql("DELETE FROM ebb.streams WHERE source <> ''")
 	s.dropSlot()
-	require.Regexp(t, "HELD .* may predate the source", s.recover(exitFailed))
+	require.Regexp(t, "HELD .* may predate the source", s.recover(exitHeld))
 	s.sql("DROP TABLE public.outbox")
 	require.Contains(t, s.recover(exitFailed), "`ebb source remove shop --force`")
 }
@@ -320,7 +323,7 @@ func TestRecoverSource_RepublishesRowsOfWrongMapping(t *testing.T) {
 	plan, _ := s.run("dlq", "retry", "--dry-run")
 	hint := regexp.MustCompile("`ebb recover --source shop (--since \\S+)`").FindStringSubmatch(plan)
 	require.NotNil(t, hint, plan)
-	require.Regexp(t, "HELD .*shop/d.* a later event", s.recover(exitFailed, strings.Fields(hint[1])...))
+	require.Regexp(t, "HELD .*shop/d.* a later event", s.recover(exitHeld, strings.Fields(hint[1])...))
 	s.recover(0, "--release", "shop")
 	s.recover(0, strings.Fields(hint[1])...)
 	s.charge("b", "after-b")

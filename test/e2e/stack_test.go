@@ -308,6 +308,9 @@ func (s *stack) restart(list ...string) {
 // exitRejected is the exit code of a command that is not allowed in its target's current state.
 const exitRejected = 5
 
+// exitHeld is the exit code of a recovery after which events are held.
+const exitHeld = 6
+
 // exitUsage is the exit code for a usage error.
 const exitUsage = 2
 

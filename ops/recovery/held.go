@@ -1,0 +1,42 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/ebbline/ebb/ops/republish"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// action returns who runs the recovery and why, for the audit log.
+func (c Config) action() sagastore.Action {
+	return sagastore.Action{Who: cmp.Or(c.Who, "unknown"), Reason: cmp.Or(c.Reason, "no reason given")}
+}
+
+// settleHeld applies the operator's decisions to the source's held events, and lists those that remain.
+func (out *StreamResult) settleHeld(ctx context.Context, cfg Config) {
+	var err error
+	if out.Finished || out.HeldCount == 0 { // otherwise the decisions are about rows that are not stored yet
+		err = republish.DecideHeld(ctx, cfg.Stream, out.Source, cfg.action(), cfg.DryRun)
+	}
+	err = cmp.Or(err, out.ListHeld(ctx, cfg.Store, out.Source, out.Finished))
+	if err != nil {
+		out.held = fmt.Errorf("source %s: %w", out.Source, err)
+	}
+}
+
+// OnlyHeld reports whether the stream is recovered, except that events are held.
+func (out *StreamResult) OnlyHeld() bool {
+	_, held := errors.AsType[*republish.HeldError](out.held)
+	return held && out.err == nil && out.failure == nil
+}
+
+// OnlyHeld reports whether everything is recovered, except that events are held.
+func (r Result) OnlyHeld() bool {
+	rest := r
+	rest.Sources = slices.DeleteFunc(slices.Clone(r.Sources), (*StreamResult).OnlyHeld)
+	return r.Err() != nil && rest.Err() == nil
+}
