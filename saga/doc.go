@@ -69,6 +69,8 @@
 // window or a change of credential, it is looked up first. Without a lookup, it parks in the former
 // case and is resent in the latter, unless it has a prior success.
 //
+// The steps of an event from a [LostPeriod] start in doubt, and so do the undo steps of such a cancel.
+//
 // An in-doubt do step that has no undo becomes ABANDONED instead of PARKED if its rejections are
 // ignored or its saga is being compensated. It keeps InDoubt.
 //

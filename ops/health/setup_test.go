@@ -109,6 +109,10 @@ func TestStatus_DetectsProblems(t *testing.T) {
 			{func(b *bundle) {
 				b.exec("INSERT INTO ebb.cancel_markers VALUES ('booking', '77', 2, gen_random_uuid(), '', now() - interval '1 hour')")
 			}, "warning cancel.unmatched .*latest IDs: 77"},
+			{func(b *bundle) {
+				b.exec(`INSERT INTO ebb.held_events (aggregate_type, aggregate_id, event_id, digest, published_id, type, reason, encrypted,
+					topic_id, partition, record_offset) VALUES ('order', '7', gen_random_uuid(), '', '', '', '', false, gen_random_uuid(), 0, 0)`)
+			}, "error events.held .*including 7 -> ebb recover --source order"},
 			{func(b *bundle) { b.kafka.Fail(503) }, "error registry.unreachable .*503"},
 		},
 	}

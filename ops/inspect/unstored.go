@@ -90,6 +90,17 @@ func (a *Explanation) addUnstored(ctx context.Context, cfg StatusConfig) error {
 		return err
 	}
 	own := known.of(a.Aggregate)
+	var held bool
+	err = cfg.Pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.held_events WHERE (aggregate_type, aggregate_id, resolution) = ($1, $2, ''))",
+		a.Aggregate, a.AggregateID).Scan(&held)
+	if err != nil {
+		return fmt.Errorf("find held events: %w", err)
+	}
+	if held {
+		a.Why += "; its later events are held by a recovery"
+		a.Next = suggest.Recover(a.Aggregate).String()
+		return nil
+	}
 	if len(own.gaps) == 0 && len(own.ignored) == 0 {
 		return nil
 	}

@@ -1,6 +1,7 @@
 package republish
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"fmt"
@@ -197,7 +198,8 @@ func (d Decisions) onAggregate(events []sagastore.HeldEvent, named []string) (sa
 }
 
 // ListHeld adds the stored held events of a source to the plan, before any that it has yet to hold.
-// published reports whether the plan was carried out, so that its own are among them.
+// published reports whether the plan was carried out, so that its own are among them. It returns a
+// [*HeldError] if any are stored.
 func (p *Plan) ListHeld(ctx context.Context, store *sagastore.Store, source string, published bool) error {
 	events, err := store.HeldEvents(ctx, source)
 	if err != nil {
@@ -213,11 +215,10 @@ func (p *Plan) ListHeld(ctx context.Context, store *sagastore.Store, source stri
 	}
 	stored := []ListedRow{}
 	for _, e := range events[:min(len(events), MaxListed)] {
-		r := ListedRow{ID: e.PublishedID, Source: source, AggregateID: e.Aggregate.ID, Type: e.Type, Excerpt: excerpts.Of(e.Body), Reason: e.Reason}
-		if r.Reason == "" {
-			r.Reason = reasonWaiting
-		}
-		stored = append(stored, r)
+		stored = append(stored, ListedRow{
+			ID: e.PublishedID, Source: source, AggregateID: e.Aggregate.ID, Type: e.Type,
+			Excerpt: excerpts.Of(e.Body), Reason: cmp.Or(e.Reason, reasonWaiting),
+		})
 	}
 	p.Held = append(stored, p.Held...)
 	p.HeldCount += len(events)

@@ -13,6 +13,25 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
+func TestErase_WaitsForHeldEvents(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	store := b.openStore()
+	e := oldEvent("1", 1, 2)
+	e.Body = []byte(`{"customerId":"c-1"}`)
+	e.Origin.HoldReason = "order unknown"
+	require.NoError(t, store.Hold(t.Context(), [16]byte{}, []sagastore.Record{{Event: e}}))
+	plan, err := retention.Eraser{Env: testkit.Env(b.pool)}.Plan(t.Context(), retention.Selection{Customer: "c-1"})
+	require.NoError(t, err)
+	require.Contains(t, plan.Aggregates[0].SkipReason, "ebb recover --source order")
+
+	held, err := store.HeldEvents(t.Context(), "order")
+	require.NoError(t, err)
+	decision := sagastore.HeldDecision{Aggregate: e.Aggregate, Skip: []sagastore.HeldID{held[0].HeldID}}
+	require.NoError(t, store.DecideHeld(t.Context(), decision, sagastore.Action{Who: "ops", Reason: "test"}))
+	require.Empty(t, b.texts("SELECT type FROM ebb.held_events WHERE content IS NOT NULL OR customer IS NOT NULL"))
+}
+
 // An erasure that is killed between orders resumes on the next run. test/e2e checks all tables.
 func TestErase_ResumesAfterKill(t *testing.T) {
 	t.Parallel()

@@ -1,0 +1,29 @@
+package health
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// EventsHeld is the code of the events that a recovery has held for an operator's decision.
+const EventsHeld Code = "events.held"
+
+// checkHeld reports the held events of each source, even if it has been removed since.
+func checkHeld(ctx context.Context, p *probe) error {
+	counts, err := sagastore.CountHeld(ctx, p.Pool)
+	if err != nil {
+		return err
+	}
+	for _, c := range counts {
+		p.report(Finding{
+			Code: EventsHeld, Subject: "source " + c.Source, Since: c.Since,
+			Message: fmt.Sprintf("source %s: %d events are held because a recovery could not tell their order or age; "+
+				"only their aggregates wait, including %s", c.Source, c.Events, strings.Join(c.Aggregates, ", ")),
+			Fix: p.recoverFix(c.Source).WithNote("lists them; then add --release or --skip-held"),
+		})
+	}
+	return nil
+}
