@@ -132,7 +132,7 @@ func TestTrack_StoresNoFalseEvidence(t *testing.T) {
 	require.NoError(t, err)
 	require.ErrorContains(t, misconfigured.Err(), "check the slot name")
 
-	unreachable := errors.New("Kafka is down")
+	unreachable := errors.New("the brokers are down")
 	_, err = cdc.Track(ctx, s.db, s.db, s.Stream, func(context.Context) (cdc.Position, error) { return cdc.Position{}, unreachable })
 	require.ErrorIs(t, err, unreachable)
 

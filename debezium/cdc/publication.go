@@ -31,8 +31,7 @@ type Publication struct {
 	Members     []uint32
 	TableExists bool
 	// Owned reports whether the observing role may alter the publication.
-	Owned     bool
-	AllTables bool
+	Owned bool
 	// InsertsOnly reports whether the publication has the options that Setup gives it.
 	InsertsOnly bool
 	// Restricted reports whether the table has a row filter or a column list.
@@ -66,7 +65,7 @@ type Defect struct {
 var publicationSQL = `SELECT coalesce(p.oid, 0), coalesce(p.xmin::text::bigint, 0), coalesce(p.pubowner, 0),
 	coalesce(r.oid, (SELECT c.oid FROM pg_publication_tables WHERE pubname = p.pubname AND schemaname || '.' || tablename = $2), 0),
 	ARRAY(SELECT oid FROM pg_publication_rel WHERE prpubid = p.oid), c.oid IS NOT NULL,
-	coalesce(pg_has_role(p.pubowner, 'USAGE'), false), coalesce(p.puballtables, false),
+	coalesce(pg_has_role(p.pubowner, 'USAGE'), false),
 	coalesce(p.pubinsert AND p.pubviaroot AND NOT (p.pubupdate OR p.pubdelete OR p.pubtruncate), false),
 	coalesce(p.pubinsert AND (p.pubviaroot OR c.relkind <> 'p'), true),
 	to_jsonb(r) ->> 'prqual' IS NOT NULL, to_jsonb(r) ->> 'prattrs' IS NOT NULL,
@@ -79,7 +78,7 @@ func readPublication(ctx context.Context, db pgsession.Database, s Stream) (p Pu
 	var inserts, filtered, listed bool
 	var omitted []string
 	err = db.QueryRow(ctx, publicationSQL, s.Publication, s.Table, s.columns()).Scan(&p.OID, &p.Xmin, &p.Owner, &p.Membership,
-		&p.Members, &p.TableExists, &p.Owned, &p.AllTables, &p.InsertsOnly, &inserts, &filtered, &listed, &omitted)
+		&p.Members, &p.TableExists, &p.Owned, &p.InsertsOnly, &inserts, &filtered, &listed, &omitted)
 	if err != nil {
 		return p, fmt.Errorf("read publication %s: %w", s.Publication, err)
 	}

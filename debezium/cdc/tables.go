@@ -18,8 +18,6 @@ type PublishedTable struct {
 	// Columns holds the names of all of the table's columns in order, and Types the OIDs of their types.
 	Columns []string
 	Types   []uint32
-	// NotNull lists the columns that have a NOT NULL constraint.
-	NotNull []string
 }
 
 // PublishedTables returns the tables of a publication in the order of their OIDs. It returns none if the
@@ -27,8 +25,7 @@ type PublishedTable struct {
 func PublishedTables(ctx context.Context, db pgsession.Database, publication string) ([]PublishedTable, error) {
 	// CollectRows returns the error
 	rows, _ := db.Query(ctx, `SELECT c.oid, t.schemaname::text, t.tablename::text, p.puballtables,
-			array_agg(a.attname::text ORDER BY a.attnum), array_agg(a.atttypid ORDER BY a.attnum),
-			array_agg(a.attname::text) FILTER (WHERE a.attnotnull)
+			array_agg(a.attname::text ORDER BY a.attnum), array_agg(a.atttypid ORDER BY a.attnum)
 		FROM pg_publication p JOIN pg_publication_tables t USING (pubname) JOIN pg_namespace n ON n.nspname = t.schemaname
 		JOIN pg_class c ON c.relnamespace = n.oid AND c.relname = t.tablename
 		JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
