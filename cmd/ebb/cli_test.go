@@ -54,8 +54,8 @@ func TestCLI_UnreachableAddress(t *testing.T) {
 	} {
 		status, stdout, stderr := ebb(t, append(args, "--data", data)...)
 		require.Equal(t, exitUnreachable, status, "%v: %s", args, stderr)
-		require.Empty(t, stdout)
-		require.NotContains(t, stderr, "secret")
+		require.Equal(t, args[0] == "status", stdout != "", "only the status has a result: %s", stdout)
+		require.NotContains(t, stdout+stderr, "secret")
 		if args[len(args)-1] != "http://"+unreachableAddr {
 			require.Contains(t, stderr, runfile.Path(data)+", but process 1073741824 has exited; restart `ebb up`", args)
 		}

@@ -364,7 +364,7 @@ func (p *pipeline) testWaitingOrder(t *testing.T) {
 	p.mustRun("run", "simulator", "rates", "--latency", "inventory=1h")
 	order := p.createOrder("c-4", "7")
 	testkit.Eventually(t, func() (bool, string) { // either consumer may read the event first
-		_, text, stderr := ebb(t, "saga", "show", order, "--data", p.data)
+		_, text, stderr := p.ebb("saga", "show", order)
 		return strings.Contains(text, "waiting: runs after inventory") &&
 			strings.Contains(text, "waiting: the call to inventory is in progress"), text + stderr
 	})

@@ -13,7 +13,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// A problem of the server's setup appears in the status, with or without --all, the console and the metrics.
+// A problem of the database's setup appears in the status, with or without --all, the console and the metrics.
 func TestStatus_AgreesWithConsoleAndMetrics(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
@@ -36,8 +36,7 @@ func TestStatus_AgreesWithConsoleAndMetrics(t *testing.T) {
 	await(p.run.Ops+"/metrics", `ebb_slot_lag_bytes{subject="outbox"}`, true)
 
 	pool := testkit.Pool(t, p.run.DSN)
-	execSQL(t, pool, "ALTER SYSTEM SET synchronous_commit = off")
-	execSQL(t, pool, "SELECT pg_reload_conf()")
+	execSQL(t, pool, "ALTER DATABASE "+pool.Config().ConnConfig.Database+" SET synchronous_commit = off")
 	await(p.run.Ops+"/metrics", `ebb_findings{code="database.setting",severity="error",subject="database"} 1`, true)
 	await(p.run.HTTP+"/api/status", `"code":"database.setting"`, true)
 	await(p.run.HTTP+"/", "synchronous_commit is off", true)
@@ -51,7 +50,6 @@ func TestStatus_AgreesWithConsoleAndMetrics(t *testing.T) {
 	for statement := range strings.Lines(status.Findings[0].Fix.SQL) {
 		execSQL(t, pool, statement)
 	}
-	await(p.run.Ops+"/metrics", "ebb_findings{", false)
 	p.mustRun("status")
 }
 

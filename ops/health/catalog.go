@@ -80,11 +80,17 @@ var catalog = []check{
 // notStreaming lists the symptoms of a stream that does not deliver. Each explains the later ones.
 var notStreaming = []Code{RelayStopped, ConnectorStopped, SlotInactive, SlotStalled, SlotBehind, AuditStalled}
 
+// streamStoppers lists what stops a stream, other than a gap.
+var streamStoppers = []Code{SourceUnreachable, SourceMapping, SourceUnfinished, ConnectorMissing}
+
 // noWork lists the symptoms of services that cannot work.
 var noWork = slices.Concat(notStreaming, []Code{ServiceUnready, ConsumerStalled, SagaUnattended})
 
 // explains reports whether cause accounts for f, so that solving it is the only useful action.
 func explains(cause, f Finding) bool {
+	if cause.Severity == Warning && f.Severity == Error {
+		return false
+	}
 	isAny := func(codes ...Code) bool { return slices.Contains(codes, f.Code) }
 	switch cause.Code {
 	case DatabaseRejected, RecoveryUnfinished:
@@ -107,8 +113,7 @@ func explains(cause, f Finding) bool {
 	if i := slices.Index(notStreaming, cause.Code); i >= 0 {
 		return isAny(notStreaming[i+1:]...)
 	}
-	stopsStream := cause.stopsStream() || slices.Contains([]Code{SourceUnreachable, SourceMapping, SourceUnfinished, ConnectorMissing}, cause.Code)
-	return stopsStream && isAny(notStreaming...)
+	return (cause.stopsStream() || slices.Contains(streamStoppers, cause.Code)) && isAny(notStreaming...)
 }
 
 // rootCauses returns the findings that no other one explains, without duplicates.

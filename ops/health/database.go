@@ -70,10 +70,22 @@ func (r *round) recoverFix(source string) Fix {
 	return Run(suggest.Recover(source))
 }
 
+// commitOverrideSQL reports whether ALTER DATABASE has turned synchronous_commit off.
+const commitOverrideSQL = `SELECT EXISTS (SELECT FROM pg_db_role_setting s JOIN pg_database d ON d.oid = s.setdatabase
+	WHERE d.datname = current_database() AND s.setrole = 0 AND lower(s.setconfig::text) ~ 'synchronous_commit=(off|false|no|0)')`
+
 func checkSettings(ctx context.Context, p *probe) error {
 	has, err := readSettings(ctx, p.Pool)
 	if err != nil {
 		return err
+	}
+	// The sessions of this process may predate an override that those of the next one will have.
+	var overridden bool
+	if err := p.Pool.QueryRow(ctx, commitOverrideSQL).Scan(&overridden); err != nil {
+		return err
+	}
+	if overridden {
+		has["synchronous_commit"] = "off"
 	}
 	for _, f := range append(has.replicationFindings(), has.storeFindings()...) {
 		p.report(f)
@@ -134,7 +146,7 @@ const (
 func (s settings) storeFindings() (found []Finding) {
 	if s["synchronous_commit"] == "off" {
 		f := s.finding(Error, "synchronous_commit", "on", "a server crash can lose commits, leaving effects unrecorded (G12)",
-			"also remove any override from ALTER ROLE or the connection string")
+			"if it persists, remove any override from ALTER ROLE or the connection string, and restart the services")
 		f.Fix.SQL = resetDatabaseCommitSQL + "\n" + f.Fix.SQL
 		found = append(found, f)
 	}

@@ -38,7 +38,6 @@ func (b *bundle) topicID() [16]byte {
 
 func (b *bundle) disableSynchronousCommit() {
 	b.exec("ALTER DATABASE " + pgx.Identifier{b.pool.Config().ConnConfig.Database}.Sanitize() + " SET synchronous_commit = off")
-	b.pool.Reset()
 }
 
 func TestStatus_RunsEveryCheckOnHealthySetup(t *testing.T) {
@@ -211,5 +210,6 @@ func TestCheckDatabase_RejectsWhatStatusReports(t *testing.T) {
 	require.NoError(t, service.CheckDatabase(t.Context(), b.pool, []string{"ebb.outbox"}))
 	require.ErrorContains(t, service.CheckDatabase(t.Context(), b.pool, []string{"ebb.outbox", "x.y"}), "x.y; run `ebb admin migrate`")
 	b.disableSynchronousCommit()
+	b.pool.Reset()
 	require.ErrorContains(t, service.CheckDatabase(t.Context(), b.pool, []string{"ebb.outbox"}), "synchronous_commit is off")
 }
