@@ -1,0 +1,112 @@
+package e2e
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/test/harness"
+)
+
+const clockTime = ", created_at timestamptz DEFAULT clock_timestamp()"
+
+// gaps returns the causes and resolutions of the gaps that were not requested, oldest first.
+func (s *stack) gaps() string {
+	s.t.Helper()
+	return s.text(`SELECT coalesce(string_agg(cause || ' ' || coalesce(resolution, 'open'), ', ' ORDER BY found_at), '')
+		FROM ebb.gaps WHERE cause <> 'requested'`)
+}
+
+// expireUnread has Kafka delete the records of the named events while no consumer is running.
+func (s shop) expireUnread(names ...string) {
+	s.t.Helper()
+	const topic = "outbox.event.shop"
+	require.Zero(s.t, s.ebb.Stop())
+	s.ebb.Infrastructure(func(infra *harness.Ebb) {
+		_, admin := infra.Kafka()
+		end := func() int64 {
+			ends, err := admin.ListEndOffsets(s.t.Context(), topic)
+			require.NoError(s.t, err)
+			return ends[topic][0].Offset
+		}
+		start := end() + int64(len(names))
+		s.write(names...)
+		// The embedded broker would restart a partition without records at offset 0.
+		s.sql(`INSERT INTO public.outbox (entity, cart, kind, body) VALUES ('invoice', 'a', 'Due', '{}')`)
+		relay := harness.StartService(s.t, infra, "relay")
+		s.until(func() (bool, string) { return end() > start, "the rows are not in Kafka" })
+		require.Zero(s.t, relay.Stop())
+		var offsets kadm.Offsets
+		offsets.AddOffset(topic, 0, start, -1)
+		deleted, err := admin.DeleteRecords(s.t.Context(), offsets)
+		require.NoError(s.t, err)
+		require.NoError(s.t, deleted.Error())
+	})
+	s.ebb.Restart()
+	s.awaitStatus(exitFailed, "ebb recover --source shop")
+}
+
+func TestRecover_ResendsExpiredRecordsUnlessPruned(t *testing.T) {
+	t.Parallel()
+	s, _ := startShopWith(t, shopOptions{columns: randomID + clockTime, remote: true})
+	s.write("old")
+	s.requireCalls("old", "live")
+	s.sql("DELETE FROM public.outbox WHERE body ->> 'name' = 'old'")
+	s.expireUnread("expired1", "expired2")
+	for _, point := range []string{"republish.recorded", "republish.stopped", "republish.slot", "republish.sent", "republish.accepted"} {
+		out, code := s.ebb.CLIWith([]string{"EBB_FAILPOINTS=" + point + "=kill"}, "recover")
+		require.Equal(t, -1, code, "%s: %s", point, out)
+	}
+	require.Equal(t, "records-expired open", s.gaps())
+	s.exits(0, "recover")
+	s.requireCalls("old", "live", "expired1", "expired2", "next")
+	require.Equal(t, "records-expired repaired", s.gaps())
+
+	s.expireUnread("pruned", "kept")
+	s.sql("DELETE FROM public.outbox WHERE body ->> 'name' <> 'kept'")
+	for range 2 {
+		require.Regexp(t, "(?s)LOSS .* pruned .*`ebb recover --source shop --accept-loss`", s.exits(exitFailed, "recover"))
+	}
+	s.requireCalls("old", "live", "expired1", "expired2", "next", "kept", "last") // the loss does not stop the stream
+	s.recover(0, "--accept-loss")
+	require.Equal(t, "records-expired repaired, records-expired accepted", s.gaps())
+}
+
+func TestRecover_RepairsOwnOutboxWhileRunning(t *testing.T) {
+	t.Parallel()
+	s := start(t, chain(), "")
+	s.await(s.create(), "CONFIRMED")
+	exec := func(sql string) {
+		_, err := s.ebb.DB().Exec(t.Context(), sql)
+		require.NoError(t, err)
+	}
+	withholdOutcome := func() (order string) {
+		exec("ALTER PUBLICATION ebb_outbox_pub DROP TABLE ebb.outbox")
+		order = s.create()
+		s.until(func() (bool, string) {
+			return s.text("SELECT count(*)::text FROM ebb.sagas WHERE aggregate_id = $1 AND state = 'COMPLETED'", order) == "1", "not completed"
+		})
+		exec("ALTER PUBLICATION ebb_outbox_pub ADD TABLE ebb.outbox")
+		return order
+	}
+	order := withholdOutcome()
+	s.exits(0, "recover")
+	s.await(order, "CONFIRMED")
+	require.Equal(t, "unpublished repaired", s.gaps())
+
+	withholdOutcome()
+	exec("DELETE FROM ebb.outbox")
+	require.Regexp(t, "(?s)LOSS .* ebb.outbox no longer has.*`ebb recover --accept-loss`", s.exits(exitFailed, "recover"))
+	s.exits(0, "recover", "--accept-loss")
+	s.await(s.create(), "CONFIRMED")
+	require.Equal(t, "unpublished repaired, unpublished accepted", s.gaps())
+	s.requireNoDuplicateEffects()
+
+	// A gap may also belong to a topic that no source file describes.
+	require.NoError(t, cdc.RecordGap(t.Context(), s.ebb.DB(), cdc.Gap{Source: "trip", Cause: cdc.RecordsExpired, Reason: "records expired"}))
+	require.Contains(t, s.exits(exitFailed, "recover"), "`ebb recover --source trip --accept-loss`")
+	s.exits(0, "recover", "--source", "trip", "--accept-loss")
+	s.exits(0, "recover")
+}
