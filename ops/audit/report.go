@@ -30,11 +30,8 @@ func (r *Report) Err(all bool) error {
 	}
 	var problems []error
 	for _, source := range slices.Sorted(maps.Keys(lost)) {
-		fix := "run " + suggest.RecoverSince(source, r.From).Code()
-		if source == "" {
-			fix = "stop all services, then " + fix
-		}
-		problems = append(problems, fmt.Errorf("%d rows are missing from Kafka: %s to republish them", lost[source], fix))
+		fix := suggest.RecoverSince(source, r.From).Code()
+		problems = append(problems, fmt.Errorf("%d rows are missing from Kafka: run %s to republish them", lost[source], fix))
 	}
 	for _, s := range r.Skipped {
 		if s.Failed || all {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/internal/heartbeat"
@@ -23,7 +24,7 @@ type Connector struct {
 
 	client *connector.Client
 	lsn    uint64
-	paused bool // by an operator, before the recovery
+	paused bool // an operator has halted it, so the recovery does not resume it
 }
 
 // NoConnectorError means that Kafka Connect has no connector with the name.
@@ -87,6 +88,16 @@ func (c *Connector) reset(ctx context.Context) error {
 	c.OffsetsDeleted = true
 	c.lsn = 0
 	return nil
+}
+
+// resetIfBehind resets a stopped connector whose slot the relay has read since, because Debezium would
+// fail to start from its offsets.
+func (c *Connector) resetIfBehind(ctx context.Context, slot cdc.Slot) error {
+	if c == nil || c.State != connector.Stopped || c.lsn == 0 || c.lsn >= slot.Confirmed {
+		return nil
+	}
+	c.paused = true // nothing was repaired, so the operator decides who reads the slot
+	return c.reset(ctx)
 }
 
 // resume starts a connector that reset has stopped, unless an operator had paused it or the relay streams

@@ -184,8 +184,10 @@ func (out *StreamResult) repair(ctx context.Context, cfg Config, verify bool) er
 		return err
 	case cfg.Stream.Restoring && !cfg.DryRun:
 		return s.Run(ctx, func() error { return out.Connector.reset(ctx) })
-	case len(s.Report.Reasons) == 0:
+	case len(s.Report.Reasons) == 0 && cfg.DryRun:
 		return nil
+	case len(s.Report.Reasons) == 0:
+		return out.Connector.resetIfBehind(ctx, s.Slot())
 	case missing != nil:
 		return missing
 	case cfg.DryRun:

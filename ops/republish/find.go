@@ -68,6 +68,9 @@ func (s *Stream) Find(ctx context.Context, connectorLSN uint64) (err error) {
 	return nil
 }
 
+// Slot returns the state in which Find saw the stream's slot.
+func (s *Stream) Slot() cdc.Slot { return s.outbox.Slot }
+
 // lose adds a gap, unless its reason is empty or its cause is known already.
 func (s *Stream) lose(g cdc.Gap) {
 	if g.Reason == "" || g.Cause != cdc.Requested && s.outbox.Gaps.Has(g.Cause) {

@@ -67,14 +67,33 @@ func (s *Store) AwaitCommits(ctx context.Context, keys []Key) error {
 // resendBatch is the number of sagas that ResendOutcomes locks at a time.
 const resendBatch = 100
 
+// resendPage is the number of aggregates whose sagas ResendOutcomes lists at a time.
+const resendPage = 10_000
+
 // ResendOutcomes publishes the current outcome of each saga of an aggregate type that has changed
 // since the given time, and returns their number. Revisions stay the same, so it is safe to repeat.
 // Sagas that are in progress are omitted, because they publish an outcome when they finish.
 func (s *Store) ResendOutcomes(ctx context.Context, aggregate string, since time.Time) (n int, err error) {
-	needs, err := s.findSagas(ctx, "aggregate_type = $1 AND updated_at >= $2 ORDER BY aggregate_id, aggregate_version, id", aggregate, since)
-	if err != nil {
-		return 0, err
+	for after := ""; ; {
+		needs, err := s.findSagas(ctx, `aggregate_type = $1 AND updated_at >= $2 AND aggregate_id IN (
+			SELECT DISTINCT aggregate_id FROM ebb.sagas WHERE aggregate_type = $1 AND updated_at >= $2 AND aggregate_id > $3 ORDER BY 1 LIMIT $4
+		) ORDER BY aggregate_id, aggregate_version, id`, aggregate, since, after, resendPage)
+		if err != nil {
+			return n, err
+		}
+		if len(needs) == 0 {
+			return n, nil
+		}
+		sent, err := s.resendOutcomesOf(ctx, needs)
+		n += sent
+		if err != nil {
+			return n, err
+		}
+		after = needs[len(needs)-1].key.ID
 	}
+}
+
+func (s *Store) resendOutcomesOf(ctx context.Context, needs []loadScope) (n int, err error) {
 	for batch := range slices.Chunk(needs, resendBatch) {
 		var sent int
 		if err := s.transact(ctx, "resend-outcomes", batch, func(u *unitOfWork) (err error) {
