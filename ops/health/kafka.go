@@ -87,7 +87,8 @@ func checkTopics(_ context.Context, p *probe) error {
 		source := p.sourceOfTopic(topic)
 		if !slices.Contains(snapshot.Missing, topic) && !p.gaps.Of(source).Has(cdc.TopicLost, cdc.RecordsExpired) {
 			p.report(Finding{
-				Code: TopicReset, Subject: "topic " + topic, Message: "topic " + topic + " was recreated or has lost records", Fix: p.recoverFix(source),
+				Code: TopicReset, Subject: "topic " + topic, Message: "topic " + topic + " was recreated or has lost records",
+				Fix: p.recoverFix(source),
 			})
 		}
 	}

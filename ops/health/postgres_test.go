@@ -28,7 +28,8 @@ func TestSettings(t *testing.T) {
 		value    string
 		severity Severity
 	}{
-		"wal_level": {"replica", Error}, "synchronous_commit": {"off", Error}, "fsync": {"off", Warning}, "max_slot_wal_keep_size": {"-1", Warning},
+		"wal_level": {"replica", Error}, "synchronous_commit": {"off", Error}, "fsync": {"off", Warning},
+		"max_slot_wal_keep_size":        {"-1", Warning},
 		"idle_replication_slot_timeout": {"3600", Warning}, "max_locks_per_transaction": {"10", Warning},
 	} {
 		changed := maps.Clone(good)

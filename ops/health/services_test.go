@@ -162,7 +162,8 @@ func TestStatus_ReportsReadinessUnderEveryDatabaseRole(t *testing.T) {
 		stop(nil)
 		require.Empty(t, f.problems(health.ServiceDead, health.ServiceUnready), "a clean shutdown is not a failure")
 	}
-	require.Regexp(t, "^no consumer is running for billing\nno compensator is running\nno monitor is running", f.problems(health.ServiceMissing))
+	require.Regexp(t, "^no consumer is running for billing\nno compensator is running\nno monitor is running",
+		f.problems(health.ServiceMissing))
 }
 
 func TestStatus_ReportsDeadInstancesUntilReplacedOrPruned(t *testing.T) {
