@@ -117,7 +117,7 @@ func scanCoverage(row pgx.CollectableRow) (Coverage, error) {
 		c.State = Unauditable
 	case stalledAt != nil:
 		c.State = Stalled
-		c.StalledAt = *stalledAt
+		c.StalledAt = stalledAt.UTC()
 		c.Reason = cmp.Or(c.Reason, noMonitor)
 	}
 	return c, nil

@@ -9,10 +9,12 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/kafka/topicread"
+	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/inbox"
 )
@@ -71,12 +73,8 @@ func (s *stream) findMissing(ctx context.Context, rows []*row, from cursor, awai
 	if err := q.readStore(ctx); err != nil {
 		return nil, err
 	}
-	if !near.IsZero() {
-		for _, since := range []time.Time{near.Add(-maxClockSkew), near.Add(-cdc.MaxZoneOffset), {}} {
-			if err := q.readRecords(ctx, since); err != nil {
-				return nil, err
-			}
-		}
+	if err := q.readEarlierRecords(ctx, near); err != nil {
+		return nil, err
 	}
 	return q.describePending(ctx, rows, from)
 }
@@ -97,14 +95,10 @@ var errEnough = errors.New("no more records are needed")
 
 // readRecords reads the records from the given timestamp onward, until no row is pending.
 func (q *search) readRecords(ctx context.Context, since time.Time) error {
-	topics := map[string]bool{}
-	for _, rows := range q.pending {
-		topics[rows[0].topic] = true
-	}
-	if len(topics) == 0 {
+	if len(q.pending) == 0 {
 		return nil
 	}
-	return q.readEvents(ctx, slices.Collect(maps.Keys(topics)), since, func(e Event, record *kgo.Record) error {
+	return q.readEvents(ctx, q.pendingTopics(), since, func(e Event, record *kgo.Record) error {
 		key := aggregate{record.Topic, e.AggregateID}
 		if last, wanted := q.lastRecord[key]; wanted {
 			q.lastRecord[key] = latest(last, record.Timestamp)
@@ -120,9 +114,56 @@ func (q *search) readRecords(ctx context.Context, since time.Time) error {
 	})
 }
 
+// readEarlierRecords reads from ever earlier timestamps than near, and finally the whole topics, until
+// no row is pending. It skips a timestamp that adds no records.
+func (q *search) readEarlierRecords(ctx context.Context, near time.Time) error {
+	read := near
+	for _, since := range []time.Time{near.Add(-maxClockSkew), near.Add(-cdc.MaxZoneOffset), {}} {
+		if len(q.pending) == 0 {
+			return nil
+		}
+		added, err := q.countRecordsBetween(ctx, since, read)
+		if err != nil {
+			return err
+		}
+		if added == 0 {
+			continue
+		}
+		if err := q.readRecords(ctx, since); err != nil {
+			return err
+		}
+		read = since
+	}
+	return nil
+}
+
+// countRecordsBetween returns the number of offsets between two timestamps in the pending rows' topics.
+func (q *search) countRecordsBetween(ctx context.Context, from, to time.Time) (n int64, err error) {
+	admin := kadm.NewClient(q.kafka)
+	first, err := topics.OffsetsSince(ctx, admin, from, q.pendingTopics()...)
+	if err != nil {
+		return 0, err
+	}
+	last, err := topics.OffsetsSince(ctx, admin, to, q.pendingTopics()...)
+	if err != nil {
+		return 0, err
+	}
+	last.Each(func(o kadm.ListedOffset) { n += o.Offset })
+	first.Each(func(o kadm.ListedOffset) { n -= o.Offset })
+	return n, nil
+}
+
+func (q *search) pendingTopics() []string {
+	names := map[string]bool{}
+	for _, rows := range q.pending {
+		names[rows[0].topic] = true
+	}
+	return slices.Collect(maps.Keys(names))
+}
+
 // readEvents calls each for the stream's events from the given record timestamp onward, until each
 // returns an error. errEnough is not returned.
-func (s *stream) readEvents(ctx context.Context, topics []string, since time.Time, each func(Event, *kgo.Record) error) error {
+func (s *stream) readEvents(ctx context.Context, names []string, since time.Time, each func(Event, *kgo.Record) error) error {
 	reading, stop := context.WithCancel(ctx)
 	defer stop()
 	var stopped error
@@ -145,7 +186,7 @@ func (s *stream) readEvents(ctx context.Context, topics []string, since time.Tim
 		if stopped != nil {
 			stop()
 		}
-	}, topics...)
+	}, names...)
 	if errors.Is(stopped, errEnough) {
 		return nil
 	}

@@ -107,7 +107,7 @@ func zeroIfNil(t *time.Time) time.Time {
 	if t == nil {
 		return time.Time{}
 	}
-	return *t
+	return t.UTC()
 }
 
 func nilIfZero(t time.Time) *time.Time {
