@@ -3,6 +3,7 @@ package health
 import (
 	"context"
 	"strings"
+	"time"
 
 	"github.com/ebbline/ebb/debezium/cdc"
 )
@@ -33,13 +34,14 @@ func (r *round) gapFinding(g cdc.Gap) Finding {
 }
 
 func describePeriod(g cdc.Gap) string {
+	to := g.To.Add(time.Second - 1).Truncate(time.Second) // the printed period must include its last event
 	switch {
 	case g.From.IsZero() && g.To.IsZero():
 		return ""
 	case g.From.IsZero():
-		return " written until " + formatTime(g.To)
+		return " written until " + formatTime(to)
 	case g.To.IsZero():
 		return " written since " + formatTime(g.From)
 	}
-	return " written between " + formatTime(g.From) + " and " + formatTime(g.To)
+	return " written between " + formatTime(g.From) + " and " + formatTime(to)
 }
