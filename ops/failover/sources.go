@@ -96,6 +96,9 @@ func (r *Recoverer) recoverSource(ctx context.Context, pool *pgxpool.Pool, v *so
 	if err != nil {
 		return err
 	}
+	if out.OnlyHeld() { // the source has resumed, and status reports the held events
+		return nil
+	}
 	if needsDecision(out.Err()) || out.LostCount > 0 {
 		r.undecided[key] = out.Err()
 		r.env.Logger.ErrorContext(ctx, "the failover of a source needs an operator", "source", v.Aggregate, "error", out.Err())
