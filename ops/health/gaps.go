@@ -2,6 +2,7 @@ package health
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,10 +18,16 @@ func (f Finding) stopsStream() bool {
 	return isGap && cdc.Cause(cause).StopsStream()
 }
 
-// checkGaps reports each open gap.
+// checkGaps reports each open gap. The probe of Ebb's own outbox also reports those of aggregate types
+// without an active source, which have no probe.
 func checkGaps(_ context.Context, p *probe) error {
-	for _, g := range p.gaps.Of(p.sourceName()) {
-		p.report(p.gapFinding(g))
+	for _, g := range p.gaps {
+		unprobed := p.source == nil && !slices.Contains(p.sources.Names(), g.Source)
+		if g.Source == p.sourceName() || unprobed {
+			f := p.gapFinding(g)
+			f.Subject = streamSubject(g.Source)
+			p.report(f)
+		}
 	}
 	return nil
 }

@@ -149,3 +149,11 @@ func TestStatus_ReportsExternalTopic(t *testing.T) {
 	require.NotEmpty(t, snapshot.Lags)
 	require.Equal(t, "Trips", snapshot.Lags[0].Topic)
 }
+
+func TestStatus_ReportsGapWithoutActiveSource(t *testing.T) {
+	t.Parallel()
+	f := newSourceFixture(t)
+	gap := cdc.Gap{Source: "trip", Cause: cdc.RecordsExpired, Reason: "Kafka deleted records"}
+	require.NoError(t, cdc.RecordGap(t.Context(), f.Pool, gap))
+	require.Contains(t, f.source("trip"), "Kafka deleted records; events may not have been delivered -> ebb recover --source trip")
+}
