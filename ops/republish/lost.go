@@ -153,7 +153,7 @@ func (c *comparison) listLost(ctx context.Context, l losses) ([]LostEvent, error
 			coalesce(stored.amount::text, ''), coalesce(stored.currency, ''), coalesce(stored.state, '')
 		FROM (SELECT * FROM pg_temp.events e WHERE n > $1 AND `+missingSQL+` ORDER BY n LIMIT $3) lost
 		LEFT JOIN LATERAL (
-			SELECT v.amount, v.currency, s.state FROM ebb.events v LEFT JOIN ebb.sagas s USING (id)
+			SELECT v.amount, v.currency, (SELECT state FROM ebb.sagas WHERE id = v.id) FROM ebb.events v
 			WHERE (v.id = lost.event OR v.reused_id = lost.event) AND v.aggregate_id = lost.aggregate_id COLLATE "default"
 			ORDER BY v.digest IS NOT DISTINCT FROM lost.digest DESC LIMIT 1
 		) stored ON true ORDER BY lost.n`, l.after, c.outbox.Spec.Aggregate, MaxListed)

@@ -132,7 +132,8 @@ func (s *Stream) ownRowsDeleted(ctx context.Context, g cdc.Gap, horizon time.Tim
 		// As for a source, a table that lacks the row of a record must still have one from before the gap.
 		err = db.QueryRow(ctx, `SELECT coalesce($1::timestamptz < $3, false)
 			OR EXISTS (SELECT FROM pg_temp.records r WHERE written_at >= $3 AND NOT EXISTS (SELECT FROM ebb.outbox WHERE id = r.id))
-			AND NOT EXISTS (SELECT FROM ebb.outbox WHERE created_at <= $1 OR created_at <= $2 AND id IN (SELECT id FROM pg_temp.records))`,
+			AND NOT EXISTS (SELECT FROM ebb.outbox WHERE created_at <= $1)
+			AND NOT EXISTS (SELECT FROM ebb.outbox JOIN pg_temp.records USING (id) WHERE created_at <= $2)`,
 			nullIfZero(g.From), streamedBefore(g), horizon).Scan(&deleted)
 	}
 	return deleted, err

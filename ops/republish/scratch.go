@@ -25,8 +25,9 @@ func openScratch(ctx context.Context, dsn, tables string) (scratch, error) {
 		return scratch{}, err
 	}
 	s := scratch{conn}
-	// A pooler may hand out a server session that still has the tables of an earlier client.
-	_, err = s.Exec(ctx, "CLOSE ALL; DISCARD TEMP; SET statement_timeout = 0; SET jit = off; "+tables)
+	// A pooler may hand out a server session that still has the tables of an earlier client. The tables
+	// have no indexes, so a nested loop, which the planner favors below EXISTS, would take quadratic time.
+	_, err = s.Exec(ctx, "CLOSE ALL; DISCARD TEMP; SET statement_timeout = 0; SET jit = off; SET enable_nestloop = off; "+tables)
 	if err != nil {
 		s.close()
 		return scratch{}, fmt.Errorf("create temporary tables: %w", err)
