@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
@@ -91,7 +92,7 @@ func (c *upCmd) addDemo(e *env, g *lifecycle.Group, servers *infra.Servers, saga
 		d.Simulator = simulator.NewClient(servers.RunFile.Simulator, http.DefaultClient)
 	}
 	ready := make(chan struct{})
-	e.onReady = func() { close(ready) }
+	e.onReady = sync.OnceFunc(func() { close(ready) })
 	g.Add("demo", func(ctx context.Context) error {
 		select {
 		case <-ready:

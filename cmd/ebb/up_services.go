@@ -33,6 +33,8 @@ type upServices struct {
 	sample *orderservice.Config
 	// ordersLost reports whether the sample's orders must be rebuilt before the services resume.
 	ordersLost bool
+	// started reports whether the services have run before.
+	started bool
 }
 
 // serve runs all services on the running infrastructure until a signal arrives, the demo finishes,
@@ -116,7 +118,10 @@ func (u *upServices) runSession(e *env, g *lifecycle.Group, ops *lifecycle.Ops) 
 	if err := u.announce(e); err != nil {
 		return err
 	}
-	u.addDemo(e, g, u.servers, s.Store)
+	if !u.started || u.Exit { // after a recovery, only --exit still needs the demo
+		u.addDemo(e, g, u.servers, s.Store)
+	}
+	u.started = true
 	err = e.runService(heartbeat.AllInOne, s.Env, g, ops)
 	if !service.AwaitsRecovery(err) {
 		printOpenSagas(e, s)
