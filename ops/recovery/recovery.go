@@ -379,10 +379,16 @@ func (r *Recovery) resetGroups(ctx context.Context, _ *Report, _ *dbidentity.Ide
 	if err != nil {
 		return fmt.Errorf("list consumer groups: %w", err)
 	}
+	known, err := r.identity.Groups(ctx)
+	if err != nil {
+		return err
+	}
 	var stored []string
-	for _, g := range listed.Groups() {
-		if strings.HasPrefix(g, r.cfg.Namespace.Group("")) && g != r.cfg.Namespace.PresenceGroup() {
-			stored = append(stored, g)
+	for name, g := range listed {
+		// Ebb's services have stopped, so an unknown group with members is that of another service.
+		foreign := !slices.Contains(known, name) && g.State != "Empty"
+		if strings.HasPrefix(name, r.cfg.Namespace.Group("")) && name != r.cfg.Namespace.PresenceGroup() && !foreign {
+			stored = append(stored, name)
 		}
 	}
 	return groupconsumer.Delete(ctx, r.admin, stored...)

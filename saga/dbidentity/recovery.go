@@ -248,6 +248,9 @@ func (r *Recovery) Begin(ctx context.Context, s State, p Plan) (*Identity, error
 	return id, r.AcceptTopics(ctx) // the identity now records what was lost
 }
 
+// Groups returns the consumer groups whose offsets belong in the database.
+func (r *Recovery) Groups(ctx context.Context) ([]string, error) { return r.checker.groups(ctx) }
+
 // AcceptTopics makes the topics that exist now the baseline of later checks. See [History].
 func (r *Recovery) AcceptTopics(ctx context.Context) error {
 	server, err := ReadServer(ctx, r.checker.conn)
