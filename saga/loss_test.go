@@ -1,6 +1,10 @@
 package saga_test
 
-import "github.com/ebbline/ebb/saga"
+import (
+	"slices"
+
+	"github.com/ebbline/ebb/saga"
+)
 
 // Stages of data loss.
 const (
@@ -137,7 +141,10 @@ func (w *world) restoreWithoutTopics() {
 			w.read[e][d] = w.read[e][d] && t != nil && t.State != saga.Expected
 		}
 	}
-	w.agg.Restore(w.env(), saga.PublishedHistory{Lost: lostPeriod})
+	// Without published results, a recovery visits only the aggregates that are open.
+	if slices.ContainsFunc(w.agg.Sagas, func(s *saga.Saga) bool { return s.State.Open() }) {
+		w.agg.Restore(w.env(), saga.PublishedHistory{Lost: lostPeriod})
+	}
 	if w.canceled {
 		w.agg.CancelInDoubt(w.env(), w.b.cancel, "canceled", lostPeriod)
 	}
