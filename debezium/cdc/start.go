@@ -14,6 +14,13 @@ import (
 	"github.com/ebbline/ebb/sources"
 )
 
+type progressKey struct{}
+
+// WithProgress returns a context with which [StartSource] calls progress after each batch of rows.
+func WithProgress(ctx context.Context, progress func()) context.Context {
+	return context.WithValue(ctx, progressKey{}, progress)
+}
+
 // StartSource creates a source's slot in the database at dsn, and records in ebb which rows predate it.
 // Each row is either recorded or streamed, never both. slot is the slot of Ebb's own stream.
 //
@@ -175,6 +182,9 @@ func (o Outbox) excludeRows(ctx context.Context, tx pgx.Tx, snapshot *pgx.Conn) 
 			"INSERT INTO ebb.excluded_rows (aggregate, key, prior) SELECT $1, unnest($2::bytea[]), true ON CONFLICT DO NOTHING",
 			o.Spec.Aggregate, keys)
 		keys = keys[:0]
+		if progress, ok := ctx.Value(progressKey{}).(func()); ok {
+			progress()
+		}
 		return err
 	}
 	// ForEachRow returns the error

@@ -38,8 +38,10 @@ func TestStartSource_RecordsOrStreamsEachRow(t *testing.T) {
 		}
 		done <- err
 	}()
-	created, err := cdc.StartSource(ctx, ebb, spec, dsn, slot)
+	batches := 0
+	created, err := cdc.StartSource(cdc.WithProgress(ctx, func() { batches++ }), ebb, spec, dsn, slot)
 	stop()
+	require.Positive(t, batches)
 	require.NoError(t, <-done)
 	require.NoError(t, err)
 	require.True(t, created)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/ops/provision"
@@ -151,7 +152,7 @@ func (p *pass) runTask(ctx context.Context, t task, reports chan<- report) {
 }
 
 func (p *pass) applySource(ctx context.Context, t task) Result {
-	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
+	ctx, cancel := withSetupTimeout(ctx, sourceTimeout)
 	defer cancel()
 	r := Result{Kind: Source, Name: t.aggregate, File: t.source.file}
 	registered, err := p.registeredSources(ctx)
@@ -175,7 +176,7 @@ func (p *pass) applySource(ctx context.Context, t task) Result {
 	}
 	r.Warnings = done.Warnings
 	if done.Err != nil && ctx.Err() != nil {
-		err := fmt.Errorf("setup did not finish within %s: %w", sourceTimeout, done.Err)
+		err := fmt.Errorf("setup made no progress for %s: %w", sourceTimeout, done.Err)
 		return r.failed(err, p.fix("check the source's server for transactions that stay open"))
 	}
 	if done.Err != nil {
@@ -184,6 +185,17 @@ func (p *pass) applySource(ctx context.Context, t task) Result {
 	r.Action = Action(done.Action)
 	r.Version = done.Version
 	return r
+}
+
+// withSetupTimeout is like context.WithTimeout, but starts over whenever a batch of a table's existing
+// rows has been recorded, because a large table can take many minutes.
+func withSetupTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	timer := time.AfterFunc(timeout, cancel)
+	return cdc.WithProgress(ctx, func() { timer.Reset(timeout) }), func() {
+		timer.Stop()
+		cancel()
+	}
 }
 
 // sourceRemedy returns what the user has to do about a source's error.

@@ -18,8 +18,9 @@ const (
 	// partly written.
 	pollInterval  = 300 * time.Millisecond
 	retryInterval = 3 * time.Second
-	// passTimeout allows for the longest task, and for the same wait behind another process.
-	passTimeout = 2 * (sourceTimeout + connectorTimeout)
+	// passTimeout allows for adding a source with a large table. Each task fails much sooner if it makes
+	// no progress.
+	passTimeout = 2 * time.Hour
 )
 
 // Watcher applies the files when it starts, whenever they change, and whenever another process
