@@ -14,7 +14,7 @@ import (
 func TestRecoverDryRun_ComparesRows(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
-	p := startPipeline(t, "testdata/destinations")
+	p := startPipeline(t, "testdata/destinations", "--audit-interval=24h") // or the audit might report the row first
 	p.finishOrder("c", "10.00")
 	slot := "--slot=" + p.slot
 	require.Contains(t, p.mustRun("recover", "--dry-run", slot), "no missing rows")
@@ -23,17 +23,19 @@ func TestRecoverDryRun_ComparesRows(t *testing.T) {
 	require.Empty(t, report["missing"])
 	require.Contains(t, p.mustRun("recover", "--dry-run", "--since", "7d", slot), "no missing rows")
 
-	// Hide the row from the relay by inserting it while its table is out of the publication.
-	pool := testkit.Pool(t, p.run.DSN)
-	for _, sql := range []string{
-		"ALTER PUBLICATION ebb_outbox_pub DROP TABLE ebb.outbox",
-		`INSERT INTO ebb.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version)
-			VALUES (ebb.uuid7(), 'saga', '1', 'X', '', 0, 1)`,
-		"ALTER PUBLICATION ebb_outbox_pub ADD TABLE ebb.outbox",
-	} {
-		_, err := pool.Exec(t.Context(), sql)
-		require.NoError(t, err, sql)
-	}
+	// Hide a row from the relay, and from the checks of the publication, by inserting it into a detached partition.
+	_, err := testkit.Pool(t, p.run.DSN).Exec(t.Context(), `DO $$
+	DECLARE
+		latest record;
+	BEGIN
+		SELECT o.id, c.oid::regclass AS name, pg_get_expr(c.relpartbound, c.oid) AS bounds INTO STRICT latest
+			FROM ebb.outbox o JOIN pg_class c ON c.oid = o.tableoid ORDER BY o.id DESC LIMIT 1;
+		EXECUTE format('ALTER TABLE ebb.outbox DETACH PARTITION %s', latest.name);
+		EXECUTE format('INSERT INTO %s (id, aggregatetype, aggregateid, type, payload, version, schema_version)
+			VALUES ($1, $2, 1, $3, $4, 0, 1)', latest.name) USING (left(latest.id::text, 24) || repeat('0', 12))::uuid, 'saga', 'X', ''::bytea;
+		EXECUTE format('ALTER TABLE ebb.outbox ATTACH PARTITION %s %s', latest.name, latest.bounds);
+	END $$`)
+	require.NoError(t, err)
 	stdout, stderr := p.requireExit(exitFailed, "recover", "--dry-run", slot)
 	require.Contains(t, stdout, "lost")
 	require.Contains(t, stderr, "1 rows are missing")
