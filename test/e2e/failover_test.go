@@ -16,6 +16,9 @@ import (
 // reviewNotice is how `ebb recover` reports a failover that may have lost commits.
 const reviewNotice = "the monitor recovered from a failover"
 
+// timedRows holds the columns of an outbox that only its time orders.
+const timedRows = randomID + ", created_at timestamptz DEFAULT clock_timestamp()"
+
 // requireSlotSynchronization skips a test before PostgreSQL 17. To run it, put 17 first in PATH.
 func requireSlotSynchronization(t *testing.T, server *databaseServer) {
 	t.Helper()
@@ -201,7 +204,7 @@ func TestFailover_SourceResumes(t *testing.T) {
 		replication testkit.Replication
 	}{
 		"asynchronous standby":            {shopOptions{columns: serialID}, testkit.Asynchronous},
-		"synchronous standby":             {shopOptions{columns: randomID + ", created_at timestamptz DEFAULT clock_timestamp()"}, testkit.Synchronous},
+		"synchronous standby":             {shopOptions{columns: timedRows}, testkit.Synchronous},
 		"deleted rows, declared lossless": {shopOptions{columns: randomID, deleted: true, lossless: true}, testkit.Synchronous},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -233,7 +236,7 @@ func TestFailover_SourceResumes(t *testing.T) {
 func TestFailover_SourceThatLostCommitsWaitsForTheOperator(t *testing.T) {
 	t.Parallel()
 	for name, options := range map[string]shopOptions{
-		"kept rows": {columns: randomID + ", created_at timestamptz DEFAULT clock_timestamp()", remote: true},
+		"kept rows": {columns: timedRows, remote: true},
 		"deleted rows, falsely declared lossless": {columns: randomID, remote: true, deleted: true, lossless: true},
 	} {
 		t.Run(name, func(t *testing.T) {
