@@ -131,7 +131,8 @@ func Open(ctx context.Context, cfg Config) (*Recovery, error) {
 		client.Close()
 		return nil, err
 	}
-	return &Recovery{cfg: cfg, identity: identity, client: client, admin: kadm.NewClient(client), stream: &StreamResult{Connector: cfg.Connector}}, nil
+	stream := &StreamResult{Connector: cfg.Connector}
+	return &Recovery{cfg: cfg, identity: identity, client: client, admin: kadm.NewClient(client), stream: stream}, nil
 }
 
 // Close releases the lock on the database.
