@@ -52,12 +52,12 @@ func TestGuarantees_ReferencedTestsExist(t *testing.T) {
 	}
 }
 
-// TestGuarantees_HaveNumberedTests checks that each of G1 to G13 appears in a test name.
+// TestGuarantees_HaveNumberedTests checks that each of G1 to G14 appears in a test name.
 func TestGuarantees_HaveNumberedTests(t *testing.T) {
 	t.Parallel()
 	defined := definedTests(t)
 	var missing []string
-	for _, g := range []string{"G01", "G02", "G03", "G04", "G05", "G06", "G07", "G08", "G09", "G10", "G11", "G12", "G13"} {
+	for _, g := range []string{"G01", "G02", "G03", "G04", "G05", "G06", "G07", "G08", "G09", "G10", "G11", "G12", "G13", "G14"} {
 		found := false
 		for name := range defined {
 			found = found || strings.HasPrefix(name, "Test"+g)

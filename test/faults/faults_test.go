@@ -31,8 +31,8 @@ func skipUnlessEnabled(t *testing.T) {
 	}
 }
 
-// TestTable runs each fault by itself.
-func TestTable(t *testing.T) {
+// TestG14_FaultTable runs each fault by itself.
+func TestG14_FaultTable(t *testing.T) {
 	skipUnlessEnabled(t)
 	t.Parallel()
 	for _, f := range table {
