@@ -31,7 +31,8 @@ func (o *operator) work() (objection string) {
 	o.t.Helper()
 	wrong := o.wrongAccounts()
 	s := o.readStatus()
-	actionable := slices.DeleteFunc(slices.Clone(s.Findings), func(f finding) bool { return !o.mayFix(f) })
+	resumed := wrong == "" && len(s.Findings) == 1
+	actionable := slices.DeleteFunc(slices.Clone(s.Findings), func(f finding) bool { return !o.mayFix(f, resumed) })
 	untried := slices.IndexFunc(actionable, func(f finding) bool { return !slices.Contains(o.tried, fmt.Sprint(f.Fix)) })
 	if untried < 0 {
 		o.tried = nil
@@ -51,14 +52,16 @@ func (f finding) commands() [][]string {
 	return slices.DeleteFunc(commandsIn(f.Fix.Note), startsService)
 }
 
-// mayFix reports whether a finding has a fix that the faults justify.
-func (o *operator) mayFix(f finding) bool {
+// mayFix reports whether a finding has a fix that the faults justify. resumed says that nothing else
+// is wrong.
+func (o *operator) mayFix(f finding, resumed bool) bool {
 	commands := f.commands()
 	if o.harm == repairable {
 		return len(commands) > 0 || f.Fix.SQL != "" || f.concernsFiles()
 	}
 	forgetsProcess := len(commands) > 0 && slices.Equal(commands[0], []string{"status", "--prune"})
-	return forgetsProcess || f.concernsSagas()
+	reviewsFailover := f.Code == "failover.unreviewed" && resumed
+	return forgetsProcess || reviewsFailover || f.concernsSagas()
 }
 
 func (f finding) concernsSagas() bool { return len(f.Fix.Args) > 0 && f.Fix.Args[0] == "saga" }
