@@ -144,7 +144,8 @@ func (in *installation) replaceBroker(dir string) {
 	}
 	advertised, err := net.ResolveTCPAddr("tcp", in.kafkaProxy.Addr())
 	require.NoError(in.t, err)
-	broker, err := kafkaserver.StartBroker(kafkaserver.BrokerConfig{DataDir: dir, Advertised: advertised})
+	// With Sync, producers name their topics. kfake panics on a request with two unknown topic IDs.
+	broker, err := kafkaserver.StartBroker(kafkaserver.BrokerConfig{DataDir: dir, Advertised: advertised, Sync: true})
 	require.NoError(in.t, err)
 	in.t.Cleanup(func() { _ = broker.Close() })
 	in.kafkaProxy.SetTarget(broker.Addr())
