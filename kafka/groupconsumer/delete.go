@@ -32,6 +32,26 @@ func Delete(ctx context.Context, admin *kadm.Client, groups ...string) error {
 	})
 }
 
+// Empty returns those of the groups that have no members, or do not exist.
+func Empty(ctx context.Context, admin *kadm.Client, groups ...string) (empty []string, err error) {
+	if len(groups) == 0 { // kadm would describe all groups
+		return nil, nil
+	}
+	described, err := admin.DescribeGroups(ctx, groups...)
+	if err != nil {
+		return nil, fmt.Errorf("describe consumer groups: %w", err)
+	}
+	for _, g := range described {
+		if g.Err != nil && !errors.Is(g.Err, kerr.GroupIDNotFound) {
+			return nil, fmt.Errorf("describe consumer group %s: %w", g.Group, g.Err)
+		}
+		if len(g.Members) == 0 {
+			empty = append(empty, g.Group)
+		}
+	}
+	return empty, nil
+}
+
 // RetryUntilEmpty retries change, an operation that requires an empty group, until it succeeds. It
 // gives up after 30 seconds.
 func RetryUntilEmpty(ctx context.Context, change func() error) error {

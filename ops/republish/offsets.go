@@ -63,12 +63,27 @@ func resetOffsets(ctx context.Context, cfg Config, include func(topic string) bo
 	if len(lost) == 0 {
 		return nil
 	}
+	// A stopped group cannot tell a truncated topic that has grown again from an intact one, so it starts
+	// over too. A running group would have noticed.
+	var others []string
+	for _, o := range stored {
+		if slices.Contains(lost, o.Topic) && !slices.Contains(groups, o.Reader) {
+			others = append(others, o.Reader)
+		}
+	}
+	slices.Sort(others)
+	stopped, err := groupconsumer.Empty(ctx, admin, slices.Compact(others)...)
+	if err != nil {
+		return err
+	}
+	groups = append(groups, stopped...)
 	if slices.Contains(lost, cfg.Namespace.Topic(schemas.AggregateSaga)) {
 		groups = append(groups, cfg.Namespace.TracesGroup())
 	}
 	slices.Sort(groups)
-	if err := groupconsumer.Delete(ctx, admin, slices.Compact(groups)...); err != nil {
+	groups = slices.Compact(groups)
+	if err := groupconsumer.Delete(ctx, admin, groups...); err != nil {
 		return fmt.Errorf("%w; stop its consumers and repeat the command", err)
 	}
-	return sagastore.DeleteOffsets(ctx, cfg.Pool, lost)
+	return sagastore.DeleteOffsets(ctx, cfg.Pool, groups, lost)
 }

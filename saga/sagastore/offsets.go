@@ -74,9 +74,9 @@ func Rewind(ctx context.Context, conn *pgx.Conn, ends map[TopicPartition]StoredO
 	return done.RowsAffected(), nil
 }
 
-// DeleteOffsets deletes all consumers' offsets for the lost topics.
-func DeleteOffsets(ctx context.Context, pool *pgxpool.Pool, lost []string) error {
-	if _, err := pool.Exec(ctx, "DELETE FROM ebb.offsets WHERE topic = ANY($1)", lost); err != nil {
+// DeleteOffsets deletes the offsets of consumer groups for the lost topics.
+func DeleteOffsets(ctx context.Context, pool *pgxpool.Pool, groups, lost []string) error {
+	if _, err := pool.Exec(ctx, "DELETE FROM ebb.offsets WHERE consumer_group = ANY($1) AND topic = ANY($2)", groups, lost); err != nil {
 		return fmt.Errorf("delete offsets of lost topics: %w", err)
 	}
 	return nil
