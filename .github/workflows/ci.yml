@@ -31,7 +31,8 @@ jobs:
           - test-e2e
           - race
           - examples kubernetes
-          - chaos CHAOS_FLAGS='-for 2m'
+          - faults
+          - chaos CHAOS_FLAGS='-for 2m' SCHEDULES=0
           - vendors
           - api-fuzz
           - browser

@@ -82,7 +82,6 @@ func (o *operator) fix(f finding) {
 			correct(o.installation)
 		}
 		o.corrections = nil
-		o.follow([]string{"apply"}, "")
 	}
 	if f.Fix.SQL != "" {
 		o.runSQL(f)

@@ -99,7 +99,10 @@ func expireAggregates(in *installation) func() {
 			b.final = true
 		}
 		in.reach("expired aggregates", func() string {
-			in.mustRun("admin", "retention", "--keep", "1s")
+			// The shortest retention is a day, so this is the only fault that has to know Ebb's tables.
+			in.own.cluster.Exec(in.own.database, "UPDATE ebb.sagas SET updated_at = updated_at - interval '100 days'",
+				"UPDATE ebb.events SET created_at = created_at - interval '100 days'")
+			in.mustRun("admin", "retention")
 			return in.run("saga", "list", "--json").stdout
 		})
 	}
