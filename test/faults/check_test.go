@@ -58,7 +58,6 @@ func (in *installation) readStatus() status {
 	if err := json.Unmarshal([]byte(r.stdout), &s); err != nil {
 		s.Findings = []finding{{Code: "no status", Message: r.output()}}
 	}
-	s.Findings = slices.DeleteFunc(s.Findings, concernsTestServers)
 	require.False(in.t, r.code != 0 && len(s.Findings) == 0, "status failed without a finding: %s", r.output())
 
 	var summary string
@@ -74,9 +73,6 @@ func (in *installation) readStatus() status {
 	}
 	return s
 }
-
-// concernsTestServers reports whether a finding is a fair warning about the servers' settings.
-func concernsTestServers(f finding) bool { return false }
 
 // unaudited returns a condition that objects until the audit has covered the bookings so far.
 func (in *installation) unaudited() func() string {
@@ -136,13 +132,16 @@ func (in *installation) unreported() string {
 		return ""
 	}
 	s := in.readStatus()
-	var parked []sagaView
+	// Status counts parked sagas and dead letters, and a list names them.
+	var listed string
 	if slices.ContainsFunc(s.Findings, finding.concernsSagas) {
-		parked = in.parkedSagas()
+		listed += in.run("saga", "list", "--attention", "--limit", "1000", "--json").stdout
+	}
+	if slices.ContainsFunc(s.Findings, func(f finding) bool { return f.Code == "dlq.open" }) {
+		listed += in.run("dlq", "list", "--limit", "1000", "--json").stdout
 	}
 	return describe(slices.DeleteFunc(in.mismatches(), func(m mismatch) bool {
-		return slices.ContainsFunc(s.Findings, func(f finding) bool { return f.names(m) }) ||
-			slices.ContainsFunc(parked, func(v sagaView) bool { return v.Reference == m.booking.reference })
+		return strings.Contains(listed, m.booking.reference) || slices.ContainsFunc(s.Findings, func(f finding) bool { return f.names(m) })
 	}))
 }
 
@@ -161,7 +160,7 @@ func (f finding) names(m mismatch) bool {
 	switch {
 	case f.Code == "database.rejected" || f.Code == "recovery.unfinished": // nothing is delivered or trusted
 		return true
-	case f.Code == "dlq.open" || f.concernsFiles():
+	case f.concernsFiles():
 		return f.Since.Before(last.Add(rounding))
 	case !f.reportsLoss():
 		return false

@@ -209,7 +209,9 @@ func (r result) output() string { return r.stdout + r.stderr }
 func (in *installation) run(args ...string) result {
 	in.t.Helper()
 	var stdout, stderr strings.Builder
-	cmd := exec.CommandContext(testkit.Context(in.t), harness.Build(in.t), args...)
+	ctx, cancel := context.WithTimeout(in.t.Context(), *patience)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, harness.Build(in.t), args...)
 	cmd.Env = slices.Concat(os.Environ(), in.env)
 	cmd.Stdout = &stdout
 	cmd.Stderr = &stderr
