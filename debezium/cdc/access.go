@@ -59,12 +59,15 @@ func CheckReadable(ctx context.Context, conn pgsession.Database, o *sources.Outb
 }
 
 // ExplainDenied replaces a permission error from reading a source's table with that of
-// [CheckReadable]. It returns other errors unchanged.
+// [CheckReadable]. It returns other errors unchanged, and also err if conn cannot run the check, as in
+// a transaction that err has aborted.
 func ExplainDenied(ctx context.Context, conn pgsession.Database, o *sources.Outbox, err error) error {
-	if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == "42501" { // insufficient_privilege
-		if explained := CheckReadable(ctx, conn, o); explained != nil {
-			return explained
-		}
+	if e, ok := errors.AsType[*pgconn.PgError](err); !ok || e.Code != "42501" { // insufficient_privilege
+		return err
 	}
-	return err
+	explained := CheckReadable(ctx, conn, o)
+	if _, failed := errors.AsType[*pgconn.PgError](explained); failed || explained == nil {
+		return err
+	}
+	return explained
 }
