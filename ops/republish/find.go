@@ -29,6 +29,12 @@ func requestedSince(gaps cdc.Gaps) time.Time {
 	return slices.DeleteFunc(gaps.With(cdc.Requested), func(g cdc.Gap) bool { return g.Key != keySince }).From()
 }
 
+// requestedBackfill reports whether an operator has asked for the rows that predate the source. Only the
+// gap tells, because the run that finishes a backfill may not be the one that began it.
+func requestedBackfill(gaps cdc.Gaps) bool {
+	return slices.ContainsFunc(gaps.With(cdc.Requested), func(g cdc.Gap) bool { return g.Key == keyBackfill })
+}
+
 // Find sets Report.Reasons from the stream's open gaps and the state of its table, slot and topics. It
 // reads no rows and changes nothing. connectorLSN is the offset of the stream's Debezium connector, or 0.
 func (s *Stream) Find(ctx context.Context, connectorLSN uint64) (err error) {
@@ -59,7 +65,7 @@ func (s *Stream) Find(ctx context.Context, connectorLSN uint64) (err error) {
 	if _, lost := s.cfg.LostPeriods[s.Report.Source]; lost {
 		s.lose(cdc.Gap{Cause: cdc.TopicLost, Reason: "its topic has lost records that Ebb's database lacks too"})
 	}
-	if s.backfill() {
+	if slices.Contains(s.cfg.Backfill, s.Report.Source) {
 		s.lose(cdc.Gap{Cause: cdc.Requested, Key: keyBackfill, Reason: "a backfill was requested"})
 	}
 	if !s.cfg.Since.IsZero() {

@@ -144,7 +144,7 @@ func TestComparison_FindLossesOfUpdatedRows(t *testing.T) {
 			var r Report
 			r.noteChangedRows(found)
 			require.Contains(t, r.Notes[len(r.Notes)-1], c.note)
-			plan := newPlan(f.outbox, time.Time{}, Decisions{})
+			plan := newPlan(f.outbox, time.Time{})
 			p := planner{Plan: &plan}
 			require.NoError(t, p.run(t.Context(), f.comparison))
 			require.Equal(t, name == "updated", p.sent == 0)
@@ -161,7 +161,7 @@ func TestPlanner_OrdersByVersionAndDecidesPerAggregate(t *testing.T) {
 	}
 	f.exec(`UPDATE table_rows SET version = 10 - n, aggregate_id = 'clock went back' WHERE n IN (1, 3);
 		UPDATE table_rows SET written_at = to_timestamp(4), aggregate_id = 'unordered' WHERE n IN (4, 5)`)
-	plan := newPlan(f.outbox, time.Time{}, Decisions{})
+	plan := newPlan(f.outbox, time.Time{})
 	p := planner{Plan: &plan, usedTypes: []string{"Placed"}}
 	require.NoError(t, p.run(t.Context(), f.comparison))
 	var sent string

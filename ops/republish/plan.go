@@ -53,23 +53,22 @@ type Plan struct {
 	InDoubtCount int         `json:"inDoubtCount"`
 	InDoubt      []ListedRow `json:"inDoubtRows,omitempty"`
 
-	outbox    cdc.Outbox
-	horizon   time.Time
-	decisions Decisions
-	lost      sagastore.LostPeriod
+	outbox  cdc.Outbox
+	horizon time.Time
+	lost    sagastore.LostPeriod
 	// lastExpired is the time of the latest expired row that could have caused calls.
 	lastExpired time.Time
 }
 
-func newPlan(o cdc.Outbox, horizon time.Time, d Decisions) Plan {
-	return Plan{Held: []ListedRow{}, outbox: o, horizon: horizon, decisions: d}
+func newPlan(o cdc.Outbox, horizon time.Time) Plan {
+	return Plan{Held: []ListedRow{}, outbox: o, horizon: horizon}
 }
 
 // exclude reports whether the row must not be sent, and if so counts it.
 func (p *Plan) exclude(r row) bool {
 	_, latest := r.timeBounds(p.outbox)
 	switch {
-	case r.stored, r.Prior && slices.Contains(p.decisions.Backfill, p.outbox.Spec.Aggregate):
+	case r.stored, r.Prior && requestedBackfill(p.outbox.Gaps):
 		return false
 	case r.Prior:
 		p.Prior++

@@ -65,18 +65,20 @@ func TestPlan_Decide(t *testing.T) {
 	readded := serial
 	manual.Start = time.Time{}
 	readded.Gaps = cdc.Gaps{{Cause: cdc.Unpublished}}
+	backfilling := func(o cdc.Outbox) cdc.Outbox {
+		o.Gaps = cdc.Gaps{{Cause: cdc.Requested, Key: keyBackfill}}
+		return o
+	}
 	three := []testRow{{id: "1"}, {id: "2"}, {id: "3"}}
 	for name, c := range map[string]struct {
 		outbox     cdc.Outbox
 		rows       []testRow
 		horizon    time.Time
-		decisions  Decisions
 		sent, held string
 	}{
 		"prior and skipped rows": {outbox: plain, rows: []testRow{{id: "1", prior: true}, {id: "2", skipped: true}, {id: "3"}}, sent: "3"},
 		"backfill": {
-			outbox: timed, rows: []testRow{{id: "1", prior: true, at: day(1)}, {id: "2", skipped: true}}, horizon: day(10),
-			decisions: Decisions{Backfill: []string{"shop"}}, sent: "1",
+			outbox: backfilling(timed), rows: []testRow{{id: "1", prior: true, at: day(1)}}, horizon: day(10), sent: "1",
 		},
 		"past retention": {outbox: timed, rows: []testRow{{id: "1", at: day(9)}, {id: "2", at: day(11)}}, horizon: day(10), sent: "2"},
 		"unknown zone": {
@@ -96,13 +98,12 @@ func TestPlan_Decide(t *testing.T) {
 		"versions":  {outbox: plain, rows: []testRow{{id: "2", version: 1}, {id: "1", version: 2}}, sent: "21"},
 		"overtaken": {outbox: readded, rows: []testRow{{id: "1"}, {id: "2", stored: true}}, sent: "2", held: "1"},
 		"backfill after a processed event": {
-			outbox: serial, rows: []testRow{{id: "1", prior: true}, {id: "2", stored: true}},
-			decisions: Decisions{Backfill: []string{"shop"}}, sent: "2", held: "1",
+			outbox: backfilling(serial), rows: []testRow{{id: "1", prior: true}, {id: "2", stored: true}}, sent: "2", held: "1",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			p := newPlan(c.outbox, c.horizon, c.decisions)
+			p := newPlan(c.outbox, c.horizon)
 			rows := slices.DeleteFunc(rowsOf(c.rows), p.exclude)
 			p.decide(rows)
 			require.Equal(t, c.sent, idsOf(rows, func(r row) bool { return r.holdReason == "" }), "sent")
@@ -118,7 +119,7 @@ func TestPlan_MayHaveBeenSent(t *testing.T) {
 		{id: "1", at: end}, {id: "2", at: end.Add(time.Second)}, {id: "3"}, {id: "4", at: end.AddDate(1, 0, 0)},
 		{id: "5", at: end, stored: true}, {id: "6", at: end, prior: true},
 	})
-	p := newPlan(outbox(time.Time{}, "uuid", "timestamptz"), time.Time{}, Decisions{})
+	p := newPlan(outbox(time.Time{}, "uuid", "timestamptz"), time.Time{})
 	require.Empty(t, idsOf(rows, p.mayHaveBeenSent), "the topic is intact")
 	p.lost.To = end
 	require.Equal(t, "134", idsOf(rows, p.mayHaveBeenSent))

@@ -367,7 +367,7 @@ func (s *Stream) accept(ctx context.Context) error {
 		case s.isOwn():
 			return cdc.Accept(ctx, tx, s.outbox.Observation, how)
 		case s.HasTable():
-			return s.outbox.Recovered(ctx, tx, how, "SELECT key FROM pg_temp.exclusions", s.backfill())
+			return s.outbox.Recovered(ctx, tx, how, "SELECT key FROM pg_temp.exclusions", requestedBackfill(s.outbox.Gaps))
 		}
 		return nil
 	})

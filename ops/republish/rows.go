@@ -100,7 +100,7 @@ func (s *Stream) plan(ctx context.Context, c *comparison, horizon time.Time) err
 	if err != nil {
 		return err
 	}
-	s.Report.Plan = newPlan(s.outbox, horizon, s.cfg.Decisions)
+	s.Report.Plan = newPlan(s.outbox, horizon)
 	s.Report.lost, err = s.cfg.lostPeriod(ctx, s.spec.Aggregate)
 	if err != nil {
 		return err

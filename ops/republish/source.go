@@ -82,8 +82,6 @@ func (s *Stream) resendSource(ctx context.Context) (err error) {
 	return err
 }
 
-func (s *Stream) backfill() bool { return slices.Contains(s.cfg.Backfill, s.Report.Source) }
-
 // since returns the time of the oldest row to consider, or zero for all rows.
 func (s *Stream) since() time.Time {
 	gaps := s.outbox.Gaps
