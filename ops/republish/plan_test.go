@@ -163,6 +163,16 @@ func TestDecisions_OnHeld(t *testing.T) {
 	}
 }
 
+func TestDecisions_Validate(t *testing.T) {
+	t.Parallel()
+	spec, err := sources.Parse("shop.yaml", []byte("aggregate: shop\noutbox: {table: public.outbox, rows: deleted}"))
+	require.NoError(t, err)
+	specs := []*sources.Spec{spec}
+	require.NoError(t, Decisions{Release: []string{"shop", "shop:7"}}.Validate(specs))
+	require.ErrorContains(t, Decisions{Release: []string{"trip:7"}}.Validate(specs), "not a recovered source")
+	require.ErrorContains(t, Decisions{Backfill: []string{"shop"}}.Validate(specs), "keeps its rows")
+}
+
 func TestRowTimes(t *testing.T) {
 	t.Parallel()
 	day := func(n int) time.Time { return time.Date(2026, 1, n, 0, 0, 0, 0, time.UTC) }

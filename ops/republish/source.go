@@ -91,15 +91,18 @@ func (s *Stream) since() time.Time {
 	return requestedSince(gaps)
 }
 
-// Validate returns an error if a decision names a source that is not among specs or keeps no rows.
+// Validate returns an error if a decision names a source that is not among specs, or if it backfills one
+// that keeps no rows. A release needs no rows, because Ebb has stored the held events.
 func (d Decisions) Validate(specs []*sources.Spec) error {
-	for _, arg := range slices.Concat(d.Backfill, d.Release) {
-		name := arg
-		if !slices.Contains(d.Backfill, arg) {
-			name, _, _ = strings.Cut(arg, ":")
-		}
+	for _, name := range d.Backfill {
 		if !slices.ContainsFunc(specs, func(s *sources.Spec) bool { return s.Aggregate == name && s.HasStream() && !s.Outbox.RowsDeleted() }) {
 			return fmt.Errorf("cannot send the rows of %s: it is not a recovered source whose table keeps its rows", name)
+		}
+	}
+	for _, arg := range d.Release {
+		name, _, _ := strings.Cut(arg, ":")
+		if !slices.ContainsFunc(specs, func(s *sources.Spec) bool { return s.Aggregate == name }) {
+			return fmt.Errorf("cannot release the events of %s: it is not a recovered source", name)
 		}
 	}
 	return nil
