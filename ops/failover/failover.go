@@ -186,7 +186,7 @@ func (r *Recoverer) withRecovery(ctx context.Context, source string, f func(reco
 	}
 	return f(recovery.Config{
 		Env: s.Env, Store: s.Store, Codec: s.Codec, Connect: r.cfg.Connect,
-		InFlight: inFlight, Unattended: true, Who: "monitor", Reason: "failover",
+		InFlight: inFlight, Automatic: true, Who: "monitor", Reason: "failover",
 		Stream: republish.Config{Env: s.Env, Store: s.Store, Decoder: s.Codec, Sources: set, Topics: r.cfg.Topics},
 	})
 }

@@ -47,8 +47,9 @@ type Config struct {
 	// Takeover makes this database the owner of Kafka even if it belongs to another installation or
 	// services are running on another copy. Those services stop.
 	Takeover bool
-	// Unattended means that no operator sees the report. See [dbidentity.UnreviewedFailovers].
-	Unattended bool
+	// Automatic means that no operator sees the report; see [dbidentity.UnreviewedFailovers]. Run then
+	// recovers only the sources whose table is in Ebb's database.
+	Automatic bool
 	// Who and Reason are recorded with the recovery.
 	Who, Reason string
 	// Progress, if set, is called at the start of each phase with the number of finished phases.
@@ -304,7 +305,7 @@ func (r *Recovery) start(ctx context.Context, out *Report) (*Report, *dbidentity
 		return nil, nil, err
 	}
 	plan := dbidentity.Plan{
-		From: out.From, Gaps: out.gaps, InFlight: r.cfg.InFlight, Unattended: r.cfg.Unattended, Who: r.cfg.Who, Reason: r.cfg.Reason,
+		From: out.From, Gaps: out.gaps, InFlight: r.cfg.InFlight, Automatic: r.cfg.Automatic, Who: r.cfg.Who, Reason: r.cfg.Reason,
 	}
 	id, err := r.identity.Begin(ctx, out.state, plan)
 	if err == nil {

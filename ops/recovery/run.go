@@ -109,7 +109,7 @@ func Run(ctx context.Context, cfg Config) (Result, error) {
 	if cfg.DryRun && !restored && out.Stream.Err() == nil { // otherwise the rows or the slot cannot be trusted
 		out.Comparison = compareRows(ctx, cfg, "")
 	}
-	if cfg.DryRun || cfg.Unattended {
+	if cfg.DryRun || cfg.Automatic {
 		out.Failovers, err = dbidentity.UnreviewedFailovers(ctx, cfg.Pool)
 	} else {
 		out.Failovers, err = dbidentity.MarkFailoversReviewed(ctx, cfg.Pool)

@@ -132,7 +132,11 @@ func (r *Recovery) recoverSources(ctx context.Context, restored bool) (out []*St
 	out = []*StreamResult{}
 	for _, name := range names {
 		v := cfg.Stream.Sources.Get(name)
-		cfg.Stream.NothingLost = cfg.NothingLost && v.HasStream() && v.Outbox.Database == ""
+		inEbbDatabase := v.HasStream() && v.Outbox.Database == ""
+		if cfg.Automatic && !inEbbDatabase { // it may be waiting for an operator, and its own failover is detected separately
+			continue
+		}
+		cfg.Stream.NothingLost = cfg.NothingLost && inEbbDatabase
 		s := recoverSource(ctx, cfg, name, false)
 		s.settleHeld(ctx, cfg)
 		if len(s.Reasons) > 0 || s.Err() != nil {

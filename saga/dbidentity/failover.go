@@ -22,7 +22,7 @@ func (s State) FailedOver() bool {
 		return false
 	}
 	if !id.Done {
-		return id.Unattended && s.Server.Timeline >= id.Server.Timeline
+		return id.Automatic && s.Server.Timeline >= id.Server.Timeline
 	}
 	return s.Server.Timeline > id.Server.Timeline
 }
@@ -34,7 +34,7 @@ type Failover struct {
 	To   time.Time `json:"until"`
 }
 
-const unreviewedSQL = "unattended AND lost_from IS NOT NULL AND finished_at IS NOT NULL"
+const unreviewedSQL = "automatic AND lost_from IS NOT NULL AND finished_at IS NOT NULL"
 
 // UnreviewedFailovers returns the failovers that no operator has seen, oldest first.
 func UnreviewedFailovers(ctx context.Context, db pgsession.Database) ([]Failover, error) {
@@ -44,7 +44,7 @@ func UnreviewedFailovers(ctx context.Context, db pgsession.Database) ([]Failover
 // MarkFailoversReviewed is like [UnreviewedFailovers], but later calls omit the failovers that it
 // returns.
 func MarkFailoversReviewed(ctx context.Context, db pgsession.Database) ([]Failover, error) {
-	return queryFailovers(ctx, db, `WITH reviewed AS (UPDATE ebb.database_identities SET unattended = false WHERE `+unreviewedSQL+`
+	return queryFailovers(ctx, db, `WITH reviewed AS (UPDATE ebb.database_identities SET automatic = false WHERE `+unreviewedSQL+`
 		RETURNING number, lost_from, started_at) SELECT lost_from, started_at FROM reviewed ORDER BY number`)
 }
 

@@ -56,8 +56,8 @@ type Identity struct {
 	From, Until time.Time
 	// Gaps describes the history that was missing from Kafka during the recovery.
 	Gaps []string
-	// Unattended reports whether the recovery was run automatically, and no operator has seen it.
-	Unattended bool
+	// Automatic reports whether the recovery was run automatically, and no operator has seen it.
+	Automatic bool
 }
 
 // ReadServer returns the server's identity. It fails on a standby that has not been promoted.
@@ -84,10 +84,10 @@ func ReadIdentity(ctx context.Context, db pgsession.Database) (*Identity, error)
 	var token, topic pgtype.UUID
 	var from, until pgtype.Timestamptz
 	err := db.QueryRow(ctx, `SELECT number, token, system_id, timeline, kafka, finished_at IS NOT NULL, lost_from, lost_until,
-			installation, oids, gaps, unattended
+			installation, oids, gaps, automatic
 		FROM ebb.database_identities ORDER BY number DESC LIMIT 1`).
 		Scan(&id.Number, &token, &id.Server.SystemID, &id.Server.Timeline, &topic, &id.Done, &from, &until,
-			&id.Installation, &id.Server.Database, &id.Gaps, &id.Unattended)
+			&id.Installation, &id.Server.Database, &id.Gaps, &id.Automatic)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return nil, nil
 	}

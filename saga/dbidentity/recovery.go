@@ -195,12 +195,12 @@ func (r *Recovery) Lock(ctx context.Context) error {
 	}
 }
 
-// Plan describes the recovery that Begin records. From, Gaps and Unattended are those of the
+// Plan describes the recovery that Begin records. From, Gaps and Automatic are those of the
 // [Identity].
 type Plan struct {
-	From       time.Time
-	Gaps       []string
-	Unattended bool
+	From      time.Time
+	Gaps      []string
+	Automatic bool
 	// InFlight is how long a request that was already sent may still take effect.
 	InFlight    time.Duration
 	Who, Reason string
@@ -229,12 +229,12 @@ func (r *Recovery) Begin(ctx context.Context, s State, p Plan) (*Identity, error
 		number = s.Identity.Number
 	}
 	_, err = c.conn.Exec(ctx, `INSERT INTO ebb.database_identities AS i
-			(number, token, installation, system_id, timeline, oids, kafka, lost_from, lost_until, gaps, who, reason, unattended)
+			(number, token, installation, system_id, timeline, oids, kafka, lost_from, lost_until, gaps, who, reason, automatic)
 		VALUES ($1, gen_random_uuid(), $2::text::uuid, $3, $4, $5, $6::text::uuid, $7, clock_timestamp() + $8::interval, $9, $10, $11, $12)
-		ON CONFLICT (number) DO UPDATE SET system_id = $3, timeline = $4, oids = $5, kafka = excluded.kafka, gaps = $9, unattended = $12,
+		ON CONFLICT (number) DO UPDATE SET system_id = $3, timeline = $4, oids = $5, kafka = excluded.kafka, gaps = $9, automatic = $12,
 			lost_from = least(i.lost_from, $7), lost_until = greatest(i.lost_until, excluded.lost_until)`,
 		number, installation.String(), s.Server.SystemID, s.Server.Timeline, s.Server.Database, topic.String(),
-		pgtype.Timestamptz{Time: p.From, Valid: !p.From.IsZero()}, p.InFlight, p.Gaps, p.Who, p.Reason, p.Unattended)
+		pgtype.Timestamptz{Time: p.From, Valid: !p.From.IsZero()}, p.InFlight, p.Gaps, p.Who, p.Reason, p.Automatic)
 	if err != nil {
 		return nil, fmt.Errorf("start recovery: %w", err)
 	}

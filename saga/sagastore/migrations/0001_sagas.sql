@@ -664,7 +664,7 @@ CREATE TABLE ebb.database_identities (
 	lost_until    timestamptz,
 	gaps          text[], -- history that was missing from Kafka during this recovery
 	accepted_loss jsonb, -- what could not be restored, and who accepted the loss
-	unattended    boolean     NOT NULL DEFAULT false, -- the monitor ran this recovery, and no operator has seen its report
+	automatic     boolean     NOT NULL DEFAULT false, -- the monitor ran this recovery, and no operator has seen its report
 	who           text        NOT NULL DEFAULT '',
 	reason        text        NOT NULL DEFAULT '',
 	started_at    timestamptz NOT NULL DEFAULT clock_timestamp(),
