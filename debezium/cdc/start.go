@@ -132,10 +132,6 @@ func (o Outbox) start(ctx context.Context, ebb Writer, conn *pgx.Conn, dsn, slot
 		if err := o.storeStart(ctx, tx, start); err != nil {
 			return err
 		}
-		// The rows that an earlier stream missed now predate the source.
-		if err := CloseGapsOf(ctx, tx, o.Spec.Aggregate, Accepted); err != nil {
-			return err
-		}
 		return o.excludeRows(ctx, tx, replication)
 	})
 	if err != nil {

@@ -28,6 +28,8 @@ func TestStartSource_RecordsOrStreamsEachRow(t *testing.T) {
 		cdc.CreatePublicationSQL(spec.Stream(slot).Publication, spec.Outbox.Table))
 	require.NoError(t, err)
 
+	require.NoError(t, cdc.RecordGap(ctx, ebb, cdc.Gap{Source: "trip", Cause: cdc.RecordsExpired, Reason: "records expired"}))
+
 	writing, stop := context.WithCancel(ctx)
 	done := make(chan error, 1)
 	go func() {
@@ -48,6 +50,9 @@ func TestStartSource_RecordsOrStreamsEachRow(t *testing.T) {
 	created, err = cdc.StartSource(ctx, ebb, spec, dsn, slot)
 	require.NoError(t, err)
 	require.False(t, created)
+	open, err := cdc.OpenGaps(ctx, ebb)
+	require.NoError(t, err)
+	require.True(t, open.Has(cdc.RecordsExpired), "only an operator accepts a loss")
 
 	keys := func(rows pgx.Rows, _ error) (out []string) {
 		found, err := pgx.CollectRows(rows, pgx.RowTo[[]byte])

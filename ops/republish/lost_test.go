@@ -234,3 +234,17 @@ func TestSource_FindPruned(t *testing.T) {
 		})
 	}
 }
+
+func TestSource_CannotRepairGapFromBeforeItsStart(t *testing.T) {
+	t.Parallel()
+	start := time.Now()
+	earlier := cdc.Gap{Cause: cdc.RecordsExpired, Key: "0", FoundAt: start.Add(-time.Hour)}
+	later := cdc.Gap{Cause: cdc.RecordsExpired, Key: "1", FoundAt: start.Add(time.Hour)}
+	unrecorded := cdc.Gap{Cause: cdc.SlotLost}
+	s := Stream{outbox: outbox(start, "uuid", "")}
+	s.outbox.Gaps = cdc.Gaps{earlier, later, unrecorded}
+	s.findEarlierGaps()
+	require.False(t, s.Report.repairs(earlier))
+	require.True(t, s.Report.repairs(later))
+	require.True(t, s.Report.repairs(unrecorded))
+}

@@ -7,12 +7,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/sources"
 )
 
 // compareSource compares a source's table with the stored events and the topic, and plans its rows.
 func (s *Stream) compareSource(ctx context.Context) error {
 	s.Report.Planned = true
+	s.findEarlierGaps()
 	db, err := openScratch(ctx, s.cfg.DSN, comparisonTables)
 	if err != nil {
 		return err
@@ -48,6 +50,16 @@ func (s *Stream) compareSource(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// findEarlierGaps lists the gaps that were found before the source's stream began. Any rows that the table
+// has for them predate the source, and are not sent.
+func (s *Stream) findEarlierGaps() {
+	for _, g := range s.outbox.Gaps {
+		if g.Cause != cdc.Requested && !g.FoundAt.IsZero() && g.FoundAt.Before(s.outbox.Start) {
+			s.Report.addPeriod("the events of this period predate the source, so Ebb cannot republish them", g)
+		}
+	}
 }
 
 // findLosses adds what cannot be republished to the report.
