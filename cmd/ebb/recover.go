@@ -26,7 +26,7 @@ type recoverCmd struct {
 	SkipHeld    bool          `help:"Permanently skip the held outbox rows that --release does not select."`
 	StoppedAt   time.Time     `help:"Time by which all of Ebb's processes had stopped before the restore. Events written later are not in doubt. Rejected if Kafka shows later activity." placeholder:"TIME" xor:"stopped"`
 	NothingLost bool          `help:"Assert that no commits were lost, as after a planned switchover, so no step is in doubt. Rejected if Kafka shows otherwise." xor:"loss,stopped"`
-	AcceptLoss  bool          `help:"Acknowledge the listed losses and let services resume." xor:"loss,dry"`
+	AcceptLoss  bool          `help:"Acknowledge the listed losses and let services resume. Applies to Ebb's own database unless --source is set." xor:"loss,dry"`
 	Takeover    bool          `help:"Take over Kafka from another installation or a running copy of this database, causing its services to stop."`
 	InFlight    time.Duration `help:"Maximum time that a sent request can remain in flight." default:"2m"`
 
@@ -48,7 +48,7 @@ applies to the rows written until the recovery, or until --stopped-at.
 
 With --source, the command repairs one source after the loss of its slot, publication or topic, or a restore of its
 database. It lists the events that the service has lost, undoes none of them, and keeps the source stopped until you pass
---accept-loss. Without --source, it also recovers each source that requires it.
+--accept-loss. Without --source, it also recovers each source that requires it, but accepts no source's loss.
 
 Rows written before their source was added, or older than the retention period, are not republished. If a row's age or
 its order within its aggregate is unknown, the row is held. Its aggregate then waits, with any new events, until you pass

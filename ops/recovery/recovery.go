@@ -42,7 +42,7 @@ type Config struct {
 	// NothingLost asserts that the server kept every commit, so no step is in doubt. Apply rejects
 	// it if Kafka shows otherwise.
 	NothingLost bool
-	// AcceptLoss finishes the recovery even if the report lists losses.
+	// AcceptLoss finishes the recovery even if the report lists losses. Only RunSource applies it to a source.
 	AcceptLoss bool
 	// Takeover makes this database the owner of Kafka even if it belongs to another installation or
 	// services are running on another copy. Those services stop.

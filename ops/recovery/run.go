@@ -101,7 +101,7 @@ func Run(ctx context.Context, cfg Config) (Result, error) {
 	if err := r.recoverOwnStream(ctx, restored); err != nil {
 		return out, err
 	}
-	out.Sources, err = r.recoverSources(ctx, restored)
+	out.Sources, err = r.recoverSources(ctx)
 	if err != nil {
 		return out, err
 	}

@@ -114,9 +114,8 @@ func (c Config) sourceNames(ctx context.Context) ([]string, error) {
 	return names, nil
 }
 
-// recoverSources recovers the sources that require it. A failure does not affect the others. restored
-// reports whether this run has recovered Ebb's database.
-func (r *Recovery) recoverSources(ctx context.Context, restored bool) (out []*StreamResult, err error) {
+// recoverSources recovers the sources that require it. A failure does not affect the others.
+func (r *Recovery) recoverSources(ctx context.Context) (out []*StreamResult, err error) {
 	cfg := r.cfg
 	cfg.Stream.Sources, err = sources.Load(ctx, cfg.Pool) // the journal may have restored some
 	if err != nil {
@@ -126,8 +125,7 @@ func (r *Recovery) recoverSources(ctx context.Context, restored bool) (out []*St
 	if err != nil {
 		return nil, err
 	}
-	// A source's losses are listed only once the database is recovered, so the operator has not seen them.
-	cfg.Stream.AcceptLoss = cfg.AcceptLoss && !restored
+	cfg.Stream.AcceptLoss = false  // the operator may not have seen a source's losses, so accepting them takes its name
 	cfg.Stream.Since = time.Time{} // it applies only to Ebb's own stream
 	out = []*StreamResult{}
 	for _, name := range names {

@@ -106,7 +106,7 @@ func TestRecover_RepairsOwnOutboxWhileRunning(t *testing.T) {
 
 	// A gap may also belong to a topic that no source file describes.
 	require.NoError(t, cdc.RecordGap(t.Context(), s.ebb.DB(), cdc.Gap{Source: "trip", Cause: cdc.RecordsExpired, Reason: "records expired"}))
-	require.Contains(t, s.exits(exitFailed, "recover"), "`ebb recover --source trip --accept-loss`")
+	require.Contains(t, s.exits(exitFailed, "recover", "--accept-loss"), "`ebb recover --source trip --accept-loss`")
 	s.exits(0, "recover", "--source", "trip", "--accept-loss")
 	s.exits(0, "recover")
 }
