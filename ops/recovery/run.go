@@ -58,7 +58,8 @@ func (c Config) validate(specs []*sources.Spec) error {
 }
 
 // Run restores the database, the change stream and then the sources that require it, or only
-// inspects them if cfg.DryRun is set. Losses that cannot be restored are reported by Result.Err.
+// inspects them if cfg.DryRun is set. Losses that cannot be restored are reported by Result.Err. The
+// caller holds the [Lock] of Ebb's database, except in a dry run. Run takes those of the sources.
 func Run(ctx context.Context, cfg Config) (Result, error) {
 	if err := cfg.validate(cfg.Stream.SourceSpecs()); err != nil {
 		return Result{}, err

@@ -40,7 +40,8 @@ func (out *StreamResult) fail(err error) {
 
 // RunSource recovers one source while services keep running, or only inspects it if cfg.DryRun is
 // set. It may return sagastore.ErrNoSource or ErrInvalid. Any other error means that Ebb's own
-// database must be recovered first, or could not be checked.
+// database must be recovered first, or could not be checked. The caller holds the source's [Lock],
+// except in a dry run.
 func RunSource(ctx context.Context, cfg Config, source string) (*StreamResult, error) {
 	if err := cfg.validateSource(ctx, source); err != nil {
 		return nil, err
@@ -135,12 +136,27 @@ func (r *Recovery) recoverSources(ctx context.Context) (out []*StreamResult, err
 			continue
 		}
 		cfg.Stream.NothingLost = cfg.NothingLost && inEbbDatabase
-		s := recoverSource(ctx, cfg, name, false)
-		s.settleHeld(ctx, cfg)
+		s, err := lockAndRecoverSource(ctx, cfg, name)
+		if err != nil {
+			return nil, err
+		}
 		if len(s.Reasons) > 0 || s.Err() != nil {
 			out = append(out, s)
 		}
 	}
+	return out, nil
+}
+
+func lockAndRecoverSource(ctx context.Context, cfg Config, source string) (*StreamResult, error) {
+	if !cfg.DryRun {
+		unlock, err := Lock(ctx, cfg.Env, source)
+		if err != nil {
+			return nil, err
+		}
+		defer unlock()
+	}
+	out := recoverSource(ctx, cfg, source, false)
+	out.settleHeld(ctx, cfg)
 	return out, nil
 }
 

@@ -122,8 +122,11 @@ func (s *Stream) resetReport() {
 // Run repairs the stream, and returns a [PendingError] if a gap remains open. Report.Finished tells
 // whether the stream may be read again. stopConnector is called once the gaps are recorded, and must leave
 // no Debezium connector reading the slot.
+//
+// The caller must exclude other repairs of the stream from before Find, because they could republish
+// after it has resumed.
 func (s *Stream) Run(ctx context.Context, stopConnector func() error) error {
-	unlock, err := s.lock(ctx)
+	unlock, err := s.lockSource(ctx)
 	if err != nil {
 		return err
 	}
@@ -159,25 +162,21 @@ func (s *Stream) Run(ctx context.Context, stopConnector func() error) error {
 	return s.checkClosed(ctx)
 }
 
-// lock excludes a second repair of the stream, which could republish after it has resumed.
-func (s *Stream) lock(ctx context.Context) (unlock func(), err error) {
+// lockSource keeps a registered source from changing until unlock is called.
+func (s *Stream) lockSource(ctx context.Context) (unlock func(), err error) {
+	if !s.registered() {
+		return func() {}, nil
+	}
 	conn, err := pgsession.Connect(ctx, s.cfg.DSN, "ebb-recover")
 	if err != nil {
 		return nil, err
 	}
 	unlock = func() { _ = conn.Close(context.WithoutCancel(ctx)) }
-	var locked bool
-	err = conn.QueryRow(ctx, "SELECT pg_try_advisory_lock(hashtextextended('ebb recover ' || $1, 0))", s.Report.Source).Scan(&locked)
-	if err == nil && !locked {
-		err = errors.New("another recovery of this stream is running")
-	}
-	if err == nil && s.registered() {
-		err = s.excludeChanges(ctx, conn)
-	}
-	if err != nil {
+	if err := s.excludeChanges(ctx, conn); err != nil {
 		unlock()
+		return nil, err
 	}
-	return unlock, err
+	return unlock, nil
 }
 
 // excludeChanges blocks `ebb apply` and `ebb source remove` until conn is closed, and verifies
