@@ -129,7 +129,7 @@ func (c *recoverCmd) printSource(w io.Writer, s *recovery.StreamResult) {
 	}
 	if s.Planned {
 		fmt.Fprintf(w, "rows %s: %d, of which %d new events that can cause calls; not sent: %d from before the source, %d past retention, "+
-			"%d skipped, %d held\n", republishVerb(s), s.Events, s.New, s.Prior, s.Expired, s.Skipped, s.HeldCount)
+			"%d held\n", republishVerb(s), s.Events, s.New, s.Prior, s.Expired, s.HeldCount)
 	}
 	printRows(w, "IN DOUBT", s.InDoubt)
 	printUnlisted(w, "rows in doubt", s.InDoubtCount-len(s.InDoubt))

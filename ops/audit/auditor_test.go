@@ -156,13 +156,6 @@ func TestAuditor_ReportsNoLoss(t *testing.T) {
 				VALUES ($1, 'Booked', 'trip', 'stored', 1, 0, false)`, [16]byte(inbox.EventID(s.env.Namespace, source, "3")))
 			require.NoError(s.t, err)
 		},
-		"an operator excluded the row": func(s *service) {
-			s.insert("skipped")
-			var key []byte
-			require.NoError(s.t, s.db.QueryRow(s.t.Context(), "SELECT "+cdc.RowKeySQL(s.spec)+" FROM trips WHERE id = 3").Scan(&key))
-			_, err := s.env.Pool.Exec(s.t.Context(), "INSERT INTO ebb.excluded_rows (aggregate, key, prior) VALUES ('trip', $1, false)", key)
-			require.NoError(s.t, err)
-		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

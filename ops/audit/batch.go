@@ -146,10 +146,10 @@ func (s *stream) readUnordered(ctx context.Context, since time.Time) (batch, err
 func (s *stream) collect(ctx context.Context, clauses string, args []any) (b batch, err error) {
 	var unchecked []*row
 	keepIncluded := func() error {
-		if err := s.markExcludedRows(ctx, unchecked); err != nil {
+		if err := s.markPriorRows(ctx, unchecked); err != nil {
 			return err
 		}
-		b.rows = append(b.rows, slices.DeleteFunc(unchecked, func(r *row) bool { return r.Prior || r.Skipped })...)
+		b.rows = append(b.rows, slices.DeleteFunc(unchecked, func(r *row) bool { return r.Prior })...)
 		unchecked = unchecked[:0]
 		if len(b.rows) > s.MaxRows {
 			return &TooManyRowsError{s.MaxRows}
@@ -185,8 +185,8 @@ func (s *stream) readRows(ctx context.Context, clauses string, args []any, each 
 	return nil
 }
 
-// markExcludedRows sets the Prior and Skipped fields of the rows.
-func (s *stream) markExcludedRows(ctx context.Context, rows []*row) error {
+// markPriorRows sets the Prior field of the rows.
+func (s *stream) markPriorRows(ctx context.Context, rows []*row) error {
 	if s.isOwn() || len(rows) == 0 {
 		return nil
 	}
@@ -195,13 +195,11 @@ func (s *stream) markExcludedRows(ctx context.Context, rows []*row) error {
 		keys[i] = r.Key
 	}
 	// ForEachRow returns the error
-	excluded, _ := s.Pool.Query(ctx, `SELECT r.n - 1, x.prior FROM unnest($2::bytea[]) WITH ORDINALITY AS r (key, n)
-		JOIN ebb.excluded_rows x ON x.aggregate = $1 AND x.key = r.key`, s.source, keys)
+	excluded, _ := s.Pool.Query(ctx, `SELECT r.n - 1 FROM unnest($2::bytea[]) WITH ORDINALITY AS r (key, n)
+		JOIN ebb.excluded_rows x ON x.aggregate = $1 AND x.key = r.key AND x.prior`, s.source, keys)
 	var i int
-	var prior bool
-	_, err := pgx.ForEachRow(excluded, []any{&i, &prior}, func() error {
-		rows[i].Prior = prior
-		rows[i].Skipped = !prior
+	_, err := pgx.ForEachRow(excluded, []any{&i}, func() error {
+		rows[i].Prior = true
 		return nil
 	})
 	if err != nil {
@@ -261,7 +259,7 @@ func (s *stream) readLast(ctx context.Context, after, upTo string) ([]*row, erro
 		return nil, err
 	}
 	slices.Reverse(rows)
-	return rows, s.markExcludedRows(ctx, rows)
+	return rows, s.markPriorRows(ctx, rows)
 }
 
 // lastOldPosition returns the last position in the leading run of rows that predate the source or

@@ -13,8 +13,8 @@
 //	report   the rows that are still left
 //
 // A row is lost if the slot has passed it and it has no record. It is unaudited instead if Kafka may
-// have expired or compacted its record. Rows that predate the source, that an operator has excluded or
-// accepted as lost, or that belong to another source need no record.
+// have expired or compacted its record. Rows that predate the source, that an operator has accepted as
+// lost, or that belong to another source need no record.
 //
 // # Cursors
 //

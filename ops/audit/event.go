@@ -41,8 +41,8 @@ type Row struct {
 	Event
 	// Key is the row's value of cdc.RowKeySQL.
 	Key []byte
-	// Prior reports whether the row predates the source, and Skipped whether an operator excluded it.
-	Prior, Skipped bool
+	// Prior reports whether the row predates the source.
+	Prior bool
 }
 
 // EventOf describes a source's record. It returns inbox.ErrNoEvent for a record of another aggregate type.

@@ -39,11 +39,10 @@ const MaxListed = 10_000
 type Plan struct {
 	// New counts the republished rows that Ebb has no record of and that can cause calls.
 	New int `json:"new"`
-	// Prior, Expired and Skipped count the rows that are not sent because they predate the
-	// source, predate the retention horizon, or were skipped by an operator.
+	// Prior and Expired count the rows that are not sent because they predate the source or the
+	// retention horizon.
 	Prior   int `json:"prior"`
 	Expired int `json:"expired"`
-	Skipped int `json:"skipped"`
 	// HeldCount counts the rows that require an operator's decision. Held lists up to [MaxListed] of
 	// them, those of each aggregate in their most likely order.
 	HeldCount int         `json:"heldCount"`
@@ -72,8 +71,6 @@ func (p *Plan) exclude(r row) bool {
 		return false
 	case r.Prior:
 		p.Prior++
-	case r.Skipped:
-		p.Skipped++
 	case !latest.IsZero() && latest.Before(p.horizon):
 		p.Expired++
 		if !r.ignored && r.Time.After(p.lastExpired) {

@@ -23,16 +23,16 @@ func outbox(start time.Time, idType, timeType string) cdc.Outbox {
 }
 
 type testRow struct {
-	id                     string
-	version                int64
-	at, storedAt           time.Time
-	stored, prior, skipped bool
+	id            string
+	version       int64
+	at, storedAt  time.Time
+	stored, prior bool
 }
 
 func rowsOf(rows []testRow) (out []row) {
 	for _, r := range rows {
 		out = append(out, row{
-			ID: r.id, Version: r.version, Time: r.at, Prior: r.prior, Skipped: r.skipped, stored: r.stored, storedAt: r.storedAt,
+			ID: r.id, Version: r.version, Time: r.at, Prior: r.prior, stored: r.stored, storedAt: r.storedAt,
 		})
 	}
 	return out
@@ -76,7 +76,7 @@ func TestPlan_Decide(t *testing.T) {
 		horizon    time.Time
 		sent, held string
 	}{
-		"prior and skipped rows": {outbox: plain, rows: []testRow{{id: "1", prior: true}, {id: "2", skipped: true}, {id: "3"}}, sent: "3"},
+		"prior rows": {outbox: plain, rows: []testRow{{id: "1", prior: true}, {id: "3"}}, sent: "3"},
 		"backfill": {
 			outbox: backfilling(timed), rows: []testRow{{id: "1", prior: true, at: day(1)}}, horizon: day(10), sent: "1",
 		},

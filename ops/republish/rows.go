@@ -23,8 +23,8 @@ type row struct {
 	Time    time.Time
 	// Key is the row's value of [cdc.RowKeySQL].
 	Key []byte
-	// Prior reports whether the row predates the source, and Skipped whether an operator excluded it.
-	Prior, Skipped bool
+	// Prior reports whether the row predates the source.
+	Prior bool
 
 	location   string    // ctid in the comparison's snapshot
 	age        int       // of the transaction that wrote it
@@ -55,25 +55,22 @@ func (c *comparison) rowsSQL() string {
 		position = "max(rank) OVER (PARTITION BY aggregate_id, version = 0 ORDER BY version, rank)"
 	}
 	return `SELECT id, aggregate_id, type, version, written_at, r.key, location, age, ` + position + ` AS position,
-		x.prior, e.at, coalesce(e.published, false), coalesce(e.unmapped, false), p.key IS NOT NULL
+		x.key IS NOT NULL, e.at, coalesce(e.published, false), coalesce(e.unmapped, false), p.key IS NOT NULL
 	FROM (SELECT *, row_number() OVER (ORDER BY ` + order + `) AS rank FROM pg_temp.table_rows) r
 	LEFT JOIN (
 		SELECT row_n, min(at) AS at, bool_or(in_topic OR NOT exact) AS published, bool_and(unmapped) AS unmapped
 		FROM pg_temp.matches JOIN pg_temp.events ON n = event_n GROUP BY row_n
 	) e ON e.row_n = r.n
-	LEFT JOIN ebb.excluded_rows x ON x.aggregate = $1 AND x.key = r.key
+	LEFT JOIN ebb.excluded_rows x ON x.aggregate = $1 AND x.key = r.key AND x.prior
 	LEFT JOIN (SELECT DISTINCT key FROM pg_temp.pending) p ON p.key = r.key
 	ORDER BY aggregate_id, position, version, rank`
 }
 
 func scanRow(from pgx.CollectableRow) (r row, err error) {
 	var writtenAt, storedAt pgtype.Timestamptz
-	var prior pgtype.Bool
 	err = from.Scan(&r.ID, &r.AggregateID, &r.Type, &r.Version, &writtenAt, &r.Key, &r.location, &r.age, &r.position,
-		&prior, &storedAt, &r.published, &r.unmapped, &r.pending)
+		&r.Prior, &storedAt, &r.published, &r.unmapped, &r.pending)
 	r.Time = writtenAt.Time
-	r.Prior = prior.Valid && prior.Bool
-	r.Skipped = prior.Valid && !prior.Bool
 	r.storedAt = storedAt.Time
 	// If an earlier mapping left a column out of the record, only the row can supply the event.
 	r.unmapped = r.unmapped && r.Type != ""

@@ -647,7 +647,7 @@ COMMENT ON TABLE ebb.audits IS 'How far the outbox rows of each stream have been
 CREATE TABLE ebb.excluded_rows (
 	aggregate text    NOT NULL REFERENCES ebb.streams ON DELETE CASCADE,
 	key       bytea   NOT NULL, -- SHA-256 of a row's ID and key, or the ID, digest and key of an event whose loss was accepted
-	prior     boolean NOT NULL, -- the row predates the source; otherwise an operator excluded it
+	prior     boolean NOT NULL, -- the row predates the source; otherwise the key is that of a lost event
 	PRIMARY KEY (aggregate, key)
 );
 COMMENT ON TABLE ebb.excluded_rows IS 'Outbox rows that `ebb recover` does not republish, and lost events that it no longer lists.';
