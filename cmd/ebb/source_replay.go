@@ -29,7 +29,8 @@ func (sourceReplayCmd) Help() string {
 and apply the files first. This command then reads the ignored events from the topic and treats them like new ones: each
 starts a saga with all of its destinations, or cancels its aggregate. Rerunning the command does not send duplicates.
 
-If Kafka no longer has some of the events, the command exits 1, and "ebb recover" sends them again from the table.
+If Kafka no longer has some of the events, the command exits 1, and "ebb recover" sends them again from the table,
+or holds them for your decision.
 
 Examples:
 

@@ -24,6 +24,9 @@
 // the later events of its aggregate, until [DecideHeld]. Another header marks a row that may have been
 // delivered in a period that both the store and the topic have lost.
 //
+// Ebb does not store the events that it ignores. A row is therefore also held if its record may be gone,
+// and the files have since begun to handle it.
+//
 // # Memory
 //
 // Rows, records and events are compared in temporary tables of Ebb's database. The process holds a batch

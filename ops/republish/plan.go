@@ -55,6 +55,8 @@ type Plan struct {
 	outbox  cdc.Outbox
 	horizon time.Time
 	lost    sagastore.LostPeriod
+	// widenings holds the changes before which rows may have been ignored without a trace.
+	widenings []widening
 	// lastExpired is the time of the latest expired row that could have caused calls.
 	lastExpired time.Time
 }
@@ -94,7 +96,7 @@ func (p *Plan) mayHaveBeenSent(r row) bool {
 // decide sets holdReason in the rows of one aggregate, which are in their most likely order and not
 // excluded. If one new row is not safe to send, all of them are held, so that none overtakes another.
 func (p *Plan) decide(rows []row) {
-	reason := findHoldReason(p.outbox, rows, p.horizon)
+	reason := p.findHoldReason(rows)
 	for i, r := range rows {
 		if !r.stored {
 			rows[i].holdReason = reason
@@ -150,7 +152,8 @@ func (p *Plan) list(rows []ListedRow, r row, reason string) []ListedRow {
 }
 
 // findHoldReason returns why the new rows of one aggregate are not safe to send, or "".
-func findHoldReason(o cdc.Outbox, rows []row, horizon time.Time) (reason string) {
+func (p *Plan) findHoldReason(rows []row) (reason string) {
+	o := p.outbox
 	var prev row // the last new row
 	several := false
 	for _, r := range rows {
@@ -167,8 +170,10 @@ func findHoldReason(o cdc.Outbox, rows []row, horizon time.Time) (reason string)
 		switch earliest, _ := r.timeBounds(o); {
 		case o.Start.IsZero():
 			reason = "may predate the source"
-		case !r.Prior && horizon.After(o.Start) && earliest.Before(horizon):
+		case !r.Prior && p.horizon.After(o.Start) && earliest.Before(p.horizon):
 			reason = "may have been delivered before the retention horizon"
+		case slices.ContainsFunc(p.widenings, func(w widening) bool { return w.mayRevive(r, o) }):
+			reason = "may have been ignored or dismissed before the files handled it"
 		case several && !r.follows(prev, o) && reason == "":
 			reason = reasonUnordered
 		}

@@ -102,6 +102,10 @@ func (s *Stream) plan(ctx context.Context, c *comparison, horizon time.Time) err
 	if err != nil {
 		return err
 	}
+	s.Report.widenings, err = s.unverifiableWidenings(ctx)
+	if err != nil {
+		return err
+	}
 	p := &planner{Plan: &s.Report.Plan, since: s.since(), usedTypes: used}
 	err = p.run(ctx, c)
 	s.Report.Events = int(p.sent)
