@@ -36,16 +36,14 @@ type Verification struct {
 	Unverified *UnauditableError
 	// Vanished lists the events whose commits the table has lost.
 	Vanished []Vanished
-	// Missing lists the rows after the audit's cursor that have no record. The slot may still hold them.
-	Missing []Missing
 }
 
 // Intact reports whether the table is known to have the row of every event that reached its topic.
 func (v Verification) Intact() bool { return v.Unverified == nil && len(v.Vanished) == 0 }
 
-// Verify compares a source's table and topic in both directions from the audit's cursor. The last audited
-// row, and the row of every later record, must still exist. Its cost depends on the rows since that
-// cursor, not on the size of the table.
+// Verify looks for commits that a source's table has lost. The last audited row, and the row of every
+// later record, must still exist. Its cost depends on the records since the audit's cursor, not on the size
+// of the table.
 //
 // Call it after a failover, once the source's stream is stopped. It stores nothing and does not use
 // the slot. It returns sagastore.ErrNoSource if the source is not registered.
@@ -82,35 +80,7 @@ func (c Config) verify(ctx context.Context, source string) (v Verification, err 
 		return v, err
 	}
 	s.deletions = st.Deletions
-	v, err = s.findVanished(ctx, st)
-	if err != nil {
-		return v, err
-	}
-	err = s.readBatchesAfter(ctx, st.Head, func(b batch, from cursor) error {
-		missing, err := s.findUnsent(ctx, b.rows, from)
-		v.Missing = append(v.Missing, missing...)
-		if len(v.Missing) > s.MaxRows {
-			return &TooManyRowsError{s.MaxRows}
-		}
-		return err
-	})
-	return v, err
-}
-
-// findUnsent is like findMissing for a stopped stream. It does not search the whole topic, because
-// a stopped stream is expected to have unsent rows, and sending one twice is harmless.
-func (s *stream) findUnsent(ctx context.Context, rows []*row, from cursor) ([]Missing, error) {
-	if len(rows) == 0 {
-		return nil, nil
-	}
-	q := s.newSearch(rows)
-	if err := q.readRecords(ctx, s.expectedRecordTime(rows[0], from)); err != nil {
-		return nil, err
-	}
-	if err := q.readStore(ctx); err != nil {
-		return nil, err
-	}
-	return q.describePending(ctx, rows, from)
+	return s.findVanished(ctx, st)
 }
 
 // checkCommits records a gap and returns errAwaitsRecovery if the source's database has lost commits.

@@ -10,21 +10,18 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// verify returns the aggregates of the vanished and the missing rows.
-func (s *service) verify() (v audit.Verification, vanished, missing []string) {
+// verify returns the aggregates of the vanished rows.
+func (s *service) verify() (v audit.Verification, vanished []string) {
 	s.t.Helper()
 	v, err := audit.Verify(s.t.Context(), s.cfg, source)
 	require.NoError(s.t, err)
 	for _, e := range v.Vanished {
 		vanished = append(vanished, e.AggregateID)
 	}
-	for _, m := range v.Missing {
-		missing = append(missing, m.AggregateID)
-	}
-	return v, vanished, missing
+	return v, vanished
 }
 
-func TestVerify_ComparesBothDirections(t *testing.T) {
+func TestVerify_TellsLostRowsFromPrunedOnes(t *testing.T) {
 	t.Parallel()
 	for name, l := range map[string]layout{
 		"serial ID":  serialID,
@@ -35,30 +32,29 @@ func TestVerify_ComparesBothDirections(t *testing.T) {
 			t.Parallel()
 			s := newService(t, l)
 			s.deliver("pruned", "old", "audited")
-			v, _, _ := s.verify()
+			v, _ := s.verify()
 			require.True(t, v.Intact(), "before the first audit: %+v", v)
 			s.audit()
 			s.deliver("a", "b", "c", "d")
 			s.insert("unsent")
 			s.exec("DELETE FROM trips WHERE aggregateid = 'pruned'")
-			v, _, missing := s.verify()
+			v, _ = s.verify()
 			require.True(t, v.Intact(), "%+v", v)
-			require.Equal(t, []string{"unsent"}, missing)
 
 			s.exec("DELETE FROM trips WHERE aggregateid IN ('d', 'unsent')")
-			_, vanished, _ := s.verify()
+			_, vanished := s.verify()
 			require.Equal(t, []string{"d"}, vanished)
 
 			s.exec("DELETE FROM trips WHERE aggregateid <> 'old'")
-			_, vanished, _ = s.verify()
+			_, vanished = s.verify()
 			require.ElementsMatch(t, []string{"audited", "a", "b", "c", "d"}, vanished)
 
 			s.expireRecords()
-			v, _, _ = s.verify()
+			v, _ = s.verify()
 			require.Len(t, v.Vanished, 1, "the last audited row is known without its record")
 
 			s.exec("DELETE FROM trips")
-			v, _, _ = s.verify()
+			v, _ = s.verify()
 			require.Empty(t, v.Vanished)
 			require.ErrorContains(t, v.Unverified, "cannot be told from pruned")
 		})
@@ -71,13 +67,13 @@ func TestVerify_FindsReusedID(t *testing.T) {
 	s.deliver("a", "lost")
 	s.audit()
 	s.exec("UPDATE trips SET aggregateid = 'new' WHERE aggregateid = 'lost'")
-	_, vanished, _ := s.verify()
+	_, vanished := s.verify()
 	require.Equal(t, []string{"lost"}, vanished)
 }
 
 func TestVerify_ExplainsUnauditableTable(t *testing.T) {
 	t.Parallel()
-	v, _, _ := newService(t, randomID).verify()
+	v, _ := newService(t, randomID).verify()
 	require.False(t, v.Intact())
 	require.Contains(t, v.Unverified.SQL, "ADD COLUMN created_at")
 }
@@ -105,6 +101,6 @@ func TestAuditor_FindsCommitsLostBySnapshotRestore(t *testing.T) {
 	require.NoError(t, cdc.CloseGaps(t.Context(), s.env.Pool, []cdc.Gap{gap}, cdc.Accepted))
 	s.audit()
 	s.requireClean()
-	v, _, _ := s.verify()
+	v, _ := s.verify()
 	require.True(t, v.Intact(), "an accepted loss is not reported again: %+v", v)
 }
