@@ -25,16 +25,33 @@ func All(ctx context.Context, client *kgo.Client, topics ...string) (out []*kgo.
 	return out, err
 }
 
-// Since calls each for every record from the given record timestamp onward, in arrival order.
-func Since(ctx context.Context, client *kgo.Client, at time.Time, each func(*kgo.Record), names ...string) error {
+// Since calls each for every record from the given record timestamp onward, in arrival order. It
+// stops at the first error of each, and returns it unchanged.
+func Since(ctx context.Context, client *kgo.Client, at time.Time, each func(*kgo.Record) error, names ...string) error {
 	since, err := topics.OffsetsSince(ctx, kadm.NewClient(client), at, names...)
 	if err != nil {
 		return fmt.Errorf("list offsets since %s: %w", at.Format(time.RFC3339), err)
 	}
-	return Each(ctx, client, func(topic string, partition int32, start, _ int64) int64 {
+	from := func(topic string, partition int32, start, _ int64) int64 {
 		first, _ := since.Lookup(topic, partition)
 		return max(start, first.Offset)
-	}, each, names...)
+	}
+	reading, stop := context.WithCancel(ctx)
+	defer stop()
+	var failed error
+	err = Each(reading, client, from, func(r *kgo.Record) {
+		if failed != nil {
+			return
+		}
+		failed = each(r)
+		if failed != nil {
+			stop()
+		}
+	}, names...)
+	if failed != nil {
+		return failed
+	}
+	return err
 }
 
 // Each calls each for every record of the topics, in arrival order. from receives a partition's

@@ -2,6 +2,7 @@ package topicread_test
 
 import (
 	"fmt"
+	"io"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -110,8 +111,19 @@ func TestSince(t *testing.T) {
 		require.NoError(t, c.ProduceSync(testkit.Context(t), r).FirstErr())
 	}
 	var got []*kgo.Record
-	require.NoError(t, topicread.Since(testkit.Context(t), c, time.UnixMilli(1), func(r *kgo.Record) { got = append(got, r) }, topic))
+	require.NoError(t, topicread.Since(testkit.Context(t), c, time.UnixMilli(1), func(r *kgo.Record) error {
+		got = append(got, r)
+		return nil
+	}, topic))
 	require.Equal(t, []string{"1", "2"}, values(got))
+
+	calls := 0
+	err := topicread.Since(testkit.Context(t), c, time.UnixMilli(1), func(*kgo.Record) error {
+		calls++
+		return io.EOF
+	}, topic)
+	require.Equal(t, io.EOF, err)
+	require.Equal(t, 1, calls)
 }
 
 // A transaction's last offset is its commit marker.

@@ -164,9 +164,6 @@ func (q *search) pendingTopics() []string {
 // readEvents calls each for the stream's events from the given record timestamp onward, until each
 // returns an error. errEnough is not returned.
 func (s *stream) readEvents(ctx context.Context, names []string, since time.Time, each func(Event, *kgo.Record) error) error {
-	reading, stop := context.WithCancel(ctx)
-	defer stop()
-	var stopped error
 	visit := func(record *kgo.Record) error {
 		s.records++
 		e, err := s.table.eventOf(ctx, record)
@@ -178,20 +175,9 @@ func (s *stream) readEvents(ctx context.Context, names []string, since time.Time
 		}
 		return each(e, record)
 	}
-	err := topicread.Since(reading, s.kafka, since, func(record *kgo.Record) {
-		if stopped != nil {
-			return
-		}
-		stopped = visit(record)
-		if stopped != nil {
-			stop()
-		}
-	}, names...)
-	if errors.Is(stopped, errEnough) {
+	err := topicread.Since(ctx, s.kafka, since, visit, names...)
+	if errors.Is(err, errEnough) {
 		return nil
-	}
-	if stopped != nil {
-		return stopped
 	}
 	return err
 }

@@ -46,33 +46,33 @@ func (t Topic) Backfill(ctx context.Context, destination *sagastore.Version, fro
 		return 0, err
 	}
 	var found []*sagastore.Event
-	store := func() {
-		n, failed := t.store(ctx, found)
+	store := func() error {
+		n, err := t.store(ctx, found)
 		stored += n
 		found = nil
-		err = errors.Join(err, failed)
+		return err
 	}
-	readErr := topicread.Since(ctx, t.Client, from, func(r *kgo.Record) {
+	err = topicread.Since(ctx, t.Client, from, func(r *kgo.Record) error {
+		e, err := readEvent(ctx, mapping, r)
 		if err != nil {
-			return
+			return err
 		}
-		var e *sagastore.Event
-		e, err = readEvent(ctx, mapping, r)
 		if e == nil || e.NoPayload != nil || !slices.Contains(destination.EventTypes, e.Type) ||
 			e.CreatedAt.Before(from) || !until.IsZero() && !e.CreatedAt.Before(until) {
-			return
+			return nil
 		}
 		e.Origin.TopicID = mark.TopicID
 		if c := canceled[e.Aggregate]; c != nil && precedes(e, c) {
-			return
+			return nil
 		}
 		found = append(found, e)
-		if len(found) == backfillBatchSize {
-			store()
+		if len(found) < backfillBatchSize {
+			return nil
 		}
+		return store()
 	}, topic)
-	store()
-	return stored, errors.Join(readErr, err)
+	err = errors.Join(err, store())
+	return stored, err
 }
 
 // ignoredCancels returns each aggregate's latest cancel among those that predate canceled_by. They
@@ -83,25 +83,25 @@ func (t Topic) ignoredCancels(ctx context.Context, m inbox.Mapping, mark *sagast
 	if len(m.Source().CanceledBy) == 0 {
 		return latest, nil
 	}
-	readErr := topicread.Since(ctx, t.Client, from, func(r *kgo.Record) {
-		if err != nil {
-			return // an earlier record failed
-		}
+	err = topicread.Since(ctx, t.Client, from, func(r *kgo.Record) error {
 		if !m.MayCancel(r) {
-			return
+			return nil
 		}
-		var e *sagastore.Event
-		e, err = readEvent(ctx, m, r)
+		e, err := readEvent(ctx, m, r)
+		if err != nil {
+			return err
+		}
 		if e == nil || !slices.Contains(m.Source().CanceledBy, e.Type) {
-			return
+			return nil
 		}
 		e.Origin.TopicID = mark.TopicID
 		e.Payload = nil
 		if known := latest[e.Aggregate]; t.Store.KindOf(e) != saga.Canceling && (known == nil || known.ID != e.ID && precedes(known, e)) {
 			latest[e.Aggregate] = e
 		}
+		return nil
 	}, m.Source().Topic(t.Namespace))
-	return latest, errors.Join(readErr, err)
+	return latest, err
 }
 
 // precedes orders two events of one aggregate.

@@ -146,21 +146,7 @@ func readTopics(ctx context.Context, cfg Config, since time.Time, names []string
 		return fmt.Errorf("create Kafka client: %w", err)
 	}
 	defer client.Close()
-	reading, stop := context.WithCancel(ctx)
-	defer stop()
-	var failed error
-	err = topicread.Since(reading, client, since, func(r *kgo.Record) {
-		if failed == nil {
-			failed = each(r)
-		}
-		if failed != nil {
-			stop()
-		}
-	}, names...)
-	if failed != nil {
-		return failed
-	}
-	return err
+	return topicread.Since(ctx, client, since, each, names...)
 }
 
 func (c *comparison) loadRows(ctx context.Context, stream relay.Config, mapping inbox.Mapping) (err error) {

@@ -2,7 +2,6 @@ package inbox
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -76,20 +75,9 @@ type replay struct {
 
 // scan applies either the selected cancels or the other selected events.
 func (r *replay) scan(ctx context.Context, cancels bool) error {
-	ctx, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
 	since := slices.MinFunc(r.selected, func(x, y sagastore.Ignored) int { return x.First.Compare(y.First) }).First
-	err := topicread.Since(ctx, r.Client, since, func(record *kgo.Record) {
-		if ctx.Err() != nil {
-			return
-		}
-		if err := r.add(ctx, record, cancels); err != nil {
-			stop(err)
-		}
-	}, r.mapping.Source().Topic(r.Namespace))
-	if cause := context.Cause(ctx); cause != nil && !errors.Is(err, cause) {
-		return cause
-	}
+	add := func(record *kgo.Record) error { return r.add(ctx, record, cancels) }
+	err := topicread.Since(ctx, r.Client, since, add, r.mapping.Source().Topic(r.Namespace))
 	if err != nil {
 		return err
 	}
