@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
+	"github.com/jackc/pgx/v5/pgtype/zeronull"
 
 	"github.com/ebbline/ebb/internal/pgsession"
 )
@@ -162,7 +163,7 @@ func RecordGap(ctx context.Context, db pgsession.Execer, gap Gap) error {
 		}
 	}
 	_, err := db.Exec(ctx, recordGapSQL,
-		gap.Source, string(gap.Cause), gap.Key, gap.Reason, nullIfZero(from), nullIfZero(to), aggregates, MaxGapAggregates)
+		gap.Source, string(gap.Cause), gap.Key, gap.Reason, zeronull.Timestamptz(from), zeronull.Timestamptz(to), aggregates, MaxGapAggregates)
 	if err != nil {
 		return fmt.Errorf("record gap (%s): %w", gap.Reason, err)
 	}
@@ -235,8 +236,4 @@ func CloseGapsOf(ctx context.Context, db Writer, source string, how Resolution) 
 		return err
 	}
 	return CloseGaps(ctx, db, open.Of(source), how)
-}
-
-func nullIfZero(t time.Time) pgtype.Timestamptz {
-	return pgtype.Timestamptz{Time: t, Valid: !t.IsZero()}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype/zeronull"
 
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/sources"
@@ -52,7 +53,7 @@ func CheckSource(ctx context.Context, ebb, conn pgsession.Database, spec *source
 // storeStart records how the source's excluded rows are identified, and when its stream began.
 func (o Outbox) storeStart(ctx context.Context, tx pgx.Tx, start time.Time) error {
 	_, err := tx.Exec(ctx, "UPDATE ebb.streams SET table_name = $2, row_key = $3, started_at = $4, starting = false WHERE source = $1",
-		o.Spec.Aggregate, o.Spec.Outbox.Table, RowKeySQL(o.Spec), nullIfZero(start))
+		o.Spec.Aggregate, o.Spec.Outbox.Table, RowKeySQL(o.Spec), zeronull.Timestamptz(start))
 	return err
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
+	"github.com/jackc/pgx/v5/pgtype/zeronull"
 
 	"github.com/ebbline/ebb/internal/pgsession"
 )
@@ -116,7 +117,7 @@ func replaceRecord(ctx context.Context, tx pgx.Tx, now Observation) error {
 func storeProgress(ctx context.Context, tx pgx.Tx, source string, r Record) error {
 	_, err := tx.Exec(ctx, `UPDATE ebb.streams
 		SET publication_xmin = $2, publication_owner = $3, confirmed = $4, mark = $5, marked_at = $6, streamed_until = $7 WHERE source = $1`,
-		source, int64(r.Publication.Xmin), r.Publication.Owner, r.Confirmed, r.mark, r.markedAt, nullIfZero(r.StreamedUntil))
+		source, int64(r.Publication.Xmin), r.Publication.Owner, r.Confirmed, r.mark, r.markedAt, zeronull.Timestamptz(r.StreamedUntil))
 	if err != nil {
 		return fmt.Errorf("write ebb.streams: %w", err)
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype/zeronull"
 
 	"github.com/ebbline/ebb/internal/pgsession"
 )
@@ -70,7 +71,7 @@ func (st *state) save(ctx context.Context, db pgsession.Execer, source string, s
 		ON CONFLICT (source) DO UPDATE SET revision = excluded.revision, state = excluded.state, through = excluded.through,
 			expired_before = excluded.expired_before, stalls_at = excluded.stalls_at, auditable = true, problem = '', fix = ''
 		WHERE a.revision = $2`,
-		source, st.revision, st, nilIfZero(st.through), nilIfZero(st.expiredBefore), stallAfter)
+		source, st.revision, st, zeronull.Timestamptz(st.through), zeronull.Timestamptz(st.expiredBefore), stallAfter)
 	if err != nil {
 		return fmt.Errorf("store the audit's cursor: %w", err)
 	}
@@ -108,11 +109,4 @@ func zeroIfNil(t *time.Time) time.Time {
 		return time.Time{}
 	}
 	return t.UTC()
-}
-
-func nilIfZero(t time.Time) *time.Time {
-	if t.IsZero() {
-		return nil
-	}
-	return &t
 }

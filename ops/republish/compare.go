@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
+	"github.com/jackc/pgx/v5/pgtype/zeronull"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/debezium/cdc"
@@ -115,7 +116,7 @@ func (c *comparison) loadTopic(ctx context.Context, cfg Config, mapping inbox.Ma
 			return err
 		}
 		return w.add(ctx, [16]byte(e.Event), storable(e.AggregateID), storable(e.ID), storable(e.Type), digestOf(e), r.Timestamp,
-			nullIfZero(e.Time), "topic", r.Partition, r.Offset)
+			zeronull.Timestamptz(e.Time), "topic", r.Partition, r.Offset)
 	})
 	if err != nil {
 		return err
@@ -181,7 +182,7 @@ func (c *comparison) loadRows(ctx context.Context, stream relay.Config, mapping 
 		}
 		n++
 		return w.add(ctx, n, key, extra[1].String, age, [16]byte(e.Event), storable(e.AggregateID), storable(e.ID),
-			storable(e.Type), e.Version, nullIfZero(e.Time), digestOf(e))
+			storable(e.Type), e.Version, zeronull.Timestamptz(e.Time), digestOf(e))
 	})
 	if err != nil {
 		return err

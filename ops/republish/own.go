@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5/pgtype/zeronull"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/debezium/cdc"
@@ -44,7 +45,7 @@ func (s *Stream) compareOwn(ctx context.Context) error {
 	if err := loadOwnRecords(ctx, db, s.cfg, since); err != nil {
 		return err
 	}
-	planned, err := db.Exec(ctx, planOwnSQL, since, nullIfZero(requestedSince(s.outbox.Gaps)))
+	planned, err := db.Exec(ctx, planOwnSQL, since, zeronull.Timestamptz(requestedSince(s.outbox.Gaps)))
 	if err != nil {
 		return fmt.Errorf("compare ebb.outbox with Kafka: %w", err)
 	}
@@ -102,7 +103,7 @@ func loadOwnRecords(ctx context.Context, db scratch, cfg Config, since time.Time
 		if id.Version() == 7 {
 			writtenAt = time.Unix(id.Time().UnixTime())
 		}
-		return w.add(ctx, [16]byte(id), nullIfZero(writtenAt))
+		return w.add(ctx, [16]byte(id), zeronull.Timestamptz(writtenAt))
 	})
 	if err != nil {
 		return err
@@ -124,7 +125,7 @@ func (s *Stream) ownRowsDeleted(ctx context.Context, g cdc.Gap, horizon time.Tim
 		err = db.QueryRow(ctx, `SELECT $3::timestamptz > 'epoch' AND $1 < $3
 			OR NOT EXISTS (SELECT FROM ebb.outbox WHERE created_at >= $1 AND coalesce(created_at <= $2, true))
 			OR $4 AND NOT coalesce($5::text[], '{}') <@ ARRAY(SELECT DISTINCT aggregateid FROM ebb.outbox WHERE aggregateid = ANY ($5))`,
-			g.From.Add(-time.Second), nullIfZero(ownPeriodEnd(g)), horizon, g.Cause == cdc.RowsMissing, g.Aggregates).Scan(&deleted)
+			g.From.Add(-time.Second), zeronull.Timestamptz(ownPeriodEnd(g)), horizon, g.Cause == cdc.RowsMissing, g.Aggregates).Scan(&deleted)
 	case cdc.SlotLost, cdc.Unpublished:
 		if s.cfg.Restoring {
 			return false, nil
@@ -134,7 +135,7 @@ func (s *Stream) ownRowsDeleted(ctx context.Context, g cdc.Gap, horizon time.Tim
 			OR EXISTS (SELECT FROM pg_temp.records r WHERE written_at >= $3 AND NOT EXISTS (SELECT FROM ebb.outbox WHERE id = r.id))
 			AND NOT EXISTS (SELECT FROM ebb.outbox WHERE created_at <= $1)
 			AND NOT EXISTS (SELECT FROM ebb.outbox JOIN pg_temp.records USING (id) WHERE created_at <= $2)`,
-			nullIfZero(g.From), streamedBefore(g), horizon).Scan(&deleted)
+			zeronull.Timestamptz(g.From), streamedBefore(g), horizon).Scan(&deleted)
 	}
 	return deleted, err
 }

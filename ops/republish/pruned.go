@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
+	"github.com/jackc/pgx/v5/pgtype/zeronull"
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/pgsession"
@@ -69,7 +70,7 @@ func (s *Stream) findPruned(ctx context.Context, c *comparison, last int64) erro
 // takes those for pruned if no earlier row remains.
 func (s *Stream) findVanished(ctx context.Context, c *comparison, g cdc.Gap) error {
 	named, err := readExcerpt(ctx, c.db.Conn, `SELECT aggregate_id AS item, min(n) AS n FROM pg_temp.events e
-		WHERE aggregate_id = ANY ($1) AND coalesce(at <= $2, true) AND `+missingSQL+" GROUP BY 1", g.Aggregates, nullIfZero(g.To))
+		WHERE aggregate_id = ANY ($1) AND coalesce(at <= $2, true) AND `+missingSQL+" GROUP BY 1", g.Aggregates, zeronull.Timestamptz(g.To))
 	if err != nil {
 		return fmt.Errorf("look for lost rows: %w", err)
 	}
@@ -144,7 +145,7 @@ func (c *comparison) aggregatesWithoutRows(ctx context.Context, g cdc.Gap) (exce
 	return readExcerpt(ctx, c.db.Conn, `SELECT item, n FROM unnest($1::text[]) WITH ORDINALITY named (item, n)
 		WHERE NOT EXISTS (SELECT FROM pg_temp.table_rows WHERE aggregate_id = item
 			AND coalesce(written_at + $4::interval >= $2, true) AND coalesce(written_at - $4::interval <= $3, true))`,
-		g.Aggregates, nullIfZero(g.From), nullIfZero(g.To), c.zoneError())
+		g.Aggregates, zeronull.Timestamptz(g.From), zeronull.Timestamptz(g.To), c.zoneError())
 }
 
 // findMissingIDs reports the IDs above the highest known one that the table lacks, up to last or its
@@ -182,7 +183,7 @@ func (s *Stream) findMissingIDs(ctx context.Context, c *comparison, last int64) 
 // latest returns the time of the latest event, or start if there is none since.
 func (c *comparison) latest(ctx context.Context, start time.Time) (time.Time, error) {
 	var latest pgtype.Timestamptz
-	err := c.db.QueryRow(ctx, "SELECT greatest(max(at), $1) FROM pg_temp.events", nullIfZero(start)).Scan(&latest)
+	err := c.db.QueryRow(ctx, "SELECT greatest(max(at), $1) FROM pg_temp.events", zeronull.Timestamptz(start)).Scan(&latest)
 	if err != nil {
 		return time.Time{}, fmt.Errorf("read the time of the latest event: %w", err)
 	}

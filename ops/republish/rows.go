@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
+	"github.com/jackc/pgx/v5/pgtype/zeronull"
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/relay"
@@ -202,7 +203,7 @@ func (p *planner) settle(ctx context.Context) error {
 			continue
 		}
 		p.sent++
-		if err := p.sends.add(ctx, r.position, p.sent, r.Key, r.location, nullIfZero(at), r.inDoubt, r.holdReason); err != nil {
+		if err := p.sends.add(ctx, r.position, p.sent, r.Key, r.location, zeronull.Timestamptz(at), r.inDoubt, r.holdReason); err != nil {
 			return err
 		}
 	}
