@@ -134,7 +134,7 @@ func (c *recoverCmd) printSource(w io.Writer, s *recovery.StreamResult) {
 	printRows(w, "IN DOUBT", s.InDoubt)
 	printUnlisted(w, "rows in doubt", s.InDoubtCount-len(s.InDoubt))
 	printRows(w, "HELD", s.Held)
-	printUnlisted(w, "held rows", s.HeldCount-len(s.Held))
+	printUnlisted(w, "held events", s.HeldCount-len(s.Held))
 	printLosses(w, s)
 	if s.Outcomes > 0 {
 		fmt.Fprintf(w, "outcomes resent: %d\n", s.Outcomes)

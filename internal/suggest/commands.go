@@ -153,11 +153,11 @@ func AcceptLossUntil(stoppedAt time.Time) Command {
 // RecoverNothingLost is like [Recover], and asserts that Ebb's database has every commit.
 func RecoverNothingLost() Command { return Recover("").with("--nothing-lost") }
 
-// ReleaseHeldRows is like [Recover], and sends all held outbox rows of the source.
-func ReleaseHeldRows(source string) Command { return Recover(source).withValue("--release", source) }
+// ReleaseHeld is like [Recover], and sends all held events of the source.
+func ReleaseHeld(source string) Command { return Recover(source).withValue("--release", source) }
 
-// SkipHeldRows is like [Recover], and discards all held outbox rows of the source.
-func SkipHeldRows(source string) Command { return Recover(source).with("--skip-held") }
+// SkipHeld is like [Recover], and discards all held events of the source.
+func SkipHeld(source string) Command { return Recover(source).with("--skip-held") }
 
 // Replay sends a destination the events of a period that it has missed. It truncates the times to seconds.
 func Replay(destination string, since, until time.Time) Command {

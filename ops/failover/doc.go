@@ -7,7 +7,7 @@
 //	Ebb's database   [Recoverer.RecoverDatabase], while the services wait
 //	a source         [Recoverer.WatchSources], while the services run
 //
-// A Recoverer never accepts a loss or releases a held row. If a recovery needs such a decision, the
+// A Recoverer never accepts a loss or releases a held event. If a recovery needs such a decision, the
 // database or source stays stopped, and the Recoverer leaves it to the operator.
 //
 // # Lossless failovers

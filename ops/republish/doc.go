@@ -18,7 +18,7 @@
 // was pruned past the start of the gap. Such a gap stays open until the operator accepts the loss. If it
 // has stopped the stream, nothing is resent until then, so that the service can publish the events in order.
 //
-// # Held rows and rows in doubt
+// # Held events and rows in doubt
 //
 // A row whose order or age is unknown is sent with a header that makes the saga store hold it, together with
 // the later events of its aggregate, until [DecideHeld]. Another header marks a row that may have been

@@ -78,7 +78,7 @@ func (c *comparison) addExcerpts(ctx context.Context, cfg Config, lists ...[]Lis
 	})
 }
 
-// storeHeld stores the held rows that were published since the given time. Consumers would store them
+// storeHeld stores the held events that were published since the given time. Consumers would store them
 // too, but only those that they need, and the aggregates must be held before the stream resumes.
 func (c *comparison) storeHeld(ctx context.Context, cfg Config, since time.Time) error {
 	topic := c.outbox.Spec.Topic(cfg.Namespace)
@@ -116,7 +116,7 @@ func (c *comparison) storeHeld(ctx context.Context, cfg Config, since time.Time)
 	return flush()
 }
 
-// holdBatchSize is the number of held rows that one transaction stores. It locks their aggregates.
+// holdBatchSize is the number of held events that one transaction stores. It locks their aggregates.
 const holdBatchSize = 100
 
 // DecideHeld applies cfg.Decisions to the stored held events of a source. It decides each aggregate
@@ -237,5 +237,5 @@ type HeldError struct {
 func (e *HeldError) Error() string {
 	return fmt.Sprintf("%d events are held, and only their aggregates wait: run %s to send them in the listed order, "+
 		"or pass --release %[3]s:ID,%[3]s:ID to choose the events and their order; to never send the rest, run %[4]s",
-		e.Count, suggest.ReleaseHeldRows(e.Source).Code(), e.Source, suggest.SkipHeldRows(e.Source).Code())
+		e.Count, suggest.ReleaseHeld(e.Source).Code(), e.Source, suggest.SkipHeld(e.Source).Code())
 }

@@ -10,14 +10,15 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// Decisions are an operator's instructions for rows that a recovery does not send on its own.
+// Decisions are an operator's instructions for prior rows and held events, which a recovery never delivers
+// on its own.
 type Decisions struct {
 	// Backfill lists sources whose prior rows are sent.
 	Backfill []string
-	// Release lists held rows to send: "source:id" in the order given, or "source" for
-	// all of a source's held rows in the order in which they are listed.
+	// Release lists held events to send: "source:id" in the order given, or "source" for
+	// all of a source's held events in the order in which they are listed.
 	Release []string
-	// SkipHeld permanently excludes the held rows that are not released. It spares the later events that
+	// SkipHeld permanently skips the held events that are not released. It spares the later events that
 	// only wait behind them.
 	SkipHeld bool
 }
@@ -32,7 +33,7 @@ func (d Decisions) releasedIDs(source string) (ids []string) {
 	return ids
 }
 
-// MaxListed is the number of held rows, of rows in doubt and of lost events that a report lists. It counts all.
+// MaxListed is the number of held events, of rows in doubt and of lost events that a report lists. It counts all.
 const MaxListed = 10_000
 
 // Plan describes what a recovery does with the rows of a source's table.
@@ -109,7 +110,7 @@ func (p *Plan) decide(rows []row) {
 
 const reasonUnordered = "the commit order of the aggregate's rows is unknown"
 
-// proposeOrder sorts the held rows among themselves by transaction ID. That is assigned at the first
+// proposeOrder sorts the held events among themselves by transaction ID. That is assigned at the first
 // write, which is closer to the aggregate's lock than the start of the transaction.
 func proposeOrder(rows []row) {
 	held := slices.DeleteFunc(slices.Clone(rows), func(r row) bool { return r.holdReason == "" })

@@ -209,7 +209,7 @@ func TestRecoverSource_HoldsRowsOfUnknownOrder(t *testing.T) {
 	s.dropSlot()
 	s.write("e1", "e2", "e3", "e4", "e5")
 	require.Equal(t, 5, strings.Count(s.recover(exitHeld), "HELD"))
-	s.write("e6") // must not overtake the held rows
+	s.write("e6") // must not overtake the held events
 	s.charge("b", "other")
 	s.awaitCharges(2)
 	require.Regexp(t, `HELD .* shop/a  Due  {"name":"e6"}  waits`, s.recover(exitHeld, "--dry-run"))
