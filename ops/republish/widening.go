@@ -2,7 +2,6 @@ package republish
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
@@ -88,17 +87,12 @@ func subscribedBefore(t time.Time, source string, versions []*sagastore.Version)
 
 // sourceWidenings returns the changes of a source's file that added a cancel type, or that made it own
 // the rows of another aggregate value.
-func sourceWidenings(source string, set sources.Set) (found []widening, err error) {
+func sourceWidenings(source string, set sources.Set) (found []widening) {
 	versions := slices.DeleteFunc(slices.Clone(set), func(v *sources.Version) bool { return v.Aggregate != source })
 	for i := 1; i < len(versions); i++ {
 		previous := versions[i-1]
 		v := versions[i]
-		change := widening{at: v.AppliedAt, retroactive: true}
-		if len(v.Watermark) > 0 {
-			if err := json.Unmarshal(v.Watermark, &change.mark); err != nil {
-				return nil, fmt.Errorf("decode the watermark of source %s version %d: %w", source, v.Number, err)
-			}
-		}
+		change := widening{at: v.AppliedAt, retroactive: true, mark: sagastore.WatermarkOf(v)}
 		if !previous.Fields.Aggregate.IsZero() && (v.Fields.Aggregate.IsZero() || !previous.Owns(v.AggregateValue)) {
 			found = append(found, change)
 		}
@@ -109,7 +103,7 @@ func sourceWidenings(source string, set sources.Set) (found []widening, err erro
 			}
 		}
 	}
-	return found, nil
+	return found
 }
 
 // unverifiableWidenings returns the widenings since the source's start whose earlier records may be gone.
@@ -118,11 +112,7 @@ func (s *Stream) unverifiableWidenings(ctx context.Context) ([]widening, error) 
 	if err != nil {
 		return nil, err
 	}
-	found, err := sourceWidenings(s.spec.Aggregate, s.cfg.Sources)
-	if err != nil {
-		return nil, err
-	}
-	found = append(found, destinationWidenings(s.spec.Aggregate, versions)...)
+	found := slices.Concat(sourceWidenings(s.spec.Aggregate, s.cfg.Sources), destinationWidenings(s.spec.Aggregate, versions))
 	found = slices.DeleteFunc(found, func(w widening) bool { return w.at.Before(s.outbox.Start) || !w.followsRecords() })
 	if len(found) == 0 || s.outbox.Gaps.Has(cdc.TopicLost) {
 		return found, nil

@@ -26,10 +26,8 @@ func TestPlan_HoldsRowsThatMayHaveBeenIgnored(t *testing.T) {
 	})
 	require.Equal(t, []widening{{eventType: "Placed", at: day(1)}, {eventType: "Renamed", at: day(10)}}, subscribed)
 	subscribed = subscribed[1:]
-	canceling, err := sourceWidenings("shop", sources.Set{source(day(1), "shop"), source(day(10), "shop", "Voided")})
-	require.NoError(t, err)
-	owning, err := sourceWidenings("shop", sources.Set{source(day(1), "shop"), source(day(10), "store")})
-	require.NoError(t, err)
+	canceling := sourceWidenings("shop", sources.Set{source(day(1), "shop"), source(day(10), "shop", "Voided")})
+	owning := sourceWidenings("shop", sources.Set{source(day(1), "shop"), source(day(10), "store")})
 	for name, c := range map[string]struct {
 		widenings []widening
 		timeType  string
