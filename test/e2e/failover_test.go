@@ -197,6 +197,24 @@ func TestFailover_LeavesALossToTheOperator(t *testing.T) {
 	s.requireNoDuplicateEffects()
 }
 
+func TestFailover_LeavesSourceInAnotherDatabaseToTheOperator(t *testing.T) {
+	t.Parallel()
+	s, _ := startShopWith(t, shopOptions{columns: serialID, remote: true})
+	s.requireCalls("live")
+	s.dropSlot()
+	s.awaitRows(1, "ebb.gaps WHERE source = 'shop'")
+	standby := s.own.StartStandby(testkit.Asynchronous)
+	standby.CatchUp()
+
+	standby.Promote()
+	s.ebb.WaitLine("recovering a source after a failover") // the sample, whose database is on the same server
+
+	s.ebb.DB().Reset()
+	s.ebb.OrdersDB().Reset()
+	s.requireNewOrderCompletes()
+	require.Equal(t, "0", s.text("SELECT count(resolution)::text FROM ebb.gaps WHERE source = 'shop'"))
+}
+
 func TestFailover_SourceResumes(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

@@ -74,6 +74,22 @@ func TestRecover_ResendsExpiredRecordsUnlessPruned(t *testing.T) {
 	require.Equal(t, "records-expired repaired, records-expired accepted", s.gaps())
 }
 
+func TestRecover_HoldsDismissedEventWhoseRecordHasExpired(t *testing.T) {
+	t.Parallel()
+	s, _ := startShop(t, serialID)
+	s.sql(`INSERT INTO public.outbox (entity, cart, kind, body) VALUES ('shop', 'b', 'Renamed', '{"name": "dismissed"}')`)
+	s.requireCalls("live")
+	s.awaitRows(1, "ebb.ignored_events")
+	s.exits(0, "source", "replay", "shop", "--dismiss", "--reason", "charged by hand", "--yes")
+	save(t, s.dir, "renamed", "destination: renamed\naggregate: shop\non: [Renamed]\nbase_url: "+s.api.url+
+		"\nidempotent: false\nundo: none\nrequest: { url: \"/{{ event.name }}\" }\n"+okResult+"\n")
+	s.awaitRows(1, "ebb.destinations WHERE name = 'renamed'")
+	s.expireUnread("expired")
+	require.Regexp(t, "HELD .* shop/b .* may have been ignored", s.recover(exitHeld))
+	s.recover(0, "--skip-held")
+	s.requireCalls("live", "expired", "last")
+}
+
 func TestRecover_RepairsOwnOutboxWhileRunning(t *testing.T) {
 	t.Parallel()
 	s := start(t, chain(), "")

@@ -152,8 +152,10 @@ func TestRecoverSource_SendsPriorRowsOnlyAsBackfill(t *testing.T) {
 	s.recover(0)
 	s.requireCalls("live", "lost1", "lost2", "meanwhile", "next")
 
-	require.Contains(t, s.recover(exitHeld, "--backfill", "shop"), "a later event of the aggregate has been processed")
-	s.recover(0, "--backfill", "shop", "--release", "shop")
+	_, code = s.ebb.CLIWith([]string{"EBB_FAILPOINTS=republish.recorded=kill"}, "recover", "--source", "shop", "--backfill", "shop")
+	require.Equal(t, -1, code)
+	require.Contains(t, s.recover(exitHeld), "a later event of the aggregate has been processed") // finishes the backfill
+	s.recover(0, "--release", "shop")
 	s.requireCalls("live", "lost1", "lost2", "meanwhile", "next", "old1", "old2", "last")
 }
 
