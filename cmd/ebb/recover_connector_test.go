@@ -4,6 +4,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -79,9 +80,15 @@ func TestApply_RefusesUnrecoveredDatabase(t *testing.T) {
 	t.Parallel()
 	r := newRecoveryFixture(t)
 	dir := dirWith(t, string(project.EchoDestination("echo", "example", "example.created")))
-	for _, mode := range []string{"--prune", "--watch"} {
-		_, stderr := requireExit(t, exitRejected, append([]string{"apply", mode, "--destinations", dir}, r.args...)...)
-		require.Contains(t, stderr, "ebb recover")
-	}
+	apply := append([]string{"apply", "--destinations", dir}, r.args...)
+	_, stderr := requireExit(t, exitRejected, apply...)
+	require.Contains(t, stderr, "ebb recover")
+
+	var log testkit.Log
+	watcher := child(t.Context(), t, append(apply, "--watch")...)
+	watcher.Stderr = &log
+	require.NoError(t, watcher.Start())
+	t.Cleanup(func() { _ = watcher.Wait() })
+	testkit.Eventually(t, func() (bool, string) { return strings.Contains(log.String(), "ebb recover"), log.String() })
 	require.False(t, queryBool(t, testkit.Pool(t, r.args[1]), "SELECT EXISTS (SELECT FROM ebb.destinations)"))
 }

@@ -137,7 +137,9 @@ func TestUndo_FailsOrIsMissing(t *testing.T) {
 			// before the pipeline reports that it is ready.
 			s.ebb.Launch("EBB_FAILPOINTS=" + kills.between + "=kill@1")
 			s.awaitKilled(kills.between)
-			require.Equal(t, simulator.ShipmentCancel, s.effects(id, "", simulator.Undo)[0].Kind)
+			undone := s.effects(id, "", simulator.Undo)
+			require.NotEmpty(t, undone)
+			require.Equal(t, simulator.ShipmentCancel, undone[0].Kind)
 			s.restart()
 			s.await(id, "REJECTED")
 			require.Equal(t, []simulator.Kind{simulator.StockHold, simulator.Shipment, simulator.ShipmentCancel, simulator.StockRelease},

@@ -3,6 +3,7 @@ package e2e
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -59,6 +60,10 @@ func TestRecover_ReportsMissingHistory(t *testing.T) {
 				require.Regexp(t, affectedPeriod, out)
 				require.Contains(t, out, "events lost unknown")
 				s.ebb.Launch()
+				if strings.Contains(s.ebb.WaitLine("`ebb recover`"), "topics are missing") {
+					require.NotZero(t, s.ebb.Wait(), "the migration refuses to recreate topics")
+					continue
+				}
 				s.awaitDatabaseRejected()
 			}
 			s.exits(0, "recover", "--accept-loss", "--in-flight", "1ms", "--reason", "reconciled")
