@@ -212,7 +212,8 @@ func (e *GapError) Error() string {
 func (e *GapError) Fix() string {
 	fix := "run " + suggest.Recover(e.Source).Code() + " to send the missed events"
 	if e.NoTable {
-		return fmt.Sprintf("recreate it and %s, or run %s if it is retired", fix, suggest.ForceRemoveSource(e.Source).Code())
+		return fmt.Sprintf("if it was renamed, rename it back; otherwise recreate it and %s, or run %s if it is retired",
+			fix, suggest.ForceRemoveSource(e.Source).Code())
 	}
 	return fix
 }

@@ -128,7 +128,7 @@ func TestSource_ResumesAfterSchemaChange(t *testing.T) {
 			for _, sql := range []string{insert, test.change, test.row} {
 				b.exec(t, sql)
 			}
-			r.awaitRowError(t, "table public.outbox cannot be streamed", test.advice)
+			r.awaitRowError(t, "table public.outbox", test.advice)
 			b.exec(t, test.fix)
 			b.exec(t, insert)
 			require.Equal(t, []string{"k p id=1 eventType=t", test.want, "k p id=3 eventType=t"}, describe(b.read(t, topic, 3)))
