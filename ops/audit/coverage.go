@@ -79,7 +79,7 @@ func ReadCoverage(ctx context.Context, db pgsession.Database) ([]Coverage, error
 	}
 	// CollectRows returns the error
 	rows, _ := db.Query(ctx, `SELECT source, through, expired_before, problem, fix, auditable,
-		CASE WHEN stalls_at < clock_timestamp() THEN stalls_at END FROM ebb.audits`)
+		CASE WHEN stalls_at < statement_timestamp() THEN stalls_at END FROM ebb.audits`)
 	stored, err := pgx.CollectRows(rows, scanCoverage)
 	if err != nil {
 		return nil, fmt.Errorf("read audit coverage: %w", err)

@@ -142,7 +142,8 @@ func TestStatus_ReportsExternalTopic(t *testing.T) {
 		VALUES ('pay', 1, '', '', 'trip', '{Booked}', '{}')`)
 	record := &kgo.Record{Topic: "Trips", Timestamp: time.Now().Add(time.Hour)}
 	require.NoError(t, f.KafkaClient.ProduceSync(t.Context(), record).FirstErr())
-	require.Equal(t, "topic Trips, last event "+record.Timestamp.UTC().Format(time.DateTime)+"Z unhealthy=false\n", f.source("trip"))
+	const coverage = "not audited: it is an external topic, so Ebb has no table to compare it with"
+	require.Equal(t, "topic Trips, last event "+record.Timestamp.UTC().Format(time.DateTime)+"Z, "+coverage+" unhealthy=false\n", f.source("trip"))
 	snapshot, err := health.ReadLag(t.Context(), f.Env, f.Store, f.KafkaClient)
 	require.NoError(t, err)
 	require.Empty(t, snapshot.Missing)

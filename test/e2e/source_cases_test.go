@@ -102,6 +102,7 @@ outbox: { database: "${env:BOOKINGS_DSN}", table: hotel.Outbox }
 fields: { id: Id, aggregate: Stream, key: $.bookingId, type: Name, payload: "Body:$.message", time: OccurredOn }
 created_by: booking.placed
 canceled_by: [booking.canceled, booking.expired]
+ignore: [Invoice]
 amount: $.price.total
 currency: $.price.currency
 customer: $.guest.id
