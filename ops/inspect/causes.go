@@ -137,7 +137,8 @@ LEFT JOIN LATERAL (
 WHERE p.name IS NOT NULL OR h.active OR w.steps > 0 ORDER BY n.name`
 
 // rejectingSQL returns the destinations that have rejected at least $1 aggregates since they last
-// accepted one. Rejections older than an hour are ignored as stale.
+// accepted one. Rejections older than an hour are ignored as stale. So are those of calls that were
+// sent before the accepted one, because lookups report rejections later than successes.
 const rejectingSQL = `WITH accepted AS MATERIALIZED (
 	SELECT name, aggregate, greatest(statement_timestamp() - interval '1 hour',
 		(SELECT max(recorded_at) FROM ebb.calls WHERE destination = name AND direction = 'do' AND outcome = 'SUCCEEDED' AND settled)) AS at
@@ -146,7 +147,8 @@ const rejectingSQL = `WITH accepted AS MATERIALIZED (
 )
 SELECT name, aggregate, rejected.* FROM accepted CROSS JOIN LATERAL ( -- one index scan per destination
 	SELECT count(*), min(failing_since), (array_agg(reason ORDER BY failing_since DESC))[1] FROM ebb.sagas
-	WHERE cause = name AND cause <> '' AND failing_since > at
+	WHERE cause = name AND cause <> '' AND failing_since > at AND NOT EXISTS (
+		SELECT FROM ebb.steps WHERE saga_id = sagas.id AND destination = name AND direction = 'do' AND first_sent_at <= at)
 ) rejected WHERE rejected.count >= $1 ORDER BY name`
 
 const (

@@ -79,15 +79,18 @@ func TestCauses(t *testing.T) {
 	recordCall("loyalty", "undo", "MISCONFIGURED", "0 s")
 	seed("bank", steps{})
 	exec("INSERT INTO ebb.compensation_holds (destination, active, reason) VALUES ('bank', true, '9 sagas failed because of bank')")
-	for i, name := range []string{"picky", "strict"} { // strict has accepted an order since
+	// strict has accepted an order since its rejections, and belated since it was sent the rejected calls.
+	for i, name := range []string{"picky", "strict", "belated"} {
 		seed(name, steps{count: 1, state: "SUCCEEDED", direction: "do"})
-		recordCall(name, "do", "SUCCEEDED", []string{"30 min", "10 s"}[i])
+		recordCall(name, "do", "SUCCEEDED", []string{"30 min", "10 s", "30 min"}[i])
 		exec(`INSERT INTO ebb.sagas (id, event_type, kind, aggregate_type, aggregate_id, aggregate_version, state,
 			revision, failing_since, cause, reason, lock_key, topic, partition, record_offset)
 			SELECT gen_random_uuid(), 'OrderCreated', 'create', 'order', $1::text || i, 1, 'COMPENSATED', 1,
 				now() - interval '1 min', $1::text, $1::text || ': status 422', 1, 't', 0, 0
 			FROM generate_series(1, 5) i`, name)
 	}
+	exec(`INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, state, spec_version, first_sent_at)
+		SELECT id, cause, 'do', 0, 'REJECTED', 1, now() - interval '40 min' FROM ebb.sagas WHERE cause = 'belated'`)
 
 	list, err := inspect.Causes(t.Context(), pool)
 	require.NoError(t, err)
