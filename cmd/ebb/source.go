@@ -13,7 +13,6 @@ import (
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/provision"
 	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/sources"
 )
 
 type sourceCmd struct {
@@ -42,14 +41,6 @@ func printSourceResults(w io.Writer, results []sourceResult) {
 		fmt.Fprintf(w, "source %s %s, version %d\n", r.Source, r.Action, r.Version)
 		printWarnings(w, r.Warnings)
 	}
-}
-
-// loadSources is like registeredSources, but first resolves the address.
-func (e *env) loadSources(w connFlags) (sources.Set, error) {
-	if err := w.resolveAddrs(false, false); err != nil {
-		return nil, err
-	}
-	return e.registeredSources(w)
 }
 
 type sourceListCmd struct {

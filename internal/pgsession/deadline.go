@@ -12,6 +12,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/ebbline/ebb/internal/sleep"
 )
 
 // ResponseTimeout is how long a session waits for a silent server before it checks that the server
@@ -149,7 +151,7 @@ func (c *watchedConn) abandonIfDead() {
 		c.extend(wait)
 		return
 	}
-	time.Sleep(c.grace()) // the backend may have just finished
+	sleep.For(context.Background(), c.grace()) // the backend may have just finished
 	if !c.markAbandoned(wait) {
 		return
 	}

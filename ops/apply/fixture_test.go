@@ -117,7 +117,8 @@ func (p *project) withOtherFiles() *project {
 // status returns one line for each problem of configuration that `ebb status` shows, with its fix.
 func (p *project) status() string {
 	p.t.Helper()
-	status, err := health.NewChecker(health.Config{StatusConfig: inspect.StatusConfig{Env: p.cfg.Env, Store: p.cfg.Store}}).Status(p.t.Context())
+	checker := health.NewChecker(health.Config{StatusConfig: inspect.StatusConfig{Env: p.cfg.Env, Store: p.cfg.Store}})
+	status, err := checker.Status(p.t.Context())
 	require.NoError(p.t, err)
 	var lines []string
 	for _, f := range status.Findings {

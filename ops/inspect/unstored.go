@@ -220,7 +220,9 @@ func (s *originSearch) fateOf(seen sighting, t trace, known losses) fate {
 
 // counts reports whether an open count of ignored events may include those with the name.
 func (l losses) counts(name sagastore.EventName) bool {
-	return slices.ContainsFunc(l.ignored, func(i sagastore.Ignored) bool { return i.EventName == name || i.EventName == sagastore.EventName{} })
+	return slices.ContainsFunc(l.ignored, func(i sagastore.Ignored) bool {
+		return i.EventName == name || i.EventName == sagastore.EventName{}
+	})
 }
 
 func describeName(source *sources.Version, name sagastore.EventName) string {

@@ -63,7 +63,8 @@ func FindSourceConnector(ctx context.Context, client *connector.Client, name, so
 	if err != nil {
 		return nil, err
 	}
-	return &Connector{Name: name, State: status.OverallState(), client: client, lsn: lsn, paused: status.Connector.State == connector.Paused}, nil
+	paused := status.Connector.State == connector.Paused
+	return &Connector{Name: name, State: status.OverallState(), client: client, lsn: lsn, paused: paused}, nil
 }
 
 // Offset returns the WAL position up to which the connector had published when it was found, or 0.

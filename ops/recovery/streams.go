@@ -190,7 +190,8 @@ func (out *StreamResult) repair(ctx context.Context, cfg Config, verify bool) er
 	defer s.Close()
 	defer func() { out.Report = s.Report }()
 	var missing error // matters only if the source requires a recovery
-	if v := cfg.Stream.Sources.Get(out.Source); out.Source != "" && cfg.Connect != nil && s.HasTable() && connector.CheckSource(v.Spec) == nil {
+	v := cfg.Stream.Sources.Get(out.Source)
+	if out.Source != "" && cfg.Connect != nil && s.HasTable() && connector.CheckSource(v.Spec) == nil {
 		out.Connector, missing = FindSourceConnector(ctx, cfg.Connect, v.Stream(cfg.Stream.Slot).Connector, out.Source)
 	}
 	err = s.Find(ctx, out.Connector.Offset())

@@ -200,7 +200,8 @@ func (s *Stream) Verify(ctx context.Context) error {
 	}
 	missing := slices.DeleteFunc(report.Missing, func(m audit.Missing) bool { return m.Deleted })
 	if len(missing) > 0 { // they are in order
-		s.lose(cdc.Gap{Cause: cdc.RowsMissing, Reason: "rows are missing from topic " + s.spec.Topic(s.cfg.Namespace), From: missing[0].CreatedAt})
+		reason := "rows are missing from topic " + s.spec.Topic(s.cfg.Namespace)
+		s.lose(cdc.Gap{Cause: cdc.RowsMissing, Reason: reason, From: missing[0].CreatedAt})
 	}
 	return nil
 }

@@ -37,7 +37,8 @@ func (s *Store) SkipExpired(ctx context.Context, group string, p TopicPartition,
 		if from >= until {
 			return nil
 		}
-		reason := fmt.Sprintf("Kafka deleted records of %s before they were read, such as offsets %d to %d of partition %d, which %s had not read",
+		reason := fmt.Sprintf(
+			"Kafka deleted records of %s before they were read, such as offsets %d to %d of partition %d, which %s had not read",
 			p.Topic, from, until-1, p.Partition, group)
 		if err := s.recordLoss(ctx, tx, sub, unread{p, start.TopicID, from, until}, reason); err != nil {
 			return err
