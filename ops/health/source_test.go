@@ -143,7 +143,8 @@ func TestStatus_ReportsExternalTopic(t *testing.T) {
 	record := &kgo.Record{Topic: "Trips", Timestamp: time.Now().Add(time.Hour)}
 	require.NoError(t, f.KafkaClient.ProduceSync(t.Context(), record).FirstErr())
 	const coverage = "not audited: it is an external topic, so Ebb has no table to compare it with"
-	require.Equal(t, "topic Trips, last event "+record.Timestamp.UTC().Format(time.DateTime)+"Z, "+coverage+" unhealthy=false\n", f.source("trip"))
+	lastEvent := record.Timestamp.UTC().Format(time.DateTime)
+	require.Equal(t, "topic Trips, last event "+lastEvent+"Z, "+coverage+" unhealthy=false\n", f.source("trip"))
 	snapshot, err := health.ReadLag(t.Context(), f.Env, f.Store, f.KafkaClient)
 	require.NoError(t, err)
 	require.Empty(t, snapshot.Missing)
