@@ -74,6 +74,12 @@ type running struct {
 
 func (b *fixture) start(t testing.TB) *running {
 	t.Helper()
+	return b.startWith(t, (*relay.Relay).Run)
+}
+
+// startWith is like start, but runs the relay with the given method.
+func (b *fixture) startWith(t testing.TB, run func(*relay.Relay, context.Context) error) *running {
+	t.Helper()
 	r, err := relay.New(b.cfg)
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -81,7 +87,7 @@ func (b *fixture) start(t testing.TB) *running {
 	var runErr error
 	go func() {
 		defer close(done)
-		runErr = r.Run(ctx)
+		runErr = run(r, ctx)
 	}()
 	stop := sync.OnceValue(func() error {
 		cancel()

@@ -124,7 +124,7 @@ func TestSource_ResumesAfterSchemaChange(t *testing.T) {
 			t.Parallel()
 			b := setup(t, sourceTable, map[string]int32{topic: 1})
 			b.cfg.Source = source(t, "public.outbox", "")
-			r := b.start(t)
+			r := b.startWith(t, (*relay.Relay).Serve) // as in production, because Run returns if the table is missing
 			for _, sql := range []string{insert, test.change, test.row} {
 				b.exec(t, sql)
 			}
