@@ -2,6 +2,7 @@ package bulk
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"testing"
@@ -224,7 +225,10 @@ func TestDecision_AppliesOnlyWhatWasPreviewed(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []PlannedSteps{{Destination: "shipping", Effect: Undo, Steps: 2}}, plan.Steps)
 	require.NoError(t, compensate(101).Apply(t.Context(), b.config(), plan.ID, by))
-	require.Equal(t, []string{"FAILING", "FAILING"}, b.states("booking/7"))
+	testkit.Eventually(t, func() (bool, string) {
+		live := charges.of(101, 102)
+		return slices.Equal(live, []int{0, 0}), fmt.Sprint("live charges: ", live)
+	})
 }
 
 func TestDecision_CompensateHonorsOperatorsCancel(t *testing.T) {
