@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -17,8 +18,9 @@ type backend struct {
 	started []byte
 }
 
-// identifySQL returns the columns of a backend's identity.
-const identifySQL = "SELECT pid, extract(epoch FROM backend_start) FROM pg_stat_get_activity(pg_backend_pid())"
+// identifySQL returns the columns of a backend's identity. A session that has assumed another role, as
+// after ALTER ROLE ... SET role, cannot see the details of its own login's sessions.
+const identifySQL = "SET LOCAL ROLE NONE; SELECT pid, extract(epoch FROM backend_start) FROM pg_stat_get_activity(pg_backend_pid())"
 
 // ofBackend selects the row of the backend whose identity is in $1 and $2.
 const ofBackend = " FROM pg_stat_get_activity($1::int) WHERE extract(epoch FROM backend_start)::text = $2"
@@ -42,7 +44,8 @@ func (b *backend) isWorking(timeout time.Duration) bool {
 	rows, err := b.query(timeout, "SELECT 1"+ofBackend+
 		" AND (wait_event_type IS DISTINCT FROM 'Client' OR state = 'active' AND query ILIKE 'copy %')")
 	if pgErr, ok := errors.AsType[*pgconn.PgError](err); ok {
-		return pgErr.Code == "53300" // too_many_connections: the server is alive, but cannot be asked
+		// The server is alive but cannot be asked: it has too many connections, or the credentials have expired.
+		return pgErr.Code == "53300" || strings.HasPrefix(pgErr.Code, "28")
 	}
 	return rows > 0
 }
@@ -62,6 +65,9 @@ func (b *backend) query(timeout time.Duration, sql string) (rows int, err error)
 		return 0, err
 	}
 	defer conn.Close(ctx)
+	if err := conn.Exec(ctx, "SET ROLE NONE").Close(); err != nil {
+		return 0, err
+	}
 	result := conn.ExecParams(ctx, sql, [][]byte{b.pid, b.started}, nil, nil, nil).Read()
 	return len(result.Rows), result.Err
 }

@@ -2,6 +2,8 @@ package pgsession_test
 
 import (
 	"context"
+	"fmt"
+	"net/url"
 	"testing"
 	"time"
 
@@ -44,6 +46,36 @@ func TestSession_WaitsForAServerThatIsWorking(t *testing.T) {
 	_, err = conn.Exec(t.Context(), "SELECT pg_sleep($1)", 1.5*responseTimeout.Seconds())
 
 	require.NoError(t, err)
+}
+
+func TestSession_WaitsWithAnAssumedRoleOrExpiredCredentials(t *testing.T) {
+	t.Parallel()
+	for name, afterLogin := range map[string]string{"assumed role": "LOGIN", "expired credentials": "NOLOGIN"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			dsn, err := url.Parse(testkit.DB(t))
+			require.NoError(t, err)
+			admin := testkit.Pool(t, dsn.String())
+			owner := testkit.Name(t, "owner")
+			login := testkit.Name(t, "login")
+			_, err = admin.Exec(t.Context(), fmt.Sprintf(
+				"CREATE ROLE %[1]s; CREATE ROLE %[2]s LOGIN PASSWORD 'secret' IN ROLE %[1]s; ALTER ROLE %[2]s SET role = %[1]s", owner, login))
+			require.NoError(t, err)
+			dsn.User = url.UserPassword(login, "secret")
+			conn, err := pgsession.Connect(t.Context(), dsn.String(), "ebb-test")
+			require.NoError(t, err)
+			t.Cleanup(func() { _ = conn.Close(context.Background()) })
+			pgsession.SetResponseTimeout(conn, responseTimeout)
+			_, err = admin.Exec(t.Context(), "ALTER ROLE "+login+" "+afterLogin)
+			require.NoError(t, err)
+
+			var role string
+			err = conn.QueryRow(t.Context(), "SELECT current_user FROM pg_sleep($1)", 1.5*responseTimeout.Seconds()).Scan(&role)
+
+			require.NoError(t, err)
+			require.Equal(t, owner, role)
+		})
+	}
 }
 
 func TestPool_ReplacesAllSessionsAfterOneIsAbandoned(t *testing.T) {
