@@ -185,6 +185,35 @@ func TestAuditor_ExpiredRecordsAreUnaudited(t *testing.T) {
 	s.requireGap(cdc.RowsMissing, "lost")
 }
 
+func TestAuditor_ExpiryOfAuditedRecordsExcusesNothing(t *testing.T) {
+	t.Parallel()
+	s := newService(t, serialID)
+	s.deliver("a", "b")
+	s.audit()
+	s.insert("lost")
+	s.expireRecords()
+	s.audit()
+	s.requireGap(cdc.RowsMissing, "lost")
+}
+
+func TestRun_DoesNotReadAllOldRowsOfTableWithoutTime(t *testing.T) {
+	t.Parallel()
+	s := newService(t, serialID)
+	s.exec("INSERT INTO trips (aggregateid) SELECT 'old' FROM generate_series(1, 100)")
+	s.publish("old")
+	s.expireRecords()
+	s.deliver("a", "b", "c", "d")
+	defer s.confirm()()
+	s.cfg.Source = source
+
+	report, err := audit.Run(testkit.Context(t), s.cfg, time.Now().Add(-time.Hour))
+
+	require.NoError(t, err)
+	require.Empty(t, report.Skipped)
+	require.GreaterOrEqual(t, report.Rows, 4)
+	require.Less(t, report.Rows, 4+3*s.cfg.BatchSize)
+}
+
 func TestAuditor_DoesNotReopenClosedGaps(t *testing.T) {
 	t.Parallel()
 	for name, l := range map[string]layout{"serial ID": serialID, "time": indexedTime} {

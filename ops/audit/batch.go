@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/saga/inbox"
@@ -24,8 +25,22 @@ type cursor struct {
 	Position string `json:"position"`
 	// RecordTime is the timestamp near which the records of the next rows are expected, or zero.
 	RecordTime time.Time `json:"recordedAt,omitzero"`
-	// Through is a time at which the table had no row after Position, or zero.
-	Through time.Time `json:"until,omitzero"`
+	// moment is one at which the table had no row after Position, or zero.
+	moment
+}
+
+// moment is a point in time, and the corresponding place in a stream's topics. A row that is committed
+// later has its record after Ends.
+type moment struct {
+	Through time.Time  `json:"until,omitzero"`
+	Ends    endOffsets `json:"ends,omitempty"`
+}
+
+// now returns the present moment.
+func (s *stream) now(ctx context.Context) (m moment, err error) {
+	m.Ends, err = s.readEndOffsets(ctx)
+	m.Through = time.Now()
+	return m, err
 }
 
 // batch is a run of rows that were read in one snapshot.
@@ -50,19 +65,19 @@ func (b batch) lastFound() *row {
 	return nil
 }
 
-// advance moves the cursor past an audited batch. asOf is a time at which the table had no rows after
+// advance moves the cursor past an audited batch. asOf is a moment at which the table had no rows after
 // the range that the batch belongs to.
-func (c *cursor) advance(b batch, asOf time.Time) {
+func (c *cursor) advance(b batch, asOf moment) {
 	if b.read > 0 {
 		c.Position = b.last
 	}
 	if !b.more {
-		c.Through = asOf
+		c.moment = asOf
 	}
 	if r := b.lastFound(); r != nil {
 		c.RecordTime = r.recordTime
 	} else if b.read > 0 && !b.more { // the next search can skip the records of other sources
-		c.RecordTime = asOf
+		c.RecordTime = asOf.Through
 	}
 }
 
@@ -149,7 +164,7 @@ func (s *stream) collect(ctx context.Context, clauses string, args []any) (b bat
 		if err := s.markPriorRows(ctx, unchecked); err != nil {
 			return err
 		}
-		b.rows = append(b.rows, slices.DeleteFunc(unchecked, func(r *row) bool { return r.Prior })...)
+		b.rows = append(b.rows, slices.DeleteFunc(unchecked, func(r *row) bool { return r.prior })...)
 		unchecked = unchecked[:0]
 		if len(b.rows) > s.MaxRows {
 			return &TooManyRowsError{s.MaxRows}
@@ -185,21 +200,21 @@ func (s *stream) readRows(ctx context.Context, clauses string, args []any, each 
 	return nil
 }
 
-// markPriorRows sets the Prior field of the rows.
+// markPriorRows sets the prior field of the rows.
 func (s *stream) markPriorRows(ctx context.Context, rows []*row) error {
 	if s.isOwn() || len(rows) == 0 {
 		return nil
 	}
 	keys := make([][]byte, len(rows))
 	for i, r := range rows {
-		keys[i] = r.Key
+		keys[i] = r.key
 	}
 	// ForEachRow returns the error
 	excluded, _ := s.Pool.Query(ctx, `SELECT r.n - 1 FROM unnest($2::bytea[]) WITH ORDINALITY AS r (key, n)
 		JOIN ebb.excluded_rows x ON x.aggregate = $1 AND x.key = r.key AND x.prior`, s.source, keys)
 	var i int
 	_, err := pgx.ForEachRow(excluded, []any{&i}, func() error {
-		rows[i].Prior = true
+		rows[i].prior = true
 		return nil
 	})
 	if err != nil {
@@ -233,8 +248,33 @@ func (s *stream) seek(ctx context.Context, since time.Time) (string, error) {
 		if s.order.timed() { // the start of the source bounds the rest
 			return s.order.positionAt(latest(since, s.outbox.Start.Add(-s.clockSlack()))), nil
 		}
+		before, err := s.precedeRecords(ctx, rows, since)
+		if err != nil {
+			return "", err
+		}
+		if before {
+			return rows[0].position, nil
+		}
 		upTo = rows[0].position
 	}
+}
+
+// precedeRecords reports whether the integer IDs of a batch are all lower than those of the records
+// since the given time. The batch is then either old or lost, and in neither case is there a need to look
+// further back.
+func (s *stream) precedeRecords(ctx context.Context, rows []*row, since time.Time) (before bool, err error) {
+	highest := rows[len(rows)-1].position
+	before = true
+	err = s.readEvents(ctx, s.topics, since, func(e Event, _ *kgo.Record) error {
+		if position := s.order.positionOf(e); position != "" && compareIDs(position, highest) <= 0 {
+			before = false
+		}
+		if !before {
+			return errEnough
+		}
+		return nil
+	})
+	return before, err
 }
 
 // clockSlack returns how far a row's time may be from the time at which it was written.
@@ -242,7 +282,7 @@ func (s *stream) clockSlack() time.Duration {
 	if s.zoneless() {
 		return cdc.MaxZoneOffset
 	}
-	return maxClockSkew
+	return MaxClockSkew
 }
 
 // readLast reads the last rows with positions in (after, upTo], and returns them in ascending order.
@@ -267,7 +307,7 @@ func (s *stream) readLast(ctx context.Context, after, upTo string) ([]*row, erro
 func lastOldPosition(rows []*row, since time.Time) (position string) {
 	for _, r := range rows {
 		switch {
-		case r.Prior, r.olderThan(since):
+		case r.prior, r.olderThan(since):
 			position = r.position
 		case !r.foreign:
 			return position

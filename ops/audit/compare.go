@@ -24,9 +24,9 @@ type Missing struct {
 	Type          string    `json:"eventType"`
 	Version       int64     `json:"version"`
 	CreatedAt     time.Time `json:"createdAt,omitzero"`
-	// Deleted reports whether the row's record may have expired or been compacted, in which case
+	// Expired reports whether the row's record may have expired or been compacted, in which case
 	// the row is not known to be lost.
-	Deleted bool `json:"deleted,omitempty"`
+	Expired bool `json:"expired,omitempty"`
 
 	// earliest is the earliest time at which the record can have been written, or zero.
 	earliest time.Time
@@ -164,7 +164,7 @@ func (s *stream) readBatchesAfter(ctx context.Context, from cursor, each func(b 
 		if !b.more {
 			return nil
 		}
-		from.advance(b, time.Time{})
+		from.advance(b, moment{})
 	}
 }
 

@@ -150,7 +150,7 @@ func TestRun_FindsLostRows(t *testing.T) {
 }
 
 // A row whose record Kafka has deleted is not necessarily lost.
-func TestRun_FlagsDeletedRecords(t *testing.T) {
+func TestRun_FlagsExpiredRecords(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.stream()
@@ -164,7 +164,7 @@ func TestRun_FlagsDeletedRecords(t *testing.T) {
 	report := b.run()
 	require.ElementsMatch(t, old, missingIDs(report.Missing))
 	for _, m := range report.Missing {
-		require.True(t, m.Deleted)
+		require.True(t, m.Expired)
 	}
 }
 

@@ -36,15 +36,6 @@ type Event struct {
 	Digest string
 }
 
-// Row is a row of a source's table.
-type Row struct {
-	Event
-	// Key is the row's value of cdc.RowKeySQL.
-	Key []byte
-	// Prior reports whether the row predates the source.
-	Prior bool
-}
-
 // EventOf describes a source's record. It returns inbox.ErrNoEvent for a record of another aggregate type.
 func EventOf(ctx context.Context, m inbox.Mapping, r *kgo.Record) (Event, error) {
 	e, err := m.Event(ctx, r)
@@ -65,8 +56,8 @@ func EventOf(ctx context.Context, m inbox.Mapping, r *kgo.Record) (Event, error)
 	return out, nil
 }
 
-// CompareIDs orders nonnegative integers that are written as text.
-func CompareIDs(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b)) }
+// compareIDs orders nonnegative integers that are written as text.
+func compareIDs(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b)) }
 
 func (c Config) client() (*kgo.Client, error) {
 	client, err := c.Kafka.NewClient(

@@ -14,47 +14,23 @@ import (
 	"github.com/ebbline/ebb/kafka/topics"
 )
 
-// deletions records, by topic, when Kafka was last seen to have deleted records.
-//
-// A partition whose records have all expired does not show when that happened. Without this record,
-// one such partition would excuse every missing row of a quiet topic.
-type deletions map[string]deletion
+// endOffsets holds the end offset of each partition, by topic.
+type endOffsets map[string]map[int32]int64
 
-type deletion struct {
-	// Records is the sum of the start offsets of the topic's partitions.
-	Records int64 `json:"records"`
-	// SeenAt is when that sum was first seen.
-	SeenAt time.Time `json:"seenAt"`
-}
-
-// countDeleted returns the number of deleted records by topic. It omits topics that do not exist.
-func (s *stream) countDeleted(ctx context.Context, names ...string) (map[string]int64, error) {
-	starts, err := topics.Offsets(ctx, kadm.NewClient(s.kafka).ListStartOffsets, names...)
+// readEndOffsets omits the topics that do not exist.
+func (s *stream) readEndOffsets(ctx context.Context) (endOffsets, error) {
+	listed, err := topics.Offsets(ctx, kadm.NewClient(s.kafka).ListEndOffsets, s.topics...)
 	if err != nil {
 		return nil, err
 	}
-	deleted := map[string]int64{}
-	starts.Each(func(o kadm.ListedOffset) { deleted[o.Topic] += o.Offset })
-	return deleted, nil
-}
-
-// trackDeletions sets s.deletions, given an earlier value of it.
-func (s *stream) trackDeletions(ctx context.Context, earlier deletions) error {
-	deleted, err := s.countDeleted(ctx, s.topics...)
-	if err != nil {
-		return err
-	}
-	s.deletions = deletions{}
-	for topic, n := range deleted {
-		d := earlier[topic]
-		if d.Records != n {
-			d = deletion{Records: n, SeenAt: time.Now()}
+	ends := endOffsets{}
+	listed.Each(func(o kadm.ListedOffset) {
+		if ends[o.Topic] == nil {
+			ends[o.Topic] = map[int32]int64{}
 		}
-		if n > 0 {
-			s.deletions[topic] = d
-		}
-	}
-	return nil
+		ends[o.Topic][o.Partition] = o.Offset
+	})
+	return ends, nil
 }
 
 // topicHistory describes which records Kafka may have removed from a topic.
@@ -65,7 +41,9 @@ type topicHistory struct {
 	compacted bool
 }
 
-func (s *stream) readTopicHistory(ctx context.Context, topic string) (h topicHistory, err error) {
+// readTopicHistory disregards the records before the given offsets. Otherwise one partition whose records
+// have all expired would excuse every missing row of a quiet topic.
+func (s *stream) readTopicHistory(ctx context.Context, topic string, after endOffsets) (h topicHistory, err error) {
 	admin := kadm.NewClient(s.kafka)
 	first, err := topics.OffsetsSince(ctx, admin, time.Time{}, topic)
 	if err != nil {
@@ -73,20 +51,13 @@ func (s *stream) readTopicHistory(ctx context.Context, topic string) (h topicHis
 	}
 	first.Each(func(o kadm.ListedOffset) {
 		switch {
-		case o.Offset == 0: // nothing was deleted
+		case o.Offset <= after[topic][o.Partition]: // no later record was deleted
 		case o.Timestamp > 0:
 			h.completeSince = latest(h.completeSince, time.UnixMilli(o.Timestamp))
 		default:
 			h.completeSince = latest(h.completeSince, time.Now())
 		}
 	})
-	deleted, err := s.countDeleted(ctx, topic)
-	if err != nil {
-		return h, err
-	}
-	if d, tracked := s.deletions[topic]; tracked && d.Records == deleted[topic] && d.SeenAt.Before(h.completeSince) {
-		h.completeSince = d.SeenAt
-	}
 	h.compacted, err = isCompacted(ctx, admin, topic)
 	return h, err
 }

@@ -12,7 +12,7 @@ import (
 // Lost counts the missing rows that Kafka retention cannot explain.
 func (r *Report) Lost() (n int) {
 	for _, m := range r.Missing {
-		if !m.Deleted {
+		if !m.Expired {
 			n++
 		}
 	}
@@ -24,7 +24,7 @@ func (r *Report) Lost() (n int) {
 func (r *Report) Err(all bool) error {
 	lost := map[string]int{}
 	for _, m := range r.Missing {
-		if !m.Deleted {
+		if !m.Expired {
 			lost[m.Source]++
 		}
 	}

@@ -22,8 +22,8 @@ import (
 const (
 	// commitJitter is how long before the record of one row the record of the next is usually found.
 	commitJitter = 2 * time.Second
-	// maxClockSkew is how far the clocks of a service, its database and its stream are assumed to differ.
-	maxClockSkew = 10 * time.Minute
+	// MaxClockSkew is how far the clocks of a service, its database and its stream are assumed to differ.
+	MaxClockSkew = 10 * time.Minute
 )
 
 // search looks for the records of a batch. Rows and records are matched by event ID alone, because a
@@ -118,7 +118,7 @@ func (q *search) readRecords(ctx context.Context, since time.Time) error {
 // no row is pending. It skips a timestamp that adds no records.
 func (q *search) readEarlierRecords(ctx context.Context, near time.Time) error {
 	read := near
-	for _, since := range []time.Time{near.Add(-maxClockSkew), near.Add(-cdc.MaxZoneOffset), {}} {
+	for _, since := range []time.Time{near.Add(-MaxClockSkew), near.Add(-cdc.MaxZoneOffset), {}} {
 		if len(q.pending) == 0 {
 			return nil
 		}
@@ -237,7 +237,7 @@ func (q *search) describePending(ctx context.Context, rows []*row, from cursor) 
 		}
 		history, known := histories[r.topic]
 		if !known {
-			history, err = q.readTopicHistory(ctx, r.topic)
+			history, err = q.readTopicHistory(ctx, r.topic, from.Ends)
 			if err != nil {
 				return nil, err
 			}
@@ -246,7 +246,7 @@ func (q *search) describePending(ctx context.Context, rows []*row, from cursor) 
 		superseded := history.compacted && q.lastRecord[aggregate{r.topic, r.AggregateID}].After(earliest)
 		missing = append(missing, Missing{
 			Source: q.source, Table: q.tableName, ID: r.ID, AggregateType: r.aggregateType, AggregateID: r.printableAggregate(),
-			Type: r.Type, Version: r.Version, CreatedAt: r.Time, Deleted: superseded || earliest.Before(history.completeSince),
+			Type: r.Type, Version: r.Version, CreatedAt: r.Time, Expired: superseded || earliest.Before(history.completeSince),
 			earliest: earliest,
 		})
 	}

@@ -20,8 +20,7 @@ type state struct {
 	Head cursor `json:"head"`
 	Tail cursor `json:"tail"`
 	// Mark is an earlier value of Head, to which Tail advances once it is old enough.
-	Mark      cursor    `json:"mark"`
-	Deletions deletions `json:"deletions,omitempty"`
+	Mark cursor `json:"mark"`
 
 	// Anchor is the last row that was found in the topic, unless the service has deleted it since.
 	Anchor *anchor `json:"anchor,omitempty"`

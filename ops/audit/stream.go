@@ -44,8 +44,6 @@ type stream struct {
 	outbox cdc.Outbox
 	conn   *pgx.Conn
 
-	// deletions is optional evidence of when Kafka last deleted records.
-	deletions deletions
 	// records counts the records that were read.
 	records int
 }
@@ -60,11 +58,15 @@ type table interface {
 
 // row is a row that is being audited.
 type row struct {
-	Row
+	Event
+	// key is the row's value of cdc.RowKeySQL.
+	key []byte
+	// prior is set if the row predates the source.
+	prior         bool
 	position      string
 	aggregateType string
 	topic         string
-	// foreign is set for a row of another source, or one without an ID. Only its position and Key are set.
+	// foreign is set for a row of another source, or one without an ID. Only its position and key are set.
 	foreign bool
 	// recordTime is the timestamp of the row's record, once that is found.
 	recordTime time.Time
@@ -179,7 +181,7 @@ func (t sourceTable) readRows(ctx context.Context, o order, clauses string, args
 			return err
 		}
 		return each(&row{
-			Row: Row{Event: e, Key: key}, position: extra[1].String, aggregateType: spec.Aggregate, topic: topic, foreign: e.ID == "",
+			Event: e, key: key, position: extra[1].String, aggregateType: spec.Aggregate, topic: topic, foreign: e.ID == "",
 		})
 	})
 }

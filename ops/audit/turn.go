@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -45,10 +44,6 @@ func (t *turn) run(ctx context.Context, since time.Time) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := t.trackDeletions(ctx, t.state.Deletions); err != nil {
-		return err
-	}
-	t.state.Deletions = t.deletions
 	if err := t.checkCommits(ctx); err != nil {
 		return err
 	}
@@ -140,7 +135,10 @@ func (t *turn) auditNewRows(ctx context.Context) error {
 		st.expiredBefore = time.Time{}
 	}
 	for {
-		readAt := time.Now()
+		readAt, err := t.now(ctx)
+		if err != nil {
+			return err
+		}
 		present, err := t.presentPosition(ctx)
 		if err != nil {
 			return err
@@ -154,8 +152,8 @@ func (t *turn) auditNewRows(ctx context.Context) error {
 			return err
 		}
 		st.Head.advance(b, readAt)
-		st.noteHead(b, missing, readAt)
-		if err := t.commit(ctx, t.missingRowsGap(missing, readAt)); err != nil {
+		st.noteHead(b, missing, readAt.Through)
+		if err := t.commit(ctx, t.missingRowsGap(missing, readAt.Through)); err != nil {
 			return err
 		}
 		if !b.more {
@@ -170,11 +168,11 @@ func (st *state) noteHead(b batch, missing []Missing, readAt time.Time) {
 	if b.more {
 		st.through = latest(st.Head.Through, st.Head.RecordTime)
 	}
-	if r := b.lastFound(); r != nil && r.Key != nil {
-		st.Anchor = &anchor{Position: r.position, Key: r.Key}
+	if r := b.lastFound(); r != nil && r.key != nil {
+		st.Anchor = &anchor{Position: r.position, Key: r.key}
 		st.UnverifiedSince = r.recordTime
 	}
-	if slices.ContainsFunc(missing, func(m Missing) bool { return m.Deleted }) {
+	if slices.ContainsFunc(missing, func(m Missing) bool { return m.Expired }) {
 		st.expiredBefore = readAt
 	}
 	if !b.more && st.Mark.Through.IsZero() {
@@ -190,7 +188,7 @@ func (t *turn) rereadRows(ctx context.Context) error {
 		return nil
 	}
 	if st.Mark.Position == st.Tail.Position { // the head had passed no rows
-		st.Tail.Through = st.Mark.Through
+		st.Tail.moment = st.Mark.moment
 		st.Mark = st.Head
 		return t.commit(ctx, nil)
 	}
@@ -205,7 +203,7 @@ func (t *turn) rereadRows(ctx context.Context) error {
 			return err
 		}
 		gap := t.missingRowsGap(missing, time.Now())
-		st.Tail.advance(b, st.Mark.Through)
+		st.Tail.advance(b, st.Mark.moment)
 		if !b.more {
 			st.Tail.Position = st.Mark.Position
 			st.Mark = st.Head
@@ -223,7 +221,7 @@ func (t *turn) rereadRows(ctx context.Context) error {
 func (s *stream) missingRowsGap(missing []Missing, readAt time.Time) *cdc.Gap {
 	var gap *cdc.Gap
 	for _, m := range missing {
-		if m.Deleted {
+		if m.Expired {
 			continue
 		}
 		from := m.CreatedAt

@@ -79,7 +79,6 @@ func (c Config) verify(ctx context.Context, source string) (v Verification, err 
 	if err != nil {
 		return v, err
 	}
-	s.deletions = st.Deletions
 	return s.findVanished(ctx, st)
 }
 
@@ -97,7 +96,7 @@ func (t *turn) checkCommits(ctx context.Context) error {
 		return err
 	}
 	restarted := !st.ServerStart.IsZero() && !st.ServerStart.Equal(serverStart)
-	recovered := t.recoveredAt.After(st.RecoveredAt) // a recovery makes the same comparison
+	recovered := t.recoveredAt.After(latest(st.RecoveredAt, serverStart)) // a recovery makes the same comparison
 	if restarted && !recovered {
 		v, err := t.findVanished(ctx, st)
 		if err != nil {
@@ -236,7 +235,7 @@ func (s *stream) findAbsentRows(ctx context.Context, since time.Time) (absent []
 	if err := lookUp(); err != nil {
 		return nil, 0, err
 	}
-	slices.SortFunc(absent, func(a, b Vanished) int { return cmp.Or(a.RecordTime.Compare(b.RecordTime), CompareIDs(a.ID, b.ID)) })
+	slices.SortFunc(absent, func(a, b Vanished) int { return cmp.Or(a.RecordTime.Compare(b.RecordTime), compareIDs(a.ID, b.ID)) })
 	return absent, present, nil
 }
 
@@ -291,8 +290,12 @@ func (s *stream) dropPruned(ctx context.Context, absent []Vanished) ([]Vanished,
 	for i, e := range absent {
 		positions[i] = e.position
 	}
-	sql := fmt.Sprintf(`SELECT n - 1 FROM unnest($1::text[]) WITH ORDINALITY AS absent (position, n)
-		WHERE position::%s >= (SELECT %s FROM %s ORDER BY 1 LIMIT 1) ORDER BY n`, s.order.sqlType, s.order.identifier(), s.identifier)
+	// With a BRIN index, finding the first row would read the whole table. Usually any older row will do.
+	sql := fmt.Sprintf(`WITH absent AS (SELECT position::%[1]s, n FROM unnest($1::text[]) WITH ORDINALITY AS a (position, n))
+		SELECT n - 1 FROM absent WHERE position >= coalesce(
+			(SELECT %[2]s FROM %[3]s WHERE %[2]s <= (SELECT position FROM absent ORDER BY 1 LIMIT 1) LIMIT 1),
+			(SELECT %[2]s FROM %[3]s WHERE %[2]s <= (SELECT position FROM absent ORDER BY 1 DESC LIMIT 1) ORDER BY 1 LIMIT 1)
+		) ORDER BY n`, s.order.sqlType, s.order.identifier(), s.identifier)
 	// CollectRows returns the error
 	rows, _ := s.db.Query(ctx, sql, positions)
 	vanished, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (Vanished, error) {

@@ -91,6 +91,8 @@ func TestAuditor_FindsCommitsLostBySnapshotRestore(t *testing.T) {
 	s.deliver("lost")
 	s.audit()
 	s.requireClean()
+	require.NoError(t, cdc.RecordGap(t.Context(), s.env.Pool, cdc.Gap{Source: source, Cause: cdc.Requested, Reason: "unrelated"}))
+	require.NoError(t, cdc.CloseGapsOf(t.Context(), s.env.Pool, source, cdc.Repaired))
 
 	cluster.Restore(snapshot)
 	s.db.Reset()

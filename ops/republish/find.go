@@ -198,7 +198,7 @@ func (s *Stream) Verify(ctx context.Context) error {
 	for _, skipped := range report.Skipped {
 		s.Report.note("its rows were not compared with its topic: %s", skipped.Reason)
 	}
-	missing := slices.DeleteFunc(report.Missing, func(m audit.Missing) bool { return m.Deleted })
+	missing := slices.DeleteFunc(report.Missing, func(m audit.Missing) bool { return m.Expired })
 	if len(missing) > 0 { // they are in order
 		reason := "rows are missing from topic " + s.spec.Topic(s.cfg.Namespace)
 		s.lose(cdc.Gap{Cause: cdc.RowsMissing, Reason: reason, From: missing[0].CreatedAt})
