@@ -128,7 +128,11 @@ func (h *hotel) expire(topic string) {
 // gaps returns the open gaps after looking for losses as the monitor does.
 func (h *hotel) gaps() cdc.Gaps {
 	h.t.Helper()
-	require.NoError(h.t, inbox.RecordLosses(h.t.Context(), h.store, h.client()))
+	losses, err := inbox.FindLosses(h.t.Context(), h.store, h.client())
+	require.NoError(h.t, err)
+	for _, loss := range losses {
+		require.NoError(h.t, loss.Record(h.t.Context(), h.store))
+	}
 	gaps, err := cdc.OpenGaps(h.t.Context(), h.pool)
 	require.NoError(h.t, err)
 	return gaps

@@ -2,10 +2,12 @@ package inbox
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/kafka/groupconsumer"
@@ -41,10 +43,15 @@ type Loss struct {
 	stored sagastore.StoredOffset // zero if there is none
 	// start is zero if the topic was recreated or truncated.
 	start sagastore.StoredOffset
+	// deleted is set if the whole topic is missing. The loss then concerns all groups and partitions.
+	deleted bool
 }
 
 // Record stores the loss as a gap, unless that has been done or the group has read the records.
 func (l Loss) Record(ctx context.Context, store *sagastore.Store) error {
+	if l.deleted {
+		return store.RecordMissingTopic(ctx, l.Source, l.Partition.Topic)
+	}
 	if l.start.Next == 0 {
 		return store.InvalidateOffset(ctx, l.Group, l.Partition, l.stored)
 	}
@@ -80,20 +87,6 @@ func FindLosses(ctx context.Context, store *sagastore.Store, client *kgo.Client)
 	return losses, nil
 }
 
-// RecordLosses stores all results of FindLosses.
-func RecordLosses(ctx context.Context, store *sagastore.Store, client *kgo.Client) error {
-	losses, err := FindLosses(ctx, store, client)
-	if err != nil {
-		return err
-	}
-	for _, loss := range losses {
-		if err := loss.Record(ctx, store); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // logs describes the partitions of some topics.
 type logs struct {
 	topics       kadm.TopicDetails
@@ -115,12 +108,15 @@ func listLogs(ctx context.Context, admin *kadm.Client, names []string) (l logs, 
 
 func (l logs) lossesOf(sub sagastore.Subscription, offsets map[sagastore.TopicPartition]sagastore.StoredOffset) (losses []Loss) {
 	topic := l.topics[sub.Topic]
-	if topic.Err != nil {
-		return nil // a missing topic is a problem of its own, and a loss once it is recreated
+	if topic.Err != nil && !errors.Is(topic.Err, kerr.UnknownTopicOrPartition) {
+		return nil
 	}
 	for p, stored := range offsets {
 		if p.Topic != sub.Topic || stored.Invalid || !sub.Active() {
 			continue
+		}
+		if topic.Err != nil {
+			return []Loss{{Source: sub.Source, Partition: sagastore.TopicPartition{Topic: sub.Topic}, deleted: true}}
 		}
 		if groupconsumer.Offset(stored).Check(groupconsumer.TopicPartition(p), topic.ID, l.ends) != nil {
 			losses = append(losses, Loss{Group: sub.Group, Source: sub.Source, Partition: p, stored: stored})

@@ -12,7 +12,7 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-func TestRecordLosses_StoresUnreadRecordsOnce(t *testing.T) {
+func TestLosses_StoresUnreadRecordsOnce(t *testing.T) {
 	t.Parallel()
 	h := newHotel(t)
 	h.applySource("created_by: Placed")
@@ -50,7 +50,7 @@ func TestRecordLosses_StoresUnreadRecordsOnce(t *testing.T) {
 	require.True(t, later[0].From.After(gaps[0].From), "it starts at the preceding event")
 }
 
-func TestRecordLosses_IgnoresRecordsThatNoGroupNeeded(t *testing.T) {
+func TestLosses_IgnoresRecordsThatNoGroupNeeded(t *testing.T) {
 	t.Parallel()
 	h := newHotel(t)
 	sagaTopic := names.Default.Topic(schemas.AggregateSaga)
@@ -83,7 +83,7 @@ func TestRecordLosses_IgnoresRecordsThatNoGroupNeeded(t *testing.T) {
 	require.Len(t, h.gaps().Of(""), 1, "an outcome that the webhook never read")
 }
 
-func TestRecordLosses_InvalidatesOffsetsOfRecreatedTopic(t *testing.T) {
+func TestLosses_StoresDeletionAndRecreationOfTopic(t *testing.T) {
 	t.Parallel()
 	h := newHotel(t)
 	h.applySource("")
@@ -92,9 +92,11 @@ func TestRecordLosses_InvalidatesOffsetsOfRecreatedTopic(t *testing.T) {
 	h.read("room")
 	_, err := h.kafka.Admin.DeleteTopic(t.Context(), hotelTopic)
 	require.NoError(t, err)
+	require.True(t, h.gaps().Has(cdc.TopicLost))
+	require.NoError(t, cdc.CloseGapsOf(t.Context(), h.pool, "booking", cdc.Repaired))
+
 	_, err = h.kafka.Admin.CreateTopic(t.Context(), 1, 1, nil, hotelTopic)
 	require.NoError(t, err)
-
 	gaps := h.gaps()
 	require.Len(t, gaps, 1)
 	require.Equal(t, gaps, h.gaps(), "the gap does not widen, so a recovery can close it")

@@ -100,6 +100,12 @@ func (s *Store) InvalidateOffset(ctx context.Context, group string, p TopicParti
 	return nil
 }
 
+// RecordMissingTopic stores a gap for a deleted topic of a source, or of Ebb's own outbox if source is "".
+// The gap stops the stream, so that new rows cannot overtake the lost ones if someone recreates the topic.
+func (s *Store) RecordMissingTopic(ctx context.Context, source, topic string) error {
+	return cdc.RecordGap(ctx, s.pool, cdc.Gap{Source: source, Cause: cdc.TopicLost, Reason: "topic " + topic + " is missing"})
+}
+
 func (s *Store) subscription(ctx context.Context, group, topic string) (Subscription, bool, error) {
 	subs, err := s.Subscriptions(ctx)
 	if err != nil {
