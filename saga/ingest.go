@@ -45,7 +45,8 @@ func (a *Aggregate) Ingest(env Env, ev Event, plan []Planned, dest string, expec
 			t.park("superseded: a later event for the aggregate was sent first")
 			t.Superseded = true
 		} else if a.followsStrayCancel(s) {
-			t.park("the aggregate was canceled before it was created; retry the step if this create is meant to run, or compensate the saga")
+			t.park("the aggregate's cancel arrived before this create, and may have been meant for it")
+			t.Code = ReasonCanceledFirst
 		}
 	}
 	a.advance(env)

@@ -21,6 +21,8 @@ const (
 	ReasonHeld ReasonCode = "held"
 	// ReasonRejectedResend marks a parked step that stays in doubt despite a rejection.
 	ReasonRejectedResend ReasonCode = "rejected_resend"
+	// ReasonCanceledFirst marks a parked step of a create that arrived after a cancel which canceled no create.
+	ReasonCanceledFirst ReasonCode = "canceled_first"
 	// ReasonEffectRemains marks a skipped step; see [Step.EffectRemains].
 	ReasonEffectRemains ReasonCode = "effect_remains"
 	// ReasonUnreadableEvent means that the step's event could not be decoded.

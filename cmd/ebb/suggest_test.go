@@ -58,6 +58,7 @@ func suggestions(text string) map[string][]suggest.Command {
 		"CompensateHeld":     {suggest.CompensateHeld("billing")},
 		"ShowOperation":      {suggest.ShowOperation(7)},
 		"ResumeOperation":    {suggest.ResumeOperation(7)},
+		"ListDeadLetters":    {suggest.ListDeadLetters()},
 		"ShowDeadLetter":     {suggest.ShowDeadLetter(7)},
 		"RetryDeadLetter":    {suggest.RetryDeadLetter(7)},
 		"DismissDeadLetter":  {suggest.DismissDeadLetter(7)},

@@ -107,6 +107,9 @@ func ShowOperation(id int64) Command { return command("operation show", number(i
 // ResumeOperation resumes a paused bulk operation.
 func ResumeOperation(id int64) Command { return command("operation resume", number(id)).withReason() }
 
+// ListDeadLetters lists the open dead letters.
+func ListDeadLetters() Command { return command("dlq list") }
+
 // ShowDeadLetter shows a dead letter with its record.
 func ShowDeadLetter(id int64) Command { return command("dlq show", number(id)) }
 

@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -259,6 +260,9 @@ func (x *explainer) parked(t sagastore.StepView) string {
 		return best.Command
 	}
 	step := x.storedStep(t)
+	if step.Code == saga.ReasonCanceledFirst {
+		return x.abandon(t) + " # if the cancel was meant for this create; if the create is new: `" + best.Command + "`"
+	}
 	retry := best.Command + retryHint(step) + x.dropResend(t)
 	switch {
 	case step.Code == saga.ReasonUnmatched && !t.InDoubt:
@@ -275,6 +279,12 @@ func (x *explainer) parked(t sagastore.StepView) string {
 	return retry
 }
 
+// abandon returns the command that keeps a step from being called.
+func (x *explainer) abandon(t sagastore.StepView) string {
+	compensate := x.first(func(m AvailableAction) bool { return m.Action == Compensate })
+	return cmp.Or(compensate.Command, x.command(t, Skip))
+}
+
 // dropResend returns the part of a shell comment that offers to return a resent step to its earlier
 // success, or "" if the resend may have had an effect of its own.
 func (x *explainer) dropResend(t sagastore.StepView) string {
@@ -289,6 +299,9 @@ func (x *explainer) dropResend(t sagastore.StepView) string {
 // that needs evidence about each step, such as its response, is suggested only for t.
 func (x *explainer) parkedForAll(t sagastore.StepView) string {
 	step := x.storedStep(t)
+	if step.Code == saga.ReasonCanceledFirst { // each create needs a decision of its own
+		return t.Next
+	}
 	resolve := func(v suggest.Verdict) string {
 		return suggest.ResolveAll(t.Destination, t.Direction, t.Reason, v).Code()
 	}

@@ -117,6 +117,20 @@ func TestExplainer_StepWaitReasons(t *testing.T) {
 	}
 }
 
+// Retrying would charge a booking whose cancel is already spent.
+func TestExplainer_DoesNotLeadWithRetryAfterCancel(t *testing.T) {
+	t.Parallel()
+	x := explainer{
+		stored: &saga.Saga{Steps: []*saga.Step{{Dest: "billing", Dir: saga.Do, State: saga.Parked, Code: saga.ReasonCanceledFirst}}},
+		actions: []AvailableAction{
+			{Action: Retry, Destination: "billing", Direction: "do", Command: "retry"},
+			{Action: Compensate, Command: "compensate"},
+		},
+	}
+	_, next := x.step(step("billing", "do", "PARKED", 0))
+	require.Equal(t, "compensate # if the cancel was meant for this create; if the create is new: `retry`", next)
+}
+
 // A saga reports the root cause of its wait rather than a downstream step.
 func TestExplainer_SagaReportsRootCause(t *testing.T) {
 	t.Parallel()

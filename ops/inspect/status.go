@@ -99,6 +99,9 @@ func unreadable(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, erro
 	c.Next = suggest.RetryDeadLetters("").String() + afterFixHint + "; to give up on them: " + suggest.DismissDeadLetters().Code()
 	records := int64(0)
 	for _, g := range groups {
+		if g.Reason == sagastore.ErrReusedID.Error() { // retrying all of them could repeat calls
+			c.Next = suggest.ListDeadLetters().String() + " # retry only those that the service confirms as new events, and dismiss the rest"
+		}
 		records += g.Count
 		if g.First.Before(c.Since) {
 			c.Since = g.First

@@ -43,6 +43,8 @@ func TestStatus_ReportsFailingSagasAndDeadLetters(t *testing.T) {
 	require.Empty(t, problems())
 	exec("INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers) VALUES ('t', 0, 7, 'no header id', '[]')")
 	require.Regexp(t, `^1 record could not be read since .*: no header id ebb dlq retry --reason TEXT # after fixing`, problems()[0])
+	exec("UPDATE ebb.dead_letters SET reason = $1", sagastore.ErrReusedID.Error())
+	require.NotContains(t, problems()[0], "ebb dlq retry", "it could repeat calls")
 }
 
 func TestStatus_ReportsCallsThatStayInDoubt(t *testing.T) {

@@ -150,7 +150,8 @@ func (s *originSearch) fates(ctx context.Context, known losses) ([]fate, error) 
 type trace struct {
 	// stored is set if the event is stored, was applied as a cancel or was erased.
 	stored bool
-	held   bool
+	// held is set if the event awaits an operator's decision, and skipped if that was not to send it.
+	held, skipped bool
 	// deadLetter is the ID of its record's latest dead letter, or 0.
 	deadLetter int64
 	horizon    time.Time
@@ -159,7 +160,8 @@ type trace struct {
 const traceSQL = `SELECT
 	EXISTS (SELECT FROM ebb.events WHERE id = $1 AND type = $4) OR EXISTS (SELECT FROM ebb.erased_payloads WHERE id = $1)
 		OR EXISTS (SELECT FROM ebb.cancels WHERE (aggregate_type, aggregate_id, event_id) = ($2, $3, $1)),
-	EXISTS (SELECT FROM ebb.held_events WHERE (aggregate_type, aggregate_id, event_id) = ($2, $3, $1)),
+	EXISTS (SELECT FROM ebb.held_events WHERE (aggregate_type, aggregate_id, event_id, resolution) = ($2, $3, $1, '')),
+	EXISTS (SELECT FROM ebb.held_events WHERE (aggregate_type, aggregate_id, event_id, resolution) = ($2, $3, $1, 'skipped')),
 	(SELECT coalesce(max(id), 0) FROM ebb.dead_letters WHERE (topic, partition, record_offset, topic_id) = ($5, $6, $7, $8)),
 	horizon
 FROM ebb.retention`
@@ -167,7 +169,7 @@ FROM ebb.retention`
 func (s *originSearch) readTrace(ctx context.Context, seen sighting) (t trace, err error) {
 	at := seen.label.Origin
 	err = s.Pool.QueryRow(ctx, traceSQL, [16]byte(seen.ID), s.source.Aggregate, seen.Key, seen.label.Type,
-		at.Topic, at.Partition, at.Offset, seen.topicID).Scan(&t.stored, &t.held, &t.deadLetter, &t.horizon)
+		at.Topic, at.Partition, at.Offset, seen.topicID).Scan(&t.stored, &t.held, &t.skipped, &t.deadLetter, &t.horizon)
 	if err != nil {
 		return t, fmt.Errorf("find event: %w", err)
 	}
@@ -183,6 +185,8 @@ func (s *originSearch) fateOf(seen sighting, t trace, known losses) fate {
 		return fate{why: fmt.Sprintf("is dead letter %d", t.deadLetter), next: suggest.ShowDeadLetter(t.deadLetter).String(), expected: true}
 	case t.held:
 		return fate{why: "was held by a recovery", next: suggest.Recover(source).DryRun().String()}
+	case t.skipped:
+		return fate{why: "was held by a recovery, and an operator chose never to send it", expected: true}
 	case s.Store.Excuses(source, name):
 		return fate{why: "needs no delivery: it is listed under ignore in " + s.source.File + ", or belongs to another source", expected: true}
 	case !s.Store.Handles(source, name):

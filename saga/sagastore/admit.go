@@ -155,7 +155,7 @@ func (u *unitOfWork) admitEvent(ctx context.Context, rec *Record, plan []saga.Pl
 	case undecided:
 		return rec.reject(ErrNotComparable)
 	case m == ReusedID:
-		return rec.reject(errReusedID)
+		return rec.reject(ErrReusedID)
 	}
 	switch old, err := u.mayBeHistory(ctx, e, plan); {
 	case err != nil:

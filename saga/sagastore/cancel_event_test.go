@@ -190,7 +190,7 @@ func TestCancel_BeforeAnyCreateParksTheCreate(t *testing.T) {
 	h.publish(hotelEvent{id: 1, eventType: "Canceled", booking: "bk"})
 	h.publish(hotelEvent{id: 2, eventType: "Placed", booking: "bk"})
 	h.consume("pay")
-	require.Contains(t, h.saga(2).Attention, "canceled before it was created")
+	require.Contains(t, h.saga(2).Attention, "cancel arrived before this create")
 	require.Empty(t, h.claim("pay"))
 	require.NoError(t, h.Retry(t.Context(), eventID(2), "pay", saga.Do, Action{Who: "anna", Reason: "test"}))
 	h.do("pay", succeeded)

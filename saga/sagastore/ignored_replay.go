@@ -98,7 +98,7 @@ func (u *unitOfWork) replayIgnored(ctx context.Context, rec *Record, holds known
 	case e.NoPayload != nil:
 		return rec.reject(e.NoPayload)
 	case admission.Match == ReusedID:
-		return rec.reject(errReusedID)
+		return rec.reject(ErrReusedID)
 	case admission.Reordered:
 		return rec.reject(errUnordered)
 	case admitted == nil:

@@ -16,7 +16,8 @@ import (
 // Reasons why an event with a known ID becomes a dead letter. The ID determines the idempotency
 // keys, so the event cannot be sent under it.
 var (
-	errReusedID = errors.New("event ID is already used by an event with other content; a redrive sends this one as a new event, " +
+	// ErrReusedID reports an event that is either new or an updated copy of a stored one.
+	ErrReusedID = errors.New("event ID is already used by an event with other content; a redrive sends this one as a new event, " +
 		"which repeats the calls if it is the same event with an updated payload")
 	// ErrNotComparable reports an event that may or may not be a copy of a stored one.
 	ErrNotComparable = errors.New("event ID is already used, and the two payloads cannot be compared until both can be decoded")
