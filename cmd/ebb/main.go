@@ -23,6 +23,7 @@ import (
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/internal/timetext"
 	"github.com/ebbline/ebb/ops/apply"
+	"github.com/ebbline/ebb/ops/recovery"
 )
 
 type cli struct {
@@ -168,6 +169,7 @@ func newParser(c *cli, stdout, stderr io.Writer, exit func(status int)) (*kong.K
 		kong.Vars{
 			"version": "ebb " + version(), "sources": apply.SourceDir, "destinations": apply.DestinationDir,
 			"connector": "[NAMESPACE-]" + names.Default.Connector(),
+			"in_flight": recovery.DefaultInFlight.String(),
 			"slot":      "[NAMESPACE_]" + names.Default.Slot(), "times": "1d, '2h ago', 09:00 or 2026-12-24 (UTC)",
 		},
 	)

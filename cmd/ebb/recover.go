@@ -28,7 +28,7 @@ type recoverCmd struct {
 	NothingLost bool          `help:"Assert that no commits were lost, as after a planned switchover, so no step is in doubt. Rejected if Kafka shows otherwise." xor:"loss,stopped"`
 	AcceptLoss  bool          `help:"Acknowledge the listed losses and let services resume. Applies to Ebb's own database unless --source is set." xor:"loss,dry"`
 	Takeover    bool          `help:"Take over Kafka from another installation or a running copy of this database, causing its services to stop."`
-	InFlight    time.Duration `help:"Maximum time that a sent request can remain in flight." default:"2m"`
+	InFlight    time.Duration `help:"Maximum time that a sent request can remain in flight." default:"${in_flight}"`
 
 	bar *progressBar
 }

@@ -124,7 +124,10 @@ func printManualSteps(w io.Writer, steps []recovery.ManualStep) {
 func (c *recoverCmd) printSource(w io.Writer, s *recovery.StreamResult) {
 	if len(s.Reasons) > 0 {
 		fmt.Fprintf(w, "source %s: %s\n", s.Source, strings.Join(s.Reasons, "; "))
-	} else if s.Err() == nil {
+	}
+	if s.Released+s.Skipped > 0 {
+		fmt.Fprintf(w, "source %s: %d held events released, %d skipped\n", s.Source, s.Released, s.Skipped)
+	} else if len(s.Reasons) == 0 && s.Err() == nil {
 		fmt.Fprintf(w, "source %s: nothing to recover\n", s.Source)
 	}
 	if s.Planned {
@@ -206,7 +209,7 @@ func printComparison(w io.Writer, c *audit.Report) {
 	rows := [][]string{}
 	for _, m := range c.Missing[:min(maxPrintedRows, len(c.Missing))] {
 		note := "lost"
-		if m.Deleted {
+		if m.Expired {
 			note = "past Kafka retention"
 		}
 		written := "unknown"

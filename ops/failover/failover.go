@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
@@ -17,9 +16,6 @@ import (
 	"github.com/ebbline/ebb/saga/service"
 	"github.com/ebbline/ebb/sources"
 )
-
-// inFlight is the default of `ebb recover --in-flight`.
-const inFlight = 2 * time.Minute
 
 // Config configures a Recoverer.
 type Config struct {
@@ -110,6 +106,12 @@ func (r *Recoverer) recoverDatabase(ctx context.Context, cfg recovery.Config) er
 		return nil
 	}
 	cfg.Reason = "failover to " + state.Server.String()
+	if cfg.Connect != nil { // before the costly dry run, because this is repeated while Kafka Connect is down
+		cfg.Connector, err = recovery.FindConnector(ctx, cfg.Connect, r.cfg.Connector)
+		if err != nil {
+			return err
+		}
+	}
 	if r.cfg.Lossless {
 		cfg.NothingLost, err = declarationApplies(ctx, relay.Config{Env: cfg.Env})
 		if err != nil {
@@ -124,12 +126,6 @@ func (r *Recoverer) recoverDatabase(ctx context.Context, cfg recovery.Config) er
 	}
 	if err != nil {
 		return err
-	}
-	if cfg.Connect != nil {
-		cfg.Connector, err = recovery.FindConnector(ctx, cfg.Connect, r.cfg.Connector)
-		if err != nil {
-			return err
-		}
 	}
 	cfg.Logger.InfoContext(ctx, "recovering the database after a failover", "server", state.Server.String(), "lossless", cfg.NothingLost)
 	out, err := recovery.Run(ctx, cfg)
@@ -186,7 +182,7 @@ func (r *Recoverer) withRecovery(ctx context.Context, source string, f func(reco
 	}
 	return f(recovery.Config{
 		Env: s.Env, Store: s.Store, Codec: s.Codec, Connect: r.cfg.Connect,
-		InFlight: inFlight, Automatic: true, Who: "monitor", Reason: "failover",
+		InFlight: recovery.DefaultInFlight, Automatic: true, Who: "monitor", Reason: "failover",
 		Stream: republish.Config{Env: s.Env, Store: s.Store, Decoder: s.Codec, Sources: set, Topics: r.cfg.Topics},
 	})
 }

@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/internal/heartbeat"
+	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/internal/suggest"
 )
 
@@ -119,9 +121,15 @@ func (c *Connector) resume(ctx context.Context, cfg Config, source string) error
 	}
 	ctx, cancel := context.WithTimeout(ctx, connector.TransitionTimeout)
 	defer cancel()
-	if _, err := connector.RestartOrResume(ctx, c.client, c.Name); err != nil {
-		return fmt.Errorf("resume connector %s: %w; run %s", c.Name, err, suggest.RestartConnector(source).Code())
+	// The gaps are closed, so no later recovery would resume the connector.
+	for {
+		_, err := connector.RestartOrResume(ctx, c.client, c.Name)
+		if err == nil {
+			c.State = connector.Running
+			return nil
+		}
+		if !sleep.For(ctx, time.Second) {
+			return fmt.Errorf("resume connector %s: %w; run %s", c.Name, err, suggest.RestartConnector(source).Code())
+		}
 	}
-	c.State = connector.Running
-	return nil
 }

@@ -20,7 +20,7 @@ func (c Config) action() sagastore.Action {
 func (out *StreamResult) settleHeld(ctx context.Context, cfg Config) {
 	var err error
 	if out.Finished || out.HeldCount == 0 { // otherwise the decisions are about rows that are not stored yet
-		err = republish.DecideHeld(ctx, cfg.Stream, out.Source, cfg.action(), cfg.DryRun)
+		err = out.DecideHeld(ctx, cfg.Stream, out.Source, cfg.action(), cfg.DryRun)
 	}
 	err = cmp.Or(err, out.ListHeld(ctx, cfg.Store, out.Source, out.Finished))
 	if err != nil {

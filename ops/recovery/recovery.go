@@ -21,6 +21,9 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
+// DefaultInFlight is the value of Config.InFlight unless an operator gives another.
+const DefaultInFlight = 2 * time.Minute
+
 // Config configures a Recovery. Its dependencies are required unless noted otherwise.
 type Config struct {
 	process.Env

@@ -140,7 +140,7 @@ func (r *Recovery) recoverSources(ctx context.Context) (out []*StreamResult, err
 		if err != nil {
 			return nil, err
 		}
-		if len(s.Reasons) > 0 || s.Err() != nil {
+		if len(s.Reasons) > 0 || s.Released+s.Skipped > 0 || s.Err() != nil {
 			out = append(out, s)
 		}
 	}

@@ -58,6 +58,8 @@ CREATE TEMP TABLE exclusions (key bytea);`
 type comparison struct {
 	db     scratch
 	outbox cdc.Outbox
+	// survivedUntil is a record time before which no event can have been lost with its commit, or zero.
+	survivedUntil time.Time
 	// snapshot is the session in which the rows were read. Its transaction stays open, so that they can
 	// be sent even if the service updates or prunes them meanwhile.
 	snapshot *pgx.Conn

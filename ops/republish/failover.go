@@ -4,10 +4,30 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/ops/audit"
 )
+
+// survivedUntil returns a record time before which a failover cannot have lost the commit of an event, or
+// zero. The new primary's history shows whether it has the WAL that was streamed by then. Without this
+// bound, every event whose row the service has ever deleted could be taken for lost.
+func (s *Stream) survivedUntil(ctx context.Context) time.Time {
+	was := s.outbox.Record
+	if !s.outbox.Server.Succeeds(was.Server) || was.StreamedUntil.IsZero() || s.outbox.Gaps.Has(cdc.RowsVanished) {
+		return time.Time{}
+	}
+	history, err := cdc.ReadHistory(ctx, s.relay.DSN, s.outbox.Server)
+	if err != nil {
+		s.Report.note("rows that the service has deleted may be listed as lost: %s", err)
+		return time.Time{}
+	}
+	if history.Lacks(cdc.Position{Server: was.Server, LSN: was.Confirmed}) {
+		return time.Time{}
+	}
+	return was.StreamedUntil.Add(-audit.MaxClockSkew)
+}
 
 // survivedFailover reports whether a source has failed over with its slot and with every commit that
 // reached Kafka. The slot then holds all rows that are still to be sent. Unlike a comparison, this reads

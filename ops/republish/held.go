@@ -119,10 +119,10 @@ func (c *comparison) storeHeld(ctx context.Context, cfg Config, since time.Time)
 // holdBatchSize is the number of held events that one transaction stores. It locks their aggregates.
 const holdBatchSize = 100
 
-// DecideHeld applies cfg.Decisions to the stored held events of a source. It decides each aggregate
-// atomically, and changes nothing if the decisions name an unknown event or cover an aggregate only in
-// part. With dryRun, it only checks that.
-func DecideHeld(ctx context.Context, cfg Config, source string, by sagastore.Action, dryRun bool) error {
+// DecideHeld applies cfg.Decisions to the stored held events of a source, and counts them in the plan. It
+// decides each aggregate atomically, and changes nothing if the decisions name an unknown event or cover an
+// aggregate only in part. With dryRun, it only checks that.
+func (p *Plan) DecideHeld(ctx context.Context, cfg Config, source string, by sagastore.Action, dryRun bool) error {
 	if len(cfg.Release) == 0 && !cfg.SkipHeld {
 		return nil
 	}
@@ -141,6 +141,8 @@ func DecideHeld(ctx context.Context, cfg Config, source string, by sagastore.Act
 		if err := cfg.Store.DecideHeld(ctx, d, by); err != nil {
 			return fmt.Errorf("%s: %w", d.Aggregate, err)
 		}
+		p.Released += len(d.Release)
+		p.Skipped += len(d.Skip)
 	}
 	return nil
 }

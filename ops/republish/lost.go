@@ -119,9 +119,10 @@ func (c *comparison) countLosses(ctx context.Context, restored bool) (l losses, 
 	}
 	restored = restored || l.reused.total > 0
 	var hasPrior bool
-	var firstKept, lastKept int64
-	err = c.db.QueryRow(ctx, "SELECT "+priorRowSQL+", coalesce(min(event_n), 0), coalesce(max(event_n), 0) FROM pg_temp.matches",
-		c.outbox.Spec.Aggregate).Scan(&hasPrior, &firstKept, &lastKept)
+	var firstKept, lastKept, lastSurvived int64
+	err = c.db.QueryRow(ctx, "SELECT "+priorRowSQL+`, coalesce(min(event_n), 0), coalesce(max(event_n), 0),
+		(SELECT coalesce(max(n), 0) FROM pg_temp.events WHERE at < $2) FROM pg_temp.matches`,
+		c.outbox.Spec.Aggregate, c.survivedUntil).Scan(&hasPrior, &firstKept, &lastKept, &lastSurvived)
 	if err != nil {
 		return l, err
 	}
@@ -134,6 +135,7 @@ func (c *comparison) countLosses(ctx context.Context, restored bool) (l losses, 
 	case !hasPrior:
 		l.after = firstKept
 	}
+	l.after = max(l.after, lastSurvived)
 	var intactUntil pgtype.Timestamptz
 	err = c.db.QueryRow(ctx, `WITH lost AS (SELECT count(*), min(n) AS first FROM pg_temp.events e WHERE n > $1 AND `+missingSQL+`)
 		SELECT count, (SELECT max(at) FROM pg_temp.events JOIN pg_temp.matches ON event_n = n WHERE coalesce(n < first, true)) FROM lost`,

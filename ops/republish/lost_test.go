@@ -61,8 +61,10 @@ func TestComparison_FindLosses(t *testing.T) {
 	for name, c := range map[string]struct {
 		events          string // oldest first: k is in the table, - is not, a is an accepted loss, and ? has no IDs
 		prior, restored bool
+		survived        int64 // the number of events whose commits are known to have survived
 		lost            string
 	}{
+		"deleted before a failover":       {events: "k--k-", restored: true, survived: 3, lost: "4"},
 		"pruned":                          {events: "--kk", restored: true},
 		"pruned and restored":             {events: "--kk--", restored: true, lost: "45"},
 		"restore without other evidence":  {events: "-kk--", lost: "34"},
@@ -91,6 +93,7 @@ func TestComparison_FindLosses(t *testing.T) {
 			if c.prior {
 				f.addPriorRow(true)
 			}
+			f.survivedUntil = time.Unix(c.survived, 0)
 			require.NoError(t, f.match(t.Context()))
 			found, err := f.findLosses(t.Context(), c.restored)
 			require.NoError(t, err)

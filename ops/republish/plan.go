@@ -48,6 +48,9 @@ type Plan struct {
 	// them, those of each aggregate in their most likely order.
 	HeldCount int         `json:"heldCount"`
 	Held      []ListedRow `json:"held"`
+	// Released and Skipped count the held events on which this run has applied an operator's decision.
+	Released int `json:"released"`
+	Skipped  int `json:"skipped"`
 	// InDoubtCount counts the rows that may have been sent in a lost period, and InDoubt lists up to
 	// [MaxListed] of them. See [sagastore.LostPeriod].
 	InDoubtCount int         `json:"inDoubtCount"`
@@ -161,7 +164,7 @@ func (p *Plan) findHoldReason(rows []row) (reason string) {
 		if r.stored {
 			// The earlier row is being backfilled or was a dead letter, or the stream continued after the gap.
 			if several && (prev.Prior || prev.unmapped || o.Gaps.Unbounded()) && !o.Versioned() {
-				reason = cmp.Or(reason, "a later event of the aggregate has been processed")
+				reason = cmp.Or(reason, "a later event of the aggregate has been processed: "+r.Type)
 			}
 			continue
 		}

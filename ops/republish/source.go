@@ -67,6 +67,7 @@ func (s *Stream) findLosses(ctx context.Context, c *comparison, horizon time.Tim
 	if s.spec.Outbox.RowsDeleted() {
 		return s.findDeletedPeriods(ctx, c, horizon)
 	}
+	c.survivedUntil = s.survivedUntil(ctx)
 	sequence, last, err := s.sequence(ctx)
 	if err != nil {
 		return err
