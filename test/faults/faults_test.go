@@ -19,6 +19,7 @@ var (
 	scheduleCount = flag.Int("schedules", 3, "`number` of schedules, with consecutive seeds")
 	overlap       = flag.Int("overlap", 2, "`number` of faults in a schedule")
 	healthyFor    = flag.Duration("healthy", 10*time.Second, "`duration` of the healthy run")
+	debeziumImage = flag.String("debezium", "", "stream with this Kafka Connect `image` instead of the relay; requires Docker on Linux")
 	patience      = flag.Duration("patience", 2*time.Minute, "longest `duration` of a wait, which covers several of Ebb's deadlines in a row")
 )
 
@@ -59,8 +60,8 @@ func TestOverlap(t *testing.T) {
 	}
 }
 
-// TestHealthy takes bookings continuously, with routine maintenance in between. Status must report
-// nothing at any time.
+// TestHealthy takes bookings continuously, with routine maintenance in between. Status must never
+// report a loss, and must be clean at the end.
 func TestHealthy(t *testing.T) {
 	skipUnlessEnabled(t)
 	t.Parallel()

@@ -31,13 +31,21 @@ var testdata embed.FS
 
 // The services of an installation.
 const (
-	relay       = "relay"
+	reader      = "relay" // or Kafka Connect in its place
 	consumer    = "consumer"
 	compensator = "compensator"
 	monitor     = "monitor"
 )
 
-var allServices = []string{relay, consumer, compensator, monitor}
+var allServices = []string{reader, consumer, compensator, monitor}
+
+// ebbServices returns the services that are ebb processes.
+func ebbServices() []string {
+	if *debeziumImage != "" {
+		return []string{consumer, compensator, monitor}
+	}
+	return allServices
+}
 
 // partitions is the partition count of the topics.
 const partitions = 2
@@ -49,15 +57,24 @@ const restartDelay = 2 * time.Second
 type stream struct {
 	cluster  *testkit.Cluster
 	proxy    *testkit.TCPProxy // between Ebb and the cluster
+	dsn      string            // through the proxy
 	database string
 	table    string
 	topics   []string
 	readers  []string // the services that consume the topics
 }
 
+// process is a program that can be started again.
+type process interface {
+	Launch(env ...string)
+	Running() bool
+	Signal(syscall.Signal)
+	Kill()
+}
+
 // service is a process that is restarted when it exits, as under an orchestrator.
 type service struct {
-	*harness.Process
+	process
 	holds   int // reasons to keep it stopped
 	started time.Time
 }
@@ -134,6 +151,7 @@ func migrate(ctx context.Context, dsn string) error {
 func (in *installation) connectThroughProxy(s *stream, variable string) {
 	proxy, dsn := testkit.ProxyDSN(in.t, s.cluster.DSN(s.database))
 	s.proxy = proxy
+	s.dsn = dsn
 	in.env = append(in.env, variable+"="+dsn)
 }
 
@@ -171,9 +189,12 @@ func (in *installation) startRegistry() {
 // start sets Ebb up and starts its services.
 func (in *installation) start() {
 	in.mustRun("admin", "migrate", "--partitions", strconv.Itoa(partitions))
+	if *debeziumImage != "" {
+		in.startWorker()
+	}
 	in.mustRun("apply", "--partitions", strconv.Itoa(partitions))
-	for _, name := range allServices {
-		in.services[name] = &service{Process: harness.StartCommand(in.t, []string{"run", name}, in.env...), started: time.Now()}
+	for _, name := range ebbServices() {
+		in.services[name] = &service{process: harness.StartCommand(in.t, []string{"run", name}, in.env...), started: time.Now()}
 	}
 }
 
@@ -268,8 +289,7 @@ func (in *installation) stopServices(names ...string) (release func()) {
 }
 
 func (in *installation) restartExitedServices() {
-	for _, name := range allServices {
-		s := in.services[name]
+	for _, s := range in.services {
 		if s.holds == 0 && !s.Running() && time.Since(s.started) > restartDelay {
 			s.started = time.Now()
 			s.Launch()

@@ -99,6 +99,11 @@ func (in *installation) deleteTopics(topics ...string) {
 	require.NoError(in.t, err)
 }
 
+func (in *installation) alterTopic(topic, name, value string) {
+	_, err := in.kafka.AlterTopicConfigs(testkit.Context(in.t), []kadm.AlterConfig{{Name: name, Value: &value}}, topic)
+	require.NoError(in.t, err)
+}
+
 func deleteTopics(in *installation, s *stream) func() {
 	in.deleteTopics(s.topics...)
 	return nil

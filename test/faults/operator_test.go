@@ -57,7 +57,7 @@ func (f finding) commands() [][]string {
 func (o *operator) mayFix(f finding, resumed bool) bool {
 	commands := f.commands()
 	if o.harm == repairable {
-		return len(commands) > 0 || f.Fix.SQL != "" || f.concernsFiles()
+		return len(commands) > 0 || f.Fix.SQL != "" || alterTopicPattern.MatchString(f.Fix.Note) || f.concernsFiles()
 	}
 	forgetsProcess := len(commands) > 0 && slices.Equal(commands[0], []string{"status", "--prune"})
 	reviewsFailover := f.Code == "failover.unreviewed" && resumed
@@ -76,6 +76,10 @@ func (o *operator) fix(f finding) {
 		o.answerParkedSteps()
 		return
 	}
+	if f.Code == "dlq.open" {
+		o.retryDeadLetters(f)
+		return
+	}
 	if f.concernsFiles() && len(o.corrections) > 0 {
 		o.record("the operator corrects the files")
 		for _, correct := range o.corrections {
@@ -86,9 +90,24 @@ func (o *operator) fix(f finding) {
 	if f.Fix.SQL != "" {
 		o.runSQL(f)
 	}
+	if match := alterTopicPattern.FindStringSubmatch(f.Fix.Note); match != nil {
+		o.record("$ %s", match[0])
+		o.alterTopic(match[1], match[2], match[3])
+	}
 	for _, command := range f.commands() {
 		o.follow(command, f.Fix.Note)
 	}
+}
+
+// retryDeadLetters dismisses the dead letters only if Ebb has said to republish their rows instead.
+func (o *operator) retryDeadLetters(f finding) {
+	o.t.Helper()
+	report := o.runAndRecord(o.complete(f.Fix.Args)...).output()
+	if !strings.Contains(strings.Join(strings.Fields(report), " "), "then dismiss the dead letter") {
+		return
+	}
+	o.follow(commandsIn(report)[0], report)
+	o.follow(commandsIn(f.Fix.Note)[0], f.Fix.Note)
 }
 
 func (o *operator) runSQL(f finding) {
@@ -99,6 +118,8 @@ func (o *operator) runSQL(f finding) {
 	o.record("%s=# %s", s.database, f.Fix.SQL)
 	s.cluster.Exec(s.database, strings.Split(f.Fix.SQL, "\n")...)
 }
+
+var alterTopicPattern = regexp.MustCompile(`kafka-configs --alter --entity-type topics --entity-name (\S+) --add-config ([\w.]+)=([\w-]+)`)
 
 var stopServicesPattern = regexp.MustCompile(`(?i)stop(ping)? (all|the|Ebb's) services`)
 
@@ -112,7 +133,7 @@ func (o *operator) follow(args []string, advice string) {
 		if !stopped && stopServicesPattern.MatchString(advice) {
 			o.record("the operator stops the services")
 			stopped = true
-			defer o.stopServices(allServices...)()
+			defer o.stopServices(ebbServices()...)()
 		}
 		r := o.runAndRecord(o.complete(args)...)
 		advice = r.output()

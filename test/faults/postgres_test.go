@@ -34,24 +34,24 @@ func onPublication(s *stream, statement string) {
 	END $do$`, statement))
 }
 
-// withUnreadWAL stops the relay, and damages the slot once it holds events.
+// withUnreadWAL stops the reader, and damages the slot once it holds events.
 func withUnreadWAL(in *installation, s *stream, damage string) (end func()) {
 	if s == in.source {
-		release := in.stopServices(relay)
+		release := in.stopServices(reader)
 		return func() {
 			in.onSlot(s, damage)
 			release()
 		}
 	}
-	// Ebb writes to its own outbox only after the source's events have passed the relay.
+	// Ebb writes to its own outbox only after the source's events have been streamed.
 	releaseConsumer := in.stopServices(consumer)
 	return func() {
 		in.reach("published bookings", in.unpublished)
-		releaseRelay := in.stopServices(relay)
+		releaseReader := in.stopServices(reader)
 		releaseConsumer()
 		in.reach("calls for the bookings", in.uncalled)
 		in.onSlot(s, damage)
-		releaseRelay()
+		releaseReader()
 	}
 }
 
@@ -200,7 +200,7 @@ func dropSlotDuringOverlap(in *installation) func() {
 
 // dropSlotAndPrune loses a booking for good: the service prunes a row that never reached Kafka.
 func dropSlotAndPrune(in *installation) func() {
-	release := in.stopServices(relay)
+	release := in.stopServices(reader)
 	var b *booking
 	in.hotel.commit(func(tx pgx.Tx) { b = in.hotel.place(tx, false) })
 	b.final = true

@@ -1,0 +1,80 @@
+package faults
+
+import (
+	"crypto/rand"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os/exec"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+// worker is a Kafka Connect worker in a container. It shares the host's network, so it reaches the
+// servers through the same proxies as Ebb does.
+type worker struct {
+	*harness.Process // docker run, which forwards all signals but SIGKILL
+	container        string
+}
+
+func (w worker) Kill() {
+	_ = exec.Command("docker", "rm", "--force", w.container).Run() // fails if the container has exited
+	w.Process.Kill()
+}
+
+// startWorker makes Debezium the reader of both streams.
+func (in *installation) startWorker() {
+	port := strconv.Itoa(testkit.Port(in.t))
+	address := "http://127.0.0.1:" + port
+	w := worker{container: "ebb-faults-" + strings.ToLower(rand.Text())}
+	args := []string{"run", "--rm", "--network", "host", "--name", w.container}
+	for _, variable := range in.workerVariables(address, port) {
+		args = append(args, "--env", variable)
+	}
+	w.Process = harness.StartProgram(in.t, "docker", append(args, *debeziumImage))
+	in.t.Cleanup(w.Kill)
+	in.services[reader] = &service{process: w, started: time.Now()}
+	in.env = append(in.env, "EBB_CONNECT_URL="+address)
+	in.waitFor("Kafka Connect did not start", func() string {
+		resp, err := http.Get(address + "/connectors")
+		if err != nil {
+			return err.Error()
+		}
+		defer resp.Body.Close()
+		if resp.StatusCode != http.StatusOK {
+			return resp.Status
+		}
+		return ""
+	})
+}
+
+// workerVariables returns the settings of docker-compose.yml, adapted to the installation's servers.
+func (in *installation) workerVariables(address, port string) []string {
+	own, err := url.Parse(in.own.dsn)
+	require.NoError(in.t, err)
+	source, err := url.Parse(in.source.dsn)
+	require.NoError(in.t, err)
+	ownPassword, _ := own.User.Password()
+	sourcePassword, _ := source.User.Password()
+	variables := []string{
+		"BOOTSTRAP_SERVERS=" + in.kafkaProxy.Addr(), "GROUP_ID=connect",
+		"CONNECT_LISTENERS=" + address, "ADVERTISED_HOST_NAME=127.0.0.1", "ADVERTISED_PORT=" + port,
+		"OFFSET_FLUSH_INTERVAL_MS=1000", "CONNECT_SCHEDULED_REBALANCE_MAX_DELAY_MS=0",
+		"CONNECT_PLUGIN_DISCOVERY=service_load", "LOG_LEVEL=WARN", "JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1",
+		"CONNECT_CONFIG_PROVIDERS=env", "CONNECT_CONFIG_PROVIDERS_ENV_CLASS=org.apache.kafka.common.config.provider.EnvVarConfigProvider",
+		"EBB_CDC_HOST=" + own.Hostname(), "EBB_CDC_PORT=" + own.Port(), "EBB_CDC_DATABASE=" + in.own.database, "EBB_CDC_SSLMODE=disable",
+		"EBB_CDC_USER=" + own.User.Username(), "EBB_CDC_PASSWORD=" + ownPassword, "EBB_CDC_PASSWORD_BOOKING=" + sourcePassword,
+	}
+	for _, topic := range []string{"CONFIG", "OFFSET", "STATUS"} {
+		variables = append(variables,
+			fmt.Sprintf("%s_STORAGE_TOPIC=connect-%s", topic, strings.ToLower(topic)),
+			fmt.Sprintf("CONNECT_%s_STORAGE_REPLICATION_FACTOR=1", topic))
+	}
+	return append(variables, "CONNECT_OFFSET_STORAGE_PARTITIONS=1", "CONNECT_STATUS_STORAGE_PARTITIONS=1")
+}
