@@ -104,24 +104,42 @@ func printRow(w io.Writer, row []string, widths []int) {
 	}
 }
 
-// wrapText splits text into lines of at most width characters, at spaces where it can.
+// wrapText splits text into lines of at most width characters, at spaces where it can. A quoted
+// command stays in one piece even if it is wider, so that it can be copied.
 func wrapText(text string, width int) []string {
 	var lines []string
 	rest := []rune(text)
 	for len(rest) > width {
-		end := width
-		for end > 0 && rest[end] != ' ' {
-			end--
-		}
-		next := end + 1
-		if end == 0 {
-			end = width
-			next = width
+		end := lineEnd(rest, width)
+		if end == len(rest) {
+			break
 		}
 		lines = append(lines, string(rest[:end]))
-		rest = rest[next:]
+		rest = rest[end:]
+		if rest[0] == ' ' {
+			rest = rest[1:]
+		}
 	}
 	return append(lines, string(rest))
+}
+
+// lineEnd returns the length of the first line of a text that is longer than width.
+func lineEnd(text []rune, width int) int {
+	lastSpace := 0
+	commandEnd := 0
+	for i := 0; i <= width; i++ {
+		switch {
+		case text[i] == ' ':
+			lastSpace = i
+		case strings.HasPrefix(string(text[i:min(i+5, len(text))]), "`ebb "):
+			i += slices.Index(text[i+1:], '`') + 1
+			commandEnd = i + 1
+		}
+	}
+	if lastSpace > 0 {
+		return lastSpace
+	}
+	return max(width, commandEnd)
 }
 
 func longestWord(text string) (n int) {

@@ -64,3 +64,11 @@ func TestListCommands_FitAndStartWithID(t *testing.T) {
 		require.True(t, strings.HasPrefix(rows, test.first), stdout)
 	}
 }
+
+func TestWrapText_KeepsCommandsWhole(t *testing.T) {
+	t.Parallel()
+	require.Equal(t, []string{"first run", "`ebb recover --source booking`", "and wait"},
+		wrapText("first run `ebb recover --source booking` and wait", 12))
+	require.Equal(t, []string{"run", "`ebb recover --dry-run`"}, wrapText("run `ebb recover --dry-run`", 12))
+	require.Equal(t, []string{"`ebb is not", "closed"}, wrapText("`ebb is not closed", 12))
+}
