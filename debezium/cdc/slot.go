@@ -104,3 +104,7 @@ func DisconnectReader(ctx context.Context, db pgsession.Execer, name string) (fo
 	}
 	return tag.RowsAffected() > 0, nil
 }
+
+// SlotHorizonsSQL selects the name of each replication slot on the server, including those that are not
+// Ebb's, and the oldest transaction whose rows it keeps VACUUM from removing.
+const SlotHorizonsSQL = "SELECT slot_name, xmin FROM pg_replication_slots"

@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/internal/loop"
 	"github.com/ebbline/ebb/internal/pgsession"
-	"github.com/ebbline/ebb/internal/sleep"
 )
 
 // Check is [cdc.Check] with the evidence in Kafka: the position in the state topic, and the records
@@ -152,16 +152,23 @@ func (c Config) reject(ctx context.Context, a cdc.Assessment) error {
 // gapInterval is how often a streaming relay looks for gaps that others have stored.
 const gapInterval = 2 * time.Second
 
-// awaitGap reports whether the stream got a gap that stops it before ctx was canceled.
-func (c Config) awaitGap(ctx context.Context) bool {
-	for c.Pool != nil && sleep.For(ctx, gapInterval) {
-		// A failed read is no evidence, and a source's stream does not need Ebb's database.
-		open, err := cdc.OpenGaps(ctx, c.Pool)
-		if err == nil && len(open.Of(c.Stream().Source()).Stopping()) > 0 {
-			return true
-		}
+// watchGaps calls interrupt when the stream has a gap that stops it. It runs until ctx is canceled.
+func (c Config) watchGaps(ctx context.Context, interrupt func()) {
+	if c.Pool == nil {
+		return
 	}
-	return false
+	// A failed read is no evidence, and a source's stream does not need Ebb's database.
+	polls := loop.Loop{Name: "look for gaps", Interval: gapInterval, Timeout: time.Minute, WaitFirst: true, LogOnly: true, Logger: c.Logger}
+	polls.Run(ctx, func(ctx context.Context) error {
+		open, err := cdc.OpenGaps(ctx, c.Pool)
+		if err != nil {
+			return err
+		}
+		if len(open.Of(c.Stream().Source()).Stopping()) > 0 {
+			interrupt()
+		}
+		return nil
+	})
 }
 
 // ebbDatabase returns Pool as an interface that is nil if Pool is.

@@ -127,11 +127,7 @@ func (s *stream) run(ctx context.Context) error {
 		}
 		confirmed <- err
 	}()
-	go func() {
-		if s.engine.relay.cfg.awaitGap(confirmCtx) {
-			interrupt() // the next connection is rejected
-		}
-	}()
+	go s.engine.relay.cfg.watchGaps(confirmCtx, interrupt) // the next connection is rejected
 	go func() {
 		select {
 		case <-s.engine.failed:

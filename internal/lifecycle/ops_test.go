@@ -47,7 +47,6 @@ func TestOps_ReportsFailingChecks(t *testing.T) {
 	require.Contains(t, w.Body.String(), "go_goroutines")
 }
 
-// API clients see readiness but not database errors.
 func TestOps_FailsLivenessWhileALoopIsStuck(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -69,6 +68,7 @@ func TestOps_FailsLivenessWhileALoopIsStuck(t *testing.T) {
 	})
 }
 
+// API clients see readiness but not database errors.
 func TestOps_StatusOmitsDetails(t *testing.T) {
 	t.Parallel()
 	o := NewOps()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/pgsession"
 )
 
@@ -31,7 +32,7 @@ FROM (
 			THEN age(backend_xmin) END)
 	FROM pg_stat_activity WHERE usesysid IS NOT NULL AND pid <> pg_backend_pid() AND pid NOT IN (SELECT pid FROM pg_stat_progress_vacuum)
 	UNION ALL SELECT 'prepared', gid, owner::text, database::text, '', prepared, age(transaction) FROM pg_prepared_xacts
-	UNION ALL SELECT 'slot', slot_name::text, '', '', '', NULL, age(xmin) FROM pg_replication_slots s
+	UNION ALL SELECT 'slot', slot_name::text, '', '', '', NULL, age(xmin) FROM (` + cdc.SlotHorizonsSQL + `) s
 		WHERE NOT EXISTS (SELECT FROM writers WHERE xid = s.xmin)
 ) AS h (kind, name, role, db, app, since, lag) WHERE lag >= $1 ORDER BY lag DESC, name`
 
