@@ -114,6 +114,22 @@ func TestAuditor_FollowsRestartedSequence(t *testing.T) {
 	s.requireGap(cdc.RowsMissing, "lost")
 }
 
+func TestAuditor_DoesNotFollowIDsWhoseSequenceIsBehind(t *testing.T) {
+	t.Parallel()
+	timed := serialID.with("ALTER TABLE trips ADD at timestamptz DEFAULT clock_timestamp()", "time: at")
+	loseRowWithLowID := func(l layout) *service {
+		s := newService(t, l)
+		s.deliver("a")
+		s.audit()
+		s.exec("ALTER SEQUENCE trips_id_seq MINVALUE -1000 RESTART WITH -1000")
+		s.insert("lost")
+		s.audit()
+		return s
+	}
+	loseRowWithLowID(timed).requireGap(cdc.RowsMissing, "lost")
+	require.Equal(t, audit.Unauditable, loseRowWithLowID(serialID).coverage().State)
+}
+
 func TestAuditor_ReportsNoLoss(t *testing.T) {
 	t.Parallel()
 	shared := serialID.with("ALTER TABLE trips ADD kind text DEFAULT 'trip'", "aggregate: kind")

@@ -126,8 +126,15 @@ func chooseOrder(ctx context.Context, db pgsession.Database, l cdc.Layout) (orde
 	byInteger := order{column: id, sqlType: typeInteger}
 	byTime := order{column: l.Spec.Fields.Time.Name, sqlType: l.Columns[l.Spec.Fields.Time.Name]}
 	hasTime := byTime.sqlType == typeTime || byTime.sqlType == typeZoneless
+	increasing := l.Serial()
+	if increasing && (idIndexed || small) {
+		increasing, err = issuesHighestIDs(ctx, db, l)
+		if err != nil {
+			return order{}, err
+		}
+	}
 	switch {
-	case l.Serial() && idIndexed && slices.Contains(facts.sequenced, id):
+	case increasing && idIndexed && slices.Contains(facts.sequenced, id):
 		return byInteger, nil
 	case hasTime && slices.Contains(facts.btree, byTime.column):
 		return byTime, nil
@@ -148,12 +155,27 @@ func chooseOrder(ctx context.Context, db pgsession.Database, l cdc.Layout) (orde
 		return byTime, nil
 	case hasTime:
 		return order{}, needsIndex(l, facts, byTime.column)
-	case l.Serial() && (idIndexed || small):
+	case increasing && (idIndexed || small):
 		return byInteger, nil
-	case l.Serial():
+	case increasing:
 		return order{}, needsIndex(l, facts, id)
 	}
 	return order{}, needsTime(l, facts)
+}
+
+// issuesHighestIDs reports false if the sequence of the ID column is known to be behind the table, as
+// after a restart or the manual insert of a high ID. New rows would then appear behind a cursor. One
+// increment is tolerated, because some clients take a block of IDs for each value.
+func issuesHighestIDs(ctx context.Context, db pgsession.Database, l cdc.Layout) (bool, error) {
+	sql := fmt.Sprintf(`SELECT EXISTS (SELECT FROM pg_sequence WHERE seqrelid = pg_get_serial_sequence($1, $2)::regclass
+		AND CASE WHEN has_sequence_privilege(seqrelid, 'SELECT, USAGE')
+			THEN (SELECT max(%s) FROM %s) > pg_sequence_last_value(seqrelid)::numeric + seqincrement END)`,
+		pgx.Identifier{l.Spec.Fields.ID.Name}.Sanitize(), l.Spec.Outbox.Identifier())
+	var behind bool
+	if err := db.QueryRow(ctx, sql, l.Spec.Outbox.Identifier(), l.Spec.Fields.ID.Name).Scan(&behind); err != nil {
+		return false, fmt.Errorf("compare the IDs of %s with their sequence: %w", l.Spec.Outbox.Table, err)
+	}
+	return !behind, nil
 }
 
 // hasTimedIDs reports whether a table has rows, and all their IDs are UUIDv7. It looks only at the
