@@ -2,7 +2,6 @@ package faults
 
 import (
 	"crypto/rand"
-	"fmt"
 	"net/http"
 	"net/url"
 	"os/exec"
@@ -30,6 +29,7 @@ func (w worker) Kill() {
 
 // startWorker makes Debezium the reader of both streams.
 func (in *installation) startWorker() {
+	in.createWorkerTopics()
 	port := strconv.Itoa(testkit.Port(in.t))
 	address := "http://127.0.0.1:" + port
 	w := worker{container: "ebb-faults-" + strings.ToLower(rand.Text())}
@@ -54,6 +54,14 @@ func (in *installation) startWorker() {
 	})
 }
 
+// createWorkerTopics creates the worker's topics unless they exist. The worker cannot parse the test
+// broker's response when it creates them itself.
+func (in *installation) createWorkerTopics() {
+	compacted := map[string]*string{"cleanup.policy": new("compact")}
+	_, err := in.kafka.CreateTopics(testkit.Context(in.t), 1, 1, compacted, "connect-config", "connect-offset", "connect-status")
+	require.NoError(in.t, err)
+}
+
 // workerVariables returns the settings of docker-compose.yml, adapted to the installation's servers.
 func (in *installation) workerVariables(address, port string) []string {
 	own, err := url.Parse(in.own.dsn)
@@ -62,8 +70,11 @@ func (in *installation) workerVariables(address, port string) []string {
 	require.NoError(in.t, err)
 	ownPassword, _ := own.User.Password()
 	sourcePassword, _ := source.User.Password()
-	variables := []string{
+	return []string{
 		"BOOTSTRAP_SERVERS=" + in.kafkaProxy.Addr(), "GROUP_ID=connect",
+		"CONFIG_STORAGE_TOPIC=connect-config", "OFFSET_STORAGE_TOPIC=connect-offset", "STATUS_STORAGE_TOPIC=connect-status",
+		"CONNECT_CONFIG_STORAGE_REPLICATION_FACTOR=1", "CONNECT_OFFSET_STORAGE_REPLICATION_FACTOR=1",
+		"CONNECT_STATUS_STORAGE_REPLICATION_FACTOR=1",
 		"CONNECT_LISTENERS=" + address, "ADVERTISED_HOST_NAME=127.0.0.1", "ADVERTISED_PORT=" + port,
 		"OFFSET_FLUSH_INTERVAL_MS=1000", "CONNECT_SCHEDULED_REBALANCE_MAX_DELAY_MS=0",
 		"CONNECT_PLUGIN_DISCOVERY=service_load", "LOG_LEVEL=WARN", "JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1",
@@ -71,10 +82,4 @@ func (in *installation) workerVariables(address, port string) []string {
 		"EBB_CDC_HOST=" + own.Hostname(), "EBB_CDC_PORT=" + own.Port(), "EBB_CDC_DATABASE=" + in.own.database, "EBB_CDC_SSLMODE=disable",
 		"EBB_CDC_USER=" + own.User.Username(), "EBB_CDC_PASSWORD=" + ownPassword, "EBB_CDC_PASSWORD_BOOKING=" + sourcePassword,
 	}
-	for _, topic := range []string{"CONFIG", "OFFSET", "STATUS"} {
-		variables = append(variables,
-			fmt.Sprintf("%s_STORAGE_TOPIC=connect-%s", topic, strings.ToLower(topic)),
-			fmt.Sprintf("CONNECT_%s_STORAGE_REPLICATION_FACTOR=1", topic))
-	}
-	return append(variables, "CONNECT_OFFSET_STORAGE_PARTITIONS=1", "CONNECT_STATUS_STORAGE_PARTITIONS=1")
 }

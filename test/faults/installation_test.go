@@ -175,6 +175,10 @@ func (in *installation) replaceBroker(dir string) {
 	require.NoError(in.t, err)
 	in.t.Cleanup(client.Close)
 	in.kafka = kadm.NewClient(client)
+	if *debeziumImage != "" && in.services[reader] != nil { // the worker keeps its state in Kafka
+		in.services[reader].Kill()
+		in.createWorkerTopics()
+	}
 }
 
 func (in *installation) startRegistry() {
