@@ -54,11 +54,13 @@ func (in *installation) startWorker() {
 	})
 }
 
-// createWorkerTopics creates the worker's topics unless they exist. The worker cannot parse the test
-// broker's response when it creates them itself.
+// createWorkerTopics creates the topics of the worker and its connectors unless they exist. The worker
+// cannot parse the test broker's responses when it creates them itself.
 func (in *installation) createWorkerTopics() {
 	compacted := map[string]*string{"cleanup.policy": new("compact")}
 	_, err := in.kafka.CreateTopics(testkit.Context(in.t), 1, 1, compacted, "connect-config", "connect-offset", "connect-status")
+	require.NoError(in.t, err)
+	_, err = in.kafka.CreateTopics(testkit.Context(in.t), 1, 1, nil, "__debezium-heartbeat.ebb", "__debezium-heartbeat.ebb_outbox_booking")
 	require.NoError(in.t, err)
 }
 
@@ -74,7 +76,7 @@ func (in *installation) workerVariables(address, port string) []string {
 		"BOOTSTRAP_SERVERS=" + in.kafkaProxy.Addr(), "GROUP_ID=connect",
 		"CONFIG_STORAGE_TOPIC=connect-config", "OFFSET_STORAGE_TOPIC=connect-offset", "STATUS_STORAGE_TOPIC=connect-status",
 		"CONNECT_CONFIG_STORAGE_REPLICATION_FACTOR=1", "CONNECT_OFFSET_STORAGE_REPLICATION_FACTOR=1",
-		"CONNECT_STATUS_STORAGE_REPLICATION_FACTOR=1",
+		"CONNECT_STATUS_STORAGE_REPLICATION_FACTOR=1", "CONNECT_TOPIC_CREATION_ENABLE=false",
 		"CONNECT_LISTENERS=" + address, "ADVERTISED_HOST_NAME=127.0.0.1", "ADVERTISED_PORT=" + port,
 		"OFFSET_FLUSH_INTERVAL_MS=1000", "CONNECT_SCHEDULED_REBALANCE_MAX_DELAY_MS=0",
 		"CONNECT_PLUGIN_DISCOVERY=service_load", "LOG_LEVEL=WARN", "JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1",
