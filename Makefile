@@ -1,6 +1,6 @@
 # Run `make` to list the targets.
 GO            ?= go
-GO_TEST_FLAGS ?= -count=1 -timeout 30m
+GO_TEST_FLAGS ?= -count=1 -timeout 45m
 # All packages share one PostgreSQL server and one binary. Parallelism exceeds the core count by one
 # because tests often wait for leases and child processes. `make lint` runs vet.
 TESTS          = $(GO) run ./test/setup $(GO) run gotest.tools/gotestsum@v1.13.0 --format pkgname --format-hide-empty-pkg -- -vet=off -p $$(( $$(getconf _NPROCESSORS_ONLN) + 1 )) $(GO_TEST_FLAGS)
