@@ -25,7 +25,7 @@ type cursor struct {
 	Position string `json:"position"`
 	// RecordTime is the timestamp near which the records of the next rows are expected, or zero.
 	RecordTime time.Time `json:"recordedAt,omitzero"`
-	// moment is one at which the table had no row after Position, or zero.
+	// At this moment, the table had no row after Position. It is zero if none is known.
 	moment
 }
 
@@ -268,8 +268,6 @@ func (s *stream) precedeRecords(ctx context.Context, rows []*row, since time.Tim
 	err = s.readEvents(ctx, s.topics, since, func(e Event, _ *kgo.Record) error {
 		if position := s.order.positionOf(e); position != "" && compareIDs(position, highest) <= 0 {
 			before = false
-		}
-		if !before {
 			return errEnough
 		}
 		return nil

@@ -150,8 +150,10 @@ func (s *originSearch) fates(ctx context.Context, known losses) ([]fate, error) 
 type trace struct {
 	// stored is set if the event is stored, was applied as a cancel or was erased.
 	stored bool
-	// held is set if the event awaits an operator's decision, and skipped if that was not to send it.
-	held, skipped bool
+	// held is set if the event awaits an operator's decision.
+	held bool
+	// skipped is set if an operator decided never to send the event.
+	skipped bool
 	// deadLetter is the ID of its record's latest dead letter, or 0.
 	deadLetter int64
 	horizon    time.Time
