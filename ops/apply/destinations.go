@@ -138,7 +138,7 @@ func (p *pass) destinationResult(e destinations.Entry) Result {
 		r.Warnings = append(r.Warnings, w.String())
 	}
 	if r.Action == Added && r.Version > 1 {
-		r.Warnings = append(r.Warnings, "it was removed before, and starts again with the next event")
+		r.Warnings = append(r.Warnings, "it was removed before, and starts again with the next event; `ebb status` reports those that it missed")
 	}
 	switch {
 	case errors.Is(e.Err, destinations.ErrInactiveSource):

@@ -106,6 +106,21 @@ func TestReplay_DeliversRenamedAggregateValue(t *testing.T) {
 	require.Equal(t, []string{"1 room READY"}, h.steps())
 }
 
+func TestReplay_DeliversEventsFromWhileNoDestinationRemained(t *testing.T) {
+	t.Parallel()
+	h := newHotel(t)
+	h.applySource("")
+	h.applyDestinations("Placed", "room")
+	h.applyDestinations("Placed")
+	h.publish("booking", "Placed", "1")
+	h.applyDestinations("Placed", "room")
+	h.read("room")
+	h.read(sourceReader)
+	require.Equal(t, []string{"1 with type Placed, replayable"}, h.ignored())
+	require.Equal(t, inbox.ReplayResult{Replayed: 1}, h.replayAll())
+	require.Equal(t, []string{"1 room READY"}, h.steps())
+}
+
 func TestReplay_StoresExpiredEventsAsGap(t *testing.T) {
 	t.Parallel()
 	h := newHotel(t)

@@ -104,7 +104,7 @@ func (s *Store) Delivers(source string, label *Label, topicID [16]byte) bool {
 }
 
 // passesOver reports whether the files in effect for an event neither delivered nor excused it. That
-// is expected of history, and of a source that has no destination yet.
+// is expected of history, and of a source that has never had a destination.
 func (c *catalog) passesOver(e *Event, name EventName) bool {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -120,8 +120,9 @@ func (c *catalog) passesOver(e *Event, name EventName) bool {
 		return false // a record without a type is a dead letter
 	}
 	return !c.excuses(then.Spec, name) && slices.ContainsFunc(c.names, func(destination string) bool {
-		v := activeAt(c.versions[destination], at)
-		return v != nil && !v.Removed && v.Aggregate == source
+		return slices.ContainsFunc(c.versions[destination], func(v *Version) bool {
+			return v.Aggregate == source && (at.IsZero() || !v.AppliedAt.After(at))
+		})
 	})
 }
 

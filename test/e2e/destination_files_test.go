@@ -3,6 +3,7 @@ package e2e
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -55,7 +56,7 @@ func TestDestinationFiles_ConsumersFollowWatcher(t *testing.T) {
 }
 
 // Saving a file adds a destination, starting with the next order. Deleting the file removes the
-// destination for new orders only.
+// destination for new orders only. If the file returns, status reports the orders in between.
 func TestDestinationFiles_AddAndRemove(t *testing.T) {
 	t.Parallel()
 	s := start(t, chain(), "")
@@ -74,4 +75,14 @@ func TestDestinationFiles_AddAndRemove(t *testing.T) {
 	third := s.create()
 	s.awaitCompleted(third, 1)
 	require.Empty(t, s.states(third)["crm do"])
+
+	save(t, s.dir, "crm", extra("crm", "/api/notifications/status-update"))
+	s.awaitStatus(0, "crm missed 1 events .* including those of "+third)
+	replay := regexp.MustCompile(`ebb (replay crm .*--reason) TEXT`).FindStringSubmatch(s.exits(0, "status"))
+	require.NotNil(t, replay)
+	s.exits(0, append(strings.Fields(replay[1]), "the file was missing", "--yes", "--wait")...)
+	s.until(func() (bool, string) {
+		return s.states(third)["crm do"] == "SUCCEEDED", "crm: " + s.states(third)["crm do"]
+	})
+	require.NotContains(t, s.exits(0, "status"), "missed")
 }
