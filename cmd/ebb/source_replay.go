@@ -3,8 +3,10 @@ package main
 import (
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -57,7 +59,11 @@ func (c *sourceReplayCmd) Run(e *env) error {
 	}
 	counts = slices.DeleteFunc(counts, func(i sagastore.Ignored) bool { return i.Source != c.Name || c.Type != "" && i.Type != c.Type })
 	selected := slices.DeleteFunc(slices.Clone(counts), func(i sagastore.Ignored) bool { return !c.selects(i) })
-	p := c.preview(counts)
+	versions, err := s.Store.Versions(e.ctx)
+	if err != nil {
+		return err
+	}
+	p := c.preview(counts, versions)
 	if c.DryRun || len(counts) == 0 {
 		return printOne(e, p.document, func(w io.Writer, _ any) { p.print(w) })
 	}
@@ -75,28 +81,56 @@ func (c *sourceReplayCmd) Run(e *env) error {
 
 func (c *sourceReplayCmd) selects(i sagastore.Ignored) bool { return c.Dismiss || i.Replayable }
 
-func (c *sourceReplayCmd) preview(counts []sagastore.Ignored) preview {
+func (c *sourceReplayCmd) preview(counts []sagastore.Ignored, versions []*sagastore.Version) preview {
 	verb := "Replay"
 	if c.Dismiss {
 		verb = "Dismiss"
 	}
 	var events int64
 	var rows [][]string
+	bypassed := map[string][]string{} // destinations by event type
 	for _, i := range counts {
 		action := "Skip: no file handles them"
 		if c.selects(i) {
 			action = verb
 			events += i.Events
 		}
+		if others := bypassedDestinations(versions, i); len(others) > 0 && !c.Dismiss {
+			bypassed[i.Type] = others
+		}
 		rows = append(rows, []string{strconv.FormatInt(i.Events, 10), i.Name(), formatTime(i.First), formatTime(i.Last), action})
 	}
 	return preview{
 		Header:   bulk.Header{Summary: fmt.Sprintf("%s %d ignored events of source %s", verb, events, c.Name)},
-		document: map[string]any{"ignored": append([]sagastore.Ignored{}, counts...)}, // never null in JSON
+		document: map[string]any{"ignored": append([]sagastore.Ignored{}, counts...), "bypassed": bypassed}, // never null in JSON
 		print: func(w io.Writer) {
 			printTable(w, "ignored events", []string{"COUNT", "NAME", "FIRST", "LAST", "ACTION"}, rows)
+			for _, eventType := range slices.Sorted(maps.Keys(bypassed)) {
+				fmt.Fprintf(w, "%s is not sent to %s; if it replaces a type that they receive, correct their files first\n",
+					escape(eventType), strings.Join(bypassed[eventType], ", "))
+			}
 		},
 	}
+}
+
+// bypassedDestinations returns the source's destinations that do not subscribe to the events, provided
+// that another one does. A rename that is corrected in only some files would otherwise go unnoticed.
+func bypassedDestinations(versions []*sagastore.Version, events sagastore.Ignored) (names []string) {
+	delivered := false
+	for name, v := range sagastore.Latest(versions) {
+		switch {
+		case v.Removed || v.Aggregate != events.Source:
+		case slices.Contains(v.EventTypes, events.Type):
+			delivered = true
+		default:
+			names = append(names, name)
+		}
+	}
+	if !delivered {
+		return nil
+	}
+	slices.Sort(names)
+	return names
 }
 
 func (c *sourceReplayCmd) dismiss(e *env, store *sagastore.Store, selected []sagastore.Ignored) error {

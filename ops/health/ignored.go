@@ -39,7 +39,7 @@ func checkIgnored(ctx context.Context, p *probe) error {
 		p.report(Finding{
 			Code: EventsUnmentioned, Severity: Warning, Since: unmentioned[0].First,
 			Message: "events that no file mentions were ignored " + describeIgnored(unmentioned),
-			Fix: Fix{Note: "if the service has renamed them, correct the source and destination files; " +
+			Fix: Fix{Note: "if the service has renamed them, correct the source's file and that of every destination that needs them; " +
 				"if they need no delivery, list their names under `ignore` in " + p.source.File + "; then run " + suggest.Apply().Code()},
 		})
 	}
