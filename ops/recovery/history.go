@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -57,31 +58,44 @@ func (r *Recovery) lost(ctx context.Context) (*history, error) {
 		return nil, err
 	}
 	var since time.Time // Ebb's outbox retains all events from this time
-	err = r.cfg.Pool.QueryRow(ctx, "SELECT greatest(horizon, outbox_horizon) FROM ebb.retention").Scan(&since)
+	var recoveredAt time.Time
+	err = r.cfg.Pool.QueryRow(ctx, `SELECT greatest(horizon, outbox_horizon),
+		(SELECT coalesce(max(finished_at), 'epoch') FROM ebb.database_identities WHERE lost_from IS NOT NULL)
+		FROM ebb.retention`).Scan(&since, &recoveredAt)
 	if err != nil {
 		return nil, fmt.Errorf("read retention state: %w", err)
 	}
 	for _, topic := range schemas.OwnTopics(r.cfg.Namespace) {
-		err := r.read(ctx, topic, func(p int32) sagastore.StoredOffset {
-			return recorded[sagastore.TopicPartition{Topic: topic, Partition: p}]
-		},
-			func(records []*kgo.Record) error {
-				unknown, err := r.unknown(ctx, since, records)
-				if err != nil {
-					return err
-				}
-				for _, rec := range unknown {
-					if err := r.addRecord(ctx, h, rec); err != nil {
-						return err
-					}
-				}
-				return nil
-			})
+		from := func(partition int32) sagastore.StoredOffset {
+			return recorded[sagastore.TopicPartition{Topic: topic, Partition: partition}]
+		}
+		// A truncated partition is read again from its start. The events that an earlier recovery has
+		// restored are in no outbox, but they are not lost again.
+		restored := func(rec *kgo.Record) bool {
+			return rec.Offset < from(rec.Partition).Next && rec.Timestamp.Before(recoveredAt)
+		}
+		err := r.read(ctx, topic, from, func(records []*kgo.Record) error {
+			return r.addUnknown(ctx, h, since, slices.DeleteFunc(records, restored))
+		})
 		if err != nil {
 			return nil, err
 		}
 	}
 	return h, nil
+}
+
+// addUnknown adds the records that [Recovery.unknown] returns to a history.
+func (r *Recovery) addUnknown(ctx context.Context, h *history, since time.Time, records []*kgo.Record) error {
+	unknown, err := r.unknown(ctx, since, records)
+	if err != nil {
+		return err
+	}
+	for _, rec := range unknown {
+		if err := r.addRecord(ctx, h, rec); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // read reads a topic in batches from the stored offsets to the end offsets. If a stored offset

@@ -15,6 +15,7 @@ import (
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/storetest"
+	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
 // record returns a record that has the order's key and is not in any outbox.
@@ -32,11 +33,7 @@ func (b *testBundle) record(event schemas.Event) *kgo.Record {
 func (b *testBundle) compare(records ...*kgo.Record) *history {
 	h := newHistory()
 	r := &Recovery{cfg: Config{Env: testkit.Env(b.pool), Codec: b.codec}}
-	unknown, err := r.unknown(b.t.Context(), time.Time{}, records)
-	require.NoError(b.t, err)
-	for _, rec := range unknown {
-		require.NoError(b.t, r.addRecord(b.t.Context(), h, rec))
-	}
+	require.NoError(b.t, r.addUnknown(b.t.Context(), h, time.Time{}, records))
 	return h
 }
 
@@ -59,6 +56,31 @@ func TestHistory_OnlyOwnEventsIndicateARestore(t *testing.T) {
 	noHeaders := b.record(step)
 	noHeaders.Headers = nil
 	require.False(t, b.compare(otherSchema, noHeaders).hasOwnEvents())
+}
+
+func TestHistory_TruncationDoesNotRevealRestoredEvents(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	kafka := stream.New(t, 1)
+	r, err := Open(t.Context(), Config{Env: testkit.Env(b.pool, kafka.Brokers...), Store: b.store, Codec: b.codec})
+	require.NoError(t, err)
+	defer r.Close()
+	recoveredAt := time.Now().Add(-time.Minute)
+	for _, at := range []time.Time{recoveredAt.Add(-time.Second), recoveredAt.Add(time.Second)} {
+		record := b.record(schemas.StepEvent{Type: schemas.EventStepSucceeded, SagaID: uuid.New(), Destination: "billing"})
+		record.Timestamp = at
+		kafka.Write(record)
+	}
+	_, err = b.pool.Exec(t.Context(), `INSERT INTO ebb.database_identities (number, token, system_id, timeline, kafka, lost_from, finished_at)
+		VALUES (2, gen_random_uuid(), '1', 1, gen_random_uuid(), 'epoch', $1)`, recoveredAt)
+	require.NoError(t, err)
+	_, err = recordEndOffsets(t.Context(), names.Default, b.store, kafka.Admin, nil)
+	require.NoError(t, err)
+	b.query("UPDATE ebb.offsets SET next_offset = next_offset + 5 RETURNING topic") // Kafka has lost five records
+
+	lost, err := r.lost(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, map[string]int{testkit.TopicStep: 1}, lost.events, "only the later event is lost")
 }
 
 func TestHistory_ErasedEventsAreNotLost(t *testing.T) {
