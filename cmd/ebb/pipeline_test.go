@@ -303,7 +303,9 @@ $`, p.mustRun("saga", "cancel", "1", "--dry-run"))
 	t.Run("retry parked step", func(t *testing.T) { p.testParkedStep(t) })
 	t.Run("status", func(t *testing.T) {
 		text, _ := p.requireExit(exitFailed, "status", "--json")
-		golden(t, "status.shape", shape(parseJSONLines(t, text)...))
+		// These members depend on how far the audit has come.
+		transient := regexp.MustCompile(`coverage\[\]\.(reason|until): string\n`)
+		golden(t, "status.shape", transient.ReplaceAllString(shape(parseJSONLines(t, text)...), ""))
 		text, _ = p.requireExit(exitFailed, "status")
 		require.Regexp(t,
 			`billing requires operator action \(since .*\): no route matches.*; 1 order waiting, 7.00 USD\n  next: ebb saga retry \S+ --destination billing --reason TEXT`, text)
