@@ -21,7 +21,7 @@ type recoverCmd struct {
 	DryRun      bool          `help:"Report what was lost, and look up recent outbox rows in Kafka, without changing anything. Some losses are found only while applying." name:"dry-run" xor:"dry"`
 	Reason      string        `help:"Reason to record in the audit log." placeholder:"TEXT"`
 	Since       time.Time     `help:"Republish events since this time, even if no loss is detected. Applies to Ebb's own database unless --source is set. With --dry-run, also compare the rows of all outboxes since this time. Accepts ${times}." placeholder:"TIME"`
-	Backfill    []string      `help:"Also send the rows written before this source was added. Destinations are called as for new events." placeholder:"SOURCE"`
+	Backfill    []string      `help:"Also send the rows written before this source was added, or with --source only those since --since. Destinations are called as for new events." placeholder:"SOURCE"`
 	Release     []string      `help:"Send held events. Name a source to send all of its held events, or list events in the order to send them." placeholder:"SOURCE[:ID]"`
 	SkipHeld    bool          `help:"Permanently skip the held events that --release does not select."`
 	StoppedAt   time.Time     `help:"Time by which all of Ebb's processes had stopped before the restore. Events written later are not in doubt. Rejected if Kafka shows later activity." placeholder:"TIME" xor:"stopped"`

@@ -68,6 +68,7 @@ func suggestions(text string) map[string][]suggest.Command {
 		"RetryDeadLetters":   {suggest.RetryDeadLetters(""), suggest.RetryDeadLetters("outbox.event.booking")},
 		"DismissDeadLetters": {suggest.DismissDeadLetters()},
 		"Recover":            forEachStream(suggest.Recover),
+		"Backfill":           {suggest.Backfill("booking", time.Now().Add(-time.Hour)), suggest.Backfill("booking", time.Time{}).DryRun()},
 		"RecoverSince":       {suggest.RecoverSince("booking", time.Now().Add(-time.Hour)), suggest.RecoverSince("", time.Time{})},
 		"AcceptLoss":         forEachStream(suggest.AcceptLoss),
 		"RecoverNothingLost": {suggest.RecoverNothingLost()},

@@ -58,6 +58,9 @@ func (l Layout) Timed() bool { return !l.Spec.Fields.Time.IsZero() }
 // Zoneless reports whether times are in an unknown time zone.
 func (l Layout) Zoneless() bool { return l.Columns[l.Spec.Fields.Time.Name] == "timestamp" }
 
+// Dated reports whether rows record an absolute time.
+func (l Layout) Dated() bool { return l.Timed() && !l.Zoneless() }
+
 // Serial reports whether IDs are integers, which a restored database may issue again.
 func (l Layout) Serial() bool {
 	return slices.Contains([]string{"int2", "int4", "int8"}, l.Columns[l.Spec.Fields.ID.Name])

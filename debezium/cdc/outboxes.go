@@ -57,10 +57,9 @@ func (o Outbox) storeStart(ctx context.Context, tx pgx.Tx, start time.Time) erro
 	return err
 }
 
-// Recovered is [Accept] for a source. Later recoveries ignore the rows and
-// lost events whose keys the query excluded returns. If backfilled is set, the rows that predate the
-// source are no longer excluded.
-func (o Outbox) Recovered(ctx context.Context, ebb Writer, how Resolution, excluded string, backfilled bool) error {
+// Recovered is [Accept] for a source. Later recoveries ignore the rows and lost events whose keys the query
+// excluded returns.
+func (o Outbox) Recovered(ctx context.Context, ebb Writer, how Resolution, excluded string) error {
 	start := o.Start
 	if start.IsZero() { // an operator has now decided on every row, but their ages remain unknown
 		start = time.Unix(0, 0)
@@ -72,11 +71,9 @@ func (o Outbox) Recovered(ctx context.Context, ebb Writer, how Resolution, exclu
 		if err := o.storeStart(ctx, tx, start); err != nil {
 			return err
 		}
-		var b pgx.Batch
-		b.Queue(`INSERT INTO ebb.excluded_rows (aggregate, key, prior) SELECT DISTINCT $1, key, false FROM (`+excluded+`) e (key)
+		_, err := tx.Exec(ctx, `INSERT INTO ebb.excluded_rows (aggregate, key, prior) SELECT DISTINCT $1, key, false FROM (`+excluded+`) e (key)
 			ON CONFLICT (aggregate, key) DO UPDATE SET prior = false`, o.Spec.Aggregate)
-		b.Queue("DELETE FROM ebb.excluded_rows WHERE aggregate = $1 AND prior AND $2", o.Spec.Aggregate, backfilled)
-		return tx.SendBatch(ctx, &b).Close()
+		return err
 	})
 	if err != nil {
 		return fmt.Errorf("record recovery of source %s: %w", o.Spec.Aggregate, err)

@@ -142,6 +142,14 @@ func RecoverSince(source string, since time.Time) Command {
 	return Recover(source).withValue("--since", since.UTC().Format(time.RFC3339))
 }
 
+// Backfill sends the rows that predate a source: those written at or after a time, or all if it is zero.
+func Backfill(source string, since time.Time) Command {
+	if since.IsZero() {
+		return Recover(source).withValue("--backfill", source)
+	}
+	return RecoverSince(source, since).withValue("--backfill", source)
+}
+
 // AcceptLoss is like [Recover], and acknowledges a loss that the operator has reconciled.
 func AcceptLoss(source string) Command { return Recover(source).with("--accept-loss") }
 

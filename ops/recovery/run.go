@@ -64,6 +64,9 @@ func Run(ctx context.Context, cfg Config) (Result, error) {
 	if err := cfg.validate(cfg.Stream.SourceSpecs()); err != nil {
 		return Result{}, err
 	}
+	if len(cfg.Stream.Backfill) > 0 && !cfg.Stream.Since.IsZero() {
+		return Result{}, fmt.Errorf("%w: --since limits a backfill only together with --source", ErrInvalid)
+	}
 	cfg.progress(0, 0, "comparing the database with Kafka")
 	r, err := Open(ctx, cfg)
 	if err != nil {

@@ -29,10 +29,12 @@ func requestedSince(gaps cdc.Gaps) time.Time {
 	return slices.DeleteFunc(gaps.With(cdc.Requested), func(g cdc.Gap) bool { return g.Key != keySince }).From()
 }
 
-// requestedBackfill reports whether an operator has asked for the rows that predate the source. Only the
-// gap tells, because the run that finishes a backfill may not be the one that began it.
-func requestedBackfill(gaps cdc.Gaps) bool {
-	return slices.ContainsFunc(gaps.With(cdc.Requested), func(g cdc.Gap) bool { return g.Key == keyBackfill })
+// requestedBackfill reports whether an operator has asked for the rows that predate the source, and from
+// which time, or zero for all. Only the gap tells, because the run that finishes a backfill may not be the
+// one that began it.
+func requestedBackfill(gaps cdc.Gaps) (since time.Time, requested bool) {
+	requests := slices.DeleteFunc(gaps.With(cdc.Requested), func(g cdc.Gap) bool { return g.Key != keyBackfill })
+	return requests.From(), len(requests) > 0
 }
 
 // Find sets Report.Reasons from the stream's open gaps and the state of its table, slot and topics. It
@@ -65,8 +67,16 @@ func (s *Stream) Find(ctx context.Context, connectorLSN uint64) (err error) {
 	if _, lost := s.cfg.LostPeriods[s.Report.Source]; lost {
 		s.lose(cdc.Gap{Cause: cdc.TopicLost, Reason: "its topic has lost records that Ebb's database lacks too"})
 	}
+	return s.findRequests()
+}
+
+// findRequests adds a gap for each request to send rows that no loss calls for.
+func (s *Stream) findRequests() error {
 	if slices.Contains(s.cfg.Backfill, s.Report.Source) {
-		s.lose(cdc.Gap{Cause: cdc.Requested, Key: keyBackfill, Reason: "a backfill was requested"})
+		if !s.cfg.Since.IsZero() && !s.outbox.Dated() {
+			return errors.New("--since cannot limit a backfill, because fields.time is missing or has no time zone")
+		}
+		s.lose(cdc.Gap{Cause: cdc.Requested, Key: keyBackfill, Reason: "a backfill was requested", From: s.cfg.Since})
 	}
 	if !s.cfg.Since.IsZero() {
 		s.lose(cdc.Gap{Cause: cdc.Requested, Key: keySince, Reason: "republishing was requested", From: s.cfg.Since})
@@ -183,6 +193,10 @@ func (s *Stream) Verify(ctx context.Context) error {
 	}
 	r := s.Report
 	s.resetReport()
+	if r.Prior > 0 {
+		s.Report.note("%d rows predate the source and are not sent; %s shows what sending them would do, and --since selects the later ones",
+			r.Prior, suggest.Backfill(r.Source, time.Time{}).DryRun().Code())
+	}
 	if len(r.Lost) > 0 {
 		s.lose(cdc.Gap{Cause: cdc.RowsVanished, Reason: "the table has lost events"})
 	}

@@ -127,15 +127,14 @@ func (s *Stream) ownRowsDeleted(ctx context.Context, g cdc.Gap, horizon time.Tim
 			OR $4 AND NOT coalesce($5::text[], '{}') <@ ARRAY(SELECT DISTINCT aggregateid FROM ebb.outbox WHERE aggregateid = ANY ($5))`,
 			g.From.Add(-time.Second), zeronull.Timestamptz(ownPeriodEnd(g)), horizon, g.Cause == cdc.RowsMissing, g.Aggregates).Scan(&deleted)
 	case cdc.SlotLost, cdc.Unpublished:
-		if s.cfg.Restoring {
-			return false, nil
-		}
 		// As for a source, a table that lacks the row of a record must still have one from before the gap.
+		// A restore explains only the missing rows that are later than the gap's start.
 		err = db.QueryRow(ctx, `SELECT coalesce($1::timestamptz < $3, false)
-			OR EXISTS (SELECT FROM pg_temp.records r WHERE written_at >= $3 AND NOT EXISTS (SELECT FROM ebb.outbox WHERE id = r.id))
+			OR EXISTS (SELECT FROM pg_temp.records r WHERE written_at >= $3 AND (NOT $4 OR written_at < $1)
+				AND NOT EXISTS (SELECT FROM ebb.outbox WHERE id = r.id))
 			AND NOT EXISTS (SELECT FROM ebb.outbox WHERE created_at <= $1)
 			AND NOT EXISTS (SELECT FROM ebb.outbox JOIN pg_temp.records USING (id) WHERE created_at <= $2)`,
-			zeronull.Timestamptz(g.From), streamedBefore(g), horizon).Scan(&deleted)
+			zeronull.Timestamptz(g.From), streamedBefore(g), horizon, s.cfg.Restoring).Scan(&deleted)
 	}
 	return deleted, err
 }

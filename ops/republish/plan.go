@@ -13,7 +13,7 @@ import (
 // Decisions are an operator's instructions for prior rows and held events, which a recovery never delivers
 // on its own.
 type Decisions struct {
-	// Backfill lists sources whose prior rows are sent.
+	// Backfill lists sources whose prior rows are sent. Config.Since limits them.
 	Backfill []string
 	// Release lists held events to send: "source:id" in the order given, or "source" for
 	// all of a source's held events in the order in which they are listed.
@@ -73,7 +73,7 @@ func newPlan(o cdc.Outbox, horizon time.Time) Plan {
 func (p *Plan) exclude(r row) bool {
 	_, latest := r.timeBounds(p.outbox)
 	switch {
-	case r.stored, r.Prior && requestedBackfill(p.outbox.Gaps):
+	case r.stored, r.Prior && p.backfills(r):
 		return false
 	case r.Prior:
 		p.Prior++
@@ -86,6 +86,12 @@ func (p *Plan) exclude(r row) bool {
 		return false
 	}
 	return true
+}
+
+// backfills reports whether an operator has asked for a prior row.
+func (p *Plan) backfills(r row) bool {
+	since, requested := requestedBackfill(p.outbox.Gaps)
+	return requested && !r.Time.Before(since)
 }
 
 // mayHaveBeenSent reports whether a row that Ebb does not know may have been sent in the lost period.

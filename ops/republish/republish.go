@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype/zeronull"
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/relay"
@@ -366,10 +367,28 @@ func (s *Stream) accept(ctx context.Context) error {
 		case s.isOwn():
 			return cdc.Accept(ctx, tx, s.outbox.Observation, how)
 		case s.HasTable():
-			return s.outbox.Recovered(ctx, tx, how, "SELECT key FROM pg_temp.exclusions", requestedBackfill(s.outbox.Gaps))
+			if err := s.includeBackfilled(ctx, tx); err != nil {
+				return err
+			}
+			return s.outbox.Recovered(ctx, tx, how, "SELECT key FROM pg_temp.exclusions")
 		}
 		return nil
 	})
+}
+
+// includeBackfilled makes the prior rows that were sent ordinary ones, which later recoveries account for.
+func (s *Stream) includeBackfilled(ctx context.Context, tx pgx.Tx) error {
+	since, requested := requestedBackfill(s.outbox.Gaps)
+	if !requested {
+		return nil
+	}
+	_, err := tx.Exec(ctx, `DELETE FROM ebb.excluded_rows WHERE aggregate = $1 AND prior
+		AND ($2::timestamptz IS NULL OR key IN (SELECT key FROM pg_temp.table_rows WHERE written_at >= $2))`,
+		s.spec.Aggregate, zeronull.Timestamptz(since))
+	if err != nil {
+		return fmt.Errorf("record the backfill: %w", err)
+	}
+	return nil
 }
 
 // handled holds the gaps that a run has dealt with.

@@ -1,12 +1,18 @@
 package e2e
 
 import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/harness"
 )
 
@@ -19,10 +25,30 @@ func (s *stack) gaps() string {
 		FROM ebb.gaps WHERE cause <> 'requested'`)
 }
 
+// awaitStoredOffsets waits until each group has stored the end offset of each topic's only partition.
+func (s *stack) awaitStoredOffsets(groups []string, topics ...string) {
+	s.t.Helper()
+	admin := s.admin()
+	s.until(func() (bool, string) {
+		ends, err := admin.ListEndOffsets(s.t.Context(), topics...)
+		require.NoError(s.t, err)
+		for _, topic := range topics {
+			behind := s.text(`SELECT coalesce(string_agg(name, ', '), '') FROM unnest($1::text[]) AS name
+				WHERE $3 > coalesce((SELECT next_offset FROM ebb.offsets WHERE (consumer_group, topic) = (name, $2)), 0)`,
+				groups, topic, ends[topic][0].Offset)
+			if behind != "" {
+				return false, behind + " have not read " + topic
+			}
+		}
+		return true, ""
+	})
+}
+
 // expireUnread has Kafka delete the records of the named events while no consumer is running.
-func (s shop) expireUnread(names ...string) {
+func (s shop) expireUnread(events ...string) {
 	s.t.Helper()
 	const topic = "outbox.event.shop"
+	s.awaitStoredOffsets([]string{harness.Group("psp"), names.Default.CancelGroup("shop")}, topic) // or they would lose more
 	require.Zero(s.t, s.ebb.Stop())
 	s.ebb.Infrastructure(func(infra *harness.Ebb) {
 		_, admin := infra.Kafka()
@@ -31,8 +57,8 @@ func (s shop) expireUnread(names ...string) {
 			require.NoError(s.t, err)
 			return ends[topic][0].Offset
 		}
-		start := end() + int64(len(names))
-		s.write(names...)
+		start := end() + int64(len(events))
+		s.write(events...)
 		// The embedded broker would restart a partition without records at offset 0.
 		s.sql(`INSERT INTO public.outbox (entity, cart, kind, body) VALUES ('invoice', 'a', 'Due', '{}')`)
 		relay := harness.StartService(s.t, infra, "relay")
@@ -74,6 +100,27 @@ func TestRecover_ResendsExpiredRecordsUnlessPruned(t *testing.T) {
 	require.Equal(t, "records-expired repaired, records-expired accepted", s.gaps())
 }
 
+func TestRecover_BackfillsRowsSinceSourceWasRemoved(t *testing.T) {
+	t.Parallel()
+	s, _ := startShop(t, serialID+clockTime, "ancient")
+	s.sql("UPDATE public.outbox SET created_at = created_at - interval '1 minute'") // the command's time has whole seconds
+	s.requireCalls("live")
+	file := filepath.Join(t.TempDir(), "shop.yaml")
+	require.NoError(t, os.Rename(filepath.Join(s.sourceDir, "shop.yaml"), file))
+	s.until(func() (bool, string) {
+		out, code := s.run("source", "remove", "shop")
+		return code == 0, out
+	})
+	s.write("meanwhile")
+	backfill := regexp.MustCompile("`ebb (recover [^`]*--backfill shop)`").FindStringSubmatch(s.applySource(file))
+	require.NotNil(t, backfill)
+	require.Contains(t, s.recover(0, "--dry-run"), "2 rows predate the source")
+	s.exits(exitUsage, "recover", "--backfill", "shop", "--since", "1h")
+	s.exits(0, strings.Fields(backfill[1])...)
+	s.requireCalls("live", "meanwhile", "last")
+	require.Contains(t, s.recover(0), "1 rows predate the source")
+}
+
 func TestRecover_HoldsDismissedEventWhoseRecordHasExpired(t *testing.T) {
 	t.Parallel()
 	s, _ := startShop(t, serialID)
@@ -113,6 +160,9 @@ func TestRecover_RepairsOwnOutboxWhileRunning(t *testing.T) {
 	require.Equal(t, "unpublished repaired", s.gaps())
 
 	withholdOutcome()
+	s.until(func() (bool, string) { return s.gaps() == "unpublished repaired, unpublished open", s.gaps() })
+	// A record beyond these offsets that has no row would indicate a restore.
+	s.awaitStoredOffsets([]string{names.Default.EndOffsetsGroup()}, schemas.OwnTopics(names.Default)...)
 	exec("DELETE FROM ebb.outbox")
 	require.Regexp(t, "(?s)LOSS .* ebb.outbox no longer has.*`ebb recover --accept-loss`", s.exits(exitFailed, "recover"))
 	s.exits(0, "recover", "--accept-loss")
