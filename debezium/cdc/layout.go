@@ -119,10 +119,14 @@ func columnOf(spec *sources.Spec, f sources.Field) string {
 	return pgx.Identifier{cmp.Or(f.Name, spec.Fields.Payload.Name)}.Sanitize()
 }
 
+// rowKeySize is the length of a row's key in bytes.
+const rowKeySize = 16
+
 // RowKeySQL returns an expression that identifies a row of a source's table by the columns of its ID
 // and its key. Unlike xmin or ctid, it survives an update, a dump and a copy of the table.
 func RowKeySQL(spec *sources.Spec) string {
-	return fmt.Sprintf("sha256(convert_to(concat_ws('/', %s, %s), 'UTF8'))", columnOf(spec, spec.Fields.ID), columnOf(spec, spec.Fields.Key))
+	return fmt.Sprintf("substr(sha256(convert_to(concat_ws('/', %s, %s), 'UTF8')), 1, %d)",
+		columnOf(spec, spec.Fields.ID), columnOf(spec, spec.Fields.Key), rowKeySize)
 }
 
 // MaxZoneOffset bounds the error of a time that was written in an unknown time zone.

@@ -57,8 +57,8 @@ func (o Outbox) storeStart(ctx context.Context, tx pgx.Tx, start time.Time) erro
 	return err
 }
 
-// Recovered is [Accept] for a source. Later recoveries ignore the rows and lost events whose keys the query
-// excluded returns.
+// Recovered is [Accept] for a source. Later recoveries ignore the lost events whose keys the query excluded
+// returns.
 func (o Outbox) Recovered(ctx context.Context, ebb Writer, how Resolution, excluded string) error {
 	start := o.Start
 	if start.IsZero() { // an operator has now decided on every row, but their ages remain unknown
@@ -71,8 +71,7 @@ func (o Outbox) Recovered(ctx context.Context, ebb Writer, how Resolution, exclu
 		if err := o.storeStart(ctx, tx, start); err != nil {
 			return err
 		}
-		_, err := tx.Exec(ctx, `INSERT INTO ebb.excluded_rows (aggregate, key, prior) SELECT DISTINCT $1, key, false FROM (`+excluded+`) e (key)
-			ON CONFLICT (aggregate, key) DO UPDATE SET prior = false`, o.Spec.Aggregate)
+		_, err := tx.Exec(ctx, excludeSQL(false, excluded), o.Spec.Aggregate)
 		return err
 	})
 	if err != nil {

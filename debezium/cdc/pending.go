@@ -55,5 +55,5 @@ func rowKey(spec *sources.Spec, r *pglogrepl.RelationMessage, tuple *pglogrepl.T
 		}
 	}
 	sum := sha256.Sum256(bytes.Join(parts, []byte("/")))
-	return sum[:]
+	return sum[:rowKeySize]
 }

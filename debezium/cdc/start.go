@@ -14,13 +14,6 @@ import (
 	"github.com/ebbline/ebb/sources"
 )
 
-type progressKey struct{}
-
-// WithProgress returns a context with which [StartSource] calls progress after each batch of rows.
-func WithProgress(ctx context.Context, progress func()) context.Context {
-	return context.WithValue(ctx, progressKey{}, progress)
-}
-
 // StartSource creates a source's slot in the database at dsn, and records in ebb which rows predate it.
 // Each row is either recorded or streamed, never both. slot is the slot of Ebb's own stream.
 //
@@ -163,37 +156,4 @@ func createSlotWithSnapshot(ctx context.Context, replication, conn *pgx.Conn, sl
 		}
 	}
 	return nil
-}
-
-// excludeRows replaces the source's excluded rows with those that are visible to snapshot.
-func (o Outbox) excludeRows(ctx context.Context, tx pgx.Tx, snapshot *pgx.Conn) error {
-	if _, err := tx.Exec(ctx, "DELETE FROM ebb.excluded_rows WHERE aggregate = $1", o.Spec.Aggregate); err != nil {
-		return err
-	}
-	const batchSize = 10_000
-	var key []byte
-	var keys [][]byte
-	flush := func() error {
-		_, err := tx.Exec(ctx,
-			"INSERT INTO ebb.excluded_rows (aggregate, key, prior) SELECT $1, unnest($2::bytea[]), true ON CONFLICT DO NOTHING",
-			o.Spec.Aggregate, keys)
-		keys = keys[:0]
-		if progress, ok := ctx.Value(progressKey{}).(func()); ok {
-			progress()
-		}
-		return err
-	}
-	// ForEachRow returns the error
-	rows, _ := snapshot.Query(ctx, "SELECT "+RowKeySQL(o.Spec)+" FROM "+o.Spec.Outbox.Identifier())
-	_, err := pgx.ForEachRow(rows, []any{&key}, func() error {
-		keys = append(keys, key)
-		if len(keys) < batchSize {
-			return nil
-		}
-		return flush()
-	})
-	if err != nil {
-		return err
-	}
-	return flush()
 }

@@ -71,7 +71,7 @@ func TestStartSource_RecordsOrStreamsEachRow(t *testing.T) {
 		return nil
 	}))
 	require.NotEmpty(t, pending)
-	got := append(keys(ebb.Query(ctx, "SELECT key FROM ebb.excluded_rows WHERE prior")), pending...)
+	got := append(keys(ebb.Query(ctx, cdc.PriorKeysSQL, spec.Aggregate)), pending...)
 	require.ElementsMatch(t, keys(service.Query(ctx, "SELECT "+cdc.RowKeySQL(spec)+` FROM "Log"`)), got)
 
 	require.NoError(t, cdc.CheckSource(ctx, ebb, service, spec, slot))

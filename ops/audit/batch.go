@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -209,16 +208,12 @@ func (s *stream) markPriorRows(ctx context.Context, rows []*row) error {
 	for i, r := range rows {
 		keys[i] = r.key
 	}
-	// ForEachRow returns the error
-	excluded, _ := s.Pool.Query(ctx, `SELECT r.n - 1 FROM unnest($2::bytea[]) WITH ORDINALITY AS r (key, n)
-		JOIN ebb.excluded_rows x ON x.aggregate = $1 AND x.key = r.key AND x.prior`, s.source, keys)
-	var i int
-	_, err := pgx.ForEachRow(excluded, []any{&i}, func() error {
-		rows[i].prior = true
-		return nil
-	})
+	prior, err := cdc.FindPriorRows(ctx, s.Pool, s.source, keys)
 	if err != nil {
-		return fmt.Errorf("read excluded rows: %w", err)
+		return err
+	}
+	for _, i := range prior {
+		rows[i].prior = true
 	}
 	return nil
 }

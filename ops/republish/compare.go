@@ -47,6 +47,9 @@ CREATE TEMP TABLE table_rows (
 );
 -- The events of the rows. An inexact match has another payload.
 CREATE TEMP TABLE matches (row_n bigint, event_n bigint, exact boolean);
+-- The rows that predate the source, and the events whose loss was accepted earlier.
+CREATE TEMP TABLE prior_rows (key bytea);
+CREATE TEMP TABLE accepted (key bytea);
 -- The rows that the slot has yet to deliver.
 CREATE TEMP TABLE pending (key bytea);
 -- The rows to send, and the keys of the events to exclude from later recoveries.
@@ -224,7 +227,7 @@ FROM (
 			FROM pg_temp.sightings
 		) hashed GROUP BY event, aggregate_id, CASE WHEN $1 THEN hash END
 	) merged
-) e LEFT JOIN ebb.excluded_rows x ON x.aggregate = $3 AND x.key = e.key AND NOT x.prior`
+) e LEFT JOIN pg_temp.accepted x ON x.key = e.key`
 
 // matchRowsSQL matches a row inexactly only if neither it nor the event has an exact match.
 const matchRowsSQL = `WITH pairs AS (
@@ -237,11 +240,14 @@ UNION ALL SELECT row_n, event_n, exact FROM pairs p WHERE NOT exact AND p.alike
 	AND NOT EXISTS (SELECT FROM pairs q WHERE q.exact AND q.row_n = p.row_n)
 	AND NOT EXISTS (SELECT FROM pairs q WHERE q.exact AND q.event_n = p.event_n)`
 
-// match fills the tables events and matches.
+// match fills the tables prior_rows, accepted, events and matches.
 func (c *comparison) match(ctx context.Context) error {
 	serial := c.outbox.Serial()
 	var b pgx.Batch
-	b.Queue(mergeSightingsSQL, serial, c.outbox.Start, c.outbox.Spec.Aggregate)
+	b.Queue("INSERT INTO pg_temp.prior_rows "+cdc.PriorKeysSQL, c.outbox.Spec.Aggregate)
+	b.Queue("INSERT INTO pg_temp.accepted "+cdc.AcceptedKeysSQL, c.outbox.Spec.Aggregate)
+	b.Queue("ANALYZE pg_temp.prior_rows, pg_temp.accepted")
+	b.Queue(mergeSightingsSQL, serial, c.outbox.Start)
 	b.Queue("TRUNCATE pg_temp.sightings")
 	b.Queue("ANALYZE pg_temp.events")
 	b.Queue(matchRowsSQL, serial)

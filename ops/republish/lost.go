@@ -29,8 +29,8 @@ type LostEvent struct {
 // missingSQL matches the events e that the table should have and does not.
 const missingSQL = "e.expected AND NOT EXISTS (SELECT FROM pg_temp.matches WHERE event_n = e.n)"
 
-// priorRowSQL is true if the table still has a row that predates source $1.
-const priorRowSQL = "EXISTS (SELECT FROM pg_temp.table_rows JOIN ebb.excluded_rows x USING (key) WHERE x.aggregate = $1 AND x.prior)"
+// priorRowSQL is true if the table still has a row that predates the source.
+const priorRowSQL = "EXISTS (SELECT FROM pg_temp.table_rows JOIN pg_temp.prior_rows USING (key))"
 
 // integerSQL returns an expression for the value of a text column as a bigint, or null if it is none.
 func integerSQL(column string) string {
@@ -121,8 +121,8 @@ func (c *comparison) countLosses(ctx context.Context, restored bool) (l losses, 
 	var hasPrior bool
 	var firstKept, lastKept, lastSurvived int64
 	err = c.db.QueryRow(ctx, "SELECT "+priorRowSQL+`, coalesce(min(event_n), 0), coalesce(max(event_n), 0),
-		(SELECT coalesce(max(n), 0) FROM pg_temp.events WHERE at < $2) FROM pg_temp.matches`,
-		c.outbox.Spec.Aggregate, c.survivedUntil).Scan(&hasPrior, &firstKept, &lastKept, &lastSurvived)
+		(SELECT coalesce(max(n), 0) FROM pg_temp.events WHERE at < $1) FROM pg_temp.matches`,
+		c.survivedUntil).Scan(&hasPrior, &firstKept, &lastKept, &lastSurvived)
 	if err != nil {
 		return l, err
 	}

@@ -49,7 +49,7 @@ func (f fixture) addRow(n int, eventType, payload string) {
 
 // addPriorRow records a row that predates the source, and adds it to the table if kept is set.
 func (f fixture) addPriorRow(kept bool) {
-	f.exec("INSERT INTO ebb.excluded_rows VALUES ('shop', '-1', true)")
+	f.exec("INSERT INTO ebb.excluded_rows VALUES ('shop', true, '-1', '{-1}')")
 	if kept {
 		f.addRow(-1, "Placed", "payload")
 	}
@@ -85,7 +85,7 @@ func TestComparison_FindLosses(t *testing.T) {
 				case 'k':
 					f.addRow(i, "Placed", "payload")
 				case 'a':
-					f.exec("INSERT INTO ebb.excluded_rows VALUES ('shop', decode(md5($1), 'hex') || 'payloada', false)", strconv.Itoa(i))
+					f.exec("INSERT INTO ebb.excluded_rows VALUES ('shop', false, '', ARRAY[decode(md5($1), 'hex') || 'payloada'])", strconv.Itoa(i))
 				case '?':
 					f.exec("UPDATE sightings SET id = '', aggregate_id = '' WHERE id = $1", strconv.Itoa(i))
 				}

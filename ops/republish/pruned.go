@@ -93,11 +93,11 @@ func (s *Stream) prunedDuring(ctx context.Context, c *comparison, g cdc.Gap) (st
 		}
 	}
 	var hasEarlierRow, lacksKnownRow bool
-	err := c.db.QueryRow(ctx, `SELECT `+priorRowSQL+` OR EXISTS (SELECT FROM pg_temp.table_rows WHERE written_at < $3)
+	err := c.db.QueryRow(ctx, `SELECT `+priorRowSQL+` OR EXISTS (SELECT FROM pg_temp.table_rows WHERE written_at < $2)
 			OR EXISTS (SELECT FROM pg_temp.matches JOIN pg_temp.events e ON e.n = event_n JOIN pg_temp.table_rows r ON r.n = row_n
-				WHERE least(e.at, r.written_at + $4::interval) <= $2),
-		EXISTS (SELECT FROM pg_temp.events e WHERE `+missingSQL+`) OR EXISTS (SELECT FROM ebb.excluded_rows WHERE aggregate = $1 AND prior)`,
-		c.outbox.Spec.Aggregate, streamedBefore(g), g.From.Add(-c.zoneError()), c.zoneError()).Scan(&hasEarlierRow, &lacksKnownRow)
+				WHERE least(e.at, r.written_at + $3::interval) <= $1),
+		EXISTS (SELECT FROM pg_temp.events e WHERE `+missingSQL+`) OR EXISTS (SELECT FROM pg_temp.prior_rows)`,
+		streamedBefore(g), g.From.Add(-c.zoneError()), c.zoneError()).Scan(&hasEarlierRow, &lacksKnownRow)
 	if err != nil {
 		return "", err
 	}
@@ -153,8 +153,7 @@ func (c *comparison) aggregatesWithoutRows(ctx context.Context, g cdc.Gap) (exce
 func (s *Stream) findMissingIDs(ctx context.Context, c *comparison, last int64) error {
 	var known int64
 	err := c.db.QueryRow(ctx, `SELECT coalesce(max(`+integerSQL("id")+`), 0) FROM (SELECT id FROM pg_temp.events
-		UNION ALL SELECT id FROM pg_temp.table_rows JOIN ebb.excluded_rows x USING (key) WHERE x.aggregate = $1 AND x.prior) ids`,
-		s.spec.Aggregate).Scan(&known)
+		UNION ALL SELECT id FROM pg_temp.table_rows JOIN pg_temp.prior_rows USING (key)) ids`).Scan(&known)
 	if err != nil {
 		return fmt.Errorf("read the highest known ID: %w", err)
 	}

@@ -382,13 +382,12 @@ func (s *Stream) includeBackfilled(ctx context.Context, tx pgx.Tx) error {
 	if !requested {
 		return nil
 	}
-	_, err := tx.Exec(ctx, `DELETE FROM ebb.excluded_rows WHERE aggregate = $1 AND prior
-		AND ($2::timestamptz IS NULL OR key IN (SELECT key FROM pg_temp.table_rows WHERE written_at >= $2))`,
-		s.spec.Aggregate, zeronull.Timestamptz(since))
+	_, err := tx.Exec(ctx, `DELETE FROM pg_temp.prior_rows p USING pg_temp.table_rows r
+		WHERE r.key = p.key AND (r.written_at >= $1 OR $1 IS NULL)`, zeronull.Timestamptz(since))
 	if err != nil {
-		return fmt.Errorf("record the backfill: %w", err)
+		return fmt.Errorf("select the backfilled rows: %w", err)
 	}
-	return nil
+	return s.outbox.KeepPriorRows(ctx, tx, "SELECT key FROM pg_temp.prior_rows")
 }
 
 // handled holds the gaps that a run has dealt with.

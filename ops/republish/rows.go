@@ -62,7 +62,7 @@ func (c *comparison) rowsSQL() string {
 		SELECT row_n, min(at) AS at, bool_or(in_topic OR NOT exact) AS published, bool_and(unmapped) AS unmapped
 		FROM pg_temp.matches JOIN pg_temp.events ON n = event_n GROUP BY row_n
 	) e ON e.row_n = r.n
-	LEFT JOIN ebb.excluded_rows x ON x.aggregate = $1 AND x.key = r.key AND x.prior
+	LEFT JOIN pg_temp.prior_rows x ON x.key = r.key
 	LEFT JOIN (SELECT DISTINCT key FROM pg_temp.pending) p ON p.key = r.key
 	ORDER BY aggregate_id, position, version, rank`
 }
@@ -140,9 +140,8 @@ func (s *Stream) usedTypes(ctx context.Context) ([]string, error) {
 }
 
 func (p *planner) run(ctx context.Context, c *comparison) error {
-	source := c.outbox.Spec.Aggregate
 	p.sends = c.db.writer("sends", "position", "n", "key", "location", "row_time", "in_doubt", "hold_reason")
-	err := eachBatch(ctx, c.db, c.rowsSQL(), []any{source}, scanRow, func(rows []row) error {
+	err := eachBatch(ctx, c.db, c.rowsSQL(), nil, scanRow, func(rows []row) error {
 		for _, r := range rows {
 			if err := p.add(ctx, r); err != nil {
 				return err

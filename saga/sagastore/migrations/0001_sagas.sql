@@ -646,10 +646,11 @@ COMMENT ON TABLE ebb.audits IS 'How far the outbox rows of each stream have been
 -- Exempt from retention, because an outbox may keep its rows forever.
 CREATE TABLE ebb.excluded_rows (
 	aggregate text    NOT NULL REFERENCES ebb.streams ON DELETE CASCADE,
-	key       bytea   NOT NULL, -- SHA-256 of a row's ID and key, or the ID, digest and key of an event whose loss was accepted
-	prior     boolean NOT NULL, -- the row predates the source; otherwise the key is that of a lost event
-	PRIMARY KEY (aggregate, key)
+	prior     boolean NOT NULL, -- the keys are those of rows that predate the source; otherwise, those of lost events
+	prefix    bytea   NOT NULL, -- the first two bytes of each key
+	keys      bytea[] NOT NULL -- hashes of a row's ID and key, or the ID, digest and key of events whose loss was accepted
 );
+CREATE INDEX excluded_rows_prefix ON ebb.excluded_rows (aggregate, prior, prefix);
 COMMENT ON TABLE ebb.excluded_rows IS 'Outbox rows that `ebb recover` does not republish, and lost events that it no longer lists.';
 
 CREATE TABLE ebb.database_identities (
