@@ -17,6 +17,7 @@ CHAOS_FLAGS   ?=
 FAULTS_FLAGS  ?=
 SCHEDULES     ?= 20
 E2E_PACKAGES  ?= ./...
+E2E_FLAGS     ?=
 UP_FLAGS      ?=
 # Not read from the environment: --accept-loss and --takeover must be given explicitly each time.
 RECOVER_FLAGS :=
@@ -90,7 +91,7 @@ test: build ## Run the unit, PostgreSQL and smoke tests
 .PHONY: test-e2e
 test-e2e: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
 test-e2e: build ## Run those tests and the slow ones: end-to-end tests and the exhaustive model check
-	@$(TESTS) $(E2E_PACKAGES)
+	@$(TESTS) $(E2E_PACKAGES) $(E2E_FLAGS)
 
 .PHONY: quickstart
 quickstart: ## Follow the README's quickstart and check each result
