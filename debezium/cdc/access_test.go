@@ -81,6 +81,26 @@ func TestCheckReadable_RejectsPartialReads(t *testing.T) {
 	require.Equal(t, 2, n)
 }
 
+func TestOutbox_RepairsUnloggedPartition(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	g := newGuest(t)
+	slot := testkit.Name(t, "slot")
+	stream := cdc.SourceStream(g.spec, slot)
+	g.exec(`ALTER TABLE log RENAME TO template; CREATE TABLE log (LIKE template) PARTITION BY LIST (type);
+		CREATE TABLE nested PARTITION OF log DEFAULT PARTITION BY LIST (aggregateid);
+		CREATE UNLOGGED TABLE "Leaf" PARTITION OF nested DEFAULT`)
+	g.exec(cdc.CreatePublicationSQL(stream.Publication, "public.log"))
+	g.exec("SELECT pg_create_logical_replication_slot('" + stream.Slot + "', 'pgoutput')")
+	a, err := cdc.Check(ctx, nil, g.conn, stream, nil)
+	require.NoError(t, err)
+	require.True(t, a.Gaps.Has(cdc.Unpublished))
+	require.ErrorContains(t, a.Err(), `unlogged partition public."Leaf"`)
+
+	g.fix(a.RepairPublication(ctx, g.conn))
+	require.NoError(t, cdc.CheckSource(ctx, nil, g.conn, g.spec, slot))
+}
+
 func TestOutbox_RepairPublication(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()

@@ -61,7 +61,7 @@ type Defect struct {
 }
 
 // publicationSQL returns one row. Row filters (prqual) and column lists (prattrs) do not exist before
-// PostgreSQL 15.
+// PostgreSQL 15. It does not use pg_partition_tree, which would lock every partition.
 var publicationSQL = `SELECT coalesce(p.oid, 0), coalesce(p.xmin::text::bigint, 0), coalesce(p.pubowner, 0),
 	coalesce(r.oid, (SELECT c.oid FROM pg_publication_tables WHERE pubname = p.pubname AND schemaname || '.' || tablename = $2), 0),
 	ARRAY(SELECT oid FROM pg_publication_rel WHERE prpubid = p.oid), c.oid IS NOT NULL,
@@ -70,24 +70,28 @@ var publicationSQL = `SELECT coalesce(p.oid, 0), coalesce(p.xmin::text::bigint, 
 	coalesce(p.pubinsert AND (p.pubviaroot OR c.relkind <> 'p'), true),
 	to_jsonb(r) ->> 'prqual' IS NOT NULL, to_jsonb(r) ->> 'prattrs' IS NOT NULL,
 	ARRAY(SELECT attname::text FROM pg_attribute WHERE attrelid = c.oid AND attname = ANY ($3)
-		AND NOT (to_jsonb(r) -> 'prattrs' = 'null' OR to_jsonb(r) -> 'prattrs' @> to_jsonb(attnum)) ORDER BY attnum)
+		AND NOT (to_jsonb(r) -> 'prattrs' = 'null' OR to_jsonb(r) -> 'prattrs' @> to_jsonb(attnum)) ORDER BY attnum),
+	ARRAY(WITH RECURSIVE tree (oid) AS (
+			SELECT c.oid WHERE c.relkind = 'p' UNION SELECT inhrelid FROM pg_inherits JOIN tree ON inhparent = tree.oid
+		) SELECT format('%s.%I', relnamespace::regnamespace, relname) FROM tree JOIN pg_class USING (oid)
+		WHERE relkind = 'r' AND relpersistence <> 'p' ORDER BY 1)
 FROM (SELECT) one LEFT JOIN pg_publication p ON p.pubname = $1 LEFT JOIN pg_class c ON c.oid = ` + pgsession.TableOID("$2::text") + `
 LEFT JOIN pg_publication_rel r ON r.prpubid = p.oid AND r.prrelid = c.oid`
 
 func readPublication(ctx context.Context, db pgsession.Database, s Stream) (p Publication, err error) {
 	var inserts, filtered, listed bool
-	var omitted []string
+	var omitted, unlogged []string
 	err = db.QueryRow(ctx, publicationSQL, s.Publication, s.Table, s.columns()).Scan(&p.OID, &p.Xmin, &p.Owner, &p.Membership,
-		&p.Members, &p.TableExists, &p.Owned, &p.InsertsOnly, &inserts, &filtered, &listed, &omitted)
+		&p.Members, &p.TableExists, &p.Owned, &p.InsertsOnly, &inserts, &filtered, &listed, &omitted, &unlogged)
 	if err != nil {
 		return p, fmt.Errorf("read publication %s: %w", s.Publication, err)
 	}
 	p.Restricted = filtered || listed
-	p.Defect = describeDefect(s, inserts, filtered, omitted)
+	p.Defect = describeDefect(s, inserts, filtered, omitted, unlogged)
 	return p, nil
 }
 
-func describeDefect(s Stream, inserts, filtered bool, omitted []string) (d Defect) {
+func describeDefect(s Stream, inserts, filtered bool, omitted, unlogged []string) (d Defect) {
 	var reasons, sql []string
 	alter := "ALTER PUBLICATION " + pgx.Identifier{s.Publication}.Sanitize()
 	if !inserts {
@@ -105,6 +109,10 @@ func describeDefect(s Stream, inserts, filtered bool, omitted []string) (d Defec
 		// SET TABLE would remove the publication's other tables.
 		table := pgsession.QuoteTable(s.Table)
 		sql = append(sql, alter+" DROP TABLE "+table, alter+" ADD TABLE "+table)
+	}
+	for _, partition := range unlogged {
+		reasons = append(reasons, "cannot publish the unlogged partition "+partition)
+		sql = append(sql, "ALTER TABLE "+partition+" SET LOGGED")
 	}
 	if len(reasons) > 0 {
 		d.Reason = "publication " + s.Publication + " " + strings.Join(reasons, " and ")

@@ -257,5 +257,5 @@ func MappingFix(spec *sources.Spec, err *TableError) string {
 			"or run %s if it is retired",
 			err.Table, suggest.Recover(spec.Aggregate).Code(), suggest.ForceRemoveSource(spec.Aggregate).Code())
 	}
-	return fmt.Sprintf("change the table back, or correct %s and run `ebb apply`; the stream continues where it stopped", spec.File)
+	return fmt.Sprintf("change the table back, or correct %s and run `ebb apply`; no rows are lost", spec.File)
 }

@@ -59,10 +59,7 @@ func checkedTable(ctx context.Context, conn pgsession.Database, spec *sources.Sp
 	if err != nil {
 		return nil, err
 	}
-	problems, err := unloggedPartitions(ctx, conn, t)
-	if err != nil {
-		return nil, err
-	}
+	var problems []string
 	for _, f := range mappedFields(spec, t.columns) {
 		i := columnIndex(t.columns, f.Name)
 		switch {
@@ -79,21 +76,6 @@ func checkedTable(ctx context.Context, conn pgsession.Database, spec *sources.Sp
 		return nil, &TableError{Table: spec.Outbox.Table, Problems: problems}
 	}
 	return t, nil
-}
-
-// unloggedPartitions describes the partitions whose rows never reach the WAL.
-func unloggedPartitions(ctx context.Context, conn pgsession.Database, t *table) ([]string, error) {
-	// pg_partition_tree would lock every partition. CollectRows returns the error.
-	rows, _ := conn.Query(ctx, `WITH RECURSIVE tree (oid) AS (
-			SELECT $1::oid UNION SELECT inhrelid FROM pg_inherits JOIN tree ON inhparent = tree.oid
-		)
-		SELECT format('partition %1$s is unlogged, so PostgreSQL does not publish its rows (run ALTER TABLE %1$s SET LOGGED)', oid::regclass)
-		FROM tree JOIN pg_class USING (oid) WHERE relispartition AND relkind = 'r' AND relpersistence <> 'p' ORDER BY 1`, t.oid)
-	problems, err := pgx.CollectRows(rows, pgx.RowTo[string])
-	if err != nil {
-		return nil, fmt.Errorf("look for unlogged partitions: %w", err)
-	}
-	return problems, nil
 }
 
 func readTable(ctx context.Context, conn pgsession.Database, name string) (*table, error) {

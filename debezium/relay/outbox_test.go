@@ -39,9 +39,6 @@ func TestCheckTable(t *testing.T) {
 		"TABLE t (" + valid + ", name text GENERATED ALWAYS AS (body) STORED)": {"name (fields.type) is generated"},
 		"UNLOGGED TABLE t (" + valid + ", name text)":                          {"existing, logged table"},
 		"TABLE other ()": {"existing, logged table"},
-		"TABLE t (" + valid + ", name text) PARTITION BY LIST (id); CREATE UNLOGGED TABLE part PARTITION OF t DEFAULT": {
-			"ALTER TABLE part SET LOGGED",
-		},
 	} {
 		_, err := conn.Exec(t.Context(), "DROP TABLE IF EXISTS t; CREATE "+ddl)
 		require.NoError(t, err)

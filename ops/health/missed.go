@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgtype/zeronull"
 
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -34,14 +33,23 @@ type interruption struct {
 	from, to  time.Time
 }
 
-// interruptions returns those of an active destination that ended after a time. versions is in the order
-// of [sagastore.Store.Versions].
+// renames reports whether a version took over at the moment of another name's removal.
+func renames(v, removal *sagastore.Version) bool {
+	return !v.Removed && v.AppliedAt.Equal(removal.AppliedAt)
+}
+
+// interruptions returns those of an active destination that ended after a time, including those under its
+// former names.
 func interruptions(latest *sagastore.Version, versions []*sagastore.Version, after time.Time) (found []interruption) {
+	history := slices.DeleteFunc(slices.Clone(versions), func(v *sagastore.Version) bool {
+		return v.Name != latest.Name && !slices.Contains(latest.FormerNames, v.Name)
+	})
+	slices.SortStableFunc(history, func(x, y *sagastore.Version) int { return x.AppliedAt.Compare(y.AppliedAt) })
 	for _, eventType := range latest.EventTypes {
 		var subscribed bool
 		var startedAt, stoppedAt time.Time
-		for _, v := range versions {
-			if v.Name != latest.Name {
+		for _, v := range history {
+			if v.Removed && slices.ContainsFunc(history, func(next *sagastore.Version) bool { return renames(next, v) }) {
 				continue
 			}
 			subscribes := !v.Removed && v.Aggregate == latest.Aggregate && slices.Contains(v.EventTypes, eventType)
@@ -61,18 +69,30 @@ func interruptions(latest *sagastore.Version, versions []*sagastore.Version, aft
 	return found
 }
 
-// missedSQL describes the sagas of some periods that lack a destination's step. It omits those that a
-// replay would refuse: the compensated, the erased and those whose successor has been sent.
-const missedSQL = `SELECT count(*), min(e.created_at), max(e.created_at), (array_agg(e.aggregate_id ORDER BY e.created_at))[:5]
-FROM ebb.events e JOIN ebb.sagas s ON s.id = e.id
-WHERE e.aggregate_type = @source AND e.created_at BETWEEN @earliest AND @latest
-	AND EXISTS (SELECT FROM unnest(@types::text[], @froms::timestamptz[], @tos::timestamptz[]) AS i (type, from_at, to_at)
-		WHERE i.type = e.type AND e.created_at BETWEEN from_at AND to_at)
-	AND s.state IN ('RUNNING', 'COMPLETED') AND (e.body IS NOT NULL OR e.payload IS NOT NULL)
-	AND NOT EXISTS (SELECT FROM ebb.steps t WHERE t.saga_id = s.id AND t.destination = ANY (@names))
-	AND NOT EXISTS (SELECT FROM ebb.sagas later JOIN ebb.steps t ON t.saga_id = later.id
+// missedSQL describes the uncompensated sagas of some periods that lack a destination's step. A replay
+// refuses an event that was erased, or whose successor has been sent.
+const missedSQL = `WITH missed AS (
+	SELECT e.aggregate_id, e.created_at, (e.body IS NOT NULL OR e.payload IS NOT NULL) AND NOT EXISTS (
+		SELECT FROM ebb.sagas later JOIN ebb.steps t ON t.saga_id = later.id
 		WHERE (later.aggregate_type, later.aggregate_id) = (s.aggregate_type, s.aggregate_id) AND later.aggregate_version > s.aggregate_version
-			AND t.destination = ANY (@names) AND (t.epoch > 0 OR t.state = 'SUCCEEDED'))`
+			AND t.destination = ANY (@names) AND (t.epoch > 0 OR t.state = 'SUCCEEDED')
+	) AS replayable
+	FROM ebb.events e JOIN ebb.sagas s ON s.id = e.id
+	WHERE e.aggregate_type = @source AND e.created_at BETWEEN @earliest AND @latest AND s.state IN ('RUNNING', 'COMPLETED')
+		AND EXISTS (SELECT FROM unnest(@types::text[], @froms::timestamptz[], @tos::timestamptz[]) AS i (type, from_at, to_at)
+			WHERE i.type = e.type AND e.created_at BETWEEN from_at AND to_at)
+		AND NOT EXISTS (SELECT FROM ebb.steps t WHERE t.saga_id = s.id AND t.destination = ANY (@names))
+)
+SELECT replayable, count(*), min(created_at), max(created_at), (array_agg(aggregate_id ORDER BY created_at))[:5]
+FROM missed GROUP BY 1 ORDER BY 1 DESC`
+
+// missed is a row of missedSQL.
+type missed struct {
+	Replayable  bool
+	Events      int
+	First, Last time.Time
+	Aggregates  []string
+}
 
 // checkMissed reports the sagas that ran without a destination because its subscription was interrupted.
 // An event that had no destination at all has no saga; see [checkIgnored].
@@ -106,25 +126,33 @@ func (p *probe) reportMissed(ctx context.Context, destination *sagastore.Version
 		tos = append(tos, i.to)
 	}
 	end := slices.MaxFunc(tos, time.Time.Compare)
-	var count int
-	var first, last zeronull.Timestamptz
-	var aggregates []string
-	err := p.Pool.QueryRow(ctx, missedSQL, pgx.NamedArgs{
+	// CollectRows returns the error
+	rows, _ := p.Pool.Query(ctx, missedSQL, pgx.NamedArgs{
 		"source": destination.Aggregate, "names": append([]string{destination.Name}, destination.FormerNames...),
 		"types": types, "froms": froms, "tos": tos, "earliest": slices.MinFunc(froms, time.Time.Compare), "latest": end,
-	}).Scan(&count, &first, &last, &aggregates)
+	})
+	found, err := pgx.CollectRows(rows, pgx.RowToStructByPos[missed])
 	if err != nil {
 		return fmt.Errorf("look for events that %s has missed: %w", destination.Name, err)
 	}
-	if count == 0 {
-		return nil
+	for _, m := range found {
+		p.report(m.finding(destination.Name, end.Add(missedNotice)))
 	}
-	replay := suggest.Replay(destination.Name, time.Time(first), time.Time(last).Add(time.Second))
-	p.report(Finding{
-		Code: EventsMissed, Severity: Warning, Subject: "destination " + destination.Name, Since: time.Time(first),
-		Message: fmt.Sprintf("destination %s missed %d events while it was removed or did not subscribe to them, including those of %s",
-			destination.Name, count, strings.Join(aggregates, ", ")),
-		Fix: Run(replay).WithNote("if they need no delivery, this warning ends by " + formatTime(end.Add(missedNotice))),
-	})
 	return nil
+}
+
+func (m missed) finding(destination string, until time.Time) Finding {
+	f := Finding{Code: EventsMissed, Severity: Warning, Subject: "destination " + destination, Since: m.First}
+	f.Message = fmt.Sprintf("destination %s missed %d events while it was removed or did not subscribe to them, including those of %s",
+		destination, m.Events, strings.Join(m.Aggregates, ", "))
+	expiry := "this warning ends by " + formatTime(until)
+	if !m.Replayable {
+		f.Message += "; they cannot be replayed, because they were erased or it has received later events of their aggregates"
+		f.Fix = Fix{Note: "apply them at the destination yourself if it needs them; " + expiry}
+		return f
+	}
+	// The period may include other events that the destination has never received.
+	preview := suggest.Replay(destination, m.First, m.Last.Add(time.Second)).DryRun()
+	f.Fix = Run(preview).WithNote("then replace --dry-run with --reason if it needs these events; otherwise " + expiry)
+	return f
 }

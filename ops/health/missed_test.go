@@ -25,13 +25,22 @@ func TestInterruptions(t *testing.T) {
 		"type dropped":         {history: []string{"placed paid", "placed paid", "placed"}},
 		"ended long ago":       {history: []string{"placed", "removed", "placed", "placed"}},
 		"removed and restored": {history: []string{"placed", "placed", "removed", "placed"}, want: []interruption{between("placed", 2, 3)}},
-		"edit rolled back":     {history: []string{"placed paid", "placed", "placed", "placed paid"}, want: []interruption{between("paid", 1, 3)}},
+		"edit rolled back": {
+			history: []string{"placed paid", "placed", "placed", "placed paid"}, want: []interruption{between("paid", 1, 3)},
+		},
 	} {
 		var versions []*sagastore.Version
 		for i, types := range test.history {
 			destination := sagastore.Destination{Name: "voucher", Aggregate: "booking", EventTypes: strings.Fields(types)}
 			versions = append(versions, &sagastore.Version{Destination: destination, Removed: types == "removed", AppliedAt: hour(i)})
 		}
-		require.Equal(t, test.want, interruptions(versions[len(versions)-1], versions, hour(2)), name)
+		latest := versions[len(versions)-1]
+		require.Equal(t, test.want, interruptions(latest, versions, hour(2)), name)
+
+		renamed := &sagastore.Version{Destination: latest.Destination, AppliedAt: hour(9)}
+		renamed.Name = "coupon"
+		renamed.FormerNames = []string{latest.Name}
+		versions = append(versions, &sagastore.Version{Destination: latest.Destination, Removed: true, AppliedAt: hour(9)}, renamed)
+		require.Equal(t, test.want, interruptions(renamed, versions, hour(2)), name+", then renamed")
 	}
 }

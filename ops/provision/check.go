@@ -118,15 +118,13 @@ func (j *job) checkTable(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	j.layout = layout
 	j.warnings = layout.Limitations()
 	if err := connector.CheckSource(j.spec); err != nil {
 		j.warnings = append(j.warnings, err.Error()+" or `ebb up`, or give the key a plain column of its own")
 	}
 	if err := j.readStream(ctx); err != nil {
 		return err
-	}
-	if j.previous.Removed {
-		j.warnings = append(j.warnings, describeInterruption(j.previous, layout))
 	}
 	if !j.active() {
 		return j.checkNewStream(ctx)

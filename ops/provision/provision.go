@@ -96,7 +96,14 @@ func Apply(ctx context.Context, cfg Config, spec *sources.Spec) Result {
 		if err != nil {
 			return sagastore.Change{}, err
 		}
-		return cfg.Store.RegisterSource(ctx, spec)
+		change, err := cfg.Store.RegisterSource(ctx, spec)
+		if err != nil {
+			return change, err
+		}
+		if spec.HasStream() && j.previous.Removed {
+			j.warnings = append(j.warnings, describeInterruption(j.previous, j.layout))
+		}
+		return change, nil
 	})
 }
 
@@ -111,6 +118,7 @@ type job struct {
 	// These are set for a source with a stream.
 	dsn    string
 	conn   *pgx.Conn
+	layout cdc.Layout
 	stream cdc.Observation
 	// fixesMapping reports whether the table matches spec but no longer its registered version.
 	fixesMapping bool

@@ -35,6 +35,9 @@ func (j *job) checkNewStream(ctx context.Context) error {
 	if err := errors.Join(j.checkServer(), j.checkPrivileges(ctx)); err != nil {
 		return err
 	}
+	if p := j.stream.Publication; !p.Exists() && p.Defect.Reason != "" { // creating it would not help
+		return reject("%s; run `%s` in the service's database", p.Defect.Reason, p.Defect.SQL)
+	}
 	if !j.stream.Slot.Exists {
 		return nil
 	}

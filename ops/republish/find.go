@@ -194,7 +194,7 @@ func (s *Stream) Verify(ctx context.Context) error {
 	r := s.Report
 	s.resetReport()
 	if r.Prior > 0 {
-		s.Report.note("%d rows predate the source and are not sent; %s shows what sending them would do, and --since selects the later ones",
+		s.Report.note("%d rows predate the source and are not sent; %s shows what sending them would do",
 			r.Prior, suggest.Backfill(r.Source, time.Time{}).DryRun().Code())
 	}
 	if len(r.Lost) > 0 {

@@ -59,6 +59,9 @@ type Plan struct {
 	outbox  cdc.Outbox
 	horizon time.Time
 	lost    sagastore.LostPeriod
+	// firstAdded is when the source was first registered. It precedes outbox.Start only if the source was
+	// removed and added again.
+	firstAdded time.Time
 	// widenings holds the changes before which rows may have been ignored without a trace.
 	widenings []widening
 	// lastExpired is the time of the latest expired row that could have caused calls.
@@ -161,6 +164,19 @@ func (p *Plan) list(rows []ListedRow, r row, reason string) []ListedRow {
 	})
 }
 
+// mayHaveExpired reports whether Ebb may have delivered a row that was written at or after a time, and then
+// deleted its event. A prior row can have been delivered only before the source was removed.
+func (p *Plan) mayHaveExpired(prior bool, earliest time.Time) bool {
+	if !earliest.Before(p.horizon) {
+		return false
+	}
+	if !prior {
+		return p.horizon.After(p.outbox.Start)
+	}
+	addedAgain := !p.firstAdded.IsZero() && p.firstAdded.Before(p.outbox.Start)
+	return addedAgain && p.horizon.After(p.firstAdded)
+}
+
 // findHoldReason returns why the new rows of one aggregate are not safe to send, or "".
 func (p *Plan) findHoldReason(rows []row) (reason string) {
 	o := p.outbox
@@ -180,7 +196,7 @@ func (p *Plan) findHoldReason(rows []row) (reason string) {
 		switch earliest, _ := r.timeBounds(o); {
 		case o.Start.IsZero():
 			reason = "may predate the source"
-		case !r.Prior && p.horizon.After(o.Start) && earliest.Before(p.horizon):
+		case p.mayHaveExpired(r.Prior, earliest):
 			reason = "may have been delivered before the retention horizon"
 		case slices.ContainsFunc(p.widenings, func(w widening) bool { return w.mayRevive(r, o) }):
 			reason = "may have been ignored or dismissed before the files handled it"

@@ -74,11 +74,18 @@ func TestPlan_Decide(t *testing.T) {
 		outbox     cdc.Outbox
 		rows       []testRow
 		horizon    time.Time
+		firstAdded time.Time
 		sent, held string
 	}{
 		"prior rows": {outbox: plain, rows: []testRow{{id: "1", prior: true}, {id: "3"}}, sent: "3"},
 		"backfill": {
 			outbox: backfilling(timed), rows: []testRow{{id: "1", prior: true, at: day(1)}}, horizon: day(10), sent: "1",
+		},
+		"backfill of a source that was added again": {
+			outbox: backfilling(serial), rows: []testRow{{id: "1", prior: true}}, firstAdded: day(2), horizon: day(1), sent: "1",
+		},
+		"backfill of rows that may have been delivered and purged": {
+			outbox: backfilling(serial), rows: []testRow{{id: "1", prior: true}}, firstAdded: day(2), horizon: day(3), held: "1",
 		},
 		"past retention": {outbox: timed, rows: []testRow{{id: "1", at: day(9)}, {id: "2", at: day(11)}}, horizon: day(10), sent: "2"},
 		"unknown zone": {
@@ -104,6 +111,7 @@ func TestPlan_Decide(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			p := newPlan(c.outbox, c.horizon)
+			p.firstAdded = c.firstAdded
 			rows := slices.DeleteFunc(rowsOf(c.rows), p.exclude)
 			p.decide(rows)
 			require.Equal(t, c.sent, idsOf(rows, func(r row) bool { return r.holdReason == "" }), "sent")

@@ -13,6 +13,7 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/sources"
 )
 
 // row is an outbox row and what Ebb knows about it.
@@ -99,6 +100,7 @@ func (s *Stream) plan(ctx context.Context, c *comparison, horizon time.Time) err
 		return err
 	}
 	s.Report.Plan = newPlan(s.outbox, horizon)
+	s.Report.firstAdded = s.cfg.Sources.First(s.spec.Aggregate, func(*sources.Spec) bool { return true }).AppliedAt
 	s.Report.lost, err = s.cfg.lostPeriod(ctx, s.spec.Aggregate)
 	if err != nil {
 		return err

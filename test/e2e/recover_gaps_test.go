@@ -100,7 +100,7 @@ func TestRecover_ResendsExpiredRecordsUnlessPruned(t *testing.T) {
 	require.Equal(t, "records-expired repaired, records-expired accepted", s.gaps())
 }
 
-func TestRecover_BackfillsRowsSinceSourceWasRemoved(t *testing.T) {
+func TestPriorRows_AreBackfilledSinceSourceWasRemoved(t *testing.T) {
 	t.Parallel()
 	s, _ := startShop(t, serialID+clockTime, "ancient")
 	s.sql("UPDATE public.outbox SET created_at = created_at - interval '1 minute'") // the command's time has whole seconds

@@ -134,7 +134,7 @@ func (s shop) recover(want int, args ...string) string {
 	return s.exits(want, append([]string{"recover", "--source", "shop"}, args...)...)
 }
 
-func TestRecoverSource_SendsPriorRowsOnlyAsBackfill(t *testing.T) {
+func TestPriorRows_AreSentOnlyAsBackfill(t *testing.T) {
 	t.Parallel()
 	s, _ := startShopWith(t, shopOptions{columns: serialID, prior: []string{"old1", "old2"}, remote: true})
 	s.requireCalls("live")
