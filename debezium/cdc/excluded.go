@@ -80,9 +80,19 @@ func (o Outbox) excludeRows(ctx context.Context, tx pgx.Tx, snapshot *pgx.Conn) 
 // FindPriorRows returns the indexes of the keys whose rows predate a source. The keys are values of
 // [RowKeySQL], and ebb is Ebb's database.
 func FindPriorRows(ctx context.Context, ebb pgsession.Database, source string, keys [][]byte) ([]int, error) {
+	return findPrior(ctx, ebb, source, keys, "r.key = ANY (keys)")
+}
+
+// FindPriorIDs is like [FindPriorRows], but compares only the rows' IDs. It also finds a row whose
+// aggregate ID was overwritten, and a new row that reuses an ID.
+func FindPriorIDs(ctx context.Context, ebb pgsession.Database, source string, keys [][]byte) ([]int, error) {
+	return findPrior(ctx, ebb, source, keys, fmt.Sprintf("substr(r.key, 1, %d) IN (SELECT substr(unnest(keys), 1, %[1]d))", hashSize))
+}
+
+func findPrior(ctx context.Context, ebb pgsession.Database, source string, keys [][]byte, match string) ([]int, error) {
 	// CollectRows returns the error
 	rows, _ := ebb.Query(ctx, `SELECT n - 1 FROM unnest($2::bytea[]) WITH ORDINALITY AS r (key, n) WHERE EXISTS (
-		SELECT FROM ebb.excluded_rows WHERE aggregate = $1 AND prior AND prefix = substr(r.key, 1, 2) AND r.key = ANY (keys))`, source, keys)
+		SELECT FROM ebb.excluded_rows WHERE aggregate = $1 AND prior AND prefix = substr(r.key, 1, 2) AND `+match+")", source, keys)
 	indexes, err := pgx.CollectRows(rows, pgx.RowTo[int])
 	if err != nil {
 		return nil, fmt.Errorf("read excluded rows: %w", err)

@@ -41,6 +41,9 @@ const (
 // rows cannot overtake the missed ones. The other causes are found after newer rows were delivered.
 func (c Cause) StopsStream() bool { return c != RowsMissing && c != RecordsExpired }
 
+// KeyBackfill is the Key of a [Requested] gap that asks for the rows that predate the source.
+const KeyBackfill = "backfill"
+
 // Resolution is how a gap was closed.
 type Resolution string
 
@@ -178,6 +181,11 @@ func OpenGaps(ctx context.Context, db pgsession.Database) (Gaps, error) {
 // AcceptedGaps returns the gaps of all streams whose loss was accepted, oldest first.
 func AcceptedGaps(ctx context.Context, db pgsession.Database) (Gaps, error) {
 	return readGaps(ctx, db, "resolution = 'accepted'")
+}
+
+// Backfills returns the gaps of the finished backfills of all sources, oldest first.
+func Backfills(ctx context.Context, db pgsession.Database) (Gaps, error) {
+	return readGaps(ctx, db, fmt.Sprintf("resolution IS NOT NULL AND (cause, key) = ('%s', '%s')", Requested, KeyBackfill))
 }
 
 // LastClosed returns when a gap of a source was last closed, or the zero time.

@@ -103,7 +103,7 @@ func (l Layout) Limitations() (out []string) {
 		out = append(out, "no column orders the rows: a recovery will hold aggregates that lost several events; "+remedy)
 	}
 	if f := l.Spec.Fields; !l.Spec.Outbox.RowsDeleted() && (f.ID.Path != nil || f.Key.Path != nil) {
-		out = append(out, "the ID or key is a path: if its column is updated in a row that predates the source, a recovery will send that row; "+
+		out = append(out, "the ID or key is a path: if its column is updated in a row that predates the source, a recovery may send that row; "+
 			"never update the column, or map plain columns")
 	}
 	if !l.Versioned() {
@@ -119,14 +119,20 @@ func columnOf(spec *sources.Spec, f sources.Field) string {
 	return pgx.Identifier{cmp.Or(f.Name, spec.Fields.Payload.Name)}.Sanitize()
 }
 
-// rowKeySize is the length of a row's key in bytes.
-const rowKeySize = 16
+// A row's key is a hash of its ID, followed by a hash of its ID and its aggregate's ID. Sizes are in bytes.
+const (
+	hashSize   = 8
+	rowKeySize = 2 * hashSize
+)
 
 // RowKeySQL returns an expression that identifies a row of a source's table by the columns of its ID
 // and its key. Unlike xmin or ctid, it survives an update, a dump and a copy of the table.
 func RowKeySQL(spec *sources.Spec) string {
-	return fmt.Sprintf("substr(sha256(convert_to(concat_ws('/', %s, %s), 'UTF8')), 1, %d)",
-		columnOf(spec, spec.Fields.ID), columnOf(spec, spec.Fields.Key), rowKeySize)
+	hash := func(columns string) string {
+		return fmt.Sprintf("substr(sha256(convert_to(concat_ws('/', %s), 'UTF8')), 1, %d)", columns, hashSize)
+	}
+	id := columnOf(spec, spec.Fields.ID)
+	return "(" + hash(id) + " || " + hash(id+", "+columnOf(spec, spec.Fields.Key)) + ")"
 }
 
 // MaxZoneOffset bounds the error of a time that was written in an unknown time zone.

@@ -46,6 +46,7 @@ func PendingRows(ctx context.Context, conn pgsession.Database, spec *sources.Spe
 
 // rowKey evaluates [RowKeySQL] for a tuple in text format.
 func rowKey(spec *sources.Spec, r *pglogrepl.RelationMessage, tuple *pglogrepl.TupleData) []byte {
+	var key []byte
 	var parts [][]byte
 	for _, f := range []sources.Field{spec.Fields.ID, spec.Fields.Key} {
 		name := cmp.Or(f.Name, spec.Fields.Payload.Name)
@@ -53,7 +54,8 @@ func rowKey(spec *sources.Spec, r *pglogrepl.RelationMessage, tuple *pglogrepl.T
 		if i >= 0 && tuple.Columns[i].DataType == pglogrepl.TupleDataTypeText {
 			parts = append(parts, tuple.Columns[i].Data)
 		}
+		sum := sha256.Sum256(bytes.Join(parts, []byte("/")))
+		key = append(key, sum[:hashSize]...)
 	}
-	sum := sha256.Sum256(bytes.Join(parts, []byte("/")))
-	return sum[:rowKeySize]
+	return key
 }

@@ -65,6 +65,7 @@ var catalog = []check{
 	{name: "subscribers", subject: eachSource, run: checkSubscribers},
 	{name: "audit", subject: subjectOutbox, run: checkAudit},
 	{name: "audit", subject: eachSource, run: checkAudit},
+	{name: "removals", subject: eachSource, run: checkRemovals, monitored: true},
 	{name: "ignored events", subject: eachSource, run: checkIgnored},
 
 	{name: "processes", subject: subjectServices, run: checkServices},

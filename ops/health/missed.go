@@ -10,12 +10,14 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/sources"
 )
 
 // EventsMissed is the code of the events that skipped a destination while its file was missing or did
-// not list their type.
+// not list their type, and of the rows that were written while their source was removed.
 const EventsMissed Code = "events.missed"
 
 // missedNotice is how long missed events are reported. The interruption may have been deliberate, and
@@ -26,10 +28,10 @@ const missedNotice = 7 * 24 * time.Hour
 // event may have been written some time before it reached that.
 const boundaryMargin = 5 * time.Minute
 
-// interruption is a period in which a destination did not subscribe to an event type that it had before
-// and after.
+// interruption is a period in which a source was removed, or in which a destination did not subscribe to an
+// event type that it had before and after.
 type interruption struct {
-	eventType string
+	eventType string // "" for a source
 	from, to  time.Time
 }
 
@@ -155,4 +157,84 @@ func (m missed) finding(destination string, until time.Time) Finding {
 	preview := suggest.Replay(destination, m.First, m.Last.Add(time.Second)).DryRun()
 	f.Fix = Run(preview).WithNote("then replace --dry-run with --reason if it needs these events; otherwise " + expiry)
 	return f
+}
+
+// longestTransaction is how long before a source's removal a row may have been written without being streamed.
+const longestTransaction = time.Hour
+
+// sourceInterruptions returns the periods in which the table of an active source was not streamed, and that
+// ended after a time. They start at whole seconds, and never before the table was first streamed.
+func sourceInterruptions(latest *sources.Version, set sources.Set, after time.Time) (found []interruption) {
+	var firstAdded time.Time
+	var removal *sources.Version
+	for _, v := range set {
+		switch {
+		case v.Aggregate != latest.Aggregate:
+		case !v.HasStream() || v.Outbox.Table != latest.Outbox.Table:
+			firstAdded = time.Time{}
+			removal = nil
+		case firstAdded.IsZero():
+			firstAdded = v.AppliedAt.Add(time.Second)
+		case v.Removed:
+			removal = v
+		case removal != nil && v.AppliedAt.After(after):
+			from := slices.MaxFunc([]time.Time{firstAdded, removal.AppliedAt.Add(-longestTransaction)}, time.Time.Compare)
+			found = append(found, interruption{from: from.Truncate(time.Second), to: v.AppliedAt})
+			removal = nil
+		default:
+			removal = nil
+		}
+	}
+	return found
+}
+
+// checkRemovals reports a source that was removed and added again, until a backfill has covered the period.
+func checkRemovals(ctx context.Context, p *probe) error {
+	if !p.source.HasStream() {
+		return errNoTable
+	}
+	periods := sourceInterruptions(p.source, p.sources, time.Now().Add(-missedNotice))
+	if len(periods) == 0 {
+		return nil
+	}
+	backfills, err := cdc.Backfills(ctx, p.Pool)
+	if err != nil {
+		return err
+	}
+	periods = slices.DeleteFunc(periods, func(i interruption) bool {
+		return slices.ContainsFunc(backfills.Of(p.sourceName()), func(g cdc.Gap) bool { return !g.From.After(i.from) && g.ClosedAt.After(i.to) })
+	})
+	if len(periods) == 0 {
+		return nil
+	}
+	missed := interruption{from: periods[0].from, to: periods[len(periods)-1].to}
+	fix, err := p.backfillFix(ctx, missed)
+	if err != nil {
+		return err
+	}
+	p.report(Finding{
+		Code: EventsMissed, Severity: Warning, Since: periods[0].to, Fix: fix,
+		Message: "it was removed and added again, so rows written until " + formatTime(missed.to) + " may not have been sent",
+	})
+	return nil
+}
+
+func (p *probe) backfillFix(ctx context.Context, missed interruption) (Fix, error) {
+	expiry := "otherwise this warning ends at " + formatTime(missed.to.Add(missedNotice))
+	if p.source.Outbox.RowsDeleted() {
+		return Fix{Note: "have the service publish them again if they need delivery; " + expiry}, nil
+	}
+	db, err := p.database(ctx)
+	if err != nil {
+		return Fix{}, err
+	}
+	layout, err := cdc.ReadLayout(ctx, db, p.source.Spec)
+	if err != nil {
+		return Fix{}, err
+	}
+	if !layout.Dated() {
+		preview := suggest.Backfill(p.sourceName(), time.Time{}).DryRun()
+		return Run(preview).WithNote("this includes all rows from before the source; omit --dry-run to send them; " + expiry), nil
+	}
+	return Run(suggest.Backfill(p.sourceName(), missed.from).DryRun()).WithNote("omit --dry-run to send them; " + expiry), nil
 }

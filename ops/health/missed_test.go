@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/sources"
 )
 
 func TestInterruptions(t *testing.T) {
@@ -42,5 +43,30 @@ func TestInterruptions(t *testing.T) {
 		renamed.FormerNames = []string{latest.Name}
 		versions = append(versions, &sagastore.Version{Destination: latest.Destination, Removed: true, AppliedAt: hour(9)}, renamed)
 		require.Equal(t, test.want, interruptions(renamed, versions, hour(2)), name+", then renamed")
+	}
+}
+
+func TestSourceInterruptions(t *testing.T) {
+	t.Parallel()
+	day := func(n int) time.Time { return time.Date(2026, 1, 1+n, 0, 0, 0, 0, time.UTC) }
+	between := func(from, to int) interruption {
+		return interruption{from: day(from).Add(-longestTransaction), to: day(to)}
+	}
+	for history, want := range map[string][]interruption{ // one version per day: its table, or - for a removal
+		"aaaa":    nil,
+		"a-aa":    nil, // too long ago
+		"aa-b":    nil,
+		"aa-aa":   {between(2, 3)},
+		"aa-aa-a": {between(2, 3), between(5, 6)},
+	} {
+		var set sources.Set
+		var spec *sources.Spec
+		for i, table := range history {
+			if table != '-' {
+				spec = &sources.Spec{Aggregate: "booking", Outbox: &sources.Outbox{Table: "public." + string(table)}}
+			}
+			set = append(set, &sources.Version{Spec: spec, Removed: table == '-', AppliedAt: day(i)})
+		}
+		require.Equal(t, want, sourceInterruptions(set[len(set)-1], set, day(2)), history)
 	}
 }

@@ -90,8 +90,9 @@ func (p *probe) reportConnectorState(name string, s connector.Status) {
 	case s.IsRunning():
 	case s.Halted():
 		p.fail(ConnectorStopped, restart, "connector %s is %s; the slot retains new events until it resumes", name, s.OverallState())
-	case trace == "":
-		p.fail(ConnectorStopped, restart, "connector %s is not running (%s, %d tasks)", name, s.OverallState(), len(s.Tasks))
+	case trace == "": // it is starting, and a restart would only delay it
+		wait := Fix{Note: "wait while it starts; if that takes minutes, read the log of Kafka Connect"}
+		p.fail(ConnectorStopped, wait, "connector %s is not running (%s, %d tasks)", name, s.OverallState(), len(s.Tasks))
 	case connector.SlotGone(trace):
 		p.fail(ConnectorStopped, p.recoverFix(p.sourceName()), "connector %s has lost its slot: %s", name, connector.Cause(trace))
 	default:

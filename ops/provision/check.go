@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -95,18 +94,6 @@ func moveError(previous *sources.Version, from, to string) error {
 		"run %s, apply this file, and then resume writes", from, to, suggest.RemoveSource(previous.Aggregate).Code())
 }
 
-// describeInterruption says what becomes of the rows that were written since a source was removed.
-func describeInterruption(removal *sources.Version, layout cdc.Layout) string {
-	const text = "it was removed before, and the rows written since then are not sent"
-	switch {
-	case layout.Spec.Outbox.RowsDeleted():
-		return text + "; have the service publish them again"
-	case layout.Dated():
-		return text + "; to send them, run " + suggest.Backfill(removal.Aggregate, removal.AppliedAt).Code()
-	}
-	return text + "; " + suggest.Backfill(removal.Aggregate, time.Time{}).DryRun().Code() + " shows what sending all earlier rows would do"
-}
-
 func (j *job) checkTable(ctx context.Context) error {
 	if err := j.connect(ctx); err != nil {
 		return err
@@ -118,7 +105,6 @@ func (j *job) checkTable(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	j.layout = layout
 	j.warnings = layout.Limitations()
 	if err := connector.CheckSource(j.spec); err != nil {
 		j.warnings = append(j.warnings, err.Error()+" or `ebb up`, or give the key a plain column of its own")

@@ -101,7 +101,7 @@ func Apply(ctx context.Context, cfg Config, spec *sources.Spec) Result {
 			return change, err
 		}
 		if spec.HasStream() && j.previous.Removed {
-			j.warnings = append(j.warnings, describeInterruption(j.previous, j.layout))
+			j.warnings = append(j.warnings, "it was removed before, and the rows written since then are not sent; see `ebb status`")
 		}
 		return change, nil
 	})
@@ -118,7 +118,6 @@ type job struct {
 	// These are set for a source with a stream.
 	dsn    string
 	conn   *pgx.Conn
-	layout cdc.Layout
 	stream cdc.Observation
 	// fixesMapping reports whether the table matches spec but no longer its registered version.
 	fixesMapping bool

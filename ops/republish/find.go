@@ -18,11 +18,8 @@ import (
 	"github.com/ebbline/ebb/sources"
 )
 
-// Keys of the gaps that an operator's request causes.
-const (
-	keySince    = "since"
-	keyBackfill = "backfill"
-)
+// keySince is the key of the gap that an operator's request to republish causes.
+const keySince = "since"
 
 // requestedSince returns the time from which an operator has asked for rows to be republished, or zero.
 func requestedSince(gaps cdc.Gaps) time.Time {
@@ -33,7 +30,7 @@ func requestedSince(gaps cdc.Gaps) time.Time {
 // which time, or zero for all. Only the gap tells, because the run that finishes a backfill may not be the
 // one that began it.
 func requestedBackfill(gaps cdc.Gaps) (since time.Time, requested bool) {
-	requests := slices.DeleteFunc(gaps.With(cdc.Requested), func(g cdc.Gap) bool { return g.Key != keyBackfill })
+	requests := slices.DeleteFunc(gaps.With(cdc.Requested), func(g cdc.Gap) bool { return g.Key != cdc.KeyBackfill })
 	return requests.From(), len(requests) > 0
 }
 
@@ -76,7 +73,7 @@ func (s *Stream) findRequests() error {
 		if !s.cfg.Since.IsZero() && !s.outbox.Dated() {
 			return errors.New("--since cannot limit a backfill, because fields.time is missing or has no time zone")
 		}
-		s.lose(cdc.Gap{Cause: cdc.Requested, Key: keyBackfill, Reason: "a backfill was requested", From: s.cfg.Since})
+		s.lose(cdc.Gap{Cause: cdc.Requested, Key: cdc.KeyBackfill, Reason: "a backfill was requested", From: s.cfg.Since})
 	}
 	if !s.cfg.Since.IsZero() {
 		s.lose(cdc.Gap{Cause: cdc.Requested, Key: keySince, Reason: "republishing was requested", From: s.cfg.Since})

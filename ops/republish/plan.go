@@ -194,7 +194,7 @@ func (p *Plan) findHoldReason(rows []row) (reason string) {
 			continue
 		}
 		switch earliest, _ := r.timeBounds(o); {
-		case o.Start.IsZero():
+		case o.Start.IsZero(), r.mayPredate(o):
 			reason = "may predate the source"
 		case p.mayHaveExpired(r.Prior, earliest):
 			reason = "may have been delivered before the retention horizon"

@@ -66,7 +66,7 @@ func TestPlan_Decide(t *testing.T) {
 	manual.Start = time.Time{}
 	readded.Gaps = cdc.Gaps{{Cause: cdc.Unpublished}}
 	backfilling := func(o cdc.Outbox) cdc.Outbox {
-		o.Gaps = cdc.Gaps{{Cause: cdc.Requested, Key: keyBackfill}}
+		o.Gaps = cdc.Gaps{{Cause: cdc.Requested, Key: cdc.KeyBackfill}}
 		return o
 	}
 	three := []testRow{{id: "1"}, {id: "2"}, {id: "3"}}
@@ -87,7 +87,8 @@ func TestPlan_Decide(t *testing.T) {
 		"backfill of rows that may have been delivered and purged": {
 			outbox: backfilling(serial), rows: []testRow{{id: "1", prior: true}}, firstAdded: day(2), horizon: day(3), held: "1",
 		},
-		"past retention": {outbox: timed, rows: []testRow{{id: "1", at: day(9)}, {id: "2", at: day(11)}}, horizon: day(10), sent: "2"},
+		"older than the source": {outbox: timed, rows: []testRow{{id: "1", at: day(4)}}, held: "1"},
+		"past retention":        {outbox: timed, rows: []testRow{{id: "1", at: day(9)}, {id: "2", at: day(11)}}, horizon: day(10), sent: "2"},
 		"unknown zone": {
 			outbox: zoneless, rows: []testRow{{id: "1", at: day(8)}, {id: "2", at: day(11)}}, horizon: day(10), held: "2",
 		},

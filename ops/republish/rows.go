@@ -12,6 +12,7 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/relay"
+	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
 )
@@ -31,6 +32,7 @@ type row struct {
 	location   string    // ctid in the comparison's snapshot
 	age        int       // of the transaction that wrote it
 	position   int64     // in the most likely commit order of the whole table
+	priorID    bool      // a row that predates the source had its ID
 	stored     bool      // Ebb or the topic has the event, so consumers deduplicate it
 	storedAt   time.Time // the stored event's time
 	published  bool      // resending it is unnecessary
@@ -87,6 +89,7 @@ type planner struct {
 	*Plan
 	since     time.Time // of the oldest row to consider
 	usedTypes []string
+	ebb       pgsession.Database
 
 	sends     *tableWriter
 	sent      int64
@@ -109,7 +112,7 @@ func (s *Stream) plan(ctx context.Context, c *comparison, horizon time.Time) err
 	if err != nil {
 		return err
 	}
-	p := &planner{Plan: &s.Report.Plan, since: s.since(), usedTypes: used}
+	p := &planner{Plan: &s.Report.Plan, since: s.since(), usedTypes: used, ebb: s.cfg.Pool}
 	err = p.run(ctx, c)
 	s.Report.Events = int(p.sent)
 	if err != nil {
@@ -144,6 +147,9 @@ func (s *Stream) usedTypes(ctx context.Context) ([]string, error) {
 func (p *planner) run(ctx context.Context, c *comparison) error {
 	p.sends = c.db.writer("sends", "position", "n", "key", "location", "row_time", "in_doubt", "hold_reason")
 	err := eachBatch(ctx, c.db, c.rowsSQL(), nil, scanRow, func(rows []row) error {
+		if err := p.markPriorIDs(ctx, rows); err != nil {
+			return err
+		}
 		for _, r := range rows {
 			if err := p.add(ctx, r); err != nil {
 				return err
@@ -158,6 +164,29 @@ func (p *planner) run(ctx context.Context, c *comparison) error {
 		return err
 	}
 	return p.sends.finish(ctx)
+}
+
+// markPriorIDs sets priorID in the rows that appear to be new.
+func (p *planner) markPriorIDs(ctx context.Context, rows []row) error {
+	var unknown []*row
+	var keys [][]byte
+	for i, r := range rows {
+		if !r.stored && !r.Prior {
+			unknown = append(unknown, &rows[i])
+			keys = append(keys, r.Key)
+		}
+	}
+	if len(unknown) == 0 {
+		return nil
+	}
+	found, err := cdc.FindPriorIDs(ctx, p.ebb, p.outbox.Spec.Aggregate, keys)
+	if err != nil {
+		return err
+	}
+	for _, i := range found {
+		unknown[i].priorID = true
+	}
+	return nil
 }
 
 // add takes the next row, after settling the earlier ones unless their fate depends on it.
@@ -267,6 +296,19 @@ func (r row) follows(prev row, o cdc.Outbox) bool {
 		return len(r.ID) > len(prev.ID) || len(r.ID) == len(prev.ID) && r.ID > prev.ID
 	}
 	return o.OrderedByTime() && !prev.Time.IsZero() && r.Time.After(prev.Time)
+}
+
+// mayPredate reports whether a row that was not recorded as prior may be older than the source anyway,
+// because it was updated, or was in a partition that has been attached since.
+func (r row) mayPredate(o cdc.Outbox) bool {
+	if r.Prior {
+		return false
+	}
+	earliest, latest := r.timeBounds(o)
+	if r.priorID {
+		return !earliest.After(o.Start)
+	}
+	return !latest.IsZero() && latest.Before(o.Start.Add(-time.Second)) // the column may hold whole seconds
 }
 
 // timeBounds returns the earliest and latest time at which the row may have been written, or zero

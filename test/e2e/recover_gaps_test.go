@@ -103,7 +103,6 @@ func TestRecover_ResendsExpiredRecordsUnlessPruned(t *testing.T) {
 func TestPriorRows_AreBackfilledSinceSourceWasRemoved(t *testing.T) {
 	t.Parallel()
 	s, _ := startShop(t, serialID+clockTime, "ancient")
-	s.sql("UPDATE public.outbox SET created_at = created_at - interval '1 minute'") // the command's time has whole seconds
 	s.requireCalls("live")
 	file := filepath.Join(t.TempDir(), "shop.yaml")
 	require.NoError(t, os.Rename(filepath.Join(s.sourceDir, "shop.yaml"), file))
@@ -111,14 +110,24 @@ func TestPriorRows_AreBackfilledSinceSourceWasRemoved(t *testing.T) {
 		out, code := s.run("source", "remove", "shop")
 		return code == 0, out
 	})
+	// The source is a day old, and the missed row is from a transaction that was open at its removal.
+	s.sql("UPDATE ebb.sources SET applied_at = applied_at - interval '1 day' WHERE aggregate = 'shop' AND NOT removed")
+	s.sql("UPDATE public.outbox SET created_at = created_at - interval '2 days' WHERE body ->> 'name' = 'ancient'")
 	s.write("meanwhile")
-	backfill := regexp.MustCompile("`ebb (recover [^`]*--backfill shop)`").FindStringSubmatch(s.applySource(file))
-	require.NotNil(t, backfill)
+	s.sql("UPDATE public.outbox SET created_at = created_at - interval '1 minute' WHERE body ->> 'name' <> 'ancient'")
+	s.applySource(file)
+	suggestion := regexp.MustCompile("ebb (recover .*--backfill shop) --dry-run")
+	s.awaitStatus(0, suggestion.String())
+	backfill := suggestion.FindStringSubmatch(s.exits(0, "status"))
 	require.Contains(t, s.recover(0, "--dry-run"), "2 rows predate the source")
 	s.exits(exitUsage, "recover", "--backfill", "shop", "--since", "1h")
 	s.exits(0, strings.Fields(backfill[1])...)
 	s.requireCalls("live", "meanwhile", "last")
 	require.Contains(t, s.recover(0), "1 rows predate the source")
+	s.until(func() (bool, string) {
+		out, _ := s.run("status")
+		return !suggestion.MatchString(out), out
+	})
 }
 
 func TestRecover_HoldsDismissedEventWhoseRecordHasExpired(t *testing.T) {

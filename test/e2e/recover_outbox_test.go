@@ -159,6 +159,18 @@ func TestPriorRows_AreSentOnlyAsBackfill(t *testing.T) {
 	s.requireCalls("live", "lost1", "lost2", "meanwhile", "next", "old1", "old2", "last")
 }
 
+func TestPriorRows_AreHeldIfTheirKeyWasOverwritten(t *testing.T) {
+	t.Parallel()
+	s, _ := startShop(t, randomID, "old")
+	s.requireCalls("live")
+	s.sql("UPDATE public.outbox SET cart = 'erased' WHERE body ->> 'name' = 'old'")
+	s.dropSlot()
+	s.write("lost")
+	require.Regexp(t, "HELD .* shop/erased .* may predate the source", s.recover(exitHeld))
+	s.recover(0, "--skip-held")
+	s.requireCalls("live", "lost", "last")
+}
+
 func TestRecoverSource_ListsEventsLostInRestore(t *testing.T) {
 	t.Parallel()
 	for name, backUp := range map[string]func(*databaseServer) (restore func()){

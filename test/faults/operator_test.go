@@ -23,6 +23,7 @@ type operator struct {
 	corrections []func(*installation) // edits to the project's files that have yet to be made
 	began       time.Time             // before the first fault
 	tried       []string              // fixes
+	restartedAt time.Time             // when it last restarted the reader of an inactive slot
 }
 
 // work applies one fix, and returns what was wrong before. It takes the findings in the listed order,
@@ -56,6 +57,9 @@ func (f finding) commands() [][]string {
 // is wrong.
 func (o *operator) mayFix(f finding, resumed bool) bool {
 	commands := f.commands()
+	if f.Code == "slot.inactive" && time.Since(o.restartedAt) < time.Minute { // the connector is still starting
+		return false
+	}
 	if o.harm == repairable {
 		return len(commands) > 0 || f.Fix.SQL != "" || alterTopicPattern.MatchString(f.Fix.Note) || f.concernsFiles()
 	}
@@ -86,6 +90,9 @@ func (o *operator) fix(f finding) {
 			correct(o.installation)
 		}
 		o.corrections = nil
+	}
+	if f.Code == "slot.inactive" {
+		o.restartedAt = time.Now()
 	}
 	if f.Fix.SQL != "" {
 		o.runSQL(f)
