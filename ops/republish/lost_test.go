@@ -165,7 +165,7 @@ func TestPlanner_OrdersByVersionAndDecidesPerAggregate(t *testing.T) {
 	f.exec(`UPDATE table_rows SET version = 10 - n, aggregate_id = 'clock went back' WHERE n IN (1, 3);
 		UPDATE table_rows SET written_at = to_timestamp(4), aggregate_id = 'unordered' WHERE n IN (4, 5)`)
 	plan := newPlan(f.outbox, time.Time{})
-	p := planner{Plan: &plan, usedTypes: []string{"Placed"}}
+	p := planner{Plan: &plan, usedTypes: []string{"Placed"}, ebb: f.db.Conn}
 	require.NoError(t, p.run(t.Context(), f.comparison))
 	var sent string
 	require.NoError(t, f.db.QueryRow(t.Context(),
