@@ -148,7 +148,7 @@ func TestComparison_FindLossesOfUpdatedRows(t *testing.T) {
 			r.noteChangedRows(found)
 			require.Contains(t, r.Notes[len(r.Notes)-1], c.note)
 			plan := newPlan(f.outbox, time.Time{})
-			p := planner{Plan: &plan}
+			p := planner{Plan: &plan, ebb: f.db.Conn}
 			require.NoError(t, p.run(t.Context(), f.comparison))
 			require.Equal(t, name == "updated", p.sent == 0)
 		})
