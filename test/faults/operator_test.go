@@ -190,6 +190,8 @@ func (o *operator) choose(last []string, r result) []string {
 		return append(slices.Delete(slices.Clone(last), preview, preview+1), "--reason", "TEXT")
 	case r.code == 0:
 		return nil
+	case with("connector") != nil: // the recovery needs that first
+		return with("connector")
 	case with("--release") != nil:
 		return o.orderHeldRows(with("--release"), r.output())
 	case with("--nothing-lost") != nil && o.destroyed&ownCommits == 0:
