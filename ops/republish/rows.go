@@ -146,7 +146,7 @@ func (s *Stream) usedTypes(ctx context.Context) ([]string, error) {
 
 func (p *planner) run(ctx context.Context, c *comparison) error {
 	p.sends = c.db.writer("sends", "position", "n", "key", "location", "row_time", "in_doubt", "hold_reason")
-	err := eachBatch(ctx, c.db, c.rowsSQL(), nil, scanRow, func(rows []row) error {
+	err := eachBatch(ctx, c.db, c.rowsSQL(), scanRow, func(rows []row) error {
 		if err := p.markPriorIDs(ctx, rows); err != nil {
 			return err
 		}
@@ -282,7 +282,7 @@ func (c *comparison) publish(ctx context.Context, stream relay.Config) error {
 		r.Time = at.Time
 		return r, err
 	}
-	return eachBatch(ctx, c.db, "SELECT key, location, row_time, in_doubt, hold_reason FROM pg_temp.sends ORDER BY position, n", nil, scan,
+	return eachBatch(ctx, c.db, "SELECT key, location, row_time, in_doubt, hold_reason FROM pg_temp.sends ORDER BY position, n", scan,
 		func(rows []relay.SelectedRow) error { return publisher.SendRows(ctx, rows) })
 }
 

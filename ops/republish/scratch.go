@@ -38,8 +38,8 @@ func (s scratch) close() { _ = s.Close(context.Background()) }
 
 // eachBatch calls each with the successive results of a query. Unlike a callback of an open query,
 // each may use the session.
-func eachBatch[T any](ctx context.Context, s scratch, query string, args []any, scan pgx.RowToFunc[T], each func([]T) error) error {
-	if _, err := s.Exec(ctx, "DECLARE batches NO SCROLL CURSOR WITH HOLD FOR "+query, args...); err != nil {
+func eachBatch[T any](ctx context.Context, s scratch, query string, scan pgx.RowToFunc[T], each func([]T) error) error {
+	if _, err := s.Exec(ctx, "DECLARE batches NO SCROLL CURSOR WITH HOLD FOR "+query); err != nil {
 		return err
 	}
 	for {
