@@ -59,6 +59,9 @@ type Plan struct {
 	outbox  cdc.Outbox
 	horizon time.Time
 	lost    sagastore.LostPeriod
+	// backfill is set if an operator has asked for the prior rows from backfillSince onward.
+	backfill      bool
+	backfillSince time.Time
 	// firstAdded is when the source was first registered. It precedes outbox.Start only if the source was
 	// removed and added again.
 	firstAdded time.Time
@@ -69,14 +72,16 @@ type Plan struct {
 }
 
 func newPlan(o cdc.Outbox, horizon time.Time) Plan {
-	return Plan{Held: []ListedRow{}, outbox: o, horizon: horizon}
+	p := Plan{Held: []ListedRow{}, outbox: o, horizon: horizon}
+	p.backfillSince, p.backfill = requestedBackfill(o.Gaps)
+	return p
 }
 
 // exclude reports whether the row must not be sent, and if so counts it.
 func (p *Plan) exclude(r row) bool {
 	_, latest := r.timeBounds(p.outbox)
 	switch {
-	case r.stored, r.Prior && p.backfills(r):
+	case r.stored, r.Prior && p.backfill && !r.Time.Before(p.backfillSince):
 		return false
 	case r.Prior:
 		p.Prior++
@@ -89,12 +94,6 @@ func (p *Plan) exclude(r row) bool {
 		return false
 	}
 	return true
-}
-
-// backfills reports whether an operator has asked for a prior row.
-func (p *Plan) backfills(r row) bool {
-	since, requested := requestedBackfill(p.outbox.Gaps)
-	return requested && !r.Time.Before(since)
 }
 
 // mayHaveBeenSent reports whether a row that Ebb does not know may have been sent in the lost period.
