@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"strings"
 
 	"github.com/stretchr/testify/require"
 
@@ -28,10 +29,12 @@ func (s *stack) dashboard() {
 		}
 	}
 	require.NoError(s.t, json.Unmarshal(text, &board))
-	s.ebb("ebb destination pause paused --reason TEXT") // a finding for its panel
 	defer s.ebb("ebb destination resume paused --reason TEXT")
 	for _, panel := range board.Panels {
 		for _, target := range panel.Targets {
+			if strings.Contains(target.Expr, "ebb_findings") { // not earlier, because no order finishes during the pause
+				s.ebb("ebb destination pause paused --reason TEXT")
+			}
 			var found []sample
 			testkit.Eventually(s.t, func() (bool, string) {
 				found = s.prometheus.query(target.Expr)
