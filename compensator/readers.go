@@ -105,7 +105,8 @@ func (c *Compensator) setError(r *cancelReader, err error) {
 }
 
 // readCancels consumes a source's topic, starting at the source's registration. It applies the
-// cancels and counts the ignored events.
+// cancels and counts the ignored events. If a pivot may decide a cancel, it also starts the sagas of the
+// events that precede it.
 func (c *Compensator) readCancels(ctx context.Context, r *cancelReader, source *sources.Version) error {
 	set, err := c.cfg.Store.Sources(ctx)
 	if err != nil {
@@ -125,7 +126,7 @@ func (c *Compensator) readCancels(ctx context.Context, r *cancelReader, source *
 	var reader *groupconsumer.Consumer
 	undecoded := inbox.NewMapping(ns, source.Spec, nil)
 	cfg.Skip = func(r *kgo.Record) bool {
-		if mapping.MayCancel(r) {
+		if mapping.MayCancel(r) || c.cfg.Store.SpansEvents(source.Aggregate) {
 			return false
 		}
 		label, err := undecoded.Label(ctx, r)
@@ -135,7 +136,11 @@ func (c *Compensator) readCancels(ctx context.Context, r *cancelReader, source *
 		return label == nil || !c.cfg.Store.Ignores(source.Aggregate, label, reader.TopicID(r.Topic))
 	}
 	cfg.Handle = func(ctx context.Context, ids map[string][16]byte, records []*kgo.Record) error {
-		list, err := mapping.Cancels(ctx, records)
+		read := mapping.Cancels
+		if c.cfg.Store.SpansEvents(source.Aggregate) {
+			read = mapping.LabeledRecords
+		}
+		list, err := read(ctx, records)
 		if err == nil {
 			_, err = c.cfg.Store.Ingest(ctx, sagastore.Poll{
 				Reader: sagastore.Reader{Name: cfg.Group, TopicIDs: ids}, Records: list, Source: source, CountIgnored: true,

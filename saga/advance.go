@@ -6,9 +6,15 @@ import "strings"
 // nothing changes, because a skipped undo may release another undo and a terminal step may unblock
 // the next event.
 func (a *Aggregate) advance(env Env) {
-	for a.parkPaused(env) || a.compensate(env) || a.complete() || a.makeReady(env) {
+	for a.decideLifecycles(env) || a.parkPaused(env) || a.compensate(env) || a.complete() || a.makeReady(env) {
 	}
 	a.setAttention(env)
+}
+
+// decideLifecycles recognizes repeated creates and decides a cancel. Both depend on results, so they
+// wait while those are being restored.
+func (a *Aggregate) decideLifecycles(env Env) bool {
+	return !env.Restoring && (a.markRepeats(env) || a.decideCancel(env))
 }
 
 // parkPaused parks in-doubt steps that have exceeded Rules.MaxElapsed at a paused destination (G9).

@@ -17,19 +17,30 @@ type Aggregate struct {
 	//   - the sagas that the transition applies to
 	//   - sagas that are being compensated, and completed ones that need attention or are reopened
 	//   - for each destination, the first other saga whose step there is open and not superseded
-	//   - all creates, if one is open or compensated or CancelMarker is set
+	//   - all creates, if one is open, compensated or being ingested, or CancelMarker is set
 	//   - for a transition that rejects a create, all later sagas, because it compensates them too
 	//   - for Ingest, the latest saga that has been sent to the destination, which may supersede the event
-	//   - for Cancel and operator actions, all sagas
+	//   - for EarlierSuccess, all creates and the saga that it returns
+	//   - for Cancel and operator actions, and if HasUndecidedCancel is true for the above, all sagas
 	Sagas []*Saga
 	// SeqBase is greater than every Seq assigned so far. It is read from a database sequence under
 	// the lock, and is zero if all sagas are loaded.
 	SeqBase int64
 	// CancelMarker is the version of the latest cancel, or zero. Events with a lower version are
-	// canceled.
+	// canceled. CancelReason is its reason, which is never empty.
 	CancelMarker int64
+	CancelReason string
+	Policy       Policy
 
 	emissions []Emission
+}
+
+// Policy holds the parts of a source file that affect transitions.
+type Policy struct {
+	// KeepAfterPivot drops a cancel that follows a pivot, instead of asking an operator.
+	KeepAfterPivot bool
+	// IgnoreRepeats skips a repeated create even if its payload differs from the first one's.
+	IgnoreRepeats bool
 }
 
 // Saga tracks the execution of the plan for one event of an aggregate.
@@ -52,10 +63,10 @@ type Saga struct {
 	// Cause is the destination whose rejection triggered compensation. It is empty otherwise,
 	// including for a cancel or an operator action.
 	Cause string
-	// PendingDecision is the reason compensation was requested after the pivot, if any. An operator
-	// must decide whether to proceed.
+	// PendingDecision is the reason for a cancel that follows a pivot and awaits an operator's decision.
+	// Only the first saga of a lifecycle has one.
 	PendingDecision string
-	// PendingCancelVersion is the version of the latest cancel deferred to an operator, or zero. It
+	// PendingCancelVersion is the version of the latest cancel that followed a pivot, or zero. It
 	// remains set after the decision.
 	PendingCancelVersion int64
 	// LostFrom and LostUntil bound a period for which the saga store lost data, or are zero. An
@@ -111,8 +122,8 @@ type Step struct {
 	Seq int64
 	// SpecVersion is the destination version that the step is pinned to.
 	SpecVersion int
-	// Superseded marks a parked step whose event arrived after a later event was claimed. It does
-	// not block later events.
+	// Superseded marks a parked step that blocks no other, because its event arrived after a later event
+	// was claimed, or repeats a create.
 	Superseded bool
 	// ParkRejection marks a step sent at an operator's request. A rejection parks it instead of
 	// compensating the saga.
@@ -158,8 +169,11 @@ type KeyPolicy struct {
 
 // Rules holds the parts of a destination spec that affect transitions.
 type Rules struct {
-	// After lists the destinations whose steps must run first, if they are in the plan.
-	After       []string
+	// After lists the destinations whose steps must run first. One that is not in the plan refers to
+	// earlier events; see [Aggregate.EarlierSuccess].
+	After []string
+	// LaterNames lists the names to which the destination has been renamed since this version.
+	LaterNames  []string `json:"-"`
 	Idempotency Idempotency
 	// Lookup indicates that the destination can report whether a do step took effect. A "not found"
 	// result is definitive once ConsistencyDelay has elapsed since the last attempt's lease expired.
@@ -177,7 +191,7 @@ type Rules struct {
 	UndoNone bool `json:",omitempty"`
 	// UndoKeyPolicy, if not nil, replaces Idempotency and Window for undo steps.
 	UndoKeyPolicy *KeyPolicy `json:",omitempty"`
-	// Pivot indicates that the saga only moves forward once this step has succeeded.
+	// Pivot indicates that the lifecycle only moves forward once this step has succeeded.
 	Pivot bool `json:",omitempty"`
 	// Window is how long the destination retains a key after the first send. Zero means forever.
 	Window time.Duration
@@ -257,6 +271,10 @@ type Env struct {
 	// Backlogged reports whether the consumer of dest has deliberately stopped reading, so that its
 	// EXPECTED steps are not overdue. If nil, none has.
 	Backlogged func(dest string) bool
+	// SamePayload reports whether two events of an aggregate have equal payloads. If nil, none have.
+	SamePayload func(x, y ID) bool
+	// Restoring is set while a recovery ingests events whose results Restore has yet to apply.
+	Restoring bool
 }
 
 // HoldPolicy puts compensation on hold when a destination fails more than Count sagas within Window
@@ -278,6 +296,8 @@ func (e Env) isOnHold(t *Step) bool {
 }
 
 func (e Env) backlogged(dest string) bool { return e.Backlogged != nil && e.Backlogged(dest) }
+
+func (e Env) samePayload(x, y *Saga) bool { return e.SamePayload != nil && e.SamePayload(x.ID, y.ID) }
 
 func (e Env) paused(dest string) bool { return e.Paused != nil && e.Paused(dest) }
 

@@ -1,37 +1,123 @@
 package saga
 
-import "errors"
+import (
+	"errors"
+	"slices"
+)
 
 // ErrNoPendingDecision is returned by Keep for a saga without a pending decision.
 var ErrNoPendingDecision = errors.New("saga has no pending compensation decision")
 
-// pastPivot reports whether a pivot step of the saga has succeeded, so that only an operator can
-// compensate it. A pivot that succeeds while its saga is being compensated is undone like any other
-// step.
-func (a *Aggregate) pastPivot(s *Saga) bool {
-	if !s.isForward() {
-		return false
+// Cancel cancels every event of the aggregate below version, including those that have not been
+// consumed yet. It is idempotent.
+//
+// The cancel gets one decision for each lifecycle. If a pivot has succeeded, the decision is
+// Policy.KeepAfterPivot or an operator's. If one may still succeed, the cancel waits. Otherwise it
+// compensates. Until then it stops no step.
+func (a *Aggregate) Cancel(env Env, version int64, reason string) {
+	a.setCancelMarker(version, reason)
+	a.advance(env)
+}
+
+func (a *Aggregate) setCancelMarker(version int64, reason string) {
+	if version > a.CancelMarker {
+		a.CancelMarker = version
+		a.CancelReason = reason
 	}
-	for _, t := range s.Steps {
-		if t.Dir == Do && t.Seq != 0 && t.Rules.Pivot { // succeeded, or being resent
-			return true
+}
+
+// HasUndecidedCancel reports whether a cancel waits for a pivot. Any transition may then decide it, so
+// all sagas must be loaded.
+func (a *Aggregate) HasUndecidedCancel() bool { return len(a.undecided()) > 0 }
+
+// undecided returns the sagas that the latest cancel covers, for each lifecycle that has no decision.
+func (a *Aggregate) undecided() [][]*Saga {
+	if a.CancelMarker == 0 {
+		return nil
+	}
+	var out [][]*Saga
+	for _, lifecycle := range a.lifecycles() {
+		covered := forwardBelow(lifecycle, a.CancelMarker)
+		if len(covered) > 0 && !slices.ContainsFunc(covered, a.holdsDecision) {
+			out = append(out, covered)
 		}
 	}
-	return false
+	return out
 }
 
-// deferToOperator defers compensation to an operator's decision. It ignores a cancel that has
-// already been deferred.
-func (s *Saga) deferToOperator(cancel int64, reason string) {
-	if cancel != 0 && cancel <= s.PendingCancelVersion {
+// holdsDecision reports whether the latest cancel was kept, or left to an operator, at saga s.
+func (a *Aggregate) holdsDecision(s *Saga) bool { return s.PendingCancelVersion >= a.CancelMarker }
+
+// forwardBelow returns the running and completed sagas below a version.
+func forwardBelow(sagas []*Saga, version int64) []*Saga {
+	return slices.DeleteFunc(forward(sagas), func(s *Saga) bool { return s.Version >= version })
+}
+
+// decideCancel applies the latest cancel to the lifecycles whose pivots allow a decision.
+func (a *Aggregate) decideCancel(env Env) bool {
+	changed := false
+	for _, covered := range a.undecided() {
+		switch {
+		case slices.ContainsFunc(covered, (*Saga).pastPivot):
+			a.keepOrAsk(covered[0])
+			changed = true
+		case !a.awaitsPivot(covered):
+			a.cancelAll(env, covered, a.CancelMarker, a.CancelReason)
+			changed = true
+		}
+	}
+	return changed
+}
+
+// awaitsPivot reports whether the cancel of a lifecycle has to wait. A pivot that is in doubt counts in any
+// lifecycle, because after a restore the create that precedes it may yet prove to be a repeat.
+func (a *Aggregate) awaitsPivot(covered []*Saga) bool {
+	all := forwardBelow(a.Sagas, a.CancelMarker)
+	return slices.ContainsFunc(covered, (*Saga).hasOpenPivot) || slices.ContainsFunc(all, (*Saga).hasPivotInDoubt)
+}
+
+// cancelAll requests compensation of running and completed sagas because of a cancel.
+func (a *Aggregate) cancelAll(env Env, sagas []*Saga, version int64, reason string) {
+	for _, s := range sagas {
+		s.CancelVersion = version
+		a.startFailing(env, s, Step{}, 0, reason)
+	}
+}
+
+// pastPivot reports whether a pivot of the saga has succeeded. One that is being resent keeps its Seq.
+func (s *Saga) pastPivot() bool {
+	return slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.isPivot() && t.Seq != 0 })
+}
+
+// hasPivotInDoubt reports whether a pivot of the saga is in flight, in doubt or pending.
+func (s *Saga) hasPivotInDoubt() bool {
+	return slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.isPivot() && t.mayTakeEffect() })
+}
+
+func (s *Saga) mayBePastPivot() bool { return s.pastPivot() || s.hasPivotInDoubt() }
+
+// hasOpenPivot reports whether a cancel has to wait for a pivot of the saga. An event after the create
+// reports something that has happened, such as a shipment, so even its unsent pivot counts. Otherwise
+// the speed of a consumer would decide.
+func (s *Saga) hasOpenPivot() bool {
+	isDue := func(t *Step) bool { return t.isPivot() && !t.State.Terminal() && !t.Superseded }
+	return s.mayBePastPivot() || s.Kind != Create && slices.ContainsFunc(s.Steps, isDue)
+}
+
+func (t *Step) isPivot() bool { return t.Dir == Do && t.Rules.Pivot }
+
+// keepOrAsk applies the policy for a cancel that follows a pivot. It records the decision on s, the
+// first saga of the lifecycle. A decision that an operator is already asked for stays theirs.
+func (a *Aggregate) keepOrAsk(s *Saga) {
+	s.PendingCancelVersion = a.CancelMarker
+	if a.Policy.KeepAfterPivot && s.PendingDecision == "" {
+		a.emitKept(s)
 		return
 	}
-	s.PendingDecision = reason
-	s.PendingCancelVersion = max(s.PendingCancelVersion, cancel)
+	s.PendingDecision = a.CancelReason
 }
 
-// Keep records the decision not to compensate a saga that is past its pivot. If a cancel was
-// pending, it emits SagaKept, followed by another SagaCompleted if the saga is completed.
+// Keep records an operator's decision not to apply a cancel that follows a pivot.
 func (a *Aggregate) Keep(env Env, id ID) error {
 	s := a.Find(id)
 	switch {
@@ -41,12 +127,31 @@ func (a *Aggregate) Keep(env Env, id ID) error {
 		return ErrNoPendingDecision
 	}
 	s.PendingDecision = ""
-	if s.PendingCancelVersion != 0 {
-		a.emitSaga(SagaKept, s)
-		if s.State == Completed {
-			a.emitSaga(SagaCompleted, s)
-		}
-	}
+	a.emitKept(s)
 	a.advance(env)
 	return nil
+}
+
+// emitKept emits SagaKept, followed by another SagaCompleted if the saga is completed.
+func (a *Aggregate) emitKept(s *Saga) {
+	a.emitSaga(SagaKept, s)
+	if s.State == Completed {
+		a.emitSaga(SagaCompleted, s)
+	}
+}
+
+// Kept reports whether a cancel of the saga's lifecycle followed a pivot and was not applied. It is true
+// only for the first saga of the lifecycle.
+func (s *Saga) Kept() bool {
+	return s.isForward() && s.PendingCancelVersion != 0 && s.PendingDecision == ""
+}
+
+// applyPendingCancel compensates the sagas that the pending decision of s is about.
+func (a *Aggregate) applyPendingCancel(env Env, s *Saga, reason string) {
+	version := s.PendingCancelVersion
+	covered := forward(a.lifecycleOf(s))
+	if version != OperatorCancel {
+		covered = forwardBelow(covered, version)
+	}
+	a.cancelAll(env, slices.Concat(covered, a.dependentsOf(covered)), version, reason)
 }

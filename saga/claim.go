@@ -105,18 +105,21 @@ func (a *Aggregate) isDoUnblocked(s *Saga, t *Step) bool {
 			return false
 		}
 	}
-	return !a.isQueued(s, t) && !a.awaitsHold(s, t)
+	return !a.isQueued(s, t) && !a.awaitsHold(s, t) && !a.awaitsEarlierEvents(s, t)
 }
 
 // isQueued reports whether an earlier saga of the aggregate is being compensated, or is open at the
-// destination (G8). A create also waits for the outcome of earlier creates, so that their undo cannot
-// follow its calls.
+// destination (G8). A create also waits while another one is live, until that is compensated or this
+// one proves to be a repeat.
 func (a *Aggregate) isQueued(s *Saga, t *Step) bool {
+	if a.liveCreateBeside(s) != nil {
+		return true
+	}
 	for _, e := range a.Sagas {
 		if !before(e, s) {
 			break
 		}
-		if e.State.BeingCompensated() || s.Kind == Create && e.isUndecidedCreate() {
+		if e.State.BeingCompensated() {
 			return true
 		}
 		if d := e.Step(t.Dest, Do); d != nil && !d.State.Terminal() && !d.Superseded {
@@ -127,10 +130,6 @@ func (a *Aggregate) isQueued(s *Saga, t *Step) bool {
 		}
 	}
 	return false
-}
-
-func (s *Saga) isUndecidedCreate() bool {
-	return s.Kind == Create && (s.State == Running || s.PendingDecision != "")
 }
 
 // keyExpired reports whether a resend could duplicate the effect because the key has expired at the

@@ -2,28 +2,6 @@ package saga
 
 import "slices"
 
-// Cancel cancels every event of the aggregate below version. It compensates running and completed
-// sagas, and sets CancelMarker to cover events that have not been consumed yet. It is idempotent.
-func (a *Aggregate) Cancel(env Env, version int64, reason string) {
-	a.CancelMarker = max(a.CancelMarker, version)
-	for _, s := range a.Sagas {
-		a.cancelOne(env, s, version, reason)
-	}
-	a.advance(env)
-}
-
-// cancelOne compensates s if it is below version, or defers to an operator if it is past its pivot.
-func (a *Aggregate) cancelOne(env Env, s *Saga, version int64, reason string) {
-	switch {
-	case s.Version >= version || !s.isForward():
-	case a.pastPivot(s):
-		s.deferToOperator(version, reason)
-	default:
-		s.CancelVersion = version
-		a.startFailing(env, s, Step{}, 0, reason)
-	}
-}
-
 // StartCompensation moves a FAILING saga to COMPENSATING. It is a no-op in any other state, so
 // duplicate and late messages are harmless.
 func (a *Aggregate) StartCompensation(env Env, id ID) {
@@ -34,23 +12,18 @@ func (a *Aggregate) StartCompensation(env Env, id ID) {
 }
 
 // failFrom requests compensation of s after step t is rejected. If s is a create, this extends to
-// the aggregate's later sagas up to its next create.
+// its lifecycle.
 func (a *Aggregate) failFrom(env Env, s *Saga, t *Step, c Outcome, reason string) {
 	cause := *t
-	a.startFailing(env, s, cause, c, reason)
-	if s.Kind != Create {
-		return
-	}
-	for _, x := range a.Sagas {
-		switch {
-		case x.Kind == Create && before(s, x):
-			return
-		case !before(s, x) || !x.isForward():
-		case a.pastPivot(x):
-			x.deferToOperator(0, CreateRejected)
-		default:
-			a.startFailing(env, x, cause, c, CreateRejected)
+	for _, x := range a.scopeOf(s) {
+		if x == s {
+			a.startFailing(env, s, cause, c, reason)
+			continue
 		}
+		if cause.State == Rejected {
+			x.clearDoubtOfBlockedSteps()
+		}
+		a.startFailing(env, x, cause, c, CreateRejected)
 	}
 }
 
@@ -143,16 +116,16 @@ func (p undoUnit) dependsOn(q undoUnit) bool {
 		return false
 	}
 	if p.saga == q.saga {
-		return p.do.Dest != q.do.Dest && p.saga.runsAfter(p.do, q.do.Dest)
+		return p.do.Dest != q.do.Dest && p.saga.runsAfter(p.do, q.do)
 	}
-	return before(q.saga, p.saga) && (p.do.Dest == q.do.Dest || p.saga.runsAfter(p.do, q.do.Dest))
+	return before(q.saga, p.saga) && (p.do.Dest == q.do.Dest || p.saga.runsAfter(p.do, q.do))
 }
 
-// runsAfter reports whether t depends on dest in the plan, directly or transitively.
-func (s *Saga) runsAfter(t *Step, dest string) bool {
+// runsAfter reports whether t depends on the destination of other, directly or through the plan.
+func (s *Saga) runsAfter(t, other *Step) bool {
 	upstream := append(make([]string, 0, 8), t.Rules.After...)
 	for i := 0; i < len(upstream); i++ {
-		if upstream[i] == dest {
+		if other.isNamed(upstream[i]) {
 			return true
 		}
 		if d := s.Step(upstream[i], Do); d != nil {

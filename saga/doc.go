@@ -21,9 +21,20 @@
 // Attention is separate from the state. When set, it gives the reason the saga requires operator
 // action.
 //
-// Only Compensate can compensate a saga past its pivot. Any other trigger sets Attention and waits
-// for Keep or Compensate. During a compensation hold, a rejection parks its step, which blocks the
-// new calls of its saga and of later sagas until Retry, Compensate or a cancel.
+// During a compensation hold, a rejection parks its step, which blocks the new calls of its saga and
+// of later sagas until Retry, Compensate or a cancel.
+//
+// # Lifecycles
+//
+// A lifecycle is an aggregate's sagas from one create up to the next. At most one create is running
+// or completed: a second one is a [Repeat], which makes no calls unless an operator retries it.
+//
+// A step that is a pivot, or depends on a destination outside its plan, waits until all earlier events
+// have finished. No rejection can then undo what it builds on.
+//
+// Only Compensate can compensate a lifecycle past a pivot. A rejection parks its step instead, unless
+// it is that of a later event without a pivot, and a cancel is decided as [Aggregate.Cancel] describes.
+// That decision needs the sagas of all earlier events, so the caller ingests them before the cancel.
 //
 // # Steps
 //
@@ -90,8 +101,8 @@
 //   - G7: Undo steps are released in reverse Seq order. A blocked undo delays only the steps it
 //     depended on.
 //   - G8: A do step is not claimed while an earlier saga of its aggregate is open at the same
-//     destination or is being compensated. A create also waits until earlier creates have completed
-//     or been compensated, and is not affected by their rejection.
+//     destination or is being compensated. A create also waits until earlier creates have been
+//     compensated, and is not affected by their rejection.
 //   - G9: COMPLETED means that every do step in the plan is done. COMPENSATED means that every do
 //     step is terminal and every effect was undone, has `undo: none`, or was left in place by
 //     SkipStep and reported as [PartiallyCompensated].

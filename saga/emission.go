@@ -56,19 +56,22 @@ func (a *Aggregate) TakeEmissions() []Emission {
 	return out
 }
 
-// emitSaga publishes a saga event under a new revision.
+// emitSaga publishes a saga event under a new revision, unless the saga has no outcome.
 func (a *Aggregate) emitSaga(k EmissionKind, s *Saga) {
+	if s.IsIgnoredRepeat() && s.Revision == 0 {
+		return
+	}
 	s.Revision++
 	a.emissions = append(a.emissions, Emission{Kind: k, Saga: s.snapshot()})
 }
 
 // Reemit publishes a saga's outcome again, under its current revision. It returns false if the saga
-// does not exist, or is in progress and will therefore publish a newer one.
+// does not exist, has no outcome, or is in progress and will therefore publish a newer one.
 func (a *Aggregate) Reemit(id ID) bool {
 	var kind EmissionKind
 	s := a.Find(id)
 	switch {
-	case s == nil:
+	case s == nil, s.IsIgnoredRepeat():
 		return false
 	case s.State == Completed:
 		kind = SagaCompleted

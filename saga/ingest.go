@@ -27,9 +27,9 @@ type Planned struct {
 // destinations, which only Join can extend. A step requires attention if its group has not read the
 // event by expectBy. Ingest is idempotent (G11).
 //
-// A saga below CancelMarker, or after a create that was rejected or that an operator canceled,
-// starts as COMPENSATED and makes no calls.
-// A new create starts afresh, unless it follows a cancel that canceled no create: then its steps park.
+// A saga starts as COMPENSATED and makes no calls if a cancel has compensated its lifecycle, or its create
+// was rejected. A create begins a new lifecycle, unless it is a [Repeat]. Its steps park if it follows a
+// cancel that canceled no create.
 //
 // The steps of an event with a lost period start in doubt (G3). If the event is already canceled, its
 // saga starts as FAILING, because it may have effects to undo.
@@ -81,7 +81,7 @@ func (a *Aggregate) createSaga(env Env, ev Event, plan []Planned, expectBy Insta
 // cancellation returns the reason a newly consumed event must not be executed, or "", and the
 // CancelVersion that results.
 func (a *Aggregate) cancellation(s *Saga) (reason string, cancel int64) {
-	if s.Version < a.CancelMarker {
+	if s.Version < a.CancelMarker && !a.joinsProtectedLifecycle(s) {
 		return "canceled before the event was consumed", a.CancelMarker
 	}
 	if s.Kind == Create {
@@ -102,6 +102,13 @@ func (a *Aggregate) cancellation(s *Saga) (reason string, cancel int64) {
 	return "", 0
 }
 
+// joinsProtectedLifecycle reports whether a pivot has kept the cancel from compensating the lifecycle of
+// s, a new saga below CancelMarker.
+func (a *Aggregate) joinsProtectedLifecycle(s *Saga) bool {
+	covered := forwardBelow(a.lifecycleOf(s), a.CancelMarker)
+	return len(covered) > 1 || a.liveCreateBeside(s) != nil
+}
+
 // followsStrayCancel reports whether s is a create that was written after a cancel which canceled no
 // create. The service may have written the two in the wrong order.
 func (a *Aggregate) followsStrayCancel(s *Saga) bool {
@@ -113,7 +120,7 @@ func (a *Aggregate) followsStrayCancel(s *Saga) bool {
 var ErrAlreadyPlanned = errors.New("destination is already in the saga's plan")
 
 // Join adds a destination to the plan of a running or completed saga. No response from that
-// destination triggers compensation. Join may return ErrNoStep, ErrAlreadyPlanned,
+// destination triggers compensation. Join may return ErrNoStep, ErrAlreadyPlanned, ErrRepeat,
 // ErrAlreadyCompensated or, if the destination has already been sent a later event, ErrSuperseded.
 func (a *Aggregate) Join(env Env, id ID, p Planned) error {
 	s := a.Find(id)
@@ -122,6 +129,8 @@ func (a *Aggregate) Join(env Env, id ID, p Planned) error {
 		return ErrNoStep
 	case s.Step(p.Dest, Do) != nil:
 		return ErrAlreadyPlanned
+	case s.Kind == Repeat:
+		return ErrRepeat
 	case !s.isForward():
 		return ErrAlreadyCompensated
 	}
@@ -137,11 +146,11 @@ func (a *Aggregate) Join(env Env, id ID, p Planned) error {
 // JoinNew is like Join, but creates the saga for an event that no destination has received.
 func (a *Aggregate) JoinNew(env Env, ev Event, p Planned) error {
 	s := &Saga{ID: ev.ID, EventType: ev.Type, Kind: ev.Kind, Version: ev.Version, State: Running}
-	if reason, _ := a.cancellation(s); reason != "" {
-		return ErrAlreadyCompensated
-	}
 	a.insert(s)
-	err := a.Join(env, ev.ID, p)
+	err := ErrAlreadyCompensated
+	if reason, _ := a.cancellation(s); reason == "" {
+		err = a.Join(env, ev.ID, p)
+	}
 	if err != nil {
 		a.Sagas = slices.DeleteFunc(a.Sagas, func(x *Saga) bool { return x == s })
 	}

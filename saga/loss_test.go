@@ -102,6 +102,7 @@ func (w *world) restore(level uint8) {
 		return
 	}
 	past := w.known(level)
+	checkpoints := w.checkpointedRepeats(level)
 	w.copyOf(w.visited.all[w.backup])
 	w.backup = 0
 	w.loss = lossHappened
@@ -114,6 +115,10 @@ func (w *world) restore(level uint8) {
 			w.stopWorkers(e, d)
 		}
 	}
+	if w.b.spansEvents && w.canceled {
+		read = max(read, min(int(w.b.cancel/10), len(w.b.plans))-1)
+	}
+	w.restoring = true
 	for e := range read + 1 {
 		for _, d := range w.b.plans[e] {
 			if !w.b.never[d] {
@@ -121,6 +126,10 @@ func (w *world) restore(level uint8) {
 				w.ingest(e, d)
 			}
 		}
+	}
+	w.restoring = false
+	for _, s := range checkpoints {
+		*w.agg.Find(s.ID) = *s
 	}
 	w.agg.Restore(w.env(), past)
 	w.agg.ClearEmissions() // the history has diverged
@@ -217,6 +226,9 @@ func (w *world) known(level uint8) saga.PublishedHistory {
 		}
 		switch s.State {
 		case saga.Completed:
+			if s.IsIgnoredRepeat() {
+				continue
+			}
 			out.Sagas = append(out.Sagas, saga.PublishedSaga{ID: s.ID, Kind: saga.SagaCompleted, Revision: s.Revision})
 		case saga.Compensated:
 			out.Sagas = append(out.Sagas, saga.PublishedSaga{ID: s.ID, Kind: saga.SagaCompensated, Revision: s.Revision})

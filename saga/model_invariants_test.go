@@ -121,6 +121,9 @@ func (w *world) doAllowed(s *saga.Saga, me undoUnit) string {
 	if t := stepOf(s, me.d, do); !t.InDoubt && !t.ParkRejection && w.heldUpTo(s) {
 		return "G10: " + me.String() + " is claimed while a rejection is held"
 	}
+	if why := w.checkEarlierEvents(s, me); why != "" {
+		return why
+	}
 	for _, x := range w.agg.Sagas {
 		if x.Version >= s.Version {
 			break
@@ -150,6 +153,7 @@ func (w *world) holds(t *saga.Step) bool {
 // deliverDo simulates the API applying a do request.
 func (w *world) deliverDo(e, d int) {
 	w.checkCreate(e, d)
+	w.checkFoundation(e, d)
 	w.effect[e][d] = applied
 	w.did[e][d] = min(w.did[e][d]+1, 3)
 	if w.did[e][d] > 1 {
@@ -161,14 +165,14 @@ func (w *world) deliverDo(e, d int) {
 	if w.resultUnknown(e, d) {
 		return
 	}
-	for x := e + 1; x < len(w.b.plans) && w.resends == 0; x++ {
-		if w.did[x][d] > 0 {
-			w.violate("G8: %s was done after %s", undoUnit{e, d}, undoUnit{x, d})
-		}
-	}
 	// After data loss, earlier undos may be unrecorded, so a request resent to determine its
 	// outcome may take effect only to be undone.
 	again := w.loss == lossHappened && w.saga(e) != nil && w.saga(e).State.BeingCompensated()
+	for x := e + 1; x < len(w.b.plans) && w.resends == 0; x++ {
+		if w.did[x][d] > 0 && !(again && w.b.lifecycle) {
+			w.violate("G8: %s was done after %s", undoUnit{e, d}, undoUnit{x, d})
+		}
+	}
 	for x := range maxDests {
 		me := (undoUnit{e, d})
 		p := (undoUnit{e, x})
@@ -181,8 +185,12 @@ func (w *world) deliverDo(e, d int) {
 // checkCreate checks that a create takes effect only after the outcome and the undo of earlier
 // creates, and only at an operator's request if the cancel precedes all creates.
 func (w *world) checkCreate(e, d int) {
-	if !w.b.lifecycle || w.b.kinds[e] != saga.Create {
+	if !w.b.lifecycle || w.b.kinds[e] != saga.Create || w.saga(e).Kind == saga.Repeat && w.retries > 0 {
 		return
+	}
+	w.checkOneLiveCreate(e)
+	if w.loss == lossHappened {
+		return // the request may be from the lost history, or be sent only to learn its result
 	}
 	if w.b.cancel != 0 && w.b.cancel < version(0) && w.retries == 0 {
 		w.violate("%s was done after a cancel of no create", undoUnit{e, d})
@@ -203,6 +211,7 @@ func (w *world) deliverUndo(e, d int) {
 		}
 		return
 	}
+	w.checkUndoAllowed(e, d)
 	w.undid[e][d] = 1
 	if w.keepUndone {
 		w.undone = append(w.undone, me)
@@ -327,18 +336,16 @@ func (w *world) checkScope(stands func(*saga.Saga) bool) {
 			compensatedCreate = false // a new create starts afresh
 		}
 		switch {
-		case w.past(s) && stands(s):
-			if w.cancels(s) && s.PendingCancelVersion != w.b.cancel {
-				w.violate("e%d was canceled after its pivot but has no pending decision", eventIndex(s)+1)
-			}
 		case w.cancels(s) && stands(s):
-			w.violate("e%d is canceled and %s", eventIndex(s)+1, s.State)
+			w.checkProtected(s)
 		case compensatedCreate && stands(s):
 			w.violate("e%d is %s, its create was compensated", eventIndex(s)+1, s.State)
 		case !compensatedCreate && (s.State.BeingCompensated() || s.State == saga.Compensated) &&
-			!w.cancels(s) && !w.compensated[eventIndex(s)] && !w.rejected(s):
+			!w.cancels(s) && !w.compensated[eventIndex(s)] && !w.rejected(s) && !w.followsOperatorCompensation(s) &&
+			!w.followsRejectedCreate(s):
 			w.violate("e%d is %s for no reason", eventIndex(s)+1, s.State)
 		}
+		w.checkPivotRan(s)
 		if s.Kind == saga.Create && s.CancelVersion <= 0 && (s.State.BeingCompensated() || s.State == saga.Compensated) {
 			compensatedCreate = true
 		}
@@ -424,12 +431,12 @@ func (w *world) blocks(x, s *saga.Saga) bool {
 	if w.heldUpTo(x) {
 		return true
 	}
-	if x.State.BeingCompensated() || s.Kind == saga.Create && x.Kind == saga.Create && (x.State == saga.Running || x.PendingDecision != "") {
+	if x.State.BeingCompensated() || s.Kind == saga.Create && w.delaysCreate(x) {
 		return true
 	}
 	for _, t := range s.Steps {
 		d := destIndex(t.Dest)
-		if t.State == saga.Waiting && w.holds(stepOf(x, d, do)) {
+		if t.State == saga.Waiting && (w.holds(stepOf(x, d, do)) || w.delaysLaterEvent(x, s, t)) {
 			return true
 		}
 	}
@@ -440,7 +447,9 @@ func (w *world) blocks(x, s *saga.Saga) bool {
 func (w *world) stuck() string {
 	w.checkScope(func(s *saga.Saga) bool { return s.State == saga.Completed })
 	for _, s := range w.agg.Sagas {
-		w.checkEnd(s, eventIndex(s))
+		if s.LostUntil == 0 || !w.agg.HasUndecidedCancel() { // otherwise the lost history may have undone it
+			w.checkEnd(s, eventIndex(s))
+		}
 		if s.State.Open() && !w.awaitsOperator(s, 0) {
 			w.violate("G9: no actions remain, but e%d is %s without attention", eventIndex(s)+1, s.State)
 		}

@@ -9,7 +9,7 @@ import (
 // omitQueued removes the sagas that a store need not load for the move, and returns them. It follows
 // the rules in the documentation of Aggregate.Sagas.
 func (w *world) omitQueued(m action) (omitted []*saga.Saga) {
-	needsAll := m.kind == actCancel || m.kind >= actRetry || m.kind == actRead && w.b.kinds[m.e] == saga.Create
+	needsAll := m.kind == actCancel || m.kind >= actRetry || m.kind == actRead && (w.b.kinds[m.e] == saga.Create || w.b.spansEvents)
 	if !w.b.headsOnly || needsAll {
 		return nil
 	}
@@ -28,12 +28,18 @@ func (w *world) omitQueued(m action) (omitted []*saga.Saga) {
 		}
 	}
 	w.agg.Sagas = slices.DeleteFunc(w.agg.Sagas, func(s *saga.Saga) bool {
-		omit := !needed[s] && s.Kind != saga.Create && s.State == saga.Running
+		finished := w.b.spansEvents && s.State == saga.Completed && s.Attention == ""
+		omit := !needed[s] && s.Kind != saga.Create && (s.State == saga.Running || finished)
 		if omit {
 			omitted = append(omitted, s)
 		}
 		return omit
 	})
+	if w.agg.HasUndecidedCancel() {
+		w.agg.Sagas = append(w.agg.Sagas, omitted...)
+		w.agg.Sort()
+		return nil
+	}
 	return omitted
 }
 

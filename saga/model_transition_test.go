@@ -19,6 +19,7 @@ func (w *world) transition(m action, finished call) bool {
 	case actRead:
 		w.ingest(int(m.e), int(m.d))
 	case actCancel:
+		w.startCanceled()
 		a.Cancel(env, w.b.cancel, "canceled")
 	case actStartCompensation, actStartAndRedeliver:
 		a.StartCompensation(env, id)
@@ -83,11 +84,14 @@ func (w *world) ingest(e, d int) {
 		return
 	}
 	for x := range e + 1 {
-		if x == e || w.b.lifecycle && w.b.kinds[x] == saga.Create {
-			ev := saga.Event{ID: eventID(x), Type: "Event", Kind: w.b.kinds[x], Version: version(x), Lost: w.lostPeriodOf(x)}
-			w.agg.Ingest(w.env(), ev, w.plan[x][d], destNames[d], deadline)
+		if x == e || w.b.spansEvents || w.b.lifecycle && w.b.kinds[x] == saga.Create {
+			w.agg.Ingest(w.env(), w.event(x), w.plan[x][d], destNames[d], deadline)
 		}
 	}
+}
+
+func (w *world) event(e int) saga.Event {
+	return saga.Event{ID: eventID(e), Type: "Event", Kind: w.b.kinds[e], Version: version(e), Lost: w.lostPeriodOf(e)}
 }
 
 // epoch returns the epoch at which c was claimed, which is either current or stale.
@@ -152,7 +156,7 @@ func (w *world) record(m action, finished call) error {
 		w.violate("G5: a success from %q did not finish the step: %s", m, t.State)
 	case r.Outcome != saga.OutcomeSucceeded && (err == nil) != current:
 		w.violate("G5: result %s of %q was not from the lease holder: %v", r.Outcome, m, err)
-	case before.ParkRejection && was == saga.Running && w.saga(int(m.e)).State.BeingCompensated():
+	case before.ParkRejection && was == saga.Running && w.saga(int(m.e)).State.BeingCompensated() && !w.canceled:
 		w.violate("%q compensated a saga whose step an operator has retried", m)
 	case err != nil && before != *t:
 		w.violate("G5: the fenced result of %q changed the step", m)

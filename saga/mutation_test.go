@@ -64,17 +64,32 @@ func mutations() []mutation {
 		}},
 		{"a cancel ignores events consumed later", faulty, []edit{
 			{"ingest.go", "if s.Version < a.CancelMarker", "$0 && !MUTATED"},
+			{"ingest.go", "expectBy Instant) {\n\ts := a.Find(ev.ID)", "$0\n if MUTATED { a.CancelMarker = 0 }"},
 		}},
 		{"a rejected create compensates only its own saga", faulty, []edit{
-			{"compensate.go", "if s.Kind != Create", "$0 || MUTATED"},
+			{"lifecycle.go", "if s.Kind == Create {\n\t\treturn forward", "if s.Kind == Create && !MUTATED {\n return forward"},
 			{"ingest.go", "for _, c := range slices.Backward(a.Sagas) {", "if MUTATED { return \"\", 0 }\n $0"},
 		}},
 		{"a rejected create also voids later creates", orders(recreated, cancelAt(0)), []edit{
-			{"compensate.go", "case x.Kind == Create && before(s, x)", "$0 && !MUTATED"},
 			{"ingest.go", "if s.Kind == Create {\n\t\treturn \"\", 0", "if s.Kind == Create && !MUTATED {\n return \"\", 0"},
 		}},
-		{"a create does not wait for an earlier one", orders(recreated, cancelAt(0)), []edit{
-			{"claim.go", "s.Kind == Create && e.isUndecidedCreate()", "$0 && !MUTATED"},
+		{"a create does not wait for the decision on a cancel", createdAfterCancel(), []edit{
+			{"claim.go", "if a.liveCreateBeside(s) != nil", "$0 && !MUTATED"},
+		}},
+		{"a repeated create runs", orders(recreated, cancelAt(0)), []edit{
+			{"repeat.go", "if s.Kind != Create || s.State != Running", "$0 || MUTATED"},
+		}},
+		{"a recovery takes a create for a repeat", createdTwice(loss, samePayloads), []edit{
+			{"repeat.go", "case s.LostUntil != 0 && live.State == Running", "$0 && !MUTATED"},
+		}},
+		{"a step does not wait for earlier events", checkout(cancelAt(0)), []edit{
+			{"claim.go", "!a.awaitsEarlierEvents(s, t)", "(MUTATED || $0)"},
+		}},
+		{"a cancel does not wait for a pivot", checkout(), []edit{
+			{"cancel.go", "case !a.awaitsPivot(covered)", "$0 || MUTATED"},
+		}},
+		{"an earlier event is compensated alone", authorizedTwice(cancelAt(0), compensations(1)), []edit{
+			{"lifecycle.go", "a.buildsOn(s, all)", "$0 && !MUTATED"},
 		}},
 		{"a create runs after a cancel of no create", orders(strayCancel), []edit{
 			{"ingest.go", "return s.Kind == Create && a.CancelMarker != 0", "$0 && !MUTATED"},
@@ -96,7 +111,7 @@ func mutations() []mutation {
 			{"advance.go", "func (a *Aggregate) parkPaused(env Env) bool {", "$0\n if MUTATED { return false }"},
 		}},
 		{"a saga is compensated past its pivot", orders(pivot(0)), []edit{
-			{"pivot.go", "func (a *Aggregate) pastPivot(s *Saga) bool {", "$0\n if MUTATED { return false }"},
+			{"cancel.go", "func (s *Saga) pastPivot() bool {", "$0\n if MUTATED { return false }"},
 		}},
 		{"an unmatched response is a rejection", orders(unmatched(1)), []edit{
 			{"record.go", "t.handleUnmatched(env, r)", `if MUTATED && t.Dir == Do && !t.Rules.HasLookup(Do) {

@@ -58,6 +58,7 @@ func (a *Aggregate) Retry(env Env, id ID, dest string, dir Direction) error {
 		t.retireKey()
 	}
 	t.restart(env)
+	t.Superseded = false
 	if dir == Do && s.State.BeingCompensated() || t.InDoubt && t.Rules.HasLookup(dir) {
 		t.State = Resolving
 	}
@@ -69,7 +70,7 @@ func (a *Aggregate) Retry(env Env, id ID, dest string, dir Direction) error {
 // checkResend returns why a parked step must not be sent again even if that has no second effect.
 func (a *Aggregate) checkResend(s *Saga, t *Step) error {
 	switch {
-	case t.Superseded, t.Dir == Do && !s.State.BeingCompensated() && a.claimedAfter(s, t) != nil:
+	case t.Superseded && s.Kind != Repeat, t.Dir == Do && !s.State.BeingCompensated() && a.claimedAfter(s, t) != nil:
 		return ErrSuperseded
 	case t.Conflict == ConflictOpen:
 		return ErrOpenConflict
@@ -118,7 +119,7 @@ func (a *Aggregate) ResolveManually(env Env, id ID, dest string, dir Direction, 
 	switch {
 	case t == nil:
 		return ErrNoStep
-	case (t.State == Ready || dir == Undo && !t.EffectRemains()) && !a.isUnblocked(s, t):
+	case (t.State == Ready || s.Kind == Repeat || dir == Undo && !t.EffectRemains()) && !a.isUnblocked(s, t):
 		return ErrOutOfOrder
 	}
 	if err := a.resolveHappened(env, id, t, undoMode, manualPrefix+reference); err != nil {
@@ -182,6 +183,8 @@ func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Directio
 		t.dropResend()
 	case dir == Do && s.State.BeingCompensated():
 		t.finish(Abandoned, "an operator confirmed that it had no effect")
+	case t.Superseded && s.Kind == Repeat:
+		t.parkRepeat(reasonRepeatIgnored)
 	case dir == Do && (t.Superseded || a.claimedAfter(s, t) != nil):
 		t.park("had no effect and is superseded by a later event")
 		t.Superseded = true
@@ -231,10 +234,10 @@ func (t *Step) isIdle() bool {
 	return t.State == Parked || t.State == Resolving || t.State == Ready
 }
 
-// Compensate requests compensation of a saga, even past its pivot. It applies the saga's pending
-// cancel if there is one. Otherwise it acts like a rejection, which for a create also compensates
-// later sagas. If a step is parked with a rejection, the saga reports that rejection as its Cause
-// and Reason.
+// Compensate requests compensation of a saga, even past a pivot. It applies the saga's pending
+// cancel if there is one. Otherwise it acts like a rejection, which for a create compensates the
+// lifecycle. If a step is parked with a rejection, the saga reports that rejection as its Cause
+// and Reason. Later sagas that build on a compensated one are compensated too, and undone first.
 func (a *Aggregate) Compensate(env Env, id ID, reason string) error {
 	s := a.Find(id)
 	switch {
@@ -243,18 +246,26 @@ func (a *Aggregate) Compensate(env Env, id ID, reason string) error {
 	case !s.isForward():
 		return ErrAlreadyCompensated
 	}
-	switch rejected := s.rejectedStep(); {
-	case s.PendingDecision != "" && s.PendingDecision != CreateRejected:
-		s.CancelVersion = s.PendingCancelVersion
-		a.startFailing(env, s, Step{}, 0, reason)
-		a.extendOperatorCancel(env, s)
-	case rejected != nil:
-		a.failFrom(env, s, rejected, OutcomeRejected, rejected.reasonForSaga(rejected.CodeArg))
-	default:
-		a.failFrom(env, s, &Step{}, 0, reason)
+	if s.PendingDecision != "" {
+		a.applyPendingCancel(env, s, reason)
+	} else {
+		a.failWithDependents(env, s, reason)
 	}
 	a.advance(env)
 	return nil
+}
+
+// failWithDependents acts like a rejection of s, and also compensates the sagas that build on it.
+func (a *Aggregate) failWithDependents(env Env, s *Saga, reason string) {
+	dependents := a.dependentsOf(a.scopeOf(s))
+	if rejected := s.rejectedStep(); rejected != nil {
+		a.failFrom(env, s, rejected, OutcomeRejected, rejected.reasonForSaga(rejected.CodeArg))
+	} else {
+		a.failFrom(env, s, &Step{}, 0, reason)
+	}
+	for _, x := range dependents {
+		a.startFailing(env, x, Step{}, 0, "builds on an event that an operator compensated")
+	}
 }
 
 // Advance applies time-driven transitions: deadlines, and the compensator's check for sagas whose

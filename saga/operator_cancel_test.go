@@ -19,7 +19,6 @@ func TestAwaitsCompensation(t *testing.T) {
 		"completed, with a rejected replay": {Saga{State: Completed, Steps: rejected}, false},
 		"canceled by its service":           {Saga{State: Completed, PendingDecision: "withdrawn", PendingCancelVersion: 2}, true},
 		"kept after that cancel":            {Saga{State: Completed, PendingCancelVersion: 2}, false},
-		"follows a rejected create":         {Saga{State: Completed, PendingDecision: CreateRejected}, true},
 		"canceled by an operator":           {Saga{State: Completed, PendingDecision: "fraud", PendingCancelVersion: OperatorCancel}, false},
 	} {
 		require.Equal(t, c.want, c.saga.AwaitsCompensation(), name)

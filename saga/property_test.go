@@ -81,6 +81,21 @@ func drawWorld(t *rapid.T) bounds {
 	return b
 }
 
+// spanEvents turns b into a world whose consumers read all events in order, and which has several creates.
+func spanEvents(t *rapid.T, b *bounds) {
+	b.lifecycle = true
+	b.spansEvents = true
+	b.repartitioned = false
+	b.late = [maxDests]bool{}
+	b.samePayloads = rapid.Bool().Draw(t, "samePayloads")
+	b.policy.KeepAfterPivot = rapid.Bool().Draw(t, "keepAfterPivot")
+	for e := 1; e < len(b.kinds); e++ {
+		if rapid.IntRange(0, 3).Draw(t, "create") == 0 {
+			b.kinds[e] = saga.Create
+		}
+	}
+}
+
 // addFaults adds random budgets for failures and operator actions.
 func addFaults(t *rapid.T, b *bounds) {
 	n := func(label string, most int) int { return rapid.IntRange(0, most).Draw(t, label) }
@@ -193,6 +208,9 @@ func TestG09_LongHistories(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		b := drawWorld(t)
+		if rapid.Bool().Draw(t, "spansEvents") {
+			spanEvents(t, &b)
+		}
 		addFaults(t, &b)
 		for range historiesPerWorld {
 			h := newHistory(t, &b)

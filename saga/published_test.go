@@ -16,6 +16,8 @@ func (w *world) before() {
 		was.past = false
 		was.held = false
 		was.rejected = false
+		was.kept = false
+		was.repeat = false
 		if s == nil {
 			continue
 		}
@@ -24,6 +26,8 @@ func (w *world) before() {
 		was.revision = s.Revision
 		was.past = w.past(s)
 		was.held = s.PendingDecision != ""
+		was.kept = s.Kept()
+		was.repeat = s.Kind == saga.Repeat
 		for _, t := range s.Steps {
 			was.rejected = was.rejected || s.State == saga.Running && t.Dir == saga.Do && isRejected(t)
 			if t.InDoubt {
@@ -43,6 +47,9 @@ func (w *world) checkAction(m action) (requested uint8) {
 		requested |= bit(sent[e][saga.CompensationRequested] > 0, e)
 	}
 	w.checkForward(m)
+	if m.kind != actCancel { // which reads the creates and then compensates them
+		w.checkNewRepeats()
+	}
 	if w.b.outcomes {
 		return requested
 	}
@@ -50,10 +57,6 @@ func (w *world) checkAction(m action) (requested uint8) {
 		s := w.saga(e)
 		if s == nil {
 			continue
-		}
-		if m.kind == actKeep && int(m.e) == e && s.State == saga.Completed && w.was[e].held && s.PendingCancelVersion != 0 {
-			sent[e][saga.SagaKept]++ // SagaCompleted is republished
-			sent[e][saga.SagaCompleted]--
 		}
 		w.checkPublished(s, e, &sent[e])
 		was := &w.was[e]
@@ -63,11 +66,12 @@ func (w *world) checkAction(m action) (requested uint8) {
 			}
 			if was.inDoubt&inDoubtBit(t) != 0 && !t.InDoubt && m.kind != actRecord && m.kind != actSkip &&
 				m.kind != actNotFound && m.kind != actReclassify && m.kind != actReclassifyAsRetry &&
-				m.kind != actDeliver && !m.resolves(e, t) && !t.UndoByKey && !(w.b.resends > 0 && t.State == saga.Succeeded) {
+				m.kind != actDeliver && !m.resolves(e, t) && !t.UndoByKey && !(w.b.resends > 0 && t.State == saga.Succeeded) &&
+				!(s.IsIgnoredRepeat() && !was.repeat) {
 				w.violate("G3: %s %s was in doubt, but %q cleared the flag", undoUnit{e, destIndex(t.Dest)}, t.Dir, m)
 			}
 		}
-		if (m.isInconclusive() || m.kind == actUnmatched) && was.state != saga.Failing && s.State == saga.Failing {
+		if (m.isInconclusive() || m.kind == actUnmatched) && was.state != saga.Failing && s.State == saga.Failing && s.CancelVersion == 0 {
 			w.violate("G10: %q started a compensation", m)
 		}
 	}
@@ -84,7 +88,7 @@ func (w *world) checkForward(m action) {
 		}
 		was := &w.was[e]
 		if was.past && (was.state == saga.Running || was.state == saga.Completed) &&
-			s.State.BeingCompensated() && !(m.kind == actCompensate && int(m.e) == e) {
+			s.State.BeingCompensated() && m.kind != actCompensate {
 			w.violate("e%d is past its pivot, and %q compensates it", e+1, m)
 		}
 		byOperator := m.kind == actCompensate || m.kind == actDeclined
@@ -113,6 +117,15 @@ func (w *world) published() [maxEvents]publishedKinds {
 // checkPublished checks that every change visible to consumers is published exactly once (G1).
 func (w *world) checkPublished(s *saga.Saga, e int, sent *publishedKinds) {
 	was := &w.was[e]
+	if s.IsIgnoredRepeat() {
+		if s.Revision != 0 {
+			w.violate("e%d is an ignored repeat, but has an outcome", e+1)
+		}
+		return
+	}
+	if kept := s.Kept() && !was.kept; kept != (sent[saga.SagaKept] == 1) {
+		w.violate("G1: e%d published SagaKept %d times", e+1, sent[saga.SagaKept])
+	}
 	turned := func(to saga.State) int {
 		if was.state != to && s.State == to {
 			return 1
@@ -121,6 +134,9 @@ func (w *world) checkPublished(s *saga.Saga, e int, sent *publishedKinds) {
 	}
 	completed := turned(saga.Completed)
 	if was.state == saga.Completed && s.State == saga.Completed && !s.Reopened() && sent[saga.StepSucceeded] > 0 {
+		completed++ // republished
+	}
+	if sent[saga.SagaKept] > 0 && sent[saga.SagaCompleted] > completed && s.State == saga.Completed {
 		completed++ // republished
 	}
 	if sent[saga.SagaCompleted] != completed || sent[saga.SagaCompensated] < turned(saga.Compensated) ||
@@ -144,9 +160,14 @@ func (w *world) checkPublished(s *saga.Saga, e int, sent *publishedKinds) {
 func (w *world) repeats() {
 	for _, s := range w.agg.Sagas {
 		for _, t := range s.Steps {
-			// An operator may abandon a step whose consumer has not read an earlier create yet.
-			if t.Dir == saga.Do && t.State != saga.Expected && !(w.b.operatorCancels && w.b.lifecycle && t.State == saga.Abandoned) {
-				w.ingest(eventIndex(s), destIndex(t.Dest))
+			e := eventIndex(s)
+			d := destIndex(t.Dest)
+			switch {
+			case t.Dir == saga.Undo || t.State == saga.Expected:
+			case w.b.late[d]:
+				w.ingest(e, d)
+			default:
+				w.agg.Ingest(w.env(), w.event(e), w.plan[e][d], t.Dest, deadline)
 			}
 		}
 		if s.State != saga.Failing {

@@ -23,6 +23,8 @@ const (
 	ReasonRejectedResend ReasonCode = "rejected_resend"
 	// ReasonCanceledFirst marks a parked step of a create that arrived after a cancel which canceled no create.
 	ReasonCanceledFirst ReasonCode = "canceled_first"
+	// ReasonRepeated marks a skipped or parked step of a repeated create.
+	ReasonRepeated ReasonCode = "repeated_create"
 	// ReasonEffectRemains marks a skipped step; see [Step.EffectRemains].
 	ReasonEffectRemains ReasonCode = "effect_remains"
 	// ReasonUnreadableEvent means that the step's event could not be decoded.

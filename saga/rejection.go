@@ -12,7 +12,7 @@ func (a *Aggregate) reject(env Env, s *Saga, t *Step, c Outcome, reason string) 
 		t.parkRejected(ReasonRejected, "undo rejected: "+reason)
 	case t.Rules.IgnoreRejections || !s.isForward():
 		a.finishRejected(s, t, c, reason)
-	case a.pastPivot(s):
+	case slices.ContainsFunc(a.scopeOf(s), (*Saga).pastPivot):
 		t.parkRejectedDo(ReasonRejected, reason, " (saga is past its pivot)")
 	case s.State == Running && env.isOnHold(t):
 		t.parkRejectedDo(ReasonHeld, reason, " (held by compensation_hold)")

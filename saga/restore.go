@@ -100,10 +100,7 @@ func (a *Aggregate) Restore(env Env, history PublishedHistory) []RestoredStep {
 		}
 	}
 	for _, p := range history.Cancels {
-		a.CancelMarker = max(a.CancelMarker, p.Version)
-		for _, s := range a.Sagas {
-			a.cancelOne(env, s, p.Version, p.Reason)
-		}
+		a.restoreCancel(env, p)
 	}
 	for _, s := range a.Sagas {
 		a.extendOperatorCancel(env, s) // later events were ingested before the cancel was restored
@@ -117,8 +114,45 @@ func (a *Aggregate) Restore(env Env, history PublishedHistory) []RestoredStep {
 		a.restoreSaga(env, p)
 	}
 	restored = append(restored, a.applyResults(env, history.Steps, current, a.restoreUndo)...)
-	a.advance(env)
+	a.advanceAfterLoss(env)
 	return restored
+}
+
+// restoreCancel applies a published cancel, unless a pivot has a say. That decision is left until the
+// rejections are restored, because only then is it known where each lifecycle begins.
+func (a *Aggregate) restoreCancel(env Env, p PublishedCancel) {
+	a.setCancelMarker(p.Version, p.Reason)
+	covered := forwardBelow(a.Sagas, p.Version)
+	if !slices.ContainsFunc(covered, (*Saga).hasOpenPivot) {
+		a.cancelAll(env, covered, p.Version, p.Reason)
+	}
+}
+
+// advanceAfterLoss is like advance, but does not resend the pivot of a canceled create. If the pivot was
+// never sent, the cancel may have undone the other steps in the lost period.
+func (a *Aggregate) advanceAfterLoss(env Env) {
+	for a.decideLifecycles(env) {
+	}
+	for _, covered := range a.undecided() {
+		if covered[0].Kind == Create {
+			covered[0].stopPivots(env)
+		}
+	}
+	a.advance(env)
+}
+
+// stopPivots looks up or parks the saga's in-doubt pivots.
+func (s *Saga) stopPivots(env Env) {
+	for _, t := range s.Steps {
+		switch {
+		case !t.isPivot() || !t.InDoubt || t.Pending() || t.State == Parked || t.State == Calling:
+		case t.Rules.HasLookup(Do):
+			t.State = Resolving
+			t.Due = max(t.Due, env.Now)
+		default:
+			t.park("in doubt after a restore, and a cancel depends on the result")
+		}
+	}
 }
 
 // currentResults returns the indexes of the results that Again or Redo has not invalidated.
@@ -248,8 +282,23 @@ func (a *Aggregate) restoreSaga(env Env, p PublishedSaga) {
 
 // resumeCompensation resumes the compensation of a saga.
 func (a *Aggregate) resumeCompensation(env Env, s *Saga, cause, reason string) {
-	if s.isForward() {
-		a.startFailing(env, s, Step{Dest: cause}, 0, reason)
+	if !s.isForward() {
+		return
+	}
+	if cause == "" && s.Version < a.CancelMarker { // restoreCancel has left it to a pivot
+		s.CancelVersion = a.CancelMarker
+		s.abandonPivots()
+	}
+	a.startFailing(env, s, Step{Dest: cause}, 0, reason)
+}
+
+// abandonPivots closes the open pivots of a saga that a cancel is known to have compensated. It would have
+// waited if one of them could take effect.
+func (s *Saga) abandonPivots() {
+	for _, t := range s.Steps {
+		if t.isPivot() && !t.State.Terminal() {
+			t.finish(Abandoned, "saga was canceled before the data loss")
+		}
 	}
 }
 
@@ -282,12 +331,13 @@ func (a *Aggregate) restoreUndo(env Env, p PublishedStep) *Step {
 // CancelInDoubt is like Cancel, for a cancel that may have been processed in a period of which no
 // record remains. Its undo steps start in doubt (G3).
 func (a *Aggregate) CancelInDoubt(env Env, version int64, reason string, lost LostPeriod) {
-	for _, s := range a.Sagas {
-		if s.Version < version && s.isForward() && s.LostUntil < lost.Until {
+	for _, s := range forwardBelow(a.Sagas, version) {
+		if s.LostUntil < lost.Until {
 			s.markInDoubt(env, lost)
 		}
 	}
-	a.Cancel(env, version, reason)
+	a.setCancelMarker(version, reason)
+	a.advanceAfterLoss(env)
 }
 
 // markInDoubt marks the steps that may have been sent in the lost period.

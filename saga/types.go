@@ -151,8 +151,8 @@ func ParseDirection(s string) (Direction, error) {
 	return Direction(n), err
 }
 
-// EventKind is the kind of an event: create, change or cancel. It determines which of the
-// aggregate's sagas a compensation affects.
+// EventKind is the kind of an event. It determines which of the aggregate's sagas a compensation
+// affects.
 type EventKind uint8
 
 // Event kinds.
@@ -160,13 +160,16 @@ const (
 	Create EventKind = iota + 1
 	Change
 	Canceling
+	// Repeat is a create that arrived while another create was running or completed. It belongs to that
+	// create's lifecycle, like a change. No Event has this kind.
+	Repeat
 )
 
-var eventKindNames = [...]string{"", "create", "change", "cancel"}
+var eventKindNames = [...]string{"", "create", "change", "cancel", "repeat"}
 
 func (r EventKind) String() string { return name(eventKindNames[:], int(r)) }
 
-// ParseEventKind parses `create`, `change` or `cancel`.
+// ParseEventKind parses `create`, `change`, `cancel` or `repeat`.
 func ParseEventKind(s string) (EventKind, error) {
 	n, err := parse(eventKindNames[:], s, "event kind")
 	return EventKind(n), err

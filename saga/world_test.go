@@ -55,6 +55,12 @@ type bounds struct {
 	// lifecycle makes each consumer apply earlier creates and the cancel before it reads an event, as
 	// the store does for a service that may create an aggregate again.
 	lifecycle bool
+	// spansEvents makes each consumer start the sagas of all earlier events before it reads an event or the
+	// cancel, as the store does for a source with pivots or dependencies between events. It requires lifecycle.
+	spansEvents bool
+	policy      saga.Policy
+	// samePayloads makes all creates equal.
+	samePayloads bool
 	// operatorCancels makes an operator cancel a create instead of compensating it, unless it awaits a
 	// decision. It excludes cancel.
 	operatorCancels bool
@@ -254,7 +260,11 @@ type world struct {
 		past      bool
 		held      bool
 		rejected  bool
+		kept      bool
+		repeat    bool
 	}
+	// restoring is set while a recovery ingests events.
+	restoring bool
 	// undone lists the API's undos in order, if keepUndone is set.
 	undone     []undoUnit
 	keepUndone bool
@@ -263,6 +273,8 @@ type world struct {
 func newWorld(b *bounds) *world {
 	w := &world{b: b}
 	w.now = early
+	w.agg.Policy = b.policy
+	w.agg.CancelReason = "canceled"
 	for d := range b.rules {
 		w.rules[d] = b.rules[d]
 		if b.maxElapsedExpires {
@@ -290,6 +302,8 @@ func newWorld(b *bounds) *world {
 func (w *world) env() saga.Env {
 	env := saga.Env{Now: w.now, OnHold: func(string, saga.HoldPolicy) bool { return w.onHold }, Paused: func(string) bool { return w.paused }}
 	env.Credential = w.credential()
+	env.SamePayload = func(_, _ saga.ID) bool { return w.b.samePayloads }
+	env.Restoring = w.restoring
 	return env
 }
 

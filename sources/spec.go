@@ -36,6 +36,9 @@ type Spec struct {
 	CreatedBy       []string
 	CanceledBy      []string
 	OperatorsCancel bool
+	// CancelAfterPivot is "ask" or "keep", and RepeatedCreate is "compare" or "ignore".
+	CancelAfterPivot string
+	RepeatedCreate   string
 	// Ignore lists event types and values of Fields.Aggregate that need no delivery. See Ignores.
 	Ignore []string
 
@@ -180,6 +183,12 @@ func (s *Spec) Ignores(name string) bool {
 		return name == prefix || wildcard && strings.HasPrefix(name, prefix)
 	})
 }
+
+// KeepsAfterPivot reports whether a cancel that follows a pivot is dropped without asking an operator.
+func (s *Spec) KeepsAfterPivot() bool { return s.CancelAfterPivot == "keep" }
+
+// IgnoresRepeats reports whether a repeated create is skipped even if its payload differs.
+func (s *Spec) IgnoresRepeats() bool { return s.RepeatedCreate == "ignore" }
 
 // SharesOrigin reports whether two sources name the same table or topic.
 func (s *Spec) SharesOrigin(other *Spec) bool {

@@ -34,7 +34,7 @@ type Store interface {
 	) (step sagastore.OpenStep, later bool, err error)
 	StoredResponse(ctx context.Context, c sagastore.Claimed) (sagastore.Exchange, error)
 	// Responses returns the responses that finished a saga's do steps, by destination.
-	Responses(ctx context.Context, id saga.ID) (map[string]sagastore.Response, error)
+	Responses(ctx context.Context, c sagastore.Claimed) (map[string]sagastore.Response, error)
 }
 
 // Config configures an HTTP endpoint.
@@ -166,7 +166,12 @@ func (h *HTTP) redactor(s *config.Spec) *httpcall.Redactor {
 func Input(c sagastore.Claimed, responses map[string]sagastore.Response) render.Input {
 	in := input(c)
 	in.Responses = make(map[string]render.Response, len(responses))
+	in.Missing = map[string]string{}
 	for name, r := range responses {
+		if r.Missing != "" {
+			in.Missing[name] = r.Missing
+			continue
+		}
 		in.Responses[name] = render.StoredResponse(r.Status, nil, r.Body, false)
 	}
 	return in

@@ -146,7 +146,7 @@ func (h *HTTP) sendLookup(ctx context.Context, t, step target) answer {
 	}
 	scope := step.scope(render.Response{})
 	if q.Call.Reads(expr.From) || q.Call.Reads(expr.Response) {
-		responses, err := h.cfg.Store.Responses(ctx, step.Saga)
+		responses, err := h.cfg.Store.Responses(ctx, step.Claimed)
 		if err != nil {
 			a := unsent("lookup: " + err.Error())
 			a.Outcome = saga.OutcomeUnknown

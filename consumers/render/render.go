@@ -53,6 +53,8 @@ type Input struct {
 	CreatedAt time.Time
 	// Responses holds the successful responses of upstream destinations, by name. See StoredResponse.
 	Responses map[string]Response
+	// Missing holds the reason why an upstream destination's response in an earlier event is unknown, by name.
+	Missing map[string]string
 }
 
 // Rendered is a rendered request, or the reason there is none.
@@ -72,6 +74,11 @@ func Do(s *config.Spec, in Input) Rendered {
 	r := Scope{Destination: s.Name, Input: in}.renderer()
 	if r.eventNode() == nil {
 		return parked("event is not valid UTF-8 JSON")
+	}
+	for _, name := range s.Rules.After {
+		if reason := in.Missing[name]; reason != "" && s.ReadsFrom(name) { // even has() would be a guess
+			return parked("cannot read from." + name + ": " + reason)
+		}
 	}
 	return r.route(s)
 }

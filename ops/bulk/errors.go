@@ -21,7 +21,7 @@ func IsNotFound(err error) bool {
 func IsRejected(err error) bool {
 	return isAnyOf(err, saga.ErrNotParked, saga.ErrUnresolved, saga.ErrResendInDoubt, saga.ErrSuperseded, saga.ErrNoUndo,
 		saga.ErrInProgress, saga.ErrOutOfOrder, saga.ErrNotInDoubt, saga.ErrNoConflict, saga.ErrOpenConflict,
-		saga.ErrOtherSuccess, sagastore.ErrStaleSelection,
+		saga.ErrOtherSuccess, saga.ErrRepeat, sagastore.ErrStaleSelection,
 		saga.ErrAlreadyCompensated, saga.ErrNoPendingDecision, saga.ErrNotCreate, sagastore.ErrCancelRejected,
 		sagastore.ErrAmbiguousID, sagastore.ErrUnverifiable, ErrBlocked, ErrEmptyPlan, ErrState, ErrStale, ErrChanged)
 }

@@ -182,9 +182,19 @@ func (m Mapping) Records(ctx context.Context, records []*kgo.Record) ([]sagastor
 	return m.records(ctx, records, func(int) bool { return true })
 }
 
-// Cancels is like Records, but skips the records that cannot be cancels. It labels all records, for
-// sagastore.Poll.CountIgnored.
+// LabeledRecords is like Records, but labels all records, for sagastore.Poll.CountIgnored.
+func (m Mapping) LabeledRecords(ctx context.Context, records []*kgo.Record) ([]sagastore.Record, error) {
+	return m.labeled(ctx, records, func(*sagastore.Label) bool { return true })
+}
+
+// Cancels is like LabeledRecords, but skips the records that cannot be cancels.
 func (m Mapping) Cancels(ctx context.Context, records []*kgo.Record) ([]sagastore.Record, error) {
+	return m.labeled(ctx, records, func(label *sagastore.Label) bool {
+		return label == nil || label.Type == "" || slices.Contains(m.source.CanceledBy, label.Type)
+	})
+}
+
+func (m Mapping) labeled(ctx context.Context, records []*kgo.Record, wanted func(*sagastore.Label) bool) ([]sagastore.Record, error) {
 	labels := make([]*sagastore.Label, len(records))
 	for i, r := range records {
 		label, err := m.Label(ctx, r)
@@ -193,9 +203,7 @@ func (m Mapping) Cancels(ctx context.Context, records []*kgo.Record) ([]sagastor
 		}
 		labels[i] = label
 	}
-	out, err := m.records(ctx, records, func(i int) bool {
-		return labels[i] == nil || labels[i].Type == "" || slices.Contains(m.source.CanceledBy, labels[i].Type)
-	})
+	out, err := m.records(ctx, records, func(i int) bool { return wanted(labels[i]) })
 	for i := range out {
 		out[i].Label = labels[i]
 	}

@@ -24,14 +24,15 @@ type role struct {
 func (r role) needsBody() bool { return r.starts || r.cancels }
 
 // roleOf returns a consumer's role for an event. subscribed reports whether its own destination
-// receives the event, and mayCreate whether it can start the saga for other destinations.
+// receives the event, and hasPlan whether any destination does.
 //
-// A service may create an aggregate again after a rejection or a cancel. Every consumer therefore
-// applies creates and cancels even if its destination does not subscribe to them, so that it knows
-// them before the events that follow.
-func (c *catalog) roleOf(e *Event, subscribed, mayCreate bool) role {
+// A service may create an aggregate again after a rejection or a cancel. Every destination's consumer
+// therefore applies creates and cancels even if it does not subscribe to them, so that it knows them
+// before the events that follow. See also [Store.SpansEvents].
+func (c *catalog) roleOf(e *Event, destination string, subscribed, hasPlan bool) role {
 	kind := c.kindOf(e)
-	return role{starts: subscribed || mayCreate && kind == saga.Create, cancels: kind == saga.Canceling}
+	startsForOthers := kind == saga.Create && destination != "" || c.spansEvents(e.Aggregate.Type)
+	return role{starts: subscribed || hasPlan && startsForOthers, cancels: kind == saga.Canceling}
 }
 
 // roles returns the role of each record.
@@ -47,7 +48,7 @@ func (c *catalog) roles(p Poll, plans [][]saga.Planned) []role {
 		case rec.Event != nil:
 			e := *rec.Event
 			e.Origin.TopicID = topicID
-			out[i] = c.roleOf(&e, planned(plans[i], p.Reader.Destination), len(plans[i]) > 0 && p.Reader.Destination != "")
+			out[i] = c.roleOf(&e, p.Reader.Destination, planned(plans[i], p.Reader.Destination), len(plans[i]) > 0)
 			out[i].plan = plans[i]
 		}
 	}
@@ -57,7 +58,7 @@ func (c *catalog) roles(p Poll, plans [][]saga.Planned) []role {
 // NeedsBody reports whether a destination's consumer may have a role for an event. Otherwise Ingest
 // skips the event, and its body need not be decoded. It uses the cached versions.
 func (s *Store) NeedsBody(destination string, e *Event) bool {
-	return s.catalog.roleOf(e, s.catalog.everSubscribed(destination, e.Type), true).needsBody()
+	return s.catalog.roleOf(e, destination, s.catalog.everSubscribed(destination, e.Type), true).needsBody()
 }
 
 // priorEvents holds what is known about the IDs and aggregates of incoming events.

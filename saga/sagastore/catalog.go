@@ -64,6 +64,7 @@ type catalog struct {
 	revision       int64
 	names          []string              // sorted
 	versions       map[string][]*Version // by name, ascending
+	spanning       map[string]bool       // see Store.SpansEvents
 	sources        sources.Set
 	sourceVersions map[sourceTopic][]sourceVersion
 }
@@ -105,12 +106,14 @@ func (c *catalog) refresh(ctx context.Context, from pgsession.Database, stale in
 		byName[v.Name] = append(byName[v.Name], v)
 		revision++
 	}
+	setLaterNames(byName)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	revision += latest + latestSource
 	if revision >= c.revision || c.revision == stale {
 		c.names = slices.Sorted(maps.Keys(byName))
 		c.versions = byName
+		c.spanning = spanningSources(byName)
 		c.sources = set
 		c.revision = revision
 		c.sourceVersions = versionsByTopic(c.ns, set)

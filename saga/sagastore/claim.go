@@ -38,7 +38,7 @@ type ClaimRequest struct {
 	// Credential is a fingerprint of the credential that the calls will use. See saga.Env.
 	Credential string
 	// Prepare renders the request for a step's first attempt from the event and the responses to
-	// the saga's finished do steps, keyed by destination. It runs with the aggregate locked, so it
+	// the steps that it depends on, keyed by destination. It runs with the aggregate locked, so it
 	// must be fast and must not block on other systems.
 	Prepare func(ctx context.Context, c Claimed, responses map[string]Response) Prepared
 }
@@ -47,6 +47,9 @@ type ClaimRequest struct {
 type Response struct {
 	Status int
 	Body   []byte
+	// Missing is why a success in an earlier event has no response, or why it is unknown whether there
+	// was one. The other fields are then zero.
+	Missing string
 }
 
 // Prepared is a rendered request, or the reason none was rendered.
@@ -427,6 +430,10 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 	claimed.Key = secret.Key(c.saga, t.Dest, t.Dir, m.requests)
 	claimed.UndoKey = secret.Key(c.saga, t.Dest, saga.Undo, m.undos+1)
 	if stored == nil {
+		if err := u.addEarlierResponses(ctx, u.tx, c.key, s, t, m.responses); err != nil {
+			u.fail(err)
+			return
+		}
 		p := u.prepare(ctx, req, claimed, m.responses)
 		if p.Outcome != 0 {
 			out.Settled++

@@ -70,7 +70,8 @@ func TestG03_RecordClaimsUnblockedSteps(t *testing.T) {
 	d := b.recordAndClaim(o, success(c[0]))
 	require.Len(t, d, 1)
 	require.Equal(t, "call d", string(d[0].Content))
-	require.Equal(t, map[string]Response{"b": {200, []byte("response of b")}, "c": {200, []byte("response of c")}}, o.responses[1])
+	want := map[string]Response{"b": {Status: 200, Body: []byte("response of b")}, "c": {Status: 200, Body: []byte("response of c")}}
+	require.Equal(t, want, o.responses[1])
 
 	// The result matches Claim's, and the request is stored before it can be sent.
 	var stored string

@@ -43,16 +43,15 @@ WHERE active AND NOT EXISTS (` + HeldStepsSQL + ` AND destination = h.destinatio
 			AND recorded_at > h.changed_at)))`
 )
 
-// holdCheck returns the transaction's saga.Env.OnHold. Transitions cannot fail, so an error is kept
-// in u.holdErr, which prevents the commit.
+// holdCheck returns the transaction's saga.Env.OnHold.
 func (u *unitOfWork) holdCheck(ctx context.Context) func(string, saga.HoldPolicy) bool {
 	return func(dest string, policy saga.HoldPolicy) bool {
-		if u.holdErr != nil {
+		if u.err != nil {
 			return true
 		}
 		held, err := u.holdIfExceeded(ctx, dest, policy)
 		if err != nil {
-			u.holdErr = fmt.Errorf("check compensation hold on %s: %w", dest, err)
+			u.fail(fmt.Errorf("check compensation hold on %s: %w", dest, err))
 			return true
 		}
 		return held

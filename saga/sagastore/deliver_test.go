@@ -344,15 +344,21 @@ func TestErase_RemovesVendorIDFromAuditLog(t *testing.T) {
 	require.Empty(t, b.texts(mentions))
 }
 
+// restoreCheckpoints applies the checkpoints that another store has published.
+func (b *testBundle) restoreCheckpoints(from *testBundle) {
+	b.t.Helper()
+	for i, value := range from.texts("SELECT convert_from(payload, 'UTF8') FROM ebb.outbox WHERE type = 'SagaCheckpoint' ORDER BY id") {
+		e, err := ParseEntry(eventID(i), string(SagaCheckpoint), []byte(value))
+		require.NoError(b.t, err)
+		require.NoError(b.t, b.RestoreEntry(b.t.Context(), e))
+	}
+}
+
 // restored returns a store whose backup predates all sagas, recovered from b's checkpoints.
 func (b *testBundle) restored(d Destination) *testBundle {
 	b.t.Helper()
 	r := setup(b.t, d)
-	for i, value := range b.texts("SELECT convert_from(payload, 'UTF8') FROM ebb.outbox WHERE type = 'SagaCheckpoint' ORDER BY id") {
-		e, err := ParseEntry(eventID(i), string(SagaCheckpoint), []byte(value))
-		require.NoError(b.t, err)
-		require.NoError(b.t, r.RestoreEntry(b.t.Context(), e))
-	}
+	r.restoreCheckpoints(b)
 	_, err := r.Restore(b.t.Context(), Loss{From: time.Now().Add(-time.Hour), Until: time.Now().Add(time.Hour)},
 		[]*Lost{{Aggregate: Key{"order", "1"}}})
 	require.NoError(b.t, err)

@@ -47,7 +47,8 @@ func LockAggregate(ctx context.Context, tx pgx.Tx, k Key) error {
 // the aggregate's lock and have checked that its sagas have finished.
 func QueueErase(b *pgx.Batch, e Erasure) {
 	b.Queue(eraseCopiesSQL, e.Type, e.ID, e.Events)
-	b.Queue(eraseInPlaceSQL, e.Type, e.ID, e.Events, e.At, saga.CreateRejected, string(saga.ReasonEffectRemains))
+	keptCodes := []string{string(saga.ReasonEffectRemains), string(saga.ReasonRepeated)}
+	b.Queue(eraseInPlaceSQL, e.Type, e.ID, e.Events, e.At, saga.CreateRejected, keptCodes)
 }
 
 // QueueErasureAudit queues the journal entry and the audit entry for an erasure.
@@ -112,7 +113,7 @@ const (
 
 	// Unfinished sagas and steps occur only when a recovery repeats the erasure. They keep the reason
 	// why they are waiting. The reason $5 holds no data, and tells a rejection from a cancel. The
-	// code $6 marks an effect that remains.
+	// codes $6 decide what the outcome reports.
 	eraseInPlaceSQL = erasedEventsSQL + `, events AS (
 	UPDATE ebb.events e SET payload = NULL, body = NULL, digest = NULL, customer = NULL, search = NULL, traceparent = ''
 	FROM gone WHERE e.id = gone.id
@@ -120,7 +121,7 @@ const (
 	UPDATE ebb.sagas s SET reason = '' FROM gone WHERE s.id = gone.id AND s.state IN ('COMPLETED', 'COMPENSATED') AND s.reason <> $5
 ), steps AS (
 	UPDATE ebb.steps t SET reason = '', reason_arg = '', undo_mode = replace(undo_mode, 'pinned', 'erased'),
-		reason_code = CASE t.reason_code WHEN $6 THEN t.reason_code ELSE '' END
+		reason_code = CASE WHEN t.reason_code = ANY ($6::text[]) THEN t.reason_code ELSE '' END
 	FROM gone WHERE t.saga_id = gone.id AND t.state IN ('SUCCEEDED', 'SKIPPED', 'REJECTED', 'ABANDONED')
 ), markers AS (
 	UPDATE ebb.cancel_markers SET reason = '' WHERE aggregate_type = $1 AND aggregate_id = $2

@@ -70,6 +70,7 @@ func (s *Store) restoreHeldDecision(ctx context.Context, data []byte) error {
 }
 
 func (u *unitOfWork) decideHeld(ctx context.Context, d HeldDecision, deferCancels bool) error {
+	u.env.Restoring = deferCancels
 	rows, err := readHeld(ctx, u.tx, "aggregate_type = $1 AND aggregate_id = $2", d.Aggregate.Type, d.Aggregate.ID)
 	if err != nil {
 		return err

@@ -57,7 +57,11 @@ func TestG08G09_PartialLoadMatchesFullLoad(t *testing.T) {
 	for seed := range uint64(12) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
-			w := newTwin(t, dest("a").on(types...), dest("b", "a").on(types...), dest("c").on("OrderStatusUpdated"))
+			c := dest("c").on("OrderStatusUpdated")
+			if seed%3 == 0 {
+				c = with(dest("c", "d"), isPivot).on("OrderStatusUpdated")
+			}
+			w := newTwin(t, dest("a").on(types...), dest("b", "a").on(types...), c)
 			r := rand.New(rand.NewPCG(seed, 1))
 			for v := 2; v <= 14 && seed%2 == 1; v++ { // start with long queues
 				for _, d := range []string{"a", "b", "c"}[:1+v%3] {
@@ -84,9 +88,9 @@ func (w *twin) applyRandom(t *testing.T, r *rand.Rand) {
 	d := []string{"a", "b", "c"}[r.IntN(3)]
 	switch n := r.IntN(20); {
 	case n < 8:
-		v := 1 + r.IntN(14)
+		v := 1 + r.IntN(15)
 		eventType := "OrderStatusUpdated"
-		if v == 1 {
+		if v == 1 || v == 15 {
 			eventType = "OrderCreated"
 		}
 		w.both(func(b *testBundle) { b.read(d, event(v, eventType, "o-1", int64(v))) })

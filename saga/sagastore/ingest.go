@@ -119,7 +119,7 @@ type Poll struct {
 	// Ingest returns ErrSourceChanged.
 	Source *sources.Version
 	// DeferCancels stores cancels without applying them. Restore applies them once it has marked the
-	// steps that may have been sent.
+	// steps that may have been sent, and only then recognizes repeated creates.
 	DeferCancels bool
 	// CountIgnored counts the records that [Store.Ignores] selects. It requires Source, and only one
 	// of the source's readers may set it.
@@ -201,6 +201,7 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error
 	polls = slices.Clone(polls)
 	for i, p := range polls {
 		u.addScope(p.Reader.Destination)
+		u.env.Restoring = p.DeferCancels
 		polls[i].Records, err = u.admit(ctx, p, roles[i], prior)
 		if err == nil {
 			err = u.applyRecords(ctx, polls[i], plans[i], &got[i])
@@ -331,6 +332,9 @@ func (u *unitOfWork) applyEvent(ctx context.Context, dest string, rec Record, pl
 		u.rows.positions[e.ID] = rec.Position
 	}
 	kind := u.store.catalog.kindOf(e)
+	if kind == saga.Create {
+		u.newCreates[e.ID] = e
+	}
 	agg.Ingest(u.env, saga.Event{ID: e.ID, Type: e.Type, Kind: kind, Version: e.Version, Lost: e.lost},
 		plan, dest, u.env.Now.Add(u.store.cfg.ConsumeTimeout))
 	return nil

@@ -1,6 +1,7 @@
 package sagastore
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -61,6 +62,7 @@ type loadedRow struct {
 type loadedCancelMarker struct {
 	key     Key
 	version int64
+	reason  string
 }
 
 // longHistory is the maximum number of sagas for which an aggregate is loaded in full, with one
@@ -118,6 +120,8 @@ JOIN ebb.steps t ON t.saga_id = s.id`
 ), recreated AS MATERIALIZED (
 	SELECT aggregate_type, aggregate_id FROM concerned WHERE kind = 'create'
 	UNION
+	SELECT t, i FROM k WHERE v < ` + noHistoryText + `
+	UNION
 	SELECT m.aggregate_type, m.aggregate_id FROM k JOIN ebb.cancel_markers m ON m.aggregate_type = k.t AND m.aggregate_id = k.i
 ), chosen AS MATERIALIZED (
 	SELECT id FROM concerned
@@ -145,11 +149,9 @@ JOIN ebb.steps t ON t.saga_id = s.id`
 		SELECT id FROM ebb.sagas WHERE (aggregate_type, aggregate_id) = (r.aggregate_type, r.aggregate_id)
 			AND state = 'COMPLETED' AND kind = 'create' OFFSET 0
 	) AS s
-)
-SELECT ` + sagaColumns + `, ` + stepColumns + `
-FROM chosen c JOIN ebb.sagas s ON s.id = c.id JOIN ebb.steps t ON t.saga_id = s.id`
+) ` + selectChosenSQL
 
-	cancelMarkersSQL = `SELECT d.aggregate_type, d.aggregate_id, d.version
+	cancelMarkersSQL = `SELECT d.aggregate_type, d.aggregate_id, d.version, d.reason
 FROM unnest($1::text[], $2::text[]) AS k (t, i)
 JOIN ebb.cancel_markers d ON d.aggregate_type = k.t AND d.aggregate_id = k.i`
 )
@@ -179,7 +181,7 @@ func (u *unitOfWork) queueLoad(b *pgx.Batch, now string) *load {
 	types, ids := columnsOf(u.keys)
 	b.Queue(cancelMarkersSQL, types, ids).Query(func(rows pgx.Rows) (err error) {
 		l.cancelMarkers, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (t loadedCancelMarker, err error) {
-			return t, row.Scan(&t.key.Type, &t.key.ID, &t.version)
+			return t, row.Scan(&t.key.Type, &t.key.ID, &t.version, &t.reason)
 		})
 		return err
 	})
@@ -272,6 +274,12 @@ func (u *unitOfWork) finish(ctx context.Context, l *load) error {
 	}
 	u.assemble(l)
 	u.env.OnHold = u.holdCheck(ctx)
+	u.env.SamePayload = u.payloadCheck(ctx)
+	for _, k := range u.keys {
+		if err := u.loadUndecided(ctx, k); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
@@ -334,26 +342,44 @@ func readStep(r *record) *saga.Step {
 	}
 }
 
-// assemble builds aggregates from the loaded rows, attaches the rules of each step's version, and
-// keeps a snapshot for diffing.
+// assemble builds the environment and the aggregates from the results of the load statements.
 func (u *unitOfWork) assemble(l *load) {
 	u.env = saga.Env{
 		Now: instant(l.now), Jitter: jitter, Paused: func(dest string) bool { return u.paused[dest] },
 		Backlogged: func(dest string) bool { return slices.Contains(l.backlogged, dest) },
 	}
-	u.store.loadedRows.Add(int64(len(l.rows)))
 	u.revision = l.revision
 	for _, name := range l.paused {
 		u.paused[name] = true
 	}
-	slices.SortFunc(l.rows, func(x, y loadedRow) int { return int(x.position) - int(y.position) })
-	for _, row := range l.rows {
+	for _, row := range l.cancelMarkers {
+		agg := u.aggs[row.key].agg
+		agg.CancelMarker = row.version
+		agg.CancelReason = cmp.Or(row.reason, "canceled") // an erasure removes it
+	}
+	set := u.store.catalog.sourceSet()
+	for k, a := range u.aggs {
+		source := set.Get(k.Type)
+		a.agg.SeqBase = l.seq
+		a.agg.Policy = saga.Policy{KeepAfterPivot: source.KeepsAfterPivot(), IgnoreRepeats: source.IgnoresRepeats()}
+	}
+	u.attach(l.rows)
+}
+
+// attach adds the sagas in rows to their aggregates, with the rules of each step's version, and keeps a
+// snapshot for diffing.
+func (u *unitOfWork) attach(rows []loadedRow) {
+	u.store.loadedRows.Add(int64(len(rows)))
+	slices.SortFunc(rows, func(x, y loadedRow) int { return int(x.position) - int(y.position) })
+	var added []loadedRow
+	for _, row := range rows {
 		owner := u.aggs[row.key]
 		if owner == nil {
 			continue // the saga was requested by ID and belongs to another aggregate
 		}
 		if len(row.saga.Steps) == 0 {
 			owner.agg.Sagas = append(owner.agg.Sagas, row.saga)
+			added = append(added, row)
 		}
 		if v := u.store.catalog.find(row.step.Dest, row.step.SpecVersion); v != nil {
 			row.step.Rules = &v.Rules
@@ -362,15 +388,11 @@ func (u *unitOfWork) assemble(l *load) {
 		}
 		row.saga.Steps = append(row.saga.Steps, row.step)
 	}
-	for _, row := range l.cancelMarkers {
-		u.aggs[row.key].agg.CancelMarker = row.version
+	for _, row := range added {
+		u.aggs[row.key].sagas[row.saga.ID] = snapshotOf(row.saga)
 	}
 	for _, a := range u.aggs {
-		a.agg.SeqBase = l.seq
 		a.agg.Sort()
-		for _, s := range a.agg.Sagas {
-			a.sagas[s.ID] = snapshotOf(s)
-		}
 	}
 }
 

@@ -16,7 +16,7 @@ type located struct {
 }
 
 func (l located) event(start time.Time) *Event {
-	e := event(l.n, "OrderCreated", "1", l.offset+1)
+	e := event(l.n, "OrderChanged", "1", l.offset+1)
 	e.Unversioned = true
 	e.CreatedAt = start.Add(time.Duration(l.n) * time.Second)
 	e.Origin = Origin{Position: Position{"orders", l.partition, l.offset}, Timestamp: e.CreatedAt, TopicID: [16]byte{1, l.topic}}
@@ -48,7 +48,7 @@ func (b *testBundle) requireSent(events ...int) {
 
 func TestIngest_NeverComparesOffsetsAcrossPartitions(t *testing.T) {
 	t.Parallel()
-	b := setup(t, dest("a"))
+	b := setup(t, dest("a").on("OrderCreated", "OrderChanged"))
 	for _, l := range []located{
 		{n: 1, offset: 70},
 		{n: 2, partition: 3},
@@ -68,7 +68,7 @@ func TestIngest_NeverComparesOffsetsAcrossPartitions(t *testing.T) {
 
 func TestIngest_OrdersBacklogAcrossPartitions(t *testing.T) {
 	t.Parallel()
-	b := setup(t, dest("a"))
+	b := setup(t, dest("a").on("OrderCreated", "OrderChanged"))
 	require.Zero(t, b.poll(located{n: 3, partition: 1}, located{n: 1, offset: 70}))
 	require.Zero(t, b.poll(located{n: 2, offset: 71}), "late record from the old partition")
 	b.requireSent(1, 2, 3)
@@ -76,7 +76,7 @@ func TestIngest_OrdersBacklogAcrossPartitions(t *testing.T) {
 
 func TestIngest_DeadLettersEventOfUnknownOrder(t *testing.T) {
 	t.Parallel()
-	b := setup(t, dest("a"))
+	b := setup(t, dest("a").on("OrderCreated", "OrderChanged"))
 	b.poll(located{n: 3, partition: 1})
 	b.requireSent(3)
 	first := located{n: 1, offset: 70}
@@ -96,7 +96,7 @@ func TestIngest_DeadLettersEventOfUnknownOrder(t *testing.T) {
 
 func TestStoreEvents_OrdersEventsAcrossPartitions(t *testing.T) {
 	t.Parallel()
-	b := setup(t, dest("a"))
+	b := setup(t, dest("a").on("OrderCreated", "OrderChanged"))
 	start := b.versionOf("a", 1).AppliedAt
 	require.NoError(t, b.StoreEvents(t.Context(), []*Event{located{n: 2, partition: 1}.event(start), located{n: 1, offset: 70}.event(start)}))
 	b.poll(located{n: 3, partition: 1, offset: 1})

@@ -30,9 +30,11 @@ func (s *Store) SagaStates(ctx context.Context, k Key) ([]schemas.SagaEvent, err
 	if l == nil { // erased in the meantime
 		return nil, nil
 	}
-	states := make([]schemas.SagaEvent, len(l.agg.Sagas))
-	for i, x := range l.agg.Sagas {
-		states[i] = sagaEvent(k, saga.Emission{Saga: *x})
+	var states []schemas.SagaEvent
+	for _, x := range l.agg.Sagas {
+		if !x.IsIgnoredRepeat() {
+			states = append(states, sagaEvent(k, saga.Emission{Saga: *x}))
+		}
 	}
 	return states, l.err
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/ebbline/ebb/saga"
 )
@@ -233,15 +232,4 @@ func (u *unitOfWork) reclassify(a *saga.Aggregate, m *AttemptResult, by Action) 
 	t := step(a, m.Saga, m.Dest, m.Dir)
 	u.saveResult(&recorded, t, saga.Parked, false)
 	return nil
-}
-
-// Responses returns the responses that finished a saga's do steps, by destination.
-func (s *Store) Responses(ctx context.Context, id saga.ID) (map[string]Response, error) {
-	b := &pgx.Batch{}
-	in := &requestInput{responses: map[string]Response{}}
-	queueResponses(b, []pgtype.UUID{{Bytes: id, Valid: true}}, map[saga.ID]*requestInput{id: in})
-	if err := s.pool.SendBatch(ctx, b).Close(); err != nil {
-		return nil, fmt.Errorf("load responses: %w", err)
-	}
-	return in.responses, nil
 }

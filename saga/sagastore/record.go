@@ -143,7 +143,7 @@ func (u *unitOfWork) saveResult(m *AttemptResult, t *saga.Step, was saga.StepSta
 	if !settled || m.Dir != saga.Do {
 		return
 	}
-	u.settled[responseKey{m.Saga, m.Dest, t.Since}] = Response{m.Exchange.Status, m.Exchange.Body}
+	u.settled[responseKey{m.Saga, m.Dest, t.Since}] = Response{Status: m.Exchange.Status, Body: m.Exchange.Body}
 	if m.Result.UndoMode == saga.UndoPinned && !t.Rules.UndoByKey { // an undo by key was stored with the first attempt
 		u.saveUndo(m.Saga, t, m.Route, m.Undo)
 	}

@@ -1,6 +1,7 @@
 package sagastore
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -18,7 +19,7 @@ func TestG11_RepublishedEventKeepsOriginalPlan(t *testing.T) {
 		require.NoError(t, err)
 	}
 	at := func(dest string, topic byte, n int, offset int64) Poll {
-		e := event(n, "OrderCreated", "o-1", int64(n))
+		e := event(n, "OrderCreated", fmt.Sprint("o-", n), int64(n))
 		e.CreatedAt = created
 		r := reader(dest)
 		r.TopicIDs = map[string][16]byte{"orders": {topic}}

@@ -175,7 +175,7 @@ func (s *Store) CompensateSaga(ctx context.Context, id saga.ID, by Action) error
 }
 
 // KeepPastPivot records the decision not to compensate a saga that is past its pivot, despite a
-// cancel or rejection. Errors: saga.ErrNoPendingDecision, ErrNoSaga, ErrNoReason.
+// cancel. Errors: saga.ErrNoPendingDecision, ErrNoSaga, ErrNoReason.
 func (s *Store) KeepPastPivot(ctx context.Context, id saga.ID, by Action) error {
 	return s.operate(ctx, id, "keep", by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
 		return a.Keep(u.env, id)

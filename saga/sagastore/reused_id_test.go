@@ -11,7 +11,7 @@ import (
 
 // due returns an event with ID 1 and a plain JSON payload.
 func due(order, payload string) *Event {
-	e := event(1, "OrderCreated", order, 1)
+	e := event(1, "OrderChanged", order, 1)
 	e.Payload = []byte(payload)
 	e.Body = []byte(payload)
 	return e
@@ -52,7 +52,7 @@ func TestIngest_ComparesEventsWithKnownID(t *testing.T) {
 	const payload = `{"id":9007199254740993,"sum":10.50,"tags":["a","b"],"note":null}`
 	otherType := due("1", payload)
 	otherType.Type = "OrderUpdated"
-	b := setup(t, dest("a").on("OrderCreated", "OrderUpdated"))
+	b := setup(t, dest("a").on("OrderCreated", "OrderChanged", "OrderUpdated"))
 	require.Equal(t, 1, b.offer(due("1", payload), due("1", payload), due("1", `{}`)), "within one poll")
 	require.JSONEq(t, payload, string(b.do("a", succeeded).EventBody))
 	for name, tc := range map[string]struct {
@@ -77,7 +77,7 @@ func TestIngest_ComparesEventsWithKnownID(t *testing.T) {
 func TestRedrive_AdmitsReusedIDOnce(t *testing.T) {
 	t.Parallel()
 	for _, order := range []string{"1", "2"} {
-		b := setup(t, dest("a"))
+		b := setup(t, dest("a").on("OrderCreated", "OrderChanged"))
 		b.offer(due("1", `{"sum":1}`))
 		first := b.do("a", succeeded)
 		second := due(order, `{"sum":2}`)
@@ -110,7 +110,7 @@ func (b *testBundle) forget(id saga.ID) {
 
 func TestRedrive_WaitsUntilPayloadsAreComparable(t *testing.T) {
 	t.Parallel()
-	b := setup(t, dest("a"))
+	b := setup(t, dest("a").on("OrderCreated", "OrderChanged"))
 	b.offer(due("1", `{"sum":1}`))
 	b.do("a", succeeded)
 	e := undecoded(due("1", "avro"))
@@ -123,7 +123,7 @@ func TestRedrive_WaitsUntilPayloadsAreComparable(t *testing.T) {
 
 func TestIngest_IgnoresPurgedEventWhoseIDWasReused(t *testing.T) {
 	t.Parallel()
-	b := setup(t, dest("a"))
+	b := setup(t, dest("a").on("OrderCreated", "OrderChanged"))
 	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.retention SET horizon = now() - interval '7 days'")
 	require.NoError(t, err)
 	purged := due("purged", `{"name":"Ann"}`)

@@ -60,8 +60,12 @@ type unitOfWork struct {
 	ready map[queue]bool
 	// renderedUndo is the undo request that an operator's latest action has stored, for its preview.
 	renderedUndo *CorrectedUndo
-	// holdErr is the error of a check for a compensation hold.
-	holdErr error
+	// newCreates holds the create events that this transaction ingests. repeats lists the creates that it
+	// has found to be repeats.
+	newCreates map[saga.ID]*Event
+	repeats    [][16]byte
+	// err is the first error of a query during a transition; see fail.
+	err error
 }
 
 // loaded is an aggregate with a copy of its state before the transitions.
@@ -140,7 +144,9 @@ func (s *Store) loadSnapshot(ctx context.Context, sagas []saga.ID) (*unitOfWork,
 		return nil, nil, err
 	}
 	u.rollback(ctx)
-	u.env.OnHold = nil // it needs the transaction
+	// These need the transaction.
+	u.env.OnHold = nil
+	u.env.SamePayload = nil
 	return u, owners, nil
 }
 
@@ -199,6 +205,7 @@ func (s *Store) newUnitOfWork() *unitOfWork {
 	return &unitOfWork{
 		store: s, rows: rowsPool.Get().(*rows), aggs: map[Key]*loaded{}, callData: map[stepKey]callData{}, settled: map[responseKey]Response{},
 		waiting: map[saga.ID]eventData{}, ready: map[queue]bool{}, paused: map[string]bool{}, loadedFrom: map[Key]int64{},
+		newCreates: map[saga.ID]*Event{},
 	}
 }
 
@@ -219,6 +226,13 @@ func (u *unitOfWork) lockKeys(needs []loadScope) []int64 {
 }
 
 func (u *unitOfWork) rollback(ctx context.Context) { _ = u.tx.Rollback(context.WithoutCancel(ctx)) }
+
+// fail prevents the commit. It is for a query during a transition, which cannot return an error.
+func (u *unitOfWork) fail(err error) {
+	if u.err == nil {
+		u.err = err
+	}
+}
 
 // commit writes the changes and commits the transaction. name identifies the transition in
 // failpoints.
@@ -276,8 +290,8 @@ func hitAll(name string, scopes []string) error {
 
 // write sends all rows and the COMMIT in one round trip.
 func (u *unitOfWork) write(ctx context.Context, name string) error {
-	if u.holdErr != nil {
-		return u.holdErr
+	if u.err != nil {
+		return u.err
 	}
 	if err := u.checkLoad(); err != nil {
 		return err
@@ -287,6 +301,7 @@ func (u *unitOfWork) write(ctx context.Context, name string) error {
 	}
 	b := &pgx.Batch{}
 	u.rows.queue(b)
+	u.queueRepeats(b)
 	u.queueCheckpoints(b)
 	if err := u.failpoint(name, ".before-commit"); err != nil {
 		return err
@@ -326,6 +341,9 @@ func (u *unitOfWork) diff(k Key, l *loaded) {
 		was, known := l.sagas[s.ID]
 		if u.needsCheckpoint(was, s) {
 			u.checkpoint(s.ID)
+		}
+		if s.Kind == saga.Repeat && was.head.Kind != saga.Repeat {
+			u.markRepeat(s.ID)
 		}
 		switch {
 		case !known:

@@ -14,7 +14,7 @@ DROP FUNCTION ebb.outbox_is_valid;
 CREATE TABLE ebb.sagas (
 	id                     uuid        PRIMARY KEY, -- ID of the event that started the saga
 	event_type             text        NOT NULL,
-	kind                   text        NOT NULL, -- create, change, cancel
+	kind                   text        NOT NULL, -- create, change, cancel, repeat
 	aggregate_type         text        NOT NULL,
 	aggregate_id           text        NOT NULL,
 	aggregate_version      bigint      NOT NULL,
@@ -25,8 +25,8 @@ CREATE TABLE ebb.sagas (
 	cause                  text        NOT NULL DEFAULT '', -- destination whose rejection triggered compensation
 	failing_since          timestamptz,
 	cancel_version         bigint      NOT NULL DEFAULT 0, -- version of the cancel that triggered compensation; -1 for an operator
-	pending_decision       text        NOT NULL DEFAULT '', -- reason for a compensation requested after the pivot
-	pending_cancel_version bigint      NOT NULL DEFAULT 0, -- version of the latest deferred cancel
+	pending_decision       text        NOT NULL DEFAULT '', -- reason for a cancel that followed a pivot; set on the lifecycle's first saga
+	pending_cancel_version bigint      NOT NULL DEFAULT 0, -- version of the latest such cancel
 	reopened               boolean     NOT NULL DEFAULT false, -- COMPLETED, but has an unfinished step from a replay
 	lost_from              timestamptz, -- start of the period lost in a restore
 	lost_until             timestamptz, -- end of that period, in which an undo may have been sent
@@ -45,6 +45,8 @@ CREATE INDEX sagas_active ON ebb.sagas (aggregate_type, aggregate_id, state, kin
 	WHERE state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR attention <> '' OR reopened OR (kind = 'create' AND state = 'COMPENSATED');
 -- The creates that sagas_active omits.
 CREATE INDEX sagas_created ON ebb.sagas (aggregate_type, aggregate_id) WHERE kind = 'create' AND state = 'COMPLETED';
+-- Counts a source's repeated creates.
+CREATE INDEX sagas_repeated ON ebb.sagas (aggregate_type, created_at) WHERE kind = 'repeat';
 -- The compensator's work queue.
 CREATE INDEX sagas_failing ON ebb.sagas (failing_since) WHERE state = 'FAILING';
 -- Saga lists, paginated by time.
@@ -83,7 +85,7 @@ CREATE TABLE ebb.steps (
 	undo_mode        text        NOT NULL DEFAULT '', -- none, pinned, broken, erased
 	undo_by_key      boolean     NOT NULL DEFAULT false, -- abandoned in doubt; undone by idempotency key
 	park_rejection   boolean     NOT NULL DEFAULT false, -- sent by an operator, so a rejection parks it
-	superseded       boolean     NOT NULL DEFAULT false, -- a later event was sent first; blocks no other step
+	superseded       boolean     NOT NULL DEFAULT false, -- a later event was sent first, or this one repeats a create; blocks no other step
 	sent_epoch       bigint      NOT NULL DEFAULT 0, -- latest claim that was not a lookup; vendor IDs from earlier epochs are stale
 	response_kind    text        NOT NULL DEFAULT '', -- unmatched, unmatched_repeat, polled, awaited; see saga.ResponseKind
 	response_epoch   bigint      NOT NULL DEFAULT 0, -- the row of ebb.calls that holds that response
@@ -107,6 +109,9 @@ CREATE INDEX steps_expected ON ebb.steps (expect_by) WHERE state = 'EXPECTED';
 -- Finds the head of an aggregate's queue at a destination, so that the rest need not be loaded.
 CREATE INDEX steps_queue ON ebb.steps (queue_id, destination, queue_type, queue_version, saga_id)
 	WHERE queue_type <> '' AND state IN ('EXPECTED', 'WAITING', 'READY', 'CALLING', 'RESOLVING', 'PARKED') AND NOT superseded;
+-- Finds the success that a later event reads, without scanning the aggregate's history.
+CREATE INDEX steps_succeeded ON ebb.steps (queue_id, destination, queue_type, queue_version, saga_id)
+	WHERE queue_type <> '' AND state = 'SUCCEEDED';
 CREATE INDEX steps_remaining ON ebb.steps (saga_id) WHERE reason_code = 'effect_remains';
 CREATE INDEX steps_parked ON ebb.steps (destination, updated_at) WHERE state = 'PARKED';
 
@@ -139,7 +144,7 @@ CREATE TABLE ebb.events (
 	topic_id          uuid        NOT NULL DEFAULT '00000000-0000-0000-0000-000000000000', -- zero if unknown
 	partition         int         NOT NULL DEFAULT 0
 );
-COMMENT ON TABLE ebb.events IS 'The event of each saga. Immutable, except that a body may be decoded later or erased.';
+COMMENT ON TABLE ebb.events IS 'The event of each saga. Immutable, except that a body may be decoded later or erased, and a create may prove to be a repeat.';
 -- Selects events by time, for replay and retention.
 CREATE INDEX events_time ON ebb.events (created_at, id);
 -- Lists and finds aggregates. Other events add no entries to these indexes.
@@ -451,8 +456,7 @@ CREATE TABLE ebb.cancel_markers (
 	created_at     timestamptz NOT NULL DEFAULT clock_timestamp(),
 	PRIMARY KEY (aggregate_type, aggregate_id)
 );
-COMMENT ON TABLE ebb.cancel_markers IS 'The latest cancel per aggregate. Events with lower versions are not executed.
-The maximum version marks an erased aggregate that can have no further events.';
+COMMENT ON TABLE ebb.cancel_markers IS 'The latest cancel per aggregate. It applies to the events with lower versions.';
 
 -- Operations
 

@@ -1,0 +1,141 @@
+package saga
+
+import (
+	"errors"
+	"slices"
+)
+
+// lifecycles splits the aggregate's sagas before each create. The first part has no create if that
+// event is unknown.
+func (a *Aggregate) lifecycles() [][]*Saga {
+	var parts [][]*Saga
+	start := 0
+	for i, s := range a.Sagas {
+		if i > 0 && s.Kind == Create {
+			parts = append(parts, a.Sagas[start:i])
+			start = i
+		}
+	}
+	return append(parts, a.Sagas[start:])
+}
+
+// lifecycleOf returns the lifecycle that contains s, which must be a saga of the aggregate.
+func (a *Aggregate) lifecycleOf(s *Saga) []*Saga {
+	all := a.lifecycles()
+	return all[slices.IndexFunc(all, func(lifecycle []*Saga) bool { return slices.Contains(lifecycle, s) })]
+}
+
+// scopeOf returns the running and completed sagas that fail together with s. For a create, that is
+// its whole lifecycle.
+func (a *Aggregate) scopeOf(s *Saga) []*Saga {
+	if s.Kind == Create {
+		return forward(a.lifecycleOf(s))
+	}
+	return forward([]*Saga{s})
+}
+
+// forward returns the sagas that are running or completed.
+func forward(sagas []*Saga) []*Saga {
+	return slices.DeleteFunc(slices.Clone(sagas), func(s *Saga) bool { return !s.isForward() })
+}
+
+// EarlierDependencies returns the destinations that step t depends on although they are not in the
+// saga's plan. They refer to earlier events of the lifecycle.
+func (s *Saga) EarlierDependencies(t *Step) []string {
+	var names []string
+	for _, name := range t.Rules.After {
+		if s.Step(name, Do) == nil {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// isNamed reports whether name refers to the step's destination, which may have been renamed since.
+func (t *Step) isNamed(name string) bool {
+	return t.Dest == name || slices.Contains(t.Rules.LaterNames, name)
+}
+
+// followsEarlierEvents reports whether t is a pivot or depends on an earlier event. It then runs only after
+// all earlier events have finished, because until then a rejection could undo what it builds on.
+func (s *Saga) followsEarlierEvents(t *Step) bool {
+	return t.Rules.Pivot || len(s.EarlierDependencies(t)) > 0
+}
+
+// clearDoubtOfBlockedSteps is for a saga whose create has never finished. The steps that waited for it
+// cannot have been sent in a lost period, and must not be sent now to find that out.
+func (s *Saga) clearDoubtOfBlockedSteps() {
+	for _, t := range s.Steps {
+		if t.Dir == Do && t.Epoch == 0 && s.followsEarlierEvents(t) {
+			t.clearDoubt()
+		}
+	}
+}
+
+// awaitsEarlierEvents reports whether an unfinished earlier event blocks do step t.
+func (a *Aggregate) awaitsEarlierEvents(s *Saga, t *Step) bool {
+	if !s.followsEarlierEvents(t) {
+		return false
+	}
+	names := s.EarlierDependencies(t)
+	delays := func(earlier *Step) bool {
+		if earlier.State.Terminal() || earlier.Superseded {
+			return false
+		}
+		return !earlier.Rules.IgnoreRejections || slices.ContainsFunc(names, earlier.isNamed)
+	}
+	return slices.ContainsFunc(a.Sagas, func(e *Saga) bool { return before(e, s) && slices.ContainsFunc(e.Steps, delays) })
+}
+
+// ErrUnknownCreate is returned by EarlierSuccess if the beginning of the lifecycle is missing, because
+// it predates the source or has been purged.
+var ErrUnknownCreate = errors.New("the aggregate's create event is unknown")
+
+// EarlierSuccess returns the latest success at the named destination that precedes s in its lifecycle
+// and has not been undone. If there is none, it returns nil, or ErrUnknownCreate if there may be one.
+func (a *Aggregate) EarlierSuccess(s *Saga, name string) (*Saga, *Step, error) {
+	lifecycle := a.lifecycleOf(s)
+	for _, e := range slices.Backward(lifecycle) {
+		if !before(e, s) {
+			continue
+		}
+		for _, t := range e.Steps {
+			if t.Dir == Do && t.State == Succeeded && t.isNamed(name) && !e.Undone(t) {
+				return e, t, nil
+			}
+		}
+	}
+	if lifecycle[0].Kind != Create {
+		return nil, nil, ErrUnknownCreate
+	}
+	return nil, nil, nil
+}
+
+// dependentsOf returns the other running and completed sagas that build on the given ones, directly or
+// through each other.
+func (a *Aggregate) dependentsOf(sagas []*Saga) []*Saga {
+	all := slices.Clone(sagas)
+	for _, s := range forward(a.Sagas) {
+		if !slices.Contains(all, s) && a.buildsOn(s, all) {
+			all = append(all, s)
+		}
+	}
+	return all[len(sagas):]
+}
+
+// buildsOn reports whether s has a request that depends on a success of one of the earlier sagas.
+func (a *Aggregate) buildsOn(s *Saga, earlier []*Saga) bool {
+	for _, t := range s.Steps {
+		hasRequest := t.State == Succeeded || t.FirstSent != 0 && !t.State.Terminal()
+		if t.Dir != Do || !hasRequest {
+			continue
+		}
+		for _, name := range s.EarlierDependencies(t) {
+			from, _, _ := a.EarlierSuccess(s, name) // nil after an error
+			if slices.Contains(earlier, from) {
+				return true
+			}
+		}
+	}
+	return false
+}

@@ -1,0 +1,132 @@
+//go:build !race
+
+package saga_test
+
+import (
+	"testing"
+
+	"github.com/ebbline/ebb/saga"
+)
+
+// The destinations of a checkout.
+const (
+	authorize = iota // A
+	label            // B, after A
+	capture          // C, a pivot after A
+	refund           // D, after C
+)
+
+// lifecycle returns bounds for a checkout with the given plans, whose consumers start every saga. The
+// creates are the first event and the listed ones.
+func lifecycle(events [][]int, creates []int, changes []func(*bounds)) bounds {
+	b := orders(plans([]saga.Rules{after(), after("A"), after("A"), after("C")}, events...), pivot(capture))
+	b.lifecycle = true
+	b.spansEvents = true
+	for _, e := range creates {
+		b.kinds[e] = saga.Create
+	}
+	for _, change := range changes {
+		change(&b)
+	}
+	return b
+}
+
+// checkout is placed, shipped and then canceled.
+func checkout(changes ...func(*bounds)) bounds {
+	return lifecycle([][]int{{authorize, label}, {capture}}, nil, changes)
+}
+
+// authorizedTwice is placed, authorized again, shipped and then canceled.
+func authorizedTwice(changes ...func(*bounds)) bounds {
+	return lifecycle([][]int{{authorize}, {authorize, label}, {capture}}, nil, changes)
+}
+
+// createdTwice is placed twice, shipped and then canceled.
+func createdTwice(changes ...func(*bounds)) bounds {
+	return lifecycle([][]int{{authorize}, {authorize}, {capture}}, []int{1}, changes)
+}
+
+// returnedAfterCancel is placed, shipped, canceled and then returned.
+func returnedAfterCancel(changes ...func(*bounds)) bounds {
+	return lifecycle([][]int{{authorize}, {capture}, {refund}}, nil, append(changes, cancelAt(25)))
+}
+
+// createdAfterCancel is placed, shipped, canceled and then placed again.
+func createdAfterCancel(changes ...func(*bounds)) bounds {
+	return lifecycle([][]int{{authorize}, {capture}, {authorize}}, []int{2}, append(changes, cancelAt(25)))
+}
+
+func keepAfterPivot(b *bounds) { b.policy.KeepAfterPivot = true }
+
+func samePayloads(b *bounds) { b.samePayloads = true }
+
+func compensations(n int) func(*bounds) { return func(b *bounds) { b.compensations = n } }
+
+// Whichever consumer is first, and whatever state the pivot is in, a cancel undoes nothing after it.
+func TestLifecycle_PivotProtectsEarlierEvents(t *testing.T) {
+	t.Parallel()
+	pivotInCreate := func(b *bounds) { b.plans = [][]int{{authorize, capture}} }
+	checkAll(t, map[string]bounds{
+		"2 faults":                      checkout(faults(2)),
+		"1 fault, kept":                 checkout(faults(1), keepAfterPivot),
+		"canceled before it is shipped": checkout(faults(1), cancelAt(15)),
+		"an operator decides":           checkout(faults(1), resolutions(1), compensations(1)),
+		"an operator cancels":           checkout(faults(1), cancelAt(0), compensations(2), func(b *bounds) { b.operatorCancels = true }),
+		"pivot is parked":               checkout(parks(1), retries(1), resolutions(1)),
+		"pivot is looked up":            checkout(faults(1), lookup, idempotency(saga.NotIdempotent)),
+		"pending by poll":               checkout(faults(2), asynchronous(polls)),
+		"pending by callback":           checkout(faults(1), asynchronous(callbacks)),
+		"pivot in the create, 2 faults": checkout(pivotInCreate, faults(2), lookup),
+		"queue heads only":              authorizedTwice(faults(1), headsOnly),
+	})
+}
+
+// A step reads the latest effect of an earlier event, and is undone before it.
+func TestLifecycle_StepsDependOnEarlierEvents(t *testing.T) {
+	t.Parallel()
+	notPivot := func(b *bounds) { b.rules[capture].Pivot = false }
+	checkAll(t, map[string]bounds{
+		"1 fault":                    authorizedTwice(faults(1), cancelAt(0)),
+		"no pivot, canceled":         authorizedTwice(faults(1), parks(1), notPivot),
+		"label is optional":          authorizedTwice(cancelAt(0), ignoreRejections(label)),
+		"an operator compensates":    authorizedTwice(cancelAt(0), compensations(2)),
+		"an operator redoes":         checkout(cancelAt(0), notPivot, redos(1)),
+		"refund after a kept cancel": returnedAfterCancel(faults(1), keepAfterPivot),
+		"refund before the decision": returnedAfterCancel(faults(1), resolutions(1), compensations(1)),
+	})
+}
+
+// A second create has no effect while the first one is live, unless an operator sends it.
+func TestLifecycle_HasOneCreate(t *testing.T) {
+	t.Parallel()
+	checkAll(t, map[string]bounds{
+		"same payload":               createdTwice(faults(1), samePayloads),
+		"other payload":              createdTwice(faults(1)),
+		"other payload, ignored":     createdTwice(func(b *bounds) { b.policy.IgnoreRepeats = true }),
+		"an operator sends or skips": createdTwice(retries(1), resolutions(1)),
+		"queue heads only":           createdTwice(retries(1), headsOnly),
+		"canceled in between":        createdTwice(faults(1), samePayloads, cancelAt(15)),
+		"after a kept cancel":        createdAfterCancel(faults(1), samePayloads, keepAfterPivot),
+		"before the decision":        createdAfterCancel(faults(1), samePayloads, resolutions(1), compensations(1)),
+	})
+}
+
+// A restore may interrupt a lifecycle at any point.
+func TestG12_LostLifecycle(t *testing.T) {
+	t.Parallel()
+	once := idempotency(saga.NotIdempotent)
+	pivotInCreate := func(b *bounds) { b.plans = [][]int{{authorize, capture}} }
+	checkAll(t, map[string]bounds{
+		"checkout":                     checkout(loss),
+		"kept, not idempotent":         checkout(loss, keepAfterPivot, once),
+		"lookups":                      checkout(loss, once, lookup, undoLookup),
+		"pivot in the create":          checkout(pivotInCreate, loss, keepAfterPivot),
+		"pivot in the create, lookups": checkout(pivotInCreate, loss, keepAfterPivot, lookup),
+		"authorized twice":             authorizedTwice(loss, cancelAt(0)),
+		"created twice":                createdTwice(loss, samePayloads),
+		"created twice, other payload": createdTwice(loss, cancelAt(0)),
+		"canceled in between":          createdTwice(loss, samePayloads, cancelAt(15)),
+		"created after a cancel":       createdAfterCancel(loss, samePayloads, keepAfterPivot),
+		"returned after a cancel":      returnedAfterCancel(loss, keepAfterPivot),
+	})
+}

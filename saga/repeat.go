@@ -1,0 +1,93 @@
+package saga
+
+import (
+	"errors"
+	"slices"
+)
+
+// ErrRepeat is returned by Join for a repeated create.
+var ErrRepeat = errors.New("event repeats the aggregate's create event")
+
+// Reasons why the steps of a repeated create are not sent.
+const (
+	reasonRepeatIgnored = "repeats the aggregate's create event"
+	reasonRepeatDiffers = "repeats the aggregate's create event, with another payload"
+	reasonRepeatKept    = "creates the aggregate again, although it was kept after its cancel"
+)
+
+// markRepeats turns each create that would begin a second live lifecycle into a repeat.
+func (a *Aggregate) markRepeats(env Env) bool {
+	changed := false
+	for _, s := range slices.Backward(a.Sagas) { // of two creates that have not started, the first one stays
+		live := a.liveCreateBeside(s)
+		if live == nil {
+			continue
+		}
+		followsCancel := live.Version < a.CancelMarker && a.CancelMarker <= s.Version
+		switch {
+		case followsCancel && (!a.holdsDecision(live) || live.PendingDecision != ""):
+			continue // it is a real create if the cancel compensates
+		case followsCancel:
+			s.parkRepeat(reasonRepeatKept)
+		case s.LostUntil != 0 && live.State == Running:
+			continue // it may have run in the lost period, if the first create fails
+		case a.Policy.IgnoreRepeats || env.samePayload(s, live):
+			s.skipRepeat()
+		default:
+			s.parkRepeat(reasonRepeatDiffers)
+		}
+		changed = true
+	}
+	return changed
+}
+
+// liveCreateBeside returns a running or completed create that takes precedence over s, because it is
+// earlier or has started. It returns nil unless s is a create that has not started.
+func (a *Aggregate) liveCreateBeside(s *Saga) *Saga {
+	if s.Kind != Create || s.State != Running || s.hasStarted() {
+		return nil
+	}
+	for _, c := range a.Sagas {
+		if c.Kind == Create && c.isForward() && (before(c, s) || c.hasStarted()) {
+			return c
+		}
+	}
+	return nil
+}
+
+// hasStarted reports whether a step of the saga has been claimed or has succeeded.
+func (s *Saga) hasStarted() bool {
+	return slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.Epoch > 0 || t.State == Succeeded })
+}
+
+// skipRepeat finishes a repeated create without calls.
+func (s *Saga) skipRepeat() {
+	s.Kind = Repeat
+	for _, t := range s.Steps {
+		t.finish(Skipped, "skipped")
+		t.setReasonFrom(Result{Code: ReasonRepeated, Reason: reasonRepeatIgnored})
+	}
+}
+
+// parkRepeat leaves a repeated create to an operator, who can skip its steps or send them as a change.
+func (s *Saga) parkRepeat(reason string) {
+	s.Kind = Repeat
+	for _, t := range s.Steps {
+		if !t.State.Terminal() {
+			t.parkRepeat(reason)
+		}
+	}
+}
+
+func (t *Step) parkRepeat(reason string) {
+	t.park(reason)
+	t.Code = ReasonRepeated
+	t.Superseded = true
+	t.ExpectBy = 0
+}
+
+// IsIgnoredRepeat reports whether the saga's event repeats a create and needed neither calls nor an
+// operator. Such a saga has no outcome.
+func (s *Saga) IsIgnoredRepeat() bool {
+	return s.Kind == Repeat && !slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.State != Skipped || t.Code != ReasonRepeated })
+}

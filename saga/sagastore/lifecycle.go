@@ -1,0 +1,203 @@
+package sagastore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/ebbline/ebb/saga"
+)
+
+// SpansEvents reports whether a source has ever had a pivot, or a destination that depends on an earlier
+// event. Each of its consumers then starts the saga of every event, so that neither a cancel nor such a
+// step overtakes an event that a slower consumer has yet to read. It uses the cached versions.
+func (s *Store) SpansEvents(source string) bool { return s.catalog.spansEvents(source) }
+
+func (c *catalog) spansEvents(source string) bool {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.spanning[source]
+}
+
+// spanningSources returns the sources for which SpansEvents is true.
+func spanningSources(byName map[string][]*Version) map[string]bool {
+	out := map[string]bool{}
+	for _, versions := range byName {
+		for _, v := range versions {
+			mayMissEvent := func(name string) bool { return !alwaysReceived(byName[name], v) }
+			if v.Rules.Pivot || slices.ContainsFunc(v.Rules.After, mayMissEvent) {
+				out[v.Aggregate] = true
+			}
+		}
+	}
+	return out
+}
+
+// alwaysReceived reports whether a destination has received all event types of v since v was registered.
+func alwaysReceived(versions []*Version, v *Version) bool {
+	first := max(0, slices.Index(versions, activeAt(versions, v.AppliedAt)))
+	lacksType := func(d *Version) bool {
+		return slices.ContainsFunc(v.EventTypes, func(eventType string) bool { return !slices.Contains(d.EventTypes, eventType) })
+	}
+	return len(versions) > 0 && !slices.ContainsFunc(versions[first:], lacksType)
+}
+
+// setLaterNames sets Rules.LaterNames in the versions of each renamed destination.
+func setLaterNames(byName map[string][]*Version) {
+	for name, versions := range byName {
+		for _, former := range versions[len(versions)-1].FormerNames {
+			for _, v := range byName[former] {
+				v.Rules.LaterNames = append(v.Rules.LaterNames, name)
+			}
+		}
+	}
+}
+
+// allNames returns a destination's name, followed by those that it had before.
+func (c *catalog) allNames(name string) []string {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	names := []string{name}
+	if versions := c.versions[name]; len(versions) > 0 {
+		names = append(names, versions[len(versions)-1].FormerNames...)
+	}
+	return names
+}
+
+const (
+	selectChosenSQL = `SELECT ` + sagaColumns + `, ` + stepColumns + `
+FROM chosen c JOIN ebb.sagas s ON s.id = c.id JOIN ebb.steps t ON t.saga_id = s.id`
+
+	wholeHistorySQL = `WITH chosen AS (SELECT id FROM ebb.sagas WHERE aggregate_type = $1 AND aggregate_id = $2) ` + selectChosenSQL
+
+	// earlierSuccessesSQL selects what saga.Aggregate.EarlierSuccess needs for the saga with version $3 and ID $4
+	// and the destinations $5. The creates that are not completed are always loaded.
+	earlierSuccessesSQL = `WITH chosen AS MATERIALIZED (
+	SELECT id FROM ebb.sagas WHERE aggregate_type = $1 AND aggregate_id = $2 AND kind = 'create' AND state = 'COMPLETED'
+	UNION
+	SELECT latest.saga_id FROM unnest($5::text[]) AS d (name) CROSS JOIN LATERAL (
+		SELECT saga_id FROM ebb.steps t
+		WHERE queue_id = $2 AND destination = d.name AND queue_type = $1 AND queue_type <> '' AND state = 'SUCCEEDED'
+			AND (queue_version, saga_id) < ($3, $4) AND NOT EXISTS (SELECT FROM ebb.steps u
+				WHERE (u.saga_id, u.destination, u.direction, u.seq, u.state) = (t.saga_id, t.destination, 'undo', t.seq, 'SUCCEEDED'))
+		ORDER BY queue_version DESC, saga_id DESC LIMIT 1
+	) AS latest
+) ` + selectChosenSQL
+
+	// A call with an error and no body stands for a response that could not be stored or restored.
+	earlierResponseSQL = `SELECT status, response_body, response_body IS NULL AND error <> '' FROM ebb.calls
+WHERE saga_id = $1 AND destination = $2 AND direction = 'do' AND settled ORDER BY epoch DESC LIMIT 1`
+)
+
+// isPartial reports whether the unit has loaded only a part of an aggregate's sagas.
+func (u *unitOfWork) isPartial(k Key) bool { return u.loadedFrom[k] != wholeHistory }
+
+// loadUndecided loads the rest of an aggregate whose cancel waits for a pivot.
+func (u *unitOfWork) loadUndecided(ctx context.Context, k Key) error {
+	if !u.isPartial(k) || !u.aggs[k].agg.HasUndecidedCancel() {
+		return nil
+	}
+	u.loadedFrom[k] = wholeHistory
+	return u.loadMore(ctx, k, wholeHistorySQL)
+}
+
+// loadMore adds the sagas that a query selects to an aggregate. The first two parameters are its key.
+func (u *unitOfWork) loadMore(ctx context.Context, k Key, sql string, args ...any) error {
+	l := &load{sagas: map[saga.ID]loadedRow{}}
+	rows, _ := u.tx.Query(ctx, sql, append([]any{k.Type, k.ID}, args...)...) // collect returns the error
+	defer rows.Close()
+	if err := l.collect(rows); err != nil {
+		return fmt.Errorf("load earlier sagas of %s: %w", k, err)
+	}
+	u.attach(slices.DeleteFunc(l.rows, func(r loadedRow) bool { return u.aggs[k].agg.Find(r.saga.ID) != nil }))
+	return u.loadUndecided(ctx, k)
+}
+
+// addEarlierResponses adds the responses that do step t reads from earlier events.
+func (u *unitOfWork) addEarlierResponses(
+	ctx context.Context, db eventReader, k Key, s *saga.Saga, t *saga.Step, to map[string]Response,
+) error {
+	names := s.EarlierDependencies(t)
+	if len(names) == 0 || len(u.store.catalog.sourceSet().Get(k.Type).CreatedBy) == 0 {
+		return nil
+	}
+	if err := u.loadEarlierSuccesses(ctx, k, s, names); err != nil {
+		return err
+	}
+	for _, name := range names {
+		from, success, err := u.aggs[k].agg.EarlierSuccess(s, name)
+		if err != nil {
+			to[name] = Response{Missing: err.Error()}
+			continue
+		}
+		if from == nil {
+			continue
+		}
+		to[name], err = readResponse(ctx, db, from, success)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (u *unitOfWork) loadEarlierSuccesses(ctx context.Context, k Key, s *saga.Saga, names []string) error {
+	if !u.isPartial(k) {
+		return nil
+	}
+	var all []string
+	for _, name := range names {
+		all = append(all, u.store.catalog.allNames(name)...)
+	}
+	if err := u.loadMore(ctx, k, earlierSuccessesSQL, s.Version, [16]byte(s.ID), all); err != nil {
+		return err
+	}
+	return u.aggs[k].err
+}
+
+// readResponse returns the response to a successful do step.
+func readResponse(ctx context.Context, db eventReader, s *saga.Saga, t *saga.Step) (Response, error) {
+	var r Response
+	var lost bool
+	err := db.QueryRow(ctx, earlierResponseSQL, [16]byte(s.ID), t.Dest).Scan(&r.Status, &r.Body, &lost)
+	missing := Response{Missing: "its response to " + s.EventType + " was erased or is not stored"}
+	switch {
+	case errors.Is(err, pgx.ErrNoRows):
+		return missing, nil
+	case err != nil:
+		return Response{}, fmt.Errorf("read response of %s: %w", t.Dest, err)
+	case lost:
+		return missing, nil
+	}
+	return r, nil
+}
+
+// Responses returns the responses that a step's expressions can read, by destination. They are those that
+// finished the do steps of its saga, and those from earlier events that it depends on.
+func (s *Store) Responses(ctx context.Context, c Claimed) (map[string]Response, error) {
+	b := &pgx.Batch{}
+	in := &requestInput{responses: map[string]Response{}}
+	queueResponses(b, uuidsOf([]saga.ID{c.Saga}), map[saga.ID]*requestInput{c.Saga: in})
+	if err := s.pool.SendBatch(ctx, b).Close(); err != nil {
+		return nil, fmt.Errorf("load responses: %w", err)
+	}
+	if !s.SpansEvents(c.Aggregate.Type) {
+		return in.responses, nil
+	}
+	u, _, err := s.loadSnapshot(ctx, []saga.ID{c.Saga})
+	if err != nil {
+		return nil, fmt.Errorf("load responses: %w", err)
+	}
+	l := u.aggs[c.Aggregate]
+	if l == nil || step(l.agg, c.Saga, c.Dest, saga.Do) == nil {
+		return nil, fmt.Errorf("load responses: %w", saga.ErrNoStep)
+	}
+	if l.err != nil {
+		return nil, l.err
+	}
+	own := l.agg.Find(c.Saga)
+	return in.responses, u.addEarlierResponses(ctx, s.pool, c.Aggregate, own, own.Step(c.Dest, saga.Do), in.responses)
+}
