@@ -116,7 +116,7 @@ func foreignActions() []action {
 		{"insert and delete in one transaction", []string{"BEGIN;" + plain(1) + "DELETE FROM public.outbox WHERE id = '{1}'; COMMIT"}, []int{1}},
 		{"a truncate", []string{plain(1), "TRUNCATE public.outbox"}, []int{1}},
 		{"an added column", []string{plain(1), "ALTER TABLE public.outbox ADD COLUMN more int DEFAULT 7", plain(2)}, []int{1, 2}},
-		{"another topic", []string{strings.Replace(plain(1), "'Order'", "'Invoice.v2_x-y'", 1)}, []int{1}},
+		{"another aggregate type", []string{strings.Replace(plain(1), "'Order'", "'Invoice.v2_x-y'", 1)}, []int{1}},
 	}
 }
 

@@ -39,7 +39,7 @@ var clients = []struct {
 		"TestConsumer_StartsAtSinceWithoutOffset",
 		"TestG02_FailsOnRecreatedTopic",
 		"TestG02_FailsOnOffsetBeyondEnd",
-		"TestConsumer_ReportsDeletedRecords",
+		"TestConsumer_StoresExpiredRecordsBeforeStarting",
 		"TestConsumer_LeavesGroupOnStop",
 		"TestG11_RebalanceLosesNoRecords",
 	}},

@@ -86,7 +86,6 @@ func migrate(ctx context.Context, s *stack) error {
 type source struct {
 	config  connector.Config
 	file    string // source file, if the table is not one of Ebb's
-	ddl     string
 	widen   bool // publish updates, deletes and truncates too
 	rekeyed int  // Debezium records for primary key changes; 0 if insert-only
 	topics  []string
@@ -102,13 +101,16 @@ func TestG12_RelayMatchesDebezium(t *testing.T) {
 // Compares the output for another service's outbox, modeled on the Debezium documentation, with
 // JSON payloads and numeric keys.
 func TestRelay_MatchesDebeziumOnForeignOutbox(t *testing.T) {
-	compare(t, source{
-		config: connector.Config{
-			Name: "foreign", Prefix: "foreign", Slot: "foreign", Publication: "foreign_pub", Table: "public.outbox",
-		},
-		ddl: foreignTable, widen: true, rekeyed: 1,
-		topics: []string{"Order", "Invoice.v2_x-y"}, actions: foreignActions(),
-	})
+	const file = `
+aggregate: purchase
+aggregate_value: Order
+outbox: { table: public.outbox }
+fields: { aggregate: aggregatetype }
+`
+	src := sourceOf(t, file, foreignTable, foreignActions())
+	src.widen = true
+	src.rekeyed = 1
+	compare(t, src)
 }
 
 func compare(t *testing.T, src source) {
@@ -162,9 +164,6 @@ func setup(t *testing.T, src source) *fixture {
 	dsn, err := containers.dsn(ctx, admin)
 	require.NoError(t, err)
 	b := &fixture{source: src, dsn: dsn, conn: connect(t, dsn), other: connect(t, dsn), names: map[string]string{}}
-	if src.ddl != "" {
-		b.exec(t, src.ddl+"; GRANT SELECT ON "+pgx.Identifier(strings.Split(src.config.Table, ".")).Sanitize()+" TO "+cdcUser)
-	}
 	slot := src.config.Slot
 	publication := src.config.Publication
 	table := src.config.Table
@@ -291,12 +290,12 @@ func (b *fixture) relay(t *testing.T) Stream {
 		startRelay(t, b.spec, fmt.Sprintf("relay.acked=kill@%d", len(b.want)/2)).killed(t)
 	}
 	p := startRelay(t, b.spec, "")
-	b.reader.await(t, b.want, func(context.Context) string { return "the relay has not caught up" })
+	b.reader.await(t, b.want, func(context.Context) string { return "the relay has not caught up:\n" + p.out.String() })
 	p.stop(t)
 	return Stream{"relay", b.reader.rest(t)}
 }
 
-var ownTopics = regexp.MustCompile(`^(__consumer_offsets|__debezium-heartbeat\.(ebb|foreign|source_.*)|` + regexp.QuoteMeta(stateTopic) + `\..*)$`)
+var ownTopics = regexp.MustCompile(`^(__consumer_offsets|__debezium-heartbeat\.(ebb|source_.*)|` + regexp.QuoteMeta(stateTopic) + `\..*)$`)
 
 // onlyKnownTopics checks that, besides the event topics, Debezium and the relay created only their
 // known internal topics.
