@@ -86,8 +86,8 @@ func migrate(ctx context.Context, s *stack) error {
 type source struct {
 	config  connector.Config
 	file    string // source file, if the table is not one of Ebb's
-	widen   bool // publish updates, deletes and truncates too
-	rekeyed int  // Debezium records for primary key changes; 0 if insert-only
+	widen   bool   // publish updates, deletes and truncates too
+	rekeyed int    // Debezium records for primary key changes; 0 if insert-only
 	topics  []string
 	actions []action
 	crash   bool // kill Debezium and the relay mid-stream
