@@ -52,8 +52,8 @@ type Decoded struct {
 
 // Decode converts a payload to a JSON object using the writer's schema. Fields are in schema order
 // and map keys are sorted. See the package documentation for value formats. Decode unwraps payloads
-// that a Kafka Connect converter has wrapped in a JSON or Avro string, bytes, or a schema envelope.
-// It may return an [UnavailableError], [UnknownSchemaError] or [DecodeError].
+// that a Kafka Connect converter has wrapped in a JSON or Avro string, bytes, or a schema envelope,
+// and JSON in base64. It may return an [UnavailableError], [UnknownSchemaError] or [DecodeError].
 //
 // Callers must skip null payloads, which are not events. The result is shared and must not be
 // modified.

@@ -21,6 +21,9 @@ func (c *Codec) decodeJSON(ctx context.Context, payload []byte, wraps int) (Deco
 		_ = json.Unmarshal(payload, &text) // already validated
 		return c.unwrap(ctx, text, wraps)
 	}
+	if inner := base64Object(trimmed); inner != nil {
+		return c.decode(ctx, inner, wraps+1)
+	}
 	if err := checkJSONObject(payload); err != nil {
 		return Decoded{}, err
 	}
@@ -28,6 +31,22 @@ func (c *Codec) decodeJSON(ctx context.Context, payload []byte, wraps int) (Deco
 		return c.decode(ctx, inner, wraps+1)
 	}
 	return Decoded{JSON: payload}, nil
+}
+
+// base64Object returns the JSON object that a service has stored as base64 text, or nil for any other
+// payload.
+func base64Object(payload []byte) []byte {
+	if !bytes.HasPrefix(payload, []byte("e")) { // the first six bits of an opening brace
+		return nil
+	}
+	inner, err := base64.StdEncoding.AppendDecode(nil, payload)
+	if err != nil {
+		return nil
+	}
+	if !bytes.HasPrefix(inner, []byte("{")) {
+		return nil
+	}
+	return inner
 }
 
 // unwrap decodes a payload that a converter wrote as text.

@@ -97,6 +97,7 @@ func TestDecode_UnwrapsConverterOutput(t *testing.T) {
 		"an expanded object":                       {with(`{"type":"struct","fields":[]}`, object), object},
 		"no schema":                                {with(`null`, object), object},
 		"bytes":                                    {quoted(base64([]byte(object))), object},
+		"base64 text":                              {base64([]byte(object)), object},
 		"bytes with their schema":                  {with(bytes, quoted(base64([]byte(object)))), object},
 		"Avro bytes in JSON":                       {quoted(base64(avro)), samples(t)["OrderCreated"].json},
 		"an Avro string":                           {string(wire(320, []byte(avroText(object)))), object},

@@ -2,9 +2,11 @@ package sources
 
 import (
 	"bytes"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -20,6 +22,8 @@ const RecordKey = "$key"
 //	headers:$.type      a JSONPath into a column or header that holds JSON
 //	$.type              a JSONPath into the payload column or the record value
 //	{const: Placed}     a constant
+//
+// A path that continues into a string reads the JSON in that string, which may be base64-encoded.
 type Field struct {
 	// Name is a column, a header or RecordKey. It is empty for the payload and for a constant.
 	Name string
@@ -75,15 +79,64 @@ func ParseField(text string) (Field, error) {
 // Document is a JSON value with exact numbers. The zero value is null.
 type Document struct{ root any }
 
-// ParseDocument parses JSON. The error never includes the data.
+var errNotJSON = errors.New("not valid JSON")
+
+// ParseDocument parses JSON, which may be encoded in standard base64 (RFC 4648, section 4). That is
+// unambiguous, because no encoded object or array is valid JSON. The error never includes the data.
 func ParseDocument(data []byte) (Document, error) {
+	if !json.Valid(data) {
+		decoded, err := base64.StdEncoding.AppendDecode(nil, data)
+		if err != nil {
+			return Document{}, errNotJSON
+		}
+		if !json.Valid(decoded) {
+			return Document{}, errNotJSON
+		}
+		data = decoded
+	}
 	var d Document
 	dec := json.NewDecoder(bytes.NewReader(data))
 	dec.UseNumber()
-	if !json.Valid(data) || dec.Decode(&d.root) != nil {
-		return Document{}, errors.New("not valid JSON")
+	if err := dec.Decode(&d.root); err != nil {
+		return Document{}, errNotJSON
 	}
 	return d, nil
+}
+
+// maxEncodings limits how many times one value can have been encoded as a string.
+const maxEncodings = 5
+
+// unwrap returns the JSON value in a string, or nil if it has none. It returns other values as they are.
+func unwrap(value any) any {
+	for range maxEncodings {
+		text, ok := value.(string)
+		if !ok {
+			break
+		}
+		inner, _ := ParseDocument([]byte(text)) // null if invalid
+		value = inner.root
+	}
+	return value
+}
+
+// HasString reports whether a path could select the string s in d.
+func (d Document) HasString(s string) bool { return hasString(d.root, s) }
+
+func hasString(value any, s string) bool {
+	if value == s {
+		return true
+	}
+	switch v := unwrap(value).(type) {
+	case []any:
+		return slices.ContainsFunc(v, func(item any) bool { return hasString(item, s) })
+	case map[string]any:
+		for _, member := range v {
+			if hasString(member, s) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // Text returns the field's constant, or the string, number or boolean that its path selects in d.
@@ -115,8 +168,13 @@ func (f Field) selectIn(d Document) any {
 	if f.Path == nil {
 		return nil
 	}
-	if found := f.Path.Select(d.root); len(found) == 1 {
-		return found[0]
+	value := d.root
+	for _, segment := range f.Path.Query().Segments() {
+		found := segment.Select(unwrap(value), d.root)
+		if len(found) != 1 {
+			return nil
+		}
+		value = found[0]
 	}
-	return nil
+	return value
 }

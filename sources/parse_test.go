@@ -1,6 +1,8 @@
 package sources_test
 
 import (
+	"encoding/base64"
+	"strconv"
 	"testing"
 	"time"
 
@@ -72,6 +74,34 @@ func TestField_KeepsEveryDigit(t *testing.T) {
 		got, ok := f.Text(doc)
 		require.Equal(t, want, got)
 		require.Equal(t, want != "", ok)
+	}
+}
+
+func TestField_ContinuesIntoStrings(t *testing.T) {
+	const inner = `{"id":9007199254740993,"tags":["a"],"ref":"MTIz"}`
+	encode := func(text string) string { return base64.StdEncoding.EncodeToString([]byte(text)) }
+	envelope := func(body string) string { return `{"body":` + strconv.Quote(body) + `}` }
+	for name, text := range map[string]string{
+		"JSON string":      envelope(inner),
+		"base64":           envelope(encode(inner)),
+		"base64 in lines":  envelope(encode(inner)[:8] + "\n" + encode(inner)[8:]),
+		"encoded twice":    envelope(strconv.Quote(inner)),
+		"string at root":   strconv.Quote(envelope(encode(inner))),
+		"base64 as a text": encode(envelope(inner)),
+	} {
+		doc, err := sources.ParseDocument([]byte(text))
+		require.NoError(t, err, name)
+		for path, want := range map[string]string{
+			"$.body.id": "9007199254740993", "$.body.tags[0]": "a", "$.body.none": "", "$.body.ref.x": "",
+			"$.body.ref": "MTIz", // a string at the end of a path is never decoded
+		} {
+			f, err := sources.ParseField(path)
+			require.NoError(t, err)
+			got, _ := f.Text(doc)
+			require.Equal(t, want, got, "%s: %s", name, path)
+		}
+		require.True(t, doc.HasString("a"), name)
+		require.False(t, doc.HasString("tags"), name)
 	}
 }
 

@@ -70,6 +70,10 @@ func TestSource_StreamsAndRepublishesMappedColumns(t *testing.T) {
 				"k q id=00000000-0000-7000-8000-000000000002 eventType=Placed aggregateVersion=1 aggregateType=other schemaVersion=3",
 			},
 		},
+		"key in a base64 envelope": {
+			"CREATE TABLE t (n int, payload json)", "public.t", "id: $.id, type: $.type, key: $.body.k",
+			`(1, '{"body":"eyJrIjoieCJ9"}')`, []string{`x {"body":"eyJrIjoieCJ9"}`},
+		},
 		"no headers": {
 			"CREATE TABLE t (n int, meta json, payload bytea)", "public.t", "id: $.id, type: $.type, key: 'meta:$.k'",
 			`(1, '{"k":"x"}', '{}')`, []string{"x {}"},

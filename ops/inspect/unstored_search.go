@@ -150,7 +150,10 @@ func (s *originSearch) readTable(ctx context.Context, m inbox.Mapping) error {
 		fields = fields[1:]
 	}
 	for _, field := range fields {
-		q := relay.Query{Tail: fmt.Sprintf("WHERE %s LIMIT %d", matchSQL(layout, field, s.id), maxSightings), Args: []any{s.id}}
+		q := relay.Query{Tail: "WHERE " + matchSQL(layout, field, s.id), Args: []any{s.id}}
+		if field.Path == nil { // otherwise, the rows that do not match would count toward the limit
+			q.Tail += fmt.Sprintf(" LIMIT %d", maxSightings)
+		}
 		err := relay.ReadRecords(ctx, conn, s.Namespace, s.source.Spec, q, func(r *kgo.Record, _ []pgtype.Text) error {
 			return s.add(ctx, m, r, [16]byte{})
 		})
@@ -161,12 +164,20 @@ func (s *originSearch) readTable(ctx context.Context, m inbox.Mapping) error {
 	return nil
 }
 
+// base64JSON matches the start of a JSON object or array in base64, where SQL cannot see a value.
+const base64JSON = `(^|")(e[wy]|W[0-9A-Za-z]{7})`
+
 // matchSQL returns a condition for the rows whose field may equal $1, which is value. It can use an
 // index on a column of the common ID types.
 func matchSQL(layout cdc.Layout, f sources.Field, value string) string {
-	column := pgx.Identifier{cmp.Or(f.Name, layout.Spec.Fields.Payload.Name)}.Sanitize()
+	name := cmp.Or(f.Name, layout.Spec.Fields.Payload.Name)
+	column := pgx.Identifier{name}.Sanitize()
 	if f.Path != nil {
-		return "strpos(" + column + "::text, $1) > 0"
+		text := column + "::text"
+		if layout.Columns[name] == "bytea" {
+			text = "encode(" + column + ", 'escape')"
+		}
+		return fmt.Sprintf("(strpos(%s, $1) > 0 OR %[1]s ~ '%s')", text, base64JSON)
 	}
 	var cast string
 	var err error

@@ -32,7 +32,7 @@ func TestWhy_ExplainsEventsThatAreNotStored(t *testing.T) {
 		},
 	})
 	require.NoError(t, err)
-	_, err = env.Pool.Exec(ctx, `CREATE TABLE public.messages (id bigint PRIMARY KEY, aggregateid text, type text, payload jsonb);
+	_, err = env.Pool.Exec(ctx, `CREATE TABLE public.messages (id bigint PRIMARY KEY, aggregateid text, type text, payload jsonb, meta bytea);
 		INSERT INTO public.messages VALUES (900, 'unsent', 'placed', '{}')`)
 	require.NoError(t, err)
 	apply := func(keys string) *sources.Version {
@@ -92,4 +92,12 @@ func TestWhy_ExplainsEventsThatAreNotStored(t *testing.T) {
 	_, err = inspect.Why(ctx, inspect.StatusConfig{Env: env, Store: store}, "unknown")
 	require.ErrorIs(t, err, sagastore.ErrNoSaga)
 	require.ErrorContains(t, err, "source order has an open gap that may contain it")
+
+	_, err = env.Pool.Exec(ctx, `INSERT INTO public.messages VALUES
+		(901, NULL, 'placed', jsonb_build_object('body', encode('{"ref":"encoded"}', 'base64')), '{"ref":"binary"}')`)
+	require.NoError(t, err)
+	apply("fields: {key: $.body.ref}")
+	requireWhy("encoded", "event 901 of order encoded", "ebb recover --source order")
+	apply("fields: {key: 'meta:$.ref'}")
+	requireWhy("binary", "event 901 of order binary", "ebb recover --source order")
 }

@@ -83,18 +83,18 @@ func (d deadLetter) aggregate(v *sources.Version) sagastore.Key {
 func (d deadLetter) customer(v *sources.Version) string {
 	if payload := v.RecordFields().Payload; payload.Path != nil {
 		doc, _ := sources.ParseDocument(d.value)
-		if text, ok := payload.Text(doc); ok { // JSON in a string
-			d.value = []byte(text)
-		} else {
-			d.value, _ = payload.JSON(doc)
-		}
+		d.value, _ = payload.JSON(doc)
 	}
 	return d.text(v.Customer)
 }
 
 // contains reports whether the value has id as a length-prefixed Avro string or as a JSON string,
-// which may be nested in another.
+// which may be nested in another or in base64. The value may be truncated or malformed.
 func (d deadLetter) contains(id string) bool {
+	doc, _ := sources.ParseDocument(d.value) // an invalid document has no strings
+	if doc.HasString(id) {
+		return true
+	}
 	return slices.ContainsFunc([][]byte{
 		append(binary.AppendVarint(nil, int64(len(id))), id...), []byte(strconv.Quote(id)), []byte(`\"` + id + `\"`),
 	}, func(form []byte) bool { return bytes.Contains(d.value, form) })

@@ -192,6 +192,20 @@ func TestErase_RemovesCopiesAndKeepsAggregateAlive(t *testing.T) {
 	require.Len(t, b.texts("SELECT attention FROM ebb.sagas WHERE attention <> ''"), 1)
 }
 
+func TestErase_FindsDeadLettersInBase64Envelopes(t *testing.T) {
+	t.Parallel()
+	b := setupTeam(t, keyring.Keyring{})
+	b.source("booking", facts+"fields: {key: $.body.ref, payload: $.body}")
+	for offset, body := range []string{`{"ref":"77","guest":{"id":7}}`, `{"ref":"78","guest":{"id":8}}`, `{"payer":"7"}`} {
+		envelope, err := json.Marshal(map[string][]byte{"body": []byte(body)})
+		require.NoError(t, err)
+		storetest.SaveDeadLetter(t, b.store, sagastore.Position{Topic: "booking.events", Offset: int64(offset)},
+			&sagastore.DeadLetter{Reason: "no ID", Value: envelope})
+	}
+	require.Equal(t, []string{"booking/77"}, b.erase(retention.Selection{Customer: "7"}))
+	require.Equal(t, []string{"erased", "", "erased"}, b.texts("SELECT resolution FROM ebb.dead_letters ORDER BY id"))
+}
+
 func TestErase_SelectsOneSource(t *testing.T) {
 	t.Parallel()
 	keys, err := keyring.Parse(strings.Repeat("A", 43) + "=")

@@ -57,6 +57,7 @@ func TestMapping_Records(t *testing.T) {
 		ceStart  = `{"specversion":"1.0","id":"7","type":"Placed","subject":"bk-1",`
 		filtered = "fields: {aggregate: $.of}"
 	)
+	encode := func(text string) string { return base64.StdEncoding.EncodeToString([]byte(text)) }
 	usual := []string{"id=7", "eventType=Placed"}
 	for name, c := range map[string]struct {
 		keys   string
@@ -67,6 +68,10 @@ func TestMapping_Records(t *testing.T) {
 		"Connect envelope":     {inValue, record("bk-1", `{"schema":{"type":"struct"},"payload":`+envelope+`}`), body},
 		"value as a string":    {inValue, record("bk-1", strconv.Quote(envelope)), body},
 		"payload as a string":  {inValue, record("bk-1", `{"id":7,"kind":"Placed","body":`+strconv.Quote(body)+`}`), body},
+		"paths into a base64 envelope": {
+			"fields: {id: $.m.id, type: $.m.kind, key: 'meta:$.k', payload: $.m.body}",
+			record("", `{"m":"`+encode(envelope)+`"}`, "meta="+encode(`{"k":"bk-1"}`)), body,
+		},
 		"Avro value and key": {
 			inValue, record(avro(t, kafka, "key", `"string"`, "bk-1"), avro(t, kafka, "value", avroEnvelope, "7", "Placed", body)), body,
 		},
@@ -80,7 +85,7 @@ func TestMapping_Records(t *testing.T) {
 		"binary CloudEvent":          {ce, record("bk-1", body, "ce_id=7", "ce_type=Placed", "ce_subject=other"), body},
 		"binary CloudEvent, no data": {ce, record("", "", "ce_id=7", "ce_type=Placed", "ce_subject=bk-1"), "{}"},
 		"structured CloudEvent":      {ce, record("", ceStart+`"data":`+body+`}`), body},
-		"data_base64":                {ce, record("", ceStart+`"data_base64":"`+base64.StdEncoding.EncodeToString([]byte(body))+`"}`), body},
+		"data_base64":                {ce, record("", ceStart+`"data_base64":"`+encode(body)+`"}`), body},
 		"CloudEvent without an ID":   {ce, record("bk-1", `{"type":"Placed"}`), "CloudEvents attribute id is missing"},
 		"own aggregate":              {filtered, record("bk-1", `{"of":"Booking"}`, usual...), `{"of":"Booking"}`},
 		"other aggregate":            {filtered, record("", `{"of":"invoice"}`), "skip"},
