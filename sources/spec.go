@@ -157,6 +157,14 @@ func (s *Spec) Topic(ns names.Namespace) string {
 	return ns.Topic(s.Aggregate)
 }
 
+// Origin describes where the source's events come from, as in "table shop.outbox".
+func (s *Spec) Origin() string {
+	if s.Outbox == nil {
+		return "topic " + s.ExternalTopic
+	}
+	return "table " + s.Outbox.Table
+}
+
 // HasFile reports whether the source was parsed from a file. See also [Set.Get].
 func (s *Spec) HasFile() bool { return len(s.Text) > 0 }
 

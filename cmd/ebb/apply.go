@@ -60,6 +60,8 @@ A file that fails does not stop the others. The command then exits nonzero, and 
 the next apply. Nothing is removed without --prune, or while a directory is missing, is empty or has an invalid
 file. With --watch, "ebb status" also reports what is still active without a file.
 
+A dry run also fails if a source's mapping matches none of its recent rows. Otherwise, that is only a warning.
+
 Examples:
 
   ebb apply --dry-run
@@ -117,6 +119,7 @@ func (c *applyCmd) watch(e *env, cfg apply.Config) error {
 	setup := func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
 		cfg.Env = s.Env
 		cfg.Store = s.Store
+		cfg.Decoder = s.Codec
 		services.AddWatcher(g, ops, s, apply.NewWatcher(cfg))
 		return nil
 	}
@@ -128,6 +131,7 @@ func printApplyResults(w io.Writer, results []apply.Result, dryRun bool) {
 		fmt.Fprintln(w, escape(summarize(r, dryRun)))
 		printConnectorChanges(w, r.Changes)
 		printWarnings(w, r.Warnings)
+		printPreview(w, r.Preview)
 	}
 }
 

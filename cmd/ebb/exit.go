@@ -20,6 +20,7 @@ import (
 	"github.com/ebbline/ebb/ops/audit"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/ops/mapping"
 	"github.com/ebbline/ebb/ops/provision"
 	"github.com/ebbline/ebb/ops/recovery"
 	"github.com/ebbline/ebb/ops/resolve"
@@ -58,7 +59,7 @@ func exitCode(err error) int {
 		errors.Is(err, sagastore.ErrEmptyPlan),
 		cmderr.Is[*inspect.AmbiguousError](err), errors.Is(err, inspect.ErrInvalidFilter), errors.Is(err, recovery.ErrInvalid),
 		errors.Is(err, bulk.ErrInvalid), errors.Is(err, resolve.ErrInvalid), errors.Is(err, demo.ErrInvalidURL),
-		cmderr.Is[*provision.MappingError](err), errors.Is(err, provision.ErrNoEbb):
+		cmderr.Is[*provision.MappingError](err), cmderr.Is[*mapping.MismatchError](err), errors.Is(err, provision.ErrNoEbb):
 		return exitUsage
 	case cmderr.Is[*cmderr.UnreachableError](err), cmderr.Is[*pgconn.ConnectError](err), cmderr.Is[*schemas.UnavailableError](err),
 		cmderr.Is[*connector.UnreachableError](err), cmderr.Is[*auth.RejectedError](err), cmderr.Is[*auth.UnreachableError](err),

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/ebbline/ebb/ops/provision"
+	"github.com/ebbline/ebb/schemas"
 )
 
 // topicFlags configures the topics that a command creates.
@@ -31,7 +32,26 @@ func (e *env) openInstallation(w connFlags, slot slotFlag, t topicFlags, c conne
 	if err != nil {
 		return cfg, nil, err
 	}
-	return cfg, cfg.Pool.Close, nil
+	codec, closeCodec := e.openCodec(w)
+	cfg.Decoder = codec
+	return cfg, func() {
+		closeCodec()
+		cfg.Pool.Close()
+	}, nil
+}
+
+// openCodec returns a codec for a command that works without the schema registry. If there is none, the
+// codec decodes only JSON. It must be called after resolveAddrs.
+func (e *env) openCodec(w connFlags) (*schemas.Codec, func()) {
+	if len(w.Registry) == 0 {
+		return schemas.NewCodec(nil), func() {}
+	}
+	registry, err := e.registryClient(w)
+	if err != nil {
+		e.log.WarnContext(e.ctx, "Avro payloads cannot be decoded", "error", err)
+		return schemas.NewCodec(nil), func() {}
+	}
+	return schemas.NewCodec(registry), registry.Close
 }
 
 // openInstallationIfRunning is like openInstallation, but returns a configuration without addresses

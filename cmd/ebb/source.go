@@ -11,13 +11,14 @@ import (
 
 	"github.com/ebbline/ebb/ops/apply"
 	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/ops/mapping"
 	"github.com/ebbline/ebb/ops/provision"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 type sourceCmd struct {
 	List   sourceListCmd   `cmd:"" help:"List the registered sources."`
-	Show   sourceShowCmd   `cmd:"" help:"Show a source's stream, its destinations and its registered file."`
+	Show   sourceShowCmd   `cmd:"" help:"Show a source's stream, destinations and file, and how it maps recent rows."`
 	Add    sourceAddCmd    `cmd:"" help:"Inspect an outbox table and write its source file, or write one for a topic."`
 	Replay sourceReplayCmd `cmd:"" help:"Deliver the events that a source ignored before its files were corrected."`
 	Remove sourceRemoveCmd `cmd:"" help:"Unregister a source and drop its replication slot and publication."`
@@ -78,31 +79,46 @@ func printSourceList(w io.Writer, list []inspect.RegisteredSource) {
 
 type sourceShowCmd struct {
 	Name string `arg:"" help:"Source name."`
-	dbFlags
+	connFlags
 	slotFlag
 }
 
 func (sourceShowCmd) Help() string {
-	return `Example:
+	return `Prints the ID, key and type that the mapping derives from the latest rows or records. Exits 2 if it matches none of them.
+
+Example:
 
   ebb source show booking`
 }
 
+// shownSource is the output of `ebb source show`.
+type shownSource struct {
+	inspect.SourceDetail
+	Preview  *mapping.Report `json:"preview"`
+	Warnings []string        `json:"warnings,omitempty"`
+}
+
 func (c *sourceShowCmd) Run(e *env) error {
-	r, err := e.openReader(c.dbFlags)
+	if err := c.resolveAddrs(false, false); err != nil {
+		return err
+	}
+	r, err := e.dialer(c.withSlot(c.connFlags)).Reader(e.ctx)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
-	r.Slot = cmp.Or(c.Slot, r.Slot)
-	s, err := inspect.SourceByName(e.ctx, inspectConfig(r.Env, r.Store), c.Name)
+	detail, err := inspect.SourceByName(e.ctx, inspectConfig(r.Env, r.Store), c.Name)
 	if err != nil {
 		return err
 	}
-	return printOne(e, s, printSource)
+	codec, closeCodec := e.openCodec(c.connFlags)
+	defer closeCodec()
+	report := mapping.PreviewRegistered(e.ctx, mapping.Config{Env: r.Env, Decoder: codec}, detail.Registered)
+	shown := shownSource{SourceDetail: detail, Preview: report, Warnings: report.Warnings}
+	return errors.Join(printOne(e, shown, printSource), report.Err)
 }
 
-func printSource(w io.Writer, s inspect.SourceDetail) {
+func printSource(w io.Writer, s shownSource) {
 	fmt.Fprintf(w, "source %s, version %d, applied %s\n", s.Name, s.Version, formatTime(s.AppliedAt))
 	printLine(w, "  ", "file", s.File)
 	printLine(w, "  ", "table", s.Table)
@@ -110,7 +126,26 @@ func printSource(w io.Writer, s inspect.SourceDetail) {
 	printLine(w, "  ", "slot", s.Slot)
 	printLine(w, "  ", "topic", s.Topic)
 	printLine(w, "  ", "destinations", strings.Join(s.Destinations, ", "))
+	printWarnings(w, s.Warnings)
+	printPreview(w, s.Preview)
 	printDefinition(w, s.Definition)
+}
+
+// printPreview prints the latest rows as a mapping reads them. It prints nothing for a nil report.
+func printPreview(w io.Writer, report *mapping.Report) {
+	if report == nil {
+		return
+	}
+	if report.Read == 0 {
+		fmt.Fprintln(w, "  found no recent rows to check the mapping against")
+		return
+	}
+	fmt.Fprintf(w, "\nevents in recent rows: %d of %d, most recent last\n", report.Matched, report.Read)
+	rows := make([][]string, len(report.Rows))
+	for i, r := range report.Rows {
+		rows[i] = []string{orDash(r.EventID), orDash(r.Key), orDash(r.EventType), string(r.Result)}
+	}
+	printTable(w, "rows", []string{"ID", "KEY", "TYPE", "RESULT"}, rows)
 }
 
 type sourceRemoveCmd struct {

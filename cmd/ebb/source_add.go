@@ -29,6 +29,7 @@ type sourceAddCmd struct {
 	Field          map[string]string `help:"Map a field (id, key, type, payload, aggregate, version, time, traceparent) to a column or header, or to COLUMN:$.path. An empty value leaves it unmapped." mapsep:"none" placeholder:"FIELD=COLUMN"`
 	CreatedBy      []string          `help:"Event type that creates an aggregate. Repeatable." sep:"none" placeholder:"TYPE"`
 	CanceledBy     []string          `help:"Event type that cancels an aggregate. Repeatable." sep:"none" placeholder:"TYPE"`
+	Ignore         []string          `help:"Event type or aggregate type that needs no delivery. A trailing * matches any suffix. Repeatable." sep:"none" placeholder:"TYPE"`
 	Amount         string            `help:"JSONPath of the amount in the create event." placeholder:"PATH"`
 	AmountUnit     string            `help:"Unit of the amount: major (12.50) or minor (1250)." placeholder:"UNIT"`
 	Currency       string            `help:"JSONPath of the currency in the create event, or a currency code." placeholder:"PATH"`
@@ -42,7 +43,8 @@ func (sourceAddCmd) Help() string {
 	return `Inspects the table, infers its column mapping and writes NAME.yaml in the source directory. If Ebb is running, the file is
 applied immediately; otherwise, "ebb up" or "ebb apply" applies it. Rows written before that are not delivered.
 
-Warns about any Ebb feature that the table cannot support. An unusable table is rejected before anything changes. If
+Prints the ID, key and type that the mapping derives from the latest rows, and warns about any Ebb feature that the table
+cannot support. An unusable table, or a mapping that matches no recent row, is rejected before anything changes. If
 privileges are missing, the file is written, the SQL for an administrator is printed, and the exit code is 1.
 
 Examples:
@@ -94,7 +96,7 @@ func (c *sourceAddCmd) validate() error {
 func (c *sourceAddCmd) draft() provision.Draft {
 	d := provision.Draft{
 		Aggregate: c.Aggregate, AggregateValue: c.AggregateValue, Outbox: sources.Outbox{Table: c.Table}, Topic: c.Topic, Format: c.Format,
-		Fields: c.Field, CreatedBy: c.CreatedBy, CanceledBy: c.CanceledBy, Search: c.Search,
+		Fields: c.Field, CreatedBy: c.CreatedBy, CanceledBy: c.CanceledBy, Ignore: c.Ignore, Search: c.Search,
 		Amount: c.Amount, AmountUnit: c.AmountUnit, Currency: c.Currency, Customer: c.Customer,
 	}
 	if c.DatabaseEnv != "" {
@@ -124,4 +126,5 @@ func printAddedSource(w io.Writer, s *project.AddedSource) {
 	for _, next := range s.Next {
 		fmt.Fprintf(w, "  next: %s\n", next)
 	}
+	printPreview(w, s.Preview)
 }

@@ -58,12 +58,16 @@ func TestSourceAdd_InfersMapping(t *testing.T) {
 	execSQL(t, db, `
 		CREATE TABLE "Outbox" ("Id" uuid, "AggregateType" text, "AggregateId" int, "Type" text,
 			"Content" bytea, "Version" int, "OccurredOn" timestamptz);
-		INSERT INTO "Outbox" VALUES (NULL, 'Acme.Trip', 1, 'Trip: booked', '{}');
+		INSERT INTO "Outbox" VALUES (gen_random_uuid(), 'Acme.Trip', 1, 'Trip: booked', '{}');
 		CREATE TABLE message (id text, headers text, payload text);
 		INSERT INTO message VALUES ('1', '{"event-aggregate-id":"7","event-type":"Placed"}', '{"type":"large"}');
 		CREATE TABLE ambiguous (id int, aggregate_id text, type text, data jsonb, body jsonb);
 		CREATE TABLE shared (id int, aggregatetype text, aggregateid text, type text, payload jsonb);
 		INSERT INTO shared VALUES (1, 'a'), (2, 'b');
+		CREATE TABLE pickled (id int, aggregateid text, type text, payload bytea);
+		INSERT INTO pickled VALUES (1, 'a', 'saved', '\x80047d942e');
+		CREATE TABLE busy (LIKE shared);
+		INSERT INTO busy SELECT n, CASE WHEN n <= 1500 THEN 'other' ELSE 'trip' END, 'k', 'placed', '{}' FROM generate_series(1, 1502) n;
 		CREATE TABLE unusable (id point, aggregateid text, type text, payload jsonb)`)
 	for _, tc := range []struct {
 		args   string
@@ -75,6 +79,11 @@ func TestSourceAdd_InfersMapping(t *testing.T) {
 			`seen in the table: "Trip: booked"`, "# created_by:", "no version column",
 		}},
 		{"message --aggregate trip", exitOK, []string{`key: "headers:$[\"event-aggregate-id\"]"`, "seen in the table: Placed", "ebb run relay"}},
+		{"message --aggregate trip --json", exitOK, []string{`"rows":[{"eventId":"1","key":"7","eventType":"Placed","result":"change"}]`}},
+		{"message --aggregate trip --field key=$.none", exitUsage, []string{"fields.key ($.none)"}},
+		{"pickled --aggregate trip", exitUsage, []string{"fields.payload (payload): cannot decode"}},
+		{"pickled --aggregate trip --ignore saved", exitOK, []string{"ignore: saved", "skipped"}},
+		{"busy --aggregate trip --created-by placed", exitOK, []string{"1502  k    placed  create", "repeated creates for key k"}},
 		{"ambiguous --aggregate trip", exitUsage, []string{"payload could be body or data: pass --field payload=COLUMN"}},
 		{"ambiguous --aggregate trip --field payload=body", exitOK, []string{"payload: body", "no time column"}},
 		{"shared", exitUsage, []string{"--aggregate NAME", "a, b"}},
@@ -164,6 +173,7 @@ func TestInit_ProjectRunsWithoutSample(t *testing.T) {
 	require.True(t, queryBool(t, p.db,
 		"SELECT to_regnamespace('orders') IS NULL AND NOT EXISTS (SELECT FROM ebb.events WHERE aggregate_id = 'old')"))
 	p.awaitStatus("no problems found")
+	require.Regexp(t, `(?m)^2 +new +placed +create`, p.mustRun("source", "show", "booking"))
 	_, stderr = p.requireExit(exitUsage, "run", "demo")
 	require.Contains(t, stderr, "is not a source")
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/ops/mapping"
 	"github.com/ebbline/ebb/ops/provision"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -70,6 +71,8 @@ type Result struct {
 	Changes  []connector.Change `json:"changes,omitempty"`
 	State    connector.State    `json:"state,omitempty"`
 	Warnings []string           `json:"warnings,omitempty"`
+	// Preview is set in a dry run for a source that would not stay unchanged.
+	Preview *mapping.Report `json:"preview,omitempty"`
 
 	// Err, its text Reason, and Fix are set if the action is Failed.
 	Err    error  `json:"-"`

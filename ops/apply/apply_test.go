@@ -48,6 +48,26 @@ func TestRun_AppliesInOrderAndRollsBack(t *testing.T) {
 	require.Empty(t, p.problems())
 }
 
+func TestRun_FailsOnlyDryRunIfMappingMatchesNoRow(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	_, err := p.cfg.Pool.Exec(t.Context(), `INSERT INTO public.booking VALUES (1, '77', 'placed', '{"old": 77}')`)
+	require.NoError(t, err)
+	p.saveSource("booking", tableSource("booking")+"fields: {key: $.new}")
+
+	p.cfg.DryRun = true
+	results, err := apply.Run(t.Context(), p.cfg)
+	require.NoError(t, err)
+	require.ErrorContains(t, apply.Failures(results), "fields.key ($.new)")
+
+	p.cfg.DryRun = false
+	results, err = apply.Run(t.Context(), p.cfg)
+	require.NoError(t, err)
+	require.Equal(t, "booking:1", p.active())
+	require.Contains(t, results[0].Warnings[0], "fields.key ($.new)")
+	require.Empty(t, p.problems())
+}
+
 func TestRun_StoresFailuresUntilFixedOrDeleted(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)

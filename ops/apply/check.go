@@ -13,7 +13,6 @@ import (
 	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/internal/yamlfile"
-	"github.com/ebbline/ebb/ops/provision"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
 )
@@ -96,7 +95,7 @@ func (c *checker) checkSources() {
 	c.known = setOf(specs)
 	for _, spec := range specs {
 		if c.selected[spec.File] {
-			c.valid = append(c.valid, CheckedFile{File: spec.File, Source: spec.Aggregate, Origin: provision.Origin(spec)})
+			c.valid = append(c.valid, CheckedFile{File: spec.File, Source: spec.Aggregate, Origin: spec.Origin()})
 		}
 	}
 }

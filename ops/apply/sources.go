@@ -168,6 +168,9 @@ func (p *pass) applySource(ctx context.Context, t task) Result {
 		return p.pruneSource(ctx, r)
 	case p.DryRun:
 		done = provision.Check(ctx, p.Config.Config, t.spec)
+		if Action(done.Action) != Unchanged {
+			r.Preview = done.Preview
+		}
 	case registered.Unchanged(t.spec): // the health checks report on its stream
 		r.Action = Unchanged
 		return r

@@ -52,6 +52,8 @@ type SourceDetail struct {
 	Destinations []string `json:"destinations"` // sorted
 	// Definition is the text of the file, in which secrets are references.
 	Definition string `json:"definition"`
+	// Registered is the version that the other fields describe.
+	Registered *sources.Version `json:"-"`
 }
 
 // SourceByName returns a source that has not been removed, or sagastore.ErrNoSource.
@@ -68,7 +70,7 @@ func SourceByName(ctx context.Context, cfg StatusConfig, name string) (SourceDet
 	if err != nil {
 		return SourceDetail{}, err
 	}
-	s := SourceDetail{RegisteredSource: registeredSource(cfg.Env, v), Definition: string(v.Text)}
+	s := SourceDetail{RegisteredSource: registeredSource(cfg.Env, v), Definition: string(v.Text), Registered: v}
 	for _, d := range sagastore.Latest(versions) {
 		if d.Aggregate == name && !d.Removed {
 			s.Destinations = append(s.Destinations, d.Name)

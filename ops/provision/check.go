@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -16,6 +17,7 @@ import (
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/kafka/topics"
+	"github.com/ebbline/ebb/ops/mapping"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
 )
@@ -49,21 +51,21 @@ func (j *job) check(ctx context.Context) (err error) {
 	return j.checkTopic(ctx)
 }
 
-// Origin describes where a source's events come from.
-func Origin(s *sources.Spec) string {
-	if s.Outbox == nil {
-		return "topic " + s.ExternalTopic
-	}
-	return "table " + s.Outbox.Table
+// previewMapping applies the mapping to recent rows and adds the warnings. It returns a
+// *mapping.MismatchError if the mapping matches none of them.
+func (j *job) previewMapping(ctx context.Context) error {
+	j.preview = mapping.Preview(ctx, mapping.Config{Env: j.Env, Decoder: j.Decoder}, j.spec)
+	j.warnings = slices.Concat(j.preview.Warnings, j.warnings)
+	return j.preview.Err
 }
 
 // checkOrigin rejects a file that takes its events from somewhere else than the active version of
 // its source.
 func (j *job) checkOrigin() error {
-	if j.previous.Number == 0 || j.previous.Removed || Origin(j.previous.Spec) == Origin(j.spec) {
+	if j.previous.Number == 0 || j.previous.Removed || j.previous.Origin() == j.spec.Origin() {
 		return nil
 	}
-	return moveError(j.previous, Origin(j.previous.Spec), Origin(j.spec))
+	return moveError(j.previous, j.previous.Origin(), j.spec.Origin())
 }
 
 // checkOrdering rejects a switch between versions and Kafka offsets, which cannot be compared: a new

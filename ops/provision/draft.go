@@ -20,7 +20,7 @@ type Draft struct {
 	Topic, Format             string
 	Fields                    map[string]string
 
-	CreatedBy, CanceledBy, Search          []string
+	CreatedBy, CanceledBy, Ignore, Search  []string
 	Amount, AmountUnit, Currency, Customer string
 
 	seenTypes []string
@@ -59,6 +59,7 @@ func (d *Draft) Text() []byte {
 	}
 	set("created_by", quoteList(d.CreatedBy), "EVENT_TYPE")
 	set("canceled_by", quoteList(d.CanceledBy), "EVENT_TYPE")
+	set("ignore", quoteList(d.Ignore), "")
 	b.WriteString("\n# Values in the create event, for status, search and erasure.\n")
 	currency := d.Currency
 	if currency != "" && !strings.HasPrefix(currency, "$") && !strings.HasPrefix(currency, "{") {

@@ -108,8 +108,8 @@ func (d *Draft) inferAggregate(t *table) (problem string) {
 	if d.AggregateValue == "" && len(seen) > 0 && !slices.ContainsFunc(seen, owned) {
 		classes := slices.DeleteFunc(slices.Clone(seen), func(s string) bool { return !owned(s[strings.LastIndexAny(s, `.\:/`)+1:]) })
 		if len(classes) != 1 {
-			return fmt.Sprintf("no sampled row has the aggregate type %s (found %s): pass --aggregate-value VALUE",
-				d.Aggregate, strings.Join(seen, ", "))
+			return fmt.Sprintf("no sampled row has the aggregate type %s (found %s): pass --aggregate-value VALUE, "+
+				"which may be a type that has no rows yet", d.Aggregate, strings.Join(seen, ", "))
 		}
 		d.AggregateValue = classes[0]
 	}
@@ -221,16 +221,23 @@ func readTable(ctx context.Context, conn *pgx.Conn, o *sources.Outbox) (*table, 
 	if _, err := conn.Exec(ctx, cdc.NoRowSecuritySQL); err != nil {
 		return nil, err
 	}
-	t := &table{columns: layout.Columns}
-	rows, _ := conn.Query(ctx,
-		"SELECT (SELECT json_object_agg(key, value) FROM json_each_text(to_json(sampled.*)) WHERE value IS NOT NULL) FROM "+
-			o.Identifier()+" sampled LIMIT 1000") // CollectRows returns the error
-	t.rows, err = pgx.CollectRows(rows, pgx.RowTo[map[string]string])
-	if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == "42501" { // Check reports missing privileges
-		return t, nil
-	}
+	const maxRows = 1000
+	clauses, err := cdc.RecentRowClauses(ctx, conn, layout, maxRows)
 	if err != nil {
-		return nil, fmt.Errorf("sample rows of %s: %w", o.Table, err)
+		return nil, err
+	}
+	t := &table{columns: layout.Columns}
+	for _, clause := range clauses { // all of them, because a shared table may have a type only in its older rows
+		rows, _ := conn.Query(ctx,
+			"SELECT (SELECT json_object_agg(key, value) FROM json_each_text(to_json(sampled.*)) WHERE value IS NOT NULL) FROM "+
+				o.Identifier()+" sampled "+clause) // AppendRows returns the error
+		t.rows, err = pgx.AppendRows(t.rows, rows, pgx.RowTo[map[string]string])
+		if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == "42501" { // Check reports missing privileges
+			return t, nil
+		}
+		if err != nil {
+			return nil, fmt.Errorf("sample rows of %s: %w", o.Table, err)
+		}
 	}
 	for _, row := range t.rows {
 		for name, value := range row {

@@ -1,9 +1,11 @@
 package provision
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -13,6 +15,8 @@ import (
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/kafka/topics"
+	"github.com/ebbline/ebb/ops/mapping"
+	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
 )
@@ -22,6 +26,8 @@ import (
 type Config struct {
 	process.Env
 	Store *sagastore.Store
+	// Decoder decodes recent rows. If it is nil, the mapping is not checked against Avro rows.
+	Decoder inbox.Decoder
 	// Connect is nil if the relay streams the outboxes. Connector configures the main connector.
 	Connect   *connector.Client
 	Connector connector.Config
@@ -47,8 +53,10 @@ func reject(format string, args ...any) error { return rejection{fmt.Errorf(form
 type Result struct {
 	sagastore.Change
 	File string
-	// Warnings lists the guarantees that the source cannot support, each with its remedy.
+	// Warnings lists likely mistakes and the guarantees that the source cannot support, each with its remedy.
 	Warnings []string
+	// Preview is nil if an earlier check has failed.
+	Preview *mapping.Report
 	// Err is set if nothing was registered.
 	Err error
 }
@@ -60,10 +68,16 @@ func TopicSpec(name string, partitions int32, replication int16) topics.Spec {
 		Configs: map[string]string{"retention.ms": week, "cleanup.policy": "delete"}}
 }
 
-// Check runs the checks of Apply and changes nothing.
+// Check runs the checks of Apply and changes nothing. Unlike Apply, it fails with a
+// [*mapping.MismatchError] if the mapping matches none of the recent rows.
 func Check(ctx context.Context, cfg Config, spec *sources.Spec) Result {
 	return run(ctx, cfg, spec, func(j *job) (sagastore.Change, error) {
-		if err := j.check(ctx); err != nil {
+		err := j.check(ctx)
+		// A role that cannot set up the stream yet may still read the table.
+		if _, denied := errors.AsType[*PrivilegeError](err); err == nil || denied {
+			err = cmp.Or(j.previewMapping(ctx), err)
+		}
+		if err != nil {
 			return sagastore.Change{}, err
 		}
 		switch {
@@ -78,6 +92,9 @@ func Check(ctx context.Context, cfg Config, spec *sources.Spec) Result {
 
 // Apply checks a source, creates what it needs and registers it. It is
 // idempotent and safe to call concurrently.
+//
+// Recent rows cause only warnings, because a file may be meant for the rows that a service is about to
+// write. A dead letter can be retried, but a row that is written before its source exists is not delivered.
 func Apply(ctx context.Context, cfg Config, spec *sources.Spec) Result {
 	return run(ctx, cfg, spec, func(j *job) (sagastore.Change, error) {
 		unlock, err := lock(ctx, cfg, spec.Aggregate)
@@ -87,6 +104,9 @@ func Apply(ctx context.Context, cfg Config, spec *sources.Spec) Result {
 		defer unlock()
 		if err := j.check(ctx); err != nil {
 			return sagastore.Change{}, err
+		}
+		if err := j.previewMapping(ctx); err != nil {
+			j.warnings = slices.Insert(j.warnings, 0, err.Error())
 		}
 		if spec.HasStream() && !j.active() {
 			err = j.createStream(ctx)
@@ -114,6 +134,7 @@ type job struct {
 	previous  *sources.Version // version zero if the source was never registered
 	unchanged bool
 	warnings  []string
+	preview   *mapping.Report
 
 	// These are set for a source with a stream.
 	dsn    string
@@ -129,7 +150,7 @@ func run(ctx context.Context, cfg Config, spec *sources.Spec, f func(*job) (saga
 	defer j.close(ctx)
 	change, err := f(j)
 	change.Name = spec.Aggregate
-	return Result{Change: change, File: spec.File, Warnings: j.warnings, Err: err}
+	return Result{Change: change, File: spec.File, Warnings: j.warnings, Preview: j.preview, Err: err}
 }
 
 func (j *job) active() bool { return j.previous.Number > 0 && !j.previous.Removed }

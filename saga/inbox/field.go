@@ -21,6 +21,32 @@ func (e InvalidError) Error() string { return string(e) }
 
 func invalidf(format string, args ...any) error { return InvalidError(fmt.Sprintf(format, args...)) }
 
+// FieldError attributes an [InvalidError] to a field of the source file. It adds nothing to the message.
+type FieldError struct {
+	// Field is the key in the file's fields section, such as "id".
+	Field string
+	Err   error
+}
+
+func (e *FieldError) Error() string { return e.Err.Error() }
+
+func (e *FieldError) Unwrap() error { return e.Err }
+
+// inField wraps err in a FieldError if it is an InvalidError.
+func inField(field string, err error) error {
+	if _, invalid := errors.AsType[InvalidError](err); invalid {
+		return &FieldError{Field: field, Err: err}
+	}
+	return err
+}
+
+// ErrMissing matches the [InvalidError] for a required field that has no value.
+var ErrMissing = errors.New("field is missing")
+
+type missingError struct{ error }
+
+func (e missingError) Unwrap() []error { return []error{e.error, ErrMissing} }
+
 // errNoDecoder is returned if a field is in the value and the Mapping has no Decoder.
 var errNoDecoder = errors.New("a field is in the record value")
 
@@ -202,7 +228,7 @@ func (p *parser) payload(ctx context.Context) ([]byte, error) {
 		if data, ok := f.JSON(doc); ok {
 			return data, nil
 		}
-		return nil, invalidf("field %s is missing; it must contain the payload", f)
+		return nil, missingError{invalidf("field %s is missing; it must contain the payload", f)}
 	}
 	for _, f := range []sources.Field{cloudEventsData, cloudEventsDataBase64} {
 		if data, ok := f.JSON(doc); ok {

@@ -106,36 +106,36 @@ func (p *parser) sagaID(ctx context.Context, published string) (saga.ID, error) 
 
 func (p *parser) meta(ctx context.Context) (m Meta, err error) {
 	if err := p.checkOwner(ctx); err != nil {
-		return m, err
+		return m, inField("aggregate", err)
 	}
 	f := p.fields
 	m.PublishedID, err = p.required(ctx, f.ID, "event ID")
 	if err != nil {
-		return m, err
+		return m, inField("id", err)
 	}
 	if n := len(m.PublishedID); n > MaxID {
-		return m, invalidf("%s is %d bytes long; the limit for an event ID is %d", p.describe(f.ID), n, MaxID)
+		return m, inField("id", invalidf("%s is %d bytes long; the limit for an event ID is %d", p.describe(f.ID), n, MaxID))
 	}
 	m.ID, err = p.sagaID(ctx, m.PublishedID)
 	if err != nil {
-		return m, err
+		return m, inField("id", err)
 	}
 	m.Type, err = p.printable(ctx, f.Type, "event type")
 	if err != nil {
-		return m, err
+		return m, inField("type", err)
 	}
 	// This rejects the literal "null", which unrelated aggregates would share.
 	m.Key, err = p.printable(ctx, f.Key, "aggregate ID")
 	if err != nil {
-		return m, err
+		return m, inField("key", err)
 	}
 	m.Version, m.Unversioned, err = p.version(ctx)
 	if err != nil {
-		return m, err
+		return m, inField("version", err)
 	}
 	m.OccurredAt, err = p.occurredAt(ctx)
 	if err != nil {
-		return m, err
+		return m, inField("time", err)
 	}
 	m.Time = p.recordTime(m.ID)
 	if parent, err := p.text(ctx, f.TraceParent); err == nil && len(parent) <= MaxHeader {
@@ -159,7 +159,7 @@ func (p *parser) checkOwner(ctx context.Context) error {
 func (p *parser) required(ctx context.Context, f sources.Field, what string) (string, error) {
 	v, err := p.text(ctx, f)
 	if err == nil && v == "" {
-		err = invalidf("%s is missing; it must contain the %s", p.describe(f), what)
+		err = missingError{invalidf("%s is missing; it must contain the %s", p.describe(f), what)}
 	}
 	return v, err
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/ops/apply"
+	"github.com/ebbline/ebb/ops/mapping"
 	"github.com/ebbline/ebb/ops/provision"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/sources"
@@ -47,10 +48,13 @@ type AddedSource struct {
 	Text        string   `json:"text"`
 	Destination string   `json:"destination,omitempty"` // the file written for Echo
 	Next        []string `json:"next,omitempty"`
+	// Preview is nil for a topic while Ebb is not running.
+	Preview *mapping.Report `json:"preview,omitempty"`
 }
 
 // AddSource writes the file of a new source, and applies it if the installation is running. If
-// privileges are missing or the file cannot be applied, it returns a result together with the error.
+// privileges are missing, the file cannot be applied or the mapping of a dry run matches no rows, it
+// returns a result together with the error.
 func AddSource(ctx context.Context, installation provision.Config, opts SourceOptions) (*AddedSource, error) {
 	spec, err := draftSource(ctx, installation, opts)
 	if err != nil {
@@ -59,6 +63,17 @@ func AddSource(ctx context.Context, installation provision.Config, opts SourceOp
 	checked := provision.Check(ctx, installation, spec)
 	if spec.IsExternal() && errors.Is(checked.Err, provision.ErrNoEbb) { // the topic is checked when the file is applied
 		checked.Err = nil
+		checked.Warnings = append(checked.Warnings, "the mapping was not checked against "+spec.Origin()+", because Ebb is not running")
+	}
+	out := &AddedSource{
+		Source: spec.Aggregate, File: spec.File, Action: Checked, Warnings: checked.Warnings, Text: string(spec.Text), Preview: checked.Preview,
+	}
+	if cmderr.Is[*mapping.MismatchError](checked.Err) {
+		if opts.DryRun {
+			return out, checked.Err
+		}
+		return nil, fmt.Errorf("%w\nNothing was changed. Correct the mapping with --field, or skip event types with --ignore. "+
+			"If only future rows will match, save the file that --dry-run prints, and apply it", checked.Err)
 	}
 	if checked.Err != nil && !cmderr.Is[*provision.PrivilegeError](checked.Err) {
 		return nil, checked.Err
@@ -66,7 +81,6 @@ func AddSource(ctx context.Context, installation provision.Config, opts SourceOp
 	if checked.Action == sagastore.Changed {
 		return nil, cmderr.Usage(fmt.Errorf("source %s is already registered; edit its file and run `ebb apply`", spec.Aggregate))
 	}
-	out := &AddedSource{Source: spec.Aggregate, File: spec.File, Action: Checked, Warnings: checked.Warnings, Text: string(spec.Text)}
 	if opts.DryRun {
 		return out, checked.Err
 	}

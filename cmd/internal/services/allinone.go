@@ -99,7 +99,7 @@ func (a *AllInOne) Add(ctx context.Context, g *lifecycle.Group, ops *lifecycle.O
 		return err
 	}
 	watcher := apply.NewWatcher(apply.Config{
-		Config:  provision.Config{Env: s.Env, Store: s.Store, Partitions: a.Partitions},
+		Config:  provision.Config{Env: s.Env, Store: s.Store, Decoder: s.Codec, Partitions: a.Partitions},
 		Sources: a.Sources, Destinations: a.Destinations, Prune: true,
 	})
 	if err := watcher.ApplyFirst(ctx); err != nil { // events written before it would not be delivered

@@ -1,0 +1,129 @@
+package mapping
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ebbline/ebb/sources"
+)
+
+const (
+	// shownRows is the number of rows in a Report.
+	shownRows = 5
+	// shownValues is the number of problems or names in a message.
+	shownValues = 5
+)
+
+// Report is the preview of one mapping.
+type Report struct {
+	// Read is the number of rows that were examined, and Matched the number of events among them.
+	Read    int `json:"read"`
+	Matched int `json:"matched"`
+	// Rows holds the latest few rows, oldest first. It omits skipped rows if there are others.
+	Rows []Row `json:"rows,omitempty"`
+	// Warnings lists the likely mistakes, each with its remedy.
+	Warnings []string `json:"-"`
+	// Err is a [*MismatchError] if the mapping matches none of the rows that it should.
+	Err error `json:"-"`
+}
+
+// MismatchError indicates that some recent rows of a source, or all of them, do not match its mapping.
+type MismatchError struct {
+	// Origin is the table or topic, as [sources.Spec.Origin] describes it.
+	Origin string
+	// Mismatched and Matched are numbers of rows. Skipped rows are in neither.
+	Mismatched, Matched int
+	// Problems names fields with the reasons, and EventTypes lists the types of the rows. Both are distinct.
+	Problems, EventTypes []string
+}
+
+func (e *MismatchError) Error() string {
+	text := fmt.Sprintf("the mapping matches %d of %d recent rows of %s: %s",
+		e.Matched, e.Matched+e.Mismatched, e.Origin, abridge(e.Problems, "; "))
+	if len(e.EventTypes) == 0 {
+		return text
+	}
+	return text + "; if some of their types need no delivery, list those under ignore: " + abridge(e.EventTypes, ", ")
+}
+
+// newReport summarizes rows, which are oldest first.
+func newReport(spec *sources.Spec, rows []row) *Report {
+	events := filter(rows, row.isEvent)
+	report := &Report{Read: len(rows), Matched: len(events), Rows: latest(rows)}
+	unchecked := withResult(rows, Unchecked)
+	if mismatched := withResult(rows, Mismatch); len(mismatched) > 0 {
+		err := newMismatchError(spec, mismatched, len(events))
+		// The rows that remain in a table whose rows are deleted may be just those that were faulty.
+		leftovers := spec.HasStream() && spec.Outbox.RowsDeleted()
+		// A cancel without a payload would match even if fields.payload were wrong.
+		works := slices.ContainsFunc(events, func(r row) bool { return r.hasPayload })
+		if !works && len(unchecked) == 0 && !leftovers {
+			report.Err = err
+		} else {
+			report.warnf("%v", err)
+		}
+	}
+	if len(unchecked) > 0 {
+		report.warnf("%d of the recent rows could not be checked: %v", len(unchecked), unchecked[0].registryErr)
+	}
+	report.warnOfOtherAggregates(spec, rows)
+	report.warnOfUnseenTypes(spec, rows)
+	report.warnOfSharedIDs(events)
+	report.warnOfRepeatedCreates(spec, events)
+	report.warnOfMissingFacts(spec, withResult(rows, Create))
+	return report
+}
+
+func newMismatchError(spec *sources.Spec, mismatched []row, matched int) *MismatchError {
+	e := &MismatchError{Origin: spec.Origin(), Mismatched: len(mismatched), Matched: matched}
+	for _, r := range mismatched {
+		e.Problems = append(e.Problems, r.Problems...)
+	}
+	slices.Sort(e.Problems)
+	e.Problems = slices.Compact(e.Problems)
+	ignorable := filter(mismatched, func(r row) bool {
+		return !slices.Contains(spec.CreatedBy, r.EventType) && !slices.Contains(spec.CanceledBy, r.EventType)
+	})
+	e.EventTypes = distinct(ignorable, func(r row) string { return r.EventType })
+	return e
+}
+
+func latest(rows []row) []Row {
+	if own := filter(rows, func(r row) bool { return r.Result != Skipped }); len(own) > 0 {
+		rows = own
+	}
+	var out []Row
+	for _, r := range rows[max(len(rows)-shownRows, 0):] {
+		out = append(out, r.Row)
+	}
+	return out
+}
+
+func filter(rows []row, keep func(row) bool) []row {
+	return slices.DeleteFunc(slices.Clone(rows), func(r row) bool { return !keep(r) })
+}
+
+func withResult(rows []row, result Result) []row {
+	return filter(rows, func(r row) bool { return r.Result == result })
+}
+
+// distinct returns the sorted values of the rows, except "".
+func distinct(rows []row, value func(row) string) []string {
+	var values []string
+	for _, r := range rows {
+		if v := value(r); v != "" {
+			values = append(values, v)
+		}
+	}
+	slices.Sort(values)
+	return slices.Compact(values)
+}
+
+// abridge joins the first few values, and counts the rest.
+func abridge(values []string, separator string) string {
+	if len(values) <= shownValues {
+		return strings.Join(values, separator)
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(values[:shownValues], separator), len(values)-shownValues)
+}
