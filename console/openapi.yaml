@@ -525,13 +525,13 @@ components:
     Reason: { type: string, minLength: 1, maxLength: 500 }
     Outcome:
       type: object
-      required: [source, aggregateId, eventId, eventType, eventKind, sagaId, state, revision, requiresAction, reason, canceled, rejectedBy, remainingEffects, results]
+      required: [source, aggregateId, eventId, eventType, eventKind, sagaId, state, revision, requiresAction, reason, canceled, rejectedBy, timedOut, kept, remainingEffects, results]
       properties:
         source: { type: string }
         aggregateId: { type: string }
         eventId: { type: string, description: The service's own event ID }
         eventType: { type: string }
-        eventKind: { enum: [create, change, cancel] }
+        eventKind: { enum: [create, change, cancel, repeat] }
         sagaId: { type: string }
         state: { enum: [RUNNING, FAILING, COMPENSATING, COMPLETED, COMPENSATED, PARTIALLY_COMPENSATED] }
         revision: { type: integer }
@@ -539,6 +539,8 @@ components:
         reason: { type: [string, "null"] }
         canceled: { type: boolean }
         rejectedBy: { type: [string, "null"] }
+        timedOut: { type: boolean, description: The timeout of a pending step started the compensation }
+        kept: { type: boolean, description: A cancel followed a pivot and was not applied }
         remainingEffects: { type: array, items: { type: string }, description: "Destinations at which an operator skipped an undo, or a call that was in doubt" }
         results:
           type: object
@@ -690,7 +692,7 @@ components:
         source: { type: string, description: Empty if retention has deleted the saga }
         aggregateId: { type: string }
         direction: { enum: [do, undo] }
-        queried: { type: boolean, description: The call was a poll or lookup }
+        queried: { type: boolean, description: "The call was a poll, lookup or abort" }
         outcome: { type: string }
         status: { type: integer, description: HTTP status; absent if there was no response }
         finishedAt: { type: string, format: date-time }

@@ -46,6 +46,7 @@ func (a *Aggregate) compensate(env Env) bool {
 		changed = s.dropParkedResends() || changed
 		changed = a.abandonForUndoByKey(s) || changed
 		changed = s.abandonInDoubt() || changed
+		changed = s.abandonPending() || changed
 		switch {
 		case s.State == Compensating:
 			changed = a.createUndos(s) || changed

@@ -18,7 +18,7 @@ type Aggregate struct {
 	//   - sagas that are being compensated, and completed ones that need attention or are reopened
 	//   - for each destination, the first other saga whose step there is open and not superseded
 	//   - all creates, if one is open, compensated or being ingested, or CancelMarker is set
-	//   - for a transition that rejects a create, all later sagas, because it compensates them too
+	//   - for a transition that rejects a create or times it out, all later sagas, because it compensates them too
 	//   - for Ingest, the latest saga that has been sent to the destination, which may supersede the event
 	//   - for EarlierSuccess, all creates and the saga that it returns
 	//   - for Cancel and operator actions, and if HasUndecidedCancel is true for the above, all sagas
@@ -60,9 +60,11 @@ type Saga struct {
 	CancelVersion int64
 	// FailingSince is when the saga became FAILING, or zero if it has not.
 	FailingSince Instant
-	// Cause is the destination whose rejection triggered compensation. It is empty otherwise,
-	// including for a cancel or an operator action.
+	// Cause is the destination whose rejection or missing callback triggered compensation. It is empty
+	// otherwise, including for a cancel, an operator action, or a timeout that a poll has confirmed.
 	Cause string
+	// TimedOut is set if the timeout of one of the saga's pending steps triggered compensation.
+	TimedOut bool
 	// PendingDecision is the reason for a cancel that follows a pivot and awaits an operator's decision.
 	// Only the first saga of a lifecycle has one.
 	PendingDecision string
@@ -110,7 +112,8 @@ type Step struct {
 	SentUntil Instant
 	// Due is when the step may next be claimed.
 	Due Instant
-	// FirstAttempt is the time from which Rules.MaxElapsed is counted.
+	// FirstAttempt is the time from which Rules.MaxElapsed is counted. It is reset when the step becomes
+	// pending.
 	FirstAttempt Instant
 	// FirstSent is the earliest time any part of a request may have been sent with the step's
 	// current key. It is never reset for that key.
@@ -130,6 +133,8 @@ type Step struct {
 	ParkRejection bool
 	// Response refers to a pending or unmatched response. It is zero for terminal steps.
 	Response StoredResponse
+	// Abort applies while the step is pending.
+	Abort Abort
 	// Conflict is set if a delivered result has contradicted the step's final result.
 	Conflict Conflict
 	// Outage indicates that the last attempt was not counted because the destination is down,
@@ -211,6 +216,9 @@ type Rules struct {
 	MaxElapsed time.Duration
 	// PendingTimeout, if nonzero, replaces MaxElapsed for a pending step.
 	PendingTimeout time.Duration `json:",omitempty"`
+	// CompensateOnTimeout makes PendingTimeout start compensation instead of parking a do step, which then
+	// parks MaxElapsed later. It requires PendingTimeout and excludes IgnoreRejections.
+	CompensateOnTimeout bool `json:",omitempty"`
 }
 
 // Attempts returns the maximum number of attempts without a definitive response for dir.

@@ -73,7 +73,15 @@ func (a *Aggregate) decideCancel(env Env) bool {
 // lifecycle, because after a restore the create that precedes it may yet prove to be a repeat.
 func (a *Aggregate) awaitsPivot(covered []*Saga) bool {
 	all := forwardBelow(a.Sagas, a.CancelMarker)
-	return slices.ContainsFunc(covered, (*Saga).hasOpenPivot) || slices.ContainsFunc(all, (*Saga).hasPivotInDoubt)
+	return slices.ContainsFunc(covered, (*Saga).hasOpenPivot) || slices.ContainsFunc(all, (*Saga).hasPivotInDoubt) || a.endsTimedOutPivot()
+}
+
+// endsTimedOutPivot reports whether a pivot that precedes the cancel has timed out, and has yet to be
+// rejected or undone.
+func (a *Aggregate) endsTimedOutPivot() bool {
+	return slices.ContainsFunc(a.Sagas, func(s *Saga) bool {
+		return s.TimedOut && s.State.BeingCompensated() && s.Version < a.CancelMarker && s.mayBePastPivot()
+	})
 }
 
 // cancelAll requests compensation of running and completed sagas because of a cancel.

@@ -28,7 +28,7 @@ func (a *Aggregate) Claim(env Env, id ID, dest string, dir Direction, worker str
 		return 0, ErrNotClaimable
 	}
 	if t.Response.Kind == Awaited {
-		t.parkPending("no result was delivered")
+		a.handleMissingCallback(env, s, t)
 		a.advance(env)
 		return 0, ErrNotClaimable
 	}

@@ -11,16 +11,18 @@ func (a *Aggregate) StartCompensation(env Env, id ID) {
 	a.advance(env)
 }
 
-// failFrom requests compensation of s after step t is rejected. If s is a create, this extends to
-// its lifecycle.
+// failFrom requests compensation of s after step t is rejected or, if c is OutcomePending, after a
+// timeout. If s is a create, this extends to its lifecycle.
 func (a *Aggregate) failFrom(env Env, s *Saga, t *Step, c Outcome, reason string) {
 	cause := *t
+	timedOut := c == OutcomePending
 	for _, x := range a.scopeOf(s) {
 		if x == s {
+			s.TimedOut = timedOut
 			a.startFailing(env, s, cause, c, reason)
 			continue
 		}
-		if cause.State == Rejected {
+		if cause.State == Rejected || timedOut {
 			x.clearDoubtOfBlockedSteps()
 		}
 		a.startFailing(env, x, cause, c, CreateRejected)
@@ -50,6 +52,10 @@ func (a *Aggregate) fence(env Env, s *Saga) {
 		if t.Dir != Do {
 			continue
 		}
+		if t.Pending() && t.State != Calling {
+			t.fencePending(env)
+			continue
+		}
 		switch t.State {
 		case Expected, Waiting, Ready, Parked:
 			switch {
@@ -59,7 +65,7 @@ func (a *Aggregate) fence(env Env, s *Saga) {
 				// It is undone without another resend.
 			case !t.InDoubt:
 				t.finish(Abandoned, "saga was aborted")
-			case t.State == Parked && (t.unmatched() && !t.Rules.HasLookup(Do) || t.Response.Kind == Awaited):
+			case t.State == Parked && t.unmatched() && !t.Rules.HasLookup(Do):
 				// A resend would get the same response, so it stays parked.
 			case t.resolvable():
 				t.State = Resolving

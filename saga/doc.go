@@ -72,7 +72,10 @@
 // result that contradicts a final one is a conflict, and changes the step only through AcceptSuccess
 // or AcceptFailure. A COMPLETED saga is RUNNING again once AcceptFailure has parked one of its steps.
 //
-// A pending step is RESOLVING until a poll or Deliver reports its result, and parks at its deadline.
+// A pending step is RESOLVING until a poll or Deliver reports its result. At its deadline it parks,
+// or with Rules.CompensateOnTimeout starts compensation wherever a rejection would. Compensation sends
+// an abort before each poll, abandons the step, or only waits; see [Abort].
+//
 // A step whose response matched no rule is in doubt. It is looked up if possible, and otherwise or
 // after "not found" it is PARKED. Reclassify applies a newer rule to its response.
 //
@@ -110,7 +113,7 @@
 //     a saga of its aggregate that does. It waits for a later saga only during compensation.
 //   - G10: NOT_SENT, MISCONFIGURED, RETRY and 5xx responses during an outage never count as
 //     attempts and never trigger compensation on their own. During a hold, rejections do not start
-//     compensation either. Neither does a response that matches no rule.
+//     compensation either. Neither does a response that matches no rule, or a poll that fails.
 //
 // Every transition finishes by calling advance, which applies all automatic transitions.
 package saga

@@ -1,5 +1,7 @@
 package saga
 
+import "slices"
+
 // EmissionKind names an event that a transition publishes through the outbox, in the transaction
 // that stores the transition (G1).
 type EmissionKind uint8
@@ -15,11 +17,12 @@ const (
 	StepFailed
 	StepUndone
 	SagaKept
+	SagaPending
 )
 
 var emissionKindNames = [...]string{
 	"", "SagaCompleted", "SagaCompensated", "SagaParked", "SagaResumed", "CompensationRequested",
-	"StepSucceeded", "StepFailed", "StepUndone", "SagaKept",
+	"StepSucceeded", "StepFailed", "StepUndone", "SagaKept", "SagaPending",
 }
 
 func (k EmissionKind) String() string { return name(emissionKindNames[:], int(k)) }
@@ -39,7 +42,7 @@ func (e Emission) Redo() bool { return e.Kind == StepUndone && e.Saga.isForward(
 
 // Canceled reports whether a cancel event or an operator started the saga's compensation.
 func (s *Saga) Canceled() bool {
-	return !s.isForward() && (s.CancelVersion != 0 || s.Cause == "" && s.Reason != CreateRejected)
+	return !s.isForward() && (s.CancelVersion != 0 || s.Cause == "" && !s.TimedOut && s.Reason != CreateRejected)
 }
 
 // Undone reports whether t is a do step whose latest effect has been undone. A skipped undo leaves
@@ -66,7 +69,7 @@ func (a *Aggregate) emitSaga(k EmissionKind, s *Saga) {
 }
 
 // Reemit publishes a saga's outcome again, under its current revision. It returns false if the saga
-// does not exist, has no outcome, or is in progress and will therefore publish a newer one.
+// does not exist, has no outcome, or will publish a newer one without the help of its service.
 func (a *Aggregate) Reemit(id ID) bool {
 	var kind EmissionKind
 	s := a.Find(id)
@@ -79,6 +82,8 @@ func (a *Aggregate) Reemit(id ID) bool {
 		kind = SagaCompensated
 	case s.Attention != "":
 		kind = SagaParked
+	case s.State == Running && slices.ContainsFunc(s.Steps, (*Step).InProgress):
+		kind = SagaPending
 	default:
 		return false
 	}

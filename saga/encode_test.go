@@ -177,7 +177,7 @@ func (w *world) encodeStore(out []byte) []byte {
 		out = append(out,
 			byte(s.State)|bit(s.CancelVersion != 0, 3)|bit(s.Attention != "", 4)|bit(s.PendingDecision != "",
 				5)|bit(s.PendingCancelVersion != 0, 6),
-			bit(s.Cause != "", 0)|bit(s.LostUntil != 0, 1)|bit(s.Kind == saga.Repeat, 2))
+			bit(s.Cause != "", 0)|bit(s.LostUntil != 0, 1)|bit(s.Kind == saga.Repeat, 2)|bit(s.TimedOut, 3))
 		for _, d := range w.b.plans[e] {
 			for dir := range directions {
 				out = w.encodeStep(out, stepOf(s, d, dir))
@@ -262,6 +262,7 @@ func (w *world) decodeJournal(in string) (sagas []*saga.Saga, cancelMarker int64
 		if in[1]>>2&1 != 0 {
 			s.Kind = saga.Repeat
 		}
+		s.TimedOut = in[1]>>3&1 != 0
 		in = in[2:]
 		steps := make([]saga.Step, 0, 2*len(w.b.plans[e]))
 		s.Steps = make([]*saga.Step, 0, cap(steps))

@@ -33,6 +33,9 @@ func (w *world) lossActions(out []action) []action {
 	case w.resends+w.retries > 0 && generations(w.visited.all[w.backup]) != generations(w.at):
 		// Again and a retry with a new key publish a checkpoint, which is equivalent to a later
 		// backup.
+	case w.compensatesTimeout():
+		// Known limitation: if the timeout is unrecorded, a success that raced it completes the saga.
+		out = append(out, action{kind: actRestore, i: publishedAll})
 	case w.b.redos+w.b.resends > 0:
 		// Known limitation: the restored store has no record of the operator's request, so it
 		// cannot detect an unrecorded undo.
@@ -231,10 +234,11 @@ func (w *world) known(level uint8) saga.PublishedHistory {
 			}
 			out.Sagas = append(out.Sagas, saga.PublishedSaga{ID: s.ID, Kind: saga.SagaCompleted, Revision: s.Revision})
 		case saga.Compensated:
-			out.Sagas = append(out.Sagas, saga.PublishedSaga{ID: s.ID, Kind: saga.SagaCompensated, Revision: s.Revision})
+			out.Sagas = append(out.Sagas, saga.PublishedSaga{ID: s.ID, Kind: saga.SagaCompensated, Revision: s.Revision, TimedOut: s.TimedOut})
 		case saga.Failing, saga.Compensating:
-			out.Sagas = append(out.Sagas,
-				saga.PublishedSaga{ID: s.ID, Kind: saga.CompensationRequested, Revision: s.Revision, Reason: "no", Cause: s.Cause})
+			out.Sagas = append(out.Sagas, saga.PublishedSaga{
+				ID: s.ID, Kind: saga.CompensationRequested, Revision: s.Revision, Reason: "no", Cause: s.Cause, TimedOut: s.TimedOut,
+			})
 		}
 	}
 	return out

@@ -40,6 +40,8 @@ const (
 	actDelayedRejection  //
 	actDrop              // a delayed request is lost
 	actUnmatched         // the worker records a response that matches no rule
+	actStillPending      // a poll reports that the request is pending
+	actAbort             // the worker records an abort
 	actRetry             // an operator retries a parked step
 	actHappened          // an operator confirms that a step took effect
 	actNotHappened       // or that it did not
@@ -72,7 +74,8 @@ var actionNames = [...]string{
 	"crash, request in flight", "crash before send", "shutdown before send", "shutdown after send", "API throttles", "no connection",
 	"misconfigured", "lease expires", "accepted", "lookup is inconclusive", "lookup finds nothing", "lookup finds nothing, unreliably",
 	"delayed request succeeds", "delayed request rejected", "delayed request lost",
-	"no rule matches", "operator retries", "operator confirms effect", "operator confirms no effect",
+	"no rule matches", "still pending", "abort",
+	"operator retries", "operator confirms effect", "operator confirms no effect",
 	"operator confirms rejection", "operator completes manually", "operator skips",
 	"operator compensates", "operator keeps", "too many sagas fail", "deadline passes", "time passes", "the hold ends",
 	"operator pauses", "operator resumes", "credential changes",
@@ -187,7 +190,7 @@ func (w *world) actions(out []action) []action {
 	if b.pausable {
 		out = append(out, action{kind: w.pauseAction()})
 	}
-	if (waitingFor || b.maxElapsedExpires || b.keysExpire && !w.inFlight()) && !w.overdue {
+	if (waitingFor || b.maxElapsedExpires || b.timeouts || b.keysExpire && !w.inFlight()) && !w.overdue {
 		out = append(out, action{kind: actOverdue})
 	}
 	if b.rotates && !w.rotated && !w.inFlight() {
@@ -393,7 +396,7 @@ func (w *world) lookupActions(out []action, m action) []action {
 		add(actCrashUnsent)
 		add(actReleaseUnsent)
 	}
-	return out
+	return w.pendingActions(out, m)
 }
 
 // canDeliver reports whether a request for the step is in flight or may still be sent by a stale

@@ -272,6 +272,8 @@ func (w *world) endCall(m action) {
 		*net++
 	case actInconclusive, actUnproven, actLoseResponse, actReleaseUnsent:
 		w.faults++
+	case actAbort:
+		w.checkAbort(m)
 	case actPark:
 		w.parks++
 	case actThrottle:

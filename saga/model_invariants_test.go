@@ -91,7 +91,7 @@ func (w *world) claimAllowed(e, d, dir int) (why string, exemptions uint16) {
 		}
 		depends := w.dependsOn(p, me)
 		switch {
-		case w.skipped[p.e][p.d][do] && pt.State == saga.Skipped:
+		case w.skipped[p.e][p.d][do] && pt.State == saga.Skipped, w.abandonedPending(p.e, p.d):
 			exemptions |= p.bit() // a late result may still report success
 		case !open(pt) && !pending(pt, pu):
 		case depends:
@@ -354,8 +354,11 @@ func (w *world) checkScope(stands func(*saga.Saga) bool) {
 
 func (w *world) cancels(s *saga.Saga) bool { return w.canceled && s.Version < w.b.cancel }
 
-// rejected reports whether s has a rejection that triggers compensation.
+// rejected reports whether s has a rejection or timeout that triggers compensation.
 func (w *world) rejected(s *saga.Saga) bool {
+	if s.TimedOut {
+		return true
+	}
 	if w.b.reversals && s.Cause != "" {
 		return true // the rejection may have been reversed since
 	}
@@ -387,7 +390,8 @@ func (w *world) checkEnd(s *saga.Saga, e int) {
 			w.violate("G9: e%d is COMPLETED without its effect at %s", e+1, destName(d))
 		case s.State == saga.Completed && t.State == saga.Expected:
 			w.violate("G9: e%d is COMPLETED before %s has read it", e+1, destName(d))
-		case s.State == saga.Compensated && standing && w.undoMode(e, d) != saga.UndoNone && !w.skippedByOperator(e, d):
+		case s.State == saga.Compensated && standing && w.undoMode(e, d) != saga.UndoNone && !w.skippedByOperator(e, d) &&
+			!w.abandonedPending(e, d):
 			w.violate("G9: e%d is COMPENSATED, its effect at %s remains", e+1, destName(d))
 		}
 	}

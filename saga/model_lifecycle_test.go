@@ -179,6 +179,9 @@ func (w *world) checkProtected(s *saga.Saga) {
 	first, end := w.lifecycleOf(eventIndex(s))
 	past := false
 	awaited := slices.ContainsFunc(w.agg.Sagas, func(x *saga.Saga) bool {
+		if x.TimedOut && x.State.BeingCompensated() {
+			return w.cancels(x) && hasPivot(x, func(t *saga.Step) bool { return t.InDoubt || t.State == saga.Succeeded })
+		}
 		return isForward(x) && w.cancels(x) && hasPivot(x, func(t *saga.Step) bool { return t.InDoubt || t.State == saga.Calling })
 	})
 	decisions := 0

@@ -105,6 +105,14 @@ func (w *world) epoch(m action, c call) int64 {
 
 // result returns the Result that a worker would report for the finished call.
 func (w *world) result(m action, finished call) saga.Result {
+	r := w.classify(m, finished)
+	if m.dir == do {
+		r.Abort = w.b.abort
+	}
+	return r
+}
+
+func (w *world) classify(m action, finished call) saga.Result {
 	switch m.kind {
 	case actRecord, actReclassify, actDeliver, actContradict:
 		if finished.phase() == callRejected {
@@ -117,6 +125,10 @@ func (w *world) result(m action, finished call) saga.Result {
 		return r
 	case actAccepted:
 		return saga.Result{Outcome: saga.OutcomePending, Reason: "status 202", Callback: w.b.async == callbacks}
+	case actStillPending:
+		return saga.Result{Outcome: saga.OutcomePending, Reason: "poll"}
+	case actAbort:
+		return saga.Result{Outcome: saga.OutcomeAbort, Reason: "abort"}
 	case actUnmatched:
 		return saga.Result{Outcome: saga.OutcomeUnmatched, Reason: "no rule matches", Code: saga.ReasonUnmatched}
 	case actInconclusive:

@@ -48,6 +48,30 @@ func mutations() []mutation {
 	faulty := orders(faults(2), repartitioned)
 	oneStep := plans([]saga.Rules{after()}, []int{0})
 	return []mutation{
+		{"a failed poll is a timeout", orders(oneStep, abortable, faults(2)), []edit{
+			{"pending.go", "r.Outcome == OutcomePending && env.Now", "(r.Outcome == OutcomePending || MUTATED) && env.Now"},
+		}},
+		{"a timeout ends the step", orders(oneStep, abortable, faults(1)), []edit{
+			{"pending.go", "cause := &Step{}", "$0\n if MUTATED { defer t.finish(Rejected, reason) }"},
+		}},
+		{"an abort ends the step", orders(oneStep, abortable, faults(1)), []edit{
+			{"pending.go", "t.Abort = AbortSent", "$0\n if MUTATED { defer t.finish(Abandoned, r.Reason) }"},
+		}},
+		{"a running saga sends an abort", orders(oneStep, abortable, faults(1)), []edit{
+			{"pending.go", "return s.State.BeingCompensated() &&", "return (s.State.BeingCompensated() || MUTATED) &&"},
+		}},
+		{"a timeout compensates past a pivot", orders(independent, pivot(0), abortable, faults(1)), []edit{
+			{"pending.go", "(*Saga).pastPivot)", "$0 && !MUTATED"},
+		}},
+		{"a missing callback ignores the hold", orders(oneStep, awaited, faults(1), hold), []edit{
+			{"pending.go", "env.isOnHold(t)", "$0 && !MUTATED"},
+		}},
+		{"a cancel overtakes a pivot that has timed out", checkout(abortable, faults(1)), []edit{
+			{"cancel.go", "return s.TimedOut &&", "return !MUTATED && s.TimedOut &&"},
+		}},
+		{"every pending step is abandoned", orders(oneStep, abortable, faults(1)), []edit{
+			{"pending.go", "t.Abort == AbortNotNeeded", "($0 || MUTATED)"},
+		}},
 		{"results are accepted under any epoch", faulty, []edit{
 			{"record.go", "current := t.State == Calling && t.Epoch == epoch", "$0 || MUTATED"},
 		}},

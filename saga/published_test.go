@@ -18,6 +18,8 @@ func (w *world) before() {
 		was.rejected = false
 		was.kept = false
 		was.repeat = false
+		was.timedOut = false
+		was.pending = 0
 		if s == nil {
 			continue
 		}
@@ -27,9 +29,13 @@ func (w *world) before() {
 		was.past = w.past(s)
 		was.held = s.PendingDecision != ""
 		was.kept = s.Kept()
+		was.timedOut = s.TimedOut
 		was.repeat = s.Kind == saga.Repeat
 		for _, t := range s.Steps {
 			was.rejected = was.rejected || s.State == saga.Running && t.Dir == saga.Do && isRejected(t)
+			if t.Pending() {
+				was.pending |= inDoubtBit(t)
+			}
 			if t.InDoubt {
 				was.inDoubt |= inDoubtBit(t)
 			}
@@ -66,7 +72,8 @@ func (w *world) checkAction(m action) (requested uint8) {
 			}
 			if was.inDoubt&inDoubtBit(t) != 0 && !t.InDoubt && m.kind != actRecord && m.kind != actSkip &&
 				m.kind != actNotFound && m.kind != actReclassify && m.kind != actReclassifyAsRetry &&
-				m.kind != actDeliver && !m.resolves(e, t) && !t.UndoByKey && !(w.b.resends > 0 && t.State == saga.Succeeded) &&
+				m.kind != actDeliver && m.kind != actStillPending && !m.resolves(e, t) && !t.UndoByKey &&
+				!(w.b.resends > 0 && t.State == saga.Succeeded) &&
 				!(s.IsIgnoredRepeat() && !was.repeat) {
 				w.violate("G3: %s %s was in doubt, but %q cleared the flag", undoUnit{e, destIndex(t.Dest)}, t.Dir, m)
 			}
@@ -87,6 +94,7 @@ func (w *world) checkForward(m action) {
 			continue
 		}
 		was := &w.was[e]
+		w.checkTimeout(m, s)
 		if was.past && (was.state == saga.Running || was.state == saga.Completed) &&
 			s.State.BeingCompensated() && m.kind != actCompensate {
 			w.violate("e%d is past its pivot, and %q compensates it", e+1, m)
@@ -101,7 +109,7 @@ func (w *world) checkForward(m action) {
 	}
 }
 
-type publishedKinds [saga.SagaKept + 1]int
+type publishedKinds [saga.SagaPending + 1]int
 
 // published counts the events that the move published.
 func (w *world) published() [maxEvents]publishedKinds {
@@ -126,6 +134,7 @@ func (w *world) checkPublished(s *saga.Saga, e int, sent *publishedKinds) {
 	if kept := s.Kept() && !was.kept; kept != (sent[saga.SagaKept] == 1) {
 		w.violate("G1: e%d published SagaKept %d times", e+1, sent[saga.SagaKept])
 	}
+	w.checkPendingPublished(s, sent[saga.SagaPending])
 	turned := func(to saga.State) int {
 		if was.state != to && s.State == to {
 			return 1
@@ -150,7 +159,8 @@ func (w *world) checkPublished(s *saga.Saga, e int, sent *publishedKinds) {
 	if !attention && was.attention && sent[saga.SagaResumed]+sent[saga.SagaCompleted]+sent[saga.SagaCompensated] == 0 {
 		w.violate("G1: e%d lost attention without an event", e+1)
 	}
-	sagaEvents := sent[saga.SagaCompleted] + sent[saga.SagaCompensated] + sent[saga.SagaParked] + sent[saga.SagaResumed] + sent[saga.SagaKept]
+	sagaEvents := sent[saga.SagaCompleted] + sent[saga.SagaCompensated] + sent[saga.SagaParked] + sent[saga.SagaResumed] +
+		sent[saga.SagaKept] + sent[saga.SagaPending]
 	if s.Revision != was.revision+int64(sagaEvents) {
 		w.violate("e%d went from revision %d to %d by %d events", e+1, was.revision, s.Revision, sagaEvents)
 	}

@@ -16,7 +16,7 @@ const (
 	// ReasonRejected marks a step that is parked with a definitive rejection. For a do step, CodeArg
 	// is the destination's reason.
 	ReasonRejected ReasonCode = "rejected"
-	// ReasonHeld is like ReasonRejected for a rejection that a compensation hold keeps from
+	// ReasonHeld is like ReasonRejected for a rejection or timeout that a compensation hold keeps from
 	// compensating its saga.
 	ReasonHeld ReasonCode = "held"
 	// ReasonRejectedResend marks a parked step that stays in doubt despite a rejection.

@@ -22,10 +22,12 @@ const (
 	OutcomePending               // accepted but not yet finished
 	OutcomeNotFound              // a lookup found nothing
 	OutcomeUnmatched             // the response matched no rule; may have taken effect
+	OutcomeAbort                 // an abort was attempted; its response decides nothing
 )
 
 var outcomeNames = [...]string{
 	"", "SUCCEEDED", "SKIPPED", "REJECTED", "RETRY", "NOT_SENT", "UNKNOWN", "MISCONFIGURED", "PARKED", "PENDING", "NOT_FOUND", "UNMATCHED",
+	"ABORT",
 }
 
 func (c Outcome) String() string { return name(outcomeNames[:], int(c)) }
@@ -56,6 +58,10 @@ type Result struct {
 	Unmatched bool
 	// Callback indicates that the result of a pending request cannot be polled. See [Aggregate.Deliver].
 	Callback bool
+	// Abort is how the request can be ended if it is pending: zero, AbortDue or AbortNotNeeded.
+	Abort Abort
+	// Age is how long ago the attempt began.
+	Age time.Duration
 }
 
 // Record applies the result of the attempt with the given epoch. If the epoch is stale, it changes
@@ -73,9 +79,12 @@ func (a *Aggregate) Record(env Env, id ID, dest string, dir Direction, epoch int
 	if !t.LookingUp || t.Pending() { // a lookup that works does not show that the request is harmless
 		t.ExpiredLeases = 0
 	}
-	if t.LookingUp && r.Outcome != OutcomeSucceeded {
+	switch {
+	case r.Outcome == OutcomeAbort:
+		t.recordAbort(env, r)
+	case t.LookingUp && r.Outcome != OutcomeSucceeded:
 		a.handleLookupResult(env, s, t, r)
-	} else {
+	default:
 		a.applyResponse(env, s, t, epoch, r)
 	}
 	a.advance(env)
@@ -92,8 +101,12 @@ func (a *Aggregate) applyResponse(env Env, s *Saga, t *Step, epoch int64, r Resu
 		r.Outcome = OutcomeUnknown
 		r.Outage = true
 	}
-	t.keepResponse(epoch, r)
+	wasPending := t.Pending()
+	t.keepResponse(env, epoch, r)
 	a.handleCallFailure(env, s, t, r)
+	if !wasPending {
+		a.emitPending(s, t)
+	}
 }
 
 // succeed marks a step SUCCEEDED, overriding any other terminal state. If the saga is already
@@ -138,6 +151,7 @@ func (t *Step) finish(st StepState, outcome string) {
 	t.Superseded = false
 	t.ParkRejection = false
 	t.Response = StoredResponse{}
+	t.Abort = 0
 	t.PriorSuccess = false
 	t.ResendInDoubt = false
 	t.Due = 0
@@ -163,7 +177,7 @@ func (a *Aggregate) handleCallFailure(env Env, s *Saga, t *Step, r Result) {
 		t.Attempt--
 		a.handleNotProcessed(env, s, t, r)
 	case OutcomePending:
-		t.handlePending(env, r)
+		a.handlePending(env, s, t, r)
 	case OutcomeUnmatched:
 		t.handleUnmatched(env, r)
 	case OutcomeUnknown:
@@ -196,6 +210,9 @@ func (t *Step) resolve(env Env, r Result) {
 		t.FirstAttempt = cmp.Or(t.FirstAttempt, env.Now)
 		t.Due = t.FirstAttempt.Add(t.timeout())
 	}
+	if t.compensatesOnTimeout() && env.Now < t.pendingDeadline() {
+		t.Due = min(t.Due, max(t.pendingDeadline(), env.Now.Add(r.RetryAfter)))
+	}
 }
 
 // handleLookupResult handles a lookup that did not report success. Only a definitive result clears
@@ -206,10 +223,11 @@ func (a *Aggregate) handleLookupResult(env Env, s *Saga, t *Step, r Result) {
 		t.setReasonFrom(r)
 	}
 	consistent := env.Now >= t.consistentAt()
-	if r.Outcome == OutcomePending && !t.Pending() {
-		t.keepResponse(t.Epoch, r)
-	}
 	switch {
+	case r.Outcome == OutcomePending && !t.Pending():
+		t.keepResponse(env, t.Epoch, r)
+		a.handlePending(env, s, t, r)
+		a.emitPending(s, t)
 	case r.Outcome == OutcomeRejected && a.trustsRejection(env, s, t) && !r.InDoubt:
 		t.PriorSuccess = t.PriorSuccess && t.Pending() // a poll is only about the resend
 		a.reject(env, s, t, r.Outcome, r.Reason)
@@ -221,7 +239,7 @@ func (a *Aggregate) handleLookupResult(env Env, s *Saga, t *Step, r Result) {
 		t.Response = StoredResponse{}
 		a.handleRejectedResend(env, t, r)
 	case t.Pending():
-		t.handlePending(env, r)
+		a.handlePending(env, s, t, r)
 	case r.Outcome == OutcomeNotFound && consistent && !r.InDoubt:
 		a.handleNotFound(env, s, t)
 	default:

@@ -1,10 +1,6 @@
 package saga
 
-import (
-	"cmp"
-	"errors"
-	"time"
-)
+import "errors"
 
 // StoredResponse refers to the response that an open step's next transition depends on.
 type StoredResponse struct {
@@ -37,10 +33,6 @@ func ParseResponseKind(s string) (ResponseKind, error) {
 	return ResponseKind(n), err
 }
 
-// Pending reports whether the destination has accepted the step's request and not yet reported the
-// result. A pending request is never resent, undone by key or assumed to be lost.
-func (t *Step) Pending() bool { return t.Response.Kind == Polled || t.Response.Kind == Awaited }
-
 // Reclassifiable reports whether the step has stopped at a response that newer rules may resolve.
 func (t *Step) Reclassifiable() bool {
 	stopped := t.State == Parked || t.State == Resolving && t.unmatched()
@@ -61,17 +53,12 @@ func (t *Step) parkUnmatched(lookupResult string) {
 // resolvable reports whether the outcome of the step can be determined without an operator.
 func (t *Step) resolvable() bool { return t.Pending() || t.Rules.resolvable(t.Dir) }
 
-// timeout returns how long after FirstAttempt the step parks, or zero if there is no limit.
-func (t *Step) timeout() time.Duration {
-	if t.Pending() {
-		return cmp.Or(t.Rules.PendingTimeout, t.Rules.MaxElapsed)
-	}
-	return t.Rules.MaxElapsed
-}
-
 // keepResponse records that the step depends on the response that r classifies, if it does.
-func (t *Step) keepResponse(epoch int64, r Result) {
+func (t *Step) keepResponse(env Env, epoch int64, r Result) {
 	t.Response = StoredResponse{Epoch: epoch}
+	if r.Outcome == OutcomePending {
+		t.FirstAttempt = env.Now // an earlier outage must not use up the pending timeout
+	}
 	// A resend that was only turned away must not cast doubt on the known success.
 	unmatched := r.Outcome == OutcomeUnmatched || r.Unmatched && !t.hasKnownSuccess()
 	switch {
@@ -86,30 +73,6 @@ func (t *Step) keepResponse(epoch int64, r Result) {
 	default:
 		t.Response.Epoch = 0
 	}
-}
-
-// handlePending waits for the result of a pending step.
-func (t *Step) handlePending(env Env, r Result) {
-	if t.maxElapsedExceeded(env) {
-		t.parkPending(r.Reason)
-		return
-	}
-	t.resolve(env, r)
-}
-
-// awaitResult resumes waiting for the result of a pending step. It does nothing for other steps.
-func (t *Step) awaitResult(env Env) {
-	switch t.Response.Kind {
-	case Polled:
-		t.State = Resolving
-		t.Due = env.Now
-	case Awaited:
-		t.resolve(env, Result{})
-	}
-}
-
-func (t *Step) parkPending(reason string) {
-	t.park("still pending after " + t.timeout().String() + ": " + reason)
 }
 
 // handleUnmatched looks up or parks a step whose response matched no rule. Whatever its status, the
@@ -138,7 +101,7 @@ func (a *Aggregate) Reclassify(env Env, id ID, dest string, dir Direction, epoch
 	}
 	if r.Outcome != OutcomeSucceeded && r.Outcome != OutcomeRejected && r.Outcome != OutcomePending {
 		if t.Pending() { // only a result can end the wait
-			r = Result{Outcome: OutcomePending, Callback: true, Reason: r.Reason}
+			r = Result{Outcome: OutcomePending, Callback: true, Reason: r.Reason, Abort: r.Abort}
 		} else if err := a.checkResend(s, t); err != nil {
 			return err
 		}

@@ -63,6 +63,7 @@ type PublishedSaga struct {
 	Revision int64
 	Reason   string
 	Cause    string
+	TimedOut bool
 	// FailedAt is the time of a CompensationRequested; zero if unknown.
 	FailedAt Instant
 	// Succeeded names the destinations whose do steps had succeeded.
@@ -99,6 +100,7 @@ func (a *Aggregate) Restore(env Env, history PublishedHistory) []RestoredStep {
 			s.markInDoubt(env, history.Lost)
 		}
 	}
+	a.restoreTimeouts(env, history.Sagas)
 	for _, p := range history.Cancels {
 		a.restoreCancel(env, p)
 	}
@@ -123,7 +125,7 @@ func (a *Aggregate) Restore(env Env, history PublishedHistory) []RestoredStep {
 func (a *Aggregate) restoreCancel(env Env, p PublishedCancel) {
 	a.setCancelMarker(p.Version, p.Reason)
 	covered := forwardBelow(a.Sagas, p.Version)
-	if !slices.ContainsFunc(covered, (*Saga).hasOpenPivot) {
+	if !slices.ContainsFunc(covered, (*Saga).hasOpenPivot) && !a.endsTimedOutPivot() {
 		a.cancelAll(env, covered, p.Version, p.Reason)
 	}
 }

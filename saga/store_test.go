@@ -114,6 +114,7 @@ func (w *world) make(m action, finished call) transition {
 		w.agg.Sagas = append(w.agg.Sagas, omitted...)
 		w.agg.Sort()
 	}
+	w.expireNewTimers()
 	return transition{applied: applied, requested: w.checkAction(m)}
 }
 

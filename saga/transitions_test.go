@@ -31,7 +31,7 @@ var attemptResults = []attemptResult{
 	{name: "REJECTED", outcome: saga.OutcomeRejected},
 	{name: "UNMATCHED", outcome: saga.OutcomeUnmatched},
 	{name: "PENDING", outcome: saga.OutcomePending},
-	{name: "PENDING, deadline passed", outcome: saga.OutcomePending, waited: true},
+	{name: "PENDING, after a long outage", outcome: saga.OutcomePending, waited: true},
 	{name: "RETRY", outcome: saga.OutcomeRetry},
 	{name: "RETRY, exhausted, healthy", outcome: saga.OutcomeRetry, exhausted: true, healthy: true},
 	{name: "RETRY, max_elapsed exceeded", outcome: saga.OutcomeRetry, waited: true},

@@ -95,6 +95,10 @@ type bounds struct {
 	unmatched int
 	// async lets the API accept requests and finish them later, which counts as a fault.
 	async async
+	// timeouts makes the deadline of a pending do step compensate its saga, unless its rejections are ignored.
+	timeouts bool
+	// abort is how every pending do step can be ended.
+	abort saga.Abort
 	// resends limits the successful steps that an operator resends after possible data loss at the
 	// destination. redos limits those that are undone and rerun with a new request.
 	resends, redos int
@@ -262,6 +266,8 @@ type world struct {
 		rejected  bool
 		kept      bool
 		repeat    bool
+		timedOut  bool
+		pending   uint8
 	}
 	// restoring is set while a recovery ingests events.
 	restoring bool
@@ -279,6 +285,10 @@ func newWorld(b *bounds) *world {
 		w.rules[d] = b.rules[d]
 		if b.maxElapsedExpires {
 			w.rules[d].MaxElapsed = time.Microsecond
+		}
+		if b.timeouts && !w.rules[d].IgnoreRejections {
+			w.rules[d].PendingTimeout = time.Microsecond
+			w.rules[d].CompensateOnTimeout = true
 		}
 		if b.keysExpire {
 			w.rules[d].Window = time.Microsecond

@@ -56,7 +56,7 @@ func samples(t *testing.T) map[string]struct {
 		`"destinations":[{"name":"billing","state":"SUCCEEDED","reason":null,"undone":false},` +
 		`{"name":"shipping","state":"REJECTED","reason":"no \"stock\" <here>","undone":false}],` +
 		`"aggregateType":"booking","state":"COMPENSATED","attention":null,"canceled":false,"rejectedBy":"shipping",` +
-		`"remainingEffects":["billing"]}`
+		`"remainingEffects":["billing"],"timedOut":false,"kept":false}`
 	saga := func(eventType string) sample {
 		return sample{
 			schemas.SagaEvent{
@@ -94,6 +94,7 @@ func samples(t *testing.T) map[string]struct {
 		"SagaParked":      saga("SagaParked"),
 		"SagaResumed":     saga("SagaResumed"),
 		"SagaKept":        saga("SagaKept"),
+		"SagaPending":     saga("SagaPending"),
 		"StepSucceeded":   step("StepSucceeded"),
 		"StepFailed":      step("StepFailed"),
 		"StepUndone":      step("StepUndone"),

@@ -33,7 +33,7 @@ type SagaEvent struct {
 	SagaID       uuid.UUID          `avro:"sagaId"`
 	AggregateID  string             `avro:"aggregateId"`
 	BegunBy      string             `avro:"eventType"` // type of the event that started the saga
-	EventRole    string             `avro:"eventRole"` // its kind: create, change or cancel
+	EventRole    string             `avro:"eventRole"` // its kind: create, change, cancel or repeat
 	Revision     int64              `avro:"revision"`  // increases with each saga event
 	Reason       string             `avro:"reason,omitzero"`
 	Destinations []DestinationState `avro:"destinations"`
@@ -46,6 +46,8 @@ type SagaEvent struct {
 	// RemainingEffects lists the destinations at which an operator's skip has or may have left an
 	// effect.
 	RemainingEffects []string `avro:"remainingEffects"`
+	TimedOut         bool     `avro:"timedOut"` // the timeout of a pending step started compensation
+	Kept             bool     `avro:"kept"`     // a cancel followed a pivot and was not applied
 }
 
 // EventType implements [Event].

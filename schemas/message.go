@@ -115,7 +115,7 @@ var ownTopics = []Topic{
 	{AggregateCompensation, []Event{CompensationRequested{}}},
 	{AggregateSaga, []Event{
 		SagaEvent{Type: EventSagaCompleted}, SagaEvent{Type: EventSagaCompensated}, SagaEvent{Type: EventSagaParked},
-		SagaEvent{Type: EventSagaResumed}, SagaEvent{Type: EventSagaKept},
+		SagaEvent{Type: EventSagaResumed}, SagaEvent{Type: EventSagaKept}, SagaEvent{Type: EventSagaPending},
 	}},
 	{AggregateStep, []Event{StepEvent{Type: EventStepSucceeded}, StepEvent{Type: EventStepFailed}, StepEvent{Type: EventStepUndone}}},
 }

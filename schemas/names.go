@@ -30,6 +30,7 @@ const (
 	EventSagaParked            = "SagaParked"
 	EventSagaResumed           = "SagaResumed"
 	EventSagaKept              = "SagaKept"
+	EventSagaPending           = "SagaPending"
 	EventStepSucceeded         = "StepSucceeded"
 	EventStepFailed            = "StepFailed"
 	EventStepUndone            = "StepUndone"

@@ -21,7 +21,7 @@ func (p *fileParser) handler(root *yamlfile.Node) {
 	s.Single = true
 	const httpOnly = "does not apply to a Go handler"
 	p.forbid(root, httpOnly, "base_url", "auth", "tls", "proxy", "headers", "request", "routes", "otherwise", "lookup")
-	p.forbid(root, httpOnly, "result", "poll", "callback", "pending_timeout")
+	p.forbid(root, httpOnly, "result", "poll", "callback", "pending_timeout", "on_timeout", "abort")
 	p.forbid(root.Get("redact"), httpOnly, "headers")
 	p.forbid(root.Get("retry").Get("retry_after"), httpOnly, "header", "body", "format", "fallback")
 	p.find(root.Get("find"))

@@ -62,7 +62,7 @@ var topLevelKeys = []string{
 	"destination", "aggregate", "on", "after", "base_url", "auth", "headers", "request", "when", "undo",
 	"routes", "otherwise", "idempotent", "timeout", "concurrency", "rate_limit", "breaker", "retry",
 	"on_rejected",
-	"result", "poll", "callback", "pending_timeout", "lookup", "redact",
+	"result", "poll", "callback", "pending_timeout", "on_timeout", "abort", "lookup", "redact",
 	"pivot", "compensation_hold", "renamed_from", "distinct_from",
 	"handler", "input", "find",
 	"tls", "proxy",
@@ -283,6 +283,8 @@ func (p *fileParser) routes(root *yamlfile.Node) {
 		p.spec.Rules.ConsistencyDelay = results.Lookup.ConsistencyDelay
 	}
 	p.results(&results, root, "", common)
+	p.abort(&results, root, "", common)
+	defer p.checkAborts(results.Abort)
 	list := root.Get("routes")
 	if list == nil {
 		p.singleRoute(root, request, common, results)
@@ -326,7 +328,7 @@ func (p *fileParser) singleRoute(root, request *yamlfile.Node, common []Header, 
 
 func (p *fileParser) route(n *yamlfile.Node, i int, request *yamlfile.Node, common, shared []Header, results Call) Route {
 	keyPath := fmt.Sprintf("routes[%d]", i)
-	m := p.Fields(n, keyPath, slices.Concat([]string{"when", "undo"}, callKeys, resultKeys)...)
+	m := p.Fields(n, keyPath, slices.Concat([]string{"when", "undo", "abort"}, callKeys, resultKeys)...)
 	route := Route{Pos: n.Pos}
 	if when := m.Get("when"); when != nil {
 		route.When = p.condition(when, scope{keyPath + ".when", forwardVariables})
@@ -335,6 +337,7 @@ func (p *fileParser) route(n *yamlfile.Node, i int, request *yamlfile.Node, comm
 	route.Call = p.call(m, request, "POST", shared, scope{keyPath, forwardVariables})
 	route.Call.inheritResults(results)
 	p.results(&route.Call, m, keyPath+".", common)
+	p.abort(&route.Call, m, keyPath+".", common)
 	p.checkResults(&route.Call, n.Pos, keyPath+".")
 	route.Undo = p.undo(m.Get("undo"), n.Pos, keyPath+".undo", common)
 	return route

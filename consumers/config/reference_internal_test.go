@@ -33,6 +33,7 @@ idempotent: { window: 24h }
 rate_limit: { per_second: 1 }
 redact: {}
 poll: { url: /a }
+abort: { url: /a }
 callback: {}
 lookup: { url: /a }
 compensation_hold: {}
@@ -42,7 +43,7 @@ undo: { url: /a, method: POST, idempotent: { window: 24h }, lookup: { url: /a },
 on: E
 base_url: http://h
 auth: { header: {} }
-routes: [ { url: /a, undo: none, poll: { url: /a }, callback: {} } ]
+routes: [ { url: /a, undo: none, abort: { url: /a }, poll: { url: /a }, callback: {} } ]
 `, `destination: a
 on: E
 base_url: http://h
@@ -84,9 +85,9 @@ func documentedAs(mapping, key string) string {
 	mapping = strings.TrimPrefix(strings.TrimPrefix(mapping, "routes[]."), "undo.")
 	isCall := mapping == "routes[]" || mapping == "undo"
 	switch {
-	case (isCall || mapping == "poll" || mapping == "lookup") && slices.Contains(callKeys, key):
+	case (isCall || mapping == "poll" || mapping == "lookup" || mapping == "abort") && slices.Contains(callKeys, key):
 		return "request." + key
-	case mapping == "", isCall && (key == "lookup" || slices.Contains(resultKeys, key)):
+	case mapping == "", isCall && (key == "lookup" || key == "abort" || slices.Contains(resultKeys, key)):
 		return key
 	}
 	return mapping + "." + key

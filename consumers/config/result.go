@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"time"
 
 	"github.com/ebbline/ebb/consumers/expr"
 	"github.com/ebbline/ebb/internal/yamlfile"
@@ -149,19 +148,7 @@ func (c *Call) inheritResults(from Call) {
 	c.Poll = from.Poll
 	c.Lookup = from.Lookup
 	c.Callback = from.Callback
-}
-
-// pendingTimeout parses the deadline of pending steps. It must run after the routes are parsed.
-func (p *fileParser) pendingTimeout(root *yamlfile.Node) {
-	const key = "pending_timeout"
-	p.spec.Rules.PendingTimeout = p.Duration(root.Get(key), key, 0, time.Second, 90*24*time.Hour)
-	mayBePending := func(c *Call) bool {
-		return c != nil && (c.Result.Declares(saga.OutcomePending) || c.Lookup != nil && c.Lookup.Result.Declares(saga.OutcomePending))
-	}
-	used := slices.ContainsFunc(p.spec.Routes, func(r Route) bool { return mayBePending(&r.Call) || mayBePending(r.Undo) })
-	if len(p.Problems) == 0 && !used {
-		p.forbid(root, "has no effect without a pending rule", key)
-	}
+	c.Abort = from.Abort
 }
 
 // results parses the resultKeys of m, whose key path is prefix, into c. Missing keys keep their

@@ -243,9 +243,11 @@ func destinationSchema(t *testing.T) schema {
 			p := &fileParser{Reader: r, spec: &Spec{}}
 			p.document(p.Parse(data))
 		},
-		contexts:     []schema{{"request": schema{}}, {"handler": "go"}},
-		required:     map[string][]string{"": {"destination", "on"}},
-		alternatives: map[string]schema{"undo": enum("none"), "idempotent": typed("boolean"), "find": typed("boolean")},
+		contexts: []schema{{"request": schema{}}, {"handler": "go"}},
+		required: map[string][]string{"": {"destination", "on"}},
+		alternatives: map[string]schema{
+			"undo": enum("none"), "abort": enum("not_needed"), "idempotent": typed("boolean"), "find": typed("boolean"),
+		},
 		types: map[string]schema{
 			"on": names, "after": names, "renamed_from": names, "distinct_from": names, "oauth2.scope": names,
 			"redact.body": names, "redact.headers": names, "retry_after.body": typed("string"),

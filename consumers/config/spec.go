@@ -114,6 +114,8 @@ type Call struct {
 	// Each may be nil.
 	Poll, Lookup *Query
 	Callback     *Callback
+	// Abort is nil if a compensation waits for the result of a pending request, and for an undo.
+	Abort *Abort
 	// ReadsResponse lists what an undo reads from the forward call's response, required values first.
 	ReadsResponse []*Ref
 	// ByKey indicates that the undo can be rendered without a response, and that the

@@ -14,7 +14,7 @@ import (
 )
 
 // CallKinds lists the calls of a destination that a test can exercise. The first is the default.
-var CallKinds = []string{"request", "poll", "lookup", "callback", "undo", "undo.poll", "undo.lookup", "undo.callback"}
+var CallKinds = []string{"request", "poll", "lookup", "callback", "abort", "undo", "undo.poll", "undo.lookup", "undo.callback"}
 
 var testResults = []string{"succeeded", "rejected", "pending", "retry", "unknown", "misconfigured", "not_found", "parked", "skipped"}
 
@@ -191,6 +191,8 @@ func (r testReader) testCall(n *yamlfile.Node, keyPath string) TestCall {
 		c.ID = *id
 	}
 	switch {
+	case c.Kind == "abort" && c.Response != nil:
+		r.Add(yamlfile.KeyPos(m, "response"), "the response to an abort decides nothing", "remove it, and add a poll with the result")
 	case callback && c.Request != nil:
 		r.Add(yamlfile.KeyPos(m, "request"), "a callback has no request", "put the delivered payload in response.body")
 	case !callback && m.Get("id") != nil:

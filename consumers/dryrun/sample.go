@@ -65,7 +65,7 @@ func ReadArgument(text string) ([]byte, error) {
 	return []byte(text), nil
 }
 
-// ParseSample parses a sample response of the form "[CALL] STATUS [BODY]", "callback BODY", or
+// ParseSample parses a sample response of the form "[CALL] STATUS [BODY]", "callback BODY", "abort", or
 // "[CALL] @FILE" with the output of curl -i. A BODY may be @FILE.
 func ParseSample(text string) (config.TestCall, error) {
 	call := config.TestCall{Kind: "request", Response: &config.SampleResponse{Header: http.Header{}}}
@@ -77,6 +77,10 @@ func ParseSample(text string) (config.TestCall, error) {
 	var err error
 	word, rest = cutWord(text)
 	switch {
+	case call.Kind == "abort" && word != "":
+		err = errors.New("the response to an abort decides nothing; pass only the word abort")
+	case call.Kind == "abort":
+		call.Response = nil
 	case strings.HasSuffix(call.Kind, "callback"):
 		call.Response.Body, err = ReadArgument(text)
 		if err == nil && !render.IsJSON(call.Response.Body) {

@@ -78,7 +78,7 @@ func sampleStep(s *config.Spec, c config.TestCase) (*step, error) {
 	return &step{spec: s, in: in, request: render.Do(s, in), pending: map[saga.Direction]*render.Response{}}, nil
 }
 
-// splitKind returns the direction of a call, and "request", "poll", "lookup" or "callback".
+// splitKind returns the direction of a call, and "request", "poll", "lookup", "callback" or "abort".
 func splitKind(kind string) (saga.Direction, string) {
 	if rest, undo := strings.CutPrefix(kind, "undo"); undo {
 		return saga.Undo, cmp.Or(strings.TrimPrefix(rest, "."), "request")
@@ -182,10 +182,13 @@ func checkPayload(callback *config.Callback, scope render.Scope, vendorID string
 	return v
 }
 
-// followUp renders the poll or lookup of call, or reads its callback's ID. It sets scope.Accepted.
+// followUp renders the poll, lookup or abort of call, or reads its callback's ID. It sets scope.Accepted.
 func (s *step) followUp(out *Call, call *config.Call, scope *render.Scope) (render.Rendered, error) {
 	dir, what := splitKind(out.Kind)
 	query := map[string]*config.Query{"poll": call.Poll, "lookup": call.Lookup}[what]
+	if what == "abort" && call.Abort.Mode() == saga.AbortDue {
+		query = &config.Query{Call: *call.Abort.Call}
+	}
 	switch {
 	case query == nil && (what != "callback" || call.Callback == nil):
 		return render.Rendered{}, fmt.Errorf("the file has no %s", out.Kind)
@@ -281,6 +284,17 @@ func (s *step) brokenUndo(c Call) string {
 	return ""
 }
 
+// brokenAbort describes why the abort of the pending call c cannot be rendered, or returns "".
+func (s *step) brokenAbort(c Call) string {
+	if c.Result != "pending" || c.Kind != "request" && c.Kind != "lookup" || !s.canPoll(saga.Do) {
+		return ""
+	}
+	if abort, err := s.call("abort", nil); err == nil && abort.Broken() {
+		return "the call is pending, but its abort fails to render: " + abort.Reason
+	}
+	return ""
+}
+
 // next returns the kind of the call that would follow c, or "" if there is none.
 func (s *step) next(c Call) string {
 	dir, _ := splitKind(c.Kind)
@@ -288,6 +302,8 @@ func (s *step) next(c Call) string {
 	switch {
 	case err != nil:
 	case rendered.Outcome != 0:
+	case c.Kind == "abort":
+		return "poll"
 	case c.Result == "succeeded" && dir == saga.Do:
 		return "undo"
 	case c.Result == "pending" && call.Poll != nil && (call.Lookup == nil || s.canPoll(dir)):

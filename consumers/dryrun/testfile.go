@@ -78,9 +78,9 @@ func runCase(s *config.Spec, c config.TestCase) (failures []Failure) {
 				f.Note = got.Explanation()
 				break
 			}
-			f.Note = step.brokenUndo(got)
-			undoIsNext := i+1 < len(c.Calls) && c.Calls[i+1].Kind == "undo"
-			if f.Note == "" || undoIsNext {
+			f.Note = cmp.Or(step.brokenUndo(got), step.brokenAbort(got))
+			testedNext := i+1 < len(c.Calls) && (c.Calls[i+1].Kind == "undo" || c.Calls[i+1].Kind == "abort")
+			if f.Note == "" || testedNext {
 				continue // the next call may expect the failure
 			}
 		}

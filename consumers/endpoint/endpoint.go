@@ -236,6 +236,8 @@ func (h *HTTP) Attempt(ctx context.Context, c sagastore.Claimed) sagastore.Attem
 	switch {
 	case t.pinned == nil:
 		return sagastore.AttemptResult{Result: saga.Result{Outcome: saga.OutcomeParked, Reason: "the destination file has no such call"}}
+	case c.Aborting && t.abort().Mode() == saga.AbortDue:
+		return h.sendAbort(ctx, t)
 	case c.Polling():
 		return h.poll(ctx, t)
 	case c.LookingUp:
@@ -290,6 +292,7 @@ func (h *HTTP) result(ctx context.Context, t target, x httpcall.Exchange) sagast
 func (h *HTTP) maskedResult(ctx context.Context, t target, x httpcall.Exchange, redactor *httpcall.Redactor) sagastore.AttemptResult {
 	redactor.Learn(t.request)
 	out := sagastore.AttemptResult{SpecHash: t.spec.Hash, Result: x.Result, Released: claimOutdated(x), VendorID: t.vendorID(x)}
+	out.Result.Abort = t.abort().Mode()
 	x.Header, x.Body = redactor.Response(x.Header, x.Body)
 	out.Exchange = exchange(x)
 	if x.Outcome == saga.OutcomeSucceeded && t.Dir == saga.Do {

@@ -82,7 +82,7 @@ func healthSignalOf(e *sagastore.AttemptResult) healthSignal {
 	switch {
 	case e.Fault:
 		return signalFailure
-	case e.Exchange.Status == 0 && (e.Result.Outcome == saga.OutcomeUnknown || e.Result.Outcome == saga.OutcomeParked):
+	case e.Exchange.Status == 0 && slices.Contains([]saga.Outcome{saga.OutcomeUnknown, saga.OutcomeParked, saga.OutcomeAbort}, e.Result.Outcome):
 		return signalNoResponse
 	default:
 		return signalResponse

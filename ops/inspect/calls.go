@@ -41,7 +41,7 @@ type RecentCall struct {
 	Aggregate   string    `json:"source"`
 	AggregateID string    `json:"aggregateId"`
 	Direction   string    `json:"direction"`
-	Queried     bool      `json:"queried,omitempty"` // a poll or lookup
+	Queried     bool      `json:"queried,omitempty"` // a poll, lookup or abort
 	Outcome     string    `json:"outcome"`
 	Status      int       `json:"status,omitempty"` // HTTP status, or 0 if there was no response
 	FinishedAt  time.Time `json:"finishedAt"`

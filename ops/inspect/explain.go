@@ -181,12 +181,16 @@ func (x *explainer) step(t sagastore.StepView) (waits, next string) {
 		return x.doWaitReason(t)
 	case state == saga.Calling && !t.Outage:
 		return callName(t) + " is in progress", ""
+	case x.storedStep(t).Response.Kind == saga.Awaited && x.stored.TimeoutCompensates(x.storedStep(t)):
+		return callName(t) + " is pending and awaits a delivered result; it will time out" + dueSuffix(t), ""
 	case x.storedStep(t).Response.Kind == saga.Awaited:
 		return callName(t) + " is pending and awaits a delivered result; it will be parked" + dueSuffix(t), ""
 	case stopped:
 		return cause.What, cause.Next
 	case state == saga.Expected:
 		return "the " + t.Destination + " consumer has not read the event yet", ""
+	case x.stored.NextIsAbort(x.storedStep(t)):
+		return callName(t) + " is pending and will be aborted" + dueSuffix(t) + reasonSuffix(t.Reason), ""
 	case x.storedStep(t).Pending():
 		return callName(t) + " is pending and will be polled" + dueSuffix(t) + reasonSuffix(t.Reason), ""
 	case state == saga.Resolving && x.hasLookup(t):

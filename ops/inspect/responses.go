@@ -11,33 +11,33 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// StepResult identifies how a do step finished.
+// StepResult identifies a result of a do step.
 type StepResult struct {
 	Saga        saga.ID
 	Destination string
-	// State is SUCCEEDED or REJECTED.
+	// State is SUCCEEDED, REJECTED or PENDING.
 	State string
 }
 
-// FinalResponse is the masked response that finished a do step.
-type FinalResponse struct {
+// StepResponse is the masked response that gave a do step a result.
+type StepResponse struct {
 	sagastore.Response
 	// Withheld is the reason Body is omitted, or "".
 	Withheld string
 }
 
-const finalResponsesSQL = `SELECT DISTINCT ON (c.saga_id, c.destination, c.settled) c.saga_id, c.destination,
-	CASE WHEN c.settled THEN 'SUCCEEDED' ELSE 'REJECTED' END, t.spec_version, c.status, c.response_body,
+const stepResponsesSQL = `SELECT DISTINCT ON (c.saga_id, c.destination, c.outcome) c.saga_id, c.destination,
+	c.outcome, t.spec_version, c.status, c.response_body,
 	ARRAY(SELECT r.content FROM ebb.requests r WHERE r.saga_id = c.saga_id AND r.destination = c.destination AND r.direction = 'do')
 FROM ebb.calls c JOIN ebb.steps t USING (saga_id, destination, direction)
-WHERE c.saga_id = ANY ($1::uuid[]) AND c.direction = 'do' AND (c.settled OR c.outcome = 'REJECTED' AND NOT c.fenced)
+WHERE c.saga_id = ANY ($1::uuid[]) AND c.direction = 'do' AND (c.settled OR c.outcome IN ('REJECTED', 'PENDING') AND NOT c.fenced)
 	AND (c.epoch >= t.since_epoch OR t.state <> 'SUCCEEDED') -- a redo may have been resolved without a response
-ORDER BY c.saga_id, c.destination, c.settled, c.epoch DESC, c.recorded_at DESC`
+ORDER BY c.saga_id, c.destination, c.outcome, c.epoch DESC, c.recorded_at DESC`
 
-// FinalResponses returns the latest success and the latest rejection of each do step of the sagas.
+// StepResponses returns the latest success, rejection and pending response of each do step of the sagas.
 // Unlike in Details, bodies are not truncated.
-func FinalResponses(ctx context.Context, db Database, versions Versions, ids []pgtype.UUID) (map[StepResult]FinalResponse, error) {
-	rows, _ := db.Query(ctx, finalResponsesSQL, ids) // CollectRows returns the error
+func StepResponses(ctx context.Context, db Database, versions Versions, ids []pgtype.UUID) (map[StepResult]StepResponse, error) {
+	rows, _ := db.Query(ctx, stepResponsesSQL, ids) // CollectRows returns the error
 	calls, err := pgx.CollectRows(rows, pgx.RowToStructByPos[struct {
 		Saga        [16]byte
 		Destination string
@@ -54,14 +54,14 @@ func FinalResponses(ctx context.Context, db Database, versions Versions, ids []p
 	if err != nil {
 		return nil, err
 	}
-	out := map[StepResult]FinalResponse{}
+	out := map[StepResult]StepResponse{}
 	for _, c := range calls {
 		pinned, err := versions.VersionOf(ctx, c.Destination, c.Version)
 		if err != nil {
 			return nil, err
 		}
 		x := &exchange{earlier: c.Requests, responseBodies: []body{{content: c.Body}}}
-		r := FinalResponse{Response: sagastore.Response{Status: c.Status}}
+		r := StepResponse{Response: sagastore.Response{Status: c.Status}}
 		if _, err := m.apply(x, pinned, m.latest[c.Destination]); err != nil {
 			r.Withheld = err.Error()
 		} else {

@@ -35,6 +35,10 @@ type Outcome struct {
 	Reason     *string `json:"reason"`
 	Canceled   bool    `json:"canceled"`
 	RejectedBy *string `json:"rejectedBy"`
+	// TimedOut reports whether the timeout of a pending step started the compensation.
+	TimedOut bool `json:"timedOut"`
+	// Kept reports whether a cancel followed a pivot and was not applied.
+	Kept bool `json:"kept"`
 	// RemainingEffects lists the destinations at which an operator's skip has or may have left an
 	// effect.
 	RemainingEffects []string `json:"remainingEffects"`
@@ -84,7 +88,7 @@ func Of(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, k sagas
 // details holds the parts of outcomes that saga events lack.
 type details struct {
 	eventIDs  map[saga.ID]string
-	responses map[inspect.StepResult]inspect.FinalResponse
+	responses map[inspect.StepResult]inspect.StepResponse
 }
 
 func loadDetails(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, events []schemas.SagaEvent) (d details, err error) {
@@ -93,7 +97,7 @@ func loadDetails(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store
 		ids[i] = pgtype.UUID{Bytes: e.SagaID, Valid: true}
 	}
 	// Responses are read first, so that a concurrent erasure drops the outcome instead of emptying it.
-	d.responses, err = inspect.FinalResponses(ctx, pool, store, ids)
+	d.responses, err = inspect.StepResponses(ctx, pool, store, ids)
 	if err != nil {
 		return d, err
 	}
@@ -123,7 +127,7 @@ func (d details) outcome(e schemas.SagaEvent) *Outcome {
 		Aggregate: e.AggregateType, ID: e.AggregateID, EventID: eventID, EventType: e.BegunBy, EventKind: e.EventRole, SagaID: id.String(),
 		State: e.State, Revision: e.Revision, RequiresAction: e.Attention != "", Reason: nullable(cmp.Or(e.Attention, e.Reason)),
 		Canceled: e.Canceled, RejectedBy: nullable(e.RejectedBy), Results: map[string]Result{},
-		RemainingEffects: append([]string{}, e.RemainingEffects...),
+		RemainingEffects: append([]string{}, e.RemainingEffects...), TimedOut: e.TimedOut, Kept: e.Kept,
 	}
 	for _, step := range e.Destinations {
 		if !strings.HasPrefix(step.State, saga.Undo.String()) {
@@ -133,7 +137,7 @@ func (d details) outcome(e schemas.SagaEvent) *Outcome {
 	return o
 }
 
-func result(step schemas.DestinationState, response inspect.FinalResponse) Result {
+func result(step schemas.DestinationState, response inspect.StepResponse) Result {
 	r := Result{State: step.State, Status: response.Status, ResponseWithheld: response.Withheld}
 	if step.Undone {
 		r.State = Undone

@@ -55,6 +55,7 @@ func (r *Recovery) decode(ctx context.Context, h *history, e *lostEvent, rec *kg
 	case *schemas.CompensationRequested:
 		h.addSaga(e, saga.PublishedSaga{
 			ID: saga.ID(m.SagaID), Kind: saga.CompensationRequested, Reason: m.Reason, Cause: m.Destination, FailedAt: saga.At(m.FailedAt),
+			TimedOut: m.Outcome == saga.OutcomePending.String(),
 		})
 	}
 	return nil
@@ -93,10 +94,12 @@ func (h *history) addStep(e *lostEvent, m *schemas.StepEvent) {
 var sagaKinds = map[string]saga.EmissionKind{
 	schemas.EventSagaCompleted: saga.SagaCompleted, schemas.EventSagaCompensated: saga.SagaCompensated,
 	schemas.EventSagaParked: saga.SagaParked, schemas.EventSagaResumed: saga.SagaResumed, schemas.EventSagaKept: saga.SagaKept,
+	schemas.EventSagaPending: saga.SagaPending,
 }
 
 func publishedSaga(m *schemas.SagaEvent) saga.PublishedSaga {
 	p := saga.PublishedSaga{ID: saga.ID(m.SagaID), Kind: sagaKinds[m.Type], Revision: m.Revision, Reason: m.Reason}
+	p.TimedOut = m.TimedOut && p.Kind == saga.SagaCompensated // other events may have another reason
 	for _, d := range m.Destinations {
 		if d.State == saga.Succeeded.String() {
 			p.Succeeded = append(p.Succeeded, d.Name)

@@ -88,6 +88,8 @@ type Claimed struct {
 	// LookingUp indicates that the step must be looked up at its destination. Its request must not
 	// be sent.
 	LookingUp bool
+	// Aborting indicates that the step's pending request must be aborted. It implies LookingUp.
+	Aborting bool
 	// Credential is the ClaimRequest's. The request must not be sent with another credential.
 	Credential string
 	// Stored refers to the step's pending or unmatched response. See Store.StoredResponse.
@@ -422,6 +424,7 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 		LookingUp: t.LookingUp, SinceSent: time.Duration(u.env.Now-t.SentUntil) * time.Microsecond, SpecVersion: t.SpecVersion,
 		EventType: s.EventType, EventBody: m.body, EventTime: m.at, TraceParent: m.traceparent, Stored: t.Response,
 		Credential: req.Credential, LatestVersion: u.store.catalog.latestFile(t.Dest), Successor: u.store.catalog.successor(t.Dest),
+		Aborting: s.NextIsAbort(t),
 	}
 	if stored == nil {
 		m.requests++

@@ -162,8 +162,10 @@ WHERE t.state = 'EXPECTED' AND t.expect_by < statement_timestamp() AND s.attenti
 UNION (SELECT t.saga_id FROM ebb.destinations d JOIN ebb.steps t ON t.destination = d.name AND t.spec_version = d.version
 WHERE t.state IN ('READY', 'RESOLVING') AND t.in_doubt AND t.next_attempt_at < statement_timestamp()
 	AND EXISTS (SELECT FROM ebb.paused_destinations WHERE name = d.name) AND (d.rules->>'MaxElapsed')::bigint > 0
-	AND t.first_attempt_at + make_interval(secs => coalesce(CASE WHEN t.response_kind IN ('polled', 'awaited')
-		THEN d.rules->>'PendingTimeout' END, d.rules->>'MaxElapsed')::bigint / 1e9) < statement_timestamp() LIMIT $1)`
+	AND t.first_attempt_at + make_interval(secs => CASE
+		WHEN t.response_kind NOT IN ('polled', 'awaited') THEN (d.rules->>'MaxElapsed')::bigint
+		WHEN t.direction = 'do' AND d.rules ? 'CompensateOnTimeout' THEN (d.rules->>'PendingTimeout')::bigint + (d.rules->>'MaxElapsed')::bigint
+		ELSE coalesce(d.rules->>'PendingTimeout', d.rules->>'MaxElapsed')::bigint END / 1e9) < statement_timestamp() LIMIT $1)`
 )
 
 // Sweep runs the transitions that no message or call triggers. It handles sagas that have been

@@ -102,7 +102,7 @@ func TestDeliver_AppliesResultOnce(t *testing.T) {
 	b.requireDelivery(byID("psp-1"), saga.OutcomeSucceeded, saga.DeliveryDuplicate)
 	b.requireDelivery(byKey(c), saga.OutcomeSucceeded, saga.DeliveryDuplicate)
 	require.Equal(t, before, b.writes())
-	require.Equal(t, []string{"StepSucceeded", "SagaCompleted"}, b.published())
+	require.Equal(t, []string{"SagaPending", "StepSucceeded", "SagaCompleted"}, b.published())
 
 	require.NoError(t, b.CompensateSaga(t.Context(), eventID(1), operatorKim))
 	b.startCompensation()
@@ -161,7 +161,7 @@ func TestDeliver_RejectsUnknownTargets(t *testing.T) {
 			b.requireDeliveryError(callback, saga.OutcomeSucceeded, want)
 		}
 	}
-	require.Empty(t, b.published())
+	require.Equal(t, []string{"SagaPending", "SagaPending", "SagaPending"}, b.published())
 }
 
 // Without an ID of its own, a request accepts any payload whose ID no other saga has.
@@ -224,7 +224,7 @@ func TestDeliver_ConflictAlertsAndOverwritesNothing(t *testing.T) {
 	b.requireDelivery(byID("psp-1"), saga.OutcomeRejected, saga.DeliveryConflict)
 	require.Equal(t, before, b.writes())
 	require.Empty(t, b.saga(1).Attention)
-	require.Equal(t, []string{"StepSucceeded", "SagaCompleted", "SagaParked", "SagaResumed"}, b.published())
+	require.Equal(t, []string{"SagaPending", "StepSucceeded", "SagaCompleted", "SagaParked", "SagaResumed"}, b.published())
 	require.EqualValues(t, 1, purge())
 	b.requireDeliveryError(byKey(c), saga.OutcomeRejected, ErrUnknownKey)
 }

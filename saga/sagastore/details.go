@@ -34,7 +34,7 @@ type AttemptView struct {
 	Settled bool `json:"settled,omitempty"` // this attempt resolved the step
 	// Delivered marks a result that was delivered by callback. If Fenced is set, it is a conflict.
 	Delivered bool   `json:"delivered,omitempty"`
-	Queried   bool   `json:"queried,omitempty"` // a poll or lookup
+	Queried   bool   `json:"queried,omitempty"` // a poll, lookup or abort
 	Error     string `json:"error,omitempty"`
 	// Response is the response body, masked and truncated. It is omitted for older attempts of a step
 	// that has many.

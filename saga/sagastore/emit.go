@@ -36,7 +36,7 @@ const maxEventBody = 64 << 10
 func (u *unitOfWork) event(ctx context.Context, k Key, e saga.Emission) (outbox.Event, error) {
 	var body schemas.Event
 	switch e.Kind {
-	case saga.SagaCompleted, saga.SagaCompensated, saga.SagaParked, saga.SagaResumed, saga.SagaKept:
+	case saga.SagaCompleted, saga.SagaCompensated, saga.SagaParked, saga.SagaResumed, saga.SagaKept, saga.SagaPending:
 		body = sagaEvent(k, e)
 	case saga.StepSucceeded, saga.StepFailed, saga.StepUndone:
 		body = u.stepEvent(k, e)
@@ -82,13 +82,19 @@ func sagaEvent(k Key, e saga.Emission) schemas.SagaEvent {
 	out := schemas.SagaEvent{
 		Type: e.Kind.String(), SagaID: uuid.UUID(e.Saga.ID), AggregateID: k.ID, BegunBy: e.Saga.EventType, EventRole: e.Saga.Kind.String(),
 		Revision: e.Saga.Revision, Reason: sanitize(reasonOf(e)), Destinations: []schemas.DestinationState{},
-		AggregateType: k.Type, Attention: sanitize(e.Saga.Attention), Canceled: e.Saga.Canceled(), RejectedBy: e.Saga.Cause,
-		RemainingEffects: []string{},
+		AggregateType: k.Type, Attention: sanitize(e.Saga.Attention), Canceled: e.Saga.Canceled(),
+		RemainingEffects: []string{}, TimedOut: e.Saga.TimedOut, Kept: e.Saga.Kept(),
+	}
+	if !e.Saga.TimedOut {
+		out.RejectedBy = e.Saga.Cause
 	}
 	for _, t := range e.Saga.Steps {
 		state := t.State.String()
 		if t.ResultUnknown() {
 			state = saga.OutcomeUnknown.String() // ABANDONED would say that it had no effect
+		}
+		if t.InProgress() {
+			state = saga.OutcomePending.String()
 		}
 		if t.Dir == saga.Undo {
 			state = "undo " + state

@@ -79,13 +79,13 @@ const (
 
 	sagaColumns = `s.aggregate_type, s.aggregate_id, s.id, s.event_type, s.kind, s.aggregate_version, s.state, s.revision,
 	s.attention, s.reason, s.cancel_version, s.failing_since, s.cause, s.pending_decision, s.pending_cancel_version,
-	s.lost_from, s.lost_until`
+	s.lost_from, s.lost_until, s.timed_out`
 
 	stepColumns = `t.destination, t.direction, t.state, t.in_doubt, t.attempt, t.epoch, t.worker, t.lease_until, t.next_attempt_at,
 	t.first_attempt_at, t.first_sent_at, t.expect_by, t.seq, t.spec_version, t.since_epoch,
 	t.superseded, t.response_kind, t.response_epoch, t.conflict, t.outage, t.undo_mode, t.resolution, t.reason,
 	t.reason_code, t.reason_arg, t.looking_up, t.sent_until, t.undo_by_key, t.park_rejection,
-	t.expired_leases, t.credential, t.prior_success, t.resend_in_doubt, t.plan_position`
+	t.expired_leases, t.credential, t.prior_success, t.resend_in_doubt, t.abort, t.plan_position`
 
 	// fullLoadSQL selects each aggregate's latest longHistory+1 sagas.
 	fullLoadSQL = `SELECT ` + sagaColumns + `, ` + stepColumns + `
@@ -315,7 +315,7 @@ func (l *load) collect(rows pgx.Rows) error {
 // Column indexes of the saga ID and the first step column; see sagaColumns.
 const (
 	sagaIDColumn    = 2
-	firstStepColumn = 17
+	firstStepColumn = 18
 )
 
 func readSaga(r *record) (Key, *saga.Saga) {
@@ -324,7 +324,7 @@ func readSaga(r *record) (Key, *saga.Saga) {
 		ID: r.uuid(), EventType: r.text(), Kind: parseEnum(r, saga.ParseEventKind), Version: r.int64(),
 		State: parseEnum(r, saga.ParseState), Revision: r.int64(),
 		Attention: r.text(), Reason: r.text(), CancelVersion: r.int64(), FailingSince: r.time(), Cause: r.text(),
-		PendingDecision: r.text(), PendingCancelVersion: r.int64(), LostFrom: r.time(), LostUntil: r.time(),
+		PendingDecision: r.text(), PendingCancelVersion: r.int64(), LostFrom: r.time(), LostUntil: r.time(), TimedOut: r.bool(),
 	}
 }
 
@@ -339,6 +339,7 @@ func readStep(r *record) *saga.Step {
 		Resolution: r.text(), Reason: r.text(), Code: saga.ReasonCode(r.text()), CodeArg: r.text(),
 		LookingUp: r.bool(), SentUntil: r.time(), UndoByKey: r.bool(), ParkRejection: r.bool(),
 		ExpiredLeases: r.int32(), Credential: r.text(), PriorSuccess: r.bool(), ResendInDoubt: r.bool(),
+		Abort: parseEnum(r, saga.ParseAbort),
 	}
 }
 

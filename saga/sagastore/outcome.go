@@ -74,7 +74,8 @@ const resendPage = 10_000
 
 // ResendOutcomes publishes the current outcome of each saga of an aggregate type that has changed
 // since the given time, and returns their number. Revisions stay the same, so it is safe to repeat.
-// Sagas that are in progress are omitted, because they publish an outcome when they finish.
+// Sagas that are in progress are omitted unless a step is pending, because they publish an outcome when
+// they finish.
 func (s *Store) ResendOutcomes(ctx context.Context, aggregate string, since time.Time) (n int, err error) {
 	for after := ""; ; {
 		needs, err := s.findSagas(ctx, `aggregate_type = $1 AND updated_at >= $2 AND aggregate_id IN (

@@ -24,7 +24,7 @@ type SagaView struct {
 	State       string `json:"state"` // see saga.State.Report
 	Attention   string `json:"attention,omitempty"`
 	Reason      string `json:"reason,omitempty"`
-	Cause       string `json:"rejectedBy,omitempty"` // destination whose rejection triggered compensation
+	Cause       string `json:"rejectedBy,omitempty"` // destination whose rejection or missing callback triggered compensation
 	// RemainingEffects lists the destinations of the steps whose effect remains.
 	RemainingEffects []string `json:"remainingEffects,omitempty"`
 	// Waits explains what an unfinished saga is waiting for, and Next suggests a command. Both are

@@ -58,8 +58,9 @@ const maxRepeatedResponse = 4 << 10
 func (m *AttemptResult) TruncateResponse() {
 	body := m.Exchange.Body
 	outcome := m.Result.Outcome
+	published := outcome == saga.OutcomePending && m.Dir == saga.Do // outcomes show the latest pending response
 	needed := outcome == saga.OutcomeSucceeded || outcome == saga.OutcomeUnmatched || outcome == saga.OutcomePending && !m.Polling()
-	if m.Epoch == 1 || needed || len(body) <= maxRepeatedResponse {
+	if m.Epoch == 1 || needed || published || len(body) <= maxRepeatedResponse {
 		return
 	}
 	note := fmt.Sprintf("response (%d bytes, sha256 %x) truncated to %d bytes", len(body), sha256.Sum256(body), maxRepeatedResponse)
@@ -124,7 +125,11 @@ func (u *unitOfWork) record(m *AttemptResult) error {
 	if t != nil {
 		was = t.State
 	}
-	err := l.agg.Record(u.env, m.Saga, m.Dest, m.Dir, m.Epoch, m.Result)
+	result := m.Result
+	if !m.Exchange.Started.IsZero() {
+		result.Age = time.Since(m.Exchange.Started)
+	}
+	err := l.agg.Record(u.env, m.Saga, m.Dest, m.Dir, m.Epoch, result)
 	if t == nil {
 		return err
 	}

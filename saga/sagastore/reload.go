@@ -19,7 +19,7 @@ func (u *unitOfWork) checkLoad() error {
 		l := u.aggs[k]
 		for _, s := range l.agg.Sagas {
 			was := l.sagas[s.ID].head
-			if s.Kind == saga.Create && s.Version < from && s.Cause != "" && was.Cause == "" {
+			if s.Kind == saga.Create && s.Version < from && (s.Cause != "" && was.Cause == "" || s.TimedOut && !was.TimedOut) {
 				missing = append(missing, loadScope{key: k, from: s.Version})
 			}
 		}

@@ -89,6 +89,7 @@ func sagaValues(w *table, s *saga.Saga) {
 	w.int64(s.PendingCancelVersion)
 	w.time(s.LostFrom)
 	w.time(s.LostUntil)
+	w.bool(s.TimedOut)
 }
 
 func (r *rows) newStep(k Key, s *saga.Saga, index int, t *saga.Step) {
@@ -143,6 +144,7 @@ func stepValues(w *table, sagaID saga.ID, t *saga.Step) {
 	w.name(t.Credential)
 	w.bool(t.PriorSuccess)
 	w.bool(t.ResendInDoubt)
+	w.name(t.Abort.String())
 }
 
 // publish adds the outbox rows.
@@ -162,14 +164,14 @@ func (r *rows) publish(events []outbox.Event) error {
 const (
 	insertSagas = `INSERT INTO ebb.sagas (id, event_type, kind, aggregate_type, aggregate_id, aggregate_version, state, revision, attention,
 	reason, cancel_version, reopened, failing_since, cause, pending_decision, pending_cancel_version, lost_from, lost_until,
-	lock_key, topic, partition, record_offset)
+	timed_out, lock_key, topic, partition, record_offset)
 SELECT * FROM unnest($1::ebb.new_saga[])`
 
 	// A saga without a topic was started by a backfill, long after its event, so it has no latency.
 	updateSagas = `UPDATE ebb.sagas s SET state = u.state, revision = u.revision, attention = u.attention, reason = u.reason,
 	cancel_version = u.cancel_version, reopened = u.reopened, failing_since = u.failing_since,
 	cause = u.cause, pending_decision = u.pending_decision, pending_cancel_version = u.pending_cancel_version,
-	lost_from = u.lost_from, lost_until = u.lost_until, updated_at = clock_timestamp(),
+	lost_from = u.lost_from, lost_until = u.lost_until, timed_out = u.timed_out, updated_at = clock_timestamp(),
 	outcome_at = CASE WHEN s.outcome_at IS NULL AND s.state <> u.state AND s.topic <> '' AND NOT $2::boolean
 		AND (u.state = 'COMPLETED' OR u.state = 'COMPENSATED' AND u.cause <> '') THEN clock_timestamp() ELSE s.outcome_at END
 FROM unnest($1::ebb.saga_change[]) AS u
@@ -180,7 +182,7 @@ WHERE s.id = u.id`
 	first_attempt_at, expect_by, first_sent_at, seq, superseded, response_kind, response_epoch, conflict,
 	outage, undo_mode, resolution, reason, reason_code, reason_arg,
 	looking_up, sent_until, undo_by_key, park_rejection, spec_version, since_epoch, expired_leases, credential,
-	prior_success, resend_in_doubt, plan_position, queue_type, queue_id, queue_version)
+	prior_success, resend_in_doubt, abort, plan_position, queue_type, queue_id, queue_version)
 SELECT * FROM unnest($1::ebb.new_step[])`
 
 	updateSteps = `UPDATE ebb.steps t SET state = u.state, in_doubt = u.in_doubt, attempt = u.attempt, epoch = u.epoch, worker = u.worker,
@@ -191,7 +193,7 @@ SELECT * FROM unnest($1::ebb.new_step[])`
 	looking_up = u.looking_up, sent_until = u.sent_until, undo_by_key = u.undo_by_key,
 	park_rejection = u.park_rejection, spec_version = u.spec_version, since_epoch = u.since_epoch, updated_at = clock_timestamp(),
 	expired_leases = u.expired_leases, credential = u.credential, prior_success = u.prior_success, resend_in_doubt = u.resend_in_doubt,
-	sent_epoch = CASE WHEN u.state = 'CALLING' AND NOT u.looking_up THEN u.epoch ELSE t.sent_epoch END
+	abort = u.abort, sent_epoch = CASE WHEN u.state = 'CALLING' AND NOT u.looking_up THEN u.epoch ELSE t.sent_epoch END
 FROM unnest($1::ebb.step_change[]) AS u
 WHERE t.saga_id = u.saga_id AND t.destination = u.destination AND t.direction = u.direction`
 

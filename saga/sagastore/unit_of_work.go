@@ -370,7 +370,7 @@ func (u *unitOfWork) diff(k Key, l *loaded) {
 // sameSagaColumns reports whether x and y have equal mutable saga columns.
 func sameSagaColumns(x, y *saga.Saga) bool {
 	return x.State == y.State && x.Revision == y.Revision && x.Attention == y.Attention && x.Reason == y.Reason &&
-		x.CancelVersion == y.CancelVersion && x.FailingSince == y.FailingSince && x.Cause == y.Cause &&
+		x.CancelVersion == y.CancelVersion && x.FailingSince == y.FailingSince && x.Cause == y.Cause && x.TimedOut == y.TimedOut &&
 		x.PendingDecision == y.PendingDecision && x.PendingCancelVersion == y.PendingCancelVersion &&
 		x.LostFrom == y.LostFrom && x.LostUntil == y.LostUntil
 }

@@ -22,7 +22,8 @@ CREATE TABLE ebb.sagas (
 	revision               bigint      NOT NULL, -- number of events published for the saga
 	attention              text        NOT NULL DEFAULT '', -- why operator action is required
 	reason                 text        NOT NULL DEFAULT '', -- reason for compensation
-	cause                  text        NOT NULL DEFAULT '', -- destination whose rejection triggered compensation
+	cause                  text        NOT NULL DEFAULT '', -- destination whose rejection or missing callback triggered compensation
+	timed_out              boolean     NOT NULL DEFAULT false, -- the timeout of a pending step triggered compensation
 	failing_since          timestamptz,
 	cancel_version         bigint      NOT NULL DEFAULT 0, -- version of the cancel that triggered compensation; -1 for an operator
 	pending_decision       text        NOT NULL DEFAULT '', -- reason for a cancel that followed a pivot; set on the lifecycle's first saga
@@ -89,6 +90,7 @@ CREATE TABLE ebb.steps (
 	sent_epoch       bigint      NOT NULL DEFAULT 0, -- latest claim that was not a lookup; vendor IDs from earlier epochs are stale
 	response_kind    text        NOT NULL DEFAULT '', -- unmatched, unmatched_repeat, polled, awaited; see saga.ResponseKind
 	response_epoch   bigint      NOT NULL DEFAULT 0, -- the row of ebb.calls that holds that response
+	abort            text        NOT NULL DEFAULT '', -- due, sent, not_needed: how compensation ends a pending step; see saga.Abort
 	conflict         text        NOT NULL DEFAULT '', -- open, dismissed: a delivered result contradicts the final one
 	outage           boolean     NOT NULL DEFAULT false, -- the last attempt was inconclusive and not counted
 	resolution       text        NOT NULL DEFAULT '', -- how the step finished, for display
@@ -212,7 +214,7 @@ CREATE TABLE ebb.calls (
 	duration_us     bigint      NOT NULL,
 	vendor_id       text, -- callback.id of the response or delivered payload; the key of a payload without one
 	delivered       boolean     NOT NULL DEFAULT false, -- a result delivered by callback; a conflict if fenced
-	queried         boolean     NOT NULL DEFAULT false, -- a poll or lookup
+	queried         boolean     NOT NULL DEFAULT false, -- a poll, lookup or abort
 	recorded_at     timestamptz NOT NULL DEFAULT clock_timestamp()
 ) PARTITION BY RANGE (saga_id);
 COMMENT ON TABLE ebb.calls IS 'One row per finished attempt or delivered result, with its response; insert only.';
@@ -706,12 +708,12 @@ COMMENT ON TABLE ebb.verified_topics IS 'The topics that this database was last 
 CREATE TYPE ebb.new_saga AS (
 	id uuid, event_type text, kind text, aggregate_type text, aggregate_id text, aggregate_version bigint, state text, revision bigint,
 	attention text, reason text, cancel_version bigint, reopened boolean, failing_since timestamptz, cause text,
-	pending_decision text, pending_cancel_version bigint, lost_from timestamptz, lost_until timestamptz, lock_key bigint, topic text, partition int,
+	pending_decision text, pending_cancel_version bigint, lost_from timestamptz, lost_until timestamptz, timed_out boolean, lock_key bigint, topic text, partition int,
 	record_offset bigint
 );
 CREATE TYPE ebb.saga_change AS (
 	id uuid, state text, revision bigint, attention text, reason text, cancel_version bigint, reopened boolean, failing_since timestamptz,
-	cause text, pending_decision text, pending_cancel_version bigint, lost_from timestamptz, lost_until timestamptz
+	cause text, pending_decision text, pending_cancel_version bigint, lost_from timestamptz, lost_until timestamptz, timed_out boolean
 );
 CREATE TYPE ebb.new_step AS (
 	saga_id uuid, destination text, direction text, state text, in_doubt boolean, attempt int, epoch bigint, worker text,
@@ -719,7 +721,7 @@ CREATE TYPE ebb.new_step AS (
 	seq bigint, superseded boolean, response_kind text, response_epoch bigint, conflict text,
 	outage boolean, undo_mode text, resolution text, reason text, reason_code text, reason_arg text,
 	looking_up boolean, sent_until timestamptz, undo_by_key boolean, park_rejection boolean, spec_version int, since_epoch bigint,
-	expired_leases int, credential text, prior_success boolean, resend_in_doubt boolean, plan_position smallint,
+	expired_leases int, credential text, prior_success boolean, resend_in_doubt boolean, abort text, plan_position smallint,
 	queue_type text, queue_id text, queue_version bigint
 );
 CREATE TYPE ebb.step_change AS (
@@ -728,7 +730,7 @@ CREATE TYPE ebb.step_change AS (
 	seq bigint, superseded boolean, response_kind text, response_epoch bigint, conflict text,
 	outage boolean, undo_mode text, resolution text, reason text, reason_code text, reason_arg text,
 	looking_up boolean, sent_until timestamptz, undo_by_key boolean, park_rejection boolean, spec_version int, since_epoch bigint,
-	expired_leases int, credential text, prior_success boolean, resend_in_doubt boolean
+	expired_leases int, credential text, prior_success boolean, resend_in_doubt boolean, abort text
 );
 CREATE TYPE ebb.new_event AS (
 	published_id text, is_create boolean, amount numeric, currency text, customer text, search text[],

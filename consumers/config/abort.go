@@ -1,0 +1,110 @@
+package config
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ebbline/ebb/internal/yamlfile"
+	"github.com/ebbline/ebb/saga"
+)
+
+// Abort describes how a compensation ends a pending request.
+type Abort struct {
+	// Name is the key path, such as "routes[0].abort".
+	Name string
+	// Call asks the API to stop the request. It is nil for abort: not_needed.
+	Call *Call
+
+	pos yamlfile.Pos
+}
+
+// Mode returns what the state machine does about a pending step. a may be nil.
+func (a *Abort) Mode() saga.Abort {
+	switch {
+	case a == nil:
+		return 0
+	case a.Call == nil:
+		return saga.AbortNotNeeded
+	}
+	return saga.AbortDue
+}
+
+// MayBePending reports whether a response to the call or its lookup can be pending. c may be nil.
+func (c *Call) MayBePending() bool {
+	return c != nil && (c.Result.Declares(saga.OutcomePending) || c.Lookup != nil && c.Lookup.Result.Declares(saga.OutcomePending))
+}
+
+// abort parses the abort key of m, whose key path is prefix, into c. Without that key, c keeps the
+// file's.
+func (p *fileParser) abort(c *Call, m *yamlfile.Node, prefix string, common []Header) {
+	n := m.Get("abort")
+	if n == nil {
+		return
+	}
+	a := &Abort{Name: prefix + "abort", pos: yamlfile.KeyPos(m, "abort")}
+	switch {
+	case n.Kind == yamlfile.String && n.Text == "not_needed":
+	case n.Kind == yamlfile.Map:
+		fields := p.Fields(n, a.Name, callKeys...)
+		p.requireKeys(fields, n.Pos, a.Name, "method", "url")
+		a.Call = new(p.call(fields, nil, "POST", common, scope{a.Name, responseVariables}))
+	default:
+		p.Add(n.Pos, fmt.Sprintf("%s cannot be %s", a.Name, yamlfile.Describe(n)),
+			"add an abort with a method and url, or set abort: not_needed if the request cannot move money")
+		return
+	}
+	c.Abort = a
+}
+
+// checkAborts reports the aborts that would never be used or could not be confirmed. shared is the
+// file's abort, or nil.
+func (p *fileParser) checkAborts(shared *Abort) {
+	if len(p.Problems) > 0 {
+		return
+	}
+	used := map[*Abort]bool{}
+	declared := []*Abort{shared}
+	for _, r := range p.spec.Routes {
+		a := r.Call.Abort
+		declared = append(declared, a)
+		if a == nil || !r.Call.MayBePending() {
+			continue
+		}
+		used[a] = true
+		if a.Call != nil && r.Call.Poll == nil {
+			p.addOnce(a.pos, a.Name+" requires a poll: the response to an abort does not say how the request ended", "add a poll")
+		}
+	}
+	for _, a := range declared {
+		if a != nil && !used[a] {
+			p.addOnce(a.pos, a.Name+" is never used: it applies to no call with a pending rule", "remove it")
+		}
+	}
+}
+
+// pendingTimeout parses the deadline of pending steps. It must run after the routes are parsed.
+func (p *fileParser) pendingTimeout(root *yamlfile.Node) {
+	r := &p.spec.Rules
+	r.PendingTimeout = p.Duration(root.Get("pending_timeout"), "pending_timeout", 0, time.Second, 90*24*time.Hour)
+	r.CompensateOnTimeout = yamlfile.Choice(p.Reader, root.Get("on_timeout"), "on_timeout", "park", "compensate") == "compensate"
+	if len(p.Problems) > 0 {
+		return
+	}
+	callIsPending := slices.ContainsFunc(p.spec.Routes, func(r Route) bool { return r.Call.MayBePending() })
+	undoIsPending := slices.ContainsFunc(p.spec.Routes, func(r Route) bool { return r.Undo.MayBePending() })
+	if !callIsPending && !undoIsPending {
+		p.forbid(root, "has no effect without a pending rule", "pending_timeout")
+	}
+	switch {
+	case !callIsPending:
+		p.forbid(root, "has no effect without a pending rule in result", "on_timeout")
+	case r.CompensateOnTimeout && r.PendingTimeout == 0:
+		p.Add(yamlfile.KeyPos(root, "on_timeout"), "on_timeout: compensate requires pending_timeout", "example: pending_timeout: 30m")
+	case r.CompensateOnTimeout && r.IgnoreRejections:
+		p.Add(yamlfile.KeyPos(root, "on_timeout"), "on_timeout: compensate cannot be combined with on_rejected: ignore", "remove one of them")
+	case r.CompensateOnTimeout && r.Pivot && slices.ContainsFunc(p.spec.Routes, func(r Route) bool { return r.Undo == nil }):
+		p.Add(yamlfile.KeyPos(root, "on_timeout"), "on_timeout: compensate requires an undo for a pivot, which may succeed after the timeout",
+			"add an undo, or use on_timeout: park")
+	}
+}

@@ -1,0 +1,46 @@
+package endpoint
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/ebbline/ebb/consumers/classify"
+	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/render"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// abort returns the abort of the latest file, or nil. The pinned one applies only if that file no
+// longer describes pending requests, so that removing a wrong abort takes effect.
+func (t target) abort() *config.Abort {
+	if t.pinned == nil {
+		return nil
+	}
+	if t.latest.MayBePending() {
+		return t.latest.Abort
+	}
+	return t.pinned.Abort
+}
+
+// sendAbort asks the API to stop a pending request. The outcome is always OutcomeAbort, even if
+// nothing could be sent, because only the poll that follows tells how the request ended.
+func (h *HTTP) sendAbort(ctx context.Context, t target) sagastore.AttemptResult {
+	accepted, err := h.accepted(ctx, t)
+	if err != nil {
+		return sagastore.AttemptResult{Released: true}
+	}
+	abort := t.abort()
+	describe := func(_ *config.Query, scope render.Scope) classify.Verdict {
+		return classify.Verdict{Result: saga.Result{Reason: fmt.Sprintf("%s: status %d", abort.Name, scope.Response.Status())}}
+	}
+	a := h.query(ctx, t, &config.Query{Name: abort.Name, Call: *abort.Call}, t.scope(accepted), describe)
+	unrendered := a.Outcome == saga.OutcomeParked
+	a.Outcome = saga.OutcomeAbort
+	out := h.queryResult(ctx, t, a)
+	out.VendorID = ""
+	if unrendered {
+		out.Exchange.Err = a.Reason
+	}
+	return out
+}

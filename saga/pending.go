@@ -1,0 +1,188 @@
+package saga
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// Abort is what compensation does about a pending do step.
+type Abort uint8
+
+// Ways to end a pending step. With the zero value, compensation waits for the result.
+const (
+	AbortDue       Abort = iota + 1 // an abort precedes the next poll
+	AbortSent                       // an abort has been attempted since the last poll
+	AbortNotNeeded                  // the step is abandoned
+)
+
+var abortNames = [...]string{"", "due", "sent", "not_needed"}
+
+func (a Abort) String() string { return name(abortNames[:], int(a)) }
+
+// ParseAbort parses the result of [Abort.String].
+func ParseAbort(s string) (Abort, error) {
+	if s == "" {
+		return 0, nil
+	}
+	n, err := parse(abortNames[:], s, "abort")
+	return Abort(n), err
+}
+
+// Pending reports whether the destination has accepted the step's request and not yet reported the
+// result. A pending request is never resent, undone by key or assumed to be lost.
+func (t *Step) Pending() bool { return t.Response.Kind == Polled || t.Response.Kind == Awaited }
+
+// InProgress reports whether t is a pending do step whose result Ebb still expects without an operator.
+func (t *Step) InProgress() bool { return t.Dir == Do && t.Pending() && t.State != Parked }
+
+// NextIsAbort reports whether a claim of step t is for its abort. Only a saga that is being compensated
+// sends one, because an abort may also void a success that races it.
+func (s *Saga) NextIsAbort(t *Step) bool {
+	return s.State.BeingCompensated() && t.Response.Kind == Polled && t.Abort == AbortDue
+}
+
+// TimeoutCompensates reports whether the deadline of pending step t may start the saga's compensation.
+func (s *Saga) TimeoutCompensates(t *Step) bool { return s.isForward() && t.compensatesOnTimeout() }
+
+func (t *Step) compensatesOnTimeout() bool {
+	return t.Dir == Do && t.Pending() && t.Rules.CompensateOnTimeout
+}
+
+// pendingDeadline returns when a pending step times out.
+func (t *Step) pendingDeadline() Instant { return t.FirstAttempt.Add(t.Rules.PendingTimeout) }
+
+// timeout returns how long after FirstAttempt the step parks, or zero if there is no limit.
+func (t *Step) timeout() time.Duration {
+	switch {
+	case t.compensatesOnTimeout() && t.Rules.MaxElapsed == 0:
+		return 0
+	case t.compensatesOnTimeout():
+		return t.Rules.PendingTimeout + t.Rules.MaxElapsed
+	case t.Pending():
+		return cmp.Or(t.Rules.PendingTimeout, t.Rules.MaxElapsed)
+	}
+	return t.Rules.MaxElapsed
+}
+
+// handlePending handles a result that leaves the step pending. Only one that confirms this after the
+// deadline is a timeout, so an outage never is (G10).
+func (a *Aggregate) handlePending(env Env, s *Saga, t *Step, r Result) {
+	wasAborted := t.Abort == AbortSent
+	t.Abort = r.Abort
+	overdue := r.Outcome == OutcomePending && env.Now.Add(-r.Age) >= t.pendingDeadline()
+	switch {
+	case overdue && s.TimeoutCompensates(t):
+		a.timeOut(env, s, t, r)
+	case s.NextIsAbort(t) && !wasAborted: // compensation began during the call
+		t.State = Resolving
+		t.Due = env.Now.Add(r.RetryAfter)
+	case t.maxElapsedExceeded(env):
+		t.park(stillPending(t.timeout(), r.Reason))
+	default:
+		t.resolve(env, r)
+	}
+}
+
+// handleMissingCallback handles a due step whose result can only be delivered.
+func (a *Aggregate) handleMissingCallback(env Env, s *Saga, t *Step) {
+	const reason = "no result was delivered"
+	if !t.compensatesOnTimeout() {
+		t.park(stillPending(t.timeout(), reason))
+		return
+	}
+	a.handlePending(env, s, t, Result{Outcome: OutcomePending, Reason: reason, Abort: t.Abort})
+}
+
+// timeOut compensates the saga of a step that is pending past its deadline, or parks the step wherever a
+// rejection would. The step stays pending, because it may still succeed.
+func (a *Aggregate) timeOut(env Env, s *Saga, t *Step, r Result) {
+	reason := stillPending(t.Rules.PendingTimeout, r.Reason)
+	unconfirmed := t.Response.Kind == Awaited // a broken webhook looks the same
+	switch {
+	case slices.ContainsFunc(a.scopeOf(s), (*Saga).pastPivot):
+		t.park(reason + " (saga is past its pivot)")
+	case t.ParkRejection || s.State == Completed:
+		t.park(reason)
+	case unconfirmed && s.mayHaveResent(t):
+		t.park(reason + " (a restore may have lost it)")
+	case unconfirmed && env.isOnHold(t):
+		t.park(reason + " (held by compensation_hold)")
+		t.Code = ReasonHeld
+		t.CodeArg = reason
+	default:
+		cause := &Step{}
+		if unconfirmed {
+			cause = t
+		}
+		t.resolve(env, r)
+		a.failFrom(env, s, cause, OutcomePending, t.reasonForSaga(reason))
+	}
+}
+
+func stillPending(after time.Duration, reason string) string {
+	return "still pending after " + after.String() + ": " + reason
+}
+
+// recordAbort schedules the poll that follows an abort, whatever became of it.
+func (t *Step) recordAbort(env Env, r Result) {
+	t.release()
+	t.setReasonFrom(r)
+	t.Abort = AbortSent
+	t.State = Resolving
+	t.Due = env.Now.Add(r.RetryAfter)
+}
+
+// fencePending makes an idle pending step end as soon as it can, now that its saga is being compensated.
+func (t *Step) fencePending(env Env) {
+	mayWait := t.compensatesOnTimeout() && !t.maxElapsedExceeded(env)
+	if t.Response.Kind == Polled || mayWait {
+		t.awaitResult(env)
+	}
+}
+
+// awaitResult resumes waiting for the result of a pending step. It does nothing for other steps.
+func (t *Step) awaitResult(env Env) {
+	switch t.Response.Kind {
+	case Polled:
+		t.State = Resolving
+		t.Due = env.Now
+	case Awaited:
+		t.resolve(env, Result{})
+	}
+}
+
+// abandonPending abandons the pending steps that compensation need not wait for. They keep InDoubt, so
+// that a success which is delivered later is undone.
+func (s *Saga) abandonPending() bool {
+	if !s.State.BeingCompensated() {
+		return false
+	}
+	changed := false
+	for _, t := range s.Steps {
+		if t.Pending() && t.Abort == AbortNotNeeded && t.State != Calling && !t.isResent() {
+			t.finish(Abandoned, "was pending, and needs no abort")
+			t.InDoubt = true
+			changed = true
+		}
+	}
+	return changed
+}
+
+// emitPending publishes that step t has become pending, unless the service can no longer act on that.
+func (a *Aggregate) emitPending(s *Saga, t *Step) {
+	if t.InProgress() && s.isForward() {
+		a.emitSaga(SagaPending, s)
+	}
+}
+
+// restoreTimeouts compensates the sagas that are known to have timed out. It precedes the published
+// cancels and rejections, which would otherwise pass for the cause.
+func (a *Aggregate) restoreTimeouts(env Env, published []PublishedSaga) {
+	for _, s := range a.Sagas {
+		i := slices.IndexFunc(published, func(p PublishedSaga) bool { return p.ID == s.ID && p.TimedOut })
+		if i >= 0 && s.isForward() {
+			a.failFrom(env, s, &Step{Dest: published[i].Cause}, OutcomePending, published[i].Reason)
+		}
+	}
+}
