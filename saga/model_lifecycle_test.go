@@ -153,7 +153,7 @@ func (w *world) checkOneLiveCreate(e int) {
 		}
 		for _, d := range w.b.plans[x] {
 			stays := w.undoMode(x, d) == saga.UndoNone && !isForward(w.saga(x))
-			if w.isLive(x, d) && !w.skippedByOperator(x, d) && !stays {
+			if w.isLive(x, d) && !w.skippedByOperator(x, d) && !stays && !w.abandonedPending(x, d) {
 				w.violate("creates e%d and e%d are both live", x+1, e+1)
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/saga"
 )
 
 func TestParse_CallMayOnlyBePending(t *testing.T) {
@@ -31,4 +32,42 @@ undo: none
 		_, err := config.Parse("pay.yaml", []byte(file+more))
 		require.ErrorContains(t, err, want)
 	}
+}
+
+func TestParse_TimeoutsAndAborts(t *testing.T) {
+	t.Parallel()
+	const (
+		head     = "destination: pay\non: OrderCreated\n"
+		api      = head + "base_url: https://pay.example.com\nidempotent: true\n"
+		final    = api + "request: { url: /pay }\nundo: none\nresult: [ { succeeded: response.paid } ]\n"
+		pending  = "result: [ { succeeded: response.paid }, { pending: response.open } ]\n"
+		polled   = api + "request: { url: /pay }\nundo: none\npoll: { url: /pay }\n" + pending
+		awaited  = api + "request: { url: /pay }\nundo: none\ncallback: { id: response.id, result: [ { succeeded: response.paid } ] }\n" + pending
+		abort    = "abort: { method: POST, url: /cancel }\n"
+		expiring = "pending_timeout: 30m\non_timeout: compensate\n"
+	)
+	for text, want := range map[string]string{
+		awaited + abort:                           "abort requires a poll",
+		final + abort:                             "abort is never used",
+		final + "on_timeout: park":                "on_timeout has no effect without a pending rule",
+		polled + "abort: none":                    "abort: not_needed",
+		polled + "abort: { url: /cancel }":        "abort.method is required",
+		polled + "on_timeout: compensate":         "requires pending_timeout",
+		polled + expiring + "on_rejected: ignore": "cannot be combined with on_rejected: ignore",
+		polled + expiring + "pivot: true":         "requires an undo for a pivot",
+		head + "handler: go\n" + abort:            "abort does not apply to a Go handler",
+		head + "handler: go\non_timeout: park":    "on_timeout does not apply to a Go handler",
+	} {
+		_, err := config.Parse("pay.yaml", []byte(text))
+		require.ErrorContains(t, err, want)
+	}
+
+	spec, err := config.Parse("pay.yaml", []byte(api+pending+expiring+abort+`poll: { url: /pay }
+routes:
+  - { when: event.wallet, url: /approvals, undo: none, abort: not_needed }
+  - { url: /pay, undo: none }`))
+	require.NoError(t, err)
+	require.True(t, spec.Rules.CompensateOnTimeout)
+	require.Equal(t, saga.AbortNotNeeded, spec.Routes[0].Call.Abort.Mode())
+	require.Equal(t, saga.AbortDue, spec.Routes[1].Call.Abort.Mode())
 }

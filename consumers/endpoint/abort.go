@@ -7,6 +7,7 @@ import (
 	"github.com/ebbline/ebb/consumers/classify"
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/render"
+	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -35,6 +36,9 @@ func (h *HTTP) sendAbort(ctx context.Context, t target) sagastore.AttemptResult 
 		return classify.Verdict{Result: saga.Result{Reason: fmt.Sprintf("%s: status %d", abort.Name, scope.Response.Status())}}
 	}
 	a := h.query(ctx, t, &config.Query{Name: abort.Name, Call: *abort.Call}, t.scope(accepted), describe)
+	if err := failpoint.HitIn("endpoint.after-abort", t.Dest); err != nil {
+		return sagastore.AttemptResult{Released: true}
+	}
 	unrendered := a.Outcome == saga.OutcomeParked
 	a.Outcome = saga.OutcomeAbort
 	out := h.queryResult(ctx, t, a)

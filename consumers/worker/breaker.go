@@ -79,10 +79,11 @@ const (
 )
 
 func healthSignalOf(e *sagastore.AttemptResult) healthSignal {
+	inconclusive := []saga.Outcome{saga.OutcomeUnknown, saga.OutcomeParked, saga.OutcomeAbort}
 	switch {
 	case e.Fault:
 		return signalFailure
-	case e.Exchange.Status == 0 && slices.Contains([]saga.Outcome{saga.OutcomeUnknown, saga.OutcomeParked, saga.OutcomeAbort}, e.Result.Outcome):
+	case e.Exchange.Status == 0 && slices.Contains(inconclusive, e.Result.Outcome):
 		return signalNoResponse
 	default:
 		return signalResponse

@@ -1,0 +1,58 @@
+package outcomes_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/saga"
+)
+
+func TestOutcomes_ReportPendingStepAndTimeout(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	service := newReceiver(t, http.StatusNoContent)
+	b.source("booking", service)
+	b.destination("pay", "booking", `redact: {body: [$.secret]}
+lookup: {url: /find, result: [{succeeded: response.paid}, {pending: response.open}]}
+pending_timeout: 1h
+on_timeout: compensate`)
+	poll := func(pendingFor string, outcome saga.Outcome, body string) {
+		const sql = "UPDATE ebb.steps SET next_attempt_at = now(), first_attempt_at = now() - $1::text::interval"
+		_, err := b.pool.Exec(t.Context(), sql, pendingFor)
+		require.NoError(t, err)
+		b.respond("pay", saga.Do, outcome, http.StatusOK, body)
+	}
+	b.place("booking", "1")
+	b.respond("pay", saga.Do, saga.OutcomePending, http.StatusAccepted, `{"secret":"s3cret"}`)
+	b.relay()
+	b.run()
+	require.Equal(t, []string{"1 RUNNING 1"}, service.await(1))
+	require.Contains(t, service.bodies()[0], `"pay":{"state":"PENDING","status":202,"response":{"secret":"***"}}`)
+
+	redirect := `{"padding":"` + strings.Repeat("x", 5000) + `","url":"https://bank.example"}`
+	poll("1 minute", saga.OutcomePending, redirect)
+	require.Contains(t, b.current("booking", "1"), `"pay":{"state":"PENDING","status":200,"response":`+redirect)
+
+	poll("61 minutes", saga.OutcomePending, "{}")
+	poll("62 minutes", saga.OutcomeRejected, "{}")
+	b.compensate()
+	b.relay()
+	require.Equal(t, []string{"1 RUNNING 1", "1 COMPENSATED 2"}, service.await(2))
+	require.Contains(t, service.bodies()[1], `"canceled":false,"rejectedBy":null,"timedOut":true`)
+}
+
+func TestOf_ReportsKeptCancel(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.source("booking", nil)
+	b.destination("pay", "booking", "pivot: true")
+	id := b.complete("pay", "1")
+	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.sagas SET pending_decision = 'canceled', pending_cancel_version = 2")
+	require.NoError(t, err)
+	require.Contains(t, b.current("booking", "1"), `"kept":false`)
+	require.NoError(t, b.store.KeepPastPivot(t.Context(), id, by))
+	require.Contains(t, b.current("booking", "1"), `"kept":true`)
+}
