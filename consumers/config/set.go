@@ -9,8 +9,7 @@ import (
 )
 
 // CheckSet validates destinations against each other. It reports duplicate names, unknown names in
-// "after" or "from", "from" references to a destination with no event type in common, and cycles.
-// The error is a *Problems.
+// "after" or "from", reads of redacted values, and cycles within an event. The error is a *Problems.
 func CheckSet(specs []*Spec) error {
 	return yamlfile.AsError(checkSet(specs))
 }
@@ -50,16 +49,10 @@ func (c *setChecker) references(s *Spec) {
 			c.add(s, yamlfile.Pos{Line: 1, Column: 1}, message, "delete the other file, or remove renamed_from")
 		}
 	}
-	for _, n := range s.after {
-		c.resolveName(s, n, "after")
-	}
-	for _, n := range s.from {
-		other := c.resolveName(s, n, "from")
-		if other == nil || slices.ContainsFunc(s.EventTypes, other.subscribesTo) {
-			continue
+	for _, d := range s.Dependencies() {
+		if c.byName[d.Name] == nil {
+			c.add(s, d.Pos, fmt.Sprintf("%s refers to unknown destination %q", d.Key, d.Name), yamlfile.DidYouMean(d.Name, c.names))
 		}
-		c.add(s, n.pos, fmt.Sprintf("from refers to %q, which shares no event type with %q", n.name, s.Name),
-			"subscribe both to the same event type, or remove the reference")
 	}
 	for _, r := range s.reads {
 		c.redacted(s, r)
@@ -92,18 +85,42 @@ func (s *Spec) ReadFrom(destination string) []*Ref {
 	return out
 }
 
-func (c *setChecker) resolveName(s *Spec, n named, key string) *Spec {
-	other, ok := c.byName[n.name]
-	if !ok {
-		c.add(s, n.pos, fmt.Sprintf("%s refers to unknown destination %q", key, n.name), yamlfile.DidYouMean(n.name, c.names))
+// Dependency is a reference to another destination.
+type Dependency struct {
+	// Key is "after" or "from".
+	Key  string
+	Name string
+	Pos  yamlfile.Pos
+}
+
+// Dependencies returns the file's references to other destinations.
+func (s *Spec) Dependencies() []Dependency {
+	var out []Dependency
+	for _, n := range s.after {
+		out = append(out, Dependency{"after", n.name, n.pos})
 	}
-	return other
+	for _, n := range s.from {
+		out = append(out, Dependency{"from", n.name, n.pos})
+	}
+	return out
 }
 
 func (s *Spec) subscribesTo(eventType string) bool { return slices.Contains(s.EventTypes, eventType) }
 
-// cycles reports each cycle once, at the destination whose name sorts first.
+// cycles reports each cycle once, at the destination whose name sorts first. Only the destinations of one
+// event can wait for each other, because any other name refers to earlier events.
 func (c *setChecker) cycles(specs []*Spec) {
+	var eventTypes []string
+	for _, s := range specs {
+		eventTypes = append(eventTypes, s.EventTypes...)
+	}
+	slices.Sort(eventTypes)
+	for _, eventType := range slices.Compact(eventTypes) {
+		c.cyclesOf(eventType, specs)
+	}
+}
+
+func (c *setChecker) cyclesOf(eventType string, specs []*Spec) {
 	const (
 		open = 1
 		done = 2
@@ -112,8 +129,8 @@ func (c *setChecker) cycles(specs []*Spec) {
 	var path []string
 	var visit func(name string)
 	visit = func(name string) {
-		s, resolveName := c.byName[name]
-		if !resolveName || state[name] == done {
+		s := c.byName[name]
+		if s == nil || !s.subscribesTo(eventType) || state[name] == done {
 			return
 		}
 		if state[name] == open {
@@ -141,13 +158,16 @@ func (c *setChecker) cycle(names []string) {
 	s := c.byName[cycle[0]]
 	next := cycle[1%len(cycle)]
 	pos := yamlfile.Pos{Line: 1, Column: 1}
-	for _, n := range append(slices.Clone(s.after), s.from...) {
-		if n.name == next {
-			pos = n.pos
+	for _, d := range s.Dependencies() {
+		if d.Name == next {
+			pos = d.Pos
 			break
 		}
 	}
-	c.add(s, pos, "dependency cycle: "+strings.Join(append(cycle, cycle[0]), " after "), "remove one of these dependencies")
+	message := "dependency cycle: " + strings.Join(append(cycle, cycle[0]), " after ")
+	if !slices.ContainsFunc(c.problems, func(p yamlfile.Problem) bool { return p.Message == message }) {
+		c.add(s, pos, message, "remove one of these dependencies")
+	}
 }
 
 // IsTestFile reports whether path names the test cases of a destination file.

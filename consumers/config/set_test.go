@@ -44,11 +44,12 @@ func TestCheckSet(t *testing.T) {
 			map[string]string{"a.yaml": file("a", "E", "when: has(from.bb.x)")},
 			[]string{`a.yaml:5:11: from refers to unknown destination "bb" (allowed: a)`},
 		},
-		"from with no shared event type": {
-			map[string]string{"a.yaml": file("a", "E", "when: has(from.b.x)"), "b.yaml": file("b", "F", "")},
-			[]string{
-				`a.yaml:5:11: from refers to "b", which shares no event type with "a" (subscribe both to the same event type, or remove the reference)`,
-			},
+		"each reads the other's earlier events": {
+			map[string]string{"a.yaml": file("a", "E", "when: has(from.b.x)"), "b.yaml": file("b", "F", "after: a")}, nil,
+		},
+		"cycle in two events": {
+			map[string]string{"a.yaml": file("a", "[E, F]", "after: b"), "b.yaml": file("b", "[E, F]", "after: a")},
+			[]string{`dependency cycle: a after b after a`},
 		},
 		"cycle": {
 			map[string]string{

@@ -169,7 +169,9 @@ func (r testReader) testCase(n *yamlfile.Node, keyPath string, defaults testInpu
 		r.Add(n.Pos, keyPath+" has no event", "add event to the case or to the top level")
 	}
 	for _, p := range in.from.Entries() {
-		c.From[p.Key] = toJSON(p.Value)
+		if p.Value.Kind != yamlfile.Null { // null stands for a destination without a success
+			c.From[p.Key] = toJSON(p.Value)
+		}
 	}
 	for i, item := range r.requiredList(m, keyPath+".calls") {
 		c.Calls = append(c.Calls, r.testCall(item, fmt.Sprintf("%s.calls[%d]", keyPath, i)))

@@ -294,6 +294,13 @@ func (p *planner) conflicts(changes changeSet) map[string]error {
 func (p *planner) problems(changes changeSet) []yamlfile.Problem {
 	after := p.after(changes)
 	problems := duplicates(p.before, after, slices.Collect(maps.Values(p.files)), p.orphans(), p.latest)
+	for _, s := range after {
+		found := CheckDependencies(s, after, p.Sources)
+		// A changed source file can break an unchanged destination. That must not block other changes.
+		if changes[s.Name] != nil || len(found) > len(CheckDependencies(s, p.before, p.Sources)) {
+			problems = append(problems, found...)
+		}
+	}
 	return slices.Concat(problems, undeclaredRenames(p.before, after, p.latest), yamlfile.ProblemsOf("", config.CheckSet(after)))
 }
 
@@ -387,6 +394,9 @@ func (p *planner) entries(next []*sagastore.Version) []Entry {
 			continue
 		default:
 			e.Err = p.refused[s.Name]
+			if e.Err == nil && p.files[s.Name] != nil {
+				e.Warnings = append(e.Warnings, CheckDependencies(s, slices.Collect(maps.Values(p.files)), p.Sources)...)
+			}
 		}
 		entries = append(entries, e)
 	}

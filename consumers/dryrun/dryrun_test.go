@@ -145,6 +145,25 @@ func TestRun_PollCannotReadRedactedValue(t *testing.T) {
 		`result: pending }, { call: poll, request: { url: /charges/hunter22 } } ]`), "no request is sent: parked")
 }
 
+func TestRun_FromSuppliesOrOmitsEarlierResponse(t *testing.T) {
+	t.Parallel()
+	const capture = `{ destination: capture, on: Shipped, base_url: "http://api", idempotent: true, when: has(from.authorize),
+  request: { url: "/payments/{{ from.authorize.id }}/capture" }, result: [ { succeeded: status == 200 } ], undo: none }`
+	const tests = `
+event: {}
+from: { authorize: { id: pi_1 } }
+cases:
+  - { name: authorized, calls: [ { request: { url: /payments/pi_1/capture } } ] }
+  - { name: never authorized, from: { authorize: null }, calls: [ { result: skipped } ] }
+`
+	results, err := dryrun.Run(parse(t, capture), yamlfile.File{Path: "capture.test.yaml", Data: []byte(tests)})
+	require.NoError(t, err)
+	require.Len(t, results, 2)
+	for _, r := range results {
+		require.Empty(t, r.Failures, r.Name)
+	}
+}
+
 func parse(t *testing.T, text string) *config.Spec {
 	t.Helper()
 	s, err := config.Parse("pay.yaml", []byte(text))

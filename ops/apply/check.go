@@ -115,6 +115,9 @@ func (c *checker) checkDestinations(canEncrypt bool) {
 			}
 		}
 	}
+	for _, spec := range specs {
+		c.report(destinations.CheckDependencies(spec, specs, c.known))
+	}
 	if complete {
 		c.checkSubscriptions(specs)
 	}
