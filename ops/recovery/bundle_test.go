@@ -42,6 +42,7 @@ type testBundle struct {
 // external is the state that a database restore does not affect.
 type external struct {
 	order     *sagastore.Event
+	later     []*sagastore.Event // the events between the create and the cancel
 	canceled  bool
 	ledger    []string
 	responses map[string]string      // by idempotency key
@@ -49,6 +50,7 @@ type external struct {
 }
 
 func (e external) clone() external {
+	e.later = slices.Clone(e.later)
 	e.ledger = slices.Clone(e.ledger)
 	e.responses = maps.Clone(e.responses)
 	e.results = maps.Clone(e.results)
@@ -129,7 +131,7 @@ func (b *testBundle) recover(records []*kgo.Record) *Report {
 			require.NoError(b.t, r.addRecord(ctx, out.lost, rec))
 		}
 		require.NoError(b.t, r.restoreDestinations(ctx, out, id))
-		b.ingest()
+		b.ingest(sagastore.Poll{DeferCancels: true})
 		if b.canceled {
 			b.ingestCancel(sagastore.Poll{DeferCancels: true})
 		}
@@ -145,10 +147,14 @@ func (b *testBundle) recover(records []*kgo.Record) *Report {
 }
 
 func (b *testBundle) register(name string, rules saga.Rules) {
+	b.registerOn("OrderCreated", name, rules)
+}
+
+func (b *testBundle) registerOn(eventType, name string, rules saga.Rules) {
 	rules.MaxAttempts = 3
 	_, err := storetest.Add(b.t.Context(), b.store, []sagastore.Destination{{
 		Name: name, Hash: uuid.NewString(), Source: []byte(name), Aggregate: orderKey.Type,
-		EventTypes: []string{"OrderCreated"}, Rules: rules,
+		EventTypes: []string{eventType}, Rules: rules,
 	}})
 	require.NoError(b.t, err)
 }
@@ -163,17 +169,34 @@ func (b *testBundle) create() {
 		Body: []byte(`{"customerId":"c-1"}`),
 	}
 	require.NoError(b.t, b.pool.QueryRow(b.t.Context(), "SELECT clock_timestamp()").Scan(&b.order.CreatedAt))
-	b.ingest()
+	b.ingest(sagastore.Poll{})
 }
 
-func (b *testBundle) ingest() {
+// addEvent ingests a further event with the payload of the create.
+func (b *testBundle) addEvent(eventType string) {
+	e := *b.order
+	e.ID = saga.ID(uuid.Must(uuid.NewV7()))
+	e.Type = eventType
+	e.Version = b.nextVersion()
+	require.NoError(b.t, b.pool.QueryRow(b.t.Context(), "SELECT clock_timestamp()").Scan(&e.CreatedAt))
+	b.later = append(b.later, &e)
+	b.ingest(sagastore.Poll{})
+}
+
+func (b *testBundle) nextVersion() int64 { return int64(2 + len(b.later)) }
+
+// ingest ingests the events before the cancel with the options of poll.
+func (b *testBundle) ingest(poll sagastore.Poll) {
 	if b.order == nil {
 		return
 	}
+	poll.Records = []sagastore.Record{{Event: b.order}}
+	for _, e := range b.later {
+		poll.Records = append(poll.Records, sagastore.Record{Event: e})
+	}
 	for _, dest := range b.destinations() {
-		_, err := b.store.Ingest(b.t.Context(), sagastore.Poll{
-			Reader: sagastore.Reader{Name: dest, Destination: dest}, Records: []sagastore.Record{{Event: b.order}},
-		})
+		poll.Reader = sagastore.Reader{Name: dest, Destination: dest}
+		_, err := b.store.Ingest(b.t.Context(), poll)
 		require.NoError(b.t, err)
 	}
 }
@@ -185,7 +208,7 @@ func (b *testBundle) cancel() {
 
 // ingestCancel ingests the order's cancel event with the options of poll.
 func (b *testBundle) ingestCancel(poll sagastore.Poll) {
-	cancel := &sagastore.Event{ID: saga.ID{15: 2}, Type: "OrderCanceled", Aggregate: orderKey, Version: 2, Body: []byte("{}")}
+	cancel := &sagastore.Event{ID: saga.ID{15: 2}, Type: "OrderCanceled", Aggregate: orderKey, Version: b.nextVersion(), Body: []byte("{}")}
 	poll.Reader = sagastore.Reader{Name: "compensator.order"}
 	poll.Records = []sagastore.Record{{Event: cancel}}
 	_, err := b.store.Ingest(b.t.Context(), poll)

@@ -35,6 +35,12 @@ func (b *testBundle) perform(action string) error {
 		b.register(action, saga.Rules{Idempotency: saga.SameResponse})
 	case "pivot":
 		b.register("billing", saga.Rules{Idempotency: saga.SameResponse, Pivot: true})
+	case "capture":
+		b.registerOn("OrderShipped", action, saga.Rules{Idempotency: saga.SameResponse, Pivot: true, After: []string{"billing"}})
+	case "repeat":
+		b.addEvent("OrderCreated")
+	case "ship":
+		b.addEvent("OrderShipped")
 	case "create":
 		b.create()
 	case "call":
@@ -124,7 +130,7 @@ func (b *testBundle) finish() []string {
 		require.NoError(b.t, b.operate("not-happened", saga.Do))
 		b.drain()
 	}
-	return append(b.query("SELECT state || pending_decision FROM ebb.sagas"), b.ledger...)
+	return append(b.query("SELECT kind || ' ' || state || pending_decision FROM ebb.sagas ORDER BY aggregate_version"), b.ledger...)
 }
 
 // For every pair of backup and crash points, the ledger must end as it would have without a
@@ -152,6 +158,7 @@ func TestRecovery_PreservesLedgerAcrossOperatorActions(t *testing.T) {
 		"billing create call cancel rejected retry call",
 		"billing create call compensate call",
 		"pivot create call cancel keep",
+		"billing+capture create call repeat ship+cancel call keep",
 		"pivot create call cancel compensate call",
 	} {
 		t.Run(script, func(t *testing.T) {
