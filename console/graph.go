@@ -25,14 +25,24 @@ type graph struct {
 
 type graphColumn struct {
 	Nodes []graphNode
-	Edges []string // SVG paths from the previous column
+	Edges []graphEdge // from the previous column
+}
+
+type graphEdge struct {
+	Path string // in SVG
+	// Earlier reports that the dependency is on an earlier event.
+	Earlier bool
 }
 
 // graphNode is a destination or, if Through is set, an edge from that destination that crosses the
 // column.
 type graphNode struct {
 	inspect.DestinationState
-	After   []string
+	After []string
+	// Earlier holds the names in After that refer to earlier events.
+	Earlier []string
+	// On holds the event types. It is empty if all destinations of the source have the same.
+	On      []string
 	Through bool
 }
 
@@ -48,7 +58,7 @@ func graphsOf(s health.Status, latest map[string]*sagastore.Version) []graph {
 	}
 	for _, d := range s.Destinations {
 		if v := latest[d.Name]; v != nil {
-			bySource[v.Aggregate] = append(bySource[v.Aggregate], graphNode{DestinationState: d, After: v.Rules.After})
+			bySource[v.Aggregate] = append(bySource[v.Aggregate], nodeOf(d, latest))
 		}
 	}
 	var out []graph
@@ -59,6 +69,31 @@ func graphsOf(s health.Status, latest map[string]*sagastore.Version) []graph {
 	}
 	slices.SortFunc(out, func(a, b graph) int { return cmp.Compare(a.Source, b.Source) })
 	return out
+}
+
+// nodeOf returns the node of a destination that is in latest.
+func nodeOf(d inspect.DestinationState, latest map[string]*sagastore.Version) graphNode {
+	v := latest[d.Name]
+	n := graphNode{DestinationState: d, After: v.Rules.After}
+	receives := func(eventType string) bool { return slices.Contains(v.EventTypes, eventType) }
+	for _, name := range n.After {
+		if other := latest[name]; other != nil && !other.Removed && !slices.ContainsFunc(other.EventTypes, receives) {
+			n.Earlier = append(n.Earlier, name)
+		}
+	}
+	for _, other := range latest {
+		if other.Aggregate == v.Aggregate && !other.Removed && !slices.Equal(other.EventTypes, v.EventTypes) {
+			n.On = v.EventTypes
+		}
+	}
+	return n
+}
+
+// SpansEvents reports whether a destination depends on an earlier event.
+func (g graph) SpansEvents() bool {
+	return slices.ContainsFunc(g.Columns, func(c graphColumn) bool {
+		return slices.ContainsFunc(c.Edges, func(e graphEdge) bool { return e.Earlier })
+	})
 }
 
 // columnsOf places each node in the first column after all of its dependencies.
@@ -80,7 +115,7 @@ func columnsOf(nodes []graphNode) (columns []graphColumn) {
 				column = append(column, n)
 			}
 		}
-		if len(column) == 0 { // a removed destination with unfinished steps can close a cycle
+		if len(column) == 0 { // an earlier event, or a removed destination with unfinished steps, can close a cycle
 			column = later
 			later = nil
 		}
@@ -105,36 +140,32 @@ func (g *graph) connect() {
 		g.Height = max(g.Height, graphRow*len(c.Nodes))
 	}
 	previous := map[string]int{"": g.Height / 2} // the source
-	origins := func(n graphNode) (ys []int) {
-		for _, name := range append([]string{""}, n.After...) {
-			if y, ok := previous[name]; ok {
-				ys = append(ys, y)
-			}
+	origins := func(n graphNode) []string {
+		return slices.DeleteFunc(append([]string{""}, n.After...), func(name string) bool { return previous[name] == 0 })
+	}
+	meanOrigin := func(n graphNode) int {
+		names := origins(n)
+		sum := 0
+		for _, name := range names {
+			sum += previous[name]
 		}
-		return ys
+		return sum / max(len(names), 1)
 	}
 	for i := range g.Columns {
 		c := &g.Columns[i]
 		placed := map[string]int{}
-		slices.SortStableFunc(c.Nodes, func(a, b graphNode) int { return cmp.Compare(mean(origins(a)), mean(origins(b))) })
+		slices.SortStableFunc(c.Nodes, func(a, b graphNode) int { return cmp.Compare(meanOrigin(a), meanOrigin(b)) })
 		for row, n := range c.Nodes {
 			y := (g.Height-graphRow*len(c.Nodes))/2 + graphRow*row + graphRow/2
 			placed[n.Name] = y
 			for _, from := range origins(n) {
-				path := fmt.Sprintf("M0 %dC20 %[1]d 20 %[2]d 40 %[2]dH%d", from, y, graphGap)
+				path := fmt.Sprintf("M0 %dC20 %[1]d 20 %[2]d 40 %[2]dH%d", previous[from], y, graphGap)
 				if !n.Through {
 					path += "m-6 -4l6 4l-6 4" // arrowhead
 				}
-				c.Edges = append(c.Edges, path)
+				c.Edges = append(c.Edges, graphEdge{Path: path, Earlier: slices.Contains(n.Earlier, from)})
 			}
 		}
 		previous = placed
 	}
-}
-
-func mean(values []int) (sum int) {
-	for _, v := range values {
-		sum += v
-	}
-	return sum / max(len(values), 1)
 }

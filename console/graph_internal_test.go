@@ -51,6 +51,22 @@ func TestGraph_FollowsAfter(t *testing.T) {
 	}
 }
 
+func TestGraph_MarksEarlierEvents(t *testing.T) {
+	t.Parallel()
+	var status health.Status
+	latest := map[string]*sagastore.Version{}
+	for _, d := range []string{"stock placed", "authorize placed stock", "capture shipped authorize"} {
+		f := strings.Fields(d)
+		status.Destinations = append(status.Destinations, inspect.DestinationState{Name: f[0]})
+		latest[f[0]] = &sagastore.Version{Destination: sagastore.Destination{EventTypes: f[1:2], Rules: saga.Rules{After: f[2:]}}}
+	}
+	g := graphsOf(status, latest)[0]
+	require.True(t, g.SpansEvents())
+	require.False(t, g.Columns[1].Edges[0].Earlier)
+	require.True(t, g.Columns[2].Edges[0].Earlier)
+	require.Equal(t, []string{"shipped"}, g.Columns[2].Nodes[0].On)
+}
+
 func TestAxisTop_RoundsUp(t *testing.T) {
 	t.Parallel()
 	for highest, want := range map[float64]float64{0: 2, 1: 2, 3: 4, 9: 10, 10: 10, 21: 30, 401: 600, 72_000: 80_000} {
