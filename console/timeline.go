@@ -48,6 +48,9 @@ const (
 
 func viewOf(s sagastore.SagaView, event inspect.MaskedEvent) sagaView {
 	v := sagaView{SagaView: s, Event: event}
+	if s.IgnoredRepeat {
+		return v
+	}
 	for _, dir := range []saga.Direction{saga.Do, saga.Undo} {
 		steps := slices.DeleteFunc(slices.Clone(s.Steps), func(t sagastore.StepView) bool { return t.Direction != dir.String() })
 		if len(steps) > 0 {

@@ -126,6 +126,20 @@ func TestDo_ClassifiesAndRedactsErrors(t *testing.T) {
 	}
 }
 
+func TestInput_ReadsEarlierEvent(t *testing.T) {
+	t.Parallel()
+	h := &fake{do: func(context.Context) (record, error) { return record{}, nil }}
+	f := setupWithFile(t, h, `{ destination: vault, on: E, handler: go, find: true, input: { id: "{{ from.authorize.id }}" } }`)
+
+	erased := f.Prepare(t.Context(), f.step, map[string]sagastore.Response{"authorize": {Missing: "erased"}})
+	require.Equal(t, saga.OutcomeParked, erased.Outcome)
+	require.Equal(t, saga.ReasonMissingResponse, erased.Code)
+
+	f.step.Content = f.Prepare(t.Context(), f.step, map[string]sagastore.Response{"authorize": {Body: []byte(`{"id":7}`)}}).Content
+	require.Equal(t, saga.OutcomeSucceeded, f.undo(t, f.Attempt(t.Context(), f.step).Undo))
+	require.EqualValues(t, 7, h.undone[0].ID)
+}
+
 func TestUndo_ReceivesExactUnmaskedValues(t *testing.T) {
 	t.Parallel()
 	output := record{ID: 1<<63 - 1, PIN: json.Number("1.10")}

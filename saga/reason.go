@@ -25,6 +25,8 @@ const (
 	ReasonCanceledFirst ReasonCode = "canceled_first"
 	// ReasonRepeated marks a skipped or parked step of a repeated create.
 	ReasonRepeated ReasonCode = "repeated_create"
+	// ReasonMissingResponse marks a parked step that reads an earlier event's response, which is no longer stored.
+	ReasonMissingResponse ReasonCode = "missing_response"
 	// ReasonEffectRemains marks a skipped step; see [Step.EffectRemains].
 	ReasonEffectRemains ReasonCode = "effect_remains"
 	// ReasonUnreadableEvent means that the step's event could not be decoded.

@@ -9,7 +9,7 @@ var (
 	ErrNotSucceeded = errors.New("step has not succeeded or its aggregate has not finished")
 	// ErrHasDependents is returned by Redo if a later step or a step of a later event depends on the
 	// step.
-	ErrHasDependents = errors.New("other steps depend on it")
+	ErrHasDependents = errors.New("a later step or event depends on it")
 	// ErrResendInDoubt is returned by SkipStep for a resend that may have replaced a lost effect with
 	// one that Ebb could not undo.
 	ErrResendInDoubt = errors.New("the resend may have had an effect of its own; resolve it as happened or rejected first")

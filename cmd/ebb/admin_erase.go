@@ -23,7 +23,7 @@ type eraseCmd struct {
 func (eraseCmd) Help() string {
 	return `Removes Ebb's copies of the events, requests, responses and dead letters of a customer or an aggregate. IDs, amounts and
 states are preserved so that totals remain correct. Later events still run, but an erased step can only be undone
-manually. The database role must own the tables.
+manually, and a step that reads its response parks. The database role must own the tables.
 
 The command exits 5 if it skipped an aggregate with unfinished steps, or could not search some events, for example
 because their source has no "customer" key.

@@ -63,7 +63,7 @@ func (c *sagaListCmd) Run(e *env) error {
 	return printList(e, sagas, func(w io.Writer, sagas []sagastore.SagaView) {
 		rows := make([][]string, len(sagas))
 		for i, s := range sagas {
-			blocker := cmp.Or(s.Waits, inspect.DescribeRemainingEffects(s))
+			blocker := cmp.Or(s.Waits, inspect.DescribeRemainingEffects(s), inspect.DescribeLifecycle(s))
 			rows[i] = []string{s.Key().String(), s.EventType, s.State, stepProgress(s.Steps), formatTime(s.CreatedAt), orDash(blocker)}
 		}
 		printTable(w, "sagas", []string{"AGGREGATE", "EVENT", "STATE", "STEPS", "CREATED", "BLOCKER"}, rows)

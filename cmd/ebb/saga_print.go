@@ -27,6 +27,7 @@ func printSagas(w io.Writer, sagas []sagastore.SagaView) {
 			printLine(w, "  ", "attention", s.Attention)
 		}
 		printLine(w, "  ", "reason", s.Reason)
+		printLine(w, "  ", "note", inspect.DescribeLifecycle(s))
 		printLine(w, "  ", "warning", inspect.DescribeRemainingEffects(s))
 		if !slices.ContainsFunc(s.Steps, func(t sagastore.StepView) bool { return t.Waits == s.Waits }) {
 			printLine(w, "  ", "waiting", s.Waits)

@@ -40,6 +40,8 @@ func suggestions(text string) map[string][]suggest.Command {
 		"Keep":                      {suggest.Keep(sagaID)},
 		"Compensate":                {suggest.Compensate(sagaID)},
 		"Retry":                     {suggest.Retry(sagaID, "billing")},
+		"RetrySaga":                 {suggest.RetrySaga(sagaID)},
+		"SkipSaga":                  {suggest.SkipSaga(sagaID)},
 		"RetryHeld":                 {suggest.RetryHeld("billing")},
 		"RetryAll":                  {suggest.RetryAll("billing", text)},
 		"Resolve":                   {suggest.Resolve(text, "billing", "undo", suggest.Skip)},

@@ -27,11 +27,13 @@ var (
 	deadLettersDesc = prometheus.NewDesc("ebb_dead_letters", "Number of dead letters that have not been redriven or dismissed.", nil, nil)
 	sagasDesc       = prometheus.NewDesc("ebb_sagas", "Number of sagas that are in progress (open) or require operator action (attention).",
 		[]string{"state"}, nil)
+	repeatsDesc = prometheus.NewDesc("ebb_repeated_creates", "Number of create events in the past hour that repeated an earlier one.",
+		[]string{"source"}, nil)
 )
 
 // Describe implements prometheus.Collector.
 func (b Backlog) Describe(ch chan<- *prometheus.Desc) {
-	for _, desc := range []*prometheus.Desc{oldestDesc, stepsDesc, deadLettersDesc, sagasDesc} {
+	for _, desc := range []*prometheus.Desc{oldestDesc, stepsDesc, deadLettersDesc, repeatsDesc, sagasDesc} {
 		ch <- desc
 	}
 }
@@ -58,6 +60,13 @@ func (b Backlog) Collect(ch chan<- prometheus.Metric) {
 		gauge(stepsDesc, float64(got.Ready), name, "ready")
 		gauge(stepsDesc, float64(got.Calling), name, "calling")
 		gauge(stepsDesc, float64(got.Parked), name, "parked")
+	}
+	repeats, err := b.Store.CountRepeats(ctx, time.Hour)
+	if err != nil {
+		return
+	}
+	for source, n := range repeats {
+		gauge(repeatsDesc, float64(n), source)
 	}
 	letters, err := b.Store.CountDeadLetters(ctx)
 	if err != nil {

@@ -28,7 +28,7 @@ func TestBacklog_OmitsSagasOnQueryError(t *testing.T) {
 		}
 		return names
 	}
-	require.Contains(t, reported(), "ebb_sagas")
+	require.Subset(t, reported(), []string{"ebb_sagas", "ebb_repeated_creates"})
 	_, err = pool.Exec(t.Context(), "ALTER TABLE ebb.dead_letters RENAME TO elsewhere")
 	require.NoError(t, err)
 	require.NotContains(t, reported(), "ebb_sagas")

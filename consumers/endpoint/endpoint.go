@@ -137,7 +137,7 @@ func (h *HTTP) Prepare(ctx context.Context, c sagastore.Claimed, responses map[s
 	}
 	r := render.Do(s, Input(c, responses))
 	if r.Outcome != 0 {
-		return sagastore.Prepared{Outcome: r.Outcome, Reason: r.Reason}
+		return sagastore.Prepared{Outcome: r.Outcome, Reason: r.Reason, Code: r.Code}
 	}
 	redactor := h.redactor(s)
 	content, err := h.encodeRequest(r.Request, redactor, c, saga.Do)

@@ -65,6 +65,8 @@ type Rendered struct {
 	Outcome saga.Outcome
 	// Reason explains Outcome. It never contains event or response values.
 	Reason string
+	// Code classifies Reason. It is usually empty.
+	Code saga.ReasonCode
 }
 
 func parked(reason string) Rendered { return Rendered{Outcome: saga.OutcomeParked, Reason: reason} }
@@ -77,7 +79,7 @@ func Do(s *config.Spec, in Input) Rendered {
 	}
 	for _, name := range s.Rules.After {
 		if reason := in.Missing[name]; reason != "" && s.ReadsFrom(name) { // even has() would be a guess
-			return parked("cannot read from." + name + ": " + reason)
+			return Rendered{Outcome: saga.OutcomeParked, Reason: "cannot read from." + name + ": " + reason, Code: saga.ReasonMissingResponse}
 		}
 	}
 	return r.route(s)

@@ -40,6 +40,14 @@ func Retry(sagaID, destination string) Command {
 	return command("saga retry", sagaID).withValue("--destination", destination).withReason()
 }
 
+// RetrySaga retries all parked steps of a saga.
+func RetrySaga(sagaID string) Command { return command("saga retry", sagaID).withReason() }
+
+// SkipSaga skips all parked steps of a saga.
+func SkipSaga(sagaID string) Command {
+	return command("saga resolve", sagaID).withVerdict(Skip).withReason()
+}
+
 // RetryAll retries the parked steps of a destination whose reason contains cause.
 func RetryAll(destination, cause string) Command {
 	return command("saga retry").withValue("--destination", destination).withValue("--cause", cause).withReason()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 // selections builds each action's query, which returns the columns of ebb.operation_items from
@@ -38,8 +39,14 @@ func timeBound(t time.Time, unbounded pgtype.InfinityModifier) pgtype.Timestampt
 const sagaSteps = "ebb.steps t JOIN ebb.sagas o ON o.id = t.saga_id JOIN ebb.events e ON e.id = o.id"
 
 // retryQuery also selects a step whose unmatched response is being looked up, which can take hours.
+// It selects a repeated create only by its saga ID or its cause. Otherwise a retry after an outage would
+// charge those orders again.
 func retryQuery(p inspect.Predicate) string {
-	return stepsQuery(`(t.state = 'PARKED' OR t.state = 'RESOLVING' AND t.reason_code = '` + string(saga.ReasonUnmatched) + `')` + p.Steps())
+	condition := `(t.state = 'PARKED' OR t.state = 'RESOLVING' AND t.reason_code = '` + string(saga.ReasonUnmatched) + `')`
+	if p.Target.Saga == (saga.ID{}) && p.Cause == "" {
+		condition += ` AND t.reason_code <> '` + string(saga.ReasonRepeated) + `'`
+	}
+	return stepsQuery(condition + p.Steps())
 }
 
 // resolveQuery omits a dismissed conflict, which can be accepted only on its own.
@@ -79,7 +86,7 @@ WHERE s.kind = 'create' AND s.state IN ('RUNNING', 'COMPLETED') AND created.crea
 	AND (@customer::text[] IS NULL OR created.customer = ANY (@customer))
 	AND EXISTS (SELECT FROM ebb.sagas o JOIN ebb.events e USING (id)
 		WHERE o.aggregate_type = s.aggregate_type AND o.aggregate_id = s.aggregate_id AND o.aggregate_version >= s.aggregate_version
-			AND (o.id = s.id OR o.kind <> 'create')` + p.Sagas() + `)`
+			AND (o.id = s.id OR o.kind <> 'create') AND NOT ` + sagastore.IgnoredRepeatSQL + p.Sagas() + `)`
 }
 
 func replayQuery(p inspect.Predicate) string {
@@ -87,14 +94,14 @@ func replayQuery(p inspect.Predicate) string {
 		subscribedEvents(p) + " AND NOT " + hasReceived
 }
 
-// subscribedEvents selects the events that the destination subscribes to. An event that no
-// destination has received has no saga.
+// subscribedEvents selects the events that the destination subscribes to, except repeated creates. An
+// event that no destination has received has no saga.
 func subscribedEvents(p inspect.Predicate) string {
 	p.Destination = "" // it is the receiver, which has no step yet
 	return `FROM ebb.events e LEFT JOIN ebb.sagas o ON o.id = e.id
 JOIN (SELECT * FROM ebb.destinations WHERE name = @destination ORDER BY version DESC LIMIT 1) AS d ON e.aggregate_type = d.aggregate
 	AND e.type = ANY (d.event_types)
-WHERE coalesce(o.state, 'RUNNING') IN ('RUNNING', 'COMPLETED')` + p.Events()
+WHERE coalesce(o.state, 'RUNNING') IN ('RUNNING', 'COMPLETED') AND o.kind IS DISTINCT FROM 'repeat'` + p.Events()
 }
 
 // hasReceived is the condition that the destination has a step for one of subscribedEvents.

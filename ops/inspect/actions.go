@@ -162,6 +162,8 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step) []
 	}
 	err := a.Clone().RetryAndPark(env, s.ID, t.Dest, t.Dir)
 	switch {
+	case t.Code == saga.ReasonRepeated:
+		retryText = "Sends the repeated create as a change. " + t.Dest + " may then act a second time."
 	case t.NeedsNewKey() && t.Code != saga.ReasonUnmatched:
 		retryText = "Sends a new request with a new idempotency key. Fix the cause first, or the step will be parked again."
 	case t.Pending():
@@ -197,8 +199,8 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step) []
 	if t.HasRejectedResend() && len(out) > 0 && out[0].Action == Retry {
 		out = append(out[1:], out[0]) // it would probably be rejected again
 	}
-	// A superseded event is probably obsolete, and an oversized one can never be sent.
-	if (t.Superseded || t.Code == saga.ReasonEventTooLarge) && !t.InDoubt {
+	// A superseded event is probably obsolete, and one that is oversized or lacks a response can never be sent.
+	if (t.Superseded || t.Code == saga.ReasonEventTooLarge || t.Code == saga.ReasonMissingResponse) && !t.InDoubt {
 		slices.Reverse(out)
 	}
 	return out

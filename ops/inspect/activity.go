@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 // Range is a period that ends now, divided into buckets.
@@ -171,7 +173,7 @@ func (a *Activity) readSagas(ctx context.Context, tx pgx.Tx) (err error) {
 	}
 	// OFFSET forces one lookup per event. ForEachRow returns the error.
 	rows, _ := tx.Query(ctx, "SELECT e.created_at, s.state IN ('COMPLETED', 'COMPENSATED'), coalesce("+latencySQL+", -1) FROM "+events+
-		", LATERAL (SELECT state, outcome_at FROM ebb.sagas WHERE id = e.id OFFSET 0) s", args...)
+		", LATERAL (SELECT state, outcome_at FROM ebb.sagas WHERE id = e.id AND NOT "+sagastore.IgnoredRepeatSQL+" OFFSET 0) s", args...)
 	var at time.Time
 	var finished bool
 	var seconds float64

@@ -39,7 +39,7 @@ func explain(ctx context.Context, db Database, store *sagastore.Store, causes []
 	if err != nil {
 		return err
 	}
-	aggregates, env, err := store.Snapshot(ctx, needingAttention(sagas))
+	aggregates, env, err := store.Snapshot(ctx, needingSnapshot(sagas, before))
 	if err != nil {
 		return err
 	}
@@ -58,8 +58,11 @@ func explain(ctx context.Context, db Database, store *sagastore.Store, causes []
 			return err
 		}
 		if a := aggregates[id]; a != nil {
+			x.aggregate = a
 			x.stored = a.Find(id)
-			x.actions, err = allowedActions(ctx, store, a, env, id)
+		}
+		if x.aggregate != nil && needsAttention(*v) {
+			x.actions, err = allowedActions(ctx, store, x.aggregate, env, id)
 			if err != nil {
 				return err
 			}
@@ -94,14 +97,18 @@ func noCompensator(ctx context.Context, db Database, sagas []sagastore.SagaView)
 	return pgx.CollectExactlyOneRow(rows, pgx.RowTo[bool])
 }
 
-// needingAttention returns the sagas that require operator action.
-func needingAttention(sagas []sagastore.SagaView) (ids []saga.ID) {
+// needingSnapshot returns the sagas that require operator action or may be waiting for an earlier event.
+func needingSnapshot(sagas []sagastore.SagaView, before map[string][]predecessor) (ids []saga.ID) {
 	for _, v := range sagas {
-		if id, err := saga.ParseID(v.ID); err == nil && (v.Attention != "" || slices.ContainsFunc(v.Steps, isParked)) {
+		if id, err := saga.ParseID(v.ID); err == nil && (needsAttention(v) || len(before[v.ID]) > 0) {
 			ids = append(ids, id)
 		}
 	}
 	return ids
+}
+
+func needsAttention(v sagastore.SagaView) bool {
+	return v.Attention != "" || slices.ContainsFunc(v.Steps, isParked)
 }
 
 func isParked(t sagastore.StepView) bool { return t.State == saga.Parked.String() }
@@ -120,10 +127,10 @@ type explainer struct {
 	causes []Cause
 	before []predecessor
 	rules  *saga.Rules // for the step's destination; nil if the version is unknown
-	// stored is the stored saga, and moves are the actions that it allows. Both are set only if the
-	// saga requires operator action.
-	stored  *saga.Saga
-	actions []AvailableAction
+	// stored is the saga in its aggregate. Both are set only for the sagas of needingSnapshot.
+	stored    *saga.Saga
+	aggregate *saga.Aggregate
+	actions   []AvailableAction // set only if the saga requires operator action
 	// noCompensator is true if no process is running to compensate a FAILING saga.
 	noCompensator bool
 }
@@ -256,6 +263,12 @@ func (x *explainer) command(t sagastore.StepView, action Action) string {
 
 // parked returns the suggested command for a parked step.
 func (x *explainer) parked(t sagastore.StepView) string {
+	switch x.storedStep(t).Code {
+	case saga.ReasonRepeated:
+		return suggest.SkipSaga(x.saga.ID).String() + " # to dismiss the repeat; to send it as a change: " + suggest.RetrySaga(x.saga.ID).Code()
+	case saga.ReasonMissingResponse:
+		return x.command(t, Manual) + " # after making the call yourself; if it is not needed: `" + x.command(t, Skip) + "`"
+	}
 	best := x.bestAction(t)
 	if best.Action == Happened {
 		return best.Command + " # if " + t.Destination + " processed the call; otherwise use --not-happened or --rejected" + x.dropResend(t)
@@ -303,7 +316,8 @@ func (x *explainer) dropResend(t sagastore.StepView) string {
 // that needs evidence about each step, such as its response, is suggested only for t.
 func (x *explainer) parkedForAll(t sagastore.StepView) string {
 	step := x.storedStep(t)
-	if step.Code == saga.ReasonCanceledFirst { // each create needs a decision of its own
+	switch step.Code {
+	case saga.ReasonCanceledFirst, saga.ReasonRepeated, saga.ReasonMissingResponse: // each needs a decision of its own
 		return t.Next
 	}
 	resolve := func(v suggest.Verdict) string {
@@ -398,6 +412,9 @@ func (x *explainer) doWaitReason(t sagastore.StepView) (waits, next string) {
 				a.saga, a.version, state, reasonSuffix(a.attention)), why
 		}
 	}
+	if waits, next := x.earlierEventWait(t); waits != "" {
+		return waits, next
+	}
 	if len(x.before) > 0 { // a create waits for the outcome of an earlier create
 		next = suggest.Why(x.before[len(x.before)-1].saga).String()
 	}
@@ -450,7 +467,8 @@ type predecessor struct {
 // predecessorsSQL returns the nearest unfinished sagas before each of the given ones.
 const predecessorsSQL = `SELECT v.id::text, s.id::text, s.aggregate_version, s.state, s.attention,
 	coalesce((SELECT jsonb_object_agg(t.destination, t.state)
-	FROM ebb.steps t WHERE t.saga_id = s.id AND t.direction = 'do' AND t.state NOT IN ('SUCCEEDED', 'SKIPPED', 'REJECTED', 'ABANDONED')), '{}')
+	FROM ebb.steps t WHERE t.saga_id = s.id AND t.direction = 'do' AND NOT t.superseded
+		AND t.state NOT IN ('SUCCEEDED', 'SKIPPED', 'REJECTED', 'ABANDONED')), '{}')
 FROM ebb.sagas v CROSS JOIN LATERAL (
 	SELECT * FROM ebb.sagas s
 	WHERE s.aggregate_type = v.aggregate_type AND s.aggregate_id = v.aggregate_id AND s.aggregate_version < v.aggregate_version

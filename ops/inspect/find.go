@@ -121,12 +121,20 @@ func whyTarget(ctx context.Context, cfg StatusConfig, id string) (Explanation, e
 }
 
 // DecidingSaga returns the saga that determines an aggregate's state: the first waiting saga, or
-// else the latest create if it was compensated, or else the latest saga.
+// else the latest create if it was compensated, or else the latest saga. A repeated create decides only
+// if it alone is waiting.
 func DecidingSaga(sagas []sagastore.SagaView) *sagastore.SagaView {
+	if i := slices.IndexFunc(sagas, func(s sagastore.SagaView) bool { return s.Waits != "" && !isRepeat(s) }); i >= 0 {
+		return &sagas[i]
+	}
 	if i := slices.IndexFunc(sagas, func(s sagastore.SagaView) bool { return s.Waits != "" }); i >= 0 {
 		return &sagas[i]
 	}
-	last := &sagas[len(sagas)-1]
+	end := len(sagas) - 1
+	for end > 0 && isRepeat(sagas[end]) {
+		end--
+	}
+	last := &sagas[end]
 	if create := createOf(*last, sagas); create != nil && isCompensated(*create) {
 		return create
 	}
@@ -148,9 +156,12 @@ func createOf(v sagastore.SagaView, sagas []sagastore.SagaView) *sagastore.SagaV
 }
 
 // subject returns the subject of v's headline: the aggregate, or only v's event if that is
-// compensated while the aggregate stays in effect.
+// a repeat, or is compensated while the aggregate stays in effect.
 func subject(ctx context.Context, cfg StatusConfig, v sagastore.SagaView, sagas []sagastore.SagaView) (_ string, err error) {
 	name := v.Aggregate + " " + v.AggregateID
+	if isRepeat(v) {
+		return "a repeated " + v.EventType + " event of " + name, nil
+	}
 	if state, _ := saga.ParseState(v.State); v.Kind == saga.Create.String() || state != saga.Compensated && !state.BeingCompensated() {
 		return name, nil
 	}
@@ -177,6 +188,9 @@ func WhySagas(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView)
 	a = Explanation{Aggregate: v.Aggregate, AggregateID: v.AggregateID, Next: v.Next, Why: who + " " + outcome(v, sagas)}
 	if remaining := DescribeRemainingEffects(sagas...); remaining != "" {
 		a.Why += "; " + remaining
+	}
+	if lifecycle := DescribeLifecycle(sagas...); lifecycle != "" && !v.IgnoredRepeat {
+		a.Why += "; " + lifecycle
 	}
 	if slices.ContainsFunc(v.Steps, isParked) {
 		if err := a.addOperation(ctx, cfg, v.ID); err != nil {
@@ -208,6 +222,8 @@ func outcome(v sagastore.SagaView, sagas []sagastore.SagaView) string {
 	}
 	state, _ := saga.ParseState(v.State)
 	switch {
+	case v.IgnoredRepeat:
+		return "was ignored"
 	case v.Waits != "" && state.BeingCompensated():
 		return fmt.Sprintf("is being compensated%s and is waiting: %s", parenthesize(v.Reason), v.Waits)
 	case v.Waits != "" && !state.Open() && slices.ContainsFunc(v.Steps, sagastore.StepView.HasConflict):

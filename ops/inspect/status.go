@@ -324,7 +324,7 @@ const sagaStatsSQL = `SELECT count(*), count(*) FILTER (WHERE s.state = 'COMPENS
 	coalesce(percentile_disc('{0.5,0.99}'::float[]) WITHIN GROUP (ORDER BY ` + latencySQL + `), '{0,0}')
 FROM (SELECT id, created_at FROM ebb.events WHERE created_at > statement_timestamp() - interval '1 hour'
 	ORDER BY created_at DESC LIMIT 2000) e
-JOIN ebb.sagas s ON s.id = e.id WHERE s.state IN ('COMPLETED', 'COMPENSATED')`
+JOIN ebb.sagas s ON s.id = e.id WHERE s.state IN ('COMPLETED', 'COMPENSATED') AND NOT ` + sagastore.IgnoredRepeatSQL
 
 func readSagaStats(ctx context.Context, pool *pgxpool.Pool) (o SagaStats, err error) {
 	var latency [2]float64

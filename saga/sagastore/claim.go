@@ -68,6 +68,8 @@ type Prepared struct {
 	// Outcome is the outcome if no request was rendered: OutcomeSkipped, OutcomeRejected or
 	// OutcomeParked. Otherwise it is zero.
 	Outcome saga.Outcome
+	// Code classifies the reason for Outcome.
+	Code saga.ReasonCode
 	// Reason explains Outcome.
 	Reason string
 }
@@ -440,7 +442,8 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 		p := u.prepare(ctx, req, claimed, m.responses)
 		if p.Outcome != 0 {
 			out.Settled++
-			_ = l.agg.Record(u.env, c.saga, req.Destination, req.Direction, epoch, saga.Result{Outcome: p.Outcome, Reason: p.Reason})
+			result := saga.Result{Outcome: p.Outcome, Reason: p.Reason, Code: p.Code}
+			_ = l.agg.Record(u.env, c.saga, req.Destination, req.Direction, epoch, result)
 			return
 		}
 		stored = &request{t.Since, t.SpecVersion, p.Route, p.Content}

@@ -20,13 +20,19 @@ type SagaView struct {
 	Aggregate   string `json:"source"`
 	AggregateID string `json:"aggregateId"`
 	Version     int64  `json:"version"`
-	Kind        string `json:"-"`     // create, change or cancel
+	Kind        string `json:"-"`     // create, change, cancel or repeat
 	State       string `json:"state"` // see saga.State.Report
 	Attention   string `json:"attention,omitempty"`
 	Reason      string `json:"reason,omitempty"`
 	Cause       string `json:"rejectedBy,omitempty"` // destination whose rejection or missing callback triggered compensation
 	// RemainingEffects lists the destinations of the steps whose effect remains.
 	RemainingEffects []string `json:"remainingEffects,omitempty"`
+	// IgnoredRepeat reports that the event repeats a create, and needed neither calls nor an operator.
+	IgnoredRepeat bool `json:"ignoredRepeat,omitempty"`
+	// CancelWaits reports that a cancel of the saga waits for the result of a pivot.
+	CancelWaits bool `json:"cancelWaits,omitempty"`
+	// Kept is the result of saga.Saga.Kept.
+	Kept bool `json:"kept,omitempty"`
 	// Waits explains what an unfinished saga is waiting for, and Next suggests a command. Both are
 	// empty unless requested.
 	Waits     string     `json:"waits,omitempty"`
@@ -79,8 +85,15 @@ type StepView struct {
 func (t StepView) HasConflict() bool { return t.Conflict == saga.ConflictOpen.String() }
 
 const (
+	// cancelWaitsSQL is saga.Aggregate.HasUndecidedCancel for the saga s.
+	cancelWaitsSQL = `state IN ('RUNNING', 'COMPLETED') AND EXISTS (SELECT FROM ebb.cancel_markers m
+	WHERE (m.aggregate_type, m.aggregate_id) = (s.aggregate_type, s.aggregate_id) AND m.version > s.aggregate_version
+		AND NOT EXISTS (SELECT FROM ebb.sagas o WHERE (o.aggregate_type, o.aggregate_id) = (m.aggregate_type, m.aggregate_id)
+			AND o.state IN ('RUNNING', 'COMPLETED') AND o.pending_cancel_version >= m.version))`
 	viewSagas = `SELECT id, event_type, aggregate_type, aggregate_id, aggregate_version, state,
-		attention, reason, cause, created_at, updated_at, kind FROM ebb.sagas `
+		attention, reason, cause, created_at, updated_at, kind, ` + IgnoredRepeatSQL + `, ` + cancelWaitsSQL + `,
+		state IN ('RUNNING', 'COMPLETED') AND pending_cancel_version <> 0 AND pending_decision = ''
+FROM ebb.sagas s `
 	viewSteps = `SELECT saga_id, destination, direction, state, in_doubt, attempt, CASE direction
 		WHEN 'do' THEN seq ELSE 0 END, spec_version, resolution, reason,
 	next_attempt_at, outage, updated_at, conflict, reason_code = '` + string(saga.ReasonEffectRemains) + `',
@@ -124,7 +137,7 @@ func (s *Store) view(ctx context.Context, sql string, args ...any) ([]SagaView, 
 	list, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (v SagaView, err error) {
 		var id saga.ID
 		err = row.Scan((*[16]byte)(&id), &v.EventType, &v.Aggregate, &v.AggregateID, &v.Version, &v.State,
-			&v.Attention, &v.Reason, &v.Cause, &v.CreatedAt, &v.UpdatedAt, &v.Kind)
+			&v.Attention, &v.Reason, &v.Cause, &v.CreatedAt, &v.UpdatedAt, &v.Kind, &v.IgnoredRepeat, &v.CancelWaits, &v.Kept)
 		v.ID = id.String()
 		v.Steps = []StepView{}
 		index[id] = len(ids)

@@ -4,11 +4,35 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/saga"
 )
+
+// IgnoredRepeatSQL is the condition that a row of ebb.sagas is an ignored repeat. Every other repeat has
+// published an outcome. See saga.Saga.IsIgnoredRepeat.
+const IgnoredRepeatSQL = "(kind = 'repeat' AND revision = 0)"
+
+// CountRepeats returns the number of repeated creates that were read in the given period up to now, by source.
+func (s *Store) CountRepeats(ctx context.Context, period time.Duration) (map[string]int64, error) {
+	// ForEachRow returns the error
+	rows, _ := s.pool.Query(ctx, `SELECT aggregate, (SELECT count(*) FROM ebb.sagas
+	WHERE kind = 'repeat' AND aggregate_type = aggregate AND created_at > statement_timestamp() - $1::interval)
+FROM ebb.sources GROUP BY aggregate`, period)
+	counts := map[string]int64{}
+	var source string
+	var n int64
+	_, err := pgx.ForEachRow(rows, []any{&source, &n}, func() error {
+		counts[source] = n
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("count repeated creates: %w", err)
+	}
+	return counts, nil
+}
 
 // markRepeatsSQL turns the creates $1 into repeats. Their steps join the queues, which omit creates.
 const markRepeatsSQL = `WITH repeats AS (

@@ -1,0 +1,87 @@
+package main
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+var undoableSuccess = saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoPinned}
+
+func TestWhy_OrderOfSeveralEvents(t *testing.T) {
+	t.Parallel()
+	c := newWhyFixture(t)
+	c.apply("capture", "OrderShipped", "", saga.Rules{After: []string{"crm"}, Pivot: true})
+	created := c.ingest("crm", schemas.EventOrderCreated, "1", 1)
+	shipped := c.ingest("capture", "OrderShipped", "1", 2)
+	c.requireWhy(shipped.String(), "capture depends on crm, so the earlier OrderCreated event must finish first, and its crm step is READY",
+		"ebb why "+created.String())
+
+	c.call("crm", saga.Do, undoableSuccess)
+	c.cancel("1", 3)
+	c.requireWhy("order/1", "the call to capture is queued; a cancel is waiting for the result of a pivot$", "")
+
+	c.claim("capture", saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "erased", Code: saga.ReasonMissingResponse})
+	c.requireWhy("order/1", "capture requires operator action: erased", "ebb saga resolve "+shipped.String()+" capture --manual")
+	c.requireWhy("order/1", "after the pivot$", "ebb saga resolve "+created.String()+" --keep")
+	c.requireWhy("order/1", "^order 1 completed at .*; kept despite a cancel", "")
+}
+
+func TestWhy_RepeatedCreates(t *testing.T) {
+	t.Parallel()
+	c := newWhyFixture(t)
+	cfg := inspectConfig(testkit.Env(c.pool), c.store)
+	c.apply("stock", schemas.EventOrderCreated, "", saga.Rules{})
+	for _, name := range []string{"crm", "stock"} {
+		c.ingest(name, schemas.EventOrderCreated, "1", 1)
+		c.call(name, saga.Do, undoableSuccess)
+	}
+
+	ignored := c.ingest("crm", schemas.EventOrderCreated, "1", 2)
+	c.requireWhy("order/1", `^order 1 completed at .* \(crm, stock\); a repeated create event was ignored$`, "")
+	c.requireWhy(ignored.String(), "^a repeated OrderCreated event of order 1 was ignored$", "")
+	listed, err := inspect.ListSagas(t.Context(), cfg, inspect.Filter{}, saga.ID{}, 10)
+	require.NoError(t, err)
+	require.Len(t, listed, 1)
+	work, err := inspect.ReadWork(t.Context(), cfg)
+	require.NoError(t, err)
+	require.EqualValues(t, 1, work.Sagas.Finished)
+
+	c.exec(`UPDATE ebb.events SET digest = NULL, body = '{"total":2}' WHERE aggregate_version = 1`)
+	parked := c.ingest("crm", schemas.EventOrderCreated, "1", 3)
+	repeats, err := c.store.CountRepeats(t.Context(), time.Hour)
+	require.NoError(t, err)
+	require.Equal(t, map[string]int64{"order": 2}, repeats)
+
+	preview := func(action bulk.Action, f inspect.Filter) bulk.Plan {
+		plan, err := bulk.Preview(t.Context(), cfg, bulk.Selection{Action: action, Filter: f}, 0, nil)
+		require.NoError(t, err)
+		return plan
+	}
+	require.Zero(t, preview(bulk.Retry, inspect.Filter{Destination: "crm"}).Items, "a retry after an outage must not send a repeat")
+	require.Equal(t, 2, preview(bulk.Retry, inspect.Filter{ID: parked.String()}).Items)
+	c.apply("audit", schemas.EventOrderCreated, "", saga.Rules{})
+	require.Len(t, preview(bulk.Replay, inspect.Filter{ID: "order/1", Destination: "audit"}).Steps, 1, "a backfill omits repeats")
+
+	c.requireWhy("order/1", "^a repeated OrderCreated event of order 1 is waiting: .*with another payload",
+		"ebb saga resolve "+parked.String()+" --skip --reason TEXT # to dismiss the repeat; to send it as a change: `ebb saga retry ")
+	ctx, stop := context.WithCancel(t.Context())
+	var runner sync.WaitGroup
+	defer runner.Wait()
+	defer stop()
+	runner.Go(func() { _ = bulk.New(bulk.Config{Env: testkit.Env(c.pool), Store: c.store, PollInterval: 20 * time.Millisecond}).Run(ctx) })
+	require.Eventually(t, func() bool {
+		v, err := c.store.SagaOf(ctx, parked)
+		return err == nil && v.State == saga.Completed.String() && v.Attention == ""
+	}, time.Minute, 20*time.Millisecond, "one command dismisses all steps of the repeat")
+}
