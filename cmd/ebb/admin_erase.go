@@ -125,6 +125,9 @@ func printErasurePlan(w io.Writer, out eraseResult) {
 	for _, id := range out.DeadLetters {
 		fmt.Fprintf(w, "dead letter %d: %s, which rules out a redrive\n", id, status)
 	}
+	for _, name := range out.Dependents {
+		fmt.Fprintf(w, "warning: %s depends on earlier events; a later step that reads an erased response will park\n", name)
+	}
 	for _, text := range out.Unsearched {
 		fmt.Fprintln(w, "not searched:", escape(text))
 	}

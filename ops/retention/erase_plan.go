@@ -37,6 +37,9 @@ type Plan struct {
 	Mentions int64 `json:"mentions"`
 	// Unsearched describes the data that may belong to the customer but could not be searched.
 	Unsearched []string `json:"unsearched"`
+	// Dependents lists the destinations that depend on earlier events of the aggregates' sources. Their
+	// future steps park if they read an erased response.
+	Dependents []string `json:"dependents,omitempty"`
 
 	all      sources.Set
 	ns       names.Namespace
@@ -260,8 +263,19 @@ func (p *Plan) complete(ctx context.Context, tx pgx.Tx) error {
 	}
 	slices.Sort(p.matched)
 	p.matched = slices.Compact(p.matched)
+	rows, _ := tx.Query(ctx, dependentsSQL, p.matched) // CollectRows returns the error
+	dependents, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	if err != nil {
+		return err
+	}
+	p.Dependents = dependents
 	return nil
 }
+
+// dependentsSQL selects the destinations of the sources $1 that name one which lacks some of their events.
+const dependentsSQL = `WITH latest AS (SELECT DISTINCT ON (name) * FROM ebb.destinations ORDER BY name, version DESC)
+SELECT DISTINCT d.name FROM latest d JOIN latest named ON d.rules -> 'After' ? named.name
+WHERE d.aggregate = ANY ($1) AND NOT d.removed AND NOT d.event_types <@ named.event_types ORDER BY 1`
 
 // addEvents finds the aggregates' events in one scan, because those without a saga have no index.
 func (p *Plan) addEvents(ctx context.Context, tx pgx.Tx) error {

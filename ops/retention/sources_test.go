@@ -239,6 +239,20 @@ func TestErase_SelectsOneSource(t *testing.T) {
 	require.Equal(t, []string{"booking/2"}, left())
 }
 
+func TestErase_NamesDestinationsThatDependOnEarlierEvents(t *testing.T) {
+	t.Parallel()
+	b := setupTeam(t, keyring.Keyring{})
+	b.source("booking", facts)
+	b.deliver(event("booking/1", 1, 7))
+	rules := saga.Rules{After: []string{"booking"}}
+	_, err := storetest.Add(t.Context(), b.store, []sagastore.Destination{
+		{Name: "receipt", Hash: "1", Source: []byte("1"), Aggregate: "booking", EventTypes: []string{"placed"}, Rules: rules},
+		{Name: "capture", Hash: "2", Source: []byte("2"), Aggregate: "booking", EventTypes: []string{"ended"}, Rules: rules},
+	})
+	require.NoError(t, err)
+	require.Equal(t, []string{"capture"}, b.plan(retention.Selection{Customer: "7"}).Dependents)
+}
+
 func TestErase_ReportsWhatItCannotSearch(t *testing.T) {
 	t.Parallel()
 	b := setupTeam(t, keyring.Keyring{})
