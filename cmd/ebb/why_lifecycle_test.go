@@ -79,7 +79,9 @@ func TestWhy_RepeatedCreates(t *testing.T) {
 	var runner sync.WaitGroup
 	defer runner.Wait()
 	defer stop()
-	runner.Go(func() { _ = bulk.New(bulk.Config{Env: testkit.Env(c.pool), Store: c.store, PollInterval: 20 * time.Millisecond}).Run(ctx) })
+	runner.Go(func() {
+		_ = bulk.New(bulk.Config{Env: testkit.Env(c.pool), Store: c.store, PollInterval: 20 * time.Millisecond}).Run(ctx)
+	})
 	require.Eventually(t, func() bool {
 		v, err := c.store.SagaOf(ctx, parked)
 		return err == nil && v.State == saga.Completed.String() && v.Attention == ""
