@@ -126,7 +126,7 @@ func (w *world) published() [maxEvents]publishedKinds {
 func (w *world) checkPublished(s *saga.Saga, e int, sent *publishedKinds) {
 	was := &w.was[e]
 	if s.IsIgnoredRepeat() {
-		if s.Revision != 0 {
+		if s.Revision != 0 && was.revision == 0 { // it may have been overdue while it was still a create
 			w.violate("e%d is an ignored repeat, but has an outcome", e+1)
 		}
 		return

@@ -21,7 +21,7 @@ type checkCmd struct {
 	Event     string            `help:"Sample event payload: JSON, or a file that holds it. Prints the calls of one destination file instead of checking it." placeholder:"JSON|FILE" nonempty:""`
 	EventType string            `help:"Type of the sample event. Defaults to the first event type that the destination subscribes to." placeholder:"TYPE" nonempty:""`
 	From      map[string]string `help:"Response of an upstream destination: JSON, or a file that holds it. Repeatable." mapsep:"none" placeholder:"NAME=JSON|FILE"`
-	Response  []string          `help:"Sample response: '[CALL] STATUS [BODY]', 'callback BODY', or '[CALL] @FILE' with the output of curl -i. CALL is request (the default), poll, lookup, undo, undo.poll or undo.lookup. BODY may be @FILE. Repeatable, in call order." sep:"none" placeholder:"SAMPLE"`
+	Response  []string          `help:"Sample response: '[CALL] STATUS [BODY]', 'callback BODY', or '[CALL] @FILE' with the output of curl -i. CALL is request (the default), poll, lookup, undo, undo.poll or undo.lookup. BODY may be @FILE. 'abort' prints the abort of a pending call. Repeatable, in call order." sep:"none" placeholder:"SAMPLE"`
 }
 
 func (checkCmd) Help() string {
