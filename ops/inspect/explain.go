@@ -196,7 +196,7 @@ func (x *explainer) step(t sagastore.StepView) (waits, next string) {
 		return cause.What, cause.Next
 	case state == saga.Expected:
 		return "the " + t.Destination + " consumer has not read the event yet", ""
-	case x.stored.NextIsAbort(x.storedStep(t)):
+	case x.storedStep(t).Pending() && x.stored.NextIsAbort(x.storedStep(t)):
 		return callName(t) + " is pending and will be aborted" + dueSuffix(t) + reasonSuffix(t.Reason), ""
 	case x.storedStep(t).Pending():
 		return callName(t) + " is pending and will be polled" + dueSuffix(t) + reasonSuffix(t.Reason), ""
