@@ -64,10 +64,13 @@ func TestDestinationAdd_ReferenceExample(t *testing.T) {
 	page, err := os.ReadFile("../../docs/reference/ready-made-destinations.md")
 	require.NoError(t, err)
 	t.Chdir(t.TempDir())
-	command := regexp.MustCompile("```sh\nebb (.*)\n```").FindSubmatch(page)[1]
-	requireExit(t, exitOK, strings.Fields(string(command))...)
-	require.FileExists(t, "consumers/stripe.yaml")
-	require.FileExists(t, "consumers/stripe.test.yaml")
+	for _, command := range regexp.MustCompile("(?m)^ebb (.*)$").FindAllSubmatch(page, -1) {
+		requireExit(t, exitOK, strings.Fields(string(command[1]))...)
+	}
+	for _, name := range []string{"stripe", "stripe-authorize", "stripe-capture", "stripe-refund"} {
+		require.FileExists(t, "consumers/"+name+".yaml")
+		require.FileExists(t, "consumers/"+name+".test.yaml")
+	}
 }
 
 func TestCheck_ExitCodes(t *testing.T) {
@@ -103,7 +106,15 @@ func TestDestinationAdd_WritesTestedFiles(t *testing.T) {
 	_, stderr := requireExit(t, exitNotFound, "destination", "add", "strype")
 	require.Contains(t, stderr, strings.TrimSpace(list))
 
-	stdout, _ := requireExit(t, exitOK, "destination", "add", "stripe-capture", "--aggregate", "example", "--on", "example.created")
+	_, stderr = requireExit(t, exitUsage, "destination", "add", "stripe-refund")
+	require.Contains(t, stderr, "--on is required")
+	_, stderr = requireExit(t, exitUsage, "destination", "add", "stripe-refund", "--on", "example.returned")
+	require.Contains(t, stderr, "stripe-refund depends on stripe-capture; add that template first")
+
+	stdout, _ := requireExit(t, exitOK, "destination", "add", "stripe-capture", "--aggregate", "example", "--on", "example.shipped")
+	require.Contains(t, stdout,
+		"stripe-authorize runs on example.created\nstripe-capture runs on example.shipped\nstripe-capture is a pivot")
+	requireExit(t, exitOK, "destination", "add", "stripe-refund", "--on", "example.returned")
 	require.Contains(t, stdout, "wrote consumers/stripe-authorize.test.yaml")
 	require.Contains(t, stdout, "STRIPE_KEY, EBB_ENCRYPTION_KEY")
 	stdout, _ = requireExit(t, exitOK, "check", "consumers")

@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
@@ -22,12 +24,13 @@ type destinationAddCmd struct {
 	Dir       string   `help:"Directory of destination files." default:"${destinations}" env:"EBB_DESTINATIONS" placeholder:"DIR"`
 	Name      string   `help:"Name of the destination and its files. Defaults to the template name." placeholder:"NAME" nonempty:""`
 	Aggregate string   `help:"Aggregate type to subscribe to. Required unless the project has exactly one source." placeholder:"NAME" nonempty:""`
-	On        []string `help:"Event type to subscribe to. Repeatable." sep:"none" placeholder:"TYPE"`
+	On        []string `help:"Event type to subscribe to. Repeatable. Defaults to the create event." sep:"none" placeholder:"TYPE"`
 }
 
 func (destinationAddCmd) Help() string {
 	return `Writes NAME.yaml and NAME.test.yaml, plus the files of any template that it depends on. Existing files are never
-overwritten. The templates read the fields of an order; edit them for your own events.
+overwritten. --on applies only to the named template: one that is added with it runs on the source's created_by event.
+The templates read the fields of an order; edit them for your own events.
 
 A running Ebb activates a file in its directory within seconds. To edit the file first, write it elsewhere with --dir.
 
@@ -35,6 +38,7 @@ Examples:
 
   ebb destination add
   ebb destination add stripe
+  ebb destination add stripe-capture --on order.shipped
   ebb destination add twilio --dir drafts --name sms --aggregate booking --on booking.placed`
 }
 
@@ -42,6 +46,9 @@ Examples:
 type addedDestination struct {
 	Destination string   `json:"destination"`
 	Files       []string `json:"files"`
+	// Events lists the event types of each destination that was written, and Pivots those that are pivots.
+	Events map[string][]string `json:"events"`
+	Pivots []string            `json:"pivots,omitempty"`
 	// Variables lists the environment variables that the files need.
 	Variables []string `json:"variables"`
 }
@@ -57,11 +64,16 @@ func (c *destinationAddCmd) Run(e *env) error {
 		}
 		return printList(e, all, printTemplates)
 	}
-	aggregate, err := c.aggregate()
+	aggregate, createdBy, err := c.source()
 	if err != nil {
 		return err
 	}
-	selected, err := all.Select(c.Template, catalog.Options{Name: c.Name, Aggregate: aggregate, EventTypes: c.On, Existing: c.existing()})
+	selected, err := all.Select(c.Template, catalog.Options{
+		Name: c.Name, Aggregate: aggregate, EventTypes: c.On, CreatedBy: createdBy, Existing: c.existing(),
+	})
+	if required, ok := errors.AsType[*catalog.EventRequiredError](err); ok {
+		return cmderr.Usage(c.askForEvent(required.Template))
+	}
 	if errors.Is(err, catalog.ErrUnknown) {
 		var list strings.Builder
 		printTemplates(&list, all)
@@ -70,7 +82,9 @@ func (c *destinationAddCmd) Run(e *env) error {
 	if err != nil {
 		return cmderr.Usage(fmt.Errorf("nothing was written to %s: %w", c.Dir, err))
 	}
-	out := addedDestination{Destination: selected[len(selected)-1].Spec.Name, Variables: catalog.Variables(selected)}
+	out := addedDestination{
+		Destination: selected[len(selected)-1].Spec.Name, Events: map[string][]string{}, Variables: catalog.Variables(selected),
+	}
 	var files []project.File
 	for _, t := range selected { // dependencies come first, so a watcher never sees an incomplete set
 		path := filepath.Join(c.Dir, t.Name)
@@ -78,6 +92,10 @@ func (c *destinationAddCmd) Run(e *env) error {
 			project.WithModeline(project.File{Path: path + ".yaml", Text: t.Spec.Source}, "destination"),
 			project.WithModeline(project.File{Path: path + ".test.yaml", Text: t.Tests}, "test"))
 		out.Files = append(out.Files, path+".yaml", path+".test.yaml")
+		out.Events[t.Spec.Name] = t.Spec.EventTypes
+		if t.Spec.Rules.Pivot {
+			out.Pivots = append(out.Pivots, t.Spec.Name)
+		}
 	}
 	if err := project.Create(files); err != nil {
 		return err
@@ -85,32 +103,41 @@ func (c *destinationAddCmd) Run(e *env) error {
 	return printOne(e, out, c.print)
 }
 
-// aggregate returns --aggregate, or else the project's only source. The new file names it either
-// way, so that it stays valid when a second source is added.
-func (c *destinationAddCmd) aggregate() (string, error) {
-	if c.Aggregate != "" {
-		return c.Aggregate, nil
+// askForEvent explains how to name the event of a template, which is the requested one or its dependency.
+func (c *destinationAddCmd) askForEvent(template string) error {
+	if template == c.Template {
+		return fmt.Errorf("--on is required, because %s does not run on the create event", template)
 	}
+	return fmt.Errorf("nothing was written to %s: %s depends on %s; add that template first, with its own event as --on",
+		c.Dir, c.Template, template)
+}
+
+// source returns --aggregate, or else the project's only source, and its create events if its file
+// lists them. The new file names the source either way, so that it stays valid when a second one is added.
+func (c *destinationAddCmd) source() (aggregate string, createdBy []string, err error) {
 	set, err := apply.ReadSources(projectSources(c.Sources))
+	if c.Aggregate != "" { // its file may not exist yet, and others may be invalid
+		return c.Aggregate, set.Get(c.Aggregate).CreatedBy, nil
+	}
 	if err != nil {
-		return "", cmderr.Usage(fmt.Errorf("--aggregate is required, because the source files cannot be used: %w", err))
+		return "", nil, cmderr.Usage(fmt.Errorf("--aggregate is required, because the source files cannot be used: %w", err))
 	}
 	names := set.Names()
 	if len(names) != 1 {
-		return "", cmderr.Usage(fmt.Errorf("--aggregate is required, because %s has %d sources", c.Sources, len(names)))
+		return "", nil, cmderr.Usage(fmt.Errorf("--aggregate is required, because %s has %d sources", c.Sources, len(names)))
 	}
-	return names[0], nil
+	return names[0], set.Get(names[0]).CreatedBy, nil
 }
 
-// existing returns the names of the valid destinations in the directory, which may not exist yet.
-func (c *destinationAddCmd) existing() (names []string) {
+// existing returns the valid destinations in the directory, which may not exist yet.
+func (c *destinationAddCmd) existing() (specs []*config.Spec) {
 	files, _ := yamlfile.ReadDir(c.Dir)
 	for _, f := range files {
 		if s, err := config.Parse(f.Path, f.Data); err == nil {
-			names = append(names, s.Name)
+			specs = append(specs, s)
 		}
 	}
-	return names
+	return specs
 }
 
 func printTemplates(w io.Writer, templates []catalog.Template) {
@@ -123,6 +150,12 @@ func printTemplates(w io.Writer, templates []catalog.Template) {
 
 func (c *destinationAddCmd) print(w io.Writer, d addedDestination) {
 	fmt.Fprintf(w, "wrote %s\n", strings.Join(d.Files, "\nwrote "))
+	for _, name := range slices.Sorted(maps.Keys(d.Events)) {
+		fmt.Fprintf(w, "%s runs on %s\n", name, strings.Join(d.Events[name], ", "))
+	}
+	for _, name := range d.Pivots {
+		fmt.Fprintf(w, "%s is a pivot: once it has succeeded, a cancel undoes nothing on its own\n", name)
+	}
 	fmt.Fprintf(w, "next: review the files, then run %s\n", suggest.Check().Destinations(c.Dir).Code())
 	if len(d.Variables) > 0 {
 		fmt.Fprintf(w, "next: set %s, then start or restart Ebb\n", strings.Join(d.Variables, ", "))

@@ -6,6 +6,8 @@
 # Adyen reports pending payments, failed captures and all reversals only by webhook. Your webhook
 # handler verifies each NotificationRequestItem and delivers it to Ebb. Its merchantReference is the
 # idempotency key.
+#
+# An abort needs a poll, which Adyen does not offer, so a cancel waits for the webhook of a pending payment.
 destination: adyen
 on: OrderCreated
 base_url: "${env:ADYEN_URL}"

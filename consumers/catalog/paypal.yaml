@@ -12,7 +12,8 @@ auth:
     client_secret: "${env:PAYPAL_CLIENT_SECRET}"
 # PayPal cannot search for an order, so a call that is still in doubt after this window parks.
 idempotent: { window: 6h }
-pending_timeout: 240h # an eCheck takes days to clear
+# An eCheck takes days to clear. PayPal cannot abort a pending payment, so a cancel waits for its result.
+pending_timeout: 240h
 redact: { body: [$.payer, $.payment_source, $..shipping] }
 when: event.totalAmount > 0
 request:
@@ -61,7 +62,7 @@ undo:
   method: POST
   url: /v2/payments/captures/{{ response.purchase_units[0].payments.captures[0].id }}/refund
   headers: { PayPal-Request-Id: "{{ key }}" }
-  body: {} # a full refund
+  body: {} # without an amount, PayPal refunds what remains
   result:
     - unknown: status == 409
     # The other refund may still fail. There is no ID to poll, so the lookup decides.

@@ -1,12 +1,15 @@
 package catalog_test
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 	"testing/fstest"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/consumers/catalog"
+	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/dryrun"
 	"github.com/ebbline/ebb/internal/yamlfile"
 )
@@ -16,11 +19,16 @@ func TestTemplates_PassTheirTests(t *testing.T) {
 	all, err := catalog.Load(catalog.Files)
 	require.NoError(t, err)
 	for _, template := range all {
-		cases, err := dryrun.Run(template.Spec, yamlfile.File{Path: template.Name + ".test.yaml", Data: template.Tests})
-		require.NoError(t, err)
-		for _, c := range cases {
-			require.Empty(t, c.Failures, "run `ebb check consumers/catalog/%s`", c.File)
-		}
+		requirePassingTests(t, template)
+	}
+}
+
+func requirePassingTests(t *testing.T, template catalog.Template) {
+	t.Helper()
+	cases, err := dryrun.Run(template.Spec, yamlfile.File{Path: template.Name + ".test.yaml", Data: template.Tests})
+	require.NoError(t, err)
+	for _, c := range cases {
+		require.Empty(t, c.Failures, "run `ebb check consumers/catalog/%s`", c.File)
 	}
 }
 
@@ -31,14 +39,86 @@ func TestSelect_AdaptsEveryTemplate(t *testing.T) {
 	require.NotEmpty(t, all)
 	for _, template := range all {
 		require.Equal(t, "# "+template.Summary, string(template.Spec.Source[:2+len(template.Summary)]), "the first line is the summary")
-		selected, err := all.Select(template.Name, catalog.Options{Name: "mine", Aggregate: "booking", EventTypes: []string{"a: b", "c"}})
+		selected, err := all.Select(template.Name, catalog.Options{
+			Name: "mine", Aggregate: "booking", EventTypes: []string{"a: b", "c"}, Existing: existing(template.Spec.Rules.After...),
+		})
 		require.NoError(t, err)
-		require.Len(t, selected, 1+len(template.Spec.Rules.After))
-		for i, s := range selected {
-			require.Equal(t, i == len(selected)-1, s.Name == "mine" && s.Spec.Name == "mine")
-			require.Equal(t, "booking", s.Spec.Aggregate)
-			require.Equal(t, []string{"a: b", "c"}, s.Spec.EventTypes)
-		}
+		require.Len(t, selected, 1)
+		require.Equal(t, "mine", selected[0].Name)
+		require.Equal(t, "mine", selected[0].Spec.Name)
+		require.Equal(t, "booking", selected[0].Spec.Aggregate)
+		require.Equal(t, []string{"a: b", "c"}, selected[0].Spec.EventTypes)
+	}
+}
+
+// existing returns destinations that run on the event "placed".
+func existing(names ...string) []*config.Spec {
+	var specs []*config.Spec
+	for _, name := range names {
+		specs = append(specs, &config.Spec{Name: name, EventTypes: []string{"placed"}})
+	}
+	return specs
+}
+
+func TestSelect_ChoosesEvents(t *testing.T) {
+	t.Parallel()
+	all, err := catalog.Load(catalog.Files)
+	require.NoError(t, err)
+	const authorize = "stripe-authorize on [placed] after []"
+	for name, c := range map[string]struct {
+		template, on, createdBy string
+		existing                []*config.Spec
+		want                    []string
+		needsEvent              string
+	}{
+		"a later capture leaves its authorization on the create": {
+			template: "stripe-capture", on: "shipped", createdBy: "placed",
+			want: []string{authorize, "stripe-capture on [shipped] after [stripe-authorize] pivot"},
+		},
+		"a later capture leaves an existing authorization alone": {
+			template: "stripe-capture", on: "shipped", existing: existing("stripe-authorize"),
+			want: []string{"stripe-capture on [shipped] after [stripe-authorize] pivot"},
+		},
+		"the create is the default": {
+			template: "stripe-capture", createdBy: "placed",
+			want: []string{authorize, "stripe-capture on [placed] after [stripe-authorize]"},
+		},
+		"a capture defaults to the event of its authorization": {
+			template: "stripe-capture", createdBy: "drafted", existing: existing("stripe-authorize"),
+			want: []string{"stripe-capture on [placed] after [stripe-authorize]"},
+		},
+		"a refund follows the capture": {
+			template: "stripe-refund", on: "returned", existing: existing("stripe", "stripe-capture"),
+			want: []string{"stripe-refund on [returned] after [stripe-capture]"},
+		},
+		"a refund follows the charge if there is no capture": {
+			template: "stripe-refund", on: "returned", existing: existing("stripe"),
+			want: []string{"stripe-refund on [returned] after [stripe]"},
+		},
+		"the create is unknown":        {template: "stripe-capture", on: "shipped", needsEvent: "stripe-authorize"},
+		"a refund has no default":      {template: "stripe-refund", createdBy: "placed", needsEvent: "stripe-refund"},
+		"a refund never adds a charge": {template: "stripe-refund", on: "returned", createdBy: "placed", needsEvent: "stripe-capture"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			selected, err := all.Select(c.template, catalog.Options{
+				EventTypes: strings.Fields(c.on), CreatedBy: strings.Fields(c.createdBy), Existing: c.existing,
+			})
+			if c.needsEvent != "" {
+				require.Equal(t, &catalog.EventRequiredError{Template: c.needsEvent}, err)
+				return
+			}
+			require.NoError(t, err)
+			var got []string
+			for _, template := range selected {
+				requirePassingTests(t, template)
+				summary := fmt.Sprint(template.Name, " on ", template.Spec.EventTypes, " after ", template.Spec.Rules.After)
+				if template.Spec.Rules.Pivot {
+					summary += " pivot"
+				}
+				got = append(got, summary)
+			}
+			require.Equal(t, c.want, got)
+		})
 	}
 }
 
@@ -47,7 +127,7 @@ func TestSelect_AddsOnlyMissingDependencies(t *testing.T) {
 	files := fstest.MapFS{}
 	for name, after := range map[string]string{"a": "[]", "b": "a", "c": "[a, b]"} {
 		files[name+".test.yaml"] = &fstest.MapFile{}
-		files[name+".yaml"] = &fstest.MapFile{Data: []byte("# Uses ${env:COMMENT}\ndestination: " + name + "\non: E\nafter: " + after +
+		files[name+".yaml"] = &fstest.MapFile{Data: []byte("# Uses ${env:COMMENT}\ndestination: " + name + "\non: OrderCreated\nafter: " + after +
 			"\nbase_url: ${env:URL} # or ${env:OTHER}\nauth: { bearer: '${env:KEY_" + name + "}' }\nrequest: { url: /a }\nundo: none\n" +
 			"result: [ { succeeded: status == 200 } ]\n")}
 	}
@@ -57,10 +137,10 @@ func TestSelect_AddsOnlyMissingDependencies(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []string{"URL", "KEY_a", "KEY_b", "KEY_c"}, catalog.Variables(selected))
 	require.Len(t, selected, 3)
-	selected, err = all.Select("c", catalog.Options{Existing: []string{"a"}})
+	selected, err = all.Select("c", catalog.Options{Existing: existing("a")})
 	require.NoError(t, err)
 	require.Equal(t, []string{"URL", "KEY_b", "KEY_c"}, catalog.Variables(selected))
-	_, err = all.Select("c", catalog.Options{Existing: []string{"c"}})
+	_, err = all.Select("c", catalog.Options{Existing: existing("c")})
 	require.ErrorContains(t, err, "destination c already exists")
 	_, err = all.Select("c", catalog.Options{Name: "../c"})
 	require.ErrorContains(t, err, "invalid name")

@@ -1,4 +1,4 @@
-event: { orderId: 1001, totalAmount: 99.90, currency: USD }
+event: { orderId: 1001 }
 from: { stripe-authorize: { id: pi_1, status: requires_capture } }
 cases:
   - name: captured, then refunded
@@ -25,18 +25,26 @@ cases:
         response: { body: { type: refund.failed, data: { object: { id: re_1, status: failed } } } }
         result: rejected
 
-  - name: already refunded
+  - name: already refunded, such as by several returns
     calls:
       - { response: { status: 200, body: { id: pi_1, status: succeeded } }, result: succeeded }
       - { call: undo, response: { status: 400, body: { error: { code: charge_already_refunded } } }, result: pending }
       - call: undo.lookup
-        request: { url: /v1/refunds, query: { payment_intent: pi_1, limit: "100" } }
-        response: { status: 200, body: { data: [&part { id: re_2, amount: 990, status: succeeded }, { id: re_1, amount: 9000, status: pending }] } }
+        request: { url: /v1/refunds, query: { payment_intent: pi_1, limit: "100", "expand[]": data.charge } }
+        response:
+          status: 200
+          body:
+            data:
+              - &part { id: re_2, amount: 990, status: succeeded, charge: &charge { amount_captured: 9990 } }
+              - { id: re_1, amount: 9000, status: pending }
         result: pending
       - { call: undo.lookup, response: { status: 200, body: { data: [*part, { id: re_1, amount: 9000, status: failed }] } }, result: rejected }
       - { call: undo.lookup, response: { status: 200, body: { data: [*part] } }, result: not_found }
+      - { call: undo.lookup, response: { status: 200, body: { data: [] } }, result: not_found }
       - call: undo.lookup
-        response: { status: 200, body: { data: [{ id: re_3, amount: 9000, status: succeeded }, *part, { id: re_1, amount: 9000, status: failed }] } }
+        response:
+          status: 200
+          body: { data: [{ id: re_3, amount: 9000, status: succeeded, charge: *charge }, *part, { id: re_1, amount: 9000, status: failed }] }
         result: succeeded
 
   - name: responses
@@ -53,6 +61,10 @@ cases:
         result: parked
       - { response: { status: 409, body: { error: { code: idempotency_key_in_use } } }, result: unknown }
       - { response: { status: 400, body: { error: { type: idempotency_error } } }, result: unknown }
+
+  - name: a free order
+    event: { totalAmount: 0 }
+    calls: [{ result: skipped }]
 
   - name: lost response
     calls:

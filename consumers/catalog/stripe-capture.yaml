@@ -3,6 +3,9 @@
 # Checked against stripe-mock and localstripe. It has not been run against the live service.
 # STRIPE_URL is https://api.stripe.com.
 #
+# This can run on the authorization's event or on a later one, such as the shipment. A card authorization
+# usually expires after 7 days. The capture is then rejected, and your service must collect the payment.
+#
 # A refund can fail after it has succeeded, which Stripe reports only by webhook. Your webhook handler
 # verifies each refund.updated and refund.failed event and delivers it to Ebb by the refund's ID.
 # If several refunds made outside Ebb cover a payment, Ebb may know only one of them. It answers the
@@ -10,12 +13,16 @@
 destination: stripe-capture
 on: OrderCreated
 after: [stripe-authorize] # add the destinations that must succeed before the customer pays
+# With true, a cancel after the capture undoes nothing on its own: it follows the source's cancel_after_pivot.
+# Use that if the goods have shipped by now. With false, a cancel refunds the payment.
+pivot: false
 base_url: "${env:STRIPE_URL}"
 auth: { bearer: "${env:STRIPE_KEY}" }
 headers: { Stripe-Version: 2026-08-26.dahlia }
 idempotent: { window: 24h, same_response: true }
 redact: { body: [$..client_secret, $..billing_details] }
-when: event.totalAmount > 0
+# A free order has no authorization. Any other order without one parks, because it has not been paid.
+when: "!has(event.totalAmount) || event.totalAmount > 0"
 request:
   url: /v1/payment_intents/{{ from["stripe-authorize"].id }}/capture
   form: {} # the full amount
@@ -45,7 +52,7 @@ lookup:
 undo:
   method: POST
   url: /v1/refunds
-  form: { payment_intent: "{{ response.id }}" }
+  form: { payment_intent: "{{ response.id }}" } # without an amount, Stripe refunds what remains
   result:
     - unknown: status == 409
     # The other refund may still fail. There is no ID to poll, so the lookup decides.
@@ -61,11 +68,11 @@ undo:
       - rejected: response.status in ["failed", "canceled"]
   lookup:
     url: /v1/refunds
-    query: { payment_intent: "{{ response.id }}", limit: 100 }
+    query: { payment_intent: "{{ response.id }}", limit: 100, "expand[]": data.charge }
     # If the refunds cover the payment, an unfinished one or else the latest. Otherwise, a failed one.
     record: >-
-      sum(response.data.filter(r, !(r.status in ["failed", "canceled"])).map(r, r.amount))
-        >= minor(event.totalAmount, event.currency, {'ISK': 2, 'MGA': 0, 'UGX': 2})
+      size(response.data) > 0 &&
+        sum(response.data.filter(r, !(r.status in ["failed", "canceled"])).map(r, r.amount)) >= response.data[0].charge.amount_captured
       ? response.data.filter(r, r.status in ["pending", "requires_action"]).first()
         .or(response.data.filter(r, r.status == "succeeded").first())
       : response.data.filter(r, r.status in ["failed", "canceled"]).first()

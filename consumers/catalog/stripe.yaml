@@ -56,7 +56,7 @@ lookup:
 undo:
   method: POST
   url: /v1/refunds
-  form: { payment_intent: "{{ response.id }}" }
+  form: { payment_intent: "{{ response.id }}" } # without an amount, Stripe refunds what remains
   result:
     - unknown: status == 409
     # The other refund may still fail. There is no ID to poll, so the lookup decides.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -34,7 +35,7 @@ var (
 	kwd = price{"KWD", "2.460", "1.230", "2460", "1230"}
 )
 
-// sample is an OrderCreated event.
+// sample is an OrderCreated event, which also has the fields of a return of one mug.
 type sample struct {
 	price
 	lines bool
@@ -47,12 +48,13 @@ func (s sample) json() []byte {
 	}
 	return fmt.Appendf(nil, `{
 		"orderId": 1001, "customerId": "customer-1", "totalAmount": %s, "currency": %q, "shippingType": "domestic", "lines": [%s],
+		"refundAmount": %s,
 		"metadata": {
 			"stripeCustomer": "cus_1", "stripePaymentMethod": "pm_1", "paypalVaultId": "vault-1", "adyenPaymentMethod": "token-1",
 			"phone": "+15555550100", "name": "Augusta Ada King-Noel, Countess of Lovelace", "street": "2 Oak Ave", "city": "Austin",
 			"state": "TX", "postalCode": "78701", "weightLbs": "2.5"
 		}
-	}`, s.total, s.currency, lines)
+	}`, s.total, s.currency, lines, s.unit)
 }
 
 // eachSample runs a subtest for each price, with and without line items.
@@ -78,9 +80,10 @@ func newStep(t *testing.T, file string, env map[string]string, event sample) *st
 	lookup := config.Lookup{Env: func(name string) (string, bool) { value, ok := env[name]; return value, ok }}
 	sender := httpcall.NewSender(httpcall.FromSpec(spec, lookup, slog.New(slog.DiscardHandler)))
 	t.Cleanup(sender.Close)
+	payment := response(fmt.Sprintf(`{"id": "pi_1", "currency": %q}`, strings.ToLower(event.currency)))
 	return &step{t, spec, sender, render.Input{
 		Event: event.json(), EventID: uuid.NewString(), EventType: "OrderCreated", AggregateID: "1001", Key: uuid.NewString(),
-		CreatedAt: time.Now(), Responses: map[string]render.Response{"stripe-authorize": response(`{"id": "pi_1"}`)},
+		CreatedAt: time.Now(), Responses: map[string]render.Response{"stripe-authorize": payment, "stripe-capture": payment},
 	}}
 }
 

@@ -228,16 +228,23 @@ func (s *shop) call(t *testing.T, method, path string, form url.Values, out any)
 func (s *shop) run(t *testing.T, name, card, rejectedBy string, check func(*testing.T, order)) {
 	t.Run(name, func(t *testing.T) {
 		t.Parallel()
-		var method struct{ ID string }
-		s.call(t, http.MethodPost, "/v1/payment_methods", url.Values{
-			"type": {"card"}, "card[number]": {card}, "card[exp_month]": {"12"}, "card[exp_year]": {"2099"}, "card[cvc]": {"123"},
-		}, &method)
+		method := s.saveCard(t, card)
 		orders := s.ebb.Orders().For(t)
-		id := orders.Create("order-"+method.ID, harness.Order{
-			Customer: rejectedBy, Amount: "99.90", Metadata: map[string]string{"stripePaymentMethod": method.ID},
+		id := orders.Create("order-"+method, harness.Order{
+			Customer: rejectedBy, Amount: "99.90", Metadata: map[string]string{"stripePaymentMethod": method},
 		})
 		check(t, order{s, orders, id})
 	})
+}
+
+// saveCard returns the ID of a new payment method.
+func (s *shop) saveCard(t *testing.T, number string) string {
+	t.Helper()
+	var method struct{ ID string }
+	s.call(t, http.MethodPost, "/v1/payment_methods", url.Values{
+		"type": {"card"}, "card[number]": {number}, "card[exp_month]": {"12"}, "card[exp_year]": {"2099"}, "card[cvc]": {"123"},
+	}, &method)
+	return method.ID
 }
 
 type order struct {

@@ -45,6 +45,13 @@ func TestStripeMock(t *testing.T) {
 		all := newStep(t, shipped(t, "stripe-capture"), env, sample{price: usd}).requireValid(`{"id": "pi_1"}`, `{"id": "re_1"}`)
 		require.ElementsMatch(t, []string{"request", "poll", "lookup", "undo", "undo.poll", "undo.lookup"}, slices.Collect(maps.Keys(all)))
 	})
+	for _, p := range prices {
+		t.Run("stripe-refund "+p.currency, func(t *testing.T) {
+			all := newStep(t, shipped(t, "stripe-refund"), env, sample{price: p}).requireValid(`{"id": "re_1"}`, "")
+			require.ElementsMatch(t, []string{"request", "poll", "lookup"}, slices.Collect(maps.Keys(all)))
+			require.Equal(t, p.unitMinor, field(t, all["request"].Body, "amount"))
+		})
+	}
 	for name, change := range map[string][2]string{
 		"decimal amount":    {"minor(event.totalAmount, event.currency, {'ISK': 2, 'MGA': 0, 'UGX': 2})", "event.totalAmount"},
 		"unknown parameter": {"unit_cost:", "unit_price:"},
