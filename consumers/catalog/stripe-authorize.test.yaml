@@ -18,7 +18,8 @@ cases:
             metadata: { order_id: 1001, ebb_key: test-key }
         response: { status: 200, body: { id: pi_1, status: requires_action } }
         result: pending
-      - { call: poll, response: { status: 200, body: { id: pi_1, status: requires_payment_method } }, result: rejected }
+      - { call: poll, response: { status: 200, body: { id: pi_1, status: requires_payment_method } }, result: pending }
+      - { call: poll, response: { status: 200, body: { id: pi_1, status: requires_confirmation } }, result: pending }
       - call: poll
         request: { url: /v1/payment_intents/pi_1 }
         response: { status: 200, body: { id: pi_1, status: requires_capture } }
@@ -48,6 +49,12 @@ cases:
       - call: undo.lookup # the funds are still held
         response: { status: 200, body: { id: pi_1, status: requires_capture, latest_charge: { refunded: false } } }
         result: not_found
+
+  - name: abandoned
+    calls:
+      - { response: { status: 200, body: { id: pi_1, status: requires_action } }, result: pending }
+      - { call: abort, request: { method: POST, url: /v1/payment_intents/pi_1/cancel } }
+      - { call: poll, response: { status: 200, body: { id: pi_1, status: canceled } }, result: rejected }
 
   - name: responses
     calls:

@@ -9,6 +9,10 @@ auth: { bearer: "${env:STRIPE_KEY}" }
 headers: { Stripe-Version: 2026-08-26.dahlia }
 idempotent: { window: 24h, same_response: true }
 redact: { body: [$..client_secret, $..billing_details] }
+# How long the customer has to finish paying. Ebb then cancels the payment and compensates the order.
+# To have an operator decide instead, remove on_timeout.
+pending_timeout: 30m
+on_timeout: compensate
 when: event.totalAmount > 0
 request:
   url: /v1/payment_intents
@@ -41,8 +45,14 @@ poll:
   url: /v1/payment_intents/{{ response.id }}
   result: &payment-states
     - succeeded: response.status in ["requires_capture", "succeeded"] # a lookup may find it captured
-    - pending: response.status in ["processing", "requires_action"]
-    - rejected: response.status in ["requires_payment_method", "canceled"]
+    # After a failed attempt, the customer can still pay, such as with another card.
+    - pending: response.status in ["processing", "requires_action", "requires_payment_method", "requires_confirmation"]
+    - rejected: response.status == "canceled"
+# Compensation sends this before each poll. This also voids an authorization that has just succeeded.
+abort:
+  method: POST
+  url: /v1/payment_intents/{{ response.id }}/cancel
+  form: {}
 lookup:
   url: /v1/payment_intents/search
   query: { query: "metadata['ebb_key']:'{{ key }}'" }

@@ -17,7 +17,8 @@ cases:
             metadata: { order_id: 1001, ebb_key: test-key }
         response: { status: 200, body: { id: pi_1, status: requires_action } }
         result: pending
-      - { call: poll, response: { status: 200, body: { id: pi_1, status: requires_payment_method } }, result: rejected }
+      - { call: poll, response: { status: 200, body: { id: pi_1, status: requires_payment_method } }, result: pending }
+      - { call: poll, response: { status: 200, body: { id: pi_1, status: requires_confirmation } }, result: pending }
       - call: poll
         request: { url: /v1/payment_intents/pi_1 }
         response: { status: 200, body: { id: pi_1, status: succeeded } }
@@ -50,6 +51,12 @@ cases:
       - call: undo.lookup
         response: { status: 200, body: { data: [{ id: re_3, amount: 9000, status: succeeded }, *part, { id: re_1, amount: 9000, status: failed }] } }
         result: succeeded
+
+  - name: abandoned
+    calls:
+      - { response: { status: 200, body: { id: pi_1, status: requires_action } }, result: pending }
+      - { call: abort, request: { method: POST, url: /v1/payment_intents/pi_1/cancel } }
+      - { call: poll, response: { status: 200, body: { id: pi_1, status: canceled } }, result: rejected }
 
   - name: responses
     calls:

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/producer/outbox"
@@ -23,6 +22,7 @@ import (
 // TestLocalstripe_Checkout runs orders of several events through the files that `ebb destination add` writes.
 func TestLocalstripe_Checkout(t *testing.T) {
 	files := addDestinations(t, "stripe-capture --on OrderShipped", "stripe-refund --on ItemReturned")
+	files["stripe-authorize"] = replace(t, files["stripe-authorize"], "pending_timeout: 30m", "pending_timeout: 1s")
 	s := startShop(t, files)
 	s.mux.HandleFunc("POST /v1/refunds", func(w http.ResponseWriter, r *http.Request) { s.refundRemainder(t, w, r) })
 
@@ -35,6 +35,11 @@ func TestLocalstripe_Checkout(t *testing.T) {
 		c.publish(t, "ItemReturned", `{"refundAmount": 19.90}`)
 		c.awaitSaga(t, c.publish(t, "ItemReturned", `{"refundAmount": 19.90}`), "COMPLETED")
 		c.requireRecords(t, "succeeded", cents{charged: 9990, refunded: 3980})
+	})
+	s.checkout(t, "abandoned", secureCard, func(t *testing.T, c *checkout) {
+		c.awaitSaga(t, c.placed, "COMPENSATED")
+		c.requireRecords(t, "canceled", cents{charged: 0, refunded: 0})
+		harness.RequireNoLeak(t, s.ebb, c.intent(t).ClientSecret)
 	})
 	s.checkout(t, "canceled before shipping", validCard, func(t *testing.T, c *checkout) {
 		c.awaitSaga(t, c.placed, "COMPLETED")
@@ -124,21 +129,19 @@ func (s *shop) checkout(t *testing.T, name, card string, check func(*testing.T, 
 }
 
 // publish writes the order's next event and returns its ID.
-func (c *checkout) publish(t *testing.T, eventType, payload string) (id string) {
+func (c *checkout) publish(t *testing.T, eventType, payload string) string {
 	t.Helper()
 	ctx := testkit.Context(t)
 	c.version++
-	require.NoError(t, pgx.BeginFunc(ctx, c.shop.ebb.OrdersDB(), func(tx pgx.Tx) error {
-		ids, err := outbox.Table{Schema: "orders", Name: "outbox"}.Write(ctx, tx, outbox.Event{
-			AggregateType: "order", AggregateID: c.id, Type: eventType, Payload: []byte(payload), Version: c.version, SchemaVersion: 1,
-		})
-		if err != nil {
-			return err
-		}
-		id = ids[0].String()
-		return nil
-	}))
-	return id
+	tx, err := c.shop.ebb.OrdersDB().Begin(ctx)
+	require.NoError(t, err)
+	defer func() { _ = tx.Rollback(ctx) }() // fails after the commit
+	ids, err := outbox.Table{Schema: "orders", Name: "outbox"}.Write(ctx, tx, outbox.Event{
+		AggregateType: "order", AggregateID: c.id, Type: eventType, Payload: []byte(payload), Version: c.version, SchemaVersion: 1,
+	})
+	require.NoError(t, err)
+	require.NoError(t, tx.Commit(ctx))
+	return ids[0].String()
 }
 
 // awaitSaga waits until an event's saga is in a state, such as "COMPLETED" or "RUNNING, needs attention".

@@ -116,7 +116,7 @@ func (s *step) request() exchange {
 	return s.send(&s.spec.Routes[0].Call, render.Do(s.spec, s.input))
 }
 
-// requireValid sends the request, the undo, and the polls and lookups of both, and requires that
+// requireValid sends the request, its abort, the undo, and their polls and lookups, and requires that
 // each is accepted. paid is a successful response to the request, and undone one to the undo. It
 // returns the exchanges by key, such as "undo.poll".
 func (s *step) requireValid(paid, undone string) map[string]exchange {
@@ -131,6 +131,9 @@ func (s *step) requireValid(paid, undone string) map[string]exchange {
 	}
 	query(route.Call.Poll, all["request"].request, paid)
 	query(route.Call.Lookup, all["request"].request, paid)
+	if abort := route.Call.Abort; abort != nil {
+		query(&config.Query{Name: abort.Name, Call: *abort.Call}, all["request"].request, paid)
+	}
 	if route.Undo != nil {
 		s.input.Key = uuid.NewString()
 		all["undo"] = s.send(route.Undo, render.Undo(s.spec, s.input, all["request"].request, response(paid)))

@@ -56,21 +56,19 @@ func TestLocalstripe_Charge(t *testing.T) {
 		o.await("CONFIRMED", "COMPLETED")
 		o.requireRecords(t, "succeeded", cents{charged: 9990, refunded: 0})
 	})
-	s.run(t, "3-D Secure failed", secureCard, "", func(t *testing.T, o order) {
+	s.run(t, "3-D Secure failed, then canceled", secureCard, "", func(t *testing.T, o order) {
 		o.awaitPolls(t)
 		o.authenticate(t, false)
-		o.await("REJECTED", "COMPENSATED")
+		o.awaitPolls(t)
+		require.Equal(t, "RUNNING", o.orders.Get(o.id).Saga().State, "the customer can still pay")
 		o.requireRecords(t, "requires_payment_method", cents{charged: 0, refunded: 0})
-	})
-	s.run(t, "canceled during 3-D Secure", secureCard, "", func(t *testing.T, o order) {
-		o.awaitPolls(t)
-		o.orders.Cancel("cancel-order-"+o.id, o.id)
-		o.orders.Await(o.id, "the cancel", func(v harness.OrderView) bool { return v.Saga().State != "RUNNING" })
-		o.awaitPolls(t)
-		require.Contains(t, []string{"FAILING", "COMPENSATING"}, o.orders.Get(o.id).Saga().State)
 
-		o.authenticate(t, true)
+		o.orders.Cancel("cancel-order-"+o.id, o.id)
 		o.await("CANCELED", "COMPENSATED")
+		o.requireRecords(t, "canceled", cents{charged: 0, refunded: 0})
+	})
+	s.run(t, "paid just before the abort", secureCard, "", func(t *testing.T, o order) {
+		o.cancelWhilePaying(t)
 		o.requireRecords(t, "succeeded", cents{charged: 9990, refunded: 9990})
 	})
 }
@@ -98,6 +96,10 @@ func TestLocalstripe_AuthorizeAndCapture(t *testing.T) {
 	s.run(t, "rejected after the capture", validCard, "shipping", func(t *testing.T, o order) {
 		o.await("REJECTED", "COMPENSATED")
 		o.requireRecords(t, "succeeded", cents{charged: 9990, refunded: 9990})
+	})
+	s.run(t, "authorized just before the abort", secureCard, "", func(t *testing.T, o order) {
+		o.cancelWhilePaying(t)
+		o.requireRecords(t, "canceled", cents{charged: 0, refunded: 0})
 	})
 	s.run(t, "captured elsewhere and not refunded", validCard, held, func(t *testing.T, o order) {
 		s.call(t, http.MethodPost, "/v1/payment_intents/"+o.intent(t).ID+"/capture", nil, nil)
@@ -320,6 +322,27 @@ func (o order) authenticate(t *testing.T, pass bool) {
 	i := o.intent(t)
 	form := url.Values{"client_secret": {i.ClientSecret}, "success": {fmt.Sprint(pass)}}
 	o.shop.call(t, http.MethodPost, "/v1/payment_intents/"+i.ID+"/_authenticate", form, nil)
+}
+
+// cancelWhilePaying cancels an order that awaits 3-D Secure, and passes that while the abort is on its way.
+func (o order) cancelWhilePaying(t *testing.T) {
+	t.Helper()
+	o.awaitPolls(t)
+	var aborted atomic.Bool
+	paid := make(chan struct{})
+	o.shop.mux.HandleFunc("POST /v1/payment_intents/"+o.intent(t).ID+"/cancel", func(w http.ResponseWriter, r *http.Request) {
+		aborted.Store(true)
+		select {
+		case <-paid:
+			o.shop.proxy.ServeHTTP(w, r)
+		case <-t.Context().Done():
+		}
+	})
+	o.orders.Cancel("cancel-order-"+o.id, o.id)
+	testkit.Eventually(t, func() (bool, string) { return aborted.Load(), "no abort: " + o.orders.Get(o.id).String() })
+	o.authenticate(t, true)
+	close(paid)
+	o.await("CANCELED", "COMPENSATED")
 }
 
 // replace replaces text that must be present.

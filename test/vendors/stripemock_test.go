@@ -23,8 +23,8 @@ func TestStripeMock(t *testing.T) {
 		{"ISK", "500", "250", "50000", "25000"}, {"UGX", "5000", "2500", "500000", "250000"}, {"MGA", "5000.00", "2500.00", "5000", "2500"},
 	}
 	for name, calls := range map[string][]string{
-		"stripe":           {"request", "poll", "lookup", "undo", "undo.poll", "undo.lookup"},
-		"stripe-authorize": {"request", "poll", "lookup", "undo", "undo.lookup"},
+		"stripe":           {"request", "poll", "abort", "lookup", "undo", "undo.poll", "undo.lookup"},
+		"stripe-authorize": {"request", "poll", "abort", "lookup", "undo", "undo.lookup"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			eachSample(t, prices, func(t *testing.T, event sample) {
