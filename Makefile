@@ -43,6 +43,10 @@ run: build ## Run the whole pipeline in one process, with a demo of 20 orders
 	@set -ae; for f in secrets/destinations.env secrets/encryption.env; do [ ! -f $$f ] || . ./$$f; done; \
 	exec ./bin/ebb up --demo $(DEMO) $(UP_FLAGS)
 
+.PHONY: checkout
+checkout: build ## Take five orders through examples/checkout, on free ports and with temporary data
+	@cd examples/checkout && $(GO) run ./demo -ebb ../../bin/ebb
+
 .PHONY: compose-up
 compose-up: ## Start the Docker Compose stack and wait until it is healthy
 	docker compose up --detach --build --wait
@@ -104,7 +108,8 @@ race: ## Test concurrent code with the race detector; requires a C compiler
 	@$(GO) test -race -vet=off $(GO_TEST_FLAGS) -run TestCLI_RunningPipeline ./cmd/ebb
 
 .PHONY: examples
-examples: ## Test the examples module
+examples: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
+examples: build ## Test the examples module
 	cd examples && $(GO) test $(GO_TEST_FLAGS) ./...
 
 # The cases mostly wait for Ebb's deadlines and intervals.

@@ -5,6 +5,7 @@ go 1.26.0
 require (
 	github.com/ebbline/ebb v0.0.0
 	github.com/jackc/pgx/v5 v5.13.0
+	github.com/standard-webhooks/standard-webhooks/libraries v1.3.0
 	github.com/stretchr/testify v1.12.1
 )
 

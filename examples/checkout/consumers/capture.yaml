@@ -1,0 +1,20 @@
+# Captures the authorization when the order ships. After that, a cancel undoes nothing.
+destination: capture
+on: order.shipped
+pivot: true
+request:
+  url: /payments/{{ from.authorize.id }}/capture
+base_url: "${env:PAYMENTS_URL}"
+idempotent: { same_response: true }
+result:
+  - rejected: status == 422 && response.error in ["payment_canceled", "payment_expired"]
+  - succeeded: response.status == "captured"
+# Runs only if an operator compensates the order. It names no amount, so the API refunds whatever
+# the returns have left.
+undo:
+  method: POST
+  url: /payments/{{ response.id }}/refunds
+  body: {}
+  result:
+    - succeeded: status == 422 && response.error == "already_refunded"
+    - succeeded: response.status == "refunded"

@@ -1,0 +1,12 @@
+event: { orderId: order-1, sku: mug, amount: 1250 }
+from: { capture: { id: pay_1, status: captured } }
+cases:
+  - name: refunded
+    calls:
+      - request: { url: /payments/pay_1/refunds, body: { amount: 1250 } }
+        response: { status: 200, body: { id: refund_1, status: refunded } }
+        result: succeeded
+  - name: more than is left
+    calls:
+      - { response: { status: 422, body: { error: amount_too_large } }, result: rejected }
+      - { response: { status: 422, body: { error: already_refunded } }, result: rejected }

@@ -1,0 +1,136 @@
+package fakeapi
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+)
+
+// The card tokens that the payment API accepts. It declines all others.
+const (
+	CardValid    = "tok_valid"
+	Card3DSecure = "tok_3ds"      // the customer must post to the payment's redirectUrl
+	CardExpiring = "tok_expiring" // the authorization expires before it is captured
+)
+
+// A payment goes from requires_action to authorized to captured. Until it is captured, it can
+// become canceled or expired. Amounts are in cents.
+type payment struct {
+	ID          string `json:"id"`
+	Status      string `json:"status"`
+	Reference   string `json:"reference"`
+	Amount      int64  `json:"amount"`
+	Currency    string `json:"currency"`
+	Card        string `json:"card"`
+	RedirectURL string `json:"redirectUrl,omitempty"`
+	refunded    int64
+}
+
+func (s *Server) createPayment(r *http.Request, body []byte) reply {
+	var p payment
+	if err := json.Unmarshal(body, &p); err != nil {
+		return invalid
+	}
+	if p.Amount <= 0 {
+		return invalid
+	}
+	p.ID = s.newID("pay")
+	switch p.Card {
+	case CardValid, CardExpiring:
+		s.authorize(&p)
+	case Card3DSecure:
+		p.Status = "requires_action"
+		p.RedirectURL = "http://" + r.Host + "/psp/3ds/" + p.ID
+		s.record(p.Reference, "3-D Secure started")
+	default:
+		return s.refuse(p.Reference, http.StatusPaymentRequired, "card_declined")
+	}
+	s.payments[p.ID] = &p
+	return success(p)
+}
+
+func (s *Server) authorize(p *payment) {
+	p.Status = "authorized"
+	p.RedirectURL = ""
+	s.record(p.Reference, "authorized "+formatCents(p.Amount))
+}
+
+// withPayment passes op the payment that the URL names.
+func (s *Server) withPayment(op func(p *payment, body []byte) reply) operation {
+	return func(r *http.Request, body []byte) reply {
+		p, ok := s.payments[r.PathValue("id")]
+		if !ok {
+			return notFound
+		}
+		return op(p, body)
+	}
+}
+
+func getPayment(p *payment, _ []byte) reply {
+	return success(p)
+}
+
+func (s *Server) completeChallenge(p *payment, _ []byte) reply {
+	if p.Status != "requires_action" {
+		return s.refuse(p.Reference, http.StatusUnprocessableEntity, "payment_"+p.Status)
+	}
+	s.authorize(p)
+	return success(p)
+}
+
+// cancelPayment stops an unfinished payment or voids an authorization. It is safe to repeat.
+func (s *Server) cancelPayment(p *payment, _ []byte) reply {
+	switch {
+	case p.Status == "requires_action":
+		p.Status = "canceled"
+		s.record(p.Reference, "payment aborted")
+	case p.Status == "authorized":
+		p.Status = "canceled"
+		s.record(p.Reference, "authorization voided")
+	case p.refunded == p.Amount:
+		return s.refuse(p.Reference, http.StatusUnprocessableEntity, "already_refunded")
+	case p.Status == "captured":
+		return s.refuse(p.Reference, http.StatusUnprocessableEntity, "already_captured")
+	}
+	return success(p)
+}
+
+func (s *Server) capturePayment(p *payment, _ []byte) reply {
+	if p.Status == "authorized" && p.Card == CardExpiring {
+		p.Status = "expired"
+	}
+	if p.Status != "authorized" {
+		return s.refuse(p.Reference, http.StatusUnprocessableEntity, "payment_"+p.Status)
+	}
+	p.Status = "captured"
+	s.record(p.Reference, "captured "+formatCents(p.Amount))
+	return success(p)
+}
+
+// refundPayment refunds the requested amount, which defaults to all that is left.
+func (s *Server) refundPayment(p *payment, body []byte) reply {
+	left := p.Amount - p.refunded
+	refund := struct {
+		Amount int64 `json:"amount"`
+	}{Amount: left}
+	if err := json.Unmarshal(body, &refund); err != nil {
+		return invalid
+	}
+	switch {
+	case p.Status != "captured":
+		return s.refuse(p.Reference, http.StatusUnprocessableEntity, "not_captured")
+	case left == 0:
+		return s.refuse(p.Reference, http.StatusUnprocessableEntity, "already_refunded")
+	case refund.Amount > left:
+		return s.refuse(p.Reference, http.StatusUnprocessableEntity, "amount_too_large")
+	case refund.Amount <= 0:
+		return invalid
+	}
+	p.refunded += refund.Amount
+	s.record(p.Reference, "refunded "+formatCents(refund.Amount))
+	return success(map[string]any{"id": s.newID("refund"), "status": "refunded", "amount": refund.Amount})
+}
+
+func formatCents(cents int64) string {
+	return fmt.Sprintf("%d.%02d", cents/100, cents%100)
+}

@@ -1,0 +1,43 @@
+package fakeapi
+
+import (
+	"encoding/json"
+	"net/http"
+)
+
+// UnservedCountry is the country for which the carrier sells no labels.
+const UnservedCountry = "AQ"
+
+type label struct {
+	ID        string `json:"id"`
+	Status    string `json:"status"`
+	Reference string `json:"reference"`
+	Country   string `json:"country"`
+}
+
+func (s *Server) buyLabel(_ *http.Request, body []byte) reply {
+	var l label
+	if err := json.Unmarshal(body, &l); err != nil {
+		return invalid
+	}
+	if l.Country == UnservedCountry {
+		return s.refuse(l.Reference, http.StatusUnprocessableEntity, "country_not_served")
+	}
+	l.ID = s.newID("label")
+	l.Status = "purchased"
+	s.labels[l.ID] = &l
+	s.record(l.Reference, "label bought")
+	return success(l)
+}
+
+func (s *Server) voidLabel(r *http.Request, _ []byte) reply {
+	l, ok := s.labels[r.PathValue("id")]
+	if !ok {
+		return notFound
+	}
+	if l.Status == "purchased" {
+		l.Status = "voided"
+		s.record(l.Reference, "label voided")
+	}
+	return success(l)
+}
