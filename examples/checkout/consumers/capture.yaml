@@ -2,10 +2,10 @@
 destination: capture
 on: order.shipped
 pivot: true
-request:
-  url: /payments/{{ from.authorize.id }}/capture
 base_url: "${env:PAYMENTS_URL}"
 idempotent: { same_response: true }
+request:
+  url: /payments/{{ from.authorize.id }}/capture
 result:
   - rejected: status == 422 && response.error in ["payment_canceled", "payment_expired"]
   - succeeded: response.status == "captured"
