@@ -37,9 +37,9 @@ type Aggregate struct {
 
 // Policy holds the parts of a source file that affect transitions.
 type Policy struct {
-	// KeepAfterPivot drops a cancel that follows a pivot, instead of asking an operator.
+	// KeepAfterPivot keeps an aggregate that is canceled after a pivot, instead of asking an operator.
 	KeepAfterPivot bool
-	// IgnoreRepeats skips a repeated create even if its payload differs from the first one's.
+	// IgnoreRepeats ignores a repeated create even if its payload differs from the first one's.
 	IgnoreRepeats bool
 }
 

@@ -32,9 +32,9 @@
 // A step that is a pivot, or depends on a destination outside its plan, waits until all earlier events
 // have finished. No rejection can then undo what it builds on.
 //
-// Only Compensate can compensate a lifecycle past a pivot. A rejection parks its step instead, unless
-// it is that of a later event without a pivot, and a cancel is decided as [Aggregate.Cancel] describes.
-// That decision needs the sagas of all earlier events, so the caller ingests them before the cancel.
+// Only Compensate can compensate a lifecycle past a pivot. A rejection that would undo the pivot parks
+// its step instead. A cancel is decided as [Aggregate.Cancel] describes. That decision needs the sagas
+// of all earlier events, so the caller ingests them before the cancel.
 //
 // # Steps
 //

@@ -62,8 +62,8 @@ func (s *Saga) followsEarlierEvents(t *Step) bool {
 	return t.Rules.Pivot || len(s.EarlierDependencies(t)) > 0
 }
 
-// clearDoubtOfBlockedSteps is for a saga whose create has never finished. The steps that waited for it
-// cannot have been sent in a lost period, and must not be sent now to find that out.
+// clearDoubtOfBlockedSteps clears the doubt of the steps that were waiting for a create which never
+// finished. They cannot have been sent in a lost period, and must not be sent now to find that out.
 func (s *Saga) clearDoubtOfBlockedSteps() {
 	for _, t := range s.Steps {
 		if t.Dir == Do && t.Epoch == 0 && s.followsEarlierEvents(t) {

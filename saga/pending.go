@@ -33,7 +33,7 @@ func ParseAbort(s string) (Abort, error) {
 // result. A pending request is never resent, undone by key or assumed to be lost.
 func (t *Step) Pending() bool { return t.Response.Kind == Polled || t.Response.Kind == Awaited }
 
-// InProgress reports whether t is a pending do step whose result Ebb still expects without an operator.
+// InProgress reports whether t is a pending do step that is not parked. Outcomes report it as PENDING.
 func (t *Step) InProgress() bool { return t.Dir == Do && t.Pending() && t.State != Parked }
 
 // NextIsAbort reports whether a claim of step t is for its abort. Only a saga that is being compensated
@@ -65,8 +65,8 @@ func (t *Step) timeout() time.Duration {
 	return t.Rules.MaxElapsed
 }
 
-// handlePending handles a result that leaves the step pending. Only one that confirms this after the
-// deadline is a timeout, so an outage never is (G10).
+// handlePending handles a result that leaves the step pending. A timeout requires an attempt that began
+// after the deadline and still reports pending, so an outage is never a timeout (G10).
 func (a *Aggregate) handlePending(env Env, s *Saga, t *Step, r Result) {
 	wasAborted := t.Abort == AbortSent
 	t.Abort = r.Abort

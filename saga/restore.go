@@ -120,8 +120,8 @@ func (a *Aggregate) Restore(env Env, history PublishedHistory) []RestoredStep {
 	return restored
 }
 
-// restoreCancel applies a published cancel, unless a pivot has a say. That decision is left until the
-// rejections are restored, because only then is it known where each lifecycle begins.
+// restoreCancel applies a published cancel, unless a pivot may decide it. That decision waits until the
+// rejections are restored, because only they show where each lifecycle begins.
 func (a *Aggregate) restoreCancel(env Env, p PublishedCancel) {
 	a.setCancelMarker(p.Version, p.Reason)
 	covered := forwardBelow(a.Sagas, p.Version)
