@@ -199,7 +199,8 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step) []
 	if t.HasRejectedResend() && len(out) > 0 && out[0].Action == Retry {
 		out = append(out[1:], out[0]) // it would probably be rejected again
 	}
-	// A superseded event is probably obsolete, and one that is oversized or lacks a response can never be sent.
+	// A superseded event is probably obsolete. A step can never be sent if its event is oversized or a
+	// response that it reads is missing.
 	if (t.Superseded || t.Code == saga.ReasonEventTooLarge || t.Code == saga.ReasonMissingResponse) && !t.InDoubt {
 		slices.Reverse(out)
 	}

@@ -155,8 +155,8 @@ func createOf(v sagastore.SagaView, sagas []sagastore.SagaView) *sagastore.SagaV
 	return nil
 }
 
-// subject returns the subject of v's headline: the aggregate, or only v's event if that is
-// a repeat, or is compensated while the aggregate stays in effect.
+// subject returns the subject of v's headline. That is the aggregate, unless v's event is a repeat or is
+// compensated while the aggregate stays in effect.
 func subject(ctx context.Context, cfg StatusConfig, v sagastore.SagaView, sagas []sagastore.SagaView) (_ string, err error) {
 	name := v.Aggregate + " " + v.AggregateID
 	if isRepeat(v) {

@@ -164,7 +164,8 @@ func (s *originSearch) readTable(ctx context.Context, m inbox.Mapping) error {
 	return nil
 }
 
-// base64JSON matches the start of a JSON object or array in base64, where SQL cannot see a value.
+// base64JSON matches the start of a JSON object or array in base64. SQL cannot search inside it, so any
+// such row may hold the value.
 const base64JSON = `(^|")(e[wy]|W[0-9A-Za-z]{7})`
 
 // matchSQL returns a condition for the rows whose field may equal $1, which is value. It can use an
