@@ -41,7 +41,7 @@ type graphNode struct {
 	After []string
 	// Earlier holds the names in After that refer to earlier events.
 	Earlier []string
-	// On holds the event types. It is empty if all destinations of the source have the same.
+	// On holds the event types. It is empty if all destinations of the source receive the same ones.
 	On      []string
 	Through bool
 }
@@ -89,8 +89,8 @@ func nodeOf(d inspect.DestinationState, latest map[string]*sagastore.Version) gr
 	return n
 }
 
-// SpansEvents reports whether a destination depends on an earlier event.
-func (g graph) SpansEvents() bool {
+// HasEarlierEdge reports whether a destination depends on an earlier event.
+func (g graph) HasEarlierEdge() bool {
 	return slices.ContainsFunc(g.Columns, func(c graphColumn) bool {
 		return slices.ContainsFunc(c.Edges, func(e graphEdge) bool { return e.Earlier })
 	})
@@ -141,7 +141,13 @@ func (g *graph) connect() {
 	}
 	previous := map[string]int{"": g.Height / 2} // the source
 	origins := func(n graphNode) []string {
-		return slices.DeleteFunc(append([]string{""}, n.After...), func(name string) bool { return previous[name] == 0 })
+		var names []string
+		for _, name := range append([]string{""}, n.After...) {
+			if _, ok := previous[name]; ok {
+				names = append(names, name)
+			}
+		}
+		return names
 	}
 	meanOrigin := func(n graphNode) int {
 		names := origins(n)

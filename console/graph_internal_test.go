@@ -61,7 +61,7 @@ func TestGraph_MarksEarlierEvents(t *testing.T) {
 		latest[f[0]] = &sagastore.Version{Destination: sagastore.Destination{EventTypes: f[1:2], Rules: saga.Rules{After: f[2:]}}}
 	}
 	g := graphsOf(status, latest)[0]
-	require.True(t, g.SpansEvents())
+	require.True(t, g.HasEarlierEdge())
 	require.False(t, g.Columns[1].Edges[0].Earlier)
 	require.True(t, g.Columns[2].Edges[0].Earlier)
 	require.Equal(t, []string{"shipped"}, g.Columns[2].Nodes[0].On)

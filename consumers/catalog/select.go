@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,8 +15,8 @@ import (
 // createEvent stands for the source's create event in a template.
 const createEvent = "OrderCreated"
 
-// substitutes maps a dependency to a destination with the same response, which takes its place in a
-// project that has only that one.
+// substitutes maps a dependency to a destination that returns the same response. If a project has only
+// the substitute, a template depends on that instead.
 var substitutes = map[string]string{"stripe-capture": "stripe"}
 
 // Options adapts a template. Zero values keep the template's own.
@@ -52,9 +53,9 @@ type EventRequiredError struct {
 
 func (e *EventRequiredError) Error() string { return e.Template + " needs an event type" }
 
-// Select returns the named template, preceded by the templates of the upstream destinations that
-// it needs and that do not exist yet. Those run on the create event. The error is an
-// *EventRequiredError if an event type would be a guess.
+// Select returns the named template, preceded by the templates of its dependencies that do not exist
+// yet. Those dependencies run on the create event. The error is an [*EventRequiredError] if an event
+// type cannot be inferred.
 func (c Catalog) Select(name string, o Options) ([]Template, error) {
 	i := slices.IndexFunc(c, func(t Template) bool { return t.Name == name })
 	if i < 0 {
@@ -67,7 +68,7 @@ func (c Catalog) Select(name string, o Options) ([]Template, error) {
 	o.Existing = slices.Clone(o.Existing)
 	var out []Template
 	for _, upstream := range t.Spec.Rules.After {
-		if o.existing(o.resolve(upstream)) != nil {
+		if o.dependency(upstream) != nil {
 			continue
 		}
 		createIsUnknown := len(o.EventTypes) > 0 && len(o.CreatedBy) == 0
@@ -95,12 +96,9 @@ func (c Catalog) Select(name string, o Options) ([]Template, error) {
 
 func (t Template) defaultsToCreate() bool { return slices.Contains(t.Spec.EventTypes, createEvent) }
 
-// resolve returns the name of the destination that serves as a template's dependency.
-func (o Options) resolve(upstream string) string {
-	if o.existing(upstream) == nil && o.existing(substitutes[upstream]) != nil {
-		return substitutes[upstream]
-	}
-	return upstream
+// dependency returns the existing destination with the given name, or else its substitute, or nil.
+func (o Options) dependency(name string) *config.Spec {
+	return cmp.Or(o.existing(name), o.existing(substitutes[name]))
 }
 
 // adapt edits the template's text, which preserves its comments. Its dependencies must exist.
@@ -111,7 +109,7 @@ func (t Template) adapt(o Options) (_ Template, err error) {
 		on = o.CreatedBy
 	}
 	for _, name := range t.Spec.Rules.After {
-		upstream := o.existing(o.resolve(name))
+		upstream := o.dependency(name)
 		text = strings.ReplaceAll(text, name, upstream.Name)
 		t.Tests = []byte(strings.ReplaceAll(string(t.Tests), name, upstream.Name))
 		if len(o.EventTypes) == 0 {

@@ -14,7 +14,7 @@ auth: { bearer: "${env:STRIPE_KEY}" }
 headers: { Stripe-Version: 2026-08-26.dahlia }
 idempotent: { window: 24h, same_response: true }
 redact: { body: [$..client_secret, $..billing_details] }
-# How long the customer has to finish paying. Ebb then cancels the payment and compensates the order.
+# How long the customer has to finish paying. Ebb then aborts the payment and compensates the order.
 # To have an operator decide instead, remove on_timeout.
 pending_timeout: 30m
 on_timeout: compensate

@@ -19,7 +19,8 @@ type Abort struct {
 	pos yamlfile.Pos
 }
 
-// Mode returns what the state machine does about a pending step. a may be nil.
+// Mode returns how the state machine ends a pending step. If a is nil, it returns zero, which means
+// waiting for the result.
 func (a *Abort) Mode() saga.Abort {
 	switch {
 	case a == nil:
@@ -36,7 +37,7 @@ func (c *Call) MayBePending() bool {
 }
 
 // abort parses the abort key of m, whose key path is prefix, into c. Without that key, c keeps the
-// file's.
+// file's top-level abort.
 func (p *fileParser) abort(c *Call, m *yamlfile.Node, prefix string, common []Header) {
 	n := m.Get("abort")
 	if n == nil {
@@ -58,7 +59,7 @@ func (p *fileParser) abort(c *Call, m *yamlfile.Node, prefix string, common []He
 }
 
 // checkAborts reports the aborts that would never be used or could not be confirmed. shared is the
-// file's abort, or nil.
+// file's top-level abort, or nil.
 func (p *fileParser) checkAborts(shared *Abort) {
 	if len(p.Problems) > 0 {
 		return
@@ -85,26 +86,28 @@ func (p *fileParser) checkAborts(shared *Abort) {
 
 // pendingTimeout parses the deadline of pending steps. It must run after the routes are parsed.
 func (p *fileParser) pendingTimeout(root *yamlfile.Node) {
-	r := &p.spec.Rules
-	r.PendingTimeout = p.Duration(root.Get("pending_timeout"), "pending_timeout", 0, time.Second, 90*24*time.Hour)
-	r.CompensateOnTimeout = yamlfile.Choice(p.Reader, root.Get("on_timeout"), "on_timeout", "park", "compensate") == "compensate"
+	rules := &p.spec.Rules
+	rules.PendingTimeout = p.Duration(root.Get("pending_timeout"), "pending_timeout", 0, time.Second, 90*24*time.Hour)
+	rules.CompensateOnTimeout = yamlfile.Choice(p.Reader, root.Get("on_timeout"), "on_timeout", "park", "compensate") == "compensate"
 	if len(p.Problems) > 0 {
 		return
 	}
-	callIsPending := slices.ContainsFunc(p.spec.Routes, func(r Route) bool { return r.Call.MayBePending() })
-	undoIsPending := slices.ContainsFunc(p.spec.Routes, func(r Route) bool { return r.Undo.MayBePending() })
-	if !callIsPending && !undoIsPending {
+	callMayBePending := slices.ContainsFunc(p.spec.Routes, func(r Route) bool { return r.Call.MayBePending() })
+	undoMayBePending := slices.ContainsFunc(p.spec.Routes, func(r Route) bool { return r.Undo.MayBePending() })
+	if !callMayBePending && !undoMayBePending {
 		p.forbid(root, "has no effect without a pending rule", "pending_timeout")
 	}
+	lacksUndo := slices.ContainsFunc(p.spec.Routes, func(r Route) bool { return r.Undo == nil })
+	pos := yamlfile.KeyPos(root, "on_timeout")
 	switch {
-	case !callIsPending:
+	case !callMayBePending:
 		p.forbid(root, "has no effect without a pending rule in result", "on_timeout")
-	case r.CompensateOnTimeout && r.PendingTimeout == 0:
-		p.Add(yamlfile.KeyPos(root, "on_timeout"), "on_timeout: compensate requires pending_timeout", "example: pending_timeout: 30m")
-	case r.CompensateOnTimeout && r.IgnoreRejections:
-		p.Add(yamlfile.KeyPos(root, "on_timeout"), "on_timeout: compensate cannot be combined with on_rejected: ignore", "remove one of them")
-	case r.CompensateOnTimeout && r.Pivot && slices.ContainsFunc(p.spec.Routes, func(r Route) bool { return r.Undo == nil }):
-		p.Add(yamlfile.KeyPos(root, "on_timeout"), "on_timeout: compensate requires an undo for a pivot, which may succeed after the timeout",
+	case rules.CompensateOnTimeout && rules.PendingTimeout == 0:
+		p.Add(pos, "on_timeout: compensate requires pending_timeout", "example: pending_timeout: 30m")
+	case rules.CompensateOnTimeout && rules.IgnoreRejections:
+		p.Add(pos, "on_timeout: compensate cannot be combined with on_rejected: ignore", "remove one of them")
+	case rules.CompensateOnTimeout && rules.Pivot && lacksUndo:
+		p.Add(pos, "on_timeout: compensate requires an undo for a pivot, which may succeed after the timeout",
 			"add an undo, or use on_timeout: park")
 	}
 }

@@ -284,7 +284,7 @@ func (p *fileParser) routes(root *yamlfile.Node) {
 	}
 	p.results(&results, root, "", common)
 	p.abort(&results, root, "", common)
-	defer p.checkAborts(results.Abort)
+	defer p.checkAborts(results.Abort) // it needs the routes of either form
 	list := root.Get("routes")
 	if list == nil {
 		p.singleRoute(root, request, common, results)

@@ -53,7 +53,7 @@ func (s *Spec) Duplicates(other *Spec) bool {
 
 // Overlaps reports whether two destinations receive a common event and are not declared distinct.
 func (s *Spec) Overlaps(other *Spec) bool {
-	return s.Aggregate == other.Aggregate && slices.ContainsFunc(s.EventTypes, other.subscribesTo) &&
+	return s.Aggregate == other.Aggregate && s.SharesEventType(other) &&
 		!slices.Contains(s.DistinctFrom, other.Name) && !slices.Contains(other.DistinctFrom, s.Name)
 }
 

@@ -107,6 +107,11 @@ func (s *Spec) Dependencies() []Dependency {
 
 func (s *Spec) subscribesTo(eventType string) bool { return slices.Contains(s.EventTypes, eventType) }
 
+// SharesEventType reports whether both destinations subscribe to some event type.
+func (s *Spec) SharesEventType(other *Spec) bool {
+	return slices.ContainsFunc(s.EventTypes, other.subscribesTo)
+}
+
 // cycles reports each cycle once, at the destination whose name sorts first. Only the destinations of one
 // event can wait for each other, because any other name refers to earlier events.
 func (c *setChecker) cycles(specs []*Spec) {

@@ -114,7 +114,8 @@ type Call struct {
 	// Each may be nil.
 	Poll, Lookup *Query
 	Callback     *Callback
-	// Abort is nil if a compensation waits for the result of a pending request, and for an undo.
+	// Abort ends a pending request during compensation. If it is nil, as it is for every undo, Ebb waits
+	// for the result.
 	Abort *Abort
 	// ReadsResponse lists what an undo reads from the forward call's response, required values first.
 	ReadsResponse []*Ref

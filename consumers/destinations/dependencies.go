@@ -32,8 +32,7 @@ func whyUnreachable(s, other *config.Spec, known sources.Set) (reason, suggestio
 	if s.Aggregate != other.Aggregate {
 		return "belongs to the source " + other.Aggregate, "refer only to destinations of " + s.Aggregate
 	}
-	sharesEvent := slices.ContainsFunc(s.EventTypes, func(eventType string) bool { return slices.Contains(other.EventTypes, eventType) })
-	if sharesEvent || !slices.Contains(known.Names(), s.Aggregate) {
+	if s.SharesEventType(other) || !slices.Contains(known.Names(), s.Aggregate) {
 		return "", ""
 	}
 	const subscribe = "subscribe both to the same event type, or remove the reference"

@@ -294,14 +294,21 @@ func (p *planner) conflicts(changes changeSet) map[string]error {
 func (p *planner) problems(changes changeSet) []yamlfile.Problem {
 	after := p.after(changes)
 	problems := duplicates(p.before, after, slices.Collect(maps.Values(p.files)), p.orphans(), p.latest)
+	problems = append(problems, p.dependencyProblems(changes, after)...)
+	return slices.Concat(problems, undeclaredRenames(p.before, after, p.latest), yamlfile.ProblemsOf("", config.CheckSet(after)))
+}
+
+// dependencyProblems returns the unreachable dependencies that the changes are responsible for. A changed
+// source file can also break an unchanged destination, but that must not block other changes.
+func (p *planner) dependencyProblems(changes changeSet, after []*config.Spec) []yamlfile.Problem {
+	var problems []yamlfile.Problem
 	for _, s := range after {
 		found := CheckDependencies(s, after, p.Sources)
-		// A changed source file can break an unchanged destination. That must not block other changes.
 		if changes[s.Name] != nil || len(found) > len(CheckDependencies(s, p.before, p.Sources)) {
 			problems = append(problems, found...)
 		}
 	}
-	return slices.Concat(problems, undeclaredRenames(p.before, after, p.latest), yamlfile.ProblemsOf("", config.CheckSet(after)))
+	return problems
 }
 
 // emptyPlans returns the changes that would leave a source's create event without a destination.

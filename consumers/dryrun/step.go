@@ -286,13 +286,18 @@ func (s *step) brokenUndo(c Call) string {
 
 // brokenAbort describes why the abort of the pending call c cannot be rendered, or returns "".
 func (s *step) brokenAbort(c Call) string {
-	if c.Result != "pending" || c.Kind != "request" && c.Kind != "lookup" || !s.canPoll(saga.Do) {
+	becamePending := c.Result == "pending" && (c.Kind == "request" || c.Kind == "lookup")
+	if !becamePending || !s.canPoll(saga.Do) {
 		return ""
 	}
-	if abort, err := s.call("abort", nil); err == nil && abort.Broken() {
-		return "the call is pending, but its abort fails to render: " + abort.Reason
+	abort, err := s.call("abort", nil)
+	if err != nil { // the call has no abort
+		return ""
 	}
-	return ""
+	if !abort.Broken() {
+		return ""
+	}
+	return "the call is pending, but its abort fails to render: " + abort.Reason
 }
 
 // next returns the kind of the call that would follow c, or "" if there is none.

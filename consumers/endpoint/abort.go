@@ -12,8 +12,8 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// abort returns the abort of the latest file, or nil. The pinned one applies only if that file no
-// longer describes pending requests, so that removing a wrong abort takes effect.
+// abort returns the step's abort, or nil. It comes from the latest file, so that removing a wrong abort
+// takes effect. The pinned file applies only if the latest one no longer has a pending rule.
 func (t target) abort() *config.Abort {
 	if t.pinned == nil {
 		return nil

@@ -53,7 +53,7 @@ type Input struct {
 	CreatedAt time.Time
 	// Responses holds the successful responses of upstream destinations, by name. See StoredResponse.
 	Responses map[string]Response
-	// Missing holds the reason why an upstream destination's response in an earlier event is unknown, by name.
+	// Missing explains, by destination, why a response to an earlier event is unknown.
 	Missing map[string]string
 }
 

@@ -273,7 +273,8 @@ func (c *caller) reportHealth(ctx context.Context, result *sagastore.AttemptResu
 	now := time.Now()
 	id := stepID{result.Saga, result.Dir}
 	healthy := false
-	if processed(result.Result.Outcome) || result.Result.Outcome == saga.OutcomeAbort && result.Exchange.Status/100 == 2 {
+	abortAccepted := result.Result.Outcome == saga.OutcomeAbort && result.Exchange.Status/100 == 2
+	if processed(result.Result.Outcome) || abortAccepted {
 		c.health.recordResponse(id, now)
 	} else {
 		healthy = c.health.recordFailure(id, now)
