@@ -36,9 +36,10 @@ type Spec struct {
 	CreatedBy       []string
 	CanceledBy      []string
 	OperatorsCancel bool
-	// CancelAfterPivot is "ask" or "keep", and RepeatedCreate is "compare" or "ignore".
+	// CancelAfterPivot is "ask" or "keep". See KeepsAfterPivot.
 	CancelAfterPivot string
-	RepeatedCreate   string
+	// RepeatedCreate is "compare" or "ignore". See IgnoresRepeats.
+	RepeatedCreate string
 	// Ignore lists event types and values of Fields.Aggregate that need no delivery. See Ignores.
 	Ignore []string
 
@@ -192,10 +193,10 @@ func (s *Spec) Ignores(name string) bool {
 	})
 }
 
-// KeepsAfterPivot reports whether a cancel that follows a pivot is dropped without asking an operator.
+// KeepsAfterPivot reports whether an aggregate that is canceled after a pivot is kept without asking an operator.
 func (s *Spec) KeepsAfterPivot() bool { return s.CancelAfterPivot == "keep" }
 
-// IgnoresRepeats reports whether a repeated create is skipped even if its payload differs.
+// IgnoresRepeats reports whether a repeated create is ignored even if its payload differs.
 func (s *Spec) IgnoresRepeats() bool { return s.RepeatedCreate == "ignore" }
 
 // SharesOrigin reports whether two sources name the same table or topic.

@@ -40,8 +40,8 @@ func (e *env) openInstallation(w connFlags, slot slotFlag, t topicFlags, c conne
 	}, nil
 }
 
-// openCodec returns a codec for a command that works without the schema registry. If there is none, the
-// codec decodes only JSON. It must be called after resolveAddrs.
+// openCodec returns a codec and a function that closes it. Without a usable schema registry, the codec
+// decodes only JSON. openCodec must be called after resolveAddrs.
 func (e *env) openCodec(w connFlags) (*schemas.Codec, func()) {
 	if len(w.Registry) == 0 {
 		return schemas.NewCodec(nil), func() {}

@@ -10,12 +10,11 @@ import (
 	"github.com/ebbline/ebb/internal/pgsession"
 )
 
-// recentPages is the number of pages at the end of a table in which recent rows are sought if no index
-// orders them.
+// recentPages is the number of pages that are read from the end of a table if no index orders its rows.
 const recentPages = 256
 
-// recentSQL returns the columns that lead a B-tree index, and the OID and the number of pages of the
-// table or of its newest partition that has any.
+// recentSQL returns the columns of a table that lead a B-tree index, followed by the table's OID and size
+// in pages. For a partitioned table, the last two describe its newest partition that is not empty.
 var recentSQL = `SELECT ARRAY(SELECT attname::text FROM pg_index
 		JOIN pg_class c ON c.oid = indexrelid JOIN pg_am am ON am.oid = relam
 		JOIN pg_attribute ON attrelid = indrelid AND attnum = indkey[0]

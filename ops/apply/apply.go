@@ -71,7 +71,7 @@ type Result struct {
 	Changes  []connector.Change `json:"changes,omitempty"`
 	State    connector.State    `json:"state,omitempty"`
 	Warnings []string           `json:"warnings,omitempty"`
-	// Preview is set in a dry run for a source that would not stay unchanged.
+	// Preview is set in a dry run for a source that would change or fail.
 	Preview *mapping.Report `json:"preview,omitempty"`
 
 	// Err, its text Reason, and Fix are set if the action is Failed.

@@ -44,8 +44,8 @@ func Preview(ctx context.Context, cfg Config, spec *sources.Spec) *Report {
 	return r.report(ctx, r.readTopic)
 }
 
-// PreviewRegistered is like [Preview], but if the service has emptied its table, it previews the rows that were
-// streamed since the version was applied.
+// PreviewRegistered is like [Preview]. If the service has emptied its table, it previews the rows that have
+// been streamed since v was applied.
 func PreviewRegistered(ctx context.Context, cfg Config, v *sources.Version) *Report {
 	report := Preview(ctx, cfg, v.Spec)
 	if !v.HasStream() || report.Read > 0 || len(report.Warnings) > 0 || len(cfg.Kafka.Brokers) == 0 {

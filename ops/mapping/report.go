@@ -34,8 +34,10 @@ type MismatchError struct {
 	Origin string
 	// Mismatched and Matched are numbers of rows. Skipped rows are in neither.
 	Mismatched, Matched int
-	// Problems names fields with the reasons, and EventTypes lists the types of the rows. Both are distinct.
-	Problems, EventTypes []string
+	// Problems names the fields that do not match, each with the reason.
+	Problems []string
+	// EventTypes lists the types of the mismatched rows, except creates and cancels, which cannot be ignored.
+	EventTypes []string
 }
 
 func (e *MismatchError) Error() string {
@@ -54,11 +56,11 @@ func newReport(spec *sources.Spec, rows []row) *Report {
 	unchecked := withResult(rows, Unchecked)
 	if mismatched := withResult(rows, Mismatch); len(mismatched) > 0 {
 		err := newMismatchError(spec, mismatched, len(events))
-		// The rows that remain in a table whose rows are deleted may be just those that were faulty.
-		leftovers := spec.HasStream() && spec.Outbox.RowsDeleted()
-		// A cancel without a payload would match even if fields.payload were wrong.
-		works := slices.ContainsFunc(events, func(r row) bool { return r.hasPayload })
-		if !works && len(unchecked) == 0 && !leftovers {
+		// If the service deletes its rows, only the faulty ones may remain.
+		mayBeLeftovers := spec.HasStream() && spec.Outbox.RowsDeleted()
+		// A cancel without a payload proves nothing, because it matches even if fields.payload is wrong.
+		matchesPayload := slices.ContainsFunc(events, func(r row) bool { return r.hasPayload })
+		if !matchesPayload && len(unchecked) == 0 && !mayBeLeftovers {
 			report.Err = err
 		} else {
 			report.warnf("%v", err)
@@ -89,6 +91,7 @@ func newMismatchError(spec *sources.Spec, mismatched []row, matched int) *Mismat
 	return e
 }
 
+// latest returns the rows for [Report.Rows].
 func latest(rows []row) []Row {
 	if own := filter(rows, func(r row) bool { return r.Result != Skipped }); len(own) > 0 {
 		rows = own

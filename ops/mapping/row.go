@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/saga/inbox"
+	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/sources"
 )
@@ -39,7 +40,7 @@ type Row struct {
 	Problems []string `json:"problems,omitempty"`
 }
 
-// row is a Row with what the warnings are based on.
+// row is a Row with the details that the warnings need.
 type row struct {
 	Row
 	timestamp time.Time // zero for a row of a table
@@ -55,8 +56,8 @@ func (r row) isEvent() bool { return r.Result == Create || r.Result == Change ||
 // examine applies the mapping to a record.
 func (r *reader) examine(ctx context.Context, record *kgo.Record) row {
 	out := row{timestamp: record.Timestamp}
-	// The mapping waits for an unknown schema only while a record is new. This command may just be
-	// using another registry than the service.
+	// An unknown schema is a mismatch for an old record, and a registry error for a new one. The record
+	// must count as new, because this command may be using a different registry from the service.
 	record.Timestamp = time.Now()
 	err := r.derive(ctx, record, &out)
 	if err != nil {
@@ -75,7 +76,7 @@ func (r *reader) derive(ctx context.Context, record *kgo.Record, out *row) error
 		return err
 	}
 	event, err := r.mapping.Event(ctx, record)
-	out.Result = r.meaning(out.EventType)
+	out.Result = r.resultOf(out.EventType)
 	if errors.Is(err, inbox.ErrNoEvent) || out.Result == Skipped {
 		out.Result = Skipped
 		return nil
@@ -88,7 +89,12 @@ func (r *reader) derive(ctx context.Context, record *kgo.Record, out *row) error
 	if err != nil {
 		return err
 	}
-	if out.Result == Cancel && errors.Is(event.NoPayload, inbox.ErrMissing) { // a cancel needs none
+	return r.derivePayload(ctx, record, event, out)
+}
+
+// derivePayload marks out as a mismatch if the event's payload is unusable, and otherwise sets its facts.
+func (r *reader) derivePayload(ctx context.Context, record *kgo.Record, event *sagastore.Event, out *row) error {
+	if out.Result == Cancel && errors.Is(event.NoPayload, inbox.ErrMissing) { // a cancel needs no payload
 		return nil
 	}
 	if event.NoPayload != nil {
@@ -134,7 +140,8 @@ func (r *reader) identify(ctx context.Context, record *kgo.Record, out *row) err
 	return nil
 }
 
-func (r *reader) meaning(eventType string) Result {
+// resultOf returns the result for a row of the given event type, provided that the row matches.
+func (r *reader) resultOf(eventType string) Result {
 	switch {
 	case slices.Contains(r.spec.CreatedBy, eventType):
 		return Create

@@ -126,8 +126,8 @@ func (d details) outcome(e schemas.SagaEvent) *Outcome {
 	o := &Outcome{
 		Aggregate: e.AggregateType, ID: e.AggregateID, EventID: eventID, EventType: e.BegunBy, EventKind: e.EventRole, SagaID: id.String(),
 		State: e.State, Revision: e.Revision, RequiresAction: e.Attention != "", Reason: nullable(cmp.Or(e.Attention, e.Reason)),
-		Canceled: e.Canceled, RejectedBy: nullable(e.RejectedBy), Results: map[string]Result{},
-		RemainingEffects: append([]string{}, e.RemainingEffects...), TimedOut: e.TimedOut, Kept: e.Kept,
+		Canceled: e.Canceled, RejectedBy: nullable(e.RejectedBy), TimedOut: e.TimedOut, Kept: e.Kept,
+		RemainingEffects: append([]string{}, e.RemainingEffects...), Results: map[string]Result{},
 	}
 	for _, step := range e.Destinations {
 		if !strings.HasPrefix(step.State, saga.Undo.String()) {

@@ -73,9 +73,10 @@ func TopicSpec(name string, partitions int32, replication int16) topics.Spec {
 func Check(ctx context.Context, cfg Config, spec *sources.Spec) Result {
 	return run(ctx, cfg, spec, func(j *job) (sagastore.Change, error) {
 		err := j.check(ctx)
-		// A role that cannot set up the stream yet may still read the table.
-		if _, denied := errors.AsType[*PrivilegeError](err); err == nil || denied {
-			err = cmp.Or(j.previewMapping(ctx), err)
+		_, denied := errors.AsType[*PrivilegeError](err)
+		if err == nil || denied { // a role that cannot set up the stream yet may still read the table
+			mismatch := j.previewMapping(ctx)
+			err = cmp.Or(mismatch, err)
 		}
 		if err != nil {
 			return sagastore.Change{}, err
@@ -93,8 +94,9 @@ func Check(ctx context.Context, cfg Config, spec *sources.Spec) Result {
 // Apply checks a source, creates what it needs and registers it. It is
 // idempotent and safe to call concurrently.
 //
-// Recent rows cause only warnings, because a file may be meant for the rows that a service is about to
-// write. A dead letter can be retried, but a row that is written before its source exists is not delivered.
+// A mapping that matches no recent row causes only a warning, because it may be meant for the rows that a
+// service is about to write. A row that does not match becomes a dead letter, which can be retried, but
+// one that is written before its source exists is not delivered.
 func Apply(ctx context.Context, cfg Config, spec *sources.Spec) Result {
 	return run(ctx, cfg, spec, func(j *job) (sagastore.Change, error) {
 		unlock, err := lock(ctx, cfg, spec.Aggregate)

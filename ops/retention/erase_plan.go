@@ -263,16 +263,18 @@ func (p *Plan) complete(ctx context.Context, tx pgx.Tx) error {
 	}
 	slices.Sort(p.matched)
 	p.matched = slices.Compact(p.matched)
-	rows, _ := tx.Query(ctx, dependentsSQL, p.matched) // CollectRows returns the error
-	dependents, err := pgx.CollectRows(rows, pgx.RowTo[string])
-	if err != nil {
-		return err
-	}
-	p.Dependents = dependents
-	return nil
+	return p.addDependents(ctx, tx)
 }
 
-// dependentsSQL selects the destinations of the sources $1 that name one which lacks some of their events.
+// addDependents finds the destinations of the matched sources that depend on earlier events.
+func (p *Plan) addDependents(ctx context.Context, tx pgx.Tx) (err error) {
+	rows, _ := tx.Query(ctx, dependentsSQL, p.matched) // CollectRows returns the error
+	p.Dependents, err = pgx.CollectRows(rows, pgx.RowTo[string])
+	return err
+}
+
+// dependentsSQL selects each destination of the sources $1 that has a dependency which does not receive all
+// of its event types.
 const dependentsSQL = `WITH latest AS (SELECT DISTINCT ON (name) * FROM ebb.destinations ORDER BY name, version DESC)
 SELECT DISTINCT d.name FROM latest d JOIN latest named ON d.rules -> 'After' ? named.name
 WHERE d.aggregate = ANY ($1) AND NOT d.removed AND NOT d.event_types <@ named.event_types ORDER BY 1`

@@ -176,8 +176,8 @@ func (t *trace) addAttempt(c call, key string) {
 		s.Attributes = append(s.Attributes, intAttr("http.response.status_code", c.status))
 	}
 	done := c.outcome == saga.OutcomeSucceeded.String()
-	aborted := c.outcome == saga.OutcomeAbort.String() && c.status/100 == 2
-	if !done && !aborted && c.outcome != saga.OutcomePending.String() {
+	abortAccepted := c.outcome == saga.OutcomeAbort.String() && c.status/100 == 2
+	if !done && !abortAccepted && c.outcome != saga.OutcomePending.String() {
 		s.Status = errorStatus(c.problem)
 	}
 	if !t.step.done { // resending after a success must not change the exported span

@@ -52,9 +52,9 @@ type AddedSource struct {
 	Preview *mapping.Report `json:"preview,omitempty"`
 }
 
-// AddSource writes the file of a new source, and applies it if the installation is running. If
-// privileges are missing, the file cannot be applied or the mapping of a dry run matches no rows, it
-// returns a result together with the error.
+// AddSource writes the file of a new source, and applies it if the installation is running. It
+// returns a result together with the error if privileges are missing, if the file cannot be applied, or
+// if a dry run finds that the mapping matches no rows.
 func AddSource(ctx context.Context, installation provision.Config, opts SourceOptions) (*AddedSource, error) {
 	spec, err := draftSource(ctx, installation, opts)
 	if err != nil {
