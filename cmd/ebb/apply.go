@@ -60,7 +60,7 @@ A file that fails does not stop the others. The command then exits nonzero, and 
 the next apply. Nothing is removed without --prune, or while a directory is missing, is empty or has an invalid
 file. With --watch, "ebb status" also reports what is still active without a file.
 
-A dry run also fails if a source's mapping matches none of its recent rows. Otherwise, that is only a warning.
+A dry run also fails if a source's mapping matches none of its recent rows. Without --dry-run, that is only a warning.
 
 Examples:
 

@@ -29,7 +29,7 @@ type destinationAddCmd struct {
 
 func (destinationAddCmd) Help() string {
 	return `Writes NAME.yaml and NAME.test.yaml, plus the files of any template that it depends on. Existing files are never
-overwritten. --on applies only to the named template: one that is added with it runs on the source's created_by event.
+overwritten. --on applies only to the named template. A dependency that is added runs on the source's create event.
 The templates read the fields of an order; edit them for your own events.
 
 A running Ebb activates a file in its directory within seconds. To edit the file first, write it elsewhere with --dir.
@@ -46,9 +46,10 @@ Examples:
 type addedDestination struct {
 	Destination string   `json:"destination"`
 	Files       []string `json:"files"`
-	// Events lists the event types of each destination that was written, and Pivots those that are pivots.
+	// Events holds the event types of each destination that was written.
 	Events map[string][]string `json:"events"`
-	Pivots []string            `json:"pivots,omitempty"`
+	// Pivots lists the written destinations that are pivots.
+	Pivots []string `json:"pivots,omitempty"`
 	// Variables lists the environment variables that the files need.
 	Variables []string `json:"variables"`
 }
@@ -64,26 +65,46 @@ func (c *destinationAddCmd) Run(e *env) error {
 		}
 		return printList(e, all, printTemplates)
 	}
-	aggregate, createdBy, err := c.source()
+	selected, err := c.selectTemplates(all)
 	if err != nil {
 		return err
+	}
+	added, err := c.writeFiles(selected)
+	if err != nil {
+		return err
+	}
+	return printOne(e, added, c.print)
+}
+
+// selectTemplates returns the requested template, preceded by its missing dependencies.
+func (c *destinationAddCmd) selectTemplates(all catalog.Catalog) ([]catalog.Template, error) {
+	aggregate, createdBy, err := c.source()
+	if err != nil {
+		return nil, err
 	}
 	selected, err := all.Select(c.Template, catalog.Options{
 		Name: c.Name, Aggregate: aggregate, EventTypes: c.On, CreatedBy: createdBy, Existing: c.existing(),
 	})
 	if required, ok := errors.AsType[*catalog.EventRequiredError](err); ok {
-		return cmderr.Usage(c.askForEvent(required.Template))
+		return nil, cmderr.Usage(c.eventRequiredError(required.Template))
 	}
 	if errors.Is(err, catalog.ErrUnknown) {
 		var list strings.Builder
 		printTemplates(&list, all)
-		return &notFoundError{fmt.Errorf("%w; choose one of:\n%s", err, strings.TrimSpace(list.String()))}
+		return nil, &notFoundError{fmt.Errorf("%w; choose one of:\n%s", err, strings.TrimSpace(list.String()))}
 	}
 	if err != nil {
-		return cmderr.Usage(fmt.Errorf("nothing was written to %s: %w", c.Dir, err))
+		return nil, cmderr.Usage(fmt.Errorf("nothing was written to %s: %w", c.Dir, err))
 	}
+	return selected, nil
+}
+
+// writeFiles creates the destination file and the test file of each template.
+func (c *destinationAddCmd) writeFiles(selected []catalog.Template) (addedDestination, error) {
 	out := addedDestination{
-		Destination: selected[len(selected)-1].Spec.Name, Events: map[string][]string{}, Variables: catalog.Variables(selected),
+		Destination: selected[len(selected)-1].Spec.Name,
+		Events:      map[string][]string{},
+		Variables:   catalog.Variables(selected),
 	}
 	var files []project.File
 	for _, t := range selected { // dependencies come first, so a watcher never sees an incomplete set
@@ -98,13 +119,14 @@ func (c *destinationAddCmd) Run(e *env) error {
 		}
 	}
 	if err := project.Create(files); err != nil {
-		return err
+		return addedDestination{}, err
 	}
-	return printOne(e, out, c.print)
+	return out, nil
 }
 
-// askForEvent explains how to name the event of a template, which is the requested one or its dependency.
-func (c *destinationAddCmd) askForEvent(template string) error {
+// eventRequiredError explains how to supply the event type of a template, which is the requested one or
+// its dependency.
+func (c *destinationAddCmd) eventRequiredError(template string) error {
 	if template == c.Template {
 		return fmt.Errorf("--on is required, because %s does not run on the create event", template)
 	}
@@ -112,8 +134,8 @@ func (c *destinationAddCmd) askForEvent(template string) error {
 		c.Dir, c.Template, template)
 }
 
-// source returns --aggregate, or else the project's only source, and its create events if its file
-// lists them. The new file names the source either way, so that it stays valid when a second one is added.
+// source returns the name and the create events of the source that --aggregate names, or else of the
+// project's only source. The new file names it either way, so that it stays valid when a second one is added.
 func (c *destinationAddCmd) source() (aggregate string, createdBy []string, err error) {
 	set, err := apply.ReadSources(projectSources(c.Sources))
 	if c.Aggregate != "" { // its file may not exist yet, and others may be invalid

@@ -165,8 +165,8 @@ An aggregate that changes after the preview, for example by completing another s
 it until you cancel it again, or for a day.
 
 The compensator compensates the create event's saga and the later ones. Ebb does not change the service's tables, so the
-service learns of the cancel from the outcome. A saga that is past its pivot waits for "ebb saga resolve" with --keep or
---compensate.
+service learns of the cancel from the outcome. If a pivot has succeeded or has an unknown result, the cancel waits for
+"ebb saga resolve" with --keep or --compensate.
 
 Examples:
 

@@ -32,8 +32,8 @@ type sagaResolveCmd struct {
 	AcceptConflict  bool `help:"Replace the recorded result with the delivered one that contradicts it. A late success is undone if the saga was compensated, and a failed undo is sent again." xor:"verdict" required:""`
 	DismissConflict bool `help:"Clear the alert for a delivered result that contradicts the recorded one. The step is unchanged." xor:"verdict" required:""`
 
-	Keep       bool `help:"Keep a saga that was canceled or rejected after its pivot, instead of compensating it." xor:"verdict" required:""`
-	Compensate bool `help:"Compensate a running or completed saga, even past its pivot. For a create event, also compensate the aggregate's later sagas." xor:"verdict" required:""`
+	Keep       bool `help:"Keep an aggregate that was canceled after a pivot, instead of compensating it." xor:"verdict" required:""`
+	Compensate bool `help:"Compensate a running or completed saga, even past its pivot. Also compensate the sagas that depend on it or, for a create event, its whole lifecycle." xor:"verdict" required:""`
 	responseFlags
 	bulkFlags
 	connFlags
@@ -47,7 +47,7 @@ Without a destination argument, it resolves every step that matches the filters 
 operation runs in the background, in growing batches like "ebb saga retry". To reconcile with a destination's ledger, list
 the calls that it has in a file, and pass that to --ids with --happened and to --except-ids with --not-happened.
 
---keep and --compensate apply to a whole saga. A saga that is canceled after its pivot requires one of them. If the
+--keep and --compensate apply to a whole saga. A cancel after a pivot requires one of them, on the create's saga. If the
 source has operators_cancel: false, only a saga that a destination rejected, or whose service canceled it after the
 pivot, can be compensated.
 
