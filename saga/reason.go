@@ -25,7 +25,7 @@ const (
 	ReasonCanceledFirst ReasonCode = "canceled_first"
 	// ReasonRepeated marks a skipped or parked step of a repeated create.
 	ReasonRepeated ReasonCode = "repeated_create"
-	// ReasonMissingResponse marks a parked step that reads an earlier event's response, which is no longer stored.
+	// ReasonMissingResponse marks a parked step that reads a response which never existed or is no longer stored.
 	ReasonMissingResponse ReasonCode = "missing_response"
 	// ReasonEffectRemains marks a skipped step; see [Step.EffectRemains].
 	ReasonEffectRemains ReasonCode = "effect_remains"

@@ -107,7 +107,10 @@ func selectElement(c *call, ev *Evaluator, args []ref.Val) ref.Val {
 	if _, literal := c.args[1].(interpreter.InterpretableConst); literal { // other keys may be data
 		name, _ = toText(key)
 	}
+	t, isTable := container.(*table)
 	switch {
+	case isTable && t.isResponses:
+		return noResponse(name)
 	case isList(container):
 		return fail("the index is out of range")
 	case isMap(container):

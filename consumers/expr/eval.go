@@ -24,21 +24,30 @@ const (
 // truncated or otherwise unreadable, as opposed to absent.
 var ErrUnavailable = errors.New("data is unavailable")
 
+// NoResponseError is wrapped by the error of an expression that reads a name which [Responses] lacks.
+type NoResponseError struct{ Destination string }
+
+func (e *NoResponseError) Error() string { return "no response from " + e.Destination }
+
 // failure is an evaluation error whose text is known to be free of data.
 type failure struct {
-	message     string
-	unavailable bool
+	message string
+	cause   error // nil, ErrUnavailable or a *NoResponseError
 }
 
 func (f *failure) Error() string { return f.message }
 
-func (f *failure) Is(target error) bool { return f.unavailable && target == ErrUnavailable }
+func (f *failure) Unwrap() error { return f.cause }
 
 func fail(format string, args ...any) ref.Val {
 	return types.WrapErr(&failure{message: fmt.Sprintf(format, args...)})
 }
 
-func unavailable(message string) ref.Val { return types.WrapErr(&failure{message, true}) }
+func unavailable(message string) ref.Val { return types.WrapErr(&failure{message, ErrUnavailable}) }
+
+func noResponse(destination string) ref.Val {
+	return types.WrapErr(&failure{"no such key: " + destination, &NoResponseError{destination}})
+}
 
 func tooCostly() ref.Val { return fail("evaluation exceeds the cost limit") }
 

@@ -38,12 +38,21 @@ func Unavailable(reason string) Value { return Value{unavailable(reason)} }
 func Document(root *jsondoc.Node, redacted bool) Value { return Value{fromJSON(root, redacted)} }
 
 // Map returns a map with the given keys, in this order.
-func Map(keys []string, value func(key string) Value) Value {
+func Map(keys []string, value func(key string) Value) Value { return Value{newTable(keys, value)} }
+
+// Responses is like Map, for responses by destination. Reading any other name fails with a [*NoResponseError].
+func Responses(destinations []string, response func(destination string) Value) Value {
+	t := newTable(destinations, response)
+	t.isResponses = true
+	return Value{t}
+}
+
+func newTable(keys []string, value func(key string) Value) *table {
 	t := &table{}
 	for _, key := range keys {
 		t.add(types.String(key), value(key).val)
 	}
-	return Value{t}
+	return t
 }
 
 // Headers returns a case-insensitive map of the first value of each header. A value that is Mask is
@@ -129,6 +138,7 @@ type table struct {
 	opaque
 	keys, values []ref.Val
 	ignoreCase   bool // the keys are in lower case
+	isResponses  bool // see Responses
 }
 
 func (*table) Type() ref.Type { return types.MapType }

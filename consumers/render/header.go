@@ -55,7 +55,7 @@ func (r *renderer) headers(call *config.Call, hasBody bool) ([]Header, error) {
 	}
 	for _, h := range out {
 		if reason := headerProblem(h.Value); reason != "" {
-			return nil, &renderError{"header " + h.Name, reason}
+			return nil, within("header "+h.Name, errors.New(reason))
 		}
 	}
 	return out, nil

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/expr"
 	"github.com/ebbline/ebb/saga"
 )
 
@@ -71,6 +73,11 @@ type Rendered struct {
 
 func parked(reason string) Rendered { return Rendered{Outcome: saga.OutcomeParked, Reason: reason} }
 
+// parkedWithoutResponse parks a step that reads a response which Ebb does not have, and never will.
+func parkedWithoutResponse(destination, why string) Rendered {
+	return Rendered{Outcome: saga.OutcomeParked, Reason: "cannot read from." + destination + ": " + why, Code: saga.ReasonMissingResponse}
+}
+
 // Do chooses the route and renders the call. If a condition cannot be evaluated, the step is parked.
 func Do(s *config.Spec, in Input) Rendered {
 	r := Scope{Destination: s.Name, Input: in}.renderer()
@@ -79,14 +86,22 @@ func Do(s *config.Spec, in Input) Rendered {
 	}
 	for _, name := range s.Rules.After {
 		if reason := in.Missing[name]; reason != "" && s.ReadsFrom(name) { // even has() would be a guess
-			return Rendered{Outcome: saga.OutcomeParked, Reason: "cannot read from." + name + ": " + reason, Code: saga.ReasonMissingResponse}
+			return parkedWithoutResponse(name, reason)
 		}
 	}
-	return r.route(s)
+	rendered, err := r.route(s)
+	if absent, ok := errors.AsType[*expr.NoResponseError](err); ok {
+		const format = "%s has not succeeded earlier in this %s (or was undone, or resolved without a response)"
+		return parkedWithoutResponse(absent.Destination, fmt.Sprintf(format, absent.Destination, cmp.Or(s.Aggregate, "aggregate")))
+	}
+	if err != nil {
+		return parked(err.Error())
+	}
+	return rendered
 }
 
 // route renders the first route whose condition is true.
-func (r *renderer) route(s *config.Spec) Rendered {
+func (r *renderer) route(s *config.Spec) (Rendered, error) {
 	var reasons []string
 	for i := range s.Routes {
 		route := &s.Routes[i]
@@ -97,20 +112,21 @@ func (r *renderer) route(s *config.Spec) Rendered {
 			matches, err = r.Test(route.When)
 		}
 		if matches {
-			return r.request(s, &route.Call, i)
+			request, err := r.request(s, &route.Call, i)
+			return Rendered{Request: request}, err
 		}
 		if !s.Single {
 			name = fmt.Sprintf("routes[%d].when", i)
 		}
 		if err != nil {
-			return parked(name + ": " + err.Error())
+			return Rendered{}, within(name, err)
 		}
 		reasons = append(reasons, name+" is false: "+route.When.String())
 	}
 	if s.Single {
-		return Rendered{Outcome: saga.OutcomeSkipped, Reason: reasons[0]}
+		return Rendered{Outcome: saga.OutcomeSkipped, Reason: reasons[0]}, nil
 	}
-	return Rendered{Outcome: s.Otherwise, Reason: "no route matches: " + strings.Join(reasons, "; ")}
+	return Rendered{Outcome: s.Otherwise, Reason: "no route matches: " + strings.Join(reasons, "; ")}, nil
 }
 
 // Undo renders the undo of a successful call from its event, request and response. The outcome is
@@ -126,10 +142,12 @@ func Undo(s *config.Spec, in Input, do Request, response Response) Rendered {
 // renderError reports why a request cannot be rendered.
 type renderError struct {
 	location string // for example "url" or "body.amount"
-	message  string
+	err      error
 }
 
-func (e *renderError) Error() string { return e.location + ": " + e.message }
+func (e *renderError) Error() string { return e.location + ": " + e.err.Error() }
+
+func (e *renderError) Unwrap() error { return e.err }
 
 // within prefixes the location of err, which may be nil, with an outer one.
 func within(outer string, err error) error {
@@ -137,12 +155,12 @@ func within(outer string, err error) error {
 		return nil
 	}
 	if e, ok := errors.AsType[*renderError](err); ok {
-		return &renderError{outer + e.location, e.message}
+		return &renderError{outer + e.location, e.err}
 	}
-	return &renderError{outer, err.Error()}
+	return &renderError{outer, err}
 }
 
-func (r *renderer) request(file *config.Spec, call *config.Call, route int) Rendered {
+func (r *renderer) request(file *config.Spec, call *config.Call, route int) (Request, error) {
 	out := Request{Method: call.Method, Base: file.BaseURL.String(), Route: route}
 	var err error
 	out.URL, err = r.url(call.URL)
@@ -153,7 +171,7 @@ func (r *renderer) request(file *config.Spec, call *config.Call, route int) Rend
 		out.Header, err = r.headers(call, out.Body != nil)
 	}
 	if err != nil {
-		return parked(err.Error())
+		return Request{}, err
 	}
-	return Rendered{Request: out}
+	return out, nil
 }

@@ -267,6 +267,29 @@ func TestWhen_SkipsOnlyIfFalse(t *testing.T) {
 	require.Equal(t, "when is false: has(from.skipped)", render.Do(s, input(`{}`)).Reason)
 }
 
+func TestDo_ParksWithoutResponseThatItReads(t *testing.T) {
+	t.Parallel()
+	for _, file := range []string{
+		`request: { url: "/a/{{ from.capture.id }}" }`,
+		`request: { url: /a, query: { id: '{{ from["capture"].id }}' } }`,
+		`request: { url: /a, body: { ids: ["{{ from.capture.id }}"] } }`,
+		`request: { url: /a, headers: { X-Id: "{{ from.capture.id }}" } }`,
+		"request: { url: /a }\nwhen: event.paid && from.capture.amount > 0",
+	} {
+		s := parse(t, file+"\nundo: none\n")
+		in := input(`{"paid":true}`)
+		r := render.Do(s, in)
+		require.Equal(t, saga.OutcomeParked, r.Outcome, file)
+		require.Equal(t, saga.ReasonMissingResponse, r.Code, file)
+		require.Contains(t, r.Reason, "cannot read from.capture: capture has not succeeded earlier in this ", file)
+
+		in.Responses = map[string]render.Response{"capture": render.StoredResponse(200, nil, []byte(`{}`), false)}
+		r = render.Do(s, in)
+		require.Equal(t, saga.OutcomeParked, r.Outcome, file)
+		require.Empty(t, r.Code, "a response that lacks a field calls for a corrected file")
+	}
+}
+
 func TestUndoOutcomes(t *testing.T) {
 	t.Parallel()
 	s := parse(t, `

@@ -43,7 +43,11 @@ func (s Scope) Text(e *expr.Expr) (string, error) {
 // Render renders a call of file. The result has the route of s.Request, and its outcome is
 // OutcomeParked if rendering fails.
 func (s Scope) Render(file *config.Spec, call *config.Call) Rendered {
-	return s.renderer().request(file, call, s.Request.Route)
+	request, err := s.renderer().request(file, call, s.Request.Route)
+	if err != nil {
+		return parked(err.Error())
+	}
+	return Rendered{Request: request}
 }
 
 // renderer evaluates expressions, and parses each document at most once.
@@ -95,7 +99,7 @@ func (r *renderer) variable(name string) expr.Value {
 		values := []string{r.Input.EventID, r.Input.EventType, r.Input.AggregateID, r.createdAt(), r.Destination}
 		return expr.Map(config.MetaFields, func(key string) expr.Value { return expr.String(values[slices.Index(config.MetaFields, key)]) })
 	case expr.From:
-		return expr.Map(slices.Sorted(maps.Keys(r.Input.Responses)), func(name string) expr.Value {
+		return expr.Responses(slices.Sorted(maps.Keys(r.Input.Responses)), func(name string) expr.Value {
 			return r.Input.Responses[name].document("the response from " + name)
 		})
 	case expr.Response:

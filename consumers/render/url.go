@@ -38,7 +38,7 @@ func (r *renderer) url(u config.URL) (string, error) {
 		target += "?" + query
 	}
 	if len(target) > maxURL {
-		return "", &renderError{"url", fmt.Sprintf("the rendered URL is longer than %d bytes", maxURL)}
+		return "", within("url", fmt.Errorf("the rendered URL is longer than %d bytes", maxURL))
 	}
 	return target, nil
 }
