@@ -42,7 +42,7 @@ const (
 type PlannedSteps struct {
 	Destination string `json:"destination,omitempty"` // empty for a whole aggregate
 	Effect      Effect `json:"effect"`
-	// Reason explains why the steps are skipped, or how they are reclassified or resolved.
+	// Reason explains why the steps are skipped, how they are reclassified or resolved, or that they repeat a create.
 	Reason string `json:"reason,omitempty"`
 	Steps  int    `json:"steps"`
 }
@@ -267,12 +267,26 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 	if at, ok := p.counts[PlannedSteps{Destination: p.plan.target, Effect: Repeat}]; ok {
 		p.plan.Summary += fmt.Sprintf(" (%d cannot be undone and will take effect twice)", p.plan.Steps[at].Steps)
 	}
+	if n := p.repeatedCreateCalls(); n > 0 {
+		p.plan.Summary += fmt.Sprintf(" (%d would make a create's call a second time)", n)
+	}
 	p.plan.Totals, err = inspect.Totals(ctx, p.pool, "SELECT unnest($1::uuid[])", stored)
 	if err != nil {
 		return err
 	}
 	p.plan.Seconds, err = p.seconds(ctx, len(steps), p.plan.rate)
 	return err
+}
+
+// repeatedCreateCalls returns the number of planned calls whose event repeats a create.
+func (p *planner) repeatedCreateCalls() int {
+	n := 0
+	for _, entry := range p.plan.Steps {
+		if entry.Reason == reasonRepeatsCreate {
+			n += entry.Steps
+		}
+	}
+	return n
 }
 
 func plural(n int, noun string) string {

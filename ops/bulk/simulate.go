@@ -67,6 +67,8 @@ func (p *planner) add(ctx context.Context, results []sagastore.Released) error {
 // resolves reports whether the plan records an operator's resolution.
 func (p *planner) resolves() bool { return p.action == Resolve || p.action == Decide }
 
+const reasonRepeatsCreate = "the event repeats a create, so this makes the create's call a second time"
+
 func (p *planner) describeItem(r sagastore.Released) PlannedSteps {
 	entry := PlannedSteps{Destination: r.Dest, Effect: p.effect(r)}
 	switch {
@@ -74,6 +76,8 @@ func (p *planner) describeItem(r sagastore.Released) PlannedSteps {
 		entry.Reason = r.Err.Error()
 	case r.Reclassified != 0:
 		entry.Reason = reclassifiedReason(r.Reclassified)
+	case r.RepeatsCreate && entry.Effect == Call:
+		entry.Reason = reasonRepeatsCreate
 	case p.resolves() && r.Dir == saga.Undo:
 		entry.Reason = "the undo " + p.resolution.Verdict()
 	case p.resolves():

@@ -24,6 +24,8 @@ type Released struct {
 	SelectedStep
 	State   saga.StepState
 	InDoubt bool
+	// RepeatsCreate reports that the step's event is a repeated create.
+	RepeatsCreate bool
 	// Reclassified is the new outcome of the step's stored response, if that replaced a retry.
 	Reclassified saga.Outcome
 	Impact       saga.Impact
@@ -139,6 +141,7 @@ func (s *Store) releaseAll(ctx context.Context, action string, steps []SelectedS
 				t := step(l.agg, p.Saga, p.Dest, p.Dir)
 				result.State = t.State
 				result.InDoubt = t.InDoubt
+				result.RepeatsCreate = l.agg.Find(p.Saga).Kind == saga.Repeat
 				result.Undo = u.renderedUndo
 				done.add(action+" "+p.Dest+" "+p.Dir.String(), p.Saga, before, snapshot(l.agg, p.Saga))
 			}
