@@ -33,8 +33,31 @@ func TestWhy_OrderOfSeveralEvents(t *testing.T) {
 
 	c.claim("capture", saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "erased", Code: saga.ReasonMissingResponse})
 	c.requireWhy("order/1", "capture requires operator action: erased", "ebb saga resolve "+shipped.String()+" capture --manual")
-	c.requireWhy("order/1", "after the pivot$", "ebb saga resolve "+created.String()+" --keep")
+	for _, verdict := range []string{"--keep", "--compensate"} {
+		status, stdout, stderr := ebb(t, "saga", "resolve", "order/1", verdict, "--dry-run", "--dsn", c.dsn, "--registry", c.kafka.Registry())
+		require.Equal(t, exitOK, status, stderr)
+		require.Contains(t, stdout, "the OrderCreated saga of order 1")
+	}
+	resolve := "ebb saga resolve " + created.String()
+	c.requireWhy("order/1", "after the pivot$",
+		resolve+" --keep --reason TEXT # to undo nothing; to undo the completed steps: `"+resolve+" --compensate")
 	c.requireWhy("order/1", "^order 1 completed at .*; kept despite a cancel", "")
+}
+
+func TestWhy_NamesEventThatParkedStepBlocks(t *testing.T) {
+	t.Parallel()
+	c := newWhyFixture(t)
+	c.apply("capture", "OrderShipped", "", saga.Rules{After: []string{"crm"}, Pivot: true})
+	c.apply("refund", "ItemReturned", "", saga.Rules{After: []string{"capture"}})
+	c.ingest("crm", schemas.EventOrderCreated, "1", 1)
+	c.call("crm", saga.Do, undoableSuccess)
+	returned := c.ingest("refund", "ItemReturned", "1", 2)
+	c.claim("refund", saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "no capture", Code: saga.ReasonMissingResponse})
+	c.ingest("capture", "OrderShipped", "1", 3)
+
+	c.requireWhy("order/1", "no capture; the capture step of the later OrderShipped event is blocked behind it$",
+		"ebb saga resolve "+returned.String()+" refund --manual")
+	c.requireWhy("order/1", "the call to capture is queued$", "")
 }
 
 func TestWhy_RepeatedCreates(t *testing.T) {
@@ -69,7 +92,11 @@ func TestWhy_RepeatedCreates(t *testing.T) {
 		return plan
 	}
 	require.Zero(t, preview(bulk.Retry, inspect.Filter{Destination: "crm"}).Items, "a retry after an outage must not send a repeat")
-	require.Equal(t, 2, preview(bulk.Retry, inspect.Filter{ID: parked.String()}).Items)
+	c.exec("UPDATE ebb.events SET amount = aggregate_version, currency = 'EUR'")
+	retry := preview(bulk.Retry, inspect.Filter{ID: parked.String()})
+	require.Equal(t, "Retry 2 steps (2 would make a create's call a second time)", retry.Summary)
+	require.Contains(t, retry.Steps[0].Reason, "a second time")
+	require.Equal(t, []bulk.Total{{Aggregates: 1, Currency: "EUR", Amount: "3"}}, retry.Totals, "the amount is that of the repeat")
 	c.apply("audit", schemas.EventOrderCreated, "", saga.Rules{})
 	require.Len(t, preview(bulk.Replay, inspect.Filter{ID: "order/1", Destination: "audit"}).Steps, 1, "a backfill omits repeats")
 

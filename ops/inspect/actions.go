@@ -164,6 +164,8 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step) []
 	switch {
 	case t.Code == saga.ReasonRepeated:
 		retryText = "Sends the repeated create as a change. " + t.Dest + " may then act a second time."
+	case t.Code == saga.ReasonMissingResponse:
+		retryText = "Uses the latest destination file. The step is parked again if that still reads the missing response."
 	case t.NeedsNewKey() && t.Code != saga.ReasonUnmatched:
 		retryText = "Sends a new request with a new idempotency key. Fix the cause first, or the step will be parked again."
 	case t.Pending():

@@ -152,7 +152,7 @@ func (x *explainer) sagaReason(steps []sagastore.StepView) (waits, next string) 
 		}
 	}
 	if x.saga.Attention != "" {
-		return "operator action required: " + x.saga.Attention, x.first(func(AvailableAction) bool { return true }).Command
+		return "operator action required: " + x.saga.Attention, x.decision()
 	}
 	switch {
 	case x.saga.State != saga.Failing.String():
@@ -161,6 +161,15 @@ func (x *explainer) sagaReason(steps []sagastore.StepView) (waits, next string) 
 		return "no compensator is running", startHint(heartbeat.Compensator)
 	}
 	return "queued for compensation", ""
+}
+
+// decision returns the suggested command for a saga that requires operator action as a whole.
+func (x *explainer) decision() string {
+	best := x.first(func(AvailableAction) bool { return true })
+	if best.Action != Keep {
+		return best.Command
+	}
+	return best.Command + " # to undo nothing; to undo the completed steps: " + suggest.Compensate(x.saga.ID).Code()
 }
 
 // step returns a step's wait reason and the suggested command, if any.
@@ -179,7 +188,7 @@ func (x *explainer) step(t sagastore.StepView) (waits, next string) {
 	stopped := cause != nil && cause.Kind != Busy
 	switch {
 	case state == saga.Parked:
-		return stepName(t) + " requires operator action" + reasonSuffix(t.Reason), x.parked(t)
+		return stepName(t) + " requires operator action" + reasonSuffix(t.Reason) + x.blockedSuffix(t), x.parked(t)
 	case state == saga.Waiting && t.Direction == saga.Undo.String():
 		return x.undoWaitReason(t), ""
 	case state == saga.Waiting:

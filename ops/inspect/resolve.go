@@ -254,8 +254,9 @@ func (e *MultipleSagasError) Error() string {
 }
 
 // ResolveSaga returns the one saga that a reference identifies. If destination is set, it chooses
-// among an aggregate's sagas those with a step at that destination in the given direction. It may
-// return saga.ErrNoStep, a *MultipleSagasError or an error of Resolve.
+// among an aggregate's sagas those with a step at that destination in the given direction. Otherwise it
+// chooses the only one that awaits a decision. It may return saga.ErrNoStep, a *MultipleSagasError or an
+// error of Resolve.
 func ResolveSaga(ctx context.Context, cfg StatusConfig, ref, destination, direction string) (saga.ID, error) {
 	sagas, err := Sagas(ctx, cfg, ref)
 	if err != nil {
@@ -266,6 +267,12 @@ func ResolveSaga(ctx context.Context, cfg StatusConfig, ref, destination, direct
 	if total > 1 && destination != "" {
 		isStep := func(t sagastore.StepView) bool { return t.Destination == destination && t.Direction == direction }
 		sagas = slices.DeleteFunc(sagas, func(s sagastore.SagaView) bool { return !slices.ContainsFunc(s.Steps, isStep) })
+	}
+	if destination == "" {
+		undecided := slices.DeleteFunc(slices.Clone(sagas), func(s sagastore.SagaView) bool { return !s.AwaitsDecision })
+		if len(undecided) == 1 {
+			sagas = undecided
+		}
 	}
 	switch len(sagas) {
 	case 0:

@@ -67,6 +67,27 @@ func (x *explainer) earlierEventWaitReason(t sagastore.StepView) (waits, next st
 	return waits, suggest.Why(earlier.ID.String()).String()
 }
 
+// blockedSuffix names the first step of a later event that waits for the parked step t, or returns "".
+func (x *explainer) blockedSuffix(t sagastore.StepView) string {
+	parked := x.storedStep(t)
+	if parked.State != saga.Parked || parked.Dir != saga.Do || parked.Superseded {
+		return ""
+	}
+	sagas := x.aggregate.Sagas
+	for _, later := range sagas[slices.Index(sagas, x.stored)+1:] {
+		for _, step := range later.Steps {
+			if step.Dir != saga.Do || step.State != saga.Waiting {
+				continue
+			}
+			awaited, _ := x.aggregate.AwaitedEarlierStep(later, step)
+			if awaited == x.stored || step.Dest == parked.Dest {
+				return fmt.Sprintf("; the %s step of the later %s event is blocked behind it", step.Dest, later.EventType)
+			}
+		}
+	}
+	return ""
+}
+
 // unfinishedSteps returns the named forward steps that are not in a terminal state.
 func unfinishedSteps(v sagastore.SagaView, names []string) []string {
 	var out []string

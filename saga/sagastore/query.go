@@ -24,13 +24,16 @@ type SagaView struct {
 	State       string `json:"state"` // see saga.State.Report
 	Attention   string `json:"attention,omitempty"`
 	Reason      string `json:"reason,omitempty"`
-	Cause       string `json:"rejectedBy,omitempty"` // destination whose rejection or missing callback triggered compensation
+	Cause       string `json:"rejectedBy,omitempty"` // destination whose rejection started compensation
+	TimedOut    bool   `json:"timedOut,omitempty"`   // a pending step's timeout started compensation
 	// RemainingEffects lists the destinations of the steps whose effect remains.
 	RemainingEffects []string `json:"remainingEffects,omitempty"`
 	// IgnoredRepeat reports that the event repeats a create, and needed neither calls nor an operator.
 	IgnoredRepeat bool `json:"ignoredRepeat,omitempty"`
 	// CancelWaits reports that a cancel of the saga waits for the result of a pivot.
 	CancelWaits bool `json:"cancelWaits,omitempty"`
+	// AwaitsDecision reports that an operator must keep or compensate the saga, after a cancel that followed a pivot.
+	AwaitsDecision bool `json:"-"`
 	// Kept is the result of saga.Saga.Kept.
 	Kept bool `json:"kept,omitempty"`
 	// Waits explains what an unfinished saga is waiting for, and Next suggests a command. Both are
@@ -91,8 +94,9 @@ const (
 		AND NOT EXISTS (SELECT FROM ebb.sagas o WHERE (o.aggregate_type, o.aggregate_id) = (m.aggregate_type, m.aggregate_id)
 			AND o.state IN ('RUNNING', 'COMPLETED') AND o.pending_cancel_version >= m.version))`
 	viewSagas = `SELECT id, event_type, aggregate_type, aggregate_id, aggregate_version, state,
-		attention, reason, cause, created_at, updated_at, kind, ` + IgnoredRepeatSQL + `, ` + cancelWaitsSQL + `,
-		state IN ('RUNNING', 'COMPLETED') AND pending_cancel_version <> 0 AND pending_decision = ''
+		attention, reason, CASE WHEN timed_out THEN '' ELSE cause END, created_at, updated_at, kind,
+		` + IgnoredRepeatSQL + `, ` + cancelWaitsSQL + `,
+		state IN ('RUNNING', 'COMPLETED') AND pending_cancel_version <> 0 AND pending_decision = '', pending_decision <> '', timed_out
 FROM ebb.sagas s `
 	viewSteps = `SELECT saga_id, destination, direction, state, in_doubt, attempt, CASE direction
 		WHEN 'do' THEN seq ELSE 0 END, spec_version, resolution, reason,
@@ -137,7 +141,8 @@ func (s *Store) view(ctx context.Context, sql string, args ...any) ([]SagaView, 
 	list, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (v SagaView, err error) {
 		var id saga.ID
 		err = row.Scan((*[16]byte)(&id), &v.EventType, &v.Aggregate, &v.AggregateID, &v.Version, &v.State,
-			&v.Attention, &v.Reason, &v.Cause, &v.CreatedAt, &v.UpdatedAt, &v.Kind, &v.IgnoredRepeat, &v.CancelWaits, &v.Kept)
+			&v.Attention, &v.Reason, &v.Cause, &v.CreatedAt, &v.UpdatedAt, &v.Kind, &v.IgnoredRepeat, &v.CancelWaits, &v.Kept,
+			&v.AwaitsDecision, &v.TimedOut)
 		v.ID = id.String()
 		v.Steps = []StepView{}
 		index[id] = len(ids)
