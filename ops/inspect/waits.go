@@ -70,7 +70,7 @@ func (x *explainer) earlierEventWaitReason(t sagastore.StepView) (waits, next st
 // blockedSuffix names the first step of a later event that waits for the parked step t, or returns "".
 func (x *explainer) blockedSuffix(t sagastore.StepView) string {
 	parked := x.storedStep(t)
-	if parked.State != saga.Parked || parked.Dir != saga.Do || parked.Superseded {
+	if x.aggregate == nil || parked.State != saga.Parked || parked.Dir != saga.Do || parked.Superseded {
 		return ""
 	}
 	sagas := x.aggregate.Sagas
