@@ -16,6 +16,10 @@ func (a *Aggregate) StartCompensation(env Env, id ID) {
 func (a *Aggregate) failFrom(env Env, s *Saga, t *Step, c Outcome, reason string) {
 	cause := *t
 	timedOut := c == OutcomePending
+	rejection := cause
+	if timedOut { // only s is marked as timed out, so the others would report t as their rejection
+		rejection = Step{}
+	}
 	for _, x := range a.scopeOf(s) {
 		if x == s {
 			s.TimedOut = timedOut
@@ -25,12 +29,13 @@ func (a *Aggregate) failFrom(env Env, s *Saga, t *Step, c Outcome, reason string
 		if cause.State == Rejected || timedOut {
 			x.clearDoubtOfBlockedSteps()
 		}
-		a.startFailing(env, x, cause, c, CreateRejected)
+		a.startFailing(env, x, rejection, c, CreateCompensated)
 	}
 }
 
-// CreateRejected is the Reason of a saga that follows a rejected create. [Saga.Canceled] depends on it.
-const CreateRejected = "the aggregate's create event was rejected"
+// CreateCompensated is the Reason of a saga that follows a create which was rejected, timed out or was
+// compensated by an operator. [Saga.Canceled] depends on it.
+const CreateCompensated = "compensated along with the aggregate's create event"
 
 // isForward reports whether the saga is running or completed.
 func (s *Saga) isForward() bool { return s.State == Running || s.State == Completed }

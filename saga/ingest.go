@@ -95,7 +95,7 @@ func (a *Aggregate) cancellation(s *Saga) (reason string, cancel int64) {
 			return "an operator canceled the aggregate's create event", OperatorCancel
 		}
 		if c.CancelVersion == 0 && (c.State.BeingCompensated() || c.State == Compensated) {
-			return CreateRejected, 0
+			return CreateCompensated, 0
 		}
 		break
 	}

@@ -259,9 +259,11 @@ func (a *Aggregate) Compensate(env Env, id ID, reason string) error {
 func (a *Aggregate) failWithDependents(env Env, s *Saga, reason string) {
 	dependents := a.dependentsOf(a.scopeOf(s))
 	if rejected := s.rejectedStep(); rejected != nil {
-		timedOut := rejected.Pending()
-		a.failFrom(env, s, rejected, OutcomeRejected, rejected.reasonForSaga(rejected.CodeArg))
-		s.TimedOut = timedOut
+		outcome := OutcomeRejected
+		if rejected.Pending() { // a compensation hold has parked its timeout
+			outcome = OutcomePending
+		}
+		a.failFrom(env, s, rejected, outcome, rejected.reasonForSaga(rejected.CodeArg))
 	} else {
 		a.failFrom(env, s, &Step{}, 0, reason)
 	}

@@ -48,7 +48,7 @@ func LockAggregate(ctx context.Context, tx pgx.Tx, k Key) error {
 func QueueErase(b *pgx.Batch, e Erasure) {
 	b.Queue(eraseCopiesSQL, e.Type, e.ID, e.Events)
 	keptCodes := []string{string(saga.ReasonEffectRemains), string(saga.ReasonRepeated)}
-	b.Queue(eraseInPlaceSQL, e.Type, e.ID, e.Events, e.At, saga.CreateRejected, keptCodes)
+	b.Queue(eraseInPlaceSQL, e.Type, e.ID, e.Events, e.At, saga.CreateCompensated, keptCodes)
 }
 
 // QueueErasureAudit queues the journal entry and the audit entry for an erasure.

@@ -65,6 +65,33 @@ func TestTimeout_MissingCallbacksAreHeld(t *testing.T) {
 	require.Equal(t, []string{"RESOLVING", "RESOLVING"}, b.texts("SELECT state FROM ebb.steps"))
 }
 
+func TestTimeout_IsNotReportedAsRejection(t *testing.T) {
+	t.Parallel()
+	b := setup(t, expiringPay(), dest("ship").on("OrderStatusUpdated"))
+	for n := 1; n <= 2; n++ { // the second timeout is held
+		b.pendingOrder(n, fmt.Sprint("psp-", n))
+		b.read("ship", event(10+n, "OrderStatusUpdated", fmt.Sprint(n), 2))
+	}
+	b.passDeadline()
+	require.Empty(t, b.claim("pay"))
+	held := saga.ID{}
+	require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT saga_id FROM ("+HeldStepsSQL+") h").Scan((*[16]byte)(&held)))
+	require.NoError(t, b.CompensateSaga(t.Context(), held, Action{Who: "test", Reason: "the webhook works"}))
+
+	for n := 1; n <= 2; n++ {
+		b.read("ship", event(20+n, "OrderStatusUpdated", fmt.Sprint(n), 3))
+		sagas, err := b.SagasOf(t.Context(), Key{"order", fmt.Sprint(n)})
+		require.NoError(t, err)
+		require.Len(t, sagas, 3)
+		require.True(t, sagas[0].TimedOut)
+		require.Empty(t, sagas[0].Cause)
+		for _, later := range sagas[1:] {
+			require.Empty(t, later.Cause)
+			require.Equal(t, "compensated along with the aggregate's create event", later.Reason)
+		}
+	}
+}
+
 func TestTimeout_UndoesSuccessOfAbandonedStep(t *testing.T) {
 	t.Parallel()
 	b := setup(t, expiringPay())
