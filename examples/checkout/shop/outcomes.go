@@ -98,6 +98,7 @@ func closedStatus(o outcome) Status {
 // applyCapture applies an outcome of order.shipped. A rejected capture undoes none of the steps of
 // order.placed, so collecting the money from an unpaid order is up to the shop.
 func (order *Order) applyCapture(o outcome) {
+	// A paid order stays paid, because the capture of a second order.shipped may be rejected.
 	if order.Status != Shipped && order.Status != Unpaid {
 		return
 	}
