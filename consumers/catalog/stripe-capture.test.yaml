@@ -66,6 +66,10 @@ cases:
     event: { totalAmount: 0 }
     calls: [{ result: skipped }]
 
+  - name: no authorization, and not known to be free
+    from: { stripe-authorize: null }
+    calls: [{ result: parked }]
+
   - name: lost response
     calls:
       - { call: lookup, response: { status: 200, body: { id: pi_1, status: requires_capture } }, result: not_found }

@@ -22,6 +22,8 @@ headers: { Stripe-Version: 2026-08-26.dahlia }
 idempotent: { window: 24h, same_response: true }
 redact: { body: [$..client_secret, $..billing_details] }
 # A free order has no authorization. Any other order without one parks, because it has not been paid.
+# Only totalAmount tells the two apart, so include it in a later event if orders can be free. Do not test
+# for the authorization instead: an order that ships after its cancel would then complete unpaid.
 when: "!has(event.totalAmount) || event.totalAmount > 0"
 request:
   url: /v1/payment_intents/{{ from["stripe-authorize"].id }}/capture
