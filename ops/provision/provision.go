@@ -1,7 +1,6 @@
 package provision
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -69,14 +68,15 @@ func TopicSpec(name string, partitions int32, replication int16) topics.Spec {
 }
 
 // Check runs the checks of Apply and changes nothing. Unlike Apply, it fails with a
-// [*mapping.MismatchError] if the mapping matches none of the recent rows.
+// [*mapping.MismatchError] if the mapping matches none of the recent rows. That may be joined with a
+// [*PrivilegeError].
 func Check(ctx context.Context, cfg Config, spec *sources.Spec) Result {
 	return run(ctx, cfg, spec, func(j *job) (sagastore.Change, error) {
 		err := j.check(ctx)
 		_, denied := errors.AsType[*PrivilegeError](err)
 		if err == nil || denied { // a role that cannot set up the stream yet may still read the table
 			mismatch := j.previewMapping(ctx)
-			err = cmp.Or(mismatch, err)
+			err = errors.Join(mismatch, err)
 		}
 		if err != nil {
 			return sagastore.Change{}, err
