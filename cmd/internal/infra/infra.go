@@ -185,6 +185,10 @@ func (s *Servers) runDevSQL(ctx context.Context, cfg Config) error {
 		return err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
+	// The default path starts with the schema that is named after the role, which is Ebb's own.
+	if _, err := conn.Exec(ctx, "SET search_path = public"); err != nil {
+		return err
+	}
 	_, err = conn.Exec(ctx, string(script))
 	return err
 }

@@ -1,6 +1,5 @@
 -- `ebb up` runs this file in its embedded database on every start. It stands in for your service's
--- migrations; delete it together with example.yaml. Qualify each table name with a schema, because
--- unqualified names refer to Ebb's own schema.
+-- migrations; delete it together with example.yaml.
 CREATE TABLE IF NOT EXISTS public.example_outbox (
     id           bigserial   PRIMARY KEY,
     aggregate_id text        NOT NULL,
