@@ -273,11 +273,18 @@ func (p *Plan) addDependents(ctx context.Context, tx pgx.Tx) (err error) {
 	return err
 }
 
-// dependentsSQL selects each destination of the sources $1 that has a dependency which does not receive all
-// of its event types.
-const dependentsSQL = `WITH latest AS (SELECT DISTINCT ON (name) * FROM ebb.destinations ORDER BY name, version DESC)
-SELECT DISTINCT d.name FROM latest d JOIN latest named ON d.rules -> 'After' ? named.name
-WHERE d.aggregate = ANY ($1) AND NOT d.removed AND NOT d.event_types <@ named.event_types ORDER BY 1`
+// dependentsSQL selects each destination of the sources $1 that has had a dependency which did not receive all
+// of its event types at that time. Older versions count, because an event that has yet to be read is planned
+// with the versions that applied when it was written.
+const dependentsSQL = `WITH versions AS (
+	SELECT name, rules, event_types, removed,
+		applied_at, lead(applied_at, 1, 'infinity') OVER (PARTITION BY name ORDER BY version) AS replaced_at
+	FROM ebb.destinations WHERE aggregate = ANY ($1)
+)
+SELECT DISTINCT d.name FROM versions d JOIN versions named ON d.rules -> 'After' ? named.name
+WHERE NOT d.removed AND named.applied_at < d.replaced_at AND d.applied_at < named.replaced_at
+	AND (named.removed OR NOT d.event_types <@ named.event_types)
+ORDER BY 1`
 
 // addEvents finds the aggregates' events in one scan, because those without a saga have no index.
 func (p *Plan) addEvents(ctx context.Context, tx pgx.Tx) error {

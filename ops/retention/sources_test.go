@@ -251,6 +251,12 @@ func TestErase_NamesDestinationsThatDependOnEarlierEvents(t *testing.T) {
 	})
 	require.NoError(t, err)
 	require.Equal(t, []string{"capture"}, b.plan(retention.Selection{Customer: "7"}).Dependents)
+
+	_, err = storetest.Add(t.Context(), b.store, []sagastore.Destination{
+		{Name: "capture", Hash: "3", Source: []byte("3"), Aggregate: "booking", EventTypes: []string{"ended"}},
+	})
+	require.NoError(t, err)
+	require.Equal(t, []string{"capture"}, b.plan(retention.Selection{Customer: "7"}).Dependents, "an unread event may use the old version")
 }
 
 func TestErase_ReportsWhatItCannotSearch(t *testing.T) {
