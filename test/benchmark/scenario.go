@@ -18,6 +18,7 @@ const defaultScenario = "throughput"
 var scenarios = []scenario{
 	{"hot-aggregate", "100 orders behind an aggregate whose calls are slow or throttled", hotAggregate},
 	{"long-queue", "rows loaded per event, with 2,000 events for one aggregate or 10,000 behind a parked one", longQueue},
+	{"lifecycle", "CPU and rows per event with and without a pivot and dependencies between events", lifecycle},
 	{"pending", "13,000 orders that are accepted with 202 and polled an hour later", pending},
 	{"outage", "a destination that is down for 15 minutes with 50,000 orders waiting", outage},
 	{"idle", "statements and CPU with 200 destination files and no events", idle},

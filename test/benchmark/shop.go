@@ -21,7 +21,12 @@ type shopConfig struct {
 	bystanders  int  // destinations that subscribe only to a type that is never published
 	sendPadding bool // requests include the event's padding
 	split       bool // start only the infrastructure and the relay
+	// specialists replace the subscribers and bystanders.
+	specialists []specialist
 }
+
+// specialist is a destination that receives one event type. keys are added to its file.
+type specialist struct{ on, keys string }
 
 const (
 	shopTable = `CREATE TABLE public.outbox (
@@ -88,6 +93,10 @@ func (cfg shopConfig) writeFiles(dir, url string) error {
 			padding = "{{ event.padding }}"
 		}
 		files["consumers/"+name+".yaml"] = fmt.Sprintf(shopDestination, name, types, url, padding)
+	}
+	for i, d := range cfg.specialists {
+		name := fmt.Sprint("d", i)
+		files["consumers/"+name+".yaml"] = fmt.Sprintf(shopDestination, name, d.on, url, "") + d.keys
 	}
 	for name, text := range files {
 		path := filepath.Join(dir, name)

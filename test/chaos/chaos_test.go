@@ -38,8 +38,9 @@ func TestMain(m *testing.M) {
 
 const (
 	// concurrency is the maximum number of orders in flight.
-	concurrency      = 200
-	ordersPerBooking = 4
+	concurrency       = 200
+	ordersPerBooking  = 4
+	ordersPerCheckout = 8
 	// maxAttempts is retry.max_attempts in the files of the HTTP destinations.
 	maxAttempts = 4
 )
@@ -61,10 +62,15 @@ func TestG12_OrdersMatchLedger(t *testing.T) {
 	sim := harness.StartSim(t)
 	a, env := startAPI(t, s, sim)
 	b := startBookings(t)
-	dir := harness.WriteDestinations(t, map[string]string{"orders": harness.SampleSourceFile(t), "booking": bookingSource})
+	shop := startCheckouts(t, s, b.db)
+	env = append(env, "CHECKOUT_URL="+shop.url)
+	dir := harness.WriteDestinations(t, map[string]string{
+		"orders": harness.SampleSourceFile(t), "booking": bookingSource, "checkout": checkoutSource,
+	})
 	p := startPipeline(t, s, b, harness.Options{
 		Embedded: true, Destinations: destinations(t), Env: append(env, b.env()...), Args: []string{"--sources", dir},
 	})
+	p.checkouts = shop
 	ledger := t.TempDir()
 	for range 2 {
 		p.services = append(p.services, harness.StartHandler(t, p.infra, handlerDirVariable+"="+ledger))
@@ -78,6 +84,7 @@ func TestG12_OrdersMatchLedger(t *testing.T) {
 	orders.AwaitAllFinished(total, p.keepAlive)
 	t.Logf("killed: %v", p.killed)
 	b.verify(p.keepAlive)
+	shop.verify(p.keepAlive)
 	verify(p, sim, a, c, fileLedger(ledger))
 }
 
@@ -85,6 +92,7 @@ func destinations(t *testing.T) string {
 	names, err := fs.Glob(files, "*.yaml")
 	require.NoError(t, err)
 	texts := map[string]string{"hold": bookingDestination("hold", ""), "pay": bookingDestination("pay", "after: hold\n")}
+	maps.Copy(texts, checkoutDestinations())
 	for _, name := range names {
 		text, err := files.ReadFile(name)
 		require.NoError(t, err)
@@ -95,12 +103,13 @@ func destinations(t *testing.T) string {
 
 // pipeline consists of the broker, PostgreSQL and a separate process for each service.
 type pipeline struct {
-	t        *testing.T
-	seed     seed
-	infra    *harness.Ebb
-	services []*harness.Service
-	bookings *bookings
-	killed   map[string]int
+	t         *testing.T
+	seed      seed
+	infra     *harness.Ebb
+	services  []*harness.Service
+	bookings  *bookings
+	checkouts *checkouts
+	killed    map[string]int
 }
 
 func startPipeline(t *testing.T, s seed, b *bookings, o harness.Options) *pipeline {
@@ -185,6 +194,7 @@ func (p *pipeline) killUntilDone(c *clients) {
 			return finished != before || over(), fmt.Sprintf("no order finished after the first %d", finished)
 		})
 		p.bookings.place(finished / ordersPerBooking)
+		p.checkouts.place(finished / ordersPerCheckout)
 		if finished >= next && !over() { // a kill after the last order would race with the final checks
 			p.t.Logf("%d orders finished", finished)
 			p.kill(kills)

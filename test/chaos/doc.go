@@ -3,7 +3,9 @@
 // HTML instead of JSON, process requests late, and rate limit customers. At the end, each order
 // must either match the APIs' ledger or require operator action because a destination cannot report
 // the outcome of a call (G12). A second service, with an outbox on its own server, sends bookings
-// through the same pipeline, and must receive the correct outcome of each.
+// through the same pipeline, and must receive the correct outcome of each. A third sends checkouts that
+// span several events, time out and repeat their creates. Its API notes every refund after a capture,
+// every second live create and every release of stock while a payment is live.
 //
 //	make chaos                                  # 10,000 orders
 //	make chaos CHAOS_FLAGS='-for 5m -seed 42'   # as many as fit into five minutes

@@ -1,0 +1,195 @@
+package chaos
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+)
+
+// payment is when a customer completes a payment.
+type payment int
+
+const (
+	paidAtOnce payment = iota
+	paidLater          // before the first poll
+	paidDuringAbort
+	neverPaid
+)
+
+// checkoutAPI plays the stock and payment APIs of the checkouts, and receives their outcomes. It loses
+// some requests and responses.
+type checkoutAPI struct {
+	seed seed
+
+	mu       sync.Mutex
+	accounts map[int]*account
+	replies  map[string]reply // by idempotency key
+	outcomes map[string]checkoutOutcome
+	broken   []string
+}
+
+// account is the ledger of one checkout.
+type account struct {
+	reserved, refunded int
+	// payments holds the state of each payment: open, authorized, captured or canceled. Its ID is its index.
+	payments []string
+	calls    []string
+}
+
+type reply struct {
+	status int
+	body   string
+}
+
+type checkoutOutcome struct {
+	EventID, State string
+	Kept           bool
+	Revision       int64
+}
+
+func newCheckoutAPI(s seed) *checkoutAPI {
+	return &checkoutAPI{seed: s, accounts: map[int]*account{}, replies: map[string]reply{}, outcomes: map[string]checkoutOutcome{}}
+}
+
+func (a *checkoutAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Path == "/outcomes" {
+		a.receiveOutcome(w, r)
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	checkout, _ := strconv.Atoi(r.Header.Get("X-Aggregate-Id"))
+	if a.accounts[checkout] == nil {
+		a.accounts[checkout] = &account{}
+	}
+	of := a.accounts[checkout]
+	of.calls = append(of.calls, r.URL.Path)
+	fault := a.seed.draw(12, "checkout", checkout, len(of.calls))
+	if fault == 0 {
+		panic(http.ErrAbortHandler)
+	}
+	key := r.Header.Get("Idempotency-Key")
+	answer, known := a.replies[key]
+	if !known || r.Method == http.MethodGet {
+		answer = a.process(checkout, r.URL.Path)
+	}
+	if r.Method != http.MethodGet {
+		a.replies[key] = answer
+	}
+	if fault == 1 {
+		panic(http.ErrAbortHandler)
+	}
+	response(w, answer.status, "application/json", answer.body)
+}
+
+// process applies a request to the ledger, and notes any rule that it breaks.
+func (a *checkoutAPI) process(checkout int, path string) reply {
+	of := a.accounts[checkout]
+	forbid := func(broken bool, rule string) {
+		if broken {
+			a.broken = append(a.broken, fmt.Sprintf("checkout %d: %s, after %s", checkout, rule, strings.Join(of.calls, " ")))
+		}
+	}
+	action, idText, _ := strings.Cut(path[1:], "/")
+	id, _ := strconv.Atoi(idText)
+	journey := journeyOf(checkout)
+	switch action {
+	case "reserve":
+		forbid(of.reserved > 0, "two creates are live")
+		of.reserved++
+		return reply{http.StatusOK, "{}"}
+	case "release":
+		forbid(of.hasLivePayment(), "the stock was released while a payment was live")
+		of.reserved--
+		return reply{http.StatusOK, "{}"}
+	case "authorize":
+		forbid(of.hasLivePayment(), "two payments are live")
+		id = len(of.payments)
+		of.payments = append(of.payments, "open")
+		of.change(id, "open", "authorized", journey.payment == paidAtOnce)
+	case "poll":
+		of.change(id, "open", "authorized", journey.payment == paidLater)
+	case "abort":
+		forbid(of.payments[id] == "captured", "a captured payment was aborted")
+		of.change(id, "open", "authorized", journey.payment == paidDuringAbort)
+		of.change(id, "open", "canceled", true)
+	case "void":
+		forbid(of.payments[id] == "captured", "a payment was refunded after the pivot")
+		of.payments[id] = "canceled"
+	case "capture":
+		forbid(of.payments[id] != "authorized", "a payment was captured while "+of.payments[id])
+		if journey.declined {
+			return reply{http.StatusPaymentRequired, "{}"}
+		}
+		of.payments[id] = "captured"
+	case "refund":
+		forbid(of.payments[id] != "captured", "a payment was refunded while "+of.payments[id])
+		of.refunded++
+	}
+	return reply{http.StatusOK, fmt.Sprintf(`{"id":%d,"state":%q}`, id, of.payments[id])}
+}
+
+// change moves a payment from one state to another if the condition holds.
+func (a *account) change(id int, from, to string, condition bool) {
+	if condition && a.payments[id] == from {
+		a.payments[id] = to
+	}
+}
+
+func (a *account) hasLivePayment() bool {
+	return slices.ContainsFunc(a.payments, func(state string) bool { return state != "canceled" })
+}
+
+func (a *checkoutAPI) receiveOutcome(w http.ResponseWriter, r *http.Request) {
+	var o checkoutOutcome
+	if json.NewDecoder(r.Body).Decode(&o) != nil { // the sender was killed
+		w.WriteHeader(http.StatusServiceUnavailable)
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if o.Revision > a.outcomes[o.EventID].Revision {
+		a.outcomes[o.EventID] = o
+	}
+}
+
+// outcomeOf returns the latest outcome of an event, as in "COMPLETED, kept".
+func (a *checkoutAPI) outcomeOf(event string) string {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.outcomes[event].Kept {
+		return a.outcomes[event].State + ", kept"
+	}
+	return a.outcomes[event].State
+}
+
+// ledgerOf returns what remains of a checkout, as in "1 reserved, 1 captured", and the calls for it.
+func (a *checkoutAPI) ledgerOf(checkout int) (ledger string, calls []string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	of := a.accounts[checkout]
+	if of == nil {
+		return "", nil
+	}
+	counts := map[string]int{"reserved": of.reserved, "refunded": of.refunded}
+	for _, state := range of.payments {
+		counts[state]++
+	}
+	var parts []string
+	for _, name := range []string{"reserved", "open", "authorized", "captured", "refunded"} {
+		if counts[name] != 0 {
+			parts = append(parts, fmt.Sprint(counts[name], " ", name))
+		}
+	}
+	return strings.Join(parts, ", "), slices.Clone(of.calls)
+}
+
+func (a *checkoutAPI) brokenRules() []string {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return slices.Clone(a.broken)
+}
