@@ -109,5 +109,18 @@ func (p *fileParser) pendingTimeout(root *yamlfile.Node) {
 	case rules.CompensateOnTimeout && rules.Pivot && lacksUndo:
 		p.Add(pos, "on_timeout: compensate requires an undo for a pivot, which may succeed after the timeout",
 			"add an undo, or use on_timeout: park")
+	case rules.CompensateOnTimeout:
+		p.checkPollsConfirmTimeouts()
+	}
+}
+
+// checkPollsConfirmTimeouts reports the polls that could never confirm a timeout, which takes a pending result.
+func (p *fileParser) checkPollsConfirmTimeouts() {
+	for _, r := range p.spec.Routes {
+		poll := r.Call.Poll
+		if poll != nil && !poll.Result.Declares(saga.OutcomePending) {
+			p.addOnce(poll.pos, "on_timeout: compensate requires a pending rule in "+poll.Name+".result, or no poll can confirm the timeout",
+				"add one for the states in which the request may still succeed")
+		}
 	}
 }

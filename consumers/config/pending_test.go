@@ -43,6 +43,7 @@ func TestParse_TimeoutsAndAborts(t *testing.T) {
 		pending  = "result: [ { succeeded: response.paid }, { pending: response.open } ]\n"
 		polled   = api + "request: { url: /pay }\nundo: none\npoll: { url: /pay }\n" + pending
 		awaited  = api + "request: { url: /pay }\nundo: none\ncallback: { id: response.id, result: [ { succeeded: response.paid } ] }\n" + pending
+		decisive = api + "request: { url: /pay }\nundo: none\npoll: { url: /pay, result: [ { succeeded: response.paid } ] }\n" + pending
 		abort    = "abort: { method: POST, url: /cancel }\n"
 		expiring = "pending_timeout: 30m\non_timeout: compensate\n"
 	)
@@ -55,6 +56,7 @@ func TestParse_TimeoutsAndAborts(t *testing.T) {
 		polled + "on_timeout: compensate":         "requires pending_timeout",
 		polled + expiring + "on_rejected: ignore": "cannot be combined with on_rejected: ignore",
 		polled + expiring + "pivot: true":         "requires an undo for a pivot",
+		decisive + expiring:                       "requires a pending rule in poll.result",
 		head + "handler: go\n" + abort:            "abort does not apply to a Go handler",
 		head + "handler: go\non_timeout: park":    "on_timeout does not apply to a Go handler",
 	} {

@@ -95,15 +95,21 @@ func noCompensator(ctx context.Context, db Database, sagas []sagastore.SagaView)
 	return pgx.CollectExactlyOneRow(rows, pgx.RowTo[bool])
 }
 
-// needingSnapshot returns the sagas that require operator action or may be waiting for an earlier event.
+// needingSnapshot returns the sagas that require operator action, or may be waiting for a result or an earlier event.
 func needingSnapshot(sagas []sagastore.SagaView, before map[string][]predecessor) (ids []saga.ID) {
 	for _, v := range sagas {
-		if id, err := saga.ParseID(v.ID); err == nil && (needsAttention(v) || len(before[v.ID]) > 0) {
+		id, err := saga.ParseID(v.ID)
+		if err != nil {
+			continue
+		}
+		if needsAttention(v) || slices.ContainsFunc(v.Steps, isResolving) || len(before[v.ID]) > 0 {
 			ids = append(ids, id)
 		}
 	}
 	return ids
 }
+
+func isResolving(t sagastore.StepView) bool { return t.State == saga.Resolving.String() }
 
 func needsAttention(v sagastore.SagaView) bool {
 	return v.Attention != "" || slices.ContainsFunc(v.Steps, isParked)

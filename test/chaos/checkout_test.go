@@ -102,7 +102,10 @@ request: { url: /authorize }
 result: [ { succeeded: response.state == "authorized" }, { pending: response.state == "open" } ]
 poll:
   url: /poll/{{ response.id }}
-  result: [ { succeeded: response.state == "authorized" }, { rejected: response.state == "canceled" } ]
+  result:
+    - succeeded: response.state == "authorized"
+    - pending: response.state == "open"
+    - rejected: response.state == "canceled"
 pending_timeout: 2s
 on_timeout: compensate
 abort: { method: POST, url: "/abort/{{ response.id }}" }
