@@ -6,7 +6,7 @@ import "strings"
 // nothing changes, because a skipped undo may release another undo and a terminal step may unblock
 // the next event.
 func (a *Aggregate) advance(env Env) {
-	for a.decideLifecycles(env) || a.parkPaused(env) || a.compensate(env) || a.complete() || a.makeReady(env) {
+	for a.decideLifecycles(env) || a.parkPaused(env) || a.compensate(env) || a.complete(env) || a.makeReady(env) {
 	}
 	a.setAttention(env)
 }
@@ -67,7 +67,7 @@ func (a *Aggregate) compensate(env Env) bool {
 		}
 		if s.fullyUndone() {
 			s.State = Compensated
-			a.emitSaga(SagaCompensated, s)
+			a.emitSaga(env, SagaCompensated, s)
 			changed = true
 		}
 	}
@@ -133,12 +133,12 @@ func (s *Saga) fullyUndone() bool {
 }
 
 // complete marks running sagas COMPLETED once all their do steps are done.
-func (a *Aggregate) complete() bool {
+func (a *Aggregate) complete(env Env) bool {
 	changed := false
 	for _, s := range a.Sagas {
 		if s.State == Running && a.done(s) {
 			s.State = Completed
-			a.emitSaga(SagaCompleted, s)
+			a.emitSaga(env, SagaCompleted, s)
 			changed = true
 		}
 	}
@@ -176,9 +176,9 @@ func (a *Aggregate) setAttention(env Env) {
 		s.Attention = want
 		switch {
 		case had == "" && want != "":
-			a.emitSaga(SagaParked, s)
+			a.emitSaga(env, SagaParked, s)
 		case had != "" && want == "":
-			a.emitSaga(SagaResumed, s)
+			a.emitSaga(env, SagaResumed, s)
 		}
 	}
 }

@@ -15,6 +15,9 @@ var ErrNoPendingDecision = errors.New("saga has no pending compensation decision
 // Policy.KeepAfterPivot or an operator's. If one may still succeed, the cancel waits. Otherwise it
 // compensates. Until then it stops no step.
 func (a *Aggregate) Cancel(env Env, version int64, reason string) {
+	if version > a.CancelMarker && !env.Restoring {
+		a.parkWaitingCreates()
+	}
 	a.setCancelMarker(version, reason)
 	a.advance(env)
 }
@@ -26,9 +29,9 @@ func (a *Aggregate) setCancelMarker(version int64, reason string) {
 	}
 }
 
-// HasUndecidedCancel reports whether a cancel waits for a pivot. Any transition may then decide it, so
+// HasUndecidedCancel reports whether a cancel may be waiting for a pivot. Any transition may then decide it, so
 // all sagas must be loaded.
-func (a *Aggregate) HasUndecidedCancel() bool { return len(a.undecided()) > 0 }
+func (a *Aggregate) HasUndecidedCancel() bool { return len(a.undecided()) > 0 || a.hasTimedOutPivot() }
 
 // undecided returns the sagas that the latest cancel covers, for each lifecycle that has no decision.
 func (a *Aggregate) undecided() [][]*Saga {
@@ -57,9 +60,12 @@ func forwardBelow(sagas []*Saga, version int64) []*Saga {
 func (a *Aggregate) decideCancel(env Env) bool {
 	changed := false
 	for _, covered := range a.undecided() {
+		first := covered[0]
+		past := a.isLifecyclePastPivot(first)
 		switch {
-		case slices.ContainsFunc(covered, (*Saga).pastPivot):
-			a.keepOrAsk(covered[0])
+		case past && first.hasPendingOperatorCancel(): // its decision also answers this cancel
+		case past:
+			a.keepOrAsk(env, first)
 			changed = true
 		case !a.awaitsPivot(covered):
 			a.cancelAll(env, covered, a.CancelMarker, a.CancelReason)
@@ -69,16 +75,32 @@ func (a *Aggregate) decideCancel(env Env) bool {
 	return changed
 }
 
+// isLifecyclePastPivot reports whether a pivot protects the lifecycle of s. A cancel that is applied late, such
+// as from a dead letter, may find one in an event that it does not cover.
+func (a *Aggregate) isLifecyclePastPivot(s *Saga) bool {
+	return slices.ContainsFunc(forward(a.lifecycleOf(s)), (*Saga).pastPivot)
+}
+
 // awaitsPivot reports whether the cancel of a lifecycle has to wait. A pivot that is in doubt counts in any
 // lifecycle, because after a restore the create that precedes it may yet prove to be a repeat.
 func (a *Aggregate) awaitsPivot(covered []*Saga) bool {
 	all := forwardBelow(a.Sagas, a.CancelMarker)
-	return slices.ContainsFunc(covered, (*Saga).hasOpenPivot) || slices.ContainsFunc(all, (*Saga).hasPivotInDoubt) || a.endsTimedOutPivot()
+	return a.meetsPivot(covered) || slices.ContainsFunc(all, (*Saga).hasPivotInDoubt)
 }
 
-// endsTimedOutPivot reports whether a pivot that precedes the cancel has timed out, and has yet to be
+// meetsPivot reports whether a pivot has a say in the cancel of the covered sagas. That of a later event
+// has one only if it was sent before the cancel arrived.
+func (a *Aggregate) meetsPivot(covered []*Saga) bool {
+	if len(covered) == 0 {
+		return false
+	}
+	last := forward(a.lifecycleOf(covered[len(covered)-1]))
+	return slices.ContainsFunc(covered, (*Saga).hasOpenPivot) || slices.ContainsFunc(last, (*Saga).hasSentPivot) || a.hasTimedOutPivot()
+}
+
+// hasTimedOutPivot reports whether a pivot that precedes the cancel has timed out, and has yet to be
 // rejected or undone.
-func (a *Aggregate) endsTimedOutPivot() bool {
+func (a *Aggregate) hasTimedOutPivot() bool {
 	return slices.ContainsFunc(a.Sagas, func(s *Saga) bool {
 		return s.TimedOut && s.State.BeingCompensated() && s.Version < a.CancelMarker && s.mayBePastPivot()
 	})
@@ -102,6 +124,11 @@ func (s *Saga) hasPivotInDoubt() bool {
 	return slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.isPivot() && t.mayTakeEffect() })
 }
 
+// hasSentPivot is like mayBePastPivot, but ignores a pivot that is in doubt only because of a restore.
+func (s *Saga) hasSentPivot() bool {
+	return s.pastPivot() || slices.ContainsFunc(s.Steps, func(t *Step) bool { return t.isPivot() && t.mayTakeEffect() && t.Epoch > 0 })
+}
+
 func (s *Saga) mayBePastPivot() bool { return s.pastPivot() || s.hasPivotInDoubt() }
 
 // hasOpenPivot reports whether a cancel has to wait for a pivot of the saga. An event after the create
@@ -116,10 +143,10 @@ func (t *Step) isPivot() bool { return t.Dir == Do && t.Rules.Pivot }
 
 // keepOrAsk applies the policy for a cancel that follows a pivot. It records the decision on s, the
 // first saga of the lifecycle. A decision that an operator is already asked for stays theirs.
-func (a *Aggregate) keepOrAsk(s *Saga) {
+func (a *Aggregate) keepOrAsk(env Env, s *Saga) {
 	s.PendingCancelVersion = a.CancelMarker
 	if a.Policy.KeepAfterPivot && s.PendingDecision == "" {
-		a.emitKept(s)
+		a.emitKept(env, s)
 		return
 	}
 	s.PendingDecision = a.CancelReason
@@ -134,17 +161,20 @@ func (a *Aggregate) Keep(env Env, id ID) error {
 	case s.PendingDecision == "":
 		return ErrNoPendingDecision
 	}
+	if s.hasPendingOperatorCancel() && s.Version < a.CancelMarker && a.isLifecyclePastPivot(s) {
+		s.PendingCancelVersion = a.CancelMarker
+	}
 	s.PendingDecision = ""
-	a.emitKept(s)
+	a.emitKept(env, s)
 	a.advance(env)
 	return nil
 }
 
 // emitKept emits SagaKept, followed by another SagaCompleted if the saga is completed.
-func (a *Aggregate) emitKept(s *Saga) {
-	a.emitSaga(SagaKept, s)
+func (a *Aggregate) emitKept(env Env, s *Saga) {
+	a.emitSaga(env, SagaKept, s)
 	if s.State == Completed {
-		a.emitSaga(SagaCompleted, s)
+		a.emitSaga(env, SagaCompleted, s)
 	}
 }
 

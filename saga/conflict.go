@@ -28,7 +28,7 @@ func (a *Aggregate) AcceptSuccess(env Env, id ID, dest string, dir Direction, un
 		s.reopenCompensation()       // so that the outcome is published again
 	}
 	t.Epoch++ // the success does not belong to the latest attempt
-	a.succeed(s, t, Result{Outcome: OutcomeSucceeded, UndoMode: undoMode})
+	a.succeed(env, s, t, Result{Outcome: OutcomeSucceeded, UndoMode: undoMode})
 	t.Resolution = "an operator accepted its late success"
 	t.Conflict = ConflictDismissed
 	a.advance(env)

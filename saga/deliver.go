@@ -60,7 +60,7 @@ func (a *Aggregate) Deliver(env Env, id ID, dest string, dir Direction, r Result
 	succeeded := r.Outcome == OutcomeSucceeded
 	switch {
 	case succeeded && (t.Reclassifiable() || t.ResultUnknown()): // neither has a final result
-		a.succeed(s, t, r)
+		a.succeed(env, s, t, r)
 	case t.State.Terminal() || t.State == Parked && !t.InDoubt && t.FirstSent != 0:
 		if succeeded == (t.State == Succeeded) && !t.completedManually() || t.UndoByKey {
 			return DeliveryDuplicate, nil
@@ -70,7 +70,7 @@ func (a *Aggregate) Deliver(env Env, id ID, dest string, dir Direction, r Result
 	case !t.InDoubt || t.State == Calling && !t.LookingUp:
 		return 0, ErrTooEarly
 	case succeeded:
-		a.succeed(s, t, r)
+		a.succeed(env, s, t, r)
 	case !a.trustsRejection(env, s, t):
 		return 0, ErrTooEarly
 	default:

@@ -60,12 +60,14 @@ func (a *Aggregate) TakeEmissions() []Emission {
 }
 
 // emitSaga publishes a saga event under a new revision, unless the saga has no outcome.
-func (a *Aggregate) emitSaga(k EmissionKind, s *Saga) {
+func (a *Aggregate) emitSaga(env Env, k EmissionKind, s *Saga) {
 	if s.IsIgnoredRepeat() && s.Revision == 0 {
 		return
 	}
 	s.Revision++
-	a.emissions = append(a.emissions, Emission{Kind: k, Saga: s.snapshot()})
+	published := s.snapshot()
+	published.Attention = s.attentionReason(env) // s.Attention is updated only at the end of the transition
+	a.emissions = append(a.emissions, Emission{Kind: k, Saga: published})
 }
 
 // Reemit publishes a saga's outcome again, under its current revision. It returns false if the saga

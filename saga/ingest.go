@@ -74,7 +74,7 @@ func (a *Aggregate) createSaga(env Env, ev Event, plan []Planned, expectBy Insta
 	s.Reason = reason
 	a.fence(env, s)
 	s.State = Compensated
-	a.emitSaga(SagaCompensated, s)
+	a.emitSaga(env, SagaCompensated, s)
 	return s
 }
 

@@ -187,10 +187,14 @@ func (w *world) checkProtected(s *saga.Saga) {
 	decisions := 0
 	for e := first; e < end; e++ {
 		x := w.saga(e)
-		if !isForward(x) || !w.cancels(x) {
+		if !isForward(x) {
 			continue
 		}
 		past = past || w.past(x)
+		if !w.cancels(x) { // the cancel was read late
+			awaited = awaited || hasPivot(x, func(t *saga.Step) bool { return t.Epoch > 0 && (t.InDoubt || t.State == saga.Calling) })
+			continue
+		}
 		awaited = awaited || x.Kind != saga.Create && hasPivot(x, w.holds)
 		if x.PendingCancelVersion == w.b.cancel {
 			decisions++

@@ -143,7 +143,7 @@ func (a *Aggregate) resolveHappened(env Env, id ID, t *Step, undoMode UndoMode, 
 	if !t.isIdle() && !t.EffectRemains() {
 		return ErrInProgress
 	}
-	a.succeed(a.Find(id), t, Result{Outcome: OutcomeSucceeded, UndoMode: undoMode})
+	a.succeed(env, a.Find(id), t, Result{Outcome: OutcomeSucceeded, UndoMode: undoMode})
 	t.Resolution = outcome
 	a.advance(env)
 	return nil
@@ -165,7 +165,7 @@ func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Directio
 		return ErrNoStep
 	case dir == Do && t.EffectRemains():
 		t.finish(Skipped, "an operator confirmed that it had no effect")
-		a.republish(s)
+		a.republish(env, s)
 		return nil
 	case !t.isIdle():
 		return ErrInProgress

@@ -30,12 +30,16 @@ func (a *Aggregate) CancelByOperator(env Env, id ID, reason string) error {
 	covered := a.scopeOf(create)
 	if slices.ContainsFunc(covered, (*Saga).mayBePastPivot) {
 		create.PendingDecision = cmp.Or(create.PendingDecision, reason)
-		create.PendingCancelVersion = cmp.Or(create.PendingCancelVersion, OperatorCancel)
+		create.PendingCancelVersion = OperatorCancel // it covers more than any cancel event
 	} else {
 		a.cancelAll(env, covered, OperatorCancel, reason)
 	}
 	a.advance(env)
 	return nil
+}
+
+func (s *Saga) hasPendingOperatorCancel() bool {
+	return s.PendingDecision != "" && s.PendingCancelVersion == OperatorCancel
 }
 
 // extendOperatorCancel cancels the rest of the lifecycle if s is a create that an operator canceled.
@@ -49,7 +53,7 @@ func (a *Aggregate) extendOperatorCancel(env Env, s *Saga) {
 // to compensate it, and Ebb has left the decision to an operator. Compensating any other saga is an
 // operator's cancel.
 func (s *Saga) AwaitsCompensation() bool {
-	if s.PendingDecision != "" && s.PendingCancelVersion != OperatorCancel {
+	if s.PendingDecision != "" && !s.hasPendingOperatorCancel() {
 		return true
 	}
 	return s.rejectedStep() != nil

@@ -170,9 +170,9 @@ func (s *Saga) abandonPending() bool {
 }
 
 // emitPending publishes that step t has become pending, unless the service can no longer act on that.
-func (a *Aggregate) emitPending(s *Saga, t *Step) {
+func (a *Aggregate) emitPending(env Env, s *Saga, t *Step) {
 	if t.InProgress() && s.isForward() {
-		a.emitSaga(SagaPending, s)
+		a.emitSaga(env, SagaPending, s)
 	}
 }
 

@@ -94,7 +94,7 @@ func (a *Aggregate) Record(env Env, id ID, dest string, dir Direction, epoch int
 // applyResponse applies the result of the request that was sent at epoch.
 func (a *Aggregate) applyResponse(env Env, s *Saga, t *Step, epoch int64, r Result) {
 	if r.Outcome == OutcomeSucceeded {
-		a.succeed(s, t, r)
+		a.succeed(env, s, t, r)
 		return
 	}
 	if r.InDoubt && r.Outcome == OutcomeMisconfigured {
@@ -105,13 +105,13 @@ func (a *Aggregate) applyResponse(env Env, s *Saga, t *Step, epoch int64, r Resu
 	t.keepResponse(env, epoch, r)
 	a.handleCallFailure(env, s, t, r)
 	if !wasPending {
-		a.emitPending(s, t)
+		a.emitPending(env, s, t)
 	}
 }
 
 // succeed marks a step SUCCEEDED, overriding any other terminal state. If the saga is already
 // compensated, the step is then undone.
-func (a *Aggregate) succeed(s *Saga, t *Step, r Result) {
+func (a *Aggregate) succeed(env Env, s *Saga, t *Step, r Result) {
 	if t.State == Succeeded {
 		return
 	}
@@ -123,7 +123,7 @@ func (a *Aggregate) succeed(s *Saga, t *Step, r Result) {
 		}
 		a.emitStep(StepUndone, s, t, r.Outcome)
 		if remained {
-			a.republish(s)
+			a.republish(env, s)
 		}
 		return
 	}
@@ -137,7 +137,7 @@ func (a *Aggregate) succeed(s *Saga, t *Step, r Result) {
 	case s.State == Compensated:
 		s.State = Compensating
 	case s.State == Completed && !s.Reopened():
-		a.emitSaga(SagaCompleted, s) // republish to include this step
+		a.emitSaga(env, SagaCompleted, s) // republish to include this step
 	}
 }
 
@@ -227,7 +227,7 @@ func (a *Aggregate) handleLookupResult(env Env, s *Saga, t *Step, r Result) {
 	case r.Outcome == OutcomePending && !t.Pending():
 		t.keepResponse(env, t.Epoch, r)
 		a.handlePending(env, s, t, r)
-		a.emitPending(s, t)
+		a.emitPending(env, s, t)
 	case r.Outcome == OutcomeRejected && a.trustsRejection(env, s, t) && !r.InDoubt:
 		t.PriorSuccess = t.PriorSuccess && t.Pending() // a poll is only about the resend
 		a.reject(env, s, t, r.Outcome, r.Reason)

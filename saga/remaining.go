@@ -28,11 +28,11 @@ func (s *Saga) skipLeavesEffect(t *Step) bool {
 
 // republish publishes the outcome of a finished saga again, after its remaining effects have
 // changed.
-func (a *Aggregate) republish(s *Saga) {
+func (a *Aggregate) republish(env Env, s *Saga) {
 	switch s.State {
 	case Completed:
-		a.emitSaga(SagaCompleted, s)
+		a.emitSaga(env, SagaCompleted, s)
 	case Compensated:
-		a.emitSaga(SagaCompensated, s)
+		a.emitSaga(env, SagaCompensated, s)
 	}
 }

@@ -13,6 +13,7 @@ const (
 	reasonRepeatIgnored = "repeats the aggregate's create event"
 	reasonRepeatDiffers = "repeats the aggregate's create event, with another payload"
 	reasonRepeatKept    = "creates the aggregate again, although it was kept after its cancel"
+	reasonRepeatEarly   = "creates the aggregate again, and was canceled before the previous cancel was decided"
 )
 
 // markRepeats turns each create that would begin a second live lifecycle into a repeat.
@@ -23,12 +24,12 @@ func (a *Aggregate) markRepeats(env Env) bool {
 		if live == nil {
 			continue
 		}
-		followsCancel := live.Version < a.CancelMarker && a.CancelMarker <= s.Version
+		followsCancel := a.cancelLiesBetween(live, s)
 		switch {
 		case followsCancel && (!a.holdsDecision(live) || live.PendingDecision != ""):
 			continue // it is a real create if the cancel compensates
 		case followsCancel:
-			s.parkRepeat(reasonRepeatKept)
+			s.parkRecreate(reasonRepeatKept)
 		case s.LostUntil != 0 && live.State == Running:
 			continue // it may have run in the lost period, if the first create fails
 		case a.Policy.IgnoreRepeats || env.samePayload(s, live):
@@ -39,6 +40,21 @@ func (a *Aggregate) markRepeats(env Env) bool {
 		changed = true
 	}
 	return changed
+}
+
+func (a *Aggregate) cancelLiesBetween(first, second *Saga) bool {
+	return first.Version < a.CancelMarker && a.CancelMarker <= second.Version
+}
+
+// parkWaitingCreates parks the creates that wait for the decision on the latest cancel. It precedes a newer
+// cancel, after which they would pass for duplicates.
+func (a *Aggregate) parkWaitingCreates() {
+	for _, s := range a.Sagas {
+		live := a.liveCreateBeside(s)
+		if live != nil && a.cancelLiesBetween(live, s) {
+			s.parkRecreate(reasonRepeatEarly)
+		}
+	}
 }
 
 // liveCreateBeside returns a running or completed create that takes precedence over s, because it is
@@ -76,6 +92,15 @@ func (s *Saga) parkRepeat(reason string) {
 		if !t.State.Terminal() {
 			t.parkRepeat(reason)
 		}
+	}
+}
+
+// parkRecreate is like parkRepeat, for a create that follows a cancel. Its steps block later events, which
+// would otherwise build on the previous order's payment.
+func (s *Saga) parkRecreate(reason string) {
+	s.parkRepeat(reason)
+	for _, t := range s.Steps {
+		t.Superseded = false
 	}
 }
 

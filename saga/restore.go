@@ -125,7 +125,7 @@ func (a *Aggregate) Restore(env Env, history PublishedHistory) []RestoredStep {
 func (a *Aggregate) restoreCancel(env Env, p PublishedCancel) {
 	a.setCancelMarker(p.Version, p.Reason)
 	covered := forwardBelow(a.Sagas, p.Version)
-	if !slices.ContainsFunc(covered, (*Saga).hasOpenPivot) && !a.endsTimedOutPivot() {
+	if !a.meetsPivot(covered) {
 		a.cancelAll(env, covered, p.Version, p.Reason)
 	}
 }

@@ -435,7 +435,7 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 	claimed.Key = secret.Key(c.saga, t.Dest, t.Dir, m.requests)
 	claimed.UndoKey = secret.Key(c.saga, t.Dest, saga.Undo, m.undos+1)
 	if stored == nil {
-		if err := u.addEarlierResponses(ctx, u.tx, c.key, s, t, m.responses); err != nil {
+		if err := u.addEarlierResponses(ctx, c.key, s, t, m.responses); err != nil {
 			u.fail(err)
 			return
 		}

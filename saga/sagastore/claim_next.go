@@ -118,7 +118,10 @@ func (u *unitOfWork) requestInputOf(events map[saga.ID]eventData, s *saga.Saga, 
 	out := &requestInput{body: e.body, at: e.at, traceparent: e.traceparent, responses: make(map[string]Response, len(t.Rules.After))}
 	for _, dest := range t.Rules.After {
 		d := s.Step(dest, saga.Do)
-		if d == nil || d.State != saga.Succeeded {
+		if d == nil { // an earlier event's response is read from the database, which lacks this transaction's results
+			return nil, false
+		}
+		if d.State != saga.Succeeded {
 			continue // no response
 		}
 		k := responseKey{s.ID, dest, d.Since}

@@ -117,9 +117,7 @@ func (u *unitOfWork) loadMore(ctx context.Context, k Key, sql string, args ...an
 }
 
 // addEarlierResponses adds the responses that do step t reads from earlier events.
-func (u *unitOfWork) addEarlierResponses(
-	ctx context.Context, db eventReader, k Key, s *saga.Saga, t *saga.Step, to map[string]Response,
-) error {
+func (u *unitOfWork) addEarlierResponses(ctx context.Context, k Key, s *saga.Saga, t *saga.Step, to map[string]Response) error {
 	names := s.EarlierDependencies(t)
 	if len(names) == 0 || len(u.store.catalog.sourceSet().Get(k.Type).CreatedBy) == 0 {
 		return nil
@@ -136,7 +134,7 @@ func (u *unitOfWork) addEarlierResponses(
 		if from == nil {
 			continue
 		}
-		to[name], err = readResponse(ctx, db, from, success)
+		to[name], err = readResponse(ctx, u.tx, from, success)
 		if err != nil {
 			return err
 		}
@@ -187,17 +185,31 @@ func (s *Store) Responses(ctx context.Context, c Claimed) (map[string]Response, 
 	if !s.SpansEvents(c.Aggregate.Type) {
 		return in.responses, nil
 	}
-	u, _, err := s.loadSnapshot(ctx, []saga.ID{c.Saga})
-	if err != nil {
+	if err := s.readEarlierResponses(ctx, c, in.responses); err != nil {
 		return nil, fmt.Errorf("load responses: %w", err)
 	}
+	return in.responses, nil
+}
+
+// readEarlierResponses is like addEarlierResponses, in a transaction of its own.
+func (s *Store) readEarlierResponses(ctx context.Context, c Claimed, to map[string]Response) error {
+	conn, err := s.pool.Acquire(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Release()
+	u, err := s.beginSnapshot(ctx, conn, []loadScope{scopeForSaga(c.Aggregate, c.Saga)})
+	if err != nil {
+		return err
+	}
+	defer u.rollback(ctx)
 	l := u.aggs[c.Aggregate]
-	if l == nil || step(l.agg, c.Saga, c.Dest, saga.Do) == nil {
-		return nil, fmt.Errorf("load responses: %w", saga.ErrNoStep)
-	}
 	if l.err != nil {
-		return nil, l.err
+		return l.err
 	}
-	own := l.agg.Find(c.Saga)
-	return in.responses, u.addEarlierResponses(ctx, s.pool, c.Aggregate, own, own.Step(c.Dest, saga.Do), in.responses)
+	t := step(l.agg, c.Saga, c.Dest, saga.Do)
+	if t == nil {
+		return saga.ErrNoStep
+	}
+	return u.addEarlierResponses(ctx, c.Aggregate, l.agg.Find(c.Saga), t, to)
 }

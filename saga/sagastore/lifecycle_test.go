@@ -100,6 +100,34 @@ func TestClaim_ReadsLatestEarlierSuccess(t *testing.T) {
 	})
 }
 
+func TestRecordAndClaimNext_LeavesEarlierResponsesToClaim(t *testing.T) {
+	t.Parallel()
+	b := setup(t, checkout()...)
+	b.read("authorize", orderEvent(1, "OrderCreated"))
+	authorization := b.claim("authorize")[0]
+	b.read("capture", orderEvent(2, "OrderShipped"))
+	b.recordAndClaim(&fakeReserver{slots: 1}, success(authorization))
+	_, read := b.claimCapture()
+	require.Equal(t, Response{Status: 200, Body: []byte("response of authorize")}, read["authorize"])
+}
+
+func TestResponses_DoesNotLoadHistory(t *testing.T) {
+	t.Parallel()
+	b := setup(t, checkout()...)
+	b.authorize(orderEvent(1, "OrderCreated"), "first")
+	for n := 2; n < 20; n++ {
+		b.read("notify", orderEvent(n, "OrderNoted"))
+		b.do("notify", succeeded)
+	}
+	b.read("capture", orderEvent(20, "OrderShipped"))
+	claimed, _ := b.claimCapture()
+	before := b.loadedRows.Load()
+	read, err := b.Responses(t.Context(), claimed)
+	require.NoError(t, err)
+	require.Equal(t, "first", string(read["authorize"].Body))
+	require.Less(t, b.loadedRows.Load()-before, int64(5))
+}
+
 func TestClaim_EarlierSuccessFollowsRename(t *testing.T) {
 	t.Parallel()
 	eachLoad(t, func(t *testing.T, b *testBundle) {

@@ -71,8 +71,8 @@ const longHistory = 6
 
 const (
 	nowSQL = `SELECT clock_timestamp(), nextval('ebb.completion'), ` + settingSQL
-	// snapshotSQL is nowSQL for read-only loads of whole aggregates. It needs no sequence number
-	// because all earlier successes are loaded.
+	// snapshotSQL is nowSQL for read-only loads. It needs no sequence number, because dry runs
+	// load all earlier successes.
 	snapshotSQL = `SELECT clock_timestamp(), 0::bigint, ` + settingSQL
 	settingSQL  = revisionSQL + `, ARRAY(SELECT name FROM ebb.paused_destinations),
 	ARRAY(SELECT destination FROM ebb.backpressure WHERE until > statement_timestamp())`

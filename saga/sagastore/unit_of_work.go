@@ -136,11 +136,8 @@ func (s *Store) loadSnapshot(ctx context.Context, sagas []saga.ID) (*unitOfWork,
 		return nil, nil, err
 	}
 	defer conn.Release()
-	u := s.newUnitOfWork()
-	b := &pgx.Batch{}
-	b.BeginTx(pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly})
-	u.lockKeys(fullScopes(owners))
-	if err := u.load(ctx, conn, b, snapshotSQL); err != nil {
+	u, err := s.beginSnapshot(ctx, conn, fullScopes(owners))
+	if err != nil {
 		return nil, nil, err
 	}
 	u.rollback(ctx)
@@ -148,6 +145,18 @@ func (s *Store) loadSnapshot(ctx context.Context, sagas []saga.ID) (*unitOfWork,
 	u.env.OnHold = nil
 	u.env.SamePayload = nil
 	return u, owners, nil
+}
+
+// beginSnapshot loads aggregates in a read-only transaction, which the caller must roll back.
+func (s *Store) beginSnapshot(ctx context.Context, conn *pgxpool.Conn, needs []loadScope) (*unitOfWork, error) {
+	u := s.newUnitOfWork()
+	b := &pgx.Batch{}
+	b.BeginTx(pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly})
+	u.lockKeys(needs)
+	if err := u.load(ctx, conn, b, snapshotSQL); err != nil {
+		return nil, err
+	}
+	return u, nil
 }
 
 // fullScopes returns needs that load each aggregate's entire history.
