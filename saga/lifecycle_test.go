@@ -60,6 +60,8 @@ func keepAfterPivot(b *bounds) { b.policy.KeepAfterPivot = true }
 
 func samePayloads(b *bounds) { b.samePayloads = true }
 
+func lateCancel(b *bounds) { b.lateCancel = true }
+
 func compensations(n int) func(*bounds) { return func(b *bounds) { b.compensations = n } }
 
 // Whichever consumer is first, and whatever state the pivot is in, a cancel undoes nothing after it.
@@ -70,6 +72,7 @@ func TestLifecycle_PivotProtectsEarlierEvents(t *testing.T) {
 		"2 faults":                      checkout(faults(2)),
 		"1 fault, kept":                 checkout(faults(1), keepAfterPivot),
 		"canceled before it is shipped": checkout(faults(1), cancelAt(15)),
+		"the cancel arrives late":       checkout(faults(1), cancelAt(15), lateCancel, compensations(1)),
 		"an operator decides":           checkout(faults(1), resolutions(1), compensations(1)),
 		"an operator cancels":           checkout(faults(1), cancelAt(0), compensations(2), func(b *bounds) { b.operatorCancels = true }),
 		"pivot is parked":               checkout(parks(1), retries(1), resolutions(1)),

@@ -153,7 +153,7 @@ func (w *world) actions(out []action) []action {
 			if !b.repartitioned && !w.inOrder(e, d) || b.late[d] && w.saga(e) == nil {
 				continue
 			}
-			if b.lifecycle && b.cancel != 0 && b.cancel < version(e) && !w.canceled {
+			if b.lifecycle && !b.lateCancel && b.cancel != 0 && b.cancel < version(e) && !w.canceled {
 				continue
 			}
 			out = append(out, action{kind: actRead, e: uint8(e), d: uint8(d)})

@@ -112,6 +112,9 @@ func mutations() []mutation {
 		{"a cancel does not wait for a pivot", checkout(), []edit{
 			{"cancel.go", "case !a.awaitsPivot(covered)", "$0 || MUTATED"},
 		}},
+		{"a late cancel ignores a later pivot", checkout(cancelAt(15), lateCancel), []edit{
+			{"cancel.go", "slices.ContainsFunc(last, (*Saga).hasSentPivot)", "$0 && !MUTATED"},
+		}},
 		{"an earlier event is compensated alone", authorizedTwice(cancelAt(0), compensations(1)), []edit{
 			{"lifecycle.go", "a.buildsOn(s, all)", "$0 && !MUTATED"},
 		}},

@@ -58,7 +58,9 @@ type bounds struct {
 	// spansEvents makes each consumer start the sagas of all earlier events before it reads an event or the
 	// cancel, as the store does for a source with pivots or dependencies between events. It requires lifecycle.
 	spansEvents bool
-	policy      saga.Policy
+	// lateCancel lets later events overtake the cancel, as they do while it is a dead letter.
+	lateCancel bool
+	policy     saga.Policy
 	// samePayloads makes all creates equal.
 	samePayloads bool
 	// operatorCancels makes an operator cancel a create instead of compensating it, unless it awaits a
