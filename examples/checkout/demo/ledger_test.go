@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -55,7 +56,15 @@ func inOrder(actions ...action) action {
 	}
 }
 
+// compensate cancels an order as an operator, and confirms that despite the capture.
 func compensate(ctx context.Context, s *stack, orderID string) error {
+	err := s.ebb.run(ctx, "saga", "cancel", orderID, "--reason", "the parcel was lost", "--yes", "--wait")
+	if err == nil {
+		return errors.New("the cancel did not ask for a decision")
+	}
+	if !strings.Contains(err.Error(), "1 failed") {
+		return err
+	}
 	return s.ebb.run(ctx, "saga", "resolve", orderID, "--compensate", "--reason", "the parcel was lost", "--yes")
 }
 
