@@ -165,7 +165,7 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step) []
 	case t.Code == saga.ReasonRepeated:
 		retryText = "Sends the repeated create as a change. " + t.Dest + " may then act a second time."
 	case t.Code == saga.ReasonMissingResponse:
-		retryText = "Uses the latest destination file. The step is parked again if that still reads the missing response."
+		retryText = "Uses the latest destination file and earlier responses. The step is parked again if the response is still missing."
 	case t.NeedsNewKey() && t.Code != saga.ReasonUnmatched:
 		retryText = "Sends a new request with a new idempotency key. Fix the cause first, or the step will be parked again."
 	case t.Pending():

@@ -280,7 +280,8 @@ func (x *explainer) parked(t sagastore.StepView) string {
 	case saga.ReasonRepeated:
 		return suggest.SkipSaga(x.saga.ID).String() + " # to dismiss the repeat; to send it as a change: " + suggest.RetrySaga(x.saga.ID).Code()
 	case saga.ReasonMissingResponse:
-		return x.command(t, Manual) + " # after making the call yourself; if it is not needed: `" + x.command(t, Skip) + "`"
+		return x.command(t, Manual) + " # after making the call yourself; if it is not needed: `" + x.command(t, Skip) +
+			"`; if the earlier step has succeeded since: `" + x.command(t, Retry) + "`"
 	}
 	best := x.bestAction(t)
 	if best.Action == Happened {
