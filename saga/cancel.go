@@ -18,15 +18,18 @@ func (a *Aggregate) Cancel(env Env, version int64, reason string) {
 	if version > a.CancelMarker && !env.Restoring {
 		a.parkWaitingCreates()
 	}
-	a.setCancelMarker(version, reason)
+	a.admitCancel(version, reason)
 	a.advance(env)
 }
 
-func (a *Aggregate) setCancelMarker(version int64, reason string) {
-	if version > a.CancelMarker {
-		a.CancelMarker = version
-		a.CancelReason = reason
+// admitCancel makes a cancel the aggregate's latest, unless it already has that one or a later one.
+func (a *Aggregate) admitCancel(version int64, reason string) {
+	if version <= a.CancelMarker {
+		return
 	}
+	a.CancelMarker = version
+	a.CancelReason = reason
+	a.parkRepeatAfterCancel()
 }
 
 // HasUndecidedCancel reports whether a cancel may be waiting for a pivot. Any transition may then decide it, so

@@ -109,6 +109,8 @@ func TestLifecycle_HasOneCreate(t *testing.T) {
 		"an operator sends or skips": createdTwice(retries(1), resolutions(1)),
 		"queue heads only":           createdTwice(retries(1), headsOnly),
 		"canceled in between":        createdTwice(faults(1), samePayloads, cancelAt(15)),
+		"late cancel in between":     createdTwice(samePayloads, cancelAt(15), lateCancel, retries(1), resolutions(1)),
+		"late cancel, other payload": createdTwice(faults(1), cancelAt(15), lateCancel),
 		"after a kept cancel":        createdAfterCancel(faults(1), samePayloads, keepAfterPivot),
 		"before the decision":        createdAfterCancel(faults(1), samePayloads, resolutions(1), compensations(1)),
 	})
@@ -118,6 +120,7 @@ func TestLifecycle_HasOneCreate(t *testing.T) {
 func TestG12_LostLifecycle(t *testing.T) {
 	t.Parallel()
 	once := idempotency(saga.NotIdempotent)
+	unshipped := func(b *bounds) { b.plans = b.plans[:2] }
 	pivotInCreate := func(b *bounds) { b.plans = [][]int{{authorize, capture}} }
 	checkAll(t, map[string]bounds{
 		"checkout":                     checkout(loss),
@@ -129,6 +132,7 @@ func TestG12_LostLifecycle(t *testing.T) {
 		"created twice":                createdTwice(loss, samePayloads),
 		"created twice, other payload": createdTwice(loss, cancelAt(0)),
 		"canceled in between":          createdTwice(loss, samePayloads, cancelAt(15)),
+		"late cancel in between":       createdTwice(loss, samePayloads, cancelAt(15), lateCancel, unshipped),
 		"created after a cancel":       createdAfterCancel(loss, samePayloads, keepAfterPivot),
 		"returned after a cancel":      returnedAfterCancel(loss, keepAfterPivot),
 	})

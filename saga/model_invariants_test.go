@@ -255,6 +255,7 @@ func (w *world) checkInvariants() string {
 		if s.LostUntil == 0 || s.State != saga.Completed { // otherwise a lost undo may yet be resent
 			w.checkEnd(s, e)
 		}
+		w.checkCreateAfterCancel(s)
 		if !w.b.outcomes {
 			w.checkNoEffect(s, e)
 		}

@@ -173,6 +173,18 @@ func (w *world) checkNewRepeats() {
 	}
 }
 
+// checkCreateAfterCancel checks that a create which follows the cancel is never taken for a duplicate of
+// one that precedes it.
+func (w *world) checkCreateAfterCancel(s *saga.Saga) {
+	first, _ := w.lifecycleOf(eventIndex(s))
+	if s.Kind != saga.Repeat || !isForward(s) || !w.canceled || !w.cancels(w.saga(first)) || w.cancels(s) {
+		return
+	}
+	if s.IsIgnoredRepeat() || slices.ContainsFunc(s.Steps, func(t *saga.Step) bool { return t.Superseded && t.State == saga.Parked }) {
+		w.violate("e%d follows the cancel, but counts as a duplicate", eventIndex(s)+1)
+	}
+}
+
 // checkProtected checks that a canceled saga stands only because of a pivot, and that the cancel has
 // exactly one decision once that pivot has succeeded.
 func (w *world) checkProtected(s *saga.Saga) {

@@ -103,6 +103,9 @@ func mutations() []mutation {
 		{"a repeated create runs", orders(recreated, cancelAt(0)), []edit{
 			{"repeat.go", "if s.Kind != Create || s.State != Running", "$0 || MUTATED"},
 		}},
+		{"a late cancel loses the next create", createdTwice(samePayloads, cancelAt(15), lateCancel), []edit{
+			{"repeat.go", "if i < 0 || !a.Sagas[i].isForward()", "$0 || MUTATED"},
+		}},
 		{"a recovery takes a create for a repeat", createdTwice(loss, samePayloads), []edit{
 			{"repeat.go", "case s.LostUntil != 0 && live.State == Running", "$0 && !MUTATED"},
 		}},

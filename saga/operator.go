@@ -185,6 +185,7 @@ func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Directio
 		t.finish(Abandoned, "an operator confirmed that it had no effect")
 	case t.Superseded && s.Kind == Repeat:
 		t.parkRepeat(reasonRepeatIgnored)
+		t.Superseded = true
 	case dir == Do && (t.Superseded || a.claimedAfter(s, t) != nil):
 		t.park("had no effect and is superseded by a later event")
 		t.Superseded = true

@@ -11,7 +11,8 @@ var ErrRepeat = errors.New("event repeats the aggregate's create event")
 // Reasons why the steps of a repeated create are not sent.
 const (
 	reasonRepeatIgnored = "repeats the aggregate's create event"
-	reasonRepeatDiffers = "repeats the aggregate's create event, with another payload"
+	reasonRepeatDiffers = "repeats the aggregate's create event, whose payload differs or was erased"
+	reasonRepeatLate    = "creates the aggregate again, after a cancel that arrived late"
 	reasonRepeatKept    = "creates the aggregate again, although it was kept after its cancel"
 	reasonRepeatEarly   = "creates the aggregate again, and was canceled before the previous cancel was decided"
 )
@@ -35,7 +36,7 @@ func (a *Aggregate) markRepeats(env Env) bool {
 		case a.Policy.IgnoreRepeats || env.samePayload(s, live):
 			s.skipRepeat()
 		default:
-			s.parkRepeat(reasonRepeatDiffers)
+			s.parkDuplicate()
 		}
 		changed = true
 	}
@@ -85,8 +86,18 @@ func (s *Saga) skipRepeat() {
 	}
 }
 
-// parkRepeat leaves a repeated create to an operator, who can skip its steps or send them as a change.
-func (s *Saga) parkRepeat(reason string) {
+// parkDuplicate leaves a repeated create to an operator, who can skip its steps or send them as a change.
+// They block nothing in the meantime.
+func (s *Saga) parkDuplicate() {
+	s.parkRecreate(reasonRepeatDiffers)
+	for _, t := range s.Steps {
+		t.Superseded = t.State == Parked
+	}
+}
+
+// parkRecreate is like parkDuplicate, for a create that follows a cancel. Its steps block later events, which
+// would otherwise build on the previous order's payment.
+func (s *Saga) parkRecreate(reason string) {
 	s.Kind = Repeat
 	for _, t := range s.Steps {
 		if !t.State.Terminal() {
@@ -95,20 +106,28 @@ func (s *Saga) parkRepeat(reason string) {
 	}
 }
 
-// parkRecreate is like parkRepeat, for a create that follows a cancel. Its steps block later events, which
-// would otherwise build on the previous order's payment.
-func (s *Saga) parkRecreate(reason string) {
-	s.parkRepeat(reason)
-	for _, t := range s.Steps {
-		t.Superseded = false
-	}
-}
-
 func (t *Step) parkRepeat(reason string) {
 	t.park(reason)
 	t.Code = ReasonRepeated
-	t.Superseded = true
+	t.Resolution = ""
+	t.Superseded = false
 	t.ExpectBy = 0
+}
+
+// parkRepeatAfterCancel parks the first create that follows the latest cancel, if it overtook the cancel and
+// was taken for a duplicate. It cannot just run, because later events may have built on the previous create.
+func (a *Aggregate) parkRepeatAfterCancel() {
+	i := slices.IndexFunc(a.Sagas, func(s *Saga) bool { return s.Version >= a.CancelMarker && (s.Kind == Create || s.Kind == Repeat) })
+	if i < 0 || !a.Sagas[i].isForward() {
+		return
+	}
+	s := a.Sagas[i]
+	for _, t := range s.Steps {
+		if t.Code == ReasonRepeated {
+			t.parkRepeat(reasonRepeatLate)
+			s.State = Running
+		}
+	}
 }
 
 // IsIgnoredRepeat reports whether the saga's event repeats a create and needed neither calls nor an

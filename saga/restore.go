@@ -123,7 +123,7 @@ func (a *Aggregate) Restore(env Env, history PublishedHistory) []RestoredStep {
 // restoreCancel applies a published cancel, unless a pivot may decide it. That decision waits until the
 // rejections are restored, because only they show where each lifecycle begins.
 func (a *Aggregate) restoreCancel(env Env, p PublishedCancel) {
-	a.setCancelMarker(p.Version, p.Reason)
+	a.admitCancel(p.Version, p.Reason)
 	covered := forwardBelow(a.Sagas, p.Version)
 	if !a.meetsPivot(covered) {
 		a.cancelAll(env, covered, p.Version, p.Reason)
@@ -338,7 +338,7 @@ func (a *Aggregate) CancelInDoubt(env Env, version int64, reason string, lost Lo
 			s.markInDoubt(env, lost)
 		}
 	}
-	a.setCancelMarker(version, reason)
+	a.admitCancel(version, reason)
 	a.advanceAfterLoss(env)
 }
 

@@ -100,7 +100,7 @@ func TestWhy_RepeatedCreates(t *testing.T) {
 	c.apply("audit", schemas.EventOrderCreated, "", saga.Rules{})
 	require.Len(t, preview(bulk.Replay, inspect.Filter{ID: "order/1", Destination: "audit"}).Steps, 1, "a backfill omits repeats")
 
-	c.requireWhy("order/1", "^a repeated OrderCreated event of order 1 is waiting: .*with another payload",
+	c.requireWhy("order/1", "^a repeated OrderCreated event of order 1 is waiting: .*whose payload differs",
 		"ebb saga resolve "+parked.String()+" --skip --reason TEXT # to dismiss the repeat; to send it as a change: `ebb saga retry ")
 	ctx, stop := context.WithCancel(t.Context())
 	var runner sync.WaitGroup

@@ -265,6 +265,9 @@ func (u *unitOfWork) needsCheckpoint(was sagaSnapshot, s *saga.Saga) bool {
 	if u.byOperator {
 		return !sameSagaColumns(&was.head, s) || !slices.EqualFunc(was.steps, s.Steps, func(x saga.Step, y *saga.Step) bool { return x == *y })
 	}
+	if was.head.State == saga.Completed && s.State == saga.Running { // a repeat, whose earlier checkpoint is now wrong
+		return true
+	}
 	for i := range was.steps {
 		t := s.Steps[i]
 		old := &was.steps[i]

@@ -267,7 +267,7 @@ func TestIngest_DifferentRepeatParks(t *testing.T) {
 	eachLoad(t, func(t *testing.T, b *testBundle) {
 		b.authorize(orderEvent(1, "OrderCreated"), "first")
 		b.read("authorize", otherCreate(2))
-		require.Contains(t, b.saga(2).Attention, "with another payload")
+		require.Contains(t, b.saga(2).Attention, "whose payload differs")
 		require.Empty(t, b.claim("authorize"))
 
 		require.NoError(t, b.Retry(t.Context(), eventID(2), "authorize", saga.Do, by))
@@ -277,6 +277,29 @@ func TestIngest_DifferentRepeatParks(t *testing.T) {
 		b.read("authorize", otherCreate(4))
 		_, read := b.claimCapture()
 		require.Equal(t, "response of authorize", string(read["authorize"].Body))
+	})
+}
+
+func TestCancel_LateCancelParksTheNextCreate(t *testing.T) {
+	t.Parallel()
+	eachLoad(t, func(t *testing.T, b *testBundle) {
+		b.authorize(orderEvent(1, "OrderCreated"), "first")
+		b.read("authorize", orderEvent(3, "OrderCreated"), orderEvent(4, "OrderCreated"))
+		b.read("", orderEvent(2, "OrderCanceled"))
+		b.compensate()
+		b.do("authorize", succeeded)
+		require.Equal(t, "COMPENSATED", b.saga(1).State)
+		require.Equal(t, "RUNNING", b.saga(3).State)
+		require.Contains(t, b.saga(3).Attention, "after a cancel that arrived late")
+		require.True(t, b.saga(4).IgnoredRepeat)
+
+		b.read("capture", orderEvent(5, "OrderShipped"))
+		require.Empty(t, b.claim("capture"), "the second order is not authorized yet")
+		require.NoError(t, b.Retry(t.Context(), eventID(3), "authorize", saga.Do, by))
+		b.do("authorize", succeeded)
+		_, read := b.claimCapture()
+		require.Equal(t, "response of authorize", string(read["authorize"].Body))
+		require.Equal(t, "COMPLETED", b.saga(3).State)
 	})
 }
 
