@@ -49,7 +49,8 @@ func checkTree(root string) ([]string, error) {
 		if err != nil {
 			return err
 		}
-		if entry.IsDir() && path != root && strings.HasPrefix(entry.Name(), ".") {
+		isForeign := strings.HasPrefix(entry.Name(), ".") || entry.Name() == "bin" // some tests download tools to bin
+		if entry.IsDir() && path != root && isForeign {
 			return fs.SkipDir
 		}
 		if filepath.Ext(path) != ".go" {
