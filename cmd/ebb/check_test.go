@@ -63,13 +63,16 @@ func TestDestinationAdd_ReferenceExample(t *testing.T) {
 	testkit.Slow(t)
 	page, err := os.ReadFile("../../docs/reference/ready-made-destinations.md")
 	require.NoError(t, err)
-	t.Chdir(t.TempDir())
-	for _, command := range regexp.MustCompile("(?m)^ebb (.*)$").FindAllSubmatch(page, -1) {
-		requireExit(t, exitOK, strings.Fields(string(command[1]))...)
+	var written string
+	for _, example := range strings.Split(string(page), "```sh\n")[1:] { // each is for a project of its own
+		t.Chdir(t.TempDir())
+		for _, command := range regexp.MustCompile("(?m)^ebb (.*)$").FindAllStringSubmatch(example, -1) {
+			stdout, _ := requireExit(t, exitOK, strings.Fields(command[1])...)
+			written += stdout
+		}
 	}
 	for _, name := range []string{"stripe", "stripe-authorize", "stripe-capture", "stripe-refund"} {
-		require.FileExists(t, "consumers/"+name+".yaml")
-		require.FileExists(t, "consumers/"+name+".test.yaml")
+		require.Contains(t, written, "wrote consumers/"+name+".yaml\nwrote consumers/"+name+".test.yaml\n")
 	}
 }
 

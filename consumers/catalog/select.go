@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -65,10 +66,11 @@ func (c Catalog) Select(name string, o Options) ([]Template, error) {
 	if len(o.EventTypes) == 0 && !t.defaultsToCreate() {
 		return nil, &EventRequiredError{Template: name}
 	}
+	given := o
 	o.Existing = slices.Clone(o.Existing)
 	var out []Template
 	for _, upstream := range t.Spec.Rules.After {
-		if o.dependency(upstream) != nil {
+		if c.dependency(upstream, o) != nil {
 			continue
 		}
 		createIsUnknown := len(o.EventTypes) > 0 && len(o.CreatedBy) == 0
@@ -79,12 +81,16 @@ func (c Catalog) Select(name string, o Options) ([]Template, error) {
 		if err != nil {
 			return nil, err
 		}
+		if other := given.sameAPI(more[len(more)-1]); other != nil {
+			return nil, fmt.Errorf("%s needs %s, which could repeat the call that %s makes; if you need both, add %[2]s first",
+				name, upstream, other.Name)
+		}
 		for _, added := range more {
 			out = append(out, added)
 			o.Existing = append(o.Existing, added.Spec)
 		}
 	}
-	t, err := t.adapt(o)
+	t, err := c.adapt(t, o)
 	if err != nil {
 		return nil, err
 	}
@@ -96,20 +102,47 @@ func (c Catalog) Select(name string, o Options) ([]Template, error) {
 
 func (t Template) defaultsToCreate() bool { return slices.Contains(t.Spec.EventTypes, createEvent) }
 
-// dependency returns the existing destination with the given name, or else its substitute, or nil.
-func (o Options) dependency(name string) *config.Spec {
-	return cmp.Or(o.existing(name), o.existing(substitutes[name]))
+// dependency returns the existing destination that stands for the named template or else its substitute, or nil.
+func (c Catalog) dependency(name string, o Options) *config.Spec {
+	return cmp.Or(c.instance(name, o), c.instance(substitutes[name], o))
+}
+
+// instance returns the existing destination that has a template's name, or was added from it under another name.
+func (c Catalog) instance(name string, o Options) *config.Spec {
+	if named := o.existing(name); named != nil {
+		return named
+	}
+	for _, t := range c {
+		for _, s := range o.Existing {
+			if t.Name == name && s.Aggregate == o.Aggregate && bytes.Contains(s.Source, []byte("# "+t.Summary+"\n")) {
+				return s
+			}
+		}
+	}
+	return nil
+}
+
+// sameAPI returns an existing destination that has the base URL and one of the events of t, or nil.
+func (o Options) sameAPI(t Template) *config.Spec {
+	for _, s := range o.Existing {
+		sameEvent := slices.ContainsFunc(s.EventTypes, func(eventType string) bool { return slices.Contains(t.Spec.EventTypes, eventType) })
+		if sameEvent && s.BaseURL.String() == t.Spec.BaseURL.String() {
+			return s
+		}
+	}
+	return nil
 }
 
 // adapt edits the template's text, which preserves its comments. Its dependencies must exist.
-func (t Template) adapt(o Options) (_ Template, err error) {
-	text := string(t.Spec.Source)
+func (c Catalog) adapt(t Template, o Options) (_ Template, err error) {
+	summary, text, _ := strings.Cut(string(t.Spec.Source), "\n") // it identifies the template, so it stays as it is
+	text = "\n" + text
 	on := o.EventTypes
 	if len(on) == 0 {
 		on = o.CreatedBy
 	}
 	for _, name := range t.Spec.Rules.After {
-		upstream := o.dependency(name)
+		upstream := c.dependency(name, o)
 		text = strings.ReplaceAll(text, name, upstream.Name)
 		t.Tests = []byte(strings.ReplaceAll(string(t.Tests), name, upstream.Name))
 		if len(o.EventTypes) == 0 {
@@ -130,7 +163,7 @@ func (t Template) adapt(o Options) (_ Template, err error) {
 		t.Name = o.Name
 		text = setKey(text, "destination", quote(o.Name)[0])
 	}
-	t.Spec, err = config.Parse(t.Name+".yaml", []byte(text))
+	t.Spec, err = config.Parse(t.Name+".yaml", []byte(summary+text))
 	return t, err
 }
 

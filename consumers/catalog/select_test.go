@@ -122,12 +122,39 @@ func TestSelect_ChoosesEvents(t *testing.T) {
 	}
 }
 
+func TestSelect_NeverAddsSecondPayment(t *testing.T) {
+	t.Parallel()
+	all, err := catalog.Load(catalog.Files)
+	require.NoError(t, err)
+	var project []*config.Spec
+	add := func(template, name string, on ...string) error {
+		options := catalog.Options{Name: name, Aggregate: "order", EventTypes: on, CreatedBy: []string{"placed"}, Existing: project}
+		selected, err := all.Select(template, options)
+		for _, added := range selected {
+			requirePassingTests(t, added)
+			project = append(project, added.Spec)
+		}
+		return err
+	}
+	require.NoError(t, add("stripe-authorize", "authorize"))
+	require.NoError(t, add("stripe-capture", "capture", "shipped"))
+	require.NoError(t, add("stripe-refund", "", "returned"))
+	require.Len(t, project, 3)
+	require.Equal(t, []string{"authorize"}, project[1].Rules.After)
+	require.Equal(t, []string{"capture"}, project[2].Rules.After)
+
+	project = nil
+	require.NoError(t, add("stripe", ""))
+	require.ErrorContains(t, add("stripe-capture", "", "shipped"), "could repeat the call that stripe makes")
+}
+
 func TestSelect_AddsOnlyMissingDependencies(t *testing.T) {
 	t.Parallel()
 	files := fstest.MapFS{}
 	for name, after := range map[string]string{"a": "[]", "b": "a", "c": "[a, b]"} {
 		files[name+".test.yaml"] = &fstest.MapFile{}
-		files[name+".yaml"] = &fstest.MapFile{Data: []byte("# Uses ${env:COMMENT}\ndestination: " + name + "\non: OrderCreated\nafter: " + after +
+		files[name+".yaml"] = &fstest.MapFile{Data: []byte("# " + name + " uses ${env:COMMENT}\ndestination: " + name +
+			"\non: OrderCreated\nafter: " + after +
 			"\nbase_url: ${env:URL} # or ${env:OTHER}\nauth: { bearer: '${env:KEY_" + name + "}' }\nrequest: { url: /a }\nundo: none\n" +
 			"result: [ { succeeded: status == 200 } ]\n")}
 	}
