@@ -278,7 +278,7 @@ func (x *explainer) command(t sagastore.StepView, action Action) string {
 func (x *explainer) parked(t sagastore.StepView) string {
 	switch x.storedStep(t).Code {
 	case saga.ReasonRepeated:
-		return suggest.SkipSaga(x.saga.ID).String() + " # to dismiss the repeat; to send it as a change: " + suggest.RetrySaga(x.saga.ID).Code()
+		return x.repeatedCreate(t)
 	case saga.ReasonMissingResponse:
 		return x.command(t, Manual) + " # after making the call yourself; if it is not needed: `" + x.command(t, Skip) +
 			"`; if the earlier step has succeeded since: `" + x.command(t, Retry) + "`"
@@ -308,6 +308,16 @@ func (x *explainer) parked(t sagastore.StepView) string {
 		return retry + "; if it was already undone: `" + x.command(t, Manual) + "`"
 	}
 	return retry
+}
+
+// repeatedCreate returns the suggested command for a parked step of a repeat. One that is not superseded follows a cancel.
+func (x *explainer) repeatedCreate(t sagastore.StepView) string {
+	retry := suggest.RetrySaga(x.saga.ID)
+	skip := suggest.SkipSaga(x.saga.ID)
+	if x.storedStep(t).Superseded {
+		return skip.String() + " # to dismiss the repeat; to send it as a change: " + retry.Code()
+	}
+	return retry.String() + " # if it is a new " + Noun([]string{x.saga.Aggregate}) + "; otherwise: " + skip.Code()
 }
 
 // abandon returns the command that keeps a step from being called.
