@@ -262,7 +262,7 @@ func (r Redriver) events(ctx context.Context, set sources.Set, record storedReco
 // map it at the time. It returns "" if a recovery could not find the record's row.
 func republishHint(source *sources.Version, r *kgo.Record, err error) string {
 	_, invalid := errors.AsType[inbox.InvalidError](err)
-	identified := len(r.Key) > 0 && len(topicread.Header(r, schemas.HeaderID)) > 0
+	identified := len(topicread.Header(r, schemas.HeaderID)) > 0
 	if !invalid || !identified || source.Removed || !source.HasStream() || source.Outbox.RowsDeleted() || r.Timestamp.IsZero() {
 		return ""
 	}

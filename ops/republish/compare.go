@@ -211,6 +211,10 @@ func (c *comparison) loadPending(ctx context.Context, conn *pgx.Conn, mainSlot s
 	return w.finish(ctx)
 }
 
+// fillKeysSQL identifies by ID alone the records that were published while the source file mapped no key.
+const fillKeysSQL = `UPDATE pg_temp.sightings s SET aggregate_id = r.aggregate_id FROM pg_temp.table_rows r
+WHERE s.aggregate_id = '' AND s.id <> '' AND r.event = s.event`
+
 // mergeSightingsSQL tells events with the same identity apart by their digests only if IDs are serial
 // ($1), since no others are reused. A sighting without a digest joins one that has it.
 const mergeSightingsSQL = `INSERT INTO pg_temp.events
@@ -247,6 +251,7 @@ func (c *comparison) match(ctx context.Context) error {
 	b.Queue("INSERT INTO pg_temp.prior_rows "+cdc.PriorKeysSQL, c.outbox.Spec.Aggregate)
 	b.Queue("INSERT INTO pg_temp.accepted "+cdc.AcceptedKeysSQL, c.outbox.Spec.Aggregate)
 	b.Queue("ANALYZE pg_temp.prior_rows, pg_temp.accepted")
+	b.Queue(fillKeysSQL)
 	b.Queue(mergeSightingsSQL, serial, c.outbox.Start)
 	b.Queue("TRUNCATE pg_temp.sightings")
 	b.Queue("ANALYZE pg_temp.events")

@@ -155,6 +155,24 @@ func TestComparison_FindLossesOfUpdatedRows(t *testing.T) {
 	}
 }
 
+func TestPlanner_SendsRowWhoseRecordHadNoKey(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, testkit.DB(t, sagastore.Migrate), "int8")
+	for n := range 2 {
+		f.addEvent(n)
+		f.addRow(n, "Placed", "payload")
+	}
+	f.exec("UPDATE sightings SET aggregate_id = '', type = '', digest = NULL, unmapped = true WHERE id = '1'")
+	require.NoError(t, f.match(t.Context()))
+	found, err := f.findLosses(t.Context(), false)
+	require.NoError(t, err)
+	require.Zero(t, found.count+found.reused.total)
+	plan := newPlan(f.outbox, time.Time{})
+	p := planner{Plan: &plan, usedTypes: []string{"Placed"}, ebb: f.db.Conn}
+	require.NoError(t, p.run(t.Context(), f.comparison))
+	require.Equal(t, 1, plan.New)
+}
+
 func TestPlanner_OrdersByVersionAndDecidesPerAggregate(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, testkit.DB(t, sagastore.Migrate), "uuid")

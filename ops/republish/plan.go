@@ -2,6 +2,7 @@ package republish
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -119,7 +120,11 @@ func (p *Plan) decide(rows []row) {
 	}
 }
 
-const reasonUnordered = "the commit order of the aggregate's rows is unknown"
+const (
+	reasonUnordered = "the commit order of the aggregate's rows is unknown"
+	reasonOvertaken = "a later event of the aggregate has been processed (%s); a release applies this one after it, " +
+		"so a cancel would cancel that event too"
+)
 
 // proposeOrder sorts the held events among themselves by transaction ID. That is assigned at the first
 // write, which is closer to the aggregate's lock than the start of the transaction.
@@ -185,7 +190,7 @@ func (p *Plan) findHoldReason(rows []row) (reason string) {
 		if r.stored {
 			// The earlier row is being backfilled or was a dead letter, or the stream continued after the gap.
 			if several && (prev.Prior || prev.unmapped || o.Gaps.Unbounded()) && !o.Versioned() {
-				reason = cmp.Or(reason, "a later event of the aggregate has been processed: "+r.Type)
+				reason = cmp.Or(reason, fmt.Sprintf(reasonOvertaken, r.Type))
 			}
 			continue
 		}
