@@ -26,39 +26,6 @@ import (
 // handler handles a request for a route.
 type handler = func(c *Console, w http.ResponseWriter, r *http.Request) error
 
-// layoutData holds the data for the layout template that wraps a view.
-type layoutData struct {
-	User signin.User
-	Live bool // the page refreshes automatically
-	View any
-	Path string // request path without the /api prefix
-}
-
-// tab is a navigation link.
-type tab struct {
-	Path, Text string
-	Current    bool // the user is on this page or a subpage
-}
-
-// Tabs returns the top-level navigation links.
-func (f layoutData) Tabs() []tab {
-	tabs := []tab{
-		{Path: "/", Text: "Status"},
-		{Path: "/aggregates", Text: "Aggregates"},
-		{Path: "/operations", Text: "Operations"},
-		{Path: "/destinations", Text: "Destinations"},
-		{Path: "/deadletters", Text: "Dead letters"},
-		{Path: "/audit", Text: "Audit"},
-	}
-	for i, t := range tabs {
-		tabs[i].Current = f.Path == t.Path || t.Path != "/" && strings.HasPrefix(f.Path, t.Path)
-	}
-	return tabs
-}
-
-// Operator reports whether the user may perform operator actions.
-func (f layoutData) Operator() bool { return f.User.Role >= signin.Operator }
-
 // livePage returns a handler that renders the result of read with the named template. The page
 // refreshes automatically.
 func livePage[T any](template string, read func(c *Console, r *http.Request) (T, error)) handler {
@@ -201,10 +168,13 @@ func write(w http.ResponseWriter, status int, kind string, body []byte) {
 func (c *Console) render(w http.ResponseWriter, r *http.Request, status int, name string, f layoutData) error {
 	f.User = signin.UserOf(r.Context())
 	f.Path = strings.TrimPrefix(r.URL.Path, "/api")
+	f.Query = r.URL.Query()
 	part := "layout"
 	if isPoll(r) && f.Live {
 		part = "content"
 		w.Header().Set(signin.PollHeader, "1") // distinguishes the response from a proxy's own page
+	} else {
+		f.Sources = c.navigationSources(r)
 	}
 	var b bytes.Buffer
 	if err := c.templates[name].ExecuteTemplate(&b, part, f); err != nil {

@@ -2,7 +2,6 @@ package console
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"embed"
 	"encoding/json"
 	"fmt"
@@ -12,31 +11,21 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/internal/theme"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 //go:embed templates assets openapi.yaml
 var files embed.FS
 
-// asset returns the URL of a static file for use in templates. The URL includes a content hash so
-// that browsers can cache the file indefinitely.
-func asset(name string) (string, error) {
-	content, err := files.ReadFile("assets/" + name)
-	sum := sha256.Sum256(content)
-	return fmt.Sprintf("/assets/%s?v=%x", name, sum[:8]), err
-}
+var assets = theme.Assets{Prefix: "/assets/", Files: files}
 
 func serveAsset(_ *Console, w http.ResponseWriter, r *http.Request) error {
-	name := "assets/" + r.PathValue("name")
-	if _, err := fs.Stat(files, name); err != nil {
+	if !assets.Serve(w, r, r.PathValue("name")) {
 		return errNotFound
 	}
-	w.Header().Set("Cache-Control", "public, max-age=31536000, immutable")
-	http.ServeFileFS(w, r, files, name)
 	return nil
 }
 
@@ -51,10 +40,21 @@ func serveDocument(_ *Console, w http.ResponseWriter, _ *http.Request) error {
 // and "content".
 func loadTemplates() (map[string]*template.Template, error) {
 	funcs := template.FuncMap{
-		"asset": asset, "lower": strings.ToLower, "utc": utc, "clock": clock, "iso": iso, "span": formatDuration, "seconds": seconds,
-		"hour": hour, "remedy": remedyOf, "marked": formatHint, "cut": splitReason, "age": age, "took": attemptDuration, "pretty": pretty,
+		"affected":       affectedPath,
+		"age":            age,
+		"clock":          clock,
+		"cut":            splitReason,
+		"hour":           hour,
+		"lower":          strings.ToLower,
+		"marked":         formatHint,
+		"page":           aggregatePath,
+		"pretty":         pretty,
+		"remedy":         remedyOf,
+		"seconds":        seconds,
 		"showDeadLetter": suggest.ShowDeadLetter,
-		"page":           aggregatePath, "capital": capital, "source": sourceOf, "affected": affectedPath,
+		"source":         sourceOf,
+		"span":           formatDuration,
+		"took":           attemptDuration,
 	}
 	pages, err := fs.Glob(files, "templates/*.html")
 	if err != nil {
@@ -63,18 +63,12 @@ func loadTemplates() (map[string]*template.Template, error) {
 	out := map[string]*template.Template{}
 	for _, path := range pages {
 		name := strings.TrimSuffix(strings.TrimPrefix(path, "templates/"), ".html")
-		out[name], err = template.New(name).Funcs(funcs).ParseFS(files, "templates/layout.html", path)
+		out[name], err = theme.Template(name, assets).Funcs(funcs).ParseFS(files, "templates/layout.html", path)
 		if err != nil {
 			return nil, fmt.Errorf("template %s: %w", name, err)
 		}
 	}
 	return out, nil
-}
-
-// capital capitalizes an aggregate type for a heading.
-func capital(name string) string {
-	first, size := utf8.DecodeRuneInString(name)
-	return string(unicode.ToUpper(first)) + name[size:]
 }
 
 func utc(t time.Time) string   { return t.UTC().Format(time.DateTime) }

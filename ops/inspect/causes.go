@@ -13,6 +13,7 @@ import (
 	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -52,6 +53,10 @@ type Cause struct {
 	// filled in by ReadWork.
 	Oldest string `json:"oldestAggregateId,omitempty"`
 	Reason string `json:"reason,omitempty"`
+	// Headline says what happened, without the number of aggregates.
+	Headline wording.Headline `json:"-"`
+	// Filter selects the aggregates that the cause counts. It is zero if they have no saga.
+	Filter Filter `json:"-"`
 	// What states in one sentence how many aggregates are waiting, why, and since when.
 	What string `json:"what"`
 	// Next is the suggested command or change.

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -18,6 +19,8 @@ import (
 type Explanation struct {
 	Why  string `json:"why"`
 	Next string `json:"next,omitempty"` // suggested command, if any
+	// Headline says what happened to the matching aggregate.
+	Headline wording.Headline `json:"-"`
 	// Aggregate and AggregateID are the type and ID of the matching aggregate. They are empty for an
 	// event that is not stored, and for an ambiguous ID.
 	Aggregate   string `json:"source,omitempty"`

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/ebbline/ebb/consumers/render"
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -42,6 +43,8 @@ type Summary struct {
 	Cursor    string
 	// Waits explains what the aggregate is waiting for. ExplainList sets it.
 	Waits string
+	// Headline says what happened to the aggregate. ExplainList sets it.
+	Headline wording.Headline
 
 	waiting pgtype.UUID // first saga that is open or requires operator action
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
 )
 
@@ -76,6 +77,10 @@ type StepView struct {
 	// empty unless requested.
 	Waits string `json:"waits,omitempty"`
 	Next  string `json:"next,omitempty"`
+	// Status and Headline describe the step to an operator. Both are empty unless requested. Status is
+	// also empty for a step that has not started, or has finished without an effect.
+	Status   wording.Status   `json:"-"`
+	Headline wording.Headline `json:"-"`
 	// NextIsRetry reports whether Next retries a parked step.
 	NextIsRetry bool `json:"-"`
 	// NextForAll replaces Next if several steps are parked for the same reason.
