@@ -55,7 +55,7 @@ paths:
                         state: { enum: [ok, skipped, warning, error] }
                         detail: { type: string }
                         checkedAt: { type: string, format: date-time, description: Earlier than the status if the result is cached or comes from the monitor }
-                  destinations: { type: array, items: { type: object, required: [destination], properties: { destination: { type: string }, waiting: { type: integer }, parked: { type: integer } } } }
+                  destinations: { type: array, items: { type: object, required: [destination, health], properties: { destination: { type: string }, health: { enum: [up, slow, down, paused] }, waiting: { type: integer }, parked: { type: integer } } } }
                   sagas:
                     type: object
                     required: [finished, since, medianSeconds, p99Seconds, open]

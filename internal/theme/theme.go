@@ -16,14 +16,20 @@ import (
 //go:embed assets components.html
 var files embed.FS
 
-// looks holds the tone class and the icon of each status. Color is never the only difference.
-var looks = map[wording.Status]struct{ tone, symbol string }{
+// looks holds the tone class and the icon of each wording.Status and wording.Health. Color is never the
+// only difference.
+var looks = map[any]struct{ tone, symbol string }{
 	wording.NeedsAction:  {"bad", "alert"},
 	wording.Waiting:      {"warn", "clock"},
 	wording.InProgress:   {"busy", "progress"},
 	wording.PartlyUndone: {"part", "partly"},
 	wording.Undone:       {"idle", "undo"},
 	wording.Completed:    {"good", "done"},
+
+	wording.Up:     {"good", "done"},
+	wording.Slow:   {"warn", "clock"},
+	wording.Down:   {"bad", "down"},
+	wording.Paused: {"idle", "pause"},
 }
 
 // Assets are the static files of a site, along with the theme's own.
@@ -85,8 +91,8 @@ func Template(name string, assets Assets) *template.Template {
 		"iso":      func(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) },
 		"utc":      func(t time.Time) string { return t.UTC().Format(time.DateTime) },
 		"relative": func(t time.Time) string { return wording.Relative(time.Now(), t) },
-		"tone":     func(s wording.Status) string { return looks[s].tone },
-		"symbol":   func(s wording.Status) string { return looks[s].symbol },
+		"tone":     func(state any) string { return looks[state].tone },
+		"symbol":   func(state any) string { return looks[state].symbol },
 	}
 	return template.Must(template.New(name).Funcs(funcs).ParseFS(files, "components.html"))
 }

@@ -20,6 +20,20 @@ const (
 // Title returns the status as a label, such as "Needs action".
 func (s Status) Title() string { return Capitalize(strings.ReplaceAll(string(s), "-", " ")) }
 
+// Health is the state of a destination's API. It says nothing about the orders that are blocked there.
+type Health string
+
+// The values of Health.
+const (
+	Up     Health = "up"     // no failure is known
+	Slow   Health = "slow"   // calls are rate limited or far behind
+	Down   Health = "down"   // calls fail
+	Paused Health = "paused" // an operator has stopped the calls
+)
+
+// Title returns the health as a label, such as "Up".
+func (h Health) Title() string { return Capitalize(string(h)) }
+
 // Headline says what happened, why, and what is still in effect. It never contains rule text, a UUID, the
 // name of an internal state or a chain of errors. No field ends with a period.
 type Headline struct {

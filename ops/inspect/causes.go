@@ -70,6 +70,8 @@ type Cause struct {
 
 	why        string  // set by describe
 	oldestSaga saga.ID // the saga of Oldest
+
+	rateLimited bool // the oldest failure is a 429
 }
 
 // Why returns What without the count.
@@ -262,6 +264,7 @@ func rejections(ctx context.Context, db Database) (out []Cause, err error) {
 // cause returns the primary reason why the destination's steps are waiting.
 func (w *backlogRow) cause() Cause {
 	c := Cause{Destination: w.name, Aggregates: w.aggregates, Late: w.late}
+	c.rateLimited = strings.HasPrefix(w.reason, "status 429")
 	oldest := fmt.Sprintf("the oldest %s has been waiting since", Noun([]string{w.aggregate}))
 	newCause := func(kind Kind, since *time.Time, next, format string, args ...any) Cause {
 		c.Kind = kind

@@ -3,14 +3,16 @@ package inspect
 import (
 	"fmt"
 	"strings"
+
+	"github.com/ebbline/ebb/internal/wording"
 )
 
 // DestinationState is the health and backlog of a destination.
 type DestinationState struct {
-	Name string `json:"destination"`
-	// State is a short status text, and Unhealthy reports whether there is a problem.
-	State     string `json:"state"`
-	Unhealthy bool   `json:"unhealthy,omitempty"`
+	Name   string         `json:"destination"`
+	Health wording.Health `json:"health"`
+	// State is a short status text.
+	State string `json:"state"`
 	// Waiting counts a destination's steps that will proceed automatically, and Parked counts those
 	// that require operator action.
 	Waiting int64 `json:"waiting,omitempty"`
@@ -30,4 +32,18 @@ func (p DestinationState) Summary() string {
 		words = append(words, fmt.Sprintf("%d parked", p.Parked))
 	}
 	return strings.Join(words, ", ")
+}
+
+// health returns what a cause says about its destination's API. Most causes say nothing, because an
+// API that rejects a request or is not being called may be working well.
+func (c Cause) health() wording.Health {
+	switch {
+	case c.Kind == Paused:
+		return wording.Paused
+	case c.Kind == Misconfigured, c.Kind == Failing && !c.rateLimited:
+		return wording.Down
+	case c.Kind == Failing, c.Kind == Busy && (c.rateLimited || c.Late):
+		return wording.Slow
+	}
+	return wording.Up
 }

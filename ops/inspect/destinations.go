@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -21,9 +22,10 @@ type Destination struct {
 	Removed    bool     `json:"removed,omitempty"`
 	// Waiting counts the steps that will proceed automatically, and Parked counts those that require
 	// operator action.
-	Waiting   int64     `json:"waiting"`
-	Parked    int64     `json:"parked"`
-	AppliedAt time.Time `json:"appliedAt"`
+	Waiting   int64          `json:"waiting"`
+	Parked    int64          `json:"parked"`
+	AppliedAt time.Time      `json:"appliedAt"`
+	Health    wording.Health `json:"health"`
 }
 
 // Destinations returns the destinations that receive events or have unfinished steps, sorted by
@@ -51,7 +53,7 @@ func destinationOf(v *sagastore.Version, s DestinationState) Destination {
 	}
 	return Destination{
 		Name: v.Name, Version: v.Version, Source: v.Aggregate, EventTypes: v.EventTypes,
-		State: s.State, Removed: v.Removed, Waiting: s.Waiting, Parked: s.Parked, AppliedAt: v.AppliedAt,
+		State: s.State, Removed: v.Removed, Waiting: s.Waiting, Parked: s.Parked, AppliedAt: v.AppliedAt, Health: s.Health,
 	}
 }
 
@@ -78,7 +80,7 @@ func DestinationByName(ctx context.Context, cfg StatusConfig, name string) (Dest
 	if err != nil {
 		return DestinationDetail{}, err
 	}
-	state := DestinationState{State: stateOK} // a removed destination without steps has none
+	state := DestinationState{Health: wording.Up, State: stateOK} // a removed destination without steps has none
 	for _, s := range states {
 		if s.Name == name {
 			state = s

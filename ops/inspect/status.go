@@ -17,6 +17,7 @@ import (
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -277,7 +278,7 @@ func destinationComponents(ctx context.Context, cfg StatusConfig, causes []Cause
 	}
 	parts := map[string]*DestinationState{}
 	for name := range sagastore.Latest(versions) {
-		parts[name] = &DestinationState{Name: name, State: stateOK}
+		parts[name] = &DestinationState{Name: name, Health: wording.Up, State: stateOK}
 	}
 	for _, c := range causes {
 		p := parts[c.Destination]
@@ -291,9 +292,9 @@ func destinationComponents(ctx context.Context, cfg StatusConfig, causes []Cause
 			p.addState("rejecting all requests")
 		default:
 			p.State = string(c.Kind)
+			p.Health = c.health()
 			p.Waiting = c.Aggregates
 		}
-		p.Unhealthy = p.Unhealthy || c.Kind != Busy && (c.Kind != Unattended || c.Late)
 	}
 	rows, err := cfg.Pool.Query(ctx, "SELECT destination, count(*) FROM ebb.steps WHERE state = 'PARKED' GROUP BY destination")
 	if err != nil {
