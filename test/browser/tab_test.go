@@ -21,6 +21,7 @@ import (
 	cdpruntime "github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -42,7 +43,7 @@ type tab struct {
 
 func openTab(t *testing.T, base string) *tab {
 	t.Helper()
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox, chromedp.WindowSize(1280, 900))
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox)
 	ctx, cancel := chromedp.NewExecAllocator(context.Background(), options...)
 	t.Cleanup(cancel)
 	ctx, cancel = chromedp.NewContext(ctx)
@@ -52,6 +53,7 @@ func openTab(t *testing.T, base string) *tab {
 	command(b, log.Enable, cdp.Empty{})
 	command(b, network.Enable, network.EnableParams{})
 	command(b, cdpruntime.Enable, cdp.Empty{})
+	b.resize(desktopWidth, desktopHeight)
 	t.Cleanup(func() {
 		b.mu.Lock()
 		defer b.mu.Unlock()
@@ -236,36 +238,68 @@ func (b *tab) tabTo(want string) {
 	b.t.Fatalf("Tab never focused %q; visited %q", want, seen)
 }
 
-// checkPage checks that the page is readable in light mode, in dark mode and on a phone, and takes
-// screenshots if enabled.
-func (b *tab) checkPage(name string) {
+// The sizes of a small laptop's window and of a phone, in CSS pixels.
+const (
+	desktopWidth, desktopHeight = 1360, 850
+	phoneWidth, phoneHeight     = 360, 800
+)
+
+// resize sets the size of the viewport, which in a window would depend on the browser's own controls.
+func (b *tab) resize(width, height int64) {
 	b.t.Helper()
-	for _, scheme := range []string{"light", "dark"} {
-		command(b, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{
-			{Name: "prefers-color-scheme", Value: scheme}, {Name: "prefers-reduced-motion", Value: "reduce"},
-		}})
-		require.Empty(b.t, run(b, chromedp.Evaluate[[]string](lowContrastScript)), "%s, %s: insufficient text contrast", name, scheme)
-		b.screenshot(name + "-" + scheme)
-	}
 	command(b, emulation.SetDeviceMetricsOverride,
-		emulation.SetDeviceMetricsOverrideParams{Width: 360, Height: 800, DeviceScaleFactor: 1, Mobile: true})
-	b.checkAccessibility(name)
-	require.True(b.t, run(b, chromedp.Evaluate[bool]("document.documentElement.scrollWidth <= 360")),
-		"%s is too wide for a phone", name)
-	b.screenshot(name + "-narrow")
-	command(b, emulation.ClearDeviceMetricsOverride, cdp.Empty{})
+		emulation.SetDeviceMetricsOverrideParams{Width: width, Height: height, DeviceScaleFactor: 1})
 }
 
-// checkAccessibility checks for serious accessibility violations with axe-core, loaded from the
-// path in EBB_TEST_AXE.
-func (b *tab) checkAccessibility(where string) {
+func (b *tab) setColorScheme(scheme string) {
+	b.t.Helper()
+	command(b, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{
+		{Name: "prefers-color-scheme", Value: scheme}, {Name: "prefers-reduced-motion", Value: "reduce"},
+	}})
+}
+
+// checkPage checks that the page is accessible and does not scroll sideways in the light theme, in
+// the dark theme and on a phone. It takes screenshots if enabled.
+func (b *tab) checkPage(name string) {
 	b.t.Helper()
 	script, err := os.ReadFile(os.Getenv("EBB_TEST_AXE"))
 	require.NoError(b.t, err, "use test/browser/run to install axe-core")
 	run(b, chromedp.Evaluate[chromedp.Void](string(script)))
-	found := run(b, chromedp.Evaluate[[]string](`axe.run().then(r => r.violations.filter(v => ["serious", "critical"].includes(v.impact))
-		.map(v => v.id + ": " + v.help + ": " + v.nodes.map(n => n.html).join(" | ")))`, chromedp.EvalAwaitPromise))
-	require.Empty(b.t, found, "%s: axe-core violations", where)
+
+	b.setColorScheme("dark")
+	b.checkView(name+"-dark", colorRules)
+	b.setColorScheme("light")
+	b.checkView(name+"-light", allRules)
+	b.resize(phoneWidth, phoneHeight)
+	b.checkView(name+"-narrow", allRules)
+	b.resize(desktopWidth, desktopHeight)
+}
+
+// Options of axe.run. The themes differ only in color, so the other rules need to run in only one.
+const (
+	allRules   = `{ resultTypes: ["violations"] }`
+	colorRules = `{ resultTypes: ["violations"], runOnly: ["color-contrast", "link-in-text-block"] }`
+)
+
+// violationsScript runs axe-core with the options %s. A live update would detach the elements under
+// test, so responses are held back until the run ends.
+const violationsScript = `(async () => {
+  const fetch = window.fetch;
+  const audit = axe.run({ preload: false, ...%s });
+  window.fetch = (...request) => audit.then(() => fetch(...request));
+  const { violations } = await audit;
+  window.fetch = fetch;
+  return violations.map(v => v.id + ": " + v.help + ": " + v.nodes.map(n => n.html + " " + n.failureSummary).join(" | "));
+})()`
+
+// checkView checks the page in its current size and theme.
+func (b *tab) checkView(name, rules string) {
+	b.t.Helper()
+	b.screenshot(name)
+	violations := run(b, chromedp.Evaluate[[]string](fmt.Sprintf(violationsScript, rules), chromedp.EvalAwaitPromise))
+	assert.Empty(b.t, violations, "%s: axe-core violations", name)
+	overflow := run(b, chromedp.Evaluate[int]("document.documentElement.scrollWidth - document.documentElement.clientWidth"))
+	assert.Zero(b.t, overflow, "%s: the page scrolls sideways", name)
 }
 
 func (b *tab) screenshot(name string) {
@@ -278,15 +312,3 @@ func (b *tab) screenshot(name string) {
 	require.NoError(b.t, os.MkdirAll(dir, 0o755))
 	require.NoError(b.t, os.WriteFile(filepath.Join(dir, name+".png"), screenshot, 0o644))
 }
-
-// lowContrastScript is a script that lists text with a contrast ratio below 4.5 against its
-// background (WCAG 2 AA).
-const lowContrastScript = `(() => {
-  const rgb = c => c.match(/[\d.]+/g).map(Number);
-  const light = c => { const [r, g, b] = c.slice(0, 3).map(v => (v /= 255) <= 0.04045 ? v / 12.92 : ((v + 0.055) / 1.055) ** 2.4); return 0.2126 * r + 0.7152 * g + 0.0722 * b; };
-  const behind = e => { for (; e; e = e.parentElement) { const c = rgb(getComputedStyle(e).backgroundColor); if (c.length < 4 || c[3] > 0) return c; } return [255, 255, 255]; };
-  return [...document.body.querySelectorAll("*")]
-    .filter(e => [...e.childNodes].some(n => n.nodeType === 3 && n.data.trim()) && e.checkVisibility() && !e.closest("noscript, datalist"))
-    .filter(e => { const a = light(rgb(getComputedStyle(e).color)), b = light(behind(e)); return (Math.max(a, b) + 0.05) / (Math.min(a, b) + 0.05) < 4.5; })
-    .map(e => e.tagName + "." + e.className + ": " + e.innerText);
-})()`
