@@ -22,15 +22,15 @@ func readQuery(r *http.Request, in any) error {
 		return &inputError{err}
 	}
 	for _, key := range slices.Sorted(maps.Keys(values)) {
-		if values.Get(key) == "" && strings.HasPrefix(r.URL.Path, "/api/") {
+		if slices.Contains(values[key], "") && strings.HasPrefix(r.URL.Path, "/api/") {
 			return &inputError{fmt.Errorf("parameter %q must not be empty", key)}
 		}
 	}
 	return nil
 }
 
-// decodeForm decodes values into the struct that in points to. It rejects unknown and repeated
-// fields, which the decoder ignores, because a misspelled filter would widen a selection.
+// decodeForm decodes values into the struct that in points to. It rejects unknown fields, and repeated
+// ones other than slices. The decoder would ignore them, and a misspelled filter would widen a selection.
 func decodeForm(in any, values url.Values) error {
 	kinds := map[string]reflect.Kind{}
 	for _, f := range reflect.VisibleFields(reflect.TypeOf(in).Elem()) {
@@ -38,25 +38,15 @@ func decodeForm(in any, values url.Values) error {
 			kinds[name] = f.Type.Kind()
 		}
 	}
-	err := checkFields(values, func(key string) bool {
+	for _, key := range slices.Sorted(maps.Keys(values)) {
 		name, _, indexed := strings.Cut(key, "[")
 		kind, known := kinds[name]
-		return known && indexed == (kind == reflect.Map)
-	})
-	if err != nil {
-		return err
-	}
-	return formDecoder.Decode(in, values)
-}
-
-func checkFields(values url.Values, known func(key string) bool) error {
-	for _, key := range slices.Sorted(maps.Keys(values)) {
-		if !known(key) {
+		if !known || indexed != (kind == reflect.Map) {
 			return fmt.Errorf("unknown field %q", key)
 		}
-		if len(values[key]) > 1 {
+		if len(values[key]) > 1 && kind != reflect.Slice {
 			return fmt.Errorf("repeated field %q", key)
 		}
 	}
-	return nil
+	return formDecoder.Decode(in, values)
 }

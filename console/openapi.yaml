@@ -263,6 +263,7 @@ paths:
       parameters:
         - { name: action, in: query, required: true, schema: { $ref: "#/components/schemas/OperationAction" } }
         - { name: id, in: query, description: "An aggregate such as booking/77, or a saga ID", schema: { type: string } }
+        - { name: ids, in: query, description: Only these aggregates. Repeat it for each., schema: { type: array, items: { type: string } } }
         - { name: source, in: query, description: An aggregate type, schema: { type: string } }
         - { name: destination, in: query, schema: { type: string } }
         - { name: step, in: query, description: The state of a step, schema: { enum: [ACTIVE, PARKED, HELD, REJECTED] } }

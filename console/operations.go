@@ -92,7 +92,9 @@ func parseID(text string) (int64, error) {
 type selectionInput struct {
 	Action bulk.Action `json:"action"`
 	filterInput
-	Rate int `json:"rate,omitempty"` // maximum per second; 0 means unlimited
+	// Selected limits the selection to these aggregates, each as SOURCE/ID.
+	Selected []string `json:"ids,omitempty"`
+	Rate     int      `json:"rate,omitempty"` // maximum per second; 0 means unlimited
 
 	Resolution      inspect.Action `json:"resolution,omitempty"`
 	Reference       string         `json:"reference,omitempty"`
@@ -124,6 +126,9 @@ func (in *selectionInput) selection() (bulk.Selection, error) {
 	filter, err := in.parse()
 	if err != nil {
 		return bulk.Selection{}, err
+	}
+	if len(in.Selected) > 0 {
+		filter.IDs = &inspect.IDList{Refs: in.Selected}
 	}
 	if in.SinceText != "" {
 		in.SinceText = filter.Since.UTC().Format(time.RFC3339)

@@ -104,6 +104,23 @@ func TestOperationForm_StartsPreviewedPlanOnce(t *testing.T) {
 	require.Contains(t, b.get("/api/operations/1").text, `"items":2,`)
 }
 
+func TestOperationForm_AppliesToSelectedOrders(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	for range 3 {
+		b.parked("timeout")
+	}
+	page := b.get("/operations/new?action=retry&source=booking&ids=booking/1&ids=booking/3").text
+	require.Equal(t, 303, b.post("/api/operations", url.Values{"plan": {planIn(t, page)}, "reason": {"fixed"}}).status)
+	items := b.get("/operations/1/items/PENDING").text
+	require.Contains(t, items, `href="/aggregates/booking/1"`)
+	require.NotContains(t, items, `href="/aggregates/booking/2"`)
+	require.Contains(t, items, `href="/aggregates/booking/3"`)
+	for _, ids := range []string{"ids=", "ids=booking/1&ids=", "ids=booking/1&ids=booking/4", "ids[0]=booking/1"} {
+		require.Equal(t, 400, b.get("/api/plan?action=cancel&source=booking&"+ids).status, ids)
+	}
+}
+
 func TestConsole_RejectsFieldsItWouldIgnore(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
