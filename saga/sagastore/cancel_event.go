@@ -145,8 +145,9 @@ func (u *unitOfWork) saveCancel(ctx context.Context, e *Event, prior priorEvents
 	prior.cancels[e.Aggregate] = append(prior.cancels[e.Aggregate], knownCancel{e.ID, e.digest(), e.Version})
 	prior.timelines.add(e, at)
 	_, err := u.tx.Exec(ctx, `INSERT INTO ebb.cancels (aggregate_type, aggregate_id, version, event_id, digest, unversioned, topic_id,
-	partition, created_at) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9) ON CONFLICT DO NOTHING`, e.Aggregate.Type, e.Aggregate.ID, e.Version,
-		[16]byte(e.ID), e.digest(), e.Unversioned, [16]byte(e.Origin.TopicID), e.Origin.Partition, at.Time())
+	partition, created_at, published_id, type) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11) ON CONFLICT DO NOTHING`,
+		e.Aggregate.Type, e.Aggregate.ID, e.Version, [16]byte(e.ID), e.digest(), e.Unversioned, [16]byte(e.Origin.TopicID),
+		e.Origin.Partition, at.Time(), sanitize(e.PublishedID), sanitize(e.Type))
 	if err != nil {
 		return fmt.Errorf("save cancel: %w", err)
 	}

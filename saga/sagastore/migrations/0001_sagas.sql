@@ -440,6 +440,8 @@ CREATE TABLE ebb.cancels (
 	aggregate_id   text        NOT NULL,
 	version        bigint      NOT NULL,
 	event_id       uuid        NOT NULL,
+	published_id   text        NOT NULL, -- the service's own event ID
+	type           text        NOT NULL,
 	digest         bytea       NOT NULL, -- SHA-256 of the payload
 	unversioned    boolean     NOT NULL, -- version is derived from the offset
 	topic_id       uuid        NOT NULL, -- zero if unknown
