@@ -557,12 +557,18 @@ components:
               responseWithheld: { type: string }
     Finding:
       type: object
-      required: [code, subject, severity, message, fix]
+      required: [code, subject, severity, group, headline, message, fix]
       properties:
         code: { type: string, description: "The kind of problem, such as slot.inactive. The monitoring reference lists all codes." }
         subject: { type: string, description: "What has the problem, such as `source booking`" }
         severity: { enum: [error, warning] }
-        message: { type: string }
+        group: { enum: [needs-action, retrying, paused, warnings] }
+        headline:
+          type: object
+          description: What happened, in plain words
+          required: [title]
+          properties: { title: { type: string }, detail: { type: string }, error: { type: string }, effect: { type: string } }
+        message: { type: string, description: "The particulars, including the errors of other systems" }
         fix:
           type: object
           properties:

@@ -37,6 +37,9 @@ type check struct {
 	monitored bool
 }
 
+// slotCheck names the check that observes each [Stream].
+const slotCheck = "slot"
+
 // catalog lists all checks. Findings appear in this order, so causes precede their effects.
 var catalog = []check{
 	{name: "identity", subject: subjectDatabase, run: checkIdentity},
@@ -54,7 +57,7 @@ var catalog = []check{
 	{name: "table", subject: eachSource, run: checkTable, monitored: true},
 	{name: "gaps", subject: subjectOutbox, run: checkGaps},
 	{name: "gaps", subject: eachSource, run: checkGaps},
-	{name: "slot", subject: eachStream, run: checkSlot, monitored: true},
+	{name: slotCheck, subject: eachStream, run: checkSlot, monitored: true},
 	{name: "progress", subject: eachStream, run: checkProgress, monitored: true},
 	{name: "server", subject: eachSource, run: checkSourceServer, maxAge: time.Minute, monitored: true},
 	{name: "lossless", subject: eachStream, run: checkLossless, maxAge: time.Minute, monitored: true},

@@ -77,6 +77,9 @@ type result struct {
 	Detail    string    `json:"detail,omitempty"`
 	Skipped   bool      `json:"skipped,omitempty"`
 	CheckedAt time.Time `json:"checkedAt"`
+	// Stream and LastEvent are set by the checks that observe them. See [Source].
+	Stream    *Stream    `json:"stream,omitempty"`
+	LastEvent *time.Time `json:"lastEvent,omitempty"`
 
 	monitored bool
 }

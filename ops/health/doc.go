@@ -16,6 +16,6 @@
 //
 // # Adding a check
 //
-// Write a function that takes a probe, add it to the catalog, and describe each new [Code] in
-// docs/reference/monitoring.md.
+// Write a function that takes a probe, add it to the catalog, give each new [Code] a headline, and
+// describe it in docs/reference/monitoring.md.
 package health

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/inspect"
 )
 
@@ -29,7 +30,11 @@ type Finding struct {
 	// no aggregate and no time.
 	Subject  string   `json:"subject"`
 	Severity Severity `json:"severity"`
-	// Message is a sentence that makes sense without the other fields.
+	Group    Group    `json:"group"`
+	// Headline says in plain words what happened.
+	Headline wording.Headline `json:"headline"`
+	// Message has the particulars, including the errors of other systems. It is a sentence that makes sense
+	// without the other fields.
 	Message string `json:"message"`
 	Fix     Fix    `json:"fix"`
 	// Since is when the problem began, or zero if that is unknown.

@@ -12,6 +12,8 @@ import (
 // gapPrefix and its cause form the code of a gap.
 const gapPrefix = "gap."
 
+func gapCode(cause cdc.Cause) Code { return gapPrefix + Code(cause) }
+
 // stopsStream reports whether f is a gap that stops its stream.
 func (f Finding) stopsStream() bool {
 	cause, isGap := strings.CutPrefix(string(f.Code), gapPrefix)
@@ -37,7 +39,7 @@ func (r *round) gapFinding(g cdc.Gap) Finding {
 	if len(g.Aggregates) > 0 {
 		message += ", including those of " + strings.Join(g.Aggregates, ", ")
 	}
-	return Finding{Code: gapPrefix + Code(g.Cause), Message: message, Fix: r.recoverFix(g.Source), Since: g.FoundAt}
+	return Finding{Code: gapCode(g.Cause), Message: message, Fix: r.recoverFix(g.Source), Since: g.FoundAt}
 }
 
 func describePeriod(g cdc.Gap) string {

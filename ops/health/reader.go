@@ -44,10 +44,15 @@ func checkRelay(_ context.Context, p *probe) error {
 	return nil
 }
 
+// hasRelay reports whether a live process runs the relay for the subject's stream.
+func (p *probe) hasRelay() bool {
+	return p.anyInstance(func(in heartbeat.Instance) bool { return in.Alive() && heartbeat.Streams(in.Service, p.sourceName()) })
+}
+
 // checkConnector checks Kafka Connect and the connector of a stream.
 func checkConnector(ctx context.Context, p *probe) error {
 	switch {
-	case p.anyInstance(func(in heartbeat.Instance) bool { return in.Alive() && heartbeat.Streams(in.Service, p.sourceName()) }):
+	case p.hasRelay():
 		return skip("the relay streams it")
 	case p.source != nil && connector.CheckSource(p.source.Spec) != nil:
 		return skip("only the relay can stream it")

@@ -44,6 +44,7 @@ func checkSlot(ctx context.Context, p *probe) error {
 	}
 	slot := a.Slot
 	p.summarize("slot %s", describeSlot(slot))
+	p.result.Stream = p.streamOf(slot)
 	if p.source != nil && !a.Publication.TableExists {
 		return nil // checkTable reports it
 	}
@@ -61,6 +62,22 @@ func checkSlot(ctx context.Context, p *probe) error {
 		p.report(f)
 	}
 	return nil
+}
+
+func (p *probe) streamOf(slot cdc.Slot) *Stream {
+	stream := &Stream{Slot: slot.Name}
+	if !slot.Usable() {
+		return stream
+	}
+	stream.LagBytes = new(slot.LagBytes())
+	switch {
+	case !slot.Active():
+	case p.hasRelay():
+		stream.Reader = "Ebb's relay"
+	default:
+		stream.Reader = "Debezium"
+	}
+	return stream
 }
 
 // assess assesses the subject's stream. The monitor also stores what it finds, so that a loss stays

@@ -166,22 +166,34 @@ func checkSourceTopic(ctx context.Context, p *probe) error {
 	case err != nil:
 		return err
 	default:
-		p.summarize("%s", lastEvent(ctx, admin, topic))
+		p.result.LastEvent = lastEvent(ctx, admin, topic)
+		p.summarize("%s", describeLastEvent(p.result.LastEvent))
 	}
 	return nil
 }
 
-func lastEvent(ctx context.Context, admin *kadm.Client, topic string) string {
+// lastEvent returns the value of [Source.LastEvent].
+func lastEvent(ctx context.Context, admin *kadm.Client, topic string) *time.Time {
 	latest, err := admin.ListMaxTimestampOffsets(ctx, topic) // needs Kafka 3.0 (KIP-734)
 	if errors.Join(err, latest.Error()) != nil {
-		return "last event unknown"
+		return nil
 	}
 	var last int64
 	latest.Each(func(o kadm.ListedOffset) { last = max(last, o.Timestamp) })
 	if last <= 0 {
+		return &time.Time{}
+	}
+	return new(time.UnixMilli(last).UTC())
+}
+
+func describeLastEvent(at *time.Time) string {
+	switch {
+	case at == nil:
+		return "last event unknown"
+	case at.IsZero():
 		return "no events in Kafka"
 	}
-	return "last event " + formatTime(time.UnixMilli(last))
+	return "last event " + formatTime(*at)
 }
 
 // checkSubscribers reports each create event that no destination subscribes to, and which therefore

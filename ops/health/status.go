@@ -26,6 +26,11 @@ type Status struct {
 	Coverage []audit.Coverage `json:"coverage,omitempty"`
 	// Checks lists every check, including those that pass.
 	Checks []CheckState `json:"checks,omitempty"`
+
+	// Indicators describes the database, change capture, Kafka and the services in plain words.
+	Indicators []Indicator     `json:"-"`
+	Sources    []Source        `json:"-"` // sorted by name
+	Backlog    inspect.Backlog `json:"-"`
 }
 
 // Component is a part of the pipeline that carries events to the destinations.
@@ -50,7 +55,10 @@ type CheckState struct {
 
 // StatusOf returns the status of an installation of which only one finding is known.
 func StatusOf(f Finding) Status {
-	return Status{CheckedAt: time.Now().UTC(), Findings: []Finding{f}, Pipeline: []Component{}, Destinations: []inspect.DestinationState{}}
+	return Status{
+		CheckedAt: time.Now().UTC(), Findings: []Finding{f.withHeadline()},
+		Pipeline: []Component{}, Destinations: []inspect.DestinationState{},
+	}
 }
 
 // Count returns the number of findings with a severity.
@@ -70,7 +78,9 @@ func (r *round) status() Status {
 	s := Status{CheckedAt: r.now, Destinations: []inspect.DestinationState{}}
 	var all []Finding
 	for _, got := range r.results {
-		all = append(all, got.Findings...)
+		for _, f := range got.Findings {
+			all = append(all, f.withHeadline())
+		}
 		s.Checks = append(s.Checks, got.state())
 	}
 	s.Findings = rootCauses(all)
@@ -86,7 +96,10 @@ func (r *round) status() Status {
 	if work, err := r.work(); err == nil { // checkSteps reports the error
 		s.Destinations = work.Destinations
 		s.Sagas = work.Sagas
+		s.Backlog = work.Backlog
 	}
+	s.Indicators = r.indicators(all)
+	s.Sources = r.sourceStates(s)
 	return s
 }
 

@@ -68,6 +68,7 @@ type Cause struct {
 	// BulkRetry reports whether Next retries all of these aggregates.
 	BulkRetry bool `json:"-"`
 
+	delayed    bool    // outcomes wait for a retry of their webhook
 	why        string  // set by describe
 	oldestSaga saga.ID // the saga of Oldest
 

@@ -213,7 +213,7 @@ const maxNamedAggregates = 5
 func delayedOutcomes(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
 	rows, _ := cfg.Pool.Query(ctx, delayedOutcomesSQL, maxNamedAggregates) // CollectRows returns the error
 	causes, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (Cause, error) {
-		c := Cause{Kind: Unreadable}
+		c := Cause{Kind: Unreadable, delayed: true}
 		var source, reason string
 		var id int64
 		var count int

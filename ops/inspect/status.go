@@ -27,6 +27,7 @@ type Work struct {
 	// Blocked lists why records and aggregates cannot proceed, with the largest group of aggregates
 	// first. It omits normal waits.
 	Blocked      []Cause
+	Backlog      Backlog
 	Destinations []DestinationState // sorted by name
 	Sagas        SagaStats
 }
@@ -77,6 +78,10 @@ func ReadWork(ctx context.Context, cfg StatusConfig) (w Work, err error) {
 	}
 	if first := slices.IndexFunc(w.Blocked, func(c Cause) bool { return c.Destination != "" || c.Kind == Decision }); first >= 0 {
 		slices.SortStableFunc(w.Blocked[first:], func(x, y Cause) int { return cmp.Compare(y.Aggregates, x.Aggregates) })
+	}
+	w.Backlog, err = readBacklog(ctx, cfg.Pool, w.Blocked)
+	if err != nil {
+		return w, err
 	}
 	w.Destinations, err = destinationComponents(ctx, cfg, causes)
 	if err != nil {

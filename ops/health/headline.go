@@ -1,0 +1,182 @@
+package health
+
+import (
+	"strings"
+
+	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/internal/heartbeat"
+	"github.com/ebbline/ebb/internal/wording"
+)
+
+// Group tells what a finding asks of an operator.
+type Group string
+
+// Groups.
+const (
+	NeedsAction Group = "needs-action"
+	Retrying    Group = "retrying"
+	Paused      Group = "paused"
+	Warnings    Group = "warnings"
+)
+
+var groupTexts = map[Group]struct{ title, meaning string }{
+	NeedsAction: {"Needs action", "Stopped until someone acts"},
+	Retrying:    {"Retrying automatically", "Continues when the API recovers"},
+	Paused:      {"Paused", "Stopped on purpose"},
+	Warnings:    {"Warnings", "Work continues for now"},
+}
+
+// Title returns the group's heading, such as "Needs action".
+func (g Group) Title() string { return groupTexts[g].title }
+
+// Meaning returns the phrase that follows the heading, such as "Stopped until someone acts".
+func (g Group) Meaning() string { return groupTexts[g].meaning }
+
+const (
+	captureStopped = "Change capture stopped"
+	eventsMissing  = "Events may be missing"
+)
+
+// headlines holds the headline of each code. In a detail, {} stands for the subject. Nothing else is
+// inserted, so that no error of another system can reach a headline.
+var headlines = map[Code]wording.Headline{
+	CheckFailed: {Title: "Check failed", Detail: "problems of {} may go unnoticed"},
+
+	DatabaseUnreachable: {Title: "Database unreachable", Detail: "no other check can run without it"},
+	DatabaseUnmigrated:  {Title: "Database not migrated", Detail: "services cannot start until its tables are up to date"},
+	DatabaseRejected:    {Title: "Database not trusted", Detail: "services wait, because it may have been restored or replaced"},
+	RecoveryUnfinished:  {Title: "Recovery unfinished", Detail: "nothing is delivered in the meantime"},
+	FailoverUnreviewed:  {Title: "Failover needs review", Detail: "recent operator actions may have been lost"},
+	FailoverUnsafe:      {Title: "Failover unsafe", Detail: "a failover could lose events of {}"},
+	DatabaseSetting:     {Title: "Unsafe database setting", Detail: "the server of {} needs a change"},
+	DatabaseVacuum:      {Title: "Vacuum held back", Detail: "an old transaction is slowing down the database"},
+	DatabasePartitions:  {Title: "Partition missing", Detail: "a table is not prepared for the coming week"},
+
+	KafkaUnreachable:    {Title: "Kafka unreachable", Detail: "new events wait in their outboxes"},
+	TopicMissing:        {Title: "Topic missing", Detail: "no events can arrive from {}"},
+	TopicReset:          {Title: eventsMissing, Detail: "{} no longer has records that Ebb has read"},
+	TopicSetting:        {Title: "Unsafe topic setting", Detail: "{} may lose or reject events"},
+	TopicExpiring:       {Title: "Events about to expire", Detail: "Kafka will soon delete unread events from {}"},
+	RegistryUnreachable: {Title: "Schema registry unreachable", Detail: "events that need a schema have to wait"},
+	RegistrySchemas:     {Title: "Schemas unusable", Detail: "the schema registry does not match this release"},
+
+	gapCode(cdc.SlotLost):       {Title: eventsMissing, Detail: "{} has lost its place in the database's log"},
+	gapCode(cdc.Unpublished):    {Title: eventsMissing, Detail: "the database may have withheld rows of {}"},
+	gapCode(cdc.Moved):          {Title: eventsMissing, Detail: "the database of {} was restored, failed over or replaced"},
+	gapCode(cdc.TopicLost):      {Title: eventsMissing, Detail: "Kafka has lost events of {}"},
+	gapCode(cdc.RowsMissing):    {Title: "Events missing", Detail: "some rows of {} never reached Kafka"},
+	gapCode(cdc.RowsVanished):   {Title: "Rows missing", Detail: "{} no longer has the rows of some delivered events"},
+	gapCode(cdc.RecordsExpired): {Title: "Events missing", Detail: "Kafka deleted events of {} before Ebb read them"},
+	gapCode(cdc.Requested):      {Title: "Recovery unfinished", Detail: "{} waits until its rows have been sent again"},
+	AuditStalled:                {Title: "Audit stalled", Detail: "nothing verifies that the events of {} arrive"},
+
+	PublicationDefect: {Title: "Publication needs repair", Detail: "the database may not pass on the events of {}"},
+	SourceUnreachable: {Title: "Source unreachable", Detail: "new events of {} wait in its database"},
+	SourceMapping:     {Title: "Outbox table changed", Detail: "the table of {} does not match its file"},
+	SourceUnfinished:  {Title: "Setup unfinished", Detail: "{} is not sending events yet"},
+	SourceUnused:      {Title: "No destination", Detail: "some events of {} go nowhere"},
+	RolePrivileges:    {Title: "Permission missing", Detail: "Ebb's database role lacks access to {}"},
+	EventsUnmentioned: {Title: "Unknown events ignored", Detail: "{} sends events that Ebb does not recognize"},
+	EventsUndelivered: {Title: "Events await a replay", Detail: "the files now handle earlier events of {}"},
+	EventsMissed:      {Title: "Events missed", Detail: "{} was out of use for a while"},
+	EventsHeld:        {Title: "Events on hold", Detail: "recovered events of {} need a decision"},
+
+	SlotInactive:       {Title: captureStopped, Detail: "nothing is reading {}"},
+	SlotStalled:        {Title: "Change capture stalled", Detail: "the reader of {} is connected, but makes no progress"},
+	SlotBehind:         {Title: "Change capture behind", Detail: "events of {} arrive late"},
+	SlotAtRisk:         {Title: "Change capture at risk", Detail: "the database is about to discard unread changes of {}"},
+	SlotTransaction:    {Title: "Long transaction", Detail: "the database of {} cannot release its log"},
+	RelayStopped:       {Title: captureStopped, Detail: "the relay cannot read {}"},
+	ConnectUnreachable: {Title: "Kafka Connect unreachable", Detail: "change capture may have stopped"},
+	ConnectPlugin:      {Title: "Debezium unusable", Detail: "Kafka Connect lacks a supported release"},
+	ConnectorMissing:   {Title: captureStopped, Detail: "{} has no connector"},
+	ConnectorStopped:   {Title: captureStopped, Detail: "the connector of {} is not running"},
+	ConnectorOptions:   {Title: "Unsafe connector option", Detail: "the connector of {} was changed outside Ebb"},
+
+	ServiceMissing:  {Title: "Service not running", Detail: "its work waits until {} is started"},
+	ServiceDead:     {Title: "Service down", Detail: "a process of {} has crashed or is frozen"},
+	ServiceUnready:  {Title: "Service not ready", Detail: "a process of {} cannot do all of its work"},
+	ConsumerStalled: {Title: "Consumer stalled", Detail: "events are waiting for {}"},
+
+	FileUnapplied: {Title: "File not applied", Detail: "changes to {} are not in effect"},
+	FileWatchers:  {Title: "Files in conflict", Detail: "more than one process is applying files"},
+	FileNoSource:  {Title: "Source missing", Detail: "{} has nothing to deliver"},
+
+	CancelUnmatched: {Title: "Nothing to undo", Detail: "some canceled orders are unknown to Ebb, and may still be in effect"},
+}
+
+// subjectNames holds the phrases for the subjects that do not read well in a sentence.
+var subjectNames = map[string]string{
+	subjectDatabase: "Ebb's database",
+	subjectOutbox:   "Ebb's own outbox",
+	subjectKafka:    "Kafka",
+	subjectRegistry: "the schema registry",
+	subjectServices: "Ebb's services",
+	subjectFiles:    "the source and destination files",
+	subjectSagas:    "unfinished orders",
+}
+
+// describeSubject returns a subject as a noun phrase.
+func describeSubject(subject string) string {
+	if name, ok := subjectNames[subject]; ok {
+		return name
+	}
+	switch kind, name, _ := strings.Cut(subject, " "); {
+	case name == "":
+		return "the " + kind + " files"
+	case kind == "service":
+		return heartbeat.Program(name)
+	case kind == "group":
+		return "consumer group " + name
+	}
+	return subject
+}
+
+// withHeadline returns f with its Headline and Group. Both follow from the other fields, so they are the
+// same for a finding that comes from the cache or from the monitor.
+func (f Finding) withHeadline() Finding {
+	f.Group = f.group()
+	if f.Impact != nil {
+		f.Headline = f.Impact.Cause.Headline
+		return f
+	}
+	f.Headline = headlines[f.Code]
+	f.Headline.Detail = wording.Capitalize(strings.ReplaceAll(f.Headline.Detail, "{}", describeSubject(f.Subject)))
+	return f
+}
+
+func (f Finding) group() Group {
+	switch {
+	case f.Severity == Warning:
+		return Warnings
+	case f.Code == DestinationPaused:
+		return Paused
+	case f.Impact != nil && f.Impact.Cause.Retrying():
+		return Retrying
+	}
+	return NeedsAction
+}
+
+// Section is a group with its findings.
+type Section struct {
+	Group    Group
+	Findings []Finding
+}
+
+// Sections sorts findings into their groups, most urgent first, and omits the empty ones. Findings keep
+// their order within a group.
+func Sections(findings []Finding) []Section {
+	var sections []Section
+	for _, group := range []Group{NeedsAction, Retrying, Paused, Warnings} {
+		section := Section{Group: group}
+		for _, f := range findings {
+			if f.Group == group {
+				section.Findings = append(section.Findings, f)
+			}
+		}
+		if len(section.Findings) > 0 {
+			sections = append(sections, section)
+		}
+	}
+	return sections
+}

@@ -1,0 +1,179 @@
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ebbline/ebb/ops/audit"
+	"github.com/ebbline/ebb/sources"
+)
+
+// Indicator is the state of something in a few plain words, such as "Kafka reachable".
+type Indicator struct {
+	Text string
+	Tone Tone
+	// AsOf is the time up to which Text is known to be true, or zero if it describes the present.
+	AsOf time.Time
+}
+
+// Source is the state of an active source.
+type Source struct {
+	*sources.Version
+	// Audit says whether its events are accounted for, and Coverage has the particulars.
+	Audit    Indicator
+	Coverage audit.Coverage
+	// Stream is nil if the source has no table, or if its slot could not be read.
+	Stream *Stream
+	// LastEvent is the time of the latest record in its topic. It is zero if the topic is empty, and nil if
+	// it could not be read.
+	LastEvent *time.Time
+	// Findings holds those of [Status.Findings] that are about the source or its topic.
+	Findings []Finding
+}
+
+// Stream is the state of an outbox's replication slot.
+type Stream struct {
+	Slot string `json:"slot"`
+	// Reader is "Ebb's relay" or "Debezium", or "" if nothing reads the slot.
+	Reader string `json:"reader,omitempty"`
+	// LagBytes is the amount of WAL that the reader has not confirmed. It is nil if the slot is missing or lost.
+	LagBytes *uint64 `json:"lagBytes,omitempty"`
+}
+
+// Lag returns LagBytes in readable units, such as "1.5 MiB", or "" if it is unknown.
+func (s Stream) Lag() string {
+	if s.LagBytes == nil {
+		return ""
+	}
+	return formatBytes(*s.LagBytes)
+}
+
+// maxCurrentLag is the lag up to which a stream counts as up to date. A reader confirms its position only
+// every few seconds, so on a busy server it is always somewhat behind.
+const maxCurrentLag = 128 << 20
+
+// indicators describes the database, change capture, Kafka and the services. It takes all findings, including
+// those that another one explains.
+func (r *round) indicators(all []Finding) []Indicator {
+	database := Indicator{Text: "Database reachable", Tone: Good}
+	if i := slices.IndexFunc(all, func(f Finding) bool { return f.Subject == subjectDatabase && f.Severity == Error }); i >= 0 {
+		database = Indicator{Text: headlines[all[i].Code].Title, Tone: Bad}
+	}
+	kafka := Indicator{Text: "Kafka reachable", Tone: Good}
+	switch {
+	case hasCode(all, KafkaUnreachable):
+		kafka = Indicator{Text: "Kafka unreachable", Tone: Bad}
+	case r.KafkaClient == nil:
+		kafka = Indicator{Text: "Kafka not checked", Tone: Neutral}
+	}
+	return []Indicator{database, r.captureIndicator(all), kafka, r.servicesIndicator(all)}
+}
+
+// captureIndicator describes the worst of all streams.
+func (r *round) captureIndicator(all []Finding) Indicator {
+	stopped := slices.ContainsFunc(all, Finding.stopsStream) || hasCode(all, streamStoppers...) ||
+		hasCode(all, RelayStopped, ConnectorStopped, SlotStalled, KafkaUnreachable)
+	behind := hasCode(all, SlotAtRisk)
+	unknown := false
+	for _, got := range r.results {
+		switch {
+		case got.Check != slotCheck:
+		case got.Stream == nil:
+			unknown = true
+		case got.Stream.Reader == "" || got.Stream.LagBytes == nil:
+			stopped = true
+		case *got.Stream.LagBytes > maxCurrentLag:
+			behind = true
+		}
+	}
+	switch {
+	case stopped:
+		return Indicator{Text: captureStopped, Tone: Bad}
+	case hasCode(all, PublicationDefect) || slices.ContainsFunc(all, Finding.isGap):
+		return Indicator{Text: "Change capture needs repair", Tone: Bad}
+	case behind:
+		return Indicator{Text: "Change capture behind", Tone: Warn}
+	case unknown:
+		return Indicator{Text: "Change capture not checked", Tone: Neutral}
+	}
+	return Indicator{Text: "Change capture up to date", Tone: Good}
+}
+
+// servicesIndicator counts a required service that has no process as one that is not ready.
+func (r *round) servicesIndicator(all []Finding) Indicator {
+	total := len(r.instances)
+	ready := total
+	for _, f := range all {
+		switch f.Code {
+		case ServiceMissing:
+			total++
+		case ServiceDead, ServiceUnready:
+			ready--
+		}
+	}
+	if total == 0 {
+		return Indicator{Text: "No services running", Tone: Neutral}
+	}
+	services := Indicator{Text: fmt.Sprintf("%d of %d %s ready", ready, total, agree(total, "service", "services")), Tone: Good}
+	if ready < total {
+		services.Tone = Bad
+	}
+	return services
+}
+
+// sourceStates describes the active sources, given the rest of the status.
+func (r *round) sourceStates(s Status) []Source {
+	var states []Source
+	for _, v := range r.sources.Active() {
+		state := Source{Version: v}
+		subject := streamSubject(v.Aggregate)
+		for _, got := range r.results {
+			if got.Subject == subject {
+				state.Stream = cmp.Or(got.Stream, state.Stream)
+				state.LastEvent = cmp.Or(got.LastEvent, state.LastEvent)
+			}
+		}
+		for _, f := range s.Findings {
+			if f.Subject == subject || f.Subject == "connector "+v.Aggregate || f.Subject == "topic "+v.Topic(r.Namespace) {
+				state.Findings = append(state.Findings, f)
+			}
+		}
+		if i := slices.IndexFunc(s.Coverage, func(c audit.Coverage) bool { return c.Source == v.Aggregate }); i >= 0 {
+			state.Coverage = s.Coverage[i]
+		}
+		state.Audit = auditIndicator(state.Coverage, state.Findings)
+		states = append(states, state)
+	}
+	return states
+}
+
+// auditIndicator says whether the events of a source with some findings are accounted for. It gives no number,
+// because the audit does not count rows.
+func auditIndicator(c audit.Coverage, findings []Finding) Indicator {
+	switch {
+	case slices.ContainsFunc(findings, Finding.isGap) || hasCode(findings, TopicReset):
+		return Indicator{Text: eventsMissing, Tone: Bad}
+	case hasCode(findings, EventsMissed):
+		return Indicator{Text: eventsMissing, Tone: Warn}
+	case c.State == audit.Stalled:
+		return Indicator{Text: "Audit stalled", Tone: Bad}
+	case c.State == audit.Unauditable:
+		return Indicator{Text: "Not audited", Tone: Neutral}
+	case c.Through.IsZero():
+		return Indicator{Text: "Not audited yet", Tone: Neutral}
+	case !c.ExpiredBefore.IsZero():
+		return Indicator{Text: "Recent events accounted for", Tone: Warn, AsOf: c.Through}
+	case Count(findings, Error) > 0:
+		return Indicator{Text: "Earlier events accounted for", Tone: Warn, AsOf: c.Through}
+	}
+	return Indicator{Text: "All events accounted for", Tone: Good, AsOf: c.Through}
+}
+
+func hasCode(findings []Finding, codes ...Code) bool {
+	return slices.ContainsFunc(findings, func(f Finding) bool { return slices.Contains(codes, f.Code) })
+}
+
+func (f Finding) isGap() bool { return strings.HasPrefix(string(f.Code), gapPrefix) }

@@ -1,0 +1,180 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/inspect"
+)
+
+// Tone tells how well something is going.
+type Tone string
+
+// Tones.
+const (
+	Good    Tone = "good"
+	Warn    Tone = "warn"
+	Bad     Tone = "bad"
+	Neutral Tone = "idle" // nothing is known, or nothing is expected
+)
+
+// Summary is the answer to "is anything wrong?".
+type Summary struct {
+	// Tone is Good only if there are no findings.
+	Tone Tone
+	// Title is a clause, such as "30 bookings need action".
+	Title string
+	// AtStake is the value of the orders that Title counts, such as "11,615.00 EUR and 3,748.50 GBP", or "".
+	AtStake string
+	// Detail holds complete sentences about everything else. It may be empty.
+	Detail string
+}
+
+// Line returns the title with the amounts at stake.
+func (s Summary) Line() string {
+	if s.AtStake == "" {
+		return s.Title
+	}
+	return s.Title + ", with " + s.AtStake + " at stake"
+}
+
+// Summary sums up the status. It counts each order once, and never adds different currencies.
+func (s Status) Summary() Summary {
+	if len(s.Findings) == 0 {
+		return Summary{Tone: Good, Title: nothingNeedsAction, Detail: "No problems found."}
+	}
+	summary := Summary{Tone: Warn}
+	if slices.ContainsFunc(s.Findings, func(f Finding) bool { return f.Group == NeedsAction }) {
+		summary.Tone = Bad
+	}
+	clauses := slices.Concat(s.urgentClauses(), s.destinationClauses())
+	if undecided := s.Backlog.NeedsAction; undecided.Aggregates > 0 {
+		summary.Tone = Bad
+		summary.AtStake = describeTotals(s.Backlog.AtStake)
+		clauses = slices.Insert(clauses, 0, undecided.String()+agree(undecided.Aggregates, " needs action", " need action"))
+	}
+	if len(clauses) == 0 {
+		clauses = []string{s.fallbackTitle()}
+	}
+	summary.Title = clauses[0]
+	var sentences []string
+	for _, clause := range slices.Concat(clauses[1:], []string{s.waitingClause(), s.warningsClause()}) {
+		if clause != "" {
+			sentences = append(sentences, clause+".")
+		}
+	}
+	summary.Detail = strings.Join(sentences, " ")
+	return summary
+}
+
+const (
+	nothingNeedsAction = "Nothing needs action"
+	// maxNamed is the number of problems or destinations that a summary names.
+	maxNamed = 3
+)
+
+// urgentClauses returns the titles of the problems that need action, except for those whose orders the
+// summary counts.
+func (s Status) urgentClauses() []string {
+	var titles []string
+	for _, f := range s.Findings {
+		counted := s.Backlog.NeedsAction.Aggregates > 0 && (f.Code == SagaParked || f.Code == DestinationHeld)
+		if f.Group == NeedsAction && !counted && !slices.Contains(titles, f.Headline.Title) {
+			titles = append(titles, f.Headline.Title)
+		}
+	}
+	if more := len(titles) - maxNamed; more > 1 {
+		return append(titles[:maxNamed], fmt.Sprintf("%d other problems need action", more))
+	}
+	return titles
+}
+
+// destinationClauses returns clauses such as "rooms is down".
+func (s Status) destinationClauses() []string {
+	var clauses []string
+	for _, health := range []wording.Health{wording.Down, wording.Slow, wording.Paused} {
+		var names []string
+		for _, d := range s.Destinations {
+			if d.Health == health {
+				names = append(names, d.Name)
+			}
+		}
+		switch {
+		case len(names) > maxNamed:
+			clauses = append(clauses, fmt.Sprintf("%d destinations are %s", len(names), health))
+		case len(names) > 0:
+			clauses = append(clauses, joinAnd(names)+agree(len(names), " is ", " are ")+string(health))
+		}
+	}
+	return clauses
+}
+
+// fallbackTitle returns the title for findings that neither need action nor affect a destination's health.
+func (s Status) fallbackTitle() string {
+	if first := s.Findings[0]; first.Severity == Error {
+		return first.Headline.Title
+	}
+	return nothingNeedsAction
+}
+
+func (s Status) waitingClause() string {
+	waiting := s.Backlog.Retrying
+	if waiting.Aggregates == 0 {
+		return ""
+	}
+	clause := waiting.String() + agree(waiting.Aggregates, " is waiting", " are waiting")
+	if s.Backlog.NeedsAction.Aggregates > 0 {
+		clause = "Another " + clause
+	}
+	if slices.ContainsFunc(s.Findings, func(f Finding) bool { return f.Severity == Error && f.Impact == nil }) {
+		return clause // a broken pipeline may keep them from continuing
+	}
+	return clause + " and will continue on " + agree(waiting.Aggregates, "its", "their") + " own"
+}
+
+func (s Status) warningsClause() string {
+	switch n := Count(s.Findings, Warning); n {
+	case 0:
+		return ""
+	case 1:
+		return "There is 1 warning"
+	default:
+		return "There are " + wording.Number(n) + " warnings"
+	}
+}
+
+// describeTotals lists the amount in each currency. It returns "" if no amount is known.
+func describeTotals(totals []inspect.Total) string {
+	var amounts []string
+	var atLeast string
+	for _, t := range totals {
+		if t.Currency == "" {
+			atLeast = "at least "
+		} else {
+			amounts = append(amounts, wording.Money(t.Amount, t.Currency))
+		}
+	}
+	if len(amounts) == 0 {
+		return ""
+	}
+	return atLeast + joinAnd(amounts)
+}
+
+// agree returns the words that agree with a number.
+func agree(n int, singular, plural string) string {
+	if n == 1 {
+		return singular
+	}
+	return plural
+}
+
+// joinAnd joins at least one item, as in "a, b and c".
+func joinAnd(items []string) string {
+	last := len(items) - 1
+	if last == 0 {
+		return items[0]
+	}
+	return strings.Join(items[:last], ", ") + " and " + items[last]
+}

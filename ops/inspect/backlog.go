@@ -1,0 +1,75 @@
+package inspect
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/ebbline/ebb/internal/pgsession"
+)
+
+// Backlog counts the aggregates that cannot proceed. Each counts once, however many causes it has.
+type Backlog struct {
+	// NeedsAction holds those that are stopped until an operator decides.
+	NeedsAction Population
+	// Retrying holds those of the others that wait for a cause which is [Cause.Retrying].
+	Retrying Population
+	// AtStake is the value of NeedsAction.
+	AtStake []Total
+}
+
+// Population is a number of aggregates, and their types.
+type Population struct {
+	Aggregates int
+	Sources    []string
+}
+
+// String returns the number with its noun, such as "30 bookings".
+func (p Population) String() string { return Count(p.Aggregates, p.Sources) }
+
+// Retrying reports whether Ebb keeps trying, so that the cause can end without an operator.
+func (c Cause) Retrying() bool {
+	return c.Kind == Failing || c.Kind == Busy || c.Kind == InDoubt || c.delayed
+}
+
+const undecidedSQL = `SELECT saga_id FROM ebb.steps WHERE state = 'PARKED' UNION SELECT id FROM ebb.sagas WHERE attention <> ''`
+
+// backlogSQL counts a Backlog. $1 is doubtThreshold, $2 lists the destinations at which all steps are delayed,
+// and $3 those at which only the steps in doubt are.
+const backlogSQL = `WITH undecided AS MATERIALIZED (
+	SELECT DISTINCT aggregate_type, aggregate_id FROM ebb.sagas WHERE id IN (` + undecidedSQL + `)
+), retrying AS MATERIALIZED (
+	SELECT aggregate_type, aggregate_id FROM ebb.sagas WHERE id IN (
+		SELECT saga_id FROM ebb.steps WHERE destination = ANY ($2) AND state IN ('READY', 'RESOLVING')
+		UNION SELECT saga_id FROM ebb.steps WHERE destination = ANY ($2) AND state = 'CALLING'
+		UNION SELECT saga_id FROM ebb.steps WHERE destination = ANY ($2) AND state = 'EXPECTED'
+		UNION SELECT saga_id FROM (` + doubtStepsSQL + `) d WHERE destination = ANY ($3))
+	EXCEPT TABLE undecided
+)
+SELECT * FROM (SELECT count(*), array_agg(DISTINCT aggregate_type) FROM undecided) u,
+	(SELECT count(*), array_agg(DISTINCT aggregate_type) FROM retrying) r`
+
+// readBacklog counts the aggregates behind the causes of [Work.Blocked].
+func readBacklog(ctx context.Context, db pgsession.Database, blocked []Cause) (b Backlog, err error) {
+	if !slices.ContainsFunc(blocked, func(c Cause) bool { return c.Aggregates > 0 }) {
+		return b, nil
+	}
+	var delayed, inDoubt []string
+	for _, c := range blocked {
+		switch c.Kind {
+		case Failing, Busy:
+			delayed = append(delayed, c.Destination)
+		case InDoubt:
+			inDoubt = append(inDoubt, c.Destination)
+		}
+	}
+	err = db.QueryRow(ctx, backlogSQL, doubtThreshold, delayed, inDoubt).
+		Scan(&b.NeedsAction.Aggregates, &b.NeedsAction.Sources, &b.Retrying.Aggregates, &b.Retrying.Sources)
+	if err != nil {
+		return b, fmt.Errorf("count blocked aggregates: %w", err)
+	}
+	if b.NeedsAction.Aggregates > 0 {
+		b.AtStake, err = Totals(ctx, db, undecidedSQL)
+	}
+	return b, err
+}
