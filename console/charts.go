@@ -1,65 +1,50 @@
 package console
 
 import (
-	"cmp"
-	"context"
 	"fmt"
 	"math"
-	"net/http"
-	"slices"
 	"strconv"
 	"time"
 
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/inspect"
 )
 
-// rangeName returns the name of the time range that the request selects.
-func rangeName(r *http.Request) (string, error) {
-	var in struct {
-		Range string `json:"range"`
-	}
-	err := readQuery(r, &in)
-	return cmp.Or(in.Range, inspect.Ranges[0].Name), err
-}
-
-func (c *Console) activity(r *http.Request) (inspect.Activity, error) {
-	name, err := rangeName(r)
-	if err != nil {
-		return inspect.Activity{}, err
-	}
-	return inspect.ReadActivity(r.Context(), c.StatusConfig, name)
-}
-
-// activityView is the activity in a time range, as charts and as a table.
-type activityView struct {
-	inspect.Activity
-	Range  inspect.Range
-	Ranges []inspect.Range
-	Charts []chart
-	Rows   []activityRow // buckets that have sagas, latest first
-}
-
-// activityRow is a bucket in the table that serves as the charts' text alternative.
-type activityRow struct {
-	Time   string
-	Values []figure
-}
-
-// figure is a formatted value of a series.
-type figure struct {
-	Series, Class, Text string
-	Path                string // the list behind a count, or ""
-}
-
-// chart is a bar or line chart. Its coordinates are percentages of the plot, so that it stretches
-// without scaling its text.
+// chart is the data of the template "chart": a headline figure above bars or lines. The caller sets
+// the fields up to From, and then calls drawBars or drawLatency. Coordinates are percentages of the
+// plot, so that it stretches without scaling its text.
 type chart struct {
-	ID, Title, Unit string
-	Totals          []figure // also the legend
-	Empty           string   // shown if there is nothing to draw
-	XTicks, YTicks  []tick
-	Bars            []chartBar
-	Points          []point
+	ID, Title string
+	Total     figure
+	Caption   string // continues Total, such as "orders"
+	Empty     string // shown if there is nothing to draw, such as "No orders"
+	// Range and From define the buckets of the horizontal axis.
+	Range inspect.Range
+	From  time.Time
+
+	Ticks  []tick // of the vertical axis
+	Bars   []chartBar
+	Points []point
+}
+
+// figure is a formatted value.
+type figure struct {
+	Text string
+	Path string // the list behind a count, or ""
+}
+
+// Classes of a series, in charts.css. The empty class is the main color.
+const (
+	mutedSeries   = "muted"
+	failureSeries = "bad"
+)
+
+// barSeries has a count for each bucket.
+type barSeries struct {
+	Name   string // continues a count, such as "completed"
+	Class  string
+	Counts []int64
+	Paths  []string // the list behind each count; may be nil
 }
 
 type tick struct {
@@ -68,15 +53,13 @@ type tick struct {
 }
 
 type chartBar struct {
-	figure
-	Time                string
-	X, Y, Width, Height percent
+	Class, Tooltip, Path string
+	X, Y, Width, Height  percent
 }
 
 // point is a point of a line, which starts at the previous point unless there is a gap.
 type point struct {
-	figure
-	Time               string
+	Class, Tooltip     string
 	X, Y, FromX, FromY percent
 }
 
@@ -85,139 +68,80 @@ type percent float64
 
 func (p percent) String() string { return strconv.FormatFloat(float64(p)*100, 'f', 2, 64) + "%" }
 
-// countSeries is a count of sagas and the filter that lists them.
-type countSeries struct {
-	name, class string
-	filter      inspect.Filter
-	count       func(inspect.Bucket) int64
-	oneIn       int64
-}
-
-func (s countSeries) figure(b inspect.Bucket) figure {
-	list := listFilter{filterInput: filterInput{
-		Filter: s.filter, SinceText: b.From.Format(time.RFC3339), UntilText: b.Until.Format(time.RFC3339),
-	}}
-	return figure{s.name, s.class, approximate(s.oneIn) + thousands(s.count(b)), list.path()}
-}
-
-// latencySeries is a latency percentile in seconds.
-type latencySeries struct {
-	name  string
-	value func(*inspect.Latency) float64
-	oneIn int64
-}
-
-func (s latencySeries) figure(b inspect.Bucket) figure {
-	if b.Latency == nil {
-		return figure{Series: s.name, Class: s.name, Text: "–"}
-	}
-	return figure{Series: s.name, Class: s.name, Text: approximate(s.oneIn) + seconds(s.value(b.Latency))}
-}
-
-func (c *Console) activityView(ctx context.Context, name string) (v activityView, err error) {
-	v.Activity, err = inspect.ReadActivity(ctx, c.StatusConfig, name)
-	if err != nil {
-		return v, err
-	}
-	v.Ranges = inspect.Ranges
-	v.Range = v.Ranges[slices.IndexFunc(v.Ranges, func(r inspect.Range) bool { return r.Name == name })]
-	v.draw()
-	return v, nil
-}
-
-func (v *activityView) draw() {
-	counts := []countSeries{
-		{"finished", "done", inspect.Filter{State: "FINISHED"}, func(b inspect.Bucket) int64 { return b.Finished }, v.SampledOneIn},
-		{"open", "unfinished", inspect.Filter{State: "OPEN"}, func(b inspect.Bucket) int64 { return b.Open }, v.SampledOneIn},
-		{
-			"rejected", "declined", inspect.Filter{Step: inspect.StepRejected},
-			func(b inspect.Bucket) int64 { return b.Rejected }, v.FailuresSampledOneIn,
-		},
-		{
-			"need attention", "stuck", inspect.Filter{Attention: true},
-			func(b inspect.Bucket) int64 { return b.Attention }, v.FailuresSampledOneIn,
-		},
-	}
-	latencies := []latencySeries{
-		{"p50", func(l *inspect.Latency) float64 { return l.Median }, v.SampledOneIn},
-		{"p99", func(l *inspect.Latency) float64 { return l.P99 }, v.SampledOneIn},
-	}
-	unit := "sagas per " + v.Range.StepTitle
-	v.Charts = []chart{
-		v.barChart(chart{ID: "throughput", Title: "Throughput", Unit: unit, Empty: "No sagas"}, counts[:2]),
-		v.barChart(chart{ID: "failures", Title: "Failures", Unit: unit, Empty: "No failures"}, counts[2:]),
-		v.lineChart(chart{ID: "latency", Title: "Latency", Unit: "from event to outcome", Empty: "No outcomes"}, latencies),
-	}
-	for _, b := range slices.Backward(v.Buckets) {
-		if b.Finished+b.Open+b.Rejected+b.Attention == 0 {
-			continue
-		}
-		row := activityRow{Time: v.label(b)}
-		for _, s := range counts {
-			row.Values = append(row.Values, s.figure(b))
-		}
-		for _, s := range latencies {
-			row.Values = append(row.Values, s.figure(b))
-		}
-		v.Rows = append(v.Rows, row)
-	}
-}
-
-// barChart stacks the series.
-func (v *activityView) barChart(c chart, series []countSeries) chart {
+// drawBars stacks the series, the first at the bottom.
+func (c *chart) drawBars(series ...barSeries) {
+	sums := make([]int64, c.Range.Buckets)
 	var highest int64
-	for _, b := range v.Buckets {
-		var sum int64
-		for _, s := range series {
-			sum += s.count(b)
+	for _, s := range series {
+		for i, n := range s.Counts {
+			sums[i] += n
+			highest = max(highest, sums[i])
 		}
-		highest = max(highest, sum)
 	}
 	top := axisTop(float64(highest))
-	c.XTicks = v.timeTicks()
-	c.YTicks = valueTicks(top, compact)
-	slot := 1 / percent(len(v.Buckets))
-	stacked := make([]percent, len(v.Buckets))
+	c.Ticks = valueTicks(top, compact)
+	slot := 1 / percent(c.Range.Buckets)
+	stacked := make([]percent, c.Range.Buckets)
 	for _, s := range series {
-		c.Totals = append(c.Totals, s.figure(v.Total))
-		for i, b := range v.Buckets {
-			if height := percent(float64(s.count(b)) / top); height > 0 {
-				stacked[i] += height
-				c.Bars = append(c.Bars, chartBar{s.figure(b), v.label(b), (percent(i) + 0.1) * slot, 1 - stacked[i], 0.8 * slot, height})
+		for i, n := range s.Counts {
+			if n == 0 {
+				continue
 			}
+			height := percent(float64(n) / top)
+			stacked[i] += height
+			bar := chartBar{
+				Class: s.Class, Tooltip: fmt.Sprintf("%s UTC: %s %s", c.bucketLabel(i), wording.Number(n), s.Name),
+				X: (percent(i) + 0.14) * slot, Y: 1 - stacked[i], Width: 0.72 * slot, Height: height,
+			}
+			if s.Paths != nil {
+				bar.Path = s.Paths[i]
+			}
+			c.Bars = append(c.Bars, bar)
 		}
 	}
-	return c
 }
 
-func (v *activityView) lineChart(c chart, series []latencySeries) chart {
+// drawLatency draws the median and the 99th percentile of each bucket. A nil latency is a gap.
+func (c *chart) drawLatency(latencies []*inspect.Latency) {
 	highest := 0.0
-	for _, b := range v.Buckets {
-		if b.Latency != nil {
-			highest = max(highest, b.Latency.P99)
+	for _, l := range latencies {
+		if l != nil {
+			highest = max(highest, l.P99)
 		}
 	}
 	unit, size := latencyUnit(highest)
 	top := axisTop(highest / size)
-	c.XTicks = v.timeTicks()
-	c.YTicks = valueTicks(top, func(n float64) string { return compact(n) + "\u00a0" + unit })
-	for _, s := range series {
-		c.Totals = append(c.Totals, s.figure(v.Total))
-		for i, b := range v.Buckets {
-			if b.Latency == nil {
-				continue
-			}
-			x := (percent(i) + 0.5) / percent(len(v.Buckets))
-			y := percent(1 - s.value(b.Latency)/size/top)
-			p := point{s.figure(b), v.label(b), x, y, x, y}
-			if i > 0 && v.Buckets[i-1].Latency != nil {
-				p.FromX = c.Points[len(c.Points)-1].X
-				p.FromY = c.Points[len(c.Points)-1].Y
-			}
-			c.Points = append(c.Points, p)
+	c.Ticks = valueTicks(top, func(n float64) string { return compact(n) + "\u00a0" + unit })
+	c.drawLine(latencies, mutedSeries, func(l *inspect.Latency) float64 { return l.P99 / size / top })
+	c.drawLine(latencies, "", func(l *inspect.Latency) float64 { return l.Median / size / top })
+}
+
+// drawLine connects the latencies. height returns a fraction of the plot's height.
+func (c *chart) drawLine(latencies []*inspect.Latency, class string, height func(*inspect.Latency) float64) {
+	for i, l := range latencies {
+		if l == nil {
+			continue
 		}
+		x := (percent(i) + 0.5) / percent(len(latencies))
+		y := percent(1 - height(l))
+		p := point{Class: class, X: x, Y: y, FromX: x, FromY: y}
+		p.Tooltip = fmt.Sprintf("%s UTC: %s median, %s at p99", c.bucketLabel(i), seconds(l.Median), seconds(l.P99))
+		if i > 0 && latencies[i-1] != nil {
+			p.FromX = c.Points[len(c.Points)-1].X
+			p.FromY = c.Points[len(c.Points)-1].Y
+		}
+		c.Points = append(c.Points, p)
 	}
-	return c
+}
+
+// bucketLabel returns the period of the ith bucket in UTC, such as "14:02–14:04".
+func (c *chart) bucketLabel(i int) string {
+	from := c.From.UTC().Add(time.Duration(i) * c.Range.Step)
+	layout := "15:04"
+	if c.Range.Step >= time.Hour {
+		layout = "Jan 2, 15:04"
+	}
+	return from.Format(layout) + "–" + from.Add(c.Range.Step).Format("15:04")
 }
 
 // latencyUnit returns the unit for an axis that reaches highest seconds, and its size in seconds.
@@ -246,45 +170,6 @@ func axisTop(highest float64) float64 {
 
 func valueTicks(top float64, format func(float64) string) []tick {
 	return []tick{{1, "0"}, {0.5, format(top / 2)}, {0, format(top)}}
-}
-
-// timeTicks labels three or four round times.
-func (v *activityView) timeTicks() (ticks []tick) {
-	every := 6 * time.Hour
-	layout := "15:04"
-	switch length := v.Total.Until.Sub(v.Total.From); {
-	case length <= time.Hour:
-		every = 15 * time.Minute
-	case length > 24*time.Hour:
-		every = 48 * time.Hour
-		layout = "Jan 2"
-	}
-	for t := v.Total.From.Truncate(every).Add(every); t.Before(v.Total.Until); t = t.Add(every) {
-		ticks = append(ticks, tick{percent(t.Sub(v.Total.From)) / percent(v.Total.Until.Sub(v.Total.From)), t.Format(layout)})
-	}
-	return ticks
-}
-
-func (v *activityView) label(b inspect.Bucket) string {
-	if v.Range.Step < time.Hour {
-		return hour(b.From) + "–" + hour(b.Until)
-	}
-	return b.From.Format("Jan 2, 15:04") + "–" + hour(b.Until)
-}
-
-func approximate(oneIn int64) string {
-	if oneIn > 1 {
-		return "≈"
-	}
-	return ""
-}
-
-// thousands formats a count with thousands separators.
-func thousands(n int64) string {
-	if n < 1000 {
-		return strconv.FormatInt(n, 10)
-	}
-	return fmt.Sprintf("%s,%03d", thousands(n/1000), n%1000)
 }
 
 // compact formats an axis value, such as 1.5k.

@@ -14,17 +14,17 @@ import (
 func TestActivity_TotalsLinkToLists(t *testing.T) {
 	t.Parallel()
 	b := withOutcomes(t)
-	for _, c := range []struct{ page, total, count, ids string }{
-		{"/", "done", "0", ""}, {"/?range=7d", "done", "1", "done"}, {"/", "unfinished", "4", "retrying other rejected parked"},
-		{"/", "declined", "1", "rejected"}, {"/?range=24h", "stuck", "2", "other parked"},
+	b.exec("UPDATE ebb.sagas SET state = 'COMPENSATED' WHERE aggregate_id = 'rejected'")
+	for _, c := range []struct{ page, chart, count, ids string }{
+		{"/", "completed", "0", ""}, {"/?range=7d", "completed", "1", "done"}, {"/?range=24h", "undone", "1", "rejected"},
 	} {
-		link := regexp.MustCompile(`id="total-` + c.total + `" href="([^"]+)"><strong>([^<]+)`).FindStringSubmatch(b.get(c.page).text)
+		link := regexp.MustCompile(`id="chart-` + c.chart + `".*?<strong><a href="([^"]+)">([^<]+)`).FindStringSubmatch(b.get(c.page).text)
 		require.NotNil(t, link, c)
 		require.Equal(t, c.count, link[2], c)
 		require.Equal(t, c.ids, b.ids(html.UnescapeString(link[1])), c)
 	}
 	require.NotContains(t, b.get("/").text, "≈")
-	require.Contains(t, b.get("/api/activity?range=7d").text, `"finished":1,"open":4,"rejected":1,"attention":2`)
+	require.Contains(t, b.get("/api/activity?range=7d").text, `"completed":1,"compensated":1,"open":3`)
 	for _, path := range []string{"/?range=2h", "/api/activity?range=2h", "/api/activity?source=booking"} {
 		require.Equal(t, 400, b.get(path).status, path)
 	}
@@ -33,7 +33,7 @@ func TestActivity_TotalsLinkToLists(t *testing.T) {
 func TestActivity_LabelsEstimates(t *testing.T) {
 	t.Parallel()
 	b := withoutSources(t, keyring.Keyring{})
-	for _, text := range []string{"No sagas in this period", "No failures in this period", "No sources or destinations"} {
+	for _, text := range []string{"No orders completed in this period", "No orders undone in this period", "No sources or destinations"} {
 		require.Contains(t, b.get("/").text, text)
 	}
 	_, err := b.pool.Exec(t.Context(), `INSERT INTO ebb.events
@@ -41,9 +41,8 @@ func TestActivity_LabelsEstimates(t *testing.T) {
 		SELECT md5(i::text)::uuid, 'placed', 'booking', i, 1, 0, false FROM generate_series(1, 9000) i`)
 	require.NoError(t, err)
 	page := b.get("/").text
-	require.Contains(t, page, "sampled from 1 in 4 sagas")
-	require.Contains(t, page, "<strong>≈0</strong> finished")
-	require.Contains(t, page, "<strong>0</strong> rejected")
+	require.Contains(t, page, "estimated from 1 in 4 orders")
+	require.Contains(t, page, ">≈0</a></strong> orders")
 }
 
 func TestDestinationPage_ShowsMaskedCalls(t *testing.T) {

@@ -70,8 +70,8 @@ paths:
   /api/activity:
     get:
       tags: [status]
-      summary: Retrieve throughput, failures and latency over time
-      description: Groups the sagas of all sources by the time of their event. Above about 8,000 sagas or 2,000 failures, the figures are estimated from a uniform sample.
+      summary: Retrieve outcomes and latency over time
+      description: Groups the aggregates of all sources by the time of the event that created them. Above about 8,000 events, the figures are estimated from a uniform sample.
       x-role: viewer
       parameters: [{ name: range, in: query, schema: { type: string, enum: [1h, 24h, 7d], default: 1h } }]
       responses:
@@ -81,10 +81,9 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [sampledOneIn, failuresSampledOneIn, total, buckets]
+                required: [sampledOneIn, total, buckets]
                 properties:
-                  sampledOneIn: { type: integer, minimum: 1, description: "1 if `finished`, `open` and `latency` are exact; otherwise they are estimated from one in this many sagas" }
-                  failuresSampledOneIn: { type: integer, minimum: 1, description: The same for `rejected` and `attention` }
+                  sampledOneIn: { type: integer, minimum: 1, description: "1 if the figures are exact; otherwise they are estimated from one in this many events" }
                   total: { $ref: "#/components/schemas/Bucket" }
                   buckets: { type: array, description: Oldest first, items: { $ref: "#/components/schemas/Bucket" } }
         default: { $ref: "#/components/responses/Problem" }
@@ -681,15 +680,14 @@ components:
       properties: { medianSeconds: { type: number }, p99Seconds: { type: number } }
     Bucket:
       type: object
-      description: The current state of the sagas whose events are in a period. Latency ends when a saga first completes or is compensated after a rejection.
-      required: [since, until, finished, open, rejected, attention]
+      description: The current state of the sagas that created an aggregate in a period. Latency ends when a saga first completes or is compensated after a rejection.
+      required: [since, until, completed, compensated, open]
       properties:
         since: { type: string, format: date-time }
         until: { type: string, format: date-time }
-        finished: { type: integer, description: Completed or compensated sagas }
+        completed: { type: integer }
+        compensated: { type: integer }
         open: { type: integer }
-        rejected: { type: integer, description: Sagas that a destination rejected }
-        attention: { type: integer, description: "Sagas that require operator action, including rejected ones" }
         latency: { $ref: "#/components/schemas/Latency" }
     Call:
       type: object

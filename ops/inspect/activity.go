@@ -9,7 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/saga"
 )
 
 // Range is a period that ends now, divided into buckets.
@@ -28,29 +28,24 @@ var Ranges = []Range{
 	{"7d", "7 days", 6 * time.Hour, "6 hours", 28},
 }
 
-// Activity describes the sagas of all sources by the time of their events.
+// Activity describes the aggregates of all sources by the time of the event that created them.
 type Activity struct {
 	// SampledOneIn is 1 if the figures are exact. Otherwise they are estimated from a uniform sample
-	// of one in that many sagas. FailuresSampledOneIn is the same for Rejected and Attention, which
-	// are sampled separately so that rare failures are exact at any volume.
-	SampledOneIn         int64 `json:"sampledOneIn"`
-	FailuresSampledOneIn int64 `json:"failuresSampledOneIn"`
+	// of one in that many events.
+	SampledOneIn int64 `json:"sampledOneIn"`
 	// Total covers all buckets.
 	Total Bucket `json:"total"`
 	// Buckets is sorted by time. The last bucket contains the present.
 	Buckets []Bucket `json:"buckets"`
 }
 
-// Bucket describes the current state of the sagas whose events are in [From, Until).
+// Bucket describes the current state of the sagas that created an aggregate in [From, Until).
 type Bucket struct {
-	From     time.Time `json:"since"`
-	Until    time.Time `json:"until"`
-	Finished int64     `json:"finished"` // completed or compensated
-	Open     int64     `json:"open"`
-	// Rejected counts the sagas that a destination rejected, and Attention counts those that
-	// require operator action. A rejected saga whose undo is parked counts in both.
-	Rejected  int64 `json:"rejected"`
-	Attention int64 `json:"attention"`
+	From        time.Time `json:"since"`
+	Until       time.Time `json:"until"`
+	Completed   int64     `json:"completed"`
+	Compensated int64     `json:"compensated"`
+	Open        int64     `json:"open"`
 	// Latency is the time from an event until its saga first completed or was compensated after a
 	// rejection. It is nil if no saga has.
 	Latency *Latency `json:"latency,omitempty"`
@@ -78,21 +73,20 @@ func latencyOf(seconds []float64) *Latency {
 // its source, whose clock may be ahead.
 const latencySQL = `CASE WHEN s.outcome_at IS NOT NULL THEN greatest(date_part('epoch', s.outcome_at - e.created_at), 0) END`
 
-// A sample has one to two times this many rows. Up to four times as many are read without sampling.
-const (
-	sagaSampleSize    = 2000
-	failureSampleSize = 500
-)
+// A sample has one to two times this many events. Up to four times as many are read without sampling.
+const sampleSize = 2000
 
-// ofWeight selects the rows of weight w. Only the sample indexes support these row comparisons, so
-// the planner cannot choose to filter a scan by time instead.
-const ofWeight = `(ebb.sample_weight(id), created_at) >= (w, $1::timestamptz) AND (ebb.sample_weight(id), created_at) < (w, $2::timestamptz)
+// eventsOfWeight selects the events of weight w. Only the sample index supports these row comparisons,
+// so the planner cannot choose to filter a scan by time instead.
+const eventsOfWeight = `SELECT id, created_at FROM ebb.events WHERE ebb.sample_weight(id) > 2
+	AND (ebb.sample_weight(id), created_at) >= (w, $1::timestamptz) AND (ebb.sample_weight(id), created_at) < (w, $2::timestamptz)
 	ORDER BY ebb.sample_weight(id), created_at`
 
-const (
-	eventsOfWeight   = "SELECT id, created_at FROM ebb.events WHERE ebb.sample_weight(id) > 2 AND " + ofWeight
-	failuresOfWeight = "SELECT id, cause, attention FROM ebb.sagas WHERE (cause <> '' OR attention <> '') AND " + ofWeight
-)
+// createsAggregate is the condition that saga s stands for its aggregate, so that a cancel or a change
+// is not counted as another one. A source without created_by has only changes.
+const createsAggregate = `(s.kind = 'create' OR s.kind = 'change' AND NOT EXISTS (
+	SELECT FROM ebb.sagas o WHERE o.aggregate_type = s.aggregate_type AND o.aggregate_id = s.aggregate_id
+		AND o.aggregate_version < s.aggregate_version OFFSET 0))`
 
 // ReadActivity returns the activity in the named range. It reads a bounded number of rows,
 // regardless of history and traffic. It returns ErrInvalidFilter if the name is not in Ranges.
@@ -102,7 +96,7 @@ func ReadActivity(ctx context.Context, cfg StatusConfig, name string) (a Activit
 		return a, fmt.Errorf("%w: unknown range %q; use 1h, 24h or 7d", ErrInvalidFilter, name)
 	}
 	err = pgx.BeginTxFunc(ctx, cfg.Pool, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
-		// The planner overestimates a sample, and would read the index of all rejections for it.
+		// The planner overestimates a sample, and would scan a whole table for it.
 		var now time.Time
 		err := tx.QueryRow(ctx, `SELECT now(), set_config('jit', 'off', true), set_config('enable_seqscan', 'off', true),
 			set_config('enable_bitmapscan', 'off', true)`).Scan(&now, nil, nil, nil)
@@ -110,10 +104,7 @@ func ReadActivity(ctx context.Context, cfg StatusConfig, name string) (a Activit
 			return err
 		}
 		a = newActivity(Ranges[at], now)
-		if err := a.readSagas(ctx, tx); err != nil {
-			return err
-		}
-		return a.readFailures(ctx, tx)
+		return a.readSagas(ctx, tx)
 	})
 	if err != nil {
 		return a, fmt.Errorf("read activity: %w", err)
@@ -142,26 +133,26 @@ func (a *Activity) bucketsAt(t time.Time) []*Bucket {
 	return []*Bucket{&a.Buckets[t.Sub(a.Total.From)/a.Buckets[0].Until.Sub(a.Total.From)], &a.Total}
 }
 
-// weights returns the values of ebb.sample_weight down to lowest, highest first.
-func weights(lowest int64) (out []int64) {
-	for w := int64(1) << 32; w >= lowest; w /= 2 {
+// weights returns the values of ebb.sample_weight that are indexed, highest first.
+func weights() (out []int64) {
+	for w := int64(1) << 32; w > 2; w /= 2 {
 		out = append(out, w)
 	}
 	return out
 }
 
-// sampleWeight returns the highest weight that has more than size rows, or 1 if all rows should be
-// read. Each weight has about twice the rows of the one before, so the search reads about 2×size
-// index entries.
-func (a *Activity) sampleWeight(ctx context.Context, tx pgx.Tx, rowsOfWeight string, size int) (weight int64, err error) {
+// sampleWeight returns the highest weight that has more than sampleSize events, or 1 if all events
+// should be read. Each weight has about twice the rows of the one before, so the search reads about
+// 2×sampleSize index entries.
+func (a *Activity) sampleWeight(ctx context.Context, tx pgx.Tx) (weight int64, err error) {
 	err = tx.QueryRow(ctx, fmt.Sprintf(`SELECT coalesce((SELECT w FROM unnest($3::bigint[]) w
-		WHERE (SELECT true FROM (%s OFFSET %d LIMIT 1) found) LIMIT 1), 1)`, rowsOfWeight, size),
-		a.Total.From, a.Total.Until, weights(4)).Scan(&weight)
+		WHERE (SELECT true FROM (%s OFFSET %d LIMIT 1) found) LIMIT 1), 1)`, eventsOfWeight, sampleSize),
+		a.Total.From, a.Total.Until, weights()).Scan(&weight)
 	return weight, err
 }
 
 func (a *Activity) readSagas(ctx context.Context, tx pgx.Tx) (err error) {
-	a.SampledOneIn, err = a.sampleWeight(ctx, tx, eventsOfWeight, sagaSampleSize)
+	a.SampledOneIn, err = a.sampleWeight(ctx, tx)
 	if err != nil {
 		return err
 	}
@@ -172,48 +163,23 @@ func (a *Activity) readSagas(ctx context.Context, tx pgx.Tx) (err error) {
 		args = append(args, a.SampledOneIn)
 	}
 	// OFFSET forces one lookup per event. ForEachRow returns the error.
-	rows, _ := tx.Query(ctx, "SELECT e.created_at, s.state IN ('COMPLETED', 'COMPENSATED'), coalesce("+latencySQL+", -1) FROM "+events+
-		", LATERAL (SELECT state, outcome_at FROM ebb.sagas WHERE id = e.id AND NOT "+sagastore.IgnoredRepeatSQL+" OFFSET 0) s", args...)
+	rows, _ := tx.Query(ctx, "SELECT e.created_at, s.state, coalesce("+latencySQL+", -1) FROM "+events+
+		", LATERAL (SELECT state, outcome_at FROM ebb.sagas s WHERE id = e.id AND "+createsAggregate+" OFFSET 0) s", args...)
 	var at time.Time
-	var finished bool
+	var state string
 	var seconds float64
-	_, err = pgx.ForEachRow(rows, []any{&at, &finished, &seconds}, func() error {
+	_, err = pgx.ForEachRow(rows, []any{&at, &state, &seconds}, func() error {
 		for _, b := range a.bucketsAt(at) {
-			if finished {
-				b.Finished += a.SampledOneIn
-			} else {
+			switch state {
+			case saga.Completed.String():
+				b.Completed += a.SampledOneIn
+			case saga.Compensated.String():
+				b.Compensated += a.SampledOneIn
+			default:
 				b.Open += a.SampledOneIn
 			}
 			if seconds >= 0 {
 				b.seconds = append(b.seconds, seconds)
-			}
-		}
-		return nil
-	})
-	return err
-}
-
-// readFailures selects sagas by their own creation time, which follows that of their events.
-func (a *Activity) readFailures(ctx context.Context, tx pgx.Tx) (err error) {
-	a.FailuresSampledOneIn, err = a.sampleWeight(ctx, tx, failuresOfWeight, failureSampleSize)
-	if err != nil {
-		return err
-	}
-	selected := []int64{a.FailuresSampledOneIn}
-	if a.FailuresSampledOneIn == 1 {
-		selected = append(weights(2), 0)
-	}
-	rows, _ := tx.Query(ctx, "SELECT e.created_at, s.cause <> '', s.attention <> '' FROM unnest($3::bigint[]) w, LATERAL ("+failuresOfWeight+
-		") s, LATERAL (SELECT created_at FROM ebb.events WHERE id = s.id OFFSET 0) e", a.Total.From, a.Total.Until, selected)
-	var at time.Time
-	var rejected, attention bool
-	_, err = pgx.ForEachRow(rows, []any{&at, &rejected, &attention}, func() error {
-		for _, b := range a.bucketsAt(at) {
-			if rejected {
-				b.Rejected += a.FailuresSampledOneIn
-			}
-			if attention {
-				b.Attention += a.FailuresSampledOneIn
 			}
 		}
 		return nil

@@ -35,7 +35,7 @@ func addSagas(t *testing.T, cfg inspect.StatusConfig, n int, age, columns string
 	require.NoError(t, err)
 }
 
-func counts(b inspect.Bucket) []int64 { return []int64{b.Finished, b.Open, b.Rejected, b.Attention} }
+func counts(b inspect.Bucket) []int64 { return []int64{b.Completed, b.Compensated, b.Open} }
 
 func TestActivity_ExactAtLowVolume(t *testing.T) {
 	t.Parallel()
@@ -48,19 +48,19 @@ func TestActivity_ExactAtLowVolume(t *testing.T) {
 
 	a, err := inspect.ReadActivity(t.Context(), cfg, "1h")
 	require.NoError(t, err)
-	require.Equal(t, []int64{1, 1}, []int64{a.SampledOneIn, a.FailuresSampledOneIn})
-	require.Equal(t, []int64{107, 3, 0, 2}, counts(a.Total))
+	require.EqualValues(t, 1, a.SampledOneIn)
+	require.Equal(t, []int64{100, 7, 3}, counts(a.Total))
 	require.Equal(t, &inspect.Latency{Median: 0.5, P99: 0.99}, a.Total.Latency)
 	require.Len(t, a.Buckets, 30)
 	var used [][]int64
 	for _, b := range a.Buckets {
-		if b.Finished+b.Open > 0 {
+		if b.Completed+b.Compensated+b.Open > 0 {
 			used = append(used, counts(b))
 		}
-		require.Equal(t, b.Finished == 100, b.Latency != nil)
+		require.Equal(t, b.Completed == 100, b.Latency != nil)
 		require.Equal(t, 2*time.Minute, b.Until.Sub(b.From))
 	}
-	require.Equal(t, [][]int64{{100, 0, 0, 0}, {7, 0, 0, 0}, {0, 3, 0, 2}}, used)
+	require.Equal(t, [][]int64{{100, 0, 0}, {0, 7, 0}, {0, 0, 3}}, used)
 
 	status, err := inspect.ReadWork(t.Context(), cfg)
 	require.NoError(t, err)
@@ -69,38 +69,34 @@ func TestActivity_ExactAtLowVolume(t *testing.T) {
 	for _, name := range []string{"24h", "7d"} {
 		a, err = inspect.ReadActivity(t.Context(), cfg, name)
 		require.NoError(t, err)
-		require.Equal(t, []int64{112, 3, 5, 2}, counts(a.Total), name)
+		require.Equal(t, []int64{100, 12, 3}, counts(a.Total), name)
 	}
 	_, err = inspect.ReadActivity(t.Context(), cfg, "2h")
 	require.ErrorIs(t, err, inspect.ErrInvalidFilter)
 }
 
-func TestActivity_ParkedUndoNeedsAttention(t *testing.T) {
+func TestActivity_CountsEachAggregateOnce(t *testing.T) {
 	t.Parallel()
 	cfg := emptyStore(t)
-	addSagas(t, cfg, 2, "10 min", "'COMPENSATING', 'billing', CASE i WHEN 1 THEN '' ELSE 'parked' END, NULL")
+	addSagas(t, cfg, 5, "10 min", "'COMPLETED', '', '', i")
+	_, err := cfg.Pool.Exec(t.Context(), `UPDATE ebb.sagas SET aggregate_id = v.id, aggregate_version = v.n, kind = v.kind
+		FROM (VALUES (1, 'a', 'create'), (2, 'a', 'change'), (3, 'a', 'cancel'), (4, 'b', 'change'), (5, 'b', 'change')) v (n, id, kind)
+		WHERE outcome_at = created_at + v.n * interval '1 ms'`)
+	require.NoError(t, err)
 	a, err := inspect.ReadActivity(t.Context(), cfg, "1h")
 	require.NoError(t, err)
-	require.Equal(t, []int64{0, 2, 2, 1}, counts(a.Total))
+	require.Equal(t, []int64{2, 0, 0}, counts(a.Total))
 }
 
 func TestActivity_SamplesHighVolume(t *testing.T) {
 	t.Parallel()
 	cfg := emptyStore(t)
 	addSagas(t, cfg, 17_000, "30 min", "'COMPLETED', '', '', i % 1000")
-	addSagas(t, cfg, 3, "10 min", "'COMPENSATED', 'billing', '', 1")
 	a, err := inspect.ReadActivity(t.Context(), cfg, "1h")
 	require.NoError(t, err)
-	require.Equal(t, []int64{8, 1}, []int64{a.SampledOneIn, a.FailuresSampledOneIn})
-	require.InEpsilon(t, 17_000, a.Total.Finished, 0.05)
+	require.EqualValues(t, 8, a.SampledOneIn)
+	require.InEpsilon(t, 17_000, a.Total.Completed, 0.05)
 	require.InEpsilon(t, 0.5, a.Total.Latency.Median, 0.1)
-	require.EqualValues(t, 3, a.Total.Rejected, "rare failures are exact")
-
-	addSagas(t, cfg, 3000, "20 min", "'COMPENSATED', 'billing', '', 1")
-	a, err = inspect.ReadActivity(t.Context(), cfg, "1h")
-	require.NoError(t, err)
-	require.EqualValues(t, 4, a.FailuresSampledOneIn)
-	require.InEpsilon(t, 3000, a.Total.Rejected, 0.1)
 }
 
 func TestRecentCalls_CountsConsecutiveErrors(t *testing.T) {

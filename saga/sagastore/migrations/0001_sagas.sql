@@ -164,7 +164,6 @@ AS $ebb$
 	SELECT 2 * (pg_catalog.uuid_hash(id)::bigint & -pg_catalog.uuid_hash(id)::bigint)
 $ebb$;
 CREATE INDEX events_sample ON ebb.events (ebb.sample_weight(id), created_at) INCLUDE (id) WHERE ebb.sample_weight(id) > 2;
-CREATE INDEX sagas_failed_sample ON ebb.sagas (ebb.sample_weight(id), created_at) WHERE cause <> '' OR attention <> '';
 
 -- Retention advances the horizon before it deletes anything.
 CREATE TABLE ebb.retention (
