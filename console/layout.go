@@ -37,7 +37,7 @@ func (f layoutData) Navigation() [][]link {
 	for _, source := range f.Sources {
 		onList := f.Path == "/aggregates" && f.Query.Get("source") == source
 		work = append(work, link{
-			Path: listPath(source, ""), Text: wording.Capitalize(source) + "s", Icon: "orders",
+			Path: listPath(source, ""), Text: wording.Capitalize(inspect.Nouns([]string{source})), Icon: "orders",
 			Current: onList || strings.HasPrefix(f.Path, "/aggregates/"+source+"/"),
 		})
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/internal/timetext"
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -78,7 +79,7 @@ func affectedPath(c inspect.Cause) string {
 	f.Destination = c.Destination
 	switch {
 	case c.Kind == inspect.Decision && c.Destination == "":
-		f.Attention = true
+		f.Status = wording.NeedsAction
 		f.Cause = c.Reason
 	case c.Kind == inspect.Decision:
 		f.Step = inspect.StepParked

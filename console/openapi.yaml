@@ -271,7 +271,10 @@ paths:
         - name: state
           in: query
           schema: { enum: [OPEN, RUNNING, FAILING, COMPENSATING, FINISHED, COMPLETED, COMPENSATED, PARTIALLY_COMPENSATED] }
-        - { name: attention, in: query, description: Only sagas that require operator action, schema: { type: boolean } }
+        - name: status
+          in: query
+          description: The status of an aggregate
+          schema: { enum: [needs-action, waiting, in-progress, partly-undone, undone, completed] }
         - { name: effectRemains, in: query, description: Only sagas with an effect that was not undone, schema: { type: boolean } }
         - name: since
           in: query

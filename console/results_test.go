@@ -132,7 +132,7 @@ func TestResults_ConflictIsShownAndDismissed(t *testing.T) {
 	require.Contains(t, b.get("/api/why/1").text, "booking 1 is COMPLETED, but pay requires operator action")
 	require.Contains(t, b.get("/api/why/1").text, accept)
 	require.Contains(t, b.get("/api/status").text, `"args":["saga","resolve","`+id+`","pay","--accept-conflict"`)
-	require.Contains(t, b.get("/aggregates?attention=true").text, "/aggregates/booking/1")
+	require.Contains(t, b.get("/aggregates?status=needs-action").text, "/aggregates/booking/1")
 	outcome := b.get("/api/aggregates/booking/1").text
 	require.Regexp(t, `"state":"COMPLETED".*"requiresAction":true.*"response":{"id":"psp-1","event":"paid"}`, outcome)
 	page := b.get("/aggregates/booking/1").text

@@ -16,6 +16,7 @@ import (
 	"github.com/ebbline/ebb/console"
 	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/embedded/pgserver"
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -115,7 +116,7 @@ func BenchmarkManySagas(b *testing.B) {
 		"ebb why by recent external ID": "/api/why/ch_" + strconv.Itoa(n-n/100),
 		"ebb why by old external ID":    "/api/why/ch_" + strconv.Itoa(n/2),
 		"aggregates":                    "/aggregates",
-		"running aggregates":            "/aggregates?state=RUNNING", "attention": "/aggregates?attention=true",
+		"running aggregates":            "/aggregates?state=RUNNING", "attention": "/aggregates?status=needs-action",
 		"aggregates of a source":      "/aggregates?source=booking&state=COMPENSATED",
 		"aggregates of a destination": "/aggregates?destination=billing", "aggregates by cause": "/aggregates?cause=503",
 		"waiting aggregates": "/aggregates?destination=billing&step=ACTIVE", "aggregates by time": "/aggregates?since=480h&until=240h",
@@ -130,7 +131,7 @@ func BenchmarkManySagas(b *testing.B) {
 		})
 	}
 	for name, filter := range map[string]inspect.Filter{
-		"all": {}, "attention": {Attention: true}, "running": {State: "RUNNING"}, "failing": {State: "FAILING"},
+		"all": {}, "attention": {Status: wording.NeedsAction}, "running": {State: "RUNNING"}, "failing": {State: "FAILING"},
 		"compensating": {State: "COMPENSATING"}, "compensated": {State: "COMPENSATED"}, "cause": {Cause: "503"},
 		"waiting": {Destination: "billing", Step: "waiting"}, "rejected": {Destination: "billing", Step: "rejected"},
 	} {

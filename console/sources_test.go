@@ -94,7 +94,7 @@ func TestList_ShowsEverySource(t *testing.T) {
 		ann   = "booking/9 RUNNING needs attention ann 12.50 CHF"
 	)
 	for query, want := range map[string][]string{
-		"": {bob, visit, ann}, "source=booking": {bob, ann}, "state=COMPLETED": {bob, visit}, "attention=true": {ann},
+		"": {bob, visit, ann}, "source=booking": {bob, ann}, "state=COMPLETED": {bob, visit}, "status=needs-action": {ann},
 		"source=visit&state=RUNNING": nil, "customer=ann": {ann},
 	} {
 		require.Equal(t, want, b.rows("/aggregates?"+query), query)

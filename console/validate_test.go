@@ -31,7 +31,7 @@ const (
 // an optional parameter.
 var parameters = map[string]string{
 	"GET /find":                    "id=1",
-	"GET /aggregates":              "source=&state=&attention=&customer=&after=",
+	"GET /aggregates":              "source=&state=&status=&customer=&after=",
 	"GET /operations/new":          selectionParameters,
 	"GET /api/plan":                selectionParameters,
 	"GET /deadletters/redrive":     letterParameters,

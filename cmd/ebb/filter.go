@@ -4,6 +4,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/inspect"
 )
 
@@ -14,8 +15,8 @@ type filterFlags struct {
 	IDs           *inspect.IDList `help:"Select the aggregates, sagas or idempotency keys listed in this file, one per line." name:"ids" placeholder:"FILE"`
 	ExceptIDs     *inspect.IDList `help:"Omit the aggregates, sagas or idempotency keys listed in this file, one per line." name:"except-ids" placeholder:"FILE"`
 	Customer      string          `help:"Select the aggregates of this customer." placeholder:"ID" nonempty:""`
+	Status        string          `help:"Select the aggregates with this status: needs-action, waiting, in-progress, partly-undone, undone or completed." placeholder:"STATUS" nonempty:""`
 	State         string          `help:"Select sagas in this state: RUNNING, FAILING, COMPENSATING, COMPLETED, COMPENSATED or PARTIALLY_COMPENSATED. OPEN matches the first three, and FINISHED the rest." placeholder:"STATE" nonempty:""`
-	Attention     bool            `help:"Select sagas that require operator action."`
 	EffectRemains bool            `help:"Select sagas in which an operator skipped an undo, or a call that was in doubt."`
 	Destination   string          `help:"Select sagas with a step at this destination." placeholder:"NAME" nonempty:""`
 	Direction     string          `help:"Select sagas with a step in this direction: do or undo." placeholder:"DIRECTION" nonempty:""`
@@ -42,8 +43,8 @@ type sagaFilter struct {
 
 func (f sagaFilter) filter() inspect.Filter {
 	return inspect.Filter{
-		ID: f.ID, Source: f.Source, Customer: f.Customer, State: f.State, Attention: f.Attention, EffectRemains: f.EffectRemains,
-		IDs: f.IDs, ExceptIDs: f.ExceptIDs,
+		ID: f.ID, Source: f.Source, Customer: f.Customer, Status: wording.Status(f.Status), State: f.State,
+		EffectRemains: f.EffectRemains, IDs: f.IDs, ExceptIDs: f.ExceptIDs,
 		Destination: f.Destination, Direction: f.Direction, Step: f.Step, Cause: f.Cause, Since: f.Since, Until: f.Until,
 	}.Normalize()
 }

@@ -390,7 +390,7 @@ func (p *pipeline) testParkedStep(t *testing.T) {
 	id := parked.ID
 	golden(t, "saga-show-parked", p.mustRun("saga", "show", id))
 	golden(t, "saga-show.shape", shape(p.runJSON("saga", "show", id)...))
-	golden(t, "saga-list-attention", p.mustRun("saga", "list", "--attention"))
+	golden(t, "saga-list-attention", p.mustRun("saga", "list", "--status", "needs-action"))
 	require.Regexp(t, `billing +call +1 `, p.mustRun("saga", "retry", id, "--dry-run"))
 	operation := p.runJSON("saga", "retry", id, "--yes", "--reason", "confirmed with the vendor")[0]["id"].(json.Number).String()
 	testkit.Eventually(t, func() (bool, string) {

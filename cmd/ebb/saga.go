@@ -37,7 +37,7 @@ exception is "ebb replay --mode resend", whose time range selects calls instead 
 
 Examples:
 
-  ebb saga list --attention
+  ebb saga list --status needs-action
   ebb saga list --step PARKED --cause "status 409" --since 2h
   ebb saga list --state COMPENSATING --json | jq -r .sagaId`
 }

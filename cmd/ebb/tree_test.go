@@ -86,17 +86,17 @@ func TestCommands_RejectOptionsThatDoNotApply(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
 	for command, want := range map[string]string{
-		"saga retry 1 --dry-run --wait":                      "can't be used together",
-		"saga retry --step rejected --dry-run":               "does not apply to steps that are REJECTED",
-		"saga cancel --destination crm --dry-run":            "add a step filter",
-		"saga resolve --keep --attention --dry-run":          "--keep requires an ID",
-		"saga resolve --compensate --attention --dry-run":    "--destination NAME --step HELD",
-		"saga resolve --compensate --step held --dry-run":    "requires a destination",
-		"saga resolve 1 crm --compensate --dry-run":          "applies to the whole saga",
-		"replay crm --cause timeout --dry-run":               "does not support",
-		"replay crm --destination mail --since 1h --dry-run": "first argument",
-		"dlq list --groups --after 7":                        "can't be used together",
-		"operation list --limit 0":                           "between 1 and 1000",
+		"saga retry 1 --dry-run --wait":                             "can't be used together",
+		"saga retry --step rejected --dry-run":                      "does not apply to steps that are REJECTED",
+		"saga cancel --destination crm --dry-run":                   "add a step filter",
+		"saga resolve --keep --status needs-action --dry-run":       "--keep requires an ID",
+		"saga resolve --compensate --status needs-action --dry-run": "--destination NAME --step HELD",
+		"saga resolve --compensate --step held --dry-run":           "requires a destination",
+		"saga resolve 1 crm --compensate --dry-run":                 "applies to the whole saga",
+		"replay crm --cause timeout --dry-run":                      "does not support",
+		"replay crm --destination mail --since 1h --dry-run":        "first argument",
+		"dlq list --groups --after 7":                               "can't be used together",
+		"operation list --limit 0":                                  "between 1 and 1000",
 	} {
 		status, _, stderr := ebb(t, append(strings.Fields(command), "--dsn", "postgres://"+unreachableAddr)...)
 		require.Equal(t, exitUsage, status, "%s: %s", command, stderr)

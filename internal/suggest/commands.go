@@ -21,8 +21,10 @@ func ShowSaga(id string) Command { return command("saga show", id) }
 // ListSagas lists the sagas in a state.
 func ListSagas(state string) Command { return command("saga list").withValue("--state", state) }
 
-// ListSagasNeedingAttention lists the sagas that require operator action.
-func ListSagasNeedingAttention() Command { return command("saga list").with("--attention") }
+// ListSagasNeedingAttention lists the sagas of the aggregates that require operator action.
+func ListSagasNeedingAttention() Command {
+	return command("saga list").withValue("--status", "needs-action")
+}
 
 // Cancel cancels an aggregate given as SOURCE/ID.
 func Cancel(aggregate string) Command { return command("saga cancel", aggregate).withReason() }

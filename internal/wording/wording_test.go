@@ -37,3 +37,13 @@ func TestRelative(t *testing.T) {
 		require.Equal(t, want, wording.Relative(now, now.Add(offset)))
 	}
 }
+
+func TestPlural_OfSourceNames(t *testing.T) {
+	t.Parallel()
+	for source, want := range map[string]string{
+		"booking": "bookings", "gift_card": "gift cards", "GiftCard": "gift cards", "delivery": "deliveries", "journey": "journeys",
+		"address": "addresses", "batch": "batches", "bonus": "bonuses", "orders": "orders", "sales-tax": "sales taxes",
+	} {
+		require.Equal(t, want, wording.Plural(wording.Noun(source)))
+	}
+}

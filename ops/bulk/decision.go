@@ -70,7 +70,7 @@ func (d Decision) newPlan(ctx context.Context, cfg inspect.StatusConfig) (Plan, 
 		return Plan{}, err
 	}
 	p.plan.named = inspect.Target{Key: v.Key(), Saga: d.Saga}
-	p.plan.noun = inspect.Noun(p.types) + "s"
+	p.plan.noun = inspect.Nouns(p.types)
 	p.plan.Selection = "saga " + v.ID
 	p.plan.Summary = d.summary(v, step)
 	return p.plan, nil

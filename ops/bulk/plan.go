@@ -131,7 +131,7 @@ func NewPlan(ctx context.Context, cfg inspect.StatusConfig, s Selection, rate in
 	if err := p.build(ctx, queryArgs(s, predicate)); err != nil {
 		return Plan{}, fmt.Errorf("plan: %w", err)
 	}
-	p.plan.noun = inspect.Noun(p.types) + "s"
+	p.plan.noun = inspect.Nouns(p.types)
 	p.plan.Selection = s.describe(p.plan.noun)
 	return p.plan, nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/saga"
@@ -88,7 +89,7 @@ func TestPreview_AppliesOrRejectsEveryFilter(t *testing.T) {
 		"Since":         {time.Now().Add(time.Hour), each(0)},
 		"Until":         {time.Unix(2, 0), each(0)},
 		"RejectedSince": {time.Unix(2, 0), each(0)},
-		"Attention":     {true, map[Action]int{Retry: 4, Resolve: 4, Compensate: 4, Cancel: 0, Replay: 0, Resend: 0, Redo: 0}},
+		"Status":        {wording.NeedsAction, map[Action]int{Retry: 4, Resolve: 4, Compensate: 4, Cancel: 0, Replay: 0, Resend: 0, Redo: 0}},
 		"Destination":   {"crm", with(each(0), rejected, Cancel)},
 		"Cause":         {"no such cause", with(each(0), rejected, Replay, Resend, Redo)},
 		"Direction":     {"undo", with(each(0), rejected, Cancel, Replay, Resend, Redo)},
@@ -158,7 +159,7 @@ func TestPreview_SelectsListedSagas(t *testing.T) {
 	}{
 		{inspect.Filter{ID: "order/2"}, 1},
 		{inspect.Filter{ID: eventID(3).String()}, 1},
-		{inspect.Filter{Source: "order", State: "open", Attention: true}, 6},
+		{inspect.Filter{Source: "order", State: "open", Status: wording.NeedsAction}, 6},
 		{inspect.Filter{Customer: "c-1"}, 3},
 		{inspect.Filter{IDs: inspect.ParseIDList("order/2\r\n\n 3\n" + eventID(4).String())}, 3},
 		{inspect.Filter{IDs: inspect.ParseIDList("")}, 0},

@@ -197,15 +197,13 @@ func (s Selection) describe(aggregates string) string {
 		Retry: "parked steps", Replay: "events missed by " + s.Destination, Resend: "successful calls", Redo: "completed " + aggregates,
 		Cancel: aggregates, Compensate: aggregates + " on hold", Resolve: "blocked steps",
 	}[s.Action]
-	if s.Attention {
-		desc += " requiring attention"
-	}
 	if s.EffectRemains {
 		desc += " with a remaining effect"
 	}
 	f := s.Normalize()
 	for _, part := range []struct{ text, value string }{
-		{" of ", f.ID}, {" in source ", f.Source}, {" in state ", f.State}, {" with a step ", f.Step}, {" at ", f.Destination},
+		{" of ", f.ID}, {" in source ", f.Source}, {" with status ", f.Status.Title()},
+		{" in state ", f.State}, {" with a step ", f.Step}, {" at ", f.Destination},
 		{" in ", f.IDs.String()}, {" not in ", f.ExceptIDs.String()},
 		{" in direction ", f.Direction}, {" as ", string(s.Resolution.Action)}, {" with cause ", f.Cause},
 		{" since ", formatTime(f.Since)}, {" until ", formatTime(f.Until)}, {" rejected since ", formatTime(f.RejectedSince)},

@@ -353,7 +353,7 @@ func (w *backlogRow) suggestedFix() string {
 // countWaiting formats a number of waiting aggregates of the given types.
 func countWaiting(n int64, types ...string) string {
 	if n == 0 {
-		return "no " + Noun(types) + "s waiting"
+		return "no " + Nouns(types) + " waiting"
 	}
 	return Count(int(n), types) + " waiting"
 }

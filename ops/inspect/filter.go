@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -24,9 +25,10 @@ type Filter struct {
 	// IDs selects the listed aggregates and sagas, and ExceptIDs all others.
 	IDs, ExceptIDs *IDList `json:"-"`
 	// Customer selects the aggregates that have an event of this customer.
-	Customer  string `json:"customer,omitempty"`
-	State     string `json:"state,omitempty"`     // one of FilterStates, in any case
-	Attention bool   `json:"attention,omitempty"` // only sagas that require operator action
+	Customer string `json:"customer,omitempty"`
+	// Status selects the aggregates that have this status. It is one of Statuses, in any case.
+	Status wording.Status `json:"status,omitempty"`
+	State  string         `json:"state,omitempty"` // one of FilterStates, in any case
 	// EffectRemains selects only sagas with a step whose effect remains; see saga.Step.EffectRemains.
 	EffectRemains bool `json:"effectRemains,omitempty"`
 	// Destination, Direction, Step and Cause must match the same step.
@@ -56,8 +58,9 @@ var (
 	FilterSteps  = []string{StepActive, StepParked, StepHeld, StepRejected}
 )
 
-// Normalize returns f with State and Step in their printed spelling.
+// Normalize returns f with Status, State and Step in their printed spelling.
 func (f Filter) Normalize() Filter {
+	f.Status = wording.Status(strings.ToLower(string(f.Status)))
 	f.State = strings.ToUpper(f.State)
 	f.Step = strings.ToUpper(f.Step)
 	return f
@@ -67,6 +70,8 @@ func (f Filter) Normalize() Filter {
 func (f Filter) Validate() error {
 	f = f.Normalize()
 	switch {
+	case f.Status != "" && !slices.Contains(Statuses, f.Status):
+		return fmt.Errorf("%w: unknown status %q; use one of %s", ErrInvalidFilter, f.Status, Statuses)
 	case f.State != "" && !slices.Contains(FilterStates, f.State):
 		return fmt.Errorf("%w: unknown state %q; use one of %s", ErrInvalidFilter, f.State, strings.Join(FilterStates, ", "))
 	case f.Step != "" && !slices.Contains(FilterSteps, f.Step):
@@ -224,7 +229,7 @@ func (p Predicate) sourceCondition() string {
 // alias.
 func (p Predicate) aggregateConditions(alias string) string {
 	key := "(" + alias + ".aggregate_type, " + alias + ".aggregate_id)"
-	return when(p.Target.Key != sagastore.Key{}, key+" = (@type, @id)") +
+	return when(p.Target.Key != sagastore.Key{}, key+" = (@type, @id)") + p.statusConditions(alias) +
 		when(p.IDs != nil, listCondition(alias, "listed")) + when(p.ExceptIDs != nil, "NOT "+listCondition(alias, "excepted")) +
 		when(p.Customer != "", key+" IN (SELECT aggregate_type, aggregate_id FROM ebb.events WHERE customer = ANY (@customer))")
 }
@@ -248,7 +253,7 @@ func (f Filter) states() string {
 
 // stateConditions returns the conditions on a saga o that do not depend on its steps.
 func (f Filter) stateConditions() string {
-	return when(f.State != "", "o.state IN "+f.states()) + when(f.Attention, "o.attention <> ''") +
+	return when(f.State != "", "o.state IN "+f.states()) +
 		when(f.requiresRemainingEffect(), "o.id = ANY (ARRAY(SELECT t.saga_id FROM "+remainingSteps+"))") +
 		when(f.State == saga.Compensated.String(), "NOT EXISTS (SELECT FROM "+remainingSteps+" AND t.saga_id = o.id)") +
 		when(!f.RejectedSince.IsZero(), "o.cause <> '' AND o.failing_since >= @rejected")
@@ -326,16 +331,16 @@ func when(applies bool, condition string) string {
 // index.
 func (f Filter) sparse() bool {
 	state, err := saga.ParseState(f.State)
-	return err == nil && state.Open() || f.State == "OPEN" || f.Attention || f.Cause != "" || f.Step != "" && f.Step != StepRejected ||
-		f.ID != "" || f.IDs != nil || f.Customer != "" || !f.RejectedSince.IsZero() || f.requiresRemainingEffect()
+	return err == nil && state.Open() || f.State == "OPEN" || f.Cause != "" || f.Step != "" && f.Step != StepRejected ||
+		!setOf(f.Status).large || f.ID != "" || f.IDs != nil || f.Customer != "" || !f.RejectedSince.IsZero() || f.requiresRemainingEffect()
 }
 
-// sortKey returns the expression that sorts events e by time.
-func sortKey(sparse bool) string {
+// sortKey returns the expression that sorts by a time column.
+func sortKey(column string, sparse bool) string {
 	if sparse {
-		return "e.created_at + interval '0'"
+		return column + " + interval '0'"
 	}
-	return "e.created_at"
+	return column
 }
 
 // queryFiltered runs a query that contains the conditions of p.
@@ -376,7 +381,7 @@ func ListSagas(ctx context.Context, cfg StatusConfig, f Filter, after saga.ID, l
 	sql := "SELECT e.id FROM ebb.events e JOIN ebb.sagas o USING (id) WHERE true" + p.Sagas() +
 		when(p.Target.Saga == saga.ID{}, "NOT "+sagastore.IgnoredRepeatSQL) +
 		when(paged, "(e.created_at, e.id) < ((SELECT created_at FROM ebb.events WHERE id = @after::uuid), @after::uuid)") +
-		" ORDER BY " + sortKey(p.sparse()) + " DESC, e.id DESC LIMIT @limit"
+		" ORDER BY " + sortKey("e.created_at", p.sparse()) + " DESC, e.id DESC LIMIT @limit"
 	ids, err := queryFiltered(ctx, cfg.Pool, p, sql, pgx.NamedArgs{"after": after.String(), "limit": limit},
 		func(row pgx.CollectableRow) (id saga.ID, err error) {
 			err = row.Scan((*[16]byte)(&id))

@@ -30,6 +30,7 @@ type ListFilter struct {
 // Summary describes an aggregate.
 type Summary struct {
 	Aggregate, ID string
+	Status        wording.Status
 	// State is that of the first open saga, or else of the latest create saga, or else of the latest
 	// saga. It accounts for the remaining effects of all sagas; see saga.State.Report.
 	State     string
@@ -38,9 +39,9 @@ type Summary struct {
 	// RemainingEffects lists the destinations at which an effect remains.
 	RemainingEffects []string
 	Facts
-	// CreatedAt is the time of the first stored event.
-	CreatedAt time.Time
-	Cursor    string
+	// CreatedAt is the time of the first stored event, and UpdatedAt is when a saga last changed.
+	CreatedAt, UpdatedAt time.Time
+	Cursor               string
 	// Waits explains what the aggregate is waiting for. ExplainList sets it.
 	Waits string
 	// Headline says what happened to the aggregate. ExplainList sets it.
@@ -55,31 +56,33 @@ var (
 	ErrConfidential  = errors.New("events are confidential, so only an admin may filter by customer")
 )
 
-// An aggregate is represented by its first saga. The conditions let the planner start from the
-// index that suits the filter, and otherwise walk the events by time.
-const listSQL = `SELECT s.aggregate_type, s.aggregate_id, deciding.state, e.created_at, e.id,
+// stateSQL is the state of the aggregate of a saga s; see Summary.State.
+const stateSQL = `(SELECT o.state FROM ebb.sagas o WHERE ` + sameAggregate + `
+	ORDER BY CASE WHEN o.state IN ('RUNNING', 'FAILING', 'COMPENSATING') THEN o.aggregate_version END,
+		o.kind = 'create' DESC, o.aggregate_version DESC LIMIT 1)`
+
+// listSQL describes the aggregates of a page of sagas s. Its arguments are the status of s, the query
+// for the page, and the sort direction.
+const listSQL = `SELECT s.aggregate_type, s.aggregate_id, %s, ` + stateSQL + `,
+	(SELECT e.created_at FROM ebb.events e
+		WHERE e.id = (SELECT o.id FROM ebb.sagas o WHERE ` + sameAggregate + ` ORDER BY o.aggregate_version, o.id LIMIT 1)),
+	(SELECT max(o.updated_at) FROM ebb.sagas o WHERE ` + sameAggregate + `), s.at, s.id,
 	coalesce((SELECT min(o.attention) FROM ebb.sagas o WHERE ` + sameAggregate + ` AND o.attention <> ''), ''),
 	(SELECT o.id FROM ebb.sagas o WHERE ` + sameAggregate + `
 		AND (o.state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR o.attention <> '' OR o.reopened) ORDER BY o.aggregate_version LIMIT 1),
 	EXISTS (SELECT FROM ebb.erased_payloads o WHERE ` + sameAggregate + `),
 	ARRAY(` + remainingEffectsSQL + ` ORDER BY 1),
 	coalesce(f.amount::text, ''), coalesce(f.currency, ''), coalesce(f.customer, ''), coalesce(f.encrypted, false)
-FROM ebb.events e JOIN ebb.sagas s USING (id) CROSS JOIN LATERAL (
-	SELECT o.state FROM ebb.sagas o WHERE ` + sameAggregate + `
-	ORDER BY CASE WHEN o.state IN ('RUNNING', 'FAILING', 'COMPENSATING') THEN o.aggregate_version END,
-		o.kind = 'create' DESC, o.aggregate_version DESC LIMIT 1
-) AS deciding LEFT JOIN LATERAL (
+FROM (%s) AS s LEFT JOIN LATERAL (
 	SELECT c.amount, c.currency, c.customer, c.encrypted FROM ebb.sagas o JOIN ebb.events c USING (id)
 	WHERE ` + sameAggregate + ` AND o.kind = 'create' ORDER BY o.aggregate_version DESC LIMIT 1
 ) AS f ON true
-WHERE NOT EXISTS (SELECT FROM ebb.sagas o WHERE ` + sameAggregate + ` AND (o.aggregate_version, o.id) < (s.aggregate_version, s.id))
-	%s
-ORDER BY %s DESC, e.id DESC LIMIT @limit`
+ORDER BY s.at %[3]s, s.id %[3]s`
 
 const sameAggregate = "o.aggregate_type = s.aggregate_type AND o.aggregate_id = s.aggregate_id"
 
-// List returns the matching aggregates that have a saga, latest first. It may return
-// ErrInvalidFilter, ErrConfidential, sagastore.ErrNoSource, sagastore.ErrNoDestination or a
+// List returns the matching aggregates that have a saga; see Filter.OldestFirst for their order. It
+// may return ErrInvalidFilter, ErrConfidential, sagastore.ErrNoSource, sagastore.ErrNoDestination or a
 // *keyring.KeyError.
 func List(ctx context.Context, cfg StatusConfig, f ListFilter) ([]Summary, error) {
 	redacts, err := Redacts(ctx, cfg.Store)
@@ -97,23 +100,12 @@ func List(ctx context.Context, cfg StatusConfig, f ListFilter) ([]Summary, error
 	if f.Key != (sagastore.Key{}) {
 		p.Target = Target{Key: f.Key}
 	}
-	matches := p.sagaConditions()
-	sagas := "ebb.sagas o"
-	if during := p.timeConditions("oe"); during != "" {
-		matches += during
-		sagas = "ebb.sagas o JOIN ebb.events oe ON oe.id = o.id"
-	}
-	where := p.sourceCondition() + when(!f.Until.IsZero(), "e.created_at < @until") + // skips later aggregates by index
-		p.aggregateConditions("s") +
-		when(p.State != "", "deciding.state IN "+p.states()) +
-		when(p.State == saga.Compensated.String(), "NOT EXISTS ("+remainingEffectsSQL+")") +
-		when(matches != "", "EXISTS (SELECT FROM "+sagas+" WHERE "+sameAggregate+matches+")") +
-		when(f.After != "", "(e.created_at, e.id) < (@time, @event::uuid)")
-	sql := fmt.Sprintf(listSQL, where, sortKey(p.sparse()))
+	sql := p.listQuery(f.After != "")
 	list, err := queryFiltered(ctx, cfg.Pool, p, sql, args, func(row pgx.CollectableRow) (s Summary, err error) {
 		var event string
+		var at time.Time
 		var encrypted bool
-		err = row.Scan(&s.Aggregate, &s.ID, &s.State, &s.CreatedAt, &event, &s.Attention, &s.waiting, &s.Erased,
+		err = row.Scan(&s.Aggregate, &s.ID, &s.Status, &s.State, &s.CreatedAt, &s.UpdatedAt, &at, &event, &s.Attention, &s.waiting, &s.Erased,
 			&s.RemainingEffects, &s.Amount, &s.Currency, &s.Customer, &encrypted)
 		if err != nil {
 			return s, err
@@ -124,13 +116,50 @@ func List(ctx context.Context, cfg StatusConfig, f ListFilter) ([]Summary, error
 			s.Customer = render.Mask
 			s.CustomerMasked = true
 		}
-		s.Cursor = s.CreatedAt.UTC().Format(time.RFC3339Nano) + "_" + event
+		s.Cursor = at.UTC().Format(time.RFC3339Nano) + "_" + event
 		return s, err
 	})
 	if err != nil {
 		return nil, fmt.Errorf("list aggregates: %w", err)
 	}
 	return list, nil
+}
+
+// listQuery returns listSQL for the first page, or for the one after a cursor.
+func (p Predicate) listQuery(paged bool) string {
+	set := setOf(p.Status)
+	direction := "DESC"
+	follows := "<"
+	if set.unfinished {
+		direction = "ASC"
+		follows = ">"
+	}
+	hasStatus := "true"
+	if p.Status != "" {
+		hasStatus = statusSQL("s") + " = '" + string(p.Status) + "'"
+	}
+	p.Status = "" // the set and hasStatus apply it
+	// CASE computes the status once per aggregate, rather than once per saga.
+	page := "SELECT * FROM (" + set.query() + ") AS s WHERE CASE WHEN " + set.isFirst() + " THEN " + hasStatus + " END" +
+		p.listConditions() +
+		when(set == allSagas && !p.Until.IsZero(), "s.at < @until") + // skips later aggregates by index
+		when(paged, "(s.at, s.id) "+follows+" (@time, @event::uuid)") +
+		" ORDER BY " + sortKey("s.at", p.sparse()) + " " + direction + ", s.id " + direction + " LIMIT @limit"
+	return fmt.Sprintf(listSQL, statusSQL("s"), page, direction)
+}
+
+// listConditions returns the conditions on the aggregate of a saga s.
+func (p Predicate) listConditions() string {
+	matches := p.sagaConditions()
+	sagas := "ebb.sagas o"
+	if during := p.timeConditions("oe"); during != "" {
+		matches += during
+		sagas = "ebb.sagas o JOIN ebb.events oe ON oe.id = o.id"
+	}
+	return when(p.Source != "", "s.aggregate_type = @source") + p.aggregateConditions("s") +
+		when(p.State != "", stateSQL+" IN "+p.states()) +
+		when(p.State == saga.Compensated.String(), "NOT EXISTS ("+remainingEffectsSQL+")") +
+		when(matches != "", "EXISTS (SELECT FROM "+sagas+" WHERE "+sameAggregate+matches+")")
 }
 
 // ExplainList sets the wait reasons of aggregates that List returned.

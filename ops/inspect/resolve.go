@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -12,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -284,21 +284,22 @@ func ResolveSaga(ctx context.Context, cfg StatusConfig, ref, destination, direct
 	return saga.ID{}, &MultipleSagasError{Key: key, Matches: sagas}
 }
 
-// regularNoun matches the aggregate types that form their plural with "s".
-var regularNoun = regexp.MustCompile(`^[a-z]*[^hsxyz]$`)
-
-// Noun returns what to call aggregates of the given types, such as "booking".
+// Noun returns what to call an aggregate of one of the given types, such as "gift card". It is "order"
+// unless all types are the same.
 func Noun(types []string) string {
-	if len(types) > 0 && regularNoun.MatchString(types[0]) && !slices.ContainsFunc(types, func(t string) bool { return t != types[0] }) {
-		return types[0]
+	if len(types) == 0 || types[0] == "" || slices.ContainsFunc(types, func(t string) bool { return t != types[0] }) {
+		return "order"
 	}
-	return "aggregate"
+	return wording.Noun(types[0])
 }
 
-// Count formats a number of aggregates of the given types, such as "2 bookings".
+// Nouns returns the plural of Noun.
+func Nouns(types []string) string { return wording.Plural(Noun(types)) }
+
+// Count formats a number of aggregates of the given types, such as "1,200 bookings".
 func Count(n int, types []string) string {
 	if n == 1 {
 		return "1 " + Noun(types)
 	}
-	return fmt.Sprintf("%d %ss", n, Noun(types))
+	return wording.Number(n) + " " + Nouns(types)
 }

@@ -34,7 +34,7 @@ func TestUndo_FailsOrIsMissing(t *testing.T) {
 			"inventory do": "SUCCEEDED", "fraudCheck do": "SUCCEEDED", "shipping do": "SUCCEEDED", "billing do": "REJECTED",
 			"inventory undo": "WAITING", "fraudCheck undo": "SKIPPED", "shipping undo": "PARKED",
 		}, s.states(id))
-		out, code := s.run("saga", "list", "--attention", "--json")
+		out, code := s.run("saga", "list", "--status", "needs-action", "--json")
 		require.Zero(t, code, out)
 		require.Contains(t, out, s.sagaID(id))
 		require.Contains(t, out, "the undo of shipping requires operator action: ")

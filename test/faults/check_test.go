@@ -135,7 +135,7 @@ func (in *installation) unreported() string {
 	// Status counts parked sagas and dead letters, and a list names them.
 	var listed string
 	if slices.ContainsFunc(s.Findings, finding.concernsSagas) {
-		listed += in.run("saga", "list", "--attention", "--limit", "1000", "--json").stdout
+		listed += in.run("saga", "list", "--status", "needs-action", "--limit", "1000", "--json").stdout
 	}
 	if slices.ContainsFunc(s.Findings, func(f finding) bool { return f.Code == "dlq.open" }) {
 		listed += in.run("dlq", "list", "--limit", "1000", "--json").stdout

@@ -268,7 +268,7 @@ type stepView struct {
 }
 
 func (in *installation) parkedSagas() (sagas []sagaView) {
-	for line := range strings.Lines(in.run("saga", "list", "--attention", "--limit", "1000", "--json").stdout) {
+	for line := range strings.Lines(in.run("saga", "list", "--status", "needs-action", "--limit", "1000", "--json").stdout) {
 		var v sagaView
 		require.NoError(in.t, json.Unmarshal([]byte(line), &v))
 		sagas = append(sagas, v)

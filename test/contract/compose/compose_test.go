@@ -127,7 +127,7 @@ func (s *stack) testKillServices(t *testing.T) {
 func (s *stack) testOperatorCommands(t *testing.T) {
 	s.awaitSuccess(t, checkStatus)
 	s.exec(t, "monitor", "ebb", "recover", "--dry-run")
-	s.exec(t, "monitor", "ebb", "saga", "list", "--attention")
+	s.exec(t, "monitor", "ebb", "saga", "list", "--status", "needs-action")
 	s.exec(t, "monitor", "ebb", "saga", "show", "21")
 	s.exec(t, "monitor", "ebb", "run", "simulator", "ledger", "--check")
 	s.get(t, "producer", "8080/tcp", "/readyz")
