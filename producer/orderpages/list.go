@@ -16,6 +16,7 @@ const pageSize = 25
 type listView struct {
 	Filters  []filterLink
 	Customer string // empty for all customers
+	Narrowed bool   // a filter or cursor applies
 	Orders   []order.Order
 	Older    string // next page path; empty on the last page
 	Latest   string // first page path; empty on the first page
@@ -36,7 +37,7 @@ func (s *site) listOrders(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	v := listView{Filters: filters(f), Customer: f.CustomerID, Orders: orders}
+	v := listView{Filters: filters(f), Customer: f.CustomerID, Narrowed: listPath(f, f.Before) != Path, Orders: orders}
 	if next > 0 {
 		v.Older = listPath(f, next)
 	}
@@ -81,7 +82,7 @@ func filters(f order.Filter) []filterLink {
 		{Text: "Needs attention", Path: listPath(order.Filter{Attention: true}, 0), Current: f.Attention},
 	}
 	for _, s := range order.Statuses() {
-		links = append(links, filterLink{Text: string(s), Path: listPath(order.Filter{Status: s}, 0), Current: f.Status == s})
+		links = append(links, filterLink{Text: looks[s].Title, Path: listPath(order.Filter{Status: s}, 0), Current: f.Status == s})
 	}
 	return links
 }

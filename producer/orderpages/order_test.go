@@ -58,7 +58,7 @@ func TestOrderForm_CreatesOrder(t *testing.T) {
 	require.Equal(t, 200, shown.status)
 	require.Contains(t, shown.text, "customer-7")
 	require.Contains(t, shown.text, "12.50 EUR")
-	require.Contains(t, shown.text, "PENDING")
+	require.Contains(t, shown.text, "Pending</span>")
 
 	again := b.post("/sample/orders", form("key", key[1], "totalAmount", "13"))
 	require.Equal(t, 409, again.status)
@@ -111,7 +111,7 @@ func TestOrderList_PaginatesAndFilters(t *testing.T) {
 
 	flagged := b.get("/sample/?attention=true").text
 	require.Contains(t, flagged, `href="`+paths[0]+`"`)
-	require.Contains(t, flagged, "needs attention")
+	require.Contains(t, flagged, "Needs attention</span>")
 	require.NotContains(t, flagged, `href="`+paths[1]+`"`)
 	require.Contains(t, b.get("/sample/?status=SHIPPED").text, "No orders found")
 	for _, bad := range []string{"/sample/?status=open", "/sample/?before=x", "/sample/?before=-1", "/sample/?status=%zz"} {
@@ -127,14 +127,14 @@ func TestOrderPage_Cancels(t *testing.T) {
 	for _, reason := range []string{"", strings.Repeat("x", 501)} {
 		require.Equal(t, 400, b.post(page+"/cancel", url.Values{"reason": {reason}}).status)
 	}
-	require.Contains(t, b.get(page).text, "PENDING")
+	require.Contains(t, b.get(page).text, "Pending</span>")
 
 	reason := url.Values{"reason": {"changed my mind"}}
 	for range 2 { // duplicate submission
 		require.Equal(t, page, b.post(page+"/cancel", reason).header.Get("Location"))
 	}
 	text := b.get(page).text
-	require.Contains(t, text, "CANCELING")
+	require.Contains(t, text, "Canceling</span>")
 	require.NotContains(t, text, page+"/cancel", "cancel is no longer offered")
 	canceled, err := b.orders.Get(t.Context(), 1)
 	require.NoError(t, err)
@@ -155,10 +155,10 @@ func TestOrderPage_ShipsAndDelivers(t *testing.T) {
 	require.Equal(t, 409, b.post(page+"/ship", nil).status, "not confirmed yet")
 
 	b.applyOutcome(page, order.SagaCompleted)
-	for _, step := range []struct{ command, status string }{{"/ship", "SHIPPED"}, {"/deliver", "DELIVERED"}} {
+	for _, step := range []struct{ command, status string }{{"/ship", "Shipped"}, {"/deliver", "Delivered"}} {
 		require.Contains(t, b.get(page).text, `action="`+page+step.command+`"`)
 		require.Equal(t, page, b.post(page+step.command, nil).header.Get("Location"))
-		require.Contains(t, b.get(page).text, step.status)
+		require.Contains(t, b.get(page).text, step.status+"</span>")
 	}
 	require.NotContains(t, b.get(page).text, "<form")
 }

@@ -24,6 +24,7 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/internal/theme"
 	"github.com/ebbline/ebb/producer/order"
 )
 
@@ -118,7 +119,7 @@ func (s *site) routes() http.Handler {
 		mux.Handle("GET /sample/simulator", s.require(View, s.showSimulator))
 		mux.Handle("POST /sample/simulator", s.require(ChangeSimulator, s.changeRates))
 	}
-	mux.HandleFunc("GET /sample/assets/{name}", serveAsset)
+	mux.HandleFunc("GET /sample/assets/{name}", s.serveAsset)
 	mux.HandleFunc("GET /sample/", func(w http.ResponseWriter, r *http.Request) { s.fail(w, r, errNotFound) })
 
 	guard := http.NewCrossOriginProtection()
@@ -143,14 +144,7 @@ func (s *site) require(p Permission, handle handler) http.Handler {
 
 func withSecurityHeaders(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		h := w.Header()
-		h.Set("Content-Security-Policy", "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; connect-src 'self'; "+
-			"form-action 'self'; base-uri 'none'; frame-ancestors 'none'")
-		h.Set("X-Content-Type-Options", "nosniff")
-		h.Set("X-Frame-Options", "DENY")
-		h.Set("Cross-Origin-Resource-Policy", "same-origin")
-		h.Set("Referrer-Policy", "same-origin") // with no-referrer, forms would be sent with Origin: null
-		h.Set("Cache-Control", "no-store")
+		theme.SetSecurityHeaders(w.Header())
 		next.ServeHTTP(w, r)
 	})
 }

@@ -107,7 +107,7 @@ func (a response) requireSecure(t *testing.T) {
 	require.Equal(t, "no-store", a.header.Get("Cache-Control"))
 	require.NotRegexp(t, inlineScript, a.text)
 	for _, m := range reference.FindAllStringSubmatch(a.text, -1) {
-		require.Regexp(t, `^(/($|[^/])|`+consoleURL+`/)`, m[1], "reference to an external host")
+		require.Regexp(t, `^(#|/($|[^/])|`+consoleURL+`/)`, m[1], "reference to an external host")
 	}
 	require.NotContains(t, a.text, "ZgotmplZ")
 }
@@ -206,7 +206,7 @@ func TestPages_RequirePermissions(t *testing.T) {
 	require.Equal(t, 403, b.post("/sample/simulator", url.Values{"rejection:billing": {"1"}}).status)
 
 	granted = []orderpages.Permission{orderpages.View}
-	require.Contains(t, b.get(page).text, "<fieldset disabled>")
+	require.Contains(t, b.get(page).text, `id="cancel" disabled`)
 	require.NotContains(t, b.get("/sample/").text, "New order")
 	require.Contains(t, b.get("/sample/orders/new").text, "kim may not do this")
 	for _, path := range []string{"/sample/orders", page + "/ship", page + "/deliver", page + "/cancel"} {

@@ -9,29 +9,31 @@ import (
 	"log/slog"
 	"net/http"
 	"strings"
-	"time"
 
+	"github.com/ebbline/ebb/internal/theme"
 	"github.com/ebbline/ebb/producer/order"
 )
 
 //go:embed templates assets
 var files embed.FS
 
-func serveAsset(w http.ResponseWriter, r *http.Request) {
-	http.ServeFileFS(w, r, files, "assets/"+r.PathValue("name"))
+var assets = theme.Assets{Prefix: Path + "assets/", Files: files}
+
+func (s *site) serveAsset(w http.ResponseWriter, r *http.Request) {
+	if !assets.Serve(w, r, r.PathValue("name")) {
+		s.fail(w, r, errNotFound)
+	}
 }
 
 // loadTemplates parses each page together with the layout. A page defines "title" and "content".
 func (s *site) loadTemplates() error {
 	funcs := template.FuncMap{
 		"console": s.consoleLink,
-		"lower":   strings.ToLower,
-		"iso":     func(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) },
-		"utc":     func(t time.Time) string { return t.UTC().Format(time.DateTime) },
+		"look":    func(status order.Status) look { return looks[status] },
 	}
 	s.templates = map[string]*template.Template{}
 	for _, name := range []string{"orders", "new", "order", "simulator", "error"} {
-		t, err := template.New(name).Funcs(funcs).ParseFS(files, "templates/layout.html", "templates/"+name+".html")
+		t, err := theme.Template(name, assets).Funcs(funcs).ParseFS(files, "templates/layout.html", "templates/"+name+".html")
 		if err != nil {
 			return err
 		}
@@ -110,7 +112,7 @@ func (s *site) fail(w http.ResponseWriter, r *http.Request, err error) {
 	if status >= http.StatusInternalServerError {
 		s.logError(r, err)
 	}
-	if err := s.render(w, r, status, "error", errorView{http.StatusText(status), detail}); err != nil {
+	if err := s.render(w, r, status, "error", errorView{theme.ErrorTitle(status), detail}); err != nil {
 		http.Error(w, detail, status)
 	}
 }

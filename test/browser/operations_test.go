@@ -127,7 +127,7 @@ func TestPlan_EditingFiltersDisablesStart(t *testing.T) {
 	s := start(t)
 	b := openTab(t, s.API())
 	b.create("customer-1", "10")
-	b.waitText("h1 .badge", "CONFIRMED")
+	b.waitText("#order-status", "Confirmed")
 	b.open("/operations/new?action=cancel&since=1h")
 	b.waitText("#start:enabled", "Cancel 1 order")
 	b.checkPage("plan-cancel")

@@ -67,14 +67,20 @@ func TestOrder_CreateAndCancel(t *testing.T) {
 	b.open("/sample/")
 	b.waitText(".empty", "No orders found")
 	b.checkPage("sample-empty")
+	b.expect(404)
+	for name, path := range map[string]string{"sample-not-found": "/sample/orders/0", "not-found": "/nowhere"} {
+		b.open(path)
+		b.waitText("h1", "Nothing is here")
+		b.checkPage(name)
+	}
 
 	// so the page loads before the order completes
 	s.sim.AddFaults(simulator.Fault{ID: "hang", Destination: simulator.Shipping, Direction: simulator.Do, Action: simulator.Hang})
 	id := b.create("customer-1", "99.90")
-	b.waitText("h1 .badge", "PENDING")
+	b.waitText("#order-status", "Pending")
 	b.mark()
 	s.sim.RemoveFault("hang")
-	b.waitText("h1 .badge", "CONFIRMED")
+	b.waitText("#order-status", "Confirmed")
 	b.waitText("dl", "99.90 EUR")
 	require.True(t, b.marked(), "the page updates without a reload")
 	b.checkPage("sample-order")
@@ -106,7 +112,7 @@ func TestOrder_CreateAndCancel(t *testing.T) {
 		calls, "the page shows the order of the calls")
 
 	b.open("/sample/")
-	b.waitText("#live tbody tr", "CANCELED") // the service learns of an operator's cancel from its outcome
+	b.waitText("#live tbody tr", "Canceled") // the service learns of an operator's cancel from its outcome
 	b.checkPage("sample-list")
 }
 
@@ -114,7 +120,7 @@ func TestOrder_ShowsRejectingDestination(t *testing.T) {
 	s := start(t)
 	b := openTab(t, s.API())
 	id := b.create("customer-2-reject-billing", "10")
-	b.waitText("h1 .badge", "REJECTED")
+	b.waitText("#order-status", "Rejected")
 	s.followToConsole(b, id)
 	b.waitText("section.saga", "billing")
 	b.waitText("section.saga .badge.rejected", "REJECTED")
@@ -141,7 +147,7 @@ func TestOrder_ShowsWaitsAndAttention(t *testing.T) {
 		Status: 422, Body: []byte(`{"error":"closed"}`),
 	})
 	b.open("/sample/orders/" + id)
-	b.waitText("h1 .badge", "CONFIRMED")
+	b.waitText("#order-status", "Confirmed")
 	b.fill("#reason", "customer request")
 	b.click("#cancel")
 	b.waitText("#attention", "status 422")
@@ -151,14 +157,14 @@ func TestOrder_ShowsWaitsAndAttention(t *testing.T) {
 	b.waitText(".action.first", "ebb saga retry")
 	b.checkPage("attention")
 	b.open("/sample/?attention=true")
-	b.waitText("#live tbody tr", "needs attention")
+	b.waitText("#live tbody tr", "Needs attention")
 	b.checkPage("sample-attention-list")
 
 	s.sim.RemoveFault("reject")
 	b.click("#order-" + id)
 	out, code := s.CLI("saga", "retry", id, "--yes", "--reason", "the account is open again")
 	require.Zero(t, code, out)
-	b.waitText("h1 .badge", "CANCELED")
+	b.waitText("#order-status", "Canceled")
 	b.waitGone("#attention")
 }
 
@@ -176,7 +182,7 @@ func TestOrderForm_ShowsValidationErrors(t *testing.T) {
 	b.fill("#totalAmount", "1.99")
 	b.click(`main button[type="submit"]`)
 	b.waitText("dl", `<img src=x onerror=alert(1)>`)
-	b.waitText("h1 .badge", "CONFIRMED")
+	b.waitText("#order-status", "Confirmed")
 }
 
 func TestPages_WorkWithoutJavaScript(t *testing.T) {
@@ -184,7 +190,7 @@ func TestPages_WorkWithoutJavaScript(t *testing.T) {
 	b := openTab(t, s.API())
 	b.disableScripts()
 	id := b.create("customer-4", "10")
-	b.waitText("h1 .badge", "CONFIRMED")
+	b.waitText("#order-status", "Confirmed")
 	s.followToConsole(b, id)
 	b.click("#cancel")
 	b.fill("#reason", "customer request")
@@ -204,7 +210,7 @@ func TestPages_KeyboardNavigation(t *testing.T) {
 	b.tabTo("totalAmount")
 	b.typeText("10")
 	b.press("Enter")
-	b.waitText("h1 .badge", "CONFIRMED")
+	b.waitText("#order-status", "Confirmed")
 	b.tabTo("View its steps in Ebb")
 	b.press("Enter")
 	b.waitText("h1 .badge", "COMPLETED")
@@ -226,7 +232,7 @@ func TestLive_UpdatesListAndKeepsFocus(t *testing.T) {
 	orders.AwaitOrder(first, "CONFIRMED")
 	b := openTab(t, s.API())
 	for _, list := range []struct{ path, link, customer, status string }{
-		{"/sample/", "Order " + first, "customer-2", "CONFIRMED"},
+		{"/sample/", "Order " + first, "customer-2", "Confirmed"},
 		{"/aggregates", "order/" + first, "customer-3", "COMPLETED"},
 	} {
 		b.open(list.path)
@@ -248,7 +254,7 @@ func TestOrderPage_KeepsTypedReasonDuringUpdate(t *testing.T) {
 	b.create("customer-1", "10")
 	b.fill("#reason", "changed")
 	s.sim.RemoveFault("hang")
-	b.waitText("h1 .badge", "CONFIRMED")
+	b.waitText("#order-status", "Confirmed")
 	b.typeText(" my mind")
 	require.Equal(t, "changed my mind", b.value("#reason"))
 }
@@ -272,9 +278,9 @@ func TestOrder_ShipAndDeliver(t *testing.T) {
 	b := openTab(t, s.API())
 	id := b.create("customer-4", "10")
 	b.click("#ship")
-	b.waitText("h1 .badge", "SHIPPED")
+	b.waitText("#order-status", "Shipped")
 	b.click("#deliver")
-	b.waitText("h1 .badge", "DELIVERED")
+	b.waitText("#order-status", "Delivered")
 	s.Orders().AwaitOrder(id, "DELIVERED")
 }
 
@@ -286,7 +292,7 @@ func TestSimulator_SetRateAndReadLedger(t *testing.T) {
 	b.fill(`[name="rejection:billing"]`, "1")
 	b.click("#save")
 	id := b.create("customer-1", "10")
-	b.waitText("h1 .badge", "REJECTED")
+	b.waitText("#order-status", "Rejected")
 
 	b.click(`nav a[href="/sample/simulator"]`)
 	b.waitText("#ledger", simulator.Inventory)

@@ -34,6 +34,7 @@
     } catch {
       stale.hidden = false;
     }
+    live.classList.toggle("outdated", !stale.hidden);
     setTimeout(poll, intervalMs);
   }
   setTimeout(poll, intervalMs);
