@@ -6,6 +6,7 @@ import (
 	"html/template"
 	"net/http"
 
+	"github.com/ebbline/ebb/internal/theme"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/inspect"
@@ -50,20 +51,6 @@ func New(cfg Config) (*Console, error) {
 
 // ServeHTTP implements http.Handler. The request context must carry the user (see package signin).
 func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	setSecurityHeaders(w.Header())
+	theme.SetSecurityHeaders(w.Header())
 	c.handler.ServeHTTP(w, r)
-}
-
-// setSecurityHeaders sets security headers that disable all browser capabilities the pages do not
-// need.
-func setSecurityHeaders(h http.Header) {
-	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; connect-src 'self'; "+
-		"form-action 'self'; base-uri 'none'; frame-ancestors 'none'")
-	h.Set("X-Content-Type-Options", "nosniff")
-	h.Set("X-Frame-Options", "DENY")
-	h.Set("Cross-Origin-Resource-Policy", "same-origin")
-	// Avoid no-referrer because it makes browsers submit forms with `Origin: null`, which a
-	// cross-origin page can also send.
-	h.Set("Referrer-Policy", "same-origin")
-	h.Set("Cache-Control", "no-store")
 }

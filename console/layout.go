@@ -2,6 +2,7 @@ package console
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
@@ -21,6 +22,12 @@ type layoutData struct {
 	Query   url.Values
 	Sources []string
 }
+
+// Viewer reports whether the user may open pages. Others see only errors, without navigation.
+func (f layoutData) Viewer() bool { return f.User.Role >= signin.Viewer }
+
+// Initial returns the first letter of the user's name, in uppercase.
+func (f layoutData) Initial() string { return strings.ToUpper(fmt.Sprintf("%.1s", f.User.Name)) }
 
 // Operator reports whether the user may perform operator actions.
 func (f layoutData) Operator() bool { return f.User.Role >= signin.Operator }

@@ -235,7 +235,7 @@ func (c *Console) fail(w http.ResponseWriter, r *http.Request, err error) {
 	if isPoll(r) || kind != "application/x-www-form-urlencoded" && strings.HasPrefix(r.URL.Path, "/api/") {
 		err = writeJSON(w, p.Status, "application/problem+json", p)
 	} else {
-		err = c.render(w, r, p.Status, "message", layoutData{View: p})
+		err = c.render(w, r, p.Status, "error", layoutData{View: newErrorView(r, p)})
 	}
 	if err != nil {
 		http.Error(w, p.Detail, p.Status)

@@ -84,7 +84,7 @@ func (g *Gate) serveOpenID(w http.ResponseWriter, r *http.Request, u *users) boo
 	case "GET/signin":
 		if err := u.OpenID.finish(w, r, u); err != nil {
 			g.logFailure(r, "openid", "", err.Error())
-			respond(w, r, http.StatusForbidden, "Sign-in failed: "+err.Error()+".", "/")
+			respond(w, r, http.StatusForbidden, message{Title: "Sign-in failed", Text: "You are not signed in: " + err.Error() + "."})
 		}
 	case "POST/signout":
 		g.signOut(w, r, u.OpenID)
@@ -96,17 +96,20 @@ func (g *Gate) serveOpenID(w http.ResponseWriter, r *http.Request, u *users) boo
 
 func (g *Gate) signOut(w http.ResponseWriter, r *http.Request, o *openID) {
 	if err := http.NewCrossOriginProtection().Check(r); err != nil {
-		respond(w, r, http.StatusForbidden, "Cross-origin sign-out request rejected.", "/")
+		respond(w, r, http.StatusForbidden, message{
+			Title: "Sign-out failed", Text: "The request came from another site, so it was rejected.", Action: "Back to Ebb",
+		})
 		return
 	}
 	if s, ok := o.session(r); ok {
 		if err := g.Revocations.Revoke(r.Context(), s.ID); err != nil {
 			g.Logger.ErrorContext(r.Context(), "failed to revoke session", "user", s.Subject, "error", err)
-			respond(w, r, http.StatusServiceUnavailable,
-				"Sign-out failed because the database is unavailable. You are still signed in. Try again.", "/")
+			respond(w, r, http.StatusServiceUnavailable, message{
+				Title: "Sign-out failed", Text: "The database is unavailable, so you are still signed in. Try again.", Action: "Back to Ebb",
+			})
 			return
 		}
 	}
 	o.setCookie(w, sessionCookie, "", -1)
-	respond(w, r, http.StatusOK, "You have signed out.", "/")
+	respond(w, r, http.StatusOK, message{Title: "You have signed out", Text: "You may still be signed in at your identity provider."})
 }

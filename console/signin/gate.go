@@ -1,9 +1,7 @@
 package signin
 
 import (
-	"encoding/json"
 	"errors"
-	"html/template"
 	"log/slog"
 	"net/http"
 	"os"
@@ -91,11 +89,14 @@ func (g *Gate) Stale() bool {
 }
 
 // Handler wraps next with authentication and responds with 401 to unauthenticated requests.
-// Authorization is left to next.
+// Only the style sheet and icon of its own pages are public. Authorization is left to next.
 func (g *Gate) Handler(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if g.UsersFile == "" {
 			next.ServeHTTP(w, r.WithContext(WithUser(r.Context(), User{Name: g.AnonymousName, Role: Admin, Anonymous: true})))
+			return
+		}
+		if serveAsset(w, r) {
 			return
 		}
 		u := g.current()
@@ -114,7 +115,10 @@ func (g *Gate) Handler(next http.Handler) http.Handler {
 			u.challenge(w, r, g.Logger)
 		default:
 			g.Logger.WarnContext(r.Context(), "failed to authenticate request", "error", err)
-			respond(w, r, http.StatusServiceUnavailable, "Your session could not be verified because the database is unavailable. Try again.", "/")
+			respond(w, r, http.StatusServiceUnavailable, message{
+				Title: "Temporarily unavailable", Action: "Try again",
+				Text: "Your session could not be verified because the database is unavailable. Try again.",
+			})
 		}
 	})
 }
@@ -132,46 +136,21 @@ func (u *users) challenge(w http.ResponseWriter, r *http.Request, log *slog.Logg
 		w.Header().Set("WWW-Authenticate", `Bearer realm="Ebb"`)
 	}
 	if u.OpenID == nil || r.Method != http.MethodGet || !strings.Contains(r.Header.Get("Accept"), "text/html") {
-		respond(w, r, http.StatusUnauthorized, "You are not signed in, so nothing was changed. Sign in and try again.", "/")
+		respond(w, r, http.StatusUnauthorized, message{
+			Title: "Sign in to continue", Text: "You are not signed in, so nothing was changed. Sign in and try again.",
+		})
 		return
 	}
 	provider, err := u.OpenID.start(w, r)
 	if err != nil {
 		log.Error("failed to reach identity provider", "error", err)
-		respond(w, r, http.StatusServiceUnavailable, "The identity provider is unavailable. Try again.", "/")
+		respond(w, r, http.StatusServiceUnavailable, message{
+			Title: "Temporarily unavailable", Text: "The identity provider is unavailable. Try again.", Action: "Try again",
+		})
 		return
 	}
 	// Use Refresh because the console's form-action policy blocks a cross-site redirect after the
 	// search form is submitted.
 	w.Header().Set("Refresh", "0; url="+provider)
-	respond(w, r, http.StatusUnauthorized, "You are not signed in.", provider)
-}
-
-var page = template.Must(template.New("page").Parse(`<!doctype html>
-<html lang="en">
-<meta charset="utf-8">
-<meta name="viewport" content="width=device-width, initial-scale=1">
-<meta name="color-scheme" content="light dark">
-<title>Sign in · Ebb</title>
-<main><h1>Ebb</h1><p>{{.Text}}</p><p><a href="{{.Link}}">Sign in</a></p></main>
-</html>
-`))
-
-// respond writes text as RFC 9457 problem details for API clients, and otherwise as a page with a
-// sign-in link.
-func respond(w http.ResponseWriter, r *http.Request, status int, text, link string) {
-	h := w.Header()
-	h.Set("Cache-Control", "no-store")
-	h.Set("X-Content-Type-Options", "nosniff")
-	h.Set("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'")
-	isAPI := strings.HasPrefix(r.URL.Path, "/api/") && r.Header.Get("Content-Type") != "application/x-www-form-urlencoded"
-	if isAPI || r.Header.Get(PollHeader) != "" {
-		h.Set("Content-Type", "application/problem+json")
-		w.WriteHeader(status)
-		_ = json.NewEncoder(w).Encode(map[string]any{"type": "about:blank", "title": http.StatusText(status), "status": status, "detail": text})
-		return
-	}
-	h.Set("Content-Type", "text/html; charset=utf-8")
-	w.WriteHeader(status)
-	_ = page.Execute(w, struct{ Text, Link string }{text, link})
+	respond(w, r, http.StatusUnauthorized, message{Title: "Sign in to continue", Text: "You are not signed in.", Link: provider})
 }

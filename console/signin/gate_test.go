@@ -236,3 +236,20 @@ func TestGate_StaleWhileUsersFileIsUnusable(t *testing.T) {
 	require.NoError(t, os.Rename(path+".old", path))
 	require.False(t, gate.Stale())
 }
+
+func TestGate_ServesOnlyItsOwnAssetsWithoutCredentials(t *testing.T) {
+	t.Parallel()
+	h := protected(t, write(t, "users: [{ name: ada, role: admin, token_sha256: %s }]", hash("a-token")))
+	_, page, header := send(h, "GET", "/")
+	require.Contains(t, header.Get("Content-Security-Policy"), "default-src 'none'; style-src 'self'")
+	paths := regexp.MustCompile(`/signin/assets/[^"]+`).FindAllString(page, -1)
+	require.NotEmpty(t, paths)
+	for _, path := range paths {
+		status, _, _ := send(h, "GET", path)
+		require.Equal(t, http.StatusOK, status, path)
+	}
+	for _, path := range []string{"/signin/assets/", "/signin/assets/none.css", "/signin/assets/../components.html", "/assets/base.css"} {
+		status, _, _ := send(h, "GET", path)
+		require.Equal(t, http.StatusUnauthorized, status, path)
+	}
+}
