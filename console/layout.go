@@ -50,6 +50,7 @@ func (f layoutData) Navigation() [][]link {
 	}
 	system := []link{
 		{Path: "/destinations", Text: "Destinations", Icon: "target"},
+		{Path: "/sources", Text: "Sources", Icon: "database"},
 		{Path: "/operations", Text: "Operations", Icon: "layers"},
 		{Path: "/deadletters", Text: "Dead letters", Icon: "mail"},
 		{Path: "/audit", Text: "Audit log", Icon: "log"},

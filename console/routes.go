@@ -64,6 +64,8 @@ var routeTable = []route{
 	{"GET", "/api/destinations/{name}/compensate", signin.Operator, query((*Console).planHold)},
 	{"POST", "/api/destinations/{name}/compensate", signin.Admin, actionHandler((*Console).releaseHold)},
 
+	{"GET", "/sources", signin.Viewer, livePage("sources", (*Console).sourcesPage)},
+
 	{"GET", "/audit", signin.Viewer, staticPage("audit", (*Console).audit)},
 
 	{"GET", "/api/openapi.yaml", signin.Viewer, serveDocument},

@@ -4,10 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"maps"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
@@ -64,8 +60,8 @@ type statusCmd struct {
 
 func (statusCmd) Help() string {
 	return `Checks the database, the streams, Kafka, the schema registry, Kafka Connect, the services, the files and the sagas.
-It prints each problem once, with the action that solves it, and then the state of each component. The console and the
-monitor's metrics show the same findings. Blocked aggregates are grouped by destination and cause, with their value.
+It prints a summary, each problem once with the action that solves it, and then the destinations and the pipeline. The
+console and the monitor's metrics show the same findings. Blocked orders are grouped by cause, with their value.
 
 A check that cannot run is a problem. For a check that needs an address or a credential that this command lacks, it
 shows the monitor's result. Exits 0 if there are only warnings or no problems, 1 if there is an error, and 3 if the
@@ -177,103 +173,3 @@ func watchStatus(e *env, interval time.Duration, read func() (health.Status, err
 		}
 	}
 }
-
-func printWatchedStatus(w io.Writer, s health.Status) {
-	fmt.Fprintf(w, "status at %s\n\n", formatTime(s.CheckedAt))
-	printStatus(w, s)
-	fmt.Fprintln(w)
-}
-
-func printStatus(w io.Writer, s health.Status) {
-	for _, f := range s.Findings {
-		fmt.Fprintf(w, "%s\n  next: %s\n", escape(describeFinding(f, s.CheckedAt)), escape(f.Fix.String()))
-	}
-	if len(s.Findings) == 0 {
-		fmt.Fprintln(w, "no problems found")
-	}
-	if len(s.Pipeline) > 0 {
-		fmt.Fprintln(w)
-		printComponents(w, s)
-	}
-	if len(s.Checks) > 0 {
-		fmt.Fprintln(w)
-		printChecks(w, s)
-	}
-}
-
-func describeFinding(f health.Finding, now time.Time) string {
-	text := f.Message
-	if f.Severity == health.Warning {
-		text = "warning: " + text
-	}
-	if impact := f.Impact; impact != nil {
-		for _, currency := range slices.Sorted(maps.Keys(impact.Amounts)) {
-			text += ", " + impact.Amounts[currency] + " " + currency
-		}
-		if impact.UnknownAmounts > 0 {
-			text += fmt.Sprintf(", %d with unknown amount", impact.UnknownAmounts)
-		}
-	}
-	return text + checkedAgo(f.CheckedAt, now)
-}
-
-// checkedAgo returns the age of a result that is cached or comes from the monitor, or else "".
-func checkedAgo(at, now time.Time) string {
-	age := now.Sub(at).Round(time.Second)
-	if at.IsZero() || age <= 0 {
-		return ""
-	}
-	return fmt.Sprintf(" (checked %s ago)", age)
-}
-
-// printChecks lists the checks by subject.
-func printChecks(w io.Writer, s health.Status) {
-	var subjects []string
-	for _, k := range s.Checks {
-		if !slices.Contains(subjects, k.Subject) {
-			subjects = append(subjects, k.Subject)
-		}
-	}
-	for _, subject := range subjects {
-		fmt.Fprintln(w, escape(subject))
-		for _, k := range s.Checks {
-			if k.Subject == subject {
-				line := fmt.Sprintf("  %-7s  %-14s  %s%s", k.State, k.Check, k.Detail, checkedAgo(k.CheckedAt, s.CheckedAt))
-				fmt.Fprintln(w, escape(strings.TrimRight(line, " ")))
-			}
-		}
-	}
-}
-
-func printComponents(w io.Writer, s health.Status) {
-	for _, p := range s.Pipeline {
-		fmt.Fprintf(w, "%-13s %s\n", p.Name, p.State)
-	}
-	destinations := make([]string, len(s.Destinations))
-	for i, p := range s.Destinations {
-		destinations[i] = destinationState(p)
-	}
-	fmt.Fprintf(w, "destinations  %s\n", orDash(strings.Join(destinations, ", ")))
-	o := s.Sagas
-	summary := fmt.Sprintf("%d open, none finished in the last hour", o.Open)
-	if o.Finished > 0 {
-		summary = fmt.Sprintf("%d open, %d finished since %s (%.3g per second, %d compensated)",
-			o.Open, o.Finished, formatTime(o.Since), o.PerSecond, o.Compensated)
-	}
-	if o.P99 > 0 {
-		summary += fmt.Sprintf(", p50 %s, p99 %s", seconds(o.Median), seconds(o.P99))
-	}
-	if o.OldestSince != nil {
-		summary += fmt.Sprintf("; oldest open %s is %s, since %s", o.OldestAggregate, escape(o.Oldest), formatTime(*o.OldestSince))
-	}
-	fmt.Fprintf(w, "sagas         %s\n", summary)
-}
-
-func destinationState(p inspect.DestinationState) string {
-	if text := p.Summary(); text != "ok" {
-		return p.Name + " (" + text + ")"
-	}
-	return p.Name
-}
-
-func seconds(s float64) time.Duration { return roundMillis(time.Duration(s * float64(time.Second))) }

@@ -73,11 +73,7 @@ func checkTopics(_ context.Context, p *probe) error {
 	if err != nil {
 		return err
 	}
-	var unread int64
-	for _, l := range snapshot.Lags {
-		unread += l.End - l.Next
-	}
-	p.summarize("%d unread records", unread)
+	p.summarize("%d unread records", snapshot.unread())
 	for _, topic := range snapshot.Missing {
 		if !p.gaps.Of(p.sourceOfTopic(topic)).Has(cdc.TopicLost) {
 			p.report(p.missingTopic(topic, snapshot))

@@ -46,6 +46,14 @@ type Snapshot struct {
 	Own []string
 }
 
+// unread returns the total of the lags.
+func (s *Snapshot) unread() (records int64) {
+	for _, l := range s.Lags {
+		records += l.End - l.Next
+	}
+	return records
+}
+
 // position is the next offset that a group reads.
 type position struct {
 	topicID [16]byte

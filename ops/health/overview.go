@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/audit"
 	"github.com/ebbline/ebb/sources"
 )
@@ -15,6 +16,8 @@ import (
 type Indicator struct {
 	Text string
 	Tone Tone
+	// Note is a phrase with a figure or a reason, such as "12 unread records". It may be empty.
+	Note string
 	// AsOf is the time up to which Text is known to be true, or zero if it describes the present.
 	AsOf time.Time
 }
@@ -22,6 +25,8 @@ type Indicator struct {
 // Source is the state of an active source.
 type Source struct {
 	*sources.Version
+	// TopicName is the topic that carries its events.
+	TopicName string
 	// Audit says whether its events are accounted for, and Coverage has the particulars.
 	Audit    Indicator
 	Coverage audit.Coverage
@@ -62,14 +67,22 @@ func (r *round) indicators(all []Finding) []Indicator {
 	if i := slices.IndexFunc(all, func(f Finding) bool { return f.Subject == subjectDatabase && f.Severity == Error }); i >= 0 {
 		database = Indicator{Text: headlines[all[i].Code].Title, Tone: Bad}
 	}
-	kafka := Indicator{Text: "Kafka reachable", Tone: Good}
+	return []Indicator{database, r.captureIndicator(all), r.kafkaIndicator(all), r.servicesIndicator(all)}
+}
+
+func (r *round) kafkaIndicator(all []Finding) Indicator {
 	switch {
 	case hasCode(all, KafkaUnreachable):
-		kafka = Indicator{Text: "Kafka unreachable", Tone: Bad}
+		return Indicator{Text: "Kafka unreachable", Tone: Bad}
 	case r.KafkaClient == nil:
-		kafka = Indicator{Text: "Kafka not checked", Tone: Neutral}
+		return Indicator{Text: "Kafka not checked", Tone: Neutral}
 	}
-	return []Indicator{database, r.captureIndicator(all), kafka, r.servicesIndicator(all)}
+	kafka := Indicator{Text: "Kafka reachable", Tone: Good}
+	if snapshot, err := r.lag(); err == nil { // checkTopics reports the error
+		unread := snapshot.unread()
+		kafka.Note = wording.Number(unread) + agree(int(unread), " unread record", " unread records")
+	}
+	return kafka
 }
 
 // captureIndicator describes the worst of all streams.
@@ -128,7 +141,7 @@ func (r *round) servicesIndicator(all []Finding) Indicator {
 func (r *round) sourceStates(s Status) []Source {
 	var states []Source
 	for _, v := range r.sources.Active() {
-		state := Source{Version: v}
+		state := Source{Version: v, TopicName: v.Topic(r.Namespace)}
 		subject := streamSubject(v.Aggregate)
 		for _, got := range r.results {
 			if got.Subject == subject {
@@ -137,7 +150,7 @@ func (r *round) sourceStates(s Status) []Source {
 			}
 		}
 		for _, f := range s.Findings {
-			if f.Subject == subject || f.Subject == "connector "+v.Aggregate || f.Subject == "topic "+v.Topic(r.Namespace) {
+			if f.Subject == subject || f.Subject == "connector "+v.Aggregate || f.Subject == "topic "+state.TopicName {
 				state.Findings = append(state.Findings, f)
 			}
 		}
@@ -145,6 +158,7 @@ func (r *round) sourceStates(s Status) []Source {
 			state.Coverage = s.Coverage[i]
 		}
 		state.Audit = auditIndicator(state.Coverage, state.Findings)
+		state.Audit.Note = state.Coverage.Reason
 		states = append(states, state)
 	}
 	return states

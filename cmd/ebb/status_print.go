@@ -1,0 +1,207 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/health"
+	"github.com/ebbline/ebb/ops/inspect"
+)
+
+func printWatchedStatus(w io.Writer, s health.Status) {
+	fmt.Fprintf(w, "status at %s\n\n", formatTime(s.CheckedAt))
+	printStatus(w, s)
+	fmt.Fprintln(w)
+}
+
+func printStatus(w io.Writer, s health.Status) {
+	summary := s.Summary()
+	fmt.Fprintln(w, escape(summary.Line()))
+	if summary.Detail != "" {
+		fmt.Fprintln(w, escape(summary.Detail))
+	}
+	for _, section := range health.Sections(s.Findings) {
+		var lines []string
+		for _, f := range section.Findings {
+			lines = append(lines, findingLines(f, s.CheckedAt)...)
+		}
+		printSection(w, section.Group.Title(), lines)
+	}
+	if len(s.Pipeline) == 0 { // no check could run
+		return
+	}
+	printSection(w, "Destinations", destinationLines(s.Destinations))
+	printSection(w, "Sources", sourceLines(s.Sources, s.CheckedAt))
+	printSection(w, "Pipeline", pipelineLines(s))
+	printSection(w, "Checks", checkLines(s))
+}
+
+// printSection prints indented lines under a title, unless there are none.
+func printSection(w io.Writer, title string, lines []string) {
+	if len(lines) > 0 {
+		fmt.Fprintf(w, "\n%s\n", title)
+	}
+	for _, line := range lines {
+		fmt.Fprintf(w, "  %s\n", escape(trimRight(line)))
+	}
+}
+
+func findingLines(f health.Finding, now time.Time) []string {
+	lines := []string{f.Headline.String() + checkedAgo(f.CheckedAt, now)}
+	var extent []string
+	if f.Impact != nil && f.Impact.Aggregates > 0 {
+		extent = describeImpact(f.Impact)
+	}
+	if !f.Since.IsZero() {
+		extent = append(extent, "for "+wording.Duration(now.Sub(f.Since)))
+	}
+	for _, text := range []string{strings.Join(extent, ", "), f.Detail(), "next: " + f.Fix.String()} {
+		if text != "" {
+			lines = append(lines, "  "+text)
+		}
+	}
+	return lines
+}
+
+// describeImpact returns phrases such as "5 bookings" and "612.50 EUR at stake".
+func describeImpact(impact *health.Impact) []string {
+	phrases := []string{inspect.Count(int(impact.Aggregates), []string{impact.OldestSource})}
+	var amounts []string
+	for _, currency := range slices.Sorted(maps.Keys(impact.Amounts)) {
+		amounts = append(amounts, wording.Money(impact.Amounts[currency], currency))
+	}
+	if len(amounts) > 0 {
+		phrases = append(phrases, strings.Join(amounts, " and ")+" at stake")
+	}
+	if impact.UnknownAmounts > 0 {
+		phrases = append(phrases, wording.Number(impact.UnknownAmounts)+" with unknown amount")
+	}
+	return phrases
+}
+
+// checkedAgo returns the age of a result that is cached or comes from the monitor, or else "".
+func checkedAgo(at, now time.Time) string {
+	age := now.Sub(at).Round(time.Second)
+	if at.IsZero() || age <= 0 {
+		return ""
+	}
+	return fmt.Sprintf(" (checked %s ago)", wording.Duration(age))
+}
+
+func destinationLines(destinations []inspect.DestinationState) []string {
+	width := 0
+	for _, d := range destinations {
+		width = max(width, len(d.Name))
+	}
+	var lines []string
+	for _, d := range destinations {
+		var counts []string
+		switch {
+		case d.Parked == 1:
+			counts = append(counts, "1 needs action")
+		case d.Parked > 1:
+			counts = append(counts, wording.Number(d.Parked)+" need action")
+		}
+		if d.Waiting > 0 {
+			counts = append(counts, wording.Number(d.Waiting)+" waiting")
+		}
+		lines = append(lines, fmt.Sprintf("%-*s  %-6s  %s", width, d.Name, d.Health.Title(), strings.Join(counts, ", ")))
+	}
+	return lines
+}
+
+func sourceLines(sources []health.Source, now time.Time) []string {
+	var lines []string
+	for _, s := range sources {
+		lines = append(lines, s.Aggregate+"  "+describeIndicator(s.Audit, now))
+		if s.Coverage.SQL != "" {
+			lines = append(lines, "  to audit it, run: "+s.Coverage.SQL)
+		}
+		lines = append(lines, "  "+describeSource(s, now))
+	}
+	return lines
+}
+
+// describeSource says where a source's events come from, and how current they are.
+func describeSource(s health.Source, now time.Time) string {
+	phrases := []string{s.Origin()}
+	switch {
+	case s.Stream == nil:
+	case s.Stream.Reader == "":
+		phrases = append(phrases, "not being read")
+	default:
+		phrases = append(phrases, "read by "+s.Stream.Reader, s.Stream.Lag()+" behind")
+	}
+	switch {
+	case s.LastEvent == nil:
+	case s.LastEvent.IsZero():
+		phrases = append(phrases, "no events in Kafka")
+	default:
+		phrases = append(phrases, "last event "+wording.Relative(now, *s.LastEvent))
+	}
+	return strings.Join(phrases, ", ")
+}
+
+func describeIndicator(i health.Indicator, now time.Time) string {
+	text := i.Text
+	if !i.AsOf.IsZero() {
+		text += ", as of " + wording.Duration(now.Sub(i.AsOf)) + " ago"
+	}
+	if i.Note != "" {
+		text += " (" + i.Note + ")"
+	}
+	return text
+}
+
+func pipelineLines(s health.Status) []string {
+	var lines []string
+	for _, i := range s.Indicators {
+		lines = append(lines, describeIndicator(i, s.CheckedAt))
+	}
+	stats := s.Sagas
+	open := "Unfinished events: " + wording.Number(stats.Open)
+	if stats.OldestSince != nil {
+		open += fmt.Sprintf(" (the oldest, of %s %s, for %s)",
+			stats.OldestAggregate, stats.Oldest, wording.Duration(s.CheckedAt.Sub(*stats.OldestSince)))
+	}
+	finished := "Finished in the last hour: 0"
+	if stats.Finished > 0 {
+		finished = fmt.Sprintf("Finished in the last %s: %s (%s undone), %.3g per second", wording.Duration(s.CheckedAt.Sub(stats.Since)),
+			wording.Number(stats.Finished), wording.Number(stats.Compensated), stats.PerSecond)
+	}
+	if stats.P99 > 0 {
+		finished += fmt.Sprintf(", p50 %s, p99 %s", seconds(stats.Median), seconds(stats.P99))
+	}
+	return append(lines, open, finished)
+}
+
+// checkLines lists the checks by subject, with what they have observed.
+func checkLines(s health.Status) []string {
+	var subjects []string
+	for _, k := range s.Checks {
+		if !slices.Contains(subjects, k.Subject) {
+			subjects = append(subjects, k.Subject)
+		}
+	}
+	observed := map[string]string{}
+	for _, c := range s.Pipeline {
+		observed[c.Name] = c.State
+	}
+	var lines []string
+	for _, subject := range subjects {
+		lines = append(lines, subject+"  "+observed[subject])
+		for _, k := range s.Checks {
+			if k.Subject == subject {
+				lines = append(lines, fmt.Sprintf("  %-7s  %-14s  %s%s", k.State, k.Check, k.Detail, checkedAgo(k.CheckedAt, s.CheckedAt)))
+			}
+		}
+	}
+	return lines
+}
+
+func seconds(s float64) time.Duration { return roundMillis(time.Duration(s * float64(time.Second))) }
