@@ -145,6 +145,14 @@ func (f Finding) withHeadline() Finding {
 	return f
 }
 
+// Detail returns the text to show under the headline: the message, without the count that Impact holds.
+func (f Finding) Detail() string {
+	if f.Impact != nil {
+		return f.Impact.Cause.Why()
+	}
+	return f.Message
+}
+
 func (f Finding) group() Group {
 	switch {
 	case f.Severity == Warning:

@@ -56,6 +56,9 @@ func (s Stream) Lag() string {
 	return formatBytes(*s.LagBytes)
 }
 
+// Current reports whether the slot has a reader that keeps up.
+func (s Stream) Current() bool { return s.Reader != "" && *s.LagBytes <= maxCurrentLag }
+
 // maxCurrentLag is the lag up to which a stream counts as up to date. A reader confirms its position only
 // every few seconds, so on a busy server it is always somewhat behind.
 const maxCurrentLag = 128 << 20
@@ -96,9 +99,9 @@ func (r *round) captureIndicator(all []Finding) Indicator {
 		case got.Check != slotCheck:
 		case got.Stream == nil:
 			unknown = true
-		case got.Stream.Reader == "" || got.Stream.LagBytes == nil:
+		case got.Stream.Reader == "":
 			stopped = true
-		case *got.Stream.LagBytes > maxCurrentLag:
+		case !got.Stream.Current():
 			behind = true
 		}
 	}
@@ -162,6 +165,15 @@ func (r *round) sourceStates(s Status) []Source {
 		states = append(states, state)
 	}
 	return states
+}
+
+// UnlistedSourceFindings returns the findings about sources that are not in s.Sources, such as one that was
+// removed with an open gap, or whose first file is invalid.
+func (s Status) UnlistedSourceFindings() []Finding {
+	return slices.DeleteFunc(slices.Clone(s.Findings), func(f Finding) bool {
+		kind, name, _ := strings.Cut(f.Subject, " ")
+		return kind != "source" || slices.ContainsFunc(s.Sources, func(source Source) bool { return source.Aggregate == name })
+	})
 }
 
 // auditIndicator says whether the events of a source with some findings are accounted for. It gives no number,

@@ -1,0 +1,75 @@
+package health
+
+import (
+	"encoding/json"
+	"maps"
+	"os"
+	"regexp"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/inspect"
+)
+
+// referenceRow matches a code. A test in test/docs checks that the reference lists every code.
+var referenceRow = regexp.MustCompile("(?m)^\\| `([a-z]+\\.[a-z-]+)` \\|")
+
+func TestHeadline_IsPlainForEveryCode(t *testing.T) {
+	t.Parallel()
+	reference, err := os.ReadFile("../../docs/reference/monitoring.md")
+	require.NoError(t, err)
+	var codes []Code
+	for _, row := range referenceRow.FindAllSubmatch(reference, -1) {
+		codes = append(codes, Code(row[1]))
+	}
+	fromCauses := slices.Collect(maps.Values(causeCodes)) // package inspect writes their headlines
+	require.ElementsMatch(t, codes, slices.AppendSeq(fromCauses, maps.Keys(headlines)))
+
+	subjects := slices.AppendSeq([]string{
+		"source booking", "source", "destination payments", "connector booking", "topic outbox.event.booking",
+		"group ebb.payments", "service relay --source booking", "service handler payments",
+	}, maps.Keys(subjectNames))
+	const raw = "read: 859e6c00-22c2-8999-a6d3-78be617ef04e is PARKED: status == 409"
+	for code := range headlines {
+		for _, subject := range subjects {
+			headline := Finding{Code: code, Subject: subject, Message: raw}.withHeadline().Headline
+			require.Regexp(t, `^[A-Z][A-Za-z ]{5,26}\. [A-Z].{15,90}[a-zA-Z]\.$`, headline.String(), code)
+			require.NotRegexp(t, `[:={}]|[A-Z]{4}|\d{4}|saga|aggregate|parked`, headline.String(), code)
+		}
+	}
+}
+
+func TestHeadline_SurvivesTheMonitorsReport(t *testing.T) {
+	t.Parallel()
+	report, err := json.Marshal([]result{{Findings: []Finding{{Code: RelayStopped, Subject: "source booking", Severity: Error}}}})
+	require.NoError(t, err)
+	var published []result
+	require.NoError(t, json.Unmarshal(report, &published))
+	f := StatusOf(published[0].Findings[0]).Findings[0]
+	require.Equal(t, "Change capture stopped. The relay cannot read source booking.", f.Headline.String())
+	require.Equal(t, NeedsAction, f.Group)
+}
+
+// blocked returns the finding for a cause.
+func blocked(kind inspect.Kind, title string) Finding {
+	cause := inspect.Cause{Kind: kind, Headline: wording.Headline{Title: title}}
+	return Finding{Code: causeCodes[kind], Severity: Error, Impact: &Impact{Cause: cause}}.withHeadline()
+}
+
+func TestSections(t *testing.T) {
+	t.Parallel()
+	warning := Finding{Code: DatabaseVacuum, Severity: Warning}.withHeadline()
+	paused := blocked(inspect.Paused, "Paused")
+	failing := blocked(inspect.Failing, "API down")
+	misconfigured := blocked(inspect.Misconfigured, "Credentials rejected")
+	stopped := Finding{Code: SlotInactive, Severity: Error}.withHeadline()
+	require.Equal(t, []Section{
+		{NeedsAction, []Finding{stopped, misconfigured}},
+		{Retrying, []Finding{failing}},
+		{Paused, []Finding{paused}},
+		{Warnings, []Finding{warning}},
+	}, Sections([]Finding{stopped, paused, failing, misconfigured, warning}))
+}

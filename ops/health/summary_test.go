@@ -1,0 +1,107 @@
+package health
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/audit"
+	"github.com/ebbline/ebb/ops/inspect"
+)
+
+func TestSummary(t *testing.T) {
+	t.Parallel()
+	parked := blocked(inspect.Decision, "Refund blocked")
+	failing := blocked(inspect.Failing, "API down")
+	gap := Finding{Code: gapCode(cdc.RowsMissing), Severity: Error}.withHeadline()
+	warning := Finding{Code: DatabaseVacuum, Severity: Warning}.withHeadline()
+	down := []inspect.DestinationState{{Name: "fraud", Health: wording.Up}, {Name: "rooms", Health: wording.Down}}
+	incident := inspect.Backlog{
+		NeedsAction: inspect.Population{Aggregates: 30, Sources: []string{"booking"}},
+		Retrying:    inspect.Population{Aggregates: 1257, Sources: []string{"booking", "voucher"}},
+		AtStake:     []inspect.Total{{Currency: "EUR", Amount: "11615.00"}, {Currency: "GBP", Amount: "3748.50"}},
+	}
+	one := inspect.Population{Aggregates: 1, Sources: []string{"booking"}}
+	for name, test := range map[string]struct {
+		status       Status
+		tone         Tone
+		line, detail string
+	}{
+		"healthy":   {Status{}, Good, "Nothing needs action", "No problems found."},
+		"a warning": {Status{Findings: []Finding{warning}}, Warn, "Nothing needs action", "There is 1 warning."},
+		"an incident": {
+			Status{Findings: []Finding{parked, failing}, Destinations: down, Backlog: incident}, Bad,
+			"30 bookings need action, with 11,615.00 EUR and 3,748.50 GBP at stake",
+			"rooms is down. Another 1,257 orders are waiting and will continue on their own.",
+		},
+		"a gap during an incident": {
+			Status{Findings: []Finding{gap, parked, failing}, Destinations: down, Backlog: incident}, Bad,
+			"30 bookings need action, with 11,615.00 EUR and 3,748.50 GBP at stake",
+			"Events missing. rooms is down. Another 1,257 orders are waiting.",
+		},
+		"only a gap": {Status{Findings: []Finding{gap, gap}}, Bad, "Events missing", ""},
+		"only an outage": {
+			Status{Findings: []Finding{failing}, Destinations: down, Backlog: inspect.Backlog{Retrying: one}}, Warn,
+			"rooms is down", "1 booking is waiting and will continue on its own.",
+		},
+		"a call in doubt": {Status{Findings: []Finding{blocked(inspect.InDoubt, "Outcome unknown")}}, Warn, "Outcome unknown", ""},
+		"no known amount": {
+			Status{Findings: []Finding{parked}, Backlog: inspect.Backlog{NeedsAction: one, AtStake: []inspect.Total{{}}}}, Bad,
+			"1 booking needs action", "",
+		},
+		"some unknown amounts": {
+			Status{Findings: []Finding{parked}, Backlog: inspect.Backlog{
+				NeedsAction: incident.NeedsAction, AtStake: []inspect.Total{{Currency: "EUR", Amount: "5.00"}, {}},
+			}}, Bad, "30 bookings need action, with at least 5.00 EUR at stake", "",
+		},
+	} {
+		got := test.status.Summary()
+		require.Equal(t, test.tone, got.Tone, name)
+		require.Equal(t, test.line, got.Line(), name)
+		require.Equal(t, test.detail, got.Detail, name)
+	}
+}
+
+func TestAuditIndicator(t *testing.T) {
+	t.Parallel()
+	at := time.Date(2026, 3, 12, 14, 0, 0, 0, time.UTC)
+	audited := audit.Coverage{State: audit.Auditing, Through: at}
+	for _, test := range []struct {
+		coverage audit.Coverage
+		findings []Finding
+		want     Indicator
+	}{
+		{audited, nil, Indicator{Text: "All events accounted for", Tone: Good, AsOf: at}},
+		{audited, []Finding{{Code: gapCode(cdc.RowsMissing)}}, Indicator{Text: "Events may be missing", Tone: Bad}},
+		{audited, []Finding{{Code: SlotInactive, Severity: Error}}, Indicator{Text: "Earlier events accounted for", Tone: Warn, AsOf: at}},
+		{audit.Coverage{Through: at, ExpiredBefore: at}, nil, Indicator{Text: "Recent events accounted for", Tone: Warn, AsOf: at}},
+		{audit.Coverage{State: audit.Stalled, Through: at}, nil, Indicator{Text: "Audit stalled", Tone: Bad}},
+		{audit.Coverage{State: audit.Unauditable, Through: at}, nil, Indicator{Text: "Not audited", Tone: Neutral}},
+		{audit.Coverage{}, nil, Indicator{Text: "Not audited yet", Tone: Neutral}},
+	} {
+		require.Equal(t, test.want, auditIndicator(test.coverage, test.findings))
+	}
+}
+
+func TestCaptureIndicator(t *testing.T) {
+	t.Parallel()
+	current := &Stream{Reader: "Debezium", LagBytes: new(uint64(4096))}
+	for _, test := range []struct {
+		stream   *Stream
+		findings []Finding
+		want     string
+	}{
+		{current, nil, "Change capture up to date"},
+		{nil, nil, "Change capture not checked"},
+		{&Stream{LagBytes: current.LagBytes}, nil, "Change capture stopped"}, // a dead relay is a finding about its service
+		{&Stream{Reader: "Debezium", LagBytes: new(uint64(1 << 29))}, nil, "Change capture behind"},
+		{current, []Finding{{Code: KafkaUnreachable}}, "Change capture stopped"},
+		{current, []Finding{{Code: gapCode(cdc.RowsMissing)}}, "Change capture needs repair"},
+	} {
+		r := &round{results: []result{{Check: slotCheck, Stream: current}, {Check: slotCheck, Stream: test.stream}}}
+		require.Equal(t, test.want, r.captureIndicator(test.findings).Text)
+	}
+}
