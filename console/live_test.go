@@ -32,7 +32,7 @@ func TestPoll_FailsOnEveryPageWithoutDatabase(t *testing.T) {
 	for _, path := range []string{
 		"/", "/aggregates", "/aggregates/booking/1",
 		"/operations", "/operations/1", "/deadletters", "/deadletters/1", "/destinations", "/destinations/a",
-		"/api/status",
+		"/sources", "/api/status",
 	} {
 		got := b.poll(path)
 		require.Equal(t, http.StatusServiceUnavailable, got.status, path)

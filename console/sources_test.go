@@ -6,6 +6,8 @@ import (
 	"html"
 	"net/http/httptest"
 	"net/url"
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -15,10 +17,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/console/signin"
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -210,4 +214,39 @@ func TestCancel_ErasedStepIsUndoneManually(t *testing.T) {
 	done := b.act(manual)
 	require.Equal(t, 303, done.status, done.text)
 	require.Equal(t, []string{"booking/1 COMPENSATED erased unknown"}, b.rows("/aggregates"))
+}
+
+func TestSourcesPage(t *testing.T) {
+	t.Parallel()
+	b := withoutSources(t, keyring.Keyring{})
+	require.Contains(t, b.get("/sources").text, "No sources yet")
+
+	// The connection string of a source never appears, even if it does not work.
+	dsn := filepath.Join(t.TempDir(), "dsn")
+	require.NoError(t, os.WriteFile(dsn, []byte("postgres://u:hunter2@/db?host="+t.TempDir()), 0o600))
+	spec, err := sources.Parse("trip.yaml", []byte("aggregate: trip\noutbox: {table: public.trips, database: '${file:"+dsn+"}'}"))
+	require.NoError(t, err)
+	_, err = b.sagas.RegisterSource(t.Context(), spec)
+	require.NoError(t, err)
+	b.addSource("booking", guestFacts)
+	for _, source := range []string{"booking", "removed"} {
+		err := cdc.RecordGap(t.Context(), b.pool, cdc.Gap{Source: source, Cause: cdc.RecordsExpired, Reason: "offsets 3 to 9 expired"})
+		require.NoError(t, err)
+	}
+
+	page := b.get("/sources").text
+	require.NotContains(t, page, "hunter2")
+	unlisted, rest, _ := strings.Cut(page, `id="source-booking"`)
+	booking, trip, _ := strings.Cut(rest, `id="source-trip"`)
+	require.Contains(t, unlisted, "ebb recover --source removed")
+	for _, want := range []string{
+		"booking.events", "Events may be missing", "offsets 3 to 9 expired", "ebb recover --source booking",
+		`href="/destinations/to-booking"`, "customer: $.guest",
+	} {
+		require.Contains(t, booking, want)
+	}
+	for _, want := range []string{"public.trips", "Source unreachable", "Not audited yet"} {
+		require.Contains(t, trip, want)
+	}
+	require.NotContains(t, trip, "to-booking")
 }

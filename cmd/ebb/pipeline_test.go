@@ -147,7 +147,7 @@ func (p *pipeline) status(flags ...string) string {
 	p.t.Helper()
 	code, stdout, stderr := p.ebb(append([]string{"status"}, flags...)...)
 	want := exitFailed
-	if strings.HasPrefix(stdout, "no problems found") {
+	if strings.Contains(stdout, "No problems found") {
 		want = exitOK
 	}
 	require.Equal(p.t, want, code, stdout+stderr)
@@ -307,10 +307,11 @@ $`, p.mustRun("saga", "cancel", "1", "--dry-run"))
 		transient := regexp.MustCompile(`coverage\[\]\.(reason|until): string\n`)
 		golden(t, "status.shape", transient.ReplaceAllString(shape(parseJSONLines(t, text)...), ""))
 		text, _ = p.requireExit(exitFailed, "status")
-		require.Regexp(t,
-			`billing requires operator action \(since .*\): no route matches.*; 1 order waiting, 7.00 USD\n  next: ebb saga retry \S+ --destination billing --reason TEXT`, text)
-		require.Regexp(t, `\ndatabase +reachable\noutbox +slot `+p.slot+
-			` is active, .*\nkafka +\d+ unread records\nservices +1 of 1 ready\nsource order .*\ndestinations  billing .1 parked., inventory\nsagas +1 open, 2 finished since .*; oldest open order is 3, since `, text)
+		require.Regexp(t, `^1 order needs action, with 7.00 USD at stake\n\nNeeds action\n  .+\n    1 order, 7.00 USD at stake, for .*\n`+
+			`    .*no route matches.*\n    next: ebb saga retry \S+ --destination billing --reason TEXT`, text)
+		require.Regexp(t, `\nDestinations\n  billing +Up +1 needs action\n  inventory +Up\n\nSources\n  order .*\n`, text)
+		require.Regexp(t, `\nPipeline\n  Database reachable\n  Change capture up to date\n  Kafka reachable .*\n  1 of 1 service ready\n`+
+			`  Unfinished events: 1 \(the oldest, of order 3, for .*\n  Finished in the last .*: 2 `, text)
 		require.Contains(t, p.status("--brokers", unreachableAddr), "events are not reaching destinations: ")
 	})
 	t.Run("dead letters", func(t *testing.T) { p.testDeadLetters(t) })

@@ -172,7 +172,7 @@ func TestInit_ProjectRunsWithoutSample(t *testing.T) {
 	p.awaitSaga("booking", "new", "COMPLETED")
 	require.True(t, queryBool(t, p.db,
 		"SELECT to_regnamespace('orders') IS NULL AND NOT EXISTS (SELECT FROM ebb.events WHERE aggregate_id = 'old')"))
-	p.awaitStatus("no problems found")
+	p.awaitStatus("No problems found")
 	require.Regexp(t, `(?m)^2 +new +placed +create`, p.mustRun("source", "show", "booking"))
 	_, stderr = p.requireExit(exitUsage, "run", "demo")
 	require.Contains(t, stderr, "is not a source")
@@ -181,7 +181,7 @@ func TestInit_ProjectRunsWithoutSample(t *testing.T) {
 	require.NoError(t, os.WriteFile(broken, []byte("aggregate: broken\noutbox: {table: public.none}"), 0o600))
 	p.awaitStatus("broken.yaml")
 	require.NoError(t, os.Remove(broken))
-	p.awaitStatus("no problems found")
+	p.awaitStatus("No problems found")
 	p.checkUnsetVariables()
 	p.checkOwnerSQL()
 	p.checkOrdering()
@@ -198,7 +198,7 @@ func (p *projectTest) checkUnsetVariables() {
 		p.awaitStatus("${env:EBB_TEST_UNSET} is not set")
 		p.requireExit(exitFailed, "status")
 		require.NoError(p.t, os.Remove(filepath.Join(p.dir, path)))
-		p.awaitStatus("no problems found")
+		p.awaitStatus("No problems found")
 	}
 }
 

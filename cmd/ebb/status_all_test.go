@@ -31,7 +31,7 @@ func TestStatus_AgreesWithConsoleAndMetrics(t *testing.T) {
 	}
 	testkit.Eventually(t, func() (bool, string) {
 		out := p.status("--all")
-		return strings.HasPrefix(out, "no problems found") && strings.Contains(out, "the relay streams it"), out
+		return strings.Contains(out, "No problems found") && strings.Contains(out, "the relay streams it"), out
 	})
 	await(p.run.Ops+"/metrics", `ebb_slot_lag_bytes{subject="outbox"}`, true)
 

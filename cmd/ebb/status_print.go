@@ -30,19 +30,19 @@ func printStatus(w io.Writer, s health.Status) {
 		for _, f := range section.Findings {
 			lines = append(lines, findingLines(f, s.CheckedAt)...)
 		}
-		printSection(w, section.Group.Title(), lines)
+		printStatusSection(w, section.Group.Title(), lines)
 	}
 	if len(s.Pipeline) == 0 { // no check could run
 		return
 	}
-	printSection(w, "Destinations", destinationLines(s.Destinations))
-	printSection(w, "Sources", sourceLines(s.Sources, s.CheckedAt))
-	printSection(w, "Pipeline", pipelineLines(s))
-	printSection(w, "Checks", checkLines(s))
+	printStatusSection(w, "Destinations", destinationLines(s.Destinations))
+	printStatusSection(w, "Sources", sourceLines(s.Sources, s.CheckedAt))
+	printStatusSection(w, "Pipeline", pipelineLines(s))
+	printStatusSection(w, "Checks", checkLines(s))
 }
 
-// printSection prints indented lines under a title, unless there are none.
-func printSection(w io.Writer, title string, lines []string) {
+// printStatusSection prints indented lines under a title, unless there are none.
+func printStatusSection(w io.Writer, title string, lines []string) {
 	if len(lines) > 0 {
 		fmt.Fprintf(w, "\n%s\n", title)
 	}

@@ -57,7 +57,7 @@ func TestWatchStatus_ContinuesAfterErrorUntilInterrupted(t *testing.T) {
 			reads++
 			switch reads {
 			case 1:
-				return health.Status{Findings: []health.Finding{{Message: "billing is down"}}}, nil
+				return health.StatusOf(health.Finding{Message: "billing is down"}), nil
 			case 2:
 				return health.Status{}, errors.New("connection lost")
 			case 4:
@@ -70,7 +70,7 @@ func TestWatchStatus_ContinuesAfterErrorUntilInterrupted(t *testing.T) {
 		return out.String()
 	}
 	plain := watch(env{})
-	require.Regexp(t, "(?s)billing is down.*no problems found", plain)
+	require.Regexp(t, "(?s)billing is down.*No problems found", plain)
 	require.NotContains(t, plain, "\x1b")
 	require.Equal(t, 3, strings.Count(watch(env{live: true}), clearScreen))
 	require.Len(t, parseJSONLines(t, watch(env{json: true})), 2)

@@ -49,8 +49,8 @@ const backlogSQL = `WITH undecided AS MATERIALIZED (
 SELECT * FROM (SELECT count(*), array_agg(DISTINCT aggregate_type) FROM undecided) u,
 	(SELECT count(*), array_agg(DISTINCT aggregate_type) FROM retrying) r`
 
-// readBacklog counts the aggregates behind the causes of [Work.Blocked].
-func readBacklog(ctx context.Context, db pgsession.Database, blocked []Cause) (b Backlog, err error) {
+// ReadBacklog counts the aggregates behind the causes of [Work.Blocked].
+func ReadBacklog(ctx context.Context, db pgsession.Database, blocked []Cause) (b Backlog, err error) {
 	if !slices.ContainsFunc(blocked, func(c Cause) bool { return c.Aggregates > 0 }) {
 		return b, nil
 	}

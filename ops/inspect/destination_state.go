@@ -1,11 +1,6 @@
 package inspect
 
-import (
-	"fmt"
-	"strings"
-
-	"github.com/ebbline/ebb/internal/wording"
-)
+import "github.com/ebbline/ebb/internal/wording"
 
 // DestinationState is the health and backlog of a destination.
 type DestinationState struct {
@@ -17,21 +12,6 @@ type DestinationState struct {
 	// that require operator action.
 	Waiting int64 `json:"waiting,omitempty"`
 	Parked  int64 `json:"parked,omitempty"`
-}
-
-// Summary returns a destination's state and step counts as a short string.
-func (p DestinationState) Summary() string {
-	var words []string
-	if p.State != stateOK || p.Waiting+p.Parked == 0 {
-		words = append(words, p.State)
-	}
-	if p.Waiting > 0 {
-		words = append(words, fmt.Sprintf("%d waiting", p.Waiting))
-	}
-	if p.Parked > 0 {
-		words = append(words, fmt.Sprintf("%d parked", p.Parked))
-	}
-	return strings.Join(words, ", ")
 }
 
 // health returns what a cause says about its destination's API. Most causes say nothing, because an

@@ -79,7 +79,7 @@ func ReadWork(ctx context.Context, cfg StatusConfig) (w Work, err error) {
 	if first := slices.IndexFunc(w.Blocked, func(c Cause) bool { return c.Destination != "" || c.Kind == Decision }); first >= 0 {
 		slices.SortStableFunc(w.Blocked[first:], func(x, y Cause) int { return cmp.Compare(y.Aggregates, x.Aggregates) })
 	}
-	w.Backlog, err = readBacklog(ctx, cfg.Pool, w.Blocked)
+	w.Backlog, err = ReadBacklog(ctx, cfg.Pool, w.Blocked)
 	if err != nil {
 		return w, err
 	}

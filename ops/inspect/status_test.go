@@ -78,3 +78,31 @@ func TestStatus_ReportsCallsThatStayInDoubt(t *testing.T) {
 	exec("UPDATE ebb.steps SET response_kind = 'polled'")
 	require.Empty(t, inDoubt(), "a pending request may take days")
 }
+
+func TestReadBacklog_CountsEachAggregateOnce(t *testing.T) {
+	t.Parallel()
+	cfg := emptyStore(t)
+	addSaga := func(aggregateID string, version int, states map[string]string) {
+		t.Helper()
+		id := uuid.Must(uuid.NewV7())
+		_, err := cfg.Pool.Exec(t.Context(), `INSERT INTO ebb.sagas (id, event_type, kind, aggregate_type, aggregate_id, aggregate_version,
+			state, revision, lock_key, topic, partition, record_offset)
+			VALUES ($1, 'OrderChanged', 'change', 'order', $2, $3, 'RUNNING', 1, 1, 't', 0, 0)`, id, aggregateID, version)
+		require.NoError(t, err)
+		for destination, state := range states {
+			_, err := cfg.Pool.Exec(t.Context(), `INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, state, spec_version,
+				in_doubt, first_attempt_at) VALUES ($1, $2, 'do', 0, $3, 1, true, now() - interval '2 min')`, id, destination, state)
+			require.NoError(t, err)
+		}
+	}
+	addSaga("7", 1, map[string]string{"billing": "PARKED", "crm": "PARKED"})
+	addSaga("7", 2, map[string]string{"shipping": "CALLING"})
+	addSaga("8", 1, map[string]string{"billing": "CALLING", "shipping": "CALLING"})
+
+	backlog, err := inspect.ReadBacklog(t.Context(), cfg.Pool, []inspect.Cause{
+		{Kind: inspect.Failing, Destination: "shipping", Aggregates: 2}, {Kind: inspect.InDoubt, Destination: "billing", Aggregates: 1},
+	})
+	require.NoError(t, err)
+	require.Equal(t, "1 order", backlog.NeedsAction.String())
+	require.Equal(t, "1 order", backlog.Retrying.String())
+}

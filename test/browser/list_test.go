@@ -39,6 +39,10 @@ func TestConsole_FollowsCountToListAndAudit(t *testing.T) {
 	b.click("#filters button")
 	b.waitText(".empty", "No aggregates match")
 
+	b.click(`nav a[href="/sources"]`)
+	b.waitText("#source-booking", "Ebb's relay")
+	b.checkPage("sources")
+
 	b.click(`nav a[href="/audit"]`)
 	b.waitText("tbody tr", "maintenance")
 	b.checkPage("audit")

@@ -22,7 +22,7 @@ func TestDestination_PauseAndResume(t *testing.T) {
 	s.kill()
 	s.restart() // the pause is in the database
 	out, _ = s.run("status")
-	require.Regexp(t, `billing was paused at .* by .*: duplicate charges; 1 order waiting`, out)
+	require.Regexp(t, `(?s)^billing is paused\n.*1 order, .*duplicate charges`, out)
 	other := s.create()
 	s.until(func() (bool, string) { return s.states(other)["billing do"] == "READY", "billing is not due" })
 	require.Empty(t, s.calls("", simulator.Billing, ""))

@@ -151,7 +151,7 @@ func (s *stack) runSuggestedCommands(t *testing.T, order string) {
 		})
 		if done {
 			s.ebb.AwaitReady()
-			s.awaitStatus(0, `kafka +0 unread records`)
+			s.awaitStatus(0, `Kafka reachable \(0 unread records`)
 			return
 		}
 		if s.ebb.Running() {

@@ -40,7 +40,7 @@ fields: {key: ref, type: name, payload: body, time: at}`), 0o600))
 	}
 	exec(insert)
 	awaitRecords(1)
-	s.awaitStatus(1, `(?s)outbox +slot \w+ has no reader.*source booking +table public.events, slot \w+ is active, [^\n]* last event 20`)
+	s.awaitStatus(1, `(?s)Nothing is reading Ebb's own outbox.*table public.events, read by Ebb's relay, [^\n]* last event `)
 
 	exec("ALTER PUBLICATION " + s.ebb.Slot() + "_booking DROP TABLE public.events")
 	exec(insert)

@@ -191,7 +191,7 @@ func (s *sourceSuite) testRetry() {
 	id := s.completed()
 	s.undoFails.Store(int64(s.n))
 	s.cancelByEvent(id)
-	s.awaitStatus(exitFailed, `charge requires operator action.*12\.50 EUR`)
+	s.awaitStatus(exitFailed, `12\.50 EUR at stake.*\n +charge requires operator action`)
 	s.undoFails.Store(0)
 	s.exits(0, "saga", "retry", s.ref(id), "--reason", "fixed", "--yes")
 	s.until(func() (bool, string) { return strings.HasSuffix(s.ledger(id), "refund release"), s.ledger(id) })
@@ -226,7 +226,7 @@ func (s *sourceSuite) testReplay() {
 func (s *sourceSuite) testHealth() {
 	require.Regexp(s.t, s.reconciled, s.awaitExit(s.reconcileExit, "recover", "--dry-run"))
 	s.awaitExit(0, "status", "--all")
-	s.awaitStatus(0, "no problems found")
+	s.awaitStatus(0, "No problems found")
 	require.Contains(s.t, s.exits(0, "source", "list"), s.aggregate)
 	s.until(func() (bool, string) { return strings.Contains(s.metrics(), s.metric), "no metric " + s.metric })
 }

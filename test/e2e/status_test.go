@@ -29,7 +29,7 @@ func TestStatus_SeparateServices(t *testing.T) {
 	monitor := a.service("monitor")
 	replica := a.consumer(simulator.Billing)
 	a.await(a.create(), "CONFIRMED")
-	a.awaitStatus(0, `services +6 of 6 ready`)
+	a.awaitStatus(0, "6 of 6 services ready")
 
 	require.Zero(t, replica.Stop())
 	out, code := a.run("status")
@@ -42,9 +42,9 @@ func TestStatus_SeparateServices(t *testing.T) {
 		`(?s)ebb run compensator \([^)]+\) has died.*ebb run monitor \([^)]+\) has died.*ebb run relay \([^)]+\) is not responding`)
 	a.relay.Resume()
 	a.compensator.Restart()
-	a.awaitStatus(1, `services +4 of 5 ready`)
+	a.awaitStatus(1, "4 of 5 services ready")
 	out, _ = a.run("status", "--prune")
-	require.Regexp(t, "^no monitor is running.*\n  next: ebb run monitor\n\n", out)
+	require.Regexp(t, "^Service not running\n\nNeeds action\n.*\n +no monitor is running.*\n +next: ebb run monitor\n\n", out)
 
 	a.text("UPDATE ebb.database_identities SET timeline = timeline + 1 RETURNING ''")
 	a.awaitStatus(1, "the database does not match Kafka")
@@ -61,7 +61,7 @@ func TestStatus_StuckConsumers(t *testing.T) {
 		_, err := s.ebb.DB().Exec(t.Context(), sql)
 		require.NoError(t, err)
 	}
-	s.awaitStatus(0, "no problems found")
+	s.awaitStatus(0, "No problems found")
 	exec("ALTER TABLE ebb.offsets ADD CONSTRAINT broken CHECK (consumer_group <> 'ebb.billing') NOT VALID")
 	id := s.create()
 	s.awaitStatus(1, `ebb up .* is not ready: .*records for billing: .*"broken"`)
@@ -75,5 +75,5 @@ func TestStatus_StuckConsumers(t *testing.T) {
 	exec("ALTER TABLE ebb.offsets DROP CONSTRAINT broken")
 	resume(s.ebb)
 	s.await(id, "CONFIRMED")
-	s.awaitStatus(0, `kafka +0 unread records`)
+	s.awaitStatus(0, `Kafka reachable \(0 unread records`)
 }
