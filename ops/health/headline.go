@@ -145,12 +145,15 @@ func (f Finding) withHeadline() Finding {
 	return f
 }
 
-// Detail returns the text to show under the headline: the message, without the count that Impact holds.
+// Detail returns the particulars to show under the headline, or "" if the headline and Impact say it all.
 func (f Finding) Detail() string {
-	if f.Impact != nil {
-		return f.Impact.Cause.Why()
+	switch {
+	case f.Impact == nil || f.Code == DeadLetters:
+		return f.Message
+	case f.Headline.Error != "": // the reason would only add the rule that matched the API's error
+		return ""
 	}
-	return f.Message
+	return f.Impact.Cause.Reason
 }
 
 func (f Finding) group() Group {

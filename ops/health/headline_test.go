@@ -59,6 +59,17 @@ func blocked(kind inspect.Kind, title string) Finding {
 	return Finding{Code: causeCodes[kind], Severity: Error, Impact: &Impact{Cause: cause}}.withHeadline()
 }
 
+func TestDetail_AddsToTheHeadline(t *testing.T) {
+	t.Parallel()
+	require.Equal(t, "dial: refused", Finding{Code: KafkaUnreachable, Message: "dial: refused"}.Detail())
+	f := blocked(inspect.Decision, "Request invalid")
+	f.Message = "Request invalid. 2 bookings affected"
+	f.Impact.Cause.Reason = "no such key: price"
+	require.Equal(t, "no such key: price", f.Detail())
+	f.Headline.Error = "409 balance_insufficient"
+	require.Empty(t, f.Detail())
+}
+
 func TestSections(t *testing.T) {
 	t.Parallel()
 	warning := Finding{Code: DatabaseVacuum, Severity: Warning}.withHeadline()
