@@ -31,7 +31,7 @@ func (a *Aggregate) parkPaused(env Env) bool {
 				t.FirstAttempt = env.Now
 			}
 			if t.maxElapsedExceeded(env) && env.paused(t.Dest) {
-				t.park("in doubt, and retry.max_elapsed exceeded: destination is paused")
+				t.park(ReasonUnresolved, "in doubt, and retry.max_elapsed exceeded: destination is paused")
 				changed = true
 			}
 		}
@@ -94,8 +94,10 @@ func (a *Aggregate) createUndos(s *Saga) bool {
 		switch t.UndoMode {
 		case UndoNone:
 			u.finish(Skipped, "undo: none")
-		case UndoBroken, UndoErased:
-			u.park(t.UndoMode.parkReason())
+		case UndoBroken:
+			u.park(ReasonNoRequest, t.UndoMode.parkReason())
+		case UndoErased:
+			u.park(ReasonErased, t.UndoMode.parkReason())
 		}
 		changed = true
 	}

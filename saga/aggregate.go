@@ -148,9 +148,11 @@ type Step struct {
 	// parked, rejected or retried.
 	Resolution string
 	Reason     string
-	// Code classifies Reason. CodeArg is its argument, if the code has one.
+	// Code classifies Reason. CodeArg is the argument of ReasonRejected and ReasonHeld.
 	Code    ReasonCode
 	CodeArg string
+	// Failure describes the latest attempt of an unfinished or rejected step, if it failed.
+	Failure Failure
 	// Rules holds the rules of the pinned destination version.
 	Rules *Rules
 }

@@ -33,14 +33,14 @@ func (a *Aggregate) Claim(env Env, id ID, dest string, dir Direction, worker str
 		return 0, ErrNotClaimable
 	}
 	if t.resendWouldDuplicate(env) {
-		t.park("not resent, because the credential has changed since the call succeeded and there is no lookup")
+		t.park(ReasonCredentialChanged, "not resent, because the credential has changed since the call succeeded and there is no lookup")
 		a.advance(env)
 		return 0, ErrNotClaimable
 	}
 	t.trackCredential(env.Credential)
 	isLookup := t.NextIsLookup(env)
 	if !isLookup && t.keyExpired(env) {
-		t.park("in doubt, and the idempotency key has expired")
+		t.park(ReasonKeyExpired, "in doubt, and the idempotency key has expired")
 		a.advance(env)
 		return 0, ErrNotClaimable
 	}
@@ -157,8 +157,17 @@ func (a *Aggregate) findStep(id ID, dest string, dir Direction) (*Saga, *Step) {
 	return s, s.Step(dest, dir)
 }
 
-func (t *Step) park(reason string) {
+func (t *Step) park(code ReasonCode, reason string) {
 	t.State = Parked
 	t.Due = 0
-	t.setReason(reason)
+	t.setReasonFrom(Result{Code: code, Reason: reason})
+}
+
+// giveUp parks a step that has no attempts or time left.
+func (t *Step) giveUp(reason string) {
+	if t.InDoubt {
+		t.park(ReasonUnresolved, reason)
+		return
+	}
+	t.park(ReasonRetriesExhausted, reason)
 }

@@ -76,7 +76,7 @@ func (a *Aggregate) fence(env Env, s *Saga) {
 				t.State = Resolving
 				t.Due = max(t.Due, env.Now)
 			case t.State != Parked:
-				t.park("in doubt, and the request is not safe to resend")
+				t.park(ReasonUnsafeToResend, "in doubt, and the request is not safe to resend")
 			}
 		}
 	}

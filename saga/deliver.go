@@ -75,6 +75,7 @@ func (a *Aggregate) Deliver(env Env, id ID, dest string, dir Direction, r Result
 		return 0, ErrTooEarly
 	default:
 		t.release()
+		t.Failure = r.failure()
 		a.reject(env, s, t, r.Outcome, r.Reason)
 	}
 	return DeliveryApplied, nil

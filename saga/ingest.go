@@ -42,11 +42,10 @@ func (a *Aggregate) Ingest(env Env, ev Event, plan []Planned, dest string, expec
 		t.State = Waiting
 		t.ExpectBy = 0
 		if later := a.claimedAfter(s, t); later != nil {
-			t.park("superseded: a later event for the aggregate was sent first")
+			t.park(ReasonSuperseded, "superseded: a later event for the aggregate was sent first")
 			t.Superseded = true
 		} else if a.followsStrayCancel(s) {
-			t.park("the aggregate's cancel arrived before this create, and may have been meant for it")
-			t.Code = ReasonCanceledFirst
+			t.park(ReasonCanceledFirst, "the aggregate's cancel arrived before this create, and may have been meant for it")
 		}
 	}
 	a.advance(env)

@@ -46,7 +46,8 @@ func (a *Aggregate) Expire(env Env, id ID, dest string, dir Direction) error {
 	switch {
 	case t.State != Ready && t.State != Resolving:
 	case t.ExpiredLeases >= MaxExpiredLeases:
-		t.park(fmt.Sprintf("in doubt, and its worker died or froze %d times in a row; the call may be the cause", t.ExpiredLeases))
+		t.park(ReasonWorkerCrashed,
+			fmt.Sprintf("in doubt, and its worker died or froze %d times in a row; the call may be the cause", t.ExpiredLeases))
 	default:
 		t.Due = t.nextAttemptAt(env, 0).Add(t.crashJitter(env))
 	}
@@ -70,6 +71,9 @@ func (a *Aggregate) releaseClaim(env Env, s *Saga, t *Step, sent bool, reason st
 	if !wasLookup || !t.unmatched() {
 		t.setReason(reason)
 	}
+	if sent && !wasLookup {
+		t.Failure = Failure{Code: ReasonInterrupted}
+	}
 	if sent {
 		t.setInDoubt()
 	}
@@ -78,7 +82,7 @@ func (a *Aggregate) releaseClaim(env Env, s *Saga, t *Step, sent bool, reason st
 		t.State = Resolving
 		t.Due = env.Now
 	case t.InDoubt && !t.Rules.canResend(t.Dir):
-		t.park("in doubt, and the request is not safe to resend: " + reason)
+		t.park(ReasonUnsafeToResend, "in doubt, and the request is not safe to resend: "+reason)
 	case t.Dir == Do && s.State.BeingCompensated() && !t.InDoubt:
 		t.finish(Abandoned, "not sent: "+reason)
 	case t.Dir == Do && s.State.BeingCompensated():

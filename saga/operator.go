@@ -99,6 +99,7 @@ func (t *Step) restart(env Env) {
 	t.Due = env.Now
 	t.ExpiredLeases = 0
 	t.setReason("")
+	t.Failure = Failure{}
 }
 
 // ResolveHappened marks a step as succeeded after an operator has verified its effect at the
@@ -187,10 +188,10 @@ func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Directio
 		t.parkRepeat(reasonRepeatIgnored)
 		t.Superseded = true
 	case dir == Do && (t.Superseded || a.claimedAfter(s, t) != nil):
-		t.park("had no effect and is superseded by a later event")
+		t.park(ReasonSuperseded, "had no effect and is superseded by a later event")
 		t.Superseded = true
 	case dir == Undo && s.Step(dest, Do).UndoMode.parkReason() != "":
-		t.park("had no effect and has no request to send")
+		t.park(ReasonNoRequest, "had no effect and has no request to send")
 	case dir == Undo && needsNewKey:
 		t.parkRejected(ReasonRejected, "had no effect; a retry sends the undo of the latest destination file with a new key")
 	default:

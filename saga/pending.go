@@ -52,6 +52,19 @@ func (t *Step) compensatesOnTimeout() bool {
 // pendingDeadline returns when a pending step times out.
 func (t *Step) pendingDeadline() Instant { return t.FirstAttempt.Add(t.Rules.PendingTimeout) }
 
+// Deadline returns when a pending step of s times out or is parked, or zero if it has no limit.
+func (s *Saga) Deadline(t *Step) Instant {
+	switch {
+	case t.FirstAttempt == 0 || !t.Pending():
+		return 0
+	case s.TimeoutCompensates(t):
+		return t.pendingDeadline()
+	case t.timeout() == 0:
+		return 0
+	}
+	return t.FirstAttempt.Add(t.timeout())
+}
+
 // timeout returns how long after FirstAttempt the step parks, or zero if there is no limit.
 func (t *Step) timeout() time.Duration {
 	switch {
@@ -78,7 +91,7 @@ func (a *Aggregate) handlePending(env Env, s *Saga, t *Step, r Result) {
 		t.State = Resolving
 		t.Due = env.Now.Add(r.RetryAfter)
 	case t.maxElapsedExceeded(env):
-		t.park(stillPending(t.timeout(), r.Reason))
+		t.park(ReasonPendingTimeout, stillPending(t.timeout(), r.Reason))
 	default:
 		t.resolve(env, r)
 	}
@@ -88,7 +101,7 @@ func (a *Aggregate) handlePending(env Env, s *Saga, t *Step, r Result) {
 func (a *Aggregate) handleMissingCallback(env Env, s *Saga, t *Step) {
 	const reason = "no result was delivered"
 	if !t.compensatesOnTimeout() {
-		t.park(stillPending(t.timeout(), reason))
+		t.park(ReasonPendingTimeout, stillPending(t.timeout(), reason))
 		return
 	}
 	a.handlePending(env, s, t, Result{Outcome: OutcomePending, Reason: reason, Abort: t.Abort})
@@ -101,14 +114,13 @@ func (a *Aggregate) timeOut(env Env, s *Saga, t *Step, r Result) {
 	unconfirmed := t.Response.Kind == Awaited // a broken webhook looks the same
 	switch {
 	case slices.ContainsFunc(a.scopeOf(s), (*Saga).pastPivot):
-		t.park(reason + " (saga is past its pivot)")
+		t.park(ReasonPendingTimeout, reason+" (saga is past its pivot)")
 	case t.ParkRejection || s.State == Completed:
-		t.park(reason)
+		t.park(ReasonPendingTimeout, reason)
 	case unconfirmed && s.mayHaveResent(t):
-		t.park(reason + " (a restore may have lost it)")
+		t.park(ReasonPendingTimeout, reason+" (a restore may have lost it)")
 	case unconfirmed && env.isOnHold(t):
-		t.park(reason + " (held by compensation_hold)")
-		t.Code = ReasonHeld
+		t.park(ReasonHeld, reason+" (held by compensation_hold)")
 		t.CodeArg = reason
 	default:
 		cause := &Step{}

@@ -1,7 +1,7 @@
 package saga
 
-// ReasonCode classifies a step's Reason. Logic depends on the code, never on the text, which is for
-// operators and may change. Reasons that nothing depends on have the empty code.
+// ReasonCode classifies a step's Reason or its Failure. Logic and headlines depend on the code, never on the
+// text, which is a detail for operators and may change.
 //
 // The values are stored in the database and in journal checkpoints. Step events have no code field
 // because [PublishedStep.Redo] carries ReasonUndoneByRedo, and the other codes of a terminal
@@ -29,6 +29,32 @@ const (
 	ReasonMissingResponse ReasonCode = "missing_response"
 	// ReasonEffectRemains marks a skipped step; see [Step.EffectRemains].
 	ReasonEffectRemains ReasonCode = "effect_remains"
+	// ReasonUnsafeToResend marks a step that is parked in doubt because its destination is not idempotent.
+	ReasonUnsafeToResend ReasonCode = "unsafe_to_resend"
+	// ReasonKeyExpired marks a step that is parked in doubt because the destination has forgotten its key.
+	ReasonKeyExpired ReasonCode = "key_expired"
+	// ReasonCredentialChanged marks a parked resend that the destination would not recognize.
+	ReasonCredentialChanged ReasonCode = "credential_changed"
+	// ReasonUnresolved marks a step that is parked in doubt after its resends or lookups.
+	ReasonUnresolved ReasonCode = "unresolved"
+	// ReasonRetriesExhausted marks a step that had no effect and has no attempts or time left.
+	ReasonRetriesExhausted ReasonCode = "retries_exhausted"
+	// ReasonPendingTimeout marks a step that is parked because its result did not arrive in time.
+	ReasonPendingTimeout ReasonCode = "pending_timeout"
+	// ReasonWorkerCrashed marks a step that is parked after MaxExpiredLeases.
+	ReasonWorkerCrashed ReasonCode = "worker_crashed"
+	// ReasonHistoryLost marks a parked step that may have been sent in a period which a restore has lost.
+	ReasonHistoryLost ReasonCode = "history_lost"
+	// ReasonSuperseded marks a step that is parked because a later event was sent first.
+	ReasonSuperseded ReasonCode = "superseded"
+	// ReasonNoRequest marks a parked step that has no request to send.
+	ReasonNoRequest ReasonCode = "no_request"
+	// ReasonErased marks a parked undo whose request was erased.
+	ReasonErased ReasonCode = "erased"
+)
+
+// Codes of a [Result].
+const (
 	// ReasonUnreadableEvent means that the step's event could not be decoded.
 	ReasonUnreadableEvent ReasonCode = "unreadable_event"
 	// ReasonEventTooLarge means that the step's event exceeds a size limit, so a retry cannot help.
@@ -41,7 +67,53 @@ const (
 	ReasonHTTPStatus ReasonCode = "http_status"
 	// ReasonInvalidEnv means that an environment variable is unset or invalid. CodeArg is its name.
 	ReasonInvalidEnv ReasonCode = "invalid_env"
+	// ReasonMisconfigured covers the other errors in an address, a certificate or a destination file.
+	ReasonMisconfigured ReasonCode = "misconfigured"
+	// ReasonUnreachable means that no connection could be made.
+	ReasonUnreachable ReasonCode = "unreachable"
+	// ReasonTimeout means that the destination did not respond in time.
+	ReasonTimeout ReasonCode = "timeout"
+	// ReasonConnectionClosed means that the connection ended before the response did.
+	ReasonConnectionClosed ReasonCode = "connection_closed"
+	// ReasonBadResponse means that the response was malformed or too large.
+	ReasonBadResponse ReasonCode = "bad_response"
+	// ReasonInterrupted means that the worker stopped during the attempt.
+	ReasonInterrupted ReasonCode = "interrupted"
+	// ReasonRenderFailed means that the request could not be built. CodeArg is its field, such as
+	// "body.amount", if that is known.
+	ReasonRenderFailed ReasonCode = "render_failed"
+	// ReasonNoRoute means that no route of the destination file matches the event.
+	ReasonNoRoute ReasonCode = "no_route"
+	// ReasonHandlerError means that a Go handler returned an error. CodeArg is its name, if it has one.
+	ReasonHandlerError ReasonCode = "handler_error"
 )
+
+// ReasonCodes lists the codes that a step can have while it is unfinished.
+var ReasonCodes = []ReasonCode{
+	ReasonRejected, ReasonHeld, ReasonRejectedResend, ReasonCanceledFirst, ReasonRepeated, ReasonMissingResponse, ReasonUnsafeToResend,
+	ReasonKeyExpired, ReasonCredentialChanged, ReasonUnresolved, ReasonRetriesExhausted, ReasonPendingTimeout, ReasonWorkerCrashed,
+	ReasonHistoryLost, ReasonSuperseded, ReasonNoRequest, ReasonErased, ReasonUnreadableEvent, ReasonEventTooLarge, ReasonUnauthorized,
+	ReasonUnmatched, ReasonHTTPStatus, ReasonInvalidEnv, ReasonMisconfigured, ReasonUnreachable, ReasonTimeout, ReasonConnectionClosed,
+	ReasonBadResponse, ReasonInterrupted, ReasonRenderFailed, ReasonNoRoute, ReasonHandlerError,
+}
+
+// Failure is what an attempt got instead of a success. It outlasts the step's Code, which says what Ebb did
+// about it. No transition depends on it.
+type Failure struct {
+	Code ReasonCode
+	// Status is the HTTP status of a complete response, or zero.
+	Status int
+	// Name is the API's own error if there is a Status, and otherwise the argument of Code.
+	Name string
+}
+
+// failure returns the zero Failure for a request that the destination has accepted.
+func (r Result) failure() Failure {
+	if r.Outcome == OutcomePending {
+		return Failure{}
+	}
+	return Failure{Code: r.Code, Status: r.Status, Name: r.CodeArg}
+}
 
 // setReason sets a reason that has no code, and clears the previous code.
 func (t *Step) setReason(text string) { t.setReasonFrom(Result{Reason: text}) }
@@ -49,7 +121,7 @@ func (t *Step) setReason(text string) { t.setReasonFrom(Result{Reason: text}) }
 func (t *Step) setReasonFrom(r Result) {
 	t.Reason = r.Reason
 	t.Code = r.Code
-	t.CodeArg = r.CodeArg
+	t.CodeArg = ""
 }
 
 func (t *Step) markUndoneByRedo() {

@@ -36,9 +36,11 @@ func (c Outcome) String() string { return name(outcomeNames[:], int(c)) }
 type Result struct {
 	Outcome Outcome
 	Reason  string
-	// Code classifies Reason. CodeArg is its argument, if the code has one.
+	// Code classifies Reason. CodeArg is its argument, if the code has one, or the API's own error.
 	Code    ReasonCode
 	CodeArg string
+	// Status is the HTTP status of a complete response, or zero.
+	Status int
 	// RetryAfter is the delay requested by the destination, or zero. It is not validated here.
 	RetryAfter time.Duration
 	// UndoMode specifies how to undo a successful do step (G6).
@@ -146,6 +148,7 @@ func (t *Step) finish(st StepState, outcome string) {
 	t.State = st
 	t.Resolution = outcome
 	t.setReason("")
+	t.Failure = Failure{}
 	t.release()
 	t.InDoubt = false
 	t.Superseded = false
@@ -163,6 +166,7 @@ func (t *Step) finish(st StepState, outcome string) {
 func (a *Aggregate) handleCallFailure(env Env, s *Saga, t *Step, r Result) {
 	t.release()
 	t.setReasonFrom(r)
+	t.Failure = r.failure()
 	// An unmatched repeat is in doubt already. It does not set ResendInDoubt, because it may yet
 	// prove to be the rejection of a resend.
 	addsDoubt := r.Outcome == OutcomeUnknown || r.Outcome == OutcomePending || r.Outcome == OutcomeUnmatched && !t.InDoubt
@@ -222,6 +226,9 @@ func (a *Aggregate) handleLookupResult(env Env, s *Saga, t *Step, r Result) {
 	if !t.unmatched() || r.Outcome == OutcomePending {
 		t.setReasonFrom(r)
 	}
+	if t.Pending() || r.Outcome == OutcomePending || r.Outcome == OutcomeRejected { // other lookups leave the cause of the doubt
+		t.Failure = r.failure()
+	}
 	consistent := env.Now >= t.consistentAt()
 	switch {
 	case r.Outcome == OutcomePending && !t.Pending():
@@ -234,7 +241,7 @@ func (a *Aggregate) handleLookupResult(env Env, s *Saga, t *Step, r Result) {
 	case r.Outcome == OutcomeParked && t.unmatched():
 		t.parkUnmatched(r.Reason)
 	case r.Outcome == OutcomeParked:
-		t.park("in doubt, and the result cannot be queried: " + r.Reason)
+		t.park(ReasonUnresolved, "in doubt, and the result cannot be queried: "+r.Reason)
 	case t.Pending() && r.Outcome == OutcomeRejected && !a.trustsRejection(env, s, t):
 		t.Response = StoredResponse{}
 		a.handleRejectedResend(env, t, r)
@@ -258,12 +265,12 @@ func (t *Step) handleInconclusiveLookup(env Env, s *Saga, r Result) {
 	case t.unmatched() && (r.Unmatched || caughtUp && r.Outcome == OutcomeNotFound || t.maxElapsedExceeded(env)):
 		t.parkUnmatched("the lookup is inconclusive")
 	case t.maxElapsedExceeded(env):
-		t.park("in doubt, and the lookup is inconclusive: " + r.Reason)
+		t.park(ReasonUnresolved, "in doubt, and the lookup is inconclusive: "+r.Reason)
 	case r.Outcome == OutcomeNotFound && r.InDoubt && mayResend:
 		t.State = Ready
 		t.Due = t.nextAttemptAt(env, r.RetryAfter)
 	case caughtUp && !s.needsResult(t):
-		t.park("in doubt, and the lookup is inconclusive: " + r.Reason)
+		t.park(ReasonUnresolved, "in doubt, and the lookup is inconclusive: "+r.Reason)
 	default:
 		t.resolve(env, r)
 		if r.Outcome == OutcomeNotFound || r.Outcome == OutcomeRejected {
@@ -306,7 +313,7 @@ func (a *Aggregate) handleNotFound(env Env, s *Saga, t *Step) {
 	case !t.exhausted():
 		a.scheduleRetry(env, s, t, 0)
 	case t.Dir == Undo:
-		t.park(t.exhaustedReason("not found at the destination"))
+		t.giveUp(t.exhaustedReason("not found at the destination"))
 	default:
 		a.reject(env, s, t, OutcomeRetry, t.exhaustedReason("not found at the destination"))
 	}
@@ -327,8 +334,7 @@ func (a *Aggregate) parkOrAbandon(s *Saga, t *Step, r Result) {
 		t.finish(Abandoned, r.Reason)
 		return
 	}
-	t.park(r.Reason)
-	t.setReasonFrom(r)
+	t.park(r.Code, r.Reason)
 }
 
 // handleRejectedResend handles a rejection that leaves an earlier attempt in doubt, and reports
@@ -348,8 +354,7 @@ func (a *Aggregate) handleRejectedResend(env Env, t *Step, r Result) bool {
 
 // parkRejectedResend parks a step whose latest attempt was rejected, and leaves it in doubt.
 func (t *Step) parkRejectedResend(reason string) {
-	t.park("rejected, but an earlier attempt is in doubt: " + reason)
-	t.Code = ReasonRejectedResend
+	t.park(ReasonRejectedResend, "rejected, but an earlier attempt is in doubt: "+reason)
 	t.Response = StoredResponse{}
 }
 
@@ -364,13 +369,13 @@ func (a *Aggregate) handleNotProcessed(env Env, s *Saga, t *Step, r Result) {
 	case t.InDoubt && !t.Rules.canResend(t.Dir): // a reclassified response says nothing about other attempts
 		a.handleUnknown(env, s, t, r)
 	case r.Outcome == OutcomeMisconfigured && r.Healthy:
-		a.parkOrAbandon(s, t, Result{Reason: "misconfigured, although other sagas succeed: " + r.Reason})
+		a.parkOrAbandon(s, t, Result{Code: ReasonMisconfigured, Reason: "misconfigured, although other sagas succeed: " + r.Reason})
 	case t.Dir == Do && s.State.BeingCompensated() && !t.InDoubt:
 		t.finish(Abandoned, "not processed: "+r.Reason)
 	default:
 		t.Outage = true
 		if t.maxElapsedExceeded(env) {
-			t.park("retry.max_elapsed exceeded: " + r.Reason)
+			t.giveUp("retry.max_elapsed exceeded: " + r.Reason)
 			return
 		}
 		a.scheduleRetry(env, s, t, r.RetryAfter)
@@ -384,9 +389,9 @@ func (a *Aggregate) handleUnknown(env Env, s *Saga, t *Step, r Result) {
 	case t.mustLookUp(env):
 		t.resolve(env, r)
 	case !t.Rules.canResend(t.Dir):
-		t.park("in doubt, and the request is not safe to resend: " + r.Reason)
+		t.park(ReasonUnsafeToResend, "in doubt, and the request is not safe to resend: "+r.Reason)
 	case t.maxElapsedExceeded(env):
-		t.park("retry.max_elapsed exceeded: " + r.Reason)
+		t.giveUp("retry.max_elapsed exceeded: " + r.Reason)
 	case r.Outage, t.exhausted() && !r.Healthy && s.needsResult(t):
 		t.Attempt--
 		t.Outage = true
@@ -396,7 +401,7 @@ func (a *Aggregate) handleUnknown(env Env, s *Saga, t *Step, r Result) {
 	case t.Rules.HasLookup(t.Dir):
 		t.resolve(env, r)
 	default:
-		t.park(t.exhaustedReason(r.Reason))
+		t.giveUp(t.exhaustedReason(r.Reason))
 	}
 }
 

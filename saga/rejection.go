@@ -26,15 +26,16 @@ func (a *Aggregate) reject(env Env, s *Saga, t *Step, c Outcome, reason string) 
 
 // finishRejected makes the rejection of a do step final.
 func (a *Aggregate) finishRejected(s *Saga, t *Step, c Outcome, reason string) {
+	failure := t.Failure
 	t.finish(Rejected, "rejected")
+	t.Failure = failure
 	t.setReason(reason)
 	a.emitStep(StepFailed, s, t, c)
 }
 
 // parkRejected parks a step whose request is known to have been rejected.
 func (t *Step) parkRejected(code ReasonCode, reason string) {
-	t.park(reason)
-	t.Code = code
+	t.park(code, reason)
 	t.Response = StoredResponse{}
 }
 

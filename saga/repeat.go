@@ -107,8 +107,7 @@ func (s *Saga) parkRecreate(reason string) {
 }
 
 func (t *Step) parkRepeat(reason string) {
-	t.park(reason)
-	t.Code = ReasonRepeated
+	t.park(ReasonRepeated, reason)
 	t.Resolution = ""
 	t.Superseded = false
 	t.ExpectBy = 0

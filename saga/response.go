@@ -46,8 +46,7 @@ func (t *Step) unmatched() bool { return t.Code == ReasonUnmatched }
 // parkUnmatched parks an unmatched step after its lookup. The reason still describes the response,
 // which needs a rule.
 func (t *Step) parkUnmatched(lookupResult string) {
-	t.park(t.Reason + "; " + lookupResult)
-	t.Code = ReasonUnmatched
+	t.park(ReasonUnmatched, t.Reason+"; "+lookupResult)
 }
 
 // resolvable reports whether the outcome of the step can be determined without an operator.
@@ -82,8 +81,7 @@ func (t *Step) handleUnmatched(env Env, r Result) {
 		t.resolve(env, r)
 		return
 	}
-	t.park(r.Reason)
-	t.setReasonFrom(r)
+	t.park(r.Code, r.Reason)
 }
 
 // ErrNoResponse is returned by Reclassify if the step has not stopped at the given response.

@@ -31,6 +31,8 @@ type PublishedStep struct {
 	Seq      int64
 	UndoMode UndoMode
 	Reason   string
+	// Failure applies to rejected steps.
+	Failure Failure
 	// Since is the step's Since at publication. It distinguishes results before and after Again or
 	// Redo.
 	Since int64
@@ -152,7 +154,7 @@ func (s *Saga) stopPivots(env Env) {
 			t.State = Resolving
 			t.Due = max(t.Due, env.Now)
 		default:
-			t.park("in doubt after a restore, and a cancel depends on the result")
+			t.park(ReasonHistoryLost, "in doubt after a restore, and a cancel depends on the result")
 		}
 	}
 }
@@ -203,6 +205,7 @@ func (a *Aggregate) restoreStep(env Env, p PublishedStep) *Step {
 	case p.Kind == StepFailed && !t.State.Terminal():
 		t.finish(Rejected, "rejected")
 		t.setReason(p.Reason)
+		t.Failure = p.Failure
 		return t
 	case p.Kind == StepSucceeded:
 		a.restoreSuccess(s, t, p)
@@ -355,7 +358,7 @@ func (s *Saga) markInDoubt(env Env, lost LostPeriod) {
 		switch {
 		case t.State == Parked && !t.Rules.resolvable(t.Dir) && !wasInDoubt:
 			// The old reason implies that the step had no effect and can be retried.
-			t.park(reasonHistoryLost)
+			t.park(ReasonHistoryLost, reasonHistoryLost)
 		case t.State == Expected || t.State == Resolving || t.State == Parked:
 		case t.Pending():
 			t.release()
@@ -370,7 +373,7 @@ func (s *Saga) markInDoubt(env Env, lost LostPeriod) {
 			t.Due = max(t.Due, env.Now)
 		default:
 			t.release()
-			t.park(reasonHistoryLost)
+			t.park(ReasonHistoryLost, reasonHistoryLost)
 		}
 	}
 }
@@ -400,6 +403,6 @@ func (t *Step) resume(env Env) {
 	case t.Rules.HasLookup(t.Dir):
 		t.State = Resolving
 	default:
-		t.park(reasonHistoryLost)
+		t.park(ReasonHistoryLost, reasonHistoryLost)
 	}
 }

@@ -63,7 +63,7 @@ var topLevelKeys = []string{
 	"routes", "otherwise", "idempotent", "timeout", "concurrency", "rate_limit", "breaker", "retry",
 	"on_rejected",
 	"result", "poll", "callback", "pending_timeout", "on_timeout", "abort", "lookup", "redact",
-	"pivot", "compensation_hold", "renamed_from", "distinct_from",
+	"pivot", "compensation_hold", "renamed_from", "distinct_from", "labels",
 	"handler", "input", "find",
 	"tls", "proxy",
 }
@@ -72,6 +72,7 @@ func (p *fileParser) document(root *yamlfile.Node) {
 	p.Fields(root, "", topLevelKeys...)
 	p.identity(root)
 	p.renames(root)
+	p.labels(root.Get("labels"))
 	if root.Get("handler") != nil {
 		p.handler(root)
 		return

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/consumers/expr"
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/internal/yamlfile"
 	"github.com/ebbline/ebb/saga"
 )
@@ -51,6 +52,8 @@ type Spec struct {
 	Otherwise saga.Outcome
 	// Redact lists the fields that are encrypted at rest and masked for display.
 	Redact Redact
+	// Labels are the words with which headlines describe the calls. They affect nothing else.
+	Labels wording.Labels
 	// Rules govern step transitions. Rules.After lists the destinations under "after", followed by
 	// those referenced in conditions and placeholders.
 	Rules saga.Rules

@@ -134,23 +134,23 @@ func (h *HTTP) Calls() worker.Destination {
 func (h *HTTP) Prepare(ctx context.Context, c sagastore.Claimed, responses map[string]sagastore.Response) sagastore.Prepared {
 	s, err := h.version(ctx, c.SpecVersion)
 	if err != nil {
-		return sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: err.Error()}
+		return sagastore.Prepared{Outcome: saga.OutcomeParked, Code: saga.ReasonMisconfigured, Reason: err.Error()}
 	}
 	r := render.Do(s, Input(c, responses))
 	if r.Outcome != 0 {
-		return sagastore.Prepared{Outcome: r.Outcome, Reason: r.Reason, Code: r.Code}
+		return sagastore.Prepared{Outcome: r.Outcome, Reason: r.Reason, Code: r.Code, CodeArg: r.CodeArg}
 	}
 	redactor := h.redactor(s)
 	content, err := h.encodeRequest(r.Request, redactor, c, saga.Do)
 	if err != nil {
-		return sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "failed to encode request: " + err.Error()}
+		return sagastore.Prepared{Outcome: saga.OutcomeParked, Code: saga.ReasonRenderFailed, Reason: "failed to encode request: " + err.Error()}
 	}
 	out := sagastore.Prepared{Content: content, Rendered: renderedRequest(r.Request), Route: r.Request.Route}
 	if s.Rules.UndoByKey {
 		var reason string
 		_, out.Undo, reason = h.undo(ctx, s, c, r.Request, render.Response{}, redactor)
 		if out.Undo == nil {
-			return sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "undo.by_key: " + reason}
+			return sagastore.Prepared{Outcome: saga.OutcomeParked, Code: saga.ReasonRenderFailed, CodeArg: "undo", Reason: "undo.by_key: " + reason}
 		}
 	}
 	return out
@@ -236,7 +236,7 @@ func (h *HTTP) Attempt(ctx context.Context, c sagastore.Claimed) sagastore.Attem
 	}
 	switch {
 	case t.pinned == nil:
-		return sagastore.AttemptResult{Result: saga.Result{Outcome: saga.OutcomeParked, Reason: "the destination file has no such call"}}
+		return unsendable(saga.OutcomeParked, "the destination file has no such call")
 	case c.Aborting && t.abort().Mode() == saga.AbortDue:
 		return h.sendAbort(ctx, t)
 	case c.Polling():
@@ -255,7 +255,7 @@ func (h *HTTP) Attempt(ctx context.Context, c sagastore.Claimed) sagastore.Attem
 // load.
 func specErrorResult(err error) sagastore.AttemptResult {
 	if _, unreadable := errors.AsType[*yamlfile.Problems](err); unreadable {
-		return sagastore.AttemptResult{Result: saga.Result{Outcome: saga.OutcomeParked, Reason: err.Error()}}
+		return unsendable(saga.OutcomeParked, err.Error())
 	}
 	return sagastore.AttemptResult{Released: true}
 }
@@ -264,11 +264,15 @@ func specErrorResult(err error) sagastore.AttemptResult {
 // missing encryption key is treated as a configuration error.
 func requestErrorResult(err error) sagastore.AttemptResult {
 	if _, missing := errors.AsType[*keyring.KeyError](err); missing {
-		return sagastore.AttemptResult{
-			Result: saga.Result{Outcome: saga.OutcomeMisconfigured, Reason: "failed to decrypt stored request: " + err.Error()}, Fault: true,
-		}
+		return unsendable(saga.OutcomeMisconfigured, "failed to decrypt stored request: "+err.Error())
 	}
-	return sagastore.AttemptResult{Result: saga.Result{Outcome: saga.OutcomeParked, Reason: "failed to decode stored request: " + err.Error()}}
+	return unsendable(saga.OutcomeParked, "failed to decode stored request: "+err.Error())
+}
+
+// unsendable returns the result of an attempt that the configuration prevents.
+func unsendable(outcome saga.Outcome, reason string) sagastore.AttemptResult {
+	result := saga.Result{Outcome: outcome, Code: saga.ReasonMisconfigured, Reason: reason}
+	return sagastore.AttemptResult{Result: result, Fault: outcome == saga.OutcomeMisconfigured}
 }
 
 // result converts the exchange of a request into the result to store.

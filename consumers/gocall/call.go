@@ -10,6 +10,7 @@ import (
 	"runtime/debug"
 	"time"
 
+	"github.com/ebbline/ebb/internal/apierror"
 	"github.com/ebbline/ebb/saga"
 )
 
@@ -96,7 +97,23 @@ func outcome(outcome saga.Outcome, reason string) Result {
 }
 
 // Park returns the result of a call that cannot be made without operator action.
-func Park(reason string) Result { return outcome(saga.OutcomeParked, reason) }
+func Park(reason string) Result { return failure(saga.OutcomeParked, saga.ReasonMisconfigured, reason) }
+
+func failure(result saga.Outcome, code saga.ReasonCode, reason string) Result {
+	r := outcome(result, reason)
+	r.Code = code
+	return r
+}
+
+// handlerError returns the result for an error that a handler returned. The error of a sensitive call stays
+// unnamed, because its message cannot be masked.
+func handlerError(result saga.Outcome, call Call, err error) Result {
+	r := failure(result, saga.ReasonHandlerError, call.describe(err))
+	if !call.Sensitive {
+		r.CodeArg = apierror.InMessage(r.Reason)
+	}
+	return r
+}
 
 // Locker tracks running calls across processes. See [Locks].
 type Locker interface {
@@ -177,7 +194,7 @@ func (c *Caller) invoke(ctx context.Context, f Func, call Call, release func()) 
 	go func() {
 		defer c.Hung.watch(call.Timeout)()
 		ctx, cancel := context.WithTimeout(ctx, call.Timeout)
-		r := outcome(saga.OutcomeUnknown, "handler called runtime.Goexit")
+		r := failure(saga.OutcomeUnknown, saga.ReasonHandlerError, "handler called runtime.Goexit")
 		defer func() {
 			if p := recover(); p != nil {
 				r.Reason = "panic: " + call.describe(p)
@@ -198,7 +215,7 @@ func (c *Caller) invoke(ctx context.Context, f Func, call Call, release func()) 
 	case <-ctx.Done():
 	case <-c.Abandon:
 	}
-	return outcome(saga.OutcomeUnknown, "handler did not return in time")
+	return failure(saga.OutcomeUnknown, saga.ReasonTimeout, "handler did not return in time")
 }
 
 func classify(ctx context.Context, call Call, err error) Result {
@@ -210,13 +227,13 @@ func classify(ctx context.Context, call Call, err error) Result {
 	case classified && known.Outcome == saga.OutcomeSucceeded: // only the output is unusable
 	case ctx.Err() != nil, errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		// An interrupted call cannot know its outcome, however the handler has wrapped the error.
-		return outcome(saga.OutcomeUnknown, "timed out or canceled: "+call.describe(err))
+		return failure(saga.OutcomeUnknown, saga.ReasonTimeout, "timed out or canceled: "+call.describe(err))
 	case !classified:
-		r := outcome(saga.OutcomeUnknown, call.describe(err))
+		r := handlerError(saga.OutcomeUnknown, call, err)
 		r.Fault = true
 		return r
 	}
-	r := outcome(known.Outcome, call.describe(err))
+	r := handlerError(known.Outcome, call, err)
 	r.RetryAfter = known.RetryAfter
 	return r
 }

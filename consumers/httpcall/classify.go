@@ -30,6 +30,9 @@ func resultOf(a Attempt, x Exchange) saga.Result {
 	}
 	if x.Err != nil && r.Outcome != saga.OutcomeSucceeded {
 		r.Reason = x.Err.Error()
+		if failure != nil && r.Code == "" {
+			r.Code = failure.code()
+		}
 		if unresolved, ok := errors.AsType[*config.ResolveError](x.Err); ok && unresolved.EnvVar() != "" {
 			r.Code = saga.ReasonInvalidEnv
 			r.CodeArg = unresolved.EnvVar()

@@ -8,6 +8,8 @@ import (
 	"net"
 	"reflect"
 	"slices"
+
+	"github.com/ebbline/ebb/saga"
 )
 
 // Kind identifies the stage at which an attempt failed. Its value appears in the error message.
@@ -64,6 +66,24 @@ func (e *Error) Error() string {
 // isConfigError reports whether e is a configuration error.
 func (e *Error) isConfigError() bool {
 	return slices.Contains([]Kind{KindSetup, KindUntrusted, KindAddress, KindClientCert, KindProxyDenied}, e.Kind)
+}
+
+// code classifies e for a step's failure.
+func (e *Error) code() saga.ReasonCode {
+	if e.isConfigError() {
+		return saga.ReasonMisconfigured
+	}
+	switch e.Kind {
+	case KindTimeout:
+		return saga.ReasonTimeout
+	case KindConnClosed:
+		return saga.ReasonConnectionClosed
+	case KindTooLarge, KindMalformed:
+		return saga.ReasonBadResponse
+	case KindDeadline, KindRotated, KindCanceled:
+		return saga.ReasonInterrupted
+	}
+	return saga.ReasonUnreachable
 }
 
 // Unwrap returns the underlying context or resolve error. Network and net/http errors are not

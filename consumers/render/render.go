@@ -67,11 +67,19 @@ type Rendered struct {
 	Outcome saga.Outcome
 	// Reason explains Outcome. It never contains event or response values.
 	Reason string
-	// Code classifies Reason. It is usually empty.
-	Code saga.ReasonCode
+	// Code classifies Reason, and CodeArg is its argument.
+	Code    saga.ReasonCode
+	CodeArg string
 }
 
-func parked(reason string) Rendered { return Rendered{Outcome: saga.OutcomeParked, Reason: reason} }
+// parked parks a step whose request cannot be rendered.
+func parked(err error) Rendered {
+	out := Rendered{Outcome: saga.OutcomeParked, Reason: err.Error(), Code: saga.ReasonRenderFailed}
+	if located, ok := errors.AsType[*renderError](err); ok {
+		out.CodeArg = located.location
+	}
+	return out
+}
 
 // parkedWithoutResponse parks a step that reads a response which Ebb does not have, and never will.
 func parkedWithoutResponse(destination, why string) Rendered {
@@ -82,7 +90,7 @@ func parkedWithoutResponse(destination, why string) Rendered {
 func Do(s *config.Spec, in Input) Rendered {
 	r := Scope{Destination: s.Name, Input: in}.renderer()
 	if r.eventNode() == nil {
-		return parked("event is not valid UTF-8 JSON")
+		return Rendered{Outcome: saga.OutcomeParked, Reason: "event is not valid UTF-8 JSON", Code: saga.ReasonUnreadableEvent}
 	}
 	for _, name := range s.Rules.After {
 		if reason := in.Missing[name]; reason != "" && s.ReadsFrom(name) { // even has() would be a guess
@@ -95,7 +103,7 @@ func Do(s *config.Spec, in Input) Rendered {
 		return parkedWithoutResponse(absent.Destination, fmt.Sprintf(format, absent.Destination, cmp.Or(s.Aggregate, "aggregate")))
 	}
 	if err != nil {
-		return parked(err.Error())
+		return parked(err)
 	}
 	return rendered
 }
@@ -126,7 +134,7 @@ func (r *renderer) route(s *config.Spec) (Rendered, error) {
 	if s.Single {
 		return Rendered{Outcome: saga.OutcomeSkipped, Reason: reasons[0]}, nil
 	}
-	return Rendered{Outcome: s.Otherwise, Reason: "no route matches: " + strings.Join(reasons, "; ")}, nil
+	return Rendered{Outcome: s.Otherwise, Code: saga.ReasonNoRoute, Reason: "no route matches: " + strings.Join(reasons, "; ")}, nil
 }
 
 // Undo renders the undo of a successful call from its event, request and response. The outcome is

@@ -45,7 +45,7 @@ func (s Scope) Text(e *expr.Expr) (string, error) {
 func (s Scope) Render(file *config.Spec, call *config.Call) Rendered {
 	request, err := s.renderer().request(file, call, s.Request.Route)
 	if err != nil {
-		return parked(err.Error())
+		return parked(err)
 	}
 	return Rendered{Request: request}
 }

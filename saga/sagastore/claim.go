@@ -70,6 +70,8 @@ type Prepared struct {
 	Outcome saga.Outcome
 	// Code classifies the reason for Outcome.
 	Code saga.ReasonCode
+	// CodeArg is the argument of Code.
+	CodeArg string
 	// Reason explains Outcome.
 	Reason string
 }
@@ -418,7 +420,7 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 	if m.err != nil { // this process is misconfigured; retry the step later
 		out.Settled++
 		_ = l.agg.Record(u.env, c.saga, req.Destination, req.Direction, epoch,
-			saga.Result{Outcome: saga.OutcomeMisconfigured, Reason: m.err.Error(), Outage: true})
+			saga.Result{Outcome: saga.OutcomeMisconfigured, Code: saga.ReasonMisconfigured, Reason: m.err.Error(), Outage: true})
 		return
 	}
 	claimed := Claimed{
@@ -442,7 +444,7 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 		p := u.prepare(ctx, req, claimed, m.responses)
 		if p.Outcome != 0 {
 			out.Settled++
-			result := saga.Result{Outcome: p.Outcome, Reason: p.Reason, Code: p.Code}
+			result := saga.Result{Outcome: p.Outcome, Reason: p.Reason, Code: p.Code, CodeArg: p.CodeArg}
 			_ = l.agg.Record(u.env, c.saga, req.Destination, req.Direction, epoch, result)
 			return
 		}
@@ -464,7 +466,7 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 // prepare renders the request for a first attempt. An undo step always has a stored request (G6).
 func (u *unitOfWork) prepare(ctx context.Context, req ClaimRequest, c Claimed, responses map[string]Response) Prepared {
 	if c.Dir == saga.Undo {
-		return Prepared{Outcome: saga.OutcomeParked, Reason: "undo request is missing from ebb.requests"}
+		return Prepared{Outcome: saga.OutcomeParked, Code: saga.ReasonNoRequest, Reason: "undo request is missing from ebb.requests"}
 	}
 	if err := failpoint.Hit("sagastore.claim.prepare"); err != nil {
 		return Prepared{Outcome: saga.OutcomeParked, Reason: err.Error()}
@@ -473,7 +475,7 @@ func (u *unitOfWork) prepare(ctx context.Context, req ClaimRequest, c Claimed, r
 	p := req.Prepare(ctx, c, responses)
 	u.rendering += time.Since(start)
 	if p.Outcome == 0 && p.Content == nil {
-		return Prepared{Outcome: saga.OutcomeParked, Reason: "no request was rendered"}
+		return Prepared{Outcome: saga.OutcomeParked, Code: saga.ReasonNoRequest, Reason: "no request was rendered"}
 	}
 	return p
 }

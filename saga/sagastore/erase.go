@@ -120,7 +120,7 @@ const (
 ), sagas AS (
 	UPDATE ebb.sagas s SET reason = '' FROM gone WHERE s.id = gone.id AND s.state IN ('COMPLETED', 'COMPENSATED') AND s.reason <> $5
 ), steps AS (
-	UPDATE ebb.steps t SET reason = '', reason_arg = '', undo_mode = replace(undo_mode, 'pinned', 'erased'),
+	UPDATE ebb.steps t SET reason = '', reason_arg = '', failure_name = '', undo_mode = replace(undo_mode, 'pinned', 'erased'),
 		reason_code = CASE WHEN t.reason_code = ANY ($6::text[]) THEN t.reason_code ELSE '' END
 	FROM gone WHERE t.saga_id = gone.id AND t.state IN ('SUCCEEDED', 'SKIPPED', 'REJECTED', 'ABANDONED')
 ), markers AS (

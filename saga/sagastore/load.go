@@ -84,7 +84,8 @@ const (
 	stepColumns = `t.destination, t.direction, t.state, t.in_doubt, t.attempt, t.epoch, t.worker, t.lease_until, t.next_attempt_at,
 	t.first_attempt_at, t.first_sent_at, t.expect_by, t.seq, t.spec_version, t.since_epoch,
 	t.superseded, t.response_kind, t.response_epoch, t.conflict, t.outage, t.undo_mode, t.resolution, t.reason,
-	t.reason_code, t.reason_arg, t.looking_up, t.sent_until, t.undo_by_key, t.park_rejection,
+	t.reason_code, t.reason_arg, t.failure_code, t.failure_status, t.failure_name,
+	t.looking_up, t.sent_until, t.undo_by_key, t.park_rejection,
 	t.expired_leases, t.credential, t.prior_success, t.resend_in_doubt, t.abort, t.plan_position`
 
 	// fullLoadSQL selects each aggregate's latest longHistory+1 sagas.
@@ -337,6 +338,7 @@ func readStep(r *record) *saga.Step {
 		Response: saga.StoredResponse{Kind: parseEnum(r, saga.ParseResponseKind), Epoch: r.int64()}, Conflict: parseEnum(r, saga.ParseConflict),
 		Outage: r.bool(), UndoMode: parseEnum(r, saga.ParseUndoMode),
 		Resolution: r.text(), Reason: r.text(), Code: saga.ReasonCode(r.text()), CodeArg: r.text(),
+		Failure:   saga.Failure{Code: saga.ReasonCode(r.text()), Status: r.int32(), Name: r.text()},
 		LookingUp: r.bool(), SentUntil: r.time(), UndoByKey: r.bool(), ParkRejection: r.bool(),
 		ExpiredLeases: r.int32(), Credential: r.text(), PriorSuccess: r.bool(), ResendInDoubt: r.bool(),
 		Abort: parseEnum(r, saga.ParseAbort),

@@ -37,13 +37,16 @@ type SagaView struct {
 	AwaitsDecision bool `json:"-"`
 	// Kept is the result of saga.Saga.Kept.
 	Kept bool `json:"kept,omitempty"`
-	// Waits explains what an unfinished saga is waiting for, and Next suggests a command. Both are
-	// empty unless requested.
-	Waits     string     `json:"waits,omitempty"`
-	Next      string     `json:"next,omitempty"`
-	CreatedAt time.Time  `json:"createdAt"`
-	UpdatedAt time.Time  `json:"updatedAt"`
-	Steps     []StepView `json:"steps"`
+	// CancelVersion is saga.Saga.CancelVersion.
+	CancelVersion int64 `json:"-"`
+	// Headline says what happened to the saga. Waits is its text if the saga is unfinished, and Next
+	// suggests a command. All are empty unless requested.
+	Headline  wording.Headline `json:"-"`
+	Waits     string           `json:"waits,omitempty"`
+	Next      string           `json:"next,omitempty"`
+	CreatedAt time.Time        `json:"createdAt"`
+	UpdatedAt time.Time        `json:"updatedAt"`
+	Steps     []StepView       `json:"steps"`
 }
 
 // Key returns the saga's aggregate.
@@ -57,7 +60,20 @@ type StepView struct {
 	// Key is the Idempotency-Key sent with every attempt. It identifies the call at the
 	// destination.
 	Key string `json:"key"`
-	// InDoubt reports whether an attempt may have taken effect without a response confirming it.
+	// Pending is "polled" or "awaited" while the destination works on a request that it has accepted.
+	Pending string `json:"pending,omitempty"`
+	// Deadline is when a pending step times out or is parked. It is nil unless requested.
+	Deadline *time.Time `json:"deadline,omitempty"`
+	// Code classifies Reason.
+	Code saga.ReasonCode `json:"code,omitempty"`
+	// Failure is as stored. Show Error instead, which also follows later redaction rules.
+	Failure saga.Failure `json:"-"`
+	// Error names the Failure, such as "409 balance_insufficient" or "timeout". It is empty unless requested.
+	Error string `json:"error,omitempty"`
+	// Undoable reports whether the step has succeeded at a destination that has an undo.
+	Undoable bool `json:"-"`
+	// InDoubt reports whether an attempt may have taken effect without a response confirming it. A pending
+	// step is in doubt only once it is parked.
 	InDoubt    bool       `json:"inDoubt,omitempty"`
 	Attempt    int        `json:"attempt"`
 	Seq        int64      `json:"seq,omitempty"`
@@ -73,7 +89,7 @@ type StepView struct {
 	Conflict string `json:"conflict,omitempty"`
 	// EffectRemains is the result of saga.Step.EffectRemains.
 	EffectRemains bool `json:"effectRemains,omitempty"`
-	// Waits explains what an unfinished step is waiting for, and Next suggests a command. Both are
+	// Waits is the text of Headline if the step is unfinished, and Next suggests a command. Both are
 	// empty unless requested.
 	Waits string `json:"waits,omitempty"`
 	Next  string `json:"next,omitempty"`
@@ -101,11 +117,15 @@ const (
 	viewSagas = `SELECT id, event_type, aggregate_type, aggregate_id, aggregate_version, state,
 		attention, reason, CASE WHEN timed_out THEN '' ELSE cause END, created_at, updated_at, kind,
 		` + IgnoredRepeatSQL + `, ` + cancelWaitsSQL + `,
-		state IN ('RUNNING', 'COMPLETED') AND pending_cancel_version <> 0 AND pending_decision = '', pending_decision <> '', timed_out
+		state IN ('RUNNING', 'COMPLETED') AND pending_cancel_version <> 0 AND pending_decision = '', pending_decision <> '', timed_out,
+		cancel_version
 FROM ebb.sagas s `
-	viewSteps = `SELECT saga_id, destination, direction, state, in_doubt, attempt, CASE direction
+	viewSteps = `SELECT saga_id, destination, direction, state,
+	in_doubt AND (response_kind NOT IN ('polled', 'awaited') OR state = 'PARKED'), attempt, CASE direction
 		WHEN 'do' THEN seq ELSE 0 END, spec_version, resolution, reason,
 	next_attempt_at, outage, updated_at, conflict, reason_code = '` + string(saga.ReasonEffectRemains) + `',
+	CASE WHEN response_kind IN ('polled', 'awaited') THEN response_kind ELSE '' END,
+	reason_code, failure_code, failure_status, failure_name, state = 'SUCCEEDED' AND undo_mode NOT IN ('', 'none'),
 	(SELECT count(*) FROM ebb.requests r WHERE r.saga_id = t.saga_id AND r.destination = t.destination AND r.direction = t.direction)
 FROM ebb.steps t WHERE saga_id = ANY ($1::uuid[]) ORDER BY saga_id, plan_position`
 )
@@ -147,7 +167,7 @@ func (s *Store) view(ctx context.Context, sql string, args ...any) ([]SagaView, 
 		var id saga.ID
 		err = row.Scan((*[16]byte)(&id), &v.EventType, &v.Aggregate, &v.AggregateID, &v.Version, &v.State,
 			&v.Attention, &v.Reason, &v.Cause, &v.CreatedAt, &v.UpdatedAt, &v.Kind, &v.IgnoredRepeat, &v.CancelWaits, &v.Kept,
-			&v.AwaitsDecision, &v.TimedOut)
+			&v.AwaitsDecision, &v.TimedOut, &v.CancelVersion)
 		v.ID = id.String()
 		v.Steps = []StepView{}
 		index[id] = len(ids)
@@ -172,7 +192,8 @@ func (s *Store) view(ctx context.Context, sql string, args ...any) ([]SagaView, 
 	var t StepView
 	var requests int
 	_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&id), &t.Destination, &t.Direction, &t.State, &t.InDoubt, &t.Attempt, &t.Seq, &t.Version,
-		&t.Resolution, &t.Reason, &t.DueAt, &t.Outage, &t.UpdatedAt, &t.Conflict, &t.EffectRemains, &requests}, func() error {
+		&t.Resolution, &t.Reason, &t.DueAt, &t.Outage, &t.UpdatedAt, &t.Conflict, &t.EffectRemains, &t.Pending,
+		&t.Code, &t.Failure.Code, &t.Failure.Status, &t.Failure.Name, &t.Undoable, &requests}, func() error {
 		dir, err := saga.ParseDirection(t.Direction)
 		if err != nil {
 			return err

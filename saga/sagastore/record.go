@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/ebbline/ebb/internal/apierror"
 	"github.com/ebbline/ebb/saga"
 )
 
@@ -125,7 +126,7 @@ func (u *unitOfWork) record(m *AttemptResult) error {
 	if t != nil {
 		was = t.State
 	}
-	result := m.Result
+	result := m.describedResult()
 	if !m.Exchange.Started.IsZero() {
 		result.Age = time.Since(m.Exchange.Started)
 	}
@@ -135,6 +136,19 @@ func (u *unitOfWork) record(m *AttemptResult) error {
 	}
 	u.saveResult(m, t, was, err != nil)
 	return err
+}
+
+// describedResult returns m.Result with the status and the API's own error of an unsuccessful response.
+// Reading them here, from what is stored, ensures that they are masked.
+func (m *AttemptResult) describedResult() saga.Result {
+	r := m.Result
+	incomplete := r.Code == saga.ReasonTimeout || r.Code == saga.ReasonConnectionClosed || r.Code == saga.ReasonBadResponse
+	if r.Outcome == saga.OutcomeSucceeded || r.Outcome == saga.OutcomePending || m.Exchange.Status == 0 || incomplete {
+		return r
+	}
+	r.Status = m.Exchange.Status
+	r.CodeArg = apierror.InResponse(m.Exchange.Status, m.Exchange.Body)
+	return r
 }
 
 // saveResult stores the exchange. For a do step that just became SUCCEEDED, it also saves the data

@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/internal/apierror"
 	"github.com/ebbline/ebb/saga"
 )
 
@@ -105,6 +106,10 @@ func (u *unitOfWork) restore(history saga.PublishedHistory, l *Lost, cancels []C
 		u.saveCancelMarker(&c)
 	}
 	for _, p := range l.Steps {
+		if p.Kind == saga.StepFailed && p.Response != nil && p.Response.Status != 0 {
+			name := apierror.InResponse(p.Response.Status, p.Response.Body)
+			p.Failure = saga.Failure{Code: saga.ReasonHTTPStatus, Status: p.Response.Status, Name: name}
+		}
 		history.Steps = append(history.Steps, p.PublishedStep)
 	}
 	for _, p := range l.Sagas {

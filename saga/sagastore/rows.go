@@ -134,6 +134,9 @@ func stepValues(w *table, sagaID saga.ID, t *saga.Step) {
 	w.text(t.Reason)
 	w.name(string(t.Code))
 	w.text(t.CodeArg)
+	w.name(string(t.Failure.Code))
+	w.int32(int32(t.Failure.Status))
+	w.text(t.Failure.Name)
 	w.bool(t.LookingUp)
 	w.time(t.SentUntil)
 	w.bool(t.UndoByKey)
@@ -180,7 +183,7 @@ WHERE s.id = u.id`
 	insertSteps = `INSERT INTO ebb.steps (saga_id, destination, direction, state, in_doubt,
 		attempt, epoch, worker, lease_until, next_attempt_at,
 	first_attempt_at, expect_by, first_sent_at, seq, superseded, response_kind, response_epoch, conflict,
-	outage, undo_mode, resolution, reason, reason_code, reason_arg,
+	outage, undo_mode, resolution, reason, reason_code, reason_arg, failure_code, failure_status, failure_name,
 	looking_up, sent_until, undo_by_key, park_rejection, spec_version, since_epoch, expired_leases, credential,
 	prior_success, resend_in_doubt, abort, plan_position, queue_type, queue_id, queue_version)
 SELECT * FROM unnest($1::ebb.new_step[])`
@@ -190,6 +193,7 @@ SELECT * FROM unnest($1::ebb.new_step[])`
 	first_sent_at = u.first_sent_at, seq = u.seq, superseded = u.superseded, response_kind = u.response_kind,
 	response_epoch = u.response_epoch, conflict = u.conflict, outage = u.outage, undo_mode = u.undo_mode, resolution = u.resolution,
 	reason = u.reason, reason_code = u.reason_code, reason_arg = u.reason_arg,
+	failure_code = u.failure_code, failure_status = u.failure_status, failure_name = u.failure_name,
 	looking_up = u.looking_up, sent_until = u.sent_until, undo_by_key = u.undo_by_key,
 	park_rejection = u.park_rejection, spec_version = u.spec_version, since_epoch = u.since_epoch, updated_at = clock_timestamp(),
 	expired_leases = u.expired_leases, credential = u.credential, prior_success = u.prior_success, resend_in_doubt = u.resend_in_doubt,

@@ -97,6 +97,9 @@ CREATE TABLE ebb.steps (
 	reason           text        NOT NULL DEFAULT '', -- why the step was parked, rejected or retried
 	reason_code      text        NOT NULL DEFAULT '', -- saga.ReasonCode; match on this, never on reason
 	reason_arg       text        NOT NULL DEFAULT '', -- argument of reason_code
+	failure_code     text        NOT NULL DEFAULT '', -- saga.Failure: what the latest attempt got instead of a success
+	failure_status   int         NOT NULL DEFAULT 0, -- its HTTP status
+	failure_name     text        NOT NULL DEFAULT '', -- the API's own error, from the masked response, or the argument of failure_code
 	created_at       timestamptz NOT NULL DEFAULT clock_timestamp(),
 	updated_at       timestamptz NOT NULL DEFAULT clock_timestamp(),
 	PRIMARY KEY (saga_id, destination, direction)
@@ -721,6 +724,7 @@ CREATE TYPE ebb.new_step AS (
 	lease_until timestamptz, next_attempt_at timestamptz, first_attempt_at timestamptz, expect_by timestamptz, first_sent_at timestamptz,
 	seq bigint, superseded boolean, response_kind text, response_epoch bigint, conflict text,
 	outage boolean, undo_mode text, resolution text, reason text, reason_code text, reason_arg text,
+	failure_code text, failure_status int, failure_name text,
 	looking_up boolean, sent_until timestamptz, undo_by_key boolean, park_rejection boolean, spec_version int, since_epoch bigint,
 	expired_leases int, credential text, prior_success boolean, resend_in_doubt boolean, abort text, plan_position smallint,
 	queue_type text, queue_id text, queue_version bigint
@@ -730,6 +734,7 @@ CREATE TYPE ebb.step_change AS (
 	lease_until timestamptz, next_attempt_at timestamptz, first_attempt_at timestamptz, expect_by timestamptz, first_sent_at timestamptz,
 	seq bigint, superseded boolean, response_kind text, response_epoch bigint, conflict text,
 	outage boolean, undo_mode text, resolution text, reason text, reason_code text, reason_arg text,
+	failure_code text, failure_status int, failure_name text,
 	looking_up boolean, sent_until timestamptz, undo_by_key boolean, park_rejection boolean, spec_version int, since_epoch bigint,
 	expired_leases int, credential text, prior_success boolean, resend_in_doubt boolean, abort text
 );

@@ -1,0 +1,107 @@
+// Package apierror finds the name that an API gives to an error, such as "card_declined".
+//
+// Steps are grouped by that name and headlines show it, so it must be the same for every order with the
+// same problem. Text that is likely to contain a value of one order is never a name.
+package apierror
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"net/http"
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+// maxBodySize limits the work for a response. Errors are much smaller.
+const maxBodySize = 64 << 10
+
+// The fields in which APIs commonly name an error, the most specific first.
+var (
+	codeFields    = []string{"code", "error_code", "errorCode", "error", "errors", "details", "issue", "reason"}
+	messageFields = []string{"error", "errors", "title", "message", "detail", "error_description"}
+	statusFields  = []string{"error", "status"}
+)
+
+var (
+	code = regexp.MustCompile(`^[A-Za-z0-9][\w./-]{0,63}$`)
+	// generatedID matches a UUID, a hash or a long serial number.
+	generatedID = regexp.MustCompile(`(?i)[0-9a-f]{8}`)
+	// message matches plain words. Values tend to come with digits, quotes, colons or an at sign.
+	message = regexp.MustCompile(`^\pL[\pL _,.'-]{0,79}$`)
+)
+
+// InResponse returns the name of the error in a response: a code, or else a message in plain words, or else
+// the standard text of the status. The result is never empty. The body must already be masked.
+func InResponse(status int, body []byte) string {
+	document := decode(body)
+	isNumber := func(value any) string {
+		number, _ := value.(json.Number)
+		if number.String() == strconv.Itoa(status) {
+			return ""
+		}
+		return asCode(number.String())
+	}
+	return cmp.Or(
+		find(document, codeFields, asCode), find(document, messageFields, asMessage), find(document, codeFields, isNumber),
+		find(document, statusFields, asCode), Unnamed(status))
+}
+
+// Unnamed returns the result of InResponse for a response that names no error.
+func Unnamed(status int) string { return cmp.Or(http.StatusText(status), "Error") }
+
+// InMessage returns the name of the error in the message of a Go error, or "". That is the last part of a
+// chain such as "charge order 7: card declined".
+func InMessage(text string) string {
+	parts := strings.Split(text, ": ")
+	return asMessage(parts[len(parts)-1])
+}
+
+// decode returns a JSON document, or nil.
+func decode(body []byte) any {
+	if len(body) > maxBodySize {
+		return nil
+	}
+	decoder := json.NewDecoder(bytes.NewReader(body))
+	decoder.UseNumber()
+	var document any
+	if err := decoder.Decode(&document); err != nil {
+		return nil
+	}
+	return document
+}
+
+// find descends through the fields and the first elements of arrays, and returns the first name that
+// accept yields.
+func find(value any, fields []string, accept func(any) string) string {
+	switch v := value.(type) {
+	case []any:
+		if len(v) > 0 {
+			return find(v[0], fields, accept)
+		}
+	case map[string]any:
+		for _, field := range fields {
+			if name := find(v[field], fields, accept); name != "" {
+				return name
+			}
+		}
+	}
+	return accept(value)
+}
+
+func asCode(value any) string {
+	text, _ := value.(string)
+	if !code.MatchString(text) || generatedID.MatchString(text) {
+		return ""
+	}
+	return text
+}
+
+func asMessage(value any) string {
+	text, _ := value.(string)
+	if !message.MatchString(text) {
+		return ""
+	}
+	return strings.TrimRight(text, ". ")
+}
