@@ -27,7 +27,6 @@ type aggregateView struct {
 	RemainingEffects []string
 	Explanation      inspect.Explanation
 	// Responses holds the API's own errors for the steps of the saga that Explanation describes.
-	Responses      []apiError
 	NeedsAttention bool // requires operator action
 	ActionForms    []actionForm
 	// CancelRejection explains why an aggregate that is not being compensated cannot be canceled.
@@ -38,21 +37,6 @@ type aggregateView struct {
 
 // fact is a labeled value. Link is optional.
 type fact struct{ Name, Value, Link string }
-
-// apiError is a destination's own description of a failure.
-type apiError struct{ Destination, Text string }
-
-func apiErrors(sagas []sagastore.SagaView) (out []apiError) {
-	if len(sagas) == 0 {
-		return nil
-	}
-	for _, t := range inspect.DecidingSaga(sagas).Steps {
-		if text := inspect.APIError(t); text != "" {
-			out = append(out, apiError{t.Destination, text})
-		}
-	}
-	return out
-}
 
 // aggregatePath returns the path of an aggregate's page.
 func aggregatePath(source, id string) string {
@@ -84,7 +68,6 @@ func (c *Console) aggregatePage(r *http.Request) (v aggregateView, err error) {
 	if err := inspect.Details(ctx, c.Pool, c.Store, false, sagas); err != nil {
 		return v, err
 	}
-	v.Responses = apiErrors(sagas)
 	events, err := inspect.Events(ctx, c.StatusConfig, sagas)
 	if err != nil {
 		return v, err

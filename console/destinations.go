@@ -62,7 +62,7 @@ func (c *Console) destinations(r *http.Request) ([]destinationView, error) {
 	if err != nil {
 		return nil, err
 	}
-	causes, err := inspect.Causes(r.Context(), c.Pool)
+	causes, err := inspect.Causes(r.Context(), c.Pool, c.Store)
 	if err != nil {
 		return nil, err
 	}

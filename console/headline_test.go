@@ -61,21 +61,6 @@ func TestAggregatePage_WithholdsEncryptedEvent(t *testing.T) {
 	require.NotRegexp(t, "passport|X1234567", page)
 }
 
-func TestAPIError_ReadsCommonFormats(t *testing.T) {
-	t.Parallel()
-	for body, want := range map[string]string{
-		`{"error":"closed"}`:                       "422 closed",
-		`{"errors":[{"code":"a"},{"code":"b"}]}`:   "422 a",
-		`{"code":21211,"message":"invalid phone"}`: "422 invalid phone",
-		`{"code":"***","title":"Out of credit"}`:   "422 Out of credit",
-		`{"errors":[]}`:                            "",
-		`<html>`:                                   "",
-	} {
-		details := &sagastore.StepDetails{Attempts: []sagastore.AttemptView{{Status: 503}, {Status: 422, Response: body}}}
-		require.Equal(t, want, inspect.APIError(sagastore.StepView{StepDetails: details}), body)
-	}
-}
-
 func TestAggregatePage_ShowsMaskedEvent(t *testing.T) {
 	t.Parallel()
 	b := setup(t)

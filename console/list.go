@@ -12,9 +12,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/internal/timetext"
-	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -75,26 +73,13 @@ func listPath(source, customer string) string {
 
 // affectedPath returns the list of the aggregates that a cause counts, or "" if they have no saga.
 func affectedPath(c inspect.Cause) string {
-	var f listFilter
-	f.Destination = c.Destination
-	switch {
-	case c.Kind == inspect.Decision && c.Destination == "":
-		f.Status = wording.NeedsAction
-		f.Cause = c.Reason
-	case c.Kind == inspect.Decision:
-		f.Step = inspect.StepParked
-		f.Cause = c.Reason
-	case c.Kind == inspect.Held:
-		f.Step = inspect.StepHeld
-	case c.Kind == inspect.Rejecting:
-		f.Step = inspect.StepRejected
-		f.RejectedText = iso(c.Since)
-	case c.Destination != "":
-		f.Step = inspect.StepActive
-	case c.Kind == inspect.Unattended: // no compensator
-		f.State = saga.Failing.String()
-	default:
+	if c.Filter == (inspect.Filter{}) {
 		return ""
+	}
+	var f listFilter
+	f.Filter = c.Filter
+	if !c.Filter.RejectedSince.IsZero() {
+		f.RejectedText = iso(c.Filter.RejectedSince)
 	}
 	return f.path()
 }

@@ -70,7 +70,7 @@ func TestList_FiltersLikeSagaList(t *testing.T) {
 		q, err := url.ParseQuery(query)
 		require.NoError(t, err)
 		sagas, err := inspect.ListSagas(t.Context(), b.console.StatusConfig, inspect.Filter{
-			Source: q.Get("source"), State: q.Get("state"), Destination: q.Get("destination"), Step: q.Get("step"), Cause: q.Get("cause"),
+			Source: q.Get("source"), State: q.Get("state"), Destination: q.Get("destination"), Step: q.Get("step"), Error: q.Get("error"),
 		}, saga.ID{}, 10)
 		require.NoError(t, err)
 		var ids []string

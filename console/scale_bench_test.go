@@ -118,7 +118,7 @@ func BenchmarkManySagas(b *testing.B) {
 		"aggregates":                    "/aggregates",
 		"running aggregates":            "/aggregates?state=RUNNING", "attention": "/aggregates?status=needs-action",
 		"aggregates of a source":      "/aggregates?source=booking&state=COMPENSATED",
-		"aggregates of a destination": "/aggregates?destination=billing", "aggregates by cause": "/aggregates?cause=503",
+		"aggregates of a destination": "/aggregates?destination=billing", "aggregates by error": "/aggregates?error=503",
 		"waiting aggregates": "/aggregates?destination=billing&step=ACTIVE", "aggregates by time": "/aggregates?since=480h&until=240h",
 		"rejected aggregates": "/aggregates?destination=billing&step=REJECTED",
 	} {
@@ -132,7 +132,7 @@ func BenchmarkManySagas(b *testing.B) {
 	}
 	for name, filter := range map[string]inspect.Filter{
 		"all": {}, "attention": {Status: wording.NeedsAction}, "running": {State: "RUNNING"}, "failing": {State: "FAILING"},
-		"compensating": {State: "COMPENSATING"}, "compensated": {State: "COMPENSATED"}, "cause": {Cause: "503"},
+		"compensating": {State: "COMPENSATING"}, "compensated": {State: "COMPENSATED"}, "error": {Error: "503"},
 		"waiting": {Destination: "billing", Step: "waiting"}, "rejected": {Destination: "billing", Step: "rejected"},
 	} {
 		b.Run("ebb saga list, "+name, func(b *testing.B) {

@@ -23,10 +23,9 @@ func (c *Console) status(r *http.Request) (health.Status, error) {
 // statusView is the status with the API's own error for each problem.
 type statusView struct {
 	health.Status
-	Causes    []inspect.Cause // of each finding; zero for one that has no impact
-	APIErrors []string
-	Activity  *activityView // nil if it could not be read
-	Graphs    []graph
+	Causes   []inspect.Cause // of each finding; zero for one that has no impact
+	Activity *activityView   // nil if it could not be read
+	Graphs   []graph
 }
 
 func (c *Console) statusPage(r *http.Request) (v statusView, err error) {
@@ -60,8 +59,7 @@ func (c *Console) statusPage(r *http.Request) (v statusView, err error) {
 			v.Causes[i] = f.Impact.Cause
 		}
 	}
-	v.APIErrors, err = inspect.APIErrors(r.Context(), c.StatusConfig, v.Causes)
-	return v, err
+	return v, nil
 }
 
 // sourceOf returns the source that a pipeline component stands for, or "".
@@ -91,7 +89,9 @@ func remedyOf(c inspect.Cause) *remedy {
 	case c.Kind == inspect.Unreadable:
 		return &remedy{Title: "View dead letters", Path: "/deadletters", ReadOnly: true}
 	case c.BulkRetry:
-		selection := url.Values{"action": {string(bulk.Retry)}, "destination": {c.Destination}, "cause": {c.Reason}}
+		selection := url.Values{"action": {string(bulk.Retry)}, "destination": {c.Destination},
+			"direction": {c.Filter.Direction}, "code": {string(c.Filter.Code)}, "error": {c.Filter.Error},
+		}
 		return &remedy{Title: "Retry all…", Path: "/operations/new?" + selection.Encode()}
 	}
 	return nil

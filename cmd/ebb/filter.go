@@ -6,6 +6,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/saga"
 )
 
 // filterFlags selects sagas. Every command that lists sagas or acts on them has the same flags, so
@@ -21,7 +22,8 @@ type filterFlags struct {
 	Destination   string          `help:"Select sagas with a step at this destination." placeholder:"NAME" nonempty:""`
 	Direction     string          `help:"Select sagas with a step in this direction: do or undo." placeholder:"DIRECTION" nonempty:""`
 	Step          string          `help:"Select sagas with a step in this state: ACTIVE, PARKED, HELD (parked by a compensation hold) or REJECTED." placeholder:"STATE" nonempty:""`
-	Cause         string          `help:"Select sagas whose reason for a retry, operator action or compensation contains this text." placeholder:"TEXT" nonempty:""`
+	Code          string          `help:"Select sagas with a step that is retrying, parked or rejected for this reason, such as rejected or key_expired." placeholder:"CODE" nonempty:""`
+	Error         string          `help:"Select sagas with such a step by the API's own error, its HTTP status, or both, such as '409 balance_insufficient'. A failure without a response has a name such as timeout." placeholder:"ERROR" nonempty:""`
 	Since         time.Time       `help:"Select sagas whose event occurred at or after this time, such as ${times}." placeholder:"TIME" nonempty:""`
 	Until         time.Time       `help:"Select sagas whose event occurred before this time." placeholder:"TIME" nonempty:""`
 }
@@ -45,6 +47,7 @@ func (f sagaFilter) filter() inspect.Filter {
 	return inspect.Filter{
 		ID: f.ID, Source: f.Source, Customer: f.Customer, Status: wording.Status(f.Status), State: f.State,
 		EffectRemains: f.EffectRemains, IDs: f.IDs, ExceptIDs: f.ExceptIDs,
-		Destination: f.Destination, Direction: f.Direction, Step: f.Step, Cause: f.Cause, Since: f.Since, Until: f.Until,
+		Destination: f.Destination, Direction: f.Direction, Step: f.Step, Code: saga.ReasonCode(f.Code), Error: f.Error,
+		Since: f.Since, Until: f.Until,
 	}.Normalize()
 }

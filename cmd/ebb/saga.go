@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -63,10 +62,9 @@ func (c *sagaListCmd) Run(e *env) error {
 	return printList(e, sagas, func(w io.Writer, sagas []sagastore.SagaView) {
 		rows := make([][]string, len(sagas))
 		for i, s := range sagas {
-			blocker := cmp.Or(s.Waits, inspect.DescribeRemainingEffects(s), inspect.DescribeLifecycle(s))
-			rows[i] = []string{s.Key().String(), s.EventType, s.State, stepProgress(s.Steps), formatTime(s.CreatedAt), orDash(blocker)}
+			rows[i] = []string{s.Key().String(), s.EventType, s.State, stepProgress(s.Steps), formatTime(s.CreatedAt), s.Headline.String()}
 		}
-		printTable(w, "sagas", []string{"AGGREGATE", "EVENT", "STATE", "STEPS", "CREATED", "BLOCKER"}, rows)
+		printTable(w, "sagas", []string{"AGGREGATE", "EVENT", "STATE", "STEPS", "CREATED", "WHAT HAPPENED"}, rows)
 		if len(sagas) == int(c.Limit) {
 			fmt.Fprintf(w, "more: --after %s\n", sagas[len(sagas)-1].ID)
 		}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -22,30 +23,43 @@ func printSagas(w io.Writer, sagas []sagastore.SagaView) {
 		}
 		fmt.Fprintf(w, "saga %s  %s of %s %s, version %d  %s\n", s.ID, s.EventType, s.Aggregate, escape(s.AggregateID), s.Version, s.State)
 		fmt.Fprintf(w, "  started %s, updated %s\n", formatTime(s.CreatedAt), formatTime(s.UpdatedAt))
-		// a parked step prints this itself
-		if !slices.ContainsFunc(s.Steps, func(t sagastore.StepView) bool { return t.State == saga.Parked.String() }) {
-			printLine(w, "  ", "attention", s.Attention)
+		fmt.Fprintf(w, "  %s\n", escape(s.Headline.String()))
+		for _, note := range inspect.Notes(s) {
+			printLine(w, "  ", "note", note)
 		}
-		printLine(w, "  ", "reason", s.Reason)
-		printLine(w, "  ", "note", inspect.DescribeLifecycle(s))
-		printLine(w, "  ", "warning", inspect.DescribeRemainingEffects(s))
-		if !slices.ContainsFunc(s.Steps, func(t sagastore.StepView) bool { return t.Waits == s.Waits }) {
-			printLine(w, "  ", "waiting", s.Waits)
+		if s.Cause == "" { // otherwise the rejected step has it as its detail
+			printLine(w, "  ", "reason", s.Reason)
+		}
+		if !slices.ContainsFunc(s.Steps, func(t sagastore.StepView) bool { return t.Next == s.Next }) {
 			printLine(w, "  ", "next", s.Next)
 		}
 		for _, t := range s.Steps {
-			printStepLine(w, s.Steps, t)
-			if t.StepDetails != nil {
-				printAttempts(w, s.CreatedAt, t.Attempts)
-				printRequest(w, t.Request)
-			}
-			printLine(w, "      ", "waiting", t.Waits)
-			if t.State == saga.Parked.String() {
-				fmt.Fprintf(w, "      in doubt: %t; Idempotency-Key %s\n", t.InDoubt, t.Key)
-			}
-			printLine(w, "      ", "next", t.Next)
+			printStep(w, s, t)
 		}
 	}
+}
+
+// printStep prints a step with its details, which are the only place for rule text.
+func printStep(w io.Writer, s sagastore.SagaView, t sagastore.StepView) {
+	const indent = "      "
+	printStepLine(w, s.Steps, t)
+	if t.Headline.Detail != "" {
+		fmt.Fprintln(w, indent+escape(t.Headline.String()))
+	}
+	printLine(w, indent, "detail", t.Reason)
+	if t.StepDetails != nil {
+		printAttempts(w, s.CreatedAt, t.Attempts)
+		printRequest(w, t.Request)
+	}
+	switch {
+	case t.State == saga.Parked.String():
+		fmt.Fprintf(w, "%sin doubt: %t; Idempotency-Key %s\n", indent, t.InDoubt, t.Key)
+	case t.Deadline != nil:
+		printLine(w, indent, "deadline", formatTime(*t.Deadline))
+	case t.DueAt != nil && t.Pending == "" && t.Status == wording.Waiting:
+		printLine(w, indent, "next try", formatTime(*t.DueAt))
+	}
+	printLine(w, indent, "next", t.Next)
 }
 
 // printLine prints a labeled line unless text is empty.
@@ -69,15 +83,16 @@ func printRequest(w io.Writer, r *sagastore.RequestView) {
 // printStepLine prints a step and its position in completion order. Steps are undone in the reverse
 // of that order.
 func printStepLine(w io.Writer, all []sagastore.StepView, t sagastore.StepView) {
-	line := fmt.Sprintf("  %-14s %-4s %-10s", t.Destination, t.Direction, t.State)
+	state := t.State
+	if t.Pending != "" && t.State != saga.Parked.String() {
+		state = "PENDING" // as in outcomes
+	}
+	line := fmt.Sprintf("  %-14s %-4s %-10s", t.Destination, t.Direction, state)
 	if t.Seq > 0 {
 		line += "  completed " + ordinal(completionRank(all, t))
 	}
 	if t.Resolution != "" && !strings.EqualFold(t.Resolution, t.State) {
 		line += "  resolution " + escape(t.Resolution)
-	}
-	if t.Reason != "" && !strings.Contains(t.Waits, t.Reason) {
-		line += "  " + escape(t.Reason)
 	}
 	fmt.Fprintln(w, trimRight(line))
 }

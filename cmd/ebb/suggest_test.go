@@ -29,6 +29,7 @@ func suggestions(text string) map[string][]suggest.Command {
 	forEachStream := func(build func(source string) suggest.Command) []suggest.Command {
 		return []suggest.Command{build(""), build("booking")}
 	}
+	steps := suggest.Steps{Destination: "billing", Direction: "undo", Code: "rejected", Error: text}
 	return map[string][]suggest.Command{
 		"StatusAll":                 {suggest.StatusAll()},
 		"ForgetStoppedProcesses":    {suggest.ForgetStoppedProcesses()},
@@ -43,10 +44,10 @@ func suggestions(text string) map[string][]suggest.Command {
 		"RetrySaga":                 {suggest.RetrySaga(sagaID)},
 		"SkipSaga":                  {suggest.SkipSaga(sagaID)},
 		"RetryHeld":                 {suggest.RetryHeld("billing")},
-		"RetryAll":                  {suggest.RetryAll("billing", text)},
+		"RetryAll":                  {suggest.RetryAll(steps)},
 		"Resolve":                   {suggest.Resolve(text, "billing", "undo", suggest.Skip)},
 		"ResolveAll": {
-			suggest.ResolveAll("billing", "do", text, suggest.NotHappened), suggest.ResolveAll("billing", "undo", text, suggest.Rejected),
+			suggest.ResolveAll(steps, suggest.NotHappened), suggest.ResolveAll(steps, suggest.Rejected),
 		},
 		"Happened":           resolve(suggest.Happened),
 		"NotHappened":        resolve(suggest.NotHappened),

@@ -39,6 +39,12 @@ func (c *whyCmd) Run(e *env) error {
 	}
 	err = printOne(e, a, func(w io.Writer, a inspect.Explanation) {
 		fmt.Fprintln(w, escape(a.Why))
+		if a.Deadline != nil {
+			printLine(w, "  ", "deadline", formatTime(*a.Deadline))
+		}
+		if a.NextTry != nil {
+			printLine(w, "  ", "next try", formatTime(*a.NextTry))
+		}
 		printLine(w, "  ", "next", a.Next)
 		printLine(w, "  ", "event", a.Event)
 		if a.AggregateID != "" {

@@ -50,10 +50,16 @@ func SkipSaga(sagaID string) Command {
 	return command("saga resolve", sagaID).withVerdict(Skip).withReason()
 }
 
-// RetryAll retries the parked steps of a destination whose reason contains cause.
-func RetryAll(destination, cause string) Command {
-	return command("saga retry").withValue("--destination", destination).withValue("--cause", cause).withReason()
+// Steps selects the steps that have the same problem.
+type Steps struct{ Destination, Direction, Code, Error string }
+
+func (c Command) withSteps(s Steps) Command {
+	c = c.withValue("--destination", s.Destination).withValue("--direction", s.Direction)
+	return c.withValue("--code", s.Code).withValue("--error", s.Error)
 }
+
+// RetryAll retries parked steps.
+func RetryAll(s Steps) Command { return command("saga retry").withSteps(s).withReason() }
 
 // Verdict is an operator's finding about a step. Its value is the flag that records it.
 type Verdict string
@@ -82,10 +88,9 @@ func Resolve(sagaID, destination, direction string, v Verdict) Command {
 	return c.withReason()
 }
 
-// ResolveAll records a verdict on the parked steps of a destination whose reason contains cause.
-func ResolveAll(destination, direction, cause string, v Verdict) Command {
-	c := command("saga resolve").withValue("--destination", destination).withValue("--cause", cause)
-	return c.withValue("--direction", direction).withVerdict(v).withReason()
+// ResolveAll records a verdict on parked steps.
+func ResolveAll(s Steps, v Verdict) Command {
+	return command("saga resolve").withSteps(s).withVerdict(v).withReason()
 }
 
 func (c Command) withVerdict(v Verdict) Command {

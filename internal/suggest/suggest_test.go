@@ -38,7 +38,7 @@ func TestCommand_ShellPassesArgumentsUnchanged(t *testing.T) {
 func TestCutComment_IgnoresQuotedText(t *testing.T) {
 	t.Parallel()
 	for _, cause := range []string{"timeout", "a # b", "it's # b", `a\`, "a # b\n"} {
-		want := suggest.RetryAll("billing", cause).String()
+		want := suggest.RetryAll(suggest.Steps{Error: cause}).String()
 		command, comment := suggest.CutComment(want + " # if it's fixed # twice")
 		require.Equal(t, want, command)
 		require.Equal(t, "if it's fixed # twice", comment)

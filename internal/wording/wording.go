@@ -47,10 +47,13 @@ type Headline struct {
 	Effect string `json:"effect,omitempty"`
 }
 
+// Clause returns Detail completed by Error.
+func (h Headline) Clause() string { return strings.TrimSpace(h.Detail + " " + h.Error) }
+
 // String returns the headline as sentences, or "" for the zero Headline.
 func (h Headline) String() string {
 	var sentences []string
-	for _, text := range []string{h.Title, strings.TrimSpace(h.Detail + " " + h.Error), h.Effect} {
+	for _, text := range []string{h.Title, h.Clause(), h.Effect} {
 		if text != "" {
 			sentences = append(sentences, text+".")
 		}

@@ -111,7 +111,7 @@ func (b *bundle) parked(n int) {
 	b.Helper()
 	for first := 1; first <= n; first += 500 {
 		b.read("billing", first, min(first+500, n+1))
-		for b.claim("billing", saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "Timeout of the gateway"}).Settled > 0 {
+		for b.claim("billing", saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Code: saga.ReasonTimeout}).Settled > 0 {
 		}
 	}
 	require.Equal(b, n, b.count("SELECT count(*) FROM ebb.steps WHERE state = 'PARKED'"))
@@ -198,7 +198,9 @@ func succeed(int) saga.Result {
 	return saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoPinned}
 }
 
-func reject(int) saga.Result { return saga.Result{Outcome: saga.OutcomeRejected, Reason: "status 422"} }
+func reject(int) saga.Result {
+	return saga.Result{Outcome: saga.OutcomeRejected, Reason: "status 422", Status: 422}
+}
 
 // cancel delivers the cancel event of an order.
 func (b *bundle) cancel(order int) {

@@ -259,7 +259,7 @@ func TestResolve_ManySteps(t *testing.T) {
 	b := setupInDoubt(t, 6)
 	notHappened := resolve.Request{Action: inspect.NotHappened}
 	plan := b.preview(Selection{
-		Action: Resolve, Filter: inspect.Filter{Customer: "c-1", Cause: "timeout", Direction: "do"}, Resolution: notHappened,
+		Action: Resolve, Filter: inspect.Filter{Customer: "c-1", Error: "timeout", Direction: "do"}, Resolution: notHappened,
 	})
 	require.Equal(t, "Resolve 3 steps", plan.Summary)
 	require.Equal(t, []PlannedSteps{

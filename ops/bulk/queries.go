@@ -39,11 +39,11 @@ func timeBound(t time.Time, unbounded pgtype.InfinityModifier) pgtype.Timestampt
 const sagaSteps = "ebb.steps t JOIN ebb.sagas o ON o.id = t.saga_id JOIN ebb.events e ON e.id = o.id"
 
 // retryQuery also selects a step whose unmatched response is being looked up, which can take hours.
-// It selects a repeated create only by its saga ID or its cause. Otherwise a retry after an outage would
+// It selects a repeated create only by its saga ID or its code. Otherwise a retry after an outage would
 // charge those orders again.
 func retryQuery(p inspect.Predicate) string {
 	condition := `(t.state = 'PARKED' OR t.state = 'RESOLVING' AND t.reason_code = '` + string(saga.ReasonUnmatched) + `')`
-	if p.Target.Saga == (saga.ID{}) && p.Cause == "" {
+	if p.Target.Saga == (saga.ID{}) && p.Code != saga.ReasonRepeated {
 		condition += ` AND t.reason_code <> '` + string(saga.ReasonRepeated) + `'`
 	}
 	return stepsQuery(condition + p.Steps())

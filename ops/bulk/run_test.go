@@ -25,7 +25,7 @@ func TestRetry_ManySteps(t *testing.T) {
 	const n = 700
 	b.parked(n)
 	b.serve(succeed)
-	id := b.retry(Selection{Filter: inspect.Filter{Destination: "billing", Cause: "timeout"}})
+	id := b.retry(Selection{Filter: inspect.Filter{Destination: "billing", Error: "timeout"}})
 	b.run()
 	b.run() // runners may run concurrently
 	o := b.await(id, finished)
@@ -77,11 +77,11 @@ func TestRetry_ContinuesPastInvalidOrders(t *testing.T) {
 		return succeed(0), refund("TXN-1")
 	})
 	b.run()
-	first := b.await(b.retry(Selection{Filter: inspect.Filter{Cause: "status 422"}}), finished)
+	first := b.await(b.retry(Selection{Filter: inspect.Filter{Error: "422"}}), finished)
 	require.Equal(t, Stopped, first.State)
 	require.Contains(t, first.Note, "run the action again")
 
-	b.await(b.retry(Selection{Filter: inspect.Filter{Cause: "status 422"}}), finished)
+	b.await(b.retry(Selection{Filter: inspect.Filter{Error: "422"}}), finished)
 	require.Equal(t, []int{0, 0, 0, 1, 1, 1, 1, 1, 1, 1}, charges.of(1, 2, 3, 4, 5, 6, 7, 8, 9, 10))
 }
 
@@ -245,7 +245,7 @@ func TestStart_NoMatches(t *testing.T) {
 	b := setup(t)
 	b.parked(3)
 	b.applyVersion("2", "billing", "shipping")
-	for _, f := range []inspect.Filter{{Destination: "shipping"}, {Cause: "rejected"}, {Since: time.Now().Add(time.Hour)}} {
+	for _, f := range []inspect.Filter{{Destination: "shipping"}, {Code: saga.ReasonRejected}, {Since: time.Now().Add(time.Hour)}} {
 		_, err := b.start(Selection{Action: Retry, Filter: f}, 0)
 		require.ErrorIs(t, err, ErrEmptyPlan, f)
 	}

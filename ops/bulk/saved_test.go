@@ -91,7 +91,8 @@ func TestPreview_AppliesOrRejectsEveryFilter(t *testing.T) {
 		"RejectedSince": {time.Unix(2, 0), each(0)},
 		"Status":        {wording.NeedsAction, map[Action]int{Retry: 4, Resolve: 4, Compensate: 4, Cancel: 0, Replay: 0, Resend: 0, Redo: 0}},
 		"Destination":   {"crm", with(each(0), rejected, Cancel)},
-		"Cause":         {"no such cause", with(each(0), rejected, Replay, Resend, Redo)},
+		"Error":         {"no such error", with(each(0), rejected, Replay, Resend, Redo)},
+		"Code":          {saga.ReasonKeyExpired, with(each(0), rejected, Replay, Resend, Redo)},
 		"Direction":     {"undo", with(each(0), rejected, Cancel, Replay, Resend, Redo)},
 		"Step":          {"active", with(each(rejected), 0, Cancel)},
 	}
@@ -139,7 +140,7 @@ func TestPreview_CancelSelectsByParkedStep(t *testing.T) {
 	b.read("billing", 4, 9)
 	parked := inspect.Filter{Destination: "billing", Step: inspect.StepParked}
 	require.Equal(t, "Cancel 3 orders", b.preview(Selection{Action: Cancel, Filter: parked}).Summary)
-	plan := b.preview(Selection{Action: Cancel, Filter: inspect.Filter{Destination: "billing", Cause: "timeout"}})
+	plan := b.preview(Selection{Action: Cancel, Filter: inspect.Filter{Destination: "billing", Error: "timeout"}})
 	require.Equal(t, "Cancel 2 orders", plan.Summary)
 	require.Equal(t, []Total{{Aggregates: 2, Currency: "USD", Amount: "19.80"}}, plan.Totals, "orders with nothing to undo count too")
 }
@@ -163,15 +164,15 @@ func TestPreview_SelectsListedSagas(t *testing.T) {
 		{inspect.Filter{Customer: "c-1"}, 3},
 		{inspect.Filter{IDs: inspect.ParseIDList("order/2\r\n\n 3\n" + eventID(4).String())}, 3},
 		{inspect.Filter{IDs: inspect.ParseIDList("")}, 0},
-		{inspect.Filter{Cause: "timeout", ExceptIDs: inspect.ParseIDList("2\n" + eventID(4).String())}, 2},
-		{inspect.Filter{Cause: "timeout", ExceptIDs: inspect.ParseIDList("")}, 4},
-		{inspect.Filter{Cause: "NO ADDRESS"}, 2},
-		{inspect.Filter{Destination: "billing", Direction: "do", Step: "parked", Cause: "timeout"}, 4},
+		{inspect.Filter{Error: "timeout", ExceptIDs: inspect.ParseIDList("2\n" + eventID(4).String())}, 2},
+		{inspect.Filter{Error: "timeout", ExceptIDs: inspect.ParseIDList("")}, 4},
+		{inspect.Filter{Error: "no_address"}, 2},
+		{inspect.Filter{Destination: "billing", Direction: "do", Step: "parked", Error: "timeout"}, 4},
 		{inspect.Filter{Direction: "undo", Step: "parked"}, 0},
 		{inspect.Filter{Step: "held"}, 0},
 		{inspect.Filter{Since: hourAgo}, 4},
 		{inspect.Filter{Until: hourAgo}, 2},
-		{inspect.Filter{Until: hourAgo, Cause: "timeout"}, 1},
+		{inspect.Filter{Until: hourAgo, Error: "timeout"}, 1},
 	} {
 		views, err := inspect.ListSagas(t.Context(), b.config(), test.filter, saga.ID{}, 100)
 		require.NoError(t, err)

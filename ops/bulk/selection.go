@@ -62,11 +62,11 @@ func (s Selection) checkFilters() error {
 		problem = fmt.Sprintf("unknown action %q", s.Action)
 	case s.Action != Resolve && s.Resolution != resolve.Request{}:
 		problem = string(s.Action) + " takes no resolution"
-	case s.Action.replays() && s.Direction+s.Step+s.Cause != "":
-		problem = string(s.Action) + " does not support the direction, step and cause filters"
+	case s.Action.replays() && s.Direction+s.Step+string(s.Code)+s.Error != "":
+		problem = string(s.Action) + " does not support the direction, step, code and error filters"
 	case s.Action != Cancel && (step == inspect.StepActive || step == inspect.StepRejected):
 		problem = string(s.Action) + " does not apply to steps that are " + step
-	case s.Action == Cancel && s.Destination+s.Direction != "" && s.ID+s.Step+s.Cause == "" && s.IDs == nil:
+	case s.Action == Cancel && s.Destination+s.Direction != "" && s.ID+s.Step+string(s.Code)+s.Error == "" && s.IDs == nil:
 		// Almost every saga has a step at a destination, so this is probably not what the operator means.
 		problem = "a destination or direction alone also matches steps that succeeded; add a step filter, such as " + inspect.StepParked
 	default:
@@ -205,7 +205,8 @@ func (s Selection) describe(aggregates string) string {
 		{" of ", f.ID}, {" in source ", f.Source}, {" with status ", f.Status.Title()},
 		{" in state ", f.State}, {" with a step ", f.Step}, {" at ", f.Destination},
 		{" in ", f.IDs.String()}, {" not in ", f.ExceptIDs.String()},
-		{" in direction ", f.Direction}, {" as ", string(s.Resolution.Action)}, {" with cause ", f.Cause},
+		{" in direction ", f.Direction}, {" as ", string(s.Resolution.Action)},
+		{" with code ", string(f.Code)}, {" with error ", f.Error},
 		{" since ", formatTime(f.Since)}, {" until ", formatTime(f.Until)}, {" rejected since ", formatTime(f.RejectedSince)},
 		{" for" + sagastore.CustomerLabel, f.Customer}, // last, because inspect.MaskSelection drops what follows
 	} {

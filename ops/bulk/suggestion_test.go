@@ -34,11 +34,11 @@ func TestStatus_SuggestsResolvingAllStepsInDoubt(t *testing.T) {
 			b.answerDue(saga.Result{Outcome: outcome, Reason: cause})
 			problem := b.problems(inspect.Decision)[0]
 			require.Contains(t, problem.Next,
-				"ebb saga resolve --destination billing --cause '"+problem.Reason+"' --direction do --not-happened --reason TEXT")
+				"ebb saga resolve --destination billing --direction do --code "+string(problem.Filter.Code)+" --error none --not-happened --reason TEXT")
 
 			charges := b.keepLedger()
 			b.finish(b.preview(Selection{
-				Action: Resolve, Filter: inspect.Filter{Destination: "billing", Cause: problem.Reason, Direction: "do"},
+				Action: Resolve, Filter: problem.Filter,
 				Resolution: resolve.Request{Action: inspect.NotHappened},
 			}))
 			require.Equal(t, []int{1, 1, 1}, charges.of(1, 2, 3))

@@ -34,16 +34,16 @@ func (c Cause) Retrying() bool {
 
 const undecidedSQL = `SELECT saga_id FROM ebb.steps WHERE state = 'PARKED' UNION SELECT id FROM ebb.sagas WHERE attention <> ''`
 
-// backlogSQL counts a Backlog. $1 is doubtThreshold, $2 lists the destinations at which all steps are delayed,
-// and $3 those at which only the steps in doubt are.
+// backlogSQL counts a Backlog. $1 lists the destinations at which all steps are delayed,
+// and $2 those at which only the steps in doubt are.
 const backlogSQL = `WITH undecided AS MATERIALIZED (
 	SELECT DISTINCT aggregate_type, aggregate_id FROM ebb.sagas WHERE id IN (` + undecidedSQL + `)
 ), retrying AS MATERIALIZED (
 	SELECT aggregate_type, aggregate_id FROM ebb.sagas WHERE id IN (
-		SELECT saga_id FROM ebb.steps WHERE destination = ANY ($2) AND state IN ('READY', 'RESOLVING')
-		UNION SELECT saga_id FROM ebb.steps WHERE destination = ANY ($2) AND state = 'CALLING'
-		UNION SELECT saga_id FROM ebb.steps WHERE destination = ANY ($2) AND state = 'EXPECTED'
-		UNION SELECT saga_id FROM (` + doubtStepsSQL + `) d WHERE destination = ANY ($3))
+		SELECT saga_id FROM ebb.steps WHERE destination = ANY ($1) AND state IN ('READY', 'RESOLVING') AND ` + awaitsEbb + `
+		UNION SELECT saga_id FROM ebb.steps WHERE destination = ANY ($1) AND state = 'CALLING'
+		UNION SELECT saga_id FROM ebb.steps WHERE destination = ANY ($1) AND state = 'EXPECTED'
+		UNION SELECT saga_id FROM (` + doubtStepsSQL + `) d WHERE destination = ANY ($2))
 	EXCEPT TABLE undecided
 )
 SELECT * FROM (SELECT count(*), array_agg(DISTINCT aggregate_type) FROM undecided) u,
@@ -63,7 +63,7 @@ func ReadBacklog(ctx context.Context, db pgsession.Database, blocked []Cause) (b
 			inDoubt = append(inDoubt, c.Destination)
 		}
 	}
-	err = db.QueryRow(ctx, backlogSQL, doubtThreshold, delayed, inDoubt).
+	err = db.QueryRow(ctx, backlogSQL, delayed, inDoubt).
 		Scan(&b.NeedsAction.Aggregates, &b.NeedsAction.Sources, &b.Retrying.Aggregates, &b.Retrying.Sources)
 	if err != nil {
 		return b, fmt.Errorf("count blocked aggregates: %w", err)

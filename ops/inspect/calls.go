@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/internal/apierror"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -152,6 +153,9 @@ func describeCalls(ctx context.Context, cfg StatusConfig, destination string, ca
 	return err
 }
 
+// maxErrorLength is the length to which the error of a call is truncated.
+const maxErrorLength = 120
+
 // errorIn returns the call's error from its saga, which must have been passed to Details.
 func (c RecentCall) errorIn(v sagastore.SagaView, destination string) string {
 	for _, t := range v.Steps {
@@ -162,7 +166,8 @@ func (c RecentCall) errorIn(v sagastore.SagaView, destination string) string {
 			if a.Epoch != c.epoch || a.Outcome != c.Outcome || a.Delivered {
 				continue
 			}
-			if name := responseError(a); name != "" {
+			name := apierror.InResponse(a.Status, []byte(a.Response))
+			if a.Outcome != saga.OutcomePending.String() && name != apierror.Unnamed(a.Status) {
 				return name
 			}
 			return truncate(a.Error, maxErrorLength)

@@ -1,15 +1,13 @@
 package inspect
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"strings"
+	"net/http"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/suggest"
@@ -40,24 +38,27 @@ const (
 // Cause is a reason why aggregates are waiting.
 type Cause struct {
 	Kind        Kind      `json:"kind"`
+	Source      string    `json:"source,omitempty"`
 	Destination string    `json:"destination,omitempty"`
 	Since       time.Time `json:"since,omitzero"` // by the database's clock
 	Aggregates  int64     `json:"aggregates"`
+	// NextTry is when the first of the failed calls is due again. It is zero if that is unknown, and may have passed.
+	NextTry time.Time `json:"nextTry,omitzero"`
 	// Amounts holds exact totals by currency, and UnknownAmounts counts the aggregates that they
 	// omit. Both are set only by ReadWork.
 	Amounts        map[string]string `json:"amounts,omitempty"`
 	UnknownAmounts int               `json:"unknownAmounts,omitempty"`
 	// OldestAggregate is the aggregate type of Oldest.
 	OldestAggregate string `json:"oldestSource,omitempty"`
-	// Oldest is the longest-waiting aggregate, and Reason explains why steps are parked. Both are
-	// filled in by ReadWork.
+	// Oldest is the longest-waiting aggregate. ReadWork sets it.
 	Oldest string `json:"oldestAggregateId,omitempty"`
+	// Reason is the technical detail of one of the steps. It may contain rule text.
 	Reason string `json:"reason,omitempty"`
 	// Headline says what happened, without the number of aggregates.
 	Headline wording.Headline `json:"-"`
 	// Filter selects the aggregates that the cause counts. It is zero if they have no saga.
 	Filter Filter `json:"-"`
-	// What states in one sentence how many aggregates are waiting, why, and since when.
+	// What is the headline, followed by how many aggregates are affected and since when.
 	What string `json:"what"`
 	// Next is the suggested command or change.
 	Next      string `json:"next"`
@@ -68,21 +69,17 @@ type Cause struct {
 	// BulkRetry reports whether Next retries all of these aggregates.
 	BulkRetry bool `json:"-"`
 
-	delayed    bool    // outcomes wait for a retry of their webhook
-	why        string  // set by describe
-	oldestSaga saga.ID // the saga of Oldest
-
-	rateLimited bool // the oldest failure is a 429
+	delayed     bool    // outcomes wait for a retry of their webhook
+	rateLimited bool    // the oldest failure is a 429
+	diagnosis   string  // Ebb's own account of a failure without a response
+	example     saga.ID // of a group of steps
 }
 
-// Why returns What without the count.
-func (c Cause) Why() string { return cmp.Or(c.why, c.What) }
+// Why returns the text of the headline.
+func (c Cause) Why() string { return c.Headline.String() }
 
-// describe sets What to the explanation followed by the number of aggregates.
-func (c *Cause) describe(why, count string) {
-	c.why = why
-	c.What = why + "; " + count
-}
+// isProblem reports whether the cause of a destination is more than a normal wait, which is brief or caused by load.
+func (c Cause) isProblem() bool { return c.Late || c.Kind != Busy && c.Kind != Unattended }
 
 // Database is a connection, a pool or a transaction.
 type Database interface {
@@ -97,30 +94,37 @@ const awaitsEbb = "(response_kind NOT IN ('polled', 'awaited') OR next_attempt_a
 // and $3 is systemicThreshold.
 const causesSQL = `WITH waiting AS MATERIALIZED ( -- one branch per partial index
 	SELECT saga_id, destination, direction, state, created_at, updated_at, first_attempt_at, next_attempt_at AS due, outage, reason,
-		reason_code, reason_arg
+		reason_code, failure_code, failure_status, failure_name, spec_version
 	FROM ebb.steps WHERE state IN ('READY', 'RESOLVING')
 		AND ` + awaitsEbb + `
 	UNION ALL
 	SELECT saga_id, destination, direction, state, created_at, updated_at, first_attempt_at, lease_until,
-		outage, reason, reason_code, reason_arg
+		outage, reason, reason_code, failure_code, failure_status, failure_name, spec_version
 	FROM ebb.steps WHERE state = 'CALLING'
 	UNION ALL
 	SELECT saga_id, destination, direction, state, created_at, updated_at, first_attempt_at, created_at,
-		outage, reason, reason_code, reason_arg
+		outage, reason, reason_code, failure_code, failure_status, failure_name, spec_version
 	FROM ebb.steps WHERE state = 'EXPECTED'
 )
-SELECT n.name, p.paused_at, coalesce(p.who, '') || coalesce(to_char(p.until AT TIME ZONE 'UTC', '" until "YYYY-MM-DD HH24:MI:SS"Z"'), ''),
+SELECT n.name, p.paused_at, coalesce(p.who, ''), p.until,
 	coalesce(p.reason, ''), h.changed_at, coalesce(h.reason, ''),
-	CASE WHEN h.active THEN (SELECT count(*) FROM (` + sagastore.HeldStepsSQL + ` AND destination = n.name) AS held) ELSE 0 END,
+	coalesce(held.steps, 0), coalesce(held.failure_code, ''), coalesce(held.failure_status, 0), coalesce(held.failure_name, ''),
+	coalesce(held.spec_version, 0),
 	w.steps, w.calling, w.since, w.late, w.idle, n.spec, n.aggregate,
-	failed.since, coalesce(failed.reason, ''), coalesce(failed.outcome = 'MISCONFIGURED', false),
-	coalesce(failed.reason_code, ''), coalesce(failed.reason_arg, ''), coalesce(failed.throttled, false),
+	w.due, statement_timestamp(), coalesce(failed.failure_code, ''), coalesce(failed.failure_status, 0), coalesce(failed.failure_name, ''),
+	coalesce(failed.spec_version, 0), failed.since, coalesce(failed.reason, ''), coalesce(failed.outcome = 'MISCONFIGURED', false),
+	coalesce(failed.reason_code, ''), coalesce(failed.throttled, false),
 	coalesce(failed.began < statement_timestamp() - $1::interval, false)
 FROM (SELECT DISTINCT ON (name) name, spec, aggregate FROM ebb.destinations ORDER BY name, version DESC) n
 LEFT JOIN ebb.paused_destinations p ON p.name = n.name
 LEFT JOIN ebb.compensation_holds h ON h.destination = n.name AND h.active
+LEFT JOIN LATERAL ( -- the most common failure
+	SELECT (sum(count(*)) OVER ())::bigint AS steps, failure_code, failure_status, failure_name, min(spec_version) AS spec_version
+	FROM ebb.steps t WHERE h.active AND t.destination = n.name AND ` + heldStep + ` GROUP BY 2, 3, 4 ORDER BY count(*) DESC, 3, 4 LIMIT 1
+) held ON true
 CROSS JOIN LATERAL (
 	SELECT count(*) AS steps, count(*) FILTER (WHERE state = 'CALLING') AS calling, min(created_at) AS since,
+		min(due) FILTER (WHERE state IN ('READY', 'RESOLVING')) AS due,
 		coalesce(min(due) < statement_timestamp() - $1::interval, false) AS late,
 		coalesce((array_agg(DISTINCT direction) FILTER (WHERE NOT EXISTS (
 			SELECT FROM ebb.workers WHERE worker_group = direction || ' ' || n.name
@@ -128,12 +132,13 @@ CROSS JOIN LATERAL (
 	FROM waiting WHERE destination = n.name
 ) w
 LEFT JOIN LATERAL (
-	SELECT greatest(f.began, f.success) AS since, f.reason, f.reason_code, f.reason_arg, f.outcome, f.began, (
-		SELECT bool_and(reason LIKE 'status 429%') AND count(*) FILTER (
+	SELECT greatest(f.began, f.success) AS since, f.*, (
+		SELECT bool_and(failure_status = 429) AND count(*) FILTER (
 			WHERE f.success IS NULL OR f.success < statement_timestamp() - $1::interval OR created_at > f.success) < $3
 		FROM waiting WHERE destination = n.name AND outage
 	) AS throttled FROM (
-		SELECT coalesce(t.first_attempt_at, t.created_at) AS began, t.reason, t.reason_code, t.reason_arg,
+		SELECT coalesce(t.first_attempt_at, t.created_at) AS began, t.reason, t.reason_code,
+			t.failure_code, t.failure_status, t.failure_name, t.spec_version,
 			(SELECT max(updated_at) FROM waiting WHERE destination = n.name AND outage) AS failure,
 			(SELECT recorded_at FROM ebb.calls WHERE destination = n.name AND direction = 'do' AND outcome = 'SUCCEEDED' AND settled
 				ORDER BY recorded_at DESC LIMIT 1) AS success,
@@ -153,11 +158,14 @@ const rejectingSQL = `WITH accepted AS MATERIALIZED (
 	FROM (SELECT DISTINCT ON (name) name, aggregate FROM ebb.destinations ORDER BY name, version DESC) d
 	WHERE NOT EXISTS (SELECT FROM ebb.compensation_holds WHERE destination = name AND active)
 )
-SELECT name, aggregate, rejected.* FROM accepted CROSS JOIN LATERAL ( -- one index scan per destination
-	SELECT count(*), min(failing_since), (array_agg(reason ORDER BY failing_since DESC))[1] FROM ebb.sagas
+SELECT name, aggregate, rejected.count, rejected.since,
+	coalesce(t.reason, ''), coalesce(t.failure_code, ''), coalesce(t.failure_status, 0), coalesce(t.failure_name, ''), coalesce(t.spec_version, 0)
+FROM accepted CROSS JOIN LATERAL ( -- one index scan per destination
+	SELECT count(*), min(failing_since) AS since, (array_agg(id ORDER BY failing_since DESC))[1] AS latest FROM ebb.sagas
 	WHERE cause = name AND cause <> '' AND failing_since > at AND NOT EXISTS (
 		SELECT FROM ebb.steps WHERE saga_id = sagas.id AND destination = name AND direction = 'do' AND first_sent_at <= at)
-) rejected WHERE rejected.count >= $1 ORDER BY name`
+) rejected LEFT JOIN ebb.steps t ON (t.saga_id, t.destination, t.direction) = (rejected.latest, name, 'do')
+WHERE rejected.count >= $1 ORDER BY name`
 
 const (
 	// systemicThreshold is the number of consecutive sagas that must be rejected or rate limited
@@ -181,10 +189,13 @@ func startHint(service string) string {
 type backlogRow struct {
 	name                  string
 	paused                *time.Time
-	pausedBy, pauseReason string // pausedBy includes the end of the pause, if any
+	pausedBy, pauseReason string
+	pausedUntil           *time.Time
 	held                  *time.Time
 	holdReason            string
 	heldAggregates        int64
+	heldFailure           saga.Failure
+	heldVersion           int
 	aggregates            int64
 	calling               int64
 	since                 *time.Time
@@ -194,7 +205,10 @@ type backlogRow struct {
 	failing               *time.Time
 	reason                string
 	code                  saga.ReasonCode
-	codeArg               string
+	failure               saga.Failure
+	version               int // of the step that has the failure
+	due                   *time.Time
+	now                   time.Time
 	isMisconfigured       bool
 	aggregate             string // the type that the destination subscribes to
 	throttled             bool   // all failures are 429s, and few are for sagas that started after the last success
@@ -204,26 +218,33 @@ type backlogRow struct {
 // Causes reports why aggregates are waiting for each destination, and which destinations are
 // rejecting every aggregate. It omits steps that wait for an operator or for other steps of the
 // same aggregate.
-func Causes(ctx context.Context, db Database) ([]Cause, error) {
-	out, err := waitCauses(ctx, db)
+func Causes(ctx context.Context, db Database, versions Versions) ([]Cause, error) {
+	out, err := waitCauses(ctx, db, versions)
 	if err != nil {
 		return nil, err
 	}
-	rejecting, err := rejections(ctx, db)
+	rejecting, err := rejections(ctx, db, versions)
 	return append(out, rejecting...), err
 }
 
 // waitCauses returns the reasons why aggregates are waiting for each destination.
-func waitCauses(ctx context.Context, db Database) ([]Cause, error) {
-	rows, err := db.Query(ctx, causesSQL, lateThreshold, heartbeatTimeout, systemicThreshold)
+func waitCauses(ctx context.Context, db Database, versions Versions) ([]Cause, error) {
+	words, err := loadVocabulary(ctx, versions)
 	if err != nil {
-		return nil, fmt.Errorf("read wait causes: %w", err)
+		return nil, err
 	}
+	rows, _ := db.Query(ctx, causesSQL, lateThreshold, heartbeatTimeout, systemicThreshold) // ForEachRow returns the error
 	var out []Cause
 	var w backlogRow
-	_, err = pgx.ForEachRow(rows, []any{&w.name, &w.paused, &w.pausedBy, &w.pauseReason, &w.held, &w.holdReason, &w.heldAggregates,
-		&w.aggregates, &w.calling, &w.since, &w.late, &w.unattended, &w.file, &w.aggregate, &w.failing, &w.reason, &w.isMisconfigured,
-		&w.code, &w.codeArg, &w.throttled, &w.failingLong}, func() error {
+	_, err = pgx.ForEachRow(rows, []any{
+		&w.name, &w.paused, &w.pausedBy, &w.pausedUntil, &w.pauseReason, &w.held, &w.holdReason, &w.heldAggregates,
+		&w.heldFailure.Code, &w.heldFailure.Status, &w.heldFailure.Name, &w.heldVersion,
+		&w.aggregates, &w.calling, &w.since, &w.late, &w.unattended, &w.file, &w.aggregate, &w.due, &w.now,
+		&w.failure.Code, &w.failure.Status, &w.failure.Name, &w.version, &w.failing, &w.reason, &w.isMisconfigured,
+		&w.code, &w.throttled, &w.failingLong,
+	}, func() error {
+		w.heldFailure = words.mask(w.heldFailure, w.name, w.heldVersion)
+		w.failure = words.mask(w.failure, w.name, w.version)
 		if w.paused != nil || w.aggregates > 0 {
 			out = append(out, w.cause())
 		}
@@ -239,22 +260,26 @@ func waitCauses(ctx context.Context, db Database) ([]Cause, error) {
 }
 
 // rejections returns the destinations that are rejecting every aggregate.
-func rejections(ctx context.Context, db Database) (out []Cause, err error) {
-	rows, err := db.Query(ctx, rejectingSQL, systemicThreshold)
+func rejections(ctx context.Context, db Database, versions Versions) ([]Cause, error) {
+	words, err := loadVocabulary(ctx, versions)
 	if err != nil {
-		return nil, fmt.Errorf("read rejecting destinations: %w", err)
+		return nil, err
 	}
-	c := Cause{Kind: Rejecting}
-	var aggregate string
-	_, err = pgx.ForEachRow(rows, []any{&c.Destination, &aggregate, &c.Aggregates, &c.Since, &c.Reason}, func() error {
-		noun := Noun([]string{aggregate})
+	rows, _ := db.Query(ctx, rejectingSQL, systemicThreshold) // CollectRows returns the error
+	out, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (Cause, error) {
+		c := Cause{Kind: Rejecting}
+		var f saga.Failure
+		var version int
+		if err := row.Scan(&c.Destination, &c.Source, &c.Aggregates, &c.Since, &c.Reason, &f.Code, &f.Status, &f.Name, &version); err != nil {
+			return Cause{}, err
+		}
 		c.Since = c.Since.UTC()
-		c.Reason = strings.TrimPrefix(c.Reason, c.Destination+": ")
-		why := fmt.Sprintf("%s has rejected every %s since %s: %s", c.Destination, noun, formatTime(&c.Since), c.Reason)
-		c.describe(why, fmt.Sprintf("%d %ss", c.Aggregates, noun))
-		c.Next = "if this is unexpected, run " + suggest.PauseDestination(c.Destination).Code() + " to queue new " + noun + "s"
-		out = append(out, c)
-		return nil
+		c.Headline = rejectionHeadline(titleRejecting, c.Destination, words.mask(f, c.Destination, version))
+		c.Filter = Filter{Source: c.Source, Destination: c.Destination, Step: StepRejected, RejectedSince: c.Since}
+		c.Next = "if this is unexpected, run " + suggest.PauseDestination(c.Destination).Code() +
+			" to queue new " + Nouns([]string{c.Source})
+		c.describe()
+		return c, nil
 	})
 	if err != nil {
 		return nil, fmt.Errorf("read rejecting destinations: %w", err)
@@ -262,100 +287,82 @@ func rejections(ctx context.Context, db Database) (out []Cause, err error) {
 	return out, nil
 }
 
-// cause returns the primary reason why the destination's steps are waiting.
+// cause returns the primary reason why the destination's steps are waiting. It counts all of them, whatever their
+// errors, because they have one remedy and most have not been tried.
 func (w *backlogRow) cause() Cause {
-	c := Cause{Destination: w.name, Aggregates: w.aggregates, Late: w.late}
-	c.rateLimited = strings.HasPrefix(w.reason, "status 429")
-	oldest := fmt.Sprintf("the oldest %s has been waiting since", Noun([]string{w.aggregate}))
-	newCause := func(kind Kind, since *time.Time, next, format string, args ...any) Cause {
-		c.Kind = kind
-		c.Since = since.UTC()
-		c.Next = next
-		c.describe(fmt.Sprintf(format, args...), countWaiting(w.aggregates, w.aggregate))
-		return c
+	kind, since, next := w.classify()
+	c := Cause{
+		Kind: kind, Source: w.aggregate, Destination: w.name, Since: since.UTC(), Aggregates: w.aggregates, Late: w.late, Next: next,
+		Headline: w.headline(kind), Filter: Filter{Source: w.aggregate, Destination: w.name, Step: StepActive},
 	}
+	switch {
+	case kind == Unattended:
+		c.direction = w.unattended
+	case kind != Paused && w.failing != nil:
+		c.Late = c.Late || kind == Busy && w.failingLong
+		c.rateLimited = w.failure.Status == http.StatusTooManyRequests
+		c.Reason = w.reason
+		if w.failure.Status == 0 {
+			c.diagnosis = w.reason
+		}
+		if w.due != nil {
+			c.NextTry = w.due.UTC()
+		}
+	}
+	c.describe()
+	return c
+}
+
+// classify returns the kind of the primary reason, when it began and what to do about it.
+func (w *backlogRow) classify() (kind Kind, since *time.Time, next string) {
 	switch {
 	case w.paused != nil:
-		return newCause(Paused, w.paused, suggest.ResumeDestination(w.name).String(), "%s was paused at %s by %s: %s",
-			w.name, formatTime(w.paused), w.pausedBy, w.pauseReason)
-	case w.failing != nil && w.isMisconfigured && w.code == saga.ReasonUnauthorized:
-		return newCause(Misconfigured, w.failing,
-			"update the credential that `auth` references in the destination file; calls resume automatically",
-			"%s has rejected Ebb's credentials since %s: %s", w.name, formatTime(w.failing), w.reason)
+		return Paused, w.paused, suggest.ResumeDestination(w.name).String()
 	case w.failing != nil && w.isMisconfigured:
-		return newCause(Misconfigured, w.failing, w.suggestedFix(), "%s has been misconfigured since %s: %s",
-			w.name, formatTime(w.failing), w.reason)
+		return Misconfigured, w.failing, w.suggestedFix()
 	case w.failing != nil && w.code == saga.ReasonUnreadableEvent:
-		return newCause(Blocked, w.failing, "start the schema registry, or register the schema; calls resume automatically",
-			"%s has been blocked since %s: %s", w.name, formatTime(w.failing), w.reason)
+		return Blocked, w.failing, "start the schema registry, or register the schema; calls resume automatically"
 	case w.failing != nil && !w.throttled:
-		how := ": " + w.reason
-		if w.code == saga.ReasonHTTPStatus || w.code == saga.ReasonUnauthorized {
-			how = " with " + w.reason
-		}
-		return newCause(Failing, w.failing,
-			"wait for the destination to recover, or run "+suggest.PauseDestination(w.name).Code()+" to stop retrying",
-			"%s has been failing since %s%s", w.name, formatTime(w.failing), how)
-	case w.unattended != "" && destinations.IsHandler(&sagastore.Version{Destination: sagastore.Destination{Source: w.file}}):
-		c.direction = w.unattended
-		return newCause(Unattended, w.since, startHandler,
-			"no process serves the Go handler %s; %s %s", w.name, oldest, formatTime(w.since))
-	case w.unattended == "undo":
-		c.direction = w.unattended
-		return newCause(Unattended, w.since, startHint(heartbeat.Compensator),
-			"no compensator is running for %s; %s %s", w.name, oldest, formatTime(w.since))
+		return Failing, w.failing, "wait for the destination to recover, or run " + suggest.PauseDestination(w.name).Code() + " to stop retrying"
+	case w.unattended != "" && w.isHandler():
+		return Unattended, w.since, startHandler
+	case w.unattended == saga.Undo.String():
+		return Unattended, w.since, startHint(heartbeat.Compensator)
 	case w.unattended != "":
-		c.direction = w.unattended
-		return newCause(Unattended, w.since, startHint(heartbeat.Consumer("")),
-			"no consumer is running for %s; %s %s", w.name, oldest, formatTime(w.since))
+		return Unattended, w.since, startHint(heartbeat.Consumer(""))
 	case w.failing != nil:
-		c.Late = c.Late || w.failingLong
-		return newCause(Busy, w.failing, "wait for the calls to be retried, or check the limits of the destination's API",
-			"%s has been rate limiting some calls since %s with %s", w.name, formatTime(w.failing), w.reason)
+		return Busy, w.failing, "wait for the calls to be retried, or check the limits of the destination's API"
 	}
-	busy := "is busy"
-	limit := "`concurrency` or `rate_limit`"
-	file, err := config.Parse(w.name, w.file)
-	switch {
-	case err != nil: // the file is from a different release
-	case w.calling >= int64(file.Limits.Concurrency):
-		busy = fmt.Sprintf("is at its concurrency limit (%d in flight)", w.calling)
-		limit = "`concurrency`"
-	case file.Limits.RateInterval > 0:
-		busy = fmt.Sprintf("is limited to %.3g calls per second", 1/file.Limits.RateInterval.Seconds())
-		limit = "`rate_limit`"
-	}
-	return newCause(Busy, w.since, "wait for the backlog to drain, or raise "+limit+" in the destination file",
-		"%s %s; %s %s", w.name, busy, oldest, formatTime(w.since))
+	key, _ := w.limit()
+	return Busy, w.since, "wait for the backlog to drain, or raise " + key + " in the destination file"
+}
+
+func (w *backlogRow) isHandler() bool {
+	return destinations.IsHandler(&sagastore.Version{Destination: sagastore.Destination{Source: w.file}})
 }
 
 func (w *backlogRow) hold() Cause {
 	c := Cause{
-		Kind: Held, Destination: w.name, Since: w.held.UTC(), Aggregates: w.heldAggregates,
-		Next: suggest.CompensateHeld(w.name).String(),
+		Kind: Held, Source: w.aggregate, Destination: w.name, Since: w.held.UTC(), Aggregates: w.heldAggregates,
+		Headline: w.holdHeadline(), Filter: Filter{Source: w.aggregate, Destination: w.name, Step: StepHeld},
+		Next: suggest.CompensateHeld(w.name).String(), Reason: w.holdReason,
 	}
 	if w.heldAggregates > 0 {
 		c.Next = suggest.RetryHeld(w.name).String() + afterFixHint + "; if the rejections are valid: " + c.Next
 	}
-	c.describe(fmt.Sprintf("compensation has been on hold since %s: %s", formatTime(w.held), w.holdReason),
-		countWaiting(w.heldAggregates, w.aggregate))
+	c.describe()
 	return c
 }
 
 // suggestedFix returns the suggested fix for a misconfigured destination.
 func (w *backlogRow) suggestedFix() string {
-	if w.code == saga.ReasonInvalidEnv {
-		return "set " + w.codeArg + " and restart `ebb run consumer` and `ebb run compensator`, or `ebb up`"
+	switch w.code {
+	case saga.ReasonUnauthorized:
+		return "update the credential that `auth` references in the destination file; calls resume automatically"
+	case saga.ReasonInvalidEnv:
+		return "set " + w.failure.Name + " and restart `ebb run consumer` and `ebb run compensator`, or `ebb up`"
 	}
 	return "fix the destination file or the value it references; calls resume automatically, but a changed undo parks until `ebb saga retry`"
-}
-
-// countWaiting formats a number of waiting aggregates of the given types.
-func countWaiting(n int64, types ...string) string {
-	if n == 0 {
-		return "no " + Nouns(types) + " waiting"
-	}
-	return Count(int(n), types) + " waiting"
 }
 
 func formatTime(t *time.Time) string { return t.UTC().Format("2006-01-02 15:04:05Z") }

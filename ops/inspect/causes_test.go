@@ -17,6 +17,8 @@ func TestMain(m *testing.M) { testkit.Main(m) }
 func TestCauses(t *testing.T) {
 	t.Parallel()
 	pool := testkit.Pool(t, testkit.DB(t, sagastore.Migrate, testkit.OrderSource))
+	store, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: encoder{}})
+	require.NoError(t, err)
 	exec := func(sql string, args ...any) {
 		t.Helper()
 		_, err := pool.Exec(t.Context(), sql, args...)
@@ -75,7 +77,7 @@ func TestCauses(t *testing.T) {
 	exec("UPDATE ebb.workers SET seen_at = now() - interval '1 min' WHERE worker_group IN ('do stamps', 'undo gifts')")
 	seed("tax", steps{count: 2, state: "PARKED", direction: "do", reason: "rejected: status 422"})
 	seed("loyalty", steps{count: 2, state: "READY", direction: "undo", outage: true, reason: "base_url ${env:LOYALTY_URL} is not set"})
-	exec("UPDATE ebb.steps SET reason_code = 'invalid_env', reason_arg = 'LOYALTY_URL' WHERE destination = 'loyalty'")
+	exec("UPDATE ebb.steps SET reason_code = 'invalid_env', failure_code = 'invalid_env', failure_name = 'LOYALTY_URL' WHERE destination = 'loyalty'")
 	recordCall("loyalty", "undo", "MISCONFIGURED", "0 s")
 	seed("bank", steps{})
 	exec("INSERT INTO ebb.compensation_holds (destination, active, reason) VALUES ('bank', true, '9 sagas failed because of bank')")
@@ -92,7 +94,10 @@ func TestCauses(t *testing.T) {
 	exec(`INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, state, spec_version, first_sent_at)
 		SELECT id, cause, 'do', 0, 'REJECTED', 1, now() - interval '40 min' FROM ebb.sagas WHERE cause = 'belated'`)
 
-	list, err := inspect.Causes(t.Context(), pool)
+	exec(`UPDATE ebb.steps SET failure_code = 'http_status', failure_status = right(reason, 3)::int WHERE reason LIKE 'status %'`)
+	exec(`UPDATE ebb.steps SET failure_code = 'unreachable' WHERE destination = 'fax'`)
+
+	list, err := inspect.Causes(t.Context(), pool, store)
 	require.NoError(t, err)
 	const since = `since \d{4}-\d\d-\d\d \d\d:\d\d:\d\dZ`
 	want := map[string]struct {
@@ -101,27 +106,27 @@ func TestCauses(t *testing.T) {
 		next string
 	}{
 		"crm": {
-			inspect.Paused, `^crm was paused at .*Z by kim: it double-books; 3 orders waiting$`, "ebb destination resume crm --reason TEXT",
+			inspect.Paused, `^Paused. kim paused crm: “it double-books”. 3 orders affected`, "ebb destination resume crm --reason TEXT",
 		},
-		"mail":   {inspect.Failing, `^mail has been failing ` + since + ` with status 503; 1 order waiting$`, "ebb destination pause mail"},
-		"fax":    {inspect.Failing, `^fax has been failing ` + since + `: connection refused; 1 order waiting$`, "ebb destination pause fax"},
-		"lone":   {inspect.Busy, `^lone is busy`, "wait for the backlog"},
-		"hot":    {inspect.Busy, `^hot has been rate limiting some calls ` + since + ` with status 429; 4 bookings waiting$`, "to be retried"},
-		"keyed":  {inspect.Busy, `^keyed has been rate limiting some calls`, "to be retried"},
-		"quota":  {inspect.Failing, `^quota has been failing`, "ebb destination pause quota"},
-		"spent":  {inspect.Failing, `^spent has been failing`, "ebb destination pause spent"},
-		"deals":  {inspect.Busy, `^deals is busy; the oldest order has been waiting ` + since + `; 2 orders waiting$`, "wait for the backlog"},
-		"stamps": {inspect.Unattended, `^no consumer is running for stamps; the oldest order has been waiting ` + since, "ebb run consumer"},
-		"gifts":  {inspect.Unattended, `^no compensator is running for gifts`, "ebb run compensator"},
+		"mail":   {inspect.Failing, `^API down. mail returned 503. 1 order affected ` + since + `$`, "ebb destination pause mail"},
+		"fax":    {inspect.Failing, `^API down. fax could not be reached. .*\(connection refused\)$`, "ebb destination pause fax"},
+		"lone":   {inspect.Busy, `^Queued. lone is busy`, "wait for the backlog"},
+		"hot":    {inspect.Busy, `^Rate limited. hot returned 429. 4 bookings affected`, "to be retried"},
+		"keyed":  {inspect.Busy, `^Rate limited. keyed`, "to be retried"},
+		"quota":  {inspect.Failing, `^Rate limited. quota`, "ebb destination pause quota"},
+		"spent":  {inspect.Failing, `^Rate limited. spent`, "ebb destination pause spent"},
+		"deals":  {inspect.Busy, `^Queued. deals is busy. 2 orders affected ` + since, "wait for the backlog"},
+		"stamps": {inspect.Unattended, `No consumer is running for stamps`, "ebb run consumer"},
+		"gifts":  {inspect.Unattended, `No compensator is running for gifts`, "ebb run compensator"},
 		"loyalty": {
-			inspect.Misconfigured, `^loyalty has been misconfigured ` + since + `: base_url \$\{env:LOYALTY_URL\} is not set; 2 orders waiting$`,
+			inspect.Misconfigured, `^Misconfigured. loyalty needs a valid value in LOYALTY_URL. 2 orders affected`,
 			"set LOYALTY_URL",
 		},
 		"bank": {
-			inspect.Held, `^compensation has been on hold ` + since + `: 9 sagas failed because of bank; no orders waiting$`,
+			inspect.Held, `^Undo on hold. bank has failed too many requests. No orders affected`,
 			"ebb saga resolve --compensate --destination bank --step HELD --reason TEXT",
 		},
-		"picky": {inspect.Rejecting, `^picky has rejected every order ` + since + `: status 422; 5 orders$`, "ebb destination pause picky"},
+		"picky": {inspect.Rejecting, `^Every request rejected. picky rejected the request. 5 orders`, "ebb destination pause picky"},
 	}
 	require.Len(t, list, len(want))
 	for _, c := range list {

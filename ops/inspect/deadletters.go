@@ -228,6 +228,9 @@ func delayedOutcomes(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause,
 		if count > len(keys) {
 			waiting = append(waiting, fmt.Sprintf("and %d more", count-len(keys)))
 		}
+		c.Source = source
+		c.Reason = reason
+		c.Headline = delayedOutcomesHeadline(source)
 		c.What = fmt.Sprintf("outcomes of source %s are delayed: %s; Ebb has been retrying since %s for %s",
 			source, reason, formatTime(&c.Since), strings.Join(waiting, ", "))
 		c.Next = fmt.Sprintf("%s # retries now; to skip this outcome of %s: %s",

@@ -72,7 +72,7 @@ func DestinationByName(ctx context.Context, cfg StatusConfig, name string) (Dest
 	if err != nil {
 		return DestinationDetail{}, err
 	}
-	causes, err := Causes(ctx, cfg.Pool)
+	causes, err := Causes(ctx, cfg.Pool, cfg.Store)
 	if err != nil {
 		return DestinationDetail{}, err
 	}

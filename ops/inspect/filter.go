@@ -31,13 +31,15 @@ type Filter struct {
 	State  string         `json:"state,omitempty"` // one of FilterStates, in any case
 	// EffectRemains selects only sagas with a step whose effect remains; see saga.Step.EffectRemains.
 	EffectRemains bool `json:"effectRemains,omitempty"`
-	// Destination, Direction, Step and Cause must match the same step.
+	// Destination, Direction, Step, Code and Error must match the same step.
 	Destination string `json:"destination,omitempty"`
 	Direction   string `json:"direction,omitempty"` // do or undo
 	Step        string `json:"step,omitempty"`      // one of FilterSteps, in any case
-	// Cause is a case-insensitive substring of the reason that a saga is retrying, requires operator
-	// action or was compensated.
-	Cause string `json:"cause,omitempty"`
+	// Code is why a step is retrying, requires operator action or was rejected. It is one of FilterCodes.
+	Code saga.ReasonCode `json:"code,omitempty"`
+	// Error is what the latest attempt of such a step got: the API's own error ("balance_insufficient"), its HTTP
+	// status ("409") or both. A failure without a response has a name such as "timeout". See also NoError.
+	Error string `json:"error,omitempty"`
 	// Since (inclusive) and Until (exclusive) limit the time of the saga's event.
 	Since, Until time.Time `json:"-"`
 	// RejectedSince selects the sagas that a destination rejected at that time or later.
@@ -76,6 +78,8 @@ func (f Filter) Validate() error {
 		return fmt.Errorf("%w: unknown state %q; use one of %s", ErrInvalidFilter, f.State, strings.Join(FilterStates, ", "))
 	case f.Step != "" && !slices.Contains(FilterSteps, f.Step):
 		return fmt.Errorf("%w: unknown step state %q; use one of %s", ErrInvalidFilter, f.Step, strings.Join(FilterSteps, ", "))
+	case f.Code != "" && !slices.Contains(FilterCodes, f.Code):
+		return fmt.Errorf("%w: unknown code %q; use one of %s", ErrInvalidFilter, f.Code, FilterCodes)
 	case f.Direction != "" && f.Direction != saga.Do.String() && f.Direction != saga.Undo.String():
 		return fmt.Errorf("%w: direction must be do or undo", ErrInvalidFilter)
 	}
@@ -110,8 +114,9 @@ type Predicate struct {
 	// Target is what ID refers to, or zero.
 	Target Target
 
-	customerForms    []string // the values of ebb.events.customer that match Customer
-	listed, excepted targets  // of IDs and ExceptIDs
+	words            vocabulary // set if Error is
+	customerForms    []string   // the values of ebb.events.customer that match Customer
+	listed, excepted targets    // of IDs and ExceptIDs
 }
 
 // Compile validates the filter and looks up what it refers to. It may return ErrConfidential, or an
@@ -139,7 +144,12 @@ func (f Filter) Compile(ctx context.Context, cfg StatusConfig, lookup Lookup) (P
 	if err != nil {
 		return Predicate{}, err
 	}
-	return Predicate{Filter: f.Normalize(), Target: target, customerForms: forms, listed: listed, excepted: excepted}, nil
+	p := Predicate{Filter: f.Normalize(), Target: target, customerForms: forms, listed: listed, excepted: excepted}
+	if f.Error == "" {
+		return p, nil
+	}
+	p.words, err = loadVocabulary(ctx, cfg.Store)
+	return p, err
 }
 
 func (f Filter) target(ctx context.Context, cfg StatusConfig, lookup Lookup) (Target, error) {
@@ -183,8 +193,9 @@ func (f Filter) storedCustomer(ctx context.Context, cfg StatusConfig) ([]string,
 func (p Predicate) Args() pgx.NamedArgs {
 	args := pgx.NamedArgs{
 		"type": p.Target.Key.Type, "id": p.Target.Key.ID, "saga": p.Target.Saga.String(), "source": p.Source, "customer": p.customerForms,
-		"destination": p.Destination, "direction": p.Direction, "cause": p.Cause,
-		"since": p.Since, "until": p.Until, "rejected": p.RejectedSince,
+		"destination": p.Destination, "direction": p.Direction, "code": string(p.Code), "error": p.Error,
+		"redacts_since": p.words.redactsSinceArg(),
+		"since":         p.Since, "until": p.Until, "rejected": p.RejectedSince,
 	}
 	p.listed.addArgs(args, "listed")
 	p.excepted.addArgs(args, "excepted")
@@ -205,7 +216,7 @@ func (p Predicate) Events() string {
 // Steps returns the conditions of Sagas, and requires a step t of the saga to be the one that
 // matches. It supports only StepParked and StepHeld, since actions apply to no other steps.
 func (p Predicate) Steps() string {
-	return p.aggregateConditions("o") + p.eventConditions() + p.stateConditions() + p.stepConditions() + p.causeIn("t.reason") +
+	return p.aggregateConditions("o") + p.eventConditions() + p.stateConditions() + p.stepConditions() + p.failureConditions() +
 		when(p.Step == StepParked, parkedStep) + when(p.Step == StepHeld, heldStep)
 }
 
@@ -267,29 +278,33 @@ func (f Filter) stepConditions() string {
 // sagaConditions returns the conditions on a saga o.
 func (f Filter) sagaConditions() string {
 	where := f.stateConditions()
-	if f.Step == "" && f.Cause == "" {
+	if f.Step == "" && !f.selectsFailure() {
 		return where + when(f.stepConditions() != "", "EXISTS (SELECT FROM ebb.steps t WHERE t.saga_id = o.id"+f.stepConditions()+")")
 	}
 	if f.Step == StepRejected { // many may match, and a subquery would read them all
 		// With both conditions on the cause, the planner would expect few matches and sort them all.
 		return where + when(f.Destination == "", "o.cause <> ''") + when(f.Destination != "", "o.cause = @destination") +
-			f.causeIn("o.reason") + f.rejectionDirection()
+			f.rejectionConditions()
 	}
 	// With IN, the planner overestimates the matches and scans all sagas.
 	return where + " AND o.id = ANY (ARRAY(" + strings.Join(f.stepQueries(), " UNION ALL ") + "))"
 }
 
-// rejectionDirection applies Direction to the step that failed a saga, which is never an undo.
-func (f Filter) rejectionDirection() string { return when(f.Direction == saga.Undo.String(), "false") }
+// rejectionConditions applies Direction, Code and Error to the step that failed a saga o, which is never an undo.
+func (f Filter) rejectionConditions() string {
+	const rejection = "EXISTS (SELECT FROM ebb.steps t WHERE (t.saga_id, t.destination, t.direction) = (o.id, o.cause, 'do')"
+	possible := f.Direction != saga.Undo.String() && (f.Code == "" || f.Code == saga.ReasonRejected)
+	return when(!possible, "false") + when(f.selectsFailure(), rejection+f.failureConditions()+")")
+}
 
 func (f Filter) requiresRemainingEffect() bool {
 	return f.EffectRemains || f.State == saga.PartiallyCompensated
 }
 
-// stepQueries returns the queries for the sagas that match Step and Cause, one per partial index.
+// stepQueries returns the queries for the sagas that match Step, Code and Error, one per partial index.
 func (f Filter) stepQueries() []string {
 	steps := func(state string) string {
-		return "SELECT t.saga_id FROM ebb.steps t WHERE " + state + f.stepConditions() + f.causeIn("t.reason")
+		return "SELECT t.saga_id FROM ebb.steps t WHERE " + state + f.stepConditions() + f.failureConditions()
 	}
 	active := []string{steps("state = 'CALLING'"), steps("state = 'EXPECTED'"), steps("state IN ('READY', 'RESOLVING') AND " + awaitsEbb)}
 	switch f.Step {
@@ -302,12 +317,11 @@ func (f Filter) stepQueries() []string {
 	}
 	inConflict := "t.conflict = 'open' AND t.saga_id IN (SELECT id FROM ebb.sagas WHERE attention <> '')"
 	all := slices.Concat(active, []string{steps(parkedStep), steps(inConflict)})
-	if f.stepConditions() == "" {
-		return append(all, "SELECT id FROM ebb.sagas WHERE state <> 'COMPLETED'"+f.causeIn("reason"),
-			"SELECT id FROM ebb.sagas WHERE attention <> ''"+f.causeIn("attention"))
+	if f.Code == CodeAfterPivot && f.stepConditions() == "" && f.Error == "" {
+		return []string{"SELECT id FROM ebb.sagas WHERE attention <> '' AND pending_decision <> ''"}
 	}
-	return append(all, "SELECT id FROM ebb.sagas WHERE cause <> ''"+
-		when(f.Destination != "", "cause = @destination")+f.causeIn("reason")+f.rejectionDirection())
+	return append(all, "SELECT o.id FROM ebb.sagas o WHERE o.cause <> ''"+
+		when(f.Destination != "", "o.cause = @destination")+f.rejectionConditions())
 }
 
 // timeConditions returns the conditions on the time of the event with the given alias.
@@ -315,9 +329,12 @@ func (f Filter) timeConditions(event string) string {
 	return when(!f.Since.IsZero(), event+".created_at >= @since") + when(!f.Until.IsZero(), event+".created_at < @until")
 }
 
-// causeIn returns the condition that a column contains Cause.
-func (f Filter) causeIn(column string) string {
-	return when(f.Cause != "", "strpos(lower("+column+"), lower(@cause)) > 0")
+func (f Filter) selectsFailure() bool { return f.Code != "" || f.Error != "" }
+
+// failureConditions returns the conditions on the code and the error of a step t.
+func (f Filter) failureConditions() string {
+	return when(f.Code != "", codeSQL+" = @code") +
+		when(f.Error != "", "@error::text IN ("+errorSQL+", "+failureNameSQL+", t.failure_status::text)")
 }
 
 func when(applies bool, condition string) string {
@@ -331,7 +348,7 @@ func when(applies bool, condition string) string {
 // index.
 func (f Filter) sparse() bool {
 	state, err := saga.ParseState(f.State)
-	return err == nil && state.Open() || f.State == "OPEN" || f.Cause != "" || f.Step != "" && f.Step != StepRejected ||
+	return err == nil && state.Open() || f.State == "OPEN" || f.Step != StepRejected && (f.Step != "" || f.selectsFailure()) ||
 		!setOf(f.Status).large || f.ID != "" || f.IDs != nil || f.Customer != "" || !f.RejectedSince.IsZero() || f.requiresRemainingEffect()
 }
 
@@ -348,7 +365,7 @@ func queryFiltered[T any](
 	ctx context.Context, db Database, p Predicate, sql string, args pgx.NamedArgs, scan pgx.RowToFunc[T],
 ) ([]T, error) {
 	maps.Copy(args, p.Args())
-	if p.Destination+p.Direction+p.Step+p.Cause != "" {
+	if p.Destination+p.Direction+p.Step != "" || p.selectsFailure() {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeoutCause(ctx, filterTimeout,
 			fmt.Errorf("%w: the query timed out after %s; narrow the time range", ErrInvalidFilter, filterTimeout))

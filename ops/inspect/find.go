@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -21,6 +22,11 @@ type Explanation struct {
 	Next string `json:"next,omitempty"` // suggested command, if any
 	// Headline says what happened to the matching aggregate.
 	Headline wording.Headline `json:"-"`
+	// Notes are sentences that complete Headline, without their periods. Why includes both.
+	Notes []string `json:"-"`
+	// Deadline is when an awaited result is overdue, and NextTry is when a failed call is due again.
+	Deadline *time.Time `json:"deadline,omitempty"`
+	NextTry  *time.Time `json:"nextTry,omitempty"`
 	// Aggregate and AggregateID are the type and ID of the matching aggregate. They are empty for an
 	// event that is not stored, and for an ambiguous ID.
 	Aggregate   string `json:"source,omitempty"`
@@ -68,10 +74,10 @@ func Why(ctx context.Context, cfg StatusConfig, id string) (Explanation, error) 
 		return list, nil
 	case first.Kind == MatchID:
 	case list.Only(MatchCustomer):
-		prefix = "latest " + first.Aggregate + " for customer " + id + ": "
+		prefix = "the latest " + first.Aggregate + " for customer " + id + " is "
 		id = first.Ref()
 	case len(s.matches) == 1:
-		prefix = "matched " + first.Location() + ": "
+		prefix = "matched " + first.Location() + " in "
 		id = first.Ref()
 	default:
 		list.Why = fmt.Sprintf("found %s that match %s", Count(len(s.matches), s.types()), id)
@@ -123,11 +129,13 @@ func whyTarget(ctx context.Context, cfg StatusConfig, id string) (Explanation, e
 	return WhySagas(ctx, cfg, sagas)
 }
 
-// DecidingSaga returns the saga that determines an aggregate's state: the first waiting saga, or
-// else the latest create if it was compensated, or else the latest saga. A repeated create decides only
-// if it alone is waiting.
+// DecidingSaga returns the saga that determines an aggregate's state: the first that requires operator action,
+// or else the first waiting one, or else the latest create if it was compensated, or else the latest saga.
 func DecidingSaga(sagas []sagastore.SagaView) *sagastore.SagaView {
-	if i := slices.IndexFunc(sagas, func(s sagastore.SagaView) bool { return s.Waits != "" && !isRepeat(s) }); i >= 0 {
+	if i := slices.IndexFunc(sagas, func(s sagastore.SagaView) bool { return s.Waits != "" && needsAttention(s) && !isRepeat(s) }); i >= 0 {
+		return &sagas[i]
+	}
+	if i := slices.IndexFunc(sagas, needsAttention); i >= 0 {
 		return &sagas[i]
 	}
 	if i := slices.IndexFunc(sagas, func(s sagastore.SagaView) bool { return s.Waits != "" }); i >= 0 {
@@ -158,42 +166,20 @@ func createOf(v sagastore.SagaView, sagas []sagastore.SagaView) *sagastore.SagaV
 	return nil
 }
 
-// subject returns the subject of v's headline. That is the aggregate, unless v's event is a repeat or is
-// compensated while the aggregate stays in effect.
-func subject(ctx context.Context, cfg StatusConfig, v sagastore.SagaView, sagas []sagastore.SagaView) (_ string, err error) {
-	name := v.Aggregate + " " + v.AggregateID
-	if isRepeat(v) {
-		return "a repeated " + v.EventType + " event of " + name, nil
-	}
-	if state, _ := saga.ParseState(v.State); v.Kind == saga.Create.String() || state != saga.Compensated && !state.BeingCompensated() {
-		return name, nil
-	}
-	if len(sagas) == 1 { // it may have been selected by its own ID
-		sagas, err = cfg.Store.SagasOf(ctx, v.Key())
-		if err != nil {
-			return "", err
-		}
-	}
-	if create := createOf(v, sagas); create != nil && create.State == saga.Completed.String() {
-		return name + " is in effect, but its " + v.EventType + " event", nil
-	}
-	return name, nil
-}
-
 // WhySagas explains the sagas of an aggregate. They must already have been passed to
 // Explain.
 func WhySagas(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView) (a Explanation, err error) {
 	v := *DecidingSaga(sagas)
-	who, err := subject(ctx, cfg, v, sagas)
+	sagas, err = withCreate(ctx, cfg, sagas)
 	if err != nil {
 		return a, err
 	}
-	a = Explanation{Aggregate: v.Aggregate, AggregateID: v.AggregateID, Next: v.Next, Why: who + " " + outcome(v, sagas)}
-	if remaining := DescribeRemainingEffects(sagas...); remaining != "" {
-		a.Why += "; " + remaining
-	}
-	if lifecycle := DescribeLifecycle(sagas...); lifecycle != "" && !v.IgnoredRepeat {
-		a.Why += "; " + lifecycle
+	a = Explanation{Aggregate: v.Aggregate, AggregateID: v.AggregateID, Next: v.Next, Headline: OrderHeadline(sagas), Notes: Notes(sagas...)}
+	if t := decidingStep(v.Steps); t != nil && t.Status == wording.Waiting {
+		a.Deadline = t.Deadline
+		if t.Pending == "" {
+			a.NextTry = t.DueAt
+		}
 	}
 	if slices.ContainsFunc(v.Steps, isParked) {
 		if err := a.addOperation(ctx, cfg, v.ID); err != nil {
@@ -202,6 +188,10 @@ func WhySagas(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView)
 	}
 	if err := a.addUnstored(ctx, cfg); err != nil {
 		return a, err
+	}
+	a.Why = v.Aggregate + " " + v.AggregateID + ": " + a.Headline.String()
+	for _, note := range a.Notes {
+		a.Why += " " + note + "."
 	}
 	committed := v.CreatedAt
 	if err := cfg.Pool.QueryRow(ctx, "SELECT created_at FROM ebb.events WHERE id = $1::text::uuid", v.ID).Scan(&committed); err != nil &&
@@ -212,63 +202,40 @@ func WhySagas(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView)
 	return a, nil
 }
 
-// outcome describes how v, one of sagas, finished or what it is waiting for.
-func outcome(v sagastore.SagaView, sagas []sagastore.SagaView) string {
-	var done []string
-	for _, t := range v.Steps {
-		if t.Direction == saga.Do.String() && t.State == saga.Succeeded.String() {
-			done = append(done, t.Destination)
-		}
-		if t.State == saga.Abandoned.String() && t.InDoubt {
-			done = append(done, "unknown result at "+t.Destination)
-		}
+// withCreate adds the completed create of a compensated change that was selected by its own ID, so that the
+// headline does not suggest that the whole aggregate is undone.
+func withCreate(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView) ([]sagastore.SagaView, error) {
+	v := sagas[0]
+	if len(sagas) > 1 || v.Kind == saga.Create.String() || !isUndoing(v) {
+		return sagas, nil
 	}
-	state, _ := saga.ParseState(v.State)
-	switch {
-	case v.IgnoredRepeat:
-		return "was ignored"
-	case v.Waits != "" && state.BeingCompensated():
-		return fmt.Sprintf("is being compensated%s and is waiting: %s", parenthesize(v.Reason), v.Waits)
-	case v.Waits != "" && !state.Open() && slices.ContainsFunc(v.Steps, sagastore.StepView.HasConflict):
-		return "is " + v.State + ", but " + v.Waits
-	case v.Waits != "":
-		return "is waiting: " + v.Waits
-	case state == saga.Compensated && DescribeRemainingEffects(sagas...) != "":
-		return fmt.Sprintf("was only partially compensated at %s%s", formatTime(&v.UpdatedAt), parenthesize(v.Reason))
-	case state == saga.Compensated:
-		return fmt.Sprintf("was compensated at %s%s", formatTime(&v.UpdatedAt), parenthesize(v.Reason))
-	case state == saga.Completed && len(done) == 0:
-		return fmt.Sprintf("completed at %s: no calls were needed", formatTime(&v.UpdatedAt))
-	case state == saga.Completed:
-		return fmt.Sprintf("completed at %s (%s)", formatTime(&v.UpdatedAt), strings.Join(done, ", "))
+	all, err := cfg.Store.SagasOf(ctx, v.Key())
+	if err != nil {
+		return nil, err
 	}
-	return "is " + v.State
-}
-
-func parenthesize(reason string) string {
-	if reason == "" {
-		return ""
+	if create := createOf(v, all); create != nil && create.State == saga.Completed.String() {
+		return []sagastore.SagaView{{Kind: create.Kind, State: create.State, Version: create.Version}, v}, nil
 	}
-	return " (" + reason + ")"
+	return sagas, nil
 }
 
 // addOperation adds the bulk operation that has yet to retry a step of the saga.
 func (a *Explanation) addOperation(ctx context.Context, cfg StatusConfig, id string) error {
 	var operation int64
-	var action, state, note string
+	var action, state string
 	err := cfg.Pool.QueryRow(ctx,
-		`SELECT o.id, o.action, o.state, o.note FROM ebb.operations o JOIN ebb.operation_items i ON i.operation = o.id AND i.state = 'PENDING'
-		WHERE o.finished_at IS NULL AND i.saga_id = $1::text::uuid ORDER BY o.id DESC LIMIT 1`, id).Scan(&operation, &action, &state, &note)
+		`SELECT o.id, o.action, o.state FROM ebb.operations o JOIN ebb.operation_items i ON i.operation = o.id AND i.state = 'PENDING'
+		WHERE o.finished_at IS NULL AND i.saga_id = $1::text::uuid ORDER BY o.id DESC LIMIT 1`, id).Scan(&operation, &action, &state)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		return nil
 	case err != nil:
 		return fmt.Errorf("read operations: %w", err)
 	case state == "PAUSED":
-		a.Why += fmt.Sprintf("; queued in operation %d (%s), which is paused%s", operation, action, reasonSuffix(note))
+		a.Notes = append(a.Notes, fmt.Sprintf("It is queued in operation %d (%s), which is paused", operation, action))
 		a.Next = suggest.ResumeOperation(operation).String()
 	default:
-		a.Why += fmt.Sprintf("; queued in operation %d (%s)", operation, action)
+		a.Notes = append(a.Notes, fmt.Sprintf("It is queued in operation %d (%s)", operation, action))
 		a.Next = suggest.ShowOperation(operation).String()
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -22,7 +23,7 @@ func TestExplainer_StepWaitReasons(t *testing.T) {
 	later := step("billing", "do", "READY", 0)
 	later.Attempt = 2
 	later.DueAt = &at
-	later.Reason = "status 503"
+	later.Failure = saga.Failure{Status: 503, Name: "busy"}
 	inDoubt := step("billing", "do", "RESOLVING", 0)
 	inDoubt.DueAt = &at
 	inDoubtUndo := step("billing", "undo", "RESOLVING", 0)
@@ -30,10 +31,10 @@ func TestExplainer_StepWaitReasons(t *testing.T) {
 	again := step("billing", "do", "CALLING", 0)
 	again.Outage = true
 	parked := step("billing", "do", "PARKED", 0)
-	parked.Reason = "status 401"
+	parked.Failure = saga.Failure{Status: 401, Name: "bad_key"}
 	after := &saga.Rules{After: []string{"inventory", "shipping"}}
-	failing := []Cause{{Kind: Failing, Destination: "billing", What: "billing has failed"}}
-	busy := []Cause{{Kind: Busy, Destination: "billing", What: "billing is busy", Aggregates: 2}}
+	failing := []Cause{{Kind: Failing, Destination: "billing", Headline: wording.Headline{Title: "API down"}}}
+	busy := []Cause{{Kind: Busy, Destination: "billing", Headline: wording.Headline{Title: "Busy"}, Aggregates: 2}}
 	noUndo := []Cause{{Kind: Unattended, Destination: "billing", What: "no process", direction: "undo"}}
 	for name, tt := range map[string]struct {
 		state string
@@ -43,76 +44,79 @@ func TestExplainer_StepWaitReasons(t *testing.T) {
 	}{
 		"unread": {
 			"RUNNING", []sagastore.StepView{step("billing", "do", "EXPECTED", 0)}, explainer{causes: busy},
-			"the billing consumer has not read the event yet",
+			"Queued. billing has not read the event yet.",
 		},
 		"unread during outage": {
-			"RUNNING", []sagastore.StepView{step("billing", "do", "EXPECTED", 0)}, explainer{causes: failing}, "billing has failed",
+			"RUNNING", []sagastore.StepView{step("billing", "do", "EXPECTED", 0)}, explainer{causes: failing}, "API down.",
 		},
 		"destination busy": {
-			"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, explainer{causes: busy}, "billing is busy",
+			"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, explainer{causes: busy}, "Busy.",
 		},
 		"queued": {
-			"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, explainer{}, "the call to billing is queued",
+			"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, explainer{}, "Queued. billing is next.",
 		},
 		"queued during outage": {
-			"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, explainer{causes: failing}, "billing has failed",
+			"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, explainer{causes: failing}, "API down.",
 		},
-		"retry during outage": {"RUNNING", []sagastore.StepView{again}, explainer{causes: failing}, "billing has failed"},
+		"retry during outage": {"RUNNING", []sagastore.StepView{again}, explainer{causes: failing}, "API down."},
 		"no compensator": {
-			"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, explainer{causes: noUndo}, "the call to billing is queued",
+			"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, explainer{causes: noUndo}, "Queued. billing is next.",
 		},
 		"next attempt": {
-			"RUNNING", []sagastore.StepView{later}, explainer{}, "the call to billing will be retried at 2026-01-02 03:04:05Z: status 503",
+			"RUNNING", []sagastore.StepView{later}, explainer{}, "Retrying. billing returned 503 busy.",
 		},
 		"in flight": {
-			"RUNNING", []sagastore.StepView{step("billing", "do", "CALLING", 0)}, explainer{causes: busy}, "the call to billing is in progress",
+			"RUNNING", []sagastore.StepView{step("billing", "do", "CALLING", 0)}, explainer{causes: busy}, "Calling billing.",
 		},
 		"in doubt without lookup": {
-			"RUNNING", []sagastore.StepView{inDoubt}, explainer{}, "the call to billing will be retried at 2026-01-02 03:04:05Z",
+			"RUNNING", []sagastore.StepView{inDoubt}, explainer{}, "Retrying. billing has not confirmed the request.",
 		},
 		"looked up": {
 			"RUNNING", []sagastore.StepView{inDoubt}, explainer{rules: &saga.Rules{Lookup: true}},
-			"the call to billing is in doubt and will be looked up at 2026-01-02 03:04:05Z",
+			"Checking the outcome. billing has not confirmed the request.",
 		},
 		"undo looked up": {
 			"COMPENSATING", []sagastore.StepView{inDoubtUndo}, explainer{rules: &saga.Rules{UndoLookup: true}},
-			"the undo call to billing is in doubt and will be looked up at 2026-01-02 03:04:05Z",
+			"Checking the outcome. billing has not confirmed the request.",
 		},
 		"parked": {
-			"RUNNING", []sagastore.StepView{parked}, explainer{causes: failing}, "billing requires operator action: status 401",
+			"RUNNING", []sagastore.StepView{parked}, explainer{causes: failing}, "Call blocked. billing returned 401 bad_key.",
 		},
-		"settled":       {"RUNNING", []sagastore.StepView{step("billing", "do", "SUCCEEDED", 1)}, explainer{}, ""},
-		"unknown state": {"RUNNING", []sagastore.StepView{step("billing", "do", "NEW", 1)}, explainer{}, ""},
+		"settled": {"RUNNING", []sagastore.StepView{step("billing", "do", "SUCCEEDED", 1)}, explainer{}, ""},
 		"dependency": {"RUNNING", []sagastore.StepView{
 			step("billing", "do", "WAITING", 0), step("inventory", "do", "CALLING", 0),
 			step("shipping", "do", "SUCCEEDED", 1), step("fraudCheck", "do", "CALLING", 0),
-		}, explainer{rules: after}, "runs after inventory"},
+		}, explainer{rules: after}, "Not started. billing waits for inventory."},
 		"behind an earlier saga": {"RUNNING", []sagastore.StepView{step("billing", "do", "WAITING", 0)},
 			explainer{rules: after, before: []predecessor{
-				{saga: "s-2", version: 2, state: "RUNNING", open: map[string]string{"crm": "READY"}},
-				{saga: "s-1", version: 1, state: "RUNNING", attention: "billing do parked: x", open: map[string]string{"billing": "PARKED"}},
-			}}, "saga s-1 (version 1) must finish first, and its step is PARKED: billing do parked: x"},
+				{saga: "s-2", event: "changed", state: "RUNNING", open: []string{"crm"}},
+				{saga: "s-1", event: "placed", state: "RUNNING", open: []string{"billing"}},
+			}}, "Not started. billing waits for the earlier placed event to finish at billing."},
 		"behind an undo": {"RUNNING", []sagastore.StepView{step("billing", "do", "WAITING", 0)}, explainer{before: []predecessor{
-			{saga: "s-1", version: 1, state: "COMPENSATING"},
-		}}, "saga s-1 (version 1) must be compensated first"},
+			{saga: "s-1", event: "placed", state: "COMPENSATING"},
+		}}, "Not started. billing waits for the earlier placed event to be undone."},
 		"saga compensating": {
-			"FAILING", []sagastore.StepView{step("billing", "do", "WAITING", 0)}, explainer{rules: after}, "the saga is being compensated",
+			"FAILING", []sagastore.StepView{step("billing", "do", "WAITING", 0)}, explainer{rules: after}, "Not started. billing waits for other steps.",
 		},
-		"no known blocker": {"RUNNING", []sagastore.StepView{step("billing", "do", "WAITING", 0)}, explainer{}, "queued behind earlier events"},
+		"no known blocker": {"RUNNING", []sagastore.StepView{step("billing", "do", "WAITING", 0)}, explainer{},
+			"Not started. billing waits for other steps."},
 		"undo": {"COMPENSATING", []sagastore.StepView{
 			step("inventory", "undo", "WAITING", 0), step("inventory", "do", "SUCCEEDED", 1),
 			step("shipping", "do", "SUCCEEDED", 2), step("billing", "do", "SUCCEEDED", 3),
 			step("shipping", "undo", "CALLING", 0), step("billing", "undo", "SUCCEEDED", 0),
-		}, explainer{}, "will be undone after shipping"},
+		}, explainer{}, "Not started. inventory waits for shipping. inventory is still in effect."},
 		"undo of another saga": {"COMPENSATING", []sagastore.StepView{
 			step("inventory", "undo", "WAITING", 0), step("inventory", "do", "SUCCEEDED", 1),
-		}, explainer{}, "queued behind other undo steps"},
+		}, explainer{}, "Not started. inventory waits for other steps. inventory is still in effect."},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			tt.x.saga = sagastore.SagaView{State: tt.state, Steps: tt.steps}
-			waits, _ := tt.x.step(tt.steps[0])
-			require.Equal(t, tt.want, waits)
+			for i := range tt.steps {
+				tt.steps[i].Undoable = tt.steps[i].State == "SUCCEEDED"
+			}
+			tt.x.annotateStep(&tt.steps[0])
+			require.Equal(t, tt.want, tt.steps[0].Waits)
 		})
 	}
 }
@@ -127,39 +131,8 @@ func TestExplainer_DoesNotLeadWithRetryAfterCancel(t *testing.T) {
 			{Action: Compensate, Command: "compensate"},
 		},
 	}
-	_, next := x.step(step("billing", "do", "PARKED", 0))
+	next := x.parked(step("billing", "do", "PARKED", 0))
 	require.Equal(t, "compensate # if the cancel was meant for this create; if the create is new: `retry`", next)
-}
-
-// A saga reports the root cause of its wait rather than a downstream step.
-func TestExplainer_SagaReportsRootCause(t *testing.T) {
-	t.Parallel()
-	waiting := func(dest, state, waits string) sagastore.StepView {
-		t := step(dest, "do", state, 0)
-		t.Waits = waits
-		return t
-	}
-	for want, tt := range map[string]struct {
-		v     sagastore.SagaView
-		steps []sagastore.StepView
-	}{
-		"inventory has failed": {
-			sagastore.SagaView{State: "RUNNING"},
-			[]sagastore.StepView{waiting("billing", "WAITING", "runs after inventory"), waiting("inventory", "READY", "inventory has failed")},
-		},
-		"operator action required: no": {
-			sagastore.SagaView{State: "RUNNING"},
-			[]sagastore.StepView{waiting("billing", "READY", "billing is busy"), waiting("inventory", "PARKED", "operator action required: no")},
-		},
-		"operator action required: a cancel, after the pivot": {
-			sagastore.SagaView{State: "COMPLETED", Attention: "a cancel, after the pivot"}, nil,
-		},
-		"": {sagastore.SagaView{State: "COMPLETED"}, []sagastore.StepView{step("billing", "do", "SUCCEEDED", 1)}},
-	} {
-		x := explainer{saga: tt.v}
-		got, _ := x.sagaReason(tt.steps)
-		require.Equal(t, want, got)
-	}
 }
 
 func TestBytes_MarshalsLosslessly(t *testing.T) {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/ebbline/ebb/consumers/render"
 	"github.com/ebbline/ebb/internal/wording"
@@ -46,8 +45,6 @@ type Summary struct {
 	Waits string
 	// Headline says what happened to the aggregate. ExplainList sets it.
 	Headline wording.Headline
-
-	waiting pgtype.UUID // first saga that is open or requires operator action
 }
 
 // Errors returned by Filter.Compile.
@@ -68,8 +65,6 @@ const listSQL = `SELECT s.aggregate_type, s.aggregate_id, %s, ` + stateSQL + `,
 		WHERE e.id = (SELECT o.id FROM ebb.sagas o WHERE ` + sameAggregate + ` ORDER BY o.aggregate_version, o.id LIMIT 1)),
 	(SELECT max(o.updated_at) FROM ebb.sagas o WHERE ` + sameAggregate + `), s.at, s.id,
 	coalesce((SELECT min(o.attention) FROM ebb.sagas o WHERE ` + sameAggregate + ` AND o.attention <> ''), ''),
-	(SELECT o.id FROM ebb.sagas o WHERE ` + sameAggregate + `
-		AND (o.state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR o.attention <> '' OR o.reopened) ORDER BY o.aggregate_version LIMIT 1),
 	EXISTS (SELECT FROM ebb.erased_payloads o WHERE ` + sameAggregate + `),
 	ARRAY(` + remainingEffectsSQL + ` ORDER BY 1),
 	coalesce(f.amount::text, ''), coalesce(f.currency, ''), coalesce(f.customer, ''), coalesce(f.encrypted, false)
@@ -105,7 +100,7 @@ func List(ctx context.Context, cfg StatusConfig, f ListFilter) ([]Summary, error
 		var event string
 		var at time.Time
 		var encrypted bool
-		err = row.Scan(&s.Aggregate, &s.ID, &s.Status, &s.State, &s.CreatedAt, &s.UpdatedAt, &at, &event, &s.Attention, &s.waiting, &s.Erased,
+		err = row.Scan(&s.Aggregate, &s.ID, &s.Status, &s.State, &s.CreatedAt, &s.UpdatedAt, &at, &event, &s.Attention, &s.Erased,
 			&s.RemainingEffects, &s.Amount, &s.Currency, &s.Customer, &encrypted)
 		if err != nil {
 			return s, err
@@ -160,23 +155,6 @@ func (p Predicate) listConditions() string {
 		when(p.State != "", stateSQL+" IN "+p.states()) +
 		when(p.State == saga.Compensated.String(), "NOT EXISTS ("+remainingEffectsSQL+")") +
 		when(matches != "", "EXISTS (SELECT FROM "+sagas+" WHERE "+sameAggregate+matches+")")
-}
-
-// ExplainList sets the wait reasons of aggregates that List returned.
-func ExplainList(ctx context.Context, cfg StatusConfig, list []Summary) error {
-	var ids []saga.ID
-	index := map[sagastore.Key]int{}
-	for i, s := range list {
-		if s.waiting.Valid {
-			ids = append(ids, s.waiting.Bytes)
-			index[sagastore.Key{Type: s.Aggregate, ID: s.ID}] = i
-		}
-	}
-	sagas, err := explained(ctx, cfg, ids)
-	for _, v := range sagas {
-		list[index[v.Key()]].Waits = v.Waits
-	}
-	return err
 }
 
 // pageArgs returns the arguments of listSQL that select the page.

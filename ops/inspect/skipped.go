@@ -50,6 +50,8 @@ func scanSkippedCancels(row pgx.CollectableRow) (Cause, error) {
 		return Cause{}, err
 	}
 	c.Since = c.Since.UTC()
+	c.Source = c.OldestAggregate
+	c.Headline = skippedCancelsHeadline(operation)
 	c.What = fmt.Sprintf("operation %d did not cancel %s that changed after the preview", operation,
 		Count(int(c.Aggregates), []string{c.OldestAggregate}))
 	first := sagastore.Key{Type: c.OldestAggregate, ID: c.Oldest}

@@ -3,7 +3,6 @@ package inspect
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -63,12 +62,12 @@ type StatusConfig struct {
 // ReadWork returns the state of the unfinished sagas. It reads only open and recent data, so it is no
 // slower with ten million finished sagas.
 func ReadWork(ctx context.Context, cfg StatusConfig) (w Work, err error) {
-	causes, err := Causes(ctx, cfg.Pool)
+	causes, err := Causes(ctx, cfg.Pool, cfg.Store)
 	if err != nil {
 		return w, err
 	}
 	for _, read := range []func(context.Context, StatusConfig, []Cause) ([]Cause, error){
-		unreadable, delayedOutcomes, failingSagas, skippedCancels, waitingAggregates, callsInDoubt, decisions,
+		unreadable, delayedOutcomes, failingSagas, skippedCancels, waitingAggregates, stepGroups,
 	} {
 		found, err := read(ctx, cfg, causes)
 		if err != nil {
@@ -76,9 +75,7 @@ func ReadWork(ctx context.Context, cfg StatusConfig) (w Work, err error) {
 		}
 		w.Blocked = append(w.Blocked, found...)
 	}
-	if first := slices.IndexFunc(w.Blocked, func(c Cause) bool { return c.Destination != "" || c.Kind == Decision }); first >= 0 {
-		slices.SortStableFunc(w.Blocked[first:], func(x, y Cause) int { return cmp.Compare(y.Aggregates, x.Aggregates) })
-	}
+	slices.SortStableFunc(w.Blocked, func(x, y Cause) int { return cmp.Compare(y.Aggregates, x.Aggregates) })
 	w.Backlog, err = ReadBacklog(ctx, cfg.Pool, w.Blocked)
 	if err != nil {
 		return w, err
@@ -113,147 +110,47 @@ func unreadable(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, erro
 			c.Since = g.First
 		}
 	}
-	noun := "records"
-	if records == 1 {
-		noun = "record"
-	}
-	c.What = fmt.Sprintf("%d %s could not be read since %s: %s", records, noun, formatTime(&c.Since), groups[0].Reason)
+	c.Headline = deadLettersHeadline(records)
+	c.Reason = groups[0].Reason
+	c.What = fmt.Sprintf("%s since %s: %s", c.Headline.Detail, formatTime(&c.Since), c.Reason)
 	return []Cause{c}, nil
 }
 
 // failingSagas reports rejected or canceled aggregates that are stuck because no compensator is
 // running.
 func failingSagas(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
-	c := Cause{Kind: Unattended, Next: startHint(heartbeat.Compensator)}
-	var types []string
-	err := cfg.Pool.QueryRow(ctx,
-		`SELECT count(*), coalesce(min(failing_since), 'epoch'), array_agg(DISTINCT aggregate_type) FROM ebb.sagas
-		WHERE state = 'FAILING'
-		AND failing_since < statement_timestamp() - interval '1 min'
-		AND NOT EXISTS (SELECT FROM ebb.workers WHERE worker_group LIKE 'undo %' AND seen_at > statement_timestamp() - $1::interval)`,
-		heartbeatTimeout).Scan(&c.Aggregates, &c.Since, &types)
+	// CollectRows returns the error
+	rows, _ := cfg.Pool.Query(ctx, `SELECT aggregate_type, min(failing_since) FROM ebb.sagas WHERE state = 'FAILING'
+		AND NOT EXISTS (SELECT FROM ebb.workers WHERE worker_group LIKE 'undo %' AND seen_at > statement_timestamp() - $1::interval)
+		GROUP BY 1 HAVING min(failing_since) < statement_timestamp() - interval '1 min' ORDER BY 1`, heartbeatTimeout)
+	causes, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (Cause, error) {
+		c := Cause{Kind: Unattended, Headline: noCompensatorHeadline, Next: startHint(heartbeat.Compensator)}
+		err := row.Scan(&c.Source, &c.Since)
+		c.Filter = Filter{Source: c.Source, State: saga.Failing.String()}
+		return c, err
+	})
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("read sagas that await compensation: %w", err)
 	}
-	if c.Aggregates == 0 {
-		return nil, nil
-	}
-	c.describe(fmt.Sprintf("no compensator is running; compensations have been pending since %s", formatTime(&c.Since)),
-		countWaiting(c.Aggregates, types...))
-	return []Cause{c}, nil
-}
-
-// waitingSQL has one branch per partial index.
-const waitingSQL = `SELECT saga_id FROM ebb.steps WHERE destination = $1 AND state IN ('READY', 'RESOLVING')
-	UNION SELECT saga_id FROM ebb.steps WHERE destination = $1 AND state = 'CALLING'
-	UNION SELECT saga_id FROM ebb.steps WHERE destination = $1 AND state = 'EXPECTED'`
-
-// waitingAggregates reports why aggregates are waiting for destinations. It omits normal waits,
-// which are brief or caused by load.
-func waitingAggregates(ctx context.Context, cfg StatusConfig, causes []Cause) (_ []Cause, err error) {
-	causes = slices.DeleteFunc(slices.Clone(causes), func(c Cause) bool { return !c.Late && (c.Kind == Busy || c.Kind == Unattended) })
-	for i, c := range causes {
-		sagas := waitingSQL
-		args := []any{c.Destination}
-		switch c.Kind {
-		case Held:
-			sagas = "SELECT saga_id FROM (" + sagastore.HeldStepsSQL + " AND destination = $1) AS held"
-		case Rejecting:
-			sagas = "SELECT id FROM ebb.sagas WHERE cause = $1 AND cause <> '' AND failing_since >= $2"
-			args = append(args, c.Since)
-		}
-		if err := causes[i].setAmounts(ctx, cfg.Pool, sagas, args...); err != nil {
+	for i := range causes {
+		if err := causes[i].measure(ctx, cfg, vocabulary{}); err != nil {
 			return nil, err
 		}
-		err := cfg.Pool.QueryRow(ctx,
-			"SELECT id, aggregate_type, aggregate_id FROM ebb.sagas WHERE id IN ("+sagas+") ORDER BY created_at, id LIMIT 1",
-			args...).Scan((*[16]byte)(&causes[i].oldestSaga), &causes[i].OldestAggregate, &causes[i].Oldest)
-		if err != nil && !errors.Is(err, pgx.ErrNoRows) {
-			return nil, fmt.Errorf("read oldest aggregate: %w", err)
-		}
+		causes[i].describe()
 	}
 	return causes, nil
 }
 
-// decisionsSQL groups the parked steps and the sagas past their pivot that require operator action.
-// Each group includes its oldest saga as an example.
-const decisionsSQL = `SELECT destination, reason, count(DISTINCT saga_id), min(updated_at), (array_agg(saga_id ORDER BY updated_at))[1]
-	FROM ebb.steps WHERE state = 'PARKED' GROUP BY destination, direction, reason, in_doubt
-UNION ALL SELECT '', attention, count(*), min(updated_at), (array_agg(id ORDER BY updated_at))[1] FROM ebb.sagas s
-	WHERE attention <> '' AND NOT EXISTS (SELECT FROM ebb.steps t WHERE t.saga_id = s.id AND t.state = 'PARKED') GROUP BY attention
-ORDER BY 3 DESC LIMIT 10`
-
-// decisions returns the ten largest groups of aggregates that require operator action.
-func decisions(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause, error) {
-	rows, err := cfg.Pool.Query(ctx, decisionsSQL)
-	if err != nil {
-		return nil, fmt.Errorf("read aggregates requiring operator action: %w", err)
-	}
-	var out []Cause
-	var examples []sagastore.SagaView
-	var reasons []string
-	var ids []saga.ID
-	var reason string
-	var id saga.ID
-	c := Cause{Kind: Decision}
-	_, err = pgx.ForEachRow(rows, []any{&c.Destination, &reason, &c.Aggregates, &c.Since, (*[16]byte)(&id)}, func() error {
-		out = append(out, c)
-		reasons = append(reasons, reason)
-		ids = append(ids, id)
-		return nil
-	})
-	if err != nil {
-		return nil, fmt.Errorf("read aggregates requiring operator action: %w", err)
-	}
-	for _, id := range ids {
-		v, err := cfg.Store.SagaOf(ctx, id)
-		if err != nil {
+// waitingAggregates reports why aggregates are waiting for destinations. It omits normal waits.
+func waitingAggregates(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause, error) {
+	causes = slices.DeleteFunc(slices.Clone(causes), func(c Cause) bool { return !c.isProblem() })
+	for i := range causes {
+		if err := causes[i].measure(ctx, cfg, vocabulary{}); err != nil {
 			return nil, err
 		}
-		examples = append(examples, v)
+		causes[i].describe()
 	}
-	if err := explain(ctx, cfg.Pool, cfg.Store, causes, examples); err != nil {
-		return nil, err
-	}
-	for i := range out {
-		c := &out[i]
-		v := examples[i]
-		what := "operator action required"
-		sagas := "SELECT id FROM ebb.sagas WHERE attention = $1"
-		args := []any{reasons[i]}
-		c.Next = v.Next
-		c.OldestAggregate = v.Aggregate
-		c.Oldest = v.AggregateID
-		c.oldestSaga = ids[i]
-		c.Reason = reasons[i]
-		noun := "saga" // without a destination, the group may span sources
-		if c.Destination != "" {
-			noun = v.Aggregate
-			what = c.Destination + " requires operator action"
-			sagas = "SELECT saga_id FROM ebb.steps WHERE state = 'PARKED' AND reason = $1 AND destination = $2"
-			args = append(args, c.Destination)
-			parked := slices.IndexFunc(v.Steps, func(t sagastore.StepView) bool {
-				return t.Destination == c.Destination && isParked(t) && t.Reason == reasons[i]
-			})
-			if parked >= 0 { // otherwise it was resolved concurrently
-				c.Next = v.Steps[parked].Next
-				if c.Aggregates > 1 {
-					c.Next = v.Steps[parked].NextForAll
-					c.BulkRetry = v.Steps[parked].NextIsRetry
-				}
-				if v.Steps[parked].Direction == saga.Undo.String() {
-					what = "the undo of " + what
-				}
-				sagas += " AND direction = $3"
-				args = append(args, v.Steps[parked].Direction)
-			}
-		}
-		c.describe(fmt.Sprintf("%s (since %s): %s", what, formatTime(&c.Since), reasons[i]), countWaiting(c.Aggregates, noun))
-		if err := c.setAmounts(ctx, cfg.Pool, sagas, args...); err != nil {
-			return nil, err
-		}
-	}
-	return out, nil
+	return causes, nil
 }
 
 const stateOK = "ok"
@@ -267,7 +164,7 @@ func (p *DestinationState) addState(state string) {
 
 // DestinationStates returns only [Work.Destinations].
 func DestinationStates(ctx context.Context, cfg StatusConfig) ([]DestinationState, error) {
-	causes, err := Causes(ctx, cfg.Pool)
+	causes, err := Causes(ctx, cfg.Pool, cfg.Store)
 	if err != nil {
 		return nil, err
 	}

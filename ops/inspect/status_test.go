@@ -38,7 +38,7 @@ func TestStatus_ReportsFailingSagasAndDeadLetters(t *testing.T) {
 		state, revision, failing_since, lock_key, topic, partition, record_offset)
 		VALUES ($1, 'OrderCreated', 'create', 'order', '7', 1, 'FAILING', 1, now() - interval '5 min', 1, 't', 0, 0)`, uuid.Must(uuid.NewV7()))
 	require.Len(t, problems(), 1)
-	require.Regexp(t, `^no compensator is running; .*; 1 order waiting ebb run compensator`, problems()[0])
+	require.Regexp(t, `No compensator is running. 1 order affected since .* ebb run compensator`, problems()[0])
 	exec("INSERT INTO ebb.workers (id, worker_group, host, pid) VALUES ('w', 'undo billing', '', 1)")
 	require.Empty(t, problems())
 	exec("INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers) VALUES ('t', 0, 7, 'no header id', '[]')")
@@ -65,14 +65,14 @@ func TestStatus_ReportsCallsThatStayInDoubt(t *testing.T) {
 	exec(`INSERT INTO ebb.sagas (id, event_type, kind, aggregate_type, aggregate_id, aggregate_version,
 		state, revision, lock_key, topic, partition, record_offset)
 		VALUES ($1, 'OrderCreated', 'create', 'order', '7', 1, 'RUNNING', 1, 1, 't', 0, 0)`, id)
-	exec(`INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, state, spec_version, in_doubt, reason, first_attempt_at)
-		VALUES ($1, 'billing', 'do', 0, 'CALLING', 1, true, 'worker lease expired', now())`, id)
+	exec(`INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, state, spec_version, in_doubt, failure_code, first_attempt_at)
+		VALUES ($1, 'billing', 'do', 0, 'CALLING', 1, true, 'interrupted', now())`, id)
 	require.Empty(t, inDoubt(), "a resend may still resolve it")
 
 	exec("UPDATE ebb.steps SET first_attempt_at = now() - interval '2 min'")
 	got := inDoubt()
 	require.Len(t, got, 1)
-	require.Regexp(t, `^a call to billing has been in doubt since .*: worker lease expired; 1 order waiting$`, got[0].What)
+	require.Regexp(t, `^Retrying. Ebb was interrupted while calling billing. 1 order affected`, got[0].What)
 	require.Contains(t, got[0].Next, "ebb why "+id.String())
 
 	exec("UPDATE ebb.steps SET response_kind = 'polled'")

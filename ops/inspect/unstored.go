@@ -97,7 +97,7 @@ func (a *Explanation) addUnstored(ctx context.Context, cfg StatusConfig) error {
 		return fmt.Errorf("find held events: %w", err)
 	}
 	if held {
-		a.Why += "; its later events are held by a recovery"
+		a.Notes = append(a.Notes, "Its later events are held by a recovery")
 		a.Next = suggest.Recover(a.Aggregate).String()
 		return nil
 	}
@@ -114,7 +114,7 @@ func (a *Explanation) addUnstored(ctx context.Context, cfg StatusConfig) error {
 		return err
 	}
 	if i := slices.IndexFunc(fates, func(f fate) bool { return !f.expected }); i >= 0 {
-		a.Why += "; " + fates[i].what + " " + fates[i].why
+		a.Notes = append(a.Notes, "The "+strings.TrimPrefix(fates[i].what, "the ")+" "+fates[i].why)
 		a.Next = fates[i].next
 	}
 	return nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
@@ -14,61 +13,43 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// doWaitReason describes what blocks a forward step, either other steps of its saga or an earlier
-// saga of the same aggregate, and returns a command that shows the details.
-func (x *explainer) doWaitReason(t sagastore.StepView) (waits, next string) {
-	if s, err := saga.ParseState(x.saga.State); err == nil && s.BeingCompensated() {
-		return "the saga is being compensated", ""
+// blockerOf returns what a WAITING step waits for: other steps of its saga, or an earlier saga of the same aggregate.
+func (x *explainer) blockerOf(t sagastore.StepView) blocker {
+	if isUndo(t) {
+		return blocker{steps: x.earlierUndos(t)}
+	}
+	if isUndoing(x.saga) {
+		return blocker{}
 	}
 	if x.rules != nil {
 		if names := unfinishedSteps(x.saga, x.rules.After); len(names) > 0 {
-			return "runs after " + strings.Join(names, ", "), ""
+			return blocker{steps: names}
 		}
 	}
 	if x.stored != nil && slices.ContainsFunc(x.stored.Steps, (*saga.Step).Held) {
-		return "another step is held by a compensation hold", ""
+		return blocker{held: true}
 	}
 	for _, a := range x.before {
-		why := suggest.Why(a.saga).String()
 		if a.state == saga.Failing.String() || a.state == saga.Compensating.String() {
-			return fmt.Sprintf("saga %s (version %d) must be compensated first%s", a.saga, a.version, reasonSuffix(a.attention)), why
+			return blocker{event: a.event, next: suggest.Why(a.saga).String()}
 		}
-		if state := a.open[t.Destination]; state != "" {
-			return fmt.Sprintf("saga %s (version %d) must finish first, and its step is %s%s",
-				a.saga, a.version, state, reasonSuffix(a.attention)), why
+		if slices.Contains(a.open, t.Destination) {
+			return blocker{event: a.event, eventAt: t.Destination, next: suggest.Why(a.saga).String()}
 		}
 	}
-	if waits, next := x.earlierEventWaitReason(t); waits != "" {
-		return waits, next
+	if step := x.storedStep(t); step.Rules != nil {
+		if earlier, open := x.aggregate.AwaitedEarlierStep(x.stored, step); earlier != nil {
+			return blocker{event: earlier.EventType, eventAt: open.Dest, next: suggest.Why(earlier.ID.String()).String()}
+		}
 	}
 	if len(x.before) > 0 { // a create waits for the outcome of an earlier create
-		next = suggest.Why(x.before[len(x.before)-1].saga).String()
+		return blocker{next: suggest.Why(x.before[len(x.before)-1].saga).String()}
 	}
-	return "queued behind earlier events", next
+	return blocker{}
 }
 
-// earlierEventWaitReason describes the unfinished earlier event that blocks t, and returns a command that
-// shows the details. Both are empty if there is no such event.
-func (x *explainer) earlierEventWaitReason(t sagastore.StepView) (waits, next string) {
-	step := x.storedStep(t)
-	if step.Rules == nil {
-		return "", ""
-	}
-	earlier, open := x.aggregate.AwaitedEarlierStep(x.stored, step)
-	if earlier == nil {
-		return "", ""
-	}
-	cause := "is a pivot"
-	if names := x.stored.EarlierDependencies(step); len(names) > 0 {
-		cause = "depends on " + strings.Join(names, ", ")
-	}
-	waits = fmt.Sprintf("%s %s, so the earlier %s event must finish first, and its %s step is %s",
-		t.Destination, cause, earlier.EventType, open.Dest, open.State)
-	return waits, suggest.Why(earlier.ID.String()).String()
-}
-
-// blockedSuffix names the first step of a later event that waits for the parked step t, or returns "".
-func (x *explainer) blockedSuffix(t sagastore.StepView) string {
+// blockedEvent returns the type of the first later event that waits for the parked step t, or "".
+func (x *explainer) blockedEvent(t sagastore.StepView) string {
 	parked := x.storedStep(t)
 	if x.aggregate == nil || parked.State != saga.Parked || parked.Dir != saga.Do || parked.Superseded {
 		return ""
@@ -81,7 +62,7 @@ func (x *explainer) blockedSuffix(t sagastore.StepView) string {
 			}
 			awaited, _ := x.aggregate.AwaitedEarlierStep(later, step)
 			if awaited == x.stored || step.Dest == parked.Dest {
-				return fmt.Sprintf("; the %s step of the later %s event is blocked behind it", step.Dest, later.EventType)
+				return later.EventType
 			}
 		}
 	}
@@ -102,9 +83,9 @@ func unfinishedSteps(v sagastore.SagaView, names []string) []string {
 	return out
 }
 
-// undoWaitReason names the steps that must be undone before t. Steps are undone in reverse
+// earlierUndos names the steps that must be undone before t. Steps are undone in reverse
 // completion order (G7).
-func (x *explainer) undoWaitReason(t sagastore.StepView) string {
+func (x *explainer) earlierUndos(t sagastore.StepView) []string {
 	seq := map[string]int64{}
 	for _, s := range x.saga.Steps {
 		if s.Direction == saga.Do.String() {
@@ -118,24 +99,20 @@ func (x *explainer) undoWaitReason(t sagastore.StepView) string {
 			names = append(names, s.Destination)
 		}
 	}
-	if len(names) == 0 {
-		return "queued behind other undo steps"
-	}
-	return "will be undone after " + strings.Join(names, ", ")
+	return names
 }
 
 // predecessor is an earlier unfinished saga of the same aggregate.
 type predecessor struct {
-	saga, state, attention string
-	version                int64
-	open                   map[string]string // states of unfinished forward steps, by destination
+	saga, event, state string
+	open               []string // destinations of the unfinished forward steps
 }
 
 // predecessorsSQL returns the nearest unfinished sagas before each of the given ones.
-const predecessorsSQL = `SELECT v.id::text, s.id::text, s.aggregate_version, s.state, s.attention,
-	coalesce((SELECT jsonb_object_agg(t.destination, t.state)
+const predecessorsSQL = `SELECT v.id::text, s.id::text, s.event_type, s.state,
+	ARRAY(SELECT t.destination
 	FROM ebb.steps t WHERE t.saga_id = s.id AND t.direction = 'do' AND NOT t.superseded
-		AND t.state NOT IN ('SUCCEEDED', 'SKIPPED', 'REJECTED', 'ABANDONED')), '{}')
+		AND t.state NOT IN ('SUCCEEDED', 'SKIPPED', 'REJECTED', 'ABANDONED'))
 FROM ebb.sagas v CROSS JOIN LATERAL (
 	SELECT * FROM ebb.sagas s
 	WHERE s.aggregate_type = v.aggregate_type AND s.aggregate_id = v.aggregate_id AND s.aggregate_version < v.aggregate_version
@@ -161,7 +138,7 @@ func predecessors(ctx context.Context, db Database, sagas []sagastore.SagaView) 
 	if err == nil {
 		var sagaID string
 		var a predecessor
-		_, err = pgx.ForEachRow(rows, []any{&sagaID, &a.saga, &a.version, &a.state, &a.attention, &a.open}, func() error {
+		_, err = pgx.ForEachRow(rows, []any{&sagaID, &a.saga, &a.event, &a.state, &a.open}, func() error {
 			out[sagaID] = append(out[sagaID], a)
 			a.open = nil
 			return nil

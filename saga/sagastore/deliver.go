@@ -170,7 +170,7 @@ func (u *unitOfWork) deliver(ctx context.Context, d *delivery) (saga.Delivery, e
 		return saga.DeliveryConflict, nil
 	}
 	was := *t
-	effect, err := l.agg.Deliver(u.env, d.saga, d.dest, d.Dir, d.result.Result)
+	effect, err := l.agg.Deliver(u.env, d.saga, d.dest, d.Dir, d.result.describedResult())
 	switch {
 	case errors.Is(err, saga.ErrTooEarly) && was.Pending():
 		return 0, ErrUnverifiable

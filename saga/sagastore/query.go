@@ -97,6 +97,9 @@ type StepView struct {
 	// also empty for a step that has not started, or has finished without an effect.
 	Status   wording.Status   `json:"-"`
 	Headline wording.Headline `json:"-"`
+	// Amount is the value, such as "612.50 EUR", to which the effect label of a do step's destination is known to
+	// apply now. Blocks is the type of a later event that waits for a parked step. Both are empty unless requested.
+	Amount, Blocks string `json:"-"`
 	// NextIsRetry reports whether Next retries a parked step.
 	NextIsRetry bool `json:"-"`
 	// NextForAll replaces Next if several steps are parked for the same reason.

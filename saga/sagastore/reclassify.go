@@ -223,7 +223,7 @@ func (u *unitOfWork) saveNewUndo(a *saga.Aggregate, id saga.ID, dest string, c *
 // reclassify applies a new result for a stored response, and records it as a copy of that exchange.
 func (u *unitOfWork) reclassify(a *saga.Aggregate, m *AttemptResult, by Action) error {
 	u.callData[stepKey{m.Saga, m.Dest, m.Dir}] = callData{m.SpecHash, m.Exchange.Status, m.Content, m.Exchange.Body, m.Undo, m.Route}
-	if err := a.Reclassify(u.env, m.Saga, m.Dest, m.Dir, m.Stored.Epoch, m.Result); err != nil {
+	if err := a.Reclassify(u.env, m.Saga, m.Dest, m.Dir, m.Stored.Epoch, m.describedResult()); err != nil {
 		return err
 	}
 	recorded := *m

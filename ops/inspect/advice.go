@@ -1,0 +1,148 @@
+package inspect
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+func (x *explainer) bestAction(t sagastore.StepView) AvailableAction {
+	return x.first(func(m AvailableAction) bool { return m.Destination == t.Destination && m.Direction == t.Direction })
+}
+
+// conflict returns the suggested command for a step with an open conflict.
+func (x *explainer) conflict(t sagastore.StepView) string {
+	best := x.bestAction(t)
+	if best.Action != AcceptConflict {
+		return best.Command + " # after reconciling it with " + t.Destination
+	}
+	return best.Command + " # if " + t.Destination + " confirms the delivered result; otherwise use --dismiss-conflict"
+}
+
+// command returns the command for an action on a step, or "" if the step does not allow it.
+func (x *explainer) command(t sagastore.StepView, action Action) string {
+	return x.first(func(m AvailableAction) bool {
+		return m.Destination == t.Destination && m.Direction == t.Direction && m.Action == action
+	}).Command
+}
+
+// parked returns the suggested command for a parked step.
+func (x *explainer) parked(t sagastore.StepView) string {
+	switch x.storedStep(t).Code {
+	case saga.ReasonRepeated:
+		return x.repeatedCreate(t)
+	case saga.ReasonMissingResponse:
+		return x.command(t, Manual) + " # after making the call yourself; if it is not needed: `" + x.command(t, Skip) +
+			"`; if the earlier step has succeeded since: `" + x.command(t, Retry) + "`"
+	}
+	best := x.bestAction(t)
+	if best.Action == Happened {
+		return best.Command + " # if " + t.Destination + " processed the call; otherwise use --not-happened or --rejected" + x.dropResend(t)
+	}
+	if best.Action != Retry {
+		return best.Command
+	}
+	step := x.storedStep(t)
+	if step.Code == saga.ReasonCanceledFirst {
+		return x.abandon(t) + " # if the cancel was meant for this create; if the create is new: `" + best.Command + "`"
+	}
+	retry := best.Command + retryHint(step) + x.dropResend(t)
+	switch {
+	case step.Code == saga.ReasonUnmatched && !t.InDoubt:
+		return retry + ", or fixing the request"
+	case step.Pending() && x.command(t, Rejected) != "":
+		return retry + "; if " + t.Destination + " declined it: `" + x.command(t, Rejected) + "`"
+	case x.command(t, NotHappened) != "":
+		return retry + "; or, if " + t.Destination + " did not process the call: `" + x.command(t, NotHappened) + "`; if it did, use --happened"
+	case t.Direction == saga.Do.String() && step.NeedsNewKey() && x.stored.AwaitsCompensation():
+		return retry + "; if the rejection is valid: " + suggest.Compensate(x.saga.ID).Code()
+	case t.Direction == saga.Undo.String() && x.command(t, Manual) != "":
+		return retry + "; if it was already undone: `" + x.command(t, Manual) + "`"
+	}
+	return retry
+}
+
+// repeatedCreate returns the suggested command for a parked step of a repeat. One that is not superseded follows a cancel.
+func (x *explainer) repeatedCreate(t sagastore.StepView) string {
+	retry := suggest.RetrySaga(x.saga.ID)
+	skip := suggest.SkipSaga(x.saga.ID)
+	if x.storedStep(t).Superseded {
+		return skip.String() + " # to dismiss the repeat; to send it as a change: " + retry.Code()
+	}
+	return retry.String() + " # if it is a new " + Noun([]string{x.saga.Aggregate}) + "; otherwise: " + skip.Code()
+}
+
+// abandon returns the command that keeps a step from being called.
+func (x *explainer) abandon(t sagastore.StepView) string {
+	compensate := x.first(func(m AvailableAction) bool { return m.Action == Compensate })
+	return cmp.Or(compensate.Command, x.command(t, Skip))
+}
+
+// dropResend returns the part of a shell comment that offers to return a resent step to its earlier
+// success, or "" if the resend may have had an effect of its own.
+func (x *explainer) dropResend(t sagastore.StepView) string {
+	skip := x.command(t, Skip)
+	if skip == "" || !x.storedStep(t).PriorSuccess {
+		return ""
+	}
+	return "; to keep the result from before the resend: `" + skip + "`"
+}
+
+// parkedForAll is like parked, for all steps that are parked for the same reason as t. An action
+// that needs evidence about each step, such as its response, is suggested only for t.
+func (x *explainer) parkedForAll(t sagastore.StepView) string {
+	step := x.storedStep(t)
+	switch step.Code {
+	case saga.ReasonCanceledFirst, saga.ReasonRepeated, saga.ReasonMissingResponse: // each needs a decision of its own
+		return t.Next
+	}
+	group := suggest.Steps{
+		Destination: t.Destination, Direction: t.Direction, Code: string(cmp.Or(t.Code, CodeOther)), Error: cmp.Or(t.Error, NoError),
+	}
+	resolve := func(v suggest.Verdict) string { return suggest.ResolveAll(group, v).Code() }
+	var next string
+	switch x.bestAction(t).Action {
+	case Retry:
+		next = suggest.RetryAll(group).String() + retryHint(step)
+	case Happened:
+		next = x.parked(t)
+	default:
+		return t.Next
+	}
+	switch {
+	case step.Pending() && x.command(t, Rejected) != "":
+		return next + "; if " + t.Destination + " declined all of them: " + resolve(suggest.Rejected)
+	case x.command(t, NotHappened) != "":
+		return next + "; if " + t.Destination + " processed none of them: " + resolve(suggest.NotHappened)
+	}
+	return next
+}
+
+// retryHint returns a shell comment that says when a retry of a parked step helps.
+func retryHint(t *saga.Step) string {
+	switch {
+	case t.Code == saga.ReasonUnmatched:
+		return afterRuleHint
+	case t.Pending():
+		return " # to keep waiting"
+	}
+	return afterFixHint
+}
+
+// afterFixHint is appended to commands that only help once the cause is fixed. It is a shell
+// comment, so the line can be run as is.
+const afterFixHint = " # after fixing the cause"
+
+// afterRuleHint is like afterFixHint, for a step with an unmatched response.
+const afterRuleHint = " # after adding a result rule for the response"
+
+// first returns the first action that matches, or the zero Move.
+func (x *explainer) first(match func(AvailableAction) bool) AvailableAction {
+	if i := slices.IndexFunc(x.actions, match); i >= 0 {
+		return x.actions[i]
+	}
+	return AvailableAction{}
+}

@@ -1,0 +1,58 @@
+package inspect
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// headlineSagasSQL selects the sagas on which the headlines of the given aggregates depend, so that a long
+// history costs no more than a short one.
+const headlineSagasSQL = `SELECT o.id FROM unnest($1::text[], $2::text[]) AS s (aggregate_type, aggregate_id) CROSS JOIN LATERAL (
+	(` + ownSagasSQL + ` AND (o.state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR o.attention <> '' OR o.reopened)
+		ORDER BY o.attention = '', o.aggregate_version LIMIT 5)
+	UNION (` + ownSagasSQL + ` AND o.kind = 'create' ORDER BY o.aggregate_version DESC LIMIT 1)
+	UNION (` + ownSagasSQL + ` AND o.kind <> 'repeat' ORDER BY o.aggregate_version DESC LIMIT 1)
+	UNION (` + ownSagasSQL + ` AND EXISTS (SELECT FROM ` + remainingSteps + ` AND t.saga_id = o.id) ORDER BY o.aggregate_version LIMIT 1)
+) AS o ORDER BY o.aggregate_version, o.id`
+
+const ownSagasSQL = "SELECT o.id, o.aggregate_version FROM ebb.sagas o WHERE " + sameAggregate
+
+// ExplainList sets the headlines of aggregates that List returned.
+func ExplainList(ctx context.Context, cfg StatusConfig, list []Summary) error {
+	var types, keys []string
+	for _, s := range list {
+		types = append(types, s.Aggregate)
+		keys = append(keys, s.ID)
+	}
+	rows, _ := cfg.Pool.Query(ctx, headlineSagasSQL, types, keys) // CollectRows returns the error
+	ids, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (id saga.ID, err error) {
+		err = row.Scan((*[16]byte)(&id))
+		return id, err
+	})
+	if err != nil {
+		return fmt.Errorf("select sagas to explain: %w", err)
+	}
+	sagas, err := explained(ctx, cfg, ids)
+	if err != nil {
+		return err
+	}
+	byKey := map[sagastore.Key][]sagastore.SagaView{}
+	for _, v := range sagas {
+		byKey[v.Key()] = append(byKey[v.Key()], v)
+	}
+	for i := range list {
+		s := &list[i]
+		own := byKey[sagastore.Key{Type: s.Aggregate, ID: s.ID}]
+		if len(own) == 0 { // retention has deleted it
+			continue
+		}
+		s.Headline = OrderHeadline(own)
+		s.Waits = DecidingSaga(own).Waits
+	}
+	return nil
+}

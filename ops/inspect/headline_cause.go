@@ -1,0 +1,115 @@
+package inspect
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+
+	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/saga"
+)
+
+// headline describes the reason of the given kind why a destination's steps are waiting.
+func (w *backlogRow) headline(kind Kind) wording.Headline {
+	failure := func(title string) wording.Headline {
+		h := describeFailure(title, w.name, w.failure)
+		h.Detail = cmp.Or(h.Detail, "Calls to "+w.name+" are failing")
+		return h
+	}
+	switch {
+	case kind == Paused:
+		return w.pauseHeadline()
+	case kind == Misconfigured && w.code == saga.ReasonUnauthorized:
+		return failure("Credentials rejected")
+	case kind == Misconfigured:
+		return failure("Misconfigured")
+	case kind == Blocked:
+		return failure("Schema unavailable")
+	case kind == Unattended && w.isHandler():
+		return wording.Headline{Title: "Handler not running", Detail: "No process serves the Go handler " + w.name}
+	case kind == Unattended && w.unattended == saga.Undo.String():
+		return wording.Headline{Title: noCompensatorHeadline.Title, Detail: "No compensator is running for " + w.name}
+	case kind == Unattended:
+		return wording.Headline{Title: "Calls not started", Detail: "No consumer is running for " + w.name}
+	case w.failing != nil && w.failure.Status == http.StatusTooManyRequests:
+		return failure("Rate limited")
+	case w.failing != nil:
+		return failure("API down")
+	}
+	h := wording.Headline{Title: "Queued", Detail: w.name + " is busy"}
+	switch key, limits := w.limit(); key {
+	case limitConcurrency:
+		h.Detail = fmt.Sprintf("%s is at its concurrency limit (%d in flight)", w.name, w.calling)
+	case limitRate:
+		h.Detail = fmt.Sprintf("%s is limited to %.3g calls per second", w.name, 1/limits.RateInterval.Seconds())
+	}
+	return h
+}
+
+func (w *backlogRow) pauseHeadline() wording.Headline {
+	h := wording.Headline{Title: "Paused", Detail: w.pausedBy + " paused " + w.name + ": “" + w.pauseReason + "”"}
+	if w.pausedUntil != nil {
+		h.Title = "Paused for " + timeLeft(w.pausedUntil.Sub(w.now))
+	}
+	return h
+}
+
+// The keys of a destination file that can make calls queue.
+const (
+	limitConcurrency = "`concurrency`"
+	limitRate        = "`rate_limit`"
+)
+
+// limit returns the key that is probably making calls queue, and the destination's limits.
+func (w *backlogRow) limit() (string, config.Limits) {
+	file, err := config.Parse(w.name, w.file)
+	switch {
+	case err != nil: // the file is from a different release
+	case w.calling >= int64(file.Limits.Concurrency):
+		return limitConcurrency, file.Limits
+	case file.Limits.RateInterval > 0:
+		return limitRate, file.Limits
+	}
+	return limitConcurrency + " or " + limitRate, config.Limits{}
+}
+
+func (w *backlogRow) holdHeadline() wording.Headline {
+	if w.heldFailure == (saga.Failure{}) {
+		return wording.Headline{Title: titleHeld, Detail: w.name + " has failed too many requests"}
+	}
+	return rejectionHeadline(titleHeld, w.name, w.heldFailure)
+}
+
+const titleRejecting = "Every request rejected"
+
+func deadLettersHeadline(records int64) wording.Headline {
+	if records == 1 {
+		return wording.Headline{Title: "Dead letters", Detail: "1 record could not be read"}
+	}
+	return wording.Headline{Title: "Dead letters", Detail: wording.Number(records) + " records could not be read"}
+}
+
+func delayedOutcomesHeadline(source string) wording.Headline {
+	return wording.Headline{Title: "Outcomes delayed", Detail: "The webhook of " + source + " has not accepted them"}
+}
+
+func skippedCancelsHeadline(operation int64) wording.Headline {
+	detail := fmt.Sprintf("Operation %d left out what had changed after its preview", operation)
+	return wording.Headline{Title: "Cancel skipped", Detail: detail}
+}
+
+// describe sets What from the headline, the number of aggregates and the time.
+func (c *Cause) describe() {
+	c.What = c.Headline.String() + " " + countAffected(c.Aggregates, c.Source) + " since " + formatTime(&c.Since)
+	if c.diagnosis != "" {
+		c.What += " (" + c.diagnosis + ")"
+	}
+}
+
+func countAffected(n int64, source string) string {
+	if n == 0 {
+		return "No " + Nouns([]string{source}) + " affected"
+	}
+	return Count(int(n), []string{source}) + " affected"
+}

@@ -1,0 +1,320 @@
+package inspect
+
+import (
+	"cmp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/ebbline/ebb/consumers/render"
+	"github.com/ebbline/ebb/internal/apierror"
+	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// stepFacts is everything that a step's headline depends on. Its Failure must be masked.
+type stepFacts struct {
+	sagastore.StepView
+	labels wording.Labels
+	now    time.Time
+	// delay is why calls to the destination are delayed, or nil.
+	delay *Cause
+	// blocker applies to a WAITING step.
+	blocker blocker
+	// overdue is set if an EXPECTED step requires operator action.
+	overdue bool
+	// nextIsLookup and nextIsAbort tell what the next attempt is.
+	nextIsLookup, nextIsAbort bool
+}
+
+// blocker is what a step has to wait for before it can start.
+type blocker struct {
+	steps   []string // destinations of the same saga
+	held    bool     // a compensation hold
+	event   string   // the type of an earlier event
+	eventAt string   // the destination at which that event is unfinished, or "" if it is being undone
+	next    string   // the command that explains that event
+}
+
+func isUndo(t sagastore.StepView) bool { return t.Direction == saga.Undo.String() }
+
+// noun returns the word for the step's call, such as "refund".
+func (f stepFacts) noun() string {
+	if isUndo(f.StepView) {
+		return cmp.Or(f.labels.Undo, "undo")
+	}
+	return cmp.Or(f.labels.Do, "call")
+}
+
+// title returns a title such as "Refund blocked".
+func (f stepFacts) title(predicate string) string {
+	return wording.Capitalize(f.noun()) + " " + predicate
+}
+
+// describe returns the step's status and its headline, which has no Effect.
+func (f stepFacts) describe() (wording.Status, wording.Headline) {
+	state, _ := saga.ParseStepState(f.State)
+	switch {
+	case f.HasConflict():
+		detail := f.Destination + " reported a result that contradicts the recorded one"
+		return wording.NeedsAction, wording.Headline{Title: "Conflicting result", Detail: detail}
+	case state == saga.Parked:
+		return wording.NeedsAction, f.stopped()
+	case state.Terminal():
+		return f.finished(state)
+	case state == saga.Waiting:
+		return "", wording.Headline{Title: "Not started", Detail: f.blocker.describe(f.Destination)}
+	case f.overdue:
+		return wording.NeedsAction, f.unread()
+	}
+	return f.active(state)
+}
+
+func (f stepFacts) finished(state saga.StepState) (wording.Status, wording.Headline) {
+	done := wording.Headline{Title: f.title("succeeded")}
+	if f.Code == saga.ReasonCompletedManually {
+		done.Title = f.title("completed manually")
+	}
+	switch {
+	case state == saga.Succeeded && isUndo(f.StepView):
+		return wording.Undone, done
+	case state == saga.Succeeded:
+		return wording.Completed, done
+	case state == saga.Rejected:
+		return "", f.rejection(f.title("rejected"))
+	case f.EffectRemains:
+		return wording.PartlyUndone, wording.Headline{Title: f.title("skipped"), Detail: "An operator skipped the " + f.noun()}
+	case f.InDoubt:
+		return "", wording.Headline{Title: titleUnknown, Detail: f.Destination + " may have processed the request"}
+	case f.Code == saga.ReasonRepeated:
+		return "", wording.Headline{Title: titleRepeatIgnored}
+	case state == saga.Abandoned:
+		return "", wording.Headline{Title: "No longer needed"}
+	case isUndo(f.StepView):
+		return "", wording.Headline{Title: "Nothing to undo"}
+	}
+	return "", wording.Headline{Title: "Skipped"}
+}
+
+const (
+	titleUnknown       = "Outcome unknown"
+	titleHeld          = "Undo on hold"
+	titleRepeatIgnored = "Repeat ignored"
+)
+
+// stopped describes a parked step.
+func (f stepFacts) stopped() wording.Headline {
+	name := f.Destination
+	blocked := f.title("blocked")
+	title := blocked
+	if f.InDoubt {
+		title = titleUnknown
+	}
+	say := func(title, detail string) wording.Headline { return wording.Headline{Title: title, Detail: detail} }
+	switch f.Code {
+	case saga.ReasonHeld:
+		if f.Pending != "" {
+			return say(titleHeld, name+" did not report a result in time")
+		}
+		return f.rejection(titleHeld)
+	case saga.ReasonRejected:
+		return f.rejection(blocked)
+	case saga.ReasonRejectedResend:
+		h := f.rejection(titleUnknown)
+		h.Detail = "When the request was sent again, " + h.Detail
+		return h
+	case saga.ReasonUnmatched:
+		if f.Failure.Status/100 == 4 { // it needs a rule or a corrected request, rather than a search for its effect
+			title = blocked
+		}
+	case saga.ReasonRetriesExhausted:
+		title = f.title("out of retries")
+	case saga.ReasonPendingTimeout:
+		return say("Result overdue", name+" did not report a result in time")
+	case saga.ReasonKeyExpired:
+		return say(title, name+" no longer remembers the idempotency key")
+	case saga.ReasonCredentialChanged:
+		return say(blocked, name+" would not recognize the request, because the credential has changed")
+	case saga.ReasonWorkerCrashed:
+		return say(title, "Ebb crashed or froze "+strconv.Itoa(saga.MaxExpiredLeases)+" times while calling "+name)
+	case saga.ReasonHistoryLost:
+		return say(title, "A database restore lost the record of calls to "+name)
+	case saga.ReasonSuperseded:
+		return say("Event out of order", name+" has already received a later event")
+	case saga.ReasonCanceledFirst:
+		return say("Canceled before it was created", name+" has not been called, because the cancel may be meant for it")
+	case saga.ReasonRepeated:
+		return say("Created twice", name+" has not been called for the second event")
+	case saga.ReasonMissingResponse:
+		return say(blocked, name+" needs an earlier response that Ebb does not have")
+	case saga.ReasonNoRequest:
+		return say(blocked, "Ebb has no request to send to "+name)
+	case saga.ReasonErased:
+		return say(blocked, "The request for "+name+" was erased")
+	case saga.ReasonUnreadableEvent, saga.ReasonEventTooLarge:
+		title = "Event unreadable"
+	}
+	h := describeFailure(title, name, f.Failure)
+	switch {
+	case h.Detail != "":
+	case f.InDoubt:
+		h.Detail = name + " has not confirmed the request"
+	default:
+		h.Detail = "Ebb could not complete the request to " + name
+	}
+	return h
+}
+
+func (f stepFacts) rejection(title string) wording.Headline {
+	return rejectionHeadline(title, f.Destination, f.Failure)
+}
+
+// rejectionHeadline describes a definitive rejection. It ignores a failure that preceded it, such as a timeout.
+func rejectionHeadline(title, name string, f saga.Failure) wording.Headline {
+	answered := f.Status != 0 || f.Code == saga.ReasonHandlerError
+	switch {
+	case f.Status >= 300, f.Code == saga.ReasonNoRoute:
+		return describeFailure(title, name, f)
+	case answered && isNamed(f) && f.Name != apierror.Unnamed(f.Status): // a success status would only confuse
+		return wording.Headline{Title: title, Detail: name + " reported", Error: f.Name}
+	case answered, f.Code == "":
+		return wording.Headline{Title: title, Detail: name + " rejected the request"}
+	}
+	return wording.Headline{Title: title, Detail: name + " did not process the request"}
+}
+
+func isNamed(f saga.Failure) bool { return f.Name != "" && f.Name != render.Mask }
+
+// describeFailure says what a destination did in a failed attempt. Detail is empty if that is unknown.
+func describeFailure(title, name string, f saga.Failure) wording.Headline {
+	h := wording.Headline{Title: title}
+	if !isNamed(f) {
+		f.Name = ""
+	}
+	if f.Status != 0 || f.Code == saga.ReasonHandlerError && f.Name != "" {
+		h.Detail = name + " returned"
+		h.Error = errorOf(f)
+		return h
+	}
+	switch f.Code {
+	case saga.ReasonTimeout:
+		h.Detail = name + " did not answer in time"
+	case saga.ReasonConnectionClosed:
+		h.Detail = name + " closed the connection without answering"
+	case saga.ReasonUnreachable:
+		h.Detail = name + " could not be reached"
+	case saga.ReasonBadResponse:
+		h.Detail = name + " sent a response that Ebb could not read"
+	case saga.ReasonInterrupted:
+		h.Detail = "Ebb was interrupted while calling " + name
+	case saga.ReasonHandlerError:
+		h.Detail = name + " returned an error"
+	case saga.ReasonUnauthorized:
+		h.Detail = name + " rejected Ebb's credentials"
+	case saga.ReasonInvalidEnv:
+		h.Detail = name + " needs a valid value in " + cmp.Or(f.Name, "an environment variable")
+	case saga.ReasonMisconfigured:
+		h.Detail = "Ebb cannot call " + name + " with its current settings"
+	case saga.ReasonRenderFailed:
+		h.Detail = "Ebb could not build " + cmp.Or(f.Name, "the request") + " for " + name
+	case saga.ReasonNoRoute:
+		h.Detail = name + " has no route for the event"
+	case saga.ReasonUnreadableEvent:
+		h.Detail = "Ebb could not decode the event for " + name
+	case saga.ReasonEventTooLarge:
+		h.Detail = "The event is too large to send to " + name
+	}
+	return h
+}
+
+// unread describes a step whose destination is overdue to read the event.
+func (f stepFacts) unread() wording.Headline {
+	if f.delay != nil && f.delay.Kind == Unattended {
+		return f.delay.Headline
+	}
+	return wording.Headline{Title: "Event not read", Detail: f.Destination + " has not read the event"}
+}
+
+// active describes a step that proceeds without an operator.
+func (f stepFacts) active(state saga.StepState) (wording.Status, wording.Headline) {
+	stopped := f.delay != nil && f.delay.Kind != Busy
+	failed := f.Failure != saga.Failure{}
+	switch {
+	case f.Pending != "" && (!stopped || f.Pending == saga.Awaited.String()):
+		return wording.Waiting, f.pending()
+	case state == saga.Calling && !f.Outage && !failed && isUndo(f.StepView):
+		return wording.InProgress, wording.Headline{Title: "Undoing " + f.Destination}
+	case state == saga.Calling && !f.Outage && !failed:
+		return wording.InProgress, wording.Headline{Title: "Calling " + f.Destination}
+	case stopped && f.delay.Kind == Failing && failed:
+		return wording.Waiting, describeFailure(f.delay.Headline.Title, f.Destination, f.Failure)
+	case stopped:
+		return wording.Waiting, f.delay.Headline
+	case state == saga.Expected:
+		return wording.InProgress, wording.Headline{Title: "Queued", Detail: f.Destination + " has not read the event yet"}
+	case f.nextIsLookup:
+		return wording.Waiting, f.retrying("Checking the outcome")
+	case failed || f.Attempt > 0 || f.Outage || state == saga.Resolving:
+		return wording.Waiting, f.retrying("Retrying")
+	case f.delay != nil && f.delay.Aggregates > 1:
+		return wording.InProgress, f.delay.Headline
+	}
+	return wording.InProgress, wording.Headline{Title: "Queued", Detail: f.Destination + " is next"}
+}
+
+func (f stepFacts) retrying(title string) wording.Headline {
+	h := describeFailure(title, f.Destination, f.Failure)
+	h.Detail = cmp.Or(h.Detail, f.Destination+" has not confirmed the request")
+	return h
+}
+
+// pending describes a request that the destination has accepted.
+func (f stepFacts) pending() wording.Headline {
+	h := wording.Headline{Title: "Waiting for a result"}
+	if f.Pending == saga.Awaited.String() {
+		h.Title = "Waiting for a callback"
+	}
+	switch {
+	case f.nextIsAbort:
+		return wording.Headline{Title: "Stopping the " + f.noun(), Detail: f.Destination + " has not finished it"}
+	case f.Deadline == nil:
+		h.Detail = f.Destination + " has accepted the request"
+	case !f.Deadline.After(f.now):
+		h.Detail = f.Destination + " has no time left"
+	default:
+		h.Detail = f.Destination + " has " + timeLeft(f.Deadline.Sub(f.now)) + " left"
+	}
+	return h
+}
+
+// timeLeft has no unit below a minute, so that a live page rarely changes.
+func timeLeft(d time.Duration) string {
+	if d < time.Minute {
+		return "less than a minute"
+	}
+	return wording.Duration(d)
+}
+
+func (b blocker) describe(name string) string {
+	switch {
+	case len(b.steps) > 0:
+		return name + " waits for " + joinNames(b.steps)
+	case b.held:
+		return name + " waits for a decision about the undo that is on hold"
+	case b.event != "" && b.eventAt != "":
+		return name + " waits for the earlier " + b.event + " event to finish at " + b.eventAt
+	case b.event != "":
+		return name + " waits for the earlier " + b.event + " event to be undone"
+	}
+	return name + " waits for other steps"
+}
+
+// joinNames returns a list such as "a, b and c".
+func joinNames(names []string) string {
+	last := len(names) - 1
+	if last < 1 {
+		return strings.Join(names, "")
+	}
+	return strings.Join(names[:last], ", ") + " and " + names[last]
+}
