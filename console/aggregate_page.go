@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/ebbline/ebb/ops/bulk"
@@ -73,7 +74,7 @@ func (c *Console) aggregatePage(r *http.Request) (v aggregateView, err error) {
 		return v, err
 	}
 	for _, s := range sagas {
-		v.Sagas = append(v.Sagas, viewOf(s, events[s.ID]))
+		v.Sagas = append(v.Sagas, viewOf(s, events[slices.IndexFunc(events, func(e inspect.Event) bool { return e.ID == s.ID })]))
 		v.NeedsAttention = v.NeedsAttention || s.Attention != ""
 	}
 	rejection, err := inspect.CancelRejection(ctx, c.StatusConfig, v.Key)

@@ -2,6 +2,7 @@ package console_test
 
 import (
 	"fmt"
+	"net/http"
 	"regexp"
 	"strings"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/console"
+	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -20,7 +22,7 @@ const (
 	payFile = payHead + `when: event.kind == "card"
 request:
   url: "/pay/{{ event.pan }}"
-  headers: { X-Pin: "{{ event.pin }}" }
+  headers: { X-Pin: "{{ event.pin }}", X-Guest: "{{ event.?guest }}" }
   body: { card: "{{ event.pan }}", currency: "{{ event.currency }}", payer: "{{ event.payer }}" }
 result:
   - rejected: status == 402
@@ -31,11 +33,11 @@ undo:
   body: { source: "{{ request.card }}", charge: "{{ response.id }}" }
   result: [ { succeeded: status == 200 } ]
 `
-	payRedact = "redact: { headers: [X-Pin], body: [$.card, $.token, $.payer.pin] }\n"
+	payRedact = "redact: { headers: [X-Pin, X-Guest], body: [$.card, $.token, $.payer.pin] }\n"
 )
 
-// secrets holds the values that differ between two data sets. No destination receives cvv.
-type secrets struct{ pan, pin, cvv, token string }
+// secrets holds the values that differ between two data sets.
+type secrets struct{ pan, pin, guest, token string }
 
 // withSecrets returns a console with a completed, a rejected and a compensating booking and a
 // dead letter. If late is set, they were stored in plain text before the fields were redacted.
@@ -52,7 +54,8 @@ func withSecrets(t *testing.T, s secrets, late bool) (b fixture, sagaID string) 
 	b = withoutSources(t, keys)
 	b.registerSource("booking", guestFacts)
 	file := b.registerFile(source)
-	event := fmt.Sprintf(`{"kind":"card","currency":"EUR","pan":%q,"pin":%q,"cvv":%q,"payer":{"name":"Kim","pin":%[2]q}}`, s.pan, s.pin, s.cvv)
+	event := fmt.Sprintf(`{"kind":"card","currency":"EUR","pan":%q,"pin":%q,"guest":%q,"payer":{"name":"Kim","pin":%[2]q},`+
+		`"note":"paid with %[1]s","room":"sea view"}`, s.pan, s.pin, s.guest)
 	response := fmt.Sprintf(`{"id":"ch_1","token":%q,"echo":%q}`, s.token, s.pan)
 	id := b.charge(file, event, 200, response)
 	// The second booking also has a later, masked request, as after a resend.
@@ -74,6 +77,15 @@ var volatile = regexp.MustCompile(`(?s)[0-9a-f]{8}-[0-9a-f-]{27}|[A-Z2-7]{26}|\d
 	`[\d.]+\x{a0}(ms|s|min)|<svg.*?</svg>|(?i:seconds?)":[\d.e-]+|` +
 	`\d\d%3A\d\d|"buckets":\[.*?\]|<details id="activity-table".*?</details>`)
 
+// getAs is like get, for a user with the given role.
+func (b fixture) getAs(role signin.Role, path string) response {
+	b.Helper()
+	withRole := func(w http.ResponseWriter, r *http.Request) {
+		b.console.ServeHTTP(w, r.WithContext(signin.WithUser(r.Context(), signin.User{Name: "user-1", Role: role})))
+	}
+	return call(b.T, http.HandlerFunc(withRole), "GET", path, nil)
+}
+
 // observe probes every read-only route with the guesses and returns the responses, keyed by
 // request.
 func (b fixture) observe(sagaID string, guesses []string) map[string]string {
@@ -82,7 +94,7 @@ func (b fixture) observe(sagaID string, guesses []string) map[string]string {
 		require.Less(b, a.status, 500, "%s: %s", request, a.text)
 		seen[volatile.ReplaceAllString(request, "~")] = volatile.ReplaceAllString(fmt.Sprint(a.status, a.header, a.text), "~")
 	}
-	get := func(path string) { record(path, b.get(path)) }
+	get := func(path string) { record(path, b.getAs(signin.Operator, path)) } // an admin may confirm a guess of the customer
 	for _, value := range append([]string{"1", "2", "3"}, guesses...) {
 		fill := strings.NewReplacer("{$}", "", "{source}", "booking", "{aggregateId}", value, "{id}", value, "{sagaId}", sagaID,
 			"{name}", "pay", "{action}", "cancel")
@@ -92,7 +104,8 @@ func (b fixture) observe(sagaID string, guesses []string) map[string]string {
 			}
 		}
 		for _, filter := range []string{
-			"/find?id=", "/aggregates?customer=", "/deadletters/redrive?cause=", "/api/plan?action=retry&cause=",
+			"/find?id=", "/aggregates?customer=", "/aggregates.csv?source=booking&customer=",
+			"/deadletters/redrive?cause=", "/api/plan?action=retry&cause=",
 			"/api/plan?action=cancel&id=", "/operations/new?action=cancel&customer=",
 		} {
 			get(filter + value)
@@ -103,9 +116,9 @@ func (b fixture) observe(sagaID string, guesses []string) map[string]string {
 
 func TestResponses_IndependentOfRedactedValues(t *testing.T) {
 	t.Parallel()
-	a := secrets{pan: "4111111111111111", pin: "7391", cvv: "737", token: "tok_alpha"}
-	other := secrets{pan: "5500005555555559123", pin: "x20", cvv: "8642", token: "tok_bravo_2"}
-	guesses := []string{a.pan, a.pan[:5], a.pin, a.cvv, a.token}
+	a := secrets{pan: "4111111111111111", pin: "7391", guest: "ada-737", token: "tok_alpha"}
+	other := secrets{pan: "5500005555555559123", pin: "x20", guest: "bo-8642", token: "tok_bravo_2"}
+	guesses := []string{a.pan, a.pan[:5], a.pin, a.guest, a.token}
 	for name, late := range map[string]bool{"redacted from the start": false, "redacted later": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -116,6 +129,7 @@ func TestResponses_IndependentOfRedactedValues(t *testing.T) {
 			want := observe(a)
 			got := observe(other)
 			require.Contains(t, want["/aggregates/booking/3"], "/refund/")
+			require.Contains(t, want["/aggregates/booking/3"], "sea view", "other fields of the event stay visible")
 			for request := range want {
 				require.Equal(t, want[request], got[request], request)
 			}
@@ -125,7 +139,29 @@ func TestResponses_IndependentOfRedactedValues(t *testing.T) {
 
 func TestSearch_MatchesVisibleValuesOfRedactedCalls(t *testing.T) {
 	t.Parallel()
-	b, _ := withSecrets(t, secrets{pan: "4111111111111111", pin: "7391", token: "tok_alpha"}, false)
+	b, _ := withSecrets(t, secrets{pan: "4111111111111111", pin: "7391", guest: "ada", token: "tok_alpha"}, false)
 	require.Len(t, b.search("ch_1").Matches, 3)
 	require.Len(t, b.search("Kim").Matches, 3)
+}
+
+func TestCustomer_VisibleUnlessRedacted(t *testing.T) {
+	t.Parallel()
+	keys, err := keyring.Parse(encryptKey)
+	require.NoError(t, err)
+	b := withoutSources(t, keys)
+	b.registerSource("booking", guestFacts)
+	file := b.registerFile(payFile + "redact: { body: [$.card, $..client_secret] }\n")
+	b.charge(file, `{"kind":"card","currency":"EUR","pan":"4111111111111111","pin":"1","payer":"x","guest":"ada-7"}`, 200, `{"id":"ch_1"}`)
+	for _, path := range []string{"/aggregates/booking/1", "/aggregates", "/aggregates.csv", "/aggregates?customer=ada-7", "/api/why/ada-7"} {
+		page := b.getAs(signin.Viewer, path)
+		require.Equal(t, 200, page.status, path)
+		require.Contains(t, page.text, "ada-7", path)
+		require.NotContains(t, page.text, "4111111111111111", path)
+	}
+
+	b.registerFile(payFile + payRedact)
+	b.registerFile(payFile)
+	for _, path := range []string{"/aggregates", "/aggregates.csv"} {
+		require.NotContains(t, b.get(path).text, "ada-7", "%s must honor every version", path)
+	}
 }

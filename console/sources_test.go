@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"html"
-	"net/http/httptest"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -177,17 +176,22 @@ func TestList_MasksConfidentialCustomers(t *testing.T) {
 	keys, err := keyring.Parse(encryptKey)
 	require.NoError(t, err)
 	b := withoutSources(t, keys)
-	b.addSource("booking", guestFacts)
-	page := b.consume("booking/1", 1, `{"price":1,"guest":"ann-7"}`, saga.OutcomeSucceeded)
-	require.Equal(t, []string{"booking/1 COMPLETED *** 1.00 CHF"}, b.rows("/aggregates?customer=ann-7"))
-	require.Equal(t, 303, b.get("/find?id=ann-7").status)
-	require.NotRegexp(t, "ann-7|hmac", b.get(page).text)
+	b.registerSource("booking", guestFacts)
+	b.registerFile(payFile + payRedact)
+	b.ingestBooking("pay", `{"price":1,"guest":"ann-7"}`)
+	b.addSource("visit", guestFacts)
+	b.consume("visit/1", 1, `{"guest":"bob-8"}`, saga.OutcomeSucceeded)
 
-	operator := signin.WithUser(t.Context(), signin.User{Name: "kim", Role: signin.Operator})
-	for path, status := range map[string]int{"/aggregates?customer=ann-7": 403, "/aggregates?customer=bob": 403, "/find?id=ann-7": 404} {
-		w := httptest.NewRecorder()
-		b.console.ServeHTTP(w, httptest.NewRequestWithContext(operator, "GET", path, nil))
-		require.Equal(t, status, w.Code, path)
+	require.Contains(t, b.get("/aggregates?customer=ann-7").text, "/aggregates/booking/1", "an admin may filter")
+	for _, path := range []string{"/aggregates", "/aggregates.csv", "/aggregates/booking/1"} {
+		require.NotRegexp(t, "ann-7|hmac", b.get(path).text, path)
+	}
+	require.Contains(t, b.get("/aggregates.csv").text, "bob-8", "the other source redacts nothing")
+	for path, status := range map[string]int{
+		"/aggregates?customer=ann-7": 403, "/aggregates?source=booking&customer=bob": 403, "/find?id=ann-7": 404,
+		"/aggregates?source=visit&customer=bob-8": 200, "/api/why/bob-8": 200,
+	} {
+		require.Equal(t, status, b.getAs(signin.Operator, path).status, path)
 	}
 }
 

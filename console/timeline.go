@@ -12,7 +12,7 @@ import (
 // sagaView is the view model for a saga, split into do and undo phases.
 type sagaView struct {
 	sagastore.SagaView
-	Event  inspect.MaskedEvent
+	Event  inspect.Event
 	Phases []phase
 }
 
@@ -46,7 +46,7 @@ const (
 	maxCalls = 20
 )
 
-func viewOf(s sagastore.SagaView, event inspect.MaskedEvent) sagaView {
+func viewOf(s sagastore.SagaView, event inspect.Event) sagaView {
 	v := sagaView{SagaView: s, Event: event}
 	if s.IgnoredRepeat {
 		return v

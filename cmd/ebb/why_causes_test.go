@@ -381,7 +381,7 @@ func TestWhy_Causes(t *testing.T) {
 	c.ingest("first", "Chained", "encrypted", 1)
 	status, _, stderr := ebb(t, "why", "REF-encrypted", "--dsn", c.dsn)
 	require.Equal(t, exitNotFound, status)
-	require.Contains(t, stderr, "skips redacted fields and the events that may contain them")
+	require.Contains(t, stderr, "skips redacted fields and the data of encrypted events")
 }
 
 // id returns the ID of the order's first saga.

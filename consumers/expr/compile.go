@@ -11,6 +11,7 @@ import (
 	"cel.dev/cel-go/common/ast"
 	"cel.dev/cel-go/common/functions"
 	"cel.dev/cel-go/common/types"
+	"cel.dev/cel-go/common/types/ref"
 	"cel.dev/cel-go/ext"
 )
 
@@ -46,6 +47,7 @@ type Expr struct {
 	result  *types.Type
 	program cel.Program
 	reads   []Read
+	keys    []ref.Val // of its map literals; nil for a computed one
 }
 
 // String returns the source on one line.
@@ -72,6 +74,17 @@ func (e *Expr) MayBeBool() bool { return mayBe(e.result, types.BoolKind) }
 
 // MayBeList reports whether the result, or the value of an optional result, can be a list.
 func (e *Expr) MayBeList() bool { return mayBe(e.unwrapped(), types.ListKind) }
+
+// MayBeCollection reports whether the result, or the value of an optional result, can be a list or a map.
+func (e *Expr) MayBeCollection() bool { return mayBe(e.unwrapped(), types.ListKind, types.MapKind) }
+
+// MayBuildMember reports whether a map literal in the expression can have a member with the given name.
+func (e *Expr) MayBuildMember(name string) bool {
+	return slices.ContainsFunc(e.keys, func(key ref.Val) bool {
+		text, isString := key.(types.String)
+		return !isString || string(text) == name
+	})
+}
 
 // MayBeText reports whether [Evaluator.Text] can succeed.
 func (e *Expr) MayBeText() bool {
@@ -125,7 +138,7 @@ func Compile(source string, variables []string) (*Expr, error) {
 	if issues.Err() != nil {
 		return nil, firstIssue(source, issues)
 	}
-	e := &Expr{source: source, result: checked.OutputType(), reads: c.reads}
+	e := &Expr{source: source, result: checked.OutputType(), reads: c.reads, keys: c.keys}
 	root = checked.NativeRep().Expr()
 	c.lower(root)
 	// The program is planned without the checker's results: they describe the tree before it was

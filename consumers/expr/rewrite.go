@@ -12,6 +12,7 @@ import (
 	"cel.dev/cel-go/common/operators"
 	"cel.dev/cel-go/common/overloads"
 	"cel.dev/cel-go/common/types"
+	"cel.dev/cel-go/common/types/ref"
 
 	"github.com/ebbline/ebb/internal/jsondoc"
 )
@@ -70,6 +71,7 @@ type compiler struct {
 	info      *ast.SourceInfo
 	lastID    int64
 	reads     []Read
+	keys      []ref.Val
 	patterns  map[int64]builtin // by the ID of a call to matches
 	err       *CompileError
 }
@@ -145,6 +147,7 @@ func (c *compiler) prepare(e ast.Expr, bound []string, u use) {
 		}
 	case ast.MapKind:
 		for _, entry := range e.AsMap().Entries() {
+			c.keys = append(c.keys, entry.AsMapEntry().Key().AsLiteral())
 			c.prepareKey(entry.AsMapEntry().Key(), bound, inner)
 			c.prepare(entry.AsMapEntry().Value(), bound, inner)
 		}

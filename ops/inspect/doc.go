@@ -17,8 +17,10 @@
 //   - A dead letter's key, headers and value are the exact bytes read from Kafka.
 //   - A field is masked if either the step's version or the latest version of the destination file
 //     redacts it. If neither version is known, nothing is shown (G13).
-//   - A search reads only masked data and never decrypts an event. Only an admin may match the
-//     customer and search IDs of a confidential event.
+//   - An event's field is masked if it may flow into a redacted field of any version of its source's
+//     destinations. That includes the customer.
+//   - A search reads only masked data and never decrypts an event. Only an admin may match masked
+//     customer and search IDs.
 //
 // # Failure behavior
 //

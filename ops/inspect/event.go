@@ -1,26 +1,47 @@
 package inspect
 
 import (
+	"bytes"
+	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/ebbline/ebb/consumers/render"
+	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// MaskedEvent is the part of an event that users may read.
-type MaskedEvent struct {
-	Body string // JSON with exact numbers, or ""
-	Note string // why Body is masked or empty
+// Event is the part of an event that users may read.
+type Event struct {
+	// ID is Ebb's ID, which a saga of the event shares. PublishedID is the service's own.
+	ID, PublishedID string
+	Type            string
+	Version         int64
+	CreatedAt       time.Time
+	// Cancels reports whether the event cancels its aggregate.
+	Cancels bool
+	// CanceledBy is the Version of the cancel that compensated the event's saga, saga.OperatorCancel, or 0.
+	CanceledBy int64
+	Body       string // masked JSON with exact numbers, or ""
+	Note       string // why Body is masked or empty
 }
 
-// Events returns the events of sagas by saga ID. Redaction rules do not name event fields, so all
-// values are masked if any destination redacts; see Redacts.
-func Events(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView) (map[string]MaskedEvent, error) {
-	redacts, err := Redacts(ctx, cfg.Store)
+// eventsSQL selects the events of the sagas $3, and the aggregate's cancels from version $4 on. A cancel has a
+// saga, and a body, only if a destination subscribes to it.
+const eventsSQL = `SELECT coalesce(e.id, c.event_id), coalesce(e.published_id, c.published_id), coalesce(e.type, c.type),
+	coalesce(c.version, e.aggregate_version), coalesce(e.created_at, c.created_at), c.event_id IS NOT NULL, coalesce(e.cancel_version, 0),
+	e.id IS NOT NULL, coalesce(e.encrypted, false), CASE WHEN length(e.body) <= $5 THEN e.body END
+FROM (SELECT e.*, s.cancel_version FROM ebb.events e JOIN ebb.sagas s USING (id) WHERE id = ANY ($3::text[]::uuid[])) e
+FULL JOIN (SELECT * FROM ebb.cancels WHERE aggregate_type = $1 AND aggregate_id = $2 AND version >= $4 ORDER BY version DESC LIMIT 50) c
+	ON c.event_id = e.id`
+
+// Events returns the events of an aggregate's sagas, which must be in version order, along with the cancels
+// that follow the first of them. The latest event comes first. Fields that flow into redacted fields are masked.
+func Events(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView) ([]Event, error) {
+	m, err := loadEventMasks(ctx, cfg.Store)
 	if err != nil {
 		return nil, err
 	}
@@ -28,41 +49,46 @@ func Events(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView) (
 	for i, v := range sagas {
 		ids[i] = v.ID
 	}
-	// ForEachRow returns the error
-	rows, _ := cfg.Pool.Query(ctx, `SELECT id::text, encrypted, CASE WHEN NOT encrypted AND length(body) <= $2 THEN body END
-		FROM ebb.events WHERE id = ANY ($1::text[]::uuid[])`, ids, maxBodySize)
-	out := map[string]MaskedEvent{}
-	var id string
-	var encrypted bool
-	var content []byte
-	if _, err := pgx.ForEachRow(rows, []any{&id, &encrypted, &content}, func() error {
-		switch {
-		case encrypted:
-			out[id] = MaskedEvent{Note: "The event is encrypted, so it is not shown."}
-		case len(content) == 0:
-			out[id] = MaskedEvent{Note: "The event was erased, has not been decoded, or is too large to show."}
-		case redacts:
-			out[id] = MaskedEvent{Body: maskValues(content), Note: "All values are masked because a destination redacts fields."}
-		default:
-			out[id] = MaskedEvent{Body: string(content)}
-		}
-		return nil
-	}); err != nil {
+	first := sagas[0]
+	rows, _ := cfg.Pool.Query(ctx, eventsSQL, first.Aggregate, first.AggregateID, ids, first.Version, maxBodySize) // CollectRows returns the error
+	events, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (Event, error) { return m.scanEvent(first.Aggregate, row) })
+	if err != nil {
 		return nil, fmt.Errorf("read events: %w", err)
 	}
-	return out, nil
+	slices.SortFunc(events, func(a, b Event) int { return cmp.Or(cmp.Compare(b.Version, a.Version), cmp.Compare(b.ID, a.ID)) })
+	return events, nil
 }
 
-// maskValues keeps only the top-level field names of a JSON object. Nested names may be data.
-func maskValues(content []byte) string {
-	var fields map[string]json.RawMessage
-	if json.Unmarshal(content, &fields) != nil {
-		return render.Mask
+// scanEvent reads a row of eventsSQL.
+func (m eventMasks) scanEvent(source string, row pgx.CollectableRow) (Event, error) {
+	var e Event
+	var id saga.ID
+	var stored, encrypted bool
+	var content []byte
+	err := row.Scan((*[16]byte)(&id), &e.PublishedID, &e.Type, &e.Version, &e.CreatedAt, &e.Cancels, &e.CanceledBy,
+		&stored, &encrypted, &content)
+	if err != nil {
+		return Event{}, err
 	}
-	masked := map[string]string{}
-	for name := range fields {
-		masked[name] = render.Mask
+	e.ID = id.String()
+	switch {
+	case !stored:
+		e.Note = "Ebb does not store the data of a cancel that no destination receives."
+		return e, nil
+	case len(content) == 0:
+		e.Note = "The event was erased, has not been decoded, or is too large to show."
+		return e, nil
+	case encrypted:
+		content, err = m.store.DecryptEvent(content, id)
+		if err != nil {
+			e.Note = "The event is encrypted, and this process cannot decrypt it. Check EBB_ENCRYPTION_KEY."
+			return e, nil
+		}
 	}
-	out, _ := json.Marshal(masked) // strings always encode
-	return string(out)
+	masked := m.maskEvent(source, content)
+	e.Body = string(masked)
+	if !bytes.Equal(masked, content) {
+		e.Note = "Values that may reach a destination's redacted fields are masked."
+	}
+	return e, nil
 }

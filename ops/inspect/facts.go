@@ -13,7 +13,7 @@ type Facts struct {
 	Amount   string `json:"amount,omitempty"`
 	Currency string `json:"currency,omitempty"`
 	Customer string `json:"customer,omitempty"`
-	// CustomerMasked reports whether Customer is a mask, because the event is confidential.
+	// CustomerMasked reports whether Customer is a mask, because it is redacted or cannot be decrypted.
 	CustomerMasked bool `json:"customerMasked,omitempty"`
 }
 

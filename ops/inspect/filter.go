@@ -170,7 +170,7 @@ func (f Filter) target(ctx context.Context, cfg StatusConfig, lookup Lookup) (Ta
 }
 
 // storedCustomer returns the forms in which Customer is stored. A match would confirm a guess, so
-// only an admin may match confidential events.
+// only an admin may match the events of a source whose customer is masked.
 func (f Filter) storedCustomer(ctx context.Context, cfg StatusConfig) ([]string, error) {
 	if f.Customer == "" {
 		return nil, nil
@@ -179,12 +179,14 @@ func (f Filter) storedCustomer(ctx context.Context, cfg StatusConfig) ([]string,
 	if err != nil {
 		return nil, err
 	}
-	redacts, err := Redacts(ctx, cfg.Store)
+	masks, err := loadEventMasks(ctx, cfg.Store)
 	if err != nil {
 		return nil, err
 	}
-	if !cfg.Admin && (redacts || len(forms) > 1) {
-		return nil, ErrConfidential
+	for _, source := range masks.sourcesMasking(customerField) {
+		if !cfg.Admin && (f.Source == "" || f.Source == source) {
+			return nil, fmt.Errorf("source %s: %w", source, ErrConfidential)
+		}
 	}
 	return forms, nil
 }

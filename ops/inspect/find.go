@@ -54,7 +54,7 @@ func (a Explanation) Only(kind MatchKind) bool {
 }
 
 // Why searches for an exact value: the ID of an aggregate, event, saga, customer or call, or a
-// value in a masked request, a masked response or a non-confidential event. It explains the
+// value in a masked request, a masked response or a masked event. It explains the
 // aggregate that the value identifies, or only lists the matches if the value is ambiguous. If the
 // store has no match, it looks for an event or aggregate ID in the sources' topics and tables. It
 // returns sagastore.ErrNoSaga if nothing matches.
@@ -109,7 +109,7 @@ func (s *search) withoutMatch(ctx context.Context) (Explanation, error) {
 	case s.incomplete:
 		return a, fmt.Errorf("%w in recent data: the search timed out after %s", sagastore.ErrNoSaga, searchTimeout)
 	}
-	return a, fmt.Errorf("%w for this ID: search matches whole values, and skips redacted fields and the events that may contain them%s",
+	return a, fmt.Errorf("%w for this ID: search matches whole values, and skips redacted fields and the data of encrypted events%s",
 		sagastore.ErrNoSaga, strings.Join(append([]string{""}, caveats...), "; "))
 }
 

@@ -50,7 +50,7 @@ type Summary struct {
 // Errors returned by Filter.Compile.
 var (
 	ErrInvalidFilter = errors.New("invalid filter")
-	ErrConfidential  = errors.New("events are confidential, so only an admin may filter by customer")
+	ErrConfidential  = errors.New("the customer is a redacted field, so only an admin may filter by it")
 )
 
 // stateSQL is the state of the aggregate of a saga s; see Summary.State.
@@ -67,9 +67,10 @@ const listSQL = `SELECT s.aggregate_type, s.aggregate_id, %s, ` + stateSQL + `,
 	coalesce((SELECT min(o.attention) FROM ebb.sagas o WHERE ` + sameAggregate + ` AND o.attention <> ''), ''),
 	EXISTS (SELECT FROM ebb.erased_payloads o WHERE ` + sameAggregate + `),
 	ARRAY(` + remainingEffectsSQL + ` ORDER BY 1),
-	coalesce(f.amount::text, ''), coalesce(f.currency, ''), coalesce(f.customer, ''), coalesce(f.encrypted, false)
+	coalesce(f.amount::text, ''), coalesce(f.currency, ''), coalesce(f.customer, ''),
+	coalesce(f.id, s.id), CASE WHEN f.encrypted THEN coalesce(f.body, '') END
 FROM (%s) AS s LEFT JOIN LATERAL (
-	SELECT c.amount, c.currency, c.customer, c.encrypted FROM ebb.sagas o JOIN ebb.events c USING (id)
+	SELECT c.amount, c.currency, c.customer, c.encrypted, c.id, c.body FROM ebb.sagas o JOIN ebb.events c USING (id)
 	WHERE ` + sameAggregate + ` AND o.kind = 'create' ORDER BY o.aggregate_version DESC LIMIT 1
 ) AS f ON true
 ORDER BY s.at %[3]s, s.id %[3]s`
@@ -80,7 +81,7 @@ const sameAggregate = "o.aggregate_type = s.aggregate_type AND o.aggregate_id = 
 // may return ErrInvalidFilter, ErrConfidential, sagastore.ErrNoSource, sagastore.ErrNoDestination or a
 // *keyring.KeyError.
 func List(ctx context.Context, cfg StatusConfig, f ListFilter) ([]Summary, error) {
-	redacts, err := Redacts(ctx, cfg.Store)
+	masks, err := loadEventMasks(ctx, cfg.Store)
 	if err != nil {
 		return nil, err
 	}
@@ -99,18 +100,16 @@ func List(ctx context.Context, cfg StatusConfig, f ListFilter) ([]Summary, error
 	list, err := queryFiltered(ctx, cfg.Pool, p, sql, args, func(row pgx.CollectableRow) (s Summary, err error) {
 		var event string
 		var at time.Time
-		var encrypted bool
+		var customer storedCustomer
 		err = row.Scan(&s.Aggregate, &s.ID, &s.Status, &s.State, &s.CreatedAt, &s.UpdatedAt, &at, &event, &s.Attention, &s.Erased,
-			&s.RemainingEffects, &s.Amount, &s.Currency, &s.Customer, &encrypted)
+			&s.RemainingEffects, &s.Amount, &s.Currency, &customer.value, (*[16]byte)(&customer.event), &customer.encryptedBody)
 		if err != nil {
 			return s, err
 		}
 		state, err := saga.ParseState(s.State)
 		s.State = state.Report(len(s.RemainingEffects) > 0)
-		if s.Customer != "" && (encrypted || redacts) {
-			s.Customer = render.Mask
-			s.CustomerMasked = true
-		}
+		s.Customer = masks.customer(s.Aggregate, customer)
+		s.CustomerMasked = s.Customer == render.Mask
 		s.Cursor = at.UTC().Format(time.RFC3339Nano) + "_" + event
 		return s, err
 	})

@@ -70,8 +70,7 @@ func (x *exchange) responses() (bodies [][]byte) {
 }
 
 // Redacts reports whether any version of any destination redacts fields or cannot be parsed. If so,
-// entire events are confidential, because redaction rules refer to request fields rather than event
-// fields.
+// raw records are confidential, because they cannot be masked without being decoded.
 func Redacts(ctx context.Context, versions Versions) (bool, error) {
 	m, err := loadMasks(ctx, versions)
 	return err != nil || m.redacts(), err
@@ -79,11 +78,11 @@ func Redacts(ctx context.Context, versions Versions) (bool, error) {
 
 func (m masks) redacts() bool {
 	for _, v := range m.all {
-		rule, err := m.redact(v)
+		file, err := m.file(v)
 		if err != nil {
 			return true
 		}
-		if !rule.IsZero() {
+		if !file.Redact.IsZero() {
 			return true
 		}
 	}

@@ -29,25 +29,25 @@ const (
 type masks struct {
 	all    []*sagastore.Version
 	latest map[string]*sagastore.Version
-	rules  map[*sagastore.Version]config.Redact
+	files  map[*sagastore.Version]*config.Spec
 }
 
 func loadMasks(ctx context.Context, from Versions) (masks, error) {
 	list, err := from.Versions(ctx)
-	return masks{list, sagastore.Latest(list), map[*sagastore.Version]config.Redact{}}, err
+	return masks{list, sagastore.Latest(list), map[*sagastore.Version]*config.Spec{}}, err
 }
 
-// redact returns a version's redaction rules.
-func (m masks) redact(v *sagastore.Version) (config.Redact, error) {
-	if rule, ok := m.rules[v]; ok {
-		return rule, nil
+// file returns a version's parsed file.
+func (m masks) file(v *sagastore.Version) (*config.Spec, error) {
+	if file, ok := m.files[v]; ok {
+		return file, nil
 	}
 	file, err := config.Parse(v.Name, v.Source)
 	if err != nil {
-		return config.Redact{}, fmt.Errorf("this release cannot parse %s version %d", v.Name, v.Version)
+		return nil, fmt.Errorf("this release cannot parse %s version %d", v.Name, v.Version)
 	}
-	m.rules[v] = file.Redact
-	return file.Redact, nil
+	m.files[v] = file
+	return file, nil
 }
 
 // show returns the masked request and responses of a step pinned to the given version. It withholds
@@ -93,11 +93,11 @@ func (m masks) apply(x *exchange, versions ...*sagastore.Version) (*render.Reque
 		if v == nil {
 			return nil, errors.New("destination version is not registered")
 		}
-		rule, err := m.redact(v)
+		file, err := m.file(v)
 		if err != nil {
 			return nil, err
 		}
-		rules = append(rules, rule)
+		rules = append(rules, file.Redact)
 	}
 	redactor := httpcall.NewRedactor(rules...)
 	if x.forward != nil {

@@ -22,6 +22,7 @@ import (
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/sources"
 )
 
 // MatchKind identifies where a search found its value.
@@ -116,13 +117,17 @@ func (s *search) run(ctx context.Context) error {
 	if unique {
 		return nil
 	}
-	if err := s.facts(ctx); err != nil {
+	masks, err := loadEventMasks(ctx, s.Store)
+	if err != nil {
+		return err
+	}
+	if err := s.facts(ctx, masks); err != nil {
 		return fmt.Errorf("search customer and search IDs: %w", err)
 	}
 	if len(s.value) < minScanned || len(s.value) > maxScanned || s.value == render.Mask {
 		return nil
 	}
-	return s.payloads(ctx)
+	return s.payloads(ctx, masks)
 }
 
 // ids matches the references that Resolve accepts. It reports whether the value identifies its
@@ -152,35 +157,32 @@ func (s *search) ids(ctx context.Context) (unique bool, err error) {
 	return false, err
 }
 
-// factsSQL lists unfinished aggregates first within each kind of match. $2 includes encrypted
-// events.
+// factsSQL lists unfinished aggregates first within each kind of match. It omits the search IDs of the
+// sources $2, and the customers of the sources $4.
 const factsSQL = `SELECT e.aggregate_type, e.aggregate_id, e.kind FROM (
 	(SELECT id, aggregate_type, aggregate_id, created_at, 'searchId' AS kind FROM ebb.events
-		WHERE search && $1 AND ($2 OR NOT encrypted) ORDER BY created_at + interval '0' DESC LIMIT $3) -- not by scanning events_time
+		WHERE search && $1 AND aggregate_type <> ALL ($2) ORDER BY created_at + interval '0' DESC LIMIT $3) -- not by scanning events_time
 	UNION ALL (SELECT id, aggregate_type, aggregate_id, created_at, 'customer' FROM ebb.events
-		WHERE customer = ANY ($1) AND ($2 OR NOT encrypted) ORDER BY created_at + interval '0' DESC LIMIT $3)
+		WHERE customer = ANY ($1) AND aggregate_type <> ALL ($4) ORDER BY created_at + interval '0' DESC LIMIT $3)
 ) e JOIN ebb.sagas s USING (id) ORDER BY e.kind DESC, s.state IN ('COMPLETED', 'COMPENSATED'), e.created_at DESC, e.id DESC`
 
-// facts matches customer and search IDs. Only an admin may match those of confidential events,
-// because a match confirms a guess.
-func (s *search) facts(ctx context.Context) error {
-	forms := []string{s.value}
-	redacts, err := Redacts(ctx, s.Store)
-	if err != nil {
+// facts matches customer and search IDs. Only an admin may match masked ones, because a match confirms a
+// guess.
+func (s *search) facts(ctx context.Context, masks eventMasks) error {
+	forms, err := s.Store.StoredForms(ctx, s.value)
+	if _, missing := errors.AsType[*keyring.KeyError](err); missing {
+		s.missingKey = err
+	} else if err != nil {
 		return err
 	}
-	if redacts && !s.Admin {
-		return nil
-	}
-	if s.Admin {
-		forms, err = s.Store.StoredForms(ctx, s.value)
-		if _, missing := errors.AsType[*keyring.KeyError](err); missing {
-			s.missingKey = err
-		} else if err != nil {
-			return err
+	omitted := func(fields func(*sources.Spec) []sources.Field) []string {
+		if s.Admin {
+			return []string{}
 		}
+		return masks.sourcesMasking(fields)
 	}
-	rows, _ := s.Pool.Query(ctx, factsSQL, forms, s.Admin, 2*maxMatches) // ForEachRow returns the error
+	// ForEachRow returns the error
+	rows, _ := s.Pool.Query(ctx, factsSQL, forms, omitted(searchFields), 2*maxMatches, omitted(customerField))
 	var m Match
 	_, err = pgx.ForEachRow(rows, []any{&m.Aggregate, &m.AggregateID, &m.Kind}, func() error { s.add(m); return nil })
 	return err
@@ -188,11 +190,7 @@ func (s *search) facts(ctx context.Context) error {
 
 // payloads scans events, requests and responses: those of the last hour, then of the last day, then
 // the rest, so that recent matches are found before the time runs out.
-func (s *search) payloads(ctx context.Context) error {
-	m, err := loadMasks(ctx, s.Store)
-	if err != nil {
-		return err
-	}
+func (s *search) payloads(ctx context.Context, m eventMasks) error {
 	now := time.Now()
 	deadline := now.Add(searchTimeout)
 	before := saga.ID(slices.Repeat([]byte{0xff}, 16))
@@ -201,7 +199,7 @@ func (s *search) payloads(ctx context.Context) error {
 			if len(s.matches) > 0 && time.Until(deadline) > searchTimeoutAfterMatch {
 				deadline = time.Now().Add(searchTimeoutAfterMatch)
 			}
-			ids, err := s.candidates(ctx, deadline, !m.redacts(), from, before)
+			ids, err := s.candidates(ctx, deadline, from, before)
 			if err != nil && ctx.Err() == nil && time.Until(deadline) <= 0 {
 				s.incomplete = true
 				return nil
@@ -231,7 +229,7 @@ func firstID(t time.Time) (id saga.ID) {
 
 // candidates returns the latest sagas in [from, before) whose stored bytes contain the value
 // between delimiters. It sees unmasked data, so only verify may decide what matches.
-func (s *search) candidates(ctx context.Context, deadline time.Time, events bool, from, before saga.ID) ([]pgtype.UUID, error) {
+func (s *search) candidates(ctx context.Context, deadline time.Time, from, before saga.ID) ([]pgtype.UUID, error) {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	var contains, forms []string
@@ -245,7 +243,7 @@ func (s *search) candidates(ctx context.Context, deadline time.Time, events bool
 	pattern := fmt.Sprintf("(^|%s)(%s)($|%[1]s)", delimiter, strings.Join(forms, "|"))
 	var scans []string
 	for _, table := range []string{
-		"id, coalesce(body, payload) FROM ebb.events WHERE $5::boolean AND NOT encrypted",
+		"id, coalesce(body, payload) FROM ebb.events WHERE NOT encrypted",
 		"saga_id, response_body FROM ebb.calls",
 		"saga_id, content FROM ebb.requests",
 	} {
@@ -253,7 +251,7 @@ func (s *search) candidates(ctx context.Context, deadline time.Time, events bool
 			AND CASE WHEN `+strings.Join(contains, " OR ")+` THEN encode(data, 'hex') ~ $3 END ORDER BY id DESC LIMIT $4)`)
 	}
 	rows, err := s.Pool.Query(ctx, strings.Join(scans, " UNION ")+" ORDER BY id DESC LIMIT $4",
-		pgx.QueryExecModeExec, from.String(), before.String(), pattern, scanBatch, events)
+		pgx.QueryExecModeExec, from.String(), before.String(), pattern, scanBatch)
 	if err != nil {
 		return nil, err
 	}
@@ -279,14 +277,14 @@ func encodings(value string) []string {
 }
 
 // verify adds the candidates whose user-visible data contains the value.
-func (s *search) verify(ctx context.Context, m masks, ids []pgtype.UUID) error {
+func (s *search) verify(ctx context.Context, m eventMasks, ids []pgtype.UUID) error {
 	steps, err := m.steps(ctx, s.Pool, s.Store, ids)
 	if err != nil {
 		return err
 	}
 	rows, err := s.Pool.Query(ctx,
-		`SELECT id, s.aggregate_type, s.aggregate_id, CASE WHEN $2 AND NOT e.encrypted THEN coalesce(e.body, e.payload) END
-		FROM ebb.sagas s JOIN ebb.events e USING (id) WHERE id = ANY ($1::uuid[]) ORDER BY id DESC`, ids, !m.redacts())
+		`SELECT id, s.aggregate_type, s.aggregate_id, CASE WHEN NOT e.encrypted THEN coalesce(e.body, e.payload) END
+		FROM ebb.sagas s JOIN ebb.events e USING (id) WHERE id = ANY ($1::uuid[]) ORDER BY id DESC`, ids)
 	if err != nil {
 		return err
 	}
@@ -299,7 +297,7 @@ func (s *search) verify(ctx context.Context, m masks, ids []pgtype.UUID) error {
 		}
 	}
 	_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&id), &key.Type, &key.ID, &event}, func() error {
-		add(MatchEvent, "", fieldOfBody(event, s.value))
+		add(MatchEvent, "", fieldOfBody(m.maskEvent(key.Type, event), s.value))
 		for _, step := range steps[id] {
 			for _, response := range step.responses {
 				add(MatchResponse, step.destination, fieldOfBody(response, s.value))

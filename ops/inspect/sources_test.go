@@ -1,6 +1,7 @@
 package inspect_test
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -150,17 +151,26 @@ func TestList_SortsByTime(t *testing.T) {
 	}
 }
 
-func TestWhy_ConfidentialFactsRequireAdmin(t *testing.T) {
+func TestCustomer_MaskedOnlyIfRedacted(t *testing.T) {
 	t.Parallel()
-	for name, cfg := range map[string][2]string{"encrypted": {strings.Repeat("A", 43), ""}, "redacted": {"", "redact: [$.guest]"}} {
-		s := newTwoSources(t, cfg[0], cfg[1])
+	key := strings.Repeat("A", 43)
+	for name, c := range map[string]struct{ key, redact, shown string }{
+		"encrypted":           {key, "", "ada"},
+		"other field":         {key, "redact: { body: $..card }", "ada"},
+		"redacted":            {key, "redact: { body: $.guest }", "***"},
+		"redacted afterwards": {"", "redact: { body: $.guest }", "***"},
+		"unreadable file":     {"", "warp: 9", "***"},
+	} {
+		s := newTwoSources(t, c.key, c.redact)
 		s.ingest(1, "placed", "booking/7", `{"guest":"ada","ref":"R-1","sum":"5","in":"jpy"}`)
-		require.Empty(t, append(s.matches("ada"), s.matches("R-1")...), name)
+		masked := c.shown == "***"
 		list, err := inspect.List(t.Context(), s.StatusConfig, inspect.ListFilter{Key: sagastore.Key{Type: "booking", ID: "7"}, Limit: 1})
 		require.NoError(t, err)
-		facts := list[0].Facts
-		require.Equal(t, []any{"5", "JPY", true}, []any{facts.Amount, facts.Currency, facts.CustomerMasked}, name)
-		require.NotContains(t, facts.Customer, "ada")
+		require.Equal(t, inspect.Facts{Amount: "5", Currency: "JPY", Customer: c.shown, CustomerMasked: masked}, list[0].Facts, name)
+		require.Equal(t, masked, len(s.matches("ada")) == 0, name)
+		require.Equal(t, name == "unreadable file", len(s.matches("R-1")) == 0, name)
+		_, err = inspect.List(t.Context(), s.StatusConfig, inspect.ListFilter{Filter: inspect.Filter{Customer: "ada"}, Limit: 1})
+		require.Equal(t, masked, errors.Is(err, inspect.ErrConfidential), name)
 		s.Admin = true
 		require.Equal(t, []string{"booking/7 customer", "booking/7 searchId"}, append(s.matches("ada"), s.matches("R-1")...), name)
 	}

@@ -27,7 +27,7 @@ type ListedRow struct {
 	Source      string `json:"source"`
 	AggregateID string `json:"aggregateId"`
 	Type        string `json:"eventType"`
-	// Excerpt is the start of the payload, masked if any destination redacts fields.
+	// Excerpt is the start of the payload, without the values of redacted fields.
 	Excerpt string `json:"excerpt"`
 	// Reason is why the row is held. It is empty for a row in doubt.
 	Reason string `json:"reason,omitempty"`
@@ -72,7 +72,7 @@ func (c *comparison) addExcerpts(ctx context.Context, cfg Config, lists ...[]Lis
 			body = e.Body
 		}
 		for _, listed := range byKey[extra[0].String] {
-			listed.Excerpt = excerpts.Of(body)
+			listed.Excerpt = excerpts.Of(spec.Aggregate, body)
 		}
 		return nil
 	})
@@ -219,7 +219,7 @@ func (p *Plan) ListHeld(ctx context.Context, store *sagastore.Store, source stri
 	for _, e := range events[:min(len(events), MaxListed)] {
 		stored = append(stored, ListedRow{
 			ID: e.PublishedID, Source: source, AggregateID: e.Aggregate.ID, Type: e.Type,
-			Excerpt: excerpts.Of(e.Body), Reason: cmp.Or(e.Reason, reasonWaiting),
+			Excerpt: excerpts.Of(source, e.Body), Reason: cmp.Or(e.Reason, reasonWaiting),
 		})
 	}
 	p.Held = append(stored, p.Held...)

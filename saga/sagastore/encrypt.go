@@ -32,5 +32,11 @@ func (s *Store) decryptEvent(data []byte, isEncrypted bool, event saga.ID) ([]by
 	return plain, nil
 }
 
+// DecryptEvent returns the plaintext of an encrypted ebb.events.body. It returns a *keyring.KeyError if the
+// key is missing.
+func (s *Store) DecryptEvent(body []byte, event saga.ID) ([]byte, error) {
+	return s.decryptEvent(body, true, event)
+}
+
 // EncryptsEvents reports whether new events are stored encrypted.
 func (s *Store) EncryptsEvents() bool { return !s.cfg.Keyring.IsZero() }

@@ -94,3 +94,8 @@ func StoredForms(ctx context.Context, db pgsession.Database, keys keyring.Keyrin
 func (s *Store) StoredForms(ctx context.Context, id string) ([]string, error) {
 	return StoredForms(ctx, s.pool, s.cfg.Keyring, id)
 }
+
+// IsStoredForm reports whether a value of ebb.events.customer or ebb.events.search stands for id.
+func (s *Store) IsStoredForm(stored, id string) bool {
+	return slices.Contains(storedForms(s.cfg.Keyring, id), stored)
+}
