@@ -1,4 +1,5 @@
-// Adds live updates, local times, copy buttons and the keyboard shortcuts /, j and k. Pages work without it.
+// Adds live updates, local times, copy buttons, ways to close a menu, and the keyboard shortcuts /, j and k.
+// Pages work without it.
 "use strict";
 (() => {
   const live = document.getElementById("live");
@@ -10,15 +11,16 @@
     for (const t of within.querySelectorAll("time[datetime]")) {
       const at = new Date(t.dateTime);
       if (at.getTimezoneOffset() === 0) continue;
-      t.title = at.toLocaleString() + " local time";
+      t.title = [t.title, at.toLocaleString() + " local time"].filter(Boolean).join("\n");
       if (t.classList.contains("both")) t.append(" (" + at.toLocaleTimeString() + " local)");
     }
   }
 
+  // Adds a button to each command, and to any other code that has the attribute data-copy.
   function copyButtons(within) {
     for (const code of within.querySelectorAll("code")) {
-      if (!code.textContent.startsWith("ebb ")) continue;
-      const button = Object.assign(document.createElement("button"), { type: "button", className: "copy", textContent: "Copy" });
+      if (!code.textContent.startsWith("ebb ") && !code.hasAttribute("data-copy")) continue;
+      const button = Object.assign(document.createElement("button"), { type: "button", className: "button small copy", textContent: "Copy" });
       button.addEventListener("click", async () => {
         try {
           await navigator.clipboard.writeText(code.textContent);
@@ -33,17 +35,9 @@
     }
   }
 
-  // On a narrow screen, the style sheet stacks each row's cells under these labels.
-  function labelCells(within) {
-    for (const cell of within.querySelectorAll("thead + tbody :is(th, td)")) {
-      cell.dataset.label = cell.closest("table").rows[0].cells[cell.cellIndex].textContent;
-    }
-  }
-
   function enhance(within) {
     localTimes(within);
     copyButtons(within);
-    labelCells(within);
   }
   let rendered = live?.innerHTML.trim(); // the content on display, before enhance
   enhance(document);
@@ -66,6 +60,28 @@
   document.getElementById("selection")?.addEventListener("input", () => {
     document.getElementById("start")?.setAttribute("disabled", "");
     document.getElementById("edited")?.removeAttribute("hidden");
+  });
+
+  // Whether the user has opened or closed each section or menu, by ID. It outlasts updates.
+  const opened = new Map();
+  const openMenus = () => document.querySelectorAll("details.menu[open]");
+  function close(menu) {
+    menu.open = false;
+    opened.delete(menu.id);
+  }
+  document.addEventListener("click", (e) => {
+    const details = e.target.closest("summary")?.parentElement;
+    if (details?.id) opened.set(details.id, !details.open);
+    for (const menu of openMenus()) {
+      if (!menu.contains(e.target)) close(menu);
+    }
+  });
+  document.addEventListener("keydown", (e) => {
+    if (e.key !== "Escape") return;
+    for (const menu of openMenus()) {
+      if (menu.contains(document.activeElement)) menu.querySelector("summary").focus();
+      close(menu);
+    }
   });
 
   document.addEventListener("keydown", (e) => {
@@ -92,19 +108,16 @@
     if (live.querySelector("details[open] form, form:focus-within") || [...live.querySelectorAll("input, textarea, select")].some(edited)) {
       return "Updates are paused while a form is open";
     }
+    if (live.querySelector("details.menu[open]:not([id])")) return "Updates are paused while a menu is open";
     const selection = getSelection();
     return !selection.isCollapsed && selection.containsNode(live, true) ? "Updates are paused while text is selected" : "";
   }
-  // Preserve expanded and collapsed sections across updates.
-  const opened = new Map();
-  live.addEventListener("click", (e) => {
-    const details = e.target.closest("summary")?.parentElement;
-    if (details?.id) opened.set(details.id, !details.open);
-  });
 
   // Identifies a focusable element across updates, even if it has no ID.
   const identify = (e) => e.id || [e.tagName, e.className, e.getAttribute("href") ?? e.closest("[id]")?.id].join(" ");
   const matching = (identity) => [...live.querySelectorAll("a, button, summary, [tabindex]")].filter((e) => identify(e) === identity);
+
+  const scrollers = () => [...live.querySelectorAll(".scroll, .flow, .tabs")];
 
   let shown = ""; // the response on display
   function show(html) {
@@ -115,9 +128,11 @@
     const focused = identify(document.activeElement);
     const position = matching(focused).indexOf(document.activeElement);
     const before = heading();
+    const offsets = scrollers().map((e) => e.scrollLeft);
     live.replaceChildren(...next.childNodes);
     for (const [id, open] of opened) document.getElementById(id)?.toggleAttribute("open", open);
     enhance(live);
+    scrollers().forEach((e, i) => (e.scrollLeft = offsets[i] ?? 0));
     // Announce only the new heading to screen readers, not the whole page.
     if (heading() !== before) document.getElementById("announcement").textContent = heading();
     matching(focused)[position]?.focus({ preventScroll: true });
@@ -138,15 +153,13 @@
     const overdue = paused || "Waiting for the console to respond";
     const reason = failure || (age > MAX_AGE ? overdue : "");
     stale.hidden = !reason;
-    live.classList.toggle("outdated", !!failure);
+    // A page that the user holds still keeps its colors, unless it gives a verdict on health.
+    const verdict = live.querySelector(".summary");
+    const outdated = !!failure || (!!reason && (!paused || !!verdict));
+    live.classList.toggle("outdated", outdated);
     setText(document.getElementById("stale-reason"), reason && reason.replace(/\.?$/, "."));
     setText(document.getElementById("stale-age"), signedOut ? "Reload the page to sign in." : `Last updated ${duration(Math.floor(age / 1000))} ago.`);
-    // Do not keep showing "No problems found" once the data is stale.
-    const verdict = live.querySelector("[data-stale]");
-    if (!verdict) return;
-    verdict.dataset.fresh ??= verdict.textContent;
-    setText(verdict, reason ? verdict.dataset.stale : verdict.dataset.fresh);
-    document.title = verdict.textContent + " · Ebb";
+    if (verdict) document.title = heading() + " · Ebb";
   }
 
   // Updates the page. Returns the reason for a failure, or "".
