@@ -10,7 +10,6 @@ import (
 
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/saga"
 )
 
 // rangeName returns the name of the time range that the request selects.
@@ -67,11 +66,11 @@ type outcome struct {
 
 var (
 	completedOutcome = outcome{
-		name: "completed", filter: inspect.Filter{State: saga.Completed.String()},
+		name: "completed", filter: inspect.Filter{Status: wording.Completed},
 		count: func(b inspect.Bucket) int64 { return b.Completed },
 	}
 	undoneOutcome = outcome{
-		name: "undone", filter: inspect.Filter{State: saga.Compensated.String()},
+		name: "undone", filter: inspect.Filter{Status: wording.Undone},
 		count: func(b inspect.Bucket) int64 { return b.Compensated },
 	}
 )

@@ -5,20 +5,31 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// The height of a node's row and the width of the gap between columns, in pixels. They must match
-// .graph in charts.css.
-const graphRow, graphGap = 76, 48
+// Sizes in pixels. They must match .flow in status.css.
+const (
+	graphRow      = 60 // height of a node and its margins
+	graphTypedRow = 78 // the same, if nodes name their event types
+	graphGap      = 36 // between columns
+	graphPadding  = 32 // above and below a graph, together
+)
+
+// A fan-out to more than maxStacked destinations is drawn as a block, of about blockColumns columns.
+const (
+	maxStacked   = 3
+	blockColumns = 4
+)
 
 // graph is a source and its destinations, in columns such that each destination is to the right of
 // those that it runs after.
 type graph struct {
 	Source  string
-	Health  health.Component // zero if no source file is registered for the aggregate type
+	Audit   health.Indicator // zero if no source file is registered for the aggregate type
 	Height  int
 	Columns []graphColumn
 }
@@ -26,6 +37,8 @@ type graph struct {
 type graphColumn struct {
 	Nodes []graphNode
 	Edges []graphEdge // from the previous column
+	// Block reports that the nodes wrap into rows and share their edges.
+	Block bool
 }
 
 type graphEdge struct {
@@ -49,12 +62,10 @@ type graphNode struct {
 // graphsOf returns one graph per source, sorted by name.
 func graphsOf(s health.Status, latest map[string]*sagastore.Version) []graph {
 	bySource := map[string][]graphNode{}
-	components := map[string]health.Component{}
-	for _, c := range s.Pipeline {
-		if name := sourceOf(c); name != "" {
-			bySource[name] = nil
-			components[name] = c
-		}
+	audits := map[string]health.Indicator{}
+	for _, source := range s.Sources {
+		bySource[source.Aggregate] = nil
+		audits[source.Aggregate] = source.Audit
 	}
 	for _, d := range s.Destinations {
 		if v := latest[d.Name]; v != nil {
@@ -63,7 +74,7 @@ func graphsOf(s health.Status, latest map[string]*sagastore.Version) []graph {
 	}
 	var out []graph
 	for name, nodes := range bySource {
-		g := graph{Source: name, Health: components[name], Columns: columnsOf(nodes)}
+		g := graph{Source: name, Audit: audits[name], Columns: columnsOf(nodes)}
 		g.connect()
 		out = append(out, g)
 	}
@@ -87,6 +98,50 @@ func nodeOf(d inspect.DestinationState, latest map[string]*sagastore.Version) gr
 		}
 	}
 	return n
+}
+
+// Title returns the name of the source's list, such as "Bookings".
+func (g graph) Title() string { return wording.Capitalize(inspect.Nouns([]string{g.Source})) }
+
+// Typed reports whether the nodes name their event types.
+func (g graph) Typed() bool {
+	return slices.ContainsFunc(g.Columns, func(c graphColumn) bool {
+		return slices.ContainsFunc(c.Nodes, func(n graphNode) bool { return len(n.On) > 0 })
+	})
+}
+
+func (g graph) rowHeight() int {
+	if g.Typed() {
+		return graphTypedRow
+	}
+	return graphRow
+}
+
+// outerHeight estimates the height that the graph takes on a laptop's screen.
+func (g graph) outerHeight() int {
+	height := g.Height
+	if last := len(g.Columns) - 1; last >= 0 && g.Columns[last].Block {
+		perRow := max(blockColumns-last, 1)
+		rows := (len(g.Columns[last].Nodes) + perRow - 1) / perRow
+		height = max(height, rows*g.rowHeight())
+	}
+	return height + graphPadding
+}
+
+// isFanOut reports whether the column has many nodes, all with the same dependencies.
+func (c graphColumn) isFanOut() bool {
+	differs := func(n graphNode) bool {
+		return !slices.Equal(n.After, c.Nodes[0].After) || !slices.Equal(n.Earlier, c.Nodes[0].Earlier)
+	}
+	return len(c.Nodes) > maxStacked && !slices.ContainsFunc(c.Nodes, differs)
+}
+
+// anchors returns the nodes at which edges end. The first node of a block stands for all.
+func (c graphColumn) anchors() []graphNode {
+	if c.Block {
+		return c.Nodes[:1]
+	}
+	return c.Nodes
 }
 
 // HasEarlierEdge reports whether a destination depends on an earlier event.
@@ -135,9 +190,13 @@ func columnsOf(nodes []graphNode) (columns []graphColumn) {
 // connect orders each column by the position of its dependencies, which avoids most crossings, and
 // draws the edges. Columns are centered vertically.
 func (g *graph) connect() {
-	g.Height = graphRow
+	if last := len(g.Columns) - 1; last >= 0 {
+		g.Columns[last].Block = g.Columns[last].isFanOut()
+	}
+	rowHeight := g.rowHeight()
+	g.Height = rowHeight
 	for _, c := range g.Columns {
-		g.Height = max(g.Height, graphRow*len(c.Nodes))
+		g.Height = max(g.Height, rowHeight*len(c.anchors()))
 	}
 	previous := map[string]int{"": g.Height / 2} // the source
 	origins := func(n graphNode) []string {
@@ -161,13 +220,13 @@ func (g *graph) connect() {
 		c := &g.Columns[i]
 		placed := map[string]int{}
 		slices.SortStableFunc(c.Nodes, func(a, b graphNode) int { return cmp.Compare(meanOrigin(a), meanOrigin(b)) })
-		for row, n := range c.Nodes {
-			y := (g.Height-graphRow*len(c.Nodes))/2 + graphRow*row + graphRow/2
+		for row, n := range c.anchors() {
+			y := (g.Height-rowHeight*len(c.anchors()))/2 + rowHeight*row + rowHeight/2
 			placed[n.Name] = y
 			for _, from := range origins(n) {
-				path := fmt.Sprintf("M0 %dC20 %[1]d 20 %[2]d 40 %[2]dH%d", previous[from], y, graphGap)
+				path := fmt.Sprintf("M0 %dC16 %[1]d 12 %[2]d 28 %[2]dH%d", previous[from], y, graphGap)
 				if !n.Through {
-					path += "m-6 -4l6 4l-6 4" // arrowhead
+					path += "m-5 -4l4 4l-4 4" // arrowhead
 				}
 				c.Edges = append(c.Edges, graphEdge{Path: path, Earlier: slices.Contains(n.Earlier, from)})
 			}

@@ -3,13 +3,11 @@ package console
 import (
 	"errors"
 	"net/http"
-	"net/url"
-	"strings"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/ebbline/ebb/console/signin"
-	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -20,12 +18,36 @@ func (c *Console) status(r *http.Request) (health.Status, error) {
 	return c.Checks.Status(r.Context())
 }
 
-// statusView is the status with the API's own error for each problem.
+// statusView is the data of the Status page.
 type statusView struct {
 	health.Status
-	Causes   []inspect.Cause // of each finding; zero for one that has no impact
-	Activity *activityView   // nil if it could not be read
+	Problems []problemGroup
 	Graphs   []graph
+	// History is nil if it could not be read.
+	History *historyView
+}
+
+// historyView is what has happened recently.
+type historyView struct {
+	Activity activityView
+	Undone   []inspect.Summary
+}
+
+const (
+	// recentlyUndone is the number of undone orders on the Status page.
+	recentlyUndone = 5
+	// maxLeadingHeight is the height in pixels up to which the graphs leave room for problems below them
+	// on a laptop's screen.
+	maxLeadingHeight = 340
+)
+
+// ProblemsFirst reports whether the graphs would push the problems out of view.
+func (v statusView) ProblemsFirst() bool {
+	height := 0
+	for _, g := range v.Graphs {
+		height += g.outerHeight()
+	}
+	return height > maxLeadingHeight
 }
 
 func (c *Console) statusPage(r *http.Request) (v statusView, err error) {
@@ -35,13 +57,13 @@ func (c *Console) statusPage(r *http.Request) (v statusView, err error) {
 	}
 	var reads errgroup.Group
 	reads.Go(func() error {
-		activity, err := c.activityView(r.Context(), name)
+		history, err := c.history(r, name)
 		if err != nil && !errors.Is(err, inspect.ErrInvalidFilter) {
 			// The problems matter most when the database is too slow for the charts.
 			c.Logger.WarnContext(r.Context(), "failed to read activity", "error", err)
 			return nil
 		}
-		v.Activity = &activity
+		v.History = &history
 		return err
 	})
 	reads.Go(func() (err error) { v.Status, err = c.status(r); return err })
@@ -53,48 +75,19 @@ func (c *Console) statusPage(r *http.Request) (v statusView, err error) {
 		return v, err
 	}
 	v.Graphs = graphsOf(v.Status, sagastore.Latest(versions))
-	v.Causes = make([]inspect.Cause, len(v.Findings))
-	for i, f := range v.Findings {
-		if f.Impact != nil {
-			v.Causes[i] = f.Impact.Cause
-		}
-	}
+	v.Problems = problemGroups(v.Status, signin.UserOf(r.Context()).Role >= signin.Operator)
 	return v, nil
 }
 
-// sourceOf returns the source that a pipeline component stands for, or "".
-func sourceOf(c health.Component) string {
-	if name, ok := strings.CutPrefix(c.Name, "source "); ok {
-		return name
+func (c *Console) history(r *http.Request, rangeName string) (v historyView, err error) {
+	v.Activity, err = c.activityView(r.Context(), rangeName)
+	if err != nil {
+		return v, err
 	}
-	return ""
-}
-
-// remedy is a button for the action that unblocks waiting aggregates.
-type remedy struct {
-	Title string
-	Path  string
-	// ReadOnly reports whether a viewer may open Path.
-	ReadOnly bool
-}
-
-// remedyOf returns the remedy for a cause, or nil if the console does not offer one.
-func remedyOf(c inspect.Cause) *remedy {
-	at := "/destinations/" + url.PathEscape(c.Destination)
-	switch {
-	case c.Kind == inspect.Paused:
-		return &remedy{Title: "Resume " + c.Destination + "…", Path: at, ReadOnly: true}
-	case c.Kind == inspect.Held:
-		return &remedy{Title: "Review held sagas…", Path: at + "/compensate"}
-	case c.Kind == inspect.Unreadable:
-		return &remedy{Title: "View dead letters", Path: "/deadletters", ReadOnly: true}
-	case c.BulkRetry:
-		selection := url.Values{"action": {string(bulk.Retry)}, "destination": {c.Destination},
-			"direction": {c.Filter.Direction}, "code": {string(c.Filter.Code)}, "error": {c.Filter.Error},
-		}
-		return &remedy{Title: "Retry all…", Path: "/operations/new?" + selection.Encode()}
-	}
-	return nil
+	var undone listFilter
+	undone.Status = wording.Undone
+	v.Undone, err = c.aggregates(r, undone, recentlyUndone)
+	return v, err
 }
 
 // why explains the state of the aggregate that matches an arbitrary ID.

@@ -49,10 +49,8 @@ func loadTemplates() (map[string]*template.Template, error) {
 		"marked":         formatHint,
 		"page":           aggregatePath,
 		"pretty":         pretty,
-		"remedy":         remedyOf,
 		"seconds":        seconds,
 		"showDeadLetter": suggest.ShowDeadLetter,
-		"source":         sourceOf,
 		"span":           formatDuration,
 		"took":           attemptDuration,
 	}

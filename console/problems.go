@@ -1,0 +1,120 @@
+package console
+
+import (
+	"fmt"
+	"hash/fnv"
+	"net/url"
+	"time"
+
+	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/health"
+	"github.com/ebbline/ebb/ops/inspect"
+)
+
+// problemGroup is a group of rows on the Status page.
+type problemGroup struct {
+	health.Group
+	// Look is the status whose color and icon the heading has.
+	Look any
+	Rows []problemRow
+}
+
+var groupLooks = map[health.Group]any{
+	health.NeedsAction: wording.NeedsAction,
+	health.Retrying:    wording.Waiting,
+	health.Paused:      wording.Paused,
+	health.Warnings:    wording.Waiting,
+}
+
+// problemRow is a finding as one line.
+type problemRow struct {
+	health.Finding
+	// ID stays the same while the problem lasts, so that its menu stays open when the page updates.
+	ID string
+	// Cause is zero if the finding is not about certain orders.
+	Cause inspect.Cause
+	// Affected counts the orders. It is zero if there are none.
+	Affected figure
+	Age      string // "" if unknown
+	// Remedy is nil if the problem is solved outside the console.
+	Remedy *remedy
+}
+
+// remedy is the button of a problem.
+type remedy struct{ Title, Path string }
+
+// problemGroups returns the findings of s, most urgent first.
+func problemGroups(s health.Status, operator bool) []problemGroup {
+	var groups []problemGroup
+	seen := map[string]int{}
+	for _, section := range health.Sections(s.Findings) {
+		group := problemGroup{Group: section.Group, Look: groupLooks[section.Group]}
+		for _, f := range section.Findings {
+			row := problemRowOf(f, s.CheckedAt, operator)
+			seen[row.ID]++
+			row.ID = fmt.Sprintf("%s-%d", row.ID, seen[row.ID])
+			group.Rows = append(group.Rows, row)
+		}
+		groups = append(groups, group)
+	}
+	return groups
+}
+
+func problemRowOf(f health.Finding, now time.Time, operator bool) problemRow {
+	row := problemRow{Finding: f, Age: problemAge(now, f.Since)}
+	if f.Impact != nil {
+		row.Cause = f.Impact.Cause
+		row.Remedy = remedyOf(row.Cause, operator)
+	}
+	if c := row.Cause; c.Aggregates > 0 {
+		row.Affected = figure{Text: inspect.Count(int(c.Aggregates), []string{c.OldestAggregate}), Path: affectedPath(c)}
+	}
+	hash := fnv.New32a()
+	fmt.Fprint(hash, f.Code, f.Subject, row.Affected.Path)
+	row.ID = fmt.Sprintf("problem-%x", hash.Sum32())
+	return row
+}
+
+// problemAge has no unit below a minute, so that a live page rarely changes.
+func problemAge(now, since time.Time) string {
+	switch {
+	case since.IsZero():
+		return ""
+	case now.Sub(since) < time.Minute:
+		return "<1 min"
+	}
+	return wording.Duration(now.Sub(since))
+}
+
+// Command returns the command of the fix, or "".
+func (p problemRow) Command() string {
+	if len(p.Fix.Args) == 0 {
+		return ""
+	}
+	return suggest.Line(p.Fix.Args)
+}
+
+// remedyOf returns the page on which a user can best deal with a cause, or nil if there is none.
+func remedyOf(c inspect.Cause, operator bool) *remedy {
+	destination := "/destinations/" + url.PathEscape(c.Destination)
+	switch {
+	case operator && c.Kind == inspect.Paused:
+		return &remedy{"Resume…", destination}
+	case operator && c.Kind == inspect.Held:
+		return &remedy{"Review…", destination + "/compensate"}
+	case operator && c.BulkRetry:
+		selection := listFilter{filterInput: filterInput{Filter: c.Filter}}
+		return &remedy{"Retry " + wording.Number(c.Aggregates) + "…", "/operations/new" + selection.query() + "&action=" + string(bulk.Retry)}
+	}
+	switch c.Kind {
+	case inspect.Unreadable:
+		return &remedy{"Review…", "/deadletters"}
+	case inspect.Decision, inspect.InDoubt, inspect.NotCanceled:
+		return &remedy{"Review…", aggregatePath(c.OldestAggregate, c.Oldest)}
+	case inspect.Paused, inspect.Held, inspect.Failing, inspect.Busy, inspect.Rejecting:
+		return &remedy{"View calls", destination}
+	}
+	return nil
+}
