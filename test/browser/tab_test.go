@@ -212,7 +212,7 @@ func (b *tab) disableScripts() {
 
 func (b *tab) press(key string) {
 	b.t.Helper()
-	run(b, chromedp.KeyEvent(map[string]string{"Enter": kb.Enter, "Tab": kb.Tab}[key]))
+	run(b, chromedp.KeyEvent(map[string]string{"Enter": kb.Enter, "Tab": kb.Tab, "Escape": kb.Escape}[key]))
 }
 
 func (b *tab) typeText(text string) { b.t.Helper(); run(b, chromedp.KeyEvent(text)) }
