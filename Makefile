@@ -151,6 +151,12 @@ bench-test: ## Test the benchmark tool and run each scenario briefly
 browser: ## Test the console in Chromium, installing it if missing
 	test/browser/run
 
+.PHONY: screenshots
+screenshots: ## Take the screenshots in docs/images during a simulated incident
+	EBB_TEST_SCREENSHOTS=$(CURDIR)/bin/screenshots test/browser/run -run TestIncident
+	cp bin/screenshots/incident-status-light.png docs/images/overview.png
+	cp bin/screenshots/incident-refund-blocked-light.png docs/images/order.png
+
 .PHONY: vendors
 vendors: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
 vendors: build ## Test the ready-made destinations against third-party validators; requires Python

@@ -64,7 +64,7 @@ func TestDestination_TimedPause(t *testing.T) {
 	require.Contains(t, shown, "destination: inventory")
 	require.Equal(t, 303, b.post("/api/destinations/inventory/pause", form).status)
 	require.Equal(t, 303, b.act(actionFields(t, b.get(page).text, "retry")).status)
-	require.Contains(t, b.get("/").text, `href="/destinations/inventory">Resume inventory`)
+	require.Contains(t, b.get("/").text, `href="/destinations/inventory">Resume…`)
 	require.Equal(t, 400, b.post("/api/destinations/inventory/resume", form).status, "for applies only to pause")
 	form.Del("for")
 	require.Equal(t, 303, b.post("/api/destinations/inventory/resume", form).status)

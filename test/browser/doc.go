@@ -8,7 +8,6 @@
 // Tests never sleep; they wait for the page to show the expected content. A test fails on any
 // browser console error, exception, dialog, or request to a host other than the one under test.
 //
-// Set EBB_TEST_SCREENSHOTS to a directory to save light and dark screenshots of every page. The
-// images in docs/images are overview-light.png and rejected-order-light.png from
-// TestOverview_ChartsGraphAndCalls.
+// Set EBB_TEST_SCREENSHOTS to a directory to save light, dark and narrow screenshots of every page.
+// `make screenshots` copies those for docs/images from TestIncident_IsUnderstoodAtAGlance.
 package browser

@@ -20,13 +20,9 @@ func TestConsole_FollowsCountToListAndAudit(t *testing.T) {
 	out, code := s.CLI("destination", "pause", "room", "--reason", "maintenance")
 	require.Zero(t, code, out)
 	b.open("/")
-	b.waitText(".what", "422 the account is closed")
-	b.checkPage("headline")
-	b.script(`Object.defineProperty(navigator, "clipboard", {value: {writeText: async text => { window.copied = text }}});
-		document.querySelector(".copy").click()`)
-	b.until(`window.copied?.startsWith("ebb saga retry --destination payment")`, "the command is copied")
+	b.waitText(".problem", "422 the account is closed")
 
-	b.click(".impact a")
+	b.click(".affected a")
 	b.waitText("tbody tr", "requires operator action")
 	require.Equal(t, []string{"booking/" + ids[1], "booking/" + ids[0]}, b.texts("tbody th"))
 	b.checkPage("filtered")
@@ -52,8 +48,8 @@ func TestLive_KeepsSelectionAndFocusWithoutID(t *testing.T) {
 	s := start(t)
 	b := openTab(t, s.API())
 	b.open("/")
-	b.waitText("h1", "No problems found")
-	const open = `document.querySelector('a[href="/aggregates?state=OPEN"]')`
+	b.waitText(".summary", "No problems found")
+	const open = `document.querySelector('.flow a[href="/destinations/billing"]')`
 	b.script(open + `.focus(); getSelection().selectAllChildren(document.querySelector("h2"))`)
 	out, code := s.CLI("destination", "pause", "shipping", "--reason", "maintenance")
 	require.Zero(t, code, out)
@@ -61,6 +57,6 @@ func TestLive_KeepsSelectionAndFocusWithoutID(t *testing.T) {
 	b.waitText("#stale", "Updates are paused while text is selected")
 	b.until(`getSelection().toString() === "Activity"`, "the text is still selected")
 	b.script("getSelection().removeAllRanges()")
-	b.waitText("h1", "Current problems")
+	b.waitText("h1", "shipping is paused")
 	b.until("document.activeElement === "+open, "the link still has the focus")
 }

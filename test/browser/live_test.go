@@ -22,7 +22,7 @@ func TestLive_ShowsFailureAndAge(t *testing.T) {
 	b := openTab(t, s.API())
 	b.expect(http.StatusServiceUnavailable)
 	b.open("/")
-	b.waitText("h1", "No problems found")
+	b.waitText(".summary", "No problems found")
 
 	tx, err := s.DB().Begin(t.Context())
 	require.NoError(t, err)
@@ -31,9 +31,11 @@ func TestLive_ShowsFailureAndAge(t *testing.T) {
 	require.NoError(t, err)
 	b.waitText("#stale", "The database is unreachable or not responding. Last updated")
 	b.waitText("h1", "Status unknown")
+	require.NotContains(t, b.texts(".summary")[0], "No problems found")
+	require.Len(t, b.texts("#live.outdated"), 1, "nothing is green")
 	b.checkPage("database-hangs")
 	require.NoError(t, tx.Rollback(t.Context()))
-	b.waitText("h1", "No problems found")
+	b.waitText(".summary", "No problems found")
 
 	s.Pause()
 	defer s.Resume()

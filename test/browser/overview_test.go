@@ -4,10 +4,8 @@ package browser
 
 import (
 	"fmt"
-	"os"
 	"strconv"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -50,17 +48,11 @@ func TestOverview_ChartsGraphAndCalls(t *testing.T) {
 	s := startWith(t, dir)
 	b := openTab(t, s.API())
 	b.open("/")
-	b.waitText("#throughput", "0 finished")
+	b.waitText("#chart-completed", "0 orders")
 	b.checkPage("overview-empty")
 	b.mark()
 
-	n := 12
-	if os.Getenv("EBB_TEST_SCREENSHOTS") != "" {
-		n = 311
-		s.sim.Change(simulator.Settings{Latency: map[string]simulator.Duration{
-			simulator.Shipping: simulator.Duration(80 * time.Millisecond), simulator.Billing: simulator.Duration(120 * time.Millisecond),
-		}})
-	}
+	const n = 12
 	rejected := s.history(t, n)
 	s.sim.AddFaults(simulator.Fault{
 		ID: "conflict", Destination: simulator.Billing, Direction: simulator.Do, Action: simulator.Respond,
@@ -69,21 +61,20 @@ func TestOverview_ChartsGraphAndCalls(t *testing.T) {
 	for _, amount := range []string{"129.00", "54.90", "310.50"} {
 		s.Orders().Create(amount, harness.Order{Amount: amount, Currency: "EUR"})
 	}
-	b.waitText("#node-billing", "3 parked")
-	b.waitText("#throughput", fmt.Sprintf("%d finished", n))
-	b.waitText("#failures", fmt.Sprintf("%d rejected", len(rejected)))
-	b.waitText("#failures", "3 need attention")
+	b.waitText("#node-billing", "3 need action")
+	b.waitText("#chart-completed", fmt.Sprintf("%d orders", n-len(rejected)))
+	b.waitText("#chart-undone", fmt.Sprintf("%d orders", len(rejected)))
+	b.waitText("#recently-undone", "customer-12")
 	require.True(t, b.marked(), "the charts update without a reload")
-	b.until(`document.querySelector("#latency circle") !== null`, "the latency chart has points")
+	b.until(`document.querySelector("#chart-latency circle") !== null`, "the latency chart has points")
 	b.until(`document.getElementById("node-shipping").getBoundingClientRect().right <
 		document.getElementById("node-billing").getBoundingClientRect().left`, "billing is drawn after shipping")
 	b.checkPage("overview")
 
 	b.click("#range-24h")
-	b.waitText("#throughput", "sagas per hour")
-	b.checkPage("overview-day")
-	b.click("#total-stuck")
-	require.Len(t, b.texts("#live tbody tr"), 3)
+	b.waitText(".chip[aria-current]", "24 hours")
+	b.click("#chart-undone figcaption a")
+	require.Len(t, b.texts("#live tbody tr"), len(rejected))
 
 	b.open("/")
 	b.click("#node-billing a")

@@ -302,13 +302,14 @@ func (b *tab) checkView(name, rules string) {
 	assert.Zero(b.t, overflow, "%s: the page scrolls sideways", name)
 }
 
+// screenshot saves the viewport and the whole page, if enabled.
 func (b *tab) screenshot(name string) {
 	b.t.Helper()
 	dir := os.Getenv("EBB_TEST_SCREENSHOTS")
 	if dir == "" {
 		return
 	}
-	screenshot := run(b, chromedp.FullScreenshot(100))
 	require.NoError(b.t, os.MkdirAll(dir, 0o755))
-	require.NoError(b.t, os.WriteFile(filepath.Join(dir, name+".png"), screenshot, 0o644))
+	require.NoError(b.t, os.WriteFile(filepath.Join(dir, name+".png"), run(b, chromedp.CaptureScreenshot()), 0o644))
+	require.NoError(b.t, os.WriteFile(filepath.Join(dir, name+"-full.png"), run(b, chromedp.FullScreenshot(100)), 0o644))
 }

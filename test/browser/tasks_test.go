@@ -49,11 +49,8 @@ func TestConsole_OnCallTasks(t *testing.T) {
 	charge := s.sim.Effects(simulator.Filter{Aggregate: ids[0], Destination: simulator.Billing})[0]
 
 	b.task("see stuck bookings, their cause and their value", func() {
-		b.waitText("h1", "Current problems")
-		b.waitText(".cause", "status 422: no result rule matches")
-		b.waitText(".impact", "2 affected")
-		b.waitText(".impact", "481.00 CHF")
-		b.checkPage("first-page")
+		b.waitText("h1", "2 bookings need action, with 481.00 CHF at stake")
+		b.waitText(".problem", "payment returned 422 the account is closed")
 	})
 	b.task("find a booking by an external ID", func() {
 		b.find(charge.Resource)
@@ -64,7 +61,8 @@ func TestConsole_OnCallTasks(t *testing.T) {
 		b.waitText("#why", "status 422: no result rule matches")
 	})
 	b.task("inspect a failed call", func() {
-		b.click(".cause a[data-item]")
+		b.clicks++ // to open the menu
+		b.click(".problem .oldest")
 		b.waitText("details[open] pre", "the account is closed")
 		b.waitText("details[open] pre", "X-Undo-Destination: payment")
 		b.checkPage("order")
@@ -88,7 +86,7 @@ func TestConsole_OnCallTasks(t *testing.T) {
 	require.Contains(t, s.undos(ids[0]), simulator.Billing)
 
 	b.task("resolve manually", func() {
-		b.click(".cause a[data-item]")
+		b.click(".problem a.button")
 		b.waitText("h1", "Booking "+ids[1])
 		s.sim.RemoveFault(ids[1])
 		s.refundManually(t, ids[1])
@@ -125,7 +123,7 @@ func TestConsole_OnCallTasks(t *testing.T) {
 	})
 	require.Len(t, s.undos(id), len(preview), "undo calls must match the preview: %q", preview)
 	b.open("/")
-	b.waitText("h1", "No problems found")
+	b.waitText(".summary", "No problems found")
 	b.checkPage("no-problems")
 }
 
