@@ -23,7 +23,7 @@ type sourceView struct {
 }
 
 // Title returns the name of the source's list, such as "Bookings".
-func (v sourceView) Title() string { return wording.Capitalize(v.Aggregate) + "s" }
+func (v sourceView) Title() string { return wording.Capitalize(inspect.Nouns([]string{v.Aggregate})) }
 
 // ListPath returns the path of the source's list.
 func (v sourceView) ListPath() string { return listPath(v.Aggregate, "") }

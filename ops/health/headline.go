@@ -148,7 +148,9 @@ func (f Finding) withHeadline() Finding {
 // Detail returns the particulars to show under the headline, or "" if the headline and Impact say it all.
 func (f Finding) Detail() string {
 	switch {
-	case f.Impact == nil || f.Code == DeadLetters:
+	case f.Impact == nil:
+		return f.Message
+	case f.Code == DeadLetters && f.Group == Retrying: // it names the orders whose outcomes wait
 		return f.Message
 	case f.Headline.Error != "": // the reason would only add the rule that matched the API's error
 		return ""
