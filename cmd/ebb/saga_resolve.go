@@ -288,7 +288,7 @@ type actionResult struct {
 // responseFlags supplies a destination response that was obtained outside of Ebb.
 type responseFlags struct {
 	Response string `help:"File containing the destination's response body, or - for standard input. Used to build the undo request and later steps." placeholder:"FILE" type:"existingfile"`
-	Status   int    `help:"HTTP status code of the response. Defaults to 200." placeholder:"CODE"`
+	Status   int    `help:"HTTP status code of the response. Defaults to 200." name:"response-status" placeholder:"CODE"`
 
 	WithoutResponse bool `help:"Resolve without a response. If the saga is compensated, the step must be undone manually."`
 }
