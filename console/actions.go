@@ -96,6 +96,7 @@ func (in decisionInput) decision() (bulk.Decision, error) {
 type confirmView struct {
 	sagastore.Key
 	Plan   bulk.Plan
+	Table  planTable
 	Title  string
 	Submit string     // path that executes the plan
 	Fields url.Values // submitted along with the plan
@@ -124,6 +125,10 @@ func (c *Console) previewAction(w http.ResponseWriter, r *http.Request) error {
 		return writeJSON(w, http.StatusOK, "application/json", plan)
 	}
 	v := confirmView{Key: plan.Aggregate(), Plan: plan, Title: plan.Summary, Submit: "/api/actions", Fields: r.PostForm}
+	v.Table, err = c.newPlanTable(r.Context(), plan)
+	if err != nil {
+		return err
+	}
 	return c.render(w, r, http.StatusOK, "confirm", layoutData{View: v})
 }
 

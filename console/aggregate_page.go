@@ -176,7 +176,11 @@ func (c *Console) cancelPreview(r *http.Request) (v confirmView, err error) {
 	}
 	v.Title = "Cancel " + v.Type + " " + v.ID
 	v.Submit = "/api" + aggregatePath(v.Type, v.ID) + "/cancel"
-	return v, v.Plan.Require()
+	if err := v.Plan.Require(); err != nil {
+		return v, err
+	}
+	v.Table, err = c.newPlanTable(ctx, v.Plan)
+	return v, err
 }
 
 // cancel executes the previewed cancel of an aggregate.

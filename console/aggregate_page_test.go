@@ -47,7 +47,8 @@ func (b fixture) parked(reason string) (page string) {
 	require.NoError(b, err)
 	require.Len(b, got.Claimed, 1)
 	_, err = b.sagas.Record(b.Context(), []sagastore.AttemptResult{{
-		Claimed: got.Claimed[0], Worker: "w", Result: saga.Result{Outcome: saga.OutcomeParked, Reason: reason},
+		Claimed: got.Claimed[0], Worker: "w",
+		Result:   saga.Result{Outcome: saga.OutcomeParked, Reason: reason, Status: 400, CodeArg: reason},
 		Exchange: sagastore.Exchange{Sent: true},
 	}})
 	require.NoError(b, err)
@@ -134,7 +135,7 @@ func TestCancel(t *testing.T) {
 	b := withOutcomes(t)
 	const page = "/aggregates/booking/done"
 	require.Contains(t, b.get(page).text, `action="`+page+`/cancel"`)
-	require.Contains(t, b.get(page+"/cancel").text, "adds no undo requests")
+	require.Contains(t, b.get(page+"/cancel").text, "No calls")
 	require.Equal(t, "done", b.ids("/aggregates?state=COMPLETED"), "the preview changes nothing")
 	require.Equal(t, 400, b.post("/api"+page+"/cancel", b.cancelForm(page, strings.Repeat("x", 501))).status)
 	require.Equal(t, 400, b.post("/api"+page+"/cancel", b.cancelForm(page, "")).status, "no reason")

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"path"
+	"slices"
 	"time"
 	"unicode"
 	"unicode/utf8"
@@ -14,38 +15,63 @@ import (
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
 )
+
+// deadLetterTitles names what went wrong with the records of a topic.
+type deadLetterTitles struct{ outcomeTopic string }
+
+// Of returns the title for a topic's dead letters.
+func (t deadLetterTitles) Of(topic string) string {
+	if topic == t.outcomeTopic {
+		return "Outcome not delivered"
+	}
+	return "Event not accepted"
+}
+
+func (c *Console) deadLetterTitles() deadLetterTitles {
+	return deadLetterTitles{outcomeTopic: c.Namespace.Topic(schemas.AggregateSaga)}
+}
 
 // deadLettersView lists the dead letters that have not been redriven or dismissed.
 type deadLettersView struct {
 	Groups []inspect.DeadLetterGroup `json:"groups"`
 	Latest []inspect.DeadLetter      `json:"latest"`
-	Filter deadLetterFilter          `json:"-"` // applies to Latest
+	Titles deadLetterTitles          `json:"-"`
+	// Chips and Pager apply to Latest.
+	Chips []chip `json:"-"`
+	Pager pager  `json:"-"`
 }
 
 func (c *Console) deadLetters(r *http.Request) (deadLettersView, error) {
-	return c.deadLettersOf(r, deadLetterFilter{})
+	return c.deadLettersOf(r, inspect.DeadLetterFilter{}, 0, 50)
 }
 
 func (c *Console) deadLettersPage(r *http.Request) (deadLettersView, error) {
-	var in deadLetterFilter
+	var in struct {
+		deadLetterFilter
+		After int64 `json:"after"`
+	}
 	if err := readQuery(r, &in); err != nil {
 		return deadLettersView{}, err
 	}
-	return c.deadLettersOf(r, in)
-}
-
-func (c *Console) deadLettersOf(r *http.Request, in deadLetterFilter) (deadLettersView, error) {
-	v := deadLettersView{Filter: in}
 	filter, err := in.parse()
 	if err != nil {
-		return v, err
+		return deadLettersView{}, err
 	}
+	v, err := c.deadLettersOf(r, filter, in.After, pageSize+1)
+	v.Titles = c.deadLetterTitles()
+	v.Chips = chipsOf(r.URL)
+	v.Latest, v.Pager = paginate(r.URL, v.Latest, func(l inspect.DeadLetter) any { return l.ID })
+	return v, err
+}
+
+func (c *Console) deadLettersOf(r *http.Request, filter inspect.DeadLetterFilter, after int64, limit int) (v deadLettersView, err error) {
 	v.Groups, err = inspect.DeadLetterGroups(r.Context(), c.Pool, inspect.DeadLetterFilter{})
 	if err != nil {
 		return v, err
 	}
-	v.Latest, err = inspect.DeadLetters(r.Context(), c.Pool, filter, 0, 50)
+	v.Latest, err = inspect.DeadLetters(r.Context(), c.Pool, filter, after, limit)
 	if err != nil {
 		return v, err
 	}
@@ -60,7 +86,10 @@ func (c *Console) deadLettersOf(r *http.Request, in deadLetterFilter) (deadLette
 }
 
 // deadLetterView is a dead letter with its full record.
-type deadLetterView struct{ inspect.FullDeadLetter }
+type deadLetterView struct {
+	inspect.FullDeadLetter
+	Titles deadLetterTitles `json:"-"`
+}
 
 // Text returns b unchanged if it is printable text, and a hex dump otherwise.
 func (deadLetterView) Text(b inspect.Bytes) string {
@@ -76,6 +105,7 @@ func (c *Console) deadLetter(r *http.Request) (v deadLetterView, err error) {
 	if err != nil {
 		return v, err
 	}
+	v.Titles = c.deadLetterTitles()
 	v.FullDeadLetter, err = inspect.DeadLetterByID(r.Context(), c.Pool, id)
 	if err != nil {
 		return v, err
@@ -98,47 +128,78 @@ type deadLetterFilter struct {
 }
 
 func (in deadLetterFilter) parse() (inspect.DeadLetterFilter, error) {
+	since, until, err := parseTimeRange(in.Since, in.Until)
+	return inspect.DeadLetterFilter{ID: in.ID, Topic: in.Topic, Cause: in.Cause, Since: since, Until: until}, err
+}
+
+// parseTimeRange parses the parameters since and until. Each is zero if it is empty.
+func parseTimeRange(sinceText, untilText string) (since, until time.Time, err error) {
 	now := time.Now()
-	since, err := timetext.ParseTime(in.Since, now)
+	since, err = timetext.ParseTime(sinceText, now)
 	if err != nil {
-		return inspect.DeadLetterFilter{}, &inputError{fmt.Errorf("since: %w", err)}
+		return since, until, &inputError{fmt.Errorf("since: %w", err)}
 	}
-	until, err := timetext.ParseTime(in.Until, now)
+	until, err = timetext.ParseTime(untilText, now)
 	if err != nil {
-		return inspect.DeadLetterFilter{}, &inputError{fmt.Errorf("until: %w", err)}
+		return since, until, &inputError{fmt.Errorf("until: %w", err)}
 	}
-	return inspect.DeadLetterFilter{ID: in.ID, Topic: in.Topic, Cause: in.Cause, Since: since, Until: until}, nil
+	return since, until, nil
 }
 
 // redriveView previews both redriving and dismissing the selected dead letters.
 type redriveView struct {
-	deadLetterFilter
+	Chips            []chip
 	Redrive, Dismiss bulk.DeadLetterPlan
+	// Totals covers the records that can be redriven, and DismissedTotals all of them.
+	Totals, DismissedTotals []bulk.Total
 }
+
+// Rows returns the records that the page lists.
+func (v redriveView) Rows() []bulk.RecordResult {
+	return v.Redrive.Records[:min(len(v.Redrive.Records), maxPlanRows)]
+}
+
+// Unlisted returns the number of records without a row.
+func (v redriveView) Unlisted() int { return len(v.Redrive.Records) - len(v.Rows()) }
+
+// Skipped returns the number of records that cannot be redriven.
+func (v redriveView) Skipped() int { return bulk.CountSkipped(v.Redrive.Results) }
 
 func (c *Console) redriver() bulk.Redriver {
 	return bulk.Redriver{Env: c.Env, Store: c.Store, Decoder: c.Decoder}
 }
 
 func (c *Console) planRedrive(r *http.Request) (v redriveView, err error) {
-	v.Redrive, err = c.previewDeadLetters(r, bulk.Redrive, &v.deadLetterFilter)
-	if err == nil {
-		v.Dismiss, err = c.previewDeadLetters(r, bulk.Dismiss, &v.deadLetterFilter)
+	v.Chips = chipsOf(r.URL)
+	v.Redrive, err = c.previewDeadLetters(r, bulk.Redrive)
+	if err != nil {
+		return v, err
 	}
+	v.Dismiss, err = c.previewDeadLetters(r, bulk.Dismiss)
+	if err != nil {
+		return v, err
+	}
+	skipped := func(record bulk.RecordResult) bool { return record.Action == string(bulk.Skip) }
+	v.Totals, err = bulk.SumRecords(r.Context(), c.Pool, slices.DeleteFunc(slices.Clone(v.Redrive.Records), skipped))
+	if err != nil {
+		return v, err
+	}
+	v.DismissedTotals, err = bulk.SumRecords(r.Context(), c.Pool, v.Redrive.Records)
 	return v, err
 }
 
 // planDeadLetters previews the action named by the last path element.
 func (c *Console) planDeadLetters(r *http.Request) (bulk.DeadLetterPlan, error) {
-	return c.previewDeadLetters(r, bulk.Action(path.Base(r.URL.Path)), &deadLetterFilter{})
+	return c.previewDeadLetters(r, bulk.Action(path.Base(r.URL.Path)))
 }
 
-// previewDeadLetters reads the filters from the query string into l and previews the action.
-func (c *Console) previewDeadLetters(r *http.Request, action bulk.Action, l *deadLetterFilter) (bulk.DeadLetterPlan, error) {
-	if err := readQuery(r, l); err != nil {
+// previewDeadLetters previews the action with the filters in the query string.
+func (c *Console) previewDeadLetters(r *http.Request, action bulk.Action) (bulk.DeadLetterPlan, error) {
+	var in deadLetterFilter
+	if err := readQuery(r, &in); err != nil {
 		return bulk.DeadLetterPlan{}, err
 	}
-	filter, err := l.parse()
+	filter, err := in.parse()
 	if err != nil {
 		return bulk.DeadLetterPlan{}, err
 	}

@@ -189,13 +189,6 @@ func (c *Console) planHold(r *http.Request) (bulk.Plan, error) {
 	}, 0, nil)
 }
 
-func (c *Console) holdPage(r *http.Request) (planView, error) {
-	plan, err := c.planHold(r)
-	v := planView{Plan: &plan, Submit: "/api" + r.URL.EscapedPath()}
-	v.Destination = r.PathValue("name")
-	return v, err
-}
-
 func (c *Console) releaseHold(r *http.Request, in planInput, by sagastore.Action) (actionResult, error) {
 	name := r.PathValue("name")
 	result, err := bulk.ReleaseHold(r.Context(), c.Pool, c.Store, name, in.Plan, by)

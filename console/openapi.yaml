@@ -652,7 +652,26 @@ components:
         steps:
           type: [array, "null"]
           items: { type: object, required: [effect, steps], properties: { destination: { type: string }, effect: { type: string }, reason: { type: string }, steps: { type: integer } } }
-        undone: { type: array, items: { type: object, required: [source, aggregateId, calls] } }
+        aggregates:
+          type: array
+          description: What happens to each aggregate that is affected or skipped
+          items:
+            type: object
+            required: [source, aggregateId]
+            properties:
+              source: { type: string }
+              aggregateId: { type: string }
+              steps:
+                type: array
+                items:
+                  type: object
+                  required: [effect]
+                  properties:
+                    destination: { type: string }
+                    direction: { enum: [do, undo] }
+                    effect: { type: string }
+                    reason: { type: string }
+                    undo: { type: string, description: The undo request that is sent }
         totals: { type: array, items: { type: object, required: [aggregates], properties: { aggregates: { type: integer }, currency: { type: string }, amount: { type: string } } } }
         seconds: { type: integer, description: Minimum duration at the current rate limits }
     Operation:

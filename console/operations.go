@@ -1,18 +1,16 @@
 package console
 
 import (
-	"errors"
+	"context"
 	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
-	"strings"
-	"time"
 
 	"github.com/ebbline/ebb/console/signin"
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -21,7 +19,11 @@ func (f layoutData) Admin() bool { return f.User.Role >= signin.Admin }
 
 // operations returns the latest operations.
 func (c *Console) operations(r *http.Request) ([]bulk.Operation, error) {
-	list, err := bulk.List(r.Context(), c.Pool, 50)
+	return c.operationsAfter(r, 0, 50)
+}
+
+func (c *Console) operationsAfter(r *http.Request, after int64, limit int) ([]bulk.Operation, error) {
+	list, err := bulk.List(r.Context(), c.Pool, after, limit)
 	for i := range list {
 		maskCustomer(r, &list[i])
 	}
@@ -35,6 +37,58 @@ func maskCustomer(r *http.Request, o *bulk.Operation) {
 	}
 }
 
+// operationsView is one page of operations, latest first.
+type operationsView struct {
+	Operations []bulk.Operation
+	Pager      pager
+}
+
+func (c *Console) operationsPage(r *http.Request) (v operationsView, err error) {
+	var in numberCursor
+	if err := readQuery(r, &in); err != nil {
+		return v, err
+	}
+	list, err := c.operationsAfter(r, in.After, pageSize+1)
+	v.Operations, v.Pager = paginate(r.URL, list, func(o bulk.Operation) any { return o.ID })
+	return v, err
+}
+
+// look is a state's word, tone class and icon.
+type look struct{ Title, Tone, Icon string }
+
+func operationLook(o bulk.Operation) look {
+	switch {
+	case o.State == bulk.Running:
+		return look{"Running", "busy", "progress"}
+	case o.State == bulk.Paused:
+		return look{"Paused", "idle", "pause"}
+	case o.StoppedByFailures():
+		return look{"Stopped by failures", "bad", "alert"}
+	case o.State == bulk.Stopped:
+		return look{"Stopped", "idle", "cross"}
+	case o.Failed > 0:
+		return look{"Finished with failures", "bad", "alert"}
+	}
+	return look{"Finished", "good", "done"}
+}
+
+// itemGroup counts the items of an operation that are in one state.
+type itemGroup struct {
+	look
+	State string
+	Count int
+}
+
+func itemGroups(o bulk.Operation) []itemGroup {
+	return []itemGroup{
+		{look{"Succeeded", "good", "done"}, "SUCCEEDED", o.Succeeded},
+		{look{"In progress", "busy", "progress"}, "RELEASED", o.Released},
+		{look{"Not started", "idle", "ring"}, "PENDING", o.Pending},
+		{look{"Failed", "bad", "alert"}, "FAILED", o.Failed},
+		{look{"Skipped", "idle", "dash"}, "SKIPPED", o.Skipped},
+	}
+}
+
 func (c *Console) operation(r *http.Request) (p bulk.Progress, err error) {
 	id, err := parseID(r.PathValue("id"))
 	if err != nil {
@@ -45,34 +99,106 @@ func (c *Console) operation(r *http.Request) (p bulk.Progress, err error) {
 	return p, err
 }
 
-// maxItems is the maximum number of an operation's items on a page.
-const maxItems = 1000
+// operationView is an operation's progress, with some of its items.
+type operationView struct {
+	bulk.Progress
+	Groups []itemGroup
+	Rows   []itemRow
+}
 
-// itemsView lists the items of an operation that are in one state.
+// maxSampleItems is the number of items in each state that an operation's page lists.
+const maxSampleItems = 10
+
+func (c *Console) operationPage(r *http.Request) (v operationView, err error) {
+	v.Progress, err = c.operation(r)
+	if err != nil {
+		return v, err
+	}
+	v.Groups = itemGroups(v.Operation)
+	var items []bulk.Item
+	for _, state := range []string{"FAILED", "RELEASED", "SKIPPED", "SUCCEEDED", "PENDING"} {
+		sample, err := bulk.Items(r.Context(), c.Pool, v.ID, state, 0, maxSampleItems)
+		if err != nil {
+			return v, err
+		}
+		items = append(items, sample...)
+	}
+	v.Rows, err = c.itemRows(r.Context(), items)
+	return v, err
+}
+
+// itemRow is an item with the current state of its order, which is zero if the order has no saga.
+type itemRow struct {
+	bulk.Item
+	Result look
+	Order  inspect.Summary
+}
+
+// Headline returns what is holding up the order of an item that has failed or is in progress.
+func (row itemRow) Headline() wording.Headline {
+	if row.State == "FAILED" || row.State == "RELEASED" {
+		return row.Order.Headline
+	}
+	return wording.Headline{}
+}
+
+func (c *Console) itemRows(ctx context.Context, items []bulk.Item) ([]itemRow, error) {
+	keys := make([]sagastore.Key, len(items))
+	for i, item := range items {
+		keys[i] = sagastore.Key{Type: item.Aggregate, ID: item.AggregateID}
+	}
+	orders, err := inspect.Summaries(ctx, c.StatusConfig, keys)
+	if err != nil {
+		return nil, err
+	}
+	if err := inspect.ExplainList(ctx, c.StatusConfig, orders); err != nil {
+		return nil, err
+	}
+	looks := map[string]look{}
+	for _, group := range itemGroups(bulk.Operation{}) {
+		looks[group.State] = group.look
+	}
+	summaries := summariesByKey(orders)
+	rows := make([]itemRow, len(items))
+	for i, item := range items {
+		rows[i] = itemRow{Item: item, Result: looks[item.State], Order: summaries[keys[i]]}
+	}
+	return rows, nil
+}
+
+// itemsView is one page of the items of an operation that are in one state.
 type itemsView struct {
-	ID        int64
-	State     string
-	Items     []bulk.Item
-	Truncated bool
+	ID     int64
+	State  string
+	Groups []itemGroup
+	Rows   []itemRow
+	Pager  pager
 }
 
 func (c *Console) operationItems(r *http.Request) (v itemsView, err error) {
+	var in numberCursor
+	if err := readQuery(r, &in); err != nil {
+		return v, err
+	}
 	v.ID, err = parseID(r.PathValue("id"))
 	if err != nil {
 		return v, err
 	}
-	v.State = r.PathValue("state")
-	if !slices.Contains([]string{"PENDING", "RELEASED", "SUCCEEDED", "FAILED", "SKIPPED"}, v.State) {
-		return v, errNotFound
-	}
-	if _, err := bulk.Get(r.Context(), c.Pool, v.ID); err != nil {
+	operation, err := bulk.Get(r.Context(), c.Pool, v.ID)
+	if err != nil {
 		return v, err
 	}
-	v.Items, err = bulk.Items(r.Context(), c.Pool, v.ID, v.State, maxItems+1)
-	if len(v.Items) > maxItems {
-		v.Items = v.Items[:maxItems]
-		v.Truncated = true
+	v.State = r.PathValue("state")
+	v.Groups = itemGroups(operation)
+	if !slices.ContainsFunc(v.Groups, func(g itemGroup) bool { return g.State == v.State }) {
+		return v, errNotFound
 	}
+	items, err := bulk.Items(r.Context(), c.Pool, v.ID, v.State, in.After, pageSize+1)
+	if err != nil {
+		return v, err
+	}
+	items, v.Pager = paginate(r.URL, items, func(item bulk.Item) any { return item.Number })
+	v.Rows, err = c.itemRows(r.Context(), items)
 	return v, err
 }
 
@@ -86,136 +212,6 @@ func parseID(text string) (int64, error) {
 		return 0, errNotFound
 	}
 	return n, nil
-}
-
-// selectionInput is a selection as entered by the user. Its field names match the CLI flags.
-type selectionInput struct {
-	Action bulk.Action `json:"action"`
-	filterInput
-	// Selected limits the selection to these aggregates, each as SOURCE/ID.
-	Selected []string `json:"ids,omitempty"`
-	Rate     int      `json:"rate,omitempty"` // maximum per second; 0 means unlimited
-
-	Resolution      inspect.Action `json:"resolution,omitempty"`
-	Reference       string         `json:"reference,omitempty"`
-	WithoutResponse bool           `json:"withoutResponse,omitempty"`
-}
-
-// choice is an action and its description.
-type choice struct {
-	Action bulk.Action
-	Text   string
-}
-
-var choices = []choice{
-	{bulk.Retry, "Retry parked steps"},
-	{bulk.Resolve, "Resolve parked steps"},
-	{bulk.Replay, "Backfill missed events"},
-	{bulk.Resend, "Resend events that a destination lost"},
-	{bulk.Redo, "Undo and redo with the latest destination file"},
-	{bulk.Cancel, "Cancel aggregates"},
-}
-
-// selection converts in to a bulk.Selection. It also rewrites relative times in the receiver as
-// absolute ones.
-func (in *selectionInput) selection() (bulk.Selection, error) {
-	if !slices.ContainsFunc(choices, func(c choice) bool { return c.Action == in.Action }) {
-		return bulk.Selection{}, &inputError{errors.New("action must be retry, resolve, replay, resend, redo or cancel")}
-	}
-	in.Filter = in.Normalize()
-	filter, err := in.parse()
-	if err != nil {
-		return bulk.Selection{}, err
-	}
-	if len(in.Selected) > 0 {
-		filter.IDs = &inspect.IDList{Refs: in.Selected}
-	}
-	if in.SinceText != "" {
-		in.SinceText = filter.Since.UTC().Format(time.RFC3339)
-	}
-	if in.UntilText != "" {
-		in.UntilText = filter.Until.UTC().Format(time.RFC3339)
-	}
-	resolution := resolve.Request{Action: in.Resolution, Reference: in.Reference, WithoutResponse: in.WithoutResponse}
-	return bulk.Selection{Action: in.Action, Filter: filter, Resolution: resolution}, nil
-}
-
-// plan previews an operation.
-func (c *Console) plan(r *http.Request) (bulk.Plan, error) {
-	var in selectionInput
-	if err := readQuery(r, &in); err != nil {
-		return bulk.Plan{}, err
-	}
-	return c.planOf(r, &in)
-}
-
-func (c *Console) planOf(r *http.Request, in *selectionInput) (plan bulk.Plan, err error) {
-	s, err := in.selection()
-	if err != nil {
-		return plan, err
-	}
-	return bulk.Preview(r.Context(), c.configFor(r), s, in.Rate, c.Backfill)
-}
-
-// planView is the new operation form and, once the form is filled in, its plan.
-type planView struct {
-	selectionInput
-	Choices      []choice
-	Sources      []string
-	Destinations []string
-	Problem      string
-	Plan         *bulk.Plan
-	Submit       string // path that executes the plan
-}
-
-// maxUndoPreviews is the maximum number of aggregates for which a plan shows undo details.
-const maxUndoPreviews = 20
-
-// UndoPreviews returns up to maxUndoPreviews aggregates with steps that would be undone.
-func (v planView) UndoPreviews() []bulk.UndoneAggregate {
-	return v.Plan.Undone[:min(len(v.Plan.Undone), maxUndoPreviews)]
-}
-
-// Steps returns the choices of the step filter.
-func (planView) Steps() []string { return inspect.FilterSteps }
-
-// Resolutions returns the choices for resolving steps.
-func (planView) Resolutions() []resolve.Request { return resolve.Resolutions() }
-
-// Count returns n with the noun for the plan's aggregates, such as "1 booking".
-func (v planView) Count(n int) string {
-	return inspect.Count(n, []string{strings.TrimSuffix(v.Plan.Noun(), "s")})
-}
-
-func (c *Console) newOperation(r *http.Request) (v planView, err error) {
-	v.Choices = choices
-	v.Submit = "/api/operations"
-	if err := readQuery(r, &v.selectionInput); err != nil {
-		return v, err
-	}
-	v.Sources, v.Destinations, err = c.filterChoices(r)
-	if err != nil {
-		return v, err
-	}
-	if v.Action == "" {
-		return v, nil
-	}
-	plan, err := c.planOf(r, &v.selectionInput)
-	switch {
-	case err != nil && statusOf(err) < http.StatusInternalServerError:
-		v.Problem = err.Error()
-		return v, nil
-	case err != nil:
-		return v, err
-	}
-	v.Plan = &plan
-	return v, nil
-}
-
-// planInput confirms a previewed plan.
-type planInput struct {
-	reasonInput
-	Plan string `json:"plan"`
 }
 
 // startOperation starts an operation, which a pipeline service then executes.

@@ -22,10 +22,9 @@ func TestOperation_Lifecycle(t *testing.T) {
 		b.parked("Gateway timeout")
 	}
 	require.Contains(t, b.get("/destinations").text, `step=PARKED">3</a>`)
-	shown := b.get("/operations/new?action=retry&destination=inventory&cause=timeout").text
-	require.Contains(t, shown, "Planned changes")
-	require.Contains(t, shown, "3 bookings, 299.70 CHF")
-	require.Contains(t, b.get("/operations/new?action=retry").text, "the selection matches everything")
+	shown := b.get("/operations/new?action=retry&destination=inventory&error=400").text
+	require.Contains(t, shown, "Retry 3 bookings worth 299.70 CHF")
+	require.Contains(t, b.get("/operations/new?action=retry").text, "selection matches everything")
 	require.Contains(t, b.get("/operations/new?action=replay&destination=partner&since=2h").text, "partner")
 	require.Equal(t, 400, b.get("/api/plan?action=retry&destination=inventory&since=noon").status)
 	require.Contains(t, b.get("/api/plan?action=retry&destination=inventory").text, `"steps":3`)
@@ -46,11 +45,11 @@ func TestOperation_Lifecycle(t *testing.T) {
 	require.Equal(t, 303, b.post("/api"+path+"/stop", form).status)
 	require.Contains(t, b.get(path).text, "the gateway is back (operator-1)")
 	require.Contains(t, b.get("/api"+path).text, `"state":"STOPPED"`)
-	require.Contains(t, b.get("/operations").text, "STOPPED")
+	require.Contains(t, b.get("/operations").text, "Stopped")
 	require.Equal(t, 409, b.post("/api"+path+"/resume", form).status, "a stopped operation cannot be resumed")
 	require.Equal(t, 404, b.get("/operations/99").status)
 	require.Equal(t, 400, b.post("/api/operations", url.Values{"plan": {planIn(t, shown)}}).status, "without a reason")
-	require.Contains(t, b.get("/operations/new?action=retry&destination=inventory&cause=none").text, "Nothing to do")
+	require.Contains(t, b.get("/operations/new?action=retry&destination=inventory&error=409").text, "Nothing to do")
 }
 
 func TestDestination_TimedPause(t *testing.T) {
@@ -84,14 +83,14 @@ func TestDeadLetters_ShowAndDismiss(t *testing.T) {
 		storetest.SaveDeadLetter(t, b.sagas, inbox.PositionOf(r), inbox.DeadLetter(r, "no header id"))
 	}
 	list := b.get("/deadletters").text
-	require.Contains(t, list, "no header id")
+	require.Contains(t, list, "No header id")
 	require.Contains(t, list, `href="/deadletters/redrive?topic=booking.events&amp;cause=no%20header%20id"`)
 	const group = "/deadletters?topic=booking.events&cause="
-	require.Contains(t, html.UnescapeString(list), group+`no%20header%20id#records">2<`)
+	require.Contains(t, html.UnescapeString(list), group+`no%20header%20id#records">2 records<`)
 	require.Equal(t, 2, strings.Count(b.get(group+"no+header+id").text, `id="letter-`))
 	require.NotContains(t, b.get(group+"other").text, `id="letter-`)
 	require.Contains(t, b.get("/deadletters/1").text, "00 01 3c 73 63 72 69 70")
-	require.Contains(t, b.get("/deadletters/redrive?cause=no+header").text, "These records are still unreadable")
+	require.Contains(t, b.get("/deadletters/redrive?cause=no+header").text, "Nothing can be redriven yet")
 	ended := b.post("/api/deadletters/dismiss", url.Values{
 		"plan": {planIn(t, b.get("/deadletters/redrive?cause=no+header").text)}, "reason": {"a test"},
 	})
@@ -117,11 +116,11 @@ func TestPreview_RejectsFiltersThatWouldBeIgnored(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.parked("timeout")
-	for _, filter := range []string{"id=", "customer=", "destination=", "cause", "to=", "to=0001-01-01T00:00:00Z"} {
+	for _, filter := range []string{"id=", "customer=", "destination=", "error", "to=", "to=0001-01-01T00:00:00Z"} {
 		require.Equal(t, 400, b.get("/api/plan?action=cancel&since=1h&"+filter).status, filter)
 	}
 	for _, filter := range []string{"id=", "topic=", "cause=", "since="} {
 		require.Equal(t, 400, b.get("/api/deadletters/dismiss?"+filter).status, filter)
 	}
-	require.Contains(t, b.get("/operations/new?action=retry&destination=inventory&customer=&until=").text, "Retry 1 step")
+	require.Contains(t, b.get("/operations/new?action=retry&destination=inventory&customer=&until=").text, "Retry 1 booking")
 }

@@ -77,11 +77,11 @@ func TestOperationForm_ResolvesSteps(t *testing.T) {
 	b.parked("timeout")
 	b.parked("timeout")
 	b.parked("no address")
-	page := b.get("/operations/new?action=resolve&resolution=skip&withoutResponse=false&cause=timeout").text
-	require.Contains(t, page, "the call is skipped")
-	require.Contains(t, page, ">Resolve 2 steps</button>")
+	page := b.get("/operations/new?action=resolve&resolution=skip&withoutResponse=false&error=timeout").text
+	require.Contains(t, page, "The call is skipped")
+	require.Contains(t, page, ">Resolve 2 bookings worth 199.80 CHF</button>")
 	require.Equal(t, 303, b.post("/api/operations", url.Values{"plan": {planIn(t, page)}, "reason": {"obsolete"}}).status)
-	require.Equal(t, 400, b.get("/api/plan?action=retry&resolution=skip&cause=timeout").status)
+	require.Equal(t, 400, b.get("/api/plan?action=retry&resolution=skip&error=timeout").status)
 }
 
 func TestOperationForm_StartsPreviewedPlanOnce(t *testing.T) {
@@ -90,14 +90,14 @@ func TestOperationForm_StartsPreviewedPlanOnce(t *testing.T) {
 	b.parked("timeout")
 	b.parked("timeout")
 	b.parked("no address")
-	page := b.get("/operations/new?action=cancel&destination=inventory&cause=timeout").text
-	require.Contains(t, page, ">Cancel 2 bookings</button>")
+	page := b.get("/operations/new?action=cancel&destination=inventory&error=timeout").text
+	require.Contains(t, page, ">Cancel 2 bookings worth 199.80 CHF</button>")
 	b.parked("timeout")
 
-	form := url.Values{"plan": {planIn(t, page)}, "reason": {"out of stock"}, "cause": {"address"}}
+	form := url.Values{"plan": {planIn(t, page)}, "reason": {"out of stock"}, "error": {"address"}}
 	require.Equal(t, 400, b.post("/api/operations", form).status, "a filter edited after the preview")
-	form.Del("cause")
-	require.Equal(t, 400, b.post("/api/operations?cause=address", form).status)
+	form.Del("error")
+	require.Equal(t, 400, b.post("/api/operations?error=address", form).status)
 	for range 2 {
 		require.Equal(t, "/operations/1", b.post("/api/operations", form).header.Get("Location"))
 	}
@@ -128,7 +128,7 @@ func TestConsole_RejectsFieldsItWouldIgnore(t *testing.T) {
 	for _, path := range []string{
 		"/api/plan?action=cancel&since=1h&custmer=c", "/operations/new?action=cancel&since=1h&since=5m",
 		"/api/plan?action=cancel&since=1h&customer=&customer=c", "/api/plan?action=cancel&since=1h&customer=a;b",
-		"/api/plan?action=cancel&since=1h&customer[0]=c", "/api/plan?action=resend&destination=inventory&since=1h&cause=x",
+		"/api/plan?action=cancel&since=1h&customer[0]=c", "/api/plan?action=resend&destination=inventory&since=1h&error=x",
 		"/api/deadletters/dismiss?customer=c", "/deadletters/redrive?destination=inventory", "/api/destinations/inventory/compensate?id=1",
 	} {
 		require.Equal(t, 400, b.get(path).status, path)

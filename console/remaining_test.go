@@ -40,7 +40,7 @@ func TestSkippedUndo_IsReportedEverywhere(t *testing.T) {
 	skip := actionFields(t, b.get(page).text, "skip")
 	preview := actionFields(t, b.get(page).text, "skip")
 	preview.Del("reason")
-	require.Contains(t, b.post("/api/actions/preview", preview).text, "any effect remains")
+	require.Contains(t, b.post("/api/actions/preview", preview).text, "Any effect remains")
 	require.Equal(t, 303, b.act(skip).status)
 
 	require.Regexp(t, `<h1>Booking charged .*PARTIALLY_COMPENSATED.*effect remains at to-booking</span></h1>`, b.get(page).text)

@@ -192,7 +192,7 @@ func TestResults_RefusesAndAuditsPayloadOfAnotherRequest(t *testing.T) {
 
 	audit := b.get("/audit").text
 	for text, entries := range map[string]int{
-		"deliver pay do": 5, "deliver ship do": 1, "belongs to another request": 2, "psp-1 succeeded: applied": 1, "succeeded: duplicate": 1,
+		"Deliver pay call": 5, "Deliver ship call": 1, "belongs to another request": 2, "psp-1 succeeded: applied": 1, "succeeded: duplicate": 1,
 	} {
 		require.Equal(t, entries, strings.Count(audit, text), text)
 	}

@@ -34,9 +34,9 @@ var routeTable = []route{
 	{"POST", "/api/actions", signin.Operator, actionHandler((*Console).performAction)},
 	{"POST", "/api/results", signin.Callback, (*Console).deliverResult},
 
-	{"GET", "/operations", signin.Viewer, livePage("operations", (*Console).operations)},
+	{"GET", "/operations", signin.Viewer, livePage("operations", (*Console).operationsPage)},
 	{"GET", "/operations/new", signin.Operator, staticPage("plan", (*Console).newOperation)},
-	{"GET", "/operations/{id}", signin.Viewer, livePage("operation", (*Console).operation)},
+	{"GET", "/operations/{id}", signin.Viewer, livePage("operation", (*Console).operationPage)},
 	{"GET", "/operations/{id}/items/{state}", signin.Viewer, staticPage("items", (*Console).operationItems)},
 	{"GET", "/api/operations", signin.Viewer, query((*Console).operations)},
 	{"POST", "/api/operations", signin.Admin, actionHandler((*Console).startOperation)},

@@ -125,7 +125,7 @@ func TestConsole_ServesSeveralSources(t *testing.T) {
 	for path, want := range map[string]string{
 		"/": `href="/aggregates?source=booking"`, odd: "7.00 CHF", "/destinations": "to-booking", "/deadletters": "Dead letters",
 		"/find?id=1": `href="` + order + `"`, "/find?id=XK-42": "1 booking matches", order: "operators_cancel: false",
-		"/operations/new?action=cancel&source=booking&since=1h": "2 bookings, 19.50 CHF",
+		"/operations/new?action=cancel&source=booking&since=1h": "2 bookings worth 19.50 CHF",
 	} {
 		a := b.get(path)
 		require.Equal(t, 200, a.status, "%s: %s", path, a.text)
@@ -209,7 +209,7 @@ func TestCancel_ErasedStepIsUndoneManually(t *testing.T) {
 	require.Equal(t, []string{"booking/1 COMPLETED erased unknown"}, b.rows("/aggregates"))
 	require.Contains(t, b.get(page).text, "were erased")
 
-	require.Contains(t, b.get(page+"/cancel").text, `class="alert">to-booking`)
+	require.Contains(t, b.get(page+"/cancel").text, "at to-booking.")
 	require.Equal(t, 303, b.post("/api"+page+"/cancel", b.cancelForm(page, "guest called")).status)
 	_, err = b.sagas.Sweep(t.Context(), 0, 10)
 	require.NoError(t, err)

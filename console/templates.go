@@ -14,6 +14,8 @@ import (
 
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/theme"
+	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -36,23 +38,28 @@ func serveDocument(_ *Console, w http.ResponseWriter, _ *http.Request) error {
 	return err
 }
 
-// loadTemplates parses each page together with the layout. A page is a file that defines "title"
-// and "content".
+// loadTemplates parses each page together with the layout and the shared parts. A page is a file that
+// defines "title" and "content".
 func loadTemplates() (map[string]*template.Template, error) {
 	funcs := template.FuncMap{
 		"affected":       affectedPath,
 		"age":            age,
 		"clock":          clock,
 		"cut":            splitReason,
+		"filterWords":    inspect.FilterWords,
 		"hour":           hour,
 		"lower":          strings.ToLower,
 		"marked":         formatHint,
+		"operationLook":  operationLook,
 		"page":           aggregatePath,
+		"plural":         wording.Plural,
 		"pretty":         pretty,
+		"quantity":       quantity,
 		"seconds":        seconds,
 		"showDeadLetter": suggest.ShowDeadLetter,
 		"span":           formatDuration,
 		"took":           attemptDuration,
+		"worth":          worth,
 	}
 	pages, err := fs.Glob(files, "templates/*.html")
 	if err != nil {
@@ -61,7 +68,7 @@ func loadTemplates() (map[string]*template.Template, error) {
 	out := map[string]*template.Template{}
 	for _, path := range pages {
 		name := strings.TrimSuffix(strings.TrimPrefix(path, "templates/"), ".html")
-		out[name], err = theme.Template(name, assets).Funcs(funcs).ParseFS(files, "templates/layout.html", path)
+		out[name], err = theme.Template(name, assets).Funcs(funcs).ParseFS(files, "templates/layout.html", "templates/parts/*.html", path)
 		if err != nil {
 			return nil, fmt.Errorf("template %s: %w", name, err)
 		}

@@ -23,7 +23,7 @@ var hostile = map[string]bool{
 }
 
 const (
-	selectionParameters = "action=retry&destination=inventory&id=&source=&cause=&customer=&since=&until=&rate="
+	selectionParameters = "action=retry&destination=inventory&id=&ids=&source=&status=&code=&error=&customer=&since=&until=&rate="
 	letterParameters    = "id=&topic=&cause=&since="
 )
 
@@ -34,6 +34,9 @@ var parameters = map[string]string{
 	"GET /aggregates":              "source=&state=&status=&customer=&after=",
 	"GET /operations/new":          selectionParameters,
 	"GET /api/plan":                selectionParameters,
+	"GET /audit":                   "who=&action=&target=&since=&until=&after=",
+	"GET /operations":              "after=",
+	"GET /deadletters":             letterParameters + "&after=",
 	"GET /deadletters/redrive":     letterParameters,
 	"GET /api/deadletters/redrive": letterParameters,
 	"GET /api/deadletters/dismiss": letterParameters,

@@ -116,7 +116,7 @@ func (a *Aggregate) followsStrayCancel(s *Saga) bool {
 }
 
 // ErrAlreadyPlanned is returned by Join if the destination is already in the saga's plan.
-var ErrAlreadyPlanned = errors.New("destination is already in the saga's plan")
+var ErrAlreadyPlanned = errors.New("destination already has a step for the event")
 
 // Join adds a destination to the plan of a running or completed saga. No response from that
 // destination triggers compensation. Join may return ErrNoStep, ErrAlreadyPlanned, ErrRepeat,

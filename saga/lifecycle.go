@@ -104,7 +104,7 @@ func (a *Aggregate) AwaitedEarlierStep(s *Saga, t *Step) (*Saga, *Step) {
 
 // ErrUnknownCreate is returned by EarlierSuccess if the beginning of the lifecycle is missing, because
 // it predates the source or has been purged.
-var ErrUnknownCreate = errors.New("the aggregate's create event is unknown")
+var ErrUnknownCreate = errors.New("the create event is unknown")
 
 // EarlierSuccess returns the latest success at the named destination that precedes s in its lifecycle
 // and has not been undone. If there is none, it returns nil, or ErrUnknownCreate if there may be one.

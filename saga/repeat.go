@@ -6,7 +6,7 @@ import (
 )
 
 // ErrRepeat is returned by Join for a repeated create.
-var ErrRepeat = errors.New("event repeats the aggregate's create event")
+var ErrRepeat = errors.New("event repeats the create event")
 
 // Reasons why the steps of a repeated create are not sent.
 const (

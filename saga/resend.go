@@ -6,7 +6,7 @@ import "errors"
 var (
 	// ErrNotSucceeded is returned for a step that has not succeeded or is being undone. Redo also
 	// returns it if the saga is not completed.
-	ErrNotSucceeded = errors.New("step has not succeeded or its aggregate has not finished")
+	ErrNotSucceeded = errors.New("step has not succeeded or its order has not finished")
 	// ErrHasDependents is returned by Redo if a later step or a step of a later event depends on the
 	// step.
 	ErrHasDependents = errors.New("a later step or event depends on it")

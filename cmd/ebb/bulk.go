@@ -94,8 +94,10 @@ func printPlan(w io.Writer, plan bulk.Plan) {
 		rows[i] = []string{orDash(p.Destination), string(p.Effect), strconv.Itoa(p.Steps), orDash(escape(p.Reason))}
 	}
 	printTable(w, "steps selected", []string{"DESTINATION", "EFFECT", "STEPS", "REASON"}, rows)
-	for _, o := range plan.Undone {
-		fmt.Fprintf(w, "%s %s: %s\n", o.Aggregate, escape(o.AggregateID), escape(strings.Join(o.Calls, ", ")))
+	for _, o := range plan.Aggregates {
+		if undos := o.Undos(); len(undos) > 0 {
+			fmt.Fprintf(w, "%s %s: %s\n", o.Aggregate, escape(o.AggregateID), escape(strings.Join(undos, ", ")))
+		}
 	}
 	for _, x := range plan.Totals {
 		fmt.Fprintf(w, "%s: %d  %s\n", plan.Noun(), x.Aggregates, cmp.Or(strings.TrimSpace(x.Amount+" "+x.Currency), "amount unknown"))

@@ -40,7 +40,7 @@ func (c *operationListCmd) Run(e *env) error {
 		return err
 	}
 	defer r.Close()
-	all, err := bulk.List(e.ctx, r.Pool, int(c.Limit))
+	all, err := bulk.List(e.ctx, r.Pool, 0, int(c.Limit))
 	if err != nil {
 		return err
 	}

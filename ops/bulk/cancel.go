@@ -34,7 +34,7 @@ FROM (
 		CASE WHEN s.state = 'COMPENSATED' THEN 'SUCCEEDED' WHEN s.state IS NULL THEN 'SKIPPED'
 			WHEN f.kept OR s.pending_decision <> '' OR s.state IN ('FAILING', 'COMPENSATING') AND s.attention <> '' THEN 'FAILED'
 			ELSE 'RELEASED' END AS state,
-		CASE WHEN s.state IS NULL THEN 'its saga has been deleted' WHEN f.kept THEN 'an operator kept the saga'
+		CASE WHEN s.state IS NULL THEN 'its history has been deleted' WHEN f.kept THEN 'an operator chose to keep it'
 			WHEN s.state <> 'COMPENSATED' THEN s.attention ELSE '' END AS reason
 	FROM ebb.operation_items i
 	LEFT JOIN ebb.sagas s ON s.id = i.saga_id
@@ -191,7 +191,7 @@ func (p *planner) checkCancel(ctx context.Context, s Selection, named inspect.Ta
 		return nil
 	}
 	reason, err := inspect.CancelRejection(ctx, p.cfg, named.Key)
-	p.count(PlannedSteps{Effect: Skip, Reason: reason}, 1)
+	p.addStep(named.Key, PlannedStep{Effect: Skip, Reason: reason})
 	return err
 }
 
@@ -202,7 +202,7 @@ func (p *planner) simulateCancels(ctx context.Context, steps []sagastore.Selecte
 	for _, t := range steps {
 		source := p.sources.Get(p.aggregates[t.Saga].Type)
 		if reason := sagastore.CancelRejection(source); reason != "" {
-			p.count(PlannedSteps{Effect: Skip, Reason: reason}, 1)
+			p.addStep(p.aggregates[t.Saga], PlannedStep{Saga: t.Saga, Effect: Skip, Reason: reason})
 			p.skipped[t] = true
 			continue
 		}

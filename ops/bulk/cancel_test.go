@@ -36,8 +36,8 @@ func TestCancel_ManyOrders(t *testing.T) {
 	plan := b.plan(customer)
 	require.Equal(t, []PlannedSteps{{Destination: "billing", Effect: Undo, Steps: 30}}, plan.Steps)
 	require.Equal(t, []Total{{Aggregates: 30, Currency: "USD", Amount: "297.00"}}, plan.Totals)
-	require.Len(t, plan.Undone, 30)
-	require.Equal(t, UndoneAggregate{"order", "1", []string{"refund 9.90 USD (TXN-1)"}}, plan.Undone[0])
+	require.Len(t, undosOf(plan), 30)
+	require.Equal(t, []string{"refund 9.90 USD (TXN-1)"}, undosOf(plan)["order/1"])
 
 	id, err := b.start(customer, 0)
 	require.NoError(t, err)
@@ -46,7 +46,7 @@ func TestCancel_ManyOrders(t *testing.T) {
 	b.run()
 	o := b.await(id, finished)
 	require.Equal(t, []int{29, 1}, []int{o.Succeeded, o.Skipped})
-	skipped, err := Items(t.Context(), b.pool, id, "SKIPPED", 10)
+	skipped, err := Items(t.Context(), b.pool, id, "SKIPPED", 0, 10)
 	require.NoError(t, err)
 	require.Equal(t, "3", skipped[0].AggregateID)
 	require.Contains(t, skipped[0].Reason, sagastore.ErrNoSaga.Error())
@@ -66,4 +66,15 @@ func TestCancel_StopsWhenUndoIsRejected(t *testing.T) {
 	require.Equal(t, Stopped, o.State)
 	require.Equal(t, []int{3, 37}, []int{o.Failed, o.Skipped})
 	require.Contains(t, o.Note, "undo rejected: status 422")
+}
+
+// undosOf returns a plan's undo requests by aggregate.
+func undosOf(plan Plan) map[string][]string {
+	undos := map[string][]string{}
+	for _, aggregate := range plan.Aggregates {
+		if requests := aggregate.Undos(); len(requests) > 0 {
+			undos[aggregate.Key().String()] = requests
+		}
+	}
+	return undos
 }

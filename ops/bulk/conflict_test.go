@@ -48,8 +48,8 @@ func TestResolve_RejectsStepsAndAcceptsLateSuccess(t *testing.T) {
 		Action: Resolve, Filter: inspect.Filter{Destination: "billing"}, Resolution: resolve.Request{Action: inspect.AcceptConflict},
 	})
 	require.Equal(t, 1, plan.Items)
-	require.Len(t, plan.Undone, 1)
-	require.Contains(t, plan.Undone[0].Calls[0], "TXN-9")
+	require.Len(t, undosOf(plan), 1)
+	require.Contains(t, plan.Aggregates[0].Undos()[0], "TXN-9")
 	require.Equal(t, []int{1, 0}, charges.of(1, 2), "a preview sends nothing")
 
 	require.Equal(t, 1, b.finish(plan).Succeeded)

@@ -73,7 +73,7 @@ func (b *bundle) finish(plan Plan) Operation {
 
 func (b *bundle) requireSkippedAsChanged(o Operation, order string) {
 	b.Helper()
-	skipped, err := Items(b.Context(), b.pool, o.ID, "SKIPPED", 10)
+	skipped, err := Items(b.Context(), b.pool, o.ID, "SKIPPED", 0, 10)
 	require.NoError(b, err)
 	require.Len(b, skipped, 1)
 	require.Equal(b, order, skipped[0].AggregateID)
@@ -179,7 +179,7 @@ func TestCancel_SkipsAggregateThatCompletedSincePreview(t *testing.T) {
 	b := setup(t)
 	b.read("billing", 1, 2)
 	plan := b.preview(Selection{Action: Cancel, Filter: inspect.Filter{ID: "1"}})
-	require.Empty(t, plan.Undone)
+	require.Empty(t, undosOf(plan))
 	charges := b.keepLedger()
 	testkit.Eventually(t, func() (bool, string) { return b.states("1")[0] == "COMPLETED", "the order has not completed" })
 
@@ -212,7 +212,7 @@ func TestDecision_AppliesOnlyWhatWasPreviewed(t *testing.T) {
 	plan, err := compensate(101).Preview(t.Context(), b.config())
 	require.NoError(t, err)
 	require.Equal(t, "Compensate the placed saga of booking 7", plan.Summary)
-	require.Equal(t, []UndoneAggregate{{"booking", "7", []string{"refund 9.90 USD (TXN-1)"}}}, plan.Undone)
+	require.Equal(t, map[string][]string{"booking/7": {"refund 9.90 USD (TXN-1)"}}, undosOf(plan))
 	b.book(102, "moved", "7", `{}`)
 
 	require.ErrorIs(t, compensate(101).Apply(t.Context(), b.config(), plan.ID, by), ErrChanged)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -47,8 +48,14 @@ type Operation struct {
 	Skipped   int        `json:"skipped"`
 }
 
+// StoppedByFailures reports whether the runner stopped the operation, rather than an operator.
+func (o Operation) StoppedByFailures() bool {
+	return o.State == Stopped && strings.HasSuffix(o.Note, stopAdvice) // an operator's note ends with a name in parentheses
+}
+
 // Item is one step of an operation.
 type Item struct {
+	Number      int    `json:"-"` // position in the release order, from 1
 	Saga        string `json:"sagaId"`
 	Aggregate   string `json:"source"`      // type
 	AggregateID string `json:"aggregateId"` // ID
@@ -88,9 +95,9 @@ FROM ebb.operations o CROSS JOIN LATERAL (
 	FROM ebb.operation_items WHERE operation = o.id
 ) AS i `
 
-// List returns up to limit operations, latest first.
-func List(ctx context.Context, pool *pgxpool.Pool, limit int) ([]Operation, error) {
-	return queryOperations(ctx, pool, operationsSQL+"ORDER BY o.id DESC LIMIT $1", limit)
+// List returns up to limit operations, latest first. after is the last ID of the previous page, or zero.
+func List(ctx context.Context, pool *pgxpool.Pool, after int64, limit int) ([]Operation, error) {
+	return queryOperations(ctx, pool, operationsSQL+"WHERE $1::bigint = 0 OR o.id < $1 ORDER BY o.id DESC LIMIT $2", after, limit)
 }
 
 // Get returns an operation, or ErrNoOperation.
@@ -105,8 +112,8 @@ func Get(ctx context.Context, pool *pgxpool.Pool, id int64) (Operation, error) {
 	return list[0], nil
 }
 
-func queryOperations(ctx context.Context, pool *pgxpool.Pool, sql string, arg any) ([]Operation, error) {
-	rows, err := pool.Query(ctx, sql, arg)
+func queryOperations(ctx context.Context, pool *pgxpool.Pool, sql string, args ...any) ([]Operation, error) {
+	rows, err := pool.Query(ctx, sql, args...)
 	if err != nil {
 		return nil, fmt.Errorf("read operations: %w", err)
 	}
@@ -138,7 +145,7 @@ func GetProgress(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store
 		return p, err
 	}
 	for _, state := range []string{"FAILED", "SKIPPED"} {
-		found, err := Items(ctx, pool, id, state, maxExamples)
+		found, err := Items(ctx, pool, id, state, 0, maxExamples)
 		if err != nil {
 			return p, err
 		}
@@ -196,13 +203,14 @@ func waitReason(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store,
 	return "for " + item.Aggregate + " " + item.AggregateID, nil
 }
 
-const itemsSQL = `SELECT i.saga_id::text, i.aggregate_type, i.aggregate_id,
+const itemsSQL = `SELECT i.number, i.saga_id::text, i.aggregate_type, i.aggregate_id,
 	i.destination, i.direction, i.state, i.response, i.reason
 FROM ebb.operation_items i WHERE i.operation = $1 AND i.state = $2 `
 
-// Items returns an operation's items in the given state, in release order.
-func Items(ctx context.Context, pool *pgxpool.Pool, id int64, state string, limit int) ([]Item, error) {
-	return items(ctx, pool, itemsSQL+"ORDER BY i.number LIMIT $3", id, state, limit)
+// Items returns an operation's items in the given state, in release order. after is the number of the last
+// item on the previous page, or zero.
+func Items(ctx context.Context, pool *pgxpool.Pool, id int64, state string, after int64, limit int) ([]Item, error) {
+	return items(ctx, pool, itemsSQL+"AND i.number > $3::bigint ORDER BY i.number LIMIT $4", id, state, after, limit)
 }
 
 func items(ctx context.Context, pool *pgxpool.Pool, sql string, id int64, args ...any) ([]Item, error) {

@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/saga"
@@ -47,22 +48,15 @@ type PlannedSteps struct {
 	Steps  int    `json:"steps"`
 }
 
-// UndoneAggregate is an aggregate with steps that would be undone.
-type UndoneAggregate struct {
-	Aggregate   string `json:"source"`      // type
-	AggregateID string `json:"aggregateId"` // ID
-	// Calls describes the undo calls in execution order, such as "refund 467.48 USD (TXN-1)".
-	Calls []string `json:"calls"`
-}
-
 // Total is the total value of the aggregates in one currency.
 type Total = inspect.Total
 
 // Plan describes what an operation would do.
 type Plan struct {
 	Header
-	Steps  []PlannedSteps    `json:"steps"`
-	Undone []UndoneAggregate `json:"undone,omitempty"`
+	Steps []PlannedSteps `json:"steps"`
+	// Aggregates lists those that the plan affects or skips.
+	Aggregates []PlannedAggregate `json:"aggregates,omitempty"`
 	// Totals sums the affected aggregates by currency.
 	Totals []Total `json:"totals"`
 	// Seconds is the minimum duration under the operation's and the destinations' rate limits, or 0
@@ -132,6 +126,9 @@ func NewPlan(ctx context.Context, cfg inspect.StatusConfig, s Selection, rate in
 		return Plan{}, fmt.Errorf("plan: %w", err)
 	}
 	p.plan.noun = inspect.Nouns(p.types)
+	if s.ID != "" {
+		s.ID = named.Key.String() // it may have been a UUID
+	}
 	p.plan.Selection = s.describe(p.plan.noun)
 	return p.plan, nil
 }
@@ -234,7 +231,6 @@ func (p *planner) chunks(steps []sagastore.SelectedStep) (out [][]sagastore.Sele
 
 // setItems sets the steps that the plan executes, and everything derived from them.
 func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) (err error) {
-	var stored [][16]byte
 	var types []string
 	aggregates := map[sagastore.Key]bool{}
 	p.plan.Items = len(steps)
@@ -248,7 +244,8 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 		if v := p.latest[t.Dest]; v != nil {
 			p.plan.items[i].Version = v.Version
 		}
-		stored = append(stored, t.Saga)
+		aggregate := p.include(key)
+		aggregate.Sagas = append(aggregate.Sagas, t.Saga)
 		aggregates[key] = true
 		types = append(types, key.Type)
 	}
@@ -270,7 +267,7 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 	if n := p.repeatedCreateCalls(); n > 0 {
 		p.plan.Summary += fmt.Sprintf(" (%d would make a create's call a second time)", n)
 	}
-	p.plan.Totals, err = inspect.Totals(ctx, p.pool, "SELECT unnest($1::uuid[])", stored)
+	p.plan.Totals, err = TotalsOf(ctx, p.pool, sagaIDs(steps))
 	if err != nil {
 		return err
 	}
@@ -293,7 +290,7 @@ func plural(n int, noun string) string {
 	if n != 1 {
 		noun += "s"
 	}
-	return fmt.Sprintf("%d %s", n, noun)
+	return wording.Number(n) + " " + noun
 }
 
 func sagaIDs(steps []sagastore.SelectedStep) []saga.ID {
@@ -315,7 +312,7 @@ type planner struct {
 	plan       Plan
 	latest     map[string]*sagastore.Version
 	counts     map[PlannedSteps]int  // index in plan.Steps
-	undone     map[sagastore.Key]int // index in plan.Undone
+	included   map[sagastore.Key]int // index in plan.Aggregates
 	aggregates map[saga.ID]sagastore.Key
 	skipped    map[sagastore.SelectedStep]bool
 
@@ -327,7 +324,7 @@ type planner struct {
 func newPlanner(cfg inspect.StatusConfig, s Selection) *planner {
 	return &planner{
 		cfg: cfg, pool: cfg.Pool, store: cfg.Store, action: s.Action,
-		counts: map[PlannedSteps]int{}, undone: map[sagastore.Key]int{}, skipped: map[sagastore.SelectedStep]bool{},
+		counts: map[PlannedSteps]int{}, included: map[sagastore.Key]int{}, skipped: map[sagastore.SelectedStep]bool{},
 		resolution: s.Resolution, fingerprints: map[sagastore.SelectedStep]string{},
 		plan: Plan{Header: Header{Action: s.Action, target: s.Target()}},
 	}

@@ -62,6 +62,50 @@ func CountSkipped(results []RedriveResult) (n int) {
 type DeadLetterPlan struct {
 	Header
 	Results []RedriveResult `json:"results"`
+	// Records lists what Results counts.
+	Records []RecordResult `json:"-"`
+}
+
+// RecordResult is the outcome for one dead letter.
+type RecordResult struct {
+	ID                    int64
+	Topic, Action, Result string // as in RedriveResult
+	// Aggregate is zero unless a redrive can read the record as an event.
+	Aggregate sagastore.Key
+	// Amount and Currency are those of a create event. Both are empty if the amount is unknown.
+	Amount, Currency string
+}
+
+func countResults(records []RecordResult) []RedriveResult {
+	var results []RedriveResult
+	at := map[RedriveResult]int{} // index in results
+	for _, record := range records {
+		result := RedriveResult{Topic: record.Topic, Action: record.Action, Result: record.Result}
+		if _, known := at[result]; !known {
+			at[result] = len(results)
+			results = append(results, result)
+		}
+		results[at[result]].Records++
+	}
+	return results
+}
+
+// SumRecords sums the amounts of dead letters by currency. Those with an unknown amount come last.
+func SumRecords(ctx context.Context, db inspect.Database, records []RecordResult) ([]Total, error) {
+	amounts := make([]string, len(records))
+	currencies := make([]string, len(records))
+	for i, record := range records {
+		amounts[i] = record.Amount
+		currencies[i] = record.Currency
+	}
+	// CollectRows returns the error.
+	rows, _ := db.Query(ctx, `SELECT count(*), currency, coalesce(sum(nullif(amount, '')::numeric)::text, '')
+FROM unnest($1::text[], $2::text[]) AS r (amount, currency) GROUP BY currency ORDER BY currency = '', currency`, amounts, currencies)
+	totals, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Total])
+	if err != nil {
+		return nil, fmt.Errorf("sum amounts: %w", err)
+	}
+	return totals, nil
 }
 
 // Target returns the settings that a plan depends on. Under another version of its source, a record
@@ -94,7 +138,8 @@ func (r Redriver) Preview(ctx context.Context, action Action, l inspect.DeadLett
 	if err != nil {
 		return plan, err
 	}
-	plan.Results, ids, err = r.applyAll(ctx, action, ids, true, sagastore.Action{})
+	plan.Records, ids, err = r.applyAll(ctx, action, ids, true, sagastore.Action{})
+	plan.Results = countResults(plan.Records)
 	if err != nil {
 		return plan, err
 	}
@@ -117,21 +162,19 @@ func (r Redriver) Execute(ctx context.Context, action Action, plan string, by sa
 	if err != nil {
 		return nil, err
 	}
-	results, _, err := r.applyAll(ctx, action, ids, false, by)
-	return results, err
+	records, _, err := r.applyAll(ctx, action, ids, false, by)
+	return countResults(records), err
 }
 
-// applyAll applies the action to the dead letters in order. It returns the result counts and the
+// applyAll applies the action to the dead letters in order. It returns their results and the
 // IDs that were not skipped.
 func (r Redriver) applyAll(ctx context.Context, action Action, ids []int64, dryRun bool, by sagastore.Action,
-) (out []RedriveResult, affected []int64, err error) {
-	at := map[RedriveResult]int{} // index in out
+) (out []RecordResult, affected []int64, err error) {
 	for done, id := range ids {
 		if r.Progress != nil {
 			r.Progress(done, len(ids))
 		}
-		result := RedriveResult{Action: string(action)}
-		result.Topic, result.Result, err = r.apply(ctx, action, id, dryRun, by)
+		result, err := r.apply(ctx, action, id, dryRun, by)
 		switch reason, unreadable := errors.AsType[skipError](err); {
 		case unreadable:
 			result.Action = "skip"
@@ -147,11 +190,7 @@ func (r Redriver) applyAll(ctx context.Context, action Action, ids []int64, dryR
 		default:
 			affected = append(affected, id)
 		}
-		if _, known := at[result]; !known {
-			at[result] = len(out)
-			out = append(out, result)
-		}
-		out[at[result]].Records++
+		out = append(out, result)
 		if dryRun {
 			continue
 		}
@@ -162,19 +201,22 @@ func (r Redriver) applyAll(ctx context.Context, action Action, ids []int64, dryR
 	return out, affected, nil
 }
 
-func (r Redriver) apply(ctx context.Context, action Action, id int64, dryRun bool, by sagastore.Action) (topic, result string, err error) {
+func (r Redriver) apply(ctx context.Context, action Action, id int64, dryRun bool, by sagastore.Action) (RecordResult, error) {
 	record, err := r.record(ctx, id)
+	result := RecordResult{ID: id, Topic: record.Topic, Action: string(action)}
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
-		return "", "", sagastore.ErrDeadLetterClosed
+		return result, sagastore.ErrDeadLetterClosed
 	case err != nil:
-		return "", "", err
+		return result, err
+	case action == Redrive && record.Topic == r.Namespace.Topic(schemas.AggregateSaga):
+		result.Result, err = r.redriveOutcome(ctx, id, record, dryRun, by)
 	case action == Redrive:
-		result, err = r.redrive(ctx, id, record, dryRun, by)
+		err = r.redriveEvents(ctx, &result, record, dryRun, by)
 	case !dryRun:
 		err = r.Store.CloseDeadLetter(ctx, id, "dismissed", by)
 	}
-	return record.Topic, result, err
+	return result, err
 }
 
 type storedRecord struct {
@@ -205,36 +247,45 @@ type skipError string
 
 func (s skipError) Error() string { return string(s) }
 
-// redrive reprocesses one record and returns its recipients.
-func (r Redriver) redrive(ctx context.Context, id int64, record storedRecord, dryRun bool, by sagastore.Action) (to string, err error) {
-	if record.Topic == r.Namespace.Topic(schemas.AggregateSaga) {
-		return r.redriveOutcome(ctx, id, record, dryRun, by)
-	}
+// redriveEvents reprocesses a source's record, and adds its aggregate and recipients to result.
+func (r Redriver) redriveEvents(ctx context.Context, result *RecordResult, record storedRecord, dryRun bool, by sagastore.Action) error {
 	set, err := r.Store.Sources(ctx)
 	if err != nil {
-		return "", err
+		return err
 	}
 	events, err := r.events(ctx, set, record)
 	if err != nil {
-		return "", err
+		return err
 	}
+	result.setEvent(set, events[0])
 	var recipients []string
 	for _, e := range events {
 		to, err := r.preview(ctx, set, e)
 		if err != nil {
-			return "", err
+			return err
 		}
 		if to != "" {
 			recipients = append(recipients, to)
 		}
 	}
 	if len(recipients) == 0 {
-		return "", skipError("no destination subscribes to event type " + events[0].Type)
+		return skipError("no destination subscribes to event type " + events[0].Type)
 	}
-	if !dryRun {
-		err = r.Store.Redrive(ctx, id, inbox.PositionOf(record.Record), by, events...)
+	result.Result = strings.Join(recipients, "; ")
+	if dryRun {
+		return nil
 	}
-	return strings.Join(recipients, "; "), err
+	return r.Store.Redrive(ctx, result.ID, inbox.PositionOf(record.Record), by, events...)
+}
+
+func (r *RecordResult) setEvent(set sources.Set, e *sagastore.Event) {
+	r.Aggregate = e.Aggregate
+	source := set.Get(e.Aggregate.Type)
+	facts := source.Facts(e.Body)
+	if sagastore.EventKindOf(source.Spec, e.Type) == saga.Create && facts.Amount != "" {
+		r.Amount = facts.Amount
+		r.Currency = facts.Currency
+	}
 }
 
 // events returns a record's event for each source that owns it. There is at least one.

@@ -86,8 +86,8 @@ func TestAgain_RepeatsOnlyLostCharges(t *testing.T) {
 		}
 		require.Equal(t, want, effects[b.key(eventID(i), "billing", saga.Do, 1)], "order %d", i)
 	}
-	undone := b.plan(Selection{Action: Cancel, Filter: inspect.Filter{ID: "1"}}).Undone
-	require.Equal(t, fmt.Sprintf("refund 9.90 USD (%s)", p.responses[b.key(eventID(1), "billing", saga.Do, 1)]), undone[0].Calls[0])
+	undos := undosOf(b.plan(Selection{Action: Cancel, Filter: inspect.Filter{ID: "1"}}))
+	require.Equal(t, fmt.Sprintf("refund 9.90 USD (%s)", p.responses[b.key(eventID(1), "billing", saga.Do, 1)]), undos["order/1"][0])
 }
 
 // After a wrong request was sent for 20 orders, each is refunded once and charged once more using
@@ -104,7 +104,7 @@ func TestRedo_RefundsAndChargesOnce(t *testing.T) {
 	b.applyVersion("2", "billing")
 	plan := b.plan(s)
 	require.Equal(t, []PlannedSteps{{Destination: "billing", Effect: UndoAndDo, Steps: n}}, plan.Steps)
-	require.Len(t, plan.Undone, n)
+	require.Len(t, undosOf(plan), n)
 
 	id, err := b.start(s, 0)
 	require.NoError(t, err)

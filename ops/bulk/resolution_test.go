@@ -67,7 +67,7 @@ func TestResolve_AppliesEveryPreviewedResolution(t *testing.T) {
 				stop := b.run()
 				b.await(id, func(o Operation) bool { return o.Pending == 0 })
 				stop()
-				skipped, err := Items(t.Context(), b.pool, id, "SKIPPED", 1)
+				skipped, err := Items(t.Context(), b.pool, id, "SKIPPED", 0, 1)
 				require.NoError(t, err)
 				require.Empty(t, skipped, request.Action)
 			}

@@ -203,7 +203,7 @@ func TestPauseResumeAndStop(t *testing.T) {
 	require.NoError(t, Resume(t.Context(), b.pool, id, by))
 	o := b.await(id, finished)
 	require.Equal(t, []int{29, 1}, []int{o.Succeeded, o.Skipped})
-	skipped, err := Items(t.Context(), b.pool, id, "SKIPPED", 10)
+	skipped, err := Items(t.Context(), b.pool, id, "SKIPPED", 0, 10)
 	require.NoError(t, err)
 	require.Equal(t, []Item{{
 		Saga: eventID(30).String(), Aggregate: "order", AggregateID: "30", Destination: "billing", Direction: "do",

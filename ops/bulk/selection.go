@@ -194,7 +194,7 @@ func resolveCancelable(ctx context.Context, cfg inspect.StatusConfig, ref string
 // describe describes the selection, given the plural noun for its aggregates.
 func (s Selection) describe(aggregates string) string {
 	desc := map[Action]string{
-		Retry: "parked steps", Replay: "events missed by " + s.Destination, Resend: "successful calls", Redo: "completed " + aggregates,
+		Retry: "blocked steps", Replay: "events missed by " + s.Destination, Resend: "successful calls", Redo: "completed " + aggregates,
 		Cancel: aggregates, Compensate: aggregates + " on hold", Resolve: "blocked steps",
 	}[s.Action]
 	if s.EffectRemains {
@@ -203,7 +203,7 @@ func (s Selection) describe(aggregates string) string {
 	f := s.Normalize()
 	for _, part := range []struct{ text, value string }{
 		{" of ", f.ID}, {" in source ", f.Source}, {" with status ", f.Status.Title()},
-		{" in state ", f.State}, {" with a step ", f.Step}, {" at ", f.Destination},
+		{" in state ", inspect.FilterWords(f.State)}, {" with a step ", inspect.FilterWords(f.Step)}, {" at ", f.Destination},
 		{" in ", f.IDs.String()}, {" not in ", f.ExceptIDs.String()},
 		{" in direction ", f.Direction}, {" as ", string(s.Resolution.Action)},
 		{" with code ", string(f.Code)}, {" with error ", f.Error},

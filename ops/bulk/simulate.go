@@ -1,6 +1,7 @@
 package bulk
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -39,29 +40,40 @@ func (p *planner) simulate(ctx context.Context, steps []sagastore.SelectedStep) 
 // add adds the results of a simulation to the plan: what happens to each item, and the work that
 // follows from it.
 func (p *planner) add(ctx context.Context, results []sagastore.Released) error {
-	var undos []inspect.Call
+	var steps []PlannedStep
+	var keys []sagastore.Key // of each step
 	planned := map[inspect.Call]*sagastore.CorrectedUndo{}
-	count := func(id saga.ID, entry PlannedSteps) {
-		p.count(entry, 1)
-		if entry.Effect == Undo || entry.Effect == UndoAndDo {
-			undos = append(undos, inspect.Call{Saga: id, Destination: entry.Destination})
-		}
-	}
 	for _, r := range results {
 		p.fingerprints[r.SelectedStep] = r.Impact.Fingerprint
 		if r.Undo != nil {
 			planned[inspect.Call{Saga: r.Saga, Destination: r.Dest}] = r.Undo
 		}
-		if r.Dest != "" || r.Err != nil {
-			count(r.Saga, p.describeItem(r))
-		}
-		for _, w := range r.Impact.Work {
-			if !p.describes(r, w) {
-				count(w.Saga, describeWork(w))
-			}
+		for _, step := range p.describeResult(r) {
+			steps = append(steps, step)
+			keys = append(keys, p.aggregates[r.Saga])
 		}
 	}
-	return p.addUndos(ctx, undos, planned)
+	if err := p.setUndos(ctx, steps, planned); err != nil {
+		return err
+	}
+	for i, step := range steps {
+		p.addStep(keys[i], step)
+	}
+	return nil
+}
+
+// describeResult returns what happens to an item, and the work that follows from it.
+func (p *planner) describeResult(r sagastore.Released) []PlannedStep {
+	var steps []PlannedStep
+	if r.Dest != "" || r.Err != nil {
+		steps = append(steps, p.describeItem(r))
+	}
+	for _, w := range r.Impact.Work {
+		if !p.describes(r, w) {
+			steps = append(steps, describeWork(w))
+		}
+	}
+	return steps
 }
 
 // resolves reports whether the plan records an operator's resolution.
@@ -69,8 +81,8 @@ func (p *planner) resolves() bool { return p.action == Resolve || p.action == De
 
 const reasonRepeatsCreate = "the event repeats a create, so this makes the create's call a second time"
 
-func (p *planner) describeItem(r sagastore.Released) PlannedSteps {
-	entry := PlannedSteps{Destination: r.Dest, Effect: p.effect(r)}
+func (p *planner) describeItem(r sagastore.Released) PlannedStep {
+	entry := newPlannedStep(r.Saga, r.Dest, r.Dir, p.effect(r))
 	switch {
 	case r.Err != nil:
 		entry.Reason = r.Err.Error()
@@ -92,8 +104,17 @@ func (p *planner) describes(r sagastore.Released, w saga.Work) bool {
 	return sameStep && !p.resolves()
 }
 
-func describeWork(w saga.Work) PlannedSteps {
-	entry := PlannedSteps{Destination: w.Dest, Effect: Call, Reason: w.Manual}
+func newPlannedStep(id saga.ID, destination string, dir saga.Direction, effect Effect) PlannedStep {
+	step := PlannedStep{Saga: id, Destination: destination, Effect: effect}
+	if destination != "" {
+		step.Direction = dir.String()
+	}
+	return step
+}
+
+func describeWork(w saga.Work) PlannedStep {
+	entry := newPlannedStep(w.Saga, w.Dest, w.Dir, Call)
+	entry.Reason = w.Manual
 	switch {
 	case w.Manual != "":
 		entry.Effect = Manual
@@ -127,33 +148,23 @@ func (p *planner) effect(r sagastore.Released) Effect {
 	return Call
 }
 
-// addUndos lists the undo requests of the calls under their aggregates.
-func (p *planner) addUndos(ctx context.Context, calls []inspect.Call, planned map[inspect.Call]*sagastore.CorrectedUndo) error {
-	sagas := make([]saga.ID, len(calls))
-	for i, call := range calls {
-		sagas[i] = call.Saga
-	}
-	aggregates, err := p.store.AggregatesOf(ctx, sagas)
-	if err != nil {
-		return err
+// setUndos describes the undo requests that the steps send.
+func (p *planner) setUndos(ctx context.Context, steps []PlannedStep, planned map[inspect.Call]*sagastore.CorrectedUndo) error {
+	var sagas []saga.ID
+	for _, step := range steps {
+		if step.undoes() {
+			sagas = append(sagas, step.Saga)
+		}
 	}
 	descriptions, err := inspect.Undos(ctx, p.pool, p.store, sagas, planned)
 	if err != nil {
 		return err
 	}
-	for _, call := range calls {
-		aggregate := aggregates[call.Saga]
-		at, known := p.undone[aggregate]
-		if !known {
-			at = len(p.plan.Undone)
-			p.undone[aggregate] = at
-			p.plan.Undone = append(p.plan.Undone, UndoneAggregate{Aggregate: aggregate.Type, AggregateID: aggregate.ID})
+	for i, step := range steps {
+		if step.undoes() {
+			call := inspect.Call{Saga: step.Saga, Destination: step.Destination}
+			steps[i].Undo = cmp.Or(descriptions[call], "undo at "+step.Destination) // a call in flight has no undo request yet
 		}
-		description, stored := descriptions[call]
-		if !stored { // a call in flight has no undo request yet
-			description = "undo at " + call.Destination
-		}
-		p.plan.Undone[at].Calls = append(p.plan.Undone[at].Calls, description)
 	}
 	return nil
 }

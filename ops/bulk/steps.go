@@ -30,7 +30,7 @@ func reclassifiedReason(outcome saga.Outcome) string {
 	case saga.OutcomeRejected:
 		return "the stored response is a rejection, which can start compensation"
 	case saga.OutcomeUnmatched:
-		return "the stored response lacks masked or truncated data, so the step is looked up or stays parked"
+		return "the stored response lacks masked or truncated data, so the step is looked up or stays blocked"
 	}
 	return "the stored response is classified as " + outcome.String()
 }
@@ -62,7 +62,7 @@ FROM (
 			WHEN t.state IN ('SKIPPED', 'ABANDONED') OR t.state IS NULL THEN 'SKIPPED' ELSE 'RELEASED' END AS state,
 		CASE WHEN u.state IN ('PARKED', 'SKIPPED') THEN u.reason WHEN t.state IN ('PARKED', 'REJECTED') THEN t.reason
 			WHEN t.state IN ('SKIPPED', 'ABANDONED') THEN t.resolution
-			WHEN t.state IS NULL THEN 'its saga has been deleted' ELSE '' END AS reason
+			WHEN t.state IS NULL THEN 'its history has been deleted' ELSE '' END AS reason
 	FROM ebb.operation_items i
 	LEFT JOIN ebb.steps t ON t.saga_id = i.saga_id AND t.destination = i.destination AND t.direction = i.direction
 	LEFT JOIN ebb.steps u ON $2 AND u.saga_id = i.saga_id AND u.destination = i.destination AND u.direction = 'undo' AND t.epoch = i.epoch

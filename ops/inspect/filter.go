@@ -243,7 +243,7 @@ func (p Predicate) sourceCondition() string {
 func (p Predicate) aggregateConditions(alias string) string {
 	key := "(" + alias + ".aggregate_type, " + alias + ".aggregate_id)"
 	return when(p.Target.Key != sagastore.Key{}, key+" = (@type, @id)") + p.statusConditions(alias) +
-		when(p.IDs != nil, listCondition(alias, "listed")) + when(p.ExceptIDs != nil, "NOT "+listCondition(alias, "excepted")) +
+		when(p.IDs != nil, p.listed.condition(alias, "listed")) + when(p.ExceptIDs != nil, "NOT "+p.excepted.condition(alias, "excepted")) +
 		when(p.Customer != "", key+" IN (SELECT aggregate_type, aggregate_id FROM ebb.events WHERE customer = ANY (@customer))")
 }
 

@@ -15,6 +15,8 @@ import (
 // IDList is a list of references to aggregates or sagas; see [Resolve].
 type IDList struct {
 	Refs []string
+	// Keys are further aggregates. Unlike Refs, they need not exist.
+	Keys []sagastore.Key
 }
 
 // ParseIDList reads one reference per line. It ignores blank lines and surrounding space.
@@ -33,7 +35,7 @@ func (l *IDList) String() string {
 	if l == nil {
 		return ""
 	}
-	return fmt.Sprintf("a list of %d IDs", len(l.Refs))
+	return fmt.Sprintf("a list of %d IDs", len(l.Refs)+len(l.Keys))
 }
 
 // maxUnknownIDs is the number of unknown references that an error names.
@@ -51,6 +53,10 @@ func (f Filter) lookUpList(ctx context.Context, cfg StatusConfig, lookup Lookup,
 	var out targets
 	if list == nil {
 		return out, nil
+	}
+	for _, key := range list.Keys {
+		out.types = append(out.types, key.Type)
+		out.ids = append(out.ids, key.ID)
 	}
 	var unknown []string
 	for _, ref := range list.Refs {
@@ -74,16 +80,28 @@ func (f Filter) lookUpList(ctx context.Context, cfg StatusConfig, lookup Lookup,
 	return out, nil
 }
 
-// addArgs adds the arguments of listCondition.
+// addArgs adds the arguments of condition.
 func (t targets) addArgs(args pgx.NamedArgs, name string) {
 	args[name+"Types"] = t.types
 	args[name+"IDs"] = t.ids
 	args[name+"Sagas"] = t.sagas
 }
 
-// listCondition returns the condition that the saga or event with the given alias is among the
-// targets with the given name.
-func listCondition(alias, name string) string {
-	return fmt.Sprintf("((%[1]s.aggregate_type, %[1]s.aggregate_id) IN (SELECT * FROM unnest(@%[2]sTypes::text[], @%[2]sIDs::text[]))"+
-		" OR %[1]s.id IN (SELECT unnest(@%[2]sSagas::text[])::uuid))", alias, name)
+// condition returns the condition that the saga or event with the given alias is among the targets, whose
+// arguments have the given name.
+func (t targets) condition(alias, name string) string {
+	aggregates := fmt.Sprintf(
+		"(%[1]s.aggregate_type, %[1]s.aggregate_id) IN (SELECT * FROM unnest(@%[2]sTypes::text[], @%[2]sIDs::text[]))", alias, name)
+	if len(t.sagas) == 0 { // OR would rule out the index of sagas by aggregate
+		return "(" + aggregates + ")"
+	}
+	return fmt.Sprintf("(%s OR %s.id IN (SELECT unnest(@%sSagas::text[])::uuid))", aggregates, alias, name)
+}
+
+// Summaries returns the aggregates with the given keys, except those without a saga.
+func Summaries(ctx context.Context, cfg StatusConfig, keys []sagastore.Key) ([]Summary, error) {
+	if len(keys) == 0 {
+		return nil, nil
+	}
+	return List(ctx, cfg, ListFilter{Filter: Filter{IDs: &IDList{Keys: keys}}, Limit: len(keys)})
 }

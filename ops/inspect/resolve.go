@@ -130,14 +130,22 @@ func CheckSource(ctx context.Context, store *sagastore.Store, name string) error
 	return fmt.Errorf("%w: %q; the aggregate types are: %s", sagastore.ErrNoSource, name, strings.Join(types, ", "))
 }
 
-func byAggregate(ctx context.Context, cfg StatusConfig, ref string) (out []Target, err error) {
-	types, err := AggregateTypes(ctx, cfg.Store)
+// splitReference returns the types that a reference to an aggregate can have, and its ID.
+func splitReference(ctx context.Context, store *sagastore.Store, ref string) (types []string, id string, err error) {
+	types, err = AggregateTypes(ctx, store)
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	if aggregate, id, ok := strings.Cut(ref, "/"); ok && slices.Contains(types, aggregate) {
-		types = []string{aggregate}
-		ref = id
+		return []string{aggregate}, id, nil
+	}
+	return types, ref, nil
+}
+
+func byAggregate(ctx context.Context, cfg StatusConfig, ref string) (out []Target, err error) {
+	types, ref, err := splitReference(ctx, cfg.Store, ref)
+	if err != nil {
+		return nil, err
 	}
 	// CollectRows returns the error
 	rows, _ := cfg.Pool.Query(ctx, `SELECT t FROM unnest($1::text[]) AS t

@@ -1,0 +1,113 @@
+package console
+
+import (
+	"cmp"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ebbline/ebb/internal/timetext"
+	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/ops/resolve"
+)
+
+// chip is an applied filter in plain words.
+type chip struct {
+	Label, Value string
+	Without      string // path of the same page without the filter, or "" if it is required
+}
+
+// chipsOf returns a chip for each parameter of a page that has a value, except the given ones. It works from
+// the query rather than from a list of known filters, so that no filter can be in force unseen.
+func chipsOf(page *url.URL, except ...string) []chip {
+	query := page.Query()
+	maps.DeleteFunc(query, func(name string, values []string) bool { return values[0] == "" || name == "after" })
+	var chips []chip
+	for _, name := range slices.Sorted(maps.Keys(query)) {
+		if slices.Contains(except, name) {
+			continue
+		}
+		others := maps.Clone(query)
+		others.Del(name)
+		c := chip{Without: pathWith(page, others)}
+		c.Label, c.Value = describeParameter(name, query[name])
+		chips = append(chips, c)
+	}
+	return chips
+}
+
+// parameterLabels has the labels that differ from the parameter's name.
+var parameterLabels = map[string]string{
+	"id": "ID", "ids": "Selected", "cause": "Cause contains", "code": "Reason", "rate": "Per second, at most",
+	"rejectedSince": "Rejected since", "effectRemains": "Only if an effect remains",
+	"resolution": "Record that each step", "withoutResponse": "Accept a manual undo",
+}
+
+func describeParameter(name string, values []string) (label, value string) {
+	label = cmp.Or(parameterLabels[name], wording.Capitalize(name))
+	value = values[0]
+	switch name {
+	case "ids":
+		value = summarizeNames(values, len(values))
+	case "code":
+		value = wording.Noun(value)
+	case "status":
+		value = wording.Status(value).Title()
+	case "state", "step":
+		value = inspect.FilterWords(value)
+	case "direction":
+		value = cmp.Or(map[string]string{"do": "calls", "undo": "undos"}[value], value)
+	case "resolution":
+		value = cmp.Or(resolve.Request{Action: inspect.Action(value)}.Verdict(), value)
+	case "effectRemains", "withoutResponse":
+		value = cmp.Or(map[string]string{"true": "yes", "false": "no"}[value], value)
+	case "since", "until", "rejectedSince":
+		value = describeTime(value)
+	}
+	return label, value
+}
+
+// describeTime returns a time as precisely as the user entered it: "2h ago", or a time in UTC.
+func describeTime(text string) string {
+	duration := strings.TrimSuffix(text, " ago")
+	if _, err := timetext.ParseDuration(duration); err == nil {
+		return duration + " ago"
+	}
+	at, err := timetext.ParseTime(text, time.Now())
+	if err != nil {
+		return text
+	}
+	return utc(at) + " UTC"
+}
+
+// maxNames is the number of items that a sentence names.
+const maxNames = 3
+
+// summarizeNames lists the first of total names, as in "a, b, c and 2 more".
+func summarizeNames(names []string, total int) string {
+	names = slices.Clone(names[:min(len(names), maxNames)])
+	if more := total - len(names); more > 0 {
+		names = append(names, wording.Number(more)+" more")
+	}
+	return joinWords(names)
+}
+
+// joinWords joins words as in "a, b and c".
+func joinWords(words []string) string {
+	last := len(words) - 1
+	if last < 1 {
+		return strings.Join(words, "")
+	}
+	return strings.Join(words[:last], ", ") + " and " + words[last]
+}
+
+// quantity formats a number with its noun, such as "1,200 refunds".
+func quantity(n int, noun string) string {
+	if n != 1 {
+		noun = wording.Plural(noun)
+	}
+	return wording.Number(n) + " " + noun
+}

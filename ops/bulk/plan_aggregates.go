@@ -1,0 +1,135 @@
+package bulk
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// PlannedStep is what a plan does to one step.
+type PlannedStep struct {
+	Saga        saga.ID `json:"-"`
+	Destination string  `json:"destination,omitempty"` // empty for a whole aggregate
+	Direction   string  `json:"direction,omitempty"`
+	Effect      Effect  `json:"effect"`
+	Reason      string  `json:"reason,omitempty"` // as in PlannedSteps
+	// Undo describes the undo request, such as "refund 467.48 USD (TXN-1)", if the plan sends one.
+	Undo string `json:"undo,omitempty"`
+}
+
+// Group returns the entry of Plan.Steps that counts the step, without its count.
+func (s PlannedStep) Group() PlannedSteps {
+	return PlannedSteps{Destination: s.Destination, Effect: s.Effect, Reason: s.Reason}
+}
+
+func (s PlannedStep) undoes() bool { return s.Effect == Undo || s.Effect == UndoAndDo }
+
+// PlannedAggregate is what a plan does to one aggregate.
+type PlannedAggregate struct {
+	Aggregate   string `json:"source"`      // type
+	AggregateID string `json:"aggregateId"` // ID
+	// Steps has the undos in execution order.
+	Steps []PlannedStep `json:"steps,omitempty"`
+	// Sagas are those of the plan's items. There are none if the aggregate is skipped.
+	Sagas []saga.ID `json:"-"`
+}
+
+// Key returns the aggregate's key.
+func (a PlannedAggregate) Key() sagastore.Key {
+	return sagastore.Key{Type: a.Aggregate, ID: a.AggregateID}
+}
+
+// Undos describes the undo requests in execution order.
+func (a PlannedAggregate) Undos() []string {
+	var undos []string
+	for _, step := range a.Steps {
+		if step.Undo != "" {
+			undos = append(undos, step.Undo)
+		}
+	}
+	return undos
+}
+
+// include returns the plan's entry for an aggregate, and adds it if there is none. The pointer is valid
+// until the next call.
+func (p *planner) include(key sagastore.Key) *PlannedAggregate {
+	at, known := p.included[key]
+	if !known {
+		at = len(p.plan.Aggregates)
+		p.included[key] = at
+		p.plan.Aggregates = append(p.plan.Aggregates, PlannedAggregate{Aggregate: key.Type, AggregateID: key.ID})
+	}
+	return &p.plan.Aggregates[at]
+}
+
+// addStep lists a step under its aggregate, and counts it.
+func (p *planner) addStep(key sagastore.Key, step PlannedStep) {
+	aggregate := p.include(key)
+	aggregate.Steps = append(aggregate.Steps, step)
+	p.count(step.Group(), 1)
+}
+
+// A Transfer is a plan's calls that move the amounts of their aggregates, such as its refunds.
+type Transfer struct {
+	// Noun is the destination's label for the calls.
+	Noun string
+	// Sagas has the create sagas whose amounts move, by aggregate.
+	Sagas map[sagastore.Key][]saga.ID
+}
+
+// Transfer returns the calls that move money, given the destinations' labels. It returns the zero Transfer
+// unless the amount that moves is known: Ebb cannot tell how several destinations share an amount, what a
+// later event moves, or whether a call in doubt will be made.
+func (p Plan) Transfer(ctx context.Context, pool *pgxpool.Pool, labels map[string]wording.Labels) (Transfer, error) {
+	transfer := Transfer{Sagas: map[sagastore.Key][]saga.ID{}}
+	kinds := map[PlannedSteps]bool{}
+	var sagas [][16]byte
+	for _, aggregate := range p.Aggregates {
+		for _, step := range aggregate.Steps {
+			label := labels[step.Destination]
+			if label.Effect == "" {
+				continue
+			}
+			switch step.Effect {
+			case Call, Repeat:
+				transfer.Noun = label.Do
+			case Undo:
+				transfer.Noun = label.Undo
+			case UndoAndDo, InDoubt, Reclassify:
+				return Transfer{}, nil
+			case AlreadyDone, Manual, Record, Skip:
+				continue
+			}
+			kinds[PlannedSteps{Destination: step.Destination, Effect: step.Effect}] = true
+			sagas = append(sagas, step.Saga)
+			transfer.Sagas[aggregate.Key()] = append(transfer.Sagas[aggregate.Key()], step.Saga)
+		}
+	}
+	if len(kinds) != 1 || transfer.Noun == "" {
+		return Transfer{}, nil
+	}
+	var creates int
+	err := pool.QueryRow(ctx, "SELECT count(*) FROM ebb.events WHERE id = ANY ($1::uuid[]) AND is_create", sagas).Scan(&creates)
+	if err != nil {
+		return Transfer{}, fmt.Errorf("count create events: %w", err)
+	}
+	if creates < len(sagas) {
+		return Transfer{}, nil
+	}
+	return transfer, nil
+}
+
+// TotalsOf sums the aggregates of the sagas by currency.
+func TotalsOf(ctx context.Context, db inspect.Database, sagas []saga.ID) ([]Total, error) {
+	ids := make([][16]byte, len(sagas))
+	for i, id := range sagas {
+		ids[i] = id
+	}
+	return inspect.Totals(ctx, db, "SELECT unnest($1::uuid[])", ids)
+}
