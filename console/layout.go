@@ -20,7 +20,7 @@ type layoutData struct {
 	View    any
 	Path    string // request path without the /api prefix
 	Query   url.Values
-	Sources []string
+	Sidebar sidebar
 }
 
 // Viewer reports whether the user may open pages. Others see only errors, without navigation.
@@ -35,24 +35,25 @@ func (f layoutData) Operator() bool { return f.User.Role >= signin.Operator }
 // link is an entry of the main navigation.
 type link struct {
 	Path, Text, Icon string
-	Current          bool // the user is on this page or a subpage
+	Current          bool  // the user is on this page or a subpage
+	Tallied          bool  // the link shows Tally
+	Tally            int64 // the number of items behind the link that need action
 }
 
 // Navigation returns the groups of links in the sidebar.
 func (f layoutData) Navigation() [][]link {
 	work := []link{{Path: "/", Text: "Status", Icon: "pulse", Current: f.Path == "/"}}
-	for _, source := range f.Sources {
-		onList := f.Path == "/aggregates" && f.Query.Get("source") == source
-		work = append(work, link{
-			Path: listPath(source, ""), Text: wording.Capitalize(inspect.Nouns([]string{source})), Icon: "orders",
-			Current: onList || strings.HasPrefix(f.Path, "/aggregates/"+source+"/"),
-		})
+	for _, source := range f.Sidebar.Sources {
+		work = append(work, f.listLink(source))
+	}
+	if len(f.Sidebar.Sources) == 0 {
+		work = append(work, f.listLink(""))
 	}
 	system := []link{
 		{Path: "/destinations", Text: "Destinations", Icon: "target"},
 		{Path: "/sources", Text: "Sources", Icon: "database"},
 		{Path: "/operations", Text: "Operations", Icon: "layers"},
-		{Path: "/deadletters", Text: "Dead letters", Icon: "mail"},
+		{Path: "/deadletters", Text: "Dead letters", Icon: "mail", Tallied: true, Tally: f.Sidebar.DeadLetters},
 		{Path: "/audit", Text: "Audit log", Icon: "log"},
 	}
 	for i := range system {
@@ -61,16 +62,43 @@ func (f layoutData) Navigation() [][]link {
 	return [][]link{work, system}
 }
 
-// navigationTimeout keeps a database that hangs from delaying the page that reports it.
-const navigationTimeout = time.Second
+// listLink returns the link to the list of a source. It opens the work queue unless that is empty.
+func (f layoutData) listLink(source string) link {
+	var list listFilter
+	list.Source = source
+	tally := f.Sidebar.Aggregates[source]
+	if tally > 0 {
+		list.Status = wording.NeedsAction
+	}
+	listed := f.Query.Get("source")
+	onList := f.Path == "/aggregates" && (listed == source || listed == "" && len(f.Sidebar.Sources) == 1)
+	return link{
+		Path: list.path(), Text: wording.Capitalize(inspect.Nouns([]string{source})), Icon: "orders", Tallied: true, Tally: tally,
+		Current: onList || strings.HasPrefix(f.Path, "/aggregates/"+source+"/"),
+	}
+}
 
-// navigationSources returns the sources to link to, or none if they cannot be read.
-func (c *Console) navigationSources(r *http.Request) []string {
-	ctx, cancel := context.WithTimeout(r.Context(), navigationTimeout)
+// sidebar is what the navigation shows of the database.
+type sidebar struct {
+	Sources []string
+	inspect.ToDo
+	Known bool // false if ToDo could not be read
+}
+
+// sidebarTimeout keeps a database that hangs from delaying the page that reports it.
+const sidebarTimeout = time.Second
+
+// readSidebar returns as much of the sidebar as it can read.
+func (c *Console) readSidebar(r *http.Request) sidebar {
+	ctx, cancel := context.WithTimeout(r.Context(), sidebarTimeout)
 	defer cancel()
 	sources, err := inspect.AggregateTypes(ctx, c.Store)
 	if err != nil {
-		return nil
+		return sidebar{}
 	}
-	return sources
+	todo, err := inspect.ReadToDo(ctx, c.StatusConfig)
+	if err != nil {
+		return sidebar{Sources: sources}
+	}
+	return sidebar{Sources: sources, ToDo: todo, Known: true}
 }

@@ -141,7 +141,7 @@ func TestExport_KeepsAmountsAndEscapesFormulas(t *testing.T) {
 	rows, err := csv.NewReader(strings.NewReader(a.text)).ReadAll()
 	require.NoError(t, err)
 	require.Len(t, rows, 3)
-	require.Equal(t, []string{"booking", "'=1+1", "RUNNING", "'@a,\"b\";'-2;\n'=3", "9007199254740993.01", "CHF"}, rows[1][:6])
+	require.Equal(t, []string{"booking", "'=1+1", "Needs action", "'@a,\"b\";'-2;\n'=3", "9007199254740993.01", "CHF"}, rows[1][:6])
 	require.Equal(t, "to-booking requires operator action: no room", rows[1][8])
 }
 

@@ -17,7 +17,7 @@ func (b fixture) poll(path string) response {
 func TestPoll_ReturnsCurrentContent(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	require.Contains(t, b.poll("/aggregates").text, "No aggregates found")
+	require.Contains(t, b.poll("/aggregates").text, "No bookings yet")
 	b.parked("timeout")
 	got := b.poll("/aggregates")
 	require.Contains(t, got.text, "booking/1")

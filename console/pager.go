@@ -3,7 +3,6 @@ package console
 import (
 	"fmt"
 	"net/url"
-	"strings"
 )
 
 // pager links to the other pages of a list. A path is empty if there is no such page.
@@ -32,6 +31,4 @@ func paginate[T any](page *url.URL, rows []T, cursor func(T) any) ([]T, pager) {
 }
 
 // pathWith returns the path of a page with another query.
-func pathWith(page *url.URL, query url.Values) string {
-	return strings.TrimSuffix(page.EscapedPath()+"?"+query.Encode(), "?")
-}
+func pathWith(page *url.URL, query url.Values) string { return withQuery(page.EscapedPath(), query) }

@@ -106,7 +106,7 @@ func remedyOf(c inspect.Cause, operator bool) *remedy {
 		return &remedy{"Review…", destination + "/compensate"}
 	case operator && c.BulkRetry:
 		selection := listFilter{filterInput: filterInput{Filter: c.Filter}}
-		return &remedy{"Retry " + wording.Number(c.Aggregates) + "…", "/operations/new" + selection.query() + "&action=" + string(bulk.Retry)}
+		return &remedy{"Retry " + wording.Number(c.Aggregates) + "…", selection.operationPath(bulk.Retry)}
 	}
 	switch c.Kind {
 	case inspect.Unreadable:

@@ -46,10 +46,10 @@ func TestSkippedUndo_IsReportedEverywhere(t *testing.T) {
 	require.Regexp(t, `<h1>Booking charged .*PARTIALLY_COMPENSATED.*effect remains at to-booking</span></h1>`, b.get(page).text)
 	require.Regexp(t, "was only partially compensated at .*; an effect remains at to-booking", b.get("/api/why/charged").text)
 	require.Contains(t, b.get("/api/why/notified").text, "was compensated at")
-	require.Regexp(t, "\nbooking,charged,PARTIALLY_COMPENSATED,.*,to-booking\n", b.get("/aggregates.csv").text)
+	require.Regexp(t, "\nbooking,charged,Partly undone,.*,to-booking\n", b.get("/aggregates.csv").text)
 	for query, want := range map[string]string{
 		"effectRemains=true": "charged", "state=PARTIALLY_COMPENSATED": "charged", "state=COMPENSATED": "notified",
-		"state=FINISHED": "notified charged",
+		"state=FINISHED": "notified charged", "status=partly-undone": "charged", "status=undone": "notified",
 	} {
 		require.Equal(t, want, b.ids("/aggregates?"+query), query)
 	}

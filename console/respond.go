@@ -163,18 +163,19 @@ func write(w http.ResponseWriter, status int, kind string, body []byte) {
 	_, _ = w.Write(body) // the client may have disconnected
 }
 
-// render buffers the whole page before writing it. For a poll, it renders the content without the
-// layout.
+// render buffers the whole page before writing it. For a poll, it renders only the content and
+// the navigation.
 func (c *Console) render(w http.ResponseWriter, r *http.Request, status int, name string, f layoutData) error {
 	f.User = signin.UserOf(r.Context())
 	f.Path = strings.TrimPrefix(r.URL.Path, "/api")
 	f.Query = r.URL.Query()
 	part := "layout"
 	if isPoll(r) && f.Live {
-		part = "content"
+		part = "poll"
 		w.Header().Set(signin.PollHeader, "1") // distinguishes the response from a proxy's own page
-	} else {
-		f.Sources = c.navigationSources(r)
+	}
+	if f.Viewer() {
+		f.Sidebar = c.readSidebar(r)
 	}
 	var b bytes.Buffer
 	if err := c.templates[name].ExecuteTemplate(&b, part, f); err != nil {

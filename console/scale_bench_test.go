@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
@@ -24,33 +25,36 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// manySagas maps each table to a statement that fills it with 30 days of bookings. Only the oldest
-// 1,000 are unfinished, so a query for them must scan all the others unless it has a dedicated
-// index. %[1]d is the number of bookings, and nth(i) is the UUIDv7 of the ith.
+// manySagas maps each table to a statement that fills it with 30 days of bookings. Apart from those of an
+// outage, only the oldest 1,000 are unfinished, so a query for them must scan all the others unless it has
+// a dedicated index. %[1]d is the number of bookings, and nth(i) is the UUIDv7 of the ith.
 var manySagas = map[string]string{
 	"ebb.events": `INSERT INTO ebb.events (id, type, aggregate_type, aggregate_id, aggregate_version, schema_id, customer, body, encrypted,
-		created_at)
+		created_at, is_create, amount, currency)
 	SELECT bench.nth(i), 'placed', 'booking', i::text, 1, 1, 'customer-' || i %% 100000,
-		convert_to('{"id":' || i || ',"guest":"customer-' || i %% 100000 || '","price":"49.90"}', 'UTF8'), false, bench.at(i)
+		convert_to('{"id":' || i || ',"guest":"customer-' || i %% 100000 || '","price":"49.90"}', 'UTF8'), false, bench.at(i),
+		true, 49.90, 'CHF'
 	FROM generate_series(1, %[1]d::bigint) i`,
 	"ebb.calls_default": `INSERT INTO ebb.calls (saga_id, destination, direction, epoch, attempt, worker, sent, settled, fenced,
 		outcome, status, response_header, response_body, started_at, duration_us, recorded_at)
 	SELECT bench.nth(i), 'billing', 'do', 1, 1, 'worker-1', true, true, false, 'SUCCEEDED', 200,
 		'Content-Type: application/json', convert_to('{"chargeId":"ch_' || i || '"}', 'UTF8'),
-		bench.at(i), 5000, bench.at(i) FROM generate_series(1, %[1]d::bigint) i`,
+		bench.at(i), 5000, bench.at(i) FROM generate_series(1, %[1]d::bigint) i WHERE bench.finished(i)`,
 	"ebb.sagas": `INSERT INTO ebb.sagas (id, event_type, kind, aggregate_type, aggregate_id, aggregate_version, state, revision,
 		cause, attention, lock_key, topic, partition, record_offset, created_at, updated_at, failing_since, outcome_at)
 	SELECT bench.nth(i), 'placed', 'create', 'booking', i::text, 1,
-		CASE WHEN i > 1000 THEN CASE WHEN i %% 50 = 0 THEN 'COMPENSATED' ELSE 'COMPLETED' END WHEN i %% 10 = 1 THEN 'FAILING'
-			WHEN i %% 10 = 2 THEN 'COMPENSATING' ELSE 'RUNNING' END, 1,
-		CASE WHEN i %% 50 = 0 THEN 'billing' ELSE '' END, CASE WHEN i %% 100 = 3 AND i < 1000 THEN 'billing do parked: status 422'
-			ELSE '' END, i, 'booking.events', 0, i, bench.at(i), bench.at(i),
-		CASE WHEN i %% 50 = 0 THEN bench.at(i) END, CASE WHEN i > 1000 THEN bench.at(i) + i %% 900 * interval '1 ms' END
+		CASE WHEN bench.rejected(i) THEN 'COMPENSATED' WHEN bench.finished(i) THEN 'COMPLETED' WHEN i > 1000 THEN 'RUNNING'
+			WHEN i %% 10 = 1 THEN 'FAILING' WHEN i %% 10 = 2 THEN 'COMPENSATING' ELSE 'RUNNING' END, 1,
+		CASE WHEN bench.rejected(i) THEN 'billing' ELSE '' END, CASE WHEN bench.parked(i) THEN 'billing do parked: status 422' ELSE '' END,
+		i, 'booking.events', 0, i, bench.at(i), bench.at(i),
+		CASE WHEN bench.rejected(i) THEN bench.at(i) END, CASE WHEN bench.finished(i) THEN bench.at(i) + i %% 900 * interval '1 ms' END
 	FROM generate_series(1, %[1]d::bigint) i`,
 	"ebb.steps": `INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, spec_version,
-		state, outage, reason, next_attempt_at, created_at, updated_at)
-	SELECT bench.nth(i), 'billing', 'do', 0, 1, CASE WHEN i > 1000 THEN 'SUCCEEDED' WHEN i %% 100 = 3 THEN 'PARKED'
-		ELSE 'READY' END, i <= 1000, 'status 503', now(), bench.at(i), bench.at(i)
+		state, outage, failure_status, reason_code, next_attempt_at, created_at, updated_at)
+	SELECT bench.nth(i), 'billing', 'do', 0, 1,
+		CASE WHEN bench.rejected(i) THEN 'REJECTED' WHEN bench.finished(i) THEN 'SUCCEEDED' WHEN bench.parked(i) THEN 'PARKED' ELSE 'READY' END,
+		bench.retrying(i), CASE WHEN bench.retrying(i) THEN 503 WHEN bench.parked(i) THEN 422 ELSE 0 END,
+		CASE WHEN bench.rejected(i) AND i %% 50000 = 0 THEN 'effect_remains' ELSE '' END, now(), bench.at(i), bench.at(i)
 	FROM generate_series(1, %[1]d::bigint) i`,
 }
 
@@ -59,20 +63,46 @@ CREATE FUNCTION bench.at(n bigint) RETURNS timestamptz LANGUAGE sql STABLE AS $$
 	SELECT timestamptz '%[2]s' - (%[1]d - n) * interval '30 days' / %[1]d $$;
 CREATE FUNCTION bench.nth(n bigint) RETURNS uuid LANGUAGE sql STABLE AS
 	$$ SELECT (lpad(to_hex((extract(epoch FROM bench.at(n)) * 1000)::bigint), 12, '0') || '70008' || lpad(to_hex(n), 15, '0'))::uuid $$;
+CREATE FUNCTION bench.finished(n bigint) RETURNS boolean LANGUAGE sql IMMUTABLE AS $$ SELECT n > 1000 AND n <= %[1]d - %[3]d $$;
+CREATE FUNCTION bench.rejected(n bigint) RETURNS boolean LANGUAGE sql IMMUTABLE AS $$ SELECT bench.finished(n) AND n %% 50 = 0 $$;
+CREATE FUNCTION bench.parked(n bigint) RETURNS boolean LANGUAGE sql IMMUTABLE AS $$ SELECT n <= 1000 AND n %% 20 = 3 $$;
+CREATE FUNCTION bench.retrying(n bigint) RETURNS boolean LANGUAGE sql IMMUTABLE AS
+	$$ SELECT NOT bench.finished(n) AND NOT bench.parked(n) AND (n > 1000 OR n %% 20 <> 4) $$;
 INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules) VALUES ('billing', 1, 'x',
 	'{ destination: billing, aggregate: booking, on: placed, base_url: "http://billing", idempotent: true,
 	  request: { url: /charges }, undo: none, result: [{ succeeded: status == 200 }] }',
 	'booking', '{placed}', '{}')`
 
-// BenchmarkManySagas measures on-call queries against ten million finished sagas. Set
-// EBB_BENCH_SAGAS to override the count.
-func BenchmarkManySagas(b *testing.B) {
-	n := 10_000_000
-	if text := os.Getenv("EBB_BENCH_SAGAS"); text != "" {
-		var err error
-		n, err = strconv.Atoi(text)
-		require.NoError(b, err)
+// benchSetting returns the number in an environment variable, or fallback if it is not set.
+func benchSetting(b *testing.B, name string, fallback int) int {
+	b.Helper()
+	text := os.Getenv(name)
+	if text == "" {
+		return fallback
 	}
+	n, err := strconv.Atoi(text)
+	require.NoError(b, err, name)
+	return n
+}
+
+// servicePool returns a pool with the planner settings of a running service.
+func servicePool(b *testing.B, dsn string) *pgxpool.Pool {
+	b.Helper()
+	cfg, err := pgxpool.ParseConfig(dsn)
+	require.NoError(b, err)
+	sagastore.Prepare(cfg)
+	pool, err := pgxpool.NewWithConfig(b.Context(), cfg)
+	require.NoError(b, err)
+	b.Cleanup(pool.Close)
+	return pool
+}
+
+// BenchmarkManySagas measures on-call queries against ten million finished sagas. Set
+// EBB_BENCH_SAGAS to override the count, and EBB_BENCH_WAITING to leave that many of the latest
+// waiting in an outage.
+func BenchmarkManySagas(b *testing.B) {
+	n := benchSetting(b, "EBB_BENCH_SAGAS", 10_000_000)
+	waiting := benchSetting(b, "EBB_BENCH_WAITING", 0)
 	server, err := pgserver.Start(b.Context(), pgserver.Config{
 		DataDir: b.TempDir(), Ephemeral: true, Logger: slog.New(slog.DiscardHandler), Settings: map[string]string{"max_wal_size": "8GB"},
 	})
@@ -82,7 +112,7 @@ func BenchmarkManySagas(b *testing.B) {
 	pool := testkit.Pool(b, server.DSN("postgres"))
 	var now string
 	require.NoError(b, pool.QueryRow(b.Context(), "SELECT clock_timestamp()::text").Scan(&now))
-	_, err = pool.Exec(b.Context(), fmt.Sprintf(manyHelpers, n, now))
+	_, err = pool.Exec(b.Context(), fmt.Sprintf(manyHelpers, n, now, waiting))
 	require.NoError(b, err)
 	filling, ctx := errgroup.WithContext(b.Context())
 	filling.SetLimit(3)
@@ -100,6 +130,7 @@ func BenchmarkManySagas(b *testing.B) {
 	_, err = pool.Exec(b.Context(), "VACUUM ANALYZE") // cannot mark pages visible while an older insert is running
 	require.NoError(b, err)
 
+	pool = servicePool(b, server.DSN("postgres"))
 	sagas, err := sagastore.Open(sagastore.Config{Env: testkit.Env(pool), Encoder: encoder{}})
 	require.NoError(b, err)
 	spec, err := sources.Parse("booking.yaml", []byte("aggregate: booking\ntopic: "+bookingTopic+"\n"+guestFacts))
@@ -109,19 +140,23 @@ func BenchmarkManySagas(b *testing.B) {
 	status := inspect.StatusConfig{Env: testkit.Env(pool), Store: sagas}
 	handler := newConsole(b, console.Config{StatusConfig: status})
 	viewer := signin.WithUser(b.Context(), signin.User{Role: signin.Viewer})
-	for name, path := range map[string]string{
+	paths := map[string]string{
 		"status page": "/", "ebb status": "/api/status", "ebb why": "/api/why/" + strconv.Itoa(n/2),
 		"status page, 24 hours": "/?range=24h", "status page, 7 days": "/?range=7d", "destination": "/destinations/billing",
 		"ebb why by customer":           "/api/why/customer-77",
 		"ebb why by recent external ID": "/api/why/ch_" + strconv.Itoa(n-n/100),
 		"ebb why by old external ID":    "/api/why/ch_" + strconv.Itoa(n/2),
-		"aggregates":                    "/aggregates",
-		"running aggregates":            "/aggregates?state=RUNNING", "attention": "/aggregates?status=needs-action",
-		"aggregates of a source":      "/aggregates?source=booking&state=COMPENSATED",
-		"aggregates of a destination": "/aggregates?destination=billing", "aggregates by error": "/aggregates?error=503",
+		"running aggregates":            "/aggregates?state=RUNNING",
+		"aggregates of a source":        "/aggregates?source=booking&state=COMPENSATED",
+		"aggregates of a destination":   "/aggregates?destination=billing", "aggregates by error": "/aggregates?error=503",
 		"waiting aggregates": "/aggregates?destination=billing&step=ACTIVE", "aggregates by time": "/aggregates?since=480h&until=240h",
 		"rejected aggregates": "/aggregates?destination=billing&step=REJECTED",
-	} {
+		"tab all":             "/aggregates?source=booking", "tab all, any source": "/aggregates",
+	}
+	for _, status := range inspect.Statuses {
+		paths["tab "+string(status)] = "/aggregates?source=booking&status=" + string(status)
+	}
+	for name, path := range paths {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
 				w := httptest.NewRecorder()
@@ -133,7 +168,7 @@ func BenchmarkManySagas(b *testing.B) {
 	for name, filter := range map[string]inspect.Filter{
 		"all": {}, "attention": {Status: wording.NeedsAction}, "running": {State: "RUNNING"}, "failing": {State: "FAILING"},
 		"compensating": {State: "COMPENSATING"}, "compensated": {State: "COMPENSATED"}, "error": {Error: "503"},
-		"waiting": {Destination: "billing", Step: "waiting"}, "rejected": {Destination: "billing", Step: "rejected"},
+		"waiting": {Destination: "billing", Step: "active"}, "rejected": {Destination: "billing", Step: "rejected"},
 	} {
 		b.Run("ebb saga list, "+name, func(b *testing.B) {
 			for b.Loop() {

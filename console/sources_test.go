@@ -67,17 +67,23 @@ func (b fixture) consume(ref string, version int64, body string, outcome saga.Ou
 }
 
 var (
-	tableRow = regexp.MustCompile(`(?s)<tr>\n(.*?)<td><time`)
-	tag      = regexp.MustCompile(`<[^>]*>`)
+	listRow = regexp.MustCompile(`(?s)<tr>\n<td class="pick">.*? value="([^"]*)".*?</th>(.*?)<td class="steps">.*?customer">(.*?)<time`)
+	tag     = regexp.MustCompile(`<[^>]*>`)
 )
 
-// rows returns the text of a list's rows, without their times.
+// textOf returns the words of an HTML fragment.
+func textOf(fragment string) string {
+	return strings.Join(strings.Fields(html.UnescapeString(tag.ReplaceAllString(fragment, " "))), " ")
+}
+
+// rows returns each row of a list as its SOURCE/ID, its status unless the tab implies it, its customer
+// and its amount.
 func (b fixture) rows(path string) (out []string) {
 	b.Helper()
 	a := b.get(path)
 	require.Equal(b, 200, a.status, a.text)
-	for _, m := range tableRow.FindAllStringSubmatch(a.text, -1) {
-		out = append(out, strings.Join(strings.Fields(html.UnescapeString(tag.ReplaceAllString(m[1], " "))), " "))
+	for _, m := range listRow.FindAllStringSubmatch(a.text, -1) {
+		out = append(out, textOf(strings.Join(m[1:], " ")))
 	}
 	return out
 }
@@ -92,13 +98,13 @@ func TestList_ShowsEverySource(t *testing.T) {
 	b.consume("booking/10", 1, `{"price":3,"guest":"bob"}`, saga.OutcomeSucceeded)
 	b.consume("booking/9", 2, `{}`, saga.OutcomeParked)
 	const (
-		bob   = "booking/10 COMPLETED bob 3.00 CHF"
-		visit = "visit/9 COMPLETED unknown unknown"
-		ann   = "booking/9 RUNNING needs attention ann 12.50 CHF"
+		bob   = "booking/10 Completed bob 3.00 CHF"
+		visit = "visit/9 Completed Unknown Unknown"
+		ann   = "booking/9 Needs action ann 12.50 CHF"
 	)
 	for query, want := range map[string][]string{
-		"": {bob, visit, ann}, "source=booking": {bob, ann}, "state=COMPLETED": {bob, visit}, "status=needs-action": {ann},
-		"source=visit&state=RUNNING": nil, "customer=ann": {ann},
+		"": {bob, visit, ann}, "source=booking": {bob, ann}, "state=COMPLETED": {bob, visit},
+		"status=needs-action": {"booking/9 ann 12.50 CHF"}, "source=visit&state=RUNNING": nil, "customer=ann": {ann},
 	} {
 		require.Equal(t, want, b.rows("/aggregates?"+query), query)
 	}
@@ -109,8 +115,8 @@ func TestList_ShowsEverySource(t *testing.T) {
 	for i := range 25 {
 		b.consume(fmt.Sprint("booking/x", i), 1, `{}`, saga.OutcomeSucceeded)
 	}
-	older := regexp.MustCompile(`id="older" href="([^"]+)"`).FindStringSubmatch(b.get("/aggregates?source=booking").text)
-	require.Equal(t, []string{bob, ann}, b.rows(html.UnescapeString(older[1])))
+	next := regexp.MustCompile(`id="next" href="([^"]+)"`).FindStringSubmatch(b.get("/aggregates?source=booking").text)
+	require.Equal(t, []string{bob, ann}, b.rows(html.UnescapeString(next[1])))
 }
 
 func TestConsole_ServesSeveralSources(t *testing.T) {
@@ -153,7 +159,7 @@ func TestConsole_ServesSeveralSources(t *testing.T) {
 	require.Contains(t, b.get(booking+"/cancel").text, `action="/api`+booking+`/cancel"`)
 	require.Equal(t, booking, b.post("/api"+booking+"/cancel", b.cancelForm(booking, "guest called")).header.Get("Location"))
 	require.Contains(t, b.poll(booking).text, "guest called")
-	require.Equal(t, []string{"order/1 COMPLETED bob unknown"}, b.rows("/aggregates?state=COMPLETED"))
+	require.Equal(t, []string{"order/1 Completed bob Unknown"}, b.rows("/aggregates?state=COMPLETED"))
 }
 
 func TestAggregatePage_CompensatesHeldSaga(t *testing.T) {
@@ -206,7 +212,7 @@ func TestCancel_ErasedStepIsUndoneManually(t *testing.T) {
 	plan, err := eraser.Plan(t.Context(), retention.Selection{Customer: "ann"})
 	require.NoError(t, err)
 	require.NoError(t, eraser.Erase(t.Context(), plan, sagastore.Action{Who: "ops", Reason: "request 114"}))
-	require.Equal(t, []string{"booking/1 COMPLETED erased unknown"}, b.rows("/aggregates"))
+	require.Equal(t, []string{"booking/1 Completed Erased Unknown"}, b.rows("/aggregates"))
 	require.Contains(t, b.get(page).text, "were erased")
 
 	require.Contains(t, b.get(page+"/cancel").text, "at to-booking.")
@@ -217,7 +223,7 @@ func TestCancel_ErasedStepIsUndoneManually(t *testing.T) {
 	manual.Set("reference", "refund 7")
 	done := b.act(manual)
 	require.Equal(t, 303, done.status, done.text)
-	require.Equal(t, []string{"booking/1 COMPENSATED erased unknown"}, b.rows("/aggregates"))
+	require.Equal(t, []string{"booking/1 Undone Erased Unknown"}, b.rows("/aggregates"))
 }
 
 func TestSourcesPage(t *testing.T) {

@@ -84,9 +84,7 @@ func (c *Console) history(r *http.Request, rangeName string) (v historyView, err
 	if err != nil {
 		return v, err
 	}
-	var undone listFilter
-	undone.Status = wording.Undone
-	v.Undone, err = c.aggregates(r, undone, recentlyUndone)
+	v.Undone, err = c.aggregates(r, inspect.ListFilter{Filter: inspect.Filter{Status: wording.Undone}, Limit: recentlyUndone})
 	return v, err
 }
 

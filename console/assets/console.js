@@ -1,5 +1,5 @@
-// Adds live updates, local times, copy buttons, ways to close a menu, and the keyboard shortcuts /, j and k.
-// Pages work without it.
+// Adds live updates, local times, copy buttons, selection totals, ways to close a menu, and the keyboard
+// shortcuts /, j and k. Pages work without it.
 "use strict";
 (() => {
   const live = document.getElementById("live");
@@ -35,9 +35,48 @@
     }
   }
 
+  const pickable = (within) => [...within.querySelectorAll("#queue [name=ids]")];
+  const picked = () => pickable(document).filter((box) => box.checked);
+  const separateThousands = (digits) => digits.replace(/\B(?=(\d{3})+$)/g, ",");
+
+  // Adds decimal strings exactly, as integers of their smallest unit.
+  function sum(amounts) {
+    const parts = amounts.map((amount) => amount.split("."));
+    const scale = Math.max(...parts.map(([, fraction = ""]) => fraction.length));
+    const total = parts.reduce((units, [whole, fraction = ""]) => units + BigInt(whole + fraction.padEnd(scale, "0")), 0n);
+    const sign = total < 0n ? "-" : "";
+    const digits = String(total).slice(sign.length).padStart(scale + 1, "0");
+    const point = digits.length - scale;
+    return sign + separateThousands(digits.slice(0, point)) + (scale ? "." + digits.slice(point) : "");
+  }
+
+  // Shows how many rows of the list are selected, and their total in each currency.
+  function showPicked() {
+    const all = document.getElementById("pick-all");
+    if (!all) return;
+    const rows = picked().map((box) => box.dataset);
+    all.hidden = false;
+    all.checked = rows.length === pickable(document).length;
+    all.indeterminate = rows.length > 0 && !all.checked;
+    const known = rows.filter((row) => row.amount);
+    const currencies = [...new Set(known.map((row) => row.currency))].sort();
+    const totals = currencies.map((currency) => `${sum(known.filter((row) => row.currency === currency).map((row) => row.amount))} ${currency}`);
+    if (known.length < rows.length) totals.push(`${rows.length - known.length} of unknown amount`);
+    document.getElementById("picked").textContent = `${rows.length} selected`;
+    document.getElementById("picked-total").textContent = totals.join(" · ");
+  }
+  function pick(include) {
+    for (const box of pickable(document)) box.checked = include(box);
+    showPicked();
+  }
+  document.addEventListener("change", (e) => (e.target.id === "pick-all" ? pick(() => e.target.checked) : showPicked()));
+  document.addEventListener("reset", (e) => e.target.id === "queue" && pick(() => false));
+  addEventListener("pageshow", showPicked); // the browser restores checkboxes when the user goes back
+
   function enhance(within) {
     localTimes(within);
     copyButtons(within);
+    showPicked();
   }
   let rendered = live?.innerHTML.trim(); // the content on display, before enhance
   enhance(document);
@@ -85,7 +124,7 @@
   });
 
   document.addEventListener("keydown", (e) => {
-    if (e.ctrlKey || e.metaKey || e.altKey || e.target.closest("input, select, textarea")) return;
+    if (e.ctrlKey || e.metaKey || e.altKey || e.target.closest("input:not([type=checkbox]), select, textarea")) return;
     if (e.key === "/") {
       e.preventDefault();
       find.focus();
@@ -97,34 +136,52 @@
   });
 
   if (!live) return;
+  const navigation = document.getElementById("navigation");
+  let unknownTallies = navigation.classList.contains("unknown");
   const heading = () => live.querySelector("h1")?.innerText ?? "";
   // Updates must not discard input, close an open form or clear a selection.
   function edited(field) {
     if (field.options) return field.selectedIndex !== Math.max(0, [...field.options].findIndex((o) => o.defaultSelected));
     return field.type === "checkbox" ? field.checked !== field.defaultChecked : field.value !== field.defaultValue;
   }
-  // Returns the reason to hold back an update, or "".
-  function busy() {
-    if (live.querySelector("details[open] form, form:focus-within") || [...live.querySelectorAll("input, textarea, select")].some(edited)) {
+  // Returns the reason to hold back the next content, or "". Selected rows are carried over to it if it has them.
+  function busy(next) {
+    const fields = [...live.querySelectorAll(":is(input, textarea, select):not(#queue *)")];
+    if (live.querySelector("details[open] form, form:not(#queue):focus-within") || fields.some(edited)) {
       return "Updates are paused while a form is open";
     }
     if (live.querySelector("details.menu[open]:not([id])")) return "Updates are paused while a menu is open";
+    const listed = pickable(next).map((box) => box.value);
+    if (picked().some((box) => !listed.includes(box.value))) return "Updates are paused to keep your selection";
     const selection = getSelection();
     return !selection.isCollapsed && selection.containsNode(live, true) ? "Updates are paused while text is selected" : "";
   }
 
   // Identifies a focusable element across updates, even if it has no ID.
   const identify = (e) => e.id || [e.tagName, e.className, e.getAttribute("href") ?? e.closest("[id]")?.id].join(" ");
-  const matching = (identity) => [...live.querySelectorAll("a, button, summary, [tabindex]")].filter((e) => identify(e) === identity);
+  const matching = (identity) => [...live.querySelectorAll("a, button, input, summary, [tabindex]")].filter((e) => identify(e) === identity);
 
   const scrollers = () => [...live.querySelectorAll(".scroll, .flow, .tabs")];
 
-  let shown = ""; // the response on display
-  function show(html) {
-    shown = html;
-    const next = new DOMParser().parseFromString(html, "text/html").body;
-    if (next.innerHTML.trim() === rendered) return;
+  // Updates the links in place, which keeps the focus, unless their number has changed.
+  function showNavigation(next) {
+    const links = navigation.querySelectorAll("a");
+    const nextLinks = next.querySelectorAll("a");
+    unknownTallies = next.classList.contains("unknown");
+    if (links.length !== nextLinks.length) {
+      navigation.replaceChildren(...next.childNodes);
+      return;
+    }
+    links.forEach((link, i) => {
+      if (link.isEqualNode(nextLinks[i])) return;
+      link.setAttribute("href", nextLinks[i].getAttribute("href"));
+      link.replaceChildren(...nextLinks[i].childNodes);
+    });
+  }
+
+  function show(next) {
     rendered = next.innerHTML.trim();
+    const selected = picked().map((box) => box.value);
     const focused = identify(document.activeElement);
     const position = matching(focused).indexOf(document.activeElement);
     const before = heading();
@@ -133,6 +190,7 @@
     for (const [id, open] of opened) document.getElementById(id)?.toggleAttribute("open", open);
     enhance(live);
     scrollers().forEach((e, i) => (e.scrollLeft = offsets[i] ?? 0));
+    pick((box) => selected.includes(box.value));
     // Announce only the new heading to screen readers, not the whole page.
     if (heading() !== before) document.getElementById("announcement").textContent = heading();
     matching(focused)[position]?.focus({ preventScroll: true });
@@ -157,6 +215,7 @@
     const verdict = live.querySelector(".summary");
     const outdated = !!failure || (!!reason && (!paused || !!verdict));
     live.classList.toggle("outdated", outdated);
+    navigation.classList.toggle("unknown", unknownTallies || !!failure || (age > MAX_AGE && !paused));
     setText(document.getElementById("stale-reason"), reason && reason.replace(/\.?$/, "."));
     setText(document.getElementById("stale-age"), signedOut ? "Reload the page to sign in." : `Last updated ${duration(Math.floor(age / 1000))} ago.`);
     if (verdict) document.title = heading() + " · Ebb";
@@ -177,10 +236,14 @@
       if (!problem?.detail) return `The console is unavailable (HTTP ${response.status})`;
       return response.status === 503 ? problem.detail : "Update failed: " + problem.detail;
     }
-    const html = await response.text();
-    paused = html === shown ? "" : busy();
+    const next = new DOMParser().parseFromString(await response.text(), "text/html").body;
+    const nextNavigation = next.querySelector("#navigation");
+    nextNavigation.remove();
+    showNavigation(nextNavigation);
+    const changed = next.innerHTML.trim() !== rendered;
+    paused = changed ? busy(next) : "";
     if (paused) return "";
-    if (html !== shown) show(html);
+    if (changed) show(next);
     updated = now();
     return "";
   }

@@ -75,6 +75,12 @@ func (s Selection) checkFilters() error {
 	return fmt.Errorf("%w: %s", ErrInvalid, problem)
 }
 
+// Accepts reports whether the action can be applied to what a valid filter selects.
+func (a Action) Accepts(f inspect.Filter) bool {
+	s := Selection{Action: a, Filter: f}
+	return s.HasFilters() && s.checkFilters() == nil
+}
+
 // replays reports whether the action sends events to a destination.
 func (a Action) replays() bool { return a == Replay || a == Resend || a == Redo }
 

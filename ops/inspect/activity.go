@@ -141,18 +141,18 @@ func weights() (out []int64) {
 	return out
 }
 
-// sampleWeight returns the highest weight that has more than sampleSize events, or 1 if all events
-// should be read. Each weight has about twice the rows of the one before, so the search reads about
-// 2×sampleSize index entries.
-func (a *Activity) sampleWeight(ctx context.Context, tx pgx.Tx) (weight int64, err error) {
-	err = tx.QueryRow(ctx, fmt.Sprintf(`SELECT coalesce((SELECT w FROM unnest($3::bigint[]) w
-		WHERE (SELECT true FROM (%s OFFSET %d LIMIT 1) found) LIMIT 1), 1)`, eventsOfWeight, sampleSize),
-		a.Total.From, a.Total.Until, weights()).Scan(&weight)
-	return weight, err
+// sampleWeight returns the highest weight that has more than size events in [from, until), or 1 if all
+// events should be read. Each weight has about twice the rows of the one before, so the search reads
+// about 2×size index entries.
+func sampleWeight(ctx context.Context, db Database, from, until time.Time, size int) (int64, error) {
+	sql := fmt.Sprintf(`SELECT coalesce((SELECT w FROM unnest($3::bigint[]) w
+		WHERE (SELECT true FROM (%s OFFSET %d LIMIT 1) found) LIMIT 1), 1)`, eventsOfWeight, size)
+	rows, _ := db.Query(ctx, sql, from, until, weights()) // CollectExactlyOneRow returns the error
+	return pgx.CollectExactlyOneRow(rows, pgx.RowTo[int64])
 }
 
 func (a *Activity) readSagas(ctx context.Context, tx pgx.Tx) (err error) {
-	a.SampledOneIn, err = a.sampleWeight(ctx, tx)
+	a.SampledOneIn, err = sampleWeight(ctx, tx, a.Total.From, a.Total.Until, sampleSize)
 	if err != nil {
 		return err
 	}

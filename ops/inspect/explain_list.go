@@ -22,7 +22,7 @@ const headlineSagasSQL = `SELECT o.id FROM unnest($1::text[], $2::text[]) AS s (
 
 const ownSagasSQL = "SELECT o.id, o.aggregate_version FROM ebb.sagas o WHERE " + sameAggregate
 
-// ExplainList sets the headlines of aggregates that List returned.
+// ExplainList sets the headlines and steps of aggregates that List returned.
 func ExplainList(ctx context.Context, cfg StatusConfig, list []Summary) error {
 	var types, keys []string
 	for _, s := range list {
@@ -52,7 +52,7 @@ func ExplainList(ctx context.Context, cfg StatusConfig, list []Summary) error {
 			continue
 		}
 		s.Headline = OrderHeadline(own)
-		s.Waits = DecidingSaga(own).Waits
+		s.Steps = DecidingSaga(own).Steps
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
@@ -364,7 +365,7 @@ func sortKey(column string, sparse bool) string {
 
 // queryFiltered runs a query that contains the conditions of p.
 func queryFiltered[T any](
-	ctx context.Context, db Database, p Predicate, sql string, args pgx.NamedArgs, scan pgx.RowToFunc[T],
+	ctx context.Context, pool *pgxpool.Pool, p Predicate, sql string, args pgx.NamedArgs, scan pgx.RowToFunc[T],
 ) ([]T, error) {
 	maps.Copy(args, p.Args())
 	if p.Destination+p.Direction+p.Step != "" || p.selectsFailure() {
@@ -373,10 +374,14 @@ func queryFiltered[T any](
 			fmt.Errorf("%w: the query timed out after %s; narrow the time range", ErrInvalidFilter, filterTimeout))
 		defer cancel()
 	}
-	// The best plan depends on the values, so the statement is not prepared. CollectRows returns the
-	// error.
-	rows, _ := db.Query(ctx, sql, pgx.QueryExecModeExec, args)
-	list, err := pgx.CollectRows(rows, scan)
+	// The best plan depends on the values, which the planner ignores under the settings of sagastore.Prepare.
+	options := pgx.TxOptions{BeginQuery: "BEGIN READ ONLY; SET LOCAL plan_cache_mode = force_custom_plan"}
+	var list []T
+	err := pgx.BeginTxFunc(ctx, pool, options, func(tx pgx.Tx) (err error) {
+		rows, _ := tx.Query(ctx, sql, pgx.QueryExecModeExec, args) // CollectRows returns the error
+		list, err = pgx.CollectRows(rows, scan)
+		return err
+	})
 	if cause := context.Cause(ctx); err != nil && errors.Is(cause, ErrInvalidFilter) {
 		return nil, cause
 	}

@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -70,6 +71,26 @@ func stepGroups(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause,
 	}
 	// The others were resolved concurrently.
 	return slices.DeleteFunc(groups, func(c Cause) bool { return c.Aggregates == 0 || c.What == "" }), nil
+}
+
+// StoppedCauses returns the causes of the aggregates that need action, largest first.
+func StoppedCauses(ctx context.Context, cfg StatusConfig) ([]Cause, error) {
+	causes, err := waitCauses(ctx, cfg.Pool, cfg.Store)
+	if err != nil {
+		return nil, err
+	}
+	causes = slices.DeleteFunc(causes, func(c Cause) bool { return c.Kind != Held })
+	holds, err := waitingAggregates(ctx, cfg, causes)
+	if err != nil {
+		return nil, err
+	}
+	groups, err := stepGroups(ctx, cfg, causes)
+	if err != nil {
+		return nil, err
+	}
+	stopped := slices.DeleteFunc(append(holds, groups...), func(c Cause) bool { return c.Kind == InDoubt || c.Aggregates == 0 })
+	slices.SortStableFunc(stopped, func(x, y Cause) int { return cmp.Compare(y.Aggregates, x.Aggregates) })
+	return stopped, nil
 }
 
 // scanGroup reads a row of groupsSQL.

@@ -41,10 +41,10 @@ type Summary struct {
 	// CreatedAt is the time of the first stored event, and UpdatedAt is when a saga last changed.
 	CreatedAt, UpdatedAt time.Time
 	Cursor               string
-	// Waits explains what the aggregate is waiting for. ExplainList sets it.
-	Waits string
-	// Headline says what happened to the aggregate. ExplainList sets it.
+	// Headline says what happened to the aggregate, and Steps are those of its DecidingSaga. ExplainList
+	// sets both.
 	Headline wording.Headline
+	Steps    []sagastore.StepView
 }
 
 // Errors returned by Filter.Compile.

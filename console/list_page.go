@@ -1,0 +1,167 @@
+package console
+
+import (
+	"net/http"
+	"net/url"
+	"slices"
+
+	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/sources"
+)
+
+// listView is one page of the list.
+type listView struct {
+	listFilter                     // without the cursor
+	Sources, Destinations []string // filter choices
+	Rows                  []row
+	Problems              []problemChip
+	Chips                 []chip // the filters, unless one of Problems stands for them
+	Pager                 pager
+
+	counts  map[wording.Status]inspect.Tally
+	sources sources.Set
+}
+
+func (c *Console) list(r *http.Request) (v listView, err error) {
+	if err := readQuery(r, &v.listFilter); err != nil {
+		return v, err
+	}
+	after := v.After
+	v.After = ""
+	v.Filter = v.Normalize()
+	filter, err := v.parse()
+	if err != nil {
+		return v, err
+	}
+	list, err := c.aggregates(r, inspect.ListFilter{Filter: filter, After: after, Limit: pageSize + 1})
+	if err != nil {
+		return v, err
+	}
+	v.counts, err = inspect.CountByStatus(r.Context(), c.configFor(r), filter)
+	if err != nil {
+		return v, err
+	}
+	v.Sources, v.Destinations, err = c.filterChoices(r)
+	if err != nil {
+		return v, err
+	}
+	v.sources, err = c.Store.Sources(r.Context())
+	if err != nil {
+		return v, err
+	}
+	v.Problems, err = c.problemChips(r, v.listFilter)
+	if err != nil {
+		return v, err
+	}
+	if len(v.Problems) == 0 {
+		v.Chips = chipsOf(r.URL, "source", "status")
+	}
+	list, v.Pager = paginate(r.URL, list, func(s inspect.Summary) any { return s.Cursor })
+	if v.Pager == (pager{}) { // the count was read later, and may not be exact
+		v.counts[v.Status] = inspect.Tally{Number: int64(len(list))}
+	}
+	for _, s := range list {
+		v.Rows = append(v.Rows, newRow(s, v.allowsCancel(s.Aggregate)))
+	}
+	return v, nil
+}
+
+// allowsCancel reports whether operators may cancel the aggregates of a source.
+func (v listView) allowsCancel(source string) bool {
+	registered := v.sources.Get(source)
+	return registered.Number == 0 || registered.OperatorsCancel
+}
+
+// types returns the sources whose aggregates the list may contain.
+func (v listView) types() []string {
+	if v.Source != "" {
+		return []string{v.Source}
+	}
+	return v.Sources
+}
+
+// Noun and Nouns return what to call the listed aggregates.
+func (v listView) Noun() string  { return inspect.Noun(v.types()) }
+func (v listView) Nouns() string { return inspect.Nouns(v.types()) }
+
+// SpansSources reports whether each row must name its source.
+func (v listView) SpansSources() bool { return len(v.types()) > 1 }
+
+// Total returns the number of aggregates on all pages.
+func (v listView) Total() inspect.Tally { return v.counts[v.Status] }
+
+// Values returns the filter as parameters.
+func (v listView) Values() url.Values { return v.values() }
+
+// Export returns the path of the CSV file.
+func (v listView) Export() string { return withQuery("/aggregates.csv", v.values()) }
+
+// tab is a link to the same filter with another status.
+type tab struct {
+	Title, Path     string
+	Count           inspect.Tally
+	Current, Urgent bool
+}
+
+// Tabs returns a tab for each status, and one for all.
+func (v listView) Tabs() []tab {
+	var tabs []tab
+	for _, status := range append(slices.Clone(inspect.Statuses), "") {
+		f := v.listFilter
+		f.Status = status
+		t := tab{Title: status.Title(), Path: f.path(), Count: v.counts[status], Current: status == v.Status}
+		t.Urgent = status == wording.NeedsAction && t.Count.Number > 0
+		if status == "" {
+			t.Title = "All"
+		}
+		tabs = append(tabs, t)
+	}
+	return tabs
+}
+
+// bulkLink is a link to the preview of an operation on everything that matches the filter.
+type bulkLink struct{ Verb, Path string }
+
+// BulkActions returns the operations that apply to the filter.
+func (v listView) BulkActions() []bulkLink {
+	if len(v.Rows) == 0 {
+		return nil
+	}
+	var actions []bulk.Action
+	stopped := v.Status == wording.NeedsAction || v.Status == "" && v.counts[wording.NeedsAction].Number > 0
+	if stopped {
+		actions = append(actions, bulk.Retry, bulk.Resolve)
+	}
+	// Nobody means to cancel the whole history of a source.
+	narrowed := v.OldestFirst() || v.Filtered()
+	undone := v.Status == wording.Undone || v.Status == wording.PartlyUndone
+	if narrowed && !undone && slices.ContainsFunc(v.types(), v.allowsCancel) {
+		actions = append(actions, bulk.Cancel)
+	}
+	filter, _ := v.parse() // list has checked it
+	var links []bulkLink
+	for _, action := range actions {
+		if action.Accepts(filter) {
+			links = append(links, bulkLink{wording.Capitalize(string(action)), v.operationPath(action)})
+		}
+	}
+	return links
+}
+
+// SelectionActions returns the operations that may apply to selected rows.
+func (v listView) SelectionActions() []bulk.Action {
+	filter, _ := v.parse() // list has checked it
+	filter.IDs = &inspect.IDList{}
+	return slices.DeleteFunc([]bulk.Action{bulk.Retry, bulk.Resolve, bulk.Cancel}, func(a bulk.Action) bool { return !a.Accepts(filter) })
+}
+
+// Empty returns the heading of a tab without rows.
+func (v listView) Empty() string {
+	predicates := map[wording.Status]string{
+		"": "yet", wording.NeedsAction: "need action", wording.InProgress: "are in progress", wording.Waiting: "are waiting",
+		wording.Completed: "have completed", wording.Undone: "have been undone", wording.PartlyUndone: "are partly undone",
+	}
+	return "No " + v.Nouns() + " " + predicates[v.Status]
+}

@@ -1,0 +1,142 @@
+package console
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// row is an aggregate in the list.
+type row struct {
+	inspect.Summary
+	// Dots are the steps of the event that the headline is about. More is the number that did not fit.
+	Dots []dot
+	More int
+	// Actions names the operations that apply to the aggregate, separated by spaces.
+	Actions string
+}
+
+// A mark is the look of a step.
+type mark struct{ Tone, Icon, Text string }
+
+var (
+	markDone        = mark{"good", "dot", "done"}
+	markInProgress  = mark{"busy", "progress", "in progress"}
+	markWaiting     = mark{"warn", "clock", "waiting"}
+	markNeedsAction = mark{"bad", "alert", "needs action"}
+	markRejected    = mark{"idle", "cross", "rejected"}
+	markUndone      = mark{"idle", "undo", "undone"}
+	markRemains     = mark{"part", "partly", "effect remains"}
+	markSkipped     = mark{"idle", "dash", "skipped"}
+	markNotStarted  = mark{"idle", "ring", "not started"}
+)
+
+// statusMarks holds the marks of the steps that have a status.
+var statusMarks = map[wording.Status]mark{
+	wording.NeedsAction: markNeedsAction, wording.Waiting: markWaiting, wording.InProgress: markInProgress,
+	wording.PartlyUndone: markRemains, wording.Undone: markUndone, wording.Completed: markDone,
+}
+
+// marksByUrgency lists all marks, starting with those that an operator must not miss.
+var marksByUrgency = []mark{
+	markNeedsAction, markWaiting, markInProgress, markRemains, markRejected, markDone, markUndone, markSkipped, markNotStarted,
+}
+
+// dot is a destination's do step together with its undo.
+type dot struct {
+	mark
+	Destination string
+}
+
+func (d dot) urgency() int { return slices.Index(marksByUrgency, d.mark) }
+
+// maxDots is the number of dots that fit in a row.
+const maxDots = 8
+
+func newRow(s inspect.Summary, cancelAllowed bool) row {
+	r := row{Summary: s, Dots: dotsOf(s.Steps)}
+	for len(r.Dots) > maxDots {
+		r.dropLeastUrgentDot()
+	}
+	var actions []string
+	if s.Status == wording.NeedsAction {
+		actions = append(actions, string(bulk.Retry), string(bulk.Resolve))
+	}
+	if cancelAllowed && (s.State == saga.Running.String() || s.State == saga.Completed.String()) {
+		actions = append(actions, string(bulk.Cancel))
+	}
+	r.Actions = strings.Join(actions, " ")
+	return r
+}
+
+func (r *row) dropLeastUrgentDot() {
+	least := 0
+	for i, d := range r.Dots {
+		if d.urgency() >= r.Dots[least].urgency() {
+			least = i
+		}
+	}
+	r.Dots = slices.Delete(r.Dots, least, least+1)
+	r.More++
+}
+
+// dotsOf returns a dot for each do step. Once its undo has started, the dot shows that instead.
+func dotsOf(steps []sagastore.StepView) []dot {
+	undos := map[string]wording.Status{}
+	for _, t := range steps {
+		if t.Direction == saga.Undo.String() && t.Code != saga.ReasonUndoneByRedo {
+			undos[t.Destination] = t.Status
+		}
+	}
+	var dots []dot
+	for _, t := range steps {
+		if t.Direction != saga.Do.String() {
+			continue
+		}
+		if undo := undos[t.Destination]; undo != "" && t.Status != wording.NeedsAction {
+			t.Status = undo
+		}
+		dots = append(dots, dot{markOf(t), t.Destination})
+	}
+	return dots
+}
+
+func markOf(t sagastore.StepView) mark {
+	switch {
+	case t.Status != "":
+		return statusMarks[t.Status]
+	case t.State == saga.Rejected.String():
+		return markRejected
+	case t.State == saga.Skipped.String(), t.InDoubt:
+		return markSkipped
+	}
+	return markNotStarted
+}
+
+// StepsText describes the dots in words.
+func (r row) StepsText() string {
+	var parts []string
+	for _, d := range r.Dots {
+		parts = append(parts, d.Destination+" "+d.Text)
+	}
+	if r.More > 0 {
+		parts = append(parts, "and "+wording.Number(r.More)+" more")
+	}
+	return strings.Join(parts, ", ")
+}
+
+// Legend returns the marks that appear on the page.
+func (v listView) Legend() []mark {
+	used := map[mark]bool{}
+	for _, r := range v.Rows {
+		for _, d := range r.Dots {
+			used[d.mark] = true
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(marksByUrgency), func(m mark) bool { return !used[m] })
+}

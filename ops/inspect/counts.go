@@ -1,0 +1,180 @@
+package inspect
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/ebbline/ebb/internal/wording"
+)
+
+// Precision says how a Tally relates to the true number.
+type Precision int
+
+// Precision values.
+const (
+	Exact     Precision = iota
+	AtLeast             // counting stopped early
+	Estimated           // from a sample
+)
+
+// Tally is a number of aggregates.
+type Tally struct {
+	Number    int64
+	Precision Precision
+}
+
+// String formats the tally as "1,234", "1,200+" or "~1,200". Only an exact one has more than two
+// significant digits.
+func (t Tally) String() string {
+	unit := int64(1)
+	for t.Number/unit >= 100 {
+		unit *= 10
+	}
+	switch t.Precision {
+	case AtLeast:
+		return wording.Number(t.Number/unit*unit) + "+"
+	case Estimated:
+		return "~" + wording.Number((t.Number+unit/2)/unit*unit)
+	}
+	return wording.Number(t.Number)
+}
+
+const (
+	// maxCounted is the number of aggregates per sagaSet above which counting stops.
+	maxCounted = 1000
+	// countSampleSize is the least number of events from which larger counts are estimated.
+	countSampleSize = 750
+	// minSampled is the least number of sampled aggregates that supports an estimate. Its standard error
+	// is then 25% at most.
+	minSampled = 16
+)
+
+// endOfTime follows every event.
+var endOfTime = time.Date(9999, time.January, 1, 0, 0, 0, 0, time.UTC)
+
+// CountByStatus returns the number of aggregates that List returns for f with each of Statuses, and under
+// "" their total. It ignores f.Status. Counts above about 1,000 may not be exact. Waiting aggregates and
+// those in progress share that limit. It may return the errors of List.
+func CountByStatus(ctx context.Context, cfg StatusConfig, f Filter) (map[wording.Status]Tally, error) {
+	f.Status = ""
+	p, err := f.Compile(ctx, cfg, Resolve)
+	if err != nil {
+		return nil, err
+	}
+	sample, err := p.countSample(ctx, cfg.Pool)
+	if err != nil {
+		return nil, err
+	}
+	counts := map[wording.Status]Tally{}
+	for _, set := range []*sagaSet{allSagas, stoppedSagas, openSagas, undoneSagas, remainingSagas} {
+		found := sample
+		if !sample.supports(set) {
+			found, err = p.countSet(ctx, cfg.Pool, set)
+			if err != nil {
+				return nil, err
+			}
+		}
+		complete := set == allSagas && found.precision == Exact
+		for _, status := range append([]wording.Status{""}, Statuses...) {
+			if complete || setOf(status) == set {
+				counts[status] = Tally{found.numbers[status] * found.weight, found.precision}
+			}
+		}
+		if complete {
+			break
+		}
+	}
+	return counts, nil
+}
+
+// census is the number of some aggregates by status, and under "" their total.
+type census struct {
+	numbers   map[wording.Status]int64
+	weight    int64 // how many aggregates each stands for
+	precision Precision
+}
+
+// supports reports whether a sample makes it unnecessary to count a set.
+func (c census) supports(set *sagaSet) bool {
+	var sampled int64
+	for _, status := range Statuses {
+		if set == allSagas || setOf(status) == set {
+			sampled += c.numbers[status]
+		}
+	}
+	return c.precision == Exact || sampled >= minSampled && sampled*c.weight > maxCounted
+}
+
+// countSample counts the matching aggregates whose first event is in a uniform sample. If there are few
+// events, the sample has them all.
+func (p Predicate) countSample(ctx context.Context, pool *pgxpool.Pool) (census, error) {
+	weight, err := sampleWeight(ctx, pool, time.Time{}, endOfTime, countSampleSize)
+	if err != nil {
+		return census{}, fmt.Errorf("sample events: %w", err)
+	}
+	c := census{weight: weight}
+	events := "SELECT id FROM ebb.events"
+	if weight > 1 {
+		events += fmt.Sprintf(" WHERE ebb.sample_weight(id) = %d", weight)
+		c.precision = Estimated
+	}
+	// OFFSET forces one lookup per event.
+	sagas := "SELECT s.* FROM (" + events + ") AS e, LATERAL (SELECT s.aggregate_type, s.aggregate_id FROM ebb.sagas s WHERE s.id = e.id AND " +
+		allSagas.isFirst() + p.listConditions() + " OFFSET 0) AS s"
+	c.numbers, err = p.countStatuses(ctx, pool, sagas)
+	return c, err
+}
+
+// countSet counts the matching aggregates that have a saga in the set, and stops above maxCounted.
+func (p Predicate) countSet(ctx context.Context, pool *pgxpool.Pool, set *sagaSet) (c census, err error) {
+	sagas := fmt.Sprintf("SELECT * FROM (%s) AS s WHERE %s%s LIMIT %d", set.query(), set.isFirst(), p.listConditions(), maxCounted+1)
+	c.weight = 1
+	c.numbers, err = p.countStatuses(ctx, pool, sagas)
+	if c.numbers[""] > maxCounted {
+		c.precision = AtLeast
+	}
+	return c, err
+}
+
+// countStatuses counts the sagas that a query selects by the status of their aggregates, and under "" all
+// of them.
+func (p Predicate) countStatuses(ctx context.Context, pool *pgxpool.Pool, sagas string) (map[wording.Status]int64, error) {
+	type group struct {
+		Status wording.Status
+		Count  int64
+	}
+	sql := "SELECT " + statusSQL("s") + ", count(*) FROM (" + sagas + ") AS s GROUP BY 1"
+	groups, err := queryFiltered(ctx, pool, p, sql, pgx.NamedArgs{}, pgx.RowToStructByPos[group])
+	if err != nil {
+		return nil, fmt.Errorf("count aggregates: %w", err)
+	}
+	counts := map[wording.Status]int64{}
+	for _, g := range groups {
+		counts[g.Status] = g.Count
+		counts[""] += g.Count
+	}
+	return counts, nil
+}
+
+// ToDo counts what waits for an operator.
+type ToDo struct {
+	// Aggregates is the number of aggregates that need action, by source.
+	Aggregates  map[string]int64
+	DeadLetters int64 // neither redriven nor dismissed
+}
+
+// ReadToDo returns the exact numbers of what waits for an operator.
+func ReadToDo(ctx context.Context, cfg StatusConfig) (ToDo, error) {
+	var todo ToDo
+	err := cfg.Pool.QueryRow(ctx, `SELECT (SELECT count(*) FROM ebb.dead_letters WHERE resolution = ''), jsonb_object_agg(aggregate_type, n)
+FROM (SELECT aggregate_type, count(DISTINCT aggregate_id COLLATE "C") AS n FROM (`+stoppedSagas.query()+`) AS s GROUP BY 1) AS sources`,
+	).Scan(&todo.DeadLetters, &todo.Aggregates)
+	if err != nil {
+		return todo, fmt.Errorf("count what needs action: %w", err)
+	}
+	return todo, nil
+}
