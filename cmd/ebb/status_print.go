@@ -164,6 +164,9 @@ func pipelineLines(s health.Status) []string {
 		lines = append(lines, describeIndicator(i, s.CheckedAt))
 	}
 	stats := s.Sagas
+	if stats.Since.IsZero() { // they could not be read, which is a finding
+		return lines
+	}
 	open := "Unfinished events: " + wording.Number(stats.Open)
 	if stats.OldestSince != nil {
 		open += fmt.Sprintf(" (the oldest, of %s %s, for %s)",

@@ -32,12 +32,13 @@ func (c Cause) Retrying() bool {
 	return c.Kind == Failing || c.Kind == Busy || c.Kind == InDoubt || c.delayed
 }
 
-const undecidedSQL = `SELECT saga_id FROM ebb.steps WHERE state = 'PARKED' UNION SELECT id FROM ebb.sagas WHERE attention <> ''`
+// undecidedSQL selects the sagas that give their aggregate the status "needs action".
+const undecidedSQL = `SELECT id FROM ebb.sagas WHERE attention <> ''`
 
 // backlogSQL counts a Backlog. $1 lists the destinations at which all steps are delayed,
 // and $2 those at which only the steps in doubt are.
 const backlogSQL = `WITH undecided AS MATERIALIZED (
-	SELECT DISTINCT aggregate_type, aggregate_id FROM ebb.sagas WHERE id IN (` + undecidedSQL + `)
+	SELECT DISTINCT aggregate_type, aggregate_id FROM ebb.sagas WHERE attention <> ''
 ), retrying AS MATERIALIZED (
 	SELECT aggregate_type, aggregate_id FROM ebb.sagas WHERE id IN (
 		SELECT saga_id FROM ebb.steps WHERE destination = ANY ($1) AND state IN ('READY', 'RESOLVING') AND ` + awaitsEbb + `

@@ -98,6 +98,10 @@ func TestReadBacklog_CountsEachAggregateOnce(t *testing.T) {
 	addSaga("7", 1, map[string]string{"billing": "PARKED", "crm": "PARKED"})
 	addSaga("7", 2, map[string]string{"shipping": "CALLING"})
 	addSaga("8", 1, map[string]string{"billing": "CALLING", "shipping": "CALLING"})
+	addSaga("7", 3, map[string]string{"billing": "PARKED"})
+	_, err := cfg.Pool.Exec(t.Context(), `UPDATE ebb.sagas SET attention = 'parked'
+		WHERE id IN (SELECT saga_id FROM ebb.steps WHERE state = 'PARKED')`)
+	require.NoError(t, err)
 
 	backlog, err := inspect.ReadBacklog(t.Context(), cfg.Pool, []inspect.Cause{
 		{Kind: inspect.Failing, Destination: "shipping", Aggregates: 2}, {Kind: inspect.InDoubt, Destination: "billing", Aggregates: 1},

@@ -80,7 +80,7 @@ func (s *stack) destinationFaults() []fault {
 			s.respond("late", http.StatusServiceUnavailable)
 			s.order("kim")
 		}, func(a alert) {
-			require.Contains(s.t, s.follow(a), "late has been failing since")
+			require.Contains(s.t, s.follow(a), "API down. late returned 503")
 			s.respond("late", http.StatusOK)
 		}},
 		{"EbbActionNeeded", "saga.parked", func() {

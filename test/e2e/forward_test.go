@@ -125,7 +125,7 @@ func TestCompensationHold(t *testing.T) {
 	}
 	s.until(func() (bool, string) {
 		out, _ := s.run("status")
-		return strings.Contains(out, "charge") && strings.Contains(out, "sagas failed because of charge"), out
+		return strings.Contains(out, "--destination charge --step HELD"), out
 	})
 	first := s.text(`SELECT min(saga_id::text) FROM ebb.steps WHERE reason_code = 'held'`)
 	s.awaitSagaState(first, "RUNNING", "held by compensation_hold")

@@ -315,12 +315,12 @@ func TestInDoubt_ParksAfterMaxAttempts(t *testing.T) {
 	id := b.order("a", serverError)
 	b.until(func() (bool, string) {
 		out, _ := b.run("status")
-		return strings.Contains(out, "bank has been failing"), out
+		return strings.Contains(out, "API down. bank returned 5"), out
 	})
 	b.awaitSagaState(b.event("other", "Placed", `{}`), "COMPLETED")
 	b.awaitSagaState(id, "RUNNING", "retries exhausted after 3 attempts")
 	out, _ := b.run("status")
-	require.Contains(t, out, "retries exhausted")
+	require.Contains(t, out, "out of retries")
 
 	b.heal()
 	b.operate("saga", "retry", id)

@@ -22,7 +22,7 @@ func TestDestination_PauseAndResume(t *testing.T) {
 	s.kill()
 	s.restart() // the pause is in the database
 	out, _ = s.run("status")
-	require.Regexp(t, `(?s)^billing is paused\n.*1 order, .*duplicate charges`, out)
+	require.Regexp(t, `\nPaused\n.* paused billing: “duplicate charges”.*\n +1 order, `, out)
 	other := s.create()
 	s.until(func() (bool, string) { return s.states(other)["billing do"] == "READY", "billing is not due" })
 	require.Empty(t, s.calls("", simulator.Billing, ""))
