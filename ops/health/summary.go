@@ -81,8 +81,12 @@ func (s Status) urgentClauses() []string {
 	var titles []string
 	for _, f := range s.Findings {
 		counted := s.Backlog.NeedsAction.Aggregates > 0 && (f.Code == SagaParked || f.Code == DestinationHeld)
-		if f.Group == NeedsAction && !counted && !slices.Contains(titles, f.Headline.Title) {
-			titles = append(titles, f.Headline.Title)
+		title := f.Headline.Title
+		if f.Code == DeadLetters { // its title is only a name
+			title = f.Headline.Detail
+		}
+		if f.Group == NeedsAction && !counted && !slices.Contains(titles, title) {
+			titles = append(titles, title)
 		}
 	}
 	if more := len(titles) - maxNamed; more > 1 {

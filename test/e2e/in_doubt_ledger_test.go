@@ -320,7 +320,7 @@ func TestInDoubt_ParksAfterMaxAttempts(t *testing.T) {
 	b.awaitSagaState(b.event("other", "Placed", `{}`), "COMPLETED")
 	b.awaitSagaState(id, "RUNNING", "retries exhausted after 3 attempts")
 	out, _ := b.run("status")
-	require.Contains(t, out, "out of retries")
+	require.Contains(t, out, "Needs action\n  Outcome unknown. bank returned 500")
 
 	b.heal()
 	b.operate("saga", "retry", id)
