@@ -1,49 +1,202 @@
 package console
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
+	"net/url"
 	"strconv"
 	"strings"
+	"time"
 
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/saga"
 )
 
-// callsView is a destination's recent calls.
+// maxChartedCalls bounds the cost of a destination's charts.
+const maxChartedCalls = 10_000
+
+// callsInput selects the calls to list and the period to chart.
+type callsInput struct {
+	Only   string `json:"only"`
+	Before string `json:"before"`
+	Range  string `json:"range"`
+}
+
+// callsView is a page of a destination's calls, and its traffic.
 type callsView struct {
-	inspect.Calls
-	Only string `json:"-"` // the group of calls that is listed, or "" for all
+	inspect.CallPage
+	Traffic inspect.Traffic `json:"traffic"`
+	Input   callsInput      `json:"-"`
+
+	destination string
+	labels      wording.Labels
 }
 
-// Share formats n as a percentage of the calls.
-func (v callsView) Share(n int) string {
-	return strings.TrimSuffix(strconv.FormatFloat(100*float64(n)/float64(v.Count), 'f', 1, 64), ".0") + "%"
-}
-
-func (c *Console) recentCalls(r *http.Request) (v callsView, err error) {
-	var in struct {
-		Only string `json:"only"`
-	}
-	if err := readQuery(r, &in); err != nil {
+func (c *Console) recentCalls(r *http.Request) (callsView, error) {
+	v := callsView{destination: r.PathValue("name")}
+	if err := readQuery(r, &v.Input); err != nil {
 		return v, err
 	}
-	name := r.PathValue("name")
-	_, err = c.Store.VersionOf(r.Context(), name, 1)
-	if errors.Is(err, sagastore.ErrUnknownVersion) {
-		return v, errNotFound
-	} else if err != nil {
+	period, err := inspect.RangeNamed(cmp.Or(v.Input.Range, inspect.Ranges[0].Name))
+	if err != nil {
 		return v, err
 	}
-	v.Only = in.Only
-	v.Calls, err = inspect.RecentCalls(r.Context(), c.StatusConfig, name, in.Only)
+	filter := inspect.CallFilter{Destination: v.destination, Only: v.Input.Only}
+	if v.Input.Before != "" {
+		filter.Before, err = time.Parse(time.RFC3339Nano, v.Input.Before)
+		if err != nil {
+			return v, &inputError{errors.New(`"before" must be a time, such as 2026-03-12T14:00:00Z`)}
+		}
+	}
+	if err := inspect.CheckDestination(r.Context(), c.Store, v.destination); err != nil {
+		return v, err
+	}
+	labels, err := inspect.LabelsOf(r.Context(), c.Store)
+	if err != nil {
+		return v, err
+	}
+	v.labels = labels[v.destination]
+	v.CallPage, err = inspect.ListCalls(r.Context(), c.StatusConfig, filter)
+	if err != nil {
+		return v, err
+	}
+	v.Traffic, err = inspect.ReadTraffic(r.Context(), c.StatusConfig, v.destination, period, maxChartedCalls)
 	return v, err
 }
 
-func (c *Console) destinationPage(r *http.Request) (v fileView, err error) {
-	v, err = c.destination(r)
-	if err == nil {
-		v.Calls, err = c.recentCalls(r)
+// path returns the destination's page for in.
+func (v callsView) path(in callsInput) string {
+	query := url.Values{}
+	for key, value := range map[string]string{"only": in.Only, "before": in.Before, "range": in.Range} {
+		if value != "" {
+			query.Set(key, value)
+		}
 	}
-	return v, err
+	page := url.URL{Path: "/destinations/" + v.destination, RawQuery: query.Encode()}
+	return page.String()
+}
+
+// FirstPage returns the path that lists the latest calls of a group, or of all if it is empty.
+func (v callsView) FirstPage(only string) string {
+	return v.path(callsInput{Only: only, Range: v.Input.Range}) + "#calls"
+}
+
+// NextPage returns the path that lists earlier calls, or "".
+func (v callsView) NextPage() string {
+	if v.Next.IsZero() {
+		return ""
+	}
+	return v.path(callsInput{Only: v.Input.Only, Range: v.Input.Range, Before: v.Next.Format(time.RFC3339Nano)}) + "#calls"
+}
+
+// RangeLinks returns a link for each period that the charts can show.
+func (v callsView) RangeLinks() (links []link) {
+	for _, r := range inspect.Ranges {
+		links = append(links, link{
+			Path: v.path(callsInput{Only: v.Input.Only, Range: r.Name}), Text: r.Title,
+			Current: r.Name == cmp.Or(v.Input.Range, inspect.Ranges[0].Name),
+		})
+	}
+	return links
+}
+
+// Charts returns the charts of calls, failures and latency.
+func (v callsView) Charts() []chart {
+	total := v.Traffic.Total
+	all := barSeries{Name: "in total"}
+	failed := barSeries{Name: inspect.CallsFailed, Class: failureSeries}
+	rejected := barSeries{Name: inspect.CallsRejected, Class: mutedSeries}
+	var latencies []*inspect.Latency
+	for _, b := range v.Traffic.Buckets {
+		all.Counts = append(all.Counts, b.Count)
+		failed.Counts = append(failed.Counts, b.Failed)
+		rejected.Counts = append(rejected.Counts, b.Rejected)
+		latencies = append(latencies, b.Latency)
+	}
+
+	calls := v.newChart("calls", "No calls", figure{Text: wording.Number(total.Count)})
+	calls.Caption = "in total, " + perMinute(total) + " per minute"
+	calls.drawBars(all)
+
+	failures := v.newChart("failures", "No failures", figure{Text: wording.Number(total.Failed)})
+	failures.Caption = "failed (" + share(total.Failed, total.Count) + "), " + wording.Number(total.Rejected) + " rejected"
+	failures.drawBars(failed, rejected)
+
+	latency := v.newChart("latency", "No calls sent", figure{Text: "–"})
+	if l := total.Latency; l != nil {
+		latency.Total.Text = seconds(l.Median)
+		latency.Caption = "median, " + seconds(l.P99) + " at p99"
+	}
+	latency.drawLatency(latencies)
+	return []chart{calls, failures, latency}
+}
+
+func (v callsView) newChart(id, empty string, total figure) chart {
+	return chart{ID: id, Title: wording.Capitalize(id), Total: total, Empty: empty, Range: v.Traffic.Range, From: v.Traffic.Total.From}
+}
+
+// perMinute formats the rate of calls. Only an idle destination has the rate "0".
+func perMinute(s inspect.CallStats) string { return roundedNumber(s.PerMinute()) }
+
+// share formats n as a percentage of total.
+func share(n, total int64) string { return roundedNumber(100*float64(n)/float64(max(total, 1))) + "%" }
+
+// roundedNumber formats n with one decimal place below 100, and never rounds it to zero.
+func roundedNumber(n float64) string {
+	switch {
+	case n >= 100:
+		return wording.Decimal(strconv.FormatFloat(n, 'f', 0, 64))
+	case n > 0 && n < 0.1:
+		return "<0.1"
+	}
+	return strings.TrimSuffix(strconv.FormatFloat(n, 'f', 1, 64), ".0")
+}
+
+// callRow is a call in plain words. Tone and Icon name a class and a symbol of the theme.
+type callRow struct {
+	inspect.RecentCall
+	Kind, Result, Tone, Icon string
+}
+
+// Rows returns the listed calls.
+func (v callsView) Rows() (rows []callRow) {
+	for _, c := range v.Calls {
+		row := callResultOf(c)
+		row.RecentCall = c
+		row.Kind = v.kindOf(c)
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+func (v callsView) kindOf(c inspect.RecentCall) string {
+	switch {
+	case c.Outcome == saga.OutcomeAbort.String():
+		return "Abort"
+	case c.Queried:
+		return "Status check"
+	case c.Direction == saga.Undo.String():
+		return wording.Capitalize(cmp.Or(v.labels.Undo, "undo"))
+	}
+	return wording.Capitalize(cmp.Or(v.labels.Do, "request"))
+}
+
+func callResultOf(c inspect.RecentCall) callRow {
+	switch c.Outcome {
+	case saga.OutcomeSucceeded.String():
+		return callRow{Result: "Succeeded", Tone: "good", Icon: "done"}
+	case saga.OutcomePending.String():
+		return callRow{Result: "Result pending", Tone: "warn", Icon: "clock"}
+	case saga.OutcomeNotFound.String():
+		return callRow{Result: "Nothing found", Tone: "idle", Icon: "ring"}
+	case saga.OutcomeAbort.String():
+		return callRow{Result: "Attempted", Tone: "idle", Icon: "ring"}
+	case saga.OutcomeRejected.String():
+		return callRow{Result: "Rejected", Tone: "idle", Icon: "cross"}
+	case saga.OutcomeNotSent.String(), saga.OutcomeParked.String():
+		return callRow{Result: "Not sent", Tone: "bad", Icon: "down"}
+	}
+	return callRow{Result: "Failed", Tone: "bad", Icon: "down"}
 }

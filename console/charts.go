@@ -141,6 +141,9 @@ func (c *chart) bucketLabel(i int) string {
 	if c.Range.Step >= time.Hour {
 		layout = "Jan 2, 15:04"
 	}
+	if c.Range.Step%time.Minute != 0 {
+		return from.Format(time.TimeOnly) + "–" + from.Add(c.Range.Step).Format(time.TimeOnly)
+	}
 	return from.Format(layout) + "–" + from.Add(c.Range.Step).Format("15:04")
 }
 

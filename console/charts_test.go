@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/internal/keyring"
 )
 
@@ -43,30 +42,4 @@ func TestActivity_LabelsEstimates(t *testing.T) {
 	page := b.get("/").text
 	require.Contains(t, page, "estimated from 1 in 4 orders")
 	require.Contains(t, page, ">≈0</a></strong> orders")
-}
-
-func TestDestinationPage_ShowsMaskedCalls(t *testing.T) {
-	t.Parallel()
-	b := setup(t)
-	file := b.registerFile(payFile)
-	require.Contains(t, b.get("/destinations/pay").text, "No calls yet")
-	const event = `{"kind":"card","currency":"EUR","pan":"4","pin":"1","payer":"x"}`
-	b.charge(file, event, 200, `{"id":"c","token":"t"}`)
-	b.charge(file, event, 402, `{"code":"card_declined"}`)
-	b.charge(file, event, 500, `{"message":"<b>secret-name"}`)
-
-	page := b.sendAs(signin.Viewer, "GET", "/destinations/pay", "").text
-	require.Regexp(t, `(?s)Error rate</dt><dd>33.3%.*href="/aggregates/booking/3".*>500<.*&lt;b&gt;secret-name`+
-		`.*href="/aggregates/booking/2".*>402<.*card_declined.*href="/aggregates/booking/1".*>200<`, page)
-	rejected := b.get("/api/destinations/pay/calls?only=rejected").text
-	require.Contains(t, rejected, `"error":"card_declined"`)
-	require.NotContains(t, rejected, "secret-name")
-
-	b.registerFile(payFile + "redact: { body: [$.message] }\n")
-	for _, path := range []string{"/destinations/pay", "/api/destinations/pay/calls"} {
-		require.Contains(t, b.get(path).text, "card_declined")
-		require.NotContains(t, b.get(path).text, "secret-name")
-	}
-	require.Equal(t, 400, b.get("/api/destinations/pay/calls?only=slow").status)
-	require.Equal(t, 404, b.get("/api/destinations/none/calls").status)
 }

@@ -1,60 +1,112 @@
 package console
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"time"
 
+	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/internal/timetext"
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// destinationView describes a destination's backlog, the causes of that backlog, and its call
-// limits.
+// destinationView describes a destination's health, backlog and call limits.
 type destinationView struct {
-	Name    string          `json:"destination"`
-	Version int             `json:"version"` // destination file version
-	Removed bool            `json:"removed,omitempty"`
-	Source  string          `json:"source"`
-	After   []string        `json:"after,omitempty"`  // destinations that run first
-	Causes  []inspect.Cause `json:"causes,omitempty"` // why steps are waiting
-	Waiting int64           `json:"waiting"`
-	Parked  int64           `json:"parked"`
-	Paused  bool            `json:"paused"`
-	OnHold  bool            `json:"onHold"`
+	Name     string           `json:"destination"`
+	Version  int              `json:"version"` // destination file version
+	Removed  bool             `json:"removed,omitempty"`
+	Source   string           `json:"source"`
+	After    []string         `json:"after,omitempty"` // destinations that run first
+	Health   wording.Health   `json:"health"`
+	Findings []health.Finding `json:"findings,omitempty"` // most urgent first
+	Waiting  int64            `json:"waiting"`
+	Parked   int64            `json:"parked"`
+	Paused   bool             `json:"paused"`
+	OnHold   bool             `json:"onHold"`
 	// Concurrency is the maximum number of concurrent calls. Rate is the maximum number of calls
 	// per second, such as "10", or empty if unlimited.
 	Concurrency int    `json:"concurrency,omitempty"`
 	Rate        string `json:"rate,omitempty"`
+	// Recent describes the calls in recentRange. It is set only in the list.
+	Recent inspect.CallStats `json:"recentCalls,omitzero"`
 }
 
-// Why returns the first reason that steps are waiting, or "" if there is none.
-func (v destinationView) Why() string {
-	if len(v.Causes) == 0 {
-		return ""
-	}
-	return v.Causes[0].Why()
+// Retired reports whether the destination's file is gone and its work is done.
+func (v destinationView) Retired() bool { return v.Removed && v.Waiting+v.Parked == 0 }
+
+// CanRetry reports whether a bulk retry would solve one of the destination's problems.
+func (v destinationView) CanRetry() bool {
+	return slices.ContainsFunc(v.Findings, func(f health.Finding) bool { return f.Impact != nil && f.Impact.Cause.BulkRetry })
 }
 
-// State returns a one-word summary of the destination's state.
-func (v destinationView) State() string {
-	switch {
-	case v.Paused:
-		return "paused"
-	case v.Removed:
-		return "removed"
-	case len(v.Causes) > 0:
-		return string(v.Causes[0].Kind)
-	case v.Parked > 0:
-		return "parked"
+// The list summarizes the calls of recentRange, up to maxRecentCalls for each destination.
+var recentRange = inspect.Range{Step: 30 * time.Second, Buckets: 30}
+
+const maxRecentCalls = 1000
+
+var errNoBacklog = errors.New("the status has no backlog for a destination")
+
+// describeDestinations returns the given destinations, sorted by name, and the status that describes them.
+func (c *Console) describeDestinations(r *http.Request, latest map[string]*sagastore.Version) ([]destinationView, health.Status, error) {
+	status, err := c.status(r)
+	if err != nil {
+		return nil, status, err
 	}
-	return "ok"
+	names := slices.Sorted(maps.Keys(latest))
+	backlogs, err := c.Store.Backlogs(r.Context(), names...)
+	if err != nil {
+		return nil, status, err
+	}
+	out := []destinationView{}
+	for _, name := range names {
+		v := destinationViewOf(latest[name])
+		v.Paused = backlogs[name].Paused
+		v.OnHold = backlogs[name].OnHold
+		v.Findings = findingsAbout(name, status.Findings)
+		at := slices.IndexFunc(status.Destinations, func(d inspect.DestinationState) bool { return d.Name == name })
+		if at >= 0 {
+			v.Health = status.Destinations[at].Health
+			v.Waiting = status.Destinations[at].Waiting
+			v.Parked = status.Destinations[at].Parked
+		} else if !v.Removed { // a check failed, and the destination must not look healthy
+			return nil, status, &statusError{http.StatusServiceUnavailable, errNoBacklog}
+		}
+		out = append(out, v)
+	}
+	return out, status, nil
+}
+
+// destinationViewOf returns what a destination's file says about it.
+func destinationViewOf(latest *sagastore.Version) destinationView {
+	v := destinationView{
+		Name: latest.Name, Source: latest.Aggregate, After: latest.Rules.After, Version: latest.Version, Removed: latest.Removed,
+		Health: wording.Up,
+	}
+	if file, err := config.Parse(latest.Name, latest.Source); err == nil && !latest.Removed {
+		v.Concurrency = file.Limits.Concurrency
+		v.Rate = perSecond(file.Limits.RateInterval)
+	}
+	return v
+}
+
+// findingsAbout returns the findings about a destination, most urgent first.
+func findingsAbout(destination string, all []health.Finding) (about []health.Finding) {
+	for _, section := range health.Sections(all) {
+		for _, f := range section.Findings {
+			if f.Subject == "destination "+destination {
+				about = append(about, f)
+			}
+		}
+	}
+	return about
 }
 
 func (c *Console) destinations(r *http.Request) ([]destinationView, error) {
@@ -62,36 +114,18 @@ func (c *Console) destinations(r *http.Request) ([]destinationView, error) {
 	if err != nil {
 		return nil, err
 	}
-	causes, err := inspect.Causes(r.Context(), c.Pool, c.Store)
+	list, _, err := c.describeDestinations(r, sagastore.Latest(versions))
 	if err != nil {
 		return nil, err
 	}
-	out := []destinationView{}
-	for name, latest := range sagastore.Latest(versions) {
-		b, err := c.Store.BacklogOf(r.Context(), name)
+	for i, d := range list {
+		traffic, err := inspect.ReadTraffic(r.Context(), c.StatusConfig, d.Name, recentRange, maxRecentCalls)
 		if err != nil {
 			return nil, err
 		}
-		v := destinationView{
-			Name: name, Source: latest.Aggregate, After: latest.Rules.After, Version: latest.Version, Removed: latest.Removed,
-			Parked: b.Parked, Paused: b.Paused, OnHold: b.OnHold,
-		}
-		for _, cause := range causes {
-			if cause.Destination == name {
-				v.Causes = append(v.Causes, cause)
-				if cause.Kind != inspect.Held && cause.Kind != inspect.Rejecting {
-					v.Waiting = cause.Aggregates
-				}
-			}
-		}
-		if file, err := config.Parse(name, latest.Source); err == nil && !latest.Removed {
-			v.Concurrency = file.Limits.Concurrency
-			v.Rate = perSecond(file.Limits.RateInterval)
-		}
-		out = append(out, v)
+		list[i].Recent = traffic.Total
 	}
-	slices.SortFunc(out, func(a, b destinationView) int { return cmp.Compare(a.Name, b.Name) })
-	return out, nil
+	return list, nil
 }
 
 // perSecond converts an interval between calls to calls per second.
@@ -106,7 +140,8 @@ func perSecond(every time.Duration) string {
 type fileView struct {
 	destinationView
 	Versions []versionView `json:"versions"` // latest first
-	Calls    callsView     `json:"-"`
+
+	checkedAt time.Time // of Findings
 }
 
 type versionView struct {
@@ -117,22 +152,55 @@ type versionView struct {
 }
 
 func (c *Console) destination(r *http.Request) (v fileView, err error) {
-	all, err := c.destinations(r)
+	name := r.PathValue("name")
+	versions, err := c.Store.Versions(r.Context())
 	if err != nil {
 		return v, err
 	}
-	at := slices.IndexFunc(all, func(d destinationView) bool { return d.Name == r.PathValue("name") })
-	if at < 0 {
+	latest := sagastore.Latest(versions)[name]
+	if latest == nil {
 		return v, errNotFound
 	}
-	v.destinationView = all[at]
-	versions, err := c.Store.Versions(r.Context())
+	described, status, err := c.describeDestinations(r, map[string]*sagastore.Version{name: latest})
+	if err != nil {
+		return v, err
+	}
+	v.destinationView = described[0]
+	v.checkedAt = status.CheckedAt
 	for _, version := range slices.Backward(versions) {
-		if version.Name == v.Name {
+		if version.Name == name {
 			v.Versions = append(v.Versions, versionView{version.Version, version.AppliedAt.UTC(), version.Removed, string(version.Source)})
 		}
 	}
-	return v, err
+	return v, nil
+}
+
+// destinationPageView is the data of a destination's page.
+type destinationPageView struct {
+	fileView
+	Problems []problemGroup
+	Calls    callsView
+}
+
+func (c *Console) destinationPage(r *http.Request) (v destinationPageView, err error) {
+	v.Calls, err = c.recentCalls(r)
+	if err != nil {
+		return v, err
+	}
+	v.fileView, err = c.destination(r)
+	if err != nil {
+		return v, err
+	}
+	operator := signin.UserOf(r.Context()).Role >= signin.Operator
+	v.Problems = problemGroups(health.Status{CheckedAt: v.checkedAt, Findings: v.Findings}, operator)
+	for _, group := range v.Problems {
+		for i, row := range group.Rows {
+			if row.Remedy != nil && row.Remedy.Path == r.URL.EscapedPath() { // the user is already there
+				group.Rows[i].Remedy = nil
+			}
+		}
+	}
+	return v, nil
 }
 
 type destinationInput struct {

@@ -103,7 +103,7 @@ func TestCounts_LinkToLists(t *testing.T) {
 	b := withOutcomes(t)
 	require.Equal(t, 303, b.post("/api/destinations/to-booking/pause", url.Values{"reason": {"maintenance"}}).status)
 	count := regexp.MustCompile(`href="(/aggregates\?[^"]+)">(?:<strong>)?(\d+)`)
-	for path, links := range map[string]int{"/": 7, "/destinations": 4, "/destinations/to-booking": 2} {
+	for path, links := range map[string]int{"/": 7, "/destinations": 2, "/destinations/to-booking": 2} {
 		found := count.FindAllStringSubmatch(b.get(path).text, -1)
 		require.GreaterOrEqual(t, len(found), links, path)
 		for _, m := range found {

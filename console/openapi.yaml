@@ -355,11 +355,13 @@ paths:
   /api/destinations/{name}/calls:
     get:
       tags: [destinations]
-      summary: Summarize a destination's latest 1,000 calls and list up to 20
+      summary: List a destination's calls and summarize its traffic
       x-role: viewer
       parameters:
         - { $ref: "#/components/parameters/Name" }
-        - { name: only, in: query, description: Lists only these calls; the summary is not affected, schema: { type: string, enum: [errors, rejected] } }
+        - { name: only, in: query, description: Lists only these calls; the traffic is not affected, schema: { type: string, enum: [failed, rejected] } }
+        - { name: before, in: query, description: The value of next in the previous page, schema: { type: string, format: date-time } }
+        - { name: range, in: query, description: The period of the traffic, schema: { type: string, enum: [1h, 24h, 7d], default: 1h } }
       responses:
         "200":
           description: The calls
@@ -367,15 +369,17 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [count, errors, rejected, latest]
+                required: [calls, traffic]
                 properties:
-                  count: { type: integer }
-                  since: { type: string, format: date-time, description: When the oldest call finished }
-                  errors: { type: integer, description: "Calls that failed without a rejection, such as timeouts and responses that match no rule" }
-                  consecutiveErrors: { type: integer, description: Errors since the last call with another outcome }
-                  rejected: { type: integer }
-                  latency: { $ref: "#/components/schemas/Latency" }
-                  latest: { type: array, items: { $ref: "#/components/schemas/Call" } }
+                  calls: { type: array, description: "About 20 calls, latest first. A page before the last may have fewer, or none.", items: { $ref: "#/components/schemas/Call" } }
+                  next: { type: string, format: date-time, description: Absent on the last page }
+                  traffic:
+                    type: object
+                    description: The period is shortened if it has more than 10,000 calls.
+                    required: [total, buckets]
+                    properties:
+                      total: { $ref: "#/components/schemas/CallStats" }
+                      buckets: { type: array, items: { $ref: "#/components/schemas/CallStats" } }
         default: { $ref: "#/components/responses/Problem" }
   /api/destinations/{name}/compensate:
     get:
@@ -590,20 +594,6 @@ components:
             unknownAmounts: { type: integer, description: The number of aggregates that amounts omits }
             oldestSource: { type: string, description: The type of the longest-waiting aggregate }
             oldestAggregateId: { type: string, description: Its ID }
-    Cause:
-      type: object
-      required: [kind, aggregates, what, next]
-      properties:
-        kind: { type: string }
-        destination: { type: string }
-        since: { type: string, format: date-time }
-        aggregates: { type: integer }
-        amounts: { type: object, description: "Total value by currency", additionalProperties: { type: string } }
-        unknownAmounts: { type: integer, description: The number of aggregates that amounts omits }
-        oldestSource: { type: string, description: The type of the longest-waiting aggregate }
-        oldestAggregateId: { type: string, description: Its ID }
-        what: { type: string }
-        next: { type: string, description: The suggested command or fix }
     ActionType: { enum: [retry, happened, not-happened, rejected, manual, skip, accept-conflict, dismiss-conflict, keep, compensate, cancel] }
     Decision:
       type: object
@@ -724,17 +714,29 @@ components:
         status: { type: integer, description: HTTP status; absent if there was no response }
         finishedAt: { type: string, format: date-time }
         durationSeconds: { type: number }
-        error: { type: string, description: "The API's own error from the masked response, or else the transport error" }
+        error: { type: string, description: "The API's own error from the masked response, or the reason why there was no response" }
+    CallStats:
+      type: object
+      required: [since, until, count, failed, rejected]
+      properties:
+        since: { type: string, format: date-time }
+        until: { type: string, format: date-time }
+        count: { type: integer }
+        failed: { type: integer, description: "Calls that failed without a rejection, such as timeouts and responses that match no rule" }
+        rejected: { type: integer }
+        latency: { $ref: "#/components/schemas/Latency" }
     Destination:
       type: object
-      required: [destination, version, waiting, parked, paused, onHold]
+      required: [destination, version, health, waiting, parked, paused, onHold]
       properties:
         destination: { type: string }
         version: { type: integer }
         removed: { type: boolean }
         source: { type: string }
         after: { type: array, description: Destinations that run first, items: { type: string } }
-        causes: { type: array, items: { $ref: "#/components/schemas/Cause" } }
+        health: { enum: [up, slow, down, paused] }
+        findings: { type: array, items: { $ref: "#/components/schemas/Finding" } }
+        recentCalls: { $ref: "#/components/schemas/CallStats", description: "The last 15 minutes, up to 1,000 calls; only in the list" }
         waiting: { type: integer }
         parked: { type: integer }
         paused: { type: boolean }

@@ -59,7 +59,7 @@ func TestDestination_TimedPause(t *testing.T) {
 	form := url.Values{"reason": {"maintenance"}, "for": {"1d"}}
 	require.Equal(t, 303, b.post("/api/destinations/inventory/pause", form).status)
 	shown := b.get("/destinations/inventory").text
-	require.Contains(t, shown, "by operator-1 until 20")
+	require.Contains(t, shown, "Paused for 2")
 	require.Contains(t, shown, "destination: inventory")
 	require.Equal(t, 303, b.post("/api/destinations/inventory/pause", form).status)
 	require.Equal(t, 303, b.act(actionFields(t, b.get(page).text, "retry")).status)
@@ -67,7 +67,7 @@ func TestDestination_TimedPause(t *testing.T) {
 	require.Equal(t, 400, b.post("/api/destinations/inventory/resume", form).status, "for applies only to pause")
 	form.Del("for")
 	require.Equal(t, 303, b.post("/api/destinations/inventory/resume", form).status)
-	require.NotContains(t, b.get("/destinations").text, "paused")
+	require.NotContains(t, b.get("/destinations").text, "Paused")
 	require.Equal(t, 404, b.post("/api/destinations/partner/pause", form).status)
 	require.Equal(t, 400, b.post("/api/destinations/inventory/pause", url.Values{"reason": {"x"}, "for": {"soon"}}).status)
 }

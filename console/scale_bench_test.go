@@ -143,6 +143,7 @@ func BenchmarkManySagas(b *testing.B) {
 	paths := map[string]string{
 		"status page": "/", "ebb status": "/api/status", "ebb why": "/api/why/" + strconv.Itoa(n/2),
 		"status page, 24 hours": "/?range=24h", "status page, 7 days": "/?range=7d", "destination": "/destinations/billing",
+		"destinations": "/destinations", "failed calls": "/destinations/billing?only=failed&range=7d",
 		"ebb why by customer":           "/api/why/customer-77",
 		"ebb why by recent external ID": "/api/why/ch_" + strconv.Itoa(n-n/100),
 		"ebb why by old external ID":    "/api/why/ch_" + strconv.Itoa(n/2),

@@ -28,6 +28,15 @@ var Ranges = []Range{
 	{"7d", "7 days", 6 * time.Hour, "6 hours", 28},
 }
 
+// RangeNamed returns one of Ranges, or ErrInvalidFilter.
+func RangeNamed(name string) (Range, error) {
+	at := slices.IndexFunc(Ranges, func(r Range) bool { return r.Name == name })
+	if at < 0 {
+		return Range{}, fmt.Errorf("%w: unknown range %q; use 1h, 24h or 7d", ErrInvalidFilter, name)
+	}
+	return Ranges[at], nil
+}
+
 // Activity describes the aggregates of all sources by the time of the event that created them.
 type Activity struct {
 	// SampledOneIn is 1 if the figures are exact. Otherwise they are estimated from a uniform sample
@@ -91,9 +100,9 @@ const createsAggregate = `(s.kind = 'create' OR s.kind = 'change' AND NOT EXISTS
 // ReadActivity returns the activity in the named range. It reads a bounded number of rows,
 // regardless of history and traffic. It returns ErrInvalidFilter if the name is not in Ranges.
 func ReadActivity(ctx context.Context, cfg StatusConfig, name string) (a Activity, err error) {
-	at := slices.IndexFunc(Ranges, func(r Range) bool { return r.Name == name })
-	if at < 0 {
-		return a, fmt.Errorf("%w: unknown range %q; use 1h, 24h or 7d", ErrInvalidFilter, name)
+	r, err := RangeNamed(name)
+	if err != nil {
+		return a, err
 	}
 	err = pgx.BeginTxFunc(ctx, cfg.Pool, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
 		// The planner overestimates a sample, and would scan a whole table for it.
@@ -103,7 +112,7 @@ func ReadActivity(ctx context.Context, cfg StatusConfig, name string) (a Activit
 		if err != nil {
 			return err
 		}
-		a = newActivity(Ranges[at], now)
+		a = newActivity(r, now)
 		return a.readSagas(ctx, tx)
 	})
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -13,33 +14,10 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-const (
-	callWindow  = 1000 // number of calls that RecentCalls summarizes
-	listedCalls = 20   // number of calls that it lists
-)
-
-// Calls summarizes a destination's latest 1,000 calls, including undos, polls and lookups.
-type Calls struct {
-	Count int `json:"count"`
-	// Since is when the oldest of them finished. It is zero if there are none.
-	Since time.Time `json:"since,omitzero"`
-	// Rejected counts definitive rejections. Errors counts the calls that neither succeeded, were
-	// rejected nor are pending, such as timeouts and responses that match no rule.
-	Errors   int `json:"errors"`
-	Rejected int `json:"rejected"`
-	// ConsecutiveErrors counts the errors since the last call that was not one. An open circuit
-	// breaker allows few calls, so an outage barely raises Errors.
-	ConsecutiveErrors int `json:"consecutiveErrors"`
-	// Latency covers the calls that were sent. It is nil if there are none.
-	Latency *Latency `json:"latency,omitempty"`
-	// Latest lists up to 20 of the calls, latest first.
-	Latest []RecentCall `json:"latest"`
-}
-
-// RecentCall is a finished call to a destination.
+// RecentCall is a finished call to a destination, including an undo, a poll or a lookup.
 type RecentCall struct {
 	Saga        string    `json:"sagaId"`
-	Aggregate   string    `json:"source"`
+	Aggregate   string    `json:"source"` // empty if retention has deleted the saga
 	AggregateID string    `json:"aggregateId"`
 	Direction   string    `json:"direction"`
 	Queried     bool      `json:"queried,omitempty"` // a poll, lookup or abort
@@ -47,91 +25,132 @@ type RecentCall struct {
 	Status      int       `json:"status,omitempty"` // HTTP status, or 0 if there was no response
 	FinishedAt  time.Time `json:"finishedAt"`
 	Seconds     float64   `json:"durationSeconds"`
-	// Error is the API's own error from the masked response, or else the transport error.
+	// Error is the API's own error from the masked response, or the reason why there was no response.
 	Error string `json:"error,omitempty"`
 
 	id    saga.ID
 	epoch int64
 	sent  bool
+	made  bool // false for a delivered or restored result, which shares the table
 }
 
-// The groups of calls that RecentCalls can list.
+// The groups of unsuccessful calls.
 const (
-	CallErrors     = "errors"
-	CallRejections = "rejected"
+	CallsFailed   = "failed"   // such as timeouts and responses that match no rule
+	CallsRejected = "rejected" // definitively
 )
 
-// group returns CallErrors, CallRejections or "".
-func (c RecentCall) group() string {
+// Group returns CallsFailed, CallsRejected or "".
+func (c RecentCall) Group() string {
 	switch c.Outcome {
-	case saga.OutcomeSucceeded.String(), saga.OutcomePending.String(), saga.OutcomeNotFound.String():
+	case saga.OutcomeSucceeded.String(), saga.OutcomePending.String(), saga.OutcomeNotFound.String(), saga.OutcomeAbort.String():
 		return ""
 	case saga.OutcomeRejected.String():
-		return CallRejections
+		return CallsRejected
 	}
-	return CallErrors
+	return CallsFailed
 }
 
-// recentCallsSQL has one branch per partial index. Delivered and restored results are not calls.
+// The conditions of the partial indexes on a destination's calls by time.
 const (
-	callsTo = `(SELECT saga_id, direction, epoch, queried, sent, outcome, status, recorded_at, duration_us
-	FROM ebb.calls WHERE destination = $1 AND NOT delivered AND worker <> 'recovered' AND `
-	latestCalls    = " ORDER BY recorded_at DESC LIMIT $2)"
-	recentCallsSQL = `SELECT saga_id, direction, epoch, queried, sent, outcome, status, recorded_at, duration_us / 1e6::float FROM (` +
-		callsTo + "direction = 'do' AND outcome = 'SUCCEEDED' AND settled" + latestCalls + " UNION ALL " +
-		callsTo + "direction = 'undo' AND outcome = 'SUCCEEDED' AND settled" + latestCalls + " UNION ALL " +
-		callsTo + "NOT (outcome = 'SUCCEEDED' AND settled) AND outcome <> 'SKIPPED'" + latestCalls +
-		latestCalls + " c ORDER BY recorded_at DESC"
+	succeededCalls = "direction = 'do' AND outcome = 'SUCCEEDED' AND settled"
+	undoneCalls    = "direction = 'undo' AND outcome = 'SUCCEEDED' AND settled"
+	otherCalls     = "NOT (outcome = 'SUCCEEDED' AND settled) AND outcome <> 'SKIPPED'"
 )
 
-// RecentCalls returns a destination's latest calls. If only is CallErrors or CallRejections, it
-// lists only those calls, but still summarizes all. It returns ErrInvalidFilter for any other
-// nonempty value.
-func RecentCalls(ctx context.Context, cfg StatusConfig, destination, only string) (Calls, error) {
-	if only != "" && only != CallErrors && only != CallRejections {
-		return Calls{}, fmt.Errorf("%w: unknown group of calls %q; use %s or %s", ErrInvalidFilter, only, CallErrors, CallRejections)
+// callScan selects the latest rows of ebb.calls. It has no condition that an index does not answer, so
+// its cost depends only on its limit.
+type callScan struct {
+	destination   string
+	since, before time.Time // zero for no bound
+	unsuccessful  bool      // skip most successful calls
+	limit         int       // exceeded only by rows that tie with the last
+}
+
+// read returns the rows, latest first.
+func (s callScan) read(ctx context.Context, db Database) ([]RecentCall, error) {
+	indexes := []string{otherCalls}
+	if !s.unsuccessful {
+		indexes = append(indexes, succeededCalls, undoneCalls)
 	}
-	rows, _ := cfg.Pool.Query(ctx, recentCallsSQL, destination, callWindow) // CollectRows returns the error
+	latest := fmt.Sprintf(" ORDER BY recorded_at DESC FETCH FIRST %d ROWS WITH TIES", s.limit)
+	var branches []string
+	for _, index := range indexes {
+		branches = append(branches, `(SELECT saga_id, direction, epoch, queried, sent, NOT delivered AND worker <> 'recovered', outcome, status,
+			recorded_at, duration_us / 1e6::float FROM ebb.calls WHERE destination = @destination AND `+index+
+			when(!s.since.IsZero(), "recorded_at >= @since")+when(!s.before.IsZero(), "recorded_at < @before")+latest+")")
+	}
+	args := pgx.NamedArgs{"destination": s.destination, "since": s.since, "before": s.before}
+	rows, _ := db.Query(ctx, "SELECT * FROM ("+strings.Join(branches, " UNION ALL ")+") c"+latest, args) // CollectRows returns the error
 	calls, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (c RecentCall, err error) {
-		err = row.Scan((*[16]byte)(&c.id), &c.Direction, &c.epoch, &c.Queried, &c.sent, &c.Outcome, &c.Status, &c.FinishedAt, &c.Seconds)
-		c.Saga = c.id.String()
+		err = row.Scan((*[16]byte)(&c.id), &c.Direction, &c.epoch, &c.Queried, &c.sent, &c.made, &c.Outcome, &c.Status, &c.FinishedAt, &c.Seconds)
 		c.FinishedAt = c.FinishedAt.UTC()
 		return c, err
 	})
 	if err != nil {
-		return Calls{}, fmt.Errorf("read recent calls: %w", err)
+		return nil, fmt.Errorf("read calls: %w", err)
 	}
-	out := Calls{Count: len(calls), Latest: []RecentCall{}}
-	var seconds []float64
-	for i, c := range calls {
-		out.Since = c.FinishedAt
-		switch c.group() {
-		case CallErrors:
-			out.Errors++
-			if out.Errors == i+1 {
-				out.ConsecutiveErrors++
-			}
-		case CallRejections:
-			out.Rejected++
-		}
-		if c.sent {
-			seconds = append(seconds, c.Seconds)
-		}
-		if len(out.Latest) < listedCalls && (only == "" || only == c.group()) {
-			out.Latest = append(out.Latest, c)
-		}
-	}
-	out.Latency = latencyOf(seconds)
-	return out, describeCalls(ctx, cfg, destination, out.Latest)
+	return calls, nil
 }
 
-// describeCalls sets the aggregate and error of each call. The aggregate remains empty if retention
-// has deleted the saga.
+const (
+	callPageSize = 20
+	// maxCallsPerPage is the number of rows that ListCalls searches to fill a page.
+	maxCallsPerPage = 1000
+)
+
+// CallFilter selects a page of a destination's calls.
+type CallFilter struct {
+	Destination string
+	Only        string    // CallsFailed, CallsRejected, or "" for all
+	Before      time.Time // CallPage.Next of the previous page, or zero
+}
+
+// CallPage is a page of calls, latest first.
+type CallPage struct {
+	// Calls has about 20 calls. It has fewer, or none, if the matching calls are far apart.
+	Calls []RecentCall `json:"calls"`
+	// Next is the CallFilter.Before of the next page. It is zero on the last page.
+	Next time.Time `json:"next,omitzero"`
+}
+
+// ListCalls returns a page of calls. It reads a bounded number of rows. It returns ErrInvalidFilter
+// if f.Only is unknown.
+func ListCalls(ctx context.Context, cfg StatusConfig, f CallFilter) (CallPage, error) {
+	if f.Only != "" && f.Only != CallsFailed && f.Only != CallsRejected {
+		return CallPage{}, fmt.Errorf("%w: unknown group of calls %q; use %s or %s", ErrInvalidFilter, f.Only, CallsFailed, CallsRejected)
+	}
+	scan := callScan{destination: f.Destination, before: f.Before, unsuccessful: f.Only != "", limit: maxCallsPerPage}
+	rows, err := scan.read(ctx, cfg.Pool)
+	if err != nil {
+		return CallPage{}, err
+	}
+	page := CallPage{Calls: []RecentCall{}}
+	if len(rows) >= scan.limit {
+		page.Next = rows[len(rows)-1].FinishedAt
+	}
+	var last time.Time
+	for _, c := range rows {
+		if !c.made || f.Only != "" && f.Only != c.Group() {
+			continue
+		}
+		if len(page.Calls) >= callPageSize && c.FinishedAt.Before(last) { // a page never ends within a tie
+			page.Next = last
+			break
+		}
+		c.Saga = c.id.String()
+		page.Calls = append(page.Calls, c)
+		last = c.FinishedAt
+	}
+	return page, describeCalls(ctx, cfg, f.Destination, page.Calls)
+}
+
+// describeCalls sets the aggregate and error of each call.
 func describeCalls(ctx context.Context, cfg StatusConfig, destination string, calls []RecentCall) error {
 	var ids, failed []saga.ID
 	for _, c := range calls {
 		ids = append(ids, c.id)
-		if c.group() != "" && !slices.Contains(failed, c.id) {
+		if c.Group() != "" && !slices.Contains(failed, c.id) {
 			failed = append(failed, c.id)
 		}
 	}
@@ -143,14 +162,17 @@ func describeCalls(ctx context.Context, cfg StatusConfig, destination string, ca
 	if err == nil && len(sagas) > 0 {
 		err = Details(ctx, cfg.Pool, cfg.Store, false, sagas)
 	}
+	if err != nil {
+		return err
+	}
 	for i, c := range calls {
 		calls[i].Aggregate = owners[c.id].Type
 		calls[i].AggregateID = owners[c.id].ID
-		if at := slices.IndexFunc(sagas, func(v sagastore.SagaView) bool { return v.ID == c.Saga }); at >= 0 && c.group() != "" {
+		if at := slices.IndexFunc(sagas, func(v sagastore.SagaView) bool { return v.ID == c.Saga }); at >= 0 && c.Group() != "" {
 			calls[i].Error = c.errorIn(sagas[at], destination)
 		}
 	}
-	return err
+	return nil
 }
 
 // maxErrorLength is the length to which the error of a call is truncated.
@@ -166,11 +188,10 @@ func (c RecentCall) errorIn(v sagastore.SagaView, destination string) string {
 			if a.Epoch != c.epoch || a.Outcome != c.Outcome || a.Delivered {
 				continue
 			}
-			name := apierror.InResponse(a.Status, []byte(a.Response))
-			if a.Outcome != saga.OutcomePending.String() && name != apierror.Unnamed(a.Status) {
-				return name
+			if a.Status == 0 {
+				return truncate(a.Error, maxErrorLength)
 			}
-			return truncate(a.Error, maxErrorLength)
+			return apierror.InResponse(a.Status, []byte(a.Response))
 		}
 	}
 	return ""

@@ -80,7 +80,7 @@ func TestOverview_ChartsGraphAndCalls(t *testing.T) {
 	b.click("#node-billing a")
 	b.waitText("#call-list tbody tr:first-child", "account_locked")
 	b.checkPage("calls")
-	b.click("#call-rejections")
+	b.click("#calls-rejected")
 	b.click("#call-list a")
 	b.waitText("h1", "Order "+rejected[len(rejected)-1])
 	b.checkPage("rejected-order")
