@@ -51,7 +51,7 @@ func describeParameter(name string, values []string) (label, value string) {
 	value = values[0]
 	switch name {
 	case "ids":
-		value = summarizeNames(values, len(values))
+		value = quantity(len(values), "order")
 	case "code":
 		value = wording.Noun(value)
 	case "status":

@@ -61,7 +61,7 @@ func (t *planTable) callsOf(step bulk.PlannedStep) []string {
 	case bulk.UndoAndDo:
 		return []string{undo, do}
 	case bulk.InDoubt:
-		if step.Direction == saga.Undo.String() || t.Plan.Action == bulk.Cancel || t.Plan.Action == bulk.Compensate {
+		if step.Direction == saga.Undo.String() || t.Plan.Action.Undoes() {
 			return []string{undo}
 		}
 		return []string{do}
@@ -160,7 +160,7 @@ type planNote struct {
 
 // standardReasons explains the effects that need no reason of their own.
 var standardReasons = map[bulk.Effect]string{
-	bulk.InDoubt: "the earlier request may have taken effect, so Ebb first looks it up or resends it under the same key",
+	bulk.InDoubt: "the earlier request may have taken effect. Ebb looks it up or resends it under the same key, or else asks you",
 	bulk.Repeat:  "the earlier call cannot be undone, so it will take effect twice",
 
 	bulk.AlreadyDone: "the destination has received these events before",

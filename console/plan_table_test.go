@@ -118,11 +118,22 @@ func TestPlan_ShowsAndKeepsEveryFilter(t *testing.T) {
 	t.Parallel()
 	b := withOutcomes(t)
 	page := b.get("/operations/new?action=retry&state=open&step=PARKED&customer=&ids=booking/parked&ids=booking/done").text
-	require.Equal(t, []string{"Selected booking/parked and booking/done", "State unfinished", "Step blocked"}, textsOf(page, appliedChip))
+	require.Equal(t, []string{"Selected 2 orders", "State unfinished", "Step blocked"}, textsOf(page, appliedChip))
 	require.Contains(t, textsOf(page, anyRow), "done Completed Skipped: nothing to retry with these filters Not counted")
 	require.Equal(t, []string{"Retry 1 booking of unknown value"}, textsOf(page, confirmButton))
 	for _, field := range []string{`name="state" value="open"`, `name="ids" value="booking/parked"`, `name="ids" value="booking/done"`} {
 		require.Contains(t, page, `<input type="hidden" `+field)
 	}
 	require.Contains(t, html.UnescapeString(page), `href="/operations/new?action=retry&state=open&step=PARKED" aria-label="Remove`)
+}
+
+func TestPlan_NamesNoChargeIfLaterStepsMayAddToIt(t *testing.T) {
+	t.Parallel()
+	b := withCharges(t, "labels: { do: charge, effect: charged }\n")
+	b.ingestBooking("pay", `{"price":"10","currency":"EUR"}`)
+	b.exec("UPDATE ebb.steps SET state = 'PARKED' WHERE state = 'READY'")
+	const path = "/operations/new?action=retry&source=booking"
+	require.Equal(t, []string{"Retry 1 booking with 10.00 EUR in charges"}, textsOf(b.get(path).text, confirmButton))
+	b.parked("timeout") // at another destination
+	require.Equal(t, []string{"Retry 2 bookings worth 10.00 EUR and 1 unknown amount"}, textsOf(b.get(path).text, confirmButton))
 }

@@ -284,7 +284,7 @@ order 1: refund CHARGE\S+, release STOCK\S+
 orders: 1  99.90 USD
 Plan: Cancel 1 order\. [^\n]+
 $`, p.mustRun("saga", "cancel", "1", "--dry-run"))
-		require.Len(t, p.runJSON("saga", "cancel", "--customer", "c-1", "--since", "1h", "--dry-run")[0]["undone"], 1)
+		require.Len(t, p.runJSON("saga", "cancel", "--customer", "c-1", "--since", "1h", "--dry-run")[0]["aggregates"], 1)
 		operation := p.runJSON("saga", "cancel", "1", "--yes", "--reason", "changed my mind")[0]["id"].(json.Number).String()
 		testkit.Eventually(t, func() (bool, string) {
 			text := p.mustRun("operation", "show", operation)

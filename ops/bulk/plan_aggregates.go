@@ -3,6 +3,7 @@ package bulk
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
@@ -85,7 +86,7 @@ type Transfer struct {
 
 // Transfer returns the calls that move money, given the destinations' labels. It returns the zero Transfer
 // unless the amount that moves is known: Ebb cannot tell how several destinations share an amount, what a
-// later event moves, or whether a call in doubt will be made.
+// later event moves, whether a call in doubt will be made, or what the steps after a resumed one will move.
 func (p Plan) Transfer(ctx context.Context, pool *pgxpool.Pool, labels map[string]wording.Labels) (Transfer, error) {
 	transfer := Transfer{Sagas: map[sagastore.Key][]saga.ID{}}
 	kinds := map[PlannedSteps]bool{}
@@ -111,7 +112,7 @@ func (p Plan) Transfer(ctx context.Context, pool *pgxpool.Pool, labels map[strin
 			transfer.Sagas[aggregate.Key()] = append(transfer.Sagas[aggregate.Key()], step.Saga)
 		}
 	}
-	if len(kinds) != 1 || transfer.Noun == "" {
+	if len(kinds) != 1 || transfer.Noun == "" || p.resumesOthers(transfer) {
 		return Transfer{}, nil
 	}
 	var creates int
@@ -123,6 +124,15 @@ func (p Plan) Transfer(ctx context.Context, pool *pgxpool.Pool, labels map[strin
 		return Transfer{}, nil
 	}
 	return transfer, nil
+}
+
+// resumesOthers reports whether the plan may resume an aggregate that is not part of the transfer. Its later
+// steps are not in the plan, and may move money too.
+func (p Plan) resumesOthers(transfer Transfer) bool {
+	if p.Action.Undoes() {
+		return false
+	}
+	return slices.ContainsFunc(p.Aggregates, func(a PlannedAggregate) bool { return len(a.Sagas) > 0 && transfer.Sagas[a.Key()] == nil })
 }
 
 // TotalsOf sums the aggregates of the sagas by currency.

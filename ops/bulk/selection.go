@@ -84,6 +84,9 @@ func (a Action) Accepts(f inspect.Filter) bool {
 // replays reports whether the action sends events to a destination.
 func (a Action) replays() bool { return a == Replay || a == Resend || a == Redo }
 
+// Undoes reports whether the action compensates whole sagas.
+func (a Action) Undoes() bool { return a == Cancel || a == Compensate }
+
 func (a Action) needsDestination() bool { return a.replays() || a == Compensate }
 
 // Target returns what a plan is tied to besides its action: the destination if the action requires

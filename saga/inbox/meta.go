@@ -125,7 +125,7 @@ func (p *parser) meta(ctx context.Context) (m Meta, err error) {
 		return m, inField("type", err)
 	}
 	// This rejects the literal "null", which unrelated aggregates would share.
-	m.Key, err = p.printable(ctx, f.Key, "aggregate ID")
+	m.Key, err = p.printable(ctx, f.Key, p.source.Aggregate+" ID")
 	if err != nil {
 		return m, inField("key", err)
 	}
