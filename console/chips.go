@@ -32,7 +32,7 @@ func chipsOf(page *url.URL, except ...string) []chip {
 		}
 		others := maps.Clone(query)
 		others.Del(name)
-		c := chip{Without: pathWith(page, others)}
+		c := chip{Without: withQuery(page.EscapedPath(), others)}
 		c.Label, c.Value = describeParameter(name, query[name])
 		chips = append(chips, c)
 	}

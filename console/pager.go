@@ -20,15 +20,12 @@ func paginate[T any](page *url.URL, rows []T, cursor func(T) any) ([]T, pager) {
 	query := page.Query()
 	if query.Get("after") != "" {
 		query.Del("after")
-		p.First = pathWith(page, query)
+		p.First = withQuery(page.EscapedPath(), query)
 	}
 	if len(rows) > pageSize {
 		rows = rows[:pageSize]
 		query.Set("after", fmt.Sprint(cursor(rows[pageSize-1])))
-		p.Next = pathWith(page, query)
+		p.Next = withQuery(page.EscapedPath(), query)
 	}
 	return rows, p
 }
-
-// pathWith returns the path of a page with another query.
-func pathWith(page *url.URL, query url.Values) string { return withQuery(page.EscapedPath(), query) }

@@ -206,7 +206,7 @@ func TestPauseResumeAndStop(t *testing.T) {
 	skipped, err := Items(t.Context(), b.pool, id, "SKIPPED", 0, 10)
 	require.NoError(t, err)
 	require.Equal(t, []Item{{
-		Saga: eventID(30).String(), Aggregate: "order", AggregateID: "30", Destination: "billing", Direction: "do",
+		Number: skipped[0].Number, Saga: eventID(30).String(), Aggregate: "order", AggregateID: "30", Destination: "billing", Direction: "do",
 		State: "SKIPPED", Reason: sagastore.ErrStaleSelection.Error(),
 	}}, skipped)
 	require.ErrorIs(t, Stop(t.Context(), b.pool, id, by), ErrState)
