@@ -1,11 +1,9 @@
 package console
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"strings"
 
 	"github.com/ebbline/ebb/ops/bulk"
@@ -14,58 +12,6 @@ import (
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
-
-// actionForm is an action offered on an aggregate's page.
-type actionForm struct {
-	inspect.AvailableAction
-	Path  string // form action URL
-	First bool   // most likely fix, shown with its form expanded
-}
-
-// Manual reports whether the form asks for a reference to the manual work.
-func (m actionForm) Manual() bool { return m.Action == inspect.Manual }
-
-// Response reports whether the form asks for the destination's response, which is needed to build
-// the undo request.
-func (m actionForm) Response() bool {
-	return m.Direction == saga.Do.String() && (m.Action == inspect.Manual || m.Action == inspect.Happened)
-}
-
-// actionForms returns the actions currently available for an aggregate and its sagas, with the most
-// helpful first and cancel last.
-func (c *Console) actionForms(
-	ctx context.Context, a aggregateView, sagas []sagastore.SagaView, cancelable bool,
-) (out []actionForm, err error) {
-	for i, v := range sagas {
-		if i > 0 && v.Waits == "" && len(v.RemainingEffects) == 0 { // the first saga can be compensated even after it finishes
-			continue
-		}
-		id, err := saga.ParseID(v.ID)
-		if err != nil {
-			return nil, err
-		}
-		actions, err := inspect.AvailableActions(ctx, c.StatusConfig, id)
-		if err != nil && !errors.Is(err, sagastore.ErrNoSaga) {
-			return nil, err
-		}
-		// A saga that needs attention may have a rejection, which only Compensate reports as such.
-		cancelSuffices := cancelable && v.Attention == ""
-		for j, m := range actions {
-			if m.Action == inspect.Cancel || m.Action == inspect.Compensate && cancelSuffices {
-				continue
-			}
-			first := j == 0 && v.Attention != "" && (m.Action == inspect.Retry || m.Action == inspect.Keep)
-			out = append(out, actionForm{AvailableAction: m, Path: "/api/actions/preview", First: first})
-		}
-	}
-	if cancelable {
-		out = append(out, actionForm{
-			AvailableAction: inspect.AvailableAction{Action: inspect.Cancel, Title: "Cancel " + a.Type + "…"},
-			Path:            aggregatePath(a.Type, a.ID) + "/cancel",
-		})
-	}
-	return out, nil
-}
 
 // availableActions returns the actions currently allowed for a saga.
 func (c *Console) availableActions(r *http.Request) ([]inspect.AvailableAction, error) {
@@ -92,16 +38,6 @@ func (in decisionInput) decision() (bulk.Decision, error) {
 	return bulk.Decision{Saga: id, Request: in.Request}, nil
 }
 
-// confirmView is the preview of an action on one aggregate, with the form that confirms it.
-type confirmView struct {
-	sagastore.Key
-	Plan   bulk.Plan
-	Table  planTable
-	Title  string
-	Submit string     // path that executes the plan
-	Fields url.Values // submitted along with the plan
-}
-
 // previewAction previews an operator action on a saga. It takes a POST request, because a
 // destination's response does not belong in a URL.
 func (c *Console) previewAction(w http.ResponseWriter, r *http.Request) error {
@@ -124,11 +60,11 @@ func (c *Console) previewAction(w http.ResponseWriter, r *http.Request) error {
 	if !isForm {
 		return writeJSON(w, http.StatusOK, "application/json", plan)
 	}
-	v := confirmView{Key: plan.Aggregate(), Plan: plan, Title: plan.Summary, Submit: "/api/actions", Fields: r.PostForm}
-	v.Table, err = c.newPlanTable(r.Context(), plan)
+	v, err := c.newConfirmView(r.Context(), d, plan)
 	if err != nil {
 		return err
 	}
+	v.Fields = r.PostForm
 	return c.render(w, r, http.StatusOK, "confirm", layoutData{View: v})
 }
 

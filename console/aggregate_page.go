@@ -2,42 +2,68 @@ package console
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
-	"time"
 
-	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// maxSagas limits the sagas shown on a page, because an aggregate can have any number of them.
-const maxSagas = 50
+const (
+	// maxSagas limits the sagas shown on a page, because an aggregate can have any number of them.
+	maxSagas = 50
+	// maxEffects limits each list of effects.
+	maxEffects = 8
+)
 
-// aggregateView is an aggregate with its sagas.
+// aggregateView is an aggregate with its events.
 type aggregateView struct {
-	sagastore.Key
-	Status  string // the state of its sagas
-	Facts   []fact
-	Created time.Time
-	Erased  bool
-	// RemainingEffects lists the destinations at which an effect remains.
-	RemainingEffects []string
-	Explanation      inspect.Explanation
-	// Responses holds the API's own errors for the steps of the saga that Explanation describes.
-	NeedsAttention bool // requires operator action
-	ActionForms    []actionForm
-	// CancelRejection explains why an aggregate that is not being compensated cannot be canceled.
-	CancelRejection string
-	Sagas           []sagaView
-	Actions         []inspect.OperatorAction
+	inspect.Summary
+	Explanation inspect.Explanation
+	// Step is the step that the headline is about, or nil.
+	Step      *sagastore.StepView
+	Menu      actionMenu
+	SameError *link // to the other aggregates that have the error of Step
+	Effects   inspect.Effects
+	Labels    map[string]wording.Labels
+	Events    []eventView
+	Omitted   int // events that are not in Events
+	Activity  []inspect.OperatorAction
 }
 
-// fact is a labeled value. Link is optional.
-type fact struct{ Name, Value, Link string }
+// Noun returns what to call the aggregate, such as "booking".
+func (v aggregateView) Noun() string { return inspect.Noun([]string{v.Aggregate}) }
+
+// ListPath and CustomerPath return the lists of the source and of the customer.
+func (v aggregateView) ListPath() string     { return listPath(v.Aggregate, "") }
+func (v aggregateView) CustomerPath() string { return listPath(v.Aggregate, v.Customer) }
+
+// Ref returns the aggregate as TYPE/ID.
+func (v aggregateView) Ref() string { return v.Explanation.Ref() }
+
+// Held reports whether a compensation hold has stopped the aggregate.
+func (v aggregateView) Held() bool { return v.Step != nil && v.Step.Code == saga.ReasonHeld }
+
+// Undoing reports whether an undo has been planned for any of the effects.
+func (v aggregateView) Undoing() bool {
+	return len(v.Effects.Undone) > 0 || slices.ContainsFunc(v.Effects.Standing, func(e inspect.Effect) bool { return e.Undo != nil })
+}
+
+// effectList is the start of a list of effects.
+type effectList struct {
+	Effects []inspect.Effect
+	More    int
+	Labels  map[string]wording.Labels
+}
+
+// Listed returns as many of the effects as fit beside the headline.
+func (v aggregateView) Listed(effects []inspect.Effect) effectList {
+	n := min(len(effects), maxEffects)
+	return effectList{Effects: effects[:n], More: len(effects) - n, Labels: v.Labels}
+}
 
 // aggregatePath returns the path of an aggregate's page.
 func aggregatePath(source, id string) string {
@@ -50,50 +76,61 @@ func keyOf(r *http.Request) sagastore.Key {
 
 func (c *Console) aggregatePage(r *http.Request) (v aggregateView, err error) {
 	ctx := r.Context()
-	v.Key = keyOf(r)
-	summary, err := c.summary(ctx, v.Key)
+	key := keyOf(r)
+	v.Summary, err = c.summary(ctx, key)
 	if err != nil {
 		return v, err
 	}
-	v.Status = summary.State
-	v.Facts = factsOf(summary)
-	v.Created = summary.CreatedAt
-	v.Erased = summary.Erased
-	v.RemainingEffects = summary.RemainingEffects
-	sagas, err := c.explain(ctx, &v)
+	all, err := inspect.Target{Key: key}.Sagas(ctx, c.Store)
 	if err != nil {
 		return v, err
 	}
-	omitExplained(sagas)
-	sagas = sagas[max(0, len(sagas)-maxSagas):]
-	if err := inspect.Details(ctx, c.Pool, c.Store, false, sagas); err != nil {
+	if err := inspect.Explain(ctx, c.Pool, c.Store, all); err != nil {
 		return v, err
 	}
-	events, err := inspect.Events(ctx, c.StatusConfig, sagas)
+	v.Explanation, err = inspect.WhySagas(ctx, c.StatusConfig, all)
 	if err != nil {
 		return v, err
 	}
-	for _, s := range sagas {
-		v.Sagas = append(v.Sagas, viewOf(s, events[slices.IndexFunc(events, func(e inspect.Event) bool { return e.ID == s.ID })]))
-		v.NeedsAttention = v.NeedsAttention || s.Attention != ""
+	shown := shownSagas(all)
+	if err := inspect.Details(ctx, c.Pool, c.Store, false, shown); err != nil { // they share their steps with all
+		return v, err
 	}
-	rejection, err := inspect.CancelRejection(ctx, c.StatusConfig, v.Key)
+	events, err := inspect.Events(ctx, c.StatusConfig, shown)
 	if err != nil {
 		return v, err
 	}
-	state, _ := saga.ParseState(summary.State)
-	if !state.BeingCompensated() && state != saga.Compensated {
-		v.CancelRejection = rejection
-	}
-	v.ActionForms, err = c.actionForms(ctx, v, sagas, rejection == "")
+	v.Events = timelineOf(events, shown)
+	v.Omitted = len(all) - len(shown)
+	v.Effects = inspect.EffectsOf(all)
+	deciding := *inspect.DecidingSaga(all)
+	v.Step = inspect.DecidingStep(deciding)
+	v.Labels, err = inspect.LabelsOf(ctx, c.Store)
 	if err != nil {
 		return v, err
 	}
-	if len(v.ActionForms) > 0 && v.ActionForms[0].First { // the form already shows the command
-		v.Explanation.Next = ""
+	v.Menu, err = c.newActionMenu(ctx, v.Summary, shown)
+	if err != nil {
+		return v, err
 	}
-	v.Actions, err = inspect.OperatorActions(ctx, c.Pool, v.Key, sagas)
+	v.SameError, err = c.sameErrorLink(ctx, deciding)
+	if err != nil {
+		return v, err
+	}
+	v.Activity, err = inspect.OperatorActions(ctx, c.Pool, key, shown)
 	return v, err
+}
+
+// shownSagas returns the latest sagas, along with the first one and the one that the headline is about.
+func shownSagas(all []sagastore.SagaView) []sagastore.SagaView {
+	deciding := inspect.DecidingSaga(all).ID
+	var shown []sagastore.SagaView
+	for i, v := range all {
+		if i == 0 || v.ID == deciding || i >= len(all)-maxSagas {
+			shown = append(shown, v)
+		}
+	}
+	return shown
 }
 
 // summary returns the aggregate's row in the list, or sagastore.ErrNoSaga.
@@ -108,84 +145,26 @@ func (c *Console) summary(ctx context.Context, k sagastore.Key) (inspect.Summary
 	return found[0], nil
 }
 
-func factsOf(s inspect.Summary) []fact {
-	customer := fact{Name: "Customer", Value: s.Customer}
+// sameErrorLink returns the link to the aggregates that have the same error as a saga, or nil if no other has.
+func (c *Console) sameErrorLink(ctx context.Context, v sagastore.SagaView) (*link, error) {
+	filter, failed := inspect.SameError(v)
+	if !failed {
+		return nil, nil
+	}
+	counts, err := inspect.CountByStatus(ctx, c.StatusConfig, filter)
+	if err != nil {
+		return nil, err
+	}
+	others := counts[""]
+	others.Number--
+	var list listFilter
+	list.Filter = filter
+	types := []string{v.Aggregate}
 	switch {
-	case s.Customer == "" && s.Erased:
-		customer.Value = "erased"
-	case s.Customer == "":
-		customer.Value = "unknown"
-	case !s.CustomerMasked:
-		customer.Link = listPath(s.Aggregate, s.Customer)
+	case others.Number < 1:
+		return nil, nil
+	case others.Number == 1:
+		return &link{Path: list.path(), Text: "1 other " + inspect.Noun(types) + " has this error"}, nil
 	}
-	amount := fact{Name: "Amount", Value: "unknown"}
-	if s.Amount != "" {
-		amount.Value = s.Amount + " " + s.Currency
-	}
-	source := fact{Name: "Source", Value: s.Aggregate, Link: listPath(s.Aggregate, "")}
-	return []fact{customer, amount, source}
-}
-
-// explain adds the explanation, and returns the aggregate's sagas with their wait reasons.
-func (c *Console) explain(ctx context.Context, v *aggregateView) ([]sagastore.SagaView, error) {
-	sagas, err := inspect.Target{Key: v.Key}.Sagas(ctx, c.Store)
-	if err != nil {
-		return nil, err
-	}
-	if err := inspect.Explain(ctx, c.Pool, c.Store, sagas); err != nil {
-		return nil, err
-	}
-	v.Explanation, err = inspect.WhySagas(ctx, c.StatusConfig, sagas)
-	return sagas, err
-}
-
-// omitExplained clears the details of the deciding saga that the page's explanation already
-// shows.
-func omitExplained(sagas []sagastore.SagaView) {
-	if len(sagas) == 0 {
-		return
-	}
-	v := inspect.DecidingSaga(sagas)
-	v.Reason = ""
-	for i := range v.Steps {
-		if t := &v.Steps[i]; t.Waits != "" && t.Waits == v.Waits {
-			t.Waits = ""
-			t.Reason = ""
-		}
-	}
-}
-
-// cancelPreview previews the cancel of an aggregate.
-func (c *Console) cancelPreview(r *http.Request) (v confirmView, err error) {
-	ctx := r.Context()
-	v.Key = keyOf(r)
-	if _, err := c.summary(ctx, v.Key); err != nil {
-		return v, err
-	}
-	switch rejection, err := inspect.CancelRejection(ctx, c.StatusConfig, v.Key); {
-	case err != nil:
-		return v, err
-	case rejection != "":
-		return v, fmt.Errorf("%w: %s", sagastore.ErrCancelRejected, rejection)
-	}
-	v.Plan, err = bulk.Preview(ctx, c.StatusConfig, bulk.Selection{
-		Action: bulk.Cancel, Filter: inspect.Filter{ID: v.Key.String()},
-	}, 0, nil)
-	if err != nil {
-		return v, err
-	}
-	v.Title = "Cancel " + v.Type + " " + v.ID
-	v.Submit = "/api" + aggregatePath(v.Type, v.ID) + "/cancel"
-	if err := v.Plan.Require(); err != nil {
-		return v, err
-	}
-	v.Table, err = c.newPlanTable(ctx, v.Plan)
-	return v, err
-}
-
-// cancel executes the previewed cancel of an aggregate.
-func (c *Console) cancel(r *http.Request, in planInput, by sagastore.Action) (actionResult, error) {
-	k := keyOf(r)
-	err := bulk.CancelAggregate(r.Context(), c.StatusConfig, k, in.Plan, by)
-	return actionResult{Result: map[string]string{"source": k.Type, "aggregateId": k.ID}, Page: aggregatePath(k.Type, k.ID)}, err
+	return &link{Path: list.path(), Text: others.String() + " other " + inspect.Nouns(types) + " have this error"}, nil
 }

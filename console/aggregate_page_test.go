@@ -61,6 +61,7 @@ func actionFields(t *testing.T, text, action string) url.Values {
 	_, rest, found := strings.Cut(text, `name="action" value="`+action+`"`)
 	require.True(t, found, "%s is not offered: %s", action, text)
 	fields, _, _ := strings.Cut(rest, "</form>")
+	fields = strings.ReplaceAll(fields, `name="action"`, "") // the other answers to a question
 	v := url.Values{"action": {action}, "reason": {"checked with the warehouse"}}
 	for _, m := range regexp.MustCompile(`name="(\w+)"[^>]* value="([^"]*)"`).FindAllStringSubmatch(fields, -1) {
 		v.Set(m[1], m[2])
@@ -74,11 +75,11 @@ func TestAggregatePage_ShowsAndResolvesParkedStep(t *testing.T) {
 	page := b.parked("status 409: no such article")
 	text := b.get(page).text
 	for _, want := range []string{
-		"inventory requires operator action: status 409: no such article", "ebb saga retry ", "PARKED", "<rect", "Idempotency-Key",
+		"inventory requires operator action: status 409: no such article", "ebb saga retry ", "Needs action", "<rect", "Idempotency key",
 	} {
 		require.Contains(t, text, want)
 	}
-	require.Less(t, strings.Index(text, "Retry inventory"), strings.Index(text, "Cancel booking"), "cancel is listed last")
+	require.Less(t, strings.Index(text, "Retry call…"), strings.Index(text, "Cancel booking"), "cancel is listed last")
 
 	manual := actionFields(t, text, "manual")
 	require.Equal(t, 400, b.act(manual).status, "missing reference")
@@ -94,9 +95,9 @@ func TestAggregatePage_ShowsAndResolvesParkedStep(t *testing.T) {
 	require.Equal(t, 303, done.status, done.text)
 	require.Equal(t, page, done.header.Get("Location"))
 	text = b.get(page).text
-	require.Contains(t, text, "<strong>operator-1</strong> complete inventory do manually, ticket 7: checked with the warehouse")
-	require.Contains(t, text, "inventory do PARKED → SUCCEEDED")
-	require.NotContains(t, text, "Mark as completed manually")
+	require.Contains(t, text, "<strong>operator-1</strong> complete inventory call manually, ticket 7: checked with the warehouse")
+	require.Contains(t, text, "Call completed manually")
+	require.NotContains(t, text, "Record a manual call")
 	require.Equal(t, 409, b.act(manual).status, "the step is already resolved")
 	for _, bad := range []string{"retry it", ""} {
 		manual.Set("action", bad)
@@ -125,16 +126,16 @@ func TestAggregatePage_DisablesForbiddenActions(t *testing.T) {
 	w := httptest.NewRecorder()
 	b.console.ServeHTTP(w, httptest.NewRequestWithContext(signin.WithUser(t.Context(), signin.User{Name: "v", Role: signin.Viewer}),
 		"GET", page, nil))
-	require.Contains(t, w.Body.String(), "<fieldset disabled>")
+	require.NotRegexp(t, "/api/actions|/cancel", w.Body.String())
 	require.Contains(t, w.Body.String(), "You need the operator role")
-	require.NotContains(t, b.get(page).text, "<fieldset disabled>")
+	require.Contains(t, b.get(page).text, "/api/actions/preview")
 }
 
 func TestCancel(t *testing.T) {
 	t.Parallel()
 	b := withOutcomes(t)
 	const page = "/aggregates/booking/done"
-	require.Contains(t, b.get(page).text, `action="`+page+`/cancel"`)
+	require.Contains(t, b.get(page).text, `href="`+page+`/cancel"`)
 	require.Contains(t, b.get(page+"/cancel").text, "No calls")
 	require.Equal(t, "done", b.ids("/aggregates?state=COMPLETED"), "the preview changes nothing")
 	require.Equal(t, 400, b.post("/api"+page+"/cancel", b.cancelForm(page, strings.Repeat("x", 501))).status)
@@ -158,7 +159,7 @@ func TestFind_RedirectsByID(t *testing.T) {
 	b := withOutcomes(t)
 	page := b.consume("booking/9", 1, `{"guest":"customer-9"}`, saga.OutcomeSucceeded)
 	for id, want := range map[string]string{
-		"9": page, " 9 ": page, "customer-9": "/aggregates?customer=customer-9",
+		"9": page, " 9 ": page,
 	} {
 		a := b.get("/find?id=" + url.QueryEscape(id))
 		require.Equal(t, 303, a.status, a.text)
@@ -166,5 +167,6 @@ func TestFind_RedirectsByID(t *testing.T) {
 	}
 	unknown := b.get("/find?id=unknown")
 	require.Equal(t, 404, unknown.status)
-	require.Contains(t, unknown.text, "No results for unknown")
+	require.Contains(t, unknown.text, "No results for “unknown”")
+	require.Contains(t, b.get("/find?id=customer-9").text, "customer ID")
 }

@@ -55,11 +55,11 @@ func TestAggregatePage_ShowsMaskedEvent(t *testing.T) {
 	b := setup(t)
 	const event = `{"kind":"card","currency":"EUR","pan":"4","pin":"1","payer":"x","n":9007199254740993}`
 	b.charge(b.registerFile(payFile), event, 200, `{"id":"c","token":"t"}`)
-	require.Contains(t, html.UnescapeString(b.get("/aggregates/booking/1").text), `"n": 9007199254740993`)
+	require.Contains(t, html.UnescapeString(b.get("/aggregates/booking/1").text), `"n"</b>: 9007199254740993`)
 	b.registerFile(payFile + payRedact)
 	page := html.UnescapeString(b.get("/aggregates/booking/1").text)
-	require.Contains(t, page, `"pan": "***"`)
-	require.Contains(t, page, `"n": 9007199254740993`)
+	require.Contains(t, page, `"pan"</b>: "***"`)
+	require.Contains(t, page, `"n"</b>: 9007199254740993`)
 }
 
 func TestHeadlines_RejectedChangeLeavesAggregateInEffect(t *testing.T) {

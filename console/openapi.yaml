@@ -158,7 +158,7 @@ paths:
                       properties:
                         source: { type: string }
                         aggregateId: { type: string }
-                        kind: { enum: [id, customer, searchId, eventId, event, response, request] }
+                        kind: { enum: [id, customer, searchId, eventId, idempotencyKey, event, response, request] }
                         destination: { type: string }
                         field: { type: string }
         default: { $ref: "#/components/responses/Problem" }

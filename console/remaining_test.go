@@ -43,7 +43,7 @@ func TestSkippedUndo_IsReportedEverywhere(t *testing.T) {
 	require.Contains(t, b.post("/api/actions/preview", preview).text, "Any effect remains")
 	require.Equal(t, 303, b.act(skip).status)
 
-	require.Regexp(t, `<h1>Booking charged .*PARTIALLY_COMPENSATED.*effect remains at to-booking</span></h1>`, b.get(page).text)
+	require.Regexp(t, `^Booking charged Partly undone .* to-booking .*still .*in effect`, between(t, b.get(page).text, "<h1", "</section>"))
 	require.Regexp(t, "was only partially compensated at .*; an effect remains at to-booking", b.get("/api/why/charged").text)
 	require.Contains(t, b.get("/api/why/notified").text, "was compensated at")
 	require.Regexp(t, "\nbooking,charged,Partly undone,.*,to-booking\n", b.get("/aggregates.csv").text)

@@ -151,7 +151,7 @@ func TestResults_ConflictIsPreviewedAndAccepted(t *testing.T) {
 	b.deliver(payment+`{"id":"psp-1","event":"paid"}`, 200, `"applied"`)
 	b.deliver(payment+`{"id":"psp-1","event":"failed"}`, 200, `"conflict"`)
 	page := b.get("/aggregates/booking/1").text
-	require.Contains(t, page, "Accept late failure at pay")
+	require.Contains(t, page, "Accept late failure…")
 
 	fields := actionFields(t, page, "accept-conflict")
 	require.Equal(t, http.StatusBadRequest, b.post("/api/actions", fields).status, "no plan")

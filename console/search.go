@@ -1,6 +1,7 @@
 package console
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"slices"
@@ -10,34 +11,61 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// searchView lists the aggregates that match a value.
+// searchView lists the aggregates that match a value, or explains why there are none.
 type searchView struct {
 	inspect.Explanation
-	Value string
+	Value   string
+	Results []searchResult
 }
 
-// find redirects to the aggregate or customer that a value unambiguously identifies. Otherwise it
-// lists the matches, so that an operator does not act on the wrong one.
+// searchResult is an aggregate with what matched in it.
+type searchResult struct {
+	inspect.Summary
+	Location string
+}
+
+// find redirects to an aggregate if the value is its own ID and matches nothing else. Otherwise it lists
+// the matches, so that an operator does not act on the wrong one.
 func (c *Console) find(w http.ResponseWriter, r *http.Request) (err error) {
 	v := searchView{Value: strings.TrimSpace(r.URL.Query().Get("id"))}
 	v.Explanation, err = inspect.Why(r.Context(), c.configFor(r), v.Value)
 	switch {
 	case errors.Is(err, sagastore.ErrNoSaga):
-		return c.render(w, r, http.StatusNotFound, "message", layoutData{View: problem{Title: "No results for " + v.Value, Detail: err.Error()}})
+		return c.render(w, r, http.StatusNotFound, "search", layoutData{View: v})
 	case err != nil:
 		return err
-	case len(v.Matches) == 0 && v.Next == "":
-		return c.render(w, r, http.StatusOK, "message", layoutData{View: problem{Title: v.Value, Detail: v.Why + "."}})
-	case len(v.Matches) == 0:
-		return c.render(w, r, http.StatusOK, "message", layoutData{View: problem{Title: v.Value, Detail: v.Why + ". Next: " + v.Next}})
 	case v.Only(inspect.MatchID) && !v.Ambiguous():
 		http.Redirect(w, r, aggregatePath(v.Matches[0].Aggregate, v.Matches[0].AggregateID), http.StatusSeeOther)
-	case v.Only(inspect.MatchCustomer):
-		http.Redirect(w, r, listPath("", v.Value), http.StatusSeeOther)
-	default:
-		return c.render(w, r, http.StatusOK, "search", layoutData{View: v})
+		return nil
 	}
-	return nil
+	v.Results, err = c.searchResults(r.Context(), v.Matches)
+	if err != nil {
+		return err
+	}
+	return c.render(w, r, http.StatusOK, "search", layoutData{View: v})
+}
+
+// searchResults describes the matching aggregates, in the order of the matches.
+func (c *Console) searchResults(ctx context.Context, matches []inspect.Match) ([]searchResult, error) {
+	keys := make([]sagastore.Key, len(matches))
+	for i, m := range matches {
+		keys[i] = m.Key()
+	}
+	orders, err := inspect.Summaries(ctx, c.StatusConfig, keys)
+	if err != nil {
+		return nil, err
+	}
+	if err := inspect.ExplainList(ctx, c.StatusConfig, orders); err != nil {
+		return nil, err
+	}
+	summaries := summariesByKey(orders)
+	var results []searchResult
+	for _, m := range matches {
+		if order, found := summaries[m.Key()]; found { // retention may have deleted it
+			results = append(results, searchResult{Summary: order, Location: m.Location()})
+		}
+	}
+	return results, nil
 }
 
 // types returns the aggregate types of the matches.
@@ -50,5 +78,25 @@ func (v searchView) types() (out []string) {
 	return out
 }
 
+// Noun returns what to call one of the matches.
+func (v searchView) Noun() string { return inspect.Noun(v.types()) }
+
 // Count returns the number of matches with their noun, such as "2 bookings".
-func (v searchView) Count() string { return inspect.Count(len(v.Matches), v.types()) }
+func (v searchView) Count() string { return inspect.Count(len(v.Results), v.types()) }
+
+// MixesSources reports whether an ID alone would be ambiguous.
+func (v searchView) MixesSources() bool { return len(v.types()) > 1 }
+
+// MayBeMistaken reports whether the best match is an event ID, which may look like an aggregate's.
+func (v searchView) MayBeMistaken() bool { return v.Matches[0].Kind == inspect.MatchEventID }
+
+// CustomerPath returns the list of the customer's aggregates, or "" unless the value is only a customer.
+func (v searchView) CustomerPath() string {
+	switch {
+	case !v.Only(inspect.MatchCustomer):
+		return ""
+	case v.MixesSources():
+		return listPath("", v.Value)
+	}
+	return listPath(v.Matches[0].Aggregate, v.Value)
+}

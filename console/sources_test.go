@@ -141,12 +141,11 @@ func TestConsole_ServesSeveralSources(t *testing.T) {
 	for _, path := range []string{"/aggregates/booking/2", "/aggregates/booking/2/cancel"} {
 		require.Equal(t, 404, b.get(path).status, path)
 	}
-	for id, want := range map[string]string{"booking/1": booking, "bob": "/aggregates?customer=bob"} {
-		require.Equal(t, want, b.get("/find?id="+url.QueryEscape(id)).header.Get("Location"))
-	}
+	require.Equal(t, booking, b.get("/find?id=booking%2F1").header.Get("Location"))
+	require.Contains(t, b.get("/find?id=bob").text, `href="/aggregates?customer=bob"`)
 	require.Equal(t, odd, b.act(actionFields(t, b.get(odd).text, "retry")).header.Get("Location"))
 
-	require.NotContains(t, b.get(order).text, "Compensate saga")
+	require.NotContains(t, b.get(order).text, "Undo completed steps")
 	compensate := url.Values{"action": {"compensate"}, "reason": {"guest called"}}
 	sagas, err := b.sagas.SagasOf(t.Context(), sagastore.Key{Type: "order", ID: "1"})
 	require.NoError(t, err)
@@ -167,7 +166,7 @@ func TestAggregatePage_CompensatesHeldSaga(t *testing.T) {
 	b := withoutSources(t, keyring.Keyring{})
 	b.addSource("booking", guestFacts)
 	healthy := b.consume("booking/1", 1, `{}`, saga.OutcomeSucceeded)
-	require.NotContains(t, b.get(healthy).text, "Compensate saga")
+	require.NotContains(t, b.get(healthy).text, "Undo completed steps")
 	b.exec("INSERT INTO ebb.compensation_holds (destination, active, reason) VALUES ('to-booking', true, 'too many failures')")
 	held := b.consume("booking/2", 1, `{}`, saga.OutcomeRejected)
 

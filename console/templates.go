@@ -8,6 +8,7 @@ import (
 	"html/template"
 	"io/fs"
 	"net/http"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -16,7 +17,6 @@ import (
 	"github.com/ebbline/ebb/internal/theme"
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 //go:embed templates assets openapi.yaml
@@ -47,6 +47,7 @@ func loadTemplates() (map[string]*template.Template, error) {
 		"clock":          clock,
 		"cut":            splitReason,
 		"filterWords":    inspect.FilterWords,
+		"highlight":      highlight,
 		"hour":           hour,
 		"lower":          strings.ToLower,
 		"marked":         formatHint,
@@ -59,8 +60,8 @@ func loadTemplates() (map[string]*template.Template, error) {
 		"seconds":        seconds,
 		"share":          share,
 		"showDeadLetter": suggest.ShowDeadLetter,
+		"showSaga":       suggest.ShowSaga,
 		"span":           formatDuration,
-		"took":           attemptDuration,
 		"worth":          worth,
 	}
 	pages, err := fs.Glob(files, "templates/*.html")
@@ -138,10 +139,6 @@ func formatDuration(d time.Duration) string {
 	return decimal(d, 24*time.Hour) + "\u00a0days"
 }
 
-func attemptDuration(a sagastore.AttemptView) string {
-	return formatDuration(endOf(a).Sub(a.StartedAt))
-}
-
 func decimal(d, unit time.Duration) string {
 	if d >= 10*unit {
 		return strconv.FormatInt(int64(d.Round(unit)/unit), 10)
@@ -156,4 +153,12 @@ func pretty(text string) string {
 		return text
 	}
 	return b.String()
+}
+
+// memberName matches the name that starts a line of indented JSON, after HTML escaping.
+var memberName = regexp.MustCompile(`(?m)^( +)(&#34;.*?&#34;):`)
+
+// highlight is like pretty, and marks the member names.
+func highlight(text string) template.HTML {
+	return template.HTML(memberName.ReplaceAllString(template.HTMLEscapeString(pretty(text)), "$1<b>$2</b>:")) // escaped
 }

@@ -1,25 +1,29 @@
 package console
 
 import (
+	"fmt"
+	"net/http"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// sagaView is the view model for a saga, split into do and undo phases.
-type sagaView struct {
-	sagastore.SagaView
-	Event  inspect.Event
+// eventView is an event in the timeline, with the steps that it caused.
+type eventView struct {
+	inspect.Event
+	// Remark says what became of an event that has no steps to show, or why a cancel was sent.
+	Remark string
 	Phases []phase
 }
 
-// phase holds a saga's steps for one direction, in execution order, on a shared time axis.
+// phase holds steps of one direction, in execution order, on a shared time axis.
 type phase struct {
 	Undo  bool
-	Start time.Time
 	Ticks [3]string // axis labels: start, middle and end
 	Lanes []lane
 }
@@ -27,17 +31,65 @@ type phase struct {
 // lane is one step's row in the timeline.
 type lane struct {
 	sagastore.StepView
+	// Of is the type of the event that the step undoes, if its phase undoes several.
+	Of       string
+	Undone   bool // the step is a call that has since been undone
 	Bars     []bar
+	WaitFrom string        // where the line of an unfinished step starts, or ""
 	Duration time.Duration // from first call start to last call end; 0 if no calls
-	Omitted  int           // number of earlier calls dropped from Attempts
-	Open     bool          // calls start expanded because they explain a failure
+	Calls    []callView
+	Omitted  int // number of earlier calls that are not in Calls
 }
 
-// bar is an interval on the time axis, scaled so that the axis is axisWidth units wide.
-type bar struct {
-	X, Width int64
-	Kind     string // "call", "failure", "wait", or "parked" (requires operator action)
+// Open reports whether the step's details start expanded, because they explain a failure.
+func (l lane) Open() bool {
+	return l.Status == wording.NeedsAction || l.Rejected() || l.Outage
 }
+
+// Rejected reports whether the destination rejected the step.
+func (l lane) Rejected() bool { return l.State == saga.Rejected.String() }
+
+// HasDetails reports whether there is anything to expand.
+func (l lane) HasDetails() bool { return l.Request != nil || len(l.Calls) > 0 || l.Reason != "" }
+
+// callView is an attempt of a step.
+type callView struct {
+	sagastore.AttemptView
+	Repeated bool // the response equals the one before
+}
+
+// Summary describes the response, such as "409 Conflict".
+func (c callView) Summary() string {
+	switch {
+	case c.Conflict():
+		return "Callback, not applied (conflict)"
+	case c.Delivered:
+		return "Callback"
+	case c.Status != 0:
+		return strings.TrimSpace(fmt.Sprint(c.Status, " ", http.StatusText(c.Status)))
+	case !c.Sent:
+		return "Not sent"
+	case c.Response == "":
+		return "No response"
+	}
+	return "Result"
+}
+
+// Tone returns the class that colors the summary.
+func (c callView) Tone() string {
+	switch {
+	case c.Conflict():
+		return "bad"
+	case c.Outcome == saga.OutcomeSucceeded.String():
+		return "good"
+	case c.Outcome == saga.OutcomePending.String(), c.Outcome == saga.OutcomeNotFound.String(), c.Outcome == saga.OutcomeAbort.String():
+		return "idle"
+	}
+	return "bad"
+}
+
+// bar is an interval on the time axis, in percent.
+type bar struct{ X, Width string }
 
 const (
 	axisWidth   = 1000
@@ -46,110 +98,124 @@ const (
 	maxCalls = 20
 )
 
-func viewOf(s sagastore.SagaView, event inspect.Event) sagaView {
-	v := sagaView{SagaView: s, Event: event}
+// timelineOf returns the events with the steps of their sagas. Undo steps belong to the cancel event that
+// caused them, if there is one.
+func timelineOf(events []inspect.Event, sagas []sagastore.SagaView) []eventView {
+	cancels := map[int64]bool{}
+	for _, e := range events {
+		cancels[e.Version] = cancels[e.Version] || e.Cancels
+	}
+	var out []eventView
+	for _, e := range events {
+		v := eventView{Event: e}
+		if i := slices.IndexFunc(sagas, func(s sagastore.SagaView) bool { return s.ID == e.ID }); i >= 0 {
+			v.addSaga(sagas[i], !cancels[sagas[i].CancelVersion] || sagas[i].CancelVersion == 0)
+		}
+		if e.Cancels {
+			v.addCanceled(sagas)
+		}
+		out = append(out, v)
+	}
+	return out
+}
+
+// addSaga adds the steps of the event's own saga.
+func (v *eventView) addSaga(s sagastore.SagaView, withUndos bool) {
 	if s.IgnoredRepeat {
-		return v
+		v.Remark = s.Headline.String()
+		return
 	}
-	for _, dir := range []saga.Direction{saga.Do, saga.Undo} {
-		steps := slices.DeleteFunc(slices.Clone(s.Steps), func(t sagastore.StepView) bool { return t.Direction != dir.String() })
-		if len(steps) > 0 {
-			v.Phases = append(v.Phases, phaseOf(s, dir == saga.Undo, steps))
-		}
+	v.addPhase(saga.Do, s.CreatedAt, lanesOf(s, saga.Do))
+	if withUndos {
+		v.addPhase(saga.Undo, time.Time{}, lanesOf(s, saga.Undo))
 	}
-	return v
 }
 
-// phaseOf lays out steps on a time axis. The axis starts at the saga's creation, or at the first
-// call for an undo phase. It extends to the end of the last call, or to the present if any step is
-// unfinished.
-func phaseOf(s sagastore.SagaView, undo bool, steps []sagastore.StepView) phase {
-	p := phase{Undo: undo, Start: s.CreatedAt}
-	var calls []sagastore.AttemptView
-	open := false
-	for _, t := range steps {
-		if t.StepDetails != nil {
-			calls = append(calls, t.Attempts...)
+// addCanceled adds the undo steps of the sagas that the event has canceled.
+func (v *eventView) addCanceled(sagas []sagastore.SagaView) {
+	canceled := slices.DeleteFunc(slices.Clone(sagas), func(s sagastore.SagaView) bool { return s.CancelVersion != v.Version })
+	var lanes []lane
+	for _, s := range slices.Backward(canceled) {
+		for _, l := range lanesOf(s, saga.Undo) {
+			if len(canceled) > 1 {
+				l.Of = s.EventType
+			}
+			lanes = append(lanes, l)
 		}
-		open = open || !isTerminal(t)
-	}
-	if undo {
-		p.Start = s.UpdatedAt
-		for _, a := range calls {
-			p.Start = earlier(p.Start, a.StartedAt)
+		if reason, given := strings.CutPrefix(s.Reason, sagastore.CancelReasonPrefix); given {
+			v.Remark = "Reason given: " + reason
 		}
 	}
-	end := p.Start
-	for _, a := range calls {
-		if at := endOf(a); at.After(end) {
-			end = at
-		}
+	if len(lanes) == 0 && v.Remark == "" {
+		v.Remark = "This cancel has not undone anything."
 	}
-	if open {
-		end = time.Now() // affects only the axis length
-	}
-	length := axisLength(end.Sub(p.Start))
-	p.Ticks = [3]string{"0", formatDuration(length / 2), formatDuration(length)}
-	for _, t := range steps {
-		p.Lanes = append(p.Lanes, laneOf(t, p.Start, length))
-	}
-	return p
+	v.addPhase(saga.Undo, time.Time{}, lanes)
 }
 
-func laneOf(t sagastore.StepView, start time.Time, length time.Duration) lane {
-	if t.StepDetails == nil {
-		t.StepDetails = &sagastore.StepDetails{}
-	}
-	l := lane{StepView: t, Open: t.State == saga.Parked.String() || t.State == saga.Rejected.String() || t.Outage || t.HasConflict()}
-	add := func(kind string, from, to time.Time) {
-		x := min(max(0, int64(from.Sub(start))*axisWidth/int64(length)), axisWidth-minBarWidth)
-		width := min(max(minBarWidth, int64(to.Sub(from))*axisWidth/int64(length)), axisWidth-x)
-		l.Bars = append(l.Bars, bar{x, width, kind})
-	}
-	waits := "wait"
-	if t.State == saga.Parked.String() {
-		waits = "parked"
-	}
-	axisEnd := start.Add(length)
-	if n := len(t.Attempts); n > 0 {
-		first := t.Attempts[0].StartedAt
-		last := endOf(t.Attempts[n-1])
-		l.Duration = last.Sub(first)
-		add("wait", first, last)
-		if !isTerminal(t) {
-			add(waits, last, axisEnd)
+func lanesOf(s sagastore.SagaView, dir saga.Direction) []lane {
+	var lanes []lane
+	for _, t := range s.Steps {
+		if t.Direction != dir.String() {
+			continue
 		}
-	} else if !isTerminal(t) && t.State != saga.Waiting.String() {
-		add(waits, t.UpdatedAt, axisEnd)
+		undoes := func(u sagastore.StepView) bool { return u.Destination == t.Destination && u.Status == wording.Undone }
+		lanes = append(lanes, lane{StepView: t, Undone: t.Status == wording.Completed && slices.ContainsFunc(s.Steps, undoes)})
 	}
-	l.Omitted = max(0, len(t.Attempts)-maxCalls)
-	details := *t.StepDetails
-	details.Attempts = details.Attempts[l.Omitted:]
-	l.StepDetails = &details
-	for _, a := range details.Attempts {
-		kind := "failure"
-		if a.Outcome == saga.OutcomeSucceeded.String() {
-			kind = "call"
-		}
-		add(kind, a.StartedAt, endOf(a))
-	}
-	return l
+	return lanes
 }
 
-func isTerminal(t sagastore.StepView) bool {
-	state, err := saga.ParseStepState(t.State)
-	return err == nil && state.Terminal()
+// addPhase lays out lanes on a time axis from start, or from the first call if start is zero, to the end of the
+// last call.
+func (v *eventView) addPhase(dir saga.Direction, start time.Time, lanes []lane) {
+	if len(lanes) == 0 {
+		return
+	}
+	var end time.Time
+	for _, l := range lanes {
+		for _, a := range l.Attempts {
+			if start.IsZero() || a.StartedAt.Before(start) {
+				start = a.StartedAt
+			}
+			if endOf(a).After(end) {
+				end = endOf(a)
+			}
+		}
+	}
+	p := phase{Undo: dir == saga.Undo, Lanes: lanes}
+	if !end.IsZero() {
+		length := axisLength(end.Sub(start))
+		p.Ticks = [3]string{"0", formatDuration(length / 2), formatDuration(length)}
+		for i := range lanes {
+			lanes[i].addCalls(start, length)
+		}
+	}
+	v.Phases = append(v.Phases, p)
+}
+
+// addCalls places the step's latest attempts on an axis.
+func (l *lane) addCalls(start time.Time, length time.Duration) {
+	if len(l.Attempts) == 0 {
+		return
+	}
+	position := func(at time.Time) int64 { return int64(float64(at.Sub(start)) / float64(length) * axisWidth) }
+	percent := func(units int64) string { return fmt.Sprintf("%d.%d%%", units/10, units%10) }
+	l.Duration = endOf(l.Attempts[len(l.Attempts)-1]).Sub(l.Attempts[0].StartedAt)
+	l.Omitted = max(0, len(l.Attempts)-maxCalls)
+	previous := ""
+	for _, a := range l.Attempts[l.Omitted:] {
+		x := min(position(a.StartedAt), axisWidth-minBarWidth)
+		width := max(position(endOf(a))-x, minBarWidth)
+		l.Bars = append(l.Bars, bar{percent(x), percent(width)})
+		l.Calls = append(l.Calls, callView{AttemptView: a, Repeated: a.Response != "" && a.Response == previous})
+		previous = a.Response
+		if l.Waits != "" {
+			l.WaitFrom = percent(x + width)
+		}
+	}
 }
 
 func endOf(a sagastore.AttemptView) time.Time {
 	return a.StartedAt.Add(time.Duration(a.Micros) * time.Microsecond)
-}
-
-func earlier(x, y time.Time) time.Time {
-	if y.Before(x) {
-		return y
-	}
-	return x
 }
 
 // axisLength rounds d up to a readable length, so that a growing axis is rarely rescaled.

@@ -142,12 +142,12 @@
   // Updates must not discard input, close an open form or clear a selection.
   function edited(field) {
     if (field.options) return field.selectedIndex !== Math.max(0, [...field.options].findIndex((o) => o.defaultSelected));
-    return field.type === "checkbox" ? field.checked !== field.defaultChecked : field.value !== field.defaultValue;
+    return ["checkbox", "radio"].includes(field.type) ? field.checked !== field.defaultChecked : field.value !== field.defaultValue;
   }
   // Returns the reason to hold back the next content, or "". Selected rows are carried over to it if it has them.
   function busy(next) {
     const fields = [...live.querySelectorAll(":is(input, textarea, select):not(#queue *)")];
-    if (live.querySelector("details[open] form, form:not(#queue):focus-within") || fields.some(edited)) {
+    if (live.querySelector("details[open] form, :popover-open, form:not(#queue):focus-within") || fields.some(edited)) {
       return "Updates are paused while a form is open";
     }
     if (live.querySelector("details.menu[open]:not([id])")) return "Updates are paused while a menu is open";

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -35,7 +36,7 @@ type AvailableAction struct {
 	// Destination and Direction identify the step. They are empty for an action on the whole saga.
 	Destination string `json:"destination,omitempty"`
 	Direction   string `json:"direction,omitempty"`
-	// Title is a short label, and Description describes the effect in one sentence.
+	// Title is a short label, and Description says what the action does. Both use the destination's labels.
 	Title       string `json:"title"`
 	Description string `json:"description"`
 	// Command performs the action. Package suggest describes its placeholders.
@@ -54,7 +55,11 @@ func AvailableActions(ctx context.Context, cfg StatusConfig, id saga.ID) ([]Avai
 	if a == nil {
 		return nil, fmt.Errorf("%w: %s", sagastore.ErrNoSaga, id)
 	}
-	actions, err := allowedActions(ctx, cfg.Store, a, env, id)
+	labels, err := LabelsOf(ctx, cfg.Store)
+	if err != nil {
+		return nil, err
+	}
+	actions, err := allowedActions(ctx, cfg.Store, labels, a, env, id)
 	if err != nil {
 		return nil, err
 	}
@@ -72,13 +77,19 @@ func AvailableActions(ctx context.Context, cfg StatusConfig, id saga.ID) ([]Avai
 	key := sagastore.Key{Type: a.Type, ID: a.Key}
 	rejection, err := CancelRejection(ctx, cfg, key)
 	if rejection == "" && err == nil {
-		actions = append(actions, AvailableAction{
-			Action: Cancel, Saga: id.String(), Title: "Cancel " + a.Type,
-			Description: "Cancels the " + a.Type + " and undoes its completed steps in reverse order.",
-			Command:     suggest.Cancel(key.String()).String(),
-		})
+		cancel := CancelAction(key)
+		cancel.Saga = id.String()
+		actions = append(actions, cancel)
 	}
 	return actions, err
+}
+
+// CancelAction describes the cancel of an aggregate, whether or not it is allowed. Saga is empty.
+func CancelAction(key sagastore.Key) AvailableAction {
+	return AvailableAction{
+		Action: Cancel, Title: "Cancel " + Noun([]string{key.Type}), Command: suggest.Cancel(key.String()).String(),
+		Description: "Ebb undoes its completed steps in reverse order. This cannot be reversed.",
+	}
 }
 
 // CancelRejection returns why an operator cannot cancel an aggregate now, or "".
@@ -104,7 +115,9 @@ func CancelRejection(ctx context.Context, cfg StatusConfig, key sagastore.Key) (
 }
 
 // allowedActions finds the allowed actions by trying each on a copy of the aggregate.
-func allowedActions(ctx context.Context, store *sagastore.Store, a *saga.Aggregate, env saga.Env, id saga.ID) ([]AvailableAction, error) {
+func allowedActions(
+	ctx context.Context, store *sagastore.Store, labels map[string]wording.Labels, a *saga.Aggregate, env saga.Env, id saga.ID,
+) ([]AvailableAction, error) {
 	s := a.Find(id)
 	conflicts, err := conflictActions(ctx, store, a, env, s)
 	if err != nil {
@@ -113,9 +126,9 @@ func allowedActions(ctx context.Context, store *sagastore.Store, a *saga.Aggrega
 	var parked, others []AvailableAction
 	for _, t := range s.Steps {
 		if t.State == saga.Parked {
-			parked = append(parked, stepActions(a, env, s, t)...)
+			parked = append(parked, stepActions(a, env, s, t, labels[t.Dest])...)
 		} else if !t.State.Terminal() || t.EffectRemains() {
-			others = append(others, stepActions(a, env, s, t)...)
+			others = append(others, stepActions(a, env, s, t, labels[t.Dest])...)
 		}
 	}
 	sagaAction := func(action Action, title, description string, command suggest.Command, err error) []AvailableAction {
@@ -126,9 +139,9 @@ func allowedActions(ctx context.Context, store *sagastore.Store, a *saga.Aggrega
 			{Action: action, Saga: id.String(), Title: title, Description: description, Command: command.String()},
 		}
 	}
-	keep := sagaAction(Keep, "Keep completed steps", "Dismisses the cancellation or rejection. Nothing is undone.",
+	keep := sagaAction(Keep, "Keep completed steps", "If you keep them, Ebb dismisses the cancel or rejection and undoes nothing.",
 		suggest.Keep(id.String()), a.Clone().Keep(env, id))
-	undo := sagaAction(Compensate, "Compensate saga", "Undoes the completed steps in reverse order.",
+	undo := sagaAction(Compensate, "Undo completed steps", "Ebb undoes them in reverse order and sends nothing further. This cannot be reversed.",
 		suggest.Compensate(id.String()), a.Clone().Compensate(env, id, ""))
 	if s.PendingDecision != "" {
 		return slices.Concat(keep, undo, conflicts, parked, others), nil
@@ -137,67 +150,29 @@ func allowedActions(ctx context.Context, store *sagastore.Store, a *saga.Aggrega
 }
 
 // stepActions returns the actions that a step allows, most useful first.
-func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step) []AvailableAction {
+func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step, labels wording.Labels) []AvailableAction {
 	resolve := func(v suggest.Verdict) suggest.Command {
 		return suggest.Resolve(s.ID.String(), t.Dest, t.Dir.String(), v)
 	}
-	name := t.Dest
-	retryText := "Resends the request. Fix the cause first, or the step will be parked again."
-	happened := "Mark as processed by "
-	notHappened := "Mark as not processed by "
-	manual := "Mark as completed manually at "
-	if t.Dir == saga.Undo {
-		name = "the undo of " + t.Dest
-		happened = "Mark as undone by "
-		notHappened = "Mark as not undone by "
-		manual = "Mark as undone manually at "
-	} else if s.State.BeingCompensated() {
-		retryText = "Determines whether the call took effect, and undoes it if so."
-	}
 	var out []AvailableAction
-	add := func(action Action, title, description string, command suggest.Command, err error) {
+	add := func(action Action, command suggest.Command, err error) {
 		if err == nil {
+			title, description := stepWords{s, t, labels}.describe(action)
 			out = append(out, AvailableAction{action, s.ID.String(), t.Dest, t.Dir.String(), title, description, command.String()})
 		}
 	}
 	err := a.Clone().RetryAndPark(env, s.ID, t.Dest, t.Dir)
-	switch {
-	case t.Code == saga.ReasonRepeated:
-		retryText = "Sends the repeated create as a change. " + t.Dest + " may then act a second time."
-	case t.Code == saga.ReasonMissingResponse:
-		retryText = "Uses the latest destination file and earlier responses. The step is parked again if the response is still missing."
-	case t.NeedsNewKey() && t.Code != saga.ReasonUnmatched:
-		retryText = "Sends a new request with a new idempotency key. Fix the cause first, or the step will be parked again."
-	case t.Pending():
-		retryText = "Resumes waiting for the result. The request is not resent."
-	case t.Reclassifiable() && t.Code == saga.ReasonUnmatched:
-		retryText = "Applies the latest result rules to the stored response. If none matches, retries the call where that is safe."
+	if isReclassifiable(t) && !t.Pending() {
 		err = nil
 	}
-	add(Retry, "Retry "+name, retryText, suggest.Retry(s.ID.String(), t.Dest), err)
+	add(Retry, suggest.Retry(s.ID.String(), t.Dest), err)
 	if t.InDoubt || t.Dir == saga.Do && t.EffectRemains() { // otherwise it definitely had no effect
-		add(Happened, happened+t.Dest, "Marks the step as succeeded. First confirm that "+t.Dest+" processed the call.",
-			resolve(suggest.Happened), a.Clone().ResolveHappened(env, s.ID, t.Dest, t.Dir, saga.UndoBroken))
-		effect := "Resends the call, or drops it if the saga no longer needs it."
-		switch {
-		case t.PriorSuccess:
-			effect = "Applies only to the resend. The earlier success stays recorded."
-		case t.Dir == saga.Undo && t.Response.Kind != 0:
-			effect = "Allows a retry, which sends the undo of the latest destination file with a new idempotency key."
-		}
-		add(NotHappened, notHappened+t.Dest, effect+" First confirm that "+t.Dest+" has not processed it and no longer can.",
-			resolve(suggest.NotHappened), a.Clone().ResolveNotHappened(env, s.ID, t.Dest, t.Dir))
+		add(Happened, resolve(suggest.Happened), a.Clone().ResolveHappened(env, s.ID, t.Dest, t.Dir, saga.UndoBroken))
+		add(NotHappened, resolve(suggest.NotHappened), a.Clone().ResolveNotHappened(env, s.ID, t.Dest, t.Dir))
 	}
-	rejectedText := "Handles the call like any rejection, which normally compensates the saga."
-	if t.Dir == saga.Undo {
-		rejectedText = "Parks the undo, so that a retry sends it with a new idempotency key."
-	}
-	add(Rejected, "Mark as rejected by "+t.Dest, rejectedText+" First confirm that "+t.Dest+" declined it.",
-		resolve(suggest.Rejected), a.Clone().ResolveRejected(env, s.ID, t.Dest, t.Dir, ""))
-	add(Manual, manual+t.Dest, "Marks the step as succeeded because you completed it outside Ebb.",
-		resolve(suggest.Manual), a.Clone().ResolveManually(env, s.ID, t.Dest, t.Dir, saga.UndoBroken, ""))
-	add(Skip, "Skip "+name, "Continues the saga without sending this request.", resolve(suggest.Skip),
-		a.Clone().SkipStep(env, s.ID, t.Dest, t.Dir, ""))
+	add(Rejected, resolve(suggest.Rejected), a.Clone().ResolveRejected(env, s.ID, t.Dest, t.Dir, ""))
+	add(Manual, resolve(suggest.Manual), a.Clone().ResolveManually(env, s.ID, t.Dest, t.Dir, saga.UndoBroken, ""))
+	add(Skip, resolve(suggest.Skip), a.Clone().SkipStep(env, s.ID, t.Dest, t.Dir, ""))
 	if t.HasRejectedResend() && len(out) > 0 && out[0].Action == Retry {
 		out = append(out[1:], out[0]) // it would probably be rejected again
 	}
@@ -208,3 +183,6 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step) []
 	}
 	return out
 }
+
+// isReclassifiable reports whether a retry applies the latest result rules to the step's stored response.
+func isReclassifiable(t *saga.Step) bool { return t.Reclassifiable() && t.Code == saga.ReasonUnmatched }

@@ -18,13 +18,9 @@ func conflictActions(ctx context.Context, store *sagastore.Store, a *saga.Aggreg
 		if t.Conflict != saga.ConflictOpen {
 			continue
 		}
-		step := t.Dest
-		if t.Dir == saga.Undo {
-			step += " undo"
-		}
 		add := func(action Action, title, description string, v suggest.Verdict) {
 			out = append(out, AvailableAction{
-				Action: action, Saga: s.ID.String(), Destination: t.Dest, Direction: t.Dir.String(), Title: title + " at " + step,
+				Action: action, Saga: s.ID.String(), Destination: t.Dest, Direction: t.Dir.String(), Title: title,
 				Description: description, Command: suggest.Resolve(s.ID.String(), t.Dest, t.Dir.String(), v).String(),
 			})
 		}
@@ -38,7 +34,7 @@ func conflictActions(ctx context.Context, store *sagastore.Store, a *saga.Aggreg
 			add(AcceptConflict, title, description+" First confirm the result with "+t.Dest+".", suggest.AcceptConflict)
 		}
 		add(DismissConflict, "Dismiss conflict",
-			"Clears the alert and keeps the recorded result. First reconcile the conflicting result with "+t.Dest+".", suggest.DismissConflict)
+			"Ebb keeps the recorded result. First reconcile the conflicting result with "+t.Dest+".", suggest.DismissConflict)
 	}
 	return out, nil
 }
@@ -49,13 +45,13 @@ func describeAcceptance(s *saga.Saga, t *saga.Step, outcome saga.Outcome) (title
 	undoes := s.State != saga.Running && s.State != saga.Completed
 	switch succeeded := outcome == saga.OutcomeSucceeded; {
 	case succeeded && t.Dir == saga.Do && undoes:
-		return success, "Marks the step as succeeded, and then undoes it."
+		return success, "Ebb records the step as done, and then undoes it."
 	case succeeded:
-		return success, "Marks the step as succeeded."
+		return success, "Ebb records the step as done."
 	case t.Dir == saga.Undo:
-		return failure, "Sends the undo again with a new idempotency key."
+		return failure, "Ebb sends the undo again with a new idempotency key."
 	case undoes || t.Rules.IgnoreRejections:
-		return failure, "Marks the step as rejected, so that it is not undone."
+		return failure, "Ebb records the step as rejected, and does not undo it."
 	}
-	return failure, "Parks the step as rejected, so that you can retry it or compensate the saga."
+	return failure, "Ebb records the step as rejected. You can then retry it or undo the other steps."
 }

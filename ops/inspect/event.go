@@ -23,23 +23,21 @@ type Event struct {
 	CreatedAt       time.Time
 	// Cancels reports whether the event cancels its aggregate.
 	Cancels bool
-	// CanceledBy is the Version of the cancel that compensated the event's saga, saga.OperatorCancel, or 0.
-	CanceledBy int64
-	Body       string // masked JSON with exact numbers, or ""
-	Note       string // why Body is masked or empty
+	Body    string // masked JSON with exact numbers, or ""
+	Note    string // why a stored body is masked or not shown
 }
 
-// eventsSQL selects the events of the sagas $3, and the aggregate's cancels from version $4 on. A cancel has a
+// eventsSQL selects the events of the sagas $3, and the latest cancels of the aggregate $1/$2. A cancel has a
 // saga, and a body, only if a destination subscribes to it.
 const eventsSQL = `SELECT coalesce(e.id, c.event_id), coalesce(e.published_id, c.published_id), coalesce(e.type, c.type),
-	coalesce(c.version, e.aggregate_version), coalesce(e.created_at, c.created_at), c.event_id IS NOT NULL, coalesce(e.cancel_version, 0),
-	e.id IS NOT NULL, coalesce(e.encrypted, false), CASE WHEN length(e.body) <= $5 THEN e.body END
-FROM (SELECT e.*, s.cancel_version FROM ebb.events e JOIN ebb.sagas s USING (id) WHERE id = ANY ($3::text[]::uuid[])) e
-FULL JOIN (SELECT * FROM ebb.cancels WHERE aggregate_type = $1 AND aggregate_id = $2 AND version >= $4 ORDER BY version DESC LIMIT 50) c
+	coalesce(c.version, e.aggregate_version), coalesce(e.created_at, c.created_at), c.event_id IS NOT NULL,
+	e.id IS NOT NULL, coalesce(e.encrypted, false), CASE WHEN length(e.body) <= $4 THEN e.body END
+FROM (SELECT * FROM ebb.events WHERE id = ANY ($3::text[]::uuid[])) e
+FULL JOIN (SELECT * FROM ebb.cancels WHERE aggregate_type = $1 AND aggregate_id = $2 ORDER BY version DESC LIMIT 50) c
 	ON c.event_id = e.id`
 
-// Events returns the events of an aggregate's sagas, which must be in version order, along with the cancels
-// that follow the first of them. The latest event comes first. Fields that flow into redacted fields are masked.
+// Events returns the events of some of an aggregate's sagas, which must not be empty, along with its
+// cancels. The latest event comes first. Fields that flow into redacted fields are masked.
 func Events(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView) ([]Event, error) {
 	m, err := loadEventMasks(ctx, cfg.Store)
 	if err != nil {
@@ -50,7 +48,7 @@ func Events(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView) (
 		ids[i] = v.ID
 	}
 	first := sagas[0]
-	rows, _ := cfg.Pool.Query(ctx, eventsSQL, first.Aggregate, first.AggregateID, ids, first.Version, maxBodySize) // CollectRows returns the error
+	rows, _ := cfg.Pool.Query(ctx, eventsSQL, first.Aggregate, first.AggregateID, ids, maxBodySize) // CollectRows returns the error
 	events, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (Event, error) { return m.scanEvent(first.Aggregate, row) })
 	if err != nil {
 		return nil, fmt.Errorf("read events: %w", err)
@@ -65,15 +63,13 @@ func (m eventMasks) scanEvent(source string, row pgx.CollectableRow) (Event, err
 	var id saga.ID
 	var stored, encrypted bool
 	var content []byte
-	err := row.Scan((*[16]byte)(&id), &e.PublishedID, &e.Type, &e.Version, &e.CreatedAt, &e.Cancels, &e.CanceledBy,
-		&stored, &encrypted, &content)
+	err := row.Scan((*[16]byte)(&id), &e.PublishedID, &e.Type, &e.Version, &e.CreatedAt, &e.Cancels, &stored, &encrypted, &content)
 	if err != nil {
 		return Event{}, err
 	}
 	e.ID = id.String()
 	switch {
 	case !stored:
-		e.Note = "Ebb does not store the data of a cancel that no destination receives."
 		return e, nil
 	case len(content) == 0:
 		e.Note = "The event was erased, has not been decoded, or is too large to show."

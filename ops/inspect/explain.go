@@ -65,7 +65,7 @@ func explain(ctx context.Context, db Database, store *sagastore.Store, causes []
 			x.stored = a.Find(id)
 		}
 		if x.aggregate != nil && needsAttention(*v) {
-			x.actions, err = allowedActions(ctx, store, x.aggregate, env, id)
+			x.actions, err = allowedActions(ctx, store, words.labels, x.aggregate, env, id)
 			if err != nil {
 				return err
 			}

@@ -57,7 +57,7 @@ func (a Explanation) Only(kind MatchKind) bool {
 // value in a masked request, a masked response or a masked event. It explains the
 // aggregate that the value identifies, or only lists the matches if the value is ambiguous. If the
 // store has no match, it looks for an event or aggregate ID in the sources' topics and tables. It
-// returns sagastore.ErrNoSaga if nothing matches.
+// returns sagastore.ErrNoSaga if nothing matches, with Notes on what could not be searched.
 func Why(ctx context.Context, cfg StatusConfig, id string) (Explanation, error) {
 	s := search{StatusConfig: cfg, value: id}
 	if err := s.run(ctx); err != nil {
@@ -67,23 +67,24 @@ func Why(ctx context.Context, cfg StatusConfig, id string) (Explanation, error) 
 		return s.withoutMatch(ctx)
 	}
 	list := Explanation{Matches: s.matches, Incomplete: s.incomplete || s.missingKey != nil}
-	prefix := ""
-	switch first := s.matches[0]; {
+	first := s.matches[0]
+	target := Target{Key: first.Key()}
+	prefix := "matched " + first.Location() + " in "
+	switch {
 	case list.Ambiguous():
 		list.Why = "found several aggregates with the ID " + id
 		return list, nil
 	case first.Kind == MatchID:
+		prefix = ""
+	case s.identifiesOne():
+		target = s.identified[0]
 	case list.Only(MatchCustomer):
 		prefix = "the latest " + first.Aggregate + " for customer " + id + " is "
-		id = first.Ref()
-	case len(s.matches) == 1:
-		prefix = "matched " + first.Location() + " in "
-		id = first.Ref()
-	default:
+	case len(s.matches) > 1:
 		list.Why = fmt.Sprintf("found %s that match %s", Count(len(s.matches), s.types()), id)
 		return list, nil
 	}
-	a, err := whyTarget(ctx, cfg, id)
+	a, err := whyTarget(ctx, cfg, target)
 	a.Why = prefix + a.Why
 	a.Matches = s.matches
 	a.Incomplete = list.Incomplete
@@ -105,20 +106,19 @@ func (s *search) withoutMatch(ctx context.Context) (Explanation, error) {
 	case a.Why != "":
 		return a, nil
 	case s.missingKey != nil:
+		a.Notes = []string{"the search is incomplete: " + s.missingKey.Error()}
 		return a, fmt.Errorf("%w for this ID, but the search is incomplete: %s", sagastore.ErrNoSaga, s.missingKey.Error())
 	case s.incomplete:
+		a.Notes = []string{"the search timed out before it reached older data"}
 		return a, fmt.Errorf("%w in recent data: the search timed out after %s", sagastore.ErrNoSaga, searchTimeout)
 	}
+	a.Notes = caveats
 	return a, fmt.Errorf("%w for this ID: search matches whole values, and skips redacted fields and the data of encrypted events%s",
 		sagastore.ErrNoSaga, strings.Join(append([]string{""}, caveats...), "; "))
 }
 
-// whyTarget explains an aggregate or saga without searching for other matches; see Resolve.
-func whyTarget(ctx context.Context, cfg StatusConfig, id string) (Explanation, error) {
-	t, err := Resolve(ctx, cfg, id)
-	if err != nil {
-		return Explanation{}, err
-	}
+// whyTarget explains an aggregate or saga.
+func whyTarget(ctx context.Context, cfg StatusConfig, t Target) (Explanation, error) {
 	sagas, err := t.Sagas(ctx, cfg.Store)
 	if err != nil {
 		return Explanation{}, err

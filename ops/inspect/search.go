@@ -30,10 +30,11 @@ type MatchKind string
 
 // MatchKind values.
 const (
-	MatchID       MatchKind = "id" // aggregate, saga, event or call ID
+	MatchID       MatchKind = "id" // the aggregate's own ID
 	MatchCustomer MatchKind = "customer"
 	MatchSearchID MatchKind = "searchId" // listed under search in the source file
-	MatchEventID  MatchKind = "eventId"  // also the ID of another aggregate
+	MatchEventID  MatchKind = "eventId"  // the service's or Ebb's
+	MatchKey      MatchKind = "idempotencyKey"
 	MatchEvent    MatchKind = "event"
 	MatchResponse MatchKind = "response"
 	MatchRequest  MatchKind = "request"
@@ -58,7 +59,7 @@ func (m Match) Ref() string { return m.Key().String() }
 func (m Match) Location() string {
 	return map[MatchKind]string{
 		MatchID: "ID", MatchCustomer: "customer ID",
-		MatchSearchID: "search ID", MatchEventID: "event ID",
+		MatchSearchID: "search ID", MatchEventID: "event ID", MatchKey: "idempotency key",
 		MatchEvent:    m.Field + " in an event",
 		MatchResponse: m.Field + " in a response from " + m.Destination,
 		MatchRequest:  m.Field + " in a request to " + m.Destination,
@@ -81,6 +82,7 @@ type search struct {
 	StatusConfig
 	value      string
 	matches    []Match
+	identified []Target // what the value is an ID of
 	incomplete bool
 	missingKey error // set if some IDs were hashed with a key that the process lacks
 }
@@ -130,31 +132,48 @@ func (s *search) run(ctx context.Context) error {
 	return s.payloads(ctx, masks)
 }
 
-// ids matches the references that Resolve accepts. It reports whether the value identifies its
-// target beyond doubt.
+// ids matches the IDs of aggregates, events and calls. It reports whether the value identifies its target
+// beyond doubt.
 func (s *search) ids(ctx context.Context) (unique bool, err error) {
-	t, err := Resolve(ctx, s.StatusConfig, s.value)
-	ambiguous, isAmbiguous := errors.AsType[*AmbiguousError](err)
-	switch {
-	case isAmbiguous:
-		for _, key := range ambiguous.Matches {
-			s.addKey(key, MatchID)
+	for _, lookup := range []struct {
+		find finder
+		kind MatchKind
+	}{{byAggregate, MatchID}, {bySagaID, MatchEventID}, {byEventID, MatchEventID}, {byCancelID, MatchEventID}, {byCallKey, MatchKey}} {
+		targets, err := lookup.find(ctx, s.StatusConfig, s.value)
+		if err != nil {
+			return false, err
 		}
-	case errors.Is(err, sagastore.ErrNoSaga):
+		for _, t := range targets {
+			s.addKey(t.Key, lookup.kind)
+		}
+		s.identified = append(s.identified, targets...)
+	}
+	if len(s.matches) != 1 {
 		return false, nil
-	case err != nil:
-		return false, err
-	default:
-		s.addKey(t.Key, MatchID)
-		if _, err := saga.ParseID(s.value); err == nil || s.value == t.Key.String() {
-			return true, nil
-		}
 	}
-	events, err := byEventID(ctx, s.StatusConfig, s.value)
-	for _, e := range events {
-		s.addKey(e.Key, MatchEventID)
+	_, err = saga.ParseID(s.value)
+	return err == nil || s.value == s.matches[0].Ref(), nil
+}
+
+// identifiesOne reports whether the value is an ID within one aggregate only.
+func (s *search) identifiesOne() bool {
+	return len(s.identified) > 0 && !slices.ContainsFunc(s.identified, func(t Target) bool { return t.Key != s.identified[0].Key })
+}
+
+// byCancelID finds the aggregates of the cancel events with a service's ID. It is no part of Resolve, because
+// a cancel need not have a saga to act on.
+func byCancelID(ctx context.Context, cfg StatusConfig, ref string) ([]Target, error) {
+	// CollectRows returns the error
+	rows, _ := cfg.Pool.Query(ctx, `SELECT aggregate_type, aggregate_id FROM ebb.cancels s WHERE published_id = $1
+		AND EXISTS (SELECT FROM ebb.sagas o WHERE `+sameAggregate+`) ORDER BY 1, 2 LIMIT $2`, ref, maxMatches)
+	targets, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (t Target, err error) {
+		err = row.Scan(&t.Key.Type, &t.Key.ID)
+		return t, err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("find cancel: %w", err)
 	}
-	return false, err
+	return targets, nil
 }
 
 // factsSQL lists unfinished aggregates first within each kind of match. It omits the search IDs of the

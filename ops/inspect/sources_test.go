@@ -90,7 +90,7 @@ func TestResolve_TypeAndID(t *testing.T) {
 	s.ingest(5, "placed", "order/1", `{}`)
 	for value, want := range map[string][]string{
 		"77": {"booking/77 id", "order/77 id"}, "booking/77": {"booking/77 id"}, "order/booking/77": {"order/booking/77 id"},
-		"it's eu/1": {"booking/it's eu/1 id"}, "booking/1": nil, "2": {"order/77 id"}, "1": {"order/1 id", "booking/77 eventId"},
+		"it's eu/1": {"booking/it's eu/1 id"}, "booking/1": nil, "2": {"order/77 eventId"}, "1": {"order/1 id", "booking/77 eventId"},
 		"ada": {"order/77 customer", "booking/77 customer"}, "R1": {"booking/77 searchId"},
 	} {
 		require.Equal(t, want, s.matches(value), value)

@@ -27,6 +27,9 @@ var (
 	errUnversionedCancel = errors.New("cancel has no version, but events of its aggregate have one; a redrive cancels all of them")
 )
 
+// CancelReasonPrefix precedes the reason that a cancel event gives in the Reason of a saga.
+const CancelReasonPrefix = "canceled: "
+
 // maxCancelReason is the maximum length in bytes of a reason taken from a payload.
 const maxCancelReason = 500
 
@@ -160,7 +163,7 @@ func (c *catalog) cancelOf(e *Event) *Cancel {
 	out := &Cancel{Event: e.ID, Aggregate: e.Aggregate, Version: e.Version, Reason: "canceled", lost: e.lost}
 	body, _ := sources.ParseDocument(e.Body)
 	if reason, _ := c.sourceSet().Get(e.Aggregate.Type).CancelReason.Text(body); reason != "" {
-		out.Reason += ": " + strings.ToValidUTF8(reason[:min(len(reason), maxCancelReason)], "")
+		out.Reason = CancelReasonPrefix + strings.ToValidUTF8(reason[:min(len(reason), maxCancelReason)], "")
 	}
 	return out
 }

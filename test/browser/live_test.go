@@ -93,5 +93,5 @@ func TestLive_UpdatesPageWithUntouchedCheckbox(t *testing.T) {
 	b.waitText(`#live input[type="checkbox"]`, "")
 	out, code = s.CLI("destination", "resume", "shipping", "--reason", "maintenance is over")
 	require.Zero(t, code, out)
-	b.waitText("h1 .badge", "COMPLETED")
+	b.waitText("h1 .pill", "Completed")
 }

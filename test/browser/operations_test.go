@@ -161,7 +161,7 @@ func TestPlan_SkippedRefundsLeaveAnEffect(t *testing.T) {
 	b.waitText("#state", "Finished")
 
 	b.open("/aggregates/booking/" + ids[0])
-	b.waitText("#why", "was only partially compensated")
+	b.waitText("#why", "Partly undone")
 	b.checkPage("effect-remains")
 	b.open("/aggregates?effectRemains=true")
 	b.waitText("tbody", "effect remains at payment")

@@ -86,19 +86,19 @@ func TestOrder_CreateAndCancel(t *testing.T) {
 	b.checkPage("sample-order")
 
 	s.followToConsole(b, id)
-	b.waitText("h1 .badge", "COMPLETED")
+	b.waitText("h1 .pill", "Completed")
 	b.waitText(".facts", "99.90 EUR")
 	b.checkPage("completed")
 	b.click("#cancel")
 	b.waitText("h1", "Cancel order "+id)
 	b.checkPage("cancel")
-	b.fill("#reason", "changed my mind")
-	b.click(`main button[type="submit"]`)
-	b.waitText("h1 .badge", "COMPENSATED")
+	b.fill("#confirm [name=reason]", "changed my mind")
+	b.click("#start")
+	b.waitText("h1 .pill", "Undone")
 	b.checkPage("canceled")
 
-	done := b.texts("ol.lanes:not(.undone) .destination")
-	undone := b.texts("ol.lanes.undone .destination")
+	done := b.texts("ol.do .name")
+	undone := b.texts("ol.undo .name")
 	require.ElementsMatch(t, []string{"inventory", "fraudCheck", "shipping", "billing"}, done)
 	require.Equal(t, []string{"billing", "shipping"}, undone[:2], "steps are undone in reverse completion order")
 	require.ElementsMatch(t, done, undone)
@@ -122,9 +122,9 @@ func TestOrder_ShowsRejectingDestination(t *testing.T) {
 	id := b.create("customer-2-reject-billing", "10")
 	b.waitText("#order-status", "Rejected")
 	s.followToConsole(b, id)
-	b.waitText("section.saga", "billing")
-	b.waitText("section.saga .badge.rejected", "REJECTED")
-	b.waitText("#why", "was compensated at")
+	b.waitText(".step[open] .name", "billing")
+	b.waitText(".step[open] .status", "rejected")
+	b.waitText("#why", "Undone")
 	b.checkPage("rejected")
 }
 
@@ -134,13 +134,13 @@ func TestOrder_ShowsWaitsAndAttention(t *testing.T) {
 	s.sim.AddFaults(simulator.Fault{ID: "hang", Destination: simulator.Shipping, Direction: simulator.Do, Action: simulator.Hang})
 	id := b.create("customer-3", "10")
 	s.followToConsole(b, id)
-	b.waitText("p.wait", "runs after shipping")
+	b.waitText(".step", "waits for shipping")
 	b.checkPage("waiting")
 	b.mark()
 	s.sim.RemoveFault("hang")
-	b.waitText("h1 .badge", "COMPLETED")
+	b.waitText("h1 .pill", "Completed")
 	require.True(t, b.marked(), "the page updates without a reload")
-	b.waitText("#announcement", "COMPLETED")
+	b.waitText("#announcement", "Completed")
 
 	s.sim.AddFaults(simulator.Fault{
 		ID: "reject", Destination: simulator.Billing, Direction: simulator.Undo, Action: simulator.Respond,
@@ -153,8 +153,9 @@ func TestOrder_ShowsWaitsAndAttention(t *testing.T) {
 	b.waitText("#attention", "status 422")
 	b.checkPage("sample-attention")
 	s.followToConsole(b, id)
-	b.waitText("#why", "status 422")
-	b.waitText(".action.first", "ebb saga retry")
+	b.waitText("#why", "422 closed")
+	b.expand("Other options")
+	b.waitText(".options", "ebb saga retry")
 	b.checkPage("attention")
 	b.open("/sample/?attention=true")
 	b.waitText("#live tbody tr", "Needs attention")
@@ -193,9 +194,9 @@ func TestPages_WorkWithoutJavaScript(t *testing.T) {
 	b.waitText("#order-status", "Confirmed")
 	s.followToConsole(b, id)
 	b.click("#cancel")
-	b.fill("#reason", "customer request")
-	b.click(`main button[type="submit"]`)
-	b.waitText("h1 .badge", "COMPENSATED")
+	b.fill("#confirm [name=reason]", "customer request")
+	b.click("#start")
+	b.waitText("h1 .pill", "Undone")
 }
 
 func TestPages_KeyboardNavigation(t *testing.T) {
@@ -213,16 +214,17 @@ func TestPages_KeyboardNavigation(t *testing.T) {
 	b.waitText("#order-status", "Confirmed")
 	b.tabTo("View its steps in Ebb")
 	b.press("Enter")
-	b.waitText("h1 .badge", "COMPLETED")
+	b.waitText("h1 .pill", "Completed")
 	b.tabTo("Skip to content")
 	b.tabTo("Ebb")
 	b.tabTo("Cancel order…")
 	b.press("Enter")
 	b.waitText("h1", "Cancel order")
-	b.tabTo("reason")
+	b.tabTo("Undo requests, in the order they are sent")
+	b.press("Tab") // to the reason
 	b.typeText("customer request")
 	b.press("Enter")
-	b.waitText("h1 .badge", "COMPENSATED")
+	b.waitText("h1 .pill", "Undone")
 }
 
 func TestLive_UpdatesListAndKeepsFocus(t *testing.T) {
@@ -299,5 +301,5 @@ func TestSimulator_SetRateAndReadLedger(t *testing.T) {
 	b.checkPage("sample-simulator")
 	b.click("#ledger a")
 	b.waitText("h1", "Order "+id)
-	b.waitText("#why", "was compensated at")
+	b.waitText("#why", "Undone")
 }

@@ -101,8 +101,8 @@ func TestAggregates_ListAndCancel(t *testing.T) {
 	b.checkPage("booking")
 	b.click("#cancel")
 	b.waitText("#undone li", "DELETE /deals/")
-	b.fill("#reason", "the guest called")
-	b.click(`main button[type="submit"]`)
-	b.waitText("h1 .badge", "COMPENSATED")
+	b.fill("#confirm [name=reason]", "the guest called")
+	b.click("#start")
+	b.waitText("h1 .pill", "Undone")
 	require.Equal(t, []string{simulator.CRM}, s.undos("1"), "order 1 must not be undone")
 }

@@ -4,6 +4,7 @@ package browser
 
 import (
 	"bytes"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"testing"
@@ -32,6 +33,14 @@ func (b *tab) find(id string) {
 	b.press("Enter")
 }
 
+// openDialog clicks the button whose text starts with title, and waits for its dialog.
+func (b *tab) openDialog(title string) {
+	b.t.Helper()
+	b.clicks++
+	b.until(fmt.Sprintf("[...document.querySelectorAll('[popovertarget]')].some(e => e.innerText.startsWith(%q) "+
+		"&& (e.popoverTargetElement.matches(':popover-open') || !e.click()))", title), title+" is open")
+}
+
 // undos returns the destinations at which an order was successfully undone, in ledger order.
 func (s stack) undos(id string) (names []string) {
 	for _, e := range s.sim.Effects(simulator.Filter{Aggregate: id}) {
@@ -58,48 +67,52 @@ func TestConsole_OnCallTasks(t *testing.T) {
 		b.checkPage("search")
 		b.click("#matches a")
 		b.waitText("h1", "Booking "+ids[0])
-		b.waitText("#why", "status 422: no result rule matches")
+		b.waitText("#why", "payment returned 422 the account is closed")
 	})
 	b.task("inspect a failed call", func() {
 		b.clicks++ // to open the menu
 		b.click(".problem .oldest")
 		b.waitText("details[open] pre", "the account is closed")
-		b.waitText("details[open] pre", "X-Undo-Destination: payment")
+		b.waitText("details[open] .exchange > p", "no result rule matches")
+		b.waitText("#same-error", "1 other booking has this error")
+		b.waitText("#effects", "Still in effect")
 		b.checkPage("order")
 	})
 	b.task("look up a customer's bookings", func() {
 		b.find("ann")
-		b.waitText("h1", "Aggregates of customer ann")
-		b.waitText("tbody tr", "status 422: no result rule matches")
-		b.waitText("tbody tr", "COMPENSATING")
+		b.waitText("#matches tbody tr", "customer ID")
+		b.waitText("#matches tbody tr", "422 the account is closed")
+		b.waitText("#matches tbody tr", "Needs action")
 	})
 	b.task("retry one", func() {
 		s.sim.RemoveFault(ids[0])
 		b.find(ids[0])
-		b.click(".action.first button")
-		b.waitText("h1", "Retry 1 step")
-		b.fill("#reason", "the account is open again")
-		b.click("main button[type=submit]")
-		b.waitText("h1 .badge", "COMPENSATED")
-		b.waitText("#actions + .log", "retry")
+		b.click("#primary")
+		b.waitText("#start", "240.50 CHF")
+		b.fill("#confirm [name=reason]", "the account is open again")
+		b.click("#start")
+		b.waitText("h1 .pill", "Undone")
+		b.waitText("#activity", "retry")
 	})
 	require.Contains(t, s.undos(ids[0]), simulator.Billing)
 
 	b.task("resolve manually", func() {
-		b.click(".problem a.button")
+		b.find(ids[1])
 		b.waitText("h1", "Booking "+ids[1])
 		s.sim.RemoveFault(ids[1])
 		s.refundManually(t, ids[1])
-		b.expand("Mark as undone manually at payment")
-		require.Equal(t, []string{"reference"}, b.fields("details.action[open]"), "an undo needs no response")
-		b.fill("details[open] input[name=reference]", "ticket 4711")
+		b.expand("Other options")
+		b.openDialog("Record a manual")
+		require.Equal(t, []string{"reference"}, b.fields(":popover-open"), "an undo needs no response")
+		b.checkPage("dialog")
+		b.fill(":popover-open input[name=reference]", "ticket 4711")
 		b.press("Enter")
-		b.waitText("main", "the undo was completed manually (ticket 4711)")
+		b.waitText("main", "undo was completed manually (ticket 4711)")
 		b.checkPage("confirm")
-		b.fill("#reason", "refunded in the dashboard")
-		b.click("main button[type=submit]")
-		b.waitText("h1 .badge", "COMPENSATED")
-		b.waitText("#actions + .log", "manually, ticket 4711")
+		b.fill("#confirm [name=reason]", "refunded in the dashboard")
+		b.click("#start")
+		b.waitText("h1 .pill", "Undone")
+		b.waitText("#activity", "manually, ticket 4711")
 	})
 	refunds := 0
 	for _, name := range s.undos(ids[1]) {
@@ -117,11 +130,15 @@ func TestConsole_OnCallTasks(t *testing.T) {
 		b.waitText("#undone li", "240.50 CHF")
 		preview = b.texts("#undone li")
 		b.checkPage("cancel")
-		b.fill("#reason", "customer request")
-		b.click("main button[type=submit]")
-		b.waitText("h1 .badge", "COMPENSATED")
+		b.fill("#confirm [name=reason]", "customer request")
+		b.click("#start")
+		b.waitText("h1 .pill", "Undone")
 	})
 	require.Len(t, s.undos(id), len(preview), "undo calls must match the preview: %q", preview)
+	b.expect(http.StatusNotFound)
+	b.find("no-such-booking")
+	b.waitText("h1", "No results")
+	b.checkPage("no-results")
 	b.open("/")
 	b.waitText(".summary", "No problems found")
 	b.checkPage("no-problems")

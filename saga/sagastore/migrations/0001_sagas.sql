@@ -452,6 +452,8 @@ CREATE TABLE ebb.cancels (
 	PRIMARY KEY (aggregate_type, aggregate_id, version, event_id)
 );
 COMMENT ON TABLE ebb.cancels IS 'The first position of each cancel event, which a repeated record keeps.';
+-- Finds a cancel by the ID that its service gave it.
+CREATE INDEX cancels_published ON ebb.cancels (published_id);
 
 CREATE TABLE ebb.cancel_markers (
 	aggregate_type text        NOT NULL,

@@ -1,0 +1,108 @@
+package console
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// confirmView is the preview of an action on one aggregate, with the form that confirms it.
+type confirmView struct {
+	sagastore.Key
+	Action inspect.AvailableAction
+	Table  planTable
+	Submit string     // path that executes the plan
+	Fields url.Values // submitted along with the plan
+}
+
+// Title returns the page's heading, such as "Retry refund for booking 7".
+func (v confirmView) Title() string {
+	if v.Action.Action == inspect.Cancel {
+		return v.Action.Title + " " + v.ID
+	}
+	return v.Action.Title + " for " + v.Table.Noun() + " " + v.ID
+}
+
+// Button returns the label of the button that executes the plan. It names the amount that moves if that is
+// known, and otherwise the aggregate's value.
+func (v confirmView) Button() string {
+	switch transfer := v.Table.Transfer.Noun; {
+	case transfer != "" && v.Action.Action == inspect.Retry && strings.HasSuffix(v.Action.Title, " "+transfer) &&
+		v.Table.Totals[0].Currency != "":
+		return v.Action.Title + " of " + joinTotals(v.Table.Totals)
+	case transfer != "", v.Action.Action == inspect.Cancel:
+		return v.Action.Title + " " + v.Table.Amount()
+	}
+	return v.Action.Title + " (" + v.Table.Noun() + " " + v.Table.Amount() + ")"
+}
+
+// Irreversible reports whether the action undoes the aggregate's steps, or gives one up.
+func (v confirmView) Irreversible() bool {
+	return slices.Contains([]inspect.Action{inspect.Cancel, inspect.Compensate, inspect.Skip}, v.Action.Action)
+}
+
+// newConfirmView returns the page that confirms the plan of a decision.
+func (c *Console) newConfirmView(ctx context.Context, d bulk.Decision, plan bulk.Plan) (v confirmView, err error) {
+	v = confirmView{Key: plan.Aggregate(), Submit: "/api/actions"}
+	v.Action, err = c.describeDecision(ctx, d)
+	if err != nil {
+		return v, err
+	}
+	v.Table, err = c.newPlanTable(ctx, plan)
+	return v, err
+}
+
+// describeDecision returns the available action that a decision stands for.
+func (c *Console) describeDecision(ctx context.Context, d bulk.Decision) (inspect.AvailableAction, error) {
+	actions, err := inspect.AvailableActions(ctx, c.StatusConfig, d.Saga)
+	if err != nil {
+		return inspect.AvailableAction{}, err
+	}
+	for _, a := range actions {
+		if a.Action == d.Action && a.Destination == d.Destination && a.Direction == d.Direction {
+			return a, nil
+		}
+	}
+	// The page offers no such form, or the saga has changed since the preview.
+	return inspect.AvailableAction{Action: d.Action, Title: "Apply this decision"}, nil
+}
+
+// cancelPreview previews the cancel of an aggregate.
+func (c *Console) cancelPreview(r *http.Request) (v confirmView, err error) {
+	ctx := r.Context()
+	v.Key = keyOf(r)
+	if _, err := c.summary(ctx, v.Key); err != nil {
+		return v, err
+	}
+	switch rejection, err := inspect.CancelRejection(ctx, c.StatusConfig, v.Key); {
+	case err != nil:
+		return v, err
+	case rejection != "":
+		return v, fmt.Errorf("%w: %s", sagastore.ErrCancelRejected, rejection)
+	}
+	plan, err := bulk.Preview(ctx, c.StatusConfig, bulk.Selection{Action: bulk.Cancel, Filter: inspect.Filter{ID: v.Key.String()}}, 0, nil)
+	if err != nil {
+		return v, err
+	}
+	if err := plan.Require(); err != nil {
+		return v, err
+	}
+	v.Action = inspect.CancelAction(v.Key)
+	v.Submit = "/api" + aggregatePath(v.Type, v.ID) + "/cancel"
+	v.Table, err = c.newPlanTable(ctx, plan)
+	return v, err
+}
+
+// cancel executes the previewed cancel of an aggregate.
+func (c *Console) cancel(r *http.Request, in planInput, by sagastore.Action) (actionResult, error) {
+	k := keyOf(r)
+	err := bulk.CancelAggregate(r.Context(), c.StatusConfig, k, in.Plan, by)
+	return actionResult{Result: map[string]string{"source": k.Type, "aggregateId": k.ID}, Page: aggregatePath(k.Type, k.ID)}, err
+}

@@ -1,0 +1,80 @@
+package inspect
+
+import (
+	"slices"
+
+	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/render"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// Effect is what a call has done, or may have done, at a destination.
+type Effect struct {
+	Do sagastore.StepView
+	// Undo is nil until the saga is compensated.
+	Undo *sagastore.StepView
+	// EventType is empty for a create event.
+	EventType string
+	// Record is the ID in the destination's response, or "".
+	Record string
+	// Uncertain reports whether the call or its undo is in flight, in doubt or contradicted.
+	Uncertain bool
+}
+
+// Effects sorts the calls of an aggregate by what is left of them. Those of later events come first.
+type Effects struct {
+	// Standing effects can be undone and have not been. Final ones have no undo.
+	Standing, Undone, Final []Effect
+}
+
+// EffectsOf returns the effects of explained sagas, which must be ordered by version. Record is set only for
+// the steps that have been passed to Details.
+func EffectsOf(sagas []sagastore.SagaView) Effects {
+	var all Effects
+	for _, v := range slices.Backward(sagas) {
+		for _, t := range slices.Backward(v.Steps) {
+			if !isUndo(t) {
+				all.add(v, t)
+			}
+		}
+	}
+	return all
+}
+
+func (all *Effects) add(v sagastore.SagaView, do sagastore.StepView) {
+	e := Effect{Do: do, Undo: findStep(v.Steps, do.Destination, saga.Undo), Record: recordOf(do)}
+	if v.Kind != saga.Create.String() {
+		e.EventType = v.EventType
+	}
+	undone := e.Undo != nil && e.Undo.State == saga.Succeeded.String() && !e.Undo.HasConflict()
+	switch {
+	case isInEffect(do, v.Steps):
+		all.Standing = append(all.Standing, e)
+	case undone:
+		all.Undone = append(all.Undone, e)
+	case mayTakeEffect(do), e.Undo != nil && mayTakeEffect(*e.Undo):
+		e.Uncertain = true
+		all.Standing = append(all.Standing, e)
+	case do.State == saga.Succeeded.String():
+		all.Final = append(all.Final, e)
+	}
+}
+
+// mayTakeEffect reports whether Ebb does not know what a step has done.
+func mayTakeEffect(t sagastore.StepView) bool {
+	return t.InDoubt || t.EffectRemains || t.HasConflict() || t.State == saga.Calling.String() || t.Pending != "" && !isTerminal(t)
+}
+
+// recordOf returns the ID in the masked response that completed a step, or "".
+func recordOf(t sagastore.StepView) string {
+	if t.StepDetails == nil {
+		return ""
+	}
+	for _, a := range slices.Backward(t.Attempts) {
+		if a.Settled {
+			return render.NewResponse(a.Status, nil, []byte(a.Response)).Value(config.RecordID)
+		}
+	}
+	return ""
+}

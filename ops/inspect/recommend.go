@@ -1,0 +1,65 @@
+package inspect
+
+import (
+	"slices"
+
+	"github.com/ebbline/ebb/internal/wording"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// DecidingStep returns the step that the headline of an explained saga is about, or nil.
+func DecidingStep(v sagastore.SagaView) *sagastore.StepView {
+	if v.AwaitsDecision {
+		return nil
+	}
+	return decidingStep(v.Steps)
+}
+
+// AppliesTo reports whether the action is one on step t of saga v.
+func (a AvailableAction) AppliesTo(v sagastore.SagaView, t sagastore.StepView) bool {
+	return a.Saga == v.ID && a.Destination == t.Destination && a.Direction == t.Direction
+}
+
+// Recommend returns the index of the action that answers the headline of an explained saga, or -1 if it needs
+// none. Happened stands for the question whether a call in doubt was processed, and not for its answer.
+func Recommend(v sagastore.SagaView, actions []AvailableAction) int {
+	onSaga := func(action Action) int {
+		return slices.IndexFunc(actions, func(a AvailableAction) bool { return a.Saga == v.ID && a.Action == action })
+	}
+	if v.AwaitsDecision {
+		return onSaga(Keep)
+	}
+	t := decidingStep(v.Steps)
+	if t == nil || !isParked(*t) && !t.HasConflict() {
+		return -1
+	}
+	onStep := func(action Action) int {
+		return slices.IndexFunc(actions, func(a AvailableAction) bool { return a.AppliesTo(v, *t) && a.Action == action })
+	}
+	switch {
+	case t.Headline.Title == titleUnknown && onStep(Happened) >= 0:
+		return onStep(Happened)
+	case t.Code == saga.ReasonCanceledFirst && onSaga(Compensate) >= 0:
+		return onSaga(Compensate)
+	case t.Code == saga.ReasonCanceledFirst:
+		return onStep(Skip)
+	case t.Code == saga.ReasonMissingResponse:
+		return onStep(Manual)
+	}
+	return slices.IndexFunc(actions, func(a AvailableAction) bool { return a.AppliesTo(v, *t) })
+}
+
+// SameError returns the filter for the unfinished steps that share the error of the deciding step of an explained
+// saga. It reports false if there is no such error.
+func SameError(v sagastore.SagaView) (Filter, bool) {
+	t := DecidingStep(v)
+	if t == nil || t.Error == "" || isTerminal(*t) || t.Pending != "" {
+		return Filter{}, false
+	}
+	f := Filter{Source: v.Aggregate, Destination: t.Destination, Direction: t.Direction, Step: StepParked, Error: t.Error}
+	if t.Status != wording.NeedsAction {
+		f.Step = StepActive
+	}
+	return f, true
+}
