@@ -1,11 +1,13 @@
 // Package console serves the web UI and API for on-call operators.
 //
-//	GET /                  current problems and suggested fixes
-//	GET /aggregates        the aggregates of all sources, latest first
-//	GET /aggregates/T/ID   an aggregate's steps, calls, waits, compensation and available actions
-//	GET /operations/new    preview of a bulk retry, replay or cancel, followed by its progress
-//	GET /destinations      each destination's backlog, recent calls and file
+//	GET /                  a summary, the graph of destinations and each problem
+//	GET /aggregates        a work queue of aggregates, by status
+//	GET /aggregates/T/ID   what is still in effect, the next action and the timeline
+//	GET /operations/new    preview of a bulk retry, replay or cancel
+//	GET /destinations      each destination's health, calls and file
+//	GET /sources           each source's capture, audit and file
 //	GET /deadletters       records that could not be decoded
+//	GET /audit             the audit log
 //	POST /api/…            all actions, including form submissions from the pages
 //
 // The table in routes.go lists every route with its minimum role, and openapi.yaml describes the
@@ -13,9 +15,9 @@
 //
 // # Model
 //
-// Pages are rendered on the server and work without JavaScript. Each button submits a form to the
-// API. The API responds to a form with a redirect to the result page, and to a JSON request with
-// JSON.
+// Pages are rendered on the server from the components of package theme, and work without
+// JavaScript. Each button submits a form to the API, which redirects to the result page. A JSON
+// request gets JSON.
 //
 // A live page polls its own URL with the Ebb-Poll header, so every update is authenticated and no
 // tab holds a connection open. If an update fails, the page shows the failure and the age of its

@@ -77,10 +77,17 @@ func TestLive_StopsForRemovedUser(t *testing.T) {
 	command(b, network.SetExtraHTTPHeaders,
 		network.SetExtraHTTPHeadersParams{Headers: network.Headers{"Authorization": "Bearer first" + token}})
 	b.open("/aggregates")
-	b.waitText(".empty", "No aggregates found")
+	b.waitText("#live h1", "Orders")
 	allow("second")
 	b.waitText("#stale", "You are signed out")
 	b.waitGone("#live *")
+
+	// Behind a proxy, the browser shows the sign-in page instead of a password prompt.
+	users := "users: [{ name: second, role: viewer }]\nproxy: { header: X-User, from: [192.0.2.1/32] }\n"
+	require.NoError(t, os.WriteFile(file, []byte(users), 0o600))
+	b.open("/")
+	b.waitText("h1", "Sign in to continue")
+	b.checkPage("sign-in")
 }
 
 // An untouched checkbox is not user input, although its value differs from its default value.
