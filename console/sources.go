@@ -40,6 +40,9 @@ func (c *Console) sourcesPage(r *http.Request) (v sourcesView, err error) {
 	if err != nil {
 		return v, err
 	}
+	if len(status.Pipeline) == 0 { // no check could run, so the sources are unknown
+		return sourcesView{Problems: status.Findings}, nil
+	}
 	latest := sagastore.Latest(versions)
 	for _, source := range status.Sources {
 		view := sourceView{Source: source}
