@@ -79,7 +79,7 @@ type result struct {
 	CheckedAt time.Time `json:"checkedAt"`
 	// Stream and LastEvent are set by the checks that observe them. See [Source].
 	Stream    *Stream    `json:"stream,omitempty"`
-	LastEvent *time.Time `json:"lastEvent,omitempty"`
+	LastEvent *time.Time `json:"lastEventAt,omitempty"`
 
 	monitored bool
 }
