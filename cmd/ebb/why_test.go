@@ -83,8 +83,7 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 		})
 		require.Regexp(t, sentence, strings.Join(strings.Fields(p.mustRun("saga", "list")), " "))
 		require.Regexp(t, sentence, p.mustRun("why", id))
-		cause, _, _ := strings.Cut(sentence, "; ") // the status has the count on a line of its own
-		require.Regexp(t, ` USD at stake.*\n +`+cause+`.*\n +next: `+regexp.QuoteMeta(next), p.status())
+		require.Regexp(t, sentence+`.*\n.* USD at stake.*\n(?:.*\n)? +next: `+regexp.QuoteMeta(next), p.status())
 		return next
 	}
 	does := func(command string) {
