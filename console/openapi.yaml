@@ -143,6 +143,9 @@ paths:
                 required: [why]
                 properties:
                   why: { type: string }
+                  reason: { type: string, description: Ebb's own account of a failure without a response }
+                  deadline: { type: string, format: date-time, description: When an awaited result is overdue }
+                  nextTry: { type: string, format: date-time, description: When a failed call is due again }
                   next: { type: string }
                   source: { type: string, description: The aggregate type }
                   aggregateId: { type: string, description: The aggregate ID; absent for a dead letter or an ambiguous value }
@@ -266,7 +269,8 @@ paths:
         - { name: source, in: query, description: An aggregate type, schema: { type: string } }
         - { name: destination, in: query, schema: { type: string } }
         - { name: step, in: query, description: The state of a step, schema: { enum: [ACTIVE, PARKED, HELD, REJECTED] } }
-        - { name: cause, in: query, description: A substring of the reason that a step is blocked or was rejected, schema: { type: string } }
+        - { name: code, in: query, description: "Why a step is blocked or was rejected, such as key_expired", schema: { type: string } }
+        - { name: error, in: query, description: "The API's own error, its HTTP status, or both", schema: { type: string } }
         - { name: customer, in: query, schema: { type: string } }
         - name: state
           in: query

@@ -4,6 +4,7 @@
 destination: billing
 aggregate: order
 on: OrderCreated
+labels: { do: charge, undo: refund, effect: charged }
 after: [fraudCheck, shipping]
 base_url: "${env:BILLING_URL}"
 idempotent: true

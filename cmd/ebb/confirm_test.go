@@ -19,7 +19,7 @@ import (
 func (c *whyFixture) parkOrder(order string) {
 	c.Helper()
 	c.ingest("crm", schemas.EventOrderCreated, order, 1)
-	c.claim("crm", saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "timeout"})
+	c.claim("crm", saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Code: saga.ReasonTimeout})
 }
 
 func (c *whyFixture) requireOperationItems(want int) {
@@ -53,10 +53,10 @@ func TestBulkCommands_WithoutTerminal(t *testing.T) {
 			require.Regexp(t, "nothing was changed.*--yes", exits(exitUsage, append(args, "--reason", "test")...))
 		}
 	}
-	require.Contains(t, exits(exitOK, "saga", "retry", "--cause", "other", "--reason", "test"), "Nothing to do")
+	require.Contains(t, exits(exitOK, "saga", "retry", "--error", "other", "--reason", "test"), "Nothing to do")
 	exits(exitNotFound, "saga", "retry", "--destination", "cmr", "--yes", "--reason", "test")
 	exits(exitUsage, "saga", "retry", "--destination", "crm", "--customer", "", "--yes", "--reason", "test")
-	require.Contains(t, exits(exitUsage, "saga", "retry", "--cause", "other", "--cause", "timeout", "--dry-run"), "must not be repeated")
+	require.Contains(t, exits(exitUsage, "saga", "retry", "--error", "other", "--error", "timeout", "--dry-run"), "must not be repeated")
 	exits(exitUsage, "saga", "retry", "", "--destination", "crm", "--yes", "--reason", "test")
 	exits(exitUsage, "saga", "retry", "1", "--yes", "--reason", " ")
 

@@ -369,8 +369,8 @@ func (p *pipeline) testWaitingOrder(t *testing.T) {
 	order := p.createOrder("c-4", "7")
 	testkit.Eventually(t, func() (bool, string) { // either consumer may read the event first
 		_, text, stderr := p.ebb("saga", "show", order)
-		return strings.Contains(text, "waiting: runs after inventory") &&
-			strings.Contains(text, "waiting: the call to inventory is in progress"), text + stderr
+		return strings.Contains(text, "waits for inventory.") &&
+			strings.Contains(text, "Calling inventory."), text + stderr
 	})
 	p.mustRun("run", "simulator", "rates", "--latency", "inventory=0s")
 	testkit.Eventually(t, func() (bool, string) {

@@ -32,7 +32,7 @@ aggregates are also resent.
 Use --mode redo to correct a faulty request. Each call is undone, then repeated with the latest destination file and a
 new idempotency key. Calls that other calls depend on are skipped.
 
-The filters for a step (--destination, --direction, --step and --cause) are rejected, because the mode selects the step.
+The filters for a step (--destination, --direction, --step, --code and --error) are rejected, because the mode selects the step.
 
 Examples:
 

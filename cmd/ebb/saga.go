@@ -31,13 +31,13 @@ type sagaListCmd struct {
 
 func (sagaListCmd) Help() string {
 	return `The filters mean the same for "ebb saga retry", "cancel" and "resolve", and for "ebb replay". Each of those acts on the
-listed sagas whose state allows it. --destination, --direction, --step and --cause must match the same step. The
+listed sagas whose state allows it. --destination, --direction, --step, --code and --error must match the same step. The
 exception is "ebb replay --mode resend", whose time range selects calls instead of events.
 
 Examples:
 
   ebb saga list --status needs-action
-  ebb saga list --step PARKED --cause "status 409" --since 2h
+  ebb saga list --step PARKED --error 409 --since 2h
   ebb saga list --state COMPENSATING --json | jq -r .sagaId`
 }
 
@@ -137,8 +137,8 @@ that is rejected again is parked again, and its saga is not compensated.
 Examples:
 
   ebb saga retry 21 --reason "gateway recovered"
-  ebb saga retry --destination billing --cause timeout --since 09:00 --dry-run
-  ebb saga retry --destination billing --cause timeout --since 09:00 --yes --wait --reason "gateway recovered"`
+  ebb saga retry --destination billing --error timeout --since 09:00 --dry-run
+  ebb saga retry --destination billing --error timeout --since 09:00 --yes --wait --reason "gateway recovered"`
 }
 
 func (c *sagaRetryCmd) Run(e *env) error {
@@ -153,7 +153,7 @@ type sagaCancelCmd struct {
 
 func (sagaCancelCmd) Help() string {
 	return `Cancels the aggregates whose sagas "ebb saga list" shows for the same filters. An aggregate that was created outside the
-time range is not canceled. --destination and --direction require an ID, --step or --cause.
+time range is not canceled. --destination and --direction require an ID, --step, --code or --error.
 
 Prints the steps to undo for each aggregate and asks for confirmation. The operation runs in the background. It cancels
 one aggregate at a time until one is compensated, then increases the batch size. If the first three fail, or an entire

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -43,7 +42,7 @@ func printSagas(w io.Writer, sagas []sagastore.SagaView) {
 func printStep(w io.Writer, s sagastore.SagaView, t sagastore.StepView) {
 	const indent = "      "
 	printStepLine(w, s.Steps, t)
-	if t.Headline.Detail != "" {
+	if t.Waits != "" || t.Headline.Detail != "" {
 		fmt.Fprintln(w, indent+escape(t.Headline.String()))
 	}
 	printLine(w, indent, "detail", t.Reason)
@@ -56,8 +55,8 @@ func printStep(w io.Writer, s sagastore.SagaView, t sagastore.StepView) {
 		fmt.Fprintf(w, "%sin doubt: %t; Idempotency-Key %s\n", indent, t.InDoubt, t.Key)
 	case t.Deadline != nil:
 		printLine(w, indent, "deadline", formatTime(*t.Deadline))
-	case t.DueAt != nil && t.Pending == "" && t.Status == wording.Waiting:
-		printLine(w, indent, "next try", formatTime(*t.DueAt))
+	case t.NextTry != nil:
+		printLine(w, indent, "next try", formatTime(*t.NextTry))
 	}
 	printLine(w, indent, "next", t.Next)
 }

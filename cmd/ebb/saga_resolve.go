@@ -66,7 +66,7 @@ Examples:
   ebb saga resolve 21 billing --rejected --reason "the gateway dashboard shows it as declined"
   ebb saga resolve 21 billing undo --accept-conflict --reason "the bank returned the refund"
   ebb saga resolve 21 billing --dismiss-conflict --reason "charged again manually"
-  ebb saga resolve --destination billing --direction do --cause timeout --not-happened --dry-run
+  ebb saga resolve --destination billing --direction do --error timeout --not-happened --dry-run
   ebb saga resolve 21 --keep --reason "package already shipped"
   ebb saga resolve 21 --compensate --reason "the warehouse cannot fulfill it"
   ebb saga resolve --compensate --destination billing --step HELD --reason "the card issuer shut down"`

@@ -82,7 +82,7 @@ func TestSagaCommands_AcceptOrderID(t *testing.T) {
 		"saga resolve 43 --compensate --reason fraud":                   "requires confirmation",
 		"saga resolve 43 mail --manual WHERE --reason phoned --yes":     "--manual is still the placeholder WHERE",
 		"saga resolve 43 mail --manual ticket-7 --reason TEXT --yes":    "--reason is still the placeholder TEXT",
-		"saga resolve 43 mail --skip --cause timeout --reason obsolete": "filters and --rate cannot be combined",
+		"saga resolve 43 mail --skip --error timeout --reason obsolete": "filters and --rate cannot be combined",
 		"saga resolve --skip --reason obsolete --yes":                   "matches everything",
 	} {
 		status, _, stderr := ebb(t, append(strings.Fields(command), connect...)...)

@@ -41,7 +41,7 @@ func TestListCommands_FitAndStartWithID(t *testing.T) {
 	id := strings.Repeat("1", 90)
 	long := strings.Repeat("the gateway is down ", 15)
 	c.parkOrder(id)
-	c.exec("UPDATE ebb.steps SET reason = '" + long + "'")
+	c.exec("UPDATE ebb.steps SET reason = '" + long + "', failure_name = '" + long + "'")
 	c.exec(`INSERT INTO ebb.dead_letters (topic, partition, record_offset, key, reason, headers)
 		VALUES ('` + strings.Repeat("topic.", 30) + `', 0, 0, '` + id + `', '` + long + `', '[]')`)
 	for _, test := range []struct {
@@ -49,7 +49,7 @@ func TestListCommands_FitAndStartWithID(t *testing.T) {
 		first string // the start of the first row
 	}{
 		{[]string{"saga", "list"}, "order/" + id},
-		{[]string{"saga", "retry", id, "--cause", long, "--reason", "test", "--yes"}, "crm"},
+		{[]string{"saga", "retry", id, "--error", long, "--reason", "test", "--yes"}, "crm"},
 		{[]string{"operation", "list"}, "1 "},
 		{[]string{"destination", "list"}, "crm"},
 		{[]string{"source", "list"}, "order"},

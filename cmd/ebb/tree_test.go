@@ -93,7 +93,7 @@ func TestCommands_RejectOptionsThatDoNotApply(t *testing.T) {
 		"saga resolve --compensate --status needs-action --dry-run": "--destination NAME --step HELD",
 		"saga resolve --compensate --step held --dry-run":           "requires a destination",
 		"saga resolve 1 crm --compensate --dry-run":                 "applies to the whole saga",
-		"replay crm --cause timeout --dry-run":                      "does not support",
+		"replay crm --error timeout --dry-run":                      "does not support",
 		"replay crm --destination mail --since 1h --dry-run":        "first argument",
 		"dlq list --groups --after 7":                               "can't be used together",
 		"operation list --limit 0":                                  "between 1 and 1000",

@@ -39,6 +39,7 @@ func (c *whyCmd) Run(e *env) error {
 	}
 	err = printOne(e, a, func(w io.Writer, a inspect.Explanation) {
 		fmt.Fprintln(w, escape(a.Why))
+		printLine(w, "  ", "detail", a.Reason)
 		if a.Deadline != nil {
 			printLine(w, "  ", "deadline", formatTime(*a.Deadline))
 		}

@@ -112,9 +112,13 @@ func (c *whyFixture) call(name string, dir saga.Direction, r saga.Result) {
 	c.Helper()
 	claimed := c.claim(name, dir, sagastore.Prepared{Content: []byte("{}")})
 	require.Len(c, claimed, 1)
+	status := r.Status
+	if r.Outcome == saga.OutcomeSucceeded {
+		status = 200
+	}
 	_, err := c.store.Record(c.Context(), []sagastore.AttemptResult{{
 		Claimed: claimed[0], Worker: "w", Result: r, Undo: []byte("{}"),
-		Exchange: sagastore.Exchange{Sent: r.Outcome != saga.OutcomeNotSent, Status: 200, Body: []byte(`{"id":"GIVEN-` + name + `"}`)},
+		Exchange: sagastore.Exchange{Sent: r.Outcome != saga.OutcomeNotSent, Status: status, Body: []byte(`{"id":"GIVEN-` + name + `"}`)},
 	}})
 	require.NoError(c, err)
 }
@@ -149,7 +153,12 @@ func (c *whyFixture) requireWhy(id, want, next string, flags ...string) {
 	status, out, stderr := ebb(c.T, append([]string{"why", id, "--dsn", c.dsn, "--slot", "none"}, flags...)...)
 	require.Equal(c, exitOK, status, stderr)
 	sentence, rest, _ := strings.Cut(out, "\n")
+	if detail, ok := strings.CutPrefix(rest, "  detail: "); ok {
+		detail, rest, _ = strings.Cut(detail, "\n")
+		sentence += " " + detail
+	}
 	require.Regexp(c, want, sentence)
+	rest = regexp.MustCompile(`  next try: .*\n`).ReplaceAllString(rest, "")
 	found, _, _ := strings.Cut(strings.TrimPrefix(strings.Split(rest, "\n")[0], "  next: "), " #")
 	if next == "" {
 		require.NotContains(c, rest, "next: ")
@@ -177,10 +186,12 @@ func (c *whyFixture) requireWhy(id, want, next string, flags ...string) {
 }
 
 func failed(outcome saga.Outcome, kind httpcall.Kind) saga.Result {
-	return saga.Result{Outcome: outcome, Reason: (&httpcall.Error{Destination: "x", Host: "partner.example:443", Kind: kind}).Error()}
+	code := saga.ReasonUnreachable
+	if outcome == saga.OutcomeMisconfigured {
+		code = saga.ReasonMisconfigured
+	}
+	return saga.Result{Outcome: outcome, Code: code, Reason: (&httpcall.Error{Destination: "x", Host: "partner.example:443", Kind: kind}).Error()}
 }
-
-const at = ` \d{4}-\d\d-\d\d \d\d:\d\d:\d\dZ`
 
 // Covers orders that are blocked on a destination, on other work or on an operator, as well as
 // finished orders.
@@ -189,8 +200,8 @@ func TestWhy_Causes(t *testing.T) {
 	t.Parallel()
 	c := newWhyFixture(t)
 	done := saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoPinned}
-	unknown := saga.Result{Outcome: saga.OutcomeUnknown, Reason: "no answer"}
-	rejected := saga.Result{Outcome: saga.OutcomeRejected, Reason: "status 422"}
+	unknown := saga.Result{Outcome: saga.OutcomeUnknown, Code: saga.ReasonTimeout}
+	rejected := saga.Result{Outcome: saga.OutcomeRejected, Status: 422}
 	for _, cause := range []struct {
 		name   string
 		limits string // appended to the destination file
@@ -202,43 +213,43 @@ func TestWhy_Causes(t *testing.T) {
 		{name: "pause", plant: func(c *whyFixture, name string) {
 			require.NoError(c, c.store.Pause(c.Context(), name, 0, testOperator))
 		},
-			want: "is waiting: %s was paused at" + at + " by kim: duplicate charges; 1 order waiting$",
+			want: "Paused. kim paused %s: “duplicate charges”.$",
 			next: "ebb destination resume pause --reason TEXT"},
 		{name: "down", rules: saga.Rules{Idempotency: saga.SameResponse}, plant: func(c *whyFixture, name string) {
-			c.call(name, saga.Do, saga.Result{Outcome: saga.OutcomeUnknown, Outage: true, Code: saga.ReasonHTTPStatus, Reason: "status 503"})
-		}, want: "is waiting: %s has been failing since" + at + " with status 503; 1 order waiting$",
+			c.call(name, saga.Do, saga.Result{Outcome: saga.OutcomeUnknown, Outage: true, Code: saga.ReasonHTTPStatus, Status: 503})
+		}, want: "API down. %s returned 503 Service Unavailable.$",
 			next: "wait for the destination to recover"},
 		{name: "reject", plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, failed(saga.OutcomeNotSent, httpcall.KindConnect))
 		},
-			want: "is waiting: %s has been failing since.*failed to connect; check that the destination is up",
+			want: "API down. %s could not be reached.*failed to connect; check that the destination is up",
 			next: "wait for the destination to recover"},
 		{name: "resolv", plant: func(c *whyFixture, name string) { c.call(name, saga.Do, failed(saga.OutcomeNotSent, httpcall.KindDNS)) },
-			want: "is waiting: %s has been failing since.*failed to resolve host; check base_url and DNS",
+			want: "API down. %s could not be reached.*failed to resolve host; check base_url and DNS",
 			next: "wait for the destination to recover"},
 		{name: "trust", plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, failed(saga.OutcomeMisconfigured, httpcall.KindUntrusted))
-		}, want: "is waiting: %s has been misconfigured since.*certificate is not trusted",
+		}, want: "Misconfigured.*certificate is not trusted",
 			next: "fix the destination file or the value it references"},
 		{name: "login", plant: func(c *whyFixture, name string) {
-			c.call(name, saga.Do, saga.Result{Outcome: saga.OutcomeMisconfigured, Code: saga.ReasonUnauthorized, Reason: "status 401"})
-		}, want: "is waiting: %s has rejected Ebb's credentials since.*status 401", next: "update the credential that `auth`"},
+			c.call(name, saga.Do, saga.Result{Outcome: saga.OutcomeMisconfigured, Code: saga.ReasonUnauthorized, Status: 401})
+		}, want: "Credentials rejected. %s returned 401", next: "update the credential that `auth`"},
 		{name: "unset", plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, saga.Result{
 				Outcome: saga.OutcomeMisconfigured, Code: saga.ReasonInvalidEnv, CodeArg: "UNSET_URL", Reason: "base_url ${env:UNSET_URL} is not set",
 			})
-		}, want: `is waiting: %s has been misconfigured since.*UNSET_URL`, next: "set UNSET_URL and restart"},
+		}, want: "Misconfigured. %s needs a valid value in UNSET_URL", next: "set UNSET_URL and restart"},
 		{name: "idle", plant: func(c *whyFixture, name string) {
 			c.exec("DELETE FROM ebb.workers WHERE worker_group = 'do ' || $1", name)
 		},
-			want: "is waiting: no consumer is running for %s; the oldest order has been waiting since", next: "ebb run consumer # or ebb up"},
+			want: "Calls not started. No consumer is running for %s.$", next: "ebb run consumer # or ebb up"},
 		{name: "schema", plant: func(c *whyFixture, name string) {
 			unread := sagastore.UndecodedStep{
 				Saga: c.id(name), Aggregate: sagastore.Key{Type: "order", ID: name}, Dest: name,
 				Reason: "schema 7 is not registered", Failure: sagastore.SchemaMissing,
 			}
 			require.NoError(c, c.store.StoreDecoded(c.Context(), []sagastore.UndecodedStep{unread}))
-		}, want: "is waiting: %s has been blocked since.*failed to decode event: schema 7 is not registered",
+		}, want: "Schema unavailable.*failed to decode event: schema 7 is not registered",
 			next: "start the schema registry, or register the schema"},
 		{name: "body", plant: func(c *whyFixture, name string) {
 			unread := sagastore.UndecodedStep{
@@ -246,88 +257,91 @@ func TestWhy_Causes(t *testing.T) {
 				Reason: "the body ends too early", Failure: sagastore.InvalidBody,
 			}
 			require.NoError(c, c.store.StoreDecoded(c.Context(), []sagastore.UndecodedStep{unread}))
-		}, want: "is waiting: %s requires operator action: failed to decode event: the body ends too early",
+		}, want: "Event unreadable.*the body ends too early",
 			next: "ebb saga retry %s --destination body --reason TEXT"},
 		{name: "rate", limits: "rate_limit: { per_second: 10 }", plant: func(c *whyFixture, name string) {
 			c.ingest(name, name+"ed", "others", 1)
 		},
-			want: "is waiting: %s is limited to 10 calls per second; the oldest order has been waiting since"},
+			want: "Queued. %s is limited to 10 calls per second.$"},
 		{name: "slots", limits: "concurrency: 1", plant: func(c *whyFixture, name string) {
 			c.ingest(name, name+"ed", "more", 1)
 			c.exec("UPDATE ebb.steps SET state = 'CALLING' WHERE destination = $1 AND saga_id <> $2", name, [16]byte(c.id(name)))
-		}, want: "is waiting: %s is at its concurrency limit .1 in flight.*2 orders waiting"},
+		}, want: "Queued. %s is at its concurrency limit .1 in flight"},
 		{name: "silent", plant: func(c *whyFixture, name string) { c.claim(name, saga.Do, sagastore.Prepared{Content: []byte("{}")}) },
-			want: "is waiting: the call to %s is in progress"},
+			want: "Calling %s.$"},
 		{name: "again", rules: saga.Rules{Idempotency: saga.SameResponse, BackoffBase: time.Hour}, plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, unknown)
 		},
-			want: "is waiting: the call to %s will be retried at .*: no answer"},
+			want: "Retrying. %s did not answer in time.$"},
 		{name: "lookup", rules: saga.Rules{Lookup: true, BackoffBase: time.Hour}, plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, unknown)
 		},
-			want: "is waiting: the call to %s is in doubt and will be looked up at .*: no answer"},
+			want: "Checking the outcome. %s did not answer in time.$"},
+		{name: "hook", rules: saga.Rules{PendingTimeout: 24 * time.Hour}, plant: func(c *whyFixture, name string) {
+			c.call(name, saga.Do, saga.Result{Outcome: saga.OutcomePending, Callback: true, InDoubt: true, Status: 202})
+		}, want: "Waiting for a callback. %s has 23 h left.$"},
 		{name: "doubt", plant: func(c *whyFixture, name string) { c.call(name, saga.Do, unknown) },
-			want: "is waiting: %s requires operator action: in doubt", next: "ebb saga resolve %s doubt --happened --response FILE --reason TEXT"},
+			want: "Outcome unknown. %s did not answer in time.$", next: "ebb saga resolve %s doubt --happened --response FILE --reason TEXT"},
 		{name: "render", plant: func(c *whyFixture, name string) {
-			c.claim(name, saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "the event has no address"})
-		}, want: "is waiting: %s requires operator action: the event has no address",
+			c.claim(name, saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Code: saga.ReasonRenderFailed, CodeArg: "body.address"})
+		}, want: "Call blocked. Ebb could not build body.address for %s.$",
 			next: "ebb saga retry %s --destination render --reason TEXT"},
 		{name: "patien", rules: saga.Rules{MaxElapsed: time.Nanosecond}, plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, failed(saga.OutcomeNotSent, httpcall.KindConnect))
 		},
-			want: "is waiting: %s requires operator action: retry.max_elapsed exceeded", next: "ebb saga retry %s"},
+			want: "Call out of retries. %s could not be reached", next: "ebb saga retry %s"},
 		{name: "file", plant: func(c *whyFixture, name string) {
-			c.call(name, saga.Do, saga.Result{Outcome: saga.OutcomeUnmatched, Reason: "status 400: no rule matches", Code: saga.ReasonUnmatched})
-		}, want: "is waiting: %s requires operator action: status 400: no rule matches", next: "ebb saga retry %s"},
+			c.call(name, saga.Do, saga.Result{Outcome: saga.OutcomeUnmatched, Status: 200, Code: saga.ReasonUnmatched})
+		}, want: "Outcome unknown. %s returned 200 OK.$", next: "ebb saga retry %s"},
 		{name: "late", plant: func(c *whyFixture, name string) {
-			c.exec("UPDATE ebb.steps SET state = 'PARKED', superseded = true, reason = 'superseded: "+
-				"a later event for the aggregate was sent first' WHERE saga_id = $1", [16]byte(c.id(name)))
+			c.exec("UPDATE ebb.steps SET state = 'PARKED', superseded = true, reason_code = 'superseded' WHERE saga_id = $1",
+				[16]byte(c.id(name)))
 			c.exec("UPDATE ebb.sagas SET attention = 'x' WHERE id = $1", [16]byte(c.id(name)))
-		}, want: "is waiting: %s requires operator action: superseded", next: "ebb saga resolve %s late --skip --reason TEXT"},
+		}, want: "Event out of order", next: "ebb saga resolve %s late --skip --reason TEXT"},
 		{name: "hold", plant: func(c *whyFixture, name string) {
 			c.exec("INSERT INTO ebb.compensation_holds (destination, active, reason) VALUES ($1, true, '60 sagas failed because of hold')", name)
 			c.call(name, saga.Do, rejected)
-		}, want: "is waiting: compensation has been on hold since.*; 1 order waiting$",
+		}, want: "Undo on hold. %s returned 422",
 			next: "ebb saga retry --destination hold --step HELD --reason TEXT"},
 		{name: "pivot", rules: saga.Rules{Pivot: true}, plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, done)
 			c.cancel(name, 2)
 		},
-			want: "is waiting: operator action required: canceled: changed my mind, after the pivot",
+			want: "Decision needed. The cancel came after the pivot.$",
 			next: "ebb saga resolve %s --keep --reason TEXT"},
 		{name: "undo", plant: func(c *whyFixture, name string) { c.call(name, saga.Do, done); c.cancel(name, 2) },
-			want: "is being compensated .canceled: changed my mind. and is waiting: the undo call to %s is queued"},
+			want: "Queued. %s is next. %s is still in effect. Canceled by your service.$"},
 		{name: "noundo", plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoBroken})
 			c.cancel(name, 2)
-		}, want: "is being compensated.*the undo of %s requires operator action: failed to render the undo request",
+		}, want: "Undo blocked. Ebb has no request to send to %s. %s is still in effect",
 			next: "ebb saga resolve %s noundo undo --manual WHERE --without-response --reason TEXT"},
 		{name: "unpaid", plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, done)
 			c.cancel(name, 2)
 			c.call(name, saga.Undo, rejected)
-		}, want: "is being compensated.*the undo of %s requires operator action: undo rejected: status 422",
+		}, want: "Undo blocked. %s returned 422 Unprocessable Entity. %s is still in effect",
 			next: "ebb saga retry %s --destination unpaid --reason TEXT"},
 		{name: "noundr", plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, done)
 			c.cancel(name, 2)
 			c.exec("DELETE FROM ebb.workers WHERE worker_group = 'undo ' || $1", name)
-		}, want: "is being compensated.*no compensator is running for %s", next: "ebb run compensator # or ebb up"},
+		}, want: "Undo not started. No compensator is running for %s", next: "ebb run compensator # or ebb up"},
 		{name: "undone", plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, rejected)
 			c.sweep()
-		}, want: "was compensated at" + at + " .undone: status 422.$"},
+		}, want: "Undone. %s returned 422 Unprocessable Entity.$"},
 		{name: "early", plant: func(c *whyFixture, name string) { c.cancel(name, 2) },
-			want: "was compensated at" + at + " .canceled: changed my mind.$"},
+			want: "Undone. Canceled by your service.$"},
 		{name: "skip", plant: func(c *whyFixture, name string) {
 			c.claim(name, saga.Do, sagastore.Prepared{Outcome: saga.OutcomeSkipped, Reason: "when is false"})
-		}, want: "completed at" + at + ": no calls were needed$"},
-		{name: "done", plant: func(c *whyFixture, name string) { c.call(name, saga.Do, done) }, want: "completed at" + at + " .done.$"},
+		}, want: "Completed. No calls were needed.$"},
+		{name: "done", plant: func(c *whyFixture, name string) { c.call(name, saga.Do, done) }, want: "Completed. 1 step succeeded.$"},
 		{name: "paused", plant: func(c *whyFixture, name string) { c.operation(name); c.change(name, bulk.Pause) },
-			want: "queued in operation %%d .retry., which is paused: duplicate charges", next: "ebb operation resume "},
+			want: "queued in operation %%d .retry., which is paused.$", next: "ebb operation resume "},
 		{name: "running", plant: func(c *whyFixture, name string) {
 			c.operation(name)
-		}, want: "queued in operation %%d .retry.$", next: "ebb operation show "},
+		}, want: "queued in operation %%d .retry..$", next: "ebb operation show "},
 	} {
 		t.Run(cause.name, func(t *testing.T) {
 			c := *c
@@ -339,7 +353,7 @@ func TestWhy_Causes(t *testing.T) {
 			}
 			want := strings.ReplaceAll(strings.ReplaceAll(cause.want, "%%d", `\d+`), "%s", cause.name)
 			if !strings.HasPrefix(want, "queued in operation") {
-				want = "^order " + cause.name + " " + want
+				want = "^order " + cause.name + ": " + want
 			}
 			c.requireWhy(cause.name, want, strings.ReplaceAll(cause.next, "%s", id.String()))
 		})
@@ -350,20 +364,20 @@ func TestWhy_Causes(t *testing.T) {
 	c.apply("first", "Chained", "", saga.Rules{})
 	c.apply("second", "Chained", "", saga.Rules{After: []string{"first"}})
 	c.ingest("second", "Chained", "chain", 1)
-	c.requireWhy("chain", "is waiting: the first consumer has not read the event yet|is waiting: no consumer is running", "")
+	c.requireWhy("chain", "first has not read the event yet|No consumer is running", "")
 	first := c.ingest("first", "Chained", "chain", 1)
 	c.claim("first", saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "the event has no address"})
 	c.ingest("second", "Chained", "chain", 2)
 	behind := c.ingest("first", "Chained", "chain", 2)
-	c.requireWhy(behind.String(), "is waiting: .*saga "+first.String()+" .version 1. must finish first, and its step is PARKED",
+	c.requireWhy(behind.String(), "first waits for the earlier Chained event to finish at first",
 		"ebb why "+first.String())
 
 	// Look up orders by other kinds of ID.
 	secret, err := c.store.KeySecret(t.Context())
 	require.NoError(t, err)
-	c.requireWhy(secret.Key(c.id("done"), "done", saga.Do, 1), "^order done completed at", "")
-	c.requireWhy("GIVEN-done", `^matched \$.id in a response from done: order done completed`, "")
-	c.requireWhy("REF-done", `^matched \$.shopRef in an event: order done completed`, "")
+	c.requireWhy(secret.Key(c.id("done"), "done", saga.Do, 1), "^order done: Completed", "")
+	c.requireWhy("GIVEN-done", `^matched \$.id in a response from done in order done: Completed`, "")
+	c.requireWhy("REF-done", `^matched \$.shopRef in an event in order done: Completed`, "")
 	c.exec(`UPDATE ebb.events SET body = '{"copy":"GIVEN-done"}' WHERE aggregate_id = 'chain'`)
 	_, out, _ := ebb(t, "why", "GIVEN-done", "--dsn", c.dsn)
 	require.ElementsMatch(t, []string{

@@ -24,15 +24,15 @@ func TestWhy_OrderOfSeveralEvents(t *testing.T) {
 	c.apply("capture", "OrderShipped", "", saga.Rules{After: []string{"crm"}, Pivot: true})
 	created := c.ingest("crm", schemas.EventOrderCreated, "1", 1)
 	shipped := c.ingest("capture", "OrderShipped", "1", 2)
-	c.requireWhy(shipped.String(), "capture depends on crm, so the earlier OrderCreated event must finish first, and its crm step is READY",
+	c.requireWhy(shipped.String(), "capture waits for the earlier OrderCreated event to finish at crm",
 		"ebb why "+created.String())
 
 	c.call("crm", saga.Do, undoableSuccess)
 	c.cancel("1", 3)
-	c.requireWhy("order/1", "the call to capture is queued; a cancel is waiting for the result of a pivot$", "")
+	c.requireWhy("order/1", "Cancel waiting for capture. capture is next. A cancel is waiting for the result of the pivot.$", "")
 
 	c.claim("capture", saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "erased", Code: saga.ReasonMissingResponse})
-	c.requireWhy("order/1", "capture requires operator action: erased", "ebb saga resolve "+shipped.String()+" capture --manual")
+	c.requireWhy("order/1", "Call blocked. capture needs an earlier response", "ebb saga resolve "+shipped.String()+" capture --manual")
 	for _, verdict := range []string{"--keep", "--compensate"} {
 		status, stdout, stderr := ebb(t, "saga", "resolve", "order/1", verdict, "--dry-run", "--dsn", c.dsn, "--registry", c.kafka.Registry())
 		require.Equal(t, exitOK, status, stderr)
@@ -41,7 +41,7 @@ func TestWhy_OrderOfSeveralEvents(t *testing.T) {
 	resolve := "ebb saga resolve " + created.String()
 	c.requireWhy("order/1", "after the pivot$",
 		resolve+" --keep --reason TEXT # to undo nothing; to undo the completed steps: `"+resolve+" --compensate")
-	c.requireWhy("order/1", "^order 1 completed at .*; kept despite a cancel", "")
+	c.requireWhy("order/1", "^order 1: Kept despite a cancel", "")
 }
 
 func TestWhy_NamesEventThatParkedStepBlocks(t *testing.T) {
@@ -55,9 +55,9 @@ func TestWhy_NamesEventThatParkedStepBlocks(t *testing.T) {
 	c.claim("refund", saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "no capture", Code: saga.ReasonMissingResponse})
 	c.ingest("capture", "OrderShipped", "1", 3)
 
-	c.requireWhy("order/1", "no capture; the capture step of the later OrderShipped event is blocked behind it$",
+	c.requireWhy("order/1", "The later OrderShipped event is blocked behind refund.$",
 		"ebb saga resolve "+returned.String()+" refund --manual")
-	c.requireWhy("order/1", "the call to capture is queued$", "")
+	c.requireWhy("order/1", "Queued. capture is next.$", "")
 }
 
 func TestWhy_RepeatedCreates(t *testing.T) {
@@ -71,8 +71,8 @@ func TestWhy_RepeatedCreates(t *testing.T) {
 	}
 
 	ignored := c.ingest("crm", schemas.EventOrderCreated, "1", 2)
-	c.requireWhy("order/1", `^order 1 completed at .* \(crm, stock\); a repeated create event was ignored$`, "")
-	c.requireWhy(ignored.String(), "^a repeated OrderCreated event of order 1 was ignored$", "")
+	c.requireWhy("order/1", "^order 1: Completed. 2 steps succeeded. A repeated create event was ignored.$", "")
+	c.requireWhy(ignored.String(), "^order 1: Repeat ignored", "")
 	listed, err := inspect.ListSagas(t.Context(), cfg, inspect.Filter{}, saga.ID{}, 10)
 	require.NoError(t, err)
 	require.Len(t, listed, 1)
@@ -100,7 +100,7 @@ func TestWhy_RepeatedCreates(t *testing.T) {
 	c.apply("audit", schemas.EventOrderCreated, "", saga.Rules{})
 	require.Len(t, preview(bulk.Replay, inspect.Filter{ID: "order/1", Destination: "audit"}).Steps, 1, "a backfill omits repeats")
 
-	c.requireWhy("order/1", "^a repeated OrderCreated event of order 1 is waiting: .*whose payload differs",
+	c.requireWhy("order/1", "^order 1: Created twice",
 		"ebb saga resolve "+parked.String()+" --skip --reason TEXT # to dismiss the repeat; to send it as a change: `ebb saga retry ")
 	ctx, stop := context.WithCancel(t.Context())
 	var runner sync.WaitGroup

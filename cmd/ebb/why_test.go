@@ -75,7 +75,7 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 		var next string
 		testkit.Eventually(t, func() (bool, string) {
 			text := show(id)
-			found := regexp.MustCompile(`(?m)waiting: ` + sentence + `$\n(?:.*Idempotency-Key.*\n)? +next: (.*)$`).FindStringSubmatch(text)
+			found := regexp.MustCompile(`(?m)^  ` + sentence + `.*\n(?:.*\n)*? +next: (.*)$`).FindStringSubmatch(text)
 			if found != nil {
 				next = found[1]
 			}
@@ -96,35 +96,34 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 		for _, id := range ids {
 			testkit.Eventually(t, func() (bool, string) {
 				text := show(id)
-				return strings.Contains(text, "  "+state+"\n") && !strings.Contains(text, "waiting: "), text
+				return strings.Contains(text, "  "+state+"\n") && !strings.Contains(text, "next: "), text
 			})
 		}
 	}
-	const since = ` since \d{4}-\d\d-\d\d \d\d:\d\d:\d\dZ`
 
 	p.mustRun("run", "simulator", "rates", "*=1")
 	waiting := create("a", "b", "c", "d", "e")
-	says(waiting[4], `inventory has been failing`+since+` with status 5\d\d; 5 orders waiting`)
+	says(waiting[4], `API down. inventory returned 5\d\d`)
 	p.mustRun("run", "simulator", "rates", "--quiet")
 	ends("COMPLETED", waiting...)
 
 	p.mustRun("destination", "pause", "billing", "--reason", "duplicate charges")
 	waiting = create("f")
-	next := says(waiting[0], `billing was paused at .* by .*: duplicate charges; 1 order waiting`)
+	next := says(waiting[0], `Paused. .* paused billing: “duplicate charges”`)
 	does(next)
 	ends("COMPLETED", waiting...)
 
 	save("crm", partnerFile)
 	ends("COMPLETED", create("g")...)
 	waiting = create("h-reject-crm", "i-reject-crm", "j-reject-crm")
-	next = says(waiting[2], `compensation has been on hold`+since+`: .* failed because of crm .*; \d orders? waiting`)
+	next = says(waiting[2], `Undo on hold. crm returned 4\d\d`)
 	_, compensate, _ := strings.Cut(next, "if the rejections are valid: ")
 	does(compensate + " --yes")
 	ends("COMPENSATED", waiting...)
 
 	save("loyalty", loyaltyFile)
 	waiting = create("k")
-	next = says(waiting[0], `loyalty has been misconfigured`+since+`: .*\$\{env:EBB_TEST_LOYALTY_URL\} .*; 1 order waiting`)
+	next = says(waiting[0], `Misconfigured. loyalty needs a valid value in EBB_TEST_LOYALTY_URL`)
 	require.Contains(t, next, "set EBB_TEST_LOYALTY_URL")
 	resp, err := http.Get(p.run.Ops + "/readyz")
 	require.NoError(t, err)
@@ -149,10 +148,10 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 	done := p.finishOrder("kim", "7")
 	order := strconv.FormatInt(done.Order.ID, 10)
 	effects := p.runJSON("run", "simulator", "ledger", order, "--destination", "billing")
-	is := "order " + order + ` completed at .* \(.*billing.*\n  event: OrderCreated, committed at `
+	is := "order " + order + `: Completed. \d steps succeeded.\n  event: OrderCreated, committed at `
 	for id, says := range map[string]string{
-		order: "^" + is, done.Saga.ID: "^" + is, done.Saga.Steps[0].Key: "^" + is, "kim": "^latest order for customer kim: " + is,
-		effects[0]["resource"].(string): `^matched \$\S+ in a response from billing: ` + is,
+		order: "^" + is, done.Saga.ID: "^" + is, done.Saga.Steps[0].Key: "^" + is, "kim": "^the latest order for customer kim is " + is,
+		effects[0]["resource"].(string): `^matched \$\S+ in a response from billing in ` + is,
 	} {
 		require.Regexp(t, says, p.mustRun("why", id), id)
 	}

@@ -10,6 +10,7 @@
 # An abort needs a poll, which Adyen does not offer, so a cancel waits for the webhook of a pending payment.
 destination: adyen
 on: OrderCreated
+labels: { do: charge, undo: reversal, effect: charged }
 base_url: "${env:ADYEN_URL}"
 auth: { header: { name: X-API-Key, value: "${env:ADYEN_API_KEY}" } }
 idempotent: { window: 168h, same_response: true }

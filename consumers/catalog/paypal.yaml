@@ -4,6 +4,7 @@
 # PAYPAL_URL is https://api-m.paypal.com, or https://api-m.sandbox.paypal.com.
 destination: paypal
 on: OrderCreated
+labels: { do: charge, undo: refund, effect: charged }
 base_url: "${env:PAYPAL_URL}"
 auth:
   oauth2:

@@ -4,6 +4,7 @@
 # STRIPE_URL is https://api.stripe.com.
 destination: stripe-authorize
 on: OrderCreated
+labels: { do: authorization, undo: release, effect: authorized }
 base_url: "${env:STRIPE_URL}"
 auth: { bearer: "${env:STRIPE_KEY}" }
 headers: { Stripe-Version: 2026-08-26.dahlia }

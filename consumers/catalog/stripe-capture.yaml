@@ -12,6 +12,7 @@
 # others' webhooks with 503, so your handler must report their failures to an operator.
 destination: stripe-capture
 on: OrderCreated
+labels: { do: capture, undo: refund, effect: charged }
 after: [stripe-authorize] # add the destinations that must succeed before the customer pays
 # With true, a cancel after the capture undoes nothing on its own: it follows the source's cancel_after_pivot.
 # Use that if the goods have shipped by now. With false, a cancel refunds the payment.

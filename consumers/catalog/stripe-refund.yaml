@@ -10,6 +10,7 @@
 # delivers the event to this destination by the refund's ID, with the direction do.
 destination: stripe-refund
 on: ItemReturned
+labels: { do: refund }
 after: [stripe-capture] # a refund is final, so add the destinations that can reject the return
 base_url: "${env:STRIPE_URL}"
 auth: { bearer: "${env:STRIPE_KEY}" }

@@ -9,6 +9,7 @@
 # others' webhooks with 503, so your handler must report their failures to an operator.
 destination: stripe
 on: OrderCreated
+labels: { do: charge, undo: refund, effect: charged }
 base_url: "${env:STRIPE_URL}"
 auth: { bearer: "${env:STRIPE_KEY}" }
 headers: { Stripe-Version: 2026-08-26.dahlia }

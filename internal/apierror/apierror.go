@@ -58,7 +58,7 @@ func InMessage(text string) string {
 	return asMessage(parts[len(parts)-1])
 }
 
-// decode returns a JSON document, or nil.
+// decode returns a JSON object or array, or nil.
 func decode(body []byte) any {
 	if len(body) > maxBodySize {
 		return nil
@@ -67,6 +67,9 @@ func decode(body []byte) any {
 	decoder.UseNumber()
 	var document any
 	if err := decoder.Decode(&document); err != nil {
+		return nil
+	}
+	if _, isText := document.(string); isText { // only a field says that its value is an error
 		return nil
 	}
 	return document

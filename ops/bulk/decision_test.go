@@ -95,7 +95,7 @@ func (b *bundle) problems(kind inspect.Kind) []inspect.Cause {
 // destination is idempotent.
 func (b *bundle) loseResponses() {
 	b.Helper()
-	b.answerDue(saga.Result{Outcome: saga.OutcomeUnknown, Reason: "timeout"})
+	b.answerDue(saga.Result{Outcome: saga.OutcomeUnknown, Code: saga.ReasonTimeout})
 }
 
 // refundableSource is a destination whose undo needs the response to its call.

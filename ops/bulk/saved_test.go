@@ -136,7 +136,7 @@ func TestPreview_CancelSelectsByParkedStep(t *testing.T) {
 	b := setup(t)
 	b.parked(2)
 	b.read("billing", 3, 4)
-	b.claim("billing", saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "no address"})
+	b.claim("billing", saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Code: saga.ReasonRenderFailed, CodeArg: "address"})
 	b.read("billing", 4, 9)
 	parked := inspect.Filter{Destination: "billing", Step: inspect.StepParked}
 	require.Equal(t, "Cancel 3 orders", b.preview(Selection{Action: Cancel, Filter: parked}).Summary)
@@ -150,7 +150,7 @@ func TestPreview_SelectsListedSagas(t *testing.T) {
 	b := setup(t)
 	b.parked(4)
 	b.read("billing", 5, 7)
-	b.claim("billing", saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "no address"})
+	b.claim("billing", saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Code: saga.ReasonRenderFailed, CodeArg: "address"})
 	// The time of an event differs from the time at which its step was parked.
 	b.exec("UPDATE ebb.events SET created_at = created_at - interval '1 day' WHERE aggregate_id IN ('1', '5')")
 	hourAgo := time.Now().Add(-time.Hour)
@@ -166,7 +166,7 @@ func TestPreview_SelectsListedSagas(t *testing.T) {
 		{inspect.Filter{IDs: inspect.ParseIDList("")}, 0},
 		{inspect.Filter{Error: "timeout", ExceptIDs: inspect.ParseIDList("2\n" + eventID(4).String())}, 2},
 		{inspect.Filter{Error: "timeout", ExceptIDs: inspect.ParseIDList("")}, 4},
-		{inspect.Filter{Error: "no_address"}, 2},
+		{inspect.Filter{Error: "address"}, 2},
 		{inspect.Filter{Destination: "billing", Direction: "do", Step: "parked", Error: "timeout"}, 4},
 		{inspect.Filter{Direction: "undo", Step: "parked"}, 0},
 		{inspect.Filter{Step: "held"}, 0},

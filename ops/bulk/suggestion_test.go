@@ -26,15 +26,16 @@ func (b *bundle) answerDue(result saga.Result) {
 
 func TestStatus_SuggestsResolvingAllStepsInDoubt(t *testing.T) {
 	t.Parallel()
-	for cause, outcome := range map[string]saga.Outcome{"timeout": saga.OutcomeUnknown, "no result rule matches": saga.OutcomeUnmatched} {
+	for cause, outcome := range map[string]saga.Outcome{"timeout": saga.OutcomeUnknown, "unmatched": saga.OutcomeUnmatched} {
 		t.Run(cause, func(t *testing.T) {
 			t.Parallel()
 			b := setupInDoubt(t, 0)
 			b.read("billing", 1, 4)
-			b.answerDue(saga.Result{Outcome: outcome, Reason: cause})
+			b.answerDue(saga.Result{Outcome: outcome, Code: saga.ReasonCode(cause)})
 			problem := b.problems(inspect.Decision)[0]
 			require.Contains(t, problem.Next,
-				"ebb saga resolve --destination billing --direction do --code "+string(problem.Filter.Code)+" --error none --not-happened --reason TEXT")
+				"ebb saga resolve --destination billing --direction do --code "+string(problem.Filter.Code)+
+					" --error "+cause+" --not-happened --reason TEXT")
 
 			charges := b.keepLedger()
 			b.finish(b.preview(Selection{

@@ -159,7 +159,8 @@ const rejectingSQL = `WITH accepted AS MATERIALIZED (
 	WHERE NOT EXISTS (SELECT FROM ebb.compensation_holds WHERE destination = name AND active)
 )
 SELECT name, aggregate, rejected.count, rejected.since,
-	coalesce(t.reason, ''), coalesce(t.failure_code, ''), coalesce(t.failure_status, 0), coalesce(t.failure_name, ''), coalesce(t.spec_version, 0)
+	coalesce(t.reason, ''), coalesce(t.failure_code, ''), coalesce(t.failure_status, 0), coalesce(t.failure_name, ''),
+	coalesce(t.spec_version, 0)
 FROM accepted CROSS JOIN LATERAL ( -- one index scan per destination
 	SELECT count(*), min(failing_since) AS since, (array_agg(id ORDER BY failing_since DESC))[1] AS latest FROM ebb.sagas
 	WHERE cause = name AND cause <> '' AND failing_since > at AND NOT EXISTS (
@@ -302,9 +303,7 @@ func (w *backlogRow) cause() Cause {
 		c.Late = c.Late || kind == Busy && w.failingLong
 		c.rateLimited = w.failure.Status == http.StatusTooManyRequests
 		c.Reason = w.reason
-		if w.failure.Status == 0 {
-			c.diagnosis = w.reason
-		}
+		c.diagnosis = diagnosis(w.failure, w.reason)
 		if w.due != nil {
 			c.NextTry = w.due.UTC()
 		}

@@ -77,7 +77,8 @@ func TestCauses(t *testing.T) {
 	exec("UPDATE ebb.workers SET seen_at = now() - interval '1 min' WHERE worker_group IN ('do stamps', 'undo gifts')")
 	seed("tax", steps{count: 2, state: "PARKED", direction: "do", reason: "rejected: status 422"})
 	seed("loyalty", steps{count: 2, state: "READY", direction: "undo", outage: true, reason: "base_url ${env:LOYALTY_URL} is not set"})
-	exec("UPDATE ebb.steps SET reason_code = 'invalid_env', failure_code = 'invalid_env', failure_name = 'LOYALTY_URL' WHERE destination = 'loyalty'")
+	exec("UPDATE ebb.steps SET reason_code = 'invalid_env', failure_code = 'invalid_env', " +
+		"failure_name = 'LOYALTY_URL' WHERE destination = 'loyalty'")
 	recordCall("loyalty", "undo", "MISCONFIGURED", "0 s")
 	seed("bank", steps{})
 	exec("INSERT INTO ebb.compensation_holds (destination, active, reason) VALUES ('bank', true, '9 sagas failed because of bank')")

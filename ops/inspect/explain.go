@@ -10,6 +10,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -190,6 +191,9 @@ func (x *explainer) annotateStep(t *sagastore.StepView) {
 	}
 	t.Waits = t.Headline.String()
 	t.Next = x.next(f)
+	if t.Status == wording.Waiting && t.Pending == "" && t.Failure != (saga.Failure{}) && (f.delay == nil || f.delay.Kind != Paused) {
+		t.NextTry = t.DueAt
+	}
 	if isParked(*t) {
 		t.Blocks = x.blockedEvent(*t)
 		t.NextIsRetry = x.bestAction(*t).Action == Retry

@@ -24,6 +24,8 @@ type Explanation struct {
 	Headline wording.Headline `json:"-"`
 	// Notes are sentences that complete Headline, without their periods. Why includes both.
 	Notes []string `json:"-"`
+	// Reason is Ebb's own account of a failure without a response, such as a certificate that is not trusted.
+	Reason string `json:"reason,omitempty"`
 	// Deadline is when an awaited result is overdue, and NextTry is when a failed call is due again.
 	Deadline *time.Time `json:"deadline,omitempty"`
 	NextTry  *time.Time `json:"nextTry,omitempty"`
@@ -175,11 +177,10 @@ func WhySagas(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView)
 		return a, err
 	}
 	a = Explanation{Aggregate: v.Aggregate, AggregateID: v.AggregateID, Next: v.Next, Headline: OrderHeadline(sagas), Notes: Notes(sagas...)}
-	if t := decidingStep(v.Steps); t != nil && t.Status == wording.Waiting {
+	if t := decidingStep(v.Steps); t != nil {
+		a.Reason = diagnosis(t.Failure, t.Reason)
 		a.Deadline = t.Deadline
-		if t.Pending == "" {
-			a.NextTry = t.DueAt
-		}
+		a.NextTry = t.NextTry
 	}
 	if slices.ContainsFunc(v.Steps, isParked) {
 		if err := a.addOperation(ctx, cfg, v.ID); err != nil {

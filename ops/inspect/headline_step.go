@@ -228,6 +228,15 @@ func describeFailure(title, name string, f saga.Failure) wording.Headline {
 	return h
 }
 
+// diagnosis returns the reason of a step if it adds to the headline of its failure and has no rule text, or "".
+func diagnosis(f saga.Failure, reason string) string {
+	switch f.Code {
+	case saga.ReasonUnreachable, saga.ReasonMisconfigured, saga.ReasonInvalidEnv, saga.ReasonUnreadableEvent, saga.ReasonHandlerError:
+		return reason
+	}
+	return ""
+}
+
 // unread describes a step whose destination is overdue to read the event.
 func (f stepFacts) unread() wording.Headline {
 	if f.delay != nil && f.delay.Kind == Unattended {

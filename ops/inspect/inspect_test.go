@@ -96,7 +96,8 @@ func TestExplainer_StepWaitReasons(t *testing.T) {
 			{saga: "s-1", event: "placed", state: "COMPENSATING"},
 		}}, "Not started. billing waits for the earlier placed event to be undone."},
 		"saga compensating": {
-			"FAILING", []sagastore.StepView{step("billing", "do", "WAITING", 0)}, explainer{rules: after}, "Not started. billing waits for other steps.",
+			"FAILING", []sagastore.StepView{step("billing", "do", "WAITING", 0)}, explainer{rules: after},
+			"Not started. billing waits for other steps.",
 		},
 		"no known blocker": {"RUNNING", []sagastore.StepView{step("billing", "do", "WAITING", 0)}, explainer{},
 			"Not started. billing waits for other steps."},

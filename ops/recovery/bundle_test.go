@@ -249,8 +249,12 @@ func (b *testBundle) respond(c sagastore.Claimed) {
 		b.responses[c.Key] = fmt.Sprint("#", len(b.ledger))
 		b.ledger = append(b.ledger, fmt.Sprintf("%s: %s, route %d, key %s", c.Dest, c.Content, c.Route, c.Key))
 	}
+	var exchange sagastore.Exchange
+	if result.Status != 0 {
+		exchange = sagastore.Exchange{Status: result.Status, Body: []byte(`{"code":"` + result.CodeArg + `"}`)}
+	}
 	errs, err := b.store.Record(b.t.Context(),
-		[]sagastore.AttemptResult{{Claimed: c, Result: result, Undo: []byte("refund " + b.responses[c.Key])}})
+		[]sagastore.AttemptResult{{Claimed: c, Result: result, Exchange: exchange, Undo: []byte("refund " + b.responses[c.Key])}})
 	require.NoError(b.t, err)
 	require.NoError(b.t, errs[0])
 }

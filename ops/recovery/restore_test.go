@@ -184,7 +184,7 @@ func TestRecovery_PreservesLedgerAcrossOperatorActions(t *testing.T) {
 
 func TestRecovery_RestoresReasonCodes(t *testing.T) {
 	t.Parallel()
-	const codes = "SELECT concat_ws(' ', destination, direction, reason_code, reason_arg) FROM ebb.steps WHERE reason_code <> ''"
+	const codes = "SELECT concat_ws(' ', destination, direction, reason_code, failure_name) FROM ebb.steps WHERE reason_code <> ''"
 	t.Run("from a step event", func(t *testing.T) {
 		t.Parallel()
 		b := setup(t)
@@ -193,6 +193,16 @@ func TestRecovery_RestoresReasonCodes(t *testing.T) {
 		b.run("call")
 		b.recover(withoutTopic(b.restore(backup, b.snapshot()), testkit.TopicJournal))
 		require.Equal(t, []string{"billing undo undone_by_redo "}, b.query(codes))
+	})
+	t.Run("the API's error", func(t *testing.T) {
+		t.Parallel()
+		b := setup(t)
+		b.run("billing create")
+		backup := b.snapshot()
+		b.results["billing do v1"] = saga.Result{Outcome: saga.OutcomeRejected, Status: 402, CodeArg: "card_declined"}
+		b.run("call")
+		b.recover(withoutTopic(b.restore(backup, b.snapshot()), testkit.TopicJournal))
+		require.Equal(t, []string{"402 card_declined"}, b.query("SELECT failure_status || ' ' || failure_name FROM ebb.steps"))
 	})
 	t.Run("from a checkpoint", func(t *testing.T) {
 		t.Parallel()

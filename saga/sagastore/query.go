@@ -64,6 +64,8 @@ type StepView struct {
 	Pending string `json:"pending,omitempty"`
 	// Deadline is when a pending step times out or is parked. It is nil unless requested.
 	Deadline *time.Time `json:"deadline,omitempty"`
+	// NextTry is DueAt for a failed call that Ebb will try again. It is nil unless requested.
+	NextTry *time.Time `json:"-"`
 	// Code classifies Reason.
 	Code saga.ReasonCode `json:"code,omitempty"`
 	// Failure is as stored. Show Error instead, which also follows later redaction rules.

@@ -157,6 +157,7 @@ func (p pipeline) seed(sagas []any) map[string][]any {
 			p.plan("/api/deadletters/redrive?id=1"),
 		},
 		"since": {"1h"}, "until": {"1s"}, "for": {"1s"}, "topic": {testkit.TopicOrder}, "cause": {"status"},
+		"code": {"rejected"}, "error": {"timeout"},
 		"customer": {"ann"}, "reason": {"fuzzing"},
 		"payload": {map[string]any{"event": "processing"}, map[string]any{"event": "paid"}},
 	}

@@ -37,7 +37,7 @@ func TestUndo_FailsOrIsMissing(t *testing.T) {
 		out, code := s.run("saga", "list", "--status", "needs-action", "--json")
 		require.Zero(t, code, out)
 		require.Contains(t, out, s.sagaID(id))
-		require.Contains(t, out, "the undo of shipping requires operator action: ")
+		require.Contains(t, out, "Outcome unknown. shipping returned 500")
 		require.Contains(t, s.metrics(), `ebb_steps{destination="shipping",state="parked"} 1`)
 		tries := len(s.calls(id, simulator.Shipping, simulator.Undo))
 

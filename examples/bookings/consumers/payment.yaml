@@ -2,6 +2,7 @@
 destination: payment
 aggregate: booking
 on: booking.placed
+labels: { do: charge, undo: refund, effect: charged }
 after: room
 base_url: "${env:BILLING_URL}"
 idempotent: true

@@ -1,6 +1,7 @@
 # Authorizes the payment. The step is pending while the customer completes 3-D Secure.
 destination: authorize
 on: order.placed
+labels: { do: authorization, undo: release, effect: authorized }
 after: stock
 base_url: "${env:PAYMENTS_URL}"
 idempotent: { same_response: true }

@@ -1,6 +1,7 @@
 # Captures the authorization when the order ships. After that, a cancel undoes nothing.
 destination: capture
 on: order.shipped
+labels: { do: capture, undo: refund, effect: charged }
 pivot: true
 base_url: "${env:PAYMENTS_URL}"
 idempotent: { same_response: true }
