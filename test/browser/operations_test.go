@@ -141,7 +141,7 @@ func TestPlan_EditingFiltersDisablesStart(t *testing.T) {
 	b.open("/operations/new?action=cancel&since=1h")
 	b.waitText("#start:enabled", "Cancel 1 order")
 	b.checkPage("plan-cancel")
-	b.click("#change summary")
+	b.expand("Change selection")
 	b.fill("#selection input[name=customer]", "customer-2")
 	b.waitText("#start:disabled", "Cancel 1 order")
 	b.waitText("#edited:not([hidden])", "Preview again")
@@ -164,7 +164,7 @@ func TestPlan_SkippedRefundsLeaveAnEffect(t *testing.T) {
 	b.waitText("#why", "Partly undone")
 	b.checkPage("effect-remains")
 	b.open("/aggregates?effectRemains=true")
-	b.waitText("tbody", "effect remains at payment")
+	b.waitText("tbody", "Partly undone")
 	b.checkPage("list-effect-remains")
 	require.NotContains(t, s.undos(ids[0]), simulator.Billing)
 }
