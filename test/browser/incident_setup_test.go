@@ -20,7 +20,7 @@ import (
 
 // The templates of the incident's files. In each, %[1]s is the source.
 const (
-	incidentTable = `CREATE TABLE %[1]s_outbox (
+	incidentTable = `CREATE TABLE public.%[1]s_outbox (
 	id bigserial PRIMARY KEY, ref text, type text, payload jsonb, created_at timestamptz DEFAULT now())`
 	incidentSource = `aggregate: %[1]s
 outbox: { table: public.%[1]s_outbox }
@@ -139,9 +139,10 @@ func (s *incident) blockOrders() {
 	charged := s.place("booking", 5, "EUR", "/payments/undo 409 balance_insufficient")
 	s.awaitSettled(completed, charged, s.place("booking", 2, "EUR", "/payments/do 402 card_declined"))
 
-	s.exec("INSERT INTO booking_outbox (ref, type, payload) SELECT unnest($1::text[]), 'canceled', '{}'", append(charged, completed[0]))
-	s.exec("INSERT INTO booking_outbox (ref, type, payload) VALUES (NULL, 'placed', '{}'), (NULL, 'placed', '{}')")
-	s.exec(`INSERT INTO booking_outbox (ref, type, payload) VALUES ('BK-999', 'placed', '{"ref":"BK-999","script":""}')`) // no price
+	s.exec("INSERT INTO public.booking_outbox (ref, type, payload) SELECT unnest($1::text[]), 'canceled', '{}'",
+		append(charged, completed[0]))
+	s.exec("INSERT INTO public.booking_outbox (ref, type, payload) VALUES (NULL, 'placed', '{}'), (NULL, 'placed', '{}')")
+	s.exec(`INSERT INTO public.booking_outbox (ref, type, payload) VALUES ('BK-999', 'placed', '{"ref":"BK-999","script":""}')`) // no price
 	s.refundBlocked = charged[0]
 	s.awaitingCallback = s.place("booking", 1, "EUR", "/insurance/do 202")[0]
 	dropped := s.place("booking", 3, "EUR", "/loyalty/do 0")
@@ -178,7 +179,7 @@ func (s *incident) place(source string, n int, currency, script string) (ids []s
 	for range n {
 		s.orders++
 		id := fmt.Sprintf("%s-%d", prefix, 1000+s.orders)
-		s.exec("INSERT INTO "+source+"_outbox (ref, type, payload) VALUES ($1, 'placed', $2)", id, map[string]string{
+		s.exec("INSERT INTO public."+source+"_outbox (ref, type, payload) VALUES ($1, 'placed', $2)", id, map[string]string{
 			"ref": id, "script": script, "guest": fmt.Sprintf("guest-%d", s.orders%40),
 			"price": fmt.Sprintf("%d.50", 120+s.orders*137%1100), "currency": currency,
 		})
