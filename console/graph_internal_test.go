@@ -67,6 +67,31 @@ func TestGraph_MarksEarlierEvents(t *testing.T) {
 	require.Equal(t, []string{"shipped"}, g.Columns[2].Nodes[0].On)
 }
 
+func TestGraph_LargeOnesMakeWayForProblems(t *testing.T) {
+	t.Parallel()
+	// view returns the page for sources whose destinations run all at once or one after another.
+	view := func(sources, destinations int, chained bool) statusView {
+		var status health.Status
+		latest := map[string]*sagastore.Version{}
+		for i := range sources * destinations {
+			v := &sagastore.Version{Destination: sagastore.Destination{Aggregate: fmt.Sprint("s", i/destinations)}}
+			if chained {
+				v.Rules.After = []string{fmt.Sprint(i - 1)}
+			}
+			latest[fmt.Sprint(i)] = v
+			status.Destinations = append(status.Destinations, inspect.DestinationState{Name: fmt.Sprint(i)})
+		}
+		return statusView{Graphs: graphsOf(status, latest)}
+	}
+	wide := view(1, 15, false)
+	require.True(t, wide.Graphs[0].Columns[0].Block)
+	require.Len(t, wide.Graphs[0].Columns[0].Edges, 1)
+	require.False(t, wide.ProblemsFirst())
+	require.False(t, view(1, 7, true).ProblemsFirst())
+	require.True(t, view(2, 15, false).ProblemsFirst())
+	require.True(t, view(5, 1, false).ProblemsFirst())
+}
+
 func TestAxisTop_RoundsUp(t *testing.T) {
 	t.Parallel()
 	for highest, want := range map[float64]float64{0: 2, 1: 2, 3: 4, 9: 10, 10: 10, 21: 30, 401: 600, 72_000: 80_000} {

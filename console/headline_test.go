@@ -94,7 +94,7 @@ func TestStatus_ShowsFileThatWasNotApplied(t *testing.T) {
 		VALUES ('source', 'trip', 'sources/trip.yaml', 0, 'TRIP_DSN is not set', 'set TRIP_DSN')`)
 	require.NoError(t, err)
 	page := b.get("/").text
-	require.Contains(t, page, "trip (sources/trip.yaml) was not applied")
+	require.Regexp(t, `(?s)File not applied</strong>.*How to fix.*trip \(sources/trip.yaml\) was not applied`, page)
 	require.Contains(t, page, "TRIP_DSN is not set")
 	require.Contains(t, page, "set TRIP_DSN")
 	require.NotContains(t, page, "No problems found")

@@ -75,7 +75,6 @@ func checkIncidentStatus(b *tab) {
 	b.waitText("#node-rooms", "16 waiting")
 	b.waitText("#paused", "4 vouchers")
 	b.waitText(".source", "All events accounted for")
-	b.checkPage("incident-status")
 
 	t := b.t
 	assert.Len(t, b.texts(".problem"), 9)
@@ -92,6 +91,7 @@ func checkIncidentStatus(b *tab) {
 	assert.Equal(t, []string{"email"}, b.texts(".node.warn strong"))
 	assert.Equal(t, []string{"giftpay"}, b.texts(".node.idle strong"))
 	b.waitText("#node-payments", "13 need action")
+	b.checkPage("incident-status")
 }
 
 func checkProblemMenu(b *tab, s *incident) {

@@ -54,6 +54,7 @@ func openTab(t *testing.T, base string) *tab {
 	command(b, network.Enable, network.EnableParams{})
 	command(b, cdpruntime.Enable, cdp.Empty{})
 	b.resize(desktopWidth, desktopHeight)
+	b.setColorScheme("light")
 	t.Cleanup(func() {
 		b.mu.Lock()
 		defer b.mu.Unlock()
@@ -266,10 +267,10 @@ func (b *tab) checkPage(name string) {
 	require.NoError(b.t, err, "use test/browser/run to install axe-core")
 	run(b, chromedp.Evaluate[chromedp.Void](string(script)))
 
+	b.checkView(name+"-light", allRules)
 	b.setColorScheme("dark")
 	b.checkView(name+"-dark", colorRules)
 	b.setColorScheme("light")
-	b.checkView(name+"-light", allRules)
 	b.resize(phoneWidth, phoneHeight)
 	b.checkView(name+"-narrow", allRules)
 	b.resize(desktopWidth, desktopHeight)
