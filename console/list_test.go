@@ -103,7 +103,7 @@ func TestCounts_LinkToLists(t *testing.T) {
 	b := withOutcomes(t)
 	require.Equal(t, 303, b.post("/api/destinations/to-booking/pause", url.Values{"reason": {"maintenance"}}).status)
 	count := regexp.MustCompile(`href="(/aggregates\?[^"]+)">(?:<strong>)?(\d+)`)
-	for path, links := range map[string]int{"/": 7, "/destinations": 2, "/destinations/to-booking": 2} {
+	for path, links := range map[string]int{"/": 5, "/destinations": 2, "/destinations/to-booking": 2} {
 		found := count.FindAllStringSubmatch(b.get(path).text, -1)
 		require.GreaterOrEqual(t, len(found), links, path)
 		for _, m := range found {
@@ -121,8 +121,8 @@ func TestCounts_RejectingLinkOmitsEarlierRejections(t *testing.T) {
 	}
 	b.exec("UPDATE ebb.events SET created_at = created_at - interval '1 day' WHERE aggregate_id = '0'") // delivered late
 	page := b.get("/").text
-	require.Contains(t, page, "to-booking has rejected every booking")
-	link := regexp.MustCompile(`href="([^"]+rejectedSince[^"]+)"><strong>5<`).FindStringSubmatch(page)
+	require.Contains(t, page, "Every request rejected")
+	link := regexp.MustCompile(`href="([^"]+rejectedSince[^"]+)">5 bookings<`).FindStringSubmatch(page)
 	require.Equal(t, "4 3 2 1 0", b.ids(html.UnescapeString(link[1])))
 }
 
@@ -177,6 +177,6 @@ func TestOverview_ShowsProblemsIfChartsFail(t *testing.T) {
 	_, err := b.pool.Exec(t.Context(), "DROP FUNCTION ebb.sample_weight CASCADE")
 	require.NoError(t, err)
 	page := b.get("/").text
-	require.Contains(t, page, "to-booking requires operator action")
+	require.Regexp(t, `(?s)id="needs-action".*Call blocked`, page)
 	require.Contains(t, page, "The charts could not be loaded")
 }

@@ -42,13 +42,9 @@ func serveDocument(_ *Console, w http.ResponseWriter, _ *http.Request) error {
 // defines "title" and "content".
 func loadTemplates() (map[string]*template.Template, error) {
 	funcs := template.FuncMap{
-		"affected":       affectedPath,
-		"age":            age,
 		"clock":          clock,
-		"cut":            splitReason,
 		"filterWords":    inspect.FilterWords,
 		"highlight":      highlight,
-		"hour":           hour,
 		"lower":          strings.ToLower,
 		"marked":         formatHint,
 		"operationLook":  operationLook,
@@ -83,21 +79,7 @@ func utc(t time.Time) string   { return t.UTC().Format(time.DateTime) }
 func clock(t time.Time) string { return t.UTC().Format("15:04:05.000") }
 func iso(t time.Time) string   { return t.UTC().Format(time.RFC3339Nano) }
 
-func hour(t time.Time) string { return t.UTC().Format("15:04") }
-
 func seconds(s float64) string { return formatDuration(time.Duration(s * float64(time.Second))) }
-
-// age formats the time since t, truncated to minutes so that a live page rarely changes. It returns
-// "" for less than a minute.
-func age(now, t time.Time) string {
-	if since := now.Sub(t).Truncate(time.Minute); since > 0 && !t.IsZero() {
-		return formatDuration(since)
-	}
-	return ""
-}
-
-// splitReason splits an explanation at the first colon into a summary and an optional reason.
-func splitReason(why string) []string { return strings.SplitN(why, ": ", 2) }
 
 // formatHint renders a suggested fix as HTML with its commands in code tags. A command is either
 // enclosed in backquotes or makes up the whole text, in which case any shell comment follows it as
