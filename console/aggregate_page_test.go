@@ -75,7 +75,7 @@ func TestAggregatePage_ShowsAndResolvesParkedStep(t *testing.T) {
 	page := b.parked("status 409: no such article")
 	text := b.get(page).text
 	for _, want := range []string{
-		"inventory requires operator action: status 409: no such article", "ebb saga retry ", "Needs action", "<rect", "Idempotency key",
+		"Call blocked", "status 409: no such article", "ebb saga retry ", "Needs action", "<rect", "Idempotency key",
 	} {
 		require.Contains(t, text, want)
 	}
@@ -145,7 +145,7 @@ func TestCancel(t *testing.T) {
 	require.Equal(t, page, b.post("/api"+page+"/cancel", form).header.Get("Location"))
 	require.Equal(t, 409, b.post("/api"+page+"/cancel", form).status, "duplicate submission")
 	text := b.get(page).text
-	require.Contains(t, text, "is being compensated")
+	require.Contains(t, text, "Canceled by an operator")
 	require.Equal(t, 1, strings.Count(text, "</strong> cancel: changed my mind"))
 	require.NotContains(t, text, page+"/cancel", "cancel is no longer offered")
 

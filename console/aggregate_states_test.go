@@ -59,10 +59,9 @@ func (b fixture) rejectRefund() {
 	require.NoError(b, err)
 	require.Len(b, got.Claimed, 1)
 	_, err = b.sagas.Record(b.Context(), []sagastore.AttemptResult{{
-		Claimed: got.Claimed[0], Worker: "w", Exchange: sagastore.Exchange{Sent: true, Status: 409},
-		Result: saga.Result{
-			Outcome: saga.OutcomeRejected, Reason: "undo.result[1] matched", Code: saga.ReasonHTTPStatus, Status: 409, CodeArg: "no_balance",
-		},
+		Claimed: got.Claimed[0], Worker: "w",
+		Exchange: sagastore.Exchange{Sent: true, Status: 409, Body: []byte(`{"code":"no_balance"}`)},
+		Result:   saga.Result{Outcome: saga.OutcomeRejected, Reason: "undo.result[1] matched"},
 	}})
 	require.NoError(b, err)
 }
@@ -82,8 +81,9 @@ func TestAggregatePage_LeadsWithBlockedRefund(t *testing.T) {
 	require.NotContains(t, lead, "matched")
 	require.Equal(t, 1, strings.Count(page, `id="primary"`))
 	require.Equal(t, "Still in effect pay ch_209 1,612.50 CHF charged", between(t, page, `id="effects"`, "</section>"))
-	require.Regexp(t, `^canceled .* event 12231 Reason given: ill Undo steps.* Refund blocked .*undo.result\[1\] matched.* placed .* event 8764 `,
-		between(t, page, `class="card event"`, "</main>"))
+	timeline := between(t, page, `class="card event"`, "</main>")
+	require.Regexp(t, `^canceled .* event 12231 Reason given: ill Undo steps.* Refund blocked .*undo.result\[1\] matched`, timeline)
+	require.Regexp(t, `Refund blocked .* placed .* event 8764 `, timeline)
 
 	retry := actionFields(t, page, "retry")
 	retry.Del("reason")

@@ -124,7 +124,7 @@ func call(t *testing.T, h http.Handler, method, path string, form url.Values, he
 
 var (
 	inlineScript = regexp.MustCompile(`(?i)<script[^>]*>[^<]|<style|\sstyle=|\son[a-z]+=|javascript:`)
-	reference    = regexp.MustCompile(`(?:src|href|action)="([^"]*)"`)
+	reference    = regexp.MustCompile(`\s(?:src|href|action|formaction)="([^"]*)"`)
 )
 
 // requireSecure checks that a response has the security headers, no inline scripts or styles, and

@@ -66,11 +66,11 @@ func TestHeadlines_RejectedChangeLeavesAggregateInEffect(t *testing.T) {
 	t.Parallel()
 	b := withOutcomes(t)
 	page := b.consume("booking/done", 2, `{}`, saga.OutcomeRejected)
-	require.Contains(t, b.get(page).text, "ooking done is in effect, but its changed event is being compensated")
+	require.Contains(t, b.get(page).text, "Only the changed event is affected")
 	var id string
 	require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT id::text FROM ebb.sagas WHERE aggregate_version = 2").Scan(&id))
-	require.Contains(t, b.get("/api/why/"+id).text, "booking done is in effect")
-	require.Contains(t, b.get("/aggregates/booking/rejected").text, "ooking rejected is being compensated")
+	require.Contains(t, b.get("/api/why/"+id).text, "Only the changed event is affected")
+	require.NotContains(t, b.get("/aggregates/booking/rejected").text, "Only the")
 }
 
 func TestDecidingSaga_PrefersCompensatedCreate(t *testing.T) {

@@ -44,8 +44,8 @@ func TestSkippedUndo_IsReportedEverywhere(t *testing.T) {
 	require.Equal(t, 303, b.act(skip).status)
 
 	require.Regexp(t, `^Booking charged Partly undone .* to-booking .*still .*in effect`, between(t, b.get(page).text, "<h1", "</section>"))
-	require.Regexp(t, "was only partially compensated at .*; an effect remains at to-booking", b.get("/api/why/charged").text)
-	require.Contains(t, b.get("/api/why/notified").text, "was compensated at")
+	require.Regexp(t, "Partly undone.* to-booking is still in effect", b.get("/api/why/charged").text)
+	require.Contains(t, b.get("/api/why/notified").text, "notified: Undone.")
 	require.Regexp(t, "\nbooking,charged,Partly undone,.*,to-booking\n", b.get("/aggregates.csv").text)
 	for query, want := range map[string]string{
 		"effectRemains=true": "charged", "state=PARTIALLY_COMPENSATED": "charged", "state=COMPENSATED": "notified",

@@ -129,7 +129,7 @@ func TestResults_ConflictIsShownAndDismissed(t *testing.T) {
 	b.deliver(payment+`{"id":"psp-1","event":"failed","reason":"account closed"}`, 200, `"conflict"`)
 
 	accept := "ebb saga resolve " + id + " pay --accept-conflict"
-	require.Contains(t, b.get("/api/why/1").text, "booking 1 is COMPLETED, but pay requires operator action")
+	require.Contains(t, b.get("/api/why/1").text, "booking 1: Conflicting result.")
 	require.Contains(t, b.get("/api/why/1").text, accept)
 	require.Contains(t, b.get("/api/status").text, `"args":["saga","resolve","`+id+`","pay","--accept-conflict"`)
 	require.Contains(t, b.get("/aggregates?status=needs-action").text, "/aggregates/booking/1")
@@ -141,7 +141,7 @@ func TestResults_ConflictIsShownAndDismissed(t *testing.T) {
 	fields := actionFields(t, page, "dismiss-conflict")
 	require.Equal(t, http.StatusSeeOther, b.act(fields).status)
 	require.Equal(t, http.StatusConflict, b.act(fields).status)
-	require.Contains(t, b.get("/api/why/1").text, "booking 1 completed")
+	require.Contains(t, b.get("/api/why/1").text, "booking 1: Completed.")
 }
 
 func TestResults_ConflictIsPreviewedAndAccepted(t *testing.T) {

@@ -141,7 +141,7 @@ func allowedActions(
 	}
 	keep := sagaAction(Keep, "Keep completed steps", "If you keep them, Ebb dismisses the cancel or rejection and undoes nothing.",
 		suggest.Keep(id.String()), a.Clone().Keep(env, id))
-	undo := sagaAction(Compensate, "Undo completed steps", "Ebb undoes them in reverse order and sends nothing further. This cannot be reversed.",
+	undo := sagaAction(Compensate, "Undo completed steps", "Ebb undoes them in reverse order. This cannot be reversed.",
 		suggest.Compensate(id.String()), a.Clone().Compensate(env, id, ""))
 	if s.PendingDecision != "" {
 		return slices.Concat(keep, undo, conflicts, parked, others), nil
