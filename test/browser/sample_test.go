@@ -58,7 +58,7 @@ func (s stack) followToConsole(b *tab, id string) {
 		return found, "order " + id + " has no saga"
 	})
 	b.click("#sagas")
-	b.waitText("section.saga", "OrderCreated")
+	b.waitText(".event h3", "OrderCreated")
 }
 
 func TestOrder_CreateAndCancel(t *testing.T) {
