@@ -66,7 +66,7 @@ func TestRetry_ContinuesPastInvalidOrders(t *testing.T) {
 	b := setup(t)
 	b.parked(10)
 	b.exec("UPDATE ebb.sagas SET aggregate_version = aggregate_id::bigint") // as in a source that numbers all its events
-	b.exec("UPDATE ebb.steps SET reason = 'rejected: status 422', updated_at = 'epoch'")
+	b.exec("UPDATE ebb.steps SET reason = 'rejected: status 422', failure_status = 422, updated_at = 'epoch'")
 	charges := &ledger{charges: map[int]int{}}
 	b.respond(func(c sagastore.Claimed) (saga.Result, []byte) {
 		order := int(c.Saga[15])

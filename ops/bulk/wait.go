@@ -60,7 +60,7 @@ func TrackOperation(pool *pgxpool.Pool, store *sagastore.Store, id int64) Tracke
 
 // sagaItemsSQL reports each saga as an item. A saga waits for the earlier sagas of its aggregate, and
 // during compensation for the later ones, so it fails if one of those requires operator action.
-const sagaItemsSQL = `SELECT s.id::text, s.aggregate_type, s.aggregate_id, '', '',
+const sagaItemsSQL = `SELECT 0, s.id::text, s.aggregate_type, s.aggregate_id, '', '',
 	CASE WHEN s.attention = '' AND s.state IN ('COMPLETED', 'COMPENSATED') AND NOT s.reopened THEN 'SUCCEEDED'
 		WHEN blocker.attention IS NOT NULL THEN 'FAILED' ELSE 'RELEASED' END,
 	'', coalesce(blocker.attention, '')
