@@ -123,8 +123,8 @@ func (p Predicate) countSample(ctx context.Context, pool *pgxpool.Pool) (census,
 		c.precision = Estimated
 	}
 	// OFFSET forces one lookup per event.
-	sagas := "SELECT s.* FROM (" + events + ") AS e, LATERAL (SELECT s.aggregate_type, s.aggregate_id FROM ebb.sagas s WHERE s.id = e.id AND " +
-		allSagas.isFirst() + p.listConditions() + " OFFSET 0) AS s"
+	first := "SELECT s.aggregate_type, s.aggregate_id FROM ebb.sagas s WHERE s.id = e.id AND " + allSagas.isFirst() + p.listConditions()
+	sagas := "SELECT s.* FROM (" + events + ") AS e, LATERAL (" + first + " OFFSET 0) AS s"
 	c.numbers, err = p.countStatuses(ctx, pool, sagas)
 	return c, err
 }
