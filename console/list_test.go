@@ -53,6 +53,7 @@ func (b fixture) ids(path string) string {
 func TestList_FiltersLikeSagaList(t *testing.T) {
 	t.Parallel()
 	b := withOutcomes(t)
+	b.exec("UPDATE ebb.steps SET failure_status = 409, failure_name = 'no_room' WHERE state <> 'SUCCEEDED'")
 	for query, want := range map[string]string{
 		"destination=to-visit":                 "other",
 		"step=PARKED":                          "other parked",
@@ -60,11 +61,11 @@ func TestList_FiltersLikeSagaList(t *testing.T) {
 		"step=ACTIVE":                          "retrying",
 		"step=REJECTED&destination=to-booking": "rejected",
 		"step=REJECTED&destination=to-visit":   "",
-		"cause=NO+ROOM":                        "retrying other rejected parked",
-		"cause=room&destination=to-visit":      "other",
-		"cause=%25":                            "",
+		"error=no_room":                        "retrying other rejected parked",
+		"error=409&destination=to-visit":       "other",
+		"error=%25":                            "",
 		"state=OPEN&source=visit":              "other",
-		"state=COMPLETED&cause=room":           "",
+		"state=COMPLETED&error=409":            "",
 	} {
 		require.Equal(t, want, b.ids("/aggregates?"+query), query)
 		q, err := url.ParseQuery(query)
@@ -81,7 +82,7 @@ func TestList_FiltersLikeSagaList(t *testing.T) {
 	}
 	require.Equal(t, "done", b.ids("/aggregates?until=24h&state=FINISHED"))
 	require.Equal(t, "retrying other rejected parked", b.ids("/aggregates?since=24h"))
-	require.Contains(t, b.get("/aggregates?source=visit").text, "to-visit requires operator action: no room")
+	require.Contains(t, textOf(b.get("/aggregates?source=visit").text), "Call blocked to-visit returned 409 no_room")
 	for query, status := range map[string]int{
 		"step=x": 400, "from=x": 400, "from=1h&until=2h": 400, "destination=x": 404, "state=')": 400, "-=1": 400, "Limit=1": 400,
 	} {
@@ -142,7 +143,7 @@ func TestExport_KeepsAmountsAndEscapesFormulas(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, rows, 3)
 	require.Equal(t, []string{"booking", "'=1+1", "Needs action", "'@a,\"b\";'-2;\n'=3", "9007199254740993.01", "CHF"}, rows[1][:6])
-	require.Equal(t, "to-booking requires operator action: no room", rows[1][8])
+	require.Equal(t, "Call blocked. Ebb could not complete the request to to-booking.", rows[1][8])
 }
 
 func TestViewer_GetsNoForbiddenLinks(t *testing.T) {

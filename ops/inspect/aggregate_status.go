@@ -79,18 +79,15 @@ func setOf(status wording.Status) *sagaSet {
 
 // query returns a query for the set's sagas. Its column "at" is the time by which an index sorts them.
 func (set *sagaSet) query() string {
-	const columns = "SELECT id, sagas.aggregate_type, sagas.aggregate_id, sagas.aggregate_version, "
+	const columns = "SELECT id, sagas.aggregate_type, sagas.aggregate_id, sagas.aggregate_version, state, "
 	if set == allSagas {
 		return columns + "events.created_at AS at FROM ebb.events JOIN ebb.sagas USING (id)"
 	}
-	// The conditions are outside the union, because only then does the planner merge the index ranges
-	// instead of sorting them.
-	var tables, conditions []string
-	for i, part := range set.parts {
-		tables = append(tables, fmt.Sprintf("SELECT %d AS part, * FROM ebb.sagas", i))
-		conditions = append(conditions, fmt.Sprintf("part = %d AND %s", i, part))
+	var queries []string
+	for _, part := range set.parts {
+		queries = append(queries, columns+"created_at AS at FROM ebb.sagas WHERE "+part)
 	}
-	return columns + "created_at AS at FROM (" + strings.Join(tables, " UNION ALL ") + ") AS sagas WHERE " + strings.Join(conditions, " OR ")
+	return strings.Join(queries, " UNION ALL ")
 }
 
 // isFirst returns the condition that no earlier saga of the aggregate of s is in the set.

@@ -32,9 +32,8 @@ type Summary struct {
 	Status        wording.Status
 	// State is that of the first open saga, or else of the latest create saga, or else of the latest
 	// saga. It accounts for the remaining effects of all sagas; see saga.State.Report.
-	State     string
-	Attention string // why operator action is required, or ""
-	Erased    bool   // the data of some events was erased
+	State  string
+	Erased bool // the data of some events was erased
 	// RemainingEffects lists the destinations at which an effect remains.
 	RemainingEffects []string
 	Facts
@@ -64,7 +63,6 @@ const listSQL = `SELECT s.aggregate_type, s.aggregate_id, %s, ` + stateSQL + `,
 	(SELECT e.created_at FROM ebb.events e
 		WHERE e.id = (SELECT o.id FROM ebb.sagas o WHERE ` + sameAggregate + ` ORDER BY o.aggregate_version, o.id LIMIT 1)),
 	(SELECT max(o.updated_at) FROM ebb.sagas o WHERE ` + sameAggregate + `), s.at, s.id,
-	coalesce((SELECT min(o.attention) FROM ebb.sagas o WHERE ` + sameAggregate + ` AND o.attention <> ''), ''),
 	EXISTS (SELECT FROM ebb.erased_payloads o WHERE ` + sameAggregate + `),
 	ARRAY(` + remainingEffectsSQL + ` ORDER BY 1),
 	coalesce(f.amount::text, ''), coalesce(f.currency, ''), coalesce(f.customer, ''),
@@ -101,7 +99,7 @@ func List(ctx context.Context, cfg StatusConfig, f ListFilter) ([]Summary, error
 		var event string
 		var at time.Time
 		var customer storedCustomer
-		err = row.Scan(&s.Aggregate, &s.ID, &s.Status, &s.State, &s.CreatedAt, &s.UpdatedAt, &at, &event, &s.Attention, &s.Erased,
+		err = row.Scan(&s.Aggregate, &s.ID, &s.Status, &s.State, &s.CreatedAt, &s.UpdatedAt, &at, &event, &s.Erased,
 			&s.RemainingEffects, &s.Amount, &s.Currency, &customer.value, (*[16]byte)(&customer.event), &customer.encryptedBody)
 		if err != nil {
 			return s, err
@@ -132,13 +130,20 @@ func (p Predicate) listQuery(paged bool) string {
 	if p.Status != "" {
 		hasStatus = statusSQL("s") + " = '" + string(p.Status) + "'"
 	}
+	// During an outage, this skips the latest aggregates without computing their statuses.
+	finished := when(p.Status == wording.Completed, "s.state IN ('COMPLETED', 'COMPENSATED')")
 	p.Status = "" // the set and hasStatus apply it
-	// CASE computes the status once per aggregate, rather than once per saga.
-	page := "SELECT * FROM (" + set.query() + ") AS s WHERE CASE WHEN " + set.isFirst() + " THEN " + hasStatus + " END" +
-		p.listConditions() +
+	order := " ORDER BY " + sortKey("s.at", p.sparse()) + " " + direction + ", s.id " + direction
+	candidates := "SELECT * FROM (" + set.query() + ") AS s WHERE true" + finished + p.listConditions() +
 		when(set == allSagas && !p.Until.IsZero(), "s.at < @until") + // skips later aggregates by index
-		when(paged, "(s.at, s.id) "+follows+" (@time, @event::uuid)") +
-		" ORDER BY " + sortKey("s.at", p.sparse()) + " " + direction + ", s.id " + direction + " LIMIT @limit"
+		when(paged, "(s.at, s.id) "+follows+" (@time, @event::uuid)")
+	if len(set.parts) > 1 { // no index sorts it, so the planner would compute every status before sorting
+		order = " ORDER BY s.at " + direction + ", s.id " + direction
+		candidates += order + " OFFSET 0"
+	}
+	// CASE computes the status once per aggregate, rather than once per saga.
+	page := "SELECT * FROM (" + candidates + ") AS s WHERE CASE WHEN " + set.isFirst() + " THEN " + hasStatus + " END" +
+		order + " LIMIT @limit"
 	return fmt.Sprintf(listSQL, statusSQL("s"), page, direction)
 }
 

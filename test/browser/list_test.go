@@ -17,31 +17,52 @@ func TestConsole_FollowsCountToListAndAudit(t *testing.T) {
 	s := startHotel(t)
 	b := openTab(t, s.API())
 	ids := s.refundsRejected("ann", "bob")
-	out, code := s.CLI("destination", "pause", "room", "--reason", "maintenance")
-	require.Zero(t, code, out)
 	b.open("/")
 	b.waitText(".problem", "422 the account is closed")
 
 	b.click(".affected a")
-	b.waitText("tbody tr", "requires operator action")
-	require.Equal(t, []string{"booking/" + ids[1], "booking/" + ids[0]}, b.texts("tbody th"))
-	b.checkPage("filtered")
+	b.waitText("#queue tbody tr", "Undo blocked")
+	require.ElementsMatch(t, ids, b.texts("tbody th"))
+	checkSelection(b, s)
 	b.click("tbody th a")
 	b.expand("Event data")
 	b.waitText(".event pre", "guest")
 	b.checkPage("event")
 	b.open("/aggregates")
-	b.fill("#filters [name=cause]", "no such cause")
+	b.expand("Filter")
+	b.fill("#filters [name=error]", "no_such_error")
 	b.click("#filters button")
-	b.waitText(".empty", "No aggregates match")
+	b.waitText(".empty", " match")
+	b.checkPage("list-empty")
 
 	b.click(`nav a[href="/sources"]`)
 	b.waitText("#source-booking", "Ebb's relay")
 	b.checkPage("sources")
 
+	out, code := s.CLI("destination", "pause", "room", "--reason", "maintenance")
+	require.Zero(t, code, out)
 	b.click(`nav a[href="/audit"]`)
 	b.waitText("tbody tr", "maintenance")
 	b.checkPage("audit")
+}
+
+// checkSelection selects the two blocked bookings of the list and retries them while a third arrives. It
+// returns to the list.
+func checkSelection(b *tab, s hotel) {
+	list := b.url()
+	b.click("#pick-all")
+	b.waitText(".selection", "481.00 CHF")
+	_, err := s.DB().Exec(b.t.Context(), "UPDATE ebb.events SET amount = 9007199254740993.01 WHERE customer = 'ann'")
+	require.NoError(b.t, err)
+	s.refundsRejected("cy")
+	b.waitText("#queue tbody", "BK-cy")
+	b.waitText("#navigation .tally:not(.unsure)", "3")
+	b.waitText(".selection", "2 selected 9,007,199,254,741,233.51 CHF")
+	b.checkPage("list-selection")
+
+	b.click(".selection [value=retry]")
+	b.waitText("#start", "Retry 2")
+	run(b, chromedp.Navigate(list))
 }
 
 func TestLive_KeepsSelectionAndFocusWithoutID(t *testing.T) {

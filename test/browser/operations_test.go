@@ -163,8 +163,8 @@ func TestPlan_SkippedRefundsLeaveAnEffect(t *testing.T) {
 	b.open("/aggregates/booking/" + ids[0])
 	b.waitText("#why", "Partly undone")
 	b.checkPage("effect-remains")
-	b.open("/aggregates?effectRemains=true")
-	b.waitText("tbody", "Partly undone")
+	b.open("/aggregates?status=partly-undone")
+	b.waitText("tbody", "is still")
 	b.checkPage("list-effect-remains")
 	require.NotContains(t, s.undos(ids[0]), simulator.Billing)
 }

@@ -235,15 +235,14 @@ func TestLive_UpdatesListAndKeepsFocus(t *testing.T) {
 	b := openTab(t, s.API())
 	for _, list := range []struct{ path, link, customer, status string }{
 		{"/sample/", "Order " + first, "customer-2", "Confirmed"},
-		{"/aggregates", "order/" + first, "customer-3", "COMPLETED"},
+		{"/aggregates", first, "customer-3", "Completed"},
 	} {
 		b.open(list.path)
 		b.tabTo(list.link)
-		focused := b.focused()
 		orders.Create(list.customer, harness.Order{Customer: list.customer})
 		b.waitText("#live tbody tr:first-child", list.customer)
 		b.waitText("#live tbody tr:first-child", list.status)
-		require.Equal(t, focused, b.focused(), list.path)
+		b.until(`document.activeElement.innerText.trim() === "`+list.link+`"`, "the link keeps the focus")
 		b.press("Enter")
 		b.waitText("h1", "Order "+first)
 	}

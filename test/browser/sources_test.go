@@ -88,11 +88,11 @@ func TestAggregates_ListAndCancel(t *testing.T) {
 	b.open("/")
 	b.waitText("#sources", "booking")
 	b.checkPage("sources")
-	b.click(`nav a[href="/aggregates"]`)
+	b.open("/aggregates")
 	b.waitText("#live tbody tr", "order/1")
 	s.book(t, "1", "ann")
 	b.waitText("#live tbody tr:first-child", "240.50 CHF")
-	b.waitText("#live tbody tr:first-child", "COMPLETED")
+	b.waitText("#live tbody tr:first-child", "Completed")
 	b.checkPage("aggregates")
 
 	b.click(`main a[href="/aggregates/booking/1"]`)
