@@ -50,7 +50,7 @@ func TestConsole_FollowsCountToListAndAudit(t *testing.T) {
 // returns to the list.
 func checkSelection(b *tab, s hotel) {
 	list := b.url()
-	b.click("#pick-all")
+	b.script(`document.getElementById("pick-all").click()`)
 	b.waitText(".selection", "481.00 CHF")
 	_, err := s.DB().Exec(b.t.Context(), "UPDATE ebb.events SET amount = 9007199254740993.01 WHERE customer = 'ann'")
 	require.NoError(b.t, err)
