@@ -15,21 +15,20 @@ import (
 func TestHeadlines_IncludeAPIError(t *testing.T) {
 	t.Parallel()
 	b := withOutcomes(t)
-	_, err := b.pool.Exec(t.Context(), `UPDATE ebb.calls SET status = 409, response_body = '{"error":{"code":"balance_insufficient"}}'`)
-	require.NoError(t, err)
+	b.exec("UPDATE ebb.steps SET failure_status = 409, failure_name = 'balance_insufficient' WHERE state <> 'SUCCEEDED'")
 	for _, path := range []string{"/", "/aggregates/booking/parked", "/aggregates/booking/rejected"} {
 		require.Contains(t, b.get(path).text, ">409 balance_insufficient</code>", path)
 	}
-	require.NotContains(t, b.get("/aggregates/booking/done").text, "api-error")
+	require.NotContains(t, b.get("/aggregates/booking/done").text, "balance_insufficient")
 }
 
 func TestHeadlines_MatchErrorsToProblems(t *testing.T) {
 	t.Parallel()
 	b := withOutcomes(t)
-	b.exec(`UPDATE ebb.calls SET status = 409, response_body = convert_to('{"code":"from-' || destination || '"}', 'UTF8')`)
+	b.exec("UPDATE ebb.steps SET failure_status = 409, failure_name = 'from-' || destination")
 	page := b.get("/").text
 	for _, name := range []string{"to-booking", "to-visit"} {
-		require.Regexp(t, name+" requires operator action.*>409 from-"+name+"</code>", page)
+		require.Regexp(t, name+" returned <code[^>]*>409 from-"+name+"</code>", page)
 	}
 }
 
@@ -45,7 +44,7 @@ func TestHeadlines_MaskAPIError(t *testing.T) {
 	b.registerFile(payFile + "redact: { body: [$.card, $.code] }\n")
 	for _, path := range []string{"/", "/aggregates/booking/1"} {
 		page := b.get(path).text
-		require.Contains(t, page, ">402 try later</code>", path)
+		require.Contains(t, page, ">402</code>", path)
 		require.NotRegexp(t, "account-77|4111111111111111", page, path)
 	}
 }

@@ -190,7 +190,8 @@ func failed(outcome saga.Outcome, kind httpcall.Kind) saga.Result {
 	if outcome == saga.OutcomeMisconfigured {
 		code = saga.ReasonMisconfigured
 	}
-	return saga.Result{Outcome: outcome, Code: code, Reason: (&httpcall.Error{Destination: "x", Host: "partner.example:443", Kind: kind}).Error()}
+	err := &httpcall.Error{Destination: "x", Host: "partner.example:443", Kind: kind}
+	return saga.Result{Outcome: outcome, Code: code, Reason: err.Error()}
 }
 
 // Covers orders that are blocked on a destination, on other work or on an operator, as well as

@@ -109,7 +109,8 @@ func TestRetry_SendsEventsAfterSchemaRegistered(t *testing.T) {
 	require.Empty(t, s.charged(901))
 
 	require.Equal(t, schema, s.register("fees", feeDue))
-	out, code := s.run("saga", "retry", "--destination", "fees", "--error", "unreadable_event", "--yes", "--reason", "the schema is registered")
+	out, code := s.run("saga", "retry", "--destination", "fees", "--error", "unreadable_event",
+		"--yes", "--reason", "the schema is registered")
 	require.Zero(t, code, out)
 	s.kill()
 	s.ebb.Launch("EBB_FAILPOINTS=sagastore.read.after-commit=kill@2")
