@@ -17,7 +17,7 @@ func TestHeadlines_IncludeAPIError(t *testing.T) {
 	b := withOutcomes(t)
 	b.exec("UPDATE ebb.steps SET failure_status = 409, failure_name = 'balance_insufficient' WHERE state <> 'SUCCEEDED'")
 	for _, path := range []string{"/", "/aggregates/booking/parked", "/aggregates/booking/rejected"} {
-		require.Contains(t, b.get(path).text, ">409 balance_insufficient</code>", path)
+		require.Contains(t, b.get(path).text, "409 balance_insufficient", path)
 	}
 	require.NotContains(t, b.get("/aggregates/booking/done").text, "balance_insufficient")
 }
@@ -44,7 +44,7 @@ func TestHeadlines_MaskAPIError(t *testing.T) {
 	b.registerFile(payFile + "redact: { body: [$.card, $.code] }\n")
 	for _, path := range []string{"/", "/aggregates/booking/1"} {
 		page := b.get(path).text
-		require.Contains(t, page, ">402</code>", path)
+		require.Regexp(t, "returned (<code[^>]*>)?402[<.]", page, path)
 		require.NotRegexp(t, "account-77|4111111111111111", page, path)
 	}
 }

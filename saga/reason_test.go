@@ -28,12 +28,16 @@ func TestRecord_CodeFollowsReason(t *testing.T) {
 		if !kept {
 			result = saga.Result{}
 		}
-		if outcome == saga.OutcomeRejected {
+		switch outcome {
+		case saga.OutcomePending: // not a failure
+			result.CodeArg = ""
+		case saga.OutcomeRejected:
 			require.Equal(t, saga.Parked, step.State)
-			result.Code = saga.ReasonRejectedResend
+			result = saga.Result{Code: saga.ReasonRejectedResend, CodeArg: "URL"}
 		}
 		require.Equal(t, result.Code, step.Code, outcome)
-		require.Equal(t, result.CodeArg, step.CodeArg, outcome)
+		require.Equal(t, result.CodeArg, step.Failure.Name, outcome)
+		require.Empty(t, step.CodeArg, outcome)
 	}
 }
 

@@ -145,7 +145,7 @@ func TestSend_ReportsUnresolvedVariable(t *testing.T) {
 	x := send("https://${env:HOST}/v1")
 	require.Equal(t, saga.ReasonInvalidEnv, x.Code)
 	require.Equal(t, "HOST", x.CodeArg)
-	require.Empty(t, send("${file:token}").Code)
+	require.Equal(t, saga.ReasonMisconfigured, send("${file:token}").Code)
 }
 
 // TestTimeouts stalls the server at each stage of the response.

@@ -286,7 +286,7 @@ func TestDo_ParksWithoutResponseThatItReads(t *testing.T) {
 		in.Responses = map[string]render.Response{"capture": render.StoredResponse(200, nil, []byte(`{}`), false)}
 		r = render.Do(s, in)
 		require.Equal(t, saga.OutcomeParked, r.Outcome, file)
-		require.Empty(t, r.Code, "a response that lacks a field calls for a corrected file")
+		require.Equal(t, saga.ReasonRenderFailed, r.Code, "a response that lacks a field calls for a corrected file")
 	}
 }
 
