@@ -404,7 +404,7 @@ func (p *pipeline) testParkedStep(t *testing.T) {
 	testWaitingOrder := p.runJSON("saga", "retry", id, "--yes", "--reason", "reconfirmed with the vendor")[0]["id"].(json.Number).String()
 	testkit.Eventually(t, func() (bool, string) {
 		text := p.mustRun("operation", "show", testWaitingOrder)
-		return strings.Contains(text, "billing was paused") && strings.Contains(text, "a test"), text
+		return strings.Contains(text, "paused billing") && strings.Contains(text, "a test"), text
 	})
 	p.mustRun("destination", "resume", "billing", "--reason", "tested")
 	testkit.Eventually(t, func() (bool, string) {

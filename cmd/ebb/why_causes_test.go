@@ -376,7 +376,7 @@ func TestWhy_Causes(t *testing.T) {
 	// Look up orders by other kinds of ID.
 	secret, err := c.store.KeySecret(t.Context())
 	require.NoError(t, err)
-	c.requireWhy(secret.Key(c.id("done"), "done", saga.Do, 1), "^order done: Completed", "")
+	c.requireWhy(secret.Key(c.id("done"), "done", saga.Do, 1), "^matched idempotency key in order done: Completed", "")
 	c.requireWhy("GIVEN-done", `^matched \$.id in a response from done in order done: Completed`, "")
 	c.requireWhy("REF-done", `^matched \$.shopRef in an event in order done: Completed`, "")
 	c.exec(`UPDATE ebb.events SET body = '{"copy":"GIVEN-done"}' WHERE aggregate_id = 'chain'`)

@@ -150,7 +150,8 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 	effects := p.runJSON("run", "simulator", "ledger", order, "--destination", "billing")
 	is := "order " + order + `: Completed. \d steps succeeded.\n  event: OrderCreated, committed at `
 	for id, says := range map[string]string{
-		order: "^" + is, done.Saga.ID: "^" + is, done.Saga.Steps[0].Key: "^" + is, "kim": "^the latest order for customer kim is " + is,
+		order: "^" + is, done.Saga.ID: "^matched event ID in " + is, done.Saga.Steps[0].Key: "^matched idempotency key in " + is,
+		"kim":                           "^the latest order for customer kim is " + is,
 		effects[0]["resource"].(string): `^matched \$\S+ in a response from billing in ` + is,
 	} {
 		require.Regexp(t, says, p.mustRun("why", id), id)
