@@ -92,16 +92,7 @@ func summarizeNames(names []string, total int) string {
 	if more := total - len(names); more > 0 {
 		names = append(names, wording.Number(more)+" more")
 	}
-	return joinWords(names)
-}
-
-// joinWords joins words as in "a, b and c".
-func joinWords(words []string) string {
-	last := len(words) - 1
-	if last < 1 {
-		return strings.Join(words, "")
-	}
-	return strings.Join(words[:last], ", ") + " and " + words[last]
+	return wording.List(names)
 }
 
 // quantity formats a number with its noun, such as "1,200 refunds".

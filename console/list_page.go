@@ -8,6 +8,7 @@ import (
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/sources"
 )
 
@@ -131,7 +132,7 @@ func (v listView) BulkActions() []bulkLink {
 	}
 	var actions []bulk.Action
 	stopped := v.Status == wording.NeedsAction || v.Status == "" && v.counts[wording.NeedsAction].Number > 0
-	if stopped {
+	if stopped && v.Code != saga.ReasonRepeated { // a repeated create may charge again, so each needs a decision of its own
 		actions = append(actions, bulk.Retry, bulk.Resolve)
 	}
 	// Nobody means to cancel the whole history of a source.

@@ -228,5 +228,5 @@ func joinTotals(totals []bulk.Total) string {
 			parts[i] = quantity(total.Aggregates, "unknown amount")
 		}
 	}
-	return joinWords(parts)
+	return wording.List(parts)
 }

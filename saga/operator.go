@@ -219,10 +219,14 @@ func (a *Aggregate) SkipStep(env Env, id ID, dest string, dir Direction, reason 
 		return ErrResendInDoubt
 	}
 	remains := s.skipLeavesEffect(t)
+	certain := remains && dir == Undo && !t.InDoubt && !t.Pending()
 	t.finish(Skipped, "skipped")
 	t.setReason(reason)
 	if remains {
 		t.Code = ReasonEffectRemains
+	}
+	if certain {
+		t.CodeArg = EffectCertain
 	}
 	if dir == Undo && s.isForward() {
 		t.Seq = 0 // abort the redo; a later cancel still undoes the step

@@ -17,6 +17,9 @@ func (s State) Report(effectRemains bool) string {
 // late success, or when an operator resolves the step after all.
 func (t *Step) EffectRemains() bool { return t.Code == ReasonEffectRemains }
 
+// EffectCertain is the CodeArg of a skipped undo that is known not to have taken effect.
+const EffectCertain = "certain"
+
 // skipLeavesEffect reports whether skipping the unfinished step t leaves an effect. A destination
 // with `undo: none` never does, and neither does the undo of a Redo, whose step is meant to stay.
 func (s *Saga) skipLeavesEffect(t *Step) bool {

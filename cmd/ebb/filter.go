@@ -23,7 +23,7 @@ type filterFlags struct {
 	Direction     string          `help:"Select sagas with a step in this direction: do or undo." placeholder:"DIRECTION" nonempty:""`
 	Step          string          `help:"Select sagas with a step in this state: ACTIVE, PARKED, HELD (parked by a compensation hold) or REJECTED." placeholder:"STATE" nonempty:""`
 	Code          string          `help:"Select sagas with a step that is retrying, parked or rejected for this reason, such as rejected or key_expired." placeholder:"CODE" nonempty:""`
-	Error         string          `help:"Select sagas with such a step by the API's own error, its HTTP status, or both, such as '409 balance_insufficient'. A failure without a response has a name such as timeout." placeholder:"ERROR" nonempty:""`
+	Error         string          `help:"Select sagas with such a step by the API's own error, its HTTP status, or both, such as '409 balance_insufficient'. A failure without a response has a name such as timeout. With --code, give the whole error." placeholder:"ERROR" nonempty:""`
 	Since         time.Time       `help:"Select sagas whose event occurred at or after this time, such as ${times}." placeholder:"TIME" nonempty:""`
 	Until         time.Time       `help:"Select sagas whose event occurred before this time." placeholder:"TIME" nonempty:""`
 }

@@ -17,6 +17,15 @@ func Capitalize(text string) string {
 	return string(unicode.ToUpper(first)) + text[size:]
 }
 
+// List joins items as in "a, b and c".
+func List(items []string) string {
+	last := len(items) - 1
+	if last < 1 {
+		return strings.Join(items, "")
+	}
+	return strings.Join(items[:last], ", ") + " and " + items[last]
+}
+
 // Number formats n with thousands separators.
 func Number[T int | int64](n T) string { return Decimal(strconv.FormatInt(int64(n), 10)) }
 

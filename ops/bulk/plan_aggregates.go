@@ -2,7 +2,6 @@ package bulk
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -91,6 +90,7 @@ func (p Plan) Transfer(ctx context.Context, pool *pgxpool.Pool, labels map[strin
 	transfer := Transfer{Sagas: map[sagastore.Key][]saga.ID{}}
 	kinds := map[PlannedSteps]bool{}
 	var sagas [][16]byte
+	var destination string
 	for _, aggregate := range p.Aggregates {
 		for _, step := range aggregate.Steps {
 			label := labels[step.Destination]
@@ -108,6 +108,7 @@ func (p Plan) Transfer(ctx context.Context, pool *pgxpool.Pool, labels map[strin
 				continue
 			}
 			kinds[PlannedSteps{Destination: step.Destination, Effect: step.Effect}] = true
+			destination = step.Destination
 			sagas = append(sagas, step.Saga)
 			transfer.Sagas[aggregate.Key()] = append(transfer.Sagas[aggregate.Key()], step.Saga)
 		}
@@ -115,12 +116,11 @@ func (p Plan) Transfer(ctx context.Context, pool *pgxpool.Pool, labels map[strin
 	if len(kinds) != 1 || transfer.Noun == "" || p.resumesOthers(transfer) {
 		return Transfer{}, nil
 	}
-	var creates int
-	err := pool.QueryRow(ctx, "SELECT count(*) FROM ebb.events WHERE id = ANY ($1::uuid[]) AND is_create", sagas).Scan(&creates)
+	whole, err := inspect.MovesWholeAmounts(ctx, pool, sagas, destination, labels)
 	if err != nil {
-		return Transfer{}, fmt.Errorf("count create events: %w", err)
+		return Transfer{}, err
 	}
-	if creates < len(sagas) {
+	if !whole {
 		return Transfer{}, nil
 	}
 	return transfer, nil

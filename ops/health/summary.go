@@ -109,7 +109,7 @@ func (s Status) destinationClauses() []string {
 		case len(names) > maxNamed:
 			clauses = append(clauses, fmt.Sprintf("%d destinations are %s", len(names), health))
 		case len(names) > 0:
-			clauses = append(clauses, joinAnd(names)+agree(len(names), " is ", " are ")+string(health))
+			clauses = append(clauses, wording.List(names)+agree(len(names), " is ", " are ")+string(health))
 		}
 	}
 	return clauses
@@ -163,7 +163,7 @@ func describeTotals(totals []inspect.Total) string {
 	if len(amounts) == 0 {
 		return ""
 	}
-	return atLeast + joinAnd(amounts)
+	return atLeast + wording.List(amounts)
 }
 
 // agree returns the words that agree with a number.
@@ -172,13 +172,4 @@ func agree(n int, singular, plural string) string {
 		return singular
 	}
 	return plural
-}
-
-// joinAnd joins at least one item, as in "a, b and c".
-func joinAnd(items []string) string {
-	last := len(items) - 1
-	if last == 0 {
-		return items[0]
-	}
-	return strings.Join(items[:last], ", ") + " and " + items[last]
 }

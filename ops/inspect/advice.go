@@ -139,7 +139,7 @@ const afterFixHint = " # after fixing the cause"
 // afterRuleHint is like afterFixHint, for a step with an unmatched response.
 const afterRuleHint = " # after adding a result rule for the response"
 
-// first returns the first action that matches, or the zero Move.
+// first returns the first action that matches, or the zero AvailableAction.
 func (x *explainer) first(match func(AvailableAction) bool) AvailableAction {
 	if i := slices.IndexFunc(x.actions, match); i >= 0 {
 		return x.actions[i]

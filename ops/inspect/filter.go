@@ -40,6 +40,7 @@ type Filter struct {
 	Code saga.ReasonCode `json:"code,omitempty"`
 	// Error is what the latest attempt of such a step got: the API's own error ("balance_insufficient"), its HTTP
 	// status ("409") or both. A failure without a response has a name such as "timeout". See also NoError.
+	// With Code, it must be the whole error, so that the two select exactly one problem.
 	Error string `json:"error,omitempty"`
 	// Since (inclusive) and Until (exclusive) limit the time of the saga's event.
 	Since, Until time.Time `json:"-"`
@@ -336,8 +337,10 @@ func (f Filter) selectsFailure() bool { return f.Code != "" || f.Error != "" }
 
 // failureConditions returns the conditions on the code and the error of a step t.
 func (f Filter) failureConditions() string {
-	return when(f.Code != "", codeSQL+" = @code") +
-		when(f.Error != "", "@error::text IN ("+errorSQL+", "+failureNameSQL+", t.failure_status::text)")
+	if f.Code == "" {
+		return when(f.Error != "", "@error::text IN ("+errorSQL+", "+failureNameSQL+", t.failure_status::text)")
+	}
+	return when(true, codeSQL+" = @code") + when(f.Error != "", errorSQL+" = @error::text")
 }
 
 func when(applies bool, condition string) string {

@@ -130,7 +130,7 @@ func (f sagaFacts) finished() wording.Headline {
 	}
 	switch {
 	case len(unknown) > 0:
-		h.Detail = "The outcome at " + joinNames(unknown) + " is unknown"
+		h.Detail = "The outcome at " + wording.List(unknown) + " is unknown"
 	case len(succeeded) == 1:
 		h.Detail = "1 step succeeded"
 	case len(succeeded) > 1:
@@ -230,7 +230,7 @@ func isInEffect(do sagastore.StepView, steps []sagastore.StepView) bool {
 	case undo.InDoubt, undo.Pending != "", undo.HasConflict(), undo.State == saga.Calling.String():
 		return false
 	}
-	return undo.EffectRemains || !isTerminal(*undo)
+	return undo.EffectRemains && undo.EffectCertain || !isTerminal(*undo)
 }
 
 func isTerminal(t sagastore.StepView) bool {

@@ -3,7 +3,6 @@ package inspect
 import (
 	"cmp"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/ebbline/ebb/consumers/render"
@@ -308,7 +307,7 @@ func timeLeft(d time.Duration) string {
 func (b blocker) describe(name string) string {
 	switch {
 	case len(b.steps) > 0:
-		return name + " waits for " + joinNames(b.steps)
+		return name + " waits for " + wording.List(b.steps)
 	case b.held:
 		return name + " waits for a decision about the undo that is on hold"
 	case b.event != "" && b.eventAt != "":
@@ -317,13 +316,4 @@ func (b blocker) describe(name string) string {
 		return name + " waits for the earlier " + b.event + " event to be undone"
 	}
 	return name + " waits for other steps"
-}
-
-// joinNames returns a list such as "a, b and c".
-func joinNames(names []string) string {
-	last := len(names) - 1
-	if last < 1 {
-		return strings.Join(names, "")
-	}
-	return strings.Join(names[:last], ", ") + " and " + names[last]
 }

@@ -125,7 +125,11 @@ func TestOrderHeadline(t *testing.T) {
 		s.Code = saga.ReasonUnsafeToResend
 		s.Failure = saga.Failure{Code: saga.ReasonTimeout}
 	})
-	skipped := with(step("pay", "undo", "SKIPPED", 0), func(s *sagastore.StepView) { s.EffectRemains = true })
+	skippedInDoubt := with(step("pay", "undo", "SKIPPED", 0), func(s *sagastore.StepView) { s.EffectRemains = true })
+	require.Equal(t, "pay may still be in effect", effectOf(skippedInDoubt, []sagastore.StepView{
+		with(step("pay", "do", "SUCCEEDED", 1), func(s *sagastore.StepView) { s.Undoable = true }), skippedInDoubt,
+	}, wording.Labels{}))
+	skipped := with(skippedInDoubt, func(s *sagastore.StepView) { s.EffectCertain = true })
 	giftCard := with(charged, func(s *sagastore.StepView) { s.Destination = "gift" })
 	create := func(state string, steps ...sagastore.StepView) sagastore.SagaView {
 		return sagastore.SagaView{Kind: "create", State: state, Steps: steps}

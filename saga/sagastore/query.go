@@ -91,6 +91,8 @@ type StepView struct {
 	Conflict string `json:"conflict,omitempty"`
 	// EffectRemains is the result of saga.Step.EffectRemains.
 	EffectRemains bool `json:"effectRemains,omitempty"`
+	// EffectCertain reports that the remaining effect is certain, because the step was not in doubt when it was skipped.
+	EffectCertain bool `json:"-"`
 	// Waits is the text of Headline if the step is unfinished, and Next suggests a command. Both are
 	// empty unless requested.
 	Waits string `json:"waits,omitempty"`
@@ -129,7 +131,7 @@ FROM ebb.sagas s `
 	in_doubt AND (response_kind NOT IN ('polled', 'awaited') OR state = 'PARKED'), attempt, CASE direction
 		WHEN 'do' THEN seq ELSE 0 END, spec_version, resolution, reason,
 	next_attempt_at, outage, updated_at, conflict, reason_code = '` + string(saga.ReasonEffectRemains) + `',
-	CASE WHEN response_kind IN ('polled', 'awaited') THEN response_kind ELSE '' END,
+	reason_arg = '` + saga.EffectCertain + `', CASE WHEN response_kind IN ('polled', 'awaited') THEN response_kind ELSE '' END,
 	reason_code, failure_code, failure_status, failure_name, state = 'SUCCEEDED' AND undo_mode NOT IN ('', 'none'),
 	(SELECT count(*) FROM ebb.requests r WHERE r.saga_id = t.saga_id AND r.destination = t.destination AND r.direction = t.direction)
 FROM ebb.steps t WHERE saga_id = ANY ($1::uuid[]) ORDER BY saga_id, plan_position`
@@ -197,7 +199,7 @@ func (s *Store) view(ctx context.Context, sql string, args ...any) ([]SagaView, 
 	var t StepView
 	var requests int
 	_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&id), &t.Destination, &t.Direction, &t.State, &t.InDoubt, &t.Attempt, &t.Seq, &t.Version,
-		&t.Resolution, &t.Reason, &t.DueAt, &t.Outage, &t.UpdatedAt, &t.Conflict, &t.EffectRemains, &t.Pending,
+		&t.Resolution, &t.Reason, &t.DueAt, &t.Outage, &t.UpdatedAt, &t.Conflict, &t.EffectRemains, &t.EffectCertain, &t.Pending,
 		&t.Code, &t.Failure.Code, &t.Failure.Status, &t.Failure.Name, &t.Undoable, &requests}, func() error {
 		dir, err := saga.ParseDirection(t.Direction)
 		if err != nil {

@@ -53,6 +53,7 @@ CREATE INDEX sagas_failing ON ebb.sagas (failing_since) WHERE state = 'FAILING';
 -- Saga lists, paginated by time.
 CREATE INDEX sagas_attention ON ebb.sagas (created_at, id) WHERE attention <> '';
 CREATE INDEX sagas_state ON ebb.sagas (state, created_at, id) WHERE state <> 'COMPLETED';
+CREATE INDEX sagas_reopened ON ebb.sagas (created_at, id) WHERE reopened;
 -- Counts failures per destination for compensation holds.
 CREATE INDEX sagas_cause ON ebb.sagas (cause, failing_since) WHERE cause <> '';
 
