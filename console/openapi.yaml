@@ -144,8 +144,8 @@ paths:
                 properties:
                   why: { type: string }
                   reason: { type: string, description: Ebb's own account of a failure without a response }
-                  deadline: { type: string, format: date-time, description: When an awaited result is overdue }
-                  nextTry: { type: string, format: date-time, description: When a failed call is due again }
+                  overdueAt: { type: string, format: date-time, description: When an awaited result is overdue }
+                  nextTryAt: { type: string, format: date-time, description: When a failed call is due again }
                   next: { type: string }
                   source: { type: string, description: The aggregate type }
                   aggregateId: { type: string, description: The aggregate ID; absent for a dead letter or an ambiguous value }
@@ -364,7 +364,7 @@ paths:
       parameters:
         - { $ref: "#/components/parameters/Name" }
         - { name: only, in: query, description: Lists only these calls; the traffic is not affected, schema: { type: string, enum: [failed, rejected] } }
-        - { name: before, in: query, description: The value of next in the previous page, schema: { type: string, format: date-time } }
+        - { name: before, in: query, description: The value of nextBefore in the previous page, schema: { type: string, format: date-time } }
         - { name: range, in: query, description: The period of the traffic, schema: { type: string, enum: [1h, 24h, 7d], default: 1h } }
       responses:
         "200":
@@ -376,7 +376,7 @@ paths:
                 required: [calls, traffic]
                 properties:
                   calls: { type: array, description: "About 20 calls, latest first. A page before the last may have fewer, or none.", items: { $ref: "#/components/schemas/Call" } }
-                  next: { type: string, format: date-time, description: Absent on the last page }
+                  nextBefore: { type: string, format: date-time, description: Absent on the last page }
                   traffic:
                     type: object
                     description: The period is shortened if it has more than 10,000 calls.

@@ -111,7 +111,7 @@ type CallPage struct {
 	// Calls has about 20 calls. It has fewer, or none, if the matching calls are far apart.
 	Calls []RecentCall `json:"calls"`
 	// Next is the CallFilter.Before of the next page. It is zero on the last page.
-	Next time.Time `json:"next,omitzero"`
+	Next time.Time `json:"nextBefore,omitzero"`
 }
 
 // ListCalls returns a page of calls. It reads a bounded number of rows. It returns ErrInvalidFilter

@@ -43,7 +43,7 @@ type Cause struct {
 	Since       time.Time `json:"since,omitzero"` // by the database's clock
 	Aggregates  int64     `json:"aggregates"`
 	// NextTry is when the first of the failed calls is due again. It is zero if that is unknown, and may have passed.
-	NextTry time.Time `json:"nextTry,omitzero"`
+	NextTry time.Time `json:"nextTryAt,omitzero"`
 	// Amounts holds exact totals by currency, and UnknownAmounts counts the aggregates that they
 	// omit. Both are set only by ReadWork.
 	Amounts        map[string]string `json:"amounts,omitempty"`

@@ -27,8 +27,8 @@ type Explanation struct {
 	// Reason is Ebb's own account of a failure without a response, such as a certificate that is not trusted.
 	Reason string `json:"reason,omitempty"`
 	// Deadline is when an awaited result is overdue, and NextTry is when a failed call is due again.
-	Deadline *time.Time `json:"deadline,omitempty"`
-	NextTry  *time.Time `json:"nextTry,omitempty"`
+	Deadline *time.Time `json:"overdueAt,omitempty"`
+	NextTry  *time.Time `json:"nextTryAt,omitempty"`
 	// Aggregate and AggregateID are the type and ID of the matching aggregate. They are empty for an
 	// event that is not stored, and for an ambiguous ID.
 	Aggregate   string `json:"source,omitempty"`

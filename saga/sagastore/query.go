@@ -63,7 +63,7 @@ type StepView struct {
 	// Pending is "polled" or "awaited" while the destination works on a request that it has accepted.
 	Pending string `json:"pending,omitempty"`
 	// Deadline is when a pending step times out or is parked. It is nil unless requested.
-	Deadline *time.Time `json:"deadline,omitempty"`
+	Deadline *time.Time `json:"overdueAt,omitempty"`
 	// NextTry is DueAt for a failed call that Ebb will try again. It is nil unless requested.
 	NextTry *time.Time `json:"-"`
 	// Code classifies Reason.

@@ -93,7 +93,7 @@ func TestJSON_UsesOneNamePerConcept(t *testing.T) {
 			case f.name == "aggregateId":
 				assert.Contains(t, fields, jsonField{"source", "string"}, "%s: an aggregate ID needs its source", where)
 			case f.name == "status":
-				assert.Equal(t, "int", f.goType, "%s: status is an HTTP status; use state", where)
+				assert.Contains(t, []string{"int", "wording.Status"}, f.goType, "%s: status is an HTTP or an order's status; use state", where)
 			case f.goType == "time.Time":
 				assert.Regexp(t, `^since$|^until$|At$|Since$|Before$`, f.name, "%s: name a time since, until or ...At", where)
 			}

@@ -298,7 +298,7 @@ func TestInDoubt_UnneededResultBlocksNothing(t *testing.T) {
 	b.update(ledgerFile("undo: none\non_rejected: ignore\n"))
 	ignored := b.order("ignored", lostResponse)
 	b.awaitSagaState(ignored, "COMPLETED")
-	require.Contains(t, b.exits(0, "why", ignored), "unknown result at bank")
+	require.Contains(t, b.exits(0, "why", ignored), "The outcome at bank is unknown")
 	b.heal()
 	b.awaitSagaState(b.versionedEvent("ignored", "Placed", 2, `{}`), "COMPLETED")
 	for _, id := range []string{canceled, ignored} {
