@@ -137,7 +137,7 @@ func TestHandler_EndToEnd(t *testing.T) {
 	}
 	cancel := func(customer string) { p.post("/"+ids[customer]+"/cancel", `{"reason":"test"}`) }
 
-	require.Contains(t, p.ebb("status"), "No process serves the Go handler payments")
+	require.Contains(t, p.ebb("status"), "no process serves the Go handler payments")
 	p.serve(filepath.Join(p.bin, "ledger"))
 	first := p.serve(os.Args[0])
 	for _, customer := range []string{"ada", "declined", "panics", "nonrefundable"} {
@@ -149,7 +149,7 @@ func TestHandler_EndToEnd(t *testing.T) {
 	expect("foreign", "REJECTED", "") // rejected by the ledger
 	expect("panics", "CONFIRMED", charged)
 	expect("nonrefundable", "CONFIRMED", charged)
-	require.NotContains(t, p.ebb("status"), "No process serves")
+	require.NotRegexp(t, "[Nn]o process serves", p.ebb("status"))
 
 	cancel("ada")
 	expect("ada", "CANCELED", refunded)
