@@ -39,7 +39,7 @@ func TestWhy_OrderOfSeveralEvents(t *testing.T) {
 		require.Contains(t, stdout, "the OrderCreated saga of order 1")
 	}
 	resolve := "ebb saga resolve " + created.String()
-	c.requireWhy("order/1", "after the pivot$",
+	c.requireWhy("order/1", "after the pivot\\.$",
 		resolve+" --keep --reason TEXT # to undo nothing; to undo the completed steps: `"+resolve+" --compensate")
 	c.requireWhy("order/1", "^order 1: Kept despite a cancel", "")
 }
@@ -72,7 +72,7 @@ func TestWhy_RepeatedCreates(t *testing.T) {
 
 	ignored := c.ingest("crm", schemas.EventOrderCreated, "1", 2)
 	c.requireWhy("order/1", "^order 1: Completed. 2 steps succeeded. A repeated create event was ignored.$", "")
-	c.requireWhy(ignored.String(), "^order 1: Repeat ignored", "")
+	c.requireWhy(ignored.String(), "^matched event ID in order 1: Repeat ignored", "")
 	listed, err := inspect.ListSagas(t.Context(), cfg, inspect.Filter{}, saga.ID{}, 10)
 	require.NoError(t, err)
 	require.Len(t, listed, 1)

@@ -218,11 +218,6 @@ func (b *tab) press(key string) {
 
 func (b *tab) typeText(text string) { b.t.Helper(); run(b, chromedp.KeyEvent(text)) }
 
-func (b *tab) focused() string {
-	b.t.Helper()
-	return run(b, chromedp.Evaluate[string]("document.activeElement.id"))
-}
-
 // tabTo presses Tab until the focused element has the given text or ID. It gives up after 40
 // presses.
 func (b *tab) tabTo(want string) {
