@@ -86,7 +86,7 @@ func TestAggregates_ListAndCancel(t *testing.T) {
 	s.Orders().AwaitOrder(s.Orders().Create("one", harness.Order{}), "CONFIRMED")
 	b := openTab(t, s.API())
 	b.open("/")
-	b.waitText("#sources", "booking")
+	b.waitText("#sources", "Bookings")
 	b.checkPage("sources")
 	b.open("/aggregates")
 	b.waitText("#live tbody tr", "order/1")
