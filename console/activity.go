@@ -94,11 +94,8 @@ func (v *activityView) count(o outcome, b inspect.Bucket) figure {
 
 func (v *activityView) outcomeChart(o outcome, class string) chart {
 	c := chart{
-		ID: o.name, Title: wording.Capitalize(o.name), Total: v.count(o, v.Total), Caption: "orders", Empty: "No orders " + o.name,
-		Range: v.Range, From: v.Total.From,
-	}
-	if o.count(v.Total) == 1 {
-		c.Caption = "order"
+		ID: o.name, Title: wording.Capitalize(o.name), Total: v.count(o, v.Total), Empty: "No orders " + o.name,
+		Caption: wording.Agree(o.count(v.Total), "order", "orders"), Range: v.Range, From: v.Total.From,
 	}
 	series := barSeries{Name: o.name, Class: class}
 	for _, b := range v.Buckets {

@@ -39,9 +39,9 @@ func (c *callCount) add(step bulk.PlannedStep) {
 
 func (c callCount) String() string {
 	if c.AtMost {
-		return "Up to " + quantity(c.Number, c.Noun)
+		return "Up to " + wording.Quantity(c.Number, c.Noun)
 	}
-	return quantity(c.Number, c.Noun)
+	return wording.Quantity(c.Number, c.Noun)
 }
 
 // nouns returns what to call a destination's calls and undos.
@@ -183,7 +183,8 @@ func (t *planTable) addNotes() {
 	}
 	for _, group := range t.Plan.Steps {
 		note := planNote{
-			Destination: group.Destination, Reason: cmp.Or(group.Reason, standardReasons[group.Effect]), Subjects: quantity(group.Steps, "event"),
+			Destination: group.Destination, Reason: cmp.Or(group.Reason, standardReasons[group.Effect]),
+			Subjects: wording.Quantity(group.Steps, "event"),
 		}
 		if note.Reason == "" {
 			continue

@@ -225,7 +225,7 @@ func joinTotals(totals []bulk.Total) string {
 	for i, total := range totals {
 		parts[i] = wording.Money(total.Amount, total.Currency)
 		if total.Currency == "" {
-			parts[i] = quantity(total.Aggregates, "unknown amount")
+			parts[i] = wording.Quantity(total.Aggregates, "unknown amount")
 		}
 	}
 	return wording.List(parts)

@@ -76,7 +76,7 @@ func describeImpact(impact *health.Impact) []string {
 		amounts = append(amounts, wording.Money(impact.Amounts[currency], currency))
 	}
 	if len(amounts) > 0 {
-		phrases = append(phrases, strings.Join(amounts, " and ")+" at stake")
+		phrases = append(phrases, wording.List(amounts)+" at stake")
 	}
 	if impact.UnknownAmounts > 0 {
 		phrases = append(phrases, wording.Number(impact.UnknownAmounts)+" with unknown amount")
@@ -101,11 +101,8 @@ func destinationLines(destinations []inspect.DestinationState) []string {
 	var lines []string
 	for _, d := range destinations {
 		var counts []string
-		switch {
-		case d.Parked == 1:
-			counts = append(counts, "1 needs action")
-		case d.Parked > 1:
-			counts = append(counts, wording.Number(d.Parked)+" need action")
+		if d.Parked > 0 {
+			counts = append(counts, wording.Number(d.Parked)+wording.Agree(d.Parked, " needs action", " need action"))
 		}
 		if d.Waiting > 0 {
 			counts = append(counts, wording.Number(d.Waiting)+" waiting")

@@ -31,3 +31,16 @@ func Plural(noun string) string {
 	}
 	return noun + "s"
 }
+
+// Quantity formats a number with its noun, such as "1 refund" or "1,200 refunds".
+func Quantity[T int | int64](n T, noun string) string {
+	return Number(n) + " " + Agree(n, noun, Plural(noun))
+}
+
+// Agree returns the words that agree with a number, such as "is" or "are".
+func Agree[T int | int64](n T, singular, plural string) string {
+	if n == 1 {
+		return singular
+	}
+	return plural
+}

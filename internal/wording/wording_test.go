@@ -47,3 +47,10 @@ func TestPlural_OfSourceNames(t *testing.T) {
 		require.Equal(t, want, wording.Plural(wording.Noun(source)))
 	}
 }
+
+func TestQuantity(t *testing.T) {
+	t.Parallel()
+	for n, want := range map[int]string{0: "0 deliveries", 1: "1 delivery", 1200: "1,200 deliveries"} {
+		require.Equal(t, want, wording.Quantity(n, "delivery"))
+	}
+}

@@ -253,11 +253,11 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 		p.types = types
 	}
 	p.plan.Summary = map[Action]string{
-		Retry:      "Retry " + plural(len(steps), "step"),
-		Replay:     "Replay " + plural(len(steps), "event") + " to " + p.plan.target,
-		Resend:     "Resend " + plural(len(steps), "call") + " to " + p.plan.target,
-		Redo:       "Undo and redo " + plural(len(steps), "call") + " to " + p.plan.target,
-		Resolve:    "Resolve " + plural(len(steps), "step"),
+		Retry:      "Retry " + wording.Quantity(len(steps), "step"),
+		Replay:     "Replay " + wording.Quantity(len(steps), "event") + " to " + p.plan.target,
+		Resend:     "Resend " + wording.Quantity(len(steps), "call") + " to " + p.plan.target,
+		Redo:       "Undo and redo " + wording.Quantity(len(steps), "call") + " to " + p.plan.target,
+		Resolve:    "Resolve " + wording.Quantity(len(steps), "step"),
 		Cancel:     "Cancel " + inspect.Count(len(aggregates), p.types),
 		Compensate: "Release the hold and compensate " + inspect.Count(len(aggregates), p.types),
 	}[p.action]
@@ -284,13 +284,6 @@ func (p *planner) repeatedCreateCalls() int {
 		}
 	}
 	return n
-}
-
-func plural(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return wording.Number(n) + " " + noun
 }
 
 func sagaIDs(steps []sagastore.SelectedStep) []saga.ID {

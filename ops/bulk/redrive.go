@@ -13,6 +13,7 @@ import (
 	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/internal/process"
 	"github.com/ebbline/ebb/internal/suggest"
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/kafka/topicread"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
@@ -144,7 +145,7 @@ func (r Redriver) Preview(ctx context.Context, action Action, l inspect.DeadLett
 		return plan, err
 	}
 	plan.Items = len(ids)
-	plan.Summary = verb + " " + plural(len(ids), "dead letter")
+	plan.Summary = verb + " " + wording.Quantity(len(ids), "dead letter")
 	if len(ids) > 0 {
 		err = plan.save(ctx, r.Pool, ids)
 	}

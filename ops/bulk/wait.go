@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -124,7 +125,7 @@ func TrackDeadLetters(ctx context.Context, pool *pgxpool.Pool, plan string) (Tra
 		p.Released = delayed
 		if delayed > 0 {
 			p.State = Running
-			p.WaitingFor = "for the webhook to accept " + plural(delayed, "outcome")
+			p.WaitingFor = "for the webhook to accept " + wording.Quantity(delayed, "outcome")
 		}
 		return p, nil
 	}, nil

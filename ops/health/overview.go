@@ -82,8 +82,7 @@ func (r *round) kafkaIndicator(all []Finding) Indicator {
 	}
 	kafka := Indicator{Text: "Kafka reachable", Tone: Good}
 	if snapshot, err := r.lag(); err == nil { // checkTopics reports the error
-		unread := snapshot.unread()
-		kafka.Note = wording.Number(unread) + agree(int(unread), " unread record", " unread records")
+		kafka.Note = wording.Quantity(snapshot.unread(), "unread record")
 	}
 	return kafka
 }
@@ -133,7 +132,7 @@ func (r *round) servicesIndicator(all []Finding) Indicator {
 	if total == 0 {
 		return Indicator{Text: "No services running", Tone: Neutral}
 	}
-	services := Indicator{Text: fmt.Sprintf("%d of %d %s ready", ready, total, agree(total, "service", "services")), Tone: Good}
+	services := Indicator{Text: fmt.Sprintf("%d of %s ready", ready, wording.Quantity(total, "service")), Tone: Good}
 	if ready < total {
 		services.Tone = Bad
 	}

@@ -53,7 +53,7 @@ func (s Status) Summary() Summary {
 	if undecided := s.Backlog.NeedsAction; undecided.Aggregates > 0 {
 		summary.Tone = Bad
 		summary.AtStake = describeTotals(s.Backlog.AtStake)
-		clauses = slices.Insert(clauses, 0, undecided.String()+agree(undecided.Aggregates, " needs action", " need action"))
+		clauses = slices.Insert(clauses, 0, undecided.String()+wording.Agree(undecided.Aggregates, " needs action", " need action"))
 	}
 	if len(clauses) == 0 {
 		clauses = []string{s.fallbackTitle()}
@@ -109,7 +109,7 @@ func (s Status) destinationClauses() []string {
 		case len(names) > maxNamed:
 			clauses = append(clauses, fmt.Sprintf("%d destinations are %s", len(names), health))
 		case len(names) > 0:
-			clauses = append(clauses, wording.List(names)+agree(len(names), " is ", " are ")+string(health))
+			clauses = append(clauses, wording.List(names)+wording.Agree(len(names), " is ", " are ")+string(health))
 		}
 	}
 	return clauses
@@ -128,25 +128,22 @@ func (s Status) waitingClause() string {
 	if waiting.Aggregates == 0 {
 		return ""
 	}
-	clause := waiting.String() + agree(waiting.Aggregates, " is waiting", " are waiting")
+	clause := waiting.String() + wording.Agree(waiting.Aggregates, " is waiting", " are waiting")
 	if s.Backlog.NeedsAction.Aggregates > 0 {
 		clause = "Another " + clause
 	}
 	if slices.ContainsFunc(s.Findings, func(f Finding) bool { return f.Severity == Error && f.Impact == nil }) {
 		return clause // a broken pipeline may keep them from continuing
 	}
-	return clause + " and will continue on " + agree(waiting.Aggregates, "its", "their") + " own"
+	return clause + " and will continue on " + wording.Agree(waiting.Aggregates, "its", "their") + " own"
 }
 
 func (s Status) warningsClause() string {
-	switch n := Count(s.Findings, Warning); n {
-	case 0:
+	n := Count(s.Findings, Warning)
+	if n == 0 {
 		return ""
-	case 1:
-		return "There is 1 warning"
-	default:
-		return "There are " + wording.Number(n) + " warnings"
 	}
+	return wording.Agree(n, "There is ", "There are ") + wording.Quantity(n, "warning")
 }
 
 // describeTotals lists the amount in each currency. It returns "" if no amount is known.
@@ -164,12 +161,4 @@ func describeTotals(totals []inspect.Total) string {
 		return ""
 	}
 	return atLeast + wording.List(amounts)
-}
-
-// agree returns the words that agree with a number.
-func agree(n int, singular, plural string) string {
-	if n == 1 {
-		return singular
-	}
-	return plural
 }

@@ -84,10 +84,7 @@ func (w *backlogRow) holdHeadline() wording.Headline {
 const titleRejecting = "Every request rejected"
 
 func deadLettersHeadline(records int64) wording.Headline {
-	if records == 1 {
-		return wording.Headline{Title: "Dead letters", Detail: "1 record could not be read"}
-	}
-	return wording.Headline{Title: "Dead letters", Detail: wording.Number(records) + " records could not be read"}
+	return wording.Headline{Title: "Dead letters", Detail: wording.Quantity(records, "record") + " could not be read"}
 }
 
 func delayedOutcomesHeadline(source string) wording.Headline {

@@ -305,9 +305,4 @@ func Noun(types []string) string {
 func Nouns(types []string) string { return wording.Plural(Noun(types)) }
 
 // Count formats a number of aggregates of the given types, such as "1,200 bookings".
-func Count(n int, types []string) string {
-	if n == 1 {
-		return "1 " + Noun(types)
-	}
-	return wording.Number(n) + " " + Nouns(types)
-}
+func Count(n int, types []string) string { return wording.Quantity(n, Noun(types)) }
