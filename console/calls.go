@@ -178,9 +178,9 @@ func (v callsView) kindOf(c inspect.RecentCall) string {
 	case c.Queried:
 		return "Status check"
 	case c.Direction == saga.Undo.String():
-		return wording.Capitalize(cmp.Or(v.labels.Undo, "undo"))
+		return wording.Capitalize(v.labels.UndoNoun())
 	}
-	return wording.Capitalize(cmp.Or(v.labels.Do, "request"))
+	return wording.Capitalize(v.labels.DoNoun())
 }
 
 func callResultOf(c inspect.RecentCall) callRow {

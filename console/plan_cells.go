@@ -44,15 +44,10 @@ func (c callCount) String() string {
 	return wording.Quantity(c.Number, c.Noun)
 }
 
-// nouns returns what to call a destination's calls and undos.
-func (t *planTable) nouns(destination string) (do, undo string) {
-	labels := t.labels[destination]
-	return cmp.Or(labels.Do, "call"), cmp.Or(labels.Undo, "undo")
-}
-
 // callsOf returns the nouns of the calls that a step may send, in order.
 func (t *planTable) callsOf(step bulk.PlannedStep) []string {
-	do, undo := t.nouns(step.Destination)
+	do := t.labels[step.Destination].DoNoun()
+	undo := t.labels[step.Destination].UndoNoun()
 	switch step.Effect {
 	case bulk.Call, bulk.Repeat:
 		return []string{do}

@@ -2,7 +2,10 @@
 // and times. The console, the CLI and exports share it. It performs no I/O.
 package wording
 
-import "strings"
+import (
+	"cmp"
+	"strings"
+)
 
 // Status is the state of an order or a step as an operator sees it.
 type Status string
@@ -69,3 +72,9 @@ type Labels struct {
 	// Effect is what a successful call has done to the order's amount, such as "charged".
 	Effect string
 }
+
+// DoNoun returns the word for a destination's call, which is "call" unless it has a label.
+func (l Labels) DoNoun() string { return cmp.Or(l.Do, "call") }
+
+// UndoNoun returns the word for a destination's undo, which is "undo" unless it has a label.
+func (l Labels) UndoNoun() string { return cmp.Or(l.Undo, "undo") }

@@ -1,8 +1,6 @@
 package inspect
 
 import (
-	"cmp"
-
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
 )
@@ -17,9 +15,9 @@ type stepWords struct {
 // noun returns the word for the step's call, such as "refund".
 func (w stepWords) noun() string {
 	if w.step.Dir == saga.Undo {
-		return cmp.Or(w.labels.Undo, "undo")
+		return w.labels.UndoNoun()
 	}
-	return cmp.Or(w.labels.Do, "call")
+	return w.labels.DoNoun()
 }
 
 // describe returns the title and the description of an action other than those on a conflict.

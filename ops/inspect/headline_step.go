@@ -41,9 +41,9 @@ func isUndo(t sagastore.StepView) bool { return t.Direction == saga.Undo.String(
 // noun returns the word for the step's call, such as "refund".
 func (f stepFacts) noun() string {
 	if isUndo(f.StepView) {
-		return cmp.Or(f.labels.Undo, "undo")
+		return f.labels.UndoNoun()
 	}
-	return cmp.Or(f.labels.Do, "call")
+	return f.labels.DoNoun()
 }
 
 // title returns a title such as "Refund blocked".
