@@ -84,14 +84,6 @@ func AvailableActions(ctx context.Context, cfg StatusConfig, id saga.ID) ([]Avai
 	return actions, err
 }
 
-// CancelAction describes the cancel of an aggregate, whether or not it is allowed. Saga is empty.
-func CancelAction(key sagastore.Key) AvailableAction {
-	return AvailableAction{
-		Action: Cancel, Title: "Cancel " + Noun([]string{key.Type}), Command: suggest.Cancel(key.String()).String(),
-		Description: "Ebb undoes its completed steps in reverse order. This cannot be reversed.",
-	}
-}
-
 // CancelRejection returns why an operator cannot cancel an aggregate now, or "".
 func CancelRejection(ctx context.Context, cfg StatusConfig, key sagastore.Key) (string, error) {
 	set, err := cfg.Store.Sources(ctx)
@@ -131,18 +123,13 @@ func allowedActions(
 			others = append(others, stepActions(a, env, s, t, labels[t.Dest])...)
 		}
 	}
-	sagaAction := func(action Action, title, description string, command suggest.Command, err error) []AvailableAction {
-		if err != nil {
-			return nil
-		}
-		return []AvailableAction{
-			{Action: action, Saga: id.String(), Title: title, Description: description, Command: command.String()},
-		}
+	var keep, undo []AvailableAction
+	if a.Clone().Keep(env, id) == nil {
+		keep = append(keep, keepAction(id.String()))
 	}
-	keep := sagaAction(Keep, "Keep completed steps", "If you keep them, Ebb dismisses the cancel or rejection and undoes nothing.",
-		suggest.Keep(id.String()), a.Clone().Keep(env, id))
-	undo := sagaAction(Compensate, "Undo completed steps", "Ebb undoes them in reverse order. This cannot be reversed.",
-		suggest.Compensate(id.String()), a.Clone().Compensate(env, id, ""))
+	if a.Clone().Compensate(env, id, "") == nil {
+		undo = append(undo, compensateAction(id.String()))
+	}
 	if s.PendingDecision != "" {
 		return slices.Concat(keep, undo, conflicts, parked, others), nil
 	}
@@ -157,8 +144,11 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step, la
 	var out []AvailableAction
 	add := func(action Action, command suggest.Command, err error) {
 		if err == nil {
-			title, description := stepWords{s, t, labels}.describe(action)
-			out = append(out, AvailableAction{action, s.ID.String(), t.Dest, t.Dir.String(), title, description, command.String()})
+			title, description := stepWords{saga: s, step: t, labels: labels}.describe(action)
+			out = append(out, AvailableAction{
+				Action: action, Saga: s.ID.String(), Destination: t.Dest, Direction: t.Dir.String(),
+				Title: title, Description: description, Command: command.String(),
+			})
 		}
 	}
 	err := a.Clone().RetryAndPark(env, s.ID, t.Dest, t.Dir)

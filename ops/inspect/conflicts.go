@@ -29,29 +29,13 @@ func conflictActions(ctx context.Context, store *sagastore.Store, a *saga.Aggreg
 		if err != nil && !erased {
 			return nil, err
 		}
+		words := stepWords{saga: s, step: t}
 		if !erased && c.Accept(a.Clone(), env, saga.UndoPinned) == nil {
-			title, description := describeAcceptance(s, t, c.Outcome)
-			add(AcceptConflict, title, description+" First confirm the result with "+t.Dest+".", suggest.AcceptConflict)
+			title, description := words.acceptance(c.Outcome)
+			add(AcceptConflict, title, description, suggest.AcceptConflict)
 		}
-		add(DismissConflict, "Dismiss conflict",
-			"Ebb keeps the recorded result. First reconcile the conflicting result with "+t.Dest+".", suggest.DismissConflict)
+		title, description := words.dismissal()
+		add(DismissConflict, title, description, suggest.DismissConflict)
 	}
 	return out, nil
-}
-
-// describeAcceptance returns the title and the effect of accepting a conflicting outcome for t.
-func describeAcceptance(s *saga.Saga, t *saga.Step, outcome saga.Outcome) (title, description string) {
-	const success, failure = "Accept late success", "Accept late failure"
-	undoes := s.State != saga.Running && s.State != saga.Completed
-	switch succeeded := outcome == saga.OutcomeSucceeded; {
-	case succeeded && t.Dir == saga.Do && undoes:
-		return success, "Ebb records the step as done, and then undoes it."
-	case succeeded:
-		return success, "Ebb records the step as done."
-	case t.Dir == saga.Undo:
-		return failure, "Ebb sends the undo again with a new idempotency key."
-	case undoes || t.Rules.IgnoreRejections:
-		return failure, "Ebb records the step as rejected, and does not undo it."
-	}
-	return failure, "Ebb records the step as rejected. You can then retry it or undo the other steps."
 }

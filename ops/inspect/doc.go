@@ -8,8 +8,8 @@
 //	Why         the explanation for any ID
 //	Details     each step's attempts, with masked requests and responses
 //
-// All wait reasons shown by `ebb status`, `ebb why`, `ebb saga` and the console come from this
-// package.
+// The pure functions in headline_*.go word what `ebb status`, `ebb why`, `ebb saga` and the console
+// say about steps, aggregates and the actions on them. Those in advice.go suggest commands.
 //
 // # Invariants
 //

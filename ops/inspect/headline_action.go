@@ -1,9 +1,33 @@
 package inspect
 
 import (
+	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
 )
+
+// CancelAction describes the cancel of an aggregate, whether or not it is allowed. Saga is empty.
+func CancelAction(key sagastore.Key) AvailableAction {
+	return AvailableAction{
+		Action: Cancel, Title: "Cancel " + Noun([]string{key.Type}), Command: suggest.Cancel(key.String()).String(),
+		Description: "Ebb undoes its completed steps in reverse order. This cannot be reversed.",
+	}
+}
+
+func keepAction(sagaID string) AvailableAction {
+	return AvailableAction{
+		Action: Keep, Saga: sagaID, Title: "Keep completed steps", Command: suggest.Keep(sagaID).String(),
+		Description: "If you keep them, Ebb dismisses the cancel or rejection and undoes nothing.",
+	}
+}
+
+func compensateAction(sagaID string) AvailableAction {
+	return AvailableAction{
+		Action: Compensate, Saga: sagaID, Title: "Undo completed steps", Command: suggest.Compensate(sagaID).String(),
+		Description: "Ebb undoes them in reverse order. This cannot be reversed.",
+	}
+}
 
 // stepWords describes the actions on a step in the words of its destination's file.
 type stepWords struct {
@@ -92,4 +116,34 @@ func (w stepWords) afterSkip() string {
 	default:
 		return "Ebb continues without calling " + t.Dest + "."
 	}
+}
+
+// acceptance returns the title and the description of accepting a conflicting outcome.
+func (w stepWords) acceptance(outcome saga.Outcome) (title, description string) {
+	succeeded := outcome == saga.OutcomeSucceeded
+	title = "Accept late failure"
+	if succeeded {
+		title = "Accept late success"
+	}
+	return title, w.afterAcceptance(succeeded) + " First confirm the result with " + w.step.Dest + "."
+}
+
+func (w stepWords) afterAcceptance(succeeded bool) string {
+	undoing := w.saga.State != saga.Running && w.saga.State != saga.Completed
+	switch t := w.step; {
+	case succeeded && t.Dir == saga.Do && undoing:
+		return "Ebb records the step as done, and then undoes it."
+	case succeeded:
+		return "Ebb records the step as done."
+	case t.Dir == saga.Undo:
+		return "Ebb sends the undo again with a new idempotency key."
+	case undoing || t.Rules.IgnoreRejections:
+		return "Ebb records the step as rejected, and does not undo it."
+	}
+	return "Ebb records the step as rejected. You can then retry it or undo the other steps."
+}
+
+// dismissal returns the title and the description of dismissing a conflict.
+func (w stepWords) dismissal() (title, description string) {
+	return "Dismiss conflict", "Ebb keeps the recorded result. First reconcile the conflicting result with " + w.step.Dest + "."
 }
