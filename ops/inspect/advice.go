@@ -4,17 +4,57 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-func (x *explainer) bestAction(t sagastore.StepView) AvailableAction {
-	return x.first(func(m AvailableAction) bool { return m.Destination == t.Destination && m.Direction == t.Direction })
+// holdAdvice returns the suggested command for the active compensation hold that has parked t, or "".
+func (x *explainer) holdAdvice(t sagastore.StepView) string {
+	for _, c := range x.causes {
+		if c.Kind == Held && c.Destination == t.Destination && t.Code == saga.ReasonHeld {
+			return c.Next
+		}
+	}
+	return ""
 }
 
-// conflict returns the suggested command for a step with an open conflict.
-func (x *explainer) conflict(t sagastore.StepView) string {
+// decisionAdvice returns the suggested command for a saga that requires operator action as a whole.
+func (x *explainer) decisionAdvice() string {
+	best := x.firstAction(func(AvailableAction) bool { return true })
+	if best.Action != Keep {
+		return best.Command
+	}
+	return best.Command + " # to undo nothing; to undo the completed steps: " + suggest.Compensate(x.saga.ID).Code()
+}
+
+// stepAdvice returns the suggested command for an unfinished step, or "".
+func (x *explainer) stepAdvice(f stepFacts) string {
+	switch {
+	case f.HasConflict():
+		return x.conflictAdvice(f.StepView)
+	case isParked(f.StepView):
+		return x.parkedAdvice(f.StepView)
+	case f.State == saga.Waiting.String():
+		return f.blocker.next
+	case f.Pending == saga.Awaited.String(), f.State == saga.Calling.String() && !f.Outage:
+		return ""
+	case f.delay != nil && f.delay.Kind != Busy:
+		return f.delay.Next
+	case f.overdue:
+		return startHint(heartbeat.Consumer(""))
+	}
+	return ""
+}
+
+// bestAction returns the most useful action on a step, or the zero AvailableAction.
+func (x *explainer) bestAction(t sagastore.StepView) AvailableAction {
+	return x.firstAction(func(m AvailableAction) bool { return m.Destination == t.Destination && m.Direction == t.Direction })
+}
+
+// conflictAdvice returns the suggested command for a step with an open conflict.
+func (x *explainer) conflictAdvice(t sagastore.StepView) string {
 	best := x.bestAction(t)
 	if best.Action != AcceptConflict {
 		return best.Command + " # after reconciling it with " + t.Destination
@@ -24,32 +64,33 @@ func (x *explainer) conflict(t sagastore.StepView) string {
 
 // command returns the command for an action on a step, or "" if the step does not allow it.
 func (x *explainer) command(t sagastore.StepView, action Action) string {
-	return x.first(func(m AvailableAction) bool {
+	return x.firstAction(func(m AvailableAction) bool {
 		return m.Destination == t.Destination && m.Direction == t.Direction && m.Action == action
 	}).Command
 }
 
-// parked returns the suggested command for a parked step.
-func (x *explainer) parked(t sagastore.StepView) string {
+// parkedAdvice returns the suggested command for a parked step.
+func (x *explainer) parkedAdvice(t sagastore.StepView) string {
 	switch x.storedStep(t).Code {
 	case saga.ReasonRepeated:
-		return x.repeatedCreate(t)
+		return x.repeatAdvice(t)
 	case saga.ReasonMissingResponse:
 		return x.command(t, Manual) + " # after making the call yourself; if it is not needed: `" + x.command(t, Skip) +
 			"`; if the earlier step has succeeded since: `" + x.command(t, Retry) + "`"
 	}
 	best := x.bestAction(t)
 	if best.Action == Happened {
-		return best.Command + " # if " + t.Destination + " processed the call; otherwise use --not-happened or --rejected" + x.dropResend(t)
+		return best.Command + " # if " + t.Destination + " processed the call; otherwise use --not-happened or --rejected" +
+			x.dropResendHint(t)
 	}
 	if best.Action != Retry {
 		return best.Command
 	}
 	step := x.storedStep(t)
 	if step.Code == saga.ReasonCanceledFirst {
-		return x.abandon(t) + " # if the cancel was meant for this create; if the create is new: `" + best.Command + "`"
+		return x.abandonCommand(t) + " # if the cancel was meant for this create; if the create is new: `" + best.Command + "`"
 	}
-	retry := best.Command + retryHint(step) + x.dropResend(t)
+	retry := best.Command + retryHint(step) + x.dropResendHint(t)
 	switch {
 	case step.Code == saga.ReasonUnmatched && !t.InDoubt:
 		return retry + ", or fixing the request"
@@ -65,8 +106,8 @@ func (x *explainer) parked(t sagastore.StepView) string {
 	return retry
 }
 
-// repeatedCreate returns the suggested command for a parked step of a repeat. One that is not superseded follows a cancel.
-func (x *explainer) repeatedCreate(t sagastore.StepView) string {
+// repeatAdvice returns the suggested command for a parked step of a repeat. One that is not superseded follows a cancel.
+func (x *explainer) repeatAdvice(t sagastore.StepView) string {
 	retry := suggest.RetrySaga(x.saga.ID)
 	skip := suggest.SkipSaga(x.saga.ID)
 	if x.storedStep(t).Superseded {
@@ -75,15 +116,15 @@ func (x *explainer) repeatedCreate(t sagastore.StepView) string {
 	return retry.String() + " # if it is a new " + Noun([]string{x.saga.Aggregate}) + "; otherwise: " + skip.Code()
 }
 
-// abandon returns the command that keeps a step from being called.
-func (x *explainer) abandon(t sagastore.StepView) string {
-	compensate := x.first(func(m AvailableAction) bool { return m.Action == Compensate })
+// abandonCommand returns the command that keeps a step from being called.
+func (x *explainer) abandonCommand(t sagastore.StepView) string {
+	compensate := x.firstAction(func(m AvailableAction) bool { return m.Action == Compensate })
 	return cmp.Or(compensate.Command, x.command(t, Skip))
 }
 
-// dropResend returns the part of a shell comment that offers to return a resent step to its earlier
+// dropResendHint returns the part of a shell comment that offers to return a resent step to its earlier
 // success, or "" if the resend may have had an effect of its own.
-func (x *explainer) dropResend(t sagastore.StepView) string {
+func (x *explainer) dropResendHint(t sagastore.StepView) string {
 	skip := x.command(t, Skip)
 	if skip == "" || !x.storedStep(t).PriorSuccess {
 		return ""
@@ -91,9 +132,9 @@ func (x *explainer) dropResend(t sagastore.StepView) string {
 	return "; to keep the result from before the resend: `" + skip + "`"
 }
 
-// parkedForAll is like parked, for all steps that are parked for the same reason as t. An action
+// groupAdvice is like parkedAdvice, for all steps that are parked for the same reason as t. An action
 // that needs evidence about each step, such as its response, is suggested only for t.
-func (x *explainer) parkedForAll(t sagastore.StepView) string {
+func (x *explainer) groupAdvice(t sagastore.StepView) string {
 	step := x.storedStep(t)
 	switch step.Code {
 	case saga.ReasonCanceledFirst, saga.ReasonRepeated, saga.ReasonMissingResponse: // each needs a decision of its own
@@ -108,7 +149,7 @@ func (x *explainer) parkedForAll(t sagastore.StepView) string {
 	case Retry:
 		next = suggest.RetryAll(group).String() + retryHint(step)
 	case Happened:
-		next = x.parked(t)
+		next = x.parkedAdvice(t)
 	default:
 		return t.Next
 	}
@@ -139,8 +180,8 @@ const afterFixHint = " # after fixing the cause"
 // afterRuleHint is like afterFixHint, for a step with an unmatched response.
 const afterRuleHint = " # after adding a result rule for the response"
 
-// first returns the first action that matches, or the zero AvailableAction.
-func (x *explainer) first(match func(AvailableAction) bool) AvailableAction {
+// firstAction returns the first action that matches, or the zero AvailableAction.
+func (x *explainer) firstAction(match func(AvailableAction) bool) AvailableAction {
 	if i := slices.IndexFunc(x.actions, match); i >= 0 {
 		return x.actions[i]
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/internal/heartbeat"
-	"github.com/ebbline/ebb/internal/suggest"
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -71,17 +70,21 @@ func explain(ctx context.Context, db Database, store *sagastore.Store, causes []
 				return err
 			}
 		}
-		for j := range v.Steps {
-			t := &v.Steps[j]
-			x.rules = nil
-			if version, err := store.VersionOf(ctx, t.Destination, t.Version); err == nil {
-				x.rules = &version.Rules
-			}
-			x.annotateStep(t)
+		for j, t := range v.Steps {
+			x.annotateStep(&v.Steps[j], rulesOf(ctx, store, t))
 		}
 		x.annotateSaga(v)
 	}
 	return nil
+}
+
+// rulesOf returns the rules of a step's destination, or nil if its version is unknown.
+func rulesOf(ctx context.Context, versions Versions, t sagastore.StepView) *saga.Rules {
+	version, err := versions.VersionOf(ctx, t.Destination, t.Version)
+	if err != nil {
+		return nil
+	}
+	return &version.Rules
 }
 
 // noCompensator reports whether one of the sagas is FAILING while no compensator is running.
@@ -132,7 +135,6 @@ type explainer struct {
 	env    saga.Env // that of stored
 	causes []Cause
 	before []predecessor
-	rules  *saga.Rules // for the step's destination; nil if the version is unknown
 	// stored and its aggregate are set only if needingSnapshot selects the saga.
 	stored    *saga.Saga
 	aggregate *saga.Aggregate
@@ -151,7 +153,7 @@ func (x *explainer) annotateSaga(v *sagastore.SagaView) {
 	t := decidingStep(v.Steps)
 	switch {
 	case v.AwaitsDecision:
-		v.Next = x.decision()
+		v.Next = x.decisionAdvice()
 	case t != nil:
 		v.Next = cmp.Or(x.holdAdvice(*t), t.Next)
 	case v.State == saga.Failing.String() && x.noCompensator:
@@ -159,30 +161,11 @@ func (x *explainer) annotateSaga(v *sagastore.SagaView) {
 	}
 }
 
-// holdAdvice returns the suggested command for the active compensation hold that has parked t, or "".
-func (x *explainer) holdAdvice(t sagastore.StepView) string {
-	for _, c := range x.causes {
-		if c.Kind == Held && c.Destination == t.Destination && t.Code == saga.ReasonHeld {
-			return c.Next
-		}
-	}
-	return ""
-}
-
-// decision returns the suggested command for a saga that requires operator action as a whole.
-func (x *explainer) decision() string {
-	best := x.first(func(AvailableAction) bool { return true })
-	if best.Action != Keep {
-		return best.Command
-	}
-	return best.Command + " # to undo nothing; to undo the completed steps: " + suggest.Compensate(x.saga.ID).Code()
-}
-
-// annotateStep sets the status, the headline and the suggested commands of a step.
-func (x *explainer) annotateStep(t *sagastore.StepView) {
+// annotateStep sets the status, the headline and the suggested commands of a step. rules may be nil.
+func (x *explainer) annotateStep(t *sagastore.StepView, rules *saga.Rules) {
 	t.Failure = x.words.mask(t.Failure, t.Destination, t.Version)
 	t.Error = errorOf(t.Failure)
-	f := x.factsOf(*t)
+	f := x.factsOf(*t, rules)
 	t.Deadline = f.Deadline
 	t.Status, t.Headline = f.describe()
 	t.Headline.Effect = effectOf(*t, x.saga.Steps, f.labels)
@@ -190,22 +173,24 @@ func (x *explainer) annotateStep(t *sagastore.StepView) {
 		return
 	}
 	t.Waits = t.Headline.String()
-	t.Next = x.next(f)
-	if t.Status == wording.Waiting && t.Pending == "" && t.Failure != (saga.Failure{}) && (f.delay == nil || f.delay.Kind != Paused) {
+	t.Next = x.stepAdvice(f)
+	retrying := t.Status == wording.Waiting && t.Pending == "" && t.Failure != (saga.Failure{})
+	paused := f.delay != nil && f.delay.Kind == Paused
+	if retrying && !paused {
 		t.NextTry = t.DueAt
 	}
 	if isParked(*t) {
 		t.Blocks = x.blockedEvent(*t)
 		t.NextIsRetry = x.bestAction(*t).Action == Retry
-		t.NextForAll = x.parkedForAll(*t)
+		t.NextForAll = x.groupAdvice(*t)
 	}
 }
 
-func (x *explainer) factsOf(t sagastore.StepView) stepFacts {
+func (x *explainer) factsOf(t sagastore.StepView, rules *saga.Rules) stepFacts {
 	f := stepFacts{StepView: t, labels: x.words.labels[t.Destination], now: x.env.Now.Time(), delay: x.cause(t)}
-	f.nextIsLookup = t.State == saga.Resolving.String() && x.hasLookup(t)
+	f.nextIsLookup = t.State == saga.Resolving.String() && hasLookup(t, rules)
 	if t.State == saga.Waiting.String() {
-		f.blocker = x.blockerOf(t)
+		f.blocker = x.blockerOf(t, rules)
 	}
 	if x.stored == nil {
 		return f
@@ -219,25 +204,6 @@ func (x *explainer) factsOf(t sagastore.StepView) stepFacts {
 	return f
 }
 
-// next returns the suggested command for an unfinished step, or "".
-func (x *explainer) next(f stepFacts) string {
-	switch {
-	case f.HasConflict():
-		return x.conflict(f.StepView)
-	case isParked(f.StepView):
-		return x.parked(f.StepView)
-	case f.State == saga.Waiting.String():
-		return f.blocker.next
-	case f.Pending == saga.Awaited.String(), f.State == saga.Calling.String() && !f.Outage:
-		return ""
-	case f.delay != nil && f.delay.Kind != Busy:
-		return f.delay.Next
-	case f.overdue:
-		return startHint(heartbeat.Consumer(""))
-	}
-	return ""
-}
-
 // cause returns the reason why calls to the step's destination are delayed, or nil if they are not.
 func (x *explainer) cause(t sagastore.StepView) *Cause {
 	for i, c := range x.causes {
@@ -248,9 +214,9 @@ func (x *explainer) cause(t sagastore.StepView) *Cause {
 	return nil
 }
 
-func (x *explainer) hasLookup(t sagastore.StepView) bool {
+func hasLookup(t sagastore.StepView, rules *saga.Rules) bool {
 	dir, err := saga.ParseDirection(t.Direction)
-	return err == nil && x.rules != nil && x.rules.HasLookup(dir)
+	return err == nil && rules != nil && rules.HasLookup(dir)
 }
 
 // storedStep returns the step as the state machine sees it, or the zero Step.

@@ -29,7 +29,7 @@ func explainViews(labels map[string]wording.Labels, sagas ...sagastore.SagaView)
 		v.Steps = slices.Clone(v.Steps)
 		x := explainer{saga: *v, words: vocabulary{labels: labels}}
 		for j := range v.Steps {
-			x.annotateStep(&v.Steps[j])
+			x.annotateStep(&v.Steps[j], nil)
 		}
 		x.annotateSaga(v)
 	}

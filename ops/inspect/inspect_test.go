@@ -36,87 +36,92 @@ func TestExplainer_StepWaitReasons(t *testing.T) {
 	failing := []Cause{{Kind: Failing, Destination: "billing", Headline: wording.Headline{Title: "API down"}}}
 	busy := []Cause{{Kind: Busy, Destination: "billing", Headline: wording.Headline{Title: "Busy"}, Aggregates: 2}}
 	noUndo := []Cause{{Kind: Unattended, Destination: "billing", What: "no process", direction: "undo"}}
+	type surroundings struct {
+		causes []Cause
+		rules  *saga.Rules
+		before []predecessor
+	}
 	for name, tt := range map[string]struct {
-		state string
-		steps []sagastore.StepView // the first is the step under test
-		x     explainer
-		want  string
+		state  string
+		steps  []sagastore.StepView // the first is the step under test
+		around surroundings
+		want   string
 	}{
 		"unread": {
-			"RUNNING", []sagastore.StepView{step("billing", "do", "EXPECTED", 0)}, explainer{causes: busy},
+			"RUNNING", []sagastore.StepView{step("billing", "do", "EXPECTED", 0)}, surroundings{causes: busy},
 			"Queued. billing has not read the event yet.",
 		},
 		"unread during outage": {
-			"RUNNING", []sagastore.StepView{step("billing", "do", "EXPECTED", 0)}, explainer{causes: failing}, "API down.",
+			"RUNNING", []sagastore.StepView{step("billing", "do", "EXPECTED", 0)}, surroundings{causes: failing}, "API down.",
 		},
 		"destination busy": {
-			"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, explainer{causes: busy}, "Busy.",
+			"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, surroundings{causes: busy}, "Busy.",
 		},
 		"queued": {
-			"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, explainer{}, "Queued. billing is next.",
+			"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, surroundings{}, "Queued. billing is next.",
 		},
 		"queued during outage": {
-			"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, explainer{causes: failing}, "API down.",
+			"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, surroundings{causes: failing}, "API down.",
 		},
-		"retry during outage": {"RUNNING", []sagastore.StepView{again}, explainer{causes: failing}, "API down."},
+		"retry during outage": {"RUNNING", []sagastore.StepView{again}, surroundings{causes: failing}, "API down."},
 		"no compensator": {
-			"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, explainer{causes: noUndo}, "Queued. billing is next.",
+			"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, surroundings{causes: noUndo}, "Queued. billing is next.",
 		},
 		"next attempt": {
-			"RUNNING", []sagastore.StepView{later}, explainer{}, "Retrying. billing returned 503 busy.",
+			"RUNNING", []sagastore.StepView{later}, surroundings{}, "Retrying. billing returned 503 busy.",
 		},
 		"in flight": {
-			"RUNNING", []sagastore.StepView{step("billing", "do", "CALLING", 0)}, explainer{causes: busy}, "Calling billing.",
+			"RUNNING", []sagastore.StepView{step("billing", "do", "CALLING", 0)}, surroundings{causes: busy}, "Calling billing.",
 		},
 		"in doubt without lookup": {
-			"RUNNING", []sagastore.StepView{inDoubt}, explainer{}, "Retrying. billing has not confirmed the request.",
+			"RUNNING", []sagastore.StepView{inDoubt}, surroundings{}, "Retrying. billing has not confirmed the request.",
 		},
 		"looked up": {
-			"RUNNING", []sagastore.StepView{inDoubt}, explainer{rules: &saga.Rules{Lookup: true}},
+			"RUNNING", []sagastore.StepView{inDoubt}, surroundings{rules: &saga.Rules{Lookup: true}},
 			"Checking the outcome. billing has not confirmed the request.",
 		},
 		"undo looked up": {
-			"COMPENSATING", []sagastore.StepView{inDoubtUndo}, explainer{rules: &saga.Rules{UndoLookup: true}},
+			"COMPENSATING", []sagastore.StepView{inDoubtUndo}, surroundings{rules: &saga.Rules{UndoLookup: true}},
 			"Checking the outcome. billing has not confirmed the request.",
 		},
 		"parked": {
-			"RUNNING", []sagastore.StepView{parked}, explainer{causes: failing}, "Call blocked. billing returned 401 bad_key.",
+			"RUNNING", []sagastore.StepView{parked}, surroundings{causes: failing}, "Call blocked. billing returned 401 bad_key.",
 		},
-		"settled": {"RUNNING", []sagastore.StepView{step("billing", "do", "SUCCEEDED", 1)}, explainer{}, ""},
+		"settled": {"RUNNING", []sagastore.StepView{step("billing", "do", "SUCCEEDED", 1)}, surroundings{}, ""},
 		"dependency": {"RUNNING", []sagastore.StepView{
 			step("billing", "do", "WAITING", 0), step("inventory", "do", "CALLING", 0),
 			step("shipping", "do", "SUCCEEDED", 1), step("fraudCheck", "do", "CALLING", 0),
-		}, explainer{rules: after}, "Not started. billing waits for inventory."},
+		}, surroundings{rules: after}, "Not started. billing waits for inventory."},
 		"behind an earlier saga": {"RUNNING", []sagastore.StepView{step("billing", "do", "WAITING", 0)},
-			explainer{rules: after, before: []predecessor{
+			surroundings{rules: after, before: []predecessor{
 				{saga: "s-2", event: "changed", state: "RUNNING", open: []string{"crm"}},
 				{saga: "s-1", event: "placed", state: "RUNNING", open: []string{"billing"}},
 			}}, "Not started. billing waits for the earlier placed event to finish at billing."},
-		"behind an undo": {"RUNNING", []sagastore.StepView{step("billing", "do", "WAITING", 0)}, explainer{before: []predecessor{
+		"behind an undo": {"RUNNING", []sagastore.StepView{step("billing", "do", "WAITING", 0)}, surroundings{before: []predecessor{
 			{saga: "s-1", event: "placed", state: "COMPENSATING"},
 		}}, "Not started. billing waits for the earlier placed event to be undone."},
 		"saga compensating": {
-			"FAILING", []sagastore.StepView{step("billing", "do", "WAITING", 0)}, explainer{rules: after},
+			"FAILING", []sagastore.StepView{step("billing", "do", "WAITING", 0)}, surroundings{rules: after},
 			"Not started. billing waits for other steps.",
 		},
-		"no known blocker": {"RUNNING", []sagastore.StepView{step("billing", "do", "WAITING", 0)}, explainer{},
+		"no known blocker": {"RUNNING", []sagastore.StepView{step("billing", "do", "WAITING", 0)}, surroundings{},
 			"Not started. billing waits for other steps."},
 		"undo": {"COMPENSATING", []sagastore.StepView{
 			step("inventory", "undo", "WAITING", 0), step("inventory", "do", "SUCCEEDED", 1),
 			step("shipping", "do", "SUCCEEDED", 2), step("billing", "do", "SUCCEEDED", 3),
 			step("shipping", "undo", "CALLING", 0), step("billing", "undo", "SUCCEEDED", 0),
-		}, explainer{}, "Not started. inventory waits for shipping. inventory is still in effect."},
+		}, surroundings{}, "Not started. inventory waits for shipping. inventory is still in effect."},
 		"undo of another saga": {"COMPENSATING", []sagastore.StepView{
 			step("inventory", "undo", "WAITING", 0), step("inventory", "do", "SUCCEEDED", 1),
-		}, explainer{}, "Not started. inventory waits for other steps. inventory is still in effect."},
+		}, surroundings{}, "Not started. inventory waits for other steps. inventory is still in effect."},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			tt.x.saga = sagastore.SagaView{State: tt.state, Steps: tt.steps}
+			x := explainer{saga: sagastore.SagaView{State: tt.state, Steps: tt.steps}, causes: tt.around.causes, before: tt.around.before}
 			for i := range tt.steps {
 				tt.steps[i].Undoable = tt.steps[i].State == "SUCCEEDED"
 			}
-			tt.x.annotateStep(&tt.steps[0])
+			x.annotateStep(&tt.steps[0], tt.around.rules)
 			require.Equal(t, tt.want, tt.steps[0].Waits)
 		})
 	}
@@ -132,7 +137,7 @@ func TestExplainer_DoesNotLeadWithRetryAfterCancel(t *testing.T) {
 			{Action: Compensate, Command: "compensate"},
 		},
 	}
-	next := x.parked(step("billing", "do", "PARKED", 0))
+	next := x.parkedAdvice(step("billing", "do", "PARKED", 0))
 	require.Equal(t, "compensate # if the cancel was meant for this create; if the create is new: `retry`", next)
 }
 

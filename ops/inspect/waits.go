@@ -14,15 +14,15 @@ import (
 )
 
 // blockerOf returns what a WAITING step waits for: other steps of its saga, or an earlier saga of the same aggregate.
-func (x *explainer) blockerOf(t sagastore.StepView) blocker {
+func (x *explainer) blockerOf(t sagastore.StepView, rules *saga.Rules) blocker {
 	if isUndo(t) {
 		return blocker{steps: x.earlierUndos(t)}
 	}
 	if isUndoing(x.saga) {
 		return blocker{}
 	}
-	if x.rules != nil {
-		if names := unfinishedSteps(x.saga, x.rules.After); len(names) > 0 {
+	if rules != nil {
+		if names := unfinishedSteps(x.saga, rules.After); len(names) > 0 {
 			return blocker{steps: names}
 		}
 	}
