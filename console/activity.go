@@ -1,7 +1,6 @@
 package console
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -12,21 +11,23 @@ import (
 	"github.com/ebbline/ebb/ops/inspect"
 )
 
-// rangeName returns the name of the time range that the request selects.
-func rangeName(r *http.Request) (string, error) {
+// selectedRange returns the time range that the request selects.
+func selectedRange(r *http.Request) (inspect.Range, error) {
 	var in struct {
 		Range string `json:"range"`
 	}
-	err := readQuery(r, &in)
-	return cmp.Or(in.Range, inspect.Ranges[0].Name), err
+	if err := readQuery(r, &in); err != nil {
+		return inspect.Range{}, err
+	}
+	return inspect.RangeNamed(in.Range)
 }
 
 func (c *Console) activity(r *http.Request) (inspect.Activity, error) {
-	name, err := rangeName(r)
+	period, err := selectedRange(r)
 	if err != nil {
 		return inspect.Activity{}, err
 	}
-	return inspect.ReadActivity(r.Context(), c.StatusConfig, name)
+	return inspect.ReadActivity(r.Context(), c.StatusConfig, period)
 }
 
 // activityView is the activity in a time range, as charts and as a table.
@@ -45,31 +46,31 @@ type activityRow struct {
 	Latency           *inspect.Latency
 }
 
-func (c *Console) activityView(ctx context.Context, name string) (v activityView, err error) {
-	v.Activity, err = inspect.ReadActivity(ctx, c.StatusConfig, name)
+func (c *Console) activityView(ctx context.Context, period inspect.Range) (v activityView, err error) {
+	v.Activity, err = inspect.ReadActivity(ctx, c.StatusConfig, period)
 	if err != nil {
 		return v, err
 	}
 	v.Ranges = inspect.Ranges
-	v.Range = v.Ranges[slices.IndexFunc(v.Ranges, func(r inspect.Range) bool { return r.Name == name })]
+	v.Range = period
 	v.Charts = []chart{v.completedChart(), v.undoneChart(), v.latencyChart()}
 	v.Rows = v.rows()
 	return v, nil
 }
 
-// outcome is a final state that the charts count.
-type outcome struct {
+// statusSeries counts the orders that have a final status.
+type statusSeries struct {
 	name   string
 	filter inspect.Filter
 	count  func(inspect.Bucket) int64
 }
 
 var (
-	completedOutcome = outcome{
+	completedSeries = statusSeries{
 		name: "completed", filter: inspect.Filter{Status: wording.Completed},
 		count: func(b inspect.Bucket) int64 { return b.Completed },
 	}
-	undoneOutcome = outcome{
+	undoneSeries = statusSeries{
 		name: "undone", filter: inspect.Filter{Status: wording.Undone},
 		count: func(b inspect.Bucket) int64 { return b.Compensated },
 	}
@@ -83,33 +84,33 @@ func (v *activityView) approximate(text string) string {
 	return text
 }
 
-// count returns the number of orders in b that have an outcome, with the list of them.
-func (v *activityView) count(o outcome, b inspect.Bucket) figure {
+// count returns the number of orders in b that belong to a series, with the list of them.
+func (v *activityView) count(s statusSeries, b inspect.Bucket) figure {
 	var list listFilter
-	list.Filter = o.filter
+	list.Filter = s.filter
 	list.SinceText = b.From.Format(time.RFC3339)
 	list.UntilText = b.Until.Format(time.RFC3339)
-	return figure{Text: v.approximate(wording.Number(o.count(b))), Path: list.path()}
+	return figure{Text: v.approximate(wording.Number(s.count(b))), Path: list.path()}
 }
 
-func (v *activityView) outcomeChart(o outcome, class string) chart {
+func (v *activityView) countChart(s statusSeries, class string) chart {
 	c := chart{
-		ID: o.name, Title: wording.Capitalize(o.name), Total: v.count(o, v.Total), Empty: "No orders " + o.name,
-		Caption: wording.Agree(o.count(v.Total), "order", "orders"), Range: v.Range, From: v.Total.From,
+		ID: s.name, Title: wording.Capitalize(s.name), Total: v.count(s, v.Total), Empty: "No orders " + s.name,
+		Caption: wording.Agree(s.count(v.Total), "order", "orders"), Range: v.Range, From: v.Total.From,
 	}
-	series := barSeries{Name: o.name, Class: class}
+	bars := barSeries{Name: s.name, Class: class}
 	for _, b := range v.Buckets {
-		series.Counts = append(series.Counts, o.count(b))
-		series.Paths = append(series.Paths, v.count(o, b).Path)
+		bars.Counts = append(bars.Counts, s.count(b))
+		bars.Paths = append(bars.Paths, v.count(s, b).Path)
 	}
-	c.drawBars(series)
+	c.drawBars(bars)
 	return c
 }
 
-func (v *activityView) completedChart() chart { return v.outcomeChart(completedOutcome, "") }
+func (v *activityView) completedChart() chart { return v.countChart(completedSeries, "") }
 
 func (v *activityView) undoneChart() chart {
-	c := v.outcomeChart(undoneOutcome, mutedSeries)
+	c := v.countChart(undoneSeries, mutedSeries)
 	if undone := v.Total.Compensated; undone > 0 {
 		c.Caption += fmt.Sprintf(", %.1f%% of those finished", 100*float64(undone)/float64(undone+v.Total.Completed))
 	}
@@ -117,7 +118,10 @@ func (v *activityView) undoneChart() chart {
 }
 
 func (v *activityView) latencyChart() chart {
-	c := chart{ID: "latency", Title: "Time to finish", Total: figure{Text: "–"}, Empty: "No outcomes", Range: v.Range, From: v.Total.From}
+	c := chart{
+		ID: "latency", Title: "Time to finish", Total: figure{Text: "–"}, Empty: "No orders finished",
+		Range: v.Range, From: v.Total.From,
+	}
 	if l := v.Total.Latency; l != nil {
 		c.Total.Text = v.approximate(seconds(l.Median))
 		c.Caption = "median, " + v.approximate(seconds(l.P99)) + " at p99"
@@ -134,7 +138,7 @@ func (v *activityView) rows() (rows []activityRow) {
 	axis := chart{Range: v.Range, From: v.Total.From}
 	for i, b := range slices.Backward(v.Buckets) {
 		if b.Completed+b.Compensated > 0 {
-			rows = append(rows, activityRow{axis.bucketLabel(i), v.count(completedOutcome, b), v.count(undoneOutcome, b), b.Latency})
+			rows = append(rows, activityRow{axis.bucketLabel(i), v.count(completedSeries, b), v.count(undoneSeries, b), b.Latency})
 		}
 	}
 	return rows

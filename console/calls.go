@@ -1,10 +1,8 @@
 package console
 
 import (
-	"cmp"
 	"errors"
 	"net/http"
-	"net/url"
 	"strconv"
 	"strings"
 	"time"
@@ -19,9 +17,9 @@ const maxChartedCalls = 10_000
 
 // callsInput selects the calls to list and the period to chart.
 type callsInput struct {
-	Only   string `json:"only"`
-	Before string `json:"before"`
-	Range  string `json:"range"`
+	Only   string `json:"only,omitempty"`
+	Before string `json:"before,omitempty"`
+	Range  string `json:"range,omitempty"`
 }
 
 // callsView is a page of a destination's calls, and its traffic.
@@ -32,6 +30,7 @@ type callsView struct {
 
 	destination string
 	labels      wording.Labels
+	period      inspect.Range // as requested; that of Traffic may be shorter
 }
 
 func (c *Console) recentCalls(r *http.Request) (callsView, error) {
@@ -39,10 +38,11 @@ func (c *Console) recentCalls(r *http.Request) (callsView, error) {
 	if err := readQuery(r, &v.Input); err != nil {
 		return v, err
 	}
-	period, err := inspect.RangeNamed(cmp.Or(v.Input.Range, inspect.Ranges[0].Name))
+	period, err := inspect.RangeNamed(v.Input.Range)
 	if err != nil {
 		return v, err
 	}
+	v.period = period
 	filter := inspect.CallFilter{Destination: v.destination, Only: v.Input.Only}
 	if v.Input.Before != "" {
 		filter.Before, err = time.Parse(time.RFC3339Nano, v.Input.Before)
@@ -68,14 +68,8 @@ func (c *Console) recentCalls(r *http.Request) (callsView, error) {
 
 // path returns the destination's page for in.
 func (v callsView) path(in callsInput) string {
-	query := url.Values{}
-	for key, value := range map[string]string{"only": in.Only, "before": in.Before, "range": in.Range} {
-		if value != "" {
-			query.Set(key, value)
-		}
-	}
-	page := url.URL{Path: "/destinations/" + v.destination, RawQuery: query.Encode()}
-	return page.String()
+	values, _ := formEncoder.Encode(in) // strings always encode
+	return withQuery(destinationPath(v.destination), values)
 }
 
 // FirstPage returns the path that lists the latest calls of a group, or of all if it is empty.
@@ -96,7 +90,7 @@ func (v callsView) RangeLinks() (links []link) {
 	for _, r := range inspect.Ranges {
 		links = append(links, link{
 			Path: v.path(callsInput{Only: v.Input.Only, Range: r.Name}), Text: r.Title,
-			Current: r.Name == cmp.Or(v.Input.Range, inspect.Ranges[0].Name),
+			Current: r == v.period,
 		})
 	}
 	return links

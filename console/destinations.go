@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"time"
 
@@ -175,6 +176,9 @@ func (c *Console) destination(r *http.Request) (v fileView, err error) {
 	return v, nil
 }
 
+// destinationPath returns the path of a destination's page.
+func destinationPath(name string) string { return "/destinations/" + url.PathEscape(name) }
+
 // destinationPageView is the data of a destination's page.
 type destinationPageView struct {
 	fileView
@@ -235,7 +239,7 @@ func (c *Console) changeDestination(r *http.Request, in destinationInput, by sag
 		Destination string `json:"destination"`
 		Action      string `json:"action"`
 	}{name, action}
-	return actionResult{Result: result, Page: "/destinations/" + name}, err
+	return actionResult{Result: result, Page: destinationPath(name)}, err
 }
 
 // parsePauseDuration parses a positive duration. Empty text yields 0, a pause without an end.
@@ -260,5 +264,5 @@ func (c *Console) planHold(r *http.Request) (bulk.Plan, error) {
 func (c *Console) releaseHold(r *http.Request, in planInput, by sagastore.Action) (actionResult, error) {
 	name := r.PathValue("name")
 	result, err := bulk.ReleaseHold(r.Context(), c.Pool, c.Store, name, in.Plan, by)
-	return actionResult{Result: result, Page: "/destinations/" + name}, err
+	return actionResult{Result: result, Page: destinationPath(name)}, err
 }

@@ -3,7 +3,6 @@ package console
 import (
 	"fmt"
 	"hash/fnv"
-	"net/url"
 	"time"
 
 	"github.com/ebbline/ebb/internal/suggest"
@@ -98,7 +97,7 @@ func (p problemRow) Command() string {
 
 // remedyOf returns the page on which a user can best deal with a cause, or nil if there is none.
 func remedyOf(c inspect.Cause, operator bool) *remedy {
-	destination := "/destinations/" + url.PathEscape(c.Destination)
+	destination := destinationPath(c.Destination)
 	switch {
 	case operator && c.Kind == inspect.Paused:
 		return &remedy{"Resume…", destination}

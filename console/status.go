@@ -1,10 +1,8 @@
 package console
 
 import (
-	"errors"
 	"net/http"
-
-	"golang.org/x/sync/errgroup"
+	"sync"
 
 	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/internal/wording"
@@ -51,23 +49,23 @@ func (v statusView) ProblemsFirst() bool {
 }
 
 func (c *Console) statusPage(r *http.Request) (v statusView, err error) {
-	name, err := rangeName(r)
+	period, err := selectedRange(r)
 	if err != nil {
 		return v, err
 	}
-	var reads errgroup.Group
-	reads.Go(func() error {
-		history, err := c.history(r, name)
-		if err != nil && !errors.Is(err, inspect.ErrInvalidFilter) {
+	var reads sync.WaitGroup
+	reads.Go(func() {
+		history, err := c.history(r, period)
+		if err != nil {
 			// The problems matter most when the database is too slow for the charts.
-			c.Logger.WarnContext(r.Context(), "failed to read activity", "error", err)
-			return nil
+			c.Logger.WarnContext(r.Context(), "console: failed to read activity", "error", err)
+			return
 		}
 		v.History = &history
-		return err
 	})
-	reads.Go(func() (err error) { v.Status, err = c.status(r); return err })
-	if err := reads.Wait(); err != nil {
+	v.Status, err = c.status(r)
+	reads.Wait()
+	if err != nil {
 		return v, err
 	}
 	versions, err := c.Store.Versions(r.Context())
@@ -79,8 +77,8 @@ func (c *Console) statusPage(r *http.Request) (v statusView, err error) {
 	return v, nil
 }
 
-func (c *Console) history(r *http.Request, rangeName string) (v historyView, err error) {
-	v.Activity, err = c.activityView(r.Context(), rangeName)
+func (c *Console) history(r *http.Request, period inspect.Range) (v historyView, err error) {
+	v.Activity, err = c.activityView(r.Context(), period)
 	if err != nil {
 		return v, err
 	}

@@ -14,28 +14,37 @@ import (
 
 // Range is a period that ends now, divided into buckets.
 type Range struct {
-	Name      string        // such as "24h"
-	Title     string        // such as "24 hours"
-	Step      time.Duration // length of a bucket
-	StepTitle string        // such as "hour"
-	Buckets   int
+	Name    string        // such as "24h"
+	Title   string        // such as "24 hours"
+	Step    time.Duration // length of a bucket
+	Buckets int
 }
 
-// Ranges lists the periods that ReadActivity supports, shortest first.
+// Ranges lists the periods that users can choose, shortest first.
 var Ranges = []Range{
-	{"1h", "1 hour", 2 * time.Minute, "2 minutes", 30},
-	{"24h", "24 hours", time.Hour, "hour", 24},
-	{"7d", "7 days", 6 * time.Hour, "6 hours", 28},
+	{"1h", "1 hour", 2 * time.Minute, 30},
+	{"24h", "24 hours", time.Hour, 24},
+	{"7d", "7 days", 6 * time.Hour, 28},
 }
 
-// RangeNamed returns one of Ranges, or ErrInvalidFilter.
+// RangeNamed returns one of Ranges, or ErrInvalidFilter. The empty name selects the shortest.
 func RangeNamed(name string) (Range, error) {
+	if name == "" {
+		return Ranges[0], nil
+	}
 	at := slices.IndexFunc(Ranges, func(r Range) bool { return r.Name == name })
 	if at < 0 {
 		return Range{}, fmt.Errorf("%w: unknown range %q; use 1h, 24h or 7d", ErrInvalidFilter, name)
 	}
 	return Ranges[at], nil
 }
+
+// start returns the beginning of the first bucket.
+func (r Range) start(now time.Time) time.Time {
+	return now.UTC().Truncate(r.Step).Add(-time.Duration(r.Buckets-1) * r.Step)
+}
+
+func (r Range) length() time.Duration { return time.Duration(r.Buckets) * r.Step }
 
 // Activity describes the aggregates of all sources by the time of the event that created them.
 type Activity struct {
@@ -97,13 +106,9 @@ const createsAggregate = `(s.kind = 'create' OR s.kind = 'change' AND NOT EXISTS
 	SELECT FROM ebb.sagas o WHERE o.aggregate_type = s.aggregate_type AND o.aggregate_id = s.aggregate_id
 		AND o.aggregate_version < s.aggregate_version OFFSET 0))`
 
-// ReadActivity returns the activity in the named range. It reads a bounded number of rows,
-// regardless of history and traffic. It returns ErrInvalidFilter if the name is not in Ranges.
-func ReadActivity(ctx context.Context, cfg StatusConfig, name string) (a Activity, err error) {
-	r, err := RangeNamed(name)
-	if err != nil {
-		return a, err
-	}
+// ReadActivity returns the activity in r. It reads a bounded number of rows, regardless of history and
+// traffic.
+func ReadActivity(ctx context.Context, cfg StatusConfig, r Range) (a Activity, err error) {
 	err = pgx.BeginTxFunc(ctx, cfg.Pool, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
 		// The planner overestimates a sample, and would scan a whole table for it.
 		var now time.Time
@@ -126,9 +131,9 @@ func ReadActivity(ctx context.Context, cfg StatusConfig, name string) (a Activit
 }
 
 func newActivity(r Range, now time.Time) Activity {
-	until := now.UTC().Truncate(r.Step).Add(r.Step)
-	a := Activity{Total: Bucket{From: until.Add(-time.Duration(r.Buckets) * r.Step), Until: until}}
-	for from := a.Total.From; from.Before(until); from = from.Add(r.Step) {
+	start := r.start(now)
+	a := Activity{Total: Bucket{From: start, Until: start.Add(r.length())}}
+	for from := start; from.Before(a.Total.Until); from = from.Add(r.Step) {
 		a.Buckets = append(a.Buckets, Bucket{From: from, Until: from.Add(r.Step)})
 	}
 	return a

@@ -46,7 +46,7 @@ func TestActivity_ExactAtLowVolume(t *testing.T) {
 	addSagas(t, cfg, 5, "3 hours", "'COMPENSATED', 'billing', '', 9000")
 	addSagas(t, cfg, 1, "8 days", "'COMPLETED', '', '', 1")
 
-	a, err := inspect.ReadActivity(t.Context(), cfg, "1h")
+	a, err := inspect.ReadActivity(t.Context(), cfg, inspect.Ranges[0])
 	require.NoError(t, err)
 	require.EqualValues(t, 1, a.SampledOneIn)
 	require.Equal(t, []int64{100, 7, 3}, counts(a.Total))
@@ -66,12 +66,12 @@ func TestActivity_ExactAtLowVolume(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, *a.Total.Latency, inspect.Latency{Median: status.Sagas.Median, P99: status.Sagas.P99})
 
-	for _, name := range []string{"24h", "7d"} {
-		a, err = inspect.ReadActivity(t.Context(), cfg, name)
+	for _, period := range inspect.Ranges[1:] {
+		a, err = inspect.ReadActivity(t.Context(), cfg, period)
 		require.NoError(t, err)
-		require.Equal(t, []int64{100, 12, 3}, counts(a.Total), name)
+		require.Equal(t, []int64{100, 12, 3}, counts(a.Total), period.Name)
 	}
-	_, err = inspect.ReadActivity(t.Context(), cfg, "2h")
+	_, err = inspect.RangeNamed("2h")
 	require.ErrorIs(t, err, inspect.ErrInvalidFilter)
 }
 
@@ -83,7 +83,7 @@ func TestActivity_CountsEachAggregateOnce(t *testing.T) {
 		FROM (VALUES (1, 'a', 'create'), (2, 'a', 'change'), (3, 'a', 'cancel'), (4, 'b', 'change'), (5, 'b', 'change')) v (n, id, kind)
 		WHERE outcome_at = created_at + v.n * interval '1 ms'`)
 	require.NoError(t, err)
-	a, err := inspect.ReadActivity(t.Context(), cfg, "1h")
+	a, err := inspect.ReadActivity(t.Context(), cfg, inspect.Ranges[0])
 	require.NoError(t, err)
 	require.Equal(t, []int64{2, 0, 0}, counts(a.Total))
 }
@@ -92,7 +92,7 @@ func TestActivity_SamplesHighVolume(t *testing.T) {
 	t.Parallel()
 	cfg := emptyStore(t)
 	addSagas(t, cfg, 17_000, "30 min", "'COMPLETED', '', '', i % 1000")
-	a, err := inspect.ReadActivity(t.Context(), cfg, "1h")
+	a, err := inspect.ReadActivity(t.Context(), cfg, inspect.Ranges[0])
 	require.NoError(t, err)
 	require.EqualValues(t, 8, a.SampledOneIn)
 	require.InEpsilon(t, 17_000, a.Total.Completed, 0.05)

@@ -53,7 +53,7 @@ func ReadTraffic(ctx context.Context, cfg StatusConfig, destination string, r Ra
 
 // trafficOf counts the calls, latest first, in the buckets of r that begin at from.
 func trafficOf(calls []RecentCall, r Range, from time.Time) Traffic {
-	t := Traffic{Range: r, Total: statsOf(calls, from, from.Add(time.Duration(r.Buckets)*r.Step))}
+	t := Traffic{Range: r, Total: statsOf(calls, from, from.Add(r.length()))}
 	for start := from; start.Before(t.Total.Until); start = start.Add(r.Step) {
 		t.Buckets = append(t.Buckets, statsOf(calls, start, start.Add(r.Step)))
 	}
@@ -86,11 +86,6 @@ func statsOf(calls []RecentCall, from, until time.Time) CallStats {
 	return s
 }
 
-// start returns the beginning of the first bucket.
-func (r Range) start(now time.Time) time.Time {
-	return now.UTC().Truncate(r.Step).Add(-time.Duration(r.Buckets-1) * r.Step)
-}
-
 // roundSteps are the units of a shortened range's step, longest first.
 var roundSteps = []time.Duration{time.Hour, 2 * time.Minute, 30 * time.Second, 10 * time.Second, 2 * time.Second, 100 * time.Millisecond}
 
@@ -104,5 +99,5 @@ func rangeWithin(length time.Duration) Range {
 			break
 		}
 	}
-	return Range{Title: wording.Duration(buckets * step), Step: step, StepTitle: wording.Duration(step), Buckets: buckets}
+	return Range{Title: wording.Duration(buckets * step), Step: step, Buckets: buckets}
 }
