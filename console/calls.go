@@ -148,19 +148,17 @@ func roundedNumber(n float64) string {
 	return strings.TrimSuffix(strconv.FormatFloat(n, 'f', 1, 64), ".0")
 }
 
-// callRow is a call in plain words. Tone and Icon name a class and a symbol of the theme.
+// callRow is a call in plain words.
 type callRow struct {
 	inspect.RecentCall
-	Kind, Result, Tone, Icon string
+	Kind   string
+	Result look
 }
 
 // Rows returns the listed calls.
 func (v callsView) Rows() (rows []callRow) {
 	for _, c := range v.Calls {
-		row := callResultOf(c)
-		row.RecentCall = c
-		row.Kind = v.kindOf(c)
-		rows = append(rows, row)
+		rows = append(rows, callRow{RecentCall: c, Kind: v.kindOf(c), Result: callLook(c)})
 	}
 	return rows
 }
@@ -177,20 +175,20 @@ func (v callsView) kindOf(c inspect.RecentCall) string {
 	return wording.Capitalize(v.labels.DoNoun())
 }
 
-func callResultOf(c inspect.RecentCall) callRow {
+func callLook(c inspect.RecentCall) look {
 	switch c.Outcome {
 	case saga.OutcomeSucceeded.String():
-		return callRow{Result: "Succeeded", Tone: "good", Icon: "done"}
+		return look{"Succeeded", "good", "done"}
 	case saga.OutcomePending.String():
-		return callRow{Result: "Result pending", Tone: "warn", Icon: "clock"}
+		return look{"Result pending", "warn", "clock"}
 	case saga.OutcomeNotFound.String():
-		return callRow{Result: "Nothing found", Tone: "idle", Icon: "ring"}
+		return look{"Nothing found", "idle", "ring"}
 	case saga.OutcomeAbort.String():
-		return callRow{Result: "Attempted", Tone: "idle", Icon: "ring"}
+		return look{"Attempted", "idle", "ring"}
 	case saga.OutcomeRejected.String():
-		return callRow{Result: "Rejected", Tone: "idle", Icon: "cross"}
+		return look{"Rejected", "idle", "cross"}
 	case saga.OutcomeNotSent.String(), saga.OutcomeParked.String():
-		return callRow{Result: "Not sent", Tone: "bad", Icon: "down"}
+		return look{"Not sent", "bad", "down"}
 	}
-	return callRow{Result: "Failed", Tone: "bad", Icon: "down"}
+	return look{"Failed", "bad", "down"}
 }

@@ -16,7 +16,7 @@ import (
 type listView struct {
 	listFilter                     // without the cursor
 	Sources, Destinations []string // filter choices
-	Rows                  []row
+	Rows                  []listRow
 	Problems              []problemChip
 	Chips                 []chip // the filters, unless one of Problems stands for them
 	Pager                 pager
@@ -64,7 +64,7 @@ func (c *Console) list(r *http.Request) (v listView, err error) {
 		v.counts[v.Status] = inspect.Tally{Number: int64(len(list))}
 	}
 	for _, s := range list {
-		v.Rows = append(v.Rows, newRow(s, v.allowsCancel(s.Aggregate)))
+		v.Rows = append(v.Rows, newListRow(s, v.allowsCancel(s.Aggregate)))
 	}
 	return v, nil
 }

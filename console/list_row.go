@@ -11,8 +11,8 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// row is an aggregate in the list.
-type row struct {
+// listRow is an aggregate in the list.
+type listRow struct {
 	inspect.Summary
 	// Dots are the steps of the event that the headline is about. More is the number that did not fit.
 	Dots []dot
@@ -21,45 +21,43 @@ type row struct {
 	Actions string
 }
 
-// A mark is the look of a step.
-type mark struct{ Tone, Icon, Text string }
-
+// The marks are the looks of steps.
 var (
-	markDone        = mark{"good", "dot", "done"}
-	markInProgress  = mark{"busy", "progress", "in progress"}
-	markWaiting     = mark{"warn", "clock", "waiting"}
-	markNeedsAction = mark{"bad", "alert", "needs action"}
-	markRejected    = mark{"idle", "cross", "rejected"}
-	markUndone      = mark{"idle", "undo", "undone"}
-	markRemains     = mark{"part", "partly", "effect remains"}
-	markSkipped     = mark{"idle", "dash", "skipped"}
-	markNotStarted  = mark{"idle", "ring", "not started"}
+	markDone        = look{"done", "good", "dot"}
+	markInProgress  = look{"in progress", "busy", "progress"}
+	markWaiting     = look{"waiting", "warn", "clock"}
+	markNeedsAction = look{"needs action", "bad", "alert"}
+	markRejected    = look{"rejected", "idle", "cross"}
+	markUndone      = look{"undone", "idle", "undo"}
+	markRemains     = look{"effect remains", "part", "partly"}
+	markSkipped     = look{"skipped", "idle", "dash"}
+	markNotStarted  = look{"not started", "idle", "ring"}
 )
 
 // statusMarks holds the marks of the steps that have a status.
-var statusMarks = map[wording.Status]mark{
+var statusMarks = map[wording.Status]look{
 	wording.NeedsAction: markNeedsAction, wording.Waiting: markWaiting, wording.InProgress: markInProgress,
 	wording.PartlyUndone: markRemains, wording.Undone: markUndone, wording.Completed: markDone,
 }
 
 // marksByUrgency lists all marks, starting with those that an operator must not miss.
-var marksByUrgency = []mark{
+var marksByUrgency = []look{
 	markNeedsAction, markWaiting, markInProgress, markRemains, markRejected, markDone, markUndone, markSkipped, markNotStarted,
 }
 
 // dot is a destination's do step together with its undo.
 type dot struct {
-	mark
+	look
 	Destination string
 }
 
-func (d dot) urgency() int { return slices.Index(marksByUrgency, d.mark) }
+func (d dot) urgency() int { return slices.Index(marksByUrgency, d.look) }
 
 // maxDots is the number of dots that fit in a row.
 const maxDots = 8
 
-func newRow(s inspect.Summary, cancelAllowed bool) row {
-	r := row{Summary: s, Dots: dotsOf(s.Steps)}
+func newListRow(s inspect.Summary, cancelAllowed bool) listRow {
+	r := listRow{Summary: s, Dots: dotsOf(s.Steps)}
 	for len(r.Dots) > maxDots {
 		r.dropLeastUrgentDot()
 	}
@@ -74,7 +72,7 @@ func newRow(s inspect.Summary, cancelAllowed bool) row {
 	return r
 }
 
-func (r *row) dropLeastUrgentDot() {
+func (r *listRow) dropLeastUrgentDot() {
 	least := 0
 	for i, d := range r.Dots {
 		if d.urgency() >= r.Dots[least].urgency() {
@@ -106,7 +104,7 @@ func dotsOf(steps []sagastore.StepView) []dot {
 	return dots
 }
 
-func markOf(t sagastore.StepView) mark {
+func markOf(t sagastore.StepView) look {
 	switch {
 	case t.Status != "":
 		return statusMarks[t.Status]
@@ -119,10 +117,10 @@ func markOf(t sagastore.StepView) mark {
 }
 
 // StepsText describes the dots in words.
-func (r row) StepsText() string {
+func (r listRow) StepsText() string {
 	var parts []string
 	for _, d := range r.Dots {
-		parts = append(parts, d.Destination+" "+d.Text)
+		parts = append(parts, d.Destination+" "+d.Title)
 	}
 	if r.More > 0 {
 		parts = append(parts, "and "+wording.Number(r.More)+" more")
@@ -131,12 +129,12 @@ func (r row) StepsText() string {
 }
 
 // Legend returns the marks that appear on the page.
-func (v listView) Legend() []mark {
-	used := map[mark]bool{}
+func (v listView) Legend() []look {
+	used := map[look]bool{}
 	for _, r := range v.Rows {
 		for _, d := range r.Dots {
-			used[d.mark] = true
+			used[d.look] = true
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(marksByUrgency), func(m mark) bool { return !used[m] })
+	return slices.DeleteFunc(slices.Clone(marksByUrgency), func(m look) bool { return !used[m] })
 }

@@ -53,9 +53,6 @@ func (c *Console) operationsPage(r *http.Request) (v operationsView, err error) 
 	return v, err
 }
 
-// look is a state's word, tone class and icon.
-type look struct{ Title, Tone, Icon string }
-
 func operationLook(o bulk.Operation) look {
 	switch {
 	case o.State == bulk.Running:
