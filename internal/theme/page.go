@@ -20,9 +20,9 @@ func SetSecurityHeaders(h http.Header) {
 func ErrorTitle(status int) string {
 	switch status {
 	case http.StatusForbidden:
-		return "You may not do this"
+		return "You do not have permission"
 	case http.StatusNotFound:
-		return "Nothing is here"
+		return "Page not found"
 	case http.StatusConflict:
 		return "This is not possible right now"
 	case http.StatusBadGateway, http.StatusServiceUnavailable:

@@ -70,7 +70,7 @@ func TestOrder_CreateAndCancel(t *testing.T) {
 	b.expect(404)
 	for name, path := range map[string]string{"sample-not-found": "/sample/orders/0", "not-found": "/nowhere"} {
 		b.open(path)
-		b.waitText("h1", "Nothing is here")
+		b.waitText("h1", "Page not found")
 		b.checkPage(name)
 	}
 
