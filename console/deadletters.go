@@ -3,15 +3,12 @@ package console
 import (
 	"bytes"
 	"encoding/hex"
-	"fmt"
 	"net/http"
 	"path"
 	"slices"
-	"time"
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/ebbline/ebb/internal/timetext"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -130,20 +127,6 @@ type deadLetterFilter struct {
 func (in deadLetterFilter) parse() (inspect.DeadLetterFilter, error) {
 	since, until, err := parseTimeRange(in.Since, in.Until)
 	return inspect.DeadLetterFilter{ID: in.ID, Topic: in.Topic, Cause: in.Cause, Since: since, Until: until}, err
-}
-
-// parseTimeRange parses the parameters since and until. Each is zero if it is empty.
-func parseTimeRange(sinceText, untilText string) (since, until time.Time, err error) {
-	now := time.Now()
-	since, err = timetext.ParseTime(sinceText, now)
-	if err != nil {
-		return since, until, &inputError{fmt.Errorf("since: %w", err)}
-	}
-	until, err = timetext.ParseTime(untilText, now)
-	if err != nil {
-		return since, until, &inputError{fmt.Errorf("until: %w", err)}
-	}
-	return since, until, nil
 }
 
 // redriveView previews both redriving and dismissing the selected dead letters.

@@ -195,7 +195,7 @@ func (c *Console) destinationPage(r *http.Request) (v destinationPageView, err e
 	if err != nil {
 		return v, err
 	}
-	operator := signin.UserOf(r.Context()).Role >= signin.Operator
+	operator := hasRole(r, signin.Operator)
 	v.Problems = problemGroups(health.Status{CheckedAt: v.checkedAt, Findings: v.Findings}, operator)
 	for _, group := range v.Problems {
 		for i, row := range group.Rows {

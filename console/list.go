@@ -1,7 +1,7 @@
 package console
 
 import (
-	"fmt"
+	"context"
 	"maps"
 	"net/http"
 	"net/url"
@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ebbline/ebb/internal/timetext"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -28,21 +27,14 @@ type filterInput struct {
 }
 
 // parse returns the filter with its times.
-func (in filterInput) parse() (inspect.Filter, error) {
-	f := in.Filter
-	now := time.Now()
-	for _, t := range []struct {
-		name string
-		text string
-		at   *time.Time
-	}{{"since", in.SinceText, &f.Since}, {"until", in.UntilText, &f.Until}, {"rejectedSince", in.RejectedText, &f.RejectedSince}} {
-		at, err := timetext.ParseTime(t.text, now)
-		if err != nil {
-			return f, &inputError{fmt.Errorf("%s: %w", t.name, err)}
-		}
-		*t.at = at
+func (in filterInput) parse() (f inspect.Filter, err error) {
+	f = in.Filter
+	f.Since, f.Until, err = parseTimeRange(in.SinceText, in.UntilText)
+	if err != nil {
+		return f, err
 	}
-	return f, nil
+	f.RejectedSince, err = parseTime("rejectedSince", in.RejectedText, time.Now())
+	return f, err
 }
 
 // listFilter is the query string of the list.
@@ -99,7 +91,28 @@ func (c *Console) aggregates(r *http.Request, f inspect.ListFilter) ([]inspect.S
 	if err != nil {
 		return nil, err
 	}
-	return list, inspect.ExplainList(r.Context(), c.StatusConfig, list)
+	err = inspect.ExplainList(r.Context(), c.StatusConfig, list)
+	return list, err
+}
+
+// explainedSummaries returns those of the aggregates that have a saga, with their headlines.
+func (c *Console) explainedSummaries(ctx context.Context, keys []sagastore.Key) (map[sagastore.Key]inspect.Summary, error) {
+	orders, err := inspect.Summaries(ctx, c.StatusConfig, keys)
+	if err != nil {
+		return nil, err
+	}
+	if err := inspect.ExplainList(ctx, c.StatusConfig, orders); err != nil {
+		return nil, err
+	}
+	return summariesByKey(orders), nil
+}
+
+func summariesByKey(orders []inspect.Summary) map[sagastore.Key]inspect.Summary {
+	summaries := map[sagastore.Key]inspect.Summary{}
+	for _, order := range orders {
+		summaries[order.Key()] = order
+	}
+	return summaries
 }
 
 // filterChoices returns the sorted names of the sources and destinations.

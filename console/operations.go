@@ -32,7 +32,7 @@ func (c *Console) operationsAfter(r *http.Request, after int64, limit int) ([]bu
 
 // maskCustomer masks the customer ID in an operation's selection unless the user is an admin.
 func maskCustomer(r *http.Request, o *bulk.Operation) {
-	if signin.UserOf(r.Context()).Role < signin.Admin {
+	if !hasRole(r, signin.Admin) {
 		o.Selection = inspect.MaskSelection(o.Selection)
 	}
 }
@@ -144,18 +144,14 @@ func (c *Console) itemRows(ctx context.Context, items []bulk.Item) ([]itemRow, e
 	for i, item := range items {
 		keys[i] = sagastore.Key{Type: item.Aggregate, ID: item.AggregateID}
 	}
-	orders, err := inspect.Summaries(ctx, c.StatusConfig, keys)
+	summaries, err := c.explainedSummaries(ctx, keys)
 	if err != nil {
-		return nil, err
-	}
-	if err := inspect.ExplainList(ctx, c.StatusConfig, orders); err != nil {
 		return nil, err
 	}
 	looks := map[string]look{}
 	for _, group := range itemGroups(bulk.Operation{}) {
 		looks[group.State] = group.look
 	}
-	summaries := summariesByKey(orders)
 	rows := make([]itemRow, len(items))
 	for i, item := range items {
 		rows[i] = itemRow{Item: item, Result: looks[item.State], Order: summaries[keys[i]]}

@@ -154,14 +154,6 @@ func (c *Console) loadRowDetails(ctx context.Context, t *planTable) error {
 	return nil
 }
 
-func summariesByKey(orders []inspect.Summary) map[sagastore.Key]inspect.Summary {
-	summaries := map[sagastore.Key]inspect.Summary{}
-	for _, order := range orders {
-		summaries[sagastore.Key{Type: order.Aggregate, ID: order.ID}] = order
-	}
-	return summaries
-}
-
 // Noun returns what to call one of the plan's orders.
 func (t planTable) Noun() string { return inspect.Noun(t.types) }
 

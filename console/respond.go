@@ -32,7 +32,7 @@ func livePage[T any](template string, read func(c *Console, r *http.Request) (T,
 	return pageHandler(template, true, live(read))
 }
 
-// staticPage is like page but does not refresh, because that would discard form input.
+// staticPage is like livePage but does not refresh, because that would discard form input.
 func staticPage[T any](template string, read func(c *Console, r *http.Request) (T, error)) handler {
 	return pageHandler(template, false, read)
 }
@@ -104,6 +104,9 @@ func actionOf(r *http.Request, reason string) (sagastore.Action, error) {
 	}
 	return sagastore.Action{Who: signin.UserOf(r.Context()).Name, Reason: reason}, nil
 }
+
+// hasRole reports whether the request's user has the role or a higher one.
+func hasRole(r *http.Request, role signin.Role) bool { return signin.UserOf(r.Context()).Role >= role }
 
 // maxInput is the maximum request body size in bytes.
 const maxInput = 64 << 10

@@ -51,14 +51,10 @@ func (c *Console) searchResults(ctx context.Context, matches []inspect.Match) ([
 	for i, m := range matches {
 		keys[i] = m.Key()
 	}
-	orders, err := inspect.Summaries(ctx, c.StatusConfig, keys)
+	summaries, err := c.explainedSummaries(ctx, keys)
 	if err != nil {
 		return nil, err
 	}
-	if err := inspect.ExplainList(ctx, c.StatusConfig, orders); err != nil {
-		return nil, err
-	}
-	summaries := summariesByKey(orders)
 	var results []searchResult
 	for _, m := range matches {
 		if order, found := summaries[m.Key()]; found { // retention may have deleted it

@@ -73,7 +73,7 @@ func (c *Console) statusPage(r *http.Request) (v statusView, err error) {
 		return v, err
 	}
 	v.Graphs = graphsOf(v.Status, sagastore.Latest(versions))
-	v.Problems = problemGroups(v.Status, signin.UserOf(r.Context()).Role >= signin.Operator)
+	v.Problems = problemGroups(v.Status, hasRole(r, signin.Operator))
 	return v, nil
 }
 
@@ -94,6 +94,6 @@ func (c *Console) why(r *http.Request) (inspect.Explanation, error) {
 // configFor returns the configuration for a query that may match confidential values.
 func (c *Console) configFor(r *http.Request) inspect.StatusConfig {
 	cfg := c.StatusConfig
-	cfg.Admin = signin.UserOf(r.Context()).Role >= signin.Admin
+	cfg.Admin = hasRole(r, signin.Admin)
 	return cfg
 }

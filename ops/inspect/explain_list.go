@@ -47,7 +47,7 @@ func ExplainList(ctx context.Context, cfg StatusConfig, list []Summary) error {
 	}
 	for i := range list {
 		s := &list[i]
-		own := byKey[sagastore.Key{Type: s.Aggregate, ID: s.ID}]
+		own := byKey[s.Key()]
 		if len(own) == 0 { // retention has deleted it
 			continue
 		}

@@ -98,6 +98,9 @@ func (t targets) condition(alias, name string) string {
 	return fmt.Sprintf("(%s OR %s.id IN (SELECT unnest(@%sSagas::text[])::uuid))", aggregates, alias, name)
 }
 
+// Key returns the aggregate's key.
+func (s Summary) Key() sagastore.Key { return sagastore.Key{Type: s.Aggregate, ID: s.ID} }
+
 // Summaries returns the aggregates with the given keys, except those without a saga.
 func Summaries(ctx context.Context, cfg StatusConfig, keys []sagastore.Key) ([]Summary, error) {
 	if len(keys) == 0 {
