@@ -33,9 +33,10 @@ func (v confirmView) Title() string {
 // Button returns the label of the button that executes the plan. It names the amount that moves if that is
 // known, and otherwise the aggregate's value.
 func (v confirmView) Button() string {
-	switch transfer := v.Table.Transfer.Noun; {
-	case transfer != "" && v.Action.Action == inspect.Retry && strings.HasSuffix(v.Action.Title, " "+transfer) &&
-		v.Table.Totals[0].Currency != "":
+	transfer := v.Table.Transfer.Noun
+	titleNamesTransfer := transfer != "" && v.Action.Action == inspect.Retry && strings.HasSuffix(v.Action.Title, " "+transfer)
+	switch {
+	case titleNamesTransfer && v.Table.Totals[0].Currency != "": // as in "Retry refund of 612.50 EUR"
 		return v.Action.Title + " of " + joinTotals(v.Table.Totals)
 	case transfer != "", v.Action.Action == inspect.Cancel:
 		return v.Action.Title + " " + v.Table.Amount()
@@ -81,10 +82,11 @@ func (c *Console) cancelPreview(r *http.Request) (v confirmView, err error) {
 	if _, err := c.summary(ctx, v.Key); err != nil {
 		return v, err
 	}
-	switch rejection, err := inspect.CancelRejection(ctx, c.StatusConfig, v.Key); {
-	case err != nil:
+	rejection, err := inspect.CancelRejection(ctx, c.StatusConfig, v.Key)
+	if err != nil {
 		return v, err
-	case rejection != "":
+	}
+	if rejection != "" {
 		return v, fmt.Errorf("%w: %s", sagastore.ErrCancelRejected, rejection)
 	}
 	plan, err := bulk.Preview(ctx, c.StatusConfig, bulk.Selection{Action: bulk.Cancel, Filter: inspect.Filter{ID: v.Key.String()}}, 0, nil)

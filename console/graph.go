@@ -198,39 +198,54 @@ func (g *graph) connect() {
 	for _, c := range g.Columns {
 		g.Height = max(g.Height, rowHeight*len(c.anchors()))
 	}
-	previous := map[string]int{"": g.Height / 2} // the source
-	origins := func(n graphNode) []string {
-		var names []string
-		for _, name := range append([]string{""}, n.After...) {
-			if _, ok := previous[name]; ok {
-				names = append(names, name)
-			}
-		}
-		return names
-	}
-	meanOrigin := func(n graphNode) int {
-		names := origins(n)
-		sum := 0
-		for _, name := range names {
-			sum += previous[name]
-		}
-		return sum / max(len(names), 1)
-	}
+	previous := positions{"": g.Height / 2}
 	for i := range g.Columns {
 		c := &g.Columns[i]
-		placed := map[string]int{}
-		slices.SortStableFunc(c.Nodes, func(a, b graphNode) int { return cmp.Compare(meanOrigin(a), meanOrigin(b)) })
+		slices.SortStableFunc(c.Nodes, func(a, b graphNode) int { return cmp.Compare(previous.meanOrigin(a), previous.meanOrigin(b)) })
+		top := (g.Height - rowHeight*len(c.anchors())) / 2
+		placed := positions{}
 		for row, n := range c.anchors() {
-			y := (g.Height-rowHeight*len(c.anchors()))/2 + rowHeight*row + rowHeight/2
+			y := top + rowHeight*row + rowHeight/2
 			placed[n.Name] = y
-			for _, from := range origins(n) {
-				path := fmt.Sprintf("M0 %dC16 %[1]d 12 %[2]d 28 %[2]dH%d", previous[from], y, graphGap)
-				if !n.Through {
-					path += "m-5 -4l4 4l-4 4" // arrowhead
-				}
-				c.Edges = append(c.Edges, graphEdge{Path: path, Earlier: slices.Contains(n.Earlier, from)})
-			}
+			c.Edges = append(c.Edges, previous.edgesTo(n, y)...)
 		}
 		previous = placed
 	}
+}
+
+// positions maps the nodes of a column to their vertical centers in pixels. The source has the empty name.
+type positions map[string]int
+
+// origins returns the nodes of the column from which an edge leads to n.
+func (p positions) origins(n graphNode) []string {
+	var names []string
+	for _, name := range append([]string{""}, n.After...) {
+		if _, ok := p[name]; ok {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// meanOrigin returns the average position of the origins of n.
+func (p positions) meanOrigin(n graphNode) int {
+	names := p.origins(n)
+	sum := 0
+	for _, name := range names {
+		sum += p[name]
+	}
+	return sum / max(len(names), 1)
+}
+
+// edgesTo returns the edges from the column to n, which is at position y in the next one.
+func (p positions) edgesTo(n graphNode, y int) []graphEdge {
+	var edges []graphEdge
+	for _, from := range p.origins(n) {
+		path := fmt.Sprintf("M0 %dC16 %[1]d 12 %[2]d 28 %[2]dH%d", p[from], y, graphGap)
+		if !n.Through {
+			path += "m-5 -4l4 4l-4 4" // arrowhead
+		}
+		edges = append(edges, graphEdge{Path: path, Earlier: slices.Contains(n.Earlier, from)})
+	}
+	return edges
 }

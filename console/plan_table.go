@@ -67,7 +67,8 @@ func (c *Console) newPlanTable(ctx context.Context, plan bulk.Plan, leftOut ...i
 	t.addColumns()
 	t.addRows(leftOut)
 	t.addNotes()
-	return t, c.loadRowDetails(ctx, &t)
+	err = c.loadRowDetails(ctx, &t)
+	return t, err
 }
 
 // addRows lists the affected orders, and then the skipped ones.

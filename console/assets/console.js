@@ -6,13 +6,12 @@
   const stale = document.getElementById("stale");
   const find = document.getElementById("find");
 
-  // Shows local time next to UTC if they differ.
+  // Adds the local time to the tooltip of each time, if it differs from UTC.
   function localTimes(within) {
     for (const t of within.querySelectorAll("time[datetime]")) {
       const at = new Date(t.dateTime);
       if (at.getTimezoneOffset() === 0) continue;
       t.title = [t.title, at.toLocaleString() + " local time"].filter(Boolean).join("\n");
-      if (t.classList.contains("both")) t.append(" (" + at.toLocaleTimeString() + " local)");
     }
   }
 
@@ -69,8 +68,13 @@
     for (const box of pickable(document)) box.checked = include(box);
     showPicked();
   }
-  document.addEventListener("change", (e) => (e.target.id === "pick-all" ? pick(() => e.target.checked) : showPicked()));
-  document.addEventListener("reset", (e) => e.target.id === "queue" && pick(() => false));
+  document.addEventListener("change", (e) => {
+    if (e.target.id === "pick-all") pick(() => e.target.checked);
+    else showPicked();
+  });
+  document.addEventListener("reset", (e) => {
+    if (e.target.id === "queue") pick(() => false);
+  });
   addEventListener("pageshow", showPicked); // the browser restores checkboxes when the user goes back
 
   function enhance(within) {
@@ -85,7 +89,9 @@
   const action = document.querySelector("#selection [name=action]");
   function showApplicableFields() {
     for (const element of action.form.querySelectorAll("[data-actions]")) {
-      element.hidden = (element.control ?? element).disabled = !element.dataset.actions.split(" ").includes(action.value);
+      const applies = element.dataset.actions.split(" ").includes(action.value);
+      element.hidden = !applies;
+      (element.control ?? element).disabled = !applies;
     }
     const destination = action.form.elements.destination;
     if (destination.selectedOptions[0]?.disabled) destination.selectedIndex = -1;
@@ -202,7 +208,10 @@
   const now = () => ({ monotonic: performance.now(), wall: Date.now() });
   const elapsed = (t) => Math.max(performance.now() - t.monotonic, Date.now() - t.wall);
   const duration = (s) => (s < 120 ? `${s} s` : s < 7200 ? `${Math.floor(s / 60)} min` : `${Math.floor(s / 3600)} h`);
-  const setText = (element, text) => element.textContent !== text && (element.textContent = text);
+  // Leaves equal text alone, so that screen readers do not announce it again.
+  function setText(element, text) {
+    if (element.textContent !== text) element.textContent = text;
+  }
   let updated = now(), polled = now();
   let failure = "", paused = "", polling = false, signedOut = false;
 
@@ -258,5 +267,7 @@
     showFreshness();
   }
   setInterval(tick, INTERVAL);
-  document.addEventListener("visibilitychange", () => document.hidden || tick());
+  document.addEventListener("visibilitychange", () => {
+    if (!document.hidden) tick();
+  });
 })();

@@ -142,11 +142,12 @@ func ListCalls(ctx context.Context, cfg StatusConfig, f CallFilter) (CallPage, e
 		page.Calls = append(page.Calls, c)
 		last = c.FinishedAt
 	}
-	return page, describeCalls(ctx, cfg, f.Destination, page.Calls)
+	err = loadCallDetails(ctx, cfg, f.Destination, page.Calls)
+	return page, err
 }
 
-// describeCalls sets the aggregate and error of each call.
-func describeCalls(ctx context.Context, cfg StatusConfig, destination string, calls []RecentCall) error {
+// loadCallDetails sets the aggregate and error of each call.
+func loadCallDetails(ctx context.Context, cfg StatusConfig, destination string, calls []RecentCall) error {
 	var ids, failed []saga.ID
 	for _, c := range calls {
 		ids = append(ids, c.id)
@@ -159,11 +160,13 @@ func describeCalls(ctx context.Context, cfg StatusConfig, destination string, ca
 		return err
 	}
 	sagas, err := cfg.Store.SagasByID(ctx, failed)
-	if err == nil && len(sagas) > 0 {
-		err = Details(ctx, cfg.Pool, cfg.Store, false, sagas)
-	}
 	if err != nil {
 		return err
+	}
+	if len(sagas) > 0 {
+		if err := Details(ctx, cfg.Pool, cfg.Store, false, sagas); err != nil {
+			return err
+		}
 	}
 	for i, c := range calls {
 		calls[i].Aggregate = owners[c.id].Type
