@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"slices"
 
+	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
@@ -96,7 +97,7 @@ func (c *Console) aggregatePage(r *http.Request) (v aggregateView, err error) {
 	if err := inspect.Details(ctx, c.Pool, c.Store, false, shown); err != nil { // they share their steps with all
 		return v, err
 	}
-	events, err := inspect.Events(ctx, c.StatusConfig, shown)
+	events, err := inspect.Events(ctx, c.StatusConfig, shown, hasRole(r, signin.Operator))
 	if err != nil {
 		return v, err
 	}

@@ -9,7 +9,7 @@ import (
 
 func TestAggregateAPI_ReturnsMaskedOutcomes(t *testing.T) {
 	t.Parallel()
-	b, _ := withSecrets(t, secrets{pan: "4111111111111111", pin: "7391", guest: "ada", token: "tok_alpha"}, true)
+	b, _ := withSecrets(t, secrets{pan: "4111111111111111", pin: "7391", guest: "ada", token: "tok_alpha"}, guestFacts, true)
 	got := b.get("/api/aggregates/booking/1")
 	require.Equal(t, http.StatusOK, got.status)
 	require.Contains(t, got.text, `"pay":{"state":"SUCCEEDED","status":200,"response":{"id":"ch_1","token":"***","echo":"***"}}`)

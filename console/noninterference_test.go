@@ -40,8 +40,9 @@ undo:
 type secrets struct{ pan, pin, guest, token string }
 
 // withSecrets returns a console with a completed, a rejected and a compensating booking and a
-// dead letter. If late is set, they were stored in plain text before the fields were redacted.
-func withSecrets(t *testing.T, s secrets, late bool) (b fixture, sagaID string) {
+// dead letter. facts is part of the source file. If late is set, they were stored in plain text before the fields
+// were redacted.
+func withSecrets(t *testing.T, s secrets, facts string, late bool) (b fixture, sagaID string) {
 	t.Helper()
 	source := payFile
 	var keys keyring.Keyring
@@ -52,10 +53,10 @@ func withSecrets(t *testing.T, s secrets, late bool) (b fixture, sagaID string) 
 		require.NoError(t, err)
 	}
 	b = withoutSources(t, keys)
-	b.registerSource("booking", guestFacts)
+	b.registerSource("booking", facts)
 	file := b.registerFile(source)
 	event := fmt.Sprintf(`{"kind":"card","currency":"EUR","pan":%q,"pin":%q,"guest":%q,"payer":{"name":"Kim","pin":%[2]q},`+
-		`"note":"paid with %[1]s","room":"sea view"}`, s.pan, s.pin, s.guest)
+		`"note":"paid with %[1]s","account":%[3]q,"code":"R-%[1]s","room":"sea view"}`, s.pan, s.pin, s.guest)
 	response := fmt.Sprintf(`{"id":"ch_1","token":%q,"echo":%q}`, s.token, s.pan)
 	id := b.charge(file, event, 200, response)
 	// The second booking also has a later, masked request, as after a resend.
@@ -118,12 +119,20 @@ func TestResponses_IndependentOfRedactedValues(t *testing.T) {
 	t.Parallel()
 	a := secrets{pan: "4111111111111111", pin: "7391", guest: "ada-737", token: "tok_alpha"}
 	other := secrets{pan: "5500005555555559123", pin: "x20", guest: "bo-8642", token: "tok_bravo_2"}
-	guesses := []string{a.pan, a.pan[:5], a.pin, a.guest, a.token}
-	for name, late := range map[string]bool{"redacted from the start": false, "redacted later": true} {
+	guesses := []string{a.pan, a.pan[:5], "R-" + a.pan, a.pin, a.guest, a.token}
+	repeatedFacts := strings.Replace(guestFacts, "$.guest", "$.account", 1) // no destination reads it, but it equals the guest
+	for name, tt := range map[string]struct {
+		facts string
+		late  bool
+	}{
+		"redacted from the start":         {guestFacts, false},
+		"customer repeats a secret":       {repeatedFacts, false},
+		"customer repeats a later secret": {repeatedFacts, true},
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			observe := func(s secrets) map[string]string {
-				b, sagaID := withSecrets(t, s, late)
+				b, sagaID := withSecrets(t, s, tt.facts, tt.late)
 				return b.observe(sagaID, guesses)
 			}
 			want := observe(a)
@@ -139,9 +148,18 @@ func TestResponses_IndependentOfRedactedValues(t *testing.T) {
 
 func TestSearch_MatchesVisibleValuesOfRedactedCalls(t *testing.T) {
 	t.Parallel()
-	b, _ := withSecrets(t, secrets{pan: "4111111111111111", pin: "7391", guest: "ada", token: "tok_alpha"}, false)
+	b, _ := withSecrets(t, secrets{pan: "4111111111111111", pin: "7391", guest: "ada", token: "tok_alpha"}, guestFacts, false)
 	require.Len(t, b.search("ch_1").Matches, 3)
 	require.Len(t, b.search("Kim").Matches, 3)
+}
+
+func TestEncryptedEvent_RequiresOperator(t *testing.T) {
+	t.Parallel()
+	b, _ := withSecrets(t, secrets{pan: "4111111111111111", pin: "7391", guest: "ada", token: "tok_alpha"}, guestFacts, false)
+	require.Contains(t, b.getAs(signin.Operator, "/aggregates/booking/1").text, "sea view")
+	page := b.getAs(signin.Viewer, "/aggregates/booking/1").text
+	require.NotContains(t, page, "sea view", "no destination receives the field, so no file can redact it")
+	require.Contains(t, page, "requires the operator role")
 }
 
 func TestCustomer_VisibleUnlessRedacted(t *testing.T) {
@@ -158,6 +176,13 @@ func TestCustomer_VisibleUnlessRedacted(t *testing.T) {
 		require.Contains(t, page.text, "ada-7", path)
 		require.NotContains(t, page.text, "4111111111111111", path)
 	}
+
+	b.charge(file, `{"kind":"card","currency":"EUR","pan":"ada-7000","pin":"1","payer":"x","guest":"ada-7000"}`, 200, `{"id":"ch_2"}`)
+	b.charge(file, `{"kind":"card","currency":"EUR","pan":"4111","pin":"1","payer":"x","guest":"ada-7000"}`, 200, `{"id":"ch_3"}`)
+	page := b.getAs(signin.Viewer, "/aggregates?customer=ada-7000").text
+	require.NotContains(t, page, "/aggregates/booking/2", "its customer repeats a redacted value")
+	require.Contains(t, page, "/aggregates/booking/3")
+	require.Contains(t, b.getAs(signin.Admin, "/aggregates?customer=ada-7000").text, "/aggregates/booking/2")
 
 	b.registerFile(payFile + payRedact)
 	b.registerFile(payFile)

@@ -82,8 +82,7 @@ func cancelQuery(p inspect.Predicate) string {
 	(SELECT count(*) FROM ebb.sagas c WHERE c.aggregate_type = s.aggregate_type AND c.aggregate_id = s.aggregate_id AND c.kind = 'create')
 FROM ebb.events created JOIN ebb.sagas s USING (id)
 WHERE s.kind = 'create' AND s.state IN ('RUNNING', 'COMPLETED') AND created.created_at >= @start AND created.created_at < @end
-	AND s.id NOT IN (SELECT unnest(@exceptedSagas::text[])::uuid)
-	AND (@customer::text[] IS NULL OR created.customer = ANY (@customer))
+	AND s.id NOT IN (SELECT unnest(@exceptedSagas::text[])::uuid)` + p.CustomerCondition("created") + `
 	AND EXISTS (SELECT FROM ebb.sagas o JOIN ebb.events e USING (id)
 		WHERE o.aggregate_type = s.aggregate_type AND o.aggregate_id = s.aggregate_id AND o.aggregate_version >= s.aggregate_version
 			AND (o.id = s.id OR o.kind <> 'create') AND NOT ` + sagastore.IgnoredRepeatSQL + p.Sagas() + `)`

@@ -18,9 +18,9 @@
 //   - A field is masked if either the step's version or the latest version of the destination file
 //     redacts it. If neither version is known, nothing is shown (G13).
 //   - An event's field is masked if it may flow into a redacted field of any version of its source's
-//     destinations. That includes the customer.
-//   - A search reads only masked data and never decrypts an event. Only an admin may match masked
-//     customer and search IDs.
+//     destinations, or if it repeats such a field's value.
+//   - Lists, filters and searches use only what is left after masking. That includes the customer and
+//     search IDs, except that an admin may match masked ones.
 //
 // # Failure behavior
 //

@@ -37,8 +37,9 @@ FULL JOIN (SELECT * FROM ebb.cancels WHERE aggregate_type = $1 AND aggregate_id 
 	ON c.event_id = e.id`
 
 // Events returns the events of some of an aggregate's sagas, which must not be empty, along with its
-// cancels. The latest event comes first. Fields that flow into redacted fields are masked.
-func Events(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView) ([]Event, error) {
+// cancels. The latest event comes first. Fields that flow into redacted fields are masked. Encrypted events
+// have a body only if decrypt is set.
+func Events(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView, decrypt bool) ([]Event, error) {
 	m, err := loadEventMasks(ctx, cfg.Store)
 	if err != nil {
 		return nil, err
@@ -49,7 +50,7 @@ func Events(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView) (
 	}
 	first := sagas[0]
 	rows, _ := cfg.Pool.Query(ctx, eventsSQL, first.Aggregate, first.AggregateID, ids, maxBodySize) // CollectRows returns the error
-	events, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (Event, error) { return m.scanEvent(first.Aggregate, row) })
+	events, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (Event, error) { return m.scanEvent(row, first.Aggregate, decrypt) })
 	if err != nil {
 		return nil, fmt.Errorf("read events: %w", err)
 	}
@@ -58,7 +59,7 @@ func Events(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView) (
 }
 
 // scanEvent reads a row of eventsSQL.
-func (m eventMasks) scanEvent(source string, row pgx.CollectableRow) (Event, error) {
+func (m eventMasks) scanEvent(row pgx.CollectableRow, source string, decrypt bool) (Event, error) {
 	var e Event
 	var id saga.ID
 	var stored, encrypted bool
@@ -73,6 +74,9 @@ func (m eventMasks) scanEvent(source string, row pgx.CollectableRow) (Event, err
 		return e, nil
 	case len(content) == 0:
 		e.Note = "The event was erased, has not been decoded, or is too large to show."
+		return e, nil
+	case encrypted && !decrypt:
+		e.Note = "The event is encrypted. Reading it requires the operator role."
 		return e, nil
 	case encrypted:
 		content, err = m.store.DecryptEvent(content, id)

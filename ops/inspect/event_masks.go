@@ -2,7 +2,10 @@ package inspect
 
 import (
 	"context"
+	"fmt"
 	"slices"
+
+	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/httpcall"
@@ -57,58 +60,131 @@ func (m eventMasks) maskEvent(source string, content []byte) []byte {
 	return masked
 }
 
-// masksField reports whether any version of a source file takes one of the given fields from a masked part.
-func (m eventMasks) masksField(source string, fields func(*sources.Spec) []sources.Field) bool {
-	isMasked := func(f sources.Field) bool {
-		return f.Path != nil && slices.ContainsFunc(m.pathsOf(source), func(p config.Path) bool { return p.Covers(f.Path) })
-	}
-	return m.sources.First(source, func(s *sources.Spec) bool { return slices.ContainsFunc(fields(s), isMasked) }) != nil
-}
-
-func customerField(s *sources.Spec) []sources.Field { return []sources.Field{s.Customer} }
-func searchFields(s *sources.Spec) []sources.Field  { return s.Search }
-
-// sourcesMasking returns the sources for which masksField is true. The result is never nil.
-func (m eventMasks) sourcesMasking(fields func(*sources.Spec) []sources.Field) []string {
+// maskingSources returns the sources whose events have masked parts. The result is never nil.
+func (m eventMasks) maskingSources() []string {
 	names := []string{}
 	for _, v := range m.sources {
-		if v.Number == 1 && m.masksField(v.Aggregate, fields) {
+		if v.Number == 1 && len(m.pathsOf(v.Aggregate)) > 0 {
 			names = append(names, v.Aggregate)
 		}
 	}
 	return names
 }
 
-// storedCustomer is the customer of a create event as it is stored.
-type storedCustomer struct {
-	value string // a keyed hash if the event is encrypted
-	event saga.ID
-	// encryptedBody is nil unless the event is encrypted. It is empty if the body is gone.
-	encryptedBody []byte
+// masksEveryCustomer reports whether any version of a source file takes the customer from a masked part.
+func (m eventMasks) masksEveryCustomer(source string) bool {
+	return m.sources.First(source, func(s *sources.Spec) bool {
+		customer := s.Customer.Path
+		return customer != nil && slices.ContainsFunc(m.pathsOf(source), func(p config.Path) bool { return p.Covers(customer) })
+	}) != nil
 }
 
-// customer returns the customer that users may read, or render.Mask.
-func (m eventMasks) customer(source string, stored storedCustomer) string {
-	switch {
-	case stored.value == "":
-		return ""
-	case m.masksField(source, customerField):
-		return render.Mask
-	case stored.encryptedBody == nil:
-		return stored.value
-	}
-	content, err := m.store.DecryptEvent(stored.encryptedBody, stored.event)
-	if err != nil {
-		return render.Mask
-	}
-	content = m.maskEvent(source, content)
-	for _, v := range slices.Backward(m.sources) { // an earlier version may have named another field
-		if v.Aggregate != source {
-			continue
+// storedEvent is a create event as it is stored.
+type storedEvent struct {
+	id        saga.ID
+	source    string
+	encrypted bool
+	body      []byte
+}
+
+// An idField is a kind of ID that is copied from a create event into an indexed column.
+type idField struct {
+	condition string // matches the stored forms $1
+	valuesIn  func(sources.Facts) []string
+}
+
+var (
+	customerField = idField{"customer = ANY ($1)", func(f sources.Facts) []string { return []string{f.Customer} }}
+	searchField   = idField{"search && $1", func(f sources.Facts) []string { return f.Search }}
+)
+
+// visibleIDs returns the values that a field has in the masked event. Users may read or match an ID only if it is
+// among them, so an ID that repeats a redacted value is as hidden as that value.
+func (m eventMasks) visibleIDs(e storedEvent, field idField) []string {
+	content := e.body
+	if e.encrypted {
+		var err error
+		content, err = m.store.DecryptEvent(content, e.id)
+		if err != nil {
+			return nil
 		}
-		if customer := v.Facts(content).Customer; m.store.IsStoredForm(stored.value, customer) {
-			return customer
+	}
+	content = m.maskEvent(e.source, content)
+	var ids []string
+	for _, v := range m.sources { // an earlier version may have named another field
+		if v.Aggregate == e.source {
+			ids = append(ids, field.valuesIn(v.Facts(content))...)
+		}
+	}
+	return ids
+}
+
+// customer returns the customer that users may read, or render.Mask. stored is a keyed hash if the event is
+// encrypted. The body is needed only in that case, or if the source is one of maskingSources.
+func (m eventMasks) customer(e storedEvent, stored string) string {
+	if stored == "" || !e.encrypted && len(m.pathsOf(e.source)) == 0 {
+		return stored
+	}
+	for _, id := range m.visibleIDs(e, customerField) {
+		if m.store.IsStoredForm(stored, id) {
+			return id
 		}
 	}
 	return render.Mask
+}
+
+// hiddenMatches returns the events in which a field has the value id, but is masked. Only an admin may match
+// them, because a match confirms a guess. forms are the stored forms of id. The result is never nil.
+func (m eventMasks) hiddenMatches(ctx context.Context, cfg StatusConfig, field idField, id string, forms []string) ([]string, error) {
+	hidden := []string{}
+	masking := m.maskingSources()
+	if cfg.Admin || len(masking) == 0 {
+		return hidden, nil
+	}
+	sql := "SELECT id, aggregate_type, encrypted, body FROM ebb.events WHERE " + field.condition + " AND aggregate_type = ANY ($2)"
+	rows, _ := cfg.Pool.Query(ctx, sql, forms, masking) // ForEachRow returns the error
+	var e storedEvent
+	_, err := pgx.ForEachRow(rows, []any{(*[16]byte)(&e.id), &e.source, &e.encrypted, &e.body}, func() error {
+		if !slices.Contains(m.visibleIDs(e, field), id) {
+			hidden = append(hidden, e.id.String())
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("read matching events: %w", err)
+	}
+	return hidden, nil
+}
+
+// customerMatch selects the events of a customer.
+type customerMatch struct {
+	forms  []string // the values of ebb.events.customer
+	hidden []string // the IDs of the events that the user may not match
+}
+
+// matchCustomer looks up Customer. It returns ErrConfidential rather than match nothing in a whole source.
+func (f Filter) matchCustomer(ctx context.Context, cfg StatusConfig) (customerMatch, error) {
+	if f.Customer == "" {
+		return customerMatch{}, nil
+	}
+	forms, err := cfg.Store.StoredForms(ctx, f.Customer)
+	if err != nil {
+		return customerMatch{}, err
+	}
+	masks, err := loadEventMasks(ctx, cfg.Store)
+	if err != nil {
+		return customerMatch{}, err
+	}
+	for _, source := range masks.maskingSources() {
+		if !cfg.Admin && (f.Source == "" || f.Source == source) && masks.masksEveryCustomer(source) {
+			return customerMatch{}, fmt.Errorf("source %s: %w", source, ErrConfidential)
+		}
+	}
+	hidden, err := masks.hiddenMatches(ctx, cfg, customerField, f.Customer, forms)
+	return customerMatch{forms: forms, hidden: hidden}, err
+}
+
+// CustomerCondition returns the condition on the customer of the event with the given alias.
+func (p Predicate) CustomerCondition(event string) string {
+	return when(p.Customer != "", event+".customer = ANY (@customer) AND "+event+".id <> ALL (@hidden::text[]::uuid[])")
 }

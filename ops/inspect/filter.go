@@ -117,8 +117,8 @@ type Predicate struct {
 	Target Target
 
 	words            vocabulary // set if Error is
-	customerForms    []string   // the values of ebb.events.customer that match Customer
-	listed, excepted targets    // of IDs and ExceptIDs
+	customer         customerMatch
+	listed, excepted targets // of IDs and ExceptIDs
 }
 
 // Compile validates the filter and looks up what it refers to. It may return ErrConfidential, or an
@@ -134,7 +134,7 @@ func (f Filter) Compile(ctx context.Context, cfg StatusConfig, lookup Lookup) (P
 	if err != nil {
 		return Predicate{}, err
 	}
-	forms, err := f.storedCustomer(ctx, cfg)
+	customer, err := f.matchCustomer(ctx, cfg)
 	if err != nil {
 		return Predicate{}, err
 	}
@@ -146,7 +146,7 @@ func (f Filter) Compile(ctx context.Context, cfg StatusConfig, lookup Lookup) (P
 	if err != nil {
 		return Predicate{}, err
 	}
-	p := Predicate{Filter: f.Normalize(), Target: target, customerForms: forms, listed: listed, excepted: excepted}
+	p := Predicate{Filter: f.Normalize(), Target: target, customer: customer, listed: listed, excepted: excepted}
 	if f.Error == "" {
 		return p, nil
 	}
@@ -171,32 +171,11 @@ func (f Filter) target(ctx context.Context, cfg StatusConfig, lookup Lookup) (Ta
 	return t, nil
 }
 
-// storedCustomer returns the forms in which Customer is stored. A match would confirm a guess, so
-// only an admin may match the events of a source whose customer is masked.
-func (f Filter) storedCustomer(ctx context.Context, cfg StatusConfig) ([]string, error) {
-	if f.Customer == "" {
-		return nil, nil
-	}
-	forms, err := cfg.Store.StoredForms(ctx, f.Customer)
-	if err != nil {
-		return nil, err
-	}
-	masks, err := loadEventMasks(ctx, cfg.Store)
-	if err != nil {
-		return nil, err
-	}
-	for _, source := range masks.sourcesMasking(customerField) {
-		if !cfg.Admin && (f.Source == "" || f.Source == source) {
-			return nil, fmt.Errorf("source %s: %w", source, ErrConfidential)
-		}
-	}
-	return forms, nil
-}
-
 // Args returns the arguments that the conditions refer to.
 func (p Predicate) Args() pgx.NamedArgs {
 	args := pgx.NamedArgs{
-		"type": p.Target.Key.Type, "id": p.Target.Key.ID, "saga": p.Target.Saga.String(), "source": p.Source, "customer": p.customerForms,
+		"type": p.Target.Key.Type, "id": p.Target.Key.ID, "saga": p.Target.Saga.String(), "source": p.Source,
+		"customer": p.customer.forms, "hidden": p.customer.hidden,
 		"destination": p.Destination, "direction": p.Direction, "code": string(p.Code), "error": p.Error,
 		"redacts_since": p.words.redactsSinceArg(),
 		"since":         p.Since, "until": p.Until, "rejected": p.RejectedSince,
@@ -246,7 +225,7 @@ func (p Predicate) aggregateConditions(alias string) string {
 	key := "(" + alias + ".aggregate_type, " + alias + ".aggregate_id)"
 	return when(p.Target.Key != sagastore.Key{}, key+" = (@type, @id)") + p.statusConditions(alias) +
 		when(p.IDs != nil, p.listed.condition(alias, "listed")) + when(p.ExceptIDs != nil, "NOT "+p.excepted.condition(alias, "excepted")) +
-		when(p.Customer != "", key+" IN (SELECT aggregate_type, aggregate_id FROM ebb.events WHERE customer = ANY (@customer))")
+		when(p.Customer != "", key+" IN (SELECT aggregate_type, aggregate_id FROM ebb.events c WHERE true"+p.CustomerCondition("c")+")")
 }
 
 // filterTimeout bounds the filters that may scan many sagas before they find a match.

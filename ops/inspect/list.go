@@ -66,7 +66,7 @@ const listSQL = `SELECT s.aggregate_type, s.aggregate_id, %s, ` + stateSQL + `,
 	EXISTS (SELECT FROM ebb.erased_payloads o WHERE ` + sameAggregate + `),
 	ARRAY(` + remainingEffectsSQL + ` ORDER BY 1),
 	coalesce(f.amount::text, ''), coalesce(f.currency, ''), coalesce(f.customer, ''),
-	coalesce(f.id, s.id), CASE WHEN f.encrypted THEN coalesce(f.body, '') END
+	coalesce(f.id, s.id), coalesce(f.encrypted, false), CASE WHEN f.encrypted OR s.aggregate_type = ANY (@masking) THEN f.body END
 FROM (%s) AS s LEFT JOIN LATERAL (
 	SELECT c.amount, c.currency, c.customer, c.encrypted, c.id, c.body FROM ebb.sagas o JOIN ebb.events c USING (id)
 	WHERE ` + sameAggregate + ` AND o.kind = 'create' ORDER BY o.aggregate_version DESC LIMIT 1
@@ -94,19 +94,21 @@ func List(ctx context.Context, cfg StatusConfig, f ListFilter) ([]Summary, error
 	if f.Key != (sagastore.Key{}) {
 		p.Target = Target{Key: f.Key}
 	}
+	args["masking"] = masks.maskingSources()
 	sql := p.listQuery(f.After != "")
 	list, err := queryFiltered(ctx, cfg.Pool, p, sql, args, func(row pgx.CollectableRow) (s Summary, err error) {
 		var event string
 		var at time.Time
-		var customer storedCustomer
+		var create storedEvent
 		err = row.Scan(&s.Aggregate, &s.ID, &s.Status, &s.State, &s.CreatedAt, &s.UpdatedAt, &at, &event, &s.Erased,
-			&s.RemainingEffects, &s.Amount, &s.Currency, &customer.value, (*[16]byte)(&customer.event), &customer.encryptedBody)
+			&s.RemainingEffects, &s.Amount, &s.Currency, &s.Customer, (*[16]byte)(&create.id), &create.encrypted, &create.body)
 		if err != nil {
 			return s, err
 		}
 		state, err := saga.ParseState(s.State)
 		s.State = state.Report(len(s.RemainingEffects) > 0)
-		s.Customer = masks.customer(s.Aggregate, customer)
+		create.source = s.Aggregate
+		s.Customer = masks.customer(create, s.Customer)
 		s.CustomerMasked = s.Customer == render.Mask
 		s.Cursor = at.UTC().Format(time.RFC3339Nano) + "_" + event
 		return s, err

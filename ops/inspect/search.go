@@ -22,7 +22,6 @@ import (
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/sources"
 )
 
 // MatchKind identifies where a search found its value.
@@ -177,16 +176,15 @@ func byCancelID(ctx context.Context, cfg StatusConfig, ref string) ([]Target, er
 }
 
 // factsSQL lists unfinished aggregates first within each kind of match. It omits the search IDs of the
-// sources $2, and the customers of the sources $4.
+// events $2, and the customers of the events $4.
 const factsSQL = `SELECT e.aggregate_type, e.aggregate_id, e.kind FROM (
 	(SELECT id, aggregate_type, aggregate_id, created_at, 'searchId' AS kind FROM ebb.events
-		WHERE search && $1 AND aggregate_type <> ALL ($2) ORDER BY created_at + interval '0' DESC LIMIT $3) -- not by scanning events_time
+		WHERE search && $1 AND id <> ALL ($2::text[]::uuid[]) ORDER BY created_at + interval '0' DESC LIMIT $3) -- not by events_time
 	UNION ALL (SELECT id, aggregate_type, aggregate_id, created_at, 'customer' FROM ebb.events
-		WHERE customer = ANY ($1) AND aggregate_type <> ALL ($4) ORDER BY created_at + interval '0' DESC LIMIT $3)
+		WHERE customer = ANY ($1) AND id <> ALL ($4::text[]::uuid[]) ORDER BY created_at + interval '0' DESC LIMIT $3)
 ) e JOIN ebb.sagas s USING (id) ORDER BY e.kind DESC, s.state IN ('COMPLETED', 'COMPENSATED'), e.created_at DESC, e.id DESC`
 
-// facts matches customer and search IDs. Only an admin may match masked ones, because a match confirms a
-// guess.
+// facts matches customer and search IDs.
 func (s *search) facts(ctx context.Context, masks eventMasks) error {
 	forms, err := s.Store.StoredForms(ctx, s.value)
 	if _, missing := errors.AsType[*keyring.KeyError](err); missing {
@@ -194,14 +192,15 @@ func (s *search) facts(ctx context.Context, masks eventMasks) error {
 	} else if err != nil {
 		return err
 	}
-	omitted := func(fields func(*sources.Spec) []sources.Field) []string {
-		if s.Admin {
-			return []string{}
-		}
-		return masks.sourcesMasking(fields)
+	hiddenIDs, err := masks.hiddenMatches(ctx, s.StatusConfig, searchField, s.value, forms)
+	if err != nil {
+		return err
 	}
-	// ForEachRow returns the error
-	rows, _ := s.Pool.Query(ctx, factsSQL, forms, omitted(searchFields), 2*maxMatches, omitted(customerField))
+	hiddenCustomers, err := masks.hiddenMatches(ctx, s.StatusConfig, customerField, s.value, forms)
+	if err != nil {
+		return err
+	}
+	rows, _ := s.Pool.Query(ctx, factsSQL, forms, hiddenIDs, 2*maxMatches, hiddenCustomers) // ForEachRow returns the error
 	var m Match
 	_, err = pgx.ForEachRow(rows, []any{&m.Aggregate, &m.AggregateID, &m.Kind}, func() error { s.add(m); return nil })
 	return err
