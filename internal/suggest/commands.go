@@ -50,11 +50,12 @@ func SkipSaga(sagaID string) Command {
 	return command("saga resolve", sagaID).withVerdict(Skip).withReason()
 }
 
-// Steps selects the steps that have the same problem.
+// Steps selects the parked steps that have the same problem.
 type Steps struct{ Destination, Direction, Code, Error string }
 
 func (c Command) withSteps(s Steps) Command {
 	c = c.withValue("--destination", s.Destination).withValue("--direction", s.Direction)
+	c = c.withValue("--step", "PARKED") // a retry would also select the steps that are being looked up
 	return c.withValue("--code", s.Code).withValue("--error", s.Error)
 }
 

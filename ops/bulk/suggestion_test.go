@@ -34,7 +34,7 @@ func TestStatus_SuggestsResolvingAllStepsInDoubt(t *testing.T) {
 			b.answerDue(saga.Result{Outcome: outcome, Code: saga.ReasonCode(cause)})
 			problem := b.problems(inspect.Decision)[0]
 			require.Contains(t, problem.Next,
-				"ebb saga resolve --destination billing --direction do --code "+string(problem.Filter.Code)+
+				"ebb saga resolve --destination billing --direction do --step PARKED --code "+string(problem.Filter.Code)+
 					" --error "+cause+" --not-happened --reason TEXT")
 
 			charges := b.keepLedger()

@@ -105,6 +105,34 @@ func TestReadWork_GroupsOrdersByError(t *testing.T) {
 	}
 }
 
+func TestReadWork_GroupsDoNotOverlap(t *testing.T) {
+	t.Parallel()
+	in := newIncident(t)
+	in.saga("unnamed", 1, failedWith("rejected", 409, ""))
+	in.saga("named", 1, failedWith("rejected", 409, "low"))
+	in.saga("other status", 1, failedWith("rejected", 422, "low"))
+
+	require.Len(t, in.problems(), 3)
+	for text, want := range map[string]int{"409": 1, "409 low": 1, "low": 0} {
+		require.Len(t, in.list(inspect.Filter{Code: "rejected", Error: text}), want, text)
+	}
+}
+
+func TestReadWork_SuggestsRetryOfWhatItCounts(t *testing.T) {
+	t.Parallel()
+	in := newIncident(t)
+	unmatched := failedWith("unmatched", 418, "teapot")
+	in.saga("a", 1, unmatched)
+	in.saga("b", 1, unmatched)
+	in.saga("looked up", 1, unmatched+", state = 'RESOLVING', next_attempt_at = now()")
+
+	causes, err := inspect.StoppedCauses(t.Context(), in.cfg)
+	require.NoError(t, err)
+	require.Len(t, causes, 1)
+	require.EqualValues(t, 2, causes[0].Aggregates)
+	require.Contains(t, causes[0].Next, "ebb saga retry --destination pay --direction do --step PARKED --code unmatched --error '418 teapot'")
+}
+
 func TestAPIError_FollowsRedactionAndErasure(t *testing.T) {
 	t.Parallel()
 	in := newIncident(t)
