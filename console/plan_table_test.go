@@ -84,6 +84,33 @@ func TestPlan_CountsOnlyRefundsThatAreSent(t *testing.T) {
 	require.Contains(t, textsOf(page, anyRow), "Total for 2 bookings Up to 2 refunds 510.00 EUR")
 }
 
+func TestPlan_NamesNoRefundIfPartWasPaidOrRefundedElsewhere(t *testing.T) {
+	t.Parallel()
+	const labels = "labels: { undo: refund, effect: charged }\n"
+	b := withCharges(t, labels, `{"price":"10","currency":"EUR"}`, `{"price":"20","currency":"EUR"}`)
+	b.registerFile(strings.Replace(payHead, "destination: pay", "destination: gift", 1) + labels +
+		"request: { url: /gift }\nresult: [{ succeeded: status == 200 }]\nundo: none")
+	plan := func(id string) string { return b.get("/operations/new?action=cancel&id=booking/" + id).text }
+	require.Equal(t, []string{"Cancel 1 booking with 10.00 EUR in refunds"}, textsOf(plan("1"), confirmButton))
+
+	const addSuccess = `INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, state, spec_version, undo_mode, seq)
+		SELECT id, 'gift', 'do', 1, 'SUCCEEDED', 1, 'none', 2 FROM ebb.sagas WHERE `
+	b.exec(addSuccess + "aggregate_id = '1'")
+	require.Equal(t, []string{"Cancel 1 booking worth 10.00 EUR"}, textsOf(plan("1"), confirmButton), "a split payment")
+
+	b.exec(`WITH e AS (
+		INSERT INTO ebb.events (id, type, aggregate_type, aggregate_id, aggregate_version, schema_id, encrypted, is_create)
+		VALUES (gen_random_uuid(), 'returned', 'booking', '2', 2, 0, false, false) RETURNING id
+	) INSERT INTO ebb.sagas (id, event_type, kind, aggregate_type, aggregate_id, aggregate_version, state, revision, lock_key, topic,
+		partition, record_offset)
+	SELECT e.id, 'returned', 'change', 'booking', '2', 2, 'COMPLETED', 1, s.lock_key, s.topic, 0, 99
+	FROM e, ebb.sagas s WHERE s.aggregate_id = '2'`)
+	b.exec(addSuccess + "event_type = 'returned'")
+	page := plan("2")
+	require.Equal(t, []string{"Cancel 1 booking worth 20.00 EUR"}, textsOf(page, confirmButton), "a partial refund")
+	require.Contains(t, textsOf(page, anyRow)[0], "Value", "the total is not called a refund")
+}
+
 func TestPlan_TotalsCoverUnlistedOrders(t *testing.T) {
 	t.Parallel()
 	b := setup(t)

@@ -89,7 +89,7 @@ type Transfer struct {
 func (p Plan) Transfer(ctx context.Context, pool *pgxpool.Pool, labels map[string]wording.Labels) (Transfer, error) {
 	transfer := Transfer{Sagas: map[sagastore.Key][]saga.ID{}}
 	kinds := map[PlannedSteps]bool{}
-	var sagas [][16]byte
+	var sagas []saga.ID
 	var destination string
 	for _, aggregate := range p.Aggregates {
 		for _, step := range aggregate.Steps {

@@ -33,10 +33,15 @@ func (in incident) exec(sql string, args ...any) {
 
 func (in incident) register(version int, keys string) {
 	in.Helper()
-	file := `{destination: pay, on: OrderCreated, base_url: "http://x", request: {url: /x}, result: [{succeeded: status == 200}],
+	in.registerAs("pay", version, keys)
+}
+
+func (in incident) registerAs(name string, version int, keys string) {
+	in.Helper()
+	file := `{destination: ` + name + `, on: OrderCreated, base_url: "http://x", request: {url: /x}, result: [{succeeded: status == 200}],
   undo: none, ` + keys + "}"
 	in.exec(`INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules)
-		VALUES ('pay', $1, 'x', $2, 'order', '{OrderCreated}', '{}')`, version, []byte(file))
+		VALUES ($3, $1, 'x', $2, 'order', '{OrderCreated}', '{}')`, version, []byte(file), name)
 }
 
 // saga adds a running saga with a step at pay, and applies the assignments to that step. Version 1 is the create.

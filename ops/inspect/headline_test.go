@@ -130,11 +130,9 @@ func TestOrderHeadline(t *testing.T) {
 		with(step("pay", "do", "SUCCEEDED", 1), func(s *sagastore.StepView) { s.Undoable = true }), skippedInDoubt,
 	}, wording.Labels{}))
 	skipped := with(skippedInDoubt, func(s *sagastore.StepView) { s.EffectCertain = true })
-	giftCard := with(charged, func(s *sagastore.StepView) { s.Destination = "gift" })
 	create := func(state string, steps ...sagastore.StepView) sagastore.SagaView {
 		return sagastore.SagaView{Kind: "create", State: state, Steps: steps}
 	}
-	split := map[string]wording.Labels{"pay": payLabels["pay"], "gift": payLabels["pay"]}
 	type view = sagastore.SagaView
 	for _, tt := range []struct {
 		want   string
@@ -143,7 +141,6 @@ func TestOrderHeadline(t *testing.T) {
 	}{
 		{"Refund blocked. pay returned 409 low. 5.00 EUR is still charged.", payLabels, []view{create("COMPENSATING", charged, blocked)}},
 		{"Undo blocked. pay returned 409 low. pay is still in effect.", nil, []view{create("COMPENSATING", charged, blocked)}},
-		{"Refund blocked. pay returned 409 low. pay is still in effect.", split, []view{create("COMPENSATING", giftCard, charged, blocked)}},
 		{"Outcome unknown. pay did not answer in time. pay may still be in effect.", payLabels, []view{create("COMPENSATING", charged, unknown)}},
 		{"Partly undone. An operator skipped the refund. 5.00 EUR is still charged.", payLabels, []view{
 			{Kind: "create", State: saga.PartiallyCompensated, RemainingEffects: []string{"pay"}, Steps: []sagastore.StepView{charged, skipped}},
@@ -170,7 +167,7 @@ func TestOrderHeadline(t *testing.T) {
 	} {
 		for _, v := range tt.sagas {
 			for i, s := range v.Steps {
-				if holdsAmount(v, s, tt.labels) {
+				if tt.labels[s.Destination].Effect != "" && isInEffect(s, v.Steps) {
 					v.Steps[i].Amount = "5.00 EUR"
 				}
 			}
