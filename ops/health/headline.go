@@ -152,10 +152,8 @@ func (f Finding) Detail() string {
 		return f.Message
 	case f.Code == DeadLetters && f.Group == Retrying: // it names the orders whose outcomes wait
 		return f.Message
-	case f.Headline.Error != "": // the reason would only add the rule that matched the API's error
-		return ""
 	}
-	return f.Impact.Cause.Reason
+	return f.Impact.Cause.Diagnosis
 }
 
 func (f Finding) group() Group {

@@ -64,10 +64,10 @@ func TestDetail_AddsToTheHeadline(t *testing.T) {
 	require.Equal(t, "dial: refused", Finding{Code: KafkaUnreachable, Message: "dial: refused"}.Detail())
 	f := blocked(inspect.Decision, "Request invalid")
 	f.Message = "Request invalid. 2 bookings affected"
-	f.Impact.Cause.Reason = "no such key: price"
-	require.Equal(t, "no such key: price", f.Detail())
-	f.Headline.Error = "409 balance_insufficient"
+	f.Impact.Cause.Reason = "result[1] matched: response.declined"
 	require.Empty(t, f.Detail())
+	f.Impact.Cause.Diagnosis = "connection refused"
+	require.Equal(t, "connection refused", f.Detail())
 }
 
 func TestSections(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// AuditEntry is an operator action with its subject.
+// AuditEntry is an operator action with its subject. Its Result is empty.
 type AuditEntry struct {
 	OperatorAction
 	// Operation is the bulk operation that the action started or changed, if any.
@@ -56,14 +56,14 @@ const isOperationItem = `EXISTS (
 
 // Operations get negative IDs and recoveries get 0, so that (at, id) is unique across the tables.
 // The first identity is the installation, not a recovery. %s holds further conditions.
-const auditSQL = `SELECT a.id, at, who, action, a.reason, target, before, after, coalesce(aggregate_type, ''), coalesce(aggregate_id, '')
+const auditSQL = `SELECT a.id, at, who, action, a.reason, target, coalesce(aggregate_type, ''), coalesce(aggregate_id, '')
 FROM (
 	SELECT * FROM (
-		SELECT id, at, who, rtrim(replace(action || ' ', ' do ', ' call ')) AS action, reason, target, before, after
+		SELECT id, at, who, rtrim(replace(action || ' ', ' do ', ' call ')) AS action, reason, target
 			FROM ebb.operator_actions a WHERE NOT ` + isOperationItem + `
-		UNION ALL SELECT -id, created_at, who, 'start ' || action, reason, selection, NULL, NULL FROM ebb.operations
-		UNION ALL SELECT 0, started_at, who, 'recover', reason, 'database', NULL, NULL FROM ebb.database_identities WHERE number > 1
-		UNION ALL SELECT 0, finished_at, accepted_loss->>'by', 'accept loss', accepted_loss->>'reason', 'database', NULL, NULL
+		UNION ALL SELECT -id, created_at, who, 'start ' || action, reason, selection FROM ebb.operations
+		UNION ALL SELECT 0, started_at, who, 'recover', reason, 'database' FROM ebb.database_identities WHERE number > 1
+		UNION ALL SELECT 0, finished_at, accepted_loss->>'by', 'accept loss', accepted_loss->>'reason', 'database'
 			FROM ebb.database_identities WHERE accepted_loss ? 'by'
 	) actions WHERE (at, id) < (@at, @id) %s ORDER BY at DESC, id DESC LIMIT @limit
 ) a LEFT JOIN LATERAL (
@@ -146,10 +146,8 @@ func parseAuditCursor(cursor string) (at pgtype.Timestamptz, id int64, err error
 func scanAuditEntry(row pgx.CollectableRow) (e AuditEntry, err error) {
 	var id int64
 	var target string
-	var was, is []byte
-	err = row.Scan(&id, &e.At, &e.Who, &e.Action, &e.Reason, &target, &was, &is, &e.Aggregate, &e.ID)
+	err = row.Scan(&id, &e.At, &e.Who, &e.Action, &e.Reason, &target, &e.Aggregate, &e.ID)
 	e.At = e.At.UTC()
-	e.Result = changes(was, is)
 	e.Operation = max(-id, 0)
 	e.Cursor = e.At.Format(time.RFC3339Nano) + "_" + strconv.FormatInt(id, 10)
 	if e.Aggregate == "" {

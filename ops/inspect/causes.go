@@ -54,6 +54,8 @@ type Cause struct {
 	Oldest string `json:"oldestAggregateId,omitempty"`
 	// Reason is the technical detail of one of the steps. It may contain rule text.
 	Reason string `json:"reason,omitempty"`
+	// Diagnosis is Ebb's own account of a failure without a response. It has no rule text.
+	Diagnosis string `json:"-"`
 	// Headline says what happened, without the number of aggregates.
 	Headline wording.Headline `json:"-"`
 	// Filter selects the aggregates that the cause counts. It is zero if they have no saga.
@@ -71,7 +73,6 @@ type Cause struct {
 
 	delayed     bool    // outcomes wait for a retry of their webhook
 	rateLimited bool    // the oldest failure is a 429
-	diagnosis   string  // Ebb's own account of a failure without a response
 	example     saga.ID // of a group of steps
 }
 
@@ -303,7 +304,7 @@ func (w *backlogRow) cause() Cause {
 		c.Late = c.Late || kind == Busy && w.failingLong
 		c.rateLimited = w.failure.Status == http.StatusTooManyRequests
 		c.Reason = w.reason
-		c.diagnosis = diagnosis(w.failure, w.reason)
+		c.Diagnosis = diagnosis(w.failure, w.reason)
 		if w.due != nil {
 			c.NextTry = w.due.UTC()
 		}

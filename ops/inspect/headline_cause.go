@@ -99,8 +99,8 @@ func skippedCancelsHeadline(operation int64) wording.Headline {
 // describe sets What from the headline, the number of aggregates and the time.
 func (c *Cause) describe() {
 	c.What = c.Headline.String() + " " + countAffected(c.Aggregates, c.Source) + " since " + formatTime(&c.Since)
-	if c.diagnosis != "" {
-		c.What += " (" + c.diagnosis + ")"
+	if c.Diagnosis != "" {
+		c.What += " (" + c.Diagnosis + ")"
 	}
 }
 

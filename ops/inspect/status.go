@@ -112,6 +112,7 @@ func unreadable(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, erro
 	}
 	c.Headline = deadLettersHeadline(records)
 	c.Reason = groups[0].Reason
+	c.Diagnosis = c.Reason
 	c.What = fmt.Sprintf("%s since %s: %s", c.Headline.Detail, formatTime(&c.Since), c.Reason)
 	return []Cause{c}, nil
 }
