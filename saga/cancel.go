@@ -6,7 +6,7 @@ import (
 )
 
 // ErrNoPendingDecision is returned by Keep for a saga without a pending decision.
-var ErrNoPendingDecision = errors.New("saga has no pending compensation decision")
+var ErrNoPendingDecision = errors.New("no cancel is waiting for a decision")
 
 // Cancel cancels every event of the aggregate below version, including those that have not been
 // consumed yet. It is idempotent.

@@ -8,7 +8,7 @@ import (
 // Errors returned by operator actions.
 var (
 	// ErrNotParked is returned by Retry for a step that is not parked.
-	ErrNotParked = errors.New("step is not parked")
+	ErrNotParked = errors.New("step is not blocked")
 	// ErrUnresolved is returned by Retry and Again if a resend could duplicate the effect, because
 	// the step may have taken effect and its destination does not guarantee idempotency.
 	ErrUnresolved = errors.New("step is in doubt, and its destination is not idempotent or its idempotency window has passed")
@@ -31,7 +31,7 @@ var (
 	ErrNotInDoubt = errors.New("step is not in doubt")
 	// ErrAlreadyCompensated is returned by Compensate and Join if compensation is in progress or
 	// has finished.
-	ErrAlreadyCompensated = errors.New("saga is already compensating or compensated")
+	ErrAlreadyCompensated = errors.New("the steps are already being undone, or have been")
 )
 
 // Retry restarts a step that is parked or has stopped at an unmatched response, resetting its attempt

@@ -11,7 +11,7 @@ import (
 const OperatorCancel = -1
 
 // ErrNotCreate is returned by CancelByOperator for a saga that a create event did not start.
-var ErrNotCreate = errors.New("saga was not started by a create event")
+var ErrNotCreate = errors.New("the event is not a create event")
 
 // CancelByOperator compensates the lifecycle of a create saga. Events consumed later do not run, as
 // after a rejected create. If a pivot of the lifecycle has succeeded or has an unknown result, all of

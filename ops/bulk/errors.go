@@ -18,12 +18,15 @@ func IsNotFound(err error) bool {
 
 // IsRejected reports whether err, returned by an operator action, means that the object's state
 // does not allow the action.
-func IsRejected(err error) bool {
-	return isAnyOf(err, saga.ErrNotParked, saga.ErrUnresolved, saga.ErrResendInDoubt, saga.ErrSuperseded, saga.ErrNoUndo,
-		saga.ErrInProgress, saga.ErrOutOfOrder, saga.ErrNotInDoubt, saga.ErrNoConflict, saga.ErrOpenConflict,
-		saga.ErrOtherSuccess, saga.ErrRepeat, sagastore.ErrStaleSelection,
-		saga.ErrAlreadyCompensated, saga.ErrNoPendingDecision, saga.ErrNotCreate, sagastore.ErrCancelRejected,
-		sagastore.ErrAmbiguousID, sagastore.ErrUnverifiable, ErrBlocked, ErrEmptyPlan, ErrState, ErrStale, ErrChanged)
+func IsRejected(err error) bool { return isAnyOf(err, rejections...) }
+
+// rejections are shown in the console, so their texts use its vocabulary.
+var rejections = []error{
+	saga.ErrNotParked, saga.ErrUnresolved, saga.ErrResendInDoubt, saga.ErrSuperseded, saga.ErrNoUndo,
+	saga.ErrInProgress, saga.ErrOutOfOrder, saga.ErrNotInDoubt, saga.ErrNoConflict, saga.ErrOpenConflict,
+	saga.ErrOtherSuccess, saga.ErrRepeat, sagastore.ErrStaleSelection,
+	saga.ErrAlreadyCompensated, saga.ErrNoPendingDecision, saga.ErrNotCreate, sagastore.ErrCancelRejected,
+	sagastore.ErrAmbiguousID, sagastore.ErrUnverifiable, ErrBlocked, ErrEmptyPlan, ErrState, ErrStale, ErrChanged,
 }
 
 func isAnyOf(err error, targets ...error) bool {

@@ -74,7 +74,7 @@ func (f Filter) lookUpList(ctx context.Context, cfg StatusConfig, lookup Lookup,
 		}
 	}
 	if len(unknown) > 0 {
-		return out, fmt.Errorf("%w: %d of the listed IDs match no saga, such as %s; correct or remove them",
+		return out, fmt.Errorf("%w: %d of the listed IDs match nothing, such as %s; correct or remove them",
 			ErrInvalidFilter, len(unknown), strings.Join(unknown[:min(len(unknown), maxUnknownIDs)], ", "))
 	}
 	return out, nil

@@ -34,7 +34,7 @@ func TestCancel_AfterPivot(t *testing.T) {
 	s.until(func() (bool, string) { return s.order(kept).Attention == nil, "attention was not cleared" })
 	out, code = s.run("saga", "resolve", "--keep", "-y", s.sagaID(kept), "--reason", "again")
 	require.Equal(t, exitRejected, code, out)
-	require.Contains(t, out, "no pending compensation decision")
+	require.Contains(t, out, "no cancel is waiting for a decision")
 	out, code = s.run("saga", "resolve", "--compensate", "-y", s.sagaID(undone), "--reason", "parcel returned")
 	require.Zero(t, code, out)
 	s.await(undone, "CANCELED")
