@@ -51,7 +51,7 @@ func describeParameter(name string, values []string) (label, value string) {
 	value = values[0]
 	switch name {
 	case "ids":
-		value = quantity(len(values), "order")
+		value = inspect.Count(len(values), sourcesOf(values))
 	case "code":
 		value = wording.Noun(value)
 	case "status":
@@ -68,6 +68,17 @@ func describeParameter(name string, values []string) (label, value string) {
 		value = describeTime(value)
 	}
 	return label, value
+}
+
+// sourcesOf returns the source of each reference of the form SOURCE/ID, and "" for any other.
+func sourcesOf(refs []string) []string {
+	sources := make([]string, len(refs))
+	for i, ref := range refs {
+		if source, _, found := strings.Cut(ref, "/"); found {
+			sources[i] = source
+		}
+	}
+	return sources
 }
 
 // describeTime returns a time as precisely as the user entered it: "2h ago", or a time in UTC.

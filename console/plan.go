@@ -33,18 +33,21 @@ type choice struct {
 	Text   string
 }
 
-var choices = []choice{
-	{bulk.Retry, "Retry blocked steps"},
-	{bulk.Resolve, "Resolve blocked steps"},
-	{bulk.Replay, "Replay missed events"},
-	{bulk.Resend, "Resend events that a destination lost"},
-	{bulk.Redo, "Undo and redo with the latest destination file"},
-	{bulk.Cancel, "Cancel orders"},
+// choices returns the actions of an operation on a source, or on all sources if it is "".
+func choices(source string) []choice {
+	return []choice{
+		{bulk.Retry, "Retry blocked steps"},
+		{bulk.Resolve, "Resolve blocked steps"},
+		{bulk.Replay, "Replay missed events"},
+		{bulk.Resend, "Resend events that a destination lost"},
+		{bulk.Redo, "Undo and redo with the latest destination file"},
+		{bulk.Cancel, "Cancel " + inspect.Nouns([]string{source})},
+	}
 }
 
 // selection converts in to a bulk.Selection.
 func (in selectionInput) selection() (bulk.Selection, error) {
-	if !slices.ContainsFunc(choices, func(c choice) bool { return c.Action == in.Action }) {
+	if !slices.ContainsFunc(choices(in.Source), func(c choice) bool { return c.Action == in.Action }) {
 		return bulk.Selection{}, &inputError{errors.New("action must be retry, resolve, replay, resend, redo or cancel")}
 	}
 	filter, err := in.parse()
@@ -86,7 +89,7 @@ var selectionFields = []string{
 }
 
 // The choices of the form's fields.
-func (selectionForm) Actions() []choice              { return choices }
+func (f selectionForm) Actions() []choice            { return choices(f.Source) }
 func (selectionForm) Statuses() []wording.Status     { return inspect.Statuses }
 func (selectionForm) Steps() []string                { return inspect.FilterSteps }
 func (selectionForm) Resolutions() []resolve.Request { return resolve.Resolutions() }

@@ -63,6 +63,7 @@ func TestPlan_NamesRefundsOnlyIfDeclared(t *testing.T) {
 	require.Equal(t, []string{"Cancel 4 bookings with 1,000.75 EUR, 20.00 GBP and 1 unknown amount in refunds"}, textsOf(page, confirmButton))
 	require.Equal(t, []string{"Since 24h ago", "Source booking"}, textsOf(page, appliedChip))
 	require.Contains(t, page, "DELETE /pay/ch_1")
+	require.Contains(t, page, ">Cancel bookings</option>")
 
 	page = withCharges(t, "", events...).get(path).text
 	require.Equal(t, []string{"Cancel 4 bookings worth 1,000.75 EUR, 20.00 GBP and 1 unknown amount"}, textsOf(page, confirmButton))
@@ -145,7 +146,7 @@ func TestPlan_ShowsAndKeepsEveryFilter(t *testing.T) {
 	t.Parallel()
 	b := withOutcomes(t)
 	page := b.get("/operations/new?action=retry&state=open&step=PARKED&customer=&ids=booking/parked&ids=booking/done").text
-	require.Equal(t, []string{"Selected 2 orders", "State unfinished", "Step blocked"}, textsOf(page, appliedChip))
+	require.Equal(t, []string{"Selected 2 bookings", "State unfinished", "Step blocked"}, textsOf(page, appliedChip))
 	require.Contains(t, textsOf(page, anyRow), "done Completed Skipped: nothing to retry with these filters Not counted")
 	require.Equal(t, []string{"Retry 1 booking of unknown value"}, textsOf(page, confirmButton))
 	for _, field := range []string{`name="state" value="open"`, `name="ids" value="booking/parked"`, `name="ids" value="booking/done"`} {

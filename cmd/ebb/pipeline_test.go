@@ -311,7 +311,7 @@ $`, p.mustRun("saga", "cancel", "1", "--dry-run"))
 			`    1 order, 7.00 USD at stake, for .*\n    .*no route matches.*\n`+
 			`    next: ebb saga retry \S+ --destination billing --reason TEXT`, text)
 		require.Regexp(t, `\nDestinations\n  billing +Up +1 needs action\n  inventory +Up\n\nSources\n  order .*\n`, text)
-		require.Regexp(t, `\nPipeline\n  Database reachable\n  Change capture up to date\n  Kafka reachable .*\n  1 of 1 service ready\n`+
+		require.Regexp(t, `\nPipeline\n  Database reachable\n  Change capture up to date\n  Kafka reachable .*\n  1 service ready\n`+
 			`  Unfinished events: 1 \(the oldest, of order 3, for .*\n  Finished in the last .*: 2 `, text)
 		require.Contains(t, p.status("--brokers", unreachableAddr), "events are not reaching destinations: ")
 	})

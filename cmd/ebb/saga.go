@@ -34,6 +34,9 @@ func (sagaListCmd) Help() string {
 listed sagas whose state allows it. --destination, --direction, --step, --code and --error must match the same step. The
 exception is "ebb replay --mode resend", whose time range selects calls instead of events.
 
+--status and --customer select whole aggregates, so the list includes their finished sagas. To list only the sagas with a
+parked step, use --step PARKED.
+
 Examples:
 
   ebb saga list --status needs-action

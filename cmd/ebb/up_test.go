@@ -126,7 +126,7 @@ func TestUp_StatusAgreesWithReadyMessage(t *testing.T) {
 	log := &startUp(t, dir, "--simulator-http", "127.0.0.1:0", "--postgres", testkit.DB(t), "--slot", testkit.Name(t, "slot")).log
 	testkit.Eventually(t, func() (bool, string) { return strings.Contains(log.String(), "msg=ready"), log.String() })
 	_, stdout, stderr := runChild(t, child(testkit.Context(t), t, "status", "--data", dir))
-	require.Contains(t, stdout, "1 of 1 service ready", stderr)
+	require.Contains(t, stdout, "1 service ready", stderr)
 	require.NotContains(t, log.String(), "failed to read destination files", "the built-in files need no directory")
 }
 

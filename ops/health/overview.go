@@ -129,14 +129,15 @@ func (r *round) servicesIndicator(all []Finding) Indicator {
 			ready--
 		}
 	}
-	if total == 0 {
+	switch {
+	case total == 0:
 		return Indicator{Text: "No services running", Tone: Neutral}
+	case ready == 0:
+		return Indicator{Text: "No services ready", Tone: Bad}
+	case ready < total:
+		return Indicator{Text: fmt.Sprintf("%d of %d services ready", ready, total), Tone: Bad}
 	}
-	services := Indicator{Text: fmt.Sprintf("%d of %s ready", ready, wording.Quantity(total, "service")), Tone: Good}
-	if ready < total {
-		services.Tone = Bad
-	}
-	return services
+	return Indicator{Text: wording.Quantity(total, "service") + " ready", Tone: Good}
 }
 
 // sourceStates describes the active sources, given the rest of the status.

@@ -29,7 +29,7 @@ func TestStatus_SeparateServices(t *testing.T) {
 	monitor := a.service("monitor")
 	replica := a.consumer(simulator.Billing)
 	a.await(a.create(), "CONFIRMED")
-	a.awaitStatus(0, "6 of 6 services ready")
+	a.awaitStatus(0, "  6 services ready")
 
 	require.Zero(t, replica.Stop())
 	out, code := a.run("status")
