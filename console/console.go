@@ -1,6 +1,7 @@
 package console
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"html/template"
@@ -23,6 +24,8 @@ type Config struct {
 	Backfill bulk.Backfill
 	// Decoder reads the dead letters that are redriven.
 	Decoder inbox.Decoder
+	// CheckWritable, if set, is called before each write. If it fails, the write is rejected with 503.
+	CheckWritable func(context.Context) error
 }
 
 // Console is the HTTP handler of the console. Create it with New.

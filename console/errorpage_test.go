@@ -1,11 +1,17 @@
 package console_test
 
 import (
+	"context"
+	"errors"
+	"net/url"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/console"
 	"github.com/ebbline/ebb/console/signin"
+	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 func TestErrorPage_OffersWayForward(t *testing.T) {
@@ -34,4 +40,28 @@ func TestErrorPage_ShowsNothingToUserWithoutRole(t *testing.T) {
 	page := setup(t).sendAs(signin.NoRole, "GET", "/", "")
 	require.Equal(t, 403, page.status)
 	require.NotRegexp(t, `(?i)booking|href="/destinations"|Open Status`, page.text)
+}
+
+func TestWrites_RejectedUntilWritable(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.parked("timeout")
+	notReady := errors.New("schemas are not loaded")
+	b.console = newConsole(t, console.Config{
+		StatusConfig:  inspect.StatusConfig{Env: testkit.Env(b.pool), Store: b.sagas},
+		CheckWritable: func(context.Context) error { return notReady },
+	})
+	form := url.Values{"plan": {planIn(t, b.get("/operations/new?action=retry&source=booking").text)}, "reason": {"fixed"}}
+
+	page := b.post("/api/operations", form)
+	require.Equal(t, 503, page.status)
+	require.Contains(t, page.header.Get("Content-Type"), "text/html")
+	require.Contains(t, page.text, "nothing was changed")
+	api := b.sendAs(signin.Admin, "POST", "/api/operations", "{}")
+	require.Equal(t, 503, api.status)
+	require.Equal(t, "application/problem+json", api.header.Get("Content-Type"))
+	require.Equal(t, "1", api.header.Get("Retry-After"))
+
+	notReady = nil
+	require.Equal(t, 303, b.post("/api/operations", form).status)
 }

@@ -206,6 +206,7 @@ var (
 	errNotFound         = errors.New("page not found")
 	errMethodNotAllowed = errors.New("method not allowed")
 	errCrossOrigin      = errors.New("cross-origin request rejected")
+	errNotWritable      = errors.New("not ready for writes")
 )
 
 // problem is an RFC 9457 problem details response.
@@ -223,11 +224,14 @@ func (c *Console) fail(w http.ResponseWriter, r *http.Request, err error) {
 	}
 	p := problem{Status: statusOf(err), Detail: err.Error()}
 	p.Title = http.StatusText(p.Status)
-	switch p.Status {
-	case http.StatusInternalServerError:
+	switch {
+	case p.Status == http.StatusInternalServerError:
 		c.Logger.ErrorContext(r.Context(), "console: request failed", slog.String("path", r.URL.Path), slog.Any("error", err))
 		p.Detail = "internal error; see the console log for details"
-	case http.StatusServiceUnavailable:
+	case errors.Is(err, errNotWritable):
+		w.Header().Set("Retry-After", "1")
+		p.Detail = "Ebb has not yet verified the database or loaded the event schemas, so nothing was changed. Try again."
+	case p.Status == http.StatusServiceUnavailable:
 		c.Logger.WarnContext(r.Context(), "console: database unavailable", slog.String("path", r.URL.Path), slog.Any("error", err))
 		w.Header().Set("Retry-After", "1")
 		p.Detail = "The database is unavailable, so nothing was changed. Try again."
@@ -257,6 +261,8 @@ func statusOf(err error) int {
 		unreachable *pgconn.ConnectError
 	)
 	switch {
+	case errors.Is(err, errNotWritable):
+		return http.StatusServiceUnavailable
 	case errors.As(err, &known):
 		return known.status
 	case errors.As(err, &tooLarge):

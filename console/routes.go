@@ -1,6 +1,8 @@
 package console
 
 import (
+	"context"
+	"fmt"
 	"net/http"
 	"strings"
 
@@ -100,6 +102,9 @@ func (c *Console) serve(methods []route, w http.ResponseWriter, r *http.Request)
 			if err := signin.Require(r.Context(), m.role); err != nil {
 				return err
 			}
+			if err := c.admit(r.Context(), m); err != nil {
+				return err
+			}
 			if err := validate(w, r); err != nil {
 				return &inputError{err}
 			}
@@ -109,4 +114,15 @@ func (c *Console) serve(methods []route, w http.ResponseWriter, r *http.Request)
 	}
 	w.Header().Set("Allow", strings.Join(allowed, ", "))
 	return errMethodNotAllowed
+}
+
+// admit returns errNotWritable for a write that the process is not ready for. Reads are always served.
+func (c *Console) admit(ctx context.Context, m route) error {
+	if m.method == http.MethodGet || c.CheckWritable == nil {
+		return nil
+	}
+	if err := c.CheckWritable(ctx); err != nil {
+		return fmt.Errorf("%w: %w", errNotWritable, err)
+	}
+	return nil
 }

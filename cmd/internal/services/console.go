@@ -26,9 +26,10 @@ func AddConsole(mux *http.ServeMux, s *service.Session, gate *signin.Gate) error
 	}
 	s.OnClose(client.Close)
 	cfg := console.Config{
-		StatusConfig: inspect.StatusConfig{Env: s.Env, Store: s.Store, KafkaClient: client},
-		Backfill:     TopicScanner(s),
-		Decoder:      s.Codec,
+		StatusConfig:  inspect.StatusConfig{Env: s.Env, Store: s.Store, KafkaClient: client},
+		Backfill:      TopicScanner(s),
+		Decoder:       s.Codec,
+		CheckWritable: func(ctx context.Context) error { return checkWritable(ctx, s) },
 	}
 	cfg.Checks = health.NewChecker(health.Config{
 		StatusConfig: cfg.StatusConfig, Identity: func(context.Context) error { return s.Guard.Verified() },
@@ -37,7 +38,7 @@ func AddConsole(mux *http.ServeMux, s *service.Session, gate *signin.Gate) error
 	if err != nil {
 		return err
 	}
-	mux.Handle("/", requireReady(s, c))
+	mux.Handle("/", c)
 	return nil
 }
 
