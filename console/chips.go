@@ -91,7 +91,7 @@ func describeTime(text string) string {
 	if err != nil {
 		return text
 	}
-	return utc(at) + " UTC"
+	return wording.UTC(at) + " UTC"
 }
 
 // maxNames is the number of items that a sentence names.

@@ -37,7 +37,7 @@ func (v confirmView) Button() string {
 	titleNamesTransfer := transfer != "" && v.Action.Action == inspect.Retry && strings.HasSuffix(v.Action.Title, " "+transfer)
 	switch {
 	case titleNamesTransfer && v.Table.Totals[0].Currency != "": // as in "Retry refund of 612.50 EUR"
-		return v.Action.Title + " of " + joinTotals(v.Table.Totals)
+		return v.Action.Title + " of " + inspect.DescribeTotals(v.Table.Totals)
 	case transfer != "", v.Action.Action == inspect.Cancel:
 		return v.Action.Title + " " + v.Table.Amount()
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ebbline/ebb/internal/wording"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -80,7 +81,7 @@ func affectedPath(c inspect.Cause) string {
 	var f listFilter
 	f.Filter = c.Filter
 	if !c.Filter.RejectedSince.IsZero() {
-		f.RejectedText = iso(c.Filter.RejectedSince)
+		f.RejectedText = wording.ISO(c.Filter.RejectedSince)
 	}
 	return f.path()
 }

@@ -49,7 +49,7 @@ func (c *Console) export(w http.ResponseWriter, r *http.Request) error {
 	for _, s := range list {
 		rows = append(rows, []string{
 			csvText(s.Aggregate), csvText(s.ID), s.Status.Title(), csvText(s.Customer), s.Amount, csvText(s.Currency),
-			iso(s.CreatedAt), iso(s.UpdatedAt), csvText(s.Headline.String()), csvText(strings.Join(s.RemainingEffects, " ")),
+			wording.ISO(s.CreatedAt), wording.ISO(s.UpdatedAt), csvText(s.Headline.String()), csvText(strings.Join(s.RemainingEffects, " ")),
 		})
 	}
 	var b bytes.Buffer

@@ -199,7 +199,7 @@ func (t planTable) Amount() string {
 	if t.Totals[0].Currency == "" {
 		return "with " + calls + " of unknown value"
 	}
-	return "with " + joinTotals(t.Totals) + " in " + calls
+	return "with " + inspect.DescribeTotals(t.Totals) + " in " + calls
 }
 
 // worth completes a phrase about orders with their value, or returns "" if there are no orders.
@@ -210,16 +210,5 @@ func worth(totals []bulk.Total) string {
 	case totals[0].Currency == "": // unknown amounts come last
 		return "of unknown value"
 	}
-	return "worth " + joinTotals(totals)
-}
-
-func joinTotals(totals []bulk.Total) string {
-	parts := make([]string, len(totals))
-	for i, total := range totals {
-		parts[i] = wording.Money(total.Amount, total.Currency)
-		if total.Currency == "" {
-			parts[i] = wording.Quantity(total.Aggregates, "unknown amount")
-		}
-	}
-	return wording.List(parts)
+	return "worth " + inspect.DescribeTotals(totals)
 }

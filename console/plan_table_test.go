@@ -60,13 +60,13 @@ func TestPlan_NamesRefundsOnlyIfDeclared(t *testing.T) {
 		"5 Undone Skipped: already undone Not counted",
 		"Total for 4 bookings 4 refunds 1,000.75 EUR 20.00 GBP and 1 unknown",
 	}, textsOf(page, anyRow))
-	require.Equal(t, []string{"Cancel 4 bookings with 1,000.75 EUR, 20.00 GBP and 1 unknown amount in refunds"}, textsOf(page, confirmButton))
+	require.Equal(t, []string{"Cancel 4 bookings with at least 1,000.75 EUR and 20.00 GBP in refunds"}, textsOf(page, confirmButton))
 	require.Equal(t, []string{"Since 24h ago", "Source booking"}, textsOf(page, appliedChip))
 	require.Contains(t, page, "DELETE /pay/ch_1")
 	require.Contains(t, page, ">Cancel bookings</option>")
 
 	page = withCharges(t, "", events...).get(path).text
-	require.Equal(t, []string{"Cancel 4 bookings worth 1,000.75 EUR, 20.00 GBP and 1 unknown amount"}, textsOf(page, confirmButton))
+	require.Equal(t, []string{"Cancel 4 bookings worth at least 1,000.75 EUR and 20.00 GBP"}, textsOf(page, confirmButton))
 	require.NotRegexp(t, `(?i)refund|charge`, page)
 }
 
@@ -163,5 +163,5 @@ func TestPlan_NamesNoChargeIfLaterStepsMayAddToIt(t *testing.T) {
 	const path = "/operations/new?action=retry&source=booking"
 	require.Equal(t, []string{"Retry 1 booking with 10.00 EUR in charges"}, textsOf(b.get(path).text, confirmButton))
 	b.parked("timeout") // at another destination
-	require.Equal(t, []string{"Retry 2 bookings worth 10.00 EUR and 1 unknown amount"}, textsOf(b.get(path).text, confirmButton))
+	require.Equal(t, []string{"Retry 2 bookings worth at least 10.00 EUR"}, textsOf(b.get(path).text, confirmButton))
 }

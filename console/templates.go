@@ -75,9 +75,7 @@ func loadTemplates() (map[string]*template.Template, error) {
 	return out, nil
 }
 
-func utc(t time.Time) string   { return t.UTC().Format(time.DateTime) }
 func clock(t time.Time) string { return t.UTC().Format("15:04:05.000") }
-func iso(t time.Time) string   { return t.UTC().Format(time.RFC3339Nano) }
 
 func seconds(s float64) string { return formatDuration(time.Duration(s * float64(time.Second))) }
 

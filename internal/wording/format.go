@@ -56,6 +56,12 @@ func Duration(d time.Duration) string {
 	return Number(int64(d/day)) + " days"
 }
 
+// UTC formats t in UTC for people, such as "2026-03-01 09:30:00".
+func UTC(t time.Time) string { return t.UTC().Format(time.DateTime) }
+
+// ISO formats t in UTC for programs, as RFC 3339 with full precision.
+func ISO(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) }
+
 // Relative formats t as seen from now, such as "14 min ago" or "in 23 h". It has no unit below a minute, so
 // that a page which shows it rarely changes.
 func Relative(now, t time.Time) string {

@@ -52,7 +52,7 @@ func (s Status) Summary() Summary {
 	clauses := slices.Concat(s.urgentClauses(), s.destinationClauses())
 	if undecided := s.Backlog.NeedsAction; undecided.Aggregates > 0 {
 		summary.Tone = Bad
-		summary.AtStake = describeTotals(s.Backlog.AtStake)
+		summary.AtStake = inspect.DescribeTotals(s.Backlog.AtStake)
 		clauses = slices.Insert(clauses, 0, undecided.String()+wording.Agree(undecided.Aggregates, " needs action", " need action"))
 	}
 	if len(clauses) == 0 {
@@ -144,21 +144,4 @@ func (s Status) warningsClause() string {
 		return ""
 	}
 	return wording.Agree(n, "There is ", "There are ") + wording.Quantity(n, "warning")
-}
-
-// describeTotals lists the amount in each currency. It returns "" if no amount is known.
-func describeTotals(totals []inspect.Total) string {
-	var amounts []string
-	var atLeast string
-	for _, t := range totals {
-		if t.Currency == "" {
-			atLeast = "at least "
-		} else {
-			amounts = append(amounts, wording.Money(t.Amount, t.Currency))
-		}
-	}
-	if len(amounts) == 0 {
-		return ""
-	}
-	return atLeast + wording.List(amounts)
 }

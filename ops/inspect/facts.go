@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/ebbline/ebb/internal/wording"
 )
 
 // Facts holds the values from an aggregate's latest create event. Unknown values are empty.
@@ -24,6 +26,24 @@ type Total struct {
 	// precision.
 	Currency string `json:"currency,omitempty"`
 	Amount   string `json:"amount,omitempty"`
+}
+
+// DescribeTotals lists the amount in each currency, as in "612.50 EUR and 20.00 GBP". The text starts with
+// "at least" if some amounts are unknown, and is empty if all are.
+func DescribeTotals(totals []Total) string {
+	var amounts []string
+	var atLeast string
+	for _, t := range totals {
+		if t.Currency == "" {
+			atLeast = "at least "
+		} else {
+			amounts = append(amounts, wording.Money(t.Amount, t.Currency))
+		}
+	}
+	if len(amounts) == 0 {
+		return ""
+	}
+	return atLeast + wording.List(amounts)
 }
 
 // totalsSQL counts each selected create event. An aggregate with only other events counts once,
