@@ -37,15 +37,16 @@ func (c *destinationListCmd) Run(e *env) error {
 func printDestinationList(w io.Writer, list []inspect.Destination) {
 	rows := make([][]string, len(list))
 	for i, d := range list {
-		if d.Removed && d.State != "removed" {
-			d.State += " (removed)"
+		health := d.Health.Title()
+		if d.Removed {
+			health += " (removed)"
 		}
 		rows[i] = []string{
-			d.Name, strconv.Itoa(d.Version), orDash(d.Source), d.State,
+			d.Name, strconv.Itoa(d.Version), orDash(d.Source), health,
 			strconv.FormatInt(d.Waiting, 10), strconv.FormatInt(d.Parked, 10), orDash(strings.Join(d.EventTypes, ",")),
 		}
 	}
-	printTable(w, "destinations", []string{"DESTINATION", "VERSION", "SOURCE", "STATE", "WAITING", "PARKED", "EVENTS"}, rows)
+	printTable(w, "destinations", []string{"DESTINATION", "VERSION", "SOURCE", "HEALTH", "WAITING", "PARKED", "EVENTS"}, rows)
 }
 
 type destinationShowCmd struct {
@@ -79,7 +80,7 @@ func printDestination(w io.Writer, d inspect.DestinationDetail) {
 	fmt.Fprintf(w, "destination %s, version %d, %s %s\n", d.Name, d.Version, change, formatTime(d.AppliedAt))
 	printLine(w, "  ", "source", d.Source)
 	printLine(w, "  ", "events", strings.Join(d.EventTypes, ", "))
-	printLine(w, "  ", "state", fmt.Sprintf("%s, %d waiting, %d parked", d.State, d.Waiting, d.Parked))
+	printLine(w, "  ", "health", fmt.Sprintf("%s, %d waiting, %d parked", d.Health.Title(), d.Waiting, d.Parked))
 	for _, cause := range d.Causes {
 		printLine(w, "  ", "cause", cause.Why())
 		printLine(w, "    ", "next", cause.Next)

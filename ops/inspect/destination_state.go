@@ -6,8 +6,6 @@ import "github.com/ebbline/ebb/internal/wording"
 type DestinationState struct {
 	Name   string         `json:"destination"`
 	Health wording.Health `json:"health"`
-	// State is a short status text.
-	State string `json:"state"`
 	// Waiting counts a destination's steps that will proceed automatically, and Parked counts those
 	// that require operator action.
 	Waiting int64 `json:"waiting,omitempty"`

@@ -12,13 +12,12 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// Destination is the latest version of a registered destination, with its state and backlog.
+// Destination is the latest version of a registered destination, with its health and backlog.
 type Destination struct {
 	Name       string   `json:"destination"`
 	Version    int      `json:"version"`
 	Source     string   `json:"source"`
 	EventTypes []string `json:"eventTypes"`
-	State      string   `json:"state"` // see DestinationState
 	Removed    bool     `json:"removed,omitempty"`
 	// Waiting counts the steps that will proceed automatically, and Parked counts those that require
 	// operator action.
@@ -48,12 +47,9 @@ func Destinations(ctx context.Context, cfg StatusConfig) ([]Destination, error) 
 }
 
 func destinationOf(v *sagastore.Version, s DestinationState) Destination {
-	if v.Removed && s.State == stateOK {
-		s.State = "removed"
-	}
 	return Destination{
 		Name: v.Name, Version: v.Version, Source: v.Aggregate, EventTypes: v.EventTypes,
-		State: s.State, Removed: v.Removed, Waiting: s.Waiting, Parked: s.Parked, AppliedAt: v.AppliedAt, Health: s.Health,
+		Removed: v.Removed, Waiting: s.Waiting, Parked: s.Parked, AppliedAt: v.AppliedAt, Health: s.Health,
 	}
 }
 
@@ -80,7 +76,7 @@ func DestinationByName(ctx context.Context, cfg StatusConfig, name string) (Dest
 	if err != nil {
 		return DestinationDetail{}, err
 	}
-	state := DestinationState{Health: wording.Up, State: stateOK} // a removed destination without steps has none
+	state := DestinationState{Health: wording.Up} // a removed destination without steps has none
 	for _, s := range states {
 		if s.Name == name {
 			state = s

@@ -154,15 +154,6 @@ func waitingAggregates(ctx context.Context, cfg StatusConfig, causes []Cause) ([
 	return causes, nil
 }
 
-const stateOK = "ok"
-
-func (p *DestinationState) addState(state string) {
-	if p.State != stateOK {
-		state = p.State + ", " + state
-	}
-	p.State = state
-}
-
 // DestinationStates returns only [Work.Destinations].
 func DestinationStates(ctx context.Context, cfg StatusConfig) ([]DestinationState, error) {
 	causes, err := Causes(ctx, cfg.Pool, cfg.Store)
@@ -181,20 +172,14 @@ func destinationComponents(ctx context.Context, cfg StatusConfig, causes []Cause
 	}
 	parts := map[string]*DestinationState{}
 	for name := range sagastore.Latest(versions) {
-		parts[name] = &DestinationState{Name: name, Health: wording.Up, State: stateOK}
+		parts[name] = &DestinationState{Name: name, Health: wording.Up}
 	}
 	for _, c := range causes {
 		p := parts[c.Destination]
 		if p == nil {
 			continue // registered concurrently
 		}
-		switch c.Kind {
-		case Held:
-			p.addState("compensation on hold")
-		case Rejecting:
-			p.addState("rejecting all requests")
-		default:
-			p.State = string(c.Kind)
+		if c.Kind != Held && c.Kind != Rejecting { // their steps are not waiting for the API
 			p.Health = c.health()
 			p.Waiting = c.Aggregates
 		}
