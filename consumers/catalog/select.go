@@ -112,11 +112,14 @@ func (c Catalog) instance(name string, o Options) *config.Spec {
 	if named := o.existing(name); named != nil {
 		return named
 	}
-	for _, t := range c {
-		for _, s := range o.Existing {
-			if t.Name == name && s.Aggregate == o.Aggregate && bytes.Contains(s.Source, []byte("# "+t.Summary+"\n")) {
-				return s
-			}
+	i := slices.IndexFunc(c, func(t Template) bool { return t.Name == name })
+	if i < 0 {
+		return nil
+	}
+	summary := []byte("# " + c[i].Summary + "\n")
+	for _, s := range o.Existing {
+		if s.Aggregate == o.Aggregate && bytes.Contains(s.Source, summary) {
+			return s
 		}
 	}
 	return nil
