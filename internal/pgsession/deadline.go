@@ -29,6 +29,9 @@ type watchedConn struct {
 	net.Conn
 	// onAbandon, if set, is called before an unresponsive connection is closed.
 	onAbandon func()
+	// open is canceled by markClosed.
+	open       context.Context
+	markClosed context.CancelFunc
 
 	mu      sync.Mutex
 	backend *backend // nil until watching starts
@@ -36,8 +39,12 @@ type watchedConn struct {
 	timer   *time.Timer
 	// waitingSince is zero unless a response is pending. It also identifies the wait.
 	waitingSince time.Time
-	closed       bool
 	abandoned    bool
+}
+
+func newWatchedConn(conn net.Conn) *watchedConn {
+	open, markClosed := context.WithCancel(context.Background())
+	return &watchedConn{Conn: conn, open: open, markClosed: markClosed}
 }
 
 // dialWatched returns a function that dials connections that can be watched.
@@ -47,7 +54,7 @@ func dialWatched(dial pgconn.DialFunc) pgconn.DialFunc {
 		if err != nil {
 			return nil, err
 		}
-		return &watchedConn{Conn: conn}, nil
+		return newWatchedConn(conn), nil
 	}
 }
 
@@ -127,7 +134,7 @@ func (c *watchedConn) stopTimer() {
 // Close closes the connection. A response that was already late is still investigated.
 func (c *watchedConn) Close() error {
 	c.mu.Lock()
-	c.closed = true
+	c.markClosed()
 	if time.Since(c.waitingSince) < c.grace() {
 		c.stopTimer()
 	}
@@ -151,7 +158,7 @@ func (c *watchedConn) abandonIfDead() {
 		c.extend(wait)
 		return
 	}
-	sleep.For(context.Background(), c.grace()) // the backend may have just finished
+	sleep.For(c.open, c.grace()) // the backend may have just finished, but a closed connection gets no response
 	if !c.markAbandoned(wait) {
 		return
 	}
@@ -166,7 +173,7 @@ func (c *watchedConn) abandonIfDead() {
 func (c *watchedConn) extend(wait time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.waitingSince.Equal(wait) && !c.closed {
+	if c.waitingSince.Equal(wait) && c.open.Err() == nil {
 		c.timer.Reset(c.timeout)
 	}
 }
