@@ -280,7 +280,7 @@ func TestWhy_Causes(t *testing.T) {
 			want: "Checking the outcome. %s did not answer in time.$"},
 		{name: "hook", rules: saga.Rules{PendingTimeout: 24 * time.Hour}, plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, saga.Result{Outcome: saga.OutcomePending, Callback: true, InDoubt: true, Status: 202})
-		}, want: "Waiting for a callback. %s has 23 h left.$"},
+		}, want: "Waiting for a callback. %s has 23 h left. If no result arrives in time, Ebb asks an operator.$"},
 		{name: "doubt", plant: func(c *whyFixture, name string) { c.call(name, saga.Do, unknown) },
 			want: "Outcome unknown. %s did not answer in time.$", next: "ebb saga resolve %s doubt --happened --response FILE --reason TEXT"},
 		{name: "render", plant: func(c *whyFixture, name string) {
@@ -308,7 +308,7 @@ func TestWhy_Causes(t *testing.T) {
 			c.call(name, saga.Do, done)
 			c.cancel(name, 2)
 		},
-			want: "Decision needed. The cancel came after the pivot.$",
+			want: "Decision needed. The cancel came after the pivot. %s is still in effect. pivot is a pivot, ",
 			next: "ebb saga resolve %s --keep --reason TEXT"},
 		{name: "undo", plant: func(c *whyFixture, name string) { c.call(name, saga.Do, done); c.cancel(name, 2) },
 			want: "Queued. %s is next. %s is still in effect. Canceled by your service.$"},

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -25,7 +26,7 @@ func checkHeld(ctx context.Context, p *probe) error {
 		p.report(Finding{
 			Code: EventsHeld, Subject: "source " + c.Source, Since: c.Since,
 			Message: fmt.Sprintf("source %s: %d events are held because a recovery could not tell their order or age; "+
-				"only their aggregates wait, including %s", c.Source, c.Events, strings.Join(c.Aggregates, ", ")),
+				"only their %s wait, including %s", c.Source, c.Events, inspect.Nouns([]string{c.Source}), strings.Join(c.Aggregates, ", ")),
 			Fix: fix,
 		})
 	}

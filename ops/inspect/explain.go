@@ -165,6 +165,10 @@ func (x *explainer) annotateSaga(v *sagastore.SagaView) {
 func (x *explainer) annotateStep(t *sagastore.StepView, rules *saga.Rules) {
 	t.Failure = x.words.mask(t.Failure, t.Destination, t.Version)
 	t.Error = errorOf(t.Failure)
+	if rules != nil && !isUndo(*t) {
+		t.Pivot = rules.Pivot
+		t.CompensatesOnTimeout = rules.CompensateOnTimeout
+	}
 	f := x.factsOf(*t, rules)
 	t.Deadline = f.Deadline
 	t.Status, t.Headline = f.describe()

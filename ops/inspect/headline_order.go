@@ -26,13 +26,52 @@ func OrderHeadline(sagas []sagastore.SagaView) wording.Headline {
 		return sagas[remaining].Headline
 	case isUndoing(*v) && create != nil && create.State == saga.Completed.String():
 		if v.Waits == "" {
-			h.Title = "Change undone"
+			h.Title = undoneChangeTitle(*v)
 		}
 		h.Effect = cmp.Or(h.Effect, "Only the "+v.EventType+" event is affected")
 	case v.Waits == "" && kept >= 0 && !isUndoing(*v):
-		return sagas[kept].Headline
+		h = sagas[kept].Headline
+		h.Effect = cmp.Or(h.Effect, pivotInEffect(sagas))
+	case v.AwaitsDecision:
+		h.Effect = cmp.Or(h.Effect, pivotInEffect(sagas))
 	}
 	return h
+}
+
+// undoneChangeTitle returns the title of a compensated later event. If it was rejected before any of its calls
+// took effect, nothing had to be undone.
+func undoneChangeTitle(v sagastore.SagaView) string {
+	rejected := findStep(v.Steps, v.Cause, saga.Do)
+	if rejected == nil || slices.ContainsFunc(v.Steps, hasSucceeded) {
+		return "Change undone"
+	}
+	return rejected.Headline.Title
+}
+
+func hasSucceeded(t sagastore.StepView) bool {
+	return t.State == saga.Succeeded.String() && !t.HasConflict()
+}
+
+// pivots returns the destinations of the pivots that match, in the sagas that are not being undone.
+func pivots(sagas []sagastore.SagaView, match func(sagastore.StepView) bool) []string {
+	var names []string
+	for _, v := range sagas {
+		for _, t := range v.Steps {
+			if t.Pivot && !isUndoing(v) && match(t) && !slices.Contains(names, t.Destination) {
+				names = append(names, t.Destination)
+			}
+		}
+	}
+	return names
+}
+
+// pivotInEffect returns a sentence such as "capture is still in effect" for the latest pivot that has succeeded, or "".
+func pivotInEffect(sagas []sagastore.SagaView) string {
+	names := pivots(sagas, hasSucceeded)
+	if len(names) == 0 {
+		return ""
+	}
+	return names[len(names)-1] + " is still in effect"
 }
 
 // isUndoing reports whether the saga is being compensated or has been.
@@ -94,12 +133,19 @@ var (
 func (f sagaFacts) waitingFor(t sagastore.StepView) wording.Headline {
 	h := t.Headline
 	if f.CancelWaits && t.Status != wording.NeedsAction {
-		h.Title = "Cancel waiting for " + t.Destination
+		h.Title = cancelWaitingTitle(t)
 	}
-	if isUndoing(f.SagaView) || t.Code == saga.ReasonHeld {
+	if isUndoing(f.SagaView) || f.CancelWaits || withholdsUndo(t) {
 		h.Effect = cmp.Or(f.amountInEffect(), h.Effect)
 	}
 	return h
+}
+
+func cancelWaitingTitle(t sagastore.StepView) string { return "Cancel waiting for " + t.Destination }
+
+// withholdsUndo reports whether a step has failed in a way that normally undoes its saga, but is left to an operator.
+func withholdsUndo(t sagastore.StepView) bool {
+	return isParked(t) && !isUndo(t) && (t.Code == saga.ReasonHeld || t.Code == saga.ReasonRejected)
 }
 
 func (f sagaFacts) finished() wording.Headline {
@@ -111,7 +157,7 @@ func (f sagaFacts) finished() wording.Headline {
 	case isUndoing(f.SagaView):
 		return undoTrigger(wording.Undone.Title(), f.SagaView)
 	case f.Kept:
-		return wording.Headline{Title: "Kept despite a cancel", Detail: afterPivotHeadline.Detail}
+		return wording.Headline{Title: "Kept despite a cancel", Detail: afterPivotHeadline.Detail, Effect: f.amountInEffect()}
 	}
 	h := wording.Headline{Title: wording.Completed.Title(), Detail: "No calls were needed"}
 	var succeeded, unknown []string
@@ -135,6 +181,9 @@ func (f sagaFacts) finished() wording.Headline {
 		h.Detail = "1 step succeeded"
 	case len(succeeded) > 1:
 		h.Detail = fmt.Sprintf("%d steps succeeded", len(succeeded))
+	}
+	if f.Kind == saga.Change.String() && f.EventType != "" { // the order has had other steps
+		h.Detail += " for " + f.EventType
 	}
 	return h
 }
@@ -164,7 +213,7 @@ func undoTrigger(title string, v sagastore.SagaView) wording.Headline {
 	rejected := findStep(v.Steps, v.Cause, saga.Do)
 	switch {
 	case v.TimedOut:
-		h.Detail = "A result did not arrive in time"
+		h.Detail = timeoutDetail(v.Steps)
 	case rejected != nil && rejected.State == saga.Rejected.String() && !rejected.HasConflict():
 		h.Detail = rejected.Headline.Detail
 		h.Error = rejected.Headline.Error
@@ -182,6 +231,15 @@ func undoTrigger(title string, v sagastore.SagaView) wording.Headline {
 	return h
 }
 
+// timeoutDetail names the step that has timed out if only one can have, because the saga does not record it.
+func timeoutDetail(steps []sagastore.StepView) string {
+	candidates := slices.DeleteFunc(slices.Clone(steps), func(t sagastore.StepView) bool { return !t.CompensatesOnTimeout })
+	if len(candidates) != 1 {
+		return "A result did not arrive in time"
+	}
+	return candidates[0].Destination + " did not report a result in time"
+}
+
 func findStep(steps []sagastore.StepView, destination string, dir saga.Direction) *sagastore.StepView {
 	for i, t := range steps {
 		if t.Destination == destination && t.Direction == dir.String() {
@@ -192,8 +250,14 @@ func findStep(steps []sagastore.StepView, destination string, dir saga.Direction
 }
 
 // amountInEffect returns a sentence such as "612.50 EUR is still charged" for the step that completed last among
-// those with a known amount, or "".
+// those with a known amount. It returns "" if there is none, or if an unconfirmed call may have moved the amount.
 func (f sagaFacts) amountInEffect() string {
+	mayHaveMoved := func(t sagastore.StepView) bool {
+		return !isUndo(t) && f.labels[t.Destination].Effect != "" && mayTakeEffect(t)
+	}
+	if slices.ContainsFunc(f.Steps, mayHaveMoved) {
+		return ""
+	}
 	for _, t := range slices.Backward(f.Steps) {
 		if t.Amount != "" {
 			return t.Amount + " is still " + f.labels[t.Destination].Effect
@@ -236,36 +300,4 @@ func isInEffect(do sagastore.StepView, steps []sagastore.StepView) bool {
 func isTerminal(t sagastore.StepView) bool {
 	state, err := saga.ParseStepState(t.State)
 	return err == nil && state.Terminal()
-}
-
-// Notes returns the sentences that complete the OrderHeadline of the same sagas: why an undo began, a cancel
-// that waits, and ignored repeats. They have no periods.
-func Notes(sagas ...sagastore.SagaView) []string {
-	var notes []string
-	v := *DecidingSaga(sagas)
-	trigger := undoTrigger("", v)
-	if isUndoing(v) && trigger.Clause() != v.Headline.Clause() {
-		notes = append(notes, trigger.Clause())
-	}
-	if slices.ContainsFunc(sagas, func(s sagastore.SagaView) bool { return s.CancelWaits }) {
-		notes = append(notes, "A cancel is waiting for the result of the pivot")
-	}
-	for _, t := range v.Steps {
-		if t.Blocks != "" {
-			notes = append(notes, "The later "+t.Blocks+" event is blocked behind "+t.Destination)
-		}
-	}
-	repeats := 0
-	for _, s := range sagas {
-		if s.IgnoredRepeat && s.ID != v.ID {
-			repeats++
-		}
-	}
-	switch {
-	case repeats == 1:
-		notes = append(notes, "A repeated create event was ignored")
-	case repeats > 1:
-		notes = append(notes, fmt.Sprintf("%d repeated create events were ignored", repeats))
-	}
-	return notes
 }

@@ -150,7 +150,7 @@ func TestOrderHeadline(t *testing.T) {
 		{"Undone. Canceled by your service.", nil, []view{{State: "COMPENSATED", CancelVersion: 2}}},
 		{"Undone. Canceled by an operator.", nil, []view{{State: "COMPENSATED", CancelVersion: saga.OperatorCancel}}},
 		{"Undone. A result did not arrive in time.", nil, []view{{State: "COMPENSATED", TimedOut: true}}},
-		{"Change undone. pay returned 402 card_declined. Only the changed event is affected.", nil, []view{
+		{"Call rejected. pay returned 402 card_declined. Only the changed event is affected.", nil, []view{
 			create("COMPLETED", charged),
 			{Kind: "change", EventType: "changed", State: "COMPENSATED", Cause: "pay", Steps: []sagastore.StepView{declined}},
 		}},

@@ -97,7 +97,7 @@ func (a *Explanation) addUnstored(ctx context.Context, cfg StatusConfig) error {
 		return fmt.Errorf("find held events: %w", err)
 	}
 	if held {
-		a.Notes = append(a.Notes, "Its later events are held by a recovery")
+		a.Notes = append(a.Notes, "A recovery has put later events on hold, until an operator releases or skips them")
 		a.Next = suggest.Recover(a.Aggregate).String()
 		return nil
 	}

@@ -104,6 +104,8 @@ type StepView struct {
 	// Amount is the value, such as "612.50 EUR", to which the effect label of a do step's destination is known to
 	// apply now. Blocks is the type of a later event that waits for a parked step. Both are empty unless requested.
 	Amount, Blocks string `json:"-"`
+	// Pivot and CompensatesOnTimeout are the rules of a do step's version. Both are false unless requested.
+	Pivot, CompensatesOnTimeout bool `json:"-"`
 	// NextIsRetry reports whether Next retries a parked step.
 	NextIsRetry bool `json:"-"`
 	// NextForAll replaces Next if several steps are parked for the same reason.

@@ -1,0 +1,80 @@
+package inspect
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// Notes returns the sentences that complete the OrderHeadline of the same sagas: why an undo began or has not,
+// what follows a deadline, and what became of other events. They have no periods.
+func Notes(sagas ...sagastore.SagaView) []string {
+	var notes []string
+	v := *DecidingSaga(sagas)
+	trigger := undoTrigger("", v)
+	if isUndoing(v) && trigger.Clause() != v.Headline.Clause() {
+		notes = append(notes, trigger.Clause())
+	}
+	var step sagastore.StepView
+	if t := DecidingStep(v); t != nil {
+		step = *t
+	}
+	cancelWaits := slices.ContainsFunc(sagas, func(s sagastore.SagaView) bool { return s.CancelWaits })
+	if cancelWaits && v.Headline.Title != cancelWaitingTitle(step) {
+		notes = append(notes, "A cancel is waiting")
+	}
+	notes = append(notes, withheldUndoNote(sagas, step), deadlineNote(sagas, step))
+	for _, t := range v.Steps {
+		if t.Blocks != "" {
+			notes = append(notes, "The later "+t.Blocks+" event is blocked behind "+t.Destination)
+		}
+	}
+	notes = append(notes, repeatsNote(sagas, v))
+	return slices.DeleteFunc(notes, func(note string) bool { return note == "" })
+}
+
+// withheldUndoNote says why a cancel, or the failure of the deciding step, has undone nothing. It may return "".
+func withheldUndoNote(sagas []sagastore.SagaView, step sagastore.StepView) string {
+	if step.Code == saga.ReasonHeld {
+		return "Unusually many requests have failed at " + step.Destination + ", so Ebb undoes nothing until an operator decides"
+	}
+	canceled := slices.ContainsFunc(sagas, func(s sagastore.SagaView) bool { return s.CancelWaits || s.AwaitsDecision || s.Kept })
+	names := pivots(sagas, hasSucceeded)
+	if len(names) == 0 && canceled {
+		names = pivots(sagas, func(t sagastore.StepView) bool { return !isTerminal(t) })
+	}
+	if len(names) == 0 || !canceled && !withholdsUndo(step) {
+		return ""
+	}
+	return names[0] + " is a pivot, so Ebb undoes nothing on its own once that step has succeeded"
+}
+
+// deadlineNote says what happens if the result of the deciding step is overdue, or returns "".
+func deadlineNote(sagas []sagastore.SagaView, step sagastore.StepView) string {
+	switch {
+	case step.Deadline == nil:
+		return ""
+	case step.CompensatesOnTimeout && !isUndoing(*DecidingSaga(sagas)) && len(pivots(sagas, hasSucceeded)) == 0:
+		return "If no result arrives in time, Ebb normally undoes the completed steps"
+	}
+	return "If no result arrives in time, Ebb asks an operator"
+}
+
+// repeatsNote counts the ignored repeats other than the deciding saga, or returns "".
+func repeatsNote(sagas []sagastore.SagaView, deciding sagastore.SagaView) string {
+	repeats := 0
+	for _, s := range sagas {
+		if s.IgnoredRepeat && s.ID != deciding.ID {
+			repeats++
+		}
+	}
+	switch repeats {
+	case 0:
+		return ""
+	case 1:
+		return "A repeated create event was ignored"
+	}
+	return fmt.Sprintf("%d repeated create events were ignored", repeats)
+}
